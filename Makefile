@@ -3,14 +3,18 @@
 
 MAKEFLAGS += --no-builtin-rules
 B ?= build
-CC ?= gcc
+# make has a default of its own, which `?=` would leave.
+ifeq ($(origin CC),default)
+CC := gcc
+endif
 # The kernel the module is built for, and that the test machines boot.
 KVER ?= $(shell scripts/vm/kernel-version 2>/dev/null || uname -r)
 KDIR ?= $(firstword $(wildcard $(B)/vm/kernels/$(KVER)/lib/modules/$(KVER)/build) \
 	/lib/modules/$(KVER)/build)
 
-WARN := -Wall -Wextra -Werror -Wshadow -Wmissing-prototypes -Wstrict-prototypes \
-	-Wno-unused-parameter -Wno-address-of-packed-member
+# WERROR=1, for the tests: a warning is an error. Compilers that we do not know have new ones.
+WARN := -Wall -Wextra -Wshadow -Wmissing-prototypes -Wstrict-prototypes \
+	-Wno-unused-parameter -Wno-address-of-packed-member $(if $(WERROR),-Werror)
 OPT ?= -O2 -g
 CFLAGS_ALL = -std=gnu11 $(OPT) $(WARN) -D_GNU_SOURCE -fno-strict-aliasing \
 	-Iuserspace/include -Iuapi -Ikmod -Iuserspace $(CFLAGS)
@@ -18,11 +22,15 @@ CFLAGS_ALL = -std=gnu11 $(OPT) $(WARN) -D_GNU_SOURCE -fno-strict-aliasing \
 # A program: progs += NAME, NAME-src := sources, NAME-lib := libraries.
 # A fragment of the build lives beside its sources.
 PREFIX ?= /usr/local
+LIBDIR ?= $(PREFIX)/lib
 progs :=
+# Those that `make install` copies. A fragment adds its own: installed-progs += NAME.
+installed-progs := pbftctl pbftd pbft-kv pbft-bench
 core-src := $(wildcard kmod/core/*.c)
 include $(wildcard userspace/*/build.mk selftests/*/build.mk scripts/*/build.mk)
+include scripts/packaging/install.mk
 
-.PHONY: all userspace modules check demo sim install modules_install \
+.PHONY: all userspace modules check quick try demo sim install uninstall modules_install \
 	dkms-install deps clean help
 .DEFAULT_GOAL := all
 
@@ -31,7 +39,10 @@ all: userspace modules test-modules
 help:
 	@echo 'make             userspace programs and pbft.ko, into $(B)/'
 	@echo 'make demo        four VMs, one replicated log, a killed primary: the main job'
-	@echo 'make check       all tests; installs what it needs; about 50 minutes'
+	@echo 'make try         four replicas on this machine, and a prompt for their store'
+	@echo 'make check       all tests; installs what it needs; ALL=1 also those that passed before'
+	@echo '                 with the same inputs; STEPS="units sim": only these'
+	@echo 'make quick       the tests to run before a commit: under three minutes'
 	@echo 'make sim         the simulator: SEEDS=N START=S REPLICAS=n'
 	@echo 'make fuzz        the fuzzers: FUZZ_TIME=seconds each (clang, libclang-rt-14-dev)'
 	@echo 'make prove       no out-of-bounds read in the wire decoders (cbmc)'
@@ -48,16 +59,28 @@ help:
 	@echo 'make check-kernels   the module on the newest kernel there is'
 	@echo 'make check-install   DKMS, signing, loading on demand'
 	@echo 'make modules     pbft.ko for KVER=$(KVER)'
-	@echo 'make install     programs, man pages and header below PREFIX=$(PREFIX)'
+	@echo 'make install     programs, libpbft, headers, Python, man pages below PREFIX=$(PREFIX)'
+	@echo 'make install-system    systemd units, completion for bash and zsh'
+	@echo 'make uninstall, make uninstall-system   remove them again'
 	@echo 'make modules_install   pbft.ko for the running kernel (or KVER=)'
 	@echo 'make dkms-install      sources for DKMS, below $(PREFIX_SRC)'
+	@echo 'make deb         Debian packages, into $(B)/deb'
 	@echo 'make deps        Debian packages that are missing'
 
 deps:
 	scripts/deps.sh
 
 check:
-	scripts/check.sh $(STEPS)
+	ALL=$(ALL) scripts/check.py $(STEPS)
+
+# In under three minutes: what to run before each commit.
+quick:
+	scripts/check.py quick
+
+try:
+	@scripts/deps.sh build
+	@$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-service)
+	@PBFT_BIN=$(B)/bin scripts/try
 
 demo:
 	scripts/deps.sh
@@ -76,6 +99,12 @@ $(foreach p,$(progs),$(eval $(call prog-rules,$(p))))
 $(B)/obj/%.o: %.c
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS_ALL) $($*-cflags) -MMD -MP -MT $@ -c -o $@ $<
+	$(if $(WERROR),,@echo $@ >>$(B)/lenient)
+
+# With WERROR, first: what was compiled without it is compiled again.
+.PHONY: strict
+strict:
+	@mkdir -p $(B) && touch $(B)/lenient && xargs rm -f <$(B)/lenient && rm $(B)/lenient
 
 userspace:
 
@@ -97,16 +126,35 @@ modules:
 VERSION := $(shell sed -n 's/^MODULE_VERSION("\(.*\)");/\1/p' kmod/main.c)
 PREFIX_SRC ?= /usr/src
 RUNNING ?= $(if $(filter command line,$(origin KVER)),$(KVER),$(shell uname -r))
-bindir = $(DESTDIR)$(PREFIX)/bin
-mandir = $(DESTDIR)$(PREFIX)/share/man
 srcdir = $(DESTDIR)$(PREFIX_SRC)/pbft-$(VERSION)
 
-install: userspace
-	install -d $(bindir) $(mandir)/man5 $(mandir)/man8 $(DESTDIR)$(PREFIX)/include/linux
-	install $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench) $(bindir)
-	install -m 644 Documentation/man/*.5 $(mandir)/man5
-	install -m 644 Documentation/man/*.8 $(mandir)/man8
-	install -m 644 uapi/linux/pbft.h $(DESTDIR)$(PREFIX)/include/linux
+# FILE:DIRECTORY, for all that `make install` copies.
+installed = $(patsubst %,$(B)/bin/%:$(PREFIX)/bin,$(installed-progs)) \
+	$(foreach s,1 3 5 8,$(patsubst %,%:$(PREFIX)/share/man/man$(s),$(wildcard Documentation/man/*.$(s)))) \
+	uapi/linux/pbft.h:$(PREFIX)/include/linux $(libpbft-installed)
+pkgconfigdir = $(DESTDIR)$(LIBDIR)/pkgconfig
+
+.PHONY: installed
+installed: $(foreach i,$(installed),$(firstword $(subst :, ,$(i))))
+
+install: installed
+	@set -e; for i in $(installed); do \
+		file=$${i%%:*} dir=$(DESTDIR)$${i#*:} mode=644; \
+		[ ! -x $$file ] || mode=755; \
+		install -D -m $$mode -t $$dir $$file; \
+	done
+	ln -sf libpbft.so.0 $(DESTDIR)$(LIBDIR)/libpbft.so
+	install -d $(pkgconfigdir)
+	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@VERSION@|$(VERSION)|' \
+		userspace/libpbft/libpbft.pc.in >$(pkgconfigdir)/libpbft.pc
+
+uninstall:
+	@for i in $(installed); do \
+		file=$${i%%:*}; rm -f $(DESTDIR)$${i#*:}/$${file##*/}; \
+	done
+	rm -f $(DESTDIR)$(LIBDIR)/libpbft.so $(pkgconfigdir)/libpbft.pc
+	[ ! -d $(DESTDIR)$(PREFIX)/include/pbft ] || \
+		rmdir --ignore-fail-on-non-empty $(DESTDIR)$(PREFIX)/include/pbft
 
 modules_install:
 	$(MAKE) modules KVER=$(RUNNING)

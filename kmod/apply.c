@@ -489,7 +489,7 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 	int err = -ENETDOWN;
 	u64 now;
 
-	core = pbft_enter(inst, &now);
+	core = pbft_lock_core(inst, &now);
 	if (!core)
 		goto out;
 	err = -EBUSY;
@@ -512,7 +512,7 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 	pbft_event_add(inst, core, PBFT_NL_EV_BOUND, 0);
 	in_place = d->in_place;
 out:
-	pbft_leave(inst);
+	pbft_unlock_and_act(inst);
 	/*
 	 * A task of the last binding may be on its way in place, and a new socket may
 	 * have the old one's number. Bottom halves are off around that: it is over
@@ -533,14 +533,14 @@ void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed)
 
 	if (READ_ONCE(inst->daemon.portid) != portid)
 		return;
-	core = pbft_enter(inst, &now);
+	core = pbft_lock_core(inst, &now);
 	/* A new socket may have been given the closed one's number, and be bound. */
 	if (core && inst->daemon.portid == portid &&
 	    (!closed || sock_flag(inst->daemon.sk, SOCK_DEAD))) {
 		sk = unbind(inst, core);
 		pbft_event_add(inst, core, PBFT_NL_EV_UNBOUND, 0);
 	}
-	pbft_leave(inst);
+	pbft_unlock_and_act(inst);
 	if (sk)
 		sock_put(sk);
 }

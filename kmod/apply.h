@@ -68,7 +68,7 @@ enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
 int pbft_recovery_ask(struct pbft_instance *inst);
 /* Under inst->lock: that is how far the daemon's recovery is. */
 void pbft_recovery_told(struct pbft_instance *inst, struct pbft_core *core,
-			const struct pbft_recovery *r);
+			const struct pbft_recovery_told *r);
 /* Under inst->lock: the binding ends, and with it what the daemon was at. */
 void pbft_recovery_lost(struct pbft_instance *inst, struct pbft_core *core);
 

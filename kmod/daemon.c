@@ -83,24 +83,21 @@ static int bind(struct sk_buff *skb, struct genl_info *info,
 	else
 		genlmsg_reply(reply, info);
 	mutex_unlock(&inst->deliver_mutex);
+	/* Closed meanwhile, by another thread: who unbinds it then may have come before us. */
+	smp_mb();
+	if (!err && sock_flag(NETLINK_CB(skb).sk, SOCK_DEAD))
+		pbft_daemon_unbind(inst, info->snd_portid, true);
 	return err ? refuse_bind(info, err) : 0;
 }
 
-int pbft_nl_bind(struct sk_buff *skb, struct genl_info *info)
+int pbft_genl_bind(struct sk_buff *skb, struct genl_info *info)
 {
-	struct pbft_net *pn = pbft_pernet(genl_info_net(info));
-	struct pbft_instance *inst;
-	int err;
+	static const struct pbft_command command = { .run = bind };
 
 	if (!info->attrs[PBFT_A_HEAD])
 		return pbft_refuse(info->extack, NULL, -EINVAL,
 				   "PBFT_A_HEAD is missing: where the application stands");
-	mutex_lock(&pn->mutex);
-	inst = pbft_nl_instance(info, &err);
-	if (inst)
-		err = bind(skb, info, inst);
-	mutex_unlock(&pn->mutex);
-	return err;
+	return pbft_genl_command(skb, info, &command);
 }
 
 /* ---- answers ---------------------------------------------------------------------- */
@@ -120,7 +117,7 @@ struct answer {
 	const struct pbft_result *results;
 	u32 count;
 	const struct pbft_fetch_progress *progress;
-	const struct pbft_recovery *recovery;
+	const struct pbft_recovery_told *recovery;
 	const struct pbft_read *read;
 	u64 since;
 };
@@ -206,7 +203,7 @@ static int answer(struct genl_info *info, const struct answer *a)
 	rcu_read_lock();
 	inst = instance_by_id(info);
 	if (inst) {
-		core = pbft_enter(inst, &now);
+		core = pbft_lock_core(inst, &now);
 		if (!core || !pbft_daemon_is(inst, info->snd_portid))
 			err = -ENOTCONN;
 		else if (inst->stopped)
@@ -215,7 +212,7 @@ static int answer(struct genl_info *info, const struct answer *a)
 			err = -ECONNRESET;
 		else
 			err = answer_core(inst, core, now, a);
-		pbft_leave(inst);
+		pbft_unlock_and_act(inst);
 		if (err == -ECONNRESET)
 			pbft_daemon_unbind(inst, info->snd_portid, false);
 	}
@@ -319,15 +316,15 @@ static void stop_for(struct genl_info *info, const char *reason)
 	rcu_read_lock();
 	inst = instance_by_id(info);
 	if (inst) {
-		core = pbft_enter(inst, &now);
+		core = pbft_lock_core(inst, &now);
 		if (core && pbft_daemon_is(inst, info->snd_portid))
 			pbft_stop(core, reason);
-		pbft_leave(inst);
+		pbft_unlock_and_act(inst);
 	}
 	rcu_read_unlock();
 }
 
-int pbft_nl_executed(struct sk_buff *skb, struct genl_info *info)
+int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info)
 {
 	struct pbft_result *results;
 	struct answer a;
@@ -365,12 +362,12 @@ static int answer_digest(struct genl_info *info, u8 cmd)
 	return answer(info, &a);
 }
 
-int pbft_nl_checkpointed(struct sk_buff *skb, struct genl_info *info)
+int pbft_genl_checkpointed(struct sk_buff *skb, struct genl_info *info)
 {
 	return answer_digest(info, PBFT_CMD_CHECKPOINTED);
 }
 
-int pbft_nl_state_installed(struct sk_buff *skb, struct genl_info *info)
+int pbft_genl_state_installed(struct sk_buff *skb, struct genl_info *info)
 {
 	return answer_digest(info, PBFT_CMD_STATE_INSTALLED);
 }
@@ -378,7 +375,7 @@ int pbft_nl_state_installed(struct sk_buff *skb, struct genl_info *info)
 /* ---- progress ------------------------------------------------------------------------ */
 
 /* For show only: what a daemon says wrongly here harms nobody, so it may go on. */
-int pbft_nl_fetch_progress(struct sk_buff *skb, struct genl_info *info)
+int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info)
 {
 	struct nlattr *done = info->attrs[PBFT_A_FETCH_DONE];
 	struct nlattr *total = info->attrs[PBFT_A_FETCH_TOTAL];
@@ -408,7 +405,7 @@ static u32 number(const struct nlattr *attr)
 }
 
 /* The policy has looked at each of them. */
-static int recovery_parse(struct genl_info *info, struct pbft_recovery *r)
+static int recovery_parse(struct genl_info *info, struct pbft_recovery_told *r)
 {
 	struct nlattr *nest = info->attrs[PBFT_A_RECOVERY];
 	struct nlattr *a[PBFT_RECOVERY_A_MAX + 1];
@@ -433,9 +430,9 @@ static int recovery_parse(struct genl_info *info, struct pbft_recovery *r)
 	return 0;
 }
 
-int pbft_nl_recovery(struct sk_buff *skb, struct genl_info *info)
+int pbft_genl_recovery(struct sk_buff *skb, struct genl_info *info)
 {
-	struct pbft_recovery r = {};
+	struct pbft_recovery_told r = {};
 	struct answer a;
 	int err;
 
@@ -455,7 +452,7 @@ int pbft_nl_recovery(struct sk_buff *skb, struct genl_info *info)
 
 /* ---- reads ------------------------------------------------------------------------- */
 
-int pbft_nl_read_done(struct sk_buff *skb, struct genl_info *info)
+int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info)
 {
 	struct nlattr *req = info->attrs[PBFT_A_REQUEST];
 	struct nlattr *since = info->attrs[PBFT_A_SINCE];
@@ -520,7 +517,7 @@ static int peer_send(struct genl_info *info, struct pbft_instance *inst)
 	return pbft_refuse(info->extack, NULL, err, "no memory for the datagram");
 }
 
-int pbft_nl_peer_send(struct sk_buff *skb, struct genl_info *info)
+int pbft_genl_peer_send(struct sk_buff *skb, struct genl_info *info)
 {
 	struct pbft_instance *inst;
 	int err;

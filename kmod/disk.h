@@ -4,13 +4,10 @@
 #define PBFT_DISK_H
 
 #include "instance.h"
-#include "core/gate.h"
-#include "core/journal.h"
+#include "core/durable.h"
 
 struct file;
 struct sk_buff;
-
-#define PBFT_TAKE_MAX	32	/* PERSISTs taken at once */
 
 struct pbft_disk {
 	/* Constant while the instance is up. */
@@ -18,25 +15,12 @@ struct pbft_disk {
 	struct list_head node;		/* of the files in use */
 	struct file *file;		/* a reference */
 	u32 mode;			/* PBFT_JOURNAL_ASYNC or _SYNC */
-	bool damaged;			/* had lost records, and was begun anew */
 	u64 replayed;
 	bool torn;
 
-	/* Under inst->lock. */
-	struct pbft_gate gate;
-	bool failed;			/* nothing passes any more */
-	bool old;			/* others had heard of more than it held */
-	struct pbft_journal_stats shown;
-
-	/* Of the work item, and of who starts and ends it. */
+	bool old;			/* others heard of more than it held; under inst->lock */
 	struct work_struct work;
-	struct pbft_journal journal;
-	struct pbft_out outs[PBFT_TAKE_MAX];
-	struct pbft_journal_io io;
-	u64 upto;			/* PERSISTs before it have been appended */
-	bool again;			/* a compaction begins with the next that is said again */
-	int io_err;			/* of the file, the first */
-	bool io_sync;			/* ... from making durable */
+	struct pbft_durable durable;
 };
 
 int pbft_journal_init(void);
@@ -52,13 +36,13 @@ int pbft_disk_open(struct pbft_instance *inst, struct file *file, u32 mode,
 		   const char **why);
 /*
  * Tell @core what is on record. Return: 1: it has resumed; 0: there is nothing,
- * or it cannot be trusted (disk->damaged), @core is of no use; -errno with a
+ * or it cannot be trusted (disk->durable.damage), @core is of no use; -errno with a
  * sentence in *@why.
  */
 int pbft_disk_replay(struct pbft_disk *disk, struct pbft_core *core,
 		     const char **why);
 /* Ready for the outputs of @core. The same returns as pbft_disk_open(). */
-int pbft_disk_start(struct pbft_disk *disk, const struct pbft_core *core,
+int pbft_disk_start(struct pbft_disk *disk, struct pbft_core *core,
 		    const char **why);
 /*
  * Nothing enters @core any more. @clean: put on record that nothing is missing;
@@ -76,25 +60,39 @@ void pbft_disk_outdated(struct pbft_instance *inst);
 /* May the core be given a message, or time? */
 static inline bool pbft_disk_ready(const struct pbft_instance *inst)
 {
-	return !inst->disk || pbft_gate_open(&inst->disk->gate);
+	return !inst->disk || pbft_durable_ready(&inst->disk->durable);
 }
 
 /* True: @out has to wait, or is never to pass; its references are taken over. */
-bool pbft_disk_holds(struct pbft_instance *inst, struct pbft_core *core,
-		     struct pbft_out *out);
+static inline bool pbft_disk_holds(struct pbft_instance *inst, struct pbft_core *core,
+				   struct pbft_out *out)
+{
+	return inst->disk && pbft_durable_holds(&inst->disk->durable, core, out);
+}
+
 /* The next that may pass now. */
-bool pbft_disk_next(struct pbft_instance *inst, struct pbft_out *out);
+static inline bool pbft_disk_next(struct pbft_instance *inst, struct pbft_out *out)
+{
+	return inst->disk && pbft_durable_next(&inst->disk->durable, out);
+}
+
+/* The daemon is gone: what waits for it is void. */
+static inline void pbft_disk_unbind(struct pbft_instance *inst)
+{
+	if (inst->disk)
+		pbft_gate_unbind(&inst->disk->durable.gate);
+}
+
 /* The outbox is empty: let the work item write what waits for it. */
 void pbft_disk_kick(struct pbft_instance *inst);
 /* Wait until what was put out so far is durable, or has failed. May sleep. */
 void pbft_disk_settle(struct pbft_instance *inst);
-/* The daemon is gone: what waits for it is void. */
-void pbft_disk_unbind(struct pbft_instance *inst);
 
 /* ---- the file (medium.c) --------------------------------------------------------- */
 
-/* Will @file do? Then it is disk->file. The same returns as pbft_disk_open(). */
-int pbft_medium_open(struct pbft_disk *disk, struct file *file, const char **why);
+/* Will @file do? Then it is disk->file, and @io. The same returns as pbft_disk_open(). */
+int pbft_medium_open(struct pbft_disk *disk, struct file *file, struct pbft_journal_io *io,
+		     const char **why);
 void pbft_medium_close(struct pbft_disk *disk);
 u64 pbft_medium_size(const struct file *file);
 

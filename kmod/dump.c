@@ -24,13 +24,13 @@ static int instance_put(struct sk_buff *skb, struct pbft_instance *inst)
 	u64 now;
 	int err;
 
-	core = pbft_enter(inst, &now);
+	core = pbft_lock_core(inst, &now);
 	pbft_state_take(inst, core, &state);
 	if (core) {
 		counters = *pbft_counters_get(core);
 		pbft_disk_show(inst, &disk);
 	}
-	pbft_leave(inst);
+	pbft_unlock_and_act(inst);
 
 	err = pbft_state_put(skb, inst, &state) ?:
 	      pbft_conf_put(skb, &inst->conf) ?:
@@ -133,7 +133,7 @@ static int nodes_put(struct sk_buff *skb, struct pbft_instance *inst,
 
 /* ---- one -------------------------------------------------------------------------- */
 
-static int get(struct genl_info *info, struct pbft_instance *inst)
+static int get(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
 	struct pbft_nodes *nodes = pbft_instance_nodes(inst);
 	unsigned long next = 0;
@@ -156,9 +156,11 @@ static int get(struct genl_info *info, struct pbft_instance *inst)
 	return genlmsg_reply(msg, info);
 }
 
-int pbft_nl_get(struct sk_buff *skb, struct genl_info *info)
+int pbft_genl_get(struct sk_buff *skb, struct genl_info *info)
 {
-	return pbft_nl_command(info, get);
+	static const struct pbft_command command = { .run = get };
+
+	return pbft_genl_command(skb, info, &command);
 }
 
 /* ---- many ------------------------------------------------------------------------- */
@@ -169,13 +171,13 @@ struct dump_at {
 	unsigned long next;	/* its node */
 	bool only;		/* this one instance */
 	bool nodes;		/* what comes before its nodes is out */
+	bool begun;		/* from here on no lock of generic netlink is held */
 };
 
 #define DUMP_AT(cb) ((struct dump_at *)(cb)->ctx)
 
-int pbft_nl_get_start(struct netlink_callback *cb)
+int pbft_genl_get_start(struct netlink_callback *cb)
 {
-	struct pbft_net *pn = pbft_pernet(sock_net(cb->skb->sk));
 	struct dump_at *at = DUMP_AT(cb);
 	struct pbft_instance *inst;
 	struct nlattr *name;
@@ -186,13 +188,13 @@ int pbft_nl_get_start(struct netlink_callback *cb)
 	name = nlmsg_find_attr(cb->nlh, GENL_HDRLEN, PBFT_A_NAME);
 	if (!name)
 		return 0;
-	mutex_lock(&pn->mutex);
+	rcu_read_lock();
 	inst = pbft_instance_find(sock_net(cb->skb->sk), nla_data(name));
 	if (inst) {
 		at->id = inst->id;
 		at->only = true;
 	}
-	mutex_unlock(&pn->mutex);
+	rcu_read_unlock();
 	return inst ? 0 : pbft_refuse(cb->extack, name, -ENOENT,
 				      "no instance has the name '%s'",
 				      (const char *)nla_data(name));
@@ -264,7 +266,28 @@ static int dump_one(struct sk_buff *skb, struct netlink_callback *cb,
 	return dump_nodes(skb, cb, inst);
 }
 
-int pbft_nl_get_dump(struct sk_buff *skb, struct netlink_callback *cb)
+/*
+ * Whoever has the mutex may wait for a disk. The first part of a dump is made within generic
+ * netlink (later.c), the others while their receiver reads. So it is an empty one then.
+ */
+static bool dump_lock(struct pbft_net *pn, struct dump_at *at)
+{
+	bool first = !at->begun;
+
+	at->begun = true;
+	if (first)
+		return mutex_trylock(&pn->mutex);
+	mutex_lock(&pn->mutex);
+	return true;
+}
+
+static int dump_nothing(struct sk_buff *skb, struct netlink_callback *cb)
+{
+	return nlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq, NLMSG_NOOP, 0,
+			 NLM_F_MULTI) ? skb->len : -EMSGSIZE;
+}
+
+int pbft_genl_get_dump(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct pbft_net *pn = pbft_pernet(sock_net(skb->sk));
 	struct dump_at *at = DUMP_AT(cb);
@@ -272,7 +295,8 @@ int pbft_nl_get_dump(struct sk_buff *skb, struct netlink_callback *cb)
 	unsigned long id;
 	int err = 0;
 
-	mutex_lock(&pn->mutex);
+	if (!dump_lock(pn, at))
+		return dump_nothing(skb, cb);
 	cb->seq = pn->generation;
 	xa_for_each_start(&pn->instances, id, inst, at->id) {
 		if (at->only && id != at->id)

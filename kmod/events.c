@@ -59,9 +59,9 @@ void pbft_event_now(struct pbft_instance *inst, enum pbft_nl_event event)
 	struct pbft_core *core;
 	u64 now;
 
-	core = pbft_enter(inst, &now);
+	core = pbft_lock_core(inst, &now);
 	pbft_event_add(inst, core, event, 0);
-	pbft_leave(inst);
+	pbft_unlock_and_act(inst);
 }
 
 static int event_send(struct pbft_instance *inst,

@@ -102,9 +102,9 @@ static int client_add(struct pbft_instance *inst, u32 id)
 	u64 now;
 	int err;
 
-	core = pbft_enter(inst, &now);
+	core = pbft_lock_core(inst, &now);
 	err = core ? pbft_client_add(core, id) : 0;
-	pbft_leave(inst);
+	pbft_unlock_and_act(inst);
 	return err;
 }
 
@@ -113,10 +113,10 @@ static void client_del(struct pbft_instance *inst, u32 id)
 	struct pbft_core *core;
 	u64 now;
 
-	core = pbft_enter(inst, &now);
+	core = pbft_lock_core(inst, &now);
 	if (core)
 		pbft_client_del(core, id);
-	pbft_leave(inst);
+	pbft_unlock_and_act(inst);
 }
 
 int pbft_instance_change_clients(struct pbft_instance *inst,
@@ -200,6 +200,7 @@ static struct pbft_core *core_make(struct pbft_instance *inst, bool genesis,
 	cfg->genesis = genesis;
 	cfg->restore = restore;
 	cfg->journal = inst->disk;
+	cfg->early = inst->disk && inst->disk->mode == PBFT_JOURNAL_SYNC;
 	cfg->random = get_random_u64();
 	core = pbft_core_create(cfg, now);
 	if (!core)
@@ -240,7 +241,7 @@ static int core_remember(struct pbft_instance *inst, const struct pbft_up *up,
 	if (!err) {
 		pbft_core_destroy(*core);
 		*why = NO_MEMORY;
-		*core = core_make(inst, up->genesis && !disk->damaged, false);
+		*core = core_make(inst, up->genesis && !disk->durable.damage, false);
 		if (!*core)
 			return -ENOMEM;
 	}
@@ -296,17 +297,17 @@ static int core_start(struct pbft_instance *inst, struct pbft_core *fresh)
 
 	spin_lock_bh(&inst->lock);
 	inst->core = fresh;
-	pbft_settled_get(fresh, &inst->settled);
+	pbft_vote_marks_get(fresh, &inst->settled);
 	inst->stopped = false;
 	inst->armed = 0;
 	spin_unlock_bh(&inst->lock);
 
-	core = pbft_enter(inst, &now);
+	core = pbft_lock_core(inst, &now);
 	if (inst->conf.service == PBFT_SERVICE_NULL)
 		err = pbft_bind(core, now, &nothing);
 	if (!err)
 		pbft_tick(core, now);
-	pbft_leave(inst);
+	pbft_unlock_and_act(inst);
 	return err;
 }
 
@@ -363,6 +364,8 @@ int pbft_instance_up(struct pbft_instance *inst, const struct pbft_up *up,
 	if (err)
 		goto out_stop;
 	inst->up = true;
+	inst->told_stranger = 0;
+	inst->told_differs = 0;
 	pbft_event_now(inst, PBFT_NL_EV_UP);
 	return 0;
 
@@ -394,19 +397,19 @@ const char *pbft_instance_down(struct pbft_instance *inst)
 	return instance_down(inst, true);
 }
 
-void pbft_instance_retire(struct pbft_instance *inst)
+void pbft_instance_hide(struct pbft_instance *inst)
 {
 	struct pbft_net *pn = pbft_pernet(inst->net);
 
-	instance_down(inst, false);
-	/* From here on nobody finds it; who has found it is waited for. */
+	pbft_socket_hide(inst);
 	xa_erase(&pn->instances, inst->id);
 	pn->generation++;
-	pbft_event_now(inst, PBFT_NL_EV_DELETED);
 }
 
 void pbft_instance_free(struct pbft_instance *inst)
 {
+	instance_down(inst, false);
+	pbft_event_now(inst, PBFT_NL_EV_DELETED);
 	pbft_events_exit(inst);
 	pbft_nodes_free(rcu_dereference_protected(inst->nodes, true));
 	free_percpu(inst->stats);

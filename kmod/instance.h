@@ -38,6 +38,7 @@ struct pbft_net {
 	struct xarray instances;	/* by id; read under RCU too */
 	u32 next_id;
 	u32 generation;		/* rises when what a dump shows is another set */
+	struct pbft_instance *hidden;	/* when the namespace goes: see main.c */
 };
 
 extern unsigned int pbft_net_id;
@@ -65,7 +66,7 @@ struct pbft_fetch_progress {
 };
 
 /* What the daemon says of its last recovery. */
-struct pbft_recovery {
+struct pbft_recovery_told {
 	u32 state;		/* enum pbft_recovery_state */
 	bool scheduled;
 	u64 seq;		/* the checkpoint it has come to */
@@ -91,7 +92,7 @@ struct pbft_daemon {
 	struct pbft_fetch_progress progress;	/* total 0: not told */
 	bool revalidate;	/* to be told that it should recover ... */
 	bool rekeyed;		/* ... that our keys are of another generation */
-	struct pbft_recovery recovery;
+	struct pbft_recovery_told recovery;
 	struct sk_buff_head peer_recv;	/* has a lock of its own, a leaf; READs, too */
 	atomic_t reads;		/* ... so many of them */
 	struct delayed_work work;
@@ -110,21 +111,24 @@ struct pbft_instance {
 	struct pbft_nodes __rcu *nodes;
 	bool up;
 	u8 key_id;		/* generation of our own keys; read anywhere */
-	struct pbft_instance *next_retired;
+	struct pbft_instance *next_hidden;
 
 	struct mutex key_mutex;
 	struct delayed_work key_work;
 
 	/* Exist while up. */
 	struct socket __rcu *sock;
+	struct socket *closing;	/* it was, and a grace period has yet to pass */
 	void * __percpu *scratch;	/* a datagram each */
 	u32 scratch_size;
+	unsigned long told_stranger;	/* bit 0: the log has a line on one */
+	unsigned long told_differs;	/* ... on this replica's settings: a bit for each */
 
 	spinlock_t lock;
 	struct pbft_core *core;	/* NULL: down */
 	bool stopped;		/* by itself; core says why */
-	struct pbft_settled settled;	/* written under lock, read by anybody */
-	u64 now;		/* when pbft_enter() was last called */
+	struct pbft_vote_marks settled;	/* written under lock, read by anybody */
+	u64 now;		/* when pbft_lock_core() was last called */
 	u64 armed;		/* when timer fires, 0: not */
 	struct hrtimer timer;
 	struct pbft_disk *disk;	/* its journal, NULL: none */
@@ -152,9 +156,10 @@ struct pbft_instance {
 struct pbft_instance *pbft_instance_new(struct net *net, const char *name,
 					const struct pbft_conf *conf,
 					struct pbft_nodes *nodes);
-/* Down as in a crash, and out of every table. To be freed a grace period later. */
-void pbft_instance_retire(struct pbft_instance *inst);
+/* Nobody finds it any more; a grace period later it can be brought down and freed. */
+void pbft_instance_hide(struct pbft_instance *inst);
 void pbft_instance_free(struct pbft_instance *inst);
+/* Under RCU, too. */
 struct pbft_instance *pbft_instance_find(struct net *net, const char *name);
 /* Publish @nodes; return the table before, which no reader sees any more. */
 struct pbft_nodes *pbft_instance_swap_nodes(struct pbft_instance *inst,
@@ -192,15 +197,15 @@ const char *pbft_instance_down(struct pbft_instance *inst);
 /* ---- calls into the core (step.c) ------------------------------------------ */
 
 /**
- * pbft_enter() - take the instance's lock, for calls into its core
+ * pbft_lock_core() - take the instance's lock, for calls into its core
  * @now: set to the time to call it with
  *
- * Return: the core, or NULL when the instance is down; pbft_leave() must
+ * Return: the core, or NULL when the instance is down; pbft_unlock_and_act() must
  * follow in both cases. Bottom halves are off in between and until the end
- * of pbft_leave(), which carries out what the core asked for.
+ * of pbft_unlock_and_act(), which carries out what the core asked for.
  */
-struct pbft_core *pbft_enter(struct pbft_instance *inst, u64 *now);
-void pbft_leave(struct pbft_instance *inst);
+struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now);
+void pbft_unlock_and_act(struct pbft_instance *inst);
 
 /* One of these is called by step.c for each thing to do, under inst->lock. */
 void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,

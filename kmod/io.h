@@ -9,6 +9,8 @@
 
 /* Bind and receive from now on. Return 0, or -errno with a sentence in *@why. */
 int pbft_socket_open(struct pbft_instance *inst, const char **why);
+/* Nobody finds it any more. Return: there is one, to be closed a grace period later. */
+bool pbft_socket_hide(struct pbft_instance *inst);
 /* When it returns, no receiver and no sender uses the socket. May sleep. */
 void pbft_socket_close(struct pbft_instance *inst);
 

@@ -13,12 +13,12 @@ void pbft_disk_show(const struct pbft_instance *inst, struct pbft_disk_now *now)
 		return;
 	now->mode = disk->mode;
 	now->replayed = disk->replayed;
-	now->stats = disk->shown;
+	now->stats = disk->durable.shown;
 	if (disk->torn)
 		now->flags |= PBFT_JF_TORN;
-	if (disk->damaged)
+	if (disk->durable.damage)
 		now->flags |= PBFT_JF_DAMAGED;
-	if (disk->failed)
+	if (disk->durable.failed)
 		now->flags |= PBFT_JF_FAILED;
 	if (disk->old)
 		now->flags |= PBFT_JF_OLD;

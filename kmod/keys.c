@@ -165,3 +165,18 @@ struct pbft_key *pbft_key_install(struct pbft_key __rcu *slots[2],
 	rcu_assign_pointer(slots[slot], key);
 	return old[slot];
 }
+
+struct pbft_key *pbft_key_retire(struct pbft_key __rcu *slots[2], u8 keep)
+{
+	struct pbft_key *old;
+	int i;
+
+	for (i = 0; i < 2; i++) {
+		old = rcu_dereference_protected(slots[i], true);
+		if (!old || old->id == keep)
+			continue;
+		rcu_assign_pointer(slots[i], NULL);
+		return old;
+	}
+	return NULL;
+}

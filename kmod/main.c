@@ -8,6 +8,8 @@
 #include "hash.h"
 #include "disk.h"
 #include "netlink.h"
+#include "reserve.h"
+#include "sleep.h"
 
 #define CREATE_TRACE_POINTS
 #include "trace.h"
@@ -26,35 +28,39 @@ static int __net_init net_init(struct net *net)
 }
 
 /*
- * Before devices go, so that no route and no socket of ours is left when they
- * do. No process is in the namespace any more: nothing new can come.
+ * No process is in the namespace any more: nothing new can come. What has found an instance,
+ * or its socket, is waited for once between this and net_exit(), for all namespaces that go.
  */
 static void __net_exit net_pre_exit(struct net *net)
 {
 	struct pbft_net *pn = pbft_pernet(net);
-	struct pbft_instance *inst, *retired = NULL;
+	struct pbft_instance *inst;
 	unsigned long id;
 
 	mutex_lock(&pn->mutex);
 	xa_for_each(&pn->instances, id, inst) {
-		pbft_instance_retire(inst);
-		inst->next_retired = retired;
-		retired = inst;
-	}
-	/* One grace period for all: other namespaces wait for us to be done. */
-	if (retired)
-		synchronize_net();
-	while (retired) {
-		inst = retired;
-		retired = inst->next_retired;
-		pbft_instance_free(inst);
+		pbft_instance_hide(inst);
+		inst->next_hidden = pn->hidden;
+		pn->hidden = inst;
 	}
 	mutex_unlock(&pn->mutex);
 }
 
+/*
+ * We are registered as a device is: the devices of the namespace are still there, and go
+ * when no socket and no route of ours is left.
+ */
 static void __net_exit net_exit(struct net *net)
 {
-	xa_destroy(&pbft_pernet(net)->instances);
+	struct pbft_net *pn = pbft_pernet(net);
+	struct pbft_instance *inst;
+
+	while (pn->hidden) {
+		inst = pn->hidden;
+		pn->hidden = inst->next_hidden;
+		pbft_instance_free(inst);
+	}
+	xa_destroy(&pn->instances);
 }
 
 static struct pernet_operations net_ops = {
@@ -95,27 +101,32 @@ static int __init pbft_init(void)
 	if (err)
 		return err;
 	err = -ENOMEM;
-	pbft_wq = alloc_workqueue("pbft", WQ_UNBOUND, 0);
+	pbft_wq = alloc_workqueue("pbft", WQ_UNBOUND | WQ_FREEZABLE, 0);
 	if (!pbft_wq)
 		goto out_hash;
 	err = pbft_journal_init();
 	if (err)
 		goto out_wq;
-	err = register_pernet_subsys(&net_ops);
+	err = register_pernet_device(&net_ops);
 	if (err)
 		goto out_journal;
 	err = netlink_register_notifier(&netlink_notifier);
 	if (err)
 		goto out_pernet;
-	err = pbft_netlink_init();
+	err = pbft_sleep_init();
 	if (err)
 		goto out_notifier;
+	err = pbft_netlink_init();
+	if (err)
+		goto out_sleep;
 	return 0;
 
+out_sleep:
+	pbft_sleep_exit();
 out_notifier:
 	netlink_unregister_notifier(&netlink_notifier);
 out_pernet:
-	unregister_pernet_subsys(&net_ops);
+	unregister_pernet_device(&net_ops);
 out_journal:
 	pbft_journal_exit();
 out_wq:
@@ -129,12 +140,14 @@ static void __exit pbft_exit(void)
 {
 	/* First whoever could make something new, then what there is. */
 	pbft_netlink_exit();
+	pbft_sleep_exit();
 	netlink_unregister_notifier(&netlink_notifier);
-	unregister_pernet_subsys(&net_ops);
+	unregister_pernet_device(&net_ops);
 	/* Keys on their way out: wait for the grace period, then for the work. */
 	rcu_barrier();
 	pbft_journal_exit();
 	destroy_workqueue(pbft_wq);
+	pbft_reserve_exit();
 	pbft_hash_exit();
 }
 

@@ -31,15 +31,6 @@ u64 pbft_medium_size(const struct file *file)
 
 /* ---- input and output ------------------------------------------------------------ */
 
-static int medium_failed(struct pbft_disk *disk, int err, bool sync)
-{
-	if (!disk->io_err) {
-		disk->io_err = err;
-		disk->io_sync = sync;
-	}
-	return err;
-}
-
 /*
  * Want of memory is no fault of the medium, and passes: nothing is lost but time, as on a
  * slow one. Return whether @n, of what began at @since, is that. It has been waited then.
@@ -64,7 +55,7 @@ static int medium_read(void *arg, u64 off, void *buf, u32 len)
 		if (try_again(n, since))
 			continue;
 		if (n <= 0)
-			return medium_failed(disk, n ?: -EIO, false);
+			return n ?: -EIO;
 		buf += n;
 		len -= n;
 	}
@@ -80,13 +71,13 @@ static int medium_write(void *arg, u64 off, const void *buf, u32 len)
 
 	/* Whoever shares the descriptor can change that at any time. */
 	if (disk->file->f_flags & (O_APPEND | O_DIRECT))
-		return medium_failed(disk, -EINVAL, false);
+		return -EINVAL;
 	while (len) {
 		n = kernel_write(disk->file, buf, len, &pos);
 		if (try_again(n, since))
 			continue;
 		if (n <= 0)
-			return medium_failed(disk, n ?: -EIO, false);
+			return n ?: -EIO;
 		buf += n;
 		len -= n;
 	}
@@ -96,9 +87,8 @@ static int medium_write(void *arg, u64 off, const void *buf, u32 len)
 static int medium_sync(void *arg)
 {
 	struct pbft_disk *disk = arg;
-	int err = vfs_fsync(disk->file, 1);
 
-	return err ? medium_failed(disk, err, true) : 0;
+	return vfs_fsync(disk->file, 1);
 }
 
 /* ---- which ones will do ------------------------------------------------------------- */
@@ -140,7 +130,8 @@ static int medium_claim(struct pbft_disk *disk, struct file *file)
 	return err;
 }
 
-int pbft_medium_open(struct pbft_disk *disk, struct file *file, const char **why)
+int pbft_medium_open(struct pbft_disk *disk, struct file *file, struct pbft_journal_io *io,
+		     const char **why)
 {
 	int err = medium_check(file, why);
 
@@ -150,10 +141,10 @@ int pbft_medium_open(struct pbft_disk *disk, struct file *file, const char **why
 	err = medium_claim(disk, file);
 	if (err)
 		return err;
-	disk->io.read = medium_read;
-	disk->io.write = medium_write;
-	disk->io.sync = medium_sync;
-	disk->io.arg = disk;
+	io->read = medium_read;
+	io->write = medium_write;
+	io->sync = medium_sync;
+	io->arg = disk;
 	return 0;
 }
 

@@ -1,119 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The generic netlink family "pbft": its table of commands, what each of them
- * accepts, and the short ones of administration. All of it needs CAP_NET_ADMIN
+ * The generic netlink family "pbft": its table of commands, and the short ones
+ * of administration. All of it needs CAP_NET_ADMIN
  * in the user namespace that owns the network namespace.
  */
 #include <linux/capability.h>
 #include <linux/file.h>
 #include <linux/mm.h>
+#include <linux/netlink.h>
 #include "apply.h"
 #include "compat.h"
 #include "netlink.h"
+#include "policy.h"
 
-#define NAME_POLICY { .type = NLA_NUL_STRING, .len = PBFT_NAME_MAX }
-
-static const struct nla_policy set_policy[PBFT_A_MAX + 1] = {
-	[PBFT_A_NAME] = NAME_POLICY,
-	[PBFT_A_CLUSTER] = { .type = NLA_U64 },
-	[PBFT_A_EPOCH] = { .type = NLA_U32 },
-	[PBFT_A_FAULTS] = { .type = NLA_U32 },
-	[PBFT_A_SELF] = { .type = NLA_U32 },
-	[PBFT_A_PRIVATE_KEY] = NLA_POLICY_EXACT_LEN(PBFT_KEY_LEN),
-	[PBFT_A_MAC] = { .type = NLA_NUL_STRING, .len = PBFT_MAC_NAME_MAX },
-	[PBFT_A_MTU] = { .type = NLA_U32 },
-	[PBFT_A_CHECKPOINT_INTERVAL] = { .type = NLA_U32 },
-	[PBFT_A_WINDOW] = { .type = NLA_U32 },
-	[PBFT_A_PIPELINE] = { .type = NLA_U32 },
-	[PBFT_A_BATCH_MAX] = { .type = NLA_U32 },
-	[PBFT_A_BATCH_BYTES] = { .type = NLA_U32 },
-	[PBFT_A_INLINE_MAX] = { .type = NLA_U32 },
-	[PBFT_A_TIMEOUT] = { .type = NLA_U64 },
-	[PBFT_A_TIMEOUT_MAX] = { .type = NLA_U64 },
-	[PBFT_A_STATUS_INTERVAL] = { .type = NLA_U64 },
-	[PBFT_A_HEARTBEAT] = { .type = NLA_U64 },
-	[PBFT_A_CLOCK_SKEW] = { .type = NLA_U64 },
-	[PBFT_A_REPLICA] = { .type = NLA_NESTED },
-	[PBFT_A_CLIENT] = { .type = NLA_NESTED },
-	[PBFT_A_SERVICE] = { .type = NLA_U32 },
-	[PBFT_A_NULL_REPLY] = { .type = NLA_U32 },
-	[PBFT_A_KEY_ID] = { .type = NLA_U8 },
-	[PBFT_A_RECOVERY_INTERVAL] = { .type = NLA_U64 },
-	[PBFT_A_READ_ONLY] = { .type = NLA_U32 },
-};
-
-static const struct nla_policy name_policy[PBFT_A_NAME + 1] = {
-	[PBFT_A_NAME] = NAME_POLICY,
-};
-
-static const struct nla_policy up_policy[PBFT_A_JOURNAL_MODE + 1] = {
-	[PBFT_A_NAME] = NAME_POLICY,
-	[PBFT_A_GENESIS] = { .type = NLA_FLAG },
-	[PBFT_A_JOURNAL_FD] = { .type = NLA_U32 },
-	[PBFT_A_JOURNAL_MODE] = NLA_POLICY_MAX(NLA_U32, PBFT_JOURNAL_SYNC),
-};
-
-static const struct nla_policy set_key_policy[PBFT_A_KEY_ID + 1] = {
-	[PBFT_A_NAME] = NAME_POLICY,
-	[PBFT_A_KEY_ID] = { .type = NLA_U8 },
-};
-
-static const struct nla_policy bind_policy[PBFT_A_TENTATIVE + 1] = {
-	[PBFT_A_NAME] = NAME_POLICY,
-	[PBFT_A_HEAD] = NLA_POLICY_EXACT_LEN(sizeof(struct pbft_nl_head)),
-	[PBFT_A_TENTATIVE] = { .type = NLA_FLAG },
-};
-
-static const struct nla_policy executed_policy[PBFT_A_RESULT + 1] = {
-	[PBFT_A_ID] = { .type = NLA_U32 },
-	[PBFT_A_SEQ] = { .type = NLA_U64 },
-	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(sizeof(struct pbft_nl_result)),
-};
-
-static const struct nla_policy digest_policy[PBFT_A_DIGEST + 1] = {
-	[PBFT_A_ID] = { .type = NLA_U32 },
-	[PBFT_A_SEQ] = { .type = NLA_U64 },
-	[PBFT_A_DIGEST] = NLA_POLICY_EXACT_LEN(PBFT_DIGEST_LEN),
-};
-
-static const struct nla_policy peer_send_policy[PBFT_A_DATA + 1] = {
-	[PBFT_A_ID] = { .type = NLA_U32 },
-	[PBFT_A_PEER_ID] = { .type = NLA_U32 },
-	[PBFT_A_DATA] = { .type = NLA_BINARY, .len = PBFT_MTU_MAX },
-};
-
-static const struct nla_policy progress_policy[PBFT_A_FETCH_TOTAL + 1] = {
-	[PBFT_A_ID] = { .type = NLA_U32 },
-	[PBFT_A_SEQ] = { .type = NLA_U64 },
-	[PBFT_A_FETCH_DONE] = { .type = NLA_U64 },
-	[PBFT_A_FETCH_TOTAL] = { .type = NLA_U64 },
-};
-
-static const struct nla_policy recovery_nest_policy[PBFT_RECOVERY_A_REPAIRED + 1] = {
-	[PBFT_RECOVERY_A_STATE] = NLA_POLICY_RANGE(NLA_U32, PBFT_RECOVERY_RUNNING,
-						   PBFT_RECOVERY_GIVEN_UP),
-	[PBFT_RECOVERY_A_SCHEDULED] = { .type = NLA_FLAG },
-	[PBFT_RECOVERY_A_TOTAL] = { .type = NLA_U32 },
-	[PBFT_RECOVERY_A_CHECKED] = { .type = NLA_U32 },
-	[PBFT_RECOVERY_A_DAMAGED] = { .type = NLA_U32 },
-	[PBFT_RECOVERY_A_REPAIRED] = { .type = NLA_U32 },
-};
-
-static const struct nla_policy recovery_policy[PBFT_A_RECOVERY + 1] = {
-	[PBFT_A_ID] = { .type = NLA_U32 },
-	[PBFT_A_SEQ] = { .type = NLA_U64 },
-	[PBFT_A_RECOVERY] = NLA_POLICY_NESTED(recovery_nest_policy),
-};
-
-static const struct nla_policy read_done_policy[PBFT_A_SINCE + 1] = {
-	[PBFT_A_ID] = { .type = NLA_U32 },
-	[PBFT_A_SEQ] = { .type = NLA_U64 },
-	[PBFT_A_REQUEST] = NLA_POLICY_EXACT_LEN(sizeof(struct pbft_nl_request)),
-	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(sizeof(struct pbft_nl_result)),
-	[PBFT_A_SINCE] = { .type = NLA_U64 },
-};
-
-struct pbft_instance *pbft_nl_instance(struct genl_info *info, int *err)
+struct pbft_instance *pbft_genl_instance(struct genl_info *info, int *err)
 {
 	struct nlattr *name = info->attrs[PBFT_A_NAME];
 	struct pbft_instance *inst;
@@ -133,9 +33,9 @@ struct pbft_instance *pbft_nl_instance(struct genl_info *info, int *err)
 
 /* ---- commands of administration ------------------------------------------------ */
 
-static int do_del(struct genl_info *info, struct pbft_instance *inst)
+static int do_del(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
-	pbft_instance_retire(inst);
+	pbft_instance_hide(inst);
 	synchronize_net();
 	pbft_instance_free(inst);
 	return 0;
@@ -165,20 +65,23 @@ static int journal_get(struct genl_info *info, struct pbft_up *up)
 	return 0;
 }
 
-static int do_up(struct genl_info *info, struct pbft_instance *inst)
+/*
+ * What clients send is kept in memory that no control group is charged for; and going down
+ * waits for the journal, which may be a file that its owner stalls, as with FUSE, while others
+ * wait for a namespace to go.
+ */
+static int may_not_up(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
+{
+	return pbft_refuse(info->extack, NULL, -EPERM,
+			   "bringing an instance up needs CAP_NET_ADMIN in the initial user namespace");
+}
+
+static int do_up(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
 	struct pbft_up up = { .genesis = info->attrs[PBFT_A_GENESIS] };
 	const char *why;
 	int err;
 
-	/*
-	 * What clients send is kept in memory that no control group is charged for; and going
-	 * down waits for the journal, which may be a file that its owner stalls, as with FUSE,
-	 * while others wait for a namespace to go.
-	 */
-	if (!capable(CAP_NET_ADMIN))
-		return pbft_refuse(info->extack, NULL, -EPERM,
-				   "bringing an instance up needs CAP_NET_ADMIN in the initial user namespace");
 	if (inst->up)
 		return pbft_refuse(info->extack, NULL, -EALREADY,
 				   "the instance is up already");
@@ -191,7 +94,7 @@ static int do_up(struct genl_info *info, struct pbft_instance *inst)
 	return err ? pbft_refuse_text(info->extack, NULL, err, why) : 0;
 }
 
-static int do_down(struct genl_info *info, struct pbft_instance *inst)
+static int do_down(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
 	const char *why;
 
@@ -202,7 +105,7 @@ static int do_down(struct genl_info *info, struct pbft_instance *inst)
 	return why ? pbft_refuse(info->extack, NULL, -EIO, "it is down, but %s", why) : 0;
 }
 
-static int do_set_key(struct genl_info *info, struct pbft_instance *inst)
+static int do_set_key(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
 	struct nlattr *attr = info->attrs[PBFT_A_KEY_ID];
 	u32 peer;
@@ -233,7 +136,7 @@ static int do_set_key(struct genl_info *info, struct pbft_instance *inst)
 	return 0;
 }
 
-static int do_recover(struct genl_info *info, struct pbft_instance *inst)
+static int do_recover(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
 	int err;
 
@@ -258,79 +161,125 @@ static int do_recover(struct genl_info *info, struct pbft_instance *inst)
 	return err;
 }
 
-int pbft_nl_command(struct genl_info *info, pbft_nl_command_fn command)
+/* Under pbft_net.mutex. */
+static int command_run(struct sk_buff *skb, struct genl_info *info,
+		       const struct pbft_command *command)
+{
+	struct pbft_instance *inst = NULL;
+	int err;
+
+	if (!command->creates) {
+		inst = pbft_genl_instance(info, &err);
+		if (!inst)
+			return err;
+	}
+	return command->run(skb, info, inst);
+}
+
+int pbft_command_run(struct sk_buff *skb, struct genl_info *info,
+		     const struct pbft_command *command)
 {
 	struct pbft_net *pn = pbft_pernet(genl_info_net(info));
-	struct pbft_instance *inst;
 	int err;
 
 	mutex_lock(&pn->mutex);
-	inst = pbft_nl_instance(info, &err);
-	if (inst)
-		err = command(info, inst);
+	err = command_run(skb, info, command);
 	mutex_unlock(&pn->mutex);
 	return err;
 }
 
+int pbft_genl_command(struct sk_buff *skb, struct genl_info *info,
+		    const struct pbft_command *command)
+{
+	struct pbft_net *pn = pbft_pernet(genl_info_net(info));
+	int err;
+
+	/* whoever has the mutex may wait for a disk */
+	if (!command->waits && mutex_trylock(&pn->mutex)) {
+		err = command_run(skb, info, command);
+		mutex_unlock(&pn->mutex);
+		return err;
+	}
+	if (pbft_command_later(skb, info, command))
+		return -EINTR;	/* to netlink: the answer comes from elsewhere */
+	return pbft_command_run(skb, info, command);
+}
+
 static int nl_del(struct sk_buff *skb, struct genl_info *info)
 {
-	return pbft_nl_command(info, do_del);
+	static const struct pbft_command del = { .run = do_del, .waits = true };
+
+	return pbft_genl_command(skb, info, &del);
 }
 
 static int nl_up(struct sk_buff *skb, struct genl_info *info)
 {
-	return pbft_nl_command(info, do_up);
+	static const struct pbft_command up = { .run = do_up, .waits = true };
+	static const struct pbft_command refuse = { .run = may_not_up };
+
+	/* of whoever opened the socket, too: it may have been passed on */
+	return pbft_genl_command(skb, info, netlink_capable(skb, CAP_NET_ADMIN) ? &up : &refuse);
 }
 
 static int nl_down(struct sk_buff *skb, struct genl_info *info)
 {
-	return pbft_nl_command(info, do_down);
+	static const struct pbft_command down = { .run = do_down, .waits = true };
+
+	return pbft_genl_command(skb, info, &down);
 }
 
 static int nl_set_key(struct sk_buff *skb, struct genl_info *info)
 {
-	return pbft_nl_command(info, do_set_key);
+	static const struct pbft_command set_key = { .run = do_set_key };
+
+	return pbft_genl_command(skb, info, &set_key);
 }
 
 static int nl_recover(struct sk_buff *skb, struct genl_info *info)
 {
-	return pbft_nl_command(info, do_recover);
+	static const struct pbft_command recover = { .run = do_recover };
+
+	return pbft_genl_command(skb, info, &recover);
 }
 
 /* ---- the family -------------------------------------------------------------------- */
 
-#define OP(_cmd, _doit, _policy) { \
-	.cmd = _cmd, \
+/* What each accepts stands in policy.c. */
+#define ACCEPTS(_name) \
 	.flags = GENL_UNS_ADMIN_PERM, \
-	.doit = _doit, \
-	.policy = _policy, \
-	.maxattr = ARRAY_SIZE(_policy) - 1, \
-}
+	.policy = pbft_##_name##_policy, \
+	.maxattr = ARRAY_SIZE(pbft_##_name##_policy) - 1
 
 static const struct genl_ops ops[] = {
-	OP(PBFT_CMD_SET, pbft_nl_set, set_policy),
+	{ .cmd = PBFT_CMD_SET, .doit = pbft_genl_set, ACCEPTS(set) },
 	{
 		.cmd = PBFT_CMD_GET,
-		.flags = GENL_UNS_ADMIN_PERM,
-		.doit = pbft_nl_get,
-		.start = pbft_nl_get_start,
-		.dumpit = pbft_nl_get_dump,
-		.policy = name_policy,
-		.maxattr = ARRAY_SIZE(name_policy) - 1,
+		.doit = pbft_genl_get,
+		.start = pbft_genl_get_start,
+		.dumpit = pbft_genl_get_dump,
+		ACCEPTS(get),
 	},
-	OP(PBFT_CMD_DEL, nl_del, name_policy),
-	OP(PBFT_CMD_UP, nl_up, up_policy),
-	OP(PBFT_CMD_DOWN, nl_down, name_policy),
-	OP(PBFT_CMD_SET_KEY, nl_set_key, set_key_policy),
-	OP(PBFT_CMD_BIND, pbft_nl_bind, bind_policy),
-	OP(PBFT_CMD_EXECUTED, pbft_nl_executed, executed_policy),
-	OP(PBFT_CMD_CHECKPOINTED, pbft_nl_checkpointed, digest_policy),
-	OP(PBFT_CMD_STATE_INSTALLED, pbft_nl_state_installed, digest_policy),
-	OP(PBFT_CMD_PEER_SEND, pbft_nl_peer_send, peer_send_policy),
-	OP(PBFT_CMD_FETCH_PROGRESS, pbft_nl_fetch_progress, progress_policy),
-	OP(PBFT_CMD_RECOVER, nl_recover, name_policy),
-	OP(PBFT_CMD_RECOVERY, pbft_nl_recovery, recovery_policy),
-	OP(PBFT_CMD_READ_DONE, pbft_nl_read_done, read_done_policy),
+	{ .cmd = PBFT_CMD_DEL, .doit = nl_del, ACCEPTS(del) },
+	{ .cmd = PBFT_CMD_UP, .doit = nl_up, ACCEPTS(up) },
+	{ .cmd = PBFT_CMD_DOWN, .doit = nl_down, ACCEPTS(down) },
+	{ .cmd = PBFT_CMD_SET_KEY, .doit = nl_set_key, ACCEPTS(set_key) },
+	{ .cmd = PBFT_CMD_BIND, .doit = pbft_genl_bind, ACCEPTS(bind) },
+	{ .cmd = PBFT_CMD_EXECUTED, .doit = pbft_genl_executed, ACCEPTS(executed) },
+	{ .cmd = PBFT_CMD_CHECKPOINTED, .doit = pbft_genl_checkpointed, ACCEPTS(checkpointed) },
+	{
+		.cmd = PBFT_CMD_STATE_INSTALLED,
+		.doit = pbft_genl_state_installed,
+		ACCEPTS(state_installed),
+	},
+	{ .cmd = PBFT_CMD_PEER_SEND, .doit = pbft_genl_peer_send, ACCEPTS(peer_send) },
+	{
+		.cmd = PBFT_CMD_FETCH_PROGRESS,
+		.doit = pbft_genl_fetch_progress,
+		ACCEPTS(fetch_progress),
+	},
+	{ .cmd = PBFT_CMD_RECOVER, .doit = nl_recover, ACCEPTS(recover) },
+	{ .cmd = PBFT_CMD_RECOVERY, .doit = pbft_genl_recovery, ACCEPTS(recovery_told) },
+	{ .cmd = PBFT_CMD_READ_DONE, .doit = pbft_genl_read_done, ACCEPTS(read_done) },
 };
 
 static const struct genl_multicast_group groups[] = {

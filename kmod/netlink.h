@@ -24,30 +24,42 @@ int pbft_refuse_text(struct netlink_ext_ack *extack, const struct nlattr *attr,
 		     int err, const char *text);
 
 /* PBFT_A_NAME names this instance; NULL when refused. Under pbft_net.mutex. */
-struct pbft_instance *pbft_nl_instance(struct genl_info *info, int *err);
+struct pbft_instance *pbft_genl_instance(struct genl_info *info, int *err);
 
-typedef int (*pbft_nl_command_fn)(struct genl_info *info, struct pbft_instance *inst);
+/* One of administration. @inst: the instance of PBFT_A_NAME; pbft_net.mutex is held. */
+struct pbft_command {
+	int (*run)(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst);
+	bool creates;	/* finds the instance itself: it may be new */
+	bool waits;	/* for a disk */
+};
 
-/* @command has the instance of PBFT_A_NAME, and pbft_net.mutex is held. */
-int pbft_nl_command(struct genl_info *info, pbft_nl_command_fn command);
+/* From a handler, whose result is what this returns. */
+int pbft_genl_command(struct sk_buff *skb, struct genl_info *info,
+		    const struct pbft_command *command);
+/* Run it, and wait as long as that takes. */
+int pbft_command_run(struct sk_buff *skb, struct genl_info *info,
+		     const struct pbft_command *command);
+/* Run and answer it outside of generic netlink (later.c). False: that cannot be. */
+bool pbft_command_later(struct sk_buff *skb, struct genl_info *info,
+			const struct pbft_command *command);
 
 /* netlink.c: administration; setup.c: configuration */
-int pbft_nl_set(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_set(struct sk_buff *skb, struct genl_info *info);
 
 /* daemon.c: what a daemon says */
-int pbft_nl_bind(struct sk_buff *skb, struct genl_info *info);
-int pbft_nl_executed(struct sk_buff *skb, struct genl_info *info);
-int pbft_nl_checkpointed(struct sk_buff *skb, struct genl_info *info);
-int pbft_nl_state_installed(struct sk_buff *skb, struct genl_info *info);
-int pbft_nl_peer_send(struct sk_buff *skb, struct genl_info *info);
-int pbft_nl_fetch_progress(struct sk_buff *skb, struct genl_info *info);
-int pbft_nl_recovery(struct sk_buff *skb, struct genl_info *info);
-int pbft_nl_read_done(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_bind(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_checkpointed(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_state_installed(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_peer_send(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_recovery(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info);
 
 /* dump.c: GET */
-int pbft_nl_get(struct sk_buff *skb, struct genl_info *info);
-int pbft_nl_get_start(struct netlink_callback *cb);
-int pbft_nl_get_dump(struct sk_buff *skb, struct netlink_callback *cb);
+int pbft_genl_get(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_get_start(struct netlink_callback *cb);
+int pbft_genl_get_dump(struct sk_buff *skb, struct netlink_callback *cb);
 
 /* ---- status.c: attributes that GET and EVENT share ----------------------- */
 
@@ -56,8 +68,9 @@ struct pbft_state_now {
 	u8 key_id;
 	bool genesis;
 	struct pbft_status st;	/* zero when down */
+	struct pbft_difference differs;	/* no setting: none is known */
 	struct pbft_fetch_progress progress;	/* of st.fetch_target; total 0: not told */
-	struct pbft_recovery recovery;
+	struct pbft_recovery_told recovery;
 };
 
 /* With @core (not NULL: the instance is up) under inst->lock. */
@@ -66,7 +79,7 @@ void pbft_state_take(const struct pbft_instance *inst,
 int pbft_state_put(struct sk_buff *skb, const struct pbft_instance *inst,
 		   const struct pbft_state_now *now);
 
-static inline struct pbft_nl_head pbft_nl_head_of(const struct pbft_log_head *h)
+static inline struct pbft_nl_head pbft_genl_head_of(const struct pbft_log_head *h)
 {
 	struct pbft_nl_head head = { .seq = h->seq, .time = h->time };
 

@@ -129,6 +129,9 @@ struct pbft_key *pbft_key_find(struct pbft_key __rcu * const slots[2], u8 id);
 struct pbft_key *pbft_key_install(struct pbft_key __rcu *slots[2],
 				  struct pbft_key *key, u8 keep);
 
+/* Empty the slot that does not hold generation @keep. Return its key, as above, or NULL. */
+struct pbft_key *pbft_key_retire(struct pbft_key __rcu *slots[2], u8 keep);
+
 /*
  * Generations only rise, or a packet from long ago would be the latest: those after 255 take
  * another epoch.

@@ -13,6 +13,7 @@
 #include "apply.h"
 #include "io.h"
 #include "disk.h"
+#include "sleep.h"
 #include "trace.h"
 
 void pbft_drop(struct pbft_instance *inst, struct pbft_peer *peer, u32 sender,
@@ -142,14 +143,14 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 		pkt.data = copy->data;
 	}
 	trace_rx(inst, rx);
-	core = pbft_enter(inst, &now);
+	core = pbft_lock_core(inst, &now);
 	if (!core || inst->stopped)
 		drop = PBFT_DROP_STOPPED;
 	else if (!pbft_disk_ready(inst))
 		drop = PBFT_DROP_JOURNAL;
 	else
 		pbft_step(core, now, &pkt, &verdict);
-	pbft_leave(inst);
+	pbft_unlock_and_act(inst);
 	pbft_buf_put(copy);
 	return drop;
 }
@@ -346,12 +347,37 @@ static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx)
 	return skb_copy_bits(skb, 0, copy, skb->len) ? PBFT_DROP_LENGTH : PBFT_OK;
 }
 
+/*
+ * Somebody speaks to us and is not heard, maybe for a mistake in its configuration or ours.
+ * Anybody could make that up: one line while the instance is up, and no more.
+ */
+static void tell_stranger(struct pbft_instance *inst, const struct pbft_rx *rx,
+			  enum pbft_drop drop)
+{
+	const struct pbft_hdr *h = (const void *)rx->data;
+
+	if ((drop != PBFT_DROP_EPOCH && drop != PBFT_DROP_CLUSTER) ||
+	    test_and_set_bit(0, &inst->told_stranger))
+		return;
+	if (drop == PBFT_DROP_EPOCH)
+		pr_warn("instance %s: node %u has epoch %u, this one %u, and is not heard: all nodes must have the same\n",
+			inst->name, le32_to_cpu(h->sender), le32_to_cpu(h->epoch), inst->wire.epoch);
+	else
+		pr_warn("instance %s: node %u belongs to cluster %#llx, this one to %#llx, and is not heard\n",
+			inst->name, le32_to_cpu(h->sender), le64_to_cpu(h->cluster),
+			inst->wire.cluster);
+}
+
 void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb)
 {
 	struct pbft_rx rx = { .skb = skb };
 	enum pbft_drop drop = PBFT_DROP_SHORT;
 
 	pbft_count(inst, PBFT_STAT_RX_PACKETS);
+	if (unlikely(READ_ONCE(pbft_asleep))) {
+		drop = PBFT_DROP_STOPPED;
+		goto out;
+	}
 	if (unlikely(!pskb_may_pull(skb, sizeof(struct udphdr))))
 		goto out;
 	__skb_pull(skb, sizeof(struct udphdr));
@@ -366,6 +392,8 @@ void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb)
 	else if (drop == PBFT_DROP_KEY &&
 		 pbft_key_worth_learning(rx.peer, rx.head.key_id))
 		drop = pbft_queue_add(inst, &rx, PBFT_QUEUED_UNKNOWN_KEY);
+	else
+		tell_stranger(inst, &rx, drop);
 out:
 	if (drop != PBFT_OK)
 		count_drop(inst, &rx, drop);

@@ -27,9 +27,9 @@ void pbft_recovery_lost(struct pbft_instance *inst, struct pbft_core *core)
 }
 
 void pbft_recovery_told(struct pbft_instance *inst, struct pbft_core *core,
-			const struct pbft_recovery *r)
+			const struct pbft_recovery_told *r)
 {
-	struct pbft_recovery *was = &inst->daemon.recovery;
+	struct pbft_recovery_told *was = &inst->daemon.recovery;
 	bool ran = was->state == PBFT_RECOVERY_RUNNING;
 
 	*was = *r;
@@ -41,13 +41,13 @@ void pbft_recovery_told(struct pbft_instance *inst, struct pbft_core *core,
 
 int pbft_recovery_ask(struct pbft_instance *inst)
 {
-	static const struct pbft_recovery begun = { .state = PBFT_RECOVERY_RUNNING };
+	static const struct pbft_recovery_told begun = { .state = PBFT_RECOVERY_RUNNING };
 	struct pbft_daemon *d = &inst->daemon;
 	struct pbft_core *core;
 	int err = 0;
 	u64 now;
 
-	core = pbft_enter(inst, &now);
+	core = pbft_lock_core(inst, &now);
 	if (!core)
 		err = -ENETDOWN;
 	else if (inst->stopped)
@@ -62,6 +62,6 @@ int pbft_recovery_ask(struct pbft_instance *inst)
 		d->revalidate = true;
 		queue_delayed_work(pbft_wq, &d->work, 0);
 	}
-	pbft_leave(inst);
+	pbft_unlock_and_act(inst);
 	return err;
 }

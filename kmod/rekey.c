@@ -78,6 +78,17 @@ bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 	return true;
 }
 
+/* None follows the last generation, and the one before ends like any other. */
+static void end_others(struct pbft_instance *inst, struct pbft_peer *peer, u8 keep)
+{
+	struct pbft_key *old;
+
+	mutex_lock(&inst->key_mutex);
+	old = pbft_key_retire(peer->rx, keep);
+	mutex_unlock(&inst->key_mutex);
+	pbft_key_free_rcu(old);
+}
+
 static void prepare_next(struct pbft_instance *inst, struct pbft_peer *peer)
 {
 	u8 gen = READ_ONCE(peer->rx_gen);
@@ -86,8 +97,10 @@ static void prepare_next(struct pbft_instance *inst, struct pbft_peer *peer)
 	if (!peer->derived || !READ_ONCE(peer->rx_moved))
 		return;
 	WRITE_ONCE(peer->rx_moved, false);
-	if (gen == U8_MAX)
-		return;		/* none follows, and the one before is as good as the last */
+	if (gen == U8_MAX) {
+		end_others(inst, peer, gen);
+		return;
+	}
 	key = pbft_derive_key(peer, &inst->conf.self, gen + 1, false);
 	if (IS_ERR(key)) {
 		/* Short of memory: the old generation lives on until next time. */

@@ -10,16 +10,8 @@
 #include <linux/slab.h>
 #include <net/ipv6.h>
 #include "netlink.h"
+#include "policy.h"
 #include "setup.h"
-
-static const struct nla_policy node_policy[PBFT_NODE_A_MAX + 1] = {
-	[PBFT_NODE_A_ID] = { .type = NLA_U32 },
-	[PBFT_NODE_A_PUBLIC_KEY] = NLA_POLICY_EXACT_LEN(PBFT_KEY_LEN),
-	[PBFT_NODE_A_ENDPOINT] = NLA_POLICY_MIN_LEN(sizeof(struct sockaddr_in)),
-	[PBFT_NODE_A_KEY_TX] = NLA_POLICY_EXACT_LEN(PBFT_KEY_LEN),
-	[PBFT_NODE_A_KEY_RX] = NLA_POLICY_EXACT_LEN(PBFT_KEY_LEN),
-	[PBFT_NODE_A_KEY_ID] = { .type = NLA_U8 },
-};
 
 /* One node as the message has it. */
 struct node_spec {
@@ -266,8 +258,8 @@ static int node_parse(struct pbft_setup *s, const struct nlattr *attr,
 	memset(node, 0, sizeof(*node));
 	node->attr = attr;
 	node->replica = nla_type(attr) == PBFT_A_REPLICA;
-	err = nla_parse_nested(node->a, PBFT_NODE_A_MAX, attr, node_policy,
-			       extack);
+	err = nla_parse_nested(node->a, ARRAY_SIZE(pbft_node_policy) - 1, attr,
+			       pbft_node_policy, extack);
 	if (err)
 		return err;
 	if (!node->a[PBFT_NODE_A_ID])

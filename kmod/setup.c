@@ -201,9 +201,8 @@ static int set(struct pbft_setup *s, const char *name)
 	return err;
 }
 
-static int nl_set(struct genl_info *info)
+static int set_named(struct genl_info *info)
 {
-	struct pbft_net *pn = pbft_pernet(genl_info_net(info));
 	struct nlattr *attr = info->attrs[PBFT_A_NAME];
 	struct pbft_setup *s;
 	int err;
@@ -216,9 +215,7 @@ static int nl_set(struct genl_info *info)
 	if (!s)
 		return -ENOMEM;
 	s->info = info;
-	mutex_lock(&pn->mutex);
 	err = set(s, nla_data(attr));
-	mutex_unlock(&pn->mutex);
 	kfree(s);
 	return err;
 }
@@ -247,10 +244,17 @@ static void wipe_keys(struct genl_info *info)
 	}
 }
 
-int pbft_nl_set(struct sk_buff *skb, struct genl_info *info)
+static int do_set(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
-	int err = nl_set(info);
+	int err = set_named(info);
 
 	wipe_keys(info);
 	return err;
+}
+
+int pbft_genl_set(struct sk_buff *skb, struct genl_info *info)
+{
+	static const struct pbft_command command = { .run = do_set, .creates = true };
+
+	return pbft_genl_command(skb, info, &command);
 }

@@ -88,18 +88,26 @@ int pbft_socket_open(struct pbft_instance *inst, const char **why)
 	return 0;
 }
 
-void pbft_socket_close(struct pbft_instance *inst)
+bool pbft_socket_hide(struct pbft_instance *inst)
 {
 	struct socket *sock = rcu_dereference_protected(inst->sock, true);
 
 	if (!sock)
-		return;
-	/* First senders: after the grace period nobody has the pointer. */
+		return false;
+	inst->closing = sock;
+	/* Senders have the pointer, receivers found the instance by the socket. */
 	RCU_INIT_POINTER(inst->sock, NULL);
 	rcu_assign_sk_user_data(sock->sk, NULL);
-	synchronize_net();
-	/* ... and receivers, who found the instance by the socket. */
-	pbft_compat_tunnel_release(sock);
+	return true;
+}
+
+void pbft_socket_close(struct pbft_instance *inst)
+{
+	if (pbft_socket_hide(inst))
+		synchronize_net();
+	if (inst->closing)
+		pbft_compat_tunnel_release(inst->closing);
+	inst->closing = NULL;
 }
 
 struct sk_buff *pbft_skb_alloc(u32 len)

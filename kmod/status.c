@@ -12,6 +12,7 @@ void pbft_state_take(const struct pbft_instance *inst,
 		return;
 	now->recovery = inst->daemon.recovery;
 	pbft_status_get(core, &now->st);
+	pbft_differs(core, &now->differs);
 	now->state = now->st.stopped ? PBFT_STATE_STOPPED : PBFT_STATE_UP;
 	now->genesis = inst->conf.core.genesis;
 	/* the daemon may not have heard yet that it is another state by now */
@@ -46,7 +47,7 @@ static int put_u64(struct sk_buff *skb, int attr, u64 value)
 static int running_put(struct sk_buff *skb, const struct pbft_state_now *now)
 {
 	const struct pbft_status *st = &now->st;
-	struct pbft_nl_head head = pbft_nl_head_of(&st->head);
+	struct pbft_nl_head head = pbft_genl_head_of(&st->head);
 
 	if (put_u64(skb, PBFT_A_VIEW, st->view) ||
 	    nla_put_u32(skb, PBFT_A_PRIMARY, st->primary) ||
@@ -73,7 +74,7 @@ static int running_put(struct sk_buff *skb, const struct pbft_state_now *now)
 	return 0;
 }
 
-static int recovery_put(struct sk_buff *skb, const struct pbft_recovery *r)
+static int recovery_put(struct sk_buff *skb, const struct pbft_recovery_told *r)
 {
 	struct nlattr *nest;
 
@@ -95,6 +96,17 @@ static int recovery_put(struct sk_buff *skb, const struct pbft_recovery *r)
 	return 0;
 }
 
+static int differs_put(struct sk_buff *skb, const struct pbft_difference *d)
+{
+	char text[96];
+
+	if (!d->setting)
+		return 0;
+	snprintf(text, sizeof(text), "replica %u has %s = %llu, this one %llu", d->peer,
+		 d->setting, d->theirs, d->ours);
+	return nla_put_string(skb, PBFT_A_DIFFERS, text);
+}
+
 int pbft_state_put(struct sk_buff *skb, const struct pbft_instance *inst,
 		   const struct pbft_state_now *now)
 {
@@ -110,5 +122,6 @@ int pbft_state_put(struct sk_buff *skb, const struct pbft_instance *inst,
 	if (now->st.reason &&
 	    nla_put_string(skb, PBFT_A_REASON, now->st.reason))
 		return -EMSGSIZE;
-	return running_put(skb, now) ?: recovery_put(skb, &now->recovery);
+	return running_put(skb, now) ?: differs_put(skb, &now->differs) ?:
+	       recovery_put(skb, &now->recovery);
 }

@@ -13,7 +13,7 @@
 #include "disk.h"
 #include "trace.h"
 
-#define SENDS_ON_STACK	12
+#define SENDS_ON_STACK	10
 #define SENDS_PER_CHUNK	64
 #define OUTS_AT_ONCE	4
 
@@ -74,6 +74,16 @@ static void take_send(struct pbft_instance *inst, struct send_list *list,
 	out->buf = NULL;	/* the reference has passed on */
 }
 
+/* Who lies could have other settings in each STATUS: one line for each, while we are up. */
+static void tell_difference(struct pbft_instance *inst, const struct pbft_core *core)
+{
+	struct pbft_difference d;
+
+	if (pbft_differs(core, &d) && !test_and_set_bit(d.peer, &inst->told_differs))
+		pr_warn("instance %s: replica %u has %s = %llu, this one %llu: all replicas must have the same\n",
+			inst->name, d.peer, d.setting, d.theirs, d.ours);
+}
+
 static void take_event(struct pbft_instance *inst, struct pbft_core *core,
 		       const struct pbft_out *out)
 {
@@ -82,6 +92,10 @@ static void take_event(struct pbft_instance *inst, struct pbft_core *core,
 	if (out->code == PBFT_EV_FORGOT)
 		pbft_disk_outdated(inst);
 	trace_pbft_event(inst, out->code, out->view, out->head.seq, out->client);
+	if (out->code == PBFT_EV_DIFFERS) {
+		tell_difference(inst, core);
+		return;
+	}
 	pbft_event_add(inst, core, pbft_event_of_core(out->code), out->client);
 }
 
@@ -163,7 +177,7 @@ static void send_all(struct pbft_instance *inst, struct send_list *list)
 	rcu_read_unlock();
 }
 
-struct pbft_core *pbft_enter(struct pbft_instance *inst, u64 *now)
+struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now)
 	__acquires(&inst->lock)
 {
 	local_bh_disable();
@@ -174,7 +188,7 @@ struct pbft_core *pbft_enter(struct pbft_instance *inst, u64 *now)
 	return inst->core;
 }
 
-void pbft_leave(struct pbft_instance *inst)
+void pbft_unlock_and_act(struct pbft_instance *inst)
 	__releases(&inst->lock)
 {
 	struct pbft_delivery delivery;
@@ -184,7 +198,7 @@ void pbft_leave(struct pbft_instance *inst)
 	sends_init(&sends);
 	if (inst->core) {
 		take_all(inst, inst->core, inst->now, &sends);
-		pbft_settled_get(inst->core, &inst->settled);
+		pbft_vote_marks_get(inst->core, &inst->settled);
 		pbft_timer_update(inst, inst->now);
 		deliver = pbft_daemon_take(inst, &delivery);
 	}

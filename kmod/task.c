@@ -41,7 +41,7 @@ static int requests_put(struct sk_buff *skb, const struct pbft_batch *batch)
 
 static int head_put(struct sk_buff *skb, const struct pbft_log_head *h)
 {
-	struct pbft_nl_head head = pbft_nl_head_of(h);
+	struct pbft_nl_head head = pbft_genl_head_of(h);
 
 	return nla_put(skb, PBFT_A_HEAD, sizeof(head), &head);
 }

@@ -7,6 +7,7 @@
 #include <linux/ktime.h>
 #include "compat.h"
 #include "disk.h"
+#include "sleep.h"
 
 /* However short the core's deadline: leave the processor to others as well. */
 #define TIMER_MIN_NS	20000
@@ -18,14 +19,14 @@ static enum hrtimer_restart timer_fires(struct hrtimer *timer)
 	struct pbft_core *core;
 	u64 now;
 
-	core = pbft_enter(inst, &now);
+	core = pbft_lock_core(inst, &now);
 	inst->armed = 0;
-	if (core && pbft_disk_ready(inst)) {
+	if (core && pbft_disk_ready(inst) && !READ_ONCE(pbft_asleep)) {
 		/* The wall clock may have been set since. */
 		pbft_set_wall_offset(core, ktime_get_real_ns() - now);
 		pbft_tick(core, now);
 	}
-	pbft_leave(inst);	/* which sets the timer again */
+	pbft_unlock_and_act(inst);	/* which sets the timer again */
 	return HRTIMER_NORESTART;
 }
 
@@ -39,7 +40,7 @@ void pbft_timer_update(struct pbft_instance *inst, u64 now)
 	u64 deadline = pbft_next_deadline(inst->core);
 
 	/* With the journal behind there are no ticks; when it has room, we are called. */
-	if (inst->stopped || !pbft_disk_ready(inst))
+	if (inst->stopped || !pbft_disk_ready(inst) || READ_ONCE(pbft_asleep))
 		return;
 	deadline = max(deadline, now + TIMER_MIN_NS);
 	if (inst->armed && inst->armed <= deadline)

@@ -184,7 +184,8 @@ TRACE_EVENT(pbft_event,
 			{ PBFT_EV_RECOVERED, "recovered" },
 			{ PBFT_EV_EVIDENCE, "evidence" },
 			{ PBFT_EV_FORGOT, "forgot" },
-			{ PBFT_EV_STOPPED, "stopped" }),
+			{ PBFT_EV_STOPPED, "stopped" },
+			{ PBFT_EV_DIFFERS, "differs" }),
 		  __entry->view, __entry->seq, __entry->replica)
 );
 
@@ -206,6 +207,7 @@ static inline void pbft_trace_message(const struct pbft_instance *inst, bool out
 		trace_pbft_pre_prepare(inst, out, peer, type, view, seq, len);
 		break;
 	case PBFT_PREPARE:
+	case PBFT_PREPARE_EARLY:
 		trace_pbft_prepare(inst, out, peer, type, view, seq, len);
 		break;
 	case PBFT_COMMIT:

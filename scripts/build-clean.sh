@@ -1,12 +1,14 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# Build everything; any warning is a failure, sparse's included.
+# Build everything; any warning is a failure. What sparse has to say, static.sh asks.
 set -eu
 cd "$(dirname "$0")/.."
 B=${B:-build}
 log=$B/check/build-output.log
 mkdir -p "$B/check"
-make -j"$(nproc)" all KFLAGS="W=1 C=1" >"$log" 2>&1 || { tail -n 40 "$log"; exit 1; }
+export WERROR=1
+make -s strict B="$B"
+make -j"$(nproc)" all B="$B" >"$log" 2>&1 || { tail -n 40 "$log"; exit 1; }
 # pahole is only needed for BTF, which a module does without
 if grep -E 'warning:|\.(c|h):[0-9]+:[0-9]+: error' "$log"; then
 	echo "the build has warnings"

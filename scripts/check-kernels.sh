@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
 # check-kernels.sh [TEST...]: the module on other kernels than the usual one.
+# check-kernels.sh -i: what the result depends on (scripts/once.py).
 #
 # Builds pbft.ko for the newest kernel series of the distribution's archive, with
 # W=1 and without a warning, and runs a short set of the functional tests in a VM
@@ -10,6 +11,11 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 B=${B:-build}
+inputs=
+if [ "${1-}" = -i ]; then
+	inputs=yes
+	shift
+fi
 tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key}
 log=$B/check/other-kernels
 count=0 bad=0
@@ -91,7 +97,23 @@ run()		# VERSION
 	KVER=$1 HEARTBEAT=${HEARTBEAT-30s} scripts/kselftest.sh $tests
 }
 
+# The tools and the kernel's side, the tests and what runs them.
+inputs()
+{
+	echo "$kernels"
+	find Makefile kmod uapi userspace scripts/vm selftests/lib*.sh selftests/run.sh \
+		scripts/kselftest.sh scripts/check-kernels.sh selftests/kselftest/*.[ch] -type f \
+		! -name '*.pyc'
+	for test in $tests; do
+		echo "selftests/kselftest/$test.sh"
+	done
+}
+
 choose >"$log/apt" 2>&1 || { echo "Bail out! apt knows of no other kernel (see $log/apt)"; exit 1; }
+if [ -n "$inputs" ]; then
+	inputs
+	exit
+fi
 for ver in $kernels; do
 	headers "$ver" >"$log/$ver.headers" 2>&1
 	result $? "$ver: headers" "$log/$ver.headers" || continue

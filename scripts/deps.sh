@@ -8,6 +8,7 @@
 #   kernels what kernels for tests are built from, see kernels/build.sh
 #   static  the static checkers
 #   install what the test of installing needs
+#   deb     what Debian packages are built with
 #   bench   what the benchmarks need
 #   profile perf, for bench-profile
 #   check   all of these, and what only the tests use
@@ -19,22 +20,26 @@ set -e
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 
 build='gcc make libc6-dev libnl-3-dev libnl-genl-3-dev liblmdb-dev libssl-dev libjson-c-dev
-	libinih-dev libblkid-dev pkg-config sparse'
+	libinih-dev libblkid-dev pkg-config'
 kmod='gcc make kmod linux-headers-cloud-amd64'
 # The kernel image itself is unpacked, not installed: see vm/fetch-kernel.
 vm='qemu-system-x86 busybox-static iproute2 kmod xz-utils zstd lz4 dash bash coreutils
 	e2fsprogs dmsetup mount python3 gcc libc6-dev'
 kernels='linux-source-6.1 gcc make patch flex bison bc libelf-dev libssl-dev xz-utils kmod'
-static="$kernels sparse coccinelle libpython3-dev clang lld llvm shellcheck perl"
-install='dkms openssl'
+static="$kernels sparse coccinelle libpython3-dev clang lld llvm shellcheck perl flake8 mypy
+	python3-yaml"
+install='dkms openssl lintian mmdebstrap'
+deb="$build debhelper dh-dkms dh-python dpkg-dev python3"
 bench='valgrind gnuplot-nox python3'
 profile='linux-perf'
-# What clang's sanitizers need is for the fuzzers, spin for the model.
-check="$build $kmod $vm $static $install $bench libclang-rt-dev spin"
+# What clang's sanitizers need is for the fuzzers, spin for the model, g++ for libpbft's headers, zsh
+# for its completion, Redis' own clients for pbft-redis.
+check="$build $kmod $vm $static $install $deb $bench libclang-rt-dev spin g++ zsh
+	redis-tools python3-redis libhiredis-dev"
 
 usage()
 {
-	sed -n '3,17s/^# \{0,1\}//p' "$0"
+	sed -n '3,18s/^# \{0,1\}//p' "$0"
 }
 
 wanted='' kernel=''
@@ -47,6 +52,7 @@ for group; do
 	kernels) wanted="$wanted $kernels" ;;
 	static) wanted="$wanted $static $kmod" ;;
 	install) wanted="$wanted $install $kmod" ;;
+	deb) wanted="$wanted $deb" ;;
 	bench) wanted="$wanted $bench" ;;
 	profile) wanted="$wanted $profile" ;;
 	check) wanted="$wanted $check" kernel=yes ;;

@@ -2,15 +2,21 @@
 # SPDX-License-Identifier: GPL-2.0
 # The functional tests, in a VM with two CPUs; prints their TAP.
 #
-# usage: scripts/kselftest.sh [TEST...]
+# usage: scripts/kselftest.sh [-j] [TEST...]
 #
+# -j: several VMs, which take the tests one by one: scripts/vm/share.py.
 # HEARTBEAT is how long idle replicas stand still, to be looked at.
 # KVER chooses the kernel, or FLAVOUR one of scripts/kernels; the module must have
 # been built for it. With LEAKS=yes, for FLAVOUR=debug, a last test looks for leaks.
 
 cd "$(dirname "$0")/.." || exit 1
-limit=${KSELFTEST_TIMEOUT:-3500}
-cpus=2 mem=3000 leaks=true each=600 append=
+several=
+if [ "${1-}" = -j ]; then
+	several=yes
+	shift
+fi
+limit=${KSELFTEST_TIMEOUT:-7000}
+cpus=2 mem=3000 leaks=true each=1800 append=
 # Debian's kernels have no fault injection, nor do they tell where they have been; of those
 # of scripts/kernels some have and do.
 skips='no fault injection\|no KCOV'
@@ -31,6 +37,7 @@ uml) cpus=1 skips='no KCOV\|no kprobes' ;;
 kcsan) skips="$skips\|no kprobes" ;;
 lite) skips='no KCOV' ;;
 esac
+page=Documentation/install.rst:/Documentation/install.rst	# quickstart does what it says
 settings="ALLOW_SKIP=\"$skips\""
 if [ -n "${FLAVOUR-}" ]; then
 	KVER=$(scripts/kernels/build.sh --version "$FLAVOUR") || exit 1
@@ -40,8 +47,15 @@ if [ -n "${FLAVOUR-}" ]; then
 	HEARTBEAT=${HEARTBEAT-60s}
 fi
 settings="$settings HEARTBEAT=${HEARTBEAT-3s}"
+if [ -n "$several" ]; then
+	# shellcheck disable=SC2046 # one word a test
+	[ $# -gt 0 ] || set -- $(selftests/run.sh -l)
+	exec scripts/vm/share.py --smp "$cpus" --mem "$mem" --timeout $((each + 60)) \
+		--lifetime "$limit" --file "$page" "$@" -- \
+		sh -c "$settings /selftests/run.sh -t $each \"\$@\"" sh
+fi
 exec scripts/vm/vm run --smp "$cpus" --mem "$mem" --timeout "$limit" --append "$append" \
-	--file README.md:/README.md -- \
+	--file "$page" -- \
 	sh -c "$settings /selftests/run.sh -t $each \"\$@\"; status=\$?
 		$leaks || status=1
 		exit \$status" sh "$@"

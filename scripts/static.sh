@@ -8,9 +8,13 @@
 #   coccinelle  the kernel's semantic patches, on the module
 #   kerneldoc   comments on what is public
 #   shell       shellcheck on all scripts
+#   python      flake8 and mypy on Python, but for what is older than this check
+#   floors      the files of the core call only those above them (kmod/core/internal.h)
+#   netlink     the module accepts what its netlink specification says
 #   mutants     the bugs for the core can still be planted (selftests/mutants)
 #
-# The tools of the kernel come from Debian's linux-source.
+# With CHANGED=1 only files that differ from the last commit are looked at, where the check is one
+# of single files. The tools of the kernel come from Debian's linux-source.
 
 # shellcheck disable=SC2317,SC2086,SC2048 # called by name; lists of words
 set -u
@@ -44,7 +48,7 @@ program_ignore=$program_ignore,COMPLEX_MACRO,QUOTED_WHITESPACE_BEFORE_NEWLINE,MI
 
 usage()
 {
-	sed -n '3,14s/^# \{0,1\}//p' "$0"
+	sed -n '3,17s/^# \{0,1\}//p' "$0"
 }
 
 result()	# STATUS NAME LOG
@@ -64,6 +68,10 @@ result()	# STATUS NAME LOG
 listed()
 {
 	local pattern
+	if [ -n "${CHANGED-}" ]; then
+		{ git diff --name-only HEAD -- "$@"; git ls-files -o --exclude-standard -- "$@"; } &&
+			return
+	fi
 	git ls-files -co --exclude-standard -- "$@" 2>/dev/null && return
 	for pattern in "${@:-*}"; do
 		find . \( -path "./$B" -o -name .git \) -prune -o -path "./$pattern" -printf '%P\n'
@@ -132,10 +140,10 @@ checkpatch()
 	local run="perl $linux/scripts/checkpatch.pl --no-tree --terse --show-types --no-summary"
 	# Its speed is measured in files: one process for each CPU.
 	sources 'kmod/*.[ch]' 'uapi/*.h' 'scripts/kernels/*.c' |
-		xargs -P "$(nproc)" -n 8 $run --strict --ignore "$kernel_ignore" -f >"$out/checkpatch.log" 2>&1
+		xargs -r -P "$(nproc)" -n 8 $run --strict --ignore "$kernel_ignore" -f >"$out/checkpatch.log" 2>&1
 	result $? 'checkpatch --strict: kernel code' "$out/checkpatch.log"
 	sources 'userspace/*.[ch]' 'selftests/*.[ch]' 'scripts/vm/*.c' |
-		xargs -P "$(nproc)" -n 8 $run --ignore "$program_ignore" -f >"$out/checkpatch-user.log" 2>&1
+		xargs -r -P "$(nproc)" -n 8 $run --ignore "$program_ignore" -f >"$out/checkpatch-user.log" 2>&1
 	result $? 'checkpatch: programs' "$out/checkpatch-user.log"
 }
 
@@ -160,7 +168,7 @@ coccinelle()
 	cp kmod/*.[ch] "$dir" && cp kmod/core/*.[ch] "$dir/core"
 	grep -l 'virtual report' "$from"/{api,free,iterators,locks,misc,null,tests}/*.cocci |
 		xargs grep -L 'script:ocaml\|initialize:ocaml' |
-		xargs -P "$(nproc)" -I '{}' bash -c 'semantic_patch "$@"' sh '{}' "$dir" >"$log" 2>&1 ||
+		xargs -r -P "$(nproc)" -I '{}' bash -c 'semantic_patch "$@"' sh '{}' "$dir" >"$log" 2>&1 ||
 		status=1
 	! grep -q '^error: \|:[0-9]' "$log" || status=1
 	result $status 'coccinelle: the kernel'"'"'s semantic patches find nothing' "$log"
@@ -169,21 +177,47 @@ coccinelle()
 kerneldoc()
 {
 	local status=0
-	sources 'uapi/*.h' kmod/core/core.h 'userspace/libpbft/*.h' |
-		xargs -P "$(nproc)" -n 8 perl "$linux/scripts/kernel-doc" -none -Werror >"$out/kerneldoc.log" 2>&1 || status=1
+	sources 'uapi/*.h' kmod/core/core.h 'userspace/libpbft/*.h' 'userspace/include/pbft/*.h' |
+		xargs -r -P "$(nproc)" -n 8 perl "$linux/scripts/kernel-doc" -none -Werror >"$out/kerneldoc.log" 2>&1 || status=1
 	! grep -q 'warning:\|error:' "$out/kerneldoc.log" || status=1
 	result $status 'kernel-doc: no warning' "$out/kerneldoc.log"
 }
 
-shell()
+# Files whose first line matches a pattern
+scripts_of()
 {
 	local f
 	sources | while read -r f; do
+		# shellcheck disable=SC2254 # a pattern
 		case $(head -c 64 "$f" | tr -d '\0' | head -n 1) in
-		'#!'*sh) echo "$f" ;;
+		$1) echo "$f" ;;
 		esac
-	done | xargs -P "$(nproc)" -n 8 shellcheck -x >"$out/shellcheck.log" 2>&1
+	done
+}
+
+shell()
+{
+	scripts_of '#!*sh' | xargs -r -P "$(nproc)" -n 8 shellcheck -x >"$out/shellcheck.log" 2>&1
 	result $? 'shellcheck: all scripts' "$out/shellcheck.log"
+}
+
+# These have no types, or lines that flake8 would break. One that is rewritten leaves the list.
+old_python='scripts/(blackouts|demo)
+scripts/vm/(vm|vmlib/.*)
+selftests/bench/(insn|run|benchlib/.*).py
+selftests/(coverage|mutants)/run.py
+selftests/mutants/bugs.py
+selftests/scenarios/mutate.py'
+
+python()
+{
+	{ scripts_of '#!*python*'; sources '*.py'; } | sort -u | grep -vxE "$old_python" >"$out/python"
+	xargs -r flake8 <"$out/python" >"$out/flake8.log" 2>&1
+	result $? 'flake8: Python' "$out/flake8.log"
+	# one by one, since names of scripts need not differ
+	xargs -r -P "$(nproc)" -n 1 mypy --strict --ignore-missing-imports --follow-imports=silent \
+		--cache-dir="$out/mypy" <"$out/python" >"$out/mypy.log" 2>&1
+	result $? 'mypy: Python' "$out/mypy.log"
 }
 
 mutants()
@@ -192,12 +226,25 @@ mutants()
 	result $? 'mutants: every one can be planted' "$out/mutants.log"
 }
 
+floors()
+{
+	scripts/floors.py >"$out/floors.log" 2>&1
+	result $? 'floors: the core calls in one direction' "$out/floors.log"
+}
+
+netlink()
+{
+	scripts/netlink-policy.py --check >"$out/netlink.log" 2>&1
+	result $? 'netlink: policies are as the specification says' "$out/netlink.log"
+}
+
 linux=$(scripts/kernels/build.sh --source) || exit 1
 linux=$(cd "$linux" && pwd)
 [ "${1-}" != -h ] || { usage; exit 0; }
-for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell mutants}; do
+for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python floors netlink mutants}; do
 	case $check in
-	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | mutants) $check ;;
+	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | python | floors | netlink | mutants)
+		$check ;;
 	*) usage >&2; exit 2 ;;
 	esac
 done

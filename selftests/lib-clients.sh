@@ -8,7 +8,7 @@
 # kv ARGUMENT...: as client 100
 kv()
 {
-	in_ns c pbft-kv -c "$CONF" -i 100 -k "$KEYS/client-100.key" -q -t "$DEADLINE" "$@"
+	in_ns c pbft-kv -c "$CONF" -i 100 -k "$KEYS/client-100.key" -q -t "$PATIENCE" "$@"
 }
 
 # kv_as CLIENT ARGUMENT...
@@ -17,7 +17,7 @@ kv_as()
 	client=$1
 	shift
 	in_ns c pbft-kv -c "$CONF" -i "$client" -k "$KEYS/client-$client.key" -q \
-		-t "$DEADLINE" "$@"
+		-t "$PATIENCE" "$@"
 }
 
 # records FILE FIRST LAST [BYTES]: as pbft-kv load reads them, and how long values are
@@ -50,7 +50,7 @@ start_load()
 	records "$T/$1.rec" 1 "$3" "${4:-}"
 	: >"$T/$1.acked"
 	background "$1" ip netns exec "${NS}c" pbft-kv -c "$CONF" -i "$2" \
-		-k "$KEYS/client-$2.key" -q -t "$DEADLINE" --acked "$T/$1.acked" \
+		-k "$KEYS/client-$2.key" -q -t "$PATIENCE" --acked "$T/$1.acked" \
 		load "$T/$1.rec"
 	LOAD=$PID
 }
@@ -81,7 +81,7 @@ start_bench()
 	clients=$2
 	shift 2
 	background "$name" ip netns exec "${NS}c" pbft-bench -c "$CONF" --keys "$KEYS" \
-		--clients "$clients" --warmup 0 -t "$DEADLINE" \
+		--clients "$clients" --warmup 0 -t "$PATIENCE" \
 		--history "$T/$name.history" -w mix --key-space 5 "$@"
 	BENCH=$PID
 }
@@ -128,7 +128,7 @@ replaced_client()
 	mkfifo "$T/late"
 	records "$T/late.rec" 1 1
 	background late ip netns exec "${NS}c" pbft-kv -c "$CONF" -i 100 \
-		-k "$KEYS/client-100.key" -q -t "$DEADLINE" load "$T/late"
+		-k "$KEYS/client-100.key" -q -t "$PATIENCE" load "$T/late"
 	# it has begun its session when it opens the file
 	{
 		kv put newer session >/dev/null

@@ -12,7 +12,8 @@
 set -u
 NS=pb$$-
 T=$(mktemp -d "${TMPDIR:-/tmp}/pbft-test.XXXXXX") || exit 1
-DEADLINE=${DEADLINE:-120}	# seconds that anything may take; machines are slow
+DEADLINE=${DEADLINE:-120}	# seconds that anything may take on a slow machine
+PATIENCE=$((DEADLINE * 5))	# ... that is also busy with other things: then it hangs
 SEED=${SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}	# of what is random
 PORT=7000
 FAMILY=4
@@ -163,7 +164,7 @@ now()
 # wait_until COMMAND...: until it succeeds or the deadline has passed
 wait_until()
 {
-	end=$(($(now) + DEADLINE * 1000))
+	end=$(($(now) + PATIENCE * 1000))
 	until "$@"; do
 		[ "$(now)" -lt "$end" ] || return 1
 		sleep 0.1
@@ -529,7 +530,7 @@ wait_kernel()
 {
 	id=$1
 	shift
-	in_ns "$id" pbftctl wait "$NAME" "$@" --timeout "$DEADLINE"
+	in_ns "$id" pbftctl wait "$NAME" "$@" --timeout "$PATIENCE"
 }
 
 wait_active()

@@ -19,11 +19,15 @@ usage()
 	sed -n '3,10s/^# \{0,1\}//p' "$0"
 }
 
+# The longest first, for those who share them out.
+longest=' blackout journal_crash teardown_load fail_sites malicious recover journal_rot nl_fuzz '
 list()
 {
 	for path in "$tests"/*.sh; do
-		basename "$path" .sh
-	done
+		name=$(basename "$path" .sh)
+		rank=${longest%%" $name "*}
+		echo "${#rank} $name"
+	done | sort -n | cut -d ' ' -f 2
 }
 
 while getopts hlt: opt; do

@@ -1,21 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The three phases (Castro and Liskov 2002, section 4.3): PRE-PREPARE, PREPARE,
- * COMMIT, in the current view. Votes are counted in one view only; what they
- * establish lives on in P, Q and the committed slots.
+ * The three phases (Castro and Liskov 2002, section 4.3): PRE-PREPARE, PREPARE, COMMIT, in the
+ * current view. Votes count in one view only. What they establish lives on in P, Q and the
+ * committed slots.
  */
 #include "internal.h"
 
-/* An amnesiac follows, executes and answers, but makes no promises. */
-bool pbft_may_vote(const struct pbft_core *c)
-{
-	return !c->recall.waits &&
-	       (!c->rec.active ||
-		(c->rec.estimated && c->h >= c->rec.point &&
-		 c->view >= c->rec.min_view));
-}
+/* ---- votes ----------------------------------------------------------------- */
 
-/* ---- votes ----------------------------------------------------------- */
+/* Before it is on record: it is for one copy of the batch, see early.c. */
+static void prepare_early(struct pbft_core *c, struct pbft_slot *s, u64 after)
+{
+	struct pbft_buf *buf = pbft_msg(c, PBFT_PREPARE_EARLY, sizeof(struct pbft_early_vote),
+					c->view, s->seq);
+	struct pbft_early_vote *m;
+
+	if (buf) {
+		m = (void *)buf->data;
+		m->digest = s->d;
+		m->copy = *pbft_slot_copy(s);
+	}
+	pbft_send_after(c, after, pbft_others(c), PBFT_AUTH_MAC, buf);
+}
 
 static void send_vote(struct pbft_core *c, u8 type, struct pbft_slot *s)
 {
@@ -41,6 +47,22 @@ static u64 matching(const struct pbft_core *c, u64 seen,
 	return ok;
 }
 
+/* Is the early PREPARE of @from for the copy that we have? */
+static bool same_copy(struct pbft_slot *s, u32 from)
+{
+	return !memcmp(&s->prep_copy[from], pbft_slot_copy(s), sizeof(struct pbft_copy));
+}
+
+static void count_prepares(const struct pbft_core *c, struct pbft_slot *s)
+{
+	u64 early;
+
+	s->prep_ok = matching(c, s->prep_seen, s->prep, &s->d);
+	for (early = s->prep_ok & s->prep_early; early; early &= early - 1)
+		if (!same_copy(s, __ffs64(early)))
+			s->prep_ok &= ~(early & -early);
+}
+
 static void check_committed(struct pbft_core *c, struct pbft_slot *s)
 {
 	u64 left = s->commit_seen;
@@ -48,12 +70,12 @@ static void check_committed(struct pbft_core *c, struct pbft_slot *s)
 	if (s->committed)
 		return;
 	if (s->pp && hweight64(s->commit_ok) >= c->q) {
-		pbft_commit_slot(c, s, &s->d, c->view);
+		pbft_slot_commit(c, s, &s->d, c->view);
 		return;
 	}
 	/*
-	 * A quorum of COMMITs for one digest proves it without our own
-	 * certificate: at least f + 1 correct replicas hold theirs.
+	 * A quorum of COMMITs for one digest is enough without a certificate of our own: f + 1
+	 * correct replicas among them hold theirs.
 	 */
 	while (!s->pp && hweight64(left) >= c->q) {
 		u32 i = __ffs64(left);
@@ -62,7 +84,7 @@ static void check_committed(struct pbft_core *c, struct pbft_slot *s)
 		if (hweight64(same) >= c->q) {
 			struct pbft_digest d = s->commit[i];
 
-			pbft_commit_slot(c, s, &d, c->view);
+			pbft_slot_commit(c, s, &d, c->view);
 			return;
 		}
 		left &= ~same;
@@ -81,7 +103,8 @@ static void advance_prepared(struct pbft_core *c)
 
 static void check_prepared(struct pbft_core *c, struct pbft_slot *s)
 {
-	if (s->prepared || !s->voted || hweight64(s->prep_ok) < c->q - 1)
+	if (s->prepared || !s->voted || hweight64(s->prep_ok) < c->q - 1 ||
+	    !pbft_pp_counts(c, s))
 		return;
 	s->prepared = true;
 	advance_prepared(c);
@@ -89,35 +112,37 @@ static void check_prepared(struct pbft_core *c, struct pbft_slot *s)
 	s->p_view = c->view;
 	s->p_d = s->d;
 	pbft_persist(c, PBFT_REC_PREPARED, s->seq, c->view, &s->d, NULL, NULL);
+	s->p_at = c->persists;
 	send_vote(c, PBFT_COMMIT, s);
 	s->commit[c->self] = s->d;
 	s->commit_seen |= BIT_ULL(c->self);
 	s->commit_ok |= BIT_ULL(c->self);
 	check_committed(c, s);
 	if (c->ahead.allowed)
-		pbft_tentative_next(c);
+		pbft_news(c, PBFT_NEWS_PREPARED);
 }
 
-void pbft_settled_get(const struct pbft_core *c, struct pbft_settled *at)
+void pbft_vote_marks_get(const struct pbft_core *c, struct pbft_vote_marks *at)
 {
 	WRITE_ONCE(at->view, c->view);
 	WRITE_ONCE(at->prepared, c->prepared);
 	WRITE_ONCE(at->committed, c->last_committed);
 }
 
-bool pbft_vote_late(const struct pbft_settled *at, const struct pbft_head *head)
+bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *head)
 {
 	u64 view = READ_ONCE(at->view);
 
-	if (head->type != PBFT_PREPARE && head->type != PBFT_COMMIT)
+	if (head->type != PBFT_COMMIT && head->type != PBFT_PREPARE &&
+	    head->type != PBFT_PREPARE_EARLY)
 		return false;
 	if (head->view != view)
 		return head->view < view;
-	return head->seq <= (head->type == PBFT_PREPARE ? READ_ONCE(at->prepared) :
-							  READ_ONCE(at->committed));
+	return head->seq <= (head->type == PBFT_COMMIT ? READ_ONCE(at->committed) :
+							 READ_ONCE(at->prepared));
 }
 
-/* A vote in this view and window; the slot to count it in, or NULL. */
+/* The slot in which this vote counts. NULL: it is for another view, or outside the window. */
 static struct pbft_slot *vote_slot(struct pbft_core *c,
 				   const struct pbft_packet *pkt)
 {
@@ -131,13 +156,18 @@ static struct pbft_slot *vote_slot(struct pbft_core *c,
 	return pbft_slot_get(c, pkt->head.seq);
 }
 
-/* First vote wins; a different second one is evidence. */
-static bool record_vote(struct pbft_core *c, u32 from, u64 *seen,
-			struct pbft_digest *votes, const struct pbft_digest *d)
+/*
+ * The first vote of a replica stands as long as it counts. Another one with a different digest
+ * is evidence against it.
+ */
+static inline bool record_vote(struct pbft_core *c, u32 from, u64 *seen, u64 *old,
+			       struct pbft_digest *votes, const struct pbft_digest *d)
 {
 	if (*seen & BIT_ULL(from)) {
 		c->cnt.votes_ignored++;
-		if (!pbft_digest_eq(&votes[from], d))
+		if (pbft_digest_eq(&votes[from], d))
+			*old &= ~BIT_ULL(from);
+		else
 			pbft_evidence(c, from);
 		return false;
 	}
@@ -146,26 +176,67 @@ static bool record_vote(struct pbft_core *c, u32 from, u64 *seen,
 	return true;
 }
 
+/* Its PREPARE is new, or an early one is on record by now and counts for any copy of the batch. */
+static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
+			   const struct pbft_digest *d)
+{
+	if (s->prep_early & BIT_ULL(from) && pbft_digest_eq(&s->prep[from], d)) {
+		s->prep_early &= ~BIT_ULL(from);
+		s->prep_old &= ~BIT_ULL(from);
+		return true;
+	}
+	return record_vote(c, from, &s->prep_seen, &s->prep_old, s->prep, d);
+}
+
+/* It does not count yet, but it is a replica's word for the requests. */
+static void prepare_waits(struct pbft_core *c, const struct pbft_slot *s)
+{
+	if (s->held)
+		pbft_news_held(c, s->seq);
+	else if (s->seq <= c->nv_max)
+		pbft_news(c, PBFT_NEWS_ENTRY);
+}
+
 void pbft_on_prepare(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_digest *d = &((const struct pbft_vote *)pkt->data)->digest;
 	u32 from = pkt->head.sender;
 	struct pbft_slot *s;
 
-	/* the primary's vote is its PRE-PREPARE, and never counts twice */
+	/* the primary votes by its PRE-PREPARE, and never twice */
 	if (from == pbft_primary(c, pkt->head.view))
 		return;
 	s = vote_slot(c, pkt);
-	if (!s || !record_vote(c, from, &s->prep_seen, s->prep, d))
+	if (!s || !record_prepare(c, s, from, d))
 		return;
 	c->cnt.prepares++;
 	if (s->pp && pbft_digest_eq(d, &s->d)) {
 		s->prep_ok |= BIT_ULL(from);
 		check_prepared(c, s);
-	} else if (s->held) {
-		pbft_try_held(c, s);
-	} else if (pkt->head.seq <= c->nv_max) {
-		pbft_take_entries(c);
+	} else {
+		prepare_waits(c, s);
+	}
+}
+
+void pbft_on_prepare_early(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_early_vote *m = pkt->data;
+	u32 from = pkt->head.sender;
+	struct pbft_slot *s;
+
+	if (from == pbft_primary(c, pkt->head.view))
+		return;
+	s = vote_slot(c, pkt);
+	if (!s || !record_vote(c, from, &s->prep_seen, &s->prep_old, s->prep, &m->digest))
+		return;
+	c->cnt.prepares++;
+	s->prep_early |= BIT_ULL(from);
+	s->prep_copy[from] = m->copy;
+	if (s->pp && pbft_digest_eq(&m->digest, &s->d) && same_copy(s, from)) {
+		s->prep_ok |= BIT_ULL(from);
+		check_prepared(c, s);
+	} else {
+		prepare_waits(c, s);
 	}
 }
 
@@ -175,7 +246,7 @@ void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt)
 	u32 from = pkt->head.sender;
 	struct pbft_slot *s = vote_slot(c, pkt);
 
-	if (!s || !record_vote(c, from, &s->commit_seen, s->commit, d))
+	if (!s || !record_vote(c, from, &s->commit_seen, &s->commit_old, s->commit, d))
 		return;
 	c->cnt.commits++;
 	if (s->pp && pbft_digest_eq(d, &s->d))
@@ -183,13 +254,35 @@ void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt)
 	check_committed(c, s);
 }
 
-/* ---- accepting ----------------------------------------------------------- */
+/* ---- accepting ------------------------------------------------------------- */
 
-/*
- * Pre-prepared in this view, as backup or as primary, by PRE-PREPARE or by
- * NEW-VIEW. From here on our word is given. @pre_prepare: the primary's own, to
- * be sent once that is durable.
- */
+/* Our word is given, and is to be on record. Mostly others have it before that: early.c. */
+static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_prepare)
+{
+	bool early = pbft_vote_early(c, s->seq, s->batch);
+	u64 after = early ? pbft_early_after(c, s->seq) : 0;
+
+	c->cnt.early += early;
+	pbft_q_add(s, &s->d, c->view, s->batch);
+	s->voted = true;
+	pbft_persist(c, PBFT_REC_PRE_PREPARED, s->seq, c->view, &s->d, s->batch, NULL);
+	s->active = c->now;
+	if (pre_prepare)
+		pbft_send_after(c, early ? after : c->persists, pbft_others(c), PBFT_AUTH_MAC,
+				pbft_buf_get(pre_prepare));
+	if (pbft_is_primary(c)) {
+		pbft_clients_proposed(c, s->batch, s->seq);
+		return;
+	}
+	if (early)
+		prepare_early(c, s, after);
+	else
+		send_vote(c, PBFT_PREPARE, s);
+	s->prep[c->self] = s->d;
+	s->prep_seen |= BIT_ULL(c->self);
+	s->prep_ok |= BIT_ULL(c->self);
+}
+
 void pbft_accept(struct pbft_core *c, struct pbft_slot *s,
 		 const struct pbft_digest *d, struct pbft_batch *batch,
 		 struct pbft_buf *pre_prepare)
@@ -201,28 +294,13 @@ void pbft_accept(struct pbft_core *c, struct pbft_slot *s,
 	c->primary_life = c->now;
 	pbft_slot_unhold(c, s);
 	c->max_seen = max(c->max_seen, s->seq);
-	s->prep_ok = matching(c, s->prep_seen, s->prep, d);
 	s->commit_ok = matching(c, s->commit_seen, s->commit, d);
-	if (pbft_may_vote(c)) {
-		pbft_q_add(s, d, c->view, batch);
-		s->voted = true;
-		pbft_persist(c, PBFT_REC_PRE_PREPARED, s->seq, c->view, d, batch, NULL);
-		s->active = c->now;
-		if (pre_prepare)
-			pbft_send(c, pbft_others(c), PBFT_AUTH_MAC,
-				  pbft_buf_get(pre_prepare));
-		if (pbft_is_primary(c)) {
-			pbft_clients_proposed(c, batch, s->seq);
-		} else {
-			send_vote(c, PBFT_PREPARE, s);
-			s->prep[c->self] = *d;
-			s->prep_seen |= BIT_ULL(c->self);
-			s->prep_ok |= BIT_ULL(c->self);
-		}
-	}
+	if (pbft_may_vote(c) && !pbft_vote_lost(c, s->seq))
+		vote(c, s, pre_prepare);
+	count_prepares(c, s);
 	check_prepared(c, s);
 	check_committed(c, s);
-	pbft_fill_committed(c, s);
+	pbft_slot_fill(c, s);
 }
 
 static bool time_ok(const struct pbft_core *c, const struct pbft_batch *b)
@@ -235,7 +313,7 @@ static bool time_ok(const struct pbft_core *c, const struct pbft_batch *b)
 	       here - b->time <= c->cfg.clock_skew;
 }
 
-/* Did f other backups, hence one correct replica, find the batch authentic? */
+/* Have f other backups prepared it? Then a correct replica found the batch authentic. */
 static bool others_prepared(const struct pbft_core *c, const struct pbft_slot *s,
 			    const struct pbft_digest *d)
 {
@@ -251,12 +329,12 @@ bool pbft_authentic(struct pbft_core *c, const struct pbft_slot *s,
 
 	for (i = 0; i < b->count; i++)
 		if (!b->items[i].authentic &&
-		    !pbft_guard_endorsed(c, &b->items[i], &b->digests[i]))
+		    !pbft_item_vouched(c, &b->items[i], &b->digests[i]))
 			return others_prepared(c, s, &b->digest);
 	return true;
 }
 
-void pbft_try_held(struct pbft_core *c, struct pbft_slot *s)
+static void try_held(struct pbft_core *c, struct pbft_slot *s)
 {
 	struct pbft_batch *b = s->held_batch;
 
@@ -283,21 +361,24 @@ void pbft_try_held(struct pbft_core *c, struct pbft_slot *s)
 	pbft_accept(c, s, &b->digest, b, NULL);
 }
 
-void pbft_try_all_held(struct pbft_core *c)
+void pbft_try_held(struct pbft_core *c)
 {
-	u64 seq;
+	u64 seq = max(c->held_from, c->h + 1), last = min(c->held_to, pbft_high(c));
 
-	for (seq = c->h + 1; c->held_count && seq <= pbft_high(c); seq++) {
+	c->held_from = U64_MAX;
+	c->held_to = 0;
+	for (; c->held_count && seq <= last; seq++) {
 		struct pbft_slot *s = pbft_slot(c, seq);
 
 		if (s && s->held)
-			pbft_try_held(c, s);
+			try_held(c, s);
 	}
 }
 
 /*
- * Hold it until it can be accepted: one for each sequence number. A repetition may
- * bring requests in full that the first had not, and takes over what is known of all.
+ * Keep a PRE-PREPARE that cannot be accepted yet, one for each sequence number. If it comes
+ * again, it may bring requests that the first did not have. What is known of either holds for
+ * both.
  */
 static void hold(struct pbft_core *c, struct pbft_slot *s, struct pbft_batch *b)
 {
@@ -323,6 +404,17 @@ static void hold(struct pbft_core *c, struct pbft_slot *s, struct pbft_batch *b)
 		pbft_want(c, s, &s->held_d, false);
 }
 
+static void proposed_again(struct pbft_core *c, struct pbft_slot *s,
+			   const struct pbft_digest *d)
+{
+	if (!pbft_digest_eq(d, &s->d)) {
+		pbft_evidence(c, c->primary);
+		return;
+	}
+	s->pp_heard = c->now;
+	check_prepared(c, s);
+}
+
 void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 			 const struct pbft_verdict *verdict)
 {
@@ -341,10 +433,10 @@ void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 	s = vote_slot(c, pkt);
 	if (!s)
 		return;
-	/* what the NEW-VIEW decided needs no PRE-PREPARE */
+	/* what the NEW-VIEW has decided needs no PRE-PREPARE */
 	if (s->pp || seq <= c->nv_max) {
-		if (s->pp && !pbft_digest_eq(digest, &s->d))
-			pbft_evidence(c, pkt->head.sender);
+		if (s->pp)
+			proposed_again(c, s, digest);
 		return;
 	}
 	if (!pbft_slot_agrees(s, digest)) {
@@ -354,6 +446,7 @@ void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 	b = pbft_batch_parse(c, pkt, verdict);
 	if (!b)
 		return;
+	pbft_batch_fill(c, b);
 	if (!time_ok(c, b))
 		c->cnt.clock_refused++;
 	if (!pbft_batch_sane(b) || !time_ok(c, b)) {
@@ -361,102 +454,13 @@ void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 		return;
 	}
 	c->cnt.pre_prepares++;
+	s->pp_heard = c->now;
 	if (!b->count) {
 		pbft_batch_put(b);
 		pbft_accept(c, s, &c->null_d, NULL, NULL);
 		return;
 	}
 	hold(c, s, b);
-	pbft_try_held(c, s);
-	pbft_fill_committed(c, s);
-}
-
-/* ---- committed ------------------------------------------------------------ */
-
-/* The body of what is committed may come after the proof, in whatever message. */
-void pbft_fill_committed(struct pbft_core *c, struct pbft_slot *s)
-{
-	struct pbft_batch *b;
-
-	if (!s->committed || s->cbatch || pbft_digest_eq(&s->cd, &c->null_d))
-		return;
-	b = pbft_slot_body(s, &s->cd);
-	if (!b)
-		return;
-	s->cbatch = pbft_batch_get(b);
-	if (s->want && pbft_digest_eq(&s->want_d, &s->cd))
-		pbft_unwant(c, s);
-	pbft_advance_committed(c);
-}
-
-/* @view: where a quorum of COMMITs was seen; PBFT_VIEW_UNKNOWN: it is the word of others */
-void pbft_commit_slot(struct pbft_core *c, struct pbft_slot *s,
-		      const struct pbft_digest *d, u64 view)
-{
-	struct pbft_batch *b;
-
-	if (s->committed) {
-		if (!pbft_digest_eq(&s->cd, d))
-			pbft_violated(c, "two different batches committed at one sequence number: more than f faulty replicas");
-		return;
-	}
-	s->committed = true;
-	s->c_view = view;
-	s->active = c->now;
-	s->cd = *d;
-	c->max_seen = max(c->max_seen, s->seq);
-	b = pbft_slot_body(s, d);
-	if (b)
-		s->cbatch = pbft_batch_get(b);
-	else if (!pbft_digest_eq(d, &c->null_d))
-		pbft_want(c, s, d, true);
-	pbft_advance_committed(c);
-}
-
-static bool body_here(const struct pbft_core *c, const struct pbft_slot *s)
-{
-	return s && s->committed &&
-	       (s->cbatch || pbft_digest_eq(&s->cd, &c->null_d));
-}
-
-void pbft_advance_committed(struct pbft_core *c)
-{
-	struct pbft_slot *s;
-
-	while (body_here(c, (s = pbft_slot(c, c->last_committed + 1)))) {
-		c->last_committed++;
-		c->commit_progress = c->now;
-		c->quorum_lost = false;
-		c->cnt.batches++;
-		if (!s->cbatch) {
-			c->cnt.batches_null++;
-			continue;
-		}
-		c->cnt.ops += s->cbatch->count;
-		if (++c->view_batches == c->cfg.k)
-			c->v_progress = c->view;
-	}
-	pbft_deliver(c);
-}
-
-/*
- * The application is at @seq. What counted as committed because it had once been
- * further, but is not here in this life, is asked for as if it had never been; if
- * that is no longer to be had, pbft_check_behind() fetches a state.
- */
-void pbft_committed_from(struct pbft_core *c, u64 seq)
-{
-	u64 n;
-
-	for (n = seq + 1; n <= c->last_committed; n++) {
-		struct pbft_slot *s = pbft_slot_get(c, n);
-
-		if (!s)
-			break;
-		if (!body_here(c, s)) {
-			c->last_committed = n - 1;
-			break;
-		}
-	}
-	c->last_committed = max(c->last_committed, seq);
+	try_held(c, s);
+	pbft_slot_fill(c, s);
 }

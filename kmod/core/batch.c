@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Batches: what a PRE-PREPARE or BATCH message carries, taken apart once. Its
- * requests stay where they are, in the message; those that travelled apart are
- * taken from the queues of clients' requests.
+ * Batches: what a PRE-PREPARE or BATCH message carries, taken apart once. Its requests stay
+ * where they are, in the message. Those that travel apart come from their clients' queues:
+ * client.c.
  */
 #include "internal.h"
 
@@ -37,7 +37,7 @@ void pbft_batch_req(const struct pbft_batch *batch, u32 i,
 	out->client = it->client;
 	out->session = it->session;
 	out->t = it->t;
-	out->flags = it->msg->flags;
+	out->flags = 0;		/* those of the message are in no digest */
 	out->op = it->msg->op;
 	out->op_len = le32_to_cpu(it->msg->op_len);
 	out->digest = batch->digests[i];
@@ -58,39 +58,6 @@ static struct pbft_batch *batch_alloc(u32 count)
 	return b;
 }
 
-/*
- * Requests that are missing, or could not be authenticated, may have come from
- * their clients directly. Return: true if something changed.
- */
-bool pbft_batch_fill(struct pbft_core *c, struct pbft_batch *b)
-{
-	bool changed = false;
-	u32 i;
-
-	for (i = 0; i < b->count; i++) {
-		struct pbft_batch_item *it = &b->items[i];
-		struct pbft_client *cl;
-		struct pbft_pending *p;
-
-		if (it->msg && it->authentic)
-			continue;
-		cl = pbft_client_find(c, it->client);
-		p = cl ? pbft_pending_find(cl, it->session, it->t) : NULL;
-		if (!p || !pbft_digest_eq(&p->digest, &b->digests[i]))
-			continue;
-		if (!it->msg) {
-			it->msg = p->msg;
-			it->msg_len = p->msg_len;
-			it->buf = pbft_buf_get(p->buf);
-			b->missing--;
-		}
-		it->authentic = true;
-		changed = true;
-	}
-	return changed;
-}
-
-/* @b is @from once more: what was known of its requests stays so. */
 void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from)
 {
 	u32 i;
@@ -102,7 +69,7 @@ void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from)
 }
 
 /* The parts of a message, with the digests that it states. NULL: memory is short. */
-static struct pbft_batch *take_apart(struct pbft_core *c, const struct pbft_packet *pkt,
+static struct pbft_batch *take_apart(const struct pbft_core *c, const struct pbft_packet *pkt,
 				     const struct pbft_verdict *verdict)
 {
 	const struct pbft_pre_prepare *m = pkt->data;
@@ -116,6 +83,7 @@ static struct pbft_batch *take_apart(struct pbft_core *c, const struct pbft_pack
 	b->time = le64_to_cpu(m->time);
 	b->digest = m->digest;
 	b->buf = pbft_buf_get(pkt->buf);
+	b->sealed = verdict;
 	for (more = pbft_inner_first(pkt->data, pkt->len, c->n, &in); more;
 	     more = pbft_inner_next(pkt->data, pkt->len, c->n, &in)) {
 		struct pbft_batch_item *it = &b->items[in.index];
@@ -127,21 +95,18 @@ static struct pbft_batch *take_apart(struct pbft_core *c, const struct pbft_pack
 		b->digests[in.index] = e->digest;
 		if (!in.data) {
 			b->missing++;
+			b->sealed = false;
 			continue;
 		}
 		it->msg = (const void *)in.data;
 		it->msg_len = in.len;
 		it->authentic = verdict && test_bit(in.index, verdict->inner_ok);
+		b->sealed &= it->authentic;
 	}
 	return b;
 }
 
-/*
- * The message's digest is computed from what it carries: the one it states must
- * agree, or the message is nobody's batch. NULL then, or when memory is short.
- */
-struct pbft_batch *pbft_batch_parse(struct pbft_core *c,
-				    const struct pbft_packet *pkt,
+struct pbft_batch *pbft_batch_parse(const struct pbft_core *c, const struct pbft_packet *pkt,
 				    const struct pbft_verdict *verdict)
 {
 	const struct pbft_pre_prepare *m = pkt->data;
@@ -163,18 +128,36 @@ struct pbft_batch *pbft_batch_parse(struct pbft_core *c,
 		pbft_batch_put(b);
 		return NULL;
 	}
-	pbft_batch_fill(c, b);
 	return b;
 }
 
-/* The same for a PRE-PREPARE that we have just made: what it states is so. */
-struct pbft_batch *pbft_batch_own(struct pbft_core *c, const struct pbft_packet *pkt)
+struct pbft_batch *pbft_batch_own(const struct pbft_core *c, const struct pbft_packet *pkt)
 {
-	struct pbft_batch *b = take_apart(c, pkt, NULL);
+	return take_apart(c, pkt, NULL);
+}
 
-	if (b)
-		pbft_batch_fill(c, b);
-	return b;
+const struct pbft_copy *pbft_batch_copy(struct pbft_batch *b)
+{
+	static const struct pbft_copy null;
+	struct pbft_iov macs[PBFT_COPY_STEP];
+	struct pbft_digest d;
+	u32 i, n = 0;
+
+	if (!b)
+		return &null;
+	for (i = 0; !b->copied && i < b->count; i++) {
+		const struct pbft_batch_item *it = &b->items[i];
+		u32 len = le32_to_cpu(it->msg->hdr.length);
+
+		macs[n++] = (struct pbft_iov){ (const u8 *)it->msg + len, it->msg_len - len };
+		if (n < PBFT_COPY_STEP && i + 1 < b->count)
+			continue;
+		pbft_copy_next(&d, i < PBFT_COPY_STEP, macs, n);
+		memcpy(&b->copy, &d, sizeof(b->copy));
+		n = 0;
+	}
+	b->copied = true;
+	return &b->copy;
 }
 
 /* Is item @i one of those before it? */
@@ -192,8 +175,8 @@ static bool repeats(const struct pbft_batch *b, u32 i)
 #define MARKS	(4 * PBFT_BATCH_MAX)
 
 /*
- * A time that can be; no request twice; every client a number it may use. Equal
- * requests have equal marks, so one whose mark is new need not be compared.
+ * Its time must be possible, its requests different, and their numbers above 0. Equal requests
+ * have equal marks, so a request with a new mark need not be compared.
  */
 bool pbft_batch_sane(const struct pbft_batch *b)
 {
@@ -263,7 +246,7 @@ void pbft_batch_write(void *dst, const struct pbft_wire_id *id, u8 type, u32 sen
 }
 
 /* NULL if a request is missing, or memory is short. */
-struct pbft_buf *pbft_batch_message(struct pbft_core *c, u8 type, u64 view,
+struct pbft_buf *pbft_batch_message(const struct pbft_core *c, u8 type, u64 view,
 				    const struct pbft_batch *b)
 {
 	u32 size = pbft_batch_wire_size(b);

@@ -3,7 +3,7 @@
 #ifndef PBFT_CORE_BUF_H
 #define PBFT_CORE_BUF_H
 
-#include "types.h"
+#include "mem.h"
 
 struct pbft_buf {
 	refcount_t refs;
@@ -15,7 +15,7 @@ struct pbft_buf {
 /* NULL when memory is short: the message is then lost, as on a network. */
 static inline struct pbft_buf *pbft_buf_alloc(u32 cap)
 {
-	struct pbft_buf *b = kmalloc(sizeof(*b) + cap, GFP_ATOMIC);
+	struct pbft_buf *b = pbft_alloc(sizeof(*b) + cap);
 
 	if (!b)
 		return NULL;
@@ -34,7 +34,7 @@ static inline struct pbft_buf *pbft_buf_get(struct pbft_buf *b)
 static inline void pbft_buf_put(struct pbft_buf *b)
 {
 	if (b && refcount_dec_and_test(&b->refs))
-		kfree(b);
+		pbft_free(b);
 }
 
 #endif /* PBFT_CORE_BUF_H */

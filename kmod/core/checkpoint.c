@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checkpoints (section 4.3 of the paper): what others claim, what we hold, and
- * h. A checkpoint (n, D) is stable by q matching CHECKPOINTs, or by f + 1 whose
- * senders say they have that proof. f + 1 matching ones are enough to fetch the
- * state by: one of them is from a correct replica.
+ * Checkpoints (section 4.3 of the paper): what others claim, what we hold, and h. A checkpoint
+ * (n, D) is stable if q CHECKPOINTs match, or if f + 1 replicas say that they have that proof.
+ * f + 1 matching claims are enough to fetch the state, for one of them is from a correct
+ * replica.
  *
- * Claims within the window have one place for each sender and checkpoint; above
- * it, two for each sender, the highest and the highest it calls stable: the latter
- * is what moves the window, the former can lie beyond what becomes stable without
- * us. Nobody can make us hold more.
+ * Within the window there is a place for each sender and checkpoint. Above it each sender has
+ * two: for its highest claim, and for the highest that it calls stable. The latter moves the
+ * window. The former can lie beyond all that becomes stable without us. So nobody can make us
+ * hold more.
  */
 #include "internal.h"
 
@@ -22,7 +22,7 @@ static struct pbft_ck_claim *claim_high(const struct pbft_core *c, u32 from, boo
 	return &c->claims_high[stable ? c->n + from : from];
 }
 
-/* What @from says about @seq, wherever it is kept. */
+/* What @from says about @seq, wherever it is kept, as long as it counts. */
 static struct pbft_ck_claim *claim_of(const struct pbft_core *c, u64 seq, u32 from)
 {
 	struct pbft_ck_claim *cl;
@@ -34,7 +34,9 @@ static struct pbft_ck_claim *claim_of(const struct pbft_core *c, u64 seq, u32 fr
 		if (cl->seq != seq)
 			cl = claim_high(c, from, false);
 	}
-	return cl->seq == seq && seq ? cl : NULL;
+	if (cl->seq != seq || !seq)
+		return NULL;
+	return from == c->self || pbft_counts(c, cl->heard) ? cl : NULL;
 }
 
 /* The base of a NEW-VIEW has the word of f + 1 members of V. */
@@ -50,10 +52,10 @@ static bool is_base(const struct pbft_core *c, u64 seq, const struct pbft_digest
 }
 
 /*
- * f + 1 say so. Of a base one is enough: others that held it may have lost it since,
- * and nothing below it is voted on any more.
+ * Do f + 1 replicas say so? Of a base one is enough: others that held it may have lost it
+ * since, and nobody votes below it any more.
  */
-bool pbft_claim_certified(const struct pbft_core *c, u64 seq,
+static bool certified(const struct pbft_core *c, u64 seq,
 			  const struct pbft_digest *d, struct pbft_ck_claim *out,
 			  u64 *who)
 {
@@ -72,6 +74,39 @@ bool pbft_claim_certified(const struct pbft_core *c, u64 seq,
 	return count >= c->f + 1 || (count && is_base(c, seq, d));
 }
 
+/* Peers do not claim the stable one again, but we have its proof. */
+bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best)
+{
+	struct pbft_ck_claim out;
+	bool found = false;
+	u64 who, seq;
+	u32 i;
+
+	for (i = 0; i < 2 * c->n; i++) {
+		const struct pbft_ck_claim *cl = &c->claims_high[i];
+
+		if (cl->seq > c->executed.seq && (!found || cl->seq > best->seq) &&
+		    certified(c, cl->seq, &cl->d, &out, &who)) {
+			*best = out;
+			found = true;
+		}
+	}
+	for (seq = pbft_high(c); !found && seq >= c->h && seq > c->executed.seq;
+	     seq -= c->cfg.k) {
+		for (i = 0; i < c->n && !found; i++) {
+			const struct pbft_ck_claim *cl = claim_of(c, seq, i);
+
+			if (cl && certified(c, seq, &cl->d, best, &who))
+				found = true;
+		}
+	}
+	if (!found && c->stable.seq > c->executed.seq) {
+		*best = c->stable;
+		found = true;
+	}
+	return found;
+}
+
 struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq)
 {
 	u32 i;
@@ -82,7 +117,7 @@ struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq)
 	return NULL;
 }
 
-/* Insert by sequence number; a held one replaces the word of others. */
+/* They stand in the order of their numbers. One that we hold replaces the word of others. */
 static void own_add(struct pbft_core *c, const struct pbft_ck_own *e)
 {
 	u32 i = 0;
@@ -114,7 +149,6 @@ static void own_prune(struct pbft_core *c)
 	memmove(&c->own[0], &c->own[i], c->own_count * sizeof(c->own[0]));
 }
 
-/* The base of a NEW-VIEW we accepted joins our C: see newview.c. */
 void pbft_add_base(struct pbft_core *c, u64 seq, const struct pbft_digest *d)
 {
 	struct pbft_ck_own e = { .seq = seq, .d = *d };
@@ -145,7 +179,7 @@ struct pbft_buf *pbft_checkpoint_message(struct pbft_core *c,
 	return buf;
 }
 
-/* ---- on record -------------------------------------------------------------- */
+/* ---- on record ------------------------------------------------------------- */
 
 /* A checkpoint whose state has digest @app; it takes no memory and cannot fail. */
 static void persist_claim(struct pbft_core *c, u8 code, u64 seq, u64 time,
@@ -171,6 +205,8 @@ static void persist_h(struct pbft_core *c)
 			      &c->stable.chain, &c->stable.app);
 	else
 		pbft_persist(c, PBFT_REC_RAISED, c->h, c->view, NULL, NULL, NULL);
+	if (!c->again)
+		c->window_at = c->persists;
 }
 
 static void persist_own(struct pbft_core *c, const struct pbft_ck_own *own)
@@ -182,17 +218,32 @@ static void persist_own(struct pbft_core *c, const struct pbft_ck_own *own)
 		pbft_persist(c, PBFT_REC_BASE, own->seq, c->view, &own->d, NULL, NULL);
 }
 
+/*
+ * Our state and the certified one differ. Both are put on record, so that whoever is told of
+ * them goes on repairing.
+ */
+static void persist_repair(struct pbft_core *c)
+{
+	static const struct pbft_digest wrong;
+
+	persist_claim(c, PBFT_REC_CHECKPOINT, c->stable.seq, c->stable.time, &c->stable.chain,
+		      &wrong);
+	persist_claim(c, PBFT_REC_STABLE, c->stable.seq, c->stable.time, &c->stable.chain,
+		      &c->stable.app);
+}
+
 void pbft_persist_checkpoints(struct pbft_core *c)
 {
 	u32 i;
 
+	if (c->repairing)
+		persist_repair(c);
 	if (c->h)
 		persist_h(c);
 	for (i = 0; i < c->own_count; i++)
 		persist_own(c, &c->own[i]);
 }
 
-/* A checkpoint of an earlier life: the claim stands, the copy of the state is gone. */
 void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 {
 	struct pbft_ck_own e = {
@@ -200,19 +251,19 @@ void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 		.chain = claim->chain, .time = claim->time,
 	};
 
-	/* a wrong state claims nothing more: it had been replaced */
+	if (e.seq < c->h)
+		return;
+	/* it comes after the wrong state on record, so that had been replaced */
 	if (c->repairing) {
 		c->repairing = false;
 		c->fetching = false;
 	}
-	if (e.seq < c->h)
-		return;
 	own_add(c, &e);
 	if (e.seq && e.seq <= pbft_high(c))
 		*claim_at(c, e.seq, c->self) = *claim;
 }
 
-/* ---- stability ----------------------------------------------------------- */
+/* ---- stability ------------------------------------------------------------- */
 
 /* Claims above the old window may be inside the new one. */
 static void resettle_high(struct pbft_core *c)
@@ -231,9 +282,9 @@ static void resettle_high(struct pbft_core *c)
 }
 
 /*
- * Our state differs from a certified one: it is repaired, not used. What we have said of
- * it since, checkpoints and replies, is taken back. Else it would count beside the lies of
- * another that is faulty when we are not any more, and f + 1 have said the same.
+ * Our state differs from a certified one. It is repaired, not used. We take back what we have
+ * said of it since, checkpoints and replies. It would count like the lies of a faulty replica,
+ * and another one may be faulty by now.
  */
 static void disown(struct pbft_core *c, const struct pbft_ck_claim *proof)
 {
@@ -271,10 +322,14 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	u64 old = c->h, n;
 
 	if (seq <= old) {
-		if (seq == old && proof && c->stable.seq != seq) {
+		if (seq < old || !proof)
+			return;
+		/* h came from a NEW-VIEW, and its proof comes after it */
+		if (c->stable.seq != seq) {
 			c->stable = *proof;
 			persist_h(c);
 		}
+		check_own(c, proof);
 		return;
 	}
 	c->h = seq;
@@ -294,21 +349,18 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	c->quorum_lost = false;
 	c->cnt.stable++;
 	persist_h(c);
-	/* a window longer, for peers that fetch one of them */
+	/* they are kept a window longer, for peers that fetch one */
 	if (seq > c->cfg.l)
 		pbft_ask(c, PBFT_OUT_DISCARD, seq - c->cfg.l);
 	pbft_event(c, PBFT_EV_STABLE, seq, 0);
 	if (proof)
 		check_own(c, proof);
-	pbft_check_behind(c);
-	pbft_take_entries(c);
-	pbft_try_new_view(c);
-	pbft_recover_check(c);
-	pbft_advance_committed(c);
+	pbft_news(c, PBFT_NEWS_H);
 }
 
-static void check_stable(struct pbft_core *c, const struct pbft_ck_claim *claim)
+void pbft_claim_count(struct pbft_core *c)
 {
+	const struct pbft_ck_claim *claim = c->claimed;
 	u32 i, count = 0, stable = 0;
 
 	for (i = 0; i < c->n; i++) {
@@ -326,10 +378,12 @@ static void check_stable(struct pbft_core *c, const struct pbft_ck_claim *claim)
 	}
 }
 
+/* ---- claims ---------------------------------------------------------------- */
+
 /*
- * The last claim counts, also after another one: it may be that of a replica
- * which has repaired its state. A quorum needs f + 1 correct replicas at any time,
- * so a liar that changes its mind gains nothing it could not say to another.
+ * The last claim counts, also if it contradicts an earlier one: the replica may have repaired
+ * its state. A quorum has f + 1 correct replicas at any time. So a liar that changes its mind
+ * gains nothing that it could not say to another replica.
  */
 static void add_claim(struct pbft_core *c, u32 from, const struct pbft_ck_claim *claim)
 {
@@ -345,14 +399,15 @@ static void add_claim(struct pbft_core *c, u32 from, const struct pbft_ck_claim 
 		at = claim_at(c, claim->seq, from);
 	}
 	if (at->seq == claim->seq && pbft_digest_eq(&at->d, &claim->d)) {
-		at->stable |= claim->stable;
+		at->stable = claim->stable || (at->stable && pbft_counts(c, at->heard));
 	} else {
 		if (at->seq == claim->seq)
 			pbft_evidence(c, from);
 		*at = *claim;
 	}
 	at->heard = c->now;
-	check_stable(c, claim);
+	c->claimed = at;
+	pbft_news(c, PBFT_NEWS_CLAIM);
 }
 
 void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h)
@@ -368,11 +423,21 @@ void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h)
 	for (seq = c->h; seq <= pbft_high(c); seq += c->cfg.k) {
 		struct pbft_ck_claim *cl = claim_at(c, seq, from);
 
-		if (cl->seq > done || (seq > c->h && !pbft_counts(c, cl->heard)))
+		if (cl->seq > done)
 			cl->seq = 0;
 		else if (cl->seq > h)
 			cl->stable = false;
 	}
+}
+
+void pbft_claims_end(struct pbft_core *c, u32 from)
+{
+	u64 seq;
+
+	claim_high(c, from, false)->seq = 0;
+	claim_high(c, from, true)->seq = 0;
+	for (seq = c->h + c->cfg.k; seq <= pbft_high(c); seq += c->cfg.k)
+		claim_at(c, seq, from)->seq = 0;
 }
 
 void pbft_own_checkpoint(struct pbft_core *c, u64 seq,
@@ -425,94 +490,4 @@ void pbft_on_checkpoint(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (!pbft_digest_eq(&d, &m->digest))
 		return;
 	add_claim(c, pkt->head.sender, &claim);
-	pbft_check_behind(c);
-}
-
-/* ---- behind ------------------------------------------------------------------ */
-
-/* The highest checkpoint above what is executed that f + 1 replicas vouch for. */
-static bool best_target(const struct pbft_core *c, struct pbft_ck_claim *best)
-{
-	struct pbft_ck_claim out;
-	bool found = false;
-	u64 who, seq;
-	u32 i;
-
-	for (i = 0; i < 2 * c->n; i++) {
-		const struct pbft_ck_claim *cl = &c->claims_high[i];
-
-		if (cl->seq > c->executed.seq && (!found || cl->seq > best->seq) &&
-		    pbft_claim_certified(c, cl->seq, &cl->d, &out, &who)) {
-			*best = out;
-			found = true;
-		}
-	}
-	for (seq = pbft_high(c); !found && seq >= c->h && seq > c->executed.seq;
-	     seq -= c->cfg.k) {
-		for (i = 0; i < c->n && !found; i++) {
-			const struct pbft_ck_claim *cl = claim_of(c, seq, i);
-
-			if (cl && pbft_claim_certified(c, seq, &cl->d, best, &who))
-				found = true;
-		}
-	}
-	return found;
-}
-
-/*
- * The state we wait for may be one that nobody has any more: peers drop those a
- * window below their stable checkpoint, which we may not have heard of, and may
- * have lost what they vouched for. So after a while a newer one is fetched; where
- * nothing is ordered, there is none unless we ask for it.
- */
-static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
-{
-	bool late = !pbft_within(c, c->fetch_since, c->fetch_patience);
-
-	if (!late && c->fetch.seq + c->cfg.l > c->h)
-		return;
-	if (best && best->seq > c->fetch.seq) {
-		pbft_want_state(c, best);
-	} else if (late) {
-		pbft_ask_checkpoint(c);
-		c->fetch_since = c->now;
-	}
-}
-
-/*
- * Fetch state when the log cannot bring us there: the checkpoint is a window
- * ahead of what we executed, so that peers no longer keep the batches between;
- * or it is ahead and nothing has committed here for a while.
- */
-void pbft_check_behind(struct pbft_core *c)
-{
-	u64 patience = 2 * c->cfg.t_base;
-	struct pbft_ck_claim best;
-	bool found, gone;
-
-	if (!c->bound || c->stopped)
-		return;
-	found = best_target(c, &best);
-	if (c->fetching) {
-		fetch_newer(c, found ? &best : NULL);
-		return;
-	}
-	if (!found) {
-		c->behind_since = 0;
-		return;
-	}
-	/* what the application needs next, or has yet to answer, has left the ring */
-	gone = c->executed.seq < c->last_committed &&
-	       !pbft_slot(c, c->executed.seq + 1);
-	if (!gone && best.seq <= c->last_committed) {
-		c->behind_since = 0;
-		return;
-	}
-	if (!c->behind_since)
-		c->behind_since = c->now;
-	if (!gone && best.seq < c->last_committed + c->cfg.l &&
-	    (pbft_within(c, c->behind_since, patience) ||
-	     pbft_within(c, c->commit_progress, patience)))
-		return;
-	pbft_want_state(c, &best);
 }

@@ -1,181 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Life of a core, dispatch of messages, the outbox, and looking in. */
-#include "internal.h"
-
-/* ---- the outbox ----------------------------------------------------- */
-
-/* Kept free of SENDs, for what must not be lost. */
-#define OUT_RESERVE(c)	(3 * (c)->cfg.l + 128)
-
-static u32 out_index(const struct pbft_core *c, u32 i)
-{
-	u32 at = c->out_head + i;
-
-	return at < c->out_cap ? at : at - c->out_cap;
-}
-
-bool pbft_out_roomy(const struct pbft_core *c)
-{
-	return c->out_cap - c->out_len > OUT_RESERVE(c);
-}
-
-struct pbft_out *pbft_emit(struct pbft_core *c, u8 type)
-{
-	u32 room = c->out_cap - c->out_len;
-	struct pbft_out *out;
-
-	if (c->restoring)
-		return NULL;
-	if (type == PBFT_OUT_PERSIST) {
-		c->records += !c->again;
-		if (!c->cfg.journal)
-			return NULL;
-	}
-	if (!room || (type == PBFT_OUT_SEND && room <= OUT_RESERVE(c))) {
-		c->cnt.out_dropped++;
-		if (!room && type != PBFT_OUT_SEND && type != PBFT_OUT_EVENT && !c->stopped)
-			pbft_violated(c, "the outbox overflowed");
-		return NULL;
-	}
-	out = &c->outbox[out_index(c, c->out_len++)];
-	memset(out, 0, sizeof(*out));
-	out->type = type;
-	return out;
-}
-
-/* Takes over the reference on @buf; NULL (no memory) counts as a lost message. */
-void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf)
-{
-	struct pbft_out *out;
-
-	if (!buf) {
-		c->cnt.out_dropped++;
-		return;
-	}
-	to &= pbft_others(c);
-	out = to && !c->stopped ? pbft_emit(c, PBFT_OUT_SEND) : NULL;
-	if (!out) {
-		pbft_buf_put(buf);
-		return;
-	}
-	out->auth = auth;
-	out->to = to;
-	out->buf = buf;
-}
-
-void pbft_send_client(struct pbft_core *c, u32 client, struct pbft_buf *buf)
-{
-	struct pbft_out *out;
-
-	if (!buf) {
-		c->cnt.out_dropped++;
-		return;
-	}
-	out = pbft_emit(c, PBFT_OUT_SEND);
-	if (!out) {
-		pbft_buf_put(buf);
-		return;
-	}
-	out->auth = PBFT_AUTH_MAC;
-	out->client = client;
-	out->buf = buf;
-}
-
-void pbft_event(struct pbft_core *c, u8 code, u64 seq, u32 who)
-{
-	struct pbft_out *out = pbft_emit(c, PBFT_OUT_EVENT);
-
-	if (!out)
-		return;
-	out->code = code;
-	out->view = c->view;
-	out->client = who;
-	out->head.seq = seq;
-}
-
-void pbft_ask(struct pbft_core *c, u8 type, u64 seq)
-{
-	struct pbft_out *out = pbft_emit(c, type);
-
-	if (out)
-		out->head.seq = seq;
-}
-
-void pbft_persist(struct pbft_core *c, u8 code, u64 seq, u64 view,
-		  const struct pbft_digest *d, struct pbft_batch *batch,
-		  struct pbft_buf *buf)
-{
-	struct pbft_out *out = pbft_emit(c, PBFT_OUT_PERSIST);
-
-	if (!out)
-		return;
-	out->code = code;
-	out->view = view;
-	out->again = c->again;
-	out->head.seq = seq;
-	if (d)
-		out->digest = *d;
-	if (batch)
-		out->batch = pbft_batch_get(batch);
-	if (buf)
-		out->buf = pbft_buf_get(buf);
-}
-
-unsigned int pbft_ready(struct pbft_core *c, struct pbft_out *out,
-			unsigned int max)
-{
-	unsigned int i;
-
-	for (i = 0; i < max && c->out_len; i++) {
-		out[i] = c->outbox[c->out_head];
-		c->out_head = out_index(c, 1);
-		c->out_len--;
-	}
-	return i;
-}
-
-void pbft_out_release(struct pbft_out *out)
-{
-	pbft_buf_put(out->buf);
-	pbft_batch_put(out->batch);
-	out->buf = NULL;
-	out->batch = NULL;
-}
-
-struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 seq)
-{
-	struct pbft_buf *buf = pbft_buf_alloc(len);
-
-	if (!buf)
-		return NULL;
-	buf->len = len;
-	pbft_wire_header((struct pbft_hdr *)buf->data, &c->wire, type, len,
-			 c->self, view, seq);
-	return buf;
-}
-
-void pbft_evidence(struct pbft_core *c, u32 who)
-{
-	c->cnt.evidence++;
-	pbft_event(c, PBFT_EV_EVIDENCE, 0, who);
-}
-
-void pbft_stop(struct pbft_core *c, const char *reason)
-{
-	if (c->stopped)
-		return;
-	c->stopped = true;
-	c->reason = reason;
-	pbft_event(c, PBFT_EV_STOPPED, 0, 0);
-}
-
-/* Something that cannot be with at most f faults, or a bug: never go on. */
-void pbft_violated(struct pbft_core *c, const char *what)
-{
-	pbft_stop(c, what);
-}
-
-/* ---- life ------------------------------------------------------------- */
+/* A core's life, and the door for messages. */
+#include "doors.h"
 
 static bool alloc_tables(struct pbft_core *c)
 {
@@ -184,9 +9,9 @@ static bool alloc_tables(struct pbft_core *c)
 	c->ring = 2 * c->cfg.l;
 	c->ck_ring = c->cfg.l / c->cfg.k + 1;
 	c->own_cap = c->ck_ring + 1;	/* what a VIEW-CHANGE may list */
-	c->out_cap = 4 * OUT_RESERVE(c);
 	c->slots = kvcalloc(c->ring, sizeof(*c->slots), GFP_KERNEL_ACCOUNT);
 	c->votes = kvcalloc((size_t)c->ring * n * 3, sizeof(*c->votes), GFP_KERNEL_ACCOUNT);
+	c->copies = kvcalloc((size_t)c->ring * n, sizeof(*c->copies), GFP_KERNEL_ACCOUNT);
 	c->claims = kvcalloc(c->ck_ring * n, sizeof(*c->claims), GFP_KERNEL_ACCOUNT);
 	c->claims_high = kvcalloc(2 * n, sizeof(*c->claims_high), GFP_KERNEL_ACCOUNT);
 	c->own = kvcalloc(c->own_cap, sizeof(*c->own), GFP_KERNEL_ACCOUNT);
@@ -194,9 +19,8 @@ static bool alloc_tables(struct pbft_core *c)
 	c->vc_kept = kvcalloc(n, sizeof(*c->vc_kept), GFP_KERNEL_ACCOUNT);
 	c->acks = kvcalloc(n * n, sizeof(*c->acks), GFP_KERNEL_ACCOUNT);
 	c->peers = kvcalloc(n, sizeof(*c->peers), GFP_KERNEL_ACCOUNT);
-	c->outbox = kvcalloc(c->out_cap, sizeof(*c->outbox), GFP_KERNEL_ACCOUNT);
-	if (!c->slots || !c->votes || !c->claims || !c->claims_high || !c->own ||
-	    !c->vc || !c->vc_kept || !c->acks || !c->peers || !c->outbox)
+	if (!c->slots || !c->votes || !c->copies || !c->claims || !c->claims_high || !c->own ||
+	    !c->vc || !c->vc_kept || !c->acks || !c->peers || pbft_outbox_init(c))
 		return false;
 	for (i = 0; i < c->ring; i++) {
 		struct pbft_slot *s = &c->slots[i];
@@ -204,6 +28,7 @@ static bool alloc_tables(struct pbft_core *c)
 		s->prep = c->votes + (size_t)i * n * 3;
 		s->commit = s->prep + n;
 		s->proof = s->commit + n;
+		s->prep_copy = c->copies + (size_t)i * n;
 	}
 	return true;
 }
@@ -246,16 +71,22 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->primary_life = now;
 	c->commit_progress = now;
 	c->last_pp = now;
+	c->words_at = now;
+	c->held_from = U64_MAX;
+	c->cfg.early = cfg->early && cfg->journal;
+	c->early.strangers = c->n - 1;
+	c->status_soon = c->cfg.early;	/* it says what we know */
 	/* spread over the interval, the same in every run */
 	c->status_at = now + cfg->t_status * cfg->self / cfg->n;
 	if (cfg->restore) {
 		c->restoring = true;
-		c->rec.active = true;
+		c->amnesia.active = true;
 	} else if (cfg->genesis) {
 		genesis_checkpoint(c);
 		pbft_persist_all(c);
+		c->early.ground = c->persists;
 	} else {
-		pbft_recover_start(c);
+		pbft_amnesia_start(c);
 		pbft_persist(c, PBFT_REC_FORGOT, 0, 0, NULL, NULL, NULL);
 	}
 	return c;
@@ -267,11 +98,7 @@ void pbft_core_destroy(struct pbft_core *c)
 
 	if (!c)
 		return;
-	while (c->out_len) {
-		pbft_out_release(&c->outbox[c->out_head]);
-		c->out_head = out_index(c, 1);
-		c->out_len--;
-	}
+	pbft_outbox_exit(c);
 	pbft_tentative_forget(c);
 	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++)
 		while (c->clients[i])
@@ -286,6 +113,7 @@ void pbft_core_destroy(struct pbft_core *c)
 	pbft_nv_release(&c->nv_in);
 	kvfree(c->slots);
 	kvfree(c->votes);
+	kvfree(c->copies);
 	kvfree(c->claims);
 	kvfree(c->claims_high);
 	kvfree(c->own);
@@ -293,7 +121,6 @@ void pbft_core_destroy(struct pbft_core *c)
 	kvfree(c->vc_kept);
 	kvfree(c->acks);
 	kvfree(c->peers);
-	kvfree(c->outbox);
 	kvfree(c);
 }
 
@@ -305,7 +132,8 @@ void pbft_set_wall_offset(struct pbft_core *c, s64 offset)
 u64 pbft_config_memory(const struct pbft_config *cfg)
 {
 	u64 l = cfg->l, n = cfg->n, w = PBFT_CLIENT_WINDOW;
-	u64 slots = 2 * l * (sizeof(struct pbft_slot) + 3 * n * sizeof(struct pbft_digest));
+	u64 slots = 2 * l * (sizeof(struct pbft_slot) +
+			     n * (3 * sizeof(struct pbft_digest) + sizeof(struct pbft_copy)));
 	/* a slot of the window: Q ring, accepted, held, spare, decided */
 	u64 batches = l * (PBFT_Q_RING + 4) * PBFT_MSG_MAX + l * PBFT_MSG_MAX;
 	u64 clients = (u64)cfg->clients_max *
@@ -316,7 +144,7 @@ u64 pbft_config_memory(const struct pbft_config *cfg)
 	return sizeof(struct pbft_core) + slots + batches + clients + vcs;
 }
 
-/* ---- dispatch ----------------------------------------------------------- */
+/* ---- messages -------------------------------------------------------------- */
 
 static void on_relay(struct pbft_core *c, const struct pbft_packet *pkt,
 		     const struct pbft_verdict *verdict)
@@ -329,9 +157,9 @@ static void on_relay(struct pbft_core *c, const struct pbft_packet *pkt,
 		return;
 	switch (in.head.type) {
 	case PBFT_REQUEST:
-		if (authentic || pbft_guard_vouched(c, (const void *)in.data, c->f + 1))
-			pbft_request_add(c, pkt->buf, (const void *)in.data,
-					 in.len, true);
+		if (authentic || pbft_vouched(c, (const void *)in.data, c->f + 1))
+			pbft_request_add(c, pkt->buf, (const void *)in.data, in.len, true,
+					 authentic);
 		break;
 	case PBFT_VIEW_CHANGE:
 		body.vc = (const void *)in.data;
@@ -394,7 +222,10 @@ static void dispatch(struct pbft_core *c, const struct pbft_packet *pkt,
 		on_relay(c, pkt, verdict);
 		break;
 	case PBFT_QUERY_STABLE:
-		pbft_on_query_stable(c, pkt);
+		if (pkt->head.seq == PBFT_QUERY_HEARD)
+			pbft_on_query_heard(c, pkt);
+		else
+			pbft_on_query_stable(c, pkt);
 		break;
 	case PBFT_REPLY_STABLE:
 		pbft_on_reply_stable(c, pkt);
@@ -411,6 +242,9 @@ static void dispatch(struct pbft_core *c, const struct pbft_packet *pkt,
 	case PBFT_ENDORSE:
 		pbft_on_endorse(c, pkt);
 		break;
+	case PBFT_PREPARE_EARLY:
+		pbft_on_prepare_early(c, pkt);
+		break;
 	case PBFT_HELLO:
 		pbft_on_hello(c, pkt);
 		break;
@@ -420,27 +254,31 @@ static void dispatch(struct pbft_core *c, const struct pbft_packet *pkt,
 	}
 }
 
-/* Time never runs backwards for the core, whatever the shells' CPUs say. */
-static void set_now(struct pbft_core *c, u64 now)
+static inline void heard(struct pbft_core *c, const struct pbft_head *head)
 {
-	if (now > c->now)
-		c->now = now;
+	struct pbft_known_peer *p = &c->peers[head->sender];
+
+	p->heard = c->now;
+	if (unlikely(head->key_id > p->key_id)) {
+		p->key_id = head->key_id;
+		pbft_words_end(c, head->sender);
+	}
 }
 
 void pbft_step(struct pbft_core *c, u64 now, const struct pbft_packet *pkt,
 	       const struct pbft_verdict *verdict)
 {
-	set_now(c, now);
+	pbft_set_now(c, now);
 	if (c->stopped || pkt->head.sender == c->self)
 		return;
+	pbft_words_due(c);
 	if (pkt->head.sender < c->n)
-		c->peers[pkt->head.sender].heard = c->now;
-	if (c->recall.waits && pkt->head.type != PBFT_HEARD &&
+		heard(c, &pkt->head);
+	if (c->witnesses.waits && pkt->head.type != PBFT_HEARD &&
 	    pkt->head.type != PBFT_QUERY_STABLE)
 		return;
 	dispatch(c, pkt, verdict);
-	if (pbft_is_primary(c))
-		pbft_propose(c);
+	pbft_settle(c);
 }
 
 /* ---- looking in ------------------------------------------------------------ */
@@ -471,7 +309,7 @@ void pbft_status_get(const struct pbft_core *c, struct pbft_status *st)
 	memset(st, 0, sizeof(*st));
 	st->view = c->view;
 	st->pending = c->pending;
-	st->asking = c->recall.waits;
+	st->asking = c->witnesses.waits;
 	st->mute = !st->asking && !pbft_may_vote(c);
 	st->bound = c->bound;
 	st->stopped = c->stopped;
@@ -494,8 +332,8 @@ void pbft_status_get(const struct pbft_core *c, struct pbft_status *st)
 		}
 	}
 	st->fetch_target = c->fetching ? c->fetch.seq : 0;
-	st->recover_point = c->rec.point;
-	st->recover_view = c->rec.min_view;
+	st->recover_point = c->amnesia.point;
+	st->recover_view = c->amnesia.min_view;
 	st->pending_requests = c->pending_total;
 	st->memory = memory_held(c);
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The core: PBFT as one pure state machine, and the one header its shells know.
+ * The core: PBFT as one pure state machine. Shells need no other header of it.
  *
- * Messages, time and results go in by the functions below; things to do come
- * out of pbft_ready(). No socket, clock, key, lock, thread: the shell
- * serialises all calls on one core (one spinlock in the kernel), and every call
- * returns without sleeping. Same inputs, same outputs, byte for byte.
+ * Messages, time and the application's answers go in by the functions below. What the core
+ * wants done comes out of pbft_ready(). It has no socket, clock, key, lock or thread. A shell
+ * makes one call at a time on a core, in the kernel under a spinlock, and every call returns
+ * without sleeping. The same inputs give the same outputs, byte for byte.
  *
  * Times are nanoseconds. @now is monotonic and need not start at zero.
  */
@@ -34,6 +34,7 @@ struct pbft_config {
 	bool genesis;		/* this cluster has never run before: no votes to remember */
 	bool restore;		/* what was promised follows by pbft_restore() */
 	bool journal;		/* PBFT_OUT_PERSIST is wanted; by default it is */
+	bool early;		/* ... and votes may leave before they are on record: early.c */
 	u64 random;		/* that nobody could foresee: answers to an earlier life are void */
 	u64 t_base;		/* first request and view-change timeout, ns */
 	u64 t_max;		/* no timeout grows beyond this */
@@ -56,8 +57,8 @@ void pbft_config_default(struct pbft_config *cfg);
 const char *pbft_config_check(const struct pbft_config *cfg);
 
 /*
- * Most bytes of a batch with all its requests, wherever they travel: the batch size, or one
- * request that is longer. A window of such batches is what a journal may have to hold.
+ * Most bytes of a batch with all its requests, however they travel: the batch size, or one
+ * request that is longer. A journal may have to hold a window of such batches.
  */
 u32 pbft_batch_limit(const struct pbft_config *cfg);
 
@@ -81,8 +82,8 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now);
 void pbft_core_destroy(struct pbft_core *core);
 
 /*
- * Clients: unknown ones are refused by the shell already, which has their keys.
- * Context: any, under the shell's lock once the core is shared.
+ * Clients. The shell refuses unknown ones, for it has the keys. Context: any, under the shell's
+ * lock once the core is shared.
  */
 int pbft_client_add(struct pbft_core *core, u32 id);	/* -EEXIST, -ENOSPC, -ENOMEM */
 void pbft_client_del(struct pbft_core *core, u32 id);
@@ -134,6 +135,13 @@ int pbft_restore(struct pbft_core *core, const struct pbft_record *rec);
  */
 void pbft_restored(struct pbft_core *core, u64 now);
 
+/*
+ * The memory of a core that runs may have become an old one, by hibernation for example. The
+ * core then asks the others like one that has been restored, and promises nothing until a
+ * quorum has confirmed its memory. Tell it the time of day first: pbft_set_wall_offset().
+ */
+void pbft_doubt(struct pbft_core *core, u64 now);
+
 /* Is everything promised on record, if all that was persisted is? */
 bool pbft_remembers(const struct pbft_core *core);
 
@@ -177,18 +185,18 @@ void pbft_step(struct pbft_core *core, u64 now, const struct pbft_packet *pkt,
 	       const struct pbft_verdict *verdict);
 
 /* What votes are not needed for any more, as far as a shell last looked. */
-struct pbft_settled {
+struct pbft_vote_marks {
 	u64 view;
 	u64 prepared;		/* in @view, like all before it */
 	u64 committed;		/* and here, like all before it */
 };
 
 /* Context: under the shell's lock; others may read *@at meanwhile. */
-void pbft_settled_get(const struct pbft_core *core, struct pbft_settled *at);
+void pbft_vote_marks_get(const struct pbft_core *core, struct pbft_vote_marks *at);
 
 /**
  * pbft_vote_late() - is this a PREPARE or COMMIT that could change nothing?
- * @at: by pbft_settled_get(), however long ago; may be written meanwhile
+ * @at: by pbft_vote_marks_get(), however long ago; may be written meanwhile
  * @head: of a message that need not be authentic
  *
  * Once a certificate is complete the remaining votes prove nothing more, and a
@@ -198,7 +206,7 @@ void pbft_settled_get(const struct pbft_core *core, struct pbft_settled *at);
  *
  * Context: any, no lock.
  */
-bool pbft_vote_late(const struct pbft_settled *at, const struct pbft_head *head);
+bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *head);
 
 /* Time passes. Calling early or often is harmless. */
 void pbft_tick(struct pbft_core *core, u64 now);
@@ -342,7 +350,7 @@ enum pbft_out_type {
 	PBFT_OUT_SNAPSHOT,	/* state digest after head.seq; a copy of that state is to stay */
 	PBFT_OUT_DISCARD,	/* copies of states before head.seq are not needed any more */
 	PBFT_OUT_FETCH_STATE,	/* get the state @digest at head.seq from the replicas in @to */
-	PBFT_OUT_PERSIST,	/* durable before any later SEND goes out */
+	PBFT_OUT_PERSIST,	/* to be durable before what comes "after" it */
 	PBFT_OUT_EVENT,
 	PBFT_OUT_READ,		/* see pbft_out_read(); may be lost */
 	PBFT_OUT_TENTATIVE,	/* as APPLY, but it may have to be undone */
@@ -360,6 +368,8 @@ enum pbft_persist {
 	PBFT_REC_RAISED,	/* h = head.seq, by the word of others */
 	PBFT_REC_REMEMBERS,	/* all promises up to here are on record */
 	PBFT_REC_FORGOT,	/* there were promises that are not */
+	PBFT_REC_EARLY,		/* votes in view may leave early up to head.seq; 0: none has */
+	PBFT_REC_LOST,		/* a crash may have lost some in view, head.time to head.seq */
 	PBFT_REC_MAX
 };
 
@@ -374,6 +384,8 @@ enum pbft_event {
 	PBFT_EV_EVIDENCE,	/* replica @client is provably faulty: two votes */
 	PBFT_EV_FORGOT,		/* others heard promises that are not on record */
 	PBFT_EV_STOPPED,	/* pbft_status.reason says why */
+	PBFT_EV_DIFFERS,	/* replica @client has other settings: pbft_differs() */
+	PBFT_EV_MAX
 };
 
 struct pbft_out {
@@ -382,6 +394,7 @@ struct pbft_out {
 	u8 code;		/* enum pbft_persist or pbft_event */
 	bool again;		/* PERSIST: by pbft_persist_all() */
 	u32 client;		/* SEND: client id, or 0 for replicas; READ: whose */
+	u64 after;		/* so many PERSISTs, since the core began, are durable first */
 	u64 to;			/* SEND, FETCH_STATE: set of replicas, never self */
 	u64 view;
 	struct pbft_log_head head;	/* APPLY, TENTATIVE: including this batch */
@@ -437,6 +450,7 @@ struct pbft_counters {
 	u64 owed;		/* replies found in the application's records */
 	u64 tentative;		/* batches executed before they were committed */
 	u64 undone;		/* ... and then undone */
+	u64 early;		/* votes that did not wait for their record: early.c */
 };
 
 struct pbft_status {
@@ -464,6 +478,17 @@ struct pbft_status {
 };
 
 void pbft_status_get(const struct pbft_core *core, struct pbft_status *st);
+
+/* A setting that must be the same everywhere, and is not. */
+struct pbft_difference {
+	const char *setting;	/* its name in the cluster file */
+	u32 peer;		/* that replica has ... */
+	u64 theirs, ours;	/* ... that value, and this one the other */
+};
+
+u32 pbft_epoch(const struct pbft_core *core);
+/* Return: false: nobody is known to have other settings. */
+bool pbft_differs(const struct pbft_core *core, struct pbft_difference *out);
 const struct pbft_counters *pbft_counters_get(const struct pbft_core *core);
 /* Name and value of the @i-th, from 0; NULL after the last. Names are never changed. */
 const char *pbft_counter(const struct pbft_counters *c, u32 i, u64 *value);

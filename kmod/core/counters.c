@@ -36,6 +36,7 @@ static const struct {
 	COUNTER(owed),
 	COUNTER(tentative),
 	COUNTER(undone),
+	COUNTER(early),
 };
 
 _Static_assert(ARRAY_SIZE(counters) * sizeof(u64) == sizeof(struct pbft_counters),

@@ -39,14 +39,22 @@ static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
 	return &q[i];
 }
 
-/* Second latest view at @seq in which a digest was pre-prepared, or -1. */
+/*
+ * Nothing can have committed at @seq in a view below this one, or -1: there is a second digest
+ * that was pre-prepared in it, or what was may be lost.
+ */
 static s64 alt_view(const struct pbft_view_change *vc, u64 seq)
 {
+	const struct pbft_vc_lost *lost = pbft_vc_losts(vc);
 	const struct pbft_vc_pq *q;
-	u32 n;
+	s64 view;
+	u32 n, i;
 
 	q = find_q(vc, seq, &n);
-	return n < 2 ? -1 : (s64)le64_to_cpu(q[1].view);
+	view = n < 2 ? -1 : (s64)le64_to_cpu(q[1].view);
+	for (i = 0; i < le32_to_cpu(vc->lost_count) && le64_to_cpu(lost[i].from) <= seq; i++)
+		view = max_t(s64, view, le64_to_cpu(lost[i].view));
+	return view;
 }
 
 static bool cs_valid(const struct pbft_view_change *vc, u32 k, u32 l)
@@ -122,13 +130,28 @@ static bool qs_valid(const struct pbft_view_change *vc, u32 l)
 	return true;
 }
 
+static bool losts_valid(const struct pbft_view_change *vc)
+{
+	const struct pbft_vc_lost *lost = pbft_vc_losts(vc);
+	u32 i;
+
+	for (i = 0; i < le32_to_cpu(vc->lost_count); i++) {
+		if (!lost[i].from || le64_to_cpu(lost[i].view) >= le64_to_cpu(vc->hdr.view))
+			return false;
+		if (i && (le64_to_cpu(lost[i].from) <= le64_to_cpu(lost[i - 1].from) ||
+			  le64_to_cpu(lost[i].view) <= le64_to_cpu(lost[i - 1].view)))
+			return false;
+	}
+	return i <= PBFT_LOST_MAX;
+}
+
 bool pbft_vc_valid(const struct pbft_view_change *vc, u32 k, u32 l)
 {
 	u64 view = le64_to_cpu(vc->hdr.view), h = le64_to_cpu(vc->h);
 
 	/* views are compared as s64 with -1 for "none" */
 	return view && view <= S64_MAX && h % k == 0 && h <= U64_MAX / 2 &&
-	       cs_valid(vc, k, l) && qs_valid(vc, l) && ps_valid(vc, l);
+	       cs_valid(vc, k, l) && qs_valid(vc, l) && ps_valid(vc, l) && losts_valid(vc);
 }
 
 /* ---- the base --------------------------------------------------------- */
@@ -281,55 +304,48 @@ bool pbft_decide_vouched(const struct pbft_vcset *s, u64 seq,
 	return count >= s->f + 1;
 }
 
+static bool same_claim(const struct pbft_vc_pq *a, const struct pbft_vc_pq *b)
+{
+	return a->view == b->view && pbft_digest_eq(&a->digest, &b->digest);
+}
+
+/*
+ * What P of the members has for @seq, highest view first. Mostly all claim the same, and it is
+ * judged once: with many replicas it takes long. Return: how many.
+ */
+static u32 claims_of(const struct pbft_vcset *s, u64 seq, const struct pbft_vc_pq **out)
+{
+	u32 i, j, n = 0;
+
+	for (i = 0; i < s->count; i++) {
+		const struct pbft_vc_pq *p = in_sn(s->vc[i], seq) ? find_p(s->vc[i], seq) : NULL;
+
+		for (j = 0; p && j < n; j++)
+			if (same_claim(p, out[j]))
+				p = NULL;
+		if (!p)
+			continue;
+		for (j = n++; j > 0 && le64_to_cpu(out[j - 1]->view) < le64_to_cpu(p->view); j--)
+			out[j] = out[j - 1];
+		out[j] = p;
+	}
+	return n;
+}
+
 bool pbft_decide_supports(const struct pbft_vcset *s, u64 seq,
 			  const struct pbft_digest *d)
 {
-	u32 i;
+	const struct pbft_vc_pq *claims[PBFT_N_MAX];
+	u32 n = claims_of(s, seq, claims), i;
 
-	for (i = 0; i < s->count; i++) {
-		const struct pbft_vc_pq *p;
-		u64 view;
+	for (i = 0; i < n; i++) {
+		u64 view = le64_to_cpu(claims[i]->view);
 
-		if (!in_sn(s->vc[i], seq))
-			continue;
-		p = find_p(s->vc[i], seq);
-		if (!p || !pbft_digest_eq(&p->digest, d))
-			continue;
-		view = le64_to_cpu(p->view);
-		if (cond_a1(s, seq, d, view) && cond_a2(s, seq, d, view))
+		if (pbft_digest_eq(&claims[i]->digest, d) &&
+		    cond_a1(s, seq, d, view) && cond_a2(s, seq, d, view))
 			return true;
 	}
 	return false;
-}
-
-/* Claims in P from the highest view down; @last and @at remember where we are. */
-static const struct pbft_vc_pq *next_claim(const struct pbft_vcset *s, u64 seq,
-					   const struct pbft_vc_pq *last,
-					   u32 *at)
-{
-	const struct pbft_vc_pq *best = NULL;
-	u32 i, best_i = 0;
-
-	for (i = 0; i < s->count; i++) {
-		const struct pbft_vc_pq *p;
-		u64 v;
-
-		if (!in_sn(s->vc[i], seq))
-			continue;
-		p = find_p(s->vc[i], seq);
-		if (!p)
-			continue;
-		v = le64_to_cpu(p->view);
-		if (last && (v > le64_to_cpu(last->view) ||
-			     (v == le64_to_cpu(last->view) && i <= *at)))
-			continue;
-		if (!best || v > le64_to_cpu(best->view)) {
-			best = p;
-			best_i = i;
-		}
-	}
-	*at = best_i;
-	return best;
 }
 
 enum pbft_decision pbft_decide(const struct pbft_vcset *s, u64 seq,
@@ -338,10 +354,11 @@ enum pbft_decision pbft_decide(const struct pbft_vcset *s, u64 seq,
 					    bool vouched),
 			       void *arg, struct pbft_digest *out)
 {
-	const struct pbft_vc_pq *p = NULL;
-	u32 at = 0;
+	const struct pbft_vc_pq *claims[PBFT_N_MAX];
+	u32 n = claims_of(s, seq, claims), i;
 
-	while ((p = next_claim(s, seq, p, &at))) {
+	for (i = 0; i < n; i++) {
+		const struct pbft_vc_pq *p = claims[i];
 		u64 view = le64_to_cpu(p->view);
 
 		if (!cond_a1(s, seq, &p->digest, view) ||

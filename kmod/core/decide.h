@@ -20,7 +20,7 @@ struct pbft_vcset {
  *
  * Counts within bounds; C, P, Q sorted and within (h, h + L]; views below the
  * one wanted; at most one P and PBFT_Q_RING distinct Qs per sequence number;
- * each P with its Q.
+ * each P with its Q; LOSTs sorted by number and by view.
  */
 bool pbft_vc_valid(const struct pbft_view_change *vc, u32 k, u32 l);
 
@@ -82,6 +82,11 @@ static inline const struct pbft_vc_pq *pbft_vc_ps(const struct pbft_view_change 
 static inline const struct pbft_vc_pq *pbft_vc_qs(const struct pbft_view_change *vc)
 {
 	return pbft_vc_ps(vc) + le32_to_cpu(vc->p_count);
+}
+
+static inline const struct pbft_vc_lost *pbft_vc_losts(const struct pbft_view_change *vc)
+{
+	return (const void *)(pbft_vc_qs(vc) + le32_to_cpu(vc->q_count));
 }
 
 #endif /* PBFT_CORE_DECIDE_H */

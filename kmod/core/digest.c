@@ -20,6 +20,7 @@ static const struct label label_null = { "pnul" };
 static const struct label label_checkpoint = { "pckp" };
 static const struct label label_vc = { "pvch" };
 static const struct label label_chain = { "pchn" };
+static const struct label label_copy = { "pcpy" };
 
 static void hash2(struct pbft_digest *out, const void *a, size_t alen,
 		  const void *b, size_t blen)
@@ -58,6 +59,19 @@ void pbft_result_digest(struct pbft_digest *out, u8 status, const void *result,
 	} __packed head = { .label = label_result, .status = status };
 
 	hash2(out, &head, sizeof(head), result, len);
+}
+
+void pbft_copy_next(struct pbft_digest *copy, bool first, const struct pbft_iov *macs, u32 count)
+{
+	struct pbft_iov iov[PBFT_COPY_STEP + 2] = { { &label_copy, sizeof(label_copy) } };
+	const struct pbft_digest before = *copy;
+	u32 i, n = 1;
+
+	if (!first)
+		iov[n++] = (struct pbft_iov){ &before, sizeof(before) };
+	for (i = 0; i < count && i < PBFT_COPY_STEP; i++)
+		iov[n++] = macs[i];
+	pbft_hash(copy, iov, n);
 }
 
 void pbft_batch_digest(struct pbft_digest *out, u64 seq, u64 time,

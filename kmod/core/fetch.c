@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Batches whose digest is known but which are not here: named by votes, by a
- * NEW-VIEW, by a proof, or by a PRE-PREPARE with requests that travelled apart.
- * They are asked for by digest, of those who should have them, in turn; the
- * answer needs no trust, it hashes to what was asked for.
+ * Batches whose digest we know and which are not here. Votes, a NEW-VIEW or a proof may have
+ * named them, or a PRE-PREPARE whose requests travelled apart. We ask those who should have
+ * them, one after another. The answer needs no trust: its hash is what we asked for.
  */
 #include "internal.h"
 
@@ -46,33 +45,7 @@ static void ask(struct pbft_core *c, struct pbft_slot *s)
 	pbft_send(c, who, PBFT_AUTH_MAC, buf);
 }
 
-void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
-	       bool at_once)
-{
-	if (s->want && pbft_digest_eq(&s->want_d, d))
-		return;
-	/* what is committed goes before what is only proposed */
-	if (s->want && s->committed && pbft_digest_eq(&s->want_d, &s->cd))
-		return;
-	if (!s->want)
-		c->want_count++;
-	s->want = true;
-	s->want_d = *d;
-	s->want_turn = 0;
-	s->want_asked = c->now;
-	if (at_once)
-		ask(c, s);
-}
-
-void pbft_unwant(struct pbft_core *c, struct pbft_slot *s)
-{
-	if (!s->want)
-		return;
-	s->want = false;
-	c->want_count--;
-}
-
-void pbft_fetch_tick(struct pbft_core *c)
+void pbft_fetch_due(struct pbft_core *c)
 {
 	u32 left = c->want_count, i;
 
@@ -87,41 +60,34 @@ void pbft_fetch_tick(struct pbft_core *c)
 	}
 }
 
-/* A peer may cost us so many bytes of answers per resend interval. */
-bool pbft_answer_budget(struct pbft_core *c, u32 from, u32 bytes)
+/* The copy that we voted for convinces its other voters: see early.c. */
+static struct pbft_batch *remembered(struct pbft_slot *s, const struct pbft_digest *d)
 {
-	struct pbft_peer *p = &c->peers[from];
+	const struct pbft_qent *e = pbft_q_find(s, d);
 
-	if (!pbft_within(c, p->fetch_from, c->cfg.t_resend)) {
-		p->fetch_from = c->now;
-		p->fetch_bytes = 0;
-	}
-	if (p->fetch_bytes > 2 * PBFT_MSG_MAX)
-		return false;
-	p->fetch_bytes += bytes;
-	return true;
+	return e && e->batch ? e->batch : pbft_slot_body(s, d);
 }
 
 void pbft_on_fetch(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_fetch *m = pkt->data;
-	const struct pbft_slot *s = pbft_slot(c, pkt->head.seq);
-	struct pbft_batch *b = s ? pbft_slot_body(s, &m->digest) : NULL;
+	struct pbft_slot *s = pbft_slot(c, pkt->head.seq);
+	struct pbft_batch *b = s ? remembered(s, &m->digest) : NULL;
 
-	if (!b || !pbft_answer_budget(c, pkt->head.sender, pbft_batch_wire_size(b)))
+	if (!b || !pbft_answer_room(c, pkt->head.sender, pbft_batch_wire_size(b)))
 		return;
 	pbft_send(c, BIT_ULL(pkt->head.sender), PBFT_AUTH_MAC,
 		  pbft_batch_message(c, PBFT_BATCH, 0, b));
 }
 
-/* The held PRE-PREPARE gets its missing requests; what was authentic stays so. */
+/* The held PRE-PREPARE gets the requests that it lacked. Those that were authentic stay so. */
 static void complete_held(struct pbft_core *c, struct pbft_slot *s,
 			  struct pbft_batch *b)
 {
 	pbft_batch_inherit(b, s->held_batch);
 	pbft_batch_put(s->held_batch);
 	s->held_batch = pbft_batch_get(b);
-	pbft_try_held(c, s);
+	pbft_news_held(c, s->seq);
 }
 
 void pbft_on_batch(struct pbft_core *c, const struct pbft_packet *pkt,
@@ -136,16 +102,16 @@ void pbft_on_batch(struct pbft_core *c, const struct pbft_packet *pkt,
 	b = pbft_batch_parse(c, pkt, verdict);
 	if (!b)
 		return;
+	pbft_batch_fill(c, b);
+	/* what was authentic in another copy stays so */
+	if (s->spare && pbft_digest_eq(&s->spare->digest, &b->digest))
+		pbft_batch_inherit(b, s->spare);
 	pbft_unwant(c, s);
 	pbft_batch_put(s->spare);
 	s->spare = pbft_batch_get(b);
 	if (s->held && pbft_digest_eq(&s->held_d, &b->digest))
 		complete_held(c, s, b);
-	if (s->committed && !s->cbatch && pbft_digest_eq(&s->cd, &b->digest)) {
-		s->cbatch = pbft_batch_get(b);
-		pbft_advance_committed(c);
-	}
+	pbft_slot_fill(c, s);
 	pbft_batch_put(b);
-	pbft_take_entries(c);
-	pbft_try_new_view(c);
+	pbft_news(c, PBFT_NEWS_BATCH);
 }

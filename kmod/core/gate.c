@@ -38,27 +38,87 @@ static u32 counted(const struct pbft_gate *g, const struct pbft_out *out)
 	return out->type == PBFT_OUT_PERSIST && !out->again ? pbft_record_size(&g->id, out) : 0;
 }
 
+/* A record of votes that may be lost. Who needs it waits for it by itself. */
+static bool can_wait(const struct pbft_out *out)
+{
+	return out->type == PBFT_OUT_PERSIST && !out->again &&
+	       (out->code == PBFT_REC_PRE_PREPARED || out->code == PBFT_REC_EARLY);
+}
+
 bool pbft_gate_put(struct pbft_gate *g, struct pbft_out *out)
 {
 	u32 room = g->cap - (g->tail - g->head);
 	bool lossy = out->type == PBFT_OUT_SEND;
 
-	/* what one call puts out and must not be lost takes an eighth, all said again a quarter */
+	/*
+	 * of what must not be lost, one call puts out an eighth at most, and pbft_persist_all()
+	 * a quarter
+	 */
 	if (!room || (lossy && room < g->cap / 8 * 3)) {
 		pbft_out_release(out);
 		return lossy;
 	}
 	g->bytes += counted(g, out);
+	if (out->type == PBFT_OUT_PERSIST)
+		g->put = out->after;
+	if (!can_wait(out))
+		g->needed = max(g->needed, out->after);
 	*at(g, g->tail++) = *out;
 	out->buf = NULL;
 	out->batch = NULL;
 	return true;
 }
 
-/* What pbft_gate_unbind() left: a SEND of nothing. */
+/* A SEND of nothing is left where something was void, or has passed before its turn. */
 static bool is_void(const struct pbft_out *o)
 {
 	return o->type == PBFT_OUT_SEND && !o->buf;
+}
+
+static void make_void(struct pbft_out *o)
+{
+	o->type = PBFT_OUT_SEND;
+	o->buf = NULL;
+	o->batch = NULL;
+}
+
+static bool for_application(const struct pbft_out *o)
+{
+	switch (o->type) {
+	case PBFT_OUT_APPLY:
+	case PBFT_OUT_SNAPSHOT:
+	case PBFT_OUT_DISCARD:
+	case PBFT_OUT_FETCH_STATE:
+	case PBFT_OUT_READ:
+	case PBFT_OUT_TENTATIVE:
+	case PBFT_OUT_UNDO:
+		return true;
+	}
+	return false;
+}
+
+/* The first that is for an application or a client, or NULL. */
+static struct pbft_out *first_told(struct pbft_gate *g)
+{
+	for (g->told = max(g->told, g->head); g->told < g->tail; g->told++) {
+		struct pbft_out *o = at(g, g->told);
+
+		if (for_application(o) || (o->type == PBFT_OUT_SEND && o->client && o->buf))
+			return o;
+	}
+	return NULL;
+}
+
+bool pbft_gate_passes(struct pbft_gate *g, const struct pbft_out *out)
+{
+	if (pbft_gate_empty(g))
+		return out->type != PBFT_OUT_PERSIST;
+	if (out->after > g->durable)
+		return false;
+	if (out->type == PBFT_OUT_SEND)
+		return true;
+	/* one after another: an application gets what follows from what it has */
+	return for_application(out) && !first_told(g);
 }
 
 bool pbft_gate_next(struct pbft_gate *g, struct pbft_out *out)
@@ -67,13 +127,20 @@ bool pbft_gate_next(struct pbft_gate *g, struct pbft_out *out)
 
 	while (g->head < g->tail && is_void(at(g, g->head)))
 		g->head++;
+	if (g->head == g->tail)
+		return false;
 	o = at(g, g->head);
-	if (g->head == g->tail ||
-	    (o->type == PBFT_OUT_PERSIST && g->head >= g->durable))
+	if (o->type != PBFT_OUT_PERSIST || o->after <= g->durable) {
+		*out = *o;
+		g->bytes -= counted(g, out);
+		g->head++;
+		return true;
+	}
+	o = first_told(g);
+	if (!o || o->after > g->durable)
 		return false;
 	*out = *o;
-	g->bytes -= counted(g, out);
-	g->head++;
+	make_void(o);
 	return true;
 }
 
@@ -84,18 +151,10 @@ void pbft_gate_unbind(struct pbft_gate *g)
 	for (i = g->head; i < g->tail; i++) {
 		struct pbft_out *o = at(g, i);
 
-		switch (o->type) {
-		case PBFT_OUT_APPLY:
-		case PBFT_OUT_SNAPSHOT:
-		case PBFT_OUT_DISCARD:
-		case PBFT_OUT_FETCH_STATE:
-		case PBFT_OUT_READ:
-		case PBFT_OUT_TENTATIVE:
-		case PBFT_OUT_UNDO:
-			pbft_out_release(o);
-			o->type = PBFT_OUT_SEND;
-			break;
-		}
+		if (!for_application(o))
+			continue;
+		pbft_out_release(o);
+		make_void(o);
 	}
 }
 
@@ -103,8 +162,7 @@ u32 pbft_gate_take(struct pbft_gate *g, struct pbft_out *outs, u32 max, u64 *upt
 {
 	u32 n = 0;
 
-	g->taken = max(g->taken, g->head);
-	for (; g->taken < g->tail && n < max; g->taken++) {
+	for (g->taken = max(g->taken, g->head); g->taken < g->tail && n < max; g->taken++) {
 		struct pbft_out *o = at(g, g->taken);
 
 		if (o->type != PBFT_OUT_PERSIST)
@@ -114,9 +172,10 @@ u32 pbft_gate_take(struct pbft_gate *g, struct pbft_out *outs, u32 max, u64 *upt
 			pbft_buf_get(o->buf);
 		if (o->batch)
 			pbft_batch_get(o->batch);
+		g->written = o->after;
 		n++;
 	}
-	*upto = g->taken;
+	*upto = g->written;
 	return n;
 }
 

@@ -2,18 +2,17 @@
 /*
  * Clients whose authenticators do not hold everywhere.
  *
- * A faulty client can give valid MACs to the primary only: no backup can accept
- * the batch, and the honest primary is blamed (the "big MAC attack", Clement et
- * al., NSDI 2009). Or to one backup only: the primary cannot order what that
- * backup waits for, and is blamed again. So a backup that must hold a batch says
- * which clients are the reason (NACK), and a client is guarded here if f + 1
- * replicas named it, or if its request outlasted two views.
+ * A faulty client can give valid MACs to the primary only. Then no backup can accept the batch,
+ * and the honest primary is blamed (the "big MAC attack", Clement et al., NSDI 2009). Or it
+ * gives them to one backup only. Then the primary cannot order what that backup waits for, and
+ * is blamed again. So a backup that must hold a batch names the clients that are the reason
+ * (NACK). A client comes under guard if f + 1 replicas have named it, or if its request has
+ * outlasted two views.
  *
- * A guarded client's request counts once 2f + 1 replicas said that they could
- * authenticate it (ENDORSE): only then the primary proposes it, only then
- * backups wait for it; f + 1 stand in for a MAC that does not hold here. After a
- * number of operations, doubled each time, the client is trusted again. Honest
- * clients of honest primaries never come here.
+ * A request of such a client counts when 2f + 1 replicas say that they could authenticate it
+ * (ENDORSE). Only then the primary proposes it, and backups wait for it. The word of f + 1
+ * stands in for a MAC that does not hold here. After a number of operations, which doubles each
+ * time, the client is trusted again. Honest clients of honest primaries never come under guard.
  */
 #include "internal.h"
 
@@ -28,8 +27,7 @@ static void put_under_guard(struct pbft_core *c, struct pbft_client *cl)
 
 	if (cl->guarded)
 		return;
-	cl->words = kzalloc(PBFT_CLIENT_WINDOW * c->n * sizeof(*cl->words),
-			    GFP_ATOMIC | __GFP_NOWARN);
+	cl->words = kzalloc(c->n * sizeof(*cl->words), GFP_ATOMIC);
 	if (!cl->words)
 		return;
 	cl->guarded = true;
@@ -43,21 +41,10 @@ static void put_under_guard(struct pbft_core *c, struct pbft_client *cl)
 	pbft_client_wait(c, cl);
 }
 
-/* An operation of the client executed. */
-void pbft_guard_executed(struct pbft_core *c, struct pbft_client *cl)
-{
-	if (!cl->guarded || --cl->probation_left)
-		return;
-	cl->guarded = false;
-	cl->nacked_by = 0;
-	kfree(cl->words);
-	cl->words = NULL;
-}
-
 /* The client's request timer expired and ends the view. */
-void pbft_guard_expired(struct pbft_core *c, struct pbft_client *cl)
+static void blamed(struct pbft_core *c, struct pbft_client *cl)
 {
-	/* what executes between says nothing: a faulty client has it execute */
+	/* that others of its requests execute says nothing: a faulty client sees to that */
 	if (!pbft_within(c, cl->expired, PATIENCE * c->cfg.t_max))
 		cl->outlasted = 0;
 	cl->expired = c->now;
@@ -65,15 +52,16 @@ void pbft_guard_expired(struct pbft_core *c, struct pbft_client *cl)
 		put_under_guard(c, cl);
 }
 
-/*
- * Does a view end for this client's sake? A correct one is neglected by faulty primaries, at
- * most f in a row. Who has outlasted more views waits for the next: for the largest timeout,
- * and twice as long each time.
- */
-bool pbft_guard_may_blame(const struct pbft_core *c, const struct pbft_client *cl)
+/* The view ends because of these clients' request timers. */
+void pbft_clients_expired(struct pbft_core *c, u64 timeout)
 {
-	return cl->outlasted <= c->f ||
-	       !pbft_within(c, cl->expired, c->cfg.t_max << min(cl->outlasted - c->f - 1, 4u));
+	struct pbft_client *cl, *next;
+
+	list_for_each_entry_safe(cl, next, &c->waiting, wait_node) {
+		if (cl->wait_since + timeout > c->now)
+			break;
+		blamed(c, cl);
+	}
 }
 
 static void nacked(struct pbft_core *c, u32 client, u32 by)
@@ -82,14 +70,18 @@ static void nacked(struct pbft_core *c, u32 client, u32 by)
 
 	if (!cl)
 		return;
+	if (!pbft_counts(c, cl->nacked_since)) {
+		cl->nacked_by = 0;
+		cl->nacked_since = c->now;
+	}
 	cl->nacked_by |= BIT_ULL(by);
 	if (hweight64(cl->nacked_by) >= c->f + 1)
 		put_under_guard(c, cl);
 }
 
 /*
- * This batch is held for requests we cannot authenticate: tell, and go on telling
- * as often as the primary repeats it. Who can answers with an ENDORSE.
+ * We hold this batch, for we cannot authenticate some of its requests. We say so as often as
+ * the primary repeats it. Who can authenticate them answers with an ENDORSE.
  */
 void pbft_guard_hold(struct pbft_core *c, struct pbft_slot *s)
 {
@@ -122,60 +114,6 @@ void pbft_guard_hold(struct pbft_core *c, struct pbft_slot *s)
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
 }
 
-static struct pbft_endorsement *word_of(const struct pbft_core *c,
-					const struct pbft_client *cl, u64 t, u32 by)
-{
-	return &cl->words[t % PBFT_CLIENT_WINDOW * c->n + by];
-}
-
-/*
- * Take @by's word. Each replica has a place of its own for each number: nobody, and no
- * other request that the client gives to some, can take back what others have said.
- */
-static void endorse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
-		    const struct pbft_digest *d, u32 by)
-{
-	struct pbft_endorsement *e = word_of(c, cl, t, by);
-
-	e->session = session;
-	e->t = t;
-	e->digest = *d;
-	e->heard = c->now;
-}
-
-/* How many replicas could authenticate this request of a guarded client? */
-static u32 words(const struct pbft_core *c, const struct pbft_client *cl, u64 session,
-		 u64 t, const struct pbft_digest *d)
-{
-	u32 i, count = 0;
-
-	for (i = 0; i < c->n; i++) {
-		const struct pbft_endorsement *e = word_of(c, cl, t, i);
-
-		count += e->t == t && e->session == session &&
-			 pbft_digest_eq(&e->digest, d) &&
-			 (i == c->self || pbft_counts(c, e->heard));
-	}
-	return count;
-}
-
-static void request_digest(struct pbft_digest *d, const struct pbft_request *msg)
-{
-	pbft_request_digest(d, le32_to_cpu(msg->hdr.sender), le64_to_cpu(msg->session),
-			    le64_to_cpu(msg->hdr.seq), msg->op, le32_to_cpu(msg->op_len));
-}
-
-bool pbft_guard_vouched(struct pbft_core *c, const struct pbft_request *msg, u32 enough)
-{
-	struct pbft_client *cl = pbft_client_find(c, le32_to_cpu(msg->hdr.sender));
-	struct pbft_digest d;
-
-	if (!cl || !cl->guarded)
-		return false;
-	request_digest(&d, msg);
-	return words(c, cl, le64_to_cpu(msg->session), le64_to_cpu(msg->hdr.seq), &d) >= enough;
-}
-
 static void send_endorse(struct pbft_core *c, u32 client, u64 session, u64 t,
 			 const struct pbft_digest *d, u64 to, u32 flags)
 {
@@ -195,9 +133,9 @@ static void send_endorse(struct pbft_core *c, u32 client, u64 session, u64 t,
 }
 
 /*
- * Another replica holds a batch for these clients' requests. What it once heard from
- * us it may have lost, or counted for another request of the same number: say again
- * which of them are authentic here.
+ * Another replica holds a batch because of these clients' requests. It may have lost our word
+ * for them, or taken it for another request of the same number. Say again which of them are
+ * authentic here.
  */
 static void answer_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 {
@@ -206,8 +144,7 @@ static void answer_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 	const struct pbft_batch *b = s ? pbft_slot_body(s, &m->digest) : NULL;
 	u32 i, n = 0, count = le32_to_cpu(m->count);
 
-	if (!b || !pbft_answer_budget(c, pkt->head.sender,
-				      count * sizeof(struct pbft_endorse)))
+	if (!b || !pbft_answer_room(c, pkt->head.sender, count * sizeof(struct pbft_endorse)))
 		return;
 	/* they are named in the batch's order */
 	for (i = 0; i < b->count && n < count; i++) {
@@ -233,9 +170,9 @@ void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * A request that another replica passed on is authentic here, and was executed
- * and answered, so it does not wait here. Others may lack the answer, and the
- * primary may need our word to order it once more for them.
+ * Another replica has passed on a request that is authentic here. It was executed and answered,
+ * so it does not wait here. But others may lack the answer, and the primary may need our word
+ * to order it once more for them.
  */
 void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg)
 {
@@ -245,14 +182,14 @@ void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg)
 
 	if (c->pending || pbft_is_primary(c))
 		return;
-	request_digest(&d, msg);
+	pbft_request_digest_of(&d, msg);
 	send_endorse(c, client, session, t, &d, BIT_ULL(pbft_primary(c, c->view)), 0);
 }
 
 /*
- * A guarded client's request that is authentic here: say so to all, and ask them.
- * @pass_on: it did not come from another replica, so they may not have it. What
- * others pass on is never passed on again, or it would go round for ever.
+ * A request of a client under guard is authentic here. Say so to all, and ask what they know.
+ * @pass_on: it did not come from another replica, so the others may not have it. What others
+ * pass on is never passed on again: it would go round for ever.
  */
 void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl,
 			struct pbft_pending *p, bool pass_on)
@@ -262,7 +199,7 @@ void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl,
 	if (!cl->guarded || pbft_within(c, p->endorsed, c->cfg.t_resend))
 		return;
 	p->endorsed = c->now;
-	endorse(c, cl, cl->pend_session, p->t, &p->digest, c->self);
+	pbft_vouch(c, cl, cl->pend_session, p->t, &p->digest, c->self);
 	if (pass_on) {
 		p->relayed = c->now;
 		buf = pbft_msg(c, PBFT_RELAY, sizeof(struct pbft_relay) + p->msg_len,
@@ -276,7 +213,10 @@ void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl,
 		     PBFT_ENDORSE_ASK);
 }
 
-/* Word of what a held batch waits for is kept with it: nothing else takes its place. */
+/*
+ * What replicas say of the requests in a held batch is kept with the batch, where nothing else
+ * can take its place.
+ */
 static void vouch_held(struct pbft_core *c, const struct pbft_endorse *m, u32 by)
 {
 	u64 seq;
@@ -307,31 +247,12 @@ void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 	    pbft_digest_eq(&p->digest, &m->digest))
 		send_endorse(c, cl->id, session, t, &p->digest, BIT_ULL(pkt->head.sender), 0);
 	if (cl->guarded) {
-		endorse(c, cl, session, t, &m->digest, pkt->head.sender);
-		/* it may also be owed no more: a word can have changed */
+		pbft_vouch(c, cl, session, t, &m->digest, pkt->head.sender);
+		/* it may also be owed nothing any more */
 		if (list_empty(&cl->wait_node) || !pbft_client_owed(c, cl))
 			pbft_client_wait(c, cl);
 		pbft_client_proposable(c, cl);
 	}
 	vouch_held(c, m, pkt->head.sender);
-	if (c->held_count)
-		pbft_try_all_held(c);
-	pbft_take_entries(c);
-}
-
-/* May it be proposed, and must the primary order it? */
-bool pbft_guard_counts(struct pbft_core *c, struct pbft_client *cl,
-		       const struct pbft_pending *p)
-{
-	return !cl->guarded ||
-	       words(c, cl, cl->pend_session, p->t, &p->digest) >= 2 * c->f + 1;
-}
-
-bool pbft_guard_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
-			 const struct pbft_digest *d)
-{
-	struct pbft_client *cl = pbft_client_find(c, it->client);
-
-	return hweight64(it->vouched) >= c->f + 1 ||
-	       (cl && cl->guarded && words(c, cl, it->session, it->t, d) >= c->f + 1);
+	pbft_news_request(c);
 }

@@ -6,7 +6,7 @@
 
 #define SUPER_MAGIC	0x4c4e524a54464250ull	/* "PBFTJRNL" */
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
-#define VERSION		2
+#define VERSION_FIRST	2
 #define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)
 
 struct super_disk {
@@ -90,7 +90,7 @@ static int super_write(struct pbft_journal *j)
 	memset(s, 0, PBFT_JOURNAL_BLOCK);
 	j->generation++;
 	s->magic = cpu_to_le64(SUPER_MAGIC);
-	s->version = cpu_to_le32(VERSION);
+	s->version = cpu_to_le32(j->version);
 	s->self = cpu_to_le32(j->self);
 	s->cluster = cpu_to_le64(j->id.cluster);
 	s->epoch = cpu_to_le32(j->id.epoch);
@@ -117,10 +117,18 @@ static void birth(struct pbft_journal *j, const u8 *nonce)
 	j->chain = j->start_chain;
 }
 
-/* Empty. Both superblocks: the older one must not be what is found some day. */
+/* Both superblocks: the older one must not be what is found some day. */
 static int begin(struct pbft_journal *j)
 {
 	return super_write(j) ?: super_write(j);
+}
+
+int pbft_journal_renew(struct pbft_journal *j)
+{
+	if (j->version == PBFT_JOURNAL_EARLY)
+		return 0;
+	j->version = PBFT_JOURNAL_EARLY;
+	return begin(j);
 }
 
 /* Neither superblock is one any more, and nor is the medium blank: see super_find(). */
@@ -174,7 +182,8 @@ static int super_check(struct pbft_journal *j, const struct super_disk *s, u64 b
 	    le32_to_cpu(s->n) != j->id.n || le32_to_cpu(s->self) != j->self)
 		return -EXDEV;
 	*why = "the journal is of a version that this program does not know";
-	if (le32_to_cpu(s->version) != VERSION)
+	j->version = le32_to_cpu(s->version);
+	if (j->version < VERSION_FIRST || j->version > PBFT_JOURNAL_EARLY)
 		return -EMEDIUMTYPE;
 	*why = "the journal is larger than its medium: it has been cut off";
 	if (!le64_to_cpu(s->size) || le64_to_cpu(s->size) % PBFT_JOURNAL_BLOCK ||
@@ -249,6 +258,7 @@ int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32
 	j->io = *io;
 	j->id = *id;
 	j->self = self;
+	j->version = VERSION_FIRST;
 	*why = too_small;
 	if (bytes < max_t(u64, need, RING_AT + 2 * PBFT_JOURNAL_BLOCK))
 		return -ENOSPC;
@@ -358,16 +368,31 @@ int pbft_journal_flush(struct pbft_journal *j)
 	return 0;
 }
 
+/*
+ * Everything has been said again, and this is new. If the copy is the second one, because the
+ * power failed while the first was made, there may be no room for what came in meanwhile:
+ * then the old records go first.
+ */
+static int end_copy(struct pbft_journal *j, const struct pbft_out *out)
+{
+	if (!j->mark)
+		return 0;
+	if (out->again)
+		j->repeats = true;
+	if (out->again || !j->repeats || j->end + j->used - j->start < j->size - j->size / 8)
+		return 0;
+	return pbft_journal_reclaim(j);
+}
+
 int pbft_journal_append(struct pbft_journal *j, const struct pbft_out *out)
 {
 	u32 size = pbft_record_size(&j->id, out);
-	int err;
+	int err = end_copy(j, out);
 
-	if (j->used + size > FRAME_MAX) {
+	if (!err && j->used + size > FRAME_MAX)
 		err = pbft_journal_flush(j);
-		if (err)
-			return err;
-	}
+	if (err)
+		return err;
 	pbft_record_put(j->frame + j->used, &j->id, j->self, out);
 	j->used += size;
 	j->stats.records++;
@@ -403,6 +428,7 @@ int pbft_journal_mark(struct pbft_journal *j)
 		return err;
 	j->mark = j->end;
 	j->mark_chain = j->chain;
+	j->repeats = false;
 	return 0;
 }
 
@@ -410,7 +436,7 @@ int pbft_journal_reclaim(struct pbft_journal *j)
 {
 	int err = pbft_journal_sync(j);
 
-	if (err)
+	if (err || !j->mark)
 		return err;
 	j->start = j->mark;
 	j->start_chain = j->mark_chain;
@@ -474,8 +500,61 @@ static int frame_next(struct pbft_journal *j)
 	return 0;
 }
 
+/*
+ * The power may have failed while everything was said again, once or several times. What was
+ * said behind the old records is left where the first copy begins, and the last of them.
+ */
+struct copies {
+	bool open;		/* all records since the first copy have been said before */
+	u64 first, last;
+	struct pbft_digest first_chain, last_chain;
+	u64 whole;		/* a copy that something new follows; 0: none */
+	struct pbft_digest whole_chain;
+};
+
+static void look_for_copy(const struct pbft_journal *j, struct copies *c,
+			  const struct pbft_record *rec, bool begins_frame)
+{
+	if (!rec->again) {
+		if (c->open) {
+			c->whole = c->last;
+			c->whole_chain = c->last_chain;
+		}
+		c->open = false;
+		return;
+	}
+	/* that with which reading begins is no copy of anything */
+	if (!begins_frame || j->end == j->start ||
+	    (rec->code != PBFT_REC_REMEMBERS && rec->code != PBFT_REC_FORGOT))
+		return;
+	c->last = j->end;
+	c->last_chain = j->chain;
+	if (!c->open) {
+		c->first = c->last;
+		c->first_chain = c->last_chain;
+	}
+	c->open = true;
+}
+
+/*
+ * Room for the next copy. A whole one is what reading begins with from now on. One that may
+ * be there in part has nothing that is not before it: it is written over.
+ */
+static void make_room(struct pbft_journal *j, const struct copies *c)
+{
+	if (c->open) {
+		j->end = c->first;
+		j->chain = c->first_chain;
+	}
+	if (c->whole) {
+		j->start = c->whole;
+		j->start_chain = c->whole_chain;
+	}
+}
+
 static int frame_records(struct pbft_journal *j,
-			 int (*fn)(void *arg, const struct pbft_record *rec), void *arg)
+			 int (*fn)(void *arg, const struct pbft_record *rec), void *arg,
+			 struct copies *copies)
 {
 	const struct frame_disk *f = (const void *)j->frame;
 	u32 left = le32_to_cpu(f->len) - sizeof(*f);
@@ -487,6 +566,7 @@ static int frame_records(struct pbft_journal *j,
 		size = pbft_record_get(&j->id, p, left, &rec);
 		if (size < 0)
 			return size;
+		look_for_copy(j, copies, &rec, p == f->records);
 		err = fn(arg, &rec);
 		pbft_buf_put(rec.buf);
 		if (err)
@@ -526,7 +606,7 @@ static int lost_records(struct pbft_journal *j)
  * for a kernel that failed to write a page takes it for clean, and a sync for done.
  */
 static int follow(struct pbft_journal *j, int (*fn)(void *arg, const struct pbft_record *rec),
-		  void *arg, const char **why)
+		  void *arg, struct copies *copies, const char **why)
 {
 	const struct frame_disk *f = (const void *)j->frame;
 	int size, err;
@@ -541,7 +621,7 @@ static int follow(struct pbft_journal *j, int (*fn)(void *arg, const struct pbft
 		if (!fn)
 			j->synced = le64_to_cpu(f->synced);
 		*why = "the journal holds a record that this replica cannot have written";
-		err = fn ? frame_records(j, fn, arg) : 0;
+		err = fn ? frame_records(j, fn, arg, copies) : 0;
 		if (err)
 			return err;
 		*why = "the journal cannot be written";
@@ -558,7 +638,8 @@ int pbft_journal_replay(struct pbft_journal *j,
 			int (*fn)(void *arg, const struct pbft_record *rec), void *arg,
 			const char **why)
 {
-	int err = follow(j, NULL, NULL, why) ?: follow(j, fn, arg, why);
+	struct copies copies = { .open = false };
+	int err = follow(j, NULL, NULL, NULL, why) ?: follow(j, fn, arg, &copies, why);
 
 	if (!err && j->io.write) {
 		*why = "the journal cannot be written";
@@ -572,6 +653,7 @@ int pbft_journal_replay(struct pbft_journal *j,
 		*why = "records that were durable are missing from the journal";
 	if (err || !j->io.write)
 		return err;
+	make_room(j, &copies);
 	j->synced = j->end;
 	*why = "the journal cannot be written";
 	return super_write(j);	/* it, too, may be here only */

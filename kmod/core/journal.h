@@ -30,6 +30,7 @@
 #define PBFT_JOURNAL_BLOCK	4096
 #define PBFT_JOURNAL_MIN	(16ull << 20)
 #define PBFT_JOURNAL_NONCE	16
+#define PBFT_JOURNAL_EARLY	3	/* since this version votes may be missing: EARLY, LOST */
 
 /* The medium. All return 0 or -errno, and do all or nothing that can be told. */
 struct pbft_journal_io {
@@ -52,6 +53,7 @@ struct pbft_journal {
 	struct pbft_journal_io io;
 	struct pbft_wire_id id;
 	u32 self;
+	u32 version;
 	u8 nonce[PBFT_JOURNAL_NONCE];
 	u64 size;		/* of the ring */
 	u64 generation;		/* of the superblock */
@@ -62,6 +64,7 @@ struct pbft_journal {
 	struct pbft_digest chain;	/* of the last frame */
 	u64 mark;		/* a compaction began here, 0: none does */
 	struct pbft_digest mark_chain;
+	bool repeats;		/* ... and what comes since has been said before */
 	u8 *frame;		/* being made */
 	u32 used;		/* bytes of it */
 	u64 replayed;		/* records, by pbft_journal_replay() */
@@ -117,6 +120,12 @@ int pbft_journal_replay(struct pbft_journal *j,
 			int (*fn)(void *arg, const struct pbft_record *rec), void *arg,
 			const char **why);
 
+/*
+ * From here on it is of the latest version, which programs refuse that do not know it. Before the
+ * first append. Return: 0 or -errno.
+ */
+int pbft_journal_renew(struct pbft_journal *j);
+
 /* Begin anew; all it says is that there was more: FORGOT. Return: 0 or -errno. */
 int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce);
 
@@ -133,7 +142,7 @@ int pbft_journal_sync(struct pbft_journal *j);	/* flushes first */
 bool pbft_journal_wants_compaction(const struct pbft_journal *j);
 /* What is appended from here on says everything again. Flushes. */
 int pbft_journal_mark(struct pbft_journal *j);
-/* ... and has, and is durable: what came before the mark can go. */
+/* ... and has, and is durable: what came before the mark can go. Without a mark: a sync. */
 int pbft_journal_reclaim(struct pbft_journal *j);
 
 #endif /* PBFT_CORE_JOURNAL_H */

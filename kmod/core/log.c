@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Slots: a ring of 2L, one for each sequence number in (h - L, h + L]. The upper
- * half is the window that votes are cast in; the lower half is kept for
- * replicas, and an application of our own, that lag by less than a window.
+ * Slots: a ring of 2L, one for each sequence number in (h - L, h + L]. The upper half is the
+ * window in which votes are cast. The lower half is kept for replicas, and for our own
+ * application, that lag by less than a window.
  *
- * P and Q (protocol.rst, "What a replica remembers"): P is the digest prepared
- * in the latest view. Q is a ring of pre-prepared digests with the latest view
- * of each; the lowest view is evicted, but never P's digest, so that the second
- * highest view, which the decision relies on, is what it would be with all.
+ * P and Q (protocol.rst, "What a replica remembers"): P is the digest that was prepared in
+ * the latest view. Q is a ring of pre-prepared digests, each with the latest view in which it
+ * was. A new digest replaces the one with the lowest view, but never P's. So the second
+ * highest view, on which decisions rely, is what it would be if all digests were kept.
  */
 #include "internal.h"
 
@@ -33,9 +33,8 @@ struct pbft_slot *pbft_slot_get(struct pbft_core *c, u64 seq)
 }
 
 /*
- * What is committed has the word of f + 1 and stands against one proposal. That
- * is not always a lie: a primary that missed the view where it was committed may
- * still propose in its own.
+ * f + 1 replicas stand behind what is committed, one behind a proposal. The proposal is not
+ * always a lie: its primary may have missed the view in which the other batch committed.
  */
 bool pbft_slot_agrees(const struct pbft_slot *s, const struct pbft_digest *d)
 {
@@ -65,8 +64,11 @@ void pbft_slot_leave_view(struct pbft_core *c, struct pbft_slot *s)
 	s->nacked = 0;
 	s->prep_seen = 0;
 	s->prep_ok = 0;
+	s->prep_old = 0;
+	s->prep_early = 0;
 	s->commit_seen = 0;
 	s->commit_ok = 0;
+	s->commit_old = 0;
 	pbft_batch_put(s->spare);
 	s->spare = NULL;
 	if (s->want && !s->committed)
@@ -85,19 +87,33 @@ void pbft_slot_drop_pq(struct pbft_slot *s)
 	}
 }
 
+/* What else a slot has is valid only with a flag, or with a view's vote. */
 void pbft_slot_clear(struct pbft_core *c, struct pbft_slot *s)
 {
-	struct pbft_digest *prep = s->prep, *commit = s->commit, *proof = s->proof;
-
 	pbft_slot_leave_view(c, s);
 	pbft_slot_drop_pq(s);
 	if (s->want)
 		pbft_unwant(c, s);
 	pbft_batch_put(s->cbatch);
-	memset(s, 0, sizeof(*s));
-	s->prep = prep;
-	s->commit = commit;
-	s->proof = proof;
+	s->cbatch = NULL;
+	s->seq = 0;
+	s->committed = false;
+	s->delivered = false;
+	s->proof_seen = 0;
+	s->pp_heard = 0;
+	s->active = 0;
+}
+
+/* ---- P and Q --------------------------------------------------------------- */
+
+struct pbft_qent *pbft_q_find(struct pbft_slot *s, const struct pbft_digest *d)
+{
+	u32 i;
+
+	for (i = 0; i < PBFT_Q_RING; i++)
+		if (s->q[i].used && pbft_digest_eq(&s->q[i].d, d))
+			return &s->q[i];
+	return NULL;
 }
 
 static struct pbft_qent *q_victim(struct pbft_slot *s)
@@ -138,6 +154,15 @@ void pbft_q_add(struct pbft_slot *s, const struct pbft_digest *d, u64 view,
 	e->batch = batch ? pbft_batch_get(batch) : NULL;
 }
 
+const struct pbft_copy *pbft_slot_copy(struct pbft_slot *s)
+{
+	const struct pbft_qent *e = pbft_q_find(s, &s->d);
+
+	return pbft_batch_copy(e ? e->batch : s->batch);
+}
+
+/* ---- batches --------------------------------------------------------------- */
+
 static bool body_is(const struct pbft_batch *b, const struct pbft_digest *d)
 {
 	return b && !b->missing && pbft_digest_eq(&b->digest, d);
@@ -160,4 +185,111 @@ struct pbft_batch *pbft_slot_body(const struct pbft_slot *s,
 		if (s->q[i].used && body_is(s->q[i].batch, d))
 			return s->q[i].batch;
 	return NULL;
+}
+
+void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
+	       bool at_once)
+{
+	if (s->want && pbft_digest_eq(&s->want_d, d))
+		return;
+	/* what is committed goes before what is only proposed */
+	if (s->want && s->committed && pbft_digest_eq(&s->want_d, &s->cd))
+		return;
+	if (!s->want)
+		c->want_count++;
+	/* who had no copy that helps is not asked first again */
+	if (!pbft_digest_eq(&s->want_d, d))
+		s->want_turn = 0;
+	s->want = true;
+	s->want_d = *d;
+	s->want_asked = at_once ? 0 : c->now;
+	if (at_once)
+		pbft_news(c, PBFT_NEWS_WANT);
+}
+
+void pbft_unwant(struct pbft_core *c, struct pbft_slot *s)
+{
+	if (!s->want)
+		return;
+	s->want = false;
+	c->want_count--;
+}
+
+/* ---- committed ------------------------------------------------------------- */
+
+void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s)
+{
+	struct pbft_batch *b;
+
+	if (!s->committed || s->cbatch || pbft_digest_eq(&s->cd, &c->null_d))
+		return;
+	b = pbft_slot_body(s, &s->cd);
+	if (!b)
+		return;
+	s->cbatch = pbft_batch_get(b);
+	if (s->want && pbft_digest_eq(&s->want_d, &s->cd))
+		pbft_unwant(c, s);
+	pbft_news(c, PBFT_NEWS_COMMITTED);
+}
+
+void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
+		      u64 view)
+{
+	struct pbft_batch *b;
+
+	if (s->committed) {
+		if (!pbft_digest_eq(&s->cd, d))
+			pbft_violated(c, "two different batches committed at one sequence number: more than f faulty replicas");
+		return;
+	}
+	s->committed = true;
+	s->c_view = view;
+	s->active = c->now;
+	s->cd = *d;
+	c->max_seen = max(c->max_seen, s->seq);
+	b = pbft_slot_body(s, d);
+	if (b)
+		s->cbatch = pbft_batch_get(b);
+	else if (!pbft_digest_eq(d, &c->null_d))
+		pbft_want(c, s, d, true);
+	pbft_news(c, PBFT_NEWS_COMMITTED);
+}
+
+u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	return s->prepared ? s->p_at : c->persists;
+}
+
+bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	return s && s->committed &&
+	       (s->cbatch || pbft_digest_eq(&s->cd, &c->null_d));
+}
+
+/*
+ * A number may have counted as committed because the application had once been further, though
+ * its batch is not here in this life. It is then asked for like any other. If nobody has it any
+ * more, a state is fetched: behind.c.
+ */
+void pbft_committed_from(struct pbft_core *c, u64 seq)
+{
+	u64 n;
+
+	for (n = seq + 1; n <= c->last_committed; n++) {
+		struct pbft_slot *s = pbft_slot_get(c, n);
+
+		if (!s)
+			break;
+		if (!pbft_slot_done(c, s)) {
+			c->last_committed = n - 1;
+			break;
+		}
+	}
+	c->last_committed = max(c->last_committed, seq);
+}
+
+/* The primary's PRE-PREPARE is its vote. A NEW-VIEW's entries have the word of a quorum. */
+bool pbft_pp_counts(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	return pbft_is_primary(c) || s->seq <= c->nv_max || pbft_counts(c, s->pp_heard);
 }

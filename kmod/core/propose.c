@@ -7,9 +7,9 @@ static bool may_propose(struct pbft_core *c)
 	struct pbft_slot *s;
 
 	if (c->pending || c->stopped || !pbft_is_primary(c) ||
-	    !pbft_may_vote(c) || c->next_seq > pbft_high(c))
+	    !pbft_may_vote(c) || pbft_vote_lost(c, c->next_seq) || c->next_seq > pbft_high(c))
 		return false;
-	/* committed without us: a later view has begun, we only do not know it yet */
+	/* committed without us: a later view has begun, and we do not know it yet */
 	s = pbft_slot(c, c->next_seq);
 	return !s || !s->committed;
 }
@@ -54,7 +54,7 @@ static u32 pick(struct pbft_core *c)
 		struct pbft_pending *p = pbft_pending_find(cl, cl->prop_session,
 							   cl->prop_next);
 
-		/* by reference or not, journals must hold it all */
+		/* journals must hold all of it, whether the requests are in the message or not */
 		if (bytes && (bytes + entry_size(c, p) > c->cfg.batch_bytes ||
 			      total + whole_size(p) > most))
 			break;
@@ -71,7 +71,7 @@ static u32 pick(struct pbft_core *c)
 	return bytes;
 }
 
-/* No batch came of them: who was picked is in the queue again. */
+/* No batch was made of them: these clients are in the queue again. */
 static void unpick(struct pbft_core *c)
 {
 	u32 i;
@@ -100,10 +100,10 @@ static void put_entry(struct pbft_entry *e, const struct pbft_client *cl,
 }
 
 /*
- * Our own PRE-PREPARE is taken apart by the same code as anybody's, but not hashed again.
- * Return: false if memory is short, and nothing has happened.
+ * Our own PRE-PREPARE is taken apart like anybody's, but its digests are not computed again.
+ * Return: false: memory is short, and nothing has happened.
  */
-static bool pre_prepare(struct pbft_core *c, struct pbft_buf *buf)
+static bool pre_prepare(struct pbft_core *c, struct pbft_buf *buf, bool sealed)
 {
 	struct pbft_packet pkt = {
 		.data = buf->data, .len = buf->len, .buf = buf,
@@ -119,6 +119,8 @@ static bool pre_prepare(struct pbft_core *c, struct pbft_buf *buf)
 	b = pbft_batch_own(c, &pkt);
 	if (!b)
 		return false;
+	pbft_batch_fill(c, b);
+	b->sealed = sealed;
 	c->next_seq++;
 	c->last_pp = c->now;
 	pbft_accept(c, s, &b->digest, b->count ? b : NULL, buf);
@@ -147,7 +149,7 @@ static bool propose_one(struct pbft_core *c)
 	u32 bytes = pick(c), i;
 	struct pbft_buf *buf = begin_pre_prepare(c, bytes);
 	struct pbft_pre_prepare *m;
-	bool done;
+	bool done, sealed = true;
 	u8 *p;
 
 	if (!buf) {
@@ -161,10 +163,11 @@ static bool propose_one(struct pbft_core *c)
 		put_entry((void *)p, c->pick_client[i], c->pick_req[i],
 			  is_inline(c, c->pick_req[i]));
 		p += entry_size(c, c->pick_req[i]);
+		sealed &= is_inline(c, c->pick_req[i]) && c->pick_req[i]->authentic;
 	}
 	pbft_batch_digest(&m->digest, c->next_seq, le64_to_cpu(m->time),
 			  c->pick_digest, c->picked);
-	done = pre_prepare(c, buf);
+	done = pre_prepare(c, buf, sealed);
 	pbft_buf_put(buf);
 	if (!done)
 		unpick(c);
@@ -182,14 +185,14 @@ bool pbft_propose_null(struct pbft_core *c)
 	if (!buf)
 		return false;
 	((struct pbft_pre_prepare *)buf->data)->digest = c->null_d;
-	done = pre_prepare(c, buf);
+	done = pre_prepare(c, buf, true);
 	pbft_buf_put(buf);
 	return done;
 }
 
 /*
- * Propose while fewer batches than the pipeline holds are in flight: requests
- * that come meanwhile gather, so batches grow with the load and no timer waits.
+ * Propose while fewer batches are in flight than the pipeline holds. Requests that come
+ * meanwhile gather. So batches grow with the load, and no timer is needed.
  */
 void pbft_propose(struct pbft_core *c)
 {

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The read-only path (protocol.rst, "Reads"): a READ is answered from the state as
- * it is, without an order. A client believes q replies that agree, and everything
- * that is ordered waits for q replies too while this is on, so that what a client
- * knows of is known to a correct replica among any q.
+ * The read-only path (protocol.rst, "Reads"). A READ is answered from the state as it is,
+ * without an order. A client believes q replies that agree. While this is on, clients wait for
+ * q replies to ordered operations too. So what a client knows is known to a correct replica
+ * among any q.
  *
- * That holds only if no correct replica goes back behind what it has answered.
- * An application may: its database is older after a crash, or a state is fetched.
- * Then READs are refused until it has executed all that it may have answered.
+ * That holds only if no correct replica goes back behind what it has answered. But an
+ * application may: its database is older after a crash, or a state is fetched. Then READs are
+ * refused until it has executed all that its earlier answers may have shown.
  */
 #include "internal.h"
 
-/* Nothing older than this is expected to be answered any more. */
+/* Nobody expects an answer to anything older. */
 static bool given_up(const struct pbft_core *c, const struct pbft_reading *r)
 {
 	return !pbft_within(c, r->since, c->cfg.t_base);
@@ -66,6 +66,7 @@ static void ask(struct pbft_core *c, struct pbft_client *cl, struct pbft_reading
 		return;
 	}
 	out->client = cl->id;
+	out->after = 0;
 	out->view = r->session;
 	out->head.seq = r->t;
 	out->buf = buf ? pbft_buf_get(buf) : NULL;
@@ -83,13 +84,12 @@ void pbft_out_read(const struct pbft_out *out, struct pbft_read *read)
 	read->op_len = m ? le32_to_cpu(m->op_len) : 0;
 }
 
-/* ---- may we? ------------------------------------------------------------------ */
+/* ---- may we? --------------------------------------------------------------- */
 
 /*
- * The application is about to be elsewhere than it was. What it had executed, our
- * replies may have said. In an earlier life that was within the window of then, or
- * up to a state that was fetched, whose checkpoint is on record; if that life is
- * forgotten, up to the recovery point.
+ * Our replies may have told what the application had executed. In an earlier life that was
+ * within the window of that time, or a state that was fetched, whose checkpoint is on record.
+ * If that life is forgotten, it was at most the recovery point.
  */
 void pbft_reads_moved(struct pbft_core *c)
 {
@@ -102,12 +102,12 @@ void pbft_reads_moved(struct pbft_core *c)
 
 static bool may_read(const struct pbft_core *c)
 {
-	return c->bound && !c->fetching && !c->rec.active &&
+	return c->bound && !c->fetching && !c->amnesia.active &&
 	       c->answered == c->executed.seq &&
-	       c->executed.seq >= max(c->read_floor, c->rec.point);
+	       c->executed.seq >= max(c->read_floor, c->amnesia.point);
 }
 
-/* ---- reads ------------------------------------------------------------------------ */
+/* ---- reads ----------------------------------------------------------------- */
 
 static void reply(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 		  u8 replier, u64 since, const struct pbft_result *res)
@@ -148,9 +148,9 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 	u64 session = le64_to_cpu(m->session);
 	struct pbft_reading *r;
 
-	if (!cl || !c->cfg.read_only)
+	if (!cl)
 		return;
-	if (!may_read(c)) {
+	if (!c->cfg.read_only || !may_read(c)) {
 		refuse(c, cl, session, pkt->head.seq);
 		return;
 	}
@@ -163,7 +163,7 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 	ask(c, cl, r, pkt->buf);
 }
 
-/* ---- replies owed ------------------------------------------------------------------- */
+/* ---- replies owed ---------------------------------------------------------- */
 
 /*
  * A client waits for q replies, ours among them, to an operation that we may never
@@ -201,21 +201,14 @@ static void found(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 
 		cl->unsure = unsure;
 }
 
-int pbft_read_done(struct pbft_core *c, u64 now, const struct pbft_read *read,
-		   const struct pbft_read_answer *ans)
+void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
+			const struct pbft_read_answer *ans)
 {
 	struct pbft_client *cl = pbft_client_find(c, read->client);
-	struct pbft_reading *r;
+	struct pbft_reading *r = cl ? reading_find(cl, read->session, read->t, read->owed) : NULL;
 
-	if (now > c->now)
-		c->now = now;
-	if (c->stopped)
-		return 0;
-	if (ans->since > ans->seq || (ans->res && ans->res->len > PBFT_OP_MAX))
-		return -EINVAL;
-	r = cl ? reading_find(cl, read->session, read->t, read->owed) : NULL;
 	if (!r)
-		return 0;
+		return;		/* nobody waits for it any more */
 	r->since = 0;
 	if (r->owed) {
 		/* what is executed tentatively is not executed, nor what is to be replaced */
@@ -229,5 +222,4 @@ int pbft_read_done(struct pbft_core *c, u64 now, const struct pbft_read *read,
 	} else {
 		refuse(c, cl, r->session, r->t);
 	}
-	return 0;
 }

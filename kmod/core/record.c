@@ -14,6 +14,8 @@ static const char * const names[PBFT_REC_MAX] = {
 	[PBFT_REC_RAISED] = "RAISED",
 	[PBFT_REC_REMEMBERS] = "REMEMBERS",
 	[PBFT_REC_FORGOT] = "FORGOT",
+	[PBFT_REC_EARLY] = "EARLY",
+	[PBFT_REC_LOST] = "LOST",
 };
 
 const char *pbft_record_name(u8 code)

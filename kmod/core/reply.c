@@ -2,8 +2,6 @@
 /* REPLYs: made once, kept by the client's record, sent as often as they are asked for. */
 #include "internal.h"
 
-/* ---- made and sent ------------------------------------------------------------- */
-
 /* Writes are mostly answered alike: one digest, then, is for all of them. */
 static void result_digest(struct pbft_core *c, struct pbft_digest *out,
 			  const struct pbft_result *res)
@@ -100,49 +98,7 @@ void pbft_reply_again(struct pbft_core *c, u32 client, const struct pbft_buf *ke
 	c->cnt.replies++;
 }
 
-/* ---- what is kept ------------------------------------------------------------ */
-
-void pbft_reply_drop(struct pbft_core *c, struct pbft_client *cl, u32 i)
-{
-	if (!cl->replies[i].buf)
-		return;
-	c->client_memory -= cl->replies[i].buf->cap;
-	pbft_buf_put(cl->replies[i].buf);
-	cl->replies[i].buf = NULL;
-}
-
-void pbft_replies_drop(struct pbft_core *c)
-{
-	struct pbft_client *cl;
-	u32 i, j;
-
-	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++)
-		for (cl = c->clients[i]; cl; cl = cl->hash_next)
-			for (j = 0; j < PBFT_CLIENT_WINDOW; j++)
-				pbft_reply_drop(c, cl, j);
-}
-
-const struct pbft_buf *pbft_reply_kept(const struct pbft_client *cl, u64 session, u64 t)
-{
-	u32 i = t % PBFT_CLIENT_WINDOW;
-
-	return cl->replies[i].t == t && cl->replies[i].session == session ?
-	       cl->replies[i].buf : NULL;
-}
-
-static void keep(struct pbft_core *c, struct pbft_client *cl,
-		 const struct pbft_batch_item *it, struct pbft_buf *reply)
-{
-	u32 i = it->t % PBFT_CLIENT_WINDOW;
-
-	pbft_reply_drop(c, cl, i);
-	cl->replies[i].buf = reply;
-	c->client_memory += reply->cap;
-	cl->replies[i].session = it->session;
-	cl->replies[i].t = it->t;
-}
-
-/* ---- an operation's end ------------------------------------------------------- */
+/* ---- an operation's end ---------------------------------------------------- */
 
 /* Executed. Return: for the first time, as far as we know. */
 static bool advance(struct pbft_client *cl, u64 session, u64 t)
@@ -159,18 +115,20 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 		  struct pbft_buf *reply)
 {
 	struct pbft_client *cl = pbft_client_find(c, it->client);
-	bool executed = pbft_status_executed(status), served;
+	bool executed = pbft_status_executed(status), served, news;
 	struct pbft_pending *p;
 
 	if (cl && executed && reply)
-		keep(c, cl, it, reply);
+		pbft_reply_keep(c, cl, it, reply);
 	else
 		pbft_buf_put(reply);
 	if (!cl)
 		return;
 	pbft_client_renewed(c, cl, it->session);
-	served = executed && advance(cl, it->session, it->t);
-	p = pbft_pending_find(cl, it->session, it->t);
+	news = executed && pbft_front_behind(cl, it->session, it->t);
+	served = executed && advance(cl, it->session, it->t) && news;
+	/* in most cases it went when it was ordered */
+	p = cl->pend_count ? pbft_pending_find(cl, it->session, it->t) : NULL;
 	if (p) {
 		served = served || p == pbft_client_owed(c, cl);
 		pbft_pending_remove(c, cl, p);
@@ -179,10 +137,10 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 	 * What was executed before, or comes out of turn, is no service: a faulty
 	 * primary could order such requests for ever, and never the one that waits.
 	 */
-	if (served) {
-		pbft_guard_executed(c, cl);
-		pbft_client_wait(c, cl);
-	}
+	if (served)
+		pbft_client_served(c, cl);
+	if (news)
+		pbft_front_learn(c, cl, it->session, it->t, seq);
 	if (cl->prop_session == cl->session &&
 	    (seq >= cl->prop_seq || cl->prop_next < cl->next)) {
 		cl->prop_next = cl->next;

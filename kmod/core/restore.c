@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Remembering: the records of an earlier life, told in order, leave the core
- * with the promises it had given (protocol.rst, "What must be on record"). What
+ * with the promises it had given (journal.rst, "What must be on record"). What
  * is not a promise, it learns again from its peers: votes, bodies of others'
  * VIEW-CHANGEs, what is committed. And the reverse: everything that must not be
  * forgotten, said once more, so that older records can go.
@@ -80,23 +80,13 @@ static int restore_pre_prepared(struct pbft_core *c, const struct pbft_record *r
 	return 0;
 }
 
-static struct pbft_qent *q_find(struct pbft_slot *s, const struct pbft_digest *d)
-{
-	u32 i;
-
-	for (i = 0; i < PBFT_Q_RING; i++)
-		if (s->q[i].used && pbft_digest_eq(&s->q[i].d, d))
-			return &s->q[i];
-	return NULL;
-}
-
 static int restore_prepared(struct pbft_core *c, const struct pbft_record *rec)
 {
 	struct pbft_slot *s = pbft_slot(c, rec->head.seq);
 
 	if (rec->head.seq <= c->h)
 		return 0;
-	if (!s || !q_find(s, &rec->digest))
+	if (!s || !pbft_q_find(s, &rec->digest))
 		return -EBADMSG;
 	s->p_set = true;
 	s->p_view = rec->view;
@@ -194,86 +184,36 @@ int pbft_restore(struct pbft_core *c, const struct pbft_record *rec)
 		c->remembers = rec->code == PBFT_REC_REMEMBERS;
 		c->records = max(c->records, rec->head.seq);
 		return 0;
+	case PBFT_REC_EARLY:
+	case PBFT_REC_LOST:
+		return pbft_early_restore(c, rec);
 	}
 	return -EBADMSG;
 }
 
-/* ---- resuming ---------------------------------------------------------------- */
-
-/* Votes of the view we are in stand as they were cast. */
-static void resume_slot(struct pbft_core *c, struct pbft_slot *s)
-{
-	struct pbft_qent *e = NULL;
-	u32 i;
-
-	for (i = 0; i < PBFT_Q_RING; i++)
-		if (s->q[i].used && s->q[i].view == c->view)
-			e = &s->q[i];
-	if (!e || s->seq <= c->low)
-		return;
-	s->pp = true;
-	s->voted = true;
-	s->d = e->d;
-	s->batch = e->batch ? pbft_batch_get(e->batch) : NULL;
-	c->next_seq = max(c->next_seq, s->seq + 1);
-	if (!pbft_is_primary(c)) {
-		s->prep[c->self] = s->d;
-		s->prep_seen = BIT_ULL(c->self);
-		s->prep_ok = BIT_ULL(c->self);
-	}
-	if (s->p_set && s->p_view == c->view) {
-		s->prepared = true;
-		s->commit[c->self] = s->d;
-		s->commit_seen = BIT_ULL(c->self);
-		s->commit_ok = BIT_ULL(c->self);
-	}
-}
-
-/* No timer has run while we were away. */
-static void wake(struct pbft_core *c)
-{
-	c->primary_life = c->now;
-	c->commit_progress = c->now;
-	c->last_pp = c->now;
-	c->v_progress = c->view;
-	c->status_soon = true;
-}
-
-/* What is on record is all there is: see recall.c. */
-void pbft_resume(struct pbft_core *c)
-{
-	u64 seq;
-
-	wake(c);
-	for (seq = c->h + 1; !c->pending && seq <= pbft_high(c); seq++) {
-		struct pbft_slot *s = pbft_slot(c, seq);
-
-		if (s)
-			resume_slot(c, s);
-	}
-	c->next_seq = max(c->next_seq, c->nv_max + 1);
-	c->next_seq = max(c->next_seq, c->h + 1);
-	pbft_take_entries(c);
-}
+/* ---- the end --------------------------------------------------------------- */
 
 void pbft_restored(struct pbft_core *c, u64 now)
 {
 	c->restoring = false;
 	c->now = max(c->now, now);
-	wake(c);
-	c->rec.active = false;
-	if (c->remembers)
-		pbft_recall_start(c);
-	else
-		pbft_recover_start(c);
+	pbft_wake(c);
+	c->amnesia.active = false;
+	if (!c->remembers) {
+		pbft_amnesia_start(c);
+		return;
+	}
+	/* first: what others have heard of is compared with what was on record */
+	pbft_witness_start(c);
+	pbft_early_ended(c);
 }
 
 bool pbft_remembers(const struct pbft_core *c)
 {
-	return !c->rec.active;
+	return !c->amnesia.active;
 }
 
-/* ---- all of it, once more -------------------------------------------------------- */
+/* ---- all of it, once more -------------------------------------------------- */
 
 static void persist_q(struct pbft_core *c, const struct pbft_slot *s)
 {
@@ -314,7 +254,7 @@ void pbft_persist_all(struct pbft_core *c)
 	u64 seq;
 
 	c->again = true;
-	pbft_persist(c, c->rec.active ? PBFT_REC_FORGOT : PBFT_REC_REMEMBERS, c->records, 0,
+	pbft_persist(c, c->amnesia.active ? PBFT_REC_FORGOT : PBFT_REC_REMEMBERS, c->records, 0,
 		     NULL, NULL, NULL);
 	pbft_persist_checkpoints(c);
 	for (seq = c->h + 1; seq <= pbft_high(c); seq++) {
@@ -324,5 +264,6 @@ void pbft_persist_all(struct pbft_core *c)
 			persist_q(c, s);
 	}
 	persist_view(c);
+	pbft_early_persist(c);
 	c->again = false;
 }

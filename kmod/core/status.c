@@ -20,7 +20,7 @@ static u8 slot_state(struct pbft_core *c, u64 seq)
 		return PBFT_STB_COMMITTED;
 	if (s->prepared)
 		return PBFT_STB_PREPARED;
-	return s->pp ? PBFT_STB_PRE_PREPARED : PBFT_STB_NONE;
+	return s->pp && pbft_pp_counts(c, s) ? PBFT_STB_PRE_PREPARED : PBFT_STB_NONE;
 }
 
 static u64 status_seq(const struct pbft_core *c)
@@ -45,7 +45,7 @@ void pbft_send_status(struct pbft_core *c)
 	u64 from = status_seq(c), to = max(from, c->max_seen), i;
 	struct pbft_status_msg *m;
 	struct pbft_buf *buf;
-	u32 bits, flags = 0;
+	u32 bits, flags = pbft_settings_flags(c) | PBFT_STF_EARLY;
 
 	bits = min_t(u64, to - from, 2 * c->cfg.l);
 	buf = pbft_msg(c, PBFT_STATUS, sizeof(*m) + ALIGN(DIV_ROUND_UP(bits, 4), 8),
@@ -63,9 +63,9 @@ void pbft_send_status(struct pbft_core *c)
 	m = (void *)buf->data;
 	m->h = cpu_to_le64(c->h);
 	m->nonce = cpu_to_le64(c->status_nonce);
-	m->records = cpu_to_le64(pbft_recall_records(c));
+	m->records = cpu_to_le64(pbft_witness_records(c));
 	m->vc_have = cpu_to_le64(vcs_held(c));
-	m->vc_need = cpu_to_le64(c->nv.view == c->view ? pbft_new_view_need(c) : 0);
+	m->vc_need = cpu_to_le64(c->nv.view == c->view ? pbft_nv_need(c) : 0);
 	m->flags = cpu_to_le32(flags);
 	m->bits = cpu_to_le32(bits);
 	memset(m->map, 0, ALIGN(DIV_ROUND_UP(bits, 4), 8));
@@ -95,11 +95,6 @@ static u8 asker_state(const struct asker *a, u64 seq)
 	return a->m->map[i / 4] >> (i % 4 * 2) & 3;
 }
 
-static void send_to(struct pbft_core *c, u32 id, u8 auth, struct pbft_buf *buf)
-{
-	pbft_send(c, BIT_ULL(id), auth, buf);
-}
-
 /* A message of another, authenticator and all, or of our own. */
 static void pass_on(struct pbft_core *c, u32 to, const void *msg, u32 len)
 {
@@ -108,7 +103,7 @@ static void pass_on(struct pbft_core *c, u32 to, const void *msg, u32 len)
 
 	if (buf)
 		memcpy(((struct pbft_relay *)buf->data)->inner, msg, len);
-	send_to(c, to, PBFT_AUTH_MAC, buf);
+	pbft_answer(c, to, PBFT_AUTH_MAC, buf);
 }
 
 static void send_own_vc(struct pbft_core *c, u32 to)
@@ -116,7 +111,7 @@ static void send_own_vc(struct pbft_core *c, u32 to)
 	struct pbft_vc_rec *rec = &c->vc[c->self];
 
 	if (rec->body.buf && rec->view == c->view)
-		send_to(c, to, PBFT_AUTH_VECTOR, pbft_buf_get(rec->body.buf));
+		pbft_answer(c, to, PBFT_AUTH_VECTOR, pbft_buf_get(rec->body.buf));
 }
 
 /* Bodies of VIEW-CHANGEs in @set, from a NEW-VIEW's V or as last received; and our acks. */
@@ -141,14 +136,15 @@ static void send_vcs(struct pbft_core *c, const struct asker *a, u64 set)
 /* The NEW-VIEW that made our view, and what it takes to believe it. */
 static void send_new_view(struct pbft_core *c, const struct asker *a, u64 vcs)
 {
-	struct pbft_peer *p = &c->peers[a->id];
+	struct pbft_known_peer *p = &c->peers[a->id];
 	const struct pbft_nv_rec *nv = &c->nv_in;
 
-	if (!nv->buf || nv->view != c->view || pbft_within(c, p->nv_sent, c->cfg.t_resend))
+	if (!nv->buf || nv->view != c->view || c->nv_unsent ||
+	    pbft_within(c, p->nv_sent, c->cfg.t_resend))
 		return;
 	p->nv_sent = c->now;
 	if (pbft_is_primary(c))
-		send_to(c, a->id, PBFT_AUTH_VECTOR, pbft_buf_get(nv->buf));
+		pbft_answer(c, a->id, PBFT_AUTH_VECTOR, pbft_buf_get(nv->buf));
 	else
 		pass_on(c, a->id, nv->nv, nv->len);
 	send_vcs(c, a, vcs);
@@ -201,7 +197,7 @@ static void resend_pre_prepare(struct pbft_core *c, u32 to, const struct pbft_sl
 			null->count = 0;
 			null->reserved = 0;
 		}
-		send_to(c, to, PBFT_AUTH_MAC, buf);
+		pbft_answer(c, to, PBFT_AUTH_MAC, buf);
 		return;
 	}
 	hdr = (const void *)s->batch->buf->data;
@@ -211,7 +207,7 @@ static void resend_pre_prepare(struct pbft_core *c, u32 to, const struct pbft_sl
 		buf = pbft_buf_get(s->batch->buf);
 	else
 		buf = pbft_batch_message(c, PBFT_PRE_PREPARE, c->view, s->batch);
-	send_to(c, to, PBFT_AUTH_MAC, buf);
+	pbft_answer(c, to, PBFT_AUTH_MAC, buf);
 }
 
 static void resend_vote(struct pbft_core *c, u32 to, u8 type, const struct pbft_slot *s)
@@ -221,14 +217,15 @@ static void resend_vote(struct pbft_core *c, u32 to, u8 type, const struct pbft_
 
 	if (buf)
 		((struct pbft_vote *)buf->data)->digest = s->d;
-	send_to(c, to, PBFT_AUTH_MAC, buf);
+	pbft_answer(c, to, PBFT_AUTH_MAC, buf);
 }
 
 static void answer_votes(struct pbft_core *c, const struct asker *a)
 {
 	u64 seq, sent = 0;
 
-	for (seq = max(c->h, a->h) + 1; seq <= pbft_high(c) && sent < ANSWER_MAX; seq++) {
+	for (seq = max(c->h, a->h) + 1;
+	     seq <= pbft_high(c) && sent < ANSWER_MAX && pbft_answer_room(c, a->id, 0); seq++) {
 		const struct pbft_slot *s = pbft_slot(c, seq);
 		u8 state = asker_state(a, seq);
 
@@ -277,7 +274,7 @@ static void answer_committed(struct pbft_core *c, const struct asker *a)
 		for (i = 0; i < count; i++)
 			m->digests[i] = pbft_slot(c, a->seq + 1 + i)->cd;
 	}
-	send_to(c, a->id, PBFT_AUTH_MAC, buf);
+	pbft_answer(c, a->id, PBFT_AUTH_MAC, buf);
 }
 
 static void answer_checkpoints(struct pbft_core *c, const struct asker *a)
@@ -287,21 +284,21 @@ static void answer_checkpoints(struct pbft_core *c, const struct asker *a)
 
 	if (a->h < c->h) {
 		if (own)
-			send_to(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
+			pbft_answer(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
 		return;
 	}
 	/* checkpoints not stable there yet need our claim; so does one it only knows by h */
 	for (i = 0; i < c->own_count; i++) {
 		own = &c->own[i];
 		if (own->held && (own->seq > a->h || (own->seq == a->h && a->seq < a->h)))
-			send_to(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
+			pbft_answer(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
 	}
 }
 
 /* Once per interval; a replayed STATUS must not use up the turn of a new one. */
 static bool due(struct pbft_core *c, u32 from, u64 nonce)
 {
-	struct pbft_peer *p = &c->peers[from];
+	struct pbft_known_peer *p = &c->peers[from];
 
 	if (pbft_within(c, p->status_at, c->cfg.t_resend))
 		return false;
@@ -318,9 +315,12 @@ static bool due(struct pbft_core *c, u32 from, u64 nonce)
 static void proofs_end(struct pbft_core *c, u32 from)
 {
 	struct pbft_slot *s;
-	u64 seq;
+	u64 seq = c->last_committed;
 
-	for (seq = c->last_committed + 1; seq <= pbft_high(c); seq++) {
+	/* who fetches a state may be far behind the first slot */
+	if (seq + c->cfg.l < c->h)
+		seq = c->h - c->cfg.l;
+	while (++seq <= pbft_high(c)) {
 		s = pbft_slot(c, seq);
 		if (s)
 			s->proof_seen &= ~BIT_ULL(from);
@@ -336,11 +336,14 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 		.pending = le32_to_cpu(m->flags) & PBFT_STF_PENDING,
 	};
 
-	pbft_recall_note(c, a.id, a.view, le64_to_cpu(m->records));
+	pbft_witness_note(c, a.id, a.view, le64_to_cpu(m->records));
 	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !due(c, a.id, le64_to_cpu(m->nonce)))
 		return;
 	c->peers[a.id].mute = le32_to_cpu(m->flags) & PBFT_STF_MUTE;
-	pbft_recall_remind(c, a.id, a.view, le64_to_cpu(m->records));
+	c->peers[a.id].view = a.view;
+	pbft_early_know(c, a.id, le32_to_cpu(m->flags) & PBFT_STF_EARLY);
+	pbft_settings_note(c, a.id, le32_to_cpu(m->flags));
+	pbft_witness_remind(c, a.id, a.view, le64_to_cpu(m->records));
 	/*
 	 * Who has been repaired says where it is. Lies from before would stand for ever, and
 	 * add up with those of the next to be faulty.
@@ -382,7 +385,7 @@ static void committed_proof(struct pbft_core *c, u64 seq, u32 from,
 	if (count < c->f + 1)
 		return;
 	c->cnt.proofs++;
-	pbft_commit_slot(c, s, d, PBFT_VIEW_UNKNOWN);
+	pbft_slot_commit(c, s, d, PBFT_VIEW_UNKNOWN);
 	c->status_soon = true;
 }
 

@@ -1,20 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tentative execution (protocol.rst, "Tentative execution"; section 5.1 of the paper):
- * the application gets a batch when that is prepared and all before it are committed,
- * and clients believe a quorum of tentative replies of one view. The batch is then
- * prepared by a quorum, so every later view orders it again; a replica that leaves
- * the view undoes it all the same, for it cannot know.
+ * Tentative execution (protocol.rst, "Tentative execution"; section 5.1 of the paper). The
+ * application gets a batch as soon as that is prepared and all before it are committed. Clients
+ * believe a quorum of tentative replies of one view: the batch is then prepared by a quorum, so
+ * every later view orders it again. A replica that leaves the view undoes the batch all the
+ * same, for it cannot know.
  *
- * Nothing here counts as executed before it is committed: sessions, replies that are
- * kept and the log's head are as if the application had never been asked.
+ * Nothing here counts as executed before it is committed. Sessions, kept replies and the log's
+ * head are as if the application had not been asked.
  */
 #include "internal.h"
-
-void pbft_allow_tentative(struct pbft_core *c)
-{
-	c->ahead.allowed = c->bound;
-}
 
 /* The batch after those that are committed and handed out, if it may be tried by now. */
 static struct pbft_slot *candidate(struct pbft_core *c)
@@ -44,14 +39,14 @@ void pbft_tentative_next(struct pbft_core *c)
 	a->answered = false;
 	pbft_head_next(&a->head, &a->d, a->batch);
 	c->cnt.tentative++;
-	pbft_apply(c, PBFT_OUT_TENTATIVE, &a->head, &a->d, a->batch);
+	pbft_apply(c, PBFT_OUT_TENTATIVE, &a->head, &a->d, a->batch, pbft_slot_after(c, s));
 }
 
-/* ---- answers ------------------------------------------------------------------- */
+/* ---- answers --------------------------------------------------------------- */
 
 /*
- * What is refused, as out of order for example, is not told before it is committed: it
- * is rare, and clients act on it.
+ * A refusal, as out of order for example, is not told before it is committed: it is rare, and
+ * clients act on it.
  */
 static struct pbft_buf *answer(struct pbft_core *c, const struct pbft_batch_item *it,
 			       u64 seq, const struct pbft_result *res)
@@ -80,7 +75,7 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 	c->app_progress = c->now;
 	if (a->owed) {
 		a->owed = 0;
-		pbft_tentative_next(c);
+		pbft_news(c, PBFT_NEWS_PREPARED);
 		return 0;
 	}
 	if (!pbft_results_ok(a->batch, results, count))
@@ -93,51 +88,10 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 	return 0;
 }
 
-/* ---- the end ------------------------------------------------------------------- */
+/* ---- final ----------------------------------------------------------------- */
 
-static void clear(struct pbft_tentative *a)
-{
-	u32 i;
-
-	for (i = 0; a->answered && i < a->batch->count; i++) {
-		pbft_buf_put(a->answers[i].reply);
-		a->answers[i].reply = NULL;
-	}
-	pbft_batch_put(a->batch);
-	a->batch = NULL;
-	a->answered = false;
-	a->seq = 0;
-}
-
-void pbft_tentative_undo(struct pbft_core *c)
-{
-	struct pbft_tentative *a = &c->ahead;
-
-	if (!a->seq)
-		return;
-	if (!a->answered)
-		a->owed = a->seq;
-	c->cnt.undone++;
-	/* a client may know of it already: no earlier state answers a READ */
-	c->read_floor = max(c->read_floor, a->seq);
-	pbft_ask(c, PBFT_OUT_UNDO, a->seq);
-	clear(a);
-}
-
-/* The application is gone, and with it what it had not been told to keep. */
-void pbft_tentative_forget(struct pbft_core *c)
-{
-	struct pbft_tentative *a = &c->ahead;
-
-	a->owed = 0;
-	if (!a->seq)
-		return;
-	c->read_floor = max(c->read_floor, a->seq);
-	clear(a);
-}
-
-/* From here on it is as if the answers had come just now, but most have been told. */
-static void settle(struct pbft_core *c, struct pbft_tentative *a)
+/* From here on it is as if the answers had come just now, but most of them have been sent. */
+static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
 {
 	u32 i;
 
@@ -156,8 +110,8 @@ static void settle(struct pbft_core *c, struct pbft_tentative *a)
 }
 
 /*
- * @s is committed, and next for the application, which has a tentative batch. Return: it
- * is that one; if not, that one is undone.
+ * @s is committed and next for the application, which has a tentative batch. Return: it is that
+ * batch. Otherwise that batch is undone.
  */
 bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s)
 {
@@ -168,7 +122,7 @@ bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s)
 		return false;
 	}
 	if (a->answered)
-		settle(c, a);
-	clear(a);
+		answer_final(c, a);
+	pbft_tentative_clear(a);
 	return true;
 }

@@ -3,17 +3,7 @@
  * Time. One deadline serves the whole core; every timer is a comparison in
  * tick(). Timeouts and their back-off: Documentation/protocol.rst, "Timers".
  */
-#include "internal.h"
-
-/* T(v): doubles with each view since the last one that ordered for real. */
-u64 pbft_timeout(const struct pbft_core *c, u64 view)
-{
-	u64 t = c->cfg.t_base, i;
-
-	for (i = c->v_progress; i < view && t < c->cfg.t_max; i++)
-		t *= 2;
-	return min(t, c->cfg.t_max);
-}
+#include "doors.h"
 
 /* Everything that the water marks allow is committed: only checkpoints can help. */
 static bool window_full(const struct pbft_core *c)
@@ -22,9 +12,8 @@ static bool window_full(const struct pbft_core *c)
 }
 
 /*
- * Have we heard from enough others lately for a view change to make sense? One
- * that is cut off, or up before the others, would leave the view alone, and
- * could not come back.
+ * Have we heard from enough others lately for a view change to make sense? A replica that is
+ * cut off, or up before the others, would leave the view alone and could not come back.
  */
 static bool in_company(const struct pbft_core *c)
 {
@@ -45,8 +34,8 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
 }
 
 /*
- * Is it our own side that is slow, the application? Not for ever; nor, however much it
- * has to do, at the cost of a client that the primary neglects meanwhile.
+ * Is it our own application that is slow? That excuses the primary for a while only, and never
+ * at the cost of a client that it neglects meanwhile.
  */
 static bool busy_here(const struct pbft_core *c)
 {
@@ -70,14 +59,16 @@ static u64 view_deadline(const struct pbft_core *c)
 		return c->vc_timer ? c->vc_timer + t : U64_MAX;
 	}
 	/*
-	 * Who fetches a state does not see who is served, and the primary may wait for
-	 * nothing but our next checkpoint. Who has that state may suspect, and we follow.
+	 * While we fetch a state we cannot tell whether clients are being served, and the
+	 * primary may wait for nothing but our next checkpoint. Who has that state may suspect
+	 * the primary, and we follow. With a full window nobody can order anything, but that
+	 * excuses nobody for ever.
 	 */
 	if (c->fetching || window_full(c))
-		return U64_MAX;
+		return c->fetching || !cl || !c->bound ? U64_MAX : cl->wait_since + c->cfg.t_max;
 	/*
-	 * Without an application nothing executes here, whoever leads, nor does the
-	 * log get on after a restart. Who has one may suspect, and we join f + 1.
+	 * Without an application nothing executes here, whoever leads, and after a restart the
+	 * log does not advance. Who has one may suspect the primary, and we follow f + 1.
 	 */
 	if (cl && c->bound)
 		at = min(at, cl->wait_since + t);
@@ -91,10 +82,10 @@ static u64 view_deadline(const struct pbft_core *c)
 }
 
 /*
- * The new view works: it ordered something new, or there is nothing to order. What is
- * stable has been ordered, even if we still lack it.
+ * Does the new view work? Then it has ordered something new, or there is nothing to order. What
+ * is stable has been ordered, even if it is not here yet.
  */
-static void settle_view(struct pbft_core *c)
+static void look_at_rest(struct pbft_core *c)
 {
 	if (!c->pending && c->vc_timer &&
 	    (c->view_batches ||
@@ -102,30 +93,24 @@ static void settle_view(struct pbft_core *c)
 		c->vc_timer = 0;
 }
 
-/* An application has come, or its state: the timers that need it run from now. */
-void pbft_timers_bound(struct pbft_core *c)
+/* Our VIEW-CHANGE may have been lost, or there was no memory for it. */
+static void repeat_view_change(struct pbft_core *c)
 {
-	struct pbft_client *cl;
+	const struct pbft_vc_rec *own = &c->vc[c->self];
 
-	list_for_each_entry(cl, &c->waiting, wait_node)
-		cl->wait_since = c->now;
-	if (!c->pending && c->vc_timer)
-		c->vc_timer = c->now;
+	if (own->view == c->view && !pbft_within(c, c->vc_resend, 4 * c->cfg.t_status)) {
+		c->vc_resend = c->now;
+		pbft_send(c, pbft_others(c), PBFT_AUTH_VECTOR, pbft_buf_get(own->body.buf));
+	}
+	pbft_news(c, PBFT_NEWS_VIEW_CHANGE);
+	pbft_settle(c);
 }
 
 static void tick_view(struct pbft_core *c)
 {
-	settle_view(c);
-	if (c->pending) {
-		if (c->vc[c->self].view != c->view)
-			pbft_start_vc(c, c->view);	/* memory was short, or it was mute */
-		else if (!pbft_within(c, c->vc_resend, 4 * c->cfg.t_status)) {
-			c->vc_resend = c->now;
-			pbft_send(c, pbft_others(c), PBFT_AUTH_VECTOR,
-				  pbft_buf_get(c->vc[c->self].body.buf));
-		}
-		pbft_vc_timer(c);
-	}
+	look_at_rest(c);
+	if (c->pending)
+		repeat_view_change(c);
 	if (!c->pending)
 		pbft_clients_remind(c);
 	if (c->now < view_deadline(c))
@@ -134,7 +119,8 @@ static void tick_view(struct pbft_core *c)
 		return;
 	if (!c->pending)
 		pbft_clients_expired(c, pbft_timeout(c, c->view));
-	pbft_start_vc(c, c->view + 1);
+	pbft_wish(c, c->view + 1);
+	pbft_settle(c);
 }
 
 static void tick_primary(struct pbft_core *c)
@@ -159,7 +145,7 @@ static void tick_primary(struct pbft_core *c)
 /* Often while something is missing, seldom while all is well. */
 static u64 status_interval(const struct pbft_core *c)
 {
-	bool quiet = !c->pending && !c->rec.active && !c->want_count &&
+	bool quiet = !c->pending && !c->amnesia.active && !c->want_count &&
 		     !c->held_count && !c->fetching &&
 		     c->max_seen <= c->last_committed && !c->behind_since;
 
@@ -185,20 +171,20 @@ static void tick_status(struct pbft_core *c)
 
 void pbft_tick(struct pbft_core *c, u64 now)
 {
-	if (now > c->now)
-		c->now = now;
+	pbft_set_now(c, now);
 	if (c->stopped)
 		return;
-	if (c->recall.waits) {
-		pbft_recall_tick(c);
+	pbft_words_due(c);
+	if (c->witnesses.waits) {
+		pbft_witness_tick(c);
 		return;
 	}
 	tick_view(c);
 	tick_primary(c);
 	tick_status(c);
-	pbft_fetch_tick(c);
-	pbft_check_behind(c);
-	pbft_recover_tick(c);
+	pbft_amnesia_tick(c);
+	pbft_news(c, PBFT_NEWS_TIME);
+	pbft_settle(c);
 }
 
 u64 pbft_next_deadline(const struct pbft_core *c)
@@ -207,8 +193,8 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 
 	if (c->stopped)
 		return U64_MAX;
-	if (c->recall.waits)
-		return max(c->recall.asked + c->cfg.t_status, c->now + c->cfg.t_resend / 4);
+	if (c->witnesses.waits)
+		return max(c->witnesses.asked + c->cfg.t_status, c->now + c->cfg.t_resend / 4);
 	if (c->want_count)
 		at = min(at, c->now + c->cfg.t_resend);
 	if (!c->pending && pbft_is_primary(c))

@@ -1,48 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Leaving a view (section 4.5 of the paper): when, the VIEW-CHANGE itself, and
- * the acks that let the new primary prove others' VIEW-CHANGEs without
- * signatures.
+ * Leaving a view (section 4.5 of the paper): when, the VIEW-CHANGE itself, and the acks that
+ * let the new primary prove others' VIEW-CHANGEs without signatures.
  */
 #include "internal.h"
 
-void pbft_vc_body_set(struct pbft_vc_body *at, const struct pbft_vc_body *body)
-{
-	if (body->buf)
-		pbft_buf_get(body->buf);
-	pbft_buf_put(at->buf);
-	*at = *body;
-}
-
-const struct pbft_vc_rec *pbft_vc_of(const struct pbft_core *c, u32 origin, u64 view)
-{
-	if (c->vc[origin].body.buf && c->vc[origin].view == view)
-		return &c->vc[origin];
-	if (c->vc_kept[origin].body.buf && c->vc_kept[origin].view == view)
-		return &c->vc_kept[origin];
-	return NULL;
-}
-
-/* Replicas known to want @view or a later one, ourselves included. */
-unsigned int pbft_vc_count(const struct pbft_core *c, u64 view)
-{
-	unsigned int count = 0;
-	u32 i;
-
-	for (i = 0; i < c->n; i++)
-		if (c->vc[i].body.buf && c->vc[i].view >= view)
-			count++;
-	return count;
-}
-
 /* T(v) starts with the q-th VIEW-CHANGE, not with our own. */
-void pbft_vc_timer(struct pbft_core *c)
+static void start_timer(struct pbft_core *c)
 {
 	if (c->pending && !c->vc_timer && pbft_vc_count(c, c->view) >= c->q)
 		c->vc_timer = c->now;
 }
 
-/* ---- our own VIEW-CHANGE ----------------------------------------------- */
+/* ---- our own VIEW-CHANGE --------------------------------------------------- */
 
 static void count_pq(struct pbft_core *c, u32 *np, u32 *nq)
 {
@@ -91,6 +61,7 @@ static struct pbft_vc_pq *put_q(struct pbft_vc_pq *out, const struct pbft_slot *
 static struct pbft_buf *build_vc(struct pbft_core *c)
 {
 	struct pbft_view_change *m;
+	struct pbft_vc_lost *lost;
 	struct pbft_vc_pq *p, *q;
 	struct pbft_vc_c *cs;
 	struct pbft_buf *buf;
@@ -98,9 +69,10 @@ static struct pbft_buf *build_vc(struct pbft_core *c)
 	u64 seq;
 
 	count_pq(c, &np, &nq);
+	pbft_lost_prune(c);
 	buf = pbft_msg(c, PBFT_VIEW_CHANGE,
 		       sizeof(*m) + c->own_count * sizeof(*cs) +
-		       (np + nq) * sizeof(*p), c->view, 0);
+		       (np + nq) * sizeof(*p) + c->early.lost_count * sizeof(*lost), c->view, 0);
 	if (!buf)
 		return NULL;
 	m = (void *)buf->data;
@@ -108,7 +80,7 @@ static struct pbft_buf *build_vc(struct pbft_core *c)
 	m->c_count = cpu_to_le32(c->own_count);
 	m->p_count = cpu_to_le32(np);
 	m->q_count = cpu_to_le32(nq);
-	m->reserved = 0;
+	m->lost_count = cpu_to_le32(c->early.lost_count);
 	cs = (void *)m->body;
 	for (i = 0; i < c->own_count; i++) {
 		cs[i].seq = cpu_to_le64(c->own[i].seq);
@@ -124,6 +96,11 @@ static struct pbft_buf *build_vc(struct pbft_core *c)
 		if (s->p_set)
 			put_pq(p++, seq, s->p_view, &s->p_d);
 		q = put_q(q, s);
+	}
+	lost = (void *)q;
+	for (i = 0; i < c->early.lost_count; i++) {
+		lost[i].from = cpu_to_le64(c->early.lost[i].from);
+		lost[i].view = cpu_to_le64(c->early.lost[i].view);
 	}
 	return buf;
 }
@@ -146,88 +123,7 @@ static void promise(struct pbft_core *c)
 	c->vc_resend = c->now;
 }
 
-/* An amnesiac may not repeat, with other contents, a promise it has forgotten. */
-bool pbft_may_promise(const struct pbft_core *c, u64 view)
-{
-	return !c->recall.waits &&
-	       (!c->rec.active ||
-		(c->rec.estimated && c->h >= c->rec.point &&
-		 view >= c->rec.min_view));
-}
-
-/* Pending from here on, for @view. */
-void pbft_leave_view(struct pbft_core *c, u64 view)
-{
-	u32 i;
-
-	pbft_tentative_undo(c);
-	c->view = view;
-	c->primary = view % c->n;
-	c->pending = true;
-	c->vc_timer = 0;
-	c->view_batches = 0;
-	c->prepared = 0;
-	for (i = 0; i < c->ring; i++)
-		if (c->slots[i].seq)
-			pbft_slot_leave_view(c, &c->slots[i]);
-	for (i = 0; i < c->n; i++) {
-		pbft_buf_put(c->vc_kept[i].body.buf);
-		memset(&c->vc_kept[i], 0, sizeof(c->vc_kept[i]));
-	}
-	if (c->nv.view < view)
-		pbft_nv_release(&c->nv);
-}
-
-void pbft_start_vc(struct pbft_core *c, u64 view)
-{
-	u32 i;
-
-	if (view < c->view || (view == c->view && (c->vc[c->self].view == view ||
-						   !c->pending)))
-		return;
-	if (view > c->view) {
-		pbft_leave_view(c, view);
-		c->cnt.view_changes++;
-		pbft_event(c, PBFT_EV_VIEW_CHANGE, 0, 0);
-	}
-	if (pbft_may_promise(c, view)) {
-		promise(c);
-		for (i = 0; i < c->n; i++)
-			pbft_send_ack(c, i, BIT_ULL(pbft_primary(c, view)));
-	}
-	pbft_vc_timer(c);
-	pbft_join(c);
-	if (c->pending && c->view == view) {
-		pbft_try_new_view(c);
-		pbft_check_new_view(c);
-	}
-}
-
-/*
- * The (f + 1)-th largest view wanted: one of those replicas is correct. Not the
- * smallest of f + 1 that are ahead of us, which one faulty sender can drag.
- */
-void pbft_join(struct pbft_core *c)
-{
-	u64 top[PBFT_N_MAX];
-	u32 i, j, n = 0;
-
-	for (i = 0; i < c->n; i++) {
-		u64 v = c->vc[i].view;
-
-		if (i == c->self || !c->vc[i].body.buf)
-			continue;
-		for (j = n++; j > 0 && top[j - 1] < v; j--)
-			top[j] = top[j - 1];
-		top[j] = v;
-	}
-	if (n > c->f && top[c->f] > c->view)
-		pbft_start_vc(c, top[c->f]);
-}
-
-/* ---- others' VIEW-CHANGEs ------------------------------------------------- */
-
-/* Our word for what @origin said of the view we are in, or changing to. */
+/* Vouch for what @origin said of our view, or of the one we are changing to. */
 void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 {
 	const struct pbft_vc_rec *rec = pbft_vc_of(c, origin, c->view);
@@ -249,60 +145,82 @@ void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 }
 
 /*
- * The latest counts, and the one for our view stays beside it: the NEW-VIEW may name
- * it, and those to whom it does not hold need our word for it. Else one faulty replica
- * could take it back by a later one, and keep every view from beginning.
+ * The (f + 1)-th largest view that others want, for one of those replicas is correct. Not the
+ * smallest of f + 1 that are ahead of us: one faulty replica could drag that.
  */
-static bool store_vc(struct pbft_core *c, u32 origin, const struct pbft_vc_body *body,
-		     const struct pbft_digest *dv)
+static u64 wanted_by_others(const struct pbft_core *c)
 {
-	u64 view = le64_to_cpu(body->vc->hdr.view);
-	const struct pbft_vc_rec *known = pbft_vc_of(c, origin, view);
-	struct pbft_vc_rec *rec = &c->vc[origin];
+	u64 top[PBFT_N_MAX];
+	u32 i, j, n = 0;
 
-	if (known && !pbft_digest_eq(dv, &known->dv))
-		pbft_evidence(c, origin);
-	if (rec->body.buf && view <= rec->view)
-		return false;
-	if (rec->body.buf && rec->view == c->view) {
-		c->vc_kept[origin] = *rec;
-		rec->body.buf = NULL;
+	for (i = 0; i < c->n; i++) {
+		u64 v = c->vc[i].view;
+
+		if (i == c->self || !c->vc[i].body.buf)
+			continue;
+		for (j = n++; j > 0 && top[j - 1] < v; j--)
+			top[j] = top[j - 1];
+		top[j] = v;
 	}
-	pbft_vc_body_set(&rec->body, body);
-	rec->view = view;
-	rec->dv = *dv;
-	return true;
+	return n > c->f ? top[c->f] : 0;
 }
 
-/* What belongs to the view that we are in, or changing to, stands: see store_vc(). */
-void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
+void pbft_try_leave(struct pbft_core *c)
 {
-	struct pbft_vc_rec *rec = &c->vc[from];
+	u64 view = max(c->wish, wanted_by_others(c));
 	u32 i;
 
-	view = max(view, c->view);
-	if (rec->view > view) {
-		/* the one that was kept is the latest again: it cannot be replaced */
-		pbft_buf_put(rec->body.buf);
-		*rec = c->vc_kept[from];
-		memset(&c->vc_kept[from], 0, sizeof(c->vc_kept[from]));
+	c->wish = 0;
+	if (view > c->view) {
+		pbft_leave_view(c, view);
+		c->cnt.view_changes++;
+		pbft_event(c, PBFT_EV_VIEW_CHANGE, 0, 0);
 	}
-	for (i = 0; i < c->n; i++)
-		if (c->acks[i * c->n + from].view > view)
-			c->acks[i * c->n + from].view = 0;
+	if (!c->pending)
+		return;
+	/* memory may have been short for it, or we had forgotten too much until now */
+	if (c->vc[c->self].view != c->view && pbft_may_promise(c, c->view)) {
+		promise(c);
+		for (i = 0; i < c->n; i++)
+			pbft_send_ack(c, i, BIT_ULL(pbft_primary(c, c->view)));
+	}
+	start_timer(c);
+}
+
+/* ---- others' VIEW-CHANGEs -------------------------------------------------- */
+
+/* The first one stands, as long as its origin repeats it. */
+static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
+		     const struct pbft_digest *dv, bool by_itself)
+{
+	if (!pbft_digest_eq(dv, &known->dv))
+		pbft_evidence(c, origin);
+	else if (by_itself)
+		known->old = false;
 }
 
 /*
- * @authentic: its authenticator holds here. One that does not, passed on by
- * another replica, can still be a body that a NEW-VIEW refers to.
+ * A replica that we hear speaks for itself: it is where its STATUS says. What others pass on
+ * may be what it said while it was faulty.
+ */
+static bool denied(const struct pbft_core *c, u32 origin, u64 view)
+{
+	const struct pbft_known_peer *p = &c->peers[origin];
+
+	return p->view < view && pbft_within(c, p->status_at, 16 * c->cfg.t_status);
+}
+
+/*
+ * @authentic: its authenticator holds here. If not, another replica has passed it on, and it
+ * can still be one that a NEW-VIEW names.
  */
 void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 			 bool authentic, u32 from)
 {
 	u32 origin = le32_to_cpu(body->vc->hdr.sender);
 	u64 view = le64_to_cpu(body->vc->hdr.view);
+	struct pbft_vc_rec *known;
 	struct pbft_digest dv;
-	bool fresh;
 
 	if (origin == c->self)
 		return;
@@ -312,59 +230,22 @@ void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 		return;
 	}
 	pbft_vc_digest(&dv, body->vc);
-	pbft_offer_vc(c, body, &dv);
-	if (!authentic)
+	pbft_nv_offer(c, body, &dv);
+	if (!authentic || (from != origin && denied(c, origin, view)))
 		return;
-	fresh = store_vc(c, origin, body, &dv);
-	if (fresh && !c->pending && view > c->view && from == origin &&
-	    origin == pbft_primary(c, c->view)) {
-		/* the primary itself has given up the view */
-		pbft_start_vc(c, c->view + 1);
-	}
-	pbft_join(c);
+	known = pbft_vc_of(c, origin, view);
+	if (!known)
+		pbft_vc_store(c, origin, body, &dv);
+	/* the ack before may be lost */
 	if (c->pending && view == c->view)
 		pbft_send_ack(c, origin, BIT_ULL(pbft_primary(c, view)));
-	pbft_vc_timer(c);
-	if (c->pending) {
-		pbft_try_new_view(c);
-		pbft_check_new_view(c);
+	if (known) {
+		repeated(c, known, origin, &dv, from == origin);
+		return;
 	}
-}
-
-/* ---- acks ------------------------------------------------------------------- */
-
-static const struct pbft_ack_rec *ack(const struct pbft_core *c, u32 origin, u32 by)
-{
-	return &c->acks[origin * c->n + by];
-}
-
-/* Acks for @dv of @origin in @view, but for those of the origin and the primary. */
-unsigned int pbft_ack_count(const struct pbft_core *c, u32 origin, u64 view,
-			    const struct pbft_digest *dv)
-{
-	unsigned int count = 0;
-	u32 i;
-
-	for (i = 0; i < c->n; i++) {
-		const struct pbft_ack_rec *a = ack(c, origin, i);
-
-		if (i == origin || i == pbft_primary(c, view) || i == c->self)
-			continue;
-		if (a->view == view && pbft_digest_eq(&a->dv, dv))
-			count++;
-	}
-	return count;
-}
-
-/* At the new primary: may this VIEW-CHANGE enter S? */
-bool pbft_vc_certified(const struct pbft_core *c, u32 origin)
-{
-	const struct pbft_vc_rec *rec = pbft_vc_of(c, origin, c->view);
-
-	if (!rec)
-		return false;
-	return origin == c->self ||
-	       pbft_ack_count(c, origin, c->view, &rec->dv) >= pbft_ack_quorum(c->f);
+	/* the primary itself gives up our view */
+	if (!c->pending && view > c->view && from == origin && origin == c->primary)
+		pbft_wish(c, c->view + 1);
 }
 
 void pbft_on_vc_ack(struct pbft_core *c, const struct pbft_packet *pkt)
@@ -374,16 +255,17 @@ void pbft_on_vc_ack(struct pbft_core *c, const struct pbft_packet *pkt)
 	struct pbft_ack_rec *a = &c->acks[origin * c->n + pkt->head.sender];
 
 	/*
-	 * The first stands. Another is no evidence: an ack says what its sender
-	 * authenticated, not more, and after a crash it may be what else a faulty
-	 * origin has sent.
+	 * The first ack stands. Another one is no evidence. An ack says only what its sender
+	 * authenticated, and after a crash that may be something else that a faulty origin has
+	 * sent.
 	 */
+	if (pkt->head.view == a->view && pbft_digest_eq(&a->dv, &m->digest))
+		a->old = false;
 	if (pkt->head.view <= a->view || pkt->head.view < c->view)
 		return;
 	a->view = pkt->head.view;
+	a->old = false;
 	a->dv = m->digest;
-	if (c->pending && pkt->head.view == c->view) {
-		pbft_try_new_view(c);
-		pbft_check_new_view(c);
-	}
+	if (c->pending && pkt->head.view == c->view)
+		pbft_news(c, PBFT_NEWS_NEW_VIEW);
 }

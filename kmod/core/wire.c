@@ -55,6 +55,7 @@ static const struct type_info types[PBFT_TYPE_MAX + 1] = {
 	     .retained = true),
 	OPEN(PBFT_READ_REPLY, "READ-REPLY", PBFT_AUTH_MAC, pbft_reply),
 	FIXED(PBFT_HEARD, "HEARD", PBFT_AUTH_MAC, pbft_heard),
+	FIXED(PBFT_PREPARE_EARLY, "PREPARE-EARLY", PBFT_AUTH_MAC, pbft_early_vote),
 };
 
 static const char * const drop_names[PBFT_DROP_MAX] = {
@@ -77,10 +78,10 @@ static const char * const drop_names[PBFT_DROP_MAX] = {
 	[PBFT_DROP_LATE] = "late",
 };
 
-/* NULL: there is no such type. */
-static const struct type_info *type_info(u8 type)
+/* NULL: there is no such type. All from 1 on have a name. */
+static inline const struct type_info *type_info(u8 type)
 {
-	return type <= PBFT_TYPE_MAX && types[type].name ? &types[type] : NULL;
+	return type - 1u < PBFT_TYPE_MAX ? &types[type] : NULL;
 }
 
 static u32 auth_len(enum pbft_auth auth, u32 n)
@@ -144,6 +145,20 @@ static bool sender_in_range(const struct type_info *info, u32 sender, u32 n)
 	       sender >= PBFT_CLIENT_ID_MIN && sender <= PBFT_CLIENT_ID_MAX;
 }
 
+/* Why this is no message for us, as far as its first fields tell. */
+static enum pbft_drop misfit(const struct pbft_wire_id *id, const struct pbft_hdr *h)
+{
+	if (le32_to_cpu(h->magic) != PBFT_MAGIC)
+		return PBFT_DROP_MAGIC;
+	if (h->version != PBFT_VERSION)
+		return PBFT_DROP_VERSION;
+	if (!type_info(h->type))
+		return PBFT_DROP_TYPE;
+	if (le64_to_cpu(h->cluster) != id->cluster)
+		return PBFT_DROP_CLUSTER;
+	return PBFT_DROP_EPOCH;
+}
+
 static enum pbft_drop check_header(const struct pbft_wire_id *id,
 				   const struct pbft_hdr *h, u32 len,
 				   struct pbft_head *head)
@@ -153,17 +168,10 @@ static enum pbft_drop check_header(const struct pbft_wire_id *id,
 
 	if (len < sizeof(*h))
 		return PBFT_DROP_SHORT;
-	if (le32_to_cpu(h->magic) != PBFT_MAGIC)
-		return PBFT_DROP_MAGIC;
-	if (h->version != PBFT_VERSION)
-		return PBFT_DROP_VERSION;
 	info = type_info(h->type);
-	if (!info)
-		return PBFT_DROP_TYPE;
-	if (le64_to_cpu(h->cluster) != id->cluster)
-		return PBFT_DROP_CLUSTER;
-	if (le32_to_cpu(h->epoch) != id->epoch)
-		return PBFT_DROP_EPOCH;
+	if (le32_to_cpu(h->magic) != PBFT_MAGIC || h->version != PBFT_VERSION || !info ||
+	    le64_to_cpu(h->cluster) != id->cluster || le32_to_cpu(h->epoch) != id->epoch)
+		return misfit(id, h);
 
 	body = le32_to_cpu(h->length);
 	if (body < info->min || body > info->max ||
@@ -256,9 +264,10 @@ static bool check_view_change(const struct pbft_view_change *m,
 	u64 len = sizeof(*m) +
 		  (u64)le32_to_cpu(m->c_count) * sizeof(struct pbft_vc_c) +
 		  (u64)le32_to_cpu(m->p_count) * sizeof(struct pbft_vc_pq) +
-		  (u64)le32_to_cpu(m->q_count) * sizeof(struct pbft_vc_pq);
+		  (u64)le32_to_cpu(m->q_count) * sizeof(struct pbft_vc_pq) +
+		  (u64)le32_to_cpu(m->lost_count) * sizeof(struct pbft_vc_lost);
 
-	return len == head->len && !m->reserved;
+	return len == head->len && le32_to_cpu(m->lost_count) <= PBFT_LOST_MAX;
 }
 
 static bool check_new_view(const struct pbft_new_view *m, u32 n,

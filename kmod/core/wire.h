@@ -46,7 +46,8 @@ enum pbft_type {
 	PBFT_READ,		/* client -> replica: answer from your state, unordered */
 	PBFT_READ_REPLY,
 	PBFT_HEARD,		/* this is what you said you had on record */
-	PBFT_TYPE_MAX = PBFT_HEARD,
+	PBFT_PREPARE_EARLY,	/* a PREPARE that is not on record yet */
+	PBFT_TYPE_MAX = PBFT_PREPARE_EARLY,
 };
 
 /* What follows the body. */
@@ -143,6 +144,21 @@ struct pbft_vote {
 	struct pbft_digest digest;
 } __packed __aligned(8);
 
+/*
+ * One copy of a batch, by its requests' authenticators: pbft_copy_next(). The same requests may
+ * come with other MACs, which hold elsewhere.
+ */
+struct pbft_copy {
+	u8 b[16];
+};
+
+/* PREPARE-EARLY: view, seq */
+struct pbft_early_vote {
+	struct pbft_hdr hdr;
+	struct pbft_digest digest;
+	struct pbft_copy copy;
+} __packed __aligned(8);
+
 /* seq */
 struct pbft_checkpoint {
 	struct pbft_hdr hdr;
@@ -167,15 +183,26 @@ struct pbft_vc_pq {		/* prepared, or pre-prepared, last in this view */
 	struct pbft_digest digest;
 } __packed __aligned(8);
 
-/* view = the view wanted; C by seq, P by seq, Q by (seq, view descending) */
+/*
+ * A crash may have lost votes of the sender in this view, from this number on. Nothing there had
+ * committed in an earlier view.
+ */
+struct pbft_vc_lost {
+	__le64 from;
+	__le64 view;
+} __packed __aligned(8);
+
+#define PBFT_LOST_MAX	4
+
+/* view = the view wanted; C by seq, P by seq, Q by (seq, view descending), LOST by both */
 struct pbft_view_change {
 	struct pbft_hdr hdr;
 	__le64 h;
 	__le32 c_count;
 	__le32 p_count;
 	__le32 q_count;
-	__le32 reserved;
-	u8 body[];		/* C[], P[], Q[] */
+	__le32 lost_count;
+	u8 body[];		/* C[], P[], Q[], LOST[] */
 } __packed __aligned(8);
 
 /* view */
@@ -220,6 +247,12 @@ struct pbft_status_msg {
 #define PBFT_STF_PENDING	0x01	/* between VIEW-CHANGE and NEW-VIEW */
 #define PBFT_STF_HAVE_NEW_VIEW	0x02
 #define PBFT_STF_MUTE		0x04	/* recovering: does not vote */
+#define PBFT_STF_EARLY		0x08	/* knows PREPARE-EARLY and LOST */
+/* From these bits on settings that all must have alike, see settings.c; 0: not said */
+#define PBFT_STF_K		8
+#define PBFT_STF_WINDOWS	18
+#define PBFT_STF_FAULTS		24
+#define PBFT_STF_READ_ONLY	29
 #define PBFT_STB_NONE		0	/* no PRE-PREPARE of this view */
 #define PBFT_STB_PRE_PREPARED	1
 #define PBFT_STB_PREPARED	2
@@ -406,6 +439,14 @@ void pbft_request_digest(struct pbft_digest *out, u32 client, u64 session,
 
 void pbft_result_digest(struct pbft_digest *out, u8 status, const void *result,
 			u32 len);
+
+#define PBFT_COPY_STEP	16
+
+/*
+ * Which copy of a batch is this? It takes the authenticators of its requests in their order, at
+ * most PBFT_COPY_STEP at a time, @first and then more. The first bytes are a struct pbft_copy.
+ */
+void pbft_copy_next(struct pbft_digest *copy, bool first, const struct pbft_iov *macs, u32 count);
 
 /* d of a batch: binds seq, agreed time and the requests' digests; never the view. */
 void pbft_batch_digest(struct pbft_digest *out, u64 seq, u64 time,

@@ -178,6 +178,18 @@ lifetime_ends()
 	return $left
 }
 
+# The first test of three ends the VM; the others run on it, started again.
+shared()
+{
+	# shellcheck disable=SC2016 # the guest's shell expands it
+	"$here/share.py" --vms 1 crash one two -- \
+		sh -c '[ "$1" != crash ] || echo c > /proc/sysrq-trigger; echo "ran $1"' sh > "$tmp/share"
+	local status=$?
+	cat "$tmp/share"
+	[ $status -eq 1 ] && [ "$(grep -c '^ran ' "$tmp/share")" -eq 2 ] &&
+		grep -q 'failed: crash$' "$tmp/share"
+}
+
 echo "TAP version 13"
 
 ok "run: output" output "a  b" vm run -- echo "a  b"
@@ -229,6 +241,7 @@ ok "splats: found" status 120 vm splats
 ok "down" vm down
 ok "down: no process left" none_left
 ok "up: ends by itself after its lifetime" lifetime_ends
+ok "share: a VM that dies fails one test" shared
 
 echo "1..$count"
 [ $failed -eq 0 ]

@@ -131,13 +131,32 @@ flush_often()
 	TOOK=$(($(now) - began))
 }
 
-# What a flush of a slow device takes longer than one of memory.
+# What a flush of a slow device takes, and how much longer that is than one of memory. Then how many
+# an operation there waits for.
 flushes()
 {
 	with_cluster s0 flush_often f
 	memory=$TOOK
 	with_cluster S0 flush_often f
 	say "flush 4096 $(((TOOK - memory) * 1000000)) 50"
+	say "slow-flush 4096 $((TOOK * 1000000)) 50"
+	with_cluster S0 waits
+}
+
+# Votes of the primary and of a backup that have left before they were on record.
+early_votes()
+{
+	echo $(($(counter 0 early) + $(counter 1 early)))
+}
+
+# Each phase waits for a flush, PRE-PREPARE, PREPARE and COMMIT, but for votes that leave early.
+waits()
+{
+	load S0 0/0 1 first	# the replicas have met
+	batches=$(counter 0 batches) early=$(early_votes)
+	load S0 0/0 1 waits
+	batches=$(($(counter 0 batches) - batches))
+	say "waits 0/0 $((3 * batches - $(early_votes) + early)) $batches"
 }
 
 journal_first()		# MODE I

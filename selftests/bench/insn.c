@@ -147,12 +147,12 @@ static void verdict_of(const struct pbft_buf *buf, struct pbft_verdict *verdict)
 static void deliver(struct pbft_core *core, struct pbft_buf *buf)
 {
 	struct pbft_packet pkt = { .data = buf->data, .len = buf->len, .buf = buf };
-	struct pbft_settled settled;
+	struct pbft_vote_marks settled;
 	struct pbft_verdict verdict;
 
 	if (pbft_wire_check(&cl.wire, buf->data, buf->len, &pkt.head) != PBFT_OK)
 		die("a message is malformed");
-	pbft_settled_get(core, &settled);
+	pbft_vote_marks_get(core, &settled);
 	if (pbft_vote_late(&settled, &pkt.head))
 		return;
 	work.macs_checked++;

@@ -12,14 +12,14 @@ default, and a directory of its own: build/bench-NAME.
   run.py --report     of what the last run measured; the rest is measured now
   run.py --profile k0 256 1ms     only where instructions go: a cluster as guest.sh names
                       them, clients, and what each datagram takes on its way (0ms: nothing)
-  run.py --commit     copy the last full run's report to Documentation/performance;
+  run.py --commit     copy the tables of the last full run to Documentation/performance;
                       with --journal only that part
 """
 import argparse
 import json
 import os
 import platform
-import shutil
+import re
 import subprocess
 import sys
 import time
@@ -32,8 +32,7 @@ from benchlib.common import OUT, QUICK, TOP, Failed, die, run, save, say    # no
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PUBLISHED = os.path.join(TOP, "Documentation/performance")
-FILES = ("results.md", "summary.json", "latency-cdf.svg", "throughput.svg", "phases.svg",
-         "journal.md", "journal.json")
+FILES = "results.md", "journal.md"
 
 
 def machine():
@@ -93,7 +92,10 @@ def commit(only_journal):
                 die("the last run was a quick one: its figures are not for publishing")
     os.makedirs(PUBLISHED, exist_ok=True)
     for name in files:
-        shutil.copy(os.path.join(OUT, name), PUBLISHED)
+        with open(os.path.join(OUT, name), encoding="utf-8") as f:
+            text = re.sub(r"^!\[.*\n\n?", "", f.read(), flags=re.M)      # plots stay there
+        with open(os.path.join(PUBLISHED, name), "w", encoding="utf-8") as f:
+            f.write(text)
     say(f"{', '.join(files)} copied to {os.path.relpath(PUBLISHED, TOP)}")
 
 
@@ -113,10 +115,12 @@ def main():
         if args.profile:
             print(vm.profile(*args.profile))
             return None
-        journal.show(journal.measure(header("make bench-journal")))
+        journals = journal.measure(header("make bench-journal"))
+        journal.show(journals)
         if args.journal:
             return None
         results, guest = measure()
+        results["summary"].update(journals["summary"])
         save("results.json", results)
         save("summary.json", results["summary"])
         report.write(results, guest)

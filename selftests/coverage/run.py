@@ -79,8 +79,8 @@ def run_all(seeds):
               "--replicas", str(n), "--jobs", str(os.cpu_count())],
              f"pbft-sim with {seeds} seeds, {n or 'any number of'} replicas")
     for target in "wire", "frag", "step":
-        dirs = [d for d in (f"selftests/fuzz/corpus/{target}",
-                            f"selftests/fuzz/regress/{target}")
+        corpus = command(["selftests/fuzz/corpus.sh", "dir", target], "a corpus").decode()
+        dirs = [d for d in (corpus.strip(), f"selftests/fuzz/regress/{target}")
                 if os.path.isdir(os.path.join(TOP, d))]
         test([f"{bin_}/cover-{target}", *dirs], f"the corpus of fuzz-{target}")
 

@@ -4,12 +4,17 @@
 
 static struct pbft_buf *vote(struct fuzz_world *w, u8 type, u32 sender)
 {
+	u32 len = type == PBFT_PREPARE_EARLY ? sizeof(struct pbft_early_vote) :
+					       sizeof(struct pbft_vote);
 	u64 view = world_view(w), seq = world_seq(w);
-	struct pbft_buf *buf = world_buf(w, type, sizeof(struct pbft_vote), sender,
-					 view, seq);
+	struct pbft_buf *buf = world_buf(w, type, len, sender, view, seq);
 
-	if (buf)
-		((struct pbft_vote *)buf->data)->digest = *world_digest(w);
+	if (!buf)
+		return NULL;
+	/* the same place in both */
+	((struct pbft_vote *)buf->data)->digest = *world_digest(w);
+	if (type == PBFT_PREPARE_EARLY)
+		((struct pbft_early_vote *)buf->data)->copy.b[0] = fuzz_u8(&w->in) & 1;
 	return buf;
 }
 
@@ -254,6 +259,7 @@ struct pbft_buf *world_message(struct fuzz_world *w, u8 type, u32 sender)
 	case PBFT_PRE_PREPARE:
 		return world_pre_prepare(w, sender);
 	case PBFT_PREPARE:
+	case PBFT_PREPARE_EARLY:
 	case PBFT_COMMIT:
 		return vote(w, type, sender);
 	case PBFT_CHECKPOINT:

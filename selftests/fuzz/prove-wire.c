@@ -46,13 +46,14 @@ static void touch_vc(const void *data, u32 len)
 {
 	const struct pbft_view_change *vc = data;
 	u32 nc = le32_to_cpu(vc->c_count), np = le32_to_cpu(vc->p_count);
-	u32 nq = le32_to_cpu(vc->q_count);
+	u32 nq = le32_to_cpu(vc->q_count), lost = le32_to_cpu(vc->lost_count);
 
 	touch(pbft_vc_cs(vc), 0, nc * sizeof(struct pbft_vc_c));
 	touch(pbft_vc_ps(vc), 0, np * sizeof(struct pbft_vc_pq));
 	touch(pbft_vc_qs(vc), 0, nq * sizeof(struct pbft_vc_pq));
-	__CPROVER_assert((const u8 *)(pbft_vc_qs(vc) + nq) == (const u8 *)vc + len,
-			 "C, P and Q fill the VIEW-CHANGE");
+	touch(pbft_vc_losts(vc), 0, lost * sizeof(struct pbft_vc_lost));
+	__CPROVER_assert((const u8 *)(pbft_vc_losts(vc) + lost) == (const u8 *)vc + len,
+			 "C, P, Q and LOST fill the VIEW-CHANGE");
 }
 
 static void touch_nv(const void *data, u32 n)

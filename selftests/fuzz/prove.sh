@@ -3,6 +3,7 @@
 # prove.sh [-q] [TYPE...]: prove, with CBMC, that the decoder of datagrams stays within
 # them. All message types, or those named (as in RELAY or 14).
 #
+#   -i   what the result depends on (scripts/once.py); any CBMC will do
 #   -q   without the three longest: PRE-PREPARE (decoded as BATCH is), RELAY (what it
 #        carries is decoded as on its own) and the NEW-VIEW with a check removed
 #
@@ -23,11 +24,19 @@ B=${B:-$top/build}
 SUITE=${PROVE_SUITE:-trixie}
 LIMIT=${PROVE_LIMIT:-3600}	# seconds for one proof
 quick=
-while getopts hq opt; do
+inputs()
+{
+	cd "$top" && echo selftests/fuzz/prove.sh &&
+		gcc -MM -DTYPE=0 -DLEN_MAX=1 -DN_MAX=4 -DCOUNT_MAX=0 -Ikmod/core -Iuserspace/include \
+			-Iuapi selftests/fuzz/prove-wire.c kmod/core/wire.c | tr -s ' \134' '\n'
+}
+
+while getopts hiq opt; do
 	case $opt in
-	h) sed -n '3,19s/^# \{0,1\}//p' "$0"; exit 0 ;;
+	h) sed -n '3,20s/^# \{0,1\}//p' "$0"; exit 0 ;;
+	i) inputs; exit ;;
 	q) quick=yes ;;
-	*) sed -n '3,19s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+	*) sed -n '3,20s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 	esac
 done
 shift $((OPTIND - 1))
@@ -68,6 +77,7 @@ proofs()
 	22 HELLO $ALL 64 0 1
 	23 HELLO-ACK $ALL 64 0 1
 	26 HEARD $ALL 64 0 1
+	27 PREPARE-EARLY $ALL 64 0 1
 	END
 }
 

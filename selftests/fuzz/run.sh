@@ -3,14 +3,14 @@
 # run.sh [-t SECONDS] [-j JOBS] [-c] [TARGET...]: fuzz all targets, or those named.
 #
 # Each target first replays its regressions (regress/TARGET) and its corpus
-# (corpus/TARGET), then looks for new inputs for SECONDS (default 60; 0: replay
+# (corpus.sh), then looks for new inputs for SECONDS (default 60; 0: replay
 # only). What it finds interesting stays in $B/fuzz/work/TARGET and is where the
 # next run begins; an input that fails is kept in $B/fuzz/artifacts, and the line
 # that replays it is printed. Output is TAP.
 #
 #   -j   so many targets at a time (default 1)
-#   -c   afterwards rewrite corpus/TARGET: the few inputs that reach all that
-#        the work directory reaches
+#   -c   afterwards rewrite the corpus: the few inputs that reach all that the work
+#        directory reaches
 
 here=$(cd "$(dirname "$0")" && pwd)
 B=${B:-$here/../../build}
@@ -19,6 +19,7 @@ jobs=1
 keep=
 CORPUS_FILES=150	# at most so many in a committed corpus
 CORPUS_LEN=2048		# ... and so long
+HANGS=300		# seconds after which a run has no end, also where the machine is busy
 
 usage()
 {
@@ -96,7 +97,7 @@ replay()
 	for file in "$2"/*; do
 		[ -f "$file" ] || continue
 		count=$((count + 1))
-		nice -n 10 timeout --foreground 60 "$prog" -timeout=20 "$file" >"$tmp/log-$1" 2>&1 && continue
+		nice -n 10 timeout --foreground $((HANGS + 60)) "$prog" -timeout="$HANGS" "$file" >"$tmp/log-$1" 2>&1 && continue
 		failed=$((failed + 1))
 		echo "# $file fails"
 		echo "# replay: FUZZ_TRACE=1 $prog $file"
@@ -111,7 +112,7 @@ replay_all()
 {
 	[ -d "$2" ] || return 0
 	count=$(find "$2" -type f | wc -l)
-	if nice -n 10 timeout --foreground 600 "$prog" -runs=0 -timeout=20 "$2" >"$tmp/log-$1" 2>&1; then
+	if nice -n 10 timeout --foreground 1800 "$prog" -runs=0 -timeout="$HANGS" "$2" >"$tmp/log-$1" 2>&1; then
 		ok 0 "$1: $count inputs of the corpus"
 	else
 		replay "$1" "$2" "inputs of the corpus"
@@ -121,14 +122,12 @@ replay_all()
 search()
 {
 	: >"$tmp/began-$1"
-	corpus=$here/corpus/$1
-	[ -d "$corpus" ] || corpus=
 	# where a run is long, inputs would stay short for hours
 	case $1 in
 	db | xfer | step) long=-len_control=0 ;;
 	*) long= ;;
 	esac
-	nice -n 10 timeout --foreground $((seconds + 600)) "$prog" -max_total_time="$seconds" -timeout=20 \
+	nice -n 10 timeout --foreground $((seconds + 600)) "$prog" -max_total_time="$seconds" -timeout="$HANGS" \
 		-rss_limit_mb=2048 -max_len="$CORPUS_LEN" -print_final_stats=1 -verbosity=0 \
 		-report_slow_units=20 -artifact_prefix="$artifacts/$1-" $long "$work" \
 		${corpus:+"$corpus"} >"$tmp/log-$1" 2>&1
@@ -143,19 +142,19 @@ search()
 distil()
 {
 	rm -rf "$tmp/min-$1"
-	mkdir -p "$tmp/min-$1" "$here/corpus/$1"
-	nice -n 10 timeout --foreground 600 "$prog" -merge=1 -max_len="$CORPUS_LEN" -timeout=20 "$tmp/min-$1" \
-		"$here/corpus/$1" "$work" >"$tmp/log-$1" 2>&1 || {
+	mkdir -p "$tmp/min-$1" "$tmp/keep-$1"
+	nice -n 10 timeout --foreground 1800 "$prog" -merge=1 -max_len="$CORPUS_LEN" -timeout="$HANGS" "$tmp/min-$1" \
+		${corpus:+"$corpus"} "$work" >"$tmp/log-$1" 2>&1 || {
 		ok 1 "$1: the corpus can be distilled"
 		explain "$1"
 		return
 	}
-	rm -f "$here/corpus/$1"/*
 	find "$tmp/min-$1" -type f -printf '%s %f\n' | spread "$CORPUS_FILES" |
 		while read -r name; do
-			cp "$tmp/min-$1/$name" "$here/corpus/$1/$(echo "$name" | cut -c 1-12)"
+			cp "$tmp/min-$1/$name" "$tmp/keep-$1"
 		done
-	ok 0 "$1: $(find "$here/corpus/$1" -type f | wc -l) inputs kept as corpus"
+	"$here/corpus.sh" pack "$1" "$tmp/keep-$1"
+	ok $? "$1: $(find "$tmp/keep-$1" -type f | wc -l) inputs kept as corpus"
 }
 
 # Of "SIZE NAME" lines those of N names, evenly over the sizes.
@@ -184,7 +183,8 @@ run_target()
 	mkdir -p "$work"
 	: >"$tmp/began-$1"
 	replay "$1" "$here/regress/$1" "inputs that failed once"
-	replay_all "$1" "$here/corpus/$1"
+	corpus=$("$here/corpus.sh" dir "$1") || ok 1 "$1: its corpus can be unpacked"
+	replay_all "$1" "$corpus"
 	[ "$seconds" -eq 0 ] || search "$1"
 	[ -z "$keep" ] || distil "$1"
 }

@@ -270,6 +270,8 @@ static void check_persist(struct step_run *r, const struct pbft_out *out)
 	case PBFT_REC_RAISED:
 	case PBFT_REC_REMEMBERS:
 	case PBFT_REC_FORGOT:
+	case PBFT_REC_EARLY:
+	case PBFT_REC_LOST:
 		break;
 	default:
 		fail_unless(false, "a PERSIST of kind %u", out->code);
@@ -332,7 +334,7 @@ void step_output(struct step_run *r, const struct pbft_out *out)
 		check_persist(r, out);
 		break;
 	case PBFT_OUT_EVENT:
-		fail_unless(out->code <= PBFT_EV_STOPPED, "event %u", out->code);
+		fail_unless(out->code < PBFT_EV_MAX, "event %u", out->code);
 		r->stopped |= out->code == PBFT_EV_STOPPED;
 		break;
 	default:

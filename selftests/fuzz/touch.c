@@ -38,6 +38,7 @@ u64 fuzz_touch_vc(const struct pbft_view_change *vc, u32 len)
 	u32 nq = le32_to_cpu(vc->q_count), i;
 	const struct pbft_vc_c *cs = pbft_vc_cs(vc);
 	const struct pbft_vc_pq *p = pbft_vc_ps(vc), *q = pbft_vc_qs(vc);
+	const struct pbft_vc_lost *lost = pbft_vc_losts(vc);
 	const u8 *end = (const u8 *)vc + len;
 	struct pbft_digest d;
 	u64 sum = 0;
@@ -48,7 +49,9 @@ u64 fuzz_touch_vc(const struct pbft_view_change *vc, u32 len)
 		sum += le64_to_cpu(p[i].seq) ^ le64_to_cpu(p[i].view) ^ p[i].digest.b[31];
 	for (i = 0; i < nq; i++)
 		sum += le64_to_cpu(q[i].seq) ^ le64_to_cpu(q[i].view) ^ q[i].digest.b[31];
-	fuzz_check((const u8 *)&q[nq] <= end, "Q ends beyond the VIEW-CHANGE");
+	for (i = 0; i < le32_to_cpu(vc->lost_count); i++)
+		sum += le64_to_cpu(lost[i].from) ^ le64_to_cpu(lost[i].view);
+	fuzz_check((const u8 *)&lost[i] <= end, "LOST ends beyond the VIEW-CHANGE");
 	pbft_vc_digest(&d, vc);
 	return sum + le64_to_cpu(vc->h) + d.b[0];
 }

@@ -50,7 +50,8 @@ udp-fuzz-lib = $(libpbft-lib)
 $(B)/gen/nl-spec.c: $(kst)/nl-spec.awk Documentation/netlink/specs/pbft.yaml
 	@mkdir -p $(@D)
 	awk -f $^ > $@.tmp && mv $@.tmp $@
-$(B)/gen/extack-texts.c: $(kst)/extack-texts.awk $(wildcard kmod/*.c) kmod/core/config.c
+$(B)/gen/extack-texts.c: $(kst)/extack-texts.awk $(wildcard kmod/*.c) \
+		$(addprefix kmod/core/,config.c durable.c)
 	@mkdir -p $(@D)
 	awk -f $^ > $@.tmp && mv $@.tmp $@
 $(B)/gen/nl-spec-cflags := -I$(kst)

@@ -57,8 +57,8 @@ not_mute()
 
 need_module
 make_net 4
-# No view may change by chance while all of them resume, but one whose primary has
-# forgotten must, before clients give up.
+# No view may change by chance while all of them resume. One whose primary has forgotten, or has
+# crashed, must, before clients give up.
 make_conf 4 CheckpointInterval=8 Window=16 Timeout=$((DEADLINE / 24))s
 KINDS="k k k k"
 
@@ -79,7 +79,8 @@ wait_all wait_active
 check "the load goes on and ends without an error" wait_load
 check_is "what was written before the crash is there" "$(kv get before)" one
 check "every acknowledged record is there" kv verify "$T/one.rec"
-check_is "in the view before" "$(views)" "$view"
+check_is "in the next view: the primary may have forgotten what it had proposed" "$(views)" \
+	$((view + 1))
 agree_suite 0 1 2 3
 check "records shared their flushes" test "$(field 0 records)" -gt "$(field 0 syncs)"
 check "a file in use is refused" refused "another replica uses this journal" \

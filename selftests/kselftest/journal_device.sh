@@ -20,6 +20,12 @@ would_not()
 	check "$2 is refused" refused "$3" kernel_up 3 --genesis --journal "/dev/mapper/$NS$1"
 }
 
+# waits_in PID FUNCTION: of the kernel
+waits_in()
+{
+	grep -q "$2" "/proc/$1/stack"
+}
+
 # raid_member DEVICE SECTOR: as mdadm does it with --metadata=1.0
 raid_member()
 {
@@ -128,6 +134,23 @@ link 3 up
 start_daemon 3
 check "puts go on" kv put after two
 agree_suite 0 1 2 3
+
+# Generic netlink calls its handlers with a lock of the whole machine held.
+check "a disk is frozen" dmsetup suspend --nolockfs "${NS}j3"
+check "the other replicas go on" kv put frozen three
+background down ip netns exec "${NS}3" pbftctl down "$NAME"
+down=$PID
+check "down waits for the disk" wait_until waits_in "$down" pbft_disk_close
+background show ip netns exec "${NS}3" pbftctl show
+show=$PID
+check "and show for down" wait_until waits_in "$show" pbft_genl_get_dump
+check "neither holds up generic netlink" sh -c "! grep genl_rcv /proc/$down/stack /proc/$show/stack"
+check "the disk works again" dmsetup resume "${NS}j3"
+check "so the replica is down" wait "$down"
+check "and shown" wait "$show"
+check "it resumes" up_on_disk 3
+start_daemon 3
+wait_active 3
 
 crash 3
 check "a device that lost its end" dmsetup remove "${NS}j3"

@@ -65,12 +65,14 @@ lost_daemon()
 	check "$1: every record is there" kv verify "$T/$1.rec"
 }
 
+# The file system gives back blocks while it is filled.
 fill()
 {
 	dd if=/dev/zero of="$DISKS/m3/filler" bs=64k 2>/dev/null
-	dd if=/dev/zero of="$DISKS/m3/crumbs" bs=4k 2>/dev/null
-	sync
-	! dd if=/dev/zero of="$DISKS/m3/crumb" bs=4k count=1 conv=fsync 2>/dev/null
+	while dd if=/dev/zero of="$DISKS/m3/crumbs" bs=4k count=1 oflag=append \
+		conv=notrunc,fsync 2>/dev/null; do
+		:
+	done
 }
 
 need_module
@@ -153,7 +155,7 @@ check "a database's disk is filled" fill
 # file has of pages no longer in use is filled first.
 lost_daemon "a database on a full disk" 105 \
 	"cannot .*: \(No space left on device\|Input/output error\)" 16000
-rm "$DISKS/m3/filler" "$DISKS/m3/crumbs" "$DISKS/m3/crumb"
+rm "$DISKS/m3/filler" "$DISKS/m3/crumbs"
 start_daemon 3
 check "with room again it binds" wait_field 3 bound = true
 agree_suite 0 1 2 3

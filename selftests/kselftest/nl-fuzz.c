@@ -6,8 +6,9 @@
  * down and deleted over and over, by several sockets, with messages that
  * nl-fuzz-make.c makes. Demanded is that every message framed rightly is
  * answered, that what the kernel sends is well-formed, that no key comes out, and
- * that everything can be deleted in the end. Prints TAP; the same --seed makes the
- * same messages as long as the kernel answers the same.
+ * that everything can be deleted in the end. After --count messages it goes on until
+ * each command was accepted and refused. Prints TAP; the same --seed makes the same
+ * messages as long as the kernel answers the same.
  *
  * nl-fuzz [--seed N] [--count N] [--port P] [--live INSTANCE] [--shared]
  * With --shared several may run at a time, on the same instances, which are left.
@@ -27,6 +28,7 @@
 
 #define SOCKETS		4
 #define ANSWER_MS	60000
+#define PATIENCE	50	/* times --count, until each command was accepted and refused */
 #define COMMANDS	(PBFT_CMD_MAX + 1)
 
 static struct fuzz fz;
@@ -304,6 +306,21 @@ static void clean_up(struct pbft_nl *admin)
 	ok(!left, "and none of the fuzzer's is there");
 }
 
+/* The last command that is there for all, or for a replica of our own alone. */
+static u32 last_tried(bool shared)
+{
+	return shared ? PBFT_CMD_BIND : PBFT_CMD_EXECUTED;
+}
+
+/* Was each command accepted and refused? That takes more messages for some seeds than others. */
+static bool all_tried(bool shared)
+{
+	for (u32 i = PBFT_CMD_SET; i <= last_tried(shared); i++)
+		if (!accepted[i] || !refused[i])
+			return false;
+	return true;
+}
+
 static void report(u64 count, bool shared)
 {
 	u32 sum = 0;
@@ -319,7 +336,7 @@ static void report(u64 count, bool shared)
 	ok(!unanswered, "every message framed rightly was answered");
 	ok(!malformed, "what came was well-formed");
 	ok(!leaked, "no key came out");
-	for (u32 i = PBFT_CMD_SET; i <= (shared ? PBFT_CMD_BIND : PBFT_CMD_EXECUTED); i++)
+	for (u32 i = PBFT_CMD_SET; i <= last_tried(shared); i++)
 		ok(accepted[i] && refused[i], "%s was accepted and refused",
 		   spec_ops[i - 1].name);
 }
@@ -345,7 +362,7 @@ int main(int argc, char **argv)
 		{ "kcov", required_argument, NULL, 'k' },
 		{ 0 }
 	};
-	u64 seed = 1, count = 2000;
+	u64 seed = 1, count = 2000, sent = 0;
 	bool shared = false;
 	struct pbft_nl *admin;
 	int opt, kcov = -1;
@@ -384,9 +401,9 @@ int main(int argc, char **argv)
 		printf("Bail out! no coverage from descriptor %d: %s\n", kcov, strerror(errno));
 		return 1;
 	}
-	for (u64 i = 0; i < count; i++)
+	for (; sent < count || (!all_tried(shared) && sent < PATIENCE * count); sent++)
 		one_message();
-	report(count, shared);
+	report(sent, shared);
 	if (kcov >= 0)
 		report_cover();
 	if (!shared)

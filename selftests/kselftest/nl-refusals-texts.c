@@ -14,6 +14,7 @@
 #define GUARD	"the checks before it leave no such case"
 #define KERNEL	"takes a kernel without it"
 #define MEDIUM	"takes a medium that fails: journal.sh"
+#define RECORDS	"takes a journal that a replica has used: unit-durable"
 #define USERNS	"takes a user namespace that is not the first"
 #define RACE	"takes a race with another command"
 #define BATCHES	"takes a cluster that works: lost_answer.sh"
@@ -38,6 +39,7 @@ static const struct {
 	{ "the instance is down", RACE },
 	{ "an answer before this one was lost: bind again", BATCHES },
 	{ "the journal failed: *", MEDIUM },
+	{ "the journal was written with another *", RECORDS },
 	{ "it is down, but *", MEDIUM },
 	{ "the journal cannot be written", MEDIUM },
 	{ "the journal cannot be begun anew", MEDIUM },

@@ -5,6 +5,13 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
+# One more record, to a daemon that may have nothing else to do.
+one_by_one()
+{
+	kv put one by-one && singles=$((singles + 1))
+	field_is 0 daemon_direct -gt 0
+}
+
 need nl-daemon pbft-kv
 make_net 4
 make_conf 4 CheckpointInterval=64 Window=512 Timeout=5s BatchMax=4 Pipeline=16
@@ -17,11 +24,12 @@ for id in 0 1 2 3; do
 	eval "DAEMON_$id=$PID"
 done
 wait_all wait_active
+singles=0
+check "a message goes out where it came up" wait_until one_by_one
 records "$T/one.rec" 1 300
 check "300 records are taken" kv load "$T/one.rec"
 check "sockets were full: delivery waited" field_is 0 daemon_stalls -gt 0
 diag "replica 0: $(field 0 daemon_stalls) times"
-check "some messages went out where they came up" field_is 0 daemon_direct -gt 0
 check "others had to wait for the work item" \
 	test "$(field 0 daemon_direct)" -lt "$(field 0 daemon_messages)"
 check "all have executed the same" agree head 0 1 2 3
@@ -29,7 +37,7 @@ for id in 0 1 2 3; do
 	end "$(daemon_pid $id)"
 	diag "replica $id: $(grep '^repeated' "$T/daemon$id.log")"
 	check_is "replica $id: each operation once" \
-		"$(grep '^operations' "$T/daemon$id.log")" "operations 300"
+		"$(grep '^operations' "$T/daemon$id.log")" "operations $((singles + 300))"
 	check_is "replica $id: and the state of replica 0" \
 		"$(grep '^state' "$T/daemon$id.log")" "$(grep '^state' "$T/daemon0.log")"
 done

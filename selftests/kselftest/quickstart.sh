@@ -1,19 +1,20 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# README's quick start, word for word, on four "machines" with addresses as it has them. Of
+# The quick start of install.rst, word for word, on four "machines" with addresses as it has them. Of
 # the commands only those are left out that build and install.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-README=$(dirname "$0")/../../README.md
+PAGE=$(dirname "$0")/../../Documentation/install.rst
 
 # block N: the Nth block of commands
 block()
 {
 	awk -v want="$1" '
-		/^## / { inside = /^## Quick start/ }
+		/^===/ { inside = title == "Quick start" }
+		{ title = $0 }
 		inside && /^    / { n += !within; if (n == want) print }
-		{ within = /^    / }' "$README"
+		{ within = /^    / }' "$PAGE"
 }
 
 address()
@@ -36,7 +37,7 @@ machine()
 	background "machine$1" ip netns exec "$NS$1" sh "$T/m$1/commands"
 }
 
-check "the README is here" test -r "$README"
+check "the page is here" test -r "$PAGE"
 need_module
 make_net 4
 cd "$T" || exit 1

@@ -35,4 +35,25 @@ check_is "nobody changed the view" "$(field 0 view)" 0
 in_ns 0 pbftctl rotate-key "$NAME" 1 2>"$T/err"
 check_is "an older generation is refused" "$(cat "$T/err")" \
 	"pbftctl rotate-key: $NAME: key generation 1 is older than 2: others would refuse it"
-agree_suite 0 1 2 3
+
+# The last generation: the one before ends like any other.
+rises()
+{
+	[ "$(field 0 "$1")" -gt "$2" ]
+}
+
+# begin_with GENERATION COUNTER: replica 3 does, anew, until replica 0 has counted that
+begin_with()
+{
+	end "$(daemon_pid 3)" TERM
+	before=$(field 0 "$2")
+	rm -rf "$T/$NAME-db3"
+	start_user 3 --generation "$1"
+	wait_until rises "$2" "$before"
+}
+
+check "a replica has the last generation but one" begin_with 254 key_changes
+check "and the last one" begin_with 255 key_changes
+check "after which the one before is heard no more" begin_with 254 drop_key
+end "$(daemon_pid 3)" TERM
+agree_suite 0 1 2

@@ -53,6 +53,9 @@
 
 typedef Memory {		/* of a replica, over views: section 5.1 */
 	byte pd, pv;		/* P: digest and view, 0 if nothing prepared */
+#ifdef LOSING
+	byte lost;		/* last view in which a crash may have lost its vote */
+#endif
 	byte qv[DIGESTS + 1]	/* Q: latest view of each digest, 0: not in it */
 }
 
@@ -286,12 +289,22 @@ inline vc_alt(m)
 
 #define PENDING(i)	(chosen[i] == NONE)
 
-#define MAY_VOTE(i)	(!PENDING(i) && prepare[AT(view[i], i)] == NONE)
+/*
+ * "One flush": what the NEW-VIEW has not decided may be voted for before that is on record, and a
+ * crash may lose it. Then the replica is silent in this view.
+ */
+#ifdef LOSING
+#define SILENT(i)	(mem[i].lost == view[i])
+#else
+#define SILENT(i)	false
+#endif
+
+#define MAY_VOTE(i)	(!PENDING(i) && prepare[AT(view[i], i)] == NONE && !SILENT(i))
 
 /* The primary may propose what the NEW-VIEW says, else anything. */
 #define ACCEPTABLE(i, d) (chosen[i] == (d) || chosen[i] == FREE)
 
-#define MAY_PREPARE(i)	(commit[AT(view[i], i)] == NONE && \
+#define MAY_PREPARE(i)	(commit[AT(view[i], i)] == NONE && !SILENT(i) && \
 			 prepare[AT(view[i], i)] != NONE && \
 			 PREPARED(prepare[AT(view[i], i)], view[i]))
 
@@ -330,6 +343,40 @@ inline vote_any(i)
 #endif
 	fi
 }
+
+#ifdef LOSING
+
+/* Its vote for @d, if that is not NONE, is out, and it does not know. */
+inline crash(i, d)
+{
+	d_step {
+		prepare[AT(view[i], i)] = d;
+		mem[i].lost = view[i];
+		chosen[i] = FREE;
+		used = MAX(used, d);
+		printf("view %d: replica %d pre-prepares %d, crashes and forgets it\n", view[i], i, d)
+	}
+}
+
+#ifdef LOSE_ENTRIES		/* the mistake of voting early for those, too */
+#define MAY_LOSE(i)	MAY_VOTE(i)
+#else
+#define MAY_LOSE(i)	(MAY_VOTE(i) && chosen[i] == FREE)
+#endif
+
+inline crash_any(i)
+{
+	if
+	:: crash(i, NONE)
+	:: ACCEPTABLE(i, 1) -> crash(i, 1)
+	:: ACCEPTABLE(i, 2) && KNOWN(2) -> crash(i, 2)
+#if DIGESTS > 2
+	:: ACCEPTABLE(i, 3) && KNOWN(3) -> crash(i, 3)
+#endif
+	fi
+}
+
+#endif
 
 /* COMMIT, and with it whoever collects a quorum of them; the property. */
 inline prepared(i)
@@ -371,6 +418,13 @@ inline promise(i, v)
 		vc[AT(v, i)].qv[k] = mem[i].qv[k]
 	}
 	vc_alt(vc[AT(v, i)]);
+#if defined(LOSING) && !defined(LOST_UNSAID)
+#ifdef LOST_WILD		/* lost votes support whatever is claimed */
+	vc[AT(v, i)].alt = (mem[i].lost != 0 -> v - 1 : vc[AT(v, i)].alt);
+#else
+	vc[AT(v, i)].alt = MAX(vc[AT(v, i)].alt, mem[i].lost);
+#endif
+#endif
 	/* what others would refuse: pbft_vc_valid(), P with its Q */
 	assert(mem[i].pd == NONE || mem[i].qv[mem[i].pd] >= mem[i].pv)
 }
@@ -552,6 +606,9 @@ inline sort_replicas(i, j)
 	n = 0;			/* 1: in order, 2: not */
 	ORDER(mem[i].pd, mem[j].pd);
 	ORDER(mem[i].pv, mem[j].pv);
+#ifdef LOSING
+	ORDER(mem[i].lost, mem[j].lost);
+#endif
 	for (victim : 1 .. DIGESTS) {
 		ORDER(mem[i].qv[victim], mem[j].qv[victim])
 	}
@@ -559,6 +616,9 @@ inline sort_replicas(i, j)
 	:: n == 2 ->
 		SWAP(mem[i].pd, mem[j].pd);
 		SWAP(mem[i].pv, mem[j].pv);
+#ifdef LOSING
+		SWAP(mem[i].lost, mem[j].lost);
+#endif
 		for (victim : 1 .. DIGESTS) {
 			SWAP(mem[i].qv[victim], mem[j].qv[victim])
 		}
@@ -687,6 +747,9 @@ inline step_vote(i, w)
 	maybe_promise_early(i);
 	if
 	:: MAY_VOTE(i) -> vote_any(i)
+#ifdef LOSING
+	:: MAY_LOSE(i) -> crash_any(i)
+#endif
 	:: MORE || !MAY_VOTE(i) -> skip
 	fi
 }

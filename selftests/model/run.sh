@@ -3,6 +3,7 @@
 # run.sh [-l] [NAME...]: check the model of the view change with spin; prints TAP.
 # run.sh -x NAME [FLAG...]: tell the counterexample of that test as a story.
 # run.sh -t: the tests' names and what they show.
+# run.sh -i: what the result depends on (scripts/once.py).
 #
 # -l adds the searches that take many minutes. SPIN and CC name the tools;
 # LIMIT is seconds for one search (1800), MEM its megabytes (3500).
@@ -45,12 +46,17 @@ tests()
 	mixed-commits|agreement|MIXED_COMMITS|COMMITs of other views counted
 	no-alt|stuck|VIEWS=4 RING=2 NO_ALT LIVE|a ring of 2, without alt: no decision possible
 	evict-p|invalid|VIEWS=4 RING=2 EVICT_P|a ring that evicts P's digest
+	losing|holds|VIEWS=3 LOSING LIVE|votes that leave early, and crashes that lose them: agreement, and a decision
+	lost-unsaid|stuck|LOSING LOST_UNSAID LIVE|VIEW-CHANGEs that do not say so: no decision possible
+	lost-wild|agreement|VIEWS=4 LOSING LOST_WILD|lost votes that support claims of any view
+	lost-entries|agreement|VIEWS=4 LOSING LOSE_ENTRIES|early votes for what the NEW-VIEW has decided
 	END
 	[ $long -eq 0 ] || cat <<-'END'
 	long-views|holds|VIEWS=5 LIVE|agreement in views 0 to 4, and a decision is always possible
 	long-unsorted|holds|VIEWS=4 NO_SORT LIVE|views 0 to 3, each order of replicas and batches for itself
 	long-ring|holds|VIEWS=5 LAST_VC RING=3 DIGESTS=4 LIVE|a ring of 3, which must evict: a decision is always possible
 	long-ring-2|holds|VIEWS=5 RING=2|a ring of 2, which must evict: agreement in views 0 to 4
+	long-losing|holds|VIEWS=4 DIGESTS=2 LOSING LIVE|the same in views 0 to 3, one batch and null
 	long-digests|holds|VIEWS=4 DIGESTS=4 LIVE|agreement in views 0 to 3, three batches and null
 	long-fine|holds|VIEWS=4 DIGESTS=2 FINE|agreement in views 0 to 3, all choices in states of their own
 	long-explicit|same|VIEWS=4 DIGESTS=2 FINE EXPLICIT|the faulty VIEW-CHANGEs enumerated allow the same there
@@ -168,13 +174,14 @@ story()
 
 long=0
 show=
-while getopts hltx: opt; do
+while getopts hiltx: opt; do
 	case $opt in
-	h) sed -n '3,8s/^# \{0,1\}//p' "$0"; exit 0 ;;
+	h) sed -n '3,9s/^# \{0,1\}//p' "$0"; exit 0 ;;
+	i) printf '%s\n' selftests/model/run.sh "selftests/model/$model" "$($SPIN -V)"; exit 0 ;;
 	l) long=1 ;;
 	t) long=1; tests | awk -F '|' '{ printf "%-22s %s\n", $1, $4 }'; exit 0 ;;
 	x) show=$OPTARG ;;
-	*) sed -n '3,8s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+	*) sed -n '3,9s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 	esac
 done
 shift $((OPTIND - 1))

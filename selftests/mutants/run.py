@@ -24,11 +24,14 @@ import sys
 
 from bugs import TOP, bugs, plant
 
-B = os.environ.get("B", os.path.join(TOP, "build"))
+os.chdir(TOP)
+# as make has it: objects are known by their path
+B = os.path.relpath(os.environ.get("B", "build"))
 CHUNKS = (250, 750, 4000)   # seeds at one size of cluster before the next size's turn
 ENOUGH = 100                # seeds for a mutant that another test has caught already
 SHOWN = 4                   # tests named in the table
 LIMIT = 1800                # seconds for one run of the simulator
+SLOW = "unit-journal-io",   # only if no other test fails
 TESTS = tuple(subprocess.check_output(("make", "-s", "core-units"), cwd=TOP,
                                       text=True).split()) + ("pbft-scenario",)
 
@@ -102,7 +105,9 @@ class Build:
 def tests(where, programs):
     """What of the scenarios and unit tests fails: a list of names."""
     failed = []
-    for name, program in programs.items():
+    for name, program in sorted(programs.items(), key=lambda p: p[0] in SLOW):
+        if failed and name in SLOW:
+            continue
         words = [program]
         if name == "pbft-scenario":
             words.append("selftests/scenarios")

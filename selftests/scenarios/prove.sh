@@ -7,6 +7,7 @@
 # by its transcript, not by a crash. The unbroken core must pass first.
 #
 # usage: prove.sh [SCENARIO...]		TAP
+#        prove.sh -i			what the result depends on (scripts/once.py)
 
 cd "$(dirname "$0")/../.." || exit 1
 B=${B:-build}
@@ -43,6 +44,12 @@ prove() {
 	fi
 }
 
+if [ "${1-}" = -i ]; then
+	find kmod/core selftests/sim selftests/scenarios selftests/mutants userspace/include \
+		uapi -name '*.[ch]' -o -name '*.txt' -o -name '*.py' -o -name '*.mk'
+	echo selftests/scenarios/prove.sh
+	exit 0
+fi
 [ $# -gt 0 ] || set -- selftests/scenarios/*.txt
 make -s B="$B" "$B/bin/pbft-scenario" || exit 1
 without=

@@ -74,7 +74,9 @@ void app_take(struct sim_node *node, struct pbft_out *out)
 	struct sim_app *app = &node->app;
 	struct app_item *it;
 
-	if (!app->bound)
+	/* A shell loses READs that a slow daemon leaves waiting, as the module does. */
+	if (!app->bound ||
+	    (out->type == PBFT_OUT_READ && app->q_tail - app->q_head >= APP_QUEUE / 2))
 		return;
 	supersede(app, out->type);
 	it = &app->queue[app->q_tail % APP_QUEUE];
@@ -644,7 +646,7 @@ void app_unbind(struct sim_node *node, bool lose_tail)
 			replica_enter(node);
 			pbft_unbind(node->core);
 			if (node->disk.on)
-				pbft_gate_unbind(&node->disk.gate);
+				pbft_gate_unbind(&node->disk.durable.gate);
 			replica_leave(node);
 		}
 	}

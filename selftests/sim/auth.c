@@ -28,12 +28,16 @@ static void make_mac(const struct pbft_hdr *h, u64 content, u32 from, u32 to, u8
 
 struct pbft_buf *auth_seal(struct sim *sim, const void *msg, u32 from, u32 to)
 {
-	const struct pbft_hdr *h = msg;
-	u32 len = le32_to_cpu(h->length), i;
-	struct pbft_buf *buf = sim_buf(len + pbft_wire_auth_len(h->type, sim->id.n));
-	u64 content = sim_hash64(msg, len);
+	u32 len = le32_to_cpu(((const struct pbft_hdr *)msg)->length), i;
+	u8 type = ((const struct pbft_hdr *)msg)->type;
+	struct pbft_buf *buf = sim_buf(len + pbft_wire_auth_len(type, sim->id.n));
+	struct pbft_hdr *h = (void *)buf->data;
+	u64 content;
 
-	memcpy(buf->data, msg, len);
+	memcpy(h, msg, len);
+	if (from < PBFT_CLIENT_ID_MIN)
+		h->key_id = sim->nodes[from].key_id;
+	content = sim_hash64(h, len);
 	if (pbft_wire_auth(h->type) == PBFT_AUTH_MAC) {
 		make_mac(h, content, from, to, buf->data + len);
 		return buf;
@@ -41,6 +45,21 @@ struct pbft_buf *auth_seal(struct sim *sim, const void *msg, u32 from, u32 to)
 	for (i = 0; i < sim->id.n; i++)
 		make_mac(h, content, from, i, buf->data + len + i * PBFT_MAC_LEN);
 	return buf;
+}
+
+/* Who has heard a newer generation of the sender's keys refuses this one. */
+static bool outdated(struct sim *sim, const struct pbft_hdr *h, u32 to)
+{
+	u32 from = le32_to_cpu(h->sender);
+	u8 *heard;
+
+	if (from >= sim->id.n)
+		return false;
+	heard = &sim->heard_keys[net_index(to)][from];
+	if (h->key_id < *heard)
+		return true;
+	*heard = h->key_id;
+	return false;
 }
 
 bool auth_check(struct sim *sim, const void *msg, u32 len, u32 to)
@@ -55,5 +74,5 @@ bool auth_check(struct sim *sim, const void *msg, u32 len, u32 to)
 	if (mac + PBFT_MAC_LEN > (const u8 *)msg + len)
 		return false;
 	make_mac(h, sim_hash64(msg, body), le32_to_cpu(h->sender), to, want);
-	return !memcmp(mac, want, PBFT_MAC_LEN);
+	return !memcmp(mac, want, PBFT_MAC_LEN) && !outdated(sim, h, to);
 }

@@ -119,6 +119,22 @@ void lie_pre_prepare(struct byz_lie *l)
 		remember_variant(l, &was);
 }
 
+/* The requests' MACs hold at @to, and at few others: nobody else can be convinced by this copy. */
+void lie_copy(struct byz_lie *l, u32 to)
+{
+	struct pbft_pre_prepare *m = (void *)l->msg;
+	struct pbft_entry *e = (void *)m->entries;
+	u32 i, j, n = l->sim->id.n;
+
+	for (i = 0; i < le32_to_cpu(m->count); i++) {
+		u8 *macs = e->request + le32_to_cpu(e->len) - n * PBFT_MAC_LEN;
+
+		for (j = 0; e->len && j < n; j++)
+			macs[j * PBFT_MAC_LEN] ^= j != to && flip(l, 700000);
+		e = (void *)((u8 *)e + entry_len(e));
+	}
+}
+
 static void genesis_digest(struct sim *sim, struct pbft_digest *out)
 {
 	struct pbft_digest none;
@@ -134,7 +150,8 @@ static void genesis_digest(struct sim *sim, struct pbft_digest *out)
 static struct {
 	struct pbft_vc_c c[64];
 	struct pbft_vc_pq p[1100], q[PARTS];
-	u32 cs, ps, qs;
+	struct pbft_vc_lost lost[PBFT_LOST_MAX];
+	u32 cs, ps, qs, losts;
 } vc;
 
 static void vc_parse(const struct pbft_view_change *m)
@@ -149,6 +166,9 @@ static void vc_parse(const struct pbft_view_change *m)
 	memcpy(vc.p, p, vc.ps * sizeof(vc.p[0]));
 	p += vc.ps * sizeof(vc.p[0]);
 	memcpy(vc.q, p, vc.qs * sizeof(vc.q[0]));
+	p += vc.qs * sizeof(vc.q[0]);
+	vc.losts = le32_to_cpu(m->lost_count);
+	memcpy(vc.lost, p, vc.losts * sizeof(vc.lost[0]));
 }
 
 static void vc_build(struct byz_lie *l)
@@ -165,6 +185,9 @@ static void vc_build(struct byz_lie *l)
 	p += vc.ps * sizeof(vc.p[0]);
 	memcpy(p, vc.q, vc.qs * sizeof(vc.q[0]));
 	p += vc.qs * sizeof(vc.q[0]);
+	m->lost_count = cpu_to_le32(vc.losts);
+	memcpy(p, vc.lost, vc.losts * sizeof(vc.lost[0]));
+	p += vc.losts * sizeof(vc.lost[0]);
 	set_len(l, p - l->msg);
 }
 
@@ -240,6 +263,14 @@ static void forge_c(struct byz_lie *l, u64 h)
 	vc.cs++;
 }
 
+/* It may have voted for anything; or for nothing. */
+static void forge_lost(struct byz_lie *l, u64 h, u64 view)
+{
+	vc.losts = flip(l, 700000);
+	vc.lost[0].from = cpu_to_le64(flip(l, 500000) ? 1 : h + 1 + pick(l, l->sim->plan.cfg.l));
+	vc.lost[0].view = cpu_to_le64(view - 1 - pick(l, min_t(u64, view, 3)));
+}
+
 /* Nothing happened, and a base below is as good as any. */
 static u64 deny_all(struct byz_lie *l, u64 h)
 {
@@ -273,6 +304,8 @@ void lie_view_change(struct byz_lie *l)
 		h = deny_all(l, h);
 		times = byz_has(l->sim, BYZ_VIEW_CHANGE) && flip(l, 300000);
 	}
+	if (l->sim->plan.cfg.early && flip(l, 300000))
+		forge_lost(l, h, view);
 	while (times--) {
 		switch (pick(l, 8)) {
 		case 0:

@@ -67,7 +67,8 @@ void byz_learn(struct sim *sim, u64 seq, const struct pbft_digest *d)
 static void learn(struct sim *sim, const struct pbft_hdr *h)
 {
 	/* both begin with the digest */
-	if (h->type == PBFT_PRE_PREPARE || h->type == PBFT_PREPARE)
+	if (h->type == PBFT_PRE_PREPARE || h->type == PBFT_PREPARE ||
+	    h->type == PBFT_PREPARE_EARLY)
 		byz_learn(sim, le64_to_cpu(h->seq), &((const struct pbft_vote *)h)->digest);
 }
 
@@ -86,6 +87,8 @@ static void lie_vote(struct byz_lie *l)
 
 	if (v)
 		m->digest = l->face ? v->d2 : v->d;
+	if (m->hdr.type == PBFT_PREPARE_EARLY && byz_has(l->sim, BYZ_MAC) && l->face)
+		((struct pbft_early_vote *)m)->copy.b[0] ^= 1;
 }
 
 static void lie(struct byz_lie *l, u32 to)
@@ -96,8 +99,11 @@ static void lie(struct byz_lie *l, u32 to)
 	case PBFT_PRE_PREPARE:
 		if (byz_has(sim, BYZ_EQUIVOCATE) && l->face)
 			lie_pre_prepare(l);
+		if (byz_has(sim, BYZ_MAC))
+			lie_copy(l, to);
 		break;
 	case PBFT_PREPARE:
+	case PBFT_PREPARE_EARLY:
 	case PBFT_COMMIT:
 		lie_vote(l);
 		break;

@@ -71,6 +71,7 @@ void byz_learn(struct sim *sim, u64 seq, const struct pbft_digest *d);
 void byz_say(struct sim_node *node, const void *msg, u32 to);
 
 void lie_pre_prepare(struct byz_lie *l);
+void lie_copy(struct byz_lie *l, u32 to);
 void lie_view_change(struct byz_lie *l);
 void lie_new_view(struct byz_lie *l);
 /* byz-choose.c. Return: false if there was no other choice. */

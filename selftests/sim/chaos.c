@@ -129,7 +129,7 @@ static void blackout(struct sim *sim)
 	for (i = 0; i < sim->id.n; i++) {
 		struct sim_node *node = &sim->nodes[i];
 
-		if (!node->disk.on || !node->up)
+		if (!node->disk.on || !node->up || node->byz)
 			continue;
 		sim->stats.crashes++;
 		replica_stop(node);
@@ -348,7 +348,7 @@ void chaos_heal(struct sim *sim)
 		struct sim_node *node = &sim->nodes[i];
 
 		node->paused_until = 0;
-		node->nomem_until = 0;
+		node->nomem_until = min(node->nomem_until, sim->now);
 		node->app.slow_until = 0;
 		node->wall_skew = 0;
 		if (!node->up)

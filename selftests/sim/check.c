@@ -4,8 +4,8 @@
  * and its state after every event. Looks into the core directly, where going
  * through pbft_status_get() at each event would cost more than the event.
  */
+#include "doors.h"
 #include "ghost.h"
-#include "internal.h"
 
 static struct ghost_node *ghost_of(struct sim_node *node)
 {
@@ -37,6 +37,8 @@ static void check_committed(struct sim_node *node, u64 seq)
 			      llu(seq), short_digest(&s->d), s->first,
 			      short_digest(&d), node->id);
 	}
+	if (!s->locked)
+		ghost_certificate(g, seq, &d);
 	if (!s->locked || !pbft_digest_eq(&s->lock_d, &d))
 		sim_violation(g->sim, "1 agreement: replica %u commits %08x at %llu, which no quorum did",
 			      node->id, short_digest(&d), llu(seq));
@@ -61,7 +63,7 @@ static void learn_committed(struct sim_node *node)
 	const struct pbft_counters *cnt = &c->cnt;
 	bool all = gn->proofs != cnt->proofs || gn->touched_count > GHOST_TOUCHED ||
 		   node->sim->stats.events % 256 == 0 ||
-		   (c->rec.active && gn->touched_count);
+		   (c->amnesia.active && gn->touched_count);
 	u64 seq;
 	u32 i;
 
@@ -96,13 +98,33 @@ static void check_window(struct sim_node *node, u64 seq, const char *what)
 			      node->id, what, llu(seq), llu(gn->h), llu(pbft_high(c)));
 }
 
+/* Is it one that may be missing after a crash? Then that must be known. */
+static void sent_early(struct sim_node *node, const struct pbft_hdr *h,
+		       const struct pbft_digest *d)
+{
+	const struct ghost_node *gn = ghost_of(node);
+	u64 view = le64_to_cpu(h->view), seq = le64_to_cpu(h->seq);
+
+	if (!node->sim->plan.cfg.early || ghost_on_record(node, view, seq, d))
+		return;
+	if (gn->early_view != view || seq > gn->early_to)
+		sim_violation(node->sim, "7 journal: replica %u votes early for %llu in view %llu; on record it does so up to %llu in view %llu",
+			      node->id, llu(seq), llu(view), llu(gn->early_to),
+			      llu(gn->early_view));
+	ghost_voted(node, view, seq, d);
+	node->sim->stats.early++;
+}
+
 static void sent_vote(struct sim_node *node, const struct pbft_hdr *h,
 		      const struct pbft_digest *d, u8 kind, const char *what)
 {
 	struct ghost *g = node->sim->ghost;
 	u64 view = le64_to_cpu(h->view), seq = le64_to_cpu(h->seq);
-	struct ghost_vote *v = ghost_vote(g, node->id, kind, view, seq);
+	struct ghost_vote *v;
 
+	if (h->type == PBFT_PRE_PREPARE || h->type == PBFT_PREPARE_EARLY)
+		sent_early(node, h, d);
+	v = ghost_vote(g, node->id, kind, view, seq);
 	if (!v->node || !pbft_digest_eq(&v->d, d))
 		sim_violation(g->sim, "7 journal: replica %u sends %s %08x for %llu in view %llu that it did not record",
 			      node->id, what, short_digest(d), llu(seq), llu(view));
@@ -147,6 +169,21 @@ static void sent_checkpoint(struct sim_node *node, const struct pbft_checkpoint 
 		sim_violation(sim, "7 journal: replica %u sends a CHECKPOINT for %llu it did not record",
 			      node->id, llu(seq));
 	checkpoint_taken(node, seq, &d);
+}
+
+/*
+ * After a crash a replica must know how far its answers went: no state before that may answer a
+ * READ.
+ */
+static void check_told(struct sim_node *node, const struct pbft_reply *m)
+{
+	const struct ghost_node *gn = ghost_of(node);
+	u64 seq = le64_to_cpu(m->hdr.seq);
+
+	if (node->disk.on && m->status != PBFT_ST_ORDER &&
+	    seq > max(gn->h_persisted, gn->ck_persisted) + node->sim->plan.cfg.l)
+		sim_violation(node->sim, "25 told: replica %u answers from batch %llu; on record are h = %llu and its checkpoint at %llu",
+			      node->id, llu(seq), llu(gn->h_persisted), llu(gn->ck_persisted));
 }
 
 static void sent_reply(struct sim_node *node, const struct pbft_reply *m)
@@ -221,6 +258,7 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 			  GHOST_Q, "PRE-PREPARE");
 		break;
 	case PBFT_PREPARE:
+	case PBFT_PREPARE_EARLY:
 		sent_vote(node, h, &vote->digest, GHOST_Q, "PREPARE");
 		break;
 	case PBFT_COMMIT:
@@ -240,7 +278,11 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 				      node->id, llu(head.view));
 		break;
 	case PBFT_REPLY:
+		check_told(node, (const void *)h);
 		sent_reply(node, (const void *)h);
+		break;
+	case PBFT_READ_REPLY:
+		check_told(node, (const void *)h);
 		break;
 	case PBFT_COMMITTED:
 		sent_committed(node, (const void *)h);
@@ -423,6 +465,14 @@ static void recorded(struct sim_node *node, const struct pbft_out *out)
 		pbft_checkpoint_digest(&d, &node->sim->id, out->head.seq, &out->digest,
 				       &out->head.chain, out->head.time);
 		checkpoint_taken(node, out->head.seq, &d);
+		gn->ck_persisted = max(gn->ck_persisted, out->head.seq);
+		break;
+	case PBFT_REC_LOST:
+		node->sim->stats.lost++;
+		break;
+	case PBFT_REC_EARLY:
+		gn->early_view = out->view;
+		gn->early_to = out->head.seq;
 		break;
 	case PBFT_REC_VIEW_CHANGE:
 		if (out->view <= gn->vc_sent && gn->remembers)
@@ -457,7 +507,7 @@ static void happened(struct sim_node *node, const struct pbft_out *out)
 	case PBFT_EV_EVIDENCE:
 		/* who says something else of its state when that is repaired lied before */
 		if (out->client >= sim->id.n ||
-		    (sim_correct(sim, out->client) &&
+		    (!((sim->byz_ever | sim->plan.byz) >> out->client & 1) &&
 		     !sim->ghost->nodes[out->client].corrupt_seq))
 			sim_violation(sim, "replica %u accuses correct replica %u",
 				      node->id, out->client);
@@ -504,6 +554,60 @@ void ghost_out(struct sim_node *node, const struct pbft_out *out)
 	}
 }
 
+/* ---- what follows from news ---------------------------------------------------------- */
+
+/* By the clock; or with a NACK, which goes on as long as a batch is held. */
+static bool may_come_again(const struct pbft_out *out)
+{
+	const struct pbft_hdr *h = out->buf ? (const void *)out->buf->data : NULL;
+
+	return out->type == PBFT_OUT_FETCH_STATE || out->type == PBFT_OUT_UNDO ||
+	       (out->type == PBFT_OUT_EVENT && out->code == PBFT_EV_BEHIND) ||
+	       (out->type == PBFT_OUT_SEND &&
+		(h->type == PBFT_NACK || h->type == PBFT_ENDORSE || h->type == PBFT_RELAY ||
+		 h->type == PBFT_FETCH));
+}
+
+static bool is_rejoin(const struct pbft_out *out)
+{
+	return out->type == PBFT_OUT_SEND &&
+	       ((const struct pbft_hdr *)out->buf->data)->type == PBFT_REJOIN;
+}
+
+/*
+ * All that follows from what a replica knows has been drawn when a call returns. So if
+ * everything is news once more, nothing comes of it; or somebody has forgotten to say what had
+ * moved, and a timer would have had to help.
+ */
+void settle_twice(struct sim_node *node)
+{
+	struct pbft_core *c = node->core;
+	u32 i, done = c->out_len;
+
+	if (c->restoring || node->sim->now < node->nomem_until + 10 * SEC)
+		return;
+	c->news = BIT(PBFT_NEWS_MAX) - 1;
+	if (!c->claimed)
+		c->news &= ~BIT(PBFT_NEWS_CLAIM);
+	c->held_from = 0;
+	c->held_to = U64_MAX;
+	pbft_settle(c);
+	for (i = done; i < c->out_len; i++) {
+		const struct pbft_out *out = &c->outbox[(c->out_head + i) % c->out_cap];
+		char text[200] = "";
+
+		/* where nothing is ordered, who waits long for a state asks for a checkpoint */
+		if (is_rejoin(out))
+			return;
+		if (may_come_again(out))
+			continue;
+		if (out->type == PBFT_OUT_SEND)
+			trace_message(out->buf->data, text, sizeof(text));
+		sim_violation(node->sim, "24 news: replica %u forgot that something follows: output %u, code %u, seq %llu %s",
+			      node->id, out->type, out->code, llu(out->head.seq), text);
+	}
+}
+
 /* ---- state after an event ---------------------------------------------------------- */
 
 /*
@@ -518,7 +622,7 @@ static void check_stable(struct sim_node *node, u64 h)
 	u32 i;
 
 	for (seq = h; seq && there < q && seq <= sim->ghost->highest; seq += sim->plan.cfg.k) {
-		by = ghost_slot(sim->ghost, seq)->ck_by | sim->plan.byz;
+		by = ghost_slot(sim->ghost, seq)->ck_by | sim->byz_ever | sim->plan.byz;
 		for (i = 0; i < sim->id.n; i++)
 			by |= (u64)ghost_maybe_corrupt(sim->ghost, i, seq) << i;
 		there = hweight64(by);
@@ -542,11 +646,13 @@ void ghost_check(struct sim_node *node)
 	struct pbft_core *c = node->core;
 
 	/* what is not on record has not happened yet */
-	if (node->disk.on && node->disk.gate.head < node->disk.gate.tail)
+	if (node->disk.on && !pbft_gate_empty(&node->disk.durable.gate))
 		return;
 	if (!(node->sim->rolled_back >> node->id & 1) &&
 	    (node->disk.on ? pbft_remembers(c) : pbft_may_vote(c)))
 		node->sim->forgetful &= ~(1ull << node->id);
+	for (; gn->left_to < c->view; gn->left_to++)
+		gn->left[gn->left_to % GHOST_VIEWS] = node->sim->now;
 	grows(node, &gn->view, c->view, "view");
 	if (c->h != gn->h) {
 		grows(node, &gn->h, c->h, "h");

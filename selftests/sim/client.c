@@ -301,7 +301,8 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 	for (i = 0; i < sim->id.n; i++) {
 		const struct client_vote *w = &s->votes[i];
 
-		if (!w->have || w->status != v->status || !pbft_digest_eq(&w->digest, &v->digest))
+		if (!w->have || w->status != v->status || !pbft_digest_eq(&w->digest, &v->digest) ||
+		    sim->now - w->heard >= sim->plan.cfg.t_max)
 			continue;
 		views[same++] = w->view;
 		final += !w->tentative;
@@ -363,6 +364,7 @@ static void take_reply(struct sim_client *c, const struct pbft_head *head,
 	if (!take_full(s, m, head->sender))
 		return;
 	v->have = true;
+	v->heard = c->sim->now;
 	v->status = m->status;
 	v->view = head->view;
 	v->tentative = m->flags & PBFT_REPLY_TENTATIVE;

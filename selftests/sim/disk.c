@@ -10,7 +10,6 @@
 #include "sim.h"
 
 #define SECTOR		512
-#define TAKE_MAX	64
 
 /* ---- the medium ------------------------------------------------------------- */
 
@@ -157,10 +156,10 @@ void disk_rot(struct sim_node *node)
 	struct prng *r = &node->sim->rng_disk;
 	u64 at;
 
-	if (!d->on || d->group <= d->journal.start)
+	if (!d->on || d->group <= d->durable.journal.start)
 		return;
-	at = d->journal.start + prng_below(r, d->group - d->journal.start);
-	at = 2 * PBFT_JOURNAL_BLOCK + at % d->journal.size;
+	at = d->durable.journal.start + prng_below(r, d->group - d->durable.journal.start);
+	at = 2 * PBFT_JOURNAL_BLOCK + at % d->durable.journal.size;
 	/* every sector of a block: one of them holds something */
 	at -= at % PBFT_JOURNAL_BLOCK;
 	memset(d->media + at, 0x5a, PBFT_JOURNAL_BLOCK);
@@ -175,57 +174,42 @@ static void journal_failed(struct sim_node *node, const char *what, int err)
 	sim_violation(node->sim, "journal: %s of replica %u fails with %d", what, node->id, err);
 }
 
-static void append_all(struct sim_node *node)
-{
-	struct sim_disk *d = &node->disk;
-	struct pbft_out outs[TAKE_MAX];
-	u32 i, n;
-	int err = 0;
-
-	do {
-		n = pbft_gate_take(&d->gate, outs, TAKE_MAX, &d->upto);
-		for (i = 0; i < n; i++) {
-			err = err ?: pbft_journal_append(&d->journal, &outs[i]);
-			pbft_out_release(&outs[i]);
-		}
-	} while (n == TAKE_MAX);
-	err = err ?: pbft_journal_flush(&d->journal);
-	if (err)
-		journal_failed(node, "append", err);
-}
-
 /* Write all that waits; when the sync is through, disk_synced() goes on. */
 void disk_kick(struct sim_node *node)
 {
 	struct sim_disk *d = &node->disk;
 	struct sim *sim = node->sim;
+	int err;
 
-	if (d->busy || !pbft_gate_waits(&d->gate))
+	if (d->busy || !pbft_durable_waits(&d->durable))
 		return;
-	append_all(node);
 	d->busy = true;
+	d->appending = true;
+	err = pbft_durable_append(&d->durable);
+	d->appending = false;
+	if (err)
+		journal_failed(node, "append", err);
 	sim_event_add(sim, sim->now + prng_range(&sim->rng_disk, 20 * 1000,
 						 sim->plan.sync_delay),
 		      SIM_EV_DISK, node->id)->gen = node->life;
 }
 
-/* Say everything again, so that the ring has room. */
-static void compact(struct sim_node *node)
+static struct pbft_core *enter(void *arg)
 {
-	struct sim_disk *d = &node->disk;
-	int err;
+	struct sim_node *node = arg;
 
-	append_all(node);
-	err = pbft_journal_mark(&d->journal);
-	if (err)
-		journal_failed(node, "mark", err);
-	replica_enter(node);
-	pbft_persist_all(node->core);
-	replica_leave(node);
-	append_all(node);
-	/* the power may fail now: what was said again is there in part */
-	d->compacted = d->upto;
-	node->sim->stats.compactions++;
+	if (!node->disk.appending)
+		replica_enter(node);
+	return node->core;
+}
+
+static void leave(void *arg)
+{
+	struct sim_node *node = arg;
+
+	/* who appends has not asked the core for anything */
+	if (!node->disk.appending)
+		replica_leave(node);
 }
 
 static bool crash_after(struct sim_node *node)
@@ -233,7 +217,7 @@ static bool crash_after(struct sim_node *node)
 	struct sim *sim = node->sim;
 
 	if (sim->phase != SIM_CHAOS || !(sim->plan.faults >> SIM_F_CRASH & 1) ||
-	    sim->rolled_back)
+	    sim->rolled_back || node->byz)
 		return false;
 	sim->stats.crashes++;
 	replica_stop(node);
@@ -246,29 +230,29 @@ static bool crash_after(struct sim_node *node)
 void disk_synced(struct sim_node *node)
 {
 	struct sim_disk *d = &node->disk;
-	bool reclaim = d->journal.mark && d->upto >= d->compacted;
-	u64 was = d->journal.synced;
-	int err = reclaim ? pbft_journal_reclaim(&d->journal) :
-		  pbft_journal_sync(&d->journal);
+	bool reclaim = d->durable.journal.mark;
+	u64 was = d->durable.journal.synced;
+	int err = pbft_durable_sync(&d->durable);
 
 	d->busy = false;
 	if (err)
 		journal_failed(node, "sync", err);
-	if (d->journal.synced > was)
+	if (d->durable.journal.synced > was)
 		d->group = was;
 	if (d->early)
 		sim_violation(node->sim, "7 journal: replica %u writes a superblock before the frames it leads to are durable",
 			      node->id);
-	pbft_gate_durable(&d->gate, d->upto);
-	replica_enter(node);
-	replica_leave(node);
+	pbft_durable_pass(&d->durable);
 	/* what is said again is what comes back, if the power fails soon after */
 	if (reclaim && prng_chance(&node->sim->rng_disk, 100000) && crash_after(node))
 		return;
 	/* it is not wanted as often as it would find something to forget */
-	if (pbft_journal_wants_compaction(&d->journal) ||
-	    (!d->journal.mark && prng_chance(&node->sim->rng_disk, 10000)))
-		compact(node);
+	if (!d->durable.again && !d->durable.journal.mark &&
+	    (pbft_journal_wants_compaction(&d->durable.journal) ||
+	     prng_chance(&node->sim->rng_disk, 10000))) {
+		pbft_durable_compact(&d->durable);
+		node->sim->stats.compactions++;
+	}
 	if (prng_chance(&node->sim->rng_disk, 20000))
 		rollback_copy(node);
 	disk_kick(node);
@@ -276,15 +260,47 @@ void disk_synced(struct sim_node *node)
 
 /* ---- a life ------------------------------------------------------------------------ */
 
-static int told(void *arg, const struct pbft_record *rec)
+static void told(void *arg, const struct pbft_record *rec)
 {
 	struct sim_node *node = arg;
 	struct sim_disk *d = &node->disk;
 
 	/* what survived without having been waited for was promised to nobody yet */
-	if (d->journal.end >= d->synced)
+	if (d->durable.journal.end >= d->synced)
 		ghost_survived(node, rec);
-	return pbft_restore(node->core, rec);
+}
+
+/* A disk may be smaller than a journal should have: it is to become full often. */
+static void open_journal(struct sim_node *node, const struct pbft_config *cfg, const u8 *nonce)
+{
+	struct sim_disk *d = &node->disk;
+	struct pbft_journal_io io = disk_io;
+	const char *why;
+	int err;
+
+	io.arg = d;
+	memset(&d->durable, 0, sizeof(d->durable));
+	d->durable.cfg = *cfg;
+	d->durable.shell.enter = enter;
+	d->durable.shell.leave = leave;
+	d->durable.shell.told = told;
+	d->durable.shell.arg = node;
+	err = pbft_journal_open(&d->durable.journal, &node->sim->id, node->id, &io, d->size, 0,
+				nonce, &why);
+	if (err)
+		sim_violation(node->sim, "journal: replica %u: %s (%d)", node->id, why, err);
+}
+
+/* Return: as pbft_durable_replay(). */
+static int replay(struct sim_node *node, const u8 *nonce)
+{
+	const char *why;
+	int err = pbft_durable_replay(&node->disk.durable, node->core, replica_now(node), nonce,
+				      &why);
+
+	if (err < 0)
+		sim_violation(node->sim, "journal: replica %u: %s (%d)", node->id, why, err);
+	return err;
 }
 
 /*
@@ -294,36 +310,23 @@ static int told(void *arg, const struct pbft_record *rec)
 bool disk_start(struct sim_node *node, struct pbft_config *cfg)
 {
 	struct sim_disk *d = &node->disk;
-	struct pbft_journal_io io = disk_io;
 	u8 nonce[PBFT_JOURNAL_NONCE];
-	const char *why;
 	u32 i;
-	int err;
 
 	for (i = 0; i < sizeof(nonce); i++)
 		nonce[i] = prng_u64(&node->sim->rng_disk);
-	io.arg = d;
-	err = pbft_journal_open(&d->journal, &node->sim->id, node->id, &io, d->size, 0,
-				nonce, &why);
-	if (err)
-		sim_violation(node->sim, "journal: replica %u: %s (%d)", node->id, why, err);
+	open_journal(node, cfg, nonce);
 	cfg->restore = true;
 	replica_make(node, cfg);
-	err = pbft_journal_replay(&d->journal, told, node, &why);
-	if (!err && d->journal.replayed) {
-		pbft_restored(node->core, replica_now(node));
+	if (replay(node, nonce) > 0) {
 		if (!pbft_remembers(node->core) || node->sim->rolled_back >> node->id & 1)
 			return false;
 		node->sim->stats.resumed++;
 		return true;
 	}
-	if (err && err != -EUCLEAN)
-		sim_violation(node->sim, "journal: replica %u: %s (%d)", node->id, why, err);
 	if (!(node->sim->forgetful >> node->id & 1))
 		sim_violation(node->sim, "7 journal: replica %u has lost its memory: %s",
-			      node->id, err ? why : "empty");
-	if (err)
-		pbft_journal_reset(&d->journal, nonce);
+			      node->id, d->durable.damage ?: "empty");
 	d->group = 0;
 	pbft_core_destroy(node->core);
 	cfg->restore = false;
@@ -334,19 +337,10 @@ bool disk_start(struct sim_node *node, struct pbft_config *cfg)
 /* The first life begins with an empty journal. */
 void disk_born(struct sim_node *node)
 {
-	struct sim_disk *d = &node->disk;
-	struct pbft_journal_io io = disk_io;
 	u8 nonce[PBFT_JOURNAL_NONCE] = { node->id };
-	const char *why;
-	int err;
 
-	io.arg = d;
-	err = pbft_journal_open(&d->journal, &node->sim->id, node->id, &io, d->size, 0,
-				nonce, &why);
-	if (!err)
-		err = pbft_journal_replay(&d->journal, told, node, &why);
-	if (err)
-		sim_violation(node->sim, "journal: replica %u: %s (%d)", node->id, why, err);
+	open_journal(node, &node->sim->plan.cfg, nonce);
+	replay(node, nonce);
 }
 
 void disk_stop(struct sim_node *node)
@@ -355,9 +349,8 @@ void disk_stop(struct sim_node *node)
 
 	if (!d->on)
 		return;
-	d->synced = d->journal.synced;
+	d->synced = d->durable.journal.synced;
 	d->busy = false;
-	pbft_gate_exit(&d->gate);
-	pbft_journal_close(&d->journal);
+	pbft_durable_close(&d->durable);
 	power_cut(d, &node->sim->rng_disk);
 }

@@ -10,7 +10,8 @@
 
 enum {
 	X_LOSS, X_DUP, X_REORDER, X_REPLAY, X_CORRUPT, X_MTU, X_BIG, X_BYZ_CLIENTS,
-	X_LIARS, X_SLOW_APP, X_JOURNAL, X_CORRUPT_STATE, X_READS, X_TENTATIVE,
+	X_LIARS, X_SLOW_APP, X_JOURNAL, X_CORRUPT_STATE, X_READS, X_TENTATIVE, X_TURNS,
+	X_EARLY,
 	X_MAX
 };
 
@@ -36,7 +37,8 @@ static const char * const names[FEATURES] = {
 	[X_FIRST + X_LIARS] = "liars", [X_FIRST + X_SLOW_APP] = "slow-app",
 	[X_FIRST + X_JOURNAL] = "journal",
 	[X_FIRST + X_CORRUPT_STATE] = "corrupt-state", [X_FIRST + X_READS] = "reads",
-	[X_FIRST + X_TENTATIVE] = "tentative",
+	[X_FIRST + X_TENTATIVE] = "tentative", [X_FIRST + X_TURNS] = "turns",
+	[X_FIRST + X_EARLY] = "early-votes",
 };
 
 u32 feature_count(void)
@@ -109,12 +111,15 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 		p->journal = 0;
 		p->faults &= ~SIM_F_DISK;
 	}
+	p->cfg.early = p->cfg.early && p->journal && !has(out, X_EARLY);
 	if (has(out, X_CORRUPT_STATE))
 		p->corrupt_every = 0;
 	if (has(out, X_READS))
 		p->cfg.read_only = 0;
 	if (has(out, X_TENTATIVE))
 		p->tentative = 0;
+	if (has(out, X_TURNS))
+		p->turns = false;
 	if (opt->until)
 		p->chaos = min(p->chaos, opt->until * MS);
 	if (opt->ops)

@@ -170,8 +170,7 @@ static void check_may_vote(struct sim_node *node, u64 view, u64 seq, const char 
 	gn->voted_max = max(gn->voted_max, seq);
 }
 
-void ghost_preprepared(struct sim_node *node, u64 view, u64 seq,
-		       const struct pbft_digest *d)
+void ghost_voted(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d)
 {
 	struct ghost *g = node->sim->ghost;
 	struct ghost_vote *v = ghost_vote(g, node->id, GHOST_Q, view, seq);
@@ -188,10 +187,32 @@ void ghost_preprepared(struct sim_node *node, u64 view, u64 seq,
 	vote_set(g, v, node->id, GHOST_Q, view, seq, d);
 	check_may_vote(node, view, seq, "pre-prepares");
 	pq = ghost_pq(g, node, seq);
-	note_pp(pq->q, &pq->q_count, view, d);
+	pq->voted_view = pq->voted ? max(pq->voted_view, view) : view;
+	pq->voted = true;
 	s = ghost_slot(g, seq);
 	note_pp(s->pp, &s->pp_count, view, d);
 	check_lock(g, s, seq);
+}
+
+void ghost_preprepared(struct sim_node *node, u64 view, u64 seq,
+		       const struct pbft_digest *d)
+{
+	struct ghost_pq *pq;
+
+	ghost_voted(node, view, seq, d);
+	pq = ghost_pq(node->sim->ghost, node, seq);
+	note_pp(pq->q, &pq->q_count, view, d);
+}
+
+bool ghost_on_record(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d)
+{
+	const struct ghost_pq *pq = ghost_pq(node->sim->ghost, node, seq);
+	u32 i;
+
+	for (i = 0; i < pq->q_count; i++)
+		if (pq->q[i].view >= view && pbft_digest_eq(&pq->q[i].d, d))
+			return true;
+	return false;
 }
 
 void ghost_prepared(struct sim_node *node, u64 view, u64 seq,
@@ -230,31 +251,91 @@ void ghost_prepared(struct sim_node *node, u64 view, u64 seq,
 	}
 }
 
-/* A COMMIT leaves; with the liars' help q of them make a certificate. */
+static void lock(struct ghost *g, const struct ghost_vote *v)
+{
+	struct ghost_slot *s = ghost_slot(g, v->seq);
+
+	if (s->locked && !pbft_digest_eq(&s->lock_d, &v->d))
+		sim_violation(g->sim, "1 agreement: %llu could commit as %08x in view %llu and as %08x in view %llu",
+			      llu(v->seq), short_digest(&s->lock_d), llu(s->lock_view),
+			      short_digest(&v->d), llu(v->view));
+	if (!s->locked || v->view < s->lock_view) {
+		s->locked = true;
+		s->lock_view = v->view;
+		s->lock_d = v->d;
+		check_lock(g, s, v->seq);
+	}
+}
+
+/*
+ * With the liars' help q COMMITs make a certificate. A replica that has been repaired helps no
+ * more, but what it had said before may still count somewhere: see ghost_certificate().
+ */
+static void consider(struct ghost *g, struct ghost_vote *v)
+{
+	u32 q = pbft_quorum(g->sim->id.n, g->sim->plan.cfg.f), i;
+	u64 by = v->by;
+
+	v->could = v->could || hweight64(by | g->sim->plan.byz) >= q;
+	for (i = 0; i < g->sim->id.n; i++)
+		by |= (u64)g->sim->nodes[i].byz << i;
+	if (hweight64(by) >= q)
+		lock(g, v);
+}
+
+void ghost_certificate(struct ghost *g, u64 seq, const struct pbft_digest *d)
+{
+	u32 i;
+
+	for (i = 0; i < g->vote_cap; i++) {
+		const struct ghost_vote *v = &g->votes[i];
+
+		if (v->node && v->kind == GHOST_COMMITS && v->could && v->seq == seq &&
+		    pbft_digest_eq(&v->d, d))
+			lock(g, v);
+	}
+}
+
+/* A COMMIT leaves. */
 void ghost_commit(struct sim_node *node, u64 view, u64 seq,
 		  const struct pbft_digest *d)
 {
 	struct ghost *g = node->sim->ghost;
 	struct ghost_vote *v = ghost_vote(g, 0, GHOST_COMMITS, view, seq);
-	u32 need = pbft_quorum(g->sim->id.n, g->sim->plan.cfg.f) -
-		   hweight64(g->sim->plan.byz);
-	struct ghost_slot *s;
 
 	if (!v->node)
 		vote_set(g, v, 0, GHOST_COMMITS, view, seq, d);
 	v->by |= 1ull << node->id;
-	if (hweight64(v->by) < need)
-		return;
-	s = ghost_slot(g, seq);
-	if (s->locked && !pbft_digest_eq(&s->lock_d, d))
-		sim_violation(g->sim, "1 agreement: %llu could commit as %08x in view %llu and as %08x in view %llu",
-			      llu(seq), short_digest(&s->lock_d), llu(s->lock_view),
-			      short_digest(d), llu(view));
-	if (!s->locked || view < s->lock_view) {
-		s->locked = true;
-		s->lock_view = view;
-		s->lock_d = *d;
-		check_lock(g, s, seq);
+	consider(g, v);
+}
+
+/* Its words of @view count a while longer. */
+static bool left_long_ago(const struct ghost *g, const struct ghost_node *gn, u64 view)
+{
+	const struct pbft_config *cfg = &g->sim->plan.cfg;
+
+	if (gn->left_to <= view)
+		return false;
+	return gn->left_to - view > GHOST_VIEWS ||
+	       g->sim->now > gn->left[view % GHOST_VIEWS] + cfg->t_max + 4 * cfg->t_base;
+}
+
+/* Another replica lies from now on: it may add its COMMIT to any others' that still count. */
+void ghost_turned(struct sim *sim)
+{
+	struct ghost *g = sim->ghost;
+	u32 i, j;
+
+	for (i = 0; i < g->vote_cap; i++) {
+		struct ghost_vote v = g->votes[i];
+
+		if (!v.node || v.kind != GHOST_COMMITS)
+			continue;
+		for (j = 0; j < sim->id.n; j++)
+			if (left_long_ago(g, &g->nodes[j], v.view))
+				v.by &= ~(1ull << j);
+		consider(g, &v);
+		g->votes[i].could = v.could;
 	}
 }
 

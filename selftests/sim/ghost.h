@@ -43,6 +43,7 @@ struct ghost_vote {
 	u8 kind;
 	u64 by;			/* GHOST_COMMITS: correct senders */
 	struct pbft_digest d;
+	bool could;		/* ... who, with all that lie or did lately, were a quorum */
 };
 
 struct ghost_pq {		/* one replica's P and Q at one number, as far as it remembers */
@@ -52,6 +53,8 @@ struct ghost_pq {		/* one replica's P and Q at one number, as far as it remember
 	struct ghost_pp p;
 	struct ghost_pp q[GHOST_DIGESTS];
 	u32 q_count;
+	bool voted;		/* ... on record or not, last in this view: */
+	u64 voted_view;
 };
 
 struct ghost_apply {		/* a batch that is handed to an application */
@@ -59,12 +62,17 @@ struct ghost_apply {		/* a batch that is handed to an application */
 	u32 count;
 };
 
+#define GHOST_VIEWS	64
+
 struct ghost_node {
 	u64 vc_sent;		/* highest view promised, over all lives */
 	u64 voted_max;		/* highest number voted on, over all lives */
 	u64 life_view, life_voted;	/* ... when this life began */
 	bool remembers;		/* this life began with genesis */
-	u64 vc_persisted, nv_persisted, h_persisted, nv_entered;
+	u64 vc_persisted, nv_persisted, h_persisted, ck_persisted, nv_entered;
+	u64 early_view, early_to;	/* by its last EARLY on record */
+	u64 left[GHOST_VIEWS];	/* when it first left each of the last views below left_to */
+	u64 left_to;
 	/* of this life, for monotony */
 	u64 view, h, exec, committed, checkpoint;
 	bool pending;
@@ -104,8 +112,14 @@ struct ghost_pq *ghost_pq(struct ghost *g, struct sim_node *node, u64 seq);
 /* ghost.c, for check.c */
 void ghost_preprepared(struct sim_node *node, u64 view, u64 seq,
 		       const struct pbft_digest *d);
+/* Its vote leaves, on record or not. */
+void ghost_voted(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d);
+/* Is this vote on record? */
+bool ghost_on_record(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d);
 void ghost_prepared(struct sim_node *node, u64 view, u64 seq,
 		    const struct pbft_digest *d);
+/* A replica has a certificate for @d at @seq. */
+void ghost_certificate(struct ghost *g, u64 seq, const struct pbft_digest *d);
 void ghost_commit(struct sim_node *node, u64 view, u64 seq,
 		  const struct pbft_digest *d);
 void ghost_vc_seen(struct ghost *g, u32 from, const struct pbft_view_change *m);

@@ -114,6 +114,11 @@ static void add(struct totals *t, const struct result *r)
 	t->sum.owed += s->owed;
 	t->sum.tentative += s->tentative;
 	t->sum.undone += s->undone;
+	t->sum.early += s->early;
+	t->sum.lost += s->lost;
+	t->sum.repaired += s->repaired;
+	t->sum.turns += s->turns;
+	t->sum.rests += s->rests;
 	add_tables(t, r);
 	if (s->view > t->most_views) {
 		t->most_views = s->view;
@@ -141,9 +146,14 @@ static void print_totals(const struct totals *t, double seconds, double cpu)
 	       (unsigned long long)t->sum.old_images,
 	       (unsigned long long)t->sum.recovered,
 	       (unsigned long long)t->sum.state_transfers);
+	printf("%llu liars repaired, %llu replicas faulty in their place; %llu runs until views rested\n",
+	       (unsigned long long)t->sum.repaired, (unsigned long long)t->sum.turns,
+	       (unsigned long long)t->sum.rests);
 	printf("%llu reads without an order, %llu replies from sessions' records, %llu batches executed tentatively, %llu undone\n",
 	       (unsigned long long)t->sum.reads, (unsigned long long)t->sum.owed,
 	       (unsigned long long)t->sum.tentative, (unsigned long long)t->sum.undone);
+	printf("%llu votes left before they were on record, %llu crashes may have lost some\n",
+	       (unsigned long long)t->sum.early, (unsigned long long)t->sum.lost);
 	print_tables(t);
 	printf("highest view %llu (seed %llu)\n", (unsigned long long)t->most_views,
 	       (unsigned long long)t->most_views_seed);
@@ -349,6 +359,8 @@ static const char * const help =
 "  --no-memory-loss  no replica restarts without its memory\n"
 "  --calm          no faults but the network's own\n"
 "  --quick         short runs\n"
+"  --twice         after each event replicas look at all they know once more: nothing may\n"
+"                  come of it. What is late is no violation in these runs\n"
 "  --tail N        lines of transcript shown of a violation (default 40)\n"
 "  --stop V        stop after V violations\n"
 "  --shrink        make each violation as small as it goes, say how to repeat that\n"
@@ -360,7 +372,7 @@ static const char * const help =
 
 enum {
 	O_SEED = 256, O_SEEDS, O_START, O_REPLICAS, O_JOBS, O_TRACE, O_CHECK, O_BENIGN,
-	O_HONEST, O_NO_MEMORY_LOSS, O_CALM, O_QUICK, O_TAIL, O_STOP, O_VERBOSE, O_HELP,
+	O_HONEST, O_NO_MEMORY_LOSS, O_CALM, O_QUICK, O_TWICE, O_TAIL, O_STOP, O_VERBOSE, O_HELP,
 	O_SHRINK, O_WITHOUT, O_UNTIL, O_OPS, O_CLIENTS, O_FEATURES
 };
 
@@ -371,7 +383,8 @@ static const struct option options[] = {
 	{ "check", 0, NULL, O_CHECK }, { "benign", 0, NULL, O_BENIGN },
 	{ "honest-clients", 0, NULL, O_HONEST },
 	{ "no-memory-loss", 0, NULL, O_NO_MEMORY_LOSS }, { "calm", 0, NULL, O_CALM },
-	{ "quick", 0, NULL, O_QUICK }, { "tail", 1, NULL, O_TAIL },
+	{ "quick", 0, NULL, O_QUICK }, { "twice", 0, NULL, O_TWICE },
+	{ "tail", 1, NULL, O_TAIL },
 	{ "stop", 1, NULL, O_STOP }, { "verbose", 0, NULL, O_VERBOSE },
 	{ "shrink", 0, NULL, O_SHRINK }, { "without", 1, NULL, O_WITHOUT },
 	{ "until", 1, NULL, O_UNTIL }, { "ops", 1, NULL, O_OPS },
@@ -453,6 +466,9 @@ int main(int argc, char **argv)
 			break;
 		case O_QUICK:
 			a.opt.short_run = true;
+			break;
+		case O_TWICE:
+			a.opt.twice = true;
 			break;
 		case O_TAIL:
 			a.tail = number("tail", optarg, 0, 4000);

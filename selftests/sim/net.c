@@ -144,6 +144,20 @@ void net_heal(struct sim *sim)
 	net->corrupt = 0;
 }
 
+void net_forget(struct sim *sim, u32 from)
+{
+	u32 i;
+
+	for (i = 0; i < SIM_ARCHIVE; i++) {
+		struct sim_old *old = &sim->net.archive[i];
+
+		if (!old->buf || old->from != from)
+			continue;
+		pbft_buf_put(old->buf);
+		old->buf = NULL;
+	}
+}
+
 void net_free(struct sim *sim)
 {
 	u32 i;

@@ -9,9 +9,10 @@
 
 struct said {			/* one VIEW-CHANGE, taken apart */
 	u64 h;
-	u32 cs, ps, qs;
+	u32 cs, ps, qs, losts;
 	const struct pbft_vc_c *c;
 	const struct pbft_vc_pq *p, *q;
+	const struct pbft_vc_lost *lost;
 };
 
 static void take_apart(const struct pbft_view_change *m, struct said *s)
@@ -23,6 +24,8 @@ static void take_apart(const struct pbft_view_change *m, struct said *s)
 	s->c = (const void *)m->body;
 	s->p = (const void *)(s->c + s->cs);
 	s->q = s->p + s->ps;
+	s->losts = le32_to_cpu(m->lost_count);
+	s->lost = (const void *)(s->q + s->qs);
 }
 
 static const struct pbft_vc_pq *said_p(const struct said *s, u64 n)
@@ -66,6 +69,26 @@ static s64 said_alt(const struct said *s, u64 n, s64 *top)
 	}
 	*top = first;
 	return second;
+}
+
+/* Latest view in which votes at @n may be lost, or -1. */
+static s64 said_lost(const struct said *s, u64 n)
+{
+	s64 view = -1;
+	u32 i;
+
+	for (i = 0; i < s->losts; i++)
+		if (le64_to_cpu(s->lost[i].from) <= n)
+			view = max(view, (s64)le64_to_cpu(s->lost[i].view));
+	return view;
+}
+
+/* Nothing committed at @n below this view, says this one. */
+static s64 said_free(const struct said *s, u64 n)
+{
+	s64 top;
+
+	return max(said_alt(s, n, &top), said_lost(s, n));
 }
 
 /* ---- is it true what a correct replica says? ------------------------------ */
@@ -126,6 +149,31 @@ static void true_q(struct sim_node *node, const struct said *s, const struct gho
 	}
 }
 
+/* A vote that it does not know of it must call lost. */
+static void true_votes(struct sim_node *node, const struct said *s, const struct ghost_pq *pq)
+{
+	u32 i;
+
+	for (i = 0; i < pq->q_count; i++)
+		if (pq->q[i].view >= pq->voted_view)
+			return;
+	if (pq->voted && said_lost(s, pq->seq) < (s64)pq->voted_view)
+		sim_violation(node->sim, "14 LOST: VIEW-CHANGE of replica %u hides that it voted at %llu in view %llu",
+			      node->id, llu(pq->seq), llu(pq->voted_view));
+}
+
+static void true_lost(struct sim_node *node, const struct pbft_vc_lost *lost)
+{
+	struct ghost *g = node->sim->ghost;
+	u64 n;
+
+	for (n = le64_to_cpu(lost->from); n <= g->highest; n++)
+		if (ghost_slot(g, n)->locked && ghost_slot(g, n)->lock_view < le64_to_cpu(lost->view))
+			sim_violation(g->sim, "14 LOST: replica %u says that nothing committed at %llu below view %llu, but something could in view %llu",
+				      node->id, llu(n), llu(le64_to_cpu(lost->view)),
+				      llu(ghost_slot(g, n)->lock_view));
+}
+
 void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 {
 	struct ghost *g = node->sim->ghost;
@@ -140,7 +188,10 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 
 		true_p(node, &s, pq);
 		true_q(node, &s, pq);
+		true_votes(node, &s, pq);
 	}
+	for (i = 0; i < s.losts; i++)
+		true_lost(node, &s.lost[i]);
 	for (i = 0; i < s.cs; i++) {
 		struct ghost_slot *slot = ghost_slot(g, le64_to_cpu(s.c[i].seq));
 		bool zero = !le64_to_cpu(s.c[i].seq);
@@ -179,11 +230,10 @@ static bool a1(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 
 static bool a2(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 v)
 {
 	u32 i, ok = 0;
-	s64 top;
 
 	for (i = 0; i < o->count; i++)
 		if (o->s[i].h < n && (said_q(&o->s[i], n, d) >= v ||
-				      said_alt(&o->s[i], n, &top) >= v))
+				      said_free(&o->s[i], n) >= v))
 			ok++;
 	return ok > o->f;
 }
@@ -208,14 +258,14 @@ static bool supported(const struct opinion *o, u64 n, const struct pbft_digest *
 static bool may_be_null(const struct opinion *o, u64 n)
 {
 	u32 i, j, ok = 0, above;
-	s64 top, u = -1;
+	s64 u = -1;
 
 	/* u: the highest view that f + 1 members' alt reach */
 	for (i = 0; i < o->count; i++) {
-		s64 a = said_alt(&o->s[i], n, &top);
+		s64 a = said_free(&o->s[i], n);
 
 		for (j = above = 0; j < o->count; j++)
-			above += o->s[j].h < n && said_alt(&o->s[j], n, &top) >= a;
+			above += o->s[j].h < n && said_free(&o->s[j], n) >= a;
 		if (o->s[i].h < n && above > o->f)
 			u = max(u, a);
 	}

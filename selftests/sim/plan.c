@@ -120,6 +120,15 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	prng_seed(&r, seed, 12);
 	if (prng_chance(&r, 400000))
 		p->tentative = prng_chance(&r, 700000) ? ~0ull : prng_u64(&r);
+	prng_seed(&r, seed, 14);
+	p->turns = p->byz;
+	if (p->turns)	/* long enough for one, at least */
+		p->chaos += prng_range(&r, 1, 3) * c->t_max;
+	prng_seed(&r, seed, 15);
+	c->early = p->journal && prng_chance(&r, 800000);
+	/* most of a run's time goes by while views rest */
+	p->rest = prng_chance(&r, 250000) && !opt->twice;
+	p->twice = opt->twice;
 	feature_apply(p, opt);
 	if (opt->short_run || c->n > 13) {
 		p->ops = min_t(u32, p->ops, 15);
@@ -148,13 +157,13 @@ void sim_plan_print(const struct sim_plan *p, u64 seed)
 	       (unsigned long long)(c->t_heartbeat / MS),
 	       (unsigned long long)(c->t_resend / MS),
 	       (unsigned long long)(c->t_rejoin / MS));
-	printf("  clients %u (%u faulty) window %u ops %u keys %u mtu %u delay %llu-%lluus loss %u dup %u reorder %u replay %u corrupt %u ppm, faults %#x every %llums for %llums journal %u sync %lluus corrupt every %llums\n",
+	printf("  clients %u (%u faulty) window %u ops %u keys %u mtu %u delay %llu-%lluus loss %u dup %u reorder %u replay %u corrupt %u ppm, faults %#x every %llums for %llums journal %u sync %lluus%s corrupt every %llums\n",
 	       p->clients, p->byz_clients, p->window, p->ops, p->keys, p->mtu,
 	       (unsigned long long)(p->delay_min / 1000),
 	       (unsigned long long)(p->delay_max / 1000),
 	       p->loss, p->dup, p->reorder, p->replay, p->corrupt, p->faults,
 	       (unsigned long long)(p->chaos_every / MS),
 	       (unsigned long long)(p->chaos / MS), p->journal,
-	       (unsigned long long)(p->sync_delay / 1000),
+	       (unsigned long long)(p->sync_delay / 1000), c->early ? " early" : "",
 	       (unsigned long long)(p->corrupt_every / MS));
 }

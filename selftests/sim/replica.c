@@ -112,6 +112,7 @@ static const char * const event_names[] = {
 	[PBFT_EV_EVIDENCE] = "EVIDENCE",
 	[PBFT_EV_FORGOT] = "FORGOT",
 	[PBFT_EV_STOPPED] = "STOPPED",
+	[PBFT_EV_DIFFERS] = "DIFFERS",
 };
 
 static void do_event(struct sim_node *node, const struct pbft_out *out)
@@ -149,16 +150,14 @@ void replica_pass(struct sim_node *node)
 {
 	struct pbft_out out;
 
-	while (pbft_gate_next(&node->disk.gate, &out))
+	while (pbft_durable_next(&node->disk.durable, &out))
 		do_out(node, &out);
 }
 
 static void take_out(struct sim_node *node, struct pbft_out *out)
 {
-	if (!node->disk.on)
+	if (!node->disk.on || !pbft_durable_holds(&node->disk.durable, node->core, out))
 		do_out(node, out);
-	else if (!pbft_gate_put(&node->disk.gate, out))
-		sim_violation(node->sim, "journal: the gate of replica %u overflows", node->id);
 }
 
 void replica_leave(struct sim_node *node)
@@ -169,6 +168,8 @@ void replica_leave(struct sim_node *node)
 	app_settled(node);
 	if (!node->byz)
 		tables_look(node);
+	if (node->sim->plan.twice && !node->byz)
+		settle_twice(node);
 	while ((count = pbft_ready(node->core, outs, OUT_MAX))) {
 		for (i = 0; i < count; i++) {
 			sim_alloc.owner = 0;
@@ -230,14 +231,14 @@ static void step(struct sim_node *node, const struct pbft_head *head, struct pbf
 	struct pbft_packet pkt = {
 		.data = buf->data, .len = buf->len, .head = *head, .buf = buf,
 	};
-	struct pbft_settled settled;
+	struct pbft_vote_marks settled;
 	struct pbft_verdict verdict;
 	u64 now;
 
-	pbft_settled_get(node->core, &settled);
+	pbft_vote_marks_get(node->core, &settled);
 	if (pbft_vote_late(&settled, head))
 		return;
-	if (node->disk.on && !pbft_gate_open(&node->disk.gate))
+	if (node->disk.on && !pbft_gate_open(&node->disk.durable.gate))
 		return;
 	check_inner(node, buf, &verdict);
 	if (!node->byz)
@@ -295,7 +296,7 @@ void replica_timer(struct sim_node *node)
 		if (node->storm > 200 && !node->byz)
 			sim_violation(sim, "timer: replica %u wants 200 ticks in a millisecond",
 				      node->id);
-		if (node->disk.on && !pbft_gate_open(&node->disk.gate))
+		if (node->disk.on && !pbft_gate_open(&node->disk.durable.gate))
 			return;	/* the journal's next sync asks again */
 		now = replica_enter(node);
 		pbft_tick(node->core, now);
@@ -331,6 +332,7 @@ void replica_start(struct sim_node *node, bool genesis)
 	struct sim *sim = node->sim;
 	struct pbft_config cfg = sim->plan.cfg;
 	bool remembers = genesis;
+	const char *why;
 
 	cfg.self = node->id;
 	cfg.genesis = genesis;
@@ -346,7 +348,7 @@ void replica_start(struct sim_node *node, bool genesis)
 		remembers = disk_start(node, &cfg);
 	else
 		replica_make(node, &cfg);
-	if (node->disk.on && pbft_gate_init(&node->disk.gate, node->core))
+	if (node->disk.on && pbft_durable_start(&node->disk.durable, node->core, &why))
 		abort();
 	node->memory += !remembers;
 	if (!node->byz)

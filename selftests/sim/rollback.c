@@ -16,7 +16,7 @@ void rollback_copy(struct sim_node *node)
 
 	if (!(node->sim->plan.faults >> SIM_F_OLD_IMAGE & 1) || d->image ||
 	    !pbft_remembers(node->core) ||
-	    d->dirty_from < d->dirty_to || d->gate.head < d->gate.tail)
+	    d->dirty_from < d->dirty_to || !pbft_gate_empty(&d->durable.gate))
 		return;
 	d->image = malloc(d->top);
 	d->image_size = d->top;
@@ -34,7 +34,7 @@ static bool shows(const struct sim_node *node)
 
 	for (i = 0; d->image && i < sim->id.n; i++) {
 		const struct sim_node *other = sim_correct(sim, i);
-		const struct pbft_peer *p;
+		const struct pbft_known_peer *p;
 
 		if (!other || !other->up || i == node->id)
 			continue;
@@ -52,7 +52,7 @@ struct sim_node *rollback_choose(struct sim *sim)
 	for (i = 0; i < sim->id.n; i++) {
 		struct sim_node *node = &sim->nodes[(from + i) % sim->id.n];
 
-		if (node->up && shows(node))
+		if (node->up && !node->byz && shows(node))
 			return node;
 	}
 	return NULL;

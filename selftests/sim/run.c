@@ -48,6 +48,7 @@ void sim_init(struct sim *sim, u64 seed, const struct sim_plan *plan)
 	prng_seed(&sim->rng_disk, seed, 9);
 	prng_seed(&sim->rng_corrupt, seed, 10);
 	prng_seed(&sim->rng_read, seed, 11);
+	prng_seed(&sim->rng_turn, seed, 13);
 	sim_events_init(&sim->events);
 	sim->stats.memory_bound = pbft_config_memory(&plan->cfg);
 	sim->nodes = calloc(sim->id.n, sizeof(*sim->nodes));
@@ -165,6 +166,8 @@ static void replica_event(struct sim *sim, struct sim_event *ev)
 
 static void byz_event(struct sim *sim, u32 end)
 {
+	if (end < PBFT_CLIENT_ID_MIN && !sim->nodes[end].byz)
+		return;		/* repaired */
 	if (end < PBFT_CLIENT_ID_MIN)
 		byz_act(&sim->nodes[end]);
 	else
@@ -201,6 +204,9 @@ void sim_dispatch(struct sim *sim, struct sim_event *ev)
 		break;
 	case SIM_EV_BYZ:
 		byz_event(sim, ev->end);
+		break;
+	case SIM_EV_TURN:
+		turn_act(sim);
 		break;
 	case SIM_EV_PHASE:
 		phase_event(sim);
@@ -262,8 +268,14 @@ static const char *not_converged(struct sim *sim, u64 *who)
 		active += !c->pending && c->view == view;
 	}
 	*who = view;
-	return active + faulty >= pbft_quorum(sim->id.n, sim->plan.cfg.f) ? NULL :
-	       "misses a quorum in its view";
+	if (active + faulty < pbft_quorum(sim->id.n, sim->plan.cfg.f))
+		return "misses a quorum in its view";
+	/* the last answers may have been tentative */
+	for (*who = 0; *who < sim->op_count; ++*who)
+		if (sim->ops[*who].done && !sim->ops[*who].exec_seq)
+			return "has not executed what a client has an answer to";
+	*who = view;
+	return NULL;
 }
 
 /* What a core knows of a client whose operations hang. */
@@ -301,6 +313,11 @@ static void stuck(struct sim *sim, const char *what, u64 who)
 	struct pbft_status st;
 	u32 i, j;
 
+	if (sim->plan.twice) {
+		/* more is sent than in life */
+		enter(sim, SIM_DONE, 0);
+		return;
+	}
 	for (i = 0; i < sim->id.n; i++) {
 		if (!sim->nodes[i].up)
 			continue;
@@ -360,10 +377,11 @@ static void converge(struct sim *sim)
 	u64 who;
 
 	why = not_converged(sim, &who);
-	if (!why && sim->rested) {
+	if (!why && !sim->rested)
+		took(sim, SIM_T_CAUGHT_UP);
+	if (!why && (sim->rested || !sim->plan.rest)) {
 		enter(sim, SIM_DONE, 0);
 	} else if (!why) {
-		took(sim, SIM_T_CAUGHT_UP);
 		sim->quiet_since = sim->now;
 		sim->quiet_view = who;
 		enter(sim, SIM_QUIET, sim->plan.settle);
@@ -371,6 +389,14 @@ static void converge(struct sim *sim)
 		snprintf(text, sizeof(text), "a replica %s", why);
 		stuck(sim, text, who);
 	}
+}
+
+/* No timer of a replica runs longer than this. */
+static bool rests(const struct sim *sim)
+{
+	const struct pbft_config *c = &sim->plan.cfg;
+
+	return sim->now > sim->quiet_since + c->t_max + 2 * c->t_base;
 }
 
 static void quiet(struct sim *sim)
@@ -388,9 +414,10 @@ static void quiet(struct sim *sim)
 		sim->quiet_view = top;
 		sim->quiet_since = sim->now;
 	}
-	if (sim->now > sim->quiet_since + 2 * sim->plan.cfg.t_max) {
+	if (rests(sim)) {
 		/* the view they rest in must work, too */
 		sim->rested = true;
+		sim->stats.rests++;
 		demand(sim, 1);
 	} else if (sim->now > sim->phase_end) {
 		stuck(sim, "views do not come to rest", sim->quiet_view);
@@ -446,6 +473,7 @@ void sim_run(struct sim *sim)
 	u32 i;
 
 	chaos_begin(sim);
+	turn_begin(sim);
 	byz_init(sim);
 	for (i = 0; i < sim->id.n; i++)
 		if (sim->nodes[i].byz)

@@ -129,6 +129,8 @@ static void options(const struct sim_options *opt, const char *mark, const char 
 		printf(" %shonest-clients", mark);
 	if (opt->short_run)
 		printf(" %squick", mark);
+	if (opt->twice)
+		printf(" %stwice", mark);
 	if (opt->clients)
 		printf(" %sclients%s%u", mark, is, opt->clients);
 	if (opt->ops)

@@ -11,9 +11,8 @@
 #define SIM_H
 
 #include "core.h"
+#include "durable.h"
 #include "frag.h"
-#include "gate.h"
-#include "journal.h"
 #include "session.h"
 #include "prng.h"
 
@@ -57,6 +56,7 @@ enum sim_event_type {
 	SIM_EV_CORRUPT,		/* a daemon's state changes by itself */
 	SIM_EV_REPAIR,		/* fault @arg of @end ends */
 	SIM_EV_BYZ,		/* a faulty replica or client acts unprovoked */
+	SIM_EV_TURN,		/* a liar is repaired, or another one takes its place */
 	SIM_EV_PHASE,		/* the run's own clock */
 };
 
@@ -124,6 +124,7 @@ struct sim_options {		/* from the command line */
 	bool byzantine;
 	bool byz_clients;
 	bool short_run;
+	bool twice;		/* see settle_twice() */
 	u64 without;		/* features left out: feature.c */
 	u64 until;		/* ms after which all heals; 0: by seed */
 	u32 ops, clients;	/* at most; 0: by seed */
@@ -131,7 +132,8 @@ struct sim_options {		/* from the command line */
 
 struct sim_plan {
 	struct pbft_config cfg;
-	u64 byz;		/* replicas that lie; never more than f */
+	u64 byz;		/* replicas that lie, or did lately; never more than f */
+	bool turns;		/* ... not always the same */
 	u32 no_traits;		/* ways of lying that are switched off */
 	u32 clients, byz_clients;
 	u32 window;		/* operations a client keeps outstanding */
@@ -153,6 +155,8 @@ struct sim_plan {
 	u64 corrupt_every;	/* ns between corruptions of a daemon's state; 0: none */
 	u64 chaos, chaos_every;	/* ns */
 	u64 settle;		/* ns after which, healed, all must be done */
+	bool rest;		/* wait until views rest, then serve once more */
+	bool twice;
 };
 
 void sim_plan(struct sim_plan *plan, u64 seed, const struct sim_options *opt);
@@ -265,12 +269,10 @@ struct sim_disk {
 	u8 *media, *cache, *dirty;	/* dirty: of each sector */
 	u32 dirty_from, dirty_to;	/* none but between these */
 	u32 size;
-	struct pbft_journal journal;
-	struct pbft_gate gate;
+	struct pbft_durable durable;
 	bool early;		/* a superblock was written before its frames were durable */
-	bool busy;		/* a sync is under way ... */
-	u64 upto;		/* ... for what was taken up to here */
-	u64 compacted;		/* what was said again ends here */
+	bool busy;		/* a sync is under way */
+	bool appending;
 	u64 synced;		/* the journal, when the power failed */
 	u64 top;		/* nothing was ever written from here on */
 	u64 group;		/* where the frames begin that were synced last */
@@ -318,6 +320,7 @@ struct sim_node {
 	struct sim_disk disk;
 	u32 memory;		/* how often it began without */
 	u64 silent;		/* byz: replicas it ignores just now */
+	u8 key_id;		/* generation of its keys */
 };
 
 void replica_start(struct sim_node *node, bool genesis);
@@ -364,6 +367,8 @@ struct sim_net {
 void net_send(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf);
 bool net_pass(struct sim *sim, u32 from, u32 to, u32 len, u64 *delay);
 void net_heal(struct sim *sim);
+/* Nothing that @from has sent comes back from the archive. */
+void net_forget(struct sim *sim, u32 from);
 void net_free(struct sim *sim);
 u32 net_index(u32 end);
 
@@ -387,6 +392,7 @@ struct sim_op {			/* history: one operation of a correct client */
 
 struct client_vote {
 	bool have, tentative;
+	u64 heard;
 	u8 status;
 	u64 view;
 	struct pbft_digest digest;
@@ -520,10 +526,13 @@ void ghost_free(struct ghost *g);
 void ghost_out(struct sim_node *node, const struct pbft_out *out);
 /* What any replica sends, as it really leaves it (liars included). */
 void ghost_sent(struct sim *sim, u32 from, u32 to, const void *msg, u32 len);
+/* Another one of plan.byz is faulty. */
+void ghost_turned(struct sim *sim);
 /* A message goes into a correct replica's core. */
 void ghost_hears(struct sim_node *node, const struct pbft_head *head);
 /* After every event on a correct replica. */
 void ghost_check(struct sim_node *node);
+void settle_twice(struct sim_node *node);
 void ghost_born(struct sim_node *node, bool remembers);
 /* A record is on disk which nobody had waited for. */
 void ghost_survived(struct sim_node *node, const struct pbft_record *rec);
@@ -583,7 +592,7 @@ struct sim_stats {
 	u64 memory;		/* most bytes one core held */
 	u64 memory_bound;
 	u64 state_transfers, recovered, nulls, resumed, compactions, old_images, reads, owed,
-		tentative, undone;
+		tentative, undone, repaired, turns, rests, early, lost;
 };
 
 struct sim {
@@ -593,7 +602,7 @@ struct sim {
 	u64 now;
 	struct sim_events events;
 	struct prng rng_net, rng_app, rng_client, rng_chaos, rng_byz, rng_aim, rng_disk,
-		rng_corrupt, rng_read;
+		rng_corrupt, rng_read, rng_turn;
 	struct sim_node *nodes;
 	struct sim_client *clients;
 	u32 client_count;
@@ -611,6 +620,11 @@ struct sim {
 	u64 rolled_back;	/* replicas whose disk went back, until they know */
 	u64 corrupt;		/* replicas whose daemon's state is not what it should be */
 	u64 crashed_ever;
+	u64 byz_ever;		/* replicas that lied at any time */
+	u32 turn_from;		/* was repaired, and its words may still count: id + 1; 0: none */
+	u64 turn_at;		/* ... since then */
+	bool turn_wanted;	/* another one is to be faulty */
+	u8 heard_keys[SIM_ENDS_MAX][PBFT_N_MAX];	/* newest generation of each sender */
 	bool healed;
 	bool rested;		/* views came to rest, and clients ask once more */
 	u64 hash;		/* of everything that happened */
@@ -643,6 +657,10 @@ void chaos_act(struct sim *sim);
 void chaos_corrupt(struct sim *sim);
 void chaos_repair(struct sim *sim, u32 end, u32 fault);
 void chaos_heal(struct sim *sim);
+
+/* turn.c */
+void turn_begin(struct sim *sim);
+void turn_act(struct sim *sim);
 
 /* aim.c: in the order of SIM_F_AT_* */
 enum sim_moment { SIM_AT_PREPARED, SIM_AT_COMMITTED, SIM_AT_STABLE, SIM_AT_NEW_VIEW };

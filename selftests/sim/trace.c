@@ -64,11 +64,12 @@ static void describe_view_change(const struct pbft_view_change *m, char *out, si
 {
 	const struct pbft_vc_c *c = (const void *)m->body;
 	const struct pbft_vc_pq *p = (const void *)(c + le32_to_cpu(m->c_count));
+	const struct pbft_vc_lost *lost;
 	u32 i, ps = le32_to_cpu(m->p_count), cs = le32_to_cpu(m->c_count);
 	int n;
 
-	if (sizeof(*m) + cs * sizeof(*c) + (u64)(ps + le32_to_cpu(m->q_count)) * sizeof(*p) !=
-	    le32_to_cpu(m->hdr.length)) {
+	if (sizeof(*m) + cs * sizeof(*c) + (u64)(ps + le32_to_cpu(m->q_count)) * sizeof(*p) +
+	    (u64)le32_to_cpu(m->lost_count) * sizeof(*lost) != le32_to_cpu(m->hdr.length)) {
 		snprintf(out, size, " malformed");
 		return;
 	}
@@ -81,6 +82,10 @@ static void describe_view_change(const struct pbft_view_change *m, char *out, si
 		n += snprintf(out + n, size - n, " %llu:%08x/%llu",
 			      llu(le64_to_cpu(p[i].seq)), short_digest(&p[i].digest),
 			      llu(le64_to_cpu(p[i].view)));
+	lost = (const void *)(p + ps + le32_to_cpu(m->q_count));
+	for (i = 0; i < le32_to_cpu(m->lost_count) && (size_t)n < size; i++)
+		n += snprintf(out + n, size - n, "%s %llu/%llu", i ? "" : " lost",
+			      llu(le64_to_cpu(lost[i].from)), llu(le64_to_cpu(lost[i].view)));
 }
 
 static void describe_new_view(const struct pbft_new_view *m, char *out, size_t size)
@@ -117,6 +122,7 @@ static void describe_body(const struct pbft_hdr *h, char *out, size_t size)
 			 le32_to_cpu(((const struct pbft_pre_prepare *)h)->count));
 		break;
 	case PBFT_PREPARE:
+	case PBFT_PREPARE_EARLY:
 	case PBFT_COMMIT:
 	case PBFT_FETCH:
 		snprintf(out, size, " %08x",

@@ -11,6 +11,31 @@ unit-client-src = selftests/unit/test-client.c selftests/unit/fake-cluster.c \
 	$(libpbft-client-src)
 unit-client-lib = $(libpbft-client-lib)
 
+progs += unit-text
+unit-text-src = selftests/unit/test-text.c $(libpbft-client-src)
+unit-text-lib = $(libpbft-client-lib)
+
+progs += unit-client-close
+unit-client-close-src = selftests/unit/test-client-close.c selftests/unit/fake-cluster.c \
+	$(libpbft-client-src)
+unit-client-close-lib = $(libpbft-client-lib)
+
+# With the library, as programs elsewhere are.
+progs += unit-library
+unit-library-src = selftests/unit/test-library.c
+unit-library-lib = $(libpbft-client-lib)
+$(B)/bin/unit-library: $(B)/lib/libpbft.a
+
+progs += unit-client-past
+unit-client-past-src = selftests/unit/test-client-past.c selftests/unit/fake-cluster.c \
+	$(libpbft-client-src)
+unit-client-past-lib = $(libpbft-client-lib) -Wl,--wrap=clock_gettime
+
+progs += unit-client-first
+unit-client-first-src = selftests/unit/test-client-first.c selftests/unit/fake-cluster.c \
+	$(libpbft-client-src)
+unit-client-first-lib = $(libpbft-client-lib) -Wl,--wrap=clock_gettime
+
 progs += unit-client-read
 unit-client-read-src = selftests/unit/test-client-read.c selftests/unit/fake-cluster.c \
 	$(libpbft-client-src)
@@ -32,6 +57,23 @@ unit-app-src = selftests/unit/test-app.c selftests/unit/kvstore.c userspace/pbft
 	$(pbftd-store-src) $(libpbft-client-src)
 unit-app-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
+progs += unit-service
+unit-service-src = selftests/unit/test-service.c selftests/unit/kvstore.c \
+	$(pbftd-store-src) $(libpbft-client-src)
+unit-service-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+
+progs += unit-service-limits
+unit-service-limits-src = selftests/unit/test-service-limits.c userspace/pbftd/service_syscalls.c
+
+progs += unit-service-differ
+unit-service-differ-src = selftests/unit/test-service-differ.c selftests/unit/kvstore.c \
+	$(pbftd-store-src) $(libpbft-client-src)
+unit-service-differ-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+
+progs += unit-service-trace
+unit-service-trace-src = selftests/unit/test-service-trace.c $(pbftd-store-src) $(libpbft-client-src)
+unit-service-trace-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+
 progs += unit-copies
 unit-copies-src = selftests/unit/test-copies.c selftests/unit/copies.c \
 	selftests/unit/kvstore.c \
@@ -42,6 +84,27 @@ unit-xfer-src = selftests/unit/test-xfer.c selftests/unit/xfer-net.c \
 	selftests/unit/kvstore.c \
 	$(pbftd-store-src) $(libpbft-client-src)
 unit-xfer-lib = $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=clock_gettime
+
+progs += unit-xfer-peers
+unit-xfer-peers-src = selftests/unit/test-xfer-peers.c selftests/unit/xfer-net.c \
+	selftests/unit/kvstore.c \
+	$(pbftd-store-src) $(libpbft-client-src)
+unit-xfer-peers-lib = $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=clock_gettime
+
+progs += unit-precheck
+unit-precheck-src = selftests/unit/test-precheck.c selftests/unit/kvstore.c \
+	$(pbftd-store-src) $(libpbft-client-src)
+unit-precheck-lib = $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=getppid
+
+progs += unit-room
+unit-room-src = selftests/unit/test-room.c $(pbftd-store-src) $(libpbft-client-src)
+unit-room-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+
+progs += unit-xfer-damage
+unit-xfer-damage-src = selftests/unit/test-xfer-damage.c selftests/unit/xfer-net.c \
+	selftests/unit/kvstore.c \
+	$(pbftd-store-src) $(libpbft-client-src)
+unit-xfer-damage-lib = $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 
 progs += unit-xfer-serve
 unit-xfer-serve-src = selftests/unit/test-xfer-serve.c selftests/unit/xfer-net.c \
@@ -113,7 +176,7 @@ unit-decide-lib = -lcrypto
 # For who links alloc.c.
 unit-alloc-wrap := -Wl,--wrap=malloc,--wrap=calloc
 
-progs += unit-journal unit-journal-io unit-journal-room
+progs += unit-journal unit-journal-io unit-journal-room unit-journal-use
 unit-journal-src = selftests/unit/test-journal.c selftests/unit/journals.c \
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-journal-lib = -lcrypto $(unit-alloc-wrap)
@@ -123,16 +186,19 @@ unit-journal-io-lib = -lcrypto $(unit-alloc-wrap)
 unit-journal-room-src = selftests/unit/test-journal-room.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-journal-room-lib = -lcrypto $(unit-alloc-wrap)
+unit-journal-use-src = selftests/unit/test-journal-use.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
+unit-journal-use-lib = -lcrypto $(unit-alloc-wrap)
 
 # All that test the core alone: for mutants and coverage, which ask for them by name.
 .PHONY: core-units
 core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \
-		unit-gate unit-guard unit-read unit-tentative unit-restore unit-recall unit-timers \
-		unit-journal unit-journal-io unit-journal-room
+		unit-gate unit-guard unit-words unit-answers unit-settings unit-read unit-tentative unit-restore unit-witness unit-timers unit-early \
+		unit-journal unit-journal-io unit-journal-room unit-journal-use
 
-progs += unit-core unit-core-views unit-core-memory unit-gate unit-guard unit-read unit-tentative \
-	unit-restore unit-recall unit-timers
+progs += unit-core unit-core-views unit-core-memory unit-gate unit-guard unit-words unit-answers unit-settings unit-read \
+	unit-tentative unit-restore unit-witness unit-timers unit-early
 unit-core-src = selftests/unit/test-core.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-core-lib = -lcrypto $(unit-alloc-wrap)
@@ -145,6 +211,15 @@ unit-core-memory-lib = -lcrypto $(unit-alloc-wrap)
 unit-guard-src = selftests/unit/test-guard.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-guard-lib = -lcrypto $(unit-alloc-wrap)
+unit-words-src = selftests/unit/test-words.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
+unit-words-lib = -lcrypto $(unit-alloc-wrap)
+unit-answers-src = selftests/unit/test-answers.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
+unit-answers-lib = -lcrypto $(unit-alloc-wrap)
+unit-settings-src = selftests/unit/test-settings.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
+unit-settings-lib = -lcrypto $(unit-alloc-wrap)
 unit-read-src = selftests/unit/test-read.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-read-lib = -lcrypto $(unit-alloc-wrap)
@@ -157,9 +232,12 @@ unit-gate-lib = -lcrypto $(unit-alloc-wrap)
 unit-restore-src = selftests/unit/test-restore.c selftests/unit/tapes.c \
 	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-restore-lib = -lcrypto $(unit-alloc-wrap)
-unit-recall-src = selftests/unit/test-recall.c selftests/unit/tapes.c \
+unit-witness-src = selftests/unit/test-witness.c selftests/unit/tapes.c \
 	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
-unit-recall-lib = -lcrypto $(unit-alloc-wrap)
+unit-witness-lib = -lcrypto $(unit-alloc-wrap)
 unit-timers-src = selftests/unit/test-timers.c selftests/unit/tapes.c \
 	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-timers-lib = -lcrypto $(unit-alloc-wrap)
+unit-early-src = selftests/unit/test-early.c selftests/unit/tapes.c \
+	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
+unit-early-lib = -lcrypto $(unit-alloc-wrap)

@@ -7,7 +7,7 @@
 #include "core-peers.h"
 
 static struct pbft_buf *last_vc[PEERS_N];
-bool peers_read_only;
+bool peers_read_only, peers_early;
 
 /* ---- life -------------------------------------------------------------------------- */
 
@@ -34,6 +34,7 @@ void peers_start(struct peers *p, bool genesis)
 	p->cfg.clients_max = 2;
 	p->cfg.genesis = genesis;
 	p->cfg.read_only = peers_read_only;
+	p->cfg.early = peers_early;
 	p->cfg.pipeline = 1;
 	p->id = (struct pbft_wire_id){ 5, 1, PEERS_N };
 	p->now = 1000 * PEERS_MS;
@@ -72,6 +73,8 @@ static void note_reply(struct peers *p, const struct pbft_hdr *h)
 
 static void note(struct peers *p, const struct pbft_out *out)
 {
+	struct pbft_batch_req req;
+
 	p->out[out->type]++;
 	switch (out->type) {
 	case PBFT_OUT_READ:
@@ -98,6 +101,10 @@ static void note(struct peers *p, const struct pbft_out *out)
 	case PBFT_OUT_TENTATIVE:
 		p->applied = out->head;
 		p->applied_count = pbft_batch_count(out->batch);
+		if (p->applied_count) {
+			pbft_batch_req(out->batch, 0, &req);
+			p->applied_flags = req.flags;
+		}
 		break;
 	case PBFT_OUT_SNAPSHOT:
 		p->snapshot = out->head.seq;
@@ -139,6 +146,7 @@ static struct pbft_buf *build(struct peers *p, u8 type, u32 from, u64 view, u64 
 	buf->len = whole + auth;
 	memset(buf->data, 0, buf->len);
 	pbft_wire_header((void *)buf->data, &p->id, type, whole, from, view, seq);
+	((struct pbft_hdr *)buf->data)->key_id = p->key_id;
 	memcpy(buf->data + sizeof(struct pbft_hdr), body, len);
 	return buf;
 }
@@ -157,7 +165,8 @@ static void deliver(struct peers *p, struct pbft_buf *buf, bool authentic)
 	memset(&v, authentic ? 0xff : 0, sizeof(v));
 	if (pbft_wire_check(&p->id, buf->data, buf->len, &pkt.head) != PBFT_OK)
 		die("a message of the test's is refused");
-	alloc_fail(pkt.head.type == p->fail_type ? p->fail_nth : 0);
+	alloc_fail_often(pkt.head.type == p->fail_type ? p->fail_nth : 0,
+			 p->fail_all ? U32_MAX : 1);
 	pbft_step(p->core, p->now, &pkt, &v);
 	alloc_fail(0);
 	pbft_buf_put(buf);
@@ -198,6 +207,7 @@ static void ask(struct peers *p, u8 type, u32 client, u64 t, u32 op_len, u8 repl
 
 	request_body(m, p->session ?: 1, op_len);
 	m->replier = replier;
+	m->flags = type == PBFT_REQUEST ? p->flags : 0;
 	peers_send(p, type, client, 0, t, &m->session,
 		   sizeof(*m) - sizeof(m->hdr) + op_len);
 	free(m);
@@ -372,7 +382,8 @@ static struct pbft_buf *build_vc(struct peers *p, u32 from, u64 view,
 {
 	u32 np = vc->p ? 1 : 0, nq = !!vc->q[0] + !!vc->q[1], i;
 	u32 size = sizeof(struct pbft_view_change) + sizeof(struct pbft_vc_c) +
-		   (np + nq) * sizeof(struct pbft_vc_pq);
+		   (np + nq) * sizeof(struct pbft_vc_pq) +
+		   !!vc->lost_from * sizeof(struct pbft_vc_lost);
 	struct pbft_view_change *m = calloc(1, size);
 	struct pbft_vc_c *cs = (void *)m->body;
 	struct pbft_vc_pq *e = (void *)&cs[1];
@@ -390,6 +401,13 @@ static struct pbft_buf *build_vc(struct peers *p, u32 from, u64 view,
 		e->seq = cpu_to_le64(vc->seq);
 		e->view = cpu_to_le64(is_p ? vc->p_view : vc->q_view[i - np]);
 		e->digest = is_p ? *vc->p : *vc->q[i - np];
+	}
+	if (vc->lost_from) {
+		struct pbft_vc_lost *lost = (void *)e;
+
+		m->lost_count = cpu_to_le32(1);
+		lost->from = cpu_to_le64(vc->lost_from);
+		lost->view = cpu_to_le64(vc->lost_view);
 	}
 	buf = build(p, PBFT_VIEW_CHANGE, from, view, 0, (u8 *)m + sizeof(m->hdr),
 		    size - sizeof(m->hdr));

@@ -20,16 +20,20 @@ struct peers {
 	bool keep;		/* leave the outbox as it is */
 	bool repeat_v;		/* NEW-VIEWs name one VIEW-CHANGE twice */
 	u64 session;		/* of the clients' requests; 0: 1 */
+	u8 key_id;		/* generation of all senders' keys */
+	u8 flags;		/* of REQUESTs */
 	bool foreign;		/* RELAYs carry what is not authentic here */
 	u8 fail_type;		/* such messages find no memory ... */
 	u32 fail_nth;		/* ... at this allocation; 1 if nothing is said */
+	bool fail_all;		/* ... and at those that follow */
 
 	/* what came out, since peers_forget() */
 	u32 out[PBFT_OUT_UNDO + 1];	/* by type */
 	u32 sent[PBFT_TYPE_MAX + 1];
-	u32 event[PBFT_EV_STOPPED + 1];
+	u32 event[PBFT_EV_MAX];
 	struct pbft_log_head applied;	/* the last one */
 	u32 applied_count;		/* its requests */
+	u8 applied_flags;		/* of its first request */
 	u64 snapshot, fetch;
 	u32 vc_q;			/* entries of Q in our last VIEW-CHANGE */
 	bool vc_valid;			/* ... and would others take it? */
@@ -45,6 +49,8 @@ struct pbft_digest peers_digest(char name);
 
 /* Have the next core answer READs. */
 extern bool peers_read_only;
+/* Have its votes leave before they are on record. */
+extern bool peers_early;
 
 /* n = 4, k = 2, l = 4, replica 0; a client, an application bound if @genesis. */
 void peers_start(struct peers *p, bool genesis);
@@ -105,6 +111,7 @@ struct peers_vc {
 	u64 p_view;
 	const struct pbft_digest *q[2];	/* falling views */
 	u64 q_view[2];
+	u64 lost_from, lost_view;	/* 0: no vote is lost */
 };
 
 /* From the others 1 to 3, all authentic, each acknowledged by the rest. */

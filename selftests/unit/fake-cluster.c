@@ -282,6 +282,12 @@ static void take_request(struct fake *fk, u32 replica,
 	r->to_all += req->replier == PBFT_REPLIER_ALL;
 	if (fk->only_primary && r->view % FAKE_N != replica)
 		return;
+	if (le64_to_cpu(req->session) < fk->session && (fk->stale_older || fk->refuse_older)) {
+		/* replies go to where the newest HELLO came from */
+		if (!fk->refuse_older)
+			reply_all(fk, req, PBFT_ST_STALE);
+		return;
+	}
 	if (le64_to_cpu(req->session) != fk->session) {
 		fk->session = le64_to_cpu(req->session);
 		fk->next = 1;
@@ -341,6 +347,9 @@ static void take_hello(struct fake *fk, u32 replica, const struct pbft_hello *m,
 	u8 msg[sizeof(ack) + PBFT_MAC_LEN] __aligned(8);
 	struct fake_replica *r = &fk->r[replica];
 
+	bool replaced = r->way & FAKE_REPLACED ||
+			(fk->refuse_older && le64_to_cpu(m->session) < fk->session);
+
 	if (!pbft_mac_ok(&r->rx, m, head->len, (const u8 *)m + head->len)) {
 		r->malformed++;
 		return;
@@ -353,10 +362,11 @@ static void take_hello(struct fake *fk, u32 replica, const struct pbft_hello *m,
 	r->client = *from;
 	r->client_len = from_len;
 	r->hello_seq = head->seq;
+	r->greeted = le64_to_cpu(m->session);
 	if (r->way & FAKE_SILENT)
 		return;
 	pbft_wire_header(&ack.hdr, &fk->wire, PBFT_HELLO_ACK, sizeof(ack), replica,
-			 r->view, r->way & FAKE_REPLACED ? PBFT_HELLO_REPLACED : head->seq);
+			 r->view, replaced ? PBFT_HELLO_REPLACED : head->seq);
 	ack.session = m->session;
 	memcpy(msg, &ack, sizeof(ack));
 	send_message(fk, replica, msg, sizeof(ack));

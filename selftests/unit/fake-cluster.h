@@ -34,7 +34,7 @@ struct fake_replica {
 	struct pbft_reasm reasm;
 	struct sockaddr_storage client;
 	socklen_t client_len;
-	u64 hello_seq;
+	u64 hello_seq, greeted;	/* the last HELLO: its number, and the session in it */
 
 	/* the script */
 	unsigned int way;	/* enum fake_way */
@@ -70,6 +70,8 @@ struct fake {
 	bool say_out_of_order;	/* instead of waiting for what is missing */
 	bool reverse;		/* replies leave in reverse order */
 	bool only_primary;	/* backups ignore requests */
+	bool refuse_older;	/* HELLOs of a session older than the newest */
+	bool stale_older;	/* ... and its REQUESTs */
 	bool long_reads;	/* what a READ finds comes from its replier only */
 	u32 result_len;		/* of results; 0: "r:" and the operation */
 	u8 status;

@@ -6,7 +6,7 @@
 
 /* ---- tapes ------------------------------------------------------------------------- */
 
-static void tape_add(struct peers *p, struct tape *t, const struct pbft_out *out)
+void tape_add(struct peers *p, struct tape *t, const struct pbft_out *out)
 {
 	u32 size = pbft_record_size(&p->id, out);
 	void *data = malloc(size);

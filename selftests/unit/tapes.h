@@ -12,6 +12,7 @@ struct tape {
 	u32 count;
 };
 
+void tape_add(struct peers *p, struct tape *t, const struct pbft_out *out);	/* a PERSIST */
 /* What the core has said by now. */
 void tape_run(struct peers *p, struct tape *t);
 /* ... is not looked at. */

@@ -136,6 +136,9 @@ static void test_replier(void)
 
 static void test_disagree(void)
 {
+	u64 end = now_ns() + PATIENCE;
+	struct op op = { 0 };
+
 	start(true);
 	says(2, 'b', 10, 3);
 	says(3, 'b', 10, 3);
@@ -145,7 +148,12 @@ static void test_disagree(void)
 	start(true);
 	fk.r[2].way = FAKE_SILENT;
 	fk.r[3].way = FAKE_SILENT;
-	ok(do_read() == 'o' || fk.executed, "two are silent: ordered after a while");
+	pbft_client_read(client, "k", 1, 0, op_done, &op);
+	while (!fk.executed && now_ns() < end) {
+		pbft_client_poll(client, 0);
+		fake_serve(&fk);
+	}
+	ok(fk.executed && !op.calls, "two are silent: ordered after a while");
 	finish();
 
 	start(true);

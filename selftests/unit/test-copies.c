@@ -462,7 +462,7 @@ static void test_full(void)
 {
 	struct pbft_store_opts opts = {
 		.cluster = TEST_CLUSTER, .epoch = 1, .sync = PBFT_SYNC_ALWAYS,
-		.map_size = 1 << 20,
+		.space = 1 << 20,
 	};
 	char err[PBFT_ERR_MAX] = "";
 	bool right = true;
@@ -474,14 +474,14 @@ static void test_full(void)
 		struct pbft_store *st;
 
 		opts.dir = test_path("full");
-		opts.map_size += 256 << 10;
+		opts.space += 256 << 10;
 		if (pbft_store_open(&st, &opts, err, sizeof(err))) {
-			right = strstr(err, "full at");
+			right = strstr(err, "no room in");
 			continue;
 		}
 		right = !st->lost[0] && all_right(st);
 		if (right && !go(st, 10 * K, 1)) {
-			right = strstr(st->err, "full at");
+			right = strstr(st->err, "no room in");
 			full++;
 		}
 		at = st->head.seq;

@@ -20,7 +20,9 @@ static void test_no_new_view(void)
 	ok(!p.sent[PBFT_NEW_VIEW] && peers_status(&p).pending,
 	   "a view of ours, but no memory for its NEW-VIEW");
 	p.fail_type = 0;
-	peers_view_changes(&p, 4, all);
+	p.now += p.cfg.t_status;
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
 	ok(p.sent[PBFT_NEW_VIEW] == 1 && !peers_status(&p).pending,
 	   "when there is, it begins");
 	peers_stop(&p);

@@ -240,6 +240,13 @@ static void test_unvouched(void)
 	   "a NEW-VIEW with a batch that nobody but its primary vouches for");
 	peers_batch(&p, PBFT_BATCH, 3, 0, &b, false);
 	ok(!p.sent[PBFT_PREPARE], "is not voted for, if its requests may be invented");
+	peers_request(&p, PEERS_CLIENT, 1, 8);
+	ok(p.sent[PBFT_PREPARE] == 1, "but is when their client sends them here, too");
+	peers_forget(&p);
+	p.now += 2 * p.cfg.t_resend;
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
+	ok(!p.sent[PBFT_FETCH], "then no other copy is asked for");
 	peers_stop(&p);
 }
 
@@ -288,6 +295,7 @@ static void test_no_promise(void)
 
 	peers_start(&p, true);
 	p.fail_type = PBFT_VIEW_CHANGE;
+	p.fail_all = true;
 	peers_view_changes(&p, 1, all);
 	p.fail_type = 0;
 	ok(peers_status(&p).view == 1 && !p.sent[PBFT_VIEW_CHANGE],
@@ -306,9 +314,9 @@ static void test_no_promise(void)
 static bool late(u8 type, u64 view, u64 seq)
 {
 	struct pbft_head head = { .type = type, .view = view, .seq = seq, .sender = 3 };
-	struct pbft_settled at;
+	struct pbft_vote_marks at;
 
-	pbft_settled_get(p.core, &at);
+	pbft_vote_marks_get(p.core, &at);
 	return pbft_vote_late(&at, &head);
 }
 

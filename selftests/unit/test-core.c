@@ -503,6 +503,25 @@ static void test_fetch_budget(void)
 	peers_stop(&p);
 }
 
+/* A client can send one request with other flags to some: one digest, so one answer. */
+static void test_flags(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+
+	peers_start(&p, true);
+	peers_enter(&p, 1, 0, 0);
+	b.op_len = 2000;
+	b.ref = true;
+	p.flags = 1;
+	peers_request(&p, PEERS_CLIENT, 1, b.op_len);
+	p.flags = 0;
+	p.applied_flags = 0xff;
+	peers_commit(&p, 1, &b);
+	ok(p.applied.seq == 1 && !p.applied_flags,
+	   "a request's flags are ignored, and no application is told of them");
+	peers_stop(&p);
+}
+
 /* The body of what is committed goes before one that is only proposed. */
 static void test_want(void)
 {
@@ -648,6 +667,7 @@ int main(void)
 	test_repeated_request();
 	test_too_large();
 	test_fetch_budget();
+	test_flags();
 	test_want();
 	test_reasm();
 	test_no_journal();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * pbftctl with a kernel that is made up here: what is left of a journal when the kernel
- * refuses to use it, and what ends a wait.
+ * refuses to use it, what ends a wait, and what a change would come to.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -34,6 +34,7 @@ static struct {
 	bool keeps;
 	u32 gets;		/* so often GET says that a recovery is running, then this */
 	u32 state, recovery;
+	const char *conf;	/* the cluster file of the instance */
 } kernel;
 
 int pbft_nl_open(struct pbft_nl **nl, char *err, size_t errlen)
@@ -86,12 +87,15 @@ int pbft_nl_get(struct pbft_nl *nl, const char *name, struct pbft_nl_instance **
 	kernel.gets -= runs;
 	in->st.state = runs ? PBFT_STATE_UP : kernel.state;
 	in->st.recovery.state = runs ? PBFT_RECOVERY_RUNNING : kernel.recovery;
+	if (kernel.conf && pbft_cluster_load(&in->cluster, kernel.conf, said, sizeof(said)))
+		abort();
 	*out = in;
 	return 0;
 }
 
 void pbft_nl_instance_free(struct pbft_nl_instance *list)
 {
+	pbft_cluster_free(&list->cluster);
 	free(list);
 }
 
@@ -212,6 +216,91 @@ static void test_recover(void)
 	ok(ctl(RUN("recover", "x", "--wait", "--timeout", "10ms")) == 3, "or with the time");
 }
 
+/* As in `pbftctl monitor | head -n 1`, when no event comes any more. */
+static void test_reader_gone(void)
+{
+	const char *const *argv = RUN("monitor");
+	int fd[2], status;
+	char c = 0;
+	pid_t pid;
+
+	if (pipe(fd))
+		abort();
+	pid = fork();
+	if (!pid) {
+		alarm(20);
+		close(fd[0]);
+		dup2(fd[1], STDOUT_FILENO);
+		close(fd[1]);
+		exit(__real_main(2, (char **)argv));
+	}
+	close(fd[1]);
+	while (c != '\n' && read(fd[0], &c, 1) == 1)
+		;
+	close(fd[0]);
+	waitpid(pid, &status, 0);
+	ok(c == '\n' && WIFEXITED(status) && !WEXITSTATUS(status), "monitor ends when its reader is gone");
+}
+
+/* The cluster file with another value of @key, or an @old text in place of another. */
+static const char *changed(const char *conf, const char *old, const char *new)
+{
+	static char path[64];
+	char line[300], *at;
+	FILE *in = fopen(conf, "r"), *out;
+
+	snprintf(path, sizeof(path), "%s/new.conf", dir);
+	out = fopen(path, "w");
+	while (in && out && fgets(line, sizeof(line), in)) {
+		at = strstr(line, old);
+		if (at)
+			fprintf(out, "%.*s%s%s", (int)(at - line), line, new, at + strlen(old));
+		else
+			fputs(line, out);
+	}
+	fclose(in);
+	fclose(out);
+	return path;
+}
+
+static void test_dry_run(void)
+{
+	static const char *const refused[][3] = {
+		{ "CheckpointInterval=8", "CheckpointInterval=16", "the checkpoint interval" },
+		{ "Epoch=2", "Epoch=3", "replica 0: its keys" },
+		{ "10.0.0.1:7000", "10.0.0.9:7000", "our own endpoint" },
+	};
+	char *conf = strdup(path_of("a.conf")), *keys = strdup(path_of("keys")), want[100];
+	u32 i;
+
+	ctl(RUN("genconf", "--replica", "0=10.0.0.1:7000,1=10.0.0.2:7000,2=10.0.0.3:7000,3=10.0.0.4:7000",
+		"--set", "CheckpointInterval=8", "--set", "Window=32", "--set", "Epoch=2", "--keys", keys,
+		"-o", conf));
+	kernel.conf = conf;
+	kernel.state = PBFT_STATE_UP;
+	kernel.gets = 0;
+	for (i = 0; i < ARRAY_SIZE(refused); i++) {
+		snprintf(want, sizeof(want), "%s cannot change while up: bring it down first", refused[i][2]);
+		ok(ctl(RUN("syncconf", "x", changed(conf, refused[i][0], refused[i][1]), "--dry-run")) == 1 &&
+		   strstr(said, want), "%s: refused, also when only tried", refused[i][1]);
+	}
+	ok(!ctl(RUN("syncconf", "x", changed(conf, "10.0.0.2:7000", "10.0.0.9:7000"), "--dry-run")) &&
+	   !strcmp(said, "~ replica 1\n"), "another's endpoint may change");
+	kernel.state = PBFT_STATE_DOWN;
+	ok(!ctl(RUN("syncconf", "x", changed(conf, "Epoch=2", "Epoch=3"), "--dry-run")),
+	   "while it is down anything may");
+	kernel.conf = NULL;
+	unlink(path_of("new.conf"));
+	unlink(conf);
+	for (i = 0; i < 4; i++) {
+		snprintf(want, sizeof(want), "%s/replica-%u.key", keys, i);
+		unlink(want);
+	}
+	rmdir(keys);
+	free(conf);
+	free(keys);
+}
+
 int __wrap_main(int argc, char **argv)
 {
 	if (!mkdtemp(dir)) {
@@ -220,6 +309,8 @@ int __wrap_main(int argc, char **argv)
 	}
 	test_up();
 	test_recover();
+	test_reader_gone();
+	test_dry_run();
 	unlink(path_of("said"));
 	rmdir(dir);
 	return done_testing();

@@ -447,6 +447,26 @@ static void test_h(void)
 	   "f claims prove nothing, one more the lowest of them");
 }
 
+static bool not_here(void *arg, u64 seq, const struct pbft_digest *d, bool vouched)
+{
+	++*(u32 *)arg;
+	return false;
+}
+
+/* 64 replicas would take a core's whole time, for as long as a batch is missing. */
+static void test_judged_once(void)
+{
+	struct pbft_vcset s = set_of(64, 21);
+	struct pbft_digest d;
+	u32 i, judged = 0;
+
+	for (i = 0; i < s.n; i++)
+		put(&s, VC(i, 3, 0, C0, { 'P', 1, 2, 'A' }, { 'Q', 1, 2, 'A' }));
+	ok(pbft_decide(&s, 1, not_here, &judged, &d) == PBFT_UNDECIDED && judged == 1,
+	   "what all members claim is judged once, not %u times", s.n);
+	empty(&s);
+}
+
 int main(void)
 {
 	test_valid();
@@ -455,6 +475,7 @@ int main(void)
 	test_null();
 	test_churn();
 	test_random();
+	test_judged_once();
 	test_h();
 	return done_testing();
 }

@@ -33,6 +33,7 @@ struct node {
 	struct pbft_log_head head;
 	struct pbft_digest state;	/* hash over all executed, in order */
 	u64 ops;
+	u64 first_time;			/* agreed time of the first batch with requests */
 	bool forgot;			/* when it started, and has not recovered */
 };
 
@@ -67,6 +68,8 @@ static void apply(void *arg, const struct pbft_log_head *head,
 		results[i].len = sizeof(kept[i]);
 		n->ops++;
 	}
+	if (count && !n->first_time)
+		n->first_time = head->time;
 	n->head = *head;
 	if (pbft_replica_executed(n->r, head->seq, results, count))
 		diag("replica %u refuses results of %llu", n->id,
@@ -299,6 +302,8 @@ static void test_crash_of_all(void)
 
 	ok(make(PBFT_JOURNAL_SYNC), "four replicas with journals start");
 	ok(load(500), "500 operations");
+	ok(clock_ns(CLOCK_REALTIME) - nodes[0].first_time < 300000 * MS,
+	   "the time of the first one is the time of day");
 	view = status(1).view;
 	before = journal(0).stats.records;
 	ok(before > journal(0).stats.syncs, "%llu records took %llu flushes",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The gate: nothing overtakes a PERSIST that is not durable, what is lost for
+ * The gate: nothing passes before the PERSISTs that it says it needs, what is lost for
  * lack of room are SENDs only, and what waits for an application that is gone
  * does not reach the next one.
  */
@@ -13,12 +13,14 @@
 
 static struct peers p;
 static struct pbft_gate g;
+static u64 persists;	/* that were put */
 
 static void start(void)
 {
 	peers_start(&p, true);
 	if (pbft_gate_init(&g, p.core))
 		abort();
+	persists = 0;
 }
 
 static void stop(void)
@@ -32,6 +34,8 @@ static bool put_long(u8 type, u64 view, u32 len, bool again)
 {
 	struct pbft_out out = { .type = type, .view = view, .again = again };
 
+	persists += type == PBFT_OUT_PERSIST;
+	out.after = persists;
 	if (type != PBFT_OUT_EVENT) {
 		out.buf = pbft_buf_alloc(len);
 		out.buf->len = len;
@@ -91,6 +95,47 @@ static void test_order(void)
 	pbft_gate_durable(&g, upto - 3);
 	ok(next() == 5 && next() == 6 && !next() && pbft_gate_empty(&g),
 	   "durable once, durable for ever: all is through");
+	stop();
+}
+
+/* An output that needs the first @after PERSISTs: is it held? If so it is put. */
+static bool holds(u8 type, u64 view, u32 client, u64 after)
+{
+	struct pbft_out out = { .type = type, .view = view, .client = client, .after = after };
+
+	if (pbft_gate_passes(&g, &out))
+		return false;
+	if (type == PBFT_OUT_SEND)
+		out.buf = pbft_buf_alloc(8);
+	pbft_gate_put(&g, &out);
+	return true;
+}
+
+/* What needs less than all that is on its way does not wait for all. */
+static void test_after(void)
+{
+	u64 upto;
+
+	start();
+	put(PBFT_OUT_PERSIST, 1);
+	take(8, &upto);
+	put(PBFT_OUT_PERSIST, 2);
+	ok(!holds(PBFT_OUT_SEND, 3, 0, 0) && !holds(PBFT_OUT_APPLY, 3, 0, 0),
+	   "what needs no record passes at once");
+	ok(holds(PBFT_OUT_SEND, 3, 0, 1) && holds(PBFT_OUT_EVENT, 4, 7, 2) &&
+	   holds(PBFT_OUT_APPLY, 5, 0, 1), "what needs one waits");
+	ok(holds(PBFT_OUT_APPLY, 6, 0, 0) && !holds(PBFT_OUT_SEND, 7, 100, 0),
+	   "an application's waits for those before it, a client's message does not");
+	holds(PBFT_OUT_SEND, 7, 100, 1);
+	holds(PBFT_OUT_APPLY, 8, 0, 2);
+	ok(!next(), "nothing passes before the first is durable");
+	pbft_gate_durable(&g, upto);
+	ok(next() == 1 && next() == 5 && next() == 6 && next() == 7 && !next(),
+	   "then the application and the client get what is theirs, and replicas wait their turn");
+	take(8, &upto);
+	pbft_gate_durable(&g, upto);
+	ok(next() == 2 && next() == 3 && next() == 4 && next() == 8 && !next() &&
+	   pbft_gate_empty(&g), "the rest follows in its order");
 	stop();
 }
 
@@ -240,6 +285,7 @@ static void test_memory(void)
 int main(void)
 {
 	test_order();
+	test_after();
 	test_room();
 	test_bytes();
 	test_unbind();

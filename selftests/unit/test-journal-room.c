@@ -2,7 +2,8 @@
 /*
  * The smallest journal that is allowed, at its worst: one faulty primary after the other
  * fills the window with the largest batches there are, no two alike, and the disk is so
- * slow that it is only written to when nothing else will do. It is never full.
+ * slow that it is only written to when nothing else will do. It is never full, not even if
+ * the power fails whenever everything is said again.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@
 #include "tap.h"
 
 #define VIEWS	60
+#define CRASH	-EINTR	/* the power fails: not a failure of the journal */
 
 static struct peers p;
 static struct pbft_gate gate;
@@ -19,6 +21,7 @@ static struct pbft_journal journal;
 static u8 *medium;
 static u64 need;
 static int failed;
+static u64 last_view;
 
 static int m_read(void *arg, u64 off, void *buf, u32 len)
 {
@@ -54,9 +57,15 @@ static void drain(void)
 }
 
 static bool again;
+/* The power fails in this compaction, after so many of its records, or when all are there. */
+static u32 crash_in, crash_after;
 
 static int append(struct pbft_out *out)
 {
+	if (journal.mark && crash_in == 1 && crash_after && !--crash_after) {
+		pbft_out_release(out);
+		return pbft_journal_sync(&journal) ?: CRASH;
+	}
 	int err = again && out->again ? pbft_journal_mark(&journal) : 0;
 
 	again &= !out->again;
@@ -72,9 +81,18 @@ static void write_all(void)
 
 	while (!failed && pbft_gate_take(&gate, &out, 1, &upto))
 		failed = append(&out);
+	if (!failed && journal.mark && crash_in && !--crash_in)
+		failed = pbft_journal_sync(&journal) ?: CRASH;
 	if (!failed)
 		failed = journal.mark ? pbft_journal_reclaim(&journal) : pbft_journal_sync(&journal);
 	pbft_gate_durable(&gate, upto);
+	drain();
+}
+
+static void say_again(void)
+{
+	again = true;
+	pbft_persist_all(p.core);
 	drain();
 }
 
@@ -84,11 +102,8 @@ static void input_fits(void)
 	drain();
 	while (!failed && !pbft_gate_open(&gate)) {
 		write_all();
-		if (!pbft_journal_wants_compaction(&journal))
-			continue;
-		again = true;
-		pbft_persist_all(p.core);
-		drain();
+		if (pbft_journal_wants_compaction(&journal))
+			say_again();
 	}
 }
 
@@ -147,7 +162,93 @@ static bool comes_back(void)
 	      pbft_journal_replay(&journal, tell, p.core, &why);
 	if (err)
 		diag("%d: %s", err, why);
-	return !err && peers_status(&p).view == VIEWS - 1;
+	return !err && peers_status(&p).view == last_view;
+}
+
+/* As every shell begins: read the journal, go on, and compact it when it is half full. */
+static int goes_on(void)
+{
+	bool back;
+
+	pbft_gate_exit(&gate);
+	back = comes_back();
+	if (!back || pbft_gate_init(&gate, p.core))
+		return -EBADMSG;
+	pbft_restored(p.core, p.now);
+	failed = 0;
+	again = false;
+	drain();
+	if (pbft_journal_wants_compaction(&journal)) {
+		say_again();
+		write_all();
+	}
+	return failed;
+}
+
+/* @records: 0: the power fails when the copy is whole, and before the superblock says so. */
+static void test_crashes(u32 records)
+{
+	int err, times;
+	u64 view;
+
+	begin();
+	crash_in = 3;
+	for (view = 1; !failed; view++) {
+		if (crash_in == 1)
+			crash_after = records;
+		if (view % PEERS_N)
+			fill_window(view);
+		last_view = view;
+	}
+	ok(failed == CRASH, "the power fails while everything is said again");
+	for (times = 0, err = CRASH; err == CRASH && times < 5; times++) {
+		crash_in = 1;
+		crash_after = records;
+		err = goes_on();
+	}
+	crash_in = 0;
+	err = goes_on();
+	ok(!err, "again and again, %s: in the end there is room for it: %d",
+	   records ? "half way" : "at the end", err);
+	ok(!goes_on(), "and so there is the next time");
+	pbft_gate_exit(&gate);
+	pbft_journal_close(&journal);
+	peers_stop(&p);
+	free(medium);
+}
+
+/* So many records, each in a frame of its own. Return: the first error. */
+static int say(struct pbft_journal *j, u32 count, bool before)
+{
+	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = PBFT_REC_REMEMBERS,
+				.again = before };
+	int err = 0;
+
+	while (!err && count--)
+		err = pbft_journal_append(j, &out) ?: pbft_journal_flush(j);
+	return err;
+}
+
+/* The second copy has filled the ring: what is new finds room, for the old records go first. */
+static void test_old_go_first(void)
+{
+	static const u8 nonce[PBFT_JOURNAL_NONCE] = { 2 };
+	const u32 blocks = 64;
+	struct pbft_journal j;
+	const char *why;
+	u64 size = (blocks + 2) * PBFT_JOURNAL_BLOCK;
+	int err;
+
+	medium = calloc(1, size);
+	if (!medium || pbft_journal_open(&j, &p.id, 0, &io, size, 0, nonce, &why))
+		abort();
+	err = say(&j, 40, false) ?: pbft_journal_mark(&j) ?: say(&j, 20, true);
+	ok(!err && j.end - j.start == 60ull * PBFT_JOURNAL_BLOCK && !j.stats.compactions,
+	   "everything is said again, and the ring is nearly full");
+	err = say(&j, 20, false);
+	ok(!err && j.stats.compactions == 1, "what is new has room: %d", err);
+	pbft_journal_close(&j);
+	free(medium);
 }
 
 int main(void)
@@ -159,6 +260,7 @@ int main(void)
 	for (view = 1; !failed && view < VIEWS; view++)
 		if (view % PEERS_N)
 			fill_window(view);
+	last_view = VIEWS - 1;
 	write_all();
 	ok(!failed, "%llu windows of the largest batches go through a journal of %llu bytes: %d",
 	   (unsigned long long)(journal.stats.bytes / window), (unsigned long long)need, failed);
@@ -171,5 +273,8 @@ int main(void)
 	pbft_journal_close(&journal);
 	peers_stop(&p);
 	free(medium);
+	test_crashes(0);
+	test_crashes(60);
+	test_old_go_first();
 	return done_testing();
 }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "kvstore.h"
@@ -225,6 +226,74 @@ static void test_determinism(void)
 	pbft_store_close(c);
 }
 
+/* ---- several operations of a client in a batch ------------------------------------- */
+
+/* Where the clients are, so that most requests are due and some are not. */
+struct clients {
+	u64 session[4], next[4];
+};
+
+static u32 pick(u32 n)
+{
+	return rand() % n;
+}
+
+static void random_request(struct clients *c, struct pbft_store_req *req, u8 op[64])
+{
+	const u32 who = pick(4), key = pick(50);
+
+	if (!pick(12)) {
+		c->session[who]++;
+		c->next[who] = 1;
+	}
+	*req = (struct pbft_store_req){ 100 + who, c->session[who], c->next[who], op, 0 };
+	if (!pick(8))
+		req->t = req->t > 5 ? req->t - pick(5) : req->t + 1;
+	else if (!pick(12))
+		req->session--;
+	else
+		c->next[who]++;
+	req->op_len = pick(3) ? pbft_kv_put(op, 64, &key, 4, &req->t, 8) :
+				pbft_kv_delete(op, 64, &key, 4);
+}
+
+static void test_one_by_one(void)
+{
+	struct pbft_store *whole = test_store("whole", 0), *single = test_store("single", 1);
+	struct clients c = { { 1, 1, 1, 1 }, { 1, 1, 1, 1 } };
+	struct pbft_store_results all = { 0 }, each = { 0 };
+	struct pbft_store_req reqs[PBFT_BATCH_MAX];
+	static u8 ops[PBFT_BATCH_MAX][64];
+	const u32 seed = time(NULL);
+	struct pbft_digest a, b;
+	bool same = true;
+	u32 i, n, round;
+
+	srand(seed);
+	for (round = 0; same && round < 100; round++) {
+		struct pbft_log_head head = { .seq = whole->head.seq + 1 };
+
+		n = pick(PBFT_BATCH_MAX + 1);
+		for (i = 0; i < n; i++)
+			random_request(&c, &reqs[i], ops[i]);
+		all.len = all.count = each.len = each.count = 0;
+		same = !pbft_store_apply(whole, &head, reqs, n, &all);
+		for (i = 0; same && i < n; i++) {
+			head.seq = single->head.seq + 1;
+			same = !pbft_store_apply(single, &head, &reqs[i], 1, &each) &&
+			       each.r[i].status == all.r[i].status && each.r[i].len == all.r[i].len;
+		}
+		same = same && all.len == each.len && (!all.len || !memcmp(all.buf, each.buf, all.len));
+	}
+	ok(same && !pbft_store_checkpoint(whole, &a) && !pbft_store_checkpoint(single, &b) &&
+	   pbft_digest_eq(&a, &b),
+	   "a batch does what its requests do one by one (seed %u)", seed);
+	pbft_store_results_free(&all);
+	pbft_store_results_free(&each);
+	pbft_store_close(whole);
+	pbft_store_close(single);
+}
+
 /* ---- refusals -------------------------------------------------------------------- */
 
 static void refused(const char *name, u64 cluster, u32 epoch, u32 self, bool check,
@@ -425,6 +494,7 @@ int main(void)
 	test_sessions();
 	test_reads();
 	test_determinism();
+	test_one_by_one();
 	test_refusals();
 	test_interrupted();
 	test_killed_reader();

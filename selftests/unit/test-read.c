@@ -47,7 +47,8 @@ static void test_off(void)
 {
 	start(false);
 	peers_read(&p, PEERS_CLIENT, 1);
-	ok(!p.out[PBFT_OUT_READ] && !p.sent[PBFT_READ_REPLY], "off: a READ is nothing");
+	ok(!p.out[PBFT_OUT_READ] && p.sent[PBFT_READ_REPLY] == 1 && p.reply.status == PBFT_ST_ORDER,
+	   "off: a READ is to be ordered");
 	peers_stop(&p);
 }
 
@@ -225,6 +226,22 @@ static void test_owed(void)
 	peers_stop(&p);
 }
 
+/* The daemon has executed a batch, and dies before it says so. */
+static void test_untold(void)
+{
+	struct peers_batch b = peers_one(2, 2);
+
+	start(true);
+	peers_run_to(&p, 1);
+	peers_commit(&p, 1, &b);
+	pbft_unbind(p.core);
+	pbft_bind(p.core, p.now, &p.applied);
+	peers_drain(&p);
+	ok(looked_up(2), "what was executed and never answered is looked up");
+	ok(!answer(2, 0, true) && p.sent[PBFT_REPLY] == 1, "and answered");
+	peers_stop(&p);
+}
+
 /* Long results come from one replica, from the others their digest. */
 static void test_long(void)
 {
@@ -260,6 +277,7 @@ int main(void)
 	test_back();
 	test_restart();
 	test_owed();
+	test_untold();
 	test_long();
 	return done_testing();
 }

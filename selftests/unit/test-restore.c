@@ -194,6 +194,78 @@ static void test_repair(bool done)
 	peers_stop(&p);
 }
 
+/*
+ * The same, and the journal was compacted before the power failed. @raised: h has gone on by a
+ * NEW-VIEW, to a checkpoint of which no proof is here.
+ */
+static void test_repair_compacted(bool raised)
+{
+	struct pbft_record r[] = { claim(PBFT_REC_CHECKPOINT, 4, 'm'),
+				   claim(PBFT_REC_STABLE, 4, 't'),
+				   claim(PBFT_REC_RAISED, 6, 0) };
+	struct pbft_log_head head = { .seq = 6 };
+	struct tape compacted;
+	u32 i, times;
+
+	for (times = 1; times <= 2; times++) {
+		peers_start(&p, true);
+		p.keep = true;
+		tape_reborn(&p);
+		for (i = 0; i < 2u + raised; i++)
+			pbft_restore(p.core, &r[i]);
+		pbft_restored(p.core, p.now);
+		tape_hush(&p);
+		compacted = tape_promises(&p);
+		tape_reborn(&p);
+		/* the power fails again before the old records are gone */
+		for (i = 0; i < 2u + raised && times == 2; i++)
+			pbft_restore(p.core, &r[i]);
+		tape_tell(&p, &compacted, compacted.count);
+		pbft_restored(p.core, p.now);
+		tape_hush(&p);
+		ok(!pbft_bind(p.core, p.now, &head) && peers_status(&p).fetching,
+		   "a compacted journal knows that the state is a wrong one%s, told %u times",
+		   raised ? ", below h" : "", times);
+		tape_stop(&p, &compacted);
+	}
+}
+
+static void view_change(u32 from, u64 view)
+{
+	static const u8 body[sizeof(struct pbft_view_change) - sizeof(struct pbft_hdr)];
+
+	peers_send(&p, PBFT_VIEW_CHANGE, from, view, 0, body, sizeof(body));
+}
+
+/*
+ * Between views we restart, and what we had acknowledged is told us again. A NEW-VIEW may name
+ * r3's VIEW-CHANGE for view 2 whether or not r3 wants view 3 meanwhile.
+ */
+static void test_vouches(void)
+{
+	struct tape t = {};
+
+	peers_start(&p, true);
+	p.keep = true;
+	view_change(1, 2);
+	view_change(3, 2);
+	tape_run(&p, &t);
+	tape_reborn(&p);
+	tape_tell(&p, &t, t.count);
+	pbft_restored(p.core, p.now);
+	p.keep = false;
+	peers_drain(&p);
+	peers_heard(&p, 1, 0, 0);
+	peers_heard(&p, 2, 0, 0);
+	peers_forget(&p);
+	view_change(3, 3);
+	view_change(3, 2);
+	ok(peers_status(&p).view == 2 && peers_status(&p).pending &&
+	   p.sent[PBFT_VIEW_CHANGE_ACK] == 1,
+	   "after a restart a VIEW-CHANGE is acknowledged that comes behind a later one");
+	tape_stop(&p, &t);
+}
+
 /* Promises about what is stable say nothing any more. */
 static void test_behind(void)
 {
@@ -520,6 +592,9 @@ int main(int argc, char **argv)
 	test_forgot();
 	test_repair(false);
 	test_repair(true);
+	test_repair_compacted(false);
+	test_repair_compacted(true);
+	test_vouches();
 	test_behind();
 	test_refusals();
 	test_twice();

@@ -40,7 +40,8 @@ static void test_renewed(u64 t, u8 status)
 	peers_request(&p, PEERS_CLIENT, 1, 8);
 	b.session = 2;
 	peers_commit(&p, 1, &b);
-	ok(peers_status(&p).pending_requests == 1 && !pbft_executed(p.core, p.now, 1, &r, 1),
+	/* number 1 is known to begin the session, as soon as it is ordered */
+	ok(peers_status(&p).pending_requests == (t != 1) && !pbft_executed(p.core, p.now, 1, &r, 1),
 	   "a request waits, and number %llu of its client's next session comes: status %u",
 	   (unsigned long long)t, status);
 	peers_drain(&p);
@@ -247,8 +248,34 @@ static void test_padding(void)
 	peers_stop(&p);
 }
 
+/*
+ * A client that joined late: only the application knows where its session stands, so what is
+ * ordered for it waits here until that has executed it, and the application is slow.
+ */
+static void test_slow_application(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+
+	start(true);
+	peers_enter(&p, 1, 0, 0);
+	peers_commit(&p, 1, &b);
+	pbft_client_del(p.core, PEERS_CLIENT);
+	pbft_client_add(p.core, PEERS_CLIENT);
+	peers_request(&p, PEERS_CLIENT, 2, 8);
+	b = peers_one(2, 2);
+	peers_commit(&p, 1, &b);
+	peers_forget(&p);
+	pass(2 * p.cfg.t_base);
+	ok(peers_status(&p).pending_requests == 1 && !p.event[PBFT_EV_VIEW_CHANGE],
+	   "who is busy executing does not blame the primary");
+	pass(p.cfg.t_max);
+	ok(p.event[PBFT_EV_VIEW_CHANGE] == 1, "but not for ever");
+	peers_stop(&p);
+}
+
 int main(void)
 {
+	test_slow_application();
 	test_padding();
 	test_mute_primary();
 	test_behind(false);

@@ -533,7 +533,7 @@ static void test_same_id(void)
 	stop();
 }
 
-/* It begins anew, with a number below that of its session before. */
+/* Its clock gives a number below that of its session before. */
 static void test_clock_went_back(void)
 {
 	struct pbft_transport *other;
@@ -547,7 +547,7 @@ static void test_clock_went_back(void)
 	clock_went_back = false;
 	submit(&u, 8);
 	settle(&u, other);
-	ok(u.failed == 1 && u.last_err == -ESTALE, "and is told");
+	ok(u.right == 1, "and begins a session all the same");
 	pbft_client_close(u.client);
 	pbft_transport_close(other);
 	stop();

@@ -146,6 +146,8 @@ static u8 *make(u8 type, u32 *len)
 	case PBFT_PREPARE:
 	case PBFT_COMMIT:
 		return make_plain(type, sizeof(struct pbft_vote), 0, 1, len);
+	case PBFT_PREPARE_EARLY:
+		return make_plain(type, sizeof(struct pbft_early_vote), 0, 1, len);
 	case PBFT_CHECKPOINT:
 		return make_plain(type, sizeof(struct pbft_checkpoint), 0, 1, len);
 	case PBFT_VIEW_CHANGE:

@@ -62,7 +62,7 @@ struct flood {
 static struct flood flood(struct pbft_store *src, u32 from, u32 n)
 {
 	struct flood f = { 0 };
-	u32 pages[200], page = 0, i;
+	u32 pages[900], page = 0, i;
 	u64 began = clock_now;
 
 	for (i = 0; i < n; page++)
@@ -84,13 +84,37 @@ static void test_flood(struct pbft_store *src)
 	struct flood f;
 
 	network(src, src);
-	f = flood(src, 1, 200);
-	ok(f.encoded > 200 && f.encoded <= 500,
+	f = flood(src, 1, 900);
+	ok(f.encoded > 200 && f.encoded <= 510,
 	   "who always wants another page does not get all of our time: %u ms", f.encoded);
 	f = flood(src, 1, 1);
 	ok(f.answers > 9900, "but many pieces of one: %u", f.answers);
 	f = flood(src, 2, 20);
 	ok(f.answers == 10000, "and others get what they want: %u", f.answers);
+}
+
+/* All of a large state is wanted from one peer. */
+static void test_large(void)
+{
+	struct pbft_store *src = test_store("x-large", 0), *st = test_store("x-sink", 1);
+	struct pbft_digest root;
+	u64 began, took;
+
+	test_fill_large(src, 0, 1000, 50000, 1);
+	pbft_store_checkpoint(src, &root);
+	network(src, st);
+	mischief[2] = SILENT;
+	mischief[3] = SILENT;
+	clock_step = MS / 2;
+	began = clock_now;
+	ok(fetch(src, st, 600000 * MS), "50 MB come from one peer");
+	took = (clock_now - began) / MS;
+	clock_step = 0;
+	ok(took < 1000, "which encodes each page once: %llu ms", (unsigned long long)took);
+	ok(!pbft_xfer_stats(peers[1].x)->throttled, "and drops no request: %llu",
+	   (unsigned long long)pbft_xfer_stats(peers[1].x)->throttled);
+	pbft_store_close(src);
+	pbft_store_close(st);
 }
 
 int main(void)
@@ -104,6 +128,7 @@ int main(void)
 	pbft_store_checkpoint(src, &root);
 	test_flood(src);
 	test_replaced();
+	test_large();
 	network_end();
 	pbft_store_close(src);
 	return done_testing();

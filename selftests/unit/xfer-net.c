@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "kvstore.h"
 #include "libpbft/clock.h"
 #include "xfer-net.h"
 
@@ -173,4 +174,25 @@ const struct datagram *answer(u32 from, u32 to, const void *data, u32 len)
 	queued = 0;
 	pbft_xfer_recv(peers[to].x, now, from, data, len);
 	return queued ? &queue[0] : NULL;
+}
+
+bool same_state(struct pbft_store *a, struct pbft_store *b)
+{
+	struct pbft_digest ra, rb;
+
+	return a->head.seq == b->head.seq && a->head.time == b->head.time &&
+	       pbft_digest_eq(&a->head.chain, &b->head.chain) &&
+	       !pbft_store_root(a, &ra) && !pbft_store_root(b, &rb) &&
+	       pbft_digest_eq(&ra, &rb) && !pbft_store_verify(b);
+}
+
+void tell(const char *what)
+{
+	const struct pbft_xfer_stats *s = pbft_xfer_stats(peers[0].x);
+
+	printf("# %s: %llu pages, %llu nodes, %llu kept, %llu bytes, %llu timeouts, %llu bad, %llu unexpected\n",
+	       what, (unsigned long long)s->pages, (unsigned long long)s->nodes,
+	       (unsigned long long)s->pages_kept, (unsigned long long)s->bytes,
+	       (unsigned long long)s->timeouts, (unsigned long long)s->bad,
+	       (unsigned long long)s->unexpected);
 }

@@ -55,4 +55,9 @@ const struct datagram *answer(u32 from, u32 to, const void *data, u32 len);
 /* 0..99 */
 u32 percent(void);
 
+/* Both are whole, and have one head and one content. */
+bool same_state(struct pbft_store *a, struct pbft_store *b);
+/* What the fetch of peer 0 has cost, as a line of the test. */
+void tell(const char *what);
+
 #endif /* PBFT_TEST_XFER_NET_H */

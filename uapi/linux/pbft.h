@@ -35,7 +35,7 @@
 enum pbft_cmd {
 	PBFT_CMD_UNSPEC,
 	/* administration */
-	PBFT_CMD_SET,		/* create or reconfigure: wholly or not at all */
+	PBFT_CMD_SET,		/* create or reconfigure, wholly or not at all */
 	PBFT_CMD_GET,		/* one, or dump all */
 	PBFT_CMD_DEL,
 	PBFT_CMD_UP,		/* take part; PBFT_A_GENESIS: in a new cluster; PBFT_A_JOURNAL_FD */
@@ -56,13 +56,13 @@ enum pbft_cmd {
 	/* multicast */
 	/* PBFT_A_EVENT and the instance's status; PBFT_A_PEER_ID: who is faulty, of EVIDENCE */
 	PBFT_CMD_EVENT,
-	/* daemon to kernel, for GET to show: PBFT_A_SEQ, PBFT_A_FETCH_DONE, PBFT_A_FETCH_TOTAL */
+	/* daemon to kernel; GET shows it: PBFT_A_SEQ, PBFT_A_FETCH_DONE, PBFT_A_FETCH_TOTAL */
 	PBFT_CMD_FETCH_PROGRESS,
 	/* administration: the daemon is to take new keys and to check its state */
 	PBFT_CMD_RECOVER,
 	/* kernel to daemon: what RECOVER says */
 	PBFT_CMD_REVALIDATE,
-	/* daemon to kernel, for GET to show: PBFT_A_SEQ, PBFT_A_RECOVERY */
+	/* daemon to kernel; GET shows it: PBFT_A_SEQ, PBFT_A_RECOVERY */
 	PBFT_CMD_RECOVERY,
 	/* kernel to daemon: answer PBFT_A_REQUEST from the state, without an order */
 	PBFT_CMD_READ,
@@ -103,7 +103,7 @@ enum pbft_attr {
 	PBFT_A_STATUS_INTERVAL,	/* u64 ns */
 	PBFT_A_HEARTBEAT,	/* u64 ns */
 	PBFT_A_CLOCK_SKEW,	/* u64 ns; 0: any */
-	/* Of these two all, or none: then they stay as they are. */
+	/* The whole list of these two; without any it stays as it is. */
 	PBFT_A_REPLICA,		/* nested, repeated: PBFT_NODE_A_*; ids 0..n-1, each once */
 	PBFT_A_CLIENT,		/* nested, repeated: PBFT_NODE_A_* */
 	PBFT_A_SERVICE,		/* u32: enum pbft_service */
@@ -159,6 +159,9 @@ enum pbft_attr {
 
 	/* flag; BIND: the daemon can undo a batch; APPLY: this one may have to be undone */
 	PBFT_A_TENTATIVE,
+
+	/* string, status: which setting a replica has otherwise, though all must have the same */
+	PBFT_A_DIFFERS,
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1
@@ -225,16 +228,16 @@ enum pbft_recovery_attr {
 };
 
 enum pbft_recovery_state {
-	PBFT_RECOVERY_NONE,	/* since the instance exists */
+	PBFT_RECOVERY_NONE,	/* there was none since the instance exists */
 	PBFT_RECOVERY_RUNNING,
 	PBFT_RECOVERY_DONE,	/* to the end, whatever it found */
-	PBFT_RECOVERY_GIVEN_UP,	/* its slot ended, or the daemon went */
+	PBFT_RECOVERY_GIVEN_UP,	/* its time was over, or the daemon went */
 };
 
 enum pbft_journal_mode {
-	PBFT_JOURNAL_NONE,	/* a restarted replica has forgotten */
-	PBFT_JOURNAL_ASYNC,	/* ... if it crashed, not if it was brought down */
-	PBFT_JOURNAL_SYNC,	/* ... never */
+	PBFT_JOURNAL_NONE,	/* who restarts has forgotten what it promised */
+	PBFT_JOURNAL_ASYNC,	/* who crashes has; who was brought down has not */
+	PBFT_JOURNAL_SYNC,	/* nobody has */
 };
 
 #define PBFT_JF_TORN	(1U << 0)	/* had an unfinished end when it came up */

@@ -3,13 +3,13 @@
 #ifndef PBFT_BENCH_H
 #define PBFT_BENCH_H
 
+#include <pbft/client.h>
+#include <pbft/key.h>
+#include <pbft/kv.h>
 #include <stdio.h>
 
 #include "hist.h"
-#include "libpbft/client.h"
 #include "libpbft/clock.h"
-#include "libpbft/crypto.h"
-#include "libpbft/kv.h"
 
 enum workload {
 	LOAD_ECHO,		/* requests and replies of a given size */
@@ -19,7 +19,10 @@ enum workload {
 };
 
 struct config {
-	const char *cluster, *keys, *json, *history;
+	const char *cluster, *json, *history;
+	const char *keys;	/* directory; NULL: one client, with ... */
+	const char *key;	/* ... this one */
+	u32 id;			/* ... and this id; 0: whose key it is */
 	u32 first, last;	/* client ids */
 	u32 depth;		/* operations outstanding for each client */
 	enum workload workload;
@@ -67,7 +70,8 @@ enum phase {
 
 struct bench {
 	struct config cfg;
-	struct pbft_cluster cluster;
+	struct pbft_cluster *cluster;
+	u8 key[32];		/* of the one client, without cfg.keys */
 	struct pbft_transport *transport;	/* NULL: each client has its own */
 	struct bench_client *clients;
 	u32 count;
@@ -76,6 +80,7 @@ struct bench {
 	u64 measure_start, measure_end;
 	u64 issued, completed;	/* measured operations */
 	u64 errors, errors_warmup;
+	bool told;		/* ... why the first of them had no answer */
 	u64 result_bytes;
 	u64 arrivals_start, arrivals;	/* open loop */
 	u32 next_client;
@@ -85,6 +90,8 @@ struct bench {
 	u64 *timeline;		/* completed in each interval */
 	u32 intervals;
 	FILE *history;
+	int history_lost;	/* errno: it cannot be written */
+	bool json_lost;
 	struct hist hist;
 };
 
@@ -108,6 +115,7 @@ u64 cpu_ns(void);
 
 /* report.c */
 void report_table(const struct bench *b, FILE *out);
-bool report_json(const struct bench *b, const char *path);
+/* false after complaining */
+bool report_json(struct bench *b, const char *path);
 
 #endif /* PBFT_BENCH_H */

@@ -1,4 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 progs += pbft-bench
-pbft-bench-src = $(wildcard userspace/bench/*.c) $(libpbft-client-src)
+# Of libpbft only what it exports, as programs elsewhere have it.
+pbft-bench-src = $(wildcard userspace/bench/*.c) \
+	$(addprefix userspace/libpbft/,number.c output.c places.c secret.c version.c)
 pbft-bench-lib = -ljson-c -lm $(libpbft-client-lib)
+$(B)/bin/pbft-bench: $(B)/lib/libpbft.a

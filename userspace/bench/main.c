@@ -7,12 +7,16 @@
 #include <sys/resource.h>
 
 #include "bench.h"
+#include "libpbft/output.h"
+#include "libpbft/places.h"
+#include "libpbft/secret.h"
 
 enum exit_code {
 	EXIT_DONE = 0,
 	EXIT_ERRORS = 1,	/* some operations failed */
 	EXIT_USAGE = 2,
 	EXIT_NOTHING = 3,	/* nothing could be measured */
+	EXIT_OUTPUT = 4,	/* what was measured cannot be written */
 };
 
 void complain(const char *fmt, ...)
@@ -37,9 +41,55 @@ static void raise_file_limit(u32 clients)
 	setrlimit(RLIMIT_NOFILE, &rl);
 }
 
+static bool load_key(const struct bench *b, const char *path, u8 key[32])
+{
+	char err[512];
+
+	if (pbft_key_load(path, false, key, err, sizeof(err))) {
+		complain("%s", err);
+		return false;
+	}
+	if (!pbft_cluster_hides(b->cluster, key, err, sizeof(err)))
+		return true;
+	explicit_bzero(key, 32);
+	complain("%s: %s", b->cfg.cluster, err);
+	return false;
+}
+
+static bool key_of(const struct bench *b, u32 id, u8 key[32])
+{
+	char path[4096];
+
+	if (!b->cfg.keys) {
+		memcpy(key, b->key, 32);
+		return true;
+	}
+	if (snprintf(path, sizeof(path), "%s/client-%u.key", b->cfg.keys, id) < (int)sizeof(path))
+		return load_key(b, path, key);
+	complain("--keys %s: the path is too long", b->cfg.keys);
+	return false;
+}
+
+/* One client, whose id may follow from its key. */
+static bool find_client(struct bench *b)
+{
+	u32 id = b->cfg.id;
+	char err[512];
+	int ret = 0;
+
+	if (!load_key(b, b->cfg.key, b->key))
+		return false;
+	if (!id)
+		ret = pbft_find_client(b->cluster, b->key, &id, err, sizeof(err));
+	if (ret)
+		complain("%s and %s: %s", b->cfg.key, b->cfg.cluster, err);
+	b->cfg.first = id;
+	b->cfg.last = id;
+	return !ret;
+}
+
 static bool open_client(struct bench *b, struct bench_client *c, u32 id)
 {
-	char path[4096], err[512];
 	u8 key[32];
 	int ret;
 
@@ -50,18 +100,11 @@ static bool open_client(struct bench *b, struct bench_client *c, u32 id)
 		complain("client %u: out of memory or random numbers", id);
 		return false;
 	}
-	if (snprintf(path, sizeof(path), "%s/client-%u.key", b->cfg.keys, id) >=
-	    (int)sizeof(path)) {
-		complain("--keys %s: the path is too long", b->cfg.keys);
+	if (!key_of(b, id, key))
 		return false;
-	}
-	if (pbft_key_load(path, false, key, err, sizeof(err))) {
-		complain("%s", err);
-		return false;
-	}
 	ret = b->transport ?
 		pbft_client_open_on(&c->client, b->transport, id, key) :
-		pbft_client_open(&c->client, &b->cluster, id, key);
+		pbft_client_open(&c->client, b->cluster, id, key);
 	explicit_bzero(key, sizeof(key));
 	if (ret)
 		complain("client %u of %s: %s", id, b->cfg.cluster,
@@ -76,7 +119,7 @@ static bool open_transport(struct bench *b)
 
 	if (!b->cfg.one_socket)
 		return true;
-	ret = pbft_transport_open(&b->transport, &b->cluster, flags);
+	ret = pbft_transport_open(&b->transport, b->cluster, flags);
 	if (ret)
 		complain("a socket for the clients of %s: %s", b->cfg.cluster,
 			 pbft_client_strerror(ret));
@@ -123,7 +166,7 @@ static int report(struct bench *b)
 
 	report_table(b, json_out ? stderr : stdout);
 	if (b->cfg.json && !report_json(b, b->cfg.json))
-		return EXIT_USAGE;
+		return b->json_lost ? EXIT_OUTPUT : EXIT_USAGE;
 	if (!b->completed)
 		return EXIT_NOTHING;
 	return b->errors || b->errors_warmup ? EXIT_ERRORS : EXIT_DONE;
@@ -138,12 +181,12 @@ static int run(struct bench *b)
 	/* what is canceled by closing belongs to the history, too */
 	close_clients(b);
 	if (!history_close(b))
-		ret = EXIT_USAGE;
+		ret = EXIT_OUTPUT;
 	free(b->timeline);
 	return ret;
 }
 
-int main(int argc, char **argv)
+static int start(int argc, char **argv)
 {
 	static struct bench b;
 	char err[512];
@@ -152,12 +195,27 @@ int main(int argc, char **argv)
 	ret = parse_options(argc, argv, &b.cfg);
 	if (ret)
 		return ret - 1;
-	if (pbft_cluster_load(&b.cluster, b.cfg.cluster, err, sizeof(err))) {
+	if (pbft_cluster_open(&b.cluster, b.cfg.cluster, err, sizeof(err))) {
 		complain("%s", err);
 		return EXIT_USAGE;
 	}
 	b.run = clock_ns(CLOCK_REALTIME);
-	ret = run(&b);
-	pbft_cluster_free(&b.cluster);
+	ret = b.cfg.keys || find_client(&b) ? run(&b) : EXIT_USAGE;
+	explicit_bzero(b.key, sizeof(b.key));
+	pbft_cluster_close(b.cluster);
 	return ret;
+}
+
+int main(int argc, char **argv)
+{
+	int ret, lost;
+
+	pbft_keep_secrets();
+	pbft_output_begin();
+	ret = start(argc, argv);
+	lost = pbft_output_end();
+	if (!lost)
+		return ret;
+	complain("cannot write the output: %s", strerror(lost));
+	return ret ?: EXIT_OUTPUT;
 }

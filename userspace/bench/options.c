@@ -5,13 +5,21 @@
 #include <stdlib.h>
 
 #include "bench.h"
+#include "libpbft/number.h"
+#include "libpbft/places.h"
+#include "libpbft/version.h"
 
 static const char help[] =
-"usage: pbft-bench -c FILE --keys DIR --clients FIRST[-LAST] [OPTION...]\n"
+"usage: pbft-bench [-c FILE] --keys DIR --clients FIRST[-LAST] [OPTION...]\n"
+"       pbft-bench [-c FILE] [-k FILE] [-i ID] [OPTION...]\n"
 "\n"
-"  -c, --cluster FILE      the cluster file\n"
+"  -c, --cluster FILE      the cluster file; default: $PBFT_CLUSTER, else\n"
+"                          " PBFT_CONF_DIR "/cluster.conf\n"
 "      --keys DIR          private keys: DIR/client-ID.key\n"
 "      --clients A[-B]     client ids, each in the cluster file\n"
+"  -k, --key FILE          be one client, with this private key; default: $PBFT_KEY,\n"
+"                          else " PBFT_CONF_DIR "/client.key\n"
+"  -i ID                   its client id; default: whose key it is\n"
 "  -w, --workload W        A/B: requests of A and replies of B bytes (default 0/0);\n"
 "                          put, get, mix: the key-value service\n"
 "  -d, --depth N           operations outstanding for each client, 1 to 64; default 1\n"
@@ -33,9 +41,11 @@ static const char help[] =
 "                          CLIENT INVOKED RETURNED OP KEY ARGUMENT RESULT\n"
 "                          (ns; RETURNED - and RESULT unknown: no answer in time)\n"
 "  -h, --help\n"
+"  -V, --version\n"
 "\n"
+"A time S is a number of seconds, or 500ms, 2min.\n"
 "Exit status: 0 done; 1 some operations failed; 2 wrong arguments or files;\n"
-"3 nothing could be measured.\n";
+"3 nothing could be measured; 4 the results cannot be written.\n";
 
 enum {
 	OPT_KEYS = 256,
@@ -48,8 +58,10 @@ enum {
 	OPT_NO_OFFLOAD,
 };
 
+/* -i has no long name: --i is --interval. */
 static const struct option options[] = {
 	{ "cluster", required_argument, NULL, 'c' },
+	{ "key", required_argument, NULL, 'k' },
 	{ "keys", required_argument, NULL, OPT_KEYS },
 	{ "clients", required_argument, NULL, OPT_CLIENTS },
 	{ "workload", required_argument, NULL, 'w' },
@@ -68,6 +80,7 @@ static const struct option options[] = {
 	{ "json", required_argument, NULL, 'j' },
 	{ "history", required_argument, NULL, 'H' },
 	{ "help", no_argument, NULL, 'h' },
+	{ "version", no_argument, NULL, 'V' },
 	{ 0 }
 };
 
@@ -109,12 +122,11 @@ static bool real(const char *what, const char *text, double max, double *out)
 
 static bool seconds(const char *what, const char *text, u64 *ns)
 {
-	double s;
-
-	if (!real(what, text, 1e6, &s))
-		return false;
-	*ns = s * 1e9;
-	return true;
+	if (pbft_seconds_from_text(ns, text, 1000000))
+		return true;
+	complain("the %s \"%s\" is neither a number of seconds up to 1000000 nor a time such as 500ms",
+		 what, text);
+	return false;
 }
 
 static bool clients(const char *text, struct config *cfg)
@@ -181,6 +193,12 @@ static bool take(int opt, const char *arg, struct config *cfg)
 	case OPT_KEYS:
 		cfg->keys = arg;
 		return true;
+	case 'k':
+		cfg->key = arg;
+		return true;
+	case 'i':
+		return number32("client id", arg, PBFT_CLIENT_ID_MIN, PBFT_CLIENT_ID_MAX,
+				&cfg->id);
 	case 'j':
 		cfg->json = arg;
 		return true;
@@ -221,11 +239,32 @@ static bool take(int opt, const char *arg, struct config *cfg)
 	}
 }
 
-static bool complete(const struct config *cfg)
+/* Who we are: several clients, or one. */
+static bool find_files(struct config *cfg)
 {
-	if (!cfg->cluster || !cfg->keys || !cfg->first)
-		complain("-c, --keys and --clients are needed: the cluster file, the keys' directory and client ids");
-	else if (cfg->history && cfg->workload == LOAD_ECHO)
+	char err[512];
+
+	if (!cfg->keys != !cfg->first) {
+		complain("--keys and --clients go together: the keys' directory and client ids");
+		return false;
+	}
+	if (cfg->keys && (cfg->key || cfg->id)) {
+		complain("either --keys and --clients, or -k and -i for one client");
+		return false;
+	}
+	cfg->cluster = pbft_find_cluster(cfg->cluster, "-c FILE", err, sizeof(err));
+	if (cfg->cluster && !cfg->keys)
+		cfg->key = pbft_find_client_key(cfg->key, "-k FILE or --keys DIR", err,
+						sizeof(err));
+	if (cfg->cluster && (cfg->keys || cfg->key))
+		return true;
+	complain("%s", err);
+	return false;
+}
+
+static bool complete(struct config *cfg)
+{
+	if (cfg->history && cfg->workload == LOAD_ECHO)
 		complain("--history needs the workload put, get or mix");
 	else if (!cfg->ops && !cfg->seconds)
 		complain("nothing to measure: --seconds is 0 and there is no --ops");
@@ -234,7 +273,7 @@ static bool complete(const struct config *cfg)
 	else if (cfg->no_offload && !cfg->one_socket)
 		complain("--no-offload needs --one-socket: clients with a socket of their own have none");
 	else
-		return true;
+		return find_files(cfg);
 	return false;
 }
 
@@ -252,10 +291,14 @@ int parse_options(int argc, char **argv, struct config *cfg)
 		.value_len = 100,
 		.read_percent = 50,
 	};
-	while ((opt = getopt_long(argc, argv, "c:w:d:r:s:n:t:I:j:H:h", options,
+	while ((opt = getopt_long(argc, argv, "c:k:i:w:d:r:s:n:t:I:j:H:hV", options,
 				  NULL)) != -1) {
 		if (opt == 'h') {
 			fputs(help, stdout);
+			return 1;
+		}
+		if (opt == 'V') {
+			pbft_print_version("pbft-bench");
 			return 1;
 		}
 		if (!take(opt, optarg, cfg))

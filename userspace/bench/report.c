@@ -196,7 +196,7 @@ static json_object *result(const struct bench *b)
 
 	json_object_object_add(o, "workload",
 			       json_object_new_string(b->cfg.workload_name));
-	add_u64(o, "replicas", b->cluster.n_replicas);
+	add_u64(o, "replicas", pbft_cluster_replicas(b->cluster));
 	add_u64(o, "clients", b->count);
 	add_u64(o, "depth", b->cfg.depth);
 	add_double(o, "rate", b->cfg.rate);
@@ -225,7 +225,7 @@ static json_object *result(const struct bench *b)
 	return o;
 }
 
-bool report_json(const struct bench *b, const char *path)
+bool report_json(struct bench *b, const char *path)
 {
 	json_object *o = result(b);
 	FILE *f = strcmp(path, "-") ? fopen(path, "we") : stdout;
@@ -242,6 +242,7 @@ bool report_json(const struct bench *b, const char *path)
 	}
 	if (!good)
 		complain("%s: %s", path, strerror(errno));
+	b->json_lost = f && !good;
 	json_object_put(o);
 	return good;
 }

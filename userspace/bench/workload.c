@@ -90,7 +90,7 @@ static const char *answer(struct bench *b, const struct bench_op *op, int err,
 {
 	if (err)
 		return "unknown";
-	if (status != PBFT_ST_OK)
+	if (status != PBFT_DONE)
 		return NULL;
 	if (b->cfg.workload == LOAD_ECHO)
 		return "ok";	/* the null service answers what it likes */
@@ -109,9 +109,10 @@ static void history_line(struct bench *b, const struct bench_op *op, u64 now,
 		tag_text(op, tag);
 	if (!err)
 		snprintf(returned, sizeof(returned), "%llu", (unsigned long long)now);
-	fprintf(b->history, "%u %llu %s %s %s %s %s\n", op->client->id,
-		(unsigned long long)op->invoked, returned,
-		op->read ? "get" : "put", key, tag, result);
+	if (fprintf(b->history, "%u %llu %s %s %s %s %s\n", op->client->id,
+		    (unsigned long long)op->invoked, returned,
+		    op->read ? "get" : "put", key, tag, result) < 0 && !b->history_lost)
+		b->history_lost = errno;
 }
 
 bool workload_result(struct bench *b, const struct bench_op *op, u64 now, int err,
@@ -142,15 +143,12 @@ bool history_open(struct bench *b)
 
 bool history_close(struct bench *b)
 {
-	bool good;
-
 	if (!b->history)
 		return true;
-	good = !ferror(b->history);
-	if (fclose(b->history) || !good) {
+	if (fclose(b->history) && !b->history_lost)
+		b->history_lost = errno;
+	if (b->history_lost)
 		complain("%s: cannot write the history: %s", b->cfg.history,
-			 strerror(errno));
-		return false;
-	}
-	return true;
+			 strerror(b->history_lost));
+	return !b->history_lost;
 }

@@ -1,4 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 progs += pbft-kv
-pbft-kv-src = $(wildcard userspace/kv/*.c) $(libpbft-client-src)
+# Of libpbft only what it exports, as programs elsewhere have it.
+pbft-kv-src = $(wildcard userspace/kv/*.c) \
+	$(addprefix userspace/libpbft/,number.c output.c places.c secret.c text.c version.c)
 pbft-kv-lib = $(libpbft-client-lib)
+$(B)/bin/pbft-kv: $(B)/lib/libpbft.a

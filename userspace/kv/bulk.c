@@ -14,6 +14,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "libpbft/text.h"
 #include "tool.h"
 
 #define DPKG_STATUS	"/var/lib/dpkg/status"
@@ -23,9 +24,13 @@ static bool service_answer(u8 status, const void *data, u32 len,
 			   struct pbft_kv_reader *rest, u8 *code)
 {
 	pbft_kv_read_init(rest, data, len);
-	if (status == PBFT_ST_OK && !pbft_kv_read_u8(rest, code) &&
+	if (status == PBFT_DONE && !pbft_kv_read_u8(rest, code) &&
 	    *code < PBFT_KV_INVALID)
 		return true;
+	if (status == PBFT_REFUSED) {
+		complain("%s", pbft_kv_refusal(data, len));
+		return false;
+	}
 	complain("the cluster's answer is not one of the key-value service: does it run another?");
 	return false;
 }
@@ -54,9 +59,12 @@ static bool note_acked(struct pipeline *p, const struct record *r)
 
 	if (l->acked_fd < 0)
 		return true;
+	errno = ENOSPC;		/* if not all of it is written */
 	if (writev(l->acked_fd, iov, 2) == (ssize_t)r->klen + 1)
 		return true;
-	complain("%s: cannot append: %s", p->tool->acked, strerror(errno));
+	if (!p->tool->lost)
+		complain("%s: cannot append: %s", p->tool->acked, strerror(errno));
+	p->tool->lost = true;
 	return false;
 }
 
@@ -79,11 +87,16 @@ static bool load_result(struct pipeline *p, u64 i, u8 status, const void *data,
 
 static bool open_acked(struct tool *t, struct load *l)
 {
+	bool cut;
+
 	l->acked_fd = -1;
 	if (!t->acked)
 		return true;
+	if (!records_may_append(t->acked, t->nul, &cut))
+		return false;
 	l->acked_fd = open(t->acked, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
-	if (l->acked_fd >= 0)
+	/* as an editor may leave it */
+	if (l->acked_fd >= 0 && (!cut || write(l->acked_fd, t->nul ? "" : "\n", 1) == 1))
 		return true;
 	complain("%s: %s", t->acked, strerror(errno));
 	return false;
@@ -102,7 +115,7 @@ static int load(struct tool *t, struct load *l)
 	int ret = EXIT_USAGE;
 
 	if (open_acked(t, l)) {
-		ret = pipeline_run(&p) ? EXIT_DONE : EXIT_CLUSTER;
+		ret = pipeline_run(&p) ? EXIT_DONE : t->lost ? EXIT_OUTPUT : EXIT_CLUSTER;
 		printf("%llu of %llu records acknowledged\n",
 		       (unsigned long long)p.done, (unsigned long long)p.total);
 	}
@@ -139,6 +152,7 @@ struct verify {
 	struct records records, acked;
 	struct expect *v;
 	u64 count;
+	u32 strange;		/* acknowledged keys that no record has */
 	u64 missing, wrong;
 };
 
@@ -194,18 +208,50 @@ static bool verify_result(struct pipeline *p, u64 i, u8 status, const void *data
 	return true;
 }
 
+static void strange_key(struct verify *v, u32 at)
+{
+	const struct record *r = &v->acked.v[at];
+
+	if (!at || record_key_cmp(r, r - 1))
+		v->strange++;
+}
+
 /* How often was @r's key acknowledged? @at walks the sorted list along. */
-static u32 times_acked(const struct verify *v, const struct record *r, u32 *at)
+static u32 times_acked(struct verify *v, const struct record *r, u32 *at)
 {
 	u32 times = 0;
 
 	while (*at < v->acked.count && record_key_cmp(&v->acked.v[*at], r) < 0)
-		(*at)++;
+		strange_key(v, (*at)++);
 	while (*at < v->acked.count && !record_key_cmp(&v->acked.v[*at], r)) {
 		(*at)++;
 		times++;
 	}
 	return times;
+}
+
+static int by_key(const void *a, const void *b)
+{
+	return record_key_cmp(a, b);
+}
+
+static bool has_record(const struct verify *v, const struct record *r)
+{
+	return v->records.count &&
+	       bsearch(r, v->records.v, v->records.count, sizeof(*r), by_key);
+}
+
+/* An editor may have left blanks around a key. They are a part of it if a record has them. */
+static void forget_blanks(struct verify *v)
+{
+	struct record *r, bare;
+
+	for (r = v->acked.v; r < v->acked.v + v->acked.count; r++) {
+		bare = *r;
+		if (pbft_text_trim(&bare.key, &bare.klen) && !has_record(v, r) &&
+		    has_record(v, &bare))
+			*r = bare;
+	}
 }
 
 /* Group the records by key, and drop keys never acknowledged. */
@@ -214,6 +260,8 @@ static bool expectations(struct tool *t, struct verify *v)
 	u32 i, count, acked, at = 0;
 
 	records_sort(&v->records);
+	if (!t->nul)
+		forget_blanks(v);
 	records_sort(&v->acked);
 	v->v = calloc(v->records.count + 1, sizeof(*v->v));
 	if (!v->v) {
@@ -235,7 +283,18 @@ static bool expectations(struct tool *t, struct verify *v)
 		v->v[v->count].count = count - (acked - 1);
 		v->count++;
 	}
+	while (at < v->acked.count)
+		strange_key(v, at++);
 	return true;
+}
+
+/* The list may be of several files; but one that has nothing of this file proves nothing. */
+static bool list_fits(const struct tool *t, const struct verify *v)
+{
+	if (v->strange)
+		complain("%s: %u of its keys are in no record of this file, and are not verified",
+			 t->acked, v->strange);
+	return v->count || !v->strange;
 }
 
 static int run_verify(struct tool *t, struct verify *v)
@@ -263,7 +322,7 @@ static int verify(struct tool *t, struct verify *v)
 	int ret = EXIT_USAGE;
 
 	if ((!t->acked || records_load_keys(&v->acked, t->acked, t->nul)) &&
-	    expectations(t, v))
+	    expectations(t, v) && list_fits(t, v))
 		ret = run_verify(t, v);
 	free(v->v);
 	records_free(&v->acked);

@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbft-kv: a client of the key-value service. Options and the table of commands. */
+/* pbft-kv: a client of the key-value service, and of others. Options and the table of commands. */
 #include <errno.h>
 #include <getopt.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "libpbft/number.h"
+#include "libpbft/output.h"
+#include "libpbft/places.h"
+#include "libpbft/secret.h"
+#include "libpbft/version.h"
 #include "tool.h"
 
 struct command {
@@ -30,6 +35,8 @@ static const struct command commands[] = {
 	{ "load-dpkg", 0, 1, cmd_load_dpkg, "[FILE]",
 	  "store every package of a dpkg status file, as package:arch" },
 	{ "verify-dpkg", 0, 1, cmd_verify_dpkg, "[FILE]", "read them back and compare" },
+	{ "call", 1, 1, cmd_call, "TEXT",
+	  "send TEXT to another service than the key-value store, and print its result" },
 };
 
 void complain(const char *fmt, ...)
@@ -47,24 +54,29 @@ static void help(FILE *out)
 {
 	u32 i;
 
-	fputs("usage: pbft-kv -c FILE -i ID -k FILE [OPTION...] COMMAND ...\n"
+	fputs("usage: pbft-kv [-c FILE] [-i ID] [-k FILE] [OPTION...] COMMAND ...\n"
 	      "A first argument that begins with '-' needs a \"--\" before it.\n\n", out);
 	for (i = 0; i < ARRAY_SIZE(commands); i++)
 		fprintf(out, "  %-11s %-14s %s\n", commands[i].name,
 			commands[i].args, commands[i].help);
 	fputs("\n"
-	      "  -c, --cluster FILE   the cluster file\n"
-	      "  -i, --id ID          which of its clients we are\n"
-	      "  -k, --key FILE       our private key\n"
-	      "  -t, --timeout SEC    for one operation; default 60, 0: for ever\n"
+	      "  -c, --cluster FILE   the cluster file; default: $PBFT_CLUSTER, else\n"
+	      "                       " PBFT_CONF_DIR "/cluster.conf\n"
+	      "  -i, --id ID          which of its clients we are; default: whose key it is\n"
+	      "  -k, --key FILE       our private key; default: $PBFT_KEY, else\n"
+	      "                       " PBFT_CONF_DIR "/client.key\n"
+	      "  -t, --timeout TIME   for one operation: 500ms, 2min, or seconds; default 60,\n"
+	      "                       0: for ever\n"
 	      "  -0, --null           records and keys end with NUL instead of newline\n"
 	      "      --acked FILE     load: append every acknowledged key;\n"
 	      "                       verify: check only the keys in it\n"
 	      "  -q, --quiet          no progress\n"
 	      "  -h, --help\n"
+	      "  -V, --version\n"
 	      "\n"
 	      "Exit status: 0 done; 1 the answer is no (not found, conflict, differs);\n"
-	      "2 wrong arguments or files; 3 no usable answer from the cluster.\n",
+	      "2 wrong arguments or files; 3 no usable answer from the cluster;\n"
+	      "4 the output cannot be written.\n",
 	      out);
 }
 
@@ -91,6 +103,7 @@ static const struct option long_options[] = {
 	{ "acked", required_argument, NULL, 'A' },
 	{ "quiet", no_argument, NULL, 'q' },
 	{ "help", no_argument, NULL, 'h' },
+	{ "version", no_argument, NULL, 'V' },
 	{ 0 }
 };
 
@@ -116,12 +129,11 @@ static int take_option(int opt, struct tool *t, struct options *o)
 		o->id = number;
 		return 0;
 	case 't':
-		if (!parse_number(optarg, 1e9, &number)) {
-			complain("the timeout \"%s\" is not a number of seconds", optarg);
-			return 1 + EXIT_USAGE;
-		}
-		t->timeout = number * 1e9;
-		return 0;
+		if (pbft_seconds_from_text(&t->timeout, optarg, 1000000000))
+			return 0;
+		complain("the timeout \"%s\" is neither a number of seconds nor a time such as 500ms",
+			 optarg);
+		return 1 + EXIT_USAGE;
 	case '0':
 		t->nul = true;
 		return 0;
@@ -133,6 +145,9 @@ static int take_option(int opt, struct tool *t, struct options *o)
 		return 0;
 	case 'h':
 		help(stdout);
+		return 1 + EXIT_DONE;
+	case 'V':
+		pbft_print_version("pbft-kv");
 		return 1 + EXIT_DONE;
 	default:
 		complain("try pbft-kv --help");
@@ -162,32 +177,44 @@ static const struct command *find_command(const char *name, int args)
 	return NULL;
 }
 
-static bool open_client(struct tool *t, const struct options *o,
-			struct pbft_cluster *cluster)
+static bool open_client(struct tool *t, struct options *o, struct pbft_cluster **cluster)
 {
 	char err[512];
 	u8 key[32];
 	int ret;
 
-	if (!o->cluster || !o->key || !o->id) {
-		complain("-c, -i and -k are needed: the cluster file, a client id and its private key");
+	o->cluster = pbft_find_cluster(o->cluster, "-c FILE", err, sizeof(err));
+	if (o->cluster)
+		o->key = pbft_find_client_key(o->key, "-k FILE", err, sizeof(err));
+	if (!o->cluster || !o->key) {
+		complain("%s", err);
 		return false;
 	}
-	if (pbft_cluster_load(cluster, o->cluster, err, sizeof(err))) {
+	if (pbft_cluster_open(cluster, o->cluster, err, sizeof(err))) {
 		complain("%s", err);
 		return false;
 	}
 	if (pbft_key_load(o->key, false, key, err, sizeof(err))) {
 		complain("%s", err);
-		pbft_cluster_free(cluster);
+		pbft_cluster_close(*cluster);
 		return false;
 	}
-	ret = pbft_client_open(&t->client, cluster, o->id, key);
+	ret = pbft_cluster_hides(*cluster, key, err, sizeof(err));
+	if (ret) {
+		complain("%s: %s", o->cluster, err);
+	} else if (!o->id && pbft_find_client(*cluster, key, &o->id, err, sizeof(err))) {
+		ret = -EKEYREJECTED;
+		complain("%s and %s: %s", o->key, o->cluster, err);
+	} else {
+		ret = pbft_client_open(&t->client, *cluster, o->id, key);
+		if (ret)
+			complain("client %u of %s: %s", o->id, o->cluster,
+				 pbft_client_strerror(ret));
+	}
 	explicit_bzero(key, sizeof(key));
 	if (!ret)
 		return true;
-	complain("client %u of %s: %s", o->id, o->cluster, pbft_client_strerror(ret));
-	pbft_cluster_free(cluster);
+	pbft_cluster_close(*cluster);
 	return false;
 }
 
@@ -197,7 +224,7 @@ static int take_options(int argc, char **argv, struct tool *t, struct options *o
 	int opt, ret;
 
 	/* "+": an argument further on may look like an option */
-	while ((opt = getopt_long(argc, argv, "+c:i:k:t:0qh", long_options, NULL)) != -1) {
+	while ((opt = getopt_long(argc, argv, "+c:i:k:t:0qhV", long_options, NULL)) != -1) {
 		ret = take_option(opt, t, o);
 		if (ret)
 			return ret;
@@ -205,12 +232,12 @@ static int take_options(int argc, char **argv, struct tool *t, struct options *o
 	return 0;
 }
 
-int main(int argc, char **argv)
+static int run(int argc, char **argv)
 {
 	struct tool tool = { .timeout = 60 * 1000000000ull };
 	struct options options = { 0 };
 	const struct command *cmd;
-	struct pbft_cluster cluster;
+	struct pbft_cluster *cluster;
 	const char *name;
 	int ret;
 
@@ -231,13 +258,23 @@ int main(int argc, char **argv)
 	cmd = find_command(name, argc);
 	if (!cmd || !open_client(&tool, &options, &cluster))
 		return EXIT_USAGE;
-	signal(SIGPIPE, SIG_IGN);
 	ret = cmd->run(&tool, argc, argv);
 	pbft_client_close(tool.client);
-	pbft_cluster_free(&cluster);
-	if (fflush(stdout) || ferror(stdout)) {
-		complain("cannot write the output: %s", strerror(errno));
-		ret = ret ?: EXIT_CLUSTER;
-	}
+	pbft_cluster_close(cluster);
 	return ret;
+}
+
+int main(int argc, char **argv)
+{
+	int ret, lost;
+
+	pbft_keep_secrets();
+	pbft_output_begin();
+	signal(SIGPIPE, SIG_IGN);
+	ret = run(argc, argv);
+	lost = pbft_output_end();
+	if (!lost)
+		return ret;
+	complain("cannot write the output: %s", strerror(lost));
+	return ret ?: EXIT_OUTPUT;
 }

@@ -28,12 +28,13 @@ static void item_done(void *arg, int err, u8 status, const void *data, u32 len)
 			complain("operation %llu of %llu: %s",
 				 (unsigned long long)item->i + 1,
 				 (unsigned long long)p->total,
-				 pbft_client_strerror(err));
+				 pbft_client_explain(p->tool->client, err));
 		p->failed = true;
 		return;
 	}
-	p->done++;
-	if (!p->result(p, item->i, status, data, len))
+	if (p->result(p, item->i, status, data, len))
+		p->done++;
+	else
 		p->failed = true;
 }
 

@@ -2,13 +2,16 @@
 /*
  * Records from files: KEY tab VALUE lines, NUL-separated pairs, keys alone, and
  * the packages of a dpkg status file. Everything is read into memory once and
- * checked before the first operation is sent.
+ * checked before the first operation is sent. Of lines, a byte-order mark, UTF-16 and the
+ * line ends of other systems are undone; pairs are taken as they are.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "libpbft/text.h"
 #include "tool.h"
 
 /* ---- memory --------------------------------------------------------- */
@@ -57,6 +60,67 @@ static bool read_file(struct records *r, const char *path)
 	if (fd != STDIN_FILENO)
 		close(fd);
 	return good;
+}
+
+bool records_may_append(const char *path, bool nul, bool *cut)
+{
+	struct records r;
+	struct stat st;
+	bool good;
+
+	*cut = false;
+	if (stat(path, &st) || !S_ISREG(st.st_mode) || !st.st_size)
+		return true;
+	good = read_file(&r, path);
+	*cut = good && r.len && r.data[r.len - 1] != (nul ? '\0' : '\n');
+	if (good && !nul && r.len > 1 &&
+	    ((r.data[0] >= 0xfe && (r.data[0] ^ r.data[1]) == 1) ||
+	     pbft_text_line_ends(r.data, r.len) == PBFT_LINES_CRLF)) {
+		complain("%s: this list is UTF-16, or its lines end with CR LF: begin a new one", path);
+		good = false;
+	}
+	records_free(&r);
+	return good;
+}
+
+/* Of lines that end with CR. */
+static bool all_have_tabs(const struct records *r)
+{
+	const u8 *p = r->data, *end = r->data + r->len, *eol;
+
+	for (; p < end; p = eol + 1) {
+		eol = memchr(p, '\r', end - p) ?: end;
+		if (!memchr(p, '\t', eol - p))
+			return false;
+	}
+	return true;
+}
+
+/* As read_file(), for text; @tabs: every line should have one. */
+static bool read_text(struct records *r, const char *path, bool tabs)
+{
+	enum pbft_line_ends ends;
+	const char *wrong;
+
+	if (!read_file(r, path))
+		return false;
+	wrong = pbft_text_utf8(&r->data, &r->len);
+	if (wrong) {
+		complain("%s %s; with -0 its bytes are taken as they are", path, wrong);
+		return false;
+	}
+	ends = pbft_text_line_ends(r->data, r->len);
+	/* or there is one record, with CRs in its value */
+	if (ends == PBFT_LINES_CR && tabs && !all_have_tabs(r))
+		ends = PBFT_LINES_LF;
+	if (ends == PBFT_LINES_MIXED)
+		complain("%s: some lines end with CR LF, others with LF: the CRs are taken for a part of the text",
+			 path);
+	if (ends == PBFT_LINES_CR)
+		complain("%s: the lines end with CR", path);
+	if (ends == PBFT_LINES_CR || ends == PBFT_LINES_CRLF)
+		pbft_text_unify_lines(r->data, &r->len, ends);
+	return true;
 }
 
 void records_free(struct records *r)
@@ -110,6 +174,53 @@ static size_t field(const struct records *r, const u8 *p, char end, const u8 **n
 	return (q ?: stop) - p;
 }
 
+/* Blanks alone, as a spreadsheet leaves them; but " " is a key, if a tab follows it. */
+static bool empty(const u8 *p, size_t len)
+{
+	size_t i;
+
+	for (i = 0; i < len && (p[i] == ' ' || p[i] == '\t'); i++)
+		;
+	return i == len && (!len || *p == '\t' || !memchr(p, '\t', len));
+}
+
+static bool quoted(const u8 *s, u32 len)
+{
+	return len > 1 && *s == '"' && s[len - 1] == '"';
+}
+
+static bool has_blank_end(const u8 *s, u32 len, bool or_beginning)
+{
+	const u8 *p = s;
+	u32 left = len;
+
+	return pbft_text_trim(&p, &left) && (or_beginning || !left || p + left != s + len);
+}
+
+/* Whatever bytes a line has, they are stored; some look as if that was not meant. */
+static void voice_doubts(const struct records *r, const char *path)
+{
+	u32 i, quotes = 0, blanks = 0, keys = 0, foreign = 0;
+
+	for (i = 0; i < r->count; i++) {
+		const struct record *v = &r->v[i];
+
+		quotes += quoted(v->key, v->klen) && (!v->vlen || quoted(v->value, v->vlen));
+		keys += has_blank_end(v->key, v->klen, true);
+		blanks += has_blank_end(v->value, v->vlen, false);
+		foreign += !pbft_text_is_utf8(v->key, v->klen) ||
+			   !pbft_text_is_utf8(v->value, v->vlen);
+	}
+	if (quotes && quotes == r->count)
+		complain("%s: all keys and values are taken with their quotation marks", path);
+	if (keys)
+		complain("%s: %u keys begin or end with a blank, and are taken with it", path, keys);
+	if (blanks && blanks == r->count)
+		complain("%s: all values are taken with the blank at their end", path);
+	if (foreign)
+		complain("%s: %u records are not UTF-8, and are taken as they are", path, foreign);
+}
+
 static bool parse_lines(struct records *r, const char *path)
 {
 	const u8 *p = r->data, *next, *tab;
@@ -119,7 +230,7 @@ static bool parse_lines(struct records *r, const char *path)
 	for (; p < r->data + r->len; p = next) {
 		line++;
 		len = field(r, p, '\n', &next);
-		if (!len)
+		if (empty(p, len))
 			continue;
 		tab = memchr(p, '\t', len);
 		if (!tab) {
@@ -130,6 +241,7 @@ static bool parse_lines(struct records *r, const char *path)
 		if (!add(r, path, p, tab - p, tab + 1, p + len - tab - 1))
 			return false;
 	}
+	voice_doubts(r, path);
 	return true;
 }
 
@@ -152,17 +264,19 @@ static bool parse_pairs(struct records *r, const char *path)
 	return true;
 }
 
-static bool finish(struct records *r, bool good)
+static bool finish(struct records *r, const char *path, bool good)
 {
 	if (!good)
 		records_free(r);
+	else if (!r->count)
+		complain("%s: there is nothing in it", path);
 	return good;
 }
 
 bool records_load(struct records *r, const char *path, bool nul)
 {
-	return finish(r, read_file(r, path) &&
-			 (nul ? parse_pairs(r, path) : parse_lines(r, path)));
+	return finish(r, path, nul ? read_file(r, path) && parse_pairs(r, path) :
+			       read_text(r, path, true) && parse_lines(r, path));
 }
 
 static bool parse_keys(struct records *r, const char *path, char end)
@@ -180,7 +294,7 @@ static bool parse_keys(struct records *r, const char *path, char end)
 
 bool records_load_keys(struct records *r, const char *path, bool nul)
 {
-	return finish(r, read_file(r, path) &&
+	return finish(r, path, (nul ? read_file(r, path) : read_text(r, path, false)) &&
 			 parse_keys(r, path, nul ? '\0' : '\n'));
 }
 
@@ -252,7 +366,7 @@ static bool parse_dpkg(struct records *r, const char *path)
 
 bool records_load_dpkg(struct records *r, const char *path)
 {
-	return finish(r, read_file(r, path) && parse_dpkg(r, path));
+	return finish(r, path, read_text(r, path, false) && parse_dpkg(r, path));
 }
 
 /* ---- order ---------------------------------------------------------- */

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libpbft/output.h"
 #include "tool.h"
 
 #define PAGE_RECORDS	512	/* a result holds fewer if they are large */
@@ -38,7 +39,7 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 	a->data = NULL;
 	ret = call(t->client, op, len, t->timeout, &status, &a->data, &result_len);
 	if (ret) {
-		complain("%s", pbft_client_strerror(ret));
+		complain("%s", pbft_client_explain(t->client, ret));
 		return false;
 	}
 	pbft_kv_read_init(&a->rest, a->data, result_len);
@@ -46,9 +47,9 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 		complain("the cluster's answer is not one of the key-value service: does it run another?");
 		return false;
 	}
-	if (status == PBFT_ST_OK && a->code != PBFT_KV_INVALID)
+	if (status == PBFT_DONE && a->code != PBFT_KV_INVALID)
 		return true;
-	complain("the key-value service refused the operation");
+	complain("%s", pbft_kv_refusal(a->data, result_len));
 	return false;
 }
 
@@ -162,6 +163,9 @@ static bool has_byte(const u8 *s, u32 len, char c)
 	return len && memchr(s, c, len);
 }
 
+/* Values that were printed as lines, and those of them that end with CR. */
+static u64 printed, ending_cr;
+
 static bool print_record(struct tool *t, bool values, const u8 *key, u32 klen,
 			 const u8 *value, u32 vlen)
 {
@@ -177,6 +181,8 @@ static bool print_record(struct tool *t, bool values, const u8 *key, u32 klen,
 	if (values) {
 		putchar(sep);
 		fwrite(value, 1, vlen, stdout);
+		printed++;
+		ending_cr += vlen && value[vlen - 1] == '\r';
 	}
 	putchar(end);
 	return true;
@@ -226,7 +232,7 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 	int len;
 
 	/* an error of the output is reported by main() */
-	while (page == PAGE_MORE && !ferror(stdout)) {
+	while (page == PAGE_MORE && pbft_output_good()) {
 		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last,
 				   last_len, PAGE_RECORDS);
 		if (!encoded(len))
@@ -235,6 +241,8 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 		       print_page(t, values, &a, last, &last_len) : PAGE_BAD;
 		free(a.data);
 	}
+	if (!t->nul && printed && printed == ending_cr)
+		complain("every value ends with a CR, which load takes for a part of the line end: use -0");
 	if (page == PAGE_UNPRINTABLE)
 		return EXIT_USAGE;
 	return page == PAGE_BAD ? EXIT_CLUSTER : EXIT_DONE;

@@ -3,17 +3,19 @@
 #ifndef PBFT_KV_TOOL_H
 #define PBFT_KV_TOOL_H
 
+#include <pbft/client.h>
+#include <pbft/key.h>
+#include <pbft/kv.h>
 #include <stdio.h>
 
-#include "libpbft/client.h"
-#include "libpbft/crypto.h"
-#include "libpbft/kv.h"
+#include "core/types.h"
 
 enum exit_code {
 	EXIT_DONE = 0,
 	EXIT_NO = 1,		/* the answer is no: not found, conflict, differs */
 	EXIT_USAGE = 2,		/* wrong arguments, files or keys */
 	EXIT_CLUSTER = 3,	/* no answer, or none that can be used */
+	EXIT_OUTPUT = 4,	/* what there is to say cannot be written */
 };
 
 struct tool {
@@ -22,6 +24,7 @@ struct tool {
 	bool nul;		/* records end with NUL, not newline */
 	bool quiet;
 	const char *acked;	/* file of acknowledged keys, or NULL */
+	bool lost;		/* ... that cannot be written */
 };
 
 /* "pbft-kv: " and the sentence, on stderr. */
@@ -48,6 +51,8 @@ bool records_load(struct records *r, const char *path, bool nul);
 bool records_load_dpkg(struct records *r, const char *path);
 /* Keys alone, one a line (or NUL-terminated). */
 bool records_load_keys(struct records *r, const char *path, bool nul);
+/* May keys be appended to the list @path, if there is one? @cut: its last one has no end. */
+bool records_may_append(const char *path, bool nul, bool *cut);
 void records_free(struct records *r);
 
 /* Order by key, equal keys by place in the input. */
@@ -85,5 +90,6 @@ int cmd_load(struct tool *t, int argc, char **argv);
 int cmd_verify(struct tool *t, int argc, char **argv);
 int cmd_load_dpkg(struct tool *t, int argc, char **argv);
 int cmd_verify_dpkg(struct tool *t, int argc, char **argv);
+int cmd_call(struct tool *t, int argc, char **argv);
 
 #endif /* PBFT_KV_TOOL_H */

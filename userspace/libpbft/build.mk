@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-# libpbft is a list of sources: every program is linked from the objects.
+# The library that is installed, for clients, and the same sources for programs of this tree,
+# which may use what the library keeps to itself.
 
 libpbft-src = $(wildcard userspace/libpbft/*.c) kmod/siphash.c $(libpbft-core-src)
 libpbft-lib = -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3
@@ -10,6 +11,42 @@ libpbft-client-lib = -lcrypto -linih
 
 # The parts of the core that both sides of the wire share.
 libpbft-core-src = $(addprefix kmod/core/,config.c digest.c frag.c session.c wire.c)
+
+# What only our own tools and daemons need.
+libpbft-tool-src = $(addprefix userspace/libpbft/,lock.c output.c places.c secret.c version.c)
+
+# libpbft.map says what it exports. libpbft.a is one object with the same names and no others.
+libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out $(libpbft-tool-src),$(libpbft-client-src)))
+libpbft-map := userspace/libpbft/libpbft.map
+userspace: $(addprefix $(B)/lib/libpbft.,so.0 so a)
+
+$(B)/pic/%.o: %.c
+	@mkdir -p $(@D)
+	$(CC) $(CFLAGS_ALL) $($*-cflags) -fPIC -MMD -MP -MT $@ -c -o $@ $<
+	$(if $(WERROR),,@echo $@ >>$(B)/lenient)
+-include $(libpbft-objects:.o=.d)
+
+$(B)/lib/libpbft.so.0: $(libpbft-objects) $(libpbft-map)
+	@mkdir -p $(@D)
+	$(CC) $(CFLAGS_ALL) $(LDFLAGS) -shared -Wl,-soname,$(@F),--version-script=$(libpbft-map),-z,defs,-Bsymbolic-functions \
+		-o $@ $(libpbft-objects) $(libpbft-client-lib)
+
+$(B)/lib/libpbft.so: $(B)/lib/libpbft.so.0
+	ln -sf $(<F) $@
+
+$(B)/lib/libpbft.a: $(libpbft-objects) $(libpbft-map)
+	@mkdir -p $(@D)
+	sed -n 's/^\t\(pbft_[a-z0-9_]*\);$$/\1/p' $(libpbft-map) >$(B)/pic/exports
+	$(CC) $(CFLAGS_ALL) -r -nostdlib -o $(B)/pic/libpbft.o $(libpbft-objects)
+	objcopy --keep-global-symbols=$(B)/pic/exports $(B)/pic/libpbft.o
+	rm -f $@ && ar rcsD $@ $(B)/pic/libpbft.o
+
+libpbft-installed = $(addprefix $(B)/lib/libpbft.,so.0:$(LIBDIR) a:$(LIBDIR)) \
+	$(patsubst %,%:$(PREFIX)/include/pbft,$(wildcard userspace/include/pbft/*.h))
+
+# One release, one number: that of the module.
+userspace/libpbft/version-cflags = -DPBFT_VERSION='"$(VERSION)"'
+$(B)/obj/userspace/libpbft/version.o: kmod/main.c
 
 libnl-cflags := $(shell pkg-config --cflags libnl-genl-3.0 2>/dev/null || \
 	echo -I/usr/include/libnl3)

@@ -9,6 +9,9 @@
 
 #include "libpbft/client_priv.h"
 
+_Static_assert((int)PBFT_DONE == PBFT_ST_OK && (int)PBFT_REFUSED == PBFT_ST_APP_ERROR,
+	       "what a replica says of an operation reaches the callback as it is");
+
 /* ---- opening -------------------------------------------------------- */
 
 static int open_peer(struct pbft_client *c, u32 i, const u8 private_key[32])
@@ -63,6 +66,7 @@ static int open_session(struct pbft_client *c, const u8 private_key[32])
 	c->oldest = 1;
 	c->first_unsent = 1;
 	c->next_t = 1;
+	pbft_client_next_session(c);
 	pbft_client_timer_init(c, now_ns());
 	pbft_client_hello(c, c->hello_wait);
 	return 0;
@@ -71,17 +75,22 @@ static int open_session(struct pbft_client *c, const u8 private_key[32])
 int pbft_client_open_on(struct pbft_client **client, struct pbft_transport *t,
 			u32 id, const u8 private_key[32])
 {
-	const struct pbft_cluster *cluster = t->cluster;
-	const struct pbft_node *self = pbft_cluster_client(cluster, id);
+	const struct pbft_cluster *cluster;
+	const struct pbft_node *self;
 	struct pbft_client *c;
 	int ret;
 
+	if (!client || !t || !private_key)
+		return -EINVAL;
+	cluster = t->cluster;
+	self = pbft_cluster_client(cluster, id);
 	if (!self)
 		return -ENOENT;
 	c = calloc(1, sizeof(*c));
 	if (!c)
 		return -ENOMEM;
 	INIT_LIST_HEAD(&c->active);
+	INIT_LIST_HEAD(&c->closed);
 	c->cluster = cluster;
 	c->id = id;
 	c->n = cluster->n_replicas;
@@ -99,7 +108,7 @@ int pbft_client_open_on(struct pbft_client **client, struct pbft_transport *t,
 	if (!ret)
 		ret = open_session(c, private_key);
 	if (ret) {
-		pbft_client_close(c);
+		pbft_client_free(c);
 		return ret;
 	}
 	*client = c;
@@ -111,8 +120,11 @@ int pbft_client_open(struct pbft_client **client,
 		     const u8 private_key[32])
 {
 	struct pbft_transport *t;
-	int ret = pbft_transport_open(&t, cluster, PBFT_TRANSPORT_ALONE);
+	int ret;
 
+	if (!client || !cluster || !private_key)
+		return -EINVAL;
+	ret = pbft_transport_make(&t, cluster, PBFT_TRANSPORT_ALONE);
 	if (ret)
 		return ret;
 	ret = pbft_client_open_on(client, t, id, private_key);
@@ -157,11 +169,8 @@ static void free_buffers(struct pbft_client *c)
 	free(c->votes);
 }
 
-void pbft_client_close(struct pbft_client *c)
+void pbft_client_free(struct pbft_client *c)
 {
-	if (!c)
-		return;
-	pbft_client_end(c, -ECANCELED);
 	if (c->transport)
 		pbft_transport_detach(c);
 	free_buffers(c);
@@ -171,30 +180,19 @@ void pbft_client_close(struct pbft_client *c)
 	free(c);
 }
 
-const char *pbft_client_strerror(int err)
+/* Callbacks may close: what the turn around them still looks at is freed behind it. */
+void pbft_client_close(struct pbft_client *c)
 {
-	switch (err) {
-	case -ENOENT:
-		return "this client is not in the cluster file";
-	case -EEXIST:
-		return "this transport has a client of this id already";
-	case -EKEYREJECTED:
-		return "the private key is not this client's, or a replica's public key is no Curve25519 key";
-	case -EPROTONOSUPPORT:
-		return "the cluster's MAC is none of those that this library has: " PBFT_MAC_NAMES;
-	case -EDESTADDRREQ:
-		return "a replica in the cluster file has no endpoint";
-	case -ETIMEDOUT:
-		return "no answer from the cluster in time; the operation may still execute";
-	case -ESTALE:
-		return "the cluster knows a newer session of this client: it runs elsewhere, or this clock went back";
-	case -ECANCELED:
-		return "canceled; the operation may still execute";
-	case -EMSGSIZE:
-		return "the operation is larger than a request may be";
-	default:
-		return strerror(-err);
-	}
+	struct pbft_transport *t;
+
+	if (!c || c->closing)
+		return;
+	t = c->transport;
+	c->closing = true;
+	pbft_client_end(c, -ECANCELED);
+	list_add_tail(&c->closed, &t->closed);
+	if (!t->calling)
+		pbft_transport_sweep(t);
 }
 
 /* ---- operations ----------------------------------------------------- */
@@ -212,14 +210,17 @@ void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u3
 int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 		       u64 timeout, pbft_done_fn done, void *arg)
 {
-	struct slot *s = slot_of(c, c->next_t);
+	struct slot *s;
 
+	if (!c || !done || (len && !op))
+		return -EINVAL;
 	if (len > PBFT_OP_MAX)
 		return -EMSGSIZE;
 	if (c->stale)
 		return -ESTALE;
 	if (c->next_t >= c->oldest + PBFT_CLIENT_WINDOW)
 		return -EAGAIN;
+	s = slot_of(c, c->next_t);
 	/* from a callback: what is collected may point into this very slot */
 	pbft_client_settle(c, s);
 	if (!bytes_reserve(&s->msg, sizeof(struct pbft_request) + len +
@@ -228,7 +229,7 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 	s->t = c->next_t++;
 	s->to_all = false;
 	s->out_of_order = 0;
-	s->expires = timeout ? now_ns() + timeout : 0;
+	s->expires = expires_at(now_ns(), timeout);
 	s->done = done;
 	s->arg = arg;
 	pbft_client_begin(c, s, op, len);
@@ -241,6 +242,8 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 void pbft_client_call_back(struct pbft_client *c, struct slot *s, int err, u8 status,
 			   const void *result, u32 len)
 {
+	bool within = c->transport->calling;
+
 	if (!s->owed)
 		return;
 	s->owed = false;
@@ -249,7 +252,7 @@ void pbft_client_call_back(struct pbft_client *c, struct slot *s, int err, u8 st
 	c->transport->called++;
 	c->transport->calling = true;
 	s->done(s->arg, err, status, result, len);
-	c->transport->calling = false;
+	c->transport->calling = within;
 }
 
 /*
@@ -278,22 +281,21 @@ void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 
 int pbft_client_fd(const struct pbft_client *c)
 {
-	return c->transport->fd;
+	return c ? c->transport->fd : -EINVAL;
 }
 
 u64 pbft_client_deadline(const struct pbft_client *c)
 {
-	u64 at = c->reading ? pbft_client_read_deadline(c) : U64_MAX, t;
+	u64 at, t;
 
-	if (c->oldest == c->next_t)
-		return at;
+	if (!c || (c->oldest == c->next_t && !c->reading))
+		return U64_MAX;
+	at = min(pbft_client_hello_due(c), pbft_client_read_deadline(c));
 	if (c->held)
-		return c->held_until;
-	if (c->first_unsent < c->next_t &&
-	    pbft_client_may_send(c, &c->slots[c->first_unsent % PBFT_CLIENT_WINDOW]))
+		at = min(at, pbft_client_held_until(c));
+	else if (c->first_unsent < c->next_t &&
+		 pbft_client_may_send(c, &c->slots[c->first_unsent % PBFT_CLIENT_WINDOW]))
 		return 0;
-	if (c->hello_at < at)
-		at = c->hello_at;
 	for (t = c->oldest; t < c->next_t; t++) {
 		const struct slot *s = &c->slots[t % PBFT_CLIENT_WINDOW];
 
@@ -308,19 +310,27 @@ u64 pbft_client_deadline(const struct pbft_client *c)
 
 int pbft_client_poll(struct pbft_client *c, u64 wait)
 {
-	return pbft_transport_run(c->transport, wait, &c->called);
+	return c ? pbft_transport_run(c->transport, wait, &c->called) : -EINVAL;
 }
 
 u32 pbft_client_outstanding(const struct pbft_client *c)
 {
-	return c->owed;
+	return c ? c->owed : 0;
 }
 
-void pbft_client_stats(const struct pbft_client *c, struct pbft_client_stats *st)
+int pbft_client_get_stats(const struct pbft_client *c, struct pbft_client_stats *st,
+			  size_t size)
 {
-	*st = c->stats;
-	st->view = c->view;
-	st->rtt = c->srtt;
+	struct pbft_client_stats all;
+
+	if (!c || !st)
+		return -EINVAL;
+	all = c->stats;
+	all.view = c->view;
+	all.rtt = c->srtt;
+	memset(st, 0, size);
+	memcpy(st, &all, min(size, sizeof(all)));
+	return 0;
 }
 
 /* ---- one operation, waited for --------------------------------------- */
@@ -360,6 +370,8 @@ static int wait_for(struct pbft_client *c, submit_fn submit, const void *op, u32
 	struct call call = { 0 };
 	int ret;
 
+	if (!c || !status || !result || !result_len)
+		return -EINVAL;
 	if (c->transport->calling)
 		return -EBUSY;
 	ret = submit(c, op, len, timeout, call_done, &call);

@@ -36,6 +36,7 @@ struct bytes {
 struct vote {
 	bool given;
 	bool tentative;
+	u64 said;		/* when it was heard last */
 	u8 status;
 	u64 view;
 	u64 seq;
@@ -84,11 +85,15 @@ struct rx_key {
 
 struct peer {
 	struct pbft_mac_key tx;
-	struct rx_key rx[2];	/* by last use: [0] is the current generation */
+	struct rx_key rx[2];	/* [0]: of the latest generation, [1]: of the one before */
+	u64 rx_old_until;
 	u8 shared[32];
 	u8 public_key[32];
 	u64 view;		/* last it said it is in */
+	u64 view_said;		/* ... and when; 0: never */
 	u64 avoid_until;	/* did not send a result it was asked for; 0: did */
+	bool heard;
+	u64 asked;		/* the first HELLO since it was heard last; 0: none */
 	struct pbft_reasm reasm;
 };
 
@@ -111,15 +116,17 @@ struct pbft_transport {
 	bool shared;		/* made for several clients */
 	bool closing;		/* ends with the last client */
 	bool calling;		/* a callback runs */
+	struct list_head closed;	/* clients that wait for the end of the turn */
 	struct address *replicas;
 
 	u32 count;		/* clients */
 	struct list_head clients;
 	struct list_head active;	/* those that something happened to */
+	bool heard_all;		/* what had arrived is read, in this turn */
 	u64 look_at;		/* no client's deadline is earlier, of those not active */
 	u64 last_session;
 	u32 hash_mask;
-	struct pbft_client **by_id, **by_session;
+	struct pbft_client **by_id, **by_greeting;
 	struct fragment_owner *owners;	/* OWNERS for each replica; from the first on */
 	int called;		/* callbacks made during pbft_transport_poll() */
 
@@ -137,14 +144,20 @@ struct pbft_client {
 	struct pbft_transport *transport;
 	struct list_head entry;		/* in transport->clients */
 	struct list_head active;	/* in transport->active, or alone */
-	struct pbft_client *next_id, *next_session;	/* of the same hash */
+	struct list_head closed;	/* in transport->closed */
+	struct pbft_client *next_id, *next_greeting;	/* of the same hash */
 	const struct pbft_cluster *cluster;
 	struct pbft_wire_id wire;
 	u32 id, n, f, q;
 	enum pbft_mac_kind mac;
 	u8 public_key[32];
 	u64 session;
+	u32 rung;		/* how often another session was tried before this one */
+	bool begun;		/* the cluster may have executed something of this session */
+	bool resent;		/* ... if another program is this client, too */
+	bool doubt;		/* is there such a program? the answers to a HELLO will tell */
 	bool stale;		/* the session has been replaced */
+	bool closing;		/* by pbft_client_close() */
 
 	u64 oldest;		/* lowest t not decided */
 	u64 first_unsent;
@@ -170,14 +183,21 @@ struct pbft_client {
 	u64 rng;
 
 	u64 hello_seq;
-	u64 replaced;		/* replicas that know a newer session of ours */
+	u64 greeting;		/* the session that the last HELLO named: no other did */
+	u64 greeted_at;		/* when it was sent first */
+	u64 replaced;		/* replicas that answered it by "there is a newer one" */
+	u64 newest;		/* the greeting by which f + 1 had taken this session for the newest */
+	u64 newest_at;		/* ... and when */
 	u64 hello_wait;		/* replicas that have not answered */
-	u64 hello_at;		/* next HELLO */
+	u64 hello_sent;		/* the last HELLO */
+	u64 hello_at;		/* next HELLO, once it is not held */
 	u64 hello_interval;
-	bool held;		/* requests wait until we know the view, or until ... */
-	u64 held_until;
+	bool listened;		/* what had arrived before the first turn is read */
+	bool held;		/* requests wait until we know the view, but not for ever */
+	u64 held_since;
 
 	struct pbft_client_stats stats;
+	char explained[512];	/* by pbft_client_explain() */
 };
 
 static inline struct slot *slot_of(struct pbft_client *c, u64 t)
@@ -213,6 +233,22 @@ static inline u32 slot_bytes(const struct pbft_client *c, const struct slot *s)
 	return s->msg.len + c->n * PBFT_MAC_LEN;
 }
 
+/* When an operation expires; 0: never, as after more time than the clock has. */
+static inline u64 expires_at(u64 now, u64 timeout)
+{
+	return timeout && timeout < U64_MAX - now ? now + timeout : 0;
+}
+
+/*
+ * What one replica has said counts for TimeoutMax unless it says it again. It may have
+ * been faulty and be repaired since, and another one be faulty now and say the same: never
+ * more than f at a time, and yet f + 1 words.
+ */
+static inline bool still_counts(const struct pbft_client *c, u64 said, u64 now)
+{
+	return now <= said + c->cluster->cfg.t_max;
+}
+
 /* Something happened to it: it gets its part of this turn, or of the next. */
 static inline void client_activate(struct pbft_client *c)
 {
@@ -228,12 +264,28 @@ void pbft_client_call_back(struct pbft_client *c, struct slot *s, int err, u8 st
 			   const void *result, u32 len);
 /* Whatever is outstanding ends with @err, and nothing follows. */
 void pbft_client_end(struct pbft_client *c, int err);
+void pbft_client_free(struct pbft_client *c);
+
+/* client_session.c */
+/* The first number for a session, and where the clock is no use, the next one to try. */
+bool pbft_client_next_session(struct pbft_client *c);
+/* The cluster knows a newer session. Begin another one, or end all with -ESTALE. */
+void pbft_client_replaced(struct pbft_client *c, u64 now);
+/* As many as are needed say that no other program has greeted them since. */
+void pbft_client_alone(struct pbft_client *c, u64 now);
 
 /* client_transport.c */
-/* -EEXIST: it has a client of this id. Gives the client its session, too. */
+/* As pbft_transport_open(), also with PBFT_TRANSPORT_ALONE. */
+int pbft_transport_make(struct pbft_transport **transport, const struct pbft_cluster *cluster,
+			u32 flags);
+/* -EEXIST: it has a client of this id. */
 int pbft_transport_attach(struct pbft_transport *t, struct pbft_client *c);
+/* A number for the next HELLO, from the session's on, that no other client uses. */
+void pbft_transport_greeting(struct pbft_client *c);
 /* The transport may end by it. */
 void pbft_transport_detach(struct pbft_client *c);
+/* Free the clients that are closed. true: there were some, and the transport may be gone. */
+bool pbft_transport_sweep(struct pbft_transport *t);
 /* Turns, until one makes a callback that counts in *@called, or @wait ns are over. */
 int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called);
 /* An authentic fragment says whose message it belongs to. */
@@ -247,6 +299,10 @@ void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u3
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_hello(struct pbft_client *c, u64 to);
+/* The same one once more: answers to either count. */
+void pbft_client_hello_again(struct pbft_client *c, u64 to);
+/* It was never heard, or not since it was greeted half of Timeout ago or earlier. */
+bool pbft_client_is_silent(const struct pbft_client *c, u32 replica, u64 now);
 void pbft_transport_flush(struct pbft_transport *t);
 /* Before a message changes: an earlier copy of it may wait to be sent. */
 void pbft_client_settle(struct pbft_client *c, const struct slot *s);
@@ -256,6 +312,8 @@ void pbft_client_settle(struct pbft_client *c, const struct slot *s);
 bool pbft_client_handle(struct pbft_client *c, const void *data,
 			const struct pbft_head *head, u64 now);
 bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s);
+/* Votes that count no more are as if never given. */
+void pbft_client_forget(const struct pbft_client *c, struct slot *s, u64 now);
 struct body *pbft_client_find_body(struct slot *s, const struct pbft_digest *digest);
 
 /* client_read.c */
@@ -267,6 +325,10 @@ void pbft_client_read_end(struct pbft_client *c, int err);
 
 /* client_timer.c */
 void pbft_client_timer_init(struct pbft_client *c, u64 now);
+/* All replicas are to be greeted; requests wait for their answers. */
+void pbft_client_hold(struct pbft_client *c, u64 now);
+u64 pbft_client_held_until(const struct pbft_client *c);
+u64 pbft_client_hello_due(const struct pbft_client *c);
 u64 pbft_client_timeout(struct pbft_client *c);
 void pbft_client_pump(struct pbft_client *c, u64 now);
 void pbft_client_expire(struct pbft_client *c, u64 now);

@@ -28,8 +28,11 @@ int pbft_client_read(struct pbft_client *c, const void *op, u32 len, u64 timeout
 {
 	u32 size = sizeof(struct pbft_request) + len + PBFT_MAC_LEN;
 	u64 now = now_ns();
-	struct slot *s = free_read(c);
+	struct slot *s;
 
+	if (!c || !done || (len && !op))
+		return -EINVAL;
+	s = free_read(c);
 	if (!c->cluster->cfg.read_only || c->stale || !s || len > PBFT_OP_MAX ||
 	    size > c->cluster->mtu || now < c->order_until)
 		return pbft_client_submit(c, op, len, timeout, done, arg);
@@ -37,7 +40,7 @@ int pbft_client_read(struct pbft_client *c, const void *op, u32 len, u64 timeout
 	if (!bytes_reserve(&s->msg, size))
 		return -ENOMEM;
 	s->t = ++c->last_read;
-	s->expires = timeout ? now + timeout : 0;
+	s->expires = expires_at(now, timeout);
 	s->done = done;
 	s->arg = arg;
 	pbft_client_begin(c, s, op, len);
@@ -186,6 +189,7 @@ static void too_late(struct pbft_client *c, struct slot *s, u64 now)
 	const struct vote *v;
 
 	s->state = SLOT_ORDER;
+	pbft_client_forget(c, s, now);
 	if (most(c, s, &v, &silent, &refused) >= c->q)
 		c->peers[s->replier].avoid_until = now + AVOID_NS;
 	else
@@ -216,8 +220,9 @@ u64 pbft_client_read_deadline(const struct pbft_client *c)
 
 		if (s->state == SLOT_FREE)
 			continue;
-		if (s->state == SLOT_QUEUED || (s->state == SLOT_ORDER && room(c)))
-			return c->held ? c->held_until : 0;
+		if (!c->held && (s->state == SLOT_QUEUED ||
+				 (s->state == SLOT_ORDER && room(c))))
+			return 0;
 		if (s->state == SLOT_SENT)
 			at = min(at, s->resend_at);
 		if (s->expires)

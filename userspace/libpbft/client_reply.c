@@ -13,17 +13,19 @@
 
 #include "libpbft/client_priv.h"
 
+#define KEY_GRACE	(5 * NSEC_PER_SEC)	/* as among replicas */
 #define REPLY_MAX	(sizeof(struct pbft_reply) + PBFT_OP_MAX + PBFT_MAC_LEN)
 
 /* ---- authentication ------------------------------------------------- */
 
 /*
  * A replica changes its key generation at will, and says which one in the
- * header. The key of an unknown one is derived on trial and kept only if the
- * MAC holds, together with the one before for packets still on their way.
+ * header. The key of a later one is derived on trial and kept only if the
+ * MAC holds, together with the one before for packets still on their way. What was
+ * said under older ones was said by the replica before it was repaired, or by a thief.
  */
-static bool authentic(struct pbft_client *c, const void *data,
-		      const struct pbft_head *head)
+static bool mac_holds(struct pbft_client *c, const void *data,
+		      const struct pbft_head *head, u64 now)
 {
 	struct pbft_pair_id pair = {
 		c->wire.cluster, c->wire.epoch, c->id, head->sender, c->mac
@@ -31,17 +33,30 @@ static bool authentic(struct pbft_client *c, const void *data,
 	struct peer *p = &c->peers[head->sender];
 	const u8 *mac = (const u8 *)data + head->len;
 	struct rx_key fresh = { .id = head->key_id };
-	u32 i;
 
-	for (i = 0; i < ARRAY_SIZE(p->rx); i++)
-		if (p->rx[i].key.valid && p->rx[i].id == head->key_id)
-			return pbft_mac_ok(&p->rx[i].key, data, head->len, mac);
+	if (head->key_id == p->rx[0].id)
+		return pbft_mac_ok(&p->rx[0].key, data, head->len, mac);
+	if (p->rx[1].key.valid && head->key_id == p->rx[1].id && now < p->rx_old_until)
+		return pbft_mac_ok(&p->rx[1].key, data, head->len, mac);
+	if (head->key_id < p->rx[0].id)
+		return false;
 	pbft_pair_key_shared(&pair, p->shared, c->public_key, p->public_key,
 			     head->key_id, false, &fresh.key);
 	if (!pbft_mac_ok(&fresh.key, data, head->len, mac))
 		return false;
 	p->rx[1] = p->rx[0];
 	p->rx[0] = fresh;
+	p->rx_old_until = now + KEY_GRACE;
+	return true;
+}
+
+static bool authentic(struct pbft_client *c, const void *data,
+		      const struct pbft_head *head, u64 now)
+{
+	if (!mac_holds(c, data, head, now))
+		return false;
+	c->peers[head->sender].heard = true;
+	c->peers[head->sender].asked = 0;
 	return true;
 }
 
@@ -50,20 +65,34 @@ static bool authentic(struct pbft_client *c, const void *data,
  * has. Unlike the median of a certificate's f + 1 views, f liars move it in
  * neither direction.
  */
-static void heard_view(struct pbft_client *c, u32 sender, u64 view)
+static u32 reached(const struct pbft_client *c, u64 view, u64 now)
 {
-	u32 i, j, reached;
-	u64 best = 0;
+	u32 i, count = 0;
 
-	if (c->peers[sender].view == view)
-		return;
-	c->peers[sender].view = view;
 	for (i = 0; i < c->n; i++) {
-		for (j = 0, reached = 0; j < c->n; j++)
-			reached += c->peers[j].view >= c->peers[i].view;
-		if (reached > c->f && c->peers[i].view > best)
-			best = c->peers[i].view;
+		const struct peer *p = &c->peers[i];
+
+		count += p->view >= view && p->view_said &&
+			 still_counts(c, p->view_said, now);
 	}
+	return count;
+}
+
+static void heard_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
+{
+	struct peer *from = &c->peers[sender];
+	bool same = from->view == view && from->view_said &&
+		    still_counts(c, from->view_said, now);
+	u64 best = 0;
+	u32 i;
+
+	from->view = view;
+	from->view_said = now;
+	if (same || reached(c, 0, now) <= c->f)
+		return;
+	for (i = 0; i < c->n; i++)
+		if (c->peers[i].view > best && reached(c, c->peers[i].view, now) > c->f)
+			best = c->peers[i].view;
 	c->view = best;
 }
 
@@ -143,6 +172,15 @@ static void keep_body(struct pbft_client *c, struct slot *s,
 
 /* ---- deciding ------------------------------------------------------- */
 
+void pbft_client_forget(const struct pbft_client *c, struct slot *s, u64 now)
+{
+	u32 i;
+
+	for (i = 0; i < c->n; i++)
+		if (!still_counts(c, s->votes[i].said, now))
+			s->votes[i].given = false;
+}
+
 static bool votes_match(const struct vote *a, const struct vote *b)
 {
 	return a->given && b->given && a->status == b->status &&
@@ -199,6 +237,7 @@ static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now
 	u32 i;
 
 	c->stats.out_of_order++;
+	c->begun = true;
 	c->resent_at = now;
 	s->out_of_order = seq;
 	for (i = 0; i < c->n; i++)
@@ -222,6 +261,7 @@ static void decided(struct pbft_client *c, struct slot *s, const struct vote *v,
 					!votes_match(v, &s->votes[i]);
 	if (body->sender == s->replier)
 		c->peers[s->replier].avoid_until = 0;
+	c->begun = true;
 	pbft_client_decided(c, s, now);
 	pbft_slot_finish(c, s, 0, v->status,
 			 body->bytes.len ? body->bytes.data : NULL, body->bytes.len);
@@ -240,9 +280,7 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 		out_of_order(c, s, v->seq, now);
 		break;
 	case PBFT_ST_STALE:
-		c->stats.stale++;
-		c->stale = true;
-		pbft_slot_finish(c, s, -ESTALE, 0, NULL, 0);
+		pbft_client_replaced(c, now);
 		break;
 	default:
 		body = pbft_client_find_body(s, &v->digest);
@@ -282,6 +320,7 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 {
 	struct vote *v = &s->votes[head->sender];
 
+	pbft_client_forget(c, s, now);
 	/* a replica that has executed it never takes that back: this one comes late */
 	if (v->given && !v->tentative && m->flags & PBFT_REPLY_TENTATIVE)
 		return;
@@ -290,6 +329,7 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	     (v->given && v->status != PBFT_ST_OUT_OF_ORDER)))
 		return;
 	v->given = true;
+	v->said = now;
 	v->tentative = m->flags & PBFT_REPLY_TENTATIVE;
 	v->status = m->status;
 	v->view = head->view;
@@ -312,9 +352,9 @@ static bool handle_reply(struct pbft_client *c, const struct pbft_reply *m,
 	s = reply_slot(c, m);
 	if (!s)
 		return true;
-	if (!authentic(c, m, head) || !reply_ok(s, m))
+	if (!authentic(c, m, head, now) || !reply_ok(s, m))
 		return false;
-	heard_view(c, head->sender, head->view);
+	heard_view(c, head->sender, head->view, now);
 	take_vote(c, s, m, head, now);
 	return true;
 }
@@ -334,11 +374,13 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
 			s = &c->reads[i];
 	if (!s || le64_to_cpu(m->session) != c->session)
 		return true;
-	if (!authentic(c, m, head) || !reply_ok(s, m))
+	if (!authentic(c, m, head, now) || !reply_ok(s, m))
 		return false;
-	heard_view(c, head->sender, head->view);
+	heard_view(c, head->sender, head->view, now);
 	v = &s->votes[head->sender];
+	pbft_client_forget(c, s, now);
 	v->given = true;
+	v->said = now;
 	v->status = m->status;
 	v->seq = head->seq;
 	v->since = head->seq - min(head->seq, (u64)le16_to_cpu(m->same));
@@ -353,28 +395,35 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
  * A replica knows a newer session of this client, and sends nothing here any more
  * but this. Of f + 1 that say so in answer to one HELLO one is correct.
  */
-static void heard_replaced(struct pbft_client *c, u32 sender)
+static void heard_replaced(struct pbft_client *c, u32 sender, u64 now)
 {
+	if (!still_counts(c, c->greeted_at, now))
+		return;
 	c->replaced |= 1ull << sender;
 	if (hweight64(c->replaced) <= c->f)
 		return;
-	c->stats.stale += c->owed;
-	pbft_client_end(c, -ESTALE);
+	/*
+	 * What was sent may have been executed before the other session began; and if ours
+	 * was the newest once, another program has become this client since.
+	 */
+	c->begun |= c->first_unsent > 1 || (c->newest && c->newest < c->greeting);
+	pbft_client_replaced(c, now);
 }
 
 static bool handle_hello_ack(struct pbft_client *c,
 			     const struct pbft_hello_ack *m,
 			     const struct pbft_head *head, u64 now)
 {
-	if (!authentic(c, m, head))
+	if (!authentic(c, m, head, now))
 		return false;
-	if (le64_to_cpu(m->session) != c->session)
+	/* to an earlier HELLO, or played back */
+	if (le64_to_cpu(m->session) != c->greeting)
 		return true;
 	if (head->seq == PBFT_HELLO_REPLACED) {
-		heard_replaced(c, head->sender);
+		heard_replaced(c, head->sender, now);
 		return true;
 	}
-	heard_view(c, head->sender, head->view);
+	heard_view(c, head->sender, head->view, now);
 	pbft_client_greeted(c, head->sender, now);
 	return true;
 }
@@ -387,7 +436,7 @@ static bool handle_fragment(struct pbft_client *c, const struct pbft_fragment *m
 	struct pbft_buf *buf;
 	bool good;
 
-	if (!authentic(c, m, head))
+	if (!authentic(c, m, head, now))
 		return false;
 	pbft_transport_owner(c, head->sender, le64_to_cpu(m->id));
 	buf = pbft_reasm_add(&c->peers[head->sender].reasm, m, REPLY_MAX, &drop);

@@ -108,14 +108,17 @@ static void seal(struct pbft_client *c, struct slot *s, u64 now)
 	s->sealed = true;
 }
 
-static u64 destinations(const struct pbft_client *c, const struct slot *s)
+static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 now)
 {
-	u32 op_len = s->msg.len - sizeof(struct pbft_request);
+	u32 op_len = s->msg.len - sizeof(struct pbft_request), primary = c->view % c->n;
 
 	/* large operations travel apart from the batch: every replica needs them */
 	if (s->to_all || op_len > c->cluster->cfg.inline_max)
 		return all_replicas(c);
-	return 1ull << c->view % c->n;
+	/* the others remind it of what waits, or replace it */
+	if (pbft_client_is_silent(c, primary, now))
+		return all_replicas(c);
+	return 1ull << primary;
 }
 
 static void transmit_fragments(struct pbft_client *c, u64 to, const void *msg,
@@ -143,7 +146,7 @@ static void transmit_fragments(struct pbft_client *c, u64 to, const void *msg,
 
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 {
-	u64 to = destinations(c, s);
+	u64 to = destinations(c, s, now);
 	u32 len = slot_bytes(c, s);
 
 	if (!s->sealed) {
@@ -179,17 +182,45 @@ void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 now)
  * Replicas learn our address from this message alone. Its number rises, so that
  * nobody can move us back to an old address by replaying one.
  */
-void pbft_client_hello(struct pbft_client *c, u64 to)
+static void send_hello(struct pbft_client *c, u64 to)
 {
 	struct pbft_transport *t = c->transport;
 	struct pbft_hello *m = &t->hello;
+	u32 i;
 
-	/* they will say it again: who lied once may be another than who lies now */
-	c->replaced &= ~to;
 	pbft_transport_flush(t);
+	c->hello_sent = now_ns();
+	for (i = 0; i < c->n; i++)
+		if (to >> i & 1 && !c->peers[i].asked)
+			c->peers[i].asked = c->hello_sent;
 	pbft_wire_header(&m->hdr, &c->wire, PBFT_HELLO, sizeof(*m), c->id, 0,
 			 ++c->hello_seq);
-	m->session = cpu_to_le64(c->session);
+	m->session = cpu_to_le64(c->greeting);
 	tx_add_set(c, to, m, sizeof(*m), true);
 	pbft_transport_flush(t);
+}
+
+/*
+ * The session in it rises, too, from the requests' session on: an answer repeats it, and
+ * tells by that what it answers.
+ */
+void pbft_client_hello(struct pbft_client *c, u64 to)
+{
+	pbft_transport_greeting(c);
+	/* they will say it again: who lied once may be another than who lies now */
+	c->replaced = 0;
+	send_hello(c, to);
+	c->greeted_at = c->hello_sent;
+}
+
+void pbft_client_hello_again(struct pbft_client *c, u64 to)
+{
+	send_hello(c, to);
+}
+
+bool pbft_client_is_silent(const struct pbft_client *c, u32 replica, u64 now)
+{
+	const struct peer *p = &c->peers[replica];
+
+	return !p->heard || (p->asked && now >= p->asked + c->cluster->cfg.t_base / 2);
 }

@@ -21,11 +21,7 @@ void pbft_client_timer_init(struct pbft_client *c, u64 now)
 {
 	c->window = WINDOW_START;
 	c->threshold = WINDOW_MAX;
-	c->hello_wait = all_replicas(c);
-	c->hello_interval = c->cluster->cfg.t_base;
-	c->hello_at = now + c->hello_interval;
-	c->held = true;
-	c->held_until = now + c->cluster->cfg.t_base / 10;
+	pbft_client_hold(c, now);
 }
 
 /* ---- the timeout ---------------------------------------------------- */
@@ -40,9 +36,12 @@ static u64 random_below(struct pbft_client *c, u64 limit)
 	return limit ? z % limit : 0;
 }
 
+/* What replicas answer to one transmission still counts when they hear the next. */
 static u64 timeout_max(const struct pbft_client *c)
 {
-	return min(c->cluster->cfg.t_max, 8 * c->cluster->cfg.t_base);
+	u64 t_max = c->cluster->cfg.t_max;
+
+	return min(t_max - t_max / 4, 8 * c->cluster->cfg.t_base);
 }
 
 static u64 timeout_now(const struct pbft_client *c)
@@ -119,6 +118,7 @@ static void step_back(struct pbft_client *c, u64 now)
  */
 static void send_again(struct pbft_client *c, struct slot *s, u64 now)
 {
+	pbft_client_forget(c, s, now);
 	if (!s->to_all && pbft_client_lacks_body(c, s)) {
 		c->peers[s->replier].avoid_until = now + AVOID_NS;
 	} else {
@@ -126,6 +126,7 @@ static void send_again(struct pbft_client *c, struct slot *s, u64 now)
 		c->resent_at = now;
 	}
 	c->stats.retransmits++;
+	c->resent = true;
 	if (!s->to_all) {
 		s->to_all = true;
 		s->sealed = false;
@@ -138,6 +139,7 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 {
 	u64 t, end = c->next_t;
 
+	c->listened = true;
 	if (c->reading)
 		pbft_client_read_expire(c, now);
 	for (t = c->oldest; t < end; t++) {
@@ -156,10 +158,30 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 void pbft_client_greeted(struct pbft_client *c, u32 replica, u64 now)
 {
 	c->hello_wait &= ~(1ull << replica);
+	if (c->doubt && hweight64(c->hello_wait) <= c->f) {
+		pbft_client_alone(c, now);
+		return;
+	}
+	if (!c->newest && c->n - hweight64(c->hello_wait) > c->f) {
+		c->newest = c->greeting;
+		c->newest_at = now;
+	}
 	if (c->hello_wait)
 		return;
 	c->hello_interval = c->cluster->cfg.t_base;
 	c->hello_at = now + HELLO_INTERVAL;
+}
+
+/*
+ * Replicas that have just started are deaf for a moment. So while requests wait for its
+ * answers, the first HELLO is repeated soon, and then after a third of the time that it has
+ * taken already.
+ */
+u64 pbft_client_hello_due(const struct pbft_client *c)
+{
+	u64 pause = max(c->cluster->cfg.t_base / 50, (c->hello_sent - c->held_since) / 3);
+
+	return c->held ? c->hello_sent + pause : c->hello_at;
 }
 
 /*
@@ -168,8 +190,14 @@ void pbft_client_greeted(struct pbft_client *c, u32 replica, u64 now)
  */
 static void greet(struct pbft_client *c, u64 now)
 {
-	if ((c->oldest == c->next_t && !c->reading) || now < c->hello_at)
+	if ((c->oldest == c->next_t && !c->reading) || now < pbft_client_hello_due(c))
 		return;
+	if (c->held && still_counts(c, c->greeted_at, now)) {
+		/* answers may take longer than we wait: they are to count all the same */
+		if (c->transport->heard_all)
+			pbft_client_hello_again(c, c->hello_wait);
+		return;
+	}
 	if (!c->hello_wait)
 		c->hello_wait = all_replicas(c);
 	pbft_client_hello(c, c->hello_wait);
@@ -185,20 +213,51 @@ bool pbft_client_may_send(const struct pbft_client *c, const struct slot *s)
 }
 
 /*
- * The answers to HELLO say which replica is primary. Without them the first
- * request would go to that of view 0, and be late by a timeout if it is gone.
+ * The answers to HELLO say which replica is primary, and whether there is a newer
+ * session. Without them the first request would go to the primary of view 0, and be late
+ * by a timeout if that is gone.
  */
+void pbft_client_hold(struct pbft_client *c, u64 now)
+{
+	c->hello_wait = all_replicas(c);
+	c->hello_interval = c->cluster->cfg.t_base;
+	c->hello_at = now + c->hello_interval;
+	c->newest = 0;
+	c->held = true;
+	c->held_since = now;
+}
+
+/*
+ * When f + 1 have answered, the others may be gone, the primary among them. If not, there is
+ * no result to be had yet, and some may be about to say that there is a newer session.
+ */
+u64 pbft_client_held_until(const struct pbft_client *c)
+{
+	u64 t_base = c->cluster->cfg.t_base;
+
+	return c->newest ? c->newest_at + t_base / 10 : c->held_since + 3 * t_base;
+}
+
 static bool still_held(struct pbft_client *c, u64 now)
 {
-	if (c->held && (hweight64(c->hello_wait) <= c->f || now >= c->held_until))
+	bool primary = !(c->hello_wait >> c->view % c->n & 1);
+
+	if (c->held && ((primary && hweight64(c->hello_wait) <= c->f) ||
+			now >= pbft_client_held_until(c)))
 		c->held = false;
 	return c->held;
 }
 
 void pbft_client_pump(struct pbft_client *c, u64 now)
 {
+	bool held;
+
+	/* the program may have done other things since it opened the client */
+	if (!c->listened)
+		return;
+	held = still_held(c, now);
 	greet(c, now);
-	if (still_held(c, now))
+	if (held)
 		return;
 	if (c->reading)
 		pbft_client_read_pump(c, now);

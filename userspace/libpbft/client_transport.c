@@ -107,9 +107,9 @@ static int open_tables(struct pbft_transport *t)
 		size *= 2;
 	t->hash_mask = size - 1;
 	t->by_id = calloc(size, sizeof(struct pbft_client *));
-	t->by_session = calloc(size, sizeof(struct pbft_client *));
+	t->by_greeting = calloc(size, sizeof(struct pbft_client *));
 	t->replicas = calloc(t->wire.n, sizeof(*t->replicas));
-	return t->by_id && t->by_session && t->replicas ? 0 : -ENOMEM;
+	return t->by_id && t->by_greeting && t->replicas ? 0 : -ENOMEM;
 }
 
 static void free_transport(struct pbft_transport *t)
@@ -119,7 +119,7 @@ static void free_transport(struct pbft_transport *t)
 	pbft_udp_tx_free(&t->tx);
 	pbft_udp_rx_free(&t->rx);
 	free(t->by_id);
-	free(t->by_session);
+	free(t->by_greeting);
 	free(t->replicas);
 	free(t->owners);
 	free(t->mac);
@@ -127,7 +127,7 @@ static void free_transport(struct pbft_transport *t)
 	free(t);
 }
 
-int pbft_transport_open(struct pbft_transport **transport,
+int pbft_transport_make(struct pbft_transport **transport,
 			const struct pbft_cluster *cluster, u32 flags)
 {
 	struct pbft_transport *t = calloc(1, sizeof(*t));
@@ -137,6 +137,7 @@ int pbft_transport_open(struct pbft_transport **transport,
 		return -ENOMEM;
 	INIT_LIST_HEAD(&t->clients);
 	INIT_LIST_HEAD(&t->active);
+	INIT_LIST_HEAD(&t->closed);
 	t->cluster = cluster;
 	t->wire.cluster = cluster->cfg.cluster;
 	t->wire.epoch = cluster->cfg.epoch;
@@ -156,6 +157,14 @@ int pbft_transport_open(struct pbft_transport **transport,
 	}
 	*transport = t;
 	return 0;
+}
+
+int pbft_transport_open(struct pbft_transport **transport,
+			const struct pbft_cluster *cluster, u32 flags)
+{
+	if (!transport || !cluster || (flags & ~PBFT_TRANSPORT_PLAIN))
+		return -EINVAL;
+	return pbft_transport_make(transport, cluster, flags);
 }
 
 void pbft_transport_close(struct pbft_transport *t)
@@ -178,19 +187,44 @@ static struct pbft_client *client_by_id(const struct pbft_transport *t, u32 id)
 {
 	struct pbft_client *c = t->by_id[hash(t, id)];
 
-	while (c && c->id != id)
+	while (c && (c->id != id || c->closing))
 		c = c->next_id;
 	return c;
 }
 
-static struct pbft_client *client_by_session(const struct pbft_transport *t,
-					     u64 session)
+static struct pbft_client *client_by_greeting(const struct pbft_transport *t,
+					      u64 greeting)
 {
-	struct pbft_client *c = t->by_session[hash(t, session)];
+	struct pbft_client *c = t->by_greeting[hash(t, greeting)];
 
-	while (c && c->session != session)
-		c = c->next_session;
+	while (c && c->greeting != greeting)
+		c = c->next_greeting;
 	return c;
+}
+
+static void drop_greeting(struct pbft_client *c)
+{
+	struct pbft_client **at = &c->transport->by_greeting[hash(c->transport, c->greeting)];
+
+	while (*at && *at != c)
+		at = &(*at)->next_greeting;
+	if (*at)
+		*at = c->next_greeting;
+}
+
+void pbft_transport_greeting(struct pbft_client *c)
+{
+	u64 next = max(c->greeting + 1, c->session);
+	struct pbft_transport *t = c->transport;
+	struct pbft_client **at;
+
+	drop_greeting(c);
+	while (client_by_greeting(t, next))
+		next++;
+	c->greeting = next;
+	at = &t->by_greeting[hash(t, next)];
+	c->next_greeting = *at;
+	*at = c;
 }
 
 int pbft_transport_attach(struct pbft_transport *t, struct pbft_client *c)
@@ -199,14 +233,8 @@ int pbft_transport_attach(struct pbft_transport *t, struct pbft_client *c)
 
 	if (client_by_id(t, c->id))
 		return -EEXIST;
-	/* no two clients have the same: it tells whose a HELLO-ACK is */
-	t->last_session = max(clock_ns(CLOCK_REALTIME), t->last_session + 1);
-	c->session = t->last_session;
 	at = &t->by_id[hash(t, c->id)];
 	c->next_id = *at;
-	*at = c;
-	at = &t->by_session[hash(t, c->session)];
-	c->next_session = *at;
 	*at = c;
 	list_add_tail(&c->entry, &t->clients);
 	t->count++;
@@ -224,14 +252,27 @@ void pbft_transport_detach(struct pbft_client *c)
 	for (at = &t->by_id[hash(t, c->id)]; *at != c; at = &(*at)->next_id)
 		;
 	*at = c->next_id;
-	for (at = &t->by_session[hash(t, c->session)]; *at != c;
-	     at = &(*at)->next_session)
-		;
-	*at = c->next_session;
+	drop_greeting(c);
 	list_del(&c->entry);
 	list_del_init(&c->active);
 	if (!--t->count && t->closing)
 		free_transport(t);
+}
+
+bool pbft_transport_sweep(struct pbft_transport *t)
+{
+	bool last = false;
+
+	if (list_empty(&t->closed))
+		return false;
+	while (!last) {
+		struct pbft_client *c = list_first_entry(&t->closed, struct pbft_client, closed);
+
+		list_del_init(&c->closed);
+		last = list_empty(&t->closed);
+		pbft_client_free(c);
+	}
+	return true;
 }
 
 /* ---- whose is it? ----------------------------------------------------- */
@@ -280,7 +321,7 @@ static struct pbft_client *addressee(struct pbft_transport *t, const void *data,
 	case PBFT_READ_REPLY:
 		return client_by_id(t, le32_to_cpu(((const struct pbft_reply *)data)->client));
 	case PBFT_HELLO_ACK:
-		return client_by_session(t, le64_to_cpu(((const struct pbft_hello_ack *)data)->session));
+		return client_by_greeting(t, le64_to_cpu(((const struct pbft_hello_ack *)data)->session));
 	case PBFT_FRAGMENT:
 		return fragment_client(t, data, head);
 	default:
@@ -308,8 +349,9 @@ static void arrived(void *arg, const void *data, u32 len,
 		c = list_first_entry(&t->clients, struct pbft_client, entry);
 	else if (good)
 		c = addressee(t, data, &head);
+	/* an answer to a HELLO before the last one finds nobody, and tells nothing new */
 	if (!c)
-		t->strangers++;
+		t->strangers += !good || head.type != PBFT_HELLO_ACK;
 	else if (!good || !pbft_client_handle(c, data, &head, a->now))
 		c->stats.replies_bad++;
 }
@@ -324,6 +366,7 @@ static void receive(struct pbft_transport *t, u64 now)
 
 	for (round = 0; round < RX_ROUNDS && more; round++)
 		pbft_udp_rx(&t->rx, arrived, &a, &more);
+	t->heard_all = !more;
 }
 
 static void pump(struct pbft_transport *t, u64 now)
@@ -355,6 +398,7 @@ static void turn(struct pbft_transport *t, u64 now)
 		list_for_each_entry(c, &t->clients, entry)
 			client_activate(c);
 	}
+	t->heard_all = false;
 	pump(t, now);
 	receive(t, now);
 	list_for_each_entry(c, &t->active, active)
@@ -377,11 +421,13 @@ static void wait_for(const struct pbft_transport *t, u64 until, u64 now)
 
 int pbft_transport_fd(const struct pbft_transport *t)
 {
-	return t->fd;
+	return t ? t->fd : -EINVAL;
 }
 
 u64 pbft_transport_deadline(const struct pbft_transport *t)
 {
+	if (!t)
+		return U64_MAX;
 	return list_empty(&t->active) ? t->look_at : 0;
 }
 
@@ -389,14 +435,17 @@ int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 {
 	u64 now = now_ns();
 	u64 end = wait < U64_MAX - now ? now + wait : U64_MAX;
+	int count;
 
 	if (t->calling)
 		return 0;
 	*called = 0;
 	for (;;) {
 		turn(t, now);
-		if (*called || now >= end)
-			return *called;
+		count = *called;
+		/* whoever counts may be gone */
+		if (pbft_transport_sweep(t) || count || now >= end)
+			return count;
 		wait_for(t, end, now);
 		now = now_ns();
 	}
@@ -404,13 +453,17 @@ int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 
 int pbft_transport_poll(struct pbft_transport *t, u64 wait)
 {
-	return pbft_transport_run(t, wait, &t->called);
+	return t ? pbft_transport_run(t, wait, &t->called) : -EINVAL;
 }
 
-void pbft_transport_stats(const struct pbft_transport *t,
-			  struct pbft_transport_stats *st)
+int pbft_transport_get_stats(const struct pbft_transport *t,
+			     struct pbft_transport_stats *st, size_t size)
 {
-	*st = (struct pbft_transport_stats){
+	struct pbft_transport_stats all;
+
+	if (!t || !st)
+		return -EINVAL;
+	all = (struct pbft_transport_stats){
 		.gso = t->tx.gso,
 		.gro = t->rx.gro,
 		.tx_calls = t->tx.stats.calls,
@@ -421,4 +474,7 @@ void pbft_transport_stats(const struct pbft_transport *t,
 		.rx_datagrams = t->rx.stats.datagrams,
 		.strangers = t->strangers,
 	};
+	memset(st, 0, size);
+	memcpy(st, &all, min(size, sizeof(all)));
+	return 0;
 }

@@ -4,19 +4,20 @@
  *
  * libinih splits lines into keys and values. It does not tell a repeated
  * section from a continued one, nor at which line it is, so the lines are fed
- * to it one by one by next_line(), which watches both.
+ * to it one by one by next_line(), which watches both. How else it reads depends on how
+ * it was built, so a line comes without comment and leading blanks, and with a '='.
  */
 #include <errno.h>
 #include <ini.h>
 #include <linux/pbft.h>
 #include <stdarg.h>
-#include <sys/stat.h>
 
 #include "core/frag.h"
 #include "libpbft/cluster.h"
 #include "libpbft/crypto.h"
+#include "libpbft/text.h"
 
-#define FILE_MAX	(1024 * 1024)
+#define BLANKS		" \t\n\v\f\r"
 
 enum section {
 	SEC_NONE,
@@ -365,12 +366,22 @@ static int section_begin(struct parser *p, const char *line, size_t len)
 	return 0;
 }
 
+static void cut_comment(char *line)
+{
+	for (char *c = line; *c; c++)
+		if ((*c == '#' || *c == ';') && c > line && strchr(BLANKS, c[-1])) {
+			*c = 0;
+			return;
+		}
+}
+
 /* libinih's reader: the next line into @buf, as fgets() would. */
 static char *next_line(char *buf, int size, void *stream)
 {
 	struct parser *p = stream;
 	const char *start, *nl;
 	size_t len;
+	u32 odd;
 
 	if (p->rc || !*p->text)
 		return NULL;
@@ -379,18 +390,21 @@ static char *next_line(char *buf, int size, void *stream)
 	p->line++;
 	start = p->text;
 	p->text += len;
-	if (p->line == 1 && len >= 3 && !memcmp(start, "\xEF\xBB\xBF", 3)) {
-		start += 3;
-		len -= 3;
-	}
 	while (len && (*start == ' ' || *start == '\t')) {
 		start++;
 		len--;
 	}
-	if (!len || *start == '#' || *start == ';') {
+	if (strspn(start, BLANKS) >= len || *start == '#' || *start == ';') {
 		/* a comment may be of any length */
 		strcpy(buf, "\n");
 		return buf;
+	}
+	odd = pbft_text_odd(start, strcspn(start, "#;\n"));
+	if (odd) {
+		fail(p, p->line, -EINVAL,
+		     "U+%04X stands in this line: outside of comments a cluster file is ASCII",
+		     odd);
+		return NULL;
 	}
 	if (len >= (size_t)size) {
 		fail(p, p->line, -EINVAL, "this line is longer than %d bytes",
@@ -401,6 +415,11 @@ static char *next_line(char *buf, int size, void *stream)
 		return NULL;
 	memcpy(buf, start, len);
 	buf[len] = 0;
+	cut_comment(buf);
+	if (*start != '[' && !strpbrk(buf, "=:")) {
+		fail(p, p->line, -EINVAL, "not a section, comment, or Key = Value");
+		return NULL;
+	}
 	return buf;
 }
 
@@ -542,13 +561,6 @@ static int check_file(struct parser *p)
 	return 0;
 }
 
-static void set_inih(void)
-{
-	ini_allow_multiline = false;
-	ini_stop_on_first_error = true;
-	ini_inline_comment_prefixes = (char *)";#";
-}
-
 int pbft_cluster_parse(struct pbft_cluster *c, const char *name,
 		       const char *text, char *err, size_t errlen)
 {
@@ -557,109 +569,27 @@ int pbft_cluster_parse(struct pbft_cluster *c, const char *name,
 		.name = name,
 		.err = err,
 		.errlen = errlen,
-		.text = text,
 	};
+	char *plain = strdup(text);
 	int bad;
 
 	memset(c, 0, sizeof(*c));
+	if (!plain)
+		return fail(&p, 0, -ENOMEM, "out of memory");
+	pbft_text_plain(plain);
+	p.text = plain;
 	pbft_config_default(&c->cfg);
 	c->cfg.epoch = 1;
 	c->mtu = PBFT_MTU_DEFAULT;
 	strcpy(c->mac, PBFT_MAC_DEFAULT);
-	set_inih();
 	bad = ini_parse_stream(next_line, &p, on_key, &p);
 	if (bad && !p.rc)
-		fail(&p, p.line, -EINVAL, "not a section, comment, or Key = Value");
+		fail(&p, 0, -ENOMEM, "out of memory");
 	if (!p.rc && !section_end(&p))
 		check_file(&p);
 	free(p.entries);
+	free(plain);
 	if (p.rc)
 		pbft_cluster_free(c);
 	return p.rc;
-}
-
-static char *read_all(const char *path, char *err, size_t errlen, int *rc)
-{
-	char *text = NULL;
-	size_t len;
-	FILE *f;
-
-	f = fopen(path, "re");
-	if (!f) {
-		*rc = -errno;
-		snprintf(err, errlen, "%s: %s", path, strerror(errno));
-		return NULL;
-	}
-	text = malloc(FILE_MAX + 1);
-	len = text ? fread(text, 1, FILE_MAX + 1, f) : 0;
-	if (!text || ferror(f)) {
-		*rc = text ? -errno : -ENOMEM;
-		snprintf(err, errlen, "%s: %s", path, strerror(-*rc));
-	} else if (len > FILE_MAX) {
-		*rc = -EFBIG;
-		snprintf(err, errlen, "%s: larger than %u bytes", path, FILE_MAX);
-	} else if (memchr(text, 0, len)) {
-		*rc = -EINVAL;
-		snprintf(err, errlen, "%s: contains a zero byte", path);
-	} else {
-		text[len] = 0;
-		*rc = 0;
-	}
-	fclose(f);
-	if (*rc) {
-		free(text);
-		return NULL;
-	}
-	return text;
-}
-
-int pbft_cluster_load(struct pbft_cluster *c, const char *path, char *err,
-		      size_t errlen)
-{
-	char *text;
-	int rc;
-
-	memset(c, 0, sizeof(*c));
-	text = read_all(path, err, errlen, &rc);
-	if (!text)
-		return rc;
-	rc = pbft_cluster_parse(c, path, text, err, errlen);
-	free(text);
-	return rc;
-}
-
-void pbft_cluster_free(struct pbft_cluster *c)
-{
-	free(c->clients);
-	c->clients = NULL;
-	c->n_clients = 0;
-}
-
-const struct pbft_node *pbft_cluster_client(const struct pbft_cluster *c, u32 id)
-{
-	u32 lo = 0, hi = c->n_clients;
-
-	while (lo < hi) {
-		u32 mid = lo + (hi - lo) / 2;
-
-		if (c->clients[mid].id == id)
-			return &c->clients[mid];
-		if (c->clients[mid].id < id)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return NULL;
-}
-
-const struct pbft_node *pbft_cluster_by_key(const struct pbft_cluster *c,
-					    const u8 public_key[32])
-{
-	for (u32 i = 0; i < c->n_replicas; i++)
-		if (!memcmp(c->replicas[i].public_key, public_key, 32))
-			return &c->replicas[i];
-	for (u32 i = 0; i < c->n_clients; i++)
-		if (!memcmp(c->clients[i].public_key, public_key, 32))
-			return &c->clients[i];
-	return NULL;
 }

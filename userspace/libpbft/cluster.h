@@ -38,11 +38,11 @@
 #ifndef PBFT_CLUSTER_H
 #define PBFT_CLUSTER_H
 
+#include <pbft/cluster.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include "core/core.h"
-
-#define PBFT_CLUSTER_CLIENTS_MAX	4096
+#include "libpbft/number.h"
 
 struct pbft_node {
 	u32 id;
@@ -88,12 +88,8 @@ const char *pbft_endpoint_from_text(struct sockaddr_storage *addr,
 void pbft_endpoint_to_text(char text[PBFT_ENDPOINT_TEXT_LEN],
 			   const struct sockaddr_storage *addr);
 
-/* A whole number, decimal or 0x..., up to @max. false: it is not. */
-bool pbft_number_from_text(u64 *out, const char *text, u64 max);
-/* "500ms", "10s", "0" to ns: units ns, us, ms, s, min. */
-bool pbft_time_from_text(u64 *ns, const char *text);
-#define PBFT_TIME_TEXT_LEN	24
-/* In the largest unit that is exact. */
-void pbft_time_to_text(char text[PBFT_TIME_TEXT_LEN], u64 ns);
+/* "replica 3", "replicas 1, 2 and 3": a bit of @set for each. Return @text. */
+#define PBFT_REPLICAS_TEXT_LEN	264
+const char *pbft_replicas_to_text(char text[PBFT_REPLICAS_TEXT_LEN], u64 set);
 
 #endif /* PBFT_CLUSTER_H */

@@ -4,101 +4,26 @@
  * of a whole file.
  */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <net/if.h>
 #include <netinet/in.h>
+#include <stdlib.h>
 
 #include "libpbft/cluster.h"
 #include "libpbft/crypto.h"
 
-static int digit_of(char c)
+const char *pbft_replicas_to_text(char text[PBFT_REPLICAS_TEXT_LEN], u64 set)
 {
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	if (c >= 'a' && c <= 'f')
-		return c - 'a' + 10;
-	if (c >= 'A' && c <= 'F')
-		return c - 'A' + 10;
-	return 16;
-}
+	const char *before = hweight64(set) > 1 ? "replicas " : "replica ";
+	char *at = text;
 
-/* Digits from *@text on, which is left at the first other character. */
-static bool digits(u64 *out, const char **text, unsigned int base, u64 max)
-{
-	const char *p = *text;
-	u64 v = 0;
-
-	for (; digit_of(*p) < (int)base; p++) {
-		unsigned int d = digit_of(*p);
-
-		if (v > (max - d) / base || d > max)
-			return false;
-		v = v * base + d;
+	*at = 0;
+	for (; set; set &= set - 1) {
+		at += sprintf(at, "%s%lu", before, (unsigned long)__ffs64(set));
+		before = hweight64(set) == 2 ? " and " : ", ";
 	}
-	if (p == *text)
-		return false;
-	*text = p;
-	*out = v;
-	return true;
-}
-
-bool pbft_number_from_text(u64 *out, const char *text, u64 max)
-{
-	unsigned int base = 10;
-
-	if (text[0] == '0' && (text[1] == 'x' || text[1] == 'X')) {
-		base = 16;
-		text += 2;
-	}
-	return digits(out, &text, base, max) && !*text;
-}
-
-static const struct {
-	const char *name;
-	u64 ns;
-} units[] = {
-	{ "min", 60000000000ull },
-	{ "s", 1000000000ull },
-	{ "ms", 1000000ull },
-	{ "us", 1000ull },
-	{ "ns", 1ull },
-};
-
-bool pbft_time_from_text(u64 *ns, const char *text)
-{
-	u64 v;
-
-	if (!digits(&v, &text, 10, U64_MAX))
-		return false;
-	while (*text == ' ')
-		text++;
-	if (!*text) {
-		*ns = 0;
-		return !v;	/* only zero needs no unit */
-	}
-	for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-		if (strcmp(text, units[i].name))
-			continue;
-		if (v > U64_MAX / units[i].ns)
-			return false;
-		*ns = v * units[i].ns;
-		return true;
-	}
-	return false;
-}
-
-void pbft_time_to_text(char text[PBFT_TIME_TEXT_LEN], u64 ns)
-{
-	size_t i = 0;
-
-	if (!ns) {
-		strcpy(text, "0");
-		return;
-	}
-	while (ns % units[i].ns)
-		i++;
-	snprintf(text, PBFT_TIME_TEXT_LEN, "%" PRIu64 "%s", ns / units[i].ns,
-		 units[i].name);
+	return text;
 }
 
 /* The address without its port; @host is cut out of the text already. */
@@ -157,7 +82,8 @@ const char *pbft_endpoint_from_text(struct sockaddr_storage *addr,
 			return "an endpoint is ADDRESS:PORT";
 		port_text = end + 1;
 	}
-	if (!digits(&port, &port_text, 10, 65535) || *port_text || !port)
+	if (port_text[strspn(port_text, "0123456789")] ||
+	    !pbft_number_from_text(&port, port_text, 65535) || !port)
 		return "the port is a number from 1 to 65535";
 	if ((size_t)(end - text) >= sizeof(host))
 		return "the address is too long";

@@ -151,6 +151,16 @@ int pbft_pubkey(u8 public_key[32], const u8 private_key[32])
 	return ret;
 }
 
+int pbft_key_generate(u8 private_key[32])
+{
+	return private_key ? pbft_genkey(private_key) : -EINVAL;
+}
+
+int pbft_key_public(u8 public_key[32], const u8 private_key[32])
+{
+	return public_key && private_key ? pbft_pubkey(public_key, private_key) : -EINVAL;
+}
+
 static bool derive(EVP_PKEY_CTX *ctx, EVP_PKEY *peer, u8 shared[32])
 {
 	size_t len = PBFT_CURVE_KEY_LEN;

@@ -3,32 +3,18 @@
 #ifndef PBFT_CRYPTO_H
 #define PBFT_CRYPTO_H
 
+#include <pbft/key.h>
+
 #include "siphash.h"
 #include "core/types.h"
 #include "core/hash.h"
 #include "core/wire.h"
 
 #define PBFT_CURVE_KEY_LEN	32
-#define PBFT_KEY_TEXT_LEN	44	/* base64 of a key, without NUL */
 
-void pbft_key_to_text(char text[PBFT_KEY_TEXT_LEN + 1], const u8 key[32]);
-/* false: not the base64 of 32 bytes, in canonical form */
-bool pbft_key_from_text(u8 key[32], const char *text);
-
-/* A fresh private key, clamped. Return 0 or -errno. */
+/* What pbft_key_generate() and pbft_key_public() do; nothing may be NULL. */
 int pbft_genkey(u8 private_key[32]);
 int pbft_pubkey(u8 public_key[32], const u8 private_key[32]);
-
-/*
- * Read a private key file: one line of base64, '#' comments allowed. Refuses a
- * regular file that others may read (mode & 077) unless @lax. On failure
- * @errbuf holds a sentence that names the file. Return 0 or -errno.
- */
-int pbft_key_load(const char *path, bool lax, u8 private_key[32],
-		  char *errbuf, size_t errlen);
-/* The same from a descriptor, @name standing for the file in errors. */
-int pbft_key_read(int fd, const char *name, bool lax, u8 private_key[32],
-		  char *errbuf, size_t errlen);
 
 #define PBFT_MAC_DEFAULT	PBFT_SIPHASH_NAME
 /* For a person: the names that pbft_mac_by_name() knows. */

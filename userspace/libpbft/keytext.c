@@ -8,10 +8,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "libpbft/crypto.h"
+#include "libpbft/text.h"
 
 #define KEY_FILE_MAX	4096	/* a key and some comment */
 
@@ -49,6 +51,8 @@ void pbft_key_to_text(char text[PBFT_KEY_TEXT_LEN + 1], const u8 key[32])
 {
 	int i, j;
 
+	if (!text || !key)
+		return;
 	for (i = 0; i < 33; i += 3) {
 		u32 v = (u32)key[i] << 16 | (u32)key[i + 1] << 8 |
 			(i + 2 < 32 ? key[i + 2] : 0);
@@ -65,6 +69,8 @@ bool pbft_key_from_text(u8 key[32], const char *text)
 	u32 v = 0;
 	int i, s, bad = 0, out = 0;
 
+	if (!key || !text)
+		return false;
 	if (strnlen(text, PBFT_KEY_TEXT_LEN + 1) != PBFT_KEY_TEXT_LEN ||
 	    text[PBFT_KEY_TEXT_LEN - 1] != '=')
 		return false;
@@ -93,10 +99,10 @@ static char *strip(char *line)
 {
 	size_t len = strcspn(line, "#");
 
-	while (len && strchr(" \t\r", line[len - 1]))
+	while (len && strchr(" \t", line[len - 1]))
 		len--;
 	line[len] = '\0';
-	return line + strspn(line, " \t\r");
+	return line + strspn(line, " \t");
 }
 
 /* Exactly one line that is not blank, and it is a key. */
@@ -118,7 +124,7 @@ static const char *parse_file(char *text, u8 key[32])
 	return found ? NULL : "holds no key";
 }
 
-static ssize_t read_all(int fd, char *buf, size_t cap)
+static ssize_t read_all(int fd, u8 *buf, size_t cap)
 {
 	size_t len = 0;
 
@@ -136,13 +142,30 @@ static ssize_t read_all(int fd, char *buf, size_t cap)
 	return len;
 }
 
+/* @text is malloc'd, and gone afterwards. */
+static const char *decode(u8 *text, size_t len, u8 key[32])
+{
+	const char *wrong = pbft_text_utf8(&text, &len);
+
+	text[len] = '\0';
+	if (!wrong && strlen((char *)text) != len)
+		wrong = "is not text";
+	if (!wrong) {
+		pbft_text_plain((char *)text);
+		wrong = parse_file((char *)text, key);
+	}
+	explicit_bzero(text, len);
+	free(text);
+	return wrong;
+}
+
 static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 		   char *errbuf, size_t errlen)
 {
-	char text[KEY_FILE_MAX + 1];
 	const char *wrong;
 	struct stat st;
 	ssize_t len;
+	u8 *text;
 
 	if (fd < 0 || fstat(fd, &st))
 		return -errno;
@@ -152,17 +175,19 @@ static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 			 path, st.st_mode & 0777);
 		return -EACCES;
 	}
-	len = read_all(fd, text, sizeof(text));
-	if (len < 0)
-		return len;
-	if (len > KEY_FILE_MAX) {
+	text = calloc(1, KEY_FILE_MAX + 1);
+	if (!text)
+		return -ENOMEM;
+	len = read_all(fd, text, KEY_FILE_MAX + 1);
+	if (len < 0 || len > KEY_FILE_MAX) {
+		explicit_bzero(text, KEY_FILE_MAX + 1);
+		free(text);
+		if (len < 0)
+			return len;
 		wrong = "is too long for a private key file";
 	} else {
-		text[len] = '\0';
-		wrong = strlen(text) == (size_t)len ? parse_file(text, key) :
-						      "is not text";
+		wrong = decode(text, len, key);
 	}
-	explicit_bzero(text, sizeof(text));
 	if (!wrong)
 		return 0;
 	explicit_bzero(key, 32);
@@ -170,11 +195,19 @@ static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 	return -EINVAL;
 }
 
-int pbft_key_read(int fd, const char *name, bool lax, u8 private_key[32],
-		  char *errbuf, size_t errlen)
+/* If @fd is negative, errno says why. */
+static int load(int fd, const char *name, bool lax, u8 private_key[32],
+		char *errbuf, size_t errlen)
 {
+	char unheard[1];
 	int ret;
 
+	if (!name || !private_key)
+		return -EINVAL;
+	if (!errbuf || !errlen) {
+		errbuf = unheard;
+		errlen = sizeof(unheard);
+	}
 	*errbuf = '\0';
 	ret = load_fd(fd, name, lax, private_key, errbuf, errlen);
 	if (ret && !*errbuf)
@@ -183,12 +216,23 @@ int pbft_key_read(int fd, const char *name, bool lax, u8 private_key[32],
 	return ret;
 }
 
+int pbft_key_read(int fd, const char *name, bool lax, u8 private_key[32],
+		  char *errbuf, size_t errlen)
+{
+	if (fd < 0)
+		errno = EBADF;
+	return load(fd, name, lax, private_key, errbuf, errlen);
+}
+
 int pbft_key_load(const char *path, bool lax, u8 private_key[32],
 		  char *errbuf, size_t errlen)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), ret;
+	int fd, ret;
 
-	ret = pbft_key_read(fd, path, lax, private_key, errbuf, errlen);
+	if (!path)
+		return -EINVAL;
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+	ret = load(fd, path, lax, private_key, errbuf, errlen);
 	if (fd >= 0)
 		close(fd);
 	return ret;

@@ -9,6 +9,9 @@
 #include <errno.h>
 #include "libpbft/kv.h"
 
+_Static_assert(PBFT_KV_VALUE_MAX == PBFT_OP_MAX - 1024 && PBFT_KV_ECHO_MAX == PBFT_OP_MAX - 16,
+	       "an operation has room for a value, a key and lengths");
+
 static int write_bytes(struct pbft_kv_writer *w, const void *data, size_t len)
 {
 	if (len > w->cap - w->len)
@@ -47,9 +50,20 @@ static struct pbft_kv_writer op_writer(void *out, size_t cap)
 	return w;
 }
 
-static bool key_ok(u32 len)
+/* Only nothing may lie at NULL. */
+static bool field_ok(const void *data, u32 len, u32 most)
 {
-	return len >= 1 && len <= PBFT_KV_KEY_MAX;
+	return (data || !len) && len <= most;
+}
+
+static bool key_ok(const void *key, u32 len)
+{
+	return len && field_ok(key, len, PBFT_KV_KEY_MAX);
+}
+
+static bool value_ok(const void *value, u32 len)
+{
+	return field_ok(value, len, PBFT_KV_VALUE_MAX);
 }
 
 int pbft_kv_put(void *out, size_t cap, const void *key, u32 klen,
@@ -57,7 +71,7 @@ int pbft_kv_put(void *out, size_t cap, const void *key, u32 klen,
 {
 	struct pbft_kv_writer w = op_writer(out, cap);
 
-	if (!key_ok(klen) || vlen > PBFT_KV_VALUE_MAX)
+	if (!out || !key_ok(key, klen) || !value_ok(value, vlen))
 		return -EINVAL;
 	if (pbft_kv_write_u8(&w, PBFT_KV_PUT) ||
 	    pbft_kv_write_string(&w, key, klen) ||
@@ -70,7 +84,7 @@ static int encode_key(u8 op, void *out, size_t cap, const void *key, u32 klen)
 {
 	struct pbft_kv_writer w = op_writer(out, cap);
 
-	if (!key_ok(klen))
+	if (!out || !key_ok(key, klen))
 		return -EINVAL;
 	if (pbft_kv_write_u8(&w, op) || pbft_kv_write_string(&w, key, klen))
 		return -EMSGSIZE;
@@ -93,8 +107,8 @@ int pbft_kv_cas(void *out, size_t cap, const void *key, u32 klen,
 {
 	struct pbft_kv_writer w = op_writer(out, cap);
 
-	if (!key_ok(klen) || vlen > PBFT_KV_VALUE_MAX ||
-	    (have_old && olen > PBFT_KV_VALUE_MAX))
+	if (!out || !key_ok(key, klen) || !value_ok(value, vlen) ||
+	    (have_old && !value_ok(old, olen)))
 		return -EINVAL;
 	if (pbft_kv_write_u8(&w, PBFT_KV_CAS) ||
 	    pbft_kv_write_string(&w, key, klen) ||
@@ -110,7 +124,8 @@ int pbft_kv_list(void *out, size_t cap, const void *prefix, u32 plen,
 {
 	struct pbft_kv_writer w = op_writer(out, cap);
 
-	if (plen > PBFT_KV_KEY_MAX || flen > PBFT_KV_KEY_MAX)
+	if (!out || !field_ok(prefix, plen, PBFT_KV_KEY_MAX) ||
+	    !field_ok(from, flen, PBFT_KV_KEY_MAX))
 		return -EINVAL;
 	if (pbft_kv_write_u8(&w, PBFT_KV_LIST) ||
 	    pbft_kv_write_string(&w, prefix, plen) ||
@@ -123,7 +138,7 @@ int pbft_kv_echo(void *out, size_t cap, u32 payload_len, u32 reply_len)
 {
 	struct pbft_kv_writer w = op_writer(out, cap);
 
-	if (payload_len > PBFT_KV_ECHO_MAX || reply_len > PBFT_KV_ECHO_MAX)
+	if (!out || payload_len > PBFT_KV_ECHO_MAX || reply_len > PBFT_KV_ECHO_MAX)
 		return -EINVAL;
 	if (pbft_kv_write_u8(&w, PBFT_KV_ECHO) || write_u32(&w, reply_len) ||
 	    write_u32(&w, payload_len) || payload_len > w.cap - w.len)
@@ -134,6 +149,8 @@ int pbft_kv_echo(void *out, size_t cap, u32 payload_len, u32 reply_len)
 
 int pbft_kv_read_u8(struct pbft_kv_reader *r, u8 *v)
 {
+	if (!r || !v)
+		return -EINVAL;
 	if (r->p == r->end)
 		return -EBADMSG;
 	*v = *r->p++;
@@ -144,6 +161,8 @@ int pbft_kv_read_u32(struct pbft_kv_reader *r, u32 *v)
 {
 	__le32 le;
 
+	if (!r || !v)
+		return -EINVAL;
 	if (r->end - r->p < (ptrdiff_t)sizeof(le))
 		return -EBADMSG;
 	memcpy(&le, r->p, sizeof(le));
@@ -154,9 +173,12 @@ int pbft_kv_read_u32(struct pbft_kv_reader *r, u32 *v)
 
 int pbft_kv_read_string(struct pbft_kv_reader *r, const u8 **s, u32 *len)
 {
-	struct pbft_kv_reader at = *r;
+	struct pbft_kv_reader at;
 	u32 n;
 
+	if (!r || !s || !len)
+		return -EINVAL;
+	at = *r;
 	if (pbft_kv_read_u32(&at, &n) || n > (size_t)(at.end - at.p))
 		return -EBADMSG;
 	*s = at.p;
@@ -167,7 +189,7 @@ int pbft_kv_read_string(struct pbft_kv_reader *r, const u8 **s, u32 *len)
 
 static int read_key(struct pbft_kv_reader *r, struct pbft_kv_parsed *p)
 {
-	if (pbft_kv_read_string(r, &p->key, &p->klen) || !key_ok(p->klen))
+	if (pbft_kv_read_string(r, &p->key, &p->klen) || !key_ok(p->key, p->klen))
 		return -EBADMSG;
 	return 0;
 }
@@ -241,4 +263,17 @@ int pbft_kv_parse(struct pbft_kv_parsed *p, const void *op, u32 len)
 	    !pbft_kv_read_end(&r))
 		return -EBADMSG;
 	return 0;
+}
+
+const char *pbft_kv_refusal(const void *result, u32 len)
+{
+	const u8 *b = result;
+
+	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_FULL)
+		return "the key-value store is full: there is no room for this value";
+	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_TYPE)
+		return "the key holds a hash or list, which only Redis clients can read";
+	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_LONG)
+		return "the key is longer than this service takes";
+	return "the key-value service refused the operation";
 }

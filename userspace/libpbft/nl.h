@@ -79,6 +79,7 @@ struct pbft_nl_status {
 	u8 key_id;
 	struct pbft_nl_recovery recovery;
 	u32 suspect;			/* PBFT_NL_EV_EVIDENCE: the replica proved faulty */
+	char differs[96];		/* who has which setting otherwise; empty: nobody is known */
 };
 
 struct pbft_nl_counter {

@@ -55,6 +55,7 @@ static const struct field status_fields[] = {
 	STATUS(PBFT_A_MEMORY, F_U64, memory),
 	STATUS(PBFT_A_KEY_ID, F_U8, key_id),
 	STATUS(PBFT_A_PEER_ID, F_U32, suspect),
+	STATUS(PBFT_A_DIFFERS, F_STRING, differs),
 };
 
 static const struct field cluster_fields[] = {

@@ -3,15 +3,20 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "libpbft/places.h"
 #include "pbftctl.h"
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
 	const char *path = NULL;
 	struct pbft_cluster c;
+	char err[512];
 
-	if (parse_args(cmd, argc, argv, NULL, 0, &path, 1, 1))
+	if (parse_args(cmd, argc, argv, NULL, 0, &path, 0, 1))
 		return EXIT_USAGE;
+	path = pbft_find_cluster(path, "CLUSTERFILE", err, sizeof(err));
+	if (!path)
+		return misused(cmd, "%s", err);
 	if (load_cluster(cmd, &c, path))
 		return EXIT_FAILED;
 	printf("%s: cluster 0x%016" PRIx64 ", epoch %u: %u replicas, %u may be faulty, quorum %u, %u clients\n",
@@ -24,8 +29,10 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_check = {
 	.name = "check",
-	.args = "CLUSTERFILE",
+	.args = "[CLUSTERFILE]",
 	.summary = "Check a cluster file; needs no kernel module.",
-	.help = "Names file and line of the first mistake.\n",
+	.help =
+	"Names file and line of the first mistake. By default the file is what PBFT_CLUSTER\n"
+	"says, else " PBFT_CONF_DIR "/cluster.conf.\n",
 	.run = run,
 };

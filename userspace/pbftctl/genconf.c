@@ -5,6 +5,7 @@
  * with genkey, each on its own, and writes the file by hand.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -13,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libpbft/output.h"
 #include "pbftctl.h"
 
 struct node_key {
@@ -25,7 +27,7 @@ struct node_key {
 
 struct genconf {
 	const struct command *cmd;
-	const char *replicas, *clients, *dir, *id;
+	const char *replicas, *clients, *dir, *id, *output;
 	struct values set;	/* Key=Value of [Cluster] */
 	struct node_key *nodes;
 	u32 n_nodes;
@@ -205,17 +207,52 @@ static void remove_keys(const struct genconf *g)
 		rmdir(g->dir);
 }
 
+/* Return 0 or errno. */
+static int fill_and_name(const struct genconf *g, int fd, const char *path)
+{
+	errno = ENOSPC;		/* if not all of it is written */
+	if (write(fd, g->text, g->len) != (ssize_t)g->len || fchmod(fd, 0644) || fsync(fd))
+		return errno;
+	if (!link(path, g->output))
+		return 0;
+	if (errno != EPERM && errno != EOPNOTSUPP)
+		return errno;
+	/* a file system without links */
+	return renameat2(AT_FDCWD, path, AT_FDCWD, g->output, RENAME_NOREPLACE) ? errno : 0;
+}
+
+/* Whole or not at all, and never in place of another. */
+static int write_file(const struct genconf *g)
+{
+	char path[4096];
+	int fd, rc;
+
+	if (snprintf(path, sizeof(path), "%s.XXXXXX", g->output) >= (int)sizeof(path))
+		return failed(g->cmd, "%s: the path is too long", g->output);
+	fd = mkstemp(path);
+	if (fd < 0)
+		return failed(g->cmd, "%s: %s", g->output, strerror(errno));
+	rc = fill_and_name(g, fd, path);
+	close(fd);
+	unlink(path);
+	return rc ? failed(g->cmd, "%s: %s", g->output, strerror(rc)) : 0;
+}
+
 static int write_text(const struct genconf *g)
 {
+	if (g->output)
+		return write_file(g);
 	/* a reader that is gone must not end us before the keys are removed */
 	signal(SIGPIPE, SIG_IGN);
-	if (fwrite(g->text, 1, g->len, stdout) == g->len && !fflush(stdout))
-		return 0;
-	return failed(g->cmd, "standard output: %s", strerror(errno));
+	fwrite(g->text, 1, g->len, stdout);
+	/* finish() says why */
+	return pbft_output_end() ? EXIT_FAILED : 0;
 }
 
 static int generate(struct genconf *g)
 {
+	if (g->output && !access(g->output, F_OK))
+		return failed(g->cmd, "%s: there is such a file already", g->output);
 	if (parse_replicas(g) || (g->clients && parse_clients(g)))
 		return EXIT_USAGE;
 	if (make_keys(g) || make_text(g))
@@ -236,6 +273,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "keys", .value = &g.dir },
 		{ .name = "id", .value = &g.id },
 		{ .name = "set", .values = &g.set },
+		{ .name = "output", .letter = 'o', .value = &g.output },
 	};
 	int rc;
 
@@ -253,7 +291,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_genconf = {
 	.name = "genconf",
-	.args = "--replica ID=ADDRESS:PORT,... [--clients FIRST-LAST] --keys DIR [--id ID] [--set Key=Value]...",
+	.args = "--replica ID=ADDRESS:PORT,... [--clients FIRST-LAST] --keys DIR [--id ID] [--set Key=Value]... [-o FILE]",
 	.summary = "Make keys and a cluster file for a new cluster.",
 	.help =
 	"  --replica ID=ADDRESS:PORT,...  every replica and where it listens\n"
@@ -262,6 +300,7 @@ const struct command cmd_genconf = {
 	"                   never over a file that is there already\n"
 	"  --id ID          the cluster's 64-bit id; default: random\n"
 	"  --set Key=Value  a line of [Cluster]: Timeout=500ms; as often as needed\n"
-	"The cluster file goes to standard output.\n",
+	"  -o, --output FILE  the new cluster file; default: standard output. Never over\n"
+	"                   a file that is there already\n",
 	.run = run,
 };

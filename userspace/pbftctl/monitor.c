@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "libpbft/clock.h"
 #include "pbftctl.h"
@@ -65,7 +66,10 @@ static int snapshot(const struct monitor *m, struct pbft_nl *nl)
 /* Until the reader of our output is gone, or something breaks. */
 static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 {
-	struct pollfd p = { .fd = pbft_nl_fd(events), .events = POLLIN };
+	/* of a pipe, that it has no reader left */
+	struct pollfd p[2] = {
+		{ .fd = pbft_nl_fd(events), .events = POLLIN }, { .fd = STDOUT_FILENO },
+	};
 	int rc = snapshot(m, nl), ready;
 	bool lost = false;
 
@@ -74,7 +78,7 @@ static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 			return failed(m->cmd, "standard output: %s",
 				      strerror(errno));
 		/* the snapshot comes after what is older */
-		ready = poll(&p, 1, lost ? 0 : -1);
+		ready = poll(p, 2, lost ? 0 : -1);
 		if (ready < 0 && errno != EINTR)
 			return failed(m->cmd, "poll: %s", strerror(errno));
 		if (!ready) {
@@ -83,6 +87,8 @@ static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 			rc = snapshot(m, nl);
 			continue;
 		}
+		if (ready > 0 && p[1].revents & (POLLERR | POLLNVAL))
+			return EXIT_OK;
 		rc = pbft_nl_events_recv(events, on_event, m);
 		if (rc < 0 && rc != -ENOBUFS)
 			return failed(m->cmd, "%s", pbft_nl_error(events));

@@ -3,6 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "libpbft/output.h"
+#include "libpbft/secret.h"
+#include "libpbft/version.h"
 #include "pbftctl.h"
 
 static const struct command *const commands[] = {
@@ -38,18 +41,8 @@ static void usage(FILE *f)
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
 		fprintf(f, "  %-11s %s\n", commands[i]->name,
 			commands[i]->summary);
-	fprintf(f, "\n`pbftctl COMMAND --help` says more.\n"
+	fprintf(f, "\n`pbftctl COMMAND --help` says more, `pbftctl --version` which release this is.\n"
 		   "Exit status: 0 done, 1 failed, 2 usage, 3 timeout.\n");
-}
-
-/* What was lost on its way out was not done: half a cluster file is none. */
-static int run(const struct command *cmd, int argc, char **argv)
-{
-	int rc = cmd->run(cmd, argc, argv);
-
-	if ((fflush(stdout) || ferror(stdout)) && !rc)
-		rc = failed(cmd, "standard output cannot be written");
-	return rc;
 }
 
 static const struct command *known(const char *name)
@@ -63,10 +56,24 @@ static const struct command *known(const char *name)
 	exit(EXIT_USAGE);
 }
 
+int finish(const struct command *cmd, int rc)
+{
+	int lost = pbft_output_end();
+
+	if (!lost)
+		return rc;
+	/* What was lost on its way out was not done: half a cluster file is none. */
+	fprintf(stderr, "pbftctl%s%s: standard output cannot be written: %s\n",
+		cmd ? " " : "", cmd ? cmd->name : "", strerror(lost));
+	return rc ? rc : EXIT_FAILED;
+}
+
 int main(int argc, char **argv)
 {
 	const struct command *cmd;
 
+	pbft_keep_secrets();
+	pbft_output_begin();
 	if (argc < 2) {
 		usage(stderr);
 		return EXIT_USAGE;
@@ -80,8 +87,12 @@ int main(int argc, char **argv)
 			return cmd->run(cmd, 2, help);
 		}
 		usage(stdout);
-		return EXIT_OK;
+		return finish(NULL, EXIT_OK);
+	}
+	if (!strcmp(argv[1], "--version") || !strcmp(argv[1], "-V")) {
+		pbft_print_version("pbftctl");
+		return finish(NULL, EXIT_OK);
 	}
 	cmd = known(argv[1]);
-	return run(cmd, argc - 1, argv + 1);
+	return finish(cmd, cmd->run(cmd, argc - 1, argv + 1));
 }

@@ -28,6 +28,9 @@ extern const struct command cmd_check, cmd_del, cmd_down, cmd_genconf,
 	cmd_genkey, cmd_journal, cmd_monitor, cmd_pubkey, cmd_recover, cmd_rotate_key, cmd_setconf,
 	cmd_show, cmd_showconf, cmd_syncconf, cmd_up, cmd_wait;
 
+/* The exit status: @rc, unless what @cmd has printed is lost. That is said, too. */
+int finish(const struct command *cmd, int rc);
+
 /* ---- util.c ------------------------------------------------------------ */
 
 /* "pbftctl CMD: " and a sentence on stderr. Return EXIT_FAILED. */
@@ -40,6 +43,7 @@ int misused(const struct command *cmd, const char *fmt, ...)
 /* One --name, with a value unless it is a flag. */
 struct opt {
 	const char *name;
+	char letter;			/* -o besides --output; 0: none */
 	const char **value;
 	bool *flag;
 	struct values *values;		/* may stand several times */
@@ -66,6 +70,12 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 int open_netlink(const struct command *cmd, struct pbft_nl **nl);
 int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 		 const char *path);
+/*
+ * Where a file of instance @name is if nobody says otherwise: NAME.conf or NAME.key, by @ending,
+ * in PBFT_CONF_DIR. NULL after complaining that there is no @what.
+ */
+const char *instance_file(const struct command *cmd, const char *name, const char *ending,
+			  const char *what);
 /* Warn of a MAC that clients do not have. */
 void look_at_mac(const struct command *cmd, const struct pbft_cluster *c);
 int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "libpbft/places.h"
 #include "pbftctl.h"
 
 struct setconf_args {
@@ -63,13 +64,17 @@ static int apply(const struct command *cmd, const struct setconf_args *a,
 {
 	u8 private_key[32], public_key[32];
 	struct pbft_nl *nl;
+	char err[256];
 	int rc;
 
 	if (load_key(cmd, private_key, public_key, a->key))
 		return EXIT_FAILED;
 	setup->cluster = c;
 	setup->private_key = private_key;
-	rc = get_self(cmd, a, c, public_key, &setup->self);
+	if (pbft_cluster_hides(c, private_key, err, sizeof(err)))
+		rc = failed(cmd, "%s: %s", a->pos[1], err);
+	else
+		rc = get_self(cmd, a, c, public_key, &setup->self);
 	if (!rc)
 		rc = open_netlink(cmd, &nl);
 	if (!rc) {
@@ -94,11 +99,15 @@ static int run(const struct command *cmd, int argc, char **argv)
 	struct pbft_cluster c;
 	int rc;
 
-	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), a.pos, 2, 2) ||
+	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), a.pos, 1, 2) ||
 	    get_service(cmd, &a, &setup))
 		return EXIT_USAGE;
-	if (!a.key)
-		return misused(cmd, "--key FILE is missing");
+	if (!a.pos[1])
+		a.pos[1] = instance_file(cmd, a.pos[0], "conf", "CLUSTERFILE");
+	if (a.pos[1] && !a.key)
+		a.key = instance_file(cmd, a.pos[0], "key", "--key FILE");
+	if (!a.pos[1] || !a.key)
+		return EXIT_USAGE;
 	if (load_cluster(cmd, &c, a.pos[1]))
 		return EXIT_FAILED;
 	rc = apply(cmd, &a, &setup, &c);
@@ -108,10 +117,12 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_setconf = {
 	.name = "setconf",
-	.args = "NAME CLUSTERFILE --key FILE [--self ID|auto] [--service daemon|null [--null-reply BYTES]]",
+	.args = "NAME [CLUSTERFILE] [--key FILE] [--self ID|auto] [--service daemon|null [--null-reply BYTES]]",
 	.summary = "Create or reconfigure an instance from a cluster file.",
 	.help =
-	"  --key FILE          our private key; only we may read the file\n"
+	"  CLUSTERFILE         default: " PBFT_CONF_DIR "/NAME.conf\n"
+	"  --key FILE          our private key; only we may read the file; default:\n"
+	"                      " PBFT_CONF_DIR "/NAME.key\n"
 	"  --self ID|auto      which replica we are; auto, the default: by our key\n"
 	"  --service daemon    the application is a daemon that binds (default)\n"
 	"  --service null      the kernel itself answers, for measuring\n"

@@ -67,6 +67,8 @@ void print_status_line(FILE *f, const struct pbft_nl_status *st)
 			st->recovery.checked, st->recovery.total);
 	if (st->reason[0])
 		fprintf(f, " reason: %s", st->reason);
+	if (st->differs[0])
+		fprintf(f, "; %s: all replicas must have the same", st->differs);
 }
 
 void hex_text(char *out, const u8 *bytes, size_t len)
@@ -128,6 +130,8 @@ struct json_object *status_json(const struct pbft_nl_status *st)
 	put_string(o, "state", pbft_nl_state_name(st->state));
 	if (st->reason[0])
 		put_string(o, "reason", st->reason);
+	if (st->differs[0])
+		put_string(o, "differs", st->differs);
 	put_u64(o, "view", st->view);
 	put_u64(o, "primary", st->primary);
 	for (size_t i = 0; i < ARRAY_SIZE(flags); i++)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "libpbft/places.h"
 #include "pbftctl.h"
 
 static bool same_node(const struct pbft_node *a, const struct pbft_node *b)
@@ -78,12 +79,78 @@ static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 			  new->n_clients);
 }
 
+/* ---- what the kernel will not have ----------------------------------------------- */
+
+/* As the kernel names them, in its order. */
+static const struct {
+	const char *name;
+	size_t offset, size;
+} fixed[] = {
+#define FIXED(field, name) \
+	{ name, offsetof(struct pbft_cluster, field), sizeof(((struct pbft_cluster *)0)->field) }
+	FIXED(cfg.f, "the number of faults"),
+	FIXED(mtu, "the MTU"),
+	FIXED(cfg.k, "the checkpoint interval"),
+	FIXED(cfg.l, "the window"),
+	FIXED(cfg.pipeline, "the pipeline"),
+	FIXED(cfg.batch_max, "the batch limit"),
+	FIXED(cfg.batch_bytes, "the batch size"),
+	FIXED(cfg.inline_max, "the inline limit"),
+	FIXED(cfg.t_base, "the timeout"),
+	FIXED(cfg.t_max, "the largest timeout"),
+	FIXED(cfg.t_status, "the status interval"),
+	FIXED(cfg.t_heartbeat, "the heartbeat"),
+	FIXED(cfg.clock_skew, "the clock skew"),
+	FIXED(recovery, "the recovery interval"),
+	FIXED(cfg.read_only, "the read-only path"),
+	FIXED(n_replicas, "the number of replicas"),
+};
+
+/* The first replica whose keys would be others; they depend on more than its public one. */
+static u32 new_keys(const struct pbft_cluster *old, const struct pbft_cluster *new)
+{
+	u32 i;
+
+	if (old->cfg.cluster != new->cfg.cluster || old->cfg.epoch != new->cfg.epoch ||
+	    strcmp(old->mac, new->mac))
+		return 0;
+	for (i = 0; i < new->n_replicas; i++)
+		if (memcmp(old->replicas[i].public_key, new->replicas[i].public_key, 32))
+			break;
+	return i;
+}
+
+/* What would be refused because the instance is up; NULL: nothing. */
+static const char *refused(const struct pbft_nl_instance *in, const struct pbft_cluster *new)
+{
+	const struct pbft_cluster *old = &in->cluster;
+	const struct pbft_node *a = &old->replicas[in->st.self], *b = &new->replicas[in->st.self];
+	static char keys[40];
+	u32 other;
+
+	if (in->st.state != PBFT_STATE_UP)
+		return NULL;
+	other = new_keys(old, new);
+	if (other < new->n_replicas) {
+		snprintf(keys, sizeof(keys), "replica %u: its keys", other);
+		return keys;
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(fixed); i++)
+		if (memcmp((const char *)old + fixed[i].offset,
+			   (const char *)new + fixed[i].offset, fixed[i].size))
+			return fixed[i].name;
+	if (a->endpoint_len != b->endpoint_len || memcmp(&a->endpoint, &b->endpoint, a->endpoint_len))
+		return "our own endpoint";
+	return NULL;
+}
+
 static int sync_to(const struct command *cmd, const char *name,
 		   const struct pbft_cluster *c, bool dry_run)
 {
 	struct pbft_nl_instance *in;
 	struct pbft_nl_setup setup;
 	struct pbft_nl *nl;
+	const char *what;
 	int rc;
 
 	if (open_netlink(cmd, &nl))
@@ -99,8 +166,13 @@ static int sync_to(const struct command *cmd, const char *name,
 		.service = in->service,
 		.null_reply = in->null_reply,
 	};
-	if (diff(&in->cluster, c) && !dry_run && pbft_nl_set(nl, name, &setup))
-		rc = set_failed(cmd, nl, name);
+	if (diff(&in->cluster, c)) {
+		what = dry_run ? refused(in, c) : NULL;
+		if (what)
+			rc = failed(cmd, "%s: %s cannot change while up: bring it down first", name, what);
+		if (!dry_run && pbft_nl_set(nl, name, &setup))
+			rc = set_failed(cmd, nl, name);
+	}
 	pbft_nl_instance_free(in);
 	pbft_nl_close(nl);
 	return rc;
@@ -114,7 +186,11 @@ static int run(const struct command *cmd, int argc, char **argv)
 	struct pbft_cluster c;
 	int rc;
 
-	if (parse_args(cmd, argc, argv, opts, 1, pos, 2, 2))
+	if (parse_args(cmd, argc, argv, opts, 1, pos, 1, 2))
+		return EXIT_USAGE;
+	if (!pos[1])
+		pos[1] = instance_file(cmd, pos[0], "conf", "CLUSTERFILE");
+	if (!pos[1])
 		return EXIT_USAGE;
 	if (load_cluster(cmd, &c, pos[1]))
 		return EXIT_FAILED;
@@ -125,10 +201,11 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_syncconf = {
 	.name = "syncconf",
-	.args = "NAME CLUSTERFILE [--dry-run]",
+	.args = "NAME [CLUSTERFILE] [--dry-run]",
 	.summary = "Apply changed clients and endpoints to a running instance.",
 	.help =
-	"  --dry-run  only print what would change\n"
+	"  CLUSTERFILE  default: " PBFT_CONF_DIR "/NAME.conf\n"
+	"  --dry-run    only print what would change, and fail if the kernel would refuse it\n"
 	"Prints a line for each change: + added, - removed, ~ changed. The kernel\n"
 	"refuses, wholly, a change that a running instance cannot take.\n",
 	.run = run,

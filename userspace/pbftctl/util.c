@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "libpbft/places.h"
 #include "pbftctl.h"
 
 static void say(const struct command *cmd, const char *fmt, va_list ap)
@@ -45,7 +46,7 @@ static void print_help(const struct command *cmd)
 	printf("usage: pbftctl %s %s\n%s\n", cmd->name, cmd->args, cmd->summary);
 	if (cmd->help)
 		printf("\n%s", cmd->help);
-	exit(EXIT_OK);
+	exit(finish(cmd, EXIT_OK));
 }
 
 static int take_opt(const struct command *cmd, const struct opt *o,
@@ -73,17 +74,21 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 	       int max)
 {
 	struct option longs[OPTS_MAX + 2] = { 0 };
+	char shorts[3 + 2 * OPTS_MAX] = ":h";
 	int i, c;
 
 	for (i = 0; i < n_opts; i++) {
 		longs[i].name = opts[i].name;
 		longs[i].has_arg = opts[i].flag ? no_argument : required_argument;
 		longs[i].val = 256 + i;
+		if (opts[i].letter)
+			sprintf(shorts + strlen(shorts), "%c%s", opts[i].letter,
+				opts[i].flag ? "" : ":");
 	}
 	longs[n_opts].name = "help";
 	longs[n_opts].val = 'h';
 	opterr = 0;
-	while ((c = getopt_long(argc, argv, ":h", longs, NULL)) != -1) {
+	while ((c = getopt_long(argc, argv, shorts, longs, NULL)) != -1) {
 		if (c == 'h')
 			print_help(cmd);
 		if (c == ':')
@@ -93,6 +98,9 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 		if (c == '?')
 			return misused(cmd, "%s %s", optopt ? "no value goes with" : "unknown option",
 				       argv[optind - 1]);
+		for (i = 0; c < 256 && i < n_opts; i++)
+			if (opts[i].letter == c)
+				c = 256 + i;
 		if (take_opt(cmd, &opts[c - 256], optarg))
 			return EXIT_USAGE;
 	}
@@ -125,6 +133,22 @@ int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 	if (pbft_cluster_load(c, path, err, sizeof(err)))
 		return failed(cmd, "%s", err);
 	return 0;
+}
+
+const char *instance_file(const struct command *cmd, const char *name, const char *ending,
+			  const char *what)
+{
+	char *path;
+
+	if (asprintf(&path, PBFT_CONF_DIR "/%s.%s", name, ending) < 0) {
+		failed(cmd, "out of memory");
+		return NULL;
+	}
+	if (!access(path, F_OK) || (errno != ENOENT && errno != ENOTDIR))
+		return path;
+	misused(cmd, "there is no %s, and %s does not exist", what, path);
+	free(path);
+	return NULL;
 }
 
 void look_at_mac(const struct command *cmd, const struct pbft_cluster *c)
@@ -166,6 +190,21 @@ int get_instance(const struct command *cmd, struct pbft_nl *nl,
 	return 0;
 }
 
+/* And close it. */
+static bool write_all(int fd, const char *text, size_t len)
+{
+	ssize_t n = write(fd, text, len);
+
+	if (n >= 0 && n < (ssize_t)len)
+		errno = ENOSPC;
+	if (n == (ssize_t)len)
+		return !close(fd);
+	len = errno;
+	close(fd);
+	errno = len;
+	return false;
+}
+
 int write_key_file(const struct command *cmd, const char *path,
 		   const u8 key[32])
 {
@@ -180,7 +219,7 @@ int write_key_file(const struct command *cmd, const char *path,
 	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0) {
 		rc = failed(cmd, "%s: %s", path, strerror(errno));
-	} else if (write(fd, text, len) != (ssize_t)len || close(fd)) {
+	} else if (!write_all(fd, text, len)) {
 		rc = failed(cmd, "%s: cannot be written: %s", path,
 			    strerror(errno));
 		unlink(path);

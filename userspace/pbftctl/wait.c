@@ -17,7 +17,7 @@
 
 #define POLL_MS		50
 #define POLL_EVENTS_MS	1000	/* events tell of everything waited for */
-#define TIMEOUT_MAX	1000000000ull	/* s; the clock has room for it */
+#define TIMEOUT_MAX	1000000000	/* s; the clock has room for it */
 
 struct wanted {
 	const struct command *cmd;
@@ -37,7 +37,8 @@ static bool fulfilled(const struct wanted *w, const struct pbft_nl_status *st)
 		return false;
 	if (w->voting && st->flags & (PBFT_F_MUTE | PBFT_F_ASKING))
 		return false;
-	if (w->synced && (st->flags & PBFT_F_FETCHING ||
+	/* who has other settings than the rest follows them for a while only */
+	if (w->synced && (st->flags & PBFT_F_FETCHING || st->differs[0] ||
 			  st->head.seq < st->stable))
 		return false;
 	if (w->recovered && st->recovery.state == PBFT_RECOVERY_RUNNING)
@@ -147,18 +148,12 @@ static int get_number(const struct wanted *w, const char *name, const char *text
 int get_deadline(const struct command *cmd, const char *timeout, u64 *deadline)
 {
 	u64 ns = 0;
-	bool good;
 
 	*deadline = 0;
 	if (!timeout)
 		return 0;
-	good = pbft_time_from_text(&ns, timeout);
-	if (!good) {
-		good = pbft_number_from_text(&ns, timeout, TIMEOUT_MAX);
-		ns *= NSEC_PER_SEC;
-	}
-	if (!good || ns > TIMEOUT_MAX * NSEC_PER_SEC)
-		return misused(cmd, "--timeout %s: not a number of seconds up to %llu",
+	if (!pbft_seconds_from_text(&ns, timeout, TIMEOUT_MAX))
+		return misused(cmd, "--timeout %s: neither a number of seconds up to %u nor a time such as 500ms",
 			       timeout, TIMEOUT_MAX);
 	*deadline = now_ns() + ns;
 	return 0;
@@ -234,8 +229,8 @@ const struct command cmd_wait = {
 	.help =
 	"  --active           in a view, no view change pending\n"
 	"  --voting           not mute: has not lost its memory, or has recovered\n"
-	"  --synced           no state transfer under way, and executed up to the\n"
-	"                     stable checkpoint\n"
+	"  --synced           no state transfer under way, executed up to the stable\n"
+	"                     checkpoint, and no replica known to have other settings\n"
 	"  --recovered        no recovery under way\n"
 	"  --view V           active in view V or a later one\n"
 	"  --seq N            batch N is executed\n"

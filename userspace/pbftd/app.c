@@ -9,8 +9,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "app.h"
+#include "generation.h"
 #include "libpbft/clock.h"
 #include "log.h"
+#include "room.h"
+#include "trace.h"
 
 /* Commit no later than after so many answers, or bytes of results. */
 #define GROUP_MAX	512
@@ -47,6 +50,9 @@ struct pbft_app {
 	bool answering;		/* those of the other group are going out */
 	struct app_fetch fetch;	/* to begin when all is answered */
 	u64 progress_at;	/* when we said how far it is */
+	struct pbft_room room;
+	struct pbft_trace trace;
+	struct pbft_generation generation;
 	struct pbft_recovery *recovery;
 	bool recover;		/* somebody has asked for one */
 	bool rekeyed;		/* ... or has changed our keys */
@@ -97,6 +103,8 @@ static void xfer_installed(void *arg, u64 seq, const struct pbft_digest *root)
 
 	if (app->recovery)
 		pbft_recovery_moved(app->recovery);
+	if (app->st)
+		pbft_room_installed(&app->room);
 	check_backend(app, app->backend->ops->state_installed(app->backend, seq,
 							      root));
 }
@@ -119,80 +127,9 @@ static u64 recovery_stable(void *arg)
 	return app->backend->ops->stable(app->backend);
 }
 
-/* To @generation; where there are no keys of it, those in use go on. */
-static void use_generation(struct pbft_app *app, u8 generation)
-{
-	struct pbft_backend *b = app->backend;
-
-	if (b->ops->set_key(b, generation))
-		pbft_log(LOG_WARNING, "the keys stay at generation %u: %s",
-			 b->generation, b->err);
-	else
-		b->generation = generation;
-	b->err[0] = 0;
-}
-
-static int look_at_keys(struct pbft_backend *b)
-{
-	return b->ops->look_at_keys ? b->ops->look_at_keys(b) : 0;
-}
-
-static u8 generation_now(struct pbft_backend *b)
-{
-	look_at_keys(b);
-	return b->generation;
-}
-
 static int recovery_rotate(void *arg)
 {
-	struct pbft_app *app = arg;
-	u8 next = generation_now(app->backend) + 1;
-	int rc;
-
-	if (!next) {
-		pbft_log(LOG_WARNING, "the last generation of keys is in use, and stays: a new Epoch is due");
-		return 0;
-	}
-	rc = pbft_store_set_generation(app->st, next);
-	if (!rc)
-		use_generation(app, next);
-	return rc;
-}
-
-/*
- * A replica that is made anew begins with generation 0, and others who know a later
- * one of it do not hear it. If it is another, somebody has told it.
- */
-static void restore_generation(struct pbft_app *app)
-{
-	u8 now = generation_now(app->backend), last = now;
-	int rc = pbft_store_generation(app->st, &last);
-
-	if (rc && rc != -ENOENT)
-		check_store(app, rc);
-	if (failed(app) || last == now)
-		return;
-	if (now > last)
-		check_store(app, pbft_store_set_generation(app->st, now));
-	else
-		use_generation(app, last);
-}
-
-/* Somebody has changed it: it is in use already, and to be restored when we are back. */
-static void record_generation(struct pbft_app *app)
-{
-	u8 now, last;
-	int rc;
-
-	if (look_at_keys(app->backend))
-		return;		/* and try again */
-	app->rekeyed = false;
-	now = app->backend->generation;
-	rc = pbft_store_generation(app->st, &last);
-	if (rc && rc != -ENOENT)
-		check_store(app, rc);
-	else if (rc || last != now)
-		check_store(app, pbft_store_set_generation(app->st, now));
+	return pbft_generation_rotate(&((struct pbft_app *)arg)->generation);
 }
 
 static void recovery_told(void *arg, const struct pbft_recovery_report *r)
@@ -216,10 +153,14 @@ static const struct pbft_recovery_ops recovery_ops = {
 
 static void recover(struct pbft_app *app, u64 now)
 {
+	bool done;
+
 	if (failed(app) || !app->recovery || app->backend->lost)
 		return;
-	if (app->rekeyed)
-		record_generation(app);
+	if (app->rekeyed) {
+		check_store(app, pbft_generation_record(&app->generation, &done));
+		app->rekeyed = !done;
+	}
 	if (!failed(app) && app->backend->schedule.interval)
 		check_store(app, pbft_recovery_clock(app->recovery, now,
 						     clock_ns(CLOCK_REALTIME)));
@@ -332,7 +273,9 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 	if (!rc && app->st && prepare_transfer(app, b->ops->peer_mtu(b)))
 		fail(app, "out of memory for state transfer");
 	if (!failed(app) && app->st) {
-		restore_generation(app);
+		pbft_room_bind(&app->room, app->st, b);
+		pbft_trace_bind(&app->trace, app->st, b);
+		check_store(app, pbft_generation_bind(&app->generation, app->st, b));
 		pbft_recovery_bind(app->recovery, app->xfer, &b->schedule);
 	}
 	if (failed(app))
@@ -480,6 +423,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	a = next_answer(app, head->seq);
 	if (!a)
 		return;
+	pbft_room_batch(&app->room, head->time);
 	check_store(app, tentative ? pbft_store_try(app->st, head, reqs, count,
 						    &app->open->results) :
 				     pbft_store_apply(app->st, head, reqs, count,
@@ -581,6 +525,11 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 		xfer_installed(app, head->seq, root);
 		return;
 	}
+	if (pbft_store_differs(app->st, head->seq, root)) {
+		pbft_trace_start(&app->trace, now_ns(), head->seq);
+		pbft_log(LOG_WARNING, "the state at batch %llu is another here than on the other replicas: what was executed, or the database, differs",
+			 (unsigned long long)head->seq);
+	}
 	check_store(app, pbft_store_keep(app->st));
 	app->fetch.wanted = true;
 	app->fetch.head = *head;
@@ -589,10 +538,22 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 	pbft_app_settle(app);
 }
 
+void pbft_app_outdated(struct pbft_app *app, u32 peer, u8 generation)
+{
+	if (app->xfer && !app->backend->lost)
+		pbft_generation_tell(&app->generation, peer, generation);
+}
+
 void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 			u32 len)
 {
-	if (failed(app) || !app->xfer)
+	bool done;
+
+	if (failed(app) || !app->xfer || pbft_room_recv(&app->room, peer, data, len) ||
+	    pbft_trace_recv(&app->trace, peer, data, len))
+		return;
+	check_store(app, pbft_generation_recv(&app->generation, peer, data, len, &done));
+	if (done)
 		return;
 	/* An installation must not overtake results that are still open. */
 	pbft_app_settle(app);
@@ -612,20 +573,32 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 			check_store(app, pbft_xfer_tick(app->xfer, now));
 	}
 	recover(app, now);
+	if (failed(app) || app->backend->lost)
+		return;
+	pbft_room_tick(&app->room, now);
+	pbft_trace_tick(&app->trace, now);
 }
 
 u64 pbft_app_deadline(const struct pbft_app *app)
 {
+	u64 t;
+
 	if (!app->xfer)
 		return U64_MAX;
 	if (!app->backend || app->backend->lost)
 		return pbft_xfer_deadline(app->xfer);
-	return min(pbft_xfer_deadline(app->xfer), pbft_recovery_deadline(app->recovery));
+	t = min(pbft_xfer_deadline(app->xfer), pbft_recovery_deadline(app->recovery));
+	return min(t, pbft_trace_deadline(&app->trace));
 }
 
 const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app)
 {
 	return app->recovery ? pbft_recovery_report(app->recovery) : NULL;
+}
+
+const struct pbft_store *pbft_app_room(const struct pbft_app *app)
+{
+	return app->st;
 }
 
 const char *pbft_app_error(const struct pbft_app *app)

@@ -39,6 +39,8 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 			  const struct pbft_digest *root, u64 peers);
 void pbft_app_revalidate(struct pbft_app *app);
 void pbft_app_rekeyed(struct pbft_app *app);
+/* @peer is not heard, for it uses an older generation of its keys than @generation. */
+void pbft_app_outdated(struct pbft_app *app, u32 peer, u8 generation);
 void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 			u32 len);
 
@@ -52,6 +54,8 @@ const char *pbft_app_error(const struct pbft_app *app);
 bool pbft_app_progress(const struct pbft_app *app, struct pbft_xfer_progress *p);
 /* NULL: the null service has nothing to recover. */
 const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app);
+/* Its used and limit; NULL: the null service has no state. */
+const struct pbft_store *pbft_app_room(const struct pbft_app *app);
 const struct pbft_xfer_stats *pbft_app_xfer_stats(const struct pbft_app *app);
 
 #endif /* PBFTD_APP_H */

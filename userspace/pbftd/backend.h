@@ -44,6 +44,9 @@ struct pbft_backend_ops {
 			  u32 len);
 	u32 (*peer_mtu)(struct pbft_backend *b);	/* bytes; after bind() */
 
+	/* Optional: does the replica vote? */
+	bool (*votes)(struct pbft_backend *b);
+
 	int (*fd)(struct pbft_backend *b);		/* readable: poll */
 	u64 (*deadline)(struct pbft_backend *b);	/* U64_MAX: none */
 	int (*poll)(struct pbft_backend *b);		/* does not block */
@@ -68,6 +71,8 @@ struct pbft_backend {
 	u8 generation;		/* of the keys that we use */
 	bool tentative;		/* the application can take back a batch: set before bind() */
 	bool changed;		/* an event: the status is worth a look */
+	bool mute;		/* in the kernel, as of bind(): the replica does not vote yet */
+	const char *waits_for;	/* why it stands still; "": it does not, NULL: not known */
 	bool lost;		/* the binding is over, not for good: bind again */
 	char err[PBFT_ERR_MAX];
 };

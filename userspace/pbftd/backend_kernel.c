@@ -174,6 +174,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	who->epoch = inst->cluster.cfg.epoch;
 	who->self = inst->st.self;
 	who->generation = inst->st.key_id;
+	who->mute = inst->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING);
 	who->schedule = (struct pbft_schedule){
 		.interval = inst->cluster.recovery, .n = inst->cluster.cfg.n,
 		.f = inst->cluster.cfg.f, .self = inst->st.self,
@@ -204,7 +205,14 @@ static int new_socket(struct kernel *k)
 	}
 	k->b.generation = now.generation;
 	k->b.schedule = now.schedule;
+	k->b.mute = now.mute;
 	return 0;
+}
+
+/* As of when we bound: pbftctl tells what becomes of it. */
+static bool kernel_votes(struct pbft_backend *b)
+{
+	return !b->mute;
 }
 
 static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
@@ -391,6 +399,7 @@ static const struct pbft_backend_ops kernel_ops = {
 	.read_done = kernel_read_done,
 	.progress = kernel_progress,
 	.recovery = kernel_recovery,
+	.votes = kernel_votes,
 	.stable = kernel_stable,
 	.look_at_keys = kernel_look_at_keys,
 	.set_key = kernel_set_key,

@@ -5,10 +5,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "app.h"
+#include "libpbft/clock.h"
 #include "libpbft/crypto.h"
 #include "libpbft/journal_file.h"
 #include "log.h"
 #include "replica/replica.h"
+#include "tell.h"
 
 struct user {
 	struct pbft_backend b;
@@ -16,6 +18,7 @@ struct user {
 	struct pbft_replica_ops ops;
 	struct pbft_replica *replica;
 	struct pbft_replica_stats stats;
+	struct pbft_tell tell;
 	int journal_fd;
 	const char *journal;
 	enum pbft_journal_was journal_was;
@@ -85,52 +88,12 @@ static void on_peer_recv(void *arg, u32 peer, const void *data, u32 len)
 	pbft_app_peer_recv(((struct user *)arg)->b.app, peer, data, len);
 }
 
-static void log_event(const struct user *u, const struct pbft_out *ev)
-{
-	unsigned long long view = ev->view, seq = ev->head.seq;
-	struct pbft_status st;
-
-	switch (ev->code) {
-	case PBFT_EV_VIEW_CHANGE:
-		pbft_log(LOG_NOTICE, "left for view %llu", view);
-		break;
-	case PBFT_EV_NEW_VIEW:
-		pbft_log(LOG_NOTICE, "entered view %llu", view);
-		break;
-	case PBFT_EV_STABLE:
-		pbft_log(LOG_DEBUG, "checkpoint %llu is stable", seq);
-		break;
-	case PBFT_EV_QUORUM_LOST:
-		pbft_log(LOG_WARNING, "as primary: batches do not commit, the quorum is lost");
-		break;
-	case PBFT_EV_BEHIND:
-		pbft_log(LOG_NOTICE, "behind: fetching the state at %llu", seq);
-		break;
-	case PBFT_EV_SYNCED:
-		pbft_log(LOG_NOTICE, "caught up: the state at %llu is installed", seq);
-		break;
-	case PBFT_EV_RECOVERED:
-		pbft_log(LOG_NOTICE, "recovered: taking part in votes again");
-		break;
-	case PBFT_EV_FORGOT:
-		pbft_log(LOG_WARNING, "other replicas have heard promises of this one that it does not know of: an old copy of its journal or memory? It goes on as one that has forgotten");
-		break;
-	case PBFT_EV_EVIDENCE:
-		pbft_log(LOG_WARNING, "replica %u is provably faulty", ev->client);
-		break;
-	case PBFT_EV_STOPPED:
-		pbft_replica_status(u->replica, &st);
-		pbft_log(LOG_ERR, "stopped: %s", st.reason ? st.reason : "?");
-		break;
-	}
-}
-
 static void on_event(void *arg, const struct pbft_out *event)
 {
 	struct user *u = arg;
 
 	u->b.changed = true;
-	log_event(u, event);
+	pbft_tell_event(&u->tell, event);
 }
 
 static const struct pbft_replica_ops replica_ops = {
@@ -254,7 +217,13 @@ static int user_poll(struct pbft_backend *b)
 	if (n < 0)
 		snprintf(b->err, sizeof(b->err), "the socket failed: %s",
 			 strerror(-n));
+	b->changed |= pbft_tell_tick(&to_user(b)->tell, now_ns(), b->app);
 	return n;
+}
+
+static bool user_votes(struct pbft_backend *b)
+{
+	return pbft_tell_votes(&to_user(b)->tell);
 }
 
 static void user_status(struct pbft_backend *b, struct pbft_status *st)
@@ -346,6 +315,7 @@ static const struct pbft_backend_ops user_ops = {
 	.fd = user_fd,
 	.deadline = user_deadline,
 	.poll = user_poll,
+	.votes = user_votes,
 	.status = user_status,
 	.counters = user_counters,
 	.journal = user_journal,
@@ -432,6 +402,8 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	cfg.private_key = key;
 	rc = pbft_key_load(opts->key_path, opts->lax_key, key, err, errlen);
 	if (!rc)
+		rc = pbft_cluster_hides(&u->cluster, key, err, errlen);
+	if (!rc)
 		rc = whose_key(u, opts, key, &cfg.self, err, errlen);
 	if (!rc)
 		rc = open_journal(u, opts, &cfg, err, errlen);
@@ -442,7 +414,12 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 		user_close(&u->b);
 		return rc;
 	}
+	u->tell = (struct pbft_tell){
+		.replica = u->replica, .n = u->cluster.cfg.n, .f = u->cluster.cfg.f,
+		.genesis = opts->genesis, .journal = u->journal,
+	};
 	log_journal(u);
+	u->b.waits_for = u->tell.waits_for;
 	u->b.ops = &user_ops;
 	u->b.cluster = u->cluster.cfg.cluster;
 	u->b.epoch = u->cluster.cfg.epoch;

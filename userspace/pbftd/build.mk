@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
 
 # The state machine, apart from who drives it: tests link it too.
-pbftd-store-src = $(wildcard userspace/pbftd/store*.c userspace/pbftd/xfer*.c) \
-	$(addprefix userspace/pbftd/,tree.c scrub.c scrub_repair.c recovery.c log.c)
+pbftd-store-src = $(wildcard $(addprefix userspace/pbftd/,store*.c service*.c xfer*.c)) \
+	$(addprefix userspace/pbftd/,bytes.c tree.c scrub.c scrub_repair.c recovery.c room.c generation.c trace.c log.c)
 pbftd-store-lib = -llmdb -lpthread
 
 progs += pbftd

@@ -3,6 +3,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 #include "log.h"
 
 static bool verbose;
@@ -10,6 +12,17 @@ static bool verbose;
 void pbft_log_verbose(bool on)
 {
 	verbose = on;
+}
+
+/* Is standard error a service manager's journal? The variable may be that of another process. */
+static bool to_journal(void)
+{
+	const char *stream = getenv("JOURNAL_STREAM");
+	unsigned long long dev, ino;
+	struct stat sb;
+
+	return stream && sscanf(stream, "%llu:%llu", &dev, &ino) == 2 &&
+	       !fstat(STDERR_FILENO, &sb) && sb.st_dev == dev && sb.st_ino == ino;
 }
 
 void pbft_log(int level, const char *fmt, ...)
@@ -22,7 +35,7 @@ void pbft_log(int level, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(line, sizeof(line), fmt, ap);
 	va_end(ap);
-	if (getenv("JOURNAL_STREAM"))
+	if (to_journal())
 		fprintf(stderr, "<%d>%s\n", level, line);
 	else
 		fprintf(stderr, "pbftd: %s\n", line);

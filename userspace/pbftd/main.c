@@ -12,15 +12,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 #include "app.h"
 #include "dump.h"
 #include "libpbft/clock.h"
 #include "libpbft/lock.h"
+#include "libpbft/output.h"
+#include "libpbft/secret.h"
 #include "log.h"
+#include "notify.h"
 #include "options.h"
+#include "service_exec.h"
 #include "status.h"
 
 #define STATUS_INTERVAL	(250 * NSEC_PER_MSEC)
@@ -38,34 +40,12 @@ struct daemon {
 	int pidfd;		/* the locked file with our pid; -1: there is none */
 	u64 status_at;		/* of the last status file */
 	int status_rc;		/* ... and what became of it */
+	bool ready;		/* the log says so */
+	struct pbft_watchdog watchdog;
 	char err[PBFT_ERR_MAX + 256];
 };
 
 /* ---- the surroundings ------------------------------------------------------------- */
-
-/* Tell the service manager that we are up, if it asked to be told. */
-static void notify_ready(void)
-{
-	const char *path = getenv("NOTIFY_SOCKET");
-	struct sockaddr_un addr = { .sun_family = AF_UNIX };
-	static const char ready[] = "READY=1";
-	size_t len = path ? strlen(path) : 0;
-	int fd;
-
-	if (!len || len >= sizeof(addr.sun_path))
-		return;
-	memcpy(addr.sun_path, path, len);
-	if (addr.sun_path[0] == '@')
-		addr.sun_path[0] = 0;
-	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd < 0)
-		return;
-	if (sendto(fd, ready, strlen(ready), MSG_NOSIGNAL, (void *)&addr,
-		   offsetof(struct sockaddr_un, sun_path) + len) < 0)
-		pbft_log(LOG_WARNING, "cannot notify %s: %s", path,
-			 strerror(errno));
-	close(fd);
-}
 
 /* Locked as long as we run: a second daemon neither overwrites nor removes it. */
 static int write_pidfile(struct daemon *d)
@@ -103,15 +83,34 @@ static void remove_pidfile(struct daemon *d)
 	close(d->pidfd);
 }
 
+static bool ignored(int sig)
+{
+	struct sigaction now;
+
+	return !sigaction(sig, NULL, &now) && now.sa_handler == SIG_IGN;
+}
+
+/* No signal that may be caught ends us without a word, and in mid-work. */
 static int open_signals(struct daemon *d)
 {
+	static const int ends[] = { SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGXCPU, SIGPWR };
+	static const int nothing[] = {
+		SIGPIPE, SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGSTKFLT,
+		SIGXFSZ,	/* the write fails, and says why */
+	};
 	sigset_t set;
+	u32 i;
+	int sig;
 
 	sigemptyset(&set);
-	sigaddset(&set, SIGTERM);
-	sigaddset(&set, SIGINT);
+	for (i = 0; i < ARRAY_SIZE(ends); i++)
+		if (ends[i] != SIGHUP || !ignored(SIGHUP))	/* nohup */
+			sigaddset(&set, ends[i]);
 	sigprocmask(SIG_BLOCK, &set, NULL);
-	signal(SIGPIPE, SIG_IGN);
+	for (i = 0; i < ARRAY_SIZE(nothing); i++)
+		signal(nothing[i], SIG_IGN);
+	for (sig = SIGRTMIN; sig <= SIGRTMAX; sig++)
+		signal(sig, SIG_IGN);
 	d->sigfd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	if (d->sigfd < 0)
 		snprintf(d->err, sizeof(d->err), "cannot receive signals: %s",
@@ -119,7 +118,30 @@ static int open_signals(struct daemon *d)
 	return d->sigfd < 0 ? -errno : 0;
 }
 
+static void say_stopped(const struct daemon *d)
+{
+	struct signalfd_siginfo info;
+
+	if (read(d->sigfd, &info, sizeof(info)) != sizeof(info) ||
+	    info.ssi_signo == SIGTERM || info.ssi_signo == SIGINT)
+		pbft_log(LOG_INFO, "stopped");
+	else
+		pbft_log(LOG_NOTICE, "stopped by a signal: %s", strsignal(info.ssi_signo));
+}
+
 /* ---- the life of the daemon ----------------------------------------------------- */
+
+static int skip_operations(struct daemon *d)
+{
+	int rc = 0;
+	u32 i;
+
+	for (i = 0; !rc && i < d->o.n_skip; i++)
+		rc = pbft_store_skip(d->store, d->o.skip[i].seq, d->o.skip[i].number);
+	if (rc)
+		snprintf(d->err, sizeof(d->err), "%s", d->store->err);
+	return rc;
+}
 
 static int start(struct daemon *d)
 {
@@ -128,6 +150,7 @@ static int start(struct daemon *d)
 
 	if (rc)
 		return rc;
+	pbft_watchdog_begin(&d->watchdog);
 	rc = o->userspace ?
 		pbft_backend_user(&d->backend, &o->user, d->err, sizeof(d->err)) :
 		pbft_backend_kernel(&d->backend, o->instance, d->err,
@@ -135,15 +158,24 @@ static int start(struct daemon *d)
 	if (rc)
 		return rc;
 	d->backend->tentative = o->tentative;
+	if (o->exec.service) {
+		rc = pbft_service_exec(&o->store.service, &o->exec, d->err, sizeof(d->err));
+		if (rc)
+			return rc;
+	}
 	if (o->db) {
 		o->store.cluster = d->backend->cluster;
 		o->store.epoch = d->backend->epoch;
 		o->store.self = d->backend->self;
+		o->store.stop_fd = d->sigfd;
 		rc = pbft_store_open(&d->store, &o->store, d->err, sizeof(d->err));
 		if (rc)
 			return rc;
 		if (d->store->lost[0])
 			pbft_log(LOG_WARNING, "%s", d->store->lost);
+		rc = skip_operations(d);
+		if (rc)
+			return rc;
 	}
 	d->app = pbft_app_create(d->store, o->null_reply);
 	if (!d->app) {
@@ -155,6 +187,7 @@ static int start(struct daemon *d)
 
 static void stop(struct daemon *d)
 {
+	pbft_notify("STOPPING=1");
 	if (d->app)
 		pbft_app_settle(d->app);
 	/* What was executed since the checkpoint need not be executed again. */
@@ -166,6 +199,8 @@ static void stop(struct daemon *d)
 		d->backend->ops->close(d->backend);
 	pbft_app_destroy(d->app);
 	pbft_store_close(d->store);
+	if (d->o.exec.service)
+		pbft_service_exec_stop(d->o.store.service);
 	if (d->sigfd >= 0)
 		close(d->sigfd);
 	remove_pidfile(d);
@@ -197,6 +232,8 @@ static u64 next_deadline(struct daemon *d, u64 now)
 	if (d->o.status)
 		t = min(t, d->status_at + (d->backend->changed ? STATUS_MIN :
 								 STATUS_INTERVAL));
+	if (d->watchdog.interval)
+		t = min(t, d->watchdog.at);
 	return max(t, now);
 }
 
@@ -213,6 +250,23 @@ static bool wait_for_work(struct daemon *d, u64 ns)
 	return p[1].revents;
 }
 
+static bool votes(const struct daemon *d)
+{
+	return !d->backend->ops->votes || d->backend->ops->votes(d->backend);
+}
+
+/* Who says that it is ready votes. A service manager is content with less. */
+static void say_ready(struct daemon *d)
+{
+	pbft_log(LOG_INFO, "replica %u of cluster 0x%llx: %s at batch %llu%s",
+		 d->backend->self, (unsigned long long)d->backend->cluster,
+		 d->ready ? "ready" : "begins",
+		 (unsigned long long)(d->store ? d->store->head.seq : 0),
+		 d->ready ? "" : ", and does not vote yet");
+	pbft_notify_ready();
+	pbft_notify(d->ready ? "STATUS=Takes part" : "STATUS=Does not vote yet");
+}
+
 /* Bind, for the first time or again. Return 0; 1: told to stop; -errno. */
 static int bind_backend(struct daemon *d)
 {
@@ -226,14 +280,14 @@ static int bind_backend(struct daemon *d)
 		told = true;
 		if (poll(&p, 1, BIND_INTERVAL) > 0)
 			return 1;
+		pbft_watchdog_tick(&d->watchdog, now_ns());
 	}
 	if (rc) {
 		snprintf(d->err, sizeof(d->err), "%s", pbft_app_error(d->app));
 		return rc;
 	}
-	pbft_log(LOG_INFO, "replica %u of cluster 0x%llx: ready at batch %llu",
-		 d->backend->self, (unsigned long long)d->backend->cluster,
-		 (unsigned long long)(d->store ? d->store->head.seq : 0));
+	d->ready = votes(d);
+	say_ready(d);
 	return 0;
 }
 
@@ -265,7 +319,12 @@ static int go_round(struct daemon *d)
 			now = now_ns();
 			busy_until = now + 1;
 		}
+		if (!d->ready && votes(d)) {
+			d->ready = true;
+			say_ready(d);
+		}
 		keep_status(d, now);
+		pbft_watchdog_tick(&d->watchdog, now);
 		if (n > 0)
 			busy_until = now + d->o.user.busy_poll;
 		/* More is waiting, probably: but a signal must not wait for ever. */
@@ -279,11 +338,29 @@ static int go_round(struct daemon *d)
 	}
 }
 
+/* Would another start end like this one, with -errno @rc? */
+static bool is_final(int rc)
+{
+	static const int errors[] = {
+		EINVAL, ENOENT, ENOTDIR, EISDIR, EACCES, EPERM, EFBIG, ENAMETOOLONG, EBADMSG, ESTALE,
+		EKEYREJECTED, EOPNOTSUPP, EDESTADDRREQ, EMEDIUMTYPE,
+	};
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(errors); i++)
+		if (rc == -errors[i])
+			return true;
+	return false;
+}
+
 int main(int argc, char **argv)
 {
 	struct daemon d = { .sigfd = -1, .pidfd = -1 };
-	int rc = pbft_options_parse(&d.o, argc, argv);
+	int rc;
 
+	pbft_output_begin();
+	pbft_keep_secrets();
+	rc = pbft_options_parse(&d.o, argc, argv);
 	if (rc >= 0)
 		return rc;
 	pbft_log_verbose(d.o.verbose);
@@ -294,14 +371,16 @@ int main(int argc, char **argv)
 	rc = start(&d);
 	if (!rc)
 		rc = bind_backend(&d);
-	if (!rc) {
-		notify_ready();
+	if (!rc)
 		rc = go_round(&d);
-	}
+	if (rc == -EINTR)
+		rc = 0;		/* told to stop before all was open */
 	if (rc < 0)
 		pbft_log(LOG_ERR, "%s", d.err);
 	else
-		pbft_log(LOG_INFO, "stopped");
+		say_stopped(&d);
 	stop(&d);
-	return rc < 0 ? EXIT_FAILED : EXIT_OK;
+	if (rc >= 0)
+		return EXIT_OK;
+	return d.o.exit_final && is_final(rc) ? EXIT_FINAL : EXIT_FAILED;
 }

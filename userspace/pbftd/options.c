@@ -1,19 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The command line: what there is, and what goes together. */
 #include <errno.h>
-#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include "libpbft/cluster.h"
 #include "libpbft/journal_file.h"
+#include "libpbft/version.h"
 #include "linux/pbft.h"
 #include "options.h"
+#include "service.h"
+#include "service_command.h"
+#include "service_options.h"
 
 static const char usage_text[] =
 "usage: pbftd -i NAME --db DIR [options]\n"
 "       pbftd --userspace -c FILE -k FILE --db DIR [options]\n"
 "       pbftd --dump-head | --dump-records --db DIR\n"
 "\n"
-"The application of a replica: a key-value store, or nothing for measuring.\n"
+"The application of a replica: a key-value store, a service of your own, or nothing\n"
+"for measuring.\n"
 "\n"
 "  -i, --instance NAME     be the application of this instance in the kernel\n"
 "  -u, --userspace         host the replica in this process\n"
@@ -36,25 +41,36 @@ static const char usage_text[] =
 "  -d, --db DIR            the database; created if there is none\n"
 "      --sync checkpoint   durable at checkpoints, the log has the rest; the default\n"
 "      --sync always       durable before results are returned\n"
-"      --map-size SIZE     the most the database may grow to; default 16G\n"
+"      --map-size SIZE     the most that keys and values may take; default 16G\n"
 "      --check             verify the whole database first\n"
 "      --tentative         execute and answer when a batch is prepared, before it is\n"
 "                          committed; it is taken back if it never is\n"
-"      --service kv|null   default kv; null needs no database\n"
+"      --service kv|redis|null   default kv; redis serves pbft-redis; null needs no database\n"
+"      --service exec:COMMAND\n"
+"                          this program executes operations: Documentation/services.rst\n"
+"      --service ./FILE.so   so does this one, in C\n"
+PBFT_SERVICE_OPTIONS_HELP
+"      --record FILE         keep what it is given, for pbft-service-check\n"
+"      --skip BATCH.OPERATION\n"
+"                            refuse this one, which ends it on all replicas: start each\n"
+"                            with it\n"
 "      --null-reply BYTES  size of the null service's results; default 0\n"
 "\n"
 "      --pidfile FILE\n"
+"      --exit-final        for service managers: after an error that a restart does not\n"
+"                          mend the exit status is 3, not 1\n"
 "      --foreground        the default, and the only way\n"
 "  -v, --verbose\n"
 "      --dump-head         print where the database stands, and its digest\n"
 "      --dump-records      print its records, as pbft-kv -0 load reads them\n"
-"  -h, --help\n";
+"  -h, --help\n"
+"      --version\n";
 
 enum {
 	OPT_GENESIS = 256, OPT_BUSY_POLL, OPT_STATUS, OPT_LAX_KEY, OPT_SYNC,
 	OPT_MAP_SIZE, OPT_CHECK, OPT_SERVICE, OPT_NULL_REPLY, OPT_PIDFILE,
 	OPT_FOREGROUND, OPT_DUMP_HEAD, OPT_GENERATION, OPT_JOURNAL, OPT_JOURNAL_MODE, OPT_JOURNAL_SIZE,
-	OPT_NO_OFFLOAD, OPT_TENTATIVE, OPT_DUMP_RECORDS,
+	OPT_NO_OFFLOAD, OPT_TENTATIVE, OPT_DUMP_RECORDS, OPT_EXIT_FINAL, OPT_RECORD, OPT_SKIP,
 };
 
 static const struct option long_options[] = {
@@ -76,8 +92,12 @@ static const struct option long_options[] = {
 	{ "check", no_argument, NULL, OPT_CHECK },
 	{ "tentative", no_argument, NULL, OPT_TENTATIVE },
 	{ "service", required_argument, NULL, OPT_SERVICE },
+	PBFT_SERVICE_OPTIONS,
+	{ "record", required_argument, NULL, OPT_RECORD },
+	{ "skip", required_argument, NULL, OPT_SKIP },
 	{ "null-reply", required_argument, NULL, OPT_NULL_REPLY },
 	{ "pidfile", required_argument, NULL, OPT_PIDFILE },
+	{ "exit-final", no_argument, NULL, OPT_EXIT_FINAL },
 	{ "foreground", no_argument, NULL, OPT_FOREGROUND },
 	{ "generation", required_argument, NULL, OPT_GENERATION },
 	{ "journal", required_argument, NULL, OPT_JOURNAL },
@@ -88,38 +108,14 @@ static const struct option long_options[] = {
 	{ }
 };
 
+static const char skip_text[] =
+	"--skip names an operation by its batch and its place there, such as 4711.3";
+
 static int bad_usage(const char *what, const char *value)
 {
 	fprintf(stderr, "pbftd: %s%s%s\npbftd --help tells how it is used\n", what,
 		value ? ": " : "", value ? value : "");
 	return EXIT_USAGE;
-}
-
-/* A number up to @max, with K, M or G behind it if @suffix. */
-static bool number(const char *text, bool suffix, u64 max, u64 *out)
-{
-	static const char units[] = "KMG";
-	char *end;
-	const char *unit;
-	u64 v;
-
-	if (text[0] < '0' || text[0] > '9')
-		return false;
-	errno = 0;
-	v = strtoull(text, &end, 10);
-	if (errno)
-		return false;
-	unit = suffix && *end ? strchr(units, *end) : NULL;
-	if (unit) {
-		u32 shift = 10 * (unit - units + 1);
-
-		if (v > U64_MAX >> shift)
-			return false;
-		v <<= shift;
-		end++;
-	}
-	*out = v;
-	return !*end && v <= max;
 }
 
 static int set_number(struct options *o, int opt, const char *text)
@@ -128,18 +124,20 @@ static int set_number(struct options *o, int opt, const char *text)
 
 	switch (opt) {
 	case 's':
-		if (!number(text, false, PBFT_N_MAX - 1, &v))
+		if (!pbft_size_from_text(text, false, PBFT_N_MAX - 1, &v))
 			return bad_usage("--self is a replica's id", text);
 		o->user.self = v;
 		return 0;
 	case OPT_BUSY_POLL:
-		if (!number(text, false, 1000000, &v))
-			return bad_usage("--busy-poll is 0 to 1000000 microseconds",
+		if (pbft_size_from_text(text, false, 1000000, &v))
+			v *= 1000;
+		else if (!pbft_time_from_text(&v, text) || v > 1000000000)
+			return bad_usage("--busy-poll is 0 to 1000000 microseconds, or a time such as 50us",
 					 text);
-		o->user.busy_poll = v * 1000;
+		o->user.busy_poll = v;
 		return 0;
 	case OPT_GENERATION:
-		if (!number(text, false, 255, &v))
+		if (!pbft_size_from_text(text, false, 255, &v))
 			return bad_usage("--generation is 0 to 255", text);
 		o->user.generation = v;
 		return 0;
@@ -149,16 +147,36 @@ static int set_number(struct options *o, int opt, const char *text)
 		o->journal_option = "--journal-size";
 		return 0;
 	case OPT_MAP_SIZE:
-		if (!number(text, true, 1ull << 46, &v) || v < 1u << 20)
+		if (!pbft_size_from_text(text, true, 1ull << 46, &v) || v < 1u << 20)
 			return bad_usage("--map-size is a size such as 16G, and 1M at least", text);
 		o->store.map_size = v & ~4095ull;
 		return 0;
 	default:
-		if (!number(text, true, PBFT_OP_MAX, &v))
+		if (!pbft_size_from_text(text, true, PBFT_OP_MAX, &v))
 			return bad_usage("--null-reply is 0 to 61440 bytes", text);
 		o->null_reply = v;
 		return 0;
 	}
+}
+
+/* BATCH.OPERATION */
+static int add_skip(struct options *o, const char *text)
+{
+	const char *dot = strchr(text, '.');
+	char batch[24];
+	u64 seq, number;
+
+	if (!dot || dot - text >= (int)sizeof(batch))
+		return bad_usage(skip_text, text);
+	snprintf(batch, sizeof(batch), "%.*s", (int)(dot - text), text);
+	if (!pbft_size_from_text(batch, false, U64_MAX, &seq) || !seq ||
+	    !pbft_size_from_text(dot + 1, false, PBFT_BATCH_MAX, &number) || !number)
+		return bad_usage(skip_text, text);
+	if (o->n_skip == SKIP_MAX)
+		return bad_usage("--skip takes at most 64 operations; the database remembers earlier ones",
+				 NULL);
+	o->skip[o->n_skip++] = (struct pbft_skip){ seq, number };
+	return 0;
 }
 
 static int set_word(struct options *o, int opt, const char *text)
@@ -175,12 +193,12 @@ static int set_word(struct options *o, int opt, const char *text)
 			return bad_usage("--journal-mode is none, async or sync", text);
 		o->journal_option = "--journal-mode";
 	} else {
-		if (!strcmp(text, "null"))
-			o->null_service = true;
-		else if (!strcmp(text, "kv"))
-			o->null_service = false;
-		else
-			return bad_usage("--service is kv or null", text);
+		o->null_service = !strcmp(text, "null");
+		o->exec.service = pbft_is_command(text) ? text : NULL;
+		o->store.service = pbft_service_named(text);
+		if (!o->null_service && !o->exec.service && !o->store.service)
+			return bad_usage("--service is kv, redis, null, exec:COMMAND or a path such as ./counter.so",
+					 text);
 	}
 	return 0;
 }
@@ -201,6 +219,8 @@ static const char **string_option(struct options *o, int opt)
 		return &o->user.journal;
 	case OPT_STATUS:
 		return &o->status;
+	case OPT_RECORD:
+		return &o->exec.record;
 	case OPT_PIDFILE:
 		return &o->pidfile;
 	default:
@@ -229,6 +249,8 @@ static bool *flag_option(struct options *o, int opt)
 		return &o->dump_head;
 	case OPT_DUMP_RECORDS:
 		return &o->dump_records;
+	case OPT_EXIT_FINAL:
+		return &o->exit_final;
 	case OPT_FOREGROUND:
 		return &o->foreground;
 	default:
@@ -241,6 +263,7 @@ static int set_option(struct options *o, int opt, const char *arg)
 {
 	const char **string = string_option(o, opt);
 	bool *flag = flag_option(o, opt);
+	const char *wrong;
 
 	if (string)
 		*string = arg;
@@ -260,6 +283,13 @@ static int set_option(struct options *o, int opt, const char *arg)
 	case OPT_JOURNAL_MODE:
 	case OPT_SERVICE:
 		return set_word(o, opt, arg) ?: -1;
+	case OPT_SKIP:
+		return add_skip(o, arg) ?: -1;
+	case PBFT_OPT_SERVICE_TIME:
+	case PBFT_OPT_SERVICE_MEMORY:
+	case PBFT_OPT_SERVICE_READ:
+		wrong = pbft_service_option(&o->exec, opt, arg);
+		return wrong ? bad_usage(wrong, arg) : -1;
 	case 'h':
 		fputs(usage_text, stdout);
 		return EXIT_OK;
@@ -295,6 +325,11 @@ static int check_options(const struct options *o)
 	if (o->tentative && o->store.sync == PBFT_SYNC_ALWAYS)
 		return bad_usage("--tentative answers before a batch may become durable, --sync always after that: not both",
 				 NULL);
+	if (o->exec.record && !o->exec.service)
+		return bad_usage("--record keeps what a service of your own is given: see --service",
+				 o->exec.record);
+	if (o->n_skip && !o->exec.service)
+		return bad_usage("--skip is for a service of your own: see --service", NULL);
 	if (o->null_service == !!o->db)
 		return bad_usage(o->db ? "--service null has no state: no --db" :
 					 "--db is missing", NULL);
@@ -305,7 +340,12 @@ int pbft_options_parse(struct options *o, int argc, char **argv)
 {
 	int opt, rc;
 
+	if (argc == 2 && !strcmp(argv[1], "--version")) {
+		pbft_print_version("pbftd");
+		return EXIT_OK;
+	}
 	o->user.self = -1;
+	o->exec = PBFT_RUN_DEFAULTS;
 	o->user.journal_mode = PBFT_JOURNAL_SYNC;
 	o->user.journal_size = PBFT_JOURNAL_SIZE_DEFAULT;
 	while ((opt = getopt_long(argc, argv, "i:uc:k:s:d:vh", long_options,

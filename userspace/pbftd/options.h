@@ -4,12 +4,16 @@
 #define PBFTD_OPTIONS_H
 
 #include "backend.h"
+#include "service_run.h"
 
 enum {
 	EXIT_OK,
 	EXIT_FAILED,
 	EXIT_USAGE,
+	EXIT_FINAL,		/* --exit-final: another start would end like this one */
 };
+
+#define SKIP_MAX	64
 
 struct options {
 	const char *instance, *db, *status, *pidfile;
@@ -17,8 +21,15 @@ struct options {
 	struct pbft_user_opts user;
 	struct pbft_store_opts store;
 	bool userspace, dump_head, dump_records, null_service, tentative, verbose;
+	bool exit_final;
 	bool foreground;	/* always so; taken for those who say it */
 	u32 null_reply;
+	struct pbft_skip {
+		u64 seq;
+		u32 number;
+	} skip[SKIP_MAX];	/* operations that --skip names */
+	u32 n_skip;
+	struct pbft_run_opts exec;	/* a service in a process of its own, if it names one */
 };
 
 /* Return -1 to go on, or the exit status: help was printed, or what is wrong. */

@@ -54,6 +54,7 @@ static struct json_object *xfer_json(const struct pbft_xfer_stats *s)
 	put_u64(o, "pages", s->pages);
 	put_u64(o, "indexes", s->indexes);
 	put_u64(o, "pages_kept", s->pages_kept);
+	put_u64(o, "pages_damaged", s->pages_damaged);
 	put_u64(o, "bytes", s->bytes);
 	put_u64(o, "bytes_kept", s->bytes_kept);
 	put_u64(o, "timeouts", s->timeouts);
@@ -113,6 +114,8 @@ static struct json_object *status_json(struct pbft_backend *b,
 	put_string(o, "state", st.stopped ? "stopped" : "up");
 	if (st.stopped && st.reason)
 		put_string(o, "reason", st.reason);
+	if (b->waits_for && b->waits_for[0])
+		put_string(o, "waits_for", b->waits_for);
 	put_u64(o, "view", st.view);
 	put_u64(o, "primary", st.primary);
 	put_bool(o, "pending", st.pending);
@@ -137,6 +140,10 @@ static struct json_object *status_json(struct pbft_backend *b,
 	put_u64(o, "pending_requests", st.pending_requests);
 	put_u64(o, "memory", st.memory);
 	put_u64(o, "key_id", b->generation);
+	if (pbft_app_room(app)) {
+		put_u64(o, "state_bytes", pbft_app_room(app)->used);
+		put_u64(o, "state_limit", pbft_app_room(app)->limit);
+	}
 	put_recovery(o, pbft_app_recovery(app));
 	b->ops->journal(b, &journal);
 	json_object_object_add(o, "journal", journal_json(&journal));
@@ -164,11 +171,10 @@ int pbft_status_write(const char *path, struct pbft_backend *b,
 		json_object_put(o);
 		return -errno;
 	}
-	fprintf(f, "%s\n", json_object_to_json_string_ext(o,
-		JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED |
-		JSON_C_TO_STRING_NOSLASHESCAPE));
-	if (ferror(f))
-		rc = -EIO;
+	if (fprintf(f, "%s\n", json_object_to_json_string_ext(o,
+		    JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED |
+		    JSON_C_TO_STRING_NOSLASHESCAPE)) < 0 || fflush(f))
+		rc = -errno;
 	if (fclose(f) && !rc)
 		rc = -errno;
 	if (!rc && rename(tmp, path))

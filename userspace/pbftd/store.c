@@ -9,11 +9,14 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "store.h"
+#include "service.h"
 
 #define FORMAT_MAGIC	"PBFTKVDB"
-#define FORMAT_VERSION	1
+#define FORMAT_KV	1	/* earlier programs know this one alone */
+#define FORMAT_SERVICE	2	/* has the name of another service */
 #define LOCK_NAME	"pbftd.lock"
+#define SPACE_MORE	((size_t)64 << 30)	/* bytes, beside what --map-size makes */
+#define SPACE_MAX	((size_t)1 << 46)
 
 struct id_rec {
 	char magic[8];
@@ -33,15 +36,16 @@ struct head_rec {
 
 int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
 {
+	rc = pbft_store_reason(st, rc);
 	if (rc == MDB_MAP_FULL) {
 		snprintf(st->err, sizeof(st->err),
-			 "%s: the database is full at %zu bytes: restart with a larger --map-size",
-			 st->opts.dir, st->opts.map_size);
+			 "%s: the database has no room in %zu bytes of address space: is there a limit (ulimit -v)?",
+			 st->opts.dir, st->opts.space);
 		return -ENOSPC;
 	}
 	snprintf(st->err, sizeof(st->err), "%s: cannot %s: %s", st->opts.dir, what,
 		 mdb_strerror(rc));
-	return rc == ENOMEM ? -ENOMEM : rc == ENOSPC ? -ENOSPC : -EIO;
+	return rc == ENOMEM ? -ENOMEM : rc == ENOSPC || rc == EDQUOT || rc == EFBIG ? -ENOSPC : -EIO;
 }
 
 int pbft_store_damaged(struct pbft_store *st, const char *what)
@@ -233,10 +237,11 @@ static int check_identity(struct pbft_store *st)
 	if (err || v.mv_size != sizeof(*rec) ||
 	    memcmp(rec->magic, FORMAT_MAGIC, sizeof(rec->magic)))
 		return refuse(st, -EINVAL, "this is not a database of pbftd");
-	if (le32_to_cpu(rec->version) != FORMAT_VERSION) {
+	if (le32_to_cpu(rec->version) != FORMAT_KV &&
+	    le32_to_cpu(rec->version) != FORMAT_SERVICE) {
 		snprintf(st->err, sizeof(st->err),
-			 "%s: the database has format %u, this program knows format %u",
-			 o->dir, le32_to_cpu(rec->version), FORMAT_VERSION);
+			 "%s: the database has format %u, this program knows formats %u and %u",
+			 o->dir, le32_to_cpu(rec->version), FORMAT_KV, FORMAT_SERVICE);
 		return -EINVAL;
 	}
 	if (!o->cluster)
@@ -256,7 +261,7 @@ static int check_identity(struct pbft_store *st)
 			 o->self, o->epoch);
 		return -EINVAL;
 	}
-	return 0;
+	return pbft_store_check_name(st, le32_to_cpu(rec->version) == FORMAT_SERVICE);
 }
 
 int pbft_store_load_head(struct pbft_store *st, const struct pbft_view *v,
@@ -376,9 +381,10 @@ static int open_dbis(struct pbft_store *st, bool create)
 
 static int write_fresh(struct pbft_store *st)
 {
+	const bool kv = st->service == &pbft_service_kv;
 	struct id_rec rec = {
 		.magic = FORMAT_MAGIC,
-		.version = cpu_to_le32(FORMAT_VERSION),
+		.version = cpu_to_le32(kv ? FORMAT_KV : FORMAT_SERVICE),
 		.epoch = cpu_to_le32(st->opts.epoch),
 		.cluster = cpu_to_le64(st->opts.cluster),
 		.self = cpu_to_le32(st->opts.self),
@@ -390,7 +396,7 @@ static int write_fresh(struct pbft_store *st)
 	err = pbft_store_put(st, st->meta, "id", 2, &rec, sizeof(rec));
 	for (mid = 0; !err && mid < PBFT_TREE_MIDS; mid++)
 		err = pbft_store_write_tree(st, mid);
-	return err;
+	return err ?: pbft_store_name(st);
 }
 
 static int write_run(struct pbft_store *st, bool clean)
@@ -427,7 +433,7 @@ static int load(struct pbft_store *st)
 	if (!err && !fresh)
 		err = pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
 		      pbft_store_load_tree(st, NULL, &st->tree) ?:
-		      load_stage(st);
+		      load_stage(st) ?: pbft_store_weigh(st);
 	if (err)
 		goto abort;
 	if (st->opts.read_only) {
@@ -444,22 +450,32 @@ abort:
 	return err;
 }
 
-static int open_env(struct pbft_store *st)
+static int try_env(struct pbft_store *st)
 {
-	unsigned int flags = MDB_NOTLS;
+	const unsigned int flags = MDB_NOTLS | (st->opts.read_only ? MDB_RDONLY : 0);
 	int rc = mdb_env_create(&st->env);
 
 	if (rc) {
 		st->env = NULL;
-		return pbft_store_fail(st, "create an LMDB environment", rc);
+		return rc;
 	}
-	if (st->opts.read_only)
-		flags |= MDB_RDONLY;
 	mdb_env_set_maxdbs(st->env, 16);
 	mdb_env_set_maxreaders(st->env, PBFT_SNAPSHOTS_MAX + 24);
-	rc = mdb_env_set_mapsize(st->env, st->opts.map_size);
-	if (!rc)
-		rc = mdb_env_open(st->env, st->opts.dir, flags, 0600);
+	rc = mdb_env_set_mapsize(st->env, st->opts.space);
+	return rc ? rc : mdb_env_open(st->env, st->opts.dir, flags, 0600);
+}
+
+/* The file has copies of earlier states, what is fetched, and gaps besides the state. */
+static int open_env(struct pbft_store *st)
+{
+	int rc;
+
+	if (!st->opts.space)
+		st->opts.space = min(st->opts.map_size, SPACE_MAX / 8) * 8 + SPACE_MORE;
+	while ((rc = try_env(st)) == ENOMEM && st->opts.space / 2 >= st->opts.map_size) {
+		mdb_env_close(st->env);
+		st->opts.space = ALIGN(st->opts.space / 2, 4096);
+	}
 	if (rc == MDB_INVALID || rc == MDB_VERSION_MISMATCH ||
 	    rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND)
 		return refuse(st, -EINVAL, "data.mdb is damaged, or not an LMDB database");
@@ -534,10 +550,10 @@ static int open_parts(struct pbft_store *st)
 				return err;
 		}
 	}
-	err = open_env(st);
-	if (err)
+	err = pbft_store_lock_room(st) ?: open_env(st) ?: load(st);
+	if (err || exists)
 		return err;
-	return load(st);
+	return pbft_store_sync_dirs(st);
 }
 
 static void free_store(struct pbft_store *st)
@@ -548,6 +564,8 @@ static void free_store(struct pbft_store *st)
 	free(st->undo.buf);
 	free(st->tried.way.buf);
 	pbft_recent_free(st);
+	free(st->skipped);
+	free(st->traces);
 	if (st->env)
 		mdb_env_close(st->env);
 	if (st->lock_fd >= 0)
@@ -567,9 +585,11 @@ int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 		return -ENOMEM;
 	}
 	st->opts = *opts;
+	st->service = opts->service ?: &pbft_service_kv;
 	st->lock_fd = -1;
 	if (!st->opts.map_size)
 		st->opts.map_size = PBFT_STORE_MAP_DEFAULT;
+	st->limit = st->opts.map_size;
 	rc = open_parts(st);
 	if (rc) {
 		snprintf(err, errlen, "%s", st->err);

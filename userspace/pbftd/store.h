@@ -25,21 +25,27 @@ enum pbft_sync {
 
 struct pbft_store_opts {
 	const char *dir;
+	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	u64 cluster;		/* 0: any, for reading only */
 	u32 epoch, self;
 	enum pbft_sync sync;
-	size_t map_size;	/* bytes of address space, the most the file may grow to */
+	size_t map_size;	/* the most bytes of keys and values */
+	size_t space;		/* ... of the file, all in all; 0: ample */
 	bool check;		/* verify everything before use */
 	bool read_only;
 	bool no_copies;		/* nor look for copies of earlier states */
+	int stop_fd;		/* readable: look no further (-EINTR); 0: none */
 };
 
 #define PBFT_STORE_MAP_DEFAULT	(16ull << 30)
 #define PBFT_SNAPSHOTS_MAX	40	/* more than L / K can ever ask for */
-#define PBFT_ERR_MAX		256
+#define PBFT_ERR_MAX		448
 
 struct pbft_past;
 struct pbft_recent;
+struct pbft_skipped;
+struct pbft_traces;
+struct pbft_service_ops;
 
 /*
  * A state to read: the one that @txn sees, or, with @past, the one before the
@@ -100,6 +106,7 @@ struct pbft_tried {
 		PBFT_TRIED_ASIDE,	/* it does not, and @way leads there */
 	} where;
 	struct pbft_log_head head;	/* the other one: before it, or after it */
+	u64 used;		/* likewise */
 	struct pbft_changes way;
 };
 
@@ -111,15 +118,24 @@ struct pbft_store {
 	MDB_txn *txn;			/* the open write transaction, or NULL */
 	int lock_fd;
 	struct pbft_store_opts opts;
+	const struct pbft_service_ops *service;
 	struct pbft_log_head head;	/* what is in txn included */
 	struct pbft_tree tree;		/* right where not dirty */
 	DECLARE_BITMAP(dirty, PBFT_TREE_PAGES);
+	DECLARE_BITMAP(sound, PBFT_TREE_PAGES);	/* this process has seen that bytes fit digests */
+	DECLARE_BITMAP(damaged, PBFT_TREE_PAGES);	/* ... or that they do not */
+	bool scrambled;		/* LMDB cannot find its way: no page can be replaced alone */
 	struct pbft_page_sum sum;
 	u32 n_snapshots;
 	struct pbft_snapshot *snapshots[PBFT_SNAPSHOTS_MAX];	/* by seq, ascending */
 	struct pbft_recent *recent;	/* what changed when; NULL: nobody reads */
+	struct pbft_skipped *skipped;	/* operations to refuse; NULL: not known yet */
+	u32 n_skipped;
+	struct pbft_traces *traces;	/* NULL: nothing was executed that is traced */
 	bool staged[PBFT_TREE_PAGES];
 	struct pbft_tree_node stage_node[PBFT_TREE_PAGES];
+	u64 used, limit;	/* bytes of keys and values, and the most there may be */
+	bool refused;		/* something, for want of room */
 	char err[PBFT_ERR_MAX];
 	char lost[PBFT_ERR_MAX];	/* why copies of earlier states are gone, or "" */
 };
@@ -127,7 +143,7 @@ struct pbft_store {
 /**
  * pbft_store_open() - open the database in opts->dir, create it if there is none
  *
- * Refuses, and never changes, a database of another cluster, epoch or replica,
+ * Refuses, and never changes, a database of another cluster, epoch, replica or service,
  * of an unknown format, a damaged one, and a directory that holds other things.
  * Return 0, or -errno with a sentence in @err.
  */
@@ -205,6 +221,49 @@ int pbft_store_commit(struct pbft_store *st);
  */
 int pbft_store_settle(struct pbft_store *st);
 
+/*
+ * Refuse operation @number of batch @seq whenever it is executed. All replicas must do it. Durable
+ * on return: 0 or -errno with st->err.
+ */
+int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number);
+
+/* ---- what operations have come to (store_trace.c) ------------------------------- */
+
+struct pbft_traced {
+	u64 seq, sum;		/* the sum is the same where result and writes are */
+	u32 number, client;
+	u32 len;		/* of the operation */
+	u8 text[44];		/* ... its first bytes */
+};
+
+/*
+ * The first operation from @number of batch @seq on, or the one @skip places behind it. NULL: there
+ * is none, or it is forgotten.
+ */
+const struct pbft_traced *pbft_traced_from(struct pbft_store *st, u64 seq, u32 number, u32 skip);
+
+/* ---- one operation of a batch (store_try.c) ----------------------------------- */
+
+struct pbft_op_start {
+	bool held;
+	size_t mark;
+	u64 used;
+};
+
+void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_start *start);
+/* The state is as it was then. 0 or -errno. */
+int pbft_store_op_undo(struct pbft_store *st, const struct pbft_op_start *start);
+void pbft_store_op_end(struct pbft_store *st, const struct pbft_op_start *start);
+
+/* ---- room (store_room.c) ---------------------------------------------------- */
+
+/* For a value of @vlen bytes: 1: it is taken; 0: there is none; -errno with st->err. */
+int pbft_store_make_room(struct pbft_store *st, const u8 *key, u32 klen, u32 vlen);
+/* @key will be deleted. */
+int pbft_store_give_room(struct pbft_store *st, const u8 *key, u32 klen);
+/* Count anew: the state is another. */
+int pbft_store_weigh(struct pbft_store *st);
+
 /* ---- checkpoints (store_snap.c) ------------------------------------------ */
 
 /*
@@ -217,6 +276,8 @@ void pbft_store_discard(struct pbft_store *st, u64 seq);
 /* NULL when there is no copy at @seq with that root. */
 struct pbft_snapshot *pbft_store_snapshot(struct pbft_store *st, u64 seq,
 					  const struct pbft_digest *root);
+/* Is there a copy at @seq, with another root? */
+bool pbft_store_differs(const struct pbft_store *st, u64 seq, const struct pbft_digest *root);
 /* The digest of the state at st->head, without changing anything. */
 int pbft_store_root(struct pbft_store *st, struct pbft_digest *root);
 
@@ -272,10 +333,20 @@ bool pbft_store_has(const struct pbft_store *st, u32 page,
  * pbft_store_install() - become the state @target at @head, in one transaction
  *
  * Return 0; -EAGAIN: pages are missing (the state moved on since they were
- * compared); -errno with st->err.
+ * compared, or more of it is damaged than was known); -errno with st->err.
  */
 int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		       const struct pbft_log_head *head);
+
+/* ---- what damage leaves behind (store_sweep.c) ------------------------------ */
+
+/*
+ * In the open transaction, remove what no page knows. Return 0; -EIO: what is left is in
+ * no order; or another -errno with st->err.
+ */
+int pbft_store_sweep(struct pbft_store *st);
+/* Are there as many entries in the index as keys and sessions? */
+bool pbft_store_balanced(struct pbft_store *st);
 
 /* ---- copies that outlive the process (store_undo.c, store_past.c) ----------- */
 
@@ -351,6 +422,18 @@ int pbft_walk_start(struct pbft_store *st, const struct pbft_view *v, u32 page,
 /* 1: an entry, 0: no more, or -errno */
 int pbft_walk_next(struct pbft_store *st, struct pbft_leaf_walk *w);
 void pbft_walk_end(struct pbft_leaf_walk *w);
+
+/* ---- the disk (store_disk.c) ---------------------------------------------------- */
+
+/*
+ * LMDB calls a write that was cut short an input/output error. Return what has cut it short,
+ * or @rc, an error of LMDB.
+ */
+int pbft_store_reason(const struct pbft_store *st, int rc);
+/* LMDB writes to its lock file in memory: without room on the disk that would be a SIGBUS. */
+int pbft_store_lock_room(struct pbft_store *st);
+/* A new name is on the disk when its directory is. */
+int pbft_store_sync_dirs(struct pbft_store *st);
 
 /* ---- keys (store_keys.c) ------------------------------------------------------ */
 
@@ -458,11 +541,33 @@ static inline u64 pbft_session_low(u64 next)
 	return next > PBFT_CLIENT_WINDOW ? next - PBFT_CLIENT_WINDOW : 1;
 }
 
-/* store_exec.c, for reads: 1 with a result, 0 without. */
+/* store_service.c: write into a new database which service it is of. 0 or -errno. */
+int pbft_store_name(struct pbft_store *st);
+/* Is the database of ours, which is @named if it is not the key-value store's? */
+int pbft_store_check_name(struct pbft_store *st, bool named);
+/* ... the state, which has come from others? */
+int pbft_store_check_state(struct pbft_store *st);
+
+/* store_skip.c: is operation @number of batch @seq to be skipped? 1, 0 or -errno. */
+int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
+
+/* store_differ.c: the staged pages of @target are about to replace another state after @seq. */
+void pbft_store_tell_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
+
+/* store_exec.c: @known: there is a session of @client. 0 or -errno. */
+int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft_session *s,
+			    bool known);
+int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
+			  u32 len);
+/* ... for reads: 1 with a result, the same since batch *@since; 0 without. */
 int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
-		    struct pbft_store_results *res);
-/* store_read.c: a batch has been applied, which changed what it may have changed. */
-void pbft_recent_note(struct pbft_store *st, const struct pbft_store_req *reqs, u32 count);
+		    struct pbft_store_results *res, u64 *since);
+/* store_read.c: the batch under way changes @key; it has been applied. */
+void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
+void pbft_recent_batch(struct pbft_store *st);
+/* ... and during a read: the batch that has changed @key last; anything. */
+u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen);
+u64 pbft_recent_any(const struct pbft_store *st);
 void pbft_recent_free(struct pbft_store *st);
 
 /* Say what failed. Return -ENOSPC for a full map, -ENOMEM, else -EIO. */

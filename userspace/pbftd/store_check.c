@@ -4,10 +4,15 @@
  * LMDB trusts its pages, and a damaged one may kill who reads it.
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "libpbft/kv.h"
+#include "scrub.h"
 #include "store.h"
 
 /* Every key has its leaf, and the leaf its value's digest. */
@@ -146,8 +151,37 @@ int pbft_store_verify(struct pbft_store *st)
 }
 
 /*
- * Without a flush at every commit LMDB may come out of a crash of the machine
- * with pages of several ages. A crash of the daemon alone is harmless.
+ * Pages that have changed since the last checkpoint but one. What is older was flushed by
+ * several commits since.
+ */
+static int verify_recent(struct pbft_store *st)
+{
+	const struct pbft_snapshot *old;
+	struct pbft_tree_node node;
+	u64 bytes;
+	u32 i;
+	int err = pbft_store_begin(st);
+
+	if (err || st->n_snapshots < 2)
+		return err ?: pbft_store_verify(st);
+	old = st->snapshots[st->n_snapshots - 2];
+	for (i = 0; !err && i < PBFT_TREE_PAGES; i++) {
+		node = st->tree.page[i];
+		if (test_bit(i, st->dirty))
+			err = pbft_page_compute(st, NULL, i, &node);
+		else if (pbft_tree_node_eq(&node, &old->tree.page[i]))
+			continue;
+		if (!err)
+			err = pbft_scrub_entries(st, NULL, i, &node, &bytes);
+		if (err > 0)
+			err = pbft_store_damaged(st, "what was written last does not have its digest");
+	}
+	return err;
+}
+
+/*
+ * LMDB flushes at every commit, but a disk may say that it has when it has not. Then a crash
+ * of the machine leaves pages of several ages. One of the daemon alone is harmless.
  */
 static int machine_crashed(struct pbft_store *st, bool *crashed)
 {
@@ -184,7 +218,7 @@ static int look(const struct pbft_store_opts *opts, char *err, size_t errlen)
 		return rc;
 	rc = machine_crashed(st, &crashed);
 	if (!rc && (crashed || opts->check))
-		rc = pbft_store_verify(st);
+		rc = opts->check ? pbft_store_verify(st) : verify_recent(st);
 	if (rc)
 		snprintf(err, errlen, "%s%s", st->err, crashed ?
 			 " (the machine stopped while it was in use): move it away and start with an empty one, the other replicas have the state" : "");
@@ -192,54 +226,125 @@ static int look(const struct pbft_store_opts *opts, char *err, size_t errlen)
 	return rc;
 }
 
-static void child(const struct pbft_store_opts *opts, int fd)
-{
-	char err[PBFT_ERR_MAX + 160] = "";
-	int rc = look(opts, err, sizeof(err));
-	ssize_t n = 0;
+/* The verdict, and what the child has to say of it. */
+struct word {
+	int rc;
+	char err[PBFT_ERR_MAX + 160];
+};
 
-	if (rc)
-		n = write(fd, err, strlen(err));
-	_exit(n < 0 ? 255 : -rc & 0xff);
+/* Nothing of the parent's is held open by it, and it does not outlive him. */
+static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
+{
+	struct word w = { 0 };
+	ssize_t n;
+
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != parent)
+		_exit(1);
+	if (fd > 3)
+		close_range(3, fd - 1, 0);
+	close_range(fd + 1, ~0U, 0);
+	w.rc = look(opts, w.err, sizeof(w.err));
+	n = write(fd, &w, sizeof(w));
+	_exit(n != sizeof(w));
+}
+
+/* Return bytes of the child's word, or -EINTR: told to stop. */
+static int hear(int fd, int stop_fd, struct word *w)
+{
+	struct pollfd p[2] = {
+		{ .fd = fd, .events = POLLIN }, { .fd = stop_fd ?: -1, .events = POLLIN },
+	};
+	size_t got = 0;
+	ssize_t n = 1;
+
+	while (n > 0 && got < sizeof(*w)) {
+		if (poll(p, 2, -1) < 0)
+			continue;
+		if (p[1].revents)
+			return -EINTR;
+		n = read(fd, (char *)w + got, sizeof(*w) - got);
+		got += max(n, (ssize_t)0);
+	}
+	return got;
+}
+
+/* The child has said nothing. What LMDB does with a damaged database are these. */
+static bool died_of_it(int status)
+{
+	static const int signals[] = { SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL };
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(signals); i++)
+		if (WIFSIGNALED(status) && WTERMSIG(status) == signals[i])
+			return true;
+	return false;
+}
+
+static int judge(const struct pbft_store_opts *opts, int status, char *err, size_t errlen)
+{
+	if (died_of_it(status)) {
+		snprintf(err, errlen,
+			 "%s: the database is damaged: reading it failed; move it away and start with an empty one, the other replicas have the state",
+			 opts->dir);
+		return -EIO;
+	}
+	snprintf(err, errlen, "%s: the process that looks at the database was ended%s%s: start again",
+		 opts->dir, WIFSIGNALED(status) ? " by a signal: " : "",
+		 WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "");
+	return -ECHILD;
+}
+
+static int run(const struct pbft_store_opts *opts, const int fds[2], char *err, size_t errlen)
+{
+	const pid_t parent = getpid();
+	struct word w;
+	int n, status = 0;
+	pid_t pid;
+
+	fflush(NULL);
+	pid = fork();
+	if (pid < 0) {
+		n = -errno;
+		snprintf(err, errlen, "cannot fork: %s", strerror(-n));
+		close(fds[1]);
+		return n;
+	}
+	if (!pid)
+		child(opts, fds[1], parent);
+	close(fds[1]);
+	n = hear(fds[0], opts->stop_fd, &w);
+	if (n == -EINTR)
+		kill(pid, SIGKILL);
+	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+		;
+	if (n == -EINTR) {
+		snprintf(err, errlen, "%s: told to stop", opts->dir);
+		return n;
+	}
+	if (n != sizeof(w))
+		return judge(opts, status, err, errlen);
+	if (w.rc)
+		snprintf(err, errlen, "%.*s", (int)sizeof(w.err) - 1, w.err);
+	return w.rc;
 }
 
 int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
 			size_t errlen)
 {
-	int fds[2], status;
-	ssize_t n;
-	pid_t pid;
+	const struct sigaction wait = { .sa_handler = SIG_DFL };
+	struct sigaction before;
+	int fds[2], rc;
 
-	if (pipe(fds)) {
-		snprintf(err, errlen, "cannot make a pipe: %s", strerror(errno));
-		return -errno;
+	if (pipe2(fds, O_CLOEXEC)) {
+		rc = -errno;
+		snprintf(err, errlen, "cannot make a pipe: %s", strerror(-rc));
+		return rc;
 	}
-	fflush(NULL);
-	pid = fork();
-	if (pid < 0) {
-		n = -errno;
-		snprintf(err, errlen, "cannot fork: %s", strerror(errno));
-		close(fds[0]);
-		close(fds[1]);
-		return n;
-	}
-	if (!pid) {
-		close(fds[0]);
-		child(opts, fds[1]);
-	}
-	close(fds[1]);
-	n = read(fds[0], err, errlen - 1);
+	/* who has started us may have told the kernel that nobody waits for children */
+	sigaction(SIGCHLD, &wait, &before);
+	rc = run(opts, fds, err, errlen);
+	sigaction(SIGCHLD, &before, NULL);
 	close(fds[0]);
-	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
-	if (WIFEXITED(status) && !WEXITSTATUS(status))
-		return 0;
-	if (WIFEXITED(status) && n > 0) {
-		err[n] = 0;
-		return -WEXITSTATUS(status);
-	}
-	snprintf(err, errlen,
-		 "%s: the database is damaged: reading it failed; move it away and start with an empty one, the other replicas have the state",
-		 opts->dir);
-	return -EIO;
+	return rc;
 }

@@ -1,32 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Executing batches: sessions first, then the operation, then the reply that is
- * kept. A function of the state and the batch alone: every replica must reach
- * the same bytes, on malformed operations too.
+ * Executing batches: sessions first, which say what is to be executed; then each operation,
+ * which the service does, and the reply that is kept.
  */
 #include <errno.h>
 #include <stdio.h>
-#include "libpbft/kv.h"
-#include "store.h"
-
-#define LABEL_VALUE	"pbft state value v1"
-
-void pbft_value_digest(struct pbft_digest *out, const void *data, u32 len)
-{
-	const struct pbft_iov iov[] = {
-		{ LABEL_VALUE, sizeof(LABEL_VALUE) - 1 },
-		{ data, len },
-	};
-
-	pbft_hash(out, iov, ARRAY_SIZE(iov));
-}
-
-void pbft_leaf_key(struct pbft_leaf_key *k, u32 page, const void *key, u32 klen)
-{
-	pbft_be16(k->b, page);
-	memcpy(k->b + 2, key, klen);
-	k->len = 2 + klen;
-}
+#include "service.h"
 
 /* ---- results ------------------------------------------------------------------ */
 
@@ -73,184 +52,49 @@ static void results_add(struct pbft_store_results *res, u8 status, u32 len)
 
 /* ---- operations ------------------------------------------------------------ */
 
-struct exec {
-	struct pbft_store *st;
-	struct pbft_kv_parsed op;
-	struct pbft_kv_writer w;	/* the result */
-};
-
-static void put_code(struct exec *x, enum pbft_kv_code code)
+/* One operation of a service that may refuse it after it has written. */
+static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
 {
-	/* There is always room: an empty result buffer takes PBFT_OP_MAX. */
-	pbft_kv_write_u8(&x->w, code);
-}
-
-static int write_value(struct exec *x)
-{
-	struct pbft_store *st = x->st;
-	u32 page = pbft_tree_page_of(PBFT_SPACE_KV, x->op.key, x->op.klen);
-	struct pbft_leaf leaf = { .vlen = cpu_to_le32(x->op.vlen) };
-	struct pbft_leaf_key lk;
-	struct pbft_digest vhash;
+	struct pbft_op_start start;
 	int err;
 
-	pbft_value_digest(&vhash, x->op.value, x->op.vlen);
-	memcpy(leaf.vhash, vhash.b, sizeof(leaf.vhash));
-	pbft_leaf_key(&lk, page, x->op.key, x->op.klen);
-	err = pbft_store_put(st, st->kv, x->op.key, x->op.klen, x->op.value,
-			     x->op.vlen);
-	if (!err)
-		err = pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf,
-				     sizeof(leaf));
-	__set_bit(page, st->dirty);
+	pbft_store_op_begin(st, &start);
+	err = st->service->execute(st->service, op);
+	if (err == PBFT_SERVICE_FAILED || (!err && op->status != PBFT_ST_OK))
+		err = pbft_store_op_undo(st, &start) ?: err;
+	pbft_store_op_end(st, &start);
 	return err;
 }
 
-static int exec_put(struct exec *x)
+/* The result is appended to @res, which has room for it, unless there is no answer to a read. */
+static int execute(struct pbft_store *st, struct pbft_op *op, bool skip,
+		   struct pbft_store_results *res)
 {
-	put_code(x, PBFT_KV_OK);
-	return write_value(x);
-}
-
-static int exec_get(struct exec *x)
-{
-	MDB_val v;
-	int err = pbft_store_get(x->st, x->st->txn, x->st->kv, x->op.key,
-				 x->op.klen, &v);
-
-	if (err && err != -ENOENT)
-		return err;
-	put_code(x, err ? PBFT_KV_NOT_FOUND : PBFT_KV_OK);
-	if (!err)
-		pbft_kv_write_string(&x->w, v.mv_data, v.mv_size);
-	return 0;
-}
-
-static int exec_delete(struct exec *x)
-{
-	struct pbft_store *st = x->st;
-	u32 page = pbft_tree_page_of(PBFT_SPACE_KV, x->op.key, x->op.klen);
-	struct pbft_leaf_key lk;
-	MDB_val v;
-	int err = pbft_store_get(st, st->txn, st->kv, x->op.key, x->op.klen, &v);
-
-	if (err && err != -ENOENT)
-		return err;
-	put_code(x, err ? PBFT_KV_NOT_FOUND : PBFT_KV_OK);
-	if (err)
-		return 0;
-	pbft_leaf_key(&lk, page, x->op.key, x->op.klen);
-	__set_bit(page, st->dirty);
-	return pbft_store_del(st, st->kv, x->op.key, x->op.klen) ?:
-	       pbft_store_del(st, st->leaf, lk.b, lk.len);
-}
-
-static int exec_cas(struct exec *x)
-{
-	MDB_val v;
-	int err = pbft_store_get(x->st, x->st->txn, x->st->kv, x->op.key,
-				 x->op.klen, &v);
-	bool have = !err;
-
-	if (err && err != -ENOENT)
-		return err;
-	if (have == x->op.have_old &&
-	    (!have || (v.mv_size == x->op.olen &&
-		       !memcmp(v.mv_data, x->op.old, x->op.olen)))) {
-		put_code(x, PBFT_KV_OK);
-		return write_value(x);
-	}
-	put_code(x, PBFT_KV_CONFLICT);
-	pbft_kv_write_u8(&x->w, have);
-	if (have)
-		pbft_kv_write_string(&x->w, v.mv_data, v.mv_size);
-	return 0;
-}
-
-static bool key_before(const void *a, u32 alen, const void *b, u32 blen)
-{
-	return pbft_key_cmp(a, alen, b, blen) < 0;
-}
-
-static bool has_prefix(const MDB_val *k, const void *prefix, u32 len)
-{
-	return k->mv_size >= len && !memcmp(k->mv_data, prefix, len);
-}
-
-static bool put_pair(struct exec *x, const MDB_val *k, const MDB_val *v)
-{
-	if (x->w.cap - x->w.len < 8 + k->mv_size + v->mv_size)
-		return false;
-	pbft_kv_write_string(&x->w, k->mv_data, k->mv_size);
-	pbft_kv_write_string(&x->w, v->mv_data, v->mv_size);
-	return true;
-}
-
-static int exec_list(struct exec *x)
-{
-	const struct pbft_kv_parsed *op = &x->op;
-	bool from = key_before(op->key, op->klen, op->from, op->flen);
-	MDB_val k = { from ? op->flen : op->klen,
-		      (void *)(from ? op->from : op->key) };
-	u32 count = 0;
-	MDB_cursor *cur;
-	MDB_val v;
-	int rc;
-
-	put_code(x, PBFT_KV_OK);
-	pbft_kv_write_u8(&x->w, 0);
-	rc = mdb_cursor_open(x->st->txn, x->st->kv, &cur);
-	if (rc)
-		return pbft_store_fail(x->st, "list keys", rc);
-	for (rc = mdb_cursor_get(cur, &k, &v, k.mv_size ? MDB_SET_RANGE : MDB_FIRST);
-	     !rc && has_prefix(&k, op->key, op->klen);
-	     rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT)) {
-		if (!key_before(op->from, op->flen, k.mv_data, k.mv_size))
-			continue;
-		if (count == op->limit || !put_pair(x, &k, &v)) {
-			x->w.out[1] = 1;
-			break;
-		}
-		count++;
-	}
-	mdb_cursor_close(cur);
-	return rc && rc != MDB_NOTFOUND ?
-		       pbft_store_fail(x->st, "list keys", rc) : 0;
-}
-
-static int exec_echo(struct exec *x)
-{
-	put_code(x, PBFT_KV_OK);
-	memset(x->w.out + x->w.len, 0, x->op.limit);
-	x->w.len += x->op.limit;
-	return 0;
-}
-
-static int execute(struct exec *x, const void *op, u32 len, u8 *status)
-{
-	*status = PBFT_ST_OK;
-	if (pbft_kv_parse(&x->op, op, len)) {
-		*status = PBFT_ST_APP_ERROR;
-		put_code(x, PBFT_KV_INVALID);
+	op->st = st;
+	op->result = (struct pbft_kv_writer){ res->buf + res->len, PBFT_OP_MAX, 0 };
+	if (skip) {
+		/* The state has this sentence, so it is the same in all releases. */
+		op->result.len = sprintf((char *)op->result.out, "the operation was skipped");
+		op->status = PBFT_ST_APP_ERROR;
 		return 0;
 	}
-	switch (x->op.op) {
-	case PBFT_KV_PUT:
-		return exec_put(x);
-	case PBFT_KV_GET:
-		return exec_get(x);
-	case PBFT_KV_DELETE:
-		return exec_delete(x);
-	case PBFT_KV_CAS:
-		return exec_cas(x);
-	case PBFT_KV_LIST:
-		return exec_list(x);
-	default:
-		return exec_echo(x);
-	}
+	return st->service->refuses ? execute_or_undo(st, op) :
+				      st->service->execute(st->service, op);
 }
 
 /* ---- sessions ------------------------------------------------------------------- */
+
+/*
+ * What the client's page lacks is found at the next checkpoint, and comes from the others.
+ * Until then our answers to this client are those of a faulty replica.
+ */
+static void session_damaged(struct pbft_store *st, u32 client)
+{
+	u8 key[4];
+
+	pbft_be32(key, client);
+	__set_bit(pbft_tree_page_of(PBFT_SPACE_SESSION, key, sizeof(key)), st->dirty);
+}
 
 static int load_session(struct pbft_store *st, u32 client,
 			struct pbft_session *s, bool *known)
@@ -268,18 +112,16 @@ static int load_session(struct pbft_store *st, u32 client,
 		return err == -ENOENT ? 0 : err;
 	rec = v.mv_data;
 	if (v.mv_size != sizeof(*rec)) {
-		snprintf(st->err, sizeof(st->err),
-			 "%s: the database is damaged: the session of client %u is malformed",
-			 st->opts.dir, client);
-		return -EIO;
+		session_damaged(st, client);
+		return 0;
 	}
 	s->session = le64_to_cpu(rec->session);
 	s->next = le64_to_cpu(rec->next);
 	return 0;
 }
 
-static int save_session(struct pbft_store *st, u32 client,
-			const struct pbft_session *s, bool known)
+int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft_session *s,
+			    bool known)
 {
 	struct pbft_session_rec rec = {
 		.session = cpu_to_le64(s->session),
@@ -315,8 +157,8 @@ static int drop_replies(struct pbft_store *st, u32 client)
 	return err;
 }
 
-static int keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status,
-		      const void *data, u32 len)
+int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
+			  u32 len)
 {
 	MDB_val v = { sizeof(struct pbft_reply_rec) + len, NULL };
 	struct pbft_reply_rec *rec;
@@ -337,6 +179,7 @@ static int keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status,
 	return 0;
 }
 
+/* 1: it is in @res; 0: it is missing; -errno. */
 static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 			struct pbft_store_results *res)
 {
@@ -353,53 +196,146 @@ static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 	rec = v.mv_data;
 	if (err || v.mv_size < sizeof(*rec) ||
 	    v.mv_size - sizeof(*rec) > PBFT_OP_MAX || le64_to_cpu(rec->t) != t) {
-		snprintf(st->err, sizeof(st->err),
-			 "%s: the database is damaged: reply %llu of client %u is missing",
-			 st->opts.dir, (unsigned long long)t, client);
-		return -EIO;
+		session_damaged(st, client);
+		return 0;
 	}
 	len = v.mv_size - sizeof(*rec);
 	memcpy(res->buf + res->len, rec->data, len);
 	results_add(res, le32_to_cpu(rec->status), len);
-	return 0;
+	return 1;
 }
 
-static int execute_req(struct pbft_store *st, const struct pbft_store_req *req,
-		       struct pbft_store_results *res)
+/* ---- batches -------------------------------------------------------------------- */
+
+/* What becomes of a batch's requests: that follows from the sessions alone. */
+struct plan {
+	struct turn {
+		enum pbft_session_verdict verdict;
+		bool anew;		/* the client begins another session */
+		bool skip;		/* it is not for the service */
+		u32 number;		/* of the request in the batch, from 1 on */
+	} turn[PBFT_BATCH_MAX];
+	const struct pbft_store_req *due[PBFT_BATCH_MAX];	/* to be executed */
+	u32 n_due;
+};
+
+static int plan_req(struct pbft_store *st, u64 seq, const struct pbft_store_req *req, struct plan *p,
+		    struct turn *turn)
 {
-	struct exec x = { .st = st, .w = { res->buf + res->len, PBFT_OP_MAX, 0 } };
 	struct pbft_session s, old;
 	bool known;
-	u8 status;
 	int err = load_session(st, req->client, &s, &known);
 
 	if (err)
 		return err;
 	old = s;
-	switch (pbft_session_check(&s, req->session, req->t)) {
-	case PBFT_SESSION_EXECUTE:
-		break;
+	turn->number = turn - p->turn + 1;
+	turn->verdict = pbft_session_check(&s, req->session, req->t);
+	if (turn->verdict != PBFT_SESSION_EXECUTE)
+		return 0;
+	turn->anew = known && s.session != old.session;
+	err = pbft_store_skips(st, seq, turn->number);
+	if (err < 0)
+		return err;
+	turn->skip = err;
+	if (!turn->skip)
+		p->due[p->n_due++] = req;
+	pbft_session_advance(&s);
+	return pbft_store_save_session(st, req->client, &s, known);
+}
+
+static int execute_req(struct pbft_store *st, const struct pbft_store_req *req,
+		       const struct pbft_log_head *head, const struct turn *turn, struct pbft_store_results *res)
+{
+	struct pbft_op op = {
+		.data = req->op, .len = req->op_len, .client = req->client, .time = head->time,
+		.number = turn->number,
+	};
+	int err = turn->anew ? drop_replies(st, req->client) : 0;
+
+	if (!err)
+		err = execute(st, &op, turn->skip, res);
+	if (!err)
+		err = pbft_store_keep_reply(st, req->client, req->t, op.status, op.result.out,
+					    op.result.len);
+	if (!err) {
+		pbft_trace_operation(st, head->seq, &op);
+		results_add(res, op.status, op.result.len);
+	}
+	return err;
+}
+
+static int answer_req(struct pbft_store *st, const struct pbft_store_req *req,
+		      const struct pbft_log_head *head, const struct turn *turn, struct pbft_store_results *res)
+{
+	int ret;
+
+	if (results_room(res)) {
+		snprintf(st->err, sizeof(st->err), "out of memory for results");
+		return -ENOMEM;
+	}
+	switch (turn->verdict) {
 	case PBFT_SESSION_REPEAT:
-		return repeat_reply(st, req->client, req->t, res);
+		ret = repeat_reply(st, req->client, req->t, res);
+		if (!ret)
+			results_add(res, PBFT_ST_APP_ERROR, 0);
+		return min(ret, 0);
 	case PBFT_SESSION_STALE:
 		results_add(res, PBFT_ST_STALE, 0);
 		return 0;
 	case PBFT_SESSION_OUT_OF_ORDER:
 		results_add(res, PBFT_ST_OUT_OF_ORDER, 0);
 		return 0;
+	default:
+		return execute_req(st, req, head, turn, res);
 	}
-	if (known && s.session != old.session)
-		err = drop_replies(st, req->client);
-	if (!err)
-		err = execute(&x, req->op, req->op_len, &status);
-	if (!err)
-		err = keep_reply(st, req->client, req->t, status, x.w.out,
-				 x.w.len);
-	if (err)
-		return err;
-	results_add(res, status, x.w.len);
-	pbft_session_advance(&s);
-	return save_session(st, req->client, &s, known);
+}
+
+/*
+ * The service has failed at operation @i. It may have written answers late, and been at a later
+ * one. So let it execute one at a time: st->err then names that at which it fails again. Nothing
+ * of the batch is kept.
+ */
+static void find_fault(struct pbft_store *st, const struct pbft_log_head *head,
+		       const struct pbft_store_req *reqs, u32 count, const struct plan *plan, u32 i,
+		       struct pbft_store_results *res)
+{
+	const struct pbft_service_ops *s = st->service;
+	char first[PBFT_ERR_MAX];
+	int err = s->again(s);
+
+	memcpy(first, st->err, sizeof(first));
+	for (; !err && i < count; i++) {
+		const struct pbft_store_req *due = &reqs[i];
+
+		if (plan->turn[i].verdict == PBFT_SESSION_EXECUTE && !plan->turn[i].skip)
+			err = s->begin(s, st, head, &due, 1);
+		err = err ?: answer_req(st, due, head, &plan->turn[i], res);
+	}
+	if (err != PBFT_SERVICE_FAILED)
+		memcpy(st->err, first, sizeof(first));
+}
+
+static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head,
+			 const struct pbft_store_req *reqs, u32 count,
+			 struct pbft_store_results *res)
+{
+	const struct pbft_service_ops *s = st->service;
+	struct plan plan;
+	int err = 0;
+	u32 i;
+
+	pbft_trace_batch(st, head->seq);
+	plan.n_due = 0;
+	for (i = 0; !err && i < count; i++)
+		err = plan_req(st, head->seq, &reqs[i], &plan, &plan.turn[i]);
+	if (!err && plan.n_due && s->begin)
+		err = s->begin(s, st, head, plan.due, plan.n_due);
+	for (i = 0; !err && i < count; i++)
+		err = answer_req(st, &reqs[i], head, &plan.turn[i], res);
+	if (err == PBFT_SERVICE_FAILED && s->again)
+		find_fault(st, head, reqs, count, &plan, i - 1, res);
+	return err;
 }
 
 int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
@@ -407,10 +343,13 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 		     struct pbft_store_results *res)
 {
 	int err = pbft_store_keep(st);
-	u32 i;
 
 	if (err)
 		return err;
+	if (count > PBFT_BATCH_MAX) {
+		snprintf(st->err, sizeof(st->err), "a batch has more requests than there can be");
+		return -EINVAL;
+	}
 	if (head->seq != st->head.seq + 1) {
 		snprintf(st->err, sizeof(st->err),
 			 "%s: batch %llu does not follow the state at %llu",
@@ -418,18 +357,10 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 			 (unsigned long long)st->head.seq);
 		return -EINVAL;
 	}
-	err = pbft_store_begin(st);
-	for (i = 0; !err && i < count; i++) {
-		err = results_room(res);
-		if (err)
-			snprintf(st->err, sizeof(st->err), "out of memory for results");
-		else
-			err = execute_req(st, &reqs[i], res);
-	}
+	err = pbft_store_begin(st) ?: execute_batch(st, head, reqs, count, res);
 	if (!err)
 		st->head = *head;
-	if (st->recent)
-		pbft_recent_note(st, reqs, count);
+	pbft_recent_batch(st);
 	return err;
 }
 
@@ -444,22 +375,15 @@ static int stored_result(struct pbft_store *st, const struct pbft_read *read,
 
 	if (err || pbft_session_check(&s, read->session, read->t) != PBFT_SESSION_REPEAT)
 		return err;
-	return repeat_reply(st, read->client, read->t, res) ?: 1;
-}
-
-static bool only_reads(const struct pbft_read *read)
-{
-	struct pbft_kv_parsed op;
-
-	return !pbft_kv_parse(&op, read->op, read->op_len) &&
-	       (op.op == PBFT_KV_GET || op.op == PBFT_KV_LIST || op.op == PBFT_KV_ECHO);
+	return repeat_reply(st, read->client, read->t, res);
 }
 
 int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
-		    struct pbft_store_results *res)
+		    struct pbft_store_results *res, u64 *since)
 {
-	struct exec x = { .st = st };
-	u8 status;
+	struct pbft_op op = {
+		.data = read->op, .len = read->op_len, .client = read->client, .read = true,
+	};
 	int err = pbft_store_begin(st);
 
 	if (!err && results_room(res)) {
@@ -468,14 +392,15 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 	}
 	if (err)
 		return err;
+	*since = 0;
 	if (read->owed)
 		return stored_result(st, read, res);
-	if (!only_reads(read))
+	if (!st->service->reads)
 		return 0;
-	x.w = (struct pbft_kv_writer){ res->buf + res->len, PBFT_OP_MAX, 0 };
-	err = execute(&x, read->op, read->op_len, &status);
-	if (err)
+	err = execute(st, &op, false, res);
+	if (err || op.order)
 		return err;
-	results_add(res, status, x.w.len);
+	results_add(res, op.status, op.result.len);
+	*since = op.since;
 	return 1;
 }

@@ -47,10 +47,16 @@ int pbft_store_unstage(struct pbft_store *st)
 	return 0;
 }
 
+/* Does the state, refreshed, have @page so? */
+static bool stands(const struct pbft_store *st, u32 page, const struct pbft_tree_node *want)
+{
+	return !test_bit(page, st->damaged) && pbft_tree_node_eq(&st->tree.page[page], want);
+}
+
 bool pbft_store_has(const struct pbft_store *st, u32 page,
 		    const struct pbft_tree_node *want)
 {
-	if (!test_bit(page, st->dirty) && pbft_tree_node_eq(&st->tree.page[page], want))
+	if (!test_bit(page, st->dirty) && stands(st, page, want))
 		return true;
 	return st->staged[page] && pbft_tree_node_eq(&st->stage_node[page], want);
 }
@@ -93,7 +99,35 @@ static int install_page(struct pbft_store *st, u32 page,
 	return err;
 }
 
-static int install_pages(struct pbft_store *st, const struct pbft_tree *target)
+/* Nothing of it is to stay, and no way leads through it. */
+static int empty_tables(struct pbft_store *st)
+{
+	const MDB_dbi tables[] = { st->kv, st->leaf, st->session, st->reply };
+	u32 i;
+	int rc;
+
+	for (i = 0; i < ARRAY_SIZE(tables); i++) {
+		rc = mdb_drop(st->txn, tables[i], 0);
+		if (rc)
+			return pbft_store_fail(st, "empty a table", rc);
+	}
+	return 0;
+}
+
+/* Where something is damaged, what no page would replace goes first. */
+static int clean_up(struct pbft_store *st)
+{
+	u32 i;
+
+	if (st->scrambled)
+		return empty_tables(st);
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		if (test_bit(i, st->damaged))
+			return pbft_store_sweep(st);
+	return pbft_store_balanced(st) ? 0 : pbft_store_sweep(st);
+}
+
+static int install_pages(struct pbft_store *st, const struct pbft_tree *target, u64 seq)
 {
 	u32 i;
 	int err;
@@ -101,8 +135,12 @@ static int install_pages(struct pbft_store *st, const struct pbft_tree *target)
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
 		if (!pbft_store_has(st, i, &target->page[i]))
 			return -EAGAIN;
+	pbft_store_tell_difference(st, target, seq);
+	err = clean_up(st);
+	if (err)
+		return err;
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
-		if (pbft_tree_node_eq(&st->tree.page[i], &target->page[i]))
+		if (stands(st, i, &target->page[i]))
 			continue;
 		err = install_page(st, i, &target->page[i]);
 		if (err)
@@ -110,6 +148,26 @@ static int install_pages(struct pbft_store *st, const struct pbft_tree *target)
 		__set_bit(i, st->dirty);
 	}
 	return 0;
+}
+
+/* All pages are there: but nothing else may be, either. */
+static int check_balance(struct pbft_store *st)
+{
+	return pbft_store_balanced(st) ? 0 :
+	       pbft_store_damaged(st, "the index has entries without a key or session");
+}
+
+/* What was installed is sound. */
+static void note_installed(struct pbft_store *st, const struct pbft_tree *before)
+{
+	u32 i;
+
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		if (!stands(st, i, &before->page[i]))
+			__set_bit(i, st->sound);
+	memset(st->damaged, 0, sizeof(st->damaged));
+	memset(st->staged, 0, sizeof(st->staged));
+	st->scrambled = false;
 }
 
 /* The caller's transaction is lost: go back to what is on disk. */
@@ -138,16 +196,16 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	*before = st->tree;
 	if (!err) {
 		pbft_undo_stop(st);
-		err = install_pages(st, target);
+		err = install_pages(st, target, head->seq) ?: check_balance(st) ?: pbft_store_refresh(st);
 	}
-	if (!err)
-		err = pbft_store_refresh(st);
 	if (!err && !pbft_digest_eq(&st->tree.root.digest, &target->root.digest)) {
 		snprintf(st->err, sizeof(st->err),
 			 "%s: the installed state has another digest than the pages it came from",
 			 st->opts.dir);
 		err = -EIO;
 	}
+	if (!err)
+		err = pbft_store_check_state(st);
 	if (!err) {
 		int rc = mdb_drop(st->txn, st->stage, 0);
 
@@ -159,7 +217,14 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		back_out(st, before);
 		st->head = old;
 	} else {
-		memset(st->staged, 0, sizeof(st->staged));
+		note_installed(st, before);
+		err = pbft_store_weigh(st);
+	}
+	if (err == -EIO && !st->scrambled) {
+		/* Keys in a wrong order, maybe: without what is here it will do. */
+		st->scrambled = true;
+		memset(st->damaged, 0xff, sizeof(st->damaged));
+		err = -EAGAIN;
 	}
 	free(before);
 	return err;

@@ -9,10 +9,12 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include "bytes.h"
 #include "libpbft/kv.h"
 #include "store.h"
 
 #define LABEL_SESSION	"pbft state session v1"
+#define MAX_KEY		511	/* that LMDB has, be it damaged */
 
 struct reply_head {
 	__le64 t;
@@ -172,37 +174,8 @@ int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page
 
 /* ---- encoding --------------------------------------------------------------- */
 
-struct out {
-	u8 *buf;
-	u64 len, cap;
-};
-
-static int out_add(struct out *o, const void *data, u64 len)
-{
-	if (o->len + len > o->cap) {
-		u64 cap = max(o->cap * 2, o->len + len + 4096);
-		u8 *p = realloc(o->buf, cap);
-
-		if (!p)
-			return -ENOMEM;
-		o->buf = p;
-		o->cap = cap;
-	}
-	if (len)
-		memcpy(o->buf + o->len, data, len);
-	o->len += len;
-	return 0;
-}
-
-static int out_le32(struct out *o, u32 v)
-{
-	__le32 le = cpu_to_le32(v);
-
-	return out_add(o, &le, sizeof(le));
-}
-
 static int encode_kv(struct pbft_store *st, const struct pbft_view *v, const u8 *key,
-		     u32 klen, struct out *o)
+		     u32 klen, struct pbft_bytes *o)
 {
 	MDB_val val;
 	int err = pbft_view_get(st, v, st->kv, key, klen, &val);
@@ -211,11 +184,11 @@ static int encode_kv(struct pbft_store *st, const struct pbft_view *v, const u8 
 		return pbft_store_damaged(st, "a key in the index has no value");
 	if (!err && val.mv_size > PBFT_KV_VALUE_MAX)
 		return pbft_store_damaged(st, "a value is too long");
-	return err ?: out_le32(o, val.mv_size) ?: out_add(o, val.mv_data, val.mv_size);
+	return err ?: pbft_bytes_le32(o, val.mv_size) ?: pbft_bytes_add(o, val.mv_data, val.mv_size);
 }
 
 static int encode_session(struct pbft_store *st, const struct pbft_view *v,
-			  const u8 *key, struct out *o)
+			  const u8 *key, struct pbft_bytes *o)
 {
 	const struct pbft_reply_rec *reply;
 	struct reply_head head;
@@ -224,13 +197,13 @@ static int encode_session(struct pbft_store *st, const struct pbft_view *v,
 	int err = sum_session(st, v, key, &s);
 
 	if (!err)
-		err = out_le32(o, s.vlen) ?: out_add(o, &s.rec, sizeof(s.rec));
+		err = pbft_bytes_le32(o, s.vlen) ?: pbft_bytes_add(o, &s.rec, sizeof(s.rec));
 	for (i = 0; !err && i < s.count; i++) {
 		err = load_reply(st, v, pbft_be32_get(key),
 				 le64_to_cpu(s.replies[i].head.t), &reply, &head);
 		if (!err)
-			err = out_add(o, &head, sizeof(head)) ?:
-			      out_add(o, reply->data, le32_to_cpu(head.len));
+			err = pbft_bytes_add(o, &head, sizeof(head)) ?:
+			      pbft_bytes_add(o, reply->data, le32_to_cpu(head.len));
 	}
 	return err;
 }
@@ -238,7 +211,7 @@ static int encode_session(struct pbft_store *st, const struct pbft_view *v,
 int pbft_page_encode(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		     u8 **out, u64 *len)
 {
-	struct out o = { 0 };
+	struct pbft_bytes o = { 0 };
 	struct pbft_leaf_walk w;
 	int ret = pbft_walk_start(st, v, page, &w);
 
@@ -248,7 +221,7 @@ int pbft_page_encode(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		const u8 *key = (const u8 *)w.key.mv_data + 2;
 		u32 klen = w.key.mv_size - 2;
 
-		ret = out_le32(&o, klen) ?: out_add(&o, key, klen);
+		ret = pbft_bytes_le32(&o, klen) ?: pbft_bytes_add(&o, key, klen);
 		if (!ret)
 			ret = pbft_tree_page_space(page) == PBFT_SPACE_KV ?
 				      encode_kv(st, v, key, klen, &o) :
@@ -400,13 +373,18 @@ int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 
 /* ---- installing ----------------------------------------------------------------- */
 
+/* What a leaf stands for, if it can stand for it: the index may be damaged. */
 static int remove_entry(struct pbft_store *st, u32 page, const u8 *key, u32 klen)
 {
+	const bool session = pbft_tree_page_space(page) == PBFT_SPACE_SESSION;
 	u8 rk[5];
 	u64 t;
 	int err;
 
-	if (pbft_tree_page_space(page) == PBFT_SPACE_KV)
+	if (!klen || (session && klen != 4) ||
+	    pbft_tree_page_of(pbft_tree_page_space(page), key, klen) != page)
+		return 0;
+	if (!session)
 		return pbft_store_del(st, st->kv, key, klen);
 	err = pbft_store_del(st, st->session, key, klen);
 	for (t = 0; !err && t < PBFT_CLIENT_WINDOW; t++) {
@@ -416,29 +394,43 @@ static int remove_entry(struct pbft_store *st, u32 page, const u8 *key, u32 klen
 	return err;
 }
 
+/* Remove the first leaf in the index of @page. 1: it was *@key; 0: there is none; -errno. */
+static int take_leaf(struct pbft_store *st, u32 page, u8 key[MAX_KEY], u32 *klen)
+{
+	u8 prefix[2];
+	MDB_val k = { sizeof(prefix), prefix }, v;
+	MDB_cursor *cur;
+	int rc;
+
+	pbft_be16(prefix, page);
+	rc = mdb_cursor_open(st->txn, st->leaf, &cur);
+	if (rc)
+		return pbft_store_fail(st, "read a page", rc);
+	rc = mdb_cursor_get(cur, &k, &v, MDB_SET_RANGE);
+	if (!rc && (k.mv_size < sizeof(prefix) || k.mv_size > MAX_KEY ||
+		    memcmp(k.mv_data, prefix, sizeof(prefix))))
+		rc = MDB_NOTFOUND;
+	if (!rc) {
+		*klen = k.mv_size;
+		memcpy(key, k.mv_data, k.mv_size);
+		rc = mdb_cursor_del(cur, 0);
+	}
+	mdb_cursor_close(cur);
+	return !rc ? 1 : rc == MDB_NOTFOUND ? 0 : pbft_store_fail(st, "clear a page", rc);
+}
+
 static int clear_page(struct pbft_store *st, u32 page)
 {
-	struct pbft_leaf_key lk;
-	struct pbft_leaf_walk w;
+	u8 key[MAX_KEY];
+	u32 klen = 0;
 	int ret;
 
-	for (;;) {
-		ret = pbft_walk_start(st, NULL, page, &w);
+	while ((ret = take_leaf(st, page, key, &klen)) > 0) {
+		ret = remove_entry(st, page, key + 2, klen - 2);
 		if (ret)
-			return ret;
-		ret = pbft_walk_next(st, &w);
-		if (ret > 0) {
-			lk.len = w.key.mv_size;
-			memcpy(lk.b, w.key.mv_data, lk.len);
-		}
-		pbft_walk_end(&w);
-		if (ret <= 0)
-			return ret;
-		ret = remove_entry(st, page, lk.b + 2, lk.len - 2) ?:
-		      pbft_store_del(st, st->leaf, lk.b, lk.len);
-		if (ret)
-			return ret;
+			break;
 	}
+	return ret;
 }
 
 struct install {

@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "libpbft/kv.h"
 #include "store.h"
 
 #define PLACES	4096
@@ -43,35 +42,35 @@ static void begin(struct pbft_recent *r, u64 seq)
 		r->changed[i] = seq;
 }
 
-void pbft_recent_note(struct pbft_store *st, const struct pbft_store_req *reqs, u32 count)
+/* By the batch under way. */
+void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen)
 {
 	struct pbft_recent *r = st->recent;
-	struct pbft_kv_parsed op;
-	u32 i;
 
-	if (st->head.seq != r->seq + 1) {
-		begin(r, st->head.seq);
+	if (!r)
 		return;
-	}
-	r->seq = st->head.seq;
-	for (i = 0; i < count; i++) {
-		if (pbft_kv_parse(&op, reqs[i].op, reqs[i].op_len) ||
-		    (op.op != PBFT_KV_PUT && op.op != PBFT_KV_DELETE &&
-		     op.op != PBFT_KV_CAS))
-			continue;
-		*place(r, op.key, op.klen) = r->seq;
-		r->any = r->seq;
-	}
+	r->any = st->head.seq + 1;
+	*place(r, key, klen) = r->any;
 }
 
-static u64 since(struct pbft_recent *r, const struct pbft_read *read)
+void pbft_recent_batch(struct pbft_store *st)
 {
-	struct pbft_kv_parsed op;
+	struct pbft_recent *r = st->recent;
 
-	if (read->owed || pbft_kv_parse(&op, read->op, read->op_len) ||
-	    op.op == PBFT_KV_ECHO)
-		return 0;
-	return op.op == PBFT_KV_GET ? *place(r, op.key, op.klen) : r->any;
+	if (r && st->head.seq != r->seq + 1)
+		begin(r, st->head.seq);
+	else if (r)
+		r->seq = st->head.seq;
+}
+
+u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen)
+{
+	return *place(st->recent, key, klen);
+}
+
+u64 pbft_recent_any(const struct pbft_store *st)
+{
+	return st->recent->any;
 }
 
 int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
@@ -93,13 +92,12 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 		begin(r, st->head.seq);
 	r->result.count = 0;
 	r->result.len = 0;
-	ret = pbft_store_peek(st, read, &r->result);
+	ret = pbft_store_peek(st, read, &r->result, from);
 	if (ret <= 0)
 		return ret;
 	res->status = r->result.r[0].status;
 	res->len = r->result.r[0].len;
 	res->data = r->result.buf;
-	*from = since(r, read);
 	return 1;
 }
 

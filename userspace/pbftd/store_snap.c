@@ -8,7 +8,23 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include "log.h"
 #include "store.h"
+
+/*
+ * A page that cannot be computed is damaged. It gets a digest that no other replica comes to,
+ * so ours of the state is not theirs, and we are given the certified state in its place.
+ */
+static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node *node)
+{
+	if (!test_bit(page, st->damaged))
+		pbft_log(LOG_ERR, "%s: the state is wrong until the others' is here", st->err);
+	__set_bit(page, st->damaged);
+	st->err[0] = 0;
+	memset(node, 0, sizeof(*node));
+	memset(&node->digest, 0xff, sizeof(node->digest));
+	node->digest.b[0] = st->opts.self;
+}
 
 /* The digest tree for the state: only pages that changed are computed. */
 static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
@@ -22,7 +38,9 @@ static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
 		if (!test_bit(i, st->dirty))
 			continue;
 		err = pbft_page_compute(st, NULL, i, &tree->page[i]);
-		if (err)
+		if (err == -EIO && tree == &st->tree)
+			mark_damaged(st, i, &tree->page[i]);
+		else if (err)
 			return err;
 		changed[i / PBFT_TREE_FANOUT] = true;
 	}
@@ -128,6 +146,16 @@ void pbft_store_discard(struct pbft_store *st, u64 seq)
 {
 	while (st->n_snapshots > 2 && st->snapshots[0]->seq < seq)
 		pbft_store_drop(st, 0);
+}
+
+bool pbft_store_differs(const struct pbft_store *st, u64 seq, const struct pbft_digest *root)
+{
+	u32 i;
+
+	for (i = 0; i < st->n_snapshots; i++)
+		if (st->snapshots[i]->seq == seq)
+			return !pbft_digest_eq(&st->snapshots[i]->tree.root.digest, root);
+	return false;
 }
 
 struct pbft_snapshot *pbft_store_snapshot(struct pbft_store *st, u64 seq,

@@ -90,8 +90,10 @@ static int leave(struct pbft_store *st, struct pbft_changes *way)
 		  pbft_undo_collected(st, way);
 
 	forget(&back);
-	if (!err)
+	if (!err) {
 		swap(st->head, st->tried.head);
+		swap(st->used, st->tried.used);
+	}
 	return err;
 }
 
@@ -102,16 +104,19 @@ int pbft_store_try(struct pbft_store *st, const struct pbft_log_head *head,
 		   struct pbft_store_results *res)
 {
 	struct pbft_log_head before;
+	u64 used;
 	int err = pbft_store_keep(st);
 
 	if (err)
 		return err;
 	before = st->head;
+	used = st->used;
 	pbft_undo_hold(st);
 	err = pbft_store_apply(st, head, reqs, count, res);
 	if (err)
 		return err;
 	st->tried.head = before;
+	st->tried.used = used;
 	st->tried.where = PBFT_TRIED_IN;
 	return 0;
 }
@@ -139,6 +144,7 @@ int pbft_store_keep(struct pbft_store *st)
 		err = pbft_store_begin(st) ?: go_back(st, &t->way);
 		forget(&t->way);
 		st->head = t->head;
+		st->used = t->used;
 	}
 	t->where = PBFT_TRIED_NONE;
 	return err;
@@ -151,4 +157,33 @@ int pbft_store_take_back(struct pbft_store *st)
 	forget(&st->tried.way);
 	st->tried.where = PBFT_TRIED_NONE;
 	return err;
+}
+
+/* ---- one operation ----------------------------------------------------------------- */
+
+/* It may be one of a batch that is collected itself. */
+void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_start *start)
+{
+	*start = (struct pbft_op_start){ st->undo.held, st->undo.mark, st->used };
+	pbft_undo_hold(st);
+}
+
+int pbft_store_op_undo(struct pbft_store *st, const struct pbft_op_start *start)
+{
+	struct pbft_changes back = { 0 };
+	int err = pbft_undo_collected(st, &back) ?: go_back(st, &back);
+
+	forget(&back);
+	/* What going back has changed is as it was, too. */
+	st->undo.len = st->undo.mark;
+	st->used = start->used;
+	return err;
+}
+
+void pbft_store_op_end(struct pbft_store *st, const struct pbft_op_start *start)
+{
+	if (start->held)
+		st->undo.mark = start->mark;
+	else
+		pbft_undo_release(st);
 }

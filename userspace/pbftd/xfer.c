@@ -157,7 +157,8 @@ static int finish(struct pbft_xfer *x)
 	int err;
 
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
-		kept += pbft_digest_eq(&x->st->tree.page[i].digest,
+		kept += !test_bit(i, x->st->damaged) &&
+			pbft_digest_eq(&x->st->tree.page[i].digest,
 				       &x->target.page[i].digest);
 	err = pbft_store_install(x->st, &x->target, &x->head);
 	if (err)
@@ -165,6 +166,8 @@ static int finish(struct pbft_xfer *x)
 	stop_jobs(x);
 	x->active = false;
 	x->stats.installed++;
+	x->stats.pages_damaged += x->damaged;
+	x->damaged = 0;
 	x->stats.pages_kept += kept;
 	x->ops->installed(x->arg, seq, &x->target.root.digest);
 	return 0;
@@ -174,6 +177,7 @@ static int finish(struct pbft_xfer *x)
 int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 {
 	u32 missing;
+	bool done;
 	int err;
 
 	if (x->single && x->retry == U64_MAX && !busy(x, PBFT_TREE_PAGE_LEVEL, x->page))
@@ -183,10 +187,19 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 	err = plan(x, now, &missing);
 	if (err || missing)
 		return err ?: pbft_xfer_job_help(x, now);
+	err = pbft_xfer_check(x, &done);
+	if (!err && done)
+		err = plan(x, now, &missing);
+	if (err || missing)
+		return err;
+	if (!done) {
+		x->retry = now;
+		return 0;
+	}
 	err = finish(x);
 	if (err != -EAGAIN)
 		return err;
-	/* A staged page has spoilt on the disk. */
+	/* A staged page has spoilt on the disk, or more than pages have. */
 	err = plan(x, now, &missing);
 	if (!err && !missing)
 		x->retry = now + XFER_TIMEOUT;
@@ -226,6 +239,9 @@ int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 	forget_nones(x);
 	x->target.root.digest = *root;
 	x->stats.fetches++;
+	/* Ours is a wrong one: something may have rotted since we looked. */
+	if (head->seq <= x->st->head.seq)
+		memset(x->st->sound, 0, sizeof(x->st->sound));
 	err = pbft_store_refresh(x->st) ?: pbft_store_commit(x->st);
 	if (err)
 		return err;

@@ -20,6 +20,9 @@ enum pbft_xfer_type {
 	PBFT_XFER_GET = 1,	/* part of a node's encoding, please */
 	PBFT_XFER_DATA,
 	PBFT_XFER_NONE,		/* I do not have that state */
+	PBFT_XFER_ROOM,		/* seq: how many bytes I allow the store (room.c) */
+	PBFT_XFER_KEYS,		/* index: the generation of your keys that I know (generation.c) */
+	PBFT_XFER_TRACE,	/* what operations have come to since batch seq (trace.c) */
 };
 
 struct pbft_xfer_hdr {
@@ -44,6 +47,7 @@ struct pbft_xfer_stats {
 	u64 pages;		/* fetched, wholly or in part */
 	u64 indexes;		/* of pages that were mostly here */
 	u64 pages_kept;		/* had already, at the time of installation */
+	u64 pages_damaged;	/* ... or would have had, and replaced */
 	u64 bytes;		/* received */
 	u64 bytes_kept;		/* of fetched pages, that were here */
 	u64 timeouts;

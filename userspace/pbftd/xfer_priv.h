@@ -11,8 +11,9 @@
 #define XFER_JOB_BYTES	(64ull << 20)	/* ... unless they are so large together */
 #define XFER_FLIGHT_MIN	32	/* chunks asked for and not here: limits of the limit */
 #define XFER_FLIGHT_MAX	512
-#define XFER_CACHE	64	/* encoded pages kept for the chunks still to come */
-#define XFER_CACHE_BYTES	(64ull << 20)	/* ... unless they are so large together */
+/* Encoded pages kept for the chunks still to come, of several who fetch at a time. */
+#define XFER_CACHE	(4 * XFER_JOBS)
+#define XFER_CACHE_BYTES	(2 * XFER_JOB_BYTES)	/* ... unless they are so large together */
 #define XFER_STAGE_GROUP	64	/* pages staged in one transaction */
 
 struct xfer_job {
@@ -36,6 +37,7 @@ struct xfer_job {
 
 struct xfer_cached {
 	struct pbft_digest root;	/* of the state it belongs to */
+	bool given;		/* up to its end: nobody waits for more, maybe */
 	u64 used, len;
 	u32 page;
 	u8 level;		/* the page, or its index */
@@ -75,6 +77,7 @@ struct pbft_xfer {
 	u64 patience;		/* ns for an answer: grows with timeouts, shrinks with answers */
 	u64 job_bytes;
 	u32 staged;		/* pages since the last commit */
+	u32 damaged;		/* pages found so for this target */
 	struct xfer_job jobs[XFER_JOBS];
 
 	/* serving */
@@ -109,6 +112,13 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		       const struct pbft_xfer_hdr *h, u32 len);
 void pbft_xfer_job_none(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now);
+
+/* xfer_check.c */
+/*
+ * Look at some of the pages that are here, when nothing else is missing: those that are
+ * damaged are missing then. *@done: there are no more. Return 0 or the store's error.
+ */
+int pbft_xfer_check(struct pbft_xfer *x, bool *done);
 
 /* xfer_serve.c */
 void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,

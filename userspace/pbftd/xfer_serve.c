@@ -4,16 +4,16 @@
  *
  * One request brings at most one datagram, and a peer only so many a second. But the first
  * one for a page makes us encode all of it, in the thread that executes batches: the time
- * for that is limited, too. A fetch is not slowed by it, for it spends more on each page
- * than we do, and has several peers to ask.
+ * for that is limited, too: to a part of ours, after all of a state once at any speed.
  */
 #include <errno.h>
 #include "xfer_priv.h"
 
-#define REQUEST_COST	(NSEC_PER_SEC / 20000)	/* so many a second */
+#define REQUEST_COST	(NSEC_PER_SEC / 60000)	/* so many a second: 80 MB, and a quarter of our time */
 #define REQUEST_CREDIT	(100 * NSEC_PER_MSEC)
 #define ENCODE_COST	4	/* times what it took: a quarter of our time */
 #define ENCODE_CREDIT	(1000 * NSEC_PER_MSEC)
+#define ENCODE_BYTE	10	/* ns that a byte may take, so that a state fits the credit */
 
 /* Is a peer that has used its time up to @used not too far ahead of ours? */
 static bool has_credit(u64 used, u64 now, u64 credit)
@@ -41,7 +41,18 @@ void pbft_xfer_cache_free(struct pbft_xfer *x)
 		cached_free(x, &x->cache[i]);
 }
 
-/* The place of what was used longest ago; more of that if it is too much. */
+/*
+ * Does @a go before @b? What was given goes first. Else a new page would drive out one that is
+ * being fetched, whose next chunk would drive out the next, and all would be encoded again.
+ */
+static bool goes_before(const struct xfer_cached *a, const struct xfer_cached *b)
+{
+	if (!a->used || !b->used)
+		return !a->used && b->used;
+	return a->given != b->given ? a->given : a->used < b->used;
+}
+
+/* The place of what is missed least; more of that if it is too much. */
 static struct xfer_cached *make_room(struct pbft_xfer *x)
 {
 	struct xfer_cached *oldest;
@@ -54,7 +65,7 @@ static struct xfer_cached *make_room(struct pbft_xfer *x)
 
 			if (x->cache_bytes > XFER_CACHE_BYTES && !c->used)
 				continue;
-			if (!oldest || c->used < oldest->used)
+			if (!oldest || goes_before(c, oldest))
 				oldest = c;
 		}
 		cached_free(x, oldest);
@@ -99,6 +110,17 @@ static struct xfer_cached *add_cached(struct pbft_xfer *x, const struct pbft_sna
 	return c;
 }
 
+/* Who fetches a state wants all of it, maybe from us alone. */
+static u64 encode_credit(const struct pbft_snapshot *s)
+{
+	u64 bytes = 0;
+	u32 i;
+
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		bytes += s->tree.page[i].size;
+	return ENCODE_CREDIT + bytes * ENCODE_BYTE * ENCODE_COST;
+}
+
 /*
  * A page of a snapshot, encoded, or its index: a large one is asked for in many
  * chunks. NULL: it is damaged, or @peer has had too many.
@@ -109,7 +131,8 @@ static struct xfer_cached *cached_page(struct pbft_xfer *x, u64 now, u32 peer,
 	struct xfer_cached *c = find_cached(x, &s->tree.root.digest, level, page);
 	u64 *used = &x->budget[peer].encoding, began;
 
-	if (!c && !has_credit(*used, now, ENCODE_CREDIT)) {
+	if (!c && !has_credit(*used, now, ENCODE_CREDIT) &&
+	    !has_credit(*used, now, encode_credit(s))) {
 		x->stats.throttled++;
 		return NULL;
 	}
@@ -142,6 +165,7 @@ void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
 	u8 node[PBFT_TREE_NODE_MAX] __aligned(8);
 	u64 total, off = le64_to_cpu(req->offset);
 	u32 index = le32_to_cpu(req->index), want = le32_to_cpu(req->len);
+	struct xfer_cached *c = NULL;
 	struct pbft_snapshot *s;
 	struct pbft_digest root;
 	const u8 *bytes = node;
@@ -167,9 +191,7 @@ void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
 	if (req->level < PBFT_TREE_PAGE_LEVEL) {
 		total = pbft_tree_encode(&s->tree, req->level, index, node);
 	} else {
-		struct xfer_cached *c = cached_page(x, now, peer, s, req->level,
-						    index);
-
+		c = cached_page(x, now, peer, s, req->level, index);
 		if (!c)
 			return;
 		bytes = c->buf;
@@ -180,6 +202,8 @@ void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
 		return;
 	}
 	want = min(want, xfer_chunk_max(x));
+	if (c)
+		c->given = off + want >= total;
 	x->stats.served++;
 	answer(x, peer, req, PBFT_XFER_DATA, bytes + off,
 	       (u32)min((u64)want, total - off));

@@ -9,7 +9,8 @@
 #include <errno.h>
 #include "replica_priv.h"
 
-#define KEY_GRACE	(5 * 1000000000ull)
+#define KEY_GRACE	(5 * NSEC_PER_SEC)
+#define LOOK_INTERVAL	NSEC_PER_SEC
 
 static u32 hash_id(u32 id)
 {
@@ -126,6 +127,25 @@ const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p
 	return &p->tx.key;
 }
 
+/*
+ * Is it @p itself that uses an old generation, as one does that has lost its database? Looked
+ * at once a second, for anybody may send what looks like it.
+ */
+static void note_outdated(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
+			  const void *data, u32 len, const u8 *mac)
+{
+	struct rep_key old;
+
+	if (p->id >= PBFT_N_MAX || (p->old_looked && r->now - p->old_looked < LOOK_INTERVAL))
+		return;
+	p->old_looked = r->now;
+	derive(r, p, key_id, false, &old);
+	if (!pbft_mac_ok(&old.key, data, len, mac))
+		return;
+	p->outdated = r->now;
+	p->old_generation = key_id;
+}
+
 /* A generation not met before: its key is kept only if the MAC holds. */
 static enum pbft_drop learn(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 			    const void *data, u32 len, const u8 *mac)
@@ -134,8 +154,10 @@ static enum pbft_drop learn(struct pbft_replica *r, struct rep_peer *p, u8 key_i
 
 	if (!have_shared(r, p))
 		return PBFT_DROP_KEY;
-	if (p->rx[0].key.valid && key_id <= p->rx[0].id)
+	if (p->rx[0].key.valid && key_id <= p->rx[0].id) {
+		note_outdated(r, p, key_id, data, len, mac);
 		return PBFT_DROP_KEY;
+	}
 	derive(r, p, key_id, false, &fresh);
 	if (!pbft_mac_ok(&fresh.key, data, len, mac))
 		return PBFT_DROP_MAC;
@@ -157,4 +179,37 @@ enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_
 			return learn(r, p, key_id, data, len, mac);
 	}
 	return pbft_mac_ok(&k->key, data, len, mac) ? PBFT_OK : PBFT_DROP_MAC;
+}
+
+/* ---- signs ------------------------------------------------------------------ */
+
+static bool within(const struct pbft_replica *r, u64 at, u64 ns)
+{
+	return at && r->now - at < ns;
+}
+
+void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs *out)
+{
+	u32 i;
+
+	memset(out, 0, sizeof(*out));
+	for (i = 0; i < r->wire.n; i++) {
+		const struct rep_peer *p = &r->replicas[i];
+
+		if (i == r->self)
+			continue;
+		if (!within(r, max(p->heard, r->began), r->lately))
+			out->silent |= BIT_ULL(i);
+		if (within(r, p->outdated, r->lately) && p->outdated > p->heard) {
+			out->outdated |= BIT_ULL(i);
+			out->old_generation[i] = p->old_generation;
+		}
+		out->generation[i] = p->rx[0].key.valid ? p->rx[0].id : 0;
+		if (out->silent & BIT_ULL(i) && within(r, p->refused, r->lately))
+			out->refused |= BIT_ULL(i);
+		out->refused_for[i] = p->refused_for;
+		out->their_epoch[i] = p->their_epoch;
+	}
+	out->clock_refused = pbft_counters_get(r->core)->clock_refused;
+	out->clock_off = r->clock_off;
 }

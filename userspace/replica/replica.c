@@ -95,7 +95,7 @@ void rep_drain(struct pbft_replica *r)
 		for (i = 0; rep_disk_next(r, &out[0]); i++)
 			act(r, &out[0]);
 	} while (i);
-	pbft_settled_get(r->core, &r->settled);
+	pbft_vote_marks_get(r->core, &r->settled);
 	r->draining = false;
 }
 
@@ -195,6 +195,7 @@ static int make_core(struct pbft_replica *r, const struct pbft_replica_config *c
 	core.genesis = genesis;
 	core.restore = restore;
 	core.journal = cfg->journal_mode != PBFT_JOURNAL_NONE;
+	core.early = cfg->journal_mode == PBFT_JOURNAL_SYNC;
 	if (getrandom(&core.random, sizeof(core.random), 0) != sizeof(core.random)) {
 		snprintf(err, errlen, "there are no random numbers");
 		return -EIO;
@@ -204,6 +205,7 @@ static int make_core(struct pbft_replica *r, const struct pbft_replica_config *c
 		snprintf(err, errlen, "out of memory for the replica");
 		return -ENOMEM;
 	}
+	r->wall_at = 0;		/* it is told to every core */
 	look_at_wall(r);
 	for (i = 0; i < cfg->cluster->n_clients; i++) {
 		rc = pbft_client_add(r->core, cfg->cluster->clients[i].id);
@@ -237,7 +239,7 @@ static int remember(struct pbft_replica *r, const struct pbft_replica_config *cf
 		goto out_why;
 	if (!rc) {
 		pbft_core_destroy(r->core);
-		rc = make_core(r, cfg, cfg->genesis && !r->disk.damaged, false, err,
+		rc = make_core(r, cfg, cfg->genesis && !r->disk.durable.damage, false, err,
 			       errlen);
 		if (rc)
 			return rc;
@@ -246,7 +248,10 @@ static int remember(struct pbft_replica *r, const struct pbft_replica_config *cf
 	if (!rc)
 		return 0;
 out_why:
-	snprintf(err, errlen, "%s (%s)", why, strerror(-rc));
+	if (rc == -EBADMSG)
+		snprintf(err, errlen, "%s", why);	/* that is all of it */
+	else
+		snprintf(err, errlen, "%s (%s)", why, strerror(-rc));
 	return rc;
 }
 
@@ -265,6 +270,9 @@ static int create_core(struct pbft_replica *r,
 		return -EINVAL;
 	}
 	r->now = now_ns();
+	r->began = r->now;
+	r->lately = max(2 * core.t_base, 20 * core.t_status);
+	r->lately = max(r->lately, 3 * NSEC_PER_SEC);
 	if (cfg->journal_mode != PBFT_JOURNAL_NONE)
 		return remember(r, cfg, err, errlen);
 	return make_core(r, cfg, cfg->genesis, false, err, errlen);

@@ -135,6 +135,21 @@ void pbft_replica_status(const struct pbft_replica *r, struct pbft_status *st);
 const struct pbft_counters *pbft_replica_counters(const struct pbft_replica *r);
 void pbft_replica_stats(const struct pbft_replica *r, struct pbft_replica_stats *st);
 
+/* What may keep a replica or its cluster from working, and is none of the core's business. */
+struct pbft_replica_signs {
+	u64 silent;		/* replicas that nothing authentic has been heard of lately */
+	u64 outdated;		/* ... whose last message used an old generation of their keys */
+	u8 generation[PBFT_N_MAX];	/* the newest that each has used; 0 also if unknown */
+	u8 old_generation[PBFT_N_MAX];	/* of the outdated ones, that which they use */
+	u64 refused;		/* silent ones whose datagrams come, and are refused ... */
+	u8 refused_for[PBFT_N_MAX];	/* ... for that: enum pbft_drop */
+	u32 their_epoch[PBFT_N_MAX];
+	u64 clock_refused;	/* batches that were refused for their time */
+	s64 clock_off;		/* ns: how far ahead of us the primary's clock was in the last one */
+};
+
+void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs *out);
+
 struct pbft_replica_journal {
 	u32 mode;		/* enum pbft_journal_mode */
 	u32 flags;		/* PBFT_JF_* */

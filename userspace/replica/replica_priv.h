@@ -4,7 +4,7 @@
 #define PBFT_REPLICA_PRIV_H
 
 #include "core/frag.h"
-#include "core/gate.h"
+#include "core/durable.h"
 #include "core/hello.h"
 #include "libpbft/clock.h"
 #include "libpbft/crypto.h"
@@ -31,6 +31,13 @@ struct rep_peer {
 	struct rep_key tx;
 	struct rep_key rx[2];	/* in use, and the one before for a while */
 	u64 rx_old_until;
+	u64 heard;		/* when its last authentic message came; 0: never */
+	u64 outdated;		/* ... one of an old generation, which is not heard */
+	u64 old_looked;		/* when we looked whether it is one */
+	u8 old_generation;
+	u64 refused;		/* when something from its address was, last: see refused.c */
+	u8 refused_for;		/* enum pbft_drop */
+	u32 their_epoch;
 	union pbft_udp_addr addr;	/* of replicas from the cluster file */
 	socklen_t addr_len;	/* 0: unknown */
 	struct pbft_greeting greeting;	/* client: its HELLO, which set the address */
@@ -48,14 +55,8 @@ struct rep_tx {
 struct rep_disk {
 	u32 mode;		/* enum pbft_journal_mode; 0: there is no journal */
 	int fd;
-	bool damaged;		/* had lost records, and was begun anew */
 	bool old;		/* others had heard of more than it held */
-	bool failed;		/* nothing but events passes any more */
-	int io_err;		/* of the file, the first */
-	bool io_sync;		/* ... from making durable */
-	struct pbft_journal_io file;
-	struct pbft_gate gate;
-	struct pbft_journal journal;
+	struct pbft_durable durable;
 };
 
 struct pbft_replica {
@@ -66,7 +67,7 @@ struct pbft_replica {
 	enum pbft_mac_kind mac;
 	u8 private_key[32], public_key[32];
 	u8 key_id;		/* generation of what we send */
-	struct pbft_settled settled;
+	struct pbft_vote_marks settled;
 	const struct pbft_replica_ops *ops;
 	void *arg;
 	int fd;
@@ -74,6 +75,9 @@ struct pbft_replica {
 	bool offload;		/* let the kernel cut and join packets */
 	u64 now;		/* of this round */
 	u64 wall_at;		/* when the wall clock was last looked at */
+	s64 clock_off;		/* of the last batch that was refused for its time */
+	u64 began;
+	u64 lately;		/* ns within which every replica has said something */
 	bool in_poll;		/* sends wait for the end of the round */
 	bool draining;
 	bool applied;		/* since the last settle() */
@@ -91,6 +95,9 @@ struct pbft_replica {
 /* peers.c */
 int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c);
 void rep_peers_free(struct pbft_replica *r);
+/* @h: what came, unchecked; NULL: it was not whole. */
+void rep_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 len,
+		 const union pbft_udp_addr *addr, socklen_t addr_len, enum pbft_drop why);
 struct rep_peer *rep_peer(struct pbft_replica *r, u32 id);	/* NULL: unknown, or self */
 /* The key for what we send to @p; NULL when its public key is none. */
 const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p);
@@ -119,10 +126,6 @@ int rep_disk_replay(struct pbft_replica *r, const char **why);
 /* Ready for the outputs of the core. */
 int rep_disk_start(struct pbft_replica *r, const char **why);
 void rep_disk_close(struct pbft_replica *r);
-/* True: @out has to wait, or is never to pass; its references are taken over. */
-bool rep_disk_holds(struct pbft_replica *r, struct pbft_out *out);
-/* The next that may pass now. */
-bool rep_disk_next(struct pbft_replica *r, struct pbft_out *out);
 /* Write what is to be on record, and act on what waited for it. */
 void rep_disk_commit(struct pbft_replica *r);
 /* The application is gone: what waits for it is void. */
@@ -131,7 +134,19 @@ void rep_disk_unbind(struct pbft_replica *r);
 /* May the core be given a message, or time? If not, commit first. */
 static inline bool rep_disk_ready(const struct pbft_replica *r)
 {
-	return !r->disk.mode || pbft_gate_open(&r->disk.gate);
+	return !r->disk.mode || pbft_durable_ready(&r->disk.durable);
+}
+
+/* True: @out has to wait, or is never to pass; its references are taken over. */
+static inline bool rep_disk_holds(struct pbft_replica *r, struct pbft_out *out)
+{
+	return r->disk.mode && pbft_durable_holds(&r->disk.durable, r->core, out);
+}
+
+/* The next that may pass now. */
+static inline bool rep_disk_next(struct pbft_replica *r, struct pbft_out *out)
+{
+	return r->disk.mode && pbft_durable_next(&r->disk.durable, out);
 }
 
 /* replica.c: act on the outbox until it is empty. */

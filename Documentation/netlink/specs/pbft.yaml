@@ -21,6 +21,14 @@ definitions:
     value: 31
   -
     type: const
+    name: mac-name-max
+    value: 63
+  -
+    type: const
+    name: data-max
+    value: 65000
+  -
+    type: const
     name: pubkey-size
     value: 32
   -
@@ -305,6 +313,8 @@ attribute-sets:
         doc: >-
           The MAC: siphash128, which is the default, or the name of one in the
           kernel's crypto API, hmac(...), cmac(...) or blake2...
+        checks:
+          max-len: mac-name-max
       -
         name: mtu
         type: u32
@@ -473,6 +483,8 @@ attribute-sets:
         struct: nl-request
         multi-attr: true
         doc: One request of a batch, in order; the operation follows the struct.
+        checks:
+          min-len: 24
       -
         name: result
         type: binary
@@ -493,6 +505,8 @@ attribute-sets:
         name: data
         type: binary
         doc: One datagram between daemons.
+        checks:
+          max-len: data-max
       -
         name: peer-mtu
         type: u32
@@ -508,6 +522,8 @@ attribute-sets:
         type: u32
         enum: journal-mode
         doc: With a descriptor sync unless told otherwise.
+        checks:
+          max: 2
       -
         name: journal
         type: nest
@@ -546,6 +562,12 @@ attribute-sets:
         doc: >-
           In bind, the daemon can take back the last batch. In apply, this batch may have
           to be taken back.
+      -
+        name: differs
+        type: string
+        doc: >-
+          Which replica has which setting otherwise, though all must have the same. Status
+          only; absent while nobody is known to differ.
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -558,6 +580,9 @@ attribute-sets:
         name: state
         type: u32
         enum: recovery-state
+        checks:
+          min: 1
+          max: 3
       -
         name: scheduled
         type: flag
@@ -764,6 +789,7 @@ operations:
             - key-id
             - flags
             - reason
+            - differs
             - view
             - primary
             - stable
@@ -975,6 +1001,7 @@ operations:
           - key-id
           - flags
           - reason
+          - differs
           - view
           - primary
           - stable

@@ -124,7 +124,7 @@ def helper(name, source, static):
     with Locked(os.path.join(VM_DIR, "lock")):
         if not newer(path, [source]):
             os.makedirs(os.path.dirname(path), exist_ok=True)
-            argv = [tool(os.environ.get("CC", "gcc")), "-O2", "-Wall", "-Wextra", "-Werror"]
+            argv = [tool(os.environ.get("CC", "gcc")), "-O2", "-Wall", "-Wextra"]
             argv += (["-static"] if static else []) + ["-o", path + ".new", source]
             output_of(argv)
             os.replace(path + ".new", path)

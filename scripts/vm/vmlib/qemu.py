@@ -19,7 +19,7 @@ MACHINE = ["-M", "q35", "-nodefaults", "-no-user-config", "-no-reboot", "-displa
 
 # loglevel=5 shows warnings, which is where WARN() and lockdep speak.
 APPEND = ("console=ttyS0 quiet loglevel=5 panic=-1 mitigations=off cryptomgr.notests "
-          "random.trust_cpu=on rdinit=/init")
+          "random.trust_cpu=on norandmaps rdinit=/init")
 # A vCPU of an emulated machine may wait long for its turn on a busy host, also
 # while the kernel tests whether timer interrupts arrive (and panics if they do not).
 APPEND_TCG = "no_timer_check rcupdate.rcu_cpu_stall_timeout=60 watchdog_thresh=60"

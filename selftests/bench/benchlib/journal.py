@@ -36,7 +36,12 @@ def modes():
                          "p50_us": figure([x / 1000 for x in p50], 1),
                          "ops_per_s": figure(ops, 1)})
     [(_, flush)] = guest.numbers["flush"]
-    return rows, flush / 1e6
+    [(_, whole)] = guest.numbers["slow-flush"]
+    [(_, waits)] = guest.numbers["waits"]
+    durable = figure([x / whole for x in guest.p50("S0", "0/0", 1)], 2)
+    return rows, flush / 1e6, {"flushes_on_path": round(waits, 2),
+                               "durable_latency_over_flush": durable["median"],
+                               "durable_latency_over_flush_spread": durable["spread"]}
 
 
 def transfer():
@@ -66,7 +71,10 @@ def page(r):
              "## Modes of the journal", "",
              "Four kernel replicas with the null service, 0/0. `memory` is a device in the VM's",
              "memory: what the way to the medium costs. A flush of a `slow` one takes "
-             f"{r['flush_ms']:.0f} ms more.", ""]
+             f"{r['flush_ms']:.0f} ms more. An operation waits for "
+             f"{r['summary']['flushes_on_path']:.2f} flushes",
+             "on its way, and one client for "
+             f"{r['summary']['durable_latency_over_flush']:.2f} times what one takes.", ""]
     lines += table(["mode", "medium", "clients", "latency / none", "throughput / none",
                     "p50, µs", "ops/s"],
                    [[x["mode"], x["medium"], x["clients"], pm(x["latency_over_none"]),
@@ -89,8 +97,9 @@ def page(r):
 
 def measure(header):
     """journal.json and journal.md."""
-    rows, flush = modes()
-    results = {**header, "modes": rows, "flush_ms": round(flush, 1), "transfer": transfer()}
+    rows, flush, summary = modes()
+    results = {**header, "modes": rows, "flush_ms": round(flush, 1), "summary": summary,
+               "transfer": transfer()}
     save("journal.json", results)
     with open(os.path.join(OUT, "journal.md"), "w", encoding="utf-8") as f:
         f.write(page(results))
@@ -102,5 +111,6 @@ def show(results):
         print(f"  {row['mode']:6} {row['medium']:13} {row['clients']:3} clients: latency "
               f"{row['latency_over_none']['median']:.2f}, throughput "
               f"{row['throughput_over_none']['median']:.2f} of none's")
+    print("  " + json.dumps(results["summary"]))
     print("  transfer: " + json.dumps({k: v["median"] for k, v in results["transfer"].items()
                                        if k != "bytes"}))

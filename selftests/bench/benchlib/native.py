@@ -14,7 +14,8 @@ import socket
 import subprocess
 import tempfile
 
-from .common import BIN, MAC, QUICK, figure, median, pooled, ratio, run, say, spread, wait_for
+from .common import (BIN, MAC, QUICK, figure, median, pooled, ratio, run, say, slowest, spread,
+                     wait_for)
 
 N = 4
 CLIENTS = "100-355"
@@ -107,6 +108,7 @@ def summarise(results):
     return {
         "p50_us": figure(lat, 1),
         "p99_us": figure([r["latency_ns"]["p99"] / 1000 for r in results], 1),
+        "slowest_ms": slowest(results),
         "ops_per_s": figure([r["throughput"] for r in results], 0),
         "noisy": spread(lat) > 0.1 * median(lat),
         "retransmits": sum(r["retransmits"] for r in results),

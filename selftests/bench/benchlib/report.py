@@ -40,9 +40,9 @@ def latency_tables(rows):
 
 def throughput_table(rows):
     return table(["replicas", "workload", "clients", "/ kernel, null service",
-                  "ops/s", "median latency, µs"],
+                  "ops/s", "median latency, µs", "slowest operation, ms"],
                  [[r["what"], r["workload"], r["clients"], pm(r["over_kernel_null"]),
-                   pm(r["ops_per_s"]), pm(r["p50_us"])] for r in rows])
+                   pm(r["ops_per_s"]), pm(r["p50_us"]), r["slowest_ms"]] for r in rows])
 
 
 def native_table(rows):
@@ -54,10 +54,11 @@ def native_table(rows):
 
     return table(["request/reply", "clients", "sockets", "latency / NO-REP",
                   "throughput / NO-REP", "throughput / a socket each", "p50, µs", "p99, µs",
-                  "ops/s", "NO-REP p50, µs", "NO-REP ops/s"],
+                  "slowest, ms", "ops/s", "NO-REP p50, µs", "NO-REP ops/s"],
                  [[r["workload"], r["clients"], r["sockets"], over(r, "latency_over_norep"),
                    over(r, "throughput_over_norep"), over(r, "throughput_over_each"),
-                   pm(r["user"]["p50_us"]), pm(r["user"]["p99_us"]), pm(r["user"]["ops_per_s"]),
+                   pm(r["user"]["p50_us"]), pm(r["user"]["p99_us"]),
+                   r["user"]["slowest_ms"], pm(r["user"]["ops_per_s"]),
                    norep(r, "p50_us"), norep(r, "ops_per_s")] for r in rows])
 
 

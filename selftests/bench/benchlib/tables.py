@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 """From repetitions to the figures: ratios first, absolute times beside them."""
-from .common import Failed, figure, histogram_quantile, pooled, ratio
+from .common import Failed, figure, histogram_quantile, pooled, ratio, slowest
 
 WORKLOADS = ("0/0", "0/4096", "4096/0")
 HOPS = 5            # request, PRE-PREPARE, PREPARE, COMMIT, reply
@@ -113,6 +113,7 @@ def throughput(guest):
             rows.append({"series": app, "what": what, "workload": workload,
                          "clients": clients, "ops_per_s": figure(values, 1),
                          "p50_us": us(guest.p50(app, workload, clients)),
+                         "slowest_ms": slowest(guest.results(app, workload, clients)),
                          "over_kernel_null": ratio(values,
                                                    guest.throughput("k0", "0/0", clients)),
                          "per_op_us": figure([1e6 / v for v in values], 1)})

@@ -63,7 +63,7 @@ class Guest:
                 round_ = int(rest.split()[0])
             elif what == "load":
                 self.add_load(round_, rest, title)
-            elif what in ("bounce", "mac", "usermac", "flush"):
+            elif what in ("bounce", "mac", "usermac", "flush", "slow-flush", "waits"):
                 _, ns, count = rest.split()
                 self.numbers[what].append((round_, int(ns) / int(count)))
             elif what == "trace":

@@ -16,6 +16,9 @@
  *			but for N others after each.
  *	failed		the places so far, a line each: WHO SITE FUNCTION CALLER
  *	functions	those that can fail on this kernel
+ *	longest		bytes: longer allocations that may not sleep fail, each time, as on
+ *			a machine whose memory is fragmented. 0: they do not
+ *	fragmented	so many have
  */
 #include <linux/atomic.h>
 #include <linux/debugfs.h>
@@ -56,9 +59,10 @@ static notrace noinline void *return_error(void)
 static const struct {
 	const char *name;
 	void *(*instead)(void);
+	bool sized;		/* called with a size and flags */
 } functions[] = {
-	{ "__kmalloc", return_null },
-	{ "__kmalloc_noprof", return_null },
+	{ "__kmalloc", return_null, true },
+	{ "__kmalloc_noprof", return_null, true },
 	{ "kmalloc_trace", return_null },
 	{ "__kmalloc_cache_noprof", return_null },
 	{ "kmalloc_large", return_null },
@@ -66,7 +70,7 @@ static const struct {
 	{ "__kvmalloc_node_noprof", return_null },
 	{ "__alloc_percpu", return_null },
 	{ "pcpu_alloc_noprof", return_null },
-	{ "__alloc_skb", return_null },
+	{ "__alloc_skb", return_null, true },
 	{ "__pskb_pull_tail", return_null },
 	{ "alloc_workqueue", return_null },
 	{ "crypto_alloc_shash", return_error },
@@ -205,19 +209,37 @@ static bool decide(const struct module *mod, const struct kprobe *p, unsigned lo
 	return true;
 }
 
+static u32 longest;
+static atomic_t fragmented;
+
+static bool too_long(const struct kprobe *p, struct pt_regs *regs)
+{
+	u32 most = READ_ONCE(longest);
+
+	if (!most || !functions[p - probes].sized || regs_get_kernel_argument(regs, 0) <= most ||
+	    regs_get_kernel_argument(regs, 1) & __GFP_DIRECT_RECLAIM)
+		return false;
+	atomic_inc(&fragmented);
+	return true;
+}
+
+static bool is_due(const struct module *mod, const struct kprobe *p, unsigned long site)
+{
+	bool fails;
+
+	if (!READ_ONCE(wanted) || atomic_cmpxchg_acquire(&deciding, 0, 1))
+		return false;
+	fails = decide(mod, p, site);
+	atomic_set_release(&deciding, 0);
+	return fails;
+}
+
 static int probed(struct kprobe *p, struct pt_regs *regs)
 {
 	unsigned long site = regs_get_kernel_stack_nth(regs, 0);
 	struct module *mod = READ_ONCE(target);
-	bool fails;
 
-	if (!READ_ONCE(wanted) || !mod || !within_module(site, mod))
-		return 0;
-	if (atomic_cmpxchg_acquire(&deciding, 0, 1))
-		return 0;
-	fails = decide(mod, p, site);
-	atomic_set_release(&deciding, 0);
-	if (!fails)
+	if (!mod || !within_module(site, mod) || (!too_long(p, regs) && !is_due(mod, p, site)))
 		return 0;
 	instruction_pointer_set(regs, (unsigned long)functions[p - probes].instead);
 	return 1;
@@ -370,6 +392,8 @@ static int __init failsites_init(void)
 	debugfs_create_file("fail", 0600, dir, NULL, &fail_fops);
 	debugfs_create_file("failed", 0400, dir, NULL, &failed_fops);
 	debugfs_create_file("functions", 0400, dir, NULL, &functions_fops);
+	debugfs_create_u32("longest", 0600, dir, &longest);
+	debugfs_create_atomic_t("fragmented", 0400, dir, &fragmented);
 	return 0;
 }
 

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The application, as the core sees it. */
+#ifndef PBFT_CORE_APP_H
+#define PBFT_CORE_APP_H
+
+#include "batch.h"
+#include "checkpoint.h"
+
+/* A batch that is prepared and not yet committed, which the application has been given. */
+struct pbft_tentative {
+	bool allowed;		/* the application can undo one */
+	u64 seq;		/* 0: there is none */
+	struct pbft_digest d;
+	struct pbft_batch *batch;
+	struct pbft_log_head head;	/* after it */
+	bool answered;
+	struct {
+		u8 status;
+		struct pbft_buf *reply;	/* NULL: memory was short */
+	} answers[PBFT_BATCH_MAX];
+	u64 owed;		/* one that was undone and has yet to be answered; 0: none */
+};
+
+/*
+ * APPLY or TENTATIVE: the batch that leads to @head. @after: what it waits for, see
+ * pbft_slot_after().
+ */
+void pbft_apply(struct pbft_core *c, u8 type, const struct pbft_log_head *head,
+		const struct pbft_digest *d, struct pbft_batch *batch, u64 after);
+/* @head after one more batch. NULL: the null batch. */
+void pbft_head_next(struct pbft_log_head *head, const struct pbft_digest *d,
+		    const struct pbft_batch *batch);
+/* Are there as many results as requests in the batch, and none too long? */
+bool pbft_results_ok(const struct pbft_batch *batch, const struct pbft_result *results,
+		     u32 count);
+
+void pbft_tentative_clear(struct pbft_tentative *a);
+void pbft_tentative_undo(struct pbft_core *c);
+/* The application is gone, and with it what it had not been told to keep. */
+void pbft_tentative_forget(struct pbft_core *c);
+
+/* The certified state @target is to replace ours. */
+void pbft_want_state(struct pbft_core *c, const struct pbft_ck_claim *target);
+/* Ask the application to fetch it, unless it has been asked. */
+void pbft_ask_state(struct pbft_core *c);
+
+#endif /* PBFT_CORE_APP_H */

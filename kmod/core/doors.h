@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* What every door of the core does first and last. */
+#ifndef PBFT_CORE_DOORS_H
+#define PBFT_CORE_DOORS_H
+
+#include "internal.h"
+
+/* Before anything is counted at a new time. */
+static inline void pbft_words_due(struct pbft_core *c)
+{
+	if (c->now - c->words_at >= c->cfg.t_max / 2)
+		pbft_words_age(c);
+}
+
+/*
+ * Draw all that follows from what is new, and propose if there is room for it. The last thing
+ * that every door of the core does.
+ */
+static inline void pbft_settle(struct pbft_core *c)
+{
+	do {
+		if (c->news)
+			pbft_settle_news(c);
+		if (pbft_is_primary(c))
+			pbft_propose(c);
+	} while (c->news && !c->stopped);
+}
+
+#endif /* PBFT_CORE_DOORS_H */

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The log: one slot for each sequence number that this replica remembers. */
+#ifndef PBFT_CORE_LOG_H
+#define PBFT_CORE_LOG_H
+
+#include "batch.h"
+
+struct pbft_qent {
+	bool used;
+	u64 view;		/* latest in which it was pre-prepared */
+	struct pbft_digest d;
+	struct pbft_batch *batch;	/* NULL for the null digest */
+};
+
+#define PBFT_VIEW_UNKNOWN	U64_MAX
+
+struct pbft_slot {
+	u64 seq;		/* 0: unused */
+
+	/* in the current view */
+	bool pp;		/* a PRE-PREPARE is accepted: d, batch */
+	bool voted;		/* our PREPARE, or the primary's PRE-PREPARE, is out */
+	bool prepared;		/* q - 1 PREPAREs match */
+	bool held;		/* a PRE-PREPARE that cannot be accepted yet: held_* */
+	/* Of the parts below. Together these flags take no room. */
+	bool p_set, committed, delivered, want;
+	u64 nacked;		/* when we last said that we hold it */
+	struct pbft_digest d;
+	struct pbft_batch *batch;
+	u64 pp_heard;		/* when the primary last sent its PRE-PREPARE */
+	u64 prep_seen, prep_ok;	/* who sent a PREPARE; who of them for d */
+	u64 commit_seen, commit_ok;
+	u64 prep_old, commit_old;	/* whose vote ends soon: see words.c */
+	u64 prep_early;		/* whose PREPARE is not on record yet ... */
+	struct pbft_copy *prep_copy;	/* [n]: ... and for which copy of the batch it is */
+	struct pbft_digest *prep, *commit;	/* [n] */
+	struct pbft_digest held_d;
+	struct pbft_batch *held_batch;
+
+	/* over views */
+	u64 p_view;		/* if p_set */
+	u64 p_at;		/* its PERSIST in this life; 0: it is on record */
+	struct pbft_digest p_d;
+	struct pbft_qent q[PBFT_Q_RING];
+
+	u64 active;		/* when we last voted or committed here */
+
+	/* decided, if committed */
+	u64 c_view;		/* in which we saw it commit, or PBFT_VIEW_UNKNOWN */
+	struct pbft_digest cd;
+	struct pbft_batch *cbatch;	/* NULL: null, or the batch is not here yet */
+	u64 proof_seen;		/* who sent a COMMITTED */
+	struct pbft_digest *proof;	/* [n] */
+	struct pbft_log_head head;	/* after this batch, if delivered */
+
+	/* a batch that we look for, if want */
+	struct pbft_digest want_d;
+	u64 want_asked;		/* 0: never */
+	u32 want_turn;
+	struct pbft_batch *spare;	/* fetched, for a NEW-VIEW in the making */
+};
+
+struct pbft_slot *pbft_slot(struct pbft_core *c, u64 seq);	/* NULL: not remembered */
+struct pbft_slot *pbft_slot_get(struct pbft_core *c, u64 seq);	/* made if it is in reach */
+void pbft_slot_clear(struct pbft_core *c, struct pbft_slot *s);
+void pbft_slot_leave_view(struct pbft_core *c, struct pbft_slot *s);
+void pbft_slot_drop_pq(struct pbft_slot *s);
+/* Does digest @d fit what is committed here, if anything is? */
+bool pbft_slot_agrees(const struct pbft_slot *s, const struct pbft_digest *d);
+void pbft_slot_unhold(struct pbft_core *c, struct pbft_slot *s);
+/* Does the primary's vote for this slot still count? */
+bool pbft_pp_counts(const struct pbft_core *c, const struct pbft_slot *s);
+
+struct pbft_qent *pbft_q_find(struct pbft_slot *s, const struct pbft_digest *d);
+void pbft_q_add(struct pbft_slot *s, const struct pbft_digest *d, u64 view,
+		struct pbft_batch *batch);
+
+/* The copy of the accepted batch that we remember, if we have voted for it. */
+const struct pbft_copy *pbft_slot_copy(struct pbft_slot *s);
+/* The complete batch with digest @d, wherever this slot has it. */
+struct pbft_batch *pbft_slot_body(const struct pbft_slot *s, const struct pbft_digest *d);
+/*
+ * The batch with digest @d is needed here. It is asked for at once, or, if it may still be
+ * on its way by itself, after a while.
+ */
+void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
+	       bool at_once);
+void pbft_unwant(struct pbft_core *c, struct pbft_slot *s);
+
+/* @view: in which a quorum's COMMITs were seen; PBFT_VIEW_UNKNOWN: others say so. */
+void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
+		      u64 view);
+/* A batch has come to this slot: is it the one that is committed? */
+void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s);
+/*
+ * What follows from the votes for this batch waits until our own is on record: with P, or, if we
+ * cast none in this view, with all records so far.
+ */
+u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s);
+/* Is it committed, and its batch here? */
+bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s);
+/* The application is at @seq: count anew what is committed after that. */
+void pbft_committed_from(struct pbft_core *c, u64 seq);
+
+#endif /* PBFT_CORE_LOG_H */

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Made by scripts/netlink-policy.py from Documentation/netlink/specs/pbft.yaml. */
+#include "policy.h"
+
+const struct nla_policy pbft_node_policy[PBFT_NODE_A_KEY_ID + 1] = {
+	[PBFT_NODE_A_ID] = { .type = NLA_U32 },
+	[PBFT_NODE_A_PUBLIC_KEY] = NLA_POLICY_EXACT_LEN(32),
+	[PBFT_NODE_A_ENDPOINT] = NLA_POLICY_MIN_LEN(16),
+	[PBFT_NODE_A_KEY_TX] = NLA_POLICY_EXACT_LEN(32),
+	[PBFT_NODE_A_KEY_RX] = NLA_POLICY_EXACT_LEN(32),
+	[PBFT_NODE_A_KEY_ID] = { .type = NLA_U8 },
+};
+
+const struct nla_policy pbft_recovery_policy[PBFT_RECOVERY_A_REPAIRED + 1] = {
+	[PBFT_RECOVERY_A_STATE] = NLA_POLICY_RANGE(NLA_U32, 1, 3),
+	[PBFT_RECOVERY_A_SCHEDULED] = { .type = NLA_FLAG },
+	[PBFT_RECOVERY_A_TOTAL] = { .type = NLA_U32 },
+	[PBFT_RECOVERY_A_CHECKED] = { .type = NLA_U32 },
+	[PBFT_RECOVERY_A_DAMAGED] = { .type = NLA_U32 },
+	[PBFT_RECOVERY_A_REPAIRED] = { .type = NLA_U32 },
+};
+
+const struct nla_policy pbft_set_policy[PBFT_A_READ_ONLY + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+	[PBFT_A_CLUSTER] = { .type = NLA_U64 },
+	[PBFT_A_EPOCH] = { .type = NLA_U32 },
+	[PBFT_A_FAULTS] = { .type = NLA_U32 },
+	[PBFT_A_SELF] = { .type = NLA_U32 },
+	[PBFT_A_PRIVATE_KEY] = NLA_POLICY_EXACT_LEN(32),
+	[PBFT_A_MAC] = { .type = NLA_NUL_STRING, .len = 63 },
+	[PBFT_A_MTU] = { .type = NLA_U32 },
+	[PBFT_A_CHECKPOINT_INTERVAL] = { .type = NLA_U32 },
+	[PBFT_A_WINDOW] = { .type = NLA_U32 },
+	[PBFT_A_PIPELINE] = { .type = NLA_U32 },
+	[PBFT_A_BATCH_MAX] = { .type = NLA_U32 },
+	[PBFT_A_BATCH_BYTES] = { .type = NLA_U32 },
+	[PBFT_A_INLINE_MAX] = { .type = NLA_U32 },
+	[PBFT_A_TIMEOUT] = { .type = NLA_U64 },
+	[PBFT_A_TIMEOUT_MAX] = { .type = NLA_U64 },
+	[PBFT_A_STATUS_INTERVAL] = { .type = NLA_U64 },
+	[PBFT_A_HEARTBEAT] = { .type = NLA_U64 },
+	[PBFT_A_CLOCK_SKEW] = { .type = NLA_U64 },
+	[PBFT_A_REPLICA] = { .type = NLA_NESTED },
+	[PBFT_A_CLIENT] = { .type = NLA_NESTED },
+	[PBFT_A_SERVICE] = { .type = NLA_U32 },
+	[PBFT_A_NULL_REPLY] = { .type = NLA_U32 },
+	[PBFT_A_KEY_ID] = { .type = NLA_U8 },
+	[PBFT_A_RECOVERY_INTERVAL] = { .type = NLA_U64 },
+	[PBFT_A_READ_ONLY] = { .type = NLA_U32 },
+};
+
+const struct nla_policy pbft_get_policy[PBFT_A_NAME + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+};
+
+const struct nla_policy pbft_del_policy[PBFT_A_NAME + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+};
+
+const struct nla_policy pbft_up_policy[PBFT_A_JOURNAL_MODE + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+	[PBFT_A_GENESIS] = { .type = NLA_FLAG },
+	[PBFT_A_JOURNAL_FD] = { .type = NLA_U32 },
+	[PBFT_A_JOURNAL_MODE] = NLA_POLICY_MAX(NLA_U32, 2),
+};
+
+const struct nla_policy pbft_down_policy[PBFT_A_NAME + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+};
+
+const struct nla_policy pbft_set_key_policy[PBFT_A_KEY_ID + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+	[PBFT_A_KEY_ID] = { .type = NLA_U8 },
+};
+
+const struct nla_policy pbft_bind_policy[PBFT_A_TENTATIVE + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+	[PBFT_A_HEAD] = NLA_POLICY_EXACT_LEN(48),
+	[PBFT_A_TENTATIVE] = { .type = NLA_FLAG },
+};
+
+const struct nla_policy pbft_executed_policy[PBFT_A_RESULT + 1] = {
+	[PBFT_A_ID] = { .type = NLA_U32 },
+	[PBFT_A_SEQ] = { .type = NLA_U64 },
+	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(4),
+};
+
+const struct nla_policy pbft_checkpointed_policy[PBFT_A_DIGEST + 1] = {
+	[PBFT_A_ID] = { .type = NLA_U32 },
+	[PBFT_A_SEQ] = { .type = NLA_U64 },
+	[PBFT_A_DIGEST] = NLA_POLICY_EXACT_LEN(32),
+};
+
+const struct nla_policy pbft_state_installed_policy[PBFT_A_DIGEST + 1] = {
+	[PBFT_A_ID] = { .type = NLA_U32 },
+	[PBFT_A_SEQ] = { .type = NLA_U64 },
+	[PBFT_A_DIGEST] = NLA_POLICY_EXACT_LEN(32),
+};
+
+const struct nla_policy pbft_peer_send_policy[PBFT_A_DATA + 1] = {
+	[PBFT_A_ID] = { .type = NLA_U32 },
+	[PBFT_A_PEER_ID] = { .type = NLA_U32 },
+	[PBFT_A_DATA] = { .type = NLA_BINARY, .len = 65000 },
+};
+
+const struct nla_policy pbft_fetch_progress_policy[PBFT_A_FETCH_TOTAL + 1] = {
+	[PBFT_A_ID] = { .type = NLA_U32 },
+	[PBFT_A_SEQ] = { .type = NLA_U64 },
+	[PBFT_A_FETCH_DONE] = { .type = NLA_U64 },
+	[PBFT_A_FETCH_TOTAL] = { .type = NLA_U64 },
+};
+
+const struct nla_policy pbft_recover_policy[PBFT_A_NAME + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+};
+
+const struct nla_policy pbft_recovery_told_policy[PBFT_A_RECOVERY + 1] = {
+	[PBFT_A_ID] = { .type = NLA_U32 },
+	[PBFT_A_SEQ] = { .type = NLA_U64 },
+	[PBFT_A_RECOVERY] = NLA_POLICY_NESTED(pbft_recovery_policy),
+};
+
+const struct nla_policy pbft_read_done_policy[PBFT_A_SINCE + 1] = {
+	[PBFT_A_ID] = { .type = NLA_U32 },
+	[PBFT_A_SEQ] = { .type = NLA_U64 },
+	[PBFT_A_REQUEST] = NLA_POLICY_MIN_LEN(24),
+	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(4),
+	[PBFT_A_SINCE] = { .type = NLA_U64 },
+};

@@ -1,0 +1,239 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""All tests, side by side where they can be.
+
+usage: scripts/check.py [STEP...]      (default: all; `list` names them)
+       scripts/check.py quick          what a developer runs before each commit
+
+After the build there are two queues. One has what needs virtual machines, one after the other.
+The other keeps the processors busy with all the rest, which gives way to the machines; only the
+short tests, which come first there, do not. Each test's output goes to build/check/TEST.log. TAP
+lines in it are counted; any other test counts as one. What takes long and depends on few files
+runs only when these have changed: scripts/once.py. ALL=1 runs it in any case.
+
+Ends with "N passed, N failed, N skipped".
+"""
+import concurrent.futures
+import dataclasses
+import glob
+import os
+import re
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+B = os.environ.get("B", "build")
+LOGS = os.path.join(B, "check")
+CPUS = os.cpu_count() or 1
+SHOWN = 25              # last lines of a log that are shown when its test fails
+GRACE = 20              # seconds for a test to clean up after its time is over
+
+
+@dataclasses.dataclass
+class Test:
+    """A program to run. It passes or fails as a whole unless it prints TAP."""
+    name: str
+    command: list[str]
+    tap: bool = True
+    limit: int = 3600       # a guard against tests that hang, not a measure
+    nice: int = 10
+
+
+def units() -> list[Test]:
+    """Programs and scripts that each take a few seconds."""
+    found = {os.path.basename(path): [path] for path in sorted(glob.glob(f"{B}/bin/unit-*"))}
+    for where, kind in ("unit/*.sh", "unit"), ("user/*-*.sh", "user"):
+        for path in sorted(glob.glob("selftests/" + where)):
+            with open(path, encoding="utf-8") as text:
+                shell = text.readline().lstrip("#!").split()
+            found[f"{kind}-{os.path.basename(path)[:-3]}"] = [*shell, path]
+    return [Test(name, command, limit=600, nice=0) for name, command in found.items()]
+
+
+def sim() -> list[Test]:
+    """The same seeds each time, and some that nobody has seen."""
+    seeds = int(os.environ.get("SIM_SEEDS", "600"))
+    start = os.environ.get("SIM_START", str(int(time.time())))
+    run = [f"{B}/bin/pbft-sim", "--jobs", str(CPUS), "--seeds"]
+    return [Test("sim-fixed", [*run, str(seeds), "--start", "1"], tap=False),
+            Test("sim-twice", [*run, str(seeds // 4), "--twice"], tap=False),
+            Test("sim-fresh", [*run, str(seeds // 2), "--start", start], tap=False)]
+
+
+def once(name: str, *command: str) -> Test:
+    return Test(name, ["scripts/once.py", name, *command])
+
+
+def make(name: str, tap: bool = True, *words: str) -> Test:
+    return Test(name, ["make", "-s", *(words or (name,)), f"B={B}"], tap)
+
+
+def cpu_tests() -> dict[str, list[Test]]:
+    seconds = os.environ.get("FUZZ_TIME", "20")
+    return {
+        "units": units(),
+        "scenarios": [Test("scenarios", [f"{B}/bin/pbft-scenario", "selftests/scenarios"], nice=0)],
+        "bench-insn": [make("bench-insn")],
+        "static": [Test("static", ["scripts/static.sh"])],
+        "coverage": [make("coverage", False)],
+        "fuzz": [make("fuzz", True, "fuzz", f"FUZZ_TIME={seconds}")],
+        "sim": sim(),
+        "scenarios-prove": [once("scenarios-prove", "selftests/scenarios/prove.sh")],
+        "prove": [once("prove", "selftests/fuzz/prove.sh", "-q")],
+        "model": [once("model", "selftests/model/run.sh")],
+    }
+
+
+def vm_tests() -> dict[str, list[Test]]:
+    return {
+        "kselftest": [Test("kselftest", ["scripts/kselftest.sh", "-j"], limit=7200, nice=0)],
+        "vms": [Test("vm-runner", ["scripts/vm/test.sh"], nice=0)],
+        "installed": [Test("installed", ["scripts/install-test.sh"], nice=0)],
+        "demo": [Test("demo-short", ["scripts/demo", "--short"], tap=False, nice=0)],
+        "packages": [once("packages", "scripts/packaging/test.sh")],
+        "other-kernels": [once("other-kernels", "scripts/check-kernels.sh")],
+    }
+
+
+class Check:
+    """What runs, and the sums of what has ended."""
+
+    def __init__(self) -> None:
+        self.passed = self.failed = self.skipped = 0
+        self.wrong: list[str] = []      # said once more at the end
+        self.lock = threading.Lock()
+        self.running: set[int] = set()
+        self.ended = False
+
+    def stop(self, pid: int, sig: int = signal.SIGTERM) -> None:
+        """A test and all that it has started."""
+        if pid in self.running:
+            os.killpg(pid, sig)
+
+    def end(self, *_: object) -> None:
+        """On a signal: what runs is stopped, what waits does not begin."""
+        self.ended = True
+        for pid in list(self.running):
+            self.stop(pid)
+
+    def run(self, test: Test) -> bool:
+        if self.ended:
+            return False
+        path = os.path.join(LOGS, test.name + ".log")
+        began = time.monotonic()
+        with open(path, "wb") as log:
+            # pylint: disable=consider-using-with
+            proc = subprocess.Popen(["nice", "-n", str(test.nice), *test.command], stdout=log,
+                                    stdin=subprocess.DEVNULL, stderr=log, start_new_session=True)
+        self.running.add(proc.pid)
+        guards = [threading.Timer(test.limit, self.stop, (proc.pid,)),
+                  threading.Timer(test.limit + GRACE, self.stop, (proc.pid, signal.SIGKILL))]
+        for guard in guards:
+            guard.start()
+        # with the time that it and its children had of the processors
+        _, status, usage = os.wait4(proc.pid, 0)
+        self.running.discard(proc.pid)
+        for guard in guards:
+            guard.cancel()
+        proc.returncode = os.waitstatus_to_exitcode(status)
+        took = time.monotonic() - began
+        with open(path, encoding="utf-8", errors="replace") as text:
+            lines = text.read().splitlines()
+        if took >= test.limit:
+            lines.append(f"not ended after {test.limit} s")
+        times = f"{took:.0f} s, {usage.ru_utime + usage.ru_stime:.0f} s of a processor"
+        with self.lock:
+            return self.judge(test, proc.returncode, lines, times)
+
+    def judge(self, test: Test, status: int, lines: list[str], times: str) -> bool:
+        """Count, and say what became of a test."""
+        wrong = []
+        good = bad = skipped = 0
+        if test.tap:
+            skips = [t for t in lines if re.match(r"(ok|1\.\.0)\b.*# *skip", t, re.I)]
+            fails = [t for t in lines if t.startswith("not ok ")]
+            ran = sum(t.startswith("ok ") for t in lines) + len(fails)
+            plans = [int(m[1]) for m in (re.match(r"1\.\.(\d+)", t) for t in lines) if m]
+            good, bad, skipped = ran - len(fails) - len(skips), len(fails), len(skips)
+            good += sum(t.startswith("1..0") for t in skips)
+            wrong += fails
+            if sum(plans) != ran:
+                wrong.append(f"{sum(plans)} tests planned, {ran} ran")
+            elif not plans:
+                wrong.append("it ran no test")
+            for line in skips:
+                times += "\n     " + line
+        else:
+            good = int(status == 0)
+            times += ": " + (lines or [""])[-1]
+        if status and not wrong:
+            wrong.append(f"exit status {status}")
+        if wrong and not bad:
+            bad = 1
+        self.passed, self.failed = self.passed + good, self.failed + bad
+        self.skipped += skipped
+        print(f"{'not ok' if wrong else 'ok'} {test.name}: {good} passed, {bad} failed, "
+              f"{skipped} skipped; {times}", flush=True)
+        if wrong:
+            print("\n".join("   | " + line for line in lines[-SHOWN:]))
+            print("\n".join("     " + line for line in wrong), flush=True)
+            print(f"     see {LOGS}/{test.name}.log", flush=True)
+        self.wrong += [f"{test.name}: {line}" for line in wrong]
+        return not wrong
+
+
+def quick_tests() -> list[Test]:
+    """The short ones; of the static checks those that look at single files, at changed ones."""
+    os.environ.update(SIM_SEEDS="80", CHANGED="1")
+    static = ["scripts/static.sh", "checkpatch", "kerneldoc", "shell", "python", "floors",
+              "netlink", "mutants"]
+    tests = cpu_tests()
+    return [Test("static", static, nice=0), *tests["units"], *tests["scenarios"],
+            *tests["bench-insn"], *tests["sim"]]
+
+
+def build(check: Check, *packages: str) -> bool:
+    """Nothing else means anything without it."""
+    return (check.run(Test("deps", ["scripts/deps.sh", *packages], tap=False)) and
+            check.run(Test("build", ["scripts/build-clean.sh"], tap=False, nice=0)))
+
+
+def main() -> int:
+    os.chdir(TOP)
+    os.makedirs(LOGS, exist_ok=True)
+    began = time.monotonic()
+    steps = ["build", *cpu_tests(), *vm_tests()]
+    wanted = sys.argv[1:] or steps
+    if wanted == ["list"]:
+        print("\n".join(steps))
+        return 0
+    for name in wanted:
+        if name not in steps and wanted != ["quick"]:
+            print(f"check: no such step: {name}; there are {' '.join(steps)}", file=sys.stderr)
+            return 2
+    check = Check()
+    for sig in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        signal.signal(sig, check.end)
+    if wanted == ["quick"]:
+        if build(check, "build", "static"):
+            with concurrent.futures.ThreadPoolExecutor(CPUS) as cpus:
+                list(cpus.map(check.run, quick_tests()))
+    elif "build" not in wanted or build(check, "check"):
+        with concurrent.futures.ThreadPoolExecutor(CPUS) as cpus, \
+                concurrent.futures.ThreadPoolExecutor(1) as vms:
+            # the programs to run are known after the build
+            for pool, tests in (vms, vm_tests()), (cpus, cpu_tests()):
+                for name in tests:
+                    for test in tests[name] if name in wanted else []:
+                        pool.submit(check.run, test)
+    print("".join(f"{line}\n" for line in check.wrong), end="")
+    print(f"took {time.monotonic() - began:.0f} s")
+    print(f"{check.passed} passed, {check.failed} failed, {check.skipped} skipped")
+    return 1 if check.failed or check.ended else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

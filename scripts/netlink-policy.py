@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""What the module accepts by netlink, from the specification.
+
+Writes kmod/policy.c and kmod/policy.h from Documentation/netlink/specs/pbft.yaml: for each
+command that may be sent to the kernel its attributes, their types and their limits.
+
+usage: netlink-policy.py [--check]    only tell whether the files are what they should be
+"""
+import os
+import sys
+from typing import Any
+
+import yaml  # type: ignore[import]
+
+TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+SPEC = "Documentation/netlink/specs/pbft.yaml"
+HEAD = f"/* Made by scripts/netlink-policy.py from {SPEC}. */\n"
+# The kernel tells them, nobody tells it. The specification's format has no word for that.
+TOLD = {"node": {"counter"}, "recovery": {"seq", "ended"}}
+PLAIN = {"u8": "NLA_U8", "u32": "NLA_U32", "u64": "NLA_U64", "flag": "NLA_FLAG"}
+
+
+class Spec:
+    """The parts of the specification that policies are made of."""
+
+    def __init__(self) -> None:
+        with open(os.path.join(TOP, SPEC), encoding="utf-8") as text:
+            spec = yaml.safe_load(text)
+        self.consts = {d["name"]: d["value"] for d in spec["definitions"] if d["type"] == "const"}
+        self.sets = {s["name"]: s for s in spec["attribute-sets"]}
+        self.operations = spec["operations"]["list"]
+
+    def constant(self, of: str, name: str) -> str:
+        return str(self.sets[of]["name-prefix"] + name).replace("-", "_").upper()
+
+    def entry(self, of: str, attr: dict[str, Any]) -> str:
+        """An attribute's line in a policy."""
+        kind = attr["type"]
+        checks = {k: self.consts.get(v, v) for k, v in attr.get("checks", {}).items()}
+        if kind == "string":
+            value = f"{{ .type = NLA_NUL_STRING, .len = {checks['max-len']} }}"
+        elif kind == "nest":
+            nested = attr["nested-attributes"]
+            value = "{ .type = NLA_NESTED }" if attr.get("multi-attr") else \
+                f"NLA_POLICY_NESTED(pbft_{nested}_policy)"
+        elif "exact-len" in checks:
+            value = f"NLA_POLICY_EXACT_LEN({checks['exact-len']})"
+        elif "min-len" in checks:
+            value = f"NLA_POLICY_MIN_LEN({checks['min-len']})"
+        elif kind == "binary":
+            value = f"{{ .type = NLA_BINARY, .len = {checks['max-len']} }}"
+        elif "min" in checks:
+            value = f"NLA_POLICY_RANGE({PLAIN[kind]}, {checks['min']}, {checks['max']})"
+        elif "max" in checks:
+            value = f"NLA_POLICY_MAX({PLAIN[kind]}, {checks['max']})"
+        else:
+            value = f"{{ .type = {PLAIN[kind]} }}"
+        return f"\t[{self.constant(of, attr['name'])}] = {value},\n"
+
+    def policy(self, name: str, of: str, names: list[str]) -> tuple[str, str]:
+        """(its declaration, its definition)"""
+        chosen = [a for a in self.sets[of]["attributes"] if a["name"] in names]
+        head = (f"const struct nla_policy pbft_{name.replace('-', '_')}_policy"
+                f"[{self.constant(of, chosen[-1]['name'])} + 1]")
+        return (f"extern {head};\n",
+                f"\n{head} = {{\n" + "".join(self.entry(of, a) for a in chosen) + "};\n")
+
+
+def make() -> dict[str, str]:
+    """The files' texts."""
+    spec = Spec()
+    both = []
+    for of, told in TOLD.items():
+        names = [a["name"] for a in spec.sets[of]["attributes"] if a["type"] != "pad"]
+        both.append(spec.policy(of, of, [n for n in names if n not in told]))
+    for op in spec.operations:
+        if "request" in op.get("do", {}):
+            # a nest has the name already that its command would give it
+            name = op["name"] if op["name"] not in TOLD else op["name"] + "-told"
+            both.append(spec.policy(name, "main", op["do"]["request"]["attributes"]))
+    guard = "PBFT_POLICY_H"
+    return {
+        "kmod/policy.h": "/* SPDX-License-Identifier: GPL-2.0 */\n" + HEAD +
+                         f"#ifndef {guard}\n#define {guard}\n\n#include <net/netlink.h>\n"
+                         "#include <linux/pbft.h>\n\n" + "".join(b[0] for b in both) +
+                         f"\n#endif /* {guard} */\n",
+        "kmod/policy.c": "// SPDX-License-Identifier: GPL-2.0\n" + HEAD +
+                         '#include "policy.h"\n' + "".join(b[1] for b in both),
+    }
+
+
+def main() -> int:
+    if sys.argv[1:] not in ([], ["--check"]):
+        print(__doc__, file=sys.stderr)
+        return 2
+    status = 0
+    for name, text in make().items():
+        path = os.path.join(TOP, name)
+        if not sys.argv[1:]:
+            with open(path, "w", encoding="ascii") as out:
+                out.write(text)
+            continue
+        with open(path, encoding="ascii") as there:
+            if there.read() != text:
+                print(f"{name}:1: error: not what {SPEC} says: run scripts/netlink-policy.py")
+                status = 1
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,22 @@
+# SPDX-License-Identifier: GPL-2.0
+# Debian packages, into $(B)/deb. DEBVERSION=0.1.0-2 makes another revision of them.
+# They are built in a copy of the tree, whose directory debian is scripts/packaging/debian.
+
+DEBVERSION ?= $(VERSION)-1
+deb-tree = $(B)/deb/kpbft-$(VERSION)
+
+.PHONY: deb
+deb:
+	scripts/deps.sh deb
+	rm -rf $(B)/deb
+	mkdir -p $(deb-tree)
+	cp -a Makefile README.md Documentation kmod scripts uapi userspace $(deb-tree)
+	mv $(deb-tree)/scripts/packaging/debian $(deb-tree)
+	printf 'kpbft (%s) unstable; urgency=medium\n\n  * Release %s.\n\n -- %s  %s\n' \
+		'$(DEBVERSION)' '$(VERSION)' 'kpbft developers <kpbft@example.invalid>' \
+		"$$(git log -1 --format=%cD 2>/dev/null || date -R)" >$(deb-tree)/debian/changelog
+	cd $(deb-tree) && DEB_BUILD_OPTIONS='noautodbgsym $(DEB_BUILD_OPTIONS)' \
+		env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS dpkg-buildpackage -b -us -uc -jauto \
+		>../build.log 2>&1 || { tail -n 30 ../build.log; exit 1; }
+	rm -r $(deb-tree)
+	@ls $(B)/deb/*.deb

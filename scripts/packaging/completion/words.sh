@@ -1,0 +1,119 @@
+# shellcheck shell=bash
+# SPDX-License-Identifier: GPL-2.0
+# What may come next on a command line of kpbft's tools, for bash and zsh: options, commands and
+# arguments as the tools' own help has them, instances of the kernel, nodes of the cluster file.
+
+# TOOL: instances in the kernel
+_pbft_instances()
+{
+	"${1%"${1##*/}"}pbftctl" show --json 2>/dev/null | sed -n 's/^ *"name": *"\([^"]*\)".*/\1/p' | sort
+}
+
+# SECTION WORD...: ids of [Replica] or [Client] in the cluster file that the words mean
+_pbft_nodes()
+{
+	local section=$1 file=${PBFT_CLUSTER:-/etc/pbft/cluster.conf} word
+	shift
+	[ "$2" != setconf ] || [ ! -f "/etc/pbft/${3-}.conf" ] || file=/etc/pbft/$3.conf
+	for word; do
+		[ ! -f "$word" ] || ! grep -q '^\[Cluster\]' "$word" || file=$word
+	done
+	[ ! -f "$file" ] || awk -F '[ \t]*=[ \t]*' -v section="[$section]" '
+		/^\[/ { here = index($0, section) == 1 }
+		here && $1 == "Id" { print $2 + 0 }' "$file"
+}
+
+# HELP OPTION: the names of its value, if it has one; not of words in a description
+_pbft_value()
+{
+	grep -E '^usage|^ {2,6}-' <<<"$1" | grep -oE -- "(^|[ [])$2(, --[a-z-]+)? [^] []+" |
+		sed 's/.* //' | sort -u
+}
+
+# HELP: the arguments in a usage line of pbftctl, a line each
+_pbft_arguments()
+{
+	awk '
+	NR > 1 { exit }
+	{
+		for (i = 4; i <= NF; i++) {
+			if ($i ~ /^\[?-/) {
+				if ($i !~ /\]$/ && $(i + 1) !~ /^\[/)
+					i++
+				continue
+			}
+			gsub(/[][]/, "", $i)
+			print $i
+		}
+	}' <<<"$1"
+}
+
+# VALUE WORD...: what stands for a value of this name. Nothing: a file, or anybody's guess
+_pbft_meant()
+{
+	local value=$1
+	shift
+	case $value in
+	NAME) _pbft_instances "$1" ;;
+	MODE) printf '%s\n' sync async none ;;
+	W) printf '%s\n' put get mix ;;
+	A | ID*)
+		case "${1##*/} ${2-}" in
+		*genconf) ;;
+		pbftctl* | pbftd*) _pbft_nodes Replica "$@" ;;
+		*) _pbft_nodes Client "$@" ;;
+		esac
+		[ "$value" != 'ID|auto' ] || echo auto
+		;;
+	[a-z]*) tr '|' '\n' <<<"$value" ;;
+	esac
+}
+
+# CURRENT TOOL [WORD...]: what may stand in place of the word CURRENT, behind the others
+_pbft_next()
+{
+	local current=$1 tool=$2 help value word last='' skip='' n=0
+	shift
+	if [ "${tool##*/}" != pbftctl ]; then
+		help=$("$tool" --help 2>/dev/null)
+	elif [ $# -gt 1 ]; then
+		help=$("$tool" "$2" --help 2>/dev/null)
+	else
+		"$tool" help 2>/dev/null | sed -n 's/^  \([a-z-]*\) .*/\1/p'
+		return
+	fi
+	for word; do
+		last=''
+		if [ -n "$skip" ]; then
+			skip=''
+			continue
+		fi
+		case $word in
+		-?*)
+			last=$(_pbft_value "$help" "$word")
+			skip=$last
+			;;
+		*) n=$((n + 1)) ;;
+		esac
+	done
+	if [ -n "$last" ]; then
+		while read -r value; do _pbft_meant "$value" "$@"; done <<<"$last" | sort -u
+		return
+	fi
+	case "$current ${tool##*/} $n" in
+	-*) ;;
+	' pbft-kv 1' | [!-]*' pbft-kv 1')
+		sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p' <<<"$help"
+		return
+		;;
+	*' pbft-kv '*) return ;;
+	*' pbftctl '*)
+		value=$(_pbft_arguments "$help" | sed -n "$((n - 1))p")
+		if [ -n "$value" ]; then
+			_pbft_meant "$value" "$@"
+			return
+		fi
+		;;
+	esac
+	grep -E '^usage|^ {2,6}-' <<<"$help" | grep -oE -- '(^|[ [])--[a-z][a-z-]+' | tr -d ' [' | sort -u
+}

@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: GPL-2.0
+# What belongs to a system besides the programs: services, their user, completion, a directory
+# for cluster files and keys. DESTDIR stands before all of it.
+
+SYSCONFDIR ?= /etc
+UNITDIR ?= $(PREFIX)/lib/systemd/system
+SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
+BASHCOMPDIR ?= $(PREFIX)/share/bash-completion/completions
+ZSHCOMPDIR ?= $(PREFIX)/share/zsh/site-functions
+
+system-tools := $(installed-progs)
+system-units := pbft@.service pbft-userspace@.service
+
+.PHONY: install-system uninstall-system
+install-system:
+	install -d $(addprefix $(DESTDIR),$(SYSCONFDIR)/pbft $(UNITDIR) $(SYSUSERSDIR) \
+		$(BASHCOMPDIR) $(ZSHCOMPDIR))
+	for unit in $(system-units); do \
+		sed 's|@BINDIR@|$(PREFIX)/bin|g; s|@CONFDIR@|$(SYSCONFDIR)/pbft|g' \
+			scripts/packaging/systemd/$$unit | \
+			install -m 644 /dev/stdin $(DESTDIR)$(UNITDIR)/$$unit || exit; \
+	done
+	install -m 644 scripts/packaging/systemd/pbft.sysusers $(DESTDIR)$(SYSUSERSDIR)/pbft.conf
+	{ cat scripts/packaging/completion/words.sh scripts/packaging/completion/bash.sh && \
+		echo 'complete -o default -F _pbft $(system-tools)'; } | \
+		install -m 644 /dev/stdin $(DESTDIR)$(BASHCOMPDIR)/$(firstword $(system-tools))
+	for tool in $(filter-out $(firstword $(system-tools)),$(system-tools)); do \
+		ln -sf $(firstword $(system-tools)) $(DESTDIR)$(BASHCOMPDIR)/$$tool || exit; \
+	done
+	{ echo '#compdef $(system-tools)' && cat scripts/packaging/completion/words.sh \
+		scripts/packaging/completion/zsh.sh; } | install -m 644 /dev/stdin $(DESTDIR)$(ZSHCOMPDIR)/_pbft
+
+# The configuration, the state and the user stay.
+uninstall-system:
+	rm -f $(addprefix $(DESTDIR)$(UNITDIR)/,$(system-units)) $(DESTDIR)$(SYSUSERSDIR)/pbft.conf \
+		$(addprefix $(DESTDIR)$(BASHCOMPDIR)/,$(system-tools)) $(DESTDIR)$(ZSHCOMPDIR)/_pbft

@@ -1,0 +1,160 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0
+# test.sh: Debian packages, as people use them: built, installed, used, upgraded, removed, purged.
+# test.sh -i: what the result depends on (scripts/once.py).
+#
+# A clean Debian is made in a directory, the packages are installed there, and a VM boots it, with
+# systemd: see guest/. DKMS builds the module before, outside of the VM, where emulation would
+# take minutes for it. Prints TAP.
+# shellcheck disable=SC2317 # the functions are called through ok()
+
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+B=${B:-build}
+ver=${KVER:-$(scripts/vm/kernel-version)} || exit 1
+base_packages=systemd-sysv,udev,kmod,gcc,libc6-dev,pkg-config,dkms,python3,linux-headers-$ver
+
+if [ "${1-}" = -i ]; then
+	git ls-files -co --exclude-standard Makefile kmod uapi userspace Documentation/examples \
+		scripts/packaging scripts/vm
+	echo "$ver"
+	exit
+fi
+
+out=$PWD/$B/packages
+root=$out/root
+base=$out/base-$(echo "$base_packages" | sha256sum | cut -c 1-12).tar
+version=$(sed -n 's/^MODULE_VERSION("\(.*\)");/\1/p' kmod/main.c)
+count=0 bad=0
+
+say()		# STATUS NAME
+{
+	count=$((count + 1))
+	[ "$1" -eq 0 ] || { bad=1; printf 'not '; }
+	echo "ok $count - $2"
+}
+
+ok()		# NAME COMMAND...
+{
+	local name=$1 status
+	shift
+	"$@" >"$out/log" 2>&1
+	status=$?
+	say $status "$name"
+	[ $status -eq 0 ] || tail -n 30 "$out/log" | sed 's/^/# /'
+	return $status
+}
+
+finish()
+{
+	rm -rf "$root" "$out/disk" "$out/next"
+	echo "1..$count"
+	exit $bad
+}
+
+clean_debian()
+{
+	if [ ! -s "$base" ]; then
+		rm -rf "$out"/base-*
+		mmdebstrap --format=tar --variant=minbase --include="$base_packages" \
+			--dpkgopt='path-exclude=/usr/share/man/*' \
+			--dpkgopt='path-exclude=/usr/share/locale/*' --dpkgopt=force-unsafe-io \
+			bookworm "$base.new" && mv "$base.new" "$base" || return 1
+	fi
+	mkdir -p "$root" && tar -xf "$base" -C "$root" || return 1
+	# The kernel that the VM boots
+	scripts/vm/fetch-kernel "$ver" &&
+		cp -a "${VM_DIR:-$B/vm}/kernels/$ver/lib/modules/$ver/." "$root/lib/modules/$ver/"
+}
+
+inside()	# COMMAND...: in the clean Debian. What is mounted for it goes with the command.
+{
+	# shellcheck disable=SC2016 # the inner shell expands these
+	unshare -m sh -c 'mount --bind /dev "$0/dev" && mount -t proc proc "$0/proc" && exec chroot "$0" \
+		env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive "$@"' "$root" "$@"
+}
+
+installed()
+{
+	mkdir "$root/debs" && cp "$B"/deb/*.deb "$root/debs" && inside apt-get -q update &&
+		inside sh -c 'apt-get -q -y --no-install-recommends install iproute2 /debs/*.deb' &&
+		rm -r "$root/debs"
+}
+
+module_built()
+{
+	find "$root/lib/modules/$ver/updates" -name 'pbft.ko*' | grep .
+}
+
+example_built()
+{
+	# shellcheck disable=SC2016 # the inner shell expands these
+	inside sh -c 'cd /root && cc /usr/share/doc/libpbft-dev/examples/put-get.c \
+		$(pkg-config --cflags --libs libpbft) -o put-get'
+}
+
+# The same packages as another revision
+next_revision()
+{
+	local deb
+	mkdir -p "$root/root/next"
+	for deb in "$B"/deb/*.deb; do
+		rm -rf "$out/next"
+		dpkg-deb -R "$deb" "$out/next" &&
+			sed -i "s/$version-1/$version-2/" "$out/next/DEBIAN/control" &&
+			dpkg-deb -b -Znone "$out/next" "$root/root/next" || return 1
+	done
+}
+
+module_upgraded()
+{
+	inside sh -c 'dpkg -i /root/next/kpbft-dkms_*.deb && rm /root/next/kpbft-dkms_*.deb'
+}
+
+disk()
+{
+	install scripts/packaging/guest/first-start scripts/packaging/guest/check "$root/root" &&
+		install "$root/usr/share/doc/python3-pbft/examples/keep.py" "$root/usr/local/bin" &&
+		install -m 644 scripts/packaging/guest/check.service "$root/etc/systemd/system" &&
+		inside systemctl enable check.service && rm -f "$out/disk" &&
+		mke2fs -q -t ext4 -d "$root" "$out/disk" 3G
+}
+
+guest()		# OPTION...: boot it. Its tests become this one's
+{
+	local line
+	scripts/vm/vm boot "$out/disk" "$@" >"$out/guest" 2>&1
+	say $? "the VM has ended by itself"
+	while IFS= read -r line; do
+		line=${line%$'\r'}
+		case $line in
+		'ok - '*) say 0 "${line#* - }" ;;
+		'not ok - '*) say 1 "${line#* - }" ;;
+		*) echo "# ${line#\# }" ;;
+		esac
+	done <"$out/guest"
+}
+
+if [ "$(id -u)" -ne 0 ] || ! unshare -m true; then
+	echo '1..0 # SKIP only root can install packages'
+	exit 0
+fi
+mkdir -p "$out"
+rm -rf "$root"
+trap finish EXIT
+trap 'exit 1' HUP INT TERM
+ok 'make deb' make -s deb B="$B" || exit
+# This is no upload to Debian, which would close a bug there.
+ok 'lintian: neither errors nor warnings' lintian --allow-root --fail-on error,warning \
+	--suppress-tags initial-upload-closes-no-bugs "$B"/deb/*.changes
+ok 'a clean Debian' clean_debian || exit
+ok 'the packages and what they need are installed' installed || exit
+ok 'DKMS has built the module' module_built || exit
+ok 'another revision of the packages' next_revision || exit
+ok 'that of the module takes the place of the first' module_upgraded
+ok 'and is built, too' module_built || exit
+ok 'a program in C is built with libpbft-dev' example_built
+ok 'a disk for the VM' disk || exit
+guest --init /root/first-start --timeout 900
+guest --smp 2 --timeout 2400
+ok 'all tests in the VM ran' grep -q 'the guest is done' "$out/guest"

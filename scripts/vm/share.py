@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""Tests shared out over several VMs.
+
+usage: share.py [OPTION...] TEST... -- CMD...
+
+Each VM takes the next test from one queue and runs CMD TEST. What a test says is printed when
+it has ended. A VM that dies fails its test and starts again for the next one.
+
+The default is one VM more than there are processors, if memory allows: tests spend much of
+their time waiting for timeouts.
+"""
+import argparse
+import os
+import queue
+import shutil
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+VM = os.path.join(HERE, "vm")
+VM_DIR = os.environ.get("VM_DIR") or os.path.join(HERE, "../../build/vm")
+VM_FAILED = 121, 125    # what vm says of a VM that ended early, or is not there
+
+
+def memory() -> int:
+    """Megabytes that this machine can spare."""
+    with open("/proc/meminfo", encoding="ascii") as text:
+        for line in text:
+            if line.startswith("MemAvailable:"):
+                return int(line.split()[1]) >> 10
+    return 0
+
+
+def vm(*args: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([VM, *args], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
+
+
+class Share:
+    """One queue, and what became of its tests."""
+
+    def __init__(self, tests: list[str], cmd: list[str], timeout: int) -> None:
+        self.cmd, self.timeout = cmd, timeout
+        self.tests: queue.SimpleQueue[str] = queue.SimpleQueue()
+        for test in tests:
+            self.tests.put(test)
+        self.failed: list[str] = []
+        self.lock = threading.Lock()
+
+    def one(self, name: str, test: str) -> None:
+        began = time.monotonic()
+        done = vm("exec", name, "-n", "--timeout", str(self.timeout), "--", *self.cmd, test)
+        with self.lock:
+            print(done.stdout, end="")
+            if done.returncode:
+                self.failed.append(test)
+                print(f"# {test}: status {done.returncode} on {name}"
+                      f" after {time.monotonic() - began:.0f} s", flush=True)
+        if done.returncode in VM_FAILED:
+            print(vm("start", name).stdout, end="", flush=True)
+
+    def work(self, name: str) -> None:
+        while True:
+            try:
+                test = self.tests.get_nowait()
+            except queue.Empty:
+                return
+            self.one(name, test)
+
+    def run(self, names: list[str]) -> None:
+        threads = [threading.Thread(target=self.work, args=(name,), daemon=True)
+                   for name in names]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+
+
+def options(argv: list[str]) -> argparse.Namespace:
+    cut = argv.index("--") if "--" in argv else len(argv)
+    p = argparse.ArgumentParser(description=__doc__,
+                                formatter_class=argparse.RawDescriptionHelpFormatter)
+    p.add_argument("--vms", type=int, default=0, metavar="N")
+    p.add_argument("--smp", type=int, default=1, metavar="N", help="vCPUs of each (1)")
+    p.add_argument("--mem", type=int, default=256, metavar="MB", help="memory of each (256)")
+    p.add_argument("--timeout", type=int, default=600, metavar="S", help="for one test (600)")
+    p.add_argument("--lifetime", type=int, default=3600, metavar="S", help="for all (3600)")
+    p.add_argument("--file", action="append", default=[], metavar="SRC:DST",
+                   help="take a file along")
+    p.add_argument("tests", nargs="+", metavar="TEST")
+    args = p.parse_args(argv[:cut])
+    args.cmd = argv[cut + 1:]
+    if not args.cmd:
+        p.error("no command: put it after --")
+    args.vms = args.vms or max(1, min((os.cpu_count() or 1) + 1, memory() // args.mem))
+    args.vms = min(args.vms, len(args.tests))
+    return args
+
+
+def main() -> int:
+    args = options(sys.argv[1:])
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
+    cluster = f"share-{os.getpid()}"
+    os.environ["VM_CLUSTER"] = cluster
+    share = Share(args.tests, args.cmd, args.timeout)
+    files = [word for file in args.file for word in ("--file", file)]
+    try:
+        up = vm("up", str(args.vms), "--smp", str(args.smp), "--mem", str(args.mem),
+                "--disk", "0", "--lifetime", str(args.lifetime), *files)
+        if up.returncode:
+            print(up.stdout, end="")
+            return up.returncode
+        share.run([f"r{i}" for i in range(args.vms)])
+        splats = vm("splats")
+    finally:
+        vm("down")
+    print(splats.stdout, end="")
+    print(f"# {len(args.tests)} tests on {args.vms} VMs;"
+          f" failed: {' '.join(share.failed) or 'none'}")
+    bad = bool(share.failed or splats.returncode)
+    # of a bad run the consoles stay
+    for left in [cluster + "/initrd", cluster + ".lock"] + [cluster] * (not bad):
+        path = os.path.join(VM_DIR, "cluster", left)
+        if os.path.isdir(path):
+            shutil.rmtree(path)
+        elif os.path.exists(path):
+            os.unlink(path)
+    return int(bad)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,29 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# The machine's memory is fragmented: what may not sleep has no more than 32 kB at once. Long
+# messages go round all the same. Needs kprobes: failsites/failsites.c.
+# shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
+. "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/../lib-fail.sh"
+
+has_mattered()
+{
+	read -r times <$FAIL/fragmented && diag "$times allocations were too long" &&
+		[ "$times" -gt 0 ]
+}
+
+need rmmod pbftctl pbftd pbft-kv
+need_failsites
+need_module
+make_net 4
+make_conf 4 CheckpointInterval=8 Window=16
+start_cluster k k k k
+records "$T/long.rec" 1 40 50000
+echo 32768 >$FAIL/longest
+check "2 MB in long records" kv load "$T/long.rec"
+check "some had no memory at first" has_mattered
+check "every record is there" kv verify "$T/long.rec"
+check "no replica has stopped" running 0 1 2 3
+agree_suite 0 1 2 3
+cleanup
+check "the module is unloaded: nothing of it is in use" wait_until rmmod pbft

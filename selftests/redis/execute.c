@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <ctype.h>
+#include <stdio.h>
+
+#include "libpbft/kv.h"
+#include "pbftd/service_redis.h"
+#include "execute.h"
+
+struct pbft_store *test_db;
+u64 test_now = 1000000000000;
+int test_detour;
+
+static struct pbft_store_results res;
+
+void test_redis_open(const char *name)
+{
+	struct pbft_store_opts opts = {
+		.dir = test_path(name), .cluster = TEST_CLUSTER, .epoch = 1,
+		.service = &pbft_service_redis, .map_size = 1u << 26,
+	};
+	char err[PBFT_ERR_MAX] = "";
+
+	if (pbft_store_open(&test_db, &opts, err, sizeof(err))) {
+		printf("Bail out! %s\n", err);
+		exit(1);
+	}
+	test_db->opts.dir = "test store";	/* the path is in a rotating buffer */
+}
+
+/* ---- operations ------------------------------------------------------------------ */
+
+static void add_u32(struct test_op *op, u32 v)
+{
+	const __le32 le = cpu_to_le32(v);
+
+	memcpy(op->b + op->len, &le, sizeof(le));
+	op->len += sizeof(le);
+}
+
+void test_op_begin(struct test_op *op, u8 flags, const void *marks, u32 len)
+{
+	op->b[0] = PBFT_REDIS_OP;
+	op->b[1] = flags;
+	op->len = 2;
+	add_u32(op, len);
+	if (len)
+		memcpy(op->b + op->len, marks, len);
+	op->len += len;
+}
+
+static u32 add_arg(struct test_op *op, const char *s, u32 len)
+{
+	u32 at = op->len, i, byte;
+
+	add_u32(op, 0);
+	if (*s == '~') {
+		i = strtoul(s + 1, NULL, 10);
+		memset(op->b + op->len, 'x', i);
+		op->len += i;
+	} else if (strncmp(s, "\"\"", 2)) {
+		for (i = 0; i < len; i++) {
+			byte = s[i];
+			if (s[i] == '\\' && sscanf(s + i + 1, "%2x", &byte) == 1)
+				i += 2;
+			op->b[op->len++] = byte;
+		}
+	}
+	i = op->len - at - 4;
+	op->len = at;
+	add_u32(op, i);
+	op->len += i;
+	return len;
+}
+
+void test_op_add(struct test_op *op, const char *s)
+{
+	const u32 at = op->len;
+	u32 count = 0, end;
+
+	add_u32(op, 0);
+	while (*s && *s != ';') {
+		s += add_arg(op, s, strcspn(s, " ;"));
+		s += *s == ' ';
+		count++;
+	}
+	end = op->len;
+	op->len = at;
+	add_u32(op, count);
+	op->len = end;
+}
+
+/* ---- results --------------------------------------------------------------------- */
+
+static int apply(const struct pbft_log_head *head, const struct pbft_store_req *req)
+{
+	int err = test_detour ? pbft_store_try(test_db, head, req, 1, &res) : 0;
+
+	if (err || test_detour == 2)
+		return err ?: pbft_store_set_aside(test_db) ?: pbft_store_keep(test_db);
+	if (test_detour)
+		err = pbft_store_take_back(test_db);
+	res.count = 0;
+	res.len = 0;
+	return err ?: pbft_store_apply(test_db, head, req, 1, &res);
+}
+
+struct test_result test_run(const void *op, u32 len)
+{
+	struct pbft_log_head head = { .seq = test_db->head.seq + 1, .time = test_now * 1000000 };
+	struct pbft_store_req req = { 100, head.seq, 1, op, len };
+	struct test_result r = { 0 };
+
+	res.count = 0;
+	res.len = 0;
+	r.err = apply(&head, &req);
+	if (r.err) {
+		printf("# %s\n", test_db->err);
+		return r;
+	}
+	r.status = res.r[0].status;
+	r.len = res.r[0].len;
+	r.data = res.buf + res.r[0].off;
+	return r;
+}
+
+bool test_read(const void *op, u32 len, struct test_result *out)
+{
+	const struct pbft_read read = {
+		.client = 100, .session = 1, .t = 1, .op = op, .op_len = len,
+	};
+	struct pbft_result result;
+	u64 since;
+	int ret = pbft_store_read(test_db, &read, &result, &since);
+
+	if (ret <= 0)
+		return false;
+	*out = (struct test_result){ 0, result.status, result.data, result.len };
+	return true;
+}
+
+/* As one reads it: the end of a line is one character. */
+static bool same(const struct test_result *r, const char *want)
+{
+	u32 i = PBFT_REDIS_RESULT_HEAD;
+
+	for (; *want; want++) {
+		if (*want == ' ' && i + 1 < r->len && r->data[i] == '\r' && r->data[i + 1] == '\n')
+			i += 2;
+		else if (i < r->len && r->data[i] == *want)
+			i++;
+		else
+			return false;
+	}
+	return i + 2 == r->len;
+}
+
+bool redis_says(const char *command, const char *want)
+{
+	static struct test_op op;
+	struct test_result r;
+	const char *next;
+
+	test_op_begin(&op, 0, NULL, 0);
+	for (next = command; next; next = strchr(next, ';')) {
+		next += *next == ';';
+		test_op_add(&op, next);
+	}
+	r = test_run(op.b, op.len);
+	if (!r.err && r.status == PBFT_ST_OK && same(&r, want))
+		return true;
+	printf("# %s: %u, \"%.*s\"\n", command, r.status, (int)min(r.len, 300u),
+	       (const char *)r.data);
+	return false;
+}

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Random operations, malformed ones among them, on two databases. One of them takes detours.
+ * Both must come to the same replies and the same state, and leave nothing behind when all keys
+ * are gone.
+ * SEED=N repeats a run, STEPS=N makes it longer.
+ */
+#include <stdio.h>
+#include <time.h>
+
+#include "../unit/tap.h"
+#include "execute.h"
+#include "libpbft/kv.h"
+
+static struct pbft_store *db[2];
+static u32 done[256];		/* operations by their status */
+
+static const char *const args[] = {
+	"a", "b", "c", "d", "\"\"", "\\00\\85", "1", "-1", "0", "3", "2", "1.5", "x", "~300",
+	"~30000", "*", "EX", "PX", "NX", "XX", "GET", "LEFT", "RIGHT", "BEFORE", "RANK",
+	"COUNT", "99999999999",
+};
+
+/* Most of the time with as many arguments as it wants, and a key in front. */
+static void random_command(struct test_op *op)
+{
+	static const struct {
+		const char *name;
+		int arity;
+	} commands[] = {
+#define X(name, arity, reads, first, last, step) { #name, arity },
+		PBFT_REDIS_COMMANDS(X)
+#undef X
+	};
+	const u32 which = rand() % ARRAY_SIZE(commands);
+	const int arity = commands[which].arity;
+	int n = arity < 0 ? -arity + rand() % 3 : arity, len, i;
+	char line[256];
+
+	len = snprintf(line, sizeof(line), "%s", commands[which].name);
+	n += rand() % 30 ? 0 : 1;
+	for (i = 1; i < n; i++)
+		len += snprintf(line + len, sizeof(line) - len, " %s",
+				args[rand() % (i == 1 ? 6 : ARRAY_SIZE(args))]);
+	if (op->len < 1000)		/* more may have no room */
+		test_op_add(op, line);
+}
+
+static void random_op(struct test_op *op)
+{
+	u32 i, n = 1 + rand() % 4;
+
+	if (!(rand() % 8)) {
+		const char *key = args[rand() % 4];
+
+		if (rand() % 2)
+			op->len = pbft_kv_put(op->b, sizeof(op->b), key, 1, "1", 1);
+		else if (rand() % 2)
+			op->len = pbft_kv_delete(op->b, sizeof(op->b), key, 1);
+		else
+			op->len = pbft_kv_list(op->b, sizeof(op->b), "", 0, key, rand() % 2,
+					       rand() % 9);
+		return;
+	}
+	test_op_begin(op, rand() % 4, NULL, 0);
+	for (i = 0; i < n; i++)
+		random_command(op);
+	op->len = min(op->len, (u32)PBFT_OP_MAX);
+	if (!(rand() % 10))
+		op->b[rand() % op->len] = rand();
+	if (!(rand() % 20))
+		op->len = rand() % op->len + 1;
+}
+
+static bool run_both(const struct test_op *op)
+{
+	static u8 first[PBFT_OP_MAX];
+	struct test_result r[2];
+	u32 i;
+
+	for (i = 0; i < 2; i++) {
+		test_db = db[i];
+		test_detour = i ? rand() % 3 : 0;
+		r[i] = test_run(op->b, op->len);
+		if (r[i].err)
+			return false;
+		if (!i)
+			memcpy(first, r[i].data, r[i].len);
+	}
+	done[r[0].status]++;
+	return r[0].status == r[1].status && r[0].len == r[1].len &&
+	       !memcmp(first, r[1].data, r[1].len);
+}
+
+static bool same_state(void)
+{
+	struct pbft_digest root[2];
+
+	return !pbft_store_checkpoint(db[0], &root[0]) && !pbft_store_checkpoint(db[1], &root[1]) &&
+	       pbft_digest_eq(&root[0], &root[1]);
+}
+
+static void test_random(u32 steps)
+{
+	static struct test_op op;
+	u32 i;
+
+	for (i = 0; i < steps; i++) {
+		random_op(&op);
+		test_now += rand() % 50 ? rand() % 3 : 2000;
+		if (!run_both(&op) || (i % 500 == 499 && !same_state()))
+			break;
+	}
+	diag("%u were executed, %u refused", done[PBFT_ST_OK], done[PBFT_ST_APP_ERROR]);
+	ok(i == steps, "%u of %u operations have the same results and states", i, steps);
+	ok(done[PBFT_ST_OK] > steps / 2 && done[PBFT_ST_APP_ERROR] > steps / 100,
+	   "of both kinds there are enough");
+}
+
+static void print_left(void)
+{
+	MDB_cursor *cur;
+	MDB_val k, v;
+	u32 i, n = 0;
+
+	if (pbft_store_begin(test_db) || mdb_cursor_open(test_db->txn, test_db->kv, &cur))
+		return;
+	while (!mdb_cursor_get(cur, &k, &v, MDB_NEXT) && n++ < 20) {
+		printf("# %zu bytes in", v.mv_size);
+		for (i = 0; i < k.mv_size && i < 20; i++)
+			printf(" %02x", ((u8 *)k.mv_data)[i]);
+		printf("\n");
+	}
+	mdb_cursor_close(cur);
+}
+
+/* What is left is the record of counts: 8 bytes, its key and two numbers. */
+static void test_nothing_left(void)
+{
+	static struct test_op op;
+	u32 i;
+
+	test_db = db[0];
+	test_detour = 0;
+	for (i = 0; i < 10000 && test_db->used > 8 + 2 + 16; i++) {
+		test_op_begin(&op, 0, NULL, 0);
+		test_op_add(&op, "FLUSHALL \"\"");
+		if (test_run(op.b, op.len).err)
+			break;
+	}
+	if (test_db->used != 8 + 2 + 16)
+		print_left();
+	ok(test_db->used == 8 + 2 + 16 && redis_says("DBSIZE", ":0"),
+	   "when all keys are gone, nothing is left");
+}
+
+int main(void)
+{
+	const char *seed = getenv("SEED"), *steps = getenv("STEPS");
+	const u32 s = seed ? strtoul(seed, NULL, 0) : (unsigned long)time(NULL);
+
+	diag("SEED=%u", s);
+	srand(s);
+	test_begin();
+	test_redis_open("one");
+	db[0] = test_db;
+	test_redis_open("two");
+	db[1] = test_db;
+	test_random(steps ? strtoul(steps, NULL, 0) : 5000);
+	ok(!pbft_store_commit(db[1]) && !pbft_store_verify(db[1]), "the database verifies: %s",
+	   db[1]->err);
+	test_nothing_left();
+	pbft_store_close(db[0]);
+	pbft_store_close(db[1]);
+	return done_testing();
+}

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What clients send, cut anywhere, and what is none of it. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "../unit/tap.h"
+#include "redis/resp.h"
+
+/* One line of text for all commands in @data, which comes in pieces of at most @piece bytes. */
+static void parse(const char *data, size_t len, size_t piece, struct buf *out)
+{
+	struct resp r = { 0 };
+	enum resp_state state = RESP_MORE;
+	size_t used, have = 0, at;
+	const uint8_t *s;
+	uint32_t n;
+
+	buf_reset(out);
+	while (state != RESP_ERROR) {
+		state = resp_take(&r, (const uint8_t *)data, have, &used);
+		data += used;
+		have -= used;
+		len -= used;
+		if (state == RESP_COMMAND) {
+			for (at = 0; !r.too_large && resp_arg(&r.command, &at, &s, &n); )
+				buf_printf(out, "%.*s,", (int)n, (const char *)s);
+			buf_printf(out, r.too_large ? "too large;" : ";");
+		} else if (state == RESP_MORE && have == len) {
+			break;
+		} else if (state == RESP_MORE) {
+			have = have + piece < len ? have + piece : len;
+		}
+	}
+	if (state == RESP_ERROR)
+		buf_printf(out, "%s", r.error);
+	buf_add(out, "", 1);
+	resp_free(&r);
+}
+
+static bool says(const char *data, size_t len, const char *want)
+{
+	struct buf out = { 0 };
+	size_t piece;
+	bool good = true;
+
+	for (piece = 1; good && piece <= len; piece += piece / 8 + 1) {
+		parse(data, len, piece, &out);
+		good = !strcmp((char *)out.b, want);
+		if (!good)
+			diag("pieces of %zu bytes: \"%.200s\"", piece, (char *)out.b);
+	}
+	buf_free(&out);
+	return good;
+}
+
+#define check(data, want) ok(says(data, sizeof(data) - 1, want), "%s", #data)
+
+static void test_large(void)
+{
+	static char data[200000];
+	int len = sprintf(data, "*2\r\n$3\r\nSET\r\n$100000\r\n");
+
+	memset(data + len, '$', 100000);
+	len += 100000;
+	len += sprintf(data + len, "\r\nPING\r\n");
+	ok(says(data, len, "too large;PING,;"),
+	   "a value that is too large, and a command behind it");
+	memset(data, 'x', 20000);
+	ok(says(data, 20000, "too big inline request"), "a line without an end");
+	data[0] = '*';
+	ok(says(data, 20000, "too big count string"), "a number without an end");
+}
+
+/* Whatever comes: no crash, and no more memory than for one command. */
+static void test_random(uint32_t seed)
+{
+	static const char *const parts[] = {
+		"*1\r\n", "*3\r\n", "$3\r\n", "$0\r\n",	      "\r\n",
+		"abc",	  "*",	    "$",      "-1",	      "\"",
+		"'",	  "\\x",    " ",      "*1000000\r\n", "$500000000\r\n",
+		"\n",
+	};
+	struct buf out = { 0 };
+	uint32_t i, j, len;
+	char data[400];
+
+	srand(seed);
+	for (i = 0; i < 20000; i++) {
+		for (j = 0, len = 0; j < 20; j++)
+			len += sprintf(data + len, "%s", parts[rand() % 16]);
+		data[rand() % len] = rand();
+		parse(data, len, 1 + rand() % len, &out);
+		if (out.cap > 1u << 20)
+			break;
+	}
+	buf_free(&out);
+	ok(i == 20000, "random bytes, seed %u", seed);
+}
+
+int main(void)
+{
+	const char *seed = getenv("SEED");
+
+	check("*2\r\n$3\r\nGET\r\n$1\r\na\r\n*1\r\n$4\r\nPING\r\n", "GET,a,;PING,;");
+	check("*2\r\n$3\r\nGET\r\n$0\r\n\r\n", "GET,,;");
+	check("*2\r\n$3\r\nGET\r\n$4\r\na\r\nb\r\n", "GET,a\r\nb,;");
+	check("PING\r\n\r\n  set  a 'b c' \"\\x41\\n\"\n", "PING,;set,a,b c,A\n,;");
+	check("*0\r\n*-5\r\nPING\r\n", "PING,;");
+	check("set a \"b\r\n", "unbalanced quotes in request");
+	check("set a \"b\"c\r\n", "unbalanced quotes in request");
+	check("*3000000\r\n", "invalid multibulk length");
+	check("*3000000000000000000000\r\n", "invalid multibulk length");
+	check("*x\r\n", "invalid multibulk length");
+	check("*1\r\n$1073741824\r\n", "invalid bulk length");
+	check("*1\r\n$-1\r\n", "invalid bulk length");
+	check("*1\r\n$\r\n", "invalid bulk length");
+	check("*1\r\nfoo\r\n", "expected '$', got 'f'");
+	check("PING\r\n*1\r\n$1\r\nabc\r\n", "PING,;a string is longer than was announced");
+	test_large();
+	test_random(seed ? strtoul(seed, NULL, 0) : (unsigned long)time(NULL));
+	return done_testing();
+}

@@ -1,0 +1,104 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0
+# Make a cluster to be kept, with the programs in $1, in the current directory, which is empty:
+#
+#	make.sh BIN && tar -cSJf cluster-NAME.tar.xz *
+#	make.sh BIN .../counter.py && tar -cSJf service-NAME.tar.xz *
+#	make.sh BIN redis && tar -cSJf redis-NAME.tar.xz *
+set -eu
+bin=$(realpath "$1")
+pids=() service=()
+if [ "${2-}" = redis ]; then
+	service=(--service redis)
+elif [ $# -gt 1 ]; then
+	cp "$2" service
+	service=(--service exec:./service)
+fi
+
+# start I [OPTION...]
+start()
+{
+	"$bin/pbftd" --userspace -c cluster.conf -k "keys/replica-$1.key" --self "$1" --db "db$1" \
+		--journal "j$1" "${service[@]}" "${@:2}" >>"log$1" 2>&1 &
+	pids[$1]=$!
+}
+
+# end SIGNAL I...
+end()
+{
+	local i
+	for i in "${@:2}"; do kill "-$1" "${pids[$i]}"; done
+	for i in "${@:2}"; do wait "${pids[$i]}" || true; done
+}
+
+# kv CLIENT ARGUMENT...
+kv() { "$bin/pbft-kv" -q -c cluster.conf -i "$1" -k "keys/client-$1.key" "${@:2}"; }
+
+"$bin/pbftctl" genconf --clients 100-103 --keys keys --replica \
+	0=127.0.0.1:27700,1=127.0.0.1:27701,2=127.0.0.1:27702,3=127.0.0.1:27703 >cluster.conf
+for i in 0 1 2 3; do start $i --genesis; done
+
+# Strings, hashes and lists; one of each is longer than a page of the database.
+if [ "${2-}" = redis ]; then
+	"$bin/pbft-redis" -c cluster.conf -k keys/client-100.key -l ./front 2>front.log &
+	front=$!
+	until grep -q listening front.log; do sleep 0.1; done
+	{
+		for ((i = 0; i < 300; i++)); do
+			echo "set string/$i $((i * i))"
+			echo "hset hash/$((i % 7)) field/$i value/$i"
+			echo "rpush list/$((i % 5)) element/$i"
+		done
+		echo "setrange long 9000 end"
+		echo "incr string/7"
+		echo "lpop list/0 3"
+		echo "hdel hash/1 field/1"
+		echo "set for-long 1 ex 4000000000"
+	} | redis-cli -s ./front >answers
+	if grep -v '^\(OK\|[0-9]*\|element/[0-9]*\|\)$' answers; then exit 1; fi
+	end KILL 0
+	redis-cli -s ./front set after "the first primary was killed" | grep OK
+	start 0
+	"${0%/*}/redis-dump.sh" ./front >dump.expected
+	kill "$front"
+	end TERM 1 2
+	end KILL 0 3
+	rm -f log? answers front.log
+	exit
+fi
+
+# Counts, the last ones after the first primary was killed.
+if [ $# -gt 1 ]; then
+	for ((i = 1; i <= 150; i++)); do
+		[ $i != 120 ] || end KILL 0
+		[ "$(kv 100 call "counter $((i % 7))")" = $(((i + 6) / 7)) ]
+	done
+	start 0
+	kv 101 call last
+	end TERM 1 2
+	end KILL 0 3
+	rm log?
+	exit
+fi
+
+kv 100 put first 1
+for ((i = 0; i < 1500; i++)); do
+	printf 'item/%05d\t%s\n' "$i" "$(printf "%0$((64 * (1 + i % 7)))d" "$i")"
+done >records
+printf 'na\303\257ve\tvalue with '\''quotes'\'', "more" and trailing space \n' >>records
+kv 101 load records
+kv 102 cas first 1 2
+for i in 3 33 333; do kv 102 del "item/$(printf %05d $i)"; done
+
+# One replica lags: the others go on without it, beyond its window, and leave their view once.
+end KILL 3
+for ((i = 0; i < 400; i++)); do printf 'later/%s\t%s\n' $i $i; done >later
+kv 103 load later
+end KILL 0
+start 3
+kv 100 put second "after the first primary was killed"
+start 0
+kv 100 -0 dump >dump.expected
+end TERM 1 2
+end KILL 0 3
+rm -f log? records later

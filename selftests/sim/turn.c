@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Liars take turns. One is repaired: it begins anew, without memory and without a state, and
+ * is correct from then on. When nothing that it said counts any more, another replica is
+ * faulty in its place, or the same one once more. At no time are there more than f, and what
+ * those of different times have said must never add up.
+ *
+ * A repaired replica has new keys, so nobody plays its old messages back; or it has the old
+ * ones, and nobody does.
+ */
+#include "sim.h"
+
+/* Until the words of one that was repaired have ended everywhere. */
+static u64 grace(const struct sim *sim)
+{
+	return sim->plan.cfg.t_max + 4 * sim->plan.cfg.t_base;
+}
+
+static void check_back(struct sim *sim)
+{
+	sim_event_add(sim, sim->now + prng_range(&sim->rng_turn, sim->plan.cfg.t_base / 2,
+						 4 * sim->plan.cfg.t_base), SIM_EV_TURN, 0);
+}
+
+static u32 choose(struct sim *sim, u64 set)
+{
+	u32 skip = prng_below(&sim->rng_turn, hweight64(set));
+
+	while (skip--)
+		set &= set - 1;
+	return __ffs64(set);
+}
+
+static void repair(struct sim *sim, struct sim_node *node)
+{
+	trace(sim, "chaos: %s is repaired", trace_end(node->id));
+	sim->stats.repaired++;
+	replica_stop(node);
+	node->byz = false;
+	disk_free(node);
+	disk_init(node);
+	app_reset(node, true);
+	sim->forgetful |= 1ull << node->id;
+	sim->crashed_ever |= 1ull << node->id;
+	if (prng_chance(&sim->rng_turn, 500000))
+		node->key_id++;
+	else
+		net_forget(sim, node->id);
+	replica_start(node, false);
+	/* it still counts as one of the f, see turn_act() */
+	sim->turn_from = node->id + 1;
+	sim->turn_at = sim->now;
+}
+
+/* A machine that stood still hears the old words when it goes on. */
+static bool words_count(const struct sim *sim)
+{
+	u64 last = sim->turn_at;
+	u32 i;
+
+	for (i = 0; i < sim->id.n; i++)
+		last = max(last, sim->nodes[i].paused_until);
+	return sim->now < last + grace(sim);
+}
+
+/* Somebody who remembers, with a good state: nobody else is missing then. */
+static u64 candidates(const struct sim *sim)
+{
+	u64 bad = sim->plan.byz | sim->forgetful | sim->corrupt | sim->rolled_back, set = 0;
+	u32 i;
+
+	if (hweight64(bad) >= sim->plan.cfg.f)
+		return 0;
+	for (i = 0; i < sim->id.n; i++)
+		if (sim->nodes[i].up && !(bad >> i & 1))
+			set |= 1ull << i;
+	return set;
+}
+
+static void turn(struct sim *sim, struct sim_node *node)
+{
+	trace(sim, "chaos: %s is faulty now", trace_end(node->id));
+	sim->stats.turns++;
+	node->byz = true;
+	sim->plan.byz |= 1ull << node->id;
+	sim->byz_ever |= sim->plan.byz;
+	ghost_turned(sim);
+	sim_event_add(sim, sim->now + 1, SIM_EV_BYZ, node->id);
+}
+
+void turn_act(struct sim *sim)
+{
+	u64 set;
+
+	if (sim->phase != SIM_CHAOS)
+		return;
+	check_back(sim);
+	if (sim->turn_from) {
+		u64 was = 1ull << (sim->turn_from - 1);
+
+		if (words_count(sim) || sim->forgetful & was)
+			return;
+		sim->plan.byz &= ~was;
+		sim->turn_from = 0;
+		sim->turn_wanted = true;
+	}
+	if (sim->turn_wanted) {
+		set = candidates(sim);
+		if (!set)
+			return;
+		turn(sim, &sim->nodes[choose(sim, set)]);
+		sim->turn_wanted = false;
+		return;
+	}
+	if (prng_chance(&sim->rng_turn, 300000))
+		repair(sim, &sim->nodes[choose(sim, sim->plan.byz)]);
+}
+
+void turn_begin(struct sim *sim)
+{
+	sim->byz_ever = sim->plan.byz;
+	if (sim->plan.turns && sim->plan.byz)
+		check_back(sim);
+}

@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""A service for unit-service: an operation is a row of commands. Some are what none should do."""
+import os
+import sys
+import time
+from struct import pack, unpack_from
+
+if sys.argv[1:2] == ["mute"]:
+    time.sleep(60)
+hello = pack("<I", int(sys.argv[2])) + sys.argv[1].encode()
+late = False                            # whether answers wait for the next question
+
+
+def take() -> bytes:
+    """Return the next frame: a letter, and what belongs to it."""
+    sys.stdout.flush()
+    size = sys.stdin.buffer.read(4)
+    return sys.stdin.buffer.read(*unpack_from("<I", size)) if size else b""
+
+
+def tell(frame: bytes) -> None:
+    """Send a frame."""
+    sys.stdout.buffer.write(pack("<I", len(frame)) + frame)
+
+
+def put(key: bytes, value: bytes) -> None:
+    """Store a value."""
+    tell(b"p" + pack("<I", len(key)) + key + value)
+
+
+def step(what: str, args: list[str]) -> bytes:
+    """Do a command that is allowed, whatever comes of it; return what it adds to the result."""
+    arg = [a.encode() for a in args] + [b"", b""]
+    if what == "put":
+        put(arg[0], arg[1])
+    elif what == "large":               # KEY BYTES
+        put(arg[0], bytes(int(args[1])))
+    elif what == "many":                # KEYS BYTES
+        for i in range(int(args[0])):
+            put(b"many%d" % i, bytes(int(args[1])))
+    elif what == "del":
+        tell(b"d" + arg[0])
+    elif what == "get":
+        tell(b"g" + arg[0])
+        return take()[1:].replace(b"\0", b"-").replace(b"\1", b"+")
+    elif what == "next":                # PREFIX FROM
+        tell(b"n" + pack("<I", len(arg[0])) + arg[0] + arg[1])
+        return take()[1:].replace(b"\0", b"-").replace(b"\1", b"+")
+    elif what == "long":
+        return bytes(int(args[0]))
+    elif what == "who":
+        return b"%d@%d" % (client, now)
+    else:
+        odd(what)
+    return b""
+
+
+def odd(what: str) -> None:
+    """Do what no service should."""
+    if what == "exit":
+        sys.exit(3)
+    elif what == "abort":
+        os.abort()
+    elif what == "hang":
+        time.sleep(60)
+    elif what == "ask":
+        while True:
+            step("get", ["a"])
+    elif what == "close":
+        os.close(1)
+        time.sleep(60)
+    elif what == "print":
+        print("hello, world")
+        take()
+    elif what == "eat":
+        bytes(2 << 30)
+    else:                               # a frame in hex
+        tell(bytes.fromhex(what))
+        take()
+
+
+take()
+tell(b"h" + hello)
+while batch := take():
+    now, at = unpack_from("<Q", batch, 9)[0], 17
+    while at < len(batch):
+        client, length = unpack_from("<II", batch, at)
+        text = batch[at + 8:at + 8 + length].decode()
+        at += 8 + length
+        result, status = b"", b"\0"
+        for command in text.split(";"):
+            word, *rest = command.split()
+            if word == "refuse":
+                status = b"\1"
+            elif word == "late":
+                late = True
+            else:
+                result += step(word, rest)
+        tell(b"=" + status + result)
+        if not late:
+            sys.stdout.flush()          # so that it is known which one fails

@@ -1,0 +1,14 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# The cluster reader needs nothing of libinih that only some distributions' builds have. Prints TAP.
+
+cd "$(dirname "$0")/../.." || exit 1
+used=$(nm -u "${B:-build}/obj/userspace/libpbft/cluster.o" | sed -n 's/^ *U \(ini_.*\)/\1/p')
+if [ "$used" = ini_parse_stream ]; then
+	echo "ok 1 - libinih's own functions are enough"
+else
+	echo "not ok 1 - libinih's own functions are enough"
+	echo "# used: $used"
+fi
+echo 1..1
+[ "$used" = ini_parse_stream ]

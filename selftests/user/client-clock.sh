@@ -1,0 +1,61 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# A client whose clock was wrong once is served when it is right again, also after all replicas have
+# restarted, and so is one whose clock went back.
+# shellcheck disable=SC2317 # called by name
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+cat >clock.c <<'END'
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <stdlib.h>
+#include <time.h>
+
+int clock_gettime(clockid_t id, struct timespec *t)
+{
+	int (*real)(clockid_t, struct timespec *) = dlsym(RTLD_NEXT, "clock_gettime");
+	int rc = real(id, t);
+
+	if (!rc && id == CLOCK_REALTIME)
+		t->tv_sec += atoi(getenv("YEARS")) * 365 * 86400L;
+	return rc;
+}
+END
+"${CC:-cc}" -shared -fPIC -o clock.so clock.c -ldl || bail "no compiler for a clock that is wrong"
+
+# in YEARS COMMAND...: by a clock that is so many years ahead
+in_years()
+{
+	YEARS=$1 LD_PRELOAD=$dir/clock.so "$bin/pbft-kv" -c cluster.conf -i 101 -k keys/client-101.key -t 30 put colour "$2"
+}
+
+start_with_journals()
+{
+	for i in 0 1 2 3; do start $i --journal "journal.$i" --journal-size 16M "$@"; done
+	kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
+}
+
+restart()
+{
+	for pid in $pids; do kill "$pid"; done
+	for pid in $pids; do within 30 gone "$pid" || bail "a replica does not end"; done
+	pids=
+	start_with_journals
+}
+
+new_cluster
+start_with_journals --genesis
+check "a value is stored by a clock that is ten years ahead" in_years 10 red
+check "then by one that is right" kv 101 put colour blue
+check "and again" kv 101 put colour green
+restart
+check "also when the replicas have restarted, and only the database knows" kv 101 put colour white
+check "a clock that went back to 1975" in_years -50 black
+[ "$(kv 101 get colour)" = black ]
+ok "what was stored last is there" $?
+printf 'a\t1\nb\t2\nc\t3\n' >table
+restart
+kv 101 -q load table >out && [ "$(kv 101 dump | head -n 3)" = "$(cat table)" ]
+ok "many operations at a time" $?
+done_testing

@@ -1,0 +1,54 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Bytes in the database of one replica turn over while it is down.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+# Stop replica 3, write $2 over every $1 in its database, and start it.
+damage()
+{
+	kill "$replica3"
+	within 10 gone "$replica3" || bail "replica 3 does not end"
+	grep -abo "$1" db.3/data.mdb >places || bail "$1 is not in the database"
+	while IFS=: read -r place _; do
+		printf %s "$2" | dd of=db.3/data.mdb bs=1 seek="$place" conv=notrunc 2>/dev/null
+	done <places
+	start 3
+	replica3=$pid
+}
+
+stored() { "$bin/pbftd" --dump-records --db db.3 | tr '\0' '\n' | grep -qx "$1"; }
+
+# A client reads what is damaged: the replica's answer is not that of the others, who tell it.
+repaired()
+{
+	[ "$(kv 100 get colour)" = "$(cat expected)" ] || wrong=1
+	kv 101 put other again && stored "$(cat expected)" && stored colour
+}
+
+new_cluster
+start_all --genesis
+replica3=$pid
+wrong=0
+echo right-colour-of-all >expected
+kv 100 put colour right-colour-of-all || bail "no answer"
+n=0
+while [ $n -lt 20 ]; do kv 100 put other $n || bail "no answer"; n=$((n + 1)); done
+within 20 at_least 3 checkpoint 16 || bail "replica 3 has no checkpoint"
+
+damage right-colour wrong-colour
+check "a value is damaged: the replica gets the right one" within 60 repaired
+check "its log tells" grep -q 'database is damaged' log.3
+check "its status tells" within 10 at_least 3 pages_damaged 1
+check "and no client has read the damaged one" [ $wrong = 0 ]
+kv 100 put other last || bail "no answer"
+
+damage colour co1our
+echo right-colour-of-all >expected
+check "a key is damaged: the replica gets the right one" within 60 repaired
+"$bin/pbftd" --dump-records --db db.3 >records
+check "and lists no other" sh -c '! grep -qa co1our records'
+kill "$replica3"
+within 10 gone "$replica3" || bail "replica 3 does not end"
+check "the whole database can be verified" "$bin/pbftd" --dump-head --check --db db.3
+done_testing

@@ -1,0 +1,116 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Tools find cluster file, key and id without options: options win over the environment, and that
+# over /etc/pbft. What is not found is said with all places.
+# shellcheck disable=SC2317,SC2119 # called by name
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+mkdir -p etc/pbft
+# here COMMAND...: where /etc is the directory etc
+here()
+{
+	# shellcheck disable=SC2016 # the inner shell expands these
+	unshare -m sh -c 'mount --bind etc /etc && exec "$@"' sh "$@"
+}
+if ! here true 2>/dev/null; then
+	skip "tools find their files" "this machine allows no mount namespace"
+	done_testing
+fi
+unset PBFT_CLUSTER PBFT_KEY
+
+# says STATUS WORDS COMMAND...: with this status, and a line on stderr that has these words
+says()
+{
+	want=$1 words=$2
+	shift 2
+	here "$@" >out 2>err
+	got=$?
+	[ $got = "$want" ] && grep -qe "$words" err && return 0
+	echo "# status $got, wanted $want: $(head -n 1 err)"
+	return 1
+}
+
+works() { here "$@" >out; }
+
+new_cluster
+start_all
+kv="$bin/pbft-kv" bench="$bin/pbft-bench" ctl="$bin/pbftctl" site=etc/pbft
+
+for tool in "$kv get first" "$bench"; do
+	name=$(basename "${tool%% *}")
+	rm -f $site/*
+	# shellcheck disable=SC2086 # a list of words
+	says 2 'no -c FILE, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does not exist' $tool
+	ok "$name: no cluster file, and where it was looked for" $?
+	cp cluster.conf $site
+	# shellcheck disable=SC2086
+	says 2 'no -k FILE.*, PBFT_KEY is not set, and /etc/pbft/client.key does not exist' $tool
+	ok "$name: no key, and where it was looked for" $?
+done
+
+cp keys/client-101.key $site/client.key
+check "pbft-kv without an option" here "$kv" put fruit apple
+check "pbft-kv reads it" [ "$(here "$kv" get fruit)" = apple ]
+check "pbft-bench without an option that names a file" works "$bench" -n 5 --warmup 0 -j result
+check "it is one client" grep -q '"clients": 1,' result
+
+cp keys/client-102.key $site/client.key
+PBFT_KEY=keys/client-103.key
+export PBFT_KEY
+check "PBFT_KEY wins over /etc/pbft" works "$kv" -i 103 get fruit
+check "also for pbft-bench" works "$bench" -i 103 -n 5 --warmup 0
+check "-k wins over PBFT_KEY" works "$kv" -i 100 -k keys/client-100.key get fruit
+check "also for pbft-bench" works "$bench" -i 100 -k keys/client-100.key -n 5 --warmup 0
+from_pipe() { grep . keys/client-100.key | here "$bench" -k /dev/stdin -n 5 --warmup 0 >out; }
+check "pbft-bench reads a key once: it may come from a pipe" from_pipe
+check "and so do --keys and --clients" works "$bench" --keys keys --clients 100-101 -n 5 --warmup 0
+says 2 'client 100 of /etc/pbft/cluster.conf' "$kv" -i 100 get fruit
+ok "an id that is not the key's is refused" $?
+PBFT_KEY=keys/replica-2.key
+says 2 'the key belongs to no client' "$kv" get fruit && says 2 'belongs to no client' "$bench" -n 5
+ok "so is a replica's key" $?
+"$ctl" genkey stranger.key
+PBFT_KEY=stranger.key
+says 2 'stranger.key and /etc/pbft/cluster.conf: the key belongs to no client' "$kv" get fruit
+ok "and one that the cluster does not know" $?
+PBFT_KEY=
+check "an empty variable is none" works "$kv" get fruit
+
+echo nonsense >$site/cluster.conf
+PBFT_CLUSTER=cluster.conf
+export PBFT_CLUSTER
+check "PBFT_CLUSTER wins over /etc/pbft" works "$kv" get fruit
+PBFT_CLUSTER=$site/cluster.conf
+check "-c wins over PBFT_CLUSTER" works "$kv" -c cluster.conf get fruit
+PBFT_CLUSTER=none.conf
+says 2 'PBFT_CLUSTER names none.conf: No such file' "$kv" get fruit
+ok "a variable that names nothing is no reason to take another file" $?
+unset PBFT_CLUSTER
+
+says 2 'go together' "$bench" --keys keys && says 2 'go together' "$bench" --clients 100
+ok "pbft-bench: --keys needs --clients" $?
+says 2 either "$bench" --keys keys --clients 100 -k keys/client-100.key
+ok "pbft-bench: several clients or one" $?
+
+# ---- pbftctl
+cp cluster.conf $site
+here "$ctl" check | grep -q '^/etc/pbft/cluster.conf: cluster 0x'
+ok "pbftctl check looks at the same file" $?
+rm $site/cluster.conf
+says 2 'no CLUSTERFILE, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does' "$ctl" check
+ok "or says where there is none" $?
+for command in setconf syncconf; do
+	says 2 'no CLUSTERFILE, and /etc/pbft/r.conf does not exist' "$ctl" $command r
+	ok "pbftctl $command: no cluster file of the instance" $?
+done
+cp cluster.conf $site/r.conf
+says 2 'no --key FILE, and /etc/pbft/r.key does not exist' "$ctl" setconf r
+ok "pbftctl setconf: no key of the instance" $?
+cp keys/client-100.key $site/r.key
+says 1 '/etc/pbft/r.conf: the key of /etc/pbft/r.key is that of client 100' "$ctl" setconf r
+ok "pbftctl setconf reads both" $?
+echo nonsense >$site/r.conf
+says 1 '^pbftctl syncconf: /etc/pbft/r.conf:1: ' "$ctl" syncconf r
+ok "so does pbftctl syncconf" $?
+done_testing

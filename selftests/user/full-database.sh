@@ -1,0 +1,128 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Clients store more than there is room for, or than one replica or one disk has room for.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+# records FROM TO: each 10 KB
+records()
+{
+	n=$1
+	while [ "$n" -lt "$2" ]; do
+		printf 'key%s\t%010000d\n' "$n" "$n"
+		n=$((n + 1))
+	done
+}
+
+running() { for p in $pids; do ! gone "$p" || return 1; done; }
+
+# All have executed the same, and have one state there.
+alike()
+{
+	for i in 1 2 3; do
+		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
+			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
+	done
+}
+
+refused() { kv 100 put more "$(printf %060000d 1 | cut -c 1-50000)" 2>err && return 1; grep -q full err; }
+
+stop_all()
+{
+	for p in $pids; do gone "$p" || kill "$p"; done
+	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	pids=''
+}
+
+# run I SIZE [OPTION...]: with a journal, and room for SIZE
+run()
+{
+	i=$1 size=$2
+	shift 2
+	start "$i" --journal "j.$i" --journal-size 16M --map-size "$size" "$@"
+}
+
+all_say()
+{
+	for i in 0 1 2 3; do grep -q "$1" "log.$i" || return 1; done
+}
+
+new_cluster
+run 0 1M --genesis --sync always	# what is executed when differs by options
+run 1 1M --genesis --tentative
+run 2 1M --genesis
+run 3 1M --genesis
+kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
+records 0 150 >table
+check "1.5 MB have no room in 1 MB" sh -c '! "$@" 2>err' sh "$bin/pbft-kv" -c cluster.conf -i 101 \
+	-k keys/client-101.key -q load table
+check "the client is told why" grep -q 'no room' err
+check "no replica has ended" running
+check "what is there can be read" [ "$(kv 102 get first)" = 1 ]
+check "all logs say that there is no room" \
+	within 10 all_say 'bytes are used'
+check "one more is refused" refused
+check "a key can be deleted" kv 102 del key7
+check "and another one be stored" kv 102 put new 1
+n=0
+while [ $n -lt 8 ]; do kv 102 put new $n || bail "no answer"; n=$((n + 1)); done
+check "all replicas have one state" within 20 alike
+
+# One after the other gets more room, while clients go on.
+turn=0
+for p in $pids; do
+	kill "$p"
+	within 10 gone "$p" || bail "replica $turn does not end"
+	run $turn 4M
+	within 30 at_least $turn last_exec "$(field $((turn ^ 1)) last_exec)" ||
+		bail "replica $turn does not come back"
+	kv 103 put turn $turn || bail "no answer"
+	turn=$((turn + 1))
+done
+larger() { kv 103 put turn again && at_least 0 state_limit 4000000 && at_least 3 state_limit 4000000; }
+check "with more room on all" within 30 larger
+check "all of it is stored" kv 101 -q load table
+check "and all replicas have one state again" within 20 alike
+stop_all
+
+rm -rf db.* j.* status.*
+for i in 0 1 2; do start $i --genesis; done
+start 3 --genesis --map-size 1M
+kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
+check "one replica allows less than the others: all is stored" kv 101 -q load table
+done_by_all() { kv 100 put other 1 && alike && at_least 3 state_bytes 1500000; }
+check "and it follows them" within 30 done_by_all
+stop_all
+
+mkdir disk
+if ! unshare -rm mount -t tmpfs -o size=1M tmpfs disk 2>/dev/null; then
+	skip "a full disk" "no namespace to mount a small one in"
+	done_testing
+fi
+rm -rf db.* status.*
+for i in 0 1 2; do start $i --genesis; done
+# shellcheck disable=SC2016 # the inner shell expands these
+unshare -rm sh -c 'mount -t tmpfs -o size=1M tmpfs disk && exec "$@"' sh "$bin/pbftd" --userspace \
+	-c cluster.conf -k keys/replica-3.key --db disk/db --genesis >log.3 2>&1 &
+pid=$!
+pids="$pids $pid"
+check "one disk is full: the others store all" kv 101 -q load table
+check "its replica ends" within 20 gone $pid
+check "and says why" grep -qi 'no space left' log.3
+
+# full OPTION...: a replica that has a file on a disk without any room
+full()
+{
+	# shellcheck disable=SC2016 # the inner shell expands these
+	unshare -rm sh -c 'mount -t tmpfs -o size=64k tmpfs disk && mkdir disk/db
+		cat /dev/zero >disk/zero 2>/dev/null; exec "$@"' sh "$bin/pbftd" --userspace \
+		-c cluster.conf -k keys/replica-3.key --genesis "$@" >log.3 2>&1 &
+	pid=$!
+	pids="$pids $pid"
+	within 20 grep -qi 'no space left' log.3
+}
+check "no room for a new database" full --db disk/db
+check "for a journal" full --db db.4 --journal disk/journal
+check "for the pidfile" full --db db.5 --pidfile disk/pid
+check "for the status: all say so" full --db db.6 --status disk/status
+done_testing

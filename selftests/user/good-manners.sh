@@ -1,0 +1,115 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# What all tools have in common: --version, times, words and an exit status for output that is lost,
+# and for a private key that the cluster file shows. And genconf -o.
+# shellcheck disable=SC2317,SC2119 # called by name
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+new_cluster
+bench()
+{
+	"$bin/pbft-bench" -c cluster.conf --keys keys --clients 101 --warmup 0 "$@"
+}
+
+# exits STATUS WORDS COMMAND...: with this status, and a line on stderr that has these words
+exits()
+{
+	want=$1 words=$2
+	shift 2
+	"$@" 2>err
+	got=$?
+	[ $got = "$want" ] && grep -q -- "$words" err && return 0
+	echo "# status $got, wanted $want: $(head -n 1 err)"
+	return 1
+}
+
+# ---- versions
+release=$("$bin/pbftctl" --version | sed -n 's/^pbftctl \([0-9][0-9.]*\)$/\1/p')
+[ -n "$release" ]
+for tool in pbftd pbft-kv pbft-bench; do
+	[ "$("$bin/$tool" --version)" = "$tool $release" ] || release=
+done
+check "every tool tells its name and the same release" [ -n "$release" ]
+
+# ---- genconf -o
+genconf()
+{
+	"$bin/pbftctl" genconf --replica "$replicas" "$@"
+}
+check "genconf writes the cluster file itself" genconf --keys new -o new.conf
+cp new.conf kept.conf
+"$bin/pbftctl" check new.conf >out && [ "$(stat -c %a new.conf)" = 644 ] && [ "$(ls new.conf*)" = new.conf ]
+ok "it is whole, for everybody to read, and nothing is left beside it" $?
+exits 1 'new.conf: there is such a file' genconf --keys other --output new.conf &&
+	cmp -s new.conf kept.conf && [ ! -e other ]
+ok "never over another one, and then there are no keys either" $?
+exits 1 'No such file' genconf --keys other -o none/new.conf && [ ! -e other ]
+ok "what cannot be written leaves no keys" $?
+
+# ---- secrets
+public=$("$bin/pbftctl" pubkey keys/client-101.key)
+sed "s|$public|$(cat keys/client-101.key)|" cluster.conf >shown.conf
+same='PublicKey of client 101 is the same as this private key'
+client_conf=shown.conf exits 2 "$same" kv 101 get a
+ok "pbft-kv notices its private key in the cluster file" $?
+exits 2 "$same" "$bin/pbft-bench" -c shown.conf --keys keys --clients 101
+ok "so does pbft-bench" $?
+exits 1 "$same" "$bin/pbftctl" setconf r shown.conf --key keys/client-101.key
+ok "so does pbftctl" $?
+public=$("$bin/pbftctl" pubkey keys/replica-1.key)
+sed "s|$public|$(cat keys/replica-1.key)|" cluster.conf >shown.conf
+! "$bin/pbftd" -u -c shown.conf -k keys/replica-1.key --db none --genesis >out 2>&1 &&
+	grep -q 'PublicKey of replica 1 is the same' out
+ok "so does pbftd" $?
+
+start_all
+
+# ---- times
+check "pbft-kv takes a time with its unit" kv 100 -t 20000ms put first 1
+check "and a part of a second" kv 100 -t 20.5 put first 1
+bench -s 100ms -t 0.5min >out && grep -q 'operations in 0.1' out
+ok "so does pbft-bench" $?
+bench -s 0.1 -I 50ms >out 2>err && grep -q 'operations in 0.1' out
+ok "in either form" $?
+exits 1 . "$bin/pbftctl" wait none --seq 1 --timeout 0.5
+ok "and pbftctl" $?
+! "$bin/pbftd" --busy-poll 2s --check >out 2>&1 && grep -q 'such as 50us' out &&
+	! "$bin/pbftd" --busy-poll 50us >out 2>&1 && ! grep -q busy-poll out
+ok "and pbftd, with its own limit" $?
+exits 2 '"5m" is neither' kv 100 -t 5m get first
+ok "what is no time is refused" $?
+
+# ---- output that is lost
+full()
+{
+	"$@" >/dev/full
+}
+seq 3000 | sed 's/$/\tvalue/' >table
+kv 100 -q load table >out
+exits 4 'No space left' full kv 100 dump
+ok "pbft-kv dump to a full disk" $?
+exits 4 'No space left' full kv 100 get first
+ok "one value to a full disk" $?
+exits 4 'No space left' kv 100 -q --acked /dev/full load table >out
+ok "a list of keys to a full disk" $?
+exits 4 'No space left' full bench -n 10
+ok "pbft-bench to a full disk" $?
+exits 4 'No space left' bench -n 10 --json /dev/full >out
+ok "its JSON" $?
+exits 4 'No space left' bench -n 1000 -w put --history /dev/full >out
+ok "its history" $?
+for tool in pbft-kv pbft-bench; do
+	exits 4 'No space left' full "$bin/$tool" --help
+	ok "$tool --help to a full disk" $?
+done
+closed()
+{
+	"$@" >&-
+}
+rm -f acked
+exits 4 'Bad file' closed kv 100 -q --acked acked load table && [ "$(wc -l <acked)" = 3000 ]
+ok "output that is closed does not end in another file" $?
+exits 1 'No space left' full "$bin/pbftctl" check cluster.conf
+ok "pbftctl to a full disk" $?
+done_testing

@@ -1,0 +1,154 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0
+#
+# For the tests beside this file: what people do with the tools, on a cluster of four userspace
+# replicas. A test sources this first. It then stands in an empty directory, in a network of its
+# own where the machine allows one, so tests can run side by side. Prints TAP.
+#
+# PBFT_BIN names another directory with the tools than build/bin.
+
+if [ -z "${USER_TEST-}" ]; then
+	USER_TEST=$(cd "${0%/*}/../.." && pwd) || exit 1
+	export USER_TEST
+	if unshare -rn ip link set lo up 2>/dev/null; then
+		exec unshare -rn sh -c 'ip link set lo up; exec sh "$@"' sh "$0" "$@"
+	fi
+fi
+
+bin=$(cd "${PBFT_BIN:-$USER_TEST/build/bin}" && pwd) || exit 1
+count=0 bad=0 pids='' port=$((10000 + $$ % 5000 * 4))
+dir=$(mktemp -d) || exit 1
+
+finish()
+{
+	for pid in $pids; do gone "$pid" || kill "$pid"; done 2>/dev/null
+	for pid in $pids; do within 10 gone "$pid" || kill -9 "$pid"; done 2>/dev/null
+	cd / && rm -rf "$dir"
+}
+trap finish EXIT
+trap 'exit 1' HUP INT PIPE TERM
+cd "$dir" || exit 1
+
+# ok NAME STATUS
+ok()
+{
+	count=$((count + 1))
+	if [ "$2" -eq 0 ]; then
+		echo "ok $count - $1"
+	else
+		echo "not ok $count - $1"
+		bad=1
+	fi
+}
+
+# check NAME COMMAND...: ok if the command succeeds
+check()
+{
+	name=$1
+	shift
+	"$@"
+	ok "$name" $?
+}
+
+# skip NAME WHY
+skip()
+{
+	count=$((count + 1))
+	echo "ok $count - $1 # SKIP $2"
+}
+
+# The last line of a test.
+done_testing()
+{
+	echo "1..$count"
+	exit $bad
+}
+
+# A test cannot go on.
+bail()
+{
+	echo "Bail out! $*"
+	exit 1
+}
+
+# within SECONDS COMMAND...: true as soon as the command is, false if it never was
+within()
+{
+	until_s=$(($(date +%s) + $1))
+	shift
+	until "$@"; do
+		[ "$(date +%s)" -lt "$until_s" ] || return 1
+		sleep 0.05
+	done
+}
+
+# A process that has ended, also one that its parent has not waited for. The number of one of ours
+# may be another test's by now.
+gone()
+{
+	stat=$(sed 's/.*) //' "/proc/$1/stat" 2>/dev/null)
+	case "$stat " in
+	' ' | Z*) return 0 ;;
+	?" $$ "*) return 1 ;;
+	esac
+	case " $pids " in *" $1 "*) ;; *) return 1 ;; esac
+}
+
+# new_cluster [KEY=VALUE...]: cluster.conf and keys/, clients 100 to 103
+new_cluster()
+{
+	[ $# -gt 0 ] || set -- Window=16 CheckpointInterval=8
+	settings=''
+	for s; do settings="$settings --set $s"; done
+	replicas=0=127.0.0.1:$port,1=127.0.0.1:$((port + 1)),2=127.0.0.1:$((port + 2)),3=127.0.0.1:$((port + 3))
+	# shellcheck disable=SC2086 # no setting has a space
+	"$bin/pbftctl" genconf --replica "$replicas" --clients 100-103 $settings --keys keys \
+		>cluster.conf || bail "genconf failed"
+}
+
+# start I [OPTION...]: replica I, with the cluster file $conf; its lines go to log.I, its id to $pid
+start()
+{
+	i=$1
+	shift
+	"$bin/pbftd" --userspace -c "${conf:-cluster.conf}" -k "keys/replica-$i.key" --self "$i" \
+		--db "db.$i" --status "status.$i" "$@" >"log.$i" 2>&1 &
+	pid=$!
+	pids="$pids $pid"
+}
+
+# start_all [OPTION...]: four new replicas, and an operation that they have answered
+start_all()
+{
+	for i in 0 1 2 3; do start $i --genesis "$@"; done
+	kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
+}
+
+# kv CLIENT ARGUMENT...
+kv()
+{
+	id=$1
+	shift
+	"$bin/pbft-kv" -c "${client_conf:-cluster.conf}" -i "$id" -k "keys/client-$id.key" \
+		-t "${seconds:-30}" "$@"
+}
+
+# field I NAME: a number or word of replica I's status
+field()
+{
+	sed -n "s/^ *\"$2\": \"*\([^\",]*\).*/\1/p" "status.$1" 2>/dev/null | head -n 1
+}
+
+# at_least I NAME NUMBER
+at_least()
+{
+	[ "$(field "$1" "$2")" -ge "$3" ] 2>/dev/null
+}
+
+# all_have N: three replicas are enough for an answer; here all four have executed N batches
+all_have()
+{
+	for i in 0 1 2 3; do
+		within 60 at_least $i last_exec "$1" || bail "replica $i does not follow"
+	done
+}

@@ -1,0 +1,109 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# A program of one's own: the library is installed, the example of the documentation is built with
+# it, and stores a value. What was installed is removed again.
+# shellcheck disable=SC2046,SC2086,SC2317,SC2119 # lists of options; called by name
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+example=$USER_TEST/Documentation/examples/put-get.c
+lib=root/opt/lib/here
+unset MAKEFLAGS MAKELEVEL
+export LC_ALL=C
+# nothing else that pkg-config knows is needed
+export PKG_CONFIG_LIBDIR="$dir/$lib/pkgconfig" PKG_CONFIG_SYSROOT_DIR="$dir/root"
+export LD_LIBRARY_PATH="$dir/$lib"
+
+# install_ TARGET: below DESTDIR, PREFIX and LIBDIR
+install_()
+{
+	make -s -C "$USER_TEST" "$1" DESTDIR="$dir/root" PREFIX=/opt LIBDIR=/opt/lib/here >make.log 2>&1 &&
+		return
+	sed 's/^/# /' make.log
+	return 1
+}
+
+files()
+{
+	find root ! -type d | sort
+}
+
+exported()	# FILE OPTION...: what a library has for others
+{
+	nm -g --defined-only "$@" | awk 'NF == 3 && $2 != "A" { print $3 }' | sort
+}
+
+alone()	# HEADER: it needs nothing before it, and no extension of the compiler's
+{
+	echo "#include <pbft/$1>" | ${CC:-cc} -std=c99 -pedantic -Wall -Wextra -Werror -fsyntax-only \
+		$(pkg-config --cflags libpbft) -x c -
+}
+
+documented()
+{
+	missing=''
+	for f in $(exported $lib/libpbft.a); do
+		grep -qw "$f" root/opt/share/man/man3/*.3 || missing="$missing $f"
+	done
+	[ -z "$missing" ] || { echo "# not in a manual page:$missing"; return 1; }
+}
+
+variables()	# that the library can change: threads would share them
+{
+	objdump -t $lib/libpbft.a | awk '$3 == "O" && $4 ~ /^\.(t?data|t?bss)/ && $4 !~ /^\.data\.rel\.ro/'
+}
+
+# ---- what is installed
+mkdir -p root/opt/include/pbft
+: >root/opt/include/pbft/foreign.h
+files >before
+check "make install" install_ install
+grep -v '^#' "$USER_TEST/selftests/user/libpbft.symbols" >symbols
+exported $lib/libpbft.so.0 -D --with-symbol-versions >now
+check "the shared library exports what libpbft.symbols lists" diff symbols now
+exported $lib/libpbft.a >now
+sed 's/@.*//' symbols >names
+check "the static one has the same functions" diff names now
+check "each is in a manual page" documented
+check "the library has no variables of its own" [ -z "$(variables)" ]
+for header in client.h cluster.h key.h kv.h; do
+	check "pbft/$header stands alone" alone $header
+done
+
+# ---- building with it
+check "the example is built" ${CC:-cc} "$example" $(pkg-config --cflags --libs libpbft) -o put-get
+check "and with the static library" ${CC:-cc} "$example" -o put-get-static \
+	$(pkg-config --cflags --static --libs libpbft | sed 's/-lpbft/-l:libpbft.a/g')
+cat >hello.cc <<'END'
+#include <pbft/client.h>
+#include <pbft/key.h>
+#include <pbft/kv.h>
+int main()
+{
+	struct pbft_client_stats stats;
+	pbft_client_stats(0, &stats);
+	return pbft_client_poll(0, 0) == 0 || pbft_kv_get(0, 0, 0, 0) == 0 || pbft_key_generate(0) == 0;
+}
+END
+if command -v "${CXX:=c++}" >/dev/null; then
+	check "a C++ program is built" $CXX -std=c++11 -pedantic -Wall -Wextra -Werror hello.cc \
+		$(pkg-config --cflags --libs libpbft) -o hello
+	check "and runs" ./hello
+else
+	skip "a C++ program is built" "no $CXX"
+fi
+
+# ---- using it
+new_cluster
+start_all
+check "the example stores a value and reads it" \
+	[ "$(./put-get cluster.conf 101 keys/client-101.key world)" = world ]
+check "pbft-kv finds it" [ "$(kv 102 get hello)" = world ]
+check "the static one does the same" \
+	[ "$(./put-get-static cluster.conf 101 keys/client-101.key again)" = again ]
+
+# ---- removing it
+check "make uninstall" install_ uninstall
+files >now
+check "removes what was installed and nothing else" diff before now
+done_testing

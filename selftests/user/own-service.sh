@@ -1,0 +1,171 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Services of one's own: the examples, on a cluster that loses a service process and a replica.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+
+# run I [OPTION...]: replica I with the service $service
+run()
+{
+	i=$1
+	shift
+	start "$i" --service "exec:$USER_TEST/Documentation/examples/$service.py" --journal "$service.$i" \
+		--journal-size 16M --service-time 2min "$@"
+	echo "$pid" >"pid.$i"
+}
+
+# Of replica I
+pid_of() { cat "pid.$1"; }
+
+# end I: in good order
+end()
+{
+	kill "$(pid_of "$1")"
+	within 10 gone "$(pid_of "$1")" || bail "replica $1 does not end"
+}
+
+call() { kv 100 call "$1" 2>err; }
+
+# alike [CHECKPOINT]: all have one state at a later one, to which operations lead
+alike()
+{
+	[ "$(field 0 checkpoint)" -gt "${1:-0}" ] || call other >out
+	for i in 1 2 3; do
+		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
+			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
+	done
+	[ "$(field 0 checkpoint)" -gt "${1:-0}" ]
+}
+
+# refused OPTION...: replica 1 does not start; its line is in out
+refused()
+{
+	! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 "$@" 2>out
+}
+
+stop_all()
+{
+	for p in $pids; do gone "$p" || kill "$p"; done
+	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	pids=''
+}
+
+new_cluster
+service=counter
+for i in 0 1 2 3; do run $i --genesis; done
+[ "$(call visits)" = 1 ] || bail "no answer: $(tail -n 1 err log.0)"
+[ "$(call visits)" = 2 ] && [ "$(call others)" = 1 ]
+ok "counters count" $?
+long=$(printf %0300d 0)
+! call "$long" && grep -q 'refused: a key has 1 to 256 bytes' err
+ok "a name that is too long is refused" $?
+
+all_have 2
+kill -9 "$(pgrep -P "$(pid_of 3)")"
+[ "$(call visits)" = 3 ]
+ok "a service process is killed: the others count on" $?
+check "its replica ends" within 20 gone "$(pid_of 3)"
+check "and names the service and the operation" \
+	grep -q 'the service counter was ended by a signal: Killed; it had not answered operation 1 of batch .*"visits"' log.3
+run 3
+n=3
+while [ $n -lt 20 ]; do
+	n=$((n + 1))
+	[ "$(call visits)" = $n ] || bail "wrong count: $(cat err)"
+done
+check "it comes back, and all have one state" within 120 alike 16
+kill -9 "$(pid_of 0)"
+[ "$(call visits)" = 21 ]
+ok "the primary is killed: nothing is lost" $?
+run 0
+check "it comes back, and all have one state again" within 120 alike "$(field 1 checkpoint)"
+[ "$(call visits)" = 22 ]
+ok "and nothing was counted twice" $?
+
+stop_all
+refused && grep -q 'belongs to the service counter, not to kv' out
+ok "the key-value store does not open the database" $?
+refused --service "exec:$USER_TEST/Documentation/examples/lock.py" && grep -q 'to the service counter, not to lock' out
+ok "nor does another service" $?
+refused --service exec:./none && grep -q 'the service ./none cannot be started: No such file' out
+ok "a service that is not there is named" $?
+for i in 0 1 2; do run $i; done
+[ "$(call visits)" = 23 ]
+ok "with the right one the cluster goes on" $?
+end 1
+sed 's/+ 1)/+ 2)/' "$USER_TEST/Documentation/examples/counter.py" >wrong.py
+chmod +x wrong.py
+run 3
+start 1 --journal counter.1 --service exec:./wrong.py
+counted() { call visits >out && grep -q 'another here than on the other replicas' log.1; }
+check "a replica that counts otherwise is told so" within 120 counted
+check "and which key differs" within 60 grep -qE \
+	'after batch [0-9]+ key "(visits|other)" is "[0-9]+" here and "[0-9]+" there; keys that differ: [12]' log.1
+check "and which operation came to that" within 60 grep -qE \
+	'operation 1 of batch [0-9]+, client 100, "(visits|other)" came to something else here' log.1
+check "and is given their state" within 120 alike "$(field 0 checkpoint)"
+
+end 3
+rm -rf db.3 counter.3
+start 3
+check "a replica with another service says so" within 120 \
+	grep -q 'the other replicas have the service counter, and this one kv' log.3
+check "and ends" within 10 gone "$pid"
+stop_all
+
+# start_mine [OPTION...]: four replicas with ./mine.py
+start_mine()
+{
+	for i in 0 1 2 3; do
+		start $i --service exec:./mine.py --service-time 2min --journal "mine.$i" \
+			--journal-size 16M "$@"
+	done
+}
+# gone_from N: so many replicas have ended. One that is late finds no others, and waits for them
+gone_from()
+{
+	n=0
+	for p in $pids; do
+		if gone "$p"; then n=$((n + 1)); fi
+	done
+	[ "$n" -ge "$1" ]
+}
+
+rm -rf db.* status.*
+sed 's/^    while at < len(batch):/&\n        assert b"bomb" not in batch/' "$USER_TEST/Documentation/examples/counter.py" >mine.py
+chmod +x mine.py
+start_mine --genesis
+[ "$(call visits)" = 1 ] || bail "no answer: $(tail -n 1 err log.0)"
+all_have 1
+seconds=120 kv 101 call bomb >late 2>&1 &
+check "an operation ends the service on all replicas that come to it" within 120 gone_from 2
+within 5 gone_from 4 || stop_all
+cp "$USER_TEST/Documentation/examples/counter.py" mine.py
+pids=''
+start_mine
+[ "$(call visits)" = 2 ]
+ok "a repaired one goes on" $?
+check "and executes it" within 120 grep -qx 1 late
+stop_all
+
+rm -rf db.* status.*
+service=lock
+for i in 0 1 2 3; do run $i --genesis --tentative; done
+[ "$(call 'lock door 1000')" = 1 ] || bail "no answer: $(tail -n 1 err log.0)"
+! kv 101 call 'lock door 1000' 2>err && grep -q 'refused: client 100 has it' err
+ok "who has a lock has it alone" $?
+[ "$(call 'unlock door 1')" = 1 ] && [ "$(kv 101 call 'lock door 1')" = 2 ]
+ok "the next one has a higher token" $?
+ended() { [ "$(call 'lock door 1000')" = 3 ]; }
+check "and loses it when its time is over" within 120 ended
+! kv 101 call 'unlock door 2' 2>err && grep -q 'it is not yours' err
+ok "then it cannot give it back" $?
+printf '%s\n' 'call visits' 'call visits' |
+	PBFT_BIN=$bin TMPDIR=$dir SERVICE=$USER_TEST/Documentation/examples/counter.py "$USER_TEST/scripts/try" >out 2>err &&
+	[ "$(cat out)" = "$(printf '1\n2')" ]
+ok "make try runs a service, too" $?
+check "what is no operation is refused" sh -c '! "$@" 2>err' sh "$bin/pbft-kv" -c cluster.conf -i 100 \
+	-k keys/client-100.key call 'break door'
+done_testing

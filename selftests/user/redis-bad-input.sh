@@ -1,0 +1,91 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# pbft-redis and bad input: clients that send garbage, addresses that others could reach, clusters
+# that do not execute commands of Redis.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+
+says()	# STATUS TEXT OPTION...: pbft-redis ends with this
+{
+	want=$1 text=$2
+	shift 2
+	"$bin/pbft-redis" -c cluster.conf -k keys/client-100.key "$@" >out 2>&1
+	[ $? -eq "$want" ] && grep -q "$text" out && return
+	sed 's/^/# /' out
+	return 1
+}
+
+begin()	# CLIENT [OPTION...]: pbft-redis on redis.sock, its id to $pid
+{
+	key=keys/client-$1.key
+	shift
+	"$bin/pbft-redis" -c cluster.conf -k "$key" -l ./redis.sock "$@" 2>front.log &
+	pid=$!
+	pids="$pids $pid"
+	within 20 grep -q 'listening on ./redis.sock' front.log ||
+		bail "pbft-redis does not listen: $(cat front.log)"
+}
+
+ask()	# COMMAND...
+{
+	python3 -c 'import socket, sys
+s = socket.socket(socket.AF_UNIX)
+s.connect("redis.sock")
+s.sendall(" ".join(sys.argv[1:]).encode() + b"\n")
+print(s.recv(999).decode().strip())' "$@"
+}
+
+size() { sed -n 's/^VmRSS:[^0-9]*\([0-9]*\).*/\1/p' "/proc/$1/status"; }
+
+new_cluster
+check "an address that others can reach" says 2 'only a loopback address' -l 0.0.0.0:6379
+check "a port that is none" says 2 'neither ADDRESS:PORT nor' -l 127.0.0.1:http
+check "a directory that is not there" says 2 'none/redis.sock: No such file' -l none/redis.sock
+check "a socket's path that is too long" says 2 'has less than 108 bytes' -l "./$(printf %0200d 0)"
+check "another program's key" says 2 'belongs to no client' -k keys/replica-0.key
+check "an argument too many" says 2 'too many: "put"' put
+
+start_all --service redis
+begin 101
+check "a socket that is in use" says 2 'Address already in use' -l ./redis.sock
+check "bad clients" python3 "$USER_TEST/selftests/redis/bad_clients.py" redis.sock
+[ "$(size "$pid")" -lt 60000 ]
+ok "they have left nothing behind: $(size "$pid") KiB" $?
+
+kill -9 "$pid"
+within 10 gone "$pid"
+begin 101
+ok "a socket that was left behind is used again" $?
+kv 101 put a 1
+ask GET a >out
+within 10 gone "$pid" && grep -q 'another program is the same client' front.log
+ok "it says that another program has its client id, and ends" $?
+
+# Two of four replicas stand still: more clients wait than the cluster takes at a time.
+begin 102 --timeout 1
+# shellcheck disable=SC2086 # ids
+set -- $pids
+kill -STOP "$2" "$3"
+many() { timeout 60 python3 "$USER_TEST/selftests/redis/waiting_clients.py" redis.sock "$@"; }
+many leave
+check "a cluster that does not answer, and clients that do not wait" many -ERR
+kill -CONT "$2" "$3"
+check "it answers again" within 60 many :
+
+kill "$pid"
+check "pbft-redis ends when it is told to" within 10 gone "$pid"
+[ ! -e redis.sock ]
+ok "and takes its socket along" $?
+
+for p in $pids; do gone "$p" || kill "$p"; done
+for p in $pids; do within 10 gone "$p"; done
+pids=''
+rm -rf db.* status.*
+start_all
+begin 102
+ask GET a >out
+grep -q 'not one of the service redis' out
+ok "a cluster with another service: $(cat out)" $?
+done_testing

@@ -1,0 +1,94 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Databases and journals of released versions are opened, and all is there that was stored.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+stored()
+{
+	"$bin/pbftd" --dump-records --db "$1" >records && [ -s records ]
+}
+
+replayed() { grep -q 'journal in mode sync: [1-9][0-9]* records replayed' "log.$1"; }
+
+top=$dir
+
+# unpack ARCHIVE: into a directory of its own, whose name is $version
+unpack()
+{
+	version=$(basename "$1" .tar.xz)
+	mkdir "$top/$version"
+	cd "$top/$version" || bail "no directory"
+	tar -xSJf "$1" || bail "$1 cannot be unpacked"
+	# its ports may be in use where tests have no network of their own
+	sed "s/:27700\$/:$port/; s/:27701\$/:$((port + 1))/; s/:27702\$/:$((port + 2))/
+		s/:27703\$/:$((port + 3))/" cluster.conf >here.conf
+	conf=here.conf client_conf=here.conf
+}
+
+# start_stored [OPTION...]
+start_stored()
+{
+	for i in 0 1 2 3; do
+		ln -s db$i db.$i
+		start $i --journal j$i "$@"
+	done
+}
+
+stop_stored()
+{
+	for i in 0 1 2 3; do check "$version: journal $i was read" within 60 replayed $i; done
+	for p in $pids; do kill "$p"; done
+	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	pids=''
+}
+
+for archive in "$USER_TEST"/selftests/released/cluster-*.tar.xz; do
+	unpack "$archive"
+	for i in 0 1 2 3; do
+		check "$version: the records of database $i can be read" stored db$i
+	done
+	start_stored
+	kv 100 -0 dump >dump.now
+	check "$version: the cluster has all that was stored" cmp dump.expected dump.now
+	check "$version: and stores more" kv 101 put after upgrade
+	check "$version: which can be read" [ "$(kv 102 get after)" = upgrade ]
+	stop_stored
+	check "$version: a journal can be verified" "$bin/pbftctl" journal verify j1
+	check "$version: a database can be verified" "$bin/pbftd" --dump-head --check --db db1
+done
+
+for archive in "$USER_TEST"/selftests/released/service-*.tar.xz; do
+	if ! command -v python3 >/dev/null; then
+		skip "$(basename "$archive")" "there is no python3"
+		continue
+	fi
+	unpack "$archive"
+	start_stored --service exec:./service
+	check "$version: the service goes on with what it had counted" \
+		[ "$(kv 100 call 'counter 0') $(kv 101 call 'counter 3') $(kv 102 call last)" = '22 23 2' ]
+	stop_stored
+	check "$version: a database can be verified" \
+		"$bin/pbftd" --dump-head --check --db db1 --service exec:./service
+done
+
+listens() { grep -q listening front.log; }
+
+for archive in "$USER_TEST"/selftests/released/redis-*.tar.xz; do
+	if ! command -v redis-cli >/dev/null; then
+		skip "$(basename "$archive")" "there is no redis-cli: package redis-tools"
+		continue
+	fi
+	unpack "$archive"
+	start_stored --service redis
+	"$bin/pbft-redis" -c here.conf -k keys/client-100.key -l ./front 2>front.log &
+	front=$!
+	within 20 listens || bail "pbft-redis does not listen: $(cat front.log)"
+	"$USER_TEST/selftests/released/redis-dump.sh" ./front >dump.now
+	check "$version: Redis clients find all that was stored" cmp dump.expected dump.now
+	kill $front
+	stop_stored
+	check "$version: a database can be verified" \
+		"$bin/pbftd" --dump-head --check --db db1 --service redis
+done
+done_testing

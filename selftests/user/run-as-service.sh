@@ -1,0 +1,175 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# pbftd as a service: what it tells the service manager, how it ends where a restart is of no use,
+# and the units that `make install-system` puts in place: they are run as systemd would run them.
+# shellcheck disable=SC2317,SC2119 # called by name
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+# listen NAME: what comes to the socket NAME goes to the file NAME.said, a line each
+listen()
+{
+	python3 -c '
+import socket, sys
+s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+s.bind(sys.argv[1])
+while True:
+    print(s.recv(4096).decode(), flush=True)' "$1" >"$1.said" &
+	pids="$pids $!"
+	within 60 [ -S "$1" ] || bail "nobody listens"
+}
+said() { grep -qx -- "$2" "$1.said"; }
+repeats() { [ "$(grep -cx -- "$2" "$1.said")" -ge "$3" ]; }
+# ends STATUS PID
+ends()
+{
+	within 60 gone "$2" && wait "$2"
+	[ $? = "$1" ]
+}
+
+# ---- what the manager hears
+new_cluster
+listen manager
+listen other
+NOTIFY_SOCKET=$dir/manager WATCHDOG_USEC=200000
+export NOTIFY_SOCKET WATCHDOG_USEC
+start 0 --genesis
+watched=$pid
+WATCHDOG_PID=$$
+export WATCHDOG_PID
+NOTIFY_SOCKET=$dir/other
+start 1 --genesis
+unwatched=$pid
+unset NOTIFY_SOCKET WATCHDOG_USEC WATCHDOG_PID
+for i in 2 3; do start $i --genesis; done
+check "it is ready: READY=1" within 60 said manager READY=1
+check "that comes first, and alone" [ "$(head -n 1 manager.said)" = READY=1 ]
+check "it says that it votes" within 60 said manager 'STATUS=Takes part'
+check "while it works: WATCHDOG=1, again and again" within 60 repeats manager WATCHDOG=1 5
+kv 100 put first 1 || bail "the cluster does not answer"
+check "in a replica that has nothing else to do, too" within 60 repeats manager WATCHDOG=1 10
+kill "$watched" "$unwatched"
+ends 0 "$watched" && within 60 said manager STOPPING=1
+ok "it ends: STOPPING=1" $?
+check "which is the last word" [ "$(tail -n 1 manager.said)" = STOPPING=1 ]
+ends 0 "$unwatched" && within 60 said other STOPPING=1 && said other READY=1 && ! said other WATCHDOG=1
+ok "a watchdog of another process is not its own" $?
+
+# ---- what a restart does not mend
+rm log.0
+start 0 --exit-final
+within 60 grep -qs 'replica 0 of' log.0 && kill "$pid" && ends 0 "$pid"
+ok "told to stop: status 0" $?
+conf=none.conf
+start 0 --exit-final
+check "no cluster file: status 3" ends 3 "$pid"
+start 0
+check "without --exit-final 1, as ever" ends 1 "$pid"
+conf=''
+sed "s/^Id = 0x.*/Id = 77/" cluster.conf >other.conf
+conf=other.conf
+start 0 --exit-final
+check "a database of another cluster: status 3" ends 3 "$pid"
+conf=''
+start 2 --exit-final --db other.db
+check "its address is in use, which may pass: status 1" ends 1 "$pid"
+for p in $pids; do kill "$p"; done 2>/dev/null
+for p in $pids; do within 10 gone "$p" || bail "process $p does not end"; done
+pids=''
+
+# ---- the units
+mkdir -p usr etc/pbft lib run
+ln -s "$bin" usr/bin
+install_system() { make -s -C "$USER_TEST" "$1" DESTDIR="${2-}" PREFIX="$dir/usr"; }
+check "make install-system, below DESTDIR" install_system install-system "$dir/root"
+mv "root$dir/usr"/* usr && [ -d root/etc/pbft ]
+ok "there is a place for the configuration" $?
+units=usr/lib/systemd/system
+
+# unit NAME KEY: its value, in one line
+unit()
+{
+	sed -e ':more' -e '/\\$/{N;s/\\\n//;b more' -e '}' "$units/$1" | sed -n "s/^$2=//p"
+}
+if command -v systemd-analyze >/dev/null; then
+	systemd-analyze verify --man=no "$units/pbft@r.service" "$units/pbft-userspace@r.service" >out 2>&1 &&
+		! grep . out
+	ok "systemd finds nothing wrong with the units" $?
+else
+	skip "the units" "there is no systemd-analyze"
+fi
+grep -q ExecStart "$units/pbft@.service" && ! grep -r -e --genesis usr/lib
+ok "no unit begins a new cluster" $?
+
+# runs UNIT INSTANCE: its ExecStart, as systemd would run it, as process $pid
+runs()
+{
+	line=$(unit "$1" ExecStart | sed "s|%i|$2|g; s|%S|/var/lib|g; s|%t|/run|g")
+	mkdir -p "run/pbft/$2" "lib/pbft/$2"
+	rm -f "log.$2"
+	# shellcheck disable=SC2016 # the inner shells expand these
+	PBFTD_OPTIONS='--sync always' unshare -m sh -c 'mount --bind etc /etc && mount --bind lib /var/lib &&
+		mount --bind run /run && eval "exec $0"' "$(echo "$line" | sed 's/\$\$/$/g')" >"log.$2" 2>&1 &
+	pid=$!
+	pids="$pids $pid"
+}
+if ! unshare -m mount --bind etc /etc 2>/dev/null; then
+	skip "the units' commands" "this machine allows no mount namespace"
+	done_testing
+fi
+
+# The first start, as operation.rst has it: then the service goes on.
+for i in 0 1 2 3; do
+	cp cluster.conf etc/pbft/r$i.conf
+	cp keys/replica-$i.key etc/pbft/r$i.key
+	mkdir -p lib/pbft/r$i
+	"$bin/pbftd" --userspace --genesis -c etc/pbft/r$i.conf -k etc/pbft/r$i.key \
+		--db lib/pbft/r$i/db --journal lib/pbft/r$i/journal --journal-size 16M >first.$i 2>&1 &
+	pid=$!
+	pids="$pids $pid"
+	within 60 grep -qs ready first.$i || bail "replica $i does not start: $(cat first.$i)"
+	kill $pid
+	ends 0 $pid || bail "replica $i does not end"
+done
+for i in 0 1 2 3; do runs pbft-userspace@.service r$i; done
+check "four services are a cluster, after a first start of each alone" kv 100 put fruit apple
+check "a service has its status file" within 60 [ -s run/pbft/r3/status ]
+kill "$pid"
+ends 0 "$pid" && runs pbft-userspace@.service r3 && within 60 grep -qs ready log.r3
+ok "it goes on after a restart" $?
+grep -q 'journal in mode sync: [1-9]' log.r3
+ok "with all that it has promised" $?
+chmod 644 etc/pbft/r3.key
+kill "$pid"
+ends 0 "$pid" && runs pbft-userspace@.service r3 && ends 3 "$pid"
+ok "where others may read the key it fails for good" $?
+
+# The module is a script here, that says what it was asked to do.
+rm usr/bin
+mkdir usr/bin
+for tool in pbftctl pbftd; do
+	# shellcheck disable=SC2016 # the script expands these
+	printf '#!/bin/sh\necho "%s $*"\n[ ! -e "/etc/refuse-$1" ]\n' $tool >usr/bin/$tool
+	chmod +x usr/bin/$tool
+done
+cat >wanted <<'END'
+pbftctl setconf r /etc/pbft/r.conf --key /etc/pbft/r.key
+pbftctl up r --journal /var/lib/pbft/r/journal
+pbftd -i r --exit-final --db /var/lib/pbft/r/db --sync always
+END
+runs pbft@.service r
+ends 0 "$pid" && cmp wanted log.r
+ok "in the kernel: configured, up, and a daemon" $?
+: >etc/refuse-up
+runs pbft@.service r
+check "up is refused, which may pass: status 1" ends 1 "$pid"
+: >etc/refuse-setconf
+runs pbft@.service r
+check "the configuration is refused: status 3" ends 3 "$pid"
+unit pbft@.service RestartPreventExitStatus | grep -qw 3 &&
+	unit pbft-userspace@.service RestartPreventExitStatus | grep -qw 3
+ok "after which no unit is started again" $?
+
+install_system uninstall-system && [ -z "$(find usr/lib usr/share ! -type d)" ]
+ok "make uninstall-system removes it all" $?
+done_testing

@@ -1,0 +1,146 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Services in C: the examples, built with nothing but their header, on a cluster.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+cc=${CC:-cc}
+command -v "$cc" >/dev/null || { echo '1..0 # SKIP there is no C compiler'; exit 0; }
+
+# build FILE.c: ./FILE.so, and no warning
+build()
+{
+	so=${1##*/}
+	"$cc" -Wall -Wextra -Werror -I "$USER_TEST/userspace/include" -shared -fPIC -o "${so%.c}.so" "$1" 2>cc.log
+}
+
+call()
+{
+	id=$1
+	shift
+	kv "$id" call "$*" 2>err
+}
+
+# refused CLIENT OPERATION WHY
+refused() { ! call "$1" "$2" && grep -q "refused: $3" err; }
+
+stop_all()
+{
+	for p in $pids; do gone "$p" || kill "$p"; done
+	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	pids=''
+	rm -rf db.* status.*
+}
+
+# does_not_start SERVICE WHY
+does_not_start()
+{
+	! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db none --service "$1" 2>out && grep -q "$2" out
+}
+
+for name in counter ledger; do
+	build "$USER_TEST/Documentation/examples/$name.c" || bail "$(cat cc.log)"
+	ok "$name.c is built" 0
+done
+if command -v g++ >/dev/null; then
+	printf '#include <pbft/service.h>\nextern "C" const struct pbft_service pbft_service = {0, 0, 0};\n' >plus.cc
+	check "the header is good for C++" g++ -Wall -Wextra -Werror -I "$USER_TEST/userspace/include" -shared \
+		-fPIC -o plus.so plus.cc
+fi
+
+new_cluster
+# It may have less memory than the daemon itself.
+for i in 0 1 2 3; do start $i --genesis --service ./counter.so --service-memory 2M; done
+[ "$(call 100 visits)" = 1 ] && [ "$(call 100 visits)" = 2 ] && [ "$(call 101 others)" = 1 ]
+ok "the counter counts" $?
+check "a name that is too long is refused" refused 100 "$(printf %0300d 0)" 'a key has 1 to 256 bytes'
+stop_all
+
+for i in 0 1 2 3; do start $i --genesis --service "$dir/ledger.so"; done
+[ "$(call 100 pay 101 50)" = 0 ] && [ "$(call 101 pay 102 20)" = 30 ] && [ "$(call 103 balance 102)" = 20 ]
+ok "the ledger moves money" $?
+check "no account goes below zero" refused 101 'pay 102 31' 'there is not enough'
+check "nor does one get more than a number holds" refused 101 'pay 102 -5' 'this amount cannot be paid'
+check "what is no operation is refused" refused 101 'pay 102' 'pay CLIENT AMOUNT, or balance CLIENT'
+[ "$(call 103 balance 101)" = 30 ]
+ok "and moves nothing" $?
+call 103 balance 103 >out
+all_have 8
+for i in 0 1 2 3; do within 60 at_least $i checkpoint 8; field $i checkpoint_digest; done | sort -u >digests
+[ "$(wc -l <digests)" = 1 ]
+ok "all replicas come to one state" $?
+stop_all
+
+# The first letter says what to do, and the rest is a key.
+cat >all.c <<-'END'
+	#include <pbft/service.h>
+	#include <stdio.h>
+	static int execute(struct pbft_op *op, struct pbft_bytes request)
+	{
+		const struct pbft_bytes rest = { (const char *)request.data + 1, request.len - 1 };
+		struct pbft_bytes key = pbft_text(""), value;
+		char text[64];
+
+		switch (*(const char *)request.data) {
+		case 'p':
+			pbft_put(op, rest, rest);
+			break;
+		case 'd':
+			pbft_delete(op, rest);
+			break;
+		case 'l':
+			while (pbft_next(op, rest, &key, &value)) {
+				pbft_reply(op, key);
+				pbft_reply(op, pbft_text("="));
+				pbft_reply(op, value);
+				pbft_reply(op, pbft_text(" "));
+			}
+			break;
+		case 'f':
+			pbft_put(op, rest, rest);
+			pbft_reply(op, pbft_text("lost"));
+			pbft_refuse(op, "not this");
+			break;
+		case 'w':
+			printf("a word from client %u\n", pbft_client(op));
+			snprintf(text, sizeof(text), "%u %d", pbft_client(op), pbft_time(op) > 1000000000000000000);
+			pbft_reply(op, pbft_text(text));
+			break;
+		default:
+			return 7;
+		}
+		return 0;
+	}
+	const struct pbft_service pbft_service = { sizeof(pbft_service), "all", execute };
+END
+build all.c || bail "$(cat cc.log)"
+for i in 0 1 2 3; do start $i --genesis --service ./all.so; done
+for key in b ab a abc; do call 100 p$key >out || bail "no answer: $(cat err)"; done
+[ "$(call 100 la)" = 'a=a ab=ab abc=abc ' ] && [ "$(call 100 l)" = 'a=a ab=ab abc=abc b=b ' ] && [ -z "$(call 100 lc)" ]
+ok "keys come in their order" $?
+call 100 dab >out && call 100 dnone >out && [ "$(call 100 la)" = 'a=a abc=abc ' ]
+ok "one is deleted" $?
+refused 100 fnew 'not this' && [ -z "$(call 100 lnew)" ]
+ok "what refuses and goes on is refused" $?
+[ "$(call 101 w)" = '101 1' ]
+ok "an operation knows its client and the time" $?
+check "what a service prints is in the log" within 20 grep -qx 'a word from client 101' log.0
+seconds=1 call 102 x >out
+check "one that cannot go on says so" within 60 grep -q 'all: execute() has returned 7' log.0
+check "and stops its replica" within 60 grep -q 'the service all has ended with status 1.*"x"' log.0
+stop_all
+
+check "a file that is not there is named" does_not_start ./none.so 'none.so: cannot open'
+echo 'int x;' >empty.c
+build empty.c
+check "so is one that is no service" does_not_start ./empty.so 'empty.so: it does not define pbft_service'
+sed 's/"counter"/"Counter"/' "$USER_TEST/Documentation/examples/counter.c" >wrong.c
+build wrong.c
+check "and one with a wrong name" does_not_start ./wrong.so 'the service ./wrong.so has no name of 1 to 15'
+mkdir alone && cp "$bin/pbftd" alone
+! PATH=/none alone/pbftd --userspace -c cluster.conf -k keys/replica-1.key --db none --service ./counter.so 2>out
+grep -q 'counter.so cannot be started: pbft-service: No such file' out
+ok "so is a missing pbft-service" $?
+! "$bin/pbft-service" 2>out && grep -q 'one argument is needed' out
+ok "pbft-service needs a service" $?
+done_testing

@@ -1,0 +1,156 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# pbft-service-check: one small service for each thing that none may do. What counters were given is
+# recorded once, and each of these executes it.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+counter=$USER_TEST/Documentation/examples/counter.py
+
+stop_all()
+{
+	for p in $pids; do gone "$p" || kill "$p"; done
+	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	pids=''
+}
+
+# run [OPTION...]: four replicas that count; the first one records
+run()
+{
+	for i in 0 1 2 3; do
+		[ $i -ne 0 ] || set -- --record record "$@"
+		[ $i -ne 1 ] || shift 2
+		start $i --service "exec:$counter" --service-time 2min --journal journal.$i --journal-size 16M "$@"
+	done
+}
+
+# verdict SERVICE STATUS WORDS: what the checker says of it
+verdict()
+{
+	TMPDIR=$dir "$bin/pbft-service-check" --service-time 2min "$1" "${file:-record}" >out 2>err
+	status=$?
+	[ $status -eq "$2" ] && grep -qE "$3" out err && return
+	sed 's/^/# /' out err
+	return 1
+}
+
+# sin NAME IMPORT EXPRESSION: a counter that adds it to what it stores. It is found, by its key
+sin()
+{
+	sed "s/^from sys/import $2\n&/; s/int(.*)/int((take()[2:].split() or [0])[0]) + 1)/; s/^        count = .*/&\n        count += b\" %s\" % str($3).encode()/" "$counter" >sin.py
+	chmod +x sin.py
+	verdict exec:./sin.py 1 "^operation 1 of batch [0-9]+, client 100, \"visits\": key \"visits\" is .* in one process and .* in another"
+	ok "$1 found" $?
+}
+
+new_cluster
+run --genesis
+for name in visits others visits visits; do
+	kv 100 call $name >out 2>err || bail "no answer: $(tail -n 1 err log.0)"
+done
+within 60 at_least 0 last_exec 4 || bail "replica 0 does not follow"
+check "a correct service passes" verdict "exec:$counter" 0 '^[4-9] operations in 4 batches: no difference'
+
+sin "the clock is" time 'int(time.time())'
+sin "random numbers are" random 'random.random()'
+sin "a process id is" os 'os.getpid()'
+sin "the environment is" os 'sorted(os.environ.items())'
+sin "the time zone is" time 'time.localtime(0)'
+sin "the working directory is" os 'os.getcwd()'
+sin "the order of a hash table is" time 'set("abcdefghijklmnop")'
+sin "an address is" time 'id(object())'
+sin "the age of a process is" os 'os.times()[4]'
+if unshare -u true 2>/dev/null || unshare -rnu true 2>/dev/null; then
+	sin "the host name is" os 'os.uname()[1]'
+fi
+sed 's/^take() .*/&\nseen = 0/; s/^        count = .*/        seen += 1\n        count = b"%d" % seen/' "$counter" >memory.py
+chmod +x memory.py
+check "memory is found that outlives an operation" verdict exec:./memory.py 1 \
+	'^operation 1 of batch [0-9]+, client 100, "others": key "others" is "2" in one process and "1" in another'
+sed 's/^from sys/import os\n&/; s/^        tell(b"=.*/        tell(b"=" + bytes(["HOME" in os.environ]) + count)/' "$counter" >refuse.py
+sed 's/^from sys/import os\n&/; s/^        tell(b"=.*/        tell(b"=\\0%d" % os.getpid())/' "$counter" >result.py
+sed 's/^from sys/import os\n&/; s/^        tell(b"p" + pack("<I", len(name)) + name/&[:0] + b"%5d" % (os.getpid() % 99999)/; s/len(name)) + name\[:0\]/5)/' "$counter" >key.py
+chmod +x refuse.py result.py key.py
+check "a result that differs is named" verdict exec:./result.py 1 'the result is "[0-9]+" in one process and "[0-9]+" in'
+check "so is an operation that is refused only once" verdict exec:./refuse.py 1 'it is refused in one process only: "1"'
+check "and a key that only one has" verdict exec:./key.py 1 'key " *[0-9]+" is "1" in one process, and left as it was in another'
+
+cat >padding.c <<-'END'
+	#include <pbft/service.h>
+	#include <stdlib.h>
+	struct entry { char kind; long long count; };
+	static int execute(struct pbft_op *op, struct pbft_bytes name)
+	{
+	#ifdef HEAP
+		struct entry *e = malloc(sizeof(*e));
+	#else
+		struct entry room, *e = &room;
+	#endif
+		struct pbft_bytes value = { e, sizeof(*e) };
+
+	#ifdef RIGHT
+		memset(e, 0, sizeof(*e));
+	#endif
+		e->kind = 1;
+		e->count = name.len;
+		pbft_put(op, name, value);
+		return 0;
+	}
+	const struct pbft_service pbft_service = { sizeof(pbft_service), "counter", execute };
+END
+for flags in '' -DHEAP; do
+	if ! command -v "${CC:-cc}" >/dev/null; then
+		skip "bytes that were never set" "there is no C compiler"
+		continue
+	fi
+	for right in '' -DRIGHT; do
+		# shellcheck disable=SC2086 # no flag is one as well
+		"${CC:-cc}" $flags $right -O2 -I "$USER_TEST/userspace/include" -shared -fPIC -o "padding$right.so" padding.c ||
+			bail "padding.c is not built"
+	done
+	check "bytes that were never set are found ${flags:-on the stack}" verdict ./padding.so 1 \
+		'key "visits" is "\\x01.* in one process and "\\x01.* in another'
+	check "and no others" verdict ./padding-DRIGHT.so 0 'no difference'
+done
+
+sed 's/^    while at.*/&\n        assert b"others" not in batch/' "$counter" >bomb.py
+chmod +x bomb.py
+check "an operation that ends the service is named" verdict exec:./bomb.py 1 \
+	'has ended with status 1; it had not answered operation 1 of batch [0-9]+, client 100, "others"'
+check "another service than that of the file is refused" \
+	verdict "exec:$USER_TEST/Documentation/examples/lock.py" 2 'record has operations of another service than lock'
+
+stop_all
+size=$(wc -c <record)
+run
+[ "$(kv 100 call visits 2>err)" = 4 ] || bail "wrong count: $(cat err)"
+within 60 at_least 0 last_exec 5 || bail "replica 0 does not follow"
+[ "$(wc -c <record)" -gt "$size" ]
+ok "another start goes on in the same file" $?
+check "which still passes" verdict "exec:$counter" 0 'no difference'
+stop_all
+rm record
+run
+[ "$(kv 100 call visits 2>err)" = 5 ] || bail "wrong count: $(cat err)"
+within 60 at_least 0 last_exec 6 || bail "replica 0 does not follow"
+sed 's/^        tell(b"=.*/        assert count != b"5"\n&/' "$counter" >five.py
+chmod +x five.py
+check "a new file has what was in the state before" verdict exec:./five.py 1 'had not answered operation 1 of batch [0-9]+'
+stop_all
+
+head -c -3 record >part
+file=part check "a file that was cut short is good up to there" verdict "exec:$counter" 0 'a part of a batch'
+echo text >text
+file=text check "what is no record is refused" verdict "exec:$counter" 2 'text: this file is no record of operations'
+file=none check "so is what is not there" verdict "exec:$counter" 2 'none: No such file'
+file=/dev/null check "and a device" verdict "exec:$counter" 2 'this file is no record'
+! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 --service "exec:$counter" --record text 2>out &&
+	grep -q 'text: this file is no record of operations' out && [ "$(cat text)" = text ]
+ok "pbftd does not write to another file" $?
+! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 --record new 2>out && grep -q 'record keeps what a service of your own' out
+ok "nor record the key-value store" $?
+set -- pbft-check-*
+[ ! -e "$1" ]
+ok "nothing is left behind" $?
+done_testing

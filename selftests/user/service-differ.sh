@@ -1,0 +1,57 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# One replica of a counter goes wrong at one operation among others, in what it stores or only in what it
+# answers. Its log names this operation, and the key.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+counter=$USER_TEST/Documentation/examples/counter.py
+
+count()	# HOW OFTEN
+{
+	n=0
+	while [ $n -lt "$1" ]; do
+		n=$((n + 1))
+		kv 100 call visits >out 2>err || bail "no answer: $(cat err)"
+	done
+}
+
+# told WORDS: the log of replica 3 has them, before long. It may be a checkpoint behind
+told()
+{
+	count 4
+	grep -q "$1" log.3
+}
+
+stop_all()
+{
+	for p in $pids; do gone "$p" || kill "$p"; done
+	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	pids=''
+	rm -rf db.* journal.* status.*
+}
+
+sed 's/+ 1)/+ 1 + (name == b"odd"))/' "$counter" >value.py
+sed 's/^        tell(b"=.*/        tell(b"=\\0" + count + (b"!" if name == b"odd" else b""))/' "$counter" >answer.py
+chmod +x value.py answer.py
+new_cluster
+for wrong in value answer; do
+	for i in 0 1 2; do start $i --genesis --service "exec:$counter" --service-time 2min --journal journal.$i --journal-size 16M; done
+	start 3 --genesis --service exec:./$wrong.py --service-time 2min --journal journal.3 --journal-size 16M
+	count 9
+	all_have 9
+	for client in 101 102; do
+		kv $client call odd >out 2>err || bail "no answer: $(cat err)"
+	done
+	all_have 11
+	check "the first operation with another $wrong is named" within 120 told \
+		'operation 1 of batch [0-9]*, client 101, "odd" came to something else here than on the other replicas'
+	if [ $wrong = value ]; then
+		check "and the key" within 20 grep -q 'key "odd" is "[34]" here and "[12]" there; keys that differ: 1$' log.3
+	fi
+	! grep -q 'came to something else' log.0 log.1 log.2
+	ok "the others have nothing to say" $?
+	stop_all
+done
+done_testing

@@ -1,0 +1,130 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# What the process of a service can do, and what it cannot. Its operations are Python.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+
+# The part of counter.py that speaks, and another one that executes.
+mkdir mine elsewhere
+sed -n '/^import\|^from/,/^tell(b"h"/p' "$USER_TEST/Documentation/examples/counter.py" >mine/frames.py
+sed -n '/^while/,/^        at += 8/p' "$USER_TEST/Documentation/examples/counter.py" >loop
+{
+	printf '#!/usr/bin/env python3\nimport ctypes, fcntl, os, signal, socket, subprocess, sys, termios\n'
+	echo 'from frames import *'
+	cat loop
+	cat <<-'END'
+	        try:
+	            done = b"\0" + str(eval(name)).encode()
+	        except Exception as error:
+	            done = b"\1" + type(error).__name__.encode()
+	        tell(b"=" + done)
+	END
+} >mine/service.py
+chmod +x mine/service.py
+echo secret >elsewhere/file
+echo own >mine/file
+
+# does EXPRESSION RESULT: the service gets there
+does()
+{
+	[ "$(kv 100 call "$1" 2>err)" = "$2" ] && return
+	tail -qn 3 err log.? | sed 's/^/# /'
+	return 1
+}
+# cannot EXPRESSION [ERROR]
+cannot() { ! kv 100 call "$1" >out 2>err && grep -q "refused: ${2:-PermissionError}" err; }
+
+stop_all()
+{
+	for p in $pids; do gone "$p" || kill "$p"; done
+	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	pids=''
+	rm -rf db.* status.*
+}
+
+new_cluster
+for i in 0 1 2 3; do
+	start $i --genesis --service exec:mine/service.py --service-time 2min --service-memory 300M
+done
+does '1+1' 2 || bail "no answer: $(tail -n 1 log.0)"
+check "it computes" does 'len("abc")' 3
+check "it reads what is in its folder" does 'open("mine/file").read().strip()' own
+check "it has three descriptors, and one to look" does 'sorted(os.listdir("/proc/self/fd"))' "['0', '1', '2', '3']"
+check "its environment is fixed" does 'sorted(os.environ)' \
+	"['LANG', 'PATH', 'PYTHONDONTWRITEBYTECODE', 'PYTHONHASHSEED', 'TZ']"
+check "it writes to its log" does 'print("a word", file=sys.stderr)' None
+within 10 grep -q 'a word' log.0
+ok "which is that of pbftd" $?
+check "also as a shell does" does 'subprocess.call("echo another word >>/dev/stderr", shell=True)' 0
+within 10 grep -q 'another word' log.0
+ok "with the same end" $?
+check "it ends itself, if it likes" does 'os.kill(os.getpid(), 0)' None
+grep -E 'there is no Landlock|there are no seccomp' log.0 >missing
+if grep -q Landlock missing; then
+	skip "files" "there is no Landlock"
+else
+	check "it does not read what is elsewhere" cannot 'open("elsewhere/file")'
+	check "nor the keys of the replica" cannot 'open("keys/replica-0.key")'
+	check "nor a list of them" cannot 'os.listdir("keys")'
+	check "it writes no file" cannot 'open("mine/file", "a")'
+	check "nor makes one" cannot 'open("/tmp/pbft-service-sandbox", "w")'
+	check "nor removes one" cannot 'os.remove("mine/file")'
+	check "it discards what it likes" does 'open("/dev/null", "w").write("a")' 1
+fi
+if grep -q seccomp missing; then
+	skip "system calls" "there is no seccomp"
+else
+	check "it opens no socket" cannot 'socket.socket()'
+	check "it has pairs of them, as event loops do" does 'len(socket.socketpair())' 2
+	check "it sends no signal to pbftd" cannot 'os.kill(os.getppid(), 0)'
+	check "nor sets its limits" cannot '__import__("resource").prlimit(os.getppid(), 7)'
+	check "nor looks into it" does 'ctypes.CDLL(None).ptrace(16, os.getppid(), 0, 0)' -1
+fi
+check "it gets no more memory than it may have" cannot 'len(bytes(300 << 20))' MemoryError
+check "and less of it" does 'len(bytes(100 << 20))' 104857600
+check "it has no more privileges than that to read" does \
+	'int(open("/proc/self/status").read().split("CapEff:")[1].split()[0], 16) & ~4' 0
+stop_all
+
+for i in 0 1 2 3; do
+	start $i --genesis --service 'exec:python3 mine/service.py' --service-time 2min --service-read "/none:$dir/elsewhere"
+done
+check "a program of an interpreter runs, too, and reads what it is allowed to" \
+	does 'open("elsewhere/file").read().strip()' secret
+service=$(pgrep -P "$pid")
+kill -9 "$pid"
+[ -n "$service" ] && within 20 gone "$service"
+ok "it ends with pbftd" $?
+stop_all
+# A service manager may end whoever makes a system call that it does not know, such as Landlock's.
+cat >manager.py <<-'END'
+	import ctypes, os, struct, sys
+	code = [(0x20, 0, 0, 0), (0x35, 0, 2, 444), (0x25, 1, 0, 446), (6, 0, 0, 0x80000000), (6, 0, 0, 0x7fff0000)]
+	filter = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *line) for line in code))
+	program = struct.pack("HP", len(code), ctypes.addressof(filter))
+	libc = ctypes.CDLL(None)
+	if libc.prctl(38, 1, 0, 0, 0) or libc.prctl(22, 2, program):
+	    sys.exit("no seccomp")
+	os.execv(sys.argv[1], sys.argv[1:])
+END
+if ! python3 manager.py /bin/true; then
+	skip "a service manager" "there is no seccomp"
+else
+	program=$bin/pbftd
+	for i in 0 1 2 3; do
+		python3 manager.py "$program" --userspace -c cluster.conf -k keys/replica-$i.key --db db.$i \
+			--service exec:mine/service.py --service-time 2min --genesis >log.$i 2>&1 &
+		pids="$pids $!"
+	done
+	check "a service runs where a service manager forbids Landlock" does '1+1' 2
+	check "and the log says so" grep -q 'there is no Landlock (Operation not permitted)' log.0
+	stop_all
+fi
+for size in 12 x 100K; do
+	! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db none --service exec:true \
+		--service-memory $size 2>out && grep -q 'service-memory is a size such as 1G' out
+	ok "--service-memory $size is refused" $?
+done
+done_testing

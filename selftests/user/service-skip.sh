@@ -1,0 +1,102 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# An operation that ends the service on every replica: the log names an option, and with that the
+# cluster goes on, without another program.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+
+run()	# [OPTION...]
+{
+	pids=''
+	for i in 0 1 2 3; do
+		start $i --service exec:./bomb.py --service-time 2min --journal "journal.$i" --journal-size 16M "$@"
+	done
+}
+# gone_from N: so many replicas have ended. One that is late finds no others, and waits for them
+gone_from()
+{
+	n=0
+	for p in $pids; do
+		if gone "$p"; then n=$((n + 1)); fi
+	done
+	[ "$n" -ge "$1" ]
+}
+all_gone() { gone_from 4; }
+end_all()
+{
+	for p in $pids; do gone "$p" || kill "$p"; done
+	within 20 all_gone || bail "a replica does not end"
+}
+call() { kv 100 call "$1" 2>err; }
+option() { sed -n 's/.*; if all replicas end so, start each with \(--skip [0-9]*\.[0-9]*\)$/\1/p' "log.$1"; }
+
+# alike: all have one state at a checkpoint, to which operations lead
+alike()
+{
+	call other >out
+	for i in 1 2 3; do
+		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
+			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
+	done
+	[ "$(field 0 checkpoint)" -gt "$1" ]
+}
+
+# A counter that cannot stand two names, and answers when a batch is done: no answer is there yet when
+# it ends.
+sed 's/^        at += 8.*/&\n        assert name not in (b"bomb", b"mine")/' "$USER_TEST/Documentation/examples/counter.py" >bomb.py
+chmod +x bomb.py
+
+new_cluster
+for mode in '' --tentative; do
+	# shellcheck disable=SC2086 # no mode is one as well
+	run --genesis $mode
+	[ "$(call visits)" = 1 ] || bail "no answer: $(tail -n 1 err log.0)"
+	all_have 1
+	seconds=300 kv 101 call bomb >bomb.out 2>&1 &
+	waits=$!
+	seconds=300 kv 102 call visits >visits.out 2>&1 &
+	also=$!
+	check "an operation ends the service on all replicas that come to it ${mode:-}" within 120 gone_from 2
+	within 5 all_gone || end_all
+	for i in 0 1 2 3; do option $i; done >options
+	skip=$(sort -u options)
+	[ "$(wc -l <options)" -ge 2 ] && [ "$(sort -u options | wc -l)" = 1 ]
+	ok "their logs name one option that helps: $skip" $?
+	# shellcheck disable=SC2086 # two words each
+	run $skip $mode
+	check "with it the operation is refused" within 120 gone $waits
+	check "which its client is told" grep -q 'refused: the operation was skipped' bomb.out
+	check "and the others go on" within 120 gone $also
+	[ "$(cat visits.out)" = 2 ] && [ "$(call visits)" = 3 ]
+	ok "nothing else is lost" $?
+
+	for p in $pids; do kill -9 "$p"; done
+	within 20 all_gone || bail "a replica does not end"
+	# shellcheck disable=SC2086
+	run $mode
+	[ "$(call visits)" = 4 ]
+	ok "the databases remember it: another start needs no option" $?
+	check "and all have one state" within 120 alike 8
+	end_all
+	# shellcheck disable=SC2086
+	run --skip 1.1 $mode
+	[ "$(call visits)" = 5 ] && grep -q 'batch 1 has been executed here' log.0
+	ok "who is told to skip what it has executed says so" $?
+	end_all
+	rm -rf db.* journal.* status.*
+done
+
+# refused OPTION...: pbftd does not start
+refused() { ! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db none "$@" 2>out; }
+taken=''
+for wrong in 4711 4711. .3 0.1 1.0 a.b 1.2.3 1.9999999 -1.1; do
+	refused --service exec:./bomb.py --skip=$wrong && grep -q 'skip names an operation by its batch' out ||
+		taken="$taken $wrong"
+done
+[ -z "$taken" ]
+ok "what names no operation is refused$taken" $?
+refused --skip 1.1 && grep -q 'skip is for a service of your own' out
+ok "the key-value store skips nothing" $?
+done_testing

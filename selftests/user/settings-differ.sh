@@ -1,0 +1,50 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# One replica's cluster file has a setting otherwise, though all must have the same: both sides
+# name the setting and the values, or say what keeps them from hearing each other.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+says() { grep -q -e "$2" "log.$1"; }
+
+# with SETTING VALUE: other.conf has that in its first section
+with()
+{
+	awk -F " *= *" -v key="$1" -v value="$2" '
+		/^\[/ { section++ }
+		section == 1 && $1 == key { next }
+		{ print }
+		/^\[Cluster\]/ { print key " = " value }' cluster.conf >other.conf
+}
+
+# odd_one NAME OURS THEIRS: replica 3 starts with other.conf; what the log of 0 says, and its own
+odd_one()
+{
+	rm -rf db.3
+	conf=other.conf
+	start 3 --genesis
+	conf=''
+	check "$1: the others say so" within 30 says 0 "$2"
+	check "$1: and so does the replica itself" within 30 says 3 "$3"
+	kill "$pid"
+	within 10 gone "$pid" || bail "replica 3 does not end"
+}
+
+new_cluster
+for i in 0 1 2; do start $i --genesis; done
+kv 100 put first 1 || bail "three replicas do not answer"
+with CheckpointInterval 4
+odd_one "another interval" 'replica 3 has CheckpointInterval = 4, this one 8' \
+	'has CheckpointInterval = 8, this one 4'
+with Window 32
+odd_one "another window" 'replica 3 has Window = 32, this one 16' 'has Window = 16, this one 32'
+with ReadOnly yes
+odd_one "reads without an order" 'replica 3 has ReadOnly = 1, this one 0' 'ReadOnly = 0'
+with Epoch 7
+odd_one "another epoch" 'replica 3 is not heard: it has Epoch = 7, this one 1' 'Epoch = 1, this one 7'
+with Mac 'hmac(sha256)'
+odd_one "another MAC" 'replica 3 is not heard: .* its Mac is another one' 'its Mac is another one'
+with Id 77
+odd_one "another cluster" 'replica 3 is not heard: the Id' 'not heard: the Id'
+check "the others work all the while" kv 100 put second 2
+done_testing

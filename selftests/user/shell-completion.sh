@@ -1,0 +1,82 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Completion in bash and zsh, as `make install-system` puts it in place.
+# shellcheck disable=SC2317,SC2119 # called by name
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+new_cluster
+make -s -C "$USER_TEST" install-system DESTDIR="$dir" PREFIX=/usr || bail "make install-system fails"
+
+# The tools, and a module that has two instances.
+mkdir tools
+for tool in pbftd pbft-kv pbft-bench; do ln -s "$bin/$tool" tools; done
+cat >tools/pbftctl <<END
+#!/bin/sh
+[ "\$*" = 'show --json' ] || exec "$bin/pbftctl" "\$@"
+printf '[\n  {\n    "name": "red",\n    "state": "up"\n  },\n  {\n    "name": "blue",\n    "state": "down"\n  }\n]\n'
+END
+chmod +x tools/pbftctl
+PATH=$dir/tools:$PATH
+PBFT_CLUSTER=none.conf
+export PATH PBFT_CLUSTER
+
+in_bash()
+{
+	# shellcheck disable=SC2016 # the inner shell expands these
+	bash -c '. usr/share/bash-completion/completions/"$1" && COMP_WORDS=("$@") &&
+		COMP_CWORD=$(($# - 1)) && { _pbft; echo "${COMPREPLY[*]}"; }' bash "$@"
+}
+
+# compadd is zsh's own, and works only while somebody types.
+in_zsh()
+{
+	# shellcheck disable=SC2016 # the inner shell expands these
+	zsh -f -c 'compadd() { echo ${next[*]} } && _files() { echo } && words=("$@") && CURRENT=$# &&
+		source usr/share/zsh/site-functions/_pbft' zsh "$@"
+}
+
+# gives WANTED WORD...: that is what may stand in place of the last word
+gives()
+{
+	wanted=$1
+	shift
+	got=$(in_"$shell" "$@") && [ "$got" = "$wanted" ] && return 0
+	echo "# $*: $got"
+	return 1
+}
+
+commands=$(pbftctl help | sed -n 's/^  \([a-z-]*\) .*/\1/p' | tr '\n' ' ')
+[ "${commands#genkey*journal}" != "$commands" ] || bail "pbftctl help has no commands"
+for shell in bash zsh; do
+	if ! command -v $shell >/dev/null; then
+		skip "completion in $shell" "there is no $shell"
+		continue
+	fi
+	check "$shell: commands of pbftctl" gives "${commands% }" pbftctl ''
+	check "$shell: instances" gives 'blue red' pbftctl down ''
+	check "$shell: also those of pbftd" gives 'blue red' pbftd -i ''
+	check "$shell: also behind an option with a value" gives 'blue red' pbftctl wait --timeout 5 ''
+	check "$shell: options of a command" gives '--genesis --journal --journal-mode --journal-size' \
+		pbftctl up red ''
+	check "$shell: words that an option takes" gives 'daemon null' pbftctl setconf red x --service ''
+	check "$shell: replicas of the cluster file" gives '0 1 2 3 auto' \
+		pbftctl setconf red cluster.conf --self ''
+	check "$shell: also for pbftd" gives '0 1 2 3' pbftd -u -c cluster.conf --self ''
+	check "$shell: clients of the cluster file" gives '100 101 102 103' pbft-kv -c cluster.conf -i ''
+	check "$shell: also for pbft-bench" gives '100 101 102 103' pbft-bench -c cluster.conf --clients ''
+	check "$shell: of no cluster file none" gives '' pbft-kv -i ''
+	PBFT_CLUSTER=cluster.conf
+	check "$shell: of the one that the environment names" gives '100 101 102 103' pbft-kv -i ''
+	PBFT_CLUSTER=none.conf
+	check "$shell: commands of pbft-kv" gives \
+		'put get del cas list dump load verify load-dpkg verify-dpkg call' pbft-kv -q ''
+	check "$shell: a file" gives '' pbftctl check ''
+done
+shell=bash
+if command -v bash >/dev/null; then
+	check "bash: what has begun" gives '--key --key-space --keys' pbft-bench --ke
+	check "bash: an option and its value in one word" gives '100 101 102 103' \
+		pbft-kv --cluster = cluster.conf --id = 10
+fi
+done_testing

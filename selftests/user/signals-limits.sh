@@ -1,0 +1,86 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# What comes to pbftd from outside: signals, limits, the environment of another process.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+says() { grep -q -e "$1" log.0; }
+begin()
+{
+	rm -rf db.0 log.0
+	start 0 --genesis --pidfile pidfile
+	within 20 says ready || bail "replica 0 is not ready: $(cat log.0)"
+}
+
+# It has stopped in good order, and said so.
+good_end()
+{
+	within 10 gone "$pid" || return 1
+	wait "$pid" && [ ! -e pidfile ] && tail -n 1 log.0 | grep -q stopped
+}
+
+new_cluster
+for signal in HUP QUIT XCPU PWR INT TERM; do
+	begin
+	kill -$signal "$pid"
+	check "SIG$signal: it stops, and says so" good_end
+done
+
+begin
+for signal in USR1 USR2 ALRM VTALRM PROF IO PIPE RTMIN; do kill -$signal "$pid"; done
+rm -f status.0
+check "signals that mean nothing: it runs on" within 20 [ -s status.0 ]
+kill "$pid"
+check "until it is stopped" good_end
+
+trap '' HUP
+begin
+trap 'exit 1' HUP
+kill -HUP "$pid"
+kill "$pid"
+good_end
+check "where SIGHUP is ignored, as by nohup, it has no effect" sh -c '! grep -q Hangup log.0'
+
+export JOURNAL_STREAM=8:123456
+begin
+check "a journal of another process: lines are for people" says '^pbftd: '
+kill "$pid"
+good_end
+: >log.0
+# Lines go on into the file that the variable names.
+stream=$(stat -c %d:%i log.0)
+JOURNAL_STREAM=$stream "$bin/pbftd" --userspace -c cluster.conf \
+	-k keys/replica-0.key --db db.0 >>log.0 2>&1 &
+pid=$!
+pids="$pids $pid"
+check "its own journal: lines begin with priorities" within 20 says '^<6>replica 0'
+kill "$pid"
+within 10 gone "$pid"
+unset JOURNAL_STREAM
+
+for i in 1 2 3; do start $i --genesis; done
+# 2 MB, in blocks of 512 bytes or of a kilobyte
+(ulimit -f 2048 && exec "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db small \
+	--genesis >log.0 2>&1) &
+pid=$!
+pids="$pids $pid"
+n=0
+while [ $n -lt 400 ]; do
+	printf 'key%s\t%010000d\n' $n $n
+	n=$((n + 1))
+done >table
+kv 100 -q load table 2>/dev/null || bail "the others do not answer"
+check "a limit on the size of files ends it" within 20 gone "$pid"
+check "and it says so" says 'File too large'
+
+rm -f status.0
+"$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db closed --status status.0 \
+	--genesis <&- >&- 2>&- &
+pid=$!
+pids="$pids $pid"
+within 20 [ -s status.0 ] || bail "replica 0 does not start without standard files"
+kill "$pid"
+within 10 gone "$pid"
+check "standard files are closed: no line goes to the database" sh -c '! grep -qa stopped closed/*'
+check "which is whole" "$bin/pbftd" --dump-head --check --db closed
+done_testing

@@ -1,0 +1,70 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Clients say which replicas do not answer, and end in their time. Clients without standard files.
+# shellcheck disable=SC2317,SC2119 # called by name
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+# says STATUS WORDS COMMAND...: ends with this status, and these words on stderr
+says()
+{
+	want=$1 words=$2
+	shift 2
+	"$@" >out 2>err
+	got=$?
+	[ $got = "$want" ] && grep -q "$words" err && return 0
+	echo "# status $got, wanted $want: $(head -n 1 err)"
+	return 1
+}
+
+bench()
+{
+	"$bin/pbft-bench" -c cluster.conf --keys keys --clients 101 --warmup 0 -n 1 "$@"
+}
+
+new_cluster
+start_all
+
+# No socket may take the place of a file that is closed.
+without_files()
+{
+	"$@" <&- >&- 2>&-
+}
+without_files kv 100 put colour red && [ "$(kv 100 get colour)" = red ]
+ok "pbft-kv stores a value without standard files" $?
+without_input()
+{
+	"$@" <&-
+}
+says 2 'Bad file' without_input kv 100 load -
+ok "it reads no records from its own socket" $?
+without_files bench --json json
+got=$?
+[ $got = 4 ] && grep -q '"errors": *0' json
+ok "pbft-bench: its table is lost, the figures are in their file" $?
+without_files "$bin/pbftctl" genkey new.key && "$bin/pbftctl" pubkey new.key >out
+ok "pbftctl makes a key" $?
+
+# a reply needs no more than three of them
+within 60 at_least 3 last_exec 2 || bail "replica 3 does not follow"
+# shellcheck disable=SC2086 # several ids
+set -- $pids
+kill "$3" "$4"
+for pid in "$3" "$4"; do within 10 gone "$pid" || bail "a replica does not end"; done
+closed_output()
+{
+	"$@" >&-
+}
+says 1 'cannot be written: Bad file' closed_output "$bin/pbftd" --dump-records --db db.3
+ok "pbftd says that records are lost" $?
+
+silent='no answer in time: nothing is heard of replicas 2 and 3; 3 of 4 are needed'
+# A busy machine may not hear the others in a second; then it is asked again.
+within 60 says 3 "$silent" kv 100 -t 1 put colour blue
+ok "two replicas are silent: pbft-kv names them" $?
+printf 'a\t1\n' >table
+within 60 says 3 "operation 1 of 1: $silent" kv 100 -t 1 -q load table
+ok "also when it loads many records" $?
+within 60 says 3 "client 101: $silent" bench -t 1
+ok "so does pbft-bench" $?
+done_testing

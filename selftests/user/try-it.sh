@@ -1,0 +1,32 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# `make try`, with its commands from a pipe: what was stored outlives the primary.
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+PBFT_BIN=$bin TMPDIR=$dir
+export PBFT_BIN TMPDIR
+
+try()
+{
+	printf '%s\n' "$@" | "$USER_TEST/scripts/try" >out 2>err
+}
+
+# shellcheck disable=SC2317 # called by check()
+shows()
+{
+	grep -qx -e "$1" out
+}
+
+check "commands from a pipe" try 'put greeting "hello  world"' 'kill 0' 'get greeting' \
+	'put other 2' 'start 0' status 'get other'
+check "the primary is killed: the value is there, as it was quoted" shows 'hello  world'
+check "and another one can be stored" shows 2
+check "the killed replica runs again" shows 'replica 0: process .*'
+check "another one is the primary" shows 'replica [123]: .*(primary)'
+try 'get nothing'
+check "the exit status is that of the last command" [ $? -eq 1 ]
+try 'kill 9' 'put "half'
+check "what makes no sense is refused" [ $? -eq 2 ]
+check "nothing is left" [ -z "$(find "$dir" -name 'pbft-try*')" ]
+done_testing

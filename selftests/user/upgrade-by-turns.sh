@@ -1,0 +1,82 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Replicas of the first release and of today are one cluster, whoever is primary, and each becomes
+# one of today with what it has stored. The old ones are built from git's history.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+release=6bf6368
+new=$bin old=$dir/old/build/bin
+
+if ! git -c safe.directory='*' -C "$USER_TEST" cat-file -e $release: 2>/dev/null; then
+	skip "replicas of $release and of today" "this tree has no history"
+	done_testing
+fi
+git -c safe.directory='*' -C "$USER_TEST" archive --prefix=old/ $release | tar -x || bail "no $release"
+make -s -C old build/bin/pbftd >make.log 2>&1 || bail "$release cannot be built: $(tail -n 1 make.log)"
+
+# run I PROGRAMS [OPTION...]: replica I, whose process is then $pid_I
+run()
+{
+	programs=$2 who=$1
+	shift 2
+	bin=$programs
+	start "$who" --journal "j$who" --journal-mode sync "$@"
+	bin=$new
+	eval "pid_$who=$pid"
+}
+
+# end SIGNAL I
+end()
+{
+	ending=''
+	eval "ending=\$pid_$2"
+	kill "-$1" "$ending"
+	within 10 gone "$ending" || bail "replica $2 does not end"
+}
+
+# put NAME: 50 records, and the latest one is read
+put()
+{
+	i=0
+	while [ "$i" -lt 50 ]; do
+		printf '%s/%s\tvalue %s\n' "$1" "$i" "$i"
+		i=$((i + 1))
+	done >records
+	cat records >>expected
+	kv 100 -q load records >load.log && [ "$(kv 101 get "$1/49")" = 'value 49' ]
+}
+
+# All four have executed what replica $1 has, at least.
+together()
+{
+	last=$(field "$1" last_exec)
+	for i in 0 1 2 3; do within 60 at_least "$i" last_exec "$last" || return 1; done
+}
+
+same_records() { kv 102 dump | sort >now && sort expected | cmp - now; }
+
+new_cluster
+run 0 "$old" --genesis
+run 1 "$new" --genesis
+run 2 "$old" --genesis
+run 3 "$new" --genesis
+check "two old replicas and two of today, an old primary" put old-primary
+check "all four follow" together 3
+end KILL 0
+check "the primary is killed: one of today leads, with one old backup" put new-primary
+run 0 "$old"
+check "the killed one follows again, still an old one" together 1
+end KILL 1
+check "the next primary is an old one, and needs each of the others" put old-again
+run 1 "$new"
+check "and all four follow" together 2
+for r in 0 2; do
+	end TERM $r
+	check "replica $r is stopped for its upgrade" put without-$r
+	run $r "$new"
+	check "replica $r goes on as one of today" together 3
+done
+check "four replicas of today" put upgraded
+check "nothing is lost" same_records
+done_testing

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The cluster file, pbft-cluster(5), as a client needs it. See pbft_cluster(3). */
+#ifndef PBFT_PUBLIC_CLUSTER_H
+#define PBFT_PUBLIC_CLUSTER_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define PBFT_CLUSTER_CLIENTS_MAX	4096	/* in one file */
+
+struct pbft_cluster;
+
+/**
+ * pbft_cluster_open() - read a cluster file
+ * @cluster: set when 0 is returned; pbft_cluster_close() frees it
+ * @path: of the file
+ * @err: gets a sentence that names file and line when something is wrong; NULL: nothing
+ * @errlen: bytes of @err
+ *
+ * Nothing changes in it afterwards, so any number of threads may use it.
+ *
+ * Return 0 or -errno.
+ */
+int pbft_cluster_open(struct pbft_cluster **cluster, const char *path, char *err, size_t errlen);
+/* The same from memory: @text ends with NUL, and @name stands for the file in @err. */
+int pbft_cluster_open_text(struct pbft_cluster **cluster, const char *name, const char *text,
+			   char *err, size_t errlen);
+/* Not before its clients and transports are closed. NULL is allowed. */
+void pbft_cluster_close(struct pbft_cluster *cluster);
+
+/* How many replicas there are, and how many of them may be faulty at a time. */
+uint32_t pbft_cluster_replicas(const struct pbft_cluster *cluster);
+uint32_t pbft_cluster_faults(const struct pbft_cluster *cluster);
+
+/* Which client has this public key? Return 0, or -ENOENT: none has. */
+int pbft_cluster_client_id(const struct pbft_cluster *cluster, const uint8_t public_key[32],
+			   uint32_t *id);
+
+/*
+ * Does the file show @private_key, where a PublicKey belongs? Whoever holds a private key
+ * and the file asks. Return 0, or -EKEYREJECTED with a sentence in @err.
+ */
+int pbft_cluster_hides(const struct pbft_cluster *cluster, const uint8_t private_key[32],
+		       char *err, size_t errlen);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PBFT_PUBLIC_CLUSTER_H */

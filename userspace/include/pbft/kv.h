@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The key-value service: operations for pbft_client_submit() and its like, and their
+ * results. See pbft_kv(3).
+ *
+ * A string is le32 length and bytes, in operations and results alike.
+ * Operation: u8 opcode, then fields.
+ *	PUT	key value
+ *	GET	key
+ *	DELETE	key
+ *	CAS	key, u8 have_old, [old,] value	(no old: only if absent)
+ *	LIST	prefix, from, le32 limit	(keys > from, in order)
+ *	ECHO	le32 reply_len, payload		(no state; for benchmarks)
+ * Result: u8 code, then
+ *	GET done: value.  CAS refused: u8 have, [current value].
+ *	LIST done: u8 more, then key value key value ...
+ *	ECHO done: reply_len zero bytes.
+ * key, old, value, prefix, from and payload are strings. A malformed operation has the
+ * result INVALID and changes nothing. So has a PUT or CAS for whose value there is no
+ * room; its result has a second byte, FULL.
+ */
+#ifndef PBFT_PUBLIC_KV_H
+#define PBFT_PUBLIC_KV_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define PBFT_KV_KEY_MAX		256	/* bytes; at least 1 */
+#define PBFT_KV_VALUE_MAX	(59 * 1024)
+#define PBFT_KV_ECHO_MAX	(60 * 1024 - 16)	/* payload, and reply_len */
+
+enum pbft_kv_op {
+	PBFT_KV_PUT = 1,
+	PBFT_KV_GET,
+	PBFT_KV_DELETE,
+	PBFT_KV_CAS,
+	PBFT_KV_LIST,
+	PBFT_KV_ECHO,
+};
+
+enum pbft_kv_code {
+	PBFT_KV_OK = 0,
+	PBFT_KV_NOT_FOUND = 1,
+	PBFT_KV_CONFLICT = 2,	/* CAS: the current value differs */
+	PBFT_KV_INVALID = 3,	/* refused: malformed, or a byte follows that says why */
+};
+
+enum pbft_kv_why {
+	PBFT_KV_FULL = 1,	/* there is no room for the value */
+	PBFT_KV_TYPE = 2,	/* the key holds a hash or list of Redis clients */
+	PBFT_KV_LONG = 3,	/* the key is longer than this service takes */
+};
+
+/*
+ * Encoders: return bytes written into @out (cap @cap), or -EINVAL for a field
+ * out of range (empty or long key, long value), -EMSGSIZE for lack of room.
+ * PBFT_OP_MAX bytes are room enough. A CAS whose old and new value together
+ * exceed that is -EMSGSIZE too.
+ */
+int pbft_kv_put(void *out, size_t cap, const void *key, uint32_t klen,
+		const void *value, uint32_t vlen);
+int pbft_kv_get(void *out, size_t cap, const void *key, uint32_t klen);
+int pbft_kv_delete(void *out, size_t cap, const void *key, uint32_t klen);
+int pbft_kv_cas(void *out, size_t cap, const void *key, uint32_t klen,
+		const void *old, uint32_t olen, bool have_old,
+		const void *value, uint32_t vlen);
+int pbft_kv_list(void *out, size_t cap, const void *prefix, uint32_t plen,
+		 const void *from, uint32_t flen, uint32_t limit);
+int pbft_kv_echo(void *out, size_t cap, uint32_t payload_len, uint32_t reply_len);
+
+/* Why an operation was refused, of a result whose code is PBFT_KV_INVALID. */
+const char *pbft_kv_refusal(const void *result, uint32_t len);
+
+/* To read a result field by field; pointers into the result's bytes. */
+struct pbft_kv_reader {
+	const uint8_t *p, *end;
+};
+
+static inline void pbft_kv_read_init(struct pbft_kv_reader *r, const void *data, uint32_t len)
+{
+	r->p = (const uint8_t *)data;
+	r->end = len ? r->p + len : r->p;	/* nothing may be at NULL */
+}
+
+/* 0 or -EBADMSG when the result ends before the field does */
+int pbft_kv_read_u8(struct pbft_kv_reader *r, uint8_t *v);
+int pbft_kv_read_u32(struct pbft_kv_reader *r, uint32_t *v);
+int pbft_kv_read_string(struct pbft_kv_reader *r, const uint8_t **s, uint32_t *len);
+
+static inline bool pbft_kv_read_end(const struct pbft_kv_reader *r)
+{
+	return r->p == r->end;
+}
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PBFT_PUBLIC_KV_H */

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "libpbft/output.h"
+
+/* stdio keeps the fact, but not the reason. */
+static int lost;
+
+void pbft_output_begin(void)
+{
+	int fd, none;
+
+	for (fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+		if (fcntl(fd, F_GETFD) >= 0)
+			continue;
+		/* who uses it is told, as if it were closed */
+		none = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+		if (none < 0 || none == fd)
+			continue;
+		dup2(none, fd);
+		close(none);
+	}
+}
+
+bool pbft_output_good(void)
+{
+	if (!lost && ferror(stdout))
+		lost = errno ?: EIO;
+	return !lost;
+}
+
+int pbft_output_end(void)
+{
+	if (pbft_output_good() && fflush(stdout))
+		lost = errno;
+	return lost;
+}

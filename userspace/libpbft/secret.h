@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+#ifndef PBFT_SECRET_H
+#define PBFT_SECRET_H
+
+/*
+ * For programs that read a private key, as the first thing they do: this process and its
+ * children leave no core file, and only root may look into their memory.
+ */
+void pbft_keep_secrets(void);
+
+#endif /* PBFT_SECRET_H */

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Bytes that are put together, in memory that grows. */
+#ifndef PBFTD_BYTES_H
+#define PBFTD_BYTES_H
+
+#include "core/types.h"
+
+struct pbft_bytes {
+	u8 *buf;		/* for free() */
+	u64 len, cap;
+};
+
+/* All return 0 or -ENOMEM. */
+int pbft_bytes_add(struct pbft_bytes *b, const void *data, u64 len);
+int pbft_bytes_le32(struct pbft_bytes *b, u32 v);
+int pbft_bytes_le64(struct pbft_bytes *b, u64 v);
+
+#define PBFT_SHOWN	112
+
+/*
+ * Put the first 40 bytes from @from on into @text, in quotes, as people read them: "abc"... Of
+ * others than letters and signs the number is shown. Return @text.
+ */
+const char *pbft_show_bytes(char text[PBFT_SHOWN], const void *data, size_t len, size_t from);
+
+#endif /* PBFTD_BYTES_H */

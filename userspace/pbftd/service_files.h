@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+#ifndef PBFTD_SERVICE_FILES_H
+#define PBFTD_SERVICE_FILES_H
+
+#include <stdbool.h>
+
+/*
+ * This process may no longer write a file, and read only what pbft_sandbox() says. @signals:
+ * it cannot send any to others, either. Return 0, or -errno: there is no Landlock.
+ */
+int pbft_limit_files(char *const *argv, const char *readable, bool *signals);
+
+#endif /* PBFTD_SERVICE_FILES_H */

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+#ifndef PBFTD_SERVICE_SYSCALLS_H
+#define PBFTD_SERVICE_SYSCALLS_H
+
+#include <stdbool.h>
+
+/*
+ * This process can no longer open a socket, look into other processes or change them; nor send
+ * them a signal, if @signals. Return 0, or -errno: there are no seccomp filters.
+ */
+int pbft_limit_syscalls(bool signals);
+
+#endif /* PBFTD_SERVICE_SYSCALLS_H */

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What LMDB leaves to others: full disks, limits, and names that a power cut may take back. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "store.h"
+
+#define PROBE		(1 << 20)	/* bytes, more than most transactions write */
+#define LOCK_SIZE	8192		/* of a new lock file, more than LMDB makes it */
+
+int pbft_store_reason(const struct pbft_store *st, int rc)
+{
+	struct rlimit most;
+	struct stat sb;
+	int fd;
+
+	if (rc != EIO || !st->env || mdb_env_get_fd(st->env, &fd) || fstat(fd, &sb))
+		return rc;
+	if (!getrlimit(RLIMIT_FSIZE, &most) && most.rlim_cur != RLIM_INFINITY &&
+	    (u64)sb.st_size + PROBE > most.rlim_cur)
+		rc = EFBIG;
+	else if (fallocate(fd, FALLOC_FL_KEEP_SIZE, sb.st_size, PROBE) &&
+		 (errno == ENOSPC || errno == EDQUOT))
+		rc = errno;
+	return rc;
+}
+
+static int refuse(struct pbft_store *st, int rc)
+{
+	snprintf(st->err, sizeof(st->err), "%s: %s", st->opts.dir, strerror(rc));
+	return -rc;
+}
+
+int pbft_store_lock_room(struct pbft_store *st)
+{
+	char path[4096];
+	struct stat sb;
+	int fd, rc = 0;
+
+	if (st->opts.read_only)
+		return 0;
+	if (snprintf(path, sizeof(path), "%s/lock.mdb", st->opts.dir) >= (int)sizeof(path))
+		return refuse(st, ENAMETOOLONG);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return refuse(st, errno);
+	/* its size says how many readers there may be: who reads now has gone by it */
+	if (fstat(fd, &sb) || fallocate(fd, 0, 0, sb.st_size ?: LOCK_SIZE))
+		rc = errno == EOPNOTSUPP ? 0 : errno;
+	close(fd);
+	return rc ? refuse(st, rc) : 0;
+}
+
+/* A new name is on the disk when its directory is. */
+static int sync_dir(struct pbft_store *st, const char *name)
+{
+	char path[4096];
+	int fd, rc;
+
+	if (snprintf(path, sizeof(path), "%s%s", st->opts.dir, name) >= (int)sizeof(path))
+		return refuse(st, ENAMETOOLONG);
+	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	/* a directory that may not be read cannot be synced, either: it is as good as can be */
+	if (fd < 0)
+		return errno == EACCES ? 0 : refuse(st, errno);
+	rc = fsync(fd) && errno != EINVAL && errno != EROFS ? errno : 0;
+	close(fd);
+	return rc ? refuse(st, rc) : 0;
+}
+
+int pbft_store_sync_dirs(struct pbft_store *st)
+{
+	return sync_dir(st, "") ?: sync_dir(st, "/..");
+}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Before pages of a damaged database are replaced: records whose key is another than it
+ * was. No page knows them, so none would take them away, and LMDB, which searches by
+ * order, may miss others for them. Cursors only go from one record to the next.
+ */
+#include <errno.h>
+#include "store.h"
+
+struct table {
+	MDB_dbi dbi;
+	u32 space;
+	u32 klen;		/* so much of a key names the entry; 0: all */
+};
+
+/* Does the index have the entry that @k belongs to? 1, 0 or -errno. */
+static int has_leaf(struct pbft_store *st, const struct table *t, const MDB_val *k)
+{
+	const u32 klen = t->klen ? t->klen : k->mv_size;
+	struct pbft_leaf_key lk;
+	MDB_val v;
+	int err;
+
+	if (!k->mv_size || k->mv_size < klen || klen > PBFT_LEAF_KEY_MAX - 2)
+		return 0;
+	pbft_leaf_key(&lk, pbft_tree_page_of(t->space, k->mv_data, klen), k->mv_data, klen);
+	err = pbft_store_get(st, st->txn, st->leaf, lk.b, lk.len, &v);
+	return err == -ENOENT ? 0 : err ? err : 1;
+}
+
+/* Is a leaf in the page that its key belongs to? If not, that page is to be looked at. */
+static bool leaf_at_home(struct pbft_store *st, const MDB_val *k)
+{
+	const u8 *b = k->mv_data;
+	const u32 page = k->mv_size < 2 ? PBFT_TREE_PAGES : b[0] << 8 | b[1];
+
+	if (page >= PBFT_TREE_PAGES)
+		return false;
+	if (k->mv_size > 2 && k->mv_size <= PBFT_LEAF_KEY_MAX &&
+	    pbft_tree_page_of(pbft_tree_page_space(page), b + 2, k->mv_size - 2) == page)
+		return true;
+	__set_bit(page, st->dirty);
+	return false;
+}
+
+/* Keys that stay must ascend: @last is the one before, and becomes @k. */
+static bool ascends(struct pbft_leaf_key *last, const MDB_val *k)
+{
+	if (last->len && pbft_key_cmp(last->b, last->len, k->mv_data, k->mv_size) >= 0)
+		return false;
+	last->len = k->mv_size;
+	memcpy(last->b, k->mv_data, k->mv_size);
+	return true;
+}
+
+/* @t NULL: the index itself. */
+static int sweep(struct pbft_store *st, MDB_dbi dbi, const struct table *t)
+{
+	struct pbft_leaf_key last = { .len = 0 };
+	MDB_cursor *cur;
+	MDB_val k, v;
+	int ret = 0, rc = mdb_cursor_open(st->txn, dbi, &cur);
+
+	if (rc)
+		return pbft_store_fail(st, "look for strays", rc);
+	while (!rc && ret >= 0 && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
+		ret = t ? has_leaf(st, t, &k) : leaf_at_home(st, &k);
+		if (!ret)
+			rc = mdb_cursor_del(cur, 0);
+		else if (ret > 0 && !ascends(&last, &k))
+			ret = pbft_store_damaged(st, "keys are in no order");
+	}
+	mdb_cursor_close(cur);
+	if (ret < 0)
+		return ret;
+	return rc == MDB_NOTFOUND ? 0 : pbft_store_fail(st, "look for strays", rc);
+}
+
+int pbft_store_sweep(struct pbft_store *st)
+{
+	const struct table tables[] = {
+		{ st->kv, PBFT_SPACE_KV, 0 },
+		{ st->session, PBFT_SPACE_SESSION, 0 },
+		{ st->reply, PBFT_SPACE_SESSION, 4 },
+	};
+	int err = sweep(st, st->leaf, NULL);
+	u32 i;
+
+	for (i = 0; !err && i < ARRAY_SIZE(tables); i++)
+		err = sweep(st, tables[i].dbi, &tables[i]);
+	return err;
+}
+
+bool pbft_store_balanced(struct pbft_store *st)
+{
+	MDB_stat leaves, keys, sessions;
+
+	return !mdb_stat(st->txn, st->leaf, &leaves) && !mdb_stat(st->txn, st->kv, &keys) &&
+	       !mdb_stat(st->txn, st->session, &sessions) &&
+	       leaves.ms_entries == keys.ms_entries + sessions.ms_entries;
+}

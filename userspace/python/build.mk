@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: GPL-2.0
+# The package pbft goes where the system's Python looks for packages below PREFIX. If it looks
+# nowhere there, PYTHONPATH has to name lib/python3/dist-packages.
+PYTHON ?= $(firstword $(wildcard /usr/bin/python3) python3)
+python-looks = $(shell $(PYTHON) -c 'import site; print(*[p for p in site.getsitepackages() \
+	if p.startswith("$(PREFIX)/lib")][:1])' 2>/dev/null)
+python-target = $(DESTDIR)$(or $(PYTHONDIR),$(python-looks),$(PREFIX)/lib/python3/dist-packages)/pbft
+python-files := $(wildcard userspace/python/pbft/*.py) userspace/python/pbft/py.typed
+
+.PHONY: install-python uninstall-python
+install: install-python
+install-python:
+	install -D -m 644 -t $(python-target) $(python-files)
+
+uninstall: uninstall-python
+uninstall-python:
+	dir=$(python-target) && rm -f $(patsubst %,$$dir/%,$(notdir $(python-files))) && \
+		rm -rf $$dir/__pycache__ && \
+		{ [ ! -d $$dir ] || rmdir --ignore-fail-on-non-empty $$dir; }

@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: GPL-2.0
+"""Keys, values and operations, as clients and services have them."""
+from __future__ import annotations
+
+from struct import pack
+from typing import Union
+
+Data = Union[bytes, bytearray, memoryview, str]
+
+KEY_MAX = 256
+VALUE_MAX = 59 * 1024
+OPERATION_MAX = 60 * 1024               # and of a result
+
+LONG_KEY = f"a key has 1 to {KEY_MAX} bytes"
+LONG_VALUE = f"a value has at most {VALUE_MAX} bytes"
+LONG_OPERATION = f"an operation has at most {OPERATION_MAX} bytes"
+LONG_RESULT = f"a result has at most {OPERATION_MAX} bytes"
+
+
+def to_bytes(data: Data) -> bytes:
+    """Text stands for its UTF-8."""
+    if isinstance(data, str):
+        return data.encode()
+    if isinstance(data, (bytes, bytearray, memoryview)):
+        return bytes(data)
+    raise TypeError(f"bytes or str are wanted, not {type(data).__name__}")
+
+
+def string(data: bytes) -> bytes:
+    """Its length, and the bytes."""
+    return pack("<I", len(data)) + data

@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: GPL-2.0
+"""Operations of the key-value store, and what their results mean. Documentation/store.rst."""
+from __future__ import annotations
+
+from dataclasses import dataclass
+from struct import error as StructError
+from struct import pack, unpack_from
+from typing import Callable, Generic, Optional, TypeVar
+
+from ._bytes import (KEY_MAX, LONG_KEY, LONG_VALUE, OPERATION_MAX, VALUE_MAX, Data, string,
+                     to_bytes)
+from ._library import library
+from ._session import Answer
+from .errors import Error, Refused, UnexpectedAnswer
+
+T = TypeVar("T")
+
+_ALL = 2**32 - 1                        # records that are wanted at most: as many as fit
+_OK, _NOT_FOUND, _CONFLICT, _INVALID = range(4)
+
+
+@dataclass(frozen=True)
+class Operation(Generic[T]):
+    """What is sent, and a function of the code and the rest that come back."""
+    data: bytes
+    reads: bool
+    meaning: Callable[[int, bytes], T]
+
+    def result(self, answer: Answer) -> T:
+        """Return what came of it, or raise why nothing did."""
+        if isinstance(answer, Refused):
+            result = answer.result
+            if result[:1] != bytes([_INVALID]):
+                raise _unexpected()
+            raise Refused(library().pbft_kv_refusal(result, len(result)).decode(), result)
+        if isinstance(answer, Error):
+            raise answer
+        if not answer or answer[0] >= _INVALID:
+            raise _unexpected()
+        try:
+            return self.meaning(answer[0], answer[1:])
+        except (StructError, IndexError):
+            raise _unexpected() from None
+
+
+def _unexpected() -> UnexpectedAnswer:
+    return UnexpectedAnswer("the cluster's answer is not one of the key-value store: does it run "
+                            "another service?")
+
+
+def _key(key: Data) -> bytes:
+    data = to_bytes(key)
+    if not 1 <= len(data) <= KEY_MAX:
+        raise ValueError(f"{LONG_KEY}, not {len(data)}")
+    return string(data)
+
+
+def _value(value: Data) -> bytes:
+    data = to_bytes(value)
+    if len(data) > VALUE_MAX:
+        raise ValueError(f"{LONG_VALUE}, not {len(data)}")
+    return string(data)
+
+
+def _take(data: bytes, at: int) -> tuple[bytes, int]:
+    """Return the string at a place, and the place behind it."""
+    end = at + 4 + int(unpack_from("<I", data, at)[0])
+    if end > len(data):
+        raise IndexError
+    return data[at + 4:end], end
+
+
+def put(key: Data, value: Data) -> Operation[None]:
+    """Store a value."""
+    return Operation(b"\1" + _key(key) + _value(value), False, lambda code, rest: None)
+
+
+def get(key: Data) -> Operation[Optional[bytes]]:
+    """Read a value; None if there is none."""
+    return Operation(b"\2" + _key(key), True,
+                     lambda code, rest: None if code == _NOT_FOUND else _take(rest, 0)[0])
+
+
+def delete(key: Data) -> Operation[bool]:
+    """Remove a key; False if it was not there."""
+    return Operation(b"\3" + _key(key), False, lambda code, rest: code == _OK)
+
+
+def cas(key: Data, old: Optional[Data], new: Data) -> Operation[bool]:
+    """Compare and swap; False if there was another value."""
+    expected = b"\0" if old is None else b"\1" + _value(old)
+    data = b"\4" + _key(key) + expected + _value(new)
+    if len(data) > OPERATION_MAX:
+        raise ValueError(f"old and new value together have less than {OPERATION_MAX} bytes")
+    return Operation(data, False, lambda code, rest: code == _OK)
+
+
+Page = tuple[list[tuple[bytes, bytes]], bool]
+
+
+def page(prefix: Data, after: Data) -> Operation[Page]:
+    """Read records, as many as fit; and whether there are more."""
+    start, behind = to_bytes(prefix), to_bytes(after)
+    if max(len(start), len(behind)) > KEY_MAX:
+        raise ValueError(LONG_KEY)
+
+    def meaning(_: int, rest: bytes) -> Page:
+        at, found = 1, []
+        while at < len(rest):
+            key, at = _take(rest, at)
+            value, at = _take(rest, at)
+            found.append((key, value))
+        if rest[0] and not found:
+            raise IndexError
+        return found, bool(rest[0])
+
+    return Operation(b"\5" + string(start) + string(behind) + pack("<I", _ALL), True, meaning)

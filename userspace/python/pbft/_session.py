@@ -1,0 +1,154 @@
+# SPDX-License-Identifier: GPL-2.0
+"""One session of a client: what Client and AsyncClient have in common."""
+from __future__ import annotations
+
+import ctypes
+import errno
+import os
+from typing import Callable, Optional, Union
+
+from ._bytes import LONG_OPERATION, OPERATION_MAX
+from ._library import DONE, library
+from .errors import Canceled, ConfigurationError, Error, Refused, Replaced, Timeout
+
+Path = Union[str, "os.PathLike[str]"]
+Answer = Union[bytes, Error]            # of an operation: its result, or what to raise
+
+NEVER = 2**64 - 1                       # a deadline
+TIMEOUT_MAX = 10**18                    # ns
+_WHY = 512                              # room for a sentence
+_CLASSES = {errno.ETIMEDOUT: Timeout, errno.ESTALE: Replaced, errno.ECANCELED: Canceled}
+
+
+def result_of(answer: Answer) -> bytes:
+    """Return it, or raise why there is none."""
+    if isinstance(answer, Error):
+        raise answer
+    return answer
+
+
+def check_timeout(timeout: Optional[float]) -> Optional[float]:
+    """Return it if it is one: seconds, or None for ever."""
+    if timeout is not None and not timeout > 0:
+        raise ValueError(f"timeout is {timeout}: more than 0 seconds are wanted, or None")
+    return timeout
+
+
+def find(what: str, given: Optional[Path], variable: str, path: str) -> str:
+    """Name the file that the tools would take: the one given, the variable's, or the usual one."""
+    if given is not None:
+        return os.fspath(given)
+    named = os.environ.get(variable)
+    if named:
+        if not os.path.exists(named):
+            raise ConfigurationError(f"{variable} names {named}, which does not exist")
+        return named
+    if not os.path.lexists(path):
+        raise ConfigurationError(f"no {what}: none is given, {variable} is not set, and {path} "
+                                 "does not exist")
+    return path
+
+
+class Session:
+    """A client of libpbft's, for one thread at a time."""
+
+    def __init__(self, cluster: Optional[Path], key: Optional[Path]) -> None:
+        self._client = ctypes.c_void_p()
+        self._cluster = ctypes.c_void_p()
+        self._pending: dict[int, Callable[[Answer], None]] = {}
+        self._last = 0
+        self._lib = library()
+        self._done = DONE(self._finished)       # the library has its address: it lives as long
+        cluster = find("cluster file", cluster, "PBFT_CLUSTER", "/etc/pbft/cluster.conf")
+        key = find("private key", key, "PBFT_KEY", "/etc/pbft/client.key")
+        why = ctypes.create_string_buffer(_WHY)
+        if self._lib.pbft_cluster_open(ctypes.byref(self._cluster), os.fsencode(cluster),
+                                       why, _WHY):
+            raise ConfigurationError(why.value.decode(errors="replace"))
+        private = ctypes.create_string_buffer(32)
+        try:
+            self._open(cluster, key, private, why)
+        except Error:
+            self.close()
+            raise
+        finally:
+            ctypes.memset(private, 0, 32)
+
+    def _open(self, cluster: str, key: str, private: ctypes.Array[ctypes.c_char],
+              why: ctypes.Array[ctypes.c_char]) -> None:
+        lib = self._lib
+        if (lib.pbft_key_load(os.fsencode(key), False, private, why, _WHY) or
+                lib.pbft_cluster_hides(self._cluster, private, why, _WHY)):
+            raise ConfigurationError(why.value.decode(errors="replace"))
+        public = ctypes.create_string_buffer(32)
+        number = ctypes.c_uint32()
+        if (lib.pbft_key_public(public, private) or
+                lib.pbft_cluster_client_id(self._cluster, public, ctypes.byref(number))):
+            raise ConfigurationError(f"{key} and {cluster}: the key belongs to no client in the "
+                                     "cluster file")
+        err = lib.pbft_client_open(ctypes.byref(self._client), self._cluster, number, private)
+        if err:
+            raise ConfigurationError(f"{cluster}: {lib.pbft_client_strerror(err).decode()}")
+        self.id: int = number.value
+
+    def close(self) -> None:
+        """What is outstanding is answered by Canceled, before this returns."""
+        client, self._client = self._client, ctypes.c_void_p()
+        if client:
+            self._lib.pbft_client_close(client)
+        cluster, self._cluster = self._cluster, ctypes.c_void_p()
+        if cluster:
+            self._lib.pbft_cluster_close(cluster)
+
+    def __del__(self) -> None:
+        if self._client:
+            self.close()
+
+    @property
+    def closed(self) -> bool:
+        """Has it ended?"""
+        return not self._client
+
+    def submit(self, operation: bytes, reads: bool, timeout: Optional[float],
+               done: Callable[[Answer], None]) -> bool:
+        """Hand over an operation, for which done is called once. False: there is no room."""
+        if self.closed:
+            raise Canceled("the client is closed")
+        if len(operation) > OPERATION_MAX:
+            raise ValueError(f"{LONG_OPERATION}, not {len(operation)}")
+        wait = 0 if timeout is None else int(min(max(timeout * 1e9, 1), TIMEOUT_MAX))
+        submit = self._lib.pbft_client_read if reads else self._lib.pbft_client_submit
+        self._last += 1
+        self._pending[self._last] = done
+        err = submit(self._client, operation, len(operation), wait, self._done, self._last)
+        if err:
+            del self._pending[self._last]
+        if err and err != -errno.EAGAIN:
+            raise self._error(err)
+        return not err
+
+    def fileno(self) -> int:
+        """What to wait for: the descriptor is readable ..."""
+        return int(self._lib.pbft_client_fd(self._client))
+
+    def deadline(self) -> int:
+        """... or this time of time.monotonic_ns() has come. NEVER: there is none."""
+        return int(self._lib.pbft_client_deadline(self._client))
+
+    def poll(self) -> None:
+        """Send, receive, and call back, without waiting."""
+        self._lib.pbft_client_poll(self._client, 0)
+
+    def _finished(self, number: int, err: int, status: int, result: Optional[int],
+                  size: int) -> None:
+        """Called by the library, which cannot take an exception."""
+        done = self._pending.pop(number)
+        if err:
+            done(self._error(err))
+            return
+        data = ctypes.string_at(result, size) if result else b""
+        done(Refused(f"refused: {data.decode(errors='replace')}", data) if status else data)
+
+    def _error(self, err: int) -> Error:
+        why = self._lib.pbft_client_explain(self._client, err).decode(errors="replace")
+        return _CLASSES.get(-err, Error)(why)

@@ -1,0 +1,168 @@
+# SPDX-License-Identifier: GPL-2.0
+"""The client for asyncio."""
+from __future__ import annotations
+
+import asyncio
+import time
+from collections import deque
+from collections.abc import AsyncIterator
+from dataclasses import dataclass
+from types import TracebackType
+from typing import Optional, TypeVar
+
+from . import _kv
+from ._bytes import Data, to_bytes
+from ._session import NEVER, Answer, Path, Session, check_timeout, result_of
+from .errors import Canceled, Error, Timeout
+
+T = TypeVar("T")
+
+
+@dataclass
+class _Job:
+    """An operation that waits for its turn."""
+    operation: bytes
+    reads: bool
+    end: Optional[float]                # of the loop's time
+    answer: asyncio.Future[Answer]
+
+
+class AsyncClient:
+    """As Client, but its methods are coroutines, and any number of them may be under way.
+
+    The cluster executes them in the order in which they were called. One that is cancelled may
+    still execute. A client belongs to the event loop that it was first used in.
+    """
+
+    def __init__(self, cluster: Optional[Path] = None, key: Optional[Path] = None, *,
+                 timeout: Optional[float] = 30) -> None:
+        self.timeout = check_timeout(timeout)
+        self._session = Session(cluster, key)
+        self._loop: Optional[asyncio.AbstractEventLoop] = None
+        self._timer: Optional[asyncio.Handle] = None
+        self._jobs: deque[_Job] = deque()
+
+    async def __aenter__(self) -> AsyncClient:
+        return self
+
+    async def __aexit__(self, kind: Optional[type[BaseException]], value: Optional[BaseException],
+                        trace: Optional[TracebackType]) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """End the session; what is under way ends with Canceled. A second time does nothing."""
+        if self._timer:
+            self._timer.cancel()
+        if self._loop and not self._session.closed:
+            self._loop.remove_reader(self._session.fileno())
+        self._session.close()
+        while self._jobs:
+            self._settle(self._jobs.popleft(), Canceled("the client is closed; not sent"))
+
+    @property
+    def id(self) -> int:
+        """The number of this client in the cluster file."""
+        return self._session.id
+
+    # ---- any service
+
+    async def call(self, operation: Data) -> bytes:
+        """Have an operation executed, and return its result."""
+        return result_of(await self._answer(to_bytes(operation), False))
+
+    async def read(self, operation: Data) -> bytes:
+        """Do the same with one that changes nothing, which may be faster."""
+        return result_of(await self._answer(to_bytes(operation), True))
+
+    # ---- the key-value store
+
+    async def put(self, key: Data, value: Data) -> None:
+        """Store a value under a key."""
+        await self._run(_kv.put(key, value))
+
+    async def get(self, key: Data) -> Optional[bytes]:
+        """Return the value of a key, or None if there is no such key."""
+        return await self._run(_kv.get(key))
+
+    async def delete(self, key: Data) -> bool:
+        """Delete a key. Return False if there was none."""
+        return await self._run(_kv.delete(key))
+
+    async def cas(self, key: Data, old: Optional[Data], new: Data) -> bool:
+        """Store new if the value is old; if old is None, if there is no such key."""
+        return await self._run(_kv.cas(key, old, new))
+
+    async def list(self, prefix: Data = b"",
+                   after: Data = b"") -> AsyncIterator[tuple[bytes, bytes]]:
+        """Go through keys and values, for `async for`: see Client.list."""
+        more = True
+        while more:
+            records, more = await self._run(_kv.page(prefix, after))
+            for record in records:
+                yield record
+            if records:
+                after = records[-1][0]
+
+    # ---- behind them
+
+    async def _run(self, operation: _kv.Operation[T]) -> T:
+        return operation.result(await self._answer(operation.data, operation.reads))
+
+    async def _answer(self, operation: bytes, reads: bool) -> Answer:
+        loop = asyncio.get_running_loop()
+        if self._session.closed:
+            raise Canceled("the client is closed")
+        if not self._loop:
+            self._loop = loop
+            loop.add_reader(self._session.fileno(), self._turn)
+        elif self._loop is not loop:
+            raise RuntimeError("this client belongs to another event loop")
+        end = None if self.timeout is None else loop.time() + self.timeout
+        job = _Job(operation, reads, end, loop.create_future())
+        self._jobs.append(job)
+        self._admit()
+        if end is None or not self._jobs:       # it is the last one there
+            return await job.answer
+        timer = loop.call_at(end, self._settle, job, Timeout(
+            "earlier operations have no answer yet; this one was not sent"))
+        try:
+            return await job.answer
+        finally:
+            timer.cancel()
+
+    @staticmethod
+    def _settle(job: _Job, answer: Answer) -> None:
+        if not job.answer.done():
+            job.answer.set_result(answer)
+
+    def _admit(self) -> None:
+        """Hand over what waits, as far as there is room."""
+        while self._jobs:
+            job = self._jobs[0]
+            if not job.answer.done() and not self._submit(job):
+                break
+            self._jobs.popleft()
+        self._plan()
+
+    def _submit(self, job: _Job) -> bool:
+        assert self._loop
+        left = None if job.end is None else max(job.end - self._loop.time(), 1e-9)
+        try:
+            return self._session.submit(job.operation, job.reads, left,
+                                        lambda answer: self._settle(job, answer))
+        except (Error, ValueError) as err:
+            job.answer.set_exception(err)
+            return True
+
+    def _plan(self) -> None:
+        """Come back when the session wants it: at once, if it has something to send."""
+        assert self._loop
+        if self._timer:
+            self._timer.cancel()
+        due = self._session.deadline()
+        self._timer = None if due == NEVER else self._loop.call_later(
+            max(0, due - time.monotonic_ns()) / 1e9, self._turn)
+
+    def _turn(self) -> None:
+        self._session.poll()
+        self._admit()

@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: GPL-2.0
+"""The client for programs without an event loop."""
+from __future__ import annotations
+
+import select
+import threading
+import time
+from collections.abc import Iterator
+from types import TracebackType
+from typing import Optional, TypeVar
+
+from . import _kv
+from ._bytes import Data, to_bytes
+from ._session import NEVER, Answer, Path, Session, check_timeout, result_of
+from .errors import Timeout
+
+T = TypeVar("T")
+
+
+class Client:
+    """A client of a cluster, for one operation at a time.
+
+    Without arguments it finds the cluster file and its private key as the tools do: PBFT_CLUSTER
+    and PBFT_KEY name them, else they are /etc/pbft/cluster.conf and /etc/pbft/client.key. An
+    operation may take timeout seconds, or any time if that is None.
+
+    Any number of threads may share it, and wait for one another. Two programs may not: each needs
+    a key of its own.
+    """
+
+    def __init__(self, cluster: Optional[Path] = None, key: Optional[Path] = None, *,
+                 timeout: Optional[float] = 30) -> None:
+        self.timeout = check_timeout(timeout)
+        self._lock = threading.Lock()
+        self._session = Session(cluster, key)
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, kind: Optional[type[BaseException]], value: Optional[BaseException],
+                 trace: Optional[TracebackType]) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """End the session. A second time does nothing."""
+        with self._lock:
+            self._session.close()
+
+    @property
+    def id(self) -> int:
+        """The number of this client in the cluster file."""
+        return self._session.id
+
+    # ---- any service
+
+    def call(self, operation: Data) -> bytes:
+        """Have an operation executed, and return its result."""
+        return result_of(self._answer(to_bytes(operation), False))
+
+    def read(self, operation: Data) -> bytes:
+        """Do the same with one that changes nothing, which may be faster."""
+        return result_of(self._answer(to_bytes(operation), True))
+
+    # ---- the key-value store
+
+    def put(self, key: Data, value: Data) -> None:
+        """Store a value under a key."""
+        self._run(_kv.put(key, value))
+
+    def get(self, key: Data) -> Optional[bytes]:
+        """Return the value of a key, or None if there is no such key."""
+        return self._run(_kv.get(key))
+
+    def delete(self, key: Data) -> bool:
+        """Delete a key. Return False if there was none."""
+        return self._run(_kv.delete(key))
+
+    def cas(self, key: Data, old: Optional[Data], new: Data) -> bool:
+        """Store new if the value is old; if old is None, if there is no such key.
+
+        Return whether it was stored.
+        """
+        return self._run(_kv.cas(key, old, new))
+
+    def list(self, prefix: Data = b"", after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
+        """Go through keys and values in the order of keys: those that begin with prefix and come
+        after the key after.
+
+        They are fetched page by page. What others write meanwhile may be among them or not.
+        """
+        more = True
+        while more:
+            records, more = self._run(_kv.page(prefix, after))
+            yield from records
+            if records:
+                after = records[-1][0]
+
+    # ---- behind them
+
+    def _run(self, operation: _kv.Operation[T]) -> T:
+        return operation.result(self._answer(operation.data, operation.reads))
+
+    def _answer(self, operation: bytes, reads: bool) -> Answer:
+        end = NEVER if self.timeout is None else time.monotonic_ns() + int(
+            min(self.timeout, 10**9) * 10**9)
+        answers: list[Answer] = []
+        with self._lock:
+            # Those that nobody waits for any more keep their place until they are decided.
+            while not self._session.submit(operation, reads, self.timeout, answers.append):
+                if time.monotonic_ns() >= end:
+                    raise Timeout("earlier operations have no answer yet; this one was not sent")
+                self._turn(end)
+            while not answers:
+                self._turn(NEVER)
+        return answers[0]
+
+    def _turn(self, end: int) -> None:
+        """Wait for something to do, and do it. Python handles signals meanwhile."""
+        due = min(self._session.deadline(), end)
+        waiter = select.poll()
+        waiter.register(self._session.fileno(), select.POLLIN)
+        waiter.poll(None if due == NEVER else max(0, due - time.monotonic_ns()) / 1e6)
+        self._session.poll()

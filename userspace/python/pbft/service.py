@@ -1,0 +1,186 @@
+# SPDX-License-Identifier: GPL-2.0
+"""A service of one's own, which pbftd runs on each replica.
+
+This one counts how often a name was sent::
+
+    #!/usr/bin/python3
+    from pbft import service
+
+    def count(state: service.State, name: bytes, about: service.About) -> bytes:
+        number = int(state.get(name) or 0) + 1
+        state.put(name, str(number))
+        return b"%d" % number
+
+    service.run("counter", count)
+
+Each replica has the same program and starts it by `pbftd --service exec:PROGRAM`. All must come to
+the same results and the same state. So these follow from the operation, what is known about it,
+and the state alone: no clock, no random numbers, no files, no network, no order of a set, and
+nothing kept in memory from one operation to the next.
+
+What the function returns is the operation's result. If it raises an exception the operation is
+refused, and nothing of what it has written stays. The client then gets the text of a Refuse, and of
+any other exception the name alone, for its text may differ between machines. The log of pbftd has
+its traceback, once for each place.
+
+A MemoryError, RecursionError or OSError ends the process, and with it this replica: another machine
+may have more memory. Whoever may send operations can send any bytes. So look at their size
+and depth before you take them apart.
+"""
+from __future__ import annotations
+
+import os
+import sys
+import traceback
+from collections.abc import Iterator
+from struct import pack, unpack_from
+from typing import BinaryIO, Callable, NamedTuple, Optional, Union
+
+from ._bytes import (KEY_MAX, LONG_KEY, LONG_RESULT, LONG_VALUE, OPERATION_MAX, VALUE_MAX, Data,
+                     string, to_bytes)
+
+__all__ = ["About", "Refuse", "State", "run"]
+
+_PROTOCOL = 1                           # Documentation/services.rst
+_DONE, _REFUSED = b"=\0", b"=\1"
+_OF_THIS_MACHINE = (MemoryError, RecursionError, OSError)
+
+
+class Refuse(Exception):
+    """Refuses the operation. The client gets the text."""
+
+
+class About(NamedTuple):
+    """What all replicas know about an operation."""
+    client: int                         # who sent it
+    time: int                           # ns since 1970, agreed on; it never goes back
+    batch: int                          # its batch's number in the log
+
+
+class State:
+    """What the service has stored: keys and values, in the order of keys.
+
+    Keys have 1 to 256 bytes, values at most 60416. Text stands for its UTF-8.
+    """
+
+    def __init__(self, reader: BinaryIO, writer: BinaryIO) -> None:
+        self._reader = reader
+        self._writer = writer
+
+    def get(self, key: Data) -> Optional[bytes]:
+        """Return the value of a key, or None if there is no such key."""
+        answer = self._ask(b"g" + _key(key))
+        return answer[2:] if answer[1] else None
+
+    def put(self, key: Data, value: Data) -> None:
+        """Store a value under a key."""
+        data = _at_most(VALUE_MAX, to_bytes(value), LONG_VALUE)
+        self._tell(b"p" + string(_key(key)) + data)
+
+    def delete(self, key: Data) -> None:
+        """Delete a key, if it is there."""
+        self._tell(b"d" + _key(key))
+
+    def list(self, prefix: Data = b"", after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
+        """Go through keys and values: those that begin with prefix and come after the key after.
+
+        The loop may change the state. It meets what is put behind the place where it stands.
+        """
+        start = string(_at_most(KEY_MAX, to_bytes(prefix), LONG_KEY))
+        at = _at_most(KEY_MAX, to_bytes(after), LONG_KEY)
+        while True:
+            answer = self._ask(b"n" + start + at)
+            if not answer[1]:
+                return
+            end = 6 + unpack_from("<I", answer, 2)[0]
+            at = answer[6:end]
+            yield at, answer[end:]
+
+    def _take(self) -> bytes:
+        """Return the next frame: a letter, and what belongs to it. Nothing: pbftd has ended."""
+        self._writer.flush()
+        size = self._reader.read(4)
+        return self._reader.read(*unpack_from("<I", size)) if len(size) == 4 else b""
+
+    def _tell(self, frame: bytes) -> None:
+        self._writer.write(pack("<I", len(frame)) + frame)
+
+    def _ask(self, frame: bytes) -> bytes:
+        self._tell(frame)
+        answer = self._take()
+        if answer[:1] != b"V":
+            raise ConnectionError("pbftd does not answer")
+        return answer
+
+
+Execute = Callable[[State, bytes, About], Union[Data, None]]
+
+
+def run(name: str, execute: Execute) -> None:
+    """Be the service with this name, until pbftd ends.
+
+    The name has 1 to 15 letters a to z, digits and hyphens. The state belongs to it: a service with
+    another name does not get it. What the program prints goes to the log of pbftd.
+    """
+    if os.isatty(0):
+        raise SystemExit(f"{name} is a service: pbftd --service exec:{sys.argv[0]} runs it")
+    writer = os.fdopen(os.dup(1), "wb")
+    os.dup2(2, 1)                       # what is printed is no frame
+    sys.stdout = sys.stderr
+    state = State(sys.stdin.buffer, writer)
+    _serve(state, name, execute)
+
+
+# pylint: disable=protected-access
+def _serve(state: State, name: str, execute: Execute) -> None:
+    if state._take()[:1] != b"H":
+        raise ConnectionError("no hello from pbftd")
+    state._tell(b"h" + pack("<I", _PROTOCOL) + name.encode())
+    seen: set[tuple[str, int]] = set()
+    while frame := state._take():
+        if frame[:1] != b"B":
+            raise ConnectionError(f"pbftd says {frame[:1]!r}, which is not in protocol {_PROTOCOL}")
+        number, time = unpack_from("<QQ", frame, 1)
+        at = 17
+        while at < len(frame):
+            client, size = unpack_from("<II", frame, at)
+            at += 8 + size
+            about = About(client, time, number)
+            state._tell(_result(state, execute, frame[at - size:at], about, seen))
+
+
+def _result(state: State, execute: Execute, operation: bytes, about: About,
+            seen: set[tuple[str, int]]) -> bytes:
+    try:
+        result = execute(state, operation, about)
+        data = b"" if result is None else to_bytes(result)
+        return _DONE + _at_most(OPERATION_MAX, data, LONG_RESULT)
+    except _OF_THIS_MACHINE:
+        raise
+    except Refuse as err:
+        return _REFUSED + str(err).encode(errors="replace")
+    except Exception as err:  # pylint: disable=broad-except
+        _report(err, seen)
+        return _REFUSED + type(err).__name__.encode(errors="replace")
+
+
+def _report(err: Exception, seen: set[tuple[str, int]]) -> None:
+    """Any client can cause it again and again, so each place is reported once."""
+    last = traceback.extract_tb(err.__traceback__)[-1]
+    place = (last.filename, last.lineno or 0)
+    if place not in seen:
+        seen.add(place)
+        traceback.print_exception(type(err), err, err.__traceback__)
+
+
+def _key(key: Data) -> bytes:
+    data = to_bytes(key)
+    if not 1 <= len(data) <= KEY_MAX:
+        raise Refuse(LONG_KEY)
+    return data
+
+
+def _at_most(limit: int, data: bytes, why: str) -> bytes:
+    if len(data) > limit:
+        raise Refuse(why)
+    return data

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Bytes that grow at their end. */
+#ifndef PBFT_REDIS_BUF_H
+#define PBFT_REDIS_BUF_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct buf {
+	uint8_t *b;
+	size_t len, cap;
+	bool lost;	/* there was no memory for something */
+};
+
+void buf_add(struct buf *b, const void *data, size_t len);
+void buf_add_u32(struct buf *b, uint32_t v);	/* little endian */
+void buf_set_u32(struct buf *b, size_t at, uint32_t v);
+void buf_add_string(struct buf *b, const void *s, uint32_t len);	/* as in pbft/kv.h */
+void buf_printf(struct buf *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+void buf_cut(struct buf *b, size_t len);	/* off its front */
+/* Empty it; a large one gives its memory back. */
+void buf_reset(struct buf *b);
+void buf_free(struct buf *b);
+
+#endif /* PBFT_REDIS_BUF_H */

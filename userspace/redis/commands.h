@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The commands that the replicas execute, in alphabetical order: name; arguments with the
+ * name, negative: at least so many; does it only read; its first key, last key, step.
+ * pbft-redis sends them, the service redis has a function redis_cmd_NAME() for each.
+ *
+ * An operation is PBFT_REDIS_OP, a byte of PBFT_REDIS_RESP3 and PBFT_REDIS_ATOMIC, and a
+ * string of marks: the key, as a string, and its mark, as WATCH has given it, for each key
+ * that is watched. Then come commands: le32 number of arguments, and these as strings. A
+ * string is le32 length and bytes, as in pbft/kv.h.
+ *
+ * The result is a byte, 1: a watched key has changed, so nothing atomic was executed; le32
+ * number of commands that were executed; and their replies, in RESP. There can be fewer than
+ * were sent, if there is no room for more: the rest is for the next operation.
+ */
+#ifndef PBFT_REDIS_COMMANDS_H
+#define PBFT_REDIS_COMMANDS_H
+
+#define PBFT_REDIS_OP		7
+#define PBFT_REDIS_RESP3	1
+#define PBFT_REDIS_ATOMIC	2	/* all commands or, with status PBFT_REFUSED, none */
+#define PBFT_REDIS_MARK		16	/* bytes */
+#define PBFT_REDIS_KEY_MAX	240	/* bytes of a key, or of a field of a hash */
+#define PBFT_REDIS_RESULT_HEAD	5
+
+/*
+ * Four are for pbft-redis alone, which makes of them what clients know by these names:
+ *	flushall FROM			key to go on from, or nil
+ *	hscan KEY FROM COUNT PATTERN	place to go on from, or nil; fields and values
+ *	scan FROM COUNT PATTERN TYPE	key to go on from, or nil; keys
+ *	watch KEY...			their marks
+ */
+#define PBFT_REDIS_COMMANDS(X) \
+	X(append,	3,	0,	1,  1, 1) \
+	X(dbsize,	1,	1,	0,  0, 0) \
+	X(decr,		2,	0,	1,  1, 1) \
+	X(decrby,	3,	0,	1,  1, 1) \
+	X(del,		-2,	0,	1, -1, 1) \
+	X(echo,		2,	1,	0,  0, 0) \
+	X(exists,	-2,	1,	1, -1, 1) \
+	X(expire,	-3,	0,	1,  1, 1) \
+	X(expireat,	-3,	0,	1,  1, 1) \
+	X(expiretime,	2,	1,	1,  1, 1) \
+	X(flushall,	2,	0,	0,  0, 0) \
+	X(get,		2,	1,	1,  1, 1) \
+	X(getdel,	2,	0,	1,  1, 1) \
+	X(getex,	-2,	0,	1,  1, 1) \
+	X(getrange,	4,	1,	1,  1, 1) \
+	X(getset,	3,	0,	1,  1, 1) \
+	X(hdel,		-3,	0,	1,  1, 1) \
+	X(hexists,	3,	1,	1,  1, 1) \
+	X(hget,		3,	1,	1,  1, 1) \
+	X(hgetall,	2,	1,	1,  1, 1) \
+	X(hincrby,	4,	0,	1,  1, 1) \
+	X(hincrbyfloat,	4,	0,	1,  1, 1) \
+	X(hkeys,	2,	1,	1,  1, 1) \
+	X(hlen,		2,	1,	1,  1, 1) \
+	X(hmget,	-3,	1,	1,  1, 1) \
+	X(hmset,	-4,	0,	1,  1, 1) \
+	X(hscan,	5,	1,	1,  1, 1) \
+	X(hset,		-4,	0,	1,  1, 1) \
+	X(hsetnx,	4,	0,	1,  1, 1) \
+	X(hstrlen,	3,	1,	1,  1, 1) \
+	X(hvals,	2,	1,	1,  1, 1) \
+	X(incr,		2,	0,	1,  1, 1) \
+	X(incrby,	3,	0,	1,  1, 1) \
+	X(incrbyfloat,	3,	0,	1,  1, 1) \
+	X(lindex,	3,	1,	1,  1, 1) \
+	X(linsert,	5,	0,	1,  1, 1) \
+	X(llen,		2,	1,	1,  1, 1) \
+	X(lmove,	5,	0,	1,  2, 1) \
+	X(lpop,		-2,	0,	1,  1, 1) \
+	X(lpos,		-3,	1,	1,  1, 1) \
+	X(lpush,	-3,	0,	1,  1, 1) \
+	X(lpushx,	-3,	0,	1,  1, 1) \
+	X(lrange,	4,	1,	1,  1, 1) \
+	X(lrem,		4,	0,	1,  1, 1) \
+	X(lset,		4,	0,	1,  1, 1) \
+	X(ltrim,	4,	0,	1,  1, 1) \
+	X(mget,		-2,	1,	1, -1, 1) \
+	X(mset,		-3,	0,	1, -1, 2) \
+	X(msetnx,	-3,	0,	1, -1, 2) \
+	X(persist,	2,	0,	1,  1, 1) \
+	X(pexpire,	-3,	0,	1,  1, 1) \
+	X(pexpireat,	-3,	0,	1,  1, 1) \
+	X(pexpiretime,	2,	1,	1,  1, 1) \
+	X(ping,		-1,	1,	0,  0, 0) \
+	X(psetex,	4,	0,	1,  1, 1) \
+	X(pttl,		2,	1,	1,  1, 1) \
+	X(rename,	3,	0,	1,  2, 1) \
+	X(renamenx,	3,	0,	1,  2, 1) \
+	X(rpop,		-2,	0,	1,  1, 1) \
+	X(rpoplpush,	3,	0,	1,  2, 1) \
+	X(rpush,	-3,	0,	1,  1, 1) \
+	X(rpushx,	-3,	0,	1,  1, 1) \
+	X(scan,		5,	1,	0,  0, 0) \
+	X(set,		-3,	0,	1,  1, 1) \
+	X(setex,	4,	0,	1,  1, 1) \
+	X(setnx,	3,	0,	1,  1, 1) \
+	X(setrange,	4,	0,	1,  1, 1) \
+	X(strlen,	2,	1,	1,  1, 1) \
+	X(substr,	4,	1,	1,  1, 1) \
+	X(time,		1,	0,	0,  0, 0) \
+	X(touch,	-2,	1,	1, -1, 1) \
+	X(ttl,		2,	1,	1,  1, 1) \
+	X(type,		2,	1,	1,  1, 1) \
+	X(unlink,	-2,	0,	1, -1, 1) \
+	X(watch,	-2,	1,	1, -1, 1)
+
+#endif /* PBFT_REDIS_COMMANDS_H */

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "listen.h"
+
+#define BACKLOG	511
+
+union address {
+	struct sockaddr any;
+	struct sockaddr_in v4;
+	struct sockaddr_in6 v6;
+	struct sockaddr_un un;
+};
+
+static bool is_path(const char *where)
+{
+	return strchr(where, '/');
+}
+
+static bool is_loopback(const union address *a)
+{
+	return a->any.sa_family == AF_INET ? ntohl(a->v4.sin_addr.s_addr) >> 24 == 127 :
+					     IN6_IS_ADDR_LOOPBACK(&a->v6.sin6_addr);
+}
+
+/* ADDRESS:PORT, [ADDRESS]:PORT or PORT. Return its size, or 0. */
+static socklen_t parse(const char *where, union address *out, char *err, size_t errlen)
+{
+	const struct addrinfo hints = {
+		.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM,
+	};
+	const char *colon = strrchr(where, ':'), *port = colon ? colon + 1 : where;
+	char host[64] = "127.0.0.1";
+	struct addrinfo *found;
+	socklen_t len;
+
+	if (colon)
+		snprintf(host, sizeof(host), "%.*s", (int)(colon - where), where);
+	if (host[0] == '[' && host[strlen(host) - 1] == ']') {
+		memmove(host, host + 1, strlen(host));
+		host[strlen(host) - 1] = 0;
+	}
+	if (!strcmp(host, "localhost"))
+		strcpy(host, "127.0.0.1");
+	if (!*port || getaddrinfo(host, port, &hints, &found)) {
+		snprintf(err, errlen, "%s is neither ADDRESS:PORT nor the path of a socket", where);
+		return 0;
+	}
+	len = found->ai_addrlen;
+	memcpy(out, found->ai_addr, len);
+	freeaddrinfo(found);
+	if (is_loopback(out))
+		return len;
+	snprintf(err, errlen,
+		 "%s is not on this machine alone: there is no password, so only a loopback address will do",
+		 where);
+	return 0;
+}
+
+/* Nobody listens there any more: its file was left behind. */
+static bool is_left(const union address *a, socklen_t len)
+{
+	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	bool left;
+
+	if (fd < 0)
+		return false;
+	left = connect(fd, &a->any, len) && errno == ECONNREFUSED;
+	close(fd);
+	return left;
+}
+
+static int bind_to(const union address *a, socklen_t len, char *err, size_t errlen,
+		   const char *where)
+{
+	const int fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	const int on = 1;
+
+	if (fd >= 0 && a->any.sa_family != AF_UNIX &&
+	    (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) ||
+	     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)))) {
+		snprintf(err, errlen, "%s: %s", where, strerror(errno));
+		close(fd);
+		return -1;
+	}
+	if (fd >= 0 && !bind(fd, &a->any, len) && !listen(fd, BACKLOG))
+		return fd;
+	snprintf(err, errlen, "%s: %s", where, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+	return -1;
+}
+
+int listen_on(const char *where, char *err, size_t errlen)
+{
+	union address a = { .un.sun_family = AF_UNIX };
+	socklen_t len = sizeof(a.un);
+
+	if (!is_path(where)) {
+		len = parse(where, &a, err, errlen);
+		return len ? bind_to(&a, len, err, errlen, where) : -1;
+	}
+	if (strlen(where) >= sizeof(a.un.sun_path)) {
+		snprintf(err, errlen, "%s: the path of a socket has less than %zu bytes", where,
+			 sizeof(a.un.sun_path));
+		return -1;
+	}
+	strcpy(a.un.sun_path, where);
+	if (is_left(&a, len))
+		unlink(where);
+	return bind_to(&a, len, err, errlen, where);
+}
+
+void listen_end(const char *where)
+{
+	if (is_path(where))
+		unlink(where);
+}

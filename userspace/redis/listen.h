@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Sockets that only this machine can reach. */
+#ifndef PBFT_REDIS_LISTEN_H
+#define PBFT_REDIS_LISTEN_H
+
+#include <stddef.h>
+
+/*
+ * @where: PORT, ADDRESS:PORT with a loopback address, or the path of a Unix socket, which has
+ * a '/'. Return a descriptor, or -1 with a sentence in @err.
+ */
+int listen_on(const char *where, char *err, size_t errlen);
+/* Remove the Unix socket, if it is one. */
+void listen_end(const char *where);
+
+#endif /* PBFT_REDIS_LISTEN_H */

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <ctype.h>
+#include <pbft/kv.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "resp.h"
+
+#define ARGS_MAX	(1024 * 1024)
+#define BULK_MAX	(512 * 1024 * 1024)	/* what Redis itself takes */
+
+static enum resp_state fail(struct resp *r, const char *error)
+{
+	snprintf(r->error, sizeof(r->error), "%s", error);
+	return RESP_ERROR;
+}
+
+static void begin(struct resp *r)
+{
+	buf_reset(&r->command);
+	buf_add_u32(&r->command, 0);
+	r->argc = 0;
+	r->too_large = false;
+	r->bulk_left = -1;
+}
+
+static void begin_arg(struct resp *r, uint32_t len)
+{
+	r->argc++;
+	if (r->command.len + 4 + len > RESP_COMMAND_MAX)
+		r->too_large = true;
+	if (!r->too_large)
+		buf_add_u32(&r->command, len);
+}
+
+static enum resp_state complete(struct resp *r)
+{
+	buf_set_u32(&r->command, 0, r->argc);
+	return RESP_COMMAND;
+}
+
+/* A number between the first byte and the end of the line. */
+static bool number(const uint8_t *line, size_t len, int64_t *v)
+{
+	char text[16], *end;
+
+	if (len < 2 || len > sizeof(text) || (!isdigit(line[1]) && line[1] != '-'))
+		return false;
+	memcpy(text, line + 1, len - 1);
+	text[len - 1] = 0;
+	*v = strtoll(text, &end, 10);
+	return end != text && !*end;
+}
+
+/* ---- lines of words -------------------------------------------------------------- */
+
+static uint8_t escaped(const uint8_t **p, const uint8_t *end)
+{
+	static const char from[] = "nrtba", to[] = "\n\r\t\b\a";
+	const uint8_t *s = *p;
+	const char *c;
+	char hex[3] = "";
+
+	if (end - s > 2 && *s == 'x' && isxdigit(s[1]) && isxdigit(s[2])) {
+		memcpy(hex, s + 1, 2);
+		*p += 3;
+		return strtoul(hex, NULL, 16);
+	}
+	(*p)++;
+	c = *s ? strchr(from, *s) : NULL;
+	return c ? to[c - from] : *s;
+}
+
+/* Behind the quote at *@p up to the next one, to @out. false: there is none. */
+static bool quoted(const uint8_t **p, const uint8_t *end, uint8_t *out, uint32_t *len)
+{
+	const uint8_t quote = *(*p)++;
+
+	while (*p < end && **p != quote) {
+		if (**p == '\\' && end - *p > 1 && (quote == '"' || (*p)[1] == '\'')) {
+			(*p)++;
+			out[(*len)++] = quote == '"' ? escaped(p, end) : *(*p)++;
+		} else {
+			out[(*len)++] = *(*p)++;
+		}
+	}
+	if (*p == end)
+		return false;
+	(*p)++;
+	return *p == end || isspace(**p);
+}
+
+static enum resp_state words(struct resp *r, const uint8_t *p, size_t size)
+{
+	const uint8_t *end = p + size;
+	uint8_t word[RESP_LINE_MAX];
+	uint32_t len;
+
+	begin(r);
+	for (;;) {
+		while (p < end && isspace(*p))
+			p++;
+		if (p == end)
+			return r->argc ? complete(r) : RESP_MORE;
+		len = 0;
+		while (p < end && !isspace(*p)) {
+			if (*p != '"' && *p != '\'')
+				word[len++] = *p++;
+			else if (!quoted(&p, end, word, &len))
+				return fail(r, "unbalanced quotes in request");
+		}
+		begin_arg(r, len);
+		if (!r->too_large)
+			buf_add(&r->command, word, len);
+	}
+}
+
+/* ---- arrays of strings ----------------------------------------------------------- */
+
+static enum resp_state begin_array(struct resp *r, const uint8_t *line, size_t len)
+{
+	int64_t count;
+
+	if (!number(line, len, &count) || count > ARGS_MAX)
+		return fail(r, "invalid multibulk length");
+	begin(r);
+	r->args_left = count > 0 ? count : 0;
+	return RESP_MORE;
+}
+
+static enum resp_state begin_bulk(struct resp *r, const uint8_t *line, size_t len)
+{
+	int64_t size;
+
+	if (*line != '$') {
+		snprintf(r->error, sizeof(r->error), "expected '$', got '%c'",
+			 isprint(*line) ? *line : '?');
+		return RESP_ERROR;
+	}
+	if (!number(line, len, &size) || size < 0 || size > BULK_MAX)
+		return fail(r, "invalid bulk length");
+	begin_arg(r, size);
+	r->bulk_left = size + 2;
+	return RESP_MORE;
+}
+
+/* What there is of a string and the end of line behind it. */
+static enum resp_state take_bulk(struct resp *r, const uint8_t *data, size_t len, size_t *used)
+{
+	const size_t part = r->bulk_left - 2 < (int64_t)len ? r->bulk_left - 2 : (int64_t)len;
+
+	*used = 0;
+	if (r->bulk_left > 2) {
+		if (!r->too_large)
+			buf_add(&r->command, data, part);
+		*used = part;
+		r->bulk_left -= part;
+	}
+	if (r->bulk_left > 2 || len - *used < 2)
+		return RESP_MORE;
+	if (memcmp(data + *used, "\r\n", 2))
+		return fail(r, "a string is longer than was announced");
+	*used += 2;
+	r->bulk_left = -1;
+	return --r->args_left ? RESP_MORE : complete(r);
+}
+
+/* ---- all ------------------------------------------------------------------------- */
+
+static enum resp_state take_line(struct resp *r, const uint8_t *data, size_t len, size_t *used)
+{
+	const uint8_t *end = memchr(data, '\n', len);
+	size_t size = end ? (size_t)(end - data) : len;
+
+	*used = 0;
+	if (size >= RESP_LINE_MAX)
+		return fail(r, r->args_left || *data == '*' ? "too big count string" :
+							      "too big inline request");
+	if (!end)
+		return r->args_left && *data != '$' ? begin_bulk(r, data, len) : RESP_MORE;
+	*used = size + 1;
+	size -= size && data[size - 1] == '\r';
+	if (r->args_left)
+		return begin_bulk(r, data, size);
+	return size && *data == '*' ? begin_array(r, data, size) : words(r, data, size);
+}
+
+enum resp_state resp_take(struct resp *r, const uint8_t *data, size_t len, size_t *used)
+{
+	enum resp_state state = RESP_MORE;
+	size_t step;
+
+	*used = 0;
+	if (r->error[0])
+		return RESP_ERROR;
+	for (; state == RESP_MORE && *used < len; *used += step) {
+		state = r->args_left && r->bulk_left >= 0 ?
+				take_bulk(r, data + *used, len - *used, &step) :
+				take_line(r, data + *used, len - *used, &step);
+		if (!step)
+			break;
+	}
+	return state;
+}
+
+void resp_free(struct resp *r)
+{
+	buf_free(&r->command);
+}
+
+bool resp_arg(const struct buf *command, size_t *at, const uint8_t **s, uint32_t *len)
+{
+	struct pbft_kv_reader p;
+
+	pbft_kv_read_init(&p, command->b, command->len);
+	p.p += *at ? *at : 4;
+	if (pbft_kv_read_string(&p, s, len))
+		return false;
+	*at = p.p - command->b;
+	return true;
+}

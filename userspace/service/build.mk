@@ -1,0 +1,10 @@
+# SPDX-License-Identifier: GPL-2.0
+progs += pbft-service pbft-service-check
+installed-progs += pbft-service pbft-service-check
+pbft-service-src = $(addprefix userspace/service/,main.c frames.c) \
+	$(addprefix userspace/libpbft/,output.c version.c)
+pbft-service-lib = -ldl
+
+pbft-service-check-src = $(wildcard userspace/service/check*.c) \
+	$(pbftd-store-src) $(libpbft-client-src)
+pbft-service-check-lib = $(pbftd-store-lib) $(libpbft-client-lib)
