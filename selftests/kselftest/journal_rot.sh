@@ -161,14 +161,16 @@ end "$(daemon_pid 3)"
 for at in $(places straight-needle "$T/$NAME-db3/data.mdb"); do
 	flip "$T/$NAME-db3/data.mdb" $((at + 3))
 done
+# First: a replica that runs finds out by itself, and repairs the value.
+check "a damaged value: a daemon that checks finds it" \
+	refused "a value does not have its digest" refuses_db --check
 start_daemon 3
-check "a damaged value: the daemon starts" wait_field 3 bound = true
+check "one that does not check starts" wait_field 3 bound = true
 in_ns 1 ip link set eth0 down
 check_is "the others outvote it" "$(kv get needle)" "straight-needle-in-the-hay"
 in_ns 1 ip link set eth0 up
 wait_all wait_active
 end "$(daemon_pid 3)"
-check "one that checks finds it" refused "a value does not have its digest" refuses_db --check
 empty_db "a damaged value"
 
 pages=$(($(stat -c %s "$T/$NAME-db3/data.mdb") / BLOCK))
