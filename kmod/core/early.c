@@ -27,7 +27,7 @@ bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 }
 
 /* When half of the last EARLY is used the next one is persisted: it goes with others' flush. */
-u64 pbft_early_after(struct pbft_core *c, u64 seq)
+static u64 allowed_after(struct pbft_core *c, u64 seq)
 {
 	struct pbft_early *e = &c->early;
 
@@ -39,6 +39,17 @@ u64 pbft_early_after(struct pbft_core *c, u64 seq)
 		e->at = c->persists;
 	}
 	return max(e->ground, seq <= e->was_to ? e->was_at : e->at);
+}
+
+/*
+ * The last interval of our window may not be in others' yet. They may need our CHECKPOINT for
+ * that, which waits for its record, and they would drop a vote that overtakes it.
+ */
+u64 pbft_early_after(struct pbft_core *c, u64 seq)
+{
+	u64 after = allowed_after(c, seq);
+
+	return seq + c->cfg.k > pbft_high(c) ? max(after, c->window_at) : after;
 }
 
 void pbft_early_know(struct pbft_core *c, u32 peer, bool knows)

@@ -45,6 +45,27 @@ static bool can_wait(const struct pbft_out *out)
 	       (out->code == PBFT_REC_PRE_PREPARED || out->code == PBFT_REC_EARLY);
 }
 
+static bool for_application(const struct pbft_out *o)
+{
+	switch (o->type) {
+	case PBFT_OUT_APPLY:
+	case PBFT_OUT_SNAPSHOT:
+	case PBFT_OUT_DISCARD:
+	case PBFT_OUT_FETCH_STATE:
+	case PBFT_OUT_READ:
+	case PBFT_OUT_TENTATIVE:
+	case PBFT_OUT_UNDO:
+		return true;
+	}
+	return false;
+}
+
+/* For an application or a client: it passes records that it does not need. */
+static bool is_told(const struct pbft_out *o)
+{
+	return for_application(o) || (o->type == PBFT_OUT_SEND && o->client && o->buf);
+}
+
 bool pbft_gate_put(struct pbft_gate *g, struct pbft_out *out)
 {
 	u32 room = g->cap - (g->tail - g->head);
@@ -61,8 +82,9 @@ bool pbft_gate_put(struct pbft_gate *g, struct pbft_out *out)
 	g->bytes += counted(g, out);
 	if (out->type == PBFT_OUT_PERSIST)
 		g->put = out->after;
+	/* what keeps its place in the ring needs all records before it */
 	if (!can_wait(out))
-		g->needed = max(g->needed, out->after);
+		g->needed = max(g->needed, is_told(out) ? out->after : g->put);
 	*at(g, g->tail++) = *out;
 	out->buf = NULL;
 	out->batch = NULL;
@@ -82,28 +104,13 @@ static void make_void(struct pbft_out *o)
 	o->batch = NULL;
 }
 
-static bool for_application(const struct pbft_out *o)
-{
-	switch (o->type) {
-	case PBFT_OUT_APPLY:
-	case PBFT_OUT_SNAPSHOT:
-	case PBFT_OUT_DISCARD:
-	case PBFT_OUT_FETCH_STATE:
-	case PBFT_OUT_READ:
-	case PBFT_OUT_TENTATIVE:
-	case PBFT_OUT_UNDO:
-		return true;
-	}
-	return false;
-}
-
 /* The first that is for an application or a client, or NULL. */
 static struct pbft_out *first_told(struct pbft_gate *g)
 {
 	for (g->told = max(g->told, g->head); g->told < g->tail; g->told++) {
 		struct pbft_out *o = at(g, g->told);
 
-		if (for_application(o) || (o->type == PBFT_OUT_SEND && o->client && o->buf))
+		if (is_told(o))
 			return o;
 	}
 	return NULL;

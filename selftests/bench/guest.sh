@@ -192,7 +192,7 @@ cluster()
 	[vV]) each user_store; each user_waits ;;
 	esac
 	case $1 in
-	[kdlLasAS]) KINDS=kernel; each wait_kernel_active ;;
+	[kdlLasAS]) KINDS=$(yes k | head -n "$N"); each wait_kernel_active ;;
 	esac
 }
 

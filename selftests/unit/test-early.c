@@ -546,12 +546,40 @@ static void test_told(void)
 	end();
 }
 
+/* Others may need our CHECKPOINT to move their windows, and would drop what overtakes it. */
+static void test_window(void)
+{
+	u64 seq;
+
+	begin(1);
+	for (seq = 1; seq <= 3; seq++)
+		peers_checkpoint(&p, seq, 2, 'a');
+	propose(1, 4, true);
+	listen();
+	seq = said.record[PBFT_REC_STABLE];
+	ok(seq && said.sent[PBFT_PREPARE_EARLY] == 1 && said.after[PBFT_PREPARE_EARLY] > seq,
+	   "the window has moved, and the first vote waits for EARLY");
+	for (seq = 1; seq <= 3; seq++)
+		peers_checkpoint(&p, seq, 4, 'b');
+	propose(1, 6, true);
+	listen();
+	seq = said.record[PBFT_REC_STABLE];
+	ok(said.sent[PBFT_PREPARE_EARLY] == 1 && said.after[PBFT_PREPARE_EARLY] < seq,
+	   "a vote within the window before does not wait for the new one");
+	propose(1, 7, true);
+	listen();
+	ok(said.sent[PBFT_PREPARE_EARLY] == 1 && said.after[PBFT_PREPARE_EARLY] >= seq,
+	   "a vote above it does");
+	end();
+}
+
 int main(void)
 {
 	test_which();
 	test_strangers();
 	test_entries();
 	test_ahead();
+	test_window();
 	test_copies();
 	test_silence();
 	test_primary();

@@ -282,10 +282,32 @@ static void test_memory(void)
 	stop();
 }
 
+/* What a vote needs is being flushed. Its own record comes too late for that flush. */
+static void test_behind_own_record(void)
+{
+	struct pbft_out own = {
+		.type = PBFT_OUT_PERSIST, .code = PBFT_REC_PRE_PREPARED, .view = 2, .after = 2,
+	};
+	u64 upto;
+
+	start();
+	put(PBFT_OUT_PERSIST, 1);
+	take(8, &upto);
+	pbft_gate_put(&g, &own);
+	ok(!pbft_gate_waits(&g) && holds(PBFT_OUT_SEND, 3, 0, 1), "a vote waits for a flush under way");
+	pbft_gate_durable(&g, upto);
+	ok(next() == 1 && pbft_gate_waits(&g), "the record in its way is written next");
+	take(8, &upto);
+	pbft_gate_durable(&g, upto);
+	ok(next() == 2 && next() == 3, "and the vote leaves");
+	stop();
+}
+
 int main(void)
 {
 	test_order();
 	test_after();
+	test_behind_own_record();
 	test_room();
 	test_bytes();
 	test_unbind();
