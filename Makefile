@@ -123,7 +123,7 @@ modules:
 	find $(B)/kmod/$(KVER) -xtype l -delete
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER) PBFT_TOP=$(CURDIR) $(KFLAGS) modules
 
-VERSION := $(shell sed -n 's/^MODULE_VERSION("\(.*\)");/\1/p' kmod/main.c)
+VERSION := $(shell sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/release.h)
 PREFIX_SRC ?= /usr/src
 RUNNING ?= $(if $(filter command line,$(origin KVER)),$(KVER),$(shell uname -r))
 srcdir = $(DESTDIR)$(PREFIX_SRC)/pbft-$(VERSION)

@@ -118,6 +118,7 @@ struct answer {
 	u32 count;
 	const struct pbft_fetch_progress *progress;
 	const struct pbft_recovery_told *recovery;
+	const struct pbft_nl_usage *usage;
 	const struct pbft_read *read;
 	u64 since;
 };
@@ -157,6 +158,9 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		inst->daemon.progress = *a->progress;
 		err = 0;
 		break;
+	case PBFT_CMD_USAGE:
+		pbft_watch_usage(inst->watch, now, a->usage);
+		return 0;
 	case PBFT_CMD_RECOVERY:
 		pbft_recovery_told(inst, core, a->recovery);
 		err = 0;
@@ -396,6 +400,22 @@ int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info)
 		return pbft_refuse(info->extack, done, -EINVAL,
 				   "%llu bytes of %llu cannot be here", p.done, p.total);
 	a.progress = &p;
+	return answer(info, &a);
+}
+
+int pbft_genl_usage(struct sk_buff *skb, struct genl_info *info)
+{
+	struct pbft_nl_usage usage;
+	struct answer a;
+	int err;
+
+	err = answer_head(info, PBFT_CMD_USAGE, &a);
+	if (err)
+		return err;
+	if (!info->attrs[PBFT_A_USAGE])
+		return pbft_refuse(info->extack, NULL, -EINVAL, "PBFT_A_USAGE is missing");
+	nla_memcpy(&usage, info->attrs[PBFT_A_USAGE], sizeof(usage));
+	a.usage = &usage;
 	return answer(info, &a);
 }
 

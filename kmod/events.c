@@ -17,24 +17,6 @@ struct pbft_event_rec {
 	struct pbft_state_now now;
 };
 
-enum pbft_nl_event pbft_event_of_core(u8 code)
-{
-	static const u8 map[] = {
-		[PBFT_EV_VIEW_CHANGE] = PBFT_NL_EV_VIEW_CHANGE,
-		[PBFT_EV_NEW_VIEW] = PBFT_NL_EV_NEW_VIEW,
-		[PBFT_EV_STABLE] = PBFT_NL_EV_STABLE,
-		[PBFT_EV_QUORUM_LOST] = PBFT_NL_EV_QUORUM_LOST,
-		[PBFT_EV_BEHIND] = PBFT_NL_EV_BEHIND,
-		[PBFT_EV_SYNCED] = PBFT_NL_EV_SYNCED,
-		[PBFT_EV_RECOVERED] = PBFT_NL_EV_RECOVERED,
-		[PBFT_EV_EVIDENCE] = PBFT_NL_EV_EVIDENCE,
-		[PBFT_EV_FORGOT] = PBFT_NL_EV_FORGOT,
-		[PBFT_EV_STOPPED] = PBFT_NL_EV_STOPPED,
-	};
-
-	return code < ARRAY_SIZE(map) ? map[code] : PBFT_NL_EV_SNAPSHOT;
-}
-
 void pbft_event_add(struct pbft_instance *inst, struct pbft_core *core,
 		    enum pbft_nl_event event, u32 peer)
 {

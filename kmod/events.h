@@ -9,7 +9,6 @@ int pbft_events_init(struct pbft_instance *inst);
 /* Send what is queued, then free. May sleep. */
 void pbft_events_exit(struct pbft_instance *inst);
 
-enum pbft_nl_event pbft_event_of_core(u8 code);
 /*
  * Queue one, with the status as it is now. @core NULL: the instance is down.
  * With @core under inst->lock. @peer: the replica it is about, if any.

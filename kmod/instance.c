@@ -14,6 +14,7 @@
 #include "events.h"
 #include "io.h"
 #include "disk.h"
+#include "survey.h"
 
 #define NO_MEMORY "no memory for the instance"
 
@@ -91,6 +92,7 @@ struct pbft_nodes *pbft_instance_swap_nodes(struct pbft_instance *inst,
 	struct pbft_nodes *old = pbft_instance_nodes(inst);
 
 	rcu_assign_pointer(inst->nodes, nodes);
+	pbft_survey_nodes_changed(inst);
 	pbft_pernet(inst->net)->generation++;
 	synchronize_net();
 	return old;
@@ -271,8 +273,13 @@ static int resources_make(struct pbft_instance *inst)
 	err = pbft_null_init(inst);
 	if (err)
 		goto out_daemon;
+	err = pbft_survey_init(inst);
+	if (err)
+		goto out_null;
 	return 0;
 
+out_null:
+	pbft_null_exit(inst);
 out_daemon:
 	pbft_daemon_exit(inst);
 out_scratch:
@@ -282,6 +289,7 @@ out_scratch:
 
 static void resources_free(struct pbft_instance *inst)
 {
+	pbft_survey_exit(inst);
 	pbft_null_exit(inst);
 	pbft_daemon_exit(inst);
 	scratch_free(inst);

@@ -16,6 +16,7 @@
 #include <linux/hrtimer.h>
 #include <linux/mutex.h>
 #include <linux/net.h>
+#include <linux/ratelimit.h>
 #include <linux/skbuff.h>
 #include <linux/spinlock.h>
 #include <linux/workqueue.h>
@@ -25,6 +26,7 @@
 #include <linux/pbft.h>
 #include "core/core.h"
 #include "core/frag.h"
+#include "core/watch.h"
 #include "counters.h"
 #include "peer.h"
 
@@ -123,6 +125,8 @@ struct pbft_instance {
 	u32 scratch_size;
 	unsigned long told_stranger;	/* bit 0: the log has a line on one */
 	unsigned long told_differs;	/* ... on this replica's settings: a bit for each */
+	struct ratelimit_state refused[2];	/* what the watch is told of; [1]: REPORTs */
+	struct pbft_watch *watch;	/* what is in it is under lock */
 
 	spinlock_t lock;
 	struct pbft_core *core;	/* NULL: down */

@@ -85,8 +85,8 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 int pbft_tx_peer_data(struct pbft_instance *inst, u32 peer,
 		      const void *data, u32 len);
 u32 pbft_peer_mtu(const struct pbft_instance *inst);
-/* To @to, where an older session of a client sent @hello from. RCU, BH off. */
-void pbft_tx_refuse_greeting(struct pbft_instance *inst, struct pbft_peer *client,
-			     const union pbft_addr *to, const struct pbft_hello *hello);
+/* One datagram to @to, which need not be the client's address. RCU, BH off. */
+void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,
+		const void *data, u32 len);
 
 #endif /* PBFT_IO_H */

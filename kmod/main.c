@@ -8,6 +8,7 @@
 #include "hash.h"
 #include "disk.h"
 #include "netlink.h"
+#include "release.h"
 #include "reserve.h"
 #include "sleep.h"
 
@@ -160,7 +161,7 @@ module_exit(pbft_exit);
 
 MODULE_DESCRIPTION("Practical Byzantine fault tolerance: replicas in the kernel");
 MODULE_AUTHOR("kpbft developers");
-MODULE_VERSION("0.1.0");
+MODULE_VERSION(PBFT_RELEASE);
 MODULE_LICENSE("GPL");
 MODULE_ALIAS_GENL_FAMILY(PBFT_GENL_NAME);
 /* The fastest SHA-256 the processor has, rather than the first one found. */

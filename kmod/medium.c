@@ -84,11 +84,22 @@ static int medium_write(void *arg, u64 off, const void *buf, u32 len)
 	return 0;
 }
 
+static void note(struct pbft_instance *inst, void (*what)(struct pbft_watch *w, u64 now))
+{
+	spin_lock_bh(&inst->lock);
+	what(inst->watch, ktime_get_ns());
+	spin_unlock_bh(&inst->lock);
+}
+
 static int medium_sync(void *arg)
 {
 	struct pbft_disk *disk = arg;
+	int err;
 
-	return vfs_fsync(disk->file, 1);
+	note(disk->inst, pbft_watch_flush_begin);
+	err = vfs_fsync(disk->file, 1);
+	note(disk->inst, pbft_watch_flush_end);
+	return err;
 }
 
 /* ---- which ones will do ------------------------------------------------------------- */

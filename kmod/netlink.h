@@ -55,6 +55,10 @@ int pbft_genl_peer_send(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_recovery(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_usage(struct sk_buff *skb, struct genl_info *info);
+
+/* survey.c */
+int pbft_genl_survey(struct sk_buff *skb, struct genl_info *info);
 
 /* dump.c: GET */
 int pbft_genl_get(struct sk_buff *skb, struct genl_info *info);

@@ -127,3 +127,13 @@ const struct nla_policy pbft_read_done_policy[PBFT_A_SINCE + 1] = {
 	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(4),
 	[PBFT_A_SINCE] = { .type = NLA_U64 },
 };
+
+const struct nla_policy pbft_survey_policy[PBFT_A_NAME + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+};
+
+const struct nla_policy pbft_usage_policy[PBFT_A_USAGE + 1] = {
+	[PBFT_A_ID] = { .type = NLA_U32 },
+	[PBFT_A_SEQ] = { .type = NLA_U64 },
+	[PBFT_A_USAGE] = NLA_POLICY_EXACT_LEN(24),
+};

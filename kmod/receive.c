@@ -14,6 +14,7 @@
 #include "io.h"
 #include "disk.h"
 #include "sleep.h"
+#include "survey.h"
 #include "trace.h"
 
 void pbft_drop(struct pbft_instance *inst, struct pbft_peer *peer, u32 sender,
@@ -144,6 +145,8 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	}
 	trace_rx(inst, rx);
 	core = pbft_lock_core(inst, &now);
+	if (core)
+		pbft_watch_heard(inst->watch, now, rx->head.sender);
 	if (!core || inst->stopped)
 		drop = PBFT_DROP_STOPPED;
 	else if (!pbft_disk_ready(inst))
@@ -201,8 +204,20 @@ static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 	if (verdict == PBFT_GREETING_NEWEST)
 		return pbft_rx_step(inst, rx);
 	pbft_count(inst, PBFT_STAT_HELLO_STALE);
-	if (verdict == PBFT_GREETING_REPLACED)
-		pbft_tx_refuse_greeting(inst, peer, &addr, hello);
+	if (verdict == PBFT_GREETING_REPLACED) {
+		struct pbft_hello_ack ack;
+
+		pbft_greeting_refuse(&ack, &inst->wire, inst->conf.self.self, hello);
+		pbft_tx_to(inst, peer, &addr, &ack, sizeof(ack));
+	}
+	return PBFT_OK;
+}
+
+static enum pbft_drop rx_report(struct pbft_instance *inst, const struct pbft_rx *rx)
+{
+	union pbft_addr addr;
+
+	pbft_survey_recv(inst, rx, rx->skb && source_addr(rx->skb, &addr) ? &addr : NULL);
 	return PBFT_OK;
 }
 
@@ -249,6 +264,8 @@ static enum pbft_drop rx_deliver(struct pbft_instance *inst, struct pbft_rx *rx,
 					     rx->head.len - sizeof(struct pbft_peer_data));
 	case PBFT_HELLO:
 		return rx_hello(inst, rx);
+	case PBFT_REPORT:
+		return rx_report(inst, rx);
 	}
 	if (!queued && heavy(rx))
 		return pbft_queue_add(inst, rx, PBFT_QUEUED_CHECKED);
@@ -356,6 +373,7 @@ static void tell_stranger(struct pbft_instance *inst, const struct pbft_rx *rx,
 {
 	const struct pbft_hdr *h = (const void *)rx->data;
 
+	pbft_survey_refused(inst, rx, drop);
 	if ((drop != PBFT_DROP_EPOCH && drop != PBFT_DROP_CLUSTER) ||
 	    test_and_set_bit(0, &inst->told_stranger))
 		return;

@@ -256,27 +256,27 @@ out:
 	return err;
 }
 
-/* ---- to a session that is over ------------------------------------------------------ */
+/* ---- to where a question came from -------------------------------------------------- */
 
-void pbft_tx_refuse_greeting(struct pbft_instance *inst, struct pbft_peer *client,
-			     const union pbft_addr *to, const struct pbft_hello *hello)
+void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,
+		const void *data, u32 len)
 {
 	struct route r = { .inst = inst, .key_id = READ_ONCE(inst->key_id) };
-	struct pbft_hello_ack *msg;
 	struct sk_buff *skb;
+	void *msg;
 
 	r.sock = rcu_dereference(inst->sock);
 	if (!r.sock)
 		return;
-	skb = pbft_skb_alloc(sizeof(*msg) + PBFT_MAC_LEN);
+	skb = pbft_skb_alloc(len + PBFT_MAC_LEN);
 	if (!skb) {
 		pbft_count(inst, PBFT_STAT_TX_NOMEM);
 		return;
 	}
-	msg = skb_put(skb, sizeof(*msg) + PBFT_MAC_LEN);
-	pbft_greeting_refuse(msg, &inst->wire, inst->conf.self.self, hello);
+	msg = skb_put(skb, len + PBFT_MAC_LEN);
+	memcpy(msg, data, len);
 	set_key_id(msg, r.key_id);
-	if (append_mac(&r, client, msg, sizeof(*msg)))
+	if (append_mac(&r, client, msg, len))
 		pbft_xmit_to(inst, r.sock, client, to, skb);
 	else
 		kfree_skb(skb);

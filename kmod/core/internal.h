@@ -63,6 +63,8 @@
  *	journal.c	the journal on its medium
  *	gate.c		what waits until records are durable
  *	durable.c	the journal in use
+ *	watch.c		how long things take, for people
+ *	report.c	replicas tell each other how they are, for people
  */
 #ifndef PBFT_CORE_INTERNAL_H
 #define PBFT_CORE_INTERNAL_H

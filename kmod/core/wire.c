@@ -4,6 +4,7 @@
  * take for granted about lengths, counts and indexes is checked here, and only
  * here. Digests of wire objects stand in digest.c.
  */
+#include "report.h"
 #include "wire.h"
 
 struct type_info {
@@ -56,6 +57,7 @@ static const struct type_info types[PBFT_TYPE_MAX + 1] = {
 	OPEN(PBFT_READ_REPLY, "READ-REPLY", PBFT_AUTH_MAC, pbft_reply),
 	FIXED(PBFT_HEARD, "HEARD", PBFT_AUTH_MAC, pbft_heard),
 	FIXED(PBFT_PREPARE_EARLY, "PREPARE-EARLY", PBFT_AUTH_MAC, pbft_early_vote),
+	OPEN(PBFT_REPORT, "REPORT", PBFT_AUTH_MAC, pbft_report, .from_any = true),
 };
 
 static const char * const drop_names[PBFT_DROP_MAX] = {

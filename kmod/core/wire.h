@@ -47,7 +47,8 @@ enum pbft_type {
 	PBFT_READ_REPLY,
 	PBFT_HEARD,		/* this is what you said you had on record */
 	PBFT_PREPARE_EARLY,	/* a PREPARE that is not on record yet */
-	PBFT_TYPE_MAX = PBFT_PREPARE_EARLY,
+	PBFT_REPORT,		/* how a replica is, for people: report.h */
+	PBFT_TYPE_MAX = PBFT_REPORT,
 };
 
 /* What follows the body. */
@@ -410,7 +411,7 @@ struct pbft_wire_id {
  * Checks the header and that every length, count and index inside the body
  * stays within bounds; nothing about it is authentic yet. The sender is in
  * range for the type: a replica (< n), a client for REQUEST and HELLO, either
- * for FRAGMENT.
+ * for FRAGMENT and REPORT.
  *
  * Return: PBFT_OK or the reason to drop it. Any context, no side effects.
  */

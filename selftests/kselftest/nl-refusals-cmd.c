@@ -62,6 +62,7 @@ const struct refusal commands_down[] = {
 	C("DOWN while down", DOWN, -EALREADY, "the instance is down already"),
 	C("BIND while down", BIND, -ENETDOWN,
 	  "the instance is down: bring it up first", RAW(TOP, PBFT_A_HEAD, head)),
+	C("SURVEY while down", SURVEY, -ENETDOWN, "the instance is down: bring it up first"),
 	C("RECOVER while down", RECOVER, -ENETDOWN,
 	  "the instance is down: bring it up first"),
 	{ 0 }
@@ -91,6 +92,7 @@ const struct refusal commands_up[] = {
 	  "this socket is not bound to the instance", U64(TOP, PBFT_A_SEQ, 1), \
 	  ##__VA_ARGS__)
 
+static const struct pbft_nl_usage a_usage;
 static const struct pbft_nl_request a_read = { .client = 100, .session = 1, .t = 1 };
 
 const struct refusal stranger_commands[] = {
@@ -101,6 +103,8 @@ const struct refusal stranger_commands[] = {
 	ANSWER(STATE_INSTALLED, RAW(TOP, PBFT_A_DIGEST, digest)),
 	ANSWER(FETCH_PROGRESS, U64(TOP, PBFT_A_FETCH_DONE, 1),
 	       U64(TOP, PBFT_A_FETCH_TOTAL, 2)),
+	ANSWER(USAGE, RAW(TOP, PBFT_A_USAGE, a_usage)),
+	C("USAGE without any", USAGE, -EINVAL, "PBFT_A_USAGE is missing", U64(TOP, PBFT_A_SEQ, 1)),
 	C("RECOVER once more", RECOVER, -EALREADY, "a recovery is under way already"),
 	ANSWER(RECOVERY, RAW(TOP, NESTED_RECOVERY, done)),
 	C("RECOVERY without one", RECOVERY, -EINVAL, "PBFT_A_RECOVERY is missing",

@@ -36,7 +36,7 @@ static inline bool spec_from_daemon(unsigned int cmd)
 {
 	return (cmd >= PBFT_CMD_EXECUTED && cmd <= PBFT_CMD_PEER_SEND) ||
 	       cmd == PBFT_CMD_FETCH_PROGRESS || cmd == PBFT_CMD_RECOVERY ||
-	       cmd == PBFT_CMD_READ_DONE;
+	       cmd == PBFT_CMD_READ_DONE || cmd == PBFT_CMD_USAGE;
 }
 
 #endif /* PBFT_NL_SPEC_H */

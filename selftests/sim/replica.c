@@ -270,6 +270,7 @@ void replica_receive(struct sim_node *node, u32 from, struct pbft_buf *buf)
 	case PBFT_REPLY:
 	case PBFT_READ_REPLY:
 	case PBFT_PEER_DATA:
+	case PBFT_REPORT:
 	case PBFT_HELLO:
 	case PBFT_HELLO_ACK:
 		break;

@@ -190,12 +190,17 @@ unit-journal-use-src = selftests/unit/test-journal-use.c selftests/unit/core-pee
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-journal-use-lib = -lcrypto $(unit-alloc-wrap)
 
+progs += unit-watch
+unit-watch-src = selftests/unit/test-watch.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
+unit-watch-lib = -lcrypto $(unit-alloc-wrap)
+
 # All that test the core alone: for mutants and coverage, which ask for them by name.
 .PHONY: core-units
 core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \
 		unit-gate unit-guard unit-words unit-answers unit-settings unit-read unit-tentative unit-restore unit-witness unit-timers unit-early \
-		unit-journal unit-journal-io unit-journal-room unit-journal-use
+		unit-journal unit-journal-io unit-journal-room unit-journal-use unit-watch
 
 progs += unit-core unit-core-views unit-core-memory unit-gate unit-guard unit-words unit-answers unit-settings unit-read \
 	unit-tentative unit-restore unit-witness unit-timers unit-early

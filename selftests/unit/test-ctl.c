@@ -37,7 +37,7 @@ static struct {
 	const char *conf;	/* the cluster file of the instance */
 } kernel;
 
-int pbft_nl_open(struct pbft_nl **nl, char *err, size_t errlen)
+int pbft_nl_connect(struct pbft_nl **nl, const char *path, bool events, char *err, size_t errlen)
 {
 	static struct pbft_nl one = { .fd = -1 };
 
@@ -46,11 +46,6 @@ int pbft_nl_open(struct pbft_nl **nl, char *err, size_t errlen)
 }
 
 /* Nothing is ever heard of. */
-int pbft_nl_events_open(struct pbft_nl **nl, char *err, size_t errlen)
-{
-	return pbft_nl_open(nl, err, errlen);
-}
-
 int pbft_nl_events_recv(struct pbft_nl *nl, pbft_nl_event_fn fn, void *arg)
 {
 	return 0;
@@ -112,6 +107,16 @@ int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id)
 int pbft_nl_recover(struct pbft_nl *nl, const char *name)
 {
 	return 0;
+}
+
+int pbft_nl_reload(struct pbft_nl *nl, const char *name)
+{
+	return -EOPNOTSUPP;
+}
+
+int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s)
+{
+	return -EOPNOTSUPP;
 }
 
 int pbft_nl_down(struct pbft_nl *nl, const char *name)

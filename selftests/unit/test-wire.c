@@ -5,6 +5,7 @@
  * to the byte, so that a sanitizer sees any look beyond them.
  */
 #include <stdlib.h>
+#include "core/report.h"
 #include "core/wire.h"
 #include "tap.h"
 
@@ -200,6 +201,8 @@ static u8 *make(u8 type, u32 *len)
 		((struct pbft_fragment *)msg)->total = cpu_to_le32(612);
 		((struct pbft_fragment *)msg)->offset = cpu_to_le32(512);
 		return msg;
+	case PBFT_REPORT:
+		return make_plain(type, sizeof(struct pbft_report), 0, 0, len);
 	case PBFT_PEER_DATA:
 		return make_plain(type, sizeof(struct pbft_peer_data) + 5, 0, 0, len);
 	case PBFT_HELLO:

@@ -20,7 +20,7 @@ good_end()
 }
 
 new_cluster
-for signal in HUP QUIT XCPU PWR INT TERM; do
+for signal in QUIT XCPU PWR INT TERM; do
 	begin
 	kill -$signal "$pid"
 	check "SIG$signal: it stops, and says so" good_end
@@ -33,13 +33,11 @@ check "signals that mean nothing: it runs on" within 20 [ -s status.0 ]
 kill "$pid"
 check "until it is stopped" good_end
 
-trap '' HUP
 begin
-trap 'exit 1' HUP
 kill -HUP "$pid"
+check "SIGHUP: it reads its cluster file again" within 20 says 'configuration is taken over'
 kill "$pid"
 good_end
-check "where SIGHUP is ignored, as by nohup, it has no effect" sh -c '! grep -q Hangup log.0'
 
 export JOURNAL_STREAM=8:123456
 begin

@@ -131,4 +131,6 @@ unset LD_PRELOAD
 told() { works && says 3 'clock is 3[56][0-9][0-9] s ahead of'; }
 check "a clock is wrong: the log says by how much" within 60 told
 check "so does the status" within 5 waits_for 3 'refuses to vote'
+clock_named() { "$bin/pbftctl" doctor ./db.0 --time 1 | grep -q 'clock of replica 3 is 1.0h ahead'; }
+check "and pbftctl doctor on another replica" within 120 clock_named
 done_testing

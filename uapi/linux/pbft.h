@@ -72,6 +72,10 @@ enum pbft_cmd {
 	PBFT_CMD_UNDO,
 	/* kernel to daemon: our keys are of another generation, which GET tells */
 	PBFT_CMD_REKEYED,
+	/* administration: what all replicas have said of themselves; they are asked anew */
+	PBFT_CMD_SURVEY,
+	/* daemon to kernel, for SURVEY: PBFT_A_SEQ, PBFT_A_USAGE; never, or each PBFT_USAGE_INTERVAL */
+	PBFT_CMD_USAGE,
 
 	__PBFT_CMD_MAX,
 	PBFT_CMD_MAX = __PBFT_CMD_MAX - 1
@@ -162,6 +166,11 @@ enum pbft_attr {
 
 	/* string, status: which setting a replica has otherwise, though all must have the same */
 	PBFT_A_DIFFERS,
+
+	/* survey */
+	PBFT_A_SEEN,		/* struct pbft_nl_seen and a REPORT; one for each replica, by id */
+	PBFT_A_TIMES,		/* struct pbft_nl_times; one for each of enum pbft_nl_phase */
+	PBFT_A_USAGE,		/* struct pbft_nl_usage */
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1
@@ -306,6 +315,42 @@ struct pbft_nl_request {
 struct pbft_nl_result {
 	__u32 status;		/* 0: executed; see Documentation/wire-format.rst */
 	__u8 data[];
+};
+
+/* What is known of a replica. Its last REPORT follows: Documentation/wire-format.rst. */
+struct pbft_nl_seen {
+	__u64 age;		/* ns since that came; all bits set: none has */
+	__u64 delay;		/* ns from the question to this answer */
+	__s64 clock_ahead;	/* ns by which its clock is ahead of ours */
+	__u32 epoch;		/* of the last datagram in its name that was refused ... */
+	__u8 refused;		/* ... for this reason; 0: none was, since it was heard */
+	__u8 authentic;		/* 0: the REPORT was refused, too, and anybody may have made it up */
+	__u16 reserved;
+};
+
+enum pbft_nl_phase {
+	PBFT_PHASE_PREPARE,	/* from a batch's PRE-PREPARE until it is prepared */
+	PBFT_PHASE_COMMIT,	/* from there until it is committed */
+	PBFT_PHASE_EXECUTE,	/* from there until the application has answered */
+	PBFT_PHASE_FLUSH,	/* one flush of the journal */
+	PBFT_PHASES
+};
+
+#define PBFT_TIMES_BUCKETS	25
+
+struct pbft_nl_times {
+	__u64 sum;		/* ns */
+	/* each counts in the first that fits: up to 2^i microseconds; the last has no limit */
+	__u64 count[PBFT_TIMES_BUCKETS];
+};
+
+#define PBFT_USAGE_INTERVAL	1000000000ULL	/* ns */
+
+/* In bytes. */
+struct pbft_nl_usage {
+	__u64 state_bytes;
+	__u64 state_limit;	/* 0: the application has no state */
+	__u64 disk_free;
 };
 
 #endif /* _UAPI_LINUX_PBFT_H */

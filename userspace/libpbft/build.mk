@@ -13,7 +13,7 @@ libpbft-client-lib = -lcrypto -linih
 libpbft-core-src = $(addprefix kmod/core/,config.c digest.c frag.c session.c wire.c)
 
 # What only our own tools and daemons need.
-libpbft-tool-src = $(addprefix userspace/libpbft/,lock.c output.c places.c secret.c version.c)
+libpbft-tool-src = $(addprefix userspace/libpbft/,control.c lock.c output.c places.c secret.c version.c)
 
 # libpbft.map says what it exports. libpbft.a is one object with the same names and no others.
 libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out $(libpbft-tool-src),$(libpbft-client-src)))
@@ -43,10 +43,6 @@ $(B)/lib/libpbft.a: $(libpbft-objects) $(libpbft-map)
 
 libpbft-installed = $(addprefix $(B)/lib/libpbft.,so.0:$(LIBDIR) a:$(LIBDIR)) \
 	$(patsubst %,%:$(PREFIX)/include/pbft,$(wildcard userspace/include/pbft/*.h))
-
-# One release, one number: that of the module.
-userspace/libpbft/version-cflags = -DPBFT_VERSION='"$(VERSION)"'
-$(B)/obj/userspace/libpbft/version.o: kmod/main.c
 
 libnl-cflags := $(shell pkg-config --cflags libnl-genl-3.0 2>/dev/null || \
 	echo -I/usr/include/libnl3)

@@ -75,6 +75,10 @@ const struct pbft_node *pbft_cluster_client(const struct pbft_cluster *c, u32 id
 const struct pbft_node *pbft_cluster_by_key(const struct pbft_cluster *c,
 					    const u8 public_key[32]);
 
+/* May replica @self go from @old to @new while it is up? 0, or -EBUSY with a sentence in @err. */
+int pbft_cluster_fixed(const struct pbft_cluster *old, const struct pbft_cluster *new, u32 self,
+		       char *err, size_t errlen);
+
 /* Write a cluster file that pbft_cluster_parse() reads back to the same. */
 void pbft_cluster_print(FILE *f, const struct pbft_cluster *c);
 

@@ -15,6 +15,7 @@
 #include <netlink/genl/genl.h>
 #include <netlink/errno.h>
 
+#include "libpbft/control.h"
 #include "libpbft/nl_priv.h"
 
 /* A batch of the largest size and the attributes around it fit. */
@@ -98,7 +99,26 @@ static int resolve(struct pbft_nl *nl)
 	return 0;
 }
 
-static int prepare(struct pbft_nl *nl)
+static int subscribe(struct pbft_nl *nl)
+{
+	struct nl_msg *msg;
+	int group;
+
+	if (nl->control) {
+		msg = pbft_nl_msg(nl, PBFT_CMD_EVENT, NLM_F_ACK, 0);
+		return msg ? pbft_nl_transact(nl, msg, NULL, NULL) : -ENOMEM;
+	}
+	group = genl_ctrl_resolve_grp(nl->sk, PBFT_GENL_NAME, PBFT_GENL_MCGRP_EVENTS);
+	if (group < 0)
+		return pbft_nl_fail(nl, -ENOENT, "netlink group \"%s\" cannot be resolved: %s",
+				    PBFT_GENL_MCGRP_EVENTS, nl_geterror(group));
+	if (setsockopt(nl->fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group, sizeof(group)))
+		return pbft_nl_fail(nl, -errno, "cannot subscribe to events: %s", strerror(errno));
+	return 0;
+}
+
+/* @path: of a control socket; NULL: the kernel. */
+static int prepare(struct pbft_nl *nl, const char *path)
 {
 	int one = 1, rc;
 
@@ -108,6 +128,8 @@ static int prepare(struct pbft_nl *nl)
 	nl->buf = malloc(NL_AT_ONCE * nl->cap);
 	if (!nl->sk || !nl->buf)
 		return pbft_nl_fail(nl, -ENOMEM, "out of memory");
+	if (path)
+		return pbft_nl_control_connect(nl, path);
 	rc = resolve(nl);
 	if (rc)
 		return rc;
@@ -120,32 +142,19 @@ static int prepare(struct pbft_nl *nl)
 	return 0;
 }
 
-static int open_common(struct pbft_nl **out, bool events, char *err,
-		       size_t errlen)
+int pbft_nl_connect(struct pbft_nl **out, const char *path, bool events, char *err, size_t errlen)
 {
 	struct pbft_nl *nl = calloc(1, sizeof(*nl));
-	int rc, group;
+	int rc;
 
 	*out = NULL;
 	if (!nl) {
 		snprintf(err, errlen, "out of memory");
 		return -ENOMEM;
 	}
-	rc = prepare(nl);
-	if (!rc && events) {
-		group = genl_ctrl_resolve_grp(nl->sk, PBFT_GENL_NAME,
-					      PBFT_GENL_MCGRP_EVENTS);
-		if (group < 0)
-			rc = pbft_nl_fail(nl, -ENOENT,
-					  "netlink group \"%s\" cannot be resolved: %s",
-					  PBFT_GENL_MCGRP_EVENTS,
-					  nl_geterror(group));
-		else if (setsockopt(nl->fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP,
-				    &group, sizeof(group)))
-			rc = pbft_nl_fail(nl, -errno,
-					  "cannot subscribe to events: %s",
-					  strerror(errno));
-	}
+	rc = prepare(nl, path);
+	if (!rc && events)
+		rc = subscribe(nl);
 	if (rc) {
 		snprintf(err, errlen, "%s", nl->error);
 		pbft_nl_close(nl);
@@ -159,12 +168,12 @@ static int open_common(struct pbft_nl **out, bool events, char *err,
 
 int pbft_nl_open(struct pbft_nl **nl, char *err, size_t errlen)
 {
-	return open_common(nl, false, err, errlen);
+	return pbft_nl_connect(nl, NULL, false, err, errlen);
 }
 
 int pbft_nl_events_open(struct pbft_nl **nl, char *err, size_t errlen)
 {
-	return open_common(nl, true, err, errlen);
+	return pbft_nl_connect(nl, NULL, true, err, errlen);
 }
 
 void pbft_nl_forget(struct pbft_nl *nl)
@@ -183,6 +192,8 @@ void pbft_nl_close(struct pbft_nl *nl)
 	if (!nl)
 		return;
 	pbft_nl_forget(nl);
+	if (nl->control)
+		close(nl->fd);
 	if (nl->sk)
 		nl_socket_free(nl->sk);
 	free(nl->buf);
@@ -215,6 +226,10 @@ static u32 send_msg(struct pbft_nl *nl, struct nl_msg *msg, int *rc)
 	nlh = nlmsg_hdr(msg);
 	nlh->nlmsg_flags |= NLM_F_REQUEST;
 	nl->posted[nlh->nlmsg_seq % NL_POSTED] = nl_cmd(nlh);
+	if (nl->control) {
+		*rc = pbft_nl_control_send(nl, nlh);
+		return *rc ? 0 : nlh->nlmsg_seq;
+	}
 	do {
 		n = sendto(nl->fd, nlh, nlh->nlmsg_len, 0,
 			   (struct sockaddr *)&kernel, sizeof(kernel));
@@ -265,6 +280,8 @@ static int receive_datagram(struct pbft_nl *nl, int flags)
 	socklen_t fromlen;
 	ssize_t n;
 
+	if (nl->control)
+		return pbft_nl_control_receive(nl);
 	do {
 		fromlen = sizeof(from);
 		n = recvfrom(nl->fd, nl->buf, nl->cap, flags | MSG_TRUNC,
@@ -274,18 +291,21 @@ static int receive_datagram(struct pbft_nl *nl, int flags)
 	return n > (ssize_t)nl->cap ? too_long(nl, n) : received(nl, n);
 }
 
-static int wait_readable(struct pbft_nl *nl)
+static int wait_readable(struct pbft_nl *nl, const struct nlmsghdr *sent)
 {
 	struct pollfd p = { .fd = nl->fd, .events = POLLIN };
-	int n;
+	int ms = ANSWER_MS, n;
 
+	/* going down takes as long as the disk does */
+	if (nl->control)
+		ms = nl_cmd(sent) == PBFT_CMD_DOWN ? -1 : PBFT_CONTROL_PATIENCE * 1000;
 	do {
-		n = poll(&p, 1, ANSWER_MS);
+		n = poll(&p, 1, ms);
 	} while (n < 0 && errno == EINTR);
 	if (n > 0)
 		return 0;
 	return pbft_nl_fail(nl, n ? -errno : -ETIMEDOUT,
-			    "the kernel did not answer");
+			    nl->control ? NL_CONTROL_SILENT : "the kernel did not answer");
 }
 
 static int stash(struct pbft_nl *nl, const struct nlmsghdr *nlh)
@@ -353,7 +373,7 @@ static int await(struct pbft_nl *nl, const struct nlmsghdr *sent,
 		struct nlmsghdr *nlh;
 		int len;
 
-		rc = wait_readable(nl);
+		rc = wait_readable(nl, sent);
 		if (rc)
 			return rc;
 		len = receive_datagram(nl, MSG_DONTWAIT);
@@ -472,6 +492,12 @@ int pbft_nl_receive(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
 
 	if (n < 0)
 		return n;
+	if (nl->control) {
+		n = pbft_nl_control_receive(nl);
+		if (n < 0)
+			return n == -EAGAIN ? 0 : n;
+		return hand_out_datagram(nl, nl->buf, n, fn, arg) ?: 1;
+	}
 	do {
 		want = max ? min(max - got, (unsigned int)NL_AT_ONCE) : NL_AT_ONCE;
 		n = receive_some(nl, want, fn, arg);

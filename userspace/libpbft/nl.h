@@ -12,11 +12,14 @@
 
 #include "cluster.h"
 #include "linux/pbft.h"
+#include "survey.h"
 
 struct pbft_nl;
 
 /* Return 0, or -errno with a sentence in @err; -ENOENT: no pbft module here. */
 int pbft_nl_open(struct pbft_nl **nl, char *err, size_t errlen);
+/* The same for administration, or for @events, at a control socket; @path NULL: the kernel. */
+int pbft_nl_connect(struct pbft_nl **nl, const char *path, bool events, char *err, size_t errlen);
 void pbft_nl_close(struct pbft_nl *nl);	/* ends a binding; NULL is allowed */
 int pbft_nl_fd(const struct pbft_nl *nl);
 /* What went wrong in the last call that failed on @nl. */
@@ -48,6 +51,10 @@ int pbft_nl_down(struct pbft_nl *nl, const char *name);
 int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id);
 /* Have the daemon recover; how that goes is in the status. */
 int pbft_nl_recover(struct pbft_nl *nl, const char *name);
+/* Have a userspace replica read its cluster file again. */
+int pbft_nl_reload(struct pbft_nl *nl, const char *name);
+/* What all replicas have said of themselves. They are asked anew, for a later call. */
+int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s);
 
 /* Of the last recovery, or the one under way: pages of the state. */
 struct pbft_nl_recovery {
@@ -91,6 +98,9 @@ struct pbft_nl_counters {
 	u32 count;
 	struct pbft_nl_counter *c;
 };
+
+/* One more, all zero. NULL: no memory. */
+struct pbft_nl_counter *pbft_nl_counter_add(struct pbft_nl_counters *cs);
 
 struct pbft_nl_peer {
 	u32 id;
@@ -161,6 +171,7 @@ int pbft_nl_state_installed(struct pbft_nl *nl, u32 id, u64 seq,
 			    const u8 digest[PBFT_DIGEST_LEN]);
 /* Of the bytes of the state after batch @seq, for others to see. */
 int pbft_nl_fetch_progress(struct pbft_nl *nl, u32 id, u64 seq, u64 done, u64 total);
+int pbft_nl_usage(struct pbft_nl *nl, u32 id, u64 seq, const struct pbft_nl_usage *usage);
 /* How far our recovery is; @r's ended is the kernel's to say. */
 int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *r);
 int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,

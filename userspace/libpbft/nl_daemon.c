@@ -145,6 +145,17 @@ int pbft_nl_fetch_progress(struct pbft_nl *nl, u32 id, u64 seq, u64 done, u64 to
 	return pbft_nl_post(nl, msg);
 }
 
+int pbft_nl_usage(struct pbft_nl *nl, u32 id, u64 seq, const struct pbft_nl_usage *usage)
+{
+	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_USAGE, id, 64);
+
+	if (!msg)
+		return -ENOMEM;
+	nla_put_u64(msg, PBFT_A_SEQ, seq);
+	nla_put(msg, PBFT_A_USAGE, sizeof(*usage), usage);
+	return pbft_nl_post(nl, msg);
+}
+
 int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *r)
 {
 	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_RECOVERY, id, 128);

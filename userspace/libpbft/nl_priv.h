@@ -19,6 +19,7 @@ struct pbft_nl {
 	struct nl_sock *sk;
 	int fd;
 	int family;
+	bool control;			/* fd is a control socket, and not that of sk */
 	u8 *buf;			/* NL_AT_ONCE datagrams: memory only where they are long */
 	size_t cap;			/* of one */
 	struct nl_stash *stash;		/* came while an answer was awaited */
@@ -36,6 +37,8 @@ int pbft_nl_fail(struct pbft_nl *nl, int rc, const char *fmt, ...)
 
 /* A command with room for @room bytes of attributes; NULL: pbft_nl_fail()ed. */
 struct nl_msg *pbft_nl_msg(struct pbft_nl *nl, u8 cmd, int flags, size_t room);
+/* One that names an instance, and is to be acknowledged. */
+struct nl_msg *pbft_nl_named(struct pbft_nl *nl, u8 cmd, const char *name);
 
 /* Both consume @msg. The first waits for the answer, the second does not. */
 int pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
@@ -48,6 +51,13 @@ int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg);
  */
 int pbft_nl_receive(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
 		    void *arg);
+
+/* nl_control.c: the same messages by a control socket. All return -errno, with a sentence. */
+#define NL_CONTROL_SILENT	"the replica does not answer: its process is stopped, or waits for its disk or service"
+int pbft_nl_control_connect(struct pbft_nl *nl, const char *path);
+int pbft_nl_control_send(struct pbft_nl *nl, const struct nlmsghdr *nlh);
+/* One message into nl->buf. Return its length; -EAGAIN: none has begun; -ENETDOWN: the end. */
+int pbft_nl_control_receive(struct pbft_nl *nl);
 
 /* What came while an answer was awaited is not to be handed out. */
 void pbft_nl_forget(struct pbft_nl *nl);
@@ -62,6 +72,18 @@ const char *pbft_nl_plain_error(int err);
 
 /* Fill @st from the attributes of a GET or EVENT. false: malformed. */
 bool pbft_nl_status_parse(struct pbft_nl_status *st, const struct nlmsghdr *nlh);
+/* Add what a GET or SET says to @in. Return 0 or -errno. */
+int pbft_nl_instance_parse(struct pbft_nl_instance *in, const struct nlmsghdr *nlh);
+
+/* The attributes of SET, @without the cluster's last fields. These four return 0 if all fit. */
+int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
+		      size_t without);
+/* Those of EVENT, GET and SURVEY, for a control socket. */
+int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
+int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
+int pbft_nl_survey_put(struct nl_msg *msg, const struct pbft_survey *s);
+/* May SET go @without so many of the cluster's last fields, for a module that lacks them? */
+bool pbft_nl_dispensable(const struct pbft_cluster *c, size_t without);
 
 /* The value of an attribute, if its length is right. */
 bool pbft_nl_u32(const struct nlattr *a, u32 *v);

@@ -7,6 +7,7 @@
 #include <pbft/key.h>
 
 #define PBFT_CONF_DIR		"/etc/pbft"
+#define PBFT_STATE_DIR		"/var/lib/pbft"	/* the database of service NAME is NAME/db there */
 
 /*
  * The path of the cluster file, and of a client's private key: @given, if it is not NULL, else

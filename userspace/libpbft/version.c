@@ -2,12 +2,9 @@
 #include <stdio.h>
 
 #include "libpbft/version.h"
-
-#ifndef PBFT_VERSION		/* built into a program without build.mk */
-#define PBFT_VERSION	"0"
-#endif
+#include "release.h"
 
 void pbft_print_version(const char *tool)
 {
-	printf("%s %s\n", tool, PBFT_VERSION);
+	printf("%s %s\n", tool, PBFT_RELEASE);
 }

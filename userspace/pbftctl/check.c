@@ -19,9 +19,12 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return misused(cmd, "%s", err);
 	if (load_cluster(cmd, &c, path))
 		return EXIT_FAILED;
-	printf("%s: cluster 0x%016" PRIx64 ", epoch %u: %u replicas, %u may be faulty, quorum %u, %u clients\n",
-	       path, c.cfg.cluster, c.cfg.epoch, c.cfg.n, c.cfg.f,
-	       pbft_quorum(c.cfg.n, c.cfg.f), c.n_clients);
+	if (wants_json)
+		print_json(cluster_json(&c));
+	else
+		printf("%s: cluster 0x%016" PRIx64 ", epoch %u: %u replicas, %u may be faulty, quorum %u, %u clients\n",
+		       path, c.cfg.cluster, c.cfg.epoch, c.cfg.n, c.cfg.f,
+		       pbft_quorum(c.cfg.n, c.cfg.f), c.n_clients);
 	look_at_mac(cmd, &c);
 	pbft_cluster_free(&c);
 	return EXIT_OK;

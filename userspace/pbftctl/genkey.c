@@ -25,10 +25,9 @@ static int run(const struct command *cmd, int argc, char **argv)
 			rc = sync_keys(cmd, path);
 	} else {
 		if (!fstat(1, &st) && S_ISREG(st.st_mode) && (st.st_mode & 077))
-			fprintf(stderr,
-				"pbftctl genkey: warning: others may read this file\n");
+			failed(cmd, "warning: others may read this file");
 		pbft_key_to_text(text, key);
-		puts(text);
+		printf(wants_json ? "{\"private_key\":\"%s\"}\n" : "%s\n", text);
 		explicit_bzero(text, sizeof(text));
 	}
 	explicit_bzero(key, sizeof(key));

@@ -54,6 +54,25 @@ static void print_record(const struct look *l, const struct pbft_record *rec)
 	putchar('\n');
 }
 
+static struct json_object *record_json(const struct look *l, const struct pbft_record *rec)
+{
+	struct json_object *o = json_object_new_object();
+	char digest[2 * PBFT_DIGEST_LEN + 1];
+
+	put_u64(o, "position", l->j.end);
+	put_string(o, "record", pbft_record_name(rec->code));
+	if (has_view(rec->code))
+		put_u64(o, "view", rec->view);
+	if (has_seq(rec->code)) {
+		put_u64(o, "seq", rec->head.seq);
+		hex_text(digest, rec->digest.b, PBFT_DIGEST_LEN);
+		put_string(o, "digest", digest);
+	}
+	put_u64(o, "message", rec->buf ? rec->buf->len : 0);
+	put_bool(o, "again", rec->again);
+	return o;
+}
+
 static int on_record(void *arg, const struct pbft_record *rec)
 {
 	struct look *l = arg;
@@ -67,7 +86,9 @@ static int on_record(void *arg, const struct pbft_record *rec)
 	l->records++;
 	if (rec->code == PBFT_REC_REMEMBERS || rec->code == PBFT_REC_FORGOT)
 		l->memory = rec->code;
-	if (l->dump)
+	if (l->dump && wants_json)
+		print_json_line(record_json(l, rec));
+	else if (l->dump)
 		print_record(l, rec);
 	return 0;
 }
@@ -90,16 +111,38 @@ static int read_all(struct look *l, const char **why)
 	rc = pbft_journal_peek(&io, &id, &self, why);
 	if (rc)
 		return rc;
-	printf("%s: replica %u of %u, cluster 0x%016" PRIx64 " epoch %u\n", l->path, self,
-	       id.n, (u64)id.cluster, id.epoch);
+	if (wants_json)
+		printf("{\"self\":%u,\"replicas\":%u,\"cluster\":\"0x%016" PRIx64 "\",\"epoch\":%u}\n",
+		       self, id.n, (u64)id.cluster, id.epoch);
+	else
+		printf("%s: replica %u of %u, cluster 0x%016" PRIx64 " epoch %u\n", l->path, self,
+		       id.n, (u64)id.cluster, id.epoch);
 	rc = pbft_journal_open(&l->j, &id, self, &io, bytes, 0, NULL, why);
 	if (!rc)
 		rc = pbft_journal_replay(&l->j, on_record, l, why);
 	return rc;
 }
 
+static struct json_object *summary_json(const struct look *l, int rc)
+{
+	struct json_object *o = json_object_new_object();
+
+	put_u64(o, "records", l->records);
+	put_u64(o, "frames", l->frames);
+	put_u64(o, "size", l->j.size);
+	put_u64(o, "used", l->j.end - l->j.start);
+	put_bool(o, "torn", l->j.torn);
+	put_bool(o, "damaged", rc);
+	put_bool(o, "resumes", !rc && l->memory == PBFT_REC_REMEMBERS);
+	return o;
+}
+
 static void summary(const struct look *l, int rc)
 {
+	if (wants_json) {
+		print_json_line(summary_json(l, rc));
+		return;
+	}
 	printf("%" PRIu64 " records in %" PRIu64 " frames", l->records, l->frames);
 	if (l->any)
 		printf(", positions %" PRIu64 " to %" PRIu64 ", %" PRIu64 " of %" PRIu64

@@ -17,7 +17,7 @@
 struct monitor {
 	const struct command *cmd;
 	const char *name;	/* NULL: all */
-	bool json;
+	bool down;		/* that was the last event */
 };
 
 static void print_event(const struct monitor *m, enum pbft_nl_event event,
@@ -27,7 +27,7 @@ static void print_event(const struct monitor *m, enum pbft_nl_event event,
 
 	if (m->name && strcmp(m->name, st->name))
 		return;
-	if (!m->json) {
+	if (!wants_json) {
 		printf("%s %s: ", pbft_nl_event_name(event), st->name);
 		if (event == PBFT_NL_EV_EVIDENCE)
 			printf("replica %u is faulty; ", st->suspect);
@@ -40,14 +40,17 @@ static void print_event(const struct monitor *m, enum pbft_nl_event event,
 	if (event == PBFT_NL_EV_EVIDENCE)
 		put_u64(o, "suspect", st->suspect);
 	put_u64(o, "received", clock_ns(CLOCK_REALTIME));
-	puts(json_object_to_json_string_ext(o, JSON_C_TO_STRING_NOSLASHESCAPE));
-	json_object_put(o);
+	put_string(o, "at", moment_text(clock_ns(CLOCK_REALTIME)).s);
+	print_json_line(o);
 }
 
 static void on_event(void *arg, enum pbft_nl_event event,
 		     const struct pbft_nl_status *st)
 {
-	print_event(arg, event, st);
+	struct monitor *m = arg;
+
+	m->down = event == PBFT_NL_EV_DOWN;
+	print_event(m, event, st);
 }
 
 static int snapshot(const struct monitor *m, struct pbft_nl *nl)
@@ -75,14 +78,14 @@ static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 
 	while (!rc) {
 		if (fflush(stdout))
-			return failed(m->cmd, "standard output: %s",
-				      strerror(errno));
+			return errno == EPIPE ? EXIT_OK :
+			       failed(m->cmd, "standard output: %s", strerror(errno));
 		/* the snapshot comes after what is older */
 		ready = poll(p, 2, lost ? 0 : -1);
 		if (ready < 0 && errno != EINTR)
 			return failed(m->cmd, "poll: %s", strerror(errno));
 		if (!ready) {
-			fprintf(stderr, "pbftctl monitor: events were lost, a new snapshot follows\n");
+			failed(m->cmd, "events were lost, a new snapshot follows");
 			lost = false;
 			rc = snapshot(m, nl);
 			continue;
@@ -90,6 +93,8 @@ static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 		if (ready > 0 && p[1].revents & (POLLERR | POLLNVAL))
 			return EXIT_OK;
 		rc = pbft_nl_events_recv(events, on_event, m);
+		if (rc == -ENETDOWN && m->down)
+			return EXIT_OK;		/* a userspace replica has no more to say */
 		if (rc < 0 && rc != -ENOBUFS)
 			return failed(m->cmd, "%s", pbft_nl_error(events));
 		lost |= rc == -ENOBUFS;
@@ -101,16 +106,16 @@ static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 static int run(const struct command *cmd, int argc, char **argv)
 {
 	struct monitor m = { .cmd = cmd };
-	const struct opt opts[] = { { .name = "json", .flag = &m.json } };
 	struct pbft_nl *nl, *events;
-	char err[256];
+	const char *name = NULL;
 	int rc;
 
-	if (parse_args(cmd, argc, argv, opts, 1, &m.name, 0, 1))
+	if (parse_args(cmd, argc, argv, NULL, 0, &name, 0, 1))
 		return EXIT_USAGE;
-	if (pbft_nl_events_open(&events, err, sizeof(err)))
-		return failed(cmd, "%s", err);
-	rc = open_netlink(cmd, &nl);
+	if (open_events(cmd, name, &events))
+		return EXIT_FAILED;
+	m.name = control_path(name) ? NULL : name;
+	rc = open_replica(cmd, name, &nl);
 	if (!rc) {
 		rc = watch(&m, nl, events);
 		pbft_nl_close(nl);

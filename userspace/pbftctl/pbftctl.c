@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl: controls the replicas in this network namespace's kernel. */
+/* pbftctl: controls the replicas in this network namespace's kernel, and those in userspace. */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -15,8 +16,12 @@ static const struct command *const commands[] = {
 	&cmd_check,
 	&cmd_setconf,
 	&cmd_syncconf,
+	&cmd_reload,
 	&cmd_showconf,
 	&cmd_show,
+	&cmd_cluster,
+	&cmd_doctor,
+	&cmd_top,
 	&cmd_up,
 	&cmd_down,
 	&cmd_del,
@@ -42,6 +47,8 @@ static void usage(FILE *f)
 		fprintf(f, "  %-11s %s\n", commands[i]->name,
 			commands[i]->summary);
 	fprintf(f, "\n`pbftctl COMMAND --help` says more, `pbftctl --version` which release this is.\n"
+		   "NAME is an instance in the kernel or a service. With a slash, as in ./db, it is the\n"
+		   "database of a userspace replica. All commands take --json, which holds for errors, too.\n"
 		   "Exit status: 0 done, 1 failed, 2 usage, 3 timeout.\n");
 }
 
@@ -51,8 +58,9 @@ static const struct command *known(const char *name)
 
 	if (cmd)
 		return cmd;
-	fprintf(stderr, "pbftctl: unknown command %s\n", name);
-	usage(stderr);
+	failed(NULL, "unknown command %s", name);
+	if (!wants_json)
+		usage(stderr);
 	exit(EXIT_USAGE);
 }
 
@@ -63,8 +71,8 @@ int finish(const struct command *cmd, int rc)
 	if (!lost)
 		return rc;
 	/* What was lost on its way out was not done: half a cluster file is none. */
-	fprintf(stderr, "pbftctl%s%s: standard output cannot be written: %s\n",
-		cmd ? " " : "", cmd ? cmd->name : "", strerror(lost));
+	if (lost != EPIPE)
+		failed(cmd, "standard output cannot be written: %s", strerror(lost));
 	return rc ? rc : EXIT_FAILED;
 }
 
@@ -74,6 +82,9 @@ int main(int argc, char **argv)
 
 	pbft_keep_secrets();
 	pbft_output_begin();
+	/* a mistake before it is told in JSON, too */
+	for (int i = 2; i < argc && strcmp(argv[i], "--"); i++)
+		wants_json |= !strcmp(argv[i], "--json");
 	if (argc < 2) {
 		usage(stderr);
 		return EXIT_USAGE;

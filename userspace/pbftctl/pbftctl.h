@@ -3,17 +3,18 @@
 #ifndef PBFTCTL_H
 #define PBFTCTL_H
 
-#include <json-c/json.h>
-
 #include "libpbft/cluster.h"
 #include "libpbft/crypto.h"
 #include "libpbft/nl.h"
+#include "words/words.h"
 
 enum exit_status {
 	EXIT_OK = 0,
 	EXIT_FAILED = 1,
 	EXIT_USAGE = 2,
 	EXIT_TIMEOUT = 3,
+	EXIT_FINDINGS = 4,		/* the cluster works, but something is wrong */
+	EXIT_STANDS_STILL = 5,
 };
 
 struct command {
@@ -27,6 +28,7 @@ struct command {
 extern const struct command cmd_check, cmd_del, cmd_down, cmd_genconf,
 	cmd_genkey, cmd_journal, cmd_monitor, cmd_pubkey, cmd_recover, cmd_rotate_key, cmd_setconf,
 	cmd_show, cmd_showconf, cmd_syncconf, cmd_up, cmd_wait;
+extern const struct command cmd_cluster, cmd_doctor, cmd_reload, cmd_top;
 
 /* The exit status: @rc, unless what @cmd has printed is lost. That is said, too. */
 int finish(const struct command *cmd, int rc);
@@ -60,14 +62,13 @@ struct values {
 
 /*
  * Options anywhere, @min to @max other words into @pos (the rest stays NULL).
- * Return 0 or EXIT_USAGE; --help prints and exits.
+ * Return 0 or EXIT_USAGE; --help prints and exits; --json sets wants_json.
  */
 int parse_args(const struct command *cmd, int argc, char **argv,
 	       const struct opt *opts, int n_opts, const char **pos, int min,
 	       int max);
 
-/* What nearly every command begins with: the socket, a cluster file, a key. */
-int open_netlink(const struct command *cmd, struct pbft_nl **nl);
+/* What nearly every command begins with: a cluster file, a key. */
 int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 		 const char *path);
 /*
@@ -91,12 +92,28 @@ int write_key_file(const struct command *cmd, const char *path,
 /* Whatever was written where @path is survives a power cut. */
 int sync_keys(const struct command *cmd, const char *path);
 
+/* ---- find.c: kernel or userspace; these return 0, or an exit status after complaining ---- */
+
+int open_replica(const struct command *cmd, const char *name, struct pbft_nl **nl);
+int open_events(const struct command *cmd, const char *name, struct pbft_nl **nl);
+/* The kernel's instances, and the services that run in userspace. */
+int get_all(const struct command *cmd, struct pbft_nl_instance **list);
+/* Set *@name if it is NULL. */
+int the_only_one(const struct command *cmd, const char **name);
+/* The socket that @name means, until the next call; NULL: it means an instance in the kernel. */
+const char *control_path(const char *name);
+bool runs_at(const char *path);
+
 /* ---- wait.c --------------------------------------------------------------- */
 
 /* Of what --timeout says, or NULL: CLOCK_MONOTONIC ns, 0: none. Return 0 or EXIT_USAGE. */
 int get_deadline(const struct command *cmd, const char *timeout, u64 *deadline);
 /* Until no recovery is under way, if only since the instance is down. */
 int wait_recovered(const struct command *cmd, const char *name, u64 deadline);
+
+/* ---- show.c --------------------------------------------------------------- */
+
+struct json_object *cluster_json(const struct pbft_cluster *c);
 
 /* ---- status.c: an instance for people and for programs ------------------- */
 
@@ -107,9 +124,7 @@ unsigned int fetch_percent(const struct pbft_nl_status *st);
 void print_recovery(FILE *f, const struct pbft_nl_status *st);
 struct json_object *status_json(const struct pbft_nl_status *st);
 struct json_object *counters_json(const struct pbft_nl_counters *cs);
-void put_json(struct json_object *o, const char *key, struct json_object *v);
-void put_u64(struct json_object *o, const char *key, u64 v);
-void put_string(struct json_object *o, const char *key, const char *v);
-void hex_text(char *out, const u8 *bytes, size_t len);	/* 2 * len + 1 chars */
+/* NULL: ourselves, or nothing is known of it. */
+const struct pbft_nl_peer *peer_of(const struct pbft_nl_instance *in, u32 id);
 
 #endif /* PBFTCTL_H */

@@ -28,7 +28,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (rc)
 		return failed(cmd, "no public key of it: %s", strerror(-rc));
 	pbft_key_to_text(text, public_key);
-	puts(text);
+	printf(wants_json ? "{\"public_key\":\"%s\"}\n" : "%s\n", text);
 	return EXIT_OK;
 }
 

@@ -21,9 +21,13 @@ static int report(const struct command *cmd, struct pbft_nl *nl, const char *nam
 		pbft_nl_instance_free(in);
 		return failed(cmd, "%s: the recovery was given up: the instance went down", name);
 	}
-	printf("%s: ", name);
-	print_recovery(stdout, &in->st);
-	printf(", key generation %u\n", in->st.key_id);
+	if (wants_json) {
+		print_json(status_json(&in->st));
+	} else {
+		printf("%s: ", name);
+		print_recovery(stdout, &in->st);
+		printf(", key generation %u\n", in->st.key_id);
+	}
 	if (r->damaged > r->repaired)
 		rc = failed(cmd, "%s: %u damaged pages are not repaired: move the database away and start the daemon with an empty one, the other replicas have the state",
 			    name, r->damaged - r->repaired);
@@ -39,7 +43,7 @@ static int recover(const struct command *cmd, const char *name, bool wait,
 	struct pbft_nl *nl;
 	int rc = EXIT_OK;
 
-	if (open_netlink(cmd, &nl))
+	if (open_replica(cmd, name, &nl))
 		return EXIT_FAILED;
 	if (pbft_nl_recover(nl, name))
 		rc = set_failed(cmd, nl, name);

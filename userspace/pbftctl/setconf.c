@@ -76,7 +76,7 @@ static int apply(const struct command *cmd, const struct setconf_args *a,
 	else
 		rc = get_self(cmd, a, c, public_key, &setup->self);
 	if (!rc)
-		rc = open_netlink(cmd, &nl);
+		rc = open_replica(cmd, a->pos[0], &nl);
 	if (!rc) {
 		if (pbft_nl_set(nl, a->pos[0], setup))
 			rc = set_failed(cmd, nl, a->pos[0]);

@@ -1,19 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl show: what the kernel says of its instances. */
+/* pbftctl show: what replicas on this machine say of themselves. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "libpbft/journal_file.h"
 #include "pbftctl.h"
-
-/* NULL: ourselves, or nothing is known of it. */
-static const struct pbft_nl_peer *peer_of(const struct pbft_nl_instance *in, u32 id)
-{
-	for (u32 i = 0; i < in->n_peers; i++)
-		if (in->peers[i].id == id)
-			return &in->peers[i];
-	return NULL;
-}
 
 /* ---- for people ---------------------------------------------------------- */
 
@@ -194,6 +185,25 @@ static struct json_object *journal_json(const struct pbft_nl_journal *j)
 	return o;
 }
 
+static struct json_object *put_nodes(struct json_object *o, const struct pbft_nl_instance *in)
+{
+	put_json(o, "replicas", nodes_json(in, in->cluster.replicas, in->cluster.n_replicas));
+	put_json(o, "clients", nodes_json(in, in->cluster.clients, in->cluster.n_clients));
+	return o;
+}
+
+struct json_object *cluster_json(const struct pbft_cluster *c)
+{
+	const struct pbft_nl_instance bare = { .cluster = *c };
+	struct json_object *o = config_json(&bare);
+
+	/* no cluster file has these */
+	json_object_object_del(o, "service");
+	json_object_object_del(o, "null_reply");
+	put_u64(o, "quorum", pbft_quorum(c->n_replicas, c->cfg.f));
+	return put_nodes(o, &bare);
+}
+
 static struct json_object *instance_json(const struct pbft_nl_instance *in)
 {
 	struct json_object *o = status_json(&in->st);
@@ -204,50 +214,41 @@ static struct json_object *instance_json(const struct pbft_nl_instance *in)
 	put_json(o, "config", config_json(in));
 	put_json(o, "journal", journal_json(&in->journal));
 	put_json(o, "counters", counters_json(&in->counters));
-	put_json(o, "replicas", nodes_json(in, in->cluster.replicas,
-					   in->cluster.n_replicas));
-	put_json(o, "clients", nodes_json(in, in->cluster.clients,
-					  in->cluster.n_clients));
-	return o;
+	return put_nodes(o, in);
 }
 
-static void print_json(const struct pbft_nl_instance *list)
+static void print_list_json(const struct pbft_nl_instance *list)
 {
 	struct json_object *all = json_object_new_array();
 
 	for (; list; list = list->next)
 		json_object_array_add(all, instance_json(list));
-	puts(json_object_to_json_string_ext(all, JSON_C_TO_STRING_PRETTY |
-					    JSON_C_TO_STRING_SPACED |
-					    JSON_C_TO_STRING_NOSLASHESCAPE));
-	json_object_put(all);
+	print_json(all);
 }
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	bool json = false;
-	const struct opt opts[] = { { .name = "json", .flag = &json } };
 	struct pbft_nl_instance *list, *in;
+	struct pbft_nl *nl = NULL;
 	const char *name = NULL;
-	struct pbft_nl *nl;
-	int rc = EXIT_OK;
+	int rc;
 
-	if (parse_args(cmd, argc, argv, opts, 1, &name, 0, 1))
+	if (parse_args(cmd, argc, argv, NULL, 0, &name, 0, 1))
 		return EXIT_USAGE;
-	if (open_netlink(cmd, &nl))
-		return EXIT_FAILED;
-	if (pbft_nl_get(nl, name, &list)) {
-		rc = set_failed(cmd, nl, name ? name : "all instances");
-	} else {
-		if (json)
-			print_json(list);
-		else
-			for (in = list; in; in = in->next)
-				print_instance(in);
-		pbft_nl_instance_free(list);
-	}
+	if (name)
+		rc = open_replica(cmd, name, &nl) ?: get_instance(cmd, nl, name, &list);
+	else
+		rc = get_all(cmd, &list);
 	pbft_nl_close(nl);
-	return rc;
+	if (rc)
+		return rc;
+	if (wants_json)
+		print_list_json(list);
+	else
+		for (in = list; in; in = in->next)
+			print_instance(in);
+	pbft_nl_instance_free(list);
+	return EXIT_OK;
 }
 
 const struct command cmd_show = {

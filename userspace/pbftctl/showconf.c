@@ -13,11 +13,14 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 	if (parse_args(cmd, argc, argv, NULL, 0, &name, 1, 1))
 		return EXIT_USAGE;
-	if (open_netlink(cmd, &nl))
+	if (open_replica(cmd, name, &nl))
 		return EXIT_FAILED;
 	rc = get_instance(cmd, nl, name, &in);
 	if (!rc) {
-		pbft_cluster_print(stdout, &in->cluster);
+		if (wants_json)
+			print_json(cluster_json(&in->cluster));
+		else
+			pbft_cluster_print(stdout, &in->cluster);
 		pbft_nl_instance_free(in);
 	}
 	pbft_nl_close(nl);

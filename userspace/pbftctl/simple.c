@@ -60,7 +60,7 @@ static int run_up(const struct command *cmd, int argc, char **argv)
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 1, 1) ||
 	    check_journal(cmd, &journal, &up))
 		return EXIT_USAGE;
-	if (open_netlink(cmd, &nl))
+	if (open_replica(cmd, name, &nl))
 		return EXIT_FAILED;
 	rc = open_journal(cmd, &journal, &up);
 	if (!rc && pbft_nl_up(nl, name, &up))
@@ -84,7 +84,7 @@ static int run_named(const struct command *cmd, int argc, char **argv,
 
 	if (parse_args(cmd, argc, argv, NULL, 0, &name, 1, 1))
 		return EXIT_USAGE;
-	if (open_netlink(cmd, &nl))
+	if (open_replica(cmd, name, &nl))
 		return EXIT_FAILED;
 	if (fn(nl, name))
 		rc = set_failed(cmd, nl, name);
@@ -114,7 +114,7 @@ static int run_rotate_key(const struct command *cmd, int argc, char **argv)
 	if (!pbft_number_from_text(&id, pos[1], 255))
 		return misused(cmd, "%s: a key generation is a number from 0 to 255",
 			       pos[1]);
-	if (open_netlink(cmd, &nl))
+	if (open_replica(cmd, pos[0], &nl))
 		return EXIT_FAILED;
 	if (pbft_nl_set_key(nl, pos[0], id))
 		rc = set_failed(cmd, nl, pos[0]);
@@ -146,7 +146,7 @@ const struct command cmd_down = {
 	.args = "NAME",
 	.summary = "Stop taking part; the configuration stays, and the journal, complete.",
 	.help =
-	"Without a journal all protocol state goes.\n",
+	"Without a journal all protocol state goes. The process of a userspace replica ends.\n",
 	.run = run_down,
 };
 

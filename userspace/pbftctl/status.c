@@ -2,7 +2,6 @@
 /* pbftctl: an instance's status as one line and as JSON, for show and monitor. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "pbftctl.h"
 
@@ -30,19 +29,14 @@ unsigned int fetch_percent(const struct pbft_nl_status *st)
 void print_recovery(FILE *f, const struct pbft_nl_status *st)
 {
 	const struct pbft_nl_recovery *r = &st->recovery;
-	time_t ended = r->ended / 1000000000;
-	struct tm tm;
-	char when[32];
 
 	fprintf(f, "recovery %s%s, %u of %u pages checked", pbft_nl_recovery_name(r->state),
 		r->scheduled ? " by schedule" : "", r->checked, r->total);
 	if (r->seq)
 		fprintf(f, " at %" PRIu64, (u64)r->seq);
 	fprintf(f, ", %u damaged, %u repaired", r->damaged, r->repaired);
-	if (r->state == PBFT_RECOVERY_RUNNING || !gmtime_r(&ended, &tm) ||
-	    !strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S UTC", &tm))
-		return;
-	fprintf(f, ", ended %s", when);
+	if (r->state != PBFT_RECOVERY_RUNNING)
+		fprintf(f, ", ended %s", moment_text(r->ended).s);
 }
 
 void print_status_line(FILE *f, const struct pbft_nl_status *st)
@@ -69,32 +63,6 @@ void print_status_line(FILE *f, const struct pbft_nl_status *st)
 		fprintf(f, " reason: %s", st->reason);
 	if (st->differs[0])
 		fprintf(f, "; %s: all replicas must have the same", st->differs);
-}
-
-void hex_text(char *out, const u8 *bytes, size_t len)
-{
-	for (size_t i = 0; i < len; i++)
-		sprintf(out + 2 * i, "%02x", bytes[i]);
-	out[2 * len] = 0;
-}
-
-/* json-c takes ownership of the value only when it succeeds. */
-void put_json(struct json_object *o, const char *key, struct json_object *v)
-{
-	if (!v || json_object_object_add(o, key, v)) {
-		fprintf(stderr, "pbftctl: out of memory\n");
-		exit(EXIT_FAILED);
-	}
-}
-
-void put_u64(struct json_object *o, const char *key, u64 v)
-{
-	put_json(o, key, json_object_new_uint64(v));
-}
-
-void put_string(struct json_object *o, const char *key, const char *v)
-{
-	put_json(o, key, json_object_new_string(v));
 }
 
 static void put_hex(struct json_object *o, const char *key, const u8 *bytes,
@@ -166,4 +134,12 @@ struct json_object *counters_json(const struct pbft_nl_counters *cs)
 	for (u32 i = 0; i < cs->count; i++)
 		put_u64(o, cs->c[i].name, cs->c[i].value);
 	return o;
+}
+
+const struct pbft_nl_peer *peer_of(const struct pbft_nl_instance *in, u32 id)
+{
+	for (u32 i = 0; i < in->n_peers; i++)
+		if (in->peers[i].id == id)
+			return &in->peers[i];
+	return NULL;
 }

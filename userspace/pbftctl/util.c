@@ -13,9 +13,10 @@
 
 static void say(const struct command *cmd, const char *fmt, va_list ap)
 {
-	fprintf(stderr, "pbftctl %s: ", cmd->name);
-	vfprintf(stderr, fmt, ap);
-	fputc('\n', stderr);
+	char who[32];
+
+	snprintf(who, sizeof(who), "pbftctl%s%s", cmd ? " " : "", cmd ? cmd->name : "");
+	print_error(who, fmt, ap);
 }
 
 int failed(const struct command *cmd, const char *fmt, ...)
@@ -35,11 +36,14 @@ int misused(const struct command *cmd, const char *fmt, ...)
 	va_start(ap, fmt);
 	say(cmd, fmt, ap);
 	va_end(ap);
-	fprintf(stderr, "usage: pbftctl %s %s\n", cmd->name, cmd->args);
+	if (!wants_json)
+		fprintf(stderr, "usage: pbftctl %s %s\n", cmd->name, cmd->args);
 	return EXIT_USAGE;
 }
 
 /* ---- arguments ----------------------------------------------------------- */
+
+#define OPT_JSON	(256 + OPTS_MAX)
 
 static void print_help(const struct command *cmd)
 {
@@ -73,7 +77,7 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 	       const struct opt *opts, int n_opts, const char **pos, int min,
 	       int max)
 {
-	struct option longs[OPTS_MAX + 2] = { 0 };
+	struct option longs[OPTS_MAX + 3] = { 0 };
 	char shorts[3 + 2 * OPTS_MAX] = ":h";
 	int i, c;
 
@@ -87,10 +91,16 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 	}
 	longs[n_opts].name = "help";
 	longs[n_opts].val = 'h';
+	longs[n_opts + 1].name = "json";
+	longs[n_opts + 1].val = OPT_JSON;
 	opterr = 0;
 	while ((c = getopt_long(argc, argv, shorts, longs, NULL)) != -1) {
 		if (c == 'h')
 			print_help(cmd);
+		if (c == OPT_JSON) {
+			wants_json = true;
+			continue;
+		}
 		if (c == ':')
 			return misused(cmd, "%s needs a value", argv[optind - 1]);
 		if (c == '?' && optopt > 0 && optopt < 256)
@@ -116,15 +126,6 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 
 /* ---- files and sockets ----------------------------------------------------- */
 
-int open_netlink(const struct command *cmd, struct pbft_nl **nl)
-{
-	char err[256];
-
-	if (pbft_nl_open(nl, err, sizeof(err)))
-		return failed(cmd, "%s", err);
-	return 0;
-}
-
 int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 		 const char *path)
 {
@@ -140,6 +141,10 @@ const char *instance_file(const struct command *cmd, const char *name, const cha
 {
 	char *path;
 
+	if (strchr(name, '/')) {
+		misused(cmd, "there is no %s", what);
+		return NULL;
+	}
 	if (asprintf(&path, PBFT_CONF_DIR "/%s.%s", name, ending) < 0) {
 		failed(cmd, "out of memory");
 		return NULL;

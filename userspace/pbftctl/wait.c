@@ -17,6 +17,8 @@
 
 #define POLL_MS		50
 #define POLL_EVENTS_MS	1000	/* events tell of everything waited for */
+#define PATIENCE	NSEC_PER_SEC	/* after that a terminal is shown how it goes */
+#define START_TIME	(30 * NSEC_PER_SEC)	/* of a userspace replica, without --timeout */
 #define TIMEOUT_MAX	1000000000	/* s; the clock has room for it */
 
 struct wanted {
@@ -26,6 +28,7 @@ struct wanted {
 	bool or_down;		/* that is an end, too */
 	bool progress, drawn;	/* a bar is wanted; there is one, on stderr's last line */
 	u64 view, seq, stable;
+	u64 began;
 	u64 deadline;		/* CLOCK_MONOTONIC ns; 0: none */
 };
 
@@ -54,8 +57,19 @@ static void draw(struct wanted *w, const struct pbft_nl_status *st)
 	static const char full[] = "##############################";
 	int width = sizeof(full) - 1, n;
 
-	if (!(st->flags & PBFT_F_FETCHING) || !st->fetch_total)
+	if (!(st->flags & PBFT_F_FETCHING) || !st->fetch_total) {
+		if (now_ns() - w->began < PATIENCE || !isatty(STDERR_FILENO))
+			return;
+		if (st->recovery.state == PBFT_RECOVERY_RUNNING)
+			fprintf(stderr, "\r%s: %u of %u pages checked\033[K", w->name,
+				st->recovery.checked, st->recovery.total);
+		else
+			fprintf(stderr, "\r%s: view %" PRIu64 ", executed %" PRIu64 ", waiting for %s\033[K",
+				w->name, (u64)st->view, (u64)st->head.seq,
+				span_text(now_ns() - w->began).s);
+		w->drawn = true;
 		return;
+	}
 	n = fetch_percent(st) * width / 100;
 	fprintf(stderr, "\r%s: state after %" PRIu64 " [%.*s%*s] %3u%% of %" PRIu64 " bytes",
 		w->name, (u64)st->fetch_target, n, full, width - n, "",
@@ -68,6 +82,18 @@ static void end_bar(struct wanted *w)
 	if (w->drawn)
 		fputc('\n', stderr);
 	w->drawn = false;
+}
+
+static void say_timeout(const struct wanted *w, const struct pbft_nl_status *st)
+{
+	char line[1024] = "";
+	FILE *f = fmemopen(line, sizeof(line) - 1, "w");
+
+	if (f) {
+		print_status_line(f, st);
+		fclose(f);
+	}
+	failed(w->cmd, "%s: timeout; it is %s", w->name, line);
 }
 
 /* -1: not yet; else the exit status. */
@@ -88,10 +114,7 @@ static int look(struct wanted *w, struct pbft_nl *nl)
 			    in->st.reason);
 	if (rc < 0 && w->deadline && now_ns() >= w->deadline) {
 		end_bar(w);
-		fprintf(stderr, "pbftctl %s: %s: timeout; it is ", w->cmd->name,
-			w->name);
-		print_status_line(stderr, &in->st);
-		fputc('\n', stderr);
+		say_timeout(w, &in->st);
 		rc = EXIT_TIMEOUT;
 	}
 	pbft_nl_instance_free(in);
@@ -184,19 +207,29 @@ static int parse(struct wanted *w, int argc, char **argv)
 	if (!w->active && !w->voting && !w->synced && !w->recovered &&
 	    !w->has_view && !w->has_seq && !w->has_stable)
 		return misused(w->cmd, "nothing to wait for");
-	w->progress |= w->synced && isatty(STDERR_FILENO);
 	return 0;
 }
 
 static int wait_now(struct wanted *w)
 {
 	struct pbft_nl *nl, *events;
-	char err[256];
 	int rc;
 
-	if (pbft_nl_events_open(&events, err, sizeof(err)))
-		return failed(w->cmd, "%s", err);
-	rc = open_netlink(w->cmd, &nl);
+	w->began = now_ns();
+	w->progress |= isatty(STDERR_FILENO) && !wants_json;
+	/* a userspace replica may have been started a moment ago */
+	while (strchr(w->name, '/') && !runs_at(control_path(w->name))) {
+		if (w->or_down || (!w->deadline && now_ns() - w->began > START_TIME))
+			break;
+		if (w->deadline && now_ns() >= w->deadline) {
+			failed(w->cmd, "%s: timeout; no userspace replica runs there", w->name);
+			return EXIT_TIMEOUT;
+		}
+		poll(NULL, 0, POLL_MS);
+	}
+	if (open_events(w->cmd, w->name, &events))
+		return EXIT_FAILED;
+	rc = open_replica(w->cmd, w->name, &nl);
 	if (!rc) {
 		rc = wait_for(w, nl, events);
 		pbft_nl_close(nl);
@@ -235,9 +268,10 @@ const struct command cmd_wait = {
 	"  --view V           active in view V or a later one\n"
 	"  --seq N            batch N is executed\n"
 	"  --stable N         the stable checkpoint is N or later\n"
-	"  --progress         show how much of a state being fetched is here; so does\n"
-	"                     --synced on a terminal\n"
+	"  --progress         show how much of a state being fetched is here; a terminal\n"
+	"                     is shown that in any case\n"
 	"  --timeout SECONDS  or 500ms, 2min; then exit status 3. Default: none\n"
-	"Fails at once when there is no such instance or it has stopped itself.\n",
+	"Fails at once when there is no such instance or it has stopped itself. A userspace\n"
+	"replica has until the timeout to start, or else 30 seconds.\n",
 	.run = run,
 };

@@ -8,6 +8,7 @@
 #define PBFTD_BACKEND_H
 
 #include "core/core.h"
+#include "libpbft/nl.h"
 #include "recovery.h"
 
 struct pbft_app;
@@ -30,6 +31,8 @@ struct pbft_backend_ops {
 	int (*progress)(struct pbft_backend *b, const struct pbft_xfer_progress *p);
 	/* Likewise: how far a recovery is. */
 	int (*recovery)(struct pbft_backend *b, const struct pbft_recovery_report *r);
+	/* Likewise: what is used of database and disk after batch @seq. */
+	void (*usage)(struct pbft_backend *b, u64 seq, const struct pbft_nl_usage *usage);
 	/* Up to where checkpoints are stable; 0: not known. */
 	u64 (*stable)(struct pbft_backend *b);
 	/*
@@ -50,6 +53,12 @@ struct pbft_backend_ops {
 	int (*fd)(struct pbft_backend *b);		/* readable: poll */
 	u64 (*deadline)(struct pbft_backend *b);	/* U64_MAX: none */
 	int (*poll)(struct pbft_backend *b);		/* does not block */
+
+	/* For metrics: as GET, to be freed, and as SURVEY. NULL, false: it cannot be told. */
+	struct pbft_nl_instance *(*instance)(struct pbft_backend *b);
+	bool (*survey)(struct pbft_backend *b, struct pbft_survey *s);
+	/* Optional: read the cluster file again. A refusal is a sentence in @err. */
+	int (*reload)(struct pbft_backend *b, char *err, size_t errlen);
 
 	/* Optional: what pbftd --status shows; pbftctl shows the kernel's. */
 	void (*status)(struct pbft_backend *b, struct pbft_status *st);
@@ -76,6 +85,14 @@ struct pbft_backend {
 	bool lost;		/* the binding is over, not for good: bind again */
 	char err[PBFT_ERR_MAX];
 };
+
+static inline struct pbft_nl_recovery pbft_recovery_shown(const struct pbft_recovery_report *r)
+{
+	return (struct pbft_nl_recovery){
+		.state = r->state, .scheduled = r->scheduled, .seq = r->seq, .total = r->total,
+		.checked = r->checked, .damaged = r->damaged, .repaired = r->repaired,
+	};
+}
 
 struct pbft_user_opts {
 	const char *cluster_path, *key_path;

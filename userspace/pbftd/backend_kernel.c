@@ -128,7 +128,8 @@ static void on_refused(void *arg, u32 cmd, int err, const char *text)
 	struct kernel *k = arg;
 
 	/* A datagram to a peer may always be lost, and what is only for show. */
-	if (cmd == PBFT_CMD_PEER_SEND || (cmd == PBFT_CMD_FETCH_PROGRESS && err == -ENOMEM))
+	if (cmd == PBFT_CMD_PEER_SEND || cmd == PBFT_CMD_USAGE ||
+	    (cmd == PBFT_CMD_FETCH_PROGRESS && err == -ENOMEM))
 		return;
 	if (err == -ENOTCONN || err == -ENOMEM || err == -ENOENT) {
 		pbft_log(LOG_WARNING, "instance %s: %s", k->name,
@@ -279,13 +280,14 @@ static int kernel_progress(struct pbft_backend *b, const struct pbft_xfer_progre
 	return 0;
 }
 
+static void kernel_usage(struct pbft_backend *b, u64 seq, const struct pbft_nl_usage *usage)
+{
+	pbft_nl_usage(to_kernel(b)->nl, to_kernel(b)->bound.id, seq, usage);
+}
+
 static int kernel_recovery(struct pbft_backend *b, const struct pbft_recovery_report *r)
 {
-	const struct pbft_nl_recovery nl = {
-		.state = r->state, .scheduled = r->scheduled, .seq = r->seq,
-		.total = r->total, .checked = r->checked, .damaged = r->damaged,
-		.repaired = r->repaired,
-	};
+	const struct pbft_nl_recovery nl = pbft_recovery_shown(r);
 	struct kernel *k = to_kernel(b);
 
 	return post_failed(k, "cannot tell how far the recovery is",
@@ -299,8 +301,9 @@ static int open_admin(struct kernel *k)
 }
 
 /* The instance as it is now, to be freed; NULL: it cannot be told, and need not be. */
-static struct pbft_nl_instance *look(struct kernel *k)
+static struct pbft_nl_instance *kernel_instance(struct pbft_backend *b)
 {
+	struct kernel *k = to_kernel(b);
 	struct pbft_nl_instance *inst = NULL;
 
 	if (open_admin(k) || pbft_nl_get(k->admin, k->name, &inst))
@@ -309,9 +312,18 @@ static struct pbft_nl_instance *look(struct kernel *k)
 	return inst;
 }
 
+static bool kernel_survey(struct pbft_backend *b, struct pbft_survey *s)
+{
+	struct kernel *k = to_kernel(b);
+	bool told = !open_admin(k) && !pbft_nl_survey(k->admin, k->name, s);
+
+	b->err[0] = 0;
+	return told;
+}
+
 static u64 kernel_stable(struct pbft_backend *b)
 {
-	struct pbft_nl_instance *inst = look(to_kernel(b));
+	struct pbft_nl_instance *inst = kernel_instance(b);
 	u64 stable = inst ? inst->st.stable : 0;
 
 	pbft_nl_instance_free(inst);
@@ -320,7 +332,7 @@ static u64 kernel_stable(struct pbft_backend *b)
 
 static int kernel_look_at_keys(struct pbft_backend *b)
 {
-	struct pbft_nl_instance *inst = look(to_kernel(b));
+	struct pbft_nl_instance *inst = kernel_instance(b);
 
 	if (!inst)
 		return -EAGAIN;
@@ -399,6 +411,9 @@ static const struct pbft_backend_ops kernel_ops = {
 	.read_done = kernel_read_done,
 	.progress = kernel_progress,
 	.recovery = kernel_recovery,
+	.usage = kernel_usage,
+	.instance = kernel_instance,
+	.survey = kernel_survey,
 	.votes = kernel_votes,
 	.stable = kernel_stable,
 	.look_at_keys = kernel_look_at_keys,

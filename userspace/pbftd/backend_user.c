@@ -4,32 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-#include "app.h"
-#include "libpbft/clock.h"
+#include "backend_user.h"
+#include "control.h"
 #include "libpbft/crypto.h"
-#include "libpbft/journal_file.h"
 #include "log.h"
-#include "replica/replica.h"
-#include "tell.h"
-
-struct user {
-	struct pbft_backend b;
-	struct pbft_cluster cluster;
-	struct pbft_replica_ops ops;
-	struct pbft_replica *replica;
-	struct pbft_replica_stats stats;
-	struct pbft_tell tell;
-	int journal_fd;
-	const char *journal;
-	enum pbft_journal_was journal_was;
-	bool began;		/* it was bound, and may have been heard */
-	struct pbft_store_req reqs[PBFT_BATCH_MAX];
-};
-
-static struct user *to_user(struct pbft_backend *b)
-{
-	return container_of(b, struct user, b);
-}
 
 /* ---- from the replica --------------------------------------------------------- */
 
@@ -94,6 +72,8 @@ static void on_event(void *arg, const struct pbft_out *event)
 
 	u->b.changed = true;
 	pbft_tell_event(&u->tell, event);
+	if (event->code != PBFT_EV_DIFFERS)
+		pbft_control_event(u->control, pbft_event_of_core(event->code), event->client);
 }
 
 static const struct pbft_replica_ops replica_ops = {
@@ -174,6 +154,32 @@ static int user_read_done(struct pbft_backend *b, const struct pbft_read *read,
 {
 	return refused(to_user(b), "the answer from the state at", ans->seq,
 		       pbft_replica_read_done(to_user(b)->replica, read, ans));
+}
+
+static int user_recovery(struct pbft_backend *b, const struct pbft_recovery_report *r)
+{
+	struct user *u = to_user(b);
+	const bool ran = u->recovery.state == PBFT_RECOVERY_RUNNING;
+
+	u->recovery = pbft_recovery_shown(r);
+	if (r->state != PBFT_RECOVERY_RUNNING) {
+		u->recovery.ended = clock_ns(CLOCK_REALTIME);
+		pbft_control_event(u->control, PBFT_NL_EV_RECOVERY_ENDED, 0);
+	} else if (!ran) {
+		pbft_control_event(u->control, PBFT_NL_EV_RECOVERY_BEGUN, 0);
+	}
+	return 0;
+}
+
+static void user_usage(struct pbft_backend *b, u64 seq, const struct pbft_nl_usage *usage)
+{
+	pbft_replica_usage(to_user(b)->replica, usage);
+}
+
+static bool user_survey(struct pbft_backend *b, struct pbft_survey *s)
+{
+	pbft_replica_survey(to_user(b)->replica, s);
+	return true;
 }
 
 static u64 user_stable(struct pbft_backend *b)
@@ -282,6 +288,7 @@ static int user_down(struct pbft_backend *b)
 {
 	int rc = pbft_replica_down(to_user(b)->replica);
 
+	pbft_control_event(to_user(b)->control, PBFT_NL_EV_DOWN, 0);
 	if (rc)
 		snprintf(b->err, sizeof(b->err), "the journal could not be completed: %s",
 			 strerror(-rc));
@@ -298,7 +305,7 @@ static void user_close(struct pbft_backend *b)
 		if (!u->began)
 			pbft_journal_file_undo(u->journal, u->journal_was);
 	}
-	pbft_cluster_free(&u->cluster);
+	pbft_cluster_close(u->cluster);
 	free(u);
 }
 
@@ -308,6 +315,11 @@ static const struct pbft_backend_ops user_ops = {
 	.checkpointed = user_checkpointed,
 	.state_installed = user_state_installed,
 	.read_done = user_read_done,
+	.recovery = user_recovery,
+	.usage = user_usage,
+	.instance = pbft_user_instance,
+	.survey = user_survey,
+	.reload = pbft_user_reload,
 	.stable = user_stable,
 	.set_key = user_set_key,
 	.peer_send = user_peer_send,
@@ -335,7 +347,7 @@ static int whose_key(struct user *u, const struct pbft_user_opts *opts,
 		return 0;
 	}
 	rc = pbft_pubkey(public_key, key);
-	node = rc ? NULL : pbft_cluster_by_key(&u->cluster, public_key);
+	node = rc ? NULL : pbft_cluster_by_key(u->cluster, public_key);
 	if (!node || node->id >= PBFT_N_MAX) {
 		snprintf(err, errlen, "%s: the key is not one of a replica in %s",
 			 opts->key_path, opts->cluster_path);
@@ -391,18 +403,19 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 		return -ENOMEM;
 	}
 	u->ops = replica_ops;
+	u->opts = opts;
 	cfg.ops = &u->ops;
 	u->journal_fd = -1;
-	rc = pbft_cluster_load(&u->cluster, opts->cluster_path, err, errlen);
+	rc = pbft_cluster_open(&u->cluster, opts->cluster_path, err, errlen);
 	if (rc) {
 		free(u);
 		return rc;
 	}
-	cfg.cluster = &u->cluster;
+	cfg.cluster = u->cluster;
 	cfg.private_key = key;
 	rc = pbft_key_load(opts->key_path, opts->lax_key, key, err, errlen);
 	if (!rc)
-		rc = pbft_cluster_hides(&u->cluster, key, err, errlen);
+		rc = pbft_cluster_hides(u->cluster, key, err, errlen);
 	if (!rc)
 		rc = whose_key(u, opts, key, &cfg.self, err, errlen);
 	if (!rc)
@@ -415,20 +428,20 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 		return rc;
 	}
 	u->tell = (struct pbft_tell){
-		.replica = u->replica, .n = u->cluster.cfg.n, .f = u->cluster.cfg.f,
+		.replica = u->replica, .n = u->cluster->cfg.n, .f = u->cluster->cfg.f,
 		.genesis = opts->genesis, .journal = u->journal,
 	};
 	log_journal(u);
 	u->b.waits_for = u->tell.waits_for;
 	u->b.ops = &user_ops;
-	u->b.cluster = u->cluster.cfg.cluster;
-	u->b.epoch = u->cluster.cfg.epoch;
+	u->b.cluster = u->cluster->cfg.cluster;
+	u->b.epoch = u->cluster->cfg.epoch;
 	u->b.self = cfg.self;
 	u->b.generation = opts->generation;
 	pbft_replica_set_key(u->replica, opts->generation);
 	u->b.schedule = (struct pbft_schedule){
-		.interval = u->cluster.recovery, .n = u->cluster.cfg.n,
-		.f = u->cluster.cfg.f, .self = cfg.self,
+		.interval = u->cluster->recovery, .n = u->cluster->cfg.n,
+		.f = u->cluster->cfg.f, .self = cfg.self,
 	};
 	*out = &u->b;
 	return 0;

@@ -7,26 +7,31 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/signalfd.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 #include "app.h"
+#include "control.h"
 #include "dump.h"
 #include "libpbft/clock.h"
+#include "libpbft/control.h"
 #include "libpbft/lock.h"
 #include "libpbft/output.h"
 #include "libpbft/secret.h"
 #include "log.h"
+#include "metrics.h"
 #include "notify.h"
 #include "options.h"
 #include "service_exec.h"
 #include "status.h"
 
 #define STATUS_INTERVAL	(250 * NSEC_PER_MSEC)
-#define BIND_INTERVAL	200	/* ms between two attempts */
+#define BIND_INTERVAL	(200 * NSEC_PER_MSEC)	/* between two attempts */
 #define SIGNAL_INTERVAL	(10 * NSEC_PER_MSEC)
 #define BUSY		16	/* datagrams in one turn: look again at once */
 #define STATUS_MIN	(50 * NSEC_PER_MSEC)	/* between two that events cause */
@@ -36,7 +41,11 @@ struct daemon {
 	struct pbft_store *store;
 	struct pbft_backend *backend;
 	struct pbft_app *app;
-	int sigfd;
+	struct pbft_control *control;	/* these two may be NULL */
+	struct pbft_metrics *metrics;
+	int sigfd;		/* of signals that end us */
+	int hupfd;
+	u64 usage_at;		/* when the backend is told next */
 	int pidfd;		/* the locked file with our pid; -1: there is none */
 	u64 status_at;		/* of the last status file */
 	int status_rc;		/* ... and what became of it */
@@ -83,39 +92,66 @@ static void remove_pidfile(struct daemon *d)
 	close(d->pidfd);
 }
 
-static bool ignored(int sig)
+static int signal_fd(const int *signals, u32 count)
 {
-	struct sigaction now;
+	sigset_t set;
 
-	return !sigaction(sig, NULL, &now) && now.sa_handler == SIG_IGN;
+	sigemptyset(&set);
+	while (count--)
+		sigaddset(&set, signals[count]);
+	sigprocmask(SIG_BLOCK, &set, NULL);
+	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
 /* No signal that may be caught ends us without a word, and in mid-work. */
 static int open_signals(struct daemon *d)
 {
-	static const int ends[] = { SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGXCPU, SIGPWR };
+	static const int ends[] = { SIGTERM, SIGINT, SIGQUIT, SIGXCPU, SIGPWR }, hangup = SIGHUP;
 	static const int nothing[] = {
 		SIGPIPE, SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGSTKFLT,
 		SIGXFSZ,	/* the write fails, and says why */
 	};
-	sigset_t set;
 	u32 i;
 	int sig;
 
-	sigemptyset(&set);
-	for (i = 0; i < ARRAY_SIZE(ends); i++)
-		if (ends[i] != SIGHUP || !ignored(SIGHUP))	/* nohup */
-			sigaddset(&set, ends[i]);
-	sigprocmask(SIG_BLOCK, &set, NULL);
 	for (i = 0; i < ARRAY_SIZE(nothing); i++)
 		signal(nothing[i], SIG_IGN);
 	for (sig = SIGRTMIN; sig <= SIGRTMAX; sig++)
 		signal(sig, SIG_IGN);
-	d->sigfd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-	if (d->sigfd < 0)
-		snprintf(d->err, sizeof(d->err), "cannot receive signals: %s",
-			 strerror(errno));
-	return d->sigfd < 0 ? -errno : 0;
+	d->sigfd = signal_fd(ends, ARRAY_SIZE(ends));
+	d->hupfd = signal_fd(&hangup, 1);
+	if (d->sigfd >= 0 && d->hupfd >= 0)
+		return 0;
+	snprintf(d->err, sizeof(d->err), "cannot receive signals: %s", strerror(errno));
+	return -errno;
+}
+
+static void reload(struct daemon *d)
+{
+	struct signalfd_siginfo info;
+	char err[PBFT_ERR_MAX];
+
+	if (read(d->hupfd, &info, sizeof(info)) != sizeof(info))
+		return;
+	if (!d->backend->ops->reload)
+		pbft_log(LOG_NOTICE, "SIGHUP has no effect, for the kernel has the configuration: see pbftctl reload");
+	else if (d->backend->ops->reload(d->backend, err, sizeof(err)))
+		pbft_log(LOG_WARNING, "the configuration stays as it was: %s", err);
+}
+
+/* Not every file system has sockets: the replica does without one that nobody has asked for. */
+static int open_control(struct daemon *d)
+{
+	char path[PATH_MAX];
+
+	if (d->o.control)
+		return pbft_control_open(&d->control, d->o.control, d->backend, d->err, sizeof(d->err));
+	if (!d->o.userspace || !d->o.db)
+		return 0;
+	snprintf(path, sizeof(path), "%s/" PBFT_CONTROL_FILE, d->o.db);
+	if (pbft_control_open(&d->control, path, d->backend, d->err, sizeof(d->err)))
+		pbft_log(LOG_WARNING, "%s; --control names another place", d->err);
+	return 0;
 }
 
 static void say_stopped(const struct daemon *d)
@@ -182,19 +218,30 @@ static int start(struct daemon *d)
 		snprintf(d->err, sizeof(d->err), "out of memory");
 		return -ENOMEM;
 	}
-	return write_pidfile(d);
+	if (o->metrics.ss_family)
+		rc = pbft_metrics_open(&d->metrics, &o->metrics, d->backend, d->err, sizeof(d->err));
+	return rc ?: write_pidfile(d) ?: open_control(d);
+}
+
+static void stop_failed(struct daemon *d, const char *why)
+{
+	pbft_log(LOG_ERR, "%s", why);
+	snprintf(d->err, sizeof(d->err), "%s", why);
 }
 
 static void stop(struct daemon *d)
 {
 	pbft_notify("STOPPING=1");
+	d->err[0] = 0;
+	pbft_metrics_close(d->metrics);
+	pbft_control_unlink(d->control);
 	if (d->app)
 		pbft_app_settle(d->app);
 	/* What was executed since the checkpoint need not be executed again. */
 	if (d->app && d->store && !pbft_app_error(d->app) && pbft_store_commit(d->store))
-		pbft_log(LOG_ERR, "%s", d->store->err);
+		stop_failed(d, d->store->err);
 	if (d->backend && d->backend->ops->down && d->backend->ops->down(d->backend))
-		pbft_log(LOG_ERR, "%s", d->backend->err);
+		stop_failed(d, d->backend->err);
 	if (d->backend)
 		d->backend->ops->close(d->backend);
 	pbft_app_destroy(d->app);
@@ -203,7 +250,10 @@ static void stop(struct daemon *d)
 		pbft_service_exec_stop(d->o.store.service);
 	if (d->sigfd >= 0)
 		close(d->sigfd);
+	if (d->hupfd >= 0)
+		close(d->hupfd);
 	remove_pidfile(d);
+	pbft_control_close(d->control, d->err);
 }
 
 static void keep_status(struct daemon *d, u64 now)
@@ -224,6 +274,24 @@ static void keep_status(struct daemon *d, u64 now)
 	d->status_rc = rc;
 }
 
+/* It also shows that this daemon is not stuck. */
+static void tell_usage(struct daemon *d, u64 now)
+{
+	struct pbft_nl_usage usage = { 0 };
+	struct statvfs fs;
+
+	if (!d->backend->ops->usage || now < d->usage_at)
+		return;
+	d->usage_at = now + PBFT_USAGE_INTERVAL;
+	if (d->store && !statvfs(d->o.db, &fs)) {
+		usage.state_bytes = d->store->used;
+		usage.state_limit = d->store->limit;
+		/* a file system without a size has no limit of its own */
+		usage.disk_free = fs.f_blocks ? (u64)fs.f_bavail * fs.f_frsize : usage.state_limit;
+	}
+	d->backend->ops->usage(d->backend, d->store ? d->store->head.seq : 0, &usage);
+}
+
 static u64 next_deadline(struct daemon *d, u64 now)
 {
 	u64 t = min(d->backend->ops->deadline(d->backend),
@@ -232,22 +300,32 @@ static u64 next_deadline(struct daemon *d, u64 now)
 	if (d->o.status)
 		t = min(t, d->status_at + (d->backend->changed ? STATUS_MIN :
 								 STATUS_INTERVAL));
+	if (d->backend->ops->usage)
+		t = min(t, d->usage_at);
 	if (d->watchdog.interval)
 		t = min(t, d->watchdog.at);
 	return max(t, now);
 }
 
-/* Wait for something to do. Return true when told to stop. */
-static bool wait_for_work(struct daemon *d, u64 ns)
+/* Wait for @fd, and serve administrators. Return true when told to stop. */
+static bool wait_for(struct daemon *d, int fd, u64 ns)
 {
-	struct pollfd p[2] = {
-		{ .fd = d->backend->ops->fd(d->backend), .events = POLLIN },
-		{ .fd = d->sigfd, .events = POLLIN },
+	enum { WORK, END, HANGUP, CONTROL, METRICS };
+	struct pollfd p[] = {
+		[WORK] = { .fd = fd, .events = POLLIN },
+		[END] = { .fd = d->sigfd, .events = POLLIN },
+		[HANGUP] = { .fd = d->hupfd, .events = POLLIN },
+		[CONTROL] = { .fd = pbft_control_fd(d->control), .events = POLLIN },
+		[METRICS] = { .fd = pbft_metrics_fd(d->metrics), .events = POLLIN },
 	};
 	struct timespec ts = { ns / NSEC_PER_SEC, ns % NSEC_PER_SEC };
 
-	ppoll(p, 2, ns == U64_MAX ? NULL : &ts, NULL);
-	return p[1].revents;
+	ppoll(p, ARRAY_SIZE(p), ns == U64_MAX ? NULL : &ts, NULL);
+	if (p[HANGUP].revents)
+		reload(d);
+	if (p[METRICS].revents)
+		pbft_metrics_poll(d->metrics);
+	return p[END].revents || (p[CONTROL].revents && pbft_control_poll(d->control));
 }
 
 static bool votes(const struct daemon *d)
@@ -270,7 +348,6 @@ static void say_ready(struct daemon *d)
 /* Bind, for the first time or again. Return 0; 1: told to stop; -errno. */
 static int bind_backend(struct daemon *d)
 {
-	struct pollfd p = { .fd = d->sigfd, .events = POLLIN };
 	bool told = false;
 	int rc;
 
@@ -278,7 +355,7 @@ static int bind_backend(struct daemon *d)
 		if (!told)
 			pbft_log(LOG_NOTICE, "%s: waiting for it", d->backend->err);
 		told = true;
-		if (poll(&p, 1, BIND_INTERVAL) > 0)
+		if (wait_for(d, -1, BIND_INTERVAL))
 			return 1;
 		pbft_watchdog_tick(&d->watchdog, now_ns());
 	}
@@ -323,6 +400,7 @@ static int go_round(struct daemon *d)
 			d->ready = true;
 			say_ready(d);
 		}
+		tell_usage(d, now);
 		keep_status(d, now);
 		pbft_watchdog_tick(&d->watchdog, now);
 		if (n > 0)
@@ -332,7 +410,7 @@ static int go_round(struct daemon *d)
 			continue;
 		t = next_deadline(d, now);
 		t = t == U64_MAX ? t : t - now;
-		if (wait_for_work(d, now < busy_until ? 0 : t))
+		if (wait_for(d, d->backend->ops->fd(d->backend), now < busy_until ? 0 : t))
 			return 0;
 		waited = now;
 	}
@@ -355,7 +433,7 @@ static bool is_final(int rc)
 
 int main(int argc, char **argv)
 {
-	struct daemon d = { .sigfd = -1, .pidfd = -1 };
+	struct daemon d = { .sigfd = -1, .hupfd = -1, .pidfd = -1 };
 	int rc;
 
 	pbft_output_begin();

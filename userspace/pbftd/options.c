@@ -35,6 +35,7 @@ static const char usage_text[] =
 "      --no-offload          the kernel neither cuts nor joins packets of several\n"
 "                            datagrams\n"
 "      --status FILE         keep a status file, JSON, four times a second\n"
+"      --control PATH        the socket for pbftctl; default: \"control\" in DIR\n"
 "      --generation N        of our keys, if a database is gone that knew it\n"
 "      --lax-key             accept a key file that others may read\n"
 "\n"
@@ -56,6 +57,7 @@ PBFT_SERVICE_OPTIONS_HELP
 "                            with it\n"
 "      --null-reply BYTES  size of the null service's results; default 0\n"
 "\n"
+"      --metrics PORT      serve OpenMetrics on 127.0.0.1; or on ADDRESS:PORT\n"
 "      --pidfile FILE\n"
 "      --exit-final        for service managers: after an error that a restart does not\n"
 "                          mend the exit status is 3, not 1\n"
@@ -71,6 +73,7 @@ enum {
 	OPT_MAP_SIZE, OPT_CHECK, OPT_SERVICE, OPT_NULL_REPLY, OPT_PIDFILE,
 	OPT_FOREGROUND, OPT_DUMP_HEAD, OPT_GENERATION, OPT_JOURNAL, OPT_JOURNAL_MODE, OPT_JOURNAL_SIZE,
 	OPT_NO_OFFLOAD, OPT_TENTATIVE, OPT_DUMP_RECORDS, OPT_EXIT_FINAL, OPT_RECORD, OPT_SKIP,
+	OPT_CONTROL, OPT_METRICS,
 };
 
 static const struct option long_options[] = {
@@ -86,6 +89,8 @@ static const struct option long_options[] = {
 	{ "busy-poll", required_argument, NULL, OPT_BUSY_POLL },
 	{ "no-offload", no_argument, NULL, OPT_NO_OFFLOAD },
 	{ "status", required_argument, NULL, OPT_STATUS },
+	{ "control", required_argument, NULL, OPT_CONTROL },
+	{ "metrics", required_argument, NULL, OPT_METRICS },
 	{ "lax-key", no_argument, NULL, OPT_LAX_KEY },
 	{ "sync", required_argument, NULL, OPT_SYNC },
 	{ "map-size", required_argument, NULL, OPT_MAP_SIZE },
@@ -179,6 +184,17 @@ static int add_skip(struct options *o, const char *text)
 	return 0;
 }
 
+static int set_metrics(struct options *o, const char *text)
+{
+	char whole[PBFT_ENDPOINT_TEXT_LEN];
+	socklen_t len;
+
+	snprintf(whole, sizeof(whole), "%s%s", strchr(text, ':') ? "" : "127.0.0.1:", text);
+	if (pbft_endpoint_from_text(&o->metrics, &len, whole))
+		return bad_usage("--metrics is a port, or an address with one such as 10.0.0.1:9700", text);
+	return 0;
+}
+
 static int set_word(struct options *o, int opt, const char *text)
 {
 	if (opt == OPT_SYNC) {
@@ -219,6 +235,8 @@ static const char **string_option(struct options *o, int opt)
 		return &o->user.journal;
 	case OPT_STATUS:
 		return &o->status;
+	case OPT_CONTROL:
+		return &o->control;
 	case OPT_RECORD:
 		return &o->exec.record;
 	case OPT_PIDFILE:
@@ -283,6 +301,8 @@ static int set_option(struct options *o, int opt, const char *arg)
 	case OPT_JOURNAL_MODE:
 	case OPT_SERVICE:
 		return set_word(o, opt, arg) ?: -1;
+	case OPT_METRICS:
+		return set_metrics(o, arg) ?: -1;
 	case OPT_SKIP:
 		return add_skip(o, arg) ?: -1;
 	case PBFT_OPT_SERVICE_TIME:
@@ -319,7 +339,8 @@ static int check_options(const struct options *o)
 				 u->journal);
 	if (o->instance && (u->cluster_path || u->key_path || u->self >= 0 ||
 			    u->genesis || u->busy_poll || u->no_offload || u->journal ||
-			    o->journal_option || u->lax_key || u->generation || o->status))
+			    o->journal_option || u->lax_key || u->generation || o->status ||
+			    o->control))
 		return bad_usage("-i NAME has its configuration, keys, journal and status in the kernel: see pbftctl",
 				 NULL);
 	if (o->tentative && o->store.sync == PBFT_SYNC_ALWAYS)

@@ -16,7 +16,8 @@ enum {
 #define SKIP_MAX	64
 
 struct options {
-	const char *instance, *db, *status, *pidfile;
+	const char *instance, *db, *status, *pidfile, *control;
+	struct sockaddr_storage metrics;	/* family 0: none */
 	const char *journal_option;	/* given, and about a journal that there must be */
 	struct pbft_user_opts user;
 	struct pbft_store_opts store;

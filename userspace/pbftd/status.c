@@ -12,31 +12,15 @@
 #include "linux/pbft.h"
 #include "replica/replica.h"
 #include "status.h"
+#include "words/words.h"
 
 static void put_hex(struct json_object *o, const char *key,
 		    const struct pbft_digest *d)
 {
 	char text[2 * PBFT_DIGEST_LEN + 1];
-	u32 i;
 
-	for (i = 0; i < PBFT_DIGEST_LEN; i++)
-		snprintf(text + 2 * i, 3, "%02x", d->b[i]);
-	json_object_object_add(o, key, json_object_new_string(text));
-}
-
-static void put_u64(struct json_object *o, const char *key, u64 v)
-{
-	json_object_object_add(o, key, json_object_new_uint64(v));
-}
-
-static void put_bool(struct json_object *o, const char *key, bool v)
-{
-	json_object_object_add(o, key, json_object_new_boolean(v));
-}
-
-static void put_string(struct json_object *o, const char *key, const char *v)
-{
-	json_object_object_add(o, key, json_object_new_string(v));
+	hex_text(text, d->b, PBFT_DIGEST_LEN);
+	put_string(o, key, text);
 }
 
 static void put_counter(void *arg, const char *name, u64 value)

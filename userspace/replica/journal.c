@@ -34,6 +34,18 @@ static void leave(void *arg)
 	rep_drain(arg);
 }
 
+/* @fd is that of a struct rep_disk. */
+static int watched_sync(void *fd)
+{
+	struct pbft_replica *r = container_of(fd, struct pbft_replica, disk.fd);
+	int rc;
+
+	pbft_watch_flush_begin(r->watch, now_ns());
+	rc = pbft_journal_file_io(fd).sync(fd);
+	pbft_watch_flush_end(r->watch, now_ns());
+	return rc;
+}
+
 static int fresh(u8 nonce[PBFT_JOURNAL_NONCE], const char **why)
 {
 	*why = "there are no random numbers";
@@ -57,6 +69,7 @@ int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	d->durable.shell.leave = leave;
 	d->durable.shell.arg = r;
 	io = pbft_journal_file_io(&d->fd);
+	io.sync = watched_sync;
 	*why = "the journal cannot be looked at";
 	rc = pbft_journal_file_size(d->fd, &bytes);
 	if (rc)

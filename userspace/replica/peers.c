@@ -44,35 +44,6 @@ struct rep_peer *rep_peer(struct pbft_replica *r, u32 id)
 	return NULL;
 }
 
-int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
-{
-	u32 size = 4, i;
-
-	for (i = 0; i < c->n_replicas; i++) {
-		struct rep_peer *p = &r->replicas[i];
-
-		p->id = i;
-		p->public_key = c->replicas[i].public_key;
-		memcpy(&p->addr, &c->replicas[i].endpoint,
-		       min(sizeof(p->addr), sizeof(c->replicas[i].endpoint)));
-		p->addr_len = c->replicas[i].endpoint_len;
-	}
-	while (size < c->n_clients * 2)
-		size *= 2;
-	r->clients = calloc(c->n_clients + 1, sizeof(*r->clients));
-	r->map = calloc(size, sizeof(*r->map));
-	if (!r->clients || !r->map)
-		return -ENOMEM;
-	r->map_mask = size - 1;
-	r->n_clients = c->n_clients;
-	for (i = 0; i < c->n_clients; i++) {
-		r->clients[i].id = c->clients[i].id;
-		r->clients[i].public_key = c->clients[i].public_key;
-		map_client(r, i);
-	}
-	return 0;
-}
-
 static void peer_free(struct rep_peer *p)
 {
 	if (p->reasm) {
@@ -82,16 +53,108 @@ static void peer_free(struct rep_peer *p)
 	explicit_bzero(p, sizeof(*p));
 }
 
+static void clients_free(struct pbft_replica *r)
+{
+	for (u32 i = 0; i < r->n_clients; i++)
+		peer_free(&r->clients[i]);
+	free(r->clients);
+	free(r->map);
+}
+
+/* The nodes of @c. A client that stays, with its key, keeps all that is known of it. */
+int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
+{
+	struct rep_peer *clients = calloc(c->n_clients + 1, sizeof(*clients)), *p;
+	u32 size = 4, *map, i;
+
+	while (size < c->n_clients * 2)
+		size *= 2;
+	map = calloc(size, sizeof(*map));
+	if (!clients || !map) {
+		free(clients);
+		free(map);
+		return -ENOMEM;
+	}
+	for (i = 0; i < c->n_replicas; i++) {
+		p = &r->replicas[i];
+		p->id = i;
+		p->public_key = c->replicas[i].public_key;
+		memcpy(&p->addr, &c->replicas[i].endpoint,
+		       min(sizeof(p->addr), sizeof(c->replicas[i].endpoint)));
+		p->addr_len = c->replicas[i].endpoint_len;
+	}
+	for (i = 0; i < c->n_clients; i++) {
+		p = rep_peer(r, c->clients[i].id);
+		if (p && !memcmp(p->public_key, c->clients[i].public_key, PBFT_PUBKEY_SIZE)) {
+			clients[i] = *p;
+			p->reasm = NULL;
+		}
+		clients[i].id = c->clients[i].id;
+		clients[i].public_key = c->clients[i].public_key;
+	}
+	clients_free(r);
+	r->clients = clients;
+	r->n_clients = c->n_clients;
+	r->map = map;
+	r->map_mask = size - 1;
+	for (i = 0; i < c->n_clients; i++)
+		map_client(r, i);
+	return 0;
+}
+
+/* The core forgets the clients of @c that @but has not. */
+static void clients_del(struct pbft_replica *r, const struct pbft_cluster *c,
+			const struct pbft_cluster *but)
+{
+	for (u32 i = 0; i < c->n_clients; i++) {
+		if (pbft_cluster_client(but, c->clients[i].id))
+			continue;
+		if (!rep_disk_ready(r))
+			rep_disk_commit(r);
+		pbft_client_del(r->core, c->clients[i].id);
+		rep_drain(r);
+	}
+}
+
+int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *was,
+			   const struct pbft_cluster *c)
+{
+	int rc = 0;
+
+	for (u32 i = 0; !rc && i < c->n_clients; i++)
+		if (!pbft_cluster_client(was, c->clients[i].id))
+			rc = pbft_client_add(r->core, c->clients[i].id);
+	rep_flush(r);	/* what is queued refers to addresses where they lie */
+	rc = rc ?: rep_peers_init(r, c);
+	if (rc) {
+		clients_del(r, c, was);
+		return rc;
+	}
+	clients_del(r, was, c);
+	rep_survey_nodes(r, c);
+	return 0;
+}
+
+bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node *out)
+{
+	const struct rep_peer *p = rep_peer(r, id);
+
+	if (!p)
+		return false;
+	out->generation = p->rx[0].key.valid ? p->rx[0].id : 0;
+	out->received = p->received;
+	out->addr = &p->addr.sa;
+	out->addr_len = p->addr_len;
+	return true;
+}
+
 void rep_peers_free(struct pbft_replica *r)
 {
 	u32 i;
 
 	for (i = 0; i < PBFT_N_MAX; i++)
 		peer_free(&r->replicas[i]);
-	for (i = 0; i < r->n_clients; i++)
-		peer_free(&r->clients[i]);
-	free(r->clients);
-	free(r->map);
+	clients_free(r);
 }
 
 static bool have_shared(struct pbft_replica *r, struct rep_peer *p)
@@ -195,20 +258,22 @@ void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs 
 	memset(out, 0, sizeof(*out));
 	for (i = 0; i < r->wire.n; i++) {
 		const struct rep_peer *p = &r->replicas[i];
+		const struct pbft_watched *w = &r->watch->peer[i];
 
 		if (i == r->self)
 			continue;
-		if (!within(r, max(p->heard, r->began), r->lately))
+		if (!within(r, w->heard, r->lately))
 			out->silent |= BIT_ULL(i);
-		if (within(r, p->outdated, r->lately) && p->outdated > p->heard) {
+		if (within(r, p->outdated, r->lately) && p->outdated > w->heard) {
 			out->outdated |= BIT_ULL(i);
 			out->old_generation[i] = p->old_generation;
 		}
 		out->generation[i] = p->rx[0].key.valid ? p->rx[0].id : 0;
-		if (out->silent & BIT_ULL(i) && within(r, p->refused, r->lately))
+		if (out->silent & BIT_ULL(i) && within(r, w->refused, r->lately) &&
+		    w->seen.refused != PBFT_DROP_KEY)
 			out->refused |= BIT_ULL(i);
-		out->refused_for[i] = p->refused_for;
-		out->their_epoch[i] = p->their_epoch;
+		out->refused_for[i] = w->seen.refused;
+		out->their_epoch[i] = w->seen.epoch;
 	}
 	out->clock_refused = pbft_counters_get(r->core)->clock_refused;
 	out->clock_off = r->clock_off;

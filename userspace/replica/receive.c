@@ -133,21 +133,12 @@ static enum pbft_drop step(struct pbft_replica *r, const struct arrival *m)
 	return PBFT_OK;
 }
 
-/* By itself: what is queued goes to addresses that stay. If it is lost, the next is not. */
 static void refuse_greeting(struct pbft_replica *r, const struct arrival *m)
 {
-	const struct pbft_mac_key *key = rep_tx_key(r, m->from);
-	struct {
-		struct pbft_hello_ack ack;
-		u8 mac[PBFT_MAC_LEN];
-	} out;
+	struct pbft_hello_ack ack;
 
-	if (!key)
-		return;
-	pbft_greeting_refuse(&out.ack, &r->wire, r->self, (const void *)m->data);
-	out.ack.hdr.key_id = r->key_id;
-	pbft_mac(key, &out.ack, sizeof(out.ack), out.mac);
-	sendto(r->fd, &out, sizeof(out), 0, &m->addr->sa, m->addr_len);
+	pbft_greeting_refuse(&ack, &r->wire, r->self, (const void *)m->data);
+	rep_send_alone(r, m->from, m->addr, m->addr_len, &ack, sizeof(ack));
 }
 
 /* Where a client's replies go is what its newest HELLO says, nothing else. */
@@ -213,6 +204,9 @@ static enum pbft_drop dispatch(struct pbft_replica *r, const struct arrival *m)
 		return fragment(r, m);
 	case PBFT_HELLO:
 		return hello(r, m);
+	case PBFT_REPORT:
+		rep_survey_recv(r, m->from, (const void *)m->data, m->addr, m->addr_len);
+		return PBFT_OK;
 	case PBFT_PEER_DATA:
 		if (r->ops->peer_recv)
 			r->ops->peer_recv(r->arg, m->from->id,
@@ -242,10 +236,11 @@ static void arrived(void *arg, const void *data, u32 len,
 	if (data)
 		drop = check(r, &m);
 	if (drop == PBFT_OK) {
-		m.from->heard = r->now;
+		m.from->received++;
+		pbft_watch_heard(r->watch, r->now, m.from->id);
 		drop = dispatch(r, &m);
 	} else {
-		rep_refused(r, data, len, addr, addr_len, drop);
+		rep_survey_refused(r, data, len, drop);
 	}
 	r->stats.drops[drop]++;
 }

@@ -66,6 +66,7 @@ static void act(struct pbft_replica *r, struct pbft_out *out)
 	case PBFT_OUT_EVENT:
 		if (out->code == PBFT_EV_FORGOT)
 			r->disk.old = true;
+		pbft_watch_event(r->watch, r->now, out);
 		if (ops->event)
 			ops->event(r->arg, out);
 		break;
@@ -83,6 +84,7 @@ void rep_drain(struct pbft_replica *r)
 	struct pbft_out out[OUT_BATCH];
 	unsigned int n, i;
 
+	pbft_watch_step(r->watch, r->core);
 	/* A callback that calls back in leaves its outputs to the outer turn. */
 	if (r->draining)
 		return;
@@ -270,7 +272,6 @@ static int create_core(struct pbft_replica *r,
 		return -EINVAL;
 	}
 	r->now = now_ns();
-	r->began = r->now;
 	r->lately = max(2 * core.t_base, 20 * core.t_status);
 	r->lately = max(r->lately, 3 * NSEC_PER_SEC);
 	if (cfg->journal_mode != PBFT_JOURNAL_NONE)
@@ -301,7 +302,7 @@ static int create(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	rc = open_socket(r, &c->replicas[cfg->self], cfg->socket_buffer, err, errlen);
 	if (rc)
 		return rc;
-	if (rep_peers_init(r, c) || rep_tx_init(r) ||
+	if (rep_peers_init(r, c) || rep_tx_init(r) || rep_survey_init(r, c) ||
 	    pbft_udp_rx_init(&r->rx, r->fd, RX_BATCH, r->mtu, r->offload)) {
 		snprintf(err, errlen, "out of memory for the replica");
 		return -ENOMEM;
@@ -359,6 +360,7 @@ void pbft_replica_destroy(struct pbft_replica *r)
 	rep_tx_free(r);
 	pbft_udp_rx_free(&r->rx);
 	rep_peers_free(r);
+	kvfree(r->watch);
 	if (r->fd >= 0)
 		close(r->fd);
 	explicit_bzero(r->private_key, sizeof(r->private_key));
@@ -375,6 +377,7 @@ static void tick(struct pbft_replica *r)
 	if (!rep_disk_ready(r))
 		rep_disk_commit(r);
 	pbft_tick(r->core, r->now);
+	pbft_watch_look(r->watch, r->core, r->now);
 	rep_drain(r);
 }
 

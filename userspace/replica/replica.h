@@ -13,6 +13,7 @@
 
 #include "core/journal.h"
 #include "libpbft/cluster.h"
+#include "libpbft/survey.h"
 #include "linux/pbft.h"
 
 struct pbft_replica;
@@ -125,6 +126,26 @@ u32 pbft_replica_peer_mtu(const struct pbft_replica *r);
 /* 0; -EMSGSIZE; -EINVAL: no such peer. May be lost like any datagram. */
 int pbft_replica_peer_send(struct pbft_replica *r, u32 peer, const void *data,
 			   u32 len);
+
+/*
+ * Go on with the clients and endpoints of @c, for which pbft_cluster_fixed() has nothing to say.
+ * @was, the cluster so far, may be freed then. Return 0, or -errno and nothing has changed.
+ */
+int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *was,
+			   const struct pbft_cluster *c);
+
+struct pbft_replica_node {
+	u8 generation;		/* of its keys */
+	u64 received;		/* authentic messages */
+	const struct sockaddr *addr;
+	socklen_t addr_len;	/* 0: not known */
+};
+
+/* false: there is no other node of this id. */
+bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node *out);
+/* As PBFT_CMD_SURVEY and PBFT_CMD_USAGE. */
+void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s);
+void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usage);
 
 /* Authenticate what we send under key generation @key_id from now on. */
 int pbft_replica_set_key(struct pbft_replica *r, u8 key_id);

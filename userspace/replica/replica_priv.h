@@ -31,13 +31,10 @@ struct rep_peer {
 	struct rep_key tx;
 	struct rep_key rx[2];	/* in use, and the one before for a while */
 	u64 rx_old_until;
-	u64 heard;		/* when its last authentic message came; 0: never */
-	u64 outdated;		/* ... one of an old generation, which is not heard */
+	u64 received;		/* authentic messages */
+	u64 outdated;		/* when one of an old generation came, which is not heard */
 	u64 old_looked;		/* when we looked whether it is one */
 	u8 old_generation;
-	u64 refused;		/* when something from its address was, last: see refused.c */
-	u8 refused_for;		/* enum pbft_drop */
-	u32 their_epoch;
 	union pbft_udp_addr addr;	/* of replicas from the cluster file */
 	socklen_t addr_len;	/* 0: unknown */
 	struct pbft_greeting greeting;	/* client: its HELLO, which set the address */
@@ -76,7 +73,7 @@ struct pbft_replica {
 	u64 now;		/* of this round */
 	u64 wall_at;		/* when the wall clock was last looked at */
 	s64 clock_off;		/* of the last batch that was refused for its time */
-	u64 began;
+	struct pbft_watch *watch;
 	u64 lately;		/* ns within which every replica has said something */
 	bool in_poll;		/* sends wait for the end of the round */
 	bool draining;
@@ -95,9 +92,6 @@ struct pbft_replica {
 /* peers.c */
 int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c);
 void rep_peers_free(struct pbft_replica *r);
-/* @h: what came, unchecked; NULL: it was not whole. */
-void rep_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 len,
-		 const union pbft_udp_addr *addr, socklen_t addr_len, enum pbft_drop why);
 struct rep_peer *rep_peer(struct pbft_replica *r, u32 id);	/* NULL: unknown, or self */
 /* The key for what we send to @p; NULL when its public key is none. */
 const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p);
@@ -112,7 +106,19 @@ void rep_tx_free(struct pbft_replica *r);
 void rep_send(struct pbft_replica *r, const struct pbft_out *out);
 /* A message of one MAC to one node. */
 void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *msg);
+/* One datagram at once, to an address that need not be @p's. If it is lost, the next is not. */
+void rep_send_alone(struct pbft_replica *r, struct rep_peer *p, const union pbft_udp_addr *addr,
+		    socklen_t addr_len, void *msg, u32 len);
 void rep_flush(struct pbft_replica *r);
+
+/* survey.c */
+int rep_survey_init(struct pbft_replica *r, const struct pbft_cluster *c);
+void rep_survey_nodes(struct pbft_replica *r, const struct pbft_cluster *c);
+void rep_survey_recv(struct pbft_replica *r, struct rep_peer *from, const struct pbft_report *m,
+		     const union pbft_udp_addr *addr, socklen_t addr_len);
+/* @h: what came, unchecked. */
+void rep_survey_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 len,
+			enum pbft_drop drop);
 
 /* receive.c */
 /* One batch. Return datagrams, or -errno; *@more: there may be more. */

@@ -131,6 +131,23 @@ void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *ms
 	fragments_to(r, p, total, pbft_frag_id(r->tx.whole, total));
 }
 
+void rep_send_alone(struct pbft_replica *r, struct rep_peer *p, const union pbft_udp_addr *addr,
+		    socklen_t addr_len, void *msg, u32 len)
+{
+	const struct pbft_mac_key *key = rep_tx_key(r, p);
+	u8 mac[PBFT_MAC_LEN];
+	struct iovec part[2] = { { msg, len }, { mac, sizeof(mac) } };
+	const struct msghdr out = {
+		.msg_name = (void *)addr, .msg_namelen = addr_len, .msg_iov = part, .msg_iovlen = 2,
+	};
+
+	if (!key)
+		return;
+	((struct pbft_hdr *)msg)->key_id = r->key_id;
+	pbft_mac(key, msg, len, mac);
+	sendmsg(r->fd, &out, 0);
+}
+
 /* The authenticator: one entry for each replica, ours stays zero. */
 static void build_vector(struct pbft_replica *r, const struct pbft_buf *msg, u8 *out)
 {

@@ -568,6 +568,22 @@ attribute-sets:
         doc: >-
           Which replica has which setting otherwise, though all must have the same. Status
           only; absent while nobody is known to differ.
+      -
+        name: seen
+        type: binary
+        multi-attr: true
+        doc: A struct pbft_nl_seen and a REPORT. There is one for each replica, by id.
+      -
+        name: times
+        type: binary
+        multi-attr: true
+        doc: A struct pbft_nl_times. There is one for each of enum pbft_nl_phase.
+      -
+        name: usage
+        type: binary
+        doc: A struct pbft_nl_usage.
+        checks:
+          exact-len: 24
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -1105,6 +1121,35 @@ operations:
       event:
         attributes:
           - id
+    -
+      name: survey
+      doc: >-
+        What all replicas have said of themselves, and how long things take here.
+        The others are asked anew, and a later survey has their answers.
+      attribute-set: main
+      flags: [ uns-admin-perm ]
+      do:
+        request:
+          attributes:
+            - name
+        reply:
+          attributes:
+            - self
+            - seen
+            - times
+    -
+      name: usage
+      doc: >-
+        What the daemon uses of its database and disk after batch seq, for survey to show. A daemon
+        says so never, or once a second.
+      attribute-set: main
+      flags: [ uns-admin-perm ]
+      do:
+        request:
+          attributes:
+            - id
+            - seq
+            - usage
 
 mcast-groups:
   list:

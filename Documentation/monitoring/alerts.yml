@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: GPL-2.0
+# Alerts for Prometheus. They take each job for one cluster, whose name begins with "pbft".
+groups:
+  - name: pbft
+    rules:
+      - alert: PbftStandsStill
+        expr: min by (job) (pbft_since_commit_seconds - pbft_heartbeat_seconds) > 30
+        labels: {severity: critical}
+        annotations:
+          summary: No replica of {{ $labels.job }} commits. Run pbftctl doctor.
+          reason: Even an idle cluster commits at each heartbeat, so no client is served.
+      - alert: PbftNoFailureLeft
+        expr: sum by (job) (pbft_voting) <= max by (job) (pbft_quorum)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Only {{ $value }} replicas of {{ $labels.job }} vote.
+          reason: Clients notice nothing until the next failure, which stops the cluster.
+      - alert: PbftReplicaStopped
+        expr: pbft_stopped == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has stopped itself. pbftctl show says why."
+          reason: It does not come back without a person.
+      - alert: PbftReplicaLies
+        expr: increase(pbft_evidence_total[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has seen a replica contradict itself."
+          reason: No correct replica does that. One is broken into, or runs twice.
+      - alert: PbftDaemonDown
+        expr: up{job=~"pbft.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} gives no metrics."
+          reason: Its daemon is absent or stuck, and no other alert can fire for it.
+      - alert: PbftPeerSilent
+        expr: pbft_peer_silence_seconds > 60
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not hear replica {{ $labels.peer }}."
+          reason: A broken path stays hidden until a quorum needs it.
+      - alert: PbftSettingsDiffer
+        expr: pbft_settings_differ == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A peer of {{ $labels.instance }} has another cluster file.
+          reason: Such a replica follows for one window, and then stands still.
+      - alert: PbftViewsChange
+        expr: delta(pbft_view[10m]) > 6
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} changes views often."
+          reason: Clients wait during each change. Timeout may be too short for the load.
+      - alert: PbftClocksApart
+        expr: abs(pbft_peer_clock_ahead_seconds) - pbft_peer_delay_seconds > 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The clocks of {{ $labels.instance }} and replica {{ $labels.peer }} differ.
+          reason: A replica votes for no operation once its clock is off by ClockSkew.
+      - alert: PbftDiskSlow
+        expr: histogram_quantile(0.9, rate(pbft_phase_seconds_bucket{phase="flush"}[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The journal of {{ $labels.instance }} is slow.
+          reason: Each operation waits for one flush on a quorum of disks.
+      - alert: PbftDiskFills
+        expr: predict_linear(pbft_disk_free_bytes[1h], 6 * 3600) < 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is full within six hours.
+          reason: A daemon ends without room, and all replicas store the same.
+      - alert: PbftDatabaseFull
+        expr: max by (job) (pbft_state_bytes / pbft_state_limit_bytes) > 0.8
+        labels: {severity: warning}
+        annotations:
+          summary: The database of {{ $labels.job }} is nearly full.
+          reason: Writes are refused at the limit. Raising it takes a restart of each daemon.

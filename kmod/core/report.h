@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * REPORT: how a replica is, in its own words. It is for people and decides nothing. Shells
+ * exchange it (watch.h), so a replica answers without a daemon, and after it has stopped.
+ */
+#ifndef PBFT_CORE_REPORT_H
+#define PBFT_CORE_REPORT_H
+
+#include "wire.h"
+
+enum pbft_report_kind {
+	PBFT_REPORT_SURVEY = 1,	/* answer, and try your own paths to all replicas */
+	PBFT_REPORT_ASK,	/* answer */
+	PBFT_REPORT_ANSWER,	/* seq is that of the question */
+	PBFT_REPORT_LARGE,	/* padded to the Mtu; one goes before each question of a replica */
+};
+
+#define PBFT_RPF_VOTES		0x001
+#define PBFT_RPF_PENDING	0x002	/* between two views */
+#define PBFT_RPF_ASKING		0x004
+#define PBFT_RPF_STOPPED	0x008
+#define PBFT_RPF_BOUND		0x010	/* it has an application */
+#define PBFT_RPF_FETCHING	0x020
+#define PBFT_RPF_REPAIRING	0x040	/* ... because its own state is wrong */
+#define PBFT_RPF_DURABLE	0x080	/* its journal is in mode sync */
+#define PBFT_RPF_KERNEL		0x100
+
+/* What the cluster file says. The first two count its sections. */
+enum pbft_setting {
+	PBFT_SET_REPLICAS,
+	PBFT_SET_CLIENTS,
+	PBFT_SET_FAULTS,
+	PBFT_SET_MTU,
+	PBFT_SET_CHECKPOINT_INTERVAL,
+	PBFT_SET_WINDOW,
+	PBFT_SET_READ_ONLY,
+	PBFT_SET_PIPELINE,
+	PBFT_SET_BATCH_MAX,
+	PBFT_SET_BATCH_BYTES,
+	PBFT_SET_INLINE_MAX,
+	PBFT_SET_TIMEOUT,
+	PBFT_SET_TIMEOUT_MAX,
+	PBFT_SET_STATUS_INTERVAL,
+	PBFT_SET_HEARTBEAT,
+	PBFT_SET_CLOCK_SKEW,
+	PBFT_SET_RECOVERY,
+	PBFT_SETTINGS
+};
+
+/* Times are nanoseconds. Texts are padded with NUL, and need not end with one. More may follow. */
+struct pbft_report {
+	struct pbft_hdr hdr;
+	u8 kind;		/* enum pbft_report_kind */
+	u8 client_drop;		/* enum pbft_drop: why ... */
+	__le16 flags;		/* PBFT_RPF_* */
+	__le32 client;		/* ... this client was refused lately; 0: none was */
+	__le64 clock;		/* since 1970 */
+	__le64 since;		/* it has voted for so long, or has not */
+	__le64 still;		/* nothing was committed for so long */
+	__le64 waits;		/* its application has owed an answer for so long */
+	__le64 flush;		/* a flush of its journal takes so long ... */
+	__le64 flushing;	/* ... and one has been under way for so long */
+	__le64 h, committed, executed;
+	__le64 state_bytes, state_limit, disk_free;	/* limit 0: none of them is known */
+	/* sets of replicas */
+	__le64 unanswered;	/* they leave its questions without an answer */
+	__le64 refused;		/* what comes in their names is refused */
+	__le64 small_only;	/* their questions arrive, their LARGE ones do not */
+	__le64 older;		/* they run a release without REPORT */
+	__le64 faulty;		/* they have contradicted themselves lately */
+	/* by pbft_key_mark(); 0: keys are raw */
+	__le64 own_key, replica_keys, client_keys;
+	__le64 setting[PBFT_SETTINGS];
+	char release[16];
+	char mac[32];
+	char reason[160];	/* why it has stopped */
+	__le32 heard[PBFT_N_MAX];	/* ms since each was, at most since it came up itself */
+} __packed __aligned(8);
+
+/* It tells a mistake, not a forgery. The marks of several nodes are added. */
+static inline u64 pbft_key_mark(u32 id, const u8 *public_key)
+{
+	__le64 word[4];
+
+	memcpy(word, public_key, sizeof(word));
+	return le64_to_cpu(word[0] ^ word[1] ^ word[2] ^ word[3]) * (2ULL * id + 1);
+}
+
+#endif /* PBFT_CORE_REPORT_H */

@@ -1,0 +1,232 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Faults are planted in one cluster, one after another. pbftctl doctor on replica 0 names each, and
+# finds nothing when it is mended. Replica 2 is in userspace, and replica 3 has a disk with faults.
+# LOOK is the time of each look, in seconds. How long each fault took to be named is printed.
+# shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
+. "$(dirname "$0")/../lib.sh"
+# shellcheck source-path=SCRIPTDIR source=../lib-disk.sh
+. "$(dirname "$0")/../lib-disk.sh"
+
+LOOK=${LOOK:-1}
+PBFTD_OPTIONS="--map-size 1M"
+
+doctor()
+{
+	in_ns 0 pbftctl doctor --time "$1" >"$T/doctor.log" 2>&1
+}
+
+says()
+{
+	doctor "$2"
+	[ $? -ge 4 ] && grep -q "$1" "$T/doctor.log"
+}
+
+# names FAULT PATTERN [SECONDS]
+names()
+{
+	began=$(now)
+	check "$1" wait_until says "$2" "${3:-$LOOK}" || exit 1
+	diag "after $(($(now) - began)) ms, $(grep -c '^[a-z]' "$T/doctor.log") found: $(grep -m 1 "$2" "$T/doctor.log")"
+}
+
+healthy()
+{
+	check "  nothing is wrong" wait_until doctor 1 || exit 1
+}
+
+up_with_file()
+{
+	id=$1
+	shift
+	kernel_setconf "$id" && kernel_up "$id" --journal "$T/j$id" --journal-size 16M "$@"
+}
+
+start_2()
+{
+	start_user 2 --journal "$T/j2" --journal-size 16M "$@"
+}
+
+stop_3()
+{
+	end "$(daemon_pid 3)"
+	in_ns 3 pbftctl down "$NAME"
+	in_ns 3 pbftctl del "$NAME"
+}
+
+restart_3()
+{
+	stop_3
+	up_on_disk 3 && start_daemon 3
+}
+
+# other_file FAULT PATTERN SED [KEY]: replica 3 goes by another file. It needs no memory for that.
+other_file()
+{
+	stop_3
+	sed "$3" "$CONF" >"$T/other.conf"
+	if ! in_ns 3 pbftctl setconf "$NAME" "$T/other.conf" --key "${4:-$KEYS/replica-3.key}" ||
+	   ! kernel_up 3; then
+		bail "$1: replica 3 does not come up"
+	fi
+	names "$1" "$2"
+}
+
+# cut_off FROM TO...
+cut_off()
+{
+	from=$1
+	shift
+	for to; do
+		in_ns "$from" ip route add blackhole "$(address "$to")/32"
+	done
+}
+
+need_module
+need_disks 100
+modprobe dm-delay
+make_net 4
+make_conf 4 CheckpointInterval=8 Window=16 Timeout=4s Heartbeat=1s Epoch=1 Mac=siphash128 Mtu=1400
+pbftctl genkey "$T/new.key"
+new_key=$(pbftctl pubkey "$T/new.key")
+KINDS="k k u k"
+mkdir "$DISKS/db"
+ln -s "$DISKS/db" "$T/$NAME-db3"
+{ disk_new 3 && disk_on 3; } || bail "no disk"
+start_2 --genesis
+{ up_with_file 0 --genesis && up_with_file 1 --genesis && up_on_disk 3 --genesis; } ||
+	bail "no cluster"
+for_kind k start_daemon
+check "the cluster works" kv put first 1
+healthy
+
+all_vote()
+{
+	"$@" >"$T/table" && [ "$(grep -c ' voting .* kernel$' "$T/table")" = 3 ] &&
+		grep -q ' voting .* user$' "$T/table" && grep -q 'stands 1 more failure' "$T/table"
+}
+
+check "cluster shows all" wait_until all_vote in_ns 1 pbftctl cluster
+check "so it does in userspace" wait_until all_vote pbftctl cluster "$T/$NAME-db2"
+
+# ---- daemons -------------------------------------------------------------------------
+
+end "$(daemon_pid 1)"
+names "a daemon is absent" "Replica 1 has no daemon"
+PBFTD_OPTIONS="$PBFTD_OPTIONS --metrics 9700" start_daemon 1
+healthy
+
+timed()
+{
+	kv put timed 1 && in_ns 1 busybox wget -q -O "$T/page" http://127.0.0.1:9700/metrics &&
+		[ "$(grep -c '^pbft_phase_seconds_count.* [1-9]' "$T/page")" = 4 ]
+}
+
+check "the metrics of an instance have times of all phases" wait_until timed
+check "top knows its client" sh -c "ip netns exec ${NS}1 pbftctl top --once | grep '^ *100 10\.9'"
+
+kill -STOP "$(daemon_pid 1)"
+names "a daemon is stuck" "daemon of replica 1 is stuck"
+kill -CONT "$(daemon_pid 1)"
+healthy
+
+# ---- the network ---------------------------------------------------------------------
+
+cut_off 1 2
+names "one direction between two others" "from replica 1 reaches replica 2\."
+in_ns 1 ip route flush type blackhole
+cut_off 3 0
+names "one direction, to here" "from replica 3 reaches replica 0\."
+in_ns 3 ip route flush type blackhole
+healthy
+
+ip -n "${NS}b" link set v3 mtu 1200
+names "large datagrams are eaten" "Large datagrams from replicas 0, 1 and 2 do not reach replica 3"
+ip -n "${NS}b" link set v3 mtu 1500
+healthy
+
+in_ns 3 tc qdisc add dev eth0 root netem delay 1200ms
+names "a long way" "to replica 3 and back" 4
+in_ns 3 tc qdisc replace dev eth0 root netem loss 50%
+names "loss" "Replica 3 has answered only" 5
+in_ns 3 tc qdisc del dev eth0 root
+healthy
+
+for id in 0 1 2; do
+	cut_off $id 3
+done
+names "a replica hears nobody" "from replicas 0, 1 and 2 reaches replica 3\."
+for id in 0 1 2; do
+	in_ns $id ip route flush type blackhole
+done
+healthy
+
+# ---- clients -------------------------------------------------------------------------
+
+sed "s|$(pbftctl pubkey "$KEYS/client-101.key")|$new_key|" "$CONF" >"$T/client.conf"
+background client ip netns exec "${NS}c" pbft-kv -c "$T/client.conf" -k "$T/new.key" -t 0 get first
+names "a client with a wrong key" "Client 101 is refused by .*its key does not match"
+end "$PID"
+kv_as 101 get first >/dev/null
+pbftctl syncconf "$T/$NAME-db2" "$T/client.conf" >/dev/null
+names "a replica has other clients" "Replica 2 has other clients"
+pbftctl reload "$T/$NAME-db2" >/dev/null
+healthy
+
+# ---- disks ---------------------------------------------------------------------------
+
+disk_fault 3 delay % 0 150
+names "a slow disk" "disk of replica 3 is slow"
+disk_well 3
+dmsetup suspend --noflush --nolockfs "${NS}d3"
+(names "a disk that hangs" "disk of replica 3 hangs") >"$T/hangs"
+named=$?
+dmsetup resume "${NS}d3"	# in any case: nothing ends while it hangs
+ok $named "a disk that hangs"
+grep '^#' "$T/hangs"
+healthy
+
+mount -o remount,size=50M "$DISKS"
+names "a disk that is nearly full" "disk of replica 3 is nearly full"
+mount -o remount,size=200M "$DISKS"
+disk_dead 3
+names "a disk that fails" "Replica 3 has stopped: the journal failed"
+disk_well 3
+restart_3
+healthy
+
+# ---- replicas that are missing ---------------------------------------------------------
+
+stop_3
+names "a replica is down" "Replica 3 at $(endpoint 3) has not been heard since 2"
+pbftctl down "$T/$NAME-db2"
+names "too few are left" "Too few replicas .*: replicas 2 and 3"
+doctor 1
+check_is "  its exit status says that the cluster stands still" $? 5
+start_2
+up_on_disk 3 && start_daemon 3
+healthy
+
+# ---- cluster files -------------------------------------------------------------------
+
+other_file "another Epoch" "Replica 3 has Epoch = 2, replica 0 has 1" 's/^Epoch.*/Epoch = 2/'
+other_file "another cluster" "Replica 3 has another cluster Id" 's/^Id = 0x.*/Id = 7/'
+other_file "another Mac" "Replica 3 has Mac = hmac(sha256), replica 0 has siphash128" \
+	's/^Mac.*/Mac = hmac(sha256)/'
+other_file "another key" "key of replica 3 does not match .* file of replica 0" \
+	"s|$(pbftctl pubkey "$KEYS/replica-3.key")|$new_key|" "$T/new.key"
+other_file "another key for this one" "key of replica 0 does not match .* file of replica 3" \
+	"s|$(pbftctl pubkey "$KEYS/replica-0.key")|$new_key|"
+other_file "another Window" "Replica 3 has Window = 32, replica 0 has 16" 's/^Window.*/Window = 32/'
+other_file "another CheckpointInterval" "Replica 3 has CheckpointInterval = 4" \
+	's/^CheckpointInterval.*/CheckpointInterval = 4/'
+other_file "another Mtu" "Replica 3 has Mtu = 1200" 's/^Mtu.*/Mtu = 1200/'
+other_file "other members" "Replica 3 has other members: 5 replicas" \
+	"\$s|\$|\n[Replica]\nId = 4\nPublicKey = $new_key\nEndpoint = $(endpoint 4)|"
+other_file "no journal" "Replica 3 has no journal" ''
+restart_3
+healthy
+
+records "$T/large.rec" 1 18 50000
+check "records" kv load "$T/large.rec"
+names "a database that is nearly full" "database is nearly full"

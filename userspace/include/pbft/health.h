@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* How a cluster's replicas are, by their own words. See pbft_cluster(3). */
+#ifndef PBFT_PUBLIC_HEALTH_H
+#define PBFT_PUBLIC_HEALTH_H
+
+#include <pbft/cluster.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum pbft_member_state {
+	PBFT_MEMBER_VOTING,	/* it takes part */
+	PBFT_MEMBER_HEARD,	/* it does not answer here, but others work with it */
+	PBFT_MEMBER_SILENT,
+	PBFT_MEMBER_STOPPED,	/* by itself */
+	PBFT_MEMBER_CUT_OFF,	/* it reaches no other replica */
+	PBFT_MEMBER_DIFFERS,	/* it has settings with which it cannot follow the others */
+	PBFT_MEMBER_MUTE,	/* it does not vote yet */
+	PBFT_MEMBER_NO_DAEMON,
+	PBFT_MEMBER_STUCK,	/* its daemon or its disk does not answer */
+	PBFT_MEMBER_FETCHING,	/* a state */
+	PBFT_MEMBER_VIEW_CHANGE,
+};
+
+/* Times are nanoseconds. */
+struct pbft_member {
+	char address[80];
+	uint32_t state;		/* enum pbft_member_state */
+	uint32_t answered;	/* 0: all after @heard is 0 */
+	uint64_t heard;		/* so long ago, by anybody; UINT64_MAX: not known */
+	uint64_t delay;		/* there and back */
+	uint64_t since;		/* it has voted for so long, or has not */
+	uint64_t view, committed, executed;
+	uint64_t state_bytes, state_limit, disk_free;	/* limit 0: none of them is known */
+	uint64_t flush;		/* of its journal; 0: there was none */
+	uint32_t kernel;	/* 0: a replica in userspace */
+	char release[20];
+	uint64_t reserved[8];
+};
+
+struct pbft_health {
+	uint32_t replicas, quorum;
+	uint32_t taking_part;	/* replicas that are VOTING or HEARD */
+	uint32_t works;		/* a quorum takes part, and batches are committed */
+	uint32_t spare;		/* so many more may fail */
+	uint32_t reserved[7];
+	struct pbft_member member[64];	/* by id */
+};
+
+/**
+ * pbft_cluster_health() - ask all replicas how they are
+ * @cluster: the cluster
+ * @id: of the client that asks; its sessions are not disturbed
+ * @private_key: its key
+ * @timeout: ns to wait for replicas that do not answer
+ * @health: filled in when 0 is returned, also if nobody has answered
+ *
+ * Each answer is one replica's word, and a faulty one may lie. Return 0, or -errno as
+ * pbft_client_open() does.
+ */
+int pbft_cluster_health(const struct pbft_cluster *cluster, uint32_t id,
+			const uint8_t private_key[32], uint64_t timeout, struct pbft_health *health);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PBFT_PUBLIC_HEALTH_H */

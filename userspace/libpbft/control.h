@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The control socket of a userspace replica: a stream of the netlink family's messages. */
+#ifndef PBFT_CONTROL_H
+#define PBFT_CONTROL_H
+
+#include <stdbool.h>
+
+#define PBFT_CONTROL_FILE	"control"	/* in the directory of the database */
+#define PBFT_CONTROL_FAMILY	0x10		/* nlmsg_type of those messages */
+#define PBFT_CONTROL_PATIENCE	8		/* seconds that a replica may take to answer */
+
+/* A socket that listens at @path, or is connected to it, however long that is; or -errno. */
+int pbft_control_socket(const char *path, bool listens);
+
+#endif /* PBFT_CONTROL_H */

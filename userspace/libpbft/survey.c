@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What the REPORTs of a survey come to: who takes part, and whether that is enough. */
+#include "libpbft/survey.h"
+
+u64 pbft_survey_answered(const struct pbft_survey *s)
+{
+	u64 set = 0;
+
+	for (u32 i = 0; i < s->n; i++)
+		if (s->seen[i].is.authentic && s->seen[i].is.age < PBFT_OVERDUE)
+			set |= BIT_ULL(i);
+	return set;
+}
+
+static u64 said_at(const struct pbft_survey *s, u32 id, size_t at)
+{
+	return le64_to_cpu(*(const __le64 *)((const char *)&s->seen[id].report + at));
+}
+
+static u64 heard_ago(const struct pbft_survey *s, u32 by, u32 id)
+{
+	return le32_to_cpu(s->seen[by].report.heard[id]) * NSEC_PER_MSEC;
+}
+
+/* An idle replica sends a STATUS in every eighth interval. */
+static bool hears(const struct pbft_survey *s, u32 by, u32 id)
+{
+	const u64 idle = 20 * SAID(s, by, setting[PBFT_SET_STATUS_INTERVAL]);
+
+	return heard_ago(s, by, id) < max_t(u64, PBFT_OVERDUE, idle);
+}
+
+u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id)
+{
+	const u64 others = pbft_survey_answered(s) & ~BIT_ULL(id);
+	u64 set = 0;
+
+	for_each_replica(i, others)
+		set |= (u64)hears(s, i, id) << i;
+	return set;
+}
+
+u64 pbft_survey_naming(const struct pbft_survey *s, size_t at, u32 id)
+{
+	const u64 others = pbft_survey_answered(s) & ~BIT_ULL(id);
+	u64 set = 0;
+
+	for_each_replica(i, others)
+		set |= (said_at(s, i, at) >> id & 1) << i;
+	return set;
+}
+
+u32 pbft_survey_usual(const struct pbft_survey *s, size_t at)
+{
+	const u64 answered = pbft_survey_answered(s);
+	u32 best = 0, most = 0;
+
+	for_each_replica(i, answered) {
+		u32 same = 0;
+
+		for_each_replica(j, answered)
+			same += said_at(s, i, at) == said_at(s, j, at);
+		if (same > most) {
+			most = same;
+			best = i;
+		}
+	}
+	return best;
+}
+
+bool pbft_survey_moves(const struct pbft_survey *s, u32 id)
+{
+	return SAID(s, id, still) < SAID(s, id, setting[PBFT_SET_HEARTBEAT]) + PBFT_OVERDUE;
+}
+
+bool pbft_setting_may_differ(enum pbft_setting which)
+{
+	return which == PBFT_SET_CLIENTS || which > PBFT_SET_READ_ONLY;
+}
+
+const char *pbft_survey_text(char *out, const char *text, size_t size)
+{
+	size_t i;
+
+	for (i = 0; i < size && text[i]; i++)
+		out[i] = text[i] >= ' ' && text[i] <= '~' ? text[i] : '?';
+	out[i] = 0;
+	return out;
+}
+
+const char *pbft_phase_name(enum pbft_nl_phase phase)
+{
+	static const char *const names[PBFT_PHASES] = { "prepare", "commit", "execute", "flush" };
+
+	return names[phase];
+}
+
+/* ---- health -------------------------------------------------------------------- */
+
+static bool differs(const struct pbft_survey *s, u32 id)
+{
+	for (u32 i = 0; i < PBFT_SETTINGS; i++)
+		if (!pbft_setting_may_differ(i) && SAID(s, id, setting[i]) !=
+		    SAID(s, pbft_survey_usual(s, SAID_AT(setting[i])), setting[i]))
+			return true;
+	return false;
+}
+
+/* Do messages get from @by to @id and back, as far as @by can tell? */
+static bool reaches(const struct pbft_survey *s, u32 by, u32 id)
+{
+	return by != id && hears(s, by, id) &&
+	       !(SAID(s, by, unanswered) & ~SAID(s, by, older) & BIT_ULL(id));
+}
+
+static enum pbft_member_state state_by_others(const struct pbft_survey *s, u32 id)
+{
+	const u64 answered = pbft_survey_answered(s);
+	u32 count = 0;
+
+	for_each_replica(i, answered)
+		count += reaches(s, i, id);
+	return 2 * count > (u32)hweight64(answered) ? PBFT_MEMBER_HEARD : PBFT_MEMBER_SILENT;
+}
+
+static enum pbft_member_state state_by_itself(const struct pbft_survey *s, u32 id)
+{
+	bool alone = true;
+
+	for (u32 i = 0; i < s->n; i++)
+		alone &= !reaches(s, id, i);
+	if (pbft_says(s, id, PBFT_RPF_STOPPED))
+		return PBFT_MEMBER_STOPPED;
+	if (alone)
+		return PBFT_MEMBER_CUT_OFF;
+	if (differs(s, id))
+		return PBFT_MEMBER_DIFFERS;
+	if (!pbft_says(s, id, PBFT_RPF_VOTES))
+		return PBFT_MEMBER_MUTE;
+	if (!pbft_says(s, id, PBFT_RPF_BOUND))
+		return PBFT_MEMBER_NO_DAEMON;
+	if (SAID(s, id, waits) > PBFT_OVERDUE || SAID(s, id, flushing) > PBFT_OVERDUE)
+		return PBFT_MEMBER_STUCK;
+	if (pbft_says(s, id, PBFT_RPF_FETCHING))
+		return PBFT_MEMBER_FETCHING;
+	return pbft_says(s, id, PBFT_RPF_PENDING) ? PBFT_MEMBER_VIEW_CHANGE : PBFT_MEMBER_VOTING;
+}
+
+static void member_of(const struct pbft_survey *s, u32 id, struct pbft_member *m)
+{
+	const struct pbft_seen *seen = &s->seen[id];
+	const u64 answered = pbft_survey_answered(s);
+
+	m->answered = answered >> id & 1;
+	if (!m->answered) {
+		m->state = state_by_others(s, id);
+		m->heard = U64_MAX;
+		for_each_replica(i, answered)
+			m->heard = min_t(u64, m->heard, heard_ago(s, i, id) + s->seen[i].is.age);
+		return;
+	}
+	m->state = state_by_itself(s, id);
+	m->heard = seen->is.age;
+	m->delay = seen->is.delay;
+	m->since = SAID(s, id, since);
+	m->view = SAID(s, id, hdr.view);
+	m->committed = SAID(s, id, committed);
+	m->executed = SAID(s, id, executed);
+	m->state_bytes = SAID(s, id, state_bytes);
+	m->state_limit = SAID(s, id, state_limit);
+	m->disk_free = SAID(s, id, disk_free);
+	m->flush = SAID(s, id, flush);
+	m->kernel = pbft_says(s, id, PBFT_RPF_KERNEL);
+	pbft_survey_text(m->release, seen->report.release, sizeof(seen->report.release));
+}
+
+void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *c,
+			struct pbft_health *h)
+{
+	u32 answered = 0, moving = 0;
+
+	memset(h, 0, sizeof(*h));
+	h->replicas = s->n;
+	h->quorum = pbft_quorum(s->n, c->cfg.f);
+	for (u32 i = 0; i < s->n; i++) {
+		struct pbft_member *m = &h->member[i];
+
+		pbft_endpoint_to_text(m->address, &c->replicas[i].endpoint);
+		member_of(s, i, m);
+		h->taking_part += m->state == PBFT_MEMBER_VOTING || m->state == PBFT_MEMBER_HEARD;
+		answered += m->answered;
+		moving += m->answered && pbft_survey_moves(s, i);
+	}
+	h->works = h->taking_part >= h->quorum && moving >= min(answered, c->cfg.f + 1);
+	if (h->works)
+		h->spare = min(h->taking_part - h->quorum, c->cfg.f);
+}

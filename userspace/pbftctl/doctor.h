@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* pbftctl doctor: from a visit to findings. Documentation/monitoring.rst lists them. */
+#ifndef PBFTCTL_DOCTOR_H
+#define PBFTCTL_DOCTOR_H
+
+#include "visit.h"
+
+enum severity {
+	PROBLEM,		/* it keeps a replica or the cluster from working */
+	WARNING,		/* it will, or it costs */
+	NOTE,			/* nothing is wrong */
+	SEVERITIES
+};
+
+#define WHOLE_CLUSTER	PBFT_N_MAX	/* in place of a replica */
+
+struct doctor {
+	const struct visit *v;
+	const struct pbft_survey *s;
+	u64 answered, others;		/* sets of replicas */
+	struct json_object *found[SEVERITIES];	/* arrays */
+};
+
+/* @code is for programs, and never changes. The text is what is wrong, a newline, what to do. */
+void finding(struct doctor *d, enum severity severity, const char *code, u32 replica,
+	     const char *fmt, ...) __attribute__((format(printf, 5, 6)));
+
+#define SAME_FILE	"Give all replicas the same cluster file, and restart the one that had another."
+
+/* "replicas 1 and 2", until the end of the block */
+#define REPLICAS(set)	pbft_replicas_to_text((char [PBFT_REPLICAS_TEXT_LEN]){ 0 }, set)
+#define TEXT_OF(d, id, field) \
+	pbft_survey_text((char [sizeof((d)->s->seen[0].report.field) + 1]){ 0 }, \
+			 (d)->s->seen[id].report.field, sizeof((d)->s->seen[0].report.field))
+
+void doctor_paths(struct doctor *d);		/* who hears whom */
+void doctor_settings(struct doctor *d);		/* what should be alike: files, clocks */
+void doctor_replicas(struct doctor *d);		/* each by itself: daemon, disk, votes */
+
+#endif /* PBFTCTL_DOCTOR_H */

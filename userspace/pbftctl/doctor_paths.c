@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl doctor: who hears whom, and why not. */
+#include <inttypes.h>
+
+#include "doctor.h"
+
+#define ROUNDS_FOR_LOSS	20	/* fewer say nothing of it */
+
+static const char *address(const struct doctor *d, u32 id)
+{
+	return d->v->health.member[id].address;
+}
+
+/* Its MACs do not hold here. Its REPORT, refused as well, may show why. */
+static void not_authentic(struct doctor *d, u32 id)
+{
+	const struct pbft_survey *s = d->s;
+	const u64 listed = pbft_key_mark(id, d->v->in->cluster.replicas[id].public_key);
+	const bool hint = s->seen[id].is.age < PBFT_OVERDUE;
+	const bool keys = hint && SAID(s, id, own_key) && SAID(s, s->self, own_key);
+
+	if (hint && strcmp(TEXT_OF(d, id, mac), TEXT_OF(d, s->self, mac)))
+		finding(d, PROBLEM, "setting", id, "Replica %u has Mac = %s, replica %u has %s.\n" SAME_FILE,
+			id, TEXT_OF(d, id, mac), s->self, TEXT_OF(d, s->self, mac));
+	else if (keys && SAID(s, id, own_key) != listed)
+		finding(d, PROBLEM, "key", id,
+			"The key of replica %u does not match its PublicKey in the cluster file of replica %u.\nCompare that with what pbftctl pubkey says of its private key.",
+			id, s->self);
+	else if (keys && SAID(s, id, replica_keys) != SAID(s, s->self, replica_keys))
+		finding(d, PROBLEM, "key", id,
+			"The key of replica %u does not match its PublicKey in the cluster file of replica %u.\n" SAME_FILE,
+			s->self, id);
+	else
+		finding(d, PROBLEM, "key", id,
+			"Replica %u refuses the messages of replica %u: a key or the Mac does not match.\n" SAME_FILE,
+			s->self, id);
+}
+
+static void refused_here(struct doctor *d, u32 id)
+{
+	const struct pbft_nl_seen *is = &d->s->seen[id].is;
+	const struct pbft_nl_peer *p = peer_of(d->v->in, id);
+
+	switch (is->refused) {
+	case PBFT_DROP_EPOCH:
+		finding(d, PROBLEM, "setting", id, "Replica %u has Epoch = %u, replica %u has %u.\n" SAME_FILE,
+			id, is->epoch, d->s->self, d->v->in->cluster.cfg.epoch);
+		break;
+	case PBFT_DROP_CLUSTER:
+		finding(d, PROBLEM, "setting", id,
+			"Replica %u has another cluster Id than replica %u.\n" SAME_FILE, id, d->s->self);
+		break;
+	case PBFT_DROP_VERSION:
+		finding(d, PROBLEM, "version", id,
+			"Replica %u speaks another version of the protocol.\nInstall the same release there.",
+			id);
+		break;
+	case PBFT_DROP_KEY:
+		finding(d, PROBLEM, "generation", id,
+			"Replica %u uses an old generation of its keys, as after the loss of its database.\nRun pbftctl rotate-key NAME %u there.",
+			id, p ? p->key_id : 0);
+		break;
+	default:
+		not_authentic(d, id);
+	}
+}
+
+static void cut(struct doctor *d, u32 blamed, u64 from, u64 to)
+{
+	finding(d, PROBLEM, "unreachable", blamed,
+		"Nothing from %s reaches %s.\nCheck firewalls and routes for UDP in this direction, and the Endpoints in the sender's cluster file.",
+		REPLICAS(from), REPLICAS(to));
+}
+
+/* What @id sends. Return true if all is well with it. */
+static bool way_out(struct doctor *d, u32 id)
+{
+	const u64 hearers = pbft_survey_hearers(d->s, id), self = BIT_ULL(d->s->self);
+	const u64 deaf = d->answered & ~BIT_ULL(id) & ~hearers;
+	const u64 refusing = deaf & pbft_survey_naming(d->s, SAID_AT(refused), id);
+	const u64 ago = d->v->health.member[id].heard;
+
+	if (refusing & self)
+		refused_here(d, id);
+	else if (refusing)
+		finding(d, PROBLEM, "key", id,
+			"The messages of replica %u are refused by %s: a key does not match.\nRun pbftctl doctor on replica %u, which tells whose.",
+			id, REPLICAS(refusing), pbft_next_replica(refusing, 0));
+	else if (!hearers && !(d->answered & BIT_ULL(id)))
+		finding(d, PROBLEM, "silent", id,
+			"Replica %u at %s has not been heard since %s, for %s.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
+			id, address(d, id), moment_text(clock_ns(CLOCK_REALTIME) - ago).s,
+			span_text(ago).s);
+	else if (deaf)
+		cut(d, id, BIT_ULL(id), deaf);
+	return !deaf;
+}
+
+/* All hear @id, and it does not answer us. */
+static void way_in(struct doctor *d, u32 id)
+{
+	const u64 in_vain = pbft_survey_naming(d->s, SAID_AT(unanswered), id);
+
+	if (SAID(d->s, d->s->self, older) & BIT_ULL(id))
+		finding(d, NOTE, "older", id,
+			"Replica %u is heard, but its release is too old to say how it is.\nUpgrade it.", id);
+	else if (d->v->health.member[id].heard < min_t(u64, now_ns() - d->v->began, 2 * NSEC_PER_SEC))
+		cut(d, id, in_vain | BIT_ULL(d->s->self), BIT_ULL(id));
+	else
+		finding(d, PROBLEM, "silent", id,
+			"Replica %u at %s does not answer, and was last heard %s ago.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
+			id, address(d, id), span_text(d->v->health.member[id].heard).s);
+}
+
+static void large_ones(struct doctor *d, u32 id)
+{
+	const u64 mtu = SAID(d->s, id, setting[PBFT_SET_MTU]);
+	u64 from = 0;
+
+	/* another Mtu is a finding of its own */
+	for_each_replica(i, SAID(d->s, id, small_only) & d->answered)
+		from |= (u64)(SAID(d->s, i, setting[PBFT_SET_MTU]) == mtu) << i;
+	if (from)
+		finding(d, PROBLEM, "large", id,
+			"Large datagrams from %s do not reach replica %u, though small ones do.\nThe path must carry %" PRIu64 " bytes of UDP: check its MTU and firewalls, or lower Mtu on all nodes.",
+			REPLICAS(from), id, mtu);
+}
+
+static void quality(struct doctor *d, u32 id)
+{
+	const u64 delay = d->v->of[id].delay, timeout = d->v->in->cluster.cfg.t_base;
+	const u32 asked = d->v->rounds - 1 - min_t(u64, delay / VISIT_ROUND, d->v->rounds - 1);
+
+	if (delay > timeout / 4)
+		finding(d, WARNING, "delay", id,
+			"A message takes %s to replica %u and back, and Timeout is only %s.\nCheck the network and the load there, or raise Timeout.",
+			span_text(delay).s, id, span_text(timeout).s);
+	if (asked >= ROUNDS_FOR_LOSS && d->v->of[id].answers < asked * 4 / 5)
+		finding(d, WARNING, "loss", id,
+			"Replica %u has answered only %u of %u questions.\nThe network loses datagrams, or that machine is overloaded or has just started.",
+			id, d->v->of[id].answers, asked);
+}
+
+/* Clients that are refused, each once. */
+static void clients(struct doctor *d)
+{
+	u64 left = d->answered;
+
+	for_each_replica(i, left) {
+		const struct pbft_report *m = &d->s->seen[i].report;
+		const char *why = "its key does not match its PublicKey there, or its Mac is another";
+		u64 by = 0;
+
+		for_each_replica(j, left)
+			by |= (u64)(d->s->seen[j].report.client == m->client) << j;
+		left &= ~by;
+		if (m->client_drop == PBFT_DROP_SENDER)
+			why = "the cluster file there has no such client";
+		else if (m->client_drop == PBFT_DROP_EPOCH)
+			why = "it has another Epoch";
+		else if (m->client_drop == PBFT_DROP_CLUSTER)
+			why = "it has another cluster Id";
+		else if (m->client_drop == PBFT_DROP_VERSION)
+			why = "it speaks another version of the protocol";
+		if (m->client)
+			finding(d, WARNING, "client", WHOLE_CLUSTER,
+				"Client %u is refused by %s: %s.\nGive it and the replicas the same cluster file; pbftctl reload makes a replica read it.",
+				le32_to_cpu(m->client), REPLICAS(by), why);
+	}
+}
+
+/* Nobody answers, and nobody is refused: one finding, for the fault may well be here. */
+static bool alone(struct doctor *d)
+{
+	const u32 self = d->s->self;
+	u64 heard = 0, ago = U64_MAX;
+
+	if (d->answered & d->others || SAID(d->s, self, refused) || SAID(d->s, self, older))
+		return false;
+	for_each_replica(i, d->others) {
+		heard |= (u64)!!pbft_survey_hearers(d->s, i) << i;
+		ago = min_t(u64, ago, d->v->health.member[i].heard);
+	}
+	if (heard == d->others)
+		cut(d, self, BIT_ULL(self), heard);
+	else if (!heard)
+		finding(d, PROBLEM, "alone", self,
+			"This replica has heard nothing of %s for %s.\nThey are all down, or UDP to %s does not arrive: check the firewall here.",
+			REPLICAS(d->others), span_text(ago).s, address(d, self));
+	return heard == d->others || !heard;
+}
+
+void doctor_paths(struct doctor *d)
+{
+	clients(d);
+	if (alone(d))
+		return;
+	for (u32 i = 0; i < d->s->n; i++)
+		if (way_out(d, i) && !(d->answered & BIT_ULL(i)))
+			way_in(d, i);
+	for_each_replica(i, d->answered)
+		large_ones(d, i);
+	for_each_replica(i, d->answered & d->others)
+		quality(d, i);
+}

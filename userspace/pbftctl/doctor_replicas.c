@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl doctor: what each replica says of itself. */
+#include <inttypes.h>
+
+#include "doctor.h"
+
+#define FLUSH_SLOW	(100 * NSEC_PER_MSEC)	/* ten times that of a spinning disk */
+#define DISK_SCARCE	(64ull << 20)		/* bytes that are too few for any database */
+#define DISK_AMPLE	(1ull << 30)		/* ... and that are enough for any */
+#define GENERATION_LATE	240
+
+static void disk(struct doctor *d, u32 id)
+{
+	const u64 used = SAID(d->s, id, state_bytes), limit = SAID(d->s, id, state_limit);
+	const u64 left = SAID(d->s, id, disk_free);
+
+	if (SAID(d->s, id, flushing) > PBFT_OVERDUE)
+		finding(d, PROBLEM, "disk-hangs", id,
+			"The disk of replica %u hangs: a flush of its journal has lasted %s.\nRead the kernel's log there.",
+			id, span_text(SAID(d->s, id, flushing)).s);
+	else if (SAID(d->s, id, flush) > FLUSH_SLOW)
+		finding(d, WARNING, "disk-slow", id,
+			"The disk of replica %u is slow: a flush of its journal takes %s.\nGive the journal a faster disk, or one of its own.",
+			id, span_text(SAID(d->s, id, flush)).s);
+	if (!limit)
+		return;
+	if (left < DISK_SCARCE || left < min_t(u64, DISK_AMPLE, used / 2))
+		finding(d, WARNING, "disk-full", id,
+			"The disk of replica %u is nearly full: %s are left.\nMake room there: its daemon ends when it has none.",
+			id, size_text(left).s);
+	/* it is the same state everywhere */
+	if (id == pbft_survey_usual(d->s, SAID_AT(state_limit)) && used >= limit / 5 * 4)
+		finding(d, WARNING, "database-full", WHOLE_CLUSTER,
+			"The database is nearly full: %s of %s are used.\nDelete records, or restart one replica after the other with a larger pbftd --map-size.",
+			size_text(used).s, size_text(limit).s);
+}
+
+/* Return true if all is well with it. */
+static bool daemon_of(struct doctor *d, u32 id)
+{
+	const struct pbft_survey *s = d->s;
+	const u64 done = SAID(s, id, executed), lag = max_t(u64, SAID(s, id, committed), done) - done;
+
+	if (!pbft_says(s, id, PBFT_RPF_BOUND))
+		finding(d, PROBLEM, "daemon-absent", id,
+			"Replica %u has no daemon, and executes nothing.\nStart pbftd there; its log says why it has ended.",
+			id);
+	else if (SAID(s, id, flushing) > NSEC_PER_SEC)
+		return false;		/* batches wait for the disk, not for the daemon */
+	else if (SAID(s, id, waits) > PBFT_OVERDUE)
+		finding(d, PROBLEM, "daemon-stuck", id,
+			"The daemon of replica %u is stuck: it has not answered for %s.\nSee whether pbftd is stopped, or waits for its service or its disk; restart it.",
+			id, span_text(SAID(s, id, waits)).s);
+	else if (pbft_says(s, id, PBFT_RPF_REPAIRING))
+		finding(d, PROBLEM, "state-differs", id,
+			"The state of replica %u differs from the others', and is being replaced.\nIts disk is damaged, or its service is another or not deterministic: read its log.",
+			id);
+	else if (pbft_says(s, id, PBFT_RPF_FETCHING))
+		finding(d, WARNING, "behind", id,
+			"Replica %u is behind, and fetches the state.\npbftctl wait --synced shows there how far it is.",
+			id);
+	else if (lag > SAID(s, id, setting[PBFT_SET_WINDOW]) / 2)
+		finding(d, WARNING, "behind", id,
+			"The daemon of replica %u is behind by %" PRIu64 " batches.\nIts machine, disk or service is slower than the others'.",
+			id, lag);
+	else
+		return true;
+	return false;
+}
+
+static void view(struct doctor *d, u32 id)
+{
+	if (pbft_says(d->s, id, PBFT_RPF_PENDING))
+		finding(d, WARNING, "view-change", id,
+			"Replica %u has left its view, and waits for view %" PRIu64 ".\nThis ends by itself while a quorum is there.",
+			id, (u64)SAID(d->s, id, hdr.view));
+	else if (d->v->health.works && !pbft_survey_moves(d->s, id))
+		finding(d, WARNING, "behind", id,
+			"Replica %u has committed nothing for %s, while the others go on.\nIf nothing else is wrong, it catches up by itself.",
+			id, span_text(SAID(d->s, id, still)).s);
+}
+
+static void memories(struct doctor *d)
+{
+	u64 mute = 0, furthest = 0;
+
+	for_each_replica(i, d->answered) {
+		furthest = max_t(u64, furthest, SAID(d->s, i, executed));
+		if (pbft_says(d->s, i, PBFT_RPF_ASKING))
+			finding(d, WARNING, "asking", i,
+				"Replica %u does not vote yet: it asks the others whether its journal is complete.\nThis ends when a quorum is up.",
+				i);
+		else if (!pbft_says(d->s, i, PBFT_RPF_VOTES | PBFT_RPF_STOPPED))
+			mute |= BIT_ULL(i);
+	}
+	if ((u32)hweight64(mute) <= d->v->in->cluster.cfg.f || d->v->health.works)
+		for_each_replica(i, mute)
+			finding(d, WARNING, "mute", i,
+				"Replica %u has forgotten what it promised, and has not voted for %s.\nIt votes again by itself while the others work: restart no other until then.",
+				i, span_text(SAID(d->s, i, since)).s);
+	else if (furthest)
+		finding(d, PROBLEM, "forgotten", WHOLE_CLUSTER,
+			"%s have forgotten what they promised, and are too many to vote again.\nStart them with their journals, or see \"Disaster\" in the guide.",
+			REPLICAS(mute));
+	else
+		finding(d, PROBLEM, "genesis", WHOLE_CLUSTER,
+			"%s do not vote, and nothing was ever executed.\nIf this cluster has never run, remove all journals, and start all replicas with --genesis.",
+			REPLICAS(mute));
+}
+
+static void conduct(struct doctor *d, u32 id)
+{
+	const u64 witnesses = pbft_survey_naming(d->s, SAID_AT(faulty), id);
+	const struct pbft_nl_peer *p = peer_of(d->v->in, id);
+	const u32 generation = p ? p->key_id : id == d->s->self ? d->v->in->st.key_id : 0;
+
+	if (witnesses)
+		finding(d, PROBLEM, "faulty", id,
+			"Replica %u has contradicted itself, by the word of %s.\nIt may be broken into, or run twice: take it down, and keep its journal.",
+			id, REPLICAS(witnesses));
+	if (generation >= GENERATION_LATE)
+		finding(d, WARNING, "generations", id,
+			"Replica %u uses generation %u of its keys, and 255 is the last.\nPlan a new Epoch.",
+			id, generation);
+}
+
+void doctor_replicas(struct doctor *d)
+{
+	for_each_replica(i, d->answered) {
+		if (pbft_says(d->s, i, PBFT_RPF_STOPPED)) {
+			finding(d, PROBLEM, "stopped", i,
+				"Replica %u has stopped: %s.\nKeep its log, mend the disk or whatever this names, and restart it.",
+				i, TEXT_OF(d, i, reason));
+			continue;
+		}
+		disk(d, i);
+		if (daemon_of(d, i))
+			view(d, i);
+	}
+	memories(d);
+	for (u32 i = 0; i < d->s->n; i++)
+		conduct(d, i);
+}

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl doctor: what all replicas should have alike. Who differs from most is named. */
+#include <inttypes.h>
+
+#include "doctor.h"
+
+#define CLOCKS_APART	(5 * NSEC_PER_SEC)	/* more than any that are kept in time */
+
+static const char *const names[PBFT_SETTINGS] = {
+	[PBFT_SET_FAULTS] = "Faults",
+	[PBFT_SET_MTU] = "Mtu",
+	[PBFT_SET_CHECKPOINT_INTERVAL] = "CheckpointInterval",
+	[PBFT_SET_WINDOW] = "Window",
+	[PBFT_SET_READ_ONLY] = "ReadOnly",
+	[PBFT_SET_PIPELINE] = "Pipeline",
+	[PBFT_SET_BATCH_MAX] = "BatchMax",
+	[PBFT_SET_BATCH_BYTES] = "BatchBytes",
+	[PBFT_SET_INLINE_MAX] = "InlineMax",
+	[PBFT_SET_TIMEOUT] = "Timeout",
+	[PBFT_SET_TIMEOUT_MAX] = "TimeoutMax",
+	[PBFT_SET_STATUS_INTERVAL] = "StatusInterval",
+	[PBFT_SET_HEARTBEAT] = "Heartbeat",
+	[PBFT_SET_CLOCK_SKEW] = "ClockSkew",
+	[PBFT_SET_RECOVERY] = "Recovery",
+};
+
+/* As the cluster file has it. */
+static struct word value_of(const struct doctor *d, u32 id, enum pbft_setting which)
+{
+	const u64 value = SAID(d->s, id, setting[which]);
+	struct word w;
+
+	if (which >= PBFT_SET_TIMEOUT)
+		pbft_time_to_text(w.s, value);
+	else if (which == PBFT_SET_READ_ONLY)
+		strcpy(w.s, value ? "yes" : "no");
+	else
+		sprintf(w.s, "%" PRIu64, value);
+	return w;
+}
+
+static void setting(struct doctor *d, enum pbft_setting which)
+{
+	const u32 usual = pbft_survey_usual(d->s, SAID_AT(setting[which]));
+
+	for_each_replica(i, d->answered)
+		if (SAID(d->s, i, setting[which]) != SAID(d->s, usual, setting[which]))
+			finding(d, pbft_setting_may_differ(which) ? WARNING : PROBLEM, "setting", i,
+				"Replica %u has %s = %s, replica %u has %s.\n" SAME_FILE, i, names[which],
+				value_of(d, i, which).s, usual, value_of(d, usual, which).s);
+}
+
+static void members(struct doctor *d, u32 id)
+{
+	const struct pbft_survey *s = d->s;
+	u32 usual = pbft_survey_usual(s, SAID_AT(setting[PBFT_SET_REPLICAS]));
+
+	if (SAID(s, id, setting[PBFT_SET_REPLICAS]) != SAID(s, usual, setting[PBFT_SET_REPLICAS])) {
+		finding(d, PROBLEM, "members", id,
+			"Replica %u has other members: %s replicas, where replica %u has %s.\n" SAME_FILE,
+			id, value_of(d, id, PBFT_SET_REPLICAS).s, usual,
+			value_of(d, usual, PBFT_SET_REPLICAS).s);
+		return;
+	}
+	/* raw keys cannot be compared */
+	if (!SAID(s, id, own_key))
+		return;
+	usual = pbft_survey_usual(s, SAID_AT(replica_keys));
+	if (SAID(s, usual, own_key) && SAID(s, id, replica_keys) != SAID(s, usual, replica_keys))
+		finding(d, PROBLEM, "members", id,
+			"Replica %u has other members: a replica's PublicKey is not as replica %u has it.\n" SAME_FILE,
+			id, usual);
+	usual = pbft_survey_usual(s, SAID_AT(client_keys));
+	if (SAID(s, usual, own_key) && SAID(s, id, client_keys) != SAID(s, usual, client_keys))
+		finding(d, WARNING, "clients", id,
+			"Replica %u has other clients or keys of clients than replica %u: it has %s, that one %s.\nGive all replicas the same cluster file, and run pbftctl reload.",
+			id, usual, value_of(d, id, PBFT_SET_CLIENTS).s,
+			value_of(d, usual, PBFT_SET_CLIENTS).s);
+}
+
+static u32 middle_clock(const struct doctor *d)
+{
+	for_each_replica(i, d->answered) {
+		u32 before = 0, after = 0;
+
+		for_each_replica(j, d->answered) {
+			before += d->s->seen[j].is.clock_ahead < d->s->seen[i].is.clock_ahead;
+			after += d->s->seen[j].is.clock_ahead > d->s->seen[i].is.clock_ahead;
+		}
+		if (2 * max(before, after) <= (u32)hweight64(d->answered))
+			return i;
+	}
+	return d->s->self;
+}
+
+static void clocks(struct doctor *d)
+{
+	const struct pbft_nl_seen *middle = &d->s->seen[middle_clock(d)].is;
+	const u64 skew = d->v->in->cluster.cfg.clock_skew ?: U64_MAX;
+
+	for_each_replica(i, d->answered) {
+		const struct pbft_nl_seen *is = &d->s->seen[i].is;
+		const bool ahead = is->clock_ahead > middle->clock_ahead;
+		const u64 gap = (u64)is->clock_ahead - middle->clock_ahead, apart = ahead ? gap : -gap;
+
+		if (apart > min_t(u64, CLOCKS_APART, skew / 2) + is->delay + middle->delay)
+			finding(d, apart > skew ? PROBLEM : WARNING, "clock", i,
+				"The clock of replica %u is %s %s the others'%s.\nSet it, and keep it in time by NTP.",
+				i, span_text(apart).s, ahead ? "ahead of" : "behind",
+				apart > skew ? ": beyond ClockSkew, it votes for no operation" : "");
+	}
+}
+
+static void limit(struct doctor *d)
+{
+	const u32 usual = pbft_survey_usual(d->s, SAID_AT(state_limit));
+	const u64 bytes = SAID(d->s, usual, state_limit);
+
+	for_each_replica(i, d->answered)
+		if (bytes && SAID(d->s, i, state_limit) && SAID(d->s, i, state_limit) != bytes)
+			finding(d, WARNING, "map-size", i,
+				"Replica %u lets the database take %s, replica %u %s.\nStart all with the same pbftd --map-size.",
+				i, size_text(SAID(d->s, i, state_limit)).s, usual, size_text(bytes).s);
+}
+
+/* A cluster without any journal is meant to be so. */
+static void journals(struct doctor *d)
+{
+	u64 durable = 0;
+
+	for_each_replica(i, d->answered)
+		durable |= (u64)pbft_says(d->s, i, PBFT_RPF_DURABLE) << i;
+	for_each_replica(i, durable ? d->answered & ~durable : 0)
+		finding(d, WARNING, "journal", i,
+			"Replica %u has no journal in mode sync, as others have: a crash makes it forget.\nStart it with --journal.",
+			i);
+}
+
+void doctor_settings(struct doctor *d)
+{
+	for (u32 i = 0; i < PBFT_SETTINGS; i++)
+		if (names[i])
+			setting(d, i);
+	for_each_replica(i, d->answered)
+		members(d, i);
+	clocks(d);
+	limit(d);
+	journals(d);
+}

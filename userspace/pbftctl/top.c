@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl top: rates from two looks at a replica, again and again, and the terminal's keys. */
+#include <poll.h>
+#include <signal.h>
+#include <sys/ioctl.h>
+#include <sys/signalfd.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "top.h"
+
+#define INTERVAL_MAX	3600	/* s */
+#define ROWS_PLAIN	40	/* of a frame that is not on a terminal */
+
+/* Each has its first letter as a key. */
+static const char *const orders[] = { "rate", "total", "id", "delay" };
+
+struct top {
+	struct visit v;
+	struct top_frame frame;
+	struct pbft_nl_instance *list;		/* the last look: only a list has clients' counters */
+	const struct pbft_nl_instance *in;
+	struct pbft_nl_times times[PBFT_PHASES];
+	u64 at, interval;
+	const char *order;
+	bool once, live, quit;
+	int signals;
+	struct termios terminal;
+};
+
+/* ---- measuring ------------------------------------------------------------------ */
+
+static u64 counter(const struct pbft_nl_counters *cs, const char *name)
+{
+	for (u32 i = 0; i < cs->count; i++)
+		if (!strcmp(cs->c[i].name, name))
+			return cs->c[i].value;
+	return 0;
+}
+
+static u64 received(const struct pbft_nl_instance *in, u32 id)
+{
+	const struct pbft_nl_peer *p = peer_of(in, id);
+
+	return p ? counter(&p->counters, "rx") : 0;
+}
+
+/* Counters begin anew with their replica. */
+static u64 grown(u64 from, u64 to)
+{
+	return to < from ? to : to - from;
+}
+
+static struct top_node node_of(const struct top *t, const struct pbft_nl_instance *in,
+			       const struct pbft_node *node)
+{
+	struct top_node n = { .id = node->id, .total = received(in, node->id), .address = "-" };
+
+	n.rate = 1e9 * grown(received(t->in, n.id), n.total) / t->frame.interval;
+	if (node->endpoint.ss_family)
+		pbft_endpoint_to_text(n.address, &node->endpoint);
+	if (n.id < PBFT_N_MAX)
+		n.delay = t->v.health.member[n.id].delay;
+	return n;
+}
+
+static void compare(struct top *t, const struct pbft_nl_instance *in, u64 now)
+{
+	static const char *const rates[TOP_RATES] = {
+		"ops", "batches", "reads", "rx_bytes", "tx_bytes",
+	};
+	struct top_frame *f = &t->frame;
+
+	f->st = &in->st;
+	f->health = &t->v.health;
+	f->interval = now - t->at;
+	for (u32 i = 0; i < TOP_RATES; i++) {
+		f->rates[i].name = rates[i];
+		f->rates[i].rate = 1e9 * grown(counter(&t->in->counters, rates[i]),
+					       counter(&in->counters, rates[i])) / f->interval;
+	}
+	for (u32 p = 0; p < PBFT_PHASES; p++) {
+		f->times[p].sum = grown(t->times[p].sum, t->v.s.times[p].sum);
+		for (u32 i = 0; i < PBFT_TIMES_BUCKETS; i++)
+			f->times[p].count[i] = grown(t->times[p].count[i], t->v.s.times[p].count[i]);
+	}
+	f->n_replicas = in->cluster.n_replicas;
+	for (u32 i = 0; i < f->n_replicas; i++)
+		f->replicas[i] = node_of(t, in, &in->cluster.replicas[i]);
+	f->n_clients = 0;
+	for (u32 i = 0; i < in->cluster.n_clients && f->n_clients < ARRAY_SIZE(f->clients); i++)
+		if (received(in, in->cluster.clients[i].id))
+			f->clients[f->n_clients++] = node_of(t, in, &in->cluster.clients[i]);
+}
+
+static int look(struct top *t)
+{
+	struct pbft_nl_instance *list, *in;
+	const u64 now = now_ns();
+
+	if (pbft_nl_get(t->v.nl, NULL, &list))
+		return set_failed(t->v.cmd, t->v.nl, t->v.name);
+	for (in = list; in && strcmp(in->st.name, t->v.in->st.name);)
+		in = in->next;
+	if (in && t->in)
+		compare(t, in, now);
+	pbft_nl_instance_free(t->list);
+	t->list = list;
+	t->in = in;
+	t->at = now;
+	memcpy(t->times, t->v.s.times, sizeof(t->times));
+	return in ? 0 : failed(t->v.cmd, "%s is gone", t->v.name);
+}
+
+/* ---- the terminal ---------------------------------------------------------------- */
+
+static double weight(const struct top_node *n, char key)
+{
+	return key == 'r' ? n->rate : key == 't' ? n->total : key == 'd' ? n->delay : 0;
+}
+
+static int by_order(const void *x, const void *y, void *order)
+{
+	const struct top_node *a = x, *b = y;
+	const double more = weight(b, *(char *)order) - weight(a, *(char *)order);
+
+	return more > 0 ? 1 : more < 0 ? -1 : (int)(a->id - b->id);
+}
+
+static void draw(struct top *t)
+{
+	struct top_frame *f = &t->frame;
+	struct winsize size = { 0 };
+
+	if (!f->st)
+		return;
+	/* replicas send much alike, and would change places all the time */
+	qsort_r(f->replicas, f->n_replicas, sizeof(f->replicas[0]), by_order,
+		(void *)(*t->order == 'd' ? t->order : "id"));
+	qsort_r(f->clients, f->n_clients, sizeof(f->clients[0]), by_order, (void *)t->order);
+	if (wants_json) {
+		top_print_json(f);
+	} else if (t->live) {
+		ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+		printf("\033[H\033[J");
+		top_print(f, (size.ws_row ?: 24) - 1);
+		printf("Sorted by %s. Keys: r rate, t total, i id, d delay, q quit", t->order);
+	} else {
+		top_print(f, ROWS_PLAIN + f->n_replicas);
+		if (!t->once)
+			putchar('\n');
+	}
+	t->quit |= fflush(stdout) || t->once;
+}
+
+/* Keys come at once and unseen, and signals that would end us come by a descriptor. */
+static void take_terminal(struct top *t)
+{
+	static const int taken[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
+	struct termios raw = t->terminal;
+	sigset_t set;
+
+	sigemptyset(&set);
+	for (size_t i = 0; i < ARRAY_SIZE(taken); i++)
+		sigaddset(&set, taken[i]);
+	t->signals = signalfd(-1, &set, SFD_CLOEXEC);
+	if (t->signals >= 0)
+		sigprocmask(SIG_BLOCK, &set, NULL);
+	raw.c_lflag &= ~(ICANON | ECHO);
+	raw.c_cc[VMIN] = 1;
+	raw.c_cc[VSUSP] = _POSIX_VDISABLE;
+	tcsetattr(STDIN_FILENO, TCSANOW, &raw);
+}
+
+static void pause_until(struct top *t, u64 end)
+{
+	struct pollfd p[] = { { STDIN_FILENO, POLLIN, 0 }, { t->signals, POLLIN, 0 } };
+	char key = 0;
+
+	for (u64 now; !t->quit && (now = now_ns()) < end;) {
+		if (poll(p, t->live ? 2 : 0, (end - now) / NSEC_PER_MSEC + 1) <= 0)
+			continue;
+		t->quit = p[1].revents || read(STDIN_FILENO, &key, 1) != 1 || key == 'q';
+		for (size_t i = 0; i < ARRAY_SIZE(orders); i++)
+			if (key == orders[i][0])
+				t->order = orders[i];
+		draw(t);
+	}
+}
+
+static int go_round(struct top *t)
+{
+	int rc = look(t);
+
+	/* however long the interval, the others' answers must be fresh */
+	while (!rc && !t->quit) {
+		pause_until(t, min_t(u64, t->at + t->interval, now_ns() + VISIT_ROUND));
+		rc = visit_round(&t->v);
+		if (rc || now_ns() < t->at + t->interval)
+			continue;
+		rc = look(t);
+		if (!rc)
+			draw(t);
+	}
+	return rc;
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	static struct top t;
+	const char *name = NULL, *interval = NULL, *order = NULL;
+	const struct opt opts[] = {
+		{ .name = "once", .flag = &t.once },
+		{ .name = "interval", .value = &interval },
+		{ .name = "sort", .value = &order },
+	};
+	int rc;
+
+	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1))
+		return EXIT_USAGE;
+	if (!pbft_seconds_from_text(&t.interval, interval ?: "1", INTERVAL_MAX) ||
+	    t.interval < VISIT_ROUND)
+		return misused(cmd, "--interval %s: not a time from 200ms to 60min", interval);
+	for (size_t i = 0; i < ARRAY_SIZE(orders); i++)
+		if (!strcmp(order ?: orders[0], orders[i]))
+			t.order = orders[i];
+	if (!t.order)
+		return misused(cmd, "--sort %s: neither rate, total, id nor delay", order);
+	rc = visit_begin(&t.v, cmd, name);
+	t.live = !rc && !t.once && !wants_json && isatty(STDOUT_FILENO) &&
+		 !tcgetattr(STDIN_FILENO, &t.terminal);
+	if (t.live)
+		take_terminal(&t);
+	rc = rc ?: go_round(&t);
+	if (t.live) {
+		tcsetattr(STDIN_FILENO, TCSANOW, &t.terminal);
+		putchar('\n');
+	}
+	pbft_nl_instance_free(t.list);
+	visit_end(&t.v);
+	return rc;
+}
+
+const struct command cmd_top = {
+	.name = "top",
+	.args = "[NAME] [--interval SECONDS] [--sort rate|total|id|delay] [--once] [--json]",
+	.summary = "Show rates, latency by phase, replicas and the busiest clients, live.",
+	.help =
+	"  --interval SECONDS  between two tables; default 1\n"
+	"  --sort rate|total|id|delay\n"
+	"                      clients by their messages, or replicas by their delay;\n"
+	"                      on a terminal the keys r, t, i and d do so, and q ends it\n"
+	"  --once              one table, of the next interval\n"
+	"  --json              one JSON object a line; spans in nanoseconds\n"
+	"Clients send to the primary: ask that replica for their load.\n",
+	.run = run,
+};

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The replica's watch (core/watch.h): its life, and the way of REPORTs in and out. */
+#include <errno.h>
+#include <sys/random.h>
+#include "release.h"
+#include "replica_priv.h"
+
+/* Not r->now: a turn may have a flush in it. */
+static u64 clock_of(void *arg)
+{
+	return now_ns();
+}
+
+void rep_survey_nodes(struct pbft_replica *r, const struct pbft_cluster *c)
+{
+	struct pbft_roster *roster = &r->watch->roster;
+	u32 i;
+
+	roster->mac = c->mac;
+	roster->own_key = pbft_key_mark(r->self, r->public_key);
+	roster->replica_keys = 0;
+	roster->client_keys = 0;
+	for (i = 0; i < c->n_replicas; i++)
+		roster->replica_keys += pbft_key_mark(i, c->replicas[i].public_key);
+	for (i = 0; i < c->n_clients; i++)
+		roster->client_keys += pbft_key_mark(c->clients[i].id, c->clients[i].public_key);
+}
+
+int rep_survey_init(struct pbft_replica *r, const struct pbft_cluster *c)
+{
+	struct pbft_roster roster = {
+		.release = PBFT_RELEASE, .mtu = c->mtu, .recovery = c->recovery,
+	};
+
+	if (getrandom(&roster.random, sizeof(roster.random), 0) < 0)
+		return -errno;
+	r->watch = pbft_watch_new(c->n_replicas, r->self, now_ns(), clock_of, NULL);
+	if (!r->watch)
+		return -ENOMEM;
+	r->watch->roster = roster;
+	rep_survey_nodes(r, c);
+	return 0;
+}
+
+/* Takes the reference. Each leaves in a packet of its own: a large one may not get through. */
+static void to_replicas(struct pbft_replica *r, u64 to, struct pbft_buf *buf)
+{
+	for (u32 i = 0; buf && i < r->wire.n; i++) {
+		struct rep_peer *p = &r->replicas[i];
+
+		if (to & BIT_ULL(i) && i != r->self)
+			rep_send_alone(r, p, &p->addr, p->addr_len, buf->data, buf->len);
+	}
+	pbft_buf_put(buf);
+}
+
+static void ask_all(struct pbft_replica *r, const struct pbft_reports *out)
+{
+	to_replicas(r, U64_MAX, out->all[0]);
+	to_replicas(r, U64_MAX, out->all[1]);
+}
+
+void rep_survey_recv(struct pbft_replica *r, struct rep_peer *from, const struct pbft_report *m,
+		     const union pbft_udp_addr *addr, socklen_t addr_len)
+{
+	struct pbft_reports out = { 0 };
+
+	pbft_report_recv(r->watch, r->core, r->now, m, &out);
+	if (from->id < PBFT_N_MAX) {
+		to_replicas(r, BIT_ULL(from->id), out.answer);
+		ask_all(r, &out);
+	} else if (out.answer) {
+		rep_send_alone(r, from, addr, addr_len, out.answer->data, out.answer->len);
+		pbft_buf_put(out.answer);
+	}
+}
+
+void rep_survey_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 len,
+			enum pbft_drop drop)
+{
+	struct pbft_reports out = { 0 };
+
+	if (!pbft_watch_minds(drop))
+		return;
+	pbft_report_refused(r->watch, r->core, r->now, h, len, drop, &out);
+	if (out.answer)
+		to_replicas(r, BIT_ULL(le32_to_cpu(h->sender)), out.answer);
+}
+
+void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s)
+{
+	struct pbft_reports out = { 0 };
+	const u64 now = now_ns();
+
+	s->n = r->wire.n;
+	s->self = r->self;
+	for (u32 i = 0; i < s->n; i++)
+		pbft_report_seen(r->watch, r->core, now, i, &s->seen[i]);
+	memcpy(s->times, r->watch->times, sizeof(s->times));
+	pbft_report_survey(r->watch, r->core, now, &out);
+	ask_all(r, &out);
+}
+
+void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usage)
+{
+	pbft_watch_usage(r->watch, now_ns(), usage);
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: GPL-2.0
+/* JSON, for programs. */
+#include <errno.h>
+#include <locale.h>
+#include <stdlib.h>
+#include <string.h>
+#include <wchar.h>
+
+#include "words.h"
+
+bool wants_json;
+
+static void no_memory(void)
+{
+	fprintf(stderr, "%s: out of memory\n", program_invocation_short_name);
+	exit(EXIT_FAILURE);
+}
+
+void put_json(struct json_object *o, const char *key, struct json_object *v)
+{
+	if (!o || !v || json_object_object_add(o, key, v))
+		no_memory();
+}
+
+void put_u64(struct json_object *o, const char *key, u64 v)
+{
+	put_json(o, key, json_object_new_uint64(v));
+}
+
+void put_bool(struct json_object *o, const char *key, bool v)
+{
+	put_json(o, key, json_object_new_boolean(v));
+}
+
+void put_string(struct json_object *o, const char *key, const char *v)
+{
+	put_json(o, key, json_object_new_string(v));
+}
+
+void hex_text(char *out, const u8 *bytes, size_t len)
+{
+	for (size_t i = 0; i < len; i++)
+		sprintf(out + 2 * i, "%02x", bytes[i]);
+	out[2 * len] = 0;
+}
+
+/* So many bytes are UTF-8. Where the C library lacks that, they are ASCII. */
+static size_t text_length(const char *bytes, size_t len)
+{
+	static locale_t utf8;
+	mbstate_t state = { 0 };
+	size_t at = 0, n;
+	locale_t was;
+	wchar_t c;
+
+	if (!utf8)
+		utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL);
+	was = uselocale(utf8);
+	for (; at < len; at += n ?: 1) {
+		n = mbrtowc(&c, bytes + at, len - at, &state);
+		if (n > len - at || c > (utf8 ? 0x10ffff : 0x7f))
+			break;
+	}
+	uselocale(was);
+	return at;
+}
+
+void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t len)
+{
+	char name[32], *hex;
+
+	if (text_length(bytes, len) == len) {
+		put_json(o, key, json_object_new_string_len(len ? bytes : "", len));
+		return;
+	}
+	hex = malloc(2 * len + 1);
+	if (!hex)
+		no_memory();
+	hex_text(hex, bytes, len);
+	snprintf(name, sizeof(name), "%s_hex", key);
+	put_string(o, name, hex);
+	free(hex);
+}
+
+static void print_to(FILE *f, struct json_object *o, int flags)
+{
+	const char *text = json_object_to_json_string_ext(o, flags | JSON_C_TO_STRING_NOSLASHESCAPE);
+
+	if (!text)
+		no_memory();
+	fprintf(f, "%s\n", text);
+	json_object_put(o);
+}
+
+void print_json_line(struct json_object *o)
+{
+	print_to(stdout, o, 0);
+}
+
+void print_json(struct json_object *o)
+{
+	print_to(stdout, o, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED);
+}
+
+void print_error(const char *who, const char *fmt, va_list ap)
+{
+	struct json_object *o;
+	char *text;
+	int len = vasprintf(&text, fmt, ap);
+
+	if (len < 0)
+		no_memory();
+	if (wants_json) {
+		/* names of files and keys may be any bytes */
+		for (int at = 0; (at += text_length(text + at, len - at)) < len;)
+			text[at] = '?';
+		o = json_object_new_object();
+		put_string(o, "program", who);
+		put_string(o, "error", text);
+		print_to(stderr, o, 0);
+	} else {
+		fprintf(stderr, "%s: %s\n", who, text);
+	}
+	free(text);
+}
