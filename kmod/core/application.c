@@ -24,6 +24,7 @@ static int refused(struct pbft_core *c, const struct pbft_log_head *head)
 
 int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 {
+	u64 committed = c->last_committed;
 	int err = refused(c, head);
 
 	pbft_set_now(c, now);
@@ -38,6 +39,9 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	c->executed = *head;
 	c->answered = head->seq;
 	pbft_committed_from(c, head->seq);
+	/* batches will be counted as committed a second time */
+	if (c->last_committed < committed)
+		pbft_fronts_forget(c);
 	c->app_progress = c->now;
 	pbft_timers_bound(c);
 	/* whatever we said of this state: its copy may be lost, or it may be another one */
@@ -60,11 +64,17 @@ void pbft_allow_tentative(struct pbft_core *c)
 	pbft_settle(c);
 }
 
+void pbft_allow_logged(struct pbft_core *c, u64 room)
+{
+	c->logged.room = c->bound ? room : 0;
+}
+
 void pbft_unbind(struct pbft_core *c)
 {
 	pbft_tentative_forget(c);
 	c->ahead.allowed = false;
 	c->bound = false;
+	c->logged.room = 0;
 	c->fetch_asked = false;
 }
 
@@ -89,6 +99,10 @@ static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *resu
 	if (!pbft_results_ok(s->cbatch, results, count))
 		return -EINVAL;
 	c->executed = s->head;
+	if (seq <= c->logged.said) {
+		pbft_logged_executed(c, s->cbatch, results);
+		return 0;
+	}
 	for (i = 0; i < count; i++)
 		pbft_reply_to(c, &s->cbatch->items[i], seq, &results[i]);
 	return 0;
@@ -126,6 +140,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	c->commit_progress = c->now;
 	pbft_timers_bound(c);
 	pbft_reads_moved(c);
+	c->logged.room = 0;
 	c->ahead.owed = 0;
 	c->delivered.seq = seq;
 	c->delivered.time = c->fetch.time;
@@ -150,6 +165,7 @@ int pbft_executed(struct pbft_core *c, u64 now, u64 seq, const struct pbft_resul
 
 	pbft_set_now(c, now);
 	err = c->stopped ? 0 : executed(c, seq, results, count);
+	pbft_news_executed(c);
 	pbft_settle(c);
 	return err;
 }

@@ -122,6 +122,16 @@ static void reply_drop(struct pbft_core *c, struct pbft_client *cl, u32 i)
 	cl->replies[i].buf = NULL;
 }
 
+void pbft_reading_unhold(struct pbft_core *c, struct pbft_reading *r)
+{
+	if (!r->held)
+		return;
+	list_del_init(&r->node);
+	c->client_memory -= r->held->cap;
+	pbft_buf_put(r->held);
+	r->held = NULL;
+}
+
 void pbft_client_del(struct pbft_core *c, u32 id)
 {
 	struct pbft_client **at = bucket(c, id), *cl;
@@ -139,6 +149,8 @@ void pbft_client_del(struct pbft_core *c, u32 id)
 	list_del_init(&cl->wait_node);
 	list_del_init(&cl->prop_node);
 	pbft_words_forget(c, cl);
+	for (i = 0; cl->readings && i < PBFT_READINGS; i++)
+		pbft_reading_unhold(c, &cl->readings[i]);
 	kfree(cl->readings);
 	kfree(cl);
 	c->client_count--;

@@ -37,6 +37,11 @@ struct pbft_reading {
 	u64 session, t;
 	bool owed;		/* it is for a stored result */
 	u8 replier;
+	/* a READ that is held until the application has executed batch @floor */
+	u32 client;
+	u64 floor;
+	struct pbft_buf *held;	/* NULL: it is not */
+	struct list_head node;	/* on core->held_reads */
 };
 
 #define PBFT_READINGS	16	/* places of a client */
@@ -50,6 +55,10 @@ struct pbft_client {
 	/* ordered, whether executed or not: see front.c */
 	bool front_known;
 	struct pbft_session front;
+	struct pbft_session fresh;	/* what the front takes before this may be a repetition */
+	/* of the last W that it took; number t has place and bit t % W */
+	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: the client wants the result */
+	u64 told;		/* LOGGED has been said */
 	/* waiting requests, all of one session; number t has place t % W */
 	u64 pend_session;
 	u32 pend_count;
@@ -95,6 +104,9 @@ void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 sessio
 void pbft_words_forget(const struct pbft_core *c, struct pbft_client *cl);
 /* Requests that a batch lacks, or that could not be authenticated, may have come by themselves. */
 void pbft_batch_fill(struct pbft_core *c, struct pbft_batch *b);
+
+/* A READ is not held any more, if it was. */
+void pbft_reading_unhold(struct pbft_core *c, struct pbft_reading *r);
 
 /* The REPLY to this request, if we still have it. */
 const struct pbft_buf *pbft_reply_kept(const struct pbft_client *cl, u64 session, u64 t);
@@ -142,6 +154,8 @@ void pbft_clients_rescan(struct pbft_core *c);
 void pbft_front_advance(struct pbft_core *c, const struct pbft_batch *batch);
 void pbft_front_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq);
 void pbft_fronts_forget(struct pbft_core *c);
+/* The batch in which this operation executes, if its client asks for LOGGED; else 0. */
+u64 pbft_front_place(const struct pbft_client *cl, u64 session, u64 t);
 
 /* Is it news that operation @t of @session has been executed? */
 static inline bool pbft_front_behind(const struct pbft_client *cl, u64 session, u64 t)

@@ -62,6 +62,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->nonce = cfg->random;
 	INIT_LIST_HEAD(&c->waiting);
 	INIT_LIST_HEAD(&c->proposable);
+	INIT_LIST_HEAD(&c->held_reads);
 	if (!alloc_tables(c)) {
 		pbft_core_destroy(c);
 		return NULL;
@@ -138,6 +139,7 @@ u64 pbft_config_memory(const struct pbft_config *cfg)
 	u64 batches = l * (PBFT_Q_RING + 4) * PBFT_MSG_MAX + l * PBFT_MSG_MAX;
 	u64 clients = (u64)cfg->clients_max *
 		      (sizeof(struct pbft_client) +
+		       PBFT_READINGS * (sizeof(struct pbft_reading) + PBFT_OP_MAX) +
 		       w * (n * sizeof(struct pbft_endorsement) + 2ull * PBFT_OP_MAX));
 	u64 vcs = n * (3 * PBFT_MSG_MAX + n * sizeof(struct pbft_ack_rec));
 

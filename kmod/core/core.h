@@ -245,6 +245,17 @@ void pbft_unbind(struct pbft_core *core);
  */
 void pbft_allow_tentative(struct pbft_core *core);
 
+/**
+ * pbft_allow_logged() - the application has room for what the next batches bring
+ * @core: the replica
+ * @room: it refuses nothing for lack of room up to this batch, whatever the batches hold
+ *
+ * Call it right before pbft_executed(). The promise covers the batch that is answered there, and
+ * must hold even if that batch is undone. Clients hear LOGGED only for batches that it covers.
+ * It ends with the binding, and when a state is installed.
+ */
+void pbft_allow_logged(struct pbft_core *core, u64 room);
+
 struct pbft_result {
 	u8 status;		/* enum pbft_reply_status */
 	u32 len;		/* <= PBFT_OP_MAX */
@@ -451,6 +462,8 @@ struct pbft_counters {
 	u64 tentative;		/* batches executed before they were committed */
 	u64 undone;		/* ... and then undone */
 	u64 early;		/* votes that did not wait for their record: early.c */
+	u64 logged;		/* replies that said LOGGED */
+	u64 reads_held;		/* READs that waited for what was said to be LOGGED */
 };
 
 struct pbft_status {

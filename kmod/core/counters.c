@@ -37,6 +37,8 @@ static const struct {
 	COUNTER(tentative),
 	COUNTER(undone),
 	COUNTER(early),
+	COUNTER(logged),
+	COUNTER(reads_held),
 };
 
 _Static_assert(ARRAY_SIZE(counters) * sizeof(u64) == sizeof(struct pbft_counters),

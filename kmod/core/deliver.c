@@ -11,6 +11,7 @@ void pbft_advance_committed(struct pbft_core *c)
 
 	while (pbft_slot_done(c, (s = pbft_slot(c, c->last_committed + 1)))) {
 		c->last_committed++;
+		c->committed_after = max(c->committed_after, pbft_slot_after(c, s));
 		c->commit_progress = c->now;
 		c->quorum_lost = false;
 		c->cnt.batches++;

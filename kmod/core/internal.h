@@ -11,6 +11,7 @@
  *	digest.c	what is hashed how
  *	frag.c		messages that are larger than a datagram
  *	session.c	a client's operations, once each and in order
+ *	believe.c	when a client believes that its operation is in the log
  *	config.c	defaults and limits
  *	counters.c	what is counted, by name
  *	decide.c	what a set of VIEW-CHANGEs decides
@@ -35,6 +36,7 @@
  *	settings.c	have all the same?
  *	guard.c		clients whose authenticators do not hold everywhere
  *	reply.c		answers to clients
+ *	logged.c	answers as soon as the order is final
  *	read.c		answers from the state, without an order
  *	request.c	requests as they arrive
  *	hello.c		where clients are
@@ -142,6 +144,7 @@ struct pbft_core {
 	u32 held_count;
 	u32 want_count;
 	u64 last_committed;	/* all up to here are, and their batches are here */
+	u64 committed_after;	/* PERSISTs on which that rests: our own votes */
 	u64 commit_progress;	/* when last_committed or h last moved */
 
 	/* checkpoint.c */
@@ -175,6 +178,15 @@ struct pbft_core {
 	struct pbft_known_result last_result;
 	struct list_head waiting;
 	struct list_head proposable;
+
+	/* logged.c, read.c; numbers of batches */
+	struct {
+		u64 room;	/* the application has promised room up to here */
+		u64 asked;	/* the last one in which a client asks for LOGGED */
+		u64 looked;	/* nothing is left to say up to here */
+		u64 said;	/* the highest for which we said it; it never falls */
+	} logged;
+	struct list_head held_reads;	/* struct pbft_reading, by floor */
 
 	/* propose.c */
 	u64 last_pp;		/* when it proposed last */
@@ -231,6 +243,13 @@ static inline void pbft_news_request(struct pbft_core *c)
 	c->held_from = 0;
 	c->held_to = U64_MAX;
 	pbft_news(c, PBFT_NEWS_REQUEST);
+}
+
+/* The application has answered a batch. That is news only if somebody waits for it. */
+static inline void pbft_news_executed(struct pbft_core *c)
+{
+	if (c->logged.looked < c->logged.asked || !list_empty(&c->held_reads))
+		pbft_news(c, PBFT_NEWS_EXECUTED);
 }
 
 /* The primary of @view. */

@@ -90,7 +90,7 @@ void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf)
 	pbft_send_after(c, c->persists, to, auth, buf);
 }
 
-void pbft_send_client(struct pbft_core *c, u32 client, struct pbft_buf *buf)
+void pbft_send_client_after(struct pbft_core *c, u64 after, u32 client, struct pbft_buf *buf)
 {
 	struct pbft_out *out;
 
@@ -105,7 +105,7 @@ void pbft_send_client(struct pbft_core *c, u32 client, struct pbft_buf *buf)
 	}
 	out->auth = PBFT_AUTH_MAC;
 	out->client = client;
-	out->after = c->window_at;
+	out->after = max(after, c->window_at);
 	out->buf = buf;
 }
 

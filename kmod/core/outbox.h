@@ -25,7 +25,12 @@ struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 s
 void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf);
 /* As soon as the first @after PERSISTs are durable. */
 void pbft_send_after(struct pbft_core *c, u64 after, u64 to, u8 auth, struct pbft_buf *buf);
-void pbft_send_client(struct pbft_core *c, u32 client, struct pbft_buf *buf);
+void pbft_send_client_after(struct pbft_core *c, u64 after, u32 client, struct pbft_buf *buf);
+
+static inline void pbft_send_client(struct pbft_core *c, u32 client, struct pbft_buf *buf)
+{
+	pbft_send_client_after(c, 0, client, buf);
+}
 
 void pbft_event(struct pbft_core *c, u8 code, u64 seq, u32 who);
 void pbft_ask(struct pbft_core *c, u8 type, u64 seq);	/* SNAPSHOT, DISCARD, UNDO */

@@ -8,6 +8,8 @@
  * That holds only if no correct replica goes back behind what it has answered. But an
  * application may: its database is older after a crash, or a state is fetched. Then READs are
  * refused until it has executed all that its earlier answers may have shown.
+ *
+ * LOGGED tells of batches that the application has yet to execute. A READ is held until it has.
  */
 #include "internal.h"
 
@@ -47,6 +49,7 @@ static struct pbft_reading *reading_add(struct pbft_core *c, struct pbft_client 
 			r = &cl->readings[i];
 	if (!r)
 		return NULL;
+	pbft_reading_unhold(c, r);
 	r->since = c->now;
 	r->session = session;
 	r->t = t;
@@ -141,6 +144,33 @@ static void refuse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64
 	reply(c, cl, session, t, PBFT_REPLIER_ALL, c->executed.seq, &none);
 }
 
+/* What is said to be LOGGED later does not keep it waiting. */
+static void hold(struct pbft_core *c, struct pbft_client *cl, struct pbft_reading *r,
+		 struct pbft_buf *buf)
+{
+	r->client = cl->id;
+	r->floor = c->logged.said;
+	r->held = pbft_buf_get(buf);
+	c->client_memory += buf->cap;
+	c->cnt.reads_held++;
+	list_add_tail(&r->node, &c->held_reads);
+}
+
+void pbft_reads_due(struct pbft_core *c)
+{
+	while (!list_empty(&c->held_reads)) {
+		struct pbft_reading *r = list_first_entry(&c->held_reads, struct pbft_reading, node);
+
+		if (r->floor > c->executed.seq)
+			break;
+		if (may_read(c) && !given_up(c, r))
+			ask(c, pbft_client_find(c, r->client), r, r->held);
+		else
+			r->since = 0;
+		pbft_reading_unhold(c, r);
+	}
+}
+
 void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_request *m = pkt->data;
@@ -160,7 +190,10 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	}
 	r->replier = m->replier;
-	ask(c, cl, r, pkt->buf);
+	if (c->logged.said > c->executed.seq)
+		hold(c, cl, r, pkt->buf);
+	else
+		ask(c, cl, r, pkt->buf);
 }
 
 /* ---- replies owed ---------------------------------------------------------- */
@@ -207,7 +240,7 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 	struct pbft_client *cl = pbft_client_find(c, read->client);
 	struct pbft_reading *r = cl ? reading_find(cl, read->session, read->t, read->owed) : NULL;
 
-	if (!r)
+	if (!r || r->held)
 		return;		/* nobody waits for it any more */
 	r->since = 0;
 	if (r->owed) {

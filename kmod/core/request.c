@@ -89,7 +89,11 @@ static bool needs_no_order(struct pbft_core *c, struct pbft_client *cl,
 			return true;
 		executed = cl->next;
 	}
-	return t < next && t >= executed;
+	if (t >= next || t < executed)
+		return false;
+	if (!relayed)
+		pbft_logged_again(c, cl, msg);
+	return true;
 }
 
 /* Is there room for number @t beside those that wait? */

@@ -122,8 +122,18 @@ static inline bool pbft_status_executed(u8 status)
 	return status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR;
 }
 
+/* logged.c: answers as soon as the order is final */
+void pbft_say_logged(struct pbft_core *c);
+/* A request has come again that is ordered here, and not yet executed. */
+void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
+		       const struct pbft_request *msg);
+/* As pbft_reply_to(), for all of a batch for which LOGGED may have been said. */
+void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
+			  const struct pbft_result *res);
+
 /* read.c: answers from the state, without an order */
 void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt);
+void pbft_reads_due(struct pbft_core *c);
 void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl, const struct pbft_pending *p);
 void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 			const struct pbft_read_answer *ans);

@@ -24,6 +24,8 @@ enum due {
 	DUE_HELD,	/* PRE-PREPAREs that were held are accepted */
 	DUE_COMMITTED,	/* the log advances: clients' sessions move on */
 	DUE_BEHIND,	/* the log cannot bring us to where others are: a state is fetched */
+	DUE_LOGGED,	/* clients hear that their order is final */
+	DUE_READS,	/* READs that were held go to the application */
 	DUE_DELIVER,	/* the application gets what is committed, or one batch that is prepared */
 	DUE_FETCH,	/* batches that are missing are asked for */
 };
@@ -45,7 +47,9 @@ static const u16 follows[PBFT_NEWS_MAX] = {
 	[PBFT_NEWS_WANT]	= DUE(FETCH),
 	[PBFT_NEWS_PREPARED]	= DUE(DELIVER),
 	[PBFT_NEWS_COMMITTED]	= DUE(COMMITTED) | DUE(DELIVER),
-	[PBFT_NEWS_APPLICATION]	= DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER),
+	[PBFT_NEWS_FRONT]	= DUE(LOGGED),
+	[PBFT_NEWS_EXECUTED]	= DUE(LOGGED) | DUE(READS),
+	[PBFT_NEWS_APPLICATION]	= DUE(COMMITTED) | DUE(BEHIND) | DUE(READS) | DUE(DELIVER),
 	[PBFT_NEWS_TIME]	= DUE(BEHIND) | DUE(FETCH),
 };
 
@@ -81,6 +85,12 @@ static void draw(struct pbft_core *c, enum due what)
 		break;
 	case DUE_BEHIND:
 		pbft_check_behind(c);
+		break;
+	case DUE_LOGGED:
+		pbft_say_logged(c);
+		break;
+	case DUE_READS:
+		pbft_reads_due(c);
 		break;
 	case DUE_DELIVER:
 		pbft_deliver(c);

@@ -24,6 +24,8 @@ enum pbft_news {
 	PBFT_NEWS_WANT,		/* a batch is missing */
 	PBFT_NEWS_PREPARED,	/* a batch is prepared, and the application can undo one */
 	PBFT_NEWS_COMMITTED,	/* a digest is committed, or the batch to one has come */
+	PBFT_NEWS_FRONT,	/* the front has taken an operation that asks for LOGGED */
+	PBFT_NEWS_EXECUTED,	/* the application has moved on */
 	PBFT_NEWS_APPLICATION,	/* an application has come, or a state for it */
 	PBFT_NEWS_TIME,		/* the clock has moved */
 	PBFT_NEWS_MAX

@@ -97,6 +97,7 @@ static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
 
 	c->answered = a->seq;
 	c->executed = a->head;
+	pbft_news_executed(c);
 	for (i = 0; i < a->batch->count; i++) {
 		const struct pbft_batch_item *it = &a->batch->items[i];
 		struct pbft_buf *reply = a->answers[i].reply;

@@ -80,7 +80,7 @@ struct pbft_hdr {
 struct pbft_request {
 	struct pbft_hdr hdr;
 	__le64 session;
-	u8 flags;		/* 0; of a REQUEST outside the digest */
+	u8 flags;		/* PBFT_REQUEST_*, outside the digest; READ: 0 */
 	u8 replier;		/* who sends the result in full; outside the digest */
 	__le16 reserved;
 	__le32 op_len;
@@ -88,6 +88,8 @@ struct pbft_request {
 } __packed __aligned(8);
 
 #define PBFT_REPLIER_ALL	0xff
+/* The client needs no result, only word that the order is final. Other flags are ignored. */
+#define PBFT_REQUEST_LOGGED	0x02
 
 /*
  * seq = sequence number of the batch, view = replier's view. READ-REPLY: seq = where
@@ -118,6 +120,7 @@ enum pbft_reply_status {
 	PBFT_ST_OUT_OF_ORDER = 2,	/* t above the next: not executed, send again */
 	PBFT_ST_APP_ERROR = 3,	/* executed; the application refused the operation */
 	PBFT_ST_ORDER = 4,	/* READ-REPLY only: no answer from here, have it ordered */
+	PBFT_ST_LOGGED = 5,	/* REPLY only: it will execute; the result is seq, as __le64 */
 };
 
 /* PRE-PREPARE (view, seq) and BATCH (seq; view unused) */

@@ -23,7 +23,7 @@ static void pick_req(struct fuzz_world *w, struct world_req *r)
 	r->session = 1 + (b >> 2) % 3;
 	r->t = near_t(w, r->client);
 	r->fill = fuzz_u8(&w->in);
-	r->flags = r->fill & 1;
+	r->flags = r->fill & 3;
 	r->replier = b & 0x40 ? PBFT_REPLIER_ALL : b >> 7;
 	switch (r->fill >> 4) {
 	case 0 ... 11:

@@ -102,6 +102,7 @@ void app_run(struct step_run *r, u32 batches)
 		int err;
 
 		fill_results(r, res, count);
+		pbft_allow_logged(r->core, a->seq + a->seq % 4);
 		err = pbft_executed(r->core, r->now, a->seq, res, count);
 		fuzz_check(!err, "a right answer to APPLY %llu is refused: %d",
 			   (unsigned long long)a->seq, err);

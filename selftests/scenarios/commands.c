@@ -165,6 +165,8 @@ static const char *cmd_cluster(char **args, u32 count)
 	plan.large = PBFT_MSG_MAX;
 	plan.app_delay = arg_number(args, count, "app", 2000);
 	plan.durable_ppm = 1000000;
+	plan.journal = arg_flag(args, count, "journal") ? SIM_DISK_MAX : 0;
+	plan.sync_delay = 50000;
 	scene_start(&plan);
 	scene.show_status = arg_flag(args, count, "show-status");
 	/* their cores stay honest: what lies is said by send */
@@ -274,7 +276,7 @@ static const char *parse_put(const char *s, struct kv_op *op)
 }
 
 /*
- * cN [times=] [put=]: the next operations, as many at once as a client may have open;
+ * cN [times=] [put=] [logged]: the next operations, as many at once as a client may have open;
  * "unsent": only for a liar's PRE-PREPARE to name.
  */
 static const char *cmd_op(char **args, u32 count)
@@ -293,6 +295,7 @@ static const char *cmd_op(char **args, u32 count)
 		return wrong;
 	c = &scene.sim->clients[i];
 	c->told = put ? &told : NULL;
+	scene.sim->plan.logged_ppm = arg_flag(args, count, "logged") ? 1000000 : 0;
 	c->quota += times;
 	c->ops = realloc(c->ops, (c->op_count + times + 1) * sizeof(*c->ops));
 	if (unsent)
@@ -304,6 +307,17 @@ static const char *cmd_op(char **args, u32 count)
 	}
 	scene.sim->intercept = scene_packet;
 	c->told = NULL;
+	return NULL;
+}
+
+/* cN T: the result of an operation that is done. */
+static const char *cmd_result(char **args, u32 count)
+{
+	u32 i;
+
+	if (count < 2 || !parse_client(args[0], &i) ||
+	    !client_result(&scene.sim->clients[i], strtoull(args[1], NULL, 10)))
+		return "result takes a client and the number of an operation that is done, as in c0 3";
 	return NULL;
 }
 
@@ -365,6 +379,8 @@ static const struct {
 	{ "pause", cmd_pause }, { "stall", cmd_stall }, { "spoil", cmd_spoil },
 	{ "corrupt", cmd_corrupt }, { "daemon", cmd_daemon }, { "states", cmd_states },
 	{ "patience", cmd_patience }, { "simulate", cmd_simulate }, { "read", cmd_read },
+	{ "result", cmd_result }, { "reboot", cmd_reboot }, { "stand", cmd_stand },
+	{ "full", cmd_full },
 };
 
 const char *scene_command(char *line)

@@ -51,6 +51,42 @@ const char *cmd_restart(char **args, u32 count)
 	return NULL;
 }
 
+const char *cmd_reboot(char **args, u32 count)
+{
+	u32 i;
+
+	if (!count || !parse_client(args[0], &i))
+		return "reboot takes a client, as in c0";
+	client_reboot(&scene.sim->clients[i]);
+	return NULL;
+}
+
+/* daemons|disks [rN,rM]: these do nothing, and all others go on. */
+const char *cmd_stand(char **args, u32 count)
+{
+	bool disks = count && !strcmp(args[0], "disks");
+	u64 set = 0;
+	u32 i;
+
+	if (!count || (!disks && strcmp(args[0], "daemons")) ||
+	    (count > 1 && !parse_replicas(args[1], &set)))
+		return "stand takes daemons or disks, and replicas, as in daemons r0,r2";
+	for (i = 0; i < scene.sim->id.n; i++) {
+		struct sim_node *node = &scene.sim->nodes[i];
+
+		if (disks)
+			node->disk.stands = set >> i & 1;
+		else
+			node->app.stands = set >> i & 1;
+		if (node->up && node->disk.on)
+			disk_kick(node);
+		if (!node->app.working)
+			app_work(node);
+	}
+	scene_run(MS);
+	return NULL;
+}
+
 /* The machine stands still: it neither hears nor sees time pass. */
 const char *cmd_pause(char **args, u32 count)
 {
@@ -95,7 +131,7 @@ static const struct kv_state *copy_of(u64 seq)
 	return NULL;
 }
 
-/* rN dies [at=SEQ|wiped]|forgets|binds|slow TIME */
+/* rN dies [at=SEQ|wiped]|forgets|binds|reads|slow TIME */
 const char *cmd_daemon(char **args, u32 count)
 {
 	u64 set, ns = 0, at = arg_number(args, count, "at", 0);
@@ -104,8 +140,9 @@ const char *cmd_daemon(char **args, u32 count)
 
 	if (count < 2 || !parse_replicas(args[0], &set) ||
 	    (strcmp(args[1], "dies") && strcmp(args[1], "binds") && strcmp(args[1], "forgets") &&
+	     strcmp(args[1], "reads") &&
 	     (strcmp(args[1], "slow") || count < 3 || !parse_time(args[2], &ns))))
-		return "daemon takes replicas and one of: dies, forgets, binds, slow TIME";
+		return "daemon takes replicas and one of: dies, forgets, binds, reads, slow TIME";
 	if (at && strcmp(args[1], "dies"))
 		return "at= goes with dies";
 	if (at) {
@@ -126,6 +163,8 @@ const char *cmd_daemon(char **args, u32 count)
 			app_unbind(node, false);
 		else if (!strcmp(args[1], "forgets"))
 			app_forget_copies(node);
+		else if (!strcmp(args[1], "reads"))
+			app_reads_first(node);
 		else
 			app_bind(node);
 		if (at)
@@ -133,6 +172,19 @@ const char *cmd_daemon(char **args, u32 count)
 		if (arg_flag(args, count, "wiped"))
 			app_reset(node, true);
 	}
+	return NULL;
+}
+
+/* [rN,rM]: these daemons promise no room with their answers, and all others do. */
+const char *cmd_full(char **args, u32 count)
+{
+	u64 set = 0;
+	u32 i;
+
+	if (count && !parse_replicas(args[0], &set))
+		return "full takes replicas, as in r0,r2";
+	for (i = 0; i < scene.sim->id.n; i++)
+		scene.sim->nodes[i].app.full = set >> i & 1;
 	return NULL;
 }
 

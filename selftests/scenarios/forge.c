@@ -32,7 +32,8 @@ static struct pbft_buf *request(const struct sim_op *op)
 
 	memcpy(bytes, &k, sizeof(k));
 	memset(bytes + sizeof(k), 0x5a, op->len - sizeof(k));
-	return client_request(scene.sim, op->client, op->session, op->t, bytes, op->len, 0, 0);
+	return client_request(scene.sim, op->client, op->session, op->t, bytes, op->len, op->flags,
+			      0, 0);
 }
 
 /* @bare: it names the requests, and does not bring them. */

@@ -242,6 +242,22 @@ static void write_through(struct sim_node *node)
 		node->app.durable = node->app.state;
 }
 
+/* With the answer to batch @seq. */
+static u64 promise_room(struct sim_node *node, u64 seq)
+{
+	struct sim *sim = node->sim;
+	struct sim_app *app = &node->app;
+	u64 room = seq + sim->plan.cfg.l;
+
+	app->furthest = max(app->furthest, seq);
+	if (app->full || sim->plan.old >> node->id & 1)
+		return 0;
+	if (prng_chance(&sim->rng_logged, sim->plan.full_ppm))
+		room = seq - 1 + prng_below(&sim->rng_logged, 4);
+	app->room = max(app->room, room);
+	return room;
+}
+
 static void answer_batch(struct sim_node *node, const struct app_item *it,
 			 const struct kv_answer *answers)
 {
@@ -259,6 +275,7 @@ static void answer_batch(struct sim_node *node, const struct app_item *it,
 		used += answers[i].len;
 	}
 	now = replica_enter(node);
+	pbft_allow_logged(node->core, promise_room(node, it->head.seq));
 	err = pbft_executed(node->core, now, it->head.seq, results, count);
 	replica_leave(node);
 	if (err)
@@ -369,6 +386,24 @@ static void answer_read(struct sim_node *node, const struct app_item *it)
 	replica_leave(node);
 	if (err)
 		sim_violation(node->sim, "replica %u: read_done() returns %d", node->id, err);
+}
+
+/* READs pass the batches that wait, as they may in the module. */
+void app_reads_first(struct sim_node *node)
+{
+	struct sim_app *app = &node->app;
+	struct app_item read;
+	u32 i, j;
+
+	for (i = app->q_head; i != app->q_tail; i++) {
+		read = app->queue[i % APP_QUEUE];
+		if (read.type != PBFT_OUT_READ)
+			continue;
+		for (j = i; j != app->q_head; j--)
+			app->queue[j % APP_QUEUE] = app->queue[(j - 1) % APP_QUEUE];
+		app->q_head++;
+		answer_read(node, &read);
+	}
 }
 
 /* ---- snapshots ---------------------------------------------------------- */
@@ -558,11 +593,14 @@ void app_state_resp(struct sim_node *node, struct kv_state *state)
 void app_work(struct sim_node *node)
 {
 	struct sim_app *app = &node->app;
-	struct app_item *it = queue_head(app), item;
 	const struct kv_answer *answers;
+	struct app_item *it, item;
 
+	if (node->sim->plan.reads_first && !app->fetching)
+		app_reads_first(node);
+	it = queue_head(app);
 	app->working = false;
-	if (!it)
+	if (!it || app->stands)
 		return;
 	if (app->fetching && it->type != PBFT_OUT_FETCH_STATE && it->type != PBFT_OUT_DISCARD)
 		return;		/* goes on when the state is there */

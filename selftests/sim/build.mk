@@ -3,8 +3,8 @@
 
 sim-world := $(addprefix selftests/sim/,aim.c alloc.c app.c auth.c byz.c byz-choose.c \
 	byz-client.c byz-lies.c byz-says.c chaos.c check.c client.c disk.c event.c feature.c \
-	ghost.c hash.c linear.c net.c oracle.c plan.c reads.c replica.c rollback.c run.c tables.c \
-	trace.c turn.c)
+	ghost.c hash.c linear.c logged.c net.c oracle.c plan.c reads.c replica.c rollback.c run.c \
+	tables.c trace.c turn.c)
 # malloc and its family go through alloc.c, which counts and fails
 sim-wrap := -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free
 

@@ -39,6 +39,7 @@ void client_byz_act(struct sim_client *c)
 		op[i].a = cpu_to_le64(prng_u64(r));
 		pbft_request_digest(&told->d[i], c->id, c->session, t, &op[i], len);
 		buf[i] = client_request(sim, c->id, c->session, t, &op[i], len,
+					sim->plan.logged_ppm ? prng_u64(&sim->rng_logged) : 0,
 					prng_below(r, sim->id.n), bad);
 	}
 	for (i = 0; i < sim->id.n; i++)

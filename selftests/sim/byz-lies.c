@@ -34,7 +34,7 @@ static u32 forge_entry(struct byz_lie *l, struct pbft_entry *e)
 	u64 t = 1 + pick(l, sim->plan.ops + 1);
 	struct pbft_buf *buf;
 
-	buf = client_request(sim, client, 1, t, &op, sizeof(op), 0, (1ull << sim->id.n) - 1);
+	buf = client_request(sim, client, 1, t, &op, sizeof(op), 0, 0, (1ull << sim->id.n) - 1);
 	memset(e, 0, sizeof(*e) + ALIGN(buf->len, 8));
 	e->len = cpu_to_le32(buf->len);
 	e->client = cpu_to_le32(client);
@@ -429,7 +429,7 @@ void lie_reply(struct byz_lie *l)
 	struct pbft_reply *m = (void *)l->msg;
 	u32 len = le32_to_cpu(m->result_len);
 
-	switch (pick(l, 4)) {
+	switch (pick(l, l->node->sim->plan.logged_ppm ? 6 : 4)) {
 	case 0:
 		if (len)
 			m->result[pick(l, len)] ^= 1;
@@ -444,6 +444,12 @@ void lie_reply(struct byz_lie *l)
 		break;
 	case 3:
 		m->t = cpu_to_le64(le64_to_cpu(m->t) + 1);
+		break;
+	default:	/* too early, of another operation, with too low a number */
+		m->status = PBFT_ST_LOGGED;
+		m->flags = 0;
+		m->t = cpu_to_le64(le64_to_cpu(m->t) + pick(l, 2));
+		m->hdr.seq = cpu_to_le64(le64_to_cpu(m->hdr.seq) >> pick(l, 2));
 		break;
 	}
 }

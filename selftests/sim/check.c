@@ -15,7 +15,7 @@ static struct ghost_node *ghost_of(struct sim_node *node)
 /* ---- what it committed ------------------------------------------------------ */
 
 /* What the core holds as committed at @seq, if anything. */
-static void check_committed(struct sim_node *node, u64 seq)
+void check_committed(struct sim_node *node, u64 seq)
 {
 	struct ghost *g = node->sim->ghost;
 	struct ghost_slot *s;
@@ -279,7 +279,10 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 		break;
 	case PBFT_REPLY:
 		check_told(node, (const void *)h);
-		sent_reply(node, (const void *)h);
+		if (((const struct pbft_reply *)h)->status == PBFT_ST_LOGGED)
+			logged_said(node, (const void *)h);
+		else
+			sent_reply(node, (const void *)h);
 		break;
 	case PBFT_READ_REPLY:
 		check_told(node, (const void *)h);

@@ -6,6 +6,7 @@
  * linearizability check.
  */
 #include <stdlib.h>
+#include "believe.h"
 #include "sim.h"
 
 static u64 resend_first(const struct sim *sim)
@@ -67,7 +68,7 @@ static void spoil_mac(u8 *mac)
 }
 
 struct pbft_buf *client_request(struct sim *sim, u32 client, u64 session, u64 t,
-				const void *op, u32 len, u8 replier, u64 bad)
+				const void *op, u32 len, u8 flags, u8 replier, u64 bad)
 {
 	struct pbft_buf *raw = sim_buf(sizeof(struct pbft_request) + len), *sealed;
 	struct pbft_request *m = (void *)raw->data;
@@ -75,6 +76,7 @@ struct pbft_buf *client_request(struct sim *sim, u32 client, u64 session, u64 t,
 	memset(m, 0, sizeof(*m));
 	pbft_wire_header(&m->hdr, &sim->id, PBFT_REQUEST, sizeof(*m) + len, client, 0, t);
 	m->session = cpu_to_le64(session);
+	m->flags = flags;
 	m->replier = replier;
 	m->op_len = cpu_to_le32(len);
 	memcpy(m->op, op, len);
@@ -107,7 +109,7 @@ static void transmit(struct sim_client *c, struct client_slot *s, bool to_all)
 	u32 i;
 
 	op_bytes(op, bytes);
-	buf = client_request(sim, c->id, op->session, op->t, bytes, op->len, replier, 0);
+	buf = client_request(sim, c->id, op->session, op->t, bytes, op->len, s->flags, replier, 0);
 	trace(sim, "%s sends request %llu.%llu %s key %u%s", trace_end(c->id),
 	      (unsigned long long)op->session, (unsigned long long)op->t,
 	      op->kind == KV_GET ? "get" : op->kind == KV_PUT ? "put" : "cas", op->key,
@@ -153,6 +155,32 @@ static void choose_op(struct sim_client *c, struct sim_op *op)
 		op->len += sim->plan.cfg.inline_max + prng_below(r, 2000);
 }
 
+static void begin(struct sim_client *c, struct client_slot *s, u32 index, u8 flags)
+{
+	struct sim *sim = c->sim;
+
+	memset(s, 0, sizeof(*s));
+	s->busy = true;
+	s->t = sim->ops[index].t;
+	s->op = index;
+	s->flags = flags;
+	s->resend_after = resend_first(sim);
+	s->resend_at = sim->now + s->resend_after;
+	c->outstanding++;
+}
+
+bool client_result(struct sim_client *c, u64 t)
+{
+	struct client_slot *s = &c->slots[t % PBFT_CLIENT_WINDOW];
+
+	if (!t || s->t != t || s->busy)
+		return false;
+	begin(c, s, s->op, 0);
+	transmit(c, s, true);
+	wake_at(c, s->resend_at);
+	return true;
+}
+
 static void issue(struct sim_client *c)
 {
 	struct sim *sim = c->sim;
@@ -174,15 +202,10 @@ static void issue(struct sim_client *c)
 	op_bytes(op, bytes);
 	pbft_request_digest(&op->digest, c->id, op->session, op->t, bytes, op->len);
 	c->ops[c->op_count++] = sim->op_count;
-
-	memset(s, 0, sizeof(*s));
-	s->busy = true;
-	s->t = op->t;
-	s->op = sim->op_count++;
-	s->resend_after = resend_first(sim);
-	s->resend_at = sim->now + s->resend_after;
+	if (prng_chance(&sim->rng_logged, sim->plan.logged_ppm))
+		op->flags = PBFT_REQUEST_LOGGED;
+	begin(c, s, sim->op_count++, op->flags);
 	c->issued++;
-	c->outstanding++;
 	transmit(c, s, false);
 }
 
@@ -252,18 +275,33 @@ void client_reboot(struct sim_client *c)
 
 /* ---- replies --------------------------------------------------------------- */
 
-static void complete(struct sim_client *c, struct client_slot *s, u8 status)
+/* A result that is fetched later does not change when the operation was done. */
+static struct sim_op *finish(struct sim_client *c, struct client_slot *s)
 {
 	struct sim *sim = c->sim;
 	struct sim_op *op = &sim->ops[s->op];
 
-	op->done = sim->now;
+	if (op->done) {
+		sim->stats.results++;
+	} else {
+		op->done = sim->now;
+		c->completed++;
+	}
+	s->busy = false;
+	c->outstanding--;
+	wake_at(c, max(c->next_issue, sim->now + 1));
+	return op;
+}
+
+static void complete(struct sim_client *c, struct client_slot *s, u8 status)
+{
+	struct sim_op *op = finish(c, s);
+	struct sim *sim = c->sim;
+
+	op->blind = false;
 	op->status = status;
 	op->value = s->full.value;
 	op->cas_done = s->full.done;
-	s->busy = false;
-	c->outstanding--;
-	c->completed++;
 	trace(sim, "%s completes %llu.%llu status %u value %llx", trace_end(c->id),
 	      (unsigned long long)op->session, (unsigned long long)op->t, status,
 	      (unsigned long long)op->value);
@@ -271,7 +309,6 @@ static void complete(struct sim_client *c, struct client_slot *s, u8 status)
 		sim_violation(sim, "client %u: operation %llu.%llu ends with status %u",
 			      c->id, (unsigned long long)op->session,
 			      (unsigned long long)op->t, status);
-	wake_at(c, max(c->next_issue, sim->now + 1));
 }
 
 static int cmp_u64(const void *a, const void *b)
@@ -324,6 +361,39 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 		complete(c, s, v->status);
 }
 
+/* By the rule that libpbft goes by. Now and then it wants a result after all, also an old one. */
+static void count_logged(struct sim_client *c, struct client_slot *s)
+{
+	struct pbft_word words[PBFT_N_MAX];
+	struct sim *sim = c->sim;
+	struct prng *r = &sim->rng_logged;
+	u64 views[PBFT_N_MAX], seq;
+	struct sim_op *op;
+	u32 i, count = 0;
+
+	for (i = 0; i < sim->id.n; i++) {
+		const struct client_vote *v = &s->votes[i];
+
+		if (!v->have || sim->now - v->heard >= sim->plan.cfg.t_max)
+			continue;
+		views[count] = v->view;
+		words[count++] = (struct pbft_word){ v->view, v->seq, v->status, v->tentative };
+	}
+	seq = count ? pbft_believe_logged(&sim->plan.cfg, words, count) : 0;
+	if (!seq)
+		return;
+	qsort(views, count, sizeof(views[0]), cmp_u64);
+	c->view = views[count / 2];
+	op = finish(c, s);
+	op->blind = true;
+	sim->stats.logged++;
+	trace(sim, "%s completes %llu.%llu logged at %llu", trace_end(c->id),
+	      (unsigned long long)op->session, (unsigned long long)op->t, (unsigned long long)seq);
+	logged_promised(sim, op, seq);
+	if (prng_chance(r, sim->plan.result_ppm))
+		client_result(c, op->t - (prng_chance(r, 500000) ? 0 : prng_below(r, op->t)));
+}
+
 static bool take_full(struct client_slot *s, const struct pbft_reply *m, u32 from)
 {
 	u32 len = le32_to_cpu(m->result_len);
@@ -361,15 +431,23 @@ static void take_reply(struct sim_client *c, const struct pbft_head *head,
 	if (v->have && v->status != PBFT_ST_OUT_OF_ORDER &&
 	    m->status == PBFT_ST_OUT_OF_ORDER)
 		return;
-	if (!take_full(s, m, head->sender))
+	if (m->status == PBFT_ST_LOGGED) {
+		if (!s->flags || (v->have && !v->tentative && v->status == PBFT_ST_OK))
+			return;
+	} else if (!take_full(s, m, head->sender)) {
 		return;
+	}
 	v->have = true;
 	v->heard = c->sim->now;
 	v->status = m->status;
 	v->view = head->view;
 	v->tentative = m->flags & PBFT_REPLY_TENTATIVE;
 	v->digest = m->result_digest;
-	count_votes(c, s, v);
+	v->seq = head->seq;
+	if (v->status != PBFT_ST_LOGGED)
+		count_votes(c, s, v);
+	if (s->busy && s->flags)
+		count_logged(c, s);
 }
 
 /* Takes the reference. */

@@ -181,7 +181,7 @@ void disk_kick(struct sim_node *node)
 	struct sim *sim = node->sim;
 	int err;
 
-	if (d->busy || !pbft_durable_waits(&d->durable))
+	if (d->busy || d->stands || !pbft_durable_waits(&d->durable))
 		return;
 	d->busy = true;
 	d->appending = true;

@@ -11,13 +11,15 @@
 enum {
 	X_LOSS, X_DUP, X_REORDER, X_REPLAY, X_CORRUPT, X_MTU, X_BIG, X_BYZ_CLIENTS,
 	X_LIARS, X_SLOW_APP, X_JOURNAL, X_CORRUPT_STATE, X_READS, X_TENTATIVE, X_TURNS,
-	X_EARLY,
+	X_EARLY, X_LOGGED,
 	X_MAX
 };
 
 #define X_FIRST		SIM_F_MAX
 #define TRAIT_FIRST	(X_FIRST + X_MAX)
 #define FEATURES	(TRAIT_FIRST + BYZ_TRAITS)
+
+_Static_assert(FEATURES <= 64, "a set of features is a u64");
 
 static const char * const names[FEATURES] = {
 	[SIM_F_PARTITION] = "partition", [SIM_F_ISOLATE] = "isolate",
@@ -38,7 +40,7 @@ static const char * const names[FEATURES] = {
 	[X_FIRST + X_JOURNAL] = "journal",
 	[X_FIRST + X_CORRUPT_STATE] = "corrupt-state", [X_FIRST + X_READS] = "reads",
 	[X_FIRST + X_TENTATIVE] = "tentative", [X_FIRST + X_TURNS] = "turns",
-	[X_FIRST + X_EARLY] = "early-votes",
+	[X_FIRST + X_EARLY] = "early-votes", [X_FIRST + X_LOGGED] = "logged",
 };
 
 u32 feature_count(void)
@@ -118,6 +120,10 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 		p->cfg.read_only = 0;
 	if (has(out, X_TENTATIVE))
 		p->tentative = 0;
+	if (has(out, X_LOGGED)) {
+		p->logged_ppm = 0;
+		p->reads_first = false;
+	}
 	if (has(out, X_TURNS))
 		p->turns = false;
 	if (opt->until)

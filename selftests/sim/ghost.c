@@ -416,6 +416,8 @@ void ghost_executed(struct sim_node *node, const struct pbft_log_head *head,
 	if (!s->executed) {
 		s->executed = true;
 		s->results = results;
+		if (count)
+			logged_executed(node->sim, head->seq);
 	} else if (s->results != results) {
 		sim_violation(node->sim, "2 execution: replica %u gets other results for batch %llu",
 			      node->id, llu(head->seq));

@@ -125,6 +125,7 @@ void ghost_commit(struct sim_node *node, u64 view, u64 seq,
 void ghost_vc_seen(struct ghost *g, u32 from, const struct pbft_view_change *m);
 
 /* check.c */
+void check_committed(struct sim_node *node, u64 seq);
 void check_send(struct sim_node *node, const struct pbft_out *out);
 void check_apply(struct sim_node *node, const struct ghost_apply *a);
 

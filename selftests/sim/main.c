@@ -115,6 +115,9 @@ static void add(struct totals *t, const struct result *r)
 	t->sum.tentative += s->tentative;
 	t->sum.undone += s->undone;
 	t->sum.early += s->early;
+	t->sum.logged += s->logged;
+	t->sum.results += s->results;
+	t->sum.reads_held += s->reads_held;
 	t->sum.lost += s->lost;
 	t->sum.repaired += s->repaired;
 	t->sum.turns += s->turns;
@@ -154,6 +157,9 @@ static void print_totals(const struct totals *t, double seconds, double cpu)
 	       (unsigned long long)t->sum.tentative, (unsigned long long)t->sum.undone);
 	printf("%llu votes left before they were on record, %llu crashes may have lost some\n",
 	       (unsigned long long)t->sum.early, (unsigned long long)t->sum.lost);
+	printf("%llu operations done when their order was final, %llu results fetched later, %llu READs held\n",
+	       (unsigned long long)t->sum.logged, (unsigned long long)t->sum.results,
+	       (unsigned long long)t->sum.reads_held);
 	print_tables(t);
 	printf("highest view %llu (seed %llu)\n", (unsigned long long)t->most_views,
 	       (unsigned long long)t->most_views_seed);
@@ -495,7 +501,7 @@ int main(int argc, char **argv)
 			a.opt.clients = number("clients", optarg, 1, SIM_CLIENTS_MAX);
 			break;
 		case O_FEATURES:
-			feature_print((1ull << feature_count()) - 1);
+			feature_print(U64_MAX >> (64 - feature_count()));
 			putchar('\n');
 			return 0;
 		default:

@@ -51,6 +51,19 @@ static void plan_network(struct sim_plan *p, struct prng *r)
 	p->mtu = prng_chance(r, 350000) ? prng_range(r, PBFT_MTU_MIN, 1500) : 0;
 }
 
+static void plan_logged(struct sim_plan *p, struct prng *r)
+{
+	if (prng_chance(r, 500000))
+		return;
+	p->logged_ppm = prng_chance(r, 500000) ? 1000000 : prng_below(r, 1000000);
+	p->result_ppm = prng_below(r, 300000);
+	if (prng_chance(r, 300000))
+		p->full_ppm = prng_below(r, 500000);
+	if (prng_chance(r, 300000))
+		p->old = prng_u64(r);
+	p->reads_first = prng_chance(r, 700000);
+}
+
 static u64 choose_byz(struct prng *r, u32 n, u32 count)
 {
 	u64 set = 0;
@@ -129,6 +142,8 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	/* most of a run's time goes by while views rest */
 	p->rest = prng_chance(&r, 250000) && !opt->twice;
 	p->twice = opt->twice;
+	prng_seed(&r, seed, 16);
+	plan_logged(p, &r);
 	feature_apply(p, opt);
 	if (opt->short_run || c->n > 13) {
 		p->ops = min_t(u32, p->ops, 15);
@@ -166,4 +181,7 @@ void sim_plan_print(const struct sim_plan *p, u64 seed)
 	       (unsigned long long)(p->chaos / MS), p->journal,
 	       (unsigned long long)(p->sync_delay / 1000), c->early ? " early" : "",
 	       (unsigned long long)(p->corrupt_every / MS));
+	if (p->logged_ppm)
+		printf("  logged %u result %u full %u ppm, old replicas %#llx\n", p->logged_ppm,
+		       p->result_ppm, p->full_ppm, (unsigned long long)(p->old & (~0ull >> (64 - c->n))));
 }

@@ -49,6 +49,7 @@ void sim_init(struct sim *sim, u64 seed, const struct sim_plan *plan)
 	prng_seed(&sim->rng_corrupt, seed, 10);
 	prng_seed(&sim->rng_read, seed, 11);
 	prng_seed(&sim->rng_turn, seed, 13);
+	prng_seed(&sim->rng_logged, seed, 17);
 	sim_events_init(&sim->events);
 	sim->stats.memory_bound = pbft_config_memory(&plan->cfg);
 	sim->nodes = calloc(sim->id.n, sizeof(*sim->nodes));
@@ -460,6 +461,7 @@ static void count_up(struct sim *sim)
 		sim->stats.view = max(sim->stats.view, node->core->view);
 		sim->stats.nulls = max(sim->stats.nulls, node->core->cnt.batches_null);
 		sim->stats.owed += node->core->cnt.owed;
+		sim->stats.reads_held += node->core->cnt.reads_held;
 	}
 	for (i = 0; i < sim->client_count; i++)
 		sim->stats.ops += sim->clients[i].completed;
@@ -487,6 +489,7 @@ void sim_run(struct sim *sim)
 		if (sim->stats.events > EVENTS_MAX * (1 + sim->id.n * sim->id.n / 16))
 			sim_violation(sim, "run: %llu events without an end", llu(sim->stats.events));
 	}
+	logged_results(sim);
 	if (!sim_failed(sim))
 		linear_check(sim);
 	if (!sim_failed(sim))

@@ -141,6 +141,11 @@ struct sim_plan {
 	u64 think;		/* ns between operations, on average */
 	u64 read_every;		/* ns between READs at most */
 	u64 tentative;		/* replicas whose daemons can undo a batch */
+	u32 logged_ppm;		/* operations that ask for LOGGED */
+	u32 result_ppm;		/* ... and for their result after that */
+	u32 full_ppm;		/* answers with which a daemon promises little room, or none */
+	u64 old;		/* replicas that never say LOGGED, like those of an older release */
+	bool reads_first;	/* daemons answer READs before the batches that wait */
 	u32 big_ppm;		/* operations above the inline limit */
 	u32 keys;
 	u32 mtu;		/* 0: datagrams of any size */
@@ -227,6 +232,10 @@ struct sim_app {
 	bool bound;
 	u32 gen;		/* of events on the way */
 	u64 slow_until;
+	bool stands;		/* it does nothing at all */
+	bool full;		/* it promises no room */
+	u64 room;		/* the most that it has ever promised */
+	u64 furthest;		/* ... and executed */
 	struct kv_state state, durable;
 	struct kv_state before;	/* the last batch, if ... */
 	struct app_item tentative;	/* ... it may have to be undone; else no type */
@@ -251,6 +260,7 @@ void app_forget_copies(struct sim_node *node);
 void app_bind(struct sim_node *node);
 void app_unbind(struct sim_node *node, bool lose_tail);
 void app_take(struct sim_node *node, struct pbft_out *out);
+void app_reads_first(struct sim_node *node);
 void app_work(struct sim_node *node);
 void app_settled(struct sim_node *node);	/* after each call into the core */
 void app_state_req(struct sim_node *node, u32 from, u64 seq);
@@ -273,6 +283,7 @@ struct sim_disk {
 	bool early;		/* a superblock was written before its frames were durable */
 	bool busy;		/* a sync is under way */
 	bool appending;
+	bool stands;		/* none begins */
 	u64 synced;		/* the journal, when the power failed */
 	u64 top;		/* nothing was ever written from here on */
 	u64 group;		/* where the frames begin that were synced last */
@@ -384,6 +395,9 @@ struct sim_op {			/* history: one operation of a correct client */
 	u16 want;
 	u32 len;		/* of the operation */
 	struct pbft_digest digest;
+	u8 flags;		/* of its REQUEST at first */
+	bool blind;		/* done by LOGGED: its client has seen no result */
+	u64 logged_at;		/* least batch that a correct node said or believed; 0: none */
 	/* as executed, by the ghost */
 	u64 exec_seq;
 	u32 exec_index;
@@ -394,7 +408,7 @@ struct client_vote {
 	bool have, tentative;
 	u64 heard;
 	u8 status;
-	u64 view;
+	u64 view, seq;
 	struct pbft_digest digest;
 };
 
@@ -402,6 +416,7 @@ struct client_slot {
 	bool busy;
 	u64 t;
 	u32 op;			/* in sim->ops */
+	u8 flags;		/* of the REQUEST */
 	u64 resend_at, resend_after;
 	u64 full_mask;		/* who sent the whole result ... */
 	struct pbft_digest full_digest;	/* ... with this digest, the last of them */
@@ -458,11 +473,13 @@ void client_init(struct sim_client *c, u32 id, bool byz);
 void client_timer(struct sim_client *c);
 void client_receive(struct sim_client *c, struct pbft_buf *buf);
 void client_more(struct sim_client *c, u32 count);
+/* Ask for the result of operation @t, which is done. False: it is not among the last ones. */
+bool client_result(struct sim_client *c, u64 t);
 void client_reboot(struct sim_client *c);
 bool client_done(const struct sim_client *c);
 /* The REQUEST with its authenticator. @bad: replicas whose entry is wrong */
 struct pbft_buf *client_request(struct sim *sim, u32 client, u64 session, u64 t,
-				const void *op, u32 len, u8 replier, u64 bad);
+				const void *op, u32 len, u8 flags, u8 replier, u64 bad);
 struct sim_op *client_op(struct sim *sim, u32 client, u64 session, u64 t);
 
 /* ---- byz-client.c: faulty ones ------------------------------------------- */
@@ -477,6 +494,17 @@ u64 client_read_timer(struct sim_client *c);
 void client_read_reply(struct sim_client *c, const struct pbft_head *head,
 		       const struct pbft_reply *m);
 void reads_check(struct sim *sim);
+
+/* ---- logged.c: does LOGGED keep its promise? ----------------------------- */
+
+/* A correct replica says it. */
+void logged_said(struct sim_node *node, const struct pbft_reply *m);
+/* A correct node holds that @op executes in batch @seq or before. */
+void logged_promised(struct sim *sim, struct sim_op *op, u64 seq);
+/* Batch @seq has been executed for the first time. */
+void logged_executed(struct sim *sim, u64 seq);
+/* At the end: operations whose clients saw no result get the one that they had. */
+void logged_results(struct sim *sim);
 
 /* ---- byz.c: the lying mouth ------------------------------------------- */
 
@@ -592,7 +620,7 @@ struct sim_stats {
 	u64 memory;		/* most bytes one core held */
 	u64 memory_bound;
 	u64 state_transfers, recovered, nulls, resumed, compactions, old_images, reads, owed,
-		tentative, undone, repaired, turns, rests, early, lost;
+		tentative, undone, repaired, turns, rests, early, lost, logged, results, reads_held;
 };
 
 struct sim {
@@ -602,7 +630,7 @@ struct sim {
 	u64 now;
 	struct sim_events events;
 	struct prng rng_net, rng_app, rng_client, rng_chaos, rng_byz, rng_aim, rng_disk,
-		rng_corrupt, rng_read, rng_turn;
+		rng_corrupt, rng_read, rng_turn, rng_logged;
 	struct sim_node *nodes;
 	struct sim_client *clients;
 	u32 client_count;

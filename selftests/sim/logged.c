@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Invariant 26: LOGGED keeps its promise (protocol.rst, "Answered when the order is final"). */
+#include "ghost.h"
+
+static void judge(struct sim *sim, const struct sim_op *op)
+{
+	if (!op->exec_seq || op->exec_seq > op->logged_at)
+		sim_violation(sim, "26 logged: request %u %llu.%llu has not executed by batch %llu",
+			      op->client, llu(op->session), llu(op->t), llu(op->logged_at));
+}
+
+void logged_promised(struct sim *sim, struct sim_op *op, u64 seq)
+{
+	if (op->logged_at && op->logged_at <= seq)
+		return;
+	op->logged_at = seq;
+	/* with a liar's help a client may believe a number that is far too high */
+	if (seq <= ghost_committed(sim) && ghost_slot(sim->ghost, seq)->executed)
+		judge(sim, op);
+}
+
+void logged_executed(struct sim *sim, u64 seq)
+{
+	u32 i;
+
+	for (i = 0; i < sim->op_count; i++)
+		if (sim->ops[i].logged_at == seq)
+			judge(sim, &sim->ops[i]);
+}
+
+/* A quorum has the batch on record, and each one before it that nobody has executed yet. */
+static void check_final(struct sim_node *node, u64 seq)
+{
+	struct ghost *g = node->sim->ghost;
+	u64 n;
+
+	for (n = seq; n && !ghost_slot(g, n)->applied; n--) {
+		check_committed(node, n);
+		if (!ghost_slot(g, n)->committed)
+			sim_violation(g->sim, "26 logged: replica %u says it of batch %llu, and %llu is not committed",
+				      node->id, llu(seq), llu(n));
+	}
+}
+
+void logged_said(struct sim_node *node, const struct pbft_reply *m)
+{
+	u64 seq = le64_to_cpu(m->hdr.seq);
+	u32 client = le32_to_cpu(m->client);
+	const struct sim_app *app = &node->app;
+	struct sim *sim = node->sim;
+	struct sim_op *op;
+
+	check_final(node, seq);
+	if (seq > app->room || seq > app->furthest + max(sim->plan.cfg.l / 8, 1u))
+		sim_violation(sim, "26 logged: replica %u says it of batch %llu; its daemon came to %llu, with room up to %llu",
+			      node->id, llu(seq), llu(app->furthest), llu(app->room));
+	if (sim->clients[client - PBFT_CLIENT_ID_MIN].byz)
+		return;
+	op = client_op(sim, client, le64_to_cpu(m->session), le64_to_cpu(m->t));
+	if (op)
+		logged_promised(sim, op, seq);
+	else
+		sim_violation(sim, "26 logged: replica %u says it of a request that client %u never made",
+			      node->id, client);
+}
+
+/* The history is then judged as if each result had come at the time of LOGGED. */
+void logged_results(struct sim *sim)
+{
+	u32 i;
+
+	for (i = 0; i < sim->op_count; i++) {
+		struct sim_op *op = &sim->ops[i];
+
+		if (!op->blind)
+			continue;
+		op->status = op->exec.status;
+		op->value = op->exec.value;
+		op->cas_done = op->exec.done;
+	}
+}
