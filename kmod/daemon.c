@@ -46,6 +46,7 @@ static struct sk_buff *bind_reply(struct genl_info *info,
 		return NULL;
 	hdr = genlmsg_put_reply(msg, info, &pbft_genl_family, 0, PBFT_CMD_BIND);
 	if (!hdr || nla_put_u32(msg, PBFT_A_ID, inst->id) ||
+	    nla_put_u32(msg, PBFT_A_BATCH_LIMIT, pbft_batch_limit(&inst->conf.core)) ||
 	    nla_put_u32(msg, PBFT_A_PEER_MTU, pbft_peer_mtu(inst))) {
 		nlmsg_free(msg);
 		return NULL;
@@ -116,6 +117,7 @@ struct answer {
 	struct pbft_digest digest;
 	const struct pbft_result *results;
 	u32 count;
+	u64 room;
 	const struct pbft_fetch_progress *progress;
 	const struct pbft_recovery_told *recovery;
 	const struct pbft_nl_usage *usage;
@@ -145,6 +147,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 
 	switch (a->cmd) {
 	case PBFT_CMD_EXECUTED:
+		pbft_allow_logged(core, a->room);
 		err = pbft_executed(core, now, a->seq, a->results, a->count);
 		pbft_daemon_answered(inst, a->seq);
 		break;
@@ -337,6 +340,8 @@ int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info)
 	err = answer_head(info, PBFT_CMD_EXECUTED, &a);
 	if (err)
 		return err;
+	if (info->attrs[PBFT_A_ROOM])
+		a.room = nla_get_u64(info->attrs[PBFT_A_ROOM]);
 	results = results_alloc(info);
 	if (!results)
 		return pbft_refuse(info->extack, NULL, -ENOMEM,

@@ -79,10 +79,11 @@ const struct nla_policy pbft_bind_policy[PBFT_A_TENTATIVE + 1] = {
 	[PBFT_A_TENTATIVE] = { .type = NLA_FLAG },
 };
 
-const struct nla_policy pbft_executed_policy[PBFT_A_RESULT + 1] = {
+const struct nla_policy pbft_executed_policy[PBFT_A_ROOM + 1] = {
 	[PBFT_A_ID] = { .type = NLA_U32 },
 	[PBFT_A_SEQ] = { .type = NLA_U64 },
 	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(4),
+	[PBFT_A_ROOM] = { .type = NLA_U64 },
 };
 
 const struct nla_policy pbft_checkpointed_policy[PBFT_A_DIGEST + 1] = {

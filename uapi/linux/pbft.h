@@ -43,7 +43,7 @@ enum pbft_cmd {
 	PBFT_CMD_SET_KEY,	/* PBFT_A_KEY_ID: our MACs use this key generation from now */
 	/* daemon to kernel */
 	PBFT_CMD_BIND,		/* PBFT_A_HEAD: where the application stands; PBFT_A_TENTATIVE */
-	PBFT_CMD_EXECUTED,	/* PBFT_A_SEQ, PBFT_A_RESULT... */
+	PBFT_CMD_EXECUTED,	/* PBFT_A_SEQ, PBFT_A_RESULT..., PBFT_A_ROOM */
 	PBFT_CMD_CHECKPOINTED,	/* PBFT_A_SEQ, PBFT_A_DIGEST */
 	PBFT_CMD_STATE_INSTALLED,	/* PBFT_A_SEQ, PBFT_A_DIGEST */
 	PBFT_CMD_PEER_SEND,	/* PBFT_A_PEER_ID, PBFT_A_DATA */
@@ -171,6 +171,10 @@ enum pbft_attr {
 	PBFT_A_SEEN,		/* struct pbft_nl_seen and a REPORT; one for each replica, by id */
 	PBFT_A_TIMES,		/* struct pbft_nl_times; one for each of enum pbft_nl_phase */
 	PBFT_A_USAGE,		/* struct pbft_nl_usage */
+
+	/* answers before execution */
+	PBFT_A_BATCH_LIMIT,	/* u32, BIND's reply: most bytes of a batch; PBFT_A_ROOM is known */
+	PBFT_A_ROOM,		/* u64, EXECUTED: nothing up to this batch will lack room */
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1

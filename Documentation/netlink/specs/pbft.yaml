@@ -584,6 +584,17 @@ attribute-sets:
         doc: A struct pbft_nl_usage.
         checks:
           exact-len: 24
+      -
+        name: batch-limit
+        type: u32
+        doc: >-
+          Most bytes of a batch with all its operations. A module that says this takes room.
+      -
+        name: room
+        type: u64
+        doc: >-
+          The daemon refuses nothing for lack of room up to this batch. Clients hear LOGGED
+          only that far.
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -913,6 +924,7 @@ operations:
           attributes:
             - id
             - peer-mtu
+            - batch-limit
     -
       name: executed
       doc: The batch at seq has been executed; one result for each request.
@@ -924,6 +936,7 @@ operations:
             - id
             - seq
             - result
+            - room
     -
       name: checkpointed
       doc: Answers snapshot, with the digest of the state after seq.
