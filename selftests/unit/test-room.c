@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "pbftd/room.h"
+#include "pbftd/service.h"
 #include "pbftd/xfer.h"
 #include "tap.h"
 
@@ -45,6 +46,23 @@ static u64 limit(u32 s, u64 one, u64 two, u64 three)
 	return store.limit;
 }
 
+static void test_promise(void)
+{
+	static const struct pbft_service_ops other = { .name = "other" };
+
+	store.service = &pbft_service_kv;
+	store.head.seq = 10;
+	store.limit = 5000;
+	store.used = 2001;
+	ok(pbft_store_room_until(&store, 1000) == 12, "room is promised for whole batches");
+	ok(!pbft_store_room_until(&store, 0), "not to a module that does not ask");
+	store.used = 5001;
+	ok(!pbft_store_room_until(&store, 1000), "nor beyond the limit");
+	store.service = &other;
+	store.limit = 1 << 30;
+	ok(pbft_store_room_until(&store, 1000) == 13, "another service may write 256 MiB in a batch");
+}
+
 int main(void)
 {
 	struct pbft_xfer_hdr h = { .type = PBFT_XFER_GET };
@@ -69,5 +87,6 @@ int main(void)
 	ok(store.limit >= 5000, "a state that is larger came from others: they have more room");
 	ok(!pbft_room_recv(&room, 1, &h, sizeof(h)) && !pbft_room_recv(&room, 1, &h, 3),
 	   "other messages are not its business");
+	test_promise();
 	return done_testing();
 }

@@ -263,6 +263,11 @@ int pbft_store_make_room(struct pbft_store *st, const u8 *key, u32 klen, u32 vle
 int pbft_store_give_room(struct pbft_store *st, const u8 *key, u32 klen);
 /* Count anew: the state is another. */
 int pbft_store_weigh(struct pbft_store *st);
+/*
+ * The last batch that is sure to find room, if none has more than @batch_limit bytes. 0: that is
+ * not known. Ask before a batch is executed: what it deletes may come back by an undo.
+ */
+u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit);
 
 /* ---- checkpoints (store_snap.c) ------------------------------------------ */
 
