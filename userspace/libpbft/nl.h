@@ -142,6 +142,7 @@ const char *pbft_nl_event_name(u32 event);	/* "new-view", ... */
 
 struct pbft_nl_bound {
 	u32 id;				/* of the instance, in what follows */
+	u32 batch_limit;		/* bytes; 0: the module does not know PBFT_A_ROOM */
 	u32 peer_mtu;			/* most bytes of one pbft_nl_peer_send() */
 };
 
@@ -162,9 +163,10 @@ int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 /*
  * The daemon's answers. They do not wait: a refusal comes back through
  * pbft_nl_daemon_ops.refused. -EMSGSIZE: larger than the socket takes.
+ * @room_until: PBFT_A_ROOM; 0 leaves it out.
  */
 int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
-		     const struct pbft_result *results, u32 count);
+		     const struct pbft_result *results, u32 count, u64 room_until);
 int pbft_nl_checkpointed(struct pbft_nl *nl, u32 id, u64 seq,
 			 const u8 digest[PBFT_DIGEST_LEN]);
 int pbft_nl_state_installed(struct pbft_nl *nl, u32 id, u64 seq,

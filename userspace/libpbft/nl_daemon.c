@@ -25,11 +25,14 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 
 	/* What came before was for a binding that has ended. */
 	pbft_nl_forget(ba->nl);
+	ba->out->batch_limit = 0;
 	nl_for_each(a, nlh, rem) {
 		if (nla_type(a) == PBFT_A_ID)
 			ba->id = pbft_nl_u32(a, &ba->out->id);
 		else if (nla_type(a) == PBFT_A_PEER_MTU)
 			ba->mtu = pbft_nl_u32(a, &ba->out->peer_mtu);
+		else if (nla_type(a) == PBFT_A_BATCH_LIMIT)
+			pbft_nl_u32(a, &ba->out->batch_limit);
 	}
 	return 0;
 }
@@ -82,7 +85,7 @@ static int put_result(struct nl_msg *msg, const struct pbft_result *r)
 }
 
 int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
-		     const struct pbft_result *results, u32 count)
+		     const struct pbft_result *results, u32 count, u64 room_until)
 {
 	struct nl_msg *msg;
 	size_t room = 0;
@@ -99,6 +102,8 @@ int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
 	if (!msg)
 		return -ENOMEM;
 	nla_put_u64(msg, PBFT_A_SEQ, seq);
+	if (room_until)
+		nla_put_u64(msg, PBFT_A_ROOM, room_until);
 	for (u32 i = 0; i < count; i++) {
 		if (put_result(msg, &results[i])) {
 			nlmsg_free(msg);

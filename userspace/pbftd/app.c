@@ -24,6 +24,7 @@
 struct app_answer {
 	u64 seq;
 	u32 count;		/* of results */
+	u64 room;		/* no batch from this one up to there lacks room */
 	bool checkpoint;
 	struct pbft_digest root;
 };
@@ -298,6 +299,7 @@ static void answer_batch(struct pbft_app *app, const struct app_group *g,
 		app->results[i].len = r->len;
 		app->results[i].data = g->results.buf + r->off;
 	}
+	app->backend->room = a->room;
 	check_backend(app, app->backend->ops->executed(app->backend, a->seq,
 						       app->results, a->count));
 }
@@ -398,6 +400,7 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 static void null_apply(struct pbft_app *app, u64 seq, u32 count)
 {
 	app->null_seq = seq;
+	app->backend->room = app->backend->batch_limit ? U64_MAX : 0;
 	check_backend(app, app->backend->ops->executed(app->backend, seq,
 						       app->results, count));
 }
@@ -424,6 +427,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	if (!a)
 		return;
 	pbft_room_batch(&app->room, head->time);
+	a->room = pbft_store_room_until(app->st, app->backend->batch_limit);
 	check_store(app, tentative ? pbft_store_try(app->st, head, reqs, count,
 						    &app->open->results) :
 				     pbft_store_apply(app->st, head, reqs, count,

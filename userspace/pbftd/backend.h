@@ -78,6 +78,8 @@ struct pbft_backend {
 	u32 epoch, self;
 	struct pbft_schedule schedule;	/* this one and the next: as of bind() */
 	u8 generation;		/* of the keys that we use */
+	u32 batch_limit;	/* most bytes of a batch, as of bind(); 0: room is not asked for */
+	u64 room;		/* for pbft_allow_logged(): set before executed() */
 	bool tentative;		/* the application can take back a batch: set before bind() */
 	bool changed;		/* an event: the status is worth a look */
 	bool mute;		/* in the kernel, as of bind(): the replica does not vote yet */

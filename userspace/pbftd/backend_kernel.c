@@ -226,9 +226,9 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 		return rc;
 	b->err[0] = 0;
 	memcpy(nl_head.chain, head->chain.b, sizeof(nl_head.chain));
-	return nl_failed(k, "cannot bind",
-			 pbft_nl_bind(k->nl, k->name, &nl_head, b->tentative,
-				      &k->bound));
+	rc = pbft_nl_bind(k->nl, k->name, &nl_head, b->tentative, &k->bound);
+	b->batch_limit = k->bound.batch_limit;
+	return nl_failed(k, "cannot bind", rc);
 }
 
 static int kernel_executed(struct pbft_backend *b, u64 seq,
@@ -238,7 +238,7 @@ static int kernel_executed(struct pbft_backend *b, u64 seq,
 
 	return post_failed(k, "cannot send results",
 			   pbft_nl_executed(k->nl, k->bound.id, seq, results,
-					    count));
+					    count, b->room));
 }
 
 static int kernel_checkpointed(struct pbft_backend *b, u64 seq,

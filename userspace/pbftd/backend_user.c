@@ -110,6 +110,7 @@ static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	int rc;
 
 	u->ops.undo = b->tentative ? on_undo : NULL;
+	b->batch_limit = pbft_batch_limit(&u->cluster->cfg);
 	rc = pbft_replica_bind(u->replica, head);
 	u->began |= !rc;
 	if (rc == -ESTALE)
@@ -129,6 +130,7 @@ static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 static int user_executed(struct pbft_backend *b, u64 seq,
 			 const struct pbft_result *results, u32 count)
 {
+	pbft_replica_allow_logged(to_user(b)->replica, b->room);
 	return refused(to_user(b), "the results of batch", seq,
 		       pbft_replica_executed(to_user(b)->replica, seq, results,
 					     count));

@@ -477,6 +477,11 @@ void pbft_replica_unbind(struct pbft_replica *r)
 	settle(r);
 }
 
+void pbft_replica_allow_logged(struct pbft_replica *r, u64 room)
+{
+	pbft_allow_logged(r->core, room);
+}
+
 int pbft_replica_executed(struct pbft_replica *r, u64 seq,
 			  const struct pbft_result *results, u32 count)
 {
