@@ -23,6 +23,8 @@
 
 struct op {
 	u32 called;
+	bool appended;
+	u32 yes;	/* replicas that said LOGGED or status 0, with a good MAC */
 	/* what each replica said of it with a good MAC: status * RESULTS + result */
 	u32 said[REPLICAS_MAX];
 };
@@ -80,6 +82,11 @@ static void done(void *arg, int err, u8 status, const void *data, u32 len)
 			   "stale by the word of replicas 0x%x", run.stale_by);
 		return;
 	}
+	if (status == PBFT_LOGGED) {
+		fuzz_check(op->appended && len == 8 && hweight64(op->yes | run.liars) > run.f,
+			   "LOGGED by the word of replicas 0x%x", op->yes);
+		return;
+	}
 	for (i = 0; i < RESULTS; i++)
 		if (lens[i] == len && (!len || !memcmp(result[i], data, len)))
 			break;
@@ -96,13 +103,15 @@ static void submit(u8 b)
 	static const u64 timeouts[] = { 0, 1, 300 * MS, 5000 * MS };
 	static u8 bytes[60000];
 	struct op *op = &run.op[run.submitted];
+	u32 len = sizes[b % ARRAY_SIZE(sizes)];
 	u64 timeout = timeouts[b >> 4 & 3];
 	int ret;
 
 	if (run.submitted == OPS_MAX)
 		return;
-	ret = pbft_client_submit(run.c, bytes, sizes[b % ARRAY_SIZE(sizes)], timeout,
-				 done, op);
+	op->appended = b >= 0xc0;
+	ret = op->appended ? pbft_client_append(run.c, bytes, len, timeout, done, op, NULL) :
+			     pbft_client_submit(run.c, bytes, len, timeout, done, op);
 	if (!ret)
 		run.submitted++;
 	fuzz_check(!ret || ret == -EAGAIN || ret == -ESTALE, "submitting: %d", ret);
@@ -155,6 +164,8 @@ static void pick(struct said *s)
 
 	s->op = b % (run.submitted + 1);
 	s->status = b & 0x80 ? d >> 4 & 3 : PBFT_ST_OK;
+	if (b >= 0xe0)
+		s->status = PBFT_ST_LOGGED;
 	s->result = d % RESULTS;
 	s->flags = d & 0x40 ? PBFT_REPLY_DIGEST_ONLY : 0;
 	s->flags |= d & 0x80 ? PBFT_REPLY_TENTATIVE : 0;
@@ -170,7 +181,8 @@ static void reply(u32 from, const struct said *s)
 	static u8 buf[sizeof(struct pbft_reply) + sizeof(result[0]) + PBFT_MAC_LEN]
 		__aligned(8);
 	struct pbft_wire_id id = { run.cluster.cfg.cluster, run.cluster.cfg.epoch, run.n };
-	u32 full = lens[s->result], len = s->flags & PBFT_REPLY_DIGEST_ONLY ? 0 : full;
+	bool logged = s->status == PBFT_ST_LOGGED;
+	u32 full = logged ? 8 : lens[s->result], len = s->flags & PBFT_REPLY_DIGEST_ONLY ? 0 : full;
 	struct pbft_reply *m = (void *)buf;
 	u32 size = sizeof(*m) + len;
 
@@ -185,13 +197,15 @@ static void reply(u32 from, const struct said *s)
 	pbft_result_digest(&m->result_digest, s->status, result[s->result], full);
 	m->result_len = cpu_to_le32(len);
 	m->full_len = cpu_to_le32(full);
-	memcpy(m->result, result[s->result], len);
+	memcpy(m->result, logged ? (u8 *)&m->hdr.seq : result[s->result], len);
 	memset(buf + size, s->how & 0x40 ? 0 : ENV_MAC_GOOD, PBFT_MAC_LEN);
 	if ((s->how & 0x18) == 0x18) {
 		damage(buf, size + PBFT_MAC_LEN);
 		run.liars |= 1u << from;
 	} else if (!(s->how & 0x40) && s->op < OPS_MAX) {
-		run.op[s->op].said[from] |= 1u << (s->status * RESULTS + s->result);
+		run.op[s->op].yes |= (u32)(logged || s->status == PBFT_ST_OK) << from;
+		if (!logged)
+			run.op[s->op].said[from] |= 1u << (s->status * RESULTS + s->result);
 		if (s->status == PBFT_ST_STALE)
 			run.stale_by |= 1u << from;
 	}

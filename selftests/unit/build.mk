@@ -41,6 +41,11 @@ unit-client-read-src = selftests/unit/test-client-read.c selftests/unit/fake-clu
 	$(libpbft-client-src)
 unit-client-read-lib = $(libpbft-client-lib)
 
+progs += unit-client-logged
+unit-client-logged-src = selftests/unit/test-client-logged.c selftests/unit/fake-cluster.c \
+	$(libpbft-client-src)
+unit-client-logged-lib = $(libpbft-client-lib)
+
 progs += unit-kvstore unit-xfer
 
 unit-kvstore-src = selftests/unit/test-kvstore.c selftests/unit/kvstore.c \
@@ -200,7 +205,7 @@ unit-watch-lib = -lcrypto $(unit-alloc-wrap)
 core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \
 		unit-gate unit-guard unit-words unit-answers unit-settings unit-read unit-tentative unit-restore unit-witness unit-timers unit-early \
-		unit-journal unit-journal-io unit-journal-room unit-journal-use unit-watch
+		unit-logged unit-journal unit-journal-io unit-journal-room unit-journal-use unit-watch
 
 progs += unit-core unit-core-views unit-core-memory unit-gate unit-guard unit-words unit-answers unit-settings unit-read \
 	unit-tentative unit-restore unit-witness unit-timers unit-early
@@ -228,6 +233,10 @@ unit-settings-lib = -lcrypto $(unit-alloc-wrap)
 unit-read-src = selftests/unit/test-read.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-read-lib = -lcrypto $(unit-alloc-wrap)
+progs += unit-logged
+unit-logged-src = selftests/unit/test-logged.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
+unit-logged-lib = -lcrypto $(unit-alloc-wrap)
 unit-tentative-src = selftests/unit/test-tentative.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-tentative-lib = -lcrypto $(unit-alloc-wrap)

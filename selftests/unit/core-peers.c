@@ -319,6 +319,7 @@ static void put_entry(struct peers *p, const struct peers_batch *b, u32 i,
 	pbft_wire_header(&r->hdr, &p->id, PBFT_REQUEST, sizeof(*r) + b->op_len,
 			 PEERS_CLIENT, 0, number(b, i));
 	request_body(r, b->session, b->op_len);
+	r->flags = p->flags;
 }
 
 void peers_batch(struct peers *p, u8 type, u32 from, u64 view, const struct peers_batch *b,

@@ -195,6 +195,13 @@ static void send_reply(struct fake *fk, u32 replica,
 	if (r->way & FAKE_STALE)
 		status = PBFT_ST_STALE;
 	memset(m, 0, sizeof(*m));
+	if (r->way & FAKE_UNASKED || (r->way & FAKE_LOGGED && req->flags == PBFT_REQUEST_LOGGED)) {
+		__le64 number = cpu_to_le64(seq);
+
+		status = PBFT_ST_LOGGED;
+		len = sizeof(number);
+		memcpy(m->result, &number, len);
+	}
 	if (status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR)
 		len = fake_result(fk, req->op, le32_to_cpu(req->op_len), m->result);
 	if (r->way & FAKE_LIE)

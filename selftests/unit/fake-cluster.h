@@ -25,6 +25,8 @@ enum fake_way {
 	FAKE_LATE = 1 << 7,		/* a tentative reply comes after the final one */
 	FAKE_GARBAGE = 1 << 6,		/* noise before every reply */
 	FAKE_REPLACED = 1 << 8,		/* knows a newer session: answers HELLOs only */
+	FAKE_LOGGED = 1 << 9,		/* says LOGGED to who asks for it */
+	FAKE_UNASKED = 1 << 10,		/* ... and to who does not */
 };
 
 struct fake_replica {

@@ -11,6 +11,7 @@
 
 _Static_assert((int)PBFT_DONE == PBFT_ST_OK && (int)PBFT_REFUSED == PBFT_ST_APP_ERROR,
 	       "what a replica says of an operation reaches the callback as it is");
+_Static_assert((int)PBFT_LOGGED == PBFT_ST_LOGGED, "and so does LOGGED");
 
 /* ---- opening -------------------------------------------------------- */
 
@@ -197,14 +198,29 @@ void pbft_client_close(struct pbft_client *c)
 
 /* ---- operations ----------------------------------------------------- */
 
-void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u32 len)
+static void queue(struct pbft_client *c, struct slot *s)
 {
 	s->state = SLOT_QUEUED;
 	s->owed = true;
 	s->body[0].used = false;
 	s->body[1].used = false;
 	memset(s->votes, 0, c->n * sizeof(*s->votes));
+}
+
+void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u32 len)
+{
+	queue(c, s);
 	pbft_client_build(c, s, op, len);
+}
+
+static void owe(struct pbft_client *c, struct slot *s, u64 timeout, pbft_done_fn done, void *arg)
+{
+	s->expires = expires_at(now_ns(), timeout);
+	s->done = done;
+	s->arg = arg;
+	c->owed++;
+	c->stats.submitted++;
+	client_activate(c);
 }
 
 int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
@@ -229,13 +245,47 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 	s->t = c->next_t++;
 	s->to_all = false;
 	s->out_of_order = 0;
-	s->expires = expires_at(now_ns(), timeout);
-	s->done = done;
-	s->arg = arg;
 	pbft_client_begin(c, s, op, len);
-	c->owed++;
-	c->stats.submitted++;
-	client_activate(c);
+	owe(c, s, timeout, done, arg);
+	return 0;
+}
+
+int pbft_client_append(struct pbft_client *c, const void *op, u32 len, u64 timeout,
+		       pbft_done_fn done, void *arg, u64 *ticket)
+{
+	int ret = pbft_client_submit(c, op, len, timeout, done, arg);
+
+	if (ret)
+		return ret;
+	request_of(slot_of(c, c->next_t - 1))->flags = PBFT_REQUEST_LOGGED;
+	if (ticket)
+		*ticket = c->next_t - 1;
+	return 0;
+}
+
+/* The same REQUEST without the flag, to all. Its slot has it until a newer one takes that. */
+int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done_fn done,
+		       void *arg)
+{
+	struct slot *s;
+
+	if (!c || !done)
+		return -EINVAL;
+	if (c->stale)
+		return -ESTALE;
+	s = slot_of(c, ticket);
+	if (!ticket || s->t != ticket)
+		return -ENOENT;
+	if (s->state != SLOT_FREE)
+		return -EBUSY;
+	pbft_client_settle(c, s);
+	request_of(s)->flags = 0;
+	s->sealed = false;
+	s->to_all = true;
+	queue(c, s);
+	c->oldest = min(c->oldest, ticket);
+	c->first_unsent = min(c->first_unsent, ticket);
+	owe(c, s, timeout, done, arg);
 	return 0;
 }
 
@@ -397,4 +447,16 @@ int pbft_client_call_read(struct pbft_client *c, const void *op, u32 len,
 {
 	return wait_for(c, pbft_client_read, op, len, timeout, status, result,
 			result_len);
+}
+
+static int append(struct pbft_client *c, const void *op, u32 len, u64 timeout, pbft_done_fn done,
+		  void *arg)
+{
+	return pbft_client_append(c, op, len, timeout, done, arg, NULL);
+}
+
+int pbft_client_call_append(struct pbft_client *c, const void *op, u32 len,
+			    u64 timeout, u8 *status, void **result, u32 *result_len)
+{
+	return wait_for(c, append, op, len, timeout, status, result, result_len);
 }

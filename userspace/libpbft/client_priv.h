@@ -5,6 +5,7 @@
  * Operation t of the session lives in slot t % PBFT_CLIENT_WINDOW from submit
  * until it is decided, together with its REQUEST and the replies to it. Buffers
  * stay with their slot and only grow: in steady state nothing is allocated.
+ * pbft_client_result() opens a slot again; oldest and first_unsent then go back to it.
  *
  *	oldest <= first_unsent <= next_t <= oldest + PBFT_CLIENT_WINDOW
  */
@@ -203,6 +204,11 @@ struct pbft_client {
 static inline struct slot *slot_of(struct pbft_client *c, u64 t)
 {
 	return &c->slots[t % PBFT_CLIENT_WINDOW];
+}
+
+static inline struct pbft_request *request_of(const struct slot *s)
+{
+	return (struct pbft_request *)s->msg.data;
 }
 
 static inline bool bytes_reserve(struct bytes *b, u32 len)

@@ -7,10 +7,13 @@
  * order; or, when some replied tentatively, by a quorum that
  * replied in one view (Castro and Liskov 2002, section 4.1). Only one replica
  * need send the result itself: anybody's that has the digest will do.
+ *
+ * An operation that asks for LOGGED is also decided by the rule of core/believe.c.
  */
 #include <errno.h>
 #include <stdlib.h>
 
+#include "core/believe.h"
 #include "libpbft/client_priv.h"
 
 #define KEY_GRACE	(5 * NSEC_PER_SEC)	/* as among replicas */
@@ -219,7 +222,7 @@ bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s)
 	for (i = 0; i < c->n; i++) {
 		const struct vote *v = &s->votes[i];
 
-		if (v->given && v->status != PBFT_ST_OUT_OF_ORDER &&
+		if (v->given && v->status != PBFT_ST_OUT_OF_ORDER && v->status != PBFT_ST_LOGGED &&
 		    certified(c, s, v))
 			return !pbft_client_find_body(s, &v->digest);
 	}
@@ -257,7 +260,7 @@ static void decided(struct pbft_client *c, struct slot *s, const struct vote *v,
 	u32 i;
 
 	for (i = 0; i < c->n; i++)
-		c->stats.replies_bad += s->votes[i].given &&
+		c->stats.replies_bad += s->votes[i].given && s->votes[i].status != PBFT_ST_LOGGED &&
 					!votes_match(v, &s->votes[i]);
 	if (body->sender == s->replier)
 		c->peers[s->replier].avoid_until = 0;
@@ -267,14 +270,40 @@ static void decided(struct pbft_client *c, struct slot *s, const struct vote *v,
 			 body->bytes.len ? body->bytes.data : NULL, body->bytes.len);
 }
 
+/* Return: it asks for no more than LOGGED, and is decided by that. */
+static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
+{
+	struct pbft_word words[PBFT_N_MAX];
+	u32 i, count = 0;
+	u64 seq;
+
+	if (!(request_of(s)->flags & PBFT_REQUEST_LOGGED))
+		return false;
+	for (i = 0; i < c->n; i++) {
+		const struct vote *v = &s->votes[i];
+
+		if (v->given)
+			words[count++] = (struct pbft_word){ v->view, v->seq, v->status, v->tentative };
+	}
+	seq = count ? pbft_believe_logged(&c->cluster->cfg, words, count) : 0;
+	if (!seq)
+		return false;
+	c->begun = true;
+	pbft_client_decided(c, s, now);
+	pbft_slot_finish(c, s, 0, PBFT_ST_LOGGED, &seq, sizeof(seq));
+	return true;
+}
+
 static void try_decide(struct pbft_client *c, struct slot *s,
 		       const struct vote *v, u64 now)
 {
 	u64 soon = now + c->srtt + NSEC_PER_MSEC;
 	struct body *body;
 
-	if (!certified(c, s, v))
+	if (v->status == PBFT_ST_LOGGED || !certified(c, s, v)) {
+		try_logged(c, s, now);
 		return;
+	}
 	switch (v->status) {
 	case PBFT_ST_OUT_OF_ORDER:
 		out_of_order(c, s, v->seq, now);
@@ -286,7 +315,7 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 		body = pbft_client_find_body(s, &v->digest);
 		if (body)
 			decided(c, s, v, body, now);
-		else if (!s->to_all && s->resend_at > soon)
+		else if (!try_logged(c, s, now) && !s->to_all && s->resend_at > soon)
 			s->resend_at = soon;	/* the replier should be here by now */
 	}
 }
@@ -307,6 +336,10 @@ static struct slot *reply_slot(struct pbft_client *c, const struct pbft_reply *m
 
 static bool reply_ok(struct slot *s, const struct pbft_reply *m)
 {
+	if (m->status == PBFT_ST_LOGGED)
+		return m->hdr.type == PBFT_REPLY && !m->flags &&
+		       le32_to_cpu(m->result_len) == sizeof(m->hdr.seq) &&
+		       !memcmp(m->result, &m->hdr.seq, sizeof(m->hdr.seq));
 	if (m->status > (m->hdr.type == PBFT_REPLY ? PBFT_ST_APP_ERROR : PBFT_ST_ORDER))
 		return false;
 	if (m->flags & PBFT_REPLY_DIGEST_ONLY)
@@ -324,6 +357,12 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	/* a replica that has executed it never takes that back: this one comes late */
 	if (v->given && !v->tentative && m->flags & PBFT_REPLY_TENTATIVE)
 		return;
+	/* nobody asks for it, or its result has overtaken it */
+	if (m->status == PBFT_ST_LOGGED &&
+	    (!(request_of(s)->flags & PBFT_REQUEST_LOGGED) ||
+	     (v->given && !v->tentative &&
+	      (v->status == PBFT_ST_OK || v->status == PBFT_ST_APP_ERROR))))
+		return;
 	if (m->status == PBFT_ST_OUT_OF_ORDER &&
 	    (head->seq <= s->out_of_order ||
 	     (v->given && v->status != PBFT_ST_OUT_OF_ORDER)))
@@ -335,7 +374,7 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	v->view = head->view;
 	v->seq = head->seq;
 	memcpy(&v->digest, &m->result_digest, sizeof(v->digest));
-	if (!(m->flags & PBFT_REPLY_DIGEST_ONLY))
+	if (!(m->flags & PBFT_REPLY_DIGEST_ONLY) && m->status != PBFT_ST_LOGGED)
 		keep_body(c, s, m, head->sender);
 	try_decide(c, s, v, now);
 }

@@ -261,15 +261,16 @@ void pbft_client_pump(struct pbft_client *c, u64 now)
 		return;
 	if (c->reading)
 		pbft_client_read_pump(c, now);
-	while (c->first_unsent < c->next_t) {
+	for (; c->first_unsent < c->next_t; c->first_unsent++) {
 		struct slot *s = slot_of(c, c->first_unsent);
 
+		if (s->state != SLOT_QUEUED)
+			continue;
 		if (!pbft_client_may_send(c, s))
 			break;
 		s->state = SLOT_SENT;
 		s->first_sent = now;
 		c->flight += slot_bytes(c, s);
 		pbft_client_transmit(c, s, now);
-		c->first_unsent++;
 	}
 }

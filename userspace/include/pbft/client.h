@@ -32,10 +32,11 @@ extern "C" {
 #define PBFT_OP_MAX		(60 * 1024)	/* bytes of one operation or result */
 #define PBFT_CLIENT_WINDOW	64	/* operations of one client that may be outstanding */
 
-/* What became of an operation that has a result. */
+/* What became of an operation that has an answer. */
 enum pbft_outcome {
 	PBFT_DONE = 0,		/* executed */
 	PBFT_REFUSED = 3,	/* the service refused it */
+	PBFT_LOGGED = 5,	/* pbft_client_append() only: its order is final */
 };
 
 struct pbft_client;
@@ -165,6 +166,37 @@ int pbft_client_submit(struct pbft_client *client, const void *op, uint32_t len,
 int pbft_client_read(struct pbft_client *client, const void *op, uint32_t len,
 		     uint64_t timeout, pbft_done_fn done, void *arg);
 
+/**
+ * pbft_client_append() - one operation whose result is not needed
+ * @client: an open one
+ * @op: copied
+ * @len: bytes of @op
+ * @timeout: ns; 0 waits for ever
+ * @done: as for pbft_client_submit(). With status PBFT_LOGGED the result is a uint64_t: the
+ *	operation executes in that batch of the log, or in an earlier one. If its own result
+ *	is certain first, @done gets that.
+ * @arg: for @done
+ * @ticket: NULL, or set to what pbft_client_result() takes
+ *
+ * The replicas answer when the order is final, before their services have executed it. It
+ * then executes once, and every later operation or read of any client sees it. The service
+ * may still refuse it, but not for lack of room.
+ *
+ * Return as pbft_client_submit().
+ */
+int pbft_client_append(struct pbft_client *client, const void *op, uint32_t len,
+		       uint64_t timeout, pbft_done_fn done, void *arg, uint64_t *ticket);
+
+/*
+ * The result of an operation that was appended; it does not execute again. It is outstanding
+ * once more, and has its old place in the window.
+ *
+ * Return 0; -ENOENT: @ticket is not of one of the last PBFT_CLIENT_WINDOW operations that
+ * were ordered; -EBUSY: it is not decided yet; -ESTALE.
+ */
+int pbft_client_result(struct pbft_client *client, uint64_t ticket, uint64_t timeout,
+		       pbft_done_fn done, void *arg);
+
 int pbft_client_fd(const struct pbft_client *client);
 /* CLOCK_MONOTONIC ns; 0: there is something to send now; UINT64_MAX: nothing to do. */
 uint64_t pbft_client_deadline(const struct pbft_client *client);
@@ -186,6 +218,9 @@ int pbft_client_call(struct pbft_client *client, const void *op, uint32_t len, u
 /* The same by pbft_client_read(). */
 int pbft_client_call_read(struct pbft_client *client, const void *op, uint32_t len,
 			  uint64_t timeout, uint8_t *status, void **result, uint32_t *result_len);
+/* The same by pbft_client_append(). */
+int pbft_client_call_append(struct pbft_client *client, const void *op, uint32_t len,
+			    uint64_t timeout, uint8_t *status, void **result, uint32_t *result_len);
 
 /* ---- figures ------------------------------------------------------------- */
 
