@@ -61,6 +61,28 @@ def swap():
         assert client.get("swap") == b"2" and not client.cas("no swap", "1", "3")
 
 
+def logged():
+    """what is appended is seen, and its result can be fetched"""
+    async def later():
+        async with pbft.AsyncClient() as client:
+            await client.put("log", "2", logged=True)
+            assert await client.get("log") == b"2"
+            tickets = await asyncio.gather(client.append(delete), client.append(delete))
+            results = await asyncio.gather(*(client.result(t) for t in tickets * 2))
+            assert results == [b"\0", b"\1"] * 2
+
+    delete = b"\3\3\0\0\0log"
+    with pbft.Client() as client:
+        client.put("log", "1", logged=True)
+        assert client.get("log") == b"1"
+        ticket = client.append(delete)
+        assert client.get("log") is None and client.result(ticket) == b"\0"
+        fails(pbft.Refused, "refused", lambda: client.result(client.append(b"nonsense")))
+        for wrong in 0, ticket + 50, ticket + 2**64:
+            fails(ValueError, "last 64", client.result, wrong)
+    asyncio.run(later())
+
+
 def ranges():
     """list has all pages, in order, from a place on"""
     with pbft.Client() as client:
@@ -252,7 +274,7 @@ new_cluster ReadOnly=yes Window=16 CheckpointInterval=8
 public=$("$bin/pbftctl" pubkey keys/client-101.key)
 sed "s|$public|$(cat keys/client-101.key)|" cluster.conf >shown.conf
 start_all
-run store swap ranges raw arguments files threads closing sessions many cancel
+run store swap logged ranges raw arguments files threads closing sessions many cancel
 check "pbft-kv finds what was stored" [ "$(kv 101 get swap)" = 2 ]
 for p in $pids; do kill "$p"; done
 for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done

@@ -35,16 +35,18 @@ end()
 	within 10 gone "$ending" || bail "replica $2 does not end"
 }
 
-# put NAME: 50 records, and the latest one is read
+# put NAME: 50 records, the last one with --logged, and that is read
 put()
 {
 	i=0
-	while [ "$i" -lt 50 ]; do
+	while [ "$i" -lt 49 ]; do
 		printf '%s/%s\tvalue %s\n' "$1" "$i" "$i"
 		i=$((i + 1))
 	done >records
 	cat records >>expected
-	kv 100 -q load records >load.log && [ "$(kv 101 get "$1/49")" = 'value 49' ]
+	printf '%s/49\tvalue 49\n' "$1" >>expected
+	kv 100 -q load records >load.log && kv 100 put --logged "$1/49" 'value 49' &&
+		[ "$(kv 101 get "$1/49")" = 'value 49' ]
 }
 
 # All four have executed what replica $1 has, at least.

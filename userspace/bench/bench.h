@@ -34,6 +34,7 @@ struct config {
 	u64 interval;		/* ns; 0: no lines in between */
 	double rate;		/* arrivals a second, open loop; 0: closed loop */
 	u64 timeout;		/* ns, for one operation */
+	bool logged;		/* what is no read asks for LOGGED */
 	bool one_socket;	/* for all clients */
 	bool no_offload;	/* the kernel neither cuts nor joins its packets */
 };
@@ -79,6 +80,7 @@ struct bench {
 	u64 run;		/* makes values unique over runs */
 	u64 measure_start, measure_end;
 	u64 issued, completed;	/* measured operations */
+	u64 logged;		/* of the completed: by LOGGED, not by their result */
 	u64 errors, errors_warmup;
 	bool told;		/* ... why the first of them had no answer */
 	u64 result_bytes;

@@ -22,6 +22,7 @@ static const char help[] =
 "  -i ID                   its client id; default: whose key it is\n"
 "  -w, --workload W        A/B: requests of A and replies of B bytes (default 0/0);\n"
 "                          put, get, mix: the key-value service\n"
+"      --logged            all but a get is done when its order is final\n"
 "  -d, --depth N           operations outstanding for each client, 1 to 64; default 1\n"
 "  -r, --rate N            open loop: N operations a second in all, evenly spaced;\n"
 "                          latency counts from when each was due\n"
@@ -56,6 +57,7 @@ enum {
 	OPT_READ_PERCENT,
 	OPT_ONE_SOCKET,
 	OPT_NO_OFFLOAD,
+	OPT_LOGGED,
 };
 
 /* -i has no long name: --i is --interval. */
@@ -65,6 +67,7 @@ static const struct option options[] = {
 	{ "keys", required_argument, NULL, OPT_KEYS },
 	{ "clients", required_argument, NULL, OPT_CLIENTS },
 	{ "workload", required_argument, NULL, 'w' },
+	{ "logged", no_argument, NULL, OPT_LOGGED },
 	{ "depth", required_argument, NULL, 'd' },
 	{ "rate", required_argument, NULL, 'r' },
 	{ "seconds", required_argument, NULL, 's' },
@@ -223,6 +226,8 @@ static bool take(int opt, const char *arg, struct config *cfg)
 		return seconds("timeout", arg, &cfg->timeout);
 	case 'I':
 		return seconds("interval", arg, &cfg->interval);
+	case OPT_LOGGED:
+		return cfg->logged = true;
 	case OPT_ONE_SOCKET:
 		return cfg->one_socket = true;
 	case OPT_NO_OFFLOAD:
@@ -266,6 +271,8 @@ static bool complete(struct config *cfg)
 {
 	if (cfg->history && cfg->workload == LOAD_ECHO)
 		complain("--history needs the workload put, get or mix");
+	else if (cfg->logged && cfg->workload == LOAD_GET)
+		complain("--logged does not go with the workload get: it needs its results");
 	else if (!cfg->ops && !cfg->seconds)
 		complain("nothing to measure: --seconds is 0 and there is no --ops");
 	else if (cfg->interval && cfg->interval < 1000000)

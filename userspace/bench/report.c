@@ -84,6 +84,9 @@ void report_table(const struct bench *b, FILE *out)
 	fprintf(out, "  %llu operations in %.2f s: %.0f a second\n",
 		(unsigned long long)b->completed, measured_seconds(b),
 		throughput(b));
+	if (b->cfg.logged)
+		fprintf(out, "  %llu of them were done when their order was final\n",
+			(unsigned long long)b->logged);
 	if (b->hist.count) {
 		fputs("latency\n", out);
 		print_ns(out, "min", b->hist.min);
@@ -202,6 +205,7 @@ static json_object *result(const struct bench *b)
 	add_double(o, "rate", b->cfg.rate);
 	add_double(o, "seconds", measured_seconds(b));
 	add_u64(o, "operations", b->completed);
+	add_u64(o, "logged", b->logged);
 	add_u64(o, "errors", b->errors);
 	add_u64(o, "errors_warmup", b->errors_warmup);
 	add_double(o, "throughput", throughput(b));

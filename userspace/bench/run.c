@@ -58,8 +58,12 @@ static bool issue(struct bench_client *c, u64 due, u64 now)
 	len = workload_encode(b, op, out, sizeof(out));
 	if (len < 0)
 		return false;
-	err = (op->read ? pbft_client_read : pbft_client_submit)(c->client, out, len,
-								 b->cfg.timeout, op_done, op);
+	if (op->read)
+		err = pbft_client_read(c->client, out, len, b->cfg.timeout, op_done, op);
+	else if (b->cfg.logged)
+		err = pbft_client_append(c->client, out, len, b->cfg.timeout, op_done, op, NULL);
+	else
+		err = pbft_client_submit(c->client, out, len, b->cfg.timeout, op_done, op);
 	if (err)
 		return false;
 	op->busy = true;
@@ -79,7 +83,7 @@ static bool may_issue(const struct bench *b)
 }
 
 static void count_result(struct bench *b, const struct bench_op *op, u64 now,
-			 bool good, u32 len)
+			 bool good, u8 status, u32 len)
 {
 	b->since_interval += good;
 	if (!good) {
@@ -93,7 +97,10 @@ static void count_result(struct bench *b, const struct bench_op *op, u64 now,
 	if (b->cfg.ops ? !op->measured : b->phase != PHASE_MEASURE)
 		return;
 	b->completed++;
-	b->result_bytes += len;
+	if (status == PBFT_LOGGED)
+		b->logged++;
+	else
+		b->result_bytes += len;
 	hist_add(&b->hist, now - op->due);
 	if (b->cfg.ops)
 		b->measure_end = now;
@@ -115,7 +122,7 @@ static void op_done(void *arg, int err, u8 status, const void *data, u32 len)
 	if (err && !b->told)
 		complain("client %u: %s", c->id, pbft_client_explain(c->client, err));
 	b->told |= err;
-	count_result(b, op, now, good, len);
+	count_result(b, op, now, good, status, len);
 	if (!b->cfg.rate && may_issue(b))
 		issue(c, now, now);
 }

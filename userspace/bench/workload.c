@@ -90,6 +90,8 @@ static const char *answer(struct bench *b, const struct bench_op *op, int err,
 {
 	if (err)
 		return "unknown";
+	if (status == PBFT_LOGGED)
+		return "ok";
 	if (status != PBFT_DONE)
 		return NULL;
 	if (b->cfg.workload == LOAD_ECHO)

@@ -70,6 +70,7 @@ static void help(FILE *out)
 	      "  -0, --null           records and keys end with NUL instead of newline\n"
 	      "      --acked FILE     load: append every acknowledged key;\n"
 	      "                       verify: check only the keys in it\n"
+	      "      --logged         put: done when its order is final, before it is executed\n"
 	      "  -q, --quiet          no progress\n"
 	      "  -h, --help\n"
 	      "  -V, --version\n"
@@ -101,6 +102,7 @@ static const struct option long_options[] = {
 	{ "timeout", required_argument, NULL, 't' },
 	{ "null", no_argument, NULL, '0' },
 	{ "acked", required_argument, NULL, 'A' },
+	{ "logged", no_argument, NULL, 'L' },
 	{ "quiet", no_argument, NULL, 'q' },
 	{ "help", no_argument, NULL, 'h' },
 	{ "version", no_argument, NULL, 'V' },
@@ -139,6 +141,9 @@ static int take_option(int opt, struct tool *t, struct options *o)
 		return 0;
 	case 'A':
 		t->acked = optarg;
+		return 0;
+	case 'L':
+		t->logged = true;
 		return 0;
 	case 'q':
 		t->quiet = true;
@@ -256,6 +261,10 @@ static int run(int argc, char **argv)
 	argc -= optind;
 	argv += optind;
 	cmd = find_command(name, argc);
+	if (cmd && tool.logged && cmd->run != cmd_put) {
+		complain("--logged goes with put only");
+		return EXIT_USAGE;
+	}
 	if (!cmd || !open_client(&tool, &options, &cluster))
 		return EXIT_USAGE;
 	ret = cmd->run(&tool, argc, argv);

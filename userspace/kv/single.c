@@ -43,6 +43,10 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 		return false;
 	}
 	pbft_kv_read_init(&a->rest, a->data, result_len);
+	if (status == PBFT_LOGGED) {
+		a->code = PBFT_KV_OK;
+		return true;
+	}
 	if (pbft_kv_read_u8(&a->rest, &a->code) || a->code > PBFT_KV_INVALID) {
 		complain("the cluster's answer is not one of the key-value service: does it run another?");
 		return false;
@@ -55,7 +59,7 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 
 static bool ask(struct tool *t, int len, struct answer *a)
 {
-	return ask_by(pbft_client_call, t, len, a);
+	return ask_by(t->logged ? pbft_client_call_append : pbft_client_call, t, len, a);
 }
 
 static bool take_string(struct answer *a, const u8 **s, u32 *len)

@@ -23,6 +23,7 @@ struct tool {
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
 	bool nul;		/* records end with NUL, not newline */
 	bool quiet;
+	bool logged;		/* put is done when its order is final */
 	const char *acked;	/* file of acknowledged keys, or NULL */
 	bool lost;		/* ... that cannot be written */
 };

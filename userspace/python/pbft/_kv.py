@@ -10,7 +10,7 @@ from typing import Callable, Generic, Optional, TypeVar
 from ._bytes import (KEY_MAX, LONG_KEY, LONG_VALUE, OPERATION_MAX, VALUE_MAX, Data, string,
                      to_bytes)
 from ._library import library
-from ._session import Answer
+from ._session import Answer, Logged, Way
 from .errors import Error, Refused, UnexpectedAnswer
 
 T = TypeVar("T")
@@ -23,7 +23,7 @@ _OK, _NOT_FOUND, _CONFLICT, _INVALID = range(4)
 class Operation(Generic[T]):
     """What is sent, and a function of the code and the rest that come back."""
     data: bytes
-    reads: bool
+    way: Way
     meaning: Callable[[int, bytes], T]
 
     def result(self, answer: Answer) -> T:
@@ -35,6 +35,8 @@ class Operation(Generic[T]):
             raise Refused(library().pbft_kv_refusal(result, len(result)).decode(), result)
         if isinstance(answer, Error):
             raise answer
+        if isinstance(answer, Logged):
+            return self.meaning(_OK, b"")
         if not answer or answer[0] >= _INVALID:
             raise _unexpected()
         try:
@@ -70,20 +72,21 @@ def _take(data: bytes, at: int) -> tuple[bytes, int]:
     return data[at + 4:end], end
 
 
-def put(key: Data, value: Data) -> Operation[None]:
+def put(key: Data, value: Data, logged: bool) -> Operation[None]:
     """Store a value."""
-    return Operation(b"\1" + _key(key) + _value(value), False, lambda code, rest: None)
+    return Operation(b"\1" + _key(key) + _value(value), Way.APPEND if logged else Way.CALL,
+                     lambda code, rest: None)
 
 
 def get(key: Data) -> Operation[Optional[bytes]]:
     """Read a value; None if there is none."""
-    return Operation(b"\2" + _key(key), True,
+    return Operation(b"\2" + _key(key), Way.READ,
                      lambda code, rest: None if code == _NOT_FOUND else _take(rest, 0)[0])
 
 
 def delete(key: Data) -> Operation[bool]:
     """Remove a key; False if it was not there."""
-    return Operation(b"\3" + _key(key), False, lambda code, rest: code == _OK)
+    return Operation(b"\3" + _key(key), Way.CALL, lambda code, rest: code == _OK)
 
 
 def cas(key: Data, old: Optional[Data], new: Data) -> Operation[bool]:
@@ -92,7 +95,7 @@ def cas(key: Data, old: Optional[Data], new: Data) -> Operation[bool]:
     data = b"\4" + _key(key) + expected + _value(new)
     if len(data) > OPERATION_MAX:
         raise ValueError(f"old and new value together have less than {OPERATION_MAX} bytes")
-    return Operation(data, False, lambda code, rest: code == _OK)
+    return Operation(data, Way.CALL, lambda code, rest: code == _OK)
 
 
 Page = tuple[list[tuple[bytes, bytes]], bool]
@@ -114,4 +117,4 @@ def page(prefix: Data, after: Data) -> Operation[Page]:
             raise IndexError
         return found, bool(rest[0])
 
-    return Operation(b"\5" + string(start) + string(behind) + pack("<I", _ALL), True, meaning)
+    return Operation(b"\5" + string(start) + string(behind) + pack("<I", _ALL), Way.READ, meaning)

@@ -25,6 +25,8 @@ _FUNCTIONS = {
     "pbft_client_close": (None, [c_void_p]),
     "pbft_client_submit": (c_int, _SUBMIT),
     "pbft_client_read": (c_int, _SUBMIT),
+    "pbft_client_append": (c_int, [*_SUBMIT, POINTER(c_uint64)]),
+    "pbft_client_result": (c_int, [c_void_p, c_uint64, c_uint64, DONE, c_void_p]),
     "pbft_client_fd": (c_int, [c_void_p]),
     "pbft_client_deadline": (c_uint64, [c_void_p]),
     "pbft_client_poll": (c_int, [c_void_p, c_uint64]),

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import ctypes
+import enum
 import errno
 import os
+from dataclasses import dataclass
 from typing import Callable, Optional, Union
 
 from ._bytes import LONG_OPERATION, OPERATION_MAX
@@ -17,7 +19,28 @@ Answer = Union[bytes, Error]            # of an operation: its result, or what t
 NEVER = 2**64 - 1                       # a deadline
 TIMEOUT_MAX = 10**18                    # ns
 _WHY = 512                              # room for a sentence
+_LOGGED = 5                             # a status
 _CLASSES = {errno.ETIMEDOUT: Timeout, errno.ESTALE: Replaced, errno.ECANCELED: Canceled}
+
+
+class Way(enum.Enum):
+    """What the cluster is asked for."""
+    CALL = enum.auto()
+    READ = enum.auto()
+    APPEND = enum.auto()
+    RESULT = enum.auto()
+
+
+@dataclass
+class Request:
+    """One question to the cluster. APPEND gets a ticket when it is handed over, RESULT has one."""
+    way: Way
+    operation: bytes = b""
+    ticket: int = 0
+
+
+class Logged(bytes):
+    """An answer that is no result: the operation's order is final."""
 
 
 def result_of(answer: Answer) -> bytes:
@@ -109,23 +132,39 @@ class Session:
         """Has it ended?"""
         return not self._client
 
-    def submit(self, operation: bytes, reads: bool, timeout: Optional[float],
+    def submit(self, request: Request, timeout: Optional[float],
                done: Callable[[Answer], None]) -> bool:
         """Hand over an operation, for which done is called once. False: there is no room."""
         if self.closed:
             raise Canceled("the client is closed")
-        if len(operation) > OPERATION_MAX:
-            raise ValueError(f"{LONG_OPERATION}, not {len(operation)}")
+        if len(request.operation) > OPERATION_MAX:
+            raise ValueError(f"{LONG_OPERATION}, not {len(request.operation)}")
         wait = 0 if timeout is None else int(min(max(timeout * 1e9, 1), TIMEOUT_MAX))
-        submit = self._lib.pbft_client_read if reads else self._lib.pbft_client_submit
         self._last += 1
         self._pending[self._last] = done
-        err = submit(self._client, operation, len(operation), wait, self._done, self._last)
+        err = self._hand_over(request, wait)
         if err:
             del self._pending[self._last]
-        if err and err != -errno.EAGAIN:
+        if err == -errno.ENOENT:
+            raise ValueError(f"ticket {request.ticket} is not of one of the last 64 operations")
+        if err and -err not in (errno.EAGAIN, errno.EBUSY):
             raise self._error(err)
         return not err
+
+    def _hand_over(self, request: Request, wait: int) -> int:
+        lib, rest = self._lib, (wait, self._done, self._last)
+        if request.way is Way.RESULT:
+            if not 0 < request.ticket < 2**64:
+                return -errno.ENOENT
+            return int(lib.pbft_client_result(self._client, request.ticket, *rest))
+        arguments = (self._client, request.operation, len(request.operation), *rest)
+        if request.way is Way.APPEND:
+            ticket = ctypes.c_uint64()
+            err = int(lib.pbft_client_append(*arguments, ctypes.byref(ticket)))
+            request.ticket = ticket.value
+            return err
+        submit = lib.pbft_client_read if request.way is Way.READ else lib.pbft_client_submit
+        return int(submit(*arguments))
 
     def fileno(self) -> int:
         """What to wait for: the descriptor is readable ..."""
@@ -145,6 +184,9 @@ class Session:
         done = self._pending.pop(number)
         if err:
             done(self._error(err))
+            return
+        if status == _LOGGED:
+            done(Logged())
             return
         data = ctypes.string_at(result, size) if result else b""
         done(Refused(f"refused: {data.decode(errors='replace')}", data) if status else data)

@@ -7,12 +7,13 @@ import time
 from collections import deque
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
+from operator import index
 from types import TracebackType
 from typing import Optional, TypeVar
 
 from . import _kv
 from ._bytes import Data, to_bytes
-from ._session import NEVER, Answer, Path, Session, check_timeout, result_of
+from ._session import NEVER, Answer, Path, Request, Session, Way, check_timeout, result_of
 from .errors import Canceled, Error, Timeout
 
 T = TypeVar("T")
@@ -21,8 +22,7 @@ T = TypeVar("T")
 @dataclass
 class _Job:
     """An operation that waits for its turn."""
-    operation: bytes
-    reads: bool
+    request: Request
     end: Optional[float]                # of the loop's time
     answer: asyncio.Future[Answer]
 
@@ -68,17 +68,31 @@ class AsyncClient:
 
     async def call(self, operation: Data) -> bytes:
         """Have an operation executed, and return its result."""
-        return result_of(await self._answer(to_bytes(operation), False))
+        return result_of(await self._answer(Request(Way.CALL, to_bytes(operation))))
 
     async def read(self, operation: Data) -> bytes:
         """Do the same with one that changes nothing, which may be faster."""
-        return result_of(await self._answer(to_bytes(operation), True))
+        return result_of(await self._answer(Request(Way.READ, to_bytes(operation))))
+
+    async def append(self, operation: Data) -> int:
+        """Return as soon as the order of an operation is final, with a ticket for result().
+
+        It executes once, and all that is sent later sees it. The service may still refuse it.
+        Refused is raised here only if that is certain first, as it is when there is no room.
+        """
+        request = Request(Way.APPEND, to_bytes(operation))
+        result_of(await self._answer(request))
+        return request.ticket
+
+    async def result(self, ticket: int) -> bytes:
+        """Return the result of what was appended. It must be one of the last 64 operations."""
+        return result_of(await self._answer(Request(Way.RESULT, ticket=index(ticket))))
 
     # ---- the key-value store
 
-    async def put(self, key: Data, value: Data) -> None:
-        """Store a value under a key."""
-        await self._run(_kv.put(key, value))
+    async def put(self, key: Data, value: Data, *, logged: bool = False) -> None:
+        """Store a value under a key. With logged, return as soon as its order is final."""
+        await self._run(_kv.put(key, value, logged))
 
     async def get(self, key: Data) -> Optional[bytes]:
         """Return the value of a key, or None if there is no such key."""
@@ -106,9 +120,9 @@ class AsyncClient:
     # ---- behind them
 
     async def _run(self, operation: _kv.Operation[T]) -> T:
-        return operation.result(await self._answer(operation.data, operation.reads))
+        return operation.result(await self._answer(Request(operation.way, operation.data)))
 
-    async def _answer(self, operation: bytes, reads: bool) -> Answer:
+    async def _answer(self, request: Request) -> Answer:
         loop = asyncio.get_running_loop()
         if self._session.closed:
             raise Canceled("the client is closed")
@@ -118,7 +132,7 @@ class AsyncClient:
         elif self._loop is not loop:
             raise RuntimeError("this client belongs to another event loop")
         end = None if self.timeout is None else loop.time() + self.timeout
-        job = _Job(operation, reads, end, loop.create_future())
+        job = _Job(request, end, loop.create_future())
         self._jobs.append(job)
         self._admit()
         if end is None or not self._jobs:       # it is the last one there
@@ -148,8 +162,7 @@ class AsyncClient:
         assert self._loop
         left = None if job.end is None else max(job.end - self._loop.time(), 1e-9)
         try:
-            return self._session.submit(job.operation, job.reads, left,
-                                        lambda answer: self._settle(job, answer))
+            return self._session.submit(job.request, left, lambda answer: self._settle(job, answer))
         except (Error, ValueError) as err:
             job.answer.set_exception(err)
             return True

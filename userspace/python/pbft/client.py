@@ -6,12 +6,13 @@ import select
 import threading
 import time
 from collections.abc import Iterator
+from operator import index
 from types import TracebackType
 from typing import Optional, TypeVar
 
 from . import _kv
 from ._bytes import Data, to_bytes
-from ._session import NEVER, Answer, Path, Session, check_timeout, result_of
+from ._session import NEVER, Answer, Path, Request, Session, Way, check_timeout, result_of
 from .errors import Timeout
 
 T = TypeVar("T")
@@ -55,17 +56,31 @@ class Client:
 
     def call(self, operation: Data) -> bytes:
         """Have an operation executed, and return its result."""
-        return result_of(self._answer(to_bytes(operation), False))
+        return result_of(self._answer(Request(Way.CALL, to_bytes(operation))))
 
     def read(self, operation: Data) -> bytes:
         """Do the same with one that changes nothing, which may be faster."""
-        return result_of(self._answer(to_bytes(operation), True))
+        return result_of(self._answer(Request(Way.READ, to_bytes(operation))))
+
+    def append(self, operation: Data) -> int:
+        """Return as soon as the order of an operation is final, with a ticket for result().
+
+        It executes once, and all that is sent later sees it. The service may still refuse it.
+        Refused is raised here only if that is certain first, as it is when there is no room.
+        """
+        request = Request(Way.APPEND, to_bytes(operation))
+        result_of(self._answer(request))
+        return request.ticket
+
+    def result(self, ticket: int) -> bytes:
+        """Return the result of what was appended. It must be one of the last 64 operations."""
+        return result_of(self._answer(Request(Way.RESULT, ticket=index(ticket))))
 
     # ---- the key-value store
 
-    def put(self, key: Data, value: Data) -> None:
-        """Store a value under a key."""
-        self._run(_kv.put(key, value))
+    def put(self, key: Data, value: Data, *, logged: bool = False) -> None:
+        """Store a value under a key. With logged, return as soon as its order is final."""
+        self._run(_kv.put(key, value, logged))
 
     def get(self, key: Data) -> Optional[bytes]:
         """Return the value of a key, or None if there is no such key."""
@@ -98,15 +113,15 @@ class Client:
     # ---- behind them
 
     def _run(self, operation: _kv.Operation[T]) -> T:
-        return operation.result(self._answer(operation.data, operation.reads))
+        return operation.result(self._answer(Request(operation.way, operation.data)))
 
-    def _answer(self, operation: bytes, reads: bool) -> Answer:
+    def _answer(self, request: Request) -> Answer:
         end = NEVER if self.timeout is None else time.monotonic_ns() + int(
             min(self.timeout, 10**9) * 10**9)
         answers: list[Answer] = []
         with self._lock:
             # Those that nobody waits for any more keep their place until they are decided.
-            while not self._session.submit(operation, reads, self.timeout, answers.append):
+            while not self._session.submit(request, self.timeout, answers.append):
                 if time.monotonic_ns() >= end:
                     raise Timeout("earlier operations have no answer yet; this one was not sent")
                 self._turn(end)
