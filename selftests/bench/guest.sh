@@ -12,7 +12,7 @@
 #	v	userspace replicas on LMDB
 #	L V	as l, v, with --tentative
 #	a s	as k, with a journal in mode async, sync, on a device in memory
-#	A S	the same where every flush of the device waits a tick or two (FLUSH_MS)
+#	A S	the same where every flush of the device waits FLUSH_MS and a tick
 # Beside them are unreplicated services: nk0 nk4096 in the kernel, nu0 nu4096.
 #
 # With two CPUs (PIN=1) all replicas share the second one, softirqs included, and the
@@ -36,7 +36,8 @@ NOREP_TIME="0.3 1"
 SPIN_TIME=1
 PIN=
 DELAY=
-FLUSH_MS=1
+FLUSH_MS=20
+FLUSHES=200
 ON_CLIENTS=
 ON_REPLICAS=
 LINES_OF_PROFILE=40
@@ -124,10 +125,9 @@ flush_often()
 {
 	device "$1" || bail "no device for flushes"
 	began=$(now)
-	for i in $(seq 50); do
-		dd if=/dev/zero of="$DEVICE" bs=4096 count=1 conv=fsync 2>/dev/null ||
-			bail "$DEVICE cannot be written"
-	done
+	# by one process: to start one takes as long as a flush
+	/bench/dd if=/dev/zero of="$DEVICE" bs=4096 count=$FLUSHES oflag=dsync 2>/dev/null ||
+		bail "$DEVICE cannot be written"
 	TOOK=$(($(now) - began))
 }
 
@@ -138,8 +138,8 @@ flushes()
 	with_cluster s0 flush_often f
 	memory=$TOOK
 	with_cluster S0 flush_often f
-	say "flush 4096 $(((TOOK - memory) * 1000000)) 50"
-	say "slow-flush 4096 $((TOOK * 1000000)) 50"
+	say "flush 4096 $(((TOOK - memory) * 1000000)) $FLUSHES"
+	say "slow-flush 4096 $((TOOK * 1000000)) $FLUSHES"
 	with_cluster S0 waits
 }
 
@@ -370,6 +370,7 @@ transfer()
 	transfer_begins
 	caught_up && bail "the transfer was over before a client could begin"
 	until caught_up; do
+		[ $(($(now) - BEGAN)) -lt $((DEADLINE * 1000)) ] || bail "replica 3 does not catch up under load"
 		load l0 put 1 busy
 	done
 }

@@ -16,6 +16,8 @@ CLUSTERS = (("k0", "none", "-"), ("a0", "async", "memory"), ("s0", "sync", "memo
             ("A0", "async", "slow"), ("S0", "sync", "slow"))
 CLIENTS = (1, 16) if QUICK else (1, 16, 64)
 WINDOW = "CheckpointInterval=8 Window=16"
+# A transfer under load must end within a window. The log must not reach back to an empty database.
+TRANSFER_WINDOW = "CheckpointInterval=64 Window=256 BatchMax=1"
 
 
 def modes():
@@ -47,7 +49,7 @@ def modes():
 def transfer():
     """A replica that lost its database fetches it; a client puts meanwhile."""
     guest = Guest("state transfer, two CPUs, by the wall clock", "transfer", 4, {
-        "CLUSTERS": "l0", "SET": WINDOW, "ROUNDS": 2 if QUICK else 6,
+        "CLUSTERS": "l0", "SET": TRANSFER_WINDOW, "ROUNDS": 2 if QUICK else 6,
         "STATE_RECORDS": 1000 if QUICK else 4000,
         "BENCH_TIME": "--seconds 0.5 --warmup 0.1"}, smp=2)
     alone, copy = ([t[i] for t in guest.transfers] for i in (1, 2))

@@ -38,7 +38,8 @@ class Guest:
     @staticmethod
     def boot(plan, settings, icount, smp, limit, files=()):
         args = [VM, "run", "--mem", "3072", "--smp", str(smp), "--timeout", str(limit),
-                "--file", f"{floor_module()}:/bench/pbft_floor.ko"]
+                "--file", f"{floor_module()}:/bench/pbft_floor.ko",
+                "--file", "/bin/dd:/bench/dd"]      # that of busybox cannot flush each block
         args += ["--icount"] if icount else []
         args += [word for path in files for word in ("--file", f"{path}:{path}")]
         done = subprocess.run(
