@@ -17,14 +17,14 @@ holds()
 }
 
 states='[r["state"] for r in j["replicas"]]'
-new_cluster Timeout=30s
+new_cluster Timeout=60s
 start_all
 replica3=$pid
 all="$states == ['voting'] * 4 and j['spare'] == 1 and all(r['state_bytes'] for r in j['replicas'])"
 check "cluster: all vote" within 120 holds 0 "$all" ctl cluster ./db.1
 check "a client sees the same" within 120 holds 0 "$all" kv 100 status
 check "moments are ISO 8601, with their offset" within 120 \
-	holds 0 'j["at"][10] == "T" and j["at"][19:] == "+05:30"' env TZ=X-5:30 "$bin/pbftctl" cluster ./db.1
+	holds 0 'j["at"][10] == "T" and j["at"][19:] == "+05:30"' env TZ=IST-5:30 "$bin/pbftctl" cluster ./db.1
 check "doctor finds nothing" within 120 holds 0 'j["findings"] == []' ctl doctor ./db.2 --time 1
 
 "$bin/pbft-bench" -c cluster.conf --keys keys --clients 102 -w put --rate 100 --seconds 600 >bench 2>&1 &
@@ -50,7 +50,7 @@ termios.tcsetwinsize(theirs, (19, 80))
 before = termios.tcgetattr(theirs)
 top = subprocess.Popen([sys.argv[1], "top", "./db.0", "--interval", "200ms"], stdin=theirs, stdout=theirs)
 text = ""
-for wanted, key in (r"\n +102 .*\n.*Sorted by rate", b"i"), (r"TOTAL\r\n +100 .*\n.*Sorted by id", b"q"):
+for wanted, key in (r"TOTAL\r\n +102 .*\n.*\nSorted by rate", b"i"), (r"TOTAL\r\n +100 .*\n.*\nSorted by id", b"q"):
     while not re.search(wanted, text):
         text += os.read(ours, 4096).decode()
     os.write(ours, key)

@@ -44,6 +44,10 @@ ok "it is whole, for everybody to read, and nothing is left beside it" $?
 exits 1 'new.conf: there is such a file' genconf --keys other --output new.conf &&
 	cmp -s new.conf kept.conf && [ ! -e other ]
 ok "never over another one, and then there are no keys either" $?
+exits 1 'File exists' genconf --keys new -o new.conf --force && cmp -s new.conf kept.conf
+ok "--force replaces no key, and then no file" $?
+genconf --keys forced -o new.conf --force && ! cmp -s new.conf kept.conf
+ok "with new keys it replaces the file" $?
 exits 1 'No such file' genconf --keys other -o none/new.conf && [ ! -e other ]
 ok "what cannot be written leaves no keys" $?
 

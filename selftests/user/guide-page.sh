@@ -36,7 +36,6 @@ while IFS= read -r line <&3; do
 	'pbftctl cluster'* | 'pbft-kv status') within 120 typed ;;	# a view may just be changing
 	'pbftctl doctor'*) typed; grep -q 'Replica 3 .* has not been heard' said ;;
 	'pbft-kv get'*) typed && [ "$(cat said)" = hello ] && within 120 all_follow ;;
-	'wait $!') typed || true ;;	# a busy machine may not give the load its turn
 	*) typed ;;
 	esac
 	ok "$(printf %s "$line" | tr -d '\134')" $?

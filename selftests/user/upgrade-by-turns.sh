@@ -65,6 +65,8 @@ run 2 "$old" --genesis
 run 3 "$new" --genesis
 check "two old replicas and two of today, an old primary" put old-primary
 check "all four follow" together 3
+both_noted() { "$new/pbftctl" doctor ./db.1 --time 1 >found && [ "$(grep -c '^note .*too old' found)" = 2 ]; }
+check "doctor notes the old ones, and finds nothing wrong" within 120 both_noted
 end KILL 0
 check "the primary is killed: one of today leads, with one old backup" put new-primary
 run 0 "$old"

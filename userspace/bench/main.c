@@ -10,6 +10,7 @@
 #include "libpbft/output.h"
 #include "libpbft/places.h"
 #include "libpbft/secret.h"
+#include "words/words.h"
 
 enum exit_code {
 	EXIT_DONE = 0,
@@ -24,9 +25,7 @@ void complain(const char *fmt, ...)
 	va_list ap;
 
 	va_start(ap, fmt);
-	fputs("pbft-bench: ", stderr);
-	vfprintf(stderr, fmt, ap);
-	fputc('\n', stderr);
+	print_error("pbft-bench", fmt, ap);
 	va_end(ap);
 }
 
@@ -172,12 +171,23 @@ static int report(struct bench *b)
 	return b->errors || b->errors_warmup ? EXIT_ERRORS : EXIT_DONE;
 }
 
+static int measure(struct bench *b)
+{
+	bool measured;
+
+	if (!b->cfg.interval)
+		progress_begin("measuring");
+	measured = bench_run(b);
+	progress_end();
+	return measured ? report(b) : EXIT_NOTHING;
+}
+
 static int run(struct bench *b)
 {
 	int ret = EXIT_USAGE;
 
 	if (open_clients(b) && history_open(b))
-		ret = bench_run(b) ? report(b) : EXIT_NOTHING;
+		ret = measure(b);
 	/* what is canceled by closing belongs to the history, too */
 	close_clients(b);
 	if (!history_close(b))
@@ -216,6 +226,7 @@ int main(int argc, char **argv)
 	lost = pbft_output_end();
 	if (!lost)
 		return ret;
-	complain("cannot write the output: %s", strerror(lost));
+	if (lost != EPIPE)
+		complain("cannot write the output: %s", strerror(lost));
 	return ret ?: EXIT_OUTPUT;
 }

@@ -116,7 +116,8 @@ static int load(struct tool *t, struct load *l)
 
 	if (open_acked(t, l)) {
 		ret = pipeline_run(&p) ? EXIT_DONE : t->lost ? EXIT_OUTPUT : EXIT_CLUSTER;
-		printf("%llu of %llu records acknowledged\n",
+		printf(wants_json ? "{\"acknowledged\":%llu,\"records\":%llu}\n" :
+				    "%llu of %llu records acknowledged\n",
 		       (unsigned long long)p.done, (unsigned long long)p.total);
 	}
 	if (l->acked_fd >= 0)
@@ -310,7 +311,8 @@ static int run_verify(struct tool *t, struct verify *v)
 
 	if (!pipeline_run(&p))
 		return EXIT_CLUSTER;
-	printf("%llu keys verified: %llu right, %llu missing, %llu different\n",
+	printf(wants_json ? "{\"keys\":%llu,\"right\":%llu,\"missing\":%llu,\"different\":%llu}\n" :
+			    "%llu keys verified: %llu right, %llu missing, %llu different\n",
 	       (unsigned long long)p.done,
 	       (unsigned long long)(p.done - v->missing - v->wrong),
 	       (unsigned long long)v->missing, (unsigned long long)v->wrong);

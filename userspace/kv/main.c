@@ -37,6 +37,7 @@ static const struct command commands[] = {
 	{ "verify-dpkg", 0, 1, cmd_verify_dpkg, "[FILE]", "read them back and compare" },
 	{ "call", 1, 1, cmd_call, "TEXT",
 	  "send TEXT to another service than the key-value store, and print its result" },
+	{ "status", 0, 0, cmd_status, "", "show all replicas, and how many more may fail" },
 };
 
 void complain(const char *fmt, ...)
@@ -44,9 +45,7 @@ void complain(const char *fmt, ...)
 	va_list ap;
 
 	va_start(ap, fmt);
-	fputs("pbft-kv: ", stderr);
-	vfprintf(stderr, fmt, ap);
-	fputc('\n', stderr);
+	print_error("pbft-kv", fmt, ap);
 	va_end(ap);
 }
 
@@ -71,6 +70,7 @@ static void help(FILE *out)
 	      "      --acked FILE     load: append every acknowledged key;\n"
 	      "                       verify: check only the keys in it\n"
 	      "      --logged         put: done when its order is final, before it is executed\n"
+	      "      --json           results and errors in JSON, one object for each record\n"
 	      "  -q, --quiet          no progress\n"
 	      "  -h, --help\n"
 	      "  -V, --version\n"
@@ -92,7 +92,6 @@ static bool parse_number(const char *text, double max, double *out)
 
 struct options {
 	const char *cluster, *key;
-	u32 id;
 };
 
 static const struct option long_options[] = {
@@ -103,6 +102,7 @@ static const struct option long_options[] = {
 	{ "null", no_argument, NULL, '0' },
 	{ "acked", required_argument, NULL, 'A' },
 	{ "logged", no_argument, NULL, 'L' },
+	{ "json", no_argument, NULL, 'J' },
 	{ "quiet", no_argument, NULL, 'q' },
 	{ "help", no_argument, NULL, 'h' },
 	{ "version", no_argument, NULL, 'V' },
@@ -128,7 +128,7 @@ static int take_option(int opt, struct tool *t, struct options *o)
 				 optarg, PBFT_CLIENT_ID_MIN, PBFT_CLIENT_ID_MAX);
 			return 1 + EXIT_USAGE;
 		}
-		o->id = number;
+		t->id = number;
 		return 0;
 	case 't':
 		if (pbft_seconds_from_text(&t->timeout, optarg, 1000000000))
@@ -145,6 +145,10 @@ static int take_option(int opt, struct tool *t, struct options *o)
 	case 'L':
 		t->logged = true;
 		return 0;
+	case 'J':
+		wants_json = true;
+		opterr = 0;
+		return 0;
 	case 'q':
 		t->quiet = true;
 		return 0;
@@ -155,7 +159,7 @@ static int take_option(int opt, struct tool *t, struct options *o)
 		pbft_print_version("pbft-kv");
 		return 1 + EXIT_DONE;
 	default:
-		complain("try pbft-kv --help");
+		complain("%stry pbft-kv --help", opterr ? "" : "an option is unknown or lacks its value: ");
 		return 1 + EXIT_USAGE;
 	}
 }
@@ -182,45 +186,33 @@ static const struct command *find_command(const char *name, int args)
 	return NULL;
 }
 
-static bool open_client(struct tool *t, struct options *o, struct pbft_cluster **cluster)
+static bool read_files(struct tool *t, struct options *o)
 {
 	char err[512];
-	u8 key[32];
-	int ret;
 
 	o->cluster = pbft_find_cluster(o->cluster, "-c FILE", err, sizeof(err));
 	if (o->cluster)
 		o->key = pbft_find_client_key(o->key, "-k FILE", err, sizeof(err));
-	if (!o->cluster || !o->key) {
+	if (!o->cluster || !o->key || pbft_cluster_open(&t->cluster, o->cluster, err, sizeof(err)) ||
+	    pbft_key_load(o->key, false, t->key, err, sizeof(err)))
 		complain("%s", err);
-		return false;
-	}
-	if (pbft_cluster_open(cluster, o->cluster, err, sizeof(err))) {
-		complain("%s", err);
-		return false;
-	}
-	if (pbft_key_load(o->key, false, key, err, sizeof(err))) {
-		complain("%s", err);
-		pbft_cluster_close(*cluster);
-		return false;
-	}
-	ret = pbft_cluster_hides(*cluster, key, err, sizeof(err));
-	if (ret) {
+	else if (pbft_cluster_hides(t->cluster, t->key, err, sizeof(err)))
 		complain("%s: %s", o->cluster, err);
-	} else if (!o->id && pbft_find_client(*cluster, key, &o->id, err, sizeof(err))) {
-		ret = -EKEYREJECTED;
+	else if (!t->id && pbft_find_client(t->cluster, t->key, &t->id, err, sizeof(err)))
 		complain("%s and %s: %s", o->key, o->cluster, err);
-	} else {
-		ret = pbft_client_open(&t->client, *cluster, o->id, key);
-		if (ret)
-			complain("client %u of %s: %s", o->id, o->cluster,
-				 pbft_client_strerror(ret));
-	}
-	explicit_bzero(key, sizeof(key));
-	if (!ret)
+	else
 		return true;
-	pbft_cluster_close(*cluster);
 	return false;
+}
+
+static bool open_client(struct tool *t, const struct options *o)
+{
+	int ret = pbft_client_open(&t->client, t->cluster, t->id, t->key);
+
+	explicit_bzero(t->key, sizeof(t->key));
+	if (ret)
+		complain("client %u of %s: %s", t->id, o->cluster, pbft_client_strerror(ret));
+	return !ret;
 }
 
 /* Options before the command, and between it and its arguments. */
@@ -242,7 +234,6 @@ static int run(int argc, char **argv)
 	struct tool tool = { .timeout = 60 * 1000000000ull };
 	struct options options = { 0 };
 	const struct command *cmd;
-	struct pbft_cluster *cluster;
 	const char *name;
 	int ret;
 
@@ -265,11 +256,13 @@ static int run(int argc, char **argv)
 		complain("--logged goes with put only");
 		return EXIT_USAGE;
 	}
-	if (!cmd || !open_client(&tool, &options, &cluster))
-		return EXIT_USAGE;
-	ret = cmd->run(&tool, argc, argv);
+	ret = EXIT_USAGE;
+	if (cmd && read_files(&tool, &options) &&
+	    (cmd->run == cmd_status || open_client(&tool, &options)))
+		ret = cmd->run(&tool, argc, argv);
+	explicit_bzero(tool.key, sizeof(tool.key));
 	pbft_client_close(tool.client);
-	pbft_cluster_close(cluster);
+	pbft_cluster_close(tool.cluster);
 	return ret;
 }
 
@@ -284,6 +277,7 @@ int main(int argc, char **argv)
 	lost = pbft_output_end();
 	if (!lost)
 		return ret;
-	complain("cannot write the output: %s", strerror(lost));
+	if (lost != EPIPE)
+		complain("cannot write the output: %s", strerror(lost));
 	return ret ?: EXIT_OUTPUT;
 }

@@ -96,7 +96,7 @@ static void show(const struct pipeline *p, u64 since, bool last)
 bool pipeline_run(struct pipeline *p)
 {
 	struct item items[PBFT_CLIENT_WINDOW] = { { 0 } };
-	bool watched = !p->tool->quiet && isatty(STDERR_FILENO);
+	bool watched = !p->tool->quiet && !wants_json && isatty(STDERR_FILENO);
 	u64 start = now_ns(), shown = 0;
 
 	/* after a failure, what is on its way may still be acknowledged */

@@ -2,6 +2,7 @@
 /* The commands on one key, and on a range of keys read page by page. */
 #include <errno.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "libpbft/output.h"
 #include "tool.h"
@@ -32,12 +33,14 @@ typedef int (*call_fn)(struct pbft_client *client, const void *op, u32 len, u64 
 /* Run one operation; false after complaining. free(a->data) afterwards. */
 static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 {
+	bool shown = waiting(t);
 	u32 result_len;
 	u8 status;
 	int ret;
 
 	a->data = NULL;
 	ret = call(t->client, op, len, t->timeout, &status, &a->data, &result_len);
+	waited(shown);
 	if (ret) {
 		complain("%s", pbft_client_explain(t->client, ret));
 		return false;
@@ -99,6 +102,20 @@ int cmd_del(struct tool *t, int argc, char **argv)
 					  strlen(argv[0])), "no such key");
 }
 
+void print_value(const struct tool *t, const char *name, const void *data, u32 len)
+{
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_bytes(o, name, data, len);
+		print_json_line(o);
+		return;
+	}
+	fwrite(data, 1, len, stdout);
+	if (!t->nul)
+		putchar('\n');
+}
+
 int cmd_get(struct tool *t, int argc, char **argv)
 {
 	int len = pbft_kv_get(op, sizeof(op), argv[0], strlen(argv[0]));
@@ -114,9 +131,7 @@ int cmd_get(struct tool *t, int argc, char **argv)
 			complain("no such key");
 			ret = EXIT_NO;
 		} else if (take_string(&a, &value, &vlen)) {
-			fwrite(value, 1, vlen, stdout);
-			if (!t->nul)
-				putchar('\n');
+			print_value(t, "value", value, vlen);
 			ret = EXIT_DONE;
 		}
 	}
@@ -175,6 +190,11 @@ static bool print_record(struct tool *t, bool values, const u8 *key, u32 klen,
 {
 	char sep = t->nul ? '\0' : '\t', end = t->nul ? '\0' : '\n';
 
+	progress_record();
+	if (wants_json) {
+		print_record_json(key, klen, values ? value : NULL, vlen);
+		return true;
+	}
 	if (has_byte(key, klen, end) ||
 	    (values && (has_byte(key, klen, sep) || has_byte(value, vlen, end)))) {
 		complain("the record of key \"%.*s\" contains %s", (int)klen, key,
@@ -235,6 +255,8 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 	struct answer a;
 	int len;
 
+	if (!t->quiet && !isatty(STDOUT_FILENO))
+		progress_begin("reading");
 	/* an error of the output is reported by main() */
 	while (page == PAGE_MORE && pbft_output_good()) {
 		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last,
@@ -245,6 +267,7 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 		       print_page(t, values, &a, last, &last_len) : PAGE_BAD;
 		free(a.data);
 	}
+	progress_end();
 	if (!t->nul && printed && printed == ending_cr)
 		complain("every value ends with a CR, which load takes for a part of the line end: use -0");
 	if (page == PAGE_UNPRINTABLE)

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "core/types.h"
+#include "words/words.h"
 
 enum exit_code {
 	EXIT_DONE = 0,
@@ -19,7 +20,10 @@ enum exit_code {
 };
 
 struct tool {
-	struct pbft_client *client;
+	struct pbft_cluster *cluster;
+	u32 id;
+	u8 key[32];		/* wiped when the client has it */
+	struct pbft_client *client;	/* NULL for status, which begins no session */
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
 	bool nul;		/* records end with NUL, not newline */
 	bool quiet;
@@ -30,6 +34,21 @@ struct tool {
 
 /* "pbft-kv: " and the sentence, on stderr. */
 void complain(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+
+/* Around a call that waits for the cluster. */
+static inline bool waiting(const struct tool *t)
+{
+	return !t->quiet && progress_begin("waiting for the cluster");
+}
+
+static inline void waited(bool shown)
+{
+	if (shown)
+		progress_end();
+}
+
+/* A value or a result on standard output; @name is for JSON. */
+void print_value(const struct tool *t, const char *name, const void *data, u32 len);
 
 /* ---- records.c: input ------------------------------------------------ */
 
@@ -92,5 +111,6 @@ int cmd_verify(struct tool *t, int argc, char **argv);
 int cmd_load_dpkg(struct tool *t, int argc, char **argv);
 int cmd_verify_dpkg(struct tool *t, int argc, char **argv);
 int cmd_call(struct tool *t, int argc, char **argv);
+int cmd_status(struct tool *t, int argc, char **argv);
 
 #endif /* PBFT_KV_TOOL_H */

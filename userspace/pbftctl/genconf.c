@@ -31,7 +31,7 @@ struct genconf {
 	struct values set;	/* Key=Value of [Cluster] */
 	struct node_key *nodes;
 	u32 n_nodes;
-	bool made_dir;
+	bool made_dir, force;
 	char *text;		/* of the cluster file */
 	size_t len;
 };
@@ -213,6 +213,8 @@ static int fill_and_name(const struct genconf *g, int fd, const char *path)
 	errno = ENOSPC;		/* if not all of it is written */
 	if (write(fd, g->text, g->len) != (ssize_t)g->len || fchmod(fd, 0644) || fsync(fd))
 		return errno;
+	if (g->force)
+		return rename(path, g->output) ? errno : 0;
 	if (!link(path, g->output))
 		return 0;
 	if (errno != EPERM && errno != EOPNOTSUPP)
@@ -221,7 +223,7 @@ static int fill_and_name(const struct genconf *g, int fd, const char *path)
 	return renameat2(AT_FDCWD, path, AT_FDCWD, g->output, RENAME_NOREPLACE) ? errno : 0;
 }
 
-/* Whole or not at all, and never in place of another. */
+/* Whole or not at all, and in place of another only by force. */
 static int write_file(const struct genconf *g)
 {
 	char path[4096];
@@ -240,21 +242,30 @@ static int write_file(const struct genconf *g)
 
 static int write_text(const struct genconf *g)
 {
+	progress_end();
 	if (g->output)
 		return write_file(g);
 	/* a reader that is gone must not end us before the keys are removed */
 	signal(SIGPIPE, SIG_IGN);
-	fwrite(g->text, 1, g->len, stdout);
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_bytes(o, "cluster_file", g->text, g->len);
+		print_json(o);
+	} else {
+		fwrite(g->text, 1, g->len, stdout);
+	}
 	/* finish() says why */
 	return pbft_output_end() ? EXIT_FAILED : 0;
 }
 
 static int generate(struct genconf *g)
 {
-	if (g->output && !access(g->output, F_OK))
-		return failed(g->cmd, "%s: there is such a file already", g->output);
+	if (g->output && !g->force && !access(g->output, F_OK))
+		return failed(g->cmd, "%s: there is such a file already; --force replaces it", g->output);
 	if (parse_replicas(g) || (g->clients && parse_clients(g)))
 		return EXIT_USAGE;
+	progress_begin("making keys");
 	if (make_keys(g) || make_text(g))
 		return EXIT_FAILED;
 	/* All or nothing: keys without the file that names them only stand in the way. */
@@ -274,6 +285,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		{ .name = "id", .value = &g.id },
 		{ .name = "set", .values = &g.set },
 		{ .name = "output", .letter = 'o', .value = &g.output },
+		{ .name = "force", .flag = &g.force },
 	};
 	int rc;
 
@@ -291,7 +303,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_genconf = {
 	.name = "genconf",
-	.args = "--replica ID=ADDRESS:PORT,... [--clients FIRST-LAST] --keys DIR [--id ID] [--set Key=Value]... [-o FILE]",
+	.args = "--replica ID=ADDRESS:PORT,... [--clients FIRST-LAST] --keys DIR [--id ID] [--set Key=Value]... [-o FILE] [--force]",
 	.summary = "Make keys and a cluster file for a new cluster.",
 	.help =
 	"  --replica ID=ADDRESS:PORT,...  every replica and where it listens\n"
@@ -300,7 +312,7 @@ const struct command cmd_genconf = {
 	"                   never over a file that is there already\n"
 	"  --id ID          the cluster's 64-bit id; default: random\n"
 	"  --set Key=Value  a line of [Cluster]: Timeout=500ms; as often as needed\n"
-	"  -o, --output FILE  the new cluster file; default: standard output. Never over\n"
-	"                   a file that is there already\n",
+	"  -o, --output FILE  the new cluster file; default: standard output\n"
+	"  --force          replace that file if it is there already; never a key\n",
 	.run = run,
 };

@@ -84,6 +84,7 @@ static int on_record(void *arg, const struct pbft_record *rec)
 	l->any = true;
 	l->last = l->j.end;
 	l->records++;
+	progress_record();
 	if (rec->code == PBFT_REC_REMEMBERS || rec->code == PBFT_REC_FORGOT)
 		l->memory = rec->code;
 	if (l->dump && wants_json)
@@ -117,6 +118,8 @@ static int read_all(struct look *l, const char **why)
 	else
 		printf("%s: replica %u of %u, cluster 0x%016" PRIx64 " epoch %u\n", l->path, self,
 		       id.n, (u64)id.cluster, id.epoch);
+	if (!l->dump || !isatty(STDOUT_FILENO))
+		progress_begin("reading");
 	rc = pbft_journal_open(&l->j, &id, self, &io, bytes, 0, NULL, why);
 	if (!rc)
 		rc = pbft_journal_replay(&l->j, on_record, l, why);
@@ -168,6 +171,7 @@ static int look_at(const struct command *cmd, struct look *l)
 	if (l->fd < 0)
 		return failed(cmd, "%s", err);
 	rc = read_all(l, &why);
+	progress_end();
 	if (!rc || rc == -EUCLEAN)
 		summary(l, rc);
 	pbft_journal_close(&l->j);

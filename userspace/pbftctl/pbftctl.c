@@ -68,6 +68,7 @@ int finish(const struct command *cmd, int rc)
 {
 	int lost = pbft_output_end();
 
+	progress_end();
 	if (!lost)
 		return rc;
 	/* What was lost on its way out was not done: half a cluster file is none. */

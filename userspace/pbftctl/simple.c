@@ -62,6 +62,7 @@ static int run_up(const struct command *cmd, int argc, char **argv)
 		return EXIT_USAGE;
 	if (open_replica(cmd, name, &nl))
 		return EXIT_FAILED;
+	progress_begin("making or reading the journal");
 	rc = open_journal(cmd, &journal, &up);
 	if (!rc && pbft_nl_up(nl, name, &up))
 		rc = set_failed(cmd, nl, name);
@@ -86,6 +87,7 @@ static int run_named(const struct command *cmd, int argc, char **argv,
 		return EXIT_USAGE;
 	if (open_replica(cmd, name, &nl))
 		return EXIT_FAILED;
+	progress_begin("waiting for the disk");
 	if (fn(nl, name))
 		rc = set_failed(cmd, nl, name);
 	pbft_nl_close(nl);

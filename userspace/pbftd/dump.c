@@ -2,39 +2,44 @@
 /* A database without its replica: where it stands, and its records. */
 #include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 #include "dump.h"
-#include "log.h"
+#include "words/words.h"
+
+__attribute__((format(printf, 1, 2)))
+static void complain(const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	print_error("pbftd", fmt, ap);
+	va_end(ap);
+}
 
 static struct pbft_store *open_to_read(const struct options *o)
 {
 	struct pbft_store_opts opts = o->store;
 	char err[PBFT_ERR_MAX + 256];
 	struct pbft_store *st;
+	int rc;
 
 	opts.read_only = true;
 	opts.no_copies = true;
-	if ((!opts.check || !pbft_store_precheck(&o->store, err, sizeof(err))) &&
-	    !pbft_store_open(&st, &opts, err, sizeof(err)))
-		return st;
-	pbft_log(LOG_ERR, "%s", err);
-	return NULL;
+	progress_begin("checking the database");
+	rc = (opts.check && pbft_store_precheck(&o->store, err, sizeof(err))) ||
+	     pbft_store_open(&st, &opts, err, sizeof(err));
+	progress_end();
+	if (rc)
+		complain("%s", err);
+	return rc ? NULL : st;
 }
 
 /* ---- --dump-head --------------------------------------------------------------------- */
 
-static void print_digest(const char *what, const struct pbft_digest *d)
-{
-	u32 i;
-
-	printf("%s ", what);
-	for (i = 0; i < PBFT_DIGEST_LEN; i++)
-		printf("%02x", d->b[i]);
-	printf("\n");
-}
-
 int pbft_dump_head(const struct options *o)
 {
 	struct pbft_store *st = open_to_read(o);
+	char text[2][2 * PBFT_DIGEST_LEN + 1];
 	struct pbft_digest root;
 	u8 generation;
 	int rc;
@@ -43,15 +48,18 @@ int pbft_dump_head(const struct options *o)
 		return EXIT_FAILED;
 	rc = pbft_store_generation(st, &generation);
 	if ((rc && rc != -ENOENT) || pbft_store_root(st, &root)) {
-		pbft_log(LOG_ERR, "%s", st->err);
+		complain("%s", st->err);
 		pbft_store_close(st);
 		return EXIT_FAILED;
 	}
-	printf("seq %llu\n", (unsigned long long)st->head.seq);
-	print_digest("chain", &st->head.chain);
-	print_digest("root", &root);
+	hex_text(text[0], st->head.chain.b, PBFT_DIGEST_LEN);
+	hex_text(text[1], root.b, PBFT_DIGEST_LEN);
+	printf(wants_json ? "{\"seq\":%llu,\"chain\":\"%s\",\"root\":\"%s\"" :
+			    "seq %llu\nchain %s\nroot %s",
+	       (unsigned long long)st->head.seq, text[0], text[1]);
 	if (!rc)
-		printf("generation %u\n", generation);
+		printf(wants_json ? ",\"generation\":%u" : "\ngeneration %u", generation);
+	puts(wants_json ? "}" : "");
 	pbft_store_close(st);
 	return EXIT_OK;
 }
@@ -61,9 +69,14 @@ int pbft_dump_head(const struct options *o)
 /* KEY NUL VALUE NUL. What has a NUL itself is named and left out: the rest is worth having. */
 static bool print_record(const MDB_val *k, const MDB_val *v)
 {
+	progress_record();
+	if (wants_json) {
+		print_record_json(k->mv_data, k->mv_size, v->mv_data, v->mv_size);
+		return true;
+	}
 	if (memchr(k->mv_data, 0, k->mv_size) ||
 	    (v->mv_size && memchr(v->mv_data, 0, v->mv_size))) {
-		pbft_log(LOG_ERR, "left out, for it contains a NUL: the record of key \"%.*s\"",
+		complain("left out, for it contains a NUL: the record of key \"%.*s\"",
 			 (int)k->mv_size, (const char *)k->mv_data);
 		return false;
 	}
@@ -108,9 +121,12 @@ int pbft_dump_records(const struct options *o)
 
 	if (!st)
 		return EXIT_FAILED;
+	if (!isatty(STDOUT_FILENO))
+		progress_begin("reading");
 	rc = print_records(st);
+	progress_end();
 	if (rc)
-		pbft_log(LOG_ERR, "%s", st->err);
+		complain("%s", st->err);
 	pbft_store_close(st);
 	return rc ? EXIT_FAILED : EXIT_OK;
 }

@@ -11,6 +11,7 @@
 #include "service.h"
 #include "service_command.h"
 #include "service_options.h"
+#include "words/words.h"
 
 static const char usage_text[] =
 "usage: pbftd -i NAME --db DIR [options]\n"
@@ -65,6 +66,7 @@ PBFT_SERVICE_OPTIONS_HELP
 "  -v, --verbose\n"
 "      --dump-head         print where the database stands, and its digest\n"
 "      --dump-records      print its records, as pbft-kv -0 load reads them\n"
+"      --json              either of them in JSON\n"
 "  -h, --help\n"
 "      --version\n";
 
@@ -73,7 +75,7 @@ enum {
 	OPT_MAP_SIZE, OPT_CHECK, OPT_SERVICE, OPT_NULL_REPLY, OPT_PIDFILE,
 	OPT_FOREGROUND, OPT_DUMP_HEAD, OPT_GENERATION, OPT_JOURNAL, OPT_JOURNAL_MODE, OPT_JOURNAL_SIZE,
 	OPT_NO_OFFLOAD, OPT_TENTATIVE, OPT_DUMP_RECORDS, OPT_EXIT_FINAL, OPT_RECORD, OPT_SKIP,
-	OPT_CONTROL, OPT_METRICS,
+	OPT_CONTROL, OPT_METRICS, OPT_JSON,
 };
 
 static const struct option long_options[] = {
@@ -110,6 +112,7 @@ static const struct option long_options[] = {
 	{ "journal-size", required_argument, NULL, OPT_JOURNAL_SIZE },
 	{ "dump-head", no_argument, NULL, OPT_DUMP_HEAD },
 	{ "dump-records", no_argument, NULL, OPT_DUMP_RECORDS },
+	{ "json", no_argument, NULL, OPT_JSON },
 	{ }
 };
 
@@ -267,6 +270,8 @@ static bool *flag_option(struct options *o, int opt)
 		return &o->dump_head;
 	case OPT_DUMP_RECORDS:
 		return &o->dump_records;
+	case OPT_JSON:
+		return &wants_json;
 	case OPT_EXIT_FINAL:
 		return &o->exit_final;
 	case OPT_FOREGROUND:
@@ -326,6 +331,8 @@ static int check_options(const struct options *o)
 		return bad_usage("either --dump-head or --dump-records", NULL);
 	if (o->dump_head || o->dump_records)
 		return o->db ? -1 : bad_usage("--dump-head and --dump-records need --db", NULL);
+	if (wants_json)
+		return bad_usage("--json goes with --dump-head or --dump-records", NULL);
 	if (!!o->instance == o->userspace)
 		return bad_usage("either -i NAME or --userspace", NULL);
 	if (o->userspace && (!u->cluster_path || !u->key_path))

@@ -102,12 +102,23 @@ void print_json(struct json_object *o)
 	print_to(stdout, o, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED);
 }
 
+void print_record_json(const void *key, size_t klen, const void *value, size_t vlen)
+{
+	struct json_object *o = json_object_new_object();
+
+	put_bytes(o, "key", key, klen);
+	if (value)
+		put_bytes(o, "value", value, vlen);
+	print_json_line(o);
+}
+
 void print_error(const char *who, const char *fmt, va_list ap)
 {
 	struct json_object *o;
 	char *text;
 	int len = vasprintf(&text, fmt, ap);
 
+	progress_end();
 	if (len < 0)
 		no_memory();
 	if (wants_json) {

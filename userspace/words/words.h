@@ -46,8 +46,17 @@ void hex_text(char *out, const u8 *bytes, size_t len);	/* 2 * len + 1 chars */
 /* On standard output, in one line or several; @o is freed. */
 void print_json_line(struct json_object *o);
 void print_json(struct json_object *o);
+/* One line; @value NULL: only the key. */
+void print_record_json(const void *key, size_t klen, const void *value, size_t vlen);
 /* On standard error: "WHO: sentence", or {"program": WHO, "error": sentence}. */
 void print_error(const char *who, const char *fmt, va_list ap) __attribute__((format(printf, 2, 0)));
+
+/* ---- progress.c ----------------------------------------------------------------- */
+
+/* After two seconds a terminal is shown "WHAT: 2 s". false: it is not, or sees another already. */
+bool progress_begin(const char *what);
+void progress_record(void);		/* one more is done */
+void progress_end(void);		/* the line goes; print_error() does this, too */
 
 /* ---- health.c ------------------------------------------------------------------- */
 

@@ -1,0 +1,75 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# With --json all that a tool says is JSON, errors included. Pipes that close; terminals that wait.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+PATH=$bin:$PATH
+export PBFT_CLUSTER=cluster.conf PBFT_KEY=keys/client-100.key
+
+# says CONDITION COMMAND...: in Python, of the list j of all values on both outputs
+says()
+{
+	condition=$1
+	shift
+	"$@" >out 2>&1
+	python3 - "$condition" <<'END'
+import json, sys
+
+text, j = open("out", encoding="utf-8").read().strip(), []
+while text:
+    value, end = json.JSONDecoder().raw_decode(text)
+    text, j = text[end:].strip(), j + [value]
+sys.exit(not eval(sys.argv[1]))
+END
+	ok "$(echo "$*" | tr -cd ' -~')" $?
+}
+
+new_cluster
+start 0 --genesis --journal j0 --journal-size 16M
+for i in 1 2 3; do start $i --genesis; done
+printf 'bytes\t\377\ntext\tna\303\257ve "x"\n' >table
+records='[{"key": "bytes", "value_hex": "ff"}, {"key": "text", "value": "na\xefve \"x\""}]'
+says 'j[-1] == {"acknowledged": 2, "records": 2}' pbft-kv --json load table
+says 'j[-1]["right"] == 2' pbft-kv --json verify table
+says "j == $records" pbft-kv --json dump
+says 'j == [{"key": "text"}]' pbft-kv --json list t
+says 'j == [{"value_hex": "ff"}]' pbft-kv get --json bytes
+says 'j == [{"program": "pbft-kv", "error": "no such key"}]' pbft-kv --json get none
+says '"conflict" in j[0]["error"]' pbft-kv --json cas bytes a b
+says '"unknown" in j[0]["error"]' pbft-kv --json --nonsense
+says 'j[0]["quorum"] == 3' pbftctl check --json
+says 'len(j[0]["private_key"]) == 44' sh -c 'pbftctl genkey --json | cat'
+says 'j[0]["public_key"] in open("cluster.conf").read()' pbftctl pubkey $PBFT_KEY --json
+says '"timeout" in j[0]["error"]' pbftctl wait ./db.0 --seq 99999 --timeout 1ms --json
+for command in $(pbftctl help | sed -n 's/^  \([a-z-]*\) .*/\1/p'); do
+	says "j[0]['program'] == 'pbftctl $command'" pbftctl "$command" --nonsense --json
+done
+
+python3 - <<'END'
+import os, subprocess
+reader, writer = os.pipe()
+os.close(reader)
+done = subprocess.run(["pbft-kv", "dump"], stdout=writer, stderr=subprocess.PIPE)
+assert (done.returncode, done.stderr) == (4, b"")
+END
+ok "a closed pipe ends pbft-kv quietly" $?
+
+stored() { pbftd --dump-records --db db.0 | grep -qa text; }
+within 120 stored
+for i in 0 1; do pbftctl wait ./db.$i --seq 1 && pbftctl down ./db.$i; done
+says "j == $records" pbftd --dump-records --db db.0 --json
+says 'len(j[0]["root"]) == 64' pbftd --dump-head --db db.0 --json
+says 'j[-1]["records"] == len(j) - 2 > 0' pbftctl journal dump j0 --json
+
+timeout 120 python3 - <<'END'
+import os, pty, subprocess
+ours, theirs = pty.openpty()
+kv = subprocess.Popen(["pbft-kv", "-t", "120", "get", "text"], stderr=theirs)
+text = b""
+while b"waiting for the cluster: 2 s" not in text:
+    text += os.read(ours, 100)
+kv.kill()
+END
+ok "a terminal is told after two seconds what is waited for" $?
+done_testing
