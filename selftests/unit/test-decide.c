@@ -467,9 +467,31 @@ static void test_judged_once(void)
 	empty(&s);
 }
 
+/* Votes are lost from 5 on in view 1, and from @from on in @view. */
+static bool valid_lost(u64 from, u64 view)
+{
+	struct pbft_view_change *m = VC(1, 3, 0, C0);
+	const struct pbft_vc_lost lost[] = {
+		{ cpu_to_le64(5), cpu_to_le64(1) }, { cpu_to_le64(from), cpu_to_le64(view) },
+	};
+	u32 len = le32_to_cpu(m->hdr.length);
+
+	memcpy((u8 *)m + len, lost, sizeof(lost));
+	m->lost_count = cpu_to_le32(ARRAY_SIZE(lost));
+	m->hdr.length = cpu_to_le32(len + sizeof(lost));
+	return valid(m);
+}
+
+static void test_lost(void)
+{
+	ok(valid_lost(6, 2) && !valid_lost(5, 2) && !valid_lost(6, 1), "LOST rises in number and view");
+	ok(!valid_lost(6, 3), "and is of views before the one that is wanted");
+}
+
 int main(void)
 {
 	test_valid();
+	test_lost();
 	test_base();
 	test_equivocation();
 	test_null();
