@@ -364,6 +364,15 @@ static void stage(struct pbft_store *st, struct pbft_snapshot *s, bool bad)
 	}
 }
 
+static u32 missing(const struct pbft_store *st, const struct pbft_snapshot *s)
+{
+	u32 i, count = 0;
+
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		count += !pbft_store_has(st, i, &s->tree.page[i]);
+	return count;
+}
+
 static void test_install(void)
 {
 	struct pbft_store *st = made("installed", 3 * K + 1);
@@ -377,8 +386,10 @@ static void test_install(void)
 	head.seq = s->seq;
 	head.time = s->seq * 1000;
 	head.chain.b[0] = s->seq;
-	ok(pbft_store_install(st, &s->tree, &head) == -EAGAIN && st->head.seq == 3 * K + 1 &&
-	   go(st, 4 * K + 2, 0), "a state that cannot be installed leaves the old one");
+	ok(pbft_store_install(st, &s->tree, &head) == -EAGAIN && missing(st, s) == 1 && !st->scrambled,
+	   "a staged page that has spoilt is missing again, and no other");
+	ok(st->head.seq == 3 * K + 1 && go(st, 4 * K + 2, 0),
+	   "a state that cannot be installed leaves the old one");
 	pbft_store_commit(st);
 	st = reopen(st, "installed");
 	ok(!st->lost[0] && all_right(st), "and the copies");

@@ -300,7 +300,7 @@ int pbft_page_encode(struct pbft_store *st, const struct pbft_view *v, u32 page,
  */
 int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 		     const void *data, u64 len);
-/* Replace @page by a verified encoding, in the open transaction. */
+/* Replace @page in the open transaction. Checks the form of @data; its digest is for the caller. */
 int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len);
 /* Its index: le32 lengths of key and value, key, value's digest, each entry. */
 int pbft_page_index(struct pbft_store *st, const struct pbft_view *v, u32 page,

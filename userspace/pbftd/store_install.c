@@ -61,15 +61,11 @@ bool pbft_store_has(const struct pbft_store *st, u32 page,
 	return st->staged[page] && pbft_tree_node_eq(&st->stage_node[page], want);
 }
 
-/*
- * A staged page was verified when it came, maybe in an earlier run: it is
- * verified again, for a disk may have changed it since.
- */
-static int install_page(struct pbft_store *st, u32 page,
-			const struct pbft_tree_node *want)
+/* Return 0; -EAGAIN: it is not there after all, and counts as missing; or an error. */
+static int staged_bytes(struct pbft_store *st, u32 page, const u8 **data)
 {
-	const struct pbft_tree_child *c;
-	u8 key[2], *copy;
+	const size_t head = sizeof(struct pbft_tree_child);
+	u8 key[2];
 	MDB_val v;
 	int err;
 
@@ -77,24 +73,57 @@ static int install_page(struct pbft_store *st, u32 page,
 	err = pbft_store_get(st, st->txn, st->stage, key, sizeof(key), &v);
 	if (err && err != -ENOENT)
 		return err;
-	if (err || v.mv_size != sizeof(*c) + want->size) {
+	if (err || v.mv_size != head + st->stage_node[page].size) {
 		st->staged[page] = false;
 		return -EAGAIN;
 	}
+	*data = (const u8 *)v.mv_data + head;
+	return 0;
+}
+
+/* An installation has failed. Return: some staged pages have spoilt, and count as missing. */
+static bool drop_spoilt(struct pbft_store *st)
+{
+	bool found = false;
+	const u8 *data;
+	u32 i;
+
+	if (pbft_store_begin(st))
+		return false;
+	for (i = 0; i < PBFT_TREE_PAGES; i++) {
+		const struct pbft_tree_node *node = &st->stage_node[i];
+
+		if (!st->staged[i] || staged_bytes(st, i, &data) ||
+		    pbft_page_verify(i, node, data, node->size) != -EBADMSG)
+			continue;
+		st->staged[i] = false;
+		found = true;
+	}
+	pbft_store_abort(st);
+	return found;
+}
+
+/*
+ * A disk may have changed a staged page since it was verified. Each value is hashed as it is
+ * written, so the root shows that before anything is committed.
+ */
+static int install_page(struct pbft_store *st, u32 page,
+			const struct pbft_tree_node *want)
+{
+	const u8 *data;
+	u8 *copy;
+	int err = staged_bytes(st, page, &data);
+
+	if (err)
+		return err;
 	/* The bytes must outlive the writes that follow. */
 	copy = malloc(want->size + 1);
 	if (!copy) {
 		snprintf(st->err, sizeof(st->err), "out of memory for a page");
 		return -ENOMEM;
 	}
-	memcpy(copy, (const u8 *)v.mv_data + sizeof(*c), want->size);
-	err = pbft_page_verify(page, want, copy, want->size);
-	if (err == -EBADMSG) {
-		st->staged[page] = false;
-		err = -EAGAIN;
-	}
-	if (!err)
-		err = pbft_page_install(st, page, copy, want->size);
+	memcpy(copy, data, want->size);
+	err = pbft_page_install(st, page, copy, want->size);
 	free(copy);
 	return err;
 }
@@ -220,6 +249,8 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		note_installed(st, before);
 		err = pbft_store_weigh(st);
 	}
+	if (err == -EIO && drop_spoilt(st))
+		err = -EAGAIN;
 	if (err == -EIO && !st->scrambled) {
 		/* Keys in a wrong order, maybe: without what is here it will do. */
 		st->scrambled = true;
