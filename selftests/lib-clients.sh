@@ -55,6 +55,48 @@ start_load()
 	LOAD=$PID
 }
 
+# The process behind start_long_load. Its last round begins after end_long_load.
+load_rounds()
+{
+	trap 'kill $! 2>/dev/null; exit 1' TERM
+	sent=0 last=
+	until [ -n "$last" ]; do
+		[ ! -e "$T/$1.enough" ] || last=yes
+		records "$T/$1.round" $((sent + 1)) $((sent + $3))
+		cat "$T/$1.round" >>"$T/$1.rec"
+		ip netns exec "${NS}c" pbft-kv -c "$CONF" -i "$2" -k "$KEYS/client-$2.key" -q \
+			-t "$PATIENCE" --acked "$T/$1.acked" load "$T/$1.round" &
+		wait $! || return 1
+		sent=$((sent + $3))
+	done
+}
+
+# start_long_load NAME CLIENT COUNT: as start_load, but COUNT new records follow again and again.
+# So the load outlasts a test that is slow to make its fault.
+start_long_load()
+{
+	: >"$T/$1.acked"
+	background "$1" load_rounds "$@"
+	LOAD=$PID
+}
+
+# end_long_load NAME: its status
+end_long_load()
+{
+	: >"$T/$1.enough"
+	wait_load
+}
+
+# compacted I: its journal has begun anew, or gets more to do. A replica that lags fetches states,
+# and writes less than the others.
+compacted()
+{
+	field_is "$1" compactions -gt 0 && return
+	records "$T/filling.rec" 100001 100020 16000
+	kv load "$T/filling.rec"
+	return 1
+}
+
 # acked NAME: how many
 acked()
 {

@@ -449,6 +449,7 @@ start_cluster()
 	for_kind n kernel_up --genesis
 	for_kind k start_daemon
 	for_kind e start_evil
+	for_kind k wait_field bound = true
 	wait_all wait_active
 }
 
@@ -559,6 +560,22 @@ wait_view()
 	else
 		wait_field "$1" view -ge "$2" && wait_field "$1" pending = false
 	fi
+}
+
+in_a_view()
+{
+	# shellcheck disable=SC2046 # three words
+	set -- $(fields "$1" view primary pending)
+	# shellcheck disable=SC2034 # for the tests
+	VIEW=${1-} PRIMARY=${2-}
+	[ "${3-}" = false ]
+}
+
+# find_primary I: sets VIEW, in which replica I is active, and its PRIMARY. A busy machine changes
+# views by itself, so both are of one moment.
+find_primary()
+{
+	wait_until in_a_view "$1"
 }
 
 # counter I NAME: of the instance

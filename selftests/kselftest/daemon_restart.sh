@@ -20,21 +20,19 @@ check "the load ends without an error" wait_load
 check "all records are there" kv_as 101 verify "$T/one.rec"
 check "the daemon has caught up" agree head 0 1 2 3
 
-start_load two 102 400
+start_long_load two 102 400
 check "load again" wait_until acked_reach two 40
 for id in 0 1 2 3; do
 	end "$(daemon_pid "$id")" KILL
 done
-stopped=$(acked two)
+check "all daemons are killed under load" alive "$LOAD"
 for id in 0 1 2 3; do
 	start_daemon "$id"
 done
 for id in 0 1 2 3; do
 	wait_field "$id" bound = true
 done
-[ "$stopped" -lt 400 ]
-ok $? "all daemons were killed with records outstanding ($stopped of 400)"
-check "the load ends without an error" wait_load
+check "the load ends without an error" end_long_load two
 check "all records are there" kv_as 101 verify "$T/two.rec"
 check "the older ones too" kv_as 101 verify "$T/one.rec"
 agree_suite 0 1 2 3

@@ -66,7 +66,7 @@ client()
 {
 	program=$1
 	shift
-	background client ip netns exec "${NS}c" "$program" -c "$CONF" -t "$DEADLINE" "$@"
+	background client ip netns exec "${NS}c" "$program" -c "$CONF" -t "$PATIENCE" "$@"
 	set -- "$PID"
 	wait_until served "$1" && wait "$1"
 }
@@ -108,7 +108,7 @@ all_fail()
 while_failing()
 {
 	fail_all $APART softirq worker task
-	until=$(($(now) + DEADLINE * 1000))
+	until=$(($(now) + PATIENCE * 1000))
 	until "$@"; do
 		if [ "$(now)" -ge "$until" ]; then
 			for id in 0 1 2 3; do

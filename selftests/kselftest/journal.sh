@@ -70,17 +70,21 @@ check "records before" kv put before one
 
 start_load one 100 400
 check "a load is under way" wait_until acked_reach one 60
-view=$(views)
-for_kind k crash
+find_primary 0
+view=$VIEW
+# The primary goes last, so that the others have no time to replace it.
+for turn in 1 2 3 0; do
+	crash $(((PRIMARY + turn) % 4))
+done
 check "all four crash in mid-load, and resume from their journals" for_kind k restart
 check "nobody has forgotten" not_mute
 check "records were replayed" field_is 2 replayed -gt 0
-wait_all wait_active
+for_kind k wait_view $((view + 1))
+check_is "in the next view: the primary may have forgotten what it had proposed" "$(views)" \
+	$((view + 1))
 check "the load goes on and ends without an error" wait_load
 check_is "what was written before the crash is there" "$(kv get before)" one
 check "every acknowledged record is there" kv verify "$T/one.rec"
-check_is "in the next view: the primary may have forgotten what it had proposed" "$(views)" \
-	$((view + 1))
 agree_suite 0 1 2 3
 check "records shared their flushes" test "$(field 0 records)" -gt "$(field 0 syncs)"
 check "a file in use is refused" refused "another replica uses this journal" \
@@ -88,7 +92,7 @@ check "a file in use is refused" refused "another replica uses this journal" \
 
 records "$T/long.rec" 1 3000 4000
 check "12 MB of records go through journals of 16 MB" kv load "$T/long.rec"
-check "which were compacted" field_is 0 compactions -gt 0
+check "which were compacted" wait_until compacted 0
 for_kind k crash
 check "all four crash and resume" for_kind k restart
 check "nobody has forgotten" not_mute

@@ -75,9 +75,9 @@ agree_suite 0 1 2 3
 crash 3 KILL
 left=$(field 0 last_exec)
 check "replica 3 is away" batches away 101 $((10 * WINDOW + 20))
-check "for ten windows" field_is 0 h -ge $((left + 10 * WINDOW))
+check "for ten windows" wait_field 0 h -ge $((left + 10 * WINDOW))
 resumes "away"
-check "it has what was put meanwhile: the state came over" field_is 3 last_exec -gt $((left + 10 * WINDOW))
+check "it has what was put meanwhile: the state came over" wait_field 3 last_exec -gt $((left + 10 * WINDOW))
 
 crash 3 KILL
 rm -rf "$T/$NAME-db3"

@@ -73,7 +73,7 @@ records "$T/small.rec" 1 "$RECORDS"
 records "$T/long.rec" 1 "$RECORDS" 16000
 check "records" kv load "$T/small.rec"
 check "enough for the journal to begin anew" kv load "$T/long.rec"
-check "which it has" field_is 3 compactions -gt 0
+check "which it has" wait_until compacted 3
 check "its log is the others'" agree head 0 1 2 3
 crash 3 KILL
 check "the disk is put away" disk_off 3

@@ -108,7 +108,7 @@ agree_suite 0 1 2 3
 
 records "$T/long.rec" 1 540 16000
 check "8.6 MB of records" kv load "$T/long.rec"
-check "make journals begin anew" field_is 2 compactions -gt 0
+check "make journals begin anew" wait_until compacted 2
 for_kind k crash
 check "pbftctl reads one" pbftctl journal verify "$(journal_of 2)"
 check "another replica's is refused" refused "the journal of another replica" \

@@ -107,6 +107,7 @@ repaired "a disk that fails now and then"
 # Mode async does not wait for the disk before the very end.
 in_ns 3 pbftctl down "$NAME"
 end "$(daemon_pid 3)"
+link 3 down	# else a heartbeat may find the fault before the end does
 check "in mode async" kernel_up 3 --journal "$(journal_of 3)" --journal-mode async
 disk_unwritable 3
 check "a disk that fails at the end: who takes the replica down is told" \

@@ -79,10 +79,10 @@ for id in 0 1 2 3; do
 	eval "active_$id='$(fields $id view pending)'"
 done
 background put ip netns exec "${NS}c" pbft-kv -c "$CONF" -i 103 \
-	-k "$KEYS/client-103.key" -q -t "$DEADLINE" put meanwhile yes
+	-k "$KEYS/client-103.key" -q -t "$PATIENCE" put meanwhile yes
 put=$PID
 background get ip netns exec "${NS}c" pbft-kv -c "$CONF" -i 104 \
-	-k "$KEYS/client-104.key" -q -t "$DEADLINE" list
+	-k "$KEYS/client-104.key" -q -t "$PATIENCE" list
 get=$PID
 check "time passes" time_passes
 check_is "nothing was committed meanwhile" "$(largest last_committed)" "$at"
@@ -112,8 +112,8 @@ check "and well" wait "$put"
 check "so is the read" wait_until gone "$get"
 check "and well" wait "$get"
 
-primary=$(field 1 primary)
-view=$(field 1 view)
+find_primary 1
+primary=$PRIMARY view=$VIEW
 check "the primary is heard, but hears nobody" deafen "$primary"
 other=$(((primary + 1) % 4))
 check "the others leave its view" wait_view "$other" $((view + 1))
@@ -121,8 +121,8 @@ check "and work goes on" goes_on "$other"
 heal
 check "it comes back, to their view" wait_view "$primary" $((view + 1))
 
-primary=$(field 1 primary)
-view=$(field 1 view)
+find_primary 1
+primary=$PRIMARY view=$VIEW
 # shellcheck disable=SC2046 # a word for each replica
 check "the primary hears, but is not heard by replicas" cut_off "$primary" $(others "$primary")
 other=$(((primary + 1) % 4))

@@ -38,7 +38,7 @@ check "it comes back" kernel_setconf 3
 check "as one that has lived before" kernel_up 3
 start_daemon 3
 background wait ip netns exec "${NS}3" pbftctl wait "$NAME" --synced --voting --progress \
-	--timeout "$DEADLINE"
+	--timeout "$PATIENCE"
 WAIT=$PID
 check "how much of the state is here is shown" wait_until fetch_shown
 check "no more than there is" test "$(number fetch_done)" -le "$(number fetch_total)"

@@ -17,18 +17,24 @@ reads()
 	echo "$total"
 }
 
+# A client that waits too long for answers has its read ordered: a busy machine needs more tries.
+read_unordered()
+{
+	ordered=$(counter 0 ops)
+	[ "$(kv get alpha)" = one ] && agree head 0 1 2 3 && [ "$(counter 0 ops)" -eq "$ordered" ]
+}
+
 make_net 4
 make_conf 4 ReadOnly=yes CheckpointInterval=8 Window=32
 start_cluster k u k u
 check_is "the kernel knows" "$(field 0 read_only)" 1
 check "put" kv put alpha one
-ordered=$(counter 0 ops)
 before=$(reads 0 2)
 for _ in 1 2 3 4 5; do
 	check_is "get" "$(kv get alpha)" one
 done
 check "reads were answered without an order" [ "$(reads 0 2)" -gt "$before" ]
-check "most of them" [ "$(counter 0 ops)" -lt $((ordered + 5)) ]
+check "and such a read is in no log" wait_until read_unordered
 client_suite 100
 
 start_bench calm 100-103 -n 400

@@ -71,6 +71,7 @@ check "the daemon is asked to recover before the first checkpoint" recover 0
 check "not twice at a time" refused "a recovery is under way already" recover 0
 check_is "it waits for a checkpoint that is stable" "$(field 0 recovery)" running
 end "$(daemon_pid 1)"
+wait_field 1 bound = false
 check "who has no daemon has nobody to ask" refused \
 	"no daemon is bound to this instance: there is nobody to check the state" recover 1
 start_daemon 1
@@ -81,6 +82,7 @@ check "a daemon again" wait_field 1 bound = true
 hay=$(head -c 3000 /dev/zero | tr '\0' .)
 check "a value to be damaged" kv put needle "straight-needle-in-the-hay$hay"
 background monitor ip netns exec "${NS}3" pbftctl monitor "$NAME"
+wait_until grep -qs ^snapshot "$T/monitor.log"
 records "$T/one.rec" 1 100
 : >"$T/rounds"
 background load keep_loading
@@ -90,7 +92,7 @@ check "what waited for a checkpoint is done" wait_kernel 0 --recovered
 check_is "and found nothing" "$(fields 0 recovery pages_checked pages_damaged)" "done 2048 0"
 check "the value is in the database" wait_until stored straight-needle 3
 check "a bit of it turns over" damage straight-needle 3
-in_ns 3 pbftctl recover "$NAME" --wait --timeout "$DEADLINE" >"$T/report" 2>&1
+in_ns 3 pbftctl recover "$NAME" --wait --timeout "$PATIENCE" >"$T/report" 2>&1
 check_is "recovered" $? 0
 diag "$(cat "$T/report")"
 check "the report says what was found" grep -q \
@@ -112,7 +114,7 @@ for id in 0 1 2 3; do
 	check_is "replica $id dropped nothing for a MAC" "$(field $id drop_mac)" 0
 done
 check "load goes on" wait_until rounds_reach $(($(wc -l <"$T/rounds") + 1))
-check "the monitor has told of it" sh -c "grep -q '^recovery-begun $NAME: ' $T/monitor.log &&
+check "the monitor has told of it" wait_until sh -c "grep -q '^recovery-begun $NAME: ' $T/monitor.log &&
 	grep -q '^recovery-ended $NAME: ' $T/monitor.log"
 touch "$T/enough"
 check "the load ends without an error" wait_load

@@ -25,6 +25,10 @@ all_recovered()
 		[ "$(fields "$id" recovery recovery_scheduled pages_damaged)" = "done true 0" ] ||
 			return 1
 	done
+	# A replica may have had its first turn before its monitor listened.
+	for id in 0 1 2; do
+		grep -q recovery-begun "$T/monitor$id.log" || return 1
+	done
 }
 
 check "all of them recover in turn" wait_until all_recovered

@@ -45,7 +45,8 @@ check "three replicas work" kv put alpha one
 check "the fourth has another interval" odd_one CheckpointInterval 32
 check "the others show it" wait_until shows 0 'replica 3 has CheckpointInterval = 32, this one 16'
 check "and so does the replica itself" wait_until shows 3 'has CheckpointInterval = 16, this one 32'
-check "the kernel's log names it" logged 'replica 3 has CheckpointInterval = 32, this one 16'
+check "the kernel's log names it" \
+	wait_until logged 'replica 3 has CheckpointInterval = 32, this one 16'
 in_ns 3 pbftctl wait "$NAME" --synced --timeout 1 2>"$T/err"
 check_is "it is not called synced" $? 3
 check "and wait says why" grep -q 'CheckpointInterval' "$T/err"

@@ -27,8 +27,8 @@ beyond()
 # lose_primary: until the others have another one
 lose_primary()
 {
-	at=$(field 3 primary)
-	view=$(field 3 view)
+	find_primary 3 || return 1
+	at=$PRIMARY view=$VIEW
 	link "$at" down
 	for id in 0 1 2 3; do
 		[ "$id" = "$at" ] || wait_view "$id" $((view + 1)) || return 1

@@ -9,17 +9,15 @@ make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=500ms
 start_cluster k k k k
 
-start_load one 100 600
+start_long_load one 100 600
 check "load is under way" wait_until acked_reach one 50
 in_ns 0 ip link set eth0 down
-before=$(acked one)
+check "the primary is lost under load" alive "$LOAD"
 check "the others enter a later view" wait_view 1 1
 wait_view 2 1
 wait_view 3 1
-check "the load ends without an error" wait_load
-[ "$before" -lt 600 ]
-ok $? "the primary was lost while records were outstanding ($before of 600)"
-check_is "every record is acknowledged" "$(acked one)" 600
+check "the load ends without an error" end_long_load one
+check_is "every record is acknowledged" "$(acked one)" "$(wc -l <"$T/one.rec")"
 check "all of them are there" kv_as 101 verify "$T/one.rec"
 agree_suite 1 2 3
 
@@ -28,8 +26,8 @@ in_ns 0 ip link set eth0 up
 check "the one that was cut off comes back" wait_view 0 1
 check "and catches up" agree head 0 1 2 3
 
-primary=$(field 2 primary)
-view=$(field 2 view)
+find_primary 2
+primary=$PRIMARY view=$VIEW
 start_load two 102 300
 check "load again" wait_until acked_reach two 30
 in_ns "$primary" ip link set eth0 down

@@ -39,7 +39,7 @@ start_with_journals()
 restart()
 {
 	for pid in $pids; do kill "$pid"; done
-	for pid in $pids; do within 30 gone "$pid" || bail "a replica does not end"; done
+	for pid in $pids; do within 60 gone "$pid" || bail "a replica does not end"; done
 	pids=
 	start_with_journals
 }

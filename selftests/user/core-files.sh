@@ -11,7 +11,7 @@ end_of()
 	# shellcheck disable=SC2016 # the inner shell expands these
 	sh -c '"$@" >out 2>&1 & echo $! >pid; wait $!' sh "$@" 2>end 3>&- &
 	shell=$!
-	within 30 ready || bail "$1 has not begun: $(cat out)"
+	within 60 ready || bail "$1 has not begun: $(cat out)"
 	kill -ABRT "$(cat pid)"
 	wait $shell
 	grep -q Aborted end || bail "$1 did not die of the signal: $(cat end)"

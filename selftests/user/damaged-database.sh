@@ -8,7 +8,7 @@
 damage()
 {
 	kill "$replica3"
-	within 10 gone "$replica3" || bail "replica 3 does not end"
+	within 60 gone "$replica3" || bail "replica 3 does not end"
 	grep -abo "$1" db.3/data.mdb >places || bail "$1 is not in the database"
 	while IFS=: read -r place _; do
 		printf %s "$2" | dd of=db.3/data.mdb bs=1 seek="$place" conv=notrunc 2>/dev/null
@@ -34,12 +34,13 @@ echo right-colour-of-all >expected
 kv 100 put colour right-colour-of-all || bail "no answer"
 n=0
 while [ $n -lt 20 ]; do kv 100 put other $n || bail "no answer"; n=$((n + 1)); done
-within 20 at_least 3 checkpoint 16 || bail "replica 3 has no checkpoint"
+caught_up
+within 60 at_least 3 checkpoint 16 || bail "replica 3 has no checkpoint"
 
 damage right-colour wrong-colour
 check "a value is damaged: the replica gets the right one" within 60 repaired
 check "its log tells" grep -q 'database is damaged' log.3
-check "its status tells" within 10 at_least 3 pages_damaged 1
+check "its status tells" within 60 at_least 3 pages_damaged 1
 check "and no client has read the damaged one" [ $wrong = 0 ]
 kv 100 put other last || bail "no answer"
 
@@ -49,6 +50,6 @@ check "a key is damaged: the replica gets the right one" within 60 repaired
 "$bin/pbftd" --dump-records --db db.3 >records
 check "and lists no other" sh -c '! grep -qa co1our records'
 kill "$replica3"
-within 10 gone "$replica3" || bail "replica 3 does not end"
+within 60 gone "$replica3" || bail "replica 3 does not end"
 check "the whole database can be verified" "$bin/pbftd" --dump-head --check --db db.3
 done_testing

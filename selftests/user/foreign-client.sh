@@ -52,7 +52,7 @@ check "the primary is killed: the next one is found" foreign 102 put colour whit
 ok "and known from the start" $?
 
 for pid in $pids; do kill "$pid" 2>/dev/null; done
-for pid in $pids; do within 30 gone "$pid" || bail "a replica does not end"; done
+for pid in $pids; do within 60 gone "$pid" || bail "a replica does not end"; done
 pids='' port=$((port + 4))
 rm -rf keys db.*
 new_cluster "Mac=hmac(sha256)" ReadOnly=yes Window=16 CheckpointInterval=8

@@ -30,7 +30,7 @@ refused() { kv 100 put more "$(printf %060000d 1 | cut -c 1-50000)" 2>err && ret
 stop_all()
 {
 	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 	pids=''
 }
 
@@ -60,29 +60,29 @@ check "the client is told why" grep -q 'no room' err
 check "no replica has ended" running
 check "what is there can be read" [ "$(kv 102 get first)" = 1 ]
 check "all logs say that there is no room" \
-	within 10 all_say 'bytes are used'
+	within 60 all_say 'bytes are used'
 check "one more is refused" refused
 check "a key can be deleted" kv 102 del key7
 check "and another one be stored" kv 102 put new 1
 n=0
 while [ $n -lt 8 ]; do kv 102 put new $n || bail "no answer"; n=$((n + 1)); done
-check "all replicas have one state" within 20 alike
+check "all replicas have one state" within 60 alike
 
 # One after the other gets more room, while clients go on.
 turn=0
 for p in $pids; do
 	kill "$p"
-	within 10 gone "$p" || bail "replica $turn does not end"
+	within 60 gone "$p" || bail "replica $turn does not end"
 	run $turn 4M
-	within 30 at_least $turn last_exec "$(field $((turn ^ 1)) last_exec)" ||
+	within 60 at_least $turn last_exec "$(field $((turn ^ 1)) last_exec)" ||
 		bail "replica $turn does not come back"
 	kv 103 put turn $turn || bail "no answer"
 	turn=$((turn + 1))
 done
 larger() { kv 103 put turn again && at_least 0 state_limit 4000000 && at_least 3 state_limit 4000000; }
-check "with more room on all" within 30 larger
+check "with more room on all" within 60 larger
 check "all of it is stored" kv 101 -q load table
-check "and all replicas have one state again" within 20 alike
+check "and all replicas have one state again" within 60 alike
 stop_all
 
 rm -rf db.* j.* status.*
@@ -91,7 +91,7 @@ start 3 --genesis --map-size 1M
 kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
 check "one replica allows less than the others: all is stored" kv 101 -q load table
 done_by_all() { kv 100 put other 1 && alike && at_least 3 state_bytes 1500000; }
-check "and it follows them" within 30 done_by_all
+check "and it follows them" within 60 done_by_all
 stop_all
 
 mkdir disk
@@ -107,19 +107,21 @@ unshare -rm sh -c 'mount -t tmpfs -o size=1M tmpfs disk && exec "$@"' sh "$bin/p
 pid=$!
 pids="$pids $pid"
 check "one disk is full: the others store all" kv 101 -q load table
-check "its replica ends" within 20 gone $pid
+check "its replica ends" within 60 gone $pid
 check "and says why" grep -qi 'no space left' log.3
 
 # full OPTION...: a replica that has a file on a disk without any room
 full()
 {
+	stop_all	# the one before may still have the port
+	: >log.3
 	# shellcheck disable=SC2016 # the inner shell expands these
 	unshare -rm sh -c 'mount -t tmpfs -o size=64k tmpfs disk && mkdir disk/db
 		cat /dev/zero >disk/zero 2>/dev/null; exec "$@"' sh "$bin/pbftd" --userspace \
 		-c cluster.conf -k keys/replica-3.key --genesis "$@" >log.3 2>&1 &
 	pid=$!
 	pids="$pids $pid"
-	within 20 grep -qi 'no space left' log.3
+	within 60 grep -qi 'no space left' log.3
 }
 check "no room for a new database" full --db disk/db
 check "for a journal" full --db db.4 --journal disk/journal

@@ -72,9 +72,11 @@ start_all
 # ---- times
 check "pbft-kv takes a time with its unit" kv 100 -t 20000ms put first 1
 check "and a part of a second" kv 100 -t 20.5 put first 1
-bench -s 100ms -t 0.5min >out && grep -q 'operations in 0.1' out
+# A busy machine may end a run late.
+a_tenth() { bench "$@" >out 2>err && grep -q 'operations in 0.1' out; }
+within 60 a_tenth -s 100ms -t 0.5min
 ok "so does pbft-bench" $?
-bench -s 0.1 -I 50ms >out 2>err && grep -q 'operations in 0.1' out
+within 60 a_tenth -s 0.1 -I 50ms
 ok "in either form" $?
 exits 1 . "$bin/pbftctl" wait none --seq 1 --timeout 0.5
 ok "and pbftctl" $?

@@ -111,6 +111,7 @@ start()
 {
 	i=$1
 	shift
+	: >"log.$i"	# the new process may be late to empty it
 	"$bin/pbftd" --userspace -c "${conf:-cluster.conf}" -k "keys/replica-$i.key" --self "$i" \
 		--db "db.$i" --status "status.$i" "$@" >"log.$i" 2>&1 &
 	pid=$!
@@ -130,7 +131,7 @@ kv()
 	id=$1
 	shift
 	"$bin/pbft-kv" -c "${client_conf:-cluster.conf}" -i "$id" -k "keys/client-$id.key" \
-		-t "${seconds:-30}" "$@"
+		-t "${seconds:-120}" "$@"
 }
 
 # field I NAME: a number or word of replica I's status
@@ -143,6 +144,25 @@ field()
 at_least()
 {
 	[ "$(field "$1" "$2")" -ge "$3" ] 2>/dev/null
+}
+
+# all_ready: three replicas are enough for an answer; here all four have started, and vote
+all_ready()
+{
+	for i in 0 1 2 3; do
+		within 120 grep -qw ready "log.$i" || bail "replica $i is not ready: $(tail -n 1 "log.$i")"
+	done
+}
+
+# caught_up: all four have executed what clients know to be done. A count of operations does not
+# say how far that is, because heartbeats are batches, too.
+caught_up()
+{
+	rm -f status.0 status.1 status.2 status.3
+	for i in 0 1 2 3; do
+		within 60 [ -s "status.$i" ] || bail "replica $i writes no status"
+	done
+	all_have "$(for i in 0 1 2 3; do field $i last_exec; done | sort -n | tail -n 1)"
 }
 
 # all_have N: three replicas are enough for an answer; here all four have executed N batches

@@ -23,7 +23,7 @@ pid_of() { cat "pid.$1"; }
 end()
 {
 	kill "$(pid_of "$1")"
-	within 10 gone "$(pid_of "$1")" || bail "replica $1 does not end"
+	within 60 gone "$(pid_of "$1")" || bail "replica $1 does not end"
 }
 
 call() { kv 100 call "$1" 2>err; }
@@ -48,7 +48,7 @@ refused()
 stop_all()
 {
 	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 	pids=''
 }
 
@@ -62,11 +62,11 @@ long=$(printf %0300d 0)
 ! call "$long" && grep -q 'refused: a key has 1 to 256 bytes' err
 ok "a name that is too long is refused" $?
 
-all_have 2
+caught_up
 kill -9 "$(pgrep -P "$(pid_of 3)")"
 [ "$(call visits)" = 3 ]
 ok "a service process is killed: the others count on" $?
-check "its replica ends" within 20 gone "$(pid_of 3)"
+check "its replica ends" within 60 gone "$(pid_of 3)"
 check "and names the service and the operation" \
 	grep -q 'the service counter was ended by a signal: Killed; it had not answered operation 1 of batch .*"visits"' log.3
 run 3
@@ -112,7 +112,7 @@ rm -rf db.3 counter.3
 start 3
 check "a replica with another service says so" within 120 \
 	grep -q 'the other replicas have the service counter, and this one kv' log.3
-check "and ends" within 10 gone "$pid"
+check "and ends" within 60 gone "$pid"
 stop_all
 
 # start_mine [OPTION...]: four replicas with ./mine.py
@@ -138,7 +138,7 @@ sed 's/^    while at < len(batch):/&\n        assert b"bomb" not in batch/' "$US
 chmod +x mine.py
 start_mine --genesis
 [ "$(call visits)" = 1 ] || bail "no answer: $(tail -n 1 err log.0)"
-all_have 1
+caught_up
 seconds=120 kv 101 call bomb >late 2>&1 &
 check "an operation ends the service on all replicas that come to it" within 120 gone_from 2
 within 5 gone_from 4 || stop_all

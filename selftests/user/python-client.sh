@@ -277,7 +277,7 @@ start_all
 run store swap logged ranges raw arguments files threads closing sessions many cancel
 check "pbft-kv finds what was stored" [ "$(kv 101 get swap)" = 2 ]
 for p in $pids; do kill "$p"; done
-for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 run silence interrupt
 LD_LIBRARY_PATH=$dir run library
 

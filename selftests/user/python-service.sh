@@ -62,6 +62,7 @@ run()
 		start $i --service "exec:$dir/$service.py" --service-time 2min --journal "$service.$i" \
 			--journal-size 16M "$@"
 	done
+	all_ready
 }
 # says WANTED CLIENT OPERATION
 says()
@@ -79,10 +80,19 @@ refuses()
 stop_all()
 {
 	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 	pids=''
 }
-all_gone() { for p in $pids; do gone "$p" || return 1; done; }
+# Replica $ended has ended. One that is late finds the others gone, and waits for them.
+one_gone()
+{
+	ended=0
+	for p in $pids; do
+		! gone "$p" || return 0
+		ended=$((ended + 1))
+	done
+	return 1
+}
 # Operations lead to a checkpoint at which all have one state.
 alike()
 {
@@ -141,16 +151,17 @@ refuses 'a result has at most 61440 bytes' 100 'result 3000000' &&
 ok "a result that is too long" $?
 check "a key that is too long" refuses 'a key has 1 to 256 bytes' 100 "get $(printf %0257d 0)"
 refuses ValueError 100 'number x'
+caught_up
 grep -q 'this is no frame' log.0 && [ "$(grep -c '^ValueError' log.0)" = 1 ]
 ok "the log has what it prints, and each traceback once" $?
 check "all replicas have one state" within 120 alike 'put k v'
-seconds=5 kv 100 call deep >out 2>&1 &
-check "a RecursionError ends the replica" within 120 all_gone
-wait $!
-grep -q 'the service mine has ended with status 1; it had not answered .*"deep"' log.0 &&
-	grep -q '^RecursionError' log.0
+"$bin/pbft-kv" -c cluster.conf -k keys/client-100.key call deep >out 2>&1 &
+check "a RecursionError ends the replica" within 120 one_gone
+pids="$pids $!"
+grep -q 'the service mine has ended with status 1; it had not answered .*"deep"' "log.$ended" &&
+	grep -q '^RecursionError' "log.$ended"
 ok "which says why" $?
-pids=''
+stop_all
 python3 -c 'import pty, sys; sys.exit(pty.spawn(["./mine.py"]) >> 8)' >out
 [ $? = 1 ] && grep -q 'mine is a service: pbftd --service exec:./mine.py runs it' out
 ok "started by hand it says who runs it" $?

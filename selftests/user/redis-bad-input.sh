@@ -21,10 +21,11 @@ begin()	# CLIENT [OPTION...]: pbft-redis on redis.sock, its id to $pid
 {
 	key=keys/client-$1.key
 	shift
+	: >front.log
 	"$bin/pbft-redis" -c cluster.conf -k "$key" -l ./redis.sock "$@" 2>front.log &
 	pid=$!
 	pids="$pids $pid"
-	within 20 grep -q 'listening on ./redis.sock' front.log ||
+	within 60 grep -q 'listening on ./redis.sock' front.log ||
 		bail "pbft-redis does not listen: $(cat front.log)"
 }
 
@@ -55,12 +56,13 @@ check "bad clients" python3 "$USER_TEST/selftests/redis/bad_clients.py" redis.so
 ok "they have left nothing behind: $(size "$pid") KiB" $?
 
 kill -9 "$pid"
-within 10 gone "$pid"
+within 60 gone "$pid"
 begin 101
 ok "a socket that was left behind is used again" $?
+ask SET a 0 >out	# a session that has not begun would go ahead of the other one
 kv 101 put a 1
 ask GET a >out
-within 10 gone "$pid" && grep -q 'another program is the same client' front.log
+within 60 gone "$pid" && grep -q 'another program is the same client' front.log
 ok "it says that another program has its client id, and ends" $?
 
 # Two of four replicas stand still: more clients wait than the cluster takes at a time.
@@ -75,12 +77,12 @@ kill -CONT "$2" "$3"
 check "it answers again" within 60 many :
 
 kill "$pid"
-check "pbft-redis ends when it is told to" within 10 gone "$pid"
+check "pbft-redis ends when it is told to" within 60 gone "$pid"
 [ ! -e redis.sock ]
 ok "and takes its socket along" $?
 
 for p in $pids; do gone "$p" || kill "$p"; done
-for p in $pids; do within 10 gone "$p"; done
+for p in $pids; do within 60 gone "$p"; done
 pids=''
 rm -rf db.* status.*
 start_all

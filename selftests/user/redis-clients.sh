@@ -33,7 +33,7 @@ for i in 0 1 2 3; do run $i --genesis; done
 kv 101 put from-kv 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
 "$bin/pbft-redis" -c cluster.conf -k keys/client-100.key -l "$port" -l "$dir/redis.sock" 2>front.log &
 pids="$pids $!"
-within 20 listens || bail "pbft-redis does not listen: $(cat front.log)"
+within 60 listens || bail "pbft-redis does not listen: $(cat front.log)"
 
 if command -v redis-cli >/dev/null; then
 	[ "$(cli get from-kv)" = 1 ] && [ "$(cli incr from-kv)" = 2 ] && [ "$(kv 101 get from-kv)" = 2 ]

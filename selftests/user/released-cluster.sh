@@ -39,7 +39,7 @@ stop_stored()
 {
 	for i in 0 1 2 3; do check "$version: journal $i was read" within 60 replayed $i; done
 	for p in $pids; do kill "$p"; done
-	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 	pids=''
 }
 
@@ -83,7 +83,7 @@ for archive in "$USER_TEST"/selftests/released/redis-*.tar.xz; do
 	start_stored --service redis
 	"$bin/pbft-redis" -c here.conf -k keys/client-100.key -l ./front 2>front.log &
 	front=$!
-	within 20 listens || bail "pbft-redis does not listen: $(cat front.log)"
+	within 60 listens || bail "pbft-redis does not listen: $(cat front.log)"
 	"$USER_TEST/selftests/released/redis-dump.sh" ./front >dump.now
 	check "$version: Redis clients find all that was stored" cmp dump.expected dump.now
 	kill $front

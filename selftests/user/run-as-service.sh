@@ -48,6 +48,7 @@ check "it says that it votes" within 60 said manager 'STATUS=Takes part'
 check "while it works: WATCHDOG=1, again and again" within 60 repeats manager WATCHDOG=1 5
 kv 100 put first 1 || bail "the cluster does not answer"
 check "in a replica that has nothing else to do, too" within 60 repeats manager WATCHDOG=1 10
+all_ready
 kill "$watched" "$unwatched"
 ends 0 "$watched" && within 60 said manager STOPPING=1
 ok "it ends: STOPPING=1" $?
@@ -74,7 +75,7 @@ conf=''
 start 2 --exit-final --db other.db
 check "its address is in use, which may pass: status 1" ends 1 "$pid"
 for p in $pids; do kill "$p"; done 2>/dev/null
-for p in $pids; do within 10 gone "$p" || bail "process $p does not end"; done
+for p in $pids; do within 60 gone "$p" || bail "process $p does not end"; done
 pids=''
 
 # ---- the units

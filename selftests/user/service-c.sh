@@ -27,7 +27,7 @@ refused() { ! call "$1" "$2" && grep -q "refused: $3" err; }
 stop_all()
 {
 	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 	pids=''
 	rm -rf db.* status.*
 }
@@ -66,9 +66,14 @@ check "what is no operation is refused" refused 101 'pay 102' 'pay CLIENT AMOUNT
 ok "and moves nothing" $?
 call 103 balance 103 >out
 all_have 8
-for i in 0 1 2 3; do within 60 at_least $i checkpoint 8; field $i checkpoint_digest; done | sort -u >digests
-[ "$(wc -l <digests)" = 1 ]
-ok "all replicas come to one state" $?
+# Heartbeats lead to more checkpoints, and the replicas do not reach them at the same moment.
+one_state()
+{
+	for i in 0 1 2 3; do field $i checkpoint_digest; done | sort -u >digests
+	[ "$(wc -l <digests)" = 1 ]
+}
+for i in 0 1 2 3; do within 60 at_least $i checkpoint 8 || bail "replica $i has no checkpoint"; done
+check "all replicas come to one state" within 60 one_state
 stop_all
 
 # The first letter says what to do, and the rest is a key.
@@ -115,6 +120,7 @@ cat >all.c <<-'END'
 END
 build all.c || bail "$(cat cc.log)"
 for i in 0 1 2 3; do start $i --genesis --service ./all.so; done
+all_ready
 for key in b ab a abc; do call 100 p$key >out || bail "no answer: $(cat err)"; done
 [ "$(call 100 la)" = 'a=a ab=ab abc=abc ' ] && [ "$(call 100 l)" = 'a=a ab=ab abc=abc b=b ' ] && [ -z "$(call 100 lc)" ]
 ok "keys come in their order" $?
@@ -124,10 +130,12 @@ refused 100 fnew 'not this' && [ -z "$(call 100 lnew)" ]
 ok "what refuses and goes on is refused" $?
 [ "$(call 101 w)" = '101 1' ]
 ok "an operation knows its client and the time" $?
-check "what a service prints is in the log" within 20 grep -qx 'a word from client 101' log.0
-seconds=1 call 102 x >out
-check "one that cannot go on says so" within 60 grep -q 'all: execute() has returned 7' log.0
-check "and stops its replica" within 60 grep -q 'the service all has ended with status 1.*"x"' log.0
+check "what a service prints is in the log" within 60 grep -qx 'a word from client 101' log.0
+# A replica that is late finds the others gone, and never comes to this operation.
+"$bin/pbft-kv" -c cluster.conf -k keys/client-102.key call x >out 2>&1 &
+pids="$pids $!"
+check "one that cannot go on says so" within 60 grep -q 'all: execute() has returned 7' log.?
+check "and stops its replica" within 60 grep -q 'the service all has ended with status 1.*"x"' log.?
 stop_all
 
 check "a file that is not there is named" does_not_start ./none.so 'none.so: cannot open'

@@ -11,7 +11,7 @@ counter=$USER_TEST/Documentation/examples/counter.py
 stop_all()
 {
 	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 	pids=''
 }
 
@@ -23,6 +23,7 @@ run()
 		[ $i -ne 1 ] || shift 2
 		start $i --service "exec:$counter" --service-time 2min --journal journal.$i --journal-size 16M "$@"
 	done
+	all_ready
 }
 
 # verdict SERVICE STATUS WORDS: what the checker says of it
@@ -49,7 +50,7 @@ run --genesis
 for name in visits others visits visits; do
 	kv 100 call $name >out 2>err || bail "no answer: $(tail -n 1 err log.0)"
 done
-within 60 at_least 0 last_exec 4 || bail "replica 0 does not follow"
+caught_up
 check "a correct service passes" verdict "exec:$counter" 0 '^[4-9] operations in 4 batches: no difference'
 
 sin "the clock is" time 'int(time.time())'
@@ -125,7 +126,7 @@ stop_all
 size=$(wc -c <record)
 run
 [ "$(kv 100 call visits 2>err)" = 4 ] || bail "wrong count: $(cat err)"
-within 60 at_least 0 last_exec 5 || bail "replica 0 does not follow"
+caught_up
 [ "$(wc -c <record)" -gt "$size" ]
 ok "another start goes on in the same file" $?
 check "which still passes" verdict "exec:$counter" 0 'no difference'
@@ -133,7 +134,7 @@ stop_all
 rm record
 run
 [ "$(kv 100 call visits 2>err)" = 5 ] || bail "wrong count: $(cat err)"
-within 60 at_least 0 last_exec 6 || bail "replica 0 does not follow"
+caught_up
 sed 's/^        tell(b"=.*/        assert count != b"5"\n&/' "$counter" >five.py
 chmod +x five.py
 check "a new file has what was in the state before" verdict exec:./five.py 1 'had not answered operation 1 of batch [0-9]+'

@@ -27,7 +27,7 @@ told()
 stop_all()
 {
 	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 	pids=''
 	rm -rf db.* journal.* status.*
 }
@@ -40,15 +40,15 @@ for wrong in value answer; do
 	for i in 0 1 2; do start $i --genesis --service "exec:$counter" --service-time 2min --journal journal.$i --journal-size 16M; done
 	start 3 --genesis --service exec:./$wrong.py --service-time 2min --journal journal.3 --journal-size 16M
 	count 9
-	all_have 9
+	caught_up
 	for client in 101 102; do
 		kv $client call odd >out 2>err || bail "no answer: $(cat err)"
 	done
-	all_have 11
+	caught_up
 	check "the first operation with another $wrong is named" within 120 told \
 		'operation 1 of batch [0-9]*, client 101, "odd" came to something else here than on the other replicas'
 	if [ $wrong = value ]; then
-		check "and the key" within 20 grep -q 'key "odd" is "[34]" here and "[12]" there; keys that differ: 1$' log.3
+		check "and the key" within 60 grep -q 'key "odd" is "[34]" here and "[12]" there; keys that differ: 1$' log.3
 	fi
 	! grep -q 'came to something else' log.0 log.1 log.2
 	ok "the others have nothing to say" $?

@@ -39,7 +39,7 @@ cannot() { ! kv 100 call "$1" >out 2>err && grep -q "refused: ${2:-PermissionErr
 stop_all()
 {
 	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 	pids=''
 	rm -rf db.* status.*
 }
@@ -48,6 +48,7 @@ new_cluster
 for i in 0 1 2 3; do
 	start $i --genesis --service exec:mine/service.py --service-time 2min --service-memory 300M
 done
+all_ready
 does '1+1' 2 || bail "no answer: $(tail -n 1 log.0)"
 check "it computes" does 'len("abc")' 3
 check "it reads what is in its folder" does 'open("mine/file").read().strip()' own
@@ -55,10 +56,10 @@ check "it has three descriptors, and one to look" does 'sorted(os.listdir("/proc
 check "its environment is fixed" does 'sorted(os.environ)' \
 	"['LANG', 'PATH', 'PYTHONDONTWRITEBYTECODE', 'PYTHONHASHSEED', 'TZ']"
 check "it writes to its log" does 'print("a word", file=sys.stderr)' None
-within 10 grep -q 'a word' log.0
+within 60 grep -q 'a word' log.0
 ok "which is that of pbftd" $?
 check "also as a shell does" does 'subprocess.call("echo another word >>/dev/stderr", shell=True)' 0
-within 10 grep -q 'another word' log.0
+within 60 grep -q 'another word' log.0
 ok "with the same end" $?
 check "it ends itself, if it likes" does 'os.kill(os.getpid(), 0)' None
 grep -E 'there is no Landlock|there are no seccomp' log.0 >missing
@@ -93,9 +94,10 @@ for i in 0 1 2 3; do
 done
 check "a program of an interpreter runs, too, and reads what it is allowed to" \
 	does 'open("elsewhere/file").read().strip()' secret
+all_ready
 service=$(pgrep -P "$pid")
 kill -9 "$pid"
-[ -n "$service" ] && within 20 gone "$service"
+[ -n "$service" ] && within 60 gone "$service"
 ok "it ends with pbftd" $?
 stop_all
 # A service manager may end whoever makes a system call that it does not know, such as Landlock's.
@@ -119,7 +121,7 @@ else
 		pids="$pids $!"
 	done
 	check "a service runs where a service manager forbids Landlock" does '1+1' 2
-	check "and the log says so" grep -q 'there is no Landlock (Operation not permitted)' log.0
+	check "and the log says so" within 60 grep -q 'there is no Landlock (Operation not permitted)' log.0
 	stop_all
 fi
 for size in 12 x 100K; do

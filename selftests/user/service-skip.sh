@@ -27,7 +27,7 @@ all_gone() { gone_from 4; }
 end_all()
 {
 	for p in $pids; do gone "$p" || kill "$p"; done
-	within 20 all_gone || bail "a replica does not end"
+	within 60 all_gone || bail "a replica does not end"
 }
 call() { kv 100 call "$1" 2>err; }
 option() { sed -n 's/.*; if all replicas end so, start each with \(--skip [0-9]*\.[0-9]*\)$/\1/p' "log.$1"; }
@@ -53,7 +53,7 @@ for mode in '' --tentative; do
 	# shellcheck disable=SC2086 # no mode is one as well
 	run --genesis $mode
 	[ "$(call visits)" = 1 ] || bail "no answer: $(tail -n 1 err log.0)"
-	all_have 1
+	caught_up
 	seconds=300 kv 101 call bomb >bomb.out 2>&1 &
 	waits=$!
 	seconds=300 kv 102 call visits >visits.out 2>&1 &
@@ -72,8 +72,9 @@ for mode in '' --tentative; do
 	[ "$(cat visits.out)" = 2 ] && [ "$(call visits)" = 3 ]
 	ok "nothing else is lost" $?
 
+	caught_up
 	for p in $pids; do kill -9 "$p"; done
-	within 20 all_gone || bail "a replica does not end"
+	within 60 all_gone || bail "a replica does not end"
 	# shellcheck disable=SC2086
 	run $mode
 	[ "$(call visits)" = 4 ]
@@ -82,7 +83,7 @@ for mode in '' --tentative; do
 	end_all
 	# shellcheck disable=SC2086
 	run --skip 1.1 $mode
-	[ "$(call visits)" = 5 ] && grep -q 'batch 1 has been executed here' log.0
+	[ "$(call visits)" = 5 ] && within 60 grep -q 'batch 1 has been executed here' log.0
 	ok "who is told to skip what it has executed says so" $?
 	end_all
 	rm -rf db.* journal.* status.*

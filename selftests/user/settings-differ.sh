@@ -24,10 +24,10 @@ odd_one()
 	conf=other.conf
 	start 3 --genesis
 	conf=''
-	check "$1: the others say so" within 30 says 0 "$2"
-	check "$1: and so does the replica itself" within 30 says 3 "$3"
+	check "$1: the others say so" within 60 says 0 "$2"
+	check "$1: and so does the replica itself" within 60 says 3 "$3"
 	kill "$pid"
-	within 10 gone "$pid" || bail "replica 3 does not end"
+	within 60 gone "$pid" || bail "replica 3 does not end"
 }
 
 new_cluster

@@ -46,11 +46,11 @@ without_files "$bin/pbftctl" genkey new.key && "$bin/pbftctl" pubkey new.key >ou
 ok "pbftctl makes a key" $?
 
 # a reply needs no more than three of them
-within 60 at_least 3 last_exec 2 || bail "replica 3 does not follow"
+caught_up
 # shellcheck disable=SC2086 # several ids
 set -- $pids
 kill "$3" "$4"
-for pid in "$3" "$4"; do within 10 gone "$pid" || bail "a replica does not end"; done
+for pid in "$3" "$4"; do within 60 gone "$pid" || bail "a replica does not end"; done
 closed_output()
 {
 	"$@" >&-

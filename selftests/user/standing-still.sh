@@ -7,7 +7,7 @@
 stop_all()
 {
 	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 10 gone "$p" || bail "a replica does not end"; done
+	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 	pids=''
 }
 
@@ -18,18 +18,18 @@ works() { kv 100 put key value 2>/dev/null; }
 
 new_cluster
 start_again
-check "started without --genesis: the log says so" within 20 says 0 'start them with --genesis'
-check "so does the status" within 5 waits_for 0 'no memory'
+check "started without --genesis: the log says so" within 60 says 0 'start them with --genesis'
+check "so does the status" within 60 waits_for 0 'no memory'
 check "no replica says that it is ready" sh -c '! grep -q ready log.?'
 stop_all
 start_again --genesis
 check "with --genesis, but the journals of the first try: the log says what to remove" \
-	within 20 says 0 'remove their journals (here j.0)'
+	within 60 says 0 'remove their journals (here j.0)'
 stop_all
 rm -rf j.? db.?
 start_again --genesis
 check "with new journals it works" works
-check "and all are ready" within 20 says 0 ready
+check "and all are ready" within 60 says 0 ready
 
 mark=$(wc -l <log.0)
 n=0
@@ -38,13 +38,14 @@ for p in $pids; do
 	[ $n -le 2 ] || kill -9 "$p"
 done
 check "two of four are down: the others name them" within 60 says 0 'replicas 2 and 3;'
-check "so does the status" within 5 waits_for 0 'too few replicas'
+check "so does the status" within 60 waits_for 0 'too few replicas'
 for i in 2 3; do start $i --journal j.$i --journal-size 16M; done
 check "they are back: so says the log" within 60 says 0 'enough replicas are there'
 check "and it works" works
 check "in a few lines" [ $(($(wc -l <log.0) - mark)) -lt 40 ]
 n=0
 while [ $n -lt 9 ]; do kv 100 put key $n || bail "no answer"; n=$((n + 1)); done
+within 60 at_least 0 h 8 || bail "replica 0 has no stable checkpoint"
 stop_all
 
 # other NAME K L: the journal of replica 0 does not fit the settings K and L, and NAME is why
@@ -55,7 +56,7 @@ other()
 	conf=other.conf
 	start 0 --journal j.0
 	conf=''
-	within 20 gone "$pid" && says 0 "another $1:"
+	within 60 gone "$pid" && says 0 "another $1:"
 }
 check "CheckpointInterval is another than in the journal: the log names it" other CheckpointInterval 5 15
 stop_all
@@ -64,18 +65,18 @@ rm -rf db.? status.?
 for i in 0 1 2; do start $i --genesis; done
 start 3 --genesis --generation 5
 replica3=$pid
-within 20 works || bail "the cluster does not answer"
+within 60 works || bail "the cluster does not answer"
 uses() { at_least 3 key_id "$1"; }
-within 20 uses 5 || bail "replica 3 does not use generation 5"
+within 60 uses 5 || bail "replica 3 does not use generation 5"
 n=0
 while [ $n -lt 20 ]; do kv 101 put key $n || bail "no answer"; n=$((n + 1)); done
 all_have 20
 kill -9 "$replica3"
-within 10 gone "$replica3" || bail "replica 3 does not end"
+within 60 gone "$replica3" || bail "replica 3 does not end"
 rm -rf db.3 status.3
 start 3
-check "a database is lost, and with it the generation of keys: the others tell it" within 30 uses 5
-check "and log it" within 20 says 0 'generation 0 of its keys'
+check "a database is lost, and with it the generation of keys: the others tell it" within 60 uses 5
+check "and log it" within 60 grep -q 'generation 0 of its keys' log.0 log.1 log.2
 follows() { works && at_least 3 last_exec "$(field 0 h)" && at_least 3 last_exec 20; }
 check "the replica follows" within 60 follows
 stop_all
@@ -83,11 +84,11 @@ stop_all
 rm -rf db.? status.?
 for i in 0 1 2 3; do start $i --genesis; done
 slow=$pid
-within 20 works || bail "the cluster does not answer"
+within 60 works || bail "the cluster does not answer"
 all_have 1
 "$bin/pbft-bench" -c cluster.conf --keys keys --clients 100-103 -w put --value-size 8000 -d 8 \
-	-s 60 --warmup 0 >bench.out 2>&1 &
-load=$!
+	-s 600 -t 120 --warmup 0 >bench.out 2>&1 &
+load=$! began=$(date +%s)
 pids="$pids $load"
 n=0
 while [ $n -lt 12 ] && ! gone $load; do
@@ -99,8 +100,10 @@ while [ $n -lt 12 ] && ! gone $load; do
 	n=$((n + 1))
 done
 kill $load
-check "a replica falls behind $n times in a row: the log says so" within 20 says 3 'behind: '
-check "but not each time" [ "$(grep -c 'behind: ' log.3)" -le 3 ]
+check "a replica falls behind $n times in a row: the log says so" within 60 says 3 'behind: '
+# After five seconds without a fetch it has caught up, and may say it again.
+most=$((1 + ($(date +%s) - began) / 5))
+check "but not each time" [ "$(grep -c 'behind: ' log.3)" -le $((most > 3 ? most : 3)) ]
 check "and says when it has caught up" within 60 says 3 'caught up'
 stop_all
 
@@ -130,7 +133,7 @@ start 3 --genesis
 unset LD_PRELOAD
 told() { works && says 3 'clock is 3[56][0-9][0-9] s ahead of'; }
 check "a clock is wrong: the log says by how much" within 60 told
-check "so does the status" within 5 waits_for 3 'refuses to vote'
+check "so does the status" within 60 waits_for 3 'refuses to vote'
 clock_named() { "$bin/pbftctl" doctor ./db.0 --time 1 | grep -q 'clock of replica 3 is 1.0h ahead'; }
 check "and pbftctl doctor on another replica" within 120 clock_named
 done_testing

@@ -32,7 +32,7 @@ end()
 	ending=''
 	eval "ending=\$pid_$2"
 	kill "-$1" "$ending"
-	within 10 gone "$ending" || bail "replica $2 does not end"
+	within 60 gone "$ending" || bail "replica $2 does not end"
 }
 
 # put NAME: 50 records, the last one with --logged, and that is read
