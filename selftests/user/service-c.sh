@@ -69,7 +69,7 @@ all_have 8
 # Heartbeats lead to more checkpoints, and the replicas do not reach them at the same moment.
 one_state()
 {
-	for i in 0 1 2 3; do field $i checkpoint_digest; done | sort -u >digests
+	for i in 0 1 2 3; do field "$i" checkpoint_digest; done | sort -u >digests
 	[ "$(wc -l <digests)" = 1 ]
 }
 for i in 0 1 2 3; do within 60 at_least $i checkpoint 8 || bail "replica $i has no checkpoint"; done
