@@ -57,6 +57,7 @@ help:
 	@echo 'make check-debug the kselftests on a kernel that complains: FLAVOUR=debug|lite|kcsan|uml'
 	@echo 'make blackouts   power cuts of all replicas in mid-load: LOOPS=50, VMS=1 for four VMs'
 	@echo 'make check-kernels   the module on the newest kernel there is'
+	@echo 'make check-tracing   the examples for perf and bpftrace, in a VM'
 	@echo 'make check-install   DKMS, signing, loading on demand'
 	@echo 'make modules     pbft.ko for KVER=$(KVER)'
 	@echo 'make install     programs, libpbft, headers, Python, man pages below PREFIX=$(PREFIX)'
@@ -131,7 +132,7 @@ srcdir = $(DESTDIR)$(PREFIX_SRC)/pbft-$(VERSION)
 # FILE:DIRECTORY, for all that `make install` copies.
 installed = $(patsubst %,$(B)/bin/%:$(PREFIX)/bin,$(installed-progs)) \
 	$(foreach s,1 3 5 8,$(patsubst %,%:$(PREFIX)/share/man/man$(s),$(wildcard Documentation/man/*.$(s)))) \
-	uapi/linux/pbft.h:$(PREFIX)/include/linux $(libpbft-installed)
+	uapi/linux/pbft.h:$(PREFIX)/include/linux $(libpbft-installed) $(wireshark-installed)
 pkgconfigdir = $(DESTDIR)$(LIBDIR)/pkgconfig
 
 .PHONY: installed

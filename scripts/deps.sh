@@ -11,7 +11,8 @@
 #   deb     what Debian packages are built with
 #   bench   what the benchmarks need
 #   profile perf, for bench-profile
-#   check   all of these, and what only the tests use
+#   tracing perf and bpftrace, for check-tracing
+#   check   all but those two, and what only the tests use
 #
 # Without a group: build, kmod and vm. Quiet, and quick when nothing is missing.
 # Not root: prints the command to run, and fails.
@@ -27,19 +28,20 @@ vm='qemu-system-x86 busybox-static iproute2 kmod xz-utils zstd lz4 dash bash cor
 	e2fsprogs dmsetup mount python3 gcc libc6-dev'
 kernels='linux-source-6.1 gcc make patch flex bison bc libelf-dev libssl-dev xz-utils kmod'
 static="$kernels sparse coccinelle libpython3-dev clang lld llvm shellcheck perl flake8 mypy
-	python3-yaml"
+	python3-yaml lua-check"
 install='dkms openssl lintian mmdebstrap'
 deb="$build debhelper dh-dkms dh-python dpkg-dev python3"
 bench='valgrind gnuplot-nox python3'
 profile='linux-perf'
+tracing='linux-perf bpftrace'
 # What clang's sanitizers need is for the fuzzers, spin for the model, g++ for libpbft's headers, zsh
-# for its completion, Redis' own clients for pbft-redis.
+# for its completion, Redis' own clients for pbft-redis, tshark for the dissector.
 check="$build $kmod $vm $static $install $deb $bench libclang-rt-dev spin g++ zsh
-	redis-tools python3-redis libhiredis-dev"
+	redis-tools python3-redis libhiredis-dev tshark"
 
 usage()
 {
-	sed -n '3,18s/^# \{0,1\}//p' "$0"
+	sed -n '3,19s/^# \{0,1\}//p' "$0"
 }
 
 wanted='' kernel=''
@@ -55,6 +57,7 @@ for group; do
 	deb) wanted="$wanted $deb" ;;
 	bench) wanted="$wanted $bench" ;;
 	profile) wanted="$wanted $profile" ;;
+	tracing) wanted="$wanted $tracing" ;;
 	check) wanted="$wanted $check" kernel=yes ;;
 	-h | --help) usage; exit 0 ;;
 	*) usage >&2; exit 2 ;;

@@ -9,6 +9,7 @@
 #   kerneldoc   comments on what is public
 #   shell       shellcheck on all scripts
 #   python      flake8 and mypy on Python, but for what is older than this check
+#   lua         luacheck on the dissector
 #   floors      the files of the core call only those above them (kmod/core/internal.h)
 #   netlink     the module accepts what its netlink specification says
 #   mutants     the bugs for the core can still be planted (selftests/mutants)
@@ -48,7 +49,7 @@ program_ignore=$program_ignore,COMPLEX_MACRO,QUOTED_WHITESPACE_BEFORE_NEWLINE,MI
 
 usage()
 {
-	sed -n '3,17s/^# \{0,1\}//p' "$0"
+	sed -n '3,18s/^# \{0,1\}//p' "$0"
 }
 
 result()	# STATUS NAME LOG
@@ -220,6 +221,12 @@ python()
 	result $? 'mypy: Python' "$out/mypy.log"
 }
 
+lua()
+{
+	sources '*.lua' | xargs -r luacheck --no-color >"$out/luacheck.log" 2>&1
+	result $? 'luacheck: Lua' "$out/luacheck.log"
+}
+
 mutants()
 {
 	python3 selftests/mutants/bugs.py >"$out/mutants.log" 2>&1
@@ -241,9 +248,9 @@ netlink()
 linux=$(scripts/kernels/build.sh --source) || exit 1
 linux=$(cd "$linux" && pwd)
 [ "${1-}" != -h ] || { usage; exit 0; }
-for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python floors netlink mutants}; do
+for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python lua floors netlink mutants}; do
 	case $check in
-	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | python | floors | netlink | mutants)
+	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | python | lua | floors | netlink | mutants)
 		$check ;;
 	*) usage >&2; exit 2 ;;
 	esac

@@ -1,0 +1,10 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Wireshark's dissector knows every type, and calls malformed what a replica drops for its form.
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+command -v tshark >/dev/null || { echo '1..0 # SKIP there is no tshark'; exit 0; }
+"${CC:-cc}" -shared -fPIC -D_GNU_SOURCE -I"$USER_TEST/userspace/include" -I"$USER_TEST/uapi" \
+	-o wire.so "$USER_TEST/kmod/core/wire.c" || bail "wire.c cannot be built"
+python3 -B "$USER_TEST/selftests/wireshark/made_up.py"

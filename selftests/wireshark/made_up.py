@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: GPL-2.0
+"""The dissector on made-up packets, against wire.h and wire.c. Prints TAP.
+
+The working directory has wire.so, built from kmod/core/wire.c.
+"""
+import ctypes
+import re
+import sys
+from struct import pack
+from xml.etree import ElementTree
+
+import tshark
+from samples import (BODIES, DIGEST, MAC, REQUEST, TOP, TYPES, WIRE_H, fragments, message, reply,
+                     request)
+
+GOOD = [message(name, BODIES[name]) for name in TYPES]
+SIZES = {"u8": 1, "__le16": 2, "__le32": 4, "__le64": 8, "struct pbft_digest": 32,
+         "struct pbft_copy": 16}
+
+
+def capture(datagrams: list[bytes], port: int = 7000, snap: int = 65535) -> str:
+    with open("made.pcap", "wb") as out:
+        out.write(pack("<IHH8xII", 0xa1b2c3d4, 2, 4, snap, 228))    # frames are IPv4
+        for data in datagrams:
+            frame = pack(">BxH4xBB2xIIHHH2x", 0x45, 28 + len(data), 64, 17, 0x7f000001, 0x7f000001,
+                         50001, port, 8 + len(data)) + data
+            out.write(pack("<8xII", len(frame[:snap]), len(frame)) + frame[:snap])
+    return out.name
+
+
+def members(struct: str) -> list[int]:
+    """The sizes of a struct's fixed members, without the header."""
+    text = WIRE_H.split(f"struct {struct} {{")[1].split("\n}")[0]
+    return [SIZES[kind] for kind in re.findall(r"^\t([\w ]+) \w+;", text, re.M)
+            if kind != "struct pbft_hdr"]
+
+
+def layouts() -> None:
+    """each type of wire.h has its name, the fields of its struct, and its MACs"""
+    structs = dict(re.findall(r'"([A-Z-]+)", PBFT_AUTH_\w+, (\w+)',
+                              (TOP / "kmod/core/wire.c").read_text()))
+    shown = ElementTree.fromstring(tshark.run(capture(GOOD), "-Tpdml")).findall(
+        "packet/proto[@name='pbft']")
+    assert len(shown) == len(TYPES) == len(structs), len(shown)
+    for name, proto in zip(TYPES, shown):
+        assert proto.attrib["showname"].startswith(f"PBFT {name} from="), name
+        sizes = [int(f.attrib["size"]) for f in proto if f.get("name") != "pbft.colour"]
+        wanted = members("pbft_hdr") + members(structs[name])
+        assert sizes[:len(wanted)] == wanted, (name, sizes, wanted)
+        assert sum(sizes) == int(proto.attrib["size"]), name
+        assert {f.get("value") for f in proto.findall(".//*[@name='pbft.mac']")} == {MAC.hex()}
+
+
+def verdicts() -> None:
+    """a changed byte or length is malformed exactly where wire.c drops it"""
+    wire = ctypes.CDLL("./wire.so")
+    bent = list(GOOD)
+    for data in GOOD:
+        bent += [data[:at] + bytes([value]) + data[at + 1:] for at in range(4, len(data) - 16)
+                 for value in sorted({0, data[at] ^ 4, data[at] ^ 0x80} - {data[at]})]
+        bent += [data[:end] for end in (4, 47, 48, -16, -1)] + [data + b"x", data + MAC]
+    rows = tshark.table(capture(bent), "pbft.malformed", "-opbft.replicas:4")
+    assert len(rows) == len(bent) and not any(row[0] for row in rows[:len(GOOD)])
+    for data, (marked,) in zip(bent, rows):
+        cluster = data[16:28].ljust(12) + pack("<I", 4)     # the dissector takes any cluster
+        dropped = wire.pbft_wire_check(cluster, data, len(data), ctypes.create_string_buffer(64))
+        assert bool(marked) == bool(dropped), (dropped, data.hex())
+    print(f"# {len(bent)} datagrams, {sum(bool(row[0]) for row in rows)} malformed")
+
+
+def reassembly() -> None:
+    """fragments are put together out of order, doubled, sent again, and from one packet"""
+    op = bytes(range(256)) * 5
+    a, b, c = fragments(message("REQUEST", request(op)))
+    rows = tshark.table(capture([c, a, a, b, a + b + c, a]), "pbft.op pbft.reassembled_in", "-2")
+    assert rows == [["", "4"]] * 3 + [[op.hex(), ""], [op.hex(), "5,5"], ["", ""]], rows
+
+
+def values() -> None:
+    """flags, statuses, maps, daemons' data and joined datagrams are read, on any port"""
+    packets = [message("REQUEST", request(b"", 2)) + REQUEST, message("REPLY", reply(5)),
+               message("STATUS", BODIES["STATUS"]), message("PEER-DATA", b"\xee\xff")]
+    text = tshark.run(capture(packets, 23456), "-Opbft")
+    for line in ("Logged: True", "Logged: False", "Status: logged (5)", "committed (3), seq 10",
+                 "pre-prepared (1), seq 12", "Data: eeff", "(for replica 3)"):
+        assert line in text, line
+    assert "Malformed" not in text
+
+
+def colours() -> None:
+    """six views in a row have six colours, and what is malformed has its own"""
+    packets = [message("COMMIT", DIGEST, view) for view in range(7)] + [REQUEST, REQUEST[:-1]]
+    rows = tshark.table(capture(packets), "frame.coloring_rule.name", "--color")
+    assert rows == [[f"PBFT view {v % 6}, {v % 6 + 6}, ..."] for v in range(7)] + [
+        ["PBFT without a view"], ["PBFT malformed"]], rows
+
+
+def no_false_alarm() -> None:
+    """a short snapshot is not malformed, and AFS keeps its own packets"""
+    rows = tshark.table(capture([REQUEST, b"\1" * 28], snap=90),
+                        "pbft.truncated pbft.malformed rx.type")
+    assert [[bool(cell) for cell in row] for row in rows] == [
+        [True, False, False], [False, False, True]], rows
+
+
+def main() -> int:
+    tests = layouts, verdicts, reassembly, values, colours, no_false_alarm
+    status = 0
+    for number, test in enumerate(tests, 1):
+        try:
+            test()
+            print(f"ok {number} - {test.__doc__}")
+        except AssertionError as error:
+            print(f"not ok {number} - {test.__doc__}\n# {error!r}")
+            status = 1
+    print(f"1..{len(tests)}")
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())
