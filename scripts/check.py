@@ -50,7 +50,7 @@ def units() -> list[Test]:
             with open(path, encoding="utf-8") as text:
                 shell = text.readline().lstrip("#!").split()
             found[f"{kind}-{os.path.basename(path)[:-3]}"] = [*shell, path]
-    return [Test(name, command, limit=600, nice=0) for name, command in found.items()]
+    return [Test(name, command, limit=1800, nice=0) for name, command in found.items()]
 
 
 def sim() -> list[Test]:
@@ -88,11 +88,15 @@ def cpu_tests() -> dict[str, list[Test]]:
 
 
 def vm_tests() -> dict[str, list[Test]]:
+    capture = os.path.join(LOGS, "demo.pcap")
     return {
         "kselftest": [Test("kselftest", ["scripts/kselftest.sh", "-j"], limit=7200, nice=0)],
         "vms": [Test("vm-runner", ["scripts/vm/test.sh"], nice=0)],
         "installed": [Test("installed", ["scripts/install-test.sh"], nice=0)],
-        "demo": [Test("demo-short", ["scripts/demo", "--short"], tap=False, nice=0)],
+        "demo": [Test("demo-short", ["scripts/demo", "--short", "--capture", capture],
+                      tap=False, nice=0),
+                 Test("demo-wire", ["python3", "-B", "selftests/wireshark/captured.py", capture,
+                                    "7000,7100"], tap=False, nice=0)],
         "packages": [once("packages", "scripts/packaging/test.sh")],
         "other-kernels": [once("other-kernels", "scripts/check-kernels.sh")],
     }

@@ -2,13 +2,14 @@
 /*
  * vm-switch: one flat Ethernet between the VMs of a cluster, with faults.
  *
- *   vm-switch SEED NAME=ID...
+ *   vm-switch [-w FILE] SEED NAME=ID...
  *
  * Each VM is a QEMU "-netdev dgram" over unix datagram sockets in the current
  * directory: QEMU sends to NAME.sw and receives on NAME.net. A frame is taken
  * to the VM whose ID is the last byte of its destination MAC, or, for any other
  * address, to all. Per ordered pair of VMs a frame may be cut, lost with a
  * probability, and held back for a delay with jitter (which also reorders).
+ * With -w, each frame that a VM sends is written to FILE, as pcap.
  *
  * switch.ctl (SOCK_SEQPACKET) takes one message of text lines, all or nothing:
  *
@@ -23,6 +24,7 @@
  */
 #define _GNU_SOURCE
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -31,6 +33,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
+#include <sys/uio.h>
 #include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
@@ -72,6 +75,7 @@ static int nvms;
 static struct pair pairs[VMS_MAX][VMS_MAX];
 static uint64_t rng;
 static uint64_t order;
+static int capture = -1;
 
 static void die(const char *what)
 {
@@ -184,6 +188,33 @@ static struct vm *owner(const uint8_t *mac)
 	return NULL;
 }
 
+static void capture_open(const char *path)
+{
+	const struct {
+		uint32_t magic;
+		uint16_t major, minor;
+		uint32_t unused[2], longest, ethernet;
+	} head = { 0xa1b2c3d4, 2, 4, { 0 }, FRAME_MAX, 1 };
+
+	capture = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+	if (capture < 0 || write(capture, &head, sizeof(head)) != sizeof(head))
+		die(path);
+}
+
+/* Nothing is buffered, because the switch ends by SIGKILL. */
+static void capture_frame(uint8_t *data, size_t len)
+{
+	uint32_t head[4] = { 0, 0, len, len };
+	const struct iovec parts[] = { { head, sizeof(head) }, { data, len } };
+	struct timespec ts;
+
+	clock_gettime(CLOCK_REALTIME, &ts);
+	head[0] = ts.tv_sec;
+	head[1] = ts.tv_nsec / 1000;
+	if (writev(capture, parts, 2) < 0)
+		die("the capture");
+}
+
 static void receive(struct vm *src, uint64_t now)
 {
 	static uint8_t buf[FRAME_MAX];
@@ -194,6 +225,8 @@ static void receive(struct vm *src, uint64_t now)
 		n = recv(src->fd, buf, sizeof(buf), MSG_DONTWAIT);
 		if (n < 14)
 			return;
+		if (capture >= 0)
+			capture_frame(buf, n);
 		to = owner(buf);
 		if (to && to != src)
 			forward(src, to, buf, n, now);
@@ -384,8 +417,13 @@ int main(int argc, char **argv)
 	uint64_t ticks;
 	int timer;
 
+	if (argc > 2 && !strcmp(argv[1], "-w")) {
+		capture_open(argv[2]);
+		argc -= 2;
+		argv += 2;
+	}
 	if (argc < 3) {
-		fprintf(stderr, "usage: vm-switch SEED NAME=ID...\n");
+		fprintf(stderr, "usage: vm-switch [-w FILE] SEED NAME=ID...\n");
 		return 2;
 	}
 	rng = strtoull(argv[1], NULL, 0) * 2654435761u + 88172645463325252ull;

@@ -122,10 +122,11 @@ def start_supervisor(opts, ids):
             make_disk(os.path.join(CLUSTER, name + ".disk"), opts.disk)
             if opts.log_writes:
                 fresh_log(name)
+    capture = ["-w", os.path.abspath(opts.capture)] if opts.capture else []
     plan = {
         "lifetime": opts.lifetime, "accel": accel, "kernel": kernel.version, "ids": ids,
         "logged": [n for n in ids if n.startswith("r") and opts.disk and opts.log_writes],
-        "switch": [switch, str(opts.seed)] + [f"{name}={n}" for name, n in ids.items()],
+        "switch": [switch, *capture, str(opts.seed)] + [f"{name}={n}" for name, n in ids.items()],
         "guests": {name: guest_command(kernel, accel, opts, name, n) for name, n in ids.items()},
     }
     with open(os.path.join(CLUSTER, "plan"), "w", encoding="utf-8") as text:
