@@ -4,22 +4,22 @@
 
 SYSCONFDIR ?= /etc
 UNITDIR ?= $(PREFIX)/lib/systemd/system
+GENERATORDIR ?= $(UNITDIR)-generators
 SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
 BASHCOMPDIR ?= $(PREFIX)/share/bash-completion/completions
 ZSHCOMPDIR ?= $(PREFIX)/share/zsh/site-functions
 
 system-tools := $(installed-progs)
-system-units := pbft@.service pbft-userspace@.service
+with-places = sed 's|@BINDIR@|$(PREFIX)/bin|g; s|@CONFDIR@|$(SYSCONFDIR)/pbft|g'
 
 .PHONY: install-system uninstall-system
 install-system:
 	install -d $(addprefix $(DESTDIR),$(SYSCONFDIR)/pbft $(UNITDIR) $(SYSUSERSDIR) \
-		$(BASHCOMPDIR) $(ZSHCOMPDIR))
-	for unit in $(system-units); do \
-		sed 's|@BINDIR@|$(PREFIX)/bin|g; s|@CONFDIR@|$(SYSCONFDIR)/pbft|g' \
-			scripts/packaging/systemd/$$unit | \
-			install -m 644 /dev/stdin $(DESTDIR)$(UNITDIR)/$$unit || exit; \
-	done
+		$(GENERATORDIR) $(BASHCOMPDIR) $(ZSHCOMPDIR))
+	$(with-places) scripts/packaging/systemd/pbft@.service | \
+		install -m 644 /dev/stdin $(DESTDIR)$(UNITDIR)/pbft@.service
+	$(with-places) scripts/packaging/systemd/pbft-generator | \
+		install -m 755 /dev/stdin $(DESTDIR)$(GENERATORDIR)/pbft-generator
 	install -m 644 scripts/packaging/systemd/pbft.sysusers $(DESTDIR)$(SYSUSERSDIR)/pbft.conf
 	{ cat scripts/packaging/completion/words.sh scripts/packaging/completion/bash.sh && \
 		echo 'complete -o default -F _pbft $(system-tools)'; } | \
@@ -32,5 +32,6 @@ install-system:
 
 # The configuration, the state and the user stay.
 uninstall-system:
-	rm -f $(addprefix $(DESTDIR)$(UNITDIR)/,$(system-units)) $(DESTDIR)$(SYSUSERSDIR)/pbft.conf \
+	rm -f $(DESTDIR)$(UNITDIR)/pbft@.service $(DESTDIR)$(GENERATORDIR)/pbft-generator \
+		$(DESTDIR)$(SYSUSERSDIR)/pbft.conf \
 		$(addprefix $(DESTDIR)$(BASHCOMPDIR)/,$(system-tools)) $(DESTDIR)$(ZSHCOMPDIR)/_pbft

@@ -77,7 +77,7 @@ inside()	# COMMAND...: in the clean Debian. What is mounted for it goes with the
 installed()
 {
 	mkdir "$root/debs" && cp "$B"/deb/*.deb "$root/debs" && inside apt-get -q update &&
-		inside sh -c 'apt-get -q -y --no-install-recommends install iproute2 /debs/*.deb' &&
+		inside sh -c 'apt-get -q -y --no-install-recommends install iproute2 redis-tools /debs/*.deb' &&
 		rm -r "$root/debs"
 }
 

@@ -94,6 +94,7 @@ else
 fi
 
 # ---- using it
+bin=$dir/root/opt/bin	# replicas and tools are the installed ones
 new_cluster
 start_all
 check "the example stores a value and reads it" \

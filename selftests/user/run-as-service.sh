@@ -87,13 +87,23 @@ mv "root$dir/usr"/* usr && [ -d root/etc/pbft ]
 ok "there is a place for the configuration" $?
 units=usr/lib/systemd/system
 
+# This test may have only one user, so a script says who owns a key: u.key is not root's.
+mkdir owners
+touch owners/k.key owners/u.key
+printf '#!/bin/sh\ncase "$*" in */u.key) echo 999 ;; *) echo 0 ;; esac\n' >owners/stat
+chmod +x owners/stat
+sed 's|in /etc/pbft/|in owners/|' $units-generators/pbft-generator | PATH=$dir/owners:$PATH sh -s $units
+userspace=pbft@u.service.d/00-userspace.conf
+grep -qx User=pbft $units/$userspace && [ ! -e $units/pbft@k.service.d ]
+ok "the owner of the key decides where a replica runs" $?
+
 # unit NAME KEY: its value, in one line
 unit()
 {
-	sed -e ':more' -e '/\\$/{N;s/\\\n//;b more' -e '}' "$units/$1" | sed -n "s/^$2=//p"
+	sed -e ':more' -e '/\\$/{N;s/\\\n//;b more' -e '}' "$units/$1" | sed -n "s/^$2=//p" | tail -n 1
 }
 if command -v systemd-analyze >/dev/null; then
-	systemd-analyze verify --man=no "$units/pbft@r.service" "$units/pbft-userspace@r.service" >out 2>&1 &&
+	systemd-analyze verify --man=no "$units/pbft@r.service" "$units/pbft@u.service" >out 2>&1 &&
 		! grep . out
 	ok "systemd finds nothing wrong with the units" $?
 else
@@ -132,17 +142,17 @@ for i in 0 1 2 3; do
 	kill $pid
 	ends 0 $pid || bail "replica $i does not end"
 done
-for i in 0 1 2 3; do runs pbft-userspace@.service r$i; done
+for i in 0 1 2 3; do runs $userspace r$i; done
 check "four services are a cluster, after a first start of each alone" kv 100 put fruit apple
 check "a service has its status file" within 60 [ -s run/pbft/r3/status ]
 kill "$pid"
-ends 0 "$pid" && runs pbft-userspace@.service r3 && within 60 grep -qs ready log.r3
+ends 0 "$pid" && runs $userspace r3 && within 60 grep -qs ready log.r3
 ok "it goes on after a restart" $?
 grep -q 'journal in mode sync: [1-9]' log.r3
 ok "with all that it has promised" $?
 chmod 644 etc/pbft/r3.key
 kill "$pid"
-ends 0 "$pid" && runs pbft-userspace@.service r3 && ends 3 "$pid"
+ends 0 "$pid" && runs $userspace r3 && ends 3 "$pid"
 ok "where others may read the key it fails for good" $?
 
 # The module is a script here, that says what it was asked to do.
@@ -168,9 +178,10 @@ check "up is refused, which may pass: status 1" ends 1 "$pid"
 runs pbft@.service r
 check "the configuration is refused: status 3" ends 3 "$pid"
 unit pbft@.service RestartPreventExitStatus | grep -qw 3 &&
-	unit pbft-userspace@.service RestartPreventExitStatus | grep -qw 3
+	! grep -q ^Restart $units/$userspace
 ok "after which no unit is started again" $?
 
+rm -r $units/pbft@u.service.d
 install_system uninstall-system && [ -z "$(find usr/lib usr/share ! -type d)" ]
 ok "make uninstall-system removes it all" $?
 done_testing
