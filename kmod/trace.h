@@ -3,6 +3,9 @@
  * Tracepoints: each phase's messages as they come in, authentic, before the
  * core sees them, and as they go out; what was dropped and why; what the
  * daemon is asked for and has done; what the core reports.
+ *
+ * Names repeat across network namespaces, so each event has the inode of its own
+ * for filters. `pbftctl trace` reads the printed form. See Documentation/tracing.rst.
  */
 #undef TRACE_SYSTEM
 #define TRACE_SYSTEM pbft
@@ -14,6 +17,48 @@
 #include "instance.h"
 
 #define PBFT_TRACE_NAME_LEN (PBFT_NAME_MAX + 1)
+
+/* perf reads the formats, and knows no enum of ours. */
+TRACE_DEFINE_ENUM(PBFT_DROP_SHORT);
+TRACE_DEFINE_ENUM(PBFT_DROP_MAGIC);
+TRACE_DEFINE_ENUM(PBFT_DROP_VERSION);
+TRACE_DEFINE_ENUM(PBFT_DROP_TYPE);
+TRACE_DEFINE_ENUM(PBFT_DROP_LENGTH);
+TRACE_DEFINE_ENUM(PBFT_DROP_CLUSTER);
+TRACE_DEFINE_ENUM(PBFT_DROP_EPOCH);
+TRACE_DEFINE_ENUM(PBFT_DROP_SENDER);
+TRACE_DEFINE_ENUM(PBFT_DROP_KEY);
+TRACE_DEFINE_ENUM(PBFT_DROP_MAC);
+TRACE_DEFINE_ENUM(PBFT_DROP_MALFORMED);
+TRACE_DEFINE_ENUM(PBFT_DROP_QUOTA);
+TRACE_DEFINE_ENUM(PBFT_DROP_NOMEM);
+TRACE_DEFINE_ENUM(PBFT_DROP_STOPPED);
+TRACE_DEFINE_ENUM(PBFT_DROP_JOURNAL);
+TRACE_DEFINE_ENUM(PBFT_DROP_LATE);
+TRACE_DEFINE_ENUM(PBFT_OUT_APPLY);
+TRACE_DEFINE_ENUM(PBFT_OUT_SNAPSHOT);
+TRACE_DEFINE_ENUM(PBFT_OUT_DISCARD);
+TRACE_DEFINE_ENUM(PBFT_OUT_FETCH_STATE);
+TRACE_DEFINE_ENUM(PBFT_OUT_READ);
+TRACE_DEFINE_ENUM(PBFT_OUT_TENTATIVE);
+TRACE_DEFINE_ENUM(PBFT_OUT_UNDO);
+TRACE_DEFINE_ENUM(PBFT_CMD_EXECUTED);
+TRACE_DEFINE_ENUM(PBFT_CMD_CHECKPOINTED);
+TRACE_DEFINE_ENUM(PBFT_CMD_STATE_INSTALLED);
+TRACE_DEFINE_ENUM(PBFT_CMD_FETCH_PROGRESS);
+TRACE_DEFINE_ENUM(PBFT_CMD_RECOVERY);
+TRACE_DEFINE_ENUM(PBFT_CMD_READ_DONE);
+TRACE_DEFINE_ENUM(PBFT_EV_VIEW_CHANGE);
+TRACE_DEFINE_ENUM(PBFT_EV_NEW_VIEW);
+TRACE_DEFINE_ENUM(PBFT_EV_STABLE);
+TRACE_DEFINE_ENUM(PBFT_EV_QUORUM_LOST);
+TRACE_DEFINE_ENUM(PBFT_EV_BEHIND);
+TRACE_DEFINE_ENUM(PBFT_EV_SYNCED);
+TRACE_DEFINE_ENUM(PBFT_EV_RECOVERED);
+TRACE_DEFINE_ENUM(PBFT_EV_EVIDENCE);
+TRACE_DEFINE_ENUM(PBFT_EV_FORGOT);
+TRACE_DEFINE_ENUM(PBFT_EV_STOPPED);
+TRACE_DEFINE_ENUM(PBFT_EV_DIFFERS);
 
 #define pbft_trace_drop_name(_reason) \
 	__print_symbolic(_reason, \
@@ -41,10 +86,12 @@ DECLARE_EVENT_CLASS(pbft_message,
 		__field(u32, len)
 		__field(u64, view)
 		__field(u64, seq)
+		__field(u32, netns)
 	),
 	TP_fast_assign(
 		memcpy(__entry->name, inst->name, PBFT_TRACE_NAME_LEN);
 		__entry->self = inst->conf.self.self;
+		__entry->netns = inst->net->ns.inum;
 		__entry->out = out;
 		__entry->type = type;
 		__entry->peer = peer;
@@ -74,6 +121,41 @@ PBFT_TRACE_MESSAGE(pbft_view_change);
 PBFT_TRACE_MESSAGE(pbft_new_view);
 PBFT_TRACE_MESSAGE(pbft_other);
 
+/* A REQUEST comes in or a REPLY goes out. @hdr begins a whole message of any type. */
+TRACE_EVENT_CONDITION(pbft_operation,
+	TP_PROTO(const struct pbft_instance *inst, bool out, const struct pbft_hdr *hdr),
+	TP_ARGS(inst, out, hdr),
+	TP_CONDITION(hdr->type == (out ? PBFT_REPLY : PBFT_REQUEST)),
+	TP_STRUCT__entry(
+		__array(char, name, PBFT_TRACE_NAME_LEN)
+		__field(u32, self)
+		__field(bool, out)
+		__field(u32, client)
+		__field(u32, netns)
+		__field(u64, session)
+		__field(u64, t)
+		__field(u64, view)
+		__field(u64, seq)
+	),
+	TP_fast_assign(
+		const struct pbft_request *request = (const void *)hdr;
+		const struct pbft_reply *reply = (const void *)hdr;
+
+		memcpy(__entry->name, inst->name, PBFT_TRACE_NAME_LEN);
+		__entry->self = inst->conf.self.self;
+		__entry->netns = inst->net->ns.inum;
+		__entry->out = out;
+		__entry->client = le32_to_cpu(out ? reply->client : hdr->sender);
+		__entry->session = le64_to_cpu(out ? reply->session : request->session);
+		__entry->t = le64_to_cpu(out ? reply->t : hdr->seq);
+		__entry->view = le64_to_cpu(hdr->view);
+		__entry->seq = out ? le64_to_cpu(hdr->seq) : 0;
+	),
+	TP_printk("%s[%u] %s %u session=%llu t=%llu view=%llu seq=%llu",
+		  __entry->name, __entry->self, __entry->out ? "to" : "from",
+		  __entry->client, __entry->session, __entry->t, __entry->view, __entry->seq)
+);
+
 TRACE_EVENT(pbft_drop,
 	TP_PROTO(const struct pbft_instance *inst, u32 sender, u8 type, u8 reason),
 	TP_ARGS(inst, sender, type, reason),
@@ -83,10 +165,12 @@ TRACE_EVENT(pbft_drop,
 		__field(u32, sender)
 		__field(u8, type)
 		__field(u8, reason)
+		__field(u32, netns)
 	),
 	TP_fast_assign(
 		memcpy(__entry->name, inst->name, PBFT_TRACE_NAME_LEN);
 		__entry->self = inst->conf.self.self;
+		__entry->netns = inst->net->ns.inum;
 		__entry->sender = sender;
 		__entry->type = type;
 		__entry->reason = reason;
@@ -105,10 +189,12 @@ TRACE_EVENT(pbft_task,
 		__field(u32, self)
 		__field(u8, type)
 		__field(u64, seq)
+		__field(u32, netns)
 	),
 	TP_fast_assign(
 		memcpy(__entry->name, inst->name, PBFT_TRACE_NAME_LEN);
 		__entry->self = inst->conf.self.self;
+		__entry->netns = inst->net->ns.inum;
 		__entry->type = type;
 		__entry->seq = seq;
 	),
@@ -135,10 +221,12 @@ TRACE_EVENT(pbft_answer,
 		__field(u8, cmd)
 		__field(int, err)
 		__field(u64, seq)
+		__field(u32, netns)
 	),
 	TP_fast_assign(
 		memcpy(__entry->name, inst->name, PBFT_TRACE_NAME_LEN);
 		__entry->self = inst->conf.self.self;
+		__entry->netns = inst->net->ns.inum;
 		__entry->cmd = cmd;
 		__entry->err = err;
 		__entry->seq = seq;
@@ -148,7 +236,10 @@ TRACE_EVENT(pbft_answer,
 		  __print_symbolic(__entry->cmd,
 			{ PBFT_CMD_EXECUTED, "executed" },
 			{ PBFT_CMD_CHECKPOINTED, "checkpointed" },
-			{ PBFT_CMD_STATE_INSTALLED, "state-installed" }),
+			{ PBFT_CMD_STATE_INSTALLED, "state-installed" },
+			{ PBFT_CMD_FETCH_PROGRESS, "fetch-progress" },
+			{ PBFT_CMD_RECOVERY, "recovery" },
+			{ PBFT_CMD_READ_DONE, "read-done" }),
 		  __entry->seq, __entry->err)
 );
 
@@ -163,10 +254,12 @@ TRACE_EVENT(pbft_event,
 		__field(u32, replica)
 		__field(u64, view)
 		__field(u64, seq)
+		__field(u32, netns)
 	),
 	TP_fast_assign(
 		memcpy(__entry->name, inst->name, PBFT_TRACE_NAME_LEN);
 		__entry->self = inst->conf.self.self;
+		__entry->netns = inst->net->ns.inum;
 		__entry->code = code;
 		__entry->replica = replica;
 		__entry->view = view;

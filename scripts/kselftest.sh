@@ -33,7 +33,7 @@ debug)
 	# shellcheck disable=SC2016 # the guest looks
 	most='$(grep -q QEMU /proc/cpuinfo && echo 10)'
 	;;
-uml) cpus=1 skips='no KCOV\|no kprobes' ;;
+uml) cpus=1 skips='no KCOV\|no kprobes\|no tracepoints' ;;
 kcsan) skips="$skips\|no kprobes" ;;
 lite) skips='no KCOV' ;;
 esac

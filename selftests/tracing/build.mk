@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: GPL-2.0
+# No part of `make check`: bpftrace brings a compiler along, which is slow in an emulated machine.
+.PHONY: check-tracing
+check-tracing: modules $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench)
+	scripts/deps.sh vm tracing
+	scripts/vm/vm run --smp 2 --mem 3000 --timeout 1800 \
+		--file /usr/bin/perf:/usr/bin/perf --file /usr/bin/bpftrace:/usr/bin/bpftrace \
+		--file Documentation/tracing.rst:/Documentation/tracing.rst -- \
+		sh /selftests/tracing/examples.sh
