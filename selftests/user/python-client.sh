@@ -239,6 +239,7 @@ def silence():
 
 def interrupt():
     """Ctrl-C ends the wait for an answer"""
+    signal.signal(signal.SIGINT, signal.default_int_handler)    # a background job ignores it
     with pbft.Client(timeout=None) as client:
         threading.Timer(0.3, os.kill, (os.getpid(), signal.SIGINT)).start()
         fails(KeyboardInterrupt, "", client.put, "late", "x")
