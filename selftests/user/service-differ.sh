@@ -21,6 +21,7 @@ count()	# HOW OFTEN
 told()
 {
 	count 4
+	caught_up	# a replica searches only the last checkpoint interval, so none may run ahead
 	grep -q "$1" log.3
 }
 
