@@ -102,13 +102,14 @@ int tracefs_open(struct tracefs *t)
 
 int tracefs_add(struct tracefs *t, const char *event, const char *name)
 {
+	const char quote = strchr(name, '"') ? '\'' : '"';
 	char filter[96], enable[96], ours[128];
 	struct stat netns;
 
 	if (stat("/proc/self/ns/net", &netns))
 		return -errno;
-	snprintf(ours, sizeof(ours), "netns == %u && name == \"%s\"", (unsigned int)netns.st_ino,
-		 name);
+	snprintf(ours, sizeof(ours), "netns == %u && name == %c%s%c", (unsigned int)netns.st_ino,
+		 quote, name, quote);
 	snprintf(filter, sizeof(filter), "events/pbft/%s/filter", event);
 	snprintf(enable, sizeof(enable), "events/pbft/%s/enable", event);
 	return set(t, filter, ours) ?: set(t, enable, "1");
