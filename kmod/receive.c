@@ -105,6 +105,7 @@ static void check_inner(struct pbft_instance *inst, const struct pbft_rx *rx,
 
 static void trace_rx(const struct pbft_instance *inst, const struct pbft_rx *rx)
 {
+	trace_pbft_operation(inst, false, (const void *)rx->data);
 	pbft_trace_message(inst, false, rx->head.sender, rx->head.type,
 			   rx->head.view, rx->head.seq, rx->len);
 }

@@ -149,6 +149,7 @@ static void send_one(const struct route *r, struct pbft_peer *peer,
 	const struct pbft_hdr *hdr = (const void *)tx->buf->data;
 	u32 len = tx->buf->len;
 
+	trace_pbft_operation(r->inst, true, hdr);
 	pbft_trace_message(r->inst, true, peer->id, hdr->type,
 			   le64_to_cpu(hdr->view), le64_to_cpu(hdr->seq),
 			   len + auth);
