@@ -29,6 +29,7 @@ static const struct command *const commands[] = {
 	&cmd_recover,
 	&cmd_wait,
 	&cmd_monitor,
+	&cmd_trace,
 	&cmd_journal,
 };
 

@@ -25,10 +25,9 @@ struct command {
 	int (*run)(const struct command *cmd, int argc, char **argv);
 };
 
-extern const struct command cmd_check, cmd_del, cmd_down, cmd_genconf,
-	cmd_genkey, cmd_journal, cmd_monitor, cmd_pubkey, cmd_recover, cmd_rotate_key, cmd_setconf,
-	cmd_show, cmd_showconf, cmd_syncconf, cmd_up, cmd_wait;
-extern const struct command cmd_cluster, cmd_doctor, cmd_reload, cmd_top;
+extern const struct command cmd_check, cmd_cluster, cmd_del, cmd_doctor, cmd_down, cmd_genconf,
+	cmd_genkey, cmd_journal, cmd_monitor, cmd_pubkey, cmd_recover, cmd_reload, cmd_rotate_key,
+	cmd_setconf, cmd_show, cmd_showconf, cmd_syncconf, cmd_top, cmd_trace, cmd_up, cmd_wait;
 
 /* The exit status: @rc, unless what @cmd has printed is lost. That is said, too. */
 int finish(const struct command *cmd, int rc);

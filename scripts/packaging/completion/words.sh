@@ -55,6 +55,7 @@ _pbft_meant()
 	shift
 	case $value in
 	NAME) _pbft_instances "$1" ;;
+	CLIENT) _pbft_nodes Client "$@" ;;
 	MODE) printf '%s\n' sync async none ;;
 	W) printf '%s\n' put get mix ;;
 	A | ID*)
