@@ -35,16 +35,16 @@ bench='valgrind gnuplot-nox python3'
 profile='linux-perf'
 tracing='linux-perf bpftrace'
 # What clang's sanitizers need is for the fuzzers, spin for the model, g++ for libpbft's headers, zsh
-# for its completion, Redis' own clients for pbft-redis, tshark for the dissector.
+# for its completion, Redis' own clients for pbft-redis, tshark for the dissector, the rest for metrics.
 check="$build $kmod $vm $static $install $deb $bench libclang-rt-dev spin g++ zsh
-	redis-tools python3-redis libhiredis-dev tshark"
+	redis-tools python3-redis libhiredis-dev tshark curl python3-prometheus-client"
 
 usage()
 {
 	sed -n '3,19s/^# \{0,1\}//p' "$0"
 }
 
-wanted='' kernel=''
+wanted='' kernel='' promtool=''
 [ $# -gt 0 ] || set -- build kmod vm
 for group; do
 	case $group in
@@ -58,7 +58,7 @@ for group; do
 	bench) wanted="$wanted $bench" ;;
 	profile) wanted="$wanted $profile" ;;
 	tracing) wanted="$wanted $tracing" ;;
-	check) wanted="$wanted $check" kernel=yes ;;
+	check) wanted="$wanted $check" kernel=yes promtool=yes ;;
 	-h | --help) usage; exit 0 ;;
 	*) usage >&2; exit 2 ;;
 	esac
@@ -107,6 +107,7 @@ if [ -n "$missing" ]; then
 	fi
 fi
 
+[ -z "$promtool" ] || "$here/fetch-promtool" || echo "deps.sh: no promtool: its test is skipped" >&2
 [ -n "$kernel" ] || exit 0
 "$here/vm/fetch-kernel" && exit 0
 # The package list may just be old.

@@ -195,6 +195,14 @@ disk_well 3
 restart_3
 healthy
 
+records "$T/large.rec" 1 18 50000
+check "records" kv load "$T/large.rec"
+names "a database that is nearly full" "database is nearly full"
+head -n 5 "$T/large.rec" | cut -f 1 | while read -r key; do
+	kv del "$key"
+done
+healthy
+
 # ---- replicas that are missing ---------------------------------------------------------
 
 stop_3
@@ -224,9 +232,3 @@ other_file "another Mtu" "Replica 3 has Mtu = 1200" 's/^Mtu.*/Mtu = 1200/'
 other_file "other members" "Replica 3 has other members: 5 replicas" \
 	"\$s|\$|\n[Replica]\nId = 4\nPublicKey = $new_key\nEndpoint = $(endpoint 4)|"
 other_file "no journal" "Replica 3 has no journal" ''
-restart_3
-healthy
-
-records "$T/large.rec" 1 18 50000
-check "records" kv load "$T/large.rec"
-names "a database that is nearly full" "database is nearly full"

@@ -5,7 +5,7 @@ from pathlib import Path
 from struct import pack
 
 TOP = Path(__file__).resolve().parents[2]
-WIRE_H = (TOP / "kmod/core/wire.h").read_text()
+WIRE_H = "".join((TOP / "kmod/core" / name).read_text() for name in ("wire.h", "report.h"))
 TYPES = [name.replace("_", "-") for name in re.findall(
     r"^\tPBFT_(\w+)(?: = 1)?,", WIRE_H.split("enum pbft_type {")[1].split("};")[0], re.M)]
 CLUSTER = 0x0101010101010101     # with this one, Wireshark's AFS takes a datagram for its own
@@ -68,4 +68,5 @@ BODIES = {
     "READ-REPLY": reply(4),
     "HEARD": pack("<QQ", 1, 2),
     "PREPARE-EARLY": DIGEST + bytes(16),
+    "REPORT": pack("<B303x16s32s416x", 3, b"0.1.0", b"siphash128"),
 }

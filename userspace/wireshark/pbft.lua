@@ -27,6 +27,12 @@ local COLOURS = 6	-- the file colorfilters has a rule for each
 local REQUEST = "session request.flags replier zero16 op_len"
 local REPLY = "client reply.status reply.flags same session t digest result_len full_len"
 local BATCH = "digest time count zero32"
+local REPORT = "clock since still waits flush flushing h committed executed state_bytes " ..
+	"state_limit disk_free unanswered refused small_only older faulty own_key replica_keys " ..
+	"client_keys"
+local SETTINGS = "replicas clients faults mtu checkpoint_interval window read_only pipeline " ..
+	"batch_max batch_bytes inline_max timeout timeout_max status_interval heartbeat clock_skew " ..
+	"recovery"
 local types = {
 	{ "REQUEST", fixed = REQUEST, from = "client", vector = true, seq = "t" },
 	{ "REPLY", fixed = REPLY, view = true, seq = "seq" },
@@ -56,6 +62,8 @@ local types = {
 	{ "READ-REPLY", fixed = REPLY, view = true, seq = "seq" },
 	{ "HEARD", fixed = "nonce records", view = true },
 	{ "PREPARE-EARLY", fixed = "digest copy", view = true, seq = "seq" },
+	{ "REPORT", from = "any", fixed = "report.kind report.client_drop report.flags client " ..
+	  (REPORT .. " " .. SETTINGS):gsub("%S+", "report.%0") },
 }
 local type_names = {}
 for number, kind in ipairs(types) do
@@ -159,6 +167,17 @@ flags("status", 4, {
 	{ "faults", 0x1f000000, "Faults", number = true },
 	{ "read_only", 0x20000000, "ReadOnly" },
 })
+
+integer("report.kind", 1, "Kind", base.DEC, { "survey", "ask", "answer", "large" })
+integer("report.client_drop", 1, "Why the client was refused")
+integer("report.flags", 2, "Flags", base.HEX)
+integer("report.heard", 4, "Heard, ms ago")
+for name in (REPORT .. " " .. SETTINGS):gmatch("%S+") do
+	integer("report." .. name, 8, name)
+end
+for name in ("release mac reason"):gmatch("%S+") do
+	fields["report." .. name] = ProtoField.string("pbft.report." .. name, name)
+end
 
 integer("fragment.id", 8, "Id of the message", base.HEX)
 integer("total", 4, "Length of the whole message")
@@ -360,6 +379,14 @@ end
 bodies["PEER-DATA"] = function(m)
 	m.text = m.text .. " bytes=" .. m.stop - m.at
 	take(m, m.tree, "data", m.stop - m.at)
+end
+
+function bodies.REPORT(m)
+	take(m, m.tree, "report.release", 16)
+	take(m, m.tree, "report.mac", 32)
+	take(m, m.tree, "report.reason", 160)
+	take_all(m, m.tree, ("report.heard "):rep(N_MAX))
+	take(m, m.tree, "padding", m.stop - m.at)
 end
 
 function bodies.HELLO(_, v)
