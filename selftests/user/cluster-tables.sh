@@ -18,7 +18,7 @@ holds()
 
 states='[r["state"] for r in j["replicas"]]'
 new_cluster Timeout=60s
-start_all
+start_all --genesis
 replica3=$pid
 all="$states == ['voting'] * 4 and j['spare'] == 1 and all(r['state_bytes'] for r in j['replicas'])"
 check "cluster: all vote" within 120 holds 0 "$all" ctl cluster ./db.1

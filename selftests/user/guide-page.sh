@@ -12,7 +12,7 @@ PATH=$bin:$PATH
 unset http_proxy all_proxy ALL_PROXY
 
 # A loop has the status of its last command only. And the daemons must end with the test.
-pbftctl() { timeout 200 pbftctl "$@" || { rc=$? && : >failed && return $rc; }; }
+pbftctl() { timeout 200 pbftctl "$@" || { rc=$? && : >failed && return "$rc"; }; }
 pbftd() { sh -c 'echo $$ >>daemons; exec pbftd "$@"' sh "$@"; }
 trap 'xargs -r -I @ sh -c "[ ! /proc/@/cwd -ef . ] || kill @" <daemons; finish' EXIT
 
@@ -26,7 +26,7 @@ typed()
 all_follow()
 {
 	last=$(pbft-kv status --json | sed -n 's/.*"last_exec": \([0-9]*\).*/\1/p' | sort -n | tail -n 1)
-	for id in 0 1 2 3; do pbftctl wait ./r$id --seq "$last" || return 1; done
+	for id in 0 1 2 3; do pbftctl wait "./r$id" --seq "$last" || return 1; done
 }
 
 sed -n '/^    \$ /{:more; /\\$/{N; b more}; s/\\\n *//g; s/^    \$ //p}' \
