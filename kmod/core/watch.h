@@ -100,9 +100,9 @@ enum pbft_nl_event pbft_event_of_core(u8 code);
 
 /* ---- report.c --------------------------------------------------------------- */
 
-/* For the shell to send, with one MAC each, and to put. It hands this in empty. Each may be NULL. */
+/* For the shell to send, with one MAC each, and to put. It comes empty, and may stay so. */
 struct pbft_reports {
-	struct pbft_buf *answer;	/* to who has asked; to a client where the question came from */
+	struct pbft_buf *answer;	/* to who has asked; to a client where it asked from */
 	struct pbft_buf *all[2];	/* to all other replicas, in this order */
 };
 

@@ -74,7 +74,7 @@ enum pbft_cmd {
 	PBFT_CMD_REKEYED,
 	/* administration: what all replicas have said of themselves; they are asked anew */
 	PBFT_CMD_SURVEY,
-	/* daemon to kernel, for SURVEY: PBFT_A_SEQ, PBFT_A_USAGE; never, or each PBFT_USAGE_INTERVAL */
+	/* daemon to kernel: PBFT_A_SEQ, PBFT_A_USAGE; never, or each PBFT_USAGE_INTERVAL */
 	PBFT_CMD_USAGE,
 
 	__PBFT_CMD_MAX,
@@ -328,7 +328,7 @@ struct pbft_nl_seen {
 	__s64 clock_ahead;	/* ns by which its clock is ahead of ours */
 	__u32 epoch;		/* of the last datagram in its name that was refused ... */
 	__u8 refused;		/* ... for this reason; 0: none was, since it was heard */
-	__u8 authentic;		/* 0: the REPORT was refused, too, and anybody may have made it up */
+	__u8 authentic;		/* 0: the REPORT was refused, too, and may be made up */
 	__u16 reserved;
 };
 

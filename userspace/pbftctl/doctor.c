@@ -10,7 +10,7 @@
 
 static const char *const severities[] = { "problem", "warning", "note" };
 
-void finding(struct doctor *d, enum severity severity, const char *code, u32 replica,
+void finding(struct doctor *d, enum severity level, const char *code, u32 replica,
 	     const char *fmt, ...)
 {
 	struct json_object *o = json_object_new_object();
@@ -21,13 +21,13 @@ void finding(struct doctor *d, enum severity severity, const char *code, u32 rep
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	text[0] = toupper(text[0]);
-	put_string(o, "severity", severities[severity]);
+	put_string(o, "severity", severities[level]);
 	put_string(o, "code", code);
 	if (replica != WHOLE_CLUSTER)
 		put_u64(o, "replica", replica);
 	put_string(o, "what", strsep(&advice, "\n"));
 	put_string(o, "advice", advice ?: "");
-	json_object_array_add(d->found[severity], o);
+	json_object_array_add(d->found[level], o);
 }
 
 static void whole_cluster(struct doctor *d)
@@ -56,11 +56,11 @@ static void whole_cluster(struct doctor *d)
 			(u32)(SAID(d->s, d->s->self, hdr.view) % d->s->n));
 }
 
-static void print_finding(enum severity severity, struct json_object *o)
+static void print_finding(enum severity level, struct json_object *o)
 {
 	static const enum colour colours[] = { COLOUR_BAD, COLOUR_WARNING, COLOUR_GOOD };
 
-	print_coloured(colours[severity], 9, severities[severity]);
+	print_coloured(colours[level], 9, severities[level]);
 	printf("%s\n%9s%s\n", json_object_get_string(json_object_object_get(o, "what")), "",
 	       json_object_get_string(json_object_object_get(o, "advice")));
 }

@@ -22,15 +22,15 @@ struct doctor {
 };
 
 /* @code is for programs, and never changes. The text is what is wrong, a newline, what to do. */
-void finding(struct doctor *d, enum severity severity, const char *code, u32 replica,
+void finding(struct doctor *d, enum severity level, const char *code, u32 replica,
 	     const char *fmt, ...) __attribute__((format(printf, 5, 6)));
 
 #define SAME_FILE	"Give all replicas the same cluster file, and restart the one that had another."
 
 /* "replicas 1 and 2", until the end of the block */
-#define REPLICAS(set)	pbft_replicas_to_text((char [PBFT_REPLICAS_TEXT_LEN]){ 0 }, set)
+#define REPLICAS(set)	pbft_replicas_to_text((char [PBFT_REPLICAS_TEXT_LEN]) { 0 }, set)
 #define TEXT_OF(d, id, field) \
-	pbft_survey_text((char [sizeof((d)->s->seen[0].report.field) + 1]){ 0 }, \
+	pbft_survey_text((char [sizeof((d)->s->seen[0].report.field) + 1]) { 0 }, \
 			 (d)->s->seen[id].report.field, sizeof((d)->s->seen[0].report.field))
 
 void doctor_paths(struct doctor *d);		/* who hears whom */
