@@ -98,6 +98,7 @@ static const char *logged(void)
 
 int main(void)
 {
+	static struct pbft_snapshot wrong = { .seq = 45 };
 	const char *log;
 	u64 seq;
 	u32 i;
@@ -113,6 +114,8 @@ int main(void)
 		execute(&ours, seq, seq == 40 ? "wrong" : "right");
 		execute(&theirs, seq, "right");
 	}
+	/* the difference is noticed one checkpoint late */
+	ours.snapshots[ours.n_snapshots++] = &wrong;
 	pbft_trace_start(&trace, 0, 50);
 	ok(asked[1] == 1 && asked[2] == 1 && asked[3] == 1 && !asked[0], "all others are asked");
 	capture();
@@ -129,6 +132,9 @@ int main(void)
 	ok(strstr(log, "operation 1 of batch 40, client 100, \"op 0\" came to something else here"),
 	   "two that agree do: %s", log);
 	ok(pbft_trace_deadline(&trace) == U64_MAX, "that is all");
+	trace.installed = 45;
+	pbft_trace_start(&trace, 0, 50);
+	ok(trace.peers[1].seq == 46, "what a fetched state has replaced is not searched again");
 
 	execute(&ours, 40, "right");	/* the states are one again, and go on from there */
 	ok(!pbft_traced_from(&ours, 41, 0, 0) && pbft_traced_from(&ours, 40, 3, 0), "what was executed again counts");

@@ -102,6 +102,7 @@ static void xfer_installed(void *arg, u64 seq, const struct pbft_digest *root)
 {
 	struct pbft_app *app = arg;
 
+	app->trace.installed = seq;
 	if (app->recovery)
 		pbft_recovery_moved(app->recovery);
 	if (app->st)

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Which operation differs. Each of the others is asked for what its operations have come to since
- * the last checkpoint at which the states were one, a datagram at a time, until one of them is
- * not as here. When f + 1 name the same one, a correct replica is among them.
+ * the last state that was fetched, for a difference may be noticed some checkpoints late. They
+ * answer a datagram at a time, until an operation is not as here.
+ * When f + 1 name the same one, a correct replica is among them.
  */
 #include "bytes.h"
 #include "libpbft/clock.h"
@@ -22,7 +23,7 @@ struct answer_entry {
 
 void pbft_trace_bind(struct pbft_trace *t, struct pbft_store *st, struct pbft_backend *b)
 {
-	*t = (struct pbft_trace){ .st = st, .backend = b };
+	*t = (struct pbft_trace){ .st = st, .backend = b, .installed = t->installed };
 }
 
 static void ask(struct pbft_trace *t, u32 peer)
@@ -49,15 +50,11 @@ static void ask_all(struct pbft_trace *t, u64 now)
 void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
 {
 	const struct pbft_traced *e;
-	u64 from = 1;
 	u32 i;
 
 	if (t->until == seq)
 		return;
-	for (i = 0; i < t->st->n_snapshots; i++)
-		if (t->st->snapshots[i]->seq < seq)
-			from = t->st->snapshots[i]->seq + 1;
-	e = pbft_traced_from(t->st, from, 0, 0);
+	e = pbft_traced_from(t->st, t->installed + 1, 0, 0);
 	if (!e)
 		return;		/* executed by an earlier process, or by the key-value store */
 	for (i = 0; i < PBFT_N_MAX; i++)
@@ -140,8 +137,10 @@ static void compare(struct pbft_trace *t, u32 peer, const struct answer_entry *e
 		}
 		p->number++;
 	}
-	if (n)
-		ask(t, peer);
+	if (!n)
+		return;
+	t->tries = 0;
+	ask(t, peer);
 }
 
 bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len)

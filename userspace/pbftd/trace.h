@@ -12,6 +12,7 @@
 struct pbft_trace {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
+	u64 installed;		/* the last state that was fetched: all were alike there */
 	u64 until;		/* the batch after which the states differ; 0: nobody is asked */
 	u64 next;		/* when to ask again */
 	u32 tries;
