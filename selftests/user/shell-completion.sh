@@ -70,7 +70,7 @@ for shell in bash zsh; do
 	check "$shell: of the one that the environment names" gives '100 101 102 103' pbft-kv -i ''
 	PBFT_CLUSTER=none.conf
 	check "$shell: commands of pbft-kv" gives \
-		'put get del cas list dump load verify load-dpkg verify-dpkg call' pbft-kv -q ''
+		'put get del cas list dump load verify load-dpkg verify-dpkg call status' pbft-kv -q ''
 	check "$shell: a file" gives '' pbftctl check ''
 done
 shell=bash

@@ -7,7 +7,9 @@
 
 #define PBFT_CONTROL_FILE	"control"	/* in the directory of the database */
 #define PBFT_CONTROL_FAMILY	0x10		/* nlmsg_type of those messages */
-#define PBFT_CONTROL_PATIENCE	8		/* seconds that a replica may take to answer */
+
+/* Seconds that a replica may take to answer this program. It may be waiting for its disk. */
+extern int pbft_control_patience;
 
 /* A socket that listens at @path, or is connected to it, however long that is; or -errno. */
 int pbft_control_socket(const char *path, bool listens);

@@ -298,7 +298,7 @@ static int wait_readable(struct pbft_nl *nl, const struct nlmsghdr *sent)
 
 	/* going down takes as long as the disk does */
 	if (nl->control)
-		ms = nl_cmd(sent) == PBFT_CMD_DOWN ? -1 : PBFT_CONTROL_PATIENCE * 1000;
+		ms = nl_cmd(sent) == PBFT_CMD_DOWN ? -1 : pbft_control_patience * 1000;
 	do {
 		n = poll(&p, 1, ms);
 	} while (n < 0 && errno == EINTR);

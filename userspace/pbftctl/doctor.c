@@ -4,8 +4,10 @@
 #include <inttypes.h>
 
 #include "doctor.h"
+#include "libpbft/control.h"
 
 #define TIME_DEFAULT	(5 * NSEC_PER_SEC)	/* what begins with the visit is overdue by then */
+#define PATIENCE	8			/* s; that this replica hangs is an answer, too */
 #define TIME_MAX	3600			/* s */
 
 static const char *const severities[] = { "problem", "warning", "note" };
@@ -115,6 +117,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return EXIT_USAGE;
 	if (time && (!pbft_seconds_from_text(&ns, time, TIME_MAX) || ns < NSEC_PER_SEC))
 		return misused(cmd, "--time %s: not a time from 1s to 60min", time);
+	pbft_control_patience = PATIENCE;
 	rc = visit_begin(&v, cmd, name) ?: visit_for(&v, ns, false) ?: examine(&v);
 	visit_end(&v);
 	return rc;
