@@ -80,8 +80,9 @@ check "all four crash in mid-load, and resume from their journals" for_kind k re
 check "nobody has forgotten" not_mute
 check "records were replayed" field_is 2 replayed -gt 0
 for_kind k wait_view $((view + 1))
-check_is "in the next view: the primary may have forgotten what it had proposed" "$(views)" \
-	$((view + 1))
+# A slow machine may need more than one.
+check "in a later view: the primary may have forgotten what it had proposed" \
+	for_kind k field_is view -gt "$view"
 check "the load goes on and ends without an error" wait_load
 check_is "what was written before the crash is there" "$(kv get before)" one
 check "every acknowledged record is there" kv verify "$T/one.rec"

@@ -96,7 +96,7 @@ in_ns 3 pbftctl recover "$NAME" --wait --timeout "$PATIENCE" >"$T/report" 2>&1
 check_is "recovered" $? 0
 diag "$(cat "$T/report")"
 check "the report says what was found" grep -q \
-	'^r: recovery done, 2048 of 2048 pages checked at [0-9]*, 1 damaged, 1 repaired, ended .* UTC, key generation 1$' \
+	'^r: recovery done, 2048 of 2048 pages checked at [0-9]*, 1 damaged, 1 repaired, ended [0-9-]*T[0-9:]*[+-]..:.., key generation 1$' \
 	"$T/report"
 check_is "show says so, too" "$(fields 3 recovery recovery_scheduled pages_damaged \
 	pages_repaired)" "done false 1 1"

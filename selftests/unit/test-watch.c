@@ -172,7 +172,7 @@ static void test_refused(void)
 	ok(OWN(refused) == 0x8 && !out.answer, "a header alone is no question");
 	comes(4711, PBFT_REPORT_ASK, 8, PBFT_DROP_MAC);
 	ok(le32_to_cpu(seen(0).report.client) == 4711 && !sent.answer, "a refused client is named");
-	pbft_watch_heard(w, p.now, 4711);
+	comes(4711, PBFT_REPORT_ASK, 9, PBFT_OK);
 	ok(!seen(0).report.client, "until it is heard");
 	free(h);
 	end();
