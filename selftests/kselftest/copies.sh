@@ -52,8 +52,8 @@ survives()
 }
 
 make_net 4
-make_conf 4 CheckpointInterval=16 Window=64 "Timeout=$((DEADLINE / 60))s" BatchMax=1 \
-	Heartbeat=600s
+# Who has no state after two timeouts asks for a new checkpoint: no machine is to be so slow.
+make_conf 4 CheckpointInterval=16 Window=64 Timeout=30s BatchMax=1 Heartbeat=600s
 start_cluster k k k k
 # more than replicas keep: a state from the beginning cannot be made of it
 records "$T/a.rec" 1 205
