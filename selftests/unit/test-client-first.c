@@ -14,7 +14,7 @@
 #include "fake-cluster.h"
 #include "libpbft/client.h"
 #include "libpbft/clock.h"
-#include "libpbft/output.h"
+#include "tool/output.h"
 #include "tap.h"
 
 #define MS	1000000ull

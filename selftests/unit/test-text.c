@@ -4,7 +4,7 @@
 
 #include "libpbft/cluster.h"
 #include "libpbft/crypto.h"
-#include "libpbft/text.h"
+#include "base/text.h"
 #include "tap.h"
 
 struct text {

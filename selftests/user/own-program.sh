@@ -70,6 +70,18 @@ for header in client.h cluster.h key.h kv.h; do
 	check "pbft/$header stands alone" alone $header
 done
 
+# Through other headers, too: the compiler has listed them all.
+private_headers()
+{
+	for source in "$USER_TEST/userspace/$1"/*.c; do
+		source=${source##*/}
+		cat "$USER_TEST/${B:-build}/obj/userspace/$1/${source%.c}.d" 2>&1
+	done | grep -e userspace/libpbft -e kmod/core -e '^cat:'
+}
+for tool in kv bench redis; do
+	check "pbft-$tool includes no private header of the library" [ -z "$(private_headers $tool)" ]
+done
+
 # ---- building with it
 check "the example is built" ${CC:-cc} "$example" $(pkg-config --cflags --libs libpbft) -o put-get
 check "and with the static library" ${CC:-cc} "$example" -o put-get-static \

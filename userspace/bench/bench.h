@@ -7,9 +7,10 @@
 #include <pbft/key.h>
 #include <pbft/kv.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "hist.h"
-#include "libpbft/clock.h"
+#include "base/clock.h"
 
 enum workload {
 	LOAD_ECHO,		/* requests and replies of a given size */

@@ -6,7 +6,7 @@
 #ifndef PBFT_BENCH_HIST_H
 #define PBFT_BENCH_HIST_H
 
-#include "core/types.h"
+#include <linux/kernel.h>
 
 #define HIST_BITS	7
 #define HIST_STEPS	(1 << HIST_BITS)

@@ -7,9 +7,9 @@
 #include <sys/resource.h>
 
 #include "bench.h"
-#include "libpbft/output.h"
-#include "libpbft/places.h"
-#include "libpbft/secret.h"
+#include "tool/output.h"
+#include "tool/places.h"
+#include "tool/secret.h"
 #include "words/words.h"
 
 enum exit_code {

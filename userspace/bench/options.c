@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "bench.h"
-#include "libpbft/number.h"
-#include "libpbft/places.h"
-#include "libpbft/version.h"
+#include "base/number.h"
+#include "tool/places.h"
+#include "tool/version.h"
 
 static const char help[] =
 "usage: pbft-bench [-c FILE] --keys DIR --clients FIRST[-LAST] [OPTION...]\n"
@@ -141,12 +141,12 @@ static bool clients(const char *text, struct config *cfg)
 		return false;
 	if (dash)
 		*dash++ = '\0';
-	good = number32("first client", copy, PBFT_CLIENT_ID_MIN,
-			PBFT_CLIENT_ID_MAX, &cfg->first);
+	good = number32("first client", copy, PBFT_FIRST_CLIENT_ID,
+			PBFT_LAST_CLIENT_ID, &cfg->first);
 	cfg->last = cfg->first;
 	if (good && dash)
 		good = number32("last client", dash, cfg->first,
-				PBFT_CLIENT_ID_MAX, &cfg->last);
+				PBFT_LAST_CLIENT_ID, &cfg->last);
 	free(copy);
 	if (good && cfg->last - cfg->first >= PBFT_CLUSTER_CLIENTS_MAX) {
 		complain("--clients %s: a cluster has at most %d clients", text,
@@ -200,7 +200,7 @@ static bool take(int opt, const char *arg, struct config *cfg)
 		cfg->key = arg;
 		return true;
 	case 'i':
-		return number32("client id", arg, PBFT_CLIENT_ID_MIN, PBFT_CLIENT_ID_MAX,
+		return number32("client id", arg, PBFT_FIRST_CLIENT_ID, PBFT_LAST_CLIENT_ID,
 				&cfg->id);
 	case 'j':
 		cfg->json = arg;

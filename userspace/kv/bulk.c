@@ -14,7 +14,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "libpbft/text.h"
+#include "base/text.h"
 #include "tool.h"
 
 #define DPKG_STATUS	"/var/lib/dpkg/status"

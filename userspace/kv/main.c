@@ -6,11 +6,11 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
-#include "libpbft/number.h"
-#include "libpbft/output.h"
-#include "libpbft/places.h"
-#include "libpbft/secret.h"
-#include "libpbft/version.h"
+#include "base/number.h"
+#include "tool/output.h"
+#include "tool/places.h"
+#include "tool/secret.h"
+#include "tool/version.h"
 #include "tool.h"
 
 struct command {
@@ -122,10 +122,10 @@ static int take_option(int opt, struct tool *t, struct options *o)
 		o->key = optarg;
 		return 0;
 	case 'i':
-		if (!parse_number(optarg, PBFT_CLIENT_ID_MAX, &number) ||
-		    number < PBFT_CLIENT_ID_MIN || number != (u32)number) {
+		if (!parse_number(optarg, PBFT_LAST_CLIENT_ID, &number) ||
+		    number < PBFT_FIRST_CLIENT_ID || number != (u32)number) {
 			complain("the client id \"%s\" is not a number from %u to %u",
-				 optarg, PBFT_CLIENT_ID_MIN, PBFT_CLIENT_ID_MAX);
+				 optarg, PBFT_FIRST_CLIENT_ID, PBFT_LAST_CLIENT_ID);
 			return 1 + EXIT_USAGE;
 		}
 		t->id = number;

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "libpbft/clock.h"
+#include "base/clock.h"
 #include "tool.h"
 
 #define PROGRESS_NS	100000000ull

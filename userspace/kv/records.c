@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "libpbft/text.h"
+#include "base/text.h"
 #include "tool.h"
 
 /* ---- memory --------------------------------------------------------- */

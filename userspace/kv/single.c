@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "libpbft/output.h"
+#include "tool/output.h"
 #include "tool.h"
 
 #define PAGE_RECORDS	512	/* a result holds fewer if they are large */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* How the replicas are, as a client sees them. */
-#include "libpbft/clock.h"
+#include "base/clock.h"
 #include "tool.h"
 
 /* After so long the others, too, miss a replica that has just ended. */

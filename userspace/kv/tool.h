@@ -3,12 +3,14 @@
 #ifndef PBFT_KV_TOOL_H
 #define PBFT_KV_TOOL_H
 
+#include <errno.h>
+#include <linux/kernel.h>
 #include <pbft/client.h>
 #include <pbft/key.h>
 #include <pbft/kv.h>
 #include <stdio.h>
+#include <string.h>
 
-#include "core/types.h"
 #include "words/words.h"
 
 enum exit_code {

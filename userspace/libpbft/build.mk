@@ -2,7 +2,7 @@
 # The library that is installed, for clients, and the same sources for programs of this tree,
 # which may use what the library keeps to itself.
 
-libpbft-src = $(wildcard userspace/libpbft/*.c) kmod/siphash.c $(libpbft-core-src)
+libpbft-src = $(wildcard userspace/libpbft/*.c) $(base-src) kmod/siphash.c $(libpbft-core-src)
 libpbft-lib = -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3
 
 # What a client needs: all of it but netlink and journals.
@@ -13,7 +13,7 @@ libpbft-client-lib = -lcrypto -linih
 libpbft-core-src = $(addprefix kmod/core/,believe.c config.c digest.c frag.c session.c wire.c)
 
 # What only our own tools and daemons need.
-libpbft-tool-src = $(addprefix userspace/libpbft/,control.c lock.c output.c places.c secret.c version.c)
+libpbft-tool-src = $(addprefix userspace/libpbft/,control.c lock.c)
 
 # libpbft.map says what it exports. libpbft.a is one object with the same names and no others.
 libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out $(libpbft-tool-src),$(libpbft-client-src)))

@@ -15,7 +15,7 @@
 #include "core/frag.h"
 #include "libpbft/cluster.h"
 #include "libpbft/crypto.h"
-#include "libpbft/text.h"
+#include "base/text.h"
 
 #define BLANKS		" \t\n\v\f\r"
 

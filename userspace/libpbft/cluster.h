@@ -42,7 +42,7 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include "core/core.h"
-#include "libpbft/number.h"
+#include "base/number.h"
 
 struct pbft_node {
 	u32 id;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "libpbft/cluster.h"
-#include "libpbft/text.h"
+#include "base/text.h"
 
 #define FILE_MAX	(1024 * 1024)
 

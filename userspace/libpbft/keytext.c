@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "libpbft/crypto.h"
-#include "libpbft/text.h"
+#include "base/text.h"
 
 #define KEY_FILE_MAX	4096	/* a key and some comment */
 

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "libpbft/places.h"
+#include "tool/places.h"
 #include "pbftctl.h"
 
 static int run(const struct command *cmd, int argc, char **argv)

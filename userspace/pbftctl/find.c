@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "libpbft/control.h"
-#include "libpbft/places.h"
+#include "tool/places.h"
 #include "pbftctl.h"
 
 #define SERVICE_SOCKET(name)	PBFT_STATE_DIR "/" name "/db/" PBFT_CONTROL_FILE

@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "libpbft/output.h"
+#include "tool/output.h"
 #include "pbftctl.h"
 
 struct node_key {

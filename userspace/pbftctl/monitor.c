@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libpbft/clock.h"
+#include "base/clock.h"
 #include "pbftctl.h"
 
 struct monitor {

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libpbft/output.h"
-#include "libpbft/secret.h"
-#include "libpbft/version.h"
+#include "tool/output.h"
+#include "tool/secret.h"
+#include "tool/version.h"
 #include "pbftctl.h"
 
 static const struct command *const commands[] = {

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libpbft/places.h"
+#include "tool/places.h"
 #include "pbftctl.h"
 
 struct setconf_args {

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libpbft/places.h"
+#include "tool/places.h"
 #include "pbftctl.h"
 
 static bool same_node(const struct pbft_node *a, const struct pbft_node *b)

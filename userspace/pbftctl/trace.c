@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libpbft/clock.h"
-#include "libpbft/number.h"
-#include "libpbft/output.h"
+#include "base/clock.h"
+#include "base/number.h"
+#include "tool/output.h"
 #include "pbftctl.h"
 #include "tracefs.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libpbft/places.h"
+#include "tool/places.h"
 #include "pbftctl.h"
 
 static void say(const struct command *cmd, const char *fmt, va_list ap)

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libpbft/clock.h"
+#include "base/clock.h"
 #include "pbftctl.h"
 
 #define POLL_MS		50

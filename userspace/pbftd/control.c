@@ -13,7 +13,7 @@
 #include "control.h"
 #include "libpbft/control.h"
 #include "libpbft/nl_priv.h"
-#include "libpbft/places.h"
+#include "tool/places.h"
 #include "server.h"
 
 #define MESSAGE_MAX	PBFT_MSG_MAX	/* an instance with the most clients fits */

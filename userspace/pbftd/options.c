@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include "libpbft/cluster.h"
 #include "libpbft/journal_file.h"
-#include "libpbft/version.h"
+#include "tool/version.h"
 #include "linux/pbft.h"
 #include "options.h"
 #include "service.h"

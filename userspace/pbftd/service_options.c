@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include "libpbft/number.h"
+#include "base/number.h"
 #include "service_options.h"
 
 bool pbft_size_from_text(const char *text, bool suffix, u64 max, u64 *out)

@@ -13,11 +13,11 @@
 #include <unistd.h>
 
 #include "front.h"
-#include "libpbft/number.h"
-#include "libpbft/output.h"
-#include "libpbft/places.h"
-#include "libpbft/secret.h"
-#include "libpbft/version.h"
+#include "base/number.h"
+#include "tool/output.h"
+#include "tool/places.h"
+#include "tool/secret.h"
+#include "tool/version.h"
 #include "listen.h"
 
 #define LISTEN_MAX	8

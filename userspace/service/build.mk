@@ -2,9 +2,9 @@
 progs += pbft-service pbft-service-check
 installed-progs += pbft-service pbft-service-check
 pbft-service-src = $(addprefix userspace/service/,main.c frames.c) \
-	$(addprefix userspace/libpbft/,output.c version.c)
+	$(addprefix userspace/tool/,output.c version.c)
 pbft-service-lib = -ldl
 
 pbft-service-check-src = $(wildcard userspace/service/check*.c) \
-	$(pbftd-store-src) $(libpbft-client-src)
+	$(pbftd-store-src) $(tool-src) $(libpbft-client-src)
 pbft-service-check-lib = $(pbftd-store-lib) $(libpbft-client-lib)

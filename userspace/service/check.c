@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "check.h"
-#include "libpbft/clock.h"
-#include "libpbft/output.h"
-#include "libpbft/version.h"
+#include "base/clock.h"
+#include "tool/output.h"
+#include "tool/version.h"
 #include "pbftd/service_command.h"
 #include "pbftd/service_options.h"
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "frames.h"
-#include "libpbft/output.h"
-#include "libpbft/version.h"
+#include "tool/output.h"
+#include "tool/version.h"
 
 #define BATCH_HEAD	17	/* letter, number, time */
 #define REQUEST_HEAD	8	/* client, length */

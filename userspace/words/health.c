@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "libpbft/clock.h"
+#include "base/clock.h"
 #include "words.h"
 
 const char *member_state_name(u32 state)

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libpbft/clock.h"
+#include "base/clock.h"
 #include "words.h"
 
 struct unit {

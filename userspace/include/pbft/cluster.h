@@ -11,6 +11,8 @@ extern "C" {
 #endif
 
 #define PBFT_CLUSTER_CLIENTS_MAX	4096	/* in one file */
+#define PBFT_FIRST_CLIENT_ID		64
+#define PBFT_LAST_CLIENT_ID		0x7fffffffu
 
 struct pbft_cluster;
 

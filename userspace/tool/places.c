@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libpbft/places.h"
+#include "tool/places.h"
 
 static const char *find(const char *what, const char *given, const char *option,
 			const char *variable, const char *path, char *err, size_t errlen)

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libpbft/number.h"
+#include "base/number.h"
 
 static int digit_of(char c)
 {

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "libpbft/output.h"
+#include "tool/output.h"
 
 /* stdio keeps the fact, but not the reason. */
 static int lost;

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libpbft/text.h"
+#include "base/text.h"
 
 /* ---- encodings ------------------------------------------------------------ */
 

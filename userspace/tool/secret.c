@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <sys/prctl.h>
 
-#include "libpbft/secret.h"
+#include "tool/secret.h"
 
 void pbft_keep_secrets(void)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <stdio.h>
 
-#include "libpbft/version.h"
+#include "tool/version.h"
 #include "release.h"
 
 void pbft_print_version(const char *tool)
