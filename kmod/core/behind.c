@@ -22,6 +22,12 @@ static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 	}
 }
 
+/* In view 0 only the beginning of the epoch is a base. Nobody has the batches before it. */
+static bool before_epoch(const struct pbft_core *c)
+{
+	return !c->view && c->own_count && !c->own[0].held && c->last_committed < c->own[0].seq;
+}
+
 /*
  * Either the checkpoint is a window ahead of what we have executed, and peers no longer keep
  * the batches in between. Or it is ahead, and nothing has committed here for a while.
@@ -47,6 +53,7 @@ void pbft_check_behind(struct pbft_core *c)
 	/* what the application needs next, or has yet to answer, has left the ring */
 	gone = c->executed.seq < c->last_committed &&
 	       !pbft_slot(c, c->executed.seq + 1);
+	gone |= before_epoch(c);
 	if (!gone && best.seq <= c->last_committed) {
 		c->behind_since = 0;
 		return;

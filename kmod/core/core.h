@@ -252,9 +252,15 @@ void pbft_allow_tentative(struct pbft_core *core);
  *
  * Call it right before pbft_executed(). The promise covers the batch that is answered there, and
  * must hold even if that batch is undone. Clients hear LOGGED only for batches that it covers.
- * It ends with the binding, and when a state is installed.
+ * It replaces the one before. It ends with the binding, and when a state is installed.
  */
 void pbft_allow_logged(struct pbft_core *core, u64 room);
+
+/* With window @l, LOGGED is said of at most so many batches beyond the last that was answered. */
+static inline u32 pbft_logged_lead(u32 l)
+{
+	return max(l / 8, 1u);
+}
 
 struct pbft_result {
 	u8 status;		/* enum pbft_reply_status */

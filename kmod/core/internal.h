@@ -13,6 +13,7 @@
  *	session.c	a client's operations, once each and in order
  *	believe.c	when a client believes that its operation is in the log
  *	config.c	defaults and limits
+ *	epoch.c		how an epoch ends, and the next begins
  *	counters.c	what is counted, by name
  *	decide.c	what a set of VIEW-CHANGEs decides
  *

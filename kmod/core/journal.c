@@ -44,6 +44,11 @@ static u64 place(const struct pbft_journal *j, u64 pos)
 
 /* ---- how large ------------------------------------------------------------- */
 
+static u64 ring_size(u64 bytes)
+{
+	return (bytes - RING_AT) & ~(u64)(PBFT_JOURNAL_BLOCK - 1);
+}
+
 /*
  * The largest batch as a record in a frame of its own. What is padding there is more than
  * all else that is on record of a sequence number: P, its lines in VIEW-CHANGE and NEW-VIEW.
@@ -263,7 +268,7 @@ int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32
 	if (bytes < max_t(u64, need, RING_AT + 2 * PBFT_JOURNAL_BLOCK))
 		return -ENOSPC;
 	/* of a new one, and of one made anew over damaged superblocks */
-	j->size = (bytes - RING_AT) & ~(u64)(PBFT_JOURNAL_BLOCK - 1);
+	j->size = ring_size(bytes);
 	*why = "no memory for the journal";
 	j->frame = kvzalloc(FRAME_MAX, GFP_KERNEL_ACCOUNT);
 	if (!j->frame)
@@ -657,4 +662,76 @@ int pbft_journal_replay(struct pbft_journal *j,
 	j->synced = j->end;
 	*why = "the journal cannot be written";
 	return super_write(j);	/* it, too, may be here only */
+}
+
+/* ---- another epoch --------------------------------------------------------------- */
+
+/*
+ * Open the journal of an earlier epoch, and find its end. Return: as pbft_journal_open();
+ * -EALREADY: its epoch is not an earlier one.
+ */
+static int open_earlier(struct pbft_journal *j, const struct pbft_wire_id *next,
+			const struct pbft_journal_io *io, u64 bytes, const char **why)
+{
+	struct pbft_wire_id id = *next;
+	u32 self = 0;
+	int err = pbft_journal_peek(io, &id, &self, why);
+
+	if (err && err != -ENODATA && err != -EBADMSG)
+		return err;
+	if (!err && id.cluster == next->cluster && id.epoch >= next->epoch)
+		return -EALREADY;
+	id.cluster = next->cluster;
+	return pbft_journal_open(j, &id, self, io, bytes, 0, NULL, why) ?:
+	       follow(j, NULL, NULL, NULL, why);
+}
+
+/* The first frame lies behind the old ones. The old journal is whole until a superblock changes. */
+static int write_first(struct pbft_journal *j, const struct pbft_epoch_start *start, u64 bytes,
+		       const u8 *nonce)
+{
+	struct pbft_out first[PBFT_EPOCH_RECORDS];
+	u32 i, count = pbft_epoch_records(&j->id, start, first);
+	int err = 0;
+
+	birth(j, nonce);
+	j->end %= j->size;
+	j->start = j->end;
+	j->synced = j->end;
+	j->size = ring_size(bytes);
+	j->used = sizeof(struct frame_disk);
+	for (i = 0; !err && i < count; i++)
+		err = pbft_journal_append(j, &first[i]);
+	return err ?: pbft_journal_sync(j) ?: begin(j);
+}
+
+int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_start *start,
+		       const struct pbft_journal_io *io, u64 bytes, u64 need, const u8 *nonce,
+		       const char **why)
+{
+	struct pbft_wire_id id = { .cluster = cfg->cluster, .epoch = cfg->epoch, .n = cfg->n };
+	struct pbft_journal j = { .frame = NULL };
+	int err;
+
+	*why = "an epoch must begin at one of its checkpoints";
+	if (start && (!start->head.seq || start->head.seq % cfg->k))
+		return -EINVAL;
+	*why = too_small;
+	if (bytes < need)
+		return -ENOSPC;
+	err = open_earlier(&j, &id, io, bytes, why);
+	if (err && err != -EALREADY && err != -ENODATA && err != -EBADMSG)
+		goto out;
+	*why = "the journal cannot be written";
+	j.id = id;
+	j.self = cfg->self;
+	if (err == -EALREADY)
+		err = io->sync(io->arg);	/* who began it may have died before its flush */
+	else if (err == -EBADMSG)
+		err = pbft_journal_reset(&j, nonce);
+	else
+		err = write_first(&j, start, bytes, nonce);
+out:
+	pbft_journal_close(&j);
+	return err;
 }

@@ -25,7 +25,7 @@
 #ifndef PBFT_CORE_JOURNAL_H
 #define PBFT_CORE_JOURNAL_H
 
-#include "core.h"
+#include "epoch.h"
 
 #define PBFT_JOURNAL_BLOCK	4096
 #define PBFT_JOURNAL_MIN	(16ull << 20)
@@ -128,6 +128,25 @@ int pbft_journal_renew(struct pbft_journal *j);
 
 /* Begin anew; all it says is that there was more: FORGOT. Return: 0 or -errno. */
 int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce);
+
+/**
+ * pbft_journal_begin() - make the journal on a medium one of the epoch of @cfg
+ * @cfg: of the replica in that epoch
+ * @start: as for pbft_epoch_records()
+ * @io: the medium; it is blank, or has a journal of this cluster that is not open
+ * @bytes: of the medium; the new journal uses all of it
+ * @need: pbft_journal_need()
+ * @nonce: random bytes
+ * @why: set to a sentence on failure
+ *
+ * A power cut leaves the old journal or the new one. A journal of this epoch or a later one stays
+ * as it is. One with damaged superblocks may have been such a one: it says FORGOT afterwards.
+ *
+ * Return: 0; -EINVAL: @start is no checkpoint; or as pbft_journal_open().
+ */
+int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_start *start,
+		       const struct pbft_journal_io *io, u64 bytes, u64 need, const u8 *nonce,
+		       const char **why);
 
 /*
  * Append a PERSIST. Written when a frame is full or by pbft_journal_flush(),

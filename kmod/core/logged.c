@@ -12,7 +12,7 @@ static u64 reach(const struct pbft_core *c)
 {
 	if (c->fetching || c->answered != c->executed.seq)
 		return 0;
-	return min(c->executed.seq + max(c->cfg.l / 8, 1u), c->logged.room);
+	return min(c->executed.seq + pbft_logged_lead(c->cfg.l), c->logged.room);
 }
 
 /*

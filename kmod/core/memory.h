@@ -29,7 +29,8 @@ struct pbft_witnesses {
 	u64 asked;		/* ... and last */
 	u64 records;		/* how many there were then */
 	u64 answered;		/* peers that did */
-	u64 denied;		/* ... of these, that heard more than is on record */
+	u64 greeted;		/* peers that were asked once more since we asked all */
+	u64 denied;		/* peers that heard more than is on record */
 };
 
 /* Votes that leave before they are on record, and what a crash may have lost of them: early.c. */

@@ -75,16 +75,9 @@ void pbft_witness_remind(struct pbft_core *c, u32 to, u64 view, u64 records)
 		tell(c, to, 0);
 }
 
-void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt)
-{
-	const struct pbft_query_stable *q = pkt->data;
-
-	tell(c, pkt->head.sender, le64_to_cpu(q->nonce));
-}
-
 /* ---- asking ---------------------------------------------------------------- */
 
-static void ask(struct pbft_core *c)
+static void question(struct pbft_core *c, u64 to)
 {
 	struct pbft_buf *buf = pbft_msg(c, PBFT_QUERY_STABLE,
 					sizeof(struct pbft_query_stable), c->view,
@@ -93,8 +86,27 @@ static void ask(struct pbft_core *c)
 	if (buf)
 		((struct pbft_query_stable *)buf->data)->nonce =
 			cpu_to_le64(c->witnesses.nonce);
+	pbft_send(c, to, PBFT_AUTH_MAC, buf);
+}
+
+static void ask(struct pbft_core *c)
+{
 	c->witnesses.asked = c->now;
-	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
+	c->witnesses.greeted = 0;
+	question(c, pbft_others(c));
+}
+
+void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_query_stable *q = pkt->data;
+	u64 from = BIT_ULL(pkt->head.sender);
+
+	tell(c, pkt->head.sender, le64_to_cpu(q->nonce));
+	/* it has come up after us, and has missed our question */
+	if (c->witnesses.waits && !((c->witnesses.answered | c->witnesses.greeted) & from)) {
+		c->witnesses.greeted |= from;
+		question(c, from);
+	}
 }
 
 static void begin(struct pbft_core *c, bool wait)

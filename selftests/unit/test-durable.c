@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "libpbft/journal_file.h"
+#include "libpbft/journal_epoch.h"
 #include "replica/replica.h"
 #include "replicas.h"
 #include "tap.h"
@@ -571,6 +571,47 @@ static void test_use(void)
 	end();
 }
 
+/* Replica 3 has a blank journal and no state, and replica 2 stays away. */
+static void test_next_epoch(void)
+{
+	struct pbft_log_head head = { .seq = 800 };
+	struct pbft_digest state = { { 7 } };
+	struct pbft_config cfg;
+	char err[256] = "";
+	bool good = true;
+	u32 i, epoch;
+
+	ok(make(PBFT_JOURNAL_SYNC), "a cluster runs");
+	cfg = tc.cluster.cfg;
+	ok(!pbft_journal_file_epoch(path_of(0), &epoch, err, sizeof(err)) && epoch == cfg.epoch &&
+	   !pbft_journal_file_fits(path_of(0), &cfg, err, sizeof(err)), "a journal in use is asked");
+	cfg.epoch++;
+	ok(pbft_journal_file_begin(path_of(0), &cfg, NULL, NULL, false, err, sizeof(err)) == -EBUSY,
+	   "but not begun anew");
+	cfg.l = 256;
+	ok(pbft_journal_file_fits(path_of(0), &cfg, err, sizeof(err)) == -ENOSPC, "%s", err);
+	cfg.l = 16;
+	pbft_client_close(client);
+	for (i = 0; i < N; i++)
+		crash(i);
+	ok(!truncate(path_of(3), 0) && !truncate(path_of(3), PBFT_JOURNAL_MIN) &&
+	   pbft_journal_file_epoch(path_of(3), &epoch, err, sizeof(err)) == -ENODATA, "%s", err);
+	tc.cluster.cfg.epoch++;
+	for (i = 0; i < N; i++) {
+		cfg.self = i;
+		nodes[i].head = i < 3 ? head : nodes[i].head;
+		nodes[i].state = i < 3 ? state : nodes[i].state;
+		good &= !pbft_journal_file_begin(path_of(i), &cfg, &head, &state, i < 3, err,
+						 sizeof(err)) && (i == 2 || start(i, false));
+	}
+	ok(good && none_forgot(), "three begin the next epoch");
+	sent = answered;
+	failed = 0;
+	ok(!pbft_client_open(&client, &tc.cluster, TEST_CLIENT, tc.client_keys[0]) && load(20) &&
+	   start(2, false) && finish_load() && nodes[3].head.seq > head.seq, "the log goes on there");
+	end();
+}
+
 int main(void)
 {
 	u32 i;
@@ -585,6 +626,7 @@ int main(void)
 	test_old_copy();
 	test_async();
 	test_compaction();
+	test_next_epoch();
 	test_undo();
 	test_not_ours();
 	test_use();

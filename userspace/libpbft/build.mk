@@ -2,15 +2,19 @@
 # The library that is installed, for clients, and the same sources for programs of this tree,
 # which may use what the library keeps to itself.
 
-libpbft-src = $(wildcard userspace/libpbft/*.c) $(base-src) kmod/siphash.c $(libpbft-core-src)
+libpbft-src = $(filter-out $(libpbft-epoch-src),$(wildcard userspace/libpbft/*.c)) \
+	$(base-src) kmod/siphash.c $(libpbft-core-src)
 libpbft-lib = -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3
+
+# What needs all of the core beside it.
+libpbft-epoch-src = userspace/libpbft/journal_epoch.c
 
 # What a client needs: all of it but netlink and journals.
 libpbft-client-src = $(filter-out userspace/libpbft/nl% userspace/libpbft/journal%,$(libpbft-src))
 libpbft-client-lib = -lcrypto -linih
 
 # The parts of the core that both sides of the wire share.
-libpbft-core-src = $(addprefix kmod/core/,believe.c config.c digest.c frag.c session.c wire.c)
+libpbft-core-src = $(addprefix kmod/core/,believe.c config.c digest.c epoch.c frag.c session.c wire.c)
 
 # What only our own tools and daemons need.
 libpbft-tool-src = $(addprefix userspace/libpbft/,control.c lock.c)

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: GPL-2.0
+/* How one epoch ends and the next begins. See epoch.h. */
+#include "epoch.h"
+
+static bool is_quorum(u32 n, u32 f, u64 set)
+{
+	if (n < PBFT_N_MAX)
+		set &= BIT_ULL(n) - 1;
+	return hweight64(set) >= pbft_quorum(n, f);
+}
+
+u32 pbft_epoch_may_leave(u32 n, u32 f)
+{
+	return pbft_quorum(n, f) - f - 1;
+}
+
+bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch_side *next)
+{
+	if (hweight64(old->only) > pbft_epoch_may_leave(old->n, old->f))
+		return false;
+	if (!is_quorum(old->n, old->f, old->ready))
+		return false;
+	return !(next->only & ~next->ready) && is_quorum(next->n, next->f, next->ready);
+}
+
+/* A core whose application has not answered @c yet may have said LOGGED of later batches. */
+u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k)
+{
+	u64 end = DIV_ROUND_UP(c + pbft_logged_lead(old_l), old_k) * old_k;
+
+	while (end % new_k)
+		end += old_k;
+	return end;
+}
+
+bool pbft_epoch_closed(u32 n, u32 f, u64 signers)
+{
+	return is_quorum(n, f, signers);
+}
+
+bool pbft_epoch_executes(u64 end, u64 seq)
+{
+	return !end || seq <= end;
+}
+
+/* At the end the next epoch may have written already. */
+bool pbft_epoch_reads(u64 end, u64 seq)
+{
+	return !end || seq < end;
+}
+
+u64 pbft_epoch_room(u64 end, u64 room)
+{
+	return end ? min(end, room) : room;
+}
+
+u32 pbft_epoch_records(const struct pbft_wire_id *id, const struct pbft_epoch_start *start,
+		       struct pbft_out *out)
+{
+	memset(out, 0, sizeof(*out));
+	out[0].type = PBFT_OUT_PERSIST;
+	out[0].code = start ? PBFT_REC_REMEMBERS : PBFT_REC_FORGOT;
+	if (!start)
+		return 1;
+	out[1] = out[0];
+	out[1].code = PBFT_REC_STABLE;
+	out[1].head = start->head;
+	out[1].digest = start->app;
+	out[2] = out[1];
+	out[2].code = PBFT_REC_CHECKPOINT;
+	/* a view change needs f + 1 who name this checkpoint, and only one may have its state */
+	if (!start->has_state) {
+		out[2].code = PBFT_REC_BASE;
+		pbft_checkpoint_digest(&out[2].digest, id, start->head.seq, &start->app,
+				       &start->head.chain, start->head.time);
+	}
+	return PBFT_EPOCH_RECORDS;
+}

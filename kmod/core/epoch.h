@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * How one epoch ends and the next begins: pure rules, the same for daemons and the simulator.
+ *
+ * A core knows of no end. Its application stops there, and no client hears of a batch above it.
+ * The next epoch has new cores. They resume from a journal that promises nothing.
+ */
+#ifndef PBFT_CORE_EPOCH_H
+#define PBFT_CORE_EPOCH_H
+
+#include "core.h"
+
+/* The voters of one of two epochs. Sets have a bit for each place in that epoch. */
+struct pbft_epoch_side {
+	u32 n, f;
+	u64 ready;		/* who has said READY */
+	u64 only;		/* who votes in this epoch and not in the other */
+};
+
+/* So many voters may leave at once. A correct one that has signed, and has the state, stays. */
+u32 pbft_epoch_may_leave(u32 n, u32 f);
+/* May the change become final? */
+bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch_side *next);
+/* The last batch of the epoch, if the change became final in batch @c. No interval is 0. */
+u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k);
+/* Do the signatures of these places close the epoch? */
+bool pbft_epoch_closed(u32 n, u32 f, u64 signers);
+
+/* ---- what the application does; @end is 0 while its state knows of none ---------- */
+
+/* May it execute or answer batch @seq, also tentatively? */
+bool pbft_epoch_executes(u64 end, u64 seq);
+/* May it answer a READ from the state after batch @seq? */
+bool pbft_epoch_reads(u64 end, u64 seq);
+/* What it tells pbft_allow_logged(), if it has room up to batch @room. */
+u64 pbft_epoch_room(u64 end, u64 room);
+
+/* ---- the beginning --------------------------------------------------------------- */
+
+/* Where an epoch begins, by the closing of the one before. */
+struct pbft_epoch_start {
+	struct pbft_log_head head;
+	struct pbft_digest app;
+	bool has_state;		/* the application has this state on record */
+};
+
+#define PBFT_EPOCH_RECORDS	3
+
+/*
+ * The first records of a replica in the epoch @id, into @out[PBFT_EPOCH_RECORDS]. Without @start
+ * they say that it may have promised anything there. Return: how many.
+ */
+u32 pbft_epoch_records(const struct pbft_wire_id *id, const struct pbft_epoch_start *start,
+		       struct pbft_out *out);
+
+#endif /* PBFT_CORE_EPOCH_H */
