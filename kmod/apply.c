@@ -2,7 +2,7 @@
 /*
  * What the core wants of the application, on its way to the daemon.
  *
- * Tasks go into a ring under the instance's lock, in order, and leave it by
+ * Tasks go into a queue under the instance's lock, in order, and leave it by
  * unicast, one at a time, each removed only when the daemon's socket has it. One
  * that comes up alone goes out right there, from the softirq that completed its
  * certificate: nobody but the daemon is woken. Whatever that cannot do is
@@ -13,11 +13,14 @@
  * way of tasks. That it should recover, or that our keys have moved on, is not the
  * core's business: a word to the daemon, at once.
  *
- * What is first in the ring is in one hand at a time. The work item has it unless
+ * What is first in the queue is in one hand at a time. The work item has it unless
  * daemon.in_place is set; that is set and cleared under the instance's lock, only
  * when there is one task and thus nothing that the work item could have in hand.
- * Who finds it set leaves the ring alone, and who clears it wakes the work item for
+ * Who finds it set leaves the queue alone, and who clears it wakes the work item for
  * what has gathered meanwhile.
+ *
+ * A daemon with a ring gets tasks and READs there, under the lock. Only a task that is too large
+ * for it is the work item's, while daemon.announced is set.
  */
 #include <linux/log2.h>
 #include <linux/mm.h>
@@ -27,6 +30,7 @@
 #include "events.h"
 #include "disk.h"
 #include "netlink.h"
+#include "ring.h"
 
 /* Batches that may be with the daemon and not answered. */
 #define APPLY_CREDIT	64
@@ -38,6 +42,10 @@
 #define STALL_DELAY	max(1, HZ / 250)
 /* The largest message made in softirq: copying more holds up others, and may lack memory. */
 #define IN_PLACE_MAX	(16 * 1024)
+/* Bytes for the ring after which the lock is given up. */
+#define RING_TURN	(32 * 1024)
+/* A READ goes into a ring that holds fewer bytes: the rest is for tasks. */
+#define RING_READS_MAX	(32 * 1024)
 
 /* Of an skb in peer_recv: the peer it is charged to; NULL: a READ. */
 struct peer_recv_cb {
@@ -46,28 +54,28 @@ struct peer_recv_cb {
 
 #define PEER_RECV_CB(skb) ((struct peer_recv_cb *)(skb)->cb)
 
-/* ---- the ring, under inst->lock --------------------------------------------- */
+/* ---- the queue, under inst->lock --------------------------------------------- */
 
-static struct pbft_task *ring_at(struct pbft_daemon *d, u32 i)
+static struct pbft_task *queue_at(struct pbft_daemon *d, u32 i)
 {
 	return &d->task[i & d->mask];
 }
 
-static bool ring_empty(const struct pbft_daemon *d)
+static bool queue_empty(const struct pbft_daemon *d)
 {
 	return d->head == d->tail;
 }
 
-static void ring_pop(struct pbft_daemon *d)
+static void queue_pop(struct pbft_daemon *d)
 {
-	pbft_batch_put(ring_at(d, d->head)->batch);
+	pbft_batch_put(queue_at(d, d->head)->batch);
 	d->head++;
 }
 
 /* The latest of these makes those right before it pointless. */
 static struct pbft_task *superseded(struct pbft_daemon *d, u8 type)
 {
-	struct pbft_task *last = ring_at(d, d->tail - 1);
+	struct pbft_task *last = queue_at(d, d->tail - 1);
 
 	if (type != PBFT_OUT_DISCARD && type != PBFT_OUT_FETCH_STATE)
 		return NULL;
@@ -91,7 +99,7 @@ void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 			pbft_stop(core, "more tasks for the daemon than the window allows");
 			return;
 		}
-		task = ring_at(d, d->tail++);
+		task = queue_at(d, d->tail++);
 	}
 	task->type = out->type;
 	task->to = out->to;
@@ -102,7 +110,100 @@ void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 	d->added = true;
 }
 
-/* ---- delivery ---------------------------------------------------------------------- */
+/* Is the first task to go out now? */
+static bool task_due(struct pbft_daemon *d)
+{
+	return !queue_empty(d) && !d->in_place &&
+	       (!pbft_task_executes(queue_at(d, d->head)) ||
+		d->unanswered < APPLY_CREDIT);
+}
+
+/* Counted first: the answer may be faster than we are. */
+static void task_leaves(struct pbft_daemon *d, const struct pbft_task *task)
+{
+	if (pbft_task_executes(task)) {
+		d->unanswered++;
+		d->sent = task->head.seq;
+	}
+}
+
+/* The daemon has the first task. */
+static void task_arrived(struct pbft_daemon *d)
+{
+	if (queue_at(d, d->head)->type == PBFT_OUT_UNDO) {
+		/* Answers come in order: if any is due, that one is, and it was the last. */
+		d->undone = d->unanswered ? d->sent : 0;
+		d->sent--;
+	}
+	d->announced = false;
+	queue_pop(d);
+}
+
+static void stall(struct pbft_instance *inst)
+{
+	pbft_count(inst, PBFT_STAT_DAEMON_STALLS);
+	queue_delayed_work(pbft_wq, &inst->daemon.work, STALL_DELAY);
+}
+
+/* ---- by the ring, under inst->lock ------------------------------------------------- */
+
+static bool ring_put(struct pbft_instance *inst, const struct pbft_message *m, size_t size)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	void *place = pbft_ring_reserve(d->ring, size);
+
+	if (!place)
+		return false;
+	pbft_ring_publish(d->ring, pbft_message_write(inst, m, d->portid, place));
+	d->urgent |= !m->task || m->task->type != PBFT_OUT_APPLY;
+	pbft_count(inst, PBFT_STAT_DAEMON_MESSAGES);
+	pbft_count(inst, PBFT_STAT_DAEMON_RING);
+	return true;
+}
+
+/* Move the tasks that are due into the ring. The work item sees to those that are left. */
+static void ring_fill(struct pbft_instance *inst)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	size_t size, copied = 0;
+	struct pbft_message m;
+
+	if (d->announced)
+		return;
+	for (; task_due(d) && copied < RING_TURN; copied += size) {
+		m = pbft_task_message(queue_at(d, d->head));
+		size = pbft_message_size(&m);
+		if (!pbft_ring_takes(d->ring, size)) {
+			d->announced = pbft_ring_announce(d->ring);
+			break;
+		}
+		if (!ring_put(inst, &m, size))
+			break;
+		task_leaves(d, m.task);
+		task_arrived(d);
+	}
+	if (!task_due(d))
+		return;
+	d->urgent = true;
+	if (d->announced || copied >= RING_TURN)
+		mod_delayed_work(pbft_wq, &d->work, 0);
+	else
+		stall(inst);
+}
+
+/* Batches that nobody waits for gather, and are answered together. */
+static void ring_deliver(struct pbft_instance *inst, bool at_once)
+{
+	struct pbft_daemon *d = &inst->daemon;
+
+	if (d->added)
+		ring_fill(inst);
+	pbft_ring_wake(d->ring, at_once || d->urgent);
+	d->added = false;
+	d->urgent = false;
+}
+
+/* ---- by the socket ----------------------------------------------------------------- */
 
 /* Sending to a full socket would mark it as having lost messages: look first. */
 static bool sock_full(const struct sock *sk, u32 bytes)
@@ -135,24 +236,12 @@ static void delivery_begin(struct pbft_daemon *d, struct pbft_delivery *dv)
 	sock_hold(dv->sk);
 }
 
-/* Is the first task to go out now? */
-static bool task_due(struct pbft_daemon *d)
-{
-	return !ring_empty(d) && !d->in_place &&
-	       (!pbft_task_executes(ring_at(d, d->head)) ||
-		d->unanswered < APPLY_CREDIT);
-}
-
 static void task_take(struct pbft_daemon *d, struct pbft_delivery *dv)
 {
-	dv->task = *ring_at(d, d->head);
+	dv->task = *queue_at(d, d->head);
 	if (dv->task.batch)
 		pbft_batch_get(dv->task.batch);
-	/* Counted first: the answer may be faster than we are. */
-	if (pbft_task_executes(&dv->task)) {
-		d->unanswered++;
-		d->sent = dv->task.head.seq;
-	}
+	task_leaves(d, &dv->task);
 }
 
 /* The word that the daemon is to hear, which then is said; or 0. */
@@ -172,14 +261,19 @@ static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
 	struct pbft_daemon *d = &inst->daemon;
 	struct sk_buff *skb = NULL;
-	bool taken = false;
+	bool taken = false, task;
 	u8 word;
 
 	spin_lock_bh(&inst->lock);
+	if (d->ring && task_due(d)) {
+		d->added = true;
+		ring_deliver(inst, true);
+	}
+	task = task_due(d) && (!d->ring || d->announced);
 	word = word_take(d);
 	if (d->portid && !word && !task_due(d))
 		skb = skb_dequeue(&d->peer_recv);
-	if (d->portid && (word || task_due(d) || skb)) {
+	if (d->portid && (word || task || skb)) {
 		delivery_begin(d, dv);
 		dv->word = word;
 		dv->skb = skb;
@@ -191,14 +285,6 @@ static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 	return taken;
 }
 
-/* The daemon has heard that the last batch is undone. */
-static void undone(struct pbft_daemon *d)
-{
-	/* Answers come in order: if any is due, that one is, and it was the last. */
-	d->undone = d->unanswered ? d->sent : 0;
-	d->sent--;
-}
-
 /* The task in hand has arrived, or has not and stays first. */
 static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 			  bool arrived)
@@ -208,9 +294,7 @@ static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 	spin_lock_bh(&inst->lock);
 	if (d->generation == dv->generation) {
 		if (arrived) {
-			ring_pop(d);
-			if (dv->task.type == PBFT_OUT_UNDO)
-				undone(d);
+			task_arrived(d);
 		} else if (pbft_task_executes(&dv->task) && d->unanswered) {
 			d->unanswered--;
 			d->sent--;
@@ -218,8 +302,8 @@ static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 	}
 	if (dv->in_place) {
 		d->in_place = false;
-		/* Of whatever binding. Without one the ring is empty, and stays so. */
-		if (!ring_empty(d))
+		/* Of whatever binding. Without one the queue is empty, and stays so. */
+		if (!queue_empty(d))
 			queue_delayed_work(pbft_wq, &d->work, 0);
 	}
 	spin_unlock_bh(&inst->lock);
@@ -228,8 +312,11 @@ static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 
 /* What can be made once more if it does not go out now. */
 static int deliver(struct pbft_instance *inst, const struct pbft_delivery *dv,
-		   struct sk_buff *skb)
+		   const struct pbft_message *m)
 {
+	struct sk_buff *skb = pbft_message_skb(inst, m, dv->portid,
+					       dv->in_place ? GFP_ATOMIC : GFP_KERNEL);
+
 	if (!skb)
 		return -ENOMEM;
 	if (sock_full(dv->sk, skb->truesize)) {
@@ -241,13 +328,11 @@ static int deliver(struct pbft_instance *inst, const struct pbft_delivery *dv,
 
 static int deliver_task(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
-	size_t size = pbft_task_size(&dv->task);
+	struct pbft_message m = pbft_task_message(&dv->task);
 	int err = -EMSGSIZE;
 
-	if (!dv->in_place || size <= IN_PLACE_MAX)
-		err = deliver(inst, dv,
-			      pbft_task_message(inst, &dv->task, size, dv->portid,
-						dv->in_place ? GFP_ATOMIC : GFP_KERNEL));
+	if (!dv->in_place || pbft_message_size(&m) <= IN_PLACE_MAX)
+		err = deliver(inst, dv, &m);
 	delivery_done(inst, dv, !err);
 	return err;
 }
@@ -256,6 +341,10 @@ bool pbft_daemon_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
 	struct pbft_daemon *d = &inst->daemon;
 
+	if (d->ring) {
+		ring_deliver(inst, pbft_app_awaited(inst->core));
+		return false;
+	}
 	if (!d->added)
 		return false;
 	d->added = false;
@@ -282,7 +371,7 @@ void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv)
 
 static int deliver_word(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
-	int err = deliver(inst, dv, pbft_word_message(inst, dv->word, dv->portid));
+	int err = deliver(inst, dv, &(struct pbft_message){ .cmd = dv->word });
 	struct pbft_daemon *d = &inst->daemon;
 
 	if (!err)
@@ -348,10 +437,8 @@ static void deliver_work(struct work_struct *work)
 	}
 	mutex_unlock(&inst->deliver_mutex);
 	/* -ECONNREFUSED: the socket is gone, and the binding in a moment. */
-	if (err == -EAGAIN || err == -ENOMEM || err == -ENOBUFS) {
-		pbft_count(inst, PBFT_STAT_DAEMON_STALLS);
-		queue_delayed_work(pbft_wq, &inst->daemon.work, STALL_DELAY);
-	}
+	if (err == -EAGAIN || err == -ENOMEM || err == -ENOBUFS)
+		stall(inst);
 }
 
 enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
@@ -394,33 +481,15 @@ nomem:
 	return PBFT_DROP_NOMEM;
 }
 
-static struct sk_buff *read_message(const struct pbft_instance *inst, u32 portid,
-				    const struct pbft_read *read)
+/* It overtakes no task that is due. */
+static bool read_by_ring(struct pbft_instance *inst, const struct pbft_message *m)
 {
-	const struct pbft_nl_request nl = {
-		.client = read->client, .session = read->session, .t = read->t,
-		.flags = read->owed ? PBFT_RF_STORED : 0,
-	};
-	struct nlattr *attr;
-	struct sk_buff *skb;
-	void *hdr;
+	struct pbft_daemon *d = &inst->daemon;
+	size_t size = pbft_message_size(m);
 
-	skb = genlmsg_new(nla_total_size(sizeof(u32)) +
-			  nla_total_size(sizeof(nl) + read->op_len), GFP_ATOMIC);
-	if (!skb)
-		return NULL;
-	hdr = genlmsg_put(skb, portid, 0, &pbft_genl_family, 0, PBFT_CMD_READ);
-	attr = hdr && !nla_put_u32(skb, PBFT_A_ID, inst->id) ?
-	       nla_reserve(skb, PBFT_A_REQUEST, sizeof(nl) + read->op_len) : NULL;
-	if (!attr) {
-		nlmsg_free(skb);
-		return NULL;
-	}
-	memcpy(nla_data(attr), &nl, sizeof(nl));
-	if (read->op_len)
-		memcpy(nla_data(attr) + sizeof(nl), read->op, read->op_len);
-	genlmsg_end(skb, hdr);
-	return skb;
+	ring_fill(inst);
+	return !task_due(d) && pbft_ring_takes(d->ring, size) &&
+	       pbft_ring_used(d->ring) < RING_READS_MAX && ring_put(inst, m, size);
 }
 
 /* May be lost: the client has it ordered then. */
@@ -429,12 +498,15 @@ void pbft_daemon_read(struct pbft_instance *inst, const struct pbft_out *out)
 	struct pbft_daemon *d = &inst->daemon;
 	struct sk_buff *skb = NULL;
 	struct pbft_read read;
+	const struct pbft_message m = { .cmd = PBFT_CMD_READ, .read = &read };
 
 	if (!d->portid)
 		return;
 	pbft_out_read(out, &read);
+	if (d->ring && read_by_ring(inst, &m))
+		return;
 	if (atomic_inc_return(&d->reads) <= READS_MAX)
-		skb = read_message(inst, d->portid, &read);
+		skb = pbft_message_skb(inst, &m, d->portid, GFP_ATOMIC);
 	if (!skb) {
 		atomic_dec(&d->reads);
 		return;
@@ -464,6 +536,9 @@ static struct sock *unbind(struct pbft_instance *inst, struct pbft_core *core)
 
 	WRITE_ONCE(d->portid, 0);
 	d->sk = NULL;
+	pbft_ring_close(d->ring);
+	d->ring = NULL;
+	d->announced = false;
 	d->told = false;
 	d->generation++;
 	d->unanswered = 0;
@@ -471,8 +546,8 @@ static struct sock *unbind(struct pbft_instance *inst, struct pbft_core *core)
 	d->rekeyed = false;
 	memset(&d->progress, 0, sizeof(d->progress));
 	pbft_recovery_lost(inst, core);
-	while (!ring_empty(d))
-		ring_pop(d);
+	while (!queue_empty(d))
+		queue_pop(d);
 	peer_recv_purge(d);
 	pbft_disk_unbind(inst);
 	pbft_unbind(core);
@@ -480,7 +555,7 @@ static struct sock *unbind(struct pbft_instance *inst, struct pbft_core *core)
 }
 
 int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
-		     const struct pbft_log_head *head, bool tentative)
+		     const struct pbft_log_head *head, bool tentative, struct pbft_ring *ring)
 {
 	struct pbft_daemon *d = &inst->daemon;
 	struct sock *old = NULL;
@@ -507,6 +582,7 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 		pbft_allow_tentative(core);
 	sock_hold(sk);
 	d->sk = sk;
+	d->ring = ring;
 	d->generation++;
 	WRITE_ONCE(d->portid, portid);
 	pbft_event_add(inst, core, PBFT_NL_EV_BOUND, 0);
@@ -558,7 +634,9 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)
 		d->unanswered--;
 	if (d->undone == seq)
 		d->undone = 0;
-	if (!ring_empty(d) && !d->in_place)
+	if (d->ring && !d->announced)
+		d->added = true;
+	else if (!queue_empty(d) && !d->in_place)
 		mod_delayed_work(pbft_wq, &d->work, 0);
 }
 

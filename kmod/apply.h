@@ -37,10 +37,11 @@ void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv);
 /*
  * Make @sk, which is @portid, the application; @tentative: it can undo a batch. Under
  * deliver_mutex, which the caller keeps until its answer is on the way. Return what
- * pbft_bind() does, or -ENETDOWN, -EBUSY: another one is bound.
+ * pbft_bind() does, or -ENETDOWN, -EBUSY: another one is bound. With 0 the binding takes
+ * over @ring, which may be NULL.
  */
 int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
-		     const struct pbft_log_head *head, bool tentative);
+		     const struct pbft_log_head *head, bool tentative, struct pbft_ring *ring);
 /* The daemon is @portid no more; @closed: only if its socket has been closed. RCU. */
 void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed);
 /* Under inst->lock: the APPLY of batch @seq has been answered. */

@@ -97,6 +97,15 @@ probe HAVE_GENL_MCAST_CAP_NET_ADMIN <<END
 struct genl_multicast_group f = { .flags = GENL_MCAST_CAP_NET_ADMIN };
 END
 
+probe HAVE_EVENTFD_SIGNAL_ONE <<END
+#include <linux/eventfd.h>
+void f(struct eventfd_ctx *ctx);
+void f(struct eventfd_ctx *ctx)
+{
+	eventfd_signal(ctx);
+}
+END
+
 probe HAVE_EXTACK_BUFFER <<END
 #include <linux/netlink.h>
 char *f(struct netlink_ext_ack *e);

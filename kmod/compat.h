@@ -7,6 +7,7 @@
 #ifndef PBFT_COMPAT_H
 #define PBFT_COMPAT_H
 
+#include <linux/eventfd.h>
 #include <linux/hrtimer.h>
 #include <net/genetlink.h>
 #include <net/udp_tunnel.h>
@@ -32,6 +33,15 @@ static inline void pbft_compat_hrtimer_setup(struct hrtimer *timer,
 #else
 	hrtimer_init(timer, CLOCK_MONOTONIC, HRTIMER_MODE_ABS_SOFT);
 	timer->function = fn;
+#endif
+}
+
+static inline void pbft_compat_eventfd_signal(struct eventfd_ctx *ctx)
+{
+#ifdef HAVE_EVENTFD_SIGNAL_ONE
+	eventfd_signal(ctx);
+#else
+	eventfd_signal(ctx, 1);
 #endif
 }
 

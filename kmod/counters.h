@@ -22,8 +22,9 @@ enum pbft_stat {
 	PBFT_STAT_INNER_BAD,	/* requests carried by others whose MAC for us fails */
 	PBFT_STAT_KEY_CHANGES,	/* peers seen to use a new key generation */
 	PBFT_STAT_DAEMON_MESSAGES,	/* delivered to the daemon */
-	PBFT_STAT_DAEMON_DIRECT,	/* of these without the work item */
-	PBFT_STAT_DAEMON_STALLS,	/* its socket was full, or memory short */
+	PBFT_STAT_DAEMON_DIRECT,	/* of these by the socket, without the work item */
+	PBFT_STAT_DAEMON_RING,	/* ... by the ring */
+	PBFT_STAT_DAEMON_STALLS,	/* its socket or ring was full, or memory short */
 	PBFT_STAT_PEER_SENT,	/* datagrams for other daemons */
 	PBFT_STAT_PEER_RECEIVED,
 	PBFT_STAT_PEER_LOST,	/* dropped: queue full or nobody bound */

@@ -9,6 +9,7 @@
 #include "apply.h"
 #include "io.h"
 #include "netlink.h"
+#include "ring.h"
 #include "trace.h"
 
 /* ---- binding ------------------------------------------------------------------- */
@@ -58,6 +59,7 @@ static struct sk_buff *bind_reply(struct genl_info *info,
 static int bind(struct sk_buff *skb, struct genl_info *info,
 		struct pbft_instance *inst)
 {
+	struct pbft_ring *ring = NULL;
 	struct pbft_log_head head;
 	struct pbft_nl_head nl;
 	struct sk_buff *reply;
@@ -70,19 +72,29 @@ static int bind(struct sk_buff *skb, struct genl_info *info,
 	head.seq = nl.seq;
 	head.time = nl.time;
 	memcpy(head.chain.b, nl.chain, sizeof(head.chain.b));
+	if (!inst->up)
+		return refuse_bind(info, -ENETDOWN);
+	if (info->attrs[PBFT_A_RING])
+		ring = pbft_ring_open(skb, info);
+	if (IS_ERR(ring))
+		return PTR_ERR(ring);
 	reply = bind_reply(info, inst);
-	if (!reply)
+	if (!reply) {
+		pbft_ring_close(ring);
 		return pbft_refuse(info->extack, NULL, -ENOMEM,
 				   "no memory for the answer");
+	}
 
 	/* The answer comes before anything the binding sets going. */
 	mutex_lock(&inst->deliver_mutex);
 	err = pbft_daemon_bind(inst, info->snd_portid, NETLINK_CB(skb).sk, &head,
-			       nla_get_flag(info->attrs[PBFT_A_TENTATIVE]));
-	if (err)
+			       nla_get_flag(info->attrs[PBFT_A_TENTATIVE]), ring);
+	if (err) {
+		pbft_ring_close(ring);
 		nlmsg_free(reply);
-	else
+	} else {
 		genlmsg_reply(reply, info);
+	}
 	mutex_unlock(&inst->deliver_mutex);
 	/* Closed meanwhile, by another thread: who unbinds it then may have come before us. */
 	smp_mb();

@@ -32,6 +32,7 @@
 
 struct file;
 struct pbft_disk;
+struct pbft_ring;
 struct pbft_task;
 struct pbft_event_rec;
 
@@ -82,10 +83,13 @@ struct pbft_daemon {
 	u32 portid;		/* 0: nobody bound */
 	struct sock *sk;	/* its socket, a reference */
 	u32 generation;		/* of the binding: tasks of an older one are void */
-	struct pbft_task *task;	/* ring, places a power of two */
+	struct pbft_ring *ring;	/* NULL: all goes by the socket */
+	bool announced;		/* the ring says that the first task comes by the socket */
+	bool urgent;		/* the ring has got what is no committed batch */
+	struct pbft_task *task;	/* queue, places a power of two */
 	u32 mask, head, tail;	/* free-running */
 	bool told;		/* that it is bound: it has answered a batch */
-	bool added;		/* a task, since the lock was taken */
+	bool added;		/* a task or room for one, since the lock was taken */
 	bool in_place;		/* the first task is on its way without the work item */
 	u32 unanswered;		/* APPLYs sent, results not here yet */
 	u64 sent;		/* the last of them that is not undone */

@@ -73,10 +73,11 @@ const struct nla_policy pbft_set_key_policy[PBFT_A_KEY_ID + 1] = {
 	[PBFT_A_KEY_ID] = { .type = NLA_U8 },
 };
 
-const struct nla_policy pbft_bind_policy[PBFT_A_TENTATIVE + 1] = {
+const struct nla_policy pbft_bind_policy[PBFT_A_RING + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 	[PBFT_A_HEAD] = NLA_POLICY_EXACT_LEN(48),
 	[PBFT_A_TENTATIVE] = { .type = NLA_FLAG },
+	[PBFT_A_RING] = NLA_POLICY_EXACT_LEN(16),
 };
 
 const struct nla_policy pbft_executed_policy[PBFT_A_ROOM + 1] = {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A task for the daemon as a netlink message. */
+/*
+ * A task for the daemon as a netlink message. The kernel's helpers need an skb, and read back
+ * what they have written. These also write into memory that the daemon shares.
+ */
 #include "netlink.h"
 #include "task.h"
 
@@ -16,10 +19,35 @@ static size_t requests_size(const struct pbft_batch *batch)
 	return size;
 }
 
-static int requests_put(struct sk_buff *skb, const struct pbft_batch *batch)
+/* Return the place for the @len bytes of an attribute at *@at, which moves behind it. */
+static void *attr_reserve(void **at, u16 type, u32 len)
+{
+	struct nlattr *attr = *at;
+
+	*at += nla_total_size(len);
+	memset(*at - NLA_ALIGNTO, 0, NLA_ALIGNTO);	/* its padding */
+	attr->nla_len = nla_attr_size(len);
+	attr->nla_type = type;
+	return nla_data(attr);
+}
+
+static void attr_put(void **at, u16 type, const void *data, u32 len)
+{
+	memcpy(attr_reserve(at, type, len), data, len);
+}
+
+static void request_put(void **at, const struct pbft_nl_request *nl, const void *op, u32 len)
+{
+	void *place = attr_reserve(at, PBFT_A_REQUEST, sizeof(*nl) + len);
+
+	memcpy(place, nl, sizeof(*nl));
+	if (len)
+		memcpy(place + sizeof(*nl), op, len);
+}
+
+static void requests_put(void **at, const struct pbft_batch *batch)
 {
 	struct pbft_batch_req req;
-	struct nlattr *attr;
 	u32 i;
 
 	for (i = 0; batch && i < pbft_batch_count(batch); i++) {
@@ -30,43 +58,41 @@ static int requests_put(struct sk_buff *skb, const struct pbft_batch *batch)
 		nl.flags = req.flags;
 		nl.session = req.session;
 		nl.t = req.t;
-		attr = nla_reserve(skb, PBFT_A_REQUEST, sizeof(nl) + req.op_len);
-		if (!attr)
-			return -EMSGSIZE;
-		memcpy(nla_data(attr), &nl, sizeof(nl));
-		memcpy(nla_data(attr) + sizeof(nl), req.op, req.op_len);
+		request_put(at, &nl, req.op, req.op_len);
 	}
-	return 0;
 }
 
-static int head_put(struct sk_buff *skb, const struct pbft_log_head *h)
+static void read_put(void **at, const struct pbft_read *read)
 {
-	struct pbft_nl_head head = pbft_genl_head_of(h);
+	const struct pbft_nl_request nl = {
+		.client = read->client, .session = read->session, .t = read->t,
+		.flags = read->owed ? PBFT_RF_STORED : 0,
+	};
 
-	return nla_put(skb, PBFT_A_HEAD, sizeof(head), &head);
+	request_put(at, &nl, read->op, read->op_len);
 }
 
-static int seq_put(struct sk_buff *skb, const struct pbft_log_head *h)
+/* In this order numbers of 64 bits are aligned without PBFT_A_PAD. */
+static void task_put(void **at, const struct pbft_task *task)
 {
-	return nla_put_u64_64bit(skb, PBFT_A_SEQ, h->seq, PBFT_A_PAD);
-}
+	struct pbft_nl_head head = pbft_genl_head_of(&task->head);
 
-static int task_put(struct sk_buff *skb, const struct pbft_task *task)
-{
 	switch (task->type) {
 	case PBFT_OUT_TENTATIVE:
-		if (nla_put_flag(skb, PBFT_A_TENTATIVE))
-			return -EMSGSIZE;
+		attr_reserve(at, PBFT_A_TENTATIVE, 0);
 		fallthrough;
 	case PBFT_OUT_APPLY:
-		return head_put(skb, &task->head) ?:
-		       requests_put(skb, task->batch);
+		attr_put(at, PBFT_A_HEAD, &head, sizeof(head));
+		requests_put(at, task->batch);
+		break;
 	case PBFT_OUT_FETCH_STATE:
-		return head_put(skb, &task->head) ?:
-		       nla_put(skb, PBFT_A_DIGEST, PBFT_DIGEST_LEN, task->digest.b) ?:
-		       nla_put_u64_64bit(skb, PBFT_A_PEERS, task->to, PBFT_A_PAD);
+		attr_put(at, PBFT_A_HEAD, &head, sizeof(head));
+		attr_put(at, PBFT_A_DIGEST, task->digest.b, PBFT_DIGEST_LEN);
+		attr_put(at, PBFT_A_PEERS, &task->to, sizeof(task->to));
+		break;
+	default:
+		attr_put(at, PBFT_A_SEQ, &head.seq, sizeof(head.seq));
 	}
-	return seq_put(skb, &task->head);
 }
 
 static u8 task_cmd(const struct pbft_task *task)
@@ -85,48 +111,50 @@ static u8 task_cmd(const struct pbft_task *task)
 	return PBFT_CMD_FETCH_STATE;
 }
 
+struct pbft_message pbft_task_message(const struct pbft_task *task)
+{
+	return (struct pbft_message){ .cmd = task_cmd(task), .task = task };
+}
+
 /* Room for every attribute of a task but its requests. */
-#define TASK_ROOM (nla_total_size(sizeof(u32)) + nla_total_size(0) + \
-		   nla_total_size(sizeof(struct pbft_nl_head)) + \
-		   nla_total_size(PBFT_DIGEST_LEN) + \
-		   2 * nla_total_size_64bit(sizeof(u64)))
+#define TASK_ROOM (nla_total_size(0) + nla_total_size(sizeof(struct pbft_nl_head)) + \
+		   nla_total_size(PBFT_DIGEST_LEN) + nla_total_size(sizeof(u64)))
 
-size_t pbft_task_size(const struct pbft_task *task)
+size_t pbft_message_size(const struct pbft_message *m)
 {
-	return TASK_ROOM + requests_size(task->batch);
+	size_t size = NLMSG_HDRLEN + GENL_HDRLEN + nla_total_size(sizeof(u32));
+
+	if (m->task)
+		size += TASK_ROOM + requests_size(m->task->batch);
+	if (m->read)
+		size += nla_total_size(sizeof(struct pbft_nl_request) + m->read->op_len);
+	return size;
 }
 
-struct sk_buff *pbft_task_message(const struct pbft_instance *inst,
-				  const struct pbft_task *task, size_t size, u32 portid,
-				  gfp_t gfp)
+u32 pbft_message_write(const struct pbft_instance *inst, const struct pbft_message *m,
+		       u32 portid, void *place)
 {
-	struct sk_buff *skb = genlmsg_new(size, gfp);
-	void *hdr;
+	const struct genlmsghdr genl = { .cmd = m->cmd, .version = PBFT_GENL_VERSION };
+	struct nlmsghdr nlh = { .nlmsg_type = pbft_genl_family.id, .nlmsg_pid = portid };
+	void *at = place + NLMSG_HDRLEN + GENL_HDRLEN;
 
-	if (!skb)
-		return NULL;
-	hdr = genlmsg_put(skb, portid, 0, &pbft_genl_family, 0, task_cmd(task));
-	if (!hdr || nla_put_u32(skb, PBFT_A_ID, inst->id) || task_put(skb, task)) {
-		nlmsg_free(skb);
-		return NULL;
-	}
-	genlmsg_end(skb, hdr);
-	return skb;
+	attr_put(&at, PBFT_A_ID, &inst->id, sizeof(inst->id));
+	if (m->task)
+		task_put(&at, m->task);
+	if (m->read)
+		read_put(&at, m->read);
+	nlh.nlmsg_len = at - place;
+	memcpy(place, &nlh, sizeof(nlh));
+	memcpy(place + NLMSG_HDRLEN, &genl, sizeof(genl));
+	return nlh.nlmsg_len;
 }
 
-struct sk_buff *pbft_word_message(const struct pbft_instance *inst, u8 cmd, u32 portid)
+struct sk_buff *pbft_message_skb(const struct pbft_instance *inst, const struct pbft_message *m,
+				 u32 portid, gfp_t gfp)
 {
-	struct sk_buff *skb;
-	void *hdr;
+	struct sk_buff *skb = alloc_skb(pbft_message_size(m), gfp);
 
-	skb = genlmsg_new(nla_total_size(sizeof(u32)), GFP_KERNEL);
-	if (!skb)
-		return NULL;
-	hdr = genlmsg_put(skb, portid, 0, &pbft_genl_family, 0, cmd);
-	if (!hdr || nla_put_u32(skb, PBFT_A_ID, inst->id)) {
-		nlmsg_free(skb);
-		return NULL;
-	}
-	genlmsg_end(skb, hdr);
+	if (skb)
+		skb_put(skb, pbft_message_write(inst, m, portid, skb->data));
 	return skb;
 }

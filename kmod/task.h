@@ -21,13 +21,21 @@ static inline bool pbft_task_executes(const struct pbft_task *task)
 	return task->type == PBFT_OUT_APPLY || task->type == PBFT_OUT_TENTATIVE;
 }
 
-/* Bytes that the message of @task takes at most. */
-size_t pbft_task_size(const struct pbft_task *task);
-/* For the daemon @portid; @size is what pbft_task_size() says. NULL: no memory. */
-struct sk_buff *pbft_task_message(const struct pbft_instance *inst,
-				  const struct pbft_task *task, size_t size, u32 portid,
-				  gfp_t gfp);
-/* A command that says all by itself. */
-struct sk_buff *pbft_word_message(const struct pbft_instance *inst, u8 cmd, u32 portid);
+/* What a daemon is told. */
+struct pbft_message {
+	u8 cmd;
+	const struct pbft_task *task;	/* one of these two, or none */
+	const struct pbft_read *read;
+};
+
+struct pbft_message pbft_task_message(const struct pbft_task *task);
+/* Bytes that @m takes at most. */
+size_t pbft_message_size(const struct pbft_message *m);
+/* Write @m for the daemon @portid to @place, which is never read. Return its length. */
+u32 pbft_message_write(const struct pbft_instance *inst, const struct pbft_message *m,
+		       u32 portid, void *place);
+/* The same for a socket. NULL: no memory. */
+struct sk_buff *pbft_message_skb(const struct pbft_instance *inst, const struct pbft_message *m,
+				 u32 portid, gfp_t gfp);
 
 #endif /* PBFT_TASK_H */

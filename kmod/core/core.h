@@ -256,6 +256,15 @@ void pbft_allow_tentative(struct pbft_core *core);
  */
 void pbft_allow_logged(struct pbft_core *core, u64 room);
 
+/**
+ * pbft_app_awaited() - should the application execute its batches at once?
+ * @core: the replica
+ *
+ * Return: false if they are few, all their clients have heard LOGGED, and no READ waits. The
+ * shell may then let the application rest for some milliseconds. Any input may change this.
+ */
+bool pbft_app_awaited(const struct pbft_core *core);
+
 /* With window @l, LOGGED is said of at most so many batches beyond the last that was answered. */
 static inline u32 pbft_logged_lead(u32 l)
 {

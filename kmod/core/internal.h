@@ -185,6 +185,7 @@ struct pbft_core {
 		u64 room;	/* the application has promised room up to here */
 		u64 asked;	/* the last one in which a client asks for LOGGED */
 		u64 looked;	/* nothing is left to say up to here */
+		u64 all_told;	/* nobody waits for a result up to here; only a hint */
 		u64 said;	/* the highest for which we said it; it never falls */
 	} logged;
 	struct list_head held_reads;	/* struct pbft_reading, by floor */

@@ -7,6 +7,9 @@
  */
 #include "internal.h"
 
+/* Batches that may gather before the application: a READ may have to wait for them. */
+#define GATHER_MAX	8u
+
 /* The last batch for which it may be said now. No READ is to wait for more. */
 static u64 reach(const struct pbft_core *c)
 {
@@ -37,7 +40,7 @@ static u64 told_bit(const struct pbft_batch_item *it)
 
 static void say_batch(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
 {
-	u32 i, count = pbft_batch_count(b);
+	u32 i, told = 0, count = pbft_batch_count(b);
 
 	/* who finds no room in the outbox gets the result */
 	for (i = 0; i < count && pbft_out_roomy(c); i++) {
@@ -48,7 +51,10 @@ static void say_batch(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
 			continue;
 		cl->told |= told_bit(it);
 		say(c, it, seq);
+		told++;
 	}
+	if (told == count && seq == max(c->logged.all_told, c->executed.seq) + 1)
+		c->logged.all_told = seq;
 }
 
 void pbft_say_logged(struct pbft_core *c)
@@ -64,6 +70,12 @@ void pbft_say_logged(struct pbft_core *c)
 	}
 }
 
+bool pbft_app_awaited(const struct pbft_core *c)
+{
+	return c->logged.all_told < c->delivered.seq || !list_empty(&c->held_reads) ||
+	       c->delivered.seq - c->executed.seq >= min(pbft_logged_lead(c->cfg.l) / 2, GATHER_MAX);
+}
+
 /* With the flag its client has missed our word. Without it, it wants the result after all. */
 void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 		       const struct pbft_request *msg)
@@ -75,11 +87,13 @@ void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 
 	if (!seq)
 		return;
-	if (!(msg->flags & PBFT_REQUEST_LOGGED))
+	if (!(msg->flags & PBFT_REQUEST_LOGGED)) {
 		cl->logged_at[it.t % PBFT_CLIENT_WINDOW] = 0;
-	else if (cl->told & told_bit(&it) && !c->repairing &&
-		 pbft_repeat_room(c, cl, sizeof(struct pbft_reply)))
+		c->logged.all_told = 0;
+	} else if (cl->told & told_bit(&it) && !c->repairing &&
+		   pbft_repeat_room(c, cl, sizeof(struct pbft_reply))) {
 		say(c, &it, seq);
+	}
 }
 
 /* It has our word; or it is so far ahead that it must have had that of others. */

@@ -2,7 +2,7 @@
 kst := selftests/kselftest
 kst-progs := nl-refusals nl-events check-history evil-replica nl-fuzz udp-fuzz \
 	nl-daemon nl-userns nl-failnth nl-answers mod-failnth disk-log journal-crash \
-	alloc-sites
+	alloc-sites no-memlock
 progs += $(kst-progs)
 
 nl-refusals-src = $(wildcard $(kst)/nl-refusals*.c) $(B)/gen/extack-texts.c \
@@ -27,6 +27,8 @@ nl-answers-lib = $(libpbft-lib)
 mod-failnth-src = $(kst)/mod-failnth.c $(kst)/failnth.c
 
 alloc-sites-src = $(kst)/alloc-sites.c
+
+no-memlock-src = $(kst)/no-memlock.c
 
 check-history-src = $(kst)/check-history.c
 
@@ -63,7 +65,7 @@ nl-fuzz-lib = $(libpbft-lib)
 
 $(foreach f,nl-refusals nl-refusals-set nl-refusals-cmd \
 	nl-refusals-more nl-refusals-journal nl-refusals-texts nl-fuzz nl-fuzz-make \
-	nl-fuzz-cover nl-userns,\
+	nl-fuzz-cover nl-userns nl-refusals-ring nl-answers,\
 	$(eval $(kst)/$(f)-cflags := $(libnl-cflags)))
 
 # The module that makes allocations of pbft.ko fail, beside it.

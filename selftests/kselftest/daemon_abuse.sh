@@ -2,10 +2,23 @@
 # SPDX-License-Identifier: GPL-2.0
 # Daemons are killed at random and started again, stop reading and go on, under load:
 # nothing is lost, and what clients see stays linearizable. SEED replays the choices.
+# Daemons 0 and 1 have a ring. Daemon 2 wants none, and daemon 3 can have none.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-need pbft-bench check-history
+start_daemon()
+{
+	case $1 in
+	2) daemon="pbftd --no-ring" ;;
+	3) daemon="no-memlock pbftd" ;;
+	*) daemon=pbftd ;;
+	esac
+	# shellcheck disable=SC2086 # two words
+	background "pbftd-$1" ip netns exec "$NS$1" $daemon -i "$NAME" --db "$T/$NAME-db$1"
+	eval "DAEMON_$1=$PID"
+}
+
+need pbft-bench check-history no-memlock
 diag "SEED=$SEED"
 make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=2s
@@ -21,7 +34,7 @@ random=$SEED
 round=1
 while [ $round -le "${ROUNDS:-6}" ]; do
 	random=$(((random * 1103515245 + 12345) & 0x7fffffff))
-	id=$((random / 65536 % 4))
+	id=$((random / 65536 % 2 + round % 2 * 2))
 	if [ $((random / 1048576 % 2)) -eq 0 ]; then
 		end "$(daemon_pid $id)" KILL
 		check "round $round: daemon $id is killed, the others go on" \
@@ -51,3 +64,7 @@ kill -INT "$BENCH"
 history_suite load
 check "no replica stopped" running 0 1 2 3
 agree_suite 0 1 2 3
+check "batches have come by the ring" field_is 0 daemon_ring -gt 0
+check "not with --no-ring" field_is 2 daemon_ring -eq 0
+check "nor beyond the limit" field_is 3 daemon_ring -eq 0
+check "which the daemon names" grep "batches come by netlink: .*RLIMIT_MEMLOCK" "$T/pbftd-3.log"

@@ -17,7 +17,8 @@
 #include <time.h>
 
 #include "libpbft/crypto.h"
-#include "libpbft/nl.h"
+#include "libpbft/nl_priv.h"
+#include "libpbft/nl_ring.h"
 #include "failnth.h"
 #include "../unit/tap.h"
 
@@ -42,6 +43,7 @@ static u8 private_key[32];
 static struct pbft_nl_bound bound;
 static struct due queue[256];	/* more than the kernel sends ahead of answers */
 static unsigned int queue_head, queue_tail;
+static u32 ring_size;		/* of the next bindings; 0: they have none */
 static int refusal;		/* of the last answer, -errno */
 static char refusal_text[256];
 
@@ -211,6 +213,8 @@ static int reopen(void)
 	rc = pbft_nl_open(&nl, err, sizeof(err));
 	if (rc)
 		printf("# %s\n", err);
+	else
+		pbft_nl_use_ring(nl, ring_size);
 	return rc;
 }
 
@@ -393,6 +397,89 @@ static void test_bind_twice(void)
 	ok(!err, "the socket binds again, and each batch comes once");
 }
 
+/* ---- a ring that is scribbled over ------------------------------------------------- */
+
+static u64 counter(const char *name)
+{
+	struct pbft_nl_instance *in = NULL;
+	u64 value = 0;
+
+	if (!pbft_nl_get(nl, NAME, &in) && in)
+		for (u32 i = 0; i < in->counters.count; i++)
+			if (!strcmp(in->counters.c[i].name, name))
+				value = in->counters.c[i].value;
+	pbft_nl_instance_free(in);
+	return value;
+}
+
+static void claim_too_much(struct nl_ring *ring)
+{
+	__atomic_store_n(&ring->shared->head, ring->head + (1u << 30), __ATOMIC_RELEASE);
+}
+
+/* Every word. Many of the heads are such that the kernel finds room. */
+static void scribble(struct nl_ring *ring)
+{
+	u32 *word = (u32 *)ring->shared, words = (sizeof(*ring->shared) + ring->size) / sizeof(u32);
+
+	for (u32 i = 0; i < 16 * words; i++) {
+		__atomic_store_n(&word[i % words], mrand48(), __ATOMIC_RELAXED);
+		__atomic_store_n(&ring->shared->head, ring->head + mrand48() % (long)ring->size,
+				 __ATOMIC_RELAXED);
+	}
+}
+
+static bool rises_during(void (*abuse)(struct nl_ring *ring), const char *name, u32 by)
+{
+	time_t end = uptime() + deadline_s();
+	u64 goal = counter(name) + by;
+
+	do {
+		abuse(nl->ring);
+	} while (counter(name) < goal && uptime() < end);
+	return counter(name) >= goal;
+}
+
+/* Answer all that has come, until the ring is about to wrap. */
+static int go_to_end(struct pbft_nl_head *head)
+{
+	struct due d;
+	int err;
+
+	do {
+		err = next(&d) ?: answer(&d);
+	} while (!err && (d.cmd != PBFT_CMD_EXECUTED || queue_head != queue_tail ||
+			  nl->ring->head % ring_size < ring_size - 512));
+	*head = d.head;
+	return err;
+}
+
+static void test_scribble(void)
+{
+	static const u8 untouched[1024];
+	struct pbft_nl_head head;
+
+	srand48(atol(getenv("SEED") ?: "1"));
+	if (!ok(nl->ring && !go_to_end(&head), "batches come by the ring"))
+		return;
+	ok(rises_during(claim_too_much, "daemon_stalls", 1), "a head beyond the tail makes it wait");
+	ok(rises_during(scribble, "daemon_ring", 12), "the kernel writes while the daemon scribbles");
+	ok(!memcmp(nl->ring->shared->messages + ring_size, untouched, sizeof(untouched)),
+	   "but not behind the ring");
+	ok(!bind_at(&head) && is_well(), "the daemon binds again and goes on");
+}
+
+static void test_ring(void)
+{
+	struct due d;
+
+	ring_size = PBFT_RING_MIN;
+	ok(!is_next(&d) && !answer(&d) && !bind_at(&d.head), "all that once more, with a ring");
+	test_lost();
+	test_bind_twice();
+	test_scribble();
+}
+
 static void test_failing(void)
 {
 	failnth_open();
@@ -432,6 +519,7 @@ int main(int argc, char **argv)
 	} else {
 		test_lost();
 		test_bind_twice();
+		test_ring();
 	}
 	pbft_nl_close(nl);
 	pbft_cluster_free(&cluster);

@@ -5,7 +5,7 @@
  * feels like it. Whatever the kernel had to wait for, each batch must come once and
  * in order: it stops at the first that does not. On SIGTERM it prints what it did.
  *
- * nl-daemon INSTANCE [RCVBUF [PAUSE_US]]
+ * nl-daemon INSTANCE [RCVBUF [PAUSE_US [RING_BYTES]]]
  */
 #include <errno.h>
 #include <poll.h>
@@ -158,6 +158,7 @@ int main(int argc, char **argv)
 		setsockopt(pbft_nl_fd(app.nl), SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
 	}
 	app.pause_us = argc > 3 ? atoi(argv[3]) : 0;
+	pbft_nl_use_ring(app.nl, argc > 4 ? atoi(argv[4]) : 0);
 	sigaction(SIGTERM, &sa, NULL);
 	if (pbft_nl_bind(app.nl, argv[1], &head, false, &bound)) {
 		fprintf(stderr, "nl-daemon: %s\n", pbft_nl_error(app.nl));

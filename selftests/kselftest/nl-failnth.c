@@ -105,6 +105,7 @@ static int bind_daemon(void)
 {
 	static const struct pbft_nl_head nothing_yet;
 
+	pbft_nl_use_ring(nl, PBFT_RING_MIN);
 	return pbft_nl_bind(nl, NAME, &nothing_yet, false, &bound);
 }
 

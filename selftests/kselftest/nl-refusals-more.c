@@ -10,8 +10,7 @@
 
 static const u8 raw_key[32] = { 7 };
 
-static void refused(struct fixture *fx, int err, int wanted, const char *text,
-		    const char *what)
+void was_refused(struct fixture *fx, int err, int wanted, const char *text, const char *what)
 {
 	bool good = err == wanted && !strcmp(pbft_nl_error(fx->nl), text);
 
@@ -79,11 +78,11 @@ static int many_results(struct fixture *fx)
 
 void test_many(struct fixture *fx)
 {
-	refused(fx, many_results(fx), -E2BIG, "more results than a batch has requests",
-		"EXECUTED with 257 results");
-	refused(fx, set_raw(fx, CLIENTS), -ENOSPC,
-		"more clients than there is room for while up: bring it down first",
-		"1030 clients, while up");
+	was_refused(fx, many_results(fx), -E2BIG, "more results than a batch has requests",
+		    "EXECUTED with 257 results");
+	was_refused(fx, set_raw(fx, CLIENTS), -ENOSPC,
+		    "more clients than there is room for while up: bring it down first",
+		    "1030 clients, while up");
 }
 
 void test_raw_keys(struct fixture *fx)
@@ -92,8 +91,8 @@ void test_raw_keys(struct fixture *fx)
 
 	if (!point(!err, "a client with raw keys"))
 		remark("%s", pbft_nl_error(fx->nl));
-	refused(fx, pbft_nl_set_key(fx->nl, fx->name, 2), -ENOKEY,
-		"node 100 has no raw key of generation 2", "SET_KEY beyond the raw keys");
+	was_refused(fx, pbft_nl_set_key(fx->nl, fx->name, 2), -ENOKEY,
+		    "node 100 has no raw key of generation 2", "SET_KEY beyond the raw keys");
 }
 
 static const struct pbft_nl_up genesis = { .genesis = true };
@@ -117,6 +116,6 @@ void test_interface(struct fixture *fx)
 	err = send_refusal(fx, &far_links);
 	if (!point(!err, "endpoints on a link"))
 		remark("%s", pbft_nl_error(fx->nl));
-	refused(fx, pbft_nl_up(fx->nl, fx->name, &genesis), -ENODEV,
-		"the interface of our own endpoint does not exist", "UP without that link");
+	was_refused(fx, pbft_nl_up(fx->nl, fx->name, &genesis), -ENODEV,
+		    "the interface of our own endpoint does not exist", "UP without that link");
 }

@@ -16,6 +16,7 @@
 #define MEDIUM	"takes a medium that fails: journal.sh"
 #define RECORDS	"takes a journal that a replica has used: unit-durable"
 #define USERNS	"takes a user namespace that is not the first"
+#define LIMIT	"takes a daemon without CAP_IPC_LOCK: daemon_abuse.sh"
 #define RACE	"takes a race with another command"
 #define BATCHES	"takes a cluster that works: lost_answer.sh"
 
@@ -34,6 +35,8 @@ static const struct {
 	{ "the private key is not usable", GUARD },	/* clamped, it always is */
 	{ "the socket for our own endpoint cannot be opened", GUARD },
 	{ "this kernel has no Curve25519: *", KERNEL },
+	{ "this processor's caches allow no ring", KERNEL },
+	{ "the ring is more than RLIMIT_MEMLOCK *", LIMIT },
 	{ "this kernel lacks the address family *", KERNEL },
 	{ "the answer does not fit into one message: dump it", RACE },
 	{ "the instance is down", RACE },

@@ -347,8 +347,11 @@ int main(void)
 	run_unchanged(&fx, set_up, "an instance that is up is as it was");
 	run_unchanged(&fx, commands_up, "still");
 	test_many(&fx);
+	test_ring(&fx);
 	test_secrecy(&fx);
 	test_unprivileged(&fx);
+	test_daemon(&fx, second);
+	pbft_nl_use_ring(fx.nl, PBFT_RING_MIN);
 	test_daemon(&fx, second);
 	test_null_service(&fx);
 	must(&fx, pbft_nl_down(fx.nl, fx.name), "DOWN");

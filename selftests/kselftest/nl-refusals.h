@@ -51,8 +51,12 @@ struct fixture {
 /* Send @r's message. Return the kernel's error; its words by pbft_nl_error(). */
 int send_refusal(struct fixture *fx, const struct refusal *r);
 
+/* A test: the last command has ended with @err, which is @wanted, and with this @text. */
+void was_refused(struct fixture *fx, int err, int wanted, const char *text, const char *what);
+
 /* Some are more than an edit; @fx->name is up. */
 void test_many(struct fixture *fx);
+void test_ring(struct fixture *fx);
 /* ... and these need it down, and leave it so. */
 void test_raw_keys(struct fixture *fx);
 void test_interface(struct fixture *fx);

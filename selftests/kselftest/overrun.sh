@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Daemons whose sockets hold one message at a time, and which read slowly: delivery
-# waits, and nothing is lost, doubled or overtaken. See nl-daemon.c.
+# waits, and nothing is lost, doubled or overtaken. See nl-daemon.c. Replicas 2 and 3 have
+# the smallest ring, too: large batches go by the socket, between small ones that do not.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -20,19 +21,23 @@ KINDS="k k k k"
 for_kind k kernel_setconf
 for_kind k kernel_up --genesis
 for id in 0 1 2 3; do
-	background "daemon$id" ip netns exec "$NS$id" nl-daemon "$NAME" 1 3000
+	background "daemon$id" ip netns exec "$NS$id" nl-daemon "$NAME" 1 3000 $((id < 2 ? 0 : 4096))
 	eval "DAEMON_$id=$PID"
 done
 wait_all wait_active
 singles=0
 check "a message goes out where it came up" wait_until one_by_one
 records "$T/one.rec" 1 300
+sed -i "/^[^	]*[05]0	/s/\$/$(head -c 3000 /dev/zero | tr '\0' x)/" "$T/one.rec"
 check "300 records are taken" kv load "$T/one.rec"
 check "sockets were full: delivery waited" field_is 0 daemon_stalls -gt 0
 diag "replica 0: $(field 0 daemon_stalls) times"
 check "others had to wait for the work item" \
 	test "$(field 0 daemon_direct)" -lt "$(field 0 daemon_messages)"
 check "all have executed the same" agree head 0 1 2 3
+both=$(fields 3 daemon_ring daemon_messages)
+check "replica 3 has used its ring" test "${both% *}" -gt 0
+check "and its socket" test "${both% *}" -lt "${both#* }"
 for id in 0 1 2 3; do
 	end "$(daemon_pid $id)"
 	diag "replica $id: $(grep '^repeated' "$T/daemon$id.log")"

@@ -11,6 +11,9 @@ unit-client-src = selftests/unit/test-client.c selftests/unit/fake-cluster.c \
 	$(libpbft-client-src)
 unit-client-lib = $(libpbft-client-lib)
 
+progs += unit-spin
+unit-spin-src = selftests/unit/test-spin.c userspace/pbftd/spin.c
+
 progs += unit-text
 unit-text-src = selftests/unit/test-text.c $(libpbft-client-src)
 unit-text-lib = $(libpbft-client-lib)

@@ -8,6 +8,7 @@
 
 static struct pbft_buf *last_vc[PEERS_N];
 bool peers_read_only, peers_early;
+u32 peers_window = 4;
 
 /* ---- life -------------------------------------------------------------------------- */
 
@@ -30,7 +31,7 @@ void peers_start(struct peers *p, bool genesis)
 	p->cfg.n = PEERS_N;
 	p->cfg.f = 1;
 	p->cfg.k = 2;
-	p->cfg.l = 4;
+	p->cfg.l = peers_window;
 	p->cfg.clients_max = 2;
 	p->cfg.genesis = genesis;
 	p->cfg.read_only = peers_read_only;

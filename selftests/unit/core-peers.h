@@ -51,6 +51,8 @@ struct pbft_digest peers_digest(char name);
 extern bool peers_read_only;
 /* Have its votes leave before they are on record. */
 extern bool peers_early;
+/* Its l, if that is not to be 4. */
+extern u32 peers_window;
 
 /* n = 4, k = 2, l = 4, replica 0; a client, an application bound if @genesis. */
 void peers_start(struct peers *p, bool genesis);

@@ -75,6 +75,39 @@ static void test_held(void)
 	peers_stop(&p);
 }
 
+static void commit_logged(u64 seq)
+{
+	struct peers_batch b;
+
+	p.flags = PBFT_REQUEST_LOGGED;
+	b = peers_one(seq, seq);
+	peers_commit(&p, 1, &b);
+}
+
+static void test_awaited(void)
+{
+	peers_window = 64;
+	start(0);
+	ok(pbft_app_awaited(p.core), "a client waits for its result");
+	commit_logged(3);
+	ok(pbft_app_awaited(p.core), "also before one that does not");
+	peers_stop(&p);
+
+	start(PBFT_REQUEST_LOGGED);
+	ok(!pbft_app_awaited(p.core), "nobody waits for what is LOGGED");
+	peers_read(&p, PEERS_CLIENT, 1);
+	ok(pbft_app_awaited(p.core), "until a READ comes");
+	peers_stop(&p);
+
+	start(PBFT_REQUEST_LOGGED);
+	commit_logged(3);
+	commit_logged(4);
+	ok(!pbft_app_awaited(p.core), "batches gather");
+	commit_logged(5);
+	ok(pbft_app_awaited(p.core), "up to a sixteenth of the window");
+	peers_stop(&p);
+}
+
 static void test_believe(void)
 {
 	struct pbft_config cfg = { .n = 4, .f = 1, .read_only = 1 };
@@ -98,6 +131,7 @@ int main(void)
 {
 	test_flags();
 	test_held();
+	test_awaited();
 	test_believe();
 	return done_testing();
 }

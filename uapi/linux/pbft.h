@@ -176,6 +176,8 @@ enum pbft_attr {
 	PBFT_A_BATCH_LIMIT,	/* u32, BIND's reply: most bytes of a batch; PBFT_A_ROOM is known */
 	PBFT_A_ROOM,		/* u64, EXECUTED: nothing up to this batch will lack room */
 
+	PBFT_A_RING,		/* struct pbft_nl_ring, BIND: tasks come by shared memory */
+
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1
 };
@@ -319,6 +321,26 @@ struct pbft_nl_request {
 struct pbft_nl_result {
 	__u32 status;		/* 0: executed; see Documentation/wire-format.rst */
 	__u8 data[];
+};
+
+#define PBFT_RING_MIN	(1U << 12)
+#define PBFT_RING_MAX	(1U << 22)
+#define PBFT_RING_ALIGN	16U
+
+/* Documentation/netlink.rst, "The ring" */
+struct pbft_nl_ring {
+	__u64 address;		/* of a struct pbft_ring_memory, all zero; it begins a page */
+	__u32 size;		/* of its messages: a power of two, PBFT_RING_MIN to _MAX */
+	__u32 bell;		/* an eventfd of the caller's */
+};
+
+/* Positions count bytes, in steps of PBFT_RING_ALIGN, and wrap at 2^32. */
+struct pbft_ring_memory {
+	__u32 tail;		/* by the kernel: messages end here */
+	__u32 reserved1[31];
+	__u32 head;		/* by the daemon: it is done with all before */
+	__u32 reserved2[31];
+	__u8 messages[];
 };
 
 /* What is known of a replica. Its last REPORT follows: Documentation/wire-format.rst. */

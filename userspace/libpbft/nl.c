@@ -17,6 +17,7 @@
 
 #include "libpbft/control.h"
 #include "libpbft/nl_priv.h"
+#include "libpbft/nl_ring.h"
 
 /* A batch of the largest size and the attributes around it fit. */
 #define RECV_CAP	(PBFT_MSG_MAX + 64 * 1024)
@@ -46,7 +47,7 @@ const char *pbft_nl_error(const struct pbft_nl *nl)
 
 int pbft_nl_fd(const struct pbft_nl *nl)
 {
-	return nl->fd;
+	return nl->ring ? nl->ring->fd : nl->fd;
 }
 
 bool pbft_nl_u32(const struct nlattr *a, u32 *v)
@@ -196,6 +197,7 @@ void pbft_nl_close(struct pbft_nl *nl)
 		close(nl->fd);
 	if (nl->sk)
 		nl_socket_free(nl->sk);
+	pbft_nl_ring_free(nl->ring);
 	free(nl->buf);
 	free(nl);
 }
@@ -215,31 +217,74 @@ struct nl_msg *pbft_nl_msg(struct pbft_nl *nl, u8 cmd, int flags, size_t room)
 	return msg;
 }
 
+static struct nlmsghdr *complete(struct pbft_nl *nl, struct nl_msg *msg)
+{
+	struct nlmsghdr *nlh = nlmsg_hdr(msg);
+
+	nl_complete_msg(nl->sk, msg);
+	nlh->nlmsg_flags |= NLM_F_REQUEST;
+	nl->posted[nlh->nlmsg_seq % NL_POSTED] = nl_cmd(nlh);
+	return nlh;
+}
+
+static int send_datagram(struct pbft_nl *nl, const void *data, size_t len)
+{
+	struct sockaddr_nl kernel = { .nl_family = AF_NETLINK };
+	ssize_t n;
+
+	do {
+		n = sendto(nl->fd, data, len, 0, (struct sockaddr *)&kernel, sizeof(kernel));
+	} while (n < 0 && errno == EINTR);
+	return n < 0 ? -errno : 0;
+}
+
+static int sent_or_not(struct pbft_nl *nl, int rc)
+{
+	return rc ? pbft_nl_fail(nl, rc, "%s", pbft_nl_plain_error(rc)) : 0;
+}
+
 /* Return the sequence number it went out with, or 0 with *@rc set. */
 static u32 send_msg(struct pbft_nl *nl, struct nl_msg *msg, int *rc)
 {
-	struct sockaddr_nl kernel = { .nl_family = AF_NETLINK };
-	struct nlmsghdr *nlh;
-	ssize_t n;
+	struct nlmsghdr *nlh = complete(nl, msg);
 
-	nl_complete_msg(nl->sk, msg);
-	nlh = nlmsg_hdr(msg);
-	nlh->nlmsg_flags |= NLM_F_REQUEST;
-	nl->posted[nlh->nlmsg_seq % NL_POSTED] = nl_cmd(nlh);
-	if (nl->control) {
-		*rc = pbft_nl_control_send(nl, nlh);
-		return *rc ? 0 : nlh->nlmsg_seq;
-	}
-	do {
-		n = sendto(nl->fd, nlh, nlh->nlmsg_len, 0,
-			   (struct sockaddr *)&kernel, sizeof(kernel));
-	} while (n < 0 && errno == EINTR);
-	if (n >= 0) {
-		*rc = 0;
-		return nlh->nlmsg_seq;
-	}
-	*rc = -errno;
-	pbft_nl_fail(nl, *rc, "%s", pbft_nl_plain_error(*rc));
+	pbft_nl_send_gathered(nl);
+	*rc = nl->control ? pbft_nl_control_send(nl, nlh) :
+			    sent_or_not(nl, send_datagram(nl, nlh, nlh->nlmsg_len));
+	return *rc ? 0 : nlh->nlmsg_seq;
+}
+
+void pbft_nl_gather(struct pbft_nl *nl)
+{
+	nl->gathers = true;
+	nl->gather_rc = 0;
+}
+
+void pbft_nl_send_gathered(struct pbft_nl *nl)
+{
+	if (nl->gathered && !nl->gather_rc)
+		nl->gather_rc = send_datagram(nl, nl->gather, nl->gathered);
+	nl->gathered = 0;
+}
+
+int pbft_nl_flush(struct pbft_nl *nl)
+{
+	pbft_nl_send_gathered(nl);
+	nl->gathers = false;
+	return sent_or_not(nl, nl->gather_rc);
+}
+
+int pbft_nl_post_soon(struct pbft_nl *nl, struct nl_msg *msg)
+{
+	u32 len = NLMSG_ALIGN(nlmsg_hdr(msg)->nlmsg_len);
+
+	if (!nl->gathers || len > NL_GATHER)
+		return pbft_nl_post(nl, msg);
+	if (len > NL_GATHER - nl->gathered)
+		pbft_nl_send_gathered(nl);
+	memcpy(nl->gather + nl->gathered, complete(nl, msg), len);
+	nl->gathered += len;
+	nlmsg_free(msg);
 	return 0;
 }
 
@@ -321,12 +366,6 @@ static int stash(struct pbft_nl *nl, const struct nlmsghdr *nlh)
 	return 0;
 }
 
-static bool is_ours(const struct pbft_nl *nl, const struct nlmsghdr *nlh)
-{
-	return nlh->nlmsg_type == nl->family &&
-	       nlmsg_datalen(nlh) >= (int)GENL_HDRLEN;
-}
-
 #define ANSWER_MORE	1	/* the exchange goes on */
 
 static int answer(struct pbft_nl *nl, const struct nlmsghdr *sent,
@@ -343,7 +382,7 @@ static int answer(struct pbft_nl *nl, const struct nlmsghdr *sent,
 				    "instances changed while they were listed");
 	if (nlh->nlmsg_type == NLMSG_ERROR || nlh->nlmsg_type == NLMSG_DONE)
 		return pbft_nl_error_of(nlh, sent, nl->error, sizeof(nl->error));
-	if (is_ours(nl, nlh) && fn) {
+	if (nl_is_ours(nl, nlh) && fn) {
 		rc = fn(arg, nlh);
 		return rc < 0 ? rc : ANSWER_MORE;
 	}
@@ -414,7 +453,7 @@ int pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
 static int hand_out(struct pbft_nl *nl, struct nlmsghdr *nlh, nl_message_fn fn,
 		    void *arg)
 {
-	if (nlh->nlmsg_type != NLMSG_ERROR && !is_ours(nl, nlh))
+	if (nlh->nlmsg_type != NLMSG_ERROR && !nl_is_ours(nl, nlh))
 		return 0;
 	return fn(arg, nlh);
 }

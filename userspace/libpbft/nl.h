@@ -21,6 +21,7 @@ int pbft_nl_open(struct pbft_nl **nl, char *err, size_t errlen);
 /* The same for administration, or for @events, at a control socket; @path NULL: the kernel. */
 int pbft_nl_connect(struct pbft_nl **nl, const char *path, bool events, char *err, size_t errlen);
 void pbft_nl_close(struct pbft_nl *nl);	/* ends a binding; NULL is allowed */
+/* To be polled. It is another one after a pbft_nl_bind() with a ring. */
 int pbft_nl_fd(const struct pbft_nl *nl);
 /* What went wrong in the last call that failed on @nl. */
 const char *pbft_nl_error(const struct pbft_nl *nl);
@@ -146,6 +147,11 @@ struct pbft_nl_bound {
 	u32 peer_mtu;			/* most bytes of one pbft_nl_peer_send() */
 };
 
+/* The next bindings ask for a ring of @size bytes, and fail without it; 0: for none. */
+void pbft_nl_use_ring(struct pbft_nl *nl, u32 size);
+/* Does something wait in the ring? This makes no system call. */
+bool pbft_nl_pending(const struct pbft_nl *nl);
+
 /**
  * pbft_nl_bind() - become the application of instance @name
  * @nl: from pbft_nl_open(); the binding ends with it
@@ -180,6 +186,13 @@ int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 		      const struct pbft_read_answer *ans);
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
 		      const void *data, u32 len);
+
+/*
+ * Between these two, results of batches and reads share datagrams. They keep their order among
+ * the other answers, and wait for nothing but READs. The second tells if any could not be sent.
+ */
+void pbft_nl_gather(struct pbft_nl *nl);
+int pbft_nl_flush(struct pbft_nl *nl);
 
 struct pbft_nl_op {			/* one request of a batch */
 	u32 client;
@@ -221,7 +234,7 @@ struct pbft_nl_daemon_ops {
  * @nl: a socket that is bound
  * @ops: what to call
  * @arg: for them
- * @max: at most this many datagrams; 0: until the socket is empty
+ * @max: at most this many datagrams, and as many messages of the ring after them; 0: all
  *
  * Return: messages handed out, or -errno; -EBADMSG names a message that the
  * kernel should not have sent; -ENOBUFS: messages were lost, bind again;

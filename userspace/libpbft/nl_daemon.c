@@ -8,12 +8,14 @@
 #include <stdio.h>
 
 #include "libpbft/nl_priv.h"
+#include "libpbft/nl_ring.h"
 
 /* ---- daemon to kernel ------------------------------------------------- */
 
 struct bind_arg {
 	struct pbft_nl *nl;
 	struct pbft_nl_bound *out;
+	struct nl_ring *ring;	/* until the binding has it */
 	bool id, mtu;
 };
 
@@ -25,6 +27,9 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 
 	/* What came before was for a binding that has ended. */
 	pbft_nl_forget(ba->nl);
+	pbft_nl_ring_free(ba->nl->ring);
+	ba->nl->ring = ba->ring;
+	ba->ring = NULL;
 	ba->out->batch_limit = 0;
 	nl_for_each(a, nlh, rem) {
 		if (nla_type(a) == PBFT_A_ID)
@@ -34,6 +39,24 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 		else if (nla_type(a) == PBFT_A_BATCH_LIMIT)
 			pbft_nl_u32(a, &ba->out->batch_limit);
 	}
+	return 0;
+}
+
+void pbft_nl_use_ring(struct pbft_nl *nl, u32 size)
+{
+	nl->ring_size = size;
+}
+
+static int put_ring(struct nl_msg *msg, struct bind_arg *ba)
+{
+	struct pbft_nl_ring named = { .size = ba->nl->ring_size };
+
+	ba->ring = pbft_nl_ring_new(named.size, ba->nl->fd);
+	if (!ba->ring)
+		return pbft_nl_fail(ba->nl, -errno, "cannot make a ring: %s", strerror(errno));
+	named.address = (uintptr_t)ba->ring->shared;
+	named.bell = ba->ring->bell;
+	nla_put(msg, PBFT_A_RING, sizeof(named), &named);
 	return 0;
 }
 
@@ -51,7 +74,13 @@ int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 	nla_put(msg, PBFT_A_HEAD, sizeof(*head), head);
 	if (tentative)
 		nla_put_flag(msg, PBFT_A_TENTATIVE);
+	rc = nl->ring_size ? put_ring(msg, &ba) : 0;
+	if (rc) {
+		nlmsg_free(msg);
+		return rc;
+	}
 	rc = pbft_nl_transact(nl, msg, on_bound, &ba);
+	pbft_nl_ring_free(ba.ring);
 	if (rc)
 		return rc;
 	if (!ba.id || !ba.mtu)
@@ -111,7 +140,7 @@ int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
 					    "the results do not fit in a message");
 		}
 	}
-	return pbft_nl_post(nl, msg);
+	return pbft_nl_post_soon(nl, msg);
 }
 
 static int post_state(struct pbft_nl *nl, u8 cmd, u32 id, u64 seq,
@@ -200,7 +229,7 @@ int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 		nlmsg_free(msg);
 		return pbft_nl_fail(nl, -EMSGSIZE, "the result does not fit in a message");
 	}
-	return pbft_nl_post(nl, msg);
+	return pbft_nl_post_soon(nl, msg);
 }
 
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
@@ -417,16 +446,82 @@ static int on_message(void *arg, struct nlmsghdr *nlh)
 		return pbft_nl_fail(dp->nl, -EBADMSG,
 				    "the kernel sent a malformed message (command %u)",
 				    nl_cmd(nlh));
+	if (nl_cmd(nlh) != PBFT_CMD_READ)
+		pbft_nl_send_gathered(dp->nl);
 	call(dp, nl_cmd(nlh), &d);
 	dp->count++;
 	return 0;
+}
+
+static int ring_damaged(struct pbft_nl *nl)
+{
+	return pbft_nl_fail(nl, -EBADMSG, "the ring holds what the kernel has not written");
+}
+
+/* Up to @max of the messages that are there now; 0: all. It stops where the socket is next. */
+static int from_ring(struct dispatch *dp, unsigned int max)
+{
+	struct nl_ring *ring = dp->nl->ring;
+	u32 began = ring->head, used = pbft_nl_ring_used(ring), count = 0;
+	int rc = 0;
+
+	while (!rc && ring->head - began < used && (!max || count < max)) {
+		struct nlmsghdr *nlh = pbft_nl_ring_first(ring);
+
+		if (!nlh)
+			return ring_damaged(dp->nl);
+		if (nlh->nlmsg_type == NLMSG_OVERRUN)
+			break;
+		if (nlh->nlmsg_type != NLMSG_NOOP) {
+			rc = nl_is_ours(dp->nl, nlh) ? on_message(dp, nlh) : ring_damaged(dp->nl);
+			count++;
+		}
+		pbft_nl_ring_pop(ring, nlh);
+	}
+	return rc;
+}
+
+/* What comes by the socket overtakes nothing in the ring. */
+static int beside_ring(void *arg, struct nlmsghdr *nlh)
+{
+	struct dispatch *dp = arg;
+	const struct nlmsghdr *mark;
+	int rc = from_ring(dp, 0);
+
+	if (rc)
+		return rc;
+	if (nlh->nlmsg_type != NLMSG_ERROR && nl_cmd(nlh) == PBFT_CMD_APPLY) {
+		mark = pbft_nl_ring_first(dp->nl->ring);
+		if (!mark || mark->nlmsg_type != NLMSG_OVERRUN)
+			return ring_damaged(dp->nl);
+		pbft_nl_ring_pop(dp->nl->ring, mark);
+	}
+	return on_message(dp, nlh);
+}
+
+static int from_both(struct dispatch *dp, unsigned int max)
+{
+	struct pbft_nl *nl = dp->nl;
+	int rc = 0;
+
+	if (pbft_nl_ring_woken(nl->ring) || nl->stash)
+		rc = pbft_nl_receive(nl, max, beside_ring, dp);
+	if (rc >= 0)
+		rc = from_ring(dp, max);
+	pbft_nl_ring_leave(nl->ring);
+	return rc;
+}
+
+bool pbft_nl_pending(const struct pbft_nl *nl)
+{
+	return nl->ring && pbft_nl_ring_used(nl->ring);
 }
 
 int pbft_nl_dispatch(struct pbft_nl *nl, const struct pbft_nl_daemon_ops *ops,
 		     void *arg, unsigned int max)
 {
 	struct dispatch dp = { .nl = nl, .ops = ops, .arg = arg };
-	int rc = pbft_nl_receive(nl, max, on_message, &dp);
+	int rc = nl->ring ? from_both(&dp, max) : pbft_nl_receive(nl, max, on_message, &dp);
 
 	return rc < 0 ? rc : dp.count;
 }

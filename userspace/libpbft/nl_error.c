@@ -51,6 +51,7 @@ static const char *const attr_names[PBFT_A_MAX + 1] = {
 	[PBFT_A_NULL_REPLY] = "the null service's reply size",
 	[PBFT_A_KEY_ID] = "the key generation",
 	[PBFT_A_HEAD] = "the application's log position",
+	[PBFT_A_RING] = "the ring",
 	[PBFT_A_SEQ] = "the sequence number",
 	[PBFT_A_DIGEST] = "the digest",
 	[PBFT_A_RESULT] = "a result",

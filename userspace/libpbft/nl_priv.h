@@ -10,10 +10,12 @@
 
 #include "libpbft/nl.h"
 
+struct nl_ring;
 struct nl_stash;
 
 #define NL_POSTED	256
 #define NL_AT_ONCE	4	/* datagrams of one recvmmsg() */
+#define NL_GATHER	3584	/* bytes: the kernel takes a longer datagram by vmalloc() */
 
 struct pbft_nl {
 	struct nl_sock *sk;
@@ -25,6 +27,12 @@ struct pbft_nl {
 	struct nl_stash *stash;		/* came while an answer was awaited */
 	struct nl_stash **stash_tail;
 	u8 posted[NL_POSTED];		/* command by sequence number: errors name only that */
+	struct nl_ring *ring;		/* of the binding; NULL: all comes by the socket */
+	u32 ring_size;			/* for the next binding */
+	bool gathers;			/* answers wait for pbft_nl_flush() ... */
+	int gather_rc;			/* ... which tells that some could not be sent */
+	u32 gathered;			/* bytes */
+	u8 gather[NL_GATHER];
 	char error[320];
 };
 
@@ -44,6 +52,9 @@ struct nl_msg *pbft_nl_named(struct pbft_nl *nl, u8 cmd, const char *name);
 int pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
 		     void *arg);
 int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg);
+/* As the second, but after pbft_nl_gather() it may wait for others. */
+int pbft_nl_post_soon(struct pbft_nl *nl, struct nl_msg *msg);
+void pbft_nl_send_gathered(struct pbft_nl *nl);
 
 /*
  * What has arrived, message by message, without waiting; at most @max
@@ -92,6 +103,11 @@ bool pbft_nl_bytes(const struct nlattr *a, void *out, size_t len);
 
 #define nl_for_each(pos, nlh, rem) \
 	nlmsg_for_each_attr(pos, nlh, GENL_HDRLEN, rem)
+
+static inline bool nl_is_ours(const struct pbft_nl *nl, const struct nlmsghdr *nlh)
+{
+	return nlh->nlmsg_type == nl->family && nlmsg_datalen(nlh) >= (int)GENL_HDRLEN;
+}
 
 static inline u8 nl_cmd(const struct nlmsghdr *nlh)
 {

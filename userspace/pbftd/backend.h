@@ -71,6 +71,12 @@ struct pbft_backend_ops {
 	void (*close)(struct pbft_backend *b);
 };
 
+/* How an instance in the kernel reaches us. */
+struct pbft_link_opts {
+	bool no_ring;
+	u64 spin;		/* most ns to look out for work before sleeping */
+};
+
 struct pbft_backend {
 	const struct pbft_backend_ops *ops;
 	struct pbft_app *app;
@@ -81,6 +87,7 @@ struct pbft_backend {
 	u32 batch_limit;	/* most bytes of a batch, as of bind(); 0: room is not asked for */
 	u64 room;		/* for pbft_allow_logged(): set before executed() */
 	bool tentative;		/* the application can take back a batch: set before bind() */
+	struct pbft_link_opts link;	/* likewise */
 	bool changed;		/* an event: the status is worth a look */
 	bool mute;		/* in the kernel, as of bind(): the replica does not vote yet */
 	const char *waits_for;	/* why it stands still; "": it does not, NULL: not known */

@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The backend that is the application of an instance in the kernel. */
 #include <errno.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include "app.h"
+#include "base/clock.h"
 #include "libpbft/nl.h"
 #include "log.h"
+#include "spin.h"
 
 /* Datagrams taken in one turn before what they brought is committed. */
 #define TURN_MAX	64
+/* It holds several batches of the default size, and stays in a cache. */
+#define RING_SIZE	(256 * 1024)
 
 struct kernel {
 	struct pbft_backend b;
@@ -16,6 +21,8 @@ struct kernel {
 	struct pbft_nl *nl;
 	struct pbft_nl *admin;	/* for what is answered; NULL: not needed yet */
 	struct pbft_nl_bound bound;
+	struct pbft_spin spin;
+	bool told_no_ring;
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
 };
 
@@ -216,6 +223,40 @@ static bool kernel_votes(struct pbft_backend *b)
 	return !b->mute;
 }
 
+/* On a single processor nothing can come while we spin. */
+static bool may_spin(void)
+{
+	cpu_set_t cpus;
+
+	return sched_getaffinity(0, sizeof(cpus), &cpus) || CPU_COUNT(&cpus) > 1;
+}
+
+static int bind_with(struct kernel *k, const struct pbft_nl_head *head, u32 ring_size)
+{
+	k->spin = (struct pbft_spin){ .limit = ring_size && may_spin() ? k->b.link.spin : 0 };
+	pbft_nl_use_ring(k->nl, ring_size);
+	return pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
+}
+
+/* The ring was at fault if the same BIND succeeds without it. */
+static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
+{
+	int rc = bind_with(k, head, RING_SIZE);
+	char why[PBFT_ERR_MAX];
+
+	/* these two may pass between the attempts */
+	if (!rc || rc == -ENETDOWN || rc == -EBUSY)
+		return rc;
+	snprintf(why, sizeof(why), "%s",
+		 rc == -EINVAL ? "this module knows no ring" : pbft_nl_error(k->nl));
+	rc = bind_with(k, head, 0);
+	if (!rc && !k->told_no_ring) {
+		pbft_log(LOG_NOTICE, "instance %s: batches come by netlink: %s", k->name, why);
+		k->told_no_ring = true;
+	}
+	return rc;
+}
+
 static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 {
 	struct kernel *k = to_kernel(b);
@@ -226,7 +267,7 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 		return rc;
 	b->err[0] = 0;
 	memcpy(nl_head.chain, head->chain.b, sizeof(nl_head.chain));
-	rc = pbft_nl_bind(k->nl, k->name, &nl_head, b->tentative, &k->bound);
+	rc = b->link.no_ring ? bind_with(k, &nl_head, 0) : bind_best(k, &nl_head);
 	b->batch_limit = k->bound.batch_limit;
 	return nl_failed(k, "cannot bind", rc);
 }
@@ -377,9 +418,9 @@ static u64 kernel_deadline(struct pbft_backend *b)
 	return U64_MAX;
 }
 
-static int kernel_poll(struct pbft_backend *b)
+static int take_turn(struct kernel *k)
 {
-	struct kernel *k = to_kernel(b);
+	struct pbft_backend *b = &k->b;
 	int n = pbft_nl_dispatch(k->nl, &daemon_ops, k, TURN_MAX);
 
 	if (n == -ENETDOWN || n == -ENOBUFS) {
@@ -392,6 +433,28 @@ static int kernel_poll(struct pbft_backend *b)
 		return nl_failed(k, "the binding is lost", n);
 	pbft_app_settle(b->app);
 	return b->err[0] ? -EPROTO : n;
+}
+
+/* The caller's next wait ends at once for what has come meanwhile, and wakes nobody. */
+static void look_out(struct kernel *k, u64 woke)
+{
+	pbft_spin_end(&k->spin, woke);
+	while (pbft_spin_on(&k->spin, now_ns()) && !pbft_nl_pending(k->nl))
+		;
+}
+
+static int kernel_poll(struct pbft_backend *b)
+{
+	struct kernel *k = to_kernel(b);
+	u64 woke = k->spin.limit ? now_ns() : 0;
+	int n, rc;
+
+	pbft_nl_gather(k->nl);
+	n = take_turn(k);
+	rc = post_failed(k, "cannot send results", pbft_nl_flush(k->nl));
+	if (n > 0 && k->spin.limit)
+		look_out(k, woke);
+	return rc ?: n;
 }
 
 static void kernel_close(struct pbft_backend *b)

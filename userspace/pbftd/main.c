@@ -194,6 +194,7 @@ static int start(struct daemon *d)
 	if (rc)
 		return rc;
 	d->backend->tentative = o->tentative;
+	d->backend->link = o->link;
 	if (o->exec.service) {
 		rc = pbft_service_exec(&o->store.service, &o->exec, d->err, sizeof(d->err));
 		if (rc)

@@ -11,6 +11,7 @@
 #include "service.h"
 #include "service_command.h"
 #include "service_options.h"
+#include "spin.h"
 #include "words/words.h"
 
 static const char usage_text[] =
@@ -22,6 +23,8 @@ static const char usage_text[] =
 "for measuring.\n"
 "\n"
 "  -i, --instance NAME     be the application of this instance in the kernel\n"
+"      --no-ring             batches come by netlink, not by shared memory\n"
+"      --spin USEC           spin at most so long before sleeping; default 50\n"
 "  -u, --userspace         host the replica in this process\n"
 "  -c, --cluster FILE        the cluster file\n"
 "  -k, --key FILE            our private key\n"
@@ -74,6 +77,7 @@ enum {
 	OPT_GENESIS = 256, OPT_BUSY_POLL, OPT_STATUS, OPT_LAX_KEY, OPT_SYNC,
 	OPT_MAP_SIZE, OPT_CHECK, OPT_SERVICE, OPT_NULL_REPLY, OPT_PIDFILE,
 	OPT_FOREGROUND, OPT_DUMP_HEAD, OPT_GENERATION, OPT_JOURNAL, OPT_JOURNAL_MODE, OPT_JOURNAL_SIZE,
+	OPT_NO_RING, OPT_SPIN,
 	OPT_NO_OFFLOAD, OPT_TENTATIVE, OPT_DUMP_RECORDS, OPT_EXIT_FINAL, OPT_RECORD, OPT_SKIP,
 	OPT_CONTROL, OPT_METRICS, OPT_JSON,
 };
@@ -89,6 +93,8 @@ static const struct option long_options[] = {
 	{ "help", no_argument, NULL, 'h' },
 	{ "genesis", no_argument, NULL, OPT_GENESIS },
 	{ "busy-poll", required_argument, NULL, OPT_BUSY_POLL },
+	{ "no-ring", no_argument, NULL, OPT_NO_RING },
+	{ "spin", required_argument, NULL, OPT_SPIN },
 	{ "no-offload", no_argument, NULL, OPT_NO_OFFLOAD },
 	{ "status", required_argument, NULL, OPT_STATUS },
 	{ "control", required_argument, NULL, OPT_CONTROL },
@@ -126,6 +132,16 @@ static int bad_usage(const char *what, const char *value)
 	return EXIT_USAGE;
 }
 
+#define MICROSECONDS " is 0 to 1000000 microseconds, or a time such as 50us"
+
+static bool microseconds(const char *text, u64 *ns)
+{
+	if (!pbft_size_from_text(text, false, 1000000, ns))
+		return pbft_time_from_text(ns, text) && *ns <= 1000000000;
+	*ns *= 1000;
+	return true;
+}
+
 static int set_number(struct options *o, int opt, const char *text)
 {
 	u64 v;
@@ -137,13 +153,10 @@ static int set_number(struct options *o, int opt, const char *text)
 		o->user.self = v;
 		return 0;
 	case OPT_BUSY_POLL:
-		if (pbft_size_from_text(text, false, 1000000, &v))
-			v *= 1000;
-		else if (!pbft_time_from_text(&v, text) || v > 1000000000)
-			return bad_usage("--busy-poll is 0 to 1000000 microseconds, or a time such as 50us",
-					 text);
-		o->user.busy_poll = v;
-		return 0;
+		return microseconds(text, &o->user.busy_poll) ? 0 :
+		       bad_usage("--busy-poll" MICROSECONDS, text);
+	case OPT_SPIN:
+		return microseconds(text, &o->link.spin) ? 0 : bad_usage("--spin" MICROSECONDS, text);
 	case OPT_GENERATION:
 		if (!pbft_size_from_text(text, false, 255, &v))
 			return bad_usage("--generation is 0 to 255", text);
@@ -260,6 +273,8 @@ static bool *flag_option(struct options *o, int opt)
 		return &o->user.genesis;
 	case OPT_LAX_KEY:
 		return &o->user.lax_key;
+	case OPT_NO_RING:
+		return &o->link.no_ring;
 	case OPT_NO_OFFLOAD:
 		return &o->user.no_offload;
 	case OPT_CHECK:
@@ -297,6 +312,7 @@ static int set_option(struct options *o, int opt, const char *arg)
 	switch (opt) {
 	case 's':
 	case OPT_BUSY_POLL:
+	case OPT_SPIN:
 	case OPT_GENERATION:
 	case OPT_JOURNAL_SIZE:
 	case OPT_MAP_SIZE:
@@ -350,6 +366,9 @@ static int check_options(const struct options *o)
 			    o->control))
 		return bad_usage("-i NAME has its configuration, keys, journal and status in the kernel: see pbftctl",
 				 NULL);
+	if (o->userspace && (o->link.no_ring || o->link.spin != PBFT_SPIN_DEFAULT))
+		return bad_usage("--no-ring and --spin are for an instance in the kernel: see --busy-poll",
+				 NULL);
 	if (o->tentative && o->store.sync == PBFT_SYNC_ALWAYS)
 		return bad_usage("--tentative answers before a batch may become durable, --sync always after that: not both",
 				 NULL);
@@ -373,6 +392,7 @@ int pbft_options_parse(struct options *o, int argc, char **argv)
 		return EXIT_OK;
 	}
 	o->user.self = -1;
+	o->link.spin = PBFT_SPIN_DEFAULT;
 	o->exec = PBFT_RUN_DEFAULTS;
 	o->user.journal_mode = PBFT_JOURNAL_SYNC;
 	o->user.journal_size = PBFT_JOURNAL_SIZE_DEFAULT;

@@ -20,6 +20,7 @@ struct options {
 	struct sockaddr_storage metrics;	/* family 0: none */
 	const char *journal_option;	/* given, and about a journal that there must be */
 	struct pbft_user_opts user;
+	struct pbft_link_opts link;
 	struct pbft_store_opts store;
 	bool userspace, dump_head, dump_records, null_service, tentative, verbose;
 	bool exit_final;

@@ -595,6 +595,12 @@ attribute-sets:
         doc: >-
           The daemon refuses nothing for lack of room up to this batch. Clients hear LOGGED
           only that far.
+      -
+        name: ring
+        type: binary
+        doc: A struct pbft_nl_ring. Tasks and reads come by this memory of the daemon.
+        checks:
+          exact-len: 16
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -920,6 +926,7 @@ operations:
             - name
             - head
             - tentative
+            - ring
         reply:
           attributes:
             - id

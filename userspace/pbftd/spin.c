@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A daemon spins as long as that pays. Work that a longer spin would have caught doubles the
+ * span. Work that no spin would have caught halves it.
+ */
+#include "spin.h"
+
+#define SPAN_FIRST	10000ull
+#define SPAN_LEAST	5000
+/* A longer gap between two looks was another program's turn. */
+#define GAP_MOST	200000
+#define PAUSE		1000000000
+
+bool pbft_spin_on(struct pbft_spin *s, u64 now)
+{
+	if (!s->idle_since) {
+		s->idle_since = now;
+	} else if (now - s->looked > GAP_MOST) {
+		s->not_before = now + PAUSE;
+		s->span = 0;
+	}
+	s->looked = now;
+	return now - s->idle_since < s->span;
+}
+
+void pbft_spin_end(struct pbft_spin *s, u64 now)
+{
+	u64 idle = s->idle_since ? now - s->idle_since : 0;
+
+	s->idle_since = 0;
+	if (idle <= s->span || now < s->not_before)
+		return;
+	if (idle < s->limit)
+		s->span = min_t(u64, s->span ? 2 * s->span : SPAN_FIRST, s->limit);
+	else
+		s->span = s->span / 2 < SPAN_LEAST ? 0 : s->span / 2;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* How long a daemon looks out for work before it sleeps. Times are in ns. */
+#ifndef PBFTD_SPIN_H
+#define PBFTD_SPIN_H
+
+#include "core/core.h"
+
+#define PBFT_SPIN_DEFAULT	50000
+
+struct pbft_spin {
+	u64 limit;		/* 0: it never spins */
+	u64 span;		/* of the next spin */
+	u64 idle_since;		/* 0: it is at work */
+	u64 looked;		/* when it last looked out */
+	u64 not_before;		/* others have wanted the processor */
+};
+
+/* There is no work at @now. Is it worth another look? */
+bool pbft_spin_on(struct pbft_spin *s, u64 now);
+/* Work has come at @now. */
+void pbft_spin_end(struct pbft_spin *s, u64 now);
+
+#endif /* PBFTD_SPIN_H */
