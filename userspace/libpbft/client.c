@@ -37,33 +37,80 @@ static int open_peer(struct pbft_client *c, u32 i, const u8 private_key[32])
 	return 0;
 }
 
-static int open_buffers(struct pbft_client *c)
+static void forget_peers(struct pbft_client *c)
 {
+	for (u32 i = 0; i < c->room; i++) {
+		pbft_reasm_free(&c->peers[i].reasm);
+		explicit_bzero(&c->peers[i], sizeof(c->peers[i]));
+	}
+}
+
+int pbft_client_room(struct pbft_client *c, u32 n)
+{
+	struct peer *peers;
+	struct vote *votes;
 	u32 i;
 
-	c->votes = calloc((size_t)(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS) * c->n,
-			  sizeof(*c->votes));
-	if (!c->votes)
+	if (n <= c->room)
+		return 0;
+	peers = calloc(n, sizeof(*peers));
+	votes = calloc((size_t)(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS) * n, sizeof(*votes));
+	if (!peers || !votes) {
+		free(peers);
+		free(votes);
 		return -ENOMEM;
+	}
+	for (i = 0; i < c->room; i++) {
+		peers[i] = c->peers[i];
+		explicit_bzero(&c->peers[i], sizeof(c->peers[i]));
+	}
+	free(c->peers);
+	free(c->votes);
+	c->peers = peers;
+	c->votes = votes;
+	c->room = n;
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
-		c->slots[i].votes = c->votes + (size_t)i * c->n;
+		c->slots[i].votes = votes + (size_t)i * n;
 	for (i = 0; i < PBFT_CLIENT_READS; i++)
-		c->reads[i].votes = c->votes + (size_t)(PBFT_CLIENT_WINDOW + i) * c->n;
+		c->reads[i].votes = votes + (size_t)(PBFT_CLIENT_WINDOW + i) * n;
 	return 0;
+}
+
+/* Is this a client of @cluster, and one that this library can be? */
+static int belongs(struct pbft_client *c, const struct pbft_cluster *cluster)
+{
+	const struct pbft_node *self = pbft_cluster_client(cluster, c->id);
+
+	if (!self || self->removed)
+		return -ENOENT;
+	if (!pbft_mac_by_name(&c->mac, cluster->mac))
+		return -EPROTONOSUPPORT;
+	return memcmp(c->public_key, self->public_key, sizeof(c->public_key)) ? -EKEYREJECTED : 0;
+}
+
+int pbft_client_meet(struct pbft_client *c, const u8 private_key[32])
+{
+	int ret = belongs(c, c->transport->cluster);
+
+	forget_peers(c);
+	c->cluster = c->transport->cluster;
+	c->wire = c->transport->wire;
+	c->n = c->cluster->n_replicas;
+	c->f = c->cluster->cfg.f;
+	c->q = pbft_quorum(c->n, c->f);
+	for (u32 i = 0; !ret && i < c->n; i++)
+		ret = open_peer(c, i, private_key);
+	return ret;
 }
 
 static int open_session(struct pbft_client *c, const u8 private_key[32])
 {
-	int ret = open_buffers(c);
-	u32 i;
+	int ret = pbft_client_room(c, c->transport->wire.n) ?: pbft_client_meet(c, private_key);
 
 	if (ret)
 		return ret;
-	for (i = 0; i < c->n; i++) {
-		ret = open_peer(c, i, private_key);
-		if (ret)
-			return ret;
-	}
+	if (c->transport->follow)
+		memcpy(c->private_key, private_key, sizeof(c->private_key));
 	if (getrandom(&c->rng, sizeof(c->rng), 0) != sizeof(c->rng))
 		return -EIO;
 	c->oldest = 1;
@@ -78,38 +125,19 @@ static int open_session(struct pbft_client *c, const u8 private_key[32])
 int pbft_client_open_on(struct pbft_client **client, struct pbft_transport *t,
 			u32 id, const u8 private_key[32])
 {
-	const struct pbft_cluster *cluster;
-	const struct pbft_node *self;
 	struct pbft_client *c;
 	int ret;
 
 	if (!client || !t || !private_key)
 		return -EINVAL;
-	cluster = t->cluster;
-	self = pbft_cluster_client(cluster, id);
-	if (!self)
-		return -ENOENT;
 	c = calloc(1, sizeof(*c));
 	if (!c)
 		return -ENOMEM;
 	INIT_LIST_HEAD(&c->active);
 	INIT_LIST_HEAD(&c->closed);
-	c->cluster = cluster;
 	c->id = id;
-	c->n = cluster->n_replicas;
-	c->f = cluster->cfg.f;
-	c->q = pbft_quorum(c->n, c->f);
-	c->wire = t->wire;
-	c->peers = calloc(c->n, sizeof(*c->peers));
-	ret = pbft_mac_by_name(&c->mac, cluster->mac) ? 0 : -EPROTONOSUPPORT;
-	if (!ret)
-		ret = c->peers ? pbft_pubkey(c->public_key, private_key) : -ENOMEM;
-	if (!ret && memcmp(c->public_key, self->public_key, sizeof(c->public_key)))
-		ret = -EKEYREJECTED;
-	if (!ret)
-		ret = pbft_transport_attach(t, c);
-	if (!ret)
-		ret = open_session(c, private_key);
+	ret = pbft_pubkey(c->public_key, private_key) ?: belongs(c, t->cluster) ?:
+	      pbft_transport_attach(t, c) ?: open_session(c, private_key);
 	if (ret) {
 		pbft_client_free(c);
 		return ret;
@@ -161,24 +189,15 @@ static void free_slots(struct slot *slots, u32 count)
 	}
 }
 
-static void free_buffers(struct pbft_client *c)
-{
-	u32 i;
-
-	free_slots(c->slots, PBFT_CLIENT_WINDOW);
-	free_slots(c->reads, PBFT_CLIENT_READS);
-	for (i = 0; c->peers && i < c->n; i++)
-		pbft_reasm_free(&c->peers[i].reasm);
-	free(c->votes);
-}
-
 void pbft_client_free(struct pbft_client *c)
 {
 	if (c->transport)
 		pbft_transport_detach(c);
-	free_buffers(c);
-	if (c->peers)
-		explicit_bzero(c->peers, c->n * sizeof(*c->peers));
+	free_slots(c->slots, PBFT_CLIENT_WINDOW);
+	free_slots(c->reads, PBFT_CLIENT_READS);
+	forget_peers(c);
+	explicit_bzero(c->private_key, sizeof(c->private_key));
+	free(c->votes);
 	free(c->peers);
 	free(c);
 }
@@ -235,7 +254,7 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 	if (len > PBFT_OP_MAX)
 		return -EMSGSIZE;
 	if (c->stale)
-		return -ESTALE;
+		return c->left_behind ?: -ESTALE;
 	if (c->next_t >= c->oldest + PBFT_CLIENT_WINDOW)
 		return -EAGAIN;
 	s = slot_of(c, c->next_t);
@@ -274,7 +293,7 @@ int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done
 	if (!c || !done)
 		return -EINVAL;
 	if (c->stale)
-		return -ESTALE;
+		return c->left_behind ?: -ESTALE;
 	s = slot_of(c, ticket);
 	if (!ticket || s->t != ticket)
 		return -ENOENT;
@@ -296,6 +315,8 @@ void pbft_client_call_back(struct pbft_client *c, struct slot *s, int err, u8 st
 {
 	bool within = c->transport->calling;
 
+	if (!err && c->transport->follow)
+		c->transport->follow->since = 0;
 	if (!s->owed)
 		return;
 	s->owed = false;
@@ -340,9 +361,11 @@ u64 pbft_client_deadline(const struct pbft_client *c)
 {
 	u64 at, t;
 
-	if (!c || (c->oldest == c->next_t && !c->reading))
+	if (!c || !client_waits(c))
 		return U64_MAX;
 	at = min(pbft_client_hello_due(c), pbft_client_read_deadline(c));
+	if (c->transport->follow)
+		at = min(at, c->transport->follow->look_at);
 	if (c->held)
 		at = min(at, pbft_client_held_until(c));
 	else if (c->first_unsent < c->next_t &&

@@ -17,6 +17,7 @@
 
 #include "core/frag.h"
 #include "core/wire.h"
+#include "libpbft/ask.h"
 #include "libpbft/client.h"
 #include "libpbft/clock.h"
 #include "libpbft/crypto.h"
@@ -109,6 +110,14 @@ struct fragment_owner {
 	u32 client;		/* 0: none */
 };
 
+/* How a transport keeps up with a cluster that can change itself. */
+struct follow {
+	struct pbft_cluster *cluster;	/* of a later epoch than the program's; NULL: none yet */
+	u64 since;		/* answers have stayed away; 0: they have not */
+	u64 ask_at, look_at;
+	struct pbft_ask ask;
+};
+
 /* A socket, and the clients that share it. */
 struct pbft_transport {
 	const struct pbft_cluster *cluster;
@@ -119,6 +128,7 @@ struct pbft_transport {
 	bool calling;		/* a callback runs */
 	struct list_head closed;	/* clients that wait for the end of the turn */
 	struct address *replicas;
+	struct follow *follow;	/* NULL: it does not */
 
 	u32 count;		/* clients */
 	struct list_head clients;
@@ -151,7 +161,10 @@ struct pbft_client {
 	struct pbft_wire_id wire;
 	u32 id, n, f, q;
 	enum pbft_mac_kind mac;
+	u32 room;		/* for so many replicas, in peers and votes */
 	u8 public_key[32];
+	u8 private_key[32];	/* kept only by one that follows */
+	int left_behind;	/* -errno: it is no client of the next epoch */
 	u64 session;
 	u32 rung;		/* how often another session was tried before this one */
 	bool begun;		/* the cluster may have executed something of this session */
@@ -255,6 +268,11 @@ static inline bool still_counts(const struct pbft_client *c, u64 said, u64 now)
 	return now <= said + c->cluster->cfg.t_max;
 }
 
+static inline bool client_waits(const struct pbft_client *c)
+{
+	return c->oldest != c->next_t || c->reading;
+}
+
 /* Something happened to it: it gets its part of this turn, or of the next. */
 static inline void client_activate(struct pbft_client *c)
 {
@@ -263,6 +281,10 @@ static inline void client_activate(struct pbft_client *c)
 }
 
 /* client.c */
+/* Have room for @n replicas. Votes may be forgotten by it. Return 0 or -ENOMEM. */
+int pbft_client_room(struct pbft_client *c, u32 n);
+/* Take the replicas of the transport's cluster. Returns as pbft_client_open(). */
+int pbft_client_meet(struct pbft_client *c, const u8 private_key[32]);
 void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		      const void *result, u32 len);
 /* Once for each operation. */
@@ -272,9 +294,14 @@ void pbft_client_call_back(struct pbft_client *c, struct slot *s, int err, u8 st
 void pbft_client_end(struct pbft_client *c, int err);
 void pbft_client_free(struct pbft_client *c);
 
+/* client_follow.c: at the end of each turn */
+void pbft_transport_follow(struct pbft_transport *t, u64 now);
+
 /* client_session.c */
 /* The first number for a session, and where the clock is no use, the next one to try. */
 bool pbft_client_next_session(struct pbft_client *c);
+/* Greet all replicas, and send all that is outstanding as if for the first time. */
+void pbft_client_begin_again(struct pbft_client *c, u64 now);
 /* The cluster knows a newer session. Begin another one, or end all with -ESTALE. */
 void pbft_client_replaced(struct pbft_client *c, u64 now);
 /* As many as are needed say that no other program has greeted them since. */
@@ -284,6 +311,8 @@ void pbft_client_alone(struct pbft_client *c, u64 now);
 /* As pbft_transport_open(), also with PBFT_TRANSPORT_ALONE. */
 int pbft_transport_make(struct pbft_transport **transport, const struct pbft_cluster *cluster,
 			u32 flags);
+/* Speak to @next from here on. -ENOMEM: nothing has changed. */
+int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *next);
 /* -EEXIST: it has a client of this id. */
 int pbft_transport_attach(struct pbft_transport *t, struct pbft_client *c);
 /* A number for the next HELLO, from the session's on, that no other client uses. */

@@ -48,7 +48,7 @@ static void take_back(struct pbft_client *c, struct slot *s)
 	memset(s->votes, 0, c->n * sizeof(*s->votes));
 }
 
-static void begin_again(struct pbft_client *c, u64 now)
+void pbft_client_begin_again(struct pbft_client *c, u64 now)
 {
 	u32 i;
 
@@ -75,7 +75,7 @@ static void end(struct pbft_client *c)
 void pbft_client_alone(struct pbft_client *c, u64 now)
 {
 	if (pbft_client_next_session(c))
-		begin_again(c, now);
+		pbft_client_begin_again(c, now);
 	else
 		end(c);
 }

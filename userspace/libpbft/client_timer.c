@@ -190,7 +190,7 @@ u64 pbft_client_hello_due(const struct pbft_client *c)
  */
 static void greet(struct pbft_client *c, u64 now)
 {
-	if ((c->oldest == c->next_t && !c->reading) || now < pbft_client_hello_due(c))
+	if (!client_waits(c) || now < pbft_client_hello_due(c))
 		return;
 	if (c->held && still_counts(c, c->greeted_at, now)) {
 		/* answers may take longer than we wait: they are to count all the same */

@@ -108,7 +108,12 @@ static int open_tables(struct pbft_transport *t)
 	t->hash_mask = size - 1;
 	t->by_id = calloc(size, sizeof(struct pbft_client *));
 	t->by_greeting = calloc(size, sizeof(struct pbft_client *));
-	t->replicas = calloc(t->wire.n, sizeof(*t->replicas));
+	t->replicas = calloc(t->cluster->n_admins ? PBFT_N_MAX : t->wire.n, sizeof(*t->replicas));
+	if (t->cluster->n_admins) {
+		t->follow = calloc(1, sizeof(*t->follow));
+		if (!t->follow)
+			return -ENOMEM;
+	}
 	return t->by_id && t->by_greeting && t->replicas ? 0 : -ENOMEM;
 }
 
@@ -116,6 +121,11 @@ static void free_transport(struct pbft_transport *t)
 {
 	if (t->fd >= 0)
 		close(t->fd);
+	if (t->follow) {
+		pbft_ask_end(&t->follow->ask);
+		pbft_cluster_close(t->follow->cluster);
+	}
+	free(t->follow);
 	pbft_udp_tx_free(&t->tx);
 	pbft_udp_rx_free(&t->rx);
 	free(t->by_id);
@@ -156,6 +166,30 @@ int pbft_transport_make(struct pbft_transport **transport,
 		return ret;
 	}
 	*transport = t;
+	return 0;
+}
+
+/* The socket stays, for programs wait on it. No change gives a cluster another address family. */
+int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *next)
+{
+	struct pbft_udp_rx rx = { 0 };
+
+	if (pbft_udp_rx_init(&rx, t->fd, t->shared ? SHARED_RX : ALONE_RX, next->mtu, t->rx.gro)) {
+		pbft_udp_rx_free(&rx);
+		return -ENOMEM;
+	}
+	rx.stats = t->rx.stats;
+	pbft_udp_rx_free(&t->rx);
+	t->rx = rx;
+	free(t->owners);
+	free(t->frag);
+	t->owners = NULL;
+	t->frag = NULL;
+	t->cluster = next;
+	t->wire.epoch = next->cfg.epoch;
+	t->wire.n = next->n_replicas;
+	for (u32 i = 0; i < t->wire.n; i++)
+		t->replicas[i] = (struct address){ next->replicas[i].endpoint, next->replicas[i].endpoint_len };
 	return 0;
 }
 
@@ -403,6 +437,8 @@ static void turn(struct pbft_transport *t, u64 now)
 	receive(t, now);
 	list_for_each_entry(c, &t->active, active)
 		pbft_client_expire(c, now);
+	if (t->follow)
+		pbft_transport_follow(t, now);
 	pump(t, now);
 	rest(t);
 }

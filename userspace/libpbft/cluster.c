@@ -24,17 +24,25 @@ enum section {
 	SEC_CLUSTER,
 	SEC_REPLICA,
 	SEC_CLIENT,
+	SEC_ADMIN,
 };
 
 static const char *const section_names[] = {
 	[SEC_CLUSTER] = "Cluster",
 	[SEC_REPLICA] = "Replica",
 	[SEC_CLIENT] = "Client",
+	[SEC_ADMIN] = "Admin",
 };
 
-struct entry {			/* one [Replica] or [Client], and where it began */
+static const char *const node_names[] = {
+	[SEC_REPLICA] = "replica",
+	[SEC_CLIENT] = "client",
+	[SEC_ADMIN] = "admin",
+};
+
+struct entry {			/* one [Replica], [Client] or [Admin], and where it began */
 	struct pbft_node node;
-	bool replica;
+	enum section is;
 	u32 line;
 };
 
@@ -120,17 +128,30 @@ static const struct key cluster_keys[] = {
 	{ "ClockSkew", KIND_TIME, CFG(clock_skew), false },
 	{ "Recovery", KIND_TIME, offsetof(struct pbft_cluster, recovery), false },
 	{ "ReadOnly", KIND_SWITCH, CFG(read_only), false },
+	{ "Voters", KIND_U32, CFG(n), false },
+	{ "Approvals", KIND_U32, offsetof(struct pbft_cluster, approvals), false },
+	{ "ReplaceAfter", KIND_TIME, offsetof(struct pbft_cluster, replace_after), false },
+	{ "Change", KIND_U32, offsetof(struct pbft_cluster, change), false },
+	{ "Serials", KIND_U32, offsetof(struct pbft_cluster, serials), false },
 };
 
 static const struct key replica_keys[] = {
 	{ "Id", KIND_U32, NODE(id), true },
 	{ "PublicKey", KIND_PUBLIC_KEY, NODE(public_key), true },
 	{ "Endpoint", KIND_ENDPOINT, NODE(endpoint), true },
+	{ "SignKey", KIND_PUBLIC_KEY, NODE(sign_key), false },
+	{ "Serial", KIND_U32, NODE(serial), false },
 };
 
 static const struct key client_keys[] = {
 	{ "Id", KIND_U32, NODE(id), true },
 	{ "PublicKey", KIND_PUBLIC_KEY, NODE(public_key), true },
+	{ "Removed", KIND_U64, NODE(removed), false },
+};
+
+static const struct key admin_keys[] = {
+	{ "Id", KIND_U32, NODE(id), true },
+	{ "SignKey", KIND_PUBLIC_KEY, NODE(sign_key), true },
 };
 
 static const struct {
@@ -140,6 +161,7 @@ static const struct {
 	[SEC_CLUSTER] = { cluster_keys, ARRAY_SIZE(cluster_keys) },
 	[SEC_REPLICA] = { replica_keys, ARRAY_SIZE(replica_keys) },
 	[SEC_CLIENT] = { client_keys, ARRAY_SIZE(client_keys) },
+	[SEC_ADMIN] = { admin_keys, ARRAY_SIZE(admin_keys) },
 };
 
 /* As the module takes them; whether the kernel has one of that name, only it knows. */
@@ -166,15 +188,14 @@ static int set_mac(struct parser *p, char *mac, const char *value)
 	return 0;
 }
 
-static int set_public_key(struct parser *p, u8 *key, const char *value)
+static int set_public_key(struct parser *p, const char *name, u8 *key, const char *value)
 {
 	static const u8 zero[32];
 
 	if (!pbft_key_from_text(key, value))
-		return fail(p, p->line, -EINVAL,
-			    "PublicKey is not the base64 of 32 bytes");
+		return fail(p, p->line, -EINVAL, "%s is not the base64 of 32 bytes", name);
 	if (!memcmp(key, zero, sizeof(zero)))
-		return fail(p, p->line, -EINVAL, "PublicKey is all zero");
+		return fail(p, p->line, -EINVAL, "%s is all zero", name);
 	return 0;
 }
 
@@ -223,7 +244,7 @@ static int set_value(struct parser *p, const struct key *k, void *base,
 	case KIND_MAC:
 		return set_mac(p, field, value);
 	case KIND_PUBLIC_KEY:
-		return set_public_key(p, field, value);
+		return set_public_key(p, k->name, field, value);
 	case KIND_ENDPOINT:
 		return set_endpoint(p, base, value);
 	}
@@ -273,16 +294,27 @@ static int on_key(void *user, const char *section, const char *name,
 	return !set_value(p, k, base, value);
 }
 
+int pbft_cluster_set(struct pbft_cluster *c, const char *key, const char *value, char *err,
+		     size_t errlen)
+{
+	struct parser p = {
+		.c = c, .name = "set", .err = err, .errlen = errlen, .section = SEC_CLUSTER,
+	};
+
+	on_key(&p, NULL, key, value);
+	return p.rc;
+}
+
 /* ---- sections ------------------------------------------------------------ */
 
 static int check_node_id(struct parser *p, const struct entry *e)
 {
-	if (e->replica && e->node.id >= PBFT_N_MAX)
+	if (e->is == SEC_REPLICA && e->node.id >= PBFT_N_MAX)
 		return fail(p, e->line, -EINVAL,
 			    "replica id %u: ids run from 0 to at most %u",
 			    e->node.id, PBFT_N_MAX - 1);
-	if (!e->replica && (e->node.id < PBFT_CLIENT_ID_MIN ||
-			    e->node.id > PBFT_CLIENT_ID_MAX))
+	if (e->is == SEC_CLIENT &&
+	    (e->node.id < PBFT_CLIENT_ID_MIN || e->node.id > PBFT_CLIENT_ID_MAX))
 		return fail(p, e->line, -EINVAL,
 			    "client id %u: ids run from %u to %u", e->node.id,
 			    PBFT_CLIENT_ID_MIN, PBFT_CLIENT_ID_MAX);
@@ -324,7 +356,7 @@ static int add_entry(struct parser *p)
 	}
 	e = &p->entries[p->n_entries++];
 	memset(e, 0, sizeof(*e));
-	e->replica = p->section == SEC_REPLICA;
+	e->is = p->section;
 	e->line = p->line;
 	return 0;
 }
@@ -346,11 +378,11 @@ static int section_begin(struct parser *p, const char *line, size_t len)
 			return fail(p, p->line, -EINVAL,
 				    "a section stands on a line of its own");
 	}
-	for (s = SEC_CLUSTER; s <= SEC_CLIENT; s++)
+	for (s = SEC_CLUSTER; s <= SEC_ADMIN; s++)
 		if (strlen(section_names[s]) == (size_t)(end - line - 1) &&
 		    !memcmp(line + 1, section_names[s], end - line - 1))
 			break;
-	if (s > SEC_CLIENT)
+	if (s > SEC_ADMIN)
 		return fail(p, p->line, -EINVAL, "unknown section %.*s",
 			    (int)min_t(size_t, end - line + 1, 40), line);
 	p->section = s;
@@ -429,8 +461,8 @@ static int by_id(const void *a, const void *b)
 {
 	const struct entry *x = a, *y = b;
 
-	if (x->replica != y->replica)
-		return x->replica ? -1 : 1;
+	if (x->is != y->is)
+		return x->is < y->is ? -1 : 1;
 	if (x->node.id != y->node.id)
 		return x->node.id < y->node.id ? -1 : 1;
 	return x->line < y->line ? -1 : 1;
@@ -449,14 +481,14 @@ static int check_ids(struct parser *p)
 {
 	for (u32 i = 0; i < p->n_entries; i++) {
 		const struct entry *e = &p->entries[i];
-		const char *what = e->replica ? "replica" : "client";
+		const char *what = node_names[e->is];
 
-		if (i && e[-1].replica == e->replica &&
+		if (i && e[-1].is == e->is &&
 		    e[-1].node.id == e->node.id)
 			return fail(p, e->line, -EINVAL,
 				    "a second %s %u, the first is in line %u",
 				    what, e->node.id, e[-1].line);
-		if (e->replica && e->node.id != i)
+		if (e->is == SEC_REPLICA && e->node.id != i)
 			return fail(p, e->line, -EINVAL,
 				    "replica %u follows, but there is no replica %u: ids run from 0 without gaps",
 				    e->node.id, i);
@@ -477,11 +509,14 @@ static int check_keys(struct parser *p)
 	for (u32 i = 1; i < p->n_entries && !p->rc; i++) {
 		const struct entry *a = sorted[i - 1], *b = sorted[i];
 
+		/* members choose their own keys, and a faulty one may copy another's */
+		if (p->c->n_admins && p->c->cfg.epoch > 1 && a->is == SEC_REPLICA && b->is == a->is)
+			continue;
 		if (!memcmp(a->node.public_key, b->node.public_key, 32))
 			fail(p, b->line, -EINVAL,
 			     "%s %u has the PublicKey of %s %u in line %u",
-			     b->replica ? "replica" : "client", b->node.id,
-			     a->replica ? "replica" : "client", a->node.id,
+			     node_names[b->is], b->node.id,
+			     node_names[a->is], a->node.id,
 			     a->line);
 	}
 	free(sorted);
@@ -491,7 +526,7 @@ static int check_keys(struct parser *p)
 /* One socket serves a replica, so all of them speak one family. */
 static int check_endpoints(struct parser *p)
 {
-	for (u32 i = 1; i < p->c->n_replicas; i++) {
+	for (u32 i = 1; i < pbft_cluster_members(p->c); i++) {
 		const struct entry *e = &p->entries[i];
 
 		if (e->node.endpoint.ss_family !=
@@ -510,24 +545,46 @@ static int check_endpoints(struct parser *p)
 	return 0;
 }
 
+/* They are sorted last, and are entries no more. */
+static int take_admins(struct parser *p)
+{
+	struct pbft_cluster *c = p->c;
+
+	while (p->entries[p->n_entries - 1].is == SEC_ADMIN) {
+		if (!--p->n_entries)
+			return fail(p, 0, -EINVAL, "there is no [Replica]");
+		if (++c->n_admins > PBFT_ADMINS_MAX)
+			return fail(p, 0, -E2BIG, "more than %u administrators", PBFT_ADMINS_MAX);
+	}
+	for (u32 i = 0; i < c->n_admins; i++)
+		c->admins[i] = p->entries[p->n_entries + i].node;
+	return 0;
+}
+
 static int take_nodes(struct parser *p)
 {
 	struct pbft_cluster *c = p->c;
 
-	while (c->n_replicas < p->n_entries && p->entries[c->n_replicas].replica)
+	while (c->n_replicas < p->n_entries && p->entries[c->n_replicas].is == SEC_REPLICA)
 		c->n_replicas++;
 	c->n_clients = p->n_entries - c->n_replicas;
 	if (c->n_clients > PBFT_CLUSTER_CLIENTS_MAX)
 		return fail(p, p->entries[p->n_entries - 1].line, -E2BIG,
 			    "%u clients, more than %u", c->n_clients,
 			    PBFT_CLUSTER_CLIENTS_MAX);
-	c->clients = calloc(c->n_clients + 1, sizeof(*c->clients));
+	c->clients = calloc(p->n_entries, sizeof(*c->clients));
 	if (!c->clients)
 		return fail(p, 0, -ENOMEM, "out of memory");
 	for (u32 i = 0; i < c->n_replicas; i++)
 		c->replicas[i] = p->entries[i].node;
 	for (u32 i = 0; i < c->n_clients; i++)
 		c->clients[i] = p->entries[c->n_replicas + i].node;
+	if (c->cfg.n > c->n_replicas)
+		return fail(p, p->cluster_line, -EINVAL, "Voters = %u, but there are %u replicas",
+			    c->cfg.n, c->n_replicas);
+	c->cfg.n = c->cfg.n ?: c->n_replicas;
+	c->n_standbys = c->n_replicas - c->cfg.n;
+	c->n_replicas = c->cfg.n;
 	return 0;
 }
 
@@ -535,15 +592,17 @@ static int check_file(struct parser *p)
 {
 	struct pbft_cluster *c = p->c;
 	const char *wrong;
+	char why[128];
 
 	if (!p->cluster_line)
 		return fail(p, 0, -EINVAL, "there is no [Cluster]");
 	if (!p->n_entries)
 		return fail(p, 0, -EINVAL, "there is no [Replica]");
 	qsort(p->entries, p->n_entries, sizeof(*p->entries), by_id);
-	if (check_ids(p) || check_keys(p) || take_nodes(p) || check_endpoints(p))
+	if (check_ids(p) || take_admins(p) || check_keys(p) || take_nodes(p) || check_endpoints(p))
 		return p->rc;
-	c->cfg.n = c->n_replicas;
+	if (pbft_cluster_complete(c, why, sizeof(why)))
+		return fail(p, p->cluster_line, -EINVAL, "%s", why);
 	if (!p->faults_set)
 		c->cfg.f = pbft_max_faults(c->cfg.n ? c->cfg.n : 1);
 	if (c->cfg.clients_max < c->n_clients)

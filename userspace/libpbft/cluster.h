@@ -32,23 +32,34 @@
  *	Id = 100			# 64..0x7fffffff
  *	PublicKey = <base64>
  *
+ * A file with [Admin] sections is that of a cluster that can change itself: pbft-cluster(5) has its
+ * other keys.
+ *
  * Unknown sections and keys, repeated keys, duplicate ids, keys or endpoints,
  * gaps in the replica ids are errors that name file and line.
  */
 #ifndef PBFT_CLUSTER_H
 #define PBFT_CLUSTER_H
 
+#include <linux/limits.h>
 #include <pbft/cluster.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include "core/core.h"
 #include "base/number.h"
 
+#define PBFT_ADMINS_MAX	16
+/* A member's daemon speaks in the log as the client with this id plus its serial. */
+#define PBFT_SPEAKERS	0x7fff0000u
+
 struct pbft_node {
 	u32 id;
 	u8 public_key[32];
 	struct sockaddr_storage endpoint;	/* replicas; family 0: none */
 	socklen_t endpoint_len;
+	u8 sign_key[32];	/* members and administrators */
+	u32 serial;		/* members: it stays when the id changes, and no other ever has it */
+	u64 removed;		/* clients: by this batch; its key lingers. 0: it is not */
 };
 
 struct pbft_cluster {
@@ -57,10 +68,25 @@ struct pbft_cluster {
 	u32 mtu;
 	u64 recovery;		/* ns; 0: never */
 	u32 n_replicas;
-	struct pbft_node replicas[PBFT_N_MAX];	/* by id */
+	struct pbft_node replicas[PBFT_N_MAX];	/* by id; standbys follow the voters */
 	u32 n_clients;
-	struct pbft_node *clients;	/* by id, ascending */
+	struct pbft_node *clients;	/* by id, ascending; members' speakers among them */
+
+	u32 n_admins;		/* 0: the cluster cannot change itself, and the next six are 0 */
+	struct pbft_node admins[PBFT_ADMINS_MAX];
+	u32 approvals;
+	u32 n_standbys;
+	u32 change, serials;	/* the last numbers that were given out */
+	u64 replace_after;	/* ns; 0: never */
+
+	char path[PATH_MAX];	/* of the file; empty: there is none */
 };
+
+/* Voters and standbys. */
+static inline u32 pbft_cluster_members(const struct pbft_cluster *c)
+{
+	return c->n_replicas + c->n_standbys;
+}
 
 /* Return 0, or -errno with a sentence naming file and line in @err. */
 int pbft_cluster_load(struct pbft_cluster *c, const char *path, char *err,
@@ -69,18 +95,47 @@ int pbft_cluster_load(struct pbft_cluster *c, const char *path, char *err,
 int pbft_cluster_parse(struct pbft_cluster *c, const char *name,
 		       const char *text, char *err, size_t errlen);
 void pbft_cluster_free(struct pbft_cluster *c);
+/* One key of [Cluster]; whether it fits the others is not looked at. Returns likewise. */
+int pbft_cluster_set(struct pbft_cluster *c, const char *key, const char *value, char *err,
+		     size_t errlen);
+/* For the parser: check what goes with [Admin], and add the speakers. Returns likewise. */
+int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen);
+/* A copy by way of its text, so it has passed every check. For pbft_cluster_close(). Likewise. */
+int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err, size_t errlen);
+/* Write @c to @path if that is an earlier file of its cluster. Return 1 if so, else 0 or -errno. */
+int pbft_cluster_update(const struct pbft_cluster *c, const char *path);
 
 const struct pbft_node *pbft_cluster_client(const struct pbft_cluster *c, u32 id);
 /* The node, replica or client, that owns a public key; NULL if none does. */
 const struct pbft_node *pbft_cluster_by_key(const struct pbft_cluster *c,
 					    const u8 public_key[32]);
 
+/* Likewise, in a file with [Admin]. */
+const struct pbft_node *pbft_cluster_admin(const struct pbft_cluster *c, const u8 sign_key[32]);
+const struct pbft_node *pbft_cluster_member(const struct pbft_cluster *c, const u8 sign_key[32]);
+const struct pbft_node *pbft_cluster_serial(const struct pbft_cluster *c, u32 serial);
+/* The member that speaks as @client. */
+const struct pbft_node *pbft_cluster_speaker(const struct pbft_cluster *c, u32 client);
+/* How many clients are served, without the speakers. */
+u32 pbft_cluster_clients(const struct pbft_cluster *c);
+/* Of what a replica tells, which knows no [Admin]: is it from a file with one? */
+bool pbft_cluster_has_speakers(const struct pbft_cluster *c);
+/* For qsort(). */
+int pbft_node_by_id(const void *a, const void *b);
+
+#define PBFT_LIVE_TEXT	"a file with an [Admin] is read when pbftd starts, and changed by pbftctl change"
+
 /* May replica @self go from @old to @new while it is up? 0, or -EBUSY with a sentence in @err. */
 int pbft_cluster_fixed(const struct pbft_cluster *old, const struct pbft_cluster *new, u32 self,
 		       char *err, size_t errlen);
 
-/* Write a cluster file that pbft_cluster_parse() reads back to the same. */
+/*
+ * Write a cluster file that pbft_cluster_parse() reads back to the same. The text is part of the
+ * replicated state, so it is the same in all releases: a new key is left out while it has its default.
+ */
 void pbft_cluster_print(FILE *f, const struct pbft_cluster *c);
+/* The same in memory, for free(). NULL: there is none. */
+char *pbft_cluster_text(const struct pbft_cluster *c);
 
 /* Room for any numeric endpoint, its link, brackets, port and NUL. */
 #define PBFT_ENDPOINT_TEXT_LEN	80

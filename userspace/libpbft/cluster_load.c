@@ -4,49 +4,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "libpbft/cluster.h"
-#include "base/text.h"
+#include "libpbft/file.h"
 
 #define FILE_MAX	(1024 * 1024)
-
-static char *read_all(const char *path, char *err, size_t errlen, int *rc)
-{
-	const char *wrong;
-	u8 *text = NULL;
-	size_t len;
-	FILE *f;
-
-	f = fopen(path, "re");
-	if (!f) {
-		*rc = -errno;
-		snprintf(err, errlen, "%s: %s", path, strerror(errno));
-		return NULL;
-	}
-	text = malloc(FILE_MAX + 1);
-	len = text ? fread(text, 1, FILE_MAX + 1, f) : 0;
-	if (!text || ferror(f)) {
-		*rc = text ? -errno : -ENOMEM;
-		snprintf(err, errlen, "%s: %s", path, strerror(-*rc));
-	} else if (len > FILE_MAX) {
-		*rc = -EFBIG;
-		snprintf(err, errlen, "%s: larger than %u bytes", path, FILE_MAX);
-	} else {
-		wrong = pbft_text_utf8(&text, &len);
-		if (!wrong && memchr(text, 0, len))
-			wrong = "contains a zero byte";
-		if (wrong)
-			snprintf(err, errlen, "%s: %s", path, wrong);
-		*rc = wrong ? -EINVAL : 0;
-		text[len] = 0;
-	}
-	fclose(f);
-	if (*rc) {
-		free(text);
-		return NULL;
-	}
-	return (char *)text;
-}
 
 int pbft_cluster_load(struct pbft_cluster *c, const char *path, char *err,
 		      size_t errlen)
@@ -55,12 +19,38 @@ int pbft_cluster_load(struct pbft_cluster *c, const char *path, char *err,
 	int rc;
 
 	memset(c, 0, sizeof(*c));
-	text = read_all(path, err, errlen, &rc);
-	if (!text)
+	rc = pbft_file_text(path, FILE_MAX, &text, err, errlen);
+	if (rc)
 		return rc;
 	rc = pbft_cluster_parse(c, path, text, err, errlen);
 	free(text);
+	if (c->n_admins && !realpath(path, c->path))
+		c->path[0] = 0;
 	return rc;
+}
+
+int pbft_cluster_update(const struct pbft_cluster *c, const char *path)
+{
+	struct pbft_cluster *old;
+	struct stat sb;
+	bool earlier;
+	char *text;
+	int rc;
+
+	if (stat(path, &sb) || !S_ISREG(sb.st_mode) || pbft_cluster_open(&old, path, NULL, 0))
+		return 0;
+	earlier = old->cfg.cluster == c->cfg.cluster &&
+		  (old->cfg.epoch == c->cfg.epoch ? old->change < c->change : old->cfg.epoch < c->cfg.epoch);
+	pbft_cluster_close(old);
+	if (!earlier)
+		return 0;
+	/* root, too, leaves a file alone that nobody is to write */
+	if (!(sb.st_mode & 0222) || access(path, W_OK))
+		return -EACCES;
+	text = pbft_cluster_text(c);
+	rc = text ? pbft_file_replace(path, text, strlen(text)) : -ENOMEM;
+	free(text);
+	return rc ?: 1;
 }
 
 void pbft_cluster_free(struct pbft_cluster *c)

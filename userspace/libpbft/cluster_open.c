@@ -38,6 +38,18 @@ int pbft_cluster_open_text(struct pbft_cluster **cluster, const char *name, cons
 		   -ENOMEM;
 }
 
+int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err, size_t errlen)
+{
+	char *text = pbft_cluster_text(c), why[256] = ": out of memory";
+	int rc = text ? pbft_cluster_open_text(copy, "", text, why, sizeof(why)) : -ENOMEM;
+
+	free(text);
+	/* without the number of the line, which is in nobody's file */
+	if (rc)
+		snprintf(err, errlen, "%s", strchr(why, ' ') + 1);
+	return !rc || rc == -ENOMEM ? rc : -EINVAL;
+}
+
 void pbft_cluster_close(struct pbft_cluster *cluster)
 {
 	if (cluster)

@@ -142,6 +142,43 @@ static void print_node(FILE *f, const char *section, const struct pbft_node *n)
 	fprintf(f, "Endpoint = %s\n", endpoint);
 }
 
+static void print_sign_key(FILE *f, const struct pbft_node *n)
+{
+	char key[PBFT_KEY_TEXT_LEN + 1];
+
+	pbft_key_to_text(key, n->sign_key);
+	fprintf(f, "SignKey = %s\n", key);
+}
+
+static void print_admins(FILE *f, const struct pbft_cluster *c)
+{
+	fprintf(f, "Voters = %u\nApprovals = %u\n", c->n_replicas, c->approvals);
+	print_time(f, "ReplaceAfter", c->replace_after);
+	fprintf(f, "Change = %u\nSerials = %u\n", c->change, c->serials);
+	for (u32 i = 0; i < c->n_admins; i++) {
+		fprintf(f, "\n[Admin]\nId = %u\n", c->admins[i].id);
+		print_sign_key(f, &c->admins[i]);
+	}
+}
+
+static void print_nodes(FILE *f, const struct pbft_cluster *c)
+{
+	for (u32 i = 0; i < pbft_cluster_members(c); i++) {
+		print_node(f, "Replica", &c->replicas[i]);
+		if (!c->n_admins)
+			continue;
+		print_sign_key(f, &c->replicas[i]);
+		fprintf(f, "Serial = %u\n", c->replicas[i].serial);
+	}
+	for (u32 i = 0; i < c->n_clients; i++) {
+		if (pbft_cluster_speaker(c, c->clients[i].id))
+			continue;
+		print_node(f, "Client", &c->clients[i]);
+		if (c->clients[i].removed)
+			fprintf(f, "Removed = %" PRIu64 "\n", c->clients[i].removed);
+	}
+}
+
 void pbft_cluster_print(FILE *f, const struct pbft_cluster *c)
 {
 	const struct pbft_config *cfg = &c->cfg;
@@ -159,8 +196,24 @@ void pbft_cluster_print(FILE *f, const struct pbft_cluster *c)
 	print_time(f, "ClockSkew", cfg->clock_skew);
 	print_time(f, "Recovery", c->recovery);
 	fprintf(f, "ReadOnly = %s\n", cfg->read_only ? "yes" : "no");
-	for (u32 i = 0; i < c->n_replicas; i++)
-		print_node(f, "Replica", &c->replicas[i]);
-	for (u32 i = 0; i < c->n_clients; i++)
-		print_node(f, "Client", &c->clients[i]);
+	if (c->n_admins)
+		print_admins(f, c);
+	print_nodes(f, c);
+}
+
+char *pbft_cluster_text(const struct pbft_cluster *c)
+{
+	char *text = NULL;
+	size_t len;
+	FILE *f = open_memstream(&text, &len);
+	bool bad;
+
+	if (!f)
+		return NULL;
+	pbft_cluster_print(f, c);
+	bad = ferror(f);
+	if (!fclose(f) && !bad)
+		return text;
+	free(text);
+	return NULL;
 }

@@ -154,13 +154,6 @@ static int on_instance(void *arg, struct nlmsghdr *nlh)
 	return 0;
 }
 
-static int node_by_id(const void *a, const void *b)
-{
-	const struct pbft_node *x = a, *y = b;
-
-	return x->id < y->id ? -1 : x->id > y->id;
-}
-
 static int get_once(struct pbft_nl *nl, const char *name,
 		    struct pbft_nl_instance **out)
 {
@@ -193,7 +186,7 @@ int pbft_nl_get(struct pbft_nl *nl, const char *name,
 	} while (rc == -EAGAIN && ++tries < 20);
 	for (struct pbft_nl_instance *in = *out; in; in = in->next)
 		qsort(in->cluster.clients, in->cluster.n_clients,
-		      sizeof(*in->cluster.clients), node_by_id);
+		      sizeof(*in->cluster.clients), pbft_node_by_id);
 	return rc;
 }
 

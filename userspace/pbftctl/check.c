@@ -24,7 +24,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	else
 		printf("%s: cluster 0x%016" PRIx64 ", epoch %u: %u replicas, %u may be faulty, quorum %u, %u clients\n",
 		       path, c.cfg.cluster, c.cfg.epoch, c.cfg.n, c.cfg.f,
-		       pbft_quorum(c.cfg.n, c.cfg.f), c.n_clients);
+		       pbft_quorum(c.cfg.n, c.cfg.f), pbft_cluster_clients(&c));
 	look_at_mac(cmd, &c);
 	pbft_cluster_free(&c);
 	return EXIT_OK;

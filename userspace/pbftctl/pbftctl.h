@@ -28,6 +28,7 @@ struct command {
 extern const struct command cmd_check, cmd_cluster, cmd_del, cmd_doctor, cmd_down, cmd_genconf,
 	cmd_genkey, cmd_journal, cmd_monitor, cmd_pubkey, cmd_recover, cmd_reload, cmd_rotate_key,
 	cmd_setconf, cmd_show, cmd_showconf, cmd_syncconf, cmd_top, cmd_trace, cmd_up, cmd_wait;
+extern const struct command cmd_change, cmd_found, cmd_members, cmd_sign, cmd_submit;
 
 /* The exit status: @rc, unless what @cmd has printed is lost. That is said, too. */
 int finish(const struct command *cmd, int rc);
@@ -70,6 +71,8 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 /* What nearly every command begins with: a cluster file, a key. */
 int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 		 const char *path);
+/* The same by -c; @path NULL: where the tools look by themselves. */
+int find_cluster(const struct command *cmd, struct pbft_cluster *c, const char *path);
 /*
  * Where a file of instance @name is if nobody says otherwise: NAME.conf or NAME.key, by @ending,
  * in PBFT_CONF_DIR. NULL after complaining that there is no @what.
@@ -85,6 +88,8 @@ int get_instance(const struct command *cmd, struct pbft_nl *nl,
 		 const char *name, struct pbft_nl_instance **in);
 int set_failed(const struct command *cmd, struct pbft_nl *nl, const char *name);
 
+/* Print @text and free it; in JSON it is the field @name. NULL stands for a lack of memory. */
+int print_file(const struct command *cmd, const char *name, char *text);
 /* Write @key as text to a new file that only we can read. */
 int write_key_file(const struct command *cmd, const char *path,
 		   const u8 key[32]);
@@ -102,6 +107,14 @@ int the_only_one(const struct command *cmd, const char **name);
 /* The socket that @name means, until the next call; NULL: it means an instance in the kernel. */
 const char *control_path(const char *name);
 bool runs_at(const char *path);
+
+/* ---- change.c: likewise --------------------------------------------------- */
+
+struct pbft_change;
+
+/* As find_cluster(), for a file with administrators. */
+int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path);
+int load_change(const struct command *cmd, struct pbft_change *ch, const char *path);
 
 /* ---- wait.c --------------------------------------------------------------- */
 

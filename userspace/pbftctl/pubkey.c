@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "libpbft/sign.h"
 #include "pbftctl.h"
 
 static int run(const struct command *cmd, int argc, char **argv)
@@ -11,9 +12,11 @@ static int run(const struct command *cmd, int argc, char **argv)
 	char text[PBFT_KEY_TEXT_LEN + 1], err[512];
 	u8 key[32], public_key[32];
 	const char *path = NULL;
+	bool sign = false;
+	const struct opt opts[] = { { .name = "sign", .flag = &sign } };
 	int rc;
 
-	if (parse_args(cmd, argc, argv, NULL, 0, &path, 0, 1))
+	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 0, 1))
 		return EXIT_USAGE;
 	/* nothing is trusted on the secrecy of a key that is only looked at */
 	if (path)
@@ -23,7 +26,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 				   sizeof(err));
 	if (rc)
 		return failed(cmd, "%s", err);
-	rc = pbft_pubkey(public_key, key);
+	rc = (sign ? pbft_sign_key : pbft_pubkey)(public_key, key);
 	explicit_bzero(key, sizeof(key));
 	if (rc)
 		return failed(cmd, "no public key of it: %s", strerror(-rc));
@@ -34,8 +37,10 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_pubkey = {
 	.name = "pubkey",
-	.args = "[FILE]",
+	.args = "[FILE] [--sign]",
 	.summary = "Print the public key of a private key.",
-	.help = "Reads the private key from FILE, or from standard input.\n",
+	.help =
+	"  --sign  its SignKey instead, for a cluster with administrators\n"
+	"Reads the private key from FILE, or from standard input.\n",
 	.run = run,
 };

@@ -136,6 +136,30 @@ int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 	return 0;
 }
 
+int find_cluster(const struct command *cmd, struct pbft_cluster *c, const char *path)
+{
+	char err[512];
+
+	path = pbft_find_cluster(path, "-c FILE", err, sizeof(err));
+	return path ? load_cluster(cmd, c, path) : misused(cmd, "%s", err);
+}
+
+int print_file(const struct command *cmd, const char *name, char *text)
+{
+	if (!text)
+		return failed(cmd, "out of memory");
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_string(o, name, text);
+		print_json(o);
+	} else {
+		fputs(text, stdout);
+	}
+	free(text);
+	return 0;
+}
+
 const char *instance_file(const struct command *cmd, const char *name, const char *ending,
 			  const char *what)
 {

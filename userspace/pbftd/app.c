@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "app.h"
+#include "core/epoch.h"
 #include "generation.h"
 #include "libpbft/clock.h"
 #include "log.h"
@@ -398,6 +399,15 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 	return a;
 }
 
+/* What comes above the end of the epoch is dropped, so no client ever hears of it. */
+static bool is_over(struct pbft_app *app, u64 seq)
+{
+	if (failed(app) || !app->st)
+		return failed(app);
+	check_store(app, pbft_store_members(app->st));
+	return failed(app) || !pbft_epoch_executes(pbft_store_end(app->st), seq);
+}
+
 static void null_apply(struct pbft_app *app, u64 seq, u32 count)
 {
 	app->null_seq = seq;
@@ -411,7 +421,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 {
 	struct app_answer *a;
 
-	if (failed(app))
+	if (is_over(app, head->seq))
 		return;
 	if (count > PBFT_BATCH_MAX) {
 		fail(app, "a batch has more requests than there can be");
@@ -433,6 +443,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 						    &app->open->results) :
 				     pbft_store_apply(app->st, head, reqs, count,
 						      &app->open->results));
+	a->room = pbft_epoch_room(pbft_store_end(app->st), a->room);
 	a->count = count;
 	app->open->count++;
 }
@@ -440,7 +451,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 /* Its answer is due all the same. */
 void pbft_app_undo(struct pbft_app *app, u64 seq)
 {
-	if (failed(app))
+	if (is_over(app, seq))
 		return;
 	if (!app->st) {
 		app->null_seq = seq - 1;
@@ -488,7 +499,7 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 	struct pbft_digest none = { 0 };	/* of no state: all zero */
 	struct app_answer *a;
 
-	if (failed(app))
+	if (is_over(app, seq))
 		return;
 	if (!app->st) {
 		check_backend(app, app->backend->ops->checkpointed(app->backend,

@@ -59,6 +59,8 @@ struct pbft_backend_ops {
 	bool (*survey)(struct pbft_backend *b, struct pbft_survey *s);
 	/* Optional: read the cluster file again. A refusal is a sentence in @err. */
 	int (*reload)(struct pbft_backend *b, char *err, size_t errlen);
+	/* Likewise: take the clients of @c, which the log has. */
+	int (*set)(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
 
 	/* Optional: what pbftd --status shows; pbftctl shows the kernel's. */
 	void (*status)(struct pbft_backend *b, struct pbft_status *st);
@@ -118,7 +120,7 @@ struct pbft_user_opts {
 
 /* Return 0, or -errno with a sentence in @err. */
 int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *opts,
-		      char *err, size_t errlen);
+		      const struct pbft_cluster *cluster, const u8 key[32], char *err, size_t errlen);
 int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
 			size_t errlen);
 

@@ -322,6 +322,7 @@ static const struct pbft_backend_ops user_ops = {
 	.instance = pbft_user_instance,
 	.survey = user_survey,
 	.reload = pbft_user_reload,
+	.set = pbft_user_follow,
 	.stable = user_stable,
 	.set_key = user_set_key,
 	.peer_send = user_peer_send,
@@ -336,28 +337,6 @@ static const struct pbft_backend_ops user_ops = {
 	.down = user_down,
 	.close = user_close,
 };
-
-static int whose_key(struct user *u, const struct pbft_user_opts *opts,
-		     const u8 key[32], u32 *self, char *err, size_t errlen)
-{
-	const struct pbft_node *node;
-	u8 public_key[32];
-	int rc;
-
-	if (opts->self >= 0) {
-		*self = opts->self;
-		return 0;
-	}
-	rc = pbft_pubkey(public_key, key);
-	node = rc ? NULL : pbft_cluster_by_key(u->cluster, public_key);
-	if (!node || node->id >= PBFT_N_MAX) {
-		snprintf(err, errlen, "%s: the key is not one of a replica in %s",
-			 opts->key_path, opts->cluster_path);
-		return -EKEYREJECTED;
-	}
-	*self = node->id;
-	return 0;
-}
 
 static int open_journal(struct user *u, const struct pbft_user_opts *opts,
 			struct pbft_replica_config *cfg, char *err, size_t errlen)
@@ -388,16 +367,16 @@ static void log_journal(const struct user *u)
 }
 
 int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *opts,
-		      char *err, size_t errlen)
+		      const struct pbft_cluster *cluster, const u8 key[32], char *err, size_t errlen)
 {
 	struct user *u = calloc(1, sizeof(*u));
 	struct pbft_replica_config cfg = {
 		.genesis = opts->genesis,
 		.busy_poll = opts->busy_poll,
 		.no_offload = opts->no_offload,
+		.self = opts->self,
 		.arg = u,
 	};
-	u8 key[32];
 	int rc;
 
 	if (!u) {
@@ -408,23 +387,14 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	u->opts = opts;
 	cfg.ops = &u->ops;
 	u->journal_fd = -1;
-	rc = pbft_cluster_open(&u->cluster, opts->cluster_path, err, errlen);
+	rc = pbft_cluster_copy(&u->cluster, cluster, err, errlen);
 	if (rc) {
 		free(u);
 		return rc;
 	}
 	cfg.cluster = u->cluster;
 	cfg.private_key = key;
-	rc = pbft_key_load(opts->key_path, opts->lax_key, key, err, errlen);
-	if (!rc)
-		rc = pbft_cluster_hides(u->cluster, key, err, errlen);
-	if (!rc)
-		rc = whose_key(u, opts, key, &cfg.self, err, errlen);
-	if (!rc)
-		rc = open_journal(u, opts, &cfg, err, errlen);
-	if (!rc)
-		rc = pbft_replica_create(&u->replica, &cfg, err, errlen);
-	explicit_bzero(key, sizeof(key));
+	rc = open_journal(u, opts, &cfg, err, errlen) ?: pbft_replica_create(&u->replica, &cfg, err, errlen);
 	if (rc) {
 		user_close(&u->b);
 		return rc;

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 
 # The state machine, apart from who drives it: tests link it too.
-pbftd-store-src = $(wildcard $(addprefix userspace/pbftd/,store*.c service*.c xfer*.c)) \
+pbftd-store-src = $(members-src) $(wildcard $(addprefix userspace/pbftd/,store*.c service*.c xfer*.c)) \
 	$(addprefix userspace/pbftd/,bytes.c tree.c scrub.c scrub_repair.c recovery.c room.c generation.c trace.c log.c)
 pbftd-store-lib = -llmdb -lpthread
 

@@ -2,12 +2,9 @@
 /*
  * pbftd: the daemon that owns the application's state.
  *
- * This file makes a store, a service and a backend of the options, and goes round
- * between them until it is told to stop.
+ * This file goes round between its parts until it is told to stop.
  */
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,82 +12,22 @@
 #include <sys/signalfd.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
-#include "app.h"
-#include "control.h"
+#include "daemon.h"
 #include "dump.h"
 #include "libpbft/clock.h"
-#include "libpbft/control.h"
-#include "libpbft/lock.h"
 #include "tool/output.h"
 #include "tool/secret.h"
 #include "log.h"
-#include "metrics.h"
-#include "notify.h"
-#include "options.h"
-#include "service_exec.h"
 #include "status.h"
 
 #define STATUS_INTERVAL	(250 * NSEC_PER_MSEC)
 #define BIND_INTERVAL	(200 * NSEC_PER_MSEC)	/* between two attempts */
 #define SIGNAL_INTERVAL	(10 * NSEC_PER_MSEC)
 #define BUSY		16	/* datagrams in one turn: look again at once */
+#define FAILURE_TIMEOUTS 30	/* for the others to come to the batch at which the service fails */
 #define STATUS_MIN	(50 * NSEC_PER_MSEC)	/* between two that events cause */
 
-struct daemon {
-	struct options o;
-	struct pbft_store *store;
-	struct pbft_backend *backend;
-	struct pbft_app *app;
-	struct pbft_control *control;	/* these two may be NULL */
-	struct pbft_metrics *metrics;
-	int sigfd;		/* of signals that end us */
-	int hupfd;
-	u64 usage_at;		/* when the backend is told next */
-	int pidfd;		/* the locked file with our pid; -1: there is none */
-	u64 status_at;		/* of the last status file */
-	int status_rc;		/* ... and what became of it */
-	bool ready;		/* the log says so */
-	struct pbft_watchdog watchdog;
-	char err[PBFT_ERR_MAX + 256];
-};
-
 /* ---- the surroundings ------------------------------------------------------------- */
-
-/* Locked as long as we run: a second daemon neither overwrites nor removes it. */
-static int write_pidfile(struct daemon *d)
-{
-	char text[16];
-	int len = snprintf(text, sizeof(text), "%d\n", (int)getpid()), fd, rc;
-
-	if (!d->o.pidfile)
-		return 0;
-again:
-	fd = open(d->o.pidfile, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-	rc = fd < 0 ? 0 : pbft_lock(fd, d->o.pidfile);
-	if (rc)
-		close(fd);
-	if (rc == -ESTALE)
-		goto again;	/* a daemon that ended has removed it */
-	if (rc) {
-		snprintf(d->err, sizeof(d->err), "%s: %s", d->o.pidfile,
-			 rc == -EWOULDBLOCK ? "a daemon that runs has this pidfile" :
-					      strerror(-rc));
-		return -EBUSY;
-	}
-	d->pidfd = fd;
-	if (fd >= 0 && !ftruncate(fd, 0) && write(fd, text, len) == len)
-		return 0;
-	snprintf(d->err, sizeof(d->err), "%s: %s", d->o.pidfile, strerror(errno));
-	return -EIO;
-}
-
-static void remove_pidfile(struct daemon *d)
-{
-	if (d->pidfd < 0)
-		return;
-	unlink(d->o.pidfile);
-	close(d->pidfd);
-}
 
 static int signal_fd(const int *signals, u32 count)
 {
@@ -133,25 +70,12 @@ static void reload(struct daemon *d)
 
 	if (read(d->hupfd, &info, sizeof(info)) != sizeof(info))
 		return;
-	if (!d->backend->ops->reload)
+	if (!d->backend)
+		pbft_log(LOG_NOTICE, "SIGHUP has no effect: " PBFT_LIVE_TEXT);
+	else if (!d->backend->ops->reload)
 		pbft_log(LOG_NOTICE, "SIGHUP has no effect, for the kernel has the configuration: see pbftctl reload");
 	else if (d->backend->ops->reload(d->backend, err, sizeof(err)))
 		pbft_log(LOG_WARNING, "the configuration stays as it was: %s", err);
-}
-
-/* Not every file system has sockets: the replica does without one that nobody has asked for. */
-static int open_control(struct daemon *d)
-{
-	char path[PATH_MAX];
-
-	if (d->o.control)
-		return pbft_control_open(&d->control, d->o.control, d->backend, d->err, sizeof(d->err));
-	if (!d->o.userspace || !d->o.db)
-		return 0;
-	snprintf(path, sizeof(path), "%s/" PBFT_CONTROL_FILE, d->o.db);
-	if (pbft_control_open(&d->control, path, d->backend, d->err, sizeof(d->err)))
-		pbft_log(LOG_WARNING, "%s; --control names another place", d->err);
-	return 0;
 }
 
 static void say_stopped(const struct daemon *d)
@@ -166,96 +90,6 @@ static void say_stopped(const struct daemon *d)
 }
 
 /* ---- the life of the daemon ----------------------------------------------------- */
-
-static int skip_operations(struct daemon *d)
-{
-	int rc = 0;
-	u32 i;
-
-	for (i = 0; !rc && i < d->o.n_skip; i++)
-		rc = pbft_store_skip(d->store, d->o.skip[i].seq, d->o.skip[i].number);
-	if (rc)
-		snprintf(d->err, sizeof(d->err), "%s", d->store->err);
-	return rc;
-}
-
-static int start(struct daemon *d)
-{
-	struct options *o = &d->o;
-	int rc = open_signals(d);
-
-	if (rc)
-		return rc;
-	pbft_watchdog_begin(&d->watchdog);
-	rc = o->userspace ?
-		pbft_backend_user(&d->backend, &o->user, d->err, sizeof(d->err)) :
-		pbft_backend_kernel(&d->backend, o->instance, d->err,
-				    sizeof(d->err));
-	if (rc)
-		return rc;
-	d->backend->tentative = o->tentative;
-	d->backend->link = o->link;
-	if (o->exec.service) {
-		rc = pbft_service_exec(&o->store.service, &o->exec, d->err, sizeof(d->err));
-		if (rc)
-			return rc;
-	}
-	if (o->db) {
-		o->store.cluster = d->backend->cluster;
-		o->store.epoch = d->backend->epoch;
-		o->store.self = d->backend->self;
-		o->store.stop_fd = d->sigfd;
-		rc = pbft_store_open(&d->store, &o->store, d->err, sizeof(d->err));
-		if (rc)
-			return rc;
-		if (d->store->lost[0])
-			pbft_log(LOG_WARNING, "%s", d->store->lost);
-		rc = skip_operations(d);
-		if (rc)
-			return rc;
-	}
-	d->app = pbft_app_create(d->store, o->null_reply);
-	if (!d->app) {
-		snprintf(d->err, sizeof(d->err), "out of memory");
-		return -ENOMEM;
-	}
-	if (o->metrics.ss_family)
-		rc = pbft_metrics_open(&d->metrics, &o->metrics, d->backend, d->err, sizeof(d->err));
-	return rc ?: write_pidfile(d) ?: open_control(d);
-}
-
-static void stop_failed(struct daemon *d, const char *why)
-{
-	pbft_log(LOG_ERR, "%s", why);
-	snprintf(d->err, sizeof(d->err), "%s", why);
-}
-
-static void stop(struct daemon *d)
-{
-	pbft_notify("STOPPING=1");
-	d->err[0] = 0;
-	pbft_metrics_close(d->metrics);
-	pbft_control_unlink(d->control);
-	if (d->app)
-		pbft_app_settle(d->app);
-	/* What was executed since the checkpoint need not be executed again. */
-	if (d->app && d->store && !pbft_app_error(d->app) && pbft_store_commit(d->store))
-		stop_failed(d, d->store->err);
-	if (d->backend && d->backend->ops->down && d->backend->ops->down(d->backend))
-		stop_failed(d, d->backend->err);
-	if (d->backend)
-		d->backend->ops->close(d->backend);
-	pbft_app_destroy(d->app);
-	pbft_store_close(d->store);
-	if (d->o.exec.service)
-		pbft_service_exec_stop(d->o.store.service);
-	if (d->sigfd >= 0)
-		close(d->sigfd);
-	if (d->hupfd >= 0)
-		close(d->hupfd);
-	remove_pidfile(d);
-	pbft_control_close(d->control, d->err);
-}
 
 static void keep_status(struct daemon *d, u64 now)
 {
@@ -305,25 +139,28 @@ static u64 next_deadline(struct daemon *d, u64 now)
 		t = min(t, d->usage_at);
 	if (d->watchdog.interval)
 		t = min(t, d->watchdog.at);
-	return max(t, now);
+	return max(min(t, d->steward.due), now);
 }
 
 /* Wait for @fd, and serve administrators. Return true when told to stop. */
 static bool wait_for(struct daemon *d, int fd, u64 ns)
 {
-	enum { WORK, END, HANGUP, CONTROL, METRICS };
+	enum { WORK, END, HANGUP, CONTROL, METRICS, SPEAKER };
 	struct pollfd p[] = {
 		[WORK] = { .fd = fd, .events = POLLIN },
 		[END] = { .fd = d->sigfd, .events = POLLIN },
 		[HANGUP] = { .fd = d->hupfd, .events = POLLIN },
 		[CONTROL] = { .fd = pbft_control_fd(d->control), .events = POLLIN },
 		[METRICS] = { .fd = pbft_metrics_fd(d->metrics), .events = POLLIN },
+		[SPEAKER] = { .fd = pbft_speaker_fd(&d->steward.speaker), .events = POLLIN },
 	};
 	struct timespec ts = { ns / NSEC_PER_SEC, ns % NSEC_PER_SEC };
 
 	ppoll(p, ARRAY_SIZE(p), ns == U64_MAX ? NULL : &ts, NULL);
 	if (p[HANGUP].revents)
 		reload(d);
+	if (p[SPEAKER].revents)
+		d->steward.due = 0;
 	if (p[METRICS].revents)
 		pbft_metrics_poll(d->metrics);
 	return p[END].revents || (p[CONTROL].revents && pbft_control_poll(d->control));
@@ -352,6 +189,7 @@ static int bind_backend(struct daemon *d)
 	bool told = false;
 	int rc;
 
+	pbft_speaker_end(&d->steward.speaker);	/* nobody would read its answers */
 	while ((rc = pbft_app_bind(d->app, d->backend)) == -ENETDOWN) {
 		if (!told)
 			pbft_log(LOG_NOTICE, "%s: waiting for it", d->backend->err);
@@ -369,11 +207,12 @@ static int bind_backend(struct daemon *d)
 	return 0;
 }
 
+/* These three return 0: told to stop; PBFT_STEWARD_ANEW; or -errno with d->err. */
 static int go_round(struct daemon *d)
 {
 	u64 now, busy_until = 0, waited = 0, t;
 	const char *err;
-	int n;
+	int n, rc;
 
 	for (;;) {
 		n = d->backend->ops->poll(d->backend);
@@ -397,6 +236,9 @@ static int go_round(struct daemon *d)
 			now = now_ns();
 			busy_until = now + 1;
 		}
+		rc = pbft_by_papers(d, pbft_steward_tick(&d->steward, now));
+		if (rc)
+			return rc;
 		if (!d->ready && votes(d)) {
 			d->ready = true;
 			say_ready(d);
@@ -414,6 +256,90 @@ static int go_round(struct daemon *d)
 		if (wait_for(d, d->backend->ops->fd(d->backend), now < busy_until ? 0 : t))
 			return 0;
 		waited = now;
+	}
+}
+
+static int stand_by(struct daemon *d)
+{
+	const struct pbft_papers *p = &d->steward.papers;
+	u64 now;
+	int rc;
+
+	if (p->self)
+		pbft_log(LOG_INFO, "replica %u stands by in epoch %u", p->self->id, p->cluster->cfg.epoch);
+	else
+		pbft_log(LOG_WARNING, "%s is the key of no member in epoch %u: waiting for a later one; a new machine needs a cluster file that names it",
+			 d->o.user.key_path, p->cluster->cfg.epoch);
+	pbft_notify_ready();
+	pbft_notify("STATUS=Stands by");
+	if (d->o.status)
+		unlink(d->o.status);
+	do {
+		now = now_ns();
+		pbft_watchdog_tick(&d->watchdog, now);
+		rc = pbft_by_papers(d, pbft_steward_tick(&d->steward, now));
+	} while (!rc && !wait_for(d, -1, max(d->steward.due, now) - now));
+	return rc;
+}
+
+/*
+ * An operation at which the service fails on a quorum counts as refused. The replica goes on
+ * meanwhile, for the others may need it to come to that batch. They may hang twice before they sign.
+ */
+static int outlast_failure(struct daemon *d)
+{
+	const struct pbft_failed *at = &d->store->failed;
+	struct pbft_papers *p = &d->steward.papers;
+	const u64 until = now_ns() + 2 * d->o.exec.patience + FAILURE_TIMEOUTS * p->cluster->cfg.t_base;
+	struct pbft_topic topic = pbft_topic(p->cluster, PBFT_FAILURE);
+	struct pbft_gather g = { 0 };
+	bool stop = false;
+	int rc;
+
+	pbft_log(LOG_WARNING, "%s; unless a quorum says so now", d->err);
+	d->careful = d->backend->tentative;	/* the batch may never commit */
+	if (d->careful)
+		return PBFT_STEWARD_ANEW;
+	pbft_speaker_end(&d->steward.speaker);
+	topic.batch = cpu_to_le64(at->head.seq);
+	topic.operation = cpu_to_le16(at->number);
+	rc = pbft_gather_sign(&g, p, pbft_statement_new(topic, NULL, &at->head.chain, ""), now_ns());
+	for (u64 now; !rc && !g.holds && !stop && (now = now_ns()) < until;) {
+		d->backend->ops->poll(d->backend);
+		pbft_watchdog_tick(&d->watchdog, now);
+		rc = pbft_gather_tick(&g, p, topic, NSEC_PER_SEC, now);
+		stop = wait_for(d, -1, SIGNAL_INTERVAL);
+	}
+	if (g.holds) {
+		pbft_log(LOG_NOTICE, "the service fails there on a quorum: the operation is refused");
+		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
+		d->o.n_skip = 1;	/* the database has the earlier ones */
+	}
+	rc = stop ? 0 : g.holds ? PBFT_STEWARD_ANEW : pbft_by_papers(d, rc) ?: -EIO;
+	pbft_gather_end(&g);
+	return rc;
+}
+
+static int take_part(struct daemon *d)
+{
+	int rc = bind_backend(d);
+
+	if (rc > 0)
+		return 0;
+	rc = rc ?: go_round(d);
+	if (rc < 0 && d->steward.desks && d->store->failed.number)
+		return outlast_failure(d);
+	return rc;
+}
+
+static int live(struct daemon *d)
+{
+	for (;;) {
+		int rc = pbft_parts_open(d) ?: d->backend ? take_part(d) : stand_by(d);
+
+		if (rc != PBFT_STEWARD_ANEW)
+			return rc;
+		pbft_parts_rest(d);
 	}
 }
 
@@ -447,18 +373,16 @@ int main(int argc, char **argv)
 		return pbft_dump_head(&d.o);
 	if (d.o.dump_records)
 		return pbft_dump_records(&d.o);
-	rc = start(&d);
-	if (!rc)
-		rc = bind_backend(&d);
-	if (!rc)
-		rc = go_round(&d);
+	pbft_watchdog_begin(&d.watchdog);
+	rc = open_signals(&d) ?: live(&d);
 	if (rc == -EINTR)
 		rc = 0;		/* told to stop before all was open */
 	if (rc < 0)
 		pbft_log(LOG_ERR, "%s", d.err);
 	else
 		say_stopped(&d);
-	stop(&d);
+	pbft_notify("STOPPING=1");
+	pbft_parts_close(&d);
 	if (rc >= 0)
 		return EXIT_OK;
 	return d.o.exit_final && is_final(rc) ? EXIT_FINAL : EXIT_FAILED;

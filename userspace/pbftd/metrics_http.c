@@ -64,33 +64,18 @@ static size_t request(struct pbft_server *s, struct pbft_connection *c)
 	return c->in_len;
 }
 
-static int listen_at(const struct sockaddr_storage *at)
-{
-	int fd = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), one = 1, rc;
-
-	if (fd < 0)
-		return -errno;
-	if (!setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) &&
-	    !bind(fd, (const void *)at, sizeof(*at)) && !listen(fd, SOMAXCONN))
-		return fd;
-	rc = -errno;
-	close(fd);
-	return rc;
-}
-
 int pbft_metrics_open(struct pbft_metrics **out, const struct sockaddr_storage *at,
 		      struct pbft_backend *b, char *err, size_t errlen)
 {
 	struct pbft_metrics *m = calloc(1, sizeof(*m));
-	int rc = m ? listen_at(at) : -ENOMEM;
 	char where[PBFT_ENDPOINT_TEXT_LEN];
+	int rc = -ENOMEM;
 
-	if (rc >= 0) {
+	if (m) {
 		m->backend = b;
 		m->server.request = request;
 		m->server.request_max = REQUEST_MAX;
-		m->server.listener = rc;
-		rc = pbft_server_open(&m->server);
+		rc = pbft_server_listen(&m->server, at);
 	}
 	if (!rc) {
 		*out = m;

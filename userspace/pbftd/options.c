@@ -15,14 +15,16 @@
 #include "words/words.h"
 
 static const char usage_text[] =
-"usage: pbftd -i NAME --db DIR [options]\n"
+"usage: pbftd -i NAME [-c FILE -k FILE] --db DIR [options]\n"
 "       pbftd --userspace -c FILE -k FILE --db DIR [options]\n"
 "       pbftd --dump-head | --dump-records --db DIR\n"
 "\n"
 "The application of a replica: a key-value store, a service of your own, or nothing\n"
 "for measuring.\n"
 "\n"
-"  -i, --instance NAME     be the application of this instance in the kernel\n"
+"  -i, --instance NAME     be the application of this instance in the kernel; with -c\n"
+"                          and -k also configure it and bring it up, by the options\n"
+"                          from there to --journal-size\n"
 "      --no-ring             batches come by netlink, not by shared memory\n"
 "      --spin USEC           spin at most so long before sleeping; default 50\n"
 "  -u, --userspace         host the replica in this process\n"
@@ -353,18 +355,20 @@ static int check_options(const struct options *o)
 		return bad_usage("either -i NAME or --userspace", NULL);
 	if (o->userspace && (!u->cluster_path || !u->key_path))
 		return bad_usage("--userspace needs -c FILE and -k FILE", NULL);
-	if (o->userspace && o->journal_option && !u->journal &&
+	if (u->key_path && o->journal_option && !u->journal &&
 	    u->journal_mode != PBFT_JOURNAL_NONE)
 		return bad_usage("--journal PATH is missing, which this option is about",
 				 o->journal_option);
-	if (o->userspace && u->journal && u->journal_mode == PBFT_JOURNAL_NONE)
+	if (u->key_path && u->journal && u->journal_mode == PBFT_JOURNAL_NONE)
 		return bad_usage("--journal-mode none is no journal, but there is --journal",
 				 u->journal);
-	if (o->instance && (u->cluster_path || u->key_path || u->self >= 0 ||
-			    u->genesis || u->busy_poll || u->no_offload || u->journal ||
-			    o->journal_option || u->lax_key || u->generation || o->status ||
-			    o->control))
-		return bad_usage("-i NAME has its configuration, keys, journal and status in the kernel: see pbftctl",
+	if (o->instance && (!u->cluster_path || !u->key_path) &&
+	    (u->cluster_path || u->key_path || u->self >= 0 || u->genesis || u->journal ||
+	     o->journal_option || u->lax_key))
+		return bad_usage("-i NAME has its configuration, keys and journal in the kernel: see pbftctl, or give both -c and -k",
+				 NULL);
+	if (o->instance && (u->busy_poll || u->no_offload || u->generation || o->status || o->control))
+		return bad_usage("-i NAME has its socket, keys and status in the kernel: see pbftctl",
 				 NULL);
 	if (o->userspace && (o->link.no_ring || o->link.spin != PBFT_SPIN_DEFAULT))
 		return bad_usage("--no-ring and --spin are for an instance in the kernel: see --busy-poll",

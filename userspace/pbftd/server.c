@@ -139,6 +139,21 @@ int pbft_server_open(struct pbft_server *s)
 	return rc;
 }
 
+int pbft_server_listen(struct pbft_server *s, const struct sockaddr_storage *at)
+{
+	int fd = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), one = 1, rc;
+
+	if (fd < 0)
+		return -errno;
+	s->listener = fd;
+	if (!setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) &&
+	    !bind(fd, (const void *)at, sizeof(*at)) && !listen(fd, SOMAXCONN))
+		return pbft_server_open(s);
+	rc = -errno;
+	close(fd);
+	return rc;
+}
+
 void pbft_server_close(struct pbft_server *s)
 {
 	for (u32 i = 0; i < PBFT_CONNECTIONS; i++)

@@ -4,6 +4,7 @@
 #define PBFTD_SERVER_H
 
 #include <linux/types.h>
+#include <sys/socket.h>
 
 #define PBFT_CONNECTIONS	32	/* one more ends the one that has been quiet longest */
 
@@ -27,6 +28,8 @@ struct pbft_server {
 
 /* The first three members are set. Return 0, or -errno and the listener is closed. */
 int pbft_server_open(struct pbft_server *s);
+/* The same with a new listener: TCP, at @at. */
+int pbft_server_listen(struct pbft_server *s, const struct sockaddr_storage *at);
 void pbft_server_close(struct pbft_server *s);
 void pbft_server_poll(struct pbft_server *s);
 /* A connection that does not take what it is sent is ended. */

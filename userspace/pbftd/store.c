@@ -253,8 +253,10 @@ static int check_identity(struct pbft_store *st)
 			 (unsigned long long)o->cluster);
 		return -EINVAL;
 	}
-	if (le32_to_cpu(rec->epoch) != o->epoch ||
-	    le32_to_cpu(rec->self) != o->self) {
+	if (o->follows && le32_to_cpu(rec->epoch) < o->epoch) {
+		st->opts.epoch = le32_to_cpu(rec->epoch);
+		st->opts.self = le32_to_cpu(rec->self);
+	} else if (le32_to_cpu(rec->epoch) != o->epoch || le32_to_cpu(rec->self) != o->self) {
 		snprintf(st->err, sizeof(st->err),
 			 "%s: the database belongs to replica %u in epoch %u, not to replica %u in epoch %u",
 			 o->dir, le32_to_cpu(rec->self), le32_to_cpu(rec->epoch),
@@ -379,7 +381,7 @@ static int open_dbis(struct pbft_store *st, bool create)
 	return rc ? pbft_store_fail(st, "open a table", rc) : 0;
 }
 
-static int write_fresh(struct pbft_store *st)
+static int write_identity(struct pbft_store *st)
 {
 	const bool kv = st->service == &pbft_service_kv;
 	struct id_rec rec = {
@@ -389,11 +391,25 @@ static int write_fresh(struct pbft_store *st)
 		.cluster = cpu_to_le64(st->opts.cluster),
 		.self = cpu_to_le32(st->opts.self),
 	};
+
+	return pbft_store_put(st, st->meta, "id", 2, &rec, sizeof(rec));
+}
+
+int pbft_store_move(struct pbft_store *st, u32 epoch, u32 self)
+{
+	if (st->opts.epoch == epoch)
+		return 0;
+	st->opts.epoch = epoch;
+	st->opts.self = self;
+	return pbft_store_begin(st) ?: write_identity(st) ?: pbft_store_set_generation(st, 0);
+}
+
+static int write_fresh(struct pbft_store *st)
+{
+	int err = write_identity(st);
 	u32 mid;
-	int err;
 
 	pbft_tree_init(&st->tree);
-	err = pbft_store_put(st, st->meta, "id", 2, &rec, sizeof(rec));
 	for (mid = 0; !err && mid < PBFT_TREE_MIDS; mid++)
 		err = pbft_store_write_tree(st, mid);
 	return err ?: pbft_store_name(st);
@@ -519,7 +535,7 @@ static int look_at_dir(struct pbft_store *st)
 			/* an empty file is what a power cut may leave of a new one */
 			data = fstatat(dirfd(d), e->d_name, &sb, 0) || sb.st_size;
 		else if (strcmp(e->d_name, ".") && strcmp(e->d_name, "..") &&
-			 strcmp(e->d_name, "lock.mdb") &&
+			 strcmp(e->d_name, "lock.mdb") && strcmp(e->d_name, PBFT_MEMBERS_DIR) &&
 			 strcmp(e->d_name, LOCK_NAME))
 			other = true;
 	}
@@ -565,6 +581,7 @@ static void free_store(struct pbft_store *st)
 	free(st->tried.way.buf);
 	pbft_recent_free(st);
 	free(st->skipped);
+	pbft_members_free(&st->members);
 	free(st->traces);
 	if (st->env)
 		mdb_env_close(st->env);

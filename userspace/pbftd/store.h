@@ -16,6 +16,7 @@
 #include <lmdb.h>
 #include "core/core.h"
 #include "core/session.h"
+#include "members/members.h"
 #include "tree.h"
 
 enum pbft_sync {
@@ -28,6 +29,8 @@ struct pbft_store_opts {
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	u64 cluster;		/* 0: any, for reading only */
 	u32 epoch, self;
+	bool follows;		/* the database may be of an earlier epoch: see pbft_store_move() */
+	const struct pbft_cluster *file;	/* that may found the members; NULL: none */
 	enum pbft_sync sync;
 	size_t map_size;	/* the most bytes of keys and values */
 	size_t space;		/* ... of the file, all in all; 0: ample */
@@ -37,6 +40,7 @@ struct pbft_store_opts {
 	int stop_fd;		/* readable: look no further (-EINTR); 0: none */
 };
 
+#define PBFT_MEMBERS_DIR	"members"	/* beside the database: papers.h */
 #define PBFT_STORE_MAP_DEFAULT	(16ull << 30)
 #define PBFT_SNAPSHOTS_MAX	40	/* more than L / K can ever ask for */
 #define PBFT_ERR_MAX		448
@@ -131,6 +135,11 @@ struct pbft_store {
 	struct pbft_recent *recent;	/* what changed when; NULL: nobody reads */
 	struct pbft_skipped *skipped;	/* operations to refuse; NULL: not known yet */
 	u32 n_skipped;
+	struct pbft_members members;	/* as of pbft_store_members(), or the last batch */
+	struct pbft_failed {		/* the service has failed twice, the second time ... */
+		struct pbft_log_head head;
+		u32 number;		/* ... at this operation; 0: it has not */
+	} failed;
 	struct pbft_traces *traces;	/* NULL: nothing was executed that is traced */
 	bool staged[PBFT_TREE_PAGES];
 	struct pbft_tree_node stage_node[PBFT_TREE_PAGES];
@@ -151,6 +160,15 @@ int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 		    char *err, size_t errlen);
 /* Commits nothing that is not committed. NULL is allowed. */
 void pbft_store_close(struct pbft_store *st);
+/* The state goes on as that of replica @self in @epoch. Durable on return: 0 or -errno. */
+int pbft_store_move(struct pbft_store *st, u32 epoch, u32 self);
+
+/* ---- members (store_members.c) ------------------------------------------ */
+
+/* Bring st->members up to date. Return 0, or -errno with st->err. */
+int pbft_store_members(struct pbft_store *st);
+/* The last batch of our epoch, by st->members; 0: none is known. */
+u64 pbft_store_end(const struct pbft_store *st);
 
 /* ---- executing (store_exec.c) ------------------------------------------ */
 
@@ -556,6 +574,12 @@ int pbft_store_check_state(struct pbft_store *st);
 /* store_skip.c: is operation @number of batch @seq to be skipped? 1, 0 or -errno. */
 int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
 
+/* store_members.c: before each batch; is this operation theirs (1, 0 or -errno); and if it is. */
+struct pbft_op;
+int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head);
+int pbft_store_for_members(struct pbft_store *st, const void *op, u32 len);
+int pbft_store_members_execute(struct pbft_op *op);
+
 /* store_differ.c: the staged pages of @target are about to replace another state after @seq. */
 void pbft_store_tell_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
 
@@ -564,6 +588,7 @@ int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft
 			    bool known);
 int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
 			  u32 len);
+int pbft_store_drop_replies(struct pbft_store *st, u32 client);
 /* ... for reads: 1 with a result, the same since batch *@since; 0 without. */
 int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_store_results *res, u64 *since);

@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include "core/epoch.h"
 #include "service.h"
 
 /* ---- results ------------------------------------------------------------------ */
@@ -66,15 +67,26 @@ static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
 	return err;
 }
 
+/* Who deals with an operation. */
+enum taker {
+	SERVICE,
+	MEMBERS,
+	SKIPPED,
+	REVOKED,
+};
+
 /* The result is appended to @res, which has room for it, unless there is no answer to a read. */
-static int execute(struct pbft_store *st, struct pbft_op *op, bool skip,
+static int execute(struct pbft_store *st, struct pbft_op *op, enum taker taker,
 		   struct pbft_store_results *res)
 {
 	op->st = st;
 	op->result = (struct pbft_kv_writer){ res->buf + res->len, PBFT_OP_MAX, 0 };
-	if (skip) {
-		/* The state has this sentence, so it is the same in all releases. */
-		op->result.len = sprintf((char *)op->result.out, "the operation was skipped");
+	if (taker == MEMBERS)
+		return pbft_store_members_execute(op);
+	if (taker != SERVICE) {
+		/* The state has these sentences, so they are the same in all releases. */
+		op->result.len = sprintf((char *)op->result.out, taker == SKIPPED ?
+					 "the operation was skipped" : PBFT_REVOKED_TEXT);
 		op->status = PBFT_ST_APP_ERROR;
 		return 0;
 	}
@@ -144,7 +156,7 @@ int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft
 }
 
 /* A new session: what the old one would still have been told is forgotten. */
-static int drop_replies(struct pbft_store *st, u32 client)
+int pbft_store_drop_replies(struct pbft_store *st, u32 client)
 {
 	u8 key[5];
 	u64 t;
@@ -207,17 +219,31 @@ static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 
 /* ---- batches -------------------------------------------------------------------- */
 
-/* What becomes of a batch's requests: that follows from the sessions alone. */
+/* What becomes of a batch's requests: that follows from sessions and members alone. */
 struct plan {
 	struct turn {
 		enum pbft_session_verdict verdict;
 		bool anew;		/* the client begins another session */
-		bool skip;		/* it is not for the service */
+		enum taker taker;
 		u32 number;		/* of the request in the batch, from 1 on */
 	} turn[PBFT_BATCH_MAX];
 	const struct pbft_store_req *due[PBFT_BATCH_MAX];	/* to be executed */
 	u32 n_due;
 };
+
+/* Return enum taker, or -errno. */
+static int taker_of(struct pbft_store *st, u64 seq, u32 number, const struct pbft_store_req *req)
+{
+	int ret;
+
+	if (!pbft_members_serves(&st->members, req->client))
+		return REVOKED;
+	ret = pbft_store_for_members(st, req->op, req->op_len);
+	if (ret)
+		return ret < 0 ? ret : MEMBERS;
+	ret = pbft_store_skips(st, seq, number);
+	return ret < 0 ? ret : ret ? SKIPPED : SERVICE;
+}
 
 static int plan_req(struct pbft_store *st, u64 seq, const struct pbft_store_req *req, struct plan *p,
 		    struct turn *turn)
@@ -234,11 +260,11 @@ static int plan_req(struct pbft_store *st, u64 seq, const struct pbft_store_req 
 	if (turn->verdict != PBFT_SESSION_EXECUTE)
 		return 0;
 	turn->anew = known && s.session != old.session;
-	err = pbft_store_skips(st, seq, turn->number);
+	err = taker_of(st, seq, turn->number, req);
 	if (err < 0)
 		return err;
-	turn->skip = err;
-	if (!turn->skip)
+	turn->taker = err;
+	if (turn->taker == SERVICE)
 		p->due[p->n_due++] = req;
 	pbft_session_advance(&s);
 	return pbft_store_save_session(st, req->client, &s, known);
@@ -251,10 +277,10 @@ static int execute_req(struct pbft_store *st, const struct pbft_store_req *req,
 		.data = req->op, .len = req->op_len, .client = req->client, .time = head->time,
 		.number = turn->number,
 	};
-	int err = turn->anew ? drop_replies(st, req->client) : 0;
+	int err = turn->anew ? pbft_store_drop_replies(st, req->client) : 0;
 
 	if (!err)
-		err = execute(st, &op, turn->skip, res);
+		err = execute(st, &op, turn->taker, res);
 	if (!err)
 		err = pbft_store_keep_reply(st, req->client, req->t, op.status, op.result.out,
 					    op.result.len);
@@ -308,11 +334,13 @@ static void find_fault(struct pbft_store *st, const struct pbft_log_head *head,
 	for (; !err && i < count; i++) {
 		const struct pbft_store_req *due = &reqs[i];
 
-		if (plan->turn[i].verdict == PBFT_SESSION_EXECUTE && !plan->turn[i].skip)
+		if (plan->turn[i].verdict == PBFT_SESSION_EXECUTE && plan->turn[i].taker == SERVICE)
 			err = s->begin(s, st, head, &due, 1);
 		err = err ?: answer_req(st, due, head, &plan->turn[i], res);
 	}
-	if (err != PBFT_SERVICE_FAILED)
+	if (err == PBFT_SERVICE_FAILED)
+		st->failed = (struct pbft_failed){ *head, i };
+	else
 		memcpy(st->err, first, sizeof(first));
 }
 
@@ -357,7 +385,7 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 			 (unsigned long long)st->head.seq);
 		return -EINVAL;
 	}
-	err = pbft_store_begin(st) ?: execute_batch(st, head, reqs, count, res);
+	err = pbft_store_members_batch(st, head) ?: execute_batch(st, head, reqs, count, res);
 	if (!err)
 		st->head = *head;
 	pbft_recent_batch(st);
@@ -384,7 +412,7 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 	struct pbft_op op = {
 		.data = read->op, .len = read->op_len, .client = read->client, .read = true,
 	};
-	int err = pbft_store_begin(st);
+	int err = pbft_store_members(st);
 
 	if (!err && results_room(res)) {
 		snprintf(st->err, sizeof(st->err), "out of memory for results");
@@ -395,9 +423,10 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 	*since = 0;
 	if (read->owed)
 		return stored_result(st, read, res);
-	if (!st->service->reads)
+	if (!st->service->reads || !pbft_epoch_reads(pbft_store_end(st), st->head.seq) ||
+	    !pbft_members_serves(&st->members, read->client))
 		return 0;
-	err = execute(st, &op, false, res);
+	err = execute(st, &op, SERVICE, res);
 	if (err || op.order)
 		return err;
 	results_add(res, op.status, op.result.len);

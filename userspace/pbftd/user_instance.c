@@ -96,7 +96,7 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b)
 	return in;
 }
 
-int pbft_user_set(struct user *u, struct pbft_cluster *c, char *err, size_t errlen)
+static int take_over(struct user *u, struct pbft_cluster *c, char *err, size_t errlen)
 {
 	int rc = pbft_cluster_fixed(u->cluster, c, u->b.self, err, errlen);
 
@@ -111,8 +111,24 @@ int pbft_user_set(struct user *u, struct pbft_cluster *c, char *err, size_t errl
 	if (rc)
 		return rc;
 	u->cluster = c;
-	pbft_log(LOG_INFO, "the configuration is taken over: %u clients", c->n_clients);
+	pbft_log(LOG_INFO, "the configuration is taken over: %u clients", pbft_cluster_clients(c));
 	return 0;
+}
+
+int pbft_user_set(struct user *u, struct pbft_cluster *c, char *err, size_t errlen)
+{
+	if (!u->cluster->n_admins && !pbft_cluster_has_speakers(c))
+		return take_over(u, c, err, errlen);
+	pbft_cluster_close(c);
+	snprintf(err, errlen, PBFT_LIVE_TEXT);
+	return -EBUSY;
+}
+
+int pbft_user_follow(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen)
+{
+	struct pbft_cluster *copy;
+
+	return pbft_cluster_copy(&copy, c, err, errlen) ?: take_over(to_user(b), copy, err, errlen);
 }
 
 int pbft_user_reload(struct pbft_backend *b, char *err, size_t errlen)

@@ -1,0 +1,92 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0
+# Beside lib.sh, for clusters that change themselves. Each machine has a cluster file of its own, and
+# keeps its number here while its id in the cluster changes.
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+ctl() { "$bin/pbftctl" "$@"; }
+address() { echo "127.0.0.$(($1 / 4 + 1)):$((port + $1 % 4))"; }
+
+# found: cluster.conf gets three administrators, of whom two sign
+found()
+{
+	for a in 1 2 3; do (umask 077 && ctl genkey >"admin-$a.key"); done
+	ctl found -c cluster.conf --admin admin-1.key --admin admin-2.key \
+		--admin "$(ctl pubkey --sign admin-3.key)" keys/replica-[0-3].key >founded ||
+		bail "pbftctl found failed"
+	mv founded cluster.conf
+}
+
+# boot MACHINE [OPTION...]: with the file that it got at its first start
+boot()
+{
+	machine=$1
+	shift
+	[ -f "conf.$machine" ] || cp cluster.conf "conf.$machine"
+	conf=conf.$machine start "$machine" --journal "journal.$machine" --journal-size 64M "$@"
+	echo "$pid" >"pid.$machine"
+}
+
+# halt SIGNAL MACHINE...
+halt()
+{
+	signal=$1
+	shift
+	for machine; do kill "-$signal" "$(cat "pid.$machine")"; done
+	for machine; do within 60 gone "$(cat "pid.$machine")" || bail "machine $machine does not end"; done
+}
+
+# new_machine MACHINE: makes its key, and prints the step by which it stands by
+new_machine()
+{
+	key=keys/replica-$1.key
+	(umask 077 && ctl genkey >"$key")
+	echo "standby $(address "$1") $(ctl pubkey "$key") $(ctl pubkey --sign "$key")"
+}
+
+members() { ctl members -c cluster.conf -k keys/client-103.key --timeout 300; }
+submit() { ctl submit -c cluster.conf -k keys/client-103.key --timeout "${wait_s:-300}" "$@" >out 2>&1; }
+sign() { ctl sign "$1" -c cluster.conf -k "admin-$2.key" >out 2>&1; }
+
+# signed FILE STEP...
+signed()
+{
+	file=$1
+	shift
+	ctl change -c cluster.conf "$@" >"$file" 2>out && sign "$file" 1 && sign "$file" 3
+}
+
+# change STEP...: written, signed and submitted
+change()
+{
+	signed last "$@" && submit last && return
+	tail -n 4 out log.* | sed 's/^/# /'
+	return 1
+}
+
+# says SENTENCE COMMAND...: it fails, and the file out has the sentence
+says()
+{
+	sentence=$1
+	shift
+	! "$@" >said 2>&1 && cat said out | grep -q -F -- "$sentence" && return
+	sed 's/^/# /' said out
+	return 1
+}
+
+epoch_of() { sed -n 's/^Epoch = //p' "$1" 2>/dev/null; }
+id_of() { members | awk -v at="$(address "$1")" '$3 == at { print $1 }'; }
+logs() { within 300 grep -q -F -- "$2" "log.$1"; }
+
+is_voting()
+{
+	ctl show "./db.$1" --json 2>/dev/null | grep -q "\"epoch\": *$(epoch_of cluster.conf)," &&
+		ctl wait "./db.$1" --voting --synced --timeout 1 2>/dev/null
+}
+
+# votes MACHINE...: in the epoch of cluster.conf, with the state
+votes()
+{
+	for machine; do within 300 is_voting "$machine" || return 1; done
+}

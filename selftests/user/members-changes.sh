@@ -1,0 +1,68 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# A running cluster gets administrators. They register and revoke clients. What is wrong with a
+# change is said, and one that cannot begin is taken back.
+# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
+. "${0%/*}/libmembers.sh"
+
+new_cluster Window=64 CheckpointInterval=16 Timeout=500ms
+for m in 0 1 2 3; do boot $m --genesis; done
+all_ready
+kv 100 put before 1 || bail "no answer"
+check "a file without administrators allows no change" says 'has no [Admin]' signed no rekey
+check "founding needs the key of each replica" says 'give a KEY for each' \
+	ctl found -c cluster.conf --admin keys/client-100.key keys/replica-0.key
+found
+check "a reload does not found" says 'is read when pbftd starts' ctl syncconf ./db.0 cluster.conf
+check "a daemon needs a journal" says 'needs --journal' \
+	"$bin/pbftd" -u -c cluster.conf -k keys/replica-0.key --db none
+unfounded() { ctl members -c cluster.conf -k keys/client-103.key --timeout 1 2>&1 | grep -q 'not in the log yet'; }
+for m in 0 1 2 3; do
+	[ $m != 2 ] || check "two daemons with the new file found nothing" within 120 unfounded
+	halt TERM $m
+	rm "conf.$m"
+	boot $m
+	votes $m || bail "replica $m does not vote"
+done
+members >out
+check "all four do" grep -q 'epoch 1, change 0: 4 voters.* 4 clients; 2 of 3' out
+
+(umask 077 && ctl genkey >keys/client-110.key)
+cp cluster.conf old.conf
+ctl change -c cluster.conf client 110 "$(ctl pubkey keys/client-110.key)" revoke 101 >one
+signed rival rekey
+check "an unsigned change is refused" says 'it has 0 of the 2 signatures' submit one
+sign one 2 && sign one 2
+check "who signs is told what" grep -q 'client 101 is served no more' out
+check "a half-signed one is refused" says 'it has 1 of the 2 signatures' submit one
+check "a client cannot sign" says 'belongs to no administrator' \
+	ctl sign one -c cluster.conf -k keys/client-100.key
+sign one 3
+sed 's/revoke 101/revoke 102/' one >forged
+check "other words are refused" says 'is not for these words' submit forged
+submit one --dry-run && members >out
+check "a dry run changes nothing" grep -q 'change 0' out
+{ echo '# geprüft'; cat one; } | sed 's/$/\r/' | iconv -f utf-8 -t utf-16 >mailed
+check "the signed change holds, also as UTF-16 with CRLF" submit mailed
+[ "$(kv 110 get before)" = 1 ]
+ok "the new client is served, with no restart" $?
+! client_conf=old.conf seconds=3 kv 101 put revoked 1 2>out && ! kv 100 get revoked 2>out
+ok "the revoked one is not" $?
+check "a replay is refused" says 'number 1 is taken' submit one
+check "and so is a late change" says 'number 1 is taken' submit rival
+check "a wrong one is not even written" says 'the window must be a multiple' signed no set Window=17
+check "a file cannot bring the client back" says 'changed by pbftctl change' ctl syncconf ./db.0 old.conf
+
+signed absent "$(new_machine 4)" add 4 set Window=1024 set CheckpointInterval=64
+waiting() { wait_s=1 submit absent; members | grep -q 'change 2 waits for replicas 0, 1, 2, 3 and 4'; }
+check "a change that cannot begin says for whom it waits" within 120 waiting
+check "and their logs say why" logs 0 'not ready for epoch 2: '
+signed other rekey
+check "no other comes before it" says 'change 2 still waits' submit other
+check "it is taken back" change drop
+check "and the epoch is the same" grep -q 'epoch 1, change 3: 4 voters' out
+
+halt KILL 0 1 2 3
+for m in 0 1 2 3; do boot $m; done
+check "after a crash of all, with their first files, the new client is served" kv 110 put after 1
+done_testing

@@ -1,0 +1,77 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# A cluster goes from epoch to epoch while clients count: other parameters, seven voters, other
+# machines, four again. Sleepers come back with their old files.
+# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
+. "${0%/*}/libmembers.sh"
+
+# A step is in the file counted.CLIENT when it is acknowledged. One that is lost or doubled ends it.
+count()
+{
+	n=0
+	kv "$1" put "count$1" 0 || return
+	while [ ! -e enough ]; do
+		kv "$1" cas "count$1" $n $((n + 1)) && kv "$1" put --logged "logged/$1/$n" x || return
+		n=$((n + 1))
+		[ "$(kv "$1" get "count$1")" = $n ] || return
+		echo $n >"counted.$1"
+	done
+}
+
+seconds=300
+new_cluster Window=64 CheckpointInterval=16 ReadOnly=yes Timeout=500ms Heartbeat=200ms
+found
+cp cluster.conf first.conf
+cp cluster.conf counter.conf
+cp keys/replica-0.key first.key
+for m in 0 1 2 3; do boot $m --genesis --tentative; done
+members >out || bail "the cluster is not founded"
+client_conf=counter.conf count 100 >count.log 2>&1 &
+counter=$!
+pids="$pids $counter"
+
+check "other parameters make a new epoch" change set Window=48 set CheckpointInterval=12 set Mtu=1200 \
+	'set Mac=hmac(sha256)'
+check "in which all four vote" votes 0 1 2 3
+check "by these parameters" sh -c "'$bin/pbftctl' show ./db.2 --json | grep -q '\"window\": *48'"
+
+halt TERM 3
+for round in 1 2 3; do
+	check "epoch $((round + 2)) begins without replica 3" change rekey
+done
+! grep -q -r -F "$(cat first.key)" keys db.0
+ok "the first key of a voter is gone" $?
+boot 3
+check "the replica that slept through three epochs votes again" votes 3
+check "and has said that it was not ready" logs 3 'was not ready for epoch'
+client_conf=first.conf check "a client that slept is served with its first file" kv 101 put woke up
+check "and has the present one afterwards" cmp first.conf cluster.conf
+
+check "three machines are registered" change "$(new_machine 4)" "$(new_machine 5)" "$(new_machine 6)"
+for m in 4 5 6; do boot $m; done
+check "four voters become seven" change add 4 add 5 add 6
+check "of which two may be faulty" grep -q '7 voters, 2 may be faulty' out
+check "the new ones find the state" votes 0 1 2 3 4 5 6
+check "three may not leave at once" says 'at most 2 of 7 voters may leave' signed no remove 0 remove 1 remove 2
+check "the first two leave, and another moves" change remove 0 remove 1 move 6 "$(address 8)"
+check "which stand by" logs 0 'works without this machine'
+halt TERM 0 1
+votes 2 3 4 5 6 || bail "five voters do not vote"
+check "they are forgotten, and the third leaves" change forget 5 forget 6 remove "$(id_of 2)"
+halt TERM 2
+votes 3 4 5 6 || bail "four voters do not vote"
+
+change "$(new_machine 7)" set ReplaceAfter=3s || bail "no standby"
+boot 7
+halt KILL 3
+replaced() { members | grep -q "voter *$(address 7)"; }
+check "a standby takes the place of the last first machine, which is dead" within 300 replaced
+check "and votes" votes 7
+
+touch enough
+wait $counter
+ok "the client has counted all the time" $?
+sed 's/^/# /' count.log
+[ "$(kv 102 get count100)" = "$(cat counted.100)" ] && [ "$(kv 102 list logged/ | wc -l)" = "$(cat counted.100)" ]
+ok "and none of its $(cat counted.100) steps is lost" $?
+done_testing

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Asking all members' daemons for a statement, by TCP. Nothing blocks, and nobody is waited for. */
+#ifndef PBFT_ASK_H
+#define PBFT_ASK_H
+
+#include "libpbft/statement.h"
+
+/* All zero: nobody is asked. */
+struct pbft_ask {
+	struct pbft_topic topic;
+	u64 open;		/* members that have yet to answer */
+	u64 reached;		/* ... that answered the last time, if only that they have none */
+	u64 stirred;		/* when a question began, or something came */
+	struct pbft_question {
+		int fd;
+		bool sent;
+		u64 began;
+		__le32 len;
+		u32 got;
+		u8 *answer;
+	} to[PBFT_N_MAX];
+};
+
+/* Ask all in @c that do not owe an answer already. Questions on another topic end. */
+void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c, struct pbft_topic topic, u64 now);
+/* The next answer, for free(), or NULL. It is well formed; its signatures are not checked. */
+struct pbft_statement *pbft_ask_next(struct pbft_ask *a, u64 now);
+/* When to look again; U64_MAX: nobody owes an answer. */
+u64 pbft_ask_deadline(const struct pbft_ask *a, u64 now);
+void pbft_ask_end(struct pbft_ask *a);
+
+#endif /* PBFT_ASK_H */

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A cluster file with [Admin]: what more it must fulfil, and what follows from it. */
+#include <errno.h>
+
+#include "libpbft/cluster.h"
+#include "libpbft/crypto.h"
+
+#define wrong(...)	(snprintf(err, errlen, __VA_ARGS__), -EINVAL)
+
+static const u8 no_key[32];
+
+static int check_fixed(const struct pbft_cluster *c, char *err, size_t errlen)
+{
+	if (c->n_standbys || c->approvals || c->replace_after || c->change || c->serials)
+		return wrong("Voters, Approvals, ReplaceAfter, Change and Serials need an [Admin]");
+	for (u32 i = 0; i < c->n_clients; i++)
+		if (c->clients[i].removed)
+			return wrong("client %u: Removed needs an [Admin]", c->clients[i].id);
+	return 0;
+}
+
+static int check_admins(const struct pbft_cluster *c, char *err, size_t errlen)
+{
+	if (!c->approvals || c->approvals > c->n_admins)
+		return wrong("Approvals must be from 1 to the number of administrators, %u", c->n_admins);
+	for (u32 i = 0; i < c->n_admins; i++)
+		if (pbft_cluster_admin(c, c->admins[i].sign_key) != &c->admins[i])
+			return wrong("admin %u has the SignKey of another one", c->admins[i].id);
+	return 0;
+}
+
+static int check_members(struct pbft_cluster *c, char *err, size_t errlen)
+{
+	for (u32 i = 0; i < pbft_cluster_members(c); i++) {
+		struct pbft_node *node = &c->replicas[i];
+
+		if (!memcmp(node->sign_key, no_key, sizeof(no_key)))
+			return wrong("replica %u has no SignKey: pbftctl pubkey --sign prints it", i);
+		if (pbft_cluster_member(c, node->sign_key) != node)
+			return wrong("replica %u has the SignKey of another one", i);
+		node->serial = node->serial ?: i + 1;
+		if (pbft_cluster_serial(c, node->serial) != node)
+			return wrong("replica %u has the Serial of another one", i);
+		c->serials = max(c->serials, node->serial);
+	}
+	if (c->serials > PBFT_CLIENT_ID_MAX - PBFT_SPEAKERS)
+		return wrong("a Serial is at most %u", PBFT_CLIENT_ID_MAX - PBFT_SPEAKERS);
+	for (u32 i = 0; i < c->n_clients; i++) {
+		const u32 id = c->clients[i].id;
+
+		if (id >= PBFT_SPEAKERS)
+			return wrong("client %u: the ids from %u on are those of members", id, PBFT_SPEAKERS);
+	}
+	return 0;
+}
+
+int pbft_node_by_id(const void *a, const void *b)
+{
+	const struct pbft_node *x = a, *y = b;
+
+	return x->id < y->id ? -1 : x->id > y->id;
+}
+
+static void add_speakers(struct pbft_cluster *c)
+{
+	for (u32 i = 0; i < pbft_cluster_members(c); i++) {
+		struct pbft_node *speaker = &c->clients[c->n_clients++];
+
+		speaker->id = PBFT_SPEAKERS + c->replicas[i].serial;
+		memcpy(speaker->public_key, c->replicas[i].public_key, sizeof(speaker->public_key));
+	}
+	qsort(c->clients, c->n_clients, sizeof(*c->clients), pbft_node_by_id);
+}
+
+int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen)
+{
+	enum pbft_mac_kind mac;
+	int rc;
+
+	if (!c->n_admins)
+		return check_fixed(c, err, errlen);
+	if (!pbft_mac_by_name(&mac, c->mac))
+		return wrong("with an [Admin], daemons are clients, and these have " PBFT_MAC_NAMES);
+	if (c->replace_after && c->replace_after / 4 < max(c->cfg.t_base, c->cfg.t_heartbeat))
+		return wrong("ReplaceAfter must be 0, or at least four times Timeout and Heartbeat");
+	if (c->n_clients + pbft_cluster_members(c) > PBFT_CLUSTER_CLIENTS_MAX)
+		return wrong("clients and members together are at most %u", PBFT_CLUSTER_CLIENTS_MAX);
+	rc = check_admins(c, err, errlen) ?: check_members(c, err, errlen);
+	if (!rc)
+		add_speakers(c);
+	return rc;
+}
+
+static const struct pbft_node *signer(const struct pbft_node *nodes, u32 count, const u8 *sign_key)
+{
+	for (u32 i = 0; i < count; i++)
+		if (!memcmp(nodes[i].sign_key, sign_key, sizeof(nodes[i].sign_key)))
+			return &nodes[i];
+	return NULL;
+}
+
+const struct pbft_node *pbft_cluster_admin(const struct pbft_cluster *c, const u8 sign_key[32])
+{
+	return signer(c->admins, c->n_admins, sign_key);
+}
+
+const struct pbft_node *pbft_cluster_member(const struct pbft_cluster *c, const u8 sign_key[32])
+{
+	return signer(c->replicas, pbft_cluster_members(c), sign_key);
+}
+
+const struct pbft_node *pbft_cluster_serial(const struct pbft_cluster *c, u32 serial)
+{
+	for (u32 i = 0; i < pbft_cluster_members(c); i++)
+		if (c->replicas[i].serial == serial)
+			return &c->replicas[i];
+	return NULL;
+}
+
+const struct pbft_node *pbft_cluster_speaker(const struct pbft_cluster *c, u32 client)
+{
+	return c->n_admins && client > PBFT_SPEAKERS ?
+	       pbft_cluster_serial(c, client - PBFT_SPEAKERS) : NULL;
+}
+
+u32 pbft_cluster_clients(const struct pbft_cluster *c)
+{
+	u32 count = 0;
+
+	for (u32 i = 0; i < c->n_clients; i++)
+		count += !c->clients[i].removed && !pbft_cluster_speaker(c, c->clients[i].id);
+	return count;
+}
+
+bool pbft_cluster_has_speakers(const struct pbft_cluster *c)
+{
+	for (u32 i = c->n_clients; i-- && c->clients[i].id > PBFT_SPEAKERS;)
+		if (!memcmp(c->clients[i].public_key, c->replicas[0].public_key, sizeof(no_key)))
+			return memcmp(c->clients[i].public_key, no_key, sizeof(no_key));
+	return false;
+}

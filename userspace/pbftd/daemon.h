@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The parts of pbftd: parts.c makes and ends them, and main.c goes round between them. */
+#ifndef PBFTD_DAEMON_H
+#define PBFTD_DAEMON_H
+
+#include "app.h"
+#include "control.h"
+#include "metrics.h"
+#include "notify.h"
+#include "steward.h"
+
+struct daemon {
+	struct options o;
+	struct pbft_steward steward;
+	struct pbft_store *store;
+	struct pbft_backend *backend;	/* NULL: we stand by, and the next three are NULL, too */
+	struct pbft_app *app;
+	struct pbft_control *control;	/* these two may be NULL */
+	struct pbft_metrics *metrics;
+	int sigfd;		/* of signals that end us */
+	int hupfd;
+	u64 usage_at;		/* when the backend is told next */
+	int pidfd;		/* the locked file with our pid; -1: there is none */
+	u64 status_at;		/* of the last status file */
+	int status_rc;		/* ... and what became of it */
+	bool careful;		/* nothing is tentative: the service has failed */
+	bool ready;		/* the log says so */
+	struct pbft_watchdog watchdog;
+	char err[PBFT_ERR_MAX + 256];
+};
+
+/* Open what is not open, in the epoch that the papers lead to. Return 0, or -errno with d->err. */
+int pbft_parts_open(struct daemon *d);
+/* Close the replica, and after a failure of the service its state, to be opened anew. */
+void pbft_parts_rest(struct daemon *d);
+void pbft_parts_close(struct daemon *d);
+/* Return @rc. If it is negative, d->err gets the papers' sentence. */
+int pbft_by_papers(struct daemon *d, int rc);
+
+#endif /* PBFTD_DAEMON_H */

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <poll.h>
+#include <pthread.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "desk.h"
+#include "server.h"
+
+struct pbft_desk {
+	struct pbft_desk *next;
+	struct sockaddr_storage at;
+	const char *dir;
+	struct pbft_server server;
+	pthread_t thread;
+	int stop;
+};
+
+static size_t request(struct pbft_server *server, struct pbft_connection *c)
+{
+	const struct pbft_desk *d = container_of(server, struct pbft_desk, server);
+	struct pbft_statement *s;
+	const __le32 none = 0;
+
+	if (c->in_len < sizeof(struct pbft_topic))
+		return 0;
+	s = pbft_papers_statement(d->dir, *(const struct pbft_topic *)c->in);
+	if (s)
+		pbft_server_send(server, c, s, le32_to_cpu(s->len));
+	else
+		pbft_server_send(server, c, &none, sizeof(none));
+	free(s);
+	c->ends = true;
+	return c->in_len;
+}
+
+static void *serve(void *arg)
+{
+	struct pbft_desk *d = arg;
+	struct pollfd p[] = { { .fd = d->server.fd, .events = POLLIN }, { .fd = d->stop, .events = POLLIN } };
+
+	while (poll(p, ARRAY_SIZE(p), -1) < 0 || !p[1].revents)
+		pbft_server_poll(&d->server);
+	return NULL;
+}
+
+static int begin(struct pbft_desk *d)
+{
+	int rc;
+
+	d->server.request = request;
+	d->server.request_max = sizeof(struct pbft_topic);
+	rc = pbft_server_listen(&d->server, &d->at);
+	if (rc)
+		return rc;
+	d->stop = eventfd(0, EFD_CLOEXEC);
+	rc = d->stop < 0 ? -errno : -pthread_create(&d->thread, NULL, serve, d);
+	if (rc && d->stop >= 0)
+		close(d->stop);
+	if (rc)
+		pbft_server_close(&d->server);
+	return rc;
+}
+
+int pbft_desk_open(struct pbft_desk **desks, struct pbft_papers *p, const struct sockaddr_storage *at)
+{
+	char where[PBFT_ENDPOINT_TEXT_LEN];
+	struct pbft_desk *d;
+	int rc = -ENOMEM;
+
+	for (d = *desks; d; d = d->next)
+		if (!memcmp(&d->at, at, sizeof(*at)))
+			return 0;
+	d = malloc(sizeof(*d));
+	if (d) {
+		*d = (struct pbft_desk){ .next = *desks, .at = *at, .dir = p->dir };
+		rc = begin(d);
+	}
+	if (!rc) {
+		*desks = d;
+		return 0;
+	}
+	free(d);
+	pbft_endpoint_to_text(where, at);
+	snprintf(p->err, sizeof(p->err), "cannot listen on %s by TCP: %s", where, strerror(-rc));
+	return rc;
+}
+
+void pbft_desks_close(struct pbft_desk *desks)
+{
+	while (desks) {
+		struct pbft_desk *d = desks;
+
+		desks = d->next;
+		eventfd_write(d->stop, 1);
+		pthread_join(d->thread, NULL);
+		close(d->stop);
+		pbft_server_close(&d->server);
+		free(d);
+	}
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * From one epoch to the next, in this order: the closing is on record, the replica is down, the
+ * journal begins anew, the key is replaced, then the cluster file, then the database's epoch.
+ * After a crash each step finds those before it done.
+ */
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "libpbft/journal_epoch.h"
+#include "log.h"
+#include "papers.h"
+
+/* ---- before READY ---------------------------------------------------------------------- */
+
+static int have_journal(struct pbft_papers *p)
+{
+	const struct pbft_user_opts *u = &p->o->user;
+	enum pbft_journal_was was;
+	struct stat sb;
+	int fd;
+
+	if (!u->journal) {
+		snprintf(p->err, sizeof(p->err), "there is no --journal");
+		return -EINVAL;
+	}
+	if (!stat(u->journal, &sb) && (sb.st_size || !S_ISREG(sb.st_mode)))
+		return 0;
+	fd = pbft_journal_file_open(u->journal, u->journal_size, &was, p->err, sizeof(p->err));
+	return fd < 0 ? fd : close(fd);
+}
+
+static int may_write_key(struct pbft_papers *p)
+{
+	const char *path = p->o->user.key_path;
+	struct stat sb;
+	int rc = stat(path, &sb) || access(path, W_OK) ? -errno : S_ISREG(sb.st_mode) ? 0 : -ESPIPE;
+
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "%s cannot be overwritten with the next key: %s", path,
+			 strerror(-rc));
+	return rc;
+}
+
+static int may_listen(struct pbft_papers *p, const struct pbft_node *then)
+{
+	char where[PBFT_ENDPOINT_TEXT_LEN];
+	int fd, rc;
+
+	if (pbft_papers_vote(p) && !memcmp(&then->endpoint, &p->self->endpoint, then->endpoint_len))
+		return 0;
+	fd = socket(then->endpoint.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	rc = fd < 0 || bind(fd, (const void *)&then->endpoint, then->endpoint_len) ? -errno : 0;
+	if (fd >= 0)
+		close(fd);
+	pbft_endpoint_to_text(where, &then->endpoint);
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "cannot listen on %s: %s", where, strerror(-rc));
+	return rc;
+}
+
+int pbft_handover_prepare(struct pbft_papers *p, const struct pbft_cluster *next)
+{
+	return may_write_key(p) ?: may_listen(p, pbft_cluster_serial(next, p->self->serial)) ?:
+	       have_journal(p) ?:
+	       pbft_journal_file_fits(p->o->user.journal, &next->cfg, p->err, sizeof(p->err)) ?:
+	       pbft_papers_make_key(p);
+}
+
+/* ---- with the closing ------------------------------------------------------------------ */
+
+static int begin_journal(struct pbft_papers *p, struct pbft_store *st, const struct pbft_statement *s,
+			 const struct pbft_cluster *next, u32 self)
+{
+	struct pbft_log_head head = { .seq = le64_to_cpu(s->seq), .time = le64_to_cpu(s->time) };
+	struct pbft_config cfg = next->cfg;
+	struct pbft_digest state;
+
+	cfg.self = self;
+	memcpy(head.chain.b, s->chain, sizeof(head.chain));
+	memcpy(state.b, s->digest, sizeof(state));
+	return have_journal(p) ?:
+	       pbft_journal_file_begin(p->o->user.journal, &cfg, &head, &state,
+				       pbft_store_snapshot(st, head.seq, &state), p->err, sizeof(p->err));
+}
+
+/* Only who still has both keys knows that it has promised nothing in the next epoch. */
+static int cross(struct pbft_papers *p, struct pbft_store *st, const struct pbft_statement *s,
+		 const struct pbft_cluster *next)
+{
+	const struct pbft_node *then = p->self && p->has_next ? pbft_member_with(next, p->next_key) : NULL;
+	int rc = pbft_instance_down(p, false);
+
+	if (!rc && then && then->id < next->n_replicas)
+		rc = begin_journal(p, st, s, next, then->id);
+	rc = rc ?: then ? pbft_papers_turn_key(p) : pbft_papers_drop_key(p);
+	rc = rc ?: pbft_papers_adopt(p, next);
+	if (!rc)
+		pbft_log(LOG_NOTICE, "epoch %u begins after batch %llu: %u replicas, %u may be faulty%s",
+			 next->cfg.epoch, (unsigned long long)le64_to_cpu(s->seq), next->cfg.n,
+			 next->cfg.f, then ? "; this one has a new key" : "");
+	return rc;
+}
+
+/* 1: one epoch further; 0: there is no closing; or -errno. */
+static int step(struct pbft_papers *p, struct pbft_store *st)
+{
+	struct pbft_statement *s = pbft_papers_statement(p->dir, pbft_topic(p->cluster, PBFT_CLOSING));
+	struct pbft_cluster *next = NULL;
+	int rc = s && !pbft_closing_next(s, p->cluster, &next) ? cross(p, st, s, next) ?: 1 : 0;
+
+	pbft_cluster_close(next);
+	free(s);
+	return rc;
+}
+
+/* A voter whose journal is still of an earlier epoch was not ready. It may have voted with another. */
+static int forget(struct pbft_papers *p)
+{
+	struct pbft_config cfg = p->cluster->cfg;
+	const char *path = p->o->user.journal;
+	u32 epoch;
+
+	if (!path || pbft_journal_file_epoch(path, &epoch, p->err, sizeof(p->err)) || epoch >= cfg.epoch)
+		return 0;
+	cfg.self = p->self->id;
+	pbft_log(LOG_WARNING, "this replica was not ready for epoch %u: it is mute at first, and keeps its old key until the next",
+		 cfg.epoch);
+	return pbft_instance_down(p, false) ?:
+	       pbft_journal_file_begin(path, &cfg, NULL, NULL, false, p->err, sizeof(p->err));
+}
+
+int pbft_handover(struct pbft_papers *p, struct pbft_store *st)
+{
+	int rc;
+
+	while ((rc = step(p, st)) > 0)
+		;
+	if (rc || !pbft_papers_vote(p))
+		return rc ?: pbft_instance_down(p, true);
+	rc = pbft_store_move(st, p->cluster->cfg.epoch, p->self->id);
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "%s", st->err);
+	return rc ?: forget(p);
+}

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "libpbft/crypto.h"
+#include "libpbft/file.h"
+#include "papers.h"
+
+#define CLUSTER_FILE	"cluster.conf"
+#define NEXT_KEY	"next.key"
+
+struct path {
+	char s[PATH_MAX];
+};
+
+static struct path in_dir(const char *dir, const char *name)
+{
+	struct path path;
+
+	snprintf(path.s, sizeof(path.s), "%s/%s", dir, name);
+	return path;
+}
+
+static int failed(struct pbft_papers *p, const char *path, int rc)
+{
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "%.300s cannot be written: %s", path, strerror(-rc));
+	return rc;
+}
+
+static int put(struct pbft_papers *p, const char *path, const void *data, size_t len)
+{
+	int rc = mkdir(p->dir, 0700) ? 0 : pbft_file_sync_name(p->dir);
+
+	return failed(p, path, rc ?: pbft_file_replace(path, data, len));
+}
+
+const struct pbft_node *pbft_member_with(const struct pbft_cluster *c, const u8 key[32])
+{
+	u8 sign_key[32];
+
+	return pbft_sign_key(sign_key, key) ? NULL : pbft_cluster_member(c, sign_key);
+}
+
+/* ---- opening --------------------------------------------------------------------------- */
+
+#define refuse(p, rc, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), rc)
+
+static int load_next_key(struct pbft_papers *p)
+{
+	int rc = pbft_key_load(in_dir(p->dir, NEXT_KEY).s, true, p->next_key, p->err, sizeof(p->err));
+
+	/* the same as the present one: a crash came before it was removed */
+	p->has_next = !rc && memcmp(p->next_key, p->key, sizeof(p->key));
+	return rc == -ENOENT ? 0 : rc;
+}
+
+/* An administrator may bring the file of a later epoch. Who has a key for the next one goes there. */
+static int load_own(struct pbft_papers *p)
+{
+	const struct path path = in_dir(p->dir, CLUSTER_FILE);
+	struct pbft_cluster *own;
+	int rc;
+
+	if (!p->o->db || access(path.s, F_OK))
+		return 0;
+	rc = load_next_key(p) ?: pbft_cluster_open(&own, path.s, p->err, sizeof(p->err));
+	if (rc)
+		return rc;
+	p->own = own->cfg.cluster == p->cluster->cfg.cluster &&
+		 (own->cfg.epoch + p->has_next >= p->cluster->cfg.epoch);
+	if (p->own)
+		swap(p->cluster, own);
+	pbft_cluster_close(own);
+	/* it has slept for longer, and others know it by the key that it made before */
+	if (!p->own && p->has_next && pbft_member_with(p->cluster, p->next_key))
+		return pbft_papers_turn_key(p);
+	return 0;
+}
+
+static int find_self(struct pbft_papers *p)
+{
+	const struct pbft_user_opts *u = &p->o->user;
+	const struct pbft_node *node;
+	u8 public_key[32];
+
+	node = pbft_pubkey(public_key, p->key) ? NULL : pbft_cluster_by_key(p->cluster, public_key);
+	if (!pbft_papers_live(p)) {
+		p->self = node;
+		return u->self >= 0 || pbft_papers_vote(p) ? 0 :
+		       refuse(p, -EKEYREJECTED, "%s: the key is not one of a replica in %s", u->key_path,
+			      u->cluster_path);
+	}
+	p->self = pbft_member_with(p->cluster, p->key);
+	if (node && !p->self && !p->own)
+		return refuse(p, -EKEYREJECTED, "%s: no replica has the SignKey of %s: pbftctl pubkey --sign prints it",
+			      u->cluster_path, u->key_path);
+	if (!u->journal)
+		return refuse(p, -EINVAL, "a cluster with an [Admin] needs --journal: each epoch begins there");
+	return 0;
+}
+
+int pbft_papers_open(struct pbft_papers *p, const struct options *o)
+{
+	const struct pbft_user_opts *u = &o->user;
+
+	p->o = o;
+	if (o->db && snprintf(p->dir, sizeof(p->dir), "%s/" PBFT_MEMBERS_DIR, o->db) >= (int)sizeof(p->dir))
+		return refuse(p, -ENAMETOOLONG, "--db: the name is too long");
+	return pbft_cluster_open(&p->cluster, u->cluster_path, p->err, sizeof(p->err)) ?:
+	       pbft_key_load(u->key_path, u->lax_key, p->key, p->err, sizeof(p->err)) ?:
+	       pbft_cluster_hides(p->cluster, p->key, p->err, sizeof(p->err)) ?:
+	       load_own(p) ?: find_self(p);
+}
+
+void pbft_papers_close(struct pbft_papers *p)
+{
+	pbft_cluster_close(p->cluster);
+	explicit_bzero(p, sizeof(*p));
+}
+
+/* ---- the cluster file, statements ---------------------------------------------------- */
+
+int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c)
+{
+	const struct path path = in_dir(p->dir, CLUSTER_FILE);
+	char *text = pbft_cluster_text(c);
+	struct pbft_cluster *copy;
+	int rc = text ? put(p, path.s, text, strlen(text)) : failed(p, path.s, -ENOMEM);
+
+	rc = rc ?: pbft_cluster_copy(&copy, c, p->err, sizeof(p->err));
+	free(text);
+	if (rc)
+		return rc;
+	pbft_cluster_close(p->cluster);
+	p->cluster = copy;
+	p->own = true;
+	p->self = pbft_member_with(copy, p->key);
+	return 0;
+}
+
+static struct path path_of(const char *dir, struct pbft_topic t)
+{
+	const u32 kind = le16_to_cpu(t.kind), epoch = le32_to_cpu(t.epoch);
+	char name[48];
+
+	if (kind == PBFT_FAILURE)
+		snprintf(name, sizeof(name), "failure.%llu.%u", (unsigned long long)le64_to_cpu(t.batch),
+			 le16_to_cpu(t.operation));
+	else
+		snprintf(name, sizeof(name), "%s.%u", kind == PBFT_CLOSING ? "closing" : "founding", epoch);
+	return in_dir(dir, name);
+}
+
+int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s)
+{
+	return put(p, path_of(p->dir, s->topic).s, s, le32_to_cpu(s->len));
+}
+
+struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic topic)
+{
+	size_t len;
+	u8 *data;
+
+	if (!pbft_file_read(path_of(dir, topic).s, PBFT_STATEMENT_MAX, &data, &len) &&
+	    pbft_statement_of(data, len, topic))
+		return (void *)data;
+	free(data);
+	return NULL;
+}
+
+/* ---- keys ------------------------------------------------------------------------------ */
+
+int pbft_papers_make_key(struct pbft_papers *p)
+{
+	const struct path path = in_dir(p->dir, NEXT_KEY);
+	char text[PBFT_KEY_TEXT_LEN + 1];
+	int rc;
+
+	if (p->has_next)
+		return 0;
+	rc = failed(p, path.s, pbft_genkey(p->next_key));
+	pbft_key_to_text(text, p->next_key);
+	rc = rc ?: put(p, path.s, text, PBFT_KEY_TEXT_LEN);
+	explicit_bzero(text, sizeof(text));
+	p->has_next = !rc;
+	return rc;
+}
+
+/* In place and by one write: a new file would leave the old bytes on the disk. */
+static int overwrite(int fd, const u8 *key)
+{
+	struct stat sb;
+	ssize_t len, n;
+	char *text;
+	int rc;
+
+	if (fstat(fd, &sb))
+		return -errno;
+	len = max_t(ssize_t, sb.st_size, PBFT_KEY_TEXT_LEN + 1);
+	text = malloc(len);
+	if (!text)
+		return -ENOMEM;
+	pbft_key_to_text(text, key);
+	memset(text + PBFT_KEY_TEXT_LEN, '\n', len - PBFT_KEY_TEXT_LEN);
+	n = pwrite(fd, text, len, 0);
+	rc = n < 0 || fsync(fd) ? -errno : n < len ? -ENOSPC : 0;
+	explicit_bzero(text, len);
+	free(text);
+	return rc;
+}
+
+static int overwrite_file(const char *path, const u8 *key)
+{
+	int fd = open(path, O_WRONLY | O_CLOEXEC), rc;
+
+	if (fd < 0)
+		return -errno;
+	rc = overwrite(fd, key);
+	close(fd);
+	return rc;
+}
+
+int pbft_papers_turn_key(struct pbft_papers *p)
+{
+	const char *path = p->o->user.key_path;
+	int rc = failed(p, path, overwrite_file(path, p->next_key));
+
+	if (rc)
+		return rc;
+	memcpy(p->key, p->next_key, sizeof(p->key));
+	return pbft_papers_drop_key(p);
+}
+
+/* What a crash may leave of the file is a key that nobody knows, and so as good as a new one. */
+int pbft_papers_drop_key(struct pbft_papers *p)
+{
+	const struct path path = in_dir(p->dir, NEXT_KEY);
+	int rc = pbft_genkey(p->next_key) ?: overwrite_file(path.s, p->next_key);
+
+	p->has_next = false;
+	unlink(path.s);
+	return failed(p, path.s, rc == -ENOENT ? 0 : rc);
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Who this daemon is: its cluster file and its key. In a cluster that changes itself the daemon
+ * keeps them up to date. The directory "members" in the database then has:
+ *
+ *	cluster.conf	the file as the log has it; it goes before the one that -c names
+ *	next.key	a key for the next epoch, with which nothing has been said yet
+ *	closing.7, ...	statements, with as many signatures as are here
+ */
+#ifndef PBFTD_PAPERS_H
+#define PBFTD_PAPERS_H
+
+#include "libpbft/statement.h"
+#include "options.h"
+
+struct pbft_papers {
+	const struct options *o;
+	char dir[PATH_MAX - 64];
+	struct pbft_cluster *cluster;
+	bool own;			/* it is from the directory */
+	const struct pbft_node *self;	/* NULL: we are no member of it */
+	u8 key[32], next_key[32];
+	bool has_next;
+	char err[PBFT_ERR_MAX];
+};
+
+/* Does the cluster change itself? */
+static inline bool pbft_papers_live(const struct pbft_papers *p)
+{
+	return p->cluster->n_admins && p->o->db;
+}
+
+static inline bool pbft_papers_vote(const struct pbft_papers *p)
+{
+	return p->self && p->self->id < p->cluster->n_replicas;
+}
+
+/* All that return an int return 0, or -errno with a sentence in p->err. */
+int pbft_papers_open(struct pbft_papers *p, const struct options *o);
+void pbft_papers_close(struct pbft_papers *p);
+/* Keep a copy of @c, and go by it. */
+int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c);
+int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s);
+/* For free(), or NULL. Any thread may call this. */
+struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic topic);
+
+int pbft_papers_make_key(struct pbft_papers *p);
+/* The next key takes the place of the present one, which is gone for good. */
+int pbft_papers_turn_key(struct pbft_papers *p);
+int pbft_papers_drop_key(struct pbft_papers *p);
+/* The member of @c that has this private key, or NULL. */
+const struct pbft_node *pbft_member_with(const struct pbft_cluster *c, const u8 key[32]);
+
+/* ---- handover.c ---------------------------------------------------------------------- */
+
+/* Get all that the epoch of @next will need. A failure says why this member is not ready. */
+int pbft_handover_prepare(struct pbft_papers *p, const struct pbft_cluster *next);
+/* While no replica runs in this process: go as far as the closings here lead, with @st and journal. */
+int pbft_handover(struct pbft_papers *p, struct pbft_store *st);
+
+/* ---- kernel_instance.c ----------------------------------------------------------------- */
+
+/* The instance is configured as the papers say, and up. */
+int pbft_instance_up(struct pbft_papers *p);
+/* It is down; if @gone it is deleted with its keys. There need be none. */
+int pbft_instance_down(struct pbft_papers *p, bool gone);
+
+#endif /* PBFTD_PAPERS_H */
