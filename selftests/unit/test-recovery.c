@@ -122,7 +122,7 @@ static void checkpoint(void)
 		bail("%s %s", me->err, src->err);
 }
 
-static void connect(void)
+static void link_up(void)
 {
 	static const struct pbft_schedule s = { .n = 4, .f = 1 };
 	u32 i;
@@ -161,7 +161,7 @@ static void begin(const char *name)
 	stable = SEQ;
 	silent = 0;
 	liars = 0;
-	connect();
+	link_up();
 }
 
 /* The copy is one of an earlier run, and the state has gone on from it. */
@@ -174,7 +174,7 @@ static void begin_anew(const char *name)
 	me = test_store(name_of("me"), 0);
 	if (me->n_snapshots != 1 || !me->snapshots[0]->view.past)
 		bail("there is no copy of the earlier run");
-	connect();
+	link_up();
 }
 
 static void run_while(u64 limit)
