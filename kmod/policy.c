@@ -130,8 +130,9 @@ const struct nla_policy pbft_read_done_policy[PBFT_A_SINCE + 1] = {
 	[PBFT_A_SINCE] = { .type = NLA_U64 },
 };
 
-const struct nla_policy pbft_survey_policy[PBFT_A_NAME + 1] = {
+const struct nla_policy pbft_survey_policy[PBFT_A_PASSIVE + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+	[PBFT_A_PASSIVE] = { .type = NLA_FLAG },
 };
 
 const struct nla_policy pbft_usage_policy[PBFT_A_USAGE + 1] = {

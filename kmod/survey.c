@@ -173,7 +173,8 @@ static int survey(struct sk_buff *skb, struct genl_info *info, struct pbft_insta
 	hdr = genlmsg_put_reply(msg, info, &pbft_genl_family, 0, PBFT_CMD_SURVEY);
 	core = pbft_lock_core(inst, &now);
 	err = hdr ? survey_put(msg, inst->watch, core, now) : -EMSGSIZE;
-	pbft_report_survey(inst->watch, core, now, &out);
+	if (!info->attrs[PBFT_A_PASSIVE])
+		pbft_report_survey(inst->watch, core, now, &out);
 	pbft_unlock_and_act(inst);
 	ask_all(inst, &out);
 	if (err) {

@@ -486,6 +486,24 @@ status()
 	fi
 }
 
+# shows I PATTERN
+shows()
+{
+	in_ns "$1" pbftctl show "$NAME" | grep -q -e "$2"
+}
+
+# daemon_says I PATTERN: in its log
+daemon_says()
+{
+	grep -q -e "$2" "$T/pbftd-$NAME-$1.log"
+}
+
+# wait_says I CONDITION PATTERN: pbftctl wait gives up, with these words
+wait_says()
+{
+	in_ns "$1" pbftctl wait "$NAME" "$2" --timeout 1ms 2>&1 | grep -q -e "timeout.*$3"
+}
+
 # values FILE KEY...: the first value of each name in a status
 values()
 {

@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# One kernel replica has another checkpoint interval, then another epoch. Both sides name it, and
-# wait does not call it synced.
+# One kernel replica has another checkpoint interval, epoch or MAC, or other members. Both sides name
+# it, and wait does not call it synced.
 # shellcheck source-path=SCRIPTDIR disable=SC2317 # functions are called by name
 . "$(dirname "$0")/../lib.sh"
 
-# odd_one KEY VALUE: replica 3 begins anew with that setting
+# odd_one KEY VALUE [TEXT]: replica 3 begins anew with that setting, and more in its file
 odd_one()
 {
 	same=$CONF
@@ -15,20 +15,30 @@ odd_one()
 		section == 1 && $1 == key { next }
 		{ print }
 		/^\[Cluster\]/ { print key " = " value }' "$same" >"$CONF"
+	printf '%b' "${3-}" >>"$CONF"
 	kernel_setconf 3 && kernel_up 3 --genesis && start_daemon 3
 	status=$?
 	CONF=$same
 	return $status
 }
 
-shows()
-{
-	in_ns "$1" pbftctl show "$NAME" | grep -q -e "$2"
-}
-
 logged()
 {
 	dmesg | grep -q -e "instance $NAME: $1"
+}
+
+# names I PATTERN
+names()
+{
+	wait_until daemon_says "$@" && wait_until shows "$@" && wait_until wait_says "$1" --synced "$2"
+}
+
+# next_one KEY VALUE [TEXT]
+next_one()
+{
+	crash 3
+	rm -rf "$T/$NAME-db3"
+	odd_one "$@"
 }
 
 make_net 4
@@ -50,9 +60,18 @@ check "the kernel's log names it" \
 in_ns 3 pbftctl wait "$NAME" --synced --timeout 1 2>"$T/err"
 check_is "it is not called synced" $? 3
 check "and wait says why" grep -q 'CheckpointInterval' "$T/err"
-crash 3
-rm -rf "$T/$NAME-db3"
-check "the fourth has another epoch" odd_one Epoch 9
+check "the fourth has another epoch" next_one Epoch 9
 check "the kernel's log says that it is not heard" \
 	wait_until logged 'node 3 has epoch 9, this one 1, and is not heard'
+check "the fourth has another MAC" next_one Mac 'hmac(sha256)'
+check "log, show and wait of the others name it" names 0 '3 is not heard: it has Mac = hmac(sha256)'
+check "and those of the replica itself" names 3 'Mac = siphash128, this one hmac(sha256)'
+pbftctl genkey "$T/new.key"
+check "the fourth has other members" next_one Epoch 1 \
+	"[Replica]\nId = 4\nPublicKey = $(pbftctl pubkey "$T/new.key")\nEndpoint = $(endpoint 4)\n"
+check "log, show and wait of the others name it" names 0 '3 has other members: 5 replicas, this one 4'
+check "and those of the replica itself" names 3 'other members: 4 replicas, this one 5'
+printf '[Client]\nId = 200\nPublicKey = %s\n' "$(cat "$KEYS/replica-0.key")" | cat "$CONF" - >"$T/leak"
+check "a file that has the private key is not taken over" \
+	refused 'private key' in_ns 0 pbftctl syncconf "$NAME" "$T/leak"
 check "the others still work" kv put alpha two

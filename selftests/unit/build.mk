@@ -36,7 +36,7 @@ unit-client-past-lib = $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 
 progs += unit-client-first
 unit-client-first-src = selftests/unit/test-client-first.c selftests/unit/fake-cluster.c \
-	$(libpbft-client-src)
+	userspace/tool/output.c $(libpbft-client-src)
 unit-client-first-lib = $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 
 progs += unit-client-read

@@ -114,7 +114,7 @@ int pbft_nl_reload(struct pbft_nl *nl, const char *name)
 	return -EOPNOTSUPP;
 }
 
-int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s)
+int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s, bool ask)
 {
 	return -EOPNOTSUPP;
 }

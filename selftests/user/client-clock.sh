@@ -6,28 +6,13 @@
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 
-cat >clock.c <<'END'
-#define _GNU_SOURCE
-#include <dlfcn.h>
-#include <stdlib.h>
-#include <time.h>
-
-int clock_gettime(clockid_t id, struct timespec *t)
-{
-	int (*real)(clockid_t, struct timespec *) = dlsym(RTLD_NEXT, "clock_gettime");
-	int rc = real(id, t);
-
-	if (!rc && id == CLOCK_REALTIME)
-		t->tv_sec += atoi(getenv("YEARS")) * 365 * 86400L;
-	return rc;
-}
-END
-"${CC:-cc}" -shared -fPIC -o clock.so clock.c -ldl || bail "no compiler for a clock that is wrong"
+[ -f "$wrong_clock" ] || bail "$wrong_clock is not built"
 
 # in YEARS COMMAND...: by a clock that is so many years ahead
 in_years()
 {
-	YEARS=$1 LD_PRELOAD=$dir/clock.so "$bin/pbft-kv" -c cluster.conf -i 101 -k keys/client-101.key -t 30 put colour "$2"
+	CLOCK_AHEAD=$(($1 * 365 * 86400)) LD_PRELOAD=$wrong_clock \
+		"$bin/pbft-kv" -c cluster.conf -i 101 -k keys/client-101.key -t 30 put colour "$2"
 }
 
 start_with_journals()

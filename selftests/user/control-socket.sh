@@ -65,6 +65,9 @@ mv err real
 ctl syncconf ./db.0 cluster.conf --dry-run
 check "--dry-run says the same" cmp err real
 check "another's key is refused" ends 1 'is replica 1, not 2' setconf ./db.1 new.conf --key keys/replica-2.key
+printf '[Client]\nId = 201\nPublicKey = %s\n' "$(cat keys/replica-2.key)" >>cluster.conf
+check "reload refuses a file that has the private key" ends 1 'client 201 .* private key' reload ./db.2
+check "so does syncconf --dry-run" ends 1 'client 201 .* private key' syncconf ./db.2 cluster.conf --dry-run
 echo nonsense >cluster.conf
 check "a broken file is refused with its line" ends 1 'cluster.conf.*1' reload ./db.2
 kill -HUP "$replica3"

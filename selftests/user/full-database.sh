@@ -27,13 +27,6 @@ alike()
 
 refused() { kv 100 put more "$(printf %060000d 1 | cut -c 1-50000)" 2>err && return 1; grep -q full err; }
 
-stop_all()
-{
-	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
-	pids=''
-}
-
 # run I SIZE [OPTION...]: with a journal, and room for SIZE
 run()
 {

@@ -42,6 +42,17 @@ says 'j[0]["quorum"] == 3' pbftctl check --json
 says 'len(j[0]["private_key"]) == 44' sh -c 'pbftctl genkey --json | cat'
 says 'j[0]["public_key"] in open("cluster.conf").read()' pbftctl pubkey $PBFT_KEY --json
 says '"timeout" in j[0]["error"]' pbftctl wait ./db.0 --seq 99999 --timeout 1ms --json
+for tool in pbft-redis pbft-service-check 'pbft-bench --json -'; do
+	# shellcheck disable=SC2086 # with its options
+	says "len(j) == 1 and j[0]['program'] == '${tool%% *}'" $tool --nonsense --json
+done
+says '"none" in j[0]["error"]' pbft-bench -c none -j figures
+says '"none" in j[0]["error"]' pbft-redis -c none --json
+says '"none" in j[0]["error"]' pbft-service-check --json exec:cat none
+pbft-redis --json -k keys/client-101.key -l ./socket >front 2>&1 &
+pids="$pids $!"
+within 60 [ -s front ]
+says 'j == [{"listening": "./socket"}]' cat front
 for command in $(pbftctl help | sed -n 's/^  \([a-z-]*\) .*/\1/p'); do
 	says "j[0]['program'] == 'pbftctl $command'" pbftctl "$command" --nonsense --json
 done

@@ -16,6 +16,8 @@ if [ -z "${USER_TEST-}" ]; then
 fi
 
 bin=$(cd "${PBFT_BIN:-$USER_TEST/build/bin}" && pwd) || exit 1
+# shellcheck disable=SC2034 # for the tests
+wrong_clock=$USER_TEST/build/bin/wrong-clock.so
 count=0 bad=0 pids='' port=$((10000 + $$ % 5000 * 4))
 dir=$(mktemp -d) || exit 1
 
@@ -123,6 +125,14 @@ start_all()
 {
 	for i in 0 1 2 3; do start $i --genesis "$@"; done
 	kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
+}
+
+# stop_all: all that was started ends, in good order
+stop_all()
+{
+	for p in $pids; do gone "$p" || kill "$p"; done
+	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
+	pids=''
 }
 
 # kv CLIENT ARGUMENT...

@@ -1,10 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Services of one's own: the examples, on a cluster that loses a service process and a replica.
-# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
-. "${0%/*}/lib.sh"
-
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+# shellcheck source=selftests/user/services.sh disable=SC2317 # functions are called by name
+. "${0%/*}/services.sh"
 
 # run I [OPTION...]: replica I with the service $service
 run()
@@ -26,31 +24,17 @@ end()
 	within 60 gone "$(pid_of "$1")" || bail "replica $1 does not end"
 }
 
-call() { kv 100 call "$1" 2>err; }
-
-# alike [CHECKPOINT]: all have one state at a later one, to which operations lead
-alike()
-{
-	[ "$(field 0 checkpoint)" -gt "${1:-0}" ] || call other >out
-	for i in 1 2 3; do
-		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
-			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
-	done
-	[ "$(field 0 checkpoint)" -gt "${1:-0}" ]
-}
-
 # refused OPTION...: replica 1 does not start; its line is in out
 refused()
 {
 	! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 "$@" 2>out
 }
 
-stop_all()
-{
-	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
-	pids=''
-}
+lines() { wc -l <"$USER_TEST/Documentation/examples/$1"; }
+check "the counter has at most 25 lines" [ "$(lines counter.py)" -le 25 ]
+for example in counter.c ledger.c lock.py put-get.c; do
+	check "$example has fewer than 60" [ "$(lines $example)" -lt 60 ]
+done
 
 new_cluster
 service=counter

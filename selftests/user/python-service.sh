@@ -77,12 +77,6 @@ refuses()
 	echo "# $3: $(cat out err)"
 	return 1
 }
-stop_all()
-{
-	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
-	pids=''
-}
 # Replica $ended has ended. One that is late finds the others gone, and waits for them.
 one_gone()
 {

@@ -8,13 +8,6 @@
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 counter=$USER_TEST/Documentation/examples/counter.py
 
-stop_all()
-{
-	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
-	pids=''
-}
-
 # run [OPTION...]: four replicas that count; the first one records
 run()
 {
@@ -29,7 +22,7 @@ run()
 # verdict SERVICE STATUS WORDS: what the checker says of it
 verdict()
 {
-	TMPDIR=$dir "$bin/pbft-service-check" --service-time 2min "$1" "${file:-record}" >out 2>err
+	TMPDIR=$dir "$bin/pbft-service-check" --service-time 2min ${json:+--json} "$1" "${file:-record}" >out 2>err
 	status=$?
 	[ $status -eq "$2" ] && grep -qE "$3" out err && return
 	sed 's/^/# /' out err
@@ -39,7 +32,7 @@ verdict()
 # sin NAME IMPORT EXPRESSION: a counter that adds it to what it stores. It is found, by its key
 sin()
 {
-	sed "s/^from sys/import $2\n&/; s/int(.*)/int((take()[2:].split() or [0])[0]) + 1)/; s/^        count = .*/&\n        count += b\" %s\" % str($3).encode()/" "$counter" >sin.py
+	sed "s/^from sys/import $2\n&/; s/int(old or 0)/int((old.split() or [0])[0])/; s/^        count = .*/&\n        count += b\" %s\" % str($3).encode()/" "$counter" >sin.py
 	chmod +x sin.py
 	verdict exec:./sin.py 1 "^operation 1 of batch [0-9]+, client 100, \"visits\": key \"visits\" is .* in one process and .* in another"
 	ok "$1 found" $?
@@ -65,14 +58,15 @@ sin "the age of a process is" os 'os.times()[4]'
 if unshare -u true 2>/dev/null || unshare -rnu true 2>/dev/null; then
 	sin "the host name is" os 'os.uname()[1]'
 fi
-sed 's/^take() .*/&\nseen = 0/; s/^        count = .*/        seen += 1\n        count = b"%d" % seen/' "$counter" >memory.py
+sed 's/^ask() .*/&\nseen = 0/; s/^        count = .*/        seen += 1\n        count = b"%d" % seen/' "$counter" >memory.py
 chmod +x memory.py
 check "memory is found that outlives an operation" verdict exec:./memory.py 1 \
 	'^operation 1 of batch [0-9]+, client 100, "others": key "others" is "2" in one process and "1" in another'
-sed 's/^from sys/import os\n&/; s/^        tell(b"=.*/        tell(b"=" + bytes(["HOME" in os.environ]) + count)/' "$counter" >refuse.py
-sed 's/^from sys/import os\n&/; s/^        tell(b"=.*/        tell(b"=\\0%d" % os.getpid())/' "$counter" >result.py
-sed 's/^from sys/import os\n&/; s/^        tell(b"p" + pack("<I", len(name)) + name/&[:0] + b"%5d" % (os.getpid() % 99999)/; s/len(name)) + name\[:0\]/5)/' "$counter" >key.py
+sed 's/^from sys/import os\n&/; s/b"=.0"/b"=" + bytes(["HOME" in os.environ])/' "$counter" >refuse.py
+sed 's/^from sys/import os\n&/; s/count]/b"%d" % os.getpid()]/' "$counter" >result.py
+sed 's/^from sys/import os\n&/; s/len(name)) + name/5) + b"%5d" % (os.getpid() % 99999)/' "$counter" >key.py
 chmod +x refuse.py result.py key.py
+json=1 check "in JSON, too" verdict exec:./refuse.py 1 '^\{"same":false,"what":"operation .*"\}$'
 check "a result that differs is named" verdict exec:./result.py 1 'the result is "[0-9]+" in one process and "[0-9]+" in'
 check "so is an operation that is refused only once" verdict exec:./refuse.py 1 'it is refused in one process only: "1"'
 check "and a key that only one has" verdict exec:./key.py 1 'key " *[0-9]+" is "1" in one process, and left as it was in another'
@@ -129,13 +123,13 @@ run
 caught_up
 [ "$(wc -c <record)" -gt "$size" ]
 ok "another start goes on in the same file" $?
-check "which still passes" verdict "exec:$counter" 0 'no difference'
+json=1 check "which still passes" verdict "exec:$counter" 0 '^\{"same":true,"operations":[0-9]+,"batches":[0-9]+\}$'
 stop_all
 rm record
 run
 [ "$(kv 100 call visits 2>err)" = 5 ] || bail "wrong count: $(cat err)"
 caught_up
-sed 's/^        tell(b"=.*/        assert count != b"5"\n&/' "$counter" >five.py
+sed 's/^        put = /        assert count != b"5"\n&/' "$counter" >five.py
 chmod +x five.py
 check "a new file has what was in the state before" verdict exec:./five.py 1 'had not answered operation 1 of batch [0-9]+'
 stop_all

@@ -34,7 +34,7 @@ stop_all()
 }
 
 sed 's/+ 1)/+ 1 + (name == b"odd"))/' "$counter" >value.py
-sed 's/^        tell(b"=.*/        tell(b"=\\0" + count + (b"!" if name == b"odd" else b""))/' "$counter" >answer.py
+sed 's/count]/count + (b"!" if name == b"odd" else b"")]/' "$counter" >answer.py
 chmod +x value.py answer.py
 new_cluster
 for wrong in value answer; do

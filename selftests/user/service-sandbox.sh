@@ -8,8 +8,8 @@ command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 
 
 # The part of counter.py that speaks, and another one that executes.
 mkdir mine elsewhere
-sed -n '/^import\|^from/,/^tell(b"h"/p' "$USER_TEST/Documentation/examples/counter.py" >mine/frames.py
-sed -n '/^while/,/^        at += 8/p' "$USER_TEST/Documentation/examples/counter.py" >loop
+sed -n '/^import\|^from/,/^owed/p' "$USER_TEST/Documentation/examples/counter.py" >mine/frames.py
+sed -n '/^while/,/^        name, at/p' "$USER_TEST/Documentation/examples/counter.py" >loop
 {
 	printf '#!/usr/bin/env python3\nimport ctypes, fcntl, os, signal, socket, subprocess, sys, termios\n'
 	echo 'from frames import *'
@@ -19,7 +19,7 @@ sed -n '/^while/,/^        at += 8/p' "$USER_TEST/Documentation/examples/counter
 	            done = b"\0" + str(eval(name)).encode()
 	        except Exception as error:
 	            done = b"\1" + type(error).__name__.encode()
-	        tell(b"=" + done)
+	        owed.append(b"=" + done)
 	END
 } >mine/service.py
 chmod +x mine/service.py

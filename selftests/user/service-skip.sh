@@ -2,10 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0
 # An operation that ends the service on every replica: the log names an option, and with that the
 # cluster goes on, without another program.
-# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
-. "${0%/*}/lib.sh"
-
-command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+# shellcheck source=selftests/user/services.sh disable=SC2317 # functions are called by name
+. "${0%/*}/services.sh"
 
 run()	# [OPTION...]
 {
@@ -24,28 +22,11 @@ gone_from()
 	[ "$n" -ge "$1" ]
 }
 all_gone() { gone_from 4; }
-end_all()
-{
-	for p in $pids; do gone "$p" || kill "$p"; done
-	within 60 all_gone || bail "a replica does not end"
-}
-call() { kv 100 call "$1" 2>err; }
 option() { sed -n 's/.*; if all replicas end so, start each with \(--skip [0-9]*\.[0-9]*\)$/\1/p' "log.$1"; }
-
-# alike: all have one state at a checkpoint, to which operations lead
-alike()
-{
-	call other >out
-	for i in 1 2 3; do
-		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
-			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
-	done
-	[ "$(field 0 checkpoint)" -gt "$1" ]
-}
 
 # A counter that cannot stand two names, and answers when a batch is done: no answer is there yet when
 # it ends.
-sed 's/^        at += 8.*/&\n        assert name not in (b"bomb", b"mine")/' "$USER_TEST/Documentation/examples/counter.py" >bomb.py
+sed 's/^        name, at.*/&\n        assert name not in (b"bomb", b"mine")/' "$USER_TEST/Documentation/examples/counter.py" >bomb.py
 chmod +x bomb.py
 
 new_cluster
@@ -59,7 +40,7 @@ for mode in '' --tentative; do
 	seconds=300 kv 102 call visits >visits.out 2>&1 &
 	also=$!
 	check "an operation ends the service on all replicas that come to it ${mode:-}" within 120 gone_from 2
-	within 5 all_gone || end_all
+	within 5 all_gone || stop_all
 	for i in 0 1 2 3; do option $i; done >options
 	skip=$(sort -u options)
 	[ "$(wc -l <options)" -ge 2 ] && [ "$(sort -u options | wc -l)" = 1 ]
@@ -80,12 +61,12 @@ for mode in '' --tentative; do
 	[ "$(call visits)" = 4 ]
 	ok "the databases remember it: another start needs no option" $?
 	check "and all have one state" within 120 alike 8
-	end_all
+	stop_all
 	# shellcheck disable=SC2086
 	run --skip 1.1 $mode
 	[ "$(call visits)" = 5 ] && within 60 grep -q 'batch 1 has been executed here' log.0
 	ok "who is told to skip what it has executed says so" $?
-	end_all
+	stop_all
 	rm -rf db.* journal.* status.*
 done
 

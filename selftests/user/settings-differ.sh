@@ -5,7 +5,12 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
-says() { grep -q -e "$2" "log.$1"; }
+# says I PATTERN: in its log, in show and to wait
+says()
+{
+	grep -q -e "$2" "log.$1" && "$bin/pbftctl" show "./db.$1" | grep -q -e "$2" &&
+		"$bin/pbftctl" wait "./db.$1" --synced --timeout 1ms 2>&1 | grep -q -e "timeout.*$2"
+}
 
 # with SETTING VALUE: other.conf has that in its first section
 with()
@@ -17,7 +22,7 @@ with()
 		/^\[Cluster\]/ { print key " = " value }' cluster.conf >other.conf
 }
 
-# odd_one NAME OURS THEIRS: replica 3 starts with other.conf; what the log of 0 says, and its own
+# odd_one NAME OURS THEIRS: replica 3 starts with other.conf; what replica 0 says, and it itself
 odd_one()
 {
 	rm -rf db.3
@@ -40,11 +45,22 @@ with Window 32
 odd_one "another window" 'replica 3 has Window = 32, this one 16' 'has Window = 16, this one 32'
 with ReadOnly yes
 odd_one "reads without an order" 'replica 3 has ReadOnly = 1, this one 0' 'ReadOnly = 0'
+with Mtu 1200
+odd_one "another Mtu" 'replica 3 has Mtu = 1200' 'has Mtu = .*, this one 1200'
+"$bin/pbftctl" genkey new.key
+new=$("$bin/pbftctl" pubkey new.key)
+printf '[Replica]\nId = 4\nPublicKey = %s\nEndpoint = 127.0.0.2:%s\n' "$new" $port | cat cluster.conf - >other.conf
+odd_one "one more member" 'replica 3 has other members: 5 replicas, this one 4' '4 replicas, this one 5'
+sed "s|$("$bin/pbftctl" pubkey keys/replica-2.key)|$new|" cluster.conf >other.conf
+odd_one "another member" "replica 3 has other members: a replica's PublicKey" "a replica's PublicKey"
 with Epoch 7
 odd_one "another epoch" 'replica 3 is not heard: it has Epoch = 7, this one 1' 'Epoch = 1, this one 7'
 with Mac 'hmac(sha256)'
-odd_one "another MAC" 'replica 3 is not heard: .* its Mac is another one' 'its Mac is another one'
+odd_one "another MAC" 'replica 3 is not heard: it has Mac = hmac(sha256)' 'this one hmac(sha256)'
 with Id 77
 odd_one "another cluster" 'replica 3 is not heard: the Id' 'not heard: the Id'
 check "the others work all the while" kv 100 put second 2
+rm -rf db.3
+start 3
+check "with the same file it is synced" "$bin/pbftctl" wait ./db.0 --synced --timeout 120
 done_testing

@@ -4,22 +4,19 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
-stop_all()
-{
-	for p in $pids; do gone "$p" || kill "$p"; done
-	for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
-	pids=''
-}
-
 start_again() { for i in 0 1 2 3; do start $i --journal j.$i --journal-size 16M "$@"; done; }
 says() { grep -q -e "$2" "log.$1"; }
 waits_for() { field "$1" waits_for | grep -q -e "$2"; }
+shows() { "$bin/pbftctl" show "./db.$1" | grep -q -e "$2"; }
+client_says() { kv 100 -t 2 put key value 2>&1 | grep -q -e "$1"; }
 works() { kv 100 put key value 2>/dev/null; }
 
 new_cluster
 start_again
 check "started without --genesis: the log says so" within 60 says 0 'start them with --genesis'
 check "so does the status" within 60 waits_for 0 'no memory'
+check "and show" within 60 shows 0 'start them with --genesis'
+check "and the client" within 60 client_says 'no vote comes from .* --genesis'
 check "no replica says that it is ready" sh -c '! grep -q ready log.?'
 stop_all
 start_again --genesis
@@ -107,33 +104,15 @@ check "but not each time" [ "$(grep -c 'behind: ' log.3)" -le $((most > 3 ? most
 check "and says when it has caught up" within 60 says 3 'caught up'
 stop_all
 
-cat >clock.c <<'END'
-#define _GNU_SOURCE
-#include <dlfcn.h>
-#include <time.h>
-int clock_gettime(clockid_t id, struct timespec *t)
-{
-	int (*real)(clockid_t, struct timespec *) = dlsym(RTLD_NEXT, "clock_gettime");
-	int rc = real(id, t);
-
-	if (!rc && id == CLOCK_REALTIME)
-		t->tv_sec += 3600;
-	return rc;
-}
-END
-if ! "${CC:-cc}" -shared -fPIC -o clock.so clock.c -ldl 2>/dev/null; then
-	skip "a clock that is wrong" "no compiler to make one"
-	done_testing
-fi
 rm -rf db.? status.?
 for i in 0 1 2; do start $i --genesis; done
-LD_PRELOAD=$dir/clock.so
-export LD_PRELOAD
+export CLOCK_AHEAD=3600 LD_PRELOAD="$wrong_clock"
 start 3 --genesis
 unset LD_PRELOAD
 told() { works && says 3 'clock is 3[56][0-9][0-9] s ahead of'; }
 check "a clock is wrong: the log says by how much" within 60 told
 check "so does the status" within 60 waits_for 3 'refuses to vote'
+check "and show" within 60 shows 3 'refuses to vote'
 clock_named() { "$bin/pbftctl" doctor ./db.0 --time 1 | grep -q 'clock of replica 3 is 1.0h ahead'; }
 check "and pbftctl doctor on another replica" within 120 clock_named
 done_testing

@@ -177,6 +177,7 @@ enum pbft_attr {
 	PBFT_A_ROOM,		/* u64, EXECUTED: nothing up to this batch will lack room */
 
 	PBFT_A_RING,		/* struct pbft_nl_ring, BIND: tasks come by shared memory */
+	PBFT_A_PASSIVE,		/* flag, SURVEY: nobody is asked anew */
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1

@@ -11,6 +11,7 @@
 
 #include "hist.h"
 #include "base/clock.h"
+#include "words/words.h"
 
 enum workload {
 	LOAD_ECHO,		/* requests and replies of a given size */
@@ -97,9 +98,6 @@ struct bench {
 	bool json_lost;
 	struct hist hist;
 };
-
-/* "pbft-bench: " and the sentence, on stderr. */
-void complain(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 /* options.c: 0 to go on, else exit status + 1 */
 int parse_options(int argc, char **argv, struct config *cfg);

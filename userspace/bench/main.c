@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbft-bench: load on a cluster, and how it bears it. Setting up and tearing down. */
 #include <errno.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <sys/random.h>
 #include <sys/resource.h>
@@ -10,7 +9,6 @@
 #include "tool/output.h"
 #include "tool/places.h"
 #include "tool/secret.h"
-#include "words/words.h"
 
 enum exit_code {
 	EXIT_DONE = 0,
@@ -19,15 +17,6 @@ enum exit_code {
 	EXIT_NOTHING = 3,	/* nothing could be measured */
 	EXIT_OUTPUT = 4,	/* what was measured cannot be written */
 };
-
-void complain(const char *fmt, ...)
-{
-	va_list ap;
-
-	va_start(ap, fmt);
-	print_error("pbft-bench", fmt, ap);
-	va_end(ap);
-}
 
 /* A socket for every client. */
 static void raise_file_limit(u32 clients)
@@ -218,15 +207,11 @@ static int start(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-	int ret, lost;
+	int ret;
 
+	speaker = "pbft-bench";
 	pbft_keep_secrets();
 	pbft_output_begin();
 	ret = start(argc, argv);
-	lost = pbft_output_end();
-	if (!lost)
-		return ret;
-	if (lost != EPIPE)
-		complain("cannot write the output: %s", strerror(lost));
-	return ret ?: EXIT_OUTPUT;
+	return output_complete() ? ret : ret ?: EXIT_OUTPUT;
 }

@@ -37,7 +37,7 @@ static const char help[] =
 "      --no-offload        with --one-socket: the kernel neither cuts nor joins\n"
 "                          packets of several datagrams\n"
 "  -I, --interval S        print the throughput this often\n"
-"  -j, --json FILE         results as JSON; - is standard output\n"
+"  -j, --json FILE         results as JSON; - is standard output. Errors are JSON, too\n"
 "  -H, --history FILE      put, get, mix: every operation as a line\n"
 "                          CLIENT INVOKED RETURNED OP KEY ARGUMENT RESULT\n"
 "                          (ns; RETURNED - and RESULT unknown: no answer in time)\n"
@@ -239,7 +239,6 @@ static bool take(int opt, const char *arg, struct config *cfg)
 	case OPT_READ_PERCENT:
 		return number32("percentage", arg, 0, 100, &cfg->read_percent);
 	default:
-		complain("try pbft-bench --help");
 		return false;
 	}
 }
@@ -286,6 +285,7 @@ static bool complete(struct config *cfg)
 
 int parse_options(int argc, char **argv, struct config *cfg)
 {
+	static const char letters[] = "c:k:i:w:d:r:s:n:t:I:j:H:hV";
 	int opt;
 
 	*cfg = (struct config){
@@ -298,8 +298,8 @@ int parse_options(int argc, char **argv, struct config *cfg)
 		.value_len = 100,
 		.read_percent = 50,
 	};
-	while ((opt = getopt_long(argc, argv, "c:k:i:w:d:r:s:n:t:I:j:H:hV", options,
-				  NULL)) != -1) {
+	find_json(argc, argv, letters, options, 'j');
+	while ((opt = getopt_long(argc, argv, letters, options, NULL)) != -1) {
 		if (opt == 'h') {
 			fputs(help, stdout);
 			return 1;
@@ -308,6 +308,8 @@ int parse_options(int argc, char **argv, struct config *cfg)
 			pbft_print_version("pbft-bench");
 			return 1;
 		}
+		if (opt == '?')
+			wrong_option(argv);
 		if (!take(opt, optarg, cfg))
 			return 1 + 2;
 	}

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <getopt.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
 #include "base/number.h"
@@ -39,15 +38,6 @@ static const struct command commands[] = {
 	  "send TEXT to another service than the key-value store, and print its result" },
 	{ "status", 0, 0, cmd_status, "", "show all replicas, and how many more may fail" },
 };
-
-void complain(const char *fmt, ...)
-{
-	va_list ap;
-
-	va_start(ap, fmt);
-	print_error("pbft-kv", fmt, ap);
-	va_end(ap);
-}
 
 static void help(FILE *out)
 {
@@ -110,7 +100,7 @@ static const struct option long_options[] = {
 };
 
 /* Return 0 to go on, else the exit status + 1. */
-static int take_option(int opt, struct tool *t, struct options *o)
+static int take_option(int opt, char **argv, struct tool *t, struct options *o)
 {
 	double number;
 
@@ -159,7 +149,7 @@ static int take_option(int opt, struct tool *t, struct options *o)
 		pbft_print_version("pbft-kv");
 		return 1 + EXIT_DONE;
 	default:
-		complain("%stry pbft-kv --help", opterr ? "" : "an option is unknown or lacks its value: ");
+		wrong_option(argv);
 		return 1 + EXIT_USAGE;
 	}
 }
@@ -222,7 +212,7 @@ static int take_options(int argc, char **argv, struct tool *t, struct options *o
 
 	/* "+": an argument further on may look like an option */
 	while ((opt = getopt_long(argc, argv, "+c:i:k:t:0qhV", long_options, NULL)) != -1) {
-		ret = take_option(opt, t, o);
+		ret = take_option(opt, argv, t, o);
 		if (ret)
 			return ret;
 	}
@@ -268,16 +258,12 @@ static int run(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-	int ret, lost;
+	int ret;
 
+	speaker = "pbft-kv";
 	pbft_keep_secrets();
 	pbft_output_begin();
 	signal(SIGPIPE, SIG_IGN);
 	ret = run(argc, argv);
-	lost = pbft_output_end();
-	if (!lost)
-		return ret;
-	if (lost != EPIPE)
-		complain("cannot write the output: %s", strerror(lost));
-	return ret ?: EXIT_OUTPUT;
+	return output_complete() ? ret : ret ?: EXIT_OUTPUT;
 }

@@ -34,9 +34,6 @@ struct tool {
 	bool lost;		/* ... that cannot be written */
 };
 
-/* "pbft-kv: " and the sentence, on stderr. */
-void complain(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-
 /* Around a call that waits for the cluster. */
 static inline bool waiting(const struct tool *t)
 {

@@ -61,6 +61,7 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 		fprintf(f, "; %u of %u are needed", c->q, c->n);
 	}
 	fputs("; the operation may still execute", f);
+	pbft_client_why(c, f);
 }
 
 const char *pbft_client_explain(struct pbft_client *c, int err)
@@ -69,7 +70,7 @@ const char *pbft_client_explain(struct pbft_client *c, int err)
 
 	if (!c || err != -ETIMEDOUT)
 		return pbft_client_strerror(err);
-	f = fmemopen(c->explained, sizeof(c->explained), "w");
+	f = fmemopen(c->explained, sizeof(c->explained) - 1, "w");
 	if (!f)
 		return pbft_client_strerror(err);
 	explain_timeout(c, f);

@@ -149,6 +149,8 @@ struct pbft_transport {
 	u32 frags;
 	struct pbft_udp_rx rx;
 	u64 strangers;		/* datagrams for none of the clients */
+	struct inquiry *inquiry;	/* NULL: nothing has been overdue yet */
+	u32 inquirer;		/* the client that has asked last */
 };
 
 struct pbft_client {
@@ -211,7 +213,7 @@ struct pbft_client {
 	u64 held_since;
 
 	struct pbft_client_stats stats;
-	char explained[512];	/* by pbft_client_explain() */
+	char explained[1024];	/* by pbft_client_explain() */
 };
 
 static inline struct slot *slot_of(struct pbft_client *c, u64 t)
@@ -333,6 +335,8 @@ void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u3
 void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u32 len);
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 now);
+/* With a MAC for each. @data stays as it is until pbft_transport_flush(). */
+void pbft_client_to_all(struct pbft_client *c, const void *data, u32 len);
 void pbft_client_hello(struct pbft_client *c, u64 to);
 /* The same one once more: answers to either count. */
 void pbft_client_hello_again(struct pbft_client *c, u64 to);
@@ -357,6 +361,15 @@ void pbft_client_read_pump(struct pbft_client *c, u64 now);
 void pbft_client_read_expire(struct pbft_client *c, u64 now);
 u64 pbft_client_read_deadline(const struct pbft_client *c);
 void pbft_client_read_end(struct pbft_client *c, int err);
+
+/* client_why.c */
+struct pbft_report;
+/* @s is sent again. */
+void pbft_client_inquire(struct pbft_client *c, const struct slot *s, u64 now);
+/* An authentic REPORT of a replica. */
+void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
+			  const struct pbft_head *head, u64 now);
+void pbft_client_why(const struct pbft_client *c, FILE *f);
 
 /* client_timer.c */
 void pbft_client_timer_init(struct pbft_client *c, u64 now);

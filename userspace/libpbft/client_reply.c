@@ -500,6 +500,11 @@ bool pbft_client_handle(struct pbft_client *c, const void *data,
 		return handle_read_reply(c, data, head, now);
 	case PBFT_HELLO_ACK:
 		return handle_hello_ack(c, data, head, now);
+	case PBFT_REPORT:
+		if (head->sender >= c->n || !authentic(c, data, head, now))
+			return false;
+		pbft_client_reported(c, data, head, now);
+		return true;
 	case PBFT_FRAGMENT:
 		/* clients may send fragments too, but not to us */
 		return head->sender < c->n && handle_fragment(c, data, head, now);

@@ -54,6 +54,11 @@ static void tx_add_set(struct pbft_client *c, u64 to, const void *data, u32 len,
 		tx_add(c, __ffs64(to), data, len, mac);
 }
 
+void pbft_client_to_all(struct pbft_client *c, const void *data, u32 len)
+{
+	tx_add_set(c, all_replicas(c), data, len, true);
+}
+
 /* ---- REQUEST -------------------------------------------------------- */
 
 void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u32 len)

@@ -123,6 +123,7 @@ static void send_again(struct pbft_client *c, struct slot *s, u64 now)
 		c->peers[s->replier].avoid_until = now + AVOID_NS;
 	} else {
 		step_back(c, now);
+		pbft_client_inquire(c, s, now);
 		c->resent_at = now;
 	}
 	c->stats.retransmits++;

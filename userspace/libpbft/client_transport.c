@@ -132,6 +132,7 @@ static void free_transport(struct pbft_transport *t)
 	free(t->by_greeting);
 	free(t->replicas);
 	free(t->owners);
+	free(t->inquiry);
 	free(t->mac);
 	free(t->frag);
 	free(t);
@@ -356,6 +357,8 @@ static struct pbft_client *addressee(struct pbft_transport *t, const void *data,
 		return client_by_id(t, le32_to_cpu(((const struct pbft_reply *)data)->client));
 	case PBFT_HELLO_ACK:
 		return client_by_greeting(t, le64_to_cpu(((const struct pbft_hello_ack *)data)->session));
+	case PBFT_REPORT:
+		return client_by_id(t, t->inquirer);
 	case PBFT_FRAGMENT:
 		return fragment_client(t, data, head);
 	default:

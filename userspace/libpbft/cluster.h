@@ -125,6 +125,10 @@ int pbft_node_by_id(const void *a, const void *b);
 
 #define PBFT_LIVE_TEXT	"a file with an [Admin] is read when pbftd starts, and changed by pbftctl change"
 
+/* As pbft_cluster_hides(), for the keys that @new adds, and without the private key of @self. */
+int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_cluster *new,
+			     u32 self, char *err, size_t errlen);
+
 /* May replica @self go from @old to @new while it is up? 0, or -EBUSY with a sentence in @err. */
 int pbft_cluster_fixed(const struct pbft_cluster *old, const struct pbft_cluster *new, u32 self,
 		       char *err, size_t errlen);

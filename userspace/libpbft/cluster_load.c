@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The cluster file from where it is stored, and finding a node in what it says. */
 #include <errno.h>
+#include <pbft/key.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -91,6 +92,22 @@ int pbft_cluster_hides(const struct pbft_cluster *c, const u8 private_key[32], c
 		 "the PublicKey of %s %u is the same as this private key: if it is the private one, everybody with the file has it, so make a new pair",
 		 node->id < PBFT_CLIENT_ID_MIN ? "replica" : "client", node->id);
 	return -EKEYREJECTED;
+}
+
+int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_cluster *new,
+			     u32 self, char *err, size_t errlen)
+{
+	u8 derived[32];
+
+	for (u32 i = 0; i < new->n_replicas + new->n_clients; i++) {
+		const u8 *key = i < new->n_replicas ? new->replicas[i].public_key :
+						      new->clients[i - new->n_replicas].public_key;
+
+		if (!pbft_cluster_by_key(old, key) && !pbft_key_public(derived, key) &&
+		    !memcmp(derived, old->replicas[self].public_key, sizeof(derived)))
+			return pbft_cluster_hides(new, key, err, errlen);
+	}
+	return 0;
 }
 
 const struct pbft_node *pbft_cluster_by_key(const struct pbft_cluster *c,

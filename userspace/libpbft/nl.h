@@ -54,8 +54,8 @@ int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id);
 int pbft_nl_recover(struct pbft_nl *nl, const char *name);
 /* Have a userspace replica read its cluster file again. */
 int pbft_nl_reload(struct pbft_nl *nl, const char *name);
-/* What all replicas have said of themselves. They are asked anew, for a later call. */
-int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s);
+/* What all replicas have said of themselves. With @ask they are asked anew, for a later call. */
+int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s, bool ask);
 
 /* Of the last recovery, or the one under way: pages of the state. */
 struct pbft_nl_recovery {

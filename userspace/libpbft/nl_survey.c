@@ -35,13 +35,15 @@ static int on_survey(void *arg, struct nlmsghdr *nlh)
 	return good ? 0 : pbft_nl_fail(sa->nl, -EBADMSG, "its survey is malformed");
 }
 
-int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s)
+int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s, bool ask)
 {
 	struct nl_msg *msg = pbft_nl_named(nl, PBFT_CMD_SURVEY, name);
 	struct survey_arg sa = { nl, s };
 	int rc;
 
 	memset(s, 0, sizeof(*s));
+	if (msg && !ask)
+		nla_put_flag(msg, PBFT_A_PASSIVE);
 	rc = msg ? pbft_nl_transact(nl, msg, on_survey, &sa) : -ENOMEM;
 	if (rc == -EOPNOTSUPP)
 		return pbft_nl_fail(nl, rc, "the module is older than this program: load the new one");

@@ -17,17 +17,17 @@ static u64 said_at(const struct pbft_survey *s, u32 id, size_t at)
 	return le64_to_cpu(*(const __le64 *)((const char *)&s->seen[id].report + at));
 }
 
-static u64 heard_ago(const struct pbft_survey *s, u32 by, u32 id)
+u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id)
 {
 	return le32_to_cpu(s->seen[by].report.heard[id]) * NSEC_PER_MSEC;
 }
 
 /* An idle replica sends a STATUS in every eighth interval. */
-static bool hears(const struct pbft_survey *s, u32 by, u32 id)
+bool pbft_survey_hears(const struct pbft_survey *s, u32 by, u32 id)
 {
 	const u64 idle = 20 * SAID(s, by, setting[PBFT_SET_STATUS_INTERVAL]);
 
-	return heard_ago(s, by, id) < max_t(u64, PBFT_OVERDUE, idle);
+	return pbft_survey_ago(s, by, id) < max_t(u64, PBFT_OVERDUE, idle);
 }
 
 u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id)
@@ -36,7 +36,7 @@ u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id)
 	u64 set = 0;
 
 	for_each_replica(i, others)
-		set |= (u64)hears(s, i, id) << i;
+		set |= (u64)pbft_survey_hears(s, i, id) << i;
 	return set;
 }
 
@@ -78,6 +78,29 @@ bool pbft_setting_may_differ(enum pbft_setting which)
 	return which == PBFT_SET_CLIENTS || which > PBFT_SET_READ_ONLY;
 }
 
+const char *pbft_setting_name(enum pbft_setting which)
+{
+	static const char *const names[PBFT_SETTINGS] = {
+		[PBFT_SET_FAULTS] = "Faults",
+		[PBFT_SET_MTU] = "Mtu",
+		[PBFT_SET_CHECKPOINT_INTERVAL] = "CheckpointInterval",
+		[PBFT_SET_WINDOW] = "Window",
+		[PBFT_SET_READ_ONLY] = "ReadOnly",
+		[PBFT_SET_PIPELINE] = "Pipeline",
+		[PBFT_SET_BATCH_MAX] = "BatchMax",
+		[PBFT_SET_BATCH_BYTES] = "BatchBytes",
+		[PBFT_SET_INLINE_MAX] = "InlineMax",
+		[PBFT_SET_TIMEOUT] = "Timeout",
+		[PBFT_SET_TIMEOUT_MAX] = "TimeoutMax",
+		[PBFT_SET_STATUS_INTERVAL] = "StatusInterval",
+		[PBFT_SET_HEARTBEAT] = "Heartbeat",
+		[PBFT_SET_CLOCK_SKEW] = "ClockSkew",
+		[PBFT_SET_RECOVERY] = "Recovery",
+	};
+
+	return names[which];
+}
+
 const char *pbft_survey_text(char *out, const char *text, size_t size)
 {
 	size_t i;
@@ -109,7 +132,7 @@ static bool differs(const struct pbft_survey *s, u32 id)
 /* Do messages get from @by to @id and back, as far as @by can tell? */
 static bool reaches(const struct pbft_survey *s, u32 by, u32 id)
 {
-	return by != id && hears(s, by, id) &&
+	return by != id && pbft_survey_hears(s, by, id) &&
 	       !(SAID(s, by, unanswered) & ~SAID(s, by, older) & BIT_ULL(id));
 }
 
@@ -156,7 +179,7 @@ static void member_of(const struct pbft_survey *s, u32 id, struct pbft_member *m
 		m->state = state_by_others(s, id);
 		m->heard = U64_MAX;
 		for_each_replica(i, answered)
-			m->heard = min_t(u64, m->heard, heard_ago(s, i, id) + s->seen[i].is.age);
+			m->heard = min_t(u64, m->heard, pbft_survey_ago(s, i, id) + s->seen[i].is.age);
 		return;
 	}
 	m->state = state_by_itself(s, id);

@@ -22,6 +22,12 @@ struct pbft_survey {
 /* Where it stands. */
 #define SAID_AT(field)		offsetof(struct pbft_report, field)
 
+/* "replicas 1 and 2", until the end of the block */
+#define REPLICAS(set)	pbft_replicas_to_text((char [PBFT_REPLICAS_TEXT_LEN]) { 0 }, set)
+#define SAID_TEXT(s, id, field) \
+	pbft_survey_text((char [sizeof((s)->seen[0].report.field) + 1]) { 0 }, \
+			 (s)->seen[id].report.field, sizeof((s)->seen[0].report.field))
+
 #define for_each_replica(id, set) \
 	for (u32 id = pbft_next_replica(set, 0); id < PBFT_N_MAX; id = pbft_next_replica(set, id + 1))
 
@@ -37,6 +43,9 @@ static inline bool pbft_says(const struct pbft_survey *s, u32 id, u16 flag)
 
 /* Replicas whose REPORTs are fresh and authentic. The others' count for nothing below. */
 u64 pbft_survey_answered(const struct pbft_survey *s);
+/* How long ago has @by heard @id, and is that lately? */
+u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id);
+bool pbft_survey_hears(const struct pbft_survey *s, u32 by, u32 id);
 /* Those that have heard @id lately, @id not among them. */
 u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id);
 /* Those that have @id in their set at @at. */
@@ -47,6 +56,8 @@ u32 pbft_survey_usual(const struct pbft_survey *s, size_t at);
 bool pbft_survey_moves(const struct pbft_survey *s, u32 id);
 /* Can a replica follow others that have another value? */
 bool pbft_setting_may_differ(enum pbft_setting which);
+/* As the cluster file has it. NULL: it counts sections. */
+const char *pbft_setting_name(enum pbft_setting which);
 /* A text of a REPORT, fit for a terminal. @out has room for @size bytes and NUL. Return @out. */
 const char *pbft_survey_text(char *out, const char *text, size_t size);
 const char *pbft_phase_name(enum pbft_nl_phase phase);

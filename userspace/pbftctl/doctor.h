@@ -27,12 +27,6 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 
 #define SAME_FILE	"Give all replicas the same cluster file, and restart the one that had another."
 
-/* "replicas 1 and 2", until the end of the block */
-#define REPLICAS(set)	pbft_replicas_to_text((char [PBFT_REPLICAS_TEXT_LEN]) { 0 }, set)
-#define TEXT_OF(d, id, field) \
-	pbft_survey_text((char [sizeof((d)->s->seen[0].report.field) + 1]) { 0 }, \
-			 (d)->s->seen[id].report.field, sizeof((d)->s->seen[0].report.field))
-
 void doctor_paths(struct doctor *d);		/* who hears whom */
 void doctor_settings(struct doctor *d);		/* what should be alike: files, clocks */
 void doctor_replicas(struct doctor *d);		/* each by itself: daemon, disk, votes */

@@ -19,9 +19,9 @@ static void not_authentic(struct doctor *d, u32 id)
 	const bool hint = s->seen[id].is.age < PBFT_OVERDUE;
 	const bool keys = hint && SAID(s, id, own_key) && SAID(s, s->self, own_key);
 
-	if (hint && strcmp(TEXT_OF(d, id, mac), TEXT_OF(d, s->self, mac)))
+	if (hint && strcmp(SAID_TEXT(d->s, id, mac), SAID_TEXT(d->s, s->self, mac)))
 		finding(d, PROBLEM, "setting", id, "Replica %u has Mac = %s, replica %u has %s.\n" SAME_FILE,
-			id, TEXT_OF(d, id, mac), s->self, TEXT_OF(d, s->self, mac));
+			id, SAID_TEXT(d->s, id, mac), s->self, SAID_TEXT(d->s, s->self, mac));
 	else if (keys && SAID(s, id, own_key) != listed)
 		finding(d, PROBLEM, "key", id,
 			"The key of replica %u does not match its PublicKey in the cluster file of replica %u.\nCompare that with what pbftctl pubkey says of its private key.",

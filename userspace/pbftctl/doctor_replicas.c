@@ -130,7 +130,7 @@ void doctor_replicas(struct doctor *d)
 		if (pbft_says(d->s, i, PBFT_RPF_STOPPED)) {
 			finding(d, PROBLEM, "stopped", i,
 				"Replica %u has stopped: %s.\nKeep its log, mend the disk or whatever this names, and restart it.",
-				i, TEXT_OF(d, i, reason));
+				i, SAID_TEXT(d->s, i, reason));
 			continue;
 		}
 		disk(d, i);

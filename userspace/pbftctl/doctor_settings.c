@@ -6,24 +6,6 @@
 
 #define CLOCKS_APART	(5 * NSEC_PER_SEC)	/* more than any that are kept in time */
 
-static const char *const names[PBFT_SETTINGS] = {
-	[PBFT_SET_FAULTS] = "Faults",
-	[PBFT_SET_MTU] = "Mtu",
-	[PBFT_SET_CHECKPOINT_INTERVAL] = "CheckpointInterval",
-	[PBFT_SET_WINDOW] = "Window",
-	[PBFT_SET_READ_ONLY] = "ReadOnly",
-	[PBFT_SET_PIPELINE] = "Pipeline",
-	[PBFT_SET_BATCH_MAX] = "BatchMax",
-	[PBFT_SET_BATCH_BYTES] = "BatchBytes",
-	[PBFT_SET_INLINE_MAX] = "InlineMax",
-	[PBFT_SET_TIMEOUT] = "Timeout",
-	[PBFT_SET_TIMEOUT_MAX] = "TimeoutMax",
-	[PBFT_SET_STATUS_INTERVAL] = "StatusInterval",
-	[PBFT_SET_HEARTBEAT] = "Heartbeat",
-	[PBFT_SET_CLOCK_SKEW] = "ClockSkew",
-	[PBFT_SET_RECOVERY] = "Recovery",
-};
-
 /* As the cluster file has it. */
 static struct word value_of(const struct doctor *d, u32 id, enum pbft_setting which)
 {
@@ -46,8 +28,9 @@ static void setting(struct doctor *d, enum pbft_setting which)
 	for_each_replica(i, d->answered)
 		if (SAID(d->s, i, setting[which]) != SAID(d->s, usual, setting[which]))
 			finding(d, pbft_setting_may_differ(which) ? WARNING : PROBLEM, "setting", i,
-				"Replica %u has %s = %s, replica %u has %s.\n" SAME_FILE, i, names[which],
-				value_of(d, i, which).s, usual, value_of(d, usual, which).s);
+				"Replica %u has %s = %s, replica %u has %s.\n" SAME_FILE, i,
+				pbft_setting_name(which), value_of(d, i, which).s, usual,
+				value_of(d, usual, which).s);
 }
 
 static void members(struct doctor *d, u32 id)
@@ -139,7 +122,7 @@ static void journals(struct doctor *d)
 void doctor_settings(struct doctor *d)
 {
 	for (u32 i = 0; i < PBFT_SETTINGS; i++)
-		if (names[i])
+		if (pbft_setting_name(i))
 			setting(d, i);
 	for_each_replica(i, d->answered)
 		members(d, i);

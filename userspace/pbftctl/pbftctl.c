@@ -72,15 +72,9 @@ static const struct command *known(const char *name)
 
 int finish(const struct command *cmd, int rc)
 {
-	int lost = pbft_output_end();
-
-	progress_end();
-	if (!lost)
-		return rc;
+	speak_for(cmd);
 	/* What was lost on its way out was not done: half a cluster file is none. */
-	if (lost != EPIPE)
-		failed(cmd, "standard output cannot be written: %s", strerror(lost));
-	return rc ? rc : EXIT_FAILED;
+	return output_complete() ? rc : rc ?: EXIT_FAILED;
 }
 
 int main(int argc, char **argv)

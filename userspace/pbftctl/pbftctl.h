@@ -6,7 +6,7 @@
 #include "libpbft/cluster.h"
 #include "libpbft/crypto.h"
 #include "libpbft/nl.h"
-#include "words/words.h"
+#include "status/json.h"
 
 enum exit_status {
 	EXIT_OK = 0,
@@ -32,6 +32,8 @@ extern const struct command cmd_change, cmd_found, cmd_members, cmd_sign, cmd_su
 
 /* The exit status: @rc, unless what @cmd has printed is lost. That is said, too. */
 int finish(const struct command *cmd, int rc);
+/* Errors are those of @cmd, which may be NULL. */
+void speak_for(const struct command *cmd);
 
 /* ---- util.c ------------------------------------------------------------ */
 
@@ -134,9 +136,16 @@ void print_status_line(FILE *f, const struct pbft_nl_status *st);
 unsigned int fetch_percent(const struct pbft_nl_status *st);
 /* Of st->recovery, which is not none. */
 void print_recovery(FILE *f, const struct pbft_nl_status *st);
-struct json_object *status_json(const struct pbft_nl_status *st);
-struct json_object *counters_json(const struct pbft_nl_counters *cs);
+void print_flags(FILE *f, const struct flag_name *names, u32 flags);
 /* NULL: ourselves, or nothing is known of it. */
 const struct pbft_nl_peer *peer_of(const struct pbft_nl_instance *in, u32 id);
+
+/* ---- why.c ---------------------------------------------------------------- */
+
+/* With @ask the others have a moment to answer. What cannot be told is empty. */
+void find_why(const char *name, const struct pbft_nl_status *st, bool ask, struct pbft_why *why);
+/* Each sentence that the status line does not have, behind @before. */
+void print_why(FILE *f, const char *before, const struct pbft_nl_status *st,
+	       const struct pbft_why *why);
 
 #endif /* PBFTCTL_H */

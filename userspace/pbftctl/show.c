@@ -41,16 +41,6 @@ static void print_node(const struct pbft_nl_instance *in,
 		print_counters(&p->counters, "    ");
 }
 
-static const struct {
-	u32 flag;
-	const char *name;
-} journal_flags[] = {
-	{ PBFT_JF_TORN, "torn" },
-	{ PBFT_JF_DAMAGED, "damaged" },
-	{ PBFT_JF_FAILED, "failed" },
-	{ PBFT_JF_OLD, "old" },
-};
-
 static void print_journal(const struct pbft_nl_journal *j)
 {
 	printf("  journal %s", pbft_journal_mode_name(j->mode));
@@ -61,13 +51,11 @@ static void print_journal(const struct pbft_nl_journal *j)
 		       (u64)j->used, (u64)j->size, (u64)j->records, (u64)j->frames,
 		       (u64)j->syncs, (u64)j->bytes, (u64)j->compactions,
 		       (u64)j->replayed);
-	for (size_t i = 0; i < ARRAY_SIZE(journal_flags); i++)
-		if (j->flags & journal_flags[i].flag)
-			printf(" %s", journal_flags[i].name);
+	print_flags(stdout, journal_flags, j->flags);
 	putchar('\n');
 }
 
-static void print_instance(const struct pbft_nl_instance *in)
+static void print_instance(const struct pbft_nl_instance *in, const struct pbft_why *why)
 {
 	const struct pbft_cluster *c = &in->cluster;
 	char key[PBFT_KEY_TEXT_LEN + 1], digest[2 * PBFT_DIGEST_LEN + 1];
@@ -75,6 +63,7 @@ static void print_instance(const struct pbft_nl_instance *in)
 	pbft_key_to_text(key, in->public_key);
 	printf("instance %s: ", in->st.name);
 	print_status_line(stdout, &in->st);
+	print_why(stdout, "\n  ", &in->st, why);
 	printf("\n  cluster 0x%016" PRIx64 " epoch %u: replica %u of %u, %u may be faulty\n",
 	       c->cfg.cluster, c->cfg.epoch, in->st.self, c->cfg.n, c->cfg.f);
 	printf("  public key %s, generation %u\n", key, in->st.key_id);
@@ -166,25 +155,6 @@ static struct json_object *config_json(const struct pbft_nl_instance *in)
 	return o;
 }
 
-static struct json_object *journal_json(const struct pbft_nl_journal *j)
-{
-	struct json_object *o = json_object_new_object();
-
-	put_string(o, "mode", pbft_journal_mode_name(j->mode));
-	put_u64(o, "size", j->size);
-	put_u64(o, "used", j->used);
-	put_u64(o, "records", j->records);
-	put_u64(o, "frames", j->frames);
-	put_u64(o, "syncs", j->syncs);
-	put_u64(o, "bytes", j->bytes);
-	put_u64(o, "compactions", j->compactions);
-	put_u64(o, "replayed", j->replayed);
-	for (size_t i = 0; i < ARRAY_SIZE(journal_flags); i++)
-		put_json(o, journal_flags[i].name,
-			 json_object_new_boolean(j->flags & journal_flags[i].flag));
-	return o;
-}
-
 static struct json_object *put_nodes(struct json_object *o, const struct pbft_nl_instance *in)
 {
 	put_json(o, "replicas", nodes_json(in, in->cluster.replicas, in->cluster.n_replicas));
@@ -204,31 +174,38 @@ struct json_object *cluster_json(const struct pbft_cluster *c)
 	return put_nodes(o, &bare);
 }
 
-static struct json_object *instance_json(const struct pbft_nl_instance *in)
+static struct json_object *instance_json(const struct pbft_nl_instance *in, const struct pbft_why *why)
 {
-	struct json_object *o = status_json(&in->st);
+	struct json_object *o = replica_json(in, why);
 	char key[PBFT_KEY_TEXT_LEN + 1];
 
 	pbft_key_to_text(key, in->public_key);
 	put_string(o, "public_key", key);
 	put_json(o, "config", config_json(in));
-	put_json(o, "journal", journal_json(&in->journal));
-	put_json(o, "counters", counters_json(&in->counters));
 	return put_nodes(o, in);
 }
 
-static void print_list_json(const struct pbft_nl_instance *list)
+/* @name NULL: each has its own. */
+static void print_list(const struct pbft_nl_instance *in, const char *name)
 {
-	struct json_object *all = json_object_new_array();
+	struct json_object *all = wants_json ? json_object_new_array() : NULL;
+	struct pbft_why why;
 
-	for (; list; list = list->next)
-		json_object_array_add(all, instance_json(list));
-	print_json(all);
+	for (; in; in = in->next) {
+		/* a daemon asks the others by itself */
+		find_why(name ?: in->st.name, &in->st, !(in->st.flags & PBFT_F_BOUND), &why);
+		if (wants_json)
+			json_object_array_add(all, instance_json(in, &why));
+		else
+			print_instance(in, &why);
+	}
+	if (wants_json)
+		print_json(all);
 }
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	struct pbft_nl_instance *list, *in;
+	struct pbft_nl_instance *list;
 	struct pbft_nl *nl = NULL;
 	const char *name = NULL;
 	int rc;
@@ -242,11 +219,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	pbft_nl_close(nl);
 	if (rc)
 		return rc;
-	if (wants_json)
-		print_list_json(list);
-	else
-		for (in = list; in; in = in->next)
-			print_instance(in);
+	print_list(list, name);
 	pbft_nl_instance_free(list);
 	return EXIT_OK;
 }

@@ -112,6 +112,8 @@ static int sync_to(const struct command *cmd, const char *name,
 	};
 	if (c->n_admins || pbft_cluster_has_speakers(&in->cluster)) {
 		rc = failed(cmd, "%s: " PBFT_LIVE_TEXT, name);
+	} else if (pbft_cluster_still_hides(&in->cluster, c, in->st.self, err, sizeof(err))) {
+		rc = failed(cmd, "%s: %s", name, err);
 	} else if (diff(&in->cluster, c)) {
 		if (dry_run && in->st.state != PBFT_STATE_DOWN &&
 		    pbft_cluster_fixed(&in->cluster, c, in->st.self, err, sizeof(err)))

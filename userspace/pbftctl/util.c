@@ -11,12 +11,12 @@
 #include "tool/places.h"
 #include "pbftctl.h"
 
-static void say(const struct command *cmd, const char *fmt, va_list ap)
+void speak_for(const struct command *cmd)
 {
-	char who[32];
+	static char who[32];
 
 	snprintf(who, sizeof(who), "pbftctl%s%s", cmd ? " " : "", cmd ? cmd->name : "");
-	print_error(who, fmt, ap);
+	speaker = who;
 }
 
 int failed(const struct command *cmd, const char *fmt, ...)
@@ -24,7 +24,8 @@ int failed(const struct command *cmd, const char *fmt, ...)
 	va_list ap;
 
 	va_start(ap, fmt);
-	say(cmd, fmt, ap);
+	speak_for(cmd);
+	print_error(speaker, fmt, ap);
 	va_end(ap);
 	return EXIT_FAILED;
 }
@@ -34,7 +35,8 @@ int misused(const struct command *cmd, const char *fmt, ...)
 	va_list ap;
 
 	va_start(ap, fmt);
-	say(cmd, fmt, ap);
+	speak_for(cmd);
+	print_error(speaker, fmt, ap);
 	va_end(ap);
 	if (!wants_json)
 		fprintf(stderr, "usage: pbftctl %s %s\n", cmd->name, cmd->args);

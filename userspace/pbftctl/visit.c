@@ -17,7 +17,7 @@ int visit_begin(struct visit *v, const struct command *cmd, const char *name)
 
 int visit_round(struct visit *v)
 {
-	if (pbft_nl_survey(v->nl, v->name, &v->s))
+	if (pbft_nl_survey(v->nl, v->name, &v->s, true))
 		return set_failed(v->cmd, v->nl, v->name);
 	if (v->s.n != v->in->cluster.n_replicas)
 		return failed(v->cmd, "%s has got another configuration meanwhile: try again", v->name);

@@ -28,7 +28,7 @@ struct wanted {
 	bool or_down;		/* that is an end, too */
 	bool progress, drawn;	/* a bar is wanted; there is one, on stderr's last line */
 	u64 view, seq, stable;
-	u64 began;
+	u64 began, ask_at;
 	u64 deadline;		/* CLOCK_MONOTONIC ns; 0: none */
 };
 
@@ -86,14 +86,29 @@ static void end_bar(struct wanted *w)
 
 static void say_timeout(const struct wanted *w, const struct pbft_nl_status *st)
 {
-	char line[1024] = "";
+	char line[2048] = "";
 	FILE *f = fmemopen(line, sizeof(line) - 1, "w");
+	struct pbft_why why;
 
 	if (f) {
 		print_status_line(f, st);
+		find_why(w->name, st, true, &why);
+		print_why(f, "; ", st, &why);
 		fclose(f);
 	}
 	failed(w->cmd, "%s: timeout; it is %s", w->name, line);
+}
+
+/* The status knows some settings. A survey knows the rest, and the members. */
+static bool all_alike(struct wanted *w, const struct pbft_nl_instance *in)
+{
+	const bool ask = now_ns() >= w->ask_at;
+	struct pbft_why why;
+
+	if (ask)
+		w->ask_at = now_ns() + pbft_why_interval(in->cluster.n_replicas);
+	find_why(w->name, &in->st, ask, &why);
+	return !why.differs[0];
 }
 
 /* -1: not yet; else the exit status. */
@@ -104,7 +119,7 @@ static int look(struct wanted *w, struct pbft_nl *nl)
 
 	if (get_instance(w->cmd, nl, w->name, &in))
 		return EXIT_FAILED;
-	rc = fulfilled(w, &in->st) ? EXIT_OK : -1;
+	rc = fulfilled(w, &in->st) && (!w->synced || all_alike(w, in)) ? EXIT_OK : -1;
 	if (rc < 0 && w->progress)
 		draw(w, &in->st);
 	else

@@ -10,10 +10,10 @@
 #include "core/core.h"
 #include "libpbft/nl.h"
 #include "recovery.h"
+#include "standing.h"
 
 struct pbft_app;
 struct pbft_backend;
-struct pbft_replica_journal;
 
 /* Returns are 0 or -errno, and pbft_backend.err then is a sentence. */
 struct pbft_backend_ops {
@@ -54,20 +54,14 @@ struct pbft_backend_ops {
 	u64 (*deadline)(struct pbft_backend *b);	/* U64_MAX: none */
 	int (*poll)(struct pbft_backend *b);		/* does not block */
 
-	/* For metrics: as GET, to be freed, and as SURVEY. NULL, false: it cannot be told. */
+	/* As GET, to be freed, and as SURVEY. NULL, false: it cannot be told. */
 	struct pbft_nl_instance *(*instance)(struct pbft_backend *b);
-	bool (*survey)(struct pbft_backend *b, struct pbft_survey *s);
+	bool (*survey)(struct pbft_backend *b, struct pbft_survey *s, bool ask);
 	/* Optional: read the cluster file again. A refusal is a sentence in @err. */
 	int (*reload)(struct pbft_backend *b, char *err, size_t errlen);
 	/* Likewise: take the clients of @c, which the log has. */
 	int (*set)(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
 
-	/* Optional: what pbftd --status shows; pbftctl shows the kernel's. */
-	void (*status)(struct pbft_backend *b, struct pbft_status *st);
-	void (*counters)(struct pbft_backend *b,
-			 void (*put)(void *arg, const char *name, u64 value),
-			 void *arg);
-	void (*journal)(struct pbft_backend *b, struct pbft_replica_journal *j);
 	/* Optional: in good order; close() alone is what a crash would be. */
 	int (*down)(struct pbft_backend *b);
 	void (*close)(struct pbft_backend *b);
@@ -91,8 +85,8 @@ struct pbft_backend {
 	bool tentative;		/* the application can take back a batch: set before bind() */
 	struct pbft_link_opts link;	/* likewise */
 	bool changed;		/* an event: the status is worth a look */
-	bool mute;		/* in the kernel, as of bind(): the replica does not vote yet */
-	const char *waits_for;	/* why it stands still; "": it does not, NULL: not known */
+	bool mute;		/* in the kernel: the replica does not vote yet */
+	struct pbft_standing standing;
 	bool lost;		/* the binding is over, not for good: bind again */
 	char err[PBFT_ERR_MAX];
 };

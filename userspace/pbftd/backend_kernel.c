@@ -110,8 +110,7 @@ static void on_fetch_state(void *arg, u32 id, const struct pbft_nl_head *nl_head
 
 	head_from_nl(&head, nl_head);
 	memcpy(root.b, digest, sizeof(root.b));
-	pbft_log(LOG_NOTICE, "behind: fetching the state at %llu",
-		 (unsigned long long)head.seq);
+	pbft_standing_behind(&k->b.standing, head.seq);
 	pbft_app_fetch_state(k->b.app, &head, &root, peers);
 }
 
@@ -183,6 +182,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	who->self = inst->st.self;
 	who->generation = inst->st.key_id;
 	who->mute = inst->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING);
+	who->standing.start.genesis = inst->st.flags & PBFT_F_GENESIS;
 	who->schedule = (struct pbft_schedule){
 		.interval = inst->cluster.recovery, .n = inst->cluster.cfg.n,
 		.f = inst->cluster.cfg.f, .self = inst->st.self,
@@ -213,11 +213,11 @@ static int new_socket(struct kernel *k)
 	}
 	k->b.generation = now.generation;
 	k->b.schedule = now.schedule;
+	k->b.standing.start.genesis = now.standing.start.genesis;
 	k->b.mute = now.mute;
 	return 0;
 }
 
-/* As of when we bound: pbftctl tells what becomes of it. */
 static bool kernel_votes(struct pbft_backend *b)
 {
 	return !b->mute;
@@ -296,8 +296,7 @@ static int kernel_state_installed(struct pbft_backend *b, u64 seq,
 {
 	struct kernel *k = to_kernel(b);
 
-	pbft_log(LOG_NOTICE, "caught up: the state at %llu is installed",
-		 (unsigned long long)seq);
+	pbft_standing_synced(&b->standing, seq);
 	return post_failed(k, "cannot tell that the state is installed",
 			   pbft_nl_state_installed(k->nl, k->bound.id, seq,
 						   root->b));
@@ -353,10 +352,10 @@ static struct pbft_nl_instance *kernel_instance(struct pbft_backend *b)
 	return inst;
 }
 
-static bool kernel_survey(struct pbft_backend *b, struct pbft_survey *s)
+static bool kernel_survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
 {
 	struct kernel *k = to_kernel(b);
-	bool told = !open_admin(k) && !pbft_nl_survey(k->admin, k->name, s);
+	bool told = !open_admin(k) && !pbft_nl_survey(k->admin, k->name, s, ask);
 
 	b->err[0] = 0;
 	return told;
@@ -432,6 +431,8 @@ static int take_turn(struct kernel *k)
 	if (n < 0)
 		return nl_failed(k, "the binding is lost", n);
 	pbft_app_settle(b->app);
+	if (!b->err[0] && pbft_standing_tick(&b->standing, b, now_ns()))
+		b->mute = !b->standing.votes;
 	return b->err[0] ? -EPROTO : n;
 }
 

@@ -72,6 +72,10 @@ static void on_event(void *arg, const struct pbft_out *event)
 
 	u->b.changed = true;
 	pbft_tell_event(&u->tell, event);
+	if (event->code == PBFT_EV_BEHIND)
+		pbft_standing_behind(&u->b.standing, event->head.seq);
+	if (event->code == PBFT_EV_SYNCED)
+		pbft_standing_synced(&u->b.standing, event->head.seq);
 	if (event->code != PBFT_EV_DIFFERS)
 		pbft_control_event(u->control, pbft_event_of_core(event->code), event->client);
 }
@@ -178,9 +182,9 @@ static void user_usage(struct pbft_backend *b, u64 seq, const struct pbft_nl_usa
 	pbft_replica_usage(to_user(b)->replica, usage);
 }
 
-static bool user_survey(struct pbft_backend *b, struct pbft_survey *s)
+static bool user_survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
 {
-	pbft_replica_survey(to_user(b)->replica, s);
+	pbft_replica_survey(to_user(b)->replica, s, ask);
 	return true;
 }
 
@@ -221,69 +225,19 @@ static u64 user_deadline(struct pbft_backend *b)
 static int user_poll(struct pbft_backend *b)
 {
 	int n = pbft_replica_poll(to_user(b)->replica, 0);
+	const u64 now = now_ns();
 
 	if (n < 0)
 		snprintf(b->err, sizeof(b->err), "the socket failed: %s",
 			 strerror(-n));
-	b->changed |= pbft_tell_tick(&to_user(b)->tell, now_ns(), b->app);
+	pbft_tell_tick(&to_user(b)->tell, now, b->app);
+	pbft_standing_tick(&b->standing, b, now);
 	return n;
 }
 
 static bool user_votes(struct pbft_backend *b)
 {
 	return pbft_tell_votes(&to_user(b)->tell);
-}
-
-static void user_status(struct pbft_backend *b, struct pbft_status *st)
-{
-	pbft_replica_status(to_user(b)->replica, st);
-}
-
-static const struct pbft_replica_stats *user_stats(struct user *u)
-{
-	pbft_replica_stats(u->replica, &u->stats);
-	return &u->stats;
-}
-
-static void user_counters(struct pbft_backend *b,
-			  void (*put)(void *arg, const char *name, u64 value),
-			  void *arg)
-{
-	const struct pbft_counters *c = pbft_replica_counters(to_user(b)->replica);
-	const struct pbft_replica_stats *s = user_stats(to_user(b));
-	const struct {
-		const char *name;
-		u64 value;
-	} list[] = {
-		{ "rx_packets", s->rx_packets }, { "rx_bytes", s->rx_bytes },
-		{ "tx_packets", s->tx_packets }, { "tx_bytes", s->tx_bytes },
-		{ "rx_calls", s->rx_calls }, { "rx_joined", s->rx_joined },
-		{ "tx_calls", s->tx_calls }, { "tx_joined", s->tx_joined },
-		{ "tx_apart", s->tx_apart },
-		{ "gso", s->gso }, { "gro", s->gro },
-		{ "tx_errors", s->tx_errors },
-		{ "tx_no_address", s->tx_no_address },
-		{ "hellos", s->hellos }, { "hello_stale", s->hellos_old },
-		{ "inner_bad", s->inner_bad },
-	};
-	const char *counter;
-	char name[32];
-	u64 value;
-	u32 i;
-
-	for (i = 0; (counter = pbft_counter(c, i, &value)); i++)
-		put(arg, counter, value);
-	for (i = 0; i < ARRAY_SIZE(list); i++)
-		put(arg, list[i].name, list[i].value);
-	for (i = PBFT_OK + 1; i < PBFT_DROP_MAX; i++) {
-		snprintf(name, sizeof(name), "drop_%s", pbft_drop_name(i));
-		put(arg, name, s->drops[i]);
-	}
-}
-
-static void user_journal(struct pbft_backend *b, struct pbft_replica_journal *j)
-{
-	pbft_replica_journal(to_user(b)->replica, j);
 }
 
 static int user_down(struct pbft_backend *b)
@@ -331,9 +285,6 @@ static const struct pbft_backend_ops user_ops = {
 	.deadline = user_deadline,
 	.poll = user_poll,
 	.votes = user_votes,
-	.status = user_status,
-	.counters = user_counters,
-	.journal = user_journal,
 	.down = user_down,
 	.close = user_close,
 };
@@ -399,12 +350,9 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 		user_close(&u->b);
 		return rc;
 	}
-	u->tell = (struct pbft_tell){
-		.replica = u->replica, .n = u->cluster->cfg.n, .f = u->cluster->cfg.f,
-		.genesis = opts->genesis, .journal = u->journal,
-	};
+	u->tell.replica = u->replica;
 	log_journal(u);
-	u->b.waits_for = u->tell.waits_for;
+	u->b.standing.start = (struct pbft_start){ opts->genesis, u->journal };
 	u->b.ops = &user_ops;
 	u->b.cluster = u->cluster->cfg.cluster;
 	u->b.epoch = u->cluster->cfg.epoch;

@@ -7,6 +7,6 @@ pbftd-store-lib = -llmdb -lpthread
 
 progs += pbftd
 pbftd-src = $(filter-out $(pbftd-store-src),$(wildcard userspace/pbftd/*.c)) \
-	$(pbftd-store-src) $(words-src) $(tool-src) $(sort $(replica-src) $(libpbft-src))
+	$(pbftd-store-src) $(words-src) $(status-src) $(tool-src) $(sort $(replica-src) $(libpbft-src))
 pbftd-lib = $(pbftd-store-lib) -ljson-c $(libpbft-lib)
 userspace/pbftd/control-cflags = $(libnl-cflags)

@@ -105,12 +105,12 @@ static int do_get(struct pbft_control *c)
 	return rc;
 }
 
-static int do_survey(struct pbft_control *c)
+static int do_survey(struct pbft_control *c, struct nlmsghdr *nlh)
 {
 	struct pbft_survey s;
 	struct nl_msg *msg = message(PBFT_CMD_SURVEY, c->request.nlmsg_seq, sizeof(s) + SHORT_MAX);
 
-	pbft_replica_survey(c->u->replica, &s);
+	pbft_replica_survey(c->u->replica, &s, !nlmsg_find_attr(nlh, GENL_HDRLEN, PBFT_A_PASSIVE));
 	return tell(c, c->from, msg, msg && !pbft_nl_survey_put(msg, &s));
 }
 
@@ -197,7 +197,7 @@ static int command(struct pbft_control *c, struct nlmsghdr *nlh)
 	case PBFT_CMD_GET:
 		return do_get(c);
 	case PBFT_CMD_SURVEY:
-		return do_survey(c);
+		return do_survey(c, nlh);
 	case PBFT_CMD_SET:
 		return do_set(c, nlh);
 	case PBFT_CMD_SET_KEY:

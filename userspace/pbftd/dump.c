@@ -6,16 +6,6 @@
 #include "dump.h"
 #include "words/words.h"
 
-__attribute__((format(printf, 1, 2)))
-static void complain(const char *fmt, ...)
-{
-	va_list ap;
-
-	va_start(ap, fmt);
-	print_error("pbftd", fmt, ap);
-	va_end(ap);
-}
-
 static struct pbft_store *open_to_read(const struct options *o)
 {
 	struct pbft_store_opts opts = o->store;

@@ -140,7 +140,7 @@ bool pbft_metrics_print(FILE *f, struct pbft_backend *b, bool open_metrics)
 	struct pbft_nl_instance *in;
 	struct pbft_survey s;
 
-	in = b->ops->survey(b, &s) ? b->ops->instance(b) : NULL;
+	in = b->ops->survey(b, &s, true) ? b->ops->instance(b) : NULL;
 	if (!in)
 		return false;
 	print_state(&p, in, &s);

@@ -7,7 +7,7 @@ static struct pbft_survey *survey(struct pbft_backend *b)
 {
 	struct pbft_survey *v = malloc(sizeof(*v));
 
-	if (v && b->ops->survey(b, v))
+	if (v && b->ops->survey(b, v, true))
 		return v;
 	free(v);
 	return NULL;

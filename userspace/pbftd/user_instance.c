@@ -36,7 +36,7 @@ void pbft_user_status(struct user *u, struct pbft_nl_status *out)
 }
 
 /* Without memory it is left out. */
-static void add_counter(void *counters, const char *name, u64 value)
+static void add_counter(struct pbft_nl_counters *counters, const char *name, u64 value)
 {
 	struct pbft_nl_counter *c = pbft_nl_counter_add(counters);
 
@@ -44,6 +44,46 @@ static void add_counter(void *counters, const char *name, u64 value)
 		return;
 	snprintf(c->name, sizeof(c->name), "%s", name);
 	c->value = value;
+}
+
+static const struct pbft_replica_stats *user_stats(struct user *u)
+{
+	pbft_replica_stats(u->replica, &u->stats);
+	return &u->stats;
+}
+
+static void add_counters(struct user *u, struct pbft_nl_counters *to)
+{
+	const struct pbft_counters *c = pbft_replica_counters(u->replica);
+	const struct pbft_replica_stats *s = user_stats(u);
+	const struct {
+		const char *name;
+		u64 value;
+	} list[] = {
+		{ "rx_packets", s->rx_packets }, { "rx_bytes", s->rx_bytes },
+		{ "tx_packets", s->tx_packets }, { "tx_bytes", s->tx_bytes },
+		{ "rx_calls", s->rx_calls }, { "rx_joined", s->rx_joined },
+		{ "tx_calls", s->tx_calls }, { "tx_joined", s->tx_joined },
+		{ "tx_apart", s->tx_apart },
+		{ "gso", s->gso }, { "gro", s->gro },
+		{ "tx_errors", s->tx_errors },
+		{ "tx_no_address", s->tx_no_address },
+		{ "hellos", s->hellos }, { "hello_stale", s->hellos_old },
+		{ "inner_bad", s->inner_bad },
+	};
+	const char *counter;
+	char name[32];
+	u64 value;
+	u32 i;
+
+	for (i = 0; (counter = pbft_counter(c, i, &value)); i++)
+		add_counter(to, counter, value);
+	for (i = 0; i < ARRAY_SIZE(list); i++)
+		add_counter(to, list[i].name, list[i].value);
+	for (i = PBFT_OK + 1; i < PBFT_DROP_MAX; i++) {
+		snprintf(name, sizeof(name), "drop_%s", pbft_drop_name(i));
+		add_counter(to, name, s->drops[i]);
+	}
 }
 
 static void add_peer(struct user *u, struct pbft_nl_instance *in, struct pbft_node *node)
@@ -86,7 +126,7 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b)
 	}
 	pbft_user_status(u, &in->st);
 	memcpy(in->public_key, c->replicas[b->self].public_key, sizeof(in->public_key));
-	b->ops->counters(b, add_counter, &in->counters);
+	add_counters(u, &in->counters);
 	pbft_replica_journal(u->replica, &j);
 	in->journal = (struct pbft_nl_journal){
 		.mode = j.mode, .flags = j.flags, .size = j.stats.size, .used = j.stats.used,
@@ -98,7 +138,8 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b)
 
 static int take_over(struct user *u, struct pbft_cluster *c, char *err, size_t errlen)
 {
-	int rc = pbft_cluster_fixed(u->cluster, c, u->b.self, err, errlen);
+	int rc = pbft_cluster_still_hides(u->cluster, c, u->b.self, err, errlen) ?:
+		 pbft_cluster_fixed(u->cluster, c, u->b.self, err, errlen);
 
 	if (!rc) {
 		rc = pbft_replica_set_nodes(u->replica, u->cluster, c);

@@ -105,12 +105,12 @@ void reply_nil(struct conn *c);
 /* A command as resp.h has it; false: there is no room for it in this operation. */
 bool op_add(struct conn *c, const struct buf *command, bool writes);
 /* The same from words: a NULL ends them. For commands of pbft-redis's own. */
-struct word {
+struct token {
 	const void *s;
 	uint32_t len;
 };
 
-void op_add_words(struct conn *c, const struct word *words, uint32_t count, bool writes);
+void op_add_words(struct conn *c, const struct token *words, uint32_t count, bool writes);
 void op_send(struct conn *c, answer_fn answer);
 /* Those that wait for a place. Who has waited too long gets an error. */
 void op_send_waiting(struct front *f);

@@ -4,7 +4,6 @@
 #include <getopt.h>
 #include <pbft/key.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +18,7 @@
 #include "tool/secret.h"
 #include "tool/version.h"
 #include "listen.h"
+#include "words/words.h"
 
 #define LISTEN_MAX	8
 #define CONNS_MAX	4096
@@ -44,18 +44,6 @@ static void stop(int signum)
 	stopped = 1;
 }
 
-__attribute__((format(printf, 1, 2)))
-static void complain(const char *fmt, ...)
-{
-	va_list ap;
-
-	va_start(ap, fmt);
-	fputs("pbft-redis: ", stderr);
-	vfprintf(stderr, fmt, ap);
-	fputc('\n', stderr);
-	va_end(ap);
-}
-
 /* ---- options --------------------------------------------------------------------- */
 
 static const char usage[] =
@@ -71,6 +59,7 @@ static const char usage[] =
 "  -k, --key FILE       our private key; default: $PBFT_KEY, else\n"
 "                       " PBFT_CONF_DIR "/client.key\n"
 "  -t, --timeout TIME   for one operation: 500ms, 2min, or seconds; default 60\n"
+"      --json           errors, and where it listens, in JSON\n"
 "  -h, --help\n"
 "  -V, --version\n";
 
@@ -80,13 +69,14 @@ static const struct option long_options[] = {
 	{ "id", required_argument, NULL, 'i' },
 	{ "key", required_argument, NULL, 'k' },
 	{ "timeout", required_argument, NULL, 't' },
+	{ "json", no_argument, NULL, 'J' },
 	{ "help", no_argument, NULL, 'h' },
 	{ "version", no_argument, NULL, 'V' },
 	{ 0 }
 };
 
 /* Return 0 to go on, else the exit status + 1. */
-static int take_option(int opt, struct options *o)
+static int take_option(int opt, char **argv, struct options *o)
 {
 	u64 id;
 
@@ -117,6 +107,8 @@ static int take_option(int opt, struct options *o)
 		complain("the timeout \"%s\" is neither a number of seconds nor a time such as 500ms",
 			 optarg);
 		return 1 + EXIT_USAGE;
+	case 'J':
+		return 0;
 	case 'h':
 		fputs(usage, stdout);
 		return 1 + EXIT_DONE;
@@ -124,17 +116,19 @@ static int take_option(int opt, struct options *o)
 		pbft_print_version("pbft-redis");
 		return 1 + EXIT_DONE;
 	default:
-		complain("try pbft-redis --help");
+		wrong_option(argv);
 		return 1 + EXIT_USAGE;
 	}
 }
 
 static int take_options(int argc, char **argv, struct options *o)
 {
+	static const char letters[] = "l:c:i:k:t:hV";
 	int opt, ret;
 
-	while ((opt = getopt_long(argc, argv, "l:c:i:k:t:hV", long_options, NULL)) != -1) {
-		ret = take_option(opt, o);
+	find_json(argc, argv, letters, long_options, 'J');
+	while ((opt = getopt_long(argc, argv, letters, long_options, NULL)) != -1) {
+		ret = take_option(opt, argv, o);
 		if (ret)
 			return ret;
 	}
@@ -253,6 +247,20 @@ static bool add(struct front *f, int fd, void *what)
 	return false;
 }
 
+static void say_listening(const char *where)
+{
+	struct json_object *o;
+
+	if (!wants_json) {
+		complain("listening on %s", where);
+		return;
+	}
+	o = json_object_new_object();
+	put_bytes(o, "listening", where, strlen(where));
+	print_json_line(o);
+	output_complete();
+}
+
 static int serve(struct front *f, const struct options *o)
 {
 	int listeners[LISTEN_MAX], i, count = 0, ret = EXIT_USAGE;
@@ -271,7 +279,7 @@ static int serve(struct front *f, const struct options *o)
 	}
 	if (count == o->n_listen && add(f, pbft_client_fd(f->client), NULL)) {
 		for (i = 0; i < count; i++)
-			complain("listening on %s", o->listen[i]);
+			say_listening(o->listen[i]);
 		ret = loop(f, listeners, count);
 	}
 	for (i = 0; i < count; i++) {
@@ -319,12 +327,13 @@ int main(int argc, char **argv)
 	struct pbft_cluster *cluster;
 	int ret;
 
+	speaker = "pbft-redis";
 	pbft_keep_secrets();
 	pbft_output_begin();
 	take_signals();
 	ret = take_options(argc, argv, &o);
 	if (ret)
-		return ret - 1;
+		return output_complete() ? ret - 1 : EXIT_USAGE;
 	if (!open_cluster(&f, &o, &cluster))
 		return EXIT_USAGE;
 	f.timeout = o.timeout;

@@ -48,7 +48,7 @@ bool op_add(struct conn *c, const struct buf *command, bool writes)
 	return true;
 }
 
-void op_add_words(struct conn *c, const struct word *words, uint32_t count, bool writes)
+void op_add_words(struct conn *c, const struct token *words, uint32_t count, bool writes)
 {
 	uint32_t i;
 
@@ -147,7 +147,7 @@ static void done(void *arg, int err, uint8_t status, const void *result, uint32_
 {
 	struct conn *c = arg;
 	struct front *f = c->front;
-	char why[512];
+	char why[1100];
 
 	c->busy = false;
 	if (err == -ESTALE)

@@ -38,7 +38,7 @@ static struct cursors *cursors_of(struct front *f)
 }
 
 /* 0: out of memory, so the client begins anew. */
-static uint64_t remember(struct front *f, struct word name)
+static uint64_t remember(struct front *f, struct token name)
 {
 	struct cursors *all = cursors_of(f);
 	struct cursor *c;
@@ -52,18 +52,18 @@ static uint64_t remember(struct front *f, struct word name)
 	return c->number;
 }
 
-static bool recall(struct front *f, uint64_t number, struct word *name)
+static bool recall(struct front *f, uint64_t number, struct token *name)
 {
 	struct cursors *all = cursors_of(f);
 	struct cursor *c;
 
-	*name = (struct word){ "", 0 };
+	*name = (struct token){ "", 0 };
 	if (!number)
 		return true;
 	c = all ? &all->v[number % CURSORS] : NULL;
 	if (!c || c->number != number)
 		return false;
-	*name = (struct word){ c->name, c->len };
+	*name = (struct token){ c->name, c->len };
 	return true;
 }
 
@@ -85,7 +85,7 @@ static bool take_number(const uint8_t **p, const uint8_t *end, char kind, long l
 }
 
 /* A string, or len -1: there is none. */
-static bool take_string(const uint8_t **p, const uint8_t *end, struct word *s, bool *nil)
+static bool take_string(const uint8_t **p, const uint8_t *end, struct token *s, bool *nil)
 {
 	long long len;
 
@@ -101,7 +101,7 @@ static bool take_string(const uint8_t **p, const uint8_t *end, struct word *s, b
 		return true;
 	if (len > 256 || end - *p < len + 2)
 		return false;
-	*s = (struct word){ *p, len };
+	*s = (struct token){ *p, len };
 	*p += len + 2;
 	return true;
 }
@@ -120,7 +120,7 @@ static void strange(struct conn *c, const struct answer *a)
 static void scanned(struct conn *c, const struct answer *a)
 {
 	const uint8_t *p = a->data, *end = p + a->len;
-	struct word next;
+	struct token next;
 	long long parts;
 	char number[24];
 	bool last;
@@ -137,7 +137,7 @@ static void scanned(struct conn *c, const struct answer *a)
 	buf_add(&c->out, p, end - p);
 }
 
-static bool cursor_arg(struct conn *c, uint32_t i, struct word *from)
+static bool cursor_arg(struct conn *c, uint32_t i, struct token *from)
 {
 	const uint8_t *s;
 	uint64_t number = 0;
@@ -154,10 +154,10 @@ static bool cursor_arg(struct conn *c, uint32_t i, struct word *from)
 }
 
 /* What follows the cursor. */
-static bool options(struct conn *c, uint32_t i, struct word *count, struct word *pattern,
-		    struct word *type)
+static bool options(struct conn *c, uint32_t i, struct token *count, struct token *pattern,
+		    struct token *type)
 {
-	struct word *to;
+	struct token *to;
 
 	if (c->resp.argc > i + 6)
 		return false;
@@ -178,7 +178,7 @@ static bool options(struct conn *c, uint32_t i, struct word *count, struct word 
 
 void scan_scan(struct conn *c)
 {
-	struct word words[] = { { "scan", 4 }, { "", 0 }, { "10", 2 }, { "*", 1 }, { "", 0 } };
+	struct token words[] = { { "scan", 4 }, { "", 0 }, { "10", 2 }, { "*", 1 }, { "", 0 } };
 
 	if (!cursor_arg(c, 1, &words[1])) {
 		reply_error(c, "ERR invalid cursor: begin again with 0");
@@ -192,7 +192,7 @@ void scan_scan(struct conn *c)
 
 void scan_hscan(struct conn *c)
 {
-	struct word words[] = { { "hscan", 5 }, { "", 0 }, { "", 0 }, { "10", 2 }, { "*", 1 } };
+	struct token words[] = { { "hscan", 5 }, { "", 0 }, { "", 0 }, { "10", 2 }, { "*", 1 } };
 
 	if (!command_arg(c, 1, (const uint8_t **)&words[1].s, &words[1].len) ||
 	    !cursor_arg(c, 2, &words[2])) {
@@ -209,9 +209,9 @@ void scan_hscan(struct conn *c)
 
 static void more_keys(struct conn *c, const struct answer *a);
 
-static void ask_for_keys(struct conn *c, struct word from)
+static void ask_for_keys(struct conn *c, struct token from)
 {
-	const struct word words[] = {
+	const struct token words[] = {
 		{ "scan", 4 }, from, { "1000", 4 }, { c->pattern, c->pattern_len }, { "", 0 },
 	};
 
@@ -223,7 +223,7 @@ static void more_keys(struct conn *c, const struct answer *a)
 {
 	const uint8_t *p = a->data, *end = p + a->len;
 	long long parts, count;
-	struct word next;
+	struct token next;
 	bool last;
 
 	c->n = 0;
@@ -259,16 +259,16 @@ void scan_keys(struct conn *c)
 	c->pattern_len = len;
 	c->count = 0;
 	buf_reset(&c->found);
-	ask_for_keys(c, (struct word){ "", 0 });
+	ask_for_keys(c, (struct token){ "", 0 });
 }
 
 /* ---- FLUSHALL -------------------------------------------------------------------- */
 
 static void flushed(struct conn *c, const struct answer *a);
 
-static void flush_from(struct conn *c, struct word from)
+static void flush_from(struct conn *c, struct token from)
 {
-	const struct word words[] = { { "flushall", 8 }, from };
+	const struct token words[] = { { "flushall", 8 }, from };
 
 	op_add_words(c, words, ARRAY_SIZE(words), true);
 	op_send(c, flushed);
@@ -277,7 +277,7 @@ static void flush_from(struct conn *c, struct word from)
 static void flushed(struct conn *c, const struct answer *a)
 {
 	const uint8_t *p = a->data;
-	struct word next;
+	struct token next;
 	bool last;
 
 	c->n = 0;
@@ -295,5 +295,5 @@ void scan_flush(struct conn *c)
 	    (c->resp.argc == 2 && !command_is(c, 1, "async") && !command_is(c, 1, "sync")))
 		reply_error(c, "ERR syntax error");
 	else
-		flush_from(c, (struct word){ "", 0 });
+		flush_from(c, (struct token){ "", 0 });
 }

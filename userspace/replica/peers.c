@@ -262,19 +262,10 @@ void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs 
 
 		if (i == r->self)
 			continue;
-		if (!within(r, w->heard, r->lately))
-			out->silent |= BIT_ULL(i);
 		if (within(r, p->outdated, r->lately) && p->outdated > w->heard) {
 			out->outdated |= BIT_ULL(i);
 			out->old_generation[i] = p->old_generation;
 		}
 		out->generation[i] = p->rx[0].key.valid ? p->rx[0].id : 0;
-		if (out->silent & BIT_ULL(i) && within(r, w->refused, r->lately) &&
-		    w->seen.refused != PBFT_DROP_KEY)
-			out->refused |= BIT_ULL(i);
-		out->refused_for[i] = w->seen.refused;
-		out->their_epoch[i] = w->seen.epoch;
 	}
-	out->clock_refused = pbft_counters_get(r->core)->clock_refused;
-	out->clock_off = r->clock_off;
 }

@@ -89,18 +89,8 @@ static struct pbft_buf *copy_of(const struct arrival *m)
 	return buf;
 }
 
-/* How far is the clock off by which a batch was made? */
-static void note_clock(struct pbft_replica *r, const struct pbft_packet *pkt)
-{
-	const struct pbft_pre_prepare *m = pkt->data;
-
-	if (pkt->head.type == PBFT_PRE_PREPARE)
-		r->clock_off = (s64)(le64_to_cpu(m->time) - clock_ns(CLOCK_REALTIME));
-}
-
 static void step_packet(struct pbft_replica *r, const struct pbft_packet *pkt)
 {
-	const u64 refused = pbft_counters_get(r->core)->clock_refused;
 	bool others = carries_others(pkt->head.type);
 	struct pbft_verdict verdict;
 
@@ -109,8 +99,6 @@ static void step_packet(struct pbft_replica *r, const struct pbft_packet *pkt)
 	if (!rep_disk_ready(r))
 		rep_disk_commit(r);
 	pbft_step(r->core, r->now, pkt, others ? &verdict : NULL);
-	if (unlikely(pbft_counters_get(r->core)->clock_refused != refused))
-		note_clock(r, pkt);
 	rep_drain(r);
 }
 

@@ -145,7 +145,7 @@ struct pbft_replica_node {
 /* false: there is no other node of this id. */
 bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node *out);
 /* As PBFT_CMD_SURVEY and PBFT_CMD_USAGE. */
-void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s);
+void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s, bool ask);
 void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usage);
 
 /* Authenticate what we send under key generation @key_id from now on. */
@@ -159,15 +159,9 @@ void pbft_replica_stats(const struct pbft_replica *r, struct pbft_replica_stats 
 
 /* What may keep a replica or its cluster from working, and is none of the core's business. */
 struct pbft_replica_signs {
-	u64 silent;		/* replicas that nothing authentic has been heard of lately */
-	u64 outdated;		/* ... whose last message used an old generation of their keys */
+	u64 outdated;		/* replicas whose last message used an old generation of their keys */
 	u8 generation[PBFT_N_MAX];	/* the newest that each has used; 0 also if unknown */
 	u8 old_generation[PBFT_N_MAX];	/* of the outdated ones, that which they use */
-	u64 refused;		/* silent ones whose datagrams come, and are refused ... */
-	u8 refused_for[PBFT_N_MAX];	/* ... for that: enum pbft_drop */
-	u32 their_epoch[PBFT_N_MAX];
-	u64 clock_refused;	/* batches that were refused for their time */
-	s64 clock_off;		/* ns: how far ahead of us the primary's clock was in the last one */
 };
 
 void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs *out);

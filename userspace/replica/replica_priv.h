@@ -72,7 +72,6 @@ struct pbft_replica {
 	bool offload;		/* let the kernel cut and join packets */
 	u64 now;		/* of this round */
 	u64 wall_at;		/* when the wall clock was last looked at */
-	s64 clock_off;		/* of the last batch that was refused for its time */
 	struct pbft_watch *watch;
 	u64 lately;		/* ns within which every replica has said something */
 	bool in_poll;		/* sends wait for the end of the round */

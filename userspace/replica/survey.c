@@ -87,7 +87,7 @@ void rep_survey_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 le
 		to_replicas(r, BIT_ULL(le32_to_cpu(h->sender)), out.answer);
 }
 
-void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s)
+void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s, bool ask)
 {
 	struct pbft_reports out = { 0 };
 	const u64 now = now_ns();
@@ -97,7 +97,8 @@ void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s)
 	for (u32 i = 0; i < s->n; i++)
 		pbft_report_seen(r->watch, r->core, now, i, &s->seen[i]);
 	memcpy(s->times, r->watch->times, sizeof(s->times));
-	pbft_report_survey(r->watch, r->core, now, &out);
+	if (ask)
+		pbft_report_survey(r->watch, r->core, now, &out);
 	ask_all(r, &out);
 }
 

@@ -6,5 +6,5 @@ pbft-service-src = $(addprefix userspace/service/,main.c frames.c) \
 pbft-service-lib = -ldl
 
 pbft-service-check-src = $(wildcard userspace/service/check*.c) \
-	$(pbftd-store-src) $(tool-src) $(libpbft-client-src)
-pbft-service-check-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+	$(filter-out %/log.c,$(pbftd-store-src)) $(words-src) $(tool-src) $(libpbft-client-src)
+pbft-service-check-lib = -ljson-c $(pbftd-store-lib) $(libpbft-client-lib)

@@ -39,6 +39,7 @@ static const char usage[] =
 "that comes to something else. SERVICE is exec:COMMAND or ./FILE.so, as for pbftd --service.\n"
 "\n"
 PBFT_SERVICE_OPTIONS_HELP
+"      --json                the verdict and errors in JSON\n"
 "  -h, --help\n"
 "      --version\n"
 "\n"
@@ -46,7 +47,7 @@ PBFT_SERVICE_OPTIONS_HELP
 
 static int fail(const char *why)
 {
-	fprintf(stderr, "pbft-service-check: %s\n", why);
+	complain("%s", why);
 	return FAILED;
 }
 
@@ -94,7 +95,7 @@ static int load_state(struct check *c, const char *path)
 			return fail(c->second.err);
 	}
 	if (c->file.at < c->file.len)
-		fprintf(stderr, "pbft-service-check: %s ends with a part of a batch, which is left out\n", path);
+		complain("%s ends with a part of a batch, which is left out", path);
 	c->file.at = 0;
 	if (c->batches)
 		return SAME;
@@ -184,7 +185,7 @@ static int run_second(struct check *c)
 			if (side_begin(s, &c->batch, i, 1))
 				return fail(s->err);
 			if (side_execute(s, &c->batch, i, &o)) {
-				puts(s->err);
+				tell_differs("%s", s->err);
 				return DIFFERS;
 			}
 			name_operation(c, i);
@@ -218,10 +219,9 @@ static int check(struct check *c, const char *path)
 	nanosleep(&later, NULL);
 	rc = run_second(c);
 	if (!rc && first)
-		puts(c->first.err);
+		tell_differs("%s", c->first.err);
 	else if (!rc)
-		printf("%u operation%s in %u batch%s: no difference\n", c->n, c->n == 1 ? "" : "s",
-		       c->batches, c->batches == 1 ? "" : "es");
+		tell_same(c->n, c->batches);
 	return rc ?: first;
 }
 
@@ -229,8 +229,7 @@ static int check(struct check *c, const char *path)
 
 static int bad_usage(const char *what, const char *value)
 {
-	fprintf(stderr, "pbft-service-check: %s%s%s\npbft-service-check --help tells how it is used\n",
-		what, value ? ": " : "", value ?: "");
+	complain("%s%s%s; try pbft-service-check --help", what, value ? ": " : "", value ?: "");
 	return FAILED;
 }
 
@@ -239,6 +238,7 @@ static int parse(struct pbft_run_opts *o, int argc, char **argv)
 {
 	static const struct option options[] = {
 		PBFT_SERVICE_OPTIONS,
+		{ "json", no_argument, NULL, 'J' },
 		{ "help", no_argument, NULL, 'h' },
 		{ "version", no_argument, NULL, 'V' },
 		{ }
@@ -246,7 +246,10 @@ static int parse(struct pbft_run_opts *o, int argc, char **argv)
 	const char *wrong;
 	int opt;
 
+	find_json(argc, argv, "h", options, 'J');
 	while ((opt = getopt_long(argc, argv, "h", options, NULL)) != -1) {
+		if (opt == 'J')
+			continue;
 		if (opt == 'h') {
 			fputs(usage, stdout);
 			return SAME;
@@ -271,9 +274,10 @@ static int parse(struct pbft_run_opts *o, int argc, char **argv)
 int main(int argc, char **argv)
 {
 	static struct check c;
-	int rc, err;
+	int rc;
 	u32 i;
 
+	speaker = "pbft-service-check";
 	pbft_output_begin();
 	signal(SIGPIPE, SIG_IGN);
 	c.first.opts = PBFT_RUN_DEFAULTS;
@@ -281,6 +285,7 @@ int main(int argc, char **argv)
 	if (rc < 0) {
 		c.second.opts = c.first.opts;
 		c.second.opts.strange = true;
+		progress_begin("executing");
 		rc = check(&c, argv[optind + 1]);
 	}
 	side_close(&c.first);
@@ -289,10 +294,5 @@ int main(int argc, char **argv)
 	for (i = 0; i < c.n; i++)
 		outcome_free(&c.outcomes[i]);
 	free(c.outcomes);
-	err = pbft_output_end();
-	if (err) {
-		fprintf(stderr, "pbft-service-check: standard output: %s\n", strerror(err));
-		return FAILED;
-	}
-	return rc;
+	return output_complete() ? rc : FAILED;
 }

@@ -5,6 +5,7 @@
 
 #include "pbftd/service_exec.h"
 #include "pbftd/service_record.h"
+#include "words/words.h"
 
 struct piece {
 	u8 *data;		/* NULL: there is none */
@@ -55,6 +56,9 @@ int side_begin(struct side *s, const struct batch *b, u32 first, u32 count);
 int side_execute(struct side *s, const struct batch *b, u32 i, struct outcome *out);
 void side_close(struct side *s);
 
+/* The verdict, as a sentence or in JSON. */
+void tell_same(u32 operations, u32 batches);
+void tell_differs(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* Print how they differ, in a sentence that begins with @what. Return false if they do not. */
 bool tell_difference(const char *what, const struct outcome *a, const struct outcome *b);
 /* At most @max bytes of it, which are 60 or less, in quotes, from @from on. */

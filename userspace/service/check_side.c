@@ -117,7 +117,7 @@ static void *room(size_t size)
 	void *p = malloc(size + 1);
 
 	if (!p) {
-		fputs("pbft-service-check: out of memory\n", stderr);
+		complain("out of memory");
 		exit(2);
 	}
 	return p;

@@ -51,6 +51,19 @@ void print_record_json(const void *key, size_t klen, const void *value, size_t v
 /* On standard error: "WHO: sentence", or {"program": WHO, "error": sentence}. */
 void print_error(const char *who, const char *fmt, va_list ap) __attribute__((format(printf, 2, 0)));
 
+/* ---- complain.c ----------------------------------------------------------------- */
+
+struct option;
+
+extern const char *speaker;	/* WHO */
+
+void complain(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+/* Before getopt_long(): option @json sets wants_json, also for a mistake in front of it. */
+void find_json(int argc, char **argv, const char *letters, const struct option *options, int json);
+void wrong_option(char **argv);		/* getopt_long() has returned '?' */
+/* Write what is left. false: something was lost, which was said unless the reader is gone. */
+bool output_complete(void);
+
 /* ---- progress.c ----------------------------------------------------------------- */
 
 /* After two seconds a terminal is shown "WHAT: 2 s". false: it is not, or sees another already. */

@@ -601,6 +601,10 @@ attribute-sets:
         doc: A struct pbft_nl_ring. Tasks and reads come by this memory of the daemon.
         checks:
           exact-len: 16
+      -
+        name: passive
+        type: flag
+        doc: A survey tells what is known, and asks nobody anew.
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -1152,6 +1156,7 @@ operations:
         request:
           attributes:
             - name
+            - passive
         reply:
           attributes:
             - self

@@ -116,7 +116,8 @@ int pbft_transport_poll(struct pbft_transport *transport, uint64_t wait);
 const char *pbft_client_strerror(int err);
 /*
  * The same for an operation of @client, and for one that timed out, which replicas are
- * silent. Ask at once. Valid until the next call for this client.
+ * silent, and which reasons the others give.
+ * Ask at once. Valid until the next call for this client.
  */
 const char *pbft_client_explain(struct pbft_client *client, int err);
 /*

@@ -1,0 +1,20 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0
+# In place of lib.sh, for tests of services in Python.
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+
+call() { kv 100 call "$1" 2>err; }
+
+# alike [CHECKPOINT]: all have one state at a later one, to which operations lead
+alike()
+{
+	[ "$(field 0 checkpoint)" -gt "${1:-0}" ] || call other >out
+	for i in 1 2 3; do
+		[ "$(field 0 checkpoint) $(field 0 checkpoint_digest)" = \
+			"$(field "$i" checkpoint) $(field "$i" checkpoint_digest)" ] || return 1
+	done
+	[ "$(field 0 checkpoint)" -gt "${1:-0}" ]
+}
