@@ -117,6 +117,36 @@ static void test_large(void)
 	pbft_store_close(st);
 }
 
+/* Through how many checkpoints is a copy served? They are @pause and @values changes apart. */
+static u32 lent_for(const char *name, u64 pause, u32 values)
+{
+	struct pbft_store *src = test_store(name, 0);
+	struct pbft_digest first, root;
+	u32 count;
+
+	test_fill_large(src, 0, 1, 50000, 1);
+	pbft_store_checkpoint(src, &first);
+	network(src, src);
+	for (count = 0; count < 50; count++) {
+		if (ask(1, 0, &first, 1, 0, 0)->len == sizeof(struct pbft_xfer_hdr))
+			break;
+		now += pause;
+		test_fill_large(src, 0, values, 50000, 2 + count);
+		pbft_store_checkpoint(src, &root);
+		pbft_xfer_discard(peers[0].x, now, src->head.seq);
+	}
+	pbft_store_close(src);
+	return count;
+}
+
+static void test_loans(void)
+{
+	ok(lent_for("x-wanted", MS, 1) == 50, "a copy stays while a peer fetches it");
+	ok(lent_for("x-idle", 4000 * MS, 1) == 2, "but not when that has stopped");
+	ok(lent_for("x-long", 2000 * MS, 1) == 33, "nor beyond a minute");
+	ok(lent_for("x-dear", MS, 100) < 20, "nor while the file grows too much");
+}
+
 int main(void)
 {
 	struct pbft_store *src;
@@ -129,6 +159,7 @@ int main(void)
 	test_flood(src);
 	test_replaced();
 	test_large();
+	test_loans();
 	network_end();
 	pbft_store_close(src);
 	return done_testing();

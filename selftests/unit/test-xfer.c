@@ -268,6 +268,38 @@ static void test_delta(void)
 	pbft_store_close(src);
 }
 
+/* Checkpoints come faster than a way down the tree takes, and peers need only the last two. */
+static void test_busy(void)
+{
+	struct pbft_store *src = test_store("x-busy", 0), *st = test_store("x-late", 1);
+	struct pbft_digest root;
+	u32 round, i;
+
+	test_fill_large(src, 0, 300, 8000, 1);
+	network(src, st);
+	for (round = 0; round < 200 && !installed_seq; round++) {
+		test_fill_large(src, round, round + 1, 8000, 2);
+		pbft_store_checkpoint(src, &root);
+		pbft_xfer_discard(peers[1].x, now, src->head.seq);
+		pbft_xfer_fetch(peers[0].x, now, &src->head, &root, 0xe);
+		for (i = 0; i < 8; i++)
+			step();
+	}
+	ok(installed_seq && round > 10, "a state arrives though its target moves %u times", round);
+	for (i = 0; i < 60000 && step(); i++)
+		;
+	ok(same_state(src, st), "and the newest one follows by itself");
+	pbft_store_close(st);
+
+	st = test_store("x-few", 1);
+	network(src, st);
+	asked[1] = 0;
+	ok(fetch(src, st, 60000 * MS) && 4 * asked[1] < pbft_xfer_stats(peers[1].x)->served,
+	   "one request brings many chunks");
+	pbft_store_close(st);
+	pbft_store_close(src);
+}
+
 int main(void)
 {
 	struct pbft_store *src;
@@ -284,6 +316,7 @@ int main(void)
 	test_overtaken(src);
 	pbft_store_checkpoint(src, &root);
 	test_delta();
+	test_busy();
 	network_end();
 	pbft_store_close(src);
 	return done_testing();

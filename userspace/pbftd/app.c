@@ -526,9 +526,10 @@ void pbft_app_discard(struct pbft_app *app, u64 seq)
 {
 	if (!app->st)
 		return;
-	pbft_store_discard(app->st, seq);
 	if (app->xfer)
-		pbft_xfer_discarded(app->xfer);
+		pbft_xfer_discard(app->xfer, now_ns(), seq);
+	else
+		pbft_store_discard(app->st, seq);
 }
 
 void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head,

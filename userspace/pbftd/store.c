@@ -576,6 +576,8 @@ static void free_store(struct pbft_store *st)
 {
 	while (st->n_snapshots)
 		pbft_store_drop(st, st->n_snapshots - 1);
+	pbft_store_recall(st, U64_MAX);
+	pbft_store_forget_staged(st);
 	pbft_store_abort(st);
 	free(st->undo.buf);
 	free(st->tried.way.buf);
@@ -621,6 +623,9 @@ void pbft_store_close(struct pbft_store *st)
 {
 	if (!st)
 		return;
+	pbft_store_abort(st);
+	if (st->held_bytes && !pbft_store_spill(st))
+		end_txn(st);
 	pbft_store_abort(st);
 	if (!st->opts.read_only && !pbft_store_begin(st) && !write_run(st, true)) {
 		/* If it fails this was no clean end. */

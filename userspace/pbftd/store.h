@@ -66,6 +66,15 @@ struct pbft_snapshot {
 	u64 seq;
 	struct pbft_view view;
 	struct pbft_tree tree;
+	u64 asked_at;		/* by a peer, last; 0: never */
+};
+
+#define PBFT_LOANS	8
+
+/* A copy that is kept only for peers, since a time at which the file had a size. */
+struct pbft_loan {
+	struct pbft_snapshot *copy;	/* NULL: the place is free */
+	u64 since, file_bytes;
 };
 
 /* The tables that make up the state, by the numbers they have in the undo log. */
@@ -143,6 +152,9 @@ struct pbft_store {
 	struct pbft_traces *traces;	/* NULL: nothing was executed that is traced */
 	bool staged[PBFT_TREE_PAGES];
 	struct pbft_tree_node stage_node[PBFT_TREE_PAGES];
+	u8 *held[PBFT_TREE_PAGES];	/* staged in memory: the page, then its index */
+	u64 held_bytes;
+	struct pbft_loan loans[PBFT_LOANS];
 	u64 used, limit;	/* bytes of keys and values, and the most there may be */
 	bool refused;		/* something, for want of room */
 	char err[PBFT_ERR_MAX];
@@ -296,6 +308,9 @@ u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit);
 int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root);
 /* Copies of states before @seq are not needed; the last two stay anyway. */
 void pbft_store_discard(struct pbft_store *st, u64 seq);
+/* The same, but those stay for a while that peers are fetching. */
+void pbft_store_discard_idle(struct pbft_store *st, u64 seq, u64 now);
+void pbft_snapshot_close(struct pbft_snapshot *s);
 /* NULL when there is no copy at @seq with that root. */
 struct pbft_snapshot *pbft_store_snapshot(struct pbft_store *st, u64 seq,
 					  const struct pbft_digest *root);
@@ -303,6 +318,16 @@ struct pbft_snapshot *pbft_store_snapshot(struct pbft_store *st, u64 seq,
 bool pbft_store_differs(const struct pbft_store *st, u64 seq, const struct pbft_digest *root);
 /* The digest of the state at st->head, without changing anything. */
 int pbft_store_root(struct pbft_store *st, struct pbft_digest *root);
+
+/* ---- copies that peers are fetching (store_lend.c) ---------------------------- */
+
+/* As pbft_store_snapshot(), for a peer. */
+struct pbft_snapshot *pbft_store_serve(struct pbft_store *st, u64 now, u64 seq,
+				       const struct pbft_digest *root);
+/* Return true if @s is taken over. */
+bool pbft_store_lend(struct pbft_store *st, struct pbft_snapshot *s, u64 now);
+/* Close those whose time is over. U64_MAX: all. */
+void pbft_store_recall(struct pbft_store *st, u64 now);
 
 /* ---- pages (store_page.c) ------------------------------------------------ */
 
@@ -318,8 +343,14 @@ int pbft_page_encode(struct pbft_store *st, const struct pbft_view *v, u32 page,
  */
 int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 		     const void *data, u64 len);
-/* Replace @page in the open transaction. Checks the form of @data; its digest is for the caller. */
-int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len);
+/* The same. @sum has the page's index afterwards. */
+int pbft_page_verify_by(struct pbft_page_sum *sum, u32 page, const struct pbft_tree_node *want,
+			const void *data, u64 len);
+/*
+ * Replace @page in the open transaction. Checks the form of @data; its digest is for the caller.
+ * @index has the digests of its values, as computed from these very bytes, or is NULL.
+ */
+int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len, const u8 *index);
 /* Its index: le32 lengths of key and value, key, value's digest, each entry. */
 int pbft_page_index(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		    u8 **out, u64 *len);
@@ -340,13 +371,27 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		      struct pbft_tree_node *out);
 
-/* ---- state from elsewhere (store_install.c) --------------------------------- */
+/* ---- state from elsewhere (store_stage.c, store_install.c) ------------------ */
 
 /* Bring st->tree up to date with the state at st->head, in a transaction. */
 int pbft_store_refresh(struct pbft_store *st);
+/* Refresh and commit, unless there is nothing to write. */
+int pbft_store_tidy(struct pbft_store *st);
 /* Keep a verified page for pbft_store_install(); survives a restart. */
 int pbft_store_stage(struct pbft_store *st, u32 page,
 		     const struct pbft_tree_node *node, const void *data);
+/*
+ * The same in memory, for a page that @sum has just verified. Return true if *@data, which is
+ * malloc'd, is taken over; false if there is no room.
+ */
+bool pbft_store_hold(struct pbft_store *st, u32 page, const struct pbft_tree_node *node, u8 **data,
+		     const struct pbft_page_sum *sum);
+/* Write what is held into the open transaction. */
+int pbft_store_spill(struct pbft_store *st);
+/* Return 0; -EAGAIN: it is not there after all, and counts as missing; or an error. */
+int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data);
+/* No page counts as staged any more. The database is not touched. */
+void pbft_store_forget_staged(struct pbft_store *st);
 /* Forget what is staged: the target is given up. */
 int pbft_store_unstage(struct pbft_store *st);
 /* Does @page already stand as @want says, in the state (refreshed) or staged? */

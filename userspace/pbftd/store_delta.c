@@ -85,9 +85,9 @@ static void open_local(struct pbft_store *st, u32 page, struct base *b)
 
 static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
 {
-	u8 key[2], *buf;
-	u64 len;
-	MDB_val v;
+	const u64 len = st->stage_node[page].size;
+	const u8 *staged;
+	u8 *buf;
 	int err = pbft_store_begin(st);
 
 	if (err)
@@ -95,17 +95,13 @@ static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
 	open_local(st, page, &b[0]);
 	if (!st->staged[page])
 		return 0;
-	pbft_be16(key, page);
-	err = pbft_store_get(st, st->txn, st->stage, key, sizeof(key), &v);
+	err = pbft_store_staged(st, page, &staged);
 	if (err)
-		return err == -ENOENT ? 0 : err;
-	if (v.mv_size < sizeof(struct pbft_tree_child))
-		return 0;
-	len = v.mv_size - sizeof(struct pbft_tree_child);
+		return err == -EAGAIN ? 0 : err;
 	buf = malloc(len + 1);
 	if (!buf)
 		return 0;	/* the other base will do */
-	memcpy(buf, (u8 *)v.mv_data + sizeof(struct pbft_tree_child), len);
+	memcpy(buf, staged, len);
 	base_start(&b[1], page, buf, len);
 	return 0;
 }
@@ -168,11 +164,14 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 		      u8 *buf, void (*missing)(void *arg, u64 off, u64 len),
 		      void *arg)
 {
+	const bool mine = !st->txn;
 	struct base b[2];
 	int err;
 
 	memset(b, 0, sizeof(b));
 	err = open_bases(st, page, b);
+	if (mine)
+		pbft_store_abort(st);
 	if (!err)
 		err = fill(page, want, index, buf, b, missing, arg);
 	free(b[0].buf);

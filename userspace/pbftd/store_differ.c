@@ -83,19 +83,16 @@ void pbft_store_tell_difference(struct pbft_store *st, const struct pbft_tree *t
 	memcpy(err, st->err, sizeof(err));
 	for (page = 0; page < PBFT_TREE_PAGES; page++) {
 		const struct pbft_tree_node *want = &target->page[page];
-		u8 key[2], *ours;
-		MDB_val v;
+		const u8 *theirs;
+		u8 *ours;
 		u64 len;
 
 		if (pbft_tree_page_space(page) != PBFT_SPACE_KV || !st->staged[page] ||
 		    pbft_tree_node_eq(&s->tree.page[page], want) ||
 		    pbft_page_encode(st, &s->view, page, &ours, &len))
 			continue;
-		pbft_be16(key, page);
-		if (!pbft_store_get(st, st->txn, st->stage, key, sizeof(key), &v) &&
-		    v.mv_size == sizeof(struct pbft_tree_child) + want->size)
-			compare(&d, page, ours, len,
-				(const u8 *)v.mv_data + sizeof(struct pbft_tree_child), want->size);
+		if (pbft_tree_node_eq(&st->stage_node[page], want) && !pbft_store_staged(st, page, &theirs))
+			compare(&d, page, ours, len, theirs, want->size);
 		free(ours);
 	}
 	memcpy(st->err, err, sizeof(err));

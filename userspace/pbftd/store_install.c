@@ -8,45 +8,6 @@
 #include <stdio.h>
 #include "store.h"
 
-int pbft_store_stage(struct pbft_store *st, u32 page,
-		     const struct pbft_tree_node *node, const void *data)
-{
-	struct pbft_tree_child c = {
-		.digest = node->digest,
-		.size = cpu_to_le64(node->size),
-		.index = cpu_to_le64(node->index),
-	};
-	u8 key[2];
-	MDB_val k = { sizeof(key), key }, v = { sizeof(c) + node->size, NULL };
-	int err = pbft_store_begin(st), rc;
-
-	if (err)
-		return err;
-	pbft_be16(key, page);
-	rc = mdb_put(st->txn, st->stage, &k, &v, MDB_RESERVE);
-	if (rc)
-		return pbft_store_fail(st, "stage a page", rc);
-	memcpy(v.mv_data, &c, sizeof(c));
-	if (node->size)
-		memcpy((u8 *)v.mv_data + sizeof(c), data, node->size);
-	st->staged[page] = true;
-	st->stage_node[page] = *node;
-	return 0;
-}
-
-int pbft_store_unstage(struct pbft_store *st)
-{
-	int err = pbft_store_begin(st), rc;
-
-	if (err)
-		return err;
-	rc = mdb_drop(st->txn, st->stage, 0);
-	if (rc)
-		return pbft_store_fail(st, "clear the staged pages", rc);
-	memset(st->staged, 0, sizeof(st->staged));
-	return 0;
-}
-
 /* Does the state, refreshed, have @page so? */
 static bool stands(const struct pbft_store *st, u32 page, const struct pbft_tree_node *want)
 {
@@ -61,26 +22,6 @@ bool pbft_store_has(const struct pbft_store *st, u32 page,
 	return st->staged[page] && pbft_tree_node_eq(&st->stage_node[page], want);
 }
 
-/* Return 0; -EAGAIN: it is not there after all, and counts as missing; or an error. */
-static int staged_bytes(struct pbft_store *st, u32 page, const u8 **data)
-{
-	const size_t head = sizeof(struct pbft_tree_child);
-	u8 key[2];
-	MDB_val v;
-	int err;
-
-	pbft_be16(key, page);
-	err = pbft_store_get(st, st->txn, st->stage, key, sizeof(key), &v);
-	if (err && err != -ENOENT)
-		return err;
-	if (err || v.mv_size != head + st->stage_node[page].size) {
-		st->staged[page] = false;
-		return -EAGAIN;
-	}
-	*data = (const u8 *)v.mv_data + head;
-	return 0;
-}
-
 /* An installation has failed. Return: some staged pages have spoilt, and count as missing. */
 static bool drop_spoilt(struct pbft_store *st)
 {
@@ -93,7 +34,7 @@ static bool drop_spoilt(struct pbft_store *st)
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
 		const struct pbft_tree_node *node = &st->stage_node[i];
 
-		if (!st->staged[i] || staged_bytes(st, i, &data) ||
+		if (!st->staged[i] || pbft_store_staged(st, i, &data) ||
 		    pbft_page_verify(i, node, data, node->size) != -EBADMSG)
 			continue;
 		st->staged[i] = false;
@@ -104,18 +45,20 @@ static bool drop_spoilt(struct pbft_store *st)
 }
 
 /*
- * A disk may have changed a staged page since it was verified. Each value is hashed as it is
- * written, so the root shows that before anything is committed.
+ * A disk may have changed a staged page since it was verified. Each value from there is hashed as
+ * it is written, so the root shows that before anything is committed.
  */
 static int install_page(struct pbft_store *st, u32 page,
 			const struct pbft_tree_node *want)
 {
 	const u8 *data;
 	u8 *copy;
-	int err = staged_bytes(st, page, &data);
+	int err = pbft_store_staged(st, page, &data);
 
 	if (err)
 		return err;
+	if (st->held[page])
+		return pbft_page_install(st, page, data, want->size, data + want->size);
 	/* The bytes must outlive the writes that follow. */
 	copy = malloc(want->size + 1);
 	if (!copy) {
@@ -123,7 +66,7 @@ static int install_page(struct pbft_store *st, u32 page,
 		return -ENOMEM;
 	}
 	memcpy(copy, data, want->size);
-	err = pbft_page_install(st, page, copy, want->size);
+	err = pbft_page_install(st, page, copy, want->size, NULL);
 	free(copy);
 	return err;
 }
@@ -195,7 +138,7 @@ static void note_installed(struct pbft_store *st, const struct pbft_tree *before
 		if (!stands(st, i, &before->page[i]))
 			__set_bit(i, st->sound);
 	memset(st->damaged, 0, sizeof(st->damaged));
-	memset(st->staged, 0, sizeof(st->staged));
+	pbft_store_forget_staged(st);
 	st->scrambled = false;
 }
 
@@ -220,8 +163,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		return -ENOMEM;
 	}
 	/* So that backing out of what follows costs nothing else. */
-	err = pbft_store_keep(st) ?: pbft_store_refresh(st) ?:
-	      pbft_store_commit(st) ?: pbft_store_begin(st);
+	err = pbft_store_keep(st) ?: pbft_store_tidy(st) ?: pbft_store_begin(st);
 	*before = st->tree;
 	if (!err) {
 		pbft_undo_stop(st);

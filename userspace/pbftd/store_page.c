@@ -342,10 +342,9 @@ int pbft_page_entry_digest(u32 page, const struct pbft_page_entry *e,
 	return 0;
 }
 
-int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
-		     const void *data, u64 len)
+int pbft_page_verify_by(struct pbft_page_sum *sum, u32 page, const struct pbft_tree_node *want,
+			const void *data, u64 len)
 {
-	struct pbft_page_sum sum = { 0 };
 	struct pbft_tree_node got;
 	struct pbft_page_entry e, prev = { 0 };
 	struct pbft_kv_reader r;
@@ -355,19 +354,28 @@ int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 	if (len != want->size || len > U32_MAX)
 		return -EBADMSG;
 	pbft_kv_read_init(&r, data, len);
-	pbft_page_sum_start(&sum, page);
+	pbft_page_sum_start(sum, page);
 	while ((ret = pbft_page_next(&r, page, &prev, &e)) > 0) {
 		ret = pbft_page_entry_digest(page, &e, &vhash);
 		if (ret)
 			break;
-		pbft_page_sum_add(&sum, e.key, e.klen, e.vlen, &vhash);
+		pbft_page_sum_add(sum, e.key, e.klen, e.vlen, &vhash);
 	}
 	if (!ret)
-		ret = pbft_page_sum_done(&sum, &got);
-	pbft_page_sum_free(&sum);
+		ret = pbft_page_sum_done(sum, &got);
 	if (!ret && (got.index != want->index ||
 		     !pbft_digest_eq(&got.digest, &want->digest)))
 		ret = -EBADMSG;
+	return ret;
+}
+
+int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
+		     const void *data, u64 len)
+{
+	struct pbft_page_sum sum = { 0 };
+	int ret = pbft_page_verify_by(&sum, page, want, data, len);
+
+	pbft_page_sum_free(&sum);
 	return ret;
 }
 
@@ -461,7 +469,8 @@ static int install_reply(void *arg, const struct reply_head *head, const u8 *dat
 	return 0;
 }
 
-static int install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e)
+static int install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
+			 const u8 *digest)
 {
 	struct install in = { .st = st };
 	struct pbft_session_rec rec;
@@ -472,8 +481,9 @@ static int install_entry(struct pbft_store *st, u32 page, const struct pbft_page
 
 	pbft_leaf_key(&lk, page, e->key, e->klen);
 	if (pbft_tree_page_space(page) == PBFT_SPACE_KV) {
-		pbft_value_digest(&vhash, e->value, e->vlen);
-		memcpy(leaf.vhash, vhash.b, sizeof(leaf.vhash));
+		if (!digest)
+			pbft_value_digest(&vhash, e->value, e->vlen);
+		memcpy(leaf.vhash, digest ?: vhash.b, sizeof(leaf.vhash));
 		leaf.vlen = cpu_to_le32(e->vlen);
 		return pbft_store_put(st, st->kv, e->key, e->klen, e->value,
 				      e->vlen) ?:
@@ -487,7 +497,7 @@ static int install_entry(struct pbft_store *st, u32 page, const struct pbft_page
 	       pbft_store_put(st, st->leaf, lk.b, lk.len, "", 0);
 }
 
-int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len)
+int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len, const u8 *index)
 {
 	struct pbft_page_entry e, prev = { 0 };
 	struct pbft_kv_reader r;
@@ -497,7 +507,10 @@ int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len
 		return ret;
 	pbft_kv_read_init(&r, data, len);
 	while ((ret = pbft_page_next(&r, page, &prev, &e)) > 0) {
-		ret = install_entry(st, page, &e);
+		const u8 *digest = index ? index + 2 * sizeof(__le32) + e.klen : NULL;
+
+		index = index ? digest + PBFT_DIGEST_LEN : NULL;
+		ret = install_entry(st, page, &e, digest);
 		if (ret)
 			break;
 	}

@@ -64,6 +64,15 @@ int pbft_store_refresh(struct pbft_store *st)
 	return err;
 }
 
+int pbft_store_tidy(struct pbft_store *st)
+{
+	static const DECLARE_BITMAP(none, PBFT_TREE_PAGES);
+
+	if (!st->txn && !memcmp(st->dirty, none, sizeof(none)))
+		return 0;
+	return pbft_store_refresh(st) ?: pbft_store_commit(st);
+}
+
 int pbft_store_root(struct pbft_store *st, struct pbft_digest *root)
 {
 	struct pbft_tree *tree = malloc(sizeof(*tree));
@@ -85,13 +94,23 @@ int pbft_store_root(struct pbft_store *st, struct pbft_digest *root)
 	return err;
 }
 
-void pbft_store_drop(struct pbft_store *st, u32 i)
+void pbft_snapshot_close(struct pbft_snapshot *s)
 {
-	pbft_view_close(&st->snapshots[i]->view);
-	free(st->snapshots[i]);
+	pbft_view_close(&s->view);
+	free(s);
+}
+
+static void unlist(struct pbft_store *st, u32 i)
+{
 	st->n_snapshots--;
 	memmove(&st->snapshots[i], &st->snapshots[i + 1],
 		(st->n_snapshots - i) * sizeof(st->snapshots[0]));
+}
+
+void pbft_store_drop(struct pbft_store *st, u32 i)
+{
+	pbft_snapshot_close(st->snapshots[i]);
+	unlist(st, i);
 }
 
 /* Copies that the one at st->head takes the place of. */
@@ -142,10 +161,19 @@ int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root)
 	return err;
 }
 
+void pbft_store_discard_idle(struct pbft_store *st, u64 seq, u64 now)
+{
+	pbft_store_recall(st, now);
+	while (st->n_snapshots > 2 && st->snapshots[0]->seq < seq) {
+		if (!pbft_store_lend(st, st->snapshots[0], now))
+			pbft_snapshot_close(st->snapshots[0]);
+		unlist(st, 0);
+	}
+}
+
 void pbft_store_discard(struct pbft_store *st, u64 seq)
 {
-	while (st->n_snapshots > 2 && st->snapshots[0]->seq < seq)
-		pbft_store_drop(st, 0);
+	pbft_store_discard_idle(st, seq, U64_MAX);
 }
 
 bool pbft_store_differs(const struct pbft_store *st, u64 seq, const struct pbft_digest *root)

@@ -118,7 +118,7 @@ static bool can_start(struct pbft_xfer *x, u64 now)
 	return x->retry == U64_MAX && pbft_xfer_job_room(x, now);
 }
 
-/* Start jobs for what is missing. *missing: nodes that are, with jobs or not. */
+/* Start jobs for what is missing. *missing is 0 if nothing is, with a job or not. */
 static int plan(struct pbft_xfer *x, u64 now, u32 *missing)
 {
 	bool room = can_start(x, now);
@@ -129,7 +129,10 @@ static int plan(struct pbft_xfer *x, u64 now, u32 *missing)
 	for (level = 0; level <= PBFT_TREE_PAGE_LEVEL; level++) {
 		parents = level ? pbft_tree_count(level) /
 				  pbft_tree_count(level - 1) : 1;
-		for (i = 0; !err && i < pbft_tree_count(level); i++) {
+		i = level == PBFT_TREE_PAGE_LEVEL ? x->here : 0;
+		for (; !err && i < pbft_tree_count(level) && (room || !*missing); i++) {
+			if (level == PBFT_TREE_PAGE_LEVEL && !*missing)
+				x->here = i;
 			if (level && !x->known[level - 1][i / parents])
 				continue;
 			if (level < PBFT_TREE_PAGE_LEVEL ? x->known[level][i] :
@@ -147,6 +150,9 @@ static int plan(struct pbft_xfer *x, u64 now, u32 *missing)
 			room = can_start(x, now);
 		}
 	}
+	/* what is here may turn out to be damaged */
+	if (!*missing)
+		x->here = 0;
 	return err;
 }
 
@@ -173,13 +179,65 @@ static int finish(struct pbft_xfer *x)
 	return 0;
 }
 
+/* Who had nothing of the last target may have this one; who was silent still may be. */
+static void forget_nones(struct pbft_xfer *x)
+{
+	u32 i;
+
+	for (i = 0; i < PBFT_N_MAX; i++) {
+		if (x->silent & BIT_ULL(i))
+			continue;
+		x->absent_until[i] = 0;
+		x->strikes[i] = 0;
+	}
+}
+
+static int take_newer(struct pbft_xfer *x, u64 now)
+{
+	int err;
+
+	stop_jobs(x);
+	x->single = false;
+	x->active = true;
+	x->head = x->newer.head;
+	x->peers = x->newer.peers;
+	x->overtaken = false;
+	x->lacking = 0;
+	x->moved_at = now;
+	x->here = 0;
+	memset(x->known, 0, sizeof(x->known));
+	forget_nones(x);
+	x->target.root.digest = x->newer.root;
+	x->stats.fetches++;
+	/* Ours is a wrong one: something may have rotted since we looked. */
+	if (x->head.seq <= x->st->head.seq)
+		memset(x->st->sound, 0, sizeof(x->st->sound));
+	err = pbft_store_tidy(x->st);
+	if (err)
+		return err;
+	pbft_xfer_adopt(x, 0, 0);
+	return 0;
+}
+
+/*
+ * Who began anew at each checkpoint of a busy cluster would never end. So a target stays while it
+ * gets on. A liar cannot keep us at one that the others have dropped, nor drive us from one.
+ */
+static bool gives_way(const struct pbft_xfer *x, u64 now)
+{
+	return x->overtaken && (!x->active || now > x->moved_at + XFER_STALL ||
+				2 * hweight64(x->lacking | x->silent) > hweight64(x->peers));
+}
+
 /* Go on: ask for what is missing, install when nothing is. */
 int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 {
 	u32 missing;
 	bool done;
-	int err;
+	int err = gives_way(x, now) ? take_newer(x, now) : 0;
 
+	if (err)
+		return err;
 	if (x->single && x->retry == U64_MAX && !busy(x, PBFT_TREE_PAGE_LEVEL, x->page))
 		return pbft_xfer_job_start(x, now, PBFT_TREE_PAGE_LEVEL, x->page);
 	if (!x->active)
@@ -197,6 +255,8 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 		return 0;
 	}
 	err = finish(x);
+	if (!err && gives_way(x, now))
+		return pbft_xfer_advance(x, now);
 	if (err != -EAGAIN)
 		return err;
 	/* A staged page has spoilt on the disk, or more than pages have. */
@@ -206,46 +266,21 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 	return err;
 }
 
-/* Who had nothing of the last target may have this one; who was silent still may be. */
-static void forget_nones(struct pbft_xfer *x)
-{
-	u32 i;
-
-	for (i = 0; i < PBFT_N_MAX; i++) {
-		if (x->silent & BIT_ULL(i))
-			continue;
-		x->absent_until[i] = 0;
-		x->strikes[i] = 0;
-	}
-}
-
 int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 		    const struct pbft_log_head *head,
 		    const struct pbft_digest *root, u64 peers)
 {
-	int err;
-
 	if (x->active && x->head.seq == head->seq &&
 	    pbft_digest_eq(&x->target.root.digest, root)) {
 		x->peers = peers;
+		x->overtaken = false;
 		return 0;
 	}
-	stop_jobs(x);
-	x->single = false;
-	x->active = true;
-	x->head = *head;
-	x->peers = peers;
-	memset(x->known, 0, sizeof(x->known));
-	forget_nones(x);
-	x->target.root.digest = *root;
-	x->stats.fetches++;
-	/* Ours is a wrong one: something may have rotted since we looked. */
-	if (head->seq <= x->st->head.seq)
-		memset(x->st->sound, 0, sizeof(x->st->sound));
-	err = pbft_store_refresh(x->st) ?: pbft_store_commit(x->st);
-	if (err)
-		return err;
-	pbft_xfer_adopt(x, 0, 0);
+	x->newer = (struct xfer_target){ *head, *root, peers };
+	x->overtaken = true;
+	/* a state that is behind ours, or is not behind the new one, is no step on the way */
+	if (x->head.seq >= head->seq || x->head.seq <= x->st->head.seq)
+		x->active = false;
 	return pbft_xfer_advance(x, now);
 }
 
@@ -277,6 +312,7 @@ void pbft_xfer_stop(struct pbft_xfer *x)
 {
 	stop_jobs(x);
 	x->active = false;
+	x->overtaken = false;
 	x->single = false;
 }
 
@@ -309,7 +345,7 @@ int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 		return pbft_xfer_job_recv(x, now, j, h, len - sizeof(*h));
 	if (j && h->type == PBFT_XFER_NONE) {
 		pbft_xfer_job_none(x, j, now);
-		return 0;
+		return gives_way(x, now) ? pbft_xfer_advance(x, now) : 0;
 	}
 	x->stats.unexpected++;
 	return 0;
@@ -352,11 +388,6 @@ u64 pbft_xfer_deadline(const struct pbft_xfer *x)
 bool pbft_xfer_active(const struct pbft_xfer *x)
 {
 	return x->active;
-}
-
-void pbft_xfer_discarded(struct pbft_xfer *x)
-{
-	pbft_xfer_cache_free(x);
 }
 
 /* The pages are known by digest and size once all nodes above them are. */

@@ -30,13 +30,13 @@ struct pbft_xfer_hdr {
 	u8 version;
 	u8 type;
 	u8 level;
-	u8 reserved;
+	u8 more;		/* GET: so many chunks behind this one are wanted, too */
 	__le32 rid;		/* of the request; DATA and NONE repeat the header */
 	__le32 index;
 	__le64 seq;		/* the state after this batch */
 	__le64 offset;
 	__le32 len;		/* bytes wanted, or that follow */
-	__le32 reserved2;
+	__le32 more_max;	/* DATA: the most that its sender gives */
 	u8 data[];		/* GET: root digest; DATA: bytes */
 } __packed __aligned(8);
 
@@ -85,8 +85,8 @@ void pbft_xfer_destroy(struct pbft_xfer *x);
  * @peers: replicas that have it, as far as is known
  *
  * The target may also be behind the local state, which then is a wrong one.
- * Replaces an earlier target; what was fetched for that one and is the same in
- * this one is not fetched again. No results may be uncommitted.
+ * An earlier target is installed first, while peers give it. What was fetched for that one
+ * and is the same in this one is not fetched again. No results may be uncommitted.
  */
 int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 		    const struct pbft_log_head *head,
@@ -112,7 +112,8 @@ int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 int pbft_xfer_tick(struct pbft_xfer *x, u64 now);
 u64 pbft_xfer_deadline(const struct pbft_xfer *x);	/* U64_MAX: none */
 bool pbft_xfer_active(const struct pbft_xfer *x);
-void pbft_xfer_discarded(struct pbft_xfer *x);	/* snapshots were closed */
+/* The core needs no copies of states before @seq. */
+void pbft_xfer_discard(struct pbft_xfer *x, u64 now, u64 seq);
 /* Of the state after batch @seq, which is being fetched: bytes that are here, verified. */
 struct pbft_xfer_progress {
 	u64 seq, done, total;

@@ -37,6 +37,7 @@ int pbft_xfer_check(struct pbft_xfer *x, bool *done)
 	struct pbft_store *st = x->st;
 	u32 page, n = 0;
 	u64 sum = 0;
+	const bool mine = !st->txn;
 	int err = pbft_store_begin(st);
 
 	for (page = 0; !err && page < PBFT_TREE_PAGES; page++) {
@@ -50,6 +51,8 @@ int pbft_xfer_check(struct pbft_xfer *x, bool *done)
 		err = look(x, page, &bytes);
 		sum += bytes;
 	}
+	if (mine)
+		pbft_store_abort(st);
 	*done = page == PBFT_TREE_PAGES;
 	return err;
 }

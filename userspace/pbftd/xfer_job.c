@@ -45,7 +45,7 @@ static u32 chunk_len(const struct pbft_xfer *x, const struct xfer_job *j, u32 ch
 	return min((u64)max, j->size - (u64)chunk * max);
 }
 
-static void ask(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk)
+static void ask(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk, u8 more)
 {
 	struct pbft_xfer_hdr *h = (void *)x->packet;
 
@@ -54,6 +54,7 @@ static void ask(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk)
 	h->version = PBFT_XFER_VERSION;
 	h->type = PBFT_XFER_GET;
 	h->level = j->level;
+	h->more = more;
 	h->rid = cpu_to_le32(j->rid);
 	h->index = cpu_to_le32(j->index);
 	h->seq = cpu_to_le64(x->head.seq);
@@ -72,17 +73,37 @@ static bool has_share(const struct pbft_xfer *x, u32 peer)
 	return x->inflight < x->flight_max || x->asked[peer] < x->flight_max / x->choice;
 }
 
+static bool untouched(const struct xfer_job *j, u32 chunk)
+{
+	return chunk < j->chunks && j->state[chunk] == CHUNK_TODO && !j->part[chunk];
+}
+
+/* How many chunks behind the next one can come by the same request? */
+static u8 followers(const struct pbft_xfer *x, const struct xfer_job *j)
+{
+	u8 more = 0;
+
+	if (j->timeouts || !has_share(x, j->peer) || !untouched(j, j->next))
+		return 0;
+	while (more < x->more[j->peer] && untouched(j, j->next + more + 1))
+		more++;
+	return more;
+}
+
 /* Every node may ask for one chunk, however many are in flight. */
 static void ask_more(struct pbft_xfer *x, struct xfer_job *j)
 {
+	u8 more;
+
 	for (; j->next < j->chunks; j->next++) {
 		if (j->state[j->next] != CHUNK_TODO)
 			continue;
 		if (j->inflight && !has_share(x, j->peer))
 			break;
-		j->state[j->next] = CHUNK_ASKED;
-		fly(x, j, 1);
-		ask(x, j, j->next);
+		more = followers(x, j);
+		memset(j->state + j->next, CHUNK_ASKED, 1 + more);
+		fly(x, j, 1 + more);
+		ask(x, j, j->next, more);
 	}
 }
 
@@ -196,7 +217,8 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 			  sizeof(struct pbft_tree_child);
 	x->job_bytes += j->size;
 	j->chunks = DIV_ROUND_UP(j->size, xfer_chunk_max(x));
-	j->buf = malloc(j->size + 1);
+	/* a page is held together with its index */
+	j->buf = malloc(j->size + (j->level == PBFT_TREE_PAGE_LEVEL ? page->index : 0) + 1);
 	j->state = calloc(1, j->chunks + 1);
 	j->part = calloc(j->chunks + 1, sizeof(*j->part));
 	if (j->buf && j->state && j->part)
@@ -389,16 +411,17 @@ static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
 static int take_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
-	int err = pbft_page_verify(j->index, want, j->buf, j->size);
+	int err = pbft_page_verify_by(&x->st->sum, j->index, want, j->buf, j->size);
 
 	if (err == -EBADMSG)
 		return 1;
 	stop_others(x, j, now);
 	if (!err && x->single)
 		return deliver_page(x, j);
-	if (!err)
-		err = pbft_store_stage(x->st, j->index, want, j->buf);
 	x->stats.pages += !err;
+	if (err || pbft_store_hold(x->st, j->index, want, &j->buf, &x->st->sum))
+		return err;
+	err = pbft_store_stage(x->st, j->index, want, j->buf);
 	if (!err && ++x->staged % XFER_STAGE_GROUP == 0)
 		err = pbft_store_commit(x->st);
 	return err;
@@ -487,7 +510,7 @@ static bool take_chunk(struct pbft_xfer *x, struct xfer_job *j,
 	x->stats.bytes += len;
 	j->part[chunk] += len;
 	if (j->part[chunk] < chunk_len(x, j, chunk)) {
-		ask(x, j, chunk);
+		ask(x, j, chunk, 0);
 		return false;
 	}
 	j->state[chunk] = CHUNK_GOT;
@@ -509,6 +532,8 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	x->patience -= (x->patience - XFER_TIMEOUT) / 64;
 	j->deadline = now + x->patience;
 	x->strikes[j->peer] = 0;
+	x->lacking &= ~BIT_ULL(j->peer);
+	x->more[j->peer] = min_t(u32, le32_to_cpu(h->more_max), XFER_MORE);
 	x->silent &= ~BIT_ULL(j->peer);
 	if (j->got < j->chunks) {
 		ask_more(x, j);
@@ -525,6 +550,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		pbft_xfer_job_restart(x, j, now);
 		return 0;
 	}
+	x->moved_at = now;
 	/* After its index a page is still to come. */
 	if (j->used && j->got == j->chunks)
 		pbft_xfer_job_free(x, j);
@@ -551,6 +577,7 @@ void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 
 void pbft_xfer_job_none(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
+	x->lacking |= BIT_ULL(j->peer);
 	x->silent &= ~BIT_ULL(j->peer);
 	peer_pause(x, j->peer, now);
 	pbft_xfer_job_restart(x, j, now);

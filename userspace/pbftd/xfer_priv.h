@@ -14,6 +14,8 @@
 /* Encoded pages kept for the chunks still to come, of several who fetch at a time. */
 #define XFER_CACHE	(4 * XFER_JOBS)
 #define XFER_CACHE_BYTES	(2 * XFER_JOB_BYTES)	/* ... unless they are so large together */
+#define XFER_MORE	15	/* chunks that one request may bring behind its first */
+#define XFER_STALL	(2 * NSEC_PER_SEC)	/* without a node a target gives way to a newer one */
 #define XFER_STAGE_GROUP	64	/* pages staged in one transaction */
 
 struct xfer_job {
@@ -49,6 +51,12 @@ struct xfer_budget {
 	u64 requests, encoding;
 };
 
+struct xfer_target {
+	struct pbft_log_head head;
+	struct pbft_digest root;
+	u64 peers;
+};
+
 struct pbft_xfer {
 	struct pbft_store *st;
 	u32 mtu;
@@ -65,6 +73,12 @@ struct pbft_xfer {
 	struct pbft_tree target;	/* nodes below a known one are right */
 	bool known[PBFT_TREE_PAGE_LEVEL][PBFT_TREE_MIDS];
 	u64 peers, blamed;
+	bool overtaken;		/* there is a newer target ... */
+	struct xfer_target newer;
+	u64 lacking;		/* peers that do not have this one */
+	u64 moved_at;		/* when it was begun, or a node of it arrived */
+	u32 here;		/* no page before this one is missing */
+	u8 more[PBFT_N_MAX];	/* more_max of each peer */
 	u64 silent;		/* peers that did not answer, and have not since */
 	u64 absent_until[PBFT_N_MAX];
 	u8 strikes[PBFT_N_MAX];	/* times in a row that it had no answer */
@@ -82,7 +96,7 @@ struct pbft_xfer {
 
 	/* serving */
 	struct xfer_cached cache[XFER_CACHE];
-	u64 cache_clock, cache_bytes;
+	u64 cache_clock, cache_bytes, served_at;
 	struct xfer_budget budget[PBFT_N_MAX];
 };
 

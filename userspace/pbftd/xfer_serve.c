@@ -2,8 +2,8 @@
 /*
  * State transfer, answering: pieces of retained snapshots, and of nothing else.
  *
- * One request brings at most one datagram, and a peer only so many a second. But the first
- * one for a page makes us encode all of it, in the thread that executes batches: the time
+ * A peer gets only so many datagrams a second, however it asks for them. But the first
+ * request for a page makes us encode all of it, in the thread that executes batches: the time
  * for that is limited, too: to a part of ours, after all of a state once at any speed.
  */
 #include <errno.h>
@@ -147,16 +147,45 @@ static struct xfer_cached *cached_page(struct pbft_xfer *x, u64 now, u32 peer,
 }
 
 static void answer(struct pbft_xfer *x, u32 peer, const struct pbft_xfer_hdr *req,
-		   enum pbft_xfer_type type, const void *data, u32 len)
+		   enum pbft_xfer_type type, u64 off, const void *data, u32 len)
 {
 	struct pbft_xfer_hdr *h = (void *)x->packet;
 
 	*h = *req;
 	h->type = type;
+	h->more_max = cpu_to_le32(XFER_MORE);
+	h->offset = cpu_to_le64(off);
 	h->len = cpu_to_le32(len);
 	if (len)
 		memcpy(h->data, data, len);
 	x->ops->send(x->arg, peer, h, sizeof(*h) + len);
+}
+
+static bool may_answer(struct pbft_xfer *x, u64 now, u32 peer)
+{
+	if (!has_credit(x->budget[peer].requests, now, REQUEST_CREDIT)) {
+		x->stats.throttled++;
+		return false;
+	}
+	charge(&x->budget[peer].requests, now, REQUEST_COST);
+	return true;
+}
+
+/* The chunks that @req wants of @total bytes. Return true if the last byte was among them. */
+static bool give(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req,
+		 const u8 *bytes, u64 total)
+{
+	const u32 want = le32_to_cpu(req->len);
+	u32 more = min_t(u32, req->more, XFER_MORE), len;
+
+	for (u64 off = le64_to_cpu(req->offset);; off += want) {
+		len = min_t(u64, want, total - off);
+		len = min(len, xfer_chunk_max(x));
+		x->stats.served++;
+		answer(x, peer, req, PBFT_XFER_DATA, off, bytes + off, len);
+		if (!more-- || off + want >= total || !may_answer(x, now, peer))
+			return off + len == total;
+	}
 }
 
 void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
@@ -164,11 +193,12 @@ void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
 {
 	u8 node[PBFT_TREE_NODE_MAX] __aligned(8);
 	u64 total, off = le64_to_cpu(req->offset);
-	u32 index = le32_to_cpu(req->index), want = le32_to_cpu(req->len);
+	u32 index = le32_to_cpu(req->index);
 	struct xfer_cached *c = NULL;
 	struct pbft_snapshot *s;
 	struct pbft_digest root;
 	const u8 *bytes = node;
+	bool given;
 
 	if (len != sizeof(*req) + PBFT_DIGEST_LEN ||
 	    index >= pbft_tree_count(req->level == PBFT_TREE_INDEX_LEVEL ?
@@ -176,16 +206,14 @@ void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
 		x->stats.unexpected++;
 		return;
 	}
-	if (!has_credit(x->budget[peer].requests, now, REQUEST_CREDIT)) {
-		x->stats.throttled++;
+	if (!may_answer(x, now, peer))
 		return;
-	}
-	charge(&x->budget[peer].requests, now, REQUEST_COST);
+	x->served_at = now;
 	memcpy(root.b, req->data, sizeof(root.b));
-	s = pbft_store_snapshot(x->st, le64_to_cpu(req->seq), &root);
+	s = pbft_store_serve(x->st, now, le64_to_cpu(req->seq), &root);
 	if (!s) {
 		x->stats.served_none++;
-		answer(x, peer, req, PBFT_XFER_NONE, NULL, 0);
+		answer(x, peer, req, PBFT_XFER_NONE, off, NULL, 0);
 		return;
 	}
 	if (req->level < PBFT_TREE_PAGE_LEVEL) {
@@ -201,10 +229,14 @@ void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
 		x->stats.unexpected++;
 		return;
 	}
-	want = min(want, xfer_chunk_max(x));
+	given = give(x, now, peer, req, bytes, total);
 	if (c)
-		c->given = off + want >= total;
-	x->stats.served++;
-	answer(x, peer, req, PBFT_XFER_DATA, bytes + off,
-	       (u32)min((u64)want, total - off));
+		c->given = given;
+}
+
+void pbft_xfer_discard(struct pbft_xfer *x, u64 now, u64 seq)
+{
+	pbft_store_discard_idle(x->st, seq, now);
+	if (now - x->served_at > XFER_STALL)
+		pbft_xfer_cache_free(x);
 }
