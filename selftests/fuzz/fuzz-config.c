@@ -36,7 +36,8 @@ static void check_cluster(const struct pbft_cluster *c)
 		fuzz_check(c->replicas[i].id == i, "replica %u has id %u", i,
 			   c->replicas[i].id);
 		fuzz_check(c->replicas[i].endpoint_len, "replica %u has no endpoint", i);
-		fuzz_check(pbft_cluster_by_key(c, c->replicas[i].public_key) ==
+		fuzz_check((c->n_admins ? pbft_cluster_member(c, c->replicas[i].sign_key) :
+					  pbft_cluster_by_key(c, c->replicas[i].public_key)) ==
 			   &c->replicas[i], "replica %u is not found by its key", i);
 	}
 	for (i = 0; i < c->n_clients; i++) {

@@ -3,7 +3,7 @@
 # Beside lib.sh, for clusters that change themselves. Each machine has a cluster file of its own, and
 # keeps its number here while its id in the cluster changes.
 # shellcheck source=selftests/user/lib.sh
-. "${0%/*}/lib.sh"
+. "${0%/*}/../user/lib.sh"
 
 ctl() { "$bin/pbftctl" "$@"; }
 address() { echo "127.0.0.$(($1 / 4 + 1)):$((port + $1 % 4))"; }

@@ -61,9 +61,9 @@ check "they are forgotten, and the third leaves" change forget 5 forget 6 remove
 halt TERM 2
 votes 3 4 5 6 || bail "four voters do not vote"
 
+halt KILL 3
 change "$(new_machine 7)" set ReplaceAfter=3s || bail "no standby"
 boot 7
-halt KILL 3
 replaced() { members | grep -q "voter *$(address 7)"; }
 check "a standby takes the place of the last first machine, which is dead" within 300 replaced
 check "and votes" votes 7

@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0
 # Replicas of the first release and of today are one cluster, whoever is primary, and each becomes
 # one of today with what it has stored. The old ones are built from git's history.
-# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
-. "${0%/*}/lib.sh"
+# At last the cluster gets administrators, and goes to a new epoch.
+# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
+. "${0%/*}/libmembers.sh"
 
 release=6bf6368
 new=$bin old=$dir/old/build/bin
@@ -82,5 +83,12 @@ for r in 0 2; do
 	check "replica $r goes on as one of today" together 3
 done
 check "four replicas of today" put upgraded
+found
+for r in 0 1 2 3; do
+	end TERM $r
+	run $r "$new"
+	votes $r || bail "replica $r does not vote"
+done
+check "with administrators they go to a new epoch" change set Window=32
 check "nothing is lost" same_records
 done_testing

@@ -296,7 +296,7 @@ static int outlast_failure(struct daemon *d)
 	bool stop = false;
 	int rc;
 
-	pbft_log(LOG_WARNING, "%s; unless a quorum says so now", d->err);
+	pbft_log(LOG_WARNING, "this replica will end, unless a quorum says the same: %s", d->err);
 	d->careful = d->backend->tentative;	/* the batch may never commit */
 	if (d->careful)
 		return PBFT_STEWARD_ANEW;

@@ -1,0 +1,89 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Four machines become seven under load. Then the first four are replaced one after another, the last
+# of them without an administrator. A replica and a client sleep through three of these epochs.
+# Machine 5 is in userspace; the daemons of the others bring up their instances themselves.
+# shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; functions are called by name
+. "$(dirname "$0")/../lib.sh"
+
+# boot MACHINE [OPTION]: with the file that it got at its first start
+boot()
+{
+	[ -f "$T/conf$1" ] || cp "$CONF" "$T/conf$1"
+	how=--instance=$NAME
+	in_kernel "$1" || how=--userspace
+	background "pbftd-$1" ip netns exec "$NS$1" pbftd "$how" -c "$T/conf$1" -k "$KEYS/replica-$1.key" \
+		--db "$T/db$1" --journal "$T/journal$1" --journal-size 32M ${2:+"$2"}
+	eval "DAEMON_$1=$PID"
+}
+
+standbys()
+{
+	for machine; do
+		key=$KEYS/replica-$machine.key
+		pbftctl genkey "$key" >/dev/null
+		echo "standby $(endpoint "$machine") $(pbftctl pubkey "$key") $(pbftctl pubkey --sign "$key")"
+	done
+}
+
+ask() { in_ns c pbftctl "$@" -c "$CONF" -k "$KEYS/client-109.key" --timeout "$PATIENCE"; }
+
+change()
+{
+	pbftctl change -c "$CONF" "$@" >"$T/change" && pbftctl sign "$T/change" -c "$CONF" -k "$T/admin" &&
+		ask submit "$T/change"
+}
+
+# votes MACHINE...: in the present epoch
+votes()
+{
+	for machine; do
+		wait_until grep -qsx "$(grep '^Epoch' "$CONF")" "$T/db$machine/members/cluster.conf" || return
+		name=$NAME
+		in_kernel "$machine" || name=$T/db$machine
+		wait_until in_ns "$machine" pbftctl wait "$name" --voting --synced --timeout 10 || return
+	done
+}
+
+no_instance() { [ -z "$(in_ns "$1" pbftctl show)" ]; }
+
+need_module
+KINDS='k k k k k u k k k k k'
+make_net 11
+make_conf 4 CheckpointInterval=8 Window=32 Timeout=2s StatusInterval=300ms
+pbftctl genkey "$T/admin" >/dev/null
+pbftctl found -c "$CONF" --admin "$T/admin" "$KEYS"/replica-?.key >"$T/founded" || bail "no founding"
+mv "$T/founded" "$CONF"
+for m in 0 1 2 3; do boot $m --genesis; done
+check "seven machines are registered" change "$(standbys 4 5 6 7 8 9 10)"
+records "$T/first.rec" 1 50
+check "records are stored" kv load "$T/first.rec"
+start_bench load 101-102 --one-socket --rate 4 --seconds 3000
+
+for m in 4 5 6; do boot $m; done
+check "four voters become seven" change add 4 add 5 add 6 || exit
+check "all of them vote" votes 0 1 2 3 4 5 6
+cp "$CONF" "$T/sleeper.conf"
+crash 6 KILL
+for m in 0 1 2; do
+	boot $((m + 7))
+	check "machine $m is replaced" change replace $m $((m + 7)) || exit
+	check "its instance is gone" wait_until no_instance $m
+	end "$(daemon_pid $m)"
+	# shellcheck disable=SC2046 # one word a machine
+	check "the others vote" votes $(seq $((m + 1)) 5) $(seq 7 $((m + 7)))
+done
+boot 6
+check "a replica that slept through three epochs comes back with its old file" votes 6
+check "so does a client" in_ns c pbft-kv -c "$T/sleeper.conf" -k "$KEYS/client-103.key" -t "$PATIENCE" \
+	verify "$T/first.rec"
+
+crash 3 KILL
+boot 10
+check "a voter that is missed is to be replaced" change set ReplaceAfter=12s
+replaced() { wait_until grep -q 'epoch 6 begins' "$T/pbftd-10.log" && ask members | grep "3  voter *$(endpoint 10)"; }
+check "the standby takes the dead one's place" replaced
+check "and votes" votes 10
+kill "$BENCH"
+history_suite load
+check "the first records are there" kv verify "$T/first.rec"

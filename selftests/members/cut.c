@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A pbftd that is killed at the Nth step towards a new epoch, if the file "cut" has that number. */
+#include <signal.h>
+#include <unistd.h>
+
+#include "pbftd/papers.h"
+
+typeof(fsync) __real_fsync, __wrap_fsync;
+typeof(pbft_papers_turn_key) __real_pbft_papers_turn_key, __wrap_pbft_papers_turn_key;
+
+static void step(void)
+{
+	FILE *f = fopen("cut", "re");
+	static int steps;
+	int at;
+
+	if (!f)
+		return;
+	if (fscanf(f, "%d", &at) == 1 && ++steps == at)
+		raise(SIGKILL);
+	fclose(f);
+}
+
+int __wrap_fsync(int fd)
+{
+	step();
+	return __real_fsync(fd);
+}
+
+/* The journal has begun anew. */
+int __wrap_pbft_papers_turn_key(struct pbft_papers *p)
+{
+	step();
+	return __real_pbft_papers_turn_key(p);
+}

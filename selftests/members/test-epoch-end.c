@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftd's application at the end of an epoch: no client hears of anything above it. */
+#include <pbft/kv.h>
+
+#include "../unit/kvstore.h"
+#include "../unit/tap.h"
+#include "pbftd/app.h"
+#include "people.h"
+
+static struct pbft_app *app;
+static struct pbft_store *st;
+static u64 answered, checkpoint, room;
+static bool has_result;
+static u8 status;
+
+static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
+{
+	b->batch_limit = PBFT_OP_MAX;
+	return 0;
+}
+
+static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result *results, u32 count)
+{
+	answered = seq;
+	room = b->room;
+	status = results[0].status;
+	return 0;
+}
+
+static int on_checkpointed(struct pbft_backend *b, u64 seq, const struct pbft_digest *root)
+{
+	checkpoint = seq;
+	return 0;
+}
+
+static int on_read(struct pbft_backend *b, const struct pbft_read *read, const struct pbft_read_answer *ans)
+{
+	has_result = ans->res;
+	return 0;
+}
+
+static u32 mtu(struct pbft_backend *b)
+{
+	return 1400;
+}
+
+static void start(void)
+{
+	static const struct pbft_backend_ops ops = {
+		.bind = on_bind, .executed = on_executed, .checkpointed = on_checkpointed,
+		.read_done = on_read, .peer_mtu = mtu,
+	};
+	static struct pbft_backend backend = { .ops = &ops };
+
+	pbft_app_destroy(app);
+	pbft_store_close(st);
+	st = test_store("db", 0);
+	st->opts.file = first_file();
+	app = pbft_app_create(st, 0);
+	if (pbft_app_bind(app, &backend))
+		abort();
+}
+
+/* What was said last, as batch @seq. */
+static void batch(u64 seq, u32 client, bool tentative)
+{
+	const struct pbft_store_req req = { client, seq, 1, &said, said_len };
+
+	pbft_app_apply(app, &(struct pbft_log_head){ .seq = seq, .time = seq }, &req, 1, tentative);
+	pbft_app_settle(app);
+}
+
+static bool reads(u32 client)
+{
+	u8 op[16];
+
+	pbft_app_read(app, &(struct pbft_read){
+		.client = client, .op = op, .op_len = pbft_kv_get(op, sizeof(op), "a", 1) });
+	return has_result;
+}
+
+static void come_to_know_the_end(void)
+{
+	say_found(first_file(), 0x3);
+	batch(1, 100, false);
+	ok(status == PBFT_ST_APP_ERROR && !st->members.now, "a false founding is an invalid operation, as ever");
+	say_found(first_file(), 0xf);
+	batch(2, 100, false);
+	say_change(st->members.now, "rekey revoke 101", "12");
+	batch(3, 100, false);
+	for (u32 id = 0; id < 4; id++) {
+		say_ready(&st->members, id, 1000 + id, NULL);
+		batch(4 + id, SPEAKER(id), id == 3);
+	}
+	ok(room == 16, "with the last READY room is promised up to the end, which is beyond what may be LOGGED");
+	pbft_app_undo(app, 7);
+	ok(!pbft_store_members(st) && !pbft_store_end(st), "a READY that is undone takes the end along");
+	batch(7, SPEAKER(3), false);
+}
+
+int main(void)
+{
+	test_begin();
+	start();
+	come_to_know_the_end();
+	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "b", 1);
+	batch(8, 101, false);
+	ok(status == PBFT_ST_APP_ERROR && !st->used && !reads(101), "a revoked client neither writes nor reads");
+	for (u64 seq = 9; seq < 16; seq++)
+		batch(seq, 100, false);
+	ok(status == PBFT_ST_OK && reads(100), "others are served up to the end");
+	batch(16, 100, true);
+	pbft_app_snapshot(app, 16);
+	for (u32 life = 0; life < 2; life++) {
+		batch(17, 100, false);
+		batch(18, 100, true);
+		pbft_app_undo(app, 18);
+		pbft_app_snapshot(app, 24);
+		ok(answered == 16 && checkpoint == 16 && st->head.seq == 16 && !pbft_app_error(app),
+		   "nothing above it is executed or answered%s", life ? ", after a restart" : "");
+		ok(!reads(100), "and no READ");
+		start();
+	}
+	ok(!pbft_store_verify(st) && !pbft_store_move(st, 2, 0), "the database is sound, and goes to the next epoch");
+	batch(17, 100, false);
+	ok(answered == 17 && room > 17 && reads(100) && st->members.now->cfg.epoch == 2, "where all goes on");
+	pbft_app_destroy(app);
+	pbft_store_close(st);
+	return done_testing();
+}

@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The rules by which members change, batch by batch, with liars among members and clients. */
+#include "../unit/tap.h"
+#include "libpbft/crypto.h"
+#include "people.h"
+
+static struct pbft_members m;
+static struct pbft_log_head head;
+static struct pbft_members_op result;
+static int result_len;
+
+/* By way of its bytes, as a replica has it after a restart. */
+static void store(void)
+{
+	if (m.changed && (pbft_members_encode(&m) || pbft_members_decode(&m, m.bytes, m.len)))
+		abort();
+}
+
+static void pass(u64 seconds)
+{
+	head.seq++;
+	head.time += seconds * NSEC_PER_SEC + 1;
+	pbft_members_batch(&m, &head);
+	store();
+}
+
+/* Is what was said last taken from @client? */
+static bool taken(u32 client)
+{
+	pass(0);
+	result_len = pbft_members_execute(&m, first_file(), client, &head, &said, said_len, &result);
+	if (result.code && m.changed)
+		ok(false, "a refusal changes nothing");
+	store();
+	return !result.code;
+}
+
+static bool change(const char *steps)
+{
+	say_change(m.now, steps, "13");
+	return taken(100);
+}
+
+static void begin(const char *steps)
+{
+	pbft_members_free(&m);
+	head = (struct pbft_log_head){ .time = 1000000 * NSEC_PER_SEC };
+	say_found(first_file(), 0xf);
+	if (!taken(100) || (steps && !change(steps)))
+		abort();
+}
+
+/* Each digit of @ids says so. Return: the change is final. */
+static bool ready(const char *ids)
+{
+	for (; *ids; ids++) {
+		say_ready(&m, *ids - '0', 1000 * m.now->cfg.epoch + *ids, NULL);
+		taken(SPEAKER(*ids - '0'));
+	}
+	return m.is.next.end;
+}
+
+static void miss(const char *ids, u64 voters)
+{
+	say_missing(m.now->cfg.epoch, voters);
+	for (; *ids; ids++)
+		taken(SPEAKER(*ids - '0'));
+}
+
+static bool final_after(u64 seconds)
+{
+	pass(seconds);
+	return m.is.next.end;
+}
+
+static void end_epoch(void)
+{
+	while (m.is.next.end)
+		pass(0);
+}
+
+static void founding(void)
+{
+	struct pbft_cluster other = *first_file();
+
+	say_found(first_file(), 0x3);
+	ok(!taken(100), "f + 1 voters found nothing");
+	say_found(first_file(), 0x33);
+	ok(!taken(100), "nor with standbys");
+	other.approvals = 1;
+	say_found(&other, 0xf);
+	ok(!taken(100), "nor all of them with another file");
+	say_found(first_file(), 0xb);
+	ok(taken(100) && !taken(100), "a quorum does, once");
+}
+
+static void refused(const char *sentence)
+{
+	char why[PBFT_REFUSAL_MAX] = "";
+	struct pbft_change ch;
+
+	if (!pbft_change_parse(&ch, (char *)said.body, said_len - PBFT_MEMBERS_HEAD, why))
+		pbft_members_change(&m, &ch, &head, why);
+	if (!ok(strstr(why, sentence) && !taken(100), "refused: %s", sentence))
+		diag("%s", why);
+	pbft_change_free(&ch);
+}
+
+static void wrong_changes(void)
+{
+	static const char *const wrong[][3] = {
+		{ "rekey", "", "0 of the 2" }, { "rekey", "2", "1 of the 2" },
+		{ "rekey", "22", "signed twice" }, { "rekey", "14", "no such administrator" },
+		{ "", "12", "no step" }, { "dance", "12", "dance is no step" },
+		{ "replace 1", "12", "takes VOTER STANDBY" }, { "replace 1 2", "12", "2 is no standby" },
+		{ "remove 4", "12", "4 is no voter" }, { "add 6", "12", "no replica 6" },
+		{ "remove 3", "12", "at least 4 voters" }, { "forget 0", "12", "0 is no standby" },
+		{ "replace 0 4 replace 1 5", "12", "at most 1 of 4" }, { "set Faults=2", "12", "3 * faults + 1" },
+		{ "set Epoch=9", "12", "cannot be set" }, { "set Colour=red", "12", "unknown key" },
+		{ "set Mac=cmac(aes)", "12", "daemons are clients" }, { "dismiss 1 dismiss 2", "12", "Approvals" },
+		{ "move 1 127.0.0.1:7005", "12", "same Endpoint" }, { "move 1 [::1]:7", "12", "address family" },
+		{ "revoke 102", "12", "no client 102" }, { "drop", "12", "none to drop" },
+		{ "revoke 2147418113", "12", "no client 2147418113" }, { "set ReplaceAfter=1s", "12", "four times" },
+		{ "client 102 AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=", "12", "no usable PublicKey" },
+	};
+	struct pbft_cluster other;
+
+	begin(NULL);
+	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+		say_change(m.now, wrong[i][0], wrong[i][1]);
+		refused(wrong[i][2]);
+	}
+	other = *m.now;
+	other.cfg.epoch++;
+	say_change(&other, "rekey", "12");
+	refused("is for epoch 2");
+	other.cfg.cluster++;
+	say_change(&other, "rekey", "12");
+	refused("another cluster");
+	ok(change("dismiss 3"), "an administrator is dismissed");
+	refused("number 1 is taken");
+	ok(!change("rekey"), "and signs no more");
+}
+
+static void readiness(void)
+{
+	begin("replace 0 4");
+	ok(!ready("0123") && !final_after(30), "a change waits for its new voter");
+	pass(31);
+	ok(!ready("4") && !final_after(10), "a READY counts for a minute");
+	ok(!ready("12") && !final_after(10), "a quorum of the new epoch is not enough");
+	ok(!ready("3") && final_after(5), "one of both is, when the others have had their time");
+	ok(!change("drop"), "then there is no way back");
+	say_ready(&m, 0, 1000, NULL);
+	ok(!taken(SPEAKER(0)), "and the next file stays as it is");
+	end_epoch();
+	ok(m.now->cfg.epoch == 2 && m.now->replicas[0].serial == 5, "the epoch begins after its end");
+
+	begin("rekey");
+	pass(601);
+	ok(!m.next, "a change lapses after ten minutes");
+	ok(change("rekey") && ready("0123"), "when all are ready it is final at once");
+}
+
+static void false_keys(void)
+{
+	struct pbft_members_ready *r = (void *)said.body;
+	static const u8 low_order[32] = { 1 };
+	u8 victim[32];
+
+	begin("add 4");
+	say_ready(&m, 1, 1001, NULL);
+	ok(!taken(100) && !taken(SPEAKER(2)), "nobody is ready in another's name");
+	pbft_sign_key(r->sign_key, private_key(1000 + '4'));
+	ok(!taken(SPEAKER(1)), "or with a SignKey that it does not have");
+	say_ready(&m, 1, 1001, low_order);
+	ok(!taken(SPEAKER(1)), "or with a key that the module would refuse");
+	say_ready(&m, 1, 1001, m.now->clients[0].public_key);
+	ok(!taken(SPEAKER(1)), "or with a client's");
+	say_ready(&(struct pbft_members){ .is.next.since = 1 }, 1, 1001, NULL);
+	ok(!taken(SPEAKER(1)), "or for an earlier change");
+	pbft_pubkey(victim, private_key(1000 + '4'));
+	say_ready(&m, 1, 1001, victim);
+	ok(taken(SPEAKER(1)) && ready("0234"), "who copies a new voter's key does not keep it out");
+}
+
+static void missing(void)
+{
+	begin(NULL);
+	miss("012", 0x8);
+	ok(!m.next, "without ReplaceAfter nobody is replaced");
+	begin("set ReplaceAfter=10min");
+	miss("0045", U64_MAX);
+	miss("1", 0x4);
+	ok(!m.next, "a liar, standbys and one mistaken voter vote nobody out");
+	pass(61);
+	miss("12", 0x8);
+	ok(!m.next, "nor does a word that is a minute old");
+	miss("0", 0x8);
+	ok(m.next && !ready("012"), "a quorum begins the replacement, which waits for a standby");
+	miss("1", 0);
+	ok(!m.next, "it ends when the voter is back");
+	miss("1", 0x8);
+	ok(ready("0125") && m.next->replicas[3].serial == 6, "the standby that is ready takes the place");
+	end_epoch();
+	miss("012", 0x8);
+	ok(!m.next, "there is one replacement in each ReplaceAfter");
+	pass(600);
+	miss("012", 0x8);
+	ok(m.next && change("rekey") && !m.is.next.replaces, "administrators go before the next");
+}
+
+static void many_clients(void)
+{
+	struct pbft_members_fetch fetch = { 0 };
+	struct pbft_members copy = { 0 };
+	char steps[60000], *at = steps;
+	u32 pieces = 0;
+	int rc;
+
+	for (u32 id = 1000; id < 2000; id++)
+		at += sprintf(at, "client %u %s ", id, public_text(id));
+	begin(steps);
+	do {
+		if (++pieces == 2)
+			change("revoke 1500");
+		said_len = pbft_members_ask(&fetch, &copy, &said);
+		taken(100);
+		rc = pbft_members_take(&fetch, &copy, &result, result_len);
+	} while (rc == -EAGAIN);
+	ok(!rc && pieces == 4 && pbft_members_are(&copy, m.bytes), "1000 clients come in pieces of one state");
+	ok(!pbft_members_serves(&m, 1500) && pbft_cluster_client(m.now, 1500), "a revoked client's key lingers");
+	for (u32 i = 0; i < 2 * m.now->cfg.l; i++)
+		pass(0);
+	ok(!pbft_members_serves(&m, 1500) && !pbft_cluster_client(m.now, 1500), "for two windows");
+	pbft_members_free(&copy);
+	free(fetch.bytes);
+}
+
+static struct pbft_statement *closing(u64 seq, u64 voters)
+{
+	char *text = pbft_cluster_text(m.next);
+	struct pbft_statement *s = pbft_statement_new(pbft_topic(m.now, PBFT_CLOSING),
+						      &(struct pbft_log_head){ .seq = seq }, &head.chain, text);
+
+	sign_all(s, voters);
+	free(text);
+	return s;
+}
+
+static void closings(void)
+{
+	struct pbft_statement *ours, *lie, *third;
+	struct pbft_cluster *next = NULL;
+	char text[PBFT_KEY_TEXT_LEN + 1];
+
+	begin("replace 2 5 revoke 101 set Window=64");
+	ready("01235");
+	pbft_key_to_text(text, m.bytes);
+	if (!ok(!strcmp(text, "GOLD"), "the bytes of the state are those of all releases"))
+		diag("%s", text);
+	ours = closing(8, 0x3);
+	lie = closing(16, 0x4);
+	third = closing(8, 0x8);
+	sign_all(ours, 0x3);
+	ok(pbft_closing_next(ours, m.now, &next) == -EBADMSG, "f + 1 close no epoch, however often they sign");
+	ok(pbft_statement_merge(ours, lie, m.now) == 0x3, "a signature for another end does not count");
+	ok(pbft_statement_merge(ours, third, m.now) == 0xb && !pbft_closing_next(ours, m.now, &next) &&
+	   next->cfg.l == 64, "a quorum leads to the next file");
+	ok(!pbft_statement_holds(ours, m.next), "the old keys sign nothing there");
+	ours->text[20] ^= 1;
+	ok(!pbft_statement_holds(ours, m.now), "the file cannot be altered");
+	pbft_cluster_close(next);
+	free(ours);
+	free(lie);
+	free(third);
+}
+
+int main(void)
+{
+	founding();
+	wrong_changes();
+	readiness();
+	false_keys();
+	missing();
+	many_clients();
+	closings();
+	return done_testing();
+}

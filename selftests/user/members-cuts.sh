@@ -1,0 +1,36 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# All daemons are killed at the same step from one epoch to the next, for each step in turn.
+# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
+. "${0%/*}/libmembers.sh"
+
+mkdir programs
+ln -s "$bin/pbftctl" "$bin/pbft-kv" programs
+ln -s "$bin/cut-pbftd" programs/pbftd
+bin=$dir/programs
+
+alive() { for m in 0 1 2 3; do gone "$(cat pid.$m)" || echo $m; done; }
+cut_or_done() { [ "$(alive | wc -l)" -lt 3 ] || gone "$submitter"; }
+whole() { wait "$submitter" && votes 0 1 2 3 && kv 100 cas step $((step - 1)) "$step"; }
+
+new_cluster Window=16 CheckpointInterval=8 Timeout=500ms
+found
+for m in 0 1 2 3; do boot $m --genesis; done
+kv 100 put step 0 || bail "no answer"
+for m in 0 1 2 3; do within 300 [ -f db.$m/members/cluster.conf ] || bail "not founded"; done
+# Two for each file: next key, signature, closing, cluster file. One for the journal and each key.
+for step in 1 2 3 4 5 6 7 8 9 10 11; do
+	signed next rekey || bail "no change: $(cat out)"
+	echo $step >cut
+	submit next &
+	submitter=$!
+	within 300 cut_or_done
+	left=$(alive | xargs)
+	[ "$left" != '0 1 2 3' ] || bail "there is no step $step"
+	# shellcheck disable=SC2086 # one word a machine
+	halt KILL $left 2>/dev/null
+	rm cut
+	for m in 0 1 2 3; do boot $m; done
+	check "after a cut at step $step the epoch begins, all vote, and nothing is lost" whole
+done
+done_testing

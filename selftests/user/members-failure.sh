@@ -1,0 +1,38 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# An operation at which the service fails on a quorum is refused, and nobody has to come.
+# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
+. "${0%/*}/libmembers.sh"
+
+command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
+
+# fragile NAME: a counter that ends at the operation NAME, and at "bomb"
+fragile()
+{
+	sed "s/^\( *\).*b\"g\".*/\1assert name not in (b'bomb', b'$1')\n&/" \
+		"$USER_TEST/Documentation/examples/counter.py" >"$1.py"
+	chmod +x "$1.py"
+}
+run() { boot "$1" --service "exec:./$2.py" --service-time 2min --genesis ${3:+"$3"}; }
+counts() { [ "$(kv 100 call "$1")" = "$2" ]; }
+
+seconds=300
+fragile bomb
+fragile mine
+new_cluster Window=64 CheckpointInterval=16 Heartbeat=5s
+found
+run 0 bomb
+run 1 bomb --tentative
+run 2 bomb
+run 3 mine
+members >out && counts visits 1 || bail "no answer: $(tail -n 1 log.0)"
+halt TERM 3
+check "an operation that ends the service everywhere is refused" says 'the operation was skipped' kv 101 call bomb
+check "the logs say why" logs 1 'fails there on a quorum'
+check "the cluster goes on, and nothing is lost" counts visits 2
+run 3 mine
+check "a replica that comes later follows" within 300 eval 'at_least 3 last_exec "$(field 0 last_exec)"'
+ends_one() { kv 100 call mine >out && grep -q 'unless a quorum.*"mine"' log.3; }
+check "an operation that ends one replica's service is executed by the others" within 300 ends_one
+check "and counts" counts mine $(($(cat out) + 1))
+done_testing
