@@ -257,7 +257,8 @@ static void closings(void)
 	begin("replace 2 5 revoke 101 set Window=64");
 	ready("01235");
 	pbft_key_to_text(text, m.bytes);
-	if (!ok(!strcmp(text, "GOLD"), "the bytes of the state are those of all releases"))
+	if (!ok(!strcmp(text, "0rEmYBp1mJN62qFsTXvEottQ0THBg7D7G/PKozRn8cI="),
+		"the bytes of the state are those of all releases"))
 		diag("%s", text);
 	ours = closing(8, 0x3);
 	lie = closing(16, 0x4);

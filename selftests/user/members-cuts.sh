@@ -18,19 +18,20 @@ found
 for m in 0 1 2 3; do boot $m --genesis; done
 kv 100 put step 0 || bail "no answer"
 for m in 0 1 2 3; do within 300 [ -f db.$m/members/cluster.conf ] || bail "not founded"; done
-# Two for each file: next key, signature, closing, cluster file. One for the journal and each key.
-for step in 1 2 3 4 5 6 7 8 9 10 11; do
+for step in $(seq 30); do
 	signed next rekey || bail "no change: $(cat out)"
 	echo $step >cut
 	submit next &
 	submitter=$!
 	within 300 cut_or_done
 	left=$(alive | xargs)
-	[ "$left" != '0 1 2 3' ] || bail "there is no step $step"
+	[ "$left" != '0 1 2 3' ] || break
 	# shellcheck disable=SC2086 # one word a machine
 	halt KILL $left 2>/dev/null
 	rm cut
 	for m in 0 1 2 3; do boot $m; done
 	check "after a cut at step $step the epoch begins, all vote, and nothing is lost" whole
 done
+# two for each of four files, and one for the journal and each of two keys
+check "no step was left out" [ "$step" -gt 11 ]
 done_testing

@@ -9,7 +9,7 @@
 #include "tool/places.h"
 
 #define PAUSE_MS	100
-#define TIMEOUT		"60"
+#define TIMEOUT		"180"
 
 struct talk {
 	const struct command *cmd;

@@ -107,8 +107,11 @@ static int step(struct pbft_papers *p, struct pbft_store *st)
 {
 	struct pbft_statement *s = pbft_papers_statement(p->dir, pbft_topic(p->cluster, PBFT_CLOSING));
 	struct pbft_cluster *next = NULL;
-	int rc = s && !pbft_closing_next(s, p->cluster, &next) ? cross(p, st, s, next) ?: 1 : 0;
+	int rc = 0;
 
+	if (s && pbft_statement_holds(s, p->cluster))
+		rc = pbft_cluster_open_text(&next, "the file of the next epoch", s->text, p->err, sizeof(p->err)) ?:
+		     cross(p, st, s, next) ?: 1;
 	pbft_cluster_close(next);
 	free(s);
 	return rc;

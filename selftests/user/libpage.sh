@@ -1,0 +1,37 @@
+# shellcheck shell=sh disable=SC2317 # functions are called by name
+# SPDX-License-Identifier: GPL-2.0
+# Beside lib.sh, for tests that type the commands of a page. SHOW=1 prints what they say.
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+PATH=$bin:$PATH
+unset http_proxy all_proxy ALL_PROXY
+
+# A loop has the status of its last command only. And the daemons must end with the test.
+pbftctl() { timeout 200 pbftctl "$@" || { rc=$? && : >failed && return "$rc"; }; }
+pbftd() { sh -c 'echo $$ >>daemons; exec pbftd "$@"' sh "$@"; }
+trap 'xargs -r -I @ sh -c "[ ! /proc/@/cwd -ef . ] || kill @" <daemons; finish' EXIT
+
+typed()
+{
+	rm -f failed
+	eval "$line" >said 2>&1 </dev/null && [ ! -e failed ]
+}
+
+# follow_page PAGE PORTS FUNCTION: the function is called for each $line. This ends the test.
+follow_page()
+{
+	if ss -Hlntu | grep -qE ":($2) "; then
+		skip "$1" "its ports are in use, and this test has no network of its own"
+		done_testing
+	fi
+	sed -n '/^    \$ /{:more; /\\$/{N; b more}; s/\\\n *//g; s/^    \$ //p}' \
+		"$USER_TEST/Documentation/$1" >commands
+	while IFS= read -r line <&3; do
+		"$3"
+		ok "$(printf %s "$line" | tr -d '\134')" $?
+		[ "$bad${SHOW-}" = 0 ] || sed 's/^/# /' said
+		[ $bad = 0 ] || break
+	done 3<commands
+	done_testing
+}
