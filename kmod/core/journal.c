@@ -7,6 +7,7 @@
 #define SUPER_MAGIC	0x4c4e524a54464250ull	/* "PBFTJRNL" */
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
 #define VERSION_FIRST	2
+#define UNOPENED	BIT_ULL(32)	/* divides the generation with which an epoch begins */
 #define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)
 
 struct super_disk {
@@ -643,6 +644,8 @@ int pbft_journal_replay(struct pbft_journal *j,
 			int (*fn)(void *arg, const struct pbft_record *rec), void *arg,
 			const char **why)
 {
+	/* nothing lies further on then, and clients wait while the whole medium is read */
+	const bool unopened = !(j->generation % UNOPENED);
 	struct copies copies = { .open = false };
 	int err = follow(j, NULL, NULL, NULL, why) ?: follow(j, fn, arg, &copies, why);
 
@@ -653,7 +656,7 @@ int pbft_journal_replay(struct pbft_journal *j,
 	if (err)
 		return err;
 	*why = "the journal cannot be read";
-	err = lost_records(j);
+	err = unopened ? 0 : lost_records(j);
 	if (err == -EUCLEAN)
 		*why = "records that were durable are missing from the journal";
 	if (err || !j->io.write)
@@ -661,13 +664,13 @@ int pbft_journal_replay(struct pbft_journal *j,
 	make_room(j, &copies);
 	j->synced = j->end;
 	*why = "the journal cannot be written";
-	return super_write(j);	/* it, too, may be here only */
+	return unopened ? begin(j) : super_write(j);	/* it, too, may be here only */
 }
 
 /* ---- another epoch --------------------------------------------------------------- */
 
 /*
- * Open the journal of an earlier epoch, and find its end. Return: as pbft_journal_open();
+ * Open the journal of an earlier epoch. Return: as pbft_journal_open();
  * -EALREADY: its epoch is not an earlier one.
  */
 static int open_earlier(struct pbft_journal *j, const struct pbft_wire_id *next,
@@ -682,11 +685,13 @@ static int open_earlier(struct pbft_journal *j, const struct pbft_wire_id *next,
 	if (!err && id.cluster == next->cluster && id.epoch >= next->epoch)
 		return -EALREADY;
 	id.cluster = next->cluster;
-	return pbft_journal_open(j, &id, self, io, bytes, 0, NULL, why) ?:
-	       follow(j, NULL, NULL, NULL, why);
+	return pbft_journal_open(j, &id, self, io, bytes, 0, NULL, why);
 }
 
-/* The first frame lies behind the old ones. The old journal is whole until a superblock changes. */
+/*
+ * The first frame takes the block before the old ones. Compaction keeps that free, so the old
+ * journal is whole until a superblock changes.
+ */
 static int write_first(struct pbft_journal *j, const struct pbft_epoch_start *start, u64 bytes,
 		       const u8 *nonce)
 {
@@ -695,7 +700,8 @@ static int write_first(struct pbft_journal *j, const struct pbft_epoch_start *st
 	int err = 0;
 
 	birth(j, nonce);
-	j->end %= j->size;
+	j->generation = ALIGN(j->generation + 2, UNOPENED) - 2;
+	j->end = (j->start + j->size - PBFT_JOURNAL_BLOCK) % j->size;
 	j->start = j->end;
 	j->synced = j->end;
 	j->size = ring_size(bytes);

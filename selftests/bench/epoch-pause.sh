@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # The longest wait of a client while a voter is replaced, and while a dead primary is. Four userspace
-# replicas on this machine, with journals and the default timeouts. ROUNDS times each, by turns.
+# replicas on this machine, with journals and all defaults. ROUNDS times each, by turns.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../user/libmembers.sh"
 
@@ -15,7 +15,8 @@ longest()
 	"$@" && wait $load && sed -n 's/.*"max": *\([0-9]*\).*/\1/p' result | head -n 1
 }
 
-new_cluster Window=64 CheckpointInterval=16
+new_cluster Window=256
+journal_size=256M
 found
 for m in 0 1 2 3; do boot $m --genesis; done
 change "$(new_machine 4)" || bail "no standby"

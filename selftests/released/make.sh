@@ -5,12 +5,13 @@
 #	make.sh BIN && tar -cSJf cluster-NAME.tar.xz *
 #	make.sh BIN .../counter.py && tar -cSJf service-NAME.tar.xz *
 #	make.sh BIN redis && tar -cSJf redis-NAME.tar.xz *
+#	make.sh BIN members && tar -cSJf members-NAME.tar.xz *
 set -eu
 bin=$(realpath "$1")
 pids=() service=()
 if [ "${2-}" = redis ]; then
 	service=(--service redis)
-elif [ $# -gt 1 ]; then
+elif [ $# -gt 1 ] && [ "$2" != members ]; then
 	cp "$2" service
 	service=(--service exec:./service)
 fi
@@ -36,7 +37,29 @@ kv() { "$bin/pbft-kv" -q -c cluster.conf -i "$1" -k "keys/client-$1.key" "${@:2}
 
 "$bin/pbftctl" genconf --clients 100-103 --keys keys --replica \
 	0=127.0.0.1:27700,1=127.0.0.1:27701,2=127.0.0.1:27702,3=127.0.0.1:27703 >cluster.conf
+if [ "${2-}" = members ]; then
+	"$bin/pbftctl" genkey admin.key
+	"$bin/pbftctl" found -c cluster.conf --admin admin.key keys/replica-?.key >present.conf
+	cp present.conf cluster.conf
+fi
 for i in 0 1 2 3; do start $i --genesis; done
+
+# Three epochs, of which replica 3 misses the last. The change "next" is signed, and not submitted.
+if [ "${2-}" = members ]; then
+	export PBFT_CLUSTER=present.conf PBFT_KEY=keys/client-100.key
+	for steps in 'set Window=128' 'rekey revoke 103' 'set Pipeline=2'; do
+		"$bin/pbft-kv" put "before $steps" 1
+		"$bin/pbftctl" change "$steps" >next
+		"$bin/pbftctl" sign next -k admin.key
+		[ "$steps" != 'rekey revoke 103' ] || end KILL 3
+		[ "$steps" = 'set Pipeline=2' ] || "$bin/pbftctl" submit next
+	done
+	"$bin/pbft-kv" -0 dump >dump.expected
+	end TERM 1 2
+	end KILL 0
+	rm -f log? present.conf db?/control
+	exit
+fi
 
 # Strings, hashes and lists; one of each is longer than a page of the database.
 if [ "${2-}" = redis ]; then

@@ -137,8 +137,8 @@ static void test_media(void)
 	ok(has_begun(), "and changes nothing");
 	medium.data[JOURNALS_SUPER_DIGEST] ^= 1;
 	medium.data[JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
-	ok(!begin(&without) && resume() && !pbft_remembers(p.core),
-	   "a journal of an unknown epoch has forgotten");
+	ok(!pbft_journal_begin(&next, &without, &medium_io, JOURNALS_SIZE, 0, journals_nonce[0], &why) &&
+	   resume() && !pbft_remembers(p.core), "a journal of an unknown epoch has forgotten");
 	make_old();
 	next.cluster++;
 	ok(begin(&without) == -EXDEV && is_old(), "that of another cluster stays");
@@ -150,6 +150,47 @@ static void test_media(void)
 	medium_blank();
 	medium.data[0] = 1;
 	ok(begin(&without) == -EMEDIUMTYPE, "what is no journal stays");
+}
+
+static u32 reads;
+
+static int count_read(void *arg, u64 off, void *buf, u32 len)
+{
+	reads++;
+	return medium_io.read(arg, off, buf, len);
+}
+
+static int ignore(void *arg, const struct pbft_record *rec)
+{
+	return 0;
+}
+
+/* Return: how often the medium is read to begin the epoch, and to open it. */
+static u32 reads_to_open(void)
+{
+	struct pbft_journal_io io = medium_io;
+	struct pbft_journal j;
+
+	io.read = count_read;
+	reads = 0;
+	pbft_journal_begin(&next, &without, &io, JOURNALS_SIZE, 0, journals_nonce[1], &why);
+	if (!pbft_journal_open(&j, &p.id, next.self, &io, JOURNALS_SIZE, 0, NULL, &why))
+		pbft_journal_replay(&j, ignore, NULL, &why);
+	pbft_journal_close(&j);
+	return reads;
+}
+
+static void test_pause(void)
+{
+	u32 spoiled;
+
+	for (spoiled = 0; spoiled < 2; spoiled++) {
+		make_old();
+		ok(reads_to_open() < 10, "the pause of a new epoch does not grow with the journal");
+		medium.data[spoiled * JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
+		ok(reads_to_open() >= JOURNALS_SIZE / JOURNALS_BLOCK,
+		   "later all is searched for lost records, also without superblock %u", spoiled);
+	}
 }
 
 /* No time passes here. */
@@ -190,6 +231,7 @@ int main(void)
 	test_power_cuts(LOSE_NONE);
 	test_power_cuts(LOSE_SOME);
 	test_media();
+	test_pause();
 	test_first_steps();
 	peers_stop(&p);
 	medium_end();

@@ -24,7 +24,7 @@ boot()
 	machine=$1
 	shift
 	[ -f "conf.$machine" ] || cp cluster.conf "conf.$machine"
-	conf=conf.$machine start "$machine" --journal "journal.$machine" --journal-size 64M "$@"
+	conf=conf.$machine start "$machine" --journal "journal.$machine" --journal-size "${journal_size:-64M}" "$@"
 	echo "$pid" >"pid.$machine"
 }
 

@@ -13,6 +13,7 @@ alive() { for m in 0 1 2 3; do gone "$(cat pid.$m)" || echo $m; done; }
 cut_or_done() { [ "$(alive | wc -l)" -lt 3 ] || gone "$submitter"; }
 whole() { wait "$submitter" && votes 0 1 2 3 && kv 100 cas step $((step - 1)) "$step"; }
 
+journal_size=16M
 new_cluster Window=16 CheckpointInterval=8 Timeout=500ms
 found
 for m in 0 1 2 3; do boot $m --genesis; done
@@ -20,7 +21,7 @@ kv 100 put step 0 || bail "no answer"
 for m in 0 1 2 3; do within 300 [ -f db.$m/members/cluster.conf ] || bail "not founded"; done
 for step in $(seq 30); do
 	signed next rekey || bail "no change: $(cat out)"
-	echo $step >cut
+	echo "$step" >./cut
 	submit next &
 	submitter=$!
 	within 300 cut_or_done

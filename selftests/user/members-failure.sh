@@ -14,6 +14,7 @@ fragile()
 	chmod +x "$1.py"
 }
 run() { boot "$1" --service "exec:./$2.py" --service-time 2min --genesis ${3:+"$3"}; }
+follows() { at_least 3 last_exec "$(field 0 last_exec)"; }
 counts() { [ "$(kv 100 call "$1")" = "$2" ]; }
 
 seconds=300
@@ -25,13 +26,14 @@ run 0 bomb
 run 1 bomb --tentative
 run 2 bomb
 run 3 mine
-members >out && counts visits 1 || bail "no answer: $(tail -n 1 log.0)"
+members >out
+counts visits 1 || bail "no answer: $(tail -n 1 log.0)"
 halt TERM 3
 check "an operation that ends the service everywhere is refused" says 'the operation was skipped' kv 101 call bomb
 check "the logs say why" logs 1 'fails there on a quorum'
 check "the cluster goes on, and nothing is lost" counts visits 2
 run 3 mine
-check "a replica that comes later follows" within 300 eval 'at_least 3 last_exec "$(field 0 last_exec)"'
+check "a replica that comes later follows" within 300 follows
 ends_one() { kv 100 call mine >out && grep -q 'unless a quorum.*"mine"' log.3; }
 check "an operation that ends one replica's service is executed by the others" within 300 ends_one
 check "and counts" counts mine $(($(cat out) + 1))

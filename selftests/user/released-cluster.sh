@@ -72,6 +72,22 @@ for archive in "$USER_TEST"/selftests/released/service-*.tar.xz; do
 		"$bin/pbftd" --dump-head --check --db db1 --service exec:./service
 done
 
+for archive in "$USER_TEST"/selftests/released/members-*.tar.xz; do
+	if ss -Hlntu | grep -q ':2770[0-3] '; then
+		skip "$(basename "$archive")" "its ports are in its state, and in use here"
+		continue
+	fi
+	unpack "$archive"
+	conf=cluster.conf
+	cp cluster.conf here.conf
+	start_stored
+	kv 100 -0 dump >dump.now
+	check "$version: its closings lead a client to all that was stored" cmp dump.expected dump.now
+	check "$version: a change that was signed then holds" \
+		"$bin/pbftctl" submit next -c here.conf -k keys/client-101.key
+	stop_stored
+done
+
 listens() { grep -q listening front.log; }
 
 for archive in "$USER_TEST"/selftests/released/redis-*.tar.xz; do

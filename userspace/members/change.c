@@ -17,12 +17,12 @@ static int split(char *words, const char *text, size_t len, char *why)
 		if (comment || c == ' ' || (c >= '\t' && c <= '\r')) {
 			words += within;
 			within = false;
-		} else if (c < ' ' || c > '~') {
-			return pbft_refusal(why, "byte 0x%02x stands in it: outside of comments a change is ASCII", c);
-		} else {
-			*words++ = c;
-			within = true;
+			continue;
 		}
+		if (c < ' ' || c > '~')
+			return pbft_refusal(why, "byte 0x%02x stands in it: outside of comments a change is ASCII", c);
+		*words++ = c;
+		within = true;
 	}
 	return 0;
 }

@@ -15,7 +15,7 @@
 static u32 say_found(struct pbft_steward *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	const struct pbft_gather *g = &s->founding;
-	const u64 others = ~g->signers & U64_MAX >> (64 - s->papers.cluster->n_replicas);
+	const u64 others = ~g->signers & (U64_MAX >> (64 - s->papers.cluster->n_replicas));
 
 	if (!g->holds || !g->signers)
 		return 0;

@@ -253,7 +253,7 @@ static int check_identity(struct pbft_store *st)
 			 (unsigned long long)o->cluster);
 		return -EINVAL;
 	}
-	if (o->follows && le32_to_cpu(rec->epoch) < o->epoch) {
+	if (o->follows && (le32_to_cpu(rec->epoch) < o->epoch || o->self == PBFT_N_MAX)) {
 		st->opts.epoch = le32_to_cpu(rec->epoch);
 		st->opts.self = le32_to_cpu(rec->self);
 	} else if (le32_to_cpu(rec->epoch) != o->epoch || le32_to_cpu(rec->self) != o->self) {
@@ -397,8 +397,10 @@ static int write_identity(struct pbft_store *st)
 
 int pbft_store_move(struct pbft_store *st, u32 epoch, u32 self)
 {
-	if (st->opts.epoch == epoch)
+	if (st->opts.epoch == epoch && st->opts.self == self)
 		return 0;
+	if (st->opts.epoch >= epoch)
+		return refuse(st, -EINVAL, "the database belongs to another replica, or to a later epoch");
 	st->opts.epoch = epoch;
 	st->opts.self = self;
 	return pbft_store_begin(st) ?: write_identity(st) ?: pbft_store_set_generation(st, 0);

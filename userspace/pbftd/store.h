@@ -28,7 +28,7 @@ struct pbft_store_opts {
 	const char *dir;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	u64 cluster;		/* 0: any, for reading only */
-	u32 epoch, self;
+	u32 epoch, self;	/* self PBFT_N_MAX: one that follows, and does not vote */
 	bool follows;		/* the database may be of an earlier epoch: see pbft_store_move() */
 	const struct pbft_cluster *file;	/* that may found the members; NULL: none */
 	enum pbft_sync sync;
