@@ -63,6 +63,9 @@ check "it is taken back" change drop
 check "and the epoch is the same" grep -q 'epoch 1, change 3: 4 voters' out
 
 halt KILL 0 1 2 3
+sed 's/^Epoch = 1/Epoch = 2/' cluster.conf >edited.conf
+check "an epoch that is raised by hand is refused" says 'raised by hand' \
+	timeout 120 "$bin/pbftd" -u -c edited.conf -k keys/replica-0.key --db db.0 --journal journal.0
 for m in 0 1 2 3; do boot $m; done
 check "after a crash of all, with their first files, the new client is served" kv 110 put after 1
 done_testing

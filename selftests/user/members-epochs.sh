@@ -29,6 +29,11 @@ members >out || bail "the cluster is not founded"
 client_conf=counter.conf count 100 >count.log 2>&1 &
 counter=$!
 pids="$pids $counter"
+# this one lives through all epochs
+"$bin/pbft-bench" -c counter.conf --keys keys --clients 102 --one-socket -w mix -d 8 --rate 50 \
+	--value-size 3000 --key-space 5 --warmup 0 -s 3000 -t 300 --history history >bench.log 2>&1 &
+bench=$!
+pids="$pids $bench"
 
 check "other parameters make a new epoch" change set Window=48 set CheckpointInterval=12 set Mtu=1200 \
 	'set Mac=hmac(sha256)'
@@ -44,6 +49,10 @@ ok "the first key of a voter is gone" $?
 boot 3
 check "the replica that slept through three epochs votes again" votes 3
 check "and has said that it was not ready" logs 3 'was not ready for epoch'
+cp first.conf fixed.conf
+chmod a-w fixed.conf
+sees() { client_conf=fixed.conf kv 101 status >out && cmp first.conf fixed.conf; }
+check "the status is seen by an old file, which stays if it is not to be written" within 300 sees
 client_conf=first.conf check "a client that slept is served with its first file" kv 101 put woke up
 check "and has the present one afterwards" cmp first.conf cluster.conf
 
@@ -68,6 +77,9 @@ replaced() { members | grep -q "voter *$(address 7)"; }
 check "a standby takes the place of the last first machine, which is dead" within 300 replaced
 check "and votes" votes 7
 
+kill $bench
+wait $bench && "$bin/check-history" history >out
+ok "a client with one session had all its answers, in a linear order" $?
 touch enough
 wait $counter
 ok "the client has counted all the time" $?

@@ -108,6 +108,22 @@ struct pbft_statement *pbft_ask_next(struct pbft_ask *a, u64 now)
 	return NULL;
 }
 
+struct pbft_cluster *pbft_ask_epoch(struct pbft_ask *a, const struct pbft_cluster *c, u64 now)
+{
+	struct pbft_cluster *next = NULL;
+	struct pbft_statement *s;
+
+	while (!next && (s = pbft_ask_next(a, now))) {
+		pbft_closing_next(s, c, &next);
+		free(s);
+	}
+	if (next) {
+		memcpy(next->path, c->path, sizeof(next->path));
+		pbft_cluster_update(next, next->path);
+	}
+	return next;
+}
+
 u64 pbft_ask_deadline(const struct pbft_ask *a, u64 now)
 {
 	return a->open ? now + NSEC_PER_MSEC + (now - a->stirred) / 2 : U64_MAX;

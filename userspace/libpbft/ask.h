@@ -25,6 +25,11 @@ struct pbft_ask {
 void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c, struct pbft_topic topic, u64 now);
 /* The next answer, for free(), or NULL. It is well formed; its signatures are not checked. */
 struct pbft_statement *pbft_ask_next(struct pbft_ask *a, u64 now);
+/*
+ * The epoch after @c, if an answer proves it; for pbft_cluster_close(). The file of @c is replaced
+ * where that is allowed.
+ */
+struct pbft_cluster *pbft_ask_epoch(struct pbft_ask *a, const struct pbft_cluster *c, u64 now);
 /* When to look again; U64_MAX: nobody owes an answer. */
 u64 pbft_ask_deadline(const struct pbft_ask *a, u64 now);
 void pbft_ask_end(struct pbft_ask *a);

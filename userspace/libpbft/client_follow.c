@@ -56,14 +56,12 @@ static bool move(struct pbft_transport *t, struct pbft_cluster *next, u64 now)
 	list_for_each_entry(c, &t->clients, entry)
 		if (pbft_client_room(c, next->n_replicas) || !grow_messages(c, next->n_replicas))
 			return false;
-	memcpy(next->path, t->cluster->path, sizeof(next->path));
 	if (pbft_transport_turn_to(t, next))
 		return false;
 	list_for_each_entry(c, &t->clients, entry)
 		move_client(c, now);
 	pbft_cluster_close(t->follow->cluster);
 	t->follow->cluster = next;
-	pbft_cluster_update(next, next->path);	/* without the right to, it follows anew each time */
 	list_for_each_entry(c, &t->clients, entry)
 		if (c->left_behind)
 			pbft_client_end(c, c->left_behind);
@@ -72,13 +70,8 @@ static bool move(struct pbft_transport *t, struct pbft_cluster *next, u64 now)
 
 static bool hear(struct pbft_transport *t, u64 now)
 {
-	struct pbft_cluster *next = NULL;
-	struct pbft_statement *s;
+	struct pbft_cluster *next = pbft_ask_epoch(&t->follow->ask, t->cluster, now);
 
-	while (!next && (s = pbft_ask_next(&t->follow->ask, now))) {
-		pbft_closing_next(s, t->cluster, &next);
-		free(s);
-	}
 	if (next && move(t, next, now))
 		return true;
 	pbft_cluster_close(next);

@@ -184,6 +184,8 @@ int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *
 	t->rx = rx;
 	free(t->owners);
 	free(t->frag);
+	free(t->inquiry);
+	t->inquiry = NULL;
 	t->owners = NULL;
 	t->frag = NULL;
 	t->cluster = next;

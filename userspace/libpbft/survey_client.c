@@ -6,10 +6,12 @@
 #include <unistd.h>
 
 #include "core/frag.h"
+#include "libpbft/ask.h"
 #include "libpbft/crypto.h"
 #include "libpbft/survey.h"
 
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
+#define LOOK_MS		5
 
 struct asker {
 	const struct pbft_cluster *cluster;
@@ -19,6 +21,8 @@ struct asker {
 	int fd;
 	u64 began, salt;	/* the seq of a question is its time and the salt */
 	struct pbft_survey survey;
+	struct pbft_ask closing;
+	struct pbft_cluster *next;	/* the epoch is over, and this one follows */
 };
 
 static void key_of(struct asker *a, u32 id, u8 generation, bool tx, struct pbft_mac_key *key)
@@ -80,12 +84,16 @@ static void survey(struct asker *a, u64 timeout)
 		if (passed >= next) {
 			for (u32 i = 0; i < a->wire.n; i++)
 				ask(a, i);
+			if (next && a->cluster->n_admins)
+				pbft_ask_all(&a->closing, a->cluster, pbft_topic(a->cluster, PBFT_CLOSING), now_ns());
 			next = passed + ASK_EVERY;
 		}
-		if (poll(&p, 1, (min(next, timeout) - passed) / NSEC_PER_MSEC + 1) > 0)
+		if (poll(&p, 1, a->closing.open ? LOOK_MS : (min(next, timeout) - passed) / NSEC_PER_MSEC + 1) > 0)
 			receive(a);
 		passed = now_ns() - a->began;
-	} while (passed < timeout && (u32)hweight64(pbft_survey_answered(&a->survey)) < a->wire.n);
+		a->next = pbft_ask_epoch(&a->closing, a->cluster, now_ns());
+	} while (!a->next && passed < timeout &&
+		 (u32)hweight64(pbft_survey_answered(&a->survey)) < a->wire.n);
 }
 
 static int prepare(struct asker *a, const struct pbft_cluster *c, u32 id, const u8 key[32])
@@ -118,6 +126,7 @@ static int prepare(struct asker *a, const struct pbft_cluster *c, u32 id, const 
 int pbft_cluster_health(const struct pbft_cluster *cluster, u32 id, const u8 private_key[32],
 			u64 timeout, struct pbft_health *health)
 {
+	struct pbft_cluster *later = NULL;
 	struct asker *a;
 	int rc;
 
@@ -126,13 +135,18 @@ int pbft_cluster_health(const struct pbft_cluster *cluster, u32 id, const u8 pri
 	a = calloc(1, sizeof(*a));
 	if (!a)
 		return -ENOMEM;
-	rc = prepare(a, cluster, id, private_key);
-	if (!rc) {
-		survey(a, timeout);
-		close(a->fd);
-		pbft_survey_health(&a->survey, cluster, health);
-	}
-	explicit_bzero(a, sizeof(*a));
+	do {
+		rc = prepare(a, later ?: cluster, id, private_key);
+		if (!rc) {
+			survey(a, timeout);
+			close(a->fd);
+			pbft_ask_end(&a->closing);
+			pbft_survey_health(&a->survey, a->cluster, health);
+		}
+		pbft_cluster_close(later);
+		later = a->next;
+		explicit_bzero(a, sizeof(*a));
+	} while (later);
 	free(a);
 	return rc;
 }

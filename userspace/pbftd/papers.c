@@ -56,6 +56,15 @@ static int load_next_key(struct pbft_papers *p)
 	return rc == -ENOENT ? 0 : rc;
 }
 
+/* An epoch that the log has made has new keys. To go to any other would cost the journal. */
+static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluster *own)
+{
+	for (u32 i = 0; i < given->n_replicas; i++)
+		if (!pbft_cluster_member(own, given->replicas[i].sign_key))
+			return false;
+	return given->cfg.epoch > own->cfg.epoch;
+}
+
 /* An administrator may bring the file of a later epoch. Who has a key for the next one goes there. */
 static int load_own(struct pbft_papers *p)
 {
@@ -68,6 +77,12 @@ static int load_own(struct pbft_papers *p)
 	rc = load_next_key(p) ?: pbft_cluster_open(&own, path.s, p->err, sizeof(p->err));
 	if (rc)
 		return rc;
+	p->founded = true;
+	if (is_edited(p->cluster, own)) {
+		pbft_cluster_close(own);
+		return refuse(p, -EINVAL, "%s: its Epoch was raised by hand: use pbftctl change, or a new database and journal",
+			      p->o->user.cluster_path);
+	}
 	p->own = own->cfg.cluster == p->cluster->cfg.cluster &&
 		 (own->cfg.epoch + p->has_next >= p->cluster->cfg.epoch);
 	if (p->own)
@@ -136,6 +151,7 @@ int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c)
 	pbft_cluster_close(p->cluster);
 	p->cluster = copy;
 	p->own = true;
+	p->founded = true;
 	p->self = pbft_member_with(copy, p->key);
 	return 0;
 }

@@ -17,7 +17,7 @@ struct pbft_papers {
 	const struct options *o;
 	char dir[PATH_MAX - 64];
 	struct pbft_cluster *cluster;
-	bool own;			/* it is from the directory */
+	bool founded, own;		/* the directory has a file; and it is this one */
 	const struct pbft_node *self;	/* NULL: we are no member of it */
 	u8 key[32], next_key[32];
 	bool has_next;

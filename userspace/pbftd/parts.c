@@ -107,7 +107,7 @@ static int enter_epoch(struct daemon *d, struct pbft_papers *p)
 	struct pbft_user_opts *u = &d->o.user;
 	int rc;
 
-	d->o.store.follows = true;
+	d->o.store.follows = p->founded;
 	rc = open_state(d, p->cluster->cfg.cluster, epoch, pbft_papers_vote(p) ? p->self->id : PBFT_N_MAX) ?:
 	     pbft_by_papers(d, pbft_handover(p, d->store));
 	if (!rc && p->self)

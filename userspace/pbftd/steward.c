@@ -10,9 +10,9 @@
 
 void pbft_steward_begin(struct pbft_steward *s, struct pbft_store *st, struct pbft_backend *b)
 {
-	s->st = s->papers.cluster ? st : NULL;
+	s->st = st;
 	s->backend = b;
-	s->due = s->st && pbft_papers_live(&s->papers) ? 0 : U64_MAX;
+	s->due = s->papers.cluster && pbft_papers_live(&s->papers) ? 0 : U64_MAX;
 	if (!s->due)
 		st->opts.file = s->papers.cluster;
 }
@@ -163,10 +163,21 @@ static int close_epoch(struct pbft_steward *s, u64 now)
 	return rc ?: g->holds ? PBFT_STEWARD_ANEW : 0;
 }
 
+static int without_papers(struct pbft_steward *s)
+{
+	if (!s->st || !s->st->members.now)
+		return 0;
+	pbft_log(LOG_WARNING, "the cluster has administrators, and this replica will not follow their changes: start pbftd with -c, -k and --journal");
+	s->st = NULL;
+	return 0;
+}
+
 int pbft_steward_tick(struct pbft_steward *s, u64 now)
 {
 	int rc;
 
+	if (!s->papers.cluster)
+		return without_papers(s);
 	if (!s->st || (now < s->due && !state_has_news(s) && !to_sign(s)))
 		return 0;
 	s->due = now + TICK;
