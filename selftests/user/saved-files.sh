@@ -128,4 +128,14 @@ printf 'quince\n' >list
 kv 100 -q verify --acked list table2 >out 2>err
 [ $? = 2 ] && grep -q '1 of its keys' err
 ok "a list that has no key of the table verifies nothing, and that is said" $?
+printf 'apple\r\nplum\n' >list
+kv 100 -q load table >out && kv 100 -q verify --acked list table 2>err | grep -q '^2 keys verified: 2 right'
+ok "a list with both kinds of line ends is verified whole" $?
+
+printf 'Package: a\nArchitecture: all\n \nPackage: b\nArchitecture: all\nText: x\n \n y\n\n  \n' >packages
+kv 100 -q load-dpkg packages | grep -q '^2 of 2' && kv 100 get b:all | grep -qx ' y'
+ok "a line of blanks parts two packages, but not a field" $?
+printf 'a\0b\t1\n' >table2
+kv 100 -q load table2 2>&1 | grep -q '1 keys have a NUL'
+ok "a key with a NUL is worth a word" $?
 done_testing

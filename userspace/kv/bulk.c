@@ -242,15 +242,16 @@ static bool has_record(const struct verify *v, const struct record *r)
 	       bsearch(r, v->records.v, v->records.count, sizeof(*r), by_key);
 }
 
-/* An editor may have left blanks around a key. They are a part of it if a record has them. */
+/* An editor may have left blanks or a CR around a key. They are a part of it if a record has them. */
 static void forget_blanks(struct verify *v)
 {
 	struct record *r, bare;
 
 	for (r = v->acked.v; r < v->acked.v + v->acked.count; r++) {
 		bare = *r;
-		if (pbft_text_trim(&bare.key, &bare.klen) && !has_record(v, r) &&
-		    has_record(v, &bare))
+		bare.klen -= bare.key[bare.klen - 1] == '\r';
+		pbft_text_trim(&bare.key, &bare.klen);
+		if (bare.klen != r->klen && !has_record(v, r) && has_record(v, &bare))
 			*r = bare;
 	}
 }

@@ -200,7 +200,7 @@ static bool has_blank_end(const u8 *s, u32 len, bool or_beginning)
 /* Whatever bytes a line has, they are stored; some look as if that was not meant. */
 static void voice_doubts(const struct records *r, const char *path)
 {
-	u32 i, quotes = 0, blanks = 0, keys = 0, foreign = 0;
+	u32 i, quotes = 0, blanks = 0, keys = 0, foreign = 0, nuls = 0;
 
 	for (i = 0; i < r->count; i++) {
 		const struct record *v = &r->v[i];
@@ -208,6 +208,7 @@ static void voice_doubts(const struct records *r, const char *path)
 		quotes += quoted(v->key, v->klen) && (!v->vlen || quoted(v->value, v->vlen));
 		keys += has_blank_end(v->key, v->klen, true);
 		blanks += has_blank_end(v->value, v->vlen, false);
+		nuls += !!memchr(v->key, '\0', v->klen);
 		foreign += !pbft_text_is_utf8(v->key, v->klen) ||
 			   !pbft_text_is_utf8(v->value, v->vlen);
 	}
@@ -217,6 +218,8 @@ static void voice_doubts(const struct records *r, const char *path)
 		complain("%s: %u keys begin or end with a blank, and are taken with it", path, keys);
 	if (blanks && blanks == r->count)
 		complain("%s: all values are taken with the blank at their end", path);
+	if (nuls)
+		complain("%s: %u keys have a NUL, and no command line can name them", path, nuls);
 	if (foreign)
 		complain("%s: %u records are not UTF-8, and are taken as they are", path, foreign);
 }
@@ -341,6 +344,25 @@ static bool add_package(struct records *r, const char *path, u8 **key,
 	return add(r, path, at, *key - at, rec, len);
 }
 
+static bool blank_line(const struct records *r, const u8 *p, const u8 **next)
+{
+	u32 len = min_t(size_t, field(r, p, '\n', next), U32_MAX);
+
+	pbft_text_trim(&p, &len);
+	return !len || (len == 1 && *p == '\r');
+}
+
+/* A line of blanks ends a package as an empty one does, unless a field goes on behind it. */
+static const u8 *package_end(const struct records *r, const u8 *p)
+{
+	const u8 *end = r->data + r->len, *next;
+
+	for (; p < end && *p != '\n'; p = next)
+		if (blank_line(r, p, &next) && (next == end || (*next != ' ' && *next != '\t')))
+			break;
+	return p;
+}
+
 static bool parse_dpkg(struct records *r, const char *path)
 {
 	const u8 *p = r->data, *end = r->data + r->len, *stop;
@@ -352,12 +374,9 @@ static bool parse_dpkg(struct records *r, const char *path)
 		return false;
 	}
 	for (key = r->keys; p < end; p = stop) {
-		if (*p == '\n') {
-			stop = p + 1;
+		if (blank_line(r, p, &stop))
 			continue;
-		}
-		stop = memmem(p, end - p, "\n\n", 2);
-		stop = stop ? stop + 1 : end;
+		stop = package_end(r, p);
 		if (!add_package(r, path, &key, p, stop - p))
 			return false;
 	}
