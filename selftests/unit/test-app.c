@@ -10,6 +10,7 @@
 #include "kvstore.h"
 #include "libpbft/kv.h"
 #include "pbftd/app.h"
+#include "pbftd/xfer_wait.h"
 #include "tap.h"
 
 /* What came back last, and how much of it. */
@@ -273,6 +274,41 @@ static void test_null(void)
 	pbft_app_destroy(app);
 }
 
+static const struct pbft_xfer_hdr for_ever = { PBFT_XFER_OF(PBFT_XFER_WAIT), .seq = U64_MAX };
+
+static void test_wait_limits(void)
+{
+	struct pbft_backend b = { .ops = &ops, .timeout = 300, .schedule.n = 4 };
+	const struct pbft_digest root = { 0 };
+	struct pbft_wait w = { 0 };
+
+	told.checkpointed = 0;
+	pbft_wait_recv(&w, &b, 1000, &for_ever, sizeof(for_ever));
+	ok(pbft_wait_deadline(&w) == 1100, "a peer is waited for a third of Timeout at most");
+	ok(!pbft_wait_checkpointed(&w, &b, 8, &root) && !told.checkpointed &&
+	   !pbft_wait_end(&w, &b) && told.checkpointed == 8, "checkpoints are told afterwards");
+	pbft_wait_recv(&w, &b, 2499, &for_ever, sizeof(for_ever));
+	ok(pbft_wait_deadline(&w) == U64_MAX, "each of three replicas waits for a fifteenth of the time");
+	pbft_wait_recv(&w, &b, 2500, &for_ever, sizeof(for_ever));
+	ok(pbft_wait_deadline(&w) == 2600, "and then again");
+}
+
+static void test_wait(void)
+{
+	const u64 began = now_ns(), seq = st->head.seq + 1;
+
+	told.checkpointed = 0;
+	backend.timeout = 150 * NSEC_PER_MSEC;
+	pbft_app_peer_recv(app, 1, &for_ever, sizeof(for_ever));
+	batch(seq, "late", false);
+	pbft_app_snapshot(app, seq);
+	ok(told.executed == seq, "while a peer is waited for, batches are answered");
+	while (told.checkpointed != seq && pbft_app_deadline(app) != U64_MAX)
+		pbft_app_tick(app, now_ns());
+	ok(told.checkpointed == seq && now_ns() - began >= backend.timeout / 3,
+	   "and their checkpoint when the time is over");
+}
+
 int main(void)
 {
 	test_begin();
@@ -285,6 +321,8 @@ int main(void)
 	test_mtu();
 	test_fetch();
 	test_keys();
+	test_wait_limits();
+	test_wait();
 	ok(!pbft_app_error(app), "nothing went wrong");
 	pbft_app_undo(app, 7);
 	ok(pbft_app_error(app), "a batch that is final cannot be undone");

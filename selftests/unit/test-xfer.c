@@ -277,7 +277,7 @@ static void test_busy(void)
 
 	test_fill_large(src, 0, 300, 8000, 1);
 	network(src, st);
-	for (round = 0; round < 200 && !installed_seq; round++) {
+	for (round = 0; round < 300 && !waits; round++) {
 		test_fill_large(src, round, round + 1, 8000, 2);
 		pbft_store_checkpoint(src, &root);
 		pbft_xfer_discard(peers[1].x, now, src->head.seq);
@@ -285,7 +285,8 @@ static void test_busy(void)
 		for (i = 0; i < 8; i++)
 			step();
 	}
-	ok(installed_seq && round > 10, "a state arrives though its target moves %u times", round);
+	ok(installed_seq && round > 10, "states arrive though the target moves %u times", round);
+	ok(waits == 3, "they keep coming too late, so the peers are asked to wait");
 	for (i = 0; i < 60000 && step(); i++)
 		;
 	ok(same_state(src, st), "and the newest one follows by itself");

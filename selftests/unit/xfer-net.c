@@ -11,7 +11,7 @@
 
 struct peer peers[4];
 u32 mischief[4];
-u32 asked[4];
+u32 asked[4], waits;
 u32 loss, doubling;
 u64 now = 1000 * MS, installed_seq;
 u64 clock_now, clock_step;
@@ -85,6 +85,7 @@ static void net_send(void *arg, u32 to, const void *data, u32 len)
 	if (to > 3)
 		return;
 	asked[to] += !p->id;
+	waits += pbft_xfer_is(data, len, PBFT_XFER_WAIT);
 	if (mischief[p->id] & SILENT || percent() < loss)
 		return;
 	enqueue(p->id, to, data, len);
@@ -139,6 +140,7 @@ void network(struct pbft_store *source, struct pbft_store *sink)
 	memset(released, 0, sizeof(released));
 	queued = 0;
 	loss = 0;
+	waits = 0;
 	doubling = 0;
 	installed_seq = 0;
 }

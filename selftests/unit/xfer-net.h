@@ -33,6 +33,7 @@ struct peer {
 extern struct peer peers[4];
 extern u32 mischief[4];
 extern u32 asked[4];		/* datagrams from 0 to each */
+extern u32 waits;		/* ... that were a WAIT */
 extern u32 loss, doubling;	/* percent */
 extern u64 now, installed_seq;	/* 0: none yet */
 

@@ -15,6 +15,7 @@
 #include "log.h"
 #include "room.h"
 #include "trace.h"
+#include "xfer_wait.h"
 
 /* Commit no later than after so many answers, or bytes of results. */
 #define GROUP_MAX	512
@@ -54,6 +55,7 @@ struct pbft_app {
 	u64 progress_at;	/* when we said how far it is */
 	struct pbft_room room;
 	struct pbft_trace trace;
+	struct pbft_wait wait;
 	struct pbft_generation generation;
 	struct pbft_recovery *recovery;
 	bool recover;		/* somebody has asked for one */
@@ -240,6 +242,7 @@ static int begin_anew(struct pbft_app *app)
 		app->groups[i].results.len = 0;
 	}
 	app->fetch.wanted = false;
+	app->wait.count = 0;
 	app->recover = false;
 	if (app->recovery)
 		pbft_recovery_give_up(app->recovery);
@@ -315,8 +318,7 @@ static void answer_group(struct pbft_app *app, struct app_group *g)
 		const struct app_answer *a = &g->answers[i];
 
 		if (a->checkpoint)
-			check_backend(app, b->ops->checkpointed(b, a->seq,
-								&a->root));
+			check_backend(app, pbft_wait_checkpointed(&app->wait, b, a->seq, &a->root));
 		else
 			answer_batch(app, g, a, first);
 		first += a->count;
@@ -346,6 +348,12 @@ static void tell_progress(struct pbft_app *app)
 	check_backend(app, b->ops->progress(b, &p));
 }
 
+/* Checkpoints that are kept back for a peer go out before a fetch of our own. */
+static bool waited_enough(const struct pbft_app *app)
+{
+	return app->wait.until && (app->fetch.wanted || now_ns() >= app->wait.until);
+}
+
 /* Begin a state transfer, now that nothing executed is left unanswered. */
 static void begin_fetch(struct pbft_app *app)
 {
@@ -371,7 +379,9 @@ void pbft_app_settle(struct pbft_app *app)
 	if (!app->st || app->answering)
 		return;
 	app->answering = true;
-	while (!failed(app) && app->open->count) {
+	while (!failed(app) && (app->open->count || waited_enough(app))) {
+		if (waited_enough(app))
+			check_backend(app, pbft_wait_end(&app->wait, app->backend));
 		g = app->open;
 		check_store(app, pbft_store_settle(app->st));
 		app->open = g == &app->groups[0] ? &app->groups[1] :
@@ -567,7 +577,8 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 	bool done;
 
 	if (failed(app) || !app->xfer || pbft_room_recv(&app->room, peer, data, len) ||
-	    pbft_trace_recv(&app->trace, peer, data, len))
+	    pbft_trace_recv(&app->trace, peer, data, len) ||
+	    pbft_wait_recv(&app->wait, app->backend, now_ns(), data, len))
 		return;
 	check_store(app, pbft_generation_recv(&app->generation, peer, data, len, &done));
 	if (done)
@@ -584,6 +595,8 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 {
 	if (failed(app) || !app->xfer)
 		return;
+	if (waited_enough(app))
+		pbft_app_settle(app);
 	if (pbft_xfer_deadline(app->xfer) <= now) {
 		pbft_app_settle(app);
 		if (!failed(app))
@@ -605,6 +618,7 @@ u64 pbft_app_deadline(const struct pbft_app *app)
 	if (!app->backend || app->backend->lost)
 		return pbft_xfer_deadline(app->xfer);
 	t = min(pbft_xfer_deadline(app->xfer), pbft_recovery_deadline(app->recovery));
+	t = min(t, pbft_wait_deadline(&app->wait));
 	return min(t, pbft_trace_deadline(&app->trace));
 }
 

@@ -78,6 +78,7 @@ struct pbft_backend {
 	struct pbft_app *app;
 	u64 cluster;		/* known when the backend is open */
 	u32 epoch, self;
+	u64 timeout;		/* Timeout of the cluster file */
 	struct pbft_schedule schedule;	/* this one and the next: as of bind() */
 	u8 generation;		/* of the keys that we use */
 	u32 batch_limit;	/* most bytes of a batch, as of bind(); 0: room is not asked for */

@@ -183,6 +183,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	who->generation = inst->st.key_id;
 	who->mute = inst->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING);
 	who->standing.start.genesis = inst->st.flags & PBFT_F_GENESIS;
+	who->timeout = inst->cluster.cfg.t_base;
 	who->schedule = (struct pbft_schedule){
 		.interval = inst->cluster.recovery, .n = inst->cluster.cfg.n,
 		.f = inst->cluster.cfg.f, .self = inst->st.self,
@@ -212,6 +213,7 @@ static int new_socket(struct kernel *k)
 		return -ESTALE;
 	}
 	k->b.generation = now.generation;
+	k->b.timeout = now.timeout;
 	k->b.schedule = now.schedule;
 	k->b.standing.start.genesis = now.standing.start.genesis;
 	k->b.mute = now.mute;

@@ -79,8 +79,7 @@ int pbft_generation_record(struct pbft_generation *g, bool *done)
 void pbft_generation_tell(struct pbft_generation *g, u32 peer, u8 generation)
 {
 	const struct pbft_xfer_hdr h = {
-		.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION,
-		.type = PBFT_XFER_KEYS, .index = cpu_to_le32(generation),
+		PBFT_XFER_OF(PBFT_XFER_KEYS), .index = cpu_to_le32(generation),
 	};
 
 	g->b->ops->peer_send(g->b, peer, &h, sizeof(h));
@@ -107,8 +106,7 @@ int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, 
 	u8 gen;
 	int rc;
 
-	*ours = len == sizeof(*h) && le32_to_cpu(h->magic) == PBFT_XFER_MAGIC &&
-		h->version == PBFT_XFER_VERSION && h->type == PBFT_XFER_KEYS;
+	*ours = len == sizeof(*h) && pbft_xfer_is(h, len, PBFT_XFER_KEYS);
 	if (!*ours || peer >= PBFT_N_MAX || le32_to_cpu(h->index) > 255)
 		return 0;
 	g->told[peer] = le32_to_cpu(h->index);

@@ -20,8 +20,7 @@
 static void tell(const struct pbft_room *r, u32 peer, bool ask)
 {
 	const struct pbft_xfer_hdr h = {
-		.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION,
-		.type = PBFT_XFER_ROOM, .rid = cpu_to_le32(ask ? ANSWER : 0),
+		PBFT_XFER_OF(PBFT_XFER_ROOM), .rid = cpu_to_le32(ask ? ANSWER : 0),
 		.seq = cpu_to_le64(r->allowed[r->backend->self]),
 	};
 
@@ -71,8 +70,7 @@ bool pbft_room_recv(struct pbft_room *r, u32 peer, const void *data, u32 len)
 {
 	const struct pbft_xfer_hdr *h = data;
 
-	if (len != sizeof(*h) || le32_to_cpu(h->magic) != PBFT_XFER_MAGIC ||
-	    h->version != PBFT_XFER_VERSION || h->type != PBFT_XFER_ROOM)
+	if (len != sizeof(*h) || !pbft_xfer_is(h, len, PBFT_XFER_ROOM))
 		return false;
 	if (peer >= PBFT_N_MAX || !r->backend || peer == r->backend->self)
 		return true;

@@ -29,8 +29,7 @@ void pbft_trace_bind(struct pbft_trace *t, struct pbft_store *st, struct pbft_ba
 static void ask(struct pbft_trace *t, u32 peer)
 {
 	const struct pbft_xfer_hdr h = {
-		.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION,
-		.type = PBFT_XFER_TRACE, .seq = cpu_to_le64(t->peers[peer].seq),
+		PBFT_XFER_OF(PBFT_XFER_TRACE), .seq = cpu_to_le64(t->peers[peer].seq),
 		.index = cpu_to_le32(t->peers[peer].number),
 	};
 
@@ -147,8 +146,7 @@ bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len)
 {
 	const struct pbft_xfer_hdr *h = data;
 
-	if (len < sizeof(*h) || le32_to_cpu(h->magic) != PBFT_XFER_MAGIC ||
-	    h->version != PBFT_XFER_VERSION || h->type != PBFT_XFER_TRACE)
+	if (!pbft_xfer_is(h, len, PBFT_XFER_TRACE))
 		return false;
 	if (!t->backend || peer >= t->backend->schedule.n || peer == t->backend->self)
 		return true;

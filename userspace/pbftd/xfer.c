@@ -192,10 +192,27 @@ static void forget_nones(struct pbft_xfer *x)
 	}
 }
 
+/*
+ * One short fetch follows another: the cluster moves on by a window in less time than the least
+ * fetch takes. This one and the next must end while the peers wait.
+ */
+static void ask_to_wait(struct pbft_xfer *x, u64 now)
+{
+	const u64 took = now - x->begun_at;
+	const struct pbft_xfer_hdr h = { PBFT_XFER_OF(PBFT_XFER_WAIT), .seq = cpu_to_le64(4 * took) };
+
+	x->late = !x->active && took < XFER_STALL ? x->late + 1 : 0;
+	x->begun_at = now;
+	for (u32 i = 0; x->late >= XFER_LATE && i < PBFT_N_MAX; i++)
+		if (x->peers & BIT_ULL(i))
+			x->ops->send(x->arg, i, &h, sizeof(h));
+}
+
 static int take_newer(struct pbft_xfer *x, u64 now)
 {
 	int err;
 
+	ask_to_wait(x, now);
 	stop_jobs(x);
 	x->single = false;
 	x->active = true;

@@ -23,6 +23,7 @@ enum pbft_xfer_type {
 	PBFT_XFER_ROOM,		/* seq: how many bytes I allow the store (room.c) */
 	PBFT_XFER_KEYS,		/* index: the generation of your keys that I know (generation.c) */
 	PBFT_XFER_TRACE,	/* what operations have come to since batch seq (trace.c) */
+	PBFT_XFER_WAIT,		/* seq: for so many ns, for I come too late (xfer_wait.c) */
 };
 
 struct pbft_xfer_hdr {
@@ -39,6 +40,16 @@ struct pbft_xfer_hdr {
 	__le32 more_max;	/* DATA: the most that its sender gives */
 	u8 data[];		/* GET: root digest; DATA: bytes */
 } __packed __aligned(8);
+
+/* In the initializer of a header. */
+#define PBFT_XFER_OF(kind) \
+	.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION, .type = (kind)
+
+static inline bool pbft_xfer_is(const struct pbft_xfer_hdr *h, u32 len, enum pbft_xfer_type type)
+{
+	return len >= sizeof(*h) && le32_to_cpu(h->magic) == PBFT_XFER_MAGIC &&
+	       h->version == PBFT_XFER_VERSION && h->type == type;
+}
 
 struct pbft_xfer_stats {
 	u64 fetches;		/* targets */
