@@ -138,4 +138,6 @@ ok "a line of blanks parts two packages, but not a field" $?
 printf 'a\0b\t1\n' >table2
 kv 100 -q load table2 2>&1 | grep -q '1 keys have a NUL'
 ok "a key with a NUL is worth a word" $?
+printf 'Fruit\t\n' | cat - table | kv 100 -q load - 2>&1 | grep -q 'like a title'
+ok "so is a title" $?
 done_testing

@@ -200,7 +200,7 @@ static bool has_blank_end(const u8 *s, u32 len, bool or_beginning)
 /* Whatever bytes a line has, they are stored; some look as if that was not meant. */
 static void voice_doubts(const struct records *r, const char *path)
 {
-	u32 i, quotes = 0, blanks = 0, keys = 0, foreign = 0, nuls = 0;
+	u32 i, quotes = 0, blanks = 0, keys = 0, foreign = 0, nuls = 0, bare = 0;
 
 	for (i = 0; i < r->count; i++) {
 		const struct record *v = &r->v[i];
@@ -209,6 +209,7 @@ static void voice_doubts(const struct records *r, const char *path)
 		keys += has_blank_end(v->key, v->klen, true);
 		blanks += has_blank_end(v->value, v->vlen, false);
 		nuls += !!memchr(v->key, '\0', v->klen);
+		bare += !v->vlen;
 		foreign += !pbft_text_is_utf8(v->key, v->klen) ||
 			   !pbft_text_is_utf8(v->value, v->vlen);
 	}
@@ -218,6 +219,8 @@ static void voice_doubts(const struct records *r, const char *path)
 		complain("%s: %u keys begin or end with a blank, and are taken with it", path, keys);
 	if (blanks && blanks == r->count)
 		complain("%s: all values are taken with the blank at their end", path);
+	if (bare == 1 && r->count > 2 && !r->v[0].vlen)
+		complain("%s: the first line has no value, like a title, and is taken as a record", path);
 	if (nuls)
 		complain("%s: %u keys have a NUL, and no command line can name them", path, nuls);
 	if (foreign)
