@@ -5,6 +5,7 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
+SLOWER=0	# what it looks for passes
 need tc
 make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=1s Heartbeat=1s

@@ -273,7 +273,8 @@ static void test_busy(void)
 {
 	struct pbft_store *src = test_store("x-busy", 0), *st = test_store("x-late", 1);
 	struct pbft_digest root;
-	u32 round, i;
+	struct pbft_xfer_progress p;
+	u32 round, i, shown = 0;
 
 	test_fill_large(src, 0, 300, 8000, 1);
 	network(src, st);
@@ -284,8 +285,10 @@ static void test_busy(void)
 		pbft_xfer_fetch(peers[0].x, now, &src->head, &root, 0xe);
 		for (i = 0; i < 8; i++)
 			step();
+		shown += !installed_seq && pbft_xfer_progress(peers[0].x, &p) && p.seq == src->head.seq;
 	}
 	ok(installed_seq && round > 10, "states arrive though the target moves %u times", round);
+	ok(shown, "the progress is told as that towards the newest target");
 	ok(waits == 3, "they keep coming too late, so the peers are asked to wait");
 	for (i = 0; i < 60000 && step(); i++)
 		;

@@ -343,9 +343,6 @@ int pbft_page_encode(struct pbft_store *st, const struct pbft_view *v, u32 page,
  */
 int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 		     const void *data, u64 len);
-/* The same. @sum has the page's index afterwards. */
-int pbft_page_verify_by(struct pbft_page_sum *sum, u32 page, const struct pbft_tree_node *want,
-			const void *data, u64 len);
 /*
  * Replace @page in the open transaction. Checks the form of @data; its digest is for the caller.
  * @index has the digests of its values, as computed from these very bytes, or is NULL.

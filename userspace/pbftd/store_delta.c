@@ -9,7 +9,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include "libpbft/kv.h"
-#include "store.h"
+#include "store_known.h"
 
 int pbft_page_index(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		    u8 **out, u64 *len)
@@ -52,6 +52,7 @@ static int next_index(struct pbft_kv_reader *r, struct index_entry *e)
 
 /* An encoded page to take values from, walked by ascending key. */
 struct base {
+	struct pbft_store *st;	/* NULL: it is not of the local state */
 	u8 *buf;
 	struct pbft_kv_reader r;
 	struct pbft_page_entry prev, at;
@@ -81,6 +82,7 @@ static void open_local(struct pbft_store *st, u32 page, struct base *b)
 		st->err[0] = 0;
 	else
 		base_start(b, page, buf, len);
+	b->st = st;
 }
 
 static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
@@ -116,7 +118,7 @@ static const u8 *find(struct base *b, u32 page, const struct index_entry *e)
 		base_next(b, page);
 	if (!b->have || b->at.vlen != e->vlen ||
 	    pbft_key_cmp(b->at.key, b->at.klen, e->key, e->klen) ||
-	    pbft_page_entry_digest(page, &b->at, &vhash) ||
+	    (!pbft_known_entry(b->st, page, &b->at, &vhash) && pbft_page_entry_digest(page, &b->at, &vhash)) ||
 	    !pbft_digest_eq(&vhash, &e->vhash))
 		return NULL;
 	return b->at.value;
@@ -170,10 +172,10 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 
 	memset(b, 0, sizeof(b));
 	err = open_bases(st, page, b);
-	if (mine)
-		pbft_store_abort(st);
 	if (!err)
 		err = fill(page, want, index, buf, b, missing, arg);
+	if (mine)
+		pbft_store_abort(st);
 	free(b[0].buf);
 	free(b[1].buf);
 	if (err == -EBADMSG) {

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include "bytes.h"
 #include "libpbft/kv.h"
-#include "store.h"
+#include "store_known.h"
 
 #define LABEL_SESSION	"pbft state session v1"
 #define MAX_KEY		511	/* that LMDB has, be it damaged */
@@ -342,8 +342,9 @@ int pbft_page_entry_digest(u32 page, const struct pbft_page_entry *e,
 	return 0;
 }
 
-int pbft_page_verify_by(struct pbft_page_sum *sum, u32 page, const struct pbft_tree_node *want,
-			const void *data, u64 len)
+/* @st NULL: every value is hashed. */
+static int verify(struct pbft_store *st, struct pbft_page_sum *sum, u32 page,
+		  const struct pbft_tree_node *want, const void *data, u64 len)
 {
 	struct pbft_tree_node got;
 	struct pbft_page_entry e, prev = { 0 };
@@ -356,7 +357,7 @@ int pbft_page_verify_by(struct pbft_page_sum *sum, u32 page, const struct pbft_t
 	pbft_kv_read_init(&r, data, len);
 	pbft_page_sum_start(sum, page);
 	while ((ret = pbft_page_next(&r, page, &prev, &e)) > 0) {
-		ret = pbft_page_entry_digest(page, &e, &vhash);
+		ret = pbft_known_entry(st, page, &e, &vhash) ? 0 : pbft_page_entry_digest(page, &e, &vhash);
 		if (ret)
 			break;
 		pbft_page_sum_add(sum, e.key, e.klen, e.vlen, &vhash);
@@ -373,9 +374,25 @@ int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 		     const void *data, u64 len)
 {
 	struct pbft_page_sum sum = { 0 };
-	int ret = pbft_page_verify_by(&sum, page, want, data, len);
+	int ret = verify(NULL, &sum, page, want, data, len);
 
 	pbft_page_sum_free(&sum);
+	return ret;
+}
+
+int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tree_node *want,
+			   const void *data, u64 len)
+{
+	const bool mine = !st->txn && test_bit(page, st->sound);
+	int ret = (mine ? pbft_store_begin(st) : 0) ?: verify(st, &st->sum, page, want, data, len);
+
+	if (mine)
+		pbft_store_abort(st);
+	/* a digest may have rotted here, and no peer is to be blamed for that */
+	if (ret == -EBADMSG && test_bit(page, st->sound)) {
+		__clear_bit(page, st->sound);
+		ret = verify(NULL, &st->sum, page, want, data, len);
+	}
 	return ret;
 }
 
@@ -501,7 +518,8 @@ int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len
 {
 	struct pbft_page_entry e, prev = { 0 };
 	struct pbft_kv_reader r;
-	int ret = clear_page(st, page);
+	struct pbft_digest vhash;
+	int ret = pbft_known_keys_stay(st, page, data, len) ? 0 : clear_page(st, page);
 
 	if (ret)
 		return ret;
@@ -510,7 +528,7 @@ int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len
 		const u8 *digest = index ? index + 2 * sizeof(__le32) + e.klen : NULL;
 
 		index = index ? digest + PBFT_DIGEST_LEN : NULL;
-		ret = install_entry(st, page, &e, digest);
+		ret = pbft_known_entry(st, page, &e, &vhash) ? 0 : install_entry(st, page, &e, digest);
 		if (ret)
 			break;
 	}

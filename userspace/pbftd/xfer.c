@@ -172,6 +172,7 @@ static int finish(struct pbft_xfer *x)
 	stop_jobs(x);
 	x->active = false;
 	x->stats.installed++;
+	x->installed = seq;
 	x->stats.pages_damaged += x->damaged;
 	x->damaged = 0;
 	x->stats.pages_kept += kept;
@@ -418,7 +419,8 @@ bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 		for (i = 0; i < pbft_tree_count(level); i++)
 			if (!x->known[level][i])
 				return false;
-	*p = (struct pbft_xfer_progress){ .seq = x->head.seq };
+	/* an older target is a step on the way to the one that was asked for */
+	*p = (struct pbft_xfer_progress){ .seq = x->overtaken ? x->newer.head.seq : x->head.seq };
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
 		p->total += x->target.page[i].size;
 		if (pbft_store_has(x->st, i, &x->target.page[i]))

@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include "store_known.h"
 #include "xfer_priv.h"
 
 #define PATIENCE_MAX	(1600 * NSEC_PER_MSEC)
@@ -282,6 +283,9 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	j->index = index;
 	if (level == PBFT_TREE_PAGE_LEVEL && worth_an_index(x, index))
 		j->level = PBFT_TREE_INDEX_LEVEL;
+	/* what is here counts as known only if it has just been installed */
+	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))
+		__clear_bit(index, x->st->sound);
 	err = job_memory(x, j);
 	if (!err)
 		pbft_xfer_job_restart(x, j, now);
@@ -411,7 +415,7 @@ static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
 static int take_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
-	int err = pbft_page_verify_by(&x->st->sum, j->index, want, j->buf, j->size);
+	int err = pbft_page_verify_known(x->st, j->index, want, j->buf, j->size);
 
 	if (err == -EBADMSG)
 		return 1;

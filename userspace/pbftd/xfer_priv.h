@@ -16,7 +16,7 @@
 #define XFER_CACHE_BYTES	(2 * XFER_JOB_BYTES)	/* ... unless they are so large together */
 #define XFER_MORE	15	/* chunks that one request may bring behind its first */
 #define XFER_STALL	(2 * NSEC_PER_SEC)	/* without a node a target gives way to a newer one */
-#define XFER_LATE	3	/* after so many states that came too late, peers are asked to wait */
+#define XFER_LATE	2	/* after so many states that came too late, peers are asked to wait */
 #define XFER_STAGE_GROUP	64	/* pages staged in one transaction */
 
 struct xfer_job {
@@ -79,6 +79,7 @@ struct pbft_xfer {
 	u64 lacking;		/* peers that do not have this one */
 	u64 moved_at;		/* when it was begun, or a node of it arrived */
 	u64 begun_at;
+	u64 installed;		/* the last state that was */
 	u32 late;		/* targets in a row that came soon after the one before */
 	u32 here;		/* no page before this one is missing */
 	u8 more[PBFT_N_MAX];	/* more_max of each peer */
