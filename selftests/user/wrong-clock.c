@@ -6,7 +6,7 @@
 
 int clock_gettime(clockid_t id, struct timespec *t)
 {
-	int (*real)(clockid_t, struct timespec *) = dlsym(RTLD_NEXT, "clock_gettime");
+	int (*real)(clockid_t id, struct timespec *t) = dlsym(RTLD_NEXT, "clock_gettime");
 	int rc = real(id, t);
 
 	if (!rc && id == CLOCK_REALTIME)

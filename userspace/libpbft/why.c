@@ -234,7 +234,7 @@ void pbft_why_cluster(const struct pbft_survey *s, FILE *f)
 		else if (!pbft_says(s, i, PBFT_RPF_VOTES))
 			mute |= BIT_ULL(i);
 		old |= !is_new(s, i);
-		shunned |= SAID(s, i, refused) & U64_MAX >> (64 - s->n);
+		shunned |= SAID(s, i, refused) & (U64_MAX >> (64 - s->n));
 	}
 	blame(f, "a fault has stopped", stopped, "read the log there");
 	blame(f, "no daemon serves", unbound, "start pbftd there");

@@ -202,8 +202,10 @@ static void ask_to_wait(struct pbft_xfer *x, u64 now)
 	const u64 took = now - x->begun_at;
 	const struct pbft_xfer_hdr h = { PBFT_XFER_OF(PBFT_XFER_WAIT), .seq = cpu_to_le64(4 * took) };
 
-	x->late = !x->active && took < XFER_STALL ? x->late + 1 : 0;
 	x->begun_at = now;
+	if (x->active)
+		return;		/* given up, not installed */
+	x->late = took < XFER_STALL ? x->late + 1 : 0;
 	for (u32 i = 0; x->late >= XFER_LATE && i < PBFT_N_MAX; i++)
 		if (x->peers & BIT_ULL(i))
 			x->ops->send(x->arg, i, &h, sizeof(h));
