@@ -30,6 +30,9 @@ LOGS = os.path.join(B, "check")
 CPUS = os.cpu_count() or 1
 SHOWN = 25              # last lines of a log that are shown when its test fails
 GRACE = 20              # seconds for a test to clean up after its time is over
+FILE_CHECKS = "checkpatch", "kerneldoc", "shell", "python", "lua", "floors", "netlink", "mutants"
+# These take much of a processor, so `quick` does without them.
+DEAR = "unit-journal-io", "user-released-cluster", "user-upgrade-by-turns"
 
 
 @dataclasses.dataclass
@@ -39,7 +42,7 @@ class Test:
     command: list[str]
     tap: bool = True
     limit: int = 3600       # a guard against tests that hang, not a measure
-    nice: int = 10
+    nice: int = 5
 
 
 def units() -> list[Test]:
@@ -63,8 +66,8 @@ def sim() -> list[Test]:
             Test("sim-fresh", [*run, str(seeds // 2), "--start", start], tap=False)]
 
 
-def once(name: str, *command: str) -> Test:
-    return Test(name, ["scripts/once.py", name, *command])
+def once(name: str, *command: str, nice: int = Test.nice) -> Test:
+    return Test(name, ["scripts/once.py", name, *command], nice=nice)
 
 
 def make(name: str, tap: bool = True, *words: str) -> Test:
@@ -77,7 +80,8 @@ def cpu_tests() -> dict[str, list[Test]]:
         "units": units(),
         "scenarios": [Test("scenarios", [f"{B}/bin/pbft-scenario", "selftests/scenarios"], nice=0)],
         "bench-insn": [make("bench-insn")],
-        "static": [Test("static", ["scripts/static.sh"])],
+        "static": [Test("static", ["scripts/static.sh", "w1", *FILE_CHECKS])],
+        "static-module": [once("static-module", "scripts/static.sh", "clang", "coccinelle")],
         "coverage": [make("coverage", False)],
         "fuzz": [make("fuzz", True, "fuzz", f"FUZZ_TIME={seconds}")],
         "sim": sim(),
@@ -91,15 +95,29 @@ def vm_tests() -> dict[str, list[Test]]:
     capture = os.path.join(LOGS, "demo.pcap")
     return {
         "kselftest": [Test("kselftest", ["scripts/kselftest.sh", "-j"], limit=7200, nice=0)],
-        "vms": [Test("vm-runner", ["scripts/vm/test.sh"], nice=0)],
-        "installed": [Test("installed", ["scripts/install-test.sh"], nice=0)],
+        "vms": [once("vm-runner", "scripts/vm/test.sh", nice=0)],
+        "installed": [once("installed", "scripts/install-test.sh", nice=0)],
         "demo": [Test("demo-short", ["scripts/demo", "--short", "--capture", capture],
                       tap=False, nice=0),
                  Test("demo-wire", ["python3", "-B", "selftests/wireshark/captured.py", capture,
                                     "7000,7100"], tap=False, nice=0)],
-        "packages": [once("packages", "scripts/packaging/test.sh")],
-        "other-kernels": [once("other-kernels", "scripts/check-kernels.sh")],
+        "packages": [once("packages", "scripts/packaging/test.sh", nice=0)],
+        "other-kernels": [once("other-kernels", "scripts/check-kernels.sh", nice=0)],
     }
+
+
+def give_way(pid: int, nice: int) -> None:
+    """Where the scheduler shares processors between sessions, a process's nice counts only within
+    its own. So the session gets it, too. The kernel takes ten such changes a second."""
+    for _ in range(20 if nice else 0):
+        try:
+            with open(f"/proc/{pid}/autogroup", "wb", buffering=0) as group:
+                group.write(b"%d" % nice)
+            return
+        except BlockingIOError:
+            time.sleep(0.1)
+        except OSError:
+            return
 
 
 class Check:
@@ -133,6 +151,7 @@ class Check:
             proc = subprocess.Popen(["nice", "-n", str(test.nice), *test.command], stdout=log,
                                     stdin=subprocess.DEVNULL, stderr=log, start_new_session=True)
         self.running.add(proc.pid)
+        give_way(proc.pid, test.nice)
         guards = [threading.Timer(test.limit, self.stop, (proc.pid,)),
                   threading.Timer(test.limit + GRACE, self.stop, (proc.pid, signal.SIGKILL))]
         for guard in guards:
@@ -192,11 +211,11 @@ class Check:
 def quick_tests() -> list[Test]:
     """The short ones; of the static checks those that look at single files, at changed ones."""
     os.environ.update(SIM_SEEDS="80", CHANGED="1")
-    static = ["scripts/static.sh", "checkpatch", "kerneldoc", "shell", "python", "floors",
-              "netlink", "mutants"]
     tests = cpu_tests()
-    return [Test("static", static, nice=0), *tests["units"], *tests["scenarios"],
-            *tests["bench-insn"], *tests["sim"]]
+    # those of the tools first: they wait for timers while the others compute
+    short = [test for test in reversed(tests["units"]) if test.name not in DEAR]
+    return [Test("static", ["scripts/static.sh", *FILE_CHECKS], nice=0), *short,
+            *tests["scenarios"], *tests["bench-insn"], *tests["sim"]]
 
 
 def build(check: Check, *packages: str) -> bool:
@@ -223,7 +242,7 @@ def main() -> int:
         signal.signal(sig, check.end)
     if wanted == ["quick"]:
         if build(check, "build", "static"):
-            with concurrent.futures.ThreadPoolExecutor(CPUS) as cpus:
+            with concurrent.futures.ThreadPoolExecutor(3 * CPUS) as cpus:
                 list(cpus.map(check.run, quick_tests()))
     elif "build" not in wanted or build(check, "check"):
         with concurrent.futures.ThreadPoolExecutor(CPUS) as cpus, \

@@ -16,6 +16,14 @@ version=$(sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/release.h)
 count=0 bad=0
 PATH=$PATH:/usr/sbin:/sbin
 
+# For scripts/once.py: what it depends on.
+if [ "${1-}" = -i ]; then
+	find Makefile kmod uapi userspace Documentation/man Documentation/install.rst scripts/vm \
+		scripts/packaging scripts/install-test.sh -type f ! -name '*.pyc'
+	echo "$ver"
+	exec dkms --version
+fi
+
 ok()		# NAME COMMAND...
 {
 	local name=$1

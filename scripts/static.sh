@@ -245,6 +245,12 @@ netlink()
 	result $? 'netlink: policies are as the specification says' "$out/netlink.log"
 }
 
+# For scripts/once.py: what clang and coccinelle depend on.
+if [ "${1-}" = -i ]; then
+	find Makefile kmod uapi scripts/kernels scripts/static.sh -type f
+	dpkg-query -W clang coccinelle 'linux-source-*'
+	exec scripts/vm/kernel-version
+fi
 linux=$(scripts/kernels/build.sh --source) || exit 1
 linux=$(cd "$linux" && pwd)
 [ "${1-}" != -h ] || { usage; exit 0; }

@@ -15,6 +15,8 @@ T=$(mktemp -d "${TMPDIR:-/tmp}/pbft-test.XXXXXX") || exit 1
 DEADLINE=${DEADLINE:-120}	# seconds that anything may take on a slow machine
 PATIENCE=$((DEADLINE * 5))	# ... that is also busy with other things: then it hangs
 SEED=${SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}	# of what is random
+SLOWER=0			# looks of wait_until that lengthen its pause; benchmarks have none
+case $0 in */kselftest/*) SLOWER=18 ;; esac
 PORT=7000
 FAMILY=4
 CLIENTS=100-109
@@ -161,13 +163,18 @@ now()
 	echo "${up%.*}${up#*.}0"
 }
 
-# wait_until COMMAND...: until it succeeds or the deadline has passed
+# wait_until COMMAND...: until it succeeds or the deadline has passed. Each look starts programs,
+# which is dear on an emulated processor, so the pause grows from 0.1 to 0.7 seconds.
 wait_until()
 {
-	end=$(($(now) + PATIENCE * 1000))
+	local up wait_end wait_looks=0
+	read -r up _ </proc/uptime
+	wait_end=$((${up%.*} + PATIENCE + 1))
 	until "$@"; do
-		[ "$(now)" -lt "$end" ] || return 1
-		sleep 0.1
+		read -r up _ </proc/uptime
+		[ "${up%.*}" -lt $wait_end ] || return 1
+		wait_looks=$((wait_looks + (wait_looks < SLOWER)))
+		sleep 0.$((1 + wait_looks / 3))
 	done
 }
 
@@ -228,7 +235,12 @@ in_ns()
 {
 	ns=$NS$1
 	shift
-	ip netns exec "$ns" "$@"
+	case "$1 ${2-}" in
+	'pbftctl trace') ip netns exec "$ns" "$@" ;;
+	# they need no /sys of their own, and mounting one takes longer than they do
+	'pbftctl '* | 'pbft-kv '*) nsenter -n"/var/run/netns/$ns" "$@" ;;
+	*) ip netns exec "$ns" "$@" ;;
+	esac
 }
 
 add_netns()
@@ -509,10 +521,23 @@ values()
 {
 	shown=$1
 	shift
-	for key; do
-		sed -n "s/^[[:space:]]*\"$key\"[[:space:]]*:[[:space:]]*\"\{0,1\}\([^\",]*\)\"\{0,1\},\{0,1\}[[:space:]]*\$/\1/p" \
-			"$shown" | head -n 1
-	done | paste -s -d ' '
+	awk -F '"' -v keys="$*" '
+		BEGIN { left = n = split(keys, key, " "); for (i in key) wanted[key[i]] = 1 }
+		!($2 in wanted) || ($2 in value) || !/^[ \t]*"[^"]*"[ \t]*:[ \t]*"?[^",]*"?,?[ \t]*$/ { next }
+		{
+			text = $3 $4
+			sub(/^[ \t]*:[ \t]*/, "", text)
+			sub(/,[ \t]*$/, "", text)
+			value[$2] = text
+			if (!--left)
+				exit
+		}
+		END {
+			for (i = 1; i <= n; i++)
+				if (key[i] in value)
+					printf "%s%s", found++ ? " " : "", value[key[i]]
+			print ""
+		}' "$shown"
 }
 
 # fields I KEY...: of one moment

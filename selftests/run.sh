@@ -20,7 +20,8 @@ usage()
 }
 
 # The longest first, for those who share them out.
-longest=' blackout journal_crash teardown_load fail_sites malicious recover journal_rot nl_fuzz '
+longest=' blackout doctor sizes journal journal_crash teardown_load journal_fault recover_schedule'
+longest="$longest fail_sites malicious recover journal_rot nl_fuzz partition tentative "
 list()
 {
 	for path in "$tests"/*.sh; do

@@ -3,6 +3,12 @@
 # Tests of the VM runner itself. Prints TAP. Takes about a minute with TCG.
 
 here=$(cd "$(dirname "$0")" && pwd)
+# For scripts/once.py: what they depend on.
+if [ "${1-}" = -i ]; then
+	find scripts/vm -type f ! -name '*.pyc'
+	qemu-system-x86_64 --version
+	exec "$here/kernel-version"
+fi
 # Our own cluster, and a mark by which to know our processes among others.
 export VM_CLUSTER=test-$$ VM_TEST_MARK=mark-$$
 tmp=$(mktemp -d)
