@@ -14,6 +14,10 @@ unit-client-lib = $(libpbft-client-lib)
 progs += unit-spin
 unit-spin-src = selftests/unit/test-spin.c userspace/pbftd/spin.c
 
+progs += unit-why
+unit-why-src = selftests/unit/test-why.c $(libpbft-client-src)
+unit-why-lib = $(libpbft-client-lib)
+
 progs += unit-text
 unit-text-src = selftests/unit/test-text.c $(libpbft-client-src)
 unit-text-lib = $(libpbft-client-lib)

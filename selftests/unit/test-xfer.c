@@ -279,7 +279,8 @@ static void test_busy(void)
 	test_fill_large(src, 0, 300, 8000, 1);
 	network(src, st);
 	for (round = 0; round < 300 && !waits; round++) {
-		test_fill_large(src, round, round + 1, 8000, 2);
+		test_fill_large(src, round, round + 1, 8000, round % 3 ? 2 : 0);
+		test_fill_large(src, 1000 + round, 1001 + round, 8000, 1);
 		pbft_store_checkpoint(src, &root);
 		pbft_xfer_discard(peers[1].x, now, src->head.seq);
 		pbft_xfer_fetch(peers[0].x, now, &src->head, &root, 0xe);
