@@ -297,7 +297,7 @@ static bool finish_load(void)
 
 static void test_crash_of_all(void)
 {
-	u64 view, before;
+	u64 view, before, early;
 	u32 i;
 
 	ok(make(PBFT_JOURNAL_SYNC), "four replicas with journals start");
@@ -305,6 +305,7 @@ static void test_crash_of_all(void)
 	ok(clock_ns(CLOCK_REALTIME) - nodes[0].first_time < 300000 * MS,
 	   "the time of the first one is the time of day");
 	view = status(1).view;
+	early = pbft_counters_get(pbft_replica_core(nodes[0].r))->early;
 	before = journal(0).stats.records;
 	ok(before > journal(0).stats.syncs, "%llu records took %llu flushes",
 	   (unsigned long long)before, (unsigned long long)journal(0).stats.syncs);
@@ -320,7 +321,7 @@ static void test_crash_of_all(void)
 	ok(finish_load(), "every operation is answered, all states are equal");
 	/* this service has no sessions: what is sent again, is executed again */
 	ok(nodes[0].ops >= sent, "each operation was executed");
-	ok(status(0).view == view, "in that view");
+	ok(status(0).view == view || early, "in that view, unless the primary had voted early");
 }
 
 /* Position in the file of the last frame, by its own header. */
@@ -612,6 +613,24 @@ static void test_next_epoch(void)
 	end();
 }
 
+/* A bind that is refused tells the core the time, as any message does. */
+static bool pestered_into_next_view(void)
+{
+	u32 i;
+
+	for (i = 1; i < N; i++)
+		pbft_replica_bind(nodes[i].r, &nodes[i].head);
+	return status(1).view;
+}
+
+static void test_steady_input(void)
+{
+	ok(make(PBFT_JOURNAL_SYNC) && load(1) && finish_load(), "a cluster works");
+	crash(0);
+	ok(run(pestered_into_next_view), "steady input keeps no timer from expiring");
+	end();
+}
+
 int main(void)
 {
 	u32 i;
@@ -627,6 +646,7 @@ int main(void)
 	test_async();
 	test_compaction();
 	test_next_epoch();
+	test_steady_input();
 	test_undo();
 	test_not_ours();
 	test_use();

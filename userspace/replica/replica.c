@@ -371,8 +371,10 @@ void pbft_replica_destroy(struct pbft_replica *r)
 
 static void tick(struct pbft_replica *r)
 {
-	if (pbft_next_deadline(r->core) > r->now)
+	r->tick_at = pbft_replica_deadline(r);
+	if (r->tick_at > r->now)
 		return;
+	r->tick_at = 0;
 	look_at_wall(r);
 	if (!rep_disk_ready(r))
 		rep_disk_commit(r);
@@ -425,7 +427,7 @@ int pbft_replica_poll(struct pbft_replica *r, u64 wait)
 		if (n)
 			return n;
 	}
-	due = pbft_next_deadline(r->core);
+	due = pbft_replica_deadline(r);
 	r->now = now_ns();
 	left = wait > r->now - start ? wait - (r->now - start) : 0;
 	if (due <= r->now)
@@ -444,7 +446,7 @@ int pbft_replica_fd(const struct pbft_replica *r)
 
 u64 pbft_replica_deadline(const struct pbft_replica *r)
 {
-	return pbft_next_deadline(r->core);
+	return min_t(u64, r->tick_at ?: U64_MAX, pbft_next_deadline(r->core));
 }
 
 /* ---- the application's side ---------------------------------------------------- */

@@ -71,6 +71,7 @@ struct pbft_replica {
 	u64 busy_poll;
 	bool offload;		/* let the kernel cut and join packets */
 	u64 now;		/* of this round */
+	u64 tick_at;		/* the core's earliest deadline since its last tick; 0: none */
 	u64 wall_at;		/* when the wall clock was last looked at */
 	struct pbft_watch *watch;
 	u64 lately;		/* ns within which every replica has said something */
