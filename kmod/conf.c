@@ -42,6 +42,7 @@ static const struct field fields[] = {
 	FIELD(PBFT_A_NULL_REPLY, null_reply, "the null service's reply"),
 	FIELD(PBFT_A_RECOVERY_INTERVAL, recovery, "the recovery interval"),
 	FIELD(PBFT_A_READ_ONLY, core.read_only, "the read-only path"),
+	FIELD(PBFT_A_TURN, core.turn, "the turn"),
 };
 
 static u64 field_get(const struct pbft_conf *conf, const struct field *f)

@@ -142,6 +142,14 @@ bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *he
 							 READ_ONCE(at->prepared));
 }
 
+/* The turns of a view are unknown until we are in it. */
+static inline bool from_proposer(const struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	if (likely(!c->cfg.turn) || pkt->head.view != c->view)
+		return pkt->head.sender == pbft_primary(c, pkt->head.view);
+	return !c->pending && pkt->head.sender == pbft_proposer(c, pkt->head.seq);
+}
+
 /* The slot in which this vote counts. NULL: it is for another view, or outside the window. */
 static struct pbft_slot *vote_slot(struct pbft_core *c,
 				   const struct pbft_packet *pkt)
@@ -203,8 +211,8 @@ void pbft_on_prepare(struct pbft_core *c, const struct pbft_packet *pkt)
 	u32 from = pkt->head.sender;
 	struct pbft_slot *s;
 
-	/* the primary votes by its PRE-PREPARE, and never twice */
-	if (from == pbft_primary(c, pkt->head.view))
+	/* who proposes votes by its PRE-PREPARE, and never twice */
+	if (from_proposer(c, pkt))
 		return;
 	s = vote_slot(c, pkt);
 	if (!s || !record_prepare(c, s, from, d))
@@ -224,7 +232,7 @@ void pbft_on_prepare_early(struct pbft_core *c, const struct pbft_packet *pkt)
 	u32 from = pkt->head.sender;
 	struct pbft_slot *s;
 
-	if (from == pbft_primary(c, pkt->head.view))
+	if (from_proposer(c, pkt))
 		return;
 	s = vote_slot(c, pkt);
 	if (!s || !record_vote(c, from, &s->prep_seen, &s->prep_old, s->prep, &m->digest))
@@ -270,7 +278,7 @@ static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_
 	if (pre_prepare)
 		pbft_send_after(c, early ? after : c->persists, pbft_others(c), PBFT_AUTH_MAC,
 				pbft_buf_get(pre_prepare));
-	if (pbft_is_primary(c)) {
+	if (pbft_proposer(c, s->seq) == c->self) {
 		pbft_clients_proposed(c, s->batch, s->seq);
 		return;
 	}
@@ -408,7 +416,7 @@ static void proposed_again(struct pbft_core *c, struct pbft_slot *s,
 			   const struct pbft_digest *d)
 {
 	if (!pbft_digest_eq(d, &s->d)) {
-		pbft_evidence(c, c->primary);
+		pbft_evidence(c, pbft_proposer(c, s->seq));
 		return;
 	}
 	s->pp_heard = c->now;
@@ -424,7 +432,7 @@ void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 	struct pbft_batch *b;
 	struct pbft_slot *s;
 
-	if (pkt->head.sender != pbft_primary(c, pkt->head.view))
+	if (!from_proposer(c, pkt))
 		return;
 	if (c->pending) {
 		c->cnt.votes_ignored++;

@@ -91,7 +91,7 @@ void pbft_ask_checkpoint(struct pbft_core *c)
 
 	seen = max(seen, c->fetch.seq);
 	next = (seen / c->cfg.k + 1) * c->cfg.k;
-	if (pbft_is_primary(c))
+	if (c->has_turns)
 		c->pad_until = max(c->pad_until, next);
 	ask_to_rejoin(c, next, c->view);
 }
@@ -307,7 +307,7 @@ void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	if (c->pending || !pbft_may_vote(c))
 		return;
-	if (pbft_is_primary(c) && point > c->h && point <= c->h + 2 * c->cfg.l)
+	if (c->has_turns && point > c->h && point <= c->h + 2 * c->cfg.l)
 		pad(c, p, point);
 	if (le64_to_cpu(((const struct pbft_rejoin *)pkt->data)->h) < point ||
 	    view <= c->view || view > c->view + REJOIN_AHEAD)

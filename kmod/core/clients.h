@@ -146,6 +146,7 @@ void pbft_timers_bound(struct pbft_core *c);
 void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl);
 void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 seq);
 void pbft_clients_new_view(struct pbft_core *c);
+void pbft_clients_take_over(struct pbft_core *c);
 void pbft_clients_forget(struct pbft_core *c);
 void pbft_clients_rescan(struct pbft_core *c);
 

@@ -73,5 +73,7 @@ const char *pbft_config_check(const struct pbft_config *cfg)
 		return "the clock skew must be at most a year";
 	if (cfg->read_only > 1)
 		return "the read-only path is on (1) or off (0)";
+	if (cfg->turn > PBFT_TURN_MAX)
+		return "a turn must be at most 15 checkpoint intervals";
 	return NULL;
 }

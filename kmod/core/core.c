@@ -68,6 +68,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 		return NULL;
 	}
 	pbft_null_digest(&c->null_d);
+	pbft_rota_set(c, U64_MAX);
 	c->next_seq = 1;
 	c->primary_life = now;
 	c->commit_progress = now;

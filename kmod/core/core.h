@@ -44,6 +44,7 @@ struct pbft_config {
 	u64 t_rejoin;		/* least time between view changes granted to a rejoining peer */
 	u64 clock_skew;		/* accepted |proposed - local| time, ns; 0: any */
 	u32 read_only;		/* 1: READs are answered; then clients wait for q replies */
+	u32 turn;		/* checkpoint intervals until another one proposes; 0: never */
 };
 
 /* Fill in every field but cluster, epoch, n, f, self with its default. */
@@ -211,7 +212,10 @@ bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *he
 /* Time passes. Calling early or often is harmless. */
 void pbft_tick(struct pbft_core *core, u64 now);
 
-/* When the core next wants pbft_tick(); changes with every call into the core. */
+/*
+ * When the core next wants pbft_tick(). That is always after the last call into the core. So a
+ * shell keeps the earliest answer since its last tick: else steady input stops all timers.
+ */
 u64 pbft_next_deadline(const struct pbft_core *core);
 
 /* ---- the application side ------------------------------------------- */
@@ -479,6 +483,7 @@ struct pbft_counters {
 	u64 early;		/* votes that did not wait for their record: early.c */
 	u64 logged;		/* replies that said LOGGED */
 	u64 reads_held;		/* READs that waited for what was said to be LOGGED */
+	u64 turns;		/* to propose, that passed to this replica within a view */
 };
 
 struct pbft_status {

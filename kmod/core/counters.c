@@ -39,6 +39,7 @@ static const struct {
 	COUNTER(early),
 	COUNTER(logged),
 	COUNTER(reads_held),
+	COUNTER(turns),
 };
 
 _Static_assert(ARRAY_SIZE(counters) * sizeof(u64) == sizeof(struct pbft_counters),

@@ -21,7 +21,7 @@ static inline void pbft_settle(struct pbft_core *c)
 	do {
 		if (c->news)
 			pbft_settle_news(c);
-		if (pbft_is_primary(c))
+		if (c->has_turns)
 			pbft_propose(c);
 	} while (c->news && !c->stopped);
 }

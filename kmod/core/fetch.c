@@ -6,10 +6,10 @@
  */
 #include "internal.h"
 
-/* Who claims to know the digest we want, or leads the view. */
+/* Who claims to know the digest we want, or proposes this number. */
 static u64 holders(const struct pbft_core *c, const struct pbft_slot *s)
 {
-	u64 who = BIT_ULL(pbft_primary(c, c->view));
+	u64 who = BIT_ULL(pbft_proposer(c, s->seq));
 	u32 i;
 
 	for (i = 0; i < c->n; i++) {

@@ -180,10 +180,10 @@ void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg)
 	u32 client = le32_to_cpu(msg->hdr.sender);
 	struct pbft_digest d;
 
-	if (c->pending || pbft_is_primary(c))
+	if (c->pending || pbft_proposes(c))
 		return;
 	pbft_request_digest_of(&d, msg);
-	send_endorse(c, client, session, t, &d, BIT_ULL(pbft_primary(c, c->view)), 0);
+	send_endorse(c, client, session, t, &d, BIT_ULL(c->proposer), 0);
 }
 
 /*

@@ -21,6 +21,7 @@
  *	batch.c		batches
  *	outbox.c	what goes out
  *	answer.c	how much others may have us send
+ *	rota.c		whose turn it is to propose
  *	log.c		slots, with P and Q
  *	client.c	clients, their requests and replies
  *	vouch.c		who could authenticate a request
@@ -132,9 +133,15 @@ struct pbft_core {
 	u32 view_batches;	/* ordered in it, without null batches */
 	u64 primary_life;	/* last sign of it */
 
+	/* rota.c */
+	u32 proposer;		/* of next_seq */
+	bool has_turns;		/* we may come to propose in this view */
+	u32 rota_len;
+	u8 rota[PBFT_N_MAX];	/* who takes turns in this view, in their order */
+
 	/* log.c */
 	u64 h;
-	u64 next_seq;		/* primary: next to propose */
+	u64 next_seq;		/* next to be proposed; without turns only the primary knows */
 	u64 max_seen;		/* highest that was pre-prepared or committed */
 	u64 prepared;		/* all up to here are, in this view, or stable */
 	u32 ring;		/* slots: 2 L */
@@ -264,6 +271,20 @@ static inline u32 pbft_primary(const struct pbft_core *c, u64 view)
 static inline bool pbft_is_primary(const struct pbft_core *c)
 {
 	return c->primary == c->self;
+}
+
+/* Who proposes @seq in our view. Its PRE-PREPARE is its vote. */
+static inline u32 pbft_proposer(const struct pbft_core *c, u64 seq)
+{
+	if (likely(!c->cfg.turn) || c->pending || seq <= c->nv_max)
+		return c->primary;
+	return c->rota[(seq - c->nv_max - 1) / (c->cfg.turn * c->cfg.k) % c->rota_len];
+}
+
+/* Is it our turn? */
+static inline bool pbft_proposes(const struct pbft_core *c)
+{
+	return c->proposer == c->self;
 }
 
 static inline u64 pbft_others(const struct pbft_core *c)

@@ -291,5 +291,6 @@ void pbft_committed_from(struct pbft_core *c, u64 seq)
 /* The primary's PRE-PREPARE is its vote. A NEW-VIEW's entries have the word of a quorum. */
 bool pbft_pp_counts(const struct pbft_core *c, const struct pbft_slot *s)
 {
-	return pbft_is_primary(c) || s->seq <= c->nv_max || pbft_counts(c, s->pp_heard);
+	return pbft_proposer(c, s->seq) == c->self || s->seq <= c->nv_max ||
+	       pbft_counts(c, s->pp_heard);
 }

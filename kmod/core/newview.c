@@ -45,6 +45,8 @@ static void enter(struct pbft_core *c, u64 h)
 	c->nv_done = base;
 	c->nv_max = base + le32_to_cpu(m->x_count);
 	c->max_seen = max(c->max_seen, c->nv_max);
+	if (c->cfg.turn)
+		pbft_rota_enter(c, m);
 	c->entered = c->now;
 	c->primary_life = c->now;
 	c->last_pp = c->now;

@@ -1,12 +1,36 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The primary: which requests make the next batch, and when. */
+/* The primary, or whose turn it is: which requests make the next batch, and when. */
 #include "internal.h"
+
+/* A turn ends when all of its numbers are pre-prepared or committed here. */
+static void pass_turn(struct pbft_core *c)
+{
+	const struct pbft_slot *s;
+	u32 was = c->proposer;
+
+	if (c->pending || c->witnesses.waits)
+		return;
+	c->next_seq = max(c->next_seq, c->last_committed + 1);
+	while ((s = pbft_slot(c, c->next_seq)) && (s->pp || s->committed))
+		c->next_seq++;
+	c->proposer = pbft_proposer(c, c->next_seq);
+	if (!pbft_proposes(c))
+		return;
+	if (was != c->self) {
+		c->cnt.turns++;
+		c->last_pp = c->now;
+		pbft_clients_take_over(c);
+	}
+	/* an earlier life may have proposed here */
+	if (pbft_vote_lost(c, c->next_seq) && pbft_may_vote(c))
+		pbft_wish(c, c->view + 1);
+}
 
 static bool may_propose(struct pbft_core *c)
 {
 	struct pbft_slot *s;
 
-	if (c->pending || c->stopped || !pbft_is_primary(c) ||
+	if (c->pending || c->stopped || !pbft_proposes(c) ||
 	    !pbft_may_vote(c) || pbft_vote_lost(c, c->next_seq) || c->next_seq > pbft_high(c))
 		return false;
 	/* committed without us: a later view has begun, and we do not know it yet */
@@ -125,6 +149,8 @@ static bool pre_prepare(struct pbft_core *c, struct pbft_buf *buf, bool sealed)
 	c->last_pp = c->now;
 	pbft_accept(c, s, &b->digest, b->count ? b : NULL, buf);
 	pbft_batch_put(b);
+	if (c->cfg.turn)
+		pass_turn(c);
 	return true;
 }
 
@@ -196,6 +222,8 @@ bool pbft_propose_null(struct pbft_core *c)
  */
 void pbft_propose(struct pbft_core *c)
 {
+	if (c->cfg.turn)
+		pass_turn(c);
 	while (may_propose(c) && in_flight(c) < c->cfg.pipeline) {
 		if (!list_empty(&c->proposable)) {
 			if (!propose_one(c))

@@ -6,7 +6,7 @@ static void relay_to_primary(struct pbft_core *c, struct pbft_pending *p)
 {
 	struct pbft_buf *buf;
 
-	if (pbft_is_primary(c) || c->pending ||
+	if (pbft_proposes(c) || c->pending ||
 	    pbft_within(c, p->relayed, c->cfg.t_resend))
 		return;
 	p->relayed = c->now;
@@ -14,7 +14,7 @@ static void relay_to_primary(struct pbft_core *c, struct pbft_pending *p)
 		       c->view, 0);
 	if (buf)
 		memcpy(((struct pbft_relay *)buf->data)->inner, p->msg, p->msg_len);
-	pbft_send(c, BIT_ULL(pbft_primary(c, c->view)), PBFT_AUTH_MAC, buf);
+	pbft_send(c, BIT_ULL(c->proposer), PBFT_AUTH_MAC, buf);
 }
 
 /* Requests that have waited long may never have reached the primary. */
@@ -50,7 +50,7 @@ static void asked_again(struct pbft_core *c, struct pbft_client *cl,
  */
 static bool repeat_for(struct pbft_core *c, struct pbft_client *cl)
 {
-	if (c->pending || !pbft_is_primary(c) ||
+	if (c->pending || !pbft_proposes(c) ||
 	    pbft_within(c, cl->repeated, c->cfg.t_base / 2))
 		return false;
 	cl->repeated = c->now;

@@ -10,6 +10,10 @@
 #include "log.h"
 #include "views.h"
 
+/* rota.c: whose turn it is to propose */
+void pbft_rota_set(struct pbft_core *c, u64 members);
+void pbft_rota_enter(struct pbft_core *c, const struct pbft_new_view *m);
+
 /* agree.c: PRE-PREPARE, PREPARE, COMMIT */
 void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 			 const struct pbft_verdict *verdict);

@@ -12,12 +12,13 @@ struct setting {
 	u8 shift, bits;		/* in the flags of a STATUS */
 };
 
-/* K - 1; L / K, which is never 0 and shows that something is said; f; the read-only path */
+/* K - 1; L / K, which is never 0 and shows that something is said; the others as they are */
 static const struct setting settings[] = {
 	{ "CheckpointInterval", PBFT_STF_K, 10 },
 	{ "Window", PBFT_STF_WINDOWS, 6 },
 	{ "Faults", PBFT_STF_FAULTS, 5 },
 	{ "ReadOnly", PBFT_STF_READ_ONLY, 1 },
+	{ "Turn", PBFT_STF_TURN, 4 },
 };
 
 static u32 part(u32 flags, const struct setting *s)
@@ -28,7 +29,8 @@ static u32 part(u32 flags, const struct setting *s)
 u32 pbft_settings_flags(const struct pbft_core *c)
 {
 	return (c->cfg.k - 1) << PBFT_STF_K | c->cfg.l / c->cfg.k << PBFT_STF_WINDOWS |
-	       c->f << PBFT_STF_FAULTS | c->cfg.read_only << PBFT_STF_READ_ONLY;
+	       c->f << PBFT_STF_FAULTS | c->cfg.read_only << PBFT_STF_READ_ONLY |
+	       c->cfg.turn << PBFT_STF_TURN;
 }
 
 /* As the cluster file has it. */

@@ -233,7 +233,7 @@ static void answer_votes(struct pbft_core *c, const struct asker *a)
 		    pbft_within(c, s->active, c->cfg.t_resend))
 			continue;
 		sent++;
-		if (pbft_is_primary(c)) {
+		if (pbft_proposer(c, seq) == c->self) {
 			if (state == PBFT_STB_NONE && seq > c->nv_max)
 				resend_pre_prepare(c, a->id, s);
 		} else if (state < PBFT_STB_PREPARED) {

@@ -75,7 +75,7 @@ static u64 view_deadline(const struct pbft_core *c)
 	if (c->vc_timer && c->bound)
 		at = min(at, c->vc_timer + t);
 	/* an idle cluster notices a dead primary by its missing heartbeat */
-	if (!pbft_is_primary(c))
+	if (!pbft_proposes(c))
 		at = min(at, max(c->primary_life, c->commit_progress) +
 			     2 * c->cfg.t_heartbeat + t);
 	return at;
@@ -128,7 +128,7 @@ static void tick_primary(struct pbft_core *c)
 	u64 done = max(c->last_committed, c->h);
 	bool idle = c->next_seq - 1 <= done;
 
-	if (c->pending || !pbft_is_primary(c))
+	if (c->pending || !pbft_proposes(c))
 		return;
 	pbft_clients_rescan(c);
 	pbft_propose(c);
@@ -197,7 +197,7 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 		return max(c->witnesses.asked + c->cfg.t_status, c->now + c->cfg.t_resend / 4);
 	if (c->want_count)
 		at = min(at, c->now + c->cfg.t_resend);
-	if (!c->pending && pbft_is_primary(c))
+	if (!c->pending && pbft_proposes(c))
 		at = min(at, c->last_pp + c->cfg.t_heartbeat);
 	at = min(at, view_deadline(c));
 	if (!c->pending && oldest_waiting(c))

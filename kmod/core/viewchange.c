@@ -243,8 +243,8 @@ void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 		repeated(c, known, origin, &dv, from == origin);
 		return;
 	}
-	/* the primary itself gives up our view */
-	if (!c->pending && view > c->view && from == origin && origin == c->primary)
+	/* the one whose turn it is gives up our view */
+	if (!c->pending && view > c->view && from == origin && origin == c->proposer)
 		pbft_wish(c, c->view + 1);
 }
 

@@ -28,6 +28,7 @@ void pbft_leave_view(struct pbft_core *c, u64 view)
 	pbft_tentative_undo(c);
 	c->view = view;
 	c->primary = view % c->n;
+	pbft_rota_set(c, 0);
 	c->pending = true;
 	c->vc_timer = 0;
 	c->early.to = 0;

@@ -118,10 +118,15 @@ static void propose_from_start(struct pbft_core *c, struct pbft_client *cl)
 	pbft_client_proposable(c, cl);
 }
 
+/* Of what the ring holds, however far the application lags. */
+static u64 first_unexecuted(const struct pbft_core *c)
+{
+	return max(c->executed.seq, c->h > c->cfg.l ? c->h - c->cfg.l : 0) + 1;
+}
+
 /* A view begins. What waits has waited since the view change began. */
 void pbft_clients_new_view(struct pbft_core *c)
 {
-	u64 first = max(c->executed.seq, c->h > c->cfg.l ? c->h - c->cfg.l : 0) + 1;
 	u64 seq, since = c->vc_timer ? c->vc_timer : c->now;
 	struct pbft_client *cl;
 	u32 i;
@@ -133,8 +138,7 @@ void pbft_clients_new_view(struct pbft_core *c)
 			cl->wait_since = since;
 		}
 	}
-	/* what the ring holds, however far the application lags */
-	for (seq = first; seq <= min(c->max_seen, pbft_high(c)); seq++) {
+	for (seq = first_unexecuted(c); seq <= min(c->max_seen, pbft_high(c)); seq++) {
 		struct pbft_slot *s = pbft_slot(c, seq);
 
 		if (s && s->committed)
@@ -186,4 +190,44 @@ void pbft_clients_rescan(struct pbft_core *c)
 			pbft_client_proposable(c, cl);
 		}
 	}
+}
+
+/* A faulty replica may have proposed a request out of turn, so that we skip those before it. */
+static void proposed_by_another(struct pbft_core *c, const struct pbft_batch *b)
+{
+	u32 i;
+
+	for (i = 0; i < pbft_batch_count(b); i++) {
+		const struct pbft_batch_item *it = &b->items[i];
+		struct pbft_client *cl = pbft_client_find(c, it->client);
+
+		if (!cl || it->session != cl->prop_session || it->t != cl->prop_next)
+			continue;
+		cl->prop_next++;
+		cl->prop_seq = b->seq;
+		list_del_init(&cl->prop_node);
+		pbft_client_proposable(c, cl);
+	}
+}
+
+/* Our turn begins. We go on after what is on its way, with the client that has waited longest. */
+void pbft_clients_take_over(struct pbft_core *c)
+{
+	struct pbft_client *cl;
+	u64 seq;
+	u32 i;
+
+	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++)
+		for (cl = c->clients[i]; cl; cl = cl->hash_next)
+			propose_from_start(c, cl);
+	for (seq = first_unexecuted(c); seq < min(c->next_seq, pbft_high(c) + 1); seq++) {
+		const struct pbft_slot *s = pbft_slot(c, seq);
+
+		if (s)
+			proposed_by_another(c, s->committed ? s->cbatch : s->batch);
+	}
+	pbft_clients_rescan(c);
+	list_for_each_entry(cl, &c->waiting, wait_node)
+		if (!list_empty(&cl->prop_node))
+			list_move_tail(&cl->prop_node, &c->proposable);
 }

@@ -163,8 +163,9 @@ static void resume_slot(struct pbft_core *c, struct pbft_slot *s)
 	s->voted = true;
 	s->d = e->d;
 	s->batch = e->batch ? pbft_batch_get(e->batch) : NULL;
-	c->next_seq = max(c->next_seq, s->seq + 1);
-	if (!pbft_is_primary(c)) {
+	if (pbft_proposer(c, s->seq) == c->self) {
+		c->next_seq = max(c->next_seq, s->seq + 1);
+	} else {
 		s->prep[c->self] = s->d;
 		s->prep_seen = BIT_ULL(c->self);
 		s->prep_ok = BIT_ULL(c->self);
@@ -205,8 +206,8 @@ static void resume(struct pbft_core *c)
 	}
 	c->next_seq = max(c->next_seq, c->nv_max + 1);
 	c->next_seq = max(c->next_seq, c->h + 1);
-	/* it may have proposed what it does not know of */
-	if (!c->pending && pbft_is_primary(c) && pbft_vote_lost(c, c->early.silent))
+	/* it may have proposed what it does not know of; for turns see propose.c */
+	if (!c->cfg.turn && !c->pending && pbft_is_primary(c) && pbft_vote_lost(c, c->early.silent))
 		pbft_wish(c, c->view + 1);
 	pbft_news(c, PBFT_NEWS_PREPARED);
 	pbft_news(c, PBFT_NEWS_ENTERED);

@@ -139,7 +139,7 @@ void pbft_words_end(struct pbft_core *c, u32 from)
 		end_votes(c, s, bit, bit);
 		s->proof_seen &= ~bit;
 		end_vouched(s, bit);
-		if (from == c->primary)
+		if (from == pbft_proposer(c, seq))
 			s->pp_heard = 0;
 	}
 	pbft_vouch_end(c, from);

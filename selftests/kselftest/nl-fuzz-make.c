@@ -167,7 +167,7 @@ static bool put_parameter(struct fuzz *fz, u32 id)
 		{ PBFT_A_CLOCK_SKEW, 0 }, { PBFT_A_SERVICE, PBFT_SERVICE_DAEMON },
 		{ PBFT_A_NULL_REPLY, 0 }, { PBFT_A_FETCH_DONE, 1 },
 		{ PBFT_A_FETCH_TOTAL, 2 }, { PBFT_A_RECOVERY_INTERVAL, 0 },
-		{ PBFT_A_READ_ONLY, 1 }, { PBFT_A_SINCE, 0 },
+		{ PBFT_A_READ_ONLY, 1 }, { PBFT_A_SINCE, 0 }, { PBFT_A_TURN, 1 },
 	};
 
 	for (u32 i = 0; i < ARRAY_SIZE(good); i++) {

@@ -98,6 +98,8 @@ const struct refusal set_new[] = {
 	R("a read-only path that is neither on nor off", -EINVAL,
 	  "the read-only path is on (1) or off (0)",
 	  U32(TOP, PBFT_A_READ_ONLY, 2)),
+	R("too long a turn", -EINVAL, "a turn must be at most 15 checkpoint intervals",
+	  U32(TOP, PBFT_A_TURN, 16)),
 	R("a recovery interval of less than a second", -EINVAL,
 	  "the recovery interval must be 0 or from 1 s to 366 days",
 	  U64(TOP, PBFT_A_RECOVERY_INTERVAL, 999999999)),

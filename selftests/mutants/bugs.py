@@ -10,7 +10,7 @@ import re
 import sys
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-LISTS = "list.txt", "scenarios.txt"
+LISTS = "list.txt", "scenarios.txt", "members.txt"
 
 
 def bugs(*lists):
@@ -26,9 +26,14 @@ def bugs(*lists):
             yield name, source, [(old[:-1], new[:-1]) for old, new in hunks], sizes
 
 
+def path_of(source):
+    """A name without a directory is that of a file of the core."""
+    return source if "/" in source else "kmod/core/" + source
+
+
 def plant(source, hunks):
     """Return the core's file with the bug, or None and a reason."""
-    with open(os.path.join(TOP, "kmod/core", source), encoding="utf-8") as f:
+    with open(os.path.join(TOP, path_of(source)), encoding="utf-8") as f:
         text = f.read()
     if not hunks:
         return None, "it replaces nothing"

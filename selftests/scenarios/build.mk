@@ -9,14 +9,14 @@ pbft-scenario-src = $(core-src) $(sim-world) $(scenario-own)
 pbft-scenario-lib = $(sim-wrap)
 $(foreach f,$(scenario-own),$(eval $(f:.c=)-cflags := -Ikmod/core))
 
-# The same with one bug in one file of the core, for prove.sh.
+# The same with one bug in one file, for prove.sh.
 scenario-objs = $(patsubst %.c,$(B)/obj/%.o,$(pbft-scenario-src))
 
 $(B)/prove/%/pbft-scenario: $(B)/bin/pbft-scenario FORCE
 	@file=$$(selftests/scenarios/mutate.py $* $(@D)) && \
-	$(CC) $(CFLAGS_ALL) -Wno-error -w -Ikmod/core -c -o $(@D)/mutant.o $(@D)/$$file && \
+	$(CC) $(CFLAGS_ALL) -Wno-error -w -Ikmod/core -I$${file%/*} -c -o $(@D)/mutant.o $(@D)/mutant.c && \
 	$(CC) $(CFLAGS_ALL) $(LDFLAGS) -o $@ $(@D)/mutant.o \
-		$$(printf '%s\n' $(scenario-objs) | grep -v "/core/$${file%.c}.o$$") \
+		$$(printf '%s\n' $(scenario-objs) | grep -v "/$${file%.c}.o$$") \
 		$(pbft-scenario-lib)
 
 .PHONY: FORCE scenarios-prove

@@ -132,7 +132,7 @@ bool parse_digest(const char *s, struct pbft_digest *d)
 
 static const char *cmd_cluster(char **args, u32 count)
 {
-	struct sim_plan plan = { .delay_min = 1000, .delay_max = 2000 };
+	struct sim_plan plan = { .delay_min = 1000, .delay_max = 2000, .scripted = true };
 	struct pbft_config *c = &plan.cfg;
 	const char *wrong, *byz = arg_value(args, count, "byz");
 
@@ -153,6 +153,8 @@ static const char *cmd_cluster(char **args, u32 count)
 	c->t_rejoin = arg_number(args, count, "rejoin", 10000) * MS;
 	c->clock_skew = arg_number(args, count, "skew", 0) * MS;
 	c->read_only = arg_flag(args, count, "reads");
+	c->turn = arg_number(args, count, "turn", 0);
+	c->early = arg_flag(args, count, "early");
 	plan.tentative = arg_flag(args, count, "tentative") ? ~0ull : 0;
 	wrong = pbft_config_check(c);
 	if (wrong)
@@ -297,7 +299,6 @@ static const char *cmd_op(char **args, u32 count)
 	c->told = put ? &told : NULL;
 	scene.sim->plan.logged_ppm = arg_flag(args, count, "logged") ? 1000000 : 0;
 	c->quota += times;
-	c->ops = realloc(c->ops, (c->op_count + times + 1) * sizeof(*c->ops));
 	if (unsent)
 		scene.sim->intercept = NULL;
 	for (n = 0; n < times; n++) {

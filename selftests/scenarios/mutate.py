@@ -4,13 +4,13 @@
 
 usage: mutate.py NAME DIRECTORY
 
-Writes the core's file with that bug into DIRECTORY and prints its name.
+Writes the file with that bug to DIRECTORY/mutant.c and prints the path of the original.
 """
 import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../mutants"))
-from bugs import bugs, plant    # pylint: disable=wrong-import-position,import-error
+from bugs import bugs, path_of, plant    # pylint: disable=wrong-import-position,import-error
 
 
 def main():
@@ -26,9 +26,9 @@ def main():
     if why or not path.endswith(".c"):
         sys.exit("%s: %s" % (name, why or "it is not for a .c file"))
     os.makedirs(where, exist_ok=True)
-    with open(os.path.join(where, path), "w", encoding="utf-8") as f:
+    with open(os.path.join(where, "mutant.c"), "w", encoding="utf-8") as f:
         f.write(text)
-    print(path)
+    print(path_of(path))
 
 
 if __name__ == "__main__":

@@ -51,6 +51,8 @@ const char *cmd_simulate(char **args, u32 count)
 	sim_run(sim);
 	if (sim_failed(sim))
 		trace_ring_each(sim, TAIL, say);
+	else if (sim->stats->changes)
+		scene_print("clean, changes of members: %u\n", (u32)sim->stats->changes);
 	else
 		scene_print("clean\n");
 	sim_free(sim);

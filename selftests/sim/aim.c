@@ -55,7 +55,7 @@ void aim_at(struct sim_node *node, enum sim_moment what)
 {
 	struct sim *sim = node->sim;
 	struct prng *r = &sim->rng_aim;
-	u32 primary = node->core->view % sim->id.n;
+	u32 primary = node->core->proposer;
 
 	if (sim->phase != SIM_CHAOS || !(sim->plan.faults >> (SIM_F_AT_PREPARED + what) & 1) ||
 	    !prng_chance(r, odds[what]) || anything_cut(sim))

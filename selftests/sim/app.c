@@ -7,13 +7,13 @@
  */
 #include <stdlib.h>
 #include "internal.h"
-#include "sim.h"
+#include "members.h"
 
 #define RESULT_MAX 2000
 
 void app_digest(struct kv_state *state, struct pbft_digest *out)
 {
-	struct pbft_iov iov[1 + SIM_CLIENTS_MAX] = { { state->values, sizeof(state->values) } };
+	struct pbft_iov iov[2 + SIM_CLIENTS_MAX] = { { state->values, sizeof(state->values) } };
 	u32 i;
 
 	for (i = 0; i < SIM_CLIENTS_MAX; i++) {
@@ -25,7 +25,8 @@ void app_digest(struct kv_state *state, struct pbft_digest *out)
 		c->hashed = true;
 		iov[1 + i] = (struct pbft_iov){ &c->digest, sizeof(c->digest) };
 	}
-	pbft_hash(out, iov, 1 + SIM_CLIENTS_MAX);
+	iov[1 + i] = (struct pbft_iov){ &state->change, sizeof(state->change) };
+	pbft_hash(out, iov, ARRAY_SIZE(iov));
 }
 
 static struct app_item *queue_head(struct sim_app *app)
@@ -131,6 +132,7 @@ static void execute(struct sim *sim, struct kv_state *s, u32 client,
 	a->status = PBFT_ST_OK;
 	a->value = s->values[op.key];
 	a->len = max_t(u32, le16_to_cpu(op.want), sizeof(struct kv_result));
+	members_execute(sim, s, &op);
 	if (op.kind != KV_GET)
 		s->changed[op.key] = s->head.seq + 1;
 	if (op.kind == KV_PUT) {
@@ -254,6 +256,7 @@ static u64 promise_room(struct sim_node *node, u64 seq)
 		return 0;
 	if (prng_chance(&sim->rng_logged, sim->plan.full_ppm))
 		room = seq - 1 + prng_below(&sim->rng_logged, 4);
+	room = pbft_epoch_room(members_end(node), room);
 	app->room = max(app->room, room);
 	return room;
 }
@@ -369,7 +372,8 @@ static void answer_read(struct sim_node *node, const struct app_item *it)
 	struct kv_answer a = { .status = 0 };
 	static u8 bytes[RESULT_MAX];
 	struct pbft_result res = { .data = bytes };
-	bool have = it->read.owed ? stored(s, &it->read, &a) : peek(s, &it->op, &a);
+	bool have = it->read.owed ? stored(s, &it->read, &a) :
+		    pbft_epoch_reads(members_end(node), s->head.seq) && peek(s, &it->op, &a);
 	struct pbft_read_answer ans = {
 		.seq = s->head.seq,
 		.since = it->read.owed || !have ? 0 : s->changed[it->op.key],
@@ -537,7 +541,7 @@ void app_state_req(struct sim_node *node, u32 from, u64 seq)
 	struct sim_event *ev;
 	u64 delay;
 
-	if (!s || !net_pass(sim, node->id, from, sizeof(*s), &delay))
+	if (!s || members_withholds(sim, seq) || !net_pass(sim, node->id, from, sizeof(*s), &delay))
 		return;
 	copy = malloc(sizeof(*copy));
 	*copy = *s;
@@ -575,7 +579,7 @@ void app_state_resp(struct sim_node *node, struct kv_state *state)
 	app->installed = app->state.head.seq;
 	app->fetching = false;
 	snapshot_keep(node);
-	sim->stats.state_transfers++;
+	sim->stats->state_transfers++;
 	judge_corrupt(node);
 	if (!node->byz)
 		ghost_installed(node, &app->state.head, &d);
@@ -598,7 +602,8 @@ void app_work(struct sim_node *node)
 
 	if (node->sim->plan.reads_first && !app->fetching)
 		app_reads_first(node);
-	it = queue_head(app);
+	while ((it = queue_head(app)) && !app->fetching && members_drops(node, it))
+		queue_pop(app);
 	app->working = false;
 	if (!it || app->stands)
 		return;

@@ -3,8 +3,8 @@
 
 sim-world := $(addprefix selftests/sim/,aim.c alloc.c app.c auth.c byz.c byz-choose.c \
 	byz-client.c byz-lies.c byz-says.c chaos.c check.c client.c disk.c event.c feature.c \
-	ghost.c hash.c linear.c logged.c net.c oracle.c plan.c reads.c replica.c rollback.c run.c \
-	tables.c trace.c turn.c)
+	ghost.c hash.c linear.c logged.c members.c members-app.c members-check.c members-move.c \
+	members-plan.c net.c oracle.c plan.c reads.c replica.c rollback.c run.c tables.c trace.c turn.c)
 # malloc and its family go through alloc.c, which counts and fails
 sim-wrap := -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free
 
@@ -14,3 +14,8 @@ pbft-sim-src := $(core-src) $(sim-world) $(sim-own)
 pbft-sim-lib := $(sim-wrap)
 $(foreach f,$(sim-world) $(sim-own),$(eval $(f:.c=)-cflags := -Ikmod/core))
 
+
+progs += pbft-sim-drag
+pbft-sim-drag-src := $(core-src) $(sim-world) selftests/sim/drag.c
+pbft-sim-drag-lib := $(sim-wrap)
+selftests/sim/drag-cflags := -Ikmod/core

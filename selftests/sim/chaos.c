@@ -98,14 +98,14 @@ static void crash(struct sim *sim, u32 fault)
 		return;
 	bad = sim->plan.byz | sim->forgetful | sim->corrupt | 1ull << node->id;
 	if (!node->disk.on || fault != SIM_F_CRASH) {
-		if (hweight64(bad) > sim->plan.cfg.f)
+		if (hweight64(bad) > sim->plan.cfg.f || sim->sturdy >> node->id & 1)
 			return;
 		sim->forgetful |= 1ull << node->id;
 		sim->crashed_ever |= 1ull << node->id;
 	}
 	if (fault == SIM_F_ROT)
 		disk_rot(node);
-	sim->stats.crashes++;
+	sim->stats->crashes++;
 	replica_stop(node);
 	if (fault == SIM_F_OLD_IMAGE)
 		rollback_put_back(node);
@@ -116,6 +116,22 @@ static void crash(struct sim *sim, u32 fault)
 		app_unbind(node, true);
 	}
 	repair_later(sim, node->id, fault, 6 * sim->plan.cfg.t_base);
+}
+
+bool chaos_may_cut(const struct sim *sim)
+{
+	return sim->phase == SIM_CHAOS && sim->plan.faults >> SIM_F_CRASH & 1 && !sim->rolled_back;
+}
+
+void chaos_cut(struct sim_node *node)
+{
+	struct sim *sim = node->sim;
+
+	sim->stats->crashes++;
+	replica_stop(node);
+	app_unbind(node, true);
+	sim_event_add(sim, sim->now + prng_range(&sim->rng_disk, MS, sim->plan.cfg.t_base),
+		      SIM_EV_REPAIR, node->id)->arg = SIM_F_CRASH;
 }
 
 /* The power fails everywhere at once, but for the liars. */
@@ -131,7 +147,7 @@ static void blackout(struct sim *sim)
 
 		if (!node->disk.on || !node->up || node->byz)
 			continue;
-		sim->stats.crashes++;
+		sim->stats->crashes++;
 		replica_stop(node);
 		app_unbind(node, true);
 		repair_later(sim, i, SIM_F_CRASH, 3 * sim->plan.cfg.t_base);
@@ -200,7 +216,7 @@ void chaos_corrupt(struct sim *sim)
 	sim_event_add(sim, sim->now + prng_range(&sim->rng_corrupt, 1,
 						 2 * sim->plan.corrupt_every),
 		      SIM_EV_CORRUPT, 0);
-	if (node && node->app.bound && hweight64(bad) <= sim->plan.cfg.f)
+	if (node && node->app.bound && hweight64(bad) <= sim->plan.cfg.f && !(sim->sturdy >> who & 1))
 		app_corrupt(node);
 }
 

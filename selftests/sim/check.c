@@ -5,7 +5,7 @@
  * through pbft_status_get() at each event would cost more than the event.
  */
 #include "doors.h"
-#include "ghost.h"
+#include "members.h"
 
 static struct ghost_node *ghost_of(struct sim_node *node)
 {
@@ -62,7 +62,7 @@ static void learn_committed(struct sim_node *node)
 	const struct pbft_core *c = node->core;
 	const struct pbft_counters *cnt = &c->cnt;
 	bool all = gn->proofs != cnt->proofs || gn->touched_count > GHOST_TOUCHED ||
-		   node->sim->stats.events % 256 == 0 ||
+		   node->sim->stats->events % 256 == 0 ||
 		   (c->amnesia.active && gn->touched_count);
 	u64 seq;
 	u32 i;
@@ -112,7 +112,7 @@ static void sent_early(struct sim_node *node, const struct pbft_hdr *h,
 			      node->id, llu(seq), llu(view), llu(gn->early_to),
 			      llu(gn->early_view));
 	ghost_voted(node, view, seq, d);
-	node->sim->stats.early++;
+	node->sim->stats->early++;
 }
 
 static void sent_vote(struct sim_node *node, const struct pbft_hdr *h,
@@ -180,6 +180,7 @@ static void check_told(struct sim_node *node, const struct pbft_reply *m)
 	const struct ghost_node *gn = ghost_of(node);
 	u64 seq = le64_to_cpu(m->hdr.seq);
 
+	members_told(node, m);
 	if (node->disk.on && m->status != PBFT_ST_ORDER &&
 	    seq > max(gn->h_persisted, gn->ck_persisted) + node->sim->plan.cfg.l)
 		sim_violation(node->sim, "25 told: replica %u answers from batch %llu; on record are h = %llu and its checkpoint at %llu",
@@ -365,14 +366,14 @@ static void handed_out(struct sim_node *node, const struct pbft_out *out)
 				      node->id, llu(out->head.seq),
 				      llu(ghost_of(node)->apply_next));
 		*ahead = a;
-		node->sim->stats.tentative++;
+		node->sim->stats->tentative++;
 		break;
 	case PBFT_OUT_UNDO:
 		if (out->head.seq != ahead->head.seq)
 			sim_violation(node->sim, "2 execution: replica %u undoes %llu, which is not tentative",
 				      node->id, llu(out->head.seq));
 		ahead->head.seq = 0;
-		node->sim->stats.undone++;
+		node->sim->stats->undone++;
 		break;
 	}
 }
@@ -389,7 +390,7 @@ static const void *unwrap(const u8 *msg)
 
 /*
  * What a replica has prepared, q replicas have pre-prepared, each for itself and
- * in this view: whom it counted must have said so, and never the primary again.
+ * in this view: whom it counted must have said so, and never the proposer again.
  */
 static void check_certificate(struct sim_node *node, const struct pbft_out *out)
 {
@@ -413,7 +414,7 @@ static void check_certificate(struct sim_node *node, const struct pbft_out *out)
 		sim_violation(sim, "16 certificate: replica %u prepares %08x at %llu in view %llu by the word of %u correct replicas",
 			      node->id, short_digest(&out->digest), llu(seq), llu(out->view),
 			      hweight64(said));
-	if (counted & ~said & ~sim->plan.byz || counted >> primary & 1)
+	if (counted & ~said & ~sim->plan.byz || counted >> pbft_proposer(c, seq) & 1)
 		sim_violation(sim, "16 certificate: replica %u prepares %08x at %llu in view %llu by %llx, who said so are %llx",
 			      node->id, short_digest(&out->digest), llu(seq), llu(out->view),
 			      llu(counted), llu(said));
@@ -471,7 +472,7 @@ static void recorded(struct sim_node *node, const struct pbft_out *out)
 		gn->ck_persisted = max(gn->ck_persisted, out->head.seq);
 		break;
 	case PBFT_REC_LOST:
-		node->sim->stats.lost++;
+		node->sim->stats->lost++;
 		break;
 	case PBFT_REC_EARLY:
 		gn->early_view = out->view;
@@ -516,14 +517,14 @@ static void happened(struct sim_node *node, const struct pbft_out *out)
 				      node->id, out->client);
 		break;
 	case PBFT_EV_VIEW_CHANGE:
-		sim->stats.view_changes++;
+		sim->stats->view_changes++;
 		break;
 	case PBFT_EV_FORGOT:
 		if (!(sim->rolled_back >> node->id & 1))
 			sim_violation(sim, "23 memory: replica %u believes that it has forgotten something",
 				      node->id);
 		sim->rolled_back &= ~(1ull << node->id);
-		sim->stats.old_images++;
+		sim->stats->old_images++;
 		break;
 	}
 }
@@ -669,6 +670,6 @@ void ghost_check(struct sim_node *node)
 	if (c->executed.seq > c->last_committed && c->executed.seq > c->h + c->cfg.l)
 		sim_violation(node->sim, "2 execution: replica %u executed %llu, committed %llu",
 			      node->id, llu(c->executed.seq), llu(c->last_committed));
-	if (node->sim->stats.events % 1024 == 0)
+	if (node->sim->stats->events % 1024 == 0)
 		tables_audit(node);
 }

@@ -7,7 +7,7 @@
  */
 #include <stdlib.h>
 #include "believe.h"
-#include "sim.h"
+#include "members.h"
 
 static u64 resend_first(const struct sim *sim)
 {
@@ -29,7 +29,6 @@ void client_init(struct sim_client *c, u32 id, bool byz)
 	c->session = 1;
 	c->next_t = 1;
 	c->quota = c->sim->plan.ops;
-	c->ops = calloc(c->sim->plan.ops + SIM_OPS_HEALED + 1, sizeof(*c->ops));
 	c->next_issue = prng_below(&c->sim->rng_client, 100 * MS);
 	if (!byz)
 		wake_at(c, c->next_issue);
@@ -46,7 +45,7 @@ struct sim_op *client_op(struct sim *sim, u32 client, u64 session, u64 t)
 	u32 i;
 
 	for (i = c->op_count; i--; ) {
-		struct sim_op *op = &sim->ops[c->ops[i]];
+		struct sim_op *op = &sim->history->ops[c->ops[i]];
 
 		if (op->session < session)
 			return NULL;
@@ -102,7 +101,7 @@ static void op_bytes(const struct sim_op *op, u8 *out)
 static void transmit(struct sim_client *c, struct client_slot *s, bool to_all)
 {
 	struct sim *sim = c->sim;
-	struct sim_op *op = &sim->ops[s->op];
+	struct sim_op *op = &sim->history->ops[s->op];
 	static u8 bytes[PBFT_OP_MAX];
 	u8 replier = to_all ? PBFT_REPLIER_ALL : (op->t + c->id) % sim->id.n;
 	struct pbft_buf *buf;
@@ -114,7 +113,7 @@ static void transmit(struct sim_client *c, struct client_slot *s, bool to_all)
 	      (unsigned long long)op->session, (unsigned long long)op->t,
 	      op->kind == KV_GET ? "get" : op->kind == KV_PUT ? "put" : "cas", op->key,
 	      to_all ? " to all" : "");
-	if (to_all || op->len > sim->plan.cfg.inline_max)
+	if (to_all || sim->plan.cfg.turn || op->len > sim->plan.cfg.inline_max)
 		for (i = 0; i < sim->id.n; i++)
 			net_send(sim, c->id, i, pbft_buf_get(buf));
 	else
@@ -144,7 +143,7 @@ static void choose_op(struct sim_client *c, struct sim_op *op)
 		op->b = op->a;
 		op->a = 0;
 		for (i = c->op_count; i-- && !op->a; ) {
-			const struct sim_op *old = &sim->ops[c->ops[i]];
+			const struct sim_op *old = &sim->history->ops[c->ops[i]];
 
 			if (old->key == op->key && old->done)
 				op->a = old->kind == KV_PUT ? old->a : old->value;
@@ -161,7 +160,7 @@ static void begin(struct sim_client *c, struct client_slot *s, u32 index, u8 fla
 
 	memset(s, 0, sizeof(*s));
 	s->busy = true;
-	s->t = sim->ops[index].t;
+	s->t = sim->history->ops[index].t;
 	s->op = index;
 	s->flags = flags;
 	s->resend_after = resend_first(sim);
@@ -188,23 +187,25 @@ static void issue(struct sim_client *c)
 	static u8 bytes[PBFT_OP_MAX];
 	struct sim_op *op;
 
-	if (sim->op_count == sim->op_cap) {
-		sim->op_cap = sim->op_cap ? 2 * sim->op_cap : 256;
-		sim->ops = realloc(sim->ops, sim->op_cap * sizeof(*sim->ops));
+	if (sim->history->op_count == sim->history->op_cap) {
+		sim->history->op_cap = sim->history->op_cap ? 2 * sim->history->op_cap : 256;
+		sim->history->ops = realloc(sim->history->ops, sim->history->op_cap * sizeof(*sim->history->ops));
 	}
-	op = &sim->ops[sim->op_count];
+	op = &sim->history->ops[sim->history->op_count];
 	memset(op, 0, sizeof(*op));
 	choose_op(c, op);
+	members_speak(c, op);
 	op->client = c->id;
 	op->session = c->session;
 	op->t = c->next_t++;
 	op->invoke = sim->now;
 	op_bytes(op, bytes);
 	pbft_request_digest(&op->digest, c->id, op->session, op->t, bytes, op->len);
-	c->ops[c->op_count++] = sim->op_count;
+	c->ops = realloc(c->ops, (c->op_count + 1) * sizeof(*c->ops));
+	c->ops[c->op_count++] = sim->history->op_count;
 	if (prng_chance(&sim->rng_logged, sim->plan.logged_ppm))
 		op->flags = PBFT_REQUEST_LOGGED;
-	begin(c, s, sim->op_count++, op->flags);
+	begin(c, s, sim->history->op_count++, op->flags);
 	c->issued++;
 	transmit(c, s, false);
 }
@@ -257,6 +258,31 @@ void client_more(struct sim_client *c, u32 count)
 		wake_at(c, c->sim->now + 1);
 }
 
+void client_busy(struct sim_client *c)
+{
+	client_more(c, min(c->sim->plan.window, 8u));
+	c->reads_extra += 4;
+}
+
+/* Places and views begin anew: no reply of the old epoch adds up with one of the new. */
+void client_follow(struct sim_client *c)
+{
+	u32 i;
+
+	c->sim = c->sim->next;
+	trace(c->sim, "%s follows", trace_end(c->id));
+	c->view = 0;
+	memset(c->reads, 0, sizeof(c->reads));
+	for (i = 0; i < PBFT_CLIENT_WINDOW; i++) {
+		struct client_slot *s = &c->slots[i];
+
+		memset(s->votes, 0, sizeof(s->votes));
+		s->resend_after = resend_first(c->sim) / 2;
+		s->resend_at = c->sim->now;
+	}
+	wake_at(c, c->sim->now + 1);
+}
+
 /* A rebooted client has forgotten its session and opens the next. */
 void client_reboot(struct sim_client *c)
 {
@@ -279,10 +305,10 @@ void client_reboot(struct sim_client *c)
 static struct sim_op *finish(struct sim_client *c, struct client_slot *s)
 {
 	struct sim *sim = c->sim;
-	struct sim_op *op = &sim->ops[s->op];
+	struct sim_op *op = &sim->history->ops[s->op];
 
 	if (op->done) {
-		sim->stats.results++;
+		sim->stats->results++;
 	} else {
 		op->done = sim->now;
 		c->completed++;
@@ -386,7 +412,7 @@ static void count_logged(struct sim_client *c, struct client_slot *s)
 	c->view = views[count / 2];
 	op = finish(c, s);
 	op->blind = true;
-	sim->stats.logged++;
+	sim->stats->logged++;
 	trace(sim, "%s completes %llu.%llu logged at %llu", trace_end(c->id),
 	      (unsigned long long)op->session, (unsigned long long)op->t, (unsigned long long)seq);
 	logged_promised(sim, op, seq);

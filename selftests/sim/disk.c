@@ -51,6 +51,8 @@ static int disk_sync(void *arg)
 	struct sim_disk *d = arg;
 	u32 i;
 
+	if (d->cut_in && !--d->cut_in)
+		return -EIO;
 	for (i = d->dirty_from; i < d->dirty_to; i++) {
 		if (!d->dirty[i])
 			continue;
@@ -212,21 +214,6 @@ static void leave(void *arg)
 		replica_leave(node);
 }
 
-static bool crash_after(struct sim_node *node)
-{
-	struct sim *sim = node->sim;
-
-	if (sim->phase != SIM_CHAOS || !(sim->plan.faults >> SIM_F_CRASH & 1) ||
-	    sim->rolled_back || node->byz)
-		return false;
-	sim->stats.crashes++;
-	replica_stop(node);
-	app_unbind(node, true);
-	sim_event_add(sim, sim->now + prng_range(&sim->rng_disk, MS, sim->plan.cfg.t_base),
-		      SIM_EV_REPAIR, node->id)->arg = SIM_F_CRASH;
-	return true;
-}
-
 void disk_synced(struct sim_node *node)
 {
 	struct sim_disk *d = &node->disk;
@@ -244,14 +231,17 @@ void disk_synced(struct sim_node *node)
 			      node->id);
 	pbft_durable_pass(&d->durable);
 	/* what is said again is what comes back, if the power fails soon after */
-	if (reclaim && prng_chance(&node->sim->rng_disk, 100000) && crash_after(node))
+	if (reclaim && prng_chance(&node->sim->rng_disk, 100000) && !node->byz &&
+	    chaos_may_cut(node->sim)) {
+		chaos_cut(node);
 		return;
+	}
 	/* it is not wanted as often as it would find something to forget */
 	if (!d->durable.again && !d->durable.journal.mark &&
 	    (pbft_journal_wants_compaction(&d->durable.journal) ||
 	     prng_chance(&node->sim->rng_disk, 10000))) {
 		pbft_durable_compact(&d->durable);
-		node->sim->stats.compactions++;
+		node->sim->stats->compactions++;
 	}
 	if (prng_chance(&node->sim->rng_disk, 20000))
 		rollback_copy(node);
@@ -321,7 +311,7 @@ bool disk_start(struct sim_node *node, struct pbft_config *cfg)
 	if (replay(node, nonce) > 0) {
 		if (!pbft_remembers(node->core) || node->sim->rolled_back >> node->id & 1)
 			return false;
-		node->sim->stats.resumed++;
+		node->sim->stats->resumed++;
 		return true;
 	}
 	if (!(node->sim->forgetful >> node->id & 1))
@@ -353,4 +343,38 @@ void disk_stop(struct sim_node *node)
 	d->busy = false;
 	pbft_durable_close(&d->durable);
 	power_cut(d, &node->sim->rng_disk);
+}
+
+/* ---- another epoch ------------------------------------------------------------------- */
+
+void disk_move(struct sim_node *to, struct sim_node *from)
+{
+	disk_free(to);
+	to->disk = from->disk;
+	memset(&from->disk, 0, sizeof(from->disk));
+	free(to->disk.image);
+	to->disk.image = NULL;
+	to->disk.group = 0;
+}
+
+bool disk_begin(struct sim_node *node, const struct pbft_epoch_start *start, u32 cut_in)
+{
+	u64 nonce[PBFT_JOURNAL_NONCE / 8] = { prng_u64(&node->sim->rng_disk) };
+	struct pbft_config cfg = node->sim->plan.cfg;
+	struct pbft_journal_io io = disk_io;
+	struct sim_disk *d = &node->disk;
+	const char *why;
+	int err;
+
+	io.arg = d;
+	cfg.self = node->id;
+	if (!node->life)
+		d->synced = 0;		/* the ghost hears of the first records */
+	d->cut_in = cut_in;
+	err = pbft_journal_begin(&cfg, start, &io, d->size, 0, (const u8 *)nonce, &why);
+	d->cut_in = 0;
+	if (err && !cut_in)
+		journal_failed(node, why, err);
+	power_cut(d, &node->sim->rng_disk);
+	return !err;
 }

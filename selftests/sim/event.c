@@ -55,7 +55,7 @@ static void grow(struct sim_events *e)
 
 struct sim_event *sim_event_add(struct sim *sim, u64 at, u8 type, u32 end)
 {
-	struct sim_events *e = &sim->events;
+	struct sim_events *e = &sim->first->events;
 	struct sim_heap_item item;
 	struct sim_event *ev;
 	u32 i;
@@ -75,6 +75,7 @@ struct sim_event *sim_event_add(struct sim *sim, u64 at, u8 type, u32 end)
 
 	ev = &e->pool[item.index];
 	memset(ev, 0, sizeof(*ev));
+	ev->sim = sim;
 	ev->at = item.at;
 	ev->type = type;
 	ev->end = end;

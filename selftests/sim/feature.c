@@ -11,7 +11,7 @@
 enum {
 	X_LOSS, X_DUP, X_REORDER, X_REPLAY, X_CORRUPT, X_MTU, X_BIG, X_BYZ_CLIENTS,
 	X_LIARS, X_SLOW_APP, X_JOURNAL, X_CORRUPT_STATE, X_READS, X_TENTATIVE, X_TURNS,
-	X_EARLY, X_LOGGED,
+	X_EARLY, X_LOGGED, X_MEMBERS, X_ROTA,
 	X_MAX
 };
 
@@ -19,7 +19,7 @@ enum {
 #define TRAIT_FIRST	(X_FIRST + X_MAX)
 #define FEATURES	(TRAIT_FIRST + BYZ_TRAITS)
 
-_Static_assert(FEATURES <= 64, "a set of features is a u64");
+_Static_assert(FEATURES < 8 * sizeof(feature_set), "a bit for each feature");
 
 static const char * const names[FEATURES] = {
 	[SIM_F_PARTITION] = "partition", [SIM_F_ISOLATE] = "isolate",
@@ -41,6 +41,7 @@ static const char * const names[FEATURES] = {
 	[X_FIRST + X_CORRUPT_STATE] = "corrupt-state", [X_FIRST + X_READS] = "reads",
 	[X_FIRST + X_TENTATIVE] = "tentative", [X_FIRST + X_TURNS] = "turns",
 	[X_FIRST + X_EARLY] = "early-votes", [X_FIRST + X_LOGGED] = "logged",
+	[X_FIRST + X_MEMBERS] = "members", [X_FIRST + X_ROTA] = "rota",
 };
 
 u32 feature_count(void)
@@ -54,7 +55,7 @@ const char *feature_name(u32 i)
 }
 
 /* Return: the first word that names nothing, or NULL. */
-const char *feature_parse(const char *list, u64 *set)
+const char *feature_parse(const char *list, feature_set *set)
 {
 	static char word[32];
 	size_t len;
@@ -67,29 +68,32 @@ const char *feature_parse(const char *list, u64 *set)
 			;
 		if (i == FEATURES)
 			return word;
-		*set |= 1ull << i;
+		*set |= (feature_set)1 << i;
 	}
 	return NULL;
 }
 
-void feature_print(u64 set)
+void feature_print(feature_set set)
 {
 	const char *sep = "";
+	u32 i;
 
-	for (; set; set &= set - 1) {
-		printf("%s%s", sep, feature_name(__ffs64(set)));
+	for (i = 0; i < FEATURES; i++) {
+		if (!(set >> i & 1))
+			continue;
+		printf("%s%s", sep, feature_name(i));
 		sep = ",";
 	}
 }
 
-static bool has(u64 set, u32 x)
+static bool has(feature_set set, u32 x)
 {
 	return set >> (X_FIRST + x) & 1;
 }
 
 void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 {
-	u64 out = opt->without;
+	feature_set out = opt->without;
 
 	p->faults &= ~out;
 	p->no_traits = out >> TRAIT_FIRST;
@@ -116,8 +120,10 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 	p->cfg.early = p->cfg.early && p->journal && !has(out, X_EARLY);
 	if (has(out, X_CORRUPT_STATE))
 		p->corrupt_every = 0;
-	if (has(out, X_READS))
+	if (has(out, X_READS)) {
 		p->cfg.read_only = 0;
+		p->read_every = 0;
+	}
 	if (has(out, X_TENTATIVE))
 		p->tentative = 0;
 	if (has(out, X_LOGGED)) {
@@ -126,6 +132,10 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 	}
 	if (has(out, X_TURNS))
 		p->turns = false;
+	if (has(out, X_MEMBERS) || !p->journal)
+		p->changes = 0;
+	if (has(out, X_ROTA))
+		p->cfg.turn = 0;
 	if (opt->until)
 		p->chaos = min(p->chaos, opt->until * MS);
 	if (opt->ops)

@@ -6,7 +6,7 @@
  * Documentation/protocol.rst.
  */
 #include <stdlib.h>
-#include "ghost.h"
+#include "members.h"
 
 struct ghost *ghost_new(struct sim *sim)
 {
@@ -413,6 +413,7 @@ void ghost_executed(struct sim_node *node, const struct pbft_log_head *head,
 
 	if (node->app.state.corrupt)
 		return;
+	members_executed(node);
 	if (!s->executed) {
 		s->executed = true;
 		s->results = results;

@@ -77,8 +77,8 @@ static void collect(struct history *h)
 	u32 i;
 
 	h->groups[h->count++] = (struct group){ .needed = true, .answered = U64_MAX };
-	for (i = 0; i < sim->op_count; i++) {
-		const struct sim_op *op = &sim->ops[i];
+	for (i = 0; i < sim->history->op_count; i++) {
+		const struct sim_op *op = &sim->history->ops[i];
 
 		if (op->key != h->key || op->kind == KV_GET || (op->done && !writes(op)))
 			continue;
@@ -145,9 +145,9 @@ static void link_groups(struct history *h)
 	bool more = true;
 	u32 i;
 
-	for (i = 0; i < sim->op_count; i++)
-		if (sim->ops[i].key == h->key && sim->ops[i].done)
-			answered(h, &sim->ops[i]);
+	for (i = 0; i < sim->history->op_count; i++)
+		if (sim->history->ops[i].key == h->key && sim->history->ops[i].done)
+			answered(h, &sim->history->ops[i]);
 	/* a CAS without answer whose value was seen took place, and found what it wanted */
 	while (more && !sim_failed(sim)) {
 		more = false;
@@ -236,8 +236,8 @@ static void check_key(struct sim *sim, u8 key)
 {
 	struct history h = { .sim = sim, .key = key };
 
-	h.groups = calloc(sim->op_count + 1, sizeof(*h.groups));
-	h.chains = calloc(sim->op_count + 1, sizeof(*h.chains));
+	h.groups = calloc(sim->history->op_count + 1, sizeof(*h.groups));
+	h.chains = calloc(sim->history->op_count + 1, sizeof(*h.chains));
 	collect(&h);
 	link_groups(&h);
 	if (!sim_failed(sim))
@@ -259,12 +259,12 @@ static int cmp_exec(const void *a, const void *b)
 /* The order of execution itself must agree with real time, and the answers with it. */
 static void check_witness(struct sim *sim)
 {
-	const struct sim_op **order = calloc(sim->op_count + 1, sizeof(*order));
+	const struct sim_op **order = calloc(sim->history->op_count + 1, sizeof(*order));
 	u64 latest = 0;
 	u32 i, n = 0;
 
-	for (i = 0; i < sim->op_count; i++) {
-		const struct sim_op *op = &sim->ops[i];
+	for (i = 0; i < sim->history->op_count; i++) {
+		const struct sim_op *op = &sim->history->ops[i];
 
 		if (op->exec_seq)
 			order[n++] = op;

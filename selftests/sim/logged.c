@@ -23,9 +23,9 @@ void logged_executed(struct sim *sim, u64 seq)
 {
 	u32 i;
 
-	for (i = 0; i < sim->op_count; i++)
-		if (sim->ops[i].logged_at == seq)
-			judge(sim, &sim->ops[i]);
+	for (i = 0; i < sim->history->op_count; i++)
+		if (sim->history->ops[i].logged_at == seq)
+			judge(sim, &sim->history->ops[i]);
 }
 
 /* A quorum has the batch on record, and each one before it that nobody has executed yet. */
@@ -69,8 +69,8 @@ void logged_results(struct sim *sim)
 {
 	u32 i;
 
-	for (i = 0; i < sim->op_count; i++) {
-		struct sim_op *op = &sim->ops[i];
+	for (i = 0; i < sim->history->op_count; i++) {
+		struct sim_op *op = &sim->history->ops[i];
 
 		if (!op->blind)
 			continue;

@@ -10,10 +10,12 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+#include "ghost.h"
 #include "shrink.h"
 
 struct args {
 	struct sim_options opt;
+	feature_set with;
 	u64 start, seeds;
 	u32 jobs, tail, stop;
 	bool one, trace, check, verbose, shrink;
@@ -46,8 +48,8 @@ static void run_seed(const struct args *a, u64 seed, bool tracing, bool now,
 	sim_free(sim);
 	memset(r, 0, sizeof(*r));
 	r->seed = seed;
-	r->hash = prng_mix(sim->hash ^ sim->stats.events);
-	r->stats = sim->stats;
+	r->hash = prng_mix(sim->hash ^ sim->stats->events);
+	r->stats = *sim->stats;
 	memcpy(r->violation, sim->violation, sizeof(r->violation));
 	free(sim);
 }
@@ -122,6 +124,13 @@ static void add(struct totals *t, const struct result *r)
 	t->sum.repaired += s->repaired;
 	t->sum.turns += s->turns;
 	t->sum.rests += s->rests;
+	t->sum.changes += s->changes;
+	t->sum.grown += s->grown;
+	t->sum.shrunk += s->shrunk;
+	t->sum.change_cuts += s->change_cuts;
+	t->sum.stateless += s->stateless;
+	t->sum.dropped += s->dropped;
+	t->sum.passed += s->passed;
 	add_tables(t, r);
 	if (s->view > t->most_views) {
 		t->most_views = s->view;
@@ -160,9 +169,13 @@ static void print_totals(const struct totals *t, double seconds, double cpu)
 	printf("%llu operations done when their order was final, %llu results fetched later, %llu READs held\n",
 	       (unsigned long long)t->sum.logged, (unsigned long long)t->sum.results,
 	       (unsigned long long)t->sum.reads_held);
+	printf("%llu turns to propose passed on within a view\n", llu(t->sum.passed));
 	print_tables(t);
 	printf("highest view %llu (seed %llu)\n", (unsigned long long)t->most_views,
 	       (unsigned long long)t->most_views_seed);
+	printf("%llu changes of members (%llu to more, %llu to fewer), %llu power cuts at their steps, %llu voters began without the state, %llu batches dropped above an end\n",
+	       llu(t->sum.changes), llu(t->sum.grown), llu(t->sum.shrunk), llu(t->sum.change_cuts),
+	       llu(t->sum.stateless), llu(t->sum.dropped));
 	printf("sim: %llu seeds, %llu violations\n", (unsigned long long)t->seeds,
 	       (unsigned long long)t->violations);
 }
@@ -213,12 +226,26 @@ struct shared {
 	u64 at[64];
 };
 
+/* Would its plan be another one without the features that are asked for? */
+static bool wanted(const struct args *a, u64 seed)
+{
+	struct sim_options less = a->opt;
+	struct sim_plan with, without;
+
+	less.without |= a->with;
+	sim_plan(&with, seed, &a->opt);
+	sim_plan(&without, seed, &less);
+	return !a->with || memcmp(&with, &without, sizeof(with));
+}
+
 static void child(const struct args *a, u32 job, int fd, struct shared *sh)
 {
 	struct result r, again;
 	u64 i;
 
 	while ((i = __atomic_fetch_add(&sh->next, 1, __ATOMIC_RELAXED)) < a->seeds) {
+		if (!wanted(a, a->start + i))
+			continue;
 		sh->at[job] = a->start + i;
 		run_seed(a, a->start + i, false, false, &r);
 		if (a->check) {
@@ -321,7 +348,7 @@ static int run_many(const struct args *a)
 	}
 	if (crashed) {
 		t.violations += crashed;
-	} else if (!a->stop && t.seeds != a->seeds) {
+	} else if (!a->stop && !a->with && t.seeds != a->seeds) {
 		printf("pbft-sim: only %llu seeds ran\n", (unsigned long long)t.seeds);
 		t.violations++;
 	}
@@ -371,6 +398,7 @@ static const char * const help =
 "  --stop V        stop after V violations\n"
 "  --shrink        make each violation as small as it goes, say how to repeat that\n"
 "  --without F,... leave out what --features lists, as --shrink found unneeded\n"
+"  --with F,...    skip the seeds that plan none of these\n"
 "  --until MS      all heals after so long\n"
 "  --ops N, --clients N  at most so many operations of each client, so many clients\n"
 "  --features      what may go wrong, by name\n"
@@ -379,7 +407,7 @@ static const char * const help =
 enum {
 	O_SEED = 256, O_SEEDS, O_START, O_REPLICAS, O_JOBS, O_TRACE, O_CHECK, O_BENIGN,
 	O_HONEST, O_NO_MEMORY_LOSS, O_CALM, O_QUICK, O_TWICE, O_TAIL, O_STOP, O_VERBOSE, O_HELP,
-	O_SHRINK, O_WITHOUT, O_UNTIL, O_OPS, O_CLIENTS, O_FEATURES
+	O_SHRINK, O_WITH, O_WITHOUT, O_UNTIL, O_OPS, O_CLIENTS, O_FEATURES
 };
 
 static const struct option options[] = {
@@ -395,7 +423,7 @@ static const struct option options[] = {
 	{ "shrink", 0, NULL, O_SHRINK }, { "without", 1, NULL, O_WITHOUT },
 	{ "until", 1, NULL, O_UNTIL }, { "ops", 1, NULL, O_OPS },
 	{ "clients", 1, NULL, O_CLIENTS }, { "features", 0, NULL, O_FEATURES },
-	{ "help", 0, NULL, O_HELP }, { NULL, 0, NULL, 0 }
+	{ "with", 1, NULL, O_WITH }, { "help", 0, NULL, O_HELP }, { NULL, 0, NULL, 0 }
 };
 
 static u64 number(const char *name, const char *s, u64 lo, u64 hi)
@@ -411,7 +439,7 @@ static u64 number(const char *name, const char *s, u64 lo, u64 hi)
 	return v;
 }
 
-static void without(const char *list, u64 *set)
+static void features(const char *list, feature_set *set)
 {
 	const char *bad = feature_parse(list, set);
 
@@ -488,8 +516,11 @@ int main(int argc, char **argv)
 		case O_SHRINK:
 			a.shrink = true;
 			break;
+		case O_WITH:
+			features(optarg, &a.with);
+			break;
 		case O_WITHOUT:
-			without(optarg, &a.opt.without);
+			features(optarg, &a.opt.without);
 			break;
 		case O_UNTIL:
 			a.opt.until = number("until", optarg, 1, 1000000000);
@@ -501,7 +532,7 @@ int main(int argc, char **argv)
 			a.opt.clients = number("clients", optarg, 1, SIM_CLIENTS_MAX);
 			break;
 		case O_FEATURES:
-			feature_print(U64_MAX >> (64 - feature_count()));
+			feature_print(~(feature_set)0);
 			putchar('\n');
 			return 0;
 		default:

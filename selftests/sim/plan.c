@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* What one seed decides before anything happens. */
 #include <stdio.h>
-#include "sim.h"
+#include "members.h"
 
 static u32 choose_n(struct prng *r)
 {
@@ -13,16 +13,28 @@ static u32 choose_n(struct prng *r)
 	return sizes[prng_below(r, ARRAY_SIZE(sizes))];
 }
 
-static void plan_config(struct sim_plan *p, struct prng *r)
+static void plan_sizes(struct pbft_config *c, struct prng *r)
 {
-	struct pbft_config *c = &p->cfg;
-
 	c->k = prng_range(r, 1, 8);
 	c->l = c->k * prng_range(r, 2, 5);
 	c->pipeline = prng_range(r, 1, min_t(u32, c->l, 12));
 	c->batch_max = prng_range(r, 1, 8);
 	c->batch_bytes = prng_range(r, 1024, 8192);
 	c->inline_max = prng_range(r, 0, c->batch_bytes / 2);
+}
+
+void sim_plan_parameters(struct sim_plan *p, struct prng *r)
+{
+	plan_sizes(&p->cfg, r);
+	if (prng_chance(r, 300000) && p->read_every)
+		p->cfg.read_only ^= 1;
+}
+
+static void plan_config(struct sim_plan *p, struct prng *r)
+{
+	struct pbft_config *c = &p->cfg;
+
+	plan_sizes(c, r);
 	c->clients_max = SIM_CLIENTS_MAX;
 	c->t_base = prng_range(r, 200, 1000) * MS;
 	c->t_max = c->t_base * prng_range(r, 8, 20);
@@ -144,7 +156,16 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	p->twice = opt->twice;
 	prng_seed(&r, seed, 16);
 	plan_logged(p, &r);
+	prng_seed(&r, seed, 18);
+	if (c->n <= MEMBERS_MAX && prng_chance(&r, 600000))
+		p->changes = prng_range(&r, 1, 3);
+	prng_seed(&r, seed, 21);
+	if (prng_chance(&r, 250000))
+		c->turn = prng_range(&r, 1, prng_chance(&r, 700000) ? 3 : PBFT_TURN_MAX);
 	feature_apply(p, opt);
+	/* a liar can end a view whenever its turn comes */
+	if (c->turn && p->byz)
+		p->rest = false;
 	if (opt->short_run || c->n > 13) {
 		p->ops = min_t(u32, p->ops, 15);
 		p->chaos /= 3;
@@ -181,6 +202,10 @@ void sim_plan_print(const struct sim_plan *p, u64 seed)
 	       (unsigned long long)(p->chaos / MS), p->journal,
 	       (unsigned long long)(p->sync_delay / 1000), c->early ? " early" : "",
 	       (unsigned long long)(p->corrupt_every / MS));
+	if (c->turn)
+		printf("  turn %u\n", c->turn);
+	if (p->changes)
+		printf("  changes of members %u\n", p->changes);
 	if (p->logged_ppm)
 		printf("  logged %u result %u full %u ppm, old replicas %#llx\n", p->logged_ppm,
 		       p->result_ppm, p->full_ppm, (unsigned long long)(p->old & (~0ull >> (64 - c->n))));

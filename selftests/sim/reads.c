@@ -41,16 +41,16 @@ static void begin(struct sim_client *c, struct client_read *r, u8 key, u64 mask)
 	struct sim *sim = c->sim;
 	struct sim_read *read;
 
-	if (sim->read_count == sim->read_cap) {
-		sim->read_cap = sim->read_cap ? 2 * sim->read_cap : 256;
-		sim->reads = realloc(sim->reads, sim->read_cap * sizeof(*sim->reads));
+	if (sim->history->read_count == sim->history->read_cap) {
+		sim->history->read_cap = sim->history->read_cap ? 2 * sim->history->read_cap : 256;
+		sim->history->reads = realloc(sim->history->reads, sim->history->read_cap * sizeof(*sim->history->reads));
 	}
 	memset(r, 0, sizeof(*r));
 	r->busy = true;
 	r->number = ++c->reads_issued;
-	r->index = sim->read_count++;
+	r->index = sim->history->read_count++;
 	r->until = sim->now + GIVE_UP;
-	read = &sim->reads[r->index];
+	read = &sim->history->reads[r->index];
 	memset(read, 0, sizeof(*read));
 	read->client = c->id;
 	read->key = key;
@@ -67,8 +67,8 @@ void client_read(struct sim_client *c, u8 key, u64 mask)
 u64 client_read_timer(struct sim_client *c)
 {
 	struct sim *sim = c->sim;
+	u32 i, quota = 3 * sim->plan.ops + c->reads_extra;
 	u64 next = U64_MAX;
-	u32 i;
 
 	if (!sim->plan.cfg.read_only || sim->phase > SIM_SETTLE)
 		return next;
@@ -77,8 +77,7 @@ u64 client_read_timer(struct sim_client *c)
 
 		if (r->busy && sim->now >= r->until)
 			r->busy = false;
-		if (!r->busy && sim->now >= c->next_read &&
-		    c->reads_issued < 3 * sim->plan.ops) {
+		if (!r->busy && sim->now >= c->next_read && c->reads_issued < quota) {
 			begin(c, r, prng_below(&sim->rng_read, sim->plan.keys),
 			      prng_chance(&sim->rng_read, 500000) ? 1 : U64_MAX);
 			c->next_read = sim->now +
@@ -87,8 +86,7 @@ u64 client_read_timer(struct sim_client *c)
 		if (r->busy)
 			next = min(next, r->until);
 	}
-	return c->reads_issued < 3 * sim->plan.ops ? min(next, max(c->next_read, sim->now + MS)) :
-						      next;
+	return c->reads_issued < quota ? min(next, max(c->next_read, sim->now + MS)) : next;
 }
 
 /* ---- believing ---------------------------------------------------------------------- */
@@ -137,11 +135,11 @@ void client_read_reply(struct sim_client *c, const struct pbft_head *head,
 	v->from = head->seq - min(same, head->seq);
 	if (!agreed(sim, r, v))
 		return;
-	read = &sim->reads[r->index];
+	read = &sim->history->reads[r->index];
 	read->done = sim->now;
 	read->value = v->value;
 	r->busy = false;
-	sim->stats.reads++;
+	sim->stats->reads++;
 	trace(sim, "%s has read key %u: %llx", trace_end(c->id), read->key, llu(v->value));
 }
 
@@ -159,8 +157,8 @@ static u64 value_at(const struct sim *sim, u8 key, u64 seq, u64 *next)
 	u32 i;
 
 	*next = U64_MAX;
-	for (i = 0; i < sim->op_count; i++) {
-		const struct sim_op *op = &sim->ops[i];
+	for (i = 0; i < sim->history->op_count; i++) {
+		const struct sim_op *op = &sim->history->ops[i];
 
 		if (op->key != key || !op->exec_seq || !writes(op))
 			continue;
@@ -183,8 +181,8 @@ static void place(struct sim *sim, struct sim_read *read, u64 least)
 	u64 before = U64_MAX, next;
 	u32 i;
 
-	for (i = 0; i < sim->op_count; i++) {
-		const struct sim_op *op = &sim->ops[i];
+	for (i = 0; i < sim->history->op_count; i++) {
+		const struct sim_op *op = &sim->history->ops[i];
 
 		if (!op->exec_seq)
 			continue;
@@ -213,15 +211,15 @@ void reads_check(struct sim *sim)
 {
 	u32 i, j;
 
-	for (i = 0; i < sim->read_count && !sim_failed(sim); i++) {
-		struct sim_read *read = &sim->reads[i];
+	for (i = 0; i < sim->history->read_count && !sim_failed(sim); i++) {
+		struct sim_read *read = &sim->history->reads[i];
 		u64 least = 0;
 
 		if (!read->done)
 			continue;
 		for (j = 0; j < i; j++)
-			if (sim->reads[j].done && sim->reads[j].done < read->invoke)
-				least = max(least, sim->reads[j].at);
+			if (sim->history->reads[j].done && sim->history->reads[j].done < read->invoke)
+				least = max(least, sim->history->reads[j].at);
 		place(sim, read, least);
 	}
 }

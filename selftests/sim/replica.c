@@ -5,7 +5,7 @@
  * the same shell, except that its SENDs go through byz.c.
  */
 #include <stdlib.h>
-#include "sim.h"
+#include "members.h"
 
 #define OUT_MAX 32
 
@@ -123,7 +123,7 @@ static void do_event(struct sim_node *node, const struct pbft_out *out)
 	      event_names[out->code], (unsigned long long)out->view,
 	      (unsigned long long)out->head.seq);
 	if (out->code == PBFT_EV_RECOVERED)
-		sim->stats.recovered++;
+		sim->stats->recovered++;
 }
 
 static void do_out(struct sim_node *node, struct pbft_out *out)
@@ -290,7 +290,7 @@ void replica_timer(struct sim_node *node)
 	if (sim->now < node->timer_at)
 		return;
 	node->timer_at = 0;
-	if (pbft_next_deadline(node->core) <= replica_now(node)) {
+	if (!sim->plan.scripted || pbft_next_deadline(node->core) <= replica_now(node)) {
 		node->storm = sim->now < node->storm_at + MS ? node->storm + 1 : 0;
 		if (!node->storm)
 			node->storm_at = sim->now;
@@ -335,6 +335,10 @@ void replica_start(struct sim_node *node, bool genesis)
 	bool remembers = genesis;
 	const char *why;
 
+	if (node->absent)
+		return;
+	if (sim->began && node->disk.on)
+		members_restart(node);
 	cfg.self = node->id;
 	cfg.genesis = genesis;
 	node->life++;
@@ -347,6 +351,8 @@ void replica_start(struct sim_node *node, bool genesis)
 		disk_born(node);
 	if (node->disk.on && !genesis)
 		remembers = disk_start(node, &cfg);
+	else if (sim->began && node->byz)
+		members_make_liar(node, &cfg);
 	else
 		replica_make(node, &cfg);
 	if (node->disk.on && pbft_durable_start(&node->disk.durable, node->core, &why))

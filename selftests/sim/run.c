@@ -6,8 +6,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "ghost.h"
 #include "internal.h"
+#include "members.h"
 
 #define PHASE_STEP (20 * MS)
 #define EVENTS_MAX 3000000ull
@@ -19,6 +19,7 @@ void sim_violation(struct sim *sim, const char *fmt, ...)
 
 	if (sim_failed(sim))
 		return;
+	sim = sim->first;
 	n = snprintf(sim->violation, sizeof(sim->violation), "at %llu.%06llus: ",
 		     llu(sim->now / SEC), llu(sim->now % SEC / 1000));
 	va_start(ap, fmt);
@@ -27,12 +28,15 @@ void sim_violation(struct sim *sim, const char *fmt, ...)
 	trace(sim, "VIOLATION %s", sim->violation);
 }
 
-void sim_init(struct sim *sim, u64 seed, const struct sim_plan *plan)
+void sim_world(struct sim *sim, struct sim *first, u64 seed, const struct sim_plan *plan)
 {
 	u32 i;
 
-	memset(&sim_alloc, 0, sizeof(sim_alloc));
-	prng_seed(&sim_alloc.rng, seed, 7);
+	sim->first = first;
+	sim->stats = &first->first_stats;
+	sim->history = &first->first_history;
+	sim->clients = first->clients;
+	sim->tracing = first->tracing;
 	sim->seed = seed;
 	sim->plan = *plan;
 	sim->id.cluster = plan->cfg.cluster;
@@ -50,16 +54,8 @@ void sim_init(struct sim *sim, u64 seed, const struct sim_plan *plan)
 	prng_seed(&sim->rng_read, seed, 11);
 	prng_seed(&sim->rng_turn, seed, 13);
 	prng_seed(&sim->rng_logged, seed, 17);
-	sim_events_init(&sim->events);
-	sim->stats.memory_bound = pbft_config_memory(&plan->cfg);
 	sim->nodes = calloc(sim->id.n, sizeof(*sim->nodes));
-	sim->clients = calloc(sim->client_count, sizeof(*sim->clients));
 	sim->ghost = ghost_new(sim);
-	for (i = 0; i < sim->client_count; i++) {
-		sim->clients[i].sim = sim;
-		client_init(&sim->clients[i], PBFT_CLIENT_ID_MIN + i,
-			    i >= plan->clients - plan->byz_clients);
-	}
 	sim->net.delay_min = plan->delay_min;
 	sim->net.delay_max = plan->delay_max;
 	for (i = 0; i < sim->id.n; i++) {
@@ -67,48 +63,71 @@ void sim_init(struct sim *sim, u64 seed, const struct sim_plan *plan)
 		sim->nodes[i].id = i;
 		sim->nodes[i].byz = plan->byz >> i & 1;
 		disk_init(&sim->nodes[i]);
-		replica_start(&sim->nodes[i], true);
 	}
+}
+
+void sim_init(struct sim *sim, u64 seed, const struct sim_plan *plan)
+{
+	u32 i;
+
+	memset(&sim_alloc, 0, sizeof(sim_alloc));
+	prng_seed(&sim_alloc.rng, seed, 7);
+	sim_events_init(&sim->events);
+	sim->clients = calloc(plan->clients, sizeof(*sim->clients));
+	sim_world(sim, sim, seed, plan);
+	for (i = 0; i < sim->client_count; i++) {
+		sim->clients[i].sim = sim;
+		client_init(&sim->clients[i], PBFT_CLIENT_ID_MIN + i,
+			    i >= plan->clients - plan->byz_clients);
+	}
+	for (i = 0; i < sim->id.n; i++)
+		replica_start(&sim->nodes[i], true);
+	members_plan(sim);
+}
+
+static void free_worlds(struct sim *sim)
+{
+	struct sim_full *memory = &sim->stats->full[SIM_T_MEMORY];
+	u32 i;
+
+	if (sim->next) {
+		free_worlds(sim->next);
+		sim->hash ^= sim->next->hash;
+	}
+	for (i = 0; i < sim->id.n; i++) {
+		replica_stop(&sim->nodes[i]);
+		app_free(&sim->nodes[i]);
+		disk_free(&sim->nodes[i]);
+		if (!sim->nodes[i].byz)
+			memory->high = max(memory->high, sim_alloc.high[i + 1]);
+	}
+	net_free(sim);
+	ghost_free(sim->ghost);
+	free(sim->nodes);
+	free(sim->ends);
+	free(sim->next);
+	sim->next = NULL;
 }
 
 void sim_free(struct sim *sim)
 {
 	u32 i;
 
-	for (i = 0; i < sim->id.n; i++) {
-		replica_stop(&sim->nodes[i]);
-		app_free(&sim->nodes[i]);
-		disk_free(&sim->nodes[i]);
-	}
+	free_worlds(sim);
 	sim_events_free(&sim->events);
-	net_free(sim);
-	for (i = 0; i < sim->id.n; i++) {
-		sim->stats.memory = max(sim->stats.memory, sim_alloc.high[i + 1]);
-		if (!sim->nodes[i].byz)
-			sim->stats.full[SIM_T_MEMORY].high =
-				max(sim->stats.full[SIM_T_MEMORY].high, sim_alloc.high[i + 1]);
+	for (i = 0; i < PBFT_N_MAX; i++) {
+		sim->stats->memory = max(sim->stats->memory, sim_alloc.high[i + 1]);
 		if (sim_alloc.live[i + 1])
 			sim_violation(sim, "memory: %llu bytes of replica %u leaked",
 				      llu(sim_alloc.live[i + 1]), i);
 	}
 	for (i = 0; i < sim->client_count; i++)
 		free(sim->clients[i].ops);
-	ghost_free(sim->ghost);
-	free(sim->nodes);
 	free(sim->clients);
-	free(sim->ops);
-	free(sim->reads);
+	free(sim->history->ops);
+	free(sim->history->reads);
 	free(sim->ring);
-	sim->nodes = NULL;
-	sim->clients = NULL;
-	sim->ghost = NULL;
-	sim->ops = NULL;
-	sim->reads = NULL;
-	sim->read_count = 0;
-	sim->read_cap = 0;
 	sim->ring = NULL;
-	sim->op_count = 0;
-	sim->op_cap = 0;
 }
 
 /* ---- events ---------------------------------------------------------------- */
@@ -167,8 +186,8 @@ static void replica_event(struct sim *sim, struct sim_event *ev)
 
 static void byz_event(struct sim *sim, u32 end)
 {
-	if (end < PBFT_CLIENT_ID_MIN && !sim->nodes[end].byz)
-		return;		/* repaired */
+	if (end < PBFT_CLIENT_ID_MIN && (!sim->nodes[end].byz || sim->nodes[end].absent))
+		return;		/* repaired, or its epoch is over */
 	if (end < PBFT_CLIENT_ID_MIN)
 		byz_act(&sim->nodes[end]);
 	else
@@ -181,8 +200,11 @@ static void phase_event(struct sim *sim);
 
 void sim_dispatch(struct sim *sim, struct sim_event *ev)
 {
-	sim->now = ev->at;
-	sim->stats.events++;
+	struct sim *each;
+
+	for (each = sim->first; each; each = each->next)
+		each->now = ev->at;
+	sim->stats->events++;
 	switch (ev->type) {
 	case SIM_EV_PACKET:
 		sim->net.delivered++;
@@ -209,6 +231,9 @@ void sim_dispatch(struct sim *sim, struct sim_event *ev)
 	case SIM_EV_TURN:
 		turn_act(sim);
 		break;
+	case SIM_EV_MEMBERS:
+		members_act(sim->ends);
+		break;
 	case SIM_EV_PHASE:
 		phase_event(sim);
 		break;
@@ -223,8 +248,10 @@ void sim_dispatch(struct sim *sim, struct sim_event *ev)
 static void enter(struct sim *sim, enum sim_phase phase, u64 bound)
 {
 	static const char * const names[] = { "chaos", "settle", "converge", "quiet", "done" };
+	struct sim *each;
 
-	sim->phase = phase;
+	for (each = sim->first; each; each = each->next)
+		each->phase = phase;
 	sim->phase_end = sim->now + bound;
 	trace(sim, "phase: %s", names[phase]);
 }
@@ -272,8 +299,8 @@ static const char *not_converged(struct sim *sim, u64 *who)
 	if (active + faulty < pbft_quorum(sim->id.n, sim->plan.cfg.f))
 		return "misses a quorum in its view";
 	/* the last answers may have been tentative */
-	for (*who = 0; *who < sim->op_count; ++*who)
-		if (sim->ops[*who].done && !sim->ops[*who].exec_seq)
+	for (*who = 0; *who < sim->history->op_count; ++*who)
+		if (sim->history->ops[*who].done && !sim->history->ops[*who].exec_seq)
 			return "has not executed what a client has an answer to";
 	*who = view;
 	return NULL;
@@ -309,16 +336,11 @@ static void stuck_slot(struct sim *sim, struct sim_node *node)
 	      llu(s->commit_ok), llu(s->commit_seen), llu(s->proof_seen));
 }
 
-static void stuck(struct sim *sim, const char *what, u64 who)
+static void stuck_replicas(struct sim *sim)
 {
 	struct pbft_status st;
 	u32 i, j;
 
-	if (sim->plan.twice) {
-		/* more is sent than in life */
-		enter(sim, SIM_DONE, 0);
-		return;
-	}
 	for (i = 0; i < sim->id.n; i++) {
 		if (!sim->nodes[i].up)
 			continue;
@@ -334,6 +356,19 @@ static void stuck(struct sim *sim, const char *what, u64 who)
 			if (!client_done(&sim->clients[j]))
 				stuck_client(sim, &sim->nodes[i], &sim->clients[j]);
 	}
+}
+
+static void stuck(struct sim *sim, const char *what, u64 who)
+{
+	struct sim *each;
+
+	if (sim->plan.twice) {
+		/* more is sent than in life */
+		enter(sim, SIM_DONE, 0);
+		return;
+	}
+	for (each = sim->first; each; each = each->next)
+		stuck_replicas(each);
 	sim_violation(sim, "20 liveness: %s (%llu)", what, llu(who));
 }
 
@@ -350,7 +385,7 @@ static void demand(struct sim *sim, u32 ops)
 /* How much of its time did this phase need? */
 static void took(struct sim *sim, enum sim_table t)
 {
-	struct sim_full *f = &sim->stats.full[t];
+	struct sim_full *f = &sim->stats->full[t];
 
 	f->bound = sim->plan.settle / MS;
 	f->high = max(f->high, (sim->now + sim->plan.settle - sim->phase_end) / MS);
@@ -360,7 +395,10 @@ static void settle(struct sim *sim)
 {
 	u32 i;
 
-	if (all_done(sim)) {
+	if (!members_done(sim)) {
+		if (sim->now > sim->phase_end)
+			stuck(sim, "a change of members does not end", sim->id.epoch);
+	} else if (all_done(sim)) {
 		took(sim, SIM_T_SERVED);
 		sim->quiet_view = ghost_committed(sim);
 		enter(sim, SIM_CONVERGE, sim->plan.settle);
@@ -418,7 +456,7 @@ static void quiet(struct sim *sim)
 	if (rests(sim)) {
 		/* the view they rest in must work, too */
 		sim->rested = true;
-		sim->stats.rests++;
+		sim->stats->rests++;
 		demand(sim, 1);
 	} else if (sim->now > sim->phase_end) {
 		stuck(sim, "views do not come to rest", sim->quiet_view);
@@ -427,10 +465,13 @@ static void quiet(struct sim *sim)
 
 static void phase_event(struct sim *sim)
 {
+	struct sim *each;
+
 	switch (sim->phase) {
 	case SIM_CHAOS:
 		if (sim->now >= sim->plan.chaos) {
-			chaos_heal(sim);
+			for (each = sim->first; each; each = each->next)
+				chaos_heal(each);
 			demand(sim, min_t(u32, sim->plan.ops, SIM_OPS_HEALED));
 		}
 		break;
@@ -458,41 +499,48 @@ static void count_up(struct sim *sim)
 
 		if (node->byz || !node->up)
 			continue;
-		sim->stats.view = max(sim->stats.view, node->core->view);
-		sim->stats.nulls = max(sim->stats.nulls, node->core->cnt.batches_null);
-		sim->stats.owed += node->core->cnt.owed;
-		sim->stats.reads_held += node->core->cnt.reads_held;
+		sim->stats->view = max(sim->stats->view, node->core->view);
+		sim->stats->nulls = max(sim->stats->nulls, node->core->cnt.batches_null);
+		sim->stats->passed += node->core->cnt.turns;
+		sim->stats->owed += node->core->cnt.owed;
+		sim->stats->reads_held += node->core->cnt.reads_held;
 	}
 	for (i = 0; i < sim->client_count; i++)
-		sim->stats.ops += sim->clients[i].completed;
-	sim->stats.batches = ghost_committed(sim);
-	sim->stats.virtual_ns = sim->now;
+		sim->stats->ops += sim->clients[i].completed;
+	sim->stats->batches = ghost_committed(sim);
+	sim->stats->virtual_ns = sim->now;
 }
 
 void sim_run(struct sim *sim)
 {
+	struct sim *each, *last = sim;
 	struct sim_event ev;
-	u32 i;
+	u32 i, n = 0;
 
-	chaos_begin(sim);
-	turn_begin(sim);
-	byz_init(sim);
+	for (each = sim; each; each = each->next) {
+		each->byz_ever = each->plan.byz;
+		chaos_begin(each);
+		turn_begin(each);
+		byz_init(each);
+		n = max(n, each->id.n);
+		last = each;
+	}
 	for (i = 0; i < sim->id.n; i++)
 		if (sim->nodes[i].byz)
 			sim_event_add(sim, 1, SIM_EV_BYZ, i);
 	for (i = 0; i < sim->client_count; i++)
 		if (sim->clients[i].byz)
 			sim_event_add(sim, 1, SIM_EV_BYZ, PBFT_CLIENT_ID_MIN + i);
-	sim_event_add(sim, PHASE_STEP, SIM_EV_PHASE, 0);
+	sim_event_add(last, PHASE_STEP, SIM_EV_PHASE, 0);
 	while (!sim_failed(sim) && sim->phase != SIM_DONE && sim_event_next(sim, &ev)) {
-		sim_dispatch(sim, &ev);
-		if (sim->stats.events > EVENTS_MAX * (1 + sim->id.n * sim->id.n / 16))
-			sim_violation(sim, "run: %llu events without an end", llu(sim->stats.events));
+		sim_dispatch(ev.sim, &ev);
+		if (sim->stats->events > EVENTS_MAX * (1 + n * n / 16))
+			sim_violation(sim, "run: %llu events without an end", llu(sim->stats->events));
 	}
 	logged_results(sim);
 	if (!sim_failed(sim))
 		linear_check(sim);
 	if (!sim_failed(sim))
 		reads_check(sim);
-	count_up(sim);
+	count_up(last);
 }

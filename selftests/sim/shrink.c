@@ -39,7 +39,7 @@ static bool still(struct shrink *s, const struct sim_options *opt)
 	sim_free(sim);
 	invariant(sim->violation, what, sizeof(what));
 	same = sim_failed(sim) && !strcmp(what, s->what);
-	s->hash = prng_mix(sim->hash ^ sim->stats.events);
+	s->hash = prng_mix(sim->hash ^ sim->stats->events);
 	free(sim);
 	return same;
 }
@@ -57,7 +57,7 @@ static bool leave_out(struct shrink *s, struct sim_options *opt)
 		if (opt->without >> i & 1)
 			continue;
 		less = *opt;
-		less.without |= 1ull << i;
+		less.without |= (feature_set)1 << i;
 		/* what makes no difference was not there */
 		if (!still(s, &less) || s->hash == was)
 			continue;

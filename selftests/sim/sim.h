@@ -24,6 +24,7 @@
 #define SIM_EPOCH	(1700000000ull * SEC)	/* wall clock at virtual time 0 */
 
 struct sim;
+struct change;
 
 /* ---- alloc.c --------------------------------------------------------- */
 
@@ -57,10 +58,12 @@ enum sim_event_type {
 	SIM_EV_REPAIR,		/* fault @arg of @end ends */
 	SIM_EV_BYZ,		/* a faulty replica or client acts unprovoked */
 	SIM_EV_TURN,		/* a liar is repaired, or another one takes its place */
+	SIM_EV_MEMBERS,		/* a change of members goes on */
 	SIM_EV_PHASE,		/* the run's own clock */
 };
 
 struct sim_event {
+	struct sim *sim;	/* in which epoch */
 	u64 at;
 	u32 end, from;
 	u32 gen;
@@ -118,6 +121,8 @@ enum sim_fault {
 #define SIM_F_ALL	((1u << SIM_F_MAX) - 1)
 #define SIM_F_MEMORY	((1u << SIM_F_CRASH) | (1u << SIM_F_WIPE))
 
+typedef unsigned __int128 feature_set;
+
 struct sim_options {		/* from the command line */
 	u32 n;			/* 0: by seed */
 	u32 faults;		/* kinds allowed */
@@ -125,7 +130,7 @@ struct sim_options {		/* from the command line */
 	bool byz_clients;
 	bool short_run;
 	bool twice;		/* see settle_twice() */
-	u64 without;		/* features left out: feature.c */
+	feature_set without;	/* features left out: feature.c */
 	u64 until;		/* ms after which all heals; 0: by seed */
 	u32 ops, clients;	/* at most; 0: by seed */
 };
@@ -134,6 +139,7 @@ struct sim_plan {
 	struct pbft_config cfg;
 	u64 byz;		/* replicas that lie, or did lately; never more than f */
 	bool turns;		/* ... not always the same */
+	u32 changes;		/* of members */
 	u32 no_traits;		/* ways of lying that are switched off */
 	u32 clients, byz_clients;
 	u32 window;		/* operations a client keeps outstanding */
@@ -162,16 +168,19 @@ struct sim_plan {
 	u64 settle;		/* ns after which, healed, all must be done */
 	bool rest;		/* wait until views rest, then serve once more */
 	bool twice;
+	bool scripted;		/* a scenario: messages that it delivers may put a tick off */
 };
 
 void sim_plan(struct sim_plan *plan, u64 seed, const struct sim_options *opt);
+/* Other ones, for another epoch. */
+void sim_plan_parameters(struct sim_plan *plan, struct prng *r);
 void sim_plan_print(const struct sim_plan *plan, u64 seed);
 
 /* feature.c: what can be left out, by name */
 u32 feature_count(void);
 const char *feature_name(u32 i);
-const char *feature_parse(const char *list, u64 *set);
-void feature_print(u64 set);
+const char *feature_parse(const char *list, feature_set *set);
+void feature_print(feature_set set);
 void feature_apply(struct sim_plan *p, const struct sim_options *opt);
 
 /* ---- app.c: the service behind a replica ------------------------------ */
@@ -212,6 +221,9 @@ struct kv_state {
 	bool corrupt;		/* nor is this: it is what nobody knows */
 	u64 changed[KV_KEYS];	/* nor when: the batch, or one after it */
 	u64 values[KV_KEYS];
+	struct kv_change {
+		u64 epoch, ready, end;
+	} change;		/* members-app.c */
 	struct kv_client clients[SIM_CLIENTS_MAX];
 };
 
@@ -283,6 +295,7 @@ struct sim_disk {
 	bool early;		/* a superblock was written before its frames were durable */
 	bool busy;		/* a sync is under way */
 	bool appending;
+	u32 cut_in;		/* the power fails at this sync from now; 0: at none */
 	bool stands;		/* none begins */
 	u64 synced;		/* the journal, when the power failed */
 	u64 top;		/* nothing was ever written from here on */
@@ -301,6 +314,9 @@ void disk_synced(struct sim_node *node);
 void disk_born(struct sim_node *node);
 bool disk_start(struct sim_node *node, struct pbft_config *cfg);
 void disk_stop(struct sim_node *node);
+void disk_move(struct sim_node *to, struct sim_node *from);
+/* pbft_journal_begin(). Return: false: the power has failed, at sync number @cut_in. */
+bool disk_begin(struct sim_node *node, const struct pbft_epoch_start *start, u32 cut_in);
 
 /* ---- rollback.c: old images of disks ----------------------------------- */
 
@@ -317,6 +333,7 @@ struct sim_node {
 	struct sim *sim;
 	u32 id;
 	bool byz, up, wiped;
+	bool absent;		/* its machine is in another epoch */
 	u32 life;		/* how often created */
 	struct pbft_core *core;
 	u64 mono;		/* local clock minus virtual time */
@@ -463,7 +480,7 @@ struct sim_client {
 	u32 op_count;
 	struct kv_op *told;	/* its next operation, not its own choice */
 	u64 next_read;
-	u32 reads_issued;
+	u32 reads_issued, reads_extra;
 	struct client_read reads[SIM_READS];
 };
 
@@ -475,6 +492,8 @@ void client_receive(struct sim_client *c, struct pbft_buf *buf);
 void client_more(struct sim_client *c, u32 count);
 /* Ask for the result of operation @t, which is done. False: it is not among the last ones. */
 bool client_result(struct sim_client *c, u64 t);
+void client_busy(struct sim_client *c);		/* some more operations and READs */
+void client_follow(struct sim_client *c);	/* into the next epoch */
 void client_reboot(struct sim_client *c);
 bool client_done(const struct sim_client *c);
 /* The REQUEST with its authenticator. @bad: replicas whose entry is wrong */
@@ -618,12 +637,23 @@ struct sim_stats {
 	struct sim_full full[SIM_TABLES];
 	u64 events, batches, ops, virtual_ns, view, view_changes, crashes;
 	u64 memory;		/* most bytes one core held */
-	u64 memory_bound;
+	u64 changes, grown, shrunk, change_cuts, stateless, dropped, passed;
 	u64 state_transfers, recovered, nulls, resumed, compactions, old_images, reads, owed,
 		tentative, undone, repaired, turns, rests, early, lost, logged, results, reads_held;
 };
 
+struct sim_history {
+	struct sim_op *ops;
+	u32 op_count, op_cap;
+	struct sim_read *reads;
+	u32 read_count, read_cap;
+};
+
+/* One epoch: members.h. The first has events, transcript and verdict of all. */
 struct sim {
+	struct sim *first, *next;
+	struct change *began, *ends;	/* NULL: it is the first, or the last */
+	u64 sturdy;		/* replicas that lose neither memory nor state */
 	u64 seed;
 	struct sim_plan plan;
 	struct pbft_wire_id id;
@@ -637,10 +667,7 @@ struct sim {
 	struct sim_net net;
 	struct sim_byz byz;
 	struct ghost *ghost;
-	struct sim_op *ops;
-	u32 op_count, op_cap;
-	struct sim_read *reads;
-	u32 read_count, read_cap;
+	struct sim_history *history, first_history;
 	enum sim_phase phase;
 	u64 phase_end;
 	u64 quiet_view, quiet_since;	/* CONVERGE: the number all must reach */
@@ -656,7 +683,7 @@ struct sim {
 	bool healed;
 	bool rested;		/* views came to rest, and clients ask once more */
 	u64 hash;		/* of everything that happened */
-	struct sim_stats stats;
+	struct sim_stats *stats, first_stats;
 	bool tracing;
 	bool trace_now;		/* print as it goes */
 	char (*ring)[256];
@@ -668,6 +695,7 @@ struct sim {
 };
 
 void sim_init(struct sim *sim, u64 seed, const struct sim_plan *plan);
+void sim_world(struct sim *sim, struct sim *first, u64 seed, const struct sim_plan *plan);
 void sim_free(struct sim *sim);
 void sim_run(struct sim *sim);
 void sim_dispatch(struct sim *sim, struct sim_event *ev);
@@ -676,7 +704,7 @@ void sim_violation(struct sim *sim, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 static inline bool sim_failed(const struct sim *sim)
 {
-	return sim->violation[0];
+	return sim->first->violation[0];
 }
 
 /* chaos.c */
@@ -684,6 +712,8 @@ void chaos_begin(struct sim *sim);
 void chaos_act(struct sim *sim);
 void chaos_corrupt(struct sim *sim);
 void chaos_repair(struct sim *sim, u32 end, u32 fault);
+bool chaos_may_cut(const struct sim *sim);
+void chaos_cut(struct sim_node *node);	/* its power fails, for a moment */
 void chaos_heal(struct sim *sim);
 
 /* turn.c */

@@ -31,12 +31,12 @@ const char *table_name(enum sim_table t)
 
 static void note(struct sim_node *node, enum sim_table t, u64 value, u64 bound)
 {
-	struct sim_full *f = &node->sim->stats.full[t];
+	struct sim_full *f = &node->sim->stats->full[t];
 
 	if (value > bound)
 		sim_violation(node->sim, "15 bounds: replica %u has %llu %s, the bound is %llu",
 			      node->id, llu(value), names[t], llu(bound));
-	f->bound = bound;
+	f->bound = max(f->bound, bound);
 	f->high = max(f->high, value);
 }
 
@@ -98,13 +98,12 @@ static void look_at_clients(struct sim_node *node)
 void tables_audit(struct sim_node *node)
 {
 	const struct pbft_core *c = node->core;
-	struct sim *sim = node->sim;
 	u32 i, claims = 0, places = (c->ck_ring + 2) * c->n;
 	struct pbft_status st;
 
 	pbft_status_get(c, &st);
-	note(node, SIM_T_MEMORY, sim_alloc.live[node->id + 1], sim->stats.memory_bound);
-	note(node, SIM_T_BATCHES, st.memory, sim->stats.memory_bound);
+	note(node, SIM_T_MEMORY, sim_alloc.live[node->id + 1], pbft_config_memory(&c->cfg));
+	note(node, SIM_T_BATCHES, st.memory, pbft_config_memory(&c->cfg));
 	for (i = 0; i < 2 * c->n; i++)
 		claims += c->claims_high[i].seq != 0;
 	for (i = 0; i < c->ck_ring * c->n; i++)

@@ -9,15 +9,19 @@
 
 void trace_line(struct sim *sim, const char *fmt, ...)
 {
+	u32 epoch = sim->id.epoch;
 	char *line;
 	va_list ap;
 	int n;
 
+	sim = sim->first;
 	if (!sim->ring)
 		sim->ring = calloc(RING, sizeof(*sim->ring));
 	line = sim->ring[sim->ring_pos++ % RING];
 	n = snprintf(line, sizeof(*sim->ring), "%llu.%06llu ", llu(sim->now / SEC),
 		     llu(sim->now % SEC / 1000));
+	if (sim->next)
+		n += snprintf(line + n, sizeof(*sim->ring) - n, "e%u ", epoch);
 	va_start(ap, fmt);
 	vsnprintf(line + n, sizeof(*sim->ring) - n, fmt, ap);
 	va_end(ap);

@@ -34,9 +34,10 @@ static u32 choose(struct sim *sim, u64 set)
 static void repair(struct sim *sim, struct sim_node *node)
 {
 	trace(sim, "chaos: %s is repaired", trace_end(node->id));
-	sim->stats.repaired++;
+	sim->stats->repaired++;
 	replica_stop(node);
 	node->byz = false;
+	node->absent = false;
 	disk_free(node);
 	disk_init(node);
 	app_reset(node, true);
@@ -80,7 +81,7 @@ static u64 candidates(const struct sim *sim)
 static void turn(struct sim *sim, struct sim_node *node)
 {
 	trace(sim, "chaos: %s is faulty now", trace_end(node->id));
-	sim->stats.turns++;
+	sim->stats->turns++;
 	node->byz = true;
 	sim->plan.byz |= 1ull << node->id;
 	sim->byz_ever |= sim->plan.byz;
@@ -118,7 +119,6 @@ void turn_act(struct sim *sim)
 
 void turn_begin(struct sim *sim)
 {
-	sim->byz_ever = sim->plan.byz;
-	if (sim->plan.turns && sim->plan.byz)
+	if (sim->plan.turns && sim->plan.byz && !sim->sturdy)
 		check_back(sim);
 }

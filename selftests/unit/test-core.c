@@ -45,6 +45,7 @@ static const struct limit limits[] = {
 	L64(t_resend, 60000000001, "resend"), L64(t_rejoin, 999999, "rejoin"),
 	L64(t_rejoin, 86400000000001, "rejoin"), L64(clock_skew, 31536000000000001, "skew"),
 	L32(read_only, 2, "read-only"),
+	L32(turn, 16, "turn"),
 };
 
 static void test_config(void)

@@ -76,7 +76,11 @@ static void test_older(void)
 	u32 all;
 
 	ok(!set(PBFT_A_MAX) && asked == 1, "a module that knows everything is told everything");
-	all = taken;
+	all = taken - 1;
+	ok(!set(PBFT_A_ROOM) && taken == all, "one without turns, but for them");
+	cluster.cfg.turn = 1;
+	ok(set(PBFT_A_ROOM) == -EINVAL && says("Turn: Unknown attribute type"), "unless they are on");
+	cluster.cfg.turn = 0;
 	ok(!set(PBFT_A_RECOVERY) && taken == all - 1, "one without reads, but for them");
 	ok(!set(PBFT_A_FETCH_TOTAL) && taken == all - 2, "one without recoveries, too");
 	cluster.recovery = PBFT_RECOVERY_MIN;

@@ -53,6 +53,8 @@ printf '[Replica]\nId = 4\nPublicKey = %s\nEndpoint = 127.0.0.2:%s\n' "$new" $po
 odd_one "one more member" 'replica 3 has other members: 5 replicas, this one 4' '4 replicas, this one 5'
 sed "s|$("$bin/pbftctl" pubkey keys/replica-2.key)|$new|" cluster.conf >other.conf
 odd_one "another member" "replica 3 has other members: a replica's PublicKey" "a replica's PublicKey"
+with Turn 3
+odd_one "turns" 'replica 3 has Turn = 3, this one 0' 'has Turn = 0, this one 3'
 with Epoch 7
 odd_one "another epoch" 'replica 3 is not heard: it has Epoch = 7, this one 1' 'Epoch = 1, this one 7'
 with Mac 'hmac(sha256)'

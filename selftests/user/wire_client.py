@@ -122,6 +122,7 @@ class Cluster:
         self.mtu = int(self.settings.get('Mtu', '1400'))
         self.inline_max = int(self.settings.get('InlineMax', '1024'))
         self.read_only = self.settings.get('ReadOnly') == 'yes'
+        self.turns = self.settings.get('Turn', '0') != '0'
         self.n = len(nodes)
         self.f = int(self.settings.get('Faults', str((self.n - 1) // 3)))
         self.q = (self.n + self.f) // 2 + 1
@@ -301,7 +302,8 @@ class Client:
                             for i in range(self.cluster.n))
         primary = self.primary()
         for i in range(self.cluster.n):
-            if to_all or len(op) > self.cluster.inline_max or i == primary:
+            if (to_all or self.cluster.turns or i == primary
+                    or len(op) > self.cluster.inline_max):
                 self.send(i, request)
 
     def take(self, words: dict[int, Word], results: dict[bytes, bytes],

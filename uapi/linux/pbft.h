@@ -179,6 +179,8 @@ enum pbft_attr {
 	PBFT_A_RING,		/* struct pbft_nl_ring, BIND: tasks come by shared memory */
 	PBFT_A_PASSIVE,		/* flag, SURVEY: nobody is asked anew */
 
+	PBFT_A_TURN,		/* u32, configuration: checkpoint intervals of a proposer; 0: all */
+
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1
 };

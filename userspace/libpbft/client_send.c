@@ -120,6 +120,9 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 	/* large operations travel apart from the batch: every replica needs them */
 	if (s->to_all || op_len > c->cluster->cfg.inline_max)
 		return all_replicas(c);
+	/* any of them may be the next to propose */
+	if (c->cluster->cfg.turn)
+		return all_replicas(c);
 	/* the others remind it of what waits, or replace it */
 	if (pbft_client_is_silent(c, primary, now))
 		return all_replicas(c);

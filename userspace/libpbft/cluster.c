@@ -128,6 +128,7 @@ static const struct key cluster_keys[] = {
 	{ "ClockSkew", KIND_TIME, CFG(clock_skew), false },
 	{ "Recovery", KIND_TIME, offsetof(struct pbft_cluster, recovery), false },
 	{ "ReadOnly", KIND_SWITCH, CFG(read_only), false },
+	{ "Turn", KIND_U32, CFG(turn), false },
 	{ "Voters", KIND_U32, CFG(n), false },
 	{ "Approvals", KIND_U32, offsetof(struct pbft_cluster, approvals), false },
 	{ "ReplaceAfter", KIND_TIME, offsetof(struct pbft_cluster, replace_after), false },

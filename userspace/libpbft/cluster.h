@@ -22,6 +22,7 @@
  *	ClockSkew = 60s			# 0: any
  *	Recovery = 0			# in this time every replica recovers once; 0: never
  *	ReadOnly = no			# yes: reads need no order, all else a quorum's replies
+ *	Turn = 0			# checkpoint intervals until the next replica proposes
  *
  *	[Replica]			# once for each, ids 0..n-1
  *	Id = 0

@@ -26,6 +26,7 @@ static const struct {
 	FIXED(cfg.clock_skew, "the clock skew"),
 	FIXED(recovery, "the recovery interval"),
 	FIXED(cfg.read_only, "the read-only path"),
+	FIXED(cfg.turn, "the turn"),
 	FIXED(n_replicas, "the number of replicas"),
 };
 

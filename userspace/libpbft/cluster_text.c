@@ -196,6 +196,8 @@ void pbft_cluster_print(FILE *f, const struct pbft_cluster *c)
 	print_time(f, "ClockSkew", cfg->clock_skew);
 	print_time(f, "Recovery", c->recovery);
 	fprintf(f, "ReadOnly = %s\n", cfg->read_only ? "yes" : "no");
+	if (cfg->turn)
+		fprintf(f, "Turn = %u\n", cfg->turn);
 	if (c->n_admins)
 		print_admins(f, c);
 	print_nodes(f, c);

@@ -75,6 +75,7 @@ static const struct field cluster_fields[] = {
 	/* Later ones, in the order they came: 0, the default, is how it was without. */
 	CLUSTER(PBFT_A_RECOVERY_INTERVAL, F_U64, recovery),
 	CLUSTER(PBFT_A_READ_ONLY, F_U32, cfg.read_only),
+	CLUSTER(PBFT_A_TURN, F_U32, cfg.turn),
 };
 
 static const struct field instance_fields[] = {

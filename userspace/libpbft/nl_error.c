@@ -45,6 +45,7 @@ static const char *const attr_names[PBFT_A_MAX + 1] = {
 	[PBFT_A_CLOCK_SKEW] = "ClockSkew",
 	[PBFT_A_RECOVERY_INTERVAL] = "Recovery",
 	[PBFT_A_READ_ONLY] = "ReadOnly",
+	[PBFT_A_TURN] = "Turn",
 	[PBFT_A_REPLICA] = "a replica",
 	[PBFT_A_CLIENT] = "a client",
 	[PBFT_A_SERVICE] = "the service",

@@ -119,6 +119,16 @@ static void journals(struct doctor *d)
 			i);
 }
 
+/* No REPORT has it. The replica that we visit compares it by the others' STATUS. */
+static void turn(struct doctor *d)
+{
+	const char *differs = d->v->in->st.differs;
+
+	if (strstr(differs, " Turn = "))
+		finding(d, PROBLEM, "setting", WHOLE_CLUSTER, "A setting differs: %s.\n" SAME_FILE,
+			differs);
+}
+
 void doctor_settings(struct doctor *d)
 {
 	for (u32 i = 0; i < PBFT_SETTINGS; i++)
@@ -126,6 +136,7 @@ void doctor_settings(struct doctor *d)
 			setting(d, i);
 	for_each_replica(i, d->answered)
 		members(d, i);
+	turn(d);
 	clocks(d);
 	limit(d);
 	journals(d);

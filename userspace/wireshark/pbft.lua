@@ -162,6 +162,7 @@ flags("status", 4, {
 	{ "have_new_view", 2, "Has the NEW-VIEW" },
 	{ "mute", 4, "Does not vote" },
 	{ "early", 8, "Knows PREPARE-EARLY" },
+	{ "turn", 0xf0, "Turn", number = true },
 	{ "k", 0x3ff00, "CheckpointInterval - 1", number = true },
 	{ "windows", 0xfc0000, "Window / CheckpointInterval", number = true },
 	{ "faults", 0x1f000000, "Faults", number = true },

@@ -605,6 +605,12 @@ attribute-sets:
         name: passive
         type: flag
         doc: A survey tells what is known, and asks nobody anew.
+      -
+        name: turn
+        type: u32
+        doc: >-
+          Checkpoint intervals after which the next replica proposes, at most 15;
+          0, the default: the primary always does. All nodes must have the same.
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -805,6 +811,7 @@ operations:
             - key-id
             - recovery-interval
             - read-only
+            - turn
     -
       name: get
       doc: >-
@@ -861,6 +868,7 @@ operations:
             - null-reply
             - recovery-interval
             - read-only
+            - turn
             - mac
             - public-key
             - journal

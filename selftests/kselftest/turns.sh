@@ -1,0 +1,28 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Replicas in the kernel and in userspace propose by turns. What clients see is linearizable, also
+# when one replica is gone.
+# shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
+. "$(dirname "$0")/../lib.sh"
+
+need pbft-bench check-history
+
+# A view change may leave any one replica out, so each kind is counted together.
+took_turns()
+{
+	[ $(($(counter "$1" turns) + $(counter "$2" turns))) -gt 0 ]
+}
+
+make_net 4
+make_conf 4 Turn=1 CheckpointInterval=4 Window=32
+start_cluster k u k u
+check_is "the kernel knows" "$(field 0 turn)" 1
+start_bench calm 100-103 -n 200
+history_suite calm
+check "the turn has passed to the kernel" wait_until took_turns 0 2
+check "and to userspace" wait_until took_turns 1 3
+
+crash 2
+start_bench one_less 100-103 -n 200
+history_suite one_less
+agree_suite 0 1 3

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Invariant 27: an epoch has one end, and the next one has all that clients were told. */
+#include "members.h"
+
+static u32 quorum(const struct sim *sim)
+{
+	return pbft_quorum(sim->id.n, sim->plan.cfg.f);
+}
+
+static void check_told(const struct change *ch)
+{
+	if (ch->end && ch->told > ch->end)
+		sim_violation(ch->old, "27 lost: a client is told of batch %llu, and the epoch ends with %llu",
+			      llu(ch->told), llu(ch->end));
+	if (ch->end && ch->read >= ch->end)
+		sim_violation(ch->old, "27 stale: a READ is answered at the end, %llu", llu(ch->end));
+}
+
+void members_told(struct sim_node *node, const struct pbft_reply *m)
+{
+	struct change *ch = node->sim->ends;
+	u64 seq = le64_to_cpu(m->hdr.seq);
+
+	if (!ch)
+		return;
+	ch->told = max(ch->told, seq);
+	if (m->hdr.type == PBFT_READ_REPLY && m->status == PBFT_ST_OK)
+		ch->read = max(ch->read, seq);
+	check_told(ch);
+}
+
+/* There is no way back from here: those on whom the change rests must have been there. */
+static void check_ready(const struct change *ch)
+{
+	u32 i, old = 0, next = 0, missing = 0;
+
+	for (i = 0; i < ch->count; i++) {
+		const struct party *p = &ch->parties[i];
+
+		old += p->ready && p->old;
+		next += p->ready && p->next;
+		missing += !p->ready && !p->old;
+	}
+	if (missing || old < quorum(ch->old) || next < quorum(ch->next))
+		sim_violation(ch->old, "27 unready: a change is final with %u old and %u next voters, and without %u new ones",
+			      old, next, missing);
+}
+
+void members_executed(struct sim_node *node)
+{
+	struct change *ch = node->sim->ends;
+
+	if (!ch || ch->end || !members_end(node))
+		return;
+	ch->end = members_end(node);
+	ch->ready = node->app.state.change.ready;
+	trace(ch->old, "members: the epoch ends with %llu", llu(ch->end));
+	check_ready(ch);
+	members_aim(ch);
+	check_told(ch);
+}
+
+static void check_signers(const struct change *ch, u64 signers)
+{
+	u32 i, there = 0, stay = 0;
+
+	for (i = 0; i < ch->old->id.n; i++) {
+		const struct party *p = &ch->parties[i];
+
+		if (!(signers >> i & 1) || p->byz || p->frail ||
+		    (!p->old->absent && p->old->app.durable.head.seq != ch->end))
+			continue;
+		there++;
+		stay += !!p->next;
+	}
+	if (ch->old->id.n - there >= quorum(ch->old))
+		sim_violation(ch->old, "27 stale: the epoch is closed, and a quorum could still answer READs");
+	if (!stay)
+		sim_violation(ch->old, "27 state: no correct signer stays that has the state on record");
+}
+
+/* The next ghost knows nothing but this checkpoint. */
+static void hand_over(const struct change *ch)
+{
+	const struct pbft_log_head *head = &ch->closing.head;
+	struct ghost *g = ch->next->ghost;
+	struct ghost_slot *s = ghost_slot(g, head->seq);
+	u32 i;
+
+	pbft_checkpoint_digest(&s->ck, &ch->next->id, head->seq, &ch->closing.app, &head->chain,
+			       head->time);
+	s->checkpointed = true;
+	s->applied = true;
+	s->ck_by = U64_MAX;
+	g->highest = head->seq;
+	for (i = 0; i < ch->next->id.n; i++)
+		g->nodes[i].ck_persisted = head->seq;
+}
+
+void members_closed(struct change *ch, const struct pbft_epoch_start *closing, u64 signers)
+{
+	if (!ch->closing.head.seq) {
+		ch->closing = *closing;
+		check_signers(ch, signers);
+		hand_over(ch);
+	}
+	if (closing->head.seq != ch->end || !closing_eq(closing, &ch->closing))
+		sim_violation(ch->old, "27 differ: the epoch has two closings");
+}

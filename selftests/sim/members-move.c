@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * One machine goes from an epoch to the next, as its daemon would take it there. The power may
+ * fail before each step, and while the journal is written. Liars go on in both epochs.
+ */
+#include "internal.h"
+#include "members.h"
+
+/* ---- signatures and closings ---------------------------------------------------- */
+
+static bool runs(const struct change *ch, const struct party *p)
+{
+	const struct sim_node *old = p->old;
+
+	if (p->off || ch->old->now < p->away_until)
+		return false;
+	if (!old || (old->absent && old->life))
+		return true;
+	return old->app.bound && ch->old->now >= old->paused_until;
+}
+
+/* A machine without a place in the old epoch shares the cable of one that has. */
+static u32 address(const struct change *ch, const struct party *p)
+{
+	return (p - ch->parties) % ch->old->id.n;
+}
+
+static bool answers(struct change *ch, const struct party *p, u32 asker)
+{
+	u64 delay;
+
+	return runs(ch, p) && net_pass(ch->old, asker, address(ch, p), 100, &delay) &&
+	       net_pass(ch->old, address(ch, p), asker, 100, &delay);
+}
+
+enum face { FACE_TRUE, FACE_FALSE, FACE_NONE, FACES };
+
+/* All liars show one asker the same face, for ever. */
+static enum face face(const struct change *ch, const struct party *p, u32 asker)
+{
+	return p->byz && !ch->desert ? prng_mix(ch->next->seed + asker) % FACES : FACE_TRUE;
+}
+
+bool party_shows_closing(struct change *ch, const struct party *p, u32 asker)
+{
+	return p->closing.head.seq && face(ch, p, asker) == FACE_TRUE && answers(ch, p, asker);
+}
+
+static void sign(struct party *p)
+{
+	struct kv_state *s = p->byz ? &p->old->app.state : &p->old->app.durable;
+
+	if (!p->old_key || !s->head.seq || s->head.seq != members_end(p->old))
+		return;
+	p->signature.head = s->head;
+	app_digest(s, &p->signature.app);
+}
+
+static void ask(struct change *ch, struct party *p, u32 i)
+{
+	const struct party *peer = &ch->parties[i];
+	u32 self = address(ch, p), j;
+	u64 signers = 0;
+
+	if (party_shows_closing(ch, peer, self)) {
+		p->closing = peer->closing;
+		return;
+	}
+	if (!peer->signature.head.seq || face(ch, peer, self) == FACE_NONE ||
+	    !answers(ch, peer, self))
+		return;
+	p->heard[i] = peer->signature;
+	p->heard[i].app.b[0] ^= face(ch, peer, self) == FACE_FALSE;
+	for (j = 0; j < ch->old->id.n; j++)
+		signers |= (u64)closing_eq(&p->heard[j], &p->heard[i]) << j;
+	if (!pbft_epoch_closed(ch->old->id.n, ch->old->plan.cfg.f, signers))
+		return;
+	p->closing = p->heard[i];
+	members_closed(ch, &p->closing, signers);
+}
+
+/* Return: it has the closing. */
+static bool collect(struct change *ch, struct party *p)
+{
+	u32 i;
+
+	/* a liar that is new and is not ready would only keep the change from beginning */
+	if (!p->old || face(ch, p, PBFT_N_MAX) == FACE_TRUE)
+		p->ready |= prng_chance(&ch->rng, 200000);
+	if (p->old)
+		sign(p);
+	for (i = 0; i < ch->count && !p->closing.head.seq; i++)
+		if (prng_chance(&ch->rng, 500000))
+			ask(ch, p, i);
+	return p->closing.head.seq;
+}
+
+/* ---- the power fails -------------------------------------------------------------- */
+
+static void lose_memory(struct party *p)
+{
+	memset(p->heard, 0, sizeof(p->heard));
+	memset(&p->signature, 0, sizeof(p->signature));
+	p->closing = p->recorded;
+	p->step = STEP_COLLECT;
+}
+
+static bool power_fails(struct change *ch, const struct party *p)
+{
+	return !p->byz && chaos_may_cut(ch->old) && prng_chance(&ch->rng, ch->cut_ppm);
+}
+
+static void cut(struct change *ch, struct party *p)
+{
+	trace(ch->old, "members: the power of machine %td fails at step %u", p - ch->parties,
+	      p->step);
+	ch->old->stats->change_cuts++;
+	if (p->old && p->old->up)
+		chaos_cut(p->old);
+	else
+		p->away_until = ch->old->now + prng_below(&ch->rng, 2 * ch->old->plan.cfg.t_base);
+	lose_memory(p);
+}
+
+/* ---- into the next epoch ----------------------------------------------------------- */
+
+static void go_down(struct party *p)
+{
+	struct sim_node *old = p->old, *next = p->next;
+
+	if (!old || old->absent || p->byz)
+		return;
+	replica_stop(old);
+	old->absent = true;
+	if (!next)
+		return;
+	disk_move(next, old);
+	next->app = old->app;
+	memset(&old->app, 0, sizeof(old->app));
+	app_unbind(next, true);
+}
+
+static struct pbft_epoch_start start_of(struct sim_node *node, struct pbft_epoch_start closing)
+{
+	struct pbft_epoch_start own = { .head = node->app.durable.head };
+
+	app_digest(&node->app.durable, &own.app);
+	closing.has_state = closing_eq(&own, &closing);
+	return closing;
+}
+
+/* Return: false: the power has failed. */
+static bool begin_journal(struct change *ch, struct party *p)
+{
+	struct pbft_epoch_start start = start_of(p->next, p->closing);
+	/* who keeps its key, and may have lost a journal, cannot know that it has not voted there */
+	bool forgot = p->frail && !(ch->ready >> (p - ch->parties) & 1);
+
+	ch->next->forgetful |= (u64)forgot << p->next->id;
+	return disk_begin(p->next, forgot ? NULL : &start,
+			  power_fails(ch, p) ? prng_range(&ch->rng, 1, 3) : 0);
+}
+
+/* A daemon does not know how far it came, and begins the epoch at each start. */
+void members_restart(struct sim_node *node)
+{
+	struct pbft_epoch_start start = start_of(node, node->sim->began->closing);
+
+	disk_begin(node, node->disk.top ? &start : NULL, 0);
+}
+
+/* It has no disk, and asks nobody what it has promised. */
+void members_make_liar(struct sim_node *node, struct pbft_config *cfg)
+{
+	struct pbft_out first[PBFT_EPOCH_RECORDS];
+	u32 i, count = pbft_epoch_records(&node->sim->id, &node->sim->began->closing, first);
+
+	cfg->restore = true;
+	replica_make(node, cfg);
+	for (i = 0; i < count; i++) {
+		struct pbft_record rec = {
+			.code = first[i].code, .head = first[i].head, .digest = first[i].digest,
+		};
+
+		pbft_restore(node->core, &rec);
+	}
+	pbft_restored(node->core, replica_now(node));
+	node->core->witnesses.waits = false;
+	sim_event_add(node->sim, node->sim->now + 1, SIM_EV_BYZ, node->id);
+}
+
+static void come_up(struct party *p)
+{
+	struct sim_node *node = p->next;
+
+	node->sim->stats->stateless += !p->byz && !start_of(node, p->closing).has_state;
+	node->absent = false;
+	replica_start(node, false);
+}
+
+static void step(struct change *ch, struct party *p)
+{
+	switch (p->step) {
+	case STEP_COLLECT:
+		if (!collect(ch, p))
+			return;
+		break;
+	case STEP_RECORD:
+		p->recorded = p->closing;
+		break;
+	case STEP_DOWN:
+		go_down(p);
+		break;
+	case STEP_JOURNAL:
+		if (p->next && !p->byz && !begin_journal(ch, p)) {
+			cut(ch, p);
+			return;
+		}
+		break;
+	case STEP_KEY:
+		p->old_key = p->byz;
+		break;
+	default:
+		if (p->next && !(p->byz && ch->desert))
+			come_up(p);
+		break;
+	}
+	trace(ch->old, "members: machine %td has done step %u", p - ch->parties, p->step);
+	p->step++;
+}
+
+/* Until the next checkpoint is stable, this may be the only machine with the state. */
+static void shake(struct change *ch, struct party *p)
+{
+	if (!p->byz && p->next->core->h == ch->end && chaos_may_cut(ch->next) &&
+	    prng_chance(&ch->rng, ch->cut_ppm / 8)) {
+		ch->old->stats->change_cuts++;
+		chaos_cut(p->next);
+	}
+}
+
+void party_act(struct change *ch, struct party *p)
+{
+	if (p->step == STEP_DONE && p->next && p->next->up)
+		shake(ch, p);
+	if (p->step == STEP_DONE || !runs(ch, p))
+		return;
+	if (p->old && p->life != p->old->life) {
+		p->life = p->old->life;
+		lose_memory(p);
+	}
+	if (p->dies) {
+		go_down(p);
+		p->off = true;
+		p->step = STEP_DONE;
+	} else if ((p->signature.head.seq || p->closing.head.seq) && power_fails(ch, p)) {
+		cut(ch, p);
+	} else {
+		step(ch, p);
+	}
+}

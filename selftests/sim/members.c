@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A change as a whole: machines take their steps, clients follow, and old keys are stolen. */
+#include "internal.h"
+#include "members.h"
+
+/* Has the next epoch a stable checkpoint of its own? From then on nothing rests on the old one. */
+static bool released(const struct change *ch)
+{
+	const struct sim *next = ch->next;
+	u32 i;
+
+	for (i = 0; i < next->id.n; i++)
+		if (next->ghost->nodes[i].h > ch->closing.head.seq)
+			return true;
+	return next->ends && next->ends->closing.head.seq;
+}
+
+/* With the old key of @place, a thief tells the client that all is done. */
+static void forge(struct sim_client *c, u32 place)
+{
+	struct pbft_reply m = { .client = cpu_to_le32(c->id), .session = cpu_to_le64(c->session) };
+
+	pbft_wire_header(&m.hdr, &c->sim->id, PBFT_REPLY, sizeof(m), place, 0, 1);
+	m.t = cpu_to_le64(c->next_t - 1);
+	pbft_result_digest(&m.result_digest, PBFT_ST_OK, NULL, 0);
+	net_send(c->sim, place, c->id, auth_seal(c->sim, &m, place, c->id));
+}
+
+/* All old machines may be taken. The keys of frail ones were copied in time. */
+static void steal(struct change *ch, struct sim_client *c)
+{
+	u32 i;
+
+	for (i = 0; i < ch->old->id.n; i++) {
+		const struct party *p = &ch->parties[i];
+
+		if (p->step == STEP_DONE && (p->old_key || p->frail))
+			forge(c, i);
+	}
+}
+
+/* Return: it is still in the old epoch, or before it. */
+static bool client_act(struct change *ch, struct sim_client *c)
+{
+	bool sleeps = ch->old->phase == SIM_CHAOS && ch->sleepy >> (c->id - PBFT_CLIENT_ID_MIN) & 1;
+
+	if (c->sim != ch->old)
+		return c->sim->id.epoch < ch->old->id.epoch;
+	if (client_done(c) && (ch->end || prng_below(&ch->rng, ch->old->plan.cfg.t_base) < 4 * ch->pace))
+		client_busy(c);
+	if (released(ch) && prng_chance(&ch->rng, 50000))
+		steal(ch, c);
+	if (!sleeps && party_shows_closing(ch, &ch->parties[prng_below(&ch->rng, ch->count)], c->id))
+		client_follow(c);
+	return true;
+}
+
+/* Some daemons dawdle. They will have the closing before its state. */
+void members_aim(struct change *ch)
+{
+	struct sim *sim = ch->old;
+	u32 i;
+
+	if (sim->phase != SIM_CHAOS || !(sim->plan.faults >> SIM_F_DAEMON_SLOW & 1))
+		return;
+	for (i = 0; i < sim->plan.cfg.f; i++)
+		sim->nodes[prng_below(&ch->rng, sim->id.n)].app.slow_until =
+			sim->now + 16 * sim->plan.cfg.t_base;
+}
+
+static void finish(struct change *ch)
+{
+	u32 i;
+
+	trace(ch->old, "members: the epoch is over");
+	ch->over = true;
+	ch->old->stats->changes++;
+	ch->old->stats->grown += ch->next->id.n > ch->old->id.n;
+	ch->old->stats->shrunk += ch->next->id.n < ch->old->id.n;
+	ch->old->stats->dropped += ghost_committed(ch->old) - ch->end;
+	for (i = 0; i < ch->old->id.n; i++) {
+		replica_stop(&ch->old->nodes[i]);
+		ch->old->nodes[i].absent = true;
+	}
+	/* from here on any f may fail, and other ones at other times */
+	if (!ch->next->next) {
+		ch->next->sturdy = 0;
+		turn_begin(ch->next);
+	}
+}
+
+void members_act(struct change *ch)
+{
+	struct sim *sim = ch->old;
+	bool free = released(ch), more = !free || (sim->began && !sim->began->over);
+	u32 i;
+
+	for (i = 0; i < ch->count; i++) {
+		struct party *p = &ch->parties[i];
+
+		if (prng_chance(&ch->rng, 600000))
+			party_act(ch, p);
+		more |= p->step != STEP_DONE;
+		p->off |= free && !p->next && p->step == STEP_DONE;
+	}
+	for (i = 0; i < sim->client_count; i++)
+		more |= client_act(ch, &sim->clients[i]);
+	if (more)
+		sim_event_add(sim, sim->now + prng_range(&ch->rng, 1, ch->pace), SIM_EV_MEMBERS, 0);
+	else
+		finish(ch);
+}
+
+bool members_done(const struct sim *sim)
+{
+	return !sim->began || sim->began->over;
+}

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Changes of members. Each epoch is a world of its own, with its replicas, network, faults and
+ * ghost. The worlds of a run share clock, clients and history. Machines go from one to the next
+ * one by one, and take their disk and database along.
+ */
+#ifndef SIM_MEMBERS_H
+#define SIM_MEMBERS_H
+
+#include "ghost.h"
+
+#define MEMBERS_MAX	10		/* voters of an epoch that ends, or follows one */
+#define PARTIES_MAX	(2 * MEMBERS_MAX)
+
+/* What a machine does next. */
+enum party_step {
+	STEP_COLLECT, STEP_RECORD, STEP_DOWN, STEP_JOURNAL, STEP_KEY, STEP_UP, STEP_DONE
+};
+
+/* A machine that votes before a change, after it, or both. Closings with seq 0 are none. */
+struct party {
+	struct sim_node *old, *next;	/* NULL: it does not vote there */
+	bool byz;
+	bool frail;		/* it may lose its disks, and is one of the f for that */
+	bool dies;		/* ... for good, before the change */
+	bool off;		/* for good */
+	u64 away_until;
+	/* on record */
+	bool ready;		/* it has made its new key */
+	bool old_key;
+	struct pbft_epoch_start recorded;
+	/* in memory */
+	u32 life;
+	enum party_step step;
+	struct pbft_epoch_start signature, heard[MEMBERS_MAX], closing;
+};
+
+/* From one epoch to the next. */
+struct change {
+	struct sim *old, *next;
+	struct prng rng;
+	struct party parties[PARTIES_MAX];	/* the old voters come first, by place */
+	u32 count;
+	u64 due;		/* when the administrators ask for it */
+	u64 pace;		/* ns between two steps of a machine, at most */
+	u32 cut_ppm;		/* steps at which the power fails */
+	u64 sleepy;		/* clients that ask for no closing before all heals */
+	bool desert;		/* liars help to close the epoch, and stay away from the next */
+	bool large;		/* no transfer of the state at the end is through before all heals */
+	bool over;
+	/* what the ghost knows */
+	u64 end;
+	u64 ready;		/* parties whose READY counted */
+	u64 told, read;		/* highest batch of which a correct replica told, or read */
+	struct pbft_epoch_start closing;
+};
+
+static inline bool closing_eq(const struct pbft_epoch_start *a, const struct pbft_epoch_start *b)
+{
+	return !memcmp(&a->head, &b->head, sizeof(a->head)) && pbft_digest_eq(&a->app, &b->app);
+}
+
+/* members-plan.c: the worlds that follow @first */
+void members_plan(struct sim *first);
+
+/* members-app.c: what the service knows of a change */
+void members_speak(struct sim_client *c, struct sim_op *op);
+void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op);
+u64 members_end(const struct sim_node *node);
+bool members_withholds(const struct sim *sim, u64 seq);
+bool members_drops(const struct sim_node *node, const struct app_item *it);
+
+/* members-move.c: a machine's steps */
+void party_act(struct change *ch, struct party *p);
+bool party_shows_closing(struct change *ch, const struct party *p, u32 asker);
+/* Before a replica starts in an epoch that is not the first. */
+void members_restart(struct sim_node *node);
+void members_make_liar(struct sim_node *node, struct pbft_config *cfg);
+
+/* members.c: a change as a whole */
+void members_act(struct change *ch);
+void members_aim(struct change *ch);	/* the end has become known */
+bool members_done(const struct sim *sim);
+
+/* members-check.c: invariant 27 */
+void members_executed(struct sim_node *node);
+void members_told(struct sim_node *node, const struct pbft_reply *m);
+void members_closed(struct change *ch, const struct pbft_epoch_start *closing, u64 signers);
+
+#endif /* SIM_MEMBERS_H */
