@@ -56,6 +56,7 @@ help:
 	@echo 'make static      W=1, sparse, clang, checkpatch, coccinelle, kernel-doc, shellcheck'
 	@echo 'make check-debug the kselftests on a kernel that complains: FLAVOUR=debug|lite|kcsan|uml'
 	@echo 'make blackouts   power cuts of all replicas in mid-load: LOOPS=50, VMS=1 for four VMs'
+	@echo 'make check-upgrade   four VMs go from the first release to today, and through epochs'
 	@echo 'make check-kernels   the module on the newest kernel there is'
 	@echo 'make check-tracing   the examples for perf and bpftrace, in a VM'
 	@echo 'make check-install   DKMS, signing, loading on demand'

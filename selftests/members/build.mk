@@ -11,3 +11,9 @@ unit-epoch-end-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 cut-pbftd-src = selftests/members/cut.c $(pbftd-src)
 cut-pbftd-lib = $(pbftd-lib) -Wl,--wrap=fsync,--wrap=pbft_papers_turn_key
+
+.PHONY: check-upgrade
+check-upgrade:
+	scripts/deps.sh build vm
+	$(MAKE) -s -j$(shell nproc) userspace modules
+	scripts/upgrade
