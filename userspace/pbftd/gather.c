@@ -2,7 +2,7 @@
 #include "core/epoch.h"
 #include "gather.h"
 
-#define PAUSE_MIN	(2 * NSEC_PER_MSEC)
+#define PAUSE_MIN	(10 * NSEC_PER_MSEC)
 
 int pbft_gather_sign(struct pbft_gather *g, struct pbft_papers *p, struct pbft_statement *s, u64 now)
 {
