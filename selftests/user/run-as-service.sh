@@ -155,28 +155,10 @@ kill "$pid"
 ends 0 "$pid" && runs $userspace r3 && ends 3 "$pid"
 ok "where others may read the key it fails for good" $?
 
-# The module is a script here, that says what it was asked to do.
-rm usr/bin
-mkdir usr/bin
-for tool in pbftctl pbftd; do
-	# shellcheck disable=SC2016 # the script expands these
-	printf '#!/bin/sh\necho "%s $*"\n[ ! -e "/etc/refuse-$1" ]\n' $tool >usr/bin/$tool
-	chmod +x usr/bin/$tool
-done
-cat >wanted <<'END'
-pbftctl setconf r /etc/pbft/r.conf --key /etc/pbft/r.key
-pbftctl up r --journal /var/lib/pbft/r/journal
-pbftd -i r --exit-final --db /var/lib/pbft/r/db --sync always
-END
-runs pbft@.service r
-ends 0 "$pid" && cmp wanted log.r
-ok "in the kernel: configured, up, and a daemon" $?
-: >etc/refuse-up
-runs pbft@.service r
-check "up is refused, which may pass: status 1" ends 1 "$pid"
-: >etc/refuse-setconf
-runs pbft@.service r
-check "the configuration is refused: status 3" ends 3 "$pid"
+# There is no module here: the test of the packages has one.
+runs pbft@.service r3
+ends 3 "$pid" && grep -q /etc/pbft/r3.key log.r3
+ok "so it does for a replica in the kernel" $?
 unit pbft@.service RestartPreventExitStatus | grep -qw 3 &&
 	! grep -q ^Restart $units/$userspace
 ok "after which no unit is started again" $?
