@@ -51,6 +51,8 @@ help:
 	@echo 'make mutants     150 bugs planted in the core, one by one: MUTANT_SEEDS=N'
 	@echo 'make bench       latency and throughput, as ratios; half an hour; BENCH_QUICK=1'
 	@echo 'make bench-journal   only what journals and state transfer cost'
+	@echo 'make bench-store     only the key-value store, kernel beside userspace'
+	@echo 'make bench-peers     the store beside etcd, and what BENCH_PEERS names'
 	@echo 'make bench-profile   where instructions go: CLUSTER=k0 CLIENTS=256 DELAY=1ms'
 	@echo 'make bench-insn  instructions of the core, against committed figures'
 	@echo 'make static      W=1, sparse, clang, checkpatch, coccinelle, kernel-doc, shellcheck'

@@ -10,9 +10,10 @@
 #   install what the test of installing needs
 #   deb     what Debian packages are built with
 #   bench   what the benchmarks need
+#   peers   etcd and a load for it, for bench-peers
 #   profile perf, for bench-profile
 #   tracing perf and bpftrace, for check-tracing
-#   check   all but those two, and what only the tests use
+#   check   all but those three, and what only the tests use
 #
 # Without a group: build, kmod and vm. Quiet, and quick when nothing is missing.
 # Not root: prints the command to run, and fails.
@@ -32,6 +33,7 @@ static="$kernels sparse coccinelle libpython3-dev clang lld llvm shellcheck perl
 install='dkms openssl lintian mmdebstrap'
 deb="$build debhelper dh-dkms dh-python dpkg-dev python3"
 bench='valgrind gnuplot-nox python3'
+peers='etcd-server nghttp2-client'
 profile='linux-perf'
 tracing='linux-perf bpftrace'
 # What clang's sanitizers need is for the fuzzers, spin for the model, g++ for libpbft's headers, zsh
@@ -41,7 +43,7 @@ check="$build $kmod $vm $static $install $deb $bench libclang-rt-dev spin g++ zs
 
 usage()
 {
-	sed -n '3,19s/^# \{0,1\}//p' "$0"
+	sed -n '3,20s/^# \{0,1\}//p' "$0"
 }
 
 wanted='' kernel='' promtool=''
@@ -56,6 +58,7 @@ for group; do
 	install) wanted="$wanted $install $kmod" ;;
 	deb) wanted="$wanted $deb" ;;
 	bench) wanted="$wanted $bench" ;;
+	peers) wanted="$wanted $peers" ;;
 	profile) wanted="$wanted $profile" ;;
 	tracing) wanted="$wanted $tracing" ;;
 	check) wanted="$wanted $check" kernel=yes promtool=yes ;;

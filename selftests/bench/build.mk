@@ -36,20 +36,20 @@ bench-module: modules
 # Everything, unattended: about half an hour. BENCH_QUICK=1 is a smoke run.
 bench-progs := pbftctl pbftd pbft-kv pbft-bench bench-norep bench-spin bench-mac bench-insn
 
-.PHONY: bench bench-journal
-bench-journal: bench-args := --journal
-bench bench-journal:
-	scripts/deps.sh build vm bench
+.PHONY: bench bench-journal bench-store bench-peers
+bench bench-journal bench-store bench-peers:
+	scripts/deps.sh build vm bench $(if $(filter bench-peers,$@),peers)
 	$(MAKE) -s $(bench-progs:%=$(B)/bin/%)
 	$(MAKE) -s bench-module
-	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/run.py $(bench-args)
+	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/run.py $(patsubst bench-%,--%,$(filter bench-%,$@))
 
 # Where instructions go, by program and function.
 CLUSTER ?= k0
 CLIENTS ?= 256
 DELAY ?= 1ms
+WORK ?= 0/0
 .PHONY: bench-profile
 bench-profile:
 	scripts/deps.sh build vm profile
 	$(MAKE) -s -j$(shell nproc) userspace bench-module
-	B=$(B) $(bench)/run.py --profile $(CLUSTER) $(CLIENTS) $(DELAY)
+	B=$(B) $(bench)/run.py --profile $(CLUSTER) $(CLIENTS) $(DELAY) $(WORK)

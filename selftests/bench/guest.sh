@@ -11,11 +11,13 @@
 #	u	userspace replicas, the null service
 #	v	userspace replicas on LMDB
 #	L V	as l, v, with --tentative
+#	j w	as l, v, with a journal in mode sync, in a file in memory
+#	J	as j, with --no-ring
 #	a s	as k, with a journal in mode async, sync, on a device in memory
 #	A S	the same where every flush of the device waits FLUSH_MS and a tick
 # Beside them are unreplicated services: nk0 nk4096 in the kernel, nu0 nu4096.
 #
-# With two CPUs (PIN=1) all replicas share the second one, softirqs included, and the
+# With two CPUs (PIN=1) all replicas share the second one, softirqs and work items too, and the
 # clients have the first: what arrives while a batch is agreed upon can wait, as it
 # does on machines that have only one replica. With one CPU a kernel replica runs
 # inside the client's system call, and no second request comes before the first is done,
@@ -36,6 +38,8 @@ NOREP_TIME="0.3 1"
 SPIN_TIME=1
 PIN=
 DELAY=
+DELAY_OF_MANY=
+PROFILED=0/0
 FLUSH_MS=20
 FLUSHES=200
 ON_CLIENTS=
@@ -168,7 +172,11 @@ kernel_first()	{ kernel_up "$1" --genesis; }
 null_daemon()	{ start_daemon_of "$2" --service null --null-reply "$1"; }
 store_daemon()	{ start_daemon_of "$1" --db "$T/$NAME-db$1" $PBFTD_OPTIONS; }
 user_null()	{ start_user_of "$2" --service null --null-reply "$1"; }
-user_store()	{ start_user_of "$1" --db "$T/$NAME-db$1" $PBFTD_OPTIONS; }
+user_store()	{ start_user_of "$@" --db "$T/$NAME-db$1" $PBFTD_OPTIONS; }
+# With holes: to allocate it all takes the emulator long.
+journal_file()	{ truncate -s 256M "$T/$NAME-journal$1"; }
+kernel_file()	{ kernel_up "$1" --genesis --journal "$T/$NAME-journal$1"; }
+user_file()	{ user_store "$1" --journal "$T/$NAME-journal$1"; }
 user_waits()	{ wait_until user_is_up "$1"; }
 
 # cluster KIND REPLY: by the name KINDREPLY
@@ -181,6 +189,7 @@ cluster()
 	PBFTD_OPTIONS=
 	case $1 in
 	[LV]) PBFTD_OPTIONS=--tentative ;;
+	J) PBFTD_OPTIONS=--no-ring ;;
 	esac
 	case $1 in
 	k) each kernel_null "$2"; each kernel_first ;;
@@ -188,11 +197,13 @@ cluster()
 	[lL]) each kernel_setconf; each kernel_first; each store_daemon ;;
 	[aA]) each kernel_null "$2"; each journal_first async ;;
 	[sS]) each kernel_null "$2"; each journal_first sync ;;
+	[jJ]) each kernel_setconf; each journal_file; each kernel_file; each store_daemon ;;
+	w) each journal_file; each user_file; each user_waits ;;
 	u) each user_null "$2"; each user_waits ;;
 	[vV]) each user_store; each user_waits ;;
 	esac
 	case $1 in
-	[kdlLasAS]) KINDS=$(yes k | head -n "$N"); each wait_kernel_active ;;
+	[kdlLasASjJ]) KINDS=$(yes k | head -n "$N"); each wait_kernel_active ;;
 	esac
 }
 
@@ -200,11 +211,19 @@ wait_kernel_active()	{ wait_kernel "$1" --active; }
 
 # ---- measurements -----------------------------------------------------------------
 
+# workload NAME: WORK is set to the options of pbft-bench
+workload()
+{
+	WORK="-w $1"
+	[ "$1" != logged ] || WORK="-w put --logged"
+}
+
 # load CLUSTER WORKLOAD CLIENTS [NAME]: pbft-bench, once; told under another name
 load()
 {
+	workload "$2"
 	ip netns exec "${NS}c" $ON_CLIENTS pbft-bench -c "$T/$1.conf" --keys "$T/$1.keys" \
-		--clients 100-$((99 + $3)) -w "$2" -t "$DEADLINE" $BENCH_TIME \
+		--clients 100-$((99 + $3)) $WORK -t "$DEADLINE" $BENCH_TIME \
 		--json "$T/json" >"$T/check" 2>&1 || {
 		diag "$(cat "$T/check")"
 		bail "pbft-bench on $1, $2, $3 clients"
@@ -302,10 +321,10 @@ profile()
 {
 	echo 0 >/proc/sys/kernel/kptr_restrict
 	BENCH_TIME="--seconds 0.1"
-	load "$1" 0/0 "$2"		# the next one finds all keys known
+	load "$1" "$PROFILED" "$2"	# the next one finds all keys known
 	BUSY_AT=$(($(packets) + 10 * $2))
 	background profiled ip netns exec "${NS}c" pbft-bench -c "$T/$1.conf" --keys "$T/$1.keys" \
-		--clients "100-$((99 + $2))" -w 0/0 -t "$DEADLINE" --seconds 600
+		--clients "100-$((99 + $2))" $WORK -t "$DEADLINE" --seconds 600
 	loaded=$PID
 	wait_until busy || bail "the load does not begin"
 	perf record -q -a -e cpu-clock -c 29973 -o "$T/perf.data" -- sleep 0.4
@@ -434,6 +453,76 @@ throughput()
 	done
 }
 
+# Each of $ROWS, WORKLOAD:CLIENTS:OPERATIONS, on all clusters.
+store()
+{
+	for row in $ROWS; do
+		clients=${row#*:}
+		delay_for "${clients%:*}"
+		BENCH_TIME="-n ${row##*:} --warmup $WARMUP"
+		for name in $CLUSTERS; do
+			load "$name" "${row%%:*}" "${clients%:*}"
+		done
+	done
+}
+
+# In place of a first round: most keys get their values.
+store_filled()
+{
+	delay_for 64
+	BENCH_TIME="-n 2000 --warmup 0 --depth 64"
+	for name in $CLUSTERS; do
+		load "$name" put 1
+	done
+}
+
+# delay_for CLIENTS: the network takes $DELAY_OF_MANY, unless there is one client
+delay_for()
+{
+	wanted=$DELAY_OF_MANY
+	[ "$1" -gt 1 ] || wanted=
+	[ "$wanted" != "$DELAY" ] || return 0
+	DELAY=$wanted
+	for host in c $(seq 0 $((N - 1))); do
+		[ -n "$DELAY" ] || in_ns "$host" tc qdisc del dev eth0 root
+		delay "$host"
+	done
+}
+
+start_etcd()
+{
+	ETCD=$(dirname "$0")/peer-etcd.sh
+	export PEER_DIR="$T" PEER_NODES=
+	for id in 0 1 2; do
+		PEER_NODES="$PEER_NODES$(address $id):2379:2380 "
+	done
+	for id in 0 1 2; do
+		background "etcd-$id" ip netns exec "$NS$id" $ON_REPLICAS sh "$ETCD" serve $id
+	done
+	wait_until in_ns c sh "$ETCD" ready 2>/dev/null || bail "etcd has no leader"
+}
+
+# Each of $ROWS, WORKLOAD:CLIENTS, for a second on all clusters and on etcd.
+peers()
+{
+	for row in $ROWS; do
+		set -- "${row%:*}" "${row#*:}"
+		for name in $CLUSTERS; do
+			load "$name" "$@"
+		done
+		in_ns c $ON_CLIENTS sh "$ETCD" load "$@" 600 1000 >"$T/peer" 2>"$T/h2load.log" ||
+			bail "the load on etcd, $*"
+		say "peer etcd $* $(tr '\n' ' ' <"$T/peer")"
+	done
+}
+
+# Two programs want the replicas' processor all the time.
+compute()
+{
+	background compute $ON_REPLICAS sh -c 'while :; do :; done'
+	background compute $ON_REPLICAS sh -c 'while :; do :; done'
+}
+
 need pbftctl pbftd pbft-bench bench-norep bench-spin bench-mac
 need_module
 modprobe -a loop dm-delay || bail "no devices for journals"
@@ -447,6 +536,7 @@ done
 if [ -n "$PIN" ]; then
 	ON_CLIENTS="taskset 1"
 	ON_REPLICAS="taskset 2"
+	echo 2 >/sys/devices/virtual/workqueue/cpumask || bail "work items cannot be pinned"
 fi
 make_net $N
 n=0
@@ -477,6 +567,10 @@ for part in $plan; do
 	tail) rounds "$ROUNDS" tail_of_latency ;;
 	throughput) rounds "$ROUNDS" throughput ;;
 	trace) trace k0 "$TRACE_OPS" ;;
+	filled) store_filled ;;
+	peers) start_etcd; rounds "$ROUNDS" peers ;;
+	busy) compute ;;
+	store) rounds "$ROUNDS" store ;;
 	flushes) flushes ;;
 	profile) profile "$CLUSTERS" "$THROUGHPUT_CLIENTS" ;;
 	transfer)

@@ -9,11 +9,13 @@ default, and a directory of its own: build/bench-NAME.
 
   run.py              measure and report
   run.py --journal    only journals and state transfer
+  run.py --store      only the key-value store, kernel over userspace
+  run.py --peers      the store beside other systems, which no full run has
   run.py --report     of what the last run measured; the rest is measured now
-  run.py --profile k0 256 1ms     only where instructions go: a cluster as guest.sh names
-                      them, clients, and what each datagram takes on its way (0ms: nothing)
+  run.py --profile k0 256 1ms 0/0     only where instructions go: a cluster as guest.sh names
+                      them, clients, what each datagram takes on its way (0ms: nothing), workload
   run.py --commit     copy the tables of the last full run to Documentation/performance;
-                      with --journal only that part
+                      with --journal, --store or --peers only that part
 """
 import argparse
 import json
@@ -27,12 +29,11 @@ import time
 sys.dont_write_bytecode = True      # keep the source tree clean
 
 # pylint: disable=wrong-import-position
-from benchlib import common, journal, machines, native, report, tables, vm  # noqa: E402
+from benchlib import common, journal, machines, native, peers, report, store, tables, vm  # noqa: E402
 from benchlib.common import OUT, QUICK, TOP, Failed, die, run, save, say    # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PUBLISHED = os.path.join(TOP, "Documentation/performance")
-FILES = "results.md", "journal.md"
 
 
 def machine():
@@ -81,12 +82,31 @@ def measure():
     return results, by_clock[0]
 
 
-def commit(only_journal):
+def measure_part(part, summary):
+    """It writes PART.json and PART.md, and adds to @summary."""
+    if part == "journal":
+        journals = journal.measure(header("make bench-journal"))
+        journal.show(journals)
+        summary.update(journals["summary"])
+    elif part == "store":
+        summary.update(store.measure(header("make bench-store")))
+    elif part == "peers":
+        peers.measure(header("make bench-peers"))
+        return
+    else:
+        results, guest = measure()
+        save("results.json", results)
+        report.write(results, guest)
+        summary.update(results["summary"])
+    save("summary.json", summary)
+
+
+def commit(parts):
     """What was measured, if it was measured in full."""
     if common.MAC != common.DEFAULT_MAC:
         die(f"what is published is of clusters with {common.DEFAULT_MAC}")
-    files = [name for name in FILES if name.startswith("journal") or not only_journal]
-    for name in ("journal.json",) if only_journal else ("journal.json", "results.json"):
+    files = [f"{part}.md" for part in parts]
+    for name in (f"{part}.json" for part in parts):
         with open(os.path.join(OUT, name), encoding="utf-8") as f:
             if json.load(f)["quick"]:
                 die("the last run was a quick one: its figures are not for publishing")
@@ -103,32 +123,28 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--report", action="store_true")
     parser.add_argument("--commit", action="store_true")
-    parser.add_argument("--journal", action="store_true")
-    parser.add_argument("--profile", nargs=3, metavar=("CLUSTER", "CLIENTS", "DELAY"))
+    for part in "journal", "store", "peers":
+        parser.add_argument(f"--{part}", dest="parts", action="append_const", const=part)
+    parser.add_argument("--profile", nargs=4, metavar=("CLUSTER", "CLIENTS", "DELAY", "WORK"))
     args = parser.parse_args()
+    parts = args.parts or ["journal", "store", "results"]
     common.reuse = args.report
     os.makedirs(OUT, exist_ok=True)
     if args.commit:
-        return commit(args.journal)
+        return commit(parts)
     started = time.monotonic()
     try:
         if args.profile:
             print(vm.profile(*args.profile))
             return None
-        journals = journal.measure(header("make bench-journal"))
-        journal.show(journals)
-        if args.journal:
-            return None
-        results, guest = measure()
-        results["summary"].update(journals["summary"])
-        save("results.json", results)
-        save("summary.json", results["summary"])
-        report.write(results, guest)
+        summary = {}
+        for part in parts:
+            measure_part(part, summary)
     except (Failed, OSError, subprocess.SubprocessError) as e:
         die(e)
-    for key, value in results["summary"].items():
+    for key, value in summary.items():
         print(f"  {key}: {value}")
-    say(f"took {(time.monotonic() - started) / 60:.0f} minutes; see {OUT}/results.md")
+    say(f"took {(time.monotonic() - started) / 60:.0f} minutes; see {OUT}/{parts[-1]}.md")
     return None
 
 

@@ -92,6 +92,14 @@ def ratio(above, below, digits=4):
     return figure([a / b for a, b in zip(above, below)], digits)
 
 
+def of_latencies(microseconds, seconds):
+    """A result like pbft-bench's, of all operations of so many seconds."""
+    if not microseconds:
+        raise Failed("no operation was answered")
+    return {"latency_ns": {"p50": 1000 * median(map(float, microseconds))},
+            "throughput": len(microseconds) / seconds}
+
+
 def pooled(histograms):
     """Several of pbft-bench's histograms as one, sorted."""
     pool = {}

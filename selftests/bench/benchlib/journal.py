@@ -6,10 +6,9 @@ in the VM's memory, so that it is the path to the medium that is measured and no
 beside them, the same on devices where each flush takes some milliseconds.
 """
 import json
-import os
 
-from .common import OUT, QUICK, Failed, figure, ratio, save
-from .report import pm, table
+from .common import QUICK, Failed, figure, ratio
+from .report import heading, pm, publish, table
 from .vm import Guest
 
 CLUSTERS = (("k0", "none", "-"), ("a0", "async", "memory"), ("s0", "sync", "memory"),
@@ -66,10 +65,7 @@ def transfer():
 
 
 def page(r):
-    lines = ["# Journals and state transfer", "",
-             f"Made by `{r['command']}` on {r['date']}; {r['machine']}.", "",
-             "Ratios of one run on one machine, round by round; ± is the distance between the",
-             "quartiles of the rounds, a star marks one of more than 15 % of its median.", "",
+    lines = [*heading("Journals and state transfer", r),
              "## Modes of the journal", "",
              "Four kernel replicas with the null service, 0/0. `memory` is a device in the VM's",
              "memory: what the way to the medium costs. A flush of a `slow` one takes "
@@ -94,7 +90,7 @@ def page(r):
                     ["time of the copy, ms", pm(t["copy_ms"])],
                     ["a client's median latency during / before",
                      pm(t["put_latency_during_over_before"])]])
-    return "\n".join(lines)
+    return lines
 
 
 def measure(header):
@@ -102,9 +98,7 @@ def measure(header):
     rows, flush, summary = modes()
     results = {**header, "modes": rows, "flush_ms": round(flush, 1), "summary": summary,
                "transfer": transfer()}
-    save("journal.json", results)
-    with open(os.path.join(OUT, "journal.md"), "w", encoding="utf-8") as f:
-        f.write(page(results))
+    publish("journal", results, page(results))
     return results
 
 

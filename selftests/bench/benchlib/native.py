@@ -41,10 +41,10 @@ class Processes:
     def __init__(self):
         self.all = []
 
-    def start(self, args, log):
+    def start(self, args, log, env=None):
         with open(log, "w", encoding="utf-8") as out:
             self.all.append(subprocess.Popen(args, stdin=subprocess.DEVNULL, stdout=out,
-                                             stderr=out))
+                                             stderr=out, env=env))
         return self.all[-1]
 
     def end(self):
@@ -59,43 +59,57 @@ class Processes:
                 p.wait()
 
 
-class Service:
-    """A cluster and an unreplicated server, both with replies of one size."""
+class Cluster:
+    """Userspace replicas in a new directory; @options gives those of each."""
 
-    def __init__(self, where, processes, reply):
-        self.dir = os.path.join(where, str(reply))
-        os.mkdir(self.dir)
-        ports = free_ports(N + 1)
+    def __init__(self, where, processes, options, settings=()):
+        self.dir = tempfile.mkdtemp(dir=where)
         self.conf = os.path.join(self.dir, "cluster.conf")
-        self.norep_port = ports[N]
-        self.configure(ports)
+        self.configure(free_ports(N), settings)
         for i in range(N):
             processes.start(
                 [os.path.join(BIN, "pbftd"), "--userspace", "--genesis", "-c", self.conf,
-                 "-k", f"{self.dir}/replica-{i}.key", "--self", str(i), "--service", "null",
-                 "--null-reply", str(reply), "--status", f"{self.dir}/status-{i}"],
-                f"{self.dir}/pbftd-{i}.log")
-        processes.start([os.path.join(BIN, "bench-norep"), "serve", "127.0.0.1",
-                         str(self.norep_port), str(reply)], f"{self.dir}/norep.log")
+                 "-k", f"{self.dir}/replica-{i}.key", "--self", str(i), *options(i),
+                 "--status", f"{self.dir}/status-{i}"], f"{self.dir}/pbftd-{i}.log")
         for i in range(N):
             wait_for(f"replica {i}", lambda p=f"{self.dir}/status-{i}": os.path.exists(p))
 
-    def configure(self, ports):
+    def configure(self, ports, settings):
         where = ",".join(f"{i}=127.0.0.1:{ports[i]}" for i in range(N))
         text = run([os.path.join(BIN, "pbftctl"), "genconf", "--replica", where,
                     "--clients", CLIENTS, "--keys", self.dir, "--set", f"Mac={MAC}",
-                    "--set", "Timeout=5s", "--set", "Heartbeat=600s"], LIMIT)
+                    "--set", "Timeout=5s", "--set", "Heartbeat=600s", *settings], LIMIT)
         with open(self.conf, "w", encoding="utf-8") as f:
             f.write(text)
 
-    def load(self, request, clients, *options):
+    def load(self, workload, clients, *options):
         out = os.path.join(self.dir, "result.json")
         run([os.path.join(BIN, "pbft-bench"), "-c", self.conf, "--keys", self.dir,
-             "--clients", f"100-{99 + clients}", "-w", f"{request}/0",
+             "--clients", f"100-{99 + clients}", "-w", workload,
              "--seconds", str(SECONDS), "--warmup", str(WARMUP), "--json", out,
              *options], LIMIT)
         with open(out, encoding="utf-8") as f:
             return json.load(f)
+
+
+class Store(Cluster):
+    """With the key-value store and journals."""
+
+    def __init__(self, where, processes):
+        super().__init__(where, processes,
+                         lambda i: ["--db", f"{self.dir}/db-{i}", "--journal", f"{self.dir}/j-{i}"],
+                         ["--set", "ReadOnly=yes"])
+
+
+class Service(Cluster):
+    """A cluster and an unreplicated server, both with replies of one size."""
+
+    def __init__(self, where, processes, reply):
+        super().__init__(where, processes,
+                         lambda _: ["--service", "null", "--null-reply", str(reply)])
+        [self.norep_port] = free_ports(1)
+        processes.start([os.path.join(BIN, "bench-norep"), "serve", "127.0.0.1",
+                         str(self.norep_port), str(reply)], f"{self.dir}/norep.log")
 
     def norep(self, request, clients):
         return json.loads(run(
@@ -143,9 +157,9 @@ def measure():
                 say(f"host, userspace replicas: round {i + 1} of {ROUNDS}")
                 for size, clients in cases:
                     both = raw[size, clients]
-                    both["each"].append(services[size].load(size, clients))
+                    both["each"].append(services[size].load(f"{size}/0", clients))
                     if clients > 1:
-                        both["one"].append(services[size].load(size, clients,
+                        both["one"].append(services[size].load(f"{size}/0", clients,
                                                                "--one-socket"))
                     both["norep"].append(services[size].norep(size, clients))
         finally:

@@ -2,7 +2,7 @@
 """The results for people: a Markdown page and plots by gnuplot."""
 import os
 
-from .common import MAC, OUT, run
+from .common import MAC, OUT, run, save
 from .tables import NOISY, cdf
 
 
@@ -18,6 +18,19 @@ def pm(f, unit=""):
 def table(head, rows):
     lines = ["| " + " | ".join(head) + " |", "|" + "---|" * len(head)]
     return lines + ["| " + " | ".join(str(c) for c in row) + " |" for row in rows] + [""]
+
+
+def heading(title, r):
+    return [f"# {title}", "", f"Made by `{r['command']}` on {r['date']}; {r['machine']}.", "",
+            "Ratios of one run on one machine, round by round; ± is the distance between the",
+            "quartiles of the rounds, a star marks one of more than 15 % of its median.", ""]
+
+
+def publish(name, results, lines):
+    """NAME.json and NAME.md."""
+    save(f"{name}.json", results)
+    with open(os.path.join(OUT, f"{name}.md"), "w", encoding="utf-8") as f:
+        f.write("\n".join(lines))
 
 
 def latency_tables(rows):

@@ -11,7 +11,7 @@ import os
 import re
 import subprocess
 
-from .common import B, MAC, QUICK, TOP, Failed, remembered
+from .common import B, MAC, QUICK, TOP, Failed, of_latencies, remembered
 
 VM = os.path.join(TOP, "scripts/vm/vm")
 # As every x86 of the last fifteen years: hashes by SSSE3 at least.
@@ -27,13 +27,13 @@ Load = collections.namedtuple("Load", "round name workload clients result")
 class Guest:
     """One run of guest.sh, and what it said."""
 
-    def __init__(self, title, plan, n, settings, icount=False, smp=1, limit=LIMIT):
+    def __init__(self, title, plan, n, settings, icount=False, smp=1, files=()):
         self.loads, self.trace, self.transfers = [], [], []
         self.numbers = collections.defaultdict(list)    # bounce, mac, flush: ns for one
         self.n = n
         settings = [f"{k}={v}" for k, v in {"N": n, "MAC": MAC, **settings}.items()]
         self.parse(remembered(f"VM: {title}",
-                              lambda: self.boot(plan, settings, icount, smp, limit)), title)
+                              lambda: self.boot(plan, settings, icount, smp, LIMIT, files)), title)
 
     @staticmethod
     def boot(plan, settings, icount, smp, limit, files=()):
@@ -67,6 +67,10 @@ class Guest:
             elif what in ("bounce", "mac", "usermac", "flush", "slow-flush", "waits"):
                 _, ns, count = rest.split()
                 self.numbers[what].append((round_, int(ns) / int(count)))
+            elif what == "peer":
+                name, workload, clients, *times = rest.split()      # of one second
+                self.loads.append(Load(round_, name, workload, int(clients),
+                                       of_latencies(times, 1)))
             elif what == "trace":
                 self.trace.append(rest)
             elif what == "transfer" and round_ > 1:
@@ -82,10 +86,11 @@ class Guest:
             raise Failed(f"{title}: {name} {workload}: nothing was measured")
         self.loads.append(Load(round_, name, workload, int(clients), result))
 
-    def results(self, name, workload, clients=1):
-        """Of all rounds but the first, which warms up."""
+    def results(self, name, workload, clients=1, first=2):
+        """Of the rounds from @first on: as a rule, one warms up."""
         return [l.result for l in self.loads
-                if (l.name, l.workload, l.clients) == (name, workload, clients) and l.round > 1]
+                if (l.name, l.workload, l.clients) == (name, workload, clients)
+                and l.round >= first]
 
     def p50(self, name, workload, clients=1):
         return [r["latency_ns"]["p50"] for r in self.results(name, workload, clients)]
@@ -166,10 +171,12 @@ def wall_throughput():
         "BENCH_TIME": "--seconds 1 --warmup 0.3", "PIN": 1}, smp=2)
 
 
-def profile(cluster, clients, delay):
+def profile(cluster, clients, delay, workload):
     """Shares of the instructions under load, by program and by function; text."""
     text = Guest.boot("profile", ["N=4", f"MAC={MAC}", f"CLUSTERS={cluster}",
-                                  f"THROUGHPUT_CLIENTS={clients}", f"DELAY={delay}"],
+                                  f"THROUGHPUT_CLIENTS={clients}", f"DELAY={delay}",
+                                  f"PROFILED={workload}",
+                                  "SET=" if "/" in workload else "SET=ReadOnly=yes"],
                       True, 1, LIMIT, ["/usr/bin/perf"])
     return "\n".join(x for x in text.splitlines() if not x.startswith("BENCH "))
 

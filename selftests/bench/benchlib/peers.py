@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: GPL-2.0
+"""The key-value store beside other systems: `make bench-peers`.
+
+A VM has kernel replicas, userspace replicas and etcd. This host has userspace replicas, etcd, and
+the programs that BENCH_PEERS names. Such a program drives one system. It finds an empty directory
+in PEER_DIR, and four words ADDRESS:PORT:PORT in PEER_NODES. It is called as
+
+  name              print the system's name
+  serve I           be node I, until SIGTERM
+  ready             succeed if operations can begin
+  load put|get CLIENTS WARMUP_MS MS     print the microseconds of each operation, one a line
+"""
+import collections
+import functools
+import os
+import subprocess
+import tempfile
+
+from . import native
+from .common import HERE, QUICK, figure, of_latencies, ratio, remembered, run, wait_for
+from .report import heading, pm, publish, table
+from .vm import Guest
+
+ETCD = os.path.join(HERE, "peer-etcd.sh")
+ROWS = [(work, clients) for work in ("put", "get") for clients in (1, 64)]
+ROUNDS = 2 if QUICK else 4
+USER = "userspace replicas"
+
+
+def name_of(program):
+    return run([program, "name"], 60).strip()
+
+
+class Peer:
+    """Another system on this host's loopback."""
+
+    def __init__(self, program, where, processes):
+        self.program = program
+        own = tempfile.mkdtemp(dir=where)
+        ports = native.free_ports(2 * native.N)
+        self.env = {**os.environ, "PEER_DIR": own, "PEER_NODES": " ".join(
+            f"127.0.0.1:{a}:{b}" for a, b in zip(ports[::2], ports[1::2]))}
+        for i in range(native.N):
+            processes.start([program, "serve", str(i)], f"{own}/{i}.log", self.env)
+        wait_for(program, self.ready, 300)
+
+    def ready(self):
+        return not subprocess.run([self.program, "ready"], env=self.env, capture_output=True,
+                                  timeout=300, check=False).returncode
+
+    def load(self, work, clients):
+        times = [str(round(1000 * s)) for s in (native.WARMUP, native.SECONDS)]
+        text = run([self.program, "load", work, str(clients), *times], native.LIMIT, env=self.env)
+        return of_latencies(text.split(), native.SECONDS)
+
+
+def on_host():
+    """{system: {row: results}}"""
+    results = collections.defaultdict(functools.partial(collections.defaultdict, list))
+    processes = native.Processes()
+    with tempfile.TemporaryDirectory(prefix="pbft-bench.", dir="/dev/shm") as where:
+        try:
+            systems = {USER: native.Store(where, processes)}
+            for program in ETCD, *os.environ.get("BENCH_PEERS", "").split():
+                systems[name_of(program)] = Peer(program, where, processes)
+            for _ in range(ROUNDS):
+                for work, clients in ROWS:
+                    for name, system in systems.items():
+                        results[name][f"{work} {clients}"].append(system.load(work, clients))
+        finally:
+            processes.end()
+    return {name: {row: all_[1:] for row, all_ in rows.items()} for name, rows in results.items()}
+
+
+def in_vm():
+    guest = Guest("beside etcd, two CPUs, by the wall clock", "peers", 4, {
+        "CLUSTERS": "j0 w0", "SET": "ReadOnly=yes", "PIN": 1, "ROUNDS": ROUNDS,
+        "CLIENTS": "100-163", "ROWS": " ".join(f"{work}:{clients}" for work, clients in ROWS)},
+        smp=2, files=("/usr/bin/etcd", "/usr/bin/h2load"))
+    return {name: {f"{work} {clients}": guest.results(cluster, work, clients)
+                   for work, clients in ROWS}
+            for name, cluster in (("kernel replicas", "j0"), (USER, "w0"), (name_of(ETCD), "etcd"))}
+
+
+def comparison(systems):
+    def series(name, row):
+        results = systems[name][row]
+        return [r["latency_ns"]["p50"] / 1000 for r in results], [r["throughput"] for r in results]
+
+    return table(["operation", "clients", "system", "median latency / userspace",
+                  "throughput / userspace", "median, µs", "ops/s"],
+                 [[*row.split(), name, *map(pm, map(ratio, series(name, row), series(USER, row))),
+                   *map(pm, map(figure, series(name, row)))]
+                  for row in systems[USER] for name in systems])
+
+
+def measure(header):
+    """peers.json and peers.md."""
+    results = {**header, "host": remembered("other systems on this host", on_host), "vm": in_vm()}
+    publish("peers", results, [
+        *heading("Beside other systems", results),
+        "Values have 100 bytes. All files are in memory. `README.md` says how the systems differ.",
+        "", "## In a virtual machine", "", "Servers share one processor, and clients have another.",
+        "", *comparison(results["vm"]),
+        "## On the host", "", "Servers and clients share its processors. No module is loaded here.",
+        "", *comparison(results["host"])])
