@@ -424,49 +424,41 @@ static void scribble(struct nl_ring *ring)
 
 	for (u32 i = 0; i < 16 * words; i++) {
 		__atomic_store_n(&word[i % words], mrand48(), __ATOMIC_RELAXED);
-		__atomic_store_n(&ring->shared->head, ring->head + mrand48() % (long)ring->size,
-				 __ATOMIC_RELAXED);
+		__atomic_store_n(&ring->shared->head, mrand48() % (2L * ring->size), __ATOMIC_RELAXED);
 	}
 }
 
-static bool rises_during(void (*abuse)(struct nl_ring *ring), const char *name, u32 by)
-{
-	time_t end = uptime() + deadline_s();
-	u64 goal = counter(name) + by;
+/* More messages than the ring holds. The kernel sends so many without an answer. */
+#define ONCE_AROUND	60
+#define ATTEMPT_S	10
 
-	do {
-		abuse(nl->ring);
-	} while (counter(name) < goal && uptime() < end);
-	return counter(name) >= goal;
-}
-
-/* Answer all that has come, until the ring is about to wrap. */
-static int go_to_end(struct pbft_nl_head *head)
-{
-	struct due d;
-	int err;
-
-	do {
-		err = next(&d) ?: answer(&d);
-	} while (!err && (d.cmd != PBFT_CMD_EXECUTED || queue_head != queue_tail ||
-			  nl->ring->head % ring_size < ring_size - 512));
-	*head = d.head;
-	return err;
-}
-
-static void test_scribble(void)
+/*
+ * Abuse a new ring until the counter has risen, then bind anew. A replica that has fallen
+ * behind waits for a state, and has no more tasks: it gets another attempt.
+ */
+static bool survives(void (*abuse)(struct nl_ring *ring), const char *name, u32 rise)
 {
 	static const u8 untouched[1024];
-	struct pbft_nl_head head;
+	time_t end = uptime() + 5 * deadline_s(), enough;
+	bool risen = false;
+	struct due d;
+	u64 goal;
 
-	srand48(atol(getenv("SEED") ?: "1"));
-	if (!ok(nl->ring && !go_to_end(&head), "batches come by the ring"))
-		return;
-	ok(rises_during(claim_too_much, "daemon_stalls", 1), "a head beyond the tail makes it wait");
-	ok(rises_during(scribble, "daemon_ring", 12), "the kernel writes while the daemon scribbles");
-	ok(!memcmp(nl->ring->shared->messages + ring_size, untouched, sizeof(untouched)),
-	   "but not behind the ring");
-	ok(!bind_at(&head) && is_well(), "the daemon binds again and goes on");
+	while (!risen && uptime() < end) {
+		if (is_next(&d) || answer(&d) || reopen())
+			return false;
+		goal = counter(name) + rise;
+		if (bind_at(&d.head))
+			return false;
+		for (enough = uptime() + ATTEMPT_S; !risen && uptime() < enough;) {
+			abuse(nl->ring);
+			risen = counter(name) >= goal;
+		}
+		if (memcmp(nl->ring->shared->messages + ring_size, untouched, sizeof(untouched)) ||
+		    bind_at(&d.head) || !is_well())
+			return false;
+	}
+	return risen;
 }
 
 static void test_ring(void)
@@ -477,7 +469,10 @@ static void test_ring(void)
 	ok(!is_next(&d) && !answer(&d) && !bind_at(&d.head), "all that once more, with a ring");
 	test_lost();
 	test_bind_twice();
-	test_scribble();
+	srand48(atol(getenv("SEED") ?: "1"));
+	ok(survives(claim_too_much, "daemon_stalls", 1), "a head beyond the tail makes delivery wait");
+	ok(survives(scribble, "daemon_ring", ONCE_AROUND),
+	   "the daemon scribbles: the kernel writes around the ring, and not behind it");
 }
 
 static void test_failing(void)
