@@ -29,7 +29,8 @@ import time
 sys.dont_write_bytecode = True      # keep the source tree clean
 
 # pylint: disable=wrong-import-position
-from benchlib import common, journal, machines, native, peers, report, store, tables, vm  # noqa: E402
+from benchlib import common, journal, machines, native, peers  # noqa: E402
+from benchlib import report, store, tables, vm                  # noqa: E402
 from benchlib.common import OUT, QUICK, TOP, Failed, die, run, save, say    # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
