@@ -470,7 +470,7 @@ static void test_ring(void)
 	test_lost();
 	test_bind_twice();
 	srand48(atol(getenv("SEED") ?: "1"));
-	ok(survives(claim_too_much, "daemon_stalls", 1), "a head beyond the tail makes delivery wait");
+	ok(survives(claim_too_much, "daemon_stalls", 1), "a head beyond the tail does no harm");
 	ok(survives(scribble, "daemon_ring", ONCE_AROUND),
 	   "the daemon scribbles: the kernel writes around the ring, and not behind it");
 }

@@ -29,19 +29,28 @@ static void act_read(struct pbft_replica *r, const struct pbft_out *out)
 		r->ops->read(r->arg, &read);
 }
 
+static bool says_logged(const struct pbft_out *out)
+{
+	const struct pbft_reply *m = (const void *)out->buf->data;
+
+	return out->client && m->hdr.type == PBFT_REPLY && m->status == PBFT_ST_LOGGED;
+}
+
 static void act(struct pbft_replica *r, struct pbft_out *out)
 {
 	const struct pbft_replica_ops *ops = r->ops;
 
 	switch (out->type) {
 	case PBFT_OUT_SEND:
+		r->said_logged |= says_logged(out);
 		rep_send(r, out);
 		break;
 	case PBFT_OUT_TENTATIVE:
-		/* others wait for the COMMIT that goes with it */
-		rep_flush(r);
-		fallthrough;
 	case PBFT_OUT_APPLY:
+		/* others wait for the COMMIT, or the LOGGED, that goes with it */
+		if (out->type == PBFT_OUT_TENTATIVE || r->said_logged)
+			rep_flush(r);
+		r->said_logged = false;
 		r->applied = true;
 		if (ops->apply)
 			ops->apply(r->arg, &out->head, out->batch,

@@ -77,6 +77,7 @@ struct pbft_replica {
 	u64 lately;		/* ns within which every replica has said something */
 	bool in_poll;		/* sends wait for the end of the round */
 	bool draining;
+	bool said_logged;	/* since the last batch went to the application */
 	bool applied;		/* since the last settle() */
 	struct rep_peer replicas[PBFT_N_MAX];
 	u32 n_clients;
