@@ -512,6 +512,11 @@ struct pbft_status {
 
 void pbft_status_get(const struct pbft_core *core, struct pbft_status *st);
 
+/* cfg.turn travels in four bits of flags: of a STATUS and of a REPORT, from these bits on. */
+#define PBFT_TURN_MAX	15
+#define PBFT_STF_TURN	4
+#define PBFT_RPF_TURN	12
+
 /* A setting that must be the same everywhere, and is not. */
 struct pbft_difference {
 	const char *setting;	/* its name in the cluster file */

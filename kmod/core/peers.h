@@ -42,8 +42,6 @@ bool pbft_repeat_room(struct pbft_core *c, struct pbft_client *cl, u32 bytes);
 
 /* ---- settings.c: what must be the same everywhere ------------------------------ */
 
-#define PBFT_STF_TURN	4	/* first bit in the flags of a STATUS, beside those of wire.h */
-
 u32 pbft_settings_flags(const struct pbft_core *c);
 void pbft_settings_note(struct pbft_core *c, u32 from, u32 flags);
 

@@ -105,7 +105,7 @@ static u16 flags_of(const struct pbft_watch *w, const struct pbft_core *c)
 	       c->witnesses.waits * PBFT_RPF_ASKING | c->stopped * PBFT_RPF_STOPPED |
 	       c->bound * PBFT_RPF_BOUND | c->fetching * PBFT_RPF_FETCHING |
 	       c->repairing * PBFT_RPF_REPAIRING | c->cfg.early * PBFT_RPF_DURABLE |
-	       w->roster.kernel * PBFT_RPF_KERNEL;
+	       w->roster.kernel * PBFT_RPF_KERNEL | c->cfg.turn << PBFT_RPF_TURN;
 }
 
 /* An application owes the results of a batch. One that has told its usage owes the next word. */

@@ -40,8 +40,6 @@
 /* Largest message before fragmentation, header to trailer, in bytes. */
 #define PBFT_MSG_MAX		(1024 * 1024)
 
-#define PBFT_TURN_MAX		15	/* checkpoint intervals; a STATUS has four bits for it */
-
 #define PBFT_Q_RING		4	/* pre-prepared digests remembered per sequence number */
 
 struct pbft_digest {

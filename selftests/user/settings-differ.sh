@@ -12,6 +12,8 @@ says()
 		"$bin/pbftctl" wait "./db.$1" --synced --timeout 1ms 2>&1 | grep -q -e "timeout.*$2"
 }
 
+doctor_says() { "$bin/pbftctl" doctor ./db.0 | grep -q -e "$1"; }
+
 # with SETTING VALUE: other.conf has that in its first section
 with()
 {
@@ -22,7 +24,7 @@ with()
 		/^\[Cluster\]/ { print key " = " value }' cluster.conf >other.conf
 }
 
-# odd_one NAME OURS THEIRS: replica 3 starts with other.conf; what replica 0 says, and it itself
+# odd_one NAME OURS THEIRS [DOCTOR]: replica 3 starts with other.conf; what replica 0 says, and it itself
 odd_one()
 {
 	rm -rf db.3
@@ -31,6 +33,7 @@ odd_one()
 	conf=''
 	check "$1: the others say so" within 60 says 0 "$2"
 	check "$1: and so does the replica itself" within 60 says 3 "$3"
+	[ -z "${4-}" ] || check "$1: and the doctor" within 60 doctor_says "$4"
 	kill "$pid"
 	within 60 gone "$pid" || bail "replica 3 does not end"
 }
@@ -54,7 +57,7 @@ odd_one "one more member" 'replica 3 has other members: 5 replicas, this one 4' 
 sed "s|$("$bin/pbftctl" pubkey keys/replica-2.key)|$new|" cluster.conf >other.conf
 odd_one "another member" "replica 3 has other members: a replica's PublicKey" "a replica's PublicKey"
 with Turn 3
-odd_one "turns" 'replica 3 has Turn = 3, this one 0' 'has Turn = 0, this one 3'
+odd_one "turns" 'replica 3 has Turn = 3, this one 0' 'has Turn = 0, this one 3' 'Replica 3 has Turn = 3'
 with Epoch 7
 odd_one "another epoch" 'replica 3 is not heard: it has Epoch = 7, this one 1' 'Epoch = 1, this one 7'
 with Mac 'hmac(sha256)'

@@ -118,6 +118,19 @@ const char *pbft_phase_name(enum pbft_nl_phase phase)
 	return names[phase];
 }
 
+u32 pbft_survey_usual_turn(const struct pbft_survey *s)
+{
+	u32 count[PBFT_TURN_MAX + 1] = { 0 }, most = 0, usual = 0;
+
+	for_each_replica(i, pbft_survey_answered(s)) {
+		if (++count[pbft_survey_turn(s, i)] > most) {
+			most++;
+			usual = i;
+		}
+	}
+	return usual;
+}
+
 /* ---- health -------------------------------------------------------------------- */
 
 static bool differs(const struct pbft_survey *s, u32 id)
@@ -126,7 +139,7 @@ static bool differs(const struct pbft_survey *s, u32 id)
 		if (!pbft_setting_may_differ(i) && SAID(s, id, setting[i]) !=
 		    SAID(s, pbft_survey_usual(s, SAID_AT(setting[i])), setting[i]))
 			return true;
-	return false;
+	return pbft_survey_turn(s, id) != pbft_survey_turn(s, pbft_survey_usual_turn(s));
 }
 
 /* Do messages get from @by to @id and back, as far as @by can tell? */

@@ -41,6 +41,14 @@ static inline bool pbft_says(const struct pbft_survey *s, u32 id, u16 flag)
 	return le16_to_cpu(s->seen[id].report.flags) & flag;
 }
 
+static inline u32 pbft_survey_turn(const struct pbft_survey *s, u32 id)
+{
+	return le16_to_cpu(s->seen[id].report.flags) >> PBFT_RPF_TURN;
+}
+
+/* A replica with the Turn that most have. */
+u32 pbft_survey_usual_turn(const struct pbft_survey *s);
+
 /* Replicas whose REPORTs are fresh and authentic. The others' count for nothing below. */
 u64 pbft_survey_answered(const struct pbft_survey *s);
 /* How long ago has @by heard @id, and is that lately? */

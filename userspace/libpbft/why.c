@@ -100,6 +100,11 @@ static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *n
 			    pbft_setting_name(i), theirs, name, ours);
 		return true;
 	}
+	if (pbft_survey_turn(s, id) != pbft_survey_turn(s, than)) {
+		say(text, "replica %u has Turn = %u, %s %u" ALL_ALIKE, id, pbft_survey_turn(s, id), name,
+		    pbft_survey_turn(s, than));
+		return true;
+	}
 	if (!keys_known(s, id, than) || SAID(s, id, replica_keys) == SAID(s, than, replica_keys))
 		return false;
 	say(text, "replica %u has other members: a replica's PublicKey is not as %s has it" ALL_ALIKE, id,

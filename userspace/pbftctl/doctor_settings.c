@@ -119,14 +119,15 @@ static void journals(struct doctor *d)
 			i);
 }
 
-/* No REPORT has it. The replica that we visit compares it by the others' STATUS. */
 static void turn(struct doctor *d)
 {
-	const char *differs = d->v->in->st.differs;
+	const u32 usual = pbft_survey_usual_turn(d->s);
 
-	if (strstr(differs, " Turn = "))
-		finding(d, PROBLEM, "setting", WHOLE_CLUSTER, "A setting differs: %s.\n" SAME_FILE,
-			differs);
+	for_each_replica(i, d->answered)
+		if (pbft_survey_turn(d->s, i) != pbft_survey_turn(d->s, usual))
+			finding(d, PROBLEM, "setting", i,
+				"Replica %u has Turn = %u, replica %u has %u.\n" SAME_FILE, i,
+				pbft_survey_turn(d->s, i), usual, pbft_survey_turn(d->s, usual));
 }
 
 void doctor_settings(struct doctor *d)
