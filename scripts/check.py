@@ -32,7 +32,8 @@ SHOWN = 25              # last lines of a log that are shown when its test fails
 GRACE = 20              # seconds for a test to clean up after its time is over
 FILE_CHECKS = "checkpatch", "kerneldoc", "shell", "python", "lua", "floors", "netlink", "mutants"
 # These take much of a processor, so `quick` does without them.
-DEAR = "unit-journal-io", "user-released-cluster", "user-upgrade-by-turns"
+DEAR = ("unit-journal-io", "user-released-cluster", "user-upgrade-by-turns", "user-members-cuts",
+        "user-members-epochs")
 
 
 @dataclasses.dataclass
