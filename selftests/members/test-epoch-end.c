@@ -86,7 +86,7 @@ static void come_to_know_the_end(void)
 	ok(status == PBFT_ST_APP_ERROR && !st->members.now, "a false founding is an invalid operation, as ever");
 	say_found(first_file(), 0xf);
 	batch(2, 100, false);
-	say_change(st->members.now, "rekey revoke 101", "12");
+	say_change(st->members.now, "rekey", "12");
 	batch(3, 100, false);
 	for (u32 id = 0; id < 4; id++) {
 		say_ready(&st->members, id, 1000 + id, NULL);
@@ -104,9 +104,7 @@ int main(void)
 	start();
 	come_to_know_the_end();
 	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "b", 1);
-	batch(8, 101, false);
-	ok(status == PBFT_ST_APP_ERROR && !st->used && !reads(101), "a revoked client neither writes nor reads");
-	for (u64 seq = 9; seq < 16; seq++)
+	for (u64 seq = 8; seq < 16; seq++)
 		batch(seq, 100, false);
 	ok(status == PBFT_ST_OK && reads(100), "others are served up to the end");
 	batch(16, 100, true);
@@ -124,6 +122,12 @@ int main(void)
 	ok(!pbft_store_verify(st) && !pbft_store_move(st, 2, 0), "the database is sound, and goes to the next epoch");
 	batch(17, 100, false);
 	ok(answered == 17 && room > 17 && reads(100) && st->members.now->cfg.epoch == 2, "where all goes on");
+	say_change(st->members.now, "revoke 101", "12");
+	batch(18, 100, false);
+	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "c", 1);
+	batch(19, 101, false);
+	ok(status == PBFT_ST_APP_ERROR && !reads(101), "a revoked client neither writes nor reads");
+	ok(room == 18, "and is not told LOGGED");
 	pbft_app_destroy(app);
 	pbft_store_close(st);
 	return done_testing();

@@ -63,6 +63,7 @@ static bool ready(const char *ids)
 static void miss(const char *ids, u64 voters)
 {
 	say_missing(m.now->cfg.epoch, voters);
+	pass(1);
 	for (; *ids; ids++)
 		taken(SPEAKER(*ids - '0'));
 }
@@ -121,6 +122,7 @@ static void wrong_changes(void)
 		{ "move 1 127.0.0.1:7005", "12", "same Endpoint" }, { "move 1 [::1]:7", "12", "address family" },
 		{ "revoke 102", "12", "no client 102" }, { "drop", "12", "none to drop" },
 		{ "revoke 2147418113", "12", "no client 2147418113" }, { "set ReplaceAfter=1s", "12", "four times" },
+		{ "revoke 100 revoke 101", "12", "no client would be left" },
 		{ "client 102 AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=", "12", "no usable PublicKey" },
 	};
 	struct pbft_cluster other;
@@ -156,6 +158,9 @@ static void readiness(void)
 	end_epoch();
 	ok(m.now->cfg.epoch == 2 && m.now->replicas[0].serial == 5, "the epoch begins after its end");
 
+	begin("move 3 127.0.0.9:7");
+	ok(!ready("012") && !final_after(30) && ready("3"), "a change waits for a voter that moves");
+
 	begin("rekey");
 	pass(601);
 	ok(!m.next, "a change lapses after ten minutes");
@@ -189,6 +194,7 @@ static void missing(void)
 	begin(NULL);
 	miss("012", 0x8);
 	ok(!m.next, "without ReplaceAfter nobody is replaced");
+	ok(!taken(SPEAKER(0)), "a member has one word a second");
 	begin("set ReplaceAfter=10min");
 	miss("0045", U64_MAX);
 	miss("1", 0x4);

@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
-new_cluster Window=64 CheckpointInterval=16 Timeout=500ms
+new_cluster Window=64 CheckpointInterval=16 Timeout=500ms Heartbeat=3s
 for m in 0 1 2 3; do boot $m --genesis; done
 all_ready
 kv 100 put before 1 || bail "no answer"
@@ -46,8 +46,7 @@ check "a dry run changes nothing" grep -q 'change 0' out
 check "the signed change holds, also as UTF-16 with CRLF" submit mailed
 [ "$(kv 110 get before)" = 1 ]
 ok "the new client is served, with no restart" $?
-! client_conf=old.conf seconds=3 kv 101 put revoked 1 2>out && ! kv 100 get revoked 2>out
-ok "the revoked one is not" $?
+client_conf=old.conf check "the revoked one is told so" says 'this client was revoked' kv 101 call x
 check "a replay is refused" says 'number 1 is taken' submit one
 check "and so is a late change" says 'number 1 is taken' submit rival
 check "a wrong one is not even written" says 'the window must be a multiple' signed no set Window=17

@@ -26,13 +26,14 @@ for step in $(seq 30); do
 	submitter=$!
 	within 300 cut_or_done
 	left=$(alive | xargs)
+	rm ./cut
 	[ "$left" != '0 1 2 3' ] || break
 	# shellcheck disable=SC2086 # one word a machine
 	halt KILL $left 2>/dev/null
-	rm cut
 	for m in 0 1 2 3; do boot $m; done
 	check "after a cut at step $step the epoch begins, all vote, and nothing is lost" whole
 done
+check "and so without a cut" whole
 # two for each of four files, and one for the journal and each of two keys
 check "no step was left out" [ "$step" -gt 11 ]
 done_testing

@@ -44,11 +44,16 @@ halt TERM 3
 for round in 1 2 3; do
 	check "epoch $((round + 2)) begins without replica 3" change rekey
 done
-! grep -q -r -F "$(cat first.key)" keys db.0
+[ "$(cat keys/* db.0/members/* | grep -c -a -F "$(cat first.key)")" = 0 ]
 ok "the first key of a voter is gone" $?
+halt TERM 2
 boot 3
-check "the replica that slept through three epochs votes again" votes 3
-check "and has said that it was not ready" logs 3 'was not ready for epoch'
+check "the replica that slept through three epochs votes again, while another one is away" votes 3
+check "its vote counts" change rekey
+rm -r db.2 journal.2
+boot 2
+check "one that has lost its disk meanwhile finds itself by its key" votes 2
+check "and was mute at first" logs 2 'cannot know what it has promised'
 cp first.conf fixed.conf
 chmod a-w fixed.conf
 sees() { client_conf=fixed.conf kv 101 status >out && cmp first.conf fixed.conf; }

@@ -42,6 +42,34 @@ int pbft_journal_file_epoch(const char *path, u32 *epoch, char *why, size_t why_
 	return rc;
 }
 
+static int note_memory(void *remembers, const struct pbft_record *rec)
+{
+	if (rec->code == PBFT_REC_REMEMBERS || rec->code == PBFT_REC_FORGOT)
+		*(bool *)remembers = rec->code == PBFT_REC_REMEMBERS;
+	return 0;
+}
+
+bool pbft_journal_file_remembers(const char *path, u32 epoch)
+{
+	u64 bytes = 0;
+	int fd = open_to_read(path, &bytes, NULL, 0);
+	struct pbft_journal_io io = pbft_journal_file_io_look(&fd);
+	struct pbft_journal j = { .frame = NULL };
+	bool whole, remembers = false;
+	struct pbft_wire_id id;
+	const char *why;
+	u32 self;
+
+	if (fd < 0)
+		return false;
+	whole = !pbft_journal_peek(&io, &id, &self, &why) && id.epoch == epoch &&
+		!pbft_journal_open(&j, &id, self, &io, bytes, 0, NULL, &why) &&
+		!pbft_journal_replay(&j, note_memory, &remembers, &why);
+	pbft_journal_close(&j);
+	close(fd);
+	return whole && remembers;
+}
+
 int pbft_journal_file_fits(const char *path, const struct pbft_config *cfg, char *why,
 			   size_t why_len)
 {
@@ -53,7 +81,7 @@ int pbft_journal_file_fits(const char *path, const struct pbft_config *cfg, char
 	close(fd);
 	if (bytes >= need)
 		return 0;
-	snprintf(why, why_len, "%s: the journal has %llu MB, and epoch %u takes %llu MB: enlarge it",
+	snprintf(why, why_len, "%s: the journal has %llu MB, and epoch %u takes %llu MB: enlarge it by fallocate -l",
 		 path, (unsigned long long)bytes >> 20, cfg->epoch,
 		 (unsigned long long)DIV_ROUND_UP(need, 1 << 20));
 	return -ENOSPC;

@@ -21,6 +21,9 @@ int pbft_journal_file_begin(const char *path, const struct pbft_config *cfg,
 			    const struct pbft_log_head *head, const struct pbft_digest *app,
 			    bool has_state, char *why, size_t why_len);
 
+/* Is it of @epoch and whole, with all that its replica has promised? No replica uses it. */
+bool pbft_journal_file_remembers(const char *path, u32 epoch);
+
 /* These two only read, and work while a replica uses the journal. */
 
 /* Return: 0; -ENODATA: it is blank; -EBADMSG: damaged, or no journal; or another -errno. */

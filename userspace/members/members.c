@@ -6,6 +6,7 @@
 #include "members/members.h"
 
 #define GRACE	5	/* times Timeout */
+#define WORD_GAP	NSEC_PER_SEC	/* a liar's words must leave time to read the members */
 
 static u64 first(u32 count)
 {
@@ -15,6 +16,11 @@ static u64 first(u32 count)
 static bool counts(u64 said, u64 time)
 {
 	return said && time < said + PBFT_WORD_LIFE;
+}
+
+static bool too_soon(u64 said, u64 time)
+{
+	return said && time < said + WORD_GAP;
 }
 
 /* @set of members, by their ids in @to. Both epochs have the same members. */
@@ -80,6 +86,17 @@ static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time
 
 /* ---- a change becomes final ----------------------------------------------------------- */
 
+/* Voters of @next that are new, or at a new endpoint: each has to show that it can be there. */
+static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *now)
+{
+	u64 set = pbft_cluster_only(next, now);
+
+	for (const struct pbft_node *v = next->replicas; v < next->replicas + next->n_replicas; v++)
+		if (memcmp(&v->endpoint, &pbft_cluster_serial(now, v->serial)->endpoint, v->endpoint_len))
+			set |= BIT_ULL(v->id);
+	return set;
+}
+
 static bool enough(const struct pbft_members *m, u64 ready)
 {
 	const struct pbft_cluster *a = m->now, *b = m->next;
@@ -87,13 +104,13 @@ static bool enough(const struct pbft_members *m, u64 ready)
 		a->cfg.n, a->cfg.f, ready & first(a->cfg.n), pbft_cluster_only(a, b),
 	};
 	const struct pbft_epoch_side next = {
-		b->cfg.n, b->cfg.f, renumber(ready, a, b) & first(b->cfg.n), pbft_cluster_only(b, a),
+		b->cfg.n, b->cfg.f, renumber(ready, a, b) & first(b->cfg.n), untried(b, a),
 	};
 
 	return pbft_epoch_ready(&old, &next);
 }
 
-/* Who is not ready keeps its old key, and is mute at first. So the last ones get some time. */
+/* Who is not ready keeps its old key. So the last ones get some time. */
 static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 {
 	if (!enough(m, ready))
@@ -264,7 +281,8 @@ int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_mem
 	int rc;
 
 	if (!who || who->serial != le32_to_cpu(r->serial) ||
-	    !(pbft_members_asked(m) & BIT_ULL(who->id)) || le64_to_cpu(r->since) != m->is.next.since)
+	    !(pbft_members_asked(m) & BIT_ULL(who->id)) || le64_to_cpu(r->since) != m->is.next.since ||
+	    too_soon(m->is.next.ready_at[who->id], head->time))
 		return -EINVAL;
 	rc = take_keys(m, r);
 	if (rc)
@@ -279,7 +297,8 @@ int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_m
 {
 	const struct pbft_node *who = pbft_cluster_speaker(m->now, client);
 
-	if (!who || who->id >= m->now->n_replicas || le32_to_cpu(w->epoch) != m->now->cfg.epoch)
+	if (!who || who->id >= m->now->n_replicas || le32_to_cpu(w->epoch) != m->now->cfg.epoch ||
+	    too_soon(m->is.missed_at[who->id], head->time))
 		return -EINVAL;
 	m->is.misses[who->id] = le64_to_cpu(w->voters) & first(m->now->n_replicas);
 	m->is.missed_at[who->id] = head->time;

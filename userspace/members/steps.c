@@ -374,6 +374,8 @@ int pbft_change_apply(const struct pbft_change *ch, const struct pbft_cluster *c
 	for (u32 i = 0; i < ch->n_steps; i++)
 		new_epoch |= needs_epoch(&ch->steps[i]);
 	rc = take_steps(&d, ch, false, c, now);
+	if (!rc && !pbft_cluster_clients(*now))
+		rc = pbft_refusal(why, "no client would be left to submit a change");
 	if (!rc && new_epoch)
 		rc = take_steps(&d, ch, true, *now, next) ?: may_follow(*now, *next, why);
 	if (rc) {

@@ -234,6 +234,8 @@ static int await_epoch(struct talk *t, const struct pbft_change *ch, const struc
 		snprintf(t->waits, sizeof(t->waits), "%s", under_way(m));
 		poll(NULL, 0, PAUSE_MS);
 	}
+	if (!rc && then->next && (m->now->change != ch->number || pbft_cluster_only(m->now, then->next)))
+		return failed(t->cmd, "the members have changed in another way since: see pbftctl members");
 	return rc;
 }
 

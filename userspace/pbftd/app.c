@@ -453,7 +453,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 						    &app->open->results) :
 				     pbft_store_apply(app->st, head, reqs, count,
 						      &app->open->results));
-	a->room = pbft_epoch_room(pbft_store_end(app->st), a->room);
+	a->room = pbft_store_members_room(app->st, a->room);
 	a->count = count;
 	app->open->count++;
 }

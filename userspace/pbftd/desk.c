@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
@@ -46,6 +48,7 @@ static void *serve(void *arg)
 
 static int begin(struct pbft_desk *d)
 {
+	const int seconds = 5, bytes = PBFT_STATEMENT_MAX;
 	int rc;
 
 	d->server.request = request;
@@ -53,6 +56,9 @@ static int begin(struct pbft_desk *d)
 	rc = pbft_server_listen(&d->server, &d->at);
 	if (rc)
 		return rc;
+	/* A connection is taken with its question and answered at once, so it needs no place for long. */
+	setsockopt(d->server.listener, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof(seconds));
+	setsockopt(d->server.listener, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));
 	d->stop = eventfd(0, EFD_CLOEXEC);
 	rc = d->stop < 0 ? -errno : -pthread_create(&d->thread, NULL, serve, d);
 	if (rc && d->stop >= 0)

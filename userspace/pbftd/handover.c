@@ -84,21 +84,27 @@ static int begin_journal(struct pbft_papers *p, struct pbft_store *st, const str
 				       pbft_store_snapshot(st, head.seq, &state), p->err, sizeof(p->err));
 }
 
-/* Only who still has both keys knows that it has promised nothing in the next epoch. */
+/*
+ * A voter knows that it has promised nothing in the next epoch if it still has both keys, or a
+ * journal of this epoch that has forgotten nothing.
+ */
 static int cross(struct pbft_papers *p, struct pbft_store *st, const struct pbft_statement *s,
 		 const struct pbft_cluster *next)
 {
 	const struct pbft_node *then = p->self && p->has_next ? pbft_member_with(next, p->next_key) : NULL;
+	const struct pbft_node *self = then ?: pbft_member_with(next, p->key);
+	const char *journal = p->o->user.journal;
 	int rc = pbft_instance_down(p, false);
 
-	if (!rc && then && then->id < next->n_replicas)
-		rc = begin_journal(p, st, s, next, then->id);
+	if (!rc && self && self->id < next->n_replicas &&
+	    (then || (journal && pbft_journal_file_remembers(journal, p->cluster->cfg.epoch))))
+		rc = begin_journal(p, st, s, next, self->id);
 	rc = rc ?: then ? pbft_papers_turn_key(p) : pbft_papers_drop_key(p);
 	rc = rc ?: pbft_papers_adopt(p, next);
 	if (!rc)
 		pbft_log(LOG_NOTICE, "epoch %u begins after batch %llu: %u replicas, %u may be faulty%s",
 			 next->cfg.epoch, (unsigned long long)le64_to_cpu(s->seq), next->cfg.n,
-			 next->cfg.f, then ? "; this one has a new key" : "");
+			 next->cfg.f, then ? "; this one has a new key" : "; this one keeps its key");
 	return rc;
 }
 
@@ -117,7 +123,7 @@ static int step(struct pbft_papers *p, struct pbft_store *st)
 	return rc;
 }
 
-/* A voter whose journal is still of an earlier epoch was not ready. It may have voted with another. */
+/* A voter whose journal is still of an earlier epoch may have voted in this one, with another journal. */
 static int forget(struct pbft_papers *p)
 {
 	struct pbft_config cfg = p->cluster->cfg;
@@ -127,7 +133,7 @@ static int forget(struct pbft_papers *p)
 	if (!path || pbft_journal_file_epoch(path, &epoch, p->err, sizeof(p->err)) || epoch >= cfg.epoch)
 		return 0;
 	cfg.self = p->self->id;
-	pbft_log(LOG_WARNING, "this replica was not ready for epoch %u: it is mute at first, and keeps its old key until the next",
+	pbft_log(LOG_WARNING, "this replica cannot know what it has promised in epoch %u: it is mute at first",
 		 cfg.epoch);
 	return pbft_instance_down(p, false) ?:
 	       pbft_journal_file_begin(path, &cfg, NULL, NULL, false, p->err, sizeof(p->err));

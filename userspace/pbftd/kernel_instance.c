@@ -61,6 +61,11 @@ int pbft_instance_up(struct pbft_papers *p)
 	if (rc)
 		return rc;
 	rc = look(p, nl, &state) ?: refused(p, nl, pbft_nl_set(nl, p->o->instance, &setup));
+	/* one that is up has room for so many clients only */
+	if (rc == -ENOSPC && state == PBFT_STATE_UP && pbft_papers_live(p)) {
+		rc = refused(p, nl, pbft_nl_down(nl, p->o->instance) ?: pbft_nl_set(nl, p->o->instance, &setup));
+		state = PBFT_STATE_DOWN;
+	}
 	if (!rc && state == PBFT_STATE_DOWN)
 		rc = up(p, nl);
 	pbft_nl_close(nl);

@@ -314,6 +314,8 @@ static int outlast_failure(struct daemon *d)
 		pbft_log(LOG_NOTICE, "the service fails there on a quorum: the operation is refused");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
 		d->o.n_skip = 1;	/* the database has the earlier ones */
+	} else {
+		pbft_papers_withdraw(p, topic);	/* the next start may execute it */
 	}
 	rc = stop ? 0 : g.holds ? PBFT_STEWARD_ANEW : pbft_by_papers(d, rc) ?: -EIO;
 	pbft_gather_end(&g);

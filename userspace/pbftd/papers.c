@@ -174,6 +174,11 @@ int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s)
 	return put(p, path_of(p->dir, s->topic).s, s, le32_to_cpu(s->len));
 }
 
+void pbft_papers_withdraw(struct pbft_papers *p, struct pbft_topic topic)
+{
+	unlink(path_of(p->dir, topic).s);
+}
+
 struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic topic)
 {
 	size_t len;

@@ -41,6 +41,7 @@ void pbft_papers_close(struct pbft_papers *p);
 /* Keep a copy of @c, and go by it. */
 int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c);
 int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s);
+void pbft_papers_withdraw(struct pbft_papers *p, struct pbft_topic topic);
 /* For free(), or NULL. Any thread may call this. */
 struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic topic);
 

@@ -110,6 +110,8 @@ static void admit(struct pbft_server *s)
 	c->in = malloc(s->request_max);
 	if (!c->in || watch(s, EPOLL_CTL_ADD, fd, EPOLLIN, c))
 		end(s, c);
+	else
+		serve(s, c);	/* what is there already: later ones may take its place */
 }
 
 /* One thing a turn: the replica comes first. */

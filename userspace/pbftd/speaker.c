@@ -66,7 +66,7 @@ static u32 say_missing(struct pbft_steward *s, struct pbft_members_op *op, u64 n
 		cpu_to_le32(s->papers.cluster->cfg.epoch), cpu_to_le64(s->roll.missing),
 	};
 
-	if (!s->members.now || (!s->roll.missing && !s->speaker.missing))
+	if (!s->members.now || (!s->roll.missing && !s->members.is.misses[s->papers.self->id]))
 		return 0;
 	s->speaker.missing = s->roll.missing;
 	*due = now + AGAIN;
@@ -104,6 +104,8 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 
 	sp->busy = false;
 	sp->ended = err;
+	if (!err && pbft_is_members_op(result, len) && ((const struct pbft_members_op *)result)->code)
+		sp->due[sp->type] = now_ns() + TRY_AGAIN;
 	if (err || sp->type != PBFT_MEMBERS_SHOW)
 		return;
 	err = pbft_members_take(&sp->fetch, &s->members, result, len);

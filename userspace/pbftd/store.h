@@ -181,6 +181,8 @@ int pbft_store_move(struct pbft_store *st, u32 epoch, u32 self);
 int pbft_store_members(struct pbft_store *st);
 /* The last batch of our epoch, by st->members; 0: none is known. */
 u64 pbft_store_end(const struct pbft_store *st);
+/* Up to which batch LOGGED may be said, if there is room up to @room. */
+u64 pbft_store_members_room(const struct pbft_store *st, u64 room);
 
 /* ---- executing (store_exec.c) ------------------------------------------ */
 

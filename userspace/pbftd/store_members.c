@@ -4,6 +4,7 @@
  * client can have, so it is digested, undone and transferred like the rest. st->members is a
  * decoded copy, which is compared with the state before each use.
  */
+#include "core/epoch.h"
 #include "service.h"
 
 #define RECORD	(PBFT_CLIENT_ID_MAX + 1)
@@ -86,6 +87,12 @@ u64 pbft_store_end(const struct pbft_store *st)
 	const struct pbft_members *m = &st->members;
 
 	return m->now && m->now->cfg.epoch == st->opts.epoch ? m->is.next.end : 0;
+}
+
+/* The core would say it to a revoked client too, as long as it has that key. */
+u64 pbft_store_members_room(const struct pbft_store *st, u64 room)
+{
+	return pbft_epoch_room(pbft_store_end(st), min(room, st->members.first_removed ?: room));
 }
 
 int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head)
