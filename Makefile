@@ -49,7 +49,7 @@ help:
 	@echo 'make coverage    what of kmod/core the tests reach, and why not the rest'
 	@echo 'make model       the view change, explored by spin'
 	@echo 'make mutants     150 bugs planted in the core, one by one: MUTANT_SEEDS=N'
-	@echo 'make bench       latency and throughput, as ratios; half an hour; BENCH_QUICK=1'
+	@echo 'make bench       latency and throughput, as ratios; 40 minutes; BENCH_QUICK=1'
 	@echo 'make bench-journal   only what journals and state transfer cost'
 	@echo 'make bench-store     only the key-value store, kernel beside userspace'
 	@echo 'make bench-peers     the store beside etcd, and what BENCH_PEERS names'

@@ -33,7 +33,7 @@ bench-module: modules
 	cp -asuf $(CURDIR)/$(bench)/floor/. $(B)/kmod/$(KVER)/floor/
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER)/floor $(KFLAGS) modules
 
-# Everything, unattended: about half an hour. BENCH_QUICK=1 is a smoke run.
+# Everything, unattended: about 40 minutes. BENCH_QUICK=1 is a smoke run.
 bench-progs := pbftctl pbftd pbft-kv pbft-bench bench-norep bench-spin bench-mac bench-insn
 
 .PHONY: bench bench-journal bench-store bench-peers
