@@ -83,7 +83,8 @@ def cpu_tests() -> dict[str, list[Test]]:
         "bench-insn": [make("bench-insn")],
         "static": [Test("static", ["scripts/static.sh", "w1", *FILE_CHECKS])],
         "static-module": [once("static-module", "scripts/static.sh", "clang", "coccinelle")],
-        "coverage": [make("coverage", False)],
+        # it runs unit tests that go by the clock
+        "coverage": [dataclasses.replace(make("coverage", False), nice=0)],
         "fuzz": [make("fuzz", True, "fuzz", f"FUZZ_TIME={seconds}")],
         "sim": sim(),
         "scenarios-prove": [once("scenarios-prove", "selftests/scenarios/prove.sh")],

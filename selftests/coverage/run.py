@@ -41,7 +41,8 @@ def command(args, what, fatal=True):
     except subprocess.TimeoutExpired:
         die(f"{what} is not done after {LIMIT} s")
     if done.returncode:
-        tail = (done.stdout + done.stderr).decode(errors="replace").splitlines()[-12:]
+        lines = (done.stdout + done.stderr).decode(errors="replace").splitlines()
+        tail = [line for line in lines if not line.startswith("ok ")][-12:]
         text = f"{what} fails (exit status {done.returncode})"
         if fatal:
             die("\n".join([text] + tail))

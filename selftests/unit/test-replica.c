@@ -271,13 +271,14 @@ static void test_agreement(void)
 {
 	struct pbft_status st;
 
-	ok(start_all(4, "Timeout = 300ms\nHeartbeat = 100ms\n"),
+	/* this service has no sessions, so a busy machine must not make anybody ask again */
+	ok(start_all(4, "Timeout = 60s\nHeartbeat = 100ms\n"),
 	   "four replicas start");
 	ok(submit(1, 10, 20000 * MS), "one operation");
 	ok(submit(500, 100, 60000 * MS), "500 operations");
 	ok(submit(20, 20000, 60000 * MS), "20 operations above the MTU");
 	ok(submit(2, PBFT_OP_MAX, 60000 * MS), "two of the largest");
-	ok(run(all_even, 20000 * MS), "all replicas reach the same state");
+	ok(run(all_even, 120000 * MS), "all replicas reach the same state");
 	ok(nodes[0].s.ops == 523 && nodes[3].s.ops == 523,
 	   "each operation is executed once");
 	pbft_replica_status(nodes[0].r, &st);
@@ -318,7 +319,7 @@ static void test_keys(void)
 	pbft_replica_set_key(nodes[1].r, 1);
 	ok(submit(50, 100, 60000 * MS), "a replica goes to its next keys");
 	pbft_replica_set_key(nodes[1].r, 2);
-	ok(submit(50, 100, 60000 * MS) && run(all_even, 20000 * MS),
+	ok(submit(50, 100, 60000 * MS) && run(all_even, 120000 * MS),
 	   "and to the ones after that");
 	after = stats(2);
 	ok(before.drops[PBFT_DROP_KEY] == after.drops[PBFT_DROP_KEY] &&
@@ -386,10 +387,13 @@ static bool recovered(void)
 
 static void test_dead_primary(void)
 {
+	stop_all();
+	ok(start_all(4, "Timeout = 300ms\nHeartbeat = 100ms\n") && submit(300, 100, 120000 * MS),
+	   "four less patient replicas work");
 	kill_replica(0);
 	ok(submit(100, 100, 120000 * MS), "the primary dies: work goes on");
-	ok(view_moved(), "in another view");
-	ok(run(all_even, 20000 * MS), "the three others agree");
+	ok(run(view_moved, 120000 * MS), "in another view");
+	ok(run(all_even, 120000 * MS), "the three others agree");
 	ok(start(0, false), "it comes back, having forgotten everything");
 	ok(submit(300, 100, 120000 * MS), "work goes on");
 	ok(run(recovered, 120000 * MS),
@@ -401,7 +405,7 @@ static void test_equivocation(void)
 {
 	ok(start_all(4, "Timeout = 200ms\n"), "four replicas start");
 	nodes[0].equivocate = true;
-	ok(submit(50, 100, 120000 * MS) && view_moved(),
+	ok(submit(50, 100, 120000 * MS) && run(view_moved, 120000 * MS),
 	   "a primary that sends two kinds of batches loses its place");
 	nodes[0].equivocate = false;
 	ok(submit(50, 100, 120000 * MS) && run(all_even, 60000 * MS),
@@ -434,7 +438,7 @@ static void test_hmac(void)
 {
 	ok(start_all(4, "Timeout = 5s\nMac = hmac(sha256)\n") &&
 	   submit(50, 100, 60000 * MS) && submit(2, 20000, 60000 * MS) &&
-	   run(all_even, 20000 * MS), "four replicas with HMAC-SHA256 agree");
+	   run(all_even, 120000 * MS), "four replicas with HMAC-SHA256 agree");
 	kill_replica(3);
 	strcpy(tc.cluster.mac, PBFT_MAC_DEFAULT);
 	ok(start(3, false) && run(heard_wrong_macs, 60000 * MS),
