@@ -47,15 +47,33 @@ if [ -n "${FLAVOUR-}" ]; then
 	HEARTBEAT=${HEARTBEAT-60s}
 fi
 settings="$settings HEARTBEAT=${HEARTBEAT-3s}"
+# shellcheck disable=SC2046 # one word a test
+[ $# -gt 0 ] || set -- $(selftests/run.sh -l)
+
+# Tracepoints and kprobes patch the kernel's text: see VM_ONE_THREAD in scripts/vm/README.
+patching='' others=''
+for test; do
+	if grep -qs 'need_failsites\|/sys/kernel/tracing\|mod-failnth' "selftests/kselftest/$test.sh"; then
+		patching="$patching $test"
+	else
+		others="$others $test"
+	fi
+done
 if [ -n "$several" ]; then
-	# shellcheck disable=SC2046 # one word a test
-	[ $# -gt 0 ] || set -- $(selftests/run.sh -l)
 	exec scripts/vm/share.py --smp "$cpus" --mem "$mem" --timeout $((each + 60)) \
-		--lifetime "$limit" --file "$page" "$@" -- \
+		--lifetime "$limit" --file "$page" --apart "$patching" "$@" -- \
 		sh -c "$settings /selftests/run.sh -t $each \"\$@\"" sh
 fi
-exec scripts/vm/vm run --smp "$cpus" --mem "$mem" --timeout "$limit" --append "$append" \
-	--file "$page" -- \
-	sh -c "$settings /selftests/run.sh -t $each \"\$@\"; status=\$?
-		$leaks || status=1
-		exit \$status" sh "$@"
+
+in_vm()	# ONE_THREAD TESTS
+{
+	[ -z "$2" ] || VM_ONE_THREAD=$1 scripts/vm/vm run --smp "$cpus" --mem "$mem" \
+		--timeout "$limit" --append "$append" --file "$page" -- \
+		sh -c "$settings /selftests/run.sh -t $each $2; status=\$?
+			$leaks || status=1
+			exit \$status"
+}
+
+in_vm '' "$others"
+status=$?
+in_vm yes "$patching" && exit $status

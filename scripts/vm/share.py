@@ -23,7 +23,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 VM = os.path.join(HERE, "vm")
 VM_DIR = os.environ.get("VM_DIR") or os.path.join(HERE, "../../build/vm")
-VM_FAILED = 121, 125    # what vm says of a VM that ended early, or is not there
+VM_FAILED = 121, 124, 125    # what vm says of a VM that ended early, hangs, or is not there
 
 
 def memory() -> int:
@@ -35,32 +35,41 @@ def memory() -> int:
     return 0
 
 
-def vm(*args: str) -> subprocess.CompletedProcess[str]:
+def vm(*args: str, **env: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([VM, *args], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
+                          stderr=subprocess.STDOUT, text=True, errors="replace", check=False,
+                          env={**os.environ, **env})
 
 
 class Share:
     """One queue, and what became of its tests."""
 
-    def __init__(self, tests: list[str], cmd: list[str], timeout: int) -> None:
-        self.cmd, self.timeout = cmd, timeout
+    def __init__(self, args: argparse.Namespace) -> None:
+        self.cmd, self.timeout, self.apart = args.cmd, args.timeout, args.apart.split()
+        self.machine = ["--smp", str(args.smp), "--mem", str(args.mem)]
+        self.machine += [word for file in args.file for word in ("--file", file)]
         self.tests: queue.SimpleQueue[str] = queue.SimpleQueue()
-        for test in tests:
+        for test in args.tests:
             self.tests.put(test)
         self.failed: list[str] = []
         self.lock = threading.Lock()
 
     def one(self, name: str, test: str) -> None:
         began = time.monotonic()
-        done = vm("exec", name, "-n", "--timeout", str(self.timeout), "--", *self.cmd, test)
+        what = ["--timeout", str(self.timeout), "--", *self.cmd, test]
+        if test in self.apart:
+            name = "a VM of its own"
+            done = vm("run", *self.machine, *what, VM_ONE_THREAD="yes")
+        else:
+            done = vm("exec", name, "-n", *what)
         with self.lock:
             print(done.stdout, end="")
             if done.returncode:
                 self.failed.append(test)
                 print(f"# {test}: status {done.returncode} on {name}"
                       f" after {time.monotonic() - began:.0f} s", flush=True)
-        if done.returncode in VM_FAILED:
+        if done.returncode in VM_FAILED and test not in self.apart:
+            vm("kill", name)
             print(vm("start", name).stdout, end="", flush=True)
 
     def work(self, name: str) -> None:
@@ -91,6 +100,8 @@ def options(argv: list[str]) -> argparse.Namespace:
     p.add_argument("--lifetime", type=int, default=3600, metavar="S", help="for all (3600)")
     p.add_argument("--file", action="append", default=[], metavar="SRC:DST",
                    help="take a file along")
+    p.add_argument("--apart", default="", metavar="TESTS",
+                   help="each of these gets a VM of its own, with VM_ONE_THREAD")
     p.add_argument("tests", nargs="+", metavar="TEST")
     args = p.parse_args(argv[:cut])
     args.cmd = argv[cut + 1:]
@@ -106,11 +117,10 @@ def main() -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     cluster = f"share-{os.getpid()}"
     os.environ["VM_CLUSTER"] = cluster
-    share = Share(args.tests, args.cmd, args.timeout)
-    files = [word for file in args.file for word in ("--file", file)]
+    share = Share(args)
     try:
-        up = vm("up", str(args.vms), "--smp", str(args.smp), "--mem", str(args.mem),
-                "--disk", "0", "--lifetime", str(args.lifetime), *files)
+        up = vm("up", str(args.vms), *share.machine, "--disk", "0",
+                "--lifetime", str(args.lifetime))
         if up.returncode:
             print(up.stdout, end="")
             return up.returncode

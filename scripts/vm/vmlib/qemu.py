@@ -37,8 +37,11 @@ ICOUNT = ["-icount", "shift=0,sleep=off", "-rtc", "base=2024-01-01,clock=vm", "-
 def accel_args(accel):
     if accel == "kvm":
         return ["-accel", "kvm", "-cpu", "host"]
+    # QEMU 7.2 can translate code on one thread while another one changes it, and keep the old
+    # translation. A guest that patches its text then hangs at a breakpoint that is gone.
+    tcg = "tcg,thread=single" if os.environ.get("VM_ONE_THREAD") else "tcg"
     # The default CPU lacks rdrand, which random.trust_cpu wants.
-    return ["-accel", "tcg", "-cpu", os.environ.get("VM_CPU", "qemu64,+rdrand")]
+    return ["-accel", tcg, "-cpu", os.environ.get("VM_CPU", "qemu64,+rdrand")]
 
 
 def probe_kvm(kernel):
