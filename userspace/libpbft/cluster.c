@@ -129,6 +129,7 @@ static const struct key cluster_keys[] = {
 	{ "Recovery", KIND_TIME, offsetof(struct pbft_cluster, recovery), false },
 	{ "ReadOnly", KIND_SWITCH, CFG(read_only), false },
 	{ "Turn", KIND_U32, CFG(turn), false },
+	{ "OpenClients", KIND_SWITCH, offsetof(struct pbft_cluster, open_clients), false },
 	{ "Voters", KIND_U32, CFG(n), false },
 	{ "Approvals", KIND_U32, offsetof(struct pbft_cluster, approvals), false },
 	{ "ReplaceAfter", KIND_TIME, offsetof(struct pbft_cluster, replace_after), false },
@@ -573,7 +574,8 @@ static int take_nodes(struct parser *p)
 		return fail(p, p->entries[p->n_entries - 1].line, -E2BIG,
 			    "%u clients, more than %u", c->n_clients,
 			    PBFT_CLUSTER_CLIENTS_MAX);
-	c->clients = calloc(p->n_entries, sizeof(*c->clients));
+	/* a replica may bring a speaker and a relay */
+	c->clients = calloc(p->n_entries + c->n_replicas, sizeof(*c->clients));
 	if (!c->clients)
 		return fail(p, 0, -ENOMEM, "out of memory");
 	for (u32 i = 0; i < c->n_replicas; i++)

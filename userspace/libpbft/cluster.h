@@ -23,6 +23,7 @@
  *	Recovery = 0			# in this time every replica recovers once; 0: never
  *	ReadOnly = no			# yes: reads need no order, all else a quorum's replies
  *	Turn = 0			# checkpoint intervals until the next replica proposes
+ *	OpenClients = no		# yes: clients that nobody has registered are served
  *
  *	[Replica]			# once for each, ids 0..n-1
  *	Id = 0
@@ -47,6 +48,7 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include "core/core.h"
+#include "core/relays.h"
 #include "base/number.h"
 
 #define PBFT_ADMINS_MAX	16
@@ -61,6 +63,7 @@ struct pbft_node {
 	u8 sign_key[32];	/* members and administrators */
 	u32 serial;		/* members: it stays when the id changes, and no other ever has it */
 	u64 removed;		/* clients: by this batch; its key lingers. 0: it is not */
+	bool relay;		/* clients: it follows from OpenClients, and stands in no file */
 };
 
 struct pbft_cluster {
@@ -68,10 +71,11 @@ struct pbft_cluster {
 	char mac[64];
 	u32 mtu;
 	u64 recovery;		/* ns; 0: never */
+	u32 open_clients;
 	u32 n_replicas;
 	struct pbft_node replicas[PBFT_N_MAX];	/* by id; standbys follow the voters */
 	u32 n_clients;
-	struct pbft_node *clients;	/* by id, ascending; members' speakers among them */
+	struct pbft_node *clients;	/* by id, ascending; speakers and relays among them */
 
 	u32 n_admins;		/* 0: the cluster cannot change itself, and the next six are 0 */
 	struct pbft_node admins[PBFT_ADMINS_MAX];
@@ -99,7 +103,7 @@ void pbft_cluster_free(struct pbft_cluster *c);
 /* One key of [Cluster]; whether it fits the others is not looked at. Returns likewise. */
 int pbft_cluster_set(struct pbft_cluster *c, const char *key, const char *value, char *err,
 		     size_t errlen);
-/* For the parser: check what goes with [Admin], and add the speakers. Returns likewise. */
+/* For the parser: check what goes with [Admin], and add speakers and relays. Returns likewise. */
 int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen);
 /* A copy by way of its text, so it has passed every check. For pbft_cluster_close(). Likewise. */
 int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err, size_t errlen);
@@ -117,10 +121,14 @@ const struct pbft_node *pbft_cluster_member(const struct pbft_cluster *c, const 
 const struct pbft_node *pbft_cluster_serial(const struct pbft_cluster *c, u32 serial);
 /* The member that speaks as @client. */
 const struct pbft_node *pbft_cluster_speaker(const struct pbft_cluster *c, u32 client);
-/* How many clients are served, without the speakers. */
+/* How many clients are served, without speakers and relays. */
 u32 pbft_cluster_clients(const struct pbft_cluster *c);
 /* Of what a replica tells, which knows no [Admin]: is it from a file with one? */
 bool pbft_cluster_has_speakers(const struct pbft_cluster *c);
+/* The client as which voter @id relays for open clients. */
+u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id);
+/* Netlink knows no OpenClients. Find it out by the clients. */
+void pbft_cluster_find_relays(struct pbft_cluster *c);
 /* For qsort(). */
 int pbft_node_by_id(const void *a, const void *b);
 

@@ -27,6 +27,7 @@ static const struct {
 	FIXED(recovery, "the recovery interval"),
 	FIXED(cfg.read_only, "the read-only path"),
 	FIXED(cfg.turn, "the turn"),
+	FIXED(open_clients, "OpenClients"),
 	FIXED(n_replicas, "the number of replicas"),
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A cluster file with [Admin]: what more it must fulfil, and what follows from it. */
+/* A cluster file with [Admin] or OpenClients: what more it must fulfil, and what follows from it. */
 #include <errno.h>
 
 #include "libpbft/cluster.h"
@@ -69,10 +69,9 @@ static void add_speakers(struct pbft_cluster *c)
 		speaker->id = PBFT_SPEAKERS + c->replicas[i].serial;
 		memcpy(speaker->public_key, c->replicas[i].public_key, sizeof(speaker->public_key));
 	}
-	qsort(c->clients, c->n_clients, sizeof(*c->clients), pbft_node_by_id);
 }
 
-int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen)
+static int complete_members(struct pbft_cluster *c, char *err, size_t errlen)
 {
 	enum pbft_mac_kind mac;
 	int rc;
@@ -88,6 +87,54 @@ int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen)
 	rc = check_admins(c, err, errlen) ?: check_members(c, err, errlen);
 	if (!rc)
 		add_speakers(c);
+	return rc;
+}
+
+u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id)
+{
+	return PBFT_RELAYS + (c->n_admins ? c->replicas[id].serial : id + 1);
+}
+
+static int add_relays(struct pbft_cluster *c, char *err, size_t errlen)
+{
+	enum pbft_mac_kind mac;
+
+	if (!c->open_clients)
+		return 0;
+	if (!pbft_mac_by_name(&mac, c->mac))
+		return wrong("with OpenClients, daemons are clients, and these have " PBFT_MAC_NAMES);
+	if (c->n_clients + c->n_replicas > PBFT_CLUSTER_CLIENTS_MAX)
+		return wrong("with OpenClients, each voter takes one of the %u places for clients",
+			     PBFT_CLUSTER_CLIENTS_MAX);
+	for (u32 i = 0; i < c->n_clients; i++)
+		if (pbft_is_relay(c->clients[i].id))
+			return wrong("client %u: with OpenClients, the ids from %u to %u are those of voters",
+				     c->clients[i].id, PBFT_RELAYS, PBFT_SPEAKERS - 1);
+	for (u32 i = 0; i < c->n_replicas; i++) {
+		struct pbft_node *relay = &c->clients[c->n_clients++];
+
+		*relay = (struct pbft_node){ .id = pbft_cluster_relay(c, i), .relay = true };
+		memcpy(relay->public_key, c->replicas[i].public_key, sizeof(relay->public_key));
+	}
+	return 0;
+}
+
+void pbft_cluster_find_relays(struct pbft_cluster *c)
+{
+	for (u32 i = 0; i < c->n_clients; i++) {
+		struct pbft_node *node = &c->clients[i];
+
+		node->relay = pbft_is_relay(node->id) && memcmp(node->public_key, no_key, sizeof(no_key)) &&
+			      pbft_cluster_by_key(c, node->public_key)->id < PBFT_CLIENT_ID_MIN;
+		c->open_clients |= node->relay;
+	}
+}
+
+int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen)
+{
+	const int rc = complete_members(c, err, errlen) ?: add_relays(c, err, errlen);
+
+	qsort(c->clients, c->n_clients, sizeof(*c->clients), pbft_node_by_id);
 	return rc;
 }
 
@@ -128,7 +175,8 @@ u32 pbft_cluster_clients(const struct pbft_cluster *c)
 	u32 count = 0;
 
 	for (u32 i = 0; i < c->n_clients; i++)
-		count += !c->clients[i].removed && !pbft_cluster_speaker(c, c->clients[i].id);
+		count += !c->clients[i].removed && !c->clients[i].relay &&
+			 !pbft_cluster_speaker(c, c->clients[i].id);
 	return count;
 }
 

@@ -171,7 +171,7 @@ static void print_nodes(FILE *f, const struct pbft_cluster *c)
 		fprintf(f, "Serial = %u\n", c->replicas[i].serial);
 	}
 	for (u32 i = 0; i < c->n_clients; i++) {
-		if (pbft_cluster_speaker(c, c->clients[i].id))
+		if (c->clients[i].relay || pbft_cluster_speaker(c, c->clients[i].id))
 			continue;
 		print_node(f, "Client", &c->clients[i]);
 		if (c->clients[i].removed)
@@ -198,6 +198,8 @@ void pbft_cluster_print(FILE *f, const struct pbft_cluster *c)
 	fprintf(f, "ReadOnly = %s\n", cfg->read_only ? "yes" : "no");
 	if (cfg->turn)
 		fprintf(f, "Turn = %u\n", cfg->turn);
+	if (c->open_clients)
+		fputs("OpenClients = yes\n", f);
 	if (c->n_admins)
 		print_admins(f, c);
 	print_nodes(f, c);

@@ -184,9 +184,11 @@ int pbft_nl_get(struct pbft_nl *nl, const char *name,
 	do {	/* a list that changed underway is asked for again */
 		rc = get_once(nl, name, out);
 	} while (rc == -EAGAIN && ++tries < 20);
-	for (struct pbft_nl_instance *in = *out; in; in = in->next)
+	for (struct pbft_nl_instance *in = *out; in; in = in->next) {
 		qsort(in->cluster.clients, in->cluster.n_clients,
 		      sizeof(*in->cluster.clients), pbft_node_by_id);
+		pbft_cluster_find_relays(&in->cluster);
+	}
 	return rc;
 }
 

@@ -143,7 +143,7 @@ static int step_revoke(struct draft *d, const char *const *arg)
 	if (number(d, arg[0], &id))
 		return -EINVAL;
 	node = find(d->c->clients, d->c->n_clients, id);
-	if (!node || node->removed || id >= PBFT_SPEAKERS)
+	if (!node || node->removed || node->relay || id >= PBFT_SPEAKERS)
 		return pbft_refusal(d->why, "there is no client %u", id);
 	node->removed = d->seq;
 	return 0;

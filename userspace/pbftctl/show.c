@@ -149,6 +149,7 @@ static struct json_object *config_json(const struct pbft_nl_instance *in)
 	put_u64(o, "clock_skew", cfg->clock_skew);
 	put_u64(o, "read_only", cfg->read_only);
 	put_u64(o, "turn", cfg->turn);
+	put_u64(o, "open_clients", in->cluster.open_clients);
 	put_u64(o, "recovery_interval", in->cluster.recovery);
 	put_string(o, "service", in->service == PBFT_SERVICE_NULL ? "null" :
 		   "daemon");

@@ -115,10 +115,12 @@ static int sync_to(const struct command *cmd, const char *name,
 	} else if (pbft_cluster_still_hides(&in->cluster, c, in->st.self, err, sizeof(err))) {
 		rc = failed(cmd, "%s: %s", name, err);
 	} else if (diff(&in->cluster, c)) {
-		if (dry_run && in->st.state != PBFT_STATE_DOWN &&
+		/* the module knows no OpenClients */
+		if ((dry_run || in->cluster.open_clients != c->open_clients) &&
+		    in->st.state != PBFT_STATE_DOWN &&
 		    pbft_cluster_fixed(&in->cluster, c, in->st.self, err, sizeof(err)))
 			rc = failed(cmd, "%s: %s", name, err);
-		if (!dry_run && pbft_nl_set(nl, name, &setup))
+		else if (!dry_run && pbft_nl_set(nl, name, &setup))
 			rc = set_failed(cmd, nl, name);
 	}
 	pbft_nl_instance_free(in);

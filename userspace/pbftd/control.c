@@ -115,7 +115,7 @@ static int do_survey(struct pbft_control *c, struct nlmsghdr *nlh)
 }
 
 /* By way of its text, so that it is checked as a cluster file is. */
-static int set_cluster(struct pbft_control *c, const struct pbft_cluster *wanted)
+static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
 {
 	struct pbft_cluster *checked;
 	char *text = NULL;
@@ -123,6 +123,7 @@ static int set_cluster(struct pbft_control *c, const struct pbft_cluster *wanted
 	FILE *f = open_memstream(&text, &len);
 	int rc;
 
+	pbft_cluster_find_relays(wanted);
 	if (f)
 		pbft_cluster_print(f, wanted);
 	if (!f || fclose(f))

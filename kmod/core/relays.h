@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * With OpenClients each voter is a client, too: its relay (Documentation/open-clients.rst). That
+ * has the voter's key and an id from this range. To the core it is a client like any other.
+ */
+#ifndef PBFT_RELAYS_H
+#define PBFT_RELAYS_H
+
+#include "types.h"
+
+#define PBFT_RELAYS	0x7ffe0000u	/* plus the voter's Serial */
+
+static inline bool pbft_is_relay(u32 client)
+{
+	return client - PBFT_RELAYS <= 0xffff;
+}
+
+#endif /* PBFT_RELAYS_H */
