@@ -149,7 +149,7 @@ progs += unit-durable
 
 unit-durable-src = selftests/unit/test-durable.c selftests/unit/replicas.c \
 	$(sort $(replica-src) $(libpbft-client-src))
-unit-durable-lib = $(replica-lib) $(libpbft-client-lib)
+unit-durable-lib = $(replica-lib) $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 
 # Runs build/bin/pbftd, or the one named as its argument.
 progs += unit-pbftd

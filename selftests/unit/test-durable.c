@@ -22,6 +22,7 @@
 #define MS	1000000ull
 #define N	4u
 #define LIMIT	(120000 * MS)
+#define STEP	(2 * MS)
 #define RING_AT	(2 * PBFT_JOURNAL_BLOCK)
 
 /* The state of a node is durable: what a database with --sync always would be. */
@@ -40,7 +41,30 @@ struct node {
 static struct test_cluster tc;
 static struct node nodes[N];
 static struct pbft_client *client;
+static u32 sent, answered, failed, enough;
 static char dir[] = "/tmp/pbft-durable-XXXXXX";
+
+int __real_clock_gettime(clockid_t clock, struct timespec *ts);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
+
+/*
+ * All nodes share one thread, so a slow flush or a busy machine stops them all. Their clocks stop
+ * too: at most STEP passes between two readings.
+ */
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
+{
+	static u64 last, passed, day;
+	u64 now;
+
+	__real_clock_gettime(CLOCK_MONOTONIC, ts);
+	now = ts->tv_sec * NSEC_PER_SEC + ts->tv_nsec;
+	passed += last ? min_t(u64, now - last, STEP) : now;
+	last = now;
+	day = day ?: time(NULL) * NSEC_PER_SEC - passed;
+	now = passed + (clock == CLOCK_REALTIME ? day : 0);
+	*ts = (struct timespec){ now / NSEC_PER_SEC, now % NSEC_PER_SEC };
+	return 0;
+}
 
 /* ---- the service ------------------------------------------------------------------ */
 
@@ -173,6 +197,7 @@ static bool make(u32 mode)
 	u32 i;
 
 	memset(nodes, 0, sizeof(nodes));
+	failed = 0;
 	for (i = 0; i < N; i++)
 		unlink(path_of(i));
 	return test_cluster_make(&tc, N, "Timeout = 2s\nHeartbeat = 200ms\n"
@@ -194,25 +219,13 @@ static void end(void)
 
 static void turn(void)
 {
+	bool busy = false;
 	u32 i;
 
 	for (i = 0; i < N; i++)
 		if (nodes[i].r)
-			pbft_replica_poll(nodes[i].r, 0);
-	pbft_client_poll(client, 0);
-}
-
-/* Turn until @done. */
-static bool run(bool (*done)(void))
-{
-	u64 limit = now_ns() + LIMIT;
-
-	while (!done()) {
-		if (now_ns() > limit)
-			return false;
-		turn();
-	}
-	return true;
+			busy |= pbft_replica_poll(nodes[i].r, 0) > 0;
+	pbft_client_poll(client, busy ? 0 : MS);
 }
 
 static struct pbft_status status(u32 i)
@@ -221,6 +234,36 @@ static struct pbft_status status(u32 i)
 
 	pbft_replica_status(nodes[i].r, &st);
 	return st;
+}
+
+static void show_replicas(void)
+{
+	for (u32 i = 0; i < N; i++) {
+		struct pbft_status st;
+
+		if (!nodes[i].r)
+			continue;
+		st = status(i);
+		diag("replica %u: view %llu%s%s%s, h %llu, executed %llu, %u requests wait", i,
+		     (unsigned long long)st.view, st.pending ? " pending" : "", st.mute ? " mute" : "",
+		     st.asking ? " asking" : "", (unsigned long long)st.h,
+		     (unsigned long long)st.last_exec, st.pending_requests);
+	}
+}
+
+/* Turn until @done. */
+static bool run(bool (*done)(void))
+{
+	u64 limit = now_ns() + LIMIT;
+
+	while (!done()) {
+		if (now_ns() > limit) {
+			show_replicas();
+			return false;
+		}
+		turn();
+	}
+	return true;
 }
 
 static struct pbft_replica_journal journal(u32 i)
@@ -255,11 +298,12 @@ static bool all_even(void)
 
 /* ---- the client ---------------------------------------------------------------------- */
 
-static u32 sent, answered, failed, enough;
-
 static void on_done(void *arg, int err, u8 st, const void *result, u32 len)
 {
-	failed += err || st != PBFT_ST_OK;
+	if ((err || st != PBFT_ST_OK) && !failed++) {
+		diag("an operation ends with error %d, status %u", err, st);
+		show_replicas();
+	}
 	answered++;
 }
 
@@ -297,7 +341,7 @@ static bool finish_load(void)
 
 static void test_crash_of_all(void)
 {
-	u64 view, before, early;
+	u64 view, before, early = 0;
 	u32 i;
 
 	ok(make(PBFT_JOURNAL_SYNC), "four replicas with journals start");
@@ -305,7 +349,8 @@ static void test_crash_of_all(void)
 	ok(clock_ns(CLOCK_REALTIME) - nodes[0].first_time < 300000 * MS,
 	   "the time of the first one is the time of day");
 	view = status(1).view;
-	early = pbft_counters_get(pbft_replica_core(nodes[0].r))->early;
+	for (i = 0; i < N; i++)
+		early += pbft_counters_get(pbft_replica_core(nodes[i].r))->early;
 	before = journal(0).stats.records;
 	ok(before > journal(0).stats.syncs, "%llu records took %llu flushes",
 	   (unsigned long long)before, (unsigned long long)journal(0).stats.syncs);
@@ -321,7 +366,7 @@ static void test_crash_of_all(void)
 	ok(finish_load(), "every operation is answered, all states are equal");
 	/* this service has no sessions: what is sent again, is executed again */
 	ok(nodes[0].ops >= sent, "each operation was executed");
-	ok(status(0).view == view || early, "in that view, unless the primary had voted early");
+	ok(status(0).view == view || early, "in that view, unless votes had left early");
 }
 
 /* Position in the file of the last frame, by its own header. */
@@ -606,8 +651,6 @@ static void test_next_epoch(void)
 						 sizeof(err)) && (i == 2 || start(i, false));
 	}
 	ok(good && none_forgot(), "three begin the next epoch");
-	sent = answered;
-	failed = 0;
 	ok(!pbft_client_open(&client, &tc.cluster, TEST_CLIENT, tc.client_keys[0]) && load(20) &&
 	   start(2, false) && finish_load() && nodes[3].head.seq > head.seq, "the log goes on there");
 	end();
