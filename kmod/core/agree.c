@@ -158,7 +158,7 @@ static struct pbft_slot *vote_slot(struct pbft_core *c,
 	    !pbft_in_window(c, pkt->head.seq)) {
 		c->cnt.votes_ignored++;
 		if (pkt->head.view > c->view || pkt->head.seq > pbft_high(c))
-			c->status_soon = true;
+			c->dropped_at = c->now;
 		return NULL;
 	}
 	return pbft_slot_get(c, pkt->head.seq);
@@ -432,6 +432,8 @@ void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 	struct pbft_batch *b;
 	struct pbft_slot *s;
 
+	if (c->pending && pkt->head.view >= c->view)
+		c->dropped_at = c->now;
 	if (!from_proposer(c, pkt))
 		return;
 	if (c->pending) {

@@ -212,6 +212,7 @@ struct pbft_core {
 	u64 words_at;		/* when others' words were looked through last */
 	u64 status_at;		/* when STATUS was sent last */
 	u64 status_nonce;
+	u64 dropped_at;		/* when a vote last came too early to be kept */
 	bool status_soon;
 
 	/* early.c, amnesia.c, witness.c, restore.c */

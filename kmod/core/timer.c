@@ -152,12 +152,20 @@ static u64 status_interval(const struct pbft_core *c)
 	return c->cfg.t_status * (quiet ? 8 : 1);
 }
 
-/* When the next STATUS is due: soon if something showed that we lag. */
+/*
+ * When the next STATUS is due: soon if something showed that we lag. One is not enough for a vote
+ * that we dropped. Its sender repeats nothing at once, and we may have to drop it again. So we go
+ * on asking, with pauses that double.
+ */
 static u64 status_due(const struct pbft_core *c)
 {
-	u64 at = c->status_at + status_interval(c);
+	u64 pause = status_interval(c);
 
-	return c->status_soon ? min(at, c->status_at + c->cfg.t_resend) : at;
+	if (c->status_soon)
+		pause = min(pause, c->cfg.t_resend);
+	else if (c->dropped_at)
+		pause = min(pause, max(c->status_at, c->dropped_at + c->cfg.t_resend) - c->dropped_at);
+	return c->status_at + pause;
 }
 
 static void tick_status(struct pbft_core *c)
