@@ -13,7 +13,7 @@
 
 void app_digest(struct kv_state *state, struct pbft_digest *out)
 {
-	struct pbft_iov iov[2 + SIM_CLIENTS_MAX] = { { state->values, sizeof(state->values) } };
+	struct pbft_iov iov[3 + SIM_CLIENTS_MAX] = { { state->values, sizeof(state->values) } };
 	u32 i;
 
 	for (i = 0; i < SIM_CLIENTS_MAX; i++) {
@@ -26,6 +26,7 @@ void app_digest(struct kv_state *state, struct pbft_digest *out)
 		iov[1 + i] = (struct pbft_iov){ &c->digest, sizeof(c->digest) };
 	}
 	iov[1 + i] = (struct pbft_iov){ &state->change, sizeof(state->change) };
+	iov[2 + i] = (struct pbft_iov){ &state->rider_sum, state->rider ? sizeof(u64) : 0 };
 	pbft_hash(out, iov, ARRAY_SIZE(iov));
 }
 
@@ -133,6 +134,8 @@ static void execute(struct sim *sim, struct kv_state *s, u32 client,
 	a->value = s->values[op.key];
 	a->len = max_t(u32, le16_to_cpu(op.want), sizeof(struct kv_result));
 	members_execute(sim, s, &op);
+	if (sim->first->rider)
+		sim->first->rider->execute(sim, s, &op);
 	if (op.kind != KV_GET)
 		s->changed[op.key] = s->head.seq + 1;
 	if (op.kind == KV_PUT) {

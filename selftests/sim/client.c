@@ -195,6 +195,8 @@ static void issue(struct sim_client *c)
 	memset(op, 0, sizeof(*op));
 	choose_op(c, op);
 	members_speak(c, op);
+	if (sim->first->rider)
+		sim->first->rider->speak(op);
 	op->client = c->id;
 	op->session = c->session;
 	op->t = c->next_t++;

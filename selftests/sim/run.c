@@ -398,6 +398,9 @@ static void settle(struct sim *sim)
 	if (!members_done(sim)) {
 		if (sim->now > sim->phase_end)
 			stuck(sim, "a change of members does not end", sim->id.epoch);
+	} else if (sim->rider_waits) {
+		if (sim->now > sim->phase_end)
+			stuck(sim, "open clients are not served", 0);
 	} else if (all_done(sim)) {
 		took(sim, SIM_T_SERVED);
 		sim->quiet_view = ghost_committed(sim);
@@ -467,6 +470,7 @@ static void phase_event(struct sim *sim)
 {
 	struct sim *each;
 
+	sim->rider_waits = sim->first->rider && !sim->first->rider->tick(sim->first);
 	switch (sim->phase) {
 	case SIM_CHAOS:
 		if (sim->now >= sim->plan.chaos) {

@@ -224,6 +224,8 @@ struct kv_state {
 	struct kv_change {
 		u64 epoch, ready, end;
 	} change;		/* members-app.c */
+	void *rider;		/* see struct sim_rider ... */
+	u64 rider_sum;		/* ... and what the digest has of it */
 	struct kv_client clients[SIM_CLIENTS_MAX];
 };
 
@@ -649,10 +651,19 @@ struct sim_history {
 	u32 read_count, read_cap;
 };
 
+/* Another service, whose operations travel in those of correct clients: open.c. */
+struct sim_rider {
+	void (*speak)(struct sim_op *op);
+	void (*execute)(struct sim *sim, struct kv_state *s, const struct kv_op *op);
+	bool (*tick)(struct sim *first);	/* true: its clients are served */
+};
+
 /* One epoch: members.h. The first has events, transcript and verdict of all. */
 struct sim {
 	struct sim *first, *next;
 	struct change *began, *ends;	/* NULL: it is the first, or the last */
+	const struct sim_rider *rider;	/* of the first; may be NULL */
+	bool rider_waits;
 	u64 sturdy;		/* replicas that lose neither memory nor state */
 	u64 seed;
 	struct sim_plan plan;
