@@ -20,6 +20,8 @@
  * -DINTERLEAVED each goes at its own pace. -DEXPLICIT enumerates the faulty
  * replica's VIEW-CHANGEs instead of reasoning about them. run.sh has the list of
  * conditions that can be removed.
+ *
+ * With -DUP_TO_END or -DABOVE_END the epoch ends, and the number lies there.
  */
 
 #ifndef VIEWS
@@ -42,6 +44,13 @@
 #error "VIEW-CHANGEs of the faulty replica are enumerated for at most 3 digests"
 #endif
 
+#if defined(UP_TO_END) || defined(ABOVE_END)
+#define EPOCHS
+#if defined(EXPLICIT) || defined(INTERLEAVED) || defined(LOSING)
+#error "epochs go with none of EXPLICIT, INTERLEAVED and LOSING"
+#endif
+#endif
+
 #define F	1
 #define CORRECT	3		/* n - f */
 
@@ -61,6 +70,9 @@ typedef Memory {		/* of a replica, over views: section 5.1 */
 
 typedef ViewChange {		/* section 5.2 */
 	bool sent;
+#ifdef EPOCHS
+	bit epoch;
+#endif
 	byte pd, pv;
 	byte qv[DIGESTS + 1];
 	byte alt		/* second highest view in Q, 0: fewer than two */
@@ -88,6 +100,15 @@ byte commit_ever[CORRECT];
 #ifdef EXPLICIT
 ViewChange forged;		/* what the faulty replica says */
 byte left_out = CORRECT;	/* a correct replica that V does without */
+#endif
+
+#ifdef EPOCHS
+bit epoch;			/* whose views are followed: 0 ends, 1 is the next */
+bit epoch_of[CORRECT];
+ViewChange old[ALL];		/* of epoch 0: the network keeps them */
+#define HERE(i)	(epoch_of[i] == epoch)
+#else
+#define HERE(i)	true
 #endif
 
 /* Used within one d_step only, hence no part of the state */
@@ -132,6 +153,8 @@ hidden byte k, n, victim;
 
 #ifdef EXPLICIT
 #define IN_V(i, v)	(vc[AT(v, i)].sent && left_out != (i))
+#elif defined(EPOCHS) && !defined(ANY_EPOCH)
+#define IN_V(i, v)	(vc[AT(v, i)].sent && vc[AT(v, i)].epoch == epoch)
 #else
 #define IN_V(i, v)	(vc[AT(v, i)].sent)
 #endif
@@ -308,7 +331,7 @@ inline vc_alt(m)
 			 prepare[AT(view[i], i)] != NONE && \
 			 PREPARED(prepare[AT(view[i], i)], view[i]))
 
-#define MAY_ENTER(i)	(PENDING(i) && MEMBERS(view[i]) + F >= QUORUM)
+#define MAY_ENTER(i)	(HERE(i) && PENDING(i) && MEMBERS(view[i]) + F >= QUORUM)
 
 /* Batches are alike: it does not matter which of those never seen comes next. */
 #define KNOWN(d)	((d) <= DIGESTS && (d) <= used + 1)
@@ -412,6 +435,9 @@ inline prepared(i)
 inline promise(i, v)
 {
 	vc[AT(v, i)].sent = true;
+#ifdef EPOCHS
+	vc[AT(v, i)].epoch = epoch_of[i];
+#endif
 	vc[AT(v, i)].pd = mem[i].pd;
 	vc[AT(v, i)].pv = mem[i].pv;
 	for (k : 1 .. DIGESTS) {
@@ -559,6 +585,9 @@ inline forget_vcs(v)
 {
 	for (k : 0 .. CORRECT - 1) {
 		vc[AT(v, k)].sent = false;
+#ifdef EPOCHS
+		vc[AT(v, k)].epoch = 0;
+#endif
 		vc[AT(v, k)].pd = NONE;
 		vc[AT(v, k)].pv = 0;
 		vc[AT(v, k)].alt = 0;
@@ -592,7 +621,7 @@ inline maybe_promise_early(i)
  * read the trail.
  */
 #if defined(MIXED_PREPARES) || defined(MIXED_COMMITS) || defined(VOTE_AFTER_VC) || \
-    defined(NO_SORT)
+    defined(NO_SORT) || defined(EPOCHS)
 
 inline sort() { skip }
 
@@ -672,6 +701,88 @@ inline sort()
 #endif
 
 #define START(i)	view[i] = 1; chosen[i] = FREE
+
+/* ---- an epoch ends: Documentation/epochs.rst ---------------------------------- */
+
+#ifdef EPOCHS
+
+/* Its journal begins anew, or a new machine has its place. */
+inline begin_epoch(i)
+{
+	epoch_of[i] = 1;
+#ifndef KEEP_PQ
+	mem[i].pd = NONE;
+	mem[i].pv = 0;
+	for (k : 1 .. DIGESTS) {
+		mem[i].qv[k] = 0
+	}
+#endif
+	printf("view %d: replica %d begins the next epoch\n", view[i], i)
+}
+
+/* There is a closing only if the number is executed. */
+#ifdef LEAVE_EARLY
+#define MAY_BEGIN(i)	HERE(i)
+#elif defined(UP_TO_END)
+#define MAY_BEGIN(i)	(HERE(i) && committed != NONE)
+#elif defined(BEGIN_AGAIN)
+#define MAY_BEGIN(i)	(epoch == 1)
+#else
+#define MAY_BEGIN(i)	false
+#endif
+
+/* Its new core sends VIEW-CHANGEs for any view. They know nothing of the number. */
+inline maybe_begin(i)
+{
+	if
+	:: MAY_BEGIN(i) -> d_step { begin_epoch(i) }
+	:: true
+	fi
+}
+
+inline copy_vc(to, from)
+{
+	to.sent = from.sent;
+	to.epoch = from.epoch;
+	to.pd = from.pd;
+	to.pv = from.pv;
+	for (k : 1 .. DIGESTS) {
+		to.qv[k] = from.qv[k]
+	}
+	to.alt = from.alt
+}
+
+/* The VIEW-CHANGE of the old epoch for this view may arrive in place of the new one. */
+inline keep_or_replay(i)
+{
+	if
+	:: epoch == 0 -> d_step { copy_vc(old[AT(view[i], i)], vc[AT(view[i], i)]) }
+	:: epoch == 1 && old[AT(view[i], i)].sent ->
+		d_step {
+			copy_vc(vc[AT(view[i], i)], old[AT(view[i], i)]);
+			printf("view %d: the old VIEW-CHANGE of replica %d arrives\n", view[i], i)
+		}
+	:: epoch == 1
+	fi
+}
+
+/* Views count anew. What has committed above the end is dropped. */
+inline end_epoch()
+{
+	d_step {
+		forget_votes(view[0]);
+		begin_epoch(0);
+		begin_epoch(1);
+		begin_epoch(2);
+		START(0); START(1); START(2);
+#ifndef EXECUTE_ABOVE
+		committed = NONE;
+#endif
+		epoch = 1
+	}
+}
+
+#endif
 
 #ifdef INTERLEAVED
 
@@ -769,6 +880,9 @@ inline check_decidable()
 #ifdef LIVE
 	if
 	:: DECIDABLE(view[0])
+#ifdef UP_TO_END		/* who has left shows the closing */
+	:: committed != NONE && !(HERE(0) && HERE(1) && HERE(2))
+#endif
 	:: else ->
 		printf("view %d: no decision\n", view[0]);
 		assert(false)
@@ -801,8 +915,15 @@ init
 		};
 		if
 		:: view[0] == VIEWS -> break
+#ifdef ABOVE_END
+		:: epoch == 0 && view[0] == VIEWS - 1 -> end_epoch(); goto next
+#endif
 		:: else
 		fi;
+#ifdef EPOCHS
+		maybe_begin(0); maybe_begin(1); maybe_begin(2);
+		skip;
+#endif
 		d_step {
 			forget_votes(view[0]);
 			sort();
@@ -812,6 +933,10 @@ init
 			check_decidable();
 			i = 0
 		};
+#ifdef ABOVE_END
+		keep_or_replay(0); keep_or_replay(1); keep_or_replay(2);
+next:		i = 0;
+#endif
 		if
 		:: STOP -> break
 		:: else

@@ -50,6 +50,14 @@ tests()
 	lost-unsaid|stuck|LOSING LOST_UNSAID LIVE|VIEW-CHANGEs that do not say so: no decision possible
 	lost-wild|agreement|VIEWS=4 LOSING LOST_WILD|lost votes that support claims of any view
 	lost-entries|agreement|VIEWS=4 LOSING LOSE_ENTRIES|early votes for what the NEW-VIEW has decided
+	end|holds|UP_TO_END LIVE|a number up to an epoch's end, while replicas leave: agreement, and a decision
+	end-any-epoch|agreement|UP_TO_END ANY_EPOCH|VIEW-CHANGEs of the next epoch counted
+	end-leave-early|stuck|UP_TO_END LEAVE_EARLY LIVE|replicas that leave without a closing: no decision possible
+	above|holds|DIGESTS=2 ABOVE_END LIVE|a number above the end, in both epochs: agreement, and a decision
+	above-any-epoch|agreement|DIGESTS=2 ABOVE_END ANY_EPOCH|VIEW-CHANGEs of the old epoch counted
+	above-keep-pq|invalid|DIGESTS=2 ABOVE_END KEEP_PQ|P and Q taken along into the next epoch
+	above-executed|agreement|DIGESTS=2 ABOVE_END EXECUTE_ABOVE|the old epoch executes above its end
+	above-begin-again|agreement|DIGESTS=2 ABOVE_END BEGIN_AGAIN|an epoch that has begun begins once more
 	END
 	[ $long -eq 0 ] || cat <<-'END'
 	long-views|holds|VIEWS=5 LIVE|agreement in views 0 to 4, and a decision is always possible
@@ -85,7 +93,7 @@ search()
 	# shellcheck disable=SC2086 # a list of options without blanks in them
 	{
 		$SPIN $defs -a $model &&
-		$CC -O2 -w -DSAFETY -DMEMLIM="$MEM" -o pan pan.c &&
+		$CC "$opt" -w -DSAFETY -DMEMLIM="$MEM" -o pan pan.c &&
 		timeout -k 10 "$LIMIT" nice ./pan -m20000
 	} >"$T/out" 2>&1
 	[ $? -ne 124 ] || echo "not completed in $LIMIT s" >>"$T/out"
@@ -131,6 +139,8 @@ test_one()
 	if [ "$2" = same ] && [ -z "$before" ]; then
 		before=$(of_fine "$1")
 	fi
+	# a counterexample is found sooner than pan is optimised
+	case $2 in agreement | invalid) opt=-O0 ;; *) opt=-O2 ;; esac
 	# shellcheck disable=SC2086 # a list of flags
 	search $3
 	count=$((count + 1))
@@ -173,6 +183,7 @@ story()
 }
 
 long=0
+opt=-O2
 show=
 while getopts hiltx: opt; do
 	case $opt in
