@@ -43,6 +43,7 @@ static const struct field fields[] = {
 	FIELD(PBFT_A_RECOVERY_INTERVAL, recovery, "the recovery interval"),
 	FIELD(PBFT_A_READ_ONLY, core.read_only, "the read-only path"),
 	FIELD(PBFT_A_TURN, core.turn, "the turn"),
+	FIELD(PBFT_A_CRASH_ONLY, core.crash_only, "the fault model"),
 };
 
 static u64 field_get(const struct pbft_conf *conf, const struct field *f)
@@ -92,6 +93,9 @@ void pbft_conf_parse(struct pbft_conf *conf, struct genl_info *info)
 		if (attr)
 			field_set(conf, &fields[i], attr);
 	}
+	attr = info->attrs[PBFT_A_WEIGHTS];
+	if (attr)
+		nla_memcpy(conf->core.weight, attr, sizeof(conf->core.weight));
 	attr = info->attrs[PBFT_A_KEY_ID];
 	if (attr)
 		conf->key_id = nla_get_u8(attr);
@@ -141,6 +145,8 @@ const char *pbft_conf_differs(const struct pbft_conf *a,
 		if (field_get(a, &fields[i]) != field_get(b, &fields[i]))
 			return fields[i].name;
 	}
+	if (memcmp(a->core.weight, b->core.weight, sizeof(a->core.weight)))
+		return "the weights";
 	if (a->core.n != b->core.n)
 		return "the number of replicas";
 	if (a->key_id != b->key_id)
@@ -180,7 +186,8 @@ int pbft_conf_put(struct sk_buff *skb, const struct pbft_conf *conf)
 		if (err)
 			return err;
 	}
-	if (nla_put_string(skb, PBFT_A_MAC, conf->self.mac) ||
+	if (nla_put(skb, PBFT_A_WEIGHTS, sizeof(conf->core.weight), conf->core.weight) ||
+	    nla_put_string(skb, PBFT_A_MAC, conf->self.mac) ||
 	    (conf->self.has_key &&
 	     nla_put(skb, PBFT_A_PUBLIC_KEY, PBFT_KEY_LEN,
 		     conf->self.public_key)))

@@ -10,6 +10,7 @@
 #include <linux/err.h>
 #include <linux/mm.h>
 #include <linux/slab.h>
+#include "core/voters.h"
 #include "conf.h"
 #include "events.h"
 #include "netlink.h"
@@ -78,7 +79,7 @@ static int setup_parse(struct pbft_setup *s)
 	if (replicas || clients) {
 		conf->core.n = replicas;
 		if (!s->inst && !s->info->attrs[PBFT_A_FAULTS])
-			conf->core.f = replicas ? pbft_max_faults(replicas) : 0;
+			conf->core.f = pbft_default_faults(&conf->core);
 		conf->core.clients_max = max(conf->core.clients_max, clients);
 	}
 	err = pbft_conf_check(conf, s->info) ?:

@@ -138,6 +138,7 @@ void pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, e
 static int survey_put(struct sk_buff *msg, struct pbft_watch *w, const struct pbft_core *core,
 		      u64 now)
 {
+	const struct pbft_config *cfg = pbft_config_of(core);
 	struct nlattr *attr;
 	u32 i;
 
@@ -150,7 +151,8 @@ static int survey_put(struct sk_buff *msg, struct pbft_watch *w, const struct pb
 	for (i = 0; i < PBFT_PHASES; i++)
 		if (nla_put(msg, PBFT_A_TIMES, sizeof(w->times[i]), &w->times[i]))
 			return -EMSGSIZE;
-	return nla_put_u32(msg, PBFT_A_SELF, w->self);
+	return nla_put_u32(msg, PBFT_A_SELF, w->self) ?:
+	       nla_put(msg, PBFT_A_WEIGHTS, sizeof(cfg->weight), cfg->weight);
 }
 
 static int survey(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
@@ -167,6 +169,7 @@ static int survey(struct sk_buff *skb, struct genl_info *info, struct pbft_insta
 				   "the instance is down: bring it up first");
 	msg = genlmsg_new(inst->wire.n * nla_total_size(sizeof(struct pbft_seen)) +
 			  PBFT_PHASES * nla_total_size(sizeof(struct pbft_nl_times)) +
+			  nla_total_size(sizeof(inst->conf.core.weight)) +
 			  nla_total_size(sizeof(u32)), GFP_KERNEL);
 	if (!msg)
 		return pbft_refuse(info->extack, NULL, -ENOMEM, "no memory for the answer");

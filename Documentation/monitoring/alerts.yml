@@ -10,7 +10,7 @@ groups:
           summary: No replica of {{ $labels.job }} commits. Run pbftctl doctor.
           reason: Even an idle cluster commits at each heartbeat, so no client is served.
       - alert: PbftNoFailureLeft
-        expr: sum by (job) (pbft_voting) <= max by (job) (pbft_quorum)
+        expr: sum by (job) (pbft_voting * pbft_weight) <= max by (job) (pbft_quorum)
         for: 5m
         labels: {severity: critical}
         annotations:

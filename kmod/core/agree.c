@@ -35,15 +35,13 @@ static void send_vote(struct pbft_core *c, u8 type, struct pbft_slot *s)
 }
 
 /* Which of the votes seen are for the slot's digest? */
-static u64 matching(const struct pbft_core *c, u64 seen,
-		    const struct pbft_digest *votes, const struct pbft_digest *d)
+static u64 matching(u64 seen, const struct pbft_digest *votes, const struct pbft_digest *d)
 {
 	u64 ok = 0;
-	u32 i;
 
-	for (i = 0; i < c->n; i++)
-		if (seen & BIT_ULL(i) && pbft_digest_eq(&votes[i], d))
-			ok |= BIT_ULL(i);
+	for (; seen; seen &= seen - 1)
+		if (pbft_digest_eq(&votes[__ffs64(seen)], d))
+			ok |= seen & -seen;
 	return ok;
 }
 
@@ -53,11 +51,11 @@ static bool same_copy(struct pbft_slot *s, u32 from)
 	return !memcmp(&s->prep_copy[from], pbft_slot_copy(s), sizeof(struct pbft_copy));
 }
 
-static void count_prepares(const struct pbft_core *c, struct pbft_slot *s)
+static void count_prepares(struct pbft_slot *s)
 {
 	u64 early;
 
-	s->prep_ok = matching(c, s->prep_seen, s->prep, &s->d);
+	s->prep_ok = matching(s->prep_seen, s->prep, &s->d);
 	for (early = s->prep_ok & s->prep_early; early; early &= early - 1)
 		if (!same_copy(s, __ffs64(early)))
 			s->prep_ok &= ~(early & -early);
@@ -69,7 +67,7 @@ static void check_committed(struct pbft_core *c, struct pbft_slot *s)
 
 	if (s->committed)
 		return;
-	if (s->pp && hweight64(s->commit_ok) >= c->q) {
+	if (s->pp && pbft_is_quorum(&c->voters, s->commit_ok)) {
 		pbft_slot_commit(c, s, &s->d, c->view);
 		return;
 	}
@@ -77,11 +75,11 @@ static void check_committed(struct pbft_core *c, struct pbft_slot *s)
 	 * A quorum of COMMITs for one digest is enough without a certificate of our own: f + 1
 	 * correct replicas among them hold theirs.
 	 */
-	while (!s->pp && hweight64(left) >= c->q) {
+	while (!s->pp && pbft_is_quorum(&c->voters, left)) {
 		u32 i = __ffs64(left);
-		u64 same = matching(c, left, s->commit, &s->commit[i]);
+		u64 same = matching(left, s->commit, &s->commit[i]);
 
-		if (hweight64(same) >= c->q) {
+		if (pbft_is_quorum(&c->voters, same)) {
 			struct pbft_digest d = s->commit[i];
 
 			pbft_slot_commit(c, s, &d, c->view);
@@ -101,10 +99,16 @@ static void advance_prepared(struct pbft_core *c)
 		c->prepared++;
 }
 
+/* Can no other batch be prepared here in this view? A proposer that cannot lie makes none. */
+static inline bool unrivalled(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	return pbft_is_quorum(&c->voters, s->prep_ok | BIT_ULL(pbft_proposer(c, s->seq))) ||
+	       c->cfg.crash_only;
+}
+
 static void check_prepared(struct pbft_core *c, struct pbft_slot *s)
 {
-	if (s->prepared || !s->voted || hweight64(s->prep_ok) < c->q - 1 ||
-	    !pbft_pp_counts(c, s))
+	if (s->prepared || !s->voted || !unrivalled(c, s) || !pbft_pp_counts(c, s))
 		return;
 	s->prepared = true;
 	advance_prepared(c);
@@ -282,6 +286,8 @@ static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_
 		pbft_clients_proposed(c, s->batch, s->seq);
 		return;
 	}
+	if (c->cfg.crash_only)
+		return;		/* its COMMIT says all */
 	if (early)
 		prepare_early(c, s, after);
 	else
@@ -302,10 +308,10 @@ void pbft_accept(struct pbft_core *c, struct pbft_slot *s,
 	c->primary_life = c->now;
 	pbft_slot_unhold(c, s);
 	c->max_seen = max(c->max_seen, s->seq);
-	s->commit_ok = matching(c, s->commit_seen, s->commit, d);
+	s->commit_ok = matching(s->commit_seen, s->commit, d);
 	if (pbft_may_vote(c) && !pbft_vote_lost(c, s->seq))
 		vote(c, s, pre_prepare);
-	count_prepares(c, s);
+	count_prepares(s);
 	check_prepared(c, s);
 	check_committed(c, s);
 	pbft_slot_fill(c, s);
@@ -325,9 +331,9 @@ static bool time_ok(const struct pbft_core *c, const struct pbft_batch *b)
 static bool others_prepared(const struct pbft_core *c, const struct pbft_slot *s,
 			    const struct pbft_digest *d)
 {
-	u64 ok = matching(c, s->prep_seen, s->prep, d);
+	u64 ok = matching(s->prep_seen, s->prep, d) & pbft_others(c);
 
-	return hweight64(ok & pbft_others(c)) >= c->f;
+	return pbft_has_honest(&c->voters, ok | BIT_ULL(pbft_proposer(c, s->seq)));
 }
 
 bool pbft_authentic(struct pbft_core *c, const struct pbft_slot *s,

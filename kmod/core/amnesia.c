@@ -122,21 +122,22 @@ void pbft_amnesia_check(struct pbft_core *c)
 
 static bool checkpoint_estimate(const struct pbft_core *c, u64 *out)
 {
-	u32 need = c->n - c->q + c->f + 1, i, j;
 	bool found = false;
+	u32 i, j;
 
 	for (i = 0; i < c->n; i++) {
-		u32 below = 0, prepared = 0;
+		u64 below = 0, prepared = 0;
 
 		if (!(c->amnesia.heard & BIT_ULL(i)))
 			continue;
 		for (j = 0; j < c->n; j++) {
 			if (!(c->amnesia.heard & BIT_ULL(j)))
 				continue;
-			below += c->amnesia.c[j] <= c->amnesia.c[i];
-			prepared += c->amnesia.p[j] >= c->amnesia.c[i];
+			below |= (u64)(c->amnesia.c[j] <= c->amnesia.c[i]) << j;
+			prepared |= (u64)(c->amnesia.p[j] >= c->amnesia.c[i]) << j;
 		}
-		if (below >= need && prepared >= c->f + 1 &&
+		if (pbft_meets_quorums(&c->voters, below) &&
+		    pbft_has_honest(&c->voters, prepared) &&
 		    (!found || c->amnesia.c[i] < *out)) {
 			*out = c->amnesia.c[i];
 			found = true;
@@ -147,18 +148,18 @@ static bool checkpoint_estimate(const struct pbft_core *c, u64 *out)
 
 static bool view_estimate(const struct pbft_core *c, u64 *out)
 {
-	u32 need = c->n - c->q + c->f + 1, i, j;
 	bool found = false;
+	u32 i, j;
 
 	for (i = 0; i < c->n; i++) {
-		u32 below = 0;
+		u64 below = 0;
 
 		if (!(c->amnesia.heard & BIT_ULL(i)))
 			continue;
 		for (j = 0; j < c->n; j++)
-			below += c->amnesia.heard & BIT_ULL(j) &&
-				 c->amnesia.v[j] <= c->amnesia.v[i];
-		if (below >= need && (!found || c->amnesia.v[i] < *out)) {
+			below |= (u64)(c->amnesia.v[j] <= c->amnesia.v[i]) << j;
+		if (pbft_meets_quorums(&c->voters, below & c->amnesia.heard) &&
+		    (!found || c->amnesia.v[i] < *out)) {
 			*out = c->amnesia.v[i];
 			found = true;
 		}
@@ -252,7 +253,7 @@ static u64 slowest(const struct pbft_core *c)
  */
 static bool renewed(const struct pbft_core *c, struct pbft_quota *q)
 {
-	u64 content = 2 * max(q->interval, (c->f + 1) * c->cfg.t_max);
+	u64 content = 2 * max(q->interval, (c->most_faulty + 1) * c->cfg.t_max);
 	bool fresh = !q->interval || !pbft_within(c, q->asked, content);
 
 	q->asked = c->now;

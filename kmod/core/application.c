@@ -59,7 +59,8 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 
 void pbft_allow_tentative(struct pbft_core *c)
 {
-	c->ahead.allowed = c->bound;
+	/* without liars there is no round to be saved */
+	c->ahead.allowed = c->bound && !c->cfg.crash_only;
 	pbft_news(c, PBFT_NEWS_PREPARED);
 	pbft_settle(c);
 }

@@ -8,38 +8,44 @@ static bool says_yes(const struct pbft_word *w)
 	return w->status == PBFT_ST_LOGGED || w->status == PBFT_ST_OK;
 }
 
-static u32 final_up_to(const struct pbft_word *words, u32 count, u64 seq)
+static u64 final_up_to(const struct pbft_word *words, u32 count, u64 seq)
 {
-	u32 i, sum = 0;
+	u64 who = 0;
+	u32 i;
 
 	for (i = 0; i < count; i++)
-		sum += says_yes(&words[i]) && !words[i].tentative && words[i].seq <= seq;
-	return sum;
+		if (says_yes(&words[i]) && !words[i].tentative && words[i].seq <= seq)
+			who |= BIT_ULL(words[i].from);
+	return who;
 }
 
-static u32 same_place(const struct pbft_word *words, u32 count, const struct pbft_word *w)
+static u64 same_place(const struct pbft_word *words, u32 count, const struct pbft_word *w)
 {
-	u32 i, sum = 0;
+	u64 who = 0;
+	u32 i;
 
 	for (i = 0; i < count; i++)
-		sum += says_yes(&words[i]) && words[i].view == w->view && words[i].seq == w->seq;
-	return sum;
+		if (says_yes(&words[i]) && words[i].view == w->view && words[i].seq == w->seq)
+			who |= BIT_ULL(words[i].from);
+	return who;
 }
 
-u64 pbft_believe_logged(const struct pbft_config *cfg, const struct pbft_word *words, u32 count)
+u64 pbft_believe_logged(const struct pbft_voters *v, bool read_only, const struct pbft_word *words,
+			u32 count)
 {
-	u32 i, q = pbft_quorum(cfg->n, cfg->f), enough = cfg->read_only ? q : cfg->f + 1;
-	u64 seq = U64_MAX;
+	u64 seq = U64_MAX, all = final_up_to(words, count, U64_MAX);
+	u32 i;
 
-	if (final_up_to(words, count, U64_MAX) >= enough) {
+	if (read_only ? pbft_is_quorum(v, all) : pbft_has_honest(v, all)) {
 		/* the (f + 1)-th smallest: a correct replica has named no higher one */
 		for (i = 0; i < count; i++)
-			if (words[i].seq < seq && final_up_to(words, count, words[i].seq) > cfg->f)
+			if (words[i].seq < seq &&
+			    pbft_has_honest(v, final_up_to(words, count, words[i].seq)))
 				seq = words[i].seq;
 		return seq;
 	}
 	for (i = 0; i < count; i++)
-		if (words[i].tentative && same_place(words, count, &words[i]) >= q)
+		if (words[i].tentative && pbft_is_quorum(v, same_place(words, count, &words[i])))
 			return words[i].seq;
 	return 0;
 }

@@ -51,43 +51,50 @@ static bool is_base(const struct pbft_core *c, u64 seq, const struct pbft_digest
 	return false;
 }
 
-/*
- * Do f + 1 replicas say so? Of a base one is enough: others that held it may have lost it
- * since, and nobody votes below it any more.
- */
-static bool certified(const struct pbft_core *c, u64 seq,
-			  const struct pbft_digest *d, struct pbft_ck_claim *out,
-			  u64 *who)
+/* Who claims (@seq, @d). *@stable: who of them has the proof. */
+static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest *d, u64 *stable)
 {
-	u32 i, count = 0;
+	u64 who = 0;
+	u32 i;
 
-	*who = 0;
+	*stable = 0;
 	for (i = 0; i < c->n; i++) {
 		const struct pbft_ck_claim *cl = claim_of(c, seq, i);
 
 		if (!cl || !pbft_digest_eq(&cl->d, d))
 			continue;
-		*out = *cl;
-		*who |= BIT_ULL(i);
-		count++;
+		who |= BIT_ULL(i);
+		*stable |= (u64)cl->stable << i;
 	}
-	return count >= c->f + 1 || (count && is_base(c, seq, d));
+	return who;
+}
+
+/*
+ * Is that state right, and can it be had? So it is if f + 1 replicas say so, or if it is stable.
+ * Of a base one is enough: others that held it may have lost it since, and nobody votes below it
+ * any more.
+ */
+static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
+{
+	u64 stable, who = claimers(c, cl->seq, &cl->d, &stable);
+
+	return pbft_has_survivor(&c->voters, who) || pbft_has_honest(&c->voters, stable) ||
+	       (who && is_base(c, cl->seq, &cl->d));
 }
 
 /* Peers do not claim the stable one again, but we have its proof. */
 bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best)
 {
-	struct pbft_ck_claim out;
 	bool found = false;
-	u64 who, seq;
+	u64 seq;
 	u32 i;
 
 	for (i = 0; i < 2 * c->n; i++) {
 		const struct pbft_ck_claim *cl = &c->claims_high[i];
 
 		if (cl->seq > c->executed.seq && (!found || cl->seq > best->seq) &&
-		    certified(c, cl->seq, &cl->d, &out, &who)) {
-			*best = out;
+		    certified(c, cl)) {
+			*best = *cl;
 			found = true;
 		}
 	}
@@ -96,8 +103,9 @@ bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best)
 		for (i = 0; i < c->n && !found; i++) {
 			const struct pbft_ck_claim *cl = claim_of(c, seq, i);
 
-			if (cl && certified(c, seq, &cl->d, best, &who))
-				found = true;
+			found = cl && certified(c, cl);
+			if (found)
+				*best = *cl;
 		}
 	}
 	if (!found && c->stable.seq > c->executed.seq) {
@@ -361,17 +369,9 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 void pbft_claim_count(struct pbft_core *c)
 {
 	const struct pbft_ck_claim *claim = c->claimed;
-	u32 i, count = 0, stable = 0;
+	u64 stable, who = claimers(c, claim->seq, &claim->d, &stable);
 
-	for (i = 0; i < c->n; i++) {
-		const struct pbft_ck_claim *cl = claim_of(c, claim->seq, i);
-
-		if (!cl || !pbft_digest_eq(&cl->d, &claim->d))
-			continue;
-		count++;
-		stable += cl->stable;
-	}
-	if (count >= c->q || stable >= c->f + 1) {
+	if (pbft_is_quorum(&c->voters, who) || pbft_has_honest(&c->voters, stable)) {
 		struct pbft_ck_claim proof = *claim;
 
 		pbft_raise_h(c, proof.seq, &proof);

@@ -121,8 +121,8 @@ void pbft_vouch(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 		const struct pbft_digest *d, u32 by);
 /* What @by has said of clients ends. */
 void pbft_vouch_end(struct pbft_core *c, u32 by);
-/* The client is under guard, and @enough replicas could authenticate its request. */
-bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg, u32 enough);
+/* The client is under guard, and f + 1 replicas could authenticate its request. */
+bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg);
 /* May it be proposed, and must the primary order it? */
 bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
 			 const struct pbft_pending *p);

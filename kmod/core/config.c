@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Configuration: defaults, limits, and what a core of that size may hold. */
-#include "core.h"
+#include "voters.h"
 
 #define MS 1000000ull
 #define SEC (1000 * MS)
@@ -32,14 +32,46 @@ u32 pbft_batch_limit(const struct pbft_config *cfg)
 	return sizeof(struct pbft_pre_prepare) + max_t(u32, cfg->batch_bytes, ALIGN(one, 8));
 }
 
+static const char *check_faults(const struct pbft_voters *v)
+{
+	if (v->faults && v->total > 2ULL * v->faults + v->liars)
+		return NULL;
+	if (pbft_weighted(v))
+		return v->faults && !v->liars ?
+		       "faults must be less than half of the replicas' weight" :
+		       "faults must be at least 1, and less than a third of the replicas' weight";
+	return v->faults && !v->liars ? "replicas must be at least 2 * faults + 1" :
+	       "faults must be at least 1, and replicas at least 3 * faults + 1";
+}
+
+static const char *check_voters(const struct pbft_config *cfg)
+{
+	struct pbft_voters v;
+	u32 i;
+
+	if (cfg->crash_only > 1)
+		return "the fault model is byzantine (0) or crash (1)";
+	if (cfg->n < (cfg->crash_only ? PBFT_N_MIN : PBFT_N_MIN_BYZANTINE) || cfg->n > PBFT_N_MAX)
+		return cfg->crash_only ? "the number of replicas must be from 3 to 64" :
+					 "the number of replicas must be from 4 to 64";
+	for (i = 0; i < cfg->n; i++)
+		if (cfg->weight[i] > PBFT_WEIGHT_MAX)
+			return "a weight must be at most 10000000";
+	pbft_voters_init(&v, cfg);
+	for (i = 0; i < cfg->n && !check_faults(&v); i++)
+		if (pbft_is_quorum(&v, BIT_ULL(i)))
+			return "one replica has the weight of a quorum: it would need no other";
+	return check_faults(&v);
+}
+
 const char *pbft_config_check(const struct pbft_config *cfg)
 {
+	const char *wrong = check_voters(cfg);
+
 	if (!cfg->cluster)
 		return "the cluster id must not be 0";
-	if (cfg->n < PBFT_N_MIN || cfg->n > PBFT_N_MAX)
-		return "the number of replicas must be from 4 to 64";
-	if (!cfg->f || cfg->n < 3 * cfg->f + 1)
-		return "faults must be at least 1, and replicas at least 3 * faults + 1";
+	if (wrong)
+		return wrong;
 	if (cfg->self >= cfg->n)
 		return "our own replica id must be one of the cluster's";
 	if (!cfg->k || cfg->k > 1024)

@@ -55,8 +55,8 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->wire.epoch = cfg->epoch;
 	c->wire.n = cfg->n;
 	c->n = cfg->n;
-	c->f = cfg->f;
-	c->q = pbft_quorum(cfg->n, cfg->f);
+	pbft_voters_init(&c->voters, cfg);
+	c->most_faulty = pbft_most_within(&c->voters, pbft_everybody(&c->voters), cfg->f);
 	c->self = cfg->self;
 	c->now = now;
 	c->nonce = cfg->random;
@@ -76,7 +76,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->words_at = now;
 	c->held_from = U64_MAX;
 	c->cfg.early = cfg->early && cfg->journal;
-	c->early.strangers = c->n - 1;
+	c->early.strangers = pbft_weight(&c->voters, pbft_others(c));
 	c->status_soon = c->cfg.early;	/* it says what we know */
 	/* spread over the interval, the same in every run */
 	c->status_at = now + cfg->t_status * cfg->self / cfg->n;
@@ -160,7 +160,7 @@ static void on_relay(struct pbft_core *c, const struct pbft_packet *pkt,
 		return;
 	switch (in.head.type) {
 	case PBFT_REQUEST:
-		if (authentic || pbft_vouched(c, (const void *)in.data, c->f + 1))
+		if (authentic || pbft_vouched(c, (const void *)in.data))
 			pbft_request_add(c, pkt->buf, (const void *)in.data, in.len, true,
 					 authentic);
 		break;

@@ -23,7 +23,7 @@ struct pbft_out;
 struct pbft_config {
 	u64 cluster;		/* the same on every replica and client */
 	u32 epoch;
-	u32 n, f, self;		/* n >= 3f + 1; self < n */
+	u32 n, f, self;		/* n >= 3f + 1, but see the last two; self < n */
 	u32 k;			/* checkpoint interval, sequence numbers */
 	u32 l;			/* window; a multiple of k, at least 2k */
 	u32 pipeline;		/* batches the primary keeps in flight */
@@ -45,7 +45,11 @@ struct pbft_config {
 	u64 clock_skew;		/* accepted |proposed - local| time, ns; 0: any */
 	u32 read_only;		/* 1: READs are answered; then clients wait for q replies */
 	u32 turn;		/* checkpoint intervals until another one proposes; 0: never */
+	u32 crash_only;		/* 1: no replica lies, and n >= 2f + 1 will do */
+	u32 weight[PBFT_N_MAX];	/* by id, 0 stands for 1; f is a weight as well */
 };
+
+#define PBFT_WEIGHT_MAX	10000000
 
 /* Fill in every field but cluster, epoch, n, f, self with its default. */
 void pbft_config_default(struct pbft_config *cfg);
@@ -524,7 +528,7 @@ struct pbft_difference {
 	u64 theirs, ours;	/* ... that value, and this one the other */
 };
 
-u32 pbft_epoch(const struct pbft_core *core);
+const struct pbft_config *pbft_config_of(const struct pbft_core *core);
 /* Return: false: nobody is known to have other settings. */
 bool pbft_differs(const struct pbft_core *core, struct pbft_difference *out);
 const struct pbft_counters *pbft_counters_get(const struct pbft_core *core);

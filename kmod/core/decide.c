@@ -156,23 +156,38 @@ bool pbft_vc_valid(const struct pbft_view_change *vc, u32 k, u32 l)
 
 /* ---- the base --------------------------------------------------------- */
 
+static u32 origin(const struct pbft_vcset *s, u32 i)
+{
+	return le32_to_cpu(s->vc[i]->hdr.sender);
+}
+
+static u64 member(const struct pbft_vcset *s, u32 i)
+{
+	return BIT_ULL(origin(s, i));
+}
+
+/* Nobody votes below the base again, so its state must outlive any faults. A stable one does. */
 static bool base_ok(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d)
 {
-	u32 reach = 0, hold = 0, i, j;
+	u64 reach = 0, hold = 0, stable = 0;
+	u32 i, j;
 
 	for (i = 0; i < s->count; i++) {
 		const struct pbft_vc_c *cs = pbft_vc_cs(s->vc[i]);
 
 		/* over all of the set, not only those that hold it */
 		if (le64_to_cpu(s->vc[i]->h) <= seq)
-			reach++;
+			reach |= member(s, i);
+		if (le64_to_cpu(s->vc[i]->h) >= seq)
+			stable |= member(s, i);
 		for (j = 0; j < le32_to_cpu(s->vc[i]->c_count); j++)
 			if (le64_to_cpu(cs[j].seq) == seq &&
 			    pbft_digest_eq(&cs[j].digest, d))
-				hold++;
+				hold |= member(s, i);
 	}
-	return reach >= s->q && hold >= s->f + 1;
+	return pbft_is_quorum(s->voters, reach) && pbft_has_honest(s->voters, hold) &&
+	       (pbft_has_survivor(s->voters, hold) || pbft_has_honest(s->voters, stable));
 }
 
 bool pbft_decide_base(const struct pbft_vcset *s, u64 *seq,
@@ -209,7 +224,8 @@ static bool in_sn(const struct pbft_view_change *vc, u64 seq)
 static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)
 {
-	u32 i, count = 0;
+	u64 who = 0;
+	u32 i;
 
 	for (i = 0; i < s->count; i++) {
 		const struct pbft_vc_pq *p;
@@ -221,9 +237,9 @@ static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 		v = p ? le64_to_cpu(p->view) : 0;
 		if (!p || v < view ||
 		    (v == view && pbft_digest_eq(&p->digest, d)))
-			count++;
+			who |= member(s, i);
 	}
-	return count >= s->q;
+	return pbft_is_quorum(s->voters, who);
 }
 
 /*
@@ -233,7 +249,8 @@ static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)
 {
-	u32 i, j, n, count = 0;
+	u64 who = 0;
+	u32 i, j, n;
 
 	for (i = 0; i < s->count; i++) {
 		const struct pbft_vc_pq *q;
@@ -246,32 +263,31 @@ static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 			says = le64_to_cpu(q[j].view) >= view &&
 			       pbft_digest_eq(&q[j].digest, d);
 		if (says || alt_view(s->vc[i], seq) >= (s64)view)
-			count++;
+			who |= member(s, i);
 	}
-	return count >= s->f + 1;
+	return pbft_has_honest(s->voters, who);
 }
 
 /* The (f + 1)-th largest of alt: claims below it cannot have committed. */
 static s64 alt_bound(const struct pbft_vcset *s, u64 seq)
 {
-	s64 top[PBFT_N_MAX], a;
-	u32 i, j, n = 0;
+	u64 above[PBFT_N_MAX], sn = 0;
+	u32 i;
 
 	for (i = 0; i < s->count; i++) {
 		if (!in_sn(s->vc[i], seq))
 			continue;
-		a = alt_view(s->vc[i], seq);
-		for (j = n++; j > 0 && top[j - 1] < a; j--)
-			top[j] = top[j - 1];
-		top[j] = a;
+		above[origin(s, i)] = alt_view(s->vc[i], seq) + 1;
+		sn |= member(s, i);
 	}
-	return n > s->f ? top[s->f] : -1;
+	return (s64)pbft_honest_reach(s->voters, sn, above) - 1;
 }
 
 bool pbft_decide_null(const struct pbft_vcset *s, u64 seq)
 {
 	s64 u = alt_bound(s, seq);
-	u32 i, count = 0;
+	u64 who = 0;
+	u32 i;
 
 	for (i = 0; i < s->count; i++) {
 		const struct pbft_vc_pq *p;
@@ -280,15 +296,16 @@ bool pbft_decide_null(const struct pbft_vcset *s, u64 seq)
 			continue;
 		p = find_p(s->vc[i], seq);
 		if (!p || (s64)le64_to_cpu(p->view) < u)
-			count++;
+			who |= member(s, i);
 	}
-	return count >= s->q;
+	return pbft_is_quorum(s->voters, who);
 }
 
 bool pbft_decide_vouched(const struct pbft_vcset *s, u64 seq,
 			 const struct pbft_digest *d)
 {
-	u32 i, j, n, count = 0;
+	u64 who = 0;
+	u32 i, j, n;
 
 	for (i = 0; i < s->count; i++) {
 		const struct pbft_vc_pq *q;
@@ -298,10 +315,9 @@ bool pbft_decide_vouched(const struct pbft_vcset *s, u64 seq,
 		q = find_q(s->vc[i], seq, &n);
 		for (j = 0; j < n; j++)
 			if (pbft_digest_eq(&q[j].digest, d))
-				break;
-		count += j < n;
+				who |= member(s, i);
 	}
-	return count >= s->f + 1;
+	return pbft_has_honest(s->voters, who);
 }
 
 static bool same_claim(const struct pbft_vc_pq *a, const struct pbft_vc_pq *b)
@@ -375,14 +391,12 @@ enum pbft_decision pbft_decide(const struct pbft_vcset *s, u64 seq,
 
 u64 pbft_decide_h(const struct pbft_vcset *s)
 {
-	u64 top[PBFT_N_MAX], h;
-	u32 i, j;
+	u64 h[PBFT_N_MAX], all = 0;
+	u32 i;
 
 	for (i = 0; i < s->count; i++) {
-		h = le64_to_cpu(s->vc[i]->h);
-		for (j = i; j > 0 && top[j - 1] < h; j--)
-			top[j] = top[j - 1];
-		top[j] = h;
+		h[origin(s, i)] = le64_to_cpu(s->vc[i]->h);
+		all |= member(s, i);
 	}
-	return s->count > s->f ? top[s->f] : 0;
+	return pbft_honest_reach(s->voters, all, h);
 }

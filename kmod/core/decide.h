@@ -7,10 +7,11 @@
 #ifndef PBFT_CORE_DECIDE_H
 #define PBFT_CORE_DECIDE_H
 
-#include "wire.h"
+#include "voters.h"
 
 struct pbft_vcset {
-	u32 n, f, q, k, l;
+	const struct pbft_voters *voters;
+	u32 k, l;
 	u32 count;
 	const struct pbft_view_change *vc[PBFT_N_MAX];	/* valid, distinct origins */
 };

@@ -20,7 +20,10 @@
 /* Not for what the NEW-VIEW has decided, nor for requests that only others vouch for. */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 {
-	if (!c->cfg.early || c->early.strangers > c->f || seq <= c->nv_max || (b && !b->sealed))
+	if (!c->cfg.early || c->early.strangers > c->voters.faults || seq <= c->nv_max)
+		return false;
+	/* without liars there is no PREPARE, and nobody needs to be convinced */
+	if (c->cfg.crash_only ? pbft_proposer(c, seq) != c->self : b && !b->sealed)
 		return false;
 	pbft_lost_prune(c);
 	return c->early.lost_count < PBFT_LOST_MAX;
@@ -59,7 +62,7 @@ void pbft_early_know(struct pbft_core *c, u32 peer, bool knows)
 	/* it has just come, and may not have heard the same of us */
 	if (c->cfg.early && knows && !p->early)
 		c->status_soon = true;
-	c->early.strangers += p->early - knows;
+	c->early.strangers += (p->early - knows) * c->voters.weight[peer];
 	p->early = knows;
 }
 

@@ -2,25 +2,32 @@
 /* How one epoch ends and the next begins. See epoch.h. */
 #include "epoch.h"
 
-static bool is_quorum(u32 n, u32 f, u64 set)
+static bool is_quorum(const struct pbft_config *cfg, u64 set)
 {
-	if (n < PBFT_N_MAX)
-		set &= BIT_ULL(n) - 1;
-	return hweight64(set) >= pbft_quorum(n, f);
+	const struct pbft_voters *v = PBFT_VOTERS(cfg);
+
+	return pbft_is_quorum(v, set & pbft_everybody(v));
 }
 
-u32 pbft_epoch_may_leave(u32 n, u32 f)
+u32 pbft_epoch_may_leave(const struct pbft_config *cfg)
 {
-	return pbft_quorum(n, f) - f - 1;
+	const struct pbft_voters *v = PBFT_VOTERS(cfg);
+
+	return v->quorum - v->liars - 1;
+}
+
+bool pbft_epoch_spares(const struct pbft_config *cfg, u64 leavers)
+{
+	return pbft_weight(PBFT_VOTERS(cfg), leavers) <= pbft_epoch_may_leave(cfg);
 }
 
 bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch_side *next)
 {
-	if (hweight64(old->only) > pbft_epoch_may_leave(old->n, old->f))
+	if (!pbft_epoch_spares(old->cfg, old->only))
 		return false;
-	if (!is_quorum(old->n, old->f, old->ready))
+	if (!is_quorum(old->cfg, old->ready))
 		return false;
-	return !(next->only & ~next->ready) && is_quorum(next->n, next->f, next->ready);
+	return !(next->only & ~next->ready) && is_quorum(next->cfg, next->ready);
 }
 
 /* A core whose application has not answered @c yet may have said LOGGED of later batches. */
@@ -33,9 +40,9 @@ u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k)
 	return end;
 }
 
-bool pbft_epoch_closed(u32 n, u32 f, u64 signers)
+bool pbft_epoch_closed(const struct pbft_config *cfg, u64 signers)
 {
-	return is_quorum(n, f, signers);
+	return is_quorum(cfg, signers);
 }
 
 bool pbft_epoch_executes(u64 end, u64 seq)

@@ -8,23 +8,25 @@
 #ifndef PBFT_CORE_EPOCH_H
 #define PBFT_CORE_EPOCH_H
 
-#include "core.h"
+#include "voters.h"
 
 /* The voters of one of two epochs. Sets have a bit for each place in that epoch. */
 struct pbft_epoch_side {
-	u32 n, f;
+	const struct pbft_config *cfg;
 	u64 ready;		/* who has said READY */
 	u64 only;		/* who votes in this epoch and not in the other */
 };
 
-/* So many voters may leave at once. A correct one that has signed, and has the state, stays. */
-u32 pbft_epoch_may_leave(u32 n, u32 f);
+/* So much weight may leave at once. A correct one that has signed, and has the state, stays. */
+u32 pbft_epoch_may_leave(const struct pbft_config *cfg);
+/* Is that of these places no more? */
+bool pbft_epoch_spares(const struct pbft_config *cfg, u64 leavers);
 /* May the change become final? */
 bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch_side *next);
 /* The last batch of the epoch, if the change became final in batch @c. No interval is 0. */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k);
 /* Do the signatures of these places close the epoch? */
-bool pbft_epoch_closed(u32 n, u32 f, u64 signers);
+bool pbft_epoch_closed(const struct pbft_config *cfg, u64 signers);
 
 /* ---- what the application does; @end is 0 while its state knows of none ---------- */
 

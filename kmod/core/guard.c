@@ -75,7 +75,7 @@ static void nacked(struct pbft_core *c, u32 client, u32 by)
 		cl->nacked_since = c->now;
 	}
 	cl->nacked_by |= BIT_ULL(by);
-	if (hweight64(cl->nacked_by) >= c->f + 1)
+	if (pbft_has_honest(&c->voters, cl->nacked_by))
 		put_under_guard(c, cl);
 }
 

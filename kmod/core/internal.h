@@ -11,6 +11,7 @@
  *	digest.c	what is hashed how
  *	frag.c		messages that are larger than a datagram
  *	session.c	a client's operations, once each and in order
+ *	voters.c	what a set of replicas proves
  *	believe.c	when a client believes that its operation is in the log
  *	config.c	defaults and limits
  *	epoch.c		how an epoch ends, and the next begins
@@ -99,7 +100,9 @@ struct pbft_known_result {
 struct pbft_core {
 	struct pbft_config cfg;
 	struct pbft_wire_id wire;
-	u32 n, f, q, self;
+	struct pbft_voters voters;
+	u32 n, self;
+	u32 most_faulty;	/* so many replicas can be faulty at a time */
 	u64 now;
 	s64 wall_offset;
 	bool stopped;
@@ -290,9 +293,7 @@ static inline bool pbft_proposes(const struct pbft_core *c)
 
 static inline u64 pbft_others(const struct pbft_core *c)
 {
-	u64 all = c->n == 64 ? ~0ULL : BIT_ULL(c->n) - 1;
-
-	return all & ~BIT_ULL(c->self);
+	return pbft_everybody(&c->voters) & ~BIT_ULL(c->self);
 }
 
 static inline u64 pbft_high(const struct pbft_core *c)

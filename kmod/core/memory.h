@@ -39,7 +39,7 @@ struct pbft_early {
 	u64 was_to, was_at;	/* ... and up to here after this one */
 	u64 ground;		/* PERSIST that each of them waits for */
 	u64 silent;		/* an earlier life may have voted up to here, in our view */
-	u32 strangers;		/* peers that do not know of all this */
+	u32 strangers;		/* the weight of peers that do not know of all this */
 	u32 lost_count;
 	struct pbft_lost {
 		u64 from, to, view;

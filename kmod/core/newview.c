@@ -99,7 +99,9 @@ static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft
 		 bool vouched)
 {
 	const struct pbft_core *c = l->c;
-	u64 share = pbft_timeout(c, c->view) / (c->n - c->q + 2);
+	const struct pbft_voters *v = &c->voters;
+	u32 claims = pbft_most_within(v, pbft_everybody(v), v->total - v->quorum) + 1;
+	u64 share = pbft_timeout(c, c->view) / (claims + 1);
 	bool asked = s->want && pbft_digest_eq(&s->want_d, d);
 	u32 rank = l->next && !asked;
 
@@ -239,7 +241,7 @@ static void try_make(struct pbft_core *c)
 	for (i = 0; i < c->n; i++)
 		if (pbft_vc_certified(c, i))
 			s.vc[s.count++] = pbft_vc_of(c, i, c->view)->body.vc;
-	if (s.count < c->q || !pbft_decide_base(&s, &base, &base_d))
+	if (!pbft_decide_base(&s, &base, &base_d))
 		return;
 	x = pbft_alloc(c->cfg.l * sizeof(*x));
 	if (!x)
@@ -284,7 +286,7 @@ static u64 missing_vcs(struct pbft_core *c)
 			pbft_vc_body_set(&c->nv.vc[origin], &rec->body);
 			c->nv.proven |= BIT_ULL(origin);
 		} else if (c->nv.vc[origin].buf && origin != primary &&
-			   pbft_ack_count(c, origin, c->nv.view, dv) >= c->f) {
+			   pbft_has_honest(&c->voters, pbft_ackers(c, origin, c->nv.view, dv))) {
 			c->nv.proven |= BIT_ULL(origin);
 		} else {
 			missing |= BIT_ULL(origin);
@@ -296,8 +298,9 @@ static u64 missing_vcs(struct pbft_core *c)
 static bool well_formed(const struct pbft_core *c, const struct pbft_new_view *m)
 {
 	u32 nv = le32_to_cpu(m->v_count), i;
+	u64 members = 0;
 
-	if (nv < c->q || nv > c->n || le32_to_cpu(m->x_count) > c->cfg.l ||
+	if (nv > c->n || le32_to_cpu(m->x_count) > c->cfg.l ||
 	    le64_to_cpu(m->base) > U64_MAX / 2)
 		return false;
 	for (i = 0; i < nv; i++) {
@@ -306,8 +309,9 @@ static bool well_formed(const struct pbft_core *c, const struct pbft_new_view *m
 		if (origin >= c->n ||
 		    (i && origin <= le32_to_cpu(pbft_nv_vs(m)[i - 1].origin)))
 			return false;
+		members |= BIT_ULL(origin);
 	}
-	return true;
+	return pbft_is_quorum(&c->voters, members);
 }
 
 /* Does all follow from V: the base, every entry, the end, and that nothing was added? */
@@ -349,8 +353,7 @@ static void reject(struct pbft_core *c)
 {
 	if (!c->nv.bad)
 		call_bad(c);
-	if (c->view == c->nv.view && c->pending &&
-	    pbft_vc_count(c, c->view) >= c->q)
+	if (c->view == c->nv.view && c->pending && pbft_quorum_has_left(c))
 		pbft_wish(c, c->view + 1);
 }
 

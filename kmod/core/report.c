@@ -41,7 +41,7 @@ static void put_settings(struct pbft_report *m, const struct pbft_roster *r,
 	const u64 value[PBFT_SETTINGS] = {
 		[PBFT_SET_REPLICAS] = c->n,
 		[PBFT_SET_CLIENTS] = c->client_count,
-		[PBFT_SET_FAULTS] = c->f,
+		[PBFT_SET_FAULTS] = c->cfg.f,
 		[PBFT_SET_MTU] = r->mtu,
 		[PBFT_SET_CHECKPOINT_INTERVAL] = c->cfg.k,
 		[PBFT_SET_WINDOW] = c->cfg.l,
@@ -57,12 +57,15 @@ static void put_settings(struct pbft_report *m, const struct pbft_roster *r,
 		[PBFT_SET_CLOCK_SKEW] = c->cfg.clock_skew,
 		[PBFT_SET_RECOVERY] = r->recovery,
 	};
+	u64 replicas = r->replica_keys;
 	u32 i;
 
+	for (i = 0; i < c->n; i++)
+		replicas += pbft_weight_mark(i, c->voters.weight[i]);
 	for (i = 0; i < PBFT_SETTINGS; i++)
 		m->setting[i] = cpu_to_le64(value[i]);
 	m->own_key = cpu_to_le64(r->own_key);
-	m->replica_keys = cpu_to_le64(r->replica_keys);
+	m->replica_keys = cpu_to_le64(replicas);
 	m->client_keys = cpu_to_le64(r->client_keys);
 	put_text(m->release, sizeof(m->release), r->release);
 	put_text(m->mac, sizeof(m->mac), r->mac);
@@ -105,7 +108,9 @@ static u16 flags_of(const struct pbft_watch *w, const struct pbft_core *c)
 	       c->witnesses.waits * PBFT_RPF_ASKING | c->stopped * PBFT_RPF_STOPPED |
 	       c->bound * PBFT_RPF_BOUND | c->fetching * PBFT_RPF_FETCHING |
 	       c->repairing * PBFT_RPF_REPAIRING | c->cfg.early * PBFT_RPF_DURABLE |
-	       w->roster.kernel * PBFT_RPF_KERNEL | c->cfg.turn << PBFT_RPF_TURN;
+	       w->roster.kernel * PBFT_RPF_KERNEL | c->cfg.turn << PBFT_RPF_TURN |
+	       c->cfg.crash_only * PBFT_RPF_CRASH_ONLY |
+	       pbft_weighted(&c->voters) * PBFT_RPF_WEIGHTED;
 }
 
 /* An application owes the results of a batch. One that has told its usage owes the next word. */

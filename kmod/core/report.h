@@ -24,6 +24,9 @@ enum pbft_report_kind {
 #define PBFT_RPF_REPAIRING	0x040	/* ... because its own state is wrong */
 #define PBFT_RPF_DURABLE	0x080	/* its journal is in mode sync */
 #define PBFT_RPF_KERNEL		0x100
+#define PBFT_RPF_CRASH_ONLY	0x200
+#define PBFT_RPF_WEIGHTED	0x400	/* replica_keys includes pbft_weight_mark() */
+#define PBFT_RPF_OPEN		0x800	/* OpenClients */
 
 /* What the cluster file says. The first two count its sections. */
 enum pbft_setting {
@@ -84,6 +87,14 @@ static inline u64 pbft_key_mark(u32 id, const u8 *public_key)
 
 	memcpy(word, public_key, sizeof(word));
 	return le64_to_cpu(word[0] ^ word[1] ^ word[2] ^ word[3]) * (2ULL * id + 1);
+}
+
+/* Likewise. It is 0 for the weight 1. */
+static inline u64 pbft_weight_mark(u32 id, u32 weight)
+{
+	u64 place = (id + 1ULL) * 0x9e3779b97f4a7c15ULL;
+
+	return (weight - 1ULL) * (place ^ place >> 29);
 }
 
 #endif /* PBFT_CORE_REPORT_H */

@@ -129,7 +129,7 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 	bool known = done;
 
 	/* one under guard may tell that to us alone */
-	if (!known && cl->guarded && !pbft_vouched(c, msg, c->f + 1))
+	if (!known && cl->guarded && !pbft_vouched(c, msg))
 		return;
 	if (!known)
 		done = le64_to_cpu(msg->hdr.seq) - PBFT_CLIENT_WINDOW + 1;
@@ -156,7 +156,7 @@ static bool make_place(struct pbft_core *c, struct pbft_client *cl,
 	bool turn = session > cl->pend_session;
 
 	if (cl->guarded && !has_place(cl, msg))
-		turn = !pbft_client_owed(c, cl) && (turn || pbft_vouched(c, msg, c->f + 1));
+		turn = !pbft_client_owed(c, cl) && (turn || pbft_vouched(c, msg));
 	if (turn)
 		pbft_client_turn(c, cl, session);
 	if (session != cl->pend_session)

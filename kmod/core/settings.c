@@ -3,7 +3,7 @@
  * Settings that must be the same on all replicas, and travel with each STATUS. Who has other
  * ones gets on for a while, then stands still, and looks healthy: so both sides tell.
  * Older versions say nothing of theirs. Those without which nobody is heard at all (cluster,
- * epoch, MAC, keys) are the shells' matter.
+ * epoch, MAC, keys) are the shells' matter. Fault model and weights travel in REPORTs.
  */
 #include "internal.h"
 
@@ -28,8 +28,10 @@ static u32 part(u32 flags, const struct setting *s)
 
 u32 pbft_settings_flags(const struct pbft_core *c)
 {
+	u32 faults = c->cfg.f < BIT(settings[2].bits) ? c->cfg.f : 0;
+
 	return (c->cfg.k - 1) << PBFT_STF_K | c->cfg.l / c->cfg.k << PBFT_STF_WINDOWS |
-	       c->f << PBFT_STF_FAULTS | c->cfg.read_only << PBFT_STF_READ_ONLY |
+	       faults << PBFT_STF_FAULTS | c->cfg.read_only << PBFT_STF_READ_ONLY |
 	       c->cfg.turn << PBFT_STF_TURN;
 }
 
@@ -47,12 +49,19 @@ static u64 value(u32 flags, const struct setting *s)
 	return part(flags, s);
 }
 
+/* With weights Faults may be too large for its bits. */
+static bool said(u32 flags, const struct setting *s)
+{
+	return s->shift != PBFT_STF_FAULTS || part(flags, s);
+}
+
 static const struct setting *differs(const struct pbft_core *c, u32 flags)
 {
 	u32 ours = pbft_settings_flags(c), i;
 
 	for (i = 0; part(flags, &settings[1]) && i < ARRAY_SIZE(settings); i++)
-		if (value(flags, &settings[i]) != value(ours, &settings[i]))
+		if (value(flags, &settings[i]) != value(ours, &settings[i]) &&
+		    said(flags, &settings[i]) && said(ours, &settings[i]))
 			return &settings[i];
 	return NULL;
 }
@@ -85,7 +94,7 @@ bool pbft_differs(const struct pbft_core *c, struct pbft_difference *out)
 	return false;
 }
 
-u32 pbft_epoch(const struct pbft_core *c)
+const struct pbft_config *pbft_config_of(const struct pbft_core *c)
 {
-	return c->cfg.epoch;
+	return &c->cfg;
 }

@@ -373,7 +373,8 @@ static void committed_proof(struct pbft_core *c, u64 seq, u32 from,
 			    const struct pbft_digest *d)
 {
 	struct pbft_slot *s = pbft_slot_get(c, seq);
-	u32 i, count = 0;
+	u64 who = 0;
+	u32 i;
 
 	if (!s || s->committed)
 		return;
@@ -381,8 +382,8 @@ static void committed_proof(struct pbft_core *c, u64 seq, u32 from,
 	s->proof_seen |= BIT_ULL(from);
 	for (i = 0; i < c->n; i++)
 		if (s->proof_seen & BIT_ULL(i) && pbft_digest_eq(&s->proof[i], d))
-			count++;
-	if (count < c->f + 1)
+			who |= BIT_ULL(i);
+	if (!pbft_has_honest(&c->voters, who))
 		return;
 	c->cnt.proofs++;
 	pbft_slot_commit(c, s, d, PBFT_VIEW_UNKNOWN);

@@ -18,12 +18,13 @@ static bool window_full(const struct pbft_core *c)
 static bool in_company(const struct pbft_core *c)
 {
 	u64 lately = max(2 * c->cfg.t_base, 16 * c->cfg.t_status);
-	u32 i, count = 1;
+	u64 here = BIT_ULL(c->self);
+	u32 i;
 
 	for (i = 0; i < c->n; i++)
 		if (i != c->self && pbft_within(c, c->peers[i].heard, lately))
-			count++;
-	return count >= c->q;
+			here |= BIT_ULL(i);
+	return pbft_is_quorum(&c->voters, here);
 }
 
 static struct pbft_client *oldest_waiting(const struct pbft_core *c)

@@ -21,7 +21,8 @@
 #endif
 #include <linux/refcount.h>
 
-#define PBFT_N_MIN		4
+#define PBFT_N_MIN		3	/* if they only crash */
+#define PBFT_N_MIN_BYZANTINE	4
 #define PBFT_N_MAX		64	/* replica sets are one u64 */
 #define PBFT_DIGEST_LEN		32	/* SHA-256 */
 #define PBFT_MAC_LEN		16	/* MACs are truncated to 128 bits */
@@ -54,7 +55,7 @@ static inline bool pbft_digest_eq(const struct pbft_digest *a,
 
 /**
  * pbft_quorum() - size of a quorum certificate
- * @n: replicas, @f: faults tolerated
+ * @n: replicas, or their weight; @f: how much of that may lie
  *
  * ceil((n + f + 1) / 2): any two quorums share f + 1 replicas. 2f + 1 is only
  * right for n = 3f + 1 and is unsafe for larger n.
@@ -62,12 +63,6 @@ static inline bool pbft_digest_eq(const struct pbft_digest *a,
 static inline unsigned int pbft_quorum(unsigned int n, unsigned int f)
 {
 	return (n + f) / 2 + 1;
-}
-
-/* Acks that certify another replica's VIEW-CHANGE at the new primary. */
-static inline unsigned int pbft_ack_quorum(unsigned int f)
-{
-	return f ? 2 * f - 1 : 0;
 }
 
 static inline unsigned int pbft_max_faults(unsigned int n)

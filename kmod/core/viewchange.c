@@ -8,7 +8,7 @@
 /* T(v) starts with the q-th VIEW-CHANGE, not with our own. */
 static void start_timer(struct pbft_core *c)
 {
-	if (c->pending && !c->vc_timer && pbft_vc_count(c, c->view) >= c->q)
+	if (c->pending && !c->vc_timer && pbft_quorum_has_left(c))
 		c->vc_timer = c->now;
 }
 
@@ -150,19 +150,12 @@ void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
  */
 static u64 wanted_by_others(const struct pbft_core *c)
 {
-	u64 top[PBFT_N_MAX];
-	u32 i, j, n = 0;
+	u64 view[PBFT_N_MAX];
+	u32 i;
 
-	for (i = 0; i < c->n; i++) {
-		u64 v = c->vc[i].view;
-
-		if (i == c->self || !c->vc[i].body.buf)
-			continue;
-		for (j = n++; j > 0 && top[j - 1] < v; j--)
-			top[j] = top[j - 1];
-		top[j] = v;
-	}
-	return n > c->f ? top[c->f] : 0;
+	for (i = 0; i < c->n; i++)
+		view[i] = c->vc[i].body.buf ? c->vc[i].view : 0;
+	return pbft_honest_reach(&c->voters, pbft_others(c), view);
 }
 
 void pbft_try_leave(struct pbft_core *c)

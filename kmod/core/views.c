@@ -66,15 +66,15 @@ struct pbft_vc_rec *pbft_vc_of(const struct pbft_core *c, u32 origin, u64 view)
 	return NULL;
 }
 
-unsigned int pbft_vc_count(const struct pbft_core *c, u64 view)
+bool pbft_quorum_has_left(const struct pbft_core *c)
 {
-	unsigned int count = 0;
+	u64 who = 0;
 	u32 i;
 
 	for (i = 0; i < c->n; i++)
-		if (c->vc[i].body.buf && c->vc[i].view >= view)
-			count++;
-	return count;
+		if (c->vc[i].body.buf && c->vc[i].view >= c->view)
+			who |= BIT_ULL(i);
+	return pbft_is_quorum(&c->voters, who);
 }
 
 /*
@@ -128,31 +128,32 @@ static const struct pbft_ack_rec *ack(const struct pbft_core *c, u32 origin, u32
 	return &c->acks[origin * c->n + by];
 }
 
-unsigned int pbft_ack_count(const struct pbft_core *c, u32 origin, u64 view,
-			    const struct pbft_digest *dv)
+u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pbft_digest *dv)
 {
-	unsigned int count = 0;
+	u64 who = BIT_ULL(pbft_primary(c, view));
 	u32 i;
 
 	for (i = 0; i < c->n; i++) {
 		const struct pbft_ack_rec *a = ack(c, origin, i);
 
-		if (i == origin || i == pbft_primary(c, view) || i == c->self)
+		if (i == origin || i == c->self)
 			continue;
 		if (a->view == view && pbft_digest_eq(&a->dv, dv))
-			count++;
+			who |= BIT_ULL(i);
 	}
-	return count;
+	return who;
 }
 
+/* With 2f + 1 behind it, the honest ones alone can convince a backup. */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin)
 {
 	const struct pbft_vc_rec *rec = pbft_vc_of(c, origin, c->view);
+	u64 who;
 
 	if (!rec)
 		return false;
-	return origin == c->self ||
-	       pbft_ack_count(c, origin, c->view, &rec->dv) >= pbft_ack_quorum(c->f);
+	who = pbft_ackers(c, origin, c->view, &rec->dv) | BIT_ULL(origin);
+	return origin == c->self || pbft_weight(&c->voters, who) > 2 * c->voters.liars;
 }
 
 /* ---- NEW-VIEWs ------------------------------------------------------------- */
@@ -169,9 +170,7 @@ void pbft_nv_release(struct pbft_nv_rec *nv)
 
 void pbft_vcset_init(const struct pbft_core *c, struct pbft_vcset *s)
 {
-	s->n = c->n;
-	s->f = c->f;
-	s->q = c->q;
+	s->voters = &c->voters;
 	s->k = c->cfg.k;
 	s->l = c->cfg.l;
 	s->count = 0;

@@ -47,15 +47,14 @@ void pbft_wish(struct pbft_core *c, u64 view);
 void pbft_vc_body_set(struct pbft_vc_body *at, const struct pbft_vc_body *body);
 /* What we authenticated from @origin for @view. NULL: nothing, or it is forgotten. */
 struct pbft_vc_rec *pbft_vc_of(const struct pbft_core *c, u32 origin, u64 view);
-/* Replicas known to want @view or a later one, ourselves included. */
-unsigned int pbft_vc_count(const struct pbft_core *c, u64 view);
+/* Is a quorum known to want our view or a later one? */
+bool pbft_quorum_has_left(const struct pbft_core *c);
 void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv);
 /* @from is in @view: it has not left for a later one, nor acknowledged who did. */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view);
-/* Acks for @dv of @origin in @view, without those of the origin and of the primary. */
-unsigned int pbft_ack_count(const struct pbft_core *c, u32 origin, u64 view,
-			    const struct pbft_digest *dv);
+/* Who else vouches for @dv of @origin: the primary of @view, and those whose ack is here. */
+u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pbft_digest *dv);
 /* At the new primary: may this VIEW-CHANGE enter S? */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin);
 

@@ -32,20 +32,21 @@ void pbft_vouch(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 	e->heard = c->now;
 }
 
-/* How many replicas could authenticate this request of a guarded client? */
-static u32 words(const struct pbft_core *c, const struct pbft_client *cl, u64 session,
+/* Which replicas could authenticate this request of a guarded client? */
+static u64 words(const struct pbft_core *c, const struct pbft_client *cl, u64 session,
 		 u64 t, const struct pbft_digest *d)
 {
-	u32 i, count = 0;
+	u64 who = 0;
+	u32 i;
 
 	for (i = 0; i < c->n; i++) {
 		const struct pbft_endorsement *e = word_of(cl, t, i);
 
-		count += e && e->t == t && e->session == session &&
-			 pbft_digest_eq(&e->digest, d) &&
-			 (i == c->self || pbft_counts(c, e->heard));
+		if (e && e->t == t && e->session == session && pbft_digest_eq(&e->digest, d) &&
+		    (i == c->self || pbft_counts(c, e->heard)))
+			who |= BIT_ULL(i);
 	}
-	return count;
+	return who;
 }
 
 void pbft_vouch_end(struct pbft_core *c, u32 by)
@@ -68,7 +69,7 @@ void pbft_request_digest_of(struct pbft_digest *d, const struct pbft_request *ms
 			    le64_to_cpu(msg->hdr.seq), msg->op, le32_to_cpu(msg->op_len));
 }
 
-bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg, u32 enough)
+bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg)
 {
 	struct pbft_client *cl = pbft_client_find(c, le32_to_cpu(msg->hdr.sender));
 	struct pbft_digest d;
@@ -76,14 +77,17 @@ bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg, u32 enoug
 	if (!cl || !cl->guarded)
 		return false;
 	pbft_request_digest_of(&d, msg);
-	return words(c, cl, le64_to_cpu(msg->session), le64_to_cpu(msg->hdr.seq), &d) >= enough;
+	return pbft_has_honest(&c->voters, words(c, cl, le64_to_cpu(msg->session),
+						 le64_to_cpu(msg->hdr.seq), &d));
 }
 
+/* It takes 2f + 1: whoever fails, the rest can still convince all others. */
 bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
 			 const struct pbft_pending *p)
 {
 	return !cl->guarded ||
-	       words(c, cl, cl->pend_session, p->t, &p->digest) >= 2 * c->f + 1;
+	       pbft_weight(&c->voters, words(c, cl, cl->pend_session, p->t, &p->digest)) >
+	       c->voters.faults + c->voters.liars;
 }
 
 bool pbft_item_vouched(struct pbft_core *c, const struct pbft_batch_item *it,
@@ -91,8 +95,9 @@ bool pbft_item_vouched(struct pbft_core *c, const struct pbft_batch_item *it,
 {
 	struct pbft_client *cl = pbft_client_find(c, it->client);
 
-	return hweight64(it->vouched) >= c->f + 1 ||
-	       (cl && cl->guarded && words(c, cl, it->session, it->t, d) >= c->f + 1);
+	return pbft_has_honest(&c->voters, it->vouched) ||
+	       (cl && cl->guarded &&
+		pbft_has_honest(&c->voters, words(c, cl, it->session, it->t, d)));
 }
 
 /*
@@ -102,8 +107,9 @@ bool pbft_item_vouched(struct pbft_core *c, const struct pbft_batch_item *it,
  */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl)
 {
-	return cl->outlasted <= c->f ||
-	       !pbft_within(c, cl->expired, c->cfg.t_max << min(cl->outlasted - c->f - 1, 4u));
+	return cl->outlasted <= c->most_faulty ||
+	       !pbft_within(c, cl->expired,
+			    c->cfg.t_max << min(cl->outlasted - c->most_faulty - 1, 4u));
 }
 
 void pbft_client_proved(struct pbft_core *c, struct pbft_client *cl)

@@ -254,7 +254,7 @@ static bool more(const struct pbft_core *c, const struct pbft_packet *pkt)
  */
 static bool confirmed(const struct pbft_core *c)
 {
-	return hweight64(c->witnesses.answered) >= c->q - 1 &&
+	return pbft_is_quorum(&c->voters, c->witnesses.answered | BIT_ULL(c->self)) &&
 	       (!c->witnesses.denied || c->witnesses.answered == pbft_others(c) ||
 		!pbft_within(c, c->witnesses.since, c->cfg.t_base));
 }
@@ -278,7 +278,7 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->witnesses.denied &= ~from;
 	if (more(c, pkt))
 		c->witnesses.denied |= from;
-	if (hweight64(c->witnesses.denied) > c->f) {
+	if (pbft_has_honest(&c->voters, c->witnesses.denied)) {
 		forget(c);
 	} else if (c->witnesses.waits && confirmed(c)) {
 		c->witnesses.waits = false;

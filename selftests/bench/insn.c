@@ -320,7 +320,7 @@ static bool take(int opt, const char *arg, struct options *o)
 {
 	switch (opt) {
 	case 'n':
-		o->n = number(arg, PBFT_N_MIN, REPLICAS_MAX);
+		o->n = number(arg, PBFT_N_MIN_BYZANTINE, REPLICAS_MAX);
 		return true;
 	case 'c':
 		o->clients = number(arg, 1, CLIENTS_MAX);

@@ -127,13 +127,11 @@ static void vc_set(struct fuzz_world *w, u64 view, u64 leave_out, struct pbft_vc
 {
 	u32 i;
 
-	s->n = w->id.n;
-	s->f = w->f;
-	s->q = pbft_quorum(s->n, s->f);
+	s->voters = &w->voters;
 	s->k = w->k;
 	s->l = w->l;
 	s->count = 0;
-	for (i = 0; i < s->n; i++) {
+	for (i = 0; i < w->id.n; i++) {
 		const struct pbft_view_change *vc;
 
 		if (!w->vc[i] || leave_out >> i & 1)

@@ -8,7 +8,7 @@ void world_init(struct fuzz_world *w, const struct pbft_wire_id *id, u32 f,
 	static const struct pbft_digest zero;
 
 	w->id = *id;
-	w->f = f;
+	pbft_voters_init(&w->voters, &(struct pbft_config){ .n = id->n, .f = f });
 	w->k = k;
 	w->l = l;
 	w->self = self;

@@ -7,6 +7,7 @@
 #ifndef PBFT_FUZZ_WORLD_H
 #define PBFT_FUZZ_WORLD_H
 
+#include "core/voters.h"
 #include "fuzz.h"
 
 #define WORLD_DIGESTS	16
@@ -32,7 +33,8 @@ struct world_recipe {
 struct fuzz_world {
 	struct fuzz_in in;
 	struct pbft_wire_id id;
-	u32 f, k, l, self;
+	struct pbft_voters voters;
+	u32 k, l, self;
 
 	/* where the core stands */
 	u64 view, h, committed, executed, wall;

@@ -53,7 +53,7 @@ $(B)/gen/nl-spec.c: $(kst)/nl-spec.awk Documentation/netlink/specs/pbft.yaml
 	@mkdir -p $(@D)
 	awk -f $^ > $@.tmp && mv $@.tmp $@
 $(B)/gen/extack-texts.c: $(kst)/extack-texts.awk $(wildcard kmod/*.c) \
-		$(addprefix kmod/core/,config.c durable.c)
+		$(addprefix kmod/core/,config.c durable.c voters.c)
 	@mkdir -p $(@D)
 	awk -f $^ > $@.tmp && mv $@.tmp $@
 $(B)/gen/nl-spec-cflags := -I$(kst)

@@ -100,6 +100,8 @@ const struct refusal set_new[] = {
 	  U32(TOP, PBFT_A_READ_ONLY, 2)),
 	R("too long a turn", -EINVAL, "a turn must be at most 15 checkpoint intervals",
 	  U32(TOP, PBFT_A_TURN, 16)),
+	R("an unknown fault model", -EINVAL, "the fault model is byzantine (0) or crash (1)",
+	  U32(TOP, PBFT_A_CRASH_ONLY, 2)),
 	R("a recovery interval of less than a second", -EINVAL,
 	  "the recovery interval must be 0 or from 1 s to 366 days",
 	  U64(TOP, PBFT_A_RECOVERY_INTERVAL, 999999999)),

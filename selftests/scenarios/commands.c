@@ -134,13 +134,19 @@ static const char *cmd_cluster(char **args, u32 count)
 {
 	struct sim_plan plan = { .delay_min = 1000, .delay_max = 2000, .scripted = true };
 	struct pbft_config *c = &plan.cfg;
-	const char *wrong, *byz = arg_value(args, count, "byz");
+	const char *wrong, *weights, *byz = arg_value(args, count, "byz");
 
 	pbft_config_default(c);
 	c->cluster = 1;
 	c->epoch = 1;
 	c->n = arg_number(args, count, "n", 4);
-	c->f = arg_number(args, count, "f", pbft_max_faults(c->n));
+	c->crash_only = arg_flag(args, count, "crash-only");
+	weights = arg_value(args, count, "weights");
+	for (u32 i = 0; weights && i < PBFT_N_MAX; i++) {
+		c->weight[i] = atoi(weights + !!i);
+		weights = strchr(weights + 1, ',');
+	}
+	c->f = arg_number(args, count, "f", pbft_default_faults(c));
 	c->k = arg_number(args, count, "k", 4);
 	c->l = arg_number(args, count, "l", 2 * c->k);
 	c->pipeline = arg_number(args, count, "pipeline", 4);

@@ -15,6 +15,7 @@
 static u8 forged[BYZ_LIE_MAX] __aligned(8);
 
 struct choice {
+	struct pbft_voters voters;
 	struct pbft_vcset set;
 	struct pbft_nv_v v[PBFT_N_MAX];
 	u64 base;
@@ -55,7 +56,7 @@ static void choose(struct byz_lie *l, u64 view, struct choice *c)
 	u32 fake = byz_has(l->sim, BYZ_FORGE_VC) ? prng_below(&l->rng, n) : n;
 
 	c->set = (struct pbft_vcset){
-		.n = n, .f = sim->plan.cfg.f, .q = pbft_quorum(n, sim->plan.cfg.f),
+		.voters = pbft_voters_init(&c->voters, &sim->plan.cfg),
 		.k = sim->plan.cfg.k, .l = sim->plan.cfg.l,
 	};
 	c->fake = NULL;
@@ -87,7 +88,7 @@ static bool decide(struct choice *c)
 	u32 i;
 
 	c->nx = 0;
-	if (c->set.count < c->set.q || c->set.l > ARRAY_SIZE(c->x) ||
+	if (c->set.l > ARRAY_SIZE(c->x) ||
 	    !pbft_decide_base(&c->set, &c->base, &c->base_d))
 		return false;
 	for (i = 0; i < c->set.l; i++) {

@@ -98,7 +98,7 @@ static void crash(struct sim *sim, u32 fault)
 		return;
 	bad = sim->plan.byz | sim->forgetful | sim->corrupt | 1ull << node->id;
 	if (!node->disk.on || fault != SIM_F_CRASH) {
-		if (hweight64(bad) > sim->plan.cfg.f || sim->sturdy >> node->id & 1)
+		if (!mode_survives(&sim->plan, bad) || sim->sturdy >> node->id & 1)
 			return;
 		sim->forgetful |= 1ull << node->id;
 		sim->crashed_ever |= 1ull << node->id;
@@ -216,7 +216,7 @@ void chaos_corrupt(struct sim *sim)
 	sim_event_add(sim, sim->now + prng_range(&sim->rng_corrupt, 1,
 						 2 * sim->plan.corrupt_every),
 		      SIM_EV_CORRUPT, 0);
-	if (node && node->app.bound && hweight64(bad) <= sim->plan.cfg.f && !(sim->sturdy >> who & 1))
+	if (node && node->app.bound && mode_survives(&sim->plan, bad) && !(sim->sturdy >> who & 1))
 		app_corrupt(node);
 }
 

@@ -388,6 +388,14 @@ static const void *unwrap(const u8 *msg)
 	return h->type == PBFT_RELAY ? ((const struct pbft_relay *)msg)->inner : msg;
 }
 
+/* Without liars the proposer's word is enough. Who that was is known while the view lasts. */
+static bool prepares(const struct sim_node *node, const struct pbft_out *out, u64 who)
+{
+	if (!node->sim->plan.cfg.crash_only)
+		return mode_quorum(&node->sim->plan.cfg, who);
+	return node->core->view != out->view || who >> pbft_proposer(node->core, out->head.seq) & 1;
+}
+
 /*
  * What a replica has prepared, q replicas have pre-prepared, each for itself and
  * in this view: whom it counted must have said so, and never the proposer again.
@@ -399,7 +407,7 @@ static void check_certificate(struct sim_node *node, const struct pbft_out *out)
 	struct pbft_core *c = node->core;
 	const struct pbft_slot *s = pbft_slot(c, seq);
 	u64 counted = s && c->view == out->view ? s->prep_ok : 0;
-	u32 primary = out->view % sim->id.n, i, q = pbft_quorum(sim->id.n, sim->plan.cfg.f);
+	u32 primary = out->view % sim->id.n, i;
 
 	for (i = 0; i < sim->id.n; i++) {
 		struct ghost_vote *v = ghost_vote(sim->ghost, i, GHOST_Q, out->view, seq);
@@ -410,7 +418,7 @@ static void check_certificate(struct sim_node *node, const struct pbft_out *out)
 	/* the NEW-VIEW is its primary's word */
 	if (c->nv_in.view == out->view && seq <= c->nv_max && sim_correct(sim, primary))
 		said |= 1ull << primary;
-	if (hweight64(said) + hweight64(sim->plan.byz) < q)
+	if (!prepares(node, out, said | sim->plan.byz))
 		sim_violation(sim, "16 certificate: replica %u prepares %08x at %llu in view %llu by the word of %u correct replicas",
 			      node->id, short_digest(&out->digest), llu(seq), llu(out->view),
 			      hweight64(said));
@@ -621,17 +629,17 @@ void settle_twice(struct sim_node *node)
 static void check_stable(struct sim_node *node, u64 h)
 {
 	struct sim *sim = node->sim;
-	u32 q = pbft_quorum(sim->id.n, sim->plan.cfg.f), there = 0;
+	bool there = false;
 	u64 seq, by;
 	u32 i;
 
-	for (seq = h; seq && there < q && seq <= sim->ghost->highest; seq += sim->plan.cfg.k) {
+	for (seq = h; seq && !there && seq <= sim->ghost->highest; seq += sim->plan.cfg.k) {
 		by = ghost_slot(sim->ghost, seq)->ck_by | sim->byz_ever | sim->plan.byz;
 		for (i = 0; i < sim->id.n; i++)
 			by |= (u64)ghost_maybe_corrupt(sim->ghost, i, seq) << i;
-		there = hweight64(by);
+		there = mode_quorum(&sim->plan.cfg, by);
 	}
-	if (h && there < q)
+	if (h && !there)
 		sim_violation(sim, "10 stable: replica %u has h = %llu, only %u correct replicas were there",
 			      node->id, llu(h), hweight64(ghost_slot(sim->ghost, h)->ck_by));
 }

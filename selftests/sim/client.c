@@ -347,12 +347,12 @@ static int cmp_u64(const void *a, const void *b)
 }
 
 /* An operation must be known to whoever reads: to a correct one of any quorum. */
-static u32 replies_needed(const struct sim *sim, u8 status)
+static bool enough(const struct sim *sim, u64 who, u8 status)
 {
 	const struct pbft_config *cfg = &sim->plan.cfg;
 
 	return cfg->read_only && status != PBFT_ST_OUT_OF_ORDER ?
-		       pbft_quorum(cfg->n, cfg->f) : cfg->f + 1;
+		       mode_quorum(cfg, who) : mode_weight(cfg, who) > mode_liars(cfg);
 }
 
 /* Enough equal replies? Then this is the result, once somebody sent all of it. */
@@ -360,8 +360,8 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 			const struct client_vote *v)
 {
 	struct sim *sim = c->sim;
-	u32 i, same = 0, final = 0, in_view = 0;
-	u64 views[PBFT_N_MAX];
+	u64 views[PBFT_N_MAX], final = 0, in_view = 0;
+	u32 i, same = 0;
 
 	for (i = 0; i < sim->id.n; i++) {
 		const struct client_vote *w = &s->votes[i];
@@ -370,12 +370,11 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 		    sim->now - w->heard >= sim->plan.cfg.t_max)
 			continue;
 		views[same++] = w->view;
-		final += !w->tentative;
-		in_view += w->view == v->view;
+		final |= (u64)!w->tentative << i;
+		in_view |= (u64)(w->view == v->view) << i;
 	}
 	/* tentative ones prove something only together, by a quorum in one view */
-	if (final < replies_needed(sim, v->status) &&
-	    in_view < pbft_quorum(sim->id.n, sim->plan.cfg.f))
+	if (!enough(sim, final, v->status) && !mode_quorum(&sim->plan.cfg, in_view))
 		return;
 	qsort(views, same, sizeof(views[0]), cmp_u64);
 	c->view = views[same / 2];
@@ -405,9 +404,10 @@ static void count_logged(struct sim_client *c, struct client_slot *s)
 		if (!v->have || sim->now - v->heard >= sim->plan.cfg.t_max)
 			continue;
 		views[count] = v->view;
-		words[count++] = (struct pbft_word){ v->view, v->seq, v->status, v->tentative };
+		words[count++] = (struct pbft_word){ v->view, v->seq, v->status, v->tentative, i };
 	}
-	seq = count ? pbft_believe_logged(&sim->plan.cfg, words, count) : 0;
+	seq = count ? pbft_believe_logged(PBFT_VOTERS(&sim->plan.cfg), sim->plan.cfg.read_only,
+					  words, count) : 0;
 	if (!seq)
 		return;
 	qsort(views, count, sizeof(views[0]), cmp_u64);

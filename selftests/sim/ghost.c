@@ -273,13 +273,13 @@ static void lock(struct ghost *g, const struct ghost_vote *v)
  */
 static void consider(struct ghost *g, struct ghost_vote *v)
 {
-	u32 q = pbft_quorum(g->sim->id.n, g->sim->plan.cfg.f), i;
 	u64 by = v->by;
+	u32 i;
 
-	v->could = v->could || hweight64(by | g->sim->plan.byz) >= q;
+	v->could = v->could || mode_quorum(&g->sim->plan.cfg, by | g->sim->plan.byz);
 	for (i = 0; i < g->sim->id.n; i++)
 		by |= (u64)g->sim->nodes[i].byz << i;
-	if (hweight64(by) >= q)
+	if (mode_quorum(&g->sim->plan.cfg, by))
 		lock(g, v);
 }
 

@@ -391,6 +391,9 @@ static const char * const help =
 "  --honest-clients  no Byzantine clients\n"
 "  --no-memory-loss  no replica restarts without its memory\n"
 "  --calm          no faults but the network's own\n"
+"  --crash-only    FaultModel = crash: no liars, but replicas that die for good\n"
+"  --weights       replicas have random weights\n"
+"  --too-many      more liars than the cluster claims to survive: there will be violations\n"
 "  --quick         short runs\n"
 "  --twice         after each event replicas look at all they know once more: nothing may\n"
 "                  come of it. What is late is no violation in these runs\n"
@@ -407,6 +410,7 @@ static const char * const help =
 enum {
 	O_SEED = 256, O_SEEDS, O_START, O_REPLICAS, O_JOBS, O_TRACE, O_CHECK, O_BENIGN,
 	O_HONEST, O_NO_MEMORY_LOSS, O_CALM, O_QUICK, O_TWICE, O_TAIL, O_STOP, O_VERBOSE, O_HELP,
+	O_CRASH_ONLY, O_WEIGHTS, O_TOO_MANY,
 	O_SHRINK, O_WITH, O_WITHOUT, O_UNTIL, O_OPS, O_CLIENTS, O_FEATURES
 };
 
@@ -418,7 +422,8 @@ static const struct option options[] = {
 	{ "honest-clients", 0, NULL, O_HONEST },
 	{ "no-memory-loss", 0, NULL, O_NO_MEMORY_LOSS }, { "calm", 0, NULL, O_CALM },
 	{ "quick", 0, NULL, O_QUICK }, { "twice", 0, NULL, O_TWICE },
-	{ "tail", 1, NULL, O_TAIL },
+	{ "crash-only", 0, NULL, O_CRASH_ONLY }, { "weights", 0, NULL, O_WEIGHTS },
+	{ "too-many", 0, NULL, O_TOO_MANY }, { "tail", 1, NULL, O_TAIL },
 	{ "stop", 1, NULL, O_STOP }, { "verbose", 0, NULL, O_VERBOSE },
 	{ "shrink", 0, NULL, O_SHRINK }, { "without", 1, NULL, O_WITHOUT },
 	{ "until", 1, NULL, O_UNTIL }, { "ops", 1, NULL, O_OPS },
@@ -497,6 +502,15 @@ int main(int argc, char **argv)
 			break;
 		case O_CALM:
 			a.opt.faults = 0;
+			break;
+		case O_CRASH_ONLY:
+			a.opt.crash_only = true;
+			break;
+		case O_WEIGHTS:
+			a.opt.weights = true;
+			break;
+		case O_TOO_MANY:
+			a.opt.too_many = true;
 			break;
 		case O_QUICK:
 			a.opt.short_run = true;

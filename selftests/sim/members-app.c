@@ -22,15 +22,14 @@ static void count(struct pbft_epoch_side *side, const struct sim_node *node, boo
 {
 	if (!node)
 		return;
-	side->n = node->sim->id.n;
-	side->f = node->sim->plan.cfg.f;
+	side->cfg = &node->sim->plan.cfg;
 	side->ready |= (u64)ready << node->id;
 	side->only |= (u64)!both << node->id;
 }
 
 void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
 {
-	struct pbft_epoch_side old = { .n = 0 }, next = { .n = 0 };
+	struct pbft_epoch_side old = { 0 }, next = { 0 };
 	const struct change *ch = sim->ends;
 	struct kv_change *k = &s->change;
 	u32 i;

@@ -2,9 +2,9 @@
 /* Invariant 27: an epoch has one end, and the next one has all that clients were told. */
 #include "members.h"
 
-static u32 quorum(const struct sim *sim)
+static bool quorum(const struct sim *sim, u64 set)
 {
-	return pbft_quorum(sim->id.n, sim->plan.cfg.f);
+	return mode_quorum(&sim->plan.cfg, set);
 }
 
 static void check_told(const struct change *ch)
@@ -32,18 +32,19 @@ void members_told(struct sim_node *node, const struct pbft_reply *m)
 /* There is no way back from here: those on whom the change rests must have been there. */
 static void check_ready(const struct change *ch)
 {
-	u32 i, old = 0, next = 0, missing = 0;
+	u64 old = 0, next = 0;
+	u32 i, missing = 0;
 
 	for (i = 0; i < ch->count; i++) {
 		const struct party *p = &ch->parties[i];
 
-		old += p->ready && p->old;
-		next += p->ready && p->next;
+		old |= p->ready && p->old ? BIT_ULL(p->old->id) : 0;
+		next |= p->ready && p->next ? BIT_ULL(p->next->id) : 0;
 		missing += !p->ready && !p->old;
 	}
-	if (missing || old < quorum(ch->old) || next < quorum(ch->next))
+	if (missing || !quorum(ch->old, old) || !quorum(ch->next, next))
 		sim_violation(ch->old, "27 unready: a change is final with %u old and %u next voters, and without %u new ones",
-			      old, next, missing);
+			      hweight64(old), hweight64(next), missing);
 }
 
 void members_executed(struct sim_node *node)
@@ -62,7 +63,8 @@ void members_executed(struct sim_node *node)
 
 static void check_signers(const struct change *ch, u64 signers)
 {
-	u32 i, there = 0, stay = 0;
+	u32 i, stay = 0;
+	u64 there = 0;
 
 	for (i = 0; i < ch->old->id.n; i++) {
 		const struct party *p = &ch->parties[i];
@@ -70,10 +72,10 @@ static void check_signers(const struct change *ch, u64 signers)
 		if (!(signers >> i & 1) || p->byz || p->frail ||
 		    (!p->old->absent && p->old->app.durable.head.seq != ch->end))
 			continue;
-		there++;
+		there |= BIT_ULL(i);
 		stay += !!p->next;
 	}
-	if (ch->old->id.n - there >= quorum(ch->old))
+	if (quorum(ch->old, ~there))
 		sim_violation(ch->old, "27 stale: the epoch is closed, and a quorum could still answer READs");
 	if (!stay)
 		sim_violation(ch->old, "27 state: no correct signer stays that has the state on record");

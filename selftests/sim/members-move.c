@@ -73,7 +73,7 @@ static void ask(struct change *ch, struct party *p, u32 i)
 	p->heard[i].app.b[0] ^= face(ch, peer, self) == FACE_FALSE;
 	for (j = 0; j < ch->old->id.n; j++)
 		signers |= (u64)closing_eq(&p->heard[j], &p->heard[i]) << j;
-	if (!pbft_epoch_closed(ch->old->id.n, ch->old->plan.cfg.f, signers))
+	if (!pbft_epoch_closed(&ch->old->plan.cfg, signers))
 		return;
 	p->closing = p->heard[i];
 	members_closed(ch, &p->closing, signers);

@@ -9,13 +9,6 @@ struct draft {
 	u64 frail;
 };
 
-static u64 add_some(struct prng *r, u64 set, u32 n, u32 count)
-{
-	while (hweight64(set) < count)
-		set |= BIT_ULL(prng_below(r, n));
-	return set;
-}
-
 static void seat(struct draft *d, struct prng *r, u32 old_n, u64 leave)
 {
 	u32 i, j, party = 0;
@@ -32,23 +25,31 @@ static void seat(struct draft *d, struct prng *r, u32 old_n, u64 leave)
 /* Liars and frail machines stay what they are. Return: are they at most f? */
 static bool draw(struct draft *d, struct prng *r, const struct sim *old, u64 frail)
 {
-	u32 n = old->id.n, most = pbft_epoch_may_leave(n, old->plan.cfg.f), i;
+	const struct pbft_config *was = &old->plan.cfg;
+	u32 n = was->n, i, spare = pbft_epoch_may_leave(was);
+	u32 most = pbft_most_within(PBFT_VOTERS(was), BIT_ULL(n) - 1, spare);
 	u32 leave = prng_chance(r, 500000) ? most : prng_below(r, most + 1);
 	u32 come = prng_chance(r, 500000) ? leave : prng_below(r, 4);
 	struct pbft_config *cfg = &d->plan.cfg;
+	u64 leavers;
 
 	*d = (struct draft){ .plan = old->plan };
 	d->plan.byz = 0;
 	cfg->epoch++;
 	cfg->n = n - leave + come;
-	if (cfg->n < PBFT_N_MIN || cfg->n > MEMBERS_MAX)
+	if (cfg->n < (cfg->crash_only ? PBFT_N_MIN : PBFT_N_MIN_BYZANTINE) || cfg->n > MEMBERS_MAX)
 		return false;
-	cfg->f = pbft_max_faults(cfg->n);
+	cfg->f = pbft_default_faults(cfg);
 	if (cfg->f > 1 && prng_chance(r, 150000))
 		cfg->f--;
+	if (was->weight[0])
+		mode_weigh(cfg, r);
 	if (prng_chance(r, 600000))
 		sim_plan_parameters(&d->plan, r);
-	seat(d, r, n, add_some(r, 0, n, leave));
+	leavers = mode_fill(&(struct pbft_config){ .n = n }, r, 0, leave);
+	if (mode_weight(was, leavers) > spare)
+		return false;
+	seat(d, r, n, leavers);
 	for (i = 0; i < cfg->n; i++) {
 		u32 p = d->party[i];
 
@@ -57,7 +58,7 @@ static bool draw(struct draft *d, struct prng *r, const struct sim *old, u64 fra
 		else if (p < n ? frail >> p & 1 : prng_chance(r, 200000))
 			d->frail |= BIT_ULL(i);
 	}
-	return hweight64(d->plan.byz | d->frail) <= cfg->f;
+	return mode_weight(cfg, d->plan.byz | d->frail) <= mode_liars(cfg);
 }
 
 static void cast(struct change *ch, const struct draft *d)
@@ -118,7 +119,7 @@ void members_plan(struct sim *first)
 	if (!plan->changes)
 		return;
 	prng_seed(&r, first->seed, 20);
-	first->sturdy = ~add_some(&r, plan->byz, plan->cfg.n, plan->cfg.f) | plan->byz;
+	first->sturdy = ~mode_fill(&plan->cfg, &r, plan->byz, mode_liars(&plan->cfg)) | plan->byz;
 	for (i = 0; i < plan->changes; i++, sim = sim->next)
 		plan_change(sim, &r);
 	sim->began->desert = prng_chance(&r, 400000);

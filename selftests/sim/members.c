@@ -63,7 +63,7 @@ void members_aim(struct change *ch)
 
 	if (sim->phase != SIM_CHAOS || !(sim->plan.faults >> SIM_F_DAEMON_SLOW & 1))
 		return;
-	for (i = 0; i < sim->plan.cfg.f; i++)
+	for (i = 0; i < min(sim->plan.cfg.f, sim->id.n / 2); i++)
 		sim->nodes[prng_below(&ch->rng, sim->id.n)].app.slow_until =
 			sim->now + 16 * sim->plan.cfg.t_base;
 }

@@ -20,6 +20,11 @@ static bool connected(struct sim_net *net, u32 from, u32 to)
 	return !(net->cut[net_index(to)] >> from & 1);
 }
 
+static bool dead(const struct sim *sim, u32 end)
+{
+	return end < PBFT_N_MAX && sim->plan.dead >> end & 1 && sim->now >= sim->plan.dead_at;
+}
+
 static bool marked(const u64 *set, u32 from, u32 to)
 {
 	return to < PBFT_CLIENT_ID_MIN ? set[net_index(from)] >> to & 1 :
@@ -43,7 +48,7 @@ bool net_pass(struct sim *sim, u32 from, u32 to, u32 len, u64 *delay)
 	struct sim_net *net = &sim->net;
 	u32 loss = net->loss;
 
-	if (!connected(net, from, to))
+	if (!connected(net, from, to) || dead(sim, from) || dead(sim, to))
 		return false;
 	if (marked(net->lossy, from, to))
 		loss += 500000;

@@ -8,7 +8,7 @@
 #include "ghost.h"
 
 struct said {			/* one VIEW-CHANGE, taken apart */
-	u64 h;
+	u64 who, h;		/* who: the bit of its origin, within an opinion */
 	u32 cs, ps, qs, losts;
 	const struct pbft_vc_c *c;
 	const struct pbft_vc_pq *p, *q;
@@ -208,13 +208,20 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 
 struct opinion {
 	struct sim *sim;
-	u32 count, q, f;
+	const struct pbft_config *cfg;
+	u32 count;
 	struct said s[PBFT_N_MAX];
 };
 
+static bool true_of(const struct opinion *o, u64 who)
+{
+	return mode_weight(o->cfg, who) > mode_liars(o->cfg);
+}
+
 static bool a1(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 v)
 {
-	u32 i, ok = 0;
+	u64 ok = 0;
+	u32 i;
 
 	for (i = 0; i < o->count; i++) {
 		const struct pbft_vc_pq *p = said_p(&o->s[i], n);
@@ -222,20 +229,21 @@ static bool a1(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 
 
 		if (o->s[i].h < n &&
 		    (pv < v || (pv == v && pbft_digest_eq(&p->digest, d))))
-			ok++;
+			ok |= o->s[i].who;
 	}
-	return ok >= o->q;
+	return mode_quorum(o->cfg, ok);
 }
 
 static bool a2(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 v)
 {
-	u32 i, ok = 0;
+	u64 ok = 0;
+	u32 i;
 
 	for (i = 0; i < o->count; i++)
 		if (o->s[i].h < n && (said_q(&o->s[i], n, d) >= v ||
 				      said_free(&o->s[i], n) >= v))
-			ok++;
-	return ok > o->f;
+			ok |= o->s[i].who;
+	return true_of(o, ok);
 }
 
 static bool supported(const struct opinion *o, u64 n, const struct pbft_digest *d)
@@ -257,41 +265,47 @@ static bool supported(const struct opinion *o, u64 n, const struct pbft_digest *
 
 static bool may_be_null(const struct opinion *o, u64 n)
 {
-	u32 i, j, ok = 0, above;
+	u64 ok = 0, above;
 	s64 u = -1;
+	u32 i, j;
 
 	/* u: the highest view that f + 1 members' alt reach */
 	for (i = 0; i < o->count; i++) {
 		s64 a = said_free(&o->s[i], n);
 
 		for (j = above = 0; j < o->count; j++)
-			above += o->s[j].h < n && said_free(&o->s[j], n) >= a;
-		if (o->s[i].h < n && above > o->f)
+			if (o->s[j].h < n && said_free(&o->s[j], n) >= a)
+				above |= o->s[j].who;
+		if (o->s[i].h < n && true_of(o, above))
 			u = max(u, a);
 	}
 	for (i = 0; i < o->count; i++) {
 		const struct pbft_vc_pq *p = said_p(&o->s[i], n);
 
 		if (o->s[i].h < n && (!p || (s64)le64_to_cpu(p->view) < u))
-			ok++;
+			ok |= o->s[i].who;
 	}
-	return ok >= o->q;
+	return mode_quorum(o->cfg, ok);
 }
 
 static bool base_follows(const struct opinion *o, u64 k, const struct pbft_digest *d)
 {
-	u32 i, j, reach = 0, hold = 0;
+	u64 reach = 0, hold = 0;
+	bool stable = false;
+	u32 i, j;
 
 	for (i = 0; i < o->count; i++) {
-		reach += o->s[i].h <= k;
+		reach |= o->s[i].h <= k ? o->s[i].who : 0;
+		stable |= o->s[i].h >= k;
 		for (j = 0; j < o->s[i].cs; j++)
 			if (le64_to_cpu(o->s[i].c[j].seq) == k &&
 			    pbft_digest_eq(&o->s[i].c[j].digest, d)) {
-				hold++;
+				hold |= o->s[i].who;
 				break;
 			}
 	}
-	return reach >= o->q && hold > o->f;
+	return mode_quorum(o->cfg, reach) &&
+	       (mode_weight(o->cfg, hold) > o->cfg->f || (o->cfg->crash_only && hold && stable));
 }
 
 static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct opinion *o)
@@ -302,8 +316,7 @@ static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct 
 	u32 i, k;
 
 	o->sim = node->sim;
-	o->f = g->sim->plan.cfg.f;
-	o->q = pbft_quorum(g->sim->id.n, o->f);
+	o->cfg = &g->sim->plan.cfg;
 	for (i = 0; i < le32_to_cpu(m->v_count); i++) {
 		u32 origin = le32_to_cpu(v[i].origin);
 
@@ -318,9 +331,10 @@ static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct 
 			return false;
 		}
 		seen |= 1ull << origin;
+		o->s[o->count].who = 1ull << origin;
 		take_apart(g->vcs[k].m, &o->s[o->count++]);
 	}
-	if (o->count < o->q)
+	if (!mode_quorum(o->cfg, seen))
 		sim_violation(g->sim, "12 NEW-VIEW: view %llu, entered by replica %u, stands on %u VIEW-CHANGEs",
 			      llu(le64_to_cpu(m->hdr.view)), node->id, o->count);
 	return true;

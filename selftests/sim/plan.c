@@ -76,15 +76,6 @@ static void plan_logged(struct sim_plan *p, struct prng *r)
 	p->reads_first = prng_chance(r, 700000);
 }
 
-static u64 choose_byz(struct prng *r, u32 n, u32 count)
-{
-	u64 set = 0;
-
-	while (hweight64(set) < count)
-		set |= 1ull << prng_below(r, n);
-	return set;
-}
-
 void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 {
 	struct pbft_config *c = &p->cfg;
@@ -98,14 +89,14 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	c->epoch = 1;
 	c->n = choose_n(&r);
 	if (opt->n)
-		c->n = opt->n;
+		c->n = max_t(u32, opt->n, PBFT_N_MIN_BYZANTINE);
 	c->f = pbft_max_faults(c->n);
 	if (c->f > 1 && prng_chance(&r, 150000))
 		c->f--;
 	plan_config(p, &r);
 	plan_network(p, &r);
 	if (prng_chance(&r, 600000))
-		p->byz = choose_byz(&r, c->n, prng_range(&r, 1, c->f));
+		p->byz = mode_fill(c, &r, 0, prng_range(&r, 1, c->f));
 	p->clients = prng_range(&r, 2, 5);
 	if (prng_chance(&r, 350000))
 		p->byz_clients = prng_range(&r, 1, 2);
@@ -170,6 +161,7 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->ops = min_t(u32, p->ops, 15);
 		p->chaos /= 3;
 	}
+	mode_plan(p, seed, opt);
 	p->settle = 60 * c->t_max + 100 * c->t_base;
 	c->self = 0;
 	wrong = pbft_config_check(c);
@@ -202,6 +194,7 @@ void sim_plan_print(const struct sim_plan *p, u64 seed)
 	       (unsigned long long)(p->chaos / MS), p->journal,
 	       (unsigned long long)(p->sync_delay / 1000), c->early ? " early" : "",
 	       (unsigned long long)(p->corrupt_every / MS));
+	mode_print(p);
 	if (c->turn)
 		printf("  turn %u\n", c->turn);
 	if (p->changes)

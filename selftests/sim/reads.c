@@ -95,16 +95,18 @@ u64 client_read_timer(struct sim_client *c)
 static bool agreed(const struct sim *sim, const struct client_read *r,
 		   const struct read_vote *v)
 {
-	u32 i, j, same;
+	u64 same;
+	u32 i, j;
 
 	for (i = 0; i < sim->id.n; i++) {
 		for (j = same = 0; j < sim->id.n; j++) {
 			const struct read_vote *w = &r->votes[j];
 
-			same += w->have && w->value == v->value &&
-				w->from <= r->votes[i].to && r->votes[i].to <= w->to;
+			if (w->have && w->value == v->value &&
+			    w->from <= r->votes[i].to && r->votes[i].to <= w->to)
+				same |= BIT_ULL(j);
 		}
-		if (r->votes[i].have && same >= pbft_quorum(sim->id.n, sim->plan.cfg.f))
+		if (r->votes[i].have && mode_quorum(&sim->plan.cfg, same))
 			return true;
 	}
 	return false;

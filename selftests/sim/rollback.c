@@ -30,7 +30,8 @@ static bool shows(const struct sim_node *node)
 {
 	const struct sim_disk *d = &node->disk;
 	struct sim *sim = node->sim;
-	u32 q = pbft_quorum(sim->id.n, sim->plan.cfg.f), know = 0, i;
+	u64 know = 0;
+	u32 i;
 
 	for (i = 0; d->image && i < sim->id.n; i++) {
 		const struct sim_node *other = sim_correct(sim, i);
@@ -39,10 +40,11 @@ static bool shows(const struct sim_node *node)
 		if (!other || !other->up || i == node->id)
 			continue;
 		p = &other->core->peers[node->id];
-		know += p->said_view > d->image_view ||
-			(p->said_view == d->image_view && p->said_records > d->image_records);
+		if (p->said_view > d->image_view ||
+		    (p->said_view == d->image_view && p->said_records > d->image_records))
+			know |= BIT_ULL(i);
 	}
-	return know >= sim->id.n - q + sim->plan.cfg.f + 1;
+	return pbft_meets_quorums(PBFT_VOTERS(&sim->plan.cfg), know);
 }
 
 struct sim_node *rollback_choose(struct sim *sim)

@@ -266,6 +266,11 @@ static bool all_done(struct sim *sim)
 	return true;
 }
 
+static bool must_work(const struct sim *sim, u32 id)
+{
+	return !sim->nodes[id].byz && !(sim->plan.dead >> id & 1);
+}
+
 /*
  * Enough correct replicas are active in one view to go on, and all of them have
  * executed what was committed a while ago. One that left a view alone may wait
@@ -273,17 +278,17 @@ static bool all_done(struct sim *sim)
  */
 static const char *not_converged(struct sim *sim, u64 *who)
 {
-	u32 i, active = 0, faulty = hweight64(sim->plan.byz);
-	u64 view = 0;
+	u64 view = 0, active = sim->plan.byz;
+	u32 i;
 
 	for (i = 0; i < sim->id.n; i++)
-		if (!sim->nodes[i].byz && !sim->nodes[i].core->pending)
+		if (must_work(sim, i) && !sim->nodes[i].core->pending)
 			view = max(view, sim->nodes[i].core->view);
 	for (i = 0; i < sim->id.n; i++) {
 		const struct pbft_core *c = sim->nodes[i].core;
 
 		*who = i;
-		if (sim->nodes[i].byz)
+		if (!must_work(sim, i))
 			continue;
 		if (c->executed.seq < sim->quiet_view)
 			return "has not caught up";
@@ -293,10 +298,10 @@ static const char *not_converged(struct sim *sim, u64 *who)
 			return "may still not vote";
 		if (sim->corrupt >> i & 1)
 			return "has not noticed that its state is corrupt";
-		active += !c->pending && c->view == view;
+		active |= (u64)(!c->pending && c->view == view) << i;
 	}
 	*who = view;
-	if (active + faulty < pbft_quorum(sim->id.n, sim->plan.cfg.f))
+	if (!mode_quorum(&sim->plan.cfg, active))
 		return "misses a quorum in its view";
 	/* the last answers may have been tentative */
 	for (*who = 0; *who < sim->history->op_count; ++*who)
@@ -449,7 +454,7 @@ static void quiet(struct sim *sim)
 	for (i = 0; i < sim->id.n; i++) {
 		const struct sim_node *node = &sim->nodes[i];
 
-		if (!node->byz)
+		if (must_work(sim, i))
 			top = max(top, node->core->view);
 	}
 	if (top > sim->quiet_view) {

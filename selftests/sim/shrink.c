@@ -127,6 +127,12 @@ static void options(const struct sim_options *opt, const char *mark, const char 
 		printf(" %sbenign", mark);
 	else if (!opt->byz_clients)
 		printf(" %shonest-clients", mark);
+	if (opt->crash_only)
+		printf(" %scrash-only", mark);
+	if (opt->weights)
+		printf(" %sweights", mark);
+	if (opt->too_many)
+		printf(" %stoo-many", mark);
 	if (opt->short_run)
 		printf(" %squick", mark);
 	if (opt->twice)

@@ -14,7 +14,7 @@
 #include "durable.h"
 #include "frag.h"
 #include "session.h"
-#include "prng.h"
+#include "modes.h"
 
 #define MS 1000000ull
 #define SEC (1000 * MS)
@@ -129,6 +129,8 @@ struct sim_options {		/* from the command line */
 	bool byzantine;
 	bool byz_clients;
 	bool short_run;
+	bool crash_only, weights;
+	bool too_many;		/* more liars than the cluster claims to survive */
 	bool twice;		/* see settle_twice() */
 	feature_set without;	/* features left out: feature.c */
 	u64 until;		/* ms after which all heals; 0: by seed */
@@ -140,6 +142,7 @@ struct sim_plan {
 	u64 byz;		/* replicas that lie, or did lately; never more than f */
 	bool turns;		/* ... not always the same */
 	u32 changes;		/* of members */
+	u64 dead, dead_at;	/* replicas that nobody hears from that time on */
 	u32 no_traits;		/* ways of lying that are switched off */
 	u32 clients, byz_clients;
 	u32 window;		/* operations a client keeps outstanding */

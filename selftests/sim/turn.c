@@ -70,10 +70,8 @@ static u64 candidates(const struct sim *sim)
 	u64 bad = sim->plan.byz | sim->forgetful | sim->corrupt | sim->rolled_back, set = 0;
 	u32 i;
 
-	if (hweight64(bad) >= sim->plan.cfg.f)
-		return 0;
 	for (i = 0; i < sim->id.n; i++)
-		if (sim->nodes[i].up && !(bad >> i & 1))
+		if (sim->nodes[i].up && !(bad >> i & 1) && mode_survives(&sim->plan, bad | BIT_ULL(i)))
 			set |= 1ull << i;
 	return set;
 }

@@ -65,9 +65,10 @@ static struct pbft_view_change *vc(u32 sender, u64 view, u64 h, const struct cla
 
 static struct pbft_vcset set_of(u32 n, u32 f)
 {
-	struct pbft_vcset s = { .n = n, .f = f, .q = pbft_quorum(n, f), .k = K, .l = L };
+	static struct pbft_voters voters;
 
-	return s;
+	pbft_voters_init(&voters, &(struct pbft_config){ .n = n, .f = f });
+	return (struct pbft_vcset){ .voters = &voters, .k = K, .l = L };
 }
 
 static void put(struct pbft_vcset *s, struct pbft_view_change *m)
@@ -326,7 +327,7 @@ static bool plain_supports(const struct pbft_vcset *s, u64 n, const struct pbft_
 			      ((s64)le64_to_cpu(p->view) == v && pbft_digest_eq(&p->digest, d));
 			a2 += q_has(s->vc[j], n, d, v) || nth_view(s->vc[j], n, 1) >= v;
 		}
-		if (a1 >= s->q && a2 >= s->f + 1)
+		if (a1 >= s->voters->quorum && a2 >= s->voters->liars + 1)
 			return true;
 	}
 	return false;
@@ -343,7 +344,7 @@ static bool plain_null(const struct pbft_vcset *s, u64 n)
 
 		for (j = 0; j < s->count; j++)
 			reach += le64_to_cpu(s->vc[j]->h) < n && nth_view(s->vc[j], n, 1) >= u;
-		if (reach > s->f)
+		if (reach > s->voters->liars)
 			break;
 	}
 	for (j = 0; j < s->count; j++) {
@@ -351,7 +352,7 @@ static bool plain_null(const struct pbft_vcset *s, u64 n)
 
 		count += le64_to_cpu(s->vc[j]->h) < n && (!p || (s64)le64_to_cpu(p->view) < u);
 	}
-	return count >= s->q;
+	return count >= s->voters->quorum;
 }
 
 static struct pbft_view_change *random_vc(u32 sender)
@@ -394,7 +395,7 @@ static void test_random(void)
 	for (round = 0; round < 40000; round++) {
 		u32 at = round % ARRAY_SIZE(sizes);
 		struct pbft_vcset s = set_of(sizes[at].n, sizes[at].f);
-		u32 count = s.q + rand() % (s.n - s.q + 1);
+		u32 count = s.voters->quorum + rand() % (s.voters->n - s.voters->quorum + 1);
 
 		for (i = 0; i < count; i++) {
 			put(&s, random_vc(i));
@@ -460,10 +461,10 @@ static void test_judged_once(void)
 	struct pbft_digest d;
 	u32 i, judged = 0;
 
-	for (i = 0; i < s.n; i++)
+	for (i = 0; i < s.voters->n; i++)
 		put(&s, VC(i, 3, 0, C0, { 'P', 1, 2, 'A' }, { 'Q', 1, 2, 'A' }));
 	ok(pbft_decide(&s, 1, not_here, &judged, &d) == PBFT_UNDECIDED && judged == 1,
-	   "what all members claim is judged once, not %u times", s.n);
+	   "what all members claim is judged once, not %u times", s.voters->n);
 	empty(&s);
 }
 

@@ -28,25 +28,27 @@ static void test_end(void)
 	   "no room is promised beyond it");
 }
 
+#define CFG(_n, _f)	(&(struct pbft_config){ .n = _n, .f = _f })
+
 static bool ready(u64 old_ready, u64 leave, u64 next_ready, u64 come)
 {
-	struct pbft_epoch_side old = { 4, 1, old_ready, leave }, to = { 7, 2, next_ready, come };
+	struct pbft_epoch_side old = { CFG(4, 1), old_ready, leave }, to = { CFG(7, 2), next_ready, come };
 
 	return pbft_epoch_ready(&old, &to);
 }
 
 static void test_quorums(void)
 {
-	ok(pbft_epoch_may_leave(4, 1) == 1 && pbft_epoch_may_leave(5, 1) == 2 &&
-	   pbft_epoch_may_leave(7, 2) == 2, "q - f - 1 may leave");
+	ok(pbft_epoch_may_leave(CFG(4, 1)) == 1 && pbft_epoch_may_leave(CFG(5, 1)) == 2 &&
+	   pbft_epoch_may_leave(CFG(7, 2)) == 2, "q - f - 1 may leave");
 	ok(ready(0x7, 0x8, 0x79, 0x78), "two quorums and all new voters make a change final");
 	ok(!ready(0x3, 0x8, 0x79, 0x78), "not without the old quorum");
 	ok(!ready(0x7, 0x8, 0x78, 0x78), "not without the new one");
 	ok(!ready(0x7, 0x8, 0x3f, 0x78), "not without one new voter");
 	ok(!ready(0xf, 0xc, 0x7f, 0x7c), "not if too many leave");
-	ok(pbft_epoch_closed(4, 1, 0xd) && !pbft_epoch_closed(4, 1, 0x9) &&
-	   !pbft_epoch_closed(5, 1, 0x7) && pbft_epoch_closed(64, 21, ~0ull), "a quorum closes");
-	ok(!pbft_epoch_closed(4, 1, 0xf3), "places that the epoch has not do not count");
+	ok(pbft_epoch_closed(CFG(4, 1), 0xd) && !pbft_epoch_closed(CFG(4, 1), 0x9) &&
+	   !pbft_epoch_closed(CFG(5, 1), 0x7) && pbft_epoch_closed(CFG(64, 21), ~0ull), "a quorum closes");
+	ok(!pbft_epoch_closed(CFG(4, 1), 0xf3), "places that the epoch has not do not count");
 }
 
 static int begin(const struct pbft_epoch_start *start)

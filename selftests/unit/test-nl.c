@@ -76,7 +76,11 @@ static void test_older(void)
 	u32 all;
 
 	ok(!set(PBFT_A_MAX) && asked == 1, "a module that knows everything is told everything");
-	all = taken - 1;
+	all = taken - 3;
+	ok(!set(PBFT_A_TURN) && taken == all + 1, "one without fault models and weights, but for them");
+	cluster.cfg.weight[3] = 2;
+	ok(set(PBFT_A_TURN) == -EINVAL, "unless there is a weight");
+	cluster.cfg.weight[3] = 0;
 	ok(!set(PBFT_A_ROOM) && taken == all, "one without turns, but for them");
 	cluster.cfg.turn = 1;
 	ok(set(PBFT_A_ROOM) == -EINVAL && says("Turn: Unknown attribute type"), "unless they are on");

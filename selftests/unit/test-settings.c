@@ -44,7 +44,7 @@ int main(void)
 
 	peers_start(&p, true);		/* K = 2, L = 4, f = 1 */
 	status(2, 0);
-	ok(!pbft_differs(p.core, &d) && !p.event[PBFT_EV_DIFFERS] && pbft_epoch(p.core) == p.id.epoch,
+	ok(!pbft_differs(p.core, &d) && !p.event[PBFT_EV_DIFFERS] && pbft_config_of(p.core)->epoch == p.id.epoch,
 	   "an older version says nothing of its settings");
 	test(said(4, 4 * 2, 1, 0), "CheckpointInterval", 4, 2);
 	test(said(2, 8, 1, 0), "Window", 8, 4);

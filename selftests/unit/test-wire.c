@@ -42,8 +42,6 @@ static void test_quorums(void)
 	ok(i == ARRAY_SIZE(known), "known quorums");
 	ok(pbft_max_faults(4) == 1 && pbft_max_faults(6) == 1 &&
 	   pbft_max_faults(7) == 2 && pbft_max_faults(64) == 21, "faults by size");
-	ok(pbft_ack_quorum(1) == 1 && pbft_ack_quorum(2) == 3 && !pbft_ack_quorum(0),
-	   "acks that certify a VIEW-CHANGE");
 }
 
 /* ---- one valid message of each type ------------------------------------------ */

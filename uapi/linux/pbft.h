@@ -180,6 +180,8 @@ enum pbft_attr {
 	PBFT_A_PASSIVE,		/* flag, SURVEY: nobody is asked anew */
 
 	PBFT_A_TURN,		/* u32, configuration: checkpoint intervals of a proposer; 0: all */
+	PBFT_A_CRASH_ONLY,	/* u32, configuration: 1: replicas may crash, but none lies */
+	PBFT_A_WEIGHTS,		/* 64 u32 by id, configuration and SURVEY: 0 stands for 1 */
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1

@@ -14,7 +14,7 @@ libpbft-client-src = $(filter-out userspace/libpbft/nl% userspace/libpbft/journa
 libpbft-client-lib = -lcrypto -linih
 
 # The parts of the core that both sides of the wire share.
-libpbft-core-src = $(addprefix kmod/core/,believe.c config.c digest.c epoch.c frag.c session.c wire.c)
+libpbft-core-src = $(addprefix kmod/core/,believe.c config.c digest.c epoch.c frag.c session.c voters.c wire.c)
 
 # What only our own tools and daemons need.
 libpbft-tool-src = $(addprefix userspace/libpbft/,control.c lock.c)

@@ -96,8 +96,7 @@ int pbft_client_meet(struct pbft_client *c, const u8 private_key[32])
 	c->cluster = c->transport->cluster;
 	c->wire = c->transport->wire;
 	c->n = c->cluster->n_replicas;
-	c->f = c->cluster->cfg.f;
-	c->q = pbft_quorum(c->n, c->f);
+	pbft_voters_init(&c->voters, &c->cluster->cfg);
 	for (u32 i = 0; !ret && i < c->n; i++)
 		ret = open_peer(c, i, private_key);
 	return ret;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "libpbft/client_priv.h"
+#include "libpbft/faults_text.h"
 
 const char *pbft_client_strerror(int err)
 {
@@ -50,7 +51,7 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 	char names[PBFT_REPLICAS_TEXT_LEN];
 
 	fputs("no answer in time", f);
-	if (heard >= c->q) {
+	if (pbft_is_quorum(&c->voters, pbft_everybody(&c->voters) & ~silent)) {
 		fprintf(f, ", though %u of %u replicas are heard of", heard, c->n);
 	} else {
 		fputs(": nothing is heard of ", f);
@@ -58,7 +59,7 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 			fputs(pbft_replicas_to_text(names, silent), f);
 		else
 			fprintf(f, "any of the %u replicas", c->n);
-		fprintf(f, "; %u of %u are needed", c->q, c->n);
+		fprintf(f, "; %s", NEEDED(&c->voters));
 	}
 	fputs("; the operation may still execute", f);
 	pbft_client_why(c, f);

@@ -15,6 +15,7 @@
 #include <linux/list.h>
 #include <sys/socket.h>
 
+#include "core/voters.h"
 #include "core/frag.h"
 #include "core/wire.h"
 #include "libpbft/ask.h"
@@ -161,7 +162,8 @@ struct pbft_client {
 	struct pbft_client *next_id, *next_greeting;	/* of the same hash */
 	const struct pbft_cluster *cluster;
 	struct pbft_wire_id wire;
-	u32 id, n, f, q;
+	u32 id, n;
+	struct pbft_voters voters;
 	enum pbft_mac_kind mac;
 	u32 room;		/* for so many replicas, in peers and votes */
 	u8 public_key[32];

@@ -91,7 +91,7 @@ static void order(struct pbft_client *c, struct slot *s, u64 now)
 /* ---- believing ------------------------------------------------------------ */
 
 /*
- * How many say the same as @v, and that it was so in the state of @at? Results that
+ * How much weight says the same as @v, and that it was so in the state of @at? Results that
  * are equal are not enough: a value may have gone and come back between them, and
  * another client may have seen what was there meanwhile.
  */
@@ -103,14 +103,14 @@ static u32 agreeing(const struct pbft_client *c, const struct slot *s,
 	for (i = 0; i < c->n; i++) {
 		const struct vote *w = &s->votes[i];
 
-		count += w->given && w->status == v->status &&
-			 pbft_digest_eq(&w->digest, &v->digest) &&
-			 w->since <= at->seq && at->seq <= w->seq;
+		if (w->given && w->status == v->status && pbft_digest_eq(&w->digest, &v->digest) &&
+		    w->since <= at->seq && at->seq <= w->seq)
+			count += c->voters.weight[i];
 	}
 	return count;
 }
 
-/* The most that agree; *@which: with whom. */
+/* The most weight that agrees; *@which: with whom. */
 static u32 most(const struct pbft_client *c, const struct slot *s,
 		const struct vote **which, u32 *silent, u32 *refused)
 {
@@ -122,7 +122,7 @@ static u32 most(const struct pbft_client *c, const struct slot *s,
 	for (i = 0; i < c->n; i++) {
 		const struct vote *v = &s->votes[i];
 
-		*silent += !v->given;
+		*silent += v->given ? 0 : c->voters.weight[i];
 		*refused += v->given && v->status == PBFT_ST_ORDER;
 		if (!v->given || v->status == PBFT_ST_ORDER)
 			continue;
@@ -143,7 +143,7 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 	struct body *body;
 
 	best = most(c, s, &v, &silent, &refused);
-	if (best >= c->q) {
+	if (best >= c->voters.quorum) {
 		body = pbft_client_find_body(s, &v->digest);
 		if (!body)
 			return;
@@ -152,7 +152,7 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 		finish(c, s, 0, v->status, body);
 		return;
 	}
-	if (best + silent >= c->q)
+	if (best + silent >= c->voters.quorum)
 		return;
 	s->state = SLOT_ORDER;
 	if (refused)
@@ -190,7 +190,7 @@ static void too_late(struct pbft_client *c, struct slot *s, u64 now)
 
 	s->state = SLOT_ORDER;
 	pbft_client_forget(c, s, now);
-	if (most(c, s, &v, &silent, &refused) >= c->q)
+	if (most(c, s, &v, &silent, &refused) >= c->voters.quorum)
 		c->peers[s->replier].avoid_until = now + AVOID_NS;
 	else
 		c->order_until = now + SILENT_NS;

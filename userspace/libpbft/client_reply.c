@@ -68,35 +68,25 @@ static bool authentic(struct pbft_client *c, const void *data,
  * has. Unlike the median of a certificate's f + 1 views, f liars move it in
  * neither direction.
  */
-static u32 reached(const struct pbft_client *c, u64 view, u64 now)
-{
-	u32 i, count = 0;
-
-	for (i = 0; i < c->n; i++) {
-		const struct peer *p = &c->peers[i];
-
-		count += p->view >= view && p->view_said &&
-			 still_counts(c, p->view_said, now);
-	}
-	return count;
-}
-
 static void heard_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 {
 	struct peer *from = &c->peers[sender];
 	bool same = from->view == view && from->view_said &&
 		    still_counts(c, from->view_said, now);
-	u64 best = 0;
+	u64 views[PBFT_N_MAX], known = 0;
 	u32 i;
 
 	from->view = view;
 	from->view_said = now;
-	if (same || reached(c, 0, now) <= c->f)
+	if (same)
 		return;
-	for (i = 0; i < c->n; i++)
-		if (c->peers[i].view > best && reached(c, c->peers[i].view, now) > c->f)
-			best = c->peers[i].view;
-	c->view = best;
+	for (i = 0; i < c->n; i++) {
+		views[i] = c->peers[i].view;
+		if (c->peers[i].view_said && still_counts(c, c->peers[i].view_said, now))
+			known |= BIT_ULL(i);
+	}
+	if (pbft_has_honest(&c->voters, known))
+		c->view = pbft_honest_reach(&c->voters, known, views);
 }
 
 /* ---- results -------------------------------------------------------- */
@@ -191,27 +181,29 @@ static bool votes_match(const struct vote *a, const struct vote *b)
 	       (a->status != PBFT_ST_OUT_OF_ORDER || a->seq == b->seq);
 }
 
-static u32 enough(const struct pbft_client *c, u8 status)
+static bool enough(const struct pbft_client *c, u64 who, u8 status)
 {
 	bool executed = status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR;
 
-	return c->cluster->cfg.read_only && executed ? c->q : c->f + 1;
+	return c->cluster->cfg.read_only && executed ? pbft_is_quorum(&c->voters, who) :
+						       pbft_has_honest(&c->voters, who);
 }
 
 static bool certified(const struct pbft_client *c, const struct slot *s,
 		      const struct vote *v)
 {
-	u32 i, committed = 0, same_view = 0;
+	u64 committed = 0, same_view = 0;
+	u32 i;
 
 	for (i = 0; i < c->n; i++) {
 		const struct vote *w = &s->votes[i];
 
 		if (!votes_match(v, w))
 			continue;
-		committed += !w->tentative;
-		same_view += w->view == v->view;
+		committed |= (u64)!w->tentative << i;
+		same_view |= (u64)(w->view == v->view) << i;
 	}
-	return committed >= enough(c, v->status) || same_view >= c->q;
+	return enough(c, committed, v->status) || pbft_is_quorum(&c->voters, same_view);
 }
 
 /* Is all known about it but the result itself? */
@@ -283,9 +275,9 @@ static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
 		const struct vote *v = &s->votes[i];
 
 		if (v->given)
-			words[count++] = (struct pbft_word){ v->view, v->seq, v->status, v->tentative };
+			words[count++] = (struct pbft_word){ v->view, v->seq, v->status, v->tentative, i };
 	}
-	seq = count ? pbft_believe_logged(&c->cluster->cfg, words, count) : 0;
+	seq = count ? pbft_believe_logged(&c->voters, c->cluster->cfg.read_only, words, count) : 0;
 	if (!seq)
 		return false;
 	c->begun = true;
@@ -439,7 +431,7 @@ static void heard_replaced(struct pbft_client *c, u32 sender, u64 now)
 	if (!still_counts(c, c->greeted_at, now))
 		return;
 	c->replaced |= 1ull << sender;
-	if (hweight64(c->replaced) <= c->f)
+	if (!pbft_has_honest(&c->voters, c->replaced))
 		return;
 	/*
 	 * What was sent may have been executed before the other session began; and if ours

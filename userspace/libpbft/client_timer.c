@@ -159,11 +159,11 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 void pbft_client_greeted(struct pbft_client *c, u32 replica, u64 now)
 {
 	c->hello_wait &= ~(1ull << replica);
-	if (c->doubt && hweight64(c->hello_wait) <= c->f) {
+	if (c->doubt && !pbft_has_survivor(&c->voters, c->hello_wait)) {
 		pbft_client_alone(c, now);
 		return;
 	}
-	if (!c->newest && c->n - hweight64(c->hello_wait) > c->f) {
+	if (!c->newest && pbft_has_survivor(&c->voters, pbft_everybody(&c->voters) & ~c->hello_wait)) {
 		c->newest = c->greeting;
 		c->newest_at = now;
 	}
@@ -243,7 +243,7 @@ static bool still_held(struct pbft_client *c, u64 now)
 {
 	bool primary = !(c->hello_wait >> c->view % c->n & 1);
 
-	if (c->held && ((primary && hweight64(c->hello_wait) <= c->f) ||
+	if (c->held && ((primary && !pbft_has_survivor(&c->voters, c->hello_wait)) ||
 			now >= pbft_client_held_until(c)))
 		c->held = false;
 	return c->held;

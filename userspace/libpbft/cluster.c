@@ -15,6 +15,7 @@
 #include "core/frag.h"
 #include "libpbft/cluster.h"
 #include "libpbft/crypto.h"
+#include "libpbft/faults_text.h"
 #include "base/text.h"
 
 #define BLANKS		" \t\n\v\f\r"
@@ -42,6 +43,7 @@ static const char *const node_names[] = {
 
 struct entry {			/* one [Replica], [Client] or [Admin], and where it began */
 	struct pbft_node node;
+	u32 weight;		/* 0: not given */
 	enum section is;
 	u32 line;
 };
@@ -94,6 +96,8 @@ enum kind {
 	KIND_U64,
 	KIND_TIME,
 	KIND_SWITCH,
+	KIND_MODEL,
+	KIND_WEIGHT,
 	KIND_MAC,
 	KIND_PUBLIC_KEY,
 	KIND_ENDPOINT,
@@ -102,16 +106,17 @@ enum kind {
 struct key {
 	const char *name;
 	enum kind kind;
-	size_t offset;		/* into struct pbft_cluster or struct pbft_node */
+	size_t offset;		/* into struct pbft_cluster or struct entry */
 	bool required;
 };
 
 #define CFG(field) offsetof(struct pbft_cluster, cfg.field)
-#define NODE(field) offsetof(struct pbft_node, field)
+#define NODE(field) offsetof(struct entry, node.field)
 
 static const struct key cluster_keys[] = {
 	{ "Id", KIND_U64, CFG(cluster), true },
 	{ "Epoch", KIND_U32, CFG(epoch), false },
+	{ "FaultModel", KIND_MODEL, CFG(crash_only), false },
 	{ "Faults", KIND_U32, CFG(f), false },
 	{ "Mac", KIND_MAC, offsetof(struct pbft_cluster, mac), false },
 	{ "Mtu", KIND_U32, offsetof(struct pbft_cluster, mtu), false },
@@ -141,6 +146,7 @@ static const struct key replica_keys[] = {
 	{ "Id", KIND_U32, NODE(id), true },
 	{ "PublicKey", KIND_PUBLIC_KEY, NODE(public_key), true },
 	{ "Endpoint", KIND_ENDPOINT, NODE(endpoint), true },
+	{ "Weight", KIND_WEIGHT, offsetof(struct entry, weight), false },
 	{ "SignKey", KIND_PUBLIC_KEY, NODE(sign_key), false },
 	{ "Serial", KIND_U32, NODE(serial), false },
 };
@@ -211,6 +217,16 @@ static int set_endpoint(struct parser *p, struct pbft_node *n, const char *value
 	return 0;
 }
 
+static int set_choice(struct parser *p, const struct key *k, u32 *field, const char *value,
+		      const char *const words[2])
+{
+	if (strcmp(value, words[0]) && strcmp(value, words[1]))
+		return fail(p, p->line, -EINVAL, "%s = %s: neither %s nor %s", k->name, value, words[1],
+			    words[0]);
+	*field = !strcmp(value, words[1]);
+	return 0;
+}
+
 static int set_value(struct parser *p, const struct key *k, void *base,
 		     const char *value)
 {
@@ -238,17 +254,21 @@ static int set_value(struct parser *p, const struct key *k, void *base,
 				    k->name, value);
 		return 0;
 	case KIND_SWITCH:
-		if (strcmp(value, "yes") && strcmp(value, "no"))
-			return fail(p, p->line, -EINVAL, "%s = %s: neither yes nor no",
-				    k->name, value);
-		*(u32 *)field = value[0] == 'y';
+		return set_choice(p, k, field, value, (const char *const []){ "no", "yes" });
+	case KIND_MODEL:
+		return set_choice(p, k, field, value, pbft_fault_models);
+	case KIND_WEIGHT:
+		if (!pbft_number_from_text(&v, value, PBFT_WEIGHT_MAX) || !v)
+			return fail(p, p->line, -EINVAL, "Weight = %s: not a whole number from 1 to %u",
+				    value, PBFT_WEIGHT_MAX);
+		*(u32 *)field = v;
 		return 0;
 	case KIND_MAC:
 		return set_mac(p, field, value);
 	case KIND_PUBLIC_KEY:
 		return set_public_key(p, k->name, field, value);
 	case KIND_ENDPOINT:
-		return set_endpoint(p, base, value);
+		return set_endpoint(p, &((struct entry *)base)->node, value);
 	}
 	return 0;
 }
@@ -290,7 +310,7 @@ static int on_key(void *user, const char *section, const char *name,
 		return 0;
 	}
 	if (p->section != SEC_CLUSTER)
-		base = &p->entries[p->n_entries - 1].node;
+		base = &p->entries[p->n_entries - 1];
 	else if (k->offset == CFG(f))
 		p->faults_set = true;
 	return !set_value(p, k, base, value);
@@ -563,6 +583,20 @@ static int take_admins(struct parser *p)
 	return 0;
 }
 
+/* 1 is kept as 0, so that configurations that mean the same are the same. */
+static int take_weights(struct parser *p)
+{
+	for (u32 i = 0; i < pbft_cluster_members(p->c); i++) {
+		const struct entry *e = &p->entries[i];
+
+		if (e->weight > 1 && i >= p->c->n_replicas)
+			return fail(p, e->line, -EINVAL,
+				    "replica %u stands by and has no Weight: it gets that of the voter that it replaces", i);
+		p->c->cfg.weight[i] = e->weight > 1 ? e->weight : 0;
+	}
+	return 0;
+}
+
 static int take_nodes(struct parser *p)
 {
 	struct pbft_cluster *c = p->c;
@@ -588,7 +622,7 @@ static int take_nodes(struct parser *p)
 	c->cfg.n = c->cfg.n ?: c->n_replicas;
 	c->n_standbys = c->n_replicas - c->cfg.n;
 	c->n_replicas = c->cfg.n;
-	return 0;
+	return take_weights(p);
 }
 
 static int check_file(struct parser *p)
@@ -607,7 +641,7 @@ static int check_file(struct parser *p)
 	if (pbft_cluster_complete(c, why, sizeof(why)))
 		return fail(p, p->cluster_line, -EINVAL, "%s", why);
 	if (!p->faults_set)
-		c->cfg.f = pbft_max_faults(c->cfg.n ? c->cfg.n : 1);
+		c->cfg.f = pbft_default_faults(&c->cfg);
 	if (c->cfg.clients_max < c->n_clients)
 		c->cfg.clients_max = c->n_clients;
 	if (c->mtu < PBFT_MTU_MIN || c->mtu > PBFT_MTU_MAX)

@@ -6,6 +6,7 @@
  *	[Cluster]
  *	Id = 0x1f2e3d4c5b6a7988		# 64 bits, not 0
  *	Epoch = 1			# default 1
+ *	FaultModel = byzantine		# or crash
  *	Faults = 1			# default (n - 1) / 3
  *	Mac = siphash128		# default; or one of the crypto API
  *	Mtu = 1400			# bytes of UDP payload
@@ -29,6 +30,7 @@
  *	Id = 0
  *	PublicKey = <base64>
  *	Endpoint = 10.0.0.1:7000	# or [fd00::1]:7000; one family for all
+ *	Weight = 1
  *
  *	[Client]
  *	Id = 100			# 64..0x7fffffff

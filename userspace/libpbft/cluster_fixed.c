@@ -27,6 +27,8 @@ static const struct {
 	FIXED(recovery, "the recovery interval"),
 	FIXED(cfg.read_only, "the read-only path"),
 	FIXED(cfg.turn, "the turn"),
+	FIXED(cfg.crash_only, "the fault model"),
+	FIXED(cfg.weight, "the weights"),
 	FIXED(open_clients, "OpenClients"),
 	FIXED(n_replicas, "the number of replicas"),
 };

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "core/voters.h"
 #include "libpbft/cluster.h"
 
 /* @ret: of loading *@c, which is the caller's if it is 0. */
@@ -64,7 +65,9 @@ u32 pbft_cluster_replicas(const struct pbft_cluster *cluster)
 
 u32 pbft_cluster_faults(const struct pbft_cluster *cluster)
 {
-	return cluster ? cluster->cfg.f : 0;
+	const struct pbft_voters *v = cluster ? PBFT_VOTERS(&cluster->cfg) : NULL;
+
+	return v ? pbft_any_within(v, pbft_everybody(v), v->faults) : 0;
 }
 
 int pbft_cluster_client_id(const struct pbft_cluster *cluster, const u8 public_key[32], u32 *id)

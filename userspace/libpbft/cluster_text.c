@@ -165,6 +165,8 @@ static void print_nodes(FILE *f, const struct pbft_cluster *c)
 {
 	for (u32 i = 0; i < pbft_cluster_members(c); i++) {
 		print_node(f, "Replica", &c->replicas[i]);
+		if (c->cfg.weight[i] > 1)
+			fprintf(f, "Weight = %u\n", c->cfg.weight[i]);
 		if (!c->n_admins)
 			continue;
 		print_sign_key(f, &c->replicas[i]);
@@ -196,6 +198,8 @@ void pbft_cluster_print(FILE *f, const struct pbft_cluster *c)
 	print_time(f, "ClockSkew", cfg->clock_skew);
 	print_time(f, "Recovery", c->recovery);
 	fprintf(f, "ReadOnly = %s\n", cfg->read_only ? "yes" : "no");
+	if (cfg->crash_only)
+		fputs("FaultModel = crash\n", f);
 	if (cfg->turn)
 		fprintf(f, "Turn = %u\n", cfg->turn);
 	if (c->open_clients)

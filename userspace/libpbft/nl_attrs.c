@@ -76,6 +76,8 @@ static const struct field cluster_fields[] = {
 	CLUSTER(PBFT_A_RECOVERY_INTERVAL, F_U64, recovery),
 	CLUSTER(PBFT_A_READ_ONLY, F_U32, cfg.read_only),
 	CLUSTER(PBFT_A_TURN, F_U32, cfg.turn),
+	CLUSTER(PBFT_A_CRASH_ONLY, F_U32, cfg.crash_only),
+	CLUSTER(PBFT_A_WEIGHTS, F_BYTES, cfg.weight),
 };
 
 static const struct field instance_fields[] = {
@@ -245,7 +247,7 @@ int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl
 bool pbft_nl_dispensable(const struct pbft_cluster *c, size_t without)
 {
 	const struct field *f = &cluster_fields[ARRAY_SIZE(cluster_fields) - without];
-	static const u8 zero[sizeof(u64)];
+	static const u8 zero[sizeof(c->cfg.weight)];
 
 	return f->attr > PBFT_A_CLOCK_SKEW && !memcmp((const char *)c + f->offset, zero, f->size);
 }

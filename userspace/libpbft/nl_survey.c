@@ -27,6 +27,8 @@ static int on_survey(void *arg, struct nlmsghdr *nlh)
 	nl_for_each(a, nlh, rem) {
 		if (nla_type(a) == PBFT_A_SELF)
 			good &= pbft_nl_u32(a, &s->self);
+		else if (nla_type(a) == PBFT_A_WEIGHTS)
+			good &= take(s->weight, sizeof(s->weight), a);
 		else if (nla_type(a) == PBFT_A_SEEN)
 			good &= s->n < PBFT_N_MAX && take(&s->seen[s->n++], sizeof(s->seen[0]), a);
 		else if (nla_type(a) == PBFT_A_TIMES && phases < PBFT_PHASES)
@@ -56,6 +58,7 @@ int pbft_nl_survey_put(struct nl_msg *msg, const struct pbft_survey *s)
 {
 	int rc = nla_put_u32(msg, PBFT_A_SELF, s->self);
 
+	rc |= nla_put(msg, PBFT_A_WEIGHTS, sizeof(s->weight), s->weight);
 	for (u32 i = 0; i < s->n; i++)
 		rc |= nla_put(msg, PBFT_A_SEEN, sizeof(s->seen[i]), &s->seen[i]);
 	for (u32 i = 0; i < PBFT_PHASES; i++)

@@ -123,9 +123,9 @@ bool pbft_statement_holds(const struct pbft_statement *s, const struct pbft_clus
 	const struct pbft_digest d = digest_of(s);
 
 	/* while an epoch ends, all ask again and again, and most answers have one signature */
-	if ((le32_to_cpu(s->len) - unsigned_len(s)) / sizeof(struct pbft_signature) <= c->cfg.f)
+	if ((le32_to_cpu(s->len) - unsigned_len(s)) / sizeof(struct pbft_signature) < 2)
 		return false;
-	return pbft_epoch_closed(c->cfg.n, c->cfg.f, count(s, &d, c, 0, NULL));
+	return pbft_epoch_closed(&c->cfg, count(s, &d, c, 0, NULL));
 }
 
 int pbft_closing_next(const struct pbft_statement *s, const struct pbft_cluster *c,

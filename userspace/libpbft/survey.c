@@ -118,17 +118,43 @@ const char *pbft_phase_name(enum pbft_nl_phase phase)
 	return names[phase];
 }
 
-u32 pbft_survey_usual_turn(const struct pbft_survey *s)
-{
-	u32 count[PBFT_TURN_MAX + 1] = { 0 }, most = 0, usual = 0;
+static const char *const turns[PBFT_TURN_MAX + 1] = {
+	"0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12", "13", "14", "15",
+};
 
-	for_each_replica(i, pbft_survey_answered(s)) {
-		if (++count[pbft_survey_turn(s, i)] > most) {
-			most++;
+const struct pbft_flagged pbft_flagged[] = {
+	{ "FaultModel", PBFT_RPF_CRASH_ONLY, pbft_fault_models },
+	{ "Turn", PBFT_TURN_MAX << PBFT_RPF_TURN, turns },
+	{ 0 }
+};
+
+const char *pbft_survey_flagged(const struct pbft_survey *s, u32 id, const struct pbft_flagged *f)
+{
+	return f->words[(le16_to_cpu(s->seen[id].report.flags) & f->mask) >> __ffs64(f->mask)];
+}
+
+u32 pbft_survey_usual_flagged(const struct pbft_survey *s, const struct pbft_flagged *f)
+{
+	const u64 answered = pbft_survey_answered(s);
+	u32 most = 0, usual = 0;
+
+	for_each_replica(i, answered) {
+		u32 same = 0;
+
+		for_each_replica(j, answered)
+			same += j <= i && pbft_survey_flagged(s, j, f) == pbft_survey_flagged(s, i, f);
+		if (same > most) {
+			most = same;
 			usual = i;
 		}
 	}
 	return usual;
+}
+
+const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b)
+{
+	return pbft_says(s, a, PBFT_RPF_WEIGHTED) || pbft_says(s, b, PBFT_RPF_WEIGHTED) ?
+	       "Weight or PublicKey" : "PublicKey";
 }
 
 /* ---- health -------------------------------------------------------------------- */
@@ -139,7 +165,10 @@ static bool differs(const struct pbft_survey *s, u32 id)
 		if (!pbft_setting_may_differ(i) && SAID(s, id, setting[i]) !=
 		    SAID(s, pbft_survey_usual(s, SAID_AT(setting[i])), setting[i]))
 			return true;
-	return pbft_survey_turn(s, id) != pbft_survey_turn(s, pbft_survey_usual_turn(s));
+	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++)
+		if (pbft_survey_flagged(s, id, f) != pbft_survey_flagged(s, pbft_survey_usual_flagged(s, f), f))
+			return true;
+	return false;
 }
 
 /* Do messages get from @by to @id and back, as far as @by can tell? */
@@ -213,21 +242,26 @@ static void member_of(const struct pbft_survey *s, u32 id, struct pbft_member *m
 void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *c,
 			struct pbft_health *h)
 {
-	u32 answered = 0, moving = 0;
+	const struct pbft_voters *v = PBFT_VOTERS(&c->cfg);
+	u64 taking_part = 0, moving = 0;
 
 	memset(h, 0, sizeof(*h));
 	h->replicas = s->n;
-	h->quorum = pbft_quorum(s->n, c->cfg.f);
+	h->quorum = pbft_any_within(v, pbft_everybody(v), v->quorum - 1) + 1;
 	for (u32 i = 0; i < s->n; i++) {
 		struct pbft_member *m = &h->member[i];
 
 		pbft_endpoint_to_text(m->address, &c->replicas[i].endpoint);
 		member_of(s, i, m);
-		h->taking_part += m->state == PBFT_MEMBER_VOTING || m->state == PBFT_MEMBER_HEARD;
-		answered += m->answered;
-		moving += m->answered && pbft_survey_moves(s, i);
+		taking_part |= (u64)(m->state == PBFT_MEMBER_VOTING || m->state == PBFT_MEMBER_HEARD) << i;
+		moving |= (u64)(m->answered && pbft_survey_moves(s, i)) << i;
 	}
-	h->works = h->taking_part >= h->quorum && moving >= min(answered, c->cfg.f + 1);
+	h->taking_part = hweight64(taking_part);
+	h->weight_total = v->total;
+	h->weight_quorum = v->quorum;
+	h->weight_taking_part = pbft_weight(v, taking_part);
+	h->works = pbft_is_quorum(v, taking_part) &&
+		   (moving == pbft_survey_answered(s) || pbft_has_survivor(v, moving));
 	if (h->works)
-		h->spare = min(h->taking_part - h->quorum, c->cfg.f);
+		h->spare = pbft_any_within(v, taking_part, min(h->weight_taking_part - v->quorum, v->faults));
 }

@@ -7,12 +7,14 @@
 #include "core/watch.h"
 #include "libpbft/clock.h"
 #include "libpbft/cluster.h"
+#include "libpbft/faults_text.h"
 
 /* Who has not answered for so long is not merely slow: a replica, a daemon, a disk. */
 #define PBFT_OVERDUE	(3 * NSEC_PER_SEC)
 
 struct pbft_survey {
 	u32 n, self;		/* self may be a client */
+	u32 weight[PBFT_N_MAX];	/* as in the configuration of self, if that is a replica */
 	struct pbft_seen seen[PBFT_N_MAX];
 	struct pbft_nl_times times[PBFT_PHASES];
 };
@@ -41,13 +43,21 @@ static inline bool pbft_says(const struct pbft_survey *s, u32 id, u16 flag)
 	return le16_to_cpu(s->seen[id].report.flags) & flag;
 }
 
-static inline u32 pbft_survey_turn(const struct pbft_survey *s, u32 id)
-{
-	return le16_to_cpu(s->seen[id].report.flags) >> PBFT_RPF_TURN;
-}
+/* A setting that must be alike, and travels in the flags of a REPORT. */
+struct pbft_flagged {
+	const char *name;	/* in the cluster file; NULL ends the list */
+	u16 mask;
+	const char *const *words;	/* by value */
+};
 
-/* A replica with the Turn that most have. */
-u32 pbft_survey_usual_turn(const struct pbft_survey *s);
+extern const struct pbft_flagged pbft_flagged[];
+
+/* The value that @id has. Equal values are equal pointers. */
+const char *pbft_survey_flagged(const struct pbft_survey *s, u32 id, const struct pbft_flagged *f);
+/* A replica with the value that most have. */
+u32 pbft_survey_usual_flagged(const struct pbft_survey *s, const struct pbft_flagged *f);
+/* What it may be due to that two replicas have other marks of their members. */
+const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b);
 
 /* Replicas whose REPORTs are fresh and authentic. The others' count for nothing below. */
 u64 pbft_survey_answered(const struct pbft_survey *s);

@@ -87,6 +87,14 @@ static bool keys_known(const struct pbft_survey *s, u32 a, u32 b)
 /* What must be alike, and is not. Replica @than is called @name. */
 static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *name, char *text)
 {
+	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++) {
+		const char *theirs = pbft_survey_flagged(s, id, f), *ours = pbft_survey_flagged(s, than, f);
+
+		if (theirs == ours)
+			continue;
+		say(text, "replica %u has %s = %s, %s %s" ALL_ALIKE, id, f->name, theirs, name, ours);
+		return true;
+	}
 	for (u32 i = 0; i < PBFT_SETTINGS; i++) {
 		const u64 theirs = SAID(s, id, setting[i]), ours = SAID(s, than, setting[i]);
 
@@ -100,15 +108,10 @@ static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *n
 			    pbft_setting_name(i), theirs, name, ours);
 		return true;
 	}
-	if (pbft_survey_turn(s, id) != pbft_survey_turn(s, than)) {
-		say(text, "replica %u has Turn = %u, %s %u" ALL_ALIKE, id, pbft_survey_turn(s, id), name,
-		    pbft_survey_turn(s, than));
-		return true;
-	}
 	if (!keys_known(s, id, than) || SAID(s, id, replica_keys) == SAID(s, than, replica_keys))
 		return false;
-	say(text, "replica %u has other members: a replica's PublicKey is not as %s has it" ALL_ALIKE, id,
-	    name);
+	say(text, "replica %u has other members: a replica's %s is not as %s has it" ALL_ALIKE, id,
+	    pbft_survey_marked(s, id, than), name);
 	return true;
 }
 
@@ -180,21 +183,33 @@ static enum pbft_why_kind no_vote(const struct pbft_survey *s, const struct pbft
 	return PBFT_WHY_NEW;
 }
 
+static void voters_of(const struct pbft_survey *s, struct pbft_voters *v)
+{
+	struct pbft_config cfg = {
+		.n = s->n, .f = OURS(s, setting[PBFT_SET_FAULTS]),
+		.crash_only = pbft_says(s, s->self, PBFT_RPF_CRASH_ONLY),
+	};
+
+	memcpy(cfg.weight, s->weight, sizeof(cfg.weight));
+	pbft_voters_init(v, &cfg);
+}
+
 static enum pbft_why_kind stands(const struct pbft_survey *s, const struct pbft_start *start,
 				 char *text, size_t size)
 {
-	const u32 f = OURS(s, setting[PBFT_SET_FAULTS]), quorum = pbft_quorum(s->n, f);
 	const u64 known = reporting(s);
+	struct pbft_voters v;
 	u64 refusing = 0;
 
-	if (s->n - hweight64(silent(s)) < quorum) {
-		snprintf(text, size, "too few replicas are there for a quorum: nothing is heard of %s; are they down, or unreachable? %u of %u are needed",
-			 REPLICAS(silent(s)), quorum, s->n);
+	voters_of(s, &v);
+	if (!pbft_is_quorum(&v, pbft_everybody(&v) & ~silent(s))) {
+		snprintf(text, size, "too few replicas are there for a quorum: nothing is heard of %s; are they down, or unreachable? %s",
+			 REPLICAS(silent(s)), NEEDED(&v));
 		return PBFT_WHY_SILENT;
 	}
 	for_each_replica(i, known)
 		refusing |= (SAID(s, i, refused) >> s->self & 1) << i;
-	if ((u32)hweight64(refusing) > f) {
+	if (pbft_has_honest(&v, refusing)) {
 		snprintf(text, size, "is shut out by %s: it uses an old generation of its keys, as after the loss of its database. Run pbftctl rotate-key here, with the one that pbftctl show has for it there",
 			 REPLICAS(refusing));
 		return PBFT_WHY_SHUT_OUT;

@@ -56,14 +56,14 @@ u64 pbft_members_said(const struct pbft_members *m, u64 time)
 
 u64 pbft_members_missed(const struct pbft_members *m, u64 time)
 {
-	const struct pbft_config *cfg = &m->now->cfg;
-	u8 votes[PBFT_N_MAX] = { 0 };
-	u64 missed = 0;
+	const struct pbft_voters *v = PBFT_VOTERS(&m->now->cfg);
+	u64 by[PBFT_N_MAX] = { 0 }, missed = 0;
 
-	for (u32 i = 0; i < cfg->n; i++)
+	for (u32 i = 0; i < v->n; i++)
 		for (u64 set = counts(m->is.missed_at[i], time) ? m->is.misses[i] : 0; set; set &= set - 1)
-			if (++votes[__ffs64(set)] == pbft_quorum(cfg->n, cfg->f))
-				missed |= BIT_ULL(__ffs64(set));
+			by[__ffs64(set)] |= BIT_ULL(i);
+	for (u32 i = 0; i < PBFT_N_MAX; i++)
+		missed |= (u64)pbft_is_quorum(v, by[i]) << i;
 	return missed;
 }
 
@@ -101,10 +101,10 @@ static bool enough(const struct pbft_members *m, u64 ready)
 {
 	const struct pbft_cluster *a = m->now, *b = m->next;
 	const struct pbft_epoch_side old = {
-		a->cfg.n, a->cfg.f, ready & first(a->cfg.n), pbft_cluster_only(a, b),
+		&a->cfg, ready & first(a->cfg.n), pbft_cluster_only(a, b),
 	};
 	const struct pbft_epoch_side next = {
-		b->cfg.n, b->cfg.f, renumber(ready, a, b) & first(b->cfg.n), untried(b, a),
+		&b->cfg, renumber(ready, a, b) & first(b->cfg.n), untried(b, a),
 	};
 
 	return pbft_epoch_ready(&old, &next);
@@ -149,6 +149,9 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 	if (!c->replace_after || !c->n_standbys || time - m->is.replaced_at < c->replace_after)
 		return 0;
 	missed = pbft_members_missed(m, time);
+	/* of a heavy one the state might leave with it */
+	while (missed && !pbft_epoch_spares(&c->cfg, missed & -missed))
+		missed &= missed - 1;
 	if (!missed || c->cfg.epoch == U32_MAX)
 		return 0;
 	rc = pbft_cluster_copy(&next, c, NULL, 0);

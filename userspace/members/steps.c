@@ -257,14 +257,30 @@ static int step_add(struct draft *d, const char *const *arg)
 
 static int step_remove(struct draft *d, const char *const *arg)
 {
+	const u32 least = d->c->cfg.crash_only ? PBFT_N_MIN : PBFT_N_MIN_BYZANTINE;
+	u32 voter, *weight = d->c->cfg.weight;
+
+	if (member(d, arg[0], VOTER, &voter))
+		return -EINVAL;
+	if (d->c->n_replicas <= least)
+		return pbft_refusal(d->why, "a cluster has at least %u voters", least);
+	pbft_cluster_swap(d->c, --d->c->n_replicas, voter);
+	weight[voter] = weight[d->c->n_replicas];
+	weight[d->c->n_replicas] = 0;
+	d->c->n_standbys++;
+	return 0;
+}
+
+static int step_weigh(struct draft *d, const char *const *arg)
+{
+	u64 weight;
 	u32 voter;
 
 	if (member(d, arg[0], VOTER, &voter))
 		return -EINVAL;
-	if (d->c->n_replicas == PBFT_N_MIN)
-		return pbft_refusal(d->why, "a cluster has at least %u voters", PBFT_N_MIN);
-	pbft_cluster_swap(d->c, --d->c->n_replicas, voter);
-	d->c->n_standbys++;
+	if (!pbft_number_from_text(&weight, arg[1], PBFT_WEIGHT_MAX) || !weight)
+		return pbft_refusal(d->why, "%.50s is no weight from 1 to %u", arg[1], PBFT_WEIGHT_MAX);
+	d->c->cfg.weight[voter] = weight;
 	return 0;
 }
 
@@ -295,6 +311,7 @@ static const struct rule {
 	  step_replace, true },
 	{ { "add", 1, "STANDBY", "replica $1 votes" }, step_add, true },
 	{ { "remove", 1, "VOTER", "replica $1 stands by" }, step_remove, true },
+	{ { "weigh", 2, "VOTER WEIGHT", "replica $1 has the weight $2" }, step_weigh, true },
 	{ { "move", 2, "ID ENDPOINT", "replica $1 is at $2" }, step_move, true },
 	{ { "rekey", 0, "", "all voters make new keys" }, NULL, true },
 };
@@ -320,10 +337,11 @@ static bool needs_epoch(const struct pbft_step *step)
 }
 
 /* A cluster that stood as many faults as it could goes on doing so. */
-static u32 faults(const struct pbft_cluster *was, u32 n)
+static u32 faults(const struct pbft_config *was, const struct pbft_config *is)
 {
-	return was->cfg.f == pbft_max_faults(was->cfg.n) ? pbft_max_faults(n) :
-							   min(was->cfg.f, pbft_max_faults(n));
+	const u32 most = pbft_default_faults(is);
+
+	return was->f == pbft_default_faults(was) ? most : min(was->f, most);
 }
 
 static int take_steps(struct draft *d, const struct pbft_change *ch, bool new_epoch,
@@ -338,8 +356,9 @@ static int take_steps(struct draft *d, const struct pbft_change *ch, bool new_ep
 			rc = rule_of(s)->take(d, s->arg);
 	d->c->change = ch->number;
 	d->c->cfg.epoch += new_epoch;
-	if (!d->faults_set)
-		d->c->cfg.f = faults(from, d->c->n_replicas);
+	d->c->cfg.n = d->c->n_replicas;
+	if (new_epoch && !d->faults_set)
+		d->c->cfg.f = faults(&from->cfg, &d->c->cfg);
 	rc = rc ?: pbft_cluster_copy(to, d->c, d->why, PBFT_REFUSAL_MAX);
 	pbft_cluster_close(d->c);
 	return rc;
@@ -347,13 +366,13 @@ static int take_steps(struct draft *d, const struct pbft_change *ch, bool new_ep
 
 static int may_follow(const struct pbft_cluster *now, const struct pbft_cluster *next, char *why)
 {
-	const u32 most = pbft_epoch_may_leave(now->cfg.n, now->cfg.f);
+	const struct pbft_voters *v = PBFT_VOTERS(&now->cfg);
 
 	if (!next->cfg.epoch)
 		return pbft_refusal(why, "this is the last epoch that there is");
-	if ((u32)hweight64(pbft_cluster_only(now, next)) > most)
-		return pbft_refusal(why, "at most %u of %u voters may leave at once, or the state might leave with them",
-				    most, now->cfg.n);
+	if (!pbft_epoch_spares(&now->cfg, pbft_cluster_only(now, next)))
+		return pbft_refusal(why, "at most %u of %u %s may leave at once, or the state might leave with them",
+				    pbft_epoch_may_leave(&now->cfg), v->total, pbft_weighted(v) ? "in weight" : "voters");
 	if (pbft_epoch_end(0, 1, now->cfg.k, next->cfg.k) > PADDING_MAX)
 		return pbft_refusal(why, "the checkpoint intervals %u and %u have no common multiple up to %u",
 				    now->cfg.k, next->cfg.k, PADDING_MAX);

@@ -196,6 +196,7 @@ const struct command cmd_change = {
 	"  remove VOTER           it stands by, and the last voter takes its id\n"
 	"  move ID ENDPOINT\n"
 	"  set KEY=VALUE          any other key of [Cluster], such as Window=128\n"
+	"  weigh VOTER WEIGHT     it has that weight\n"
 	"  rekey                  nothing else\n"
 	"Ids mean what they mean in the cluster file.\n",
 	.run = run_change,

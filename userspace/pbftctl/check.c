@@ -22,9 +22,9 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (wants_json)
 		print_json(cluster_json(&c));
 	else
-		printf("%s: cluster 0x%016" PRIx64 ", epoch %u: %u replicas, %u may be faulty, quorum %u, %u clients\n",
-		       path, c.cfg.cluster, c.cfg.epoch, c.cfg.n, c.cfg.f,
-		       pbft_quorum(c.cfg.n, c.cfg.f), pbft_cluster_clients(&c));
+		printf("%s: cluster 0x%016" PRIx64 ", epoch %u: %u replicas, %s, quorum %u, %u clients\n",
+		       path, c.cfg.cluster, c.cfg.epoch, c.cfg.n, SURVIVED(&c.cfg),
+		       PBFT_VOTERS(&c.cfg)->quorum, pbft_cluster_clients(&c));
 	look_at_mac(cmd, &c);
 	pbft_cluster_free(&c);
 	return EXIT_OK;

@@ -35,22 +35,24 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 static void whole_cluster(struct doctor *d)
 {
 	const struct pbft_health *h = &d->v->health;
+	const struct pbft_voters *v = PBFT_VOTERS(&d->v->in->cluster.cfg);
 	const u64 views = SAID(d->s, d->s->self, hdr.view) - d->v->in->st.view;
 	u64 missing = 0;
 
 	for (u32 i = 0; i < h->replicas; i++)
 		if (h->member[i].state != PBFT_MEMBER_VOTING && h->member[i].state != PBFT_MEMBER_HEARD)
 			missing |= BIT_ULL(i);
-	if (views > d->v->in->cluster.cfg.f)
+	if (views > max(1u, pbft_most_within(v, pbft_everybody(v), v->faults)))
 		finding(d, PROBLEM, "views", WHOLE_CLUSTER,
 			"The view has changed %" PRIu64 " times during this look.\nIf nothing else is wrong, Timeout is too short for the load.",
 			views);
 	if (h->works || h->member[d->s->self].state == PBFT_MEMBER_CUT_OFF)
 		return;
-	if (h->taking_part < h->quorum)
+	if (h->weight_taking_part < h->weight_quorum)
 		finding(d, PROBLEM, "quorum", WHOLE_CLUSTER,
-			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of them.",
-			REPLICAS(missing), h->quorum - h->taking_part);
+			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s.",
+			REPLICAS(missing), h->weight_quorum - h->weight_taking_part,
+			pbft_weighted(v) ? "their weight" : "them");
 	else
 		finding(d, PROBLEM, "standstill", WHOLE_CLUSTER,
 			"Nothing was committed here for %s.\nIf nothing else is wrong, the replicas replace their primary, replica %u, when its time is over.",

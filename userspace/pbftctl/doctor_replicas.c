@@ -93,7 +93,7 @@ static void memories(struct doctor *d)
 		else if (!pbft_says(d->s, i, PBFT_RPF_VOTES | PBFT_RPF_STOPPED))
 			mute |= BIT_ULL(i);
 	}
-	if ((u32)hweight64(mute) <= d->v->in->cluster.cfg.f || d->v->health.works)
+	if (!pbft_has_survivor(PBFT_VOTERS(&d->v->in->cluster.cfg), mute) || d->v->health.works)
 		for_each_replica(i, mute)
 			finding(d, WARNING, "mute", i,
 				"Replica %u has forgotten what it promised, and has not voted for %s.\nIt votes again by itself while the others work: restart no other until then.",

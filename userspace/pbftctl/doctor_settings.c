@@ -51,8 +51,8 @@ static void members(struct doctor *d, u32 id)
 	usual = pbft_survey_usual(s, SAID_AT(replica_keys));
 	if (SAID(s, usual, own_key) && SAID(s, id, replica_keys) != SAID(s, usual, replica_keys))
 		finding(d, PROBLEM, "members", id,
-			"Replica %u has other members: a replica's PublicKey is not as replica %u has it.\n" SAME_FILE,
-			id, usual);
+			"Replica %u has other members: a replica's %s is not as replica %u has it.\n" SAME_FILE,
+			id, pbft_survey_marked(s, id, usual), usual);
 	usual = pbft_survey_usual(s, SAID_AT(client_keys));
 	if (SAID(s, usual, own_key) && SAID(s, id, client_keys) != SAID(s, usual, client_keys))
 		finding(d, WARNING, "clients", id,
@@ -119,15 +119,15 @@ static void journals(struct doctor *d)
 			i);
 }
 
-static void turn(struct doctor *d)
+static void flagged(struct doctor *d, const struct pbft_flagged *f)
 {
-	const u32 usual = pbft_survey_usual_turn(d->s);
+	const u32 usual = pbft_survey_usual_flagged(d->s, f);
 
 	for_each_replica(i, d->answered)
-		if (pbft_survey_turn(d->s, i) != pbft_survey_turn(d->s, usual))
+		if (pbft_survey_flagged(d->s, i, f) != pbft_survey_flagged(d->s, usual, f))
 			finding(d, PROBLEM, "setting", i,
-				"Replica %u has Turn = %u, replica %u has %u.\n" SAME_FILE, i,
-				pbft_survey_turn(d->s, i), usual, pbft_survey_turn(d->s, usual));
+				"Replica %u has %s = %s, replica %u has %s.\n" SAME_FILE, i, f->name,
+				pbft_survey_flagged(d->s, i, f), usual, pbft_survey_flagged(d->s, usual, f));
 }
 
 void doctor_settings(struct doctor *d)
@@ -137,7 +137,8 @@ void doctor_settings(struct doctor *d)
 			setting(d, i);
 	for_each_replica(i, d->answered)
 		members(d, i);
-	turn(d);
+	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++)
+		flagged(d, f);
 	clocks(d);
 	limit(d);
 	journals(d);

@@ -20,6 +20,7 @@
 struct node_key {
 	bool replica;
 	u32 id;
+	u64 weight;		/* 0: not given */
 	char endpoint[PBFT_ENDPOINT_TEXT_LEN + 16];
 	u8 private_key[32];
 	bool written;
@@ -27,7 +28,7 @@ struct node_key {
 
 struct genconf {
 	const struct command *cmd;
-	const char *replicas, *clients, *dir, *id, *output;
+	const char *replicas, *weights, *clients, *dir, *id, *output;
 	struct values set;	/* Key=Value of [Cluster] */
 	struct node_key *nodes;
 	u32 n_nodes;
@@ -82,6 +83,22 @@ static int parse_replicas(struct genconf *g)
 	return 0;
 }
 
+/* One for each replica, in the same order. */
+static int parse_weights(struct genconf *g)
+{
+	char *rest = strdupa(g->weights);
+	u32 i;
+
+	for (i = 0; rest && i < g->n_nodes; i++)
+		if (!pbft_number_from_text(&g->nodes[i].weight, strsep(&rest, ","), PBFT_WEIGHT_MAX) ||
+		    !g->nodes[i].weight)
+			break;
+	if (rest || i < g->n_nodes)
+		return misused(g->cmd, "--weights %s: not a number from 1 to %u for each of %u replicas",
+			       g->weights, PBFT_WEIGHT_MAX, g->n_nodes);
+	return 0;
+}
+
 /* FIRST-LAST or one id */
 static int parse_clients(struct genconf *g)
 {
@@ -129,6 +146,8 @@ static int print_nodes(struct genconf *g, FILE *f)
 			n->replica ? "Replica" : "Client", n->id, text);
 		if (n->replica)
 			fprintf(f, "Endpoint = %s\n", n->endpoint);
+		if (n->weight)
+			fprintf(f, "Weight = %" PRIu64 "\n", n->weight);
 	}
 	return 0;
 }
@@ -263,7 +282,7 @@ static int generate(struct genconf *g)
 {
 	if (g->output && !g->force && !access(g->output, F_OK))
 		return failed(g->cmd, "%s: there is such a file already; --force replaces it", g->output);
-	if (parse_replicas(g) || (g->clients && parse_clients(g)))
+	if (parse_replicas(g) || (g->weights && parse_weights(g)) || (g->clients && parse_clients(g)))
 		return EXIT_USAGE;
 	progress_begin("making keys");
 	if (make_keys(g) || make_text(g))
@@ -280,6 +299,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	struct genconf g = { .cmd = cmd };
 	const struct opt opts[] = {
 		{ .name = "replica", .value = &g.replicas },
+		{ .name = "weights", .value = &g.weights },
 		{ .name = "clients", .value = &g.clients },
 		{ .name = "keys", .value = &g.dir },
 		{ .name = "id", .value = &g.id },
@@ -303,10 +323,11 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_genconf = {
 	.name = "genconf",
-	.args = "--replica ID=ADDRESS:PORT,... [--clients FIRST-LAST] --keys DIR [--id ID] [--set Key=Value]... [-o FILE] [--force]",
+	.args = "--replica ID=ADDRESS:PORT,... [--weights W,...] [--clients FIRST-LAST] --keys DIR [--id ID] [--set Key=Value]... [-o FILE] [--force]",
 	.summary = "Make keys and a cluster file for a new cluster.",
 	.help =
 	"  --replica ID=ADDRESS:PORT,...  every replica and where it listens\n"
+	"  --weights W,...                their weights, in the same order; default: 1\n"
 	"  --clients FIRST-LAST           ids of clients, from 64\n"
 	"  --keys DIR       writes replica-ID.key and client-ID.key there, mode 0600;\n"
 	"                   never over a file that is there already\n"

@@ -158,6 +158,7 @@ static void tell_json(const struct pbft_members *m)
 		pbft_endpoint_to_text(where, &c->replicas[id].endpoint);
 		put_u64(member, "id", id);
 		put_string(member, "role", role(m, id));
+		put_u64(member, "weight", PBFT_VOTERS(&c->cfg)->weight[id]);
 		put_string(member, "endpoint", where);
 		json_object_array_add(list, member);
 	}
@@ -173,11 +174,15 @@ static int tell(const struct pbft_members *m)
 		tell_json(m);
 		return 0;
 	}
-	printf("epoch %u, change %u: %u voters, %u may be faulty; %u clients; %u of %u administrators sign\n",
-	       c->cfg.epoch, c->change, c->cfg.n, c->cfg.f, pbft_cluster_clients(c), c->approvals, c->n_admins);
+	printf("epoch %u, change %u: %u voters, %s; %u clients; %u of %u administrators sign\n",
+	       c->cfg.epoch, c->change, c->cfg.n, SURVIVED(&c->cfg), pbft_cluster_clients(c), c->approvals,
+	       c->n_admins);
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
 		pbft_endpoint_to_text(where, &c->replicas[id].endpoint);
-		printf("%3u  %-8s %s\n", id, role(m, id), where);
+		printf("%3u  %-8s %s", id, role(m, id), where);
+		if (c->cfg.weight[id])
+			printf("  weight %u", c->cfg.weight[id]);
+		putchar('\n');
 	}
 	if (m->next)
 		puts(under_way(m));

@@ -34,6 +34,8 @@ static void print_node(const struct pbft_nl_instance *in,
 		pbft_endpoint_to_text(endpoint, &n->endpoint);
 		printf(" %s", endpoint);
 	}
+	if (n->id < PBFT_N_MAX && pbft_weighted(PBFT_VOTERS(&in->cluster.cfg)))
+		printf(" weight %u", in->cluster.cfg.weight[n->id] ?: 1);
 	if (p && p->key_id)
 		printf(" generation %u", p->key_id);
 	putchar('\n');
@@ -64,8 +66,10 @@ static void print_instance(const struct pbft_nl_instance *in, const struct pbft_
 	printf("instance %s: ", in->st.name);
 	print_status_line(stdout, &in->st);
 	print_why(stdout, "\n  ", &in->st, why);
-	printf("\n  cluster 0x%016" PRIx64 " epoch %u: replica %u of %u, %u may be faulty\n",
-	       c->cfg.cluster, c->cfg.epoch, in->st.self, c->cfg.n, c->cfg.f);
+	printf("\n  cluster 0x%016" PRIx64 " epoch %u: replica %u of %u, %s\n",
+	       c->cfg.cluster, c->cfg.epoch, in->st.self, c->cfg.n, SURVIVED(&c->cfg));
+	if (c->cfg.crash_only)
+		printf("  FaultModel = crash: one replica that is taken over, or computes wrongly, can falsify all data\n");
 	printf("  public key %s, generation %u\n", key, in->st.key_id);
 	if (in->service == PBFT_SERVICE_NULL)
 		printf("  service null, replies of %u bytes\n", in->null_reply);
@@ -100,6 +104,8 @@ static struct json_object *node_json(const struct pbft_nl_instance *in,
 	struct json_object *o = json_object_new_object();
 
 	put_u64(o, "id", n->id);
+	if (n->id < PBFT_N_MAX)
+		put_u64(o, "weight", in->cluster.cfg.weight[n->id] ?: 1);
 	pbft_key_to_text(key, n->public_key);
 	put_string(o, "public_key", key);
 	if (n->endpoint.ss_family) {
@@ -134,6 +140,7 @@ static struct json_object *config_json(const struct pbft_nl_instance *in)
 	put_string(o, "cluster", id);
 	put_u64(o, "epoch", cfg->epoch);
 	put_u64(o, "faults", cfg->f);
+	put_string(o, "fault_model", pbft_fault_models[!!cfg->crash_only]);
 	put_string(o, "mac", in->cluster.mac);
 	put_u64(o, "mtu", in->cluster.mtu);
 	put_u64(o, "checkpoint_interval", cfg->k);
@@ -172,7 +179,7 @@ struct json_object *cluster_json(const struct pbft_cluster *c)
 	/* no cluster file has these */
 	json_object_object_del(o, "service");
 	json_object_object_del(o, "null_reply");
-	put_u64(o, "quorum", pbft_quorum(c->n_replicas, c->cfg.f));
+	put_u64(o, "quorum", PBFT_VOTERS(&c->cfg)->quorum);
 	return put_nodes(o, &bare);
 }
 

@@ -76,7 +76,7 @@ static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 		pbft_cluster_print(f, &b);
 		fclose(f);
 	}
-	if (!x || !y || strcmp(x, y)) {
+	if (!x || !y || strcmp(x, y) || memcmp(a.cfg.weight, b.cfg.weight, sizeof(a.cfg.weight))) {
 		puts(wants_json ? "{\"changed\":\"cluster\"}" : "~ cluster");
 		changes++;
 	}

@@ -23,7 +23,7 @@ static bool hear(struct pbft_gather *g, const struct pbft_cluster *c, struct pbf
 
 	if (g->signers) {
 		g->signers = pbft_statement_merge(g->have, s, c);
-		holds = pbft_epoch_closed(c->cfg.n, c->cfg.f, g->signers);
+		holds = pbft_epoch_closed(&c->cfg, g->signers);
 	}
 	/* it may say something else than we do */
 	if (!holds && pbft_statement_holds(s, c)) {

@@ -102,9 +102,9 @@ static int cross(struct pbft_papers *p, struct pbft_store *st, const struct pbft
 	rc = rc ?: then ? pbft_papers_turn_key(p) : pbft_papers_drop_key(p);
 	rc = rc ?: pbft_papers_adopt(p, next);
 	if (!rc)
-		pbft_log(LOG_NOTICE, "epoch %u begins after batch %llu: %u replicas, %u may be faulty%s",
+		pbft_log(LOG_NOTICE, "epoch %u begins after batch %llu: %u replicas, %s%s",
 			 next->cfg.epoch, (unsigned long long)le64_to_cpu(s->seq), next->cfg.n,
-			 next->cfg.f, then ? "; this one has a new key" : "; this one keeps its key");
+			 SURVIVED(&next->cfg), then ? "; this one has a new key" : "; this one keeps its key");
 	return rc;
 }
 

@@ -44,7 +44,8 @@ static void print_state(const struct page *p, const struct pbft_nl_instance *in,
 		cfg->cluster, cfg->epoch, self, pbft_says(s, self, PBFT_RPF_KERNEL) ? "kernel" : "user",
 		pbft_survey_text(release, own->release, sizeof(own->release)));
 	gauge(p, "replicas", s->n, "Replicas in the cluster.");
-	gauge(p, "quorum", pbft_quorum(s->n, cfg->f), "Replicas that must take part.");
+	gauge(p, "quorum", PBFT_VOTERS(cfg)->quorum, "The weight that must take part.");
+	gauge(p, "weight", PBFT_VOTERS(cfg)->weight[self], "The weight of this replica; 1 unless Weight is set.");
 	gauge(p, "voting", pbft_says(s, self, PBFT_RPF_VOTES), "1 if the replica votes.");
 	gauge(p, "stopped", pbft_says(s, self, PBFT_RPF_STOPPED), "1 if it has stopped itself.");
 	gauge(p, "fetching", pbft_says(s, self, PBFT_RPF_FETCHING), "1 while it fetches a state.");

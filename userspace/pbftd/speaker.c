@@ -44,7 +44,7 @@ static u32 say_ready(struct pbft_steward *s, struct pbft_members_op *op, u64 now
 
 	if (!(pbft_members_asked(m) & BIT_ULL(p->self->id)) || !p->own || m->now->change != p->cluster->change)
 		return 0;
-	if (!pbft_epoch_closed(m->now->cfg.n, m->now->cfg.f, s->closing.ask.reached))
+	if (!pbft_epoch_closed(&m->now->cfg, s->closing.ask.reached))
 		return now - s->speaker.asked_at < PBFT_OVERDUE ? 0 :
 		       not_ready(s, "too few daemons answer by TCP at their replicas' ports: is there a firewall?");
 	*due = now + TRY_AGAIN;

@@ -96,6 +96,7 @@ void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s, bool ask
 	s->self = r->self;
 	for (u32 i = 0; i < s->n; i++)
 		pbft_report_seen(r->watch, r->core, now, i, &s->seen[i]);
+	memcpy(s->weight, pbft_config_of(r->core)->weight, sizeof(s->weight));
 	memcpy(s->times, r->watch->times, sizeof(s->times));
 	if (ask)
 		pbft_report_survey(r->watch, r->core, now, &out);

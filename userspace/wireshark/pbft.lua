@@ -14,7 +14,7 @@ pbft.prefs.replicas = Pref.uint("Replicas", 0,
 	"The number of replicas, to check ids and authenticators against; 0 allows any")
 
 local MAGIC, VERSION, HEADER, MAC = "PBFT", 2, 48, 16
-local N_MIN, N_MAX, CLIENT_MAX = 4, 64, 0x7fffffff
+local N_MIN, N_MAX, CLIENT_MAX = 3, 64, 0x7fffffff
 local OP_MAX, BATCH_MAX, MESSAGE_MAX = 60 * 1024, 256, 1024 * 1024
 local LOST_MAX, COMMITTED_MAX, STATUS_BITS_MAX = 4, 32, 8192
 local ZERO, S64_MAX = UInt64(0), UInt64(0xffffffff, 0x7fffffff)

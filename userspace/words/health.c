@@ -46,12 +46,14 @@ void print_verdict(const struct pbft_health *h)
 	else
 		print_coloured(COLOUR_BAD, 0, "The cluster stands still:");
 	printf(" %u of %u replicas take part, ", h->taking_part, h->replicas);
+	if (h->weight_total != h->replicas)
+		printf("with a weight of %u of %u, ", h->weight_taking_part, h->weight_total);
 	if (h->spare)
 		printf("and it stands %u more failure%s.\n", h->spare, h->spare > 1 ? "s" : "");
 	else if (h->works)
 		printf("and it stands no more failure.\n");
-	else if (h->taking_part < h->quorum)
-		printf("and it needs %u.\n", h->quorum);
+	else if (h->weight_taking_part < h->weight_quorum)
+		printf("and it needs %u.\n", h->weight_quorum);
 	else
 		printf("but nothing is committed.\n");
 }
@@ -64,6 +66,8 @@ struct json_object *verdict_json(const struct pbft_health *h)
 	put_bool(o, "works", h->works);
 	put_u64(o, "taking_part", h->taking_part);
 	put_u64(o, "quorum", h->quorum);
+	put_u64(o, "weight_taking_part", h->weight_taking_part);
+	put_u64(o, "weight_quorum", h->weight_quorum);
 	put_u64(o, "spare", h->spare);
 	return o;
 }

@@ -611,6 +611,21 @@ attribute-sets:
         doc: >-
           Checkpoint intervals after which the next replica proposes, at most 15;
           0, the default: the primary always does. All nodes must have the same.
+      -
+        name: crash-only
+        type: u32
+        doc: >-
+          1: replicas may crash, but none lies, and majorities decide; 0, the default:
+          they may lie. All nodes must have the same.
+      -
+        name: weights
+        type: binary
+        doc: >-
+          64 numbers of 32 bits in the host's order, by replica id: its weight, at most
+          10000000. 0, the default, stands for 1. Faults is a weight as well. All nodes
+          must have the same.
+        checks:
+          exact-len: 256
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -812,6 +827,8 @@ operations:
             - recovery-interval
             - read-only
             - turn
+            - crash-only
+            - weights
     -
       name: get
       doc: >-
@@ -869,6 +886,8 @@ operations:
             - recovery-interval
             - read-only
             - turn
+            - crash-only
+            - weights
             - mac
             - public-key
             - journal
@@ -1170,6 +1189,7 @@ operations:
             - self
             - seen
             - times
+            - weights
     -
       name: usage
       doc: >-

@@ -34,7 +34,7 @@ int pbft_cluster_open_text(struct pbft_cluster **cluster, const char *name, cons
 /* Not before its clients and transports are closed. NULL is allowed. */
 void pbft_cluster_close(struct pbft_cluster *cluster);
 
-/* How many replicas there are, and how many of them may be faulty at a time. */
+/* How many replicas there are, and how many of them may be faulty at a time, whichever they are. */
 uint32_t pbft_cluster_replicas(const struct pbft_cluster *cluster);
 uint32_t pbft_cluster_faults(const struct pbft_cluster *cluster);
 

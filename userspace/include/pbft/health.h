@@ -40,11 +40,13 @@ struct pbft_member {
 };
 
 struct pbft_health {
-	uint32_t replicas, quorum;
+	uint32_t replicas, quorum;	/* quorum: the fewest replicas that can be one */
 	uint32_t taking_part;	/* replicas that are VOTING or HEARD */
 	uint32_t works;		/* a quorum takes part, and batches are committed */
-	uint32_t spare;		/* so many more may fail */
-	uint32_t reserved[7];
+	uint32_t spare;		/* so many more may fail, whichever they are */
+	/* The first three by Weight. These decide. */
+	uint32_t weight_total, weight_quorum, weight_taking_part;
+	uint32_t reserved[4];
 	struct pbft_member member[64];	/* by id */
 };
 
