@@ -63,12 +63,17 @@ check "and has the present one afterwards" cmp first.conf cluster.conf
 
 check "three machines are registered" change "$(new_machine 4)" "$(new_machine 5)" "$(new_machine 6)"
 for m in 4 5 6; do boot $m; done
+check "a standby is released" within 300 ctl wait ./db.4 --released --timeout 1
 check "four voters become seven" change add 4 add 5 add 6
 check "of which two may be faulty" grep -q '7 voters, 2 may be faulty' out
 check "the new ones find the state" votes 0 1 2 3 4 5 6
+check "and are released no more" says 'timeout; it votes' ctl wait ./db.4 --released --timeout 1ms
+check "only a member can be" says 'needs the --db of a member' ctl wait ./keys --released
+check "and it is in no other state then" says 'no other state' ctl wait ./db.4 --released --voting
 check "three may not leave at once" says 'at most 2 of 7 voters may leave' signed no remove 0 remove 1 remove 2
 check "the first two leave, and another moves" change remove 0 remove 1 move 6 "$(address 8)"
 check "which stand by" logs 0 'works without this machine'
+check "and are released" ctl wait ./db.1 --released --timeout 300
 halt TERM 0 1
 votes 2 3 4 5 6 || bail "five voters do not vote"
 check "they are forgotten, and the third leaves" change forget 5 forget 6 remove "$(id_of 2)"

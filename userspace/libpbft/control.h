@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #define PBFT_CONTROL_FILE	"control"	/* in the directory of the database */
+#define PBFT_RELEASED_FILE	"members/released"	/* there too: pbftd/papers.h */
 #define PBFT_CONTROL_FAMILY	0x10		/* nlmsg_type of those messages */
 
 /* Seconds that a replica may take to answer this program. It may be waiting for its disk. */

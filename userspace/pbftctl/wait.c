@@ -7,13 +7,16 @@
  */
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "libpbft/control.h"
 #include "pbftctl.h"
+#include "tool/places.h"
 
 #define POLL_MS		50
 #define POLL_EVENTS_MS	1000	/* events tell of everything waited for */
@@ -25,6 +28,7 @@ struct wanted {
 	const struct command *cmd;
 	const char *name;
 	bool active, voting, synced, recovered, has_view, has_seq, has_stable;
+	bool released;
 	bool or_down;		/* that is an end, too */
 	bool progress, drawn;	/* a bar is wanted; there is one, on stderr's last line */
 	u64 view, seq, stable;
@@ -205,6 +209,7 @@ static int parse(struct wanted *w, int argc, char **argv)
 		{ .name = "voting", .flag = &w->voting },
 		{ .name = "synced", .flag = &w->synced },
 		{ .name = "recovered", .flag = &w->recovered },
+		{ .name = "released", .flag = &w->released },
 		{ .name = "progress", .flag = &w->progress },
 		{ .name = "view", .value = &view },
 		{ .name = "seq", .value = &seq },
@@ -221,8 +226,31 @@ static int parse(struct wanted *w, int argc, char **argv)
 		return EXIT_USAGE;
 	if (!w->active && !w->voting && !w->synced && !w->recovered &&
 	    !w->has_view && !w->has_seq && !w->has_stable)
-		return misused(w->cmd, "nothing to wait for");
-	return 0;
+		return w->released ? 0 : misused(w->cmd, "nothing to wait for");
+	return w->released ? misused(w->cmd, "--released goes with no other state: no replica runs then") : 0;
+}
+
+/* A standby has no instance to ask. Its daemon leaves a file beside the database. */
+static int wait_released(const struct wanted *w)
+{
+	char path[PATH_MAX], dir[PATH_MAX];
+
+	if (snprintf(path, sizeof(path), strchr(w->name, '/') ? "%s/%s" : PBFT_STATE_DIR "/%s/db/%s",
+		     w->name, PBFT_RELEASED_FILE) >= (int)sizeof(path))
+		return misused(w->cmd, "the name is too long");
+	snprintf(dir, sizeof(dir), "%.*s", (int)(strrchr(path, '/') - path), path);
+	while (access(path, F_OK)) {
+		if (access(dir, X_OK))
+			return failed(w->cmd, "%s: %s; --released needs the --db of a member, in a cluster with administrators",
+				      dir, strerror(errno));
+		if (w->deadline && now_ns() >= w->deadline) {
+			failed(w->cmd, "%s: timeout; it votes, a change waits, or its daemon has no answer from the voters",
+			       w->name);
+			return EXIT_TIMEOUT;
+		}
+		poll(NULL, 0, POLL_MS);
+	}
+	return EXIT_OK;
 }
 
 static int wait_now(struct wanted *w)
@@ -267,12 +295,14 @@ static int run(const struct command *cmd, int argc, char **argv)
 {
 	struct wanted w = { .cmd = cmd };
 
-	return parse(&w, argc, argv) ? EXIT_USAGE : wait_now(&w);
+	if (parse(&w, argc, argv))
+		return EXIT_USAGE;
+	return w.released ? wait_released(&w) : wait_now(&w);
 }
 
 const struct command cmd_wait = {
 	.name = "wait",
-	.args = "NAME [--active] [--voting] [--synced] [--recovered] [--view V] [--seq N] [--stable N] [--progress] [--timeout SECONDS]",
+	.args = "NAME [--active] [--voting] [--synced] [--recovered] [--view V] [--seq N] [--stable N] [--released] [--progress] [--timeout SECONDS]",
 	.summary = "Wait until an instance is up and in all the states named.",
 	.help =
 	"  --active           in a view, no view change pending\n"
@@ -283,6 +313,8 @@ const struct command cmd_wait = {
 	"  --view V           active in view V or a later one\n"
 	"  --seq N            batch N is executed\n"
 	"  --stable N         the stable checkpoint is N or later\n"
+	"  --released         instead: the cluster works without this machine, which may be\n"
+	"                     switched off. NAME is that of its unit, or its ./DATABASE\n"
 	"  --progress         show how much of a state being fetched is here; a terminal\n"
 	"                     is shown that in any case\n"
 	"  --timeout SECONDS  or 500ms, 2min; then exit status 3. Default: none\n"

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libpbft/control.h"
 #include "libpbft/crypto.h"
 #include "libpbft/file.h"
 #include "papers.h"
@@ -154,6 +155,17 @@ int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c)
 	p->founded = true;
 	p->self = pbft_member_with(copy, p->key);
 	return 0;
+}
+
+int pbft_papers_release(struct pbft_papers *p, bool released)
+{
+	const struct path path = in_dir(p->o->db, PBFT_RELEASED_FILE);
+
+	if (released == !access(path.s, F_OK))
+		return 0;
+	if (released)
+		return put(p, path.s, "", 0);
+	return failed(p, path.s, unlink(path.s) ? -errno : pbft_file_sync_name(path.s));
 }
 
 static struct path path_of(const char *dir, struct pbft_topic t)

@@ -6,6 +6,7 @@
  *	cluster.conf	the file as the log has it; it goes before the one that -c names
  *	next.key	a key for the next epoch, with which nothing has been said yet
  *	closing.7, ...	statements, with as many signatures as are here
+ *	released	an empty file, while the cluster works without this machine
  */
 #ifndef PBFTD_PAPERS_H
 #define PBFTD_PAPERS_H
@@ -40,6 +41,7 @@ int pbft_papers_open(struct pbft_papers *p, const struct options *o);
 void pbft_papers_close(struct pbft_papers *p);
 /* Keep a copy of @c, and go by it. */
 int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c);
+int pbft_papers_release(struct pbft_papers *p, bool released);
 int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s);
 void pbft_papers_withdraw(struct pbft_papers *p, struct pbft_topic topic);
 /* For free(), or NULL. Any thread may call this. */

@@ -163,6 +163,14 @@ static int close_epoch(struct pbft_steward *s, u64 now)
 	return rc ?: g->holds ? PBFT_STEWARD_ANEW : 0;
 }
 
+/* A standby has the members only from an epoch that works. A change that waits may need it. */
+static bool is_released(const struct pbft_steward *s)
+{
+	if (!s->papers.self)
+		return s->papers.own;
+	return !pbft_papers_vote(&s->papers) && s->members.now && !s->members.next;
+}
+
 static int without_papers(struct pbft_steward *s)
 {
 	if (!s->st || !s->st->members.now)
@@ -186,7 +194,8 @@ int pbft_steward_tick(struct pbft_steward *s, u64 now)
 		rc = take_news(s);
 	if (rc || !pbft_papers_live(&s->papers))
 		return rc;
-	rc = close_epoch(s, now) ?: s->backend ? found(s, now) : 0;
+	rc = pbft_papers_release(&s->papers, is_released(s)) ?: close_epoch(s, now) ?:
+	     s->backend ? found(s, now) : 0;
 	if (rc || !s->papers.self)
 		return rc;
 	pbft_roll_call(s, now);
