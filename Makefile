@@ -50,7 +50,7 @@ help:
 	@echo 'make model       the view change, explored by spin'
 	@echo 'make mutants     150 bugs planted in the core, one by one: MUTANT_SEEDS=N'
 	@echo 'make bench       latency and throughput, as ratios; 40 minutes; BENCH_QUICK=1'
-	@echo 'make bench-journal   only what journals and state transfer cost'
+	@echo 'make bench-journal   only what journals cost; bench-transfer: a state transfer'
 	@echo 'make bench-store     only the key-value store, kernel beside userspace'
 	@echo 'make bench-peers     the store beside etcd, and what BENCH_PEERS names'
 	@echo 'make bench-profile   where instructions go: CLUSTER=k0 CLIENTS=256 DELAY=1ms'

@@ -21,6 +21,10 @@ progs += bench-spin
 bench-spin-src = $(bench)/spin.c $(bench)/result.c userspace/bench/hist.c
 bench-spin-lib = -lm
 
+progs += bench-checkpoint
+bench-checkpoint-src = $(bench)/checkpoint.c $(pbftd-store-src) $(libpbft-client-src)
+bench-checkpoint-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+
 # UPDATE=1 writes the committed figures anew.
 .PHONY: bench-insn
 bench-insn: $(B)/bin/bench-insn
@@ -36,8 +40,8 @@ bench-module: modules
 # Everything, unattended: about 40 minutes. BENCH_QUICK=1 is a smoke run.
 bench-progs := pbftctl pbftd pbft-kv pbft-bench bench-norep bench-spin bench-mac bench-insn
 
-.PHONY: bench bench-journal bench-store bench-peers
-bench bench-journal bench-store bench-peers:
+.PHONY: bench bench-journal bench-transfer bench-store bench-peers
+bench bench-journal bench-transfer bench-store bench-peers:
 	scripts/deps.sh build vm bench $(if $(filter bench-peers,$@),peers)
 	$(MAKE) -s $(bench-progs:%=$(B)/bin/%)
 	$(MAKE) -s bench-module

@@ -349,7 +349,7 @@ plain_copy()
 	began=$(now)
 	# nc would end when the other side's standard input does
 	in_ns 0 bash -c "cat $T/plain >/dev/tcp/$(address 3)/9998" || bail "the copy failed"
-	wait_until gone "$copied"
+	wait "$copied"
 	COPY_MS=$(($(now) - began))
 	cmp -s "$T/plain" "$T/arrived" || bail "the plain copy differs"
 }
@@ -359,39 +359,64 @@ listens()
 	in_ns 3 ss -ltn | grep -q ':9998 '
 }
 
-# The instance may say so before it has noticed what its daemon lacks: ask the database.
+# By the database itself.
 caught_up()
 {
 	seq=$(pbftd --dump-head --db "$T/$NAME-db3" 2>/dev/null | sed -n 's/^seq //p')
 	[ "${seq:-0}" -ge "$TARGET" ]
 }
 
+# Note when replica 3 has caught up. To look for it again and again would take
+# much of the processors.
+note_synced()
+{
+	while read -r event; do
+		case $event in
+		*synced*) [ -s "$T/synced" ] || now >"$T/synced" ;;
+		esac
+	done <"$T/events"
+}
+
+watch_transfers()
+{
+	mkfifo "$T/events"
+	background synced note_synced
+	background events ip netns exec "${NS}3" sh -c "exec pbftctl monitor >$T/events"
+}
+
 # Replica 3 begins with an empty database; what it gets is timed.
 transfer_begins()
 {
 	end "$DAEMON3"
-	rm -rf "$T/$NAME-db3"
+	rm -rf "$T/$NAME-db3" "$T/synced"
 	TARGET=$(field 0 checkpoint)
 	store_daemon 3
 	DAEMON3=$PID
 	BEGAN=$(now)
 }
 
+# transfer_beside COMMAND...: repeat it until replica 3 has caught up; TOOK ms
+transfer_beside()
+{
+	transfer_begins
+	until [ -s "$T/synced" ]; do
+		[ $(($(now) - BEGAN)) -lt $((DEADLINE * 1000)) ] || bail "replica 3 does not catch up"
+		"$@"
+	done
+	caught_up || bail "replica 3 lacks the state that it has installed"
+	TOOK=$(($(cat "$T/synced") - BEGAN))
+}
+
 # Once alone, once while a client puts; the same client before.
 transfer()
 {
-	transfer_begins
-	wait_until caught_up || bail "replica 3 does not catch up"
-	alone=$(($(now) - BEGAN))
+	transfer_beside sleep 1
+	alone=$TOOK
 	plain_copy "$STATE_BYTES"
-	say "transfer $STATE_BYTES $alone $COPY_MS"
 	load l0 put 1 quiet
-	transfer_begins
-	caught_up && bail "the transfer was over before a client could begin"
-	until caught_up; do
-		[ $(($(now) - BEGAN)) -lt $((DEADLINE * 1000)) ] || bail "replica 3 does not catch up under load"
-		load l0 put 1 busy
-	done
+	load l0 put 1 quiet
+	transfer_beside load l0 put 1 busy
+	say "transfer $STATE_BYTES $alone $COPY_MS $TOOK"
 }
 
 fill()
@@ -575,6 +600,7 @@ for part in $plan; do
 	profile) profile "$CLUSTERS" "$THROUGHPUT_CLIENTS" ;;
 	transfer)
 		eval "DAEMON3=\$DAEMON_OF_3"
+		watch_transfers
 		fill
 		rounds "$ROUNDS" transfer
 		;;

@@ -8,14 +8,15 @@ figures are of little worth. BENCH_MAC=NAME has clusters with that MAC instead o
 default, and a directory of its own: build/bench-NAME.
 
   run.py              measure and report
-  run.py --journal    only journals and state transfer
+  run.py --journal    only journals
+  run.py --transfer   only state transfer
   run.py --store      only the key-value store, kernel over userspace
   run.py --peers      the store beside other systems, which no full run has
   run.py --report     of what the last run measured; the rest is measured now
   run.py --profile k0 256 1ms 0/0     only where instructions go: a cluster as guest.sh names
                       them, clients, what each datagram takes on its way (0ms: nothing), workload
   run.py --commit     copy the tables of the last full run to Documentation/performance;
-                      with --journal, --store or --peers only that part
+                      with the option of a part only that part
 """
 import argparse
 import json
@@ -89,6 +90,9 @@ def measure_part(part, summary):
         journals = journal.measure(header("make bench-journal"))
         journal.show(journals)
         summary.update(journals["summary"])
+    elif part == "transfer":
+        journal.measure_transfer(header("make bench-transfer"))
+        return
     elif part == "store":
         summary.update(store.measure(header("make bench-store")))
     elif part == "peers":
@@ -124,11 +128,11 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--report", action="store_true")
     parser.add_argument("--commit", action="store_true")
-    for part in "journal", "store", "peers":
+    for part in "journal", "transfer", "store", "peers":
         parser.add_argument(f"--{part}", dest="parts", action="append_const", const=part)
     parser.add_argument("--profile", nargs=4, metavar=("CLUSTER", "CLIENTS", "DELAY", "WORK"))
     args = parser.parse_args()
-    parts = args.parts or ["journal", "store", "results"]
+    parts = args.parts or ["journal", "transfer", "store", "results"]
     common.reuse = args.report
     os.makedirs(OUT, exist_ok=True)
     if args.commit:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""What a journal costs, and what a state transfer costs: `make bench-journal`.
+"""What a journal costs, and what a state transfer costs: `make bench-journal bench-transfer`.
 
 All kernel replicas of one VM with two CPUs, by the wall clock. Journals lie on devices
 in the VM's memory, so that it is the path to the medium that is measured and no disk;
@@ -7,7 +7,7 @@ beside them, the same on devices where each flush takes some milliseconds.
 """
 import json
 
-from .common import QUICK, Failed, figure, ratio
+from .common import QUICK, Failed, figure, histogram_quantile, pooled, ratio
 from .report import heading, pm, publish, table
 from .vm import Guest
 
@@ -45,27 +45,33 @@ def modes():
                                "durable_latency_over_flush_spread": durable["spread"]}
 
 
+def by_round(guest, name):
+    """Median latencies and throughputs; each is of all loads of a round that have this name."""
+    rounds = [[x.result for x in guest.loads if (x.round, x.name) == (i + 2, name)]
+              for i in range(len(guest.transfers))]
+    return ([histogram_quantile(pooled(r["histogram_ns"] for r in rs), 0.5) for rs in rounds],
+            [sum(r["throughput"] for r in rs) / len(rs) for rs in rounds])
+
+
 def transfer():
     """A replica that lost its database fetches it; a client puts meanwhile."""
     guest = Guest("state transfer, two CPUs, by the wall clock", "transfer", 4, {
         "CLUSTERS": "l0", "SET": TRANSFER_WINDOW, "ROUNDS": 2 if QUICK else 6,
-        "STATE_RECORDS": 1000 if QUICK else 4000,
-        "BENCH_TIME": "--seconds 0.5 --warmup 0.1"}, smp=2)
-    alone, copy = ([t[i] for t in guest.transfers] for i in (1, 2))
+        "STATE_RECORDS": 1000 if QUICK else 4000, "CLIENTS": "100-103",
+        "BENCH_TIME": "--seconds 1 --warmup 0.1"}, smp=2)
+    alone, copy, loaded = ([t[i] for t in guest.transfers] for i in (1, 2, 3))
     if not alone:
         raise Failed("no state transfer was measured")
-    quiet, busy = guest.p50("quiet", "put"), []
-    for round_ in sorted({l.round for l in guest.loads if l.round > 1}):
-        parts = [l.result["latency_ns"]["p50"] for l in guest.loads
-                 if l.round == round_ and l.name == "busy"]
-        busy.append(sorted(parts)[len(parts) // 2])
+    busy, quiet = (by_round(guest, name) for name in ("busy", "quiet"))
     return {"bytes": guest.transfers[0][0], "transfer_over_copy": ratio(alone, copy),
             "transfer_ms": figure(alone, 0), "copy_ms": figure(copy, 0),
-            "put_latency_during_over_before": ratio(busy, quiet)}
+            "loaded_transfer_over_copy": ratio(loaded, copy),
+            "put_latency_during_over_before": ratio(busy[0], quiet[0]),
+            "put_throughput_during_over_before": ratio(busy[1], quiet[1])}
 
 
 def page(r):
-    lines = [*heading("Journals and state transfer", r),
+    lines = [*heading("Journals", r),
              "## Modes of the journal", "",
              "Four kernel replicas with the null service, 0/0. `memory` is a device in the VM's",
              "memory: what the way to the medium costs. A flush of a `slow` one takes "
@@ -78,28 +84,39 @@ def page(r):
                    [[x["mode"], x["medium"], x["clients"], pm(x["latency_over_none"]),
                      pm(x["throughput_over_none"]), pm(x["p50_us"]), pm(x["ops_per_s"])]
                     for x in r["modes"]])
-    t = r["transfer"]
-    lines += ["## State transfer", "",
-              f"A replica with an empty database fetches {t['bytes'] / 1e6:.1f} MB of keys and",
+    return lines
+
+
+def transfer_page(t):
+    lines = heading("State transfer", t)
+    lines += [f"A replica with an empty database fetches {t['bytes'] / 1e6:.1f} MB of keys and",
               "values from the other three. The plain copy is as many bytes by one TCP connection",
               "between the same two network namespaces, into a file and flushed. The client puts",
-              "100 bytes at a time, one after the other.", ""]
+              "100 bytes at a time, one after the other, until the replica has caught up.", ""]
     lines += table(["figure", "value"],
                    [["time of the transfer / plain copy", pm(t["transfer_over_copy"])],
                     ["time of the transfer, ms", pm(t["transfer_ms"])],
                     ["time of the copy, ms", pm(t["copy_ms"])],
                     ["a client's median latency during / before",
-                     pm(t["put_latency_during_over_before"])]])
+                     pm(t["put_latency_during_over_before"])],
+                    ["its throughput during / before", pm(t["put_throughput_during_over_before"])],
+                    ["time of the transfer beside that client / plain copy",
+                     pm(t["loaded_transfer_over_copy"])]])
     return lines
 
 
 def measure(header):
     """journal.json and journal.md."""
     rows, flush, summary = modes()
-    results = {**header, "modes": rows, "flush_ms": round(flush, 1), "summary": summary,
-               "transfer": transfer()}
+    results = {**header, "modes": rows, "flush_ms": round(flush, 1), "summary": summary}
     publish("journal", results, page(results))
     return results
+
+
+def measure_transfer(header):
+    """transfer.json and transfer.md."""
+    results = {**header, **transfer()}
+    publish("transfer", results, transfer_page(results))
 
 
 def show(results):
@@ -108,5 +125,3 @@ def show(results):
               f"{row['latency_over_none']['median']:.2f}, throughput "
               f"{row['throughput_over_none']['median']:.2f} of none's")
     print("  " + json.dumps(results["summary"]))
-    print("  transfer: " + json.dumps({k: v["median"] for k, v in results["transfer"].items()
-                                       if k != "bytes"}))
