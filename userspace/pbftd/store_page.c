@@ -66,15 +66,32 @@ static void session_sum_done(const struct session_sum *s, struct pbft_digest *ou
 
 /* ---- from the database ---------------------------------------------------------- */
 
-static int load_reply(struct pbft_store *st, const struct pbft_view *v, u32 client,
-		      u64 t, const struct pbft_reply_rec **rec, struct reply_head *head)
+/* A client's replies stand side by side: a step finds the next one, but where their ring wraps. */
+static bool step_to(MDB_cursor *cur, u8 key[5], bool first, MDB_val *val)
+{
+	MDB_val k = { 5, key };
+
+	return !mdb_cursor_get(cur, &k, val, first || !key[4] ? MDB_SET : MDB_NEXT) &&
+	       k.mv_size == 5 && !memcmp(k.mv_data, key, 5);
+}
+
+/* The replies of one client, by ascending t. */
+struct replies {
+	const struct pbft_view *view;
+	u32 client, loaded;
+	MDB_cursor *cur;	/* NULL: each is searched for */
+};
+
+static int load_reply(struct pbft_store *st, struct replies *r, u64 t,
+		      const struct pbft_reply_rec **rec, struct reply_head *head)
 {
 	MDB_val val;
 	u8 key[5];
-	int err;
+	int err = 0;
 
-	pbft_reply_key(key, client, t);
-	err = pbft_view_get(st, v, st->reply, key, sizeof(key), &val);
+	pbft_reply_key(key, r->client, t);
+	if (!r->cur || !step_to(r->cur, key, !r->loaded++, &val))
+		err = pbft_view_get(st, r->view, st->reply, key, sizeof(key), &val);
 	if (err && err != -ENOENT)
 		return err;
 	*rec = val.mv_data;
@@ -107,6 +124,7 @@ static int load_session(struct pbft_store *st, const struct pbft_view *v, const 
 static int sum_session(struct pbft_store *st, const struct pbft_view *v, const u8 *key,
 		       struct session_sum *s)
 {
+	struct replies r = { .view = v, .client = pbft_be32_get(key) };
 	const struct pbft_reply_rec *reply;
 	struct pbft_session_rec rec;
 	struct reply_head head;
@@ -116,14 +134,18 @@ static int sum_session(struct pbft_store *st, const struct pbft_view *v, const u
 	if (err)
 		return err;
 	session_sum_start(s, &rec);
+	if (!v && mdb_cursor_open(st->txn, st->reply, &r.cur))
+		r.cur = NULL;
 	for (t = pbft_session_low(le64_to_cpu(rec.next));
 	     t < le64_to_cpu(rec.next); t++) {
-		err = load_reply(st, v, pbft_be32_get(key), t, &reply, &head);
+		err = load_reply(st, &r, t, &reply, &head);
 		if (err)
-			return err;
+			break;
 		session_sum_add(s, &head, reply->digest);
 	}
-	return 0;
+	if (r.cur)
+		mdb_cursor_close(r.cur);
+	return err;
 }
 
 static int sum_entry(struct pbft_store *st, const struct pbft_view *v,
@@ -190,6 +212,7 @@ static int encode_kv(struct pbft_store *st, const struct pbft_view *v, const u8 
 static int encode_session(struct pbft_store *st, const struct pbft_view *v,
 			  const u8 *key, struct pbft_bytes *o)
 {
+	struct replies r = { .view = v, .client = pbft_be32_get(key) };
 	const struct pbft_reply_rec *reply;
 	struct reply_head head;
 	struct session_sum s;
@@ -199,8 +222,7 @@ static int encode_session(struct pbft_store *st, const struct pbft_view *v,
 	if (!err)
 		err = pbft_bytes_le32(o, s.vlen) ?: pbft_bytes_add(o, &s.rec, sizeof(s.rec));
 	for (i = 0; !err && i < s.count; i++) {
-		err = load_reply(st, v, pbft_be32_get(key),
-				 le64_to_cpu(s.replies[i].head.t), &reply, &head);
+		err = load_reply(st, &r, le64_to_cpu(s.replies[i].head.t), &reply, &head);
 		if (!err)
 			err = pbft_bytes_add(o, &head, sizeof(head)) ?:
 			      pbft_bytes_add(o, reply->data, le32_to_cpu(head.len));
