@@ -19,8 +19,8 @@
  * Who finds it set leaves the queue alone, and who clears it wakes the work item for
  * what has gathered meanwhile.
  *
- * A daemon with a ring gets tasks and READs there, under the lock. Only a task that is too large
- * for it is the work item's, while daemon.announced is set.
+ * A daemon with a ring gets tasks, READs and datagrams there, under the lock. Only a task that is
+ * too large for it is the work item's, while daemon.announced is set.
  */
 #include <linux/log2.h>
 #include <linux/mm.h>
@@ -34,8 +34,8 @@
 
 /* Batches that may be with the daemon and not answered. */
 #define APPLY_CREDIT	64
-/* Datagrams of one peer that wait for the daemon. */
-#define PEER_RECV_MAX	64
+/* Datagrams of one peer that wait for the daemon. A state transfer has many short ones in flight. */
+#define PEER_RECV_MAX(len)	((len) > 2048 ? 64 : 512)
 /* READs that wait for it: a flood of them delays what is ordered by no more. */
 #define READS_MAX	256
 /* Until a full socket is tried again. */
@@ -46,6 +46,8 @@
 #define RING_TURN	(32 * 1024)
 /* A READ goes into a ring that holds fewer bytes: the rest is for tasks. */
 #define RING_READS_MAX	(32 * 1024)
+/* ... and a peer's datagram. */
+#define RING_PEERS_MAX	(128 * 1024)
 
 /* Of an skb in peer_recv: the peer it is charged to; NULL: a READ. */
 struct peer_recv_cb {
@@ -441,55 +443,67 @@ static void deliver_work(struct work_struct *work)
 		stall(inst);
 }
 
+/* Put @m into a ring that holds fewer than @most bytes. It overtakes no task that is due. */
+static bool ring_put_lesser(struct pbft_instance *inst, const struct pbft_message *m, u32 most)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	size_t size = pbft_message_size(m);
+
+	return !task_due(d) && pbft_ring_takes(d->ring, size) &&
+	       pbft_ring_used(d->ring) < most && ring_put(inst, m, size);
+}
+
+static bool datagram_by_ring(struct pbft_instance *inst, const struct pbft_message *m)
+{
+	bool put;
+
+	spin_lock_bh(&inst->lock);
+	put = inst->daemon.ring && ring_put_lesser(inst, m, RING_PEERS_MAX);
+	if (put) {
+		pbft_count(inst, PBFT_STAT_PEER_RECEIVED);
+		ring_deliver(inst, true);
+	}
+	spin_unlock_bh(&inst->lock);
+	return put;
+}
+
 enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
 				     struct pbft_peer *peer, const void *data,
 				     u32 len)
 {
+	const struct pbft_message m = {
+		.cmd = PBFT_CMD_PEER_RECV, .data = data, .len = len, .peer = peer->id,
+	};
 	struct pbft_daemon *d = &inst->daemon;
 	struct sk_buff *skb;
 	u32 portid = READ_ONCE(d->portid);
-	void *hdr;
 
 	if (!portid || len > U16_MAX - NLA_HDRLEN) {
 		pbft_count(inst, PBFT_STAT_PEER_LOST);
 		return PBFT_OK;
 	}
-	if (atomic_inc_return(&peer->daemon_queued) > PEER_RECV_MAX) {
+	if (datagram_by_ring(inst, &m))
+		return PBFT_OK;
+	if (atomic_inc_return(&peer->daemon_queued) > PEER_RECV_MAX(len)) {
 		atomic_dec(&peer->daemon_queued);
 		pbft_count(inst, PBFT_STAT_PEER_LOST);
 		return PBFT_DROP_QUOTA;
 	}
-	skb = genlmsg_new(2 * nla_total_size(sizeof(u32)) + nla_total_size(len),
-			  GFP_ATOMIC);
-	if (!skb)
-		goto nomem;
-	hdr = genlmsg_put(skb, portid, 0, &pbft_genl_family, 0,
-			  PBFT_CMD_PEER_RECV);
-	if (!hdr || nla_put_u32(skb, PBFT_A_ID, inst->id) ||
-	    nla_put_u32(skb, PBFT_A_PEER_ID, peer->id) ||
-	    nla_put(skb, PBFT_A_DATA, len, data))
-		goto nomem;
-	genlmsg_end(skb, hdr);
+	skb = pbft_message_skb(inst, &m, portid, GFP_ATOMIC);
+	if (!skb) {
+		atomic_dec(&peer->daemon_queued);
+		return PBFT_DROP_NOMEM;
+	}
 	PEER_RECV_CB(skb)->peer = pbft_peer_get(peer);
 	skb_queue_tail(&d->peer_recv, skb);
 	queue_delayed_work(pbft_wq, &d->work, 0);
 	return PBFT_OK;
-
-nomem:
-	nlmsg_free(skb);
-	atomic_dec(&peer->daemon_queued);
-	return PBFT_DROP_NOMEM;
 }
 
-/* It overtakes no task that is due. */
 static bool read_by_ring(struct pbft_instance *inst, const struct pbft_message *m)
 {
-	struct pbft_daemon *d = &inst->daemon;
-	size_t size = pbft_message_size(m);
-
 	ring_fill(inst);
-	return !task_due(d) && pbft_ring_takes(d->ring, size) &&
-	       pbft_ring_used(d->ring) < RING_READS_MAX && ring_put(inst, m, size);
+	return ring_put_lesser(inst, m, RING_READS_MAX);
 }
 
 /* May be lost: the client has it ordered then. */

@@ -528,18 +528,23 @@ static int peer_send(struct genl_info *info, struct pbft_instance *inst)
 {
 	struct nlattr *data = info->attrs[PBFT_A_DATA];
 	struct nlattr *id = info->attrs[PBFT_A_PEER_ID];
+	struct nlattr *cut = info->attrs[PBFT_A_PEER_MTU];
+	u32 len = nla_len(data), each = cut ? min(len, nla_get_u32(cut)) : len;
 	int err;
 
 	if (READ_ONCE(inst->daemon.portid) != info->snd_portid)
 		return pbft_refuse(info->extack, info->attrs[PBFT_A_ID],
 				   -ENOTCONN,
 				   "this socket is not bound to the instance");
-	if (nla_len(data) > pbft_peer_mtu(inst))
+	if (each > pbft_peer_mtu(inst))
 		return pbft_refuse(info->extack, data, -EMSGSIZE,
-				   "a datagram of %d bytes; %u is the most",
-				   nla_len(data), pbft_peer_mtu(inst));
-	err = pbft_tx_peer_data(inst, nla_get_u32(id), nla_data(data),
-				nla_len(data));
+				   "a datagram of %u bytes; %u is the most",
+				   each, pbft_peer_mtu(inst));
+	if (len > each * PBFT_PEER_SEND_MAX)
+		return pbft_refuse(info->extack, cut, -E2BIG,
+				   "%u bytes are more than %u datagrams of %u",
+				   len, PBFT_PEER_SEND_MAX, each);
+	err = pbft_tx_peer_data(inst, nla_get_u32(id), nla_data(data), len, each);
 	switch (err) {
 	case 0:
 		return 0;

@@ -16,6 +16,8 @@ void pbft_socket_close(struct pbft_instance *inst);
 
 /* An skb with room for headers and @len bytes; the data area is empty. */
 struct sk_buff *pbft_skb_alloc(u32 len);
+/* The same for @count datagrams of @each bytes; the last may have fewer. NULL: send each alone. */
+struct sk_buff *pbft_skb_alloc_train(u32 count, u32 each);
 /* To the peer's address; takes the skb in any case. RCU, BH off. */
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,
 	       struct pbft_peer *peer, struct sk_buff *skb);
@@ -81,9 +83,11 @@ struct pbft_tx {
 /* BH off. Does not take the reference. */
 void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 		   const struct pbft_nodes *nodes, const struct pbft_tx *tx);
-/* One daemon's datagram. Return 0 or -errno. Process context. */
+/* The most datagrams of one PEER_SEND. */
+#define PBFT_PEER_SEND_MAX	16
+/* A daemon's datagrams, all but the last of @each bytes. Return 0 or -errno. Process context. */
 int pbft_tx_peer_data(struct pbft_instance *inst, u32 peer,
-		      const void *data, u32 len);
+		      const void *data, u32 len, u32 each);
 u32 pbft_peer_mtu(const struct pbft_instance *inst);
 /* One datagram to @to, which need not be the client's address. RCU, BH off. */
 void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,

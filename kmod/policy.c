@@ -102,10 +102,11 @@ const struct nla_policy pbft_state_installed_policy[PBFT_A_DIGEST + 1] = {
 	[PBFT_A_DIGEST] = NLA_POLICY_EXACT_LEN(32),
 };
 
-const struct nla_policy pbft_peer_send_policy[PBFT_A_DATA + 1] = {
+const struct nla_policy pbft_peer_send_policy[PBFT_A_PEER_MTU + 1] = {
 	[PBFT_A_ID] = { .type = NLA_U32 },
 	[PBFT_A_PEER_ID] = { .type = NLA_U32 },
 	[PBFT_A_DATA] = { .type = NLA_BINARY, .len = 65000 },
+	[PBFT_A_PEER_MTU] = { .type = NLA_U32 },
 };
 
 const struct nla_policy pbft_fetch_progress_policy[PBFT_A_FETCH_TOTAL + 1] = {

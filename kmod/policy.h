@@ -18,7 +18,7 @@ extern const struct nla_policy pbft_bind_policy[PBFT_A_RING + 1];
 extern const struct nla_policy pbft_executed_policy[PBFT_A_ROOM + 1];
 extern const struct nla_policy pbft_checkpointed_policy[PBFT_A_DIGEST + 1];
 extern const struct nla_policy pbft_state_installed_policy[PBFT_A_DIGEST + 1];
-extern const struct nla_policy pbft_peer_send_policy[PBFT_A_DATA + 1];
+extern const struct nla_policy pbft_peer_send_policy[PBFT_A_PEER_MTU + 1];
 extern const struct nla_policy pbft_fetch_progress_policy[PBFT_A_FETCH_TOTAL + 1];
 extern const struct nla_policy pbft_recover_policy[PBFT_A_NAME + 1];
 extern const struct nla_policy pbft_recovery_told_policy[PBFT_A_RECOVERY + 1];

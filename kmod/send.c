@@ -211,47 +211,68 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 
 /* ---- daemons' datagrams ---------------------------------------------------------- */
 
+#define PEER_DATA_AROUND	(sizeof(struct pbft_peer_data) + PBFT_MAC_LEN)
+
 u32 pbft_peer_mtu(const struct pbft_instance *inst)
 {
-	return inst->conf.mtu - sizeof(struct pbft_peer_data) - PBFT_MAC_LEN;
+	return inst->conf.mtu - PEER_DATA_AROUND;
+}
+
+static bool put_peer_data(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb,
+			  const void *data, u32 len)
+{
+	struct pbft_peer_data *msg = skb_put(skb, PEER_DATA_AROUND + len);
+
+	pbft_wire_header(&msg->hdr, &r->inst->wire, PBFT_PEER_DATA, sizeof(*msg) + len,
+			 r->inst->conf.self.self, 0, 0);
+	memcpy(msg->data, data, len);
+	set_key_id(msg, r->key_id);
+	if (!append_mac(r, peer, msg, sizeof(*msg) + len))
+		return false;
+	pbft_count(r->inst, PBFT_STAT_PEER_SENT);
+	return true;
+}
+
+static int send_peer_data(const struct route *r, struct pbft_peer *peer, const void *data,
+			  u32 len, u32 each)
+{
+	struct sk_buff *train = NULL, *skb;
+	u32 part;
+
+	/* each header must be aligned */
+	if (len > each && IS_ALIGNED(PEER_DATA_AROUND + each, 8))
+		train = pbft_skb_alloc_train(DIV_ROUND_UP(len, each), PEER_DATA_AROUND + each);
+	do {
+		part = min(len, each);
+		skb = train ?: pbft_skb_alloc(PEER_DATA_AROUND + part);
+		if (!skb)
+			return -ENOMEM;
+		if (!put_peer_data(r, peer, skb, data, part)) {
+			kfree_skb(skb);
+			break;
+		}
+		data += part;
+		len -= part;
+		if (!train || !len)
+			pbft_xmit(r->inst, r->sock, peer, skb);
+	} while (len);
+	return 0;
 }
 
 int pbft_tx_peer_data(struct pbft_instance *inst, u32 id, const void *data,
-		      u32 len)
+		      u32 len, u32 each)
 {
 	struct route r = { .inst = inst, .key_id = READ_ONCE(inst->key_id) };
-	u32 size = sizeof(struct pbft_peer_data) + len;
-	struct pbft_peer_data *msg;
 	struct pbft_peer *peer;
-	struct sk_buff *skb;
-	int err = 0;
+	int err = -EDESTADDRREQ;
 
 	local_bh_disable();
 	rcu_read_lock();
 	r.sock = rcu_dereference(inst->sock);
 	r.nodes = rcu_dereference(inst->nodes);
 	peer = id < r.nodes->n ? r.nodes->replica[id] : NULL;
-	if (!peer || !r.sock) {
-		err = peer ? -ENETDOWN : -EDESTADDRREQ;
-		goto out;
-	}
-	skb = pbft_skb_alloc(size + PBFT_MAC_LEN);
-	if (!skb) {
-		err = -ENOMEM;
-		goto out;
-	}
-	msg = skb_put(skb, size + PBFT_MAC_LEN);
-	pbft_wire_header(&msg->hdr, &inst->wire, PBFT_PEER_DATA, size,
-			 inst->conf.self.self, 0, 0);
-	memcpy(msg->data, data, len);
-	set_key_id(msg, r.key_id);
-	if (append_mac(&r, peer, msg, size)) {
-		pbft_xmit(inst, r.sock, peer, skb);
-		pbft_count(inst, PBFT_STAT_PEER_SENT);
-	} else {
-		kfree_skb(skb);
-	}
-out:
+	if (peer)
+		err = r.sock ? send_peer_data(&r, peer, data, len, each) : -ENETDOWN;
 	rcu_read_unlock();
 	local_bh_enable();
 	return err;

@@ -15,6 +15,8 @@
 /* Headers that will be pushed, rounded so that the payload stays aligned. */
 #define HEADROOM	ALIGN(LL_MAX_HEADER + sizeof(struct ipv6hdr) + \
 			      sizeof(struct udphdr), 8)
+/* Bytes of datagrams in one packet: more in one piece is hard to allocate. */
+#define TRAIN_MAX	(30 * 1024)
 
 static int encap_rcv(struct sock *sk, struct sk_buff *skb)
 {
@@ -119,6 +121,26 @@ struct sk_buff *pbft_skb_alloc(u32 len)
 	return skb;
 }
 
+/* The stack passes it on as one packet, and cuts it up as late as it can (UDP_SEGMENT). */
+struct sk_buff *pbft_skb_alloc_train(u32 count, u32 each)
+{
+	struct sk_buff *skb;
+
+	if (count * each > TRAIN_MAX)
+		return NULL;
+	skb = alloc_skb(HEADROOM + count * each, GFP_NOWAIT | __GFP_NOWARN);
+	if (!skb)
+		return NULL;
+	skb_reserve(skb, HEADROOM);
+	skb->ip_summed = CHECKSUM_PARTIAL;
+	skb->csum_start = HEADROOM - sizeof(struct udphdr);
+	skb->csum_offset = offsetof(struct udphdr, check);
+	skb_shinfo(skb)->gso_type = SKB_GSO_UDP_L4;
+	skb_shinfo(skb)->gso_size = each;
+	skb_shinfo(skb)->gso_segs = count;
+	return skb;
+}
+
 static bool xmit4(struct pbft_instance *inst, struct sock *sk,
 		  struct dst_cache *cache, const struct sockaddr_in *to,
 		  struct sk_buff *skb)
@@ -181,7 +203,7 @@ static void xmit(struct pbft_instance *inst, struct socket *sock,
 		 struct dst_cache *cache, struct sk_buff *skb)
 {
 	enum pbft_stat stat = PBFT_STAT_TX_NO_ADDRESS;
-	u32 len = skb->len;
+	u32 len = skb->len, count = skb_shinfo(skb)->gso_segs ?: 1;
 	bool sent = false;
 
 	/* The path's own limit is dealt with rather than told to nobody. */
@@ -198,9 +220,9 @@ static void xmit(struct pbft_instance *inst, struct socket *sock,
 		pbft_count(inst, stat);
 		return;
 	}
-	pbft_count(inst, PBFT_STAT_TX_PACKETS);
+	pbft_count_add(inst, PBFT_STAT_TX_PACKETS, count);
 	pbft_count_add(inst, PBFT_STAT_TX_BYTES, len);
-	atomic_long_inc(&peer->stats.tx);
+	atomic_long_add(count, &peer->stats.tx);
 }
 
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,

@@ -128,6 +128,8 @@ size_t pbft_message_size(const struct pbft_message *m)
 		size += TASK_ROOM + requests_size(m->task->batch);
 	if (m->read)
 		size += nla_total_size(sizeof(struct pbft_nl_request) + m->read->op_len);
+	if (m->data)
+		size += nla_total_size(sizeof(m->peer)) + nla_total_size(m->len);
 	return size;
 }
 
@@ -143,6 +145,10 @@ u32 pbft_message_write(const struct pbft_instance *inst, const struct pbft_messa
 		task_put(&at, m->task);
 	if (m->read)
 		read_put(&at, m->read);
+	if (m->data) {
+		attr_put(&at, PBFT_A_PEER_ID, &m->peer, sizeof(m->peer));
+		attr_put(&at, PBFT_A_DATA, m->data, m->len);
+	}
 	nlh.nlmsg_len = at - place;
 	memcpy(place, &nlh, sizeof(nlh));
 	memcpy(place + NLMSG_HDRLEN, &genl, sizeof(genl));

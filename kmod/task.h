@@ -24,8 +24,10 @@ static inline bool pbft_task_executes(const struct pbft_task *task)
 /* What a daemon is told. */
 struct pbft_message {
 	u8 cmd;
-	const struct pbft_task *task;	/* one of these two, or none */
+	const struct pbft_task *task;	/* one of these three, or none */
 	const struct pbft_read *read;
+	const void *data;		/* a datagram of @len bytes from the daemon of @peer */
+	u32 len, peer;
 };
 
 struct pbft_message pbft_task_message(const struct pbft_task *task);

@@ -159,6 +159,10 @@ unit-pbftd-src = selftests/unit/test-pbftd.c selftests/unit/replicas.c \
 	$(libpbft-client-src)
 unit-pbftd-lib = -ljson-c $(libpbft-client-lib)
 
+progs += unit-train
+
+unit-train-src = selftests/unit/test-train.c userspace/pbftd/train.c
+
 progs += unit-rebind
 
 unit-rebind-src = selftests/unit/test-rebind.c \

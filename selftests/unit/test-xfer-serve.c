@@ -147,6 +147,47 @@ static void test_loans(void)
 	ok(lent_for("x-dear", MS, 100) < 20, "nor while the file grows too much");
 }
 
+/* How many ms a fetch takes. The peers in @busy have clients, and an answer takes them @cost. */
+static u64 fetch_beside(struct pbft_store *src, u32 busy, u64 cost)
+{
+	const u64 began = now;
+	struct pbft_digest root;
+
+	pbft_store_checkpoint(src, &root);
+	clock_step = cost;
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &root, 0xe);
+	while (now < began + 60000 * MS && step())
+		for (u32 i = 1; i < 4; i++)
+			if (busy & 1 << i)
+				pbft_xfer_worked(peers[i].x);
+	clock_step = 0;
+	ok(installed_seq == src->head.seq && !pbft_xfer_stats(peers[0].x)->timeouts,
+	   "fetched in %llu ms, and nothing was lost", (now - began) / MS);
+	return (now - began) / MS;
+}
+
+static void test_pace(void)
+{
+	struct pbft_store *src = test_store("x-paced", 0);
+	struct pbft_store *st[] = {
+		test_store("x-calm", 1), test_store("x-one", 1), test_store("x-all", 1),
+	};
+	u64 calm;
+
+	test_fill_large(src, 0, 1000, 20000, 1);
+	network(src, st[0]);
+	calm = fetch_beside(src, 0, MS / 10);
+	network(src, st[1]);
+	ok(fetch_beside(src, 2, MS / 10) < 2 * calm, "one peer that rests holds up no other");
+	network(src, st[2]);
+	ok(fetch_beside(src, 0xe, MS / 10) > 2 * calm, "peers with clients get their rest");
+	test_fill_large(src, 0, 1000, 20000, 2);
+	ok(fetch_beside(src, 0xe, MS / 10) < 2 * calm, "but not for what has changed meanwhile");
+	for (u32 i = 0; i < ARRAY_SIZE(st); i++)
+		pbft_store_close(st[i]);
+	pbft_store_close(src);
+}
+
 int main(void)
 {
 	struct pbft_store *src;
@@ -160,6 +201,7 @@ int main(void)
 	test_replaced();
 	test_large();
 	test_loans();
+	test_pace();
 	network_end();
 	pbft_store_close(src);
 	return done_testing();

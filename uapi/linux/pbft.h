@@ -46,7 +46,7 @@ enum pbft_cmd {
 	PBFT_CMD_EXECUTED,	/* PBFT_A_SEQ, PBFT_A_RESULT..., PBFT_A_ROOM */
 	PBFT_CMD_CHECKPOINTED,	/* PBFT_A_SEQ, PBFT_A_DIGEST */
 	PBFT_CMD_STATE_INSTALLED,	/* PBFT_A_SEQ, PBFT_A_DIGEST */
-	PBFT_CMD_PEER_SEND,	/* PBFT_A_PEER_ID, PBFT_A_DATA */
+	PBFT_CMD_PEER_SEND,	/* PBFT_A_PEER_ID, PBFT_A_DATA; PBFT_A_PEER_MTU cuts that up */
 	/* kernel to daemon */
 	PBFT_CMD_APPLY,		/* PBFT_A_HEAD (including this batch), PBFT_A_REQUEST... */
 	PBFT_CMD_SNAPSHOT,	/* PBFT_A_SEQ */
@@ -142,7 +142,7 @@ enum pbft_attr {
 	PBFT_A_PEERS,		/* u64: set of replica ids */
 	PBFT_A_PEER_ID,		/* u32 */
 	PBFT_A_DATA,		/* bytes of one daemon datagram */
-	PBFT_A_PEER_MTU,	/* u32: most bytes of PBFT_A_DATA; in BIND's reply */
+	PBFT_A_PEER_MTU,	/* u32: most bytes of a datagram in PBFT_A_DATA; in BIND's reply */
 
 	/* journal */
 	PBFT_A_JOURNAL_FD,	/* u32, UP: a descriptor of the caller's, O_RDWR */

@@ -151,6 +151,8 @@ struct pbft_nl_bound {
 void pbft_nl_use_ring(struct pbft_nl *nl, u32 size);
 /* Does something wait in the ring? This makes no system call. */
 bool pbft_nl_pending(const struct pbft_nl *nl);
+/* Sleep up to @ms for a message; pbft_nl_dispatch() must follow. false: there is no ring. */
+bool pbft_nl_doze(struct pbft_nl *nl, int ms);
 
 /**
  * pbft_nl_bind() - become the application of instance @name
@@ -186,6 +188,9 @@ int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 		      const struct pbft_read_answer *ans);
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
 		      const void *data, u32 len);
+/* Up to 16 datagrams, all but the last of @each bytes. An older module says -EINVAL to several. */
+int pbft_nl_peer_send_train(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
+			    u32 each);
 
 /*
  * Between these two, results of batches and reads share datagrams. They keep their order among
@@ -193,6 +198,8 @@ int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
  */
 void pbft_nl_gather(struct pbft_nl *nl);
 int pbft_nl_flush(struct pbft_nl *nl);
+/* Send what has gathered, and go on gathering. */
+void pbft_nl_send_gathered(struct pbft_nl *nl);
 
 struct pbft_nl_op {			/* one request of a batch */
 	u32 client;

@@ -235,11 +235,19 @@ int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
 		      const void *data, u32 len)
 {
+	return pbft_nl_peer_send_train(nl, id, peer, data, len, len);
+}
+
+int pbft_nl_peer_send_train(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
+			    u32 each)
+{
 	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_PEER_SEND, id, len + 64);
 
 	if (!msg)
 		return -ENOMEM;
 	nla_put_u32(msg, PBFT_A_PEER_ID, peer);
+	if (each < len)
+		nla_put_u32(msg, PBFT_A_PEER_MTU, each);
 	if (nla_put(msg, PBFT_A_DATA, len, data)) {
 		nlmsg_free(msg);
 		return pbft_nl_fail(nl, -EMSGSIZE,
@@ -515,6 +523,13 @@ static int from_both(struct dispatch *dp, unsigned int max)
 bool pbft_nl_pending(const struct pbft_nl *nl)
 {
 	return nl->ring && pbft_nl_ring_used(nl->ring);
+}
+
+bool pbft_nl_doze(struct pbft_nl *nl, int ms)
+{
+	if (nl->ring)
+		pbft_nl_ring_wait(nl->ring, ms);
+	return nl->ring;
 }
 
 int pbft_nl_dispatch(struct pbft_nl *nl, const struct pbft_nl_daemon_ops *ops,

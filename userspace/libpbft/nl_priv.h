@@ -54,7 +54,6 @@ int pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
 int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg);
 /* As the second, but after pbft_nl_gather() it may wait for others. */
 int pbft_nl_post_soon(struct pbft_nl *nl, struct nl_msg *msg);
-void pbft_nl_send_gathered(struct pbft_nl *nl);
 
 /*
  * What has arrived, message by message, without waiting; at most @max

@@ -59,12 +59,21 @@ void pbft_nl_ring_free(struct nl_ring *ring)
 	free(ring);
 }
 
-bool pbft_nl_ring_woken(struct nl_ring *ring)
+void pbft_nl_ring_wait(struct nl_ring *ring, int ms)
 {
 	struct epoll_event ev[2];
-	int n = epoll_wait(ring->fd, ev, ARRAY_SIZE(ev), 0);
+	int n = epoll_wait(ring->fd, ev, ARRAY_SIZE(ev), ms);
 
-	return n == 1 ? ev[0].data.fd != ring->bell : n;
+	ring->socket = n == 1 ? ev[0].data.fd != ring->bell : n;
+	ring->waited = true;
+}
+
+bool pbft_nl_ring_woken(struct nl_ring *ring)
+{
+	if (!ring->waited)
+		pbft_nl_ring_wait(ring, 0);
+	ring->waited = false;
+	return ring->socket;
 }
 
 void pbft_nl_ring_leave(struct nl_ring *ring)

@@ -13,12 +13,15 @@ struct nl_ring {
 	u32 head;
 	int bell;
 	int fd;			/* readable: the bell has rung, or the socket is readable */
+	bool waited, socket;	/* the bell is silenced already; the socket was readable then */
 };
 
 /* One of @size bytes beside the socket @sock. NULL: see errno. */
 struct nl_ring *pbft_nl_ring_new(u32 size, int sock);
 void pbft_nl_ring_free(struct nl_ring *ring);	/* NULL is allowed */
 
+/* Sleep up to @ms for the bell or the socket. pbft_nl_ring_woken() must follow, and is free. */
+void pbft_nl_ring_wait(struct nl_ring *ring, int ms);
 /* Silence the bell, before a look at the ring. Return whether the socket is readable. */
 bool pbft_nl_ring_woken(struct nl_ring *ring);
 /* Ring the bell if a message is left. */

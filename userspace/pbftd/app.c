@@ -333,16 +333,14 @@ bool pbft_app_progress(const struct pbft_app *app, struct pbft_xfer_progress *p)
 	return app->xfer && pbft_xfer_progress(app->xfer, p);
 }
 
-static void tell_progress(struct pbft_app *app)
+static void tell_progress(struct pbft_app *app, u64 now)
 {
 	struct pbft_backend *b = app->backend;
 	struct pbft_xfer_progress p;
-	u64 now;
 
 	if (failed(app) || !b->ops->progress || !pbft_xfer_active(app->xfer))
 		return;
-	now = now_ns();
-	if (now - app->progress_at < PROGRESS_EVERY || !pbft_app_progress(app, &p))
+	if (now < app->progress_at + PROGRESS_EVERY || !pbft_app_progress(app, &p))
 		return;
 	app->progress_at = now;
 	check_backend(app, b->ops->progress(b, &p));
@@ -365,7 +363,7 @@ static void begin_fetch(struct pbft_app *app)
 	pbft_recovery_restart(app->recovery, now_ns());
 	check_store(app, pbft_xfer_fetch(app->xfer, now_ns(), &f.head, &f.root,
 					 f.peers));
-	tell_progress(app);
+	tell_progress(app, now_ns());
 }
 
 /*
@@ -443,6 +441,8 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	}
 	if (app->xfer && pbft_xfer_active(app->xfer))
 		check_store(app, pbft_xfer_cancel(app->xfer));
+	if (app->xfer && count)
+		pbft_xfer_worked(app->xfer);
 	app->fetch.wanted = false;
 	a = next_answer(app, head->seq);
 	if (!a)
@@ -492,6 +492,8 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 	/* while answers go out, or a state comes in, the client may ask elsewhere */
 	if (failed(app) || app->answering || app->open->count)
 		return;
+	if (app->xfer)
+		pbft_xfer_worked(app->xfer);
 	rc = pbft_store_read(app->st, read, &res, &ans.since);
 	if (rc < 0) {
 		check_store(app, rc);
@@ -575,20 +577,21 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 			u32 len)
 {
 	bool done;
+	u64 now;
 
 	if (failed(app) || !app->xfer || pbft_room_recv(&app->room, peer, data, len) ||
-	    pbft_trace_recv(&app->trace, peer, data, len) ||
-	    pbft_wait_recv(&app->wait, app->backend, now_ns(), data, len))
+	    pbft_trace_recv(&app->trace, peer, data, len))
 		return;
 	check_store(app, pbft_generation_recv(&app->generation, peer, data, len, &done));
 	if (done)
 		return;
 	/* An installation must not overtake results that are still open. */
 	pbft_app_settle(app);
-	if (!failed(app))
-		check_store(app, pbft_xfer_recv(app->xfer, now_ns(), peer, data,
-						len));
-	tell_progress(app);
+	now = now_ns();
+	if (failed(app) || pbft_wait_recv(&app->wait, app->backend, now, data, len))
+		return;
+	check_store(app, pbft_xfer_recv(app->xfer, now, peer, data, len));
+	tell_progress(app, now);
 }
 
 void pbft_app_tick(struct pbft_app *app, u64 now)

@@ -53,6 +53,9 @@ struct pbft_backend_ops {
 	int (*fd)(struct pbft_backend *b);		/* readable: poll */
 	u64 (*deadline)(struct pbft_backend *b);	/* U64_MAX: none */
 	int (*poll)(struct pbft_backend *b);		/* does not block */
+	/* Optional: sleep up to @ms for fd() alone, which is cheaper; then poll(). false: it cannot. */
+	bool (*doze)(struct pbft_backend *b, int ms);
+	void (*tick)(struct pbft_backend *b, u64 now);	/* after a poll() that went well */
 
 	/* As GET, to be freed, and as SURVEY. NULL, false: it cannot be told. */
 	struct pbft_nl_instance *(*instance)(struct pbft_backend *b);
@@ -69,7 +72,7 @@ struct pbft_backend_ops {
 
 /* How an instance in the kernel reaches us. */
 struct pbft_link_opts {
-	bool no_ring;
+	bool no_ring, no_offload;
 	u64 spin;		/* most ns to look out for work before sleeping */
 };
 

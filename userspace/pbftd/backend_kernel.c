@@ -9,6 +9,7 @@
 #include "libpbft/nl.h"
 #include "log.h"
 #include "spin.h"
+#include "train.h"
 
 /* Datagrams taken in one turn before what they brought is committed. */
 #define TURN_MAX	64
@@ -23,7 +24,9 @@ struct kernel {
 	struct pbft_nl_bound bound;
 	struct pbft_spin spin;
 	bool told_no_ring;
+	bool no_trains;
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
+	struct pbft_trains trains;
 };
 
 static struct kernel *to_kernel(struct pbft_backend *b)
@@ -91,9 +94,17 @@ static void on_read(void *arg, u32 id, const struct pbft_read *read)
 	pbft_app_read(((struct kernel *)arg)->b.app, read);
 }
 
+/* Results leave before the checkpoint is made, unless they need its commit. */
 static void on_snapshot(void *arg, u32 id, u64 seq)
 {
-	pbft_app_snapshot(((struct kernel *)arg)->b.app, seq);
+	struct kernel *k = arg;
+	const struct pbft_store *st = pbft_app_room(k->b.app);
+
+	if (st && st->opts.sync != PBFT_SYNC_ALWAYS) {
+		pbft_app_settle(k->b.app);
+		pbft_nl_send_gathered(k->nl);
+	}
+	pbft_app_snapshot(k->b.app, seq);
 }
 
 static void on_discard(void *arg, u32 id, u64 seq)
@@ -133,6 +144,7 @@ static void on_refused(void *arg, u32 cmd, int err, const char *text)
 {
 	struct kernel *k = arg;
 
+	k->no_trains |= cmd == PBFT_CMD_PEER_SEND && err == -EINVAL;
 	/* A datagram to a peer may always be lost, and what is only for show. */
 	if (cmd == PBFT_CMD_PEER_SEND || cmd == PBFT_CMD_USAGE ||
 	    (cmd == PBFT_CMD_FETCH_PROGRESS && err == -ENOMEM))
@@ -271,6 +283,8 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	memcpy(nl_head.chain, head->chain.b, sizeof(nl_head.chain));
 	rc = b->link.no_ring ? bind_with(k, &nl_head, 0) : bind_best(k, &nl_head);
 	b->batch_limit = k->bound.batch_limit;
+	/* the first release knows neither */
+	k->no_trains = b->link.no_offload || !b->batch_limit;
 	return nl_failed(k, "cannot bind", rc);
 }
 
@@ -396,12 +410,18 @@ static int kernel_set_key(struct pbft_backend *b, u8 generation)
 	return rc;
 }
 
+static void send_train(struct pbft_trains *all, u32 peer, const void *data, u32 len, u32 each)
+{
+	struct kernel *k = container_of(all, struct kernel, trains);
+
+	pbft_nl_peer_send_train(k->nl, k->bound.id, peer, data, len, each);
+}
+
 static void kernel_peer_send(struct pbft_backend *b, u32 peer, const void *data,
 			     u32 len)
 {
-	struct kernel *k = to_kernel(b);
-
-	pbft_nl_peer_send(k->nl, k->bound.id, peer, data, len);
+	if (peer < PBFT_N_MAX)
+		pbft_trains_add(&to_kernel(b)->trains, peer, data, len);
 }
 
 static u32 kernel_peer_mtu(struct pbft_backend *b)
@@ -433,8 +453,6 @@ static int take_turn(struct kernel *k)
 	if (n < 0)
 		return nl_failed(k, "the binding is lost", n);
 	pbft_app_settle(b->app);
-	if (!b->err[0] && pbft_standing_tick(&b->standing, b, now_ns()))
-		b->mute = !b->standing.votes;
 	return b->err[0] ? -EPROTO : n;
 }
 
@@ -453,11 +471,24 @@ static int kernel_poll(struct pbft_backend *b)
 	int n, rc;
 
 	pbft_nl_gather(k->nl);
+	k->trains.open = !k->no_trains;
 	n = take_turn(k);
+	pbft_trains_leave(&k->trains);
 	rc = post_failed(k, "cannot send results", pbft_nl_flush(k->nl));
 	if (n > 0 && k->spin.limit)
 		look_out(k, woke);
 	return rc ?: n;
+}
+
+static bool kernel_doze(struct pbft_backend *b, int ms)
+{
+	return pbft_nl_doze(to_kernel(b)->nl, ms);
+}
+
+static void kernel_tick(struct pbft_backend *b, u64 now)
+{
+	if (pbft_standing_tick(&b->standing, b, now))
+		b->mute = !b->standing.votes;
 }
 
 static void kernel_close(struct pbft_backend *b)
@@ -489,6 +520,8 @@ static const struct pbft_backend_ops kernel_ops = {
 	.fd = kernel_fd,
 	.deadline = kernel_deadline,
 	.poll = kernel_poll,
+	.doze = kernel_doze,
+	.tick = kernel_tick,
 	.close = kernel_close,
 };
 
@@ -510,6 +543,7 @@ int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
 	}
 	strcpy(k->name, name);
 	k->b.ops = &kernel_ops;
+	k->trains.send = send_train;
 	rc = pbft_nl_open(&k->nl, err, errlen);
 	if (!rc)
 		rc = identify(k, &k->b, err, errlen);

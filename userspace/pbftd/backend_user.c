@@ -225,14 +225,17 @@ static u64 user_deadline(struct pbft_backend *b)
 static int user_poll(struct pbft_backend *b)
 {
 	int n = pbft_replica_poll(to_user(b)->replica, 0);
-	const u64 now = now_ns();
 
 	if (n < 0)
 		snprintf(b->err, sizeof(b->err), "the socket failed: %s",
 			 strerror(-n));
+	return n;
+}
+
+static void user_tick(struct pbft_backend *b, u64 now)
+{
 	pbft_tell_tick(&to_user(b)->tell, now, b->app);
 	pbft_standing_tick(&b->standing, b, now);
-	return n;
 }
 
 static bool user_votes(struct pbft_backend *b)
@@ -284,6 +287,7 @@ static const struct pbft_backend_ops user_ops = {
 	.fd = user_fd,
 	.deadline = user_deadline,
 	.poll = user_poll,
+	.tick = user_tick,
 	.votes = user_votes,
 	.down = user_down,
 	.close = user_close,

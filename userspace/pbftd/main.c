@@ -166,6 +166,13 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 	return p[END].revents || (p[CONTROL].revents && pbft_control_poll(d->control));
 }
 
+/* Work follows work, as a rule. All else can wait a little, if nothing is due for @ns. */
+static bool doze(struct daemon *d, u64 ns)
+{
+	return ns >= SIGNAL_INTERVAL && d->backend->ops->doze &&
+	       d->backend->ops->doze(d->backend, SIGNAL_INTERVAL / NSEC_PER_MSEC);
+}
+
 static bool votes(const struct daemon *d)
 {
 	return !d->backend->ops->votes || d->backend->ops->votes(d->backend);
@@ -217,6 +224,8 @@ static int go_round(struct daemon *d)
 	for (;;) {
 		n = d->backend->ops->poll(d->backend);
 		now = now_ns();
+		if (n >= 0 && !d->backend->lost)
+			d->backend->ops->tick(d->backend, now);
 		pbft_app_tick(d->app, now);
 		err = pbft_app_error(d->app);
 		if (!err && n < 0)
@@ -253,6 +262,8 @@ static int go_round(struct daemon *d)
 			continue;
 		t = next_deadline(d, now);
 		t = t == U64_MAX ? t : t - now;
+		if (n > 0 && now - waited < SIGNAL_INTERVAL && doze(d, t))
+			continue;
 		if (wait_for(d, d->backend->ops->fd(d->backend), now < busy_until ? 0 : t))
 			return 0;
 		waited = now;

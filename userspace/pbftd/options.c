@@ -367,7 +367,7 @@ static int check_options(const struct options *o)
 	     o->journal_option || u->lax_key))
 		return bad_usage("-i NAME has its configuration, keys and journal in the kernel: see pbftctl, or give both -c and -k",
 				 NULL);
-	if (o->instance && (u->busy_poll || u->no_offload || u->generation || o->status || o->control))
+	if (o->instance && (u->busy_poll || u->generation || o->status || o->control))
 		return bad_usage("-i NAME has its socket, keys and status in the kernel: see pbftctl",
 				 NULL);
 	if (o->userspace && (o->link.no_ring || o->link.spin != PBFT_SPIN_DEFAULT))

@@ -136,6 +136,7 @@ static int open_backend(struct daemon *d, struct pbft_papers *p)
 		return rc;
 	d->backend->tentative = o->tentative && !d->careful;
 	d->backend->link = o->link;
+	d->backend->link.no_offload = o->user.no_offload;
 	return 0;
 }
 

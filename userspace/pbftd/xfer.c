@@ -113,46 +113,93 @@ static int stage_empty(struct pbft_xfer *x, u32 page)
 	return pbft_store_stage(x->st, page, want, NULL);
 }
 
+/* Of the pages that plan() has found here, some may be damaged or of another target. */
+static void look_anew(struct pbft_xfer *x)
+{
+	memset(x->here, 0, sizeof(x->here));
+}
+
 static bool can_start(struct pbft_xfer *x, u64 now)
 {
 	return x->retry == U64_MAX && pbft_xfer_job_room(x, now);
 }
 
+struct plan {
+	u64 now;
+	bool room;		/* for another job */
+	u32 missing;
+};
+
+static bool goes_on(const struct plan *p)
+{
+	return p->room || !p->missing;
+}
+
+static int start(struct pbft_xfer *x, struct plan *p, u32 level, u32 index)
+{
+	int err;
+
+	p->missing++;
+	if (!p->room || busy(x, level, index))
+		return 0;
+	err = pbft_xfer_job_start(x, p->now, level, index);
+	p->room = can_start(x, p->now);
+	return err;
+}
+
+static int plan_level(struct pbft_xfer *x, struct plan *p, u32 level)
+{
+	const u32 count = pbft_tree_count(level);
+	int err = 0;
+
+	for (u32 i = 0; !err && i < count && goes_on(p); i++)
+		if (!x->known[level][i] &&
+		    (!level || x->known[level - 1][i * pbft_tree_count(level - 1) / count]))
+			err = start(x, p, level, i);
+	return err;
+}
+
+static int plan_page(struct pbft_xfer *x, struct plan *p, u32 page)
+{
+	const struct pbft_tree_node *want = &x->target.page[page];
+
+	if (!pbft_store_has(x->st, page, want))
+		return want->size ? start(x, p, PBFT_TREE_PAGE_LEVEL, page) : stage_empty(x, page);
+	x->here[page / PBFT_TREE_FANOUT] |= 1u << page % PBFT_TREE_FANOUT;
+	return 0;
+}
+
+static int plan_pages(struct pbft_xfer *x, struct plan *p)
+{
+	u32 asked[PBFT_TREE_MIDS] = { 0 }, left;
+	int err = 0;
+
+	for (const struct xfer_job *j = x->jobs; j < x->jobs + XFER_JOBS; j++) {
+		if (!j->used || j->level < PBFT_TREE_PAGE_LEVEL)
+			continue;
+		asked[j->index / PBFT_TREE_FANOUT] |= 1u << j->index % PBFT_TREE_FANOUT;
+		p->missing++;
+	}
+	for (u32 mid = 0; mid < PBFT_TREE_MIDS; mid++) {
+		left = x->known[PBFT_TREE_PAGE_LEVEL - 1][mid] ? ~(x->here[mid] | asked[mid]) : 0;
+		for (; !err && left && goes_on(p); left &= left - 1)
+			err = plan_page(x, p, mid * PBFT_TREE_FANOUT + __builtin_ctz(left));
+	}
+	return err;
+}
+
 /* Start jobs for what is missing. *missing is 0 if nothing is, with a job or not. */
 static int plan(struct pbft_xfer *x, u64 now, u32 *missing)
 {
-	bool room = can_start(x, now);
-	u32 level, i, parents;
+	struct plan p = { .now = now, .room = can_start(x, now) };
 	int err = 0;
 
-	*missing = 0;
-	for (level = 0; level <= PBFT_TREE_PAGE_LEVEL; level++) {
-		parents = level ? pbft_tree_count(level) /
-				  pbft_tree_count(level - 1) : 1;
-		i = level == PBFT_TREE_PAGE_LEVEL ? x->here : 0;
-		for (; !err && i < pbft_tree_count(level) && (room || !*missing); i++) {
-			if (level == PBFT_TREE_PAGE_LEVEL && !*missing)
-				x->here = i;
-			if (level && !x->known[level - 1][i / parents])
-				continue;
-			if (level < PBFT_TREE_PAGE_LEVEL ? x->known[level][i] :
-			    pbft_store_has(x->st, i, &x->target.page[i]))
-				continue;
-			if (level == PBFT_TREE_PAGE_LEVEL &&
-			    !x->target.page[i].size) {
-				err = stage_empty(x, i);
-				continue;
-			}
-			(*missing)++;
-			if (!room || busy(x, level, i))
-				continue;
-			err = pbft_xfer_job_start(x, now, level, i);
-			room = can_start(x, now);
-		}
-	}
-	/* what is here may turn out to be damaged */
-	if (!*missing)
-		x->here = 0;
+	for (u32 level = 0; !err && level < PBFT_TREE_PAGE_LEVEL; level++)
+		err = plan_level(x, &p, level);
+	err = err ?: plan_pages(x, &p);
+	*missing = p.missing;
+	if (!p.missing)
+		look_anew(x);
 	return err;
 }
 
@@ -173,6 +220,7 @@ static int finish(struct pbft_xfer *x)
 	x->active = false;
 	x->stats.installed++;
 	x->installed = seq;
+	x->pace.polite = 0;
 	x->stats.pages_damaged += x->damaged;
 	x->damaged = 0;
 	x->stats.pages_kept += kept;
@@ -216,6 +264,7 @@ static int take_newer(struct pbft_xfer *x, u64 now)
 	int err;
 
 	ask_to_wait(x, now);
+	pbft_pace_target(&x->pace, x->stats.fetches ? now - x->moved_at : U64_MAX);
 	stop_jobs(x);
 	x->single = false;
 	x->active = true;
@@ -224,7 +273,7 @@ static int take_newer(struct pbft_xfer *x, u64 now)
 	x->overtaken = false;
 	x->lacking = 0;
 	x->moved_at = now;
-	x->here = 0;
+	look_anew(x);
 	memset(x->known, 0, sizeof(x->known));
 	forget_nones(x);
 	x->target.root.digest = x->newer.root;

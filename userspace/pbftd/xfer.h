@@ -37,7 +37,8 @@ struct pbft_xfer_hdr {
 	__le64 seq;		/* the state after this batch */
 	__le64 offset;
 	__le32 len;		/* bytes wanted, or that follow */
-	__le32 more_max;	/* DATA: the most that its sender gives */
+	__le16 more_max;	/* DATA: the most that its sender gives */
+	__le16 rest;		/* DATA: ms for which it would like no new node to be asked for */
 	u8 data[];		/* GET: root digest; DATA: bytes */
 } __packed __aligned(8);
 
@@ -123,6 +124,8 @@ int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 int pbft_xfer_tick(struct pbft_xfer *x, u64 now);
 u64 pbft_xfer_deadline(const struct pbft_xfer *x);	/* U64_MAX: none */
 bool pbft_xfer_active(const struct pbft_xfer *x);
+/* A client was served: clients go before those who fetch. */
+void pbft_xfer_worked(struct pbft_xfer *x);
 /* The core needs no copies of states before @seq. */
 void pbft_xfer_discard(struct pbft_xfer *x, u64 now, u64 seq);
 /* Of the state after batch @seq, which is being fetched: bytes that are here, verified. */

@@ -121,10 +121,11 @@ static void ask_again(struct pbft_xfer *x, struct xfer_job *j)
 	ask_more(x, j);
 }
 
-/* Is it not known to lie or to be away? */
+/* Is it not known to lie or to be away, and has it had its rest? */
 static bool may_be_asked(const struct pbft_xfer *x, u32 peer, u64 now)
 {
-	if (!(x->peers & ~x->blamed & BIT_ULL(peer)) || x->absent_until[peer] > now)
+	if (!(x->peers & ~x->blamed & BIT_ULL(peer)) || x->absent_until[peer] > now ||
+	    x->pace.rest_until[peer] > now)
 		return false;
 	/* one question tells whether it is there again */
 	return !(x->silent & BIT_ULL(peer)) || !x->asked[peer];
@@ -183,6 +184,7 @@ void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	peer = pick_peer(x, now);
 	if (peer < 0) {
 		x->retry = min(x->retry, now + XFER_TIMEOUT);
+		x->retry = min(x->retry, pbft_pace_deadline(&x->pace, now));
 		pbft_xfer_job_free(x, j);
 		return;
 	}
@@ -473,6 +475,8 @@ static int take_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	for (i = 0; i < j->chunks; i++)
 		if (j->state[i] == CHUNK_HERE)
 			x->stats.bytes_kept += chunk_len(x, j, i);
+	/* a node that is begun waits for no rest: its index would be lost */
+	x->pace.rest_until[j->peer] = 0;
 	pbft_xfer_job_restart(x, j, now);
 	return 0;
 }
@@ -529,7 +533,10 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	if (!take_chunk(x, j, h, len))
 		return 0;
 	fly(x, j, -1);
-	if (x->flight_max < XFER_FLIGHT_MAX && j->got % 4 == 0)
+	/* a short burst holds up few operations of that peer */
+	if (pbft_pace_grant(&x->pace, now, j->peer, le16_to_cpu(h->rest)))
+		x->flight_max -= x->flight_max > XFER_FLIGHT_MIN;
+	else if (x->flight_max < XFER_FLIGHT_MAX && j->got % 4 == 0)
 		x->flight_max++;
 	j->got++;
 	j->timeouts = 0;
@@ -537,7 +544,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	j->deadline = now + x->patience;
 	x->strikes[j->peer] = 0;
 	x->lacking &= ~BIT_ULL(j->peer);
-	x->more[j->peer] = min_t(u32, le32_to_cpu(h->more_max), XFER_MORE);
+	x->more[j->peer] = min_t(u32, le16_to_cpu(h->more_max), XFER_MORE);
 	x->silent &= ~BIT_ULL(j->peer);
 	if (j->got < j->chunks) {
 		ask_more(x, j);

@@ -52,6 +52,17 @@ struct xfer_budget {
 	u64 requests, encoding;
 };
 
+struct xfer_pace {
+	/* serving */
+	u32 worked;		/* batches and reads of clients since ... */
+	u64 looked_at;
+	bool busy;		/* they were many in the time before */
+	u64 used;		/* up to when serving has used its share */
+	/* fetching */
+	u32 polite;		/* for so many targets, this one included, peers get their rest */
+	u64 rest_until[PBFT_N_MAX];
+};
+
 struct xfer_target {
 	struct pbft_log_head head;
 	struct pbft_digest root;
@@ -65,6 +76,7 @@ struct pbft_xfer {
 	void *arg;
 	struct pbft_xfer_stats stats;
 	u8 *packet;		/* mtu bytes to build one datagram in */
+	struct xfer_pace pace;
 
 	/* fetching */
 	bool active;
@@ -81,7 +93,7 @@ struct pbft_xfer {
 	u64 begun_at;
 	u64 installed;		/* the last state that was */
 	u32 late;		/* targets in a row that came soon after the one before */
-	u32 here;		/* no page before this one is missing */
+	u32 here[PBFT_TREE_MIDS];	/* a bit for each page that is known not to be missing */
 	u8 more[PBFT_N_MAX];	/* more_max of each peer */
 	u64 silent;		/* peers that did not answer, and have not since */
 	u64 absent_until[PBFT_N_MAX];
@@ -137,6 +149,19 @@ void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now);
  * damaged are missing then. *@done: there are no more. Return 0 or the store's error.
  */
 int pbft_xfer_check(struct pbft_xfer *x, bool *done);
+
+/* xfer_pace.c */
+/* Around the answer to a request. The second takes what the first has returned. */
+u64 pbft_pace_begin(struct xfer_pace *p, u64 now);
+void pbft_pace_end(struct xfer_pace *p, u64 now, u64 began, u32 chunks);
+/* The rest to ask for, in ms. */
+u16 pbft_pace_rest(const struct xfer_pace *p, u64 now);
+/* A new target comes @idle ns after the last one has moved. */
+void pbft_pace_target(struct xfer_pace *p, u64 idle);
+/* @peer asks for a rest of @ms. Return true if it gets one. */
+bool pbft_pace_grant(struct xfer_pace *p, u64 now, u32 peer, u16 ms);
+/* When the next rest ends; U64_MAX: nobody rests. */
+u64 pbft_pace_deadline(const struct xfer_pace *p, u64 now);
 
 /* xfer_serve.c */
 void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,

@@ -153,7 +153,8 @@ static void answer(struct pbft_xfer *x, u32 peer, const struct pbft_xfer_hdr *re
 
 	*h = *req;
 	h->type = type;
-	h->more_max = cpu_to_le32(XFER_MORE);
+	h->more_max = cpu_to_le16(XFER_MORE);
+	h->rest = cpu_to_le16(pbft_pace_rest(&x->pace, x->served_at));
 	h->offset = cpu_to_le64(off);
 	h->len = cpu_to_le32(len);
 	if (len)
@@ -188,8 +189,7 @@ static bool give(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_
 	}
 }
 
-void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
-		     const struct pbft_xfer_hdr *req, u32 len)
+static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req, u32 len)
 {
 	u8 node[PBFT_TREE_NODE_MAX] __aligned(8);
 	u64 total, off = le64_to_cpu(req->offset);
@@ -232,6 +232,15 @@ void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
 	given = give(x, now, peer, req, bytes, total);
 	if (c)
 		c->given = given;
+}
+
+void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
+		     const struct pbft_xfer_hdr *req, u32 len)
+{
+	const u64 began = pbft_pace_begin(&x->pace, now), served = x->stats.served;
+
+	serve(x, now, peer, req, len);
+	pbft_pace_end(&x->pace, now, began, x->stats.served - served);
 }
 
 void pbft_xfer_discard(struct pbft_xfer *x, u64 now, u64 seq)

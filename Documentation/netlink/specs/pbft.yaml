@@ -510,7 +510,7 @@ attribute-sets:
       -
         name: peer-mtu
         type: u32
-        doc: Most bytes of data.
+        doc: Most bytes of one datagram in data.
       -
         name: journal-fd
         type: u32
@@ -996,15 +996,18 @@ operations:
           attributes: *state
     -
       name: peer-send
-      doc: Send a datagram to the daemon of another replica. May be lost.
+      doc: >-
+        Send a datagram to the daemon of another replica. May be lost. With peer-mtu,
+        data is cut into up to 16 datagrams of that size.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
         request:
-          attributes: &datagram
+          attributes:
             - id
             - peer-id
             - data
+            - peer-mtu
     -
       name: apply
       doc: >-
@@ -1049,7 +1052,10 @@ operations:
       doc: A datagram from the daemon of another replica.
       attribute-set: main
       event:
-        attributes: *datagram
+        attributes:
+          - id
+          - peer-id
+          - data
     -
       name: event
       doc: >-

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Datagrams for one peer that go through the kernel together. All but the last have one size. */
+#ifndef PBFTD_TRAIN_H
+#define PBFTD_TRAIN_H
+
+#include "core/types.h"
+
+#define PBFT_TRAIN_MAX		16
+#define PBFT_TRAIN_BYTES	(28 * 1024)
+
+struct pbft_trains {
+	void (*send)(struct pbft_trains *all, u32 peer, const void *data, u32 len, u32 each);
+	bool open;		/* datagrams may wait for pbft_trains_leave() */
+	u64 waiting;		/* peers */
+	struct pbft_train {
+		u32 len, each;
+		u8 data[PBFT_TRAIN_BYTES];
+	} to[PBFT_N_MAX];
+};
+
+void pbft_trains_add(struct pbft_trains *all, u32 peer, const void *data, u32 len);
+/* Send all that waits. No more waits until @all is open again. */
+void pbft_trains_leave(struct pbft_trains *all);
+
+#endif /* PBFTD_TRAIN_H */
