@@ -21,6 +21,31 @@ bool pbft_epoch_spares(const struct pbft_config *cfg, u64 leavers)
 	return pbft_weight(PBFT_VOTERS(cfg), leavers) <= pbft_epoch_may_leave(cfg);
 }
 
+u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 life)
+{
+	u64 set = 0;
+	u32 i;
+
+	for (i = 0; i < count; i++)
+		if (at[i] && time < at[i] + life)
+			set |= BIT_ULL(i);
+	return set;
+}
+
+u64 pbft_epoch_missed(const struct pbft_config *cfg, const u64 *misses, u64 fresh)
+{
+	u64 missed = 0, by;
+	u32 i, j;
+
+	for (i = 0; fresh && i < cfg->n; i++) {
+		for (by = 0, j = 0; j < cfg->n; j++)
+			by |= (misses[j] >> i & 1) << j;
+		if (is_quorum(cfg, by & fresh))
+			missed |= BIT_ULL(i);
+	}
+	return missed;
+}
+
 bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch_side *next)
 {
 	if (!pbft_epoch_spares(old->cfg, old->only))

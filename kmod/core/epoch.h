@@ -21,6 +21,10 @@ struct pbft_epoch_side {
 u32 pbft_epoch_may_leave(const struct pbft_config *cfg);
 /* Is that of these places no more? */
 bool pbft_epoch_spares(const struct pbft_config *cfg, u64 leavers);
+/* Whose last word counts at @time? @at[@count] has when each was said; 0: never. */
+u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 life);
+/* Whom does a quorum miss? @misses has a set for each voter, and those of @fresh count. */
+u64 pbft_epoch_missed(const struct pbft_config *cfg, const u64 *misses, u64 fresh);
 /* May the change become final? */
 bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch_side *next);
 /* The last batch of the epoch, if the change became final in batch @c. No interval is 0. */

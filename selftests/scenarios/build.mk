@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # pbft-scenario: the simulator's world, one packet at a time.
 
-scenario-own := $(addprefix selftests/scenarios/,commands.c faults.c forge.c runner.c \
+scenario-own := $(addprefix selftests/scenarios/,commands.c faults.c forge.c members.c runner.c \
 	simulate.c traffic.c until.c world.c)
 
 progs += pbft-scenario

@@ -42,16 +42,14 @@ bool arg_flag(char **args, u32 count, const char *name)
 }
 
 /* "r0,r2", "*" */
-bool parse_replicas(const char *s, u64 *set)
+bool parse_set(const char *s, char letter, u32 n, u64 *set)
 {
-	u32 n = scene.sim->id.n;
-
 	*set = 0;
 	if (!strcmp(s, "*")) {
 		*set = (1ull << n) - 1;
 		return true;
 	}
-	while (*s == 'r' && isdigit((unsigned char)s[1])) {
+	while (*s == letter && isdigit((unsigned char)s[1])) {
 		char *end;
 		unsigned long i = strtoul(s + 1, &end, 10);
 
@@ -65,6 +63,11 @@ bool parse_replicas(const char *s, u64 *set)
 		s = end + 1;
 	}
 	return false;
+}
+
+bool parse_replicas(const char *s, u64 *set)
+{
+	return parse_set(s, 'r', scene.sim->id.n, set);
 }
 
 bool parse_client(const char *s, u32 *index)
@@ -269,6 +272,18 @@ static const char *cmd_patience(char **args, u32 count)
 
 /* ---- clients, time ---------------------------------------------------------------- */
 
+void scene_issue(struct sim_client *c, struct kv_op *told, u32 times)
+{
+	c->told = told;
+	c->quota += times;
+	while (times--) {
+		c->next_issue = 0;
+		c->timer_at = 0;
+		client_timer(c);
+	}
+	c->told = NULL;
+}
+
 /* put=KEY:VALUE */
 static const char *parse_put(const char *s, struct kv_op *op)
 {
@@ -289,7 +304,7 @@ static const char *parse_put(const char *s, struct kv_op *op)
  */
 static const char *cmd_op(char **args, u32 count)
 {
-	u64 times = arg_number(args, count, "times", 1), n;
+	u64 times = arg_number(args, count, "times", 1);
 	const char *put = arg_value(args, count, "put"), *wrong;
 	bool unsent = arg_flag(args, count, "unsent");
 	struct sim_client *c;
@@ -302,18 +317,11 @@ static const char *cmd_op(char **args, u32 count)
 	if (wrong)
 		return wrong;
 	c = &scene.sim->clients[i];
-	c->told = put ? &told : NULL;
-	scene.sim->plan.logged_ppm = arg_flag(args, count, "logged") ? 1000000 : 0;
-	c->quota += times;
+	c->sim->plan.logged_ppm = arg_flag(args, count, "logged") ? 1000000 : 0;
 	if (unsent)
-		scene.sim->intercept = NULL;
-	for (n = 0; n < times; n++) {
-		c->next_issue = 0;
-		c->timer_at = 0;
-		client_timer(c);
-	}
-	scene.sim->intercept = scene_packet;
-	c->told = NULL;
+		c->sim->intercept = NULL;
+	scene_issue(c, put ? &told : NULL, times);
+	c->sim->intercept = scene_packet;
 	return NULL;
 }
 
@@ -387,7 +395,8 @@ static const struct {
 	{ "corrupt", cmd_corrupt }, { "daemon", cmd_daemon }, { "states", cmd_states },
 	{ "patience", cmd_patience }, { "simulate", cmd_simulate }, { "read", cmd_read },
 	{ "result", cmd_result }, { "reboot", cmd_reboot }, { "stand", cmd_stand },
-	{ "full", cmd_full },
+	{ "full", cmd_full }, { "change", cmd_change }, { "say", cmd_say }, { "move", cmd_move },
+	{ "cut", cmd_cut }, { "follow", cmd_follow }, { "steal", cmd_steal },
 };
 
 const char *scene_command(char *line)

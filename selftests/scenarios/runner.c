@@ -49,7 +49,7 @@ static void run(const char *line)
 	if (wrong)
 		scene_print("error: %s\n", wrong);
 	else if (scene.sim && sim_failed(scene.sim))
-		scene_print("VIOLATION %s\n", scene.sim->violation);
+		scene_print("VIOLATION %s\n", scene.sim->first->violation);
 	if (!scene.out_len)
 		scene_print("ok\n");
 }

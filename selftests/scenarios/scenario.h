@@ -4,7 +4,7 @@
  * runner.c reads the files and compares, world.c keeps packets and transcript,
  * commands.c knows the commands, traffic.c those about packets, faults.c those
  * about what breaks, until.c runs to a condition, forge.c makes a liar's messages, simulate.c runs a
- * seed of the simulator.
+ * seed of the simulator, members.c changes the members.
  */
 #ifndef SCENARIO_H
 #define SCENARIO_H
@@ -18,6 +18,7 @@
 #define OLD_MAX		4000
 
 struct waiting {
+	struct sim *sim;	/* in which epoch */
 	u32 from, to;
 	struct pbft_buf *buf;
 };
@@ -35,7 +36,7 @@ struct rules {
 };
 
 struct scenario {
-	struct sim *sim;	/* first: the hooks find us by it */
+	struct sim *sim;	/* the epoch that commands are about */
 	struct waiting waiting[WAITING_MAX];
 	u32 count;
 	u64 isolated;		/* nothing to or from these replicas */
@@ -85,6 +86,8 @@ void scene_cut_daemons(void);
 
 /* commands.c. Return: NULL, or what is wrong with the line. */
 const char *scene_command(char *line);
+/* The next operations of a client. @told NULL: it chooses them. */
+void scene_issue(struct sim_client *c, struct kv_op *told, u32 times);
 
 /* traffic.c */
 const char *cmd_deliver(char **args, u32 count);
@@ -109,6 +112,14 @@ const char *cmd_stall(char **args, u32 count);
 const char *cmd_spoil(char **args, u32 count);
 const char *cmd_corrupt(char **args, u32 count);
 
+/* members.c */
+const char *cmd_change(char **args, u32 count);
+const char *cmd_say(char **args, u32 count);
+const char *cmd_move(char **args, u32 count);
+const char *cmd_cut(char **args, u32 count);
+const char *cmd_follow(char **args, u32 count);
+const char *cmd_steal(char **args, u32 count);
+
 /* simulate.c */
 const char *cmd_simulate(char **args, u32 count);
 
@@ -122,6 +133,7 @@ const char *scene_forge(u32 from, u64 to, const char *type, char **args, u32 cou
 const char *arg_value(char **args, u32 count, const char *name);
 u64 arg_number(char **args, u32 count, const char *name, u64 otherwise);
 bool arg_flag(char **args, u32 count, const char *name);
+bool parse_set(const char *s, char letter, u32 n, u64 *set);
 bool parse_replicas(const char *s, u64 *set);
 bool parse_client(const char *s, u32 *index);
 bool parse_time(const char *s, u64 *ns);

@@ -186,7 +186,7 @@ const char *cmd_replay(char **args, u32 count)
 
 		if (w->to >= PBFT_N_MAX || !scene_wanted(w, args, count))
 			continue;
-		replica_receive(&scene.sim->nodes[w->to], w->from, pbft_buf_get(w->buf));
+		replica_receive(&w->sim->nodes[w->to], w->from, pbft_buf_get(w->buf));
 		scene_run(0);
 		again++;
 	}

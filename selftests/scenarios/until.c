@@ -48,7 +48,7 @@ static bool reached(const struct goal *g)
 /* One packet arrives; if none may, time goes on to the next event. */
 static bool one_step(u64 end)
 {
-	struct sim *sim = scene.sim;
+	struct sim *sim = scene.sim->first;
 	struct sim_event ev;
 	u32 i;
 
@@ -61,7 +61,7 @@ static bool one_step(u64 end)
 	if (!sim->events.count || sim->events.heap[0].at > end)
 		return false;
 	sim_event_next(sim, &ev);
-	sim_dispatch(sim, &ev);
+	sim_dispatch(ev.sim, &ev);
 	return true;
 }
 

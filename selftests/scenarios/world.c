@@ -208,7 +208,7 @@ static bool in_rules(const struct rules *rules, const struct waiting *w)
 bool scene_held(const struct waiting *w)
 {
 	return in_rules(&scene.held, w) ||
-	       (w->to < PBFT_N_MAX && scene.sim->now < scene.sim->nodes[w->to].paused_until);
+	       (w->to < PBFT_N_MAX && w->sim->now < w->sim->nodes[w->to].paused_until);
 }
 
 /* Takes the reference, always. */
@@ -216,7 +216,7 @@ bool scene_packet(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf)
 {
 	bool silent = from < PBFT_N_MAX && scene.silent >> from & 1 &&
 		      scene.forging != from + 1;
-	struct waiting w = { .from = from, .to = to, .buf = buf };
+	struct waiting w = { .sim = sim, .from = from, .to = to, .buf = buf };
 
 	if (scene.count == WAITING_MAX)
 		sim_violation(sim, "more than %u packets wait", WAITING_MAX);
@@ -256,7 +256,7 @@ void scene_deliver(u32 index)
 
 	remember(&w);
 	if (w.to < PBFT_N_MAX)
-		replica_receive(&scene.sim->nodes[w.to], w.from, w.buf);
+		replica_receive(&w.sim->nodes[w.to], w.from, w.buf);
 	else
 		client_receive(&scene.sim->clients[w.to - PBFT_CLIENT_ID_MIN], w.buf);
 	scene_run(0);
@@ -285,7 +285,7 @@ void scene_drop(u32 index)
  */
 void scene_run(u64 ns)
 {
-	struct sim *sim = scene.sim;
+	struct sim *sim = scene.sim->first;
 	u64 end = sim->now + ns;
 	struct sim_event ev;
 
@@ -298,9 +298,10 @@ void scene_run(u64 ns)
 		if (at > end && (!daemon || at > sim->now + MS))
 			break;
 		sim_event_next(sim, &ev);
-		sim_dispatch(sim, &ev);
+		sim_dispatch(ev.sim, &ev);
 	}
-	sim->now = max(sim->now, end);
+	for (; sim; sim = sim->next)
+		sim->now = max(sim->now, end);
 }
 
 void scene_start(const struct sim_plan *plan)
@@ -327,6 +328,7 @@ void scene_end(void)
 
 	if (!scene.sim)
 		return;
+	scene.sim = scene.sim->first;
 	scene.sim->on_line = NULL;
 	while (scene.count)
 		scene_drop(scene.count - 1);

@@ -25,7 +25,7 @@ void app_digest(struct kv_state *state, struct pbft_digest *out)
 		c->hashed = true;
 		iov[1 + i] = (struct pbft_iov){ &c->digest, sizeof(c->digest) };
 	}
-	iov[1 + i] = (struct pbft_iov){ &state->change, sizeof(state->change) };
+	iov[1 + i] = (struct pbft_iov){ &state->change, offsetof(struct kv_change, words) };
 	iov[2 + i] = (struct pbft_iov){ &state->rider_sum, state->rider ? sizeof(u64) : 0 };
 	pbft_hash(out, iov, ARRAY_SIZE(iov));
 }
@@ -228,6 +228,7 @@ static const struct kv_answer *execute_batch(struct sim_node *node, const struct
 		sim_violation(node->sim, "replica %u: application at %llu is to apply %llu",
 			      node->id, (unsigned long long)s->head.seq,
 			      (unsigned long long)it->head.seq);
+	s->head.time = it->head.time;
 	for (i = 0; i < count; i++) {
 		struct pbft_batch_req req;
 
@@ -473,7 +474,7 @@ static void snapshot(struct sim_node *node, const struct app_item *it)
 	int err;
 
 	/* before it is said to be there; what lies below may be forgotten then */
-	if (node->disk.on)
+	if (node->disk.on || sim->ends)
 		node->app.durable = node->app.state;
 	if (it->head.seq != node->app.state.head.seq)
 		sim_violation(sim, "replica %u: snapshot of %llu asked at %llu", node->id,

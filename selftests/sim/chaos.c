@@ -340,6 +340,7 @@ void chaos_repair(struct sim *sim, u32 end, u32 fault)
 
 void chaos_begin(struct sim *sim)
 {
+	sim->healed = false;
 	sim->net.loss = sim->plan.loss;
 	sim->net.dup = sim->plan.dup;
 	sim->net.reorder = sim->plan.reorder;
@@ -347,9 +348,9 @@ void chaos_begin(struct sim *sim)
 	sim->net.corrupt = sim->plan.corrupt;
 	sim->net.delay_min = sim->plan.delay_min;
 	sim->net.delay_max = sim->plan.delay_max;
-	sim_event_add(sim, prng_below(rng(sim), sim->plan.chaos_every + 1), SIM_EV_CHAOS, 0);
+	sim_event_add(sim, sim->now + prng_below(rng(sim), sim->plan.chaos_every + 1), SIM_EV_CHAOS, 0);
 	if (sim->plan.corrupt_every)
-		sim_event_add(sim, prng_below(&sim->rng_corrupt, sim->plan.corrupt_every),
+		sim_event_add(sim, sim->now + prng_below(&sim->rng_corrupt, sim->plan.corrupt_every),
 			      SIM_EV_CORRUPT, 0);
 }
 
@@ -359,6 +360,7 @@ void chaos_heal(struct sim *sim)
 	u32 i;
 
 	trace(sim, "chaos: all heals");
+	sim->healed = true;
 	net_heal(sim);
 	for (i = 0; i < sim->id.n; i++) {
 		struct sim_node *node = &sim->nodes[i];

@@ -132,6 +132,7 @@ static void choose_op(struct sim_client *c, struct sim_op *op)
 		op->kind = c->told->kind;
 		op->key = c->told->key;
 		op->a = le64_to_cpu(c->told->a);
+		op->b = le64_to_cpu(c->told->b);
 		op->len = sizeof(struct kv_op);
 		return;
 	}

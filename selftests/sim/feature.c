@@ -11,7 +11,7 @@
 enum {
 	X_LOSS, X_DUP, X_REORDER, X_REPLAY, X_CORRUPT, X_MTU, X_BIG, X_BYZ_CLIENTS,
 	X_LIARS, X_SLOW_APP, X_JOURNAL, X_CORRUPT_STATE, X_READS, X_TENTATIVE, X_TURNS,
-	X_EARLY, X_LOGGED, X_MEMBERS, X_ROTA,
+	X_EARLY, X_LOGGED, X_MEMBERS, X_ROTA, X_EARLY_CHANGES,
 	X_MAX
 };
 
@@ -42,6 +42,7 @@ static const char * const names[FEATURES] = {
 	[X_FIRST + X_TENTATIVE] = "tentative", [X_FIRST + X_TURNS] = "turns",
 	[X_FIRST + X_EARLY] = "early-votes", [X_FIRST + X_LOGGED] = "logged",
 	[X_FIRST + X_MEMBERS] = "members", [X_FIRST + X_ROTA] = "rota",
+	[X_FIRST + X_EARLY_CHANGES] = "early-changes",
 };
 
 u32 feature_count(void)
@@ -132,7 +133,10 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 	}
 	if (has(out, X_TURNS))
 		p->turns = false;
-	if (has(out, X_MEMBERS) || !p->journal)
+	p->late = !p->changes || !p->journal || has(out, X_EARLY_CHANGES);
+	if (p->late)
+		p->changes = 1;
+	if (has(out, X_MEMBERS))
 		p->changes = 0;
 	if (has(out, X_ROTA))
 		p->cfg.turn = 0;

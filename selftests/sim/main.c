@@ -127,6 +127,8 @@ static void add(struct totals *t, const struct result *r)
 	t->sum.changes += s->changes;
 	t->sum.grown += s->grown;
 	t->sum.shrunk += s->shrunk;
+	t->sum.replaced += s->replaced;
+	t->sum.lapsed += s->lapsed;
 	t->sum.change_cuts += s->change_cuts;
 	t->sum.stateless += s->stateless;
 	t->sum.dropped += s->dropped;
@@ -173,6 +175,8 @@ static void print_totals(const struct totals *t, double seconds, double cpu)
 	print_tables(t);
 	printf("highest view %llu (seed %llu)\n", (unsigned long long)t->most_views,
 	       (unsigned long long)t->most_views_seed);
+	printf("%llu dead voters replaced by standbys, %llu READYs had lapsed when their change was final\n",
+	       llu(t->sum.replaced), llu(t->sum.lapsed));
 	printf("%llu changes of members (%llu to more, %llu to fewer), %llu power cuts at their steps, %llu voters began without the state, %llu batches dropped above an end\n",
 	       llu(t->sum.changes), llu(t->sum.grown), llu(t->sum.shrunk), llu(t->sum.change_cuts),
 	       llu(t->sum.stateless), llu(t->sum.dropped));

@@ -1,21 +1,59 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the service knows of a change: who is ready, and where the epoch ends. That is part of its
- * state. READYs travel in the GETs of correct clients, whose arguments are free.
+ * What the service knows of a change: who is ready, who is missed, and where the epoch ends. That
+ * is part of its state. The words travel in GETs of correct clients, whose arguments are free.
  */
 #include "members.h"
 
+struct kv_op members_op(const struct sim *sim, enum members_word word, u64 parties)
+{
+	return (struct kv_op){
+		.kind = KV_GET, .a = cpu_to_le64(parties), .b = cpu_to_le64(sim->id.epoch * WORDS + word),
+	};
+}
+
+/* Liars never miss the dead one. Correct voters are mistaken only until all heals. */
+static bool says(const struct change *ch, const struct party *p, enum members_word word)
+{
+	if (word == WORD_READY)
+		return p->ready;
+	if (word == WORD_MISSING)
+		return p->old && !p->byz && ch->parties[__ffs64(ch->dead)].off;
+	if (word == WORD_BOTH)
+		return ch->old->healed && p->ready && (!p->old || says(ch, p, WORD_MISSING));
+	return ch->slanderers >> (p - ch->parties) & 1 && (p->byz || !ch->old->healed);
+}
+
 void members_speak(struct sim_client *c, struct sim_op *op)
 {
-	const struct change *ch = c->sim->ends;
+	struct change *ch = c->sim->ends;
+	enum members_word word;
+	struct kv_op said;
+	u64 parties = 0;
 	u32 i;
 
-	if (!ch || op->kind != KV_GET)
+	if (!ch || c->sim->plan.scripted || c->sim->now < ch->due ||
+	    (op->kind != KV_GET && (ch->end || prng_chance(&ch->rng, 500000))))
 		return;
-	op->a = 0;
-	op->b = c->sim->id.epoch;
+	word = ch->dead ? prng_below(&ch->rng, WORDS) : WORD_READY;
 	for (i = 0; i < ch->count; i++)
-		op->a |= (u64)ch->parties[i].ready << i;
+		if (party_runs(ch, &ch->parties[i]) && says(ch, &ch->parties[i], word) &&
+		    (ch->old->healed || prng_chance(&ch->rng, ch->say_ppm)))
+			parties |= BIT_ULL(i);
+	said = members_op(c->sim, word, parties);
+	op->kind = said.kind;
+	op->a = le64_to_cpu(said.a);
+	op->b = le64_to_cpu(said.b);
+}
+
+static void hear(const struct change *ch, struct kv_words *w, enum members_word word, u32 party)
+{
+	if (word == WORD_READY || word == WORD_BOTH)
+		w->ready_at[party] = w->time;
+	if (word == WORD_READY)
+		return;
+	w->misses[party] = word == WORD_SLANDER ? ~ch->dead : ch->dead;
+	w->missed_at[party] = w->time;
 }
 
 static void count(struct pbft_epoch_side *side, const struct sim_node *node, bool ready, bool both)
@@ -27,27 +65,41 @@ static void count(struct pbft_epoch_side *side, const struct sim_node *node, boo
 	side->only |= (u64)!both << node->id;
 }
 
-void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
+static bool is_final(const struct change *ch, const struct kv_words *w)
 {
+	const u64 ready = pbft_epoch_fresh(w->ready_at, ch->count, w->time, ch->word_life);
+	const u64 fresh = pbft_epoch_fresh(w->missed_at, ch->count, w->time, ch->word_life);
 	struct pbft_epoch_side old = { 0 }, next = { 0 };
-	const struct change *ch = sim->ends;
-	struct kv_change *k = &s->change;
 	u32 i;
 
-	if (!ch || op->kind != KV_GET || le64_to_cpu(op->b) != sim->id.epoch)
+	if (ch->dead && !pbft_epoch_missed(&ch->old->plan.cfg, w->misses, fresh))
+		return false;
+	for (i = 0; i < ch->count; i++) {
+		const struct party *p = &ch->parties[i];
+
+		count(&old, p->old, ready >> i & 1, p->next);
+		count(&next, p->next, ready >> i & 1, p->old);
+	}
+	return pbft_epoch_ready(&old, &next);
+}
+
+void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
+{
+	const struct change *ch = sim->ends;
+	struct kv_change *k = &s->change;
+	u64 parties;
+
+	if (!ch || op->kind != KV_GET || le64_to_cpu(op->b) / WORDS != sim->id.epoch)
 		return;
 	if (k->epoch != sim->id.epoch)
 		*k = (struct kv_change){ .epoch = sim->id.epoch };
 	if (k->end)
 		return;
-	k->ready |= le64_to_cpu(op->a);
-	for (i = 0; i < ch->count; i++) {
-		const struct party *p = &ch->parties[i];
-
-		count(&old, p->old, k->ready >> i & 1, p->next);
-		count(&next, p->next, k->ready >> i & 1, p->old);
-	}
-	if (pbft_epoch_ready(&old, &next))
+	k->words.time = s->head.time;
+	for (parties = le64_to_cpu(op->a); parties; parties &= parties - 1)
+		hear(ch, &k->words, le64_to_cpu(op->b) % WORDS, __ffs64(parties));
+	k->sum = sim_hash64(&k->words, sizeof(k->words));
+	if (is_final(ch, &k->words))
 		k->end = pbft_epoch_end(s->head.seq + 1, sim->plan.cfg.l, sim->plan.cfg.k,
 					ch->next->plan.cfg.k);
 }

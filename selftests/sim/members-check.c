@@ -29,18 +29,39 @@ void members_told(struct sim_node *node, const struct pbft_reply *m)
 	check_told(ch);
 }
 
+static bool counts(const struct change *ch, const struct kv_words *w, u64 said)
+{
+	return said && w->time - said < ch->word_life;
+}
+
+static void check_missed(const struct change *ch, const struct kv_words *w)
+{
+	u64 by = 0;
+	u32 i;
+
+	for (i = 0; i < ch->old->id.n; i++)
+		if (w->misses[i] & ch->dead && counts(ch, w, w->missed_at[i]))
+			by |= BIT_ULL(i);
+	if (ch->dead && !quorum(ch->old, by))
+		sim_violation(ch->old, "27 ousted: a voter is replaced, and only %u miss the dead one",
+			      hweight64(by));
+}
+
 /* There is no way back from here: those on whom the change rests must have been there. */
-static void check_ready(const struct change *ch)
+static void check_ready(struct change *ch, const struct kv_words *w)
 {
 	u64 old = 0, next = 0;
 	u32 i, missing = 0;
 
 	for (i = 0; i < ch->count; i++) {
 		const struct party *p = &ch->parties[i];
+		const bool ready = counts(ch, w, w->ready_at[i]);
 
-		old |= p->ready && p->old ? BIT_ULL(p->old->id) : 0;
-		next |= p->ready && p->next ? BIT_ULL(p->next->id) : 0;
-		missing += !p->ready && !p->old;
+		ch->ready |= (u64)!!w->ready_at[i] << i;
+		ch->old->stats->lapsed += w->ready_at[i] && !ready;
+		old |= ready && p->old ? BIT_ULL(p->old->id) : 0;
+		next |= ready && p->next ? BIT_ULL(p->next->id) : 0;
+		missing += !ready && !p->old;
 	}
 	if (missing || !quorum(ch->old, old) || !quorum(ch->next, next))
 		sim_violation(ch->old, "27 unready: a change is final with %u old and %u next voters, and without %u new ones",
@@ -54,9 +75,9 @@ void members_executed(struct sim_node *node)
 	if (!ch || ch->end || !members_end(node))
 		return;
 	ch->end = members_end(node);
-	ch->ready = node->app.state.change.ready;
 	trace(ch->old, "members: the epoch ends with %llu", llu(ch->end));
-	check_ready(ch);
+	check_ready(ch, &node->app.state.change.words);
+	check_missed(ch, &node->app.state.change.words);
 	members_aim(ch);
 	check_told(ch);
 }

@@ -8,7 +8,7 @@
 
 /* ---- signatures and closings ---------------------------------------------------- */
 
-static bool runs(const struct change *ch, const struct party *p)
+bool party_runs(const struct change *ch, const struct party *p)
 {
 	const struct sim_node *old = p->old;
 
@@ -29,7 +29,7 @@ static bool answers(struct change *ch, const struct party *p, u32 asker)
 {
 	u64 delay;
 
-	return runs(ch, p) && net_pass(ch->old, asker, address(ch, p), 100, &delay) &&
+	return party_runs(ch, p) && net_pass(ch->old, asker, address(ch, p), 100, &delay) &&
 	       net_pass(ch->old, address(ch, p), asker, 100, &delay);
 }
 
@@ -90,7 +90,7 @@ static bool collect(struct change *ch, struct party *p)
 	if (p->old)
 		sign(p);
 	for (i = 0; i < ch->count && !p->closing.head.seq; i++)
-		if (prng_chance(&ch->rng, 500000))
+		if (ch->old->plan.scripted || prng_chance(&ch->rng, 500000))
 			ask(ch, p, i);
 	return p->closing.head.seq;
 }
@@ -110,7 +110,7 @@ static bool power_fails(struct change *ch, const struct party *p)
 	return !p->byz && chaos_may_cut(ch->old) && prng_chance(&ch->rng, ch->cut_ppm);
 }
 
-static void cut(struct change *ch, struct party *p)
+void party_cut(struct change *ch, struct party *p)
 {
 	trace(ch->old, "members: the power of machine %td fails at step %u", p - ch->parties,
 	      p->step);
@@ -157,8 +157,10 @@ static bool begin_journal(struct change *ch, struct party *p)
 	bool forgot = p->frail && !(ch->ready >> (p - ch->parties) & 1);
 
 	ch->next->forgetful |= (u64)forgot << p->next->id;
+	if (!p->next->disk.on)
+		return true;
 	return disk_begin(p->next, forgot ? NULL : &start,
-			  power_fails(ch, p) ? prng_range(&ch->rng, 1, 3) : 0);
+			  power_fails(ch, p) ? prng_range(&ch->rng, 1, 3) : ch->cut_in);
 }
 
 /* A daemon does not know how far it came, and begins the epoch at each start. */
@@ -169,11 +171,12 @@ void members_restart(struct sim_node *node)
 	disk_begin(node, node->disk.top ? &start : NULL, 0);
 }
 
-/* It has no disk, and asks nobody what it has promised. */
-void members_make_liar(struct sim_node *node, struct pbft_config *cfg)
+/* As with a journal in mode async: it has its first records, and a crash takes them. */
+bool members_make(struct sim_node *node, struct pbft_config *cfg)
 {
+	const struct pbft_epoch_start start = start_of(node, node->sim->began->closing);
 	struct pbft_out first[PBFT_EPOCH_RECORDS];
-	u32 i, count = pbft_epoch_records(&node->sim->id, &node->sim->began->closing, first);
+	u32 i, count = pbft_epoch_records(&node->sim->id, &start, first);
 
 	cfg->restore = true;
 	replica_make(node, cfg);
@@ -185,8 +188,12 @@ void members_make_liar(struct sim_node *node, struct pbft_config *cfg)
 		pbft_restore(node->core, &rec);
 	}
 	pbft_restored(node->core, replica_now(node));
+	if (!node->byz)
+		return true;
+	/* a liar asks nobody what it has promised */
 	node->core->witnesses.waits = false;
 	sim_event_add(node->sim, node->sim->now + 1, SIM_EV_BYZ, node->id);
+	return false;
 }
 
 static void come_up(struct party *p)
@@ -213,7 +220,7 @@ static void step(struct change *ch, struct party *p)
 		break;
 	case STEP_JOURNAL:
 		if (p->next && !p->byz && !begin_journal(ch, p)) {
-			cut(ch, p);
+			party_cut(ch, p);
 			return;
 		}
 		break;
@@ -243,7 +250,7 @@ void party_act(struct change *ch, struct party *p)
 {
 	if (p->step == STEP_DONE && p->next && p->next->up)
 		shake(ch, p);
-	if (p->step == STEP_DONE || !runs(ch, p))
+	if (p->step == STEP_DONE || !party_runs(ch, p))
 		return;
 	if (p->old && p->life != p->old->life) {
 		p->life = p->old->life;
@@ -254,7 +261,7 @@ void party_act(struct change *ch, struct party *p)
 		p->off = true;
 		p->step = STEP_DONE;
 	} else if ((p->signature.head.seq || p->closing.head.seq) && power_fails(ch, p)) {
-		cut(ch, p);
+		party_cut(ch, p);
 	} else {
 		step(ch, p);
 	}

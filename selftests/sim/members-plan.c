@@ -3,13 +3,7 @@
 #include <stdlib.h>
 #include "members.h"
 
-struct draft {
-	struct sim_plan plan;
-	u32 party[MEMBERS_MAX];		/* by new place */
-	u64 frail;
-};
-
-static void seat(struct draft *d, struct prng *r, u32 old_n, u64 leave)
+static void seat(struct members_draft *d, struct prng *r, u32 old_n, u64 leave)
 {
 	u32 i, j, party = 0;
 
@@ -22,8 +16,32 @@ static void seat(struct draft *d, struct prng *r, u32 old_n, u64 leave)
 	}
 }
 
+/* Not those that were repaired, and still count as faulty. */
+static u64 liars(const struct sim *sim)
+{
+	u64 set = 0;
+	u32 i;
+
+	for (i = 0; i < sim->id.n; i++)
+		set |= (u64)sim->nodes[i].byz << i;
+	return set;
+}
+
+/* A frail voter dies, and a standby gets its place. Return: false: there is none to spare. */
+static bool draw_death(struct members_draft *d, const struct sim *old, u64 frail)
+{
+	u32 i;
+
+	*d = (struct members_draft){ .plan = old->plan, .frail = frail, .dead = frail & -frail };
+	d->plan.byz = liars(old);
+	d->plan.cfg.epoch++;
+	for (i = 0; i < old->id.n; i++)
+		d->party[i] = d->dead >> i & 1 ? old->id.n : i;
+	return frail && pbft_epoch_spares(&old->plan.cfg, d->dead);
+}
+
 /* Liars and frail machines stay what they are. Return: are they at most f? */
-static bool draw(struct draft *d, struct prng *r, const struct sim *old, u64 frail)
+static bool draw(struct members_draft *d, struct prng *r, const struct sim *old, u64 frail)
 {
 	const struct pbft_config *was = &old->plan.cfg;
 	u32 n = was->n, i, spare = pbft_epoch_may_leave(was);
@@ -33,11 +51,12 @@ static bool draw(struct draft *d, struct prng *r, const struct sim *old, u64 fra
 	struct pbft_config *cfg = &d->plan.cfg;
 	u64 leavers;
 
-	*d = (struct draft){ .plan = old->plan };
+	*d = (struct members_draft){ .plan = old->plan };
 	d->plan.byz = 0;
 	cfg->epoch++;
 	cfg->n = n - leave + come;
-	if (cfg->n < (cfg->crash_only ? PBFT_N_MIN : PBFT_N_MIN_BYZANTINE) || cfg->n > MEMBERS_MAX)
+	if (cfg->n < (cfg->crash_only ? PBFT_N_MIN : PBFT_N_MIN_BYZANTINE) ||
+	    cfg->n > max_t(u32, n, MEMBERS_MAX) || n + come > PBFT_N_MAX)
 		return false;
 	cfg->f = pbft_default_faults(cfg);
 	if (cfg->f > 1 && prng_chance(r, 150000))
@@ -53,7 +72,7 @@ static bool draw(struct draft *d, struct prng *r, const struct sim *old, u64 fra
 	for (i = 0; i < cfg->n; i++) {
 		u32 p = d->party[i];
 
-		if (p < n ? old->plan.byz >> p & 1 : old->first->plan.byz && prng_chance(r, 400000))
+		if (p < n ? old->nodes[p].byz : old->first->plan.byz && prng_chance(r, 400000))
 			d->plan.byz |= BIT_ULL(i);
 		else if (p < n ? frail >> p & 1 : prng_chance(r, 200000))
 			d->frail |= BIT_ULL(i);
@@ -61,7 +80,7 @@ static bool draw(struct draft *d, struct prng *r, const struct sim *old, u64 fra
 	return mode_weight(cfg, d->plan.byz | d->frail) <= mode_liars(cfg);
 }
 
-static void cast(struct change *ch, const struct draft *d)
+static void cast(struct change *ch, const struct members_draft *d)
 {
 	u32 i;
 
@@ -81,31 +100,46 @@ static void cast(struct change *ch, const struct draft *d)
 		p->frail = !(node->sim->sturdy >> node->id & 1);
 		p->dies = p->frail && !p->next && ch->old->plan.faults >> SIM_F_WIPE & 1 &&
 			  prng_chance(&ch->rng, 500000);
+		p->dies |= d->dead >> i & 1;
 		p->old_key = true;
 	}
 }
 
-static void plan_change(struct sim *old, struct prng *r)
+struct change *members_add(struct sim *old, const struct members_draft *d, u64 seed)
 {
-	struct change *ch = calloc(1, sizeof(*ch));
+	struct change *ch = calloc(1, sizeof(*ch) + (old->id.n + d->plan.cfg.n) * sizeof(*ch->parties));
 	struct sim *next = calloc(1, sizeof(*next));
-	struct draft d;
 
-	while (!draw(&d, r, old, ~old->sturdy))
-		;
-	sim_world(next, old->first, prng_u64(r), &d.plan);
-	next->sturdy = ~d.frail;
+	sim_world(next, old->first, seed, &d->plan);
+	next->sturdy = ~d->frail;
 	next->began = ch;
 	old->next = next;
 	old->ends = ch;
 	ch->old = old;
 	ch->next = next;
-	prng_seed(&ch->rng, next->seed, 19);
-	ch->due = prng_below(r, old->plan.chaos * 2 / 3 + 1);
-	ch->pace = prng_range(r, 2 * MS, prng_chance(r, 500000) ? 20 * MS : d.plan.cfg.t_base / 4);
-	ch->cut_ppm = prng_below(r, 300000);
+	ch->dead = d->dead;
+	prng_seed(&ch->rng, seed, 19);
+	cast(ch, d);
+	return ch;
+}
+
+static void plan_change(struct sim *old, struct prng *r)
+{
+	const struct pbft_config *cfg = &old->plan.cfg;
+	struct members_draft d;
+	struct change *ch;
+
+	if (!prng_chance(r, 400000) || !draw_death(&d, old, ~old->sturdy))
+		while (!draw(&d, r, old, ~old->sturdy))
+			;
+	ch = members_add(old, &d, prng_u64(r));
+	ch->due = old->plan.late ? old->now : prng_below(r, old->plan.chaos * 2 / 3 + 1);
+	ch->pace = prng_range(r, 2 * MS, prng_chance(r, 500000) ? 20 * MS : cfg->t_base / 4);
+	ch->cut_ppm = old->plan.journal ? prng_below(r, 300000) : 0;
 	ch->sleepy = prng_u64(r) & prng_u64(r) & ~1ull;
-	cast(ch, &d);
+	ch->slanderers = mode_fill(cfg, r, liars(old), PBFT_VOTERS(cfg)->quorum - 1);
+	ch->word_life = cfg->t_base << prng_below(r, 6) >> 2;
+	ch->say_ppm = prng_range(r, 300000, 1000000);
 	sim_event_add(old, ch->due, SIM_EV_MEMBERS, 0);
 }
 
@@ -116,10 +150,8 @@ void members_plan(struct sim *first)
 	struct prng r;
 	u32 i;
 
-	if (!plan->changes)
-		return;
 	prng_seed(&r, first->seed, 20);
-	first->sturdy = ~mode_fill(&plan->cfg, &r, plan->byz, mode_liars(&plan->cfg)) | plan->byz;
+	first->sturdy = ~mode_fill(&plan->cfg, &r, plan->byz, mode_liars(&plan->cfg)) | liars(first);
 	for (i = 0; i < plan->changes; i++, sim = sim->next)
 		plan_change(sim, &r);
 	sim->began->desert = prng_chance(&r, 400000);

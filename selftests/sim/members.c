@@ -27,7 +27,7 @@ static void forge(struct sim_client *c, u32 place)
 }
 
 /* All old machines may be taken. The keys of frail ones were copied in time. */
-static void steal(struct change *ch, struct sim_client *c)
+void members_steal(struct change *ch, struct sim_client *c)
 {
 	u32 i;
 
@@ -49,7 +49,7 @@ static bool client_act(struct change *ch, struct sim_client *c)
 	if (client_done(c) && (ch->end || prng_below(&ch->rng, ch->old->plan.cfg.t_base) < 4 * ch->pace))
 		client_busy(c);
 	if (released(ch) && prng_chance(&ch->rng, 50000))
-		steal(ch, c);
+		members_steal(ch, c);
 	if (!sleeps && party_shows_closing(ch, &ch->parties[prng_below(&ch->rng, ch->count)], c->id))
 		client_follow(c);
 	return true;
@@ -75,6 +75,7 @@ static void finish(struct change *ch)
 	trace(ch->old, "members: the epoch is over");
 	ch->over = true;
 	ch->old->stats->changes++;
+	ch->old->stats->replaced += !!ch->dead;
 	ch->old->stats->grown += ch->next->id.n > ch->old->id.n;
 	ch->old->stats->shrunk += ch->next->id.n < ch->old->id.n;
 	ch->old->stats->dropped += ghost_committed(ch->old) - ch->end;
@@ -89,10 +90,19 @@ static void finish(struct change *ch)
 	}
 }
 
+void members_switch_off(struct change *ch)
+{
+	const bool free = released(ch);
+	struct party *p;
+
+	for (p = ch->parties; p < ch->parties + ch->count; p++)
+		p->off |= free && !p->next && p->step == STEP_DONE;
+}
+
 void members_act(struct change *ch)
 {
 	struct sim *sim = ch->old;
-	bool free = released(ch), more = !free || (sim->began && !sim->began->over);
+	bool more = !released(ch) || (sim->began && !sim->began->over);
 	u32 i;
 
 	for (i = 0; i < ch->count; i++) {
@@ -101,8 +111,8 @@ void members_act(struct change *ch)
 		if (prng_chance(&ch->rng, 600000))
 			party_act(ch, p);
 		more |= p->step != STEP_DONE;
-		p->off |= free && !p->next && p->step == STEP_DONE;
 	}
+	members_switch_off(ch);
 	for (i = 0; i < sim->client_count; i++)
 		more |= client_act(ch, &sim->clients[i]);
 	if (more)

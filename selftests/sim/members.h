@@ -9,8 +9,16 @@
 
 #include "ghost.h"
 
-#define MEMBERS_MAX	10		/* voters of an epoch that ends, or follows one */
-#define PARTIES_MAX	(2 * MEMBERS_MAX)
+#define MEMBERS_MAX	10		/* no cluster grows beyond this */
+
+/* What machines say in the log. */
+enum members_word {
+	WORD_READY,
+	WORD_MISSING,		/* of the voter that is dead */
+	WORD_BOTH,		/* in one batch, so that neither lapses before the other */
+	WORD_SLANDER,		/* MISSING of all but the dead one */
+	WORDS
+};
 
 /* What a machine does next. */
 enum party_step {
@@ -32,27 +40,39 @@ struct party {
 	/* in memory */
 	u32 life;
 	enum party_step step;
-	struct pbft_epoch_start signature, heard[MEMBERS_MAX], closing;
+	struct pbft_epoch_start signature, heard[PBFT_N_MAX], closing;
 };
 
 /* From one epoch to the next. */
 struct change {
 	struct sim *old, *next;
 	struct prng rng;
-	struct party parties[PARTIES_MAX];	/* the old voters come first, by place */
-	u32 count;
+	u64 dead;		/* the voter that a standby replaces; 0: administrators ask */
+	u64 slanderers;		/* liars and mistaken voters, just short of a quorum */
+	u64 word_life;		/* ns of agreed time */
+	u32 say_ppm;		/* operations in which a machine repeats its word */
 	u64 due;		/* when the administrators ask for it */
 	u64 pace;		/* ns between two steps of a machine, at most */
 	u32 cut_ppm;		/* steps at which the power fails */
+	u32 cut_in;		/* a scenario: it fails at this sync of the new journal */
 	u64 sleepy;		/* clients that ask for no closing before all heals */
 	bool desert;		/* liars help to close the epoch, and stay away from the next */
 	bool large;		/* no transfer of the state at the end is through before all heals */
 	bool over;
 	/* what the ghost knows */
 	u64 end;
-	u64 ready;		/* parties whose READY counted */
+	u64 ready;		/* parties whose READY is in the log: they have new keys */
 	u64 told, read;		/* highest batch of which a correct replica told, or read */
 	struct pbft_epoch_start closing;
+	u32 count;
+	struct party parties[];	/* the old voters come first, by place */
+};
+
+/* The next epoch. */
+struct members_draft {
+	struct sim_plan plan;
+	u32 party[PBFT_N_MAX];	/* by new place */
+	u64 frail, dead;	/* by new place, and by old one */
 };
 
 static inline bool closing_eq(const struct pbft_epoch_start *a, const struct pbft_epoch_start *b)
@@ -62,8 +82,10 @@ static inline bool closing_eq(const struct pbft_epoch_start *a, const struct pbf
 
 /* members-plan.c: the worlds that follow @first */
 void members_plan(struct sim *first);
+struct change *members_add(struct sim *old, const struct members_draft *d, u64 seed);
 
 /* members-app.c: what the service knows of a change */
+struct kv_op members_op(const struct sim *sim, enum members_word word, u64 parties);
 void members_speak(struct sim_client *c, struct sim_op *op);
 void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op);
 u64 members_end(const struct sim_node *node);
@@ -71,14 +93,19 @@ bool members_withholds(const struct sim *sim, u64 seq);
 bool members_drops(const struct sim_node *node, const struct app_item *it);
 
 /* members-move.c: a machine's steps */
+bool party_runs(const struct change *ch, const struct party *p);
+void party_cut(struct change *ch, struct party *p);	/* its power fails */
 void party_act(struct change *ch, struct party *p);
 bool party_shows_closing(struct change *ch, const struct party *p, u32 asker);
 /* Before a replica starts in an epoch that is not the first. */
 void members_restart(struct sim_node *node);
-void members_make_liar(struct sim_node *node, struct pbft_config *cfg);
+/* Without a journal. Return: it is correct, and knows that it has promised nothing. */
+bool members_make(struct sim_node *node, struct pbft_config *cfg);
 
 /* members.c: a change as a whole */
 void members_act(struct change *ch);
+void members_switch_off(struct change *ch);	/* those who have left, if they may be */
+void members_steal(struct change *ch, struct sim_client *c);
 void members_aim(struct change *ch);	/* the end has become known */
 bool members_done(const struct sim *sim);
 

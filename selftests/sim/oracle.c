@@ -5,7 +5,7 @@
  * VIEW-CHANGE true, and does a NEW-VIEW it enters follow from the VIEW-CHANGEs
  * that were really sent?
  */
-#include "ghost.h"
+#include "members.h"
 
 struct said {			/* one VIEW-CHANGE, taken apart */
 	u64 who, h;		/* who: the bit of its origin, within an opinion */
@@ -190,6 +190,10 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 		true_q(node, &s, pq);
 		true_votes(node, &s, pq);
 	}
+	/* where an epoch begins, a new view can have no other base */
+	if (g->sim->began && s.h == g->sim->began->end && (!s.cs || le64_to_cpu(s.c[0].seq) != s.h))
+		sim_violation(g->sim, "14 C: VIEW-CHANGE of replica %u does not name the beginning of its epoch",
+			      node->id);
 	for (i = 0; i < s.losts; i++)
 		true_lost(node, &s.lost[i]);
 	for (i = 0; i < s.cs; i++) {

@@ -198,7 +198,7 @@ void sim_plan_print(const struct sim_plan *p, u64 seed)
 	if (c->turn)
 		printf("  turn %u\n", c->turn);
 	if (p->changes)
-		printf("  changes of members %u\n", p->changes);
+		printf("  changes of members %u%s\n", p->changes, p->late ? ", late" : "");
 	if (p->logged_ppm)
 		printf("  logged %u result %u full %u ppm, old replicas %#llx\n", p->logged_ppm,
 		       p->result_ppm, p->full_ppm, (unsigned long long)(p->old & (~0ull >> (64 - c->n))));

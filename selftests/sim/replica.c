@@ -351,8 +351,8 @@ void replica_start(struct sim_node *node, bool genesis)
 		disk_born(node);
 	if (node->disk.on && !genesis)
 		remembers = disk_start(node, &cfg);
-	else if (sim->began && node->byz)
-		members_make_liar(node, &cfg);
+	else if (sim->began && (node->byz || !(sim->forgetful >> node->id & 1)))
+		remembers = members_make(node, &cfg);
 	else
 		replica_make(node, &cfg);
 	if (node->disk.on && pbft_durable_start(&node->disk.durable, node->core, &why))

@@ -37,6 +37,8 @@ void sim_world(struct sim *sim, struct sim *first, u64 seed, const struct sim_pl
 	sim->history = &first->first_history;
 	sim->clients = first->clients;
 	sim->tracing = first->tracing;
+	sim->intercept = first->intercept;
+	sim->now = first->now;
 	sim->seed = seed;
 	sim->plan = *plan;
 	sim->id.cluster = plan->cfg.cluster;
@@ -82,7 +84,8 @@ void sim_init(struct sim *sim, u64 seed, const struct sim_plan *plan)
 	}
 	for (i = 0; i < sim->id.n; i++)
 		replica_start(&sim->nodes[i], true);
-	members_plan(sim);
+	if (plan->changes && !plan->late)
+		members_plan(sim);
 }
 
 static void free_worlds(struct sim *sim)
@@ -244,6 +247,14 @@ void sim_dispatch(struct sim *sim, struct sim_event *ev)
 }
 
 /* ---- phases ------------------------------------------------------------------ */
+
+static void begin_world(struct sim *sim)
+{
+	sim->byz_ever = sim->plan.byz;
+	chaos_begin(sim);
+	turn_begin(sim);
+	byz_init(sim);
+}
 
 static void enter(struct sim *sim, enum sim_phase phase, u64 bound)
 {
@@ -417,6 +428,40 @@ static void settle(struct sim *sim)
 	}
 }
 
+static void count_replicas(struct sim *sim)
+{
+	u32 i;
+
+	for (i = 0; i < sim->id.n; i++) {
+		const struct sim_node *node = &sim->nodes[i];
+
+		if (node->byz || !node->up)
+			continue;
+		sim->stats->view = max(sim->stats->view, node->core->view);
+		sim->stats->nulls = max(sim->stats->nulls, node->core->cnt.batches_null);
+		sim->stats->passed += node->core->cnt.turns;
+		sim->stats->owed += node->core->cnt.owed;
+		sim->stats->reads_held += node->core->cnt.reads_held;
+	}
+}
+
+/* The first epoch has had all its faults and verdicts. It ends amid some more. */
+static void change_late(struct sim *sim)
+{
+	struct sim_plan *p = &sim->plan;
+
+	count_replicas(sim);
+	p->chaos = sim->now + prng_below(&sim->rng_chaos, 3 * p->cfg.t_base);
+	p->chaos_every = p->cfg.t_base / 2;
+	p->think = min(p->think, 20 * MS);
+	p->turns = false;
+	p->rest = false;
+	members_plan(sim);
+	chaos_begin(sim);
+	begin_world(sim->next);
+	enter(sim, SIM_CHAOS, 0);
+}
+
 static void converge(struct sim *sim)
 {
 	const char *why;
@@ -427,7 +472,10 @@ static void converge(struct sim *sim)
 	if (!why && !sim->rested)
 		took(sim, SIM_T_CAUGHT_UP);
 	if (!why && (sim->rested || !sim->plan.rest)) {
-		enter(sim, SIM_DONE, 0);
+		if (sim->plan.changes && !sim->began)
+			change_late(sim);
+		else
+			enter(sim, SIM_DONE, 0);
 	} else if (!why) {
 		sim->quiet_since = sim->now;
 		sim->quiet_view = who;
@@ -496,24 +544,14 @@ static void phase_event(struct sim *sim)
 	case SIM_DONE:
 		return;
 	}
-	sim_event_add(sim, sim->now + PHASE_STEP, SIM_EV_PHASE, 0);
+	sim_event_add(sim->next ?: sim, sim->now + PHASE_STEP, SIM_EV_PHASE, 0);
 }
 
 static void count_up(struct sim *sim)
 {
 	u32 i;
 
-	for (i = 0; i < sim->id.n; i++) {
-		const struct sim_node *node = &sim->nodes[i];
-
-		if (node->byz || !node->up)
-			continue;
-		sim->stats->view = max(sim->stats->view, node->core->view);
-		sim->stats->nulls = max(sim->stats->nulls, node->core->cnt.batches_null);
-		sim->stats->passed += node->core->cnt.turns;
-		sim->stats->owed += node->core->cnt.owed;
-		sim->stats->reads_held += node->core->cnt.reads_held;
-	}
+	count_replicas(sim);
 	for (i = 0; i < sim->client_count; i++)
 		sim->stats->ops += sim->clients[i].completed;
 	sim->stats->batches = ghost_committed(sim);
@@ -527,10 +565,7 @@ void sim_run(struct sim *sim)
 	u32 i, n = 0;
 
 	for (each = sim; each; each = each->next) {
-		each->byz_ever = each->plan.byz;
-		chaos_begin(each);
-		turn_begin(each);
-		byz_init(each);
+		begin_world(each);
 		n = max(n, each->id.n);
 		last = each;
 	}
@@ -551,5 +586,5 @@ void sim_run(struct sim *sim)
 		linear_check(sim);
 	if (!sim_failed(sim))
 		reads_check(sim);
-	count_up(last);
+	count_up(last->next ?: last);
 }

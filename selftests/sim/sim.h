@@ -142,6 +142,7 @@ struct sim_plan {
 	u64 byz;		/* replicas that lie, or did lately; never more than f */
 	bool turns;		/* ... not always the same */
 	u32 changes;		/* of members */
+	bool late;		/* ... one, when all else is over */
 	u64 dead, dead_at;	/* replicas that nobody hears from that time on */
 	u32 no_traits;		/* ways of lying that are switched off */
 	u32 clients, byz_clients;
@@ -225,7 +226,13 @@ struct kv_state {
 	u64 changed[KV_KEYS];	/* nor when: the batch, or one after it */
 	u64 values[KV_KEYS];
 	struct kv_change {
-		u64 epoch, ready, end;
+		u64 epoch, end;
+		u64 sum;	/* the digest has this in place of the words */
+		struct kv_words {
+			u64 time;	/* of the last one */
+			u64 ready_at[PBFT_N_MAX];	/* by party */
+			u64 misses[PBFT_N_MAX], missed_at[PBFT_N_MAX];
+		} words;
 	} change;		/* members-app.c */
 	void *rider;		/* see struct sim_rider ... */
 	u64 rider_sum;		/* ... and what the digest has of it */
@@ -642,7 +649,7 @@ struct sim_stats {
 	struct sim_full full[SIM_TABLES];
 	u64 events, batches, ops, virtual_ns, view, view_changes, crashes;
 	u64 memory;		/* most bytes one core held */
-	u64 changes, grown, shrunk, change_cuts, stateless, dropped, passed;
+	u64 changes, grown, shrunk, replaced, lapsed, change_cuts, stateless, dropped, passed;
 	u64 state_transfers, recovered, nulls, resumed, compactions, old_images, reads, owed,
 		tentative, undone, repaired, turns, rests, early, lost, logged, results, reads_held;
 };

@@ -91,7 +91,7 @@ void turn_act(struct sim *sim)
 {
 	u64 set;
 
-	if (sim->phase != SIM_CHAOS)
+	if (sim->phase != SIM_CHAOS || !sim->plan.turns)
 		return;
 	check_back(sim);
 	if (sim->turn_from) {

@@ -13,11 +13,6 @@ static u64 first(u32 count)
 	return count < 64 ? BIT_ULL(count) - 1 : U64_MAX;
 }
 
-static bool counts(u64 said, u64 time)
-{
-	return said && time < said + PBFT_WORD_LIFE;
-}
-
 static bool too_soon(u64 said, u64 time)
 {
 	return said && time < said + WORD_GAP;
@@ -47,24 +42,13 @@ u64 pbft_members_asked(const struct pbft_members *m)
 
 u64 pbft_members_said(const struct pbft_members *m, u64 time)
 {
-	u64 set = 0;
-
-	for (u32 i = 0; i < pbft_cluster_members(m->now); i++)
-		set |= (u64)counts(m->is.next.ready_at[i], time) << i;
-	return set;
+	return pbft_epoch_fresh(m->is.next.ready_at, pbft_cluster_members(m->now), time, PBFT_WORD_LIFE);
 }
 
 u64 pbft_members_missed(const struct pbft_members *m, u64 time)
 {
-	const struct pbft_voters *v = PBFT_VOTERS(&m->now->cfg);
-	u64 by[PBFT_N_MAX] = { 0 }, missed = 0;
-
-	for (u32 i = 0; i < v->n; i++)
-		for (u64 set = counts(m->is.missed_at[i], time) ? m->is.misses[i] : 0; set; set &= set - 1)
-			by[__ffs64(set)] |= BIT_ULL(i);
-	for (u32 i = 0; i < PBFT_N_MAX; i++)
-		missed |= (u64)pbft_is_quorum(v, by[i]) << i;
-	return missed;
+	return pbft_epoch_missed(&m->now->cfg, m->is.misses,
+				 pbft_epoch_fresh(m->is.missed_at, m->now->cfg.n, time, PBFT_WORD_LIFE));
 }
 
 bool pbft_members_serves(const struct pbft_members *m, u32 client)

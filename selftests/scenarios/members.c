@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Commands about a change of members: what machines say in the log, and each step that they take. */
+#include "../sim/members.h"
+#include "scenario.h"
+
+/* Machines are named as replicas of the old epoch. Those that come have the next numbers. */
+static struct change *parse_machines(char **args, u32 count, u64 *set)
+{
+	struct change *ch = scene.sim->first->ends;
+
+	return ch && count && parse_set(args[0], 'm', ch->count, set) ? ch : NULL;
+}
+
+/* Those that come take the free places. Where none comes, the others move up. */
+static void seat(struct members_draft *d, u32 n, u64 leave, u32 come)
+{
+	u32 i, place = 0, fresh = n;
+
+	for (i = 0; i < n + come; i++) {
+		if (i < n && !(leave >> i & 1))
+			d->party[place++] = i;
+		else if (fresh < n + come)
+			d->party[place++] = fresh++;
+	}
+	d->plan.cfg.n = place;
+}
+
+/* [leave=|dead=] [come=] [k=] */
+const char *cmd_change(char **args, u32 count)
+{
+	const char *dead = arg_value(args, count, "dead"), *who = dead ?: arg_value(args, count, "leave");
+	struct members_draft d = { .plan = scene.sim->plan };
+	u64 come = arg_number(args, count, "come", !!dead), leave = 0;
+	struct pbft_config *cfg = &d.plan.cfg;
+
+	if (scene.sim->first->ends || !d.plan.journal || d.plan.byz)
+		return "change needs a cluster with journals, without liars and without another change";
+	if ((who && !parse_set(who, 'm', cfg->n, &leave)) || come >= PBFT_N_MAX - cfg->n)
+		return "change takes machines that leave and a number that come, as in leave=m3 come=1";
+	seat(&d, cfg->n, leave, come);
+	d.dead = dead ? leave : 0;
+	cfg->epoch++;
+	cfg->f = pbft_default_faults(cfg);
+	cfg->k = arg_number(args, count, "k", cfg->k);
+	cfg->l = cfg->l / scene.sim->plan.cfg.k * cfg->k;
+	if (pbft_config_check(cfg))
+		return pbft_config_check(cfg);
+	scene.sim->sturdy = ~d.dead;
+	members_add(scene.sim, &d, 1)->word_life = 60 * SEC;
+	return NULL;
+}
+
+/* MACHINES ready|missing|slander: in one operation of c0 */
+const char *cmd_say(char **args, u32 count)
+{
+	const enum members_word word = arg_flag(args, count, "ready") ? WORD_READY :
+				       arg_flag(args, count, "missing") ? WORD_MISSING :
+				       arg_flag(args, count, "slander") ? WORD_SLANDER : WORDS;
+	struct kv_op op;
+	u64 set;
+
+	if (!parse_machines(args, count, &set) || word == WORDS)
+		return "say takes machines of a change and one of: ready, missing, slander";
+	op = members_op(scene.sim->first, word, set);
+	scene.sim->first->plan.logged_ppm = 0;
+	scene_issue(&scene.sim->clients[0], &op, 1);
+	return NULL;
+}
+
+static const char * const steps[] = { "collect", "record", "down", "journal", "key", "up", "done" };
+
+static void print_party(const struct change *ch, const struct party *p)
+{
+	scene_print("m%td: %s%s\n", p - ch->parties, p->off ? "off" : steps[p->step],
+		    p->step == STEP_COLLECT && p->signature.head.seq ? ", has signed" : "");
+}
+
+/* MACHINES [before=STEP] [cut=SYNC]: they take all steps that they can */
+const char *cmd_move(char **args, u32 count)
+{
+	const char *before = arg_value(args, count, "before") ?: "done";
+	u32 last = 0, round, i;
+	struct change *ch;
+	u64 set;
+
+	while (last <= STEP_DONE && strcmp(before, steps[last]))
+		last++;
+	ch = parse_machines(args, count, &set);
+	if (!ch || last > STEP_DONE)
+		return "move takes machines of a change and a step, as in m0,m4 before=key";
+	ch->cut_in = arg_number(args, count, "cut", 0);
+	for (round = 0; round < 2 * STEP_DONE; round++) {
+		for (i = 0; i < ch->count; i++)
+			if (set >> i & 1 && ch->parties[i].step < last)
+				party_act(ch, &ch->parties[i]);
+		members_switch_off(ch);
+	}
+	scene_flush();
+	for (; set; set &= set - 1)
+		print_party(ch, &ch->parties[__ffs64(set)]);
+	return NULL;
+}
+
+/* MACHINES: their power fails, and is back within two timeouts */
+const char *cmd_cut(char **args, u32 count)
+{
+	struct change *ch;
+	u64 set;
+
+	ch = parse_machines(args, count, &set);
+	if (!ch)
+		return "cut takes machines of a change, as in m0,m4";
+	for (; set; set &= set - 1) {
+		struct party *p = &ch->parties[__ffs64(set)];
+
+		if (p->next && p->next->up)
+			chaos_cut(p->next);
+		else
+			party_cut(ch, p);
+	}
+	scene_run(2 * ch->old->plan.cfg.t_base);
+	return NULL;
+}
+
+/* cN: it goes to the next epoch. So do the commands that name replicas. */
+const char *cmd_follow(char **args, u32 count)
+{
+	const struct change *ch = scene.sim->first->ends;
+	u32 i;
+
+	if (!ch || !ch->closing.head.seq || !count || !parse_client(args[0], &i) ||
+	    scene.sim->clients[i].sim != ch->old)
+		return "follow takes a client of an epoch that is closed, as in c0";
+	client_follow(&scene.sim->clients[i]);
+	scene.sim = ch->next;
+	return NULL;
+}
+
+/* cN: a thief answers it with all old keys that are left */
+const char *cmd_steal(char **args, u32 count)
+{
+	struct change *ch = scene.sim->first->ends;
+	u32 i;
+
+	if (!ch || !count || !parse_client(args[0], &i) || scene.sim->clients[i].sim != ch->old)
+		return "steal takes a client that has not followed a change, as in c1";
+	members_steal(ch, &scene.sim->clients[i]);
+	return NULL;
+}
