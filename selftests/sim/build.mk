@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0
 # pbft-sim and pbft-scenario: the core on a virtual network.
 
-sim-world := $(addprefix selftests/sim/,aim.c alloc.c app.c auth.c byz.c byz-choose.c \
-	byz-client.c byz-lies.c byz-says.c chaos.c check.c client.c disk.c event.c feature.c \
-	ghost.c hash.c linear.c logged.c members.c members-app.c members-check.c members-move.c \
-	members-plan.c net.c oracle.c plan.c reads.c replica.c rollback.c run.c tables.c trace.c turn.c)
-sim-world += selftests/sim/modes.c
+sim-world := $(addprefix selftests/sim/,aim.c alloc.c app.c app-copies.c app-exec.c app-read.c \
+	auth.c byz.c byz-choose.c byz-client.c byz-lies.c byz-says.c chaos.c check.c client.c disk.c \
+	event.c feature.c ghost.c hash.c linear.c logged.c members.c members-app.c members-check.c \
+	members-move.c members-plan.c modes.c net.c oracle.c plan.c reads.c replica.c rollback.c \
+	run.c tables.c trace.c turn.c)
 # malloc and its family go through alloc.c, which counts and fails
 sim-wrap := -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free
 

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Clients, and the history of what they saw. */
+#ifndef SIM_CLIENT_H
+#define SIM_CLIENT_H
+
+#include "daemon.h"
+
+/* ---- client.c ---------------------------------------------------------- */
+
+struct sim_op {			/* history: one operation of a correct client */
+	u32 client;
+	u8 kind, key;
+	u64 session, t, a, b;
+	u64 invoke, done;	/* virtual time; done 0: never answered */
+	u64 value;		/* result */
+	u8 status, cas_done;
+	u16 want;
+	u32 len;		/* of the operation */
+	struct pbft_digest digest;
+	u8 flags;		/* of its REQUEST at first */
+	bool blind;		/* done by LOGGED: its client has seen no result */
+	u64 logged_at;		/* least batch that a correct node said or believed; 0: none */
+	/* as executed, by the ghost */
+	u64 exec_seq;
+	u32 exec_index;
+	struct kv_answer exec;
+};
+
+struct client_vote {
+	bool have, tentative;
+	u64 heard;
+	u8 status;
+	u64 view, seq;
+	struct pbft_digest digest;
+};
+
+struct client_slot {
+	bool busy;
+	u64 t;
+	u32 op;			/* in sim->ops */
+	u8 flags;		/* of the REQUEST */
+	u64 resend_at, resend_after;
+	u64 full_mask;		/* who sent the whole result ... */
+	struct pbft_digest full_digest;	/* ... with this digest, the last of them */
+	struct kv_answer full;
+	struct client_vote votes[PBFT_N_MAX];
+};
+
+struct sim_read {		/* history: one READ */
+	u32 client;
+	u8 key;
+	u64 mask, value;
+	u64 invoke, done;	/* done 0: no answer to believe */
+	u64 at;			/* the state that explains it, by its last batch */
+};
+
+struct read_vote {
+	bool have;
+	u64 value, from, to;
+};
+
+#define SIM_READS	3	/* of a client at a time */
+
+struct client_read {
+	bool busy;
+	u64 number, until;
+	u32 index;		/* in sim->reads */
+	struct read_vote votes[PBFT_N_MAX];
+};
+
+struct sim_client {
+	struct sim *sim;
+	u32 id;
+	bool byz;
+	u64 session, next_t;
+	u32 session_op;		/* first operation of the session */
+	u32 quota;		/* operations to issue, all in all */
+	u32 issued, completed, abandoned;
+	u64 view;
+	u64 next_issue;
+	u64 timer_at;
+	u32 outstanding;
+	struct client_slot slots[PBFT_CLIENT_WINDOW];
+	u32 *ops;		/* every operation, in order of (session, t) */
+	u32 op_count;
+	struct kv_op *told;	/* its next operation, not its own choice */
+	u64 next_read;
+	u32 reads_issued, reads_extra;
+	struct client_read reads[SIM_READS];
+};
+
+#define SIM_OPS_HEALED	5	/* each client asks for after the last fault, and then one more */
+
+void client_init(struct sim_client *c, u32 id, bool byz);
+void client_timer(struct sim_client *c);
+void client_receive(struct sim_client *c, struct pbft_buf *buf);
+void client_more(struct sim_client *c, u32 count);
+/* Ask for the result of operation @t, which is done. False: it is not among the last ones. */
+bool client_result(struct sim_client *c, u64 t);
+void client_busy(struct sim_client *c);		/* some more operations and READs */
+void client_follow(struct sim_client *c);	/* into the next epoch */
+void client_reboot(struct sim_client *c);
+bool client_done(const struct sim_client *c);
+/* The REQUEST with its authenticator. @bad: replicas whose entry is wrong */
+struct pbft_buf *client_request(struct sim *sim, u32 client, u64 session, u64 t,
+				const void *op, u32 len, u8 flags, u8 replier, u64 bad);
+struct sim_op *client_op(struct sim *sim, u32 client, u64 session, u64 t);
+
+/* ---- byz-client.c: faulty ones ------------------------------------------- */
+
+void client_byz_act(struct sim_client *c);
+
+/* ---- reads.c ----------------------------------------------------------- */
+
+void client_read(struct sim_client *c, u8 key, u64 mask);
+/* Return when it wants to be called again, or U64_MAX. */
+u64 client_read_timer(struct sim_client *c);
+void client_read_reply(struct sim_client *c, const struct pbft_head *head,
+		       const struct pbft_reply *m);
+void reads_check(struct sim *sim);
+
+/* ---- logged.c: does LOGGED keep its promise? ----------------------------- */
+
+/* A correct replica says it. */
+void logged_said(struct sim_node *node, const struct pbft_reply *m);
+/* A correct node holds that @op executes in batch @seq or before. */
+void logged_promised(struct sim *sim, struct sim_op *op, u64 seq);
+/* Batch @seq has been executed for the first time. */
+void logged_executed(struct sim *sim, u64 seq);
+/* At the end: operations whose clients saw no result get the one that they had. */
+void logged_results(struct sim *sim);
+
+#endif /* SIM_CLIENT_H */

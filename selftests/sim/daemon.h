@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The daemon behind a replica, and the state of its service. */
+#ifndef SIM_DAEMON_H
+#define SIM_DAEMON_H
+
+#include "base.h"
+#include "session.h"
+
+#define KV_KEYS		24	/* the last KV_WILD of them are for faulty clients */
+#define KV_WILD		4
+#define KV_RESULT_MAX	2000
+
+enum kv_kind { KV_GET, KV_PUT, KV_CAS, KV_KINDS, KV_PEEK = KV_KINDS };	/* PEEK: READs only */
+
+struct kv_op {			/* filler follows */
+	u8 kind, key;
+	__le16 want;		/* bytes of result asked for */
+	__le32 reserved;
+	__le64 a, b;
+} __packed __aligned(8);
+
+struct kv_result {		/* filler follows, up to want */
+	__le64 value;		/* before the operation */
+	__le64 done;		/* CAS: 1 = replaced */
+} __packed __aligned(8);
+
+struct kv_answer {		/* a result, kept small: the rest is filler */
+	u64 value;
+	u8 status, done;
+	u16 len;
+	u32 reserved;
+};
+
+struct kv_client {
+	struct pbft_session s;
+	struct kv_answer answers[PBFT_CLIENT_WINDOW];
+	bool hashed;		/* not part of the digest: is that below up to date? */
+	struct pbft_digest digest;
+};
+
+struct kv_state {
+	struct pbft_log_head head;	/* not part of the digest: the core adds it */
+	bool corrupt;		/* nor is this: it is what nobody knows */
+	u64 changed[KV_KEYS];	/* nor when: the batch, or one after it */
+	u64 values[KV_KEYS];
+	struct kv_change {
+		u64 epoch, end;
+		u64 sum;	/* the digest has this in place of the words */
+		struct kv_words {
+			u64 time;	/* of the last one */
+			u64 ready_at[PBFT_N_MAX];	/* by party */
+			u64 misses[PBFT_N_MAX], missed_at[PBFT_N_MAX];
+		} words;
+	} change;		/* members-app.c */
+	void *rider;		/* see struct sim_rider ... */
+	u64 rider_sum;		/* ... and what the digest has of it */
+	struct kv_client clients[SIM_CLIENTS_MAX];
+};
+
+struct app_item {
+	u8 type;		/* enum pbft_out_type */
+	struct pbft_log_head head;
+	struct pbft_digest digest;
+	u64 to;
+	struct pbft_batch *batch;
+	struct pbft_read read;
+	struct kv_op op;	/* ... its operation */
+};
+
+#define APP_QUEUE	512
+#define APP_SNAPSHOTS	64
+
+struct sim_app {
+	bool bound;
+	u32 gen;		/* of events on the way */
+	u64 slow_until;
+	bool stands;		/* it does nothing at all */
+	bool full;		/* it promises no room */
+	u64 room;		/* the most that it has ever promised */
+	u64 furthest;		/* ... and executed */
+	struct kv_state state, durable;
+	struct kv_state before;	/* the last batch, if ... */
+	struct app_item tentative;	/* ... it may have to be undone; else no type */
+	bool settled;		/* ... which it need not any more */
+	struct kv_state *snapshots[APP_SNAPSHOTS];	/* by seq */
+	u32 snapshot_count;
+	u64 installed;		/* the state that was fetched last */
+	struct app_item queue[APP_QUEUE];
+	u32 q_head, q_tail;
+	bool working;		/* an SIM_EV_APP is on its way */
+	bool fetching;		/* queue's head is a FETCH_STATE under way */
+	struct app_item fetch;
+	u32 fetch_try;
+	u64 last_apply;		/* seq handed out since the bind */
+};
+
+/* app.c */
+void app_reset(struct sim_node *node, bool wipe);
+void app_forget_copies(struct sim_node *node);
+void app_bind(struct sim_node *node);
+void app_unbind(struct sim_node *node, bool lose_tail);
+void app_take(struct sim_node *node, struct pbft_out *out);
+void app_schedule(struct sim_node *node);
+void app_reads_first(struct sim_node *node);
+void app_work(struct sim_node *node);
+void app_free(struct sim_node *node);
+
+/* app-exec.c */
+void kv_result_bytes(const struct kv_answer *a, u8 *out);
+void app_apply(struct sim_node *node, const struct app_item *it);
+void app_try(struct sim_node *node, const struct app_item *it);
+void app_settled(struct sim_node *node);	/* after each call into the core */
+void app_keep(struct sim_node *node);
+void app_undo(struct sim_node *node);
+void app_corrupt(struct sim_node *node);
+void app_judge_corrupt(struct sim_node *node);
+
+/* app-read.c */
+void app_answer_read(struct sim_node *node, const struct app_item *it);
+
+/* app-copies.c */
+void app_digest(struct kv_state *state, struct pbft_digest *out);
+void app_snapshot(struct sim_node *node, const struct app_item *it);
+void app_drop_copies(struct sim_app *app, u64 below, u64 above);
+void app_fetch(struct sim_node *node, const struct app_item *it);
+void app_state_req(struct sim_node *node, u32 from, u64 seq);
+void app_state_resp(struct sim_node *node, struct kv_state *state);
+void app_state_retry(struct sim_node *node, u64 seq);
+
+#endif /* SIM_DAEMON_H */

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* A replica's disk. */
+#ifndef SIM_DISK_H
+#define SIM_DISK_H
+
+#include "base.h"
+#include "durable.h"
+
+/* ---- disk.c: the journal --------------------------------------------- */
+
+#define SIM_DISK_MAX	(6u << 20)
+
+struct sim_disk {
+	bool on;
+	u8 *media, *cache, *dirty;	/* dirty: of each sector */
+	u32 dirty_from, dirty_to;	/* none but between these */
+	u32 size;
+	struct pbft_durable durable;
+	bool early;		/* a superblock was written before its frames were durable */
+	bool busy;		/* a sync is under way */
+	bool appending;
+	u32 cut_in;		/* the power fails at this sync from now; 0: at none */
+	bool stands;		/* none begins */
+	u64 synced;		/* the journal, when the power failed */
+	u64 top;		/* nothing was ever written from here on */
+	u64 group;		/* where the frames begin that were synced last */
+	u8 *image;		/* a copy taken once, of ... */
+	u64 image_size;		/* ... so much, when this was on record: */
+	u64 image_view, image_records;
+};
+
+void disk_init(struct sim_node *node);
+void disk_free(struct sim_node *node);
+void disk_wipe(struct sim_node *node);
+void disk_rot(struct sim_node *node);
+void disk_kick(struct sim_node *node);
+void disk_synced(struct sim_node *node);
+void disk_born(struct sim_node *node);
+bool disk_start(struct sim_node *node, struct pbft_config *cfg);
+void disk_stop(struct sim_node *node);
+void disk_move(struct sim_node *to, struct sim_node *from);
+/* pbft_journal_begin(). Return: false: the power has failed, at sync number @cut_in. */
+bool disk_begin(struct sim_node *node, const struct pbft_epoch_start *start, u32 cut_in);
+
+/* ---- rollback.c: old images of disks ----------------------------------- */
+
+/* Copy the medium, if there is no copy yet and nothing on its way to it. */
+void rollback_copy(struct sim_node *node);
+/* A replica of whose copy enough others would know that it is old, or NULL. */
+struct sim_node *rollback_choose(struct sim *sim);
+/* The copy takes the place of what the disk of a stopped replica holds. */
+void rollback_put_back(struct sim_node *node);
+
+#endif /* SIM_DISK_H */

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* What happens when: event.c. */
+#ifndef SIM_EVENT_H
+#define SIM_EVENT_H
+
+#include "base.h"
+
+enum sim_event_type {
+	SIM_EV_PACKET,		/* buf arrives at @end from @from */
+	SIM_EV_TIMER,		/* replica's core */
+	SIM_EV_APP,		/* replica's daemon goes on */
+	SIM_EV_STATE_REQ,	/* daemon @from asks daemon @end for state @arg */
+	SIM_EV_STATE_RESP,	/* ... and is answered: @ptr */
+	SIM_EV_STATE_RETRY,
+	SIM_EV_DISK,		/* a sync is through */
+	SIM_EV_CLIENT,		/* client's timer */
+	SIM_EV_CHAOS,		/* a fault begins */
+	SIM_EV_CORRUPT,		/* a daemon's state changes by itself */
+	SIM_EV_REPAIR,		/* fault @arg of @end ends */
+	SIM_EV_BYZ,		/* a faulty replica or client acts unprovoked */
+	SIM_EV_TURN,		/* a liar is repaired, or another one takes its place */
+	SIM_EV_MEMBERS,		/* a change of members goes on */
+	SIM_EV_PHASE,		/* the run's own clock */
+};
+
+struct sim_event {
+	struct sim *sim;	/* in which epoch */
+	u64 at;
+	u32 end, from;
+	u32 gen;
+	u8 type;
+	u64 arg;
+	union {
+		struct pbft_buf *buf;
+		void *ptr;
+	};
+};
+
+struct sim_heap_item {
+	u64 at;
+	union {
+		struct {
+			u64 index : 24, order : 40;
+		};
+		u64 rank;	/* by order; no two have the same */
+	};
+};
+
+struct sim_events {
+	struct sim_event *pool;
+	u32 *free_list;
+	u32 free_count, pool_size;
+	struct sim_heap_item *heap;
+	u32 count, cap;
+	u64 order;
+	u32 high;
+};
+
+void sim_events_init(struct sim_events *e);
+void sim_events_free(struct sim_events *e);
+/* The caller fills the event in; valid until the next call. */
+struct sim_event *sim_event_add(struct sim *sim, u64 at, u8 type, u32 end);
+bool sim_event_next(struct sim *sim, struct sim_event *out);
+void sim_event_release(struct sim_event *ev);
+
+#endif /* SIM_EVENT_H */

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* What a seed decides: plan.c. */
+#ifndef SIM_PLAN_H
+#define SIM_PLAN_H
+
+#include "base.h"
+#include "modes.h"
+
+enum sim_fault {
+	SIM_F_PARTITION, SIM_F_ISOLATE, SIM_F_ONE_WAY, SIM_F_STAR,
+	SIM_F_LOSSY, SIM_F_SLOW_LINK, SIM_F_LARGE_LOSS,
+	SIM_F_CRASH, SIM_F_WIPE, SIM_F_PAUSE, SIM_F_CLOCK,
+	SIM_F_DAEMON_DIES, SIM_F_DAEMON_SLOW, SIM_F_NOMEM, SIM_F_CLIENT_REBOOT,
+	SIM_F_DRAWN,		/* those above come by the clock, those below at moments */
+	SIM_F_AT_PREPARED = SIM_F_DRAWN, SIM_F_AT_COMMITTED, SIM_F_AT_STABLE,
+	SIM_F_AT_NEW_VIEW,
+	/* by the clock, to replicas with journals */
+	SIM_F_BLACKOUT, SIM_F_ROT, SIM_F_OLD_IMAGE,
+	SIM_F_MAX
+};
+
+#define SIM_F_DISK	((1u << SIM_F_BLACKOUT) | (1u << SIM_F_ROT) | (1u << SIM_F_OLD_IMAGE))
+#define SIM_F_ALL	((1u << SIM_F_MAX) - 1)
+#define SIM_F_MEMORY	((1u << SIM_F_CRASH) | (1u << SIM_F_WIPE))
+
+typedef unsigned __int128 feature_set;
+
+struct sim_options {		/* from the command line */
+	u32 n;			/* 0: by seed */
+	u32 faults;		/* kinds allowed */
+	bool byzantine;
+	bool byz_clients;
+	bool short_run;
+	bool crash_only, weights;
+	bool too_many;		/* more liars than the cluster claims to survive */
+	bool twice;		/* see settle_twice() */
+	feature_set without;	/* features left out: feature.c */
+	u64 until;		/* ms after which all heals; 0: by seed */
+	u32 ops, clients;	/* at most; 0: by seed */
+};
+
+struct sim_plan {
+	struct pbft_config cfg;
+	u64 byz;		/* replicas that lie, or did lately; never more than f */
+	bool turns;		/* ... not always the same */
+	u32 changes;		/* of members */
+	bool late;		/* ... one, when all else is over */
+	u64 dead, dead_at;	/* replicas that nobody hears from that time on */
+	u32 no_traits;		/* ways of lying that are switched off */
+	u32 clients, byz_clients;
+	u32 window;		/* operations a client keeps outstanding */
+	u32 ops;		/* per client, at most */
+	u64 think;		/* ns between operations, on average */
+	u64 read_every;		/* ns between READs at most */
+	u64 tentative;		/* replicas whose daemons can undo a batch */
+	u32 logged_ppm;		/* operations that ask for LOGGED */
+	u32 result_ppm;		/* ... and for their result after that */
+	u32 full_ppm;		/* answers with which a daemon promises little room, or none */
+	u64 old;		/* replicas that never say LOGGED, like those of an older release */
+	bool reads_first;	/* daemons answer READs before the batches that wait */
+	u32 big_ppm;		/* operations above the inline limit */
+	u32 keys;
+	u32 mtu;		/* 0: datagrams of any size */
+	u64 delay_min, delay_max;
+	u32 loss, dup, reorder, replay, corrupt, large_loss;	/* ppm */
+	u32 large;		/* bytes from which a message is large */
+	u64 app_delay;
+	u32 journal;		/* bytes of each replica's; 0: none has one */
+	u64 sync_delay;		/* ns a sync takes at most */
+	u32 durable_ppm;	/* executions after which the daemon's database is synced */
+	u32 faults;		/* kinds that occur */
+	u64 corrupt_every;	/* ns between corruptions of a daemon's state; 0: none */
+	u64 chaos, chaos_every;	/* ns */
+	u64 settle;		/* ns after which, healed, all must be done */
+	bool rest;		/* wait until views rest, then serve once more */
+	bool twice;
+	bool scripted;		/* a scenario: messages that it delivers may put a tick off */
+};
+
+void sim_plan(struct sim_plan *plan, u64 seed, const struct sim_options *opt);
+/* Other ones, for another epoch. */
+void sim_plan_parameters(struct sim_plan *plan, struct prng *r);
+void sim_plan_print(const struct sim_plan *plan, u64 seed);
+
+/* feature.c: what can be left out, by name */
+u32 feature_count(void);
+const char *feature_name(u32 i);
+const char *feature_parse(const char *list, feature_set *set);
+void feature_print(feature_set set);
+void feature_apply(struct sim_plan *p, const struct sim_options *opt);
+
+#endif /* SIM_PLAN_H */

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The shell around one core: replica.c. */
+#ifndef SIM_REPLICA_H
+#define SIM_REPLICA_H
+
+#include "daemon.h"
+#include "disk.h"
+#include "frag.h"
+
+struct sim_node {
+	struct sim *sim;
+	u32 id;
+	bool byz, up, wiped;
+	bool absent;		/* its machine is in another epoch */
+	u32 life;		/* how often created */
+	struct pbft_core *core;
+	u64 mono;		/* local clock minus virtual time */
+	s64 wall_skew;
+	u64 paused_until;
+	u64 nomem_until;
+	u64 timer_at;
+	u64 storm_at;
+	u32 storm;		/* ticks at this very time */
+	struct pbft_reasm *reasm;	/* by sender */
+	struct sim_app app;
+	struct sim_disk disk;
+	u32 memory;		/* how often it began without */
+	u64 silent;		/* byz: replicas it ignores just now */
+	u8 key_id;		/* generation of its keys */
+};
+
+void replica_start(struct sim_node *node, bool genesis);
+void replica_stop(struct sim_node *node);
+/* Both take the reference. */
+void replica_receive(struct sim_node *node, u32 from, struct pbft_buf *buf);
+void replica_send(struct sim_node *node, u32 to, struct pbft_buf *sealed);
+void replica_timer(struct sim_node *node);
+/* Around every call into the core; replica_leave() does what comes out. */
+u64 replica_enter(struct sim_node *node);
+void replica_leave(struct sim_node *node);
+/* Do what the journal allows by now. */
+void replica_pass(struct sim_node *node);
+void replica_make(struct sim_node *node, const struct pbft_config *cfg);
+u64 replica_now(const struct sim_node *node);
+
+#endif /* SIM_REPLICA_H */
