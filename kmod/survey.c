@@ -2,6 +2,7 @@
 /* An instance's watch: its life, the way of REPORTs in and out, and PBFT_CMD_SURVEY. */
 #include <linux/ktime.h>
 #include <linux/random.h>
+#include "core/relays.h"
 #include "netlink.h"
 #include "release.h"
 #include "survey.h"
@@ -18,7 +19,7 @@ void pbft_survey_nodes_changed(struct pbft_instance *inst)
 	const struct pbft_identity *self = &inst->conf.self;
 	struct pbft_nodes *nodes = pbft_instance_nodes(inst);
 	u64 own = pbft_key_mark(self->self, self->public_key), replicas = own, clients = 0;
-	bool derived = self->has_key;
+	bool derived = self->has_key, open = false;
 	struct pbft_peer *peer;
 	unsigned long id;
 
@@ -34,8 +35,11 @@ void pbft_survey_nodes_changed(struct pbft_instance *inst)
 	xa_for_each(&nodes->clients, id, peer) {
 		derived &= peer->derived;
 		clients += pbft_key_mark(id, peer->public_key);
+		open |= pbft_is_relay(id) && peer->derived &&
+			!memcmp(peer->public_key, self->public_key, sizeof(self->public_key));
 	}
 	spin_lock_bh(&inst->lock);
+	inst->watch->roster.open = open;
 	inst->watch->roster.own_key = derived ? own : 0;
 	inst->watch->roster.replica_keys = derived ? replicas : 0;
 	inst->watch->roster.client_keys = derived ? clients : 0;

@@ -109,7 +109,7 @@ static u16 flags_of(const struct pbft_watch *w, const struct pbft_core *c)
 	       c->bound * PBFT_RPF_BOUND | c->fetching * PBFT_RPF_FETCHING |
 	       c->repairing * PBFT_RPF_REPAIRING | c->cfg.early * PBFT_RPF_DURABLE |
 	       w->roster.kernel * PBFT_RPF_KERNEL | c->cfg.turn << PBFT_RPF_TURN |
-	       c->cfg.crash_only * PBFT_RPF_CRASH_ONLY |
+	       c->cfg.crash_only * PBFT_RPF_CRASH_ONLY | w->roster.open * PBFT_RPF_OPEN |
 	       pbft_weighted(&c->voters) * PBFT_RPF_WEIGHTED;
 }
 

@@ -17,6 +17,7 @@
 struct pbft_roster {
 	const char *release, *mac;
 	bool kernel;
+	bool open;		/* one of the clients is our relay: relays.h */
 	u32 mtu;
 	u64 recovery;
 	u64 random;		/* another one in each life */

@@ -66,7 +66,7 @@ sed 's/@.*//' symbols >names
 check "the static one has the same functions" diff names now
 check "each is in a manual page" documented
 check "the library has no variables of its own" [ -z "$(variables)" ]
-for header in client.h cluster.h key.h kv.h; do
+for header in client.h cluster.h key.h kv.h open.h; do
 	check "pbft/$header stands alone" alone $header
 done
 

@@ -58,6 +58,9 @@ sed "s|$("$bin/pbftctl" pubkey keys/replica-2.key)|$new|" cluster.conf >other.co
 odd_one "another member" "replica 3 has other members: a replica's PublicKey" "a replica's PublicKey"
 with Turn 3
 odd_one "turns" 'replica 3 has Turn = 3, this one 0' 'has Turn = 0, this one 3' 'Replica 3 has Turn = 3'
+with OpenClients yes
+odd_one "open clients" 'replica 3 has OpenClients = yes, this one no' 'has OpenClients = no, this one yes' \
+	'Replica 3 has OpenClients = yes'
 with Epoch 7
 odd_one "another epoch" 'replica 3 is not heard: it has Epoch = 7, this one 1' 'Epoch = 1, this one 7'
 with Mac 'hmac(sha256)'

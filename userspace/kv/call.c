@@ -1,14 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0
-/* An operation for a service that we know nothing of. */
+/* One operation, whatever the service makes of it. */
 #include <stdlib.h>
 
 #include "tool.h"
+
+int call_cluster(struct tool *t, call_fn call, const void *op, u32 len, u8 *status, void **result,
+		 u32 *result_len)
+{
+	const bool shown = waiting(t);
+	const int ret = t->open ? pbft_open_client_call(t->open, op, len, t->timeout, status, result, result_len) :
+				  call(t->client, op, len, t->timeout, status, result, result_len);
+
+	waited(shown);
+	if (!ret)
+		return EXIT_DONE;
+	complain("%s", t->open ? pbft_open_client_explain(t->open, ret) : pbft_client_explain(t->client, ret));
+	return ret == -EMSGSIZE ? EXIT_USAGE : EXIT_CLUSTER;
+}
 
 int cmd_call(struct tool *t, int argc, char **argv)
 {
 	const size_t size = strlen(argv[0]);
 	void *result;
-	bool shown;
 	u8 status;
 	u32 len;
 	int ret;
@@ -17,13 +30,9 @@ int cmd_call(struct tool *t, int argc, char **argv)
 		complain("an operation has at most %d bytes", PBFT_OP_MAX);
 		return EXIT_USAGE;
 	}
-	shown = waiting(t);
-	ret = pbft_client_call(t->client, argv[0], size, t->timeout, &status, &result, &len);
-	waited(shown);
-	if (ret) {
-		complain("%s", pbft_client_explain(t->client, ret));
-		return EXIT_CLUSTER;
-	}
+	ret = call_cluster(t, pbft_client_call, argv[0], size, &status, &result, &len);
+	if (ret)
+		return ret;
 	if (status == PBFT_DONE)
 		print_value(t, "result", result, len);
 	else

@@ -54,6 +54,8 @@ static void help(FILE *out)
 	      "  -i, --id ID          which of its clients we are; default: whose key it is\n"
 	      "  -k, --key FILE       our private key; default: $PBFT_KEY, else\n"
 	      "                       " PBFT_CONF_DIR "/client.key\n"
+	      "      --open           be a client that nobody has registered, with the key of -k\n"
+	      "                       or $PBFT_KEY, else with a fresh one\n"
 	      "  -t, --timeout TIME   for one operation: 500ms, 2min, or seconds; default 60,\n"
 	      "                       0: for ever\n"
 	      "  -0, --null           records and keys end with NUL instead of newline\n"
@@ -82,12 +84,14 @@ static bool parse_number(const char *text, double max, double *out)
 
 struct options {
 	const char *cluster, *key;
+	bool open;
 };
 
 static const struct option long_options[] = {
 	{ "cluster", required_argument, NULL, 'c' },
 	{ "id", required_argument, NULL, 'i' },
 	{ "key", required_argument, NULL, 'k' },
+	{ "open", no_argument, NULL, 'O' },
 	{ "timeout", required_argument, NULL, 't' },
 	{ "null", no_argument, NULL, '0' },
 	{ "acked", required_argument, NULL, 'A' },
@@ -110,6 +114,9 @@ static int take_option(int opt, char **argv, struct tool *t, struct options *o)
 		return 0;
 	case 'k':
 		o->key = optarg;
+		return 0;
+	case 'O':
+		o->open = true;
 		return 0;
 	case 'i':
 		if (!parse_number(optarg, PBFT_LAST_CLIENT_ID, &number) ||
@@ -205,6 +212,34 @@ static bool open_client(struct tool *t, const struct options *o)
 	return !ret;
 }
 
+static bool be_open_client(struct tool *t, const struct options *o)
+{
+	char err[512];
+	const char *cluster = pbft_find_cluster(o->cluster, "-c FILE", err, sizeof(err));
+	const char *env = getenv("PBFT_KEY"), *key = o->key ?: env && *env ? env : NULL;
+	int ret;
+
+	if (!cluster || pbft_cluster_open(&t->cluster, cluster, err, sizeof(err)) ||
+	    (key && pbft_key_load(key, false, t->key, err, sizeof(err)))) {
+		complain("%s", err);
+		return false;
+	}
+	ret = pbft_open_client_new(&t->open, t->cluster, key ? t->key : NULL);
+	if (ret)
+		complain("%s: %s", cluster, pbft_open_client_explain(NULL, ret));
+	return !ret;
+}
+
+static bool be_client(struct tool *t, struct options *o, const struct command *cmd)
+{
+	if (!o->open)
+		return read_files(t, o) && (cmd->run == cmd_status || open_client(t, o));
+	if (!t->id && !t->logged && cmd->run != cmd_status)
+		return be_open_client(t, o);
+	complain("--id, --logged and status are for registered clients, not for --open");
+	return false;
+}
+
 /* Options before the command, and between it and its arguments. */
 static int take_options(int argc, char **argv, struct tool *t, struct options *o)
 {
@@ -247,11 +282,11 @@ static int run(int argc, char **argv)
 		return EXIT_USAGE;
 	}
 	ret = EXIT_USAGE;
-	if (cmd && read_files(&tool, &options) &&
-	    (cmd->run == cmd_status || open_client(&tool, &options)))
+	if (cmd && be_client(&tool, &options, cmd))
 		ret = cmd->run(&tool, argc, argv);
 	explicit_bzero(tool.key, sizeof(tool.key));
 	pbft_client_close(tool.client);
+	pbft_open_client_free(tool.open);
 	pbft_cluster_close(tool.cluster);
 	return ret;
 }

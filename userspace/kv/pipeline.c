@@ -4,6 +4,7 @@
  * handed on as they come, progress is shown to a person who watches.
  */
 #include <errno.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -28,7 +29,8 @@ static void item_done(void *arg, int err, u8 status, const void *data, u32 len)
 			complain("operation %llu of %llu: %s",
 				 (unsigned long long)item->i + 1,
 				 (unsigned long long)p->total,
-				 pbft_client_explain(p->tool->client, err));
+				 p->tool->open ? pbft_open_client_explain(p->tool->open, err) :
+						 pbft_client_explain(p->tool->client, err));
 		p->failed = true;
 		return;
 	}
@@ -46,6 +48,19 @@ static struct item *free_item(struct item *items)
 		if (!items[i].busy)
 			return &items[i];
 	return NULL;
+}
+
+/* An open client has no window. */
+static void call_open(struct item *item, const void *op, u32 len)
+{
+	const struct tool *t = item->p->tool;
+	void *result;
+	u8 status = 0;
+	const int ret = pbft_open_client_call(t->open, op, len, t->timeout, &status, &result, &len);
+
+	item->p->next++;
+	item_done(item, ret, status, result, len);
+	free(result);
 }
 
 /* Fill the window. */
@@ -68,6 +83,10 @@ static void submit(struct pipeline *p, struct item *items)
 		}
 		item->p = p;
 		item->i = p->next;
+		if (p->tool->open) {
+			call_open(item, op, len);
+			return;
+		}
 		ret = pbft_client_submit(p->tool->client, op, len,
 					 p->tool->timeout, item_done, item);
 		if (ret == -EAGAIN)

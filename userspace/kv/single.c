@@ -11,8 +11,12 @@
 
 static u8 op[PBFT_OP_MAX];
 
-static bool encoded(int len)
+static bool encoded(const struct tool *t, int len)
 {
+	if (t->open && len > PBFT_OPEN_OP_MAX) {
+		complain("%s", pbft_open_client_explain(t->open, -EMSGSIZE));
+		return false;
+	}
 	if (len == -EINVAL)
 		complain("a key has 1 to %d bytes, a value at most %d",
 			 PBFT_KV_KEY_MAX, PBFT_KV_VALUE_MAX);
@@ -27,24 +31,15 @@ struct answer {
 	struct pbft_kv_reader rest;
 };
 
-typedef int (*call_fn)(struct pbft_client *client, const void *op, u32 len, u64 timeout,
-		       u8 *status, void **result, u32 *result_len);
-
 /* Run one operation; false after complaining. free(a->data) afterwards. */
 static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 {
-	bool shown = waiting(t);
 	u32 result_len;
 	u8 status;
-	int ret;
 
 	a->data = NULL;
-	ret = call(t->client, op, len, t->timeout, &status, &a->data, &result_len);
-	waited(shown);
-	if (ret) {
-		complain("%s", pbft_client_explain(t->client, ret));
+	if (call_cluster(t, call, op, len, &status, &a->data, &result_len))
 		return false;
-	}
 	pbft_kv_read_init(&a->rest, a->data, result_len);
 	if (status == PBFT_LOGGED) {
 		a->code = PBFT_KV_OK;
@@ -79,7 +74,7 @@ static int ask_code(struct tool *t, int len, const char *no)
 	struct answer a;
 	int ret = EXIT_CLUSTER;
 
-	if (!encoded(len))
+	if (!encoded(t, len))
 		return EXIT_USAGE;
 	if (ask(t, len, &a)) {
 		ret = a.code == PBFT_KV_OK ? EXIT_DONE : EXIT_NO;
@@ -124,7 +119,7 @@ int cmd_get(struct tool *t, int argc, char **argv)
 	u32 vlen;
 	int ret = EXIT_CLUSTER;
 
-	if (!encoded(len))
+	if (!encoded(t, len))
 		return EXIT_USAGE;
 	if (ask_by(pbft_client_call_read, t, len, &a)) {
 		if (a.code != PBFT_KV_OK) {
@@ -167,7 +162,7 @@ int cmd_cas(struct tool *t, int argc, char **argv)
 	struct answer a;
 	int ret = EXIT_CLUSTER;
 
-	if (!encoded(len))
+	if (!encoded(t, len))
 		return EXIT_USAGE;
 	if (ask(t, len, &a))
 		ret = a.code == PBFT_KV_OK ? EXIT_DONE : report_conflict(&a);
@@ -261,7 +256,7 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 	while (page == PAGE_MORE && pbft_output_good()) {
 		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last,
 				   last_len, PAGE_RECORDS);
-		if (!encoded(len))
+		if (!encoded(t, len))
 			return EXIT_USAGE;
 		page = ask(t, len, &a) ?
 		       print_page(t, values, &a, last, &last_len) : PAGE_BAD;

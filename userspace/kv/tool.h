@@ -8,6 +8,7 @@
 #include <pbft/client.h>
 #include <pbft/key.h>
 #include <pbft/kv.h>
+#include <pbft/open.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -26,6 +27,7 @@ struct tool {
 	u32 id;
 	u8 key[32];		/* wiped when the client has it */
 	struct pbft_client *client;	/* NULL for status, which begins no session */
+	struct pbft_open_client *open;	/* in its place, with --open */
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
 	bool nul;		/* records end with NUL, not newline */
 	bool quiet;
@@ -45,6 +47,13 @@ static inline void waited(bool shown)
 	if (shown)
 		progress_end();
 }
+
+typedef int (*call_fn)(struct pbft_client *client, const void *op, u32 len, u64 timeout,
+		       u8 *status, void **result, u32 *result_len);
+
+/* One operation: by @call, or as an open client. Return an exit status, after complaining. */
+int call_cluster(struct tool *t, call_fn call, const void *op, u32 len, u8 *status, void **result,
+		 u32 *result_len);
 
 /* A value or a result on standard output; @name is for JSON. */
 void print_value(const struct tool *t, const char *name, const void *data, u32 len);

@@ -22,31 +22,39 @@ void pbft_ask_end(struct pbft_ask *a)
 	a->reached = 0;
 }
 
-void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c, struct pbft_topic topic, u64 now)
+int pbft_dial(const struct pbft_node *node)
 {
+	const int fd = socket(node->endpoint.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	const int one = 1;
 
+	if (fd < 0)
+		return -1;
+	/* the port that this gets may be one on which a daemon is about to listen */
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+	if (!connect(fd, (const void *)&node->endpoint, node->endpoint_len) || errno == EINPROGRESS)
+		return fd;
+	close(fd);
+	return -1;
+}
+
+void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c, struct pbft_topic topic, u64 now)
+{
 	if (memcmp(&a->topic, &topic, sizeof(topic)))
 		pbft_ask_end(a);
 	a->topic = topic;
 	a->stirred = now;
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
-		const struct pbft_node *node = &c->replicas[id];
 		int fd;
 
 		if (a->open & BIT_ULL(id))
 			continue;
-		fd = socket(node->endpoint.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-		if (fd < 0)
+		fd = pbft_dial(&c->replicas[id]);
+		if (fd < 0) {
+			a->reached &= ~BIT_ULL(id);
 			continue;
-		/* the port that this gets may be one on which a daemon is about to listen */
-		setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+		}
 		a->to[id] = (struct pbft_question){ .fd = fd, .began = now };
 		a->open |= BIT_ULL(id);
-		if (connect(fd, (const void *)&node->endpoint, node->endpoint_len) && errno != EINPROGRESS) {
-			a->reached &= ~BIT_ULL(id);
-			hang_up(a, id);
-		}
 	}
 }
 

@@ -21,6 +21,9 @@ struct pbft_ask {
 	} to[PBFT_N_MAX];
 };
 
+/* A socket that begins to connect to the daemon of @node, and does not block. -1: there is none. */
+int pbft_dial(const struct pbft_node *node);
+
 /* Ask all in @c that do not owe an answer already. Questions on another topic end. */
 void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c, struct pbft_topic topic, u64 now);
 /* The next answer, for free(), or NULL. It is well formed; its signatures are not checked. */

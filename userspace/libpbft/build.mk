@@ -3,7 +3,7 @@
 # which may use what the library keeps to itself.
 
 libpbft-src = $(filter-out $(libpbft-epoch-src),$(wildcard userspace/libpbft/*.c)) \
-	$(base-src) kmod/siphash.c $(libpbft-core-src)
+	$(wildcard userspace/open/*.c) $(base-src) kmod/siphash.c $(libpbft-core-src)
 libpbft-lib = -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3
 
 # What needs all of the core beside it.

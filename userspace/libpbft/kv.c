@@ -275,5 +275,7 @@ const char *pbft_kv_refusal(const void *result, u32 len)
 		return "the key holds a hash or list, which only Redis clients can read";
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_LONG)
 		return "the key is longer than this service takes";
+	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_LARGE)
+		return "the result is longer than an open client may get";
 	return "the key-value service refused the operation";
 }

@@ -122,9 +122,12 @@ static const char *const turns[PBFT_TURN_MAX + 1] = {
 	"0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12", "13", "14", "15",
 };
 
+static const char *const no_yes[] = { "no", "yes" };
+
 const struct pbft_flagged pbft_flagged[] = {
 	{ "FaultModel", PBFT_RPF_CRASH_ONLY, pbft_fault_models },
 	{ "Turn", PBFT_TURN_MAX << PBFT_RPF_TURN, turns },
+	{ "OpenClients", PBFT_RPF_OPEN, no_yes },
 	{ 0 }
 };
 

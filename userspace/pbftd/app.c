@@ -447,6 +447,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	a = next_answer(app, head->seq);
 	if (!a)
 		return;
+	app->st->opts.open_clients = app->backend->open_clients;
 	pbft_room_batch(&app->room, head->time);
 	a->room = pbft_store_room_until(app->st, app->backend->batch_limit);
 	check_store(app, tentative ? pbft_store_try(app->st, head, reqs, count,

@@ -195,6 +195,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	who->generation = inst->st.key_id;
 	who->mute = inst->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING);
 	who->standing.start.genesis = inst->st.flags & PBFT_F_GENESIS;
+	who->open_clients = inst->cluster.open_clients;
 	who->timeout = inst->cluster.cfg.t_base;
 	who->schedule = (struct pbft_schedule){
 		.interval = inst->cluster.recovery, .n = inst->cluster.cfg.n,
@@ -225,6 +226,7 @@ static int new_socket(struct kernel *k)
 		return -ESTALE;
 	}
 	k->b.generation = now.generation;
+	k->b.open_clients = now.open_clients;
 	k->b.timeout = now.timeout;
 	k->b.schedule = now.schedule;
 	k->b.standing.start.genesis = now.standing.start.genesis;

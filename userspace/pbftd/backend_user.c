@@ -363,6 +363,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	u->b.self = cfg.self;
 	u->b.generation = opts->generation;
 	pbft_replica_set_key(u->replica, opts->generation);
+	u->b.open_clients = u->cluster->open_clients;
 	u->b.timeout = u->cluster->cfg.t_base;
 	u->b.schedule = (struct pbft_schedule){
 		.interval = u->cluster->recovery, .n = u->cluster->cfg.n,

@@ -7,11 +7,13 @@
 #include "control.h"
 #include "metrics.h"
 #include "notify.h"
+#include "relay.h"
 #include "steward.h"
 
 struct daemon {
 	struct options o;
 	struct pbft_steward steward;
+	struct pbft_relay_client relay;
 	struct pbft_store *store;
 	struct pbft_backend *backend;	/* NULL: we stand by, and the next three are NULL, too */
 	struct pbft_app *app;
@@ -31,6 +33,8 @@ struct daemon {
 
 /* Open what is not open, in the epoch that the papers lead to. Return 0, or -errno with d->err. */
 int pbft_parts_open(struct daemon *d);
+/* After each binding: serve open clients, if the cluster has them. Returns likewise. */
+int pbft_parts_open_door(struct daemon *d);
 /* Close the replica, and after a failure of the service its state, to be opened anew. */
 void pbft_parts_rest(struct daemon *d);
 void pbft_parts_close(struct daemon *d);

@@ -13,19 +13,34 @@ struct pbft_desk {
 	struct pbft_desk *next;
 	struct sockaddr_storage at;
 	const char *dir;
+	struct pbft_door *door;
 	struct pbft_server server;
 	pthread_t thread;
 	int stop;
 };
 
+static size_t open_client(struct pbft_desk *d, struct pbft_connection *c)
+{
+	struct pbft_open_answer a;
+	const int done = pbft_door_answer(d->door, c->in, c->in_len, now_ns(), &a);
+
+	c->ends = done < 0;
+	if (done <= 0)
+		return 0;
+	pbft_server_send(&d->server, c, &a, pbft_open_answer_len(&a));
+	return done;
+}
+
 static size_t request(struct pbft_server *server, struct pbft_connection *c)
 {
-	const struct pbft_desk *d = container_of(server, struct pbft_desk, server);
+	struct pbft_desk *d = container_of(server, struct pbft_desk, server);
 	struct pbft_statement *s;
 	const __le32 none = 0;
 
 	if (c->in_len < sizeof(struct pbft_topic))
 		return 0;
+	if (!memcmp(c->in, PBFT_OPEN_ASK_MAGIC, strlen(PBFT_OPEN_ASK_MAGIC)))
+		return open_client(d, c);
 	s = pbft_papers_statement(d->dir, *(const struct pbft_topic *)c->in);
 	if (s)
 		pbft_server_send(server, c, s, le32_to_cpu(s->len));
@@ -52,7 +67,7 @@ static int begin(struct pbft_desk *d)
 	int rc;
 
 	d->server.request = request;
-	d->server.request_max = sizeof(struct pbft_topic);
+	d->server.request_max = PBFT_OPEN_QUESTION_MAX;
 	rc = pbft_server_listen(&d->server, &d->at);
 	if (rc)
 		return rc;
@@ -68,22 +83,22 @@ static int begin(struct pbft_desk *d)
 	return rc;
 }
 
-int pbft_desk_open(struct pbft_desk **desks, struct pbft_papers *p, const struct sockaddr_storage *at)
+int pbft_desk_open(struct pbft_desks *desks, struct pbft_papers *p, const struct sockaddr_storage *at)
 {
 	char where[PBFT_ENDPOINT_TEXT_LEN];
 	struct pbft_desk *d;
 	int rc = -ENOMEM;
 
-	for (d = *desks; d; d = d->next)
+	for (d = desks->first; d; d = d->next)
 		if (!memcmp(&d->at, at, sizeof(*at)))
 			return 0;
 	d = malloc(sizeof(*d));
 	if (d) {
-		*d = (struct pbft_desk){ .next = *desks, .at = *at, .dir = p->dir };
+		*d = (struct pbft_desk){ .next = desks->first, .at = *at, .dir = p->dir, .door = &desks->door };
 		rc = begin(d);
 	}
 	if (!rc) {
-		*desks = d;
+		desks->first = d;
 		return 0;
 	}
 	free(d);
@@ -92,12 +107,12 @@ int pbft_desk_open(struct pbft_desk **desks, struct pbft_papers *p, const struct
 	return rc;
 }
 
-void pbft_desks_close(struct pbft_desk *desks)
+void pbft_desks_close(struct pbft_desks *desks)
 {
-	while (desks) {
-		struct pbft_desk *d = desks;
+	while (desks->first) {
+		struct pbft_desk *d = desks->first;
 
-		desks = d->next;
+		desks->first = d->next;
 		eventfd_write(d->stop, 1);
 		pthread_join(d->thread, NULL);
 		close(d->stop);

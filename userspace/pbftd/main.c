@@ -139,13 +139,14 @@ static u64 next_deadline(struct daemon *d, u64 now)
 		t = min(t, d->usage_at);
 	if (d->watchdog.interval)
 		t = min(t, d->watchdog.at);
+	t = min(t, pbft_relay_deadline(&d->relay));
 	return max(min(t, d->steward.due), now);
 }
 
 /* Wait for @fd, and serve administrators. Return true when told to stop. */
 static bool wait_for(struct daemon *d, int fd, u64 ns)
 {
-	enum { WORK, END, HANGUP, CONTROL, METRICS, SPEAKER };
+	enum { WORK, END, HANGUP, CONTROL, METRICS, SPEAKER, RELAY, BELL };
 	struct pollfd p[] = {
 		[WORK] = { .fd = fd, .events = POLLIN },
 		[END] = { .fd = d->sigfd, .events = POLLIN },
@@ -153,6 +154,8 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 		[CONTROL] = { .fd = pbft_control_fd(d->control), .events = POLLIN },
 		[METRICS] = { .fd = pbft_metrics_fd(d->metrics), .events = POLLIN },
 		[SPEAKER] = { .fd = pbft_speaker_fd(&d->steward.speaker), .events = POLLIN },
+		[RELAY] = { .fd = pbft_relay_fd(&d->relay), .events = POLLIN },
+		[BELL] = { .fd = pbft_relay_bell(&d->relay), .events = POLLIN },
 	};
 	struct timespec ts = { ns / NSEC_PER_SEC, ns % NSEC_PER_SEC };
 
@@ -161,6 +164,8 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 		reload(d);
 	if (p[SPEAKER].revents)
 		d->steward.due = 0;
+	if (p[RELAY].revents || p[BELL].revents)
+		d->relay.due = 0;
 	if (p[METRICS].revents)
 		pbft_metrics_poll(d->metrics);
 	return p[END].revents || (p[CONTROL].revents && pbft_control_poll(d->control));
@@ -197,6 +202,7 @@ static int bind_backend(struct daemon *d)
 	int rc;
 
 	pbft_speaker_end(&d->steward.speaker);	/* nobody would read its answers */
+	pbft_relay_end(&d->relay);
 	while ((rc = pbft_app_bind(d->app, d->backend)) == -ENETDOWN) {
 		if (!told)
 			pbft_log(LOG_NOTICE, "%s: waiting for it", d->backend->err);
@@ -209,6 +215,9 @@ static int bind_backend(struct daemon *d)
 		snprintf(d->err, sizeof(d->err), "%s", pbft_app_error(d->app));
 		return rc;
 	}
+	rc = pbft_parts_open_door(d);
+	if (rc)
+		return rc;
 	d->ready = votes(d);
 	say_ready(d);
 	return 0;
@@ -245,7 +254,7 @@ static int go_round(struct daemon *d)
 			now = now_ns();
 			busy_until = now + 1;
 		}
-		rc = pbft_by_papers(d, pbft_steward_tick(&d->steward, now));
+		rc = pbft_by_papers(d, pbft_relay_tick(&d->relay, now) ?: pbft_steward_tick(&d->steward, now));
 		if (rc)
 			return rc;
 		if (!d->ready && votes(d)) {
@@ -312,6 +321,7 @@ static int outlast_failure(struct daemon *d)
 	if (d->careful)
 		return PBFT_STEWARD_ANEW;
 	pbft_speaker_end(&d->steward.speaker);
+	pbft_relay_end(&d->relay);
 	topic.batch = cpu_to_le64(at->head.seq);
 	topic.operation = cpu_to_le16(at->number);
 	rc = pbft_gather_sign(&g, p, pbft_statement_new(topic, NULL, &at->head.chain, ""), now_ns());
@@ -340,7 +350,7 @@ static int take_part(struct daemon *d)
 	if (rc > 0)
 		return 0;
 	rc = rc ?: go_round(d);
-	if (rc < 0 && d->steward.desks && d->store->failed.number)
+	if (rc < 0 && d->steward.desks.first && pbft_papers_live(&d->steward.papers) && d->store->failed.number)
 		return outlast_failure(d);
 	return rc;
 }
@@ -373,7 +383,9 @@ static bool is_final(int rc)
 
 int main(int argc, char **argv)
 {
-	struct daemon d = { .sigfd = -1, .hupfd = -1, .pidfd = -1 };
+	struct daemon d = {
+		.sigfd = -1, .hupfd = -1, .pidfd = -1, .steward.desks.door.lock = PTHREAD_MUTEX_INITIALIZER,
+	};
 	int rc;
 
 	pbft_output_begin();

@@ -176,6 +176,21 @@ int pbft_parts_open(struct daemon *d)
 	return rc;
 }
 
+int pbft_parts_open_door(struct daemon *d)
+{
+	struct pbft_desks *desks = &d->steward.desks;
+	struct pbft_papers *p = &d->steward.papers;
+
+	if (!d->backend->open_clients)
+		return 0;
+	if (!d->store || !pbft_papers_vote(p) || !p->cluster->open_clients) {
+		pbft_log(LOG_WARNING, "the cluster has OpenClients, and this replica will not answer them: start pbftd with -c, -k and --db");
+		return 0;
+	}
+	return pbft_by_papers(d, pbft_desk_open(desks, p, &p->self->endpoint) ?:
+				 pbft_relay_begin(&d->relay, &desks->door, p, d->store));
+}
+
 /* ---- closing: d->err is empty afterwards, or says what went wrong ------------------ */
 
 static void stop_failed(struct daemon *d, const char *why)
@@ -187,6 +202,7 @@ static void stop_failed(struct daemon *d, const char *why)
 static void close_replica(struct daemon *d)
 {
 	d->err[0] = 0;
+	pbft_relay_end(&d->relay);
 	pbft_metrics_close(d->metrics);
 	pbft_control_unlink(d->control);
 	if (d->app)
@@ -233,7 +249,7 @@ void pbft_parts_rest(struct daemon *d)
 void pbft_parts_close(struct daemon *d)
 {
 	close_replica(d);
-	pbft_desks_close(d->steward.desks);
+	pbft_desks_close(&d->steward.desks);
 	pbft_papers_close(&d->steward.papers);
 	close_state(d);
 	remove_pidfile(d);

@@ -22,6 +22,7 @@ struct pbft_op {
 	struct pbft_store *st;
 	const void *data;
 	u32 len, client;
+	const u8 *open_key;	/* 32 bytes, and @client is 0; NULL: the client is registered */
 	u32 number;		/* in its batch, from 1 on; 0: a read */
 	u64 time;		/* ns since 1970, the same on all replicas */
 	bool read;		/* sent as a read: it may change nothing */
@@ -33,10 +34,19 @@ struct pbft_op {
 	u64 sum;		/* of its writes (store_trace.c) */
 };
 
+/* The state has @why, so it is the same in all releases. */
+static inline void pbft_op_refuse(struct pbft_op *op, const char *why)
+{
+	op->status = PBFT_ST_APP_ERROR;
+	op->result.len = strlen(why);
+	memcpy(op->result.out, why, op->result.len);
+}
+
 struct pbft_service_ops {
 	const char *name;	/* 1 to 15 of a-z, 0-9 and '-' */
 	bool refuses;		/* after it has written: with APP_ERROR, nothing of that stays */
 	bool reads;		/* it answers operations that were sent as reads */
+	bool confines;		/* an open client has the key-value store, and only its own keys there */
 	/*
 	 * Optional: these will be executed next, in this order. Functions return 0 or -errno
 	 * with st->err: the replica cannot go on.

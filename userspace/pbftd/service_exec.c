@@ -120,6 +120,13 @@ static int get(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
 	return answer(x, op, NULL, err ? NULL : &value);
 }
 
+static int open_key(struct exec *x, struct pbft_op *op)
+{
+	const MDB_val key = { 32, (void *)op->open_key };
+
+	return answer(x, op, NULL, op->open_key ? &key : NULL);
+}
+
 /* The first key after one that begins with a prefix. */
 static int next(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
 {
@@ -209,6 +216,7 @@ static int execute(const struct pbft_service_ops *ops, struct pbft_op *op)
 	int err;
 
 	x->refused = NULL;
+	pbft_recording_open_key(x->record, op->open_key);
 	pbft_run_wait(&x->run);
 	for (;;) {
 		err = pbft_run_frame(&x->run, &f);
@@ -220,6 +228,9 @@ static int execute(const struct pbft_service_ops *ops, struct pbft_op *op)
 			break;
 		case 'n':
 			err = next(x, op, &f);
+			break;
+		case 'k':
+			err = f.len ? malformed(x, op, f.kind) : open_key(x, op);
 			break;
 		case 'p':
 			err = put(x, op, &f);

@@ -138,5 +138,6 @@ static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
 const struct pbft_service_ops pbft_service_kv = {
 	.name = "kv",
 	.reads = true,
+	.confines = true,
 	.execute = execute,
 };

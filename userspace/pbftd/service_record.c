@@ -193,6 +193,12 @@ void pbft_recording_batch(struct pbft_recording *r, const void *frame, size_t le
 		add(r, frame, len);
 }
 
+void pbft_recording_open_key(struct pbft_recording *r, const u8 *key)
+{
+	if (r && key)
+		add_frame(r, 'K', key, 32, "", 0);
+}
+
 /* Return true if it was known. */
 static bool know(struct pbft_recording *r, const u8 *key, u32 klen)
 {

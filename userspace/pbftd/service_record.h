@@ -4,6 +4,7 @@
  *
  *	R	le32 version, name of the service	where a daemon began
  *	B	a batch, as the service got it
+ *	K	string key		of the next open client in the last batch
  *	S	string key, value	was in the state before all that is recorded
  */
 #ifndef PBFTD_SERVICE_RECORD_H
@@ -23,6 +24,8 @@ void pbft_recording_close(struct pbft_recording *r);
 
 /* All that follows allows NULL: nothing is recorded. @frame: with its length. */
 void pbft_recording_batch(struct pbft_recording *r, const void *frame, size_t len);
+/* An operation of it begins. @key NULL: its client is registered. */
+void pbft_recording_open_key(struct pbft_recording *r, const u8 *key);
 /* The state has this value. */
 void pbft_recording_found(struct pbft_recording *r, const void *key, u32 klen, const void *value,
 			  u32 vlen);

@@ -238,5 +238,6 @@ static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
 const struct pbft_service_ops pbft_service_redis = {
 	.name = "redis",
 	.reads = true,
+	.confines = true,
 	.execute = execute,
 };

@@ -35,7 +35,7 @@ struct pbft_roll {
 
 struct pbft_steward {
 	struct pbft_papers papers;	/* also where errors are told */
-	struct pbft_desk *desks;
+	struct pbft_desks desks;
 
 	/* the rest lasts from pbft_steward_begin() to pbft_steward_end() */
 	struct pbft_store *st;

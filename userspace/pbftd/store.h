@@ -31,6 +31,7 @@ struct pbft_store_opts {
 	u32 epoch, self;	/* self PBFT_N_MAX: one that follows, and does not vote */
 	bool follows;		/* the database may be of an earlier epoch: see pbft_store_move() */
 	const struct pbft_cluster *file;	/* that may found the members; NULL: none */
+	bool open_clients;	/* unless the members say otherwise */
 	enum pbft_sync sync;
 	size_t map_size;	/* the most bytes of keys and values */
 	size_t space;		/* ... of the file, all in all; 0: ample */
@@ -156,6 +157,7 @@ struct pbft_store {
 	u64 held_bytes;
 	struct pbft_loan loans[PBFT_LOANS];
 	u64 used, limit;	/* bytes of keys and values, and the most there may be */
+	u32 installs;		/* of states from elsewhere */
 	bool refused;		/* something, for want of room */
 	char err[PBFT_ERR_MAX];
 	char lost[PBFT_ERR_MAX];	/* why copies of earlier states are gone, or "" */
@@ -628,6 +630,7 @@ int pbft_store_members_execute(struct pbft_op *op);
 void pbft_store_tell_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
 
 /* store_exec.c: @known: there is a session of @client. 0 or -errno. */
+int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known);
 int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft_session *s,
 			    bool known);
 int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,

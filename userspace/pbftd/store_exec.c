@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include "core/epoch.h"
-#include "service.h"
+#include "store_open.h"
 
 /* ---- results ------------------------------------------------------------------ */
 
@@ -60,7 +60,7 @@ static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
 	int err;
 
 	pbft_store_op_begin(st, &start);
-	err = st->service->execute(st->service, op);
+	err = op->open_key ? pbft_store_open_execute(op) : st->service->execute(st->service, op);
 	if (err == PBFT_SERVICE_FAILED || (!err && op->status != PBFT_ST_OK))
 		err = pbft_store_op_undo(st, &start) ?: err;
 	pbft_store_op_end(st, &start);
@@ -73,6 +73,15 @@ enum taker {
 	MEMBERS,
 	SKIPPED,
 	REVOKED,
+	FORGED,
+	NOBODY,
+};
+
+static const char *const refusals[] = {
+	[SKIPPED] = "the operation was skipped",
+	[REVOKED] = PBFT_REVOKED_TEXT,
+	[FORGED] = "the signature is false",
+	[NOBODY] = "",
 };
 
 /* The result is appended to @res, which has room for it, unless there is no answer to a read. */
@@ -84,14 +93,11 @@ static int execute(struct pbft_store *st, struct pbft_op *op, enum taker taker,
 	if (taker == MEMBERS)
 		return pbft_store_members_execute(op);
 	if (taker != SERVICE) {
-		/* The state has these sentences, so they are the same in all releases. */
-		op->result.len = sprintf((char *)op->result.out, taker == SKIPPED ?
-					 "the operation was skipped" : PBFT_REVOKED_TEXT);
-		op->status = PBFT_ST_APP_ERROR;
+		pbft_op_refuse(op, refusals[taker]);
 		return 0;
 	}
-	return st->service->refuses ? execute_or_undo(st, op) :
-				      st->service->execute(st->service, op);
+	return st->service->refuses || op->open_key ? execute_or_undo(st, op) :
+						      st->service->execute(st->service, op);
 }
 
 /* ---- sessions ------------------------------------------------------------------- */
@@ -108,8 +114,7 @@ static void session_damaged(struct pbft_store *st, u32 client)
 	__set_bit(pbft_tree_page_of(PBFT_SPACE_SESSION, key, sizeof(key)), st->dirty);
 }
 
-static int load_session(struct pbft_store *st, u32 client,
-			struct pbft_session *s, bool *known)
+int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known)
 {
 	const struct pbft_session_rec *rec;
 	u8 key[4];
@@ -219,53 +224,63 @@ static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 
 /* ---- batches -------------------------------------------------------------------- */
 
-/* What becomes of a batch's requests: that follows from sessions and members alone. */
+/* What becomes of a batch's requests: that follows from sessions, members and the book alone. */
 struct plan {
 	struct turn {
 		enum pbft_session_verdict verdict;
 		bool anew;		/* the client begins another session */
 		enum taker taker;
 		u32 number;		/* of the request in the batch, from 1 on */
+		const struct pbft_store_req *req;	/* as the taker gets it */
+		struct pbft_relayed relayed;
 	} turn[PBFT_BATCH_MAX];
 	const struct pbft_store_req *due[PBFT_BATCH_MAX];	/* to be executed */
 	u32 n_due;
 };
 
 /* Return enum taker, or -errno. */
-static int taker_of(struct pbft_store *st, u64 seq, u32 number, const struct pbft_store_req *req)
+static int taker_of(struct pbft_store *st, const struct pbft_log_head *head, struct turn *turn)
 {
+	const struct pbft_store_req *req = turn->req;
 	int ret;
 
 	if (!pbft_members_serves(&st->members, req->client))
 		return REVOKED;
-	ret = pbft_store_for_members(st, req->op, req->op_len);
-	if (ret)
-		return ret < 0 ? ret : MEMBERS;
-	ret = pbft_store_skips(st, seq, number);
+	if (pbft_store_is_relayed(st, req)) {
+		ret = pbft_store_open_enter(st, head, req, &turn->relayed);
+		if (ret || turn->relayed.entry != PBFT_OPEN_ADMITTED)
+			return ret ?: turn->relayed.entry == PBFT_OPEN_FORGED ? FORGED : NOBODY;
+		turn->req = &turn->relayed.req;
+	} else {
+		ret = pbft_store_for_members(st, req->op, req->op_len);
+		if (ret)
+			return ret < 0 ? ret : MEMBERS;
+	}
+	ret = pbft_store_skips(st, head->seq, turn->number);
 	return ret < 0 ? ret : ret ? SKIPPED : SERVICE;
 }
 
-static int plan_req(struct pbft_store *st, u64 seq, const struct pbft_store_req *req, struct plan *p,
-		    struct turn *turn)
+static int plan_req(struct pbft_store *st, const struct pbft_log_head *head,
+		    const struct pbft_store_req *req, struct plan *p, struct turn *turn)
 {
 	struct pbft_session s, old;
 	bool known;
-	int err = load_session(st, req->client, &s, &known);
+	int err = pbft_store_load_session(st, req->client, &s, &known);
 
 	if (err)
 		return err;
 	old = s;
-	turn->number = turn - p->turn + 1;
+	*turn = (struct turn){ .number = turn - p->turn + 1, .req = req };
 	turn->verdict = pbft_session_check(&s, req->session, req->t);
 	if (turn->verdict != PBFT_SESSION_EXECUTE)
 		return 0;
 	turn->anew = known && s.session != old.session;
-	err = taker_of(st, seq, turn->number, req);
+	err = taker_of(st, head, turn);
 	if (err < 0)
 		return err;
 	turn->taker = err;
 	if (turn->taker == SERVICE)
-		p->due[p->n_due++] = req;
+		p->due[p->n_due++] = turn->req;
 	pbft_session_advance(&s);
 	return pbft_store_save_session(st, req->client, &s, known);
 }
@@ -274,20 +289,25 @@ static int execute_req(struct pbft_store *st, const struct pbft_store_req *req,
 		       const struct pbft_log_head *head, const struct turn *turn, struct pbft_store_results *res)
 {
 	struct pbft_op op = {
-		.data = req->op, .len = req->op_len, .client = req->client, .time = head->time,
-		.number = turn->number,
+		.data = turn->req->op, .len = turn->req->op_len, .client = turn->req->client,
+		.open_key = turn->relayed.key, .time = head->time, .number = turn->number,
 	};
 	int err = turn->anew ? pbft_store_drop_replies(st, req->client) : 0;
 
 	if (!err)
 		err = execute(st, &op, turn->taker, res);
+	if (err)
+		return err;
+	pbft_trace_operation(st, head->seq, &op);
+	if (turn->relayed.entry != PBFT_OPEN_IGNORED) {
+		err = pbft_store_open_keep(st, turn->relayed.place, &op);
+		op.result.len = 0;	/* the relay has no use for it */
+	}
 	if (!err)
 		err = pbft_store_keep_reply(st, req->client, req->t, op.status, op.result.out,
 					    op.result.len);
-	if (!err) {
-		pbft_trace_operation(st, head->seq, &op);
+	if (!err)
 		results_add(res, op.status, op.result.len);
-	}
 	return err;
 }
 
@@ -332,11 +352,9 @@ static void find_fault(struct pbft_store *st, const struct pbft_log_head *head,
 
 	memcpy(first, st->err, sizeof(first));
 	for (; !err && i < count; i++) {
-		const struct pbft_store_req *due = &reqs[i];
-
 		if (plan->turn[i].verdict == PBFT_SESSION_EXECUTE && plan->turn[i].taker == SERVICE)
-			err = s->begin(s, st, head, &due, 1);
-		err = err ?: answer_req(st, due, head, &plan->turn[i], res);
+			err = s->begin(s, st, head, &plan->turn[i].req, 1);
+		err = err ?: answer_req(st, &reqs[i], head, &plan->turn[i], res);
 	}
 	if (err == PBFT_SERVICE_FAILED)
 		st->failed = (struct pbft_failed){ *head, i };
@@ -356,7 +374,7 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 	pbft_trace_batch(st, head->seq);
 	plan.n_due = 0;
 	for (i = 0; !err && i < count; i++)
-		err = plan_req(st, head->seq, &reqs[i], &plan, &plan.turn[i]);
+		err = plan_req(st, head, &reqs[i], &plan, &plan.turn[i]);
 	if (!err && plan.n_due && s->begin)
 		err = s->begin(s, st, head, plan.due, plan.n_due);
 	for (i = 0; !err && i < count; i++)
@@ -399,7 +417,7 @@ static int stored_result(struct pbft_store *st, const struct pbft_read *read,
 {
 	struct pbft_session s;
 	bool known;
-	int err = load_session(st, read->client, &s, &known);
+	int err = pbft_store_load_session(st, read->client, &s, &known);
 
 	if (err || pbft_session_check(&s, read->session, read->t) != PBFT_SESSION_REPEAT)
 		return err;

@@ -189,6 +189,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		st->head = old;
 	} else {
 		note_installed(st, before);
+		st->installs++;
 		err = pbft_store_weigh(st);
 	}
 	if (err == -EIO && drop_spoilt(st))

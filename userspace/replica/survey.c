@@ -17,6 +17,7 @@ void rep_survey_nodes(struct pbft_replica *r, const struct pbft_cluster *c)
 	u32 i;
 
 	roster->mac = c->mac;
+	roster->open = c->open_clients;
 	roster->own_key = pbft_key_mark(r->self, r->public_key);
 	roster->replica_keys = 0;
 	roster->client_keys = 0;

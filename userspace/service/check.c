@@ -111,7 +111,7 @@ static int next_batch(struct check *c)
 	while (pbft_recorded_next(&c->file, &f)) {
 		if (f.kind != 'B')
 			continue;
-		if (batch_parse(&c->batch, &f))
+		if (batch_parse(&c->batch, &f, c->file))
 			return 1;
 		fail("a batch in the file is damaged");
 		return -1;

@@ -30,11 +30,12 @@ struct batch {
 	struct pbft_log_head head;
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
 	const struct pbft_store_req *due[PBFT_BATCH_MAX];
+	const u8 *open_keys[PBFT_BATCH_MAX];
 	u32 count;
 };
 
-/* Return false if it is none. */
-bool batch_parse(struct batch *b, const struct pbft_frame *f);
+/* Return false if it is none. @rest: the file behind @f. */
+bool batch_parse(struct batch *b, const struct pbft_frame *f, struct pbft_recorded rest);
 
 /* A service, and a state of its own. */
 struct side {

@@ -10,7 +10,20 @@
 
 /* ---- batches ---------------------------------------------------------------------------- */
 
-bool batch_parse(struct batch *b, const struct pbft_frame *f)
+/* The file has none for an operation that was never begun. */
+static const u8 *next_open_key(struct pbft_recorded *rest)
+{
+	static const u8 unknown[32];
+	struct pbft_frame f;
+
+	while (pbft_recorded_next(rest, &f) && f.kind != 'B')
+		if (f.kind == 'K' && f.len == 4 + sizeof(unknown))
+			return f.data + 4;
+	rest->at = rest->len;
+	return unknown;
+}
+
+bool batch_parse(struct batch *b, const struct pbft_frame *f, struct pbft_recorded rest)
 {
 	struct pbft_kv_reader r;
 	__le64 head[2];
@@ -29,6 +42,7 @@ bool batch_parse(struct batch *b, const struct pbft_frame *f)
 			return false;
 		req->op = op;
 		b->due[b->count] = req;
+		b->open_keys[b->count] = req->client ? NULL : next_open_key(&rest);
 	}
 	return b->count;
 }
@@ -213,7 +227,7 @@ int side_execute(struct side *s, const struct batch *b, u32 i, struct outcome *o
 	struct pbft_op op = {
 		.st = s->st, .data = b->reqs[i].op, .len = b->reqs[i].op_len,
 		.client = b->reqs[i].client, .time = b->head.time, .number = i + 1,
-		.result = { result, sizeof(result), 0 },
+		.open_key = b->open_keys[i], .result = { result, sizeof(result), 0 },
 	};
 	struct pbft_op_start start;
 	int err;

@@ -148,6 +148,12 @@ static uint32_t op_client(struct pbft_op *op)
 	return to_running(op)->client;
 }
 
+static int op_open_key(struct pbft_op *op, struct pbft_bytes *key)
+{
+	frame_begin('k', 0);
+	return answer(to_running(op), key);
+}
+
 static const struct pbft_service_calls calls = {
 	.size = sizeof(calls),
 	.get = op_get,
@@ -158,6 +164,7 @@ static const struct pbft_service_calls calls = {
 	.refuse = op_refuse,
 	.time = op_time,
 	.client = op_client,
+	.open_key = op_open_key,
 };
 
 /* ---- batches ------------------------------------------------------------------------- */

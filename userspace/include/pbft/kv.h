@@ -54,6 +54,7 @@ enum pbft_kv_why {
 	PBFT_KV_FULL = 1,	/* there is no room for the value */
 	PBFT_KV_TYPE = 2,	/* the key holds a hash or list of Redis clients */
 	PBFT_KV_LONG = 3,	/* the key is longer than this service takes */
+	PBFT_KV_LARGE = 4,	/* the result is longer than an open client may get */
 };
 
 /*

@@ -62,6 +62,7 @@ struct pbft_service_calls {
 	int (*refuse)(struct pbft_op *op, const char *why);
 	uint64_t (*time)(struct pbft_op *op);
 	uint32_t (*client)(struct pbft_op *op);
+	int (*open_key)(struct pbft_op *op, struct pbft_bytes *key);
 };
 
 static inline struct pbft_bytes pbft_text(const char *text)
@@ -120,10 +121,18 @@ static inline uint64_t pbft_time(struct pbft_op *op)
 	return op->calls->time(op);
 }
 
-/* Who has sent the operation. */
+/* Who has sent the operation. 0: an open client, which may be anybody. */
 static inline uint32_t pbft_client(struct pbft_op *op)
 {
 	return op->calls->client(op);
+}
+
+/* Return 1 with the 32 bytes of an open client's public key, or 0 with none: it is registered. */
+static inline int pbft_open_key(struct pbft_op *op, struct pbft_bytes *key)
+{
+	*key = pbft_text("");
+	/* a release without this call has no client 0 */
+	return pbft_client(op) ? 0 : op->calls->open_key(op, key);
 }
 
 #ifdef __cplusplus

@@ -52,7 +52,7 @@ class Refuse(Exception):
 
 class About(NamedTuple):
     """What all replicas know about an operation."""
-    client: int                         # who sent it
+    client: int                         # who sent it; 0: an open client, see State.open_key()
     time: int                           # ns since 1970, agreed on; it never goes back
     batch: int                          # its batch's number in the log
 
@@ -95,6 +95,10 @@ class State:
             end = 6 + unpack_from("<I", answer, 2)[0]
             at = answer[6:end]
             yield at, answer[end:]
+
+    def open_key(self) -> Optional[bytes]:
+        """Return the public key of the operation's open client, or None if it is a registered one."""
+        return self._ask(b"k")[2:] or None
 
     def _take(self) -> bytes:
         """Return the next frame: a letter, and what belongs to it. Nothing: pbftd has ended."""

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Open clients: what a relay brings into the store, what comes to a door, and what comes back. */
+#include "db.h"
+#include "pbftd/door.h"
+
+static struct pbft_door door = { .lock = PTHREAD_MUTEX_INITIALIZER };
+static const u8 voter[32] = { 8 }, client[32] = { 16 };
+static struct pbft_mac_key secret;
+static struct pbft_store *st;
+static struct fuzz_db db;
+
+static struct talk {
+	struct pbft_open_question q;
+	struct pbft_open_request r;
+} usual;
+
+bool __wrap_pbft_signed(const u8 *signature, const u8 *key, const struct pbft_digest *what);
+bool __wrap_pbft_signed(const u8 *signature, const u8 *key, const struct pbft_digest *what)
+{
+	return !signature[0];
+}
+
+/* On the heap and no longer, so that the sanitizer sees each byte too far. */
+static void *exactly(const void *data, size_t len)
+{
+	return memcpy(malloc(len), data, len);
+}
+
+/* Some bytes change, and the length may. Return it. */
+static u32 spoil(struct fuzz_in *in, void *data, u32 len, u32 room)
+{
+	const u8 how = fuzz_u8(in);
+
+	for (u32 i = 0; i < how % 4; i++) {
+		const u32 at = fuzz_u16(in) % len;
+
+		((u8 *)data)[at] = fuzz_u8(in);
+	}
+	return how & 4 ? fuzz_u16(in) % (room + 1) : len;
+}
+
+static void knock(struct fuzz_in *in, struct talk *t, u32 request_len)
+{
+	struct pbft_open_answer a = { 0 }, told;
+	const struct pbft_digest id = pbft_open_id(&t->r, max_t(u32, request_len, PBFT_OPEN_HEAD));
+	struct pbft_open_word word;
+	u32 len;
+	void *bytes;
+	int rc;
+
+	memcpy(t->q.id, &id, sizeof(id));
+	t->q.request_len = cpu_to_le16(request_len);
+	len = spoil(in, t, sizeof(t->q) + request_len, sizeof(*t));
+	bytes = exactly(t, len);
+	door.hall->busy_until = 0;
+	rc = pbft_door_answer(&door, bytes, len, 0, &a);
+	free(bytes);
+	fuzz_check(rc <= (int)len, "%d of %u bytes are answered", rc, len);
+	if (rc <= 0 || memcmp(t->q.reply_key, usual.q.reply_key, sizeof(t->q.reply_key)))
+		return;
+	told = a;
+	len = spoil(in, &told, pbft_open_answer_len(&a), sizeof(told));
+	bytes = exactly(&told, len);
+	rc = pbft_open_hear(bytes, len, &t->q, &secret, &word);
+	free(bytes);
+	fuzz_check(!rc == (len == pbft_open_answer_len(&a) && !memcmp(&a, &told, len)), "an answer gives %d", rc);
+}
+
+/* The registered clients' keys: one digest of them and their values. */
+static struct pbft_digest others(void)
+{
+	struct pbft_op op = { .st = st };
+	struct pbft_pairs pairs;
+	MDB_val k, v;
+	struct pbft_digest sum = { 0 };
+
+	fuzz_check(!pbft_pairs_start(&op, &pairs, "", 0, "", 0), "%s", st->err);
+	while (pbft_pairs_next(&pairs, &k, &v) > 0)
+		if (k.mv_size < 5 || memcmp(k.mv_data, "open/", 5))
+			pbft_hash(&sum, (struct pbft_iov[]){ { &sum, sizeof(sum) }, { k.mv_data, k.mv_size },
+							     { v.mv_data, v.mv_size } }, 3);
+	pbft_pairs_end(&pairs);
+	return sum;
+}
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+	const struct pbft_store_req empty = { PBFT_RELAYS, 1, 1, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY };
+	static struct pbft_cluster cluster;
+	struct pbft_store_opts opts;
+	char err[PBFT_ERR_MAX];
+
+	db_make(&db, 4);
+	opts = db_options(&db, false, false);
+	opts.open_clients = true;
+	cluster.cfg.cluster = opts.cluster;
+	fuzz_check(!pbft_store_open(&st, &opts, err, sizeof(err)), "%s", err);
+	fuzz_check(!db_apply(st, &empty, 1) && !pbft_door_open(&door, &cluster, 0, voter) &&
+		   !pbft_hall_copy(door.hall, st, 0) && !pbft_pubkey(usual.q.reply_key, client) &&
+		   !pbft_open_secret(&secret, voter, usual.q.reply_key), "no door");
+	memcpy(usual.r.magic, PBFT_OPEN_MAGIC, sizeof(usual.r.magic));
+	usual.r.cluster = cpu_to_le64(opts.cluster);
+	usual.r.since = cpu_to_le64(door.hall->book.is.next);
+	usual.r.stamp = cpu_to_le64(door.hall->book.is.stamp[0]);
+	usual.q.cluster = usual.r.cluster;
+	usual.q.since = usual.r.since;
+	return 0;
+}
+
+/* One batch, which is taken back afterwards. The door takes it for final. */
+int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
+{
+	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = st->head.time + 1 };
+	struct pbft_store_results res = { 0 };
+	struct fuzz_in in = { data, size };
+	struct pbft_store_req reqs[4];
+	struct pbft_digest before = others(), after;
+	const u32 count = 1 + fuzz_below(&in, ARRAY_SIZE(reqs));
+	struct talk talks[ARRAY_SIZE(reqs)];
+
+	for (u32 i = 0; i < count; i++) {
+		struct pbft_open_request *r = &talks[i].r;
+		u32 len;
+
+		talks[i] = usual;
+		len = spoil(&in, r, PBFT_OPEN_HEAD + fuzz_bytes(&in, r->op, fuzz_u8(&in)), sizeof(*r));
+		reqs[i] = (struct pbft_store_req){ PBFT_RELAYS, 1, 2 + i, exactly(r, len), len };
+	}
+	fuzz_check(!pbft_store_try(st, &head, reqs, count, &res), "%s", st->err);
+	after = others();
+	fuzz_check(pbft_digest_eq(&before, &after), "an open client has changed a key of others");
+	st->tried.where = PBFT_TRIED_NONE;
+	st->installs++;
+	fuzz_check(!pbft_hall_copy(door.hall, st, 0), "%s", st->err);
+	st->tried.where = PBFT_TRIED_IN;
+	for (u32 i = 0; i < count; i++) {
+		knock(&in, &talks[i], reqs[i].op_len);
+		free((void *)reqs[i].op);
+	}
+	door.hall->head = door.hall->tail;
+	for (u32 i = 0; i < PBFT_DOOR_QUEUE; i++)
+		door.hall->queue[i].id = (struct pbft_digest){ 0 };
+	fuzz_check(!pbft_store_take_back(st), "%s", st->err);
+	pbft_store_results_free(&res);
+	return 0;
+}

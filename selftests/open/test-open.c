@@ -1,0 +1,306 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Open clients in a real store, and at a door before it. The test chooses the agreed time. */
+#include "../unit/kvstore.h"
+#include "../unit/tap.h"
+#include "pbftd/door.h"
+
+#define RELAY	(PBFT_RELAYS + 1)
+#define CALM	(50 * NSEC_PER_MSEC)	/* between two requests that never need work */
+
+struct made {
+	struct pbft_open_request r;
+	struct pbft_digest id;
+	u32 len;
+};
+
+static const u8 alice[32] = { 8 }, bob[32] = { 16 }, voter[32] = { 24 };
+static struct pbft_door door = { .lock = PTHREAD_MUTEX_INITIALIZER };
+static u64 agreed = 1700000000 * NSEC_PER_SEC, clock_at;
+static struct pbft_open_answer said;
+static struct pbft_store *st;
+static u8 op[PBFT_OP_MAX];
+static bool tentative;
+
+static void must(int err)
+{
+	if (!err)
+		return;
+	printf("Bail out! %d: %s\n", err, st->err);
+	exit(1);
+}
+
+static struct pbft_open_book book(void)
+{
+	struct pbft_store_book b;
+
+	must(pbft_store_book(st, &b));
+	return b.book;
+}
+
+static struct pbft_open_terms terms(void)
+{
+	const struct pbft_open_book b = book();
+
+	return pbft_open_terms(&b, agreed);
+}
+
+/* One batch with @count copies. Return how many places it has taken. */
+static u64 apply(u32 client, const void *bytes, u32 len, u32 count)
+{
+	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = ++agreed };
+	const struct pbft_store_req reqs[] = { { client, head.seq, 1, bytes, len }, { client + 1, head.seq, 1, bytes, len } };
+	struct pbft_store_results res = { 0 };
+	const u64 before = book().is.next;
+
+	must((tentative ? pbft_store_try : pbft_store_apply)(st, &head, reqs, count, &res));
+	pbft_store_results_free(&res);
+	return book().is.next - before;
+}
+
+static u64 relay(const struct made *m)
+{
+	return apply(RELAY, &m->r, m->len, 1);
+}
+
+static struct made *work(struct made *m)
+{
+	const struct pbft_open_terms t = terms();
+
+	m->id = pbft_open_id(&m->r, m->len);
+	pbft_open_work(&m->r, &m->id, &t, U32_MAX);
+	return m;
+}
+
+/* Of op[]. It is valid until the next one. @key NULL: it has no signature. */
+static struct made *make(const u8 *key, int len)
+{
+	static struct made m;
+	static u64 salt;
+	struct pbft_digest what;
+
+	m = (struct made){ .r = { .cluster = cpu_to_le64(TEST_CLUSTER), .since = terms().since } };
+	m.len = PBFT_OPEN_HEAD + len;
+	salt++;
+	memcpy(m.r.magic, PBFT_OPEN_MAGIC, sizeof(m.r.magic));
+	memcpy(m.r.salt, &salt, sizeof(salt));
+	memcpy(m.r.op, op, len);
+	memset(m.r.signature, 0xff, sizeof(m.r.signature));
+	if (key) {
+		must(pbft_sign_key(m.r.key, key));
+		what = pbft_open_to_sign(&m.r, m.len);
+		must(pbft_sign(m.r.signature, key, &what));
+	}
+	return work(&m);
+}
+
+static struct made *put(const u8 *key, const char *name)
+{
+	return make(key, pbft_kv_put(op, sizeof(op), name, strlen(name), "v", 1));
+}
+
+static void fill(u32 count, u64 gap)
+{
+	while (count--) {
+		agreed += gap;
+		must(relay(make(NULL, 0)) != 1);
+	}
+}
+
+/* Hand @m over at the door, in the name of voter @to. Return its fate, or -errno. */
+static int knock(const struct made *m, u32 to)
+{
+	struct {
+		struct pbft_open_question q;
+		struct pbft_open_request r;
+	} in = {
+		{ .cluster = cpu_to_le64(TEST_CLUSTER), .voter = cpu_to_le16(to), .reply_key = { 9 },
+		  .request_len = cpu_to_le16(m->len), .since = m->r.since }, m->r
+	};
+	int rc;
+
+	memcpy(in.q.id, &m->id, sizeof(m->id));
+	rc = pbft_door_answer(&door, &in, sizeof(in), clock_at, &said);
+	return rc < 0 ? rc : said.fate;
+}
+
+static int fate(const struct made *m)
+{
+	door.hall->busy_until = 0;
+	must(pbft_hall_copy(door.hall, st, clock_at) < 0);
+	return knock(m, 0);
+}
+
+static bool gives(const struct made *m, u8 status, const void *result, u32 len)
+{
+	relay(m);
+	return fate(m) == PBFT_OPEN_DONE && said.status == status && le16_to_cpu(said.result_len) == len &&
+	       !memcmp(said.result, result, len);
+}
+
+static void reopen(const char *name)
+{
+	static const struct pbft_cluster cluster = { .cfg.cluster = TEST_CLUSTER };
+
+	if (st)
+		must(pbft_store_commit(st));
+	pbft_store_close(st);
+	pbft_door_shut(&door);
+	st = test_store(name, 0);
+	st->opts.open_clients = true;
+	must(pbft_door_open(&door, &cluster, 0, voter));
+	apply(RELAY, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, 1);
+}
+
+static void test_once(void)
+{
+	struct made done = *put(alice, "a"), late = *put(alice, "b");
+
+	ok(fate(&done) == PBFT_OPEN_WAITS, "a request waits");
+	ok(apply(RELAY, &done.r, done.len, 2) == 1 && !relay(&done), "it executes once, whoever relays it");
+	reopen("first");
+	ok(!relay(&done) && fate(&done) == PBFT_OPEN_DONE, "also after a restart");
+	fill(PBFT_OPEN_KEPT / 2 - 2, CALM);
+	ok(!relay(&late) && fate(&late) == PBFT_OPEN_WAITS, "work with an old stamp is worth nothing");
+	fill(1, CALM);
+	ok(!relay(work(&late)) && fate(&late) == PBFT_OPEN_LAPSED, "a request lapses after 2048 others");
+	fill(PBFT_OPEN_KEPT / 2, CALM);
+	ok(fate(&done) == PBFT_OPEN_DONE, "a result is kept for 4096");
+	fill(1, CALM);
+	ok(!relay(work(&done)) && fate(&done) == PBFT_OPEN_FORGOTTEN, "what is forgotten does not execute again");
+	ok(!pbft_store_tidy(st) && !pbft_store_verify(st), "the database is sound");
+	late = *put(alice, "c");
+	agreed += NSEC_PER_SEC;
+	reopen("second");
+	ok(!relay(work(&late)), "a cluster that begins anew takes no old request");
+}
+
+static void test_liars(void)
+{
+	const struct made good = *put(alice, "a");
+	struct made m;
+	u32 i;
+
+	for (i = 0; i < good.len; i++) {
+		m = good;
+		((u8 *)&m.r)[i] ^= 1;
+		agreed += CALM / 2;
+		if (i / 8 != offsetof(struct pbft_open_request, nonce) / 8)
+			relay(&m);
+		apply(RELAY, &good.r, i, 1);
+	}
+	ok(!st->used, "nothing executes that is altered or cut short");
+	apply(RELAY, op, good.len - PBFT_OPEN_HEAD, 1);
+	ok(!st->used, "a relay has no operations of its own");
+	ok(!apply(100, &good.r, good.len, 1), "a registered client is no relay");
+	ok(gives(&good, PBFT_ST_OK, "", 1), "false copies do not keep the request out");
+	ok(gives(put(NULL, "a"), PBFT_ST_APP_ERROR, "the signature is false", 22), "a false signature is named");
+	i = st->used;
+	st->opts.open_clients = false;
+	apply(RELAY, op, good.len - PBFT_OPEN_HEAD, 1);
+	ok(st->used > i, "without OpenClients a client may have such an id");
+}
+
+static void test_work(void)
+{
+	struct made m;
+
+	agreed += 100 * NSEC_PER_SEC;
+	fill(99, 0);
+	ok(!terms().bits, "99 requests in a second need no work");
+	fill(1, 0);
+	ok(terms().bits == 12, "the next ones need 12 bits");
+	fill(200, 0);
+	ok(terms().bits == 14, "each further 100 double the work");
+	m = *put(alice, "w");
+	while (!pbft_open_has_work(&m.r, &m.id, 13) || pbft_open_has_work(&m.r, &m.id, 14))
+		m.r.nonce = cpu_to_le64(le64_to_cpu(m.r.nonce) + 1);
+	ok(!relay(&m) && !fate(&m) && !pbft_hall_next(door.hall, clock_at), "half of it passes neither log nor door");
+	ok(relay(work(&m)), "all of it does");
+	for (u32 i = 0; i < 200; i++)
+		relay(&m);
+	ok(terms().bits == 14, "what is played back does not raise it");
+	fill(24, 0);
+	agreed += NSEC_PER_SEC;
+	ok(terms().bits == 14, "25 in a second keep it");
+	agreed += 2 * NSEC_PER_SEC;
+	ok(terms().bits == 12, "each quiet second halves it");
+	agreed += NSEC_PER_SEC;
+	ok(!terms().bits, "until there is none");
+	fate(&m);
+	clock_at += 4 * NSEC_PER_SEC;
+	ok(said.terms.bits == 14 && fate(&m) && !said.terms.bits, "the door of an idle cluster knows that");
+}
+
+static void test_confined(void)
+{
+	const u64 limit = st->limit, used = st->used;
+	static const char zeros[3000];
+
+	ok(gives(make(bob, pbft_kv_get(op, sizeof(op), "a", 1)), PBFT_ST_OK, "\1", 1), "nobody reads the keys of others");
+	ok(gives(make(bob, pbft_kv_delete(op, sizeof(op), "a", 1)), PBFT_ST_OK, "\1", 1), "nor deletes them");
+	ok(gives(make(alice, pbft_kv_list(op, sizeof(op), "", 0, "a", 1, 9)), PBFT_ST_OK, "\0\0\1\0\0\0w\1\0\0\0v", 12),
+	   "a list has no prefix");
+	ok(gives(make(bob, pbft_kv_get(op, sizeof(op), zeros, 207)), PBFT_ST_APP_ERROR, "\3\3", 2), "a key has 206 bytes");
+	ok(gives(make(bob, pbft_kv_echo(op, sizeof(op), 0, 8192)), PBFT_ST_APP_ERROR, "\3\4", 2), "a result has 8192");
+	st->limit = 2 * used;
+	ok(gives(put(bob, "x"), PBFT_ST_APP_ERROR, "\3\1", 2), "open clients fill half of the store");
+	apply(100, op, pbft_kv_put(op, sizeof(op), "x", 1, "v", 1), 1);
+	ok(st->used > used, "registered ones the rest");
+	st->limit = limit;
+}
+
+static void test_door(void)
+{
+	const struct made m = *put(alice, "t");
+	u32 count = 0;
+
+	tentative = true;
+	ok(relay(&m) && fate(&m) == PBFT_OPEN_WAITS, "a door tells nothing of a tentative batch");
+	must(pbft_store_take_back(st));
+	ok(relay(&m), "what is undone may execute again");
+	ok(relay(put(bob, "t")) && fate(&m) == PBFT_OPEN_DONE, "the next batch makes it final");
+	tentative = false;
+	ok(knock(&m, 1) == -ENOENT, "a door does not speak for another voter");
+	ok(!pbft_hall_next(door.hall, clock_at), "what is done is not relayed");
+	for (u32 i = 0; i < 2 * PBFT_DOOR_QUEUE; i++)
+		fate(make(NULL, 0));
+	while (pbft_hall_next(door.hall, clock_at))
+		count++;
+	ok(count == PBFT_DOOR_QUEUE, "its queue is bounded");
+	for (count = 0; count < 10000000 && knock(&m, 0) != -EBUSY;)
+		count++;
+	ok(knock(&m, 0) == -EBUSY, "so is its time");
+	clock_at = door.hall->busy_until;
+	ok(knock(&m, 0) == PBFT_OPEN_DONE, "later it answers again");
+}
+
+static void test_belief(void)
+{
+	struct pbft_config cfg = { .n = 4, .f = 1, .t_max = 10 };
+	struct pbft_open_heard h = { .voters = 3 };
+
+	for (u32 i = 0; i < 4; i++)
+		h.word[i] = (struct pbft_open_word){ .terms = terms(), .fate = PBFT_OPEN_DONE, .outcome = { { !i } } };
+	ok(pbft_open_believe_fate(&cfg, &h, 0) < 0, "two results that differ are not believed");
+	ok(pbft_open_believe_terms(&cfg, &h, 0) < 0, "nor the terms of less than a quorum");
+	h.voters = 7;
+	ok(pbft_open_believe_fate(&cfg, &h, 0) == 1 && !pbft_open_believe_terms(&cfg, &h, 0), "one more decides both");
+	ok(pbft_open_believe_fate(&cfg, &h, 10) < 0, "words count for TimeoutMax");
+	cfg.read_only = 1;
+	ok(pbft_open_believe_fate(&cfg, &h, 0) < 0, "with ReadOnly a result needs a quorum");
+}
+
+int main(void)
+{
+	test_begin();
+	reopen("first");
+	test_once();
+	test_liars();
+	test_work();
+	test_confined();
+	test_door();
+	test_belief();
+	pbft_door_shut(&door);
+	pbft_store_close(st);
+	return done_testing();
+}

@@ -1,0 +1,417 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pbft-sim-open: the clusters and faults of pbft-sim, with open clients. The rules are those of
+ * userspace/open, with smaller numbers. Correct clients stand for the relays: a GET names a request.
+ * The service counts, and each operation's result is its count.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include "ghost.h"
+#include "open/open.h"
+
+#define KEPT		32
+#define STRANGERS	3
+#define OPS		256	/* those from OPS_CHAOS on are for the time when all has healed */
+#define OPS_CHAOS	(OPS - STRANGERS)
+#define FORGERY		OPS	/* the operation that nobody has signed */
+#define QUEUE		16
+#define RELAYED		U64_MAX	/* second argument of the GET */
+#define LEN		(PBFT_OPEN_HEAD + sizeof(u32))
+
+static const struct pbft_open_rule rule = {
+	.kept = KEPT, .load = 8, .least = 2, .step = 300 * MS, .round = SEC,
+};
+
+/* It never changes once it is made. So the copies of a daemon's state share it. */
+struct ledger {
+	struct pbft_open_book book;
+	struct pbft_digest ids[KEPT];
+	u16 results[KEPT], count;
+	u16 result_of[OPS];	/* for the checks */
+	u64 time, made_at;
+	struct ledger *older;
+};
+
+struct stranger {
+	struct sim *sim;
+	enum { IDLE, UNSIGNED, SIGNED, ENDED } state;
+	u32 op;
+	bool last;
+	struct pbft_open_request request;
+	struct pbft_digest id;
+	struct pbft_open_terms terms;
+	struct pbft_open_heard heard;
+};
+
+static struct {
+	struct prng rng;
+	struct ledger empty, *newest;
+	struct stranger strangers[STRANGERS];
+	u8 (*sent)[LEN];
+	u32 n_sent, relayed, ops, flood;
+	int believed[OPS];
+} run;
+
+static struct {
+	u64 believed, lapsed, forgotten, worked, replayed, forged;
+} total;
+
+static bool too_many;	/* the doors of more voters lie than the cluster stands */
+
+/* ---- signatures: who signs for a key is its owner, or a liar that gets it wrong ---------- */
+
+struct pbft_digest pbft_labelled(const char *label, const void *data, size_t len)
+{
+	struct pbft_digest d;
+
+	pbft_hash(&d, (struct pbft_iov[]){ { label, strlen(label) }, { data, len } }, 2);
+	return d;
+}
+
+bool pbft_signed(const u8 signature[PBFT_SIGNATURE_LEN], const u8 key[32], const struct pbft_digest *what)
+{
+	return !memcmp(signature, key, 32) && !memcmp(signature + 32, what, sizeof(*what));
+}
+
+static struct pbft_digest make(struct pbft_open_request *r, u32 op, __le64 since)
+{
+	const u64 salt = prng_u64(&run.rng);
+	struct pbft_digest what;
+
+	memset(r, 0, LEN);
+	memcpy(r->magic, PBFT_OPEN_MAGIC, sizeof(r->magic));
+	memcpy(r->salt, &salt, sizeof(salt));
+	memcpy(r->op, &op, sizeof(op));
+	r->since = since;
+	what = pbft_open_to_sign(r, LEN);
+	memcpy(r->signature + 32, &what, sizeof(what));
+	return pbft_open_id(r, LEN);
+}
+
+/* ---- relays and the service ------------------------------------------------------------ */
+
+static const void *id_at(struct pbft_open_book *b, u32 place)
+{
+	return &container_of(b, struct ledger, book)->ids[place];
+}
+
+static struct ledger *ledger_of(const struct kv_state *s)
+{
+	return s->rider ?: &run.empty;
+}
+
+static void relay(const void *request)
+{
+	if (run.n_sent - run.relayed == QUEUE)
+		return;
+	for (u32 i = run.relayed; i < run.n_sent; i++)
+		if (!memcmp(run.sent[i], request, LEN))
+			return;
+	if (!(run.n_sent % 256))
+		run.sent = realloc(run.sent, (run.n_sent + 256) * LEN);
+	memcpy(run.sent[run.n_sent++], request, LEN);
+}
+
+static void speak(struct sim_op *op)
+{
+	if (run.relayed == run.n_sent || prng_chance(&run.rng, 250000))
+		return;
+	op->kind = KV_GET;
+	op->a = run.relayed++;
+	op->b = RELAYED;
+}
+
+static u16 serve(struct sim *sim, struct ledger *l, const struct pbft_open_request *r)
+{
+	u32 op;
+
+	memcpy(&op, r->op, sizeof(op));
+	if (op == FORGERY)
+		sim_violation(sim, "28 forged: an operation executes that nobody has signed");
+	else if (l->result_of[op])
+		sim_violation(sim, "28 twice: operation %u of an open client executes again", op);
+	else
+		l->result_of[op] = ++l->count;
+	return l->count;
+}
+
+static void execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
+{
+	const u32 owner = sim_alloc.owner;
+	struct pbft_open_request r;
+	enum pbft_open_entry entry;
+	struct pbft_digest id;
+	struct ledger *l;
+	u32 place;
+
+	if (op->kind != KV_GET || op->key >= KV_KEYS - KV_WILD || le64_to_cpu(op->b) != RELAYED)
+		return;
+	sim_alloc.owner = 0;	/* a core may be running, and this is not its memory */
+	l = malloc(sizeof(*l));
+	sim_alloc.owner = owner;
+	*l = *ledger_of(s);
+	l->older = run.newest;
+	run.newest = l;
+	l->time = s->head.time + 1;
+	l->made_at = sim->now;
+	memcpy(&r, run.sent[le64_to_cpu(op->a)], LEN);
+	entry = pbft_open_enter(&l->book, &r, LEN, l->time, &id, &place);
+	if (entry != PBFT_OPEN_IGNORED) {
+		l->ids[place] = id;
+		l->results[place] = entry == PBFT_OPEN_ADMITTED ? serve(sim, l, &r) : 0;
+	}
+	s->rider = l;
+	s->rider_sum = sim_hash64(&l->book.is, sizeof(l->book.is)) ^ sim_hash64(l->ids, sizeof(l->ids));
+}
+
+/* ---- doors ----------------------------------------------------------------------------- */
+
+static const struct kv_state *final_state(const struct sim_node *node)
+{
+	return node->app.tentative.type ? &node->app.before : &node->app.state;
+}
+
+static u64 time_of(const struct sim *sim, const struct ledger *l)
+{
+	return l->time + sim->now - l->made_at;
+}
+
+/* A restart must not take a replica's READs back behind it: see check_told(). */
+static void check_door(struct sim_node *node)
+{
+	const struct ghost_node *gn = &node->sim->ghost->nodes[node->id];
+
+	if (node->disk.on &&
+	    final_state(node)->head.seq > max(gn->h_persisted, gn->ck_persisted) + node->sim->plan.cfg.l)
+		sim_violation(node->sim, "25 told: the door of replica %u is beyond its window on record", node->id);
+}
+
+static bool lies(const struct sim_node *node)
+{
+	const struct sim_plan *p = &node->sim->plan;
+
+	return node->byz ||
+	       (too_many && !pbft_has_honest(PBFT_VOTERS(&p->cfg), p->byz | (BIT_ULL(node->id) - 1)));
+}
+
+/* All liars say the same. */
+static void lie(const struct stranger *s, struct pbft_open_word *w)
+{
+	const u64 dice = prng_mix(s->sim->seed + s->sim->now / (200 * MS));
+
+	w->fate = dice % 4;
+	w->outcome = (struct pbft_digest){ { w->fate == PBFT_OPEN_DONE ? 0xff : 0 } };
+	if (dice & 4)
+		w->terms.bits = 60;
+	if (dice & 8)
+		w->terms.since = 0;
+}
+
+static void ask(struct stranger *s, struct sim_node *node)
+{
+	static const u8 empty[LEN];
+	struct pbft_open_word *w = &s->heard.word[node->id];
+	struct ledger *l = ledger_of(final_state(node));
+	const u64 time = time_of(s->sim, l);
+	struct pbft_digest id;
+	u32 place;
+
+	s->heard.voters |= BIT_ULL(node->id);
+	*w = (struct pbft_open_word){ .terms = pbft_open_terms(&l->book, time), .at = s->sim->now };
+	if (lies(node)) {
+		lie(s, w);
+		return;
+	}
+	if (!l->book.is.next)
+		relay(empty);
+	if (s->state != SIGNED)
+		return;
+	w->fate = pbft_open_fate(&l->book, &s->id, le64_to_cpu(s->request.since), &place);
+	if (w->fate == PBFT_OPEN_DONE) {
+		check_door(node);
+		memcpy(&w->outcome, &l->results[place], sizeof(u16));
+	}
+	if (prng_chance(&run.rng, 300000 / s->sim->id.n) && pbft_open_fits(&l->book, &s->request, LEN, time, &id))
+		relay(&s->request);
+}
+
+/* ---- open clients ---------------------------------------------------------------------- */
+
+static void conclude(struct stranger *s, const struct pbft_open_word *w)
+{
+	u16 result;
+
+	trace(s->sim, "open operation %u has fate %u", s->op, w->fate);
+	memcpy(&result, &w->outcome, sizeof(result));
+	if (w->fate == PBFT_OPEN_DONE)
+		run.believed[s->op] = result;
+	total.believed += w->fate == PBFT_OPEN_DONE;
+	total.worked += w->fate == PBFT_OPEN_DONE && s->terms.bits;
+	total.lapsed += w->fate == PBFT_OPEN_LAPSED;
+	total.forgotten += w->fate == PBFT_OPEN_FORGOTTEN;
+	s->state = w->fate == PBFT_OPEN_LAPSED ? UNSIGNED : s->last ? ENDED : IDLE;
+	s->heard.voters = 0;
+}
+
+static void believe(struct stranger *s)
+{
+	const struct pbft_config *cfg = &s->sim->plan.cfg;
+	const int fate = pbft_open_believe_fate(cfg, &s->heard, s->sim->now);
+	const int terms = pbft_open_believe_terms(cfg, &s->heard, s->sim->now);
+
+	if (fate >= 0) {
+		conclude(s, &s->heard.word[fate]);
+		return;
+	}
+	if (terms >= 0)
+		s->terms = s->heard.word[terms].terms;
+	if (terms >= 0 && s->state == UNSIGNED) {
+		s->id = make(&s->request, s->op, s->terms.since);
+		s->state = SIGNED;
+		s->heard.voters = 0;
+	}
+	if (s->state == SIGNED)
+		pbft_open_work(&s->request, &s->id, &s->terms, 1024);
+}
+
+/* The later strangers are slow, and lose most of their questions. */
+static void act(struct stranger *s, struct sim *sim)
+{
+	const bool chaos = sim->phase == SIM_CHAOS;
+
+	if (s->sim != sim)
+		s->heard.voters = 0;
+	s->sim = sim;
+	if (s->state == IDLE && (!chaos || (run.ops < OPS_CHAOS && prng_chance(&run.rng, 100000)))) {
+		s->op = run.ops++;
+		s->last = !chaos;
+		s->state = UNSIGNED;
+	}
+	if (s->state == IDLE || s->state == ENDED)
+		return;
+	for (struct sim_node *node = sim->nodes; node < sim->nodes + sim->id.n; node++)
+		if (node->up && node->app.bound && sim->now >= node->paused_until &&
+		    (!chaos || prng_chance(&run.rng, 900000 >> 2 * (s - run.strangers))))
+			ask(s, node);
+	believe(s);
+}
+
+/* Floods, and what a lying relay can do: requests come again with fresh work, or altered. */
+static void attack(struct sim *sim)
+{
+	const struct ledger *l = run.newest ?: &run.empty;
+	const struct pbft_open_terms terms = pbft_open_terms(&l->book, time_of(sim, l));
+	const u32 forgery = FORGERY, how = prng_below(&run.rng, 4);
+	struct pbft_open_request r;
+	struct pbft_digest id;
+
+	if (prng_chance(&run.rng, 10000))
+		run.flood = 2 * KEPT;
+	if (run.flood && run.ops < OPS_CHAOS && run.n_sent - run.relayed < QUEUE) {
+		run.flood--;
+		make(&r, run.ops++, terms.since);
+	} else if (run.n_sent && prng_chance(&run.rng, 100000)) {
+		memcpy(&r, run.sent[run.n_sent - 1 - prng_below(&run.rng, min(run.n_sent, 4u * KEPT))], LEN);
+		if (how == 0)
+			memcpy(r.op, &forgery, sizeof(forgery));
+		if (how == 1)
+			r.since = terms.since;
+		total.forged += how < 2;
+		total.replayed += how >= 2;
+	} else {
+		return;
+	}
+	id = pbft_open_id(&r, LEN);
+	pbft_open_work(&r, &id, &terms, 64);
+	relay(&r);
+}
+
+/* A tentative batch needs no help here: heartbeats follow it. */
+static bool tick(struct sim *first)
+{
+	struct sim *sim = first->clients[0].sim;
+	bool done = true;
+
+	if (sim->phase == SIM_CHAOS)
+		attack(sim);
+	for (struct stranger *s = run.strangers; s < run.strangers + STRANGERS; s++) {
+		act(s, sim);
+		done &= s->state == ENDED;
+	}
+	for (u32 i = 0; !done && run.relayed < run.n_sent && i < first->client_count; i++)
+		if (client_done(&first->clients[i]))
+			client_more(&first->clients[i], run.n_sent - run.relayed);
+	return done;
+}
+
+/* ---- runs ------------------------------------------------------------------------------ */
+
+static void check_beliefs(struct sim *sim)
+{
+	while (sim->next)
+		sim = sim->next;
+	for (u32 i = 0; i < sim->id.n; i++) {
+		const struct ledger *l = ledger_of(&sim->nodes[i].app.state);
+
+		for (u32 op = 0; !((sim->plan.byz | sim->plan.dead) & BIT_ULL(i)) && op < OPS; op++)
+			if (run.believed[op] >= 0 && run.believed[op] != l->result_of[op])
+				sim_violation(sim, "28 deceived: an open client believes %d of operation %u, replica %u has %u",
+					      run.believed[op], op, i, l->result_of[op]);
+	}
+}
+
+/* Return true for a violation; with --too-many only for one of invariant 28. */
+static bool run_seed(u64 seed, bool tracing)
+{
+	static const struct sim_rider rider = { speak, execute, tick };
+	const struct sim_options opt = {
+		.faults = SIM_F_ALL, .byzantine = true, .byz_clients = true, .short_run = seed % 3,
+		.crash_only = seed % 8 == 0, .weights = seed % 7 == 0,
+	};
+	struct sim *sim = calloc(1, sizeof(*sim));
+	struct sim_plan plan;
+	bool failed;
+
+	memset(&run, 0, sizeof(run));
+	memset(run.believed, -1, sizeof(run.believed));
+	prng_seed(&run.rng, seed, 28);
+	run.empty.book = (struct pbft_open_book){ .rule = &rule, .id_at = id_at };
+	sim_plan(&plan, seed, &opt);
+	sim->rider = &rider;
+	sim->tracing = tracing;
+	sim->trace_now = tracing;
+	sim_init(sim, seed, &plan);
+	sim_run(sim);
+	check_beliefs(sim);
+	for (struct ledger *l; (l = run.newest); free(l))
+		run.newest = l->older;
+	free(run.sent);
+	sim_free(sim);
+	failed = sim_failed(sim) && (!too_many || strstr(sim->violation, ": 28 "));
+	if (failed)
+		printf("seed %llu: %s\n", llu(seed), sim->violation);
+	free(sim);
+	return failed;
+}
+
+int main(int argc, char **argv)
+{
+	const bool tracing = argc == 4 && !strcmp(argv[3], "--trace");
+	const u64 seeds = argc < 3 ? 0 : strtoull(argv[2], NULL, 0);
+	u64 start, violations = 0;
+
+	too_many = argc == 4 && !strcmp(argv[3], "--too-many");
+	if (!seeds || argc != 3 + too_many + tracing) {
+		fputs("usage: pbft-sim-open FIRST-SEED SEEDS [--trace | --too-many]\n"
+		      "  --too-many  one door more lies than the cluster stands: fail unless that is noticed\n", stderr);
+		return 2;
+	}
+	start = strtoull(argv[1], NULL, 0);
+	for (u64 i = 0; i < seeds; i++)
+		violations += run_seed(start + i, tracing);
+	printf("%llu results believed (%llu with work), %llu requests lapsed, %llu forgotten; %llu played back, %llu altered\n",
+	       llu(total.believed), llu(total.worked), llu(total.lapsed), llu(total.forgotten),
+	       llu(total.replayed), llu(total.forged));
+	printf("sim: %llu seeds from %llu, %llu violations\n", llu(seeds), llu(start), llu(violations));
+	return !violations == too_many;
+}

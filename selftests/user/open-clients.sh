@@ -1,0 +1,98 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Clients that nobody has registered, in a cluster with OpenClients = yes.
+# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
+. "${0%/*}/libmembers.sh"
+
+open() { "$bin/pbft-kv" -c cluster.conf -t 300 -q --open "$@"; }
+alice() { open -k alice.key "$@"; }
+flooded() { [ "$(kv 101 list open/ | grep -c '/k$')" -ge "$1" ]; }
+boot_all() { for m in 0 1 2 3; do boot $m --genesis "$@"; done; }
+count_to() { for n in $(seq "$1" "$2"); do alice cas count $((n - 1)) "$n" || return; done; }
+anew() { stop_all && rm -rf db.? journal.? conf.?; }
+quiet() { "$@" >/dev/null; }
+
+: >out
+ctl genkey alice.key
+key=$(ctl pubkey --sign alice.key)
+new_cluster Window=16 CheckpointInterval=8 OpenClients=yes
+grep -v OpenClients cluster.conf >closed.conf
+check "the line is needed" says 'lacks OpenClients = yes' open -c closed.conf get a
+check "nobody answers" says '0 of 4 voters answer open clients' open -t 100ms get a
+check "an id is for registered clients" says 'not for --open' open -i 100 get a
+check "an operation is short" says 'at most 4096 bytes' open put a "$(printf %05000d 1)"
+sed 's/^Id = 103$/Id = 2147352577/' cluster.conf >wrong.conf
+check "no client has the id of a relay" says 'are those of voters' open -c wrong.conf get a
+
+boot_all
+check "a registered client stores" kv 100 put count secret
+check "a fresh key is served, and sees nothing of that" says 'no such key' open get count
+check "a key of one's own stores" alice put count 0
+check "registered clients find it under the public key" [ "$(kv 100 get "open/$key/count")" = 0 ]
+for n in 1 2 3 4 5; do printf 'r%s\t%03000d\n' $n $n; done >records
+check "records are loaded" quiet alice load records
+check "and dumped, page by page" [ "$(alice dump r)" = "$(cat records)" ]
+all_ready
+ctl showconf ./db.0 >shown
+check "showconf has the line" grep -qx 'OpenClients = yes' shown
+check "and no relays" [ "$(grep -c '^\[Client' shown)" = 4 ]
+check "syncconf does not switch it" says 'OpenClients cannot change' ctl syncconf ./db.0 closed.conf
+head -n -4 shown >fewer.conf
+check "but takes other clients" quiet ctl syncconf ./db.0 fewer.conf
+
+"$bin/open-flood" cluster.conf 40 600 >/dev/null &
+flood=$!
+pids="$pids $flood"
+check "a registered client watches a flood" within 300 flooded 150
+check "an open client gets through it" count_to 1 2
+kill $flood
+
+halt KILL 0
+check "each operation executes once without the primary" count_to 3 24
+boot 0
+check "that replica fetches the book" ctl wait ./db.0 --voting --synced --timeout 300
+halt KILL 1
+check "and is one of the quorum" count_to 25 26
+
+cat >whoami.c <<'END'
+#include <pbft/service.h>
+static int execute(struct pbft_op *op, struct pbft_bytes request)
+{
+	struct pbft_bytes key;
+
+	if (pbft_open_key(op, &key) == !!pbft_client(op))
+		return -1;
+	pbft_reply(op, key.len ? key : pbft_text("registered"));
+	return 0;
+}
+const struct pbft_service pbft_service = { sizeof(pbft_service), "whoami", execute };
+END
+cat >whoami.py <<'END'
+#!/usr/bin/python3
+from pbft import service
+service.run("whoami", lambda state, request, about: state.open_key() or "registered")
+END
+chmod +x whoami.py
+cp -r "$USER_TEST/userspace/python/pbft" .
+cc -shared -fPIC -I "$USER_TEST/userspace/include" -o whoami.so whoami.c || bail "no service"
+anew
+sed -i 's/^ReadOnly.*//; s/^OpenClients.*/&\nReadOnly = yes/' cluster.conf	# a result needs three
+for m in 0 1; do boot $m --genesis --tentative --service ./whoami.so --record record.$m; done
+boot 2 --genesis --tentative --service exec:./whoami.py
+check "services in C and Python see the key" [ "$(alice -0 call x | base64)" = "$key" ]
+check "and none of a registered client" [ "$(kv 100 call x)" = registered ]
+anew
+check "pbft-service-check has it, too" quiet "$bin/pbft-service-check" ./whoami.so record.0
+
+cp closed.conf cluster.conf
+found
+boot_all --service redis
+check "administrators switch it on" change set OpenClients=yes
+check "the service of Redis clients has open ones" alice put count 0
+cp cluster.conf old.conf
+check "another epoch begins" change rekey
+check "an open client follows" alice -c old.conf cas count 0 1
+check "under its public key" [ "$(kv 100 get "open/$key/count")" = 1 ]
+check "administrators switch it off" change set OpenClients=no
+check "and the client learns that" says 'lacks OpenClients = yes' alice -c old.conf get count
+done_testing

@@ -1,0 +1,397 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * An open client asks all voters again and again, at growing intervals: first for the terms, then
+ * for the fate of its request. A door keeps nothing for it, and may hang up at any time.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "libpbft/ask.h"
+#include "libpbft/open_talk.h"
+
+#define PAUSE_MIN	NSEC_PER_MSEC		/* between an answer and the next question */
+#define PAUSE_MAX	(250 * NSEC_PER_MSEC)
+#define REDIAL		(10 * NSEC_PER_MSEC)	/* more, after a failure */
+#define ANSWER_TIME	(5 * NSEC_PER_SEC)
+#define TRIES		16384			/* nonces between two looks at the doors */
+
+/* To one voter. */
+struct line {
+	int fd;
+	enum { IDLE, ASKS, LISTENS } state;
+	u64 at;			/* when to ask; or when to give up */
+	struct pbft_mac_key secret;
+	struct pbft_open_question question;
+	struct pbft_open_answer answer;
+	u32 got;
+};
+
+struct pbft_open_client {
+	const struct pbft_cluster *cluster;
+	struct pbft_cluster *later;	/* the same, if it is not the one that we were given */
+	struct pbft_ask closing;
+	u64 closing_at;
+	u8 private_key[32], reply_key[32];
+	struct line *lines;
+
+	struct pbft_open_request request;
+	u32 len;
+	struct pbft_digest id;		/* random until it is signed: no old answer fits */
+	enum { UNSIGNED, WORKS, READY } state;
+	u64 began, ready_at;
+	struct pbft_open_terms terms;
+	struct pbft_open_heard heard;
+	char explained[256];
+};
+
+/* ---- lines ----------------------------------------------------------------------------- */
+
+static void hang_up(struct line *l)
+{
+	if (l->fd >= 0)
+		close(l->fd);
+	l->fd = -1;
+	l->state = IDLE;
+}
+
+static void free_lines(struct line *lines, u32 n)
+{
+	for (u32 i = 0; lines && i < n; i++) {
+		hang_up(&lines[i]);
+		explicit_bzero(&lines[i].secret, sizeof(lines[i].secret));
+	}
+	free(lines);
+}
+
+/* Nothing changes if it fails. */
+static int meet(struct pbft_open_client *c, const struct pbft_cluster *cluster)
+{
+	struct line *lines;
+	int rc = 0;
+
+	if (!cluster->open_clients)
+		return -EACCES;
+	lines = calloc(cluster->n_replicas, sizeof(*lines));
+	if (!lines)
+		return -ENOMEM;
+	for (u32 i = 0; i < cluster->n_replicas; i++) {
+		lines[i].fd = -1;
+		rc = rc ?: pbft_open_secret(&lines[i].secret, c->private_key, cluster->replicas[i].public_key);
+	}
+	if (!rc) {
+		swap(c->lines, lines);
+		swap(c->cluster, cluster);
+		c->heard.voters = 0;
+	}
+	free_lines(lines, cluster->n_replicas);
+	return rc;
+}
+
+/* One voter gets the request. All get it when that one stays silent, or does not get it done. */
+static bool hands_over(const struct pbft_open_client *c, u32 voter, u64 now)
+{
+	const u32 chosen = c->id.b[0] % c->cluster->n_replicas;
+
+	return c->state == READY && (voter == chosen || c->lines[chosen].fd < 0 ||
+				     now - c->ready_at > c->cluster->cfg.t_base / 8);
+}
+
+/* These two return 0, -EAGAIN, or another -errno: the line is lost. */
+static int ask(struct pbft_open_client *c, u32 voter, u64 now)
+{
+	const u32 len = hands_over(c, voter, now) ? c->len : 0;
+	struct line *l = &c->lines[voter];
+	struct pbft_open_question *q = &l->question;
+	struct iovec iov[] = { { q, sizeof(*q) }, { &c->request, len } };
+	const struct msghdr msg = { .msg_iov = iov, .msg_iovlen = ARRAY_SIZE(iov) };
+	ssize_t n;
+
+	*q = (struct pbft_open_question){
+		.cluster = c->request.cluster, .epoch = cpu_to_le32(c->cluster->cfg.epoch),
+		.voter = cpu_to_le16(voter), .request_len = cpu_to_le16(len), .since = c->request.since,
+	};
+	memcpy(q->magic, PBFT_OPEN_ASK_MAGIC, sizeof(q->magic));
+	memcpy(q->reply_key, c->reply_key, sizeof(q->reply_key));
+	memcpy(q->id, &c->id, sizeof(q->id));
+	n = sendmsg(l->fd, &msg, MSG_NOSIGNAL);
+	if (n != (ssize_t)(sizeof(*q) + len))
+		return n < 0 ? -errno : -EPIPE;
+	l->state = LISTENS;
+	l->got = 0;
+	return -EAGAIN;
+}
+
+static int listen_to(struct line *l, struct pbft_open_word *word)
+{
+	const ssize_t n = recv(l->fd, (u8 *)&l->answer + l->got, sizeof(l->answer) - l->got, 0);
+
+	if (n <= 0)
+		return n ? -errno : -EPIPE;
+	l->got += n;
+	return pbft_open_hear(&l->answer, l->got, &l->question, &l->secret, word);
+}
+
+/* Return true if @voter has just said a word on our request. Its line then has the answer. */
+static bool converse(struct pbft_open_client *c, u32 voter, u64 now)
+{
+	const u64 longest = min_t(u64, PAUSE_MAX, c->cluster->cfg.t_max / 2);
+	struct line *l = &c->lines[voter];
+	struct pbft_open_word word;
+	int rc;
+
+	if (l->state == IDLE) {
+		if (now < l->at)
+			return false;
+		if (l->fd < 0)
+			l->fd = pbft_dial(&c->cluster->replicas[voter]);
+		l->state = ASKS;
+		l->at = now + ANSWER_TIME;
+	}
+	rc = l->fd < 0 ? -ENOTCONN : l->state == ASKS ? ask(c, voter, now) : listen_to(l, &word);
+	if (rc == -EAGAIN && now < l->at)
+		return false;
+	l->state = IDLE;
+	l->at = now + min(PAUSE_MIN + (now - (c->ready_at ?: c->began)) / 2, longest);
+	if (rc) {
+		hang_up(l);
+		l->at += REDIAL;
+		return false;
+	}
+	if (memcmp(l->question.id, &c->id, sizeof(c->id))) {
+		l->at = now;
+		return false;
+	}
+	c->heard.voters |= BIT_ULL(voter);
+	word.at = now;
+	c->heard.word[voter] = word;
+	return true;
+}
+
+static void ask_at_once(struct pbft_open_client *c)
+{
+	for (struct line *l = c->lines; l < c->lines + c->cluster->n_replicas; l++)
+		if (l->state == IDLE)
+			l->at = 0;
+}
+
+static void rest(const struct pbft_open_client *c, u64 until)
+{
+	struct pollfd p[PBFT_N_MAX];
+	const u64 now = now_ns();
+	u32 i;
+
+	for (i = 0; i < c->cluster->n_replicas; i++) {
+		const struct line *l = &c->lines[i];
+
+		p[i] = (struct pollfd){ l->state == IDLE ? -1 : l->fd, l->state == ASKS ? POLLOUT : POLLIN, 0 };
+		until = min(until, l->at);
+	}
+	until = min(until, pbft_ask_deadline(&c->closing, now));
+	if (until > now)
+		ppoll(p, i, &(struct timespec){ 0, min_t(u64, until - now, PAUSE_MAX) }, NULL);
+}
+
+/* A request is good in any epoch. */
+static int follow(struct pbft_open_client *c, u64 now)
+{
+	struct pbft_cluster *next = pbft_ask_epoch(&c->closing, c->cluster, now);
+	const int rc = next ? meet(c, next) : 0;
+
+	if (next && !rc) {
+		swap(c->later, next);
+		c->closing_at = now;	/* that epoch may be over, too */
+	}
+	pbft_cluster_close(next);
+	if (c->cluster->n_admins && now >= c->closing_at) {
+		pbft_ask_all(&c->closing, c->cluster, pbft_topic(c->cluster, PBFT_CLOSING), now);
+		c->closing_at = now + c->cluster->cfg.t_base;
+	}
+	return rc;
+}
+
+/* ---- one operation --------------------------------------------------------------------- */
+
+static int begin(struct pbft_open_client *c, u64 now)
+{
+	c->state = UNSIGNED;
+	c->began = now;
+	c->ready_at = 0;
+	c->heard.voters = 0;
+	c->request.since = cpu_to_le64(U64_MAX);
+	c->closing_at = now + c->cluster->cfg.t_base / 4;
+	ask_at_once(c);
+	return getrandom(&c->id, sizeof(c->id), 0) == sizeof(c->id) ? 0 : -EIO;
+}
+
+static int sign(struct pbft_open_client *c)
+{
+	struct pbft_open_request *r = &c->request;
+	struct pbft_digest what;
+
+	r->since = c->terms.since;
+	memcpy(r->salt, &c->id, sizeof(r->salt));
+	what = pbft_open_to_sign(r, c->len);
+	if (pbft_sign(r->signature, c->private_key, &what))
+		return -EIO;
+	c->id = pbft_open_id(r, c->len);
+	c->heard.voters = 0;
+	c->state = WORKS;
+	return 0;
+}
+
+/* Other terms need other work, and no other signature. */
+static int meet_terms(struct pbft_open_client *c, u64 now)
+{
+	const int voter = pbft_open_believe_terms(&c->cluster->cfg, &c->heard, now);
+
+	if (voter >= 0)
+		c->terms = c->heard.word[voter].terms;
+	else if (c->state == UNSIGNED)
+		return 0;
+	if (c->state == UNSIGNED && sign(c))
+		return -EIO;
+	if (!pbft_open_work(&c->request, &c->id, &c->terms, TRIES)) {
+		c->state = WORKS;
+	} else if (c->state == WORKS) {
+		c->state = READY;
+		c->ready_at = c->ready_at ?: now;
+		ask_at_once(c);
+	}
+	return 0;
+}
+
+/* The word that makes a fate believed is one of those that say it. */
+static const struct pbft_open_answer *decided(struct pbft_open_client *c, u64 now)
+{
+	for (u32 i = 0; i < c->cluster->n_replicas; i++)
+		if (converse(c, i, now) && pbft_open_believe_fate(&c->cluster->cfg, &c->heard, now) >= 0)
+			return &c->lines[i].answer;
+	return NULL;
+}
+
+static int run(struct pbft_open_client *c, u64 timeout, const struct pbft_open_answer **a)
+{
+	u64 now = now_ns();
+	const u64 until = timeout && timeout < U64_MAX - now ? now + timeout : U64_MAX;
+	int rc = begin(c, now);
+
+	for (; !rc; now = now_ns()) {
+		*a = decided(c, now);
+		if (*a && (*a)->fate != PBFT_OPEN_LAPSED)
+			return (*a)->fate == PBFT_OPEN_DONE ? 0 : -ESTALE;
+		if (now >= until)
+			return -ETIMEDOUT;
+		rc = *a ? begin(c, now) : meet_terms(c, now) ?: follow(c, now);
+		if (!rc && c->state != WORKS)
+			rest(c, until);
+	}
+	return rc;
+}
+
+int pbft_open_client_call(struct pbft_open_client *c, const void *op, u32 len, u64 timeout,
+			  u8 *status, void **result, u32 *result_len)
+{
+	const struct pbft_open_answer *a;
+	int rc;
+
+	if (!c || (len && !op) || !status || !result || !result_len)
+		return -EINVAL;
+	*result = NULL;
+	if (len > PBFT_OPEN_OP_MAX)
+		return -EMSGSIZE;
+	if (len)
+		memcpy(c->request.op, op, len);
+	c->len = PBFT_OPEN_HEAD + len;
+	rc = run(c, timeout, &a);
+	pbft_ask_end(&c->closing);
+	if (rc)
+		return rc;
+	*status = a->status;
+	*result_len = le16_to_cpu(a->result_len);
+	if (!*result_len)
+		return 0;
+	*result = malloc(*result_len);
+	if (!*result)
+		return -ENOMEM;
+	memcpy(*result, a->result, *result_len);
+	return 0;
+}
+
+/* ---- the client ------------------------------------------------------------------------ */
+
+int pbft_open_client_new(struct pbft_open_client **client, const struct pbft_cluster *cluster,
+			 const u8 *private_key)
+{
+	struct pbft_open_client *c;
+	int rc = 0;
+
+	if (!client || !cluster)
+		return -EINVAL;
+	c = calloc(1, sizeof(*c));
+	if (!c)
+		return -ENOMEM;
+	c->cluster = cluster;
+	c->request.cluster = cpu_to_le64(cluster->cfg.cluster);
+	memcpy(c->request.magic, PBFT_OPEN_MAGIC, sizeof(c->request.magic));
+	if (private_key)
+		memcpy(c->private_key, private_key, sizeof(c->private_key));
+	else
+		rc = pbft_genkey(c->private_key);
+	rc = rc ?: pbft_pubkey(c->reply_key, c->private_key) ?:
+	     pbft_sign_key(c->request.key, c->private_key) ?: meet(c, cluster);
+	if (rc)
+		pbft_open_client_free(c);
+	else
+		*client = c;
+	return rc;
+}
+
+void pbft_open_client_free(struct pbft_open_client *c)
+{
+	if (!c)
+		return;
+	free_lines(c->lines, c->cluster->n_replicas);
+	pbft_cluster_close(c->later);
+	explicit_bzero(c->private_key, sizeof(c->private_key));
+	free(c);
+}
+
+int pbft_open_client_key(const struct pbft_open_client *c, u8 public_key[32])
+{
+	if (!c || !public_key)
+		return -EINVAL;
+	memcpy(public_key, c->request.key, sizeof(c->request.key));
+	return 0;
+}
+
+static const char *explain_timeout(struct pbft_open_client *c)
+{
+	const u32 heard = hweight64(c->heard.voters), n = c->cluster->n_replicas;
+
+	if (c->state == UNSIGNED)
+		snprintf(c->explained, sizeof(c->explained),
+			 "no quorum names its terms in time, so nothing was executed: %u of %u voters answer open clients%s",
+			 heard, n, heard == n ? "" :
+			 "; each needs OpenClients = yes, pbftd with -c and -k, and its port open for TCP");
+	else
+		snprintf(c->explained, sizeof(c->explained),
+			 "no result in time: %u of %u voters have answered, and ask for %u bits of work; the operation may still execute",
+			 heard, n, c->terms.bits);
+	return c->explained;
+}
+
+const char *pbft_open_client_explain(struct pbft_open_client *c, int err)
+{
+	switch (err) {
+	case -EACCES:
+		return "the cluster takes no open clients: its file lacks OpenClients = yes";
+	case -EMSGSIZE:
+		return "an operation of an open client has at most 4096 bytes";
+	case -ESTALE:
+		return "the cluster has forgotten whether the operation was executed";
+	default:
+		return c && err == -ETIMEDOUT ? explain_timeout(c) : pbft_client_strerror(err);
+	}
+}

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A voter's relay: the client that brings what waits at its door into the log. It is another
+ * client than the speaker, so no word of a member waits behind open clients.
+ */
+#ifndef PBFTD_RELAY_H
+#define PBFTD_RELAY_H
+
+#include "door.h"
+#include "papers.h"
+
+/* All zero: there is none. */
+struct pbft_relay_client {
+	struct pbft_papers *papers;
+	struct pbft_store *st;
+	struct pbft_door *door;
+	struct pbft_cluster *cluster;
+	struct pbft_client *client;	/* from the first operation on */
+	u32 id;
+	bool ended;
+	u64 seq;		/* of the state that the door has */
+	u64 paced;		/* no operation before */
+	u64 due;
+};
+
+/* These two return 0, or -errno with a sentence in the papers. */
+int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_door *door, struct pbft_papers *p,
+		     struct pbft_store *st);
+/* Call in every turn, and by the deadline. Set r->due to 0 when a descriptor is readable. */
+int pbft_relay_tick(struct pbft_relay_client *r, u64 now);
+void pbft_relay_end(struct pbft_relay_client *r);
+
+static inline u64 pbft_relay_deadline(const struct pbft_relay_client *r)
+{
+	return r->door ? r->due : U64_MAX;
+}
+
+static inline int pbft_relay_bell(const struct pbft_relay_client *r)
+{
+	return r->door ? r->door->hall->bell : -1;
+}
+
+static inline int pbft_relay_fd(const struct pbft_relay_client *r)
+{
+	return r->client ? pbft_client_fd(r->client) : -1;
+}
+
+#endif /* PBFTD_RELAY_H */

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The book lies in the replies of sessions that no client can have, as the members do. So it is
+ * digested, undone and transferred like the rest. Its places form rows.
+ */
+#include "store_open.h"
+
+#define ROW	PBFT_CLIENT_WINDOW		/* places */
+#define FACTS	(PBFT_CLIENT_ID_MAX + 4u)	/* one reply */
+#define IDS	(FACTS + 1)			/* a reply for each row */
+#define RESULTS	(FACTS + 2)			/* plus the row: a reply for each place */
+
+_Static_assert(PBFT_OPEN_KEPT == ROW * ROW, "one session has the ids");
+_Static_assert(PBFT_BATCH_MAX <= PBFT_OPEN_KEPT / 2, "no batch takes a place twice");
+
+/* Stored as it stands here, little endian. */
+union facts {
+	struct {
+		struct pbft_open_state is;
+		u64 seq, time, before;
+	};
+	u64 number[10];
+};
+
+_Static_assert(sizeof(union facts) == 10 * sizeof(u64), "the state has this layout");
+
+/* ---- records --------------------------------------------------------------------------- */
+
+static int damaged(struct pbft_store *st)
+{
+	pbft_store_damaged(st, "the book of open clients cannot be read");
+	return -EIO;
+}
+
+/* Reply @index of @session, from 0 on, with @least to @most bytes. Also -ENOENT. */
+static int get(struct pbft_store *st, u32 session, u32 index, u32 least, u32 most, struct pbft_result *res)
+{
+	const struct pbft_reply_rec *rec;
+	u8 key[5];
+	MDB_val v;
+	int err;
+
+	pbft_reply_key(key, session, index + 1);
+	err = pbft_store_get(st, st->txn, st->reply, key, sizeof(key), &v);
+	if (err)
+		return err;
+	if (v.mv_size < sizeof(*rec) + least || v.mv_size > sizeof(*rec) + most)
+		return damaged(st);
+	rec = v.mv_data;
+	*res = (struct pbft_result){
+		.status = le32_to_cpu(rec->status), .data = rec->data, .len = v.mv_size - sizeof(*rec),
+	};
+	return 0;
+}
+
+/* A session has no gap, so its replies are written in their order at first. */
+static int put(struct pbft_store *st, u32 session, u32 index, u8 status, const void *data, u32 len)
+{
+	struct pbft_session s;
+	bool known;
+	int err = pbft_store_load_session(st, session, &s, &known);
+
+	s = (struct pbft_session){ .session = 1, .next = max_t(u64, s.next, index + 2) };
+	return err ?: pbft_store_keep_reply(st, session, index + 1, status, data, len) ?:
+	       pbft_store_save_session(st, session, &s, known);
+}
+
+/* A row that was never written is all zero. */
+static const void *id_at(struct pbft_open_book *book, u32 place)
+{
+	struct pbft_store_book *b = container_of(book, struct pbft_store_book, book);
+	static const u8 none[ROW * PBFT_DIGEST_LEN];
+
+	if (!b->ids || b->row != place / ROW) {
+		struct pbft_result res = { .data = none };
+		const int err = get(b->st, IDS, place / ROW, sizeof(none), sizeof(none), &res);
+
+		if (err && err != -ENOENT)
+			b->err = err;
+		b->ids = res.data;
+		b->row = place / ROW;
+	}
+	return b->ids + place % ROW * PBFT_DIGEST_LEN;
+}
+
+static int put_id(struct pbft_store_book *b, u32 place, const struct pbft_digest *id)
+{
+	struct pbft_digest row[ROW];
+
+	memcpy(row, id_at(&b->book, place - place % ROW), sizeof(row));
+	row[place % ROW] = *id;
+	return b->err ?: put(b->st, IDS, place / ROW, PBFT_ST_OK, row, sizeof(row));
+}
+
+int pbft_store_book(struct pbft_store *st, struct pbft_store_book *b)
+{
+	union facts f;
+	__le64 stored[ARRAY_SIZE(f.number)] = { 0 };
+	struct pbft_result res;
+	const int err = pbft_store_begin(st) ?: get(st, FACTS, 0, sizeof(stored), sizeof(stored), &res);
+
+	if (!err)
+		memcpy(stored, res.data, sizeof(stored));
+	for (u32 i = 0; i < ARRAY_SIZE(stored); i++)
+		f.number[i] = le64_to_cpu(stored[i]);
+	*b = (struct pbft_store_book){
+		.book = { &pbft_open_rule, st->opts.cluster, f.is, id_at },
+		.seq = f.seq, .time = f.time, .before = f.before, .st = st,
+	};
+	return err == -ENOENT ? 0 : err;
+}
+
+static int put_facts(struct pbft_store_book *b, const struct pbft_log_head *head, u64 before)
+{
+	const union facts f = {
+		{ b->book.is, head->seq, head->time, b->seq == head->seq ? b->before : before }
+	};
+	__le64 stored[ARRAY_SIZE(f.number)];
+
+	for (u32 i = 0; i < ARRAY_SIZE(stored); i++)
+		stored[i] = cpu_to_le64(f.number[i]);
+	return put(b->st, FACTS, 0, PBFT_ST_OK, stored, sizeof(stored));
+}
+
+int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result *res)
+{
+	const int err = get(st, RESULTS + place / ROW, place % ROW, 0, PBFT_OPEN_RESULT_MAX, res);
+
+	return err == -ENOENT ? damaged(st) : err;
+}
+
+int pbft_store_open_keep(struct pbft_store *st, u32 place, const struct pbft_op *op)
+{
+	return put(st, RESULTS + place / ROW, place % ROW, op->status, op->result.out, op->result.len);
+}
+
+/* ---- executing ------------------------------------------------------------------------- */
+
+/*
+ * What a correct relay sends is executed alike with and without OpenClients, so replicas may get the
+ * setting one by one. Without it such an id may be that of a registered client.
+ */
+bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
+{
+	return pbft_is_relay(req->client) &&
+	       (pbft_is_open_op(req->op, req->op_len) ||
+		(st->members.now ? st->members.now->open_clients : st->opts.open_clients));
+}
+
+int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *head,
+			  const struct pbft_store_req *req, struct pbft_relayed *r)
+{
+	const struct pbft_open_request *inner = req->op;
+	struct pbft_store_book b;
+	struct pbft_digest id;
+	int err = pbft_store_book(st, &b);
+	const u64 before = b.book.is.next;
+
+	if (err)
+		return err;
+	r->entry = pbft_open_enter(&b.book, inner, req->op_len, head->time, &id, &r->place);
+	if (r->entry == PBFT_OPEN_ADMITTED) {
+		r->req = (struct pbft_store_req){ .op = inner->op, .op_len = req->op_len - PBFT_OPEN_HEAD };
+		r->key = inner->key;
+	}
+	err = r->entry == PBFT_OPEN_IGNORED ? b.err : put_id(&b, r->place, &id);
+	return err ?: put_facts(&b, head, before);
+}
+
+/* The upper half of the room is for registered clients. */
+int pbft_store_open_execute(struct pbft_op *op)
+{
+	struct pbft_store *st = op->st;
+	const struct pbft_service_ops *s = st->service;
+	const bool refused = st->refused;
+	const u64 limit = st->limit;
+	int err;
+
+	st->limit /= 2;
+	err = s->confines ? pbft_confined_execute(s, op) : s->execute(s, op);
+	st->limit = limit;
+	st->refused = refused;
+	if (!err && op->result.len > PBFT_OPEN_RESULT_MAX)
+		pbft_op_refuse(op, "a result for an open client has at most 8192 bytes");
+	return err;
+}
