@@ -22,10 +22,8 @@ cover-frag-lib = -fsanitize=address $(fuzz-frag-lib)
 cover-step-lib = -fsanitize=address $(fuzz-step-lib)
 
 $(foreach f,$(core-src),$(eval $(f:.c=)-cflags += --coverage))
-# the simulator's processes end by _exit(), which writes no counts
-LDFLAGS += --coverage -Wl,--wrap=_exit
+LDFLAGS += --coverage
 
 .PHONY: coverage-build
 coverage-build: $(coverage-progs:%=$(B)/bin/%)
-$(coverage-progs:%=$(B)/bin/%): $(B)/obj/selftests/coverage/exit.o
 endif

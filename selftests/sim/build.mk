@@ -20,3 +20,15 @@ progs += pbft-sim-drag
 pbft-sim-drag-src := $(core-src) $(sim-world) selftests/sim/drag.c
 pbft-sim-drag-lib := $(sim-wrap)
 selftests/sim/drag-cflags := -Ikmod/core
+
+# The same simulator for long runs, by gcc: it is compiled as a whole and for this processor, once
+# to see where the time goes and once more by that.
+sim-fast = $(MAKE) B=$(B)/fast OPT="-O2 -w -march=native -flto=auto -fprofile-$(1)" $(B)/fast/bin/pbft-sim
+
+$(B)/bin/pbft-sim-fast: $(B)/bin/pbft-sim
+	rm -rf $(B)/fast
+	+$(call sim-fast,generate)
+	$(B)/fast/bin/pbft-sim --seeds 60 --jobs 1 >$(B)/fast/training.log
+	find $(B)/fast -name '*.o' -delete
+	+$(call sim-fast,use)
+	cp $(B)/fast/bin/pbft-sim $@

@@ -14,7 +14,7 @@ static u64 resend_first(const struct sim *sim)
 	return sim->plan.cfg.t_base / 2;
 }
 
-static void wake_at(struct sim_client *c, u64 at)
+void client_wake_at(struct sim_client *c, u64 at)
 {
 	if (c->timer_at > c->sim->now && c->timer_at <= at)
 		return;
@@ -31,7 +31,7 @@ void client_init(struct sim_client *c, u32 id, bool byz)
 	c->quota = c->sim->plan.ops;
 	c->next_issue = prng_below(&c->sim->rng_client, 100 * MS);
 	if (!byz)
-		wake_at(c, c->next_issue);
+		client_wake_at(c, c->next_issue);
 }
 
 bool client_done(const struct sim_client *c)
@@ -166,7 +166,7 @@ static void begin(struct sim_client *c, struct client_slot *s, u32 index, u8 fla
 	s->flags = flags;
 	s->resend_after = resend_first(sim);
 	s->resend_at = sim->now + s->resend_after;
-	c->outstanding++;
+	c->outstanding |= BIT_ULL(s - c->slots);
 }
 
 bool client_result(struct sim_client *c, u64 t)
@@ -177,7 +177,7 @@ bool client_result(struct sim_client *c, u64 t)
 		return false;
 	begin(c, s, s->op, 0);
 	transmit(c, s, true);
-	wake_at(c, s->resend_at);
+	client_wake_at(c, s->resend_at);
 	return true;
 }
 
@@ -216,15 +216,14 @@ static void issue(struct sim_client *c)
 /* Room for one more: in number, and in the distance from the oldest open one. */
 static bool may_issue(const struct sim_client *c)
 {
-	return c->issued < c->quota && c->outstanding < c->sim->plan.window &&
+	return c->issued < c->quota && hweight64(c->outstanding) < c->sim->plan.window &&
 	       !c->slots[c->next_t % PBFT_CLIENT_WINDOW].busy;
 }
 
 void client_timer(struct sim_client *c)
 {
 	struct sim *sim = c->sim;
-	u64 next = U64_MAX;
-	u32 i;
+	u64 next = U64_MAX, busy;
 
 	if (c->byz || sim->now < c->timer_at)
 		return;
@@ -235,11 +234,9 @@ void client_timer(struct sim_client *c)
 	}
 	if (may_issue(c))
 		next = c->next_issue;
-	for (i = 0; i < PBFT_CLIENT_WINDOW; i++) {
-		struct client_slot *s = &c->slots[i];
+	for (busy = c->outstanding; busy; busy &= busy - 1) {
+		struct client_slot *s = &c->slots[__ffs64(busy)];
 
-		if (!s->busy)
-			continue;
 		if (sim->now >= s->resend_at) {
 			s->resend_after = min(2 * s->resend_after, sim->plan.cfg.t_max);
 			s->resend_at = sim->now + s->resend_after +
@@ -250,7 +247,7 @@ void client_timer(struct sim_client *c)
 	}
 	next = min(next, client_read_timer(c));
 	if (next != U64_MAX)
-		wake_at(c, max(next, sim->now + 1));
+		client_wake_at(c, max(next, sim->now + 1));
 }
 
 /* Whatever it has done so far, it asks for @count more. */
@@ -258,7 +255,7 @@ void client_more(struct sim_client *c, u32 count)
 {
 	c->quota = c->issued + count;
 	if (!c->byz)
-		wake_at(c, c->sim->now + 1);
+		client_wake_at(c, c->sim->now + 1);
 }
 
 void client_busy(struct sim_client *c)
@@ -283,7 +280,7 @@ void client_follow(struct sim_client *c)
 		s->resend_after = resend_first(c->sim) / 2;
 		s->resend_at = c->sim->now;
 	}
-	wake_at(c, c->sim->now + 1);
+	client_wake_at(c, c->sim->now + 1);
 }
 
 /* A rebooted client has forgotten its session and opens the next. */
@@ -294,12 +291,12 @@ void client_reboot(struct sim_client *c)
 	trace(c->sim, "%s reboots", trace_end(c->id));
 	memset(c->slots, 0, sizeof(c->slots));
 	memset(c->reads, 0, sizeof(c->reads));
-	c->abandoned += c->outstanding;
+	c->abandoned += hweight64(c->outstanding);
 	c->outstanding = 0;
 	c->session++;
 	c->next_t = 1;
 	c->view = 0;
-	wake_at(c, c->sim->now + 1);
+	client_wake_at(c, c->sim->now + 1);
 }
 
 /* ---- replies --------------------------------------------------------------- */
@@ -317,8 +314,8 @@ static struct sim_op *finish(struct sim_client *c, struct client_slot *s)
 		c->completed++;
 	}
 	s->busy = false;
-	c->outstanding--;
-	wake_at(c, max(c->next_issue, sim->now + 1));
+	c->outstanding &= ~BIT_ULL(s - c->slots);
+	client_wake_at(c, max(c->next_issue, sim->now + 1));
 	return op;
 }
 
@@ -382,7 +379,7 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 	if (v->status == PBFT_ST_OUT_OF_ORDER) {
 		s->resend_at = sim->now + 1;
 		memset(s->votes, 0, sizeof(s->votes));
-		wake_at(c, s->resend_at);
+		client_wake_at(c, s->resend_at);
 		return;
 	}
 	if (s->full_mask && pbft_digest_eq(&s->full_digest, &v->digest))

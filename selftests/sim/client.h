@@ -79,7 +79,7 @@ struct sim_client {
 	u64 view;
 	u64 next_issue;
 	u64 timer_at;
-	u32 outstanding;
+	u64 outstanding;	/* the slots that are busy */
 	struct client_slot slots[PBFT_CLIENT_WINDOW];
 	u32 *ops;		/* every operation, in order of (session, t) */
 	u32 op_count;
@@ -92,6 +92,7 @@ struct sim_client {
 #define SIM_OPS_HEALED	5	/* each client asks for after the last fault, and then one more */
 
 void client_init(struct sim_client *c, u32 id, bool byz);
+void client_wake_at(struct sim_client *c, u64 at);
 void client_timer(struct sim_client *c);
 void client_receive(struct sim_client *c, struct pbft_buf *buf);
 void client_more(struct sim_client *c, u32 count);

@@ -13,53 +13,68 @@
 
 /* ---- the medium ------------------------------------------------------------- */
 
+struct disk_sector {
+	u64 off;
+	bool blank;
+	u8 durable[SECTOR];	/* what a power cut may bring back, unless that is blank */
+};
+
 static int disk_read(void *arg, u64 off, void *buf, u32 len)
 {
 	struct sim_disk *d = arg;
+	u32 written = off < d->top ? min_t(u64, len, d->top - off) : 0;
 
 	if (off + len > d->size)
 		return -EIO;
-	memcpy(buf, d->cache + off, len);
+	memcpy(buf, d->bytes + off, written);
+	memset(buf + written, 0, len - written);
 	return 0;
+}
+
+static void make_dirty(struct sim_disk *d, u64 off)
+{
+	u32 i = d->dirty_count;
+
+	while (i && d->dirty[i - 1].off >= off)
+		if (d->dirty[--i].off == off)
+			return;
+	if (d->dirty_count == d->dirty_cap) {
+		d->dirty_cap = 2 * d->dirty_cap + 16;
+		d->dirty = realloc(d->dirty, d->dirty_cap * sizeof(*d->dirty));
+	}
+	memmove(&d->dirty[i + 1], &d->dirty[i], (d->dirty_count++ - i) * sizeof(*d->dirty));
+	d->dirty[i].off = off;
+	d->dirty[i].blank = off >= d->top;
+	if (off < d->top)
+		memcpy(d->dirty[i].durable, d->bytes + off, SECTOR);
 }
 
 static int disk_write(void *arg, u64 off, const void *buf, u32 len)
 {
 	struct sim_disk *d = arg;
+	u32 i;
 
 	if (off + len > d->size || off % SECTOR || len % SECTOR)
 		return -EIO;
 	/* a superblock says that what it leads to is durable */
-	if (off < 2 * PBFT_JOURNAL_BLOCK && d->dirty_from < d->dirty_to)
+	if (off < 2 * PBFT_JOURNAL_BLOCK && d->dirty_count)
 		d->early = true;
-	memcpy(d->cache + off, buf, len);
+	for (i = 0; i < len; i += SECTOR)
+		make_dirty(d, off + i);
+	if (off > d->top)
+		memset(d->bytes + d->top, 0, off - d->top);
+	memcpy(d->bytes + off, buf, len);
 	d->top = max(d->top, off + len);
-	memset(d->dirty + off / SECTOR, 1, len / SECTOR);
-	d->dirty_from = min_t(u32, d->dirty_from, off / SECTOR);
-	d->dirty_to = max_t(u32, d->dirty_to, (off + len) / SECTOR);
 	return 0;
-}
-
-static void all_clean(struct sim_disk *d)
-{
-	d->dirty_from = d->size / SECTOR;
-	d->dirty_to = 0;
 }
 
 static int disk_sync(void *arg)
 {
 	struct sim_disk *d = arg;
-	u32 i;
 
 	if (d->cut_in && !--d->cut_in)
 		return -EIO;
-	for (i = d->dirty_from; i < d->dirty_to; i++) {
-		if (!d->dirty[i])
-			continue;
-		memcpy(d->media + i * SECTOR, d->cache + i * SECTOR, SECTOR);
-		d->dirty[i] = 0;
-	}
-	all_clean(d);
+	d->dirty_count = 0;
 	return 0;
 }
 
@@ -72,33 +87,20 @@ static void power_cut(struct sim_disk *d, struct prng *r)
 {
 	u32 i, keep = prng_below(r, 3) * 500000;
 
-	for (i = d->dirty_from; i < d->dirty_to; i++) {
-		if (!d->dirty[i])
-			continue;
+	for (i = 0; i < d->dirty_count; i++) {
+		const struct disk_sector *s = &d->dirty[i];
+
 		if (prng_chance(r, keep))
-			memcpy(d->media + i * SECTOR, d->cache + i * SECTOR, SECTOR);
+			continue;
+		if (s->blank)
+			memset(d->bytes + s->off, 0, SECTOR);
 		else
-			memcpy(d->cache + i * SECTOR, d->media + i * SECTOR, SECTOR);
-		d->dirty[i] = 0;
+			memcpy(d->bytes + s->off, s->durable, SECTOR);
 	}
-	all_clean(d);
+	d->dirty_count = 0;
 }
 
 /* ---- disks ------------------------------------------------------------------- */
-
-#define SPARES 64
-
-/* Blank ones of earlier seeds: little of a disk is ever written, and blanking takes time. */
-static struct sim_disk spares[SPARES];
-static u32 spare_count;
-
-static void blank(struct sim_disk *d)
-{
-	memset(d->media, 0, d->top);
-	memset(d->cache, 0, d->top);
-	memset(d->dirty, 0, d->top / SECTOR);
-	d->top = 0;
-}
 
 void disk_init(struct sim_node *node)
 {
@@ -108,18 +110,7 @@ void disk_init(struct sim_node *node)
 	if (!d->on)
 		return;
 	d->size = node->sim->plan.journal;
-	if (spare_count) {
-		const struct sim_disk *s = &spares[--spare_count];
-
-		d->media = s->media;
-		d->cache = s->cache;
-		d->dirty = s->dirty;
-	} else {
-		d->media = calloc(1, SIM_DISK_MAX);
-		d->cache = calloc(1, SIM_DISK_MAX);
-		d->dirty = calloc(1, SIM_DISK_MAX / SECTOR);
-	}
-	all_clean(d);
+	d->bytes = malloc(d->size);
 }
 
 void disk_free(struct sim_node *node)
@@ -127,25 +118,15 @@ void disk_free(struct sim_node *node)
 	struct sim_disk *d = &node->disk;
 
 	free(d->image);
-	if (d->on && spare_count < SPARES) {
-		blank(d);
-		spares[spare_count++] = *d;
-	} else {
-		free(d->media);
-		free(d->cache);
-		free(d->dirty);
-	}
+	free(d->bytes);
+	free(d->dirty);
 	memset(d, 0, sizeof(*d));
 }
 
 void disk_wipe(struct sim_node *node)
 {
-	struct sim_disk *d = &node->disk;
-
-	if (!d->on)
-		return;
-	blank(d);
-	d->group = 0;
+	node->disk.top = 0;
+	node->disk.group = 0;
 }
 
 /*
@@ -164,8 +145,7 @@ void disk_rot(struct sim_node *node)
 	at = 2 * PBFT_JOURNAL_BLOCK + at % d->durable.journal.size;
 	/* every sector of a block: one of them holds something */
 	at -= at % PBFT_JOURNAL_BLOCK;
-	memset(d->media + at, 0x5a, PBFT_JOURNAL_BLOCK);
-	memset(d->cache + at, 0x5a, PBFT_JOURNAL_BLOCK);
+	memset(d->bytes + at, 0x5a, PBFT_JOURNAL_BLOCK);
 	trace(node->sim, "%s bit rot at %llu", trace_end(node->id), llu(at));
 }
 

@@ -12,8 +12,9 @@
 
 struct sim_disk {
 	bool on;
-	u8 *media, *cache, *dirty;	/* dirty: of each sector */
-	u32 dirty_from, dirty_to;	/* none but between these */
+	u8 *bytes;		/* as they are read, up to @top */
+	struct disk_sector *dirty;	/* written since the last sync, by rising number */
+	u32 dirty_count, dirty_cap;
 	u32 size;
 	struct pbft_durable durable;
 	bool early;		/* a superblock was written before its frames were durable */

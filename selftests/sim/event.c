@@ -36,7 +36,7 @@ void sim_events_free(struct sim_events *e)
 static bool before(const struct sim_heap_item *a, const struct sim_heap_item *b)
 {
 	/* without a jump: it could not be predicted */
-	return (a->at < b->at) | ((a->at == b->at) & (a->rank < b->rank));
+	return ((unsigned __int128)a->at << 64 | a->rank) < ((unsigned __int128)b->at << 64 | b->rank);
 }
 
 static void grow(struct sim_events *e)
@@ -44,10 +44,12 @@ static void grow(struct sim_events *e)
 	u32 i, cap = e->cap ? 2 * e->cap : 1024;
 
 	e->pool = realloc(e->pool, cap * sizeof(*e->pool));
-	e->heap = realloc(e->heap, cap * sizeof(*e->heap));
+	e->heap = realloc(e->heap, (cap + WAYS) * sizeof(*e->heap));
 	e->free_list = realloc(e->free_list, cap * sizeof(*e->free_list));
 	if (!e->pool || !e->heap || !e->free_list)
 		abort();
+	/* free places come after all events, so that each parent has four children to compare */
+	memset(e->heap + e->cap, 0xff, (cap + WAYS - e->cap) * sizeof(*e->heap));
 	for (i = cap; i > e->cap; i--)
 		e->free_list[e->free_count++] = i - 1;
 	e->cap = cap;
@@ -86,7 +88,7 @@ bool sim_event_next(struct sim *sim, struct sim_event *out)
 {
 	struct sim_events *e = &sim->events;
 	struct sim_heap_item last;
-	u32 i, child, first, end;
+	u32 i, child, first, other;
 
 	if (!e->count)
 		return false;
@@ -94,14 +96,14 @@ bool sim_event_next(struct sim *sim, struct sim_event *out)
 	e->free_list[e->free_count++] = e->heap[0].index;
 	last = e->heap[--e->count];
 	for (i = 0; (first = WAYS * i + 1) < e->count; i = child) {
-		end = min(first + WAYS, e->count);
-		for (child = first++; first < end; first++)
-			if (before(&e->heap[first], &e->heap[child]))
-				child = first;
+		child = first + before(&e->heap[first + 1], &e->heap[first]);
+		other = first + 2 + before(&e->heap[first + 3], &e->heap[first + 2]);
+		child += (other - child) * before(&e->heap[other], &e->heap[child]);
 		if (!before(&e->heap[child], &last))
 			break;
 		e->heap[i] = e->heap[child];
 	}
 	e->heap[i] = last;
+	e->heap[e->count].at = U64_MAX;
 	return true;
 }

@@ -27,6 +27,8 @@ void ghost_free(struct ghost *g)
 		return;
 	for (i = 0; i < g->vc_count; i++)
 		free(g->vcs[i].m);
+	for (i = 0; i < g->sim->id.n * GHOST_RING; i++)
+		free(g->nodes[i / GHOST_RING].pq[i % GHOST_RING]);
 	free(g->vcs);
 	free(g->slots);
 	free(g->votes);
@@ -61,7 +63,7 @@ struct ghost_slot *ghost_slot(struct ghost *g, u64 seq)
 static struct ghost_vote *vote_place(struct ghost_vote *t, u32 cap, u32 node,
 				     u8 kind, u64 view, u64 seq)
 {
-	u64 at = prng_mix(view * 0x9e3779b97f4a7c15ull ^ prng_mix(seq << 16 | kind << 8 | node));
+	u64 at = prng_mix(view * 0x9e3779b97f4a7c15ull ^ (seq << 16 | kind << 8 | node));
 	struct ghost_vote *v;
 
 	for (;; at++) {
@@ -109,8 +111,10 @@ static void vote_set(struct ghost *g, struct ghost_vote *v, u32 node, u8 kind,
 
 struct ghost_pq *ghost_pq(struct ghost *g, struct sim_node *node, u64 seq)
 {
-	struct ghost_pq *pq = &g->nodes[node->id].pq[seq % GHOST_RING];
+	struct ghost_pq **at = &g->nodes[node->id].pq[seq % GHOST_RING], *pq;
 
+	*at = *at ?: calloc(1, sizeof(**at));
+	pq = *at;
 	if (pq->seq != seq || pq->memory != node->memory) {
 		memset(pq, 0, sizeof(*pq));
 		pq->seq = seq;

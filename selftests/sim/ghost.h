@@ -84,7 +84,7 @@ struct ghost_node {
 	u64 apply_time;
 	struct ghost_apply ahead;	/* TENTATIVE, and not final yet; head.seq 0: none */
 	u64 corrupt_seq;	/* what it answered and certified up to here may be wrong */
-	struct ghost_pq pq[GHOST_RING];
+	struct ghost_pq *pq[GHOST_RING];	/* made when they are needed */
 };
 
 struct ghost_vc {		/* a VIEW-CHANGE that somebody sent */

@@ -24,7 +24,7 @@ static u64 mum(u64 a, u64 b)
 	return (u64)m ^ (u64)(m >> 64);
 }
 
-static void mix_block(struct mixer *m, const u8 *p)
+static inline void mix_block(struct mixer *m, const u8 *p)
 {
 	u64 w[4], a, b;
 
@@ -100,6 +100,10 @@ u64 sim_hash64(const void *data, u32 len)
 	}
 	w[0] = 0;
 	w[1] = 0;
-	memcpy(w, p, len);
+	/* most lengths are multiples of 8, and a copy of any length is slow */
+	if (len == 8)
+		memcpy(w, p, 8);
+	else if (len)
+		memcpy(w, p, len);
 	return prng_mix(mum(a ^ w[0] ^ 0xa0761d6478bd642full, b ^ w[1]) + b);
 }

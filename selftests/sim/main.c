@@ -261,7 +261,7 @@ static void child(const struct args *a, u32 job, int fd, struct shared *sh)
 		if (write(fd, &r, sizeof(r)) != sizeof(r))
 			_exit(1);
 	}
-	_exit(0);
+	exit(0);
 }
 
 static double now_s(void)
@@ -458,6 +458,20 @@ static void features(const char *list, feature_set *set)
 	}
 }
 
+/* The memory of one seed serves the next: no page faults but the first, and large pages. */
+static void keep_memory(void)
+{
+	const size_t page = 2 << 20, size = 256 * page;
+	void *heap;
+
+	mallopt(M_MMAP_MAX, 0);
+	mallopt(M_TRIM_THRESHOLD, 1 << 30);
+	heap = malloc(size + page);
+	if (heap)
+		madvise((void *)ALIGN((uintptr_t)heap, page), size, MADV_HUGEPAGE);
+	free(heap);
+}
+
 int main(int argc, char **argv)
 {
 	struct args a = {
@@ -466,10 +480,7 @@ int main(int argc, char **argv)
 	};
 	int o;
 
-	/* memory of one seed serves the next: no page faults but the first */
-	mallopt(M_MMAP_THRESHOLD, 1 << 30);
-	mallopt(M_TRIM_THRESHOLD, 1 << 30);
-	mallopt(M_TOP_PAD, 16 << 20);
+	keep_memory();
 	while ((o = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		switch (o) {
 		case O_SEED:

@@ -85,8 +85,10 @@ u64 client_read_timer(struct sim_client *c)
 		}
 		if (r->busy)
 			next = min(next, r->until);
+		else if (c->reads_issued < quota)
+			next = min(next, max(c->next_read, sim->now + MS));
 	}
-	return c->reads_issued < quota ? min(next, max(c->next_read, sim->now + MS)) : next;
+	return next;
 }
 
 /* ---- believing ---------------------------------------------------------------------- */
@@ -141,6 +143,8 @@ void client_read_reply(struct sim_client *c, const struct pbft_head *head,
 	read->done = sim->now;
 	read->value = v->value;
 	r->busy = false;
+	if (!sim->plan.scripted)
+		client_wake_at(c, max(c->next_read, sim->now + 1));
 	sim->stats->reads++;
 	trace(sim, "%s has read key %u: %llx", trace_end(c->id), read->key, llu(v->value));
 }

@@ -16,11 +16,11 @@ void rollback_copy(struct sim_node *node)
 
 	if (!(node->sim->plan.faults >> SIM_F_OLD_IMAGE & 1) || d->image ||
 	    !pbft_remembers(node->core) ||
-	    d->dirty_from < d->dirty_to || !pbft_gate_empty(&d->durable.gate))
+	    d->dirty_count || !pbft_gate_empty(&d->durable.gate))
 		return;
 	d->image = malloc(d->top);
 	d->image_size = d->top;
-	memcpy(d->image, d->media, d->top);
+	memcpy(d->image, d->bytes, d->top);
 	d->image_view = node->core->view;
 	d->image_records = node->core->records;
 	trace(node->sim, "chaos: the disk of %s is copied", trace_end(node->id));
@@ -65,8 +65,7 @@ void rollback_put_back(struct sim_node *node)
 	struct sim_disk *d = &node->disk;
 
 	disk_wipe(node);
-	memcpy(d->media, d->image, d->image_size);
-	memcpy(d->cache, d->image, d->image_size);
+	memcpy(d->bytes, d->image, d->image_size);
 	d->top = d->image_size;
 	/* nothing on it is news to anybody */
 	d->synced = U64_MAX;
