@@ -40,9 +40,10 @@ bench-module: modules
 # Everything, unattended: about 40 minutes. BENCH_QUICK=1 is a smoke run.
 bench-progs := pbftctl pbftd pbft-kv pbft-bench bench-norep bench-spin bench-mac bench-insn
 
-.PHONY: bench bench-journal bench-transfer bench-store bench-peers
-bench bench-journal bench-transfer bench-store bench-peers:
-	scripts/deps.sh build vm bench $(if $(filter bench-peers,$@),peers)
+.PHONY: bench bench-journal bench-transfer bench-store bench-short bench-peers bench-crash
+bench-peers: bench-crash
+bench bench-journal bench-transfer bench-store bench-short bench-peers bench-crash:
+	scripts/deps.sh build vm bench $(if $(filter bench-peers bench-crash,$@),peers)
 	$(MAKE) -s $(bench-progs:%=$(B)/bin/%)
 	$(MAKE) -s bench-module
 	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/run.py $(patsubst bench-%,--%,$(filter bench-%,$@))

@@ -13,6 +13,7 @@
 #	L V	as l, v, with --tentative
 #	j w	as l, v, with a journal in mode sync, in a file in memory
 #	J	as j, with --no-ring
+#	z Z	as j, with --spin 0, --spin 2000
 #	a s	as k, with a journal in mode async, sync, on a device in memory
 #	A S	the same where every flush of the device waits FLUSH_MS and a tick
 # Beside them are unreplicated services: nk0 nk4096 in the kernel, nu0 nu4096.
@@ -190,6 +191,8 @@ cluster()
 	case $1 in
 	[LV]) PBFTD_OPTIONS=--tentative ;;
 	J) PBFTD_OPTIONS=--no-ring ;;
+	z) PBFTD_OPTIONS="--spin 0" ;;
+	Z) PBFTD_OPTIONS="--spin 2000" ;;
 	esac
 	case $1 in
 	k) each kernel_null "$2"; each kernel_first ;;
@@ -197,13 +200,13 @@ cluster()
 	[lL]) each kernel_setconf; each kernel_first; each store_daemon ;;
 	[aA]) each kernel_null "$2"; each journal_first async ;;
 	[sS]) each kernel_null "$2"; each journal_first sync ;;
-	[jJ]) each kernel_setconf; each journal_file; each kernel_file; each store_daemon ;;
+	[jJzZ]) each kernel_setconf; each journal_file; each kernel_file; each store_daemon ;;
 	w) each journal_file; each user_file; each user_waits ;;
 	u) each user_null "$2"; each user_waits ;;
 	[vV]) each user_store; each user_waits ;;
 	esac
 	case $1 in
-	[kdlLasASjJ]) KINDS=$(yes k | head -n "$N"); each wait_kernel_active ;;
+	[kdlLasASjJzZ]) KINDS=$(yes k | head -n "$N"); each wait_kernel_active ;;
 	esac
 }
 

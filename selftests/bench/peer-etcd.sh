@@ -48,7 +48,7 @@ request()
 
 load()
 {
-	[ "$1" = put ] && method=Put || method=Range
+	[ "$1" = get ] && method=Range || method=Put
 	leader=$(cat "$PEER_DIR/leader")
 	served="grpc_server_handled_total.grpc_code=.OK.,grpc_method=.$method"
 	before=$(metric "$leader" "$served")

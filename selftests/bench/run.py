@@ -11,7 +11,9 @@ default, and a directory of its own: build/bench-NAME.
   run.py --journal    only journals
   run.py --transfer   only state transfer
   run.py --store      only the key-value store, kernel over userspace
+  run.py --short      of that, only the table of the README
   run.py --peers      the store beside other systems, which no full run has
+  run.py --crash      likewise: FaultModel = crash beside etcd
   run.py --report     of what the last run measured; the rest is measured now
   run.py --profile k0 256 1ms 0/0     only where instructions go: a cluster as guest.sh names
                       them, clients, what each datagram takes on its way (0ms: nothing), workload
@@ -36,6 +38,8 @@ from benchlib.common import OUT, QUICK, TOP, Failed, die, run, save, say    # no
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PUBLISHED = os.path.join(TOP, "Documentation/performance")
+WITHOUT_SUMMARY = {"transfer": journal.measure_transfer, "peers": peers.measure,
+                   "crash": peers.measure_crash, "short": store.measure_short}
 
 
 def machine():
@@ -43,7 +47,8 @@ def machine():
         model = next((l.split(":")[1].strip() for l in f if l.startswith("model name")), "?")
     host = ".".join(platform.release().split(".")[:2])
     emulator = run(["qemu-system-x86_64", "--version"], 60).splitlines()[0]
-    return (f"{os.cpu_count()} CPUs ({model}), host kernel {host}; guests with "
+    return (f"revision {revision()}; "
+            f"{os.cpu_count()} CPUs ({model}), host kernel {host}; guests with "
             f"kernel {vm.kernel_version()} under {emulator}, {vm.accelerator()}; "
             f"load of the host before: {tables.host_load()}")
 
@@ -53,6 +58,13 @@ def cost():
     run([os.path.join(HERE, "insn.py"), "--table", path], 900)
     with open(path, encoding="utf-8") as f:
         return json.load(f)
+
+
+def revision():
+    try:
+        return run(["git", "-C", TOP, "rev-parse", "--short", "HEAD"], 60).strip()
+    except (Failed, OSError):
+        return "unknown"
 
 
 def header(command):
@@ -90,13 +102,10 @@ def measure_part(part, summary):
         journals = journal.measure(header("make bench-journal"))
         journal.show(journals)
         summary.update(journals["summary"])
-    elif part == "transfer":
-        journal.measure_transfer(header("make bench-transfer"))
-        return
     elif part == "store":
         summary.update(store.measure(header("make bench-store")))
-    elif part == "peers":
-        peers.measure(header("make bench-peers"))
+    elif part in WITHOUT_SUMMARY:
+        WITHOUT_SUMMARY[part](header(f"make bench-{part}"))
         return
     else:
         results, guest = measure()
@@ -128,7 +137,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--report", action="store_true")
     parser.add_argument("--commit", action="store_true")
-    for part in "journal", "transfer", "store", "peers":
+    for part in "journal", "store", *WITHOUT_SUMMARY:
         parser.add_argument(f"--{part}", dest="parts", action="append_const", const=part)
     parser.add_argument("--profile", nargs=4, metavar=("CLUSTER", "CLIENTS", "DELAY", "WORK"))
     args = parser.parse_args()

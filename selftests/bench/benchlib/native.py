@@ -62,20 +62,20 @@ class Processes:
 class Cluster:
     """Userspace replicas in a new directory; @options gives those of each."""
 
-    def __init__(self, where, processes, options, settings=()):
+    def __init__(self, where, processes, options, settings=(), n=N):
         self.dir = tempfile.mkdtemp(dir=where)
         self.conf = os.path.join(self.dir, "cluster.conf")
-        self.configure(free_ports(N), settings)
-        for i in range(N):
+        self.configure(free_ports(n), settings)
+        for i in range(n):
             processes.start(
                 [os.path.join(BIN, "pbftd"), "--userspace", "--genesis", "-c", self.conf,
                  "-k", f"{self.dir}/replica-{i}.key", "--self", str(i), *options(i),
                  "--status", f"{self.dir}/status-{i}"], f"{self.dir}/pbftd-{i}.log")
-        for i in range(N):
+        for i in range(n):
             wait_for(f"replica {i}", lambda p=f"{self.dir}/status-{i}": os.path.exists(p))
 
     def configure(self, ports, settings):
-        where = ",".join(f"{i}=127.0.0.1:{ports[i]}" for i in range(N))
+        where = ",".join(f"{i}=127.0.0.1:{port}" for i, port in enumerate(ports))
         text = run([os.path.join(BIN, "pbftctl"), "genconf", "--replica", where,
                     "--clients", CLIENTS, "--keys", self.dir, "--set", f"Mac={MAC}",
                     "--set", "Timeout=5s", "--set", "Heartbeat=600s", *settings], LIMIT)
@@ -95,10 +95,15 @@ class Cluster:
 class Store(Cluster):
     """With the key-value store and journals."""
 
-    def __init__(self, where, processes):
+    def __init__(self, where, processes, settings, n):
         super().__init__(where, processes,
                          lambda i: ["--db", f"{self.dir}/db-{i}", "--journal", f"{self.dir}/j-{i}"],
-                         ["--set", "ReadOnly=yes"])
+                         [word for setting in settings for word in ("--set", setting)], n)
+
+    def load(self, workload, clients, *options):
+        if workload == "logged":
+            return super().load("put", clients, "--logged", *options)
+        return super().load(workload, clients, *options)
 
 
 class Service(Cluster):

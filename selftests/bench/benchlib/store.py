@@ -8,6 +8,7 @@ KERNEL, USER = "j0", "w0"
 # Operations of a round, by clients.
 OPERATIONS = {1: 340, 8: 500, 64: 1500, 256: 3000}
 ROWS = [(work, clients) for work in ("put", "logged", "get") for clients in (1, 8, 64)]
+SHORT = [("logged", 1), ("put", 1), ("put", 8), ("put", 64), ("get", 1), ("get", 64)]
 AIMS = {"latency": lambda x: x <= 0.5, "p999": lambda x: x <= 0.33,
         "throughput": lambda x: x >= 1.5}
 
@@ -33,8 +34,8 @@ def rows_of(title, busy, rows, settings, **machine):
     return [row_of(guest, *row) for row in rows]
 
 
-def by_clock(busy):
-    return rows_of("by the wall clock", busy, ROWS if busy else [*ROWS, ("put", 256)],
+def by_clock(busy, rows, title="by the wall clock"):
+    return rows_of(title, busy, rows,
                    {"PIN": 1, "ROUNDS": 1 if QUICK else 3, "WARMUP": 0.3}, smp=2)
 
 
@@ -70,9 +71,20 @@ def both_clocks(tables, ending):
                   for row in tables[key]])
 
 
+def measure_short(header):
+    """short.json and short.md, which has the table of the README."""
+    tables = [by_clock(busy, SHORT, "in short") for busy in (False, True)]
+    publish("short", {**header, "tables": tables}, [
+        *heading("The key-value store in short: kernel / userspace", header),
+        *table(["operation", "clients", "idle processors", "busy processors"],
+               [[f"`{both[0]['work'].replace('logged', 'put --logged')}`", both[0]["clients"],
+                 *(", ".join(f"{row[what]['median']:.2f}" for what in AIMS) for row in both)]
+                for both in zip(*tables)])])
+
+
 def measure(header):
     """store.json and store.md; return the figures for the summary."""
-    tables = {"": by_clock(False), "_busy": by_clock(True),
+    tables = {"": by_clock(False, [*ROWS, ("put", 256)]), "_busy": by_clock(True, ROWS),
               "_icount": by_instructions(False), "_busy_icount": by_instructions(True)}
     publish("store", {**header, "tables": tables}, [
         *heading("The key-value store: kernel / userspace", header),
