@@ -34,7 +34,7 @@
 
 /* Batches that may be with the daemon and not answered. */
 #define APPLY_CREDIT	64
-/* Datagrams of one peer that wait for the daemon. A state transfer has many short ones in flight. */
+/* Datagrams of one peer that wait for the daemon. A state transfer brings many short ones. */
 #define PEER_RECV_MAX(len)	((len) > 2048 ? 64 : 512)
 /* READs that wait for it: a flood of them delays what is ordered by no more. */
 #define READS_MAX	256

@@ -125,7 +125,7 @@ def measure_crash(header):
     results = {**header, "host": host, "vm": in_vm(CRASH)}
     publish("crash", results, [
         *heading("`FaultModel = crash` beside etcd", results),
-        "Each system has three nodes, and flushes its log before it answers. Values have 100 bytes.",
+        "Each has three nodes, and flushes its log before it answers. Values have 100 bytes.",
         "All files of the VM are in its memory. Those of the host are on the disk of `build/`.",
         "`logged` is `put --logged`. etcd has no such operation, so its `put` stands there.",
         *both_places(results, name_of(ETCD))])
