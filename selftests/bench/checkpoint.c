@@ -43,7 +43,7 @@ static void batch(void)
 	}
 	res.count = 0;
 	res.len = 0;
-	check(pbft_store_apply(st, &head, reqs, count, &res));
+	check(pbft_store_apply(st, &head, reqs, count, &res) ?: pbft_store_prepare(st));
 }
 
 /* Return how many ns it has taken. */

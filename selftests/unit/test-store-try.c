@@ -223,6 +223,42 @@ static void live(u64 seed, u64 batches)
 	pbft_store_results_free(&l.want);
 }
 
+static u32 dirty_pages(const struct pbft_store *st)
+{
+	u32 count = 0;
+
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
+		count += test_bit(i, st->dirty);
+	return count;
+}
+
+/* Keys come again, so that some change after their page is prepared. */
+static void test_prepare(void)
+{
+	struct pbft_store *early = test_store("early", 0), *late = test_store("late", 0);
+	struct pbft_digest a, b;
+	bool same = true;
+
+	for (u32 seq = 1; seq <= 158; seq++) {
+		test_fill_large(early, seq % 29, seq % 29 + 1, 20, seq);
+		test_fill_large(late, seq % 29, seq % 29 + 1, 20, seq);
+		same &= !pbft_store_prepare(early);
+		if (seq == 128)
+			ok(3 * dirty_pages(early) < dirty_pages(late), "a checkpoint is prepared");
+		if (seq % 32 == 0)
+			same &= !pbft_store_checkpoint(early, &a) &&
+				!pbft_store_checkpoint(late, &b) && pbft_digest_eq(&a, &b);
+	}
+	ok(same && early->prepared && !pbft_store_commit(early), "and has the same digest");
+	pbft_store_close(early);
+	early = test_store("early", 0);
+	ok(!pbft_store_verify(early) && pbft_store_snapshot(early, 128, &b) &&
+	   !pbft_store_root(early, &a) && !pbft_store_root(late, &b) && pbft_digest_eq(&a, &b),
+	   "a store that ends in the middle of that keeps its state and its copy");
+	pbft_store_close(early);
+	pbft_store_close(late);
+}
+
 int main(void)
 {
 	u64 seed;
@@ -230,5 +266,6 @@ int main(void)
 	test_begin();
 	for (seed = 1; seed <= 12; seed++)
 		live(seed, 150);
+	test_prepare();
 	return done_testing();
 }

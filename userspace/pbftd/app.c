@@ -611,6 +611,7 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 		return;
 	pbft_room_tick(&app->room, now);
 	pbft_trace_tick(&app->trace, now);
+	check_store(app, pbft_store_prepare(app->st));
 }
 
 u64 pbft_app_deadline(const struct pbft_app *app)

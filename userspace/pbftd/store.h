@@ -136,6 +136,7 @@ struct pbft_store {
 	struct pbft_log_head head;	/* what is in txn included */
 	struct pbft_tree tree;		/* right where not dirty */
 	DECLARE_BITMAP(dirty, PBFT_TREE_PAGES);
+	u32 prepared;			/* level 2 nodes; those above them may be stale */
 	DECLARE_BITMAP(sound, PBFT_TREE_PAGES);	/* this process has seen that bytes fit digests */
 	DECLARE_BITMAP(damaged, PBFT_TREE_PAGES);	/* ... or that they do not */
 	bool scrambled;		/* LMDB cannot find its way: no page can be replaced alone */
@@ -310,6 +311,8 @@ u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit);
  * Return 0 with *root, or -errno with st->err.
  */
 int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root);
+/* Between batches: do a part of that ahead, if a checkpoint is near. 0 or -errno with st->err. */
+int pbft_store_prepare(struct pbft_store *st);
 /* Copies of states before @seq are not needed; the last two stay anyway. */
 void pbft_store_discard(struct pbft_store *st, u64 seq);
 /* The same, but those stay for a while that peers are fetching. */

@@ -11,6 +11,10 @@
 #include "log.h"
 #include "store.h"
 
+/* Batches before a checkpoint, each of which digests a part of the keys. */
+#define AHEAD		8
+#define KV_MIDS		(PBFT_TREE_SPACE_PAGES / PBFT_TREE_FANOUT)
+
 /*
  * A page that cannot be computed is damaged. It gets a digest that no other replica comes to,
  * so ours of the state is not theirs, and we are given the certified state in its place.
@@ -26,15 +30,13 @@ static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node 
 	node->digest.b[0] = st->opts.self;
 }
 
-/* The digest tree for the state: only pages that changed are computed. */
-static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
-		       bool changed[PBFT_TREE_MIDS])
+/* The pages below @mid that have changed. *@changed: there were some. */
+static int update_pages(struct pbft_store *st, struct pbft_tree *tree, u32 mid, bool *changed)
 {
-	u32 i;
 	int err;
 
-	memset(changed, 0, PBFT_TREE_MIDS * sizeof(*changed));
-	for (i = 0; i < PBFT_TREE_PAGES; i++) {
+	*changed = false;
+	for (u32 i = mid * PBFT_TREE_FANOUT; i < (mid + 1) * PBFT_TREE_FANOUT; i++) {
 		if (!test_bit(i, st->dirty))
 			continue;
 		err = pbft_page_compute(st, NULL, i, &tree->page[i]);
@@ -42,10 +44,62 @@ static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
 			mark_damaged(st, i, &tree->page[i]);
 		else if (err)
 			return err;
-		changed[i / PBFT_TREE_FANOUT] = true;
+		*changed = true;
+	}
+	return 0;
+}
+
+/* The digest tree for the state: only pages that changed are computed. */
+static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
+		       bool changed[PBFT_TREE_MIDS])
+{
+	for (u32 mid = 0; mid < PBFT_TREE_MIDS; mid++) {
+		int err = update_pages(st, tree, mid, &changed[mid]);
+
+		if (err)
+			return err;
 	}
 	pbft_tree_build(tree, changed);
 	return 0;
+}
+
+/* How many level 2 nodes should be prepared by now. The last two copies tell the interval. */
+static u32 mids_due(const struct pbft_store *st)
+{
+	u64 last, interval, left;
+
+	if (st->n_snapshots < 2)
+		return 0;
+	last = st->snapshots[st->n_snapshots - 1]->seq;
+	interval = last - st->snapshots[st->n_snapshots - 2]->seq;
+	left = last + interval - st->head.seq;
+	if (interval < 4 * AHEAD || !left || left > AHEAD)
+		return 0;
+	return (AHEAD + 1 - left) * KV_MIDS / AHEAD;
+}
+
+static int prepare_mid(struct pbft_store *st, u32 mid)
+{
+	bool changed;
+	int err = update_pages(st, &st->tree, mid, &changed);
+
+	if (err || !changed)
+		return err;
+	for (u32 i = 0; i < PBFT_TREE_FANOUT; i++)
+		__clear_bit(mid * PBFT_TREE_FANOUT + i, st->dirty);
+	pbft_tree_build_node(&st->tree, PBFT_TREE_PAGE_LEVEL - 1, mid);
+	return pbft_store_write_tree(st, mid);
+}
+
+/* Sessions are left out: their clients would change them again. */
+int pbft_store_prepare(struct pbft_store *st)
+{
+	const u32 due = st->txn && st->tried.where == PBFT_TRIED_NONE ? mids_due(st) : 0;
+	int err = 0;
+
+	while (!err && st->prepared < due)
+		err = prepare_mid(st, st->prepared++);
+	return err;
 }
 
 int pbft_store_refresh(struct pbft_store *st)
@@ -59,16 +113,18 @@ int pbft_store_refresh(struct pbft_store *st)
 	for (mid = 0; !err && mid < PBFT_TREE_MIDS; mid++)
 		if (changed[mid])
 			err = pbft_store_write_tree(st, mid);
-	if (!err)
-		memset(st->dirty, 0, sizeof(st->dirty));
-	return err;
+	if (err)
+		return err;
+	memset(st->dirty, 0, sizeof(st->dirty));
+	st->prepared = 0;
+	return 0;
 }
 
 int pbft_store_tidy(struct pbft_store *st)
 {
 	static const DECLARE_BITMAP(none, PBFT_TREE_PAGES);
 
-	if (!st->txn && !memcmp(st->dirty, none, sizeof(none)))
+	if (!st->txn && !st->prepared && !memcmp(st->dirty, none, sizeof(none)))
 		return 0;
 	return pbft_store_refresh(st) ?: pbft_store_commit(st);
 }

@@ -98,25 +98,22 @@ bool pbft_tree_decode(struct pbft_tree *t, u32 level, u32 index,
 	return true;
 }
 
+void pbft_tree_build_node(struct pbft_tree *t, u32 level, u32 index)
+{
+	struct pbft_tree_node *node = pbft_tree_node(t, level, index);
+	u8 buf[PBFT_TREE_NODE_MAX] __aligned(8);
+
+	node->size = pbft_tree_encode(t, level, index, buf);
+	node->index = 0;
+	node_digest(&node->digest, level, index, buf, node->size);
+}
+
 void pbft_tree_build(struct pbft_tree *t, const bool changed[PBFT_TREE_MIDS])
 {
-	u8 buf[PBFT_TREE_NODE_MAX] __aligned(8);
-	int level;
-	u32 i, len;
-
-	for (level = PBFT_TREE_PAGE_LEVEL - 1; level >= 0; level--) {
-		for (i = 0; i < pbft_tree_count(level); i++) {
-			struct pbft_tree_node *node = pbft_tree_node(t, level, i);
-
-			if (changed && level == PBFT_TREE_PAGE_LEVEL - 1 &&
-			    !changed[i])
-				continue;
-			len = pbft_tree_encode(t, level, i, buf);
-			node_digest(&node->digest, level, i, buf, len);
-			node->size = len;
-			node->index = 0;
-		}
-	}
+	for (int level = PBFT_TREE_PAGE_LEVEL - 1; level >= 0; level--)
+		for (u32 i = 0; i < pbft_tree_count(level); i++)
+			if (!changed || level < PBFT_TREE_PAGE_LEVEL - 1 || changed[i])
+				pbft_tree_build_node(t, level, i);
 }
 
 void pbft_tree_init(struct pbft_tree *t)

@@ -87,6 +87,8 @@ bool pbft_tree_decode(struct pbft_tree *t, u32 level, u32 index,
  * level 2 nodes that are @changed.
  */
 void pbft_tree_build(struct pbft_tree *t, const bool changed[PBFT_TREE_MIDS]);
+/* ... or one alone. */
+void pbft_tree_build_node(struct pbft_tree *t, u32 level, u32 index);
 
 /* A tree of empty pages. */
 void pbft_tree_init(struct pbft_tree *t);
