@@ -209,7 +209,7 @@ static void round_commit(struct step_run *r)
 	u8 seq = r->w.committed < r->w.h ? ABOVE_H : 0;
 
 	r->rounds++;
-	if (r->w.view % r->cfg.n == r->cfg.self)
+	if (world_proposer(&r->w, r->w.view, max(r->w.committed, r->w.h) + 1) == r->cfg.self)
 		script(r, PBFT_REQUEST, 1, 0, 0, client, t, b & 0x7f);
 	else
 		script(r, PBFT_PRE_PREPARE, 1, 0, 0, seq, b % 0xf0, b != 0, client, t,
@@ -318,10 +318,19 @@ static void call(struct step_run *r, u8 op)
 	}
 }
 
+/* An input may begin with one of these bytes, and goes on as any other. */
+static u32 take_turn(struct fuzz_in *in)
+{
+	static const u8 turns[] = { 1, 2, 3, PBFT_TURN_MAX };
+
+	return in->left && (in->p[0] & 0xf8) == 0x78 ? turns[fuzz_u8(in) & 3] : 0;
+}
+
 static void configure(struct step_run *r)
 {
 	static const u8 windows[][2] = { { 2, 4 }, { 1, 2 }, { 2, 8 }, { 4, 8 }, { 3, 6 }, { 1, 16 } };
 	struct pbft_config *cfg = &r->cfg;
+	u32 turn = take_turn(&r->w.in);
 	u8 a = fuzz_u8(&r->w.in), b = fuzz_u8(&r->w.in);
 	struct pbft_wire_id id;
 	const char *wrong;
@@ -340,11 +349,13 @@ static void configure(struct step_run *r)
 	cfg->batch_bytes = 1024;
 	cfg->inline_max = 64;
 	cfg->read_only = b >> 5 & 1;
+	cfg->turn = turn;
 	cfg->clients_max = WORLD_CLIENTS - 1;
 	wrong = pbft_config_check(cfg);
 	fuzz_check(!wrong, "%s", wrong);
 	id = (struct pbft_wire_id){ cfg->cluster, cfg->epoch, cfg->n };
 	world_init(&r->w, &id, cfg->f, cfg->k, cfg->l, cfg->self);
+	r->w.turn = turn;
 }
 
 static void start(struct step_run *r)

@@ -178,7 +178,7 @@ struct pbft_buf *world_pre_prepare(struct fuzz_world *w, u32 sender)
 	u8 refs = b & 0x40 ? fuzz_u8(&w->in) : 0;
 	u64 view = world_view(w);
 
-	return encode(w, r, PBFT_PRE_PREPARE, b & 0x20 ? sender : view % w->id.n,
+	return encode(w, r, PBFT_PRE_PREPARE, b & 0x20 ? sender : world_proposer(w, view, r->seq),
 		      view, refs, (b & 0x1f) == 0x1f);
 }
 

@@ -90,8 +90,8 @@ static void check_vote(struct step_run *r, const struct pbft_head *head, const v
 	check_promise(r, head);
 	switch (head->type) {
 	case PBFT_PRE_PREPARE:
-		fail_unless(head->view % r->cfg.n == r->cfg.self,
-			    "a PRE-PREPARE in another's view %" PRIu64, head->view);
+		fail_unless(world_proposer(&r->w, head->view, head->seq) == r->cfg.self,
+			    "a PRE-PREPARE in another's turn, in view %" PRIu64, head->view);
 		d = &((const struct pbft_pre_prepare *)msg)->digest;
 		fallthrough;
 	case PBFT_PREPARE:
@@ -263,6 +263,7 @@ static void check_persist(struct step_run *r, const struct pbft_out *out)
 		break;
 	case PBFT_REC_NEW_VIEW:
 		fail_unless(out->buf, "a NEW_VIEW record without the message");
+		world_enter(&r->w, (const void *)out->buf->data);
 		break;
 	case PBFT_REC_CHECKPOINT:
 	case PBFT_REC_BASE:

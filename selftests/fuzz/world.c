@@ -12,6 +12,7 @@ void world_init(struct fuzz_world *w, const struct pbft_wire_id *id, u32 f,
 	w->k = k;
 	w->l = l;
 	w->self = self;
+	w->rota = U64_MAX;
 	pbft_null_digest(&w->null_d);
 	pbft_checkpoint_digest(&w->genesis_d, id, 0, &zero, &zero, 0);
 }
@@ -69,6 +70,34 @@ void world_keep(struct pbft_buf **at, const void *msg, u32 len)
 	copy->len = len;
 	pbft_buf_put(*at);
 	*at = copy;
+}
+
+void world_enter(struct fuzz_world *w, const struct pbft_hdr *msg)
+{
+	const void *inner = ((const struct pbft_relay *)msg)->inner;
+	const struct pbft_new_view *m = msg->type == PBFT_RELAY ? inner : msg;
+	const struct pbft_nv_v *v = (const void *)m->body;
+	u32 i;
+
+	w->rota_from = le64_to_cpu(m->base) + le32_to_cpu(m->x_count);
+	w->rota = 0;
+	for (i = 0; i < le32_to_cpu(m->v_count); i++)
+		w->rota |= BIT_ULL(le32_to_cpu(v[i].origin));
+}
+
+u32 world_proposer(const struct fuzz_world *w, u64 view, u64 seq)
+{
+	u32 who = view % w->id.n, turns;
+	const u64 rota = (w->rota & pbft_everybody(&w->voters)) | BIT_ULL(who);
+
+	if (!w->turn || seq <= w->rota_from)
+		return who;
+	turns = (seq - w->rota_from - 1) / (w->turn * w->k) % hweight64(rota);
+	while (turns) {
+		who = (who + 1) % w->id.n;
+		turns -= rota >> who & 1;
+	}
+	return who;
 }
 
 u64 world_seq(struct fuzz_world *w)

@@ -34,11 +34,12 @@ struct fuzz_world {
 	struct fuzz_in in;
 	struct pbft_wire_id id;
 	struct pbft_voters voters;
-	u32 k, l, self;
+	u32 k, l, self, turn;
 
 	/* where the core stands */
 	u64 view, h, committed, executed, wall;
 	u64 nonce;			/* of its last QUERY-STABLE */
+	u64 rota, rota_from;		/* who has turns in its last view, and above which number */
 
 	/* digests seen or made, latest first from next_digest - 1 */
 	struct pbft_digest digest[WORLD_DIGESTS];
@@ -66,6 +67,11 @@ void world_head(const struct fuzz_world *w, u64 seq, struct pbft_log_head *out);
 /* The application's state there. */
 void world_app(const struct pbft_log_head *head, struct pbft_digest *out);
 void world_keep(struct pbft_buf **at, const void *msg, u32 len);
+
+/* The core enters a view by this NEW-VIEW, which may be within a RELAY. */
+void world_enter(struct fuzz_world *w, const struct pbft_hdr *msg);
+/* A second opinion on kmod/core/rota.c. */
+u32 world_proposer(const struct fuzz_world *w, u64 view, u64 seq);
 
 u64 world_seq(struct fuzz_world *w);
 u64 world_view(struct fuzz_world *w);
