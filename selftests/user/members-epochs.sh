@@ -40,6 +40,28 @@ check "other parameters make a new epoch" change set Window=48 set CheckpointInt
 check "in which all four vote" votes 0 1 2 3
 check "by these parameters" sh -c "'$bin/pbftctl' show ./db.2 --json | grep -q '\"window\": *48'"
 
+python3 - "$port" db.0/members/closing.1 <<'END'
+import socket, sys
+
+def ask(question):
+    with socket.create_connection(("127.0.0.1", int(sys.argv[1])), 300) as s:
+        s.sendall(question)
+        if len(question) < 32:
+            s.shutdown(socket.SHUT_WR)
+        return s.makefile("rb").read()
+
+closing = open(sys.argv[2], "rb").read()
+topic = closing[8:40]
+for bit in range(256):
+    other = (int.from_bytes(topic, "little") ^ 1 << bit).to_bytes(32, "little")
+    answer = ask(other)
+    assert answer == bytes(4) or answer[8:40] == other, bit
+for length in range(1, 32):
+    assert not ask(topic[:length]), length
+assert ask(topic) == closing
+END
+ok "the question for a closing gets it, but not with any bit wrong or byte missing" $?
+
 halt TERM 3
 for round in 1 2 3; do
 	check "epoch $((round + 2)) begins without replica 3" change rekey
