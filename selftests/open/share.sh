@@ -25,7 +25,7 @@ start_all --
 echo 'op/s alone  in a flood  ratio  ratio for each second of the daemons  open op/s'
 for _ in $(seq "${1:-5}"); do
 	measure >alone
-	taskset -c 1 "$bin/open-flood" cluster.conf 64 $SECONDS_EACH >served &
+	setsid -w taskset -c 1 "$bin/open-flood" cluster.conf 64 $SECONDS_EACH >served &
 	measure >flooded
 	wait $!
 	paste alone flooded served | awk -v s=$SECONDS_EACH \
