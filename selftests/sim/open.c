@@ -12,7 +12,7 @@
 #define KEPT		32
 #define STRANGERS	3
 #define OPS		256	/* those from OPS_CHAOS on are for the time when all has healed */
-#define OPS_CHAOS	(OPS - STRANGERS)
+#define OPS_CHAOS	(OPS - 2 * STRANGERS)	/* ... which may come twice */
 #define FORGERY		OPS	/* the operation that nobody has signed */
 #define QUEUE		16
 #define RELAYED		U64_MAX	/* second argument of the GET */
@@ -282,7 +282,9 @@ static void act(struct stranger *s, struct sim *sim)
 	if (s->sim != sim)
 		s->heard.voters = 0;
 	s->sim = sim;
-	if (s->state == IDLE && (!chaos || (run.ops < OPS_CHAOS && prng_chance(&run.rng, 100000)))) {
+	if (chaos && s->state == ENDED)
+		s->state = IDLE;
+	if (s->state == IDLE && run.ops < (chaos ? OPS_CHAOS : OPS) && (!chaos || prng_chance(&run.rng, 100000))) {
 		s->op = run.ops++;
 		s->last = !chaos;
 		s->state = UNSIGNED;

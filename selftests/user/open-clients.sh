@@ -12,6 +12,18 @@ count_to() { for n in $(seq "$1" "$2"); do alice cas count $((n - 1)) "$n" || re
 anew() { stop_all && rm -rf db.? journal.? conf.?; }
 quiet() { "$@" >/dev/null; }
 
+# More clients than a desk has connections.
+begin_flood()
+{
+	cp cluster.conf flood.conf
+	nice "$bin/open-flood" flood.conf 40 900 >/dev/null &
+	flood=$!
+	pids="$pids $flood"
+}
+
+# gives_way PID: one of its threads has a lower priority, if there is a lower one
+gives_way() { cat "/proc/$1"/task/*/stat | awk -v own="$(nice)" '$19 > own || own == 19 { yes = 1 } END { exit !yes }'; }
+
 : >out
 ctl genkey alice.key
 key=$(ctl pubkey --sign alice.key)
@@ -40,12 +52,11 @@ check "syncconf does not switch it" says 'OpenClients cannot change' ctl synccon
 head -n -4 shown >fewer.conf
 check "but takes other clients" quiet ctl syncconf ./db.0 fewer.conf
 
-"$bin/open-flood" cluster.conf 40 600 >/dev/null &
-flood=$!
-pids="$pids $flood"
+begin_flood
 check "a registered client watches a flood" within 300 flooded 150
 check "an open client gets through it" count_to 1 2
-kill $flood
+check "the desk gives way to its replica" within 300 gives_way "$(cat pid.1)"
+kill "$flood"
 
 halt KILL 0
 check "each operation executes once without the primary" count_to 3 24
@@ -90,7 +101,10 @@ boot_all --service redis
 check "administrators switch it on" change set OpenClients=yes
 check "the service of Redis clients has open ones" alice put count 0
 cp cluster.conf old.conf
-check "another epoch begins" change rekey
+begin_flood
+within 300 flooded 1 || bail "no flood"
+check "another epoch begins, in a flood" change rekey
+kill "$flood"
 check "an open client follows" alice -c old.conf cas count 0 1
 check "under its public key" [ "$(kv 100 get "open/$key/count")" = 1 ]
 check "administrators switch it off" change set OpenClients=no

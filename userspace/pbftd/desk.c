@@ -4,10 +4,13 @@
 #include <poll.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "desk.h"
 #include "server.h"
+
+#define NICE	10	/* of a desk that serves open clients: the replica goes first */
 
 struct pbft_desk {
 	struct pbft_desk *next;
@@ -17,6 +20,7 @@ struct pbft_desk {
 	struct pbft_server server;
 	pthread_t thread;
 	int stop;
+	bool yields;
 };
 
 static size_t open_client(struct pbft_desk *d, struct pbft_connection *c)
@@ -51,13 +55,24 @@ static size_t request(struct pbft_server *server, struct pbft_connection *c)
 	return c->in_len;
 }
 
+/* On Linux each thread has a priority of its own. */
+static void give_way(struct pbft_desk *d)
+{
+	if (d->yields || !pbft_door_is_open(d->door))
+		return;
+	setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICE);
+	d->yields = true;
+}
+
 static void *serve(void *arg)
 {
 	struct pbft_desk *d = arg;
 	struct pollfd p[] = { { .fd = d->server.fd, .events = POLLIN }, { .fd = d->stop, .events = POLLIN } };
 
-	while (poll(p, ARRAY_SIZE(p), -1) < 0 || !p[1].revents)
+	while (poll(p, ARRAY_SIZE(p), -1) < 0 || !p[1].revents) {
+		give_way(d);
 		pbft_server_poll(&d->server);
+	}
 	return NULL;
 }
 

@@ -200,6 +200,16 @@ static void set_hall(struct pbft_door *d, struct pbft_hall *h)
 	pthread_mutex_unlock(&d->lock);
 }
 
+bool pbft_door_is_open(struct pbft_door *d)
+{
+	bool open;
+
+	pthread_mutex_lock(&d->lock);
+	open = d->hall;
+	pthread_mutex_unlock(&d->lock);
+	return open;
+}
+
 int pbft_door_open(struct pbft_door *d, const struct pbft_cluster *c, u32 self, const u8 key[32])
 {
 	const int bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

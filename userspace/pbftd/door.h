@@ -54,6 +54,7 @@ struct pbft_door {
 /* Return 0 or -errno. */
 int pbft_door_open(struct pbft_door *d, const struct pbft_cluster *c, u32 self, const u8 key[32]);
 void pbft_door_shut(struct pbft_door *d);
+bool pbft_door_is_open(struct pbft_door *d);
 /* Return how many bytes of @in are answered by *@a; 0: more must come; -errno: hang up. */
 int pbft_door_answer(struct pbft_door *d, const void *in, size_t len, u64 now, struct pbft_open_answer *a);
 
