@@ -65,7 +65,7 @@ def sim() -> list[Test]:
     return [Test("sim-fixed", [*run, str(seeds), "--start", "1"], tap=False),
             Test("sim-twice", [*run, str(seeds // 4), "--twice"], tap=False),
             Test("sim-open", [f"{B}/bin/pbft-sim-open", "1", str(seeds // 6 + 1)], tap=False),
-            Test("sim-open-too-many", [f"{B}/bin/pbft-sim-open", "1", "8", "--too-many"], tap=False),
+            Test("sim-open-liars", [f"{B}/bin/pbft-sim-open", "1", "8", "--too-many"], tap=False),
             Test("sim-fresh", [*run, str(seeds // 2), "--start", start], tap=False)]
 
 

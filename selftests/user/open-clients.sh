@@ -36,15 +36,23 @@ check "an operation is short" says 'at most 4096 bytes' open put a "$(printf %05
 sed 's/^Id = 103$/Id = 2147352577/' cluster.conf >wrong.conf
 check "no client has the id of a relay" says 'are those of voters' open -c wrong.conf get a
 
+for m in 0 1 2 3; do cp closed.conf conf.$m; done
 boot_all
 check "a registered client stores" kv 100 put count secret
+all_ready
+for m in 0 1 2 3; do
+	halt TERM $m
+	cp cluster.conf conf.$m
+	boot $m
+	all_ready
+	[ $m != 2 ] || check "replicas get the line one by one, and a quorum is enough" open put early 1
+done
 check "a fresh key is served, and sees nothing of that" says 'no such key' open get count
 check "a key of one's own stores" alice put count 0
 check "registered clients find it under the public key" [ "$(kv 100 get "open/$key/count")" = 0 ]
 for n in 1 2 3 4 5; do printf 'r%s\t%03000d\n' $n $n; done >records
 check "records are loaded" quiet alice load records
 check "and dumped, page by page" [ "$(alice dump r)" = "$(cat records)" ]
-all_ready
 ctl showconf ./db.0 >shown
 check "showconf has the line" grep -qx 'OpenClients = yes' shown
 check "and no relays" [ "$(grep -c '^\[Client' shown)" = 4 ]
@@ -61,6 +69,7 @@ kill "$flood"
 halt KILL 0
 check "each operation executes once without the primary" count_to 3 24
 boot 0
+all_ready
 check "that replica fetches the book" ctl wait ./db.0 --voting --synced --timeout 300
 halt KILL 1
 check "and is one of the quorum" count_to 25 26

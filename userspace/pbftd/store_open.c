@@ -10,8 +10,8 @@
 #define IDS	(FACTS + 1)			/* a reply for each row */
 #define RESULTS	(FACTS + 2)			/* plus the row: a reply for each place */
 
-_Static_assert(PBFT_OPEN_KEPT == ROW * ROW, "one session has the ids");
-_Static_assert(PBFT_BATCH_MAX <= PBFT_OPEN_KEPT / 2, "no batch takes a place twice");
+_Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "one session has the ids");
+_Static_assert(2 * PBFT_BATCH_MAX <= PBFT_OPEN_KEPT, "no batch takes a place twice");
 
 /* Stored as it stands here, little endian. */
 union facts {

@@ -97,7 +97,7 @@ class State:
             yield at, answer[end:]
 
     def open_key(self) -> Optional[bytes]:
-        """Return the public key of the operation's open client, or None if it is a registered one."""
+        """Return the public key of the operation's open client, or None for a registered one."""
         return self._ask(b"k")[2:] or None
 
     def _take(self) -> bytes:
