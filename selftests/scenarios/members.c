@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Commands about a change of members: what machines say in the log, and each step that they take. */
+/* Commands about a change of members: what machines say in the log, and each of their steps. */
 #include "../sim/members.h"
 #include "scenario.h"
 

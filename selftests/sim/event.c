@@ -36,7 +36,7 @@ void sim_events_free(struct sim_events *e)
 static bool before(const struct sim_heap_item *a, const struct sim_heap_item *b)
 {
 	/* without a jump: it could not be predicted */
-	return ((unsigned __int128)a->at << 64 | a->rank) < ((unsigned __int128)b->at << 64 | b->rank);
+	return ((__uint128_t)a->at << 64 | a->rank) < ((__uint128_t)b->at << 64 | b->rank);
 }
 
 static void grow(struct sim_events *e)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * pbft-sim-open: the clusters and faults of pbft-sim, with open clients. The rules are those of
- * userspace/open, with smaller numbers. Correct clients stand for the relays: a GET names a request.
- * The service counts, and each operation's result is its count.
+ * userspace/open, with smaller numbers. Correct clients stand for the relays: a GET names a
+ * request. The service counts, and each operation's result is its count.
  */
 #include <stdio.h>
 #include <stdlib.h>
