@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "decide.h"
+#include "voters.h"
 
 /* ---- one VIEW-CHANGE -------------------------------------------------- */
 

@@ -7,7 +7,9 @@
 #ifndef PBFT_CORE_DECIDE_H
 #define PBFT_CORE_DECIDE_H
 
-#include "voters.h"
+#include "wire.h"
+
+struct pbft_voters;
 
 struct pbft_vcset {
 	const struct pbft_voters *voters;

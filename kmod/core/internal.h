@@ -85,6 +85,7 @@
 #include "rules.h"
 #include "settle.h"
 #include "views.h"
+#include "voters.h"
 
 #define PBFT_CLIENT_BUCKETS	256
 

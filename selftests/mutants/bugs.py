@@ -10,7 +10,7 @@ import re
 import sys
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-LISTS = "list.txt", "scenarios.txt", "members.txt"
+LISTS = "list.txt", "scenarios.txt", "members.txt", "modes.txt"
 
 
 def bugs(*lists):

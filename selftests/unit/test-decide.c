@@ -6,6 +6,7 @@
  */
 #include <stdlib.h>
 #include "core/decide.h"
+#include "core/voters.h"
 #include "tap.h"
 
 #define K 8
