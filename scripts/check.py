@@ -64,6 +64,7 @@ def sim() -> list[Test]:
     run = [f"{B}/bin/pbft-sim", "--jobs", str(CPUS), "--seeds"]
     return [Test("sim-fixed", [*run, str(seeds), "--start", "1"], tap=False),
             Test("sim-twice", [*run, str(seeds // 4), "--twice"], tap=False),
+            Test("sim-modes", ["selftests/sim/modes.sh", run[0], str(seeds // 4 + 1)]),
             Test("sim-open", [f"{B}/bin/pbft-sim-open", "1", str(seeds // 6 + 1)], tap=False),
             Test("sim-open-liars", [f"{B}/bin/pbft-sim-open", "1", "8", "--too-many"], tap=False),
             Test("sim-fresh", [*run, str(seeds // 2), "--start", start], tap=False)]

@@ -32,21 +32,21 @@ u32 pbft_batch_limit(const struct pbft_config *cfg)
 	return sizeof(struct pbft_pre_prepare) + max_t(u32, cfg->batch_bytes, ALIGN(one, 8));
 }
 
-static const char *check_faults(const struct pbft_voters *v)
+static const char *check_faults(const struct pbft_voters *v, bool crash_only)
 {
 	if (v->faults && v->total > 2ULL * v->faults + v->liars)
 		return NULL;
 	if (pbft_weighted(v))
-		return v->faults && !v->liars ?
-		       "faults must be less than half of the replicas' weight" :
-		       "faults must be at least 1, and less than a third of the replicas' weight";
-	return v->faults && !v->liars ? "replicas must be at least 2 * faults + 1" :
+		return crash_only ? "faults must be at least 1, and less than half of the weight" :
+		       "faults must be at least 1, and less than a third of the weight";
+	return crash_only ? "faults must be at least 1, and replicas at least 2 * faults + 1" :
 	       "faults must be at least 1, and replicas at least 3 * faults + 1";
 }
 
 static const char *check_voters(const struct pbft_config *cfg)
 {
 	struct pbft_voters v;
+	const char *wrong;
 	u32 i;
 
 	if (cfg->crash_only > 1)
@@ -57,11 +57,11 @@ static const char *check_voters(const struct pbft_config *cfg)
 	for (i = 0; i < cfg->n; i++)
 		if (cfg->weight[i] > PBFT_WEIGHT_MAX)
 			return "a weight must be at most 10000000";
-	pbft_voters_init(&v, cfg);
-	for (i = 0; i < cfg->n && !check_faults(&v); i++)
+	wrong = check_faults(pbft_voters_init(&v, cfg), cfg->crash_only);
+	for (i = 0; i < cfg->n && !wrong; i++)
 		if (pbft_is_quorum(&v, BIT_ULL(i)))
 			return "one replica has the weight of a quorum: it would need no other";
-	return check_faults(&v);
+	return wrong;
 }
 
 const char *pbft_config_check(const struct pbft_config *cfg)

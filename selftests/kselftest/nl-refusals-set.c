@@ -41,6 +41,7 @@ static const struct sockaddr_in6 six = {
 };
 
 static const u8 long_address[20] = { 2 };
+static const u32 too_heavy[PBFT_N_MAX] = { PBFT_WEIGHT_MAX + 1 }, one_heavy[PBFT_N_MAX] = { 20 };
 
 const struct refusal set_new[] = {
 	R("no name", -EINVAL,
@@ -102,6 +103,10 @@ const struct refusal set_new[] = {
 	  U32(TOP, PBFT_A_TURN, 16)),
 	R("an unknown fault model", -EINVAL, "the fault model is byzantine (0) or crash (1)",
 	  U32(TOP, PBFT_A_CRASH_ONLY, 2)),
+	R("too large a weight", -EINVAL, "a weight must be at most 10000000",
+	  RAW(TOP, PBFT_A_WEIGHTS, too_heavy)),
+	R("a quorum of one", -EINVAL, "one replica has the weight of a quorum: it would need no other",
+	  RAW(TOP, PBFT_A_WEIGHTS, one_heavy)),
 	R("a recovery interval of less than a second", -EINVAL,
 	  "the recovery interval must be 0 or from 1 s to 366 days",
 	  U64(TOP, PBFT_A_RECOVERY_INTERVAL, 999999999)),

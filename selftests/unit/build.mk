@@ -206,6 +206,9 @@ unit-journal-use-src = selftests/unit/test-journal-use.c selftests/unit/core-pee
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-journal-use-lib = -lcrypto $(unit-alloc-wrap)
 
+progs += unit-voters
+unit-voters-src = selftests/unit/test-voters.c kmod/core/config.c kmod/core/voters.c
+
 progs += unit-epoch
 unit-epoch-src = selftests/unit/test-epoch.c selftests/unit/journals.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
@@ -221,7 +224,7 @@ unit-watch-lib = -lcrypto $(unit-alloc-wrap)
 core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \
 		unit-gate unit-guard unit-words unit-answers unit-settings unit-read unit-tentative unit-restore unit-witness unit-timers unit-early \
-		unit-logged unit-journal unit-journal-io unit-journal-room unit-journal-use unit-watch unit-epoch
+		unit-logged unit-journal unit-journal-io unit-journal-room unit-journal-use unit-watch unit-epoch unit-voters
 
 progs += unit-core unit-core-views unit-core-memory unit-gate unit-guard unit-words unit-answers unit-settings unit-read \
 	unit-tentative unit-restore unit-witness unit-timers unit-early

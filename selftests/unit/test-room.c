@@ -22,6 +22,7 @@ static void peer_send(struct pbft_backend *b, u32 peer, const void *data, u32 le
 static const struct pbft_backend_ops ops = { .peer_send = peer_send };
 static struct pbft_backend backend = {
 	.ops = &ops, .self = 0, .schedule = { .n = 4, .f = 1 },
+	.voters = { .n = 4, .total = 4, .faults = 1 },
 };
 static struct pbft_room room;
 static struct pbft_store store;

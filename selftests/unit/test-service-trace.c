@@ -37,8 +37,9 @@ static u32 mtu(struct pbft_backend *b)
 }
 
 static const struct pbft_backend_ops ops = { .peer_send = send_to, .peer_mtu = mtu };
-static struct pbft_backend backend = { .ops = &ops, .self = 0, .schedule = { .n = 4, .f = 1 } };
-static struct pbft_backend other = { .ops = &ops, .self = 1, .schedule = { .n = 4, .f = 1 } };
+#define OF_FOUR	.schedule.n = 4, .voters = { .n = 4, .total = 4, .faults = 1 }
+static struct pbft_backend backend = { .ops = &ops, .self = 0, OF_FOUR };
+static struct pbft_backend other = { .ops = &ops, .self = 1, OF_FOUR };
 
 /* Batch @seq has three operations, "op 0" to "op 2". */
 static void execute(struct pbft_store *st, u64 seq, const char *result)

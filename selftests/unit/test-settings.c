@@ -51,6 +51,8 @@ int main(void)
 	test(said(1024, 1024, 1, 0), "CheckpointInterval", 1024, 2);
 	test(said(2, 4, 2, 0), "Faults", 2, 1);
 	test(said(2, 4, 1, 1), "ReadOnly", 1, 0);
+	status(2, said(2, 4, 0, 0));
+	ok(!pbft_differs(p.core, &d), "Faults that are too many to be said are no difference");
 	peers_stop(&p);
 	return done_testing();
 }

@@ -61,6 +61,11 @@ odd_one "turns" 'replica 3 has Turn = 3, this one 0' 'has Turn = 0, this one 3' 
 with OpenClients yes
 odd_one "open clients" 'replica 3 has OpenClients = yes, this one no' 'has OpenClients = no, this one yes' \
 	'Replica 3 has OpenClients = yes'
+with FaultModel crash
+odd_one "another fault model" 'replica 3 has FaultModel = crash, this one byzantine' \
+	'has FaultModel = byzantine, this one crash' 'Replica 3 has FaultModel = crash'
+sed '/^Id = 2$/a Weight = 2' cluster.conf >other.conf
+odd_one "another weight" "replica 3 has other members: a replica's Weight" "a replica's Weight"
 with Epoch 7
 odd_one "another epoch" 'replica 3 is not heard: it has Epoch = 7, this one 1' 'Epoch = 1, this one 7'
 with Mac 'hmac(sha256)'

@@ -123,6 +123,8 @@ class Cluster:
         self.inline_max = int(self.settings.get('InlineMax', '1024'))
         self.read_only = self.settings.get('ReadOnly') == 'yes'
         self.turns = self.settings.get('Turn', '0') != '0'
+        if self.settings.get('FaultModel') == 'crash' or any('Weight' in s for _, s in nodes):
+            raise ValueError('this client knows neither FaultModel = crash nor Weight')
         self.n = len(nodes)
         self.f = int(self.settings.get('Faults', str((self.n - 1) // 3)))
         self.q = (self.n + self.f) // 2 + 1

@@ -6,6 +6,14 @@
 #include "tool/places.h"
 #include "pbftctl.h"
 
+static void name_heavy(const struct pbft_voters *v)
+{
+	for (u32 i = 0; i < v->n; i++)
+		if (pbft_has_survivor(v, BIT_ULL(i)))
+			fprintf(stderr, "pbftctl check: the cluster does not survive the failure of replica %u: it weighs %u, and Faults is %u\n",
+				i, v->weight[i], v->faults);
+}
+
 static int run(const struct command *cmd, int argc, char **argv)
 {
 	const char *path = NULL;
@@ -25,6 +33,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		printf("%s: cluster 0x%016" PRIx64 ", epoch %u: %u replicas, %s, quorum %u, %u clients\n",
 		       path, c.cfg.cluster, c.cfg.epoch, c.cfg.n, SURVIVED(&c.cfg),
 		       PBFT_VOTERS(&c.cfg)->quorum, pbft_cluster_clients(&c));
+	name_heavy(PBFT_VOTERS(&c.cfg));
 	look_at_mac(cmd, &c);
 	pbft_cluster_free(&c);
 	return EXIT_OK;

@@ -85,6 +85,7 @@ struct pbft_backend {
 	struct pbft_schedule schedule;	/* this one and the next: as of bind() */
 	u8 generation;		/* of the keys that we use */
 	bool open_clients;	/* likewise */
+	struct pbft_voters voters;	/* likewise */
 	u32 batch_limit;	/* most bytes of a batch, as of bind(); 0: room is not asked for */
 	u64 room;		/* for pbft_allow_logged(): set before executed() */
 	bool tentative;		/* the application can take back a batch: set before bind() */

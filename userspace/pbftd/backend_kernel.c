@@ -197,10 +197,8 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	who->standing.start.genesis = inst->st.flags & PBFT_F_GENESIS;
 	who->open_clients = inst->cluster.open_clients;
 	who->timeout = inst->cluster.cfg.t_base;
-	who->schedule = (struct pbft_schedule){
-		.interval = inst->cluster.recovery, .n = inst->cluster.cfg.n,
-		.f = inst->cluster.cfg.f, .self = inst->st.self,
-	};
+	pbft_voters_init(&who->voters, &inst->cluster.cfg);
+	who->schedule = pbft_schedule_of(&who->voters, inst->st.self, inst->cluster.recovery);
 	pbft_nl_instance_free(inst);
 	return 0;
 }
@@ -229,6 +227,7 @@ static int new_socket(struct kernel *k)
 	k->b.open_clients = now.open_clients;
 	k->b.timeout = now.timeout;
 	k->b.schedule = now.schedule;
+	k->b.voters = now.voters;
 	k->b.standing.start.genesis = now.standing.start.genesis;
 	k->b.mute = now.mute;
 	return 0;

@@ -365,10 +365,8 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	pbft_replica_set_key(u->replica, opts->generation);
 	u->b.open_clients = u->cluster->open_clients;
 	u->b.timeout = u->cluster->cfg.t_base;
-	u->b.schedule = (struct pbft_schedule){
-		.interval = u->cluster->recovery, .n = u->cluster->cfg.n,
-		.f = u->cluster->cfg.f, .self = cfg.self,
-	};
+	pbft_voters_init(&u->b.voters, &u->cluster->cfg);
+	u->b.schedule = pbft_schedule_of(&u->b.voters, cfg.self, u->cluster->recovery);
 	*out = &u->b;
 	return 0;
 }

@@ -88,15 +88,12 @@ void pbft_generation_tell(struct pbft_generation *g, u32 peer, u8 generation)
 /* The latest that f + 1 know, so that one of them is correct. */
 static u8 known(const struct pbft_generation *g)
 {
-	u32 count, i, gen;
+	const struct pbft_voters *v = &g->b->voters;
+	u64 told[PBFT_N_MAX];
 
-	for (gen = 255; gen; gen--) {
-		for (i = 0, count = 0; i < g->b->schedule.n; i++)
-			count += g->told[i] >= gen;
-		if (count > g->b->schedule.f)
-			break;
-	}
-	return gen;
+	for (u32 i = 0; i < v->n; i++)
+		told[i] = g->told[i];
+	return pbft_honest_reach(v, pbft_everybody(v), told);
 }
 
 int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,

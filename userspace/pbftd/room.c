@@ -40,17 +40,17 @@ static void tell_all(struct pbft_room *r, bool ask)
 static u64 agreed(const struct pbft_room *r)
 {
 	const u32 n = r->backend->schedule.n, self = r->backend->self;
-	u64 limit = 0, a, b;
-	u32 i, j, less;
+	u64 limit = 0, a, b, less;
+	u32 i, j;
 
 	for (i = 0; i < n; i++) {
 		a = r->allowed[i] ?: r->allowed[self];
 		less = 0;
 		for (j = 0; j < n; j++) {
 			b = r->allowed[j] ?: r->allowed[self];
-			less += b < a;
+			less |= (u64)(b < a) << j;
 		}
-		if (less <= r->backend->schedule.f)
+		if (!pbft_has_survivor(&r->backend->voters, less))
 			limit = max(limit, a);
 	}
 	return limit ?: r->allowed[self];

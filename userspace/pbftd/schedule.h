@@ -8,12 +8,21 @@
 #ifndef PBFTD_SCHEDULE_H
 #define PBFTD_SCHEDULE_H
 
-#include "core/types.h"
+#include "core/voters.h"
 
 struct pbft_schedule {
 	u64 interval;		/* ns in which each recovers once; 0: none does */
 	u32 n, f, self;		/* f is not 0 unless the interval is */
 };
+
+/* With weights a group is as many replicas as may fail whichever they are, or one. */
+static inline struct pbft_schedule pbft_schedule_of(const struct pbft_voters *v, u32 self, u64 interval)
+{
+	return (struct pbft_schedule){
+		.interval = interval, .n = v->n, .self = self,
+		.f = pbft_any_within(v, pbft_everybody(v), v->faults) ?: 1,
+	};
+}
 
 static inline u32 pbft_schedule_groups(const struct pbft_schedule *s)
 {

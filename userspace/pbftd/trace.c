@@ -102,12 +102,14 @@ static void tell(struct pbft_trace *t, const struct pbft_trace_peer *p)
 
 static void found(struct pbft_trace *t, struct pbft_trace_peer *p)
 {
-	u32 i, same = 0;
+	u64 same = 0;
+	u32 i;
 
 	p->found = true;
 	for (i = 0; i < t->backend->schedule.n; i++)
-		same += t->peers[i].found && t->peers[i].seq == p->seq && t->peers[i].number == p->number;
-	if (same > t->backend->schedule.f)
+		if (t->peers[i].found && t->peers[i].seq == p->seq && t->peers[i].number == p->number)
+			same |= BIT_ULL(i);
+	if (pbft_has_survivor(&t->backend->voters, same))
 		tell(t, p);
 }
 
