@@ -162,7 +162,8 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->chaos /= 3;
 	}
 	mode_plan(p, seed, opt);
-	p->settle = 60 * c->t_max + 100 * c->t_base;
+	/* too many liars can end one view after another */
+	p->settle = opt->too_many ? c->t_max : 60 * c->t_max + 100 * c->t_base;
 	c->self = 0;
 	wrong = pbft_config_check(c);
 	if (wrong) {
