@@ -41,9 +41,12 @@ static u32 fitting(const struct pbft_voters *v, u64 set, u32 room, bool heaviest
 
 	for (count = 0; set; count++) {
 		next = __ffs64(set);
-		for (i = next; i < v->n; i++)
-			if (set & BIT_ULL(i) && (v->weight[i] > v->weight[next]) == heaviest_first)
+		for (i = next; i < v->n; i++) {
+			bool heavier = v->weight[i] > v->weight[next];
+
+			if (set & BIT_ULL(i) && heavier == heaviest_first)
 				next = i;
+		}
 		if (v->weight[next] > room)
 			break;
 		room -= v->weight[next];
