@@ -36,7 +36,7 @@ u64 pbft_believe_logged(const struct pbft_voters *v, bool read_only, const struc
 	u64 seq = U64_MAX, all = final_up_to(words, count, U64_MAX);
 	u32 i;
 
-	if (read_only ? pbft_is_quorum(v, all) : pbft_has_honest(v, all)) {
+	if (read_only ? pbft_is_quorum(v, all) : pbft_has_survivor(v, all)) {
 		/* the (f + 1)-th smallest: a correct replica has named no higher one */
 		for (i = 0; i < count; i++)
 			if (words[i].seq < seq &&

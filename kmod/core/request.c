@@ -39,7 +39,8 @@ void pbft_clients_remind(struct pbft_core *c)
 static void asked_again(struct pbft_core *c, struct pbft_client *cl,
 			struct pbft_pending *p)
 {
-	if (c->cfg.read_only)
+	/* in these clusters it may need the result from each replica that is left */
+	if (c->cfg.read_only || c->cfg.crash_only)
 		pbft_read_owed(c, cl, p);
 	relay_to_primary(c, p);
 }

@@ -104,7 +104,9 @@ int main(void)
 	start();
 	come_to_know_the_end();
 	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "b", 1);
-	for (u64 seq = 8; seq < 16; seq++)
+	batch(8, SPEAKER(1), false);
+	ok(status == PBFT_ST_APP_ERROR, "a member cannot write as a client does");
+	for (u64 seq = 9; seq < 16; seq++)
 		batch(seq, 100, false);
 	ok(status == PBFT_ST_OK && reads(100), "others are served up to the end");
 	batch(16, 100, true);

@@ -290,6 +290,18 @@ static void test_belief(void)
 	ok(pbft_open_believe_fate(&cfg, &h, 0) < 0, "with ReadOnly a result needs a quorum");
 }
 
+/* The daemon goes on, so that the next checkpoint finds the damage. */
+static void test_damage(void)
+{
+	struct pbft_store_book b;
+	struct pbft_result res;
+
+	reopen("damaged");
+	ok(!pbft_store_open_result(st, 100, &res) && res.status == PBFT_ST_APP_ERROR, "a result may be missing");
+	must(pbft_store_keep_reply(st, PBFT_CLIENT_ID_MAX + 4u, 1, PBFT_ST_OK, "short", 5));
+	ok(!pbft_store_book(st, &b) && !b.book.is.next, "a damaged book is read as an empty one");
+}
+
 int main(void)
 {
 	test_begin();
@@ -300,6 +312,7 @@ int main(void)
 	test_confined();
 	test_door();
 	test_belief();
+	test_damage();
 	pbft_door_shut(&door);
 	pbft_store_close(st);
 	return done_testing();

@@ -349,8 +349,9 @@ static bool enough(const struct sim *sim, u64 who, u8 status)
 {
 	const struct pbft_config *cfg = &sim->plan.cfg;
 
-	return cfg->read_only && status != PBFT_ST_OUT_OF_ORDER ?
-		       mode_quorum(cfg, who) : mode_weight(cfg, who) > mode_liars(cfg);
+	if (status == PBFT_ST_OUT_OF_ORDER)
+		return mode_weight(cfg, who) > mode_liars(cfg);
+	return cfg->read_only ? mode_quorum(cfg, who) : mode_weight(cfg, who) > cfg->f;
 }
 
 /* Enough equal replies? Then this is the result, once somebody sent all of it. */

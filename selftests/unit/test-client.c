@@ -45,9 +45,12 @@ static void op_done(void *arg, int err, u8 status, const void *result, u32 len)
 		memcpy(op->result, result, len);
 }
 
+static bool crash_only;
+
 static void start_with(const char *mac)
 {
 	fake_init(&fk, false, mac);
+	fk.cluster.cfg.crash_only = crash_only;
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
 		abort();
 }
@@ -199,12 +202,14 @@ static void test_liars(void)
 {
 	u32 i, good;
 
-	for (i = 0; i < FAKE_N; i++) {
+	for (i = 0; i < 2 * FAKE_N; i++) {
+		crash_only = i < FAKE_N;
 		start();
-		fk.r[i].way = FAKE_LIE;
+		fk.r[i % FAKE_N].way = FAKE_LIE;
 		fk.reverse = i & 1;
 		good = do_op("a") + do_op("b") + do_op("c") + do_op("d");
-		ok(good == 4, "replica %u lies, nobody believes it", i);
+		ok(good == 4, "replica %u %s, nobody believes it", i % FAKE_N,
+		   crash_only ? "computes wrongly in the crash model" : "lies");
 		finish();
 	}
 	start();

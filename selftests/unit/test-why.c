@@ -49,6 +49,11 @@ int main(void)
 	s.seen[1].report.refused = cpu_to_le64(1);
 	s.seen[1].is.clock_ahead = INT64_MIN;
 	ok(replica_says(NULL, NULL), "one replica cannot call our keys or our clock wrong");
+	s.weight[1] = 2;
+	s.seen[1].report.refused = 0;
+	ok(replica_says("its clock", NULL), "unless it outweighs Faults");
+	s.weight[1] = 0;
+	s.seen[1].report.refused = cpu_to_le64(1);
 	s.seen[2].report.refused = cpu_to_le64(1);
 	ok(replica_says("shut out by replicas 1 and 2", NULL) && client_says("others refuse replica 0"),
 	   "two that refuse us shut us out");

@@ -12,11 +12,11 @@ count_to() { for n in $(seq "$1" "$2"); do alice cas count $((n - 1)) "$n" || re
 anew() { stop_all && rm -rf db.? journal.? conf.?; }
 quiet() { "$@" >/dev/null; }
 
-# More clients than a desk has connections.
+# begin_flood CLIENTS: a desk has 32 connections
 begin_flood()
 {
 	cp cluster.conf flood.conf
-	nice "$bin/open-flood" flood.conf 40 900 >/dev/null &
+	nice "$bin/open-flood" flood.conf "$1" 900 >/dev/null &
 	flood=$!
 	pids="$pids $flood"
 }
@@ -24,6 +24,7 @@ begin_flood()
 # gives_way PID: one of its threads has a lower priority, if there is a lower one
 gives_way() { cat "/proc/$1"/task/*/stat | awk -v own="$(nice)" '$19 > own || own == 19 { yes = 1 } END { exit !yes }'; }
 
+seconds=300
 : >out
 ctl genkey alice.key
 key=$(ctl pubkey --sign alice.key)
@@ -60,7 +61,7 @@ check "syncconf does not switch it" says 'OpenClients cannot change' ctl synccon
 head -n -4 shown >fewer.conf
 check "but takes other clients" quiet ctl syncconf ./db.0 fewer.conf
 
-begin_flood
+begin_flood 40
 check "a registered client watches a flood" within 300 flooded 150
 check "an open client gets through it" count_to 1 2
 check "the desk gives way to its replica" within 300 gives_way "$(cat pid.1)"
@@ -110,7 +111,7 @@ boot_all --service redis
 check "administrators switch it on" change set OpenClients=yes
 check "the service of Redis clients has open ones" alice put count 0
 cp cluster.conf old.conf
-begin_flood
+begin_flood 8
 within 300 flooded 1 || bail "no flood"
 check "another epoch begins, in a flood" change rekey
 kill "$flood"

@@ -107,8 +107,8 @@ static u32 count_votes(const struct pbft_client *c, const struct slot *s,
 	u32 i, count = 0;
 
 	for (i = 0; i < c->n; i++)
-		count += s->votes[i].given &&
-			 pbft_digest_eq(&s->votes[i].digest, digest);
+		if (s->votes[i].given && pbft_digest_eq(&s->votes[i].digest, digest))
+			count += c->voters.weight[i];
 	return count;
 }
 
@@ -131,7 +131,7 @@ static bool body_ok(struct slot *s, const struct pbft_reply *m)
 
 /*
  * Keep a result until its digest is decided. Liars may send false ones: when
- * places run out, the result that fewest replicas claim makes room.
+ * places run out, the result with the least weight makes room.
  */
 static void keep_body(struct pbft_client *c, struct slot *s,
 		      const struct pbft_reply *m, u32 sender)
@@ -185,8 +185,10 @@ static bool enough(const struct pbft_client *c, u64 who, u8 status)
 {
 	bool executed = status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR;
 
-	return c->cluster->cfg.read_only && executed ? pbft_is_quorum(&c->voters, who) :
-						       pbft_has_honest(&c->voters, who);
+	if (!executed)
+		return pbft_has_honest(&c->voters, who);
+	/* also where nobody lies: one application may have more room than the others, or be damaged */
+	return c->cluster->cfg.read_only ? pbft_is_quorum(&c->voters, who) : pbft_has_survivor(&c->voters, who);
 }
 
 static bool certified(const struct pbft_client *c, const struct slot *s,

@@ -14,7 +14,7 @@
 
 struct pbft_survey {
 	u32 n, self;		/* self may be a client */
-	u32 weight[PBFT_N_MAX];	/* as in the configuration of self, if that is a replica */
+	u32 weight[PBFT_N_MAX];	/* as in the configuration of self */
 	struct pbft_seen seen[PBFT_N_MAX];
 	struct pbft_nl_times times[PBFT_PHASES];
 };

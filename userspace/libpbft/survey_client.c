@@ -105,6 +105,7 @@ static int prepare(struct asker *a, const struct pbft_cluster *c, u32 id, const 
 	a->wire = (struct pbft_wire_id){ c->cfg.cluster, c->cfg.epoch, c->n_replicas };
 	a->pair = (struct pbft_pair_id){ .cluster = c->cfg.cluster, .epoch = c->cfg.epoch, .self = id };
 	a->survey.n = c->n_replicas;
+	memcpy(a->survey.weight, c->cfg.weight, sizeof(a->survey.weight));
 	a->survey.self = id;
 	if (!self)
 		return -ENOENT;

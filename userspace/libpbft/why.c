@@ -145,11 +145,12 @@ static bool clocks_apart(const struct pbft_survey *s, u32 a, u32 b, char *text)
 /* The clock of @id is wrong by the word of more than f of @others. */
 static bool clock_wrong(const struct pbft_survey *s, u32 id, u64 others, char *text)
 {
-	u32 count = 0;
+	u64 weight = 0;
 
 	for_each_replica(i, others)
-		count += clocks_apart(s, id, i, text);
-	return count > SAID(s, id, setting[PBFT_SET_FAULTS]);
+		if (clocks_apart(s, id, i, text))
+			weight += s->weight[i] ?: 1;
+	return weight > SAID(s, id, setting[PBFT_SET_FAULTS]);
 }
 
 /* ---- this replica ------------------------------------------------------------------- */

@@ -5,7 +5,7 @@
 
 static bool enough(const struct pbft_config *cfg, u64 voters, bool quorum)
 {
-	return (quorum ? pbft_is_quorum : pbft_has_honest)(PBFT_VOTERS(cfg), voters);
+	return (quorum ? pbft_is_quorum : pbft_has_survivor)(PBFT_VOTERS(cfg), voters);
 }
 
 static int believe(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now, bool quorum,

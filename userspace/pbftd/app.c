@@ -282,6 +282,7 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 		pbft_room_bind(&app->room, app->st, b);
 		pbft_trace_bind(&app->trace, app->st, b);
 		check_store(app, pbft_generation_bind(&app->generation, app->st, b));
+		pbft_xfer_weigh(app->xfer, &b->voters);
 		pbft_recovery_bind(app->recovery, app->xfer, &b->schedule);
 	}
 	if (failed(app))

@@ -634,6 +634,7 @@ void pbft_store_tell_difference(struct pbft_store *st, const struct pbft_tree *t
 
 /* store_exec.c: @known: there is a session of @client. 0 or -errno. */
 int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known);
+void pbft_store_session_damaged(struct pbft_store *st, u32 client);
 int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft_session *s,
 			    bool known);
 int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,

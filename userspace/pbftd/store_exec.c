@@ -106,7 +106,7 @@ static int execute(struct pbft_store *st, struct pbft_op *op, enum taker taker,
  * What the client's page lacks is found at the next checkpoint, and comes from the others.
  * Until then our answers to this client are those of a faulty replica.
  */
-static void session_damaged(struct pbft_store *st, u32 client)
+void pbft_store_session_damaged(struct pbft_store *st, u32 client)
 {
 	u8 key[4];
 
@@ -129,7 +129,7 @@ int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_sessi
 		return err == -ENOENT ? 0 : err;
 	rec = v.mv_data;
 	if (v.mv_size != sizeof(*rec)) {
-		session_damaged(st, client);
+		pbft_store_session_damaged(st, client);
 		return 0;
 	}
 	s->session = le64_to_cpu(rec->session);
@@ -213,7 +213,7 @@ static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 	rec = v.mv_data;
 	if (err || v.mv_size < sizeof(*rec) ||
 	    v.mv_size - sizeof(*rec) > PBFT_OP_MAX || le64_to_cpu(rec->t) != t) {
-		session_damaged(st, client);
+		pbft_store_session_damaged(st, client);
 		return 0;
 	}
 	len = v.mv_size - sizeof(*rec);
@@ -255,6 +255,9 @@ static int taker_of(struct pbft_store *st, const struct pbft_log_head *head, str
 		ret = pbft_store_for_members(st, req->op, req->op_len);
 		if (ret)
 			return ret < 0 ? ret : MEMBERS;
+		/* a member has no rights of a client */
+		if (st->members.now && pbft_cluster_speaker(st->members.now, req->client))
+			return NOBODY;
 	}
 	ret = pbft_store_skips(st, head->seq, turn->number);
 	return ret < 0 ? ret : ret ? SKIPPED : SERVICE;

@@ -26,13 +26,7 @@ _Static_assert(sizeof(union facts) == 10 * sizeof(u64), "the state has this layo
 
 /* ---- records --------------------------------------------------------------------------- */
 
-static int damaged(struct pbft_store *st)
-{
-	pbft_store_damaged(st, "the book of open clients cannot be read");
-	return -EIO;
-}
-
-/* Reply @index of @session, from 0 on, with @least to @most bytes. Also -ENOENT. */
+/* Reply @index of @session, from 0 on, with @least to @most bytes. -ENOENT: also if it is damaged. */
 static int get(struct pbft_store *st, u32 session, u32 index, u32 least, u32 most, struct pbft_result *res)
 {
 	const struct pbft_reply_rec *rec;
@@ -44,8 +38,10 @@ static int get(struct pbft_store *st, u32 session, u32 index, u32 least, u32 mos
 	err = pbft_store_get(st, st->txn, st->reply, key, sizeof(key), &v);
 	if (err)
 		return err;
-	if (v.mv_size < sizeof(*rec) + least || v.mv_size > sizeof(*rec) + most)
-		return damaged(st);
+	if (v.mv_size < sizeof(*rec) + least || v.mv_size > sizeof(*rec) + most) {
+		pbft_store_session_damaged(st, session);
+		return -ENOENT;
+	}
 	rec = v.mv_data;
 	*res = (struct pbft_result){
 		.status = le32_to_cpu(rec->status), .data = rec->data, .len = v.mv_size - sizeof(*rec),
@@ -126,7 +122,11 @@ int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result 
 {
 	const int err = get(st, RESULTS + place / ROW, place % ROW, 0, PBFT_OPEN_RESULT_MAX, res);
 
-	return err == -ENOENT ? damaged(st) : err;
+	if (err != -ENOENT)
+		return err;
+	pbft_store_session_damaged(st, RESULTS + place / ROW);
+	*res = (struct pbft_result){ .status = PBFT_ST_APP_ERROR, .data = "" };
+	return 0;
 }
 
 int pbft_store_open_keep(struct pbft_store *st, u32 place, const struct pbft_op *op)

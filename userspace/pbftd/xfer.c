@@ -29,6 +29,11 @@ struct pbft_xfer *pbft_xfer_create(struct pbft_store *st, u32 mtu,
 	return x;
 }
 
+void pbft_xfer_weigh(struct pbft_xfer *x, const struct pbft_voters *v)
+{
+	x->voters = *v;
+}
+
 static void stop_jobs(struct pbft_xfer *x)
 {
 	u32 i;
@@ -295,7 +300,8 @@ static int take_newer(struct pbft_xfer *x, u64 now)
 static bool gives_way(const struct pbft_xfer *x, u64 now)
 {
 	return x->overtaken && (!x->active || now > x->moved_at + XFER_STALL ||
-				2 * hweight64(x->lacking | x->silent) > hweight64(x->peers));
+				2 * pbft_weight(&x->voters, x->lacking | x->silent) >
+				pbft_weight(&x->voters, x->peers));
 }
 
 /* Go on: ask for what is missing, install when nothing is. */

@@ -11,6 +11,7 @@
 #ifndef PBFTD_XFER_H
 #define PBFTD_XFER_H
 
+#include "core/voters.h"
 #include "store.h"
 
 #define PBFT_XFER_MAGIC		0x53464250u	/* "PBFS" */
@@ -83,6 +84,8 @@ struct pbft_xfer;
 /* @mtu: most bytes of one datagram, at least 512. NULL when memory is short. */
 struct pbft_xfer *pbft_xfer_create(struct pbft_store *st, u32 mtu,
 				   const struct pbft_xfer_ops *ops, void *arg);
+/* Peers count by these weights from here on. */
+void pbft_xfer_weigh(struct pbft_xfer *x, const struct pbft_voters *v);
 /* Another limit from now on. 0 or -ENOMEM. */
 int pbft_xfer_set_mtu(struct pbft_xfer *x, u32 mtu);
 void pbft_xfer_destroy(struct pbft_xfer *x);

@@ -70,6 +70,7 @@ struct xfer_target {
 };
 
 struct pbft_xfer {
+	struct pbft_voters voters;	/* all zero: peers weigh the same */
 	struct pbft_store *st;
 	u32 mtu;
 	const struct pbft_xfer_ops *ops;
