@@ -16,7 +16,7 @@ fuzz-common := $(addprefix $(fuzz-dir)/,common.c)
 fuzz-world := $(addprefix $(fuzz-dir)/,hash.c touch.c world.c message.c \
 	message-batch.c message-vc.c)
 fuzz-progs := wire frag step client config kv keys db xfer members open
-fuzz-wire-src := $(fuzz-common) $(fuzz-world) $(addprefix kmod/core/,wire.c digest.c decide.c)
+fuzz-wire-src := $(fuzz-common) $(fuzz-world) $(addprefix kmod/core/,wire.c digest.c decide.c voters.c)
 fuzz-frag-src := $(fuzz-common) $(fuzz-dir)/hash.c $(addprefix kmod/core/,wire.c frag.c)
 fuzz-step-src := $(fuzz-common) $(fuzz-world) $(core-src) \
 	$(addprefix $(fuzz-dir)/,step-app.c step-check.c alloc.c)

@@ -47,6 +47,10 @@ static u64 made_up_deadline(struct pbft_backend *b)
 	return bound_at + PATIENCE;
 }
 
+static void made_up_tick(struct pbft_backend *b, u64 now)
+{
+}
+
 static void made_up_close(struct pbft_backend *b)
 {
 }
@@ -59,6 +63,7 @@ int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
 		.poll = made_up_poll,
 		.fd = made_up_fd,
 		.deadline = made_up_deadline,
+		.tick = made_up_tick,
 		.close = made_up_close,
 	};
 	static struct pbft_backend b = { .ops = &ops };
