@@ -80,7 +80,7 @@ void app_snapshot(struct sim_node *node, const struct app_item *it)
 	int err;
 
 	/* before it is said to be there; what lies below may be forgotten then */
-	if (node->disk.on || sim->ends)
+	if (node->disk.on || sim->ends || sim->plan.dead)
 		node->app.durable = node->app.state;
 	if (it->head.seq != node->app.state.head.seq)
 		sim_violation(sim, "replica %u: snapshot of %llu asked at %llu", node->id,
