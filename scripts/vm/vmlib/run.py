@@ -9,6 +9,7 @@ import tempfile
 import time
 
 from . import frames, initramfs, qemu, splat, uml
+from .cluster import make_disk
 from .common import EX_DIED, EX_SPLAT, EX_TIMEOUT, VM_DIR, VmError, say, spawn
 from .kernel import Kernel
 
@@ -87,8 +88,8 @@ class Machine:
                 self.start_qemu(where, opts, kernel, initrd, stderr)
 
     def start_uml(self, where, opts, kernel, initrd, stderr):
-        if opts.smp != 1 or opts.icount:
-            raise VmError(f"kernel {kernel.version} has one CPU and no --icount")
+        if opts.smp != 1 or opts.icount or opts.disk:
+            raise VmError(f"kernel {kernel.version} has one CPU, no --icount and no --disk")
         self.clean = uml.CLEAN_EXIT
         argv = uml.command(kernel, initrd=initrd, where=where, mem=opts.mem,
                            append=f"vm.mode=run {opts.append}")
@@ -99,9 +100,14 @@ class Machine:
         self.clean = qemu.CLEAN_EXIT
         accel = "tcg" if opts.icount else qemu.choose_accel(kernel)
         extra = ["-chardev", f"file,id=port,path={self.port}", "-serial", "chardev:port"]
+        append = f"vm.mode=run vm.port=/dev/ttyS1 {opts.append}"
+        if opts.disk:
+            make_disk(os.path.join(where, "disk"), opts.disk)
+            extra += ["-drive", "if=virtio,file=disk,format=raw,cache=writeback"]
+            append += " vm.mods=virtio_pci,virtio_blk vm.disk=/dev/vda"
         argv = qemu.command(kernel, initrd=initrd, console=self.console, accel=accel,
                             smp=opts.smp, mem=opts.mem, extra=extra, icount=opts.icount,
-                            append=f"vm.mode=run vm.port=/dev/ttyS1 {opts.append}")
+                            append=append)
         self.proc = spawn(argv, cwd=where, stdin=subprocess.DEVNULL, stdout=stderr, stderr=stderr)
 
     def stop(self):

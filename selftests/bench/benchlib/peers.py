@@ -77,11 +77,11 @@ def on_host(contest, directory, programs=()):
     return {name: {row: all_[1:] for row, all_ in rows.items()} for name, rows in results.items()}
 
 
-def in_vm(contest):
+def in_vm(contest, disk=False):
     guest = Guest(f"{contest.n} replicas beside etcd, by the wall clock", "peers", contest.n, {
         "CLUSTERS": "j0 w0", "SET": " ".join(contest.settings), "PIN": 1, "ROUNDS": ROUNDS,
         "CLIENTS": "100-163", "ROWS": " ".join(f"{w}:{c}" for w, c in contest.rows)},
-        smp=2, files=("/usr/bin/etcd", "/usr/bin/h2load"))
+        smp=2, files=("/usr/bin/etcd", "/usr/bin/h2load"), disk=disk)
     return {name: {f"{work} {clients}": guest.results(cluster, work, clients)
                    for work, clients in contest.rows}
             for name, cluster in (("kernel replicas", "j0"), (USER, "w0"), (name_of(ETCD), "etcd"))}
@@ -122,10 +122,10 @@ def measure(header):
 def measure_crash(header):
     """crash.json and crash.md."""
     host = remembered("three replicas and etcd on this host's disk", lambda: on_host(CRASH, OUT))
-    results = {**header, "host": host, "vm": in_vm(CRASH)}
+    results = {**header, "host": host, "vm": in_vm(CRASH, disk=True)}
     publish("crash", results, [
         *heading("`FaultModel = crash` beside etcd", results),
         "Each has three nodes, and flushes its log before it answers. Values have 100 bytes.",
-        "All files of the VM are in its memory. Those of the host are on the disk of `build/`.",
+        "All files, and the flushes of the VM, go to the disk of `build/`.",
         "`logged` is `put --logged`. etcd has no such operation, so its `put` stands there.",
         *both_places(results, name_of(ETCD))])

@@ -27,23 +27,25 @@ Load = collections.namedtuple("Load", "round name workload clients result")
 class Guest:
     """One run of guest.sh, and what it said."""
 
-    def __init__(self, title, plan, n, settings, icount=False, smp=1, files=()):
+    def __init__(self, title, plan, n, settings, icount=False, smp=1, files=(), disk=False):
         self.loads, self.trace, self.transfers = [], [], []
         self.numbers = collections.defaultdict(list)    # bounce, mac, flush: ns for one
         self.n = n
         settings = [f"{k}={v}" for k, v in {"N": n, "MAC": MAC, **settings}.items()]
         self.parse(remembered(f"VM: {title}",
-                              lambda: self.boot(plan, settings, icount, smp, LIMIT, files)), title)
+                              lambda: self.boot(plan, settings, icount, smp, LIMIT, files, disk)),
+                   title)
 
     @staticmethod
-    def boot(plan, settings, icount, smp, limit, files=()):
+    def boot(plan, settings, icount, smp, limit, files=(), disk=False):
         args = [VM, "run", "--mem", "3072", "--smp", str(smp), "--timeout", str(limit),
                 "--file", f"{floor_module()}:/bench/pbft_floor.ko",
                 "--file", "/bin/dd:/bench/dd"]      # that of busybox cannot flush each block
         args += ["--icount"] if icount else []
         args += [word for path in files for word in ("--file", f"{path}:{path}")]
+        args += ["--disk", "4096", "--", "env", "TMPDIR=/var/lib/pbft"] if disk else ["--"]
         done = subprocess.run(
-            [*args, "--", "sh", "/selftests/bench/guest.sh", plan, *settings],
+            [*args, "sh", "/selftests/bench/guest.sh", plan, *settings],
             capture_output=True, text=True, timeout=limit + 30, check=False,
             stdin=subprocess.DEVNULL,
             env={"VM_CPU": CPU, "VM_BUILD": B, **os.environ})
