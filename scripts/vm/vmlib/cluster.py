@@ -36,12 +36,6 @@ def hosts_file(ids):
     return "\n".join(lines) + "\n"
 
 
-def make_disk(path, megabytes):
-    with open(path, "wb") as disk:
-        disk.truncate(megabytes << 20)
-    output_of([tool("mkfs.ext4"), "-q", "-F", "-m", "0", path])
-
-
 def fresh_log(name):
     """Of a disk whose writes are logged: what it holds now, and a log that begins there."""
     path = os.path.join(CLUSTER, name)
@@ -119,7 +113,7 @@ def start_supervisor(opts, ids):
     initramfs.compose(os.path.join(CLUSTER, "initrd"), kernel, overlay)
     for name in ids:
         if name.startswith("r") and opts.disk:
-            make_disk(os.path.join(CLUSTER, name + ".disk"), opts.disk)
+            qemu.make_disk(os.path.join(CLUSTER, name + ".disk"), opts.disk)
             if opts.log_writes:
                 fresh_log(name)
     capture = ["-w", os.path.abspath(opts.capture)] if opts.capture else []

@@ -93,6 +93,12 @@ def choose_accel(kernel):
     return accel
 
 
+def make_disk(path, megabytes):
+    with open(path, "wb") as disk:
+        disk.truncate(megabytes << 20)
+    output_of([tool("mkfs.ext4"), "-q", "-F", "-m", "0", path])
+
+
 def command(kernel, *, initrd, console, accel, smp=1, mem=256, append="", extra=(), icount=False):
     """The command line. console: a file, to which the kernel's log is appended."""
     words = [APPEND, append]

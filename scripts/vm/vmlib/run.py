@@ -9,7 +9,6 @@ import tempfile
 import time
 
 from . import frames, initramfs, qemu, splat, uml
-from .cluster import make_disk
 from .common import EX_DIED, EX_SPLAT, EX_TIMEOUT, VM_DIR, VmError, say, spawn
 from .kernel import Kernel
 
@@ -102,7 +101,7 @@ class Machine:
         extra = ["-chardev", f"file,id=port,path={self.port}", "-serial", "chardev:port"]
         append = f"vm.mode=run vm.port=/dev/ttyS1 {opts.append}"
         if opts.disk:
-            make_disk(os.path.join(where, "disk"), opts.disk)
+            qemu.make_disk(os.path.join(where, "disk"), opts.disk)
             extra += ["-drive", "if=virtio,file=disk,format=raw,cache=writeback"]
             append += " vm.mods=virtio_pci,virtio_blk vm.disk=/dev/vda"
         argv = qemu.command(kernel, initrd=initrd, console=self.console, accel=accel,
