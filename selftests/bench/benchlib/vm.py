@@ -43,7 +43,8 @@ class Guest:
                 "--file", "/bin/dd:/bench/dd"]      # that of busybox cannot flush each block
         args += ["--icount"] if icount else []
         args += [word for path in files for word in ("--file", f"{path}:{path}")]
-        args += ["--disk", "4096", "--", "env", "TMPDIR=/var/lib/pbft"] if disk else ["--"]
+        args += ["--disk", "4096" if disk else "0", "--"]
+        args += ["sh", "-c", 'TMPDIR=/var/lib/pbft "$@"', "sh"] if disk else []
         done = subprocess.run(
             [*args, "sh", "/selftests/bench/guest.sh", plan, *settings],
             capture_output=True, text=True, timeout=limit + 30, check=False,
