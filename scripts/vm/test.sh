@@ -80,7 +80,7 @@ ours()	# pids of QEMU, switch and supervisor processes that we caused
 
 none_left()
 {
-	local tries=10
+	local tries=100
 	until [ -z "$(ours)" ]; do
 		if [ $((tries--)) -eq 0 ]; then
 			echo "left behind: $(ours)"
@@ -93,11 +93,12 @@ none_left()
 killed_runner()
 {
 	"$here/vm" run --timeout 60 -- sleep 60 &
-	local pid=$! tries=100
-	until [ "$(ours | wc -l)" -ge 2 ] || [ $((tries--)) -eq 0 ]; do
+	local pid=$!
+	# not just any second process: the runner has short-lived ones, too
+	until ours | sed 's|.*|/proc/&/comm|' | xargs grep -qs ^qemu /dev/null; do
+		kill -0 $pid || return 1
 		sleep 0.1
 	done
-	[ "$(ours | wc -l)" -ge 2 ] || return 1
 	kill -KILL $pid
 	wait $pid
 	none_left
