@@ -11,3 +11,8 @@ open-flood-lib = $(libpbft-client-lib) -lpthread
 pbft-sim-open-src = $(core-src) $(sim-world) selftests/sim/open.c $(wildcard userspace/open/*.c)
 pbft-sim-open-lib = $(sim-wrap)
 selftests/sim/open-cflags := -Ikmod/core -fno-builtin-malloc
+
+progs += open-slow.so
+open-slow.so-src = selftests/open/slow.c
+open-slow.so-lib = -shared
+selftests/open/slow-cflags = -fPIC

@@ -125,7 +125,7 @@ static int knock(const struct made *m, u32 to)
 
 static int fate(const struct made *m)
 {
-	door.hall->busy_until = 0;
+	door.hall->share.paid_until = 0;
 	must(pbft_hall_copy(door.hall, st, clock_at) < 0);
 	return knock(m, 0);
 }
@@ -270,7 +270,7 @@ static void test_door(void)
 	for (count = 0; count < 10000000 && knock(&m, 0) != -EBUSY;)
 		count++;
 	ok(knock(&m, 0) == -EBUSY, "so is its time");
-	clock_at = door.hall->busy_until;
+	clock_at = door.hall->share.paid_until;
 	ok(knock(&m, 0) == PBFT_OPEN_DONE, "later it answers again");
 }
 

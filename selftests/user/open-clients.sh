@@ -105,6 +105,13 @@ check "and none of a registered client" [ "$(kv 100 call x)" = registered ]
 anew
 check "pbft-service-check has it, too" quiet "$bin/pbft-service-check" ./whoami.so record.0
 
+# All of 6 seconds would be 300 operations. An eighth is 38, and each relay may have 16 under way.
+boot_all --service "$bin/open-slow.so"
+check "a slow service answers an open client" quiet alice call x
+check "a flood gets only a share of its time" [ "$("$bin/open-flood" cluster.conf 24 6)" -le 120 ]
+check "and open clients are served after it" quiet alice call x
+anew
+
 cp closed.conf cluster.conf
 found
 boot_all --service redis

@@ -54,6 +54,7 @@ struct pbft_app {
 	struct app_fetch fetch;	/* to begin when all is answered */
 	u64 progress_at;	/* when we said how far it is */
 	struct pbft_room room;
+	struct pbft_share open_share;
 	struct pbft_trace trace;
 	struct pbft_wait wait;
 	struct pbft_generation generation;
@@ -425,6 +426,27 @@ static void null_apply(struct pbft_app *app, u64 seq, u32 count)
 						       app->results, count));
 }
 
+static bool has_relayed(const struct pbft_store_req *reqs, u32 count)
+{
+	while (count--)
+		if (pbft_is_relay(reqs[count].client))
+			return true;
+	return false;
+}
+
+/* A service may answer a batch's operations together. So one of an open client pays for them all. */
+static int execute(struct pbft_app *app, const struct pbft_log_head *head,
+		   const struct pbft_store_req *reqs, u32 count, bool tentative)
+{
+	const u64 began = app->backend->open_clients && has_relayed(reqs, count) ? now_ns() : 0;
+	const int rc = tentative ? pbft_store_try(app->st, head, reqs, count, &app->open->results) :
+				   pbft_store_apply(app->st, head, reqs, count, &app->open->results);
+
+	if (began)
+		pbft_share_take(&app->open_share, began, now_ns() - began);
+	return rc;
+}
+
 void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		    const struct pbft_store_req *reqs, u32 count, bool tentative)
 {
@@ -451,10 +473,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	app->st->opts.open_clients = app->backend->open_clients;
 	pbft_room_batch(&app->room, head->time);
 	a->room = pbft_store_room_until(app->st, app->backend->batch_limit);
-	check_store(app, tentative ? pbft_store_try(app->st, head, reqs, count,
-						    &app->open->results) :
-				     pbft_store_apply(app->st, head, reqs, count,
-						      &app->open->results));
+	check_store(app, execute(app, head, reqs, count, tentative));
 	a->room = pbft_store_members_room(app->st, a->room);
 	a->count = count;
 	app->open->count++;
@@ -636,6 +655,11 @@ const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app)
 const struct pbft_store *pbft_app_room(const struct pbft_app *app)
 {
 	return app->st;
+}
+
+const struct pbft_share *pbft_app_open_share(const struct pbft_app *app)
+{
+	return &app->open_share;
 }
 
 const char *pbft_app_error(const struct pbft_app *app)

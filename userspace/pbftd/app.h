@@ -11,6 +11,7 @@
 #define PBFTD_APP_H
 
 #include "backend.h"
+#include "share.h"
 #include "xfer.h"
 
 struct pbft_app;
@@ -56,6 +57,8 @@ bool pbft_app_progress(const struct pbft_app *app, struct pbft_xfer_progress *p)
 const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app);
 /* Its used and limit; NULL: the null service has no state. */
 const struct pbft_store *pbft_app_room(const struct pbft_app *app);
+/* What the operations of open clients have taken of our time. */
+const struct pbft_share *pbft_app_open_share(const struct pbft_app *app);
 const struct pbft_xfer_stats *pbft_app_xfer_stats(const struct pbft_app *app);
 
 #endif /* PBFTD_APP_H */

@@ -4,9 +4,8 @@
 
 #include "door.h"
 
-#define SHARE	8		/* answers take one part in so many of a processor ... */
-#define SPAN	NSEC_PER_SEC	/* ... over this time */
-#define RECENT	16		/* requests that have left the queue may be on their way */
+#define RECENT		16			/* requests that have left the queue may be on their way ... */
+#define RECENT_TIME	(NSEC_PER_SEC / 4)	/* ... for so long */
 
 /* ---- the copy -------------------------------------------------------------------------- */
 
@@ -79,7 +78,7 @@ int pbft_hall_copy(struct pbft_hall *h, struct pbft_store *st, u64 now)
 /* A client repeats its request with each question. */
 static bool is_queued(const struct pbft_hall *h, const struct pbft_digest *id, u64 now)
 {
-	const u32 recent = now < h->taken_at + SPAN / 4 ? RECENT : 0;
+	const u32 recent = now < h->taken_at + RECENT_TIME ? RECENT : 0;
 
 	for (u32 i = h->head - recent; i != h->tail; i++)
 		if (pbft_digest_eq(&h->queue[i % PBFT_DOOR_QUEUE].id, id))
@@ -167,11 +166,11 @@ static int answer_in_share(struct pbft_hall *h, const struct pbft_open_question 
 	if (!h || le64_to_cpu(q->cluster) != h->book.cluster || le32_to_cpu(q->epoch) != h->epoch ||
 	    le16_to_cpu(q->voter) != h->self)
 		return -ENOENT;
-	if (h->busy_until > now + SPAN)
+	if (now < pbft_share_due(&h->share))
 		return -EBUSY;
 	began = clock_ns(CLOCK_THREAD_CPUTIME_ID);
 	rc = answer(h, q, now, a);
-	h->busy_until = max(h->busy_until, now) + SHARE * (clock_ns(CLOCK_THREAD_CPUTIME_ID) - began);
+	pbft_share_take(&h->share, now, clock_ns(CLOCK_THREAD_CPUTIME_ID) - began);
 	return rc;
 }
 

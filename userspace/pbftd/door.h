@@ -10,6 +10,7 @@
 #include <pthread.h>
 
 #include "libpbft/open_talk.h"
+#include "share.h"
 #include "store_open.h"
 
 #define PBFT_DOOR_QUEUE		128	/* requests */
@@ -20,7 +21,7 @@ struct pbft_hall {
 	u8 key[32];
 	int bell;		/* an eventfd: there is something to relay */
 	bool asked;		/* ... or somebody needs terms, and the book has not begun */
-	u64 busy_until;		/* by the door's share of a processor */
+	struct pbft_share share;	/* of the desk's thread, for answers */
 
 	struct pbft_open_book book;	/* what is final */
 	u64 time, time_at;	/* the agreed time was that, then */

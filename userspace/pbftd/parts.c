@@ -188,7 +188,8 @@ int pbft_parts_open_door(struct daemon *d)
 		return 0;
 	}
 	return pbft_by_papers(d, pbft_desk_open(desks, p, &p->self->endpoint) ?:
-				 pbft_relay_begin(&d->relay, &desks->door, p, d->store));
+				 pbft_relay_begin(&d->relay, &desks->door, p, d->store,
+						  pbft_app_open_share(d->app)));
 }
 
 /* ---- closing: d->err is empty afterwards, or says what went wrong ------------------ */

@@ -3,7 +3,7 @@
 
 #include "relay.h"
 
-#define WINDOW	16			/* operations under way */
+#define WINDOW	16			/* operations under way, at most */
 #define GAP	(4 * NSEC_PER_MSEC)	/* between two, on average */
 #define LOCKED	NSEC_PER_MSEC		/* until the door is tried again */
 #define TICK	NSEC_PER_SEC
@@ -11,7 +11,10 @@
 /* The result says nothing: open clients get theirs from each voter's own state. */
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
-	((struct pbft_relay_client *)arg)->ended |= !!err;
+	struct pbft_relay_client *r = arg;
+
+	r->ended |= !!err;
+	r->window += r->window < WINDOW;
 }
 
 static void end_client(struct pbft_relay_client *r)
@@ -29,29 +32,40 @@ static void submit(struct pbft_relay_client *r, const void *op, u32 len, u64 now
 		r->ended |= pbft_client_submit(r->client, op, len, 0, answered, r) == -ESTALE;
 }
 
-static bool may_submit(struct pbft_relay_client *r, u32 window, u64 now)
+static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 {
 	if (pbft_client_outstanding(r->client) >= window)
 		return false;
-	if (now < r->paced)
-		r->due = r->paced;
-	return now >= r->paced;
+	if (now < at)
+		r->due = min(r->due, at);
+	return now >= at;
+}
+
+/* The price of an operation shows only afterwards. So after dear ones the relay begins with one. */
+static void empty_queue(struct pbft_relay_client *r, struct pbft_hall *h, u64 now)
+{
+	const u64 paid = pbft_share_due(r->share);
+	const struct pbft_queued *q;
+
+	if (now < paid)
+		r->window = 1;
+	while (h->head != h->tail && may_submit(r, r->window, max(r->paced, paid), now) &&
+	       (q = pbft_hall_next(h, now)))
+		submit(r, &q->request, q->len, now);
 }
 
 /* An empty operation begins the book. It also brings the next batch, which makes the last final. */
 static int visit(struct pbft_relay_client *r, struct pbft_hall *h, u64 now)
 {
 	const int tentative = pbft_hall_copy(h, r->st, now);
-	const struct pbft_queued *q;
 
 	if (tentative < 0) {
 		snprintf(r->papers->err, sizeof(r->papers->err), "%s", r->st->err);
 		return tentative;
 	}
 	r->due = now + TICK;
-	while (h->head != h->tail && may_submit(r, WINDOW, now) && (q = pbft_hall_next(h, now)))
-		submit(r, &q->request, q->len, now);
-	if ((tentative || (h->asked && !h->book.is.next)) && may_submit(r, 1, now)) {
+	empty_queue(r, h, now);
+	if ((tentative || (h->asked && !h->book.is.next)) && may_submit(r, 1, r->paced, now)) {
 		submit(r, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, now);
 		h->asked = false;
 	}
@@ -82,7 +96,7 @@ int pbft_relay_tick(struct pbft_relay_client *r, u64 now)
 }
 
 int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_door *door, struct pbft_papers *p,
-		     struct pbft_store *st)
+		     struct pbft_store *st, const struct pbft_share *share)
 {
 	int rc = pbft_cluster_copy(&r->cluster, p->cluster, NULL, 0) ?:
 		 pbft_door_open(door, p->cluster, p->self->id, p->key);
@@ -95,6 +109,8 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_door *door, struct
 	r->cluster->n_admins = 0;	/* it stays in its epoch, as the speaker does */
 	r->papers = p;
 	r->st = st;
+	r->share = share;
+	r->window = 1;
 	r->door = door;
 	return 0;
 }

@@ -13,10 +13,12 @@
 struct pbft_relay_client {
 	struct pbft_papers *papers;
 	struct pbft_store *st;
+	const struct pbft_share *share;	/* of the daemon's time, for the operations of all relays */
 	struct pbft_door *door;
 	struct pbft_cluster *cluster;
 	struct pbft_client *client;	/* from the first operation on */
 	u32 id;
+	u32 window;		/* operations that may be under way */
 	bool ended;
 	u64 seq;		/* of the state that the door has */
 	u64 paced;		/* no operation before */
@@ -25,7 +27,7 @@ struct pbft_relay_client {
 
 /* These two return 0, or -errno with a sentence in the papers. */
 int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_door *door, struct pbft_papers *p,
-		     struct pbft_store *st);
+		     struct pbft_store *st, const struct pbft_share *share);
 /* Call in every turn, and by the deadline. Set r->due to 0 when a descriptor is readable. */
 int pbft_relay_tick(struct pbft_relay_client *r, u64 now);
 void pbft_relay_end(struct pbft_relay_client *r);
