@@ -30,7 +30,8 @@ LOGS = os.path.join(B, "check")
 CPUS = os.cpu_count() or 1
 SHOWN = 25              # last lines of a log that are shown when its test fails
 GRACE = 20              # seconds for a test to clean up after its time is over
-FILE_CHECKS = "checkpatch", "kerneldoc", "shell", "python", "lua", "floors", "netlink", "mutants"
+STATIC = "scripts/static.sh"
+CHEAP_STATIC = "kerneldoc", "lua", "floors", "netlink", "mutants"
 # These take much of a processor, so `quick` does without them.
 DEAR = ("unit-journal-io", "user-released-cluster", "user-upgrade-by-turns", "user-members-cuts",
         "user-members-epochs")
@@ -74,8 +75,8 @@ def once(name: str, *command: str, nice: int = Test.nice) -> Test:
     return Test(name, ["scripts/once.py", name, *command], nice=nice)
 
 
-def make(name: str, tap: bool = True, *words: str) -> Test:
-    return Test(name, ["make", "-s", *(words or (name,)), f"B={B}"], tap)
+def make(name: str, *words: str) -> Test:
+    return Test(name, ["make", "-s", name, *words, f"B={B}"])
 
 
 def cpu_tests() -> dict[str, list[Test]]:
@@ -84,11 +85,14 @@ def cpu_tests() -> dict[str, list[Test]]:
         "units": units(),
         "scenarios": [Test("scenarios", [f"{B}/bin/pbft-scenario", "selftests/scenarios"], nice=0)],
         "bench-insn": [make("bench-insn")],
-        "static": [Test("static", ["scripts/static.sh", "w1", *FILE_CHECKS])],
-        "static-module": [once("static-module", "scripts/static.sh", "clang", "coccinelle")],
+        "static": [Test("static", [STATIC, *CHEAP_STATIC]),
+                   *(once(f"static-{check}".replace("_", "-"), STATIC, check)
+                     for check in ("style_programs", "style_tests", "shell", "python"))],
+        "static-module": [once("static-module", STATIC, "w1", "style_kernel", "clang",
+                               "coccinelle")],
         # it runs unit tests that go by the clock
-        "coverage": [dataclasses.replace(make("coverage", False), nice=0)],
-        "fuzz": [make("fuzz", True, "fuzz", f"FUZZ_TIME={seconds}")],
+        "coverage": [once("coverage", "selftests/coverage/check.sh", nice=0)],
+        "fuzz": [make("fuzz", f"FUZZ_TIME={seconds}")],
         "sim": sim(),
         "scenarios-prove": [once("scenarios-prove", "selftests/scenarios/prove.sh")],
         "prove": [once("prove", "selftests/fuzz/prove.sh", "-q")],
@@ -219,8 +223,8 @@ def quick_tests() -> list[Test]:
     tests = cpu_tests()
     # those of the tools first: they wait for timers while the others compute
     short = [test for test in reversed(tests["units"]) if test.name not in DEAR]
-    return [Test("static", ["scripts/static.sh", *FILE_CHECKS], nice=0), *short,
-            *tests["scenarios"], *tests["bench-insn"], *tests["sim"]]
+    return [Test("static", [STATIC, "checkpatch", "shell", "python", *CHEAP_STATIC], nice=0),
+            *short, *tests["scenarios"], *tests["bench-insn"], *tests["sim"]]
 
 
 def build(check: Check, *packages: str) -> bool:

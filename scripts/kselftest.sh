@@ -4,7 +4,8 @@
 #
 # usage: scripts/kselftest.sh [-j] [TEST...]
 #
-# -j: several VMs, which take the tests one by one: scripts/vm/share.py.
+# -j: several VMs, which take the tests one by one: scripts/vm/share.py. Their emulated CPUs take
+# turns, but for the tests that look for races.
 # HEARTBEAT is how long idle replicas stand still, to be looked at.
 # KVER chooses the kernel, or FLAVOUR one of scripts/kernels; the module must have
 # been built for it. With LEAKS=yes, for FLAVOUR=debug, a last test looks for leaks.
@@ -16,7 +17,9 @@ if [ "${1-}" = -j ]; then
 	shift
 fi
 limit=${KSELFTEST_TIMEOUT:-7000}
-cpus=2 mem=3000 leaks=true each=1800 append=
+cpus=2 mem=3000 leaks=true each=1800
+# What no test looks at is dear under emulation. Memory that is not cleared also hides fewer bugs.
+append='init_on_alloc=0 audit=0 lsm=capability cgroup_disable=memory transparent_hugepage=never'
 # Debian's kernels have no fault injection, nor do they tell where they have been; of those
 # of scripts/kernels some have and do.
 skips='no fault injection\|no KCOV'
@@ -28,7 +31,7 @@ debug)
 	if [ -n "${LEAKS-}" ]; then
 		leaks=leak-check
 	else
-		append=kmemleak=off
+		append="$append kmemleak=off"
 	fi
 	# shellcheck disable=SC2016 # the guest looks
 	most='$(grep -q QEMU /proc/cpuinfo && echo 10)'
@@ -50,6 +53,13 @@ settings="$settings HEARTBEAT=${HEARTBEAT-3s}"
 # shellcheck disable=SC2046 # one word a test
 [ $# -gt 0 ] || set -- $(selftests/run.sh -l)
 
+if [ -n "$several" ]; then
+	racing='teardown_load daemon_abuse lost_answer overrun nl_fuzz udp_fuzz flood rotate_key viewchange'
+	exec scripts/vm/share.py --smp "$cpus" --mem "$mem" --timeout $((each + 60)) \
+		--lifetime "$limit" --append "$append" --file "$page" --apart "$racing" "$@" -- \
+		sh -c "$settings /selftests/run.sh -t $each \"\$@\"" sh
+fi
+
 # Tracepoints and kprobes patch the kernel's text: see VM_ONE_THREAD in scripts/vm/README.
 patching='' others=''
 for test; do
@@ -59,11 +69,6 @@ for test; do
 		others="$others $test"
 	fi
 done
-if [ -n "$several" ]; then
-	exec scripts/vm/share.py --smp "$cpus" --mem "$mem" --timeout $((each + 60)) \
-		--lifetime "$limit" --file "$page" --apart "$patching" "$@" -- \
-		sh -c "$settings /selftests/run.sh -t $each \"\$@\"" sh
-fi
 
 in_vm()	# ONE_THREAD TESTS
 {

@@ -4,10 +4,10 @@
 
 usage: once.py NAME SCRIPT [ARGUMENT...]
 
-`SCRIPT -i` prints what the result depends on: names of files, of which the content counts,
-and any other lines, such as versions of tools. Their digest is kept in scripts/passed.txt when
-the test has passed and has skipped nothing. Commit that file, and nobody repeats the test; never
-edit it. Output is TAP. With ALL=1 in the environment the test runs in any case.
+`SCRIPT -i ARGUMENT...` prints what the result depends on: names of files, of which the content
+counts, and any other lines, such as versions of tools. Their digest is kept in scripts/passed.txt
+when the test has passed and has skipped nothing. Commit that file, and nobody repeats the test;
+never edit it. Output is TAP. With ALL=1 in the environment the test runs in any case.
 """
 import fcntl
 import hashlib
@@ -22,8 +22,8 @@ HEAD = "# Written by scripts/once.py, when a test has passed: its name, a digest
 
 def digest(command: list[str]) -> str:
     """Of the command and all its inputs."""
-    said = subprocess.run([command[0], "-i"], cwd=TOP, stdout=subprocess.PIPE, text=True,
-                          check=True).stdout
+    said = subprocess.run([command[0], "-i", *command[1:]], cwd=TOP, stdout=subprocess.PIPE,
+                          text=True, check=True).stdout
     total = hashlib.sha256(repr(command).encode())
     for line in sorted(set(said.splitlines())):
         total.update(line.encode() + b"\0")

@@ -4,7 +4,7 @@
 #
 #   w1          the module with W=1 and sparse
 #   clang       the module with clang, in a tree that clang configured
-#   checkpatch  the kernel's style; --strict for what is kernel code
+#   checkpatch  the kernel's style; its parts are style_kernel (--strict), style_programs, style_tests
 #   coccinelle  the kernel's semantic patches, on the module
 #   kerneldoc   comments on what is public
 #   shell       shellcheck on all scripts
@@ -87,6 +87,33 @@ sources()
 	done
 }
 
+# Files whose first line matches a regular expression
+scripts_of()
+{
+	# shellcheck disable=SC2016 # for awk
+	sources | xargs -r awk -v first="$1" '$0 ~ first { print FILENAME } { nextfile }'
+}
+
+# These have no types, or lines that flake8 would break. One that is rewritten leaves the list.
+old_python='scripts/(blackouts|demo)
+scripts/vm/(vm|vmlib/.*)
+selftests/bench/(insn|run|benchlib/.*).py
+selftests/(coverage|mutants)/run.py
+selftests/mutants/bugs.py
+selftests/scenarios/mutate.py'
+
+# What a check looks at.
+files_of()
+{
+	case $1 in
+	style_kernel) sources 'kmod/*.[ch]' 'uapi/*.h' 'scripts/kernels/*.c' ;;
+	style_programs) sources 'userspace/*.[ch]' ;;
+	style_tests) sources 'selftests/*.[ch]' 'scripts/vm/*.c' ;;
+	shell) scripts_of '^#!.*sh$' ;;
+	python) { scripts_of '^#!.*python'; sources '*.py'; } | sort -u | grep -vxE "$old_python" ;;
+	esac
+}
+
 # no_warnings LOG: fails if a compiler, sparse or modpost had something to say
 no_warnings()
 {
@@ -136,16 +163,23 @@ clang()
 		KFLAGS='LLVM=1 W=1'
 }
 
+# style NAME WHAT OPTION...: checkpatch on the files of a check, by one process for each CPU
+style()
+{
+	files_of "$1" | xargs -r -P "$(nproc)" -n 8 perl "$linux/scripts/checkpatch.pl" --no-tree --terse \
+		--show-types --no-summary "${@:3}" -f >"$out/$1.log" 2>&1
+	result $? "checkpatch: $2" "$out/$1.log"
+}
+
+style_kernel() { style style_kernel 'kernel code, --strict' --strict --ignore "$kernel_ignore"; }
+style_programs() { style style_programs programs --ignore "$program_ignore"; }
+style_tests() { style style_tests tests --ignore "$program_ignore"; }
+
 checkpatch()
 {
-	local run="perl $linux/scripts/checkpatch.pl --no-tree --terse --show-types --no-summary"
-	# Its speed is measured in files: one process for each CPU.
-	sources 'kmod/*.[ch]' 'uapi/*.h' 'scripts/kernels/*.c' |
-		xargs -r -P "$(nproc)" -n 8 $run --strict --ignore "$kernel_ignore" -f >"$out/checkpatch.log" 2>&1
-	result $? 'checkpatch --strict: kernel code' "$out/checkpatch.log"
-	sources 'userspace/*.[ch]' 'selftests/*.[ch]' 'scripts/vm/*.c' |
-		xargs -r -P "$(nproc)" -n 8 $run --ignore "$program_ignore" -f >"$out/checkpatch-user.log" 2>&1
-	result $? 'checkpatch: programs' "$out/checkpatch-user.log"
+	style_kernel
+	style_programs
+	style_tests
 }
 
 # Reports are lines on standard output; spatch itself speaks on the other.
@@ -184,35 +218,15 @@ kerneldoc()
 	result $status 'kernel-doc: no warning' "$out/kerneldoc.log"
 }
 
-# Files whose first line matches a pattern
-scripts_of()
-{
-	local f
-	sources | while read -r f; do
-		# shellcheck disable=SC2254 # a pattern
-		case $(head -c 64 "$f" | tr -d '\0' | head -n 1) in
-		$1) echo "$f" ;;
-		esac
-	done
-}
-
 shell()
 {
-	scripts_of '#!*sh' | xargs -r -P "$(nproc)" -n 8 shellcheck -x >"$out/shellcheck.log" 2>&1
+	files_of shell | xargs -r -P "$(nproc)" -n 8 shellcheck -x >"$out/shellcheck.log" 2>&1
 	result $? 'shellcheck: all scripts' "$out/shellcheck.log"
 }
 
-# These have no types, or lines that flake8 would break. One that is rewritten leaves the list.
-old_python='scripts/(blackouts|demo)
-scripts/vm/(vm|vmlib/.*)
-selftests/bench/(insn|run|benchlib/.*).py
-selftests/(coverage|mutants)/run.py
-selftests/mutants/bugs.py
-selftests/scenarios/mutate.py'
-
 python()
 {
-	{ scripts_of '#!*python*'; sources '*.py'; } | sort -u | grep -vxE "$old_python" >"$out/python"
+	files_of python >"$out/python"
 	xargs -r flake8 <"$out/python" >"$out/flake8.log" 2>&1
 	result $? 'flake8: Python' "$out/flake8.log"
 	# one by one, since names of scripts need not differ
@@ -245,18 +259,37 @@ netlink()
 	result $? 'netlink: policies are as the specification says' "$out/netlink.log"
 }
 
-# For scripts/once.py: what clang and coccinelle depend on.
+# For scripts/once.py: what a check depends on.
+inputs()
+{
+	files_of "$1"
+	case $1 in
+	w1 | clang | coccinelle)
+		sources Makefile kmod uapi scripts/kernels
+		dpkg-query -W gcc sparse clang coccinelle 'linux-source-*'
+		scripts/vm/kernel-version
+		;;
+	style_*) dpkg-query -W 'linux-source-*' ;;
+	shell) sources '*.sh' '*shellcheckrc' && shellcheck --version ;;
+	python) sources '*.py' '*flake8' '*.cfg' '*.ini' '*.toml' && dpkg-query -W flake8 mypy ;;
+	*) echo "static.sh: the inputs of $1 are not known" >&2; false ;;
+	esac
+}
+
 if [ "${1-}" = -i ]; then
-	find Makefile kmod uapi scripts/kernels scripts/static.sh -type f
-	dpkg-query -W clang coccinelle 'linux-source-*'
-	exec scripts/vm/kernel-version
+	echo scripts/static.sh
+	for check in "${@:2}"; do
+		inputs "$check" || exit 1
+	done
+	exit 0
 fi
 linux=$(scripts/kernels/build.sh --source) || exit 1
 linux=$(cd "$linux" && pwd)
 [ "${1-}" != -h ] || { usage; exit 0; }
 for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python lua floors netlink mutants}; do
 	case $check in
-	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | python | lua | floors | netlink | mutants)
+	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | python | lua | floors | netlink | mutants | \
+		style_kernel | style_programs | style_tests)
 		$check ;;
 	*) usage >&2; exit 2 ;;
 	esac

@@ -8,7 +8,8 @@ Each VM takes the next test from one queue and runs CMD TEST. What a test says i
 it has ended. A VM that dies fails its test and starts again for the next one.
 
 The default is one VM more than there are processors, if memory allows: tests spend much of
-their time waiting for timeouts.
+their time waiting for timeouts. The emulated CPUs of a VM take turns on one thread. With more
+threads than processors each would spin while it waits for another that is not running.
 """
 import argparse
 import os
@@ -46,7 +47,7 @@ class Share:
 
     def __init__(self, args: argparse.Namespace) -> None:
         self.cmd, self.timeout, self.apart = args.cmd, args.timeout, args.apart.split()
-        self.machine = ["--smp", str(args.smp), "--mem", str(args.mem)]
+        self.machine = ["--smp", str(args.smp), "--mem", str(args.mem), "--append", args.append]
         self.machine += [word for file in args.file for word in ("--file", file)]
         self.tests: queue.SimpleQueue[str] = queue.SimpleQueue()
         for test in args.tests:
@@ -59,7 +60,7 @@ class Share:
         what = ["--timeout", str(self.timeout), "--", *self.cmd, test]
         if test in self.apart:
             name = "a VM of its own"
-            done = vm("run", *self.machine, *what, VM_ONE_THREAD="yes")
+            done = vm("run", *self.machine, *what, VM_ONE_THREAD="")
         else:
             done = vm("exec", name, "-n", *what)
         with self.lock:
@@ -98,10 +99,11 @@ def options(argv: list[str]) -> argparse.Namespace:
     p.add_argument("--mem", type=int, default=256, metavar="MB", help="memory of each (256)")
     p.add_argument("--timeout", type=int, default=600, metavar="S", help="for one test (600)")
     p.add_argument("--lifetime", type=int, default=3600, metavar="S", help="for all (3600)")
+    p.add_argument("--append", default="", metavar="ARGS", help="for the kernel's command line")
     p.add_argument("--file", action="append", default=[], metavar="SRC:DST",
                    help="take a file along")
     p.add_argument("--apart", default="", metavar="TESTS",
-                   help="each of these gets a VM of its own, with VM_ONE_THREAD")
+                   help="each of these gets a VM of its own, whose CPUs run at the same time")
     p.add_argument("tests", nargs="+", metavar="TEST")
     args = p.parse_args(argv[:cut])
     args.cmd = argv[cut + 1:]
@@ -116,7 +118,7 @@ def main() -> int:
     args = options(sys.argv[1:])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     cluster = f"share-{os.getpid()}"
-    os.environ["VM_CLUSTER"] = cluster
+    os.environ.update(VM_CLUSTER=cluster, VM_ONE_THREAD="yes")
     share = Share(args)
     try:
         up = vm("up", str(args.vms), *share.machine, "--disk", "0",

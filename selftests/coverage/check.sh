@@ -1,0 +1,14 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# make coverage, as a test that prints TAP.
+# check.sh -i: what the result depends on (scripts/once.py).
+cd "$(dirname "$0")/../.." || exit 1
+if [ "${1-}" = -i ]; then
+	find Makefile kmod/core uapi userspace selftests/coverage selftests/fuzz selftests/scenarios \
+		selftests/sim selftests/unit -type f ! -name '*.pyc'
+	exec gcc --version
+fi
+echo 1..1
+make -s coverage B="${B:-build}" && echo 'ok 1 - each line of the core is reached, or justified' && exit
+echo 'not ok 1 - each line of the core is reached, or justified'
+exit 1
