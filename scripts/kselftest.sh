@@ -19,7 +19,7 @@ fi
 limit=${KSELFTEST_TIMEOUT:-7000}
 cpus=2 mem=3000 leaks=true each=1800
 # What no test looks at is dear under emulation. Memory that is not cleared also hides fewer bugs.
-append='init_on_alloc=0 audit=0 lsm=capability cgroup_disable=memory transparent_hugepage=never'
+append='init_on_alloc=0 audit=0 lsm=capability transparent_hugepage=never'
 # Debian's kernels have no fault injection, nor do they tell where they have been; of those
 # of scripts/kernels some have and do.
 skips='no fault injection\|no KCOV'
