@@ -37,7 +37,8 @@ int pbft_dial(const struct pbft_node *node)
 	return -1;
 }
 
-void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c, struct pbft_topic topic, u64 now)
+void pbft_ask_some(struct pbft_ask *a, const struct pbft_cluster *c, u64 who, struct pbft_topic topic,
+		   u64 now)
 {
 	if (memcmp(&a->topic, &topic, sizeof(topic)))
 		pbft_ask_end(a);
@@ -46,7 +47,7 @@ void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c, struct pbft_
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
 		int fd;
 
-		if (a->open & BIT_ULL(id))
+		if (!(who & ~a->open & BIT_ULL(id)))
 			continue;
 		fd = pbft_dial(&c->replicas[id]);
 		if (fd < 0) {

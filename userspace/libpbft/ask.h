@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Asking all members' daemons for a statement, by TCP. Nothing blocks, and nobody is waited for. */
+/* Asking members' daemons for a statement, by TCP. Nothing blocks, and nobody is waited for. */
 #ifndef PBFT_ASK_H
 #define PBFT_ASK_H
 
@@ -24,8 +24,16 @@ struct pbft_ask {
 /* A socket that begins to connect to the daemon of @node, and does not block. -1: there is none. */
 int pbft_dial(const struct pbft_node *node);
 
-/* Ask all in @c that do not owe an answer already. Questions on another topic end. */
-void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c, struct pbft_topic topic, u64 now);
+/* Ask the members @who of @c, unless they owe an answer already. Questions on another topic end. */
+void pbft_ask_some(struct pbft_ask *a, const struct pbft_cluster *c, u64 who, struct pbft_topic topic,
+		   u64 now);
+
+static inline void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c, struct pbft_topic topic,
+				u64 now)
+{
+	pbft_ask_some(a, c, U64_MAX, topic, now);
+}
+
 /* The next answer, for free(), or NULL. It is well formed; its signatures are not checked. */
 struct pbft_statement *pbft_ask_next(struct pbft_ask *a, u64 now);
 /*

@@ -88,6 +88,23 @@ static bool anybody_waits(const struct pbft_transport *t)
 	return false;
 }
 
+/*
+ * Any one daemon's closing will do, and a cluster that is slow gets no faster by questions. So at
+ * first a quarter of the voters is asked, in turns. Each client begins with others.
+ */
+static u64 whom_to_ask(struct pbft_transport *t, u64 now)
+{
+	const struct pbft_client *first = list_first_entry(&t->clients, struct pbft_client, entry);
+	const u32 n = t->cluster->n_replicas;
+	u64 who = 0;
+
+	if (now - t->follow->since >= t->cluster->cfg.t_base)
+		return U64_MAX;
+	for (u32 i = 0; i < DIV_ROUND_UP(n, 4); i++)
+		who |= BIT_ULL((first->id + t->follow->turn++) % n);
+	return who;
+}
+
 void pbft_transport_follow(struct pbft_transport *t, u64 now)
 {
 	const u64 t_base = t->cluster->cfg.t_base, least = max_t(u64, t_base / 16, 10 * NSEC_PER_MSEC);
@@ -103,7 +120,8 @@ void pbft_transport_follow(struct pbft_transport *t, u64 now)
 		f->ask_at = now;	/* that epoch may be over, too */
 	}
 	if (now >= f->ask_at) {
-		pbft_ask_all(&f->ask, t->cluster, pbft_topic(t->cluster, PBFT_CLOSING), now);
+		pbft_ask_some(&f->ask, t->cluster, whom_to_ask(t, now), pbft_topic(t->cluster, PBFT_CLOSING),
+			      now);
 		f->ask_at = now + max(least, min((now - f->since) / 4, 8 * t_base));
 	}
 	f->look_at = min(f->ask_at, pbft_ask_deadline(&f->ask, now));

@@ -116,6 +116,7 @@ struct follow {
 	struct pbft_cluster *cluster;	/* of a later epoch than the program's; NULL: none yet */
 	u64 since;		/* answers have stayed away; 0: they have not */
 	u64 ask_at, look_at;
+	u32 turn;		/* counts the voters that were asked alone */
 	struct pbft_ask ask;
 };
 

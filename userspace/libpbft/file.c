@@ -88,7 +88,7 @@ static int inherit(int fd, const char *path)
 	return fchmod(fd, old.st_mode & 0777) ? -errno : 0;
 }
 
-int pbft_file_replace(const char *path, const void *data, size_t len)
+static int replace(const char *path, const void *data, size_t len, bool durably)
 {
 	char beside[PATH_MAX];
 	ssize_t n;
@@ -101,10 +101,20 @@ int pbft_file_replace(const char *path, const void *data, size_t len)
 		return -errno;
 	n = write(fd, data, len);
 	rc = n < 0 ? -errno : (size_t)n < len ? -ENOSPC : inherit(fd, path);
-	if (!rc && (fsync(fd) || rename(beside, path)))
+	if (!rc && ((durably && fsync(fd)) || rename(beside, path)))
 		rc = -errno;
 	close(fd);
 	if (rc)
 		unlink(beside);
-	return rc ?: pbft_file_sync_name(path);
+	return rc;
+}
+
+int pbft_file_replace(const char *path, const void *data, size_t len)
+{
+	return replace(path, data, len, true) ?: pbft_file_sync_name(path);
+}
+
+int pbft_file_replace_lightly(const char *path, const void *data, size_t len)
+{
+	return replace(path, data, len, false);
 }

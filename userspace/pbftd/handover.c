@@ -115,7 +115,7 @@ static int step(struct pbft_papers *p, struct pbft_store *st)
 	struct pbft_cluster *next = NULL;
 	int rc = 0;
 
-	if (s && pbft_statement_holds(s, p->cluster))
+	if (s && (!memcmp(&s->topic, &p->held, sizeof(p->held)) || pbft_statement_holds(s, p->cluster)))
 		rc = pbft_cluster_open_text(&next, "the file of the next epoch", s->text, p->err, sizeof(p->err)) ?:
 		     cross(p, st, s, next) ?: 1;
 	pbft_cluster_close(next);

@@ -30,11 +30,14 @@ static int failed(struct pbft_papers *p, const char *path, int rc)
 	return rc;
 }
 
+static int have_dir(const struct pbft_papers *p)
+{
+	return mkdir(p->dir, 0700) ? 0 : pbft_file_sync_name(p->dir);
+}
+
 static int put(struct pbft_papers *p, const char *path, const void *data, size_t len)
 {
-	int rc = mkdir(p->dir, 0700) ? 0 : pbft_file_sync_name(p->dir);
-
-	return failed(p, path, rc ?: pbft_file_replace(path, data, len));
+	return failed(p, path, have_dir(p) ?: pbft_file_replace(path, data, len));
 }
 
 const struct pbft_node *pbft_member_with(const struct pbft_cluster *c, const u8 key[32])
@@ -181,9 +184,20 @@ static struct path path_of(const char *dir, struct pbft_topic t)
 	return in_dir(dir, name);
 }
 
+int pbft_papers_show(struct pbft_papers *p, const struct pbft_statement *s)
+{
+	const struct path path = path_of(p->dir, s->topic);
+
+	return failed(p, path.s, have_dir(p) ?: pbft_file_replace_lightly(path.s, s, le32_to_cpu(s->len)));
+}
+
 int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s)
 {
-	return put(p, path_of(p->dir, s->topic).s, s, le32_to_cpu(s->len));
+	const int rc = put(p, path_of(p->dir, s->topic).s, s, le32_to_cpu(s->len));
+
+	if (!rc)
+		p->held = s->topic;
+	return rc;
 }
 
 void pbft_papers_withdraw(struct pbft_papers *p, struct pbft_topic topic)

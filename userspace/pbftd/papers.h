@@ -22,6 +22,7 @@ struct pbft_papers {
 	const struct pbft_node *self;	/* NULL: we are no member of it */
 	u8 key[32], next_key[32];
 	bool has_next;
+	struct pbft_topic held;		/* of the last that was kept: its signatures are checked */
 	char err[PBFT_ERR_MAX];
 };
 
@@ -42,6 +43,9 @@ void pbft_papers_close(struct pbft_papers *p);
 /* Keep a copy of @c, and go by it. */
 int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c);
 int pbft_papers_release(struct pbft_papers *p, bool released);
+/* Others may ask for @s, which we have signed. A power cut may take it: we then sign again. */
+int pbft_papers_show(struct pbft_papers *p, const struct pbft_statement *s);
+/* @s holds, and goes on record. */
 int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s);
 void pbft_papers_withdraw(struct pbft_papers *p, struct pbft_topic topic);
 /* For free(), or NULL. Any thread may call this. */

@@ -133,6 +133,7 @@ static const struct pbft_digest *to_sign(const struct pbft_steward *s)
 	return &copy->tree.root.digest;
 }
 
+/* Who moves towards the end will sign it, and ask then. */
 static u64 ask_pause(struct pbft_steward *s, u64 now)
 {
 	if (s->seq != s->st->head.seq) {
@@ -140,7 +141,7 @@ static u64 ask_pause(struct pbft_steward *s, u64 now)
 		s->moved_at = now;
 	}
 	if (s->members.next)
-		return s->members.is.next.end ? ASK_ENDING : ASK_WAITING;
+		return s->members.is.next.end && now - s->moved_at > ASK_WAITING ? ASK_ENDING : ASK_WAITING;
 	return now - s->moved_at > ASK_STILL ? ASK_STILL : ASK_MOVING;
 }
 
