@@ -206,8 +206,12 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 		return max(c->witnesses.asked + c->cfg.t_status, c->now + c->cfg.t_resend / 4);
 	if (c->want_count)
 		at = min(at, c->now + c->cfg.t_resend);
-	if (!c->pending && pbft_proposes(c))
+	if (!c->pending && pbft_proposes(c)) {
 		at = min(at, c->last_pp + c->cfg.t_heartbeat);
+		/* pbft_clients_rescan() goes by the time */
+		if (c->pending_total)
+			at = min(at, c->now + c->cfg.t_resend);
+	}
 	at = min(at, view_deadline(c));
 	if (!c->pending && oldest_waiting(c))
 		at = min(at, oldest_waiting(c)->wait_since + c->cfg.t_base / 2);
