@@ -87,3 +87,14 @@ check "and votes" votes 10
 kill "$BENCH"
 history_suite load
 check "the first records are there" kv verify "$T/first.rec"
+
+# Speed is told, not judged. Machine 7 is voter 0, the primary of each new epoch.
+longest_wait() { awk '$3 - $2 > most { most = $3 - $2 } END { print most }' "$T/$1.history"; }
+start_bench view 101-102 --one-socket --rate 4 --seconds 3000 --interval 1
+wait_until grep -q ops/s "$T/view.log"
+crash 7 KILL
+check "the new members replace a dead primary" kv put last 1
+kill "$BENCH"
+history_suite view
+diag "$(echo "$(longest_wait load) $(longest_wait view)" |
+	awk '{ printf "the longest wait in five changes, over that for a dead primary: %.2f", $1 / $2 }')"
