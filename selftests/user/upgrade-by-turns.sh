@@ -13,8 +13,8 @@ if ! git -c safe.directory='*' -C "$USER_TEST" cat-file -e $release: 2>/dev/null
 	skip "replicas of $release and of today" "this tree has no history"
 	done_testing
 fi
-git -c safe.directory='*' -C "$USER_TEST" archive --prefix=old/ $release | tar -x || bail "no $release"
-make -s -C old OPT=-O0 build/bin/pbftd >make.log 2>&1 || bail "$release cannot be built: $(tail -n 1 make.log)"
+"$USER_TEST/scripts/first-release" old OPT=-O0 build/bin/pbftd >make.log 2>&1 ||
+	bail "$release cannot be built: $(tail -n 1 make.log)"
 
 # run I PROGRAMS [OPTION...]: replica I, whose process is then $pid_I
 run()
