@@ -16,3 +16,7 @@ progs += open-slow.so
 open-slow.so-src = selftests/open/slow.c
 open-slow.so-lib = -shared
 selftests/open/slow-cflags = -fPIC
+
+progs += open-book
+open-book-src = selftests/open/book.c $(pbftd-store-src) $(libpbft-client-src)
+open-book-lib = $(pbftd-store-lib) $(libpbft-client-lib)

@@ -6,11 +6,14 @@
 #	make.sh BIN .../counter.py && tar -cSJf service-NAME.tar.xz *
 #	make.sh BIN redis && tar -cSJf redis-NAME.tar.xz *
 #	make.sh BIN members && tar -cSJf members-NAME.tar.xz *
+#	make.sh BIN open && tar -cSJf open-NAME.tar.xz *
 set -eu
 bin=$(realpath "$1")
-pids=() service=()
+pids=() service=() settings=()
 if [ "${2-}" = redis ]; then
 	service=(--service redis)
+elif [ "${2-}" = open ]; then
+	settings=(--set OpenClients=yes)
 elif [ $# -gt 1 ] && [ "$2" != members ]; then
 	cp "$2" service
 	service=(--service exec:./service)
@@ -35,7 +38,7 @@ end()
 # kv CLIENT ARGUMENT...
 kv() { "$bin/pbft-kv" -q -c cluster.conf -i "$1" -k "keys/client-$1.key" "${@:2}"; }
 
-"$bin/pbftctl" genconf --clients 100-103 --keys keys --replica \
+"$bin/pbftctl" genconf --clients 100-103 --keys keys "${settings[@]}" --replica \
 	0=127.0.0.1:27700,1=127.0.0.1:27701,2=127.0.0.1:27702,3=127.0.0.1:27703 >cluster.conf
 if [ "${2-}" = members ]; then
 	"$bin/pbftctl" genkey admin.key
@@ -58,6 +61,22 @@ if [ "${2-}" = members ]; then
 	end TERM 1 2
 	end KILL 0
 	rm -f log? present.conf db?/control
+	exit
+fi
+
+# More requests than one row of the book has.
+if [ "${2-}" = open ]; then
+	"$bin/pbftctl" genkey open.key
+	open=("$bin/pbft-kv" -q -c cluster.conf --open -k open.key)
+	"${open[@]}" put count 0
+	for ((i = 1; i <= 70; i++)); do "${open[@]}" cas count $((i - 1)) $i; done
+	"${open[@]}" get count
+	kv 100 put last 1
+	"$bin/pbftctl" wait ./db1 --seq "$("$bin/pbftctl" show ./db0 --json | sed -n 's/.*"last_exec": *\([0-9]*\).*/\1/p')"
+	end TERM 1 2
+	end KILL 0 3
+	"$bin/open-book" db1 >book.expected
+	rm -f log? db?/control
 	exit
 fi
 

@@ -88,6 +88,18 @@ for archive in "$USER_TEST"/selftests/released/members-*.tar.xz; do
 	stop_stored
 done
 
+for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
+	unpack "$archive"
+	start_stored
+	check "$version: an open client goes on with its keys" \
+		"$bin/pbft-kv" -q -c here.conf -t 300 --open -k open.key cas count 70 71
+	caught_up
+	stop_stored
+	"$bin/open-book" db0 >book.now
+	check "$version: the book has all its requests, and that one" \
+		[ "$(sed '$d' book.now)" = "$(cat book.expected)" ]
+done
+
 listens() { grep -q listening front.log; }
 
 for archive in "$USER_TEST"/selftests/released/redis-*.tar.xz; do
