@@ -3,7 +3,7 @@
  * Faults aimed at moments: when a replica has prepared, committed, made a
  * checkpoint stable or entered a view, the network around it is cut at that very
  * instant, now and then. Chance alone seldom hits the few microseconds between
- * two messages on which a view change turns.
+ * two messages on which a view change turns. Likewise the power fails at each step of a flush.
  */
 #include "internal.h"
 #include "sim.h"
@@ -86,4 +86,21 @@ void aim_at(struct sim_node *node, enum sim_moment what)
 	trace(sim, "chaos: cut around %s, %s", trace_end(node->id), names[what]);
 	sim_event_add(sim, sim->now + prng_range(r, MS, 6 * sim->plan.cfg.t_base),
 		      SIM_EV_REPAIR, 0)->arg = SIM_F_PARTITION;
+}
+
+bool aim_flush(struct sim_node *node, const char *when)
+{
+	struct sim *sim = node->sim;
+
+	/* a real shell opens its socket when its first record is durable */
+	if (node->byz || !node->disk.durable.journal.synced || !chaos_may_cut(sim) ||
+	    !prng_chance(&sim->rng_flush, sim->plan.flush_cut_ppm))
+		return false;
+	trace(sim, "chaos: the power of %s fails %s", trace_end(node->id), when);
+	sim->stats->flush_cuts++;
+	if (sim->plan.faults >> SIM_F_BLACKOUT & 1 && prng_chance(&sim->rng_flush, 300000))
+		chaos_blackout(sim);
+	else
+		chaos_cut(node);
+	return true;
 }

@@ -135,7 +135,7 @@ void chaos_cut(struct sim_node *node)
 }
 
 /* The power fails everywhere at once, but for the liars. */
-static void blackout(struct sim *sim)
+void chaos_blackout(struct sim *sim)
 {
 	u32 i;
 
@@ -271,7 +271,7 @@ void chaos_act(struct sim *sim)
 		repair_later(sim, 0, fault, some);
 		break;
 	case SIM_F_BLACKOUT:
-		blackout(sim);
+		chaos_blackout(sim);
 		break;
 	case SIM_F_CRASH:
 	case SIM_F_WIPE:

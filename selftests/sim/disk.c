@@ -199,8 +199,11 @@ void disk_synced(struct sim_node *node)
 	struct sim_disk *d = &node->disk;
 	bool reclaim = d->durable.journal.mark;
 	u64 was = d->durable.journal.synced;
-	int err = pbft_durable_sync(&d->durable);
+	int err;
 
+	if (aim_flush(node, "before its records are durable"))
+		return;
+	err = pbft_durable_sync(&d->durable);
 	d->busy = false;
 	if (err)
 		journal_failed(node, "sync", err);
@@ -209,7 +212,13 @@ void disk_synced(struct sim_node *node)
 	if (d->early)
 		sim_violation(node->sim, "7 journal: replica %u writes a superblock before the frames it leads to are durable",
 			      node->id);
+	if (aim_flush(node, "before what waited is sent")) {
+		d->synced = was;	/* the ghost has not heard of the rest */
+		return;
+	}
 	pbft_durable_pass(&d->durable);
+	if (aim_flush(node, "when what waited is sent"))
+		return;
 	/* what is said again is what comes back, if the power fails soon after */
 	if (reclaim && prng_chance(&node->sim->rng_disk, 100000) && !node->byz &&
 	    chaos_may_cut(node->sim)) {

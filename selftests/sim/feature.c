@@ -11,7 +11,7 @@
 enum {
 	X_LOSS, X_DUP, X_REORDER, X_REPLAY, X_CORRUPT, X_MTU, X_BIG, X_BYZ_CLIENTS,
 	X_LIARS, X_SLOW_APP, X_JOURNAL, X_CORRUPT_STATE, X_READS, X_TENTATIVE, X_TURNS,
-	X_EARLY, X_LOGGED, X_MEMBERS, X_ROTA, X_EARLY_CHANGES,
+	X_EARLY, X_LOGGED, X_MEMBERS, X_ROTA, X_EARLY_CHANGES, X_AT_FLUSH,
 	X_MAX
 };
 
@@ -42,7 +42,7 @@ static const char * const names[FEATURES] = {
 	[X_FIRST + X_TENTATIVE] = "tentative", [X_FIRST + X_TURNS] = "turns",
 	[X_FIRST + X_EARLY] = "early-votes", [X_FIRST + X_LOGGED] = "logged",
 	[X_FIRST + X_MEMBERS] = "members", [X_FIRST + X_ROTA] = "rota",
-	[X_FIRST + X_EARLY_CHANGES] = "early-changes",
+	[X_FIRST + X_EARLY_CHANGES] = "early-changes", [X_FIRST + X_AT_FLUSH] = "at-flush",
 };
 
 u32 feature_count(void)
@@ -119,6 +119,7 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 		p->faults &= ~SIM_F_DISK;
 	}
 	p->cfg.early = p->cfg.early && p->journal && !has(out, X_EARLY);
+	p->flush_cut_ppm = has(out, X_AT_FLUSH) ? 0 : p->flush_cut_ppm;
 	if (has(out, X_CORRUPT_STATE))
 		p->corrupt_every = 0;
 	if (has(out, X_READS)) {

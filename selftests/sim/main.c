@@ -121,6 +121,7 @@ static void add(struct totals *t, const struct result *r)
 	t->sum.results += s->results;
 	t->sum.reads_held += s->reads_held;
 	t->sum.lost += s->lost;
+	t->sum.flush_cuts += s->flush_cuts;
 	t->sum.repaired += s->repaired;
 	t->sum.turns += s->turns;
 	t->sum.rests += s->rests;
@@ -166,8 +167,8 @@ static void print_totals(const struct totals *t, double seconds, double cpu)
 	printf("%llu reads without an order, %llu replies from sessions' records, %llu batches executed tentatively, %llu undone\n",
 	       (unsigned long long)t->sum.reads, (unsigned long long)t->sum.owed,
 	       (unsigned long long)t->sum.tentative, (unsigned long long)t->sum.undone);
-	printf("%llu votes left before they were on record, %llu crashes may have lost some\n",
-	       (unsigned long long)t->sum.early, (unsigned long long)t->sum.lost);
+	printf("%llu votes left before they were on record, %llu crashes may have lost some; %llu power cuts aimed at a flush\n",
+	       llu(t->sum.early), llu(t->sum.lost), llu(t->sum.flush_cuts));
 	printf("%llu operations done when their order was final, %llu results fetched later, %llu READs held\n",
 	       (unsigned long long)t->sum.logged, (unsigned long long)t->sum.results,
 	       (unsigned long long)t->sum.reads_held);

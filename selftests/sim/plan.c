@@ -153,6 +153,9 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	prng_seed(&r, seed, 21);
 	if (prng_chance(&r, 250000))
 		c->turn = prng_range(&r, 1, prng_chance(&r, 700000) ? 3 : PBFT_TURN_MAX);
+	prng_seed(&r, seed, 40);
+	if (prng_chance(&r, 500000))
+		p->flush_cut_ppm = prng_range(&r, 1000, 50000);
 	feature_apply(p, opt);
 	/* a liar can end a view whenever its turn comes */
 	if (c->turn && p->byz)

@@ -67,6 +67,7 @@ struct sim_plan {
 	u64 app_delay;
 	u32 journal;		/* bytes of each replica's; 0: none has one */
 	u64 sync_delay;		/* ns a sync takes at most */
+	u32 flush_cut_ppm;	/* steps of a flush at which the power fails */
 	u32 durable_ppm;	/* executions after which the daemon's database is synced */
 	u32 faults;		/* kinds that occur */
 	u64 corrupt_every;	/* ns between corruptions of a daemon's state; 0: none */

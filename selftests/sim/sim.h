@@ -135,7 +135,7 @@ struct sim {
 	u64 now;
 	struct sim_events events;
 	struct prng rng_net, rng_app, rng_client, rng_chaos, rng_byz, rng_aim, rng_disk,
-		rng_corrupt, rng_read, rng_turn, rng_logged;
+		rng_corrupt, rng_read, rng_turn, rng_logged, rng_flush;
 	struct sim_node *nodes;
 	struct sim_client *clients;
 	u32 client_count;
@@ -189,6 +189,7 @@ void chaos_corrupt(struct sim *sim);
 void chaos_repair(struct sim *sim, u32 end, u32 fault);
 bool chaos_may_cut(const struct sim *sim);
 void chaos_cut(struct sim_node *node);	/* its power fails, for a moment */
+void chaos_blackout(struct sim *sim);
 void chaos_heal(struct sim *sim);
 
 /* turn.c */
@@ -199,6 +200,8 @@ void turn_act(struct sim *sim);
 enum sim_moment { SIM_AT_PREPARED, SIM_AT_COMMITTED, SIM_AT_STABLE, SIM_AT_NEW_VIEW };
 
 void aim_at(struct sim_node *node, enum sim_moment what);
+/* Return: the power of @node has failed. */
+bool aim_flush(struct sim_node *node, const char *when);
 
 static inline struct sim_node *sim_correct(struct sim *sim, u32 i)
 {
