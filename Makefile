@@ -48,7 +48,7 @@ help:
 	@echo 'make prove       no out-of-bounds read in the wire decoders (cbmc)'
 	@echo 'make coverage    what of kmod/core the tests reach, and why not the rest'
 	@echo 'make model       the view change, explored by spin'
-	@echo 'make mutants     150 bugs planted in the core, one by one: MUTANT_SEEDS=N'
+	@echo 'make mutants     bugs planted in the core, one by one: MUTANT_SEEDS=N'
 	@echo 'make bench       latency and throughput, as ratios; 40 minutes; BENCH_QUICK=1'
 	@echo 'make bench-journal   only what journals cost; bench-transfer: a state transfer'
 	@echo 'make bench-store     only the key-value store, kernel beside userspace; bench-short: less'

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0
 """Do the files of the core call only what stands above them?
 
-kmod/core/internal.h begins with a list of the files, from formats up to the doors. This names
-each line that calls a function of a file further down, and each file that the list lacks.
-So no two files call each other, not even by way of others. Prints TAP.
+kmod/core/internal.h begins with a list of the files, from formats up to the calls of shells.
+This names each line that calls a function of a file further down, and each file that the list
+lacks. So no two files call each other, not even by way of others. Prints TAP.
 
 usage: floors.py [DIRECTORY]    another copy of kmod/core
 """

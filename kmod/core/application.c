@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The door for the application: it comes, answers, and goes. */
-#include "doors.h"
+/* The calls of the application: it comes, answers, and goes. */
+#include "calls.h"
 
 /* ---- it comes and goes ------------------------------------------------------- */
 

@@ -89,7 +89,7 @@ static void pending_drop_all(struct pbft_core *c, struct pbft_client *cl)
 			pbft_pending_remove(c, cl, &cl->pending[i]);
 }
 
-void pbft_client_turn(struct pbft_core *c, struct pbft_client *cl, u64 session)
+void pbft_client_switch(struct pbft_core *c, struct pbft_client *cl, u64 session)
 {
 	pending_drop_all(c, cl);
 	list_del_init(&cl->prop_node);
@@ -100,7 +100,7 @@ void pbft_client_turn(struct pbft_core *c, struct pbft_client *cl, u64 session)
 void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 session)
 {
 	if (session > cl->pend_session)
-		pbft_client_turn(c, cl, session);
+		pbft_client_switch(c, cl, session);
 }
 
 void pbft_words_forget(const struct pbft_core *c, struct pbft_client *cl)

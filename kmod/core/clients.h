@@ -97,7 +97,7 @@ struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id);
 struct pbft_pending *pbft_pending_find(struct pbft_client *cl, u64 session, u64 t);
 void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending *p);
 /* Drop all requests that wait, and take those of @session from here on. */
-void pbft_client_turn(struct pbft_core *c, struct pbft_client *cl, u64 session);
+void pbft_client_switch(struct pbft_core *c, struct pbft_client *cl, u64 session);
 /* The client itself has begun @session: it does not wait for an older one any more. */
 void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 session);
 /* What replicas said of the client's requests. */

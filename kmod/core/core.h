@@ -488,6 +488,7 @@ struct pbft_counters {
 	u64 logged;		/* replies that said LOGGED */
 	u64 reads_held;		/* READs that waited for what was said to be LOGGED */
 	u64 turns;		/* to propose, that passed to this replica within a view */
+	u64 flush_waits;	/* PRE-PREPAREs, PREPAREs and COMMITs that waited for the journal */
 };
 
 struct pbft_status {

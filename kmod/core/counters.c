@@ -40,6 +40,7 @@ static const struct {
 	COUNTER(logged),
 	COUNTER(reads_held),
 	COUNTER(turns),
+	COUNTER(flush_waits),
 };
 
 _Static_assert(ARRAY_SIZE(counters) * sizeof(u64) == sizeof(struct pbft_counters),

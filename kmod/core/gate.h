@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The gate between the core's outbox and the world, for shells with a journal. Each output says
- * how many PERSISTs must be durable before it passes (pbft_out.after). So no vote, no delivery
- * and no reply depends on what a crash could undo. A replica's own vote counts for others, and
- * for its own application, only once it is on record, although the core counts it at once.
+ * how many PERSISTs must be durable before it passes (pbft_out.after). So no COMMIT, no delivery
+ * and no reply depends on what a crash could undo, although the core counts its own votes at once.
+ * A PRE-PREPARE or PREPARE waits for its record, or only for one that allows it to leave (early.c).
  *
  * What waits for nothing passes at once. The rest passes in its order; but what concerns an
  * application or a client does not wait for what is between replicas.

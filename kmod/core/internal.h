@@ -2,9 +2,9 @@
 /*
  * Inside the core: its state, and the way through its files.
  *
- * Messages, time and the application come in by a door. The rule that it concerns stores what
- * is new in a table. settle.c then draws what follows. A file calls only what stands above it
- * in this list; `make static` checks that.
+ * Messages, time and the application come in by a call of core.h. The rule that it concerns
+ * stores what is new in a table. settle.c then draws what follows. A file calls only what
+ * stands above it in this list; `make static` checks that.
  *
  * Formats, which know no replica:
  *	wire.c		messages, and whether they are well formed
@@ -58,7 +58,7 @@
  *
  *	settle.c	what follows from what, and in which order
  *
- * Doors:
+ * What shells call:
  *	timer.c		time passes
  *	application.c	the application comes, answers, goes
  *	core.c		messages; a core's life

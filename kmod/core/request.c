@@ -159,7 +159,7 @@ static bool make_place(struct pbft_core *c, struct pbft_client *cl,
 	if (cl->guarded && !has_place(cl, msg))
 		turn = !pbft_client_owed(c, cl) && (turn || pbft_vouched(c, msg));
 	if (turn)
-		pbft_client_turn(c, cl, session);
+		pbft_client_switch(c, cl, session);
 	if (session != cl->pend_session)
 		return false;
 	if (cl->pend_count && t >= cl->pend_low + PBFT_CLIENT_WINDOW)
@@ -177,7 +177,7 @@ static bool take_outdated(struct pbft_core *c, struct pbft_client *cl,
 	if ((!relayed && msg->replier != PBFT_REPLIER_ALL) || cl->pend_count ||
 	    !repeat_for(c, cl))
 		return false;
-	pbft_client_turn(c, cl, le64_to_cpu(msg->session));
+	pbft_client_switch(c, cl, le64_to_cpu(msg->session));
 	cl->prop_session = le64_to_cpu(msg->session);
 	cl->prop_next = le64_to_cpu(msg->hdr.seq);
 	return true;

@@ -11,6 +11,8 @@
  * So the log advances over all that is committed without a gap, what that frees is delivered to
  * the application, and the primary has room to propose.
  *
+ * Proposing needs no news. pbft_settle() in calls.h tries it whenever nothing else is due.
+ *
  * The order is for readers. No rule may be right only because another one came before it.
  */
 #include "internal.h"

@@ -3,7 +3,7 @@
  * Time. One deadline serves the whole core; every timer is a comparison in
  * tick(). Timeouts and their back-off: Documentation/protocol.rst, "Timers".
  */
-#include "doors.h"
+#include "calls.h"
 
 /* Everything that the water marks allow is committed: only checkpoints can help. */
 static bool window_full(const struct pbft_core *c)

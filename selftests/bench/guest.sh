@@ -148,20 +148,21 @@ flushes()
 	with_cluster S0 waits
 }
 
-# Votes of the primary and of a backup that have left before they were on record.
-early_votes()
+# Votes of the primary and of a backup that have waited for a flush.
+flush_waits()
 {
-	echo $(($(counter 0 early) + $(counter 1 early)))
+	echo $(($(counter 0 flush_waits) + $(counter 1 flush_waits)))
 }
 
-# Each phase waits for a flush, PRE-PREPARE, PREPARE and COMMIT, but for votes that leave early.
+# An operation passes the primary's PRE-PREPARE, a backup's PREPARE, and COMMITs. The two replicas
+# wait for theirs at the same time, so one of these is taken away for each batch.
 waits()
 {
 	load S0 0/0 1 first	# the replicas have met
-	batches=$(counter 0 batches) early=$(early_votes)
+	batches=$(counter 0 batches) waited=$(flush_waits)
 	load S0 0/0 1 waits
 	batches=$(($(counter 0 batches) - batches))
-	say "waits 0/0 $((3 * batches - $(early_votes) + early)) $batches"
+	say "waits 0/0 $(($(flush_waits) - waited - batches)) $batches"
 }
 
 journal_first()		# MODE I

@@ -60,7 +60,7 @@
 
 /* ---- state ----------------------------------------------------------------- */
 
-typedef Memory {		/* of a replica, over views: section 5.1 */
+typedef Memory {		/* of a replica, over views: "What a replica remembers" */
 	byte pd, pv;		/* P: digest and view, 0 if nothing prepared */
 #ifdef LOSING
 	byte lost;		/* last view in which a crash may have lost its vote */
@@ -68,7 +68,7 @@ typedef Memory {		/* of a replica, over views: section 5.1 */
 	byte qv[DIGESTS + 1]	/* Q: latest view of each digest, 0: not in it */
 }
 
-typedef ViewChange {		/* section 5.2 */
+typedef ViewChange {		/* "Leaving" */
 	bool sent;
 #ifdef EPOCHS
 	bit epoch;
@@ -114,7 +114,7 @@ ViewChange old[ALL];		/* of epoch 0: the network keeps them */
 /* Used within one d_step only, hence no part of the state */
 hidden byte k, n, victim;
 
-/* ---- the three phases: section 3 ----------------------------------------- */
+/* ---- the three phases: "Ordering" ---------------------------------------- */
 
 #define PREPARE_OF(i, d, v)	(prepare[AT(v, i)] == (d))
 #define COMMIT_OF(i, d, v)	(commit[AT(v, i)] == (d))
@@ -139,7 +139,7 @@ hidden byte k, n, victim;
 #define PREPARED(d, v)		(VOTES(PREPARE_BY, d, v) + F >= QUORUM)
 #define COMMITTED(d, v)		(VOTES(COMMIT_BY, d, v) + F >= QUORUM)
 
-/* ---- the decision: section 5.5 --------------------------------------------
+/* ---- the decision: "The decision" --------------------------------------------
  *
  * V: the VIEW-CHANGEs for view v of all correct replicas that have sent one, and
  * one of the faulty replica, made for the occasion. More members never make A1,
@@ -249,7 +249,7 @@ hidden byte k, n, victim;
 			 (HAS_P(1, v) && ALONE(1, v)) || \
 			 (HAS_P(2, v) && ALONE(2, v)) || B(v, ALT_SECOND(v), 0))
 
-/* ---- P and Q: section 5.1, kmod/core/log.c --------------------------------- */
+/* ---- P and Q: kmod/core/log.c ---------------------------------------------- */
 
 #ifdef EVICT_P
 #define PINNED(i, d)	false

@@ -351,6 +351,8 @@ static void test_crash_of_all(void)
 	view = status(1).view;
 	for (i = 0; i < N; i++)
 		early += pbft_counters_get(pbft_replica_core(nodes[i].r))->early;
+	ok(early && pbft_counters_get(pbft_replica_core(nodes[0].r))->flush_waits,
+	   "votes leave early, and those that wait are counted");
 	before = journal(0).stats.records;
 	ok(before > journal(0).stats.syncs, "%llu records took %llu flushes",
 	   (unsigned long long)before, (unsigned long long)journal(0).stats.syncs);

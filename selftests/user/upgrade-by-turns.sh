@@ -83,6 +83,12 @@ for r in 0 2; do
 	check "replica $r goes on as one of today" together 3
 done
 check "four replicas of today" put upgraded
+end TERM 3
+: >out
+check "the first release refuses a journal of today" says 'version' "$old/pbftd" --userspace -c cluster.conf \
+	-k keys/replica-3.key --self 3 --db db.3 --journal j3
+run 3 "$new"
+check "and has left it as it was" together 3
 found
 for r in 0 1 2 3; do
 	end TERM $r

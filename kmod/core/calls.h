@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What every door of the core does first and last. */
-#ifndef PBFT_CORE_DOORS_H
-#define PBFT_CORE_DOORS_H
+/* What every call of a shell does first and last. */
+#ifndef PBFT_CORE_CALLS_H
+#define PBFT_CORE_CALLS_H
 
 #include "internal.h"
 
@@ -14,7 +14,7 @@ static inline void pbft_words_due(struct pbft_core *c)
 
 /*
  * Draw all that follows from what is new, and propose if there is room for it. The last thing
- * that every door of the core does.
+ * that every call of a shell does.
  */
 static inline void pbft_settle(struct pbft_core *c)
 {
@@ -26,4 +26,4 @@ static inline void pbft_settle(struct pbft_core *c)
 	} while (c->news && !c->stopped);
 }
 
-#endif /* PBFT_CORE_DOORS_H */
+#endif /* PBFT_CORE_CALLS_H */
