@@ -13,6 +13,20 @@ static void crash_client(struct sim_client *c)
 	c->byz = true;	/* from here on nobody counts on it */
 }
 
+/* All is put on record first, and that no vote is missing. */
+static void go_down(struct sim_node *node)
+{
+	struct sim_disk *d = &node->disk;
+	u64 synced = d->durable.journal.synced;
+
+	d->appending = true;
+	if (pbft_durable_down(&d->durable, pbft_remembers(node->core)))
+		sim_violation(node->sim, "journal: replica %u cannot end it", node->id);
+	d->appending = false;
+	replica_stop(node);
+	d->synced = synced;	/* the ghost hears of these records when they are read */
+}
+
 const char *cmd_crash(char **args, u32 count)
 {
 	u64 set;
@@ -25,10 +39,15 @@ const char *cmd_crash(char **args, u32 count)
 	if (!count || !parse_replicas(args[0], &set))
 		return "crash takes replicas, as in r0,r2, or a client";
 	for (i = 0; i < scene.sim->id.n; i++) {
+		struct sim_node *node = &scene.sim->nodes[i];
+
 		if (!(set >> i & 1))
 			continue;
 		scene.sim->forgetful |= 1ull << i;
-		replica_stop(&scene.sim->nodes[i]);
+		if (arg_flag(args, count, "orderly") && node->up && node->disk.on)
+			go_down(node);
+		else
+			replica_stop(node);
 	}
 	return NULL;
 }

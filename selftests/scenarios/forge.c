@@ -19,10 +19,10 @@ static void set_len(u32 len)
 	((struct pbft_hdr *)space)->length = cpu_to_le32(len);
 }
 
-/* ---- PRE-PREPARE: ops=c0.1,c1.1 [bare] ---------------------------------------- */
+/* ---- PRE-PREPARE: ops=c0.1,c1.1 [bare] [spoiled=r1] --------------------------- */
 
 /* The client's request as it would have been sent: its number in session 1. */
-static struct pbft_buf *request(const struct sim_op *op)
+static struct pbft_buf *request(const struct sim_op *op, u64 spoiled)
 {
 	u8 bytes[PBFT_OP_MAX];
 	struct kv_op k = {
@@ -33,11 +33,12 @@ static struct pbft_buf *request(const struct sim_op *op)
 	memcpy(bytes, &k, sizeof(k));
 	memset(bytes + sizeof(k), 0x5a, op->len - sizeof(k));
 	return client_request(scene.sim, op->client, op->session, op->t, bytes, op->len, op->flags,
-			      0, 0);
+			      0, spoiled);
 }
 
-/* @bare: it names the requests, and does not bring them. */
-static const char *forge_pre_prepare(u32 from, u64 view, u64 seq, const char *ops, bool bare)
+/* @bare: it names the requests, and does not bring them. @spoiled: where their MACs do not hold. */
+static const char *forge_pre_prepare(u32 from, u64 view, u64 seq, const char *ops, bool bare,
+				     u64 spoiled)
 {
 	struct pbft_pre_prepare *m = begin(from, PBFT_PRE_PREPARE, sizeof(*m), view, seq);
 	struct pbft_digest reqs[16];
@@ -55,7 +56,7 @@ static const char *forge_pre_prepare(u32 from, u64 view, u64 seq, const char *op
 		op = client_op(scene.sim, PBFT_CLIENT_ID_MIN + c, 1, t);
 		if (!op)
 			return "no such operation in ops=";
-		req = request(op);
+		req = request(op, spoiled);
 		req_len = bare ? 0 : req->len;
 		memset(e, 0, sizeof(*e) + ALIGN(req_len, 8));
 		e->len = cpu_to_le32(req_len);
@@ -338,13 +339,16 @@ const char *scene_forge(u32 from, u64 to, const char *type, char **args, u32 cou
 	u64 view = arg_number(args, count, "view", 0), seq = arg_number(args, count, "seq", 0);
 	const char *d = arg_value(args, count, "d"), *as = arg_value(args, count, "as");
 	const char *bad = arg_value(args, count, "bad"), *wrong;
-	u64 bad_set = 0;
+	const char *spoiled = arg_value(args, count, "spoiled");
+	u64 bad_set = 0, spoiled_set = 0;
 
 	if (bad && !parse_replicas(bad, &bad_set))
 		return "bad= takes replicas, as in r0,r2";
+	if (spoiled && !parse_replicas(spoiled, &spoiled_set))
+		return "spoiled= takes replicas, as in r0,r2";
 	if (!strcmp(type, "PRE-PREPARE"))
 		wrong = forge_pre_prepare(from, view, seq, arg_value(args, count, "ops"),
-					  arg_flag(args, count, "bare"));
+					  arg_flag(args, count, "bare"), spoiled_set);
 	else if (!strcmp(type, "PREPARE"))
 		wrong = forge_vote(from, PBFT_PREPARE, view, seq, d);
 	else if (!strcmp(type, "COMMIT"))
