@@ -27,10 +27,27 @@ static void go_down(struct sim_node *node)
 	d->synced = synced;	/* the ghost hears of these records when they are read */
 }
 
+/* The first @count of the records that wait reach the disk: a frame may end after any of them. */
+static void tear(struct sim_node *node, u32 count)
+{
+	struct pbft_durable *d = &node->disk.durable;
+	u32 i, n = pbft_gate_take(&d->gate, d->outs, min_t(u32, count, PBFT_TAKE_MAX), &d->upto);
+	int err = 0;
+
+	for (i = 0; i < n; i++) {
+		if (!err)
+			err = pbft_journal_append(&d->journal, &d->outs[i]);
+		pbft_out_release(&d->outs[i]);
+	}
+	if (err || pbft_journal_flush(&d->journal))
+		sim_violation(node->sim, "journal: replica %u cannot write it", node->id);
+	node->disk.dirty_count = 0;	/* the power cut takes none of it */
+}
+
 const char *cmd_crash(char **args, u32 count)
 {
+	u32 i, records = arg_number(args, count, "records", 0);
 	u64 set;
-	u32 i;
 
 	if (count && parse_client(args[0], &i)) {
 		crash_client(&scene.sim->clients[i]);
@@ -44,6 +61,8 @@ const char *cmd_crash(char **args, u32 count)
 		if (!(set >> i & 1))
 			continue;
 		scene.sim->forgetful |= 1ull << i;
+		if (records && node->up && node->disk.on)
+			tear(node, records);
 		if (arg_flag(args, count, "orderly") && node->up && node->disk.on)
 			go_down(node);
 		else
