@@ -41,6 +41,7 @@ PIN=
 DELAY=
 DELAY_OF_MANY=
 PROFILED=0/0
+DEVICE_MB=16
 FLUSH_MS=20
 FLUSHES=200
 ON_CLIENTS=
@@ -114,8 +115,8 @@ kernel_null()	{ kernel_setconf "$2" --service null --null-reply "$1"; }
 # device I: a new one for a journal, in memory, with slow flushes if the cluster has them
 device()
 {
-	truncate -s 16M "$T/$NAME-device$1" && DEVICE=$(losetup -f --show "$T/$NAME-device$1") ||
-		return 1
+	truncate -s "${DEVICE_MB}M" "$T/$NAME-device$1" &&
+		DEVICE=$(losetup -f --show "$T/$NAME-device$1") || return 1
 	case $NAME in
 	[AS]*) ;;
 	*) return 0 ;;
@@ -123,7 +124,7 @@ device()
 	at="$DEVICE 0"
 	DEVICE=/dev/mapper/$NAME-$1
 	DM_DISABLE_UDEV=1 dmsetup create "$NAME-$1" \
-		--table "0 $((16 << 11)) delay $at 0 $at 0 $at $FLUSH_MS"
+		--table "0 $((DEVICE_MB << 11)) delay $at 0 $at 0 $at $FLUSH_MS"
 }
 
 flush_often()

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Today's module beside that of the first release, which waits for three flushes. They take turns in one
-# VM, on the slow medium of `make bench-journal`: ROUNDS times each, with 64 clients.
+# VM, on the slow medium of `make bench-journal`:
+# ROUNDS times each, with 64 clients and the default window.
 # OLD names a tree in which that release is built; else git's history is used.
 cd "$(dirname "$0")/../.." || exit 1
 dir=$(mktemp -d) || exit 1
@@ -16,7 +17,7 @@ cat >"$dir/turns" <<'END'
 measure()
 {
 	sh /selftests/bench/guest.sh throughput CLUSTERS=S0 THROUGHPUT_KINDS=S0:0/0 THROUGHPUT_CLIENTS=64 \
-		CLIENTS=100-163 ROUNDS=2 'SET=CheckpointInterval=8 Window=16' \
+		CLIENTS=100-163 ROUNDS=2 DEVICE_MB=256 \
 		'BENCH_TIME=--seconds 3 --warmup 0.5' >/tmp/said || { cat /tmp/said >&2; exit 1; }
 	rmmod pbft && DM_DISABLE_UDEV=1 dmsetup remove_all && losetup -D || exit 1
 	sed -n 's/.*"throughput": *\([0-9]*\).*/\1/p' /tmp/said | tail -n 1
