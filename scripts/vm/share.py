@@ -53,6 +53,7 @@ class Share:
         for test in args.tests:
             self.tests.put(test)
         self.failed: list[str] = []
+        self.ended = False
         self.lock = threading.Lock()
 
     def one(self, name: str, test: str) -> None:
@@ -74,7 +75,7 @@ class Share:
             print(vm("start", name).stdout, end="", flush=True)
 
     def work(self, name: str) -> None:
-        while True:
+        while not self.ended:
             try:
                 test = self.tests.get_nowait()
             except queue.Empty:
@@ -129,6 +130,7 @@ def main() -> int:
         share.run([f"r{i}" for i in range(args.vms)])
         splats = vm("splats")
     finally:
+        share.ended = True
         vm("down")
     print(splats.stdout, end="")
     print(f"# {len(args.tests)} tests on {args.vms} VMs;"
