@@ -212,8 +212,9 @@ void disk_synced(struct sim_node *node)
 	if (d->early)
 		sim_violation(node->sim, "7 journal: replica %u writes a superblock before the frames it leads to are durable",
 			      node->id);
-	if (aim_flush(node, "before what waited is sent")) {
-		d->synced = was;	/* the ghost has not heard of the rest */
+	/* the ghost hears of these records when they are read: not of those that were reclaimed */
+	if (!reclaim && aim_flush(node, "before what waited is sent")) {
+		d->synced = was;
 		return;
 	}
 	pbft_durable_pass(&d->durable);
