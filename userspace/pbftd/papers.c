@@ -188,6 +188,7 @@ int pbft_papers_show(struct pbft_papers *p, const struct pbft_statement *s)
 {
 	const struct path path = path_of(p->dir, s->topic);
 
+	memset(&p->held, 0, sizeof(p->held));	/* it may take that one's place */
 	return failed(p, path.s, have_dir(p) ?: pbft_file_replace_lightly(path.s, s, le32_to_cpu(s->len)));
 }
 
