@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # Today's module beside that of the first release, which waits for three flushes. They take turns in one
-# VM, on the slow medium of `make bench-journal`:
-# ROUNDS times each, with 64 clients and the default window.
+# VM, on the slow medium of `make bench-journal`: ROUNDS times each, with 64 clients.
+# With WINDOW=default the cluster has not the small window of that benchmark. A round then takes minutes.
 # OLD names a tree in which that release is built; else git's history is used.
 cd "$(dirname "$0")/../.." || exit 1
 dir=$(mktemp -d) || exit 1
@@ -17,12 +17,14 @@ cat >"$dir/turns" <<'END'
 measure()
 {
 	sh /selftests/bench/guest.sh throughput CLUSTERS=S0 THROUGHPUT_KINDS=S0:0/0 THROUGHPUT_CLIENTS=64 \
-		CLIENTS=100-163 ROUNDS=2 DEVICE_MB=256 \
+		CLIENTS=100-163 ROUNDS=2 "$medium" \
 		'BENCH_TIME=--seconds 3 --warmup 0.5' >/tmp/said || { cat /tmp/said >&2; exit 1; }
 	rmmod pbft && DM_DISABLE_UDEV=1 dmsetup remove_all && losetup -D || exit 1
 	sed -n 's/.*"throughput": *\([0-9]*\).*/\1/p' /tmp/said | tail -n 1
 }
 
+medium='SET=CheckpointInterval=8 Window=16'
+[ "$2" != default ] || medium=DEVICE_MB=256
 for round in $(seq "$1"); do
 	load-pbft && new=$(measure) && insmod /old/pbft.ko && old=$(PATH=/old:$PATH measure) || exit 1
 	echo "$new $old" | awk '{ printf "throughput, today over the first release: %.2f\n", $1 / $2 }'
@@ -30,4 +32,5 @@ done
 END
 VM_CPU=qemu64,+rdrand,+ssse3 scripts/vm/vm run --smp 2 --mem 3072 --timeout 1500 --file "$dir/turns:/turns" \
 	--file "$OLD/build/bin/pbftctl:/old/pbftctl" \
-	--file "$OLD/build/kmod/$(scripts/vm/kernel-version)/pbft.ko:/old/pbft.ko" -- sh /turns "${ROUNDS:-5}"
+	--file "$OLD/build/kmod/$(scripts/vm/kernel-version)/pbft.ko:/old/pbft.ko" \
+	-- sh /turns "${ROUNDS:-3}" "${WINDOW-}"
