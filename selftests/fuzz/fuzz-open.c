@@ -52,7 +52,7 @@ static void knock(struct fuzz_in *in, struct talk *t, u32 request_len)
 	t->q.request_len = cpu_to_le16(request_len);
 	len = spoil(in, t, sizeof(t->q) + request_len, sizeof(*t));
 	bytes = exactly(t, len);
-	door.hall->busy_until = 0;
+	door.hall->share.paid_until = 0;
 	rc = pbft_door_answer(&door, bytes, len, 0, &a);
 	free(bytes);
 	fuzz_check(rc <= (int)len, "%d of %u bytes are answered", rc, len);
