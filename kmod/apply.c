@@ -24,9 +24,11 @@
  */
 #include <linux/log2.h>
 #include <linux/mm.h>
+#include <linux/random.h>
 #include <linux/slab.h>
 #include <net/sock.h>
 #include "apply.h"
+#include "cache.h"
 #include "events.h"
 #include "disk.h"
 #include "netlink.h"
@@ -506,8 +508,21 @@ static bool read_by_ring(struct pbft_instance *inst, const struct pbft_message *
 	return ring_put_lesser(inst, m, RING_READS_MAX);
 }
 
+static bool read_by_cache(struct pbft_instance *inst, struct pbft_core *core,
+			  const struct pbft_read *read)
+{
+	struct pbft_read_answer ans;
+
+	if (!pbft_cache_find(inst->daemon.cache, read, &ans) ||
+	    pbft_read_done(core, inst->now, read, &ans))
+		return false;
+	pbft_count(inst, PBFT_STAT_READS_CACHED);
+	return true;
+}
+
 /* May be lost: the client has it ordered then. */
-void pbft_daemon_read(struct pbft_instance *inst, const struct pbft_out *out)
+void pbft_daemon_read(struct pbft_instance *inst, struct pbft_core *core,
+		      const struct pbft_out *out)
 {
 	struct pbft_daemon *d = &inst->daemon;
 	struct sk_buff *skb = NULL;
@@ -517,7 +532,7 @@ void pbft_daemon_read(struct pbft_instance *inst, const struct pbft_out *out)
 	if (!d->portid)
 		return;
 	pbft_out_read(out, &read);
-	if (d->ring && read_by_ring(inst, &m))
+	if (read_by_cache(inst, core, &read) || (d->ring && read_by_ring(inst, &m)))
 		return;
 	if (atomic_inc_return(&d->reads) <= READS_MAX)
 		skb = pbft_message_skb(inst, &m, d->portid, GFP_ATOMIC);
@@ -594,6 +609,7 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 	}
 	if (tentative)
 		pbft_allow_tentative(core);
+	pbft_cache_moved(d->cache, head->seq, NULL);
 	sock_hold(sk);
 	d->sk = sk;
 	d->ring = ring;
@@ -662,10 +678,19 @@ int pbft_daemon_init(struct pbft_instance *inst)
 	 */
 	u32 places = roundup_pow_of_two(4 * inst->conf.core.l + 64);
 	struct pbft_daemon *d = &inst->daemon;
+	u8 secret[PBFT_SIPHASH_KEY_LEN];
 
 	d->task = kvcalloc(places, sizeof(*d->task), GFP_KERNEL_ACCOUNT);
 	if (!d->task)
 		return -ENOMEM;
+	if (inst->conf.core.read_only && inst->conf.service == PBFT_SERVICE_DAEMON) {
+		get_random_bytes(secret, sizeof(secret));
+		d->cache = pbft_cache_new(secret);
+		if (!d->cache) {
+			pbft_daemon_exit(inst);
+			return -ENOMEM;
+		}
+	}
 	d->mask = places - 1;
 	d->head = 0;
 	d->tail = 0;
@@ -703,6 +728,8 @@ void pbft_daemon_exit(struct pbft_instance *inst)
 	peer_recv_purge(d);
 	kvfree(d->task);
 	d->task = NULL;
+	pbft_cache_free(d->cache);
+	d->cache = NULL;
 }
 
 void pbft_daemon_setup(struct pbft_instance *inst)

@@ -23,6 +23,7 @@ static const char * const stat_names[PBFT_STAT_MAX] = {
 	[PBFT_STAT_DAEMON_DIRECT] = "daemon_direct",
 	[PBFT_STAT_DAEMON_RING] = "daemon_ring",
 	[PBFT_STAT_DAEMON_STALLS] = "daemon_stalls",
+	[PBFT_STAT_READS_CACHED] = "reads_cached",
 	[PBFT_STAT_PEER_SENT] = "peer_sent",
 	[PBFT_STAT_PEER_RECEIVED] = "peer_received",
 	[PBFT_STAT_PEER_LOST] = "peer_lost",

@@ -25,6 +25,7 @@ enum pbft_stat {
 	PBFT_STAT_DAEMON_DIRECT,	/* of these by the socket, without the work item */
 	PBFT_STAT_DAEMON_RING,	/* ... by the ring */
 	PBFT_STAT_DAEMON_STALLS,	/* its socket or ring was full, or memory short */
+	PBFT_STAT_READS_CACHED,	/* READs that the daemon did not have to answer */
 	PBFT_STAT_PEER_SENT,	/* datagrams for other daemons */
 	PBFT_STAT_PEER_RECEIVED,
 	PBFT_STAT_PEER_LOST,	/* dropped: queue full or nobody bound */

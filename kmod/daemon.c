@@ -7,6 +7,7 @@
  */
 #include <linux/slab.h>
 #include "apply.h"
+#include "cache.h"
 #include "io.h"
 #include "netlink.h"
 #include "ring.h"
@@ -48,6 +49,7 @@ static struct sk_buff *bind_reply(struct genl_info *info,
 	hdr = genlmsg_put_reply(msg, info, &pbft_genl_family, 0, PBFT_CMD_BIND);
 	if (!hdr || nla_put_u32(msg, PBFT_A_ID, inst->id) ||
 	    nla_put_u32(msg, PBFT_A_BATCH_LIMIT, pbft_batch_limit(&inst->conf.core)) ||
+	    (inst->daemon.cache && nla_put_u32(msg, PBFT_A_CACHE, PBFT_CACHE_BYTES)) ||
 	    nla_put_u32(msg, PBFT_A_PEER_MTU, pbft_peer_mtu(inst))) {
 		nlmsg_free(msg);
 		return NULL;
@@ -135,14 +137,18 @@ struct answer {
 	const struct pbft_nl_usage *usage;
 	const struct pbft_read *read;
 	u64 since;
+	struct pbft_topics topics;	/* of the read, or changed by the batch; NULL in it: not told */
 };
 
-static int answer_read(struct pbft_core *core, u64 now, const struct answer *a)
+static int answer_read(struct pbft_cache *cache, struct pbft_core *core, u64 now,
+		       const struct answer *a)
 {
-	const struct pbft_read_answer ans = {
+	struct pbft_read_answer ans = {
 		.seq = a->seq, .since = a->since, .res = a->results,
 	};
 
+	if (a->topics.topic)
+		pbft_cache_keep(cache, a->read, &ans, &a->topics);
 	return pbft_read_done(core, now, a->read, &ans);
 }
 
@@ -155,10 +161,12 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		[PBFT_CMD_STATE_INSTALLED] = "the daemon installed a state that was not asked for",
 		[PBFT_CMD_READ_DONE] = "the daemon answered a read with a result that is younger than its state",
 	};
+	struct pbft_cache *cache = inst->daemon.cache;
 	int err = -EINVAL;
 
 	switch (a->cmd) {
 	case PBFT_CMD_EXECUTED:
+		pbft_cache_moved(cache, a->seq, a->topics.topic ? &a->topics : NULL);
 		pbft_allow_logged(core, a->room);
 		err = pbft_executed(core, now, a->seq, a->results, a->count);
 		pbft_daemon_answered(inst, a->seq);
@@ -167,6 +175,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		err = pbft_checkpointed(core, now, a->seq, &a->digest);
 		break;
 	case PBFT_CMD_STATE_INSTALLED:
+		pbft_cache_moved(cache, a->seq, NULL);
 		err = pbft_state_installed(core, now, a->seq, &a->digest);
 		break;
 	case PBFT_CMD_FETCH_PROGRESS:
@@ -177,11 +186,12 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		pbft_watch_usage(inst->watch, now, a->usage);
 		return 0;
 	case PBFT_CMD_RECOVERY:
+		pbft_cache_forget(cache);	/* a page may have been repaired */
 		pbft_recovery_told(inst, core, a->recovery);
 		err = 0;
 		break;
 	case PBFT_CMD_READ_DONE:
-		err = answer_read(core, now, a);
+		err = answer_read(cache, core, now, a);
 		break;
 	}
 	trace_pbft_answer(inst, a->cmd, a->seq, err);
@@ -272,6 +282,18 @@ static int answer_head(struct genl_info *info, u8 cmd, struct answer *a)
 	return 0;
 }
 
+static int topics_parse(struct genl_info *info, u16 type, struct pbft_topics *topics)
+{
+	const struct nlattr *attr = info->attrs[type];
+
+	if (!attr)
+		return 0;
+	if (nla_len(attr) % sizeof(u16))
+		return pbft_refuse(info->extack, attr, -EINVAL, "a topic has two bytes");
+	*topics = (struct pbft_topics){ nla_data(attr), nla_len(attr) / sizeof(u16) };
+	return 0;
+}
+
 static int result_parse(struct genl_info *info, const struct nlattr *attr,
 			struct pbft_result *res)
 {
@@ -349,7 +371,8 @@ int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info)
 	struct answer a;
 	int err;
 
-	err = answer_head(info, PBFT_CMD_EXECUTED, &a);
+	err = answer_head(info, PBFT_CMD_EXECUTED, &a) ?:
+	      topics_parse(info, PBFT_A_CHANGED, &a.topics);
 	if (err)
 		return err;
 	if (info->attrs[PBFT_A_ROOM])
@@ -500,7 +523,8 @@ int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info)
 	struct answer a;
 	int err;
 
-	err = answer_head(info, PBFT_CMD_READ_DONE, &a);
+	err = answer_head(info, PBFT_CMD_READ_DONE, &a) ?:
+	      topics_parse(info, PBFT_A_TOPICS, &a.topics);
 	if (err)
 		return err;
 	if (!req || !since)
@@ -516,6 +540,7 @@ int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info)
 	read = (struct pbft_read){
 		.client = nl.client, .session = nl.session, .t = nl.t,
 		.owed = nl.flags & PBFT_RF_STORED,
+		.op = nla_data(req) + sizeof(nl), .op_len = nla_len(req) - sizeof(nl),
 	};
 	a.read = &read;
 	a.since = nla_get_u64(since);

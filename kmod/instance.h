@@ -31,6 +31,7 @@
 #include "peer.h"
 
 struct file;
+struct pbft_cache;
 struct pbft_disk;
 struct pbft_ring;
 struct pbft_task;
@@ -84,6 +85,7 @@ struct pbft_daemon {
 	struct sock *sk;	/* its socket, a reference */
 	u32 generation;		/* of the binding: tasks of an older one are void */
 	struct pbft_ring *ring;	/* NULL: all goes by the socket */
+	struct pbft_cache *cache;	/* of its answers to READs; NULL: there are none */
 	bool announced;		/* the ring says that the first task comes by the socket */
 	bool urgent;		/* the ring has got what is no committed batch */
 	struct pbft_task *task;	/* queue, places a power of two */
@@ -219,7 +221,8 @@ void pbft_unlock_and_act(struct pbft_instance *inst);
 void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 		   struct pbft_out *out);
 /* Under inst->lock: a READ for it; may be dropped. */
-void pbft_daemon_read(struct pbft_instance *inst, const struct pbft_out *out);
+void pbft_daemon_read(struct pbft_instance *inst, struct pbft_core *core,
+		      const struct pbft_out *out);
 void pbft_null_do(struct pbft_instance *inst, struct pbft_core *core, u64 now,
 		  const struct pbft_out *out);
 

@@ -83,11 +83,12 @@ const struct nla_policy pbft_bind_policy[PBFT_A_RING + 1] = {
 	[PBFT_A_RING] = NLA_POLICY_EXACT_LEN(16),
 };
 
-const struct nla_policy pbft_executed_policy[PBFT_A_ROOM + 1] = {
+const struct nla_policy pbft_executed_policy[PBFT_A_CHANGED + 1] = {
 	[PBFT_A_ID] = { .type = NLA_U32 },
 	[PBFT_A_SEQ] = { .type = NLA_U64 },
 	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(4),
 	[PBFT_A_ROOM] = { .type = NLA_U64 },
+	[PBFT_A_CHANGED] = { .type = NLA_BINARY, .len = 2048 },
 };
 
 const struct nla_policy pbft_checkpointed_policy[PBFT_A_DIGEST + 1] = {
@@ -126,12 +127,13 @@ const struct nla_policy pbft_recovery_told_policy[PBFT_A_RECOVERY + 1] = {
 	[PBFT_A_RECOVERY] = NLA_POLICY_NESTED(pbft_recovery_policy),
 };
 
-const struct nla_policy pbft_read_done_policy[PBFT_A_SINCE + 1] = {
+const struct nla_policy pbft_read_done_policy[PBFT_A_TOPICS + 1] = {
 	[PBFT_A_ID] = { .type = NLA_U32 },
 	[PBFT_A_SEQ] = { .type = NLA_U64 },
 	[PBFT_A_REQUEST] = NLA_POLICY_MIN_LEN(24),
 	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(4),
 	[PBFT_A_SINCE] = { .type = NLA_U64 },
+	[PBFT_A_TOPICS] = { .type = NLA_BINARY, .len = 8 },
 };
 
 const struct nla_policy pbft_survey_policy[PBFT_A_PASSIVE + 1] = {

@@ -117,7 +117,7 @@ static void act(struct pbft_instance *inst, struct pbft_core *core, u64 now,
 		if (inst->conf.service == PBFT_SERVICE_NULL)
 			pbft_null_do(inst, core, now, out);
 		else if (out->type == PBFT_OUT_READ)
-			pbft_daemon_read(inst, out);
+			pbft_daemon_read(inst, core, out);
 		else
 			pbft_task_add(inst, core, out);
 	}

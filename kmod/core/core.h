@@ -330,10 +330,12 @@ struct pbft_read {
  * @seq: its state is that after this batch
  * @since: the result has been the same in every state from this one on
  * @res: NULL: there is none, or the operation is not one that only reads
+ * @digest: NULL, or pbft_result_digest() of @res
  */
 struct pbft_read_answer {
 	u64 seq, since;
 	const struct pbft_result *res;
+	const struct pbft_digest *digest;
 };
 
 void pbft_out_read(const struct pbft_out *out, struct pbft_read *read);

@@ -30,7 +30,8 @@ static void say(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq)
 	c->logged.said = max(c->logged.said, seq);
 	c->cnt.logged++;
 	c->cnt.replies++;
-	pbft_send_client_after(c, c->committed_after, it->client, pbft_reply_build(c, it, seq, &res));
+	pbft_send_client_after(c, c->committed_after, it->client,
+			       pbft_reply_build(c, it, seq, &res, NULL));
 }
 
 static u64 told_bit(const struct pbft_batch_item *it)
@@ -115,7 +116,8 @@ void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 		const struct pbft_client *cl = pbft_client_find(c, it->client);
 
 		if (cl && res->status == PBFT_ST_OK && needs_no_result(cl, it, b->seq))
-			pbft_replied(c, it, b->seq, res->status, pbft_reply_build(c, it, b->seq, res));
+			pbft_replied(c, it, b->seq, res->status,
+				     pbft_reply_build(c, it, b->seq, res, NULL));
 		else
 			pbft_reply_to(c, it, b->seq, res);
 	}

@@ -113,10 +113,11 @@ static bool may_read(const struct pbft_core *c)
 /* ---- reads ----------------------------------------------------------------- */
 
 static void reply(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
-		  u8 replier, u64 since, const struct pbft_result *res)
+		  u8 replier, const struct pbft_read_answer *ans)
 {
+	const struct pbft_result *res = ans->res;
 	struct pbft_batch_item it = { .client = cl->id, .session = session, .t = t };
-	struct pbft_buf *buf = pbft_reply_build(c, &it, c->executed.seq, res);
+	struct pbft_buf *buf = pbft_reply_build(c, &it, c->executed.seq, res, ans->digest);
 	struct pbft_reply *m;
 
 	if (!buf) {
@@ -125,7 +126,7 @@ static void reply(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 
 	}
 	m = (void *)buf->data;
 	m->hdr.type = PBFT_READ_REPLY;
-	m->same = cpu_to_le16(min_t(u64, c->executed.seq - since, U16_MAX));
+	m->same = cpu_to_le16(min_t(u64, c->executed.seq - ans->since, U16_MAX));
 	if (pbft_reply_wanted(c, replier, res->len) < res->len) {
 		m->flags |= PBFT_REPLY_DIGEST_ONLY;
 		m->result_len = 0;
@@ -139,9 +140,10 @@ static void reply(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 
 static void refuse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t)
 {
 	static const struct pbft_result none = { .status = PBFT_ST_ORDER };
+	const struct pbft_read_answer ans = { .since = c->executed.seq, .res = &none };
 
 	c->cnt.reads_refused++;
-	reply(c, cl, session, t, PBFT_REPLIER_ALL, c->executed.seq, &none);
+	reply(c, cl, session, t, PBFT_REPLIER_ALL, &ans);
 }
 
 /* What is said to be LOGGED later does not keep it waiting. */
@@ -251,7 +253,7 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 		   !c->ahead.answered) {
 		/* with a tentative batch set aside it would be older than what clients know */
 		c->cnt.reads++;
-		reply(c, cl, r->session, r->t, r->replier, ans->since, ans->res);
+		reply(c, cl, r->session, r->t, r->replier, ans);
 	} else {
 		refuse(c, cl, r->session, r->t);
 	}

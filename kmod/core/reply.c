@@ -25,7 +25,8 @@ static void result_digest(struct pbft_core *c, struct pbft_digest *out,
 }
 
 struct pbft_buf *pbft_reply_build(struct pbft_core *c, const struct pbft_batch_item *it,
-				  u64 seq, const struct pbft_result *res)
+				  u64 seq, const struct pbft_result *res,
+				  const struct pbft_digest *digest)
 {
 	struct pbft_buf *buf = pbft_msg(c, PBFT_REPLY, sizeof(struct pbft_reply) + res->len,
 					c->view, seq);
@@ -40,7 +41,10 @@ struct pbft_buf *pbft_reply_build(struct pbft_core *c, const struct pbft_batch_i
 	m->same = 0;
 	m->session = cpu_to_le64(it->session);
 	m->t = cpu_to_le64(it->t);
-	result_digest(c, &m->result_digest, res);
+	if (digest)
+		m->result_digest = *digest;
+	else
+		result_digest(c, &m->result_digest, res);
 	m->result_len = cpu_to_le32(res->len);
 	m->full_len = cpu_to_le32(res->len);
 	if (res->len)
@@ -156,7 +160,7 @@ void pbft_reply_to(struct pbft_core *c, const struct pbft_batch_item *it, u64 se
 
 	if (!pbft_client_find(c, it->client))
 		return;
-	reply = pbft_reply_build(c, it, seq, res);
+	reply = pbft_reply_build(c, it, seq, res, NULL);
 	c->cnt.replies++;
 	if (reply)
 		pbft_reply_send(c, it, reply);

@@ -105,9 +105,10 @@ void pbft_clients_expired(struct pbft_core *c, u64 timeout);
 /* reply.c: answers to clients */
 /* Bytes of the result to send: everyone sends small ones, the replier large ones. */
 u32 pbft_reply_wanted(const struct pbft_core *c, u8 replier, u32 len);
-/* A REPLY with the whole result; of @it only who asked and what number. */
+/* A REPLY with the whole result; of @it only who asked and what number. @digest may be NULL. */
 struct pbft_buf *pbft_reply_build(struct pbft_core *c, const struct pbft_batch_item *it,
-				  u64 seq, const struct pbft_result *res);
+				  u64 seq, const struct pbft_result *res,
+				  const struct pbft_digest *digest);
 /* Our REPLY to @it goes out: whole, or its digest if another replica sends the result. */
 void pbft_reply_send(struct pbft_core *c, const struct pbft_batch_item *it,
 		     struct pbft_buf *reply);

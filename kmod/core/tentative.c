@@ -55,7 +55,7 @@ static struct pbft_buf *answer(struct pbft_core *c, const struct pbft_batch_item
 
 	if (!pbft_client_find(c, it->client))
 		return NULL;
-	reply = pbft_reply_build(c, it, seq, res);
+	reply = pbft_reply_build(c, it, seq, res, NULL);
 	c->cnt.replies++;
 	if (!reply) {
 		c->cnt.out_dropped++;

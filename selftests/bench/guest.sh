@@ -40,6 +40,7 @@ SPIN_TIME=1
 PIN=
 DELAY=
 DELAY_OF_MANY=
+LAST_WORK=
 PROFILED=0/0
 DEVICE_MB=16
 FLUSH_MS=20
@@ -219,8 +220,13 @@ wait_kernel_active()	{ wait_kernel "$1" --active; }
 # workload NAME: WORK is set to the options of pbft-bench
 workload()
 {
-	WORK="-w $1"
-	[ "$1" != logged ] || WORK="-w put --logged"
+	case $1 in
+	logged) WORK="-w put --logged" ;;
+	mix) WORK="-w mix --read-percent 90" ;;
+	cold) WORK="-w get --key-space 1000000000" ;;
+	warming) WORK="-w get --depth 16" ;;
+	*) WORK="-w $1" ;;
+	esac
 }
 
 # load CLUSTER WORKLOAD CLIENTS [NAME]: pbft-bench, once; told under another name
@@ -325,6 +331,7 @@ busy()
 profile()
 {
 	echo 0 >/proc/sys/kernel/kptr_restrict
+	warm_for "$PROFILED"
 	BENCH_TIME="--seconds 0.1"
 	load "$1" "$PROFILED" "$2"	# the next one finds all keys known
 	BUSY_AT=$(($(packets) + 10 * $2))
@@ -483,12 +490,24 @@ throughput()
 	done
 }
 
+# warm_for WORKLOAD: gets are measured in the state that lasts, in which all keys have been read
+warm_for()
+{
+	if [ "$1" = get ] && [ "$LAST_WORK" != get ]; then
+		for name in $CLUSTERS; do
+			(BENCH_TIME="-n 9000 --warmup 0" && load "$name" warming 1) || exit 1
+		done
+	fi
+	LAST_WORK=$1
+}
+
 # Each of $ROWS, WORKLOAD:CLIENTS:OPERATIONS, on all clusters.
 store()
 {
 	for row in $ROWS; do
 		clients=${row#*:}
 		delay_for "${clients%:*}"
+		warm_for "${row%%:*}"
 		BENCH_TIME="-n ${row##*:} --warmup $WARMUP"
 		for name in $CLUSTERS; do
 			load "$name" "${row%%:*}" "${clients%:*}"
@@ -537,6 +556,7 @@ peers()
 {
 	for row in $ROWS; do
 		set -- "${row%:*}" "${row#*:}"
+		warm_for "$1"
 		for name in $CLUSTERS; do
 			load "$name" "$@"
 		done

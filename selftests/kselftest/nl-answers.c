@@ -137,7 +137,7 @@ static int send_answer(const struct due *d)
 			results[i].data = zero;
 			results[i].len = sizeof(zero);
 		}
-		return pbft_nl_executed(nl, bound.id, d->seq, results, d->count, 0);
+		return pbft_nl_executed(nl, bound.id, d->seq, results, d->count, 0, NULL);
 	case PBFT_CMD_CHECKPOINTED:
 		return pbft_nl_checkpointed(nl, bound.id, d->seq, d->digest);
 	case PBFT_CMD_STATE_INSTALLED:

@@ -86,7 +86,7 @@ static void on_apply(void *arg, u32 id, const struct pbft_nl_head *head,
 		results[i].len = results[i].status == PBFT_ST_OK;
 		results[i].data = &done;
 	}
-	if (pbft_nl_executed(app->nl, id, head->seq, results, count, 0))
+	if (pbft_nl_executed(app->nl, id, head->seq, results, count, 0, NULL))
 		snprintf(app->err, sizeof(app->err), "%.150s", pbft_nl_error(app->nl));
 	if (app->pause_us)
 		usleep(app->pause_us);

@@ -93,6 +93,7 @@ const struct refusal commands_up[] = {
 	  ##__VA_ARGS__)
 
 static const struct pbft_nl_usage a_usage;
+static const u8 odd_topics[3];
 static const struct pbft_nl_request a_read = { .client = 100, .session = 1, .t = 1 };
 
 const struct refusal stranger_commands[] = {
@@ -119,6 +120,10 @@ const struct refusal stranger_commands[] = {
 	C("READ_DONE without what was asked", READ_DONE, -EINVAL,
 	  "PBFT_A_REQUEST and PBFT_A_SINCE are both needed", U64(TOP, PBFT_A_SEQ, 1),
 	  U64(TOP, PBFT_A_SINCE, 1)),
+	C("READ_DONE with half a topic", READ_DONE, -EINVAL, "a topic has two bytes",
+	  U64(TOP, PBFT_A_SEQ, 1), RAW(TOP, PBFT_A_TOPICS, odd_topics)),
+	C("EXECUTED with half a topic", EXECUTED, -EINVAL, "a topic has two bytes",
+	  U64(TOP, PBFT_A_SEQ, 1), RAW(TOP, PBFT_A_CHANGED, odd_topics)),
 	C("FETCH_PROGRESS without a total", FETCH_PROGRESS, -EINVAL,
 	  "PBFT_A_FETCH_DONE and PBFT_A_FETCH_TOTAL are both needed",
 	  U64(TOP, PBFT_A_SEQ, 1), U64(TOP, PBFT_A_FETCH_DONE, 1)),

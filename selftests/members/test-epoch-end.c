@@ -10,12 +10,13 @@
 static struct pbft_app *app;
 static struct pbft_store *st;
 static u64 answered, checkpoint, room;
-static bool has_result;
+static bool has_result, may_keep, all_changed;
 static u8 status;
 
 static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 {
 	b->batch_limit = PBFT_OP_MAX;
+	b->caches = true;
 	return 0;
 }
 
@@ -23,6 +24,7 @@ static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result
 {
 	answered = seq;
 	room = b->room;
+	all_changed = !b->topics;
 	status = results[0].status;
 	return 0;
 }
@@ -36,6 +38,7 @@ static int on_checkpointed(struct pbft_backend *b, u64 seq, const struct pbft_di
 static int on_read(struct pbft_backend *b, const struct pbft_read *read, const struct pbft_read_answer *ans)
 {
 	has_result = ans->res;
+	may_keep = b->topics;
 	return 0;
 }
 
@@ -109,6 +112,7 @@ int main(void)
 	for (u64 seq = 9; seq < 16; seq++)
 		batch(seq, 100, false);
 	ok(status == PBFT_ST_OK && reads(100), "others are served up to the end");
+	ok(!may_keep, "by the daemon: a cache would answer beyond it");
 	batch(16, 100, true);
 	pbft_app_snapshot(app, 16);
 	for (u32 life = 0; life < 2; life++) {
@@ -124,11 +128,15 @@ int main(void)
 	ok(!pbft_store_verify(st) && !pbft_store_move(st, 2, 0), "the database is sound, and goes to the next epoch");
 	batch(17, 100, false);
 	ok(answered == 17 && room > 17 && reads(100) && st->members.now->cfg.epoch == 2, "where all goes on");
+	ok(may_keep, "with the cache");
+	pbft_recent_changes(st);	/* the first of a store's life say that all has changed */
 	say_change(st->members.now, "revoke 101", "12");
 	batch(18, 100, false);
+	ok(all_changed, "which a change of the members empties");
 	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "c", 1);
 	batch(19, 101, false);
 	ok(status == PBFT_ST_APP_ERROR && !reads(101), "a revoked client neither writes nor reads");
+	ok(!all_changed && !may_keep, "and gets no answer that would let it into the cache");
 	ok(room == 18, "and is not told LOGGED");
 	pbft_app_destroy(app);
 	pbft_store_close(st);

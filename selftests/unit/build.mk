@@ -69,6 +69,11 @@ unit-app-src = selftests/unit/test-app.c selftests/unit/kvstore.c userspace/pbft
 	$(pbftd-store-src) $(libpbft-client-src)
 unit-app-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
+progs += unit-cache
+unit-cache-src = selftests/unit/test-cache.c selftests/unit/kvstore.c userspace/pbftd/app.c kmod/cache.c \
+	$(pbftd-store-src) $(libpbft-client-src)
+unit-cache-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+
 progs += unit-service
 unit-service-src = selftests/unit/test-service.c selftests/unit/kvstore.c \
 	$(pbftd-store-src) $(libpbft-client-src)

@@ -183,6 +183,11 @@ enum pbft_attr {
 	PBFT_A_CRASH_ONLY,	/* u32, configuration: 1: replicas may crash, but none lies */
 	PBFT_A_WEIGHTS,		/* 64 u32 by id, configuration and SURVEY: 0 stands for 1 */
 
+	/* the cache of READs */
+	PBFT_A_CACHE,		/* u32, BIND's reply: its bytes; the next two are known */
+	PBFT_A_TOPICS,		/* u16 each, READ_DONE: the result holds until one of them changes */
+	PBFT_A_CHANGED,		/* u16 each, EXECUTED: no other topic has changed */
+
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1
 };
@@ -327,6 +332,9 @@ struct pbft_nl_result {
 	__u32 status;		/* 0: executed; see Documentation/wire-format.rst */
 	__u8 data[];
 };
+
+#define PBFT_TOPICS_MAX		4	/* in PBFT_A_TOPICS */
+#define PBFT_CHANGED_MAX	1024	/* in PBFT_A_CHANGED */
 
 #define PBFT_RING_MIN	(1U << 12)
 #define PBFT_RING_MAX	(1U << 22)

@@ -10,6 +10,7 @@
 #ifndef PBFT_NL_H
 #define PBFT_NL_H
 
+#include "cache.h"
 #include "cluster.h"
 #include "linux/pbft.h"
 #include "survey.h"
@@ -144,6 +145,7 @@ const char *pbft_nl_event_name(u32 event);	/* "new-view", ... */
 struct pbft_nl_bound {
 	u32 id;				/* of the instance, in what follows */
 	u32 batch_limit;		/* bytes; 0: the module does not know PBFT_A_ROOM */
+	u32 cache;			/* bytes; 0: the module is not to be told of topics */
 	u32 peer_mtu;			/* most bytes of one pbft_nl_peer_send() */
 };
 
@@ -171,10 +173,11 @@ int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 /*
  * The daemon's answers. They do not wait: a refusal comes back through
  * pbft_nl_daemon_ops.refused. -EMSGSIZE: larger than the socket takes.
- * @room_until: PBFT_A_ROOM; 0 leaves it out.
+ * @room_until: PBFT_A_ROOM; 0 leaves it out. @changed: PBFT_A_CHANGED; NULL does.
  */
 int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
-		     const struct pbft_result *results, u32 count, u64 room_until);
+		     const struct pbft_result *results, u32 count, u64 room_until,
+		     const struct pbft_topics *changed);
 int pbft_nl_checkpointed(struct pbft_nl *nl, u32 id, u64 seq,
 			 const u8 digest[PBFT_DIGEST_LEN]);
 int pbft_nl_state_installed(struct pbft_nl *nl, u32 id, u64 seq,
@@ -184,8 +187,9 @@ int pbft_nl_fetch_progress(struct pbft_nl *nl, u32 id, u64 seq, u64 done, u64 to
 int pbft_nl_usage(struct pbft_nl *nl, u32 id, u64 seq, const struct pbft_nl_usage *usage);
 /* How far our recovery is; @r's ended is the kernel's to say. */
 int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *r);
+/* @topics: PBFT_A_TOPICS; NULL: the answer is not to be kept. */
 int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
-		      const struct pbft_read_answer *ans);
+		      const struct pbft_read_answer *ans, const struct pbft_topics *topics);
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
 		      const void *data, u32 len);
 /* Up to 16 datagrams, all but the last of @each bytes. An older module says -EINVAL to several. */

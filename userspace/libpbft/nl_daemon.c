@@ -31,6 +31,7 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 	ba->nl->ring = ba->ring;
 	ba->ring = NULL;
 	ba->out->batch_limit = 0;
+	ba->out->cache = 0;
 	nl_for_each(a, nlh, rem) {
 		if (nla_type(a) == PBFT_A_ID)
 			ba->id = pbft_nl_u32(a, &ba->out->id);
@@ -38,6 +39,8 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 			ba->mtu = pbft_nl_u32(a, &ba->out->peer_mtu);
 		else if (nla_type(a) == PBFT_A_BATCH_LIMIT)
 			pbft_nl_u32(a, &ba->out->batch_limit);
+		else if (nla_type(a) == PBFT_A_CACHE)
+			pbft_nl_u32(a, &ba->out->cache);
 	}
 	return 0;
 }
@@ -113,11 +116,17 @@ static int put_result(struct nl_msg *msg, const struct pbft_result *r)
 	return 0;
 }
 
-int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
-		     const struct pbft_result *results, u32 count, u64 room_until)
+static u32 topics_len(const struct pbft_topics *topics)
 {
+	return topics ? topics->count * sizeof(*topics->topic) : 0;
+}
+
+int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
+		     const struct pbft_result *results, u32 count, u64 room_until,
+		     const struct pbft_topics *changed)
+{
+	size_t room = topics_len(changed);
 	struct nl_msg *msg;
-	size_t room = 0;
 
 	for (u32 i = 0; i < count; i++) {
 		if (results[i].len > PBFT_OP_MAX)
@@ -133,6 +142,8 @@ int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
 	nla_put_u64(msg, PBFT_A_SEQ, seq);
 	if (room_until)
 		nla_put_u64(msg, PBFT_A_ROOM, room_until);
+	if (changed)
+		nla_put(msg, PBFT_A_CHANGED, topics_len(changed), changed->topic);
 	for (u32 i = 0; i < count; i++) {
 		if (put_result(msg, &results[i])) {
 			nlmsg_free(msg);
@@ -211,19 +222,26 @@ int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *
 }
 
 int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
-		      const struct pbft_read_answer *ans)
+		      const struct pbft_read_answer *ans, const struct pbft_topics *topics)
 {
 	const struct pbft_nl_request req = {
 		.client = read->client, .session = read->session, .t = read->t,
 		.flags = read->owed ? PBFT_RF_STORED : 0,
 	};
-	u32 len = ans->res ? ans->res->len : 0;
-	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_READ_DONE, id, len + 128);
+	const u32 len = ans->res ? ans->res->len : 0, op_len = topics ? read->op_len : 0;
+	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_READ_DONE, id,
+					len + op_len + topics_len(topics) + 128);
+	u8 *request;
 
 	if (!msg)
 		return -ENOMEM;
 	nla_put_u64(msg, PBFT_A_SEQ, ans->seq);
-	nla_put(msg, PBFT_A_REQUEST, sizeof(req), &req);
+	request = nla_data(nla_reserve(msg, PBFT_A_REQUEST, sizeof(req) + op_len));
+	memcpy(request, &req, sizeof(req));
+	if (topics) {
+		memcpy(request + sizeof(req), read->op, op_len);
+		nla_put(msg, PBFT_A_TOPICS, topics_len(topics), topics->topic);
+	}
 	nla_put_u64(msg, PBFT_A_SINCE, ans->since);
 	if (ans->res && put_result(msg, ans->res)) {
 		nlmsg_free(msg);

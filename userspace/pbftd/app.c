@@ -307,6 +307,8 @@ static void answer_batch(struct pbft_app *app, const struct app_group *g,
 		app->results[i].data = g->results.buf + r->off;
 	}
 	app->backend->room = a->room;
+	if (app->backend->caches)
+		app->backend->topics = pbft_recent_changes(app->st);
 	check_backend(app, app->backend->ops->executed(app->backend, a->seq,
 						       app->results, a->count));
 }
@@ -522,6 +524,8 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 	}
 	ans.seq = app->st->head.seq;
 	ans.res = rc ? &res : NULL;
+	if (b->caches)
+		b->topics = pbft_recent_topics(app->st);
 	check_backend(app, b->ops->read_done(b, read, &ans));
 }
 

@@ -72,7 +72,7 @@ struct pbft_backend_ops {
 
 /* How an instance in the kernel reaches us. */
 struct pbft_link_opts {
-	bool no_ring, no_offload;
+	bool no_ring, no_cache, no_offload;
 	u64 spin;		/* most ns to look out for work before sleeping */
 };
 
@@ -88,6 +88,9 @@ struct pbft_backend {
 	struct pbft_voters voters;	/* likewise */
 	u32 batch_limit;	/* most bytes of a batch, as of bind(); 0: room is not asked for */
 	u64 room;		/* for pbft_allow_logged(): set before executed() */
+	bool caches;		/* results of reads, as of bind(): it wants to know their topics */
+	/* If so, set before executed(), read_done(): as pbft_recent_changes(), pbft_recent_topics(). */
+	const struct pbft_topics *topics;
 	bool tentative;		/* the application can take back a batch: set before bind() */
 	struct pbft_link_opts link;	/* likewise */
 	bool changed;		/* an event: the status is worth a look */

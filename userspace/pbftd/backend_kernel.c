@@ -284,6 +284,8 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	memcpy(nl_head.chain, head->chain.b, sizeof(nl_head.chain));
 	rc = b->link.no_ring ? bind_with(k, &nl_head, 0) : bind_best(k, &nl_head);
 	b->batch_limit = k->bound.batch_limit;
+	b->caches = k->bound.cache && !b->link.no_cache;
+	b->topics = NULL;
 	/* the first release knows neither */
 	k->no_trains = b->link.no_offload || !b->batch_limit;
 	return nl_failed(k, "cannot bind", rc);
@@ -296,7 +298,7 @@ static int kernel_executed(struct pbft_backend *b, u64 seq,
 
 	return post_failed(k, "cannot send results",
 			   pbft_nl_executed(k->nl, k->bound.id, seq, results,
-					    count, b->room));
+					    count, b->room, b->topics));
 }
 
 static int kernel_checkpointed(struct pbft_backend *b, u64 seq,
@@ -325,7 +327,7 @@ static int kernel_read_done(struct pbft_backend *b, const struct pbft_read *read
 	struct kernel *k = to_kernel(b);
 
 	return post_failed(k, "cannot answer a read",
-			   pbft_nl_read_done(k->nl, k->bound.id, read, ans));
+			   pbft_nl_read_done(k->nl, k->bound.id, read, ans, b->topics));
 }
 
 /* For show only: if it is lost, the next one comes soon. */

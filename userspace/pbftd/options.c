@@ -26,6 +26,7 @@ static const char usage_text[] =
 "                          and -k also configure it and bring it up, by the options\n"
 "                          from there to --journal-size\n"
 "      --no-ring             batches come by netlink, not by shared memory\n"
+"      --no-cache            the module keeps no results of reads\n"
 "      --spin USEC           spin at most so long before sleeping; default 50\n"
 "  -u, --userspace         host the replica in this process\n"
 "  -c, --cluster FILE        the cluster file\n"
@@ -79,7 +80,7 @@ enum {
 	OPT_GENESIS = 256, OPT_BUSY_POLL, OPT_STATUS, OPT_LAX_KEY, OPT_SYNC,
 	OPT_MAP_SIZE, OPT_CHECK, OPT_SERVICE, OPT_NULL_REPLY, OPT_PIDFILE,
 	OPT_FOREGROUND, OPT_DUMP_HEAD, OPT_GENERATION, OPT_JOURNAL, OPT_JOURNAL_MODE, OPT_JOURNAL_SIZE,
-	OPT_NO_RING, OPT_SPIN,
+	OPT_NO_RING, OPT_NO_CACHE, OPT_SPIN,
 	OPT_NO_OFFLOAD, OPT_TENTATIVE, OPT_DUMP_RECORDS, OPT_EXIT_FINAL, OPT_RECORD, OPT_SKIP,
 	OPT_CONTROL, OPT_METRICS, OPT_JSON,
 };
@@ -96,6 +97,7 @@ static const struct option long_options[] = {
 	{ "genesis", no_argument, NULL, OPT_GENESIS },
 	{ "busy-poll", required_argument, NULL, OPT_BUSY_POLL },
 	{ "no-ring", no_argument, NULL, OPT_NO_RING },
+	{ "no-cache", no_argument, NULL, OPT_NO_CACHE },
 	{ "spin", required_argument, NULL, OPT_SPIN },
 	{ "no-offload", no_argument, NULL, OPT_NO_OFFLOAD },
 	{ "status", required_argument, NULL, OPT_STATUS },
@@ -277,6 +279,8 @@ static bool *flag_option(struct options *o, int opt)
 		return &o->user.lax_key;
 	case OPT_NO_RING:
 		return &o->link.no_ring;
+	case OPT_NO_CACHE:
+		return &o->link.no_cache;
 	case OPT_NO_OFFLOAD:
 		return &o->user.no_offload;
 	case OPT_CHECK:
@@ -372,6 +376,9 @@ static int check_options(const struct options *o)
 				 NULL);
 	if (o->userspace && (o->link.no_ring || o->link.spin != PBFT_SPIN_DEFAULT))
 		return bad_usage("--no-ring and --spin are for an instance in the kernel: see --busy-poll",
+				 NULL);
+	if (o->userspace && o->link.no_cache)
+		return bad_usage("--no-cache is for an instance in the kernel: a userspace replica has no cache",
 				 NULL);
 	if (o->tentative && o->store.sync == PBFT_SYNC_ALWAYS)
 		return bad_usage("--tentative answers before a batch may become durable, --sync always after that: not both",

@@ -45,7 +45,7 @@ static inline void pbft_op_refuse(struct pbft_op *op, const char *why)
 struct pbft_service_ops {
 	const char *name;	/* 1 to 15 of a-z, 0-9 and '-' */
 	bool refuses;		/* after it has written: with APP_ERROR, nothing of that stays */
-	bool reads;		/* it answers operations that were sent as reads */
+	bool reads;		/* it answers operations that were sent as reads, alike for all clients */
 	bool confines;		/* an open client has the key-value store, and only its own keys there */
 	/*
 	 * Optional: these will be executed next, in this order. Functions return 0 or -errno

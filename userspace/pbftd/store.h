@@ -14,6 +14,7 @@
 #define PBFTD_STORE_H
 
 #include <lmdb.h>
+#include "cache.h"
 #include "core/core.h"
 #include "core/session.h"
 #include "members/members.h"
@@ -247,6 +248,10 @@ int pbft_store_set_aside(struct pbft_store *st);
  */
 int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_result *res, u64 *since);
+/* What the result of that read depends on. NULL: it is not to be given again without asking. */
+const struct pbft_topics *pbft_recent_topics(const struct pbft_store *st);
+/* What has changed since the last call, valid until the next batch. NULL: anything may have. */
+const struct pbft_topics *pbft_recent_changes(struct pbft_store *st);
 /* Makes all that was applied durable. */
 int pbft_store_commit(struct pbft_store *st);
 /*
@@ -645,6 +650,7 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_store_results *res, u64 *since);
 /* store_read.c: the batch under way changes @key; it has been applied. */
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
+void pbft_recent_all_changed(struct pbft_store *st);
 void pbft_recent_batch(struct pbft_store *st);
 /* ... and during a read: the batch that has changed @key last; anything. */
 u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen);

@@ -626,6 +626,28 @@ attribute-sets:
           must have the same.
         checks:
           exact-len: 256
+      -
+        name: cache
+        type: u32
+        doc: >-
+          Bytes of the cache of reads. It is left out by an instance without read-only, and
+          by an older module, which refuses topics and changed.
+      -
+        name: topics
+        type: binary
+        doc: >-
+          Up to 4 numbers of 16 bits in the host's order. The module may give this result
+          again until one of them has changed. The request then includes its operation.
+        checks:
+          max-len: 8
+      -
+        name: changed
+        type: binary
+        doc: >-
+          Up to 1024 numbers of 16 bits in the host's order: the topics that the batch may
+          have changed. Without the attribute it may have changed all.
+        checks:
+          max-len: 2048
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -963,6 +985,7 @@ operations:
             - id
             - peer-mtu
             - batch-limit
+            - cache
     -
       name: executed
       doc: The batch at seq has been executed; one result for each request.
@@ -975,6 +998,7 @@ operations:
             - seq
             - result
             - room
+            - changed
     -
       name: checkpointed
       doc: Answers snapshot, with the digest of the state after seq.
@@ -1161,6 +1185,7 @@ operations:
             - request
             - since
             - result
+            - topics
     -
       name: undo
       doc: >-

@@ -1,0 +1,80 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# The module answers a READ that its daemon has answered before, and only while that answer holds.
+# shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
+. "$(dirname "$0")/../lib.sh"
+
+need pbft-bench check-history
+
+# cached VALUE I...: a get of alpha gives VALUE, and these replicas have not asked their daemons
+cached()
+{
+	want=$1
+	shift
+	before=$(for id; do counter "$id" reads_cached; done)
+	[ "$(kv get alpha)" = "$want" ] || return 1
+	for had in $before; do
+		[ "$(counter "$1" reads_cached)" -gt "$had" ] || return 1
+		shift
+	done
+}
+
+# asks_anew I: the next get is not from its cache, and a later one is
+asks_anew()
+{
+	had=$(counter "$1" reads_cached)
+	[ "$(kv get alpha)" = two ] && [ "$(counter "$1" reads_cached)" -eq "$had" ] &&
+		wait_until cached two "$1"
+}
+
+daemons()	# SIGNAL
+{
+	for id in 0 1 2; do
+		kill "-$1" "$(daemon_pid $id)"
+	done
+}
+
+make_net 4
+make_conf 4 ReadOnly=yes CheckpointInterval=8 Window=32 Timeout=60s Heartbeat=60s
+start_cluster k k k k
+end "$(daemon_pid 3)"
+PBFTD_OPTIONS=--no-cache start_daemon 3
+check "put" kv put alpha one
+check "a get is answered from the caches" wait_until cached one 0 1 2
+check "another key is written" kv put beta one
+check "all have executed the same" wait_until agree head 0 1 2 3
+check "the first is still in the caches" wait_until cached one 0 1 2
+daemons STOP
+check "which need no daemon" cached one 0 1 2
+daemons CONT
+check "the key is written" kv put alpha two
+check_is "and the next get sees that" "$(kv get alpha)" two
+check "a logged put" kv put --logged gamma three
+check_is "is seen, too" "$(kv get gamma)" three
+
+check "the new value is kept" wait_until cached two 0 1 2
+end "$(daemon_pid 0)"
+start_daemon 0
+wait_field 0 bound = true
+check "all have executed the same" wait_until agree head 0 1 2 3
+check "a new daemon is asked anew" asks_anew 0
+
+start_bench mixed 100-103 -n 400 --read-percent 85
+history_suite mixed
+check "the key is kept through all that" wait_until cached two 1
+check "a recovery" in_ns 1 pbftctl recover "$NAME"
+records "$T/more.rec" 1 1
+recovered() { kv load "$T/more.rec" && field_is 1 recovery = "done"; }
+check "ends" wait_until recovered
+check "and its daemon is asked anew" asks_anew 1
+
+for id in 0 1 2; do
+	end "$(daemon_pid $id)"
+	PBFTD_OPTIONS=--tentative start_daemon $id
+done
+check "all have executed the same" wait_until agree head 0 1 2 3
+had=$(counter 0 reads_cached)
+start_bench tentative 100-103 -n 400 --read-percent 85
+history_suite tentative
+check "the cache has answered among tentative batches" [ "$(counter 0 reads_cached)" -gt "$had" ]
+check_is "nothing is kept with --no-cache" "$(counter 3 reads_cached)" 0
