@@ -43,6 +43,7 @@ static void instance_init(struct pbft_instance *inst, struct net *net,
 	inst->key_id = conf->key_id;
 	spin_lock_init(&inst->lock);
 	pbft_timer_init(inst);
+	pbft_trains_init(inst);
 	pbft_queue_init(inst);
 	pbft_rekey_init(inst);
 	pbft_daemon_setup(inst);
@@ -339,6 +340,7 @@ static const char *instance_stop(struct pbft_instance *inst, bool clean)
 	pbft_daemon_down(inst, core);
 	pbft_socket_close(inst);
 	pbft_timer_stop(inst);
+	pbft_trains_stop(inst);
 	pbft_queue_stop(inst);
 	pbft_rekey_stop(inst);
 	why = pbft_disk_close(inst, core, clean);

@@ -14,6 +14,7 @@
 #define PBFT_INSTANCE_H
 
 #include <linux/hrtimer.h>
+#include <linux/interrupt.h>
 #include <linux/mutex.h>
 #include <linux/net.h>
 #include <linux/ratelimit.h>
@@ -106,6 +107,24 @@ struct pbft_daemon {
 	struct delayed_work work;
 };
 
+/* One SEND of the core. */
+struct pbft_tx {
+	struct pbft_buf *buf;	/* a reference */
+	u64 to;
+	u32 client;
+	u8 auth;
+};
+
+#define PBFT_TRAINS_WAITING	24
+
+/* Under inst->lock. */
+struct pbft_trains {
+	u64 until;		/* messages of later batches do not wait */
+	u32 count;
+	struct pbft_tx waiting[PBFT_TRAINS_WAITING];
+	struct tasklet_struct departure;
+};
+
 struct pbft_instance {
 	/* Constant in the instance's life. */
 	struct net *net;
@@ -141,6 +160,7 @@ struct pbft_instance {
 	u64 now;		/* when pbft_lock_core() was last called */
 	u64 armed;		/* when timer fires, 0: not */
 	struct hrtimer timer;
+	struct pbft_trains trains;
 	struct pbft_disk *disk;	/* its journal, NULL: none */
 	struct pbft_result *null_results;	/* the null service's */
 	void *null_reply;

@@ -28,7 +28,7 @@ void pbft_xmit_to(struct pbft_instance *inst, struct socket *sock,
 
 /* ---- receive.c ------------------------------------------------------------------ */
 
-/* One datagram from the socket, at its UDP header. Takes the skb. RCU, BH off. */
+/* One datagram from the socket or a train of them, at its UDP header. Takes the skb. RCU, BH off. */
 void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb);
 
 /* A message with all that is known about it. */
@@ -72,17 +72,12 @@ void pbft_queue_stop(struct pbft_instance *inst);
 
 /* ---- send.c ---------------------------------------------------------------------- */
 
-/* One SEND of the core. */
-struct pbft_tx {
-	struct pbft_buf *buf;	/* a reference */
-	u64 to;
-	u32 client;
-	u8 auth;
-};
-
 /* BH off. Does not take the reference. */
 void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 		   const struct pbft_nodes *nodes, const struct pbft_tx *tx);
+/* The same for @count messages of one length to the same replicas, each with one MAC. */
+void pbft_transmit_train(struct pbft_instance *inst, struct socket *sock,
+			 const struct pbft_nodes *nodes, const struct pbft_tx *tx, u32 count);
 /* The most datagrams of one PEER_SEND. */
 #define PBFT_PEER_SEND_MAX	16
 /* A daemon's datagrams, all but the last of @each bytes. Return 0 or -errno. Process context. */
@@ -92,5 +87,15 @@ u32 pbft_peer_mtu(const struct pbft_instance *inst);
 /* One datagram to @to, which need not be the client's address. RCU, BH off. */
 void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,
 		const void *data, u32 len);
+
+/* ---- train.c --------------------------------------------------------------------- */
+
+extern bool pbft_offload;	/* a parameter of the module */
+
+void pbft_trains_init(struct pbft_instance *inst);
+/* Under inst->lock: where this SEND is to wait for others; NULL: it goes by itself. */
+struct pbft_tx *pbft_train_place(struct pbft_instance *inst, const struct pbft_out *out);
+/* The instance is down: when it returns, nothing waits. */
+void pbft_trains_stop(struct pbft_instance *inst);
 
 #endif /* PBFT_IO_H */

@@ -66,30 +66,32 @@ static u32 auth_len(const struct pbft_tx *tx, u32 n)
 
 /* ---- in one datagram ----------------------------------------------------------- */
 
-static void send_small(const struct route *r, struct pbft_peer *peer,
-		       const struct pbft_tx *tx, const void *vector, u32 auth)
+/* Append the message to @skb. Return false if there is no key. */
+static bool put_small(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb,
+		      const struct pbft_tx *tx, const void *vector, u32 auth)
 {
-	struct pbft_buf *buf = tx->buf;
-	struct sk_buff *skb;
-	void *msg;
+	const struct pbft_buf *buf = tx->buf;
+	void *msg = skb_put(skb, buf->len + auth);
 
-	skb = pbft_skb_alloc(buf->len + auth);
-	if (!skb) {
-		pbft_count(r->inst, PBFT_STAT_TX_NOMEM);
-		return;
-	}
-	msg = skb_put(skb, buf->len + auth);
 	memcpy(msg, buf->data, buf->len);
 	if (tx->auth != PBFT_AUTH_NONE)
 		set_key_id(msg, r->key_id);
-	if (vector) {
+	if (vector)
 		memcpy((u8 *)msg + buf->len, vector, auth);
-	} else if (tx->auth == PBFT_AUTH_MAC &&
-		   !append_mac(r, peer, msg, buf->len)) {
+	return tx->auth != PBFT_AUTH_MAC || append_mac(r, peer, msg, buf->len);
+}
+
+static void send_small(const struct route *r, struct pbft_peer *peer,
+		       const struct pbft_tx *tx, const void *vector, u32 auth)
+{
+	struct sk_buff *skb = pbft_skb_alloc(tx->buf->len + auth);
+
+	if (!skb)
+		pbft_count(r->inst, PBFT_STAT_TX_NOMEM);
+	else if (put_small(r, peer, skb, tx, vector, auth))
+		pbft_xmit(r->inst, r->sock, peer, skb);
+	else
 		kfree_skb(skb);
-		return;
-	}
-	pbft_xmit(r->inst, r->sock, peer, skb);
 }
 
 /* ---- in fragments ---------------------------------------------------------------- */
@@ -143,16 +145,23 @@ static struct pbft_buf *whole_message(const struct route *r,
 
 /* ---- to whom it concerns ------------------------------------------------------- */
 
-static void send_one(const struct route *r, struct pbft_peer *peer,
-		     const struct pbft_tx *tx, struct pbft_buf *whole, u32 auth)
+static void trace_tx(const struct route *r, const struct pbft_peer *peer,
+		     const struct pbft_tx *tx, u32 auth)
 {
 	const struct pbft_hdr *hdr = (const void *)tx->buf->data;
-	u32 len = tx->buf->len;
 
 	trace_pbft_operation(r->inst, true, hdr);
 	pbft_trace_message(r->inst, true, peer->id, hdr->type,
 			   le64_to_cpu(hdr->view), le64_to_cpu(hdr->seq),
-			   len + auth);
+			   tx->buf->len + auth);
+}
+
+static void send_one(const struct route *r, struct pbft_peer *peer,
+		     const struct pbft_tx *tx, struct pbft_buf *whole, u32 auth)
+{
+	u32 len = tx->buf->len;
+
+	trace_tx(r, peer, tx, auth);
 	if (!whole) {
 		send_small(r, peer, tx, NULL, auth);
 		return;
@@ -209,6 +218,47 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 	pbft_buf_put(whole);
 }
 
+/* ---- in trains -------------------------------------------------------------------- */
+
+static void send_train(const struct route *r, struct pbft_peer *peer, const struct pbft_tx *tx,
+		       u32 count)
+{
+	struct sk_buff *skb = pbft_skb_alloc_train(count, tx->buf->len + PBFT_MAC_LEN);
+	u32 i;
+
+	for (i = 0; i < count; i++) {
+		if (!skb) {
+			send_one(r, peer, &tx[i], NULL, PBFT_MAC_LEN);
+			continue;
+		}
+		trace_tx(r, peer, &tx[i], PBFT_MAC_LEN);
+		if (!put_small(r, peer, skb, &tx[i], NULL, PBFT_MAC_LEN)) {
+			kfree_skb(skb);
+			return;
+		}
+	}
+	if (skb)
+		pbft_xmit(r->inst, r->sock, peer, skb);
+}
+
+void pbft_transmit_train(struct pbft_instance *inst, struct socket *sock,
+			 const struct pbft_nodes *nodes, const struct pbft_tx *tx, u32 count)
+{
+	const struct route r = {
+		.inst = inst, .sock = sock, .nodes = nodes, .key_id = READ_ONCE(inst->key_id),
+	};
+	u32 i;
+
+	if (count == 1 || tx->buf->len + PBFT_MAC_LEN > inst->conf.mtu) {
+		for (i = 0; i < count; i++)
+			pbft_transmit(inst, sock, nodes, &tx[i]);
+		return;
+	}
+	for (i = 0; i < nodes->n; i++)
+		if (nodes->replica[i] && tx->to & BIT_ULL(i))
+			send_train(&r, nodes->replica[i], tx, count);
+}
+
 /* ---- daemons' datagrams ---------------------------------------------------------- */
 
 #define PEER_DATA_AROUND	(sizeof(struct pbft_peer_data) + PBFT_MAC_LEN)
@@ -239,8 +289,7 @@ static int send_peer_data(const struct route *r, struct pbft_peer *peer, const v
 	struct sk_buff *train = NULL, *skb;
 	u32 part;
 
-	/* each header must be aligned */
-	if (len > each && IS_ALIGNED(PEER_DATA_AROUND + each, 8))
+	if (len > each)
 		train = pbft_skb_alloc_train(DIV_ROUND_UP(len, each), PEER_DATA_AROUND + each);
 	do {
 		part = min(len, each);

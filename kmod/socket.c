@@ -76,7 +76,7 @@ int pbft_socket_open(struct pbft_instance *inst, const char **why)
 	};
 	struct udp_port_cfg port;
 	struct socket *sock;
-	int err;
+	int err, on = 1;
 
 	port_cfg(&port, &inst->conf.listen);
 	err = udp_sock_create(inst->net, &port, &sock);
@@ -85,6 +85,9 @@ int pbft_socket_open(struct pbft_instance *inst, const char **why)
 		return err;
 	}
 	sock->sk->sk_allocation = GFP_ATOMIC;
+	/* Trains come as they are. If that fails, the stack cuts them up for us. */
+	if (READ_ONCE(pbft_offload))
+		sock->ops->setsockopt(sock, SOL_UDP, UDP_GRO, KERNEL_SOCKPTR(&on), sizeof(on));
 	rcu_assign_pointer(inst->sock, sock);
 	pbft_compat_tunnel_setup(inst->net, sock, &tunnel);
 	return 0;
@@ -126,7 +129,8 @@ struct sk_buff *pbft_skb_alloc_train(u32 count, u32 each)
 {
 	struct sk_buff *skb;
 
-	if (count * each > TRAIN_MAX)
+	/* each header must be aligned */
+	if (count * each > TRAIN_MAX || !IS_ALIGNED(each, 8) || !READ_ONCE(pbft_offload))
 		return NULL;
 	skb = alloc_skb(HEADROOM + count * each, GFP_NOWAIT | __GFP_NOWARN);
 	if (!skb)

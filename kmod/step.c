@@ -61,7 +61,7 @@ static struct pbft_tx *sends_add(struct send_list *list)
 static void take_send(struct pbft_instance *inst, struct send_list *list,
 		      struct pbft_out *out)
 {
-	struct pbft_tx *send = sends_add(list);
+	struct pbft_tx *send = pbft_train_place(inst, out) ?: sends_add(list);
 
 	if (!send) {
 		pbft_count(inst, PBFT_STAT_TX_NOMEM);

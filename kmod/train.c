@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Trains: messages of one length to the same replicas pass the network stack as one packet.
+ *
+ * Only batches that overlap have such messages. While they do, PRE-PREPAREs and votes wait for a
+ * tasklet. That runs when the softirq has dealt with the datagrams that were there, or at once
+ * outside of one. So nothing waits for a datagram that is yet to come, and one client never waits.
+ */
+#include <linux/module.h>
+#include "io.h"
+
+/* Messages wait for so many batches after the last that overlapped. */
+#define LINGER	4
+
+bool pbft_offload = true;
+module_param_named(offload, pbft_offload, bool, 0644);
+MODULE_PARM_DESC(offload, "several datagrams pass the network stack as one packet (default: on)");
+
+static bool is_of_agreement(u8 type)
+{
+	return type == PBFT_PRE_PREPARE || type == PBFT_PREPARE || type == PBFT_PREPARE_EARLY ||
+	       type == PBFT_COMMIT;
+}
+
+struct pbft_tx *pbft_train_place(struct pbft_instance *inst, const struct pbft_out *out)
+{
+	const struct pbft_hdr *hdr = (const void *)out->buf->data;
+	struct pbft_trains *t = &inst->trains;
+	u64 seq = le64_to_cpu(hdr->seq);
+
+	if (!is_of_agreement(hdr->type) || !READ_ONCE(pbft_offload))
+		return NULL;
+	if (seq > inst->settled.committed + 1)
+		t->until = max(t->until, seq + LINGER);
+	if (seq > t->until || t->count == ARRAY_SIZE(t->waiting))
+		return NULL;
+	if (!t->count)
+		tasklet_schedule(&t->departure);
+	return &t->waiting[t->count++];
+}
+
+/* Move those that can go with the first of @tx behind it. Return how many that makes. */
+static u32 couple(struct pbft_tx *tx, u32 count)
+{
+	u32 i, j, coupled = 1;
+
+	for (i = 1; i < count; i++) {
+		if (tx[i].to != tx->to || tx[i].buf->len != tx->buf->len)
+			continue;
+		for (j = i; j > coupled; j--)
+			swap(tx[j], tx[j - 1]);
+		coupled++;
+	}
+	return coupled;
+}
+
+static void depart(struct tasklet_struct *tasklet)
+{
+	struct pbft_instance *inst = container_of(tasklet, struct pbft_instance, trains.departure);
+	struct pbft_tx tx[PBFT_TRAINS_WAITING];
+	struct socket *sock;
+	u32 count, i, coupled;
+
+	spin_lock(&inst->lock);
+	count = inst->trains.count;
+	memcpy(tx, inst->trains.waiting, count * sizeof(*tx));
+	inst->trains.count = 0;
+	spin_unlock(&inst->lock);
+
+	rcu_read_lock();
+	sock = rcu_dereference(inst->sock);
+	for (i = 0; sock && i < count; i += coupled) {
+		coupled = couple(tx + i, count - i);
+		pbft_transmit_train(inst, sock, rcu_dereference(inst->nodes), tx + i, coupled);
+	}
+	rcu_read_unlock();
+	for (i = 0; i < count; i++)
+		pbft_buf_put(tx[i].buf);
+}
+
+void pbft_trains_init(struct pbft_instance *inst)
+{
+	tasklet_setup(&inst->trains.departure, depart);
+}
+
+void pbft_trains_stop(struct pbft_instance *inst)
+{
+	tasklet_kill(&inst->trains.departure);	/* it runs first, if it is due */
+	inst->trains.until = 0;
+}
