@@ -120,6 +120,7 @@ struct pbft_tx {
 /* Under inst->lock. */
 struct pbft_trains {
 	u64 until;		/* messages of later batches do not wait */
+	bool due;		/* the tasklet will look at all this */
 	u32 count;
 	struct pbft_tx waiting[PBFT_TRAINS_WAITING];
 	struct tasklet_struct departure;

@@ -28,7 +28,7 @@ void pbft_xmit_to(struct pbft_instance *inst, struct socket *sock,
 
 /* ---- receive.c ------------------------------------------------------------------ */
 
-/* One datagram from the socket or a train of them, at its UDP header. Takes the skb. RCU, BH off. */
+/* One datagram from the socket, at its UDP header. Takes the skb. RCU, BH off. */
 void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb);
 
 /* A message with all that is known about it. */
@@ -95,6 +95,8 @@ extern bool pbft_offload;	/* a parameter of the module */
 void pbft_trains_init(struct pbft_instance *inst);
 /* Under inst->lock: where this SEND is to wait for others; NULL: it goes by itself. */
 struct pbft_tx *pbft_train_place(struct pbft_instance *inst, const struct pbft_out *out);
+/* Under inst->lock, when the core has said all: see to what waits. */
+void pbft_trains_schedule(struct pbft_instance *inst);
 /* The instance is down: when it returns, nothing waits. */
 void pbft_trains_stop(struct pbft_instance *inst);
 

@@ -146,8 +146,10 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	}
 	trace_rx(inst, rx);
 	core = pbft_lock_core(inst, &now);
-	if (core)
+	if (core) {
 		pbft_watch_heard(inst->watch, now, rx->head.sender);
+		pbft_burst_begins(core);	/* train.c ends it */
+	}
 	if (!core || inst->stopped)
 		drop = PBFT_DROP_STOPPED;
 	else if (!pbft_disk_ready(inst))
@@ -346,23 +348,23 @@ static u8 *room(struct pbft_instance *inst, struct pbft_rx *rx)
 	return rx->buf->data;
 }
 
-/* The datagram that begins at @at, in one piece and aligned: as it lies, or copied. */
-static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx, u32 at)
+/* The payload in one piece and aligned: as it lies, or copied. */
+static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx)
 {
 	const struct sk_buff *skb = rx->skb;
 	u8 *copy;
 
-	if (at + rx->len <= skb_headlen(skb) && IS_ALIGNED((unsigned long)skb->data + at, 8)) {
-		rx->data = skb->data + at;
+	rx->len = skb->len;
+	rx->data = skb->data;
+	if (!skb_is_nonlinear(skb) && IS_ALIGNED((unsigned long)skb->data, 8))
 		return PBFT_OK;
-	}
-	if (rx->len > inst->scratch_size)
+	if (skb->len > inst->scratch_size)
 		return PBFT_DROP_LENGTH;
 	copy = room(inst, rx);
 	if (!copy)
 		return PBFT_DROP_NOMEM;
 	rx->data = copy;
-	return skb_copy_bits(skb, at, copy, rx->len) ? PBFT_DROP_LENGTH : PBFT_OK;
+	return skb_copy_bits(skb, 0, copy, skb->len) ? PBFT_DROP_LENGTH : PBFT_OK;
 }
 
 /*
@@ -387,15 +389,22 @@ static void tell_stranger(struct pbft_instance *inst, const struct pbft_rx *rx,
 			inst->wire.cluster);
 }
 
-/* Return whether anything was wrong with the @len bytes from @at on. */
-static bool receive_datagram(struct pbft_instance *inst, struct sk_buff *skb, u32 at, u32 len)
+void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb)
 {
-	struct pbft_rx rx = { .skb = skb, .len = len };
-	enum pbft_drop drop;
+	struct pbft_rx rx = { .skb = skb };
+	enum pbft_drop drop = PBFT_DROP_SHORT;
 
 	pbft_count(inst, PBFT_STAT_RX_PACKETS);
-	pbft_count_add(inst, PBFT_STAT_RX_BYTES, len);
-	drop = unlikely(READ_ONCE(pbft_asleep)) ? PBFT_DROP_STOPPED : payload(inst, &rx, at);
+	if (unlikely(READ_ONCE(pbft_asleep))) {
+		drop = PBFT_DROP_STOPPED;
+		goto out;
+	}
+	if (unlikely(!pskb_may_pull(skb, sizeof(struct udphdr))))
+		goto out;
+	__skb_pull(skb, sizeof(struct udphdr));
+	pbft_count_add(inst, PBFT_STAT_RX_BYTES, skb->len);
+
+	drop = payload(inst, &rx);
 	if (unlikely(drop != PBFT_OK))
 		goto out;
 	drop = pbft_rx_check(inst, &rx);
@@ -410,32 +419,10 @@ out:
 	if (drop != PBFT_OK)
 		count_drop(inst, &rx, drop);
 	pbft_buf_put(rx.buf);
-	return drop != PBFT_OK && drop != PBFT_DROP_LATE;
-}
-
-void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb)
-{
-	u32 at = 0, each;
-	bool bad = false;
-
-	if (unlikely(!pskb_may_pull(skb, sizeof(struct udphdr)))) {
-		pbft_drop(inst, NULL, 0, 0, PBFT_DROP_SHORT);
-		kfree_skb(skb);
-		return;
-	}
-	__skb_pull(skb, sizeof(struct udphdr));
-	/* no datagram of ours is that short: such a train is refused as a whole */
-	each = skb_shinfo(skb)->gso_size;
-	if (each < sizeof(struct pbft_hdr))
-		each = skb->len;
-	do {
-		bad |= receive_datagram(inst, skb, at, min(each, skb->len - at));
-		at += each;
-	} while (at < skb->len);
-	if (bad)
-		kfree_skb(skb);
-	else
+	if (drop == PBFT_OK || drop == PBFT_DROP_LATE)
 		consume_skb(skb);
+	else
+		kfree_skb(skb);
 }
 
 void pbft_receive_queued(struct pbft_instance *inst, struct pbft_rx *rx,

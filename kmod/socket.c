@@ -76,7 +76,7 @@ int pbft_socket_open(struct pbft_instance *inst, const char **why)
 	};
 	struct udp_port_cfg port;
 	struct socket *sock;
-	int err, on = 1;
+	int err;
 
 	port_cfg(&port, &inst->conf.listen);
 	err = udp_sock_create(inst->net, &port, &sock);
@@ -85,9 +85,6 @@ int pbft_socket_open(struct pbft_instance *inst, const char **why)
 		return err;
 	}
 	sock->sk->sk_allocation = GFP_ATOMIC;
-	/* Trains come as they are. If that fails, the stack cuts them up for us. */
-	if (READ_ONCE(pbft_offload))
-		sock->ops->setsockopt(sock, SOL_UDP, UDP_GRO, KERNEL_SOCKPTR(&on), sizeof(on));
 	rcu_assign_pointer(inst->sock, sock);
 	pbft_compat_tunnel_setup(inst->net, sock, &tunnel);
 	return 0;

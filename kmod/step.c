@@ -200,6 +200,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 	if (inst->core) {
 		take_all(inst, inst->core, inst->now, &sends);
 		pbft_vote_marks_get(inst->core, &inst->settled);
+		pbft_trains_schedule(inst);
 		pbft_watch_step(inst->watch, inst->core);
 		pbft_timer_update(inst, inst->now);
 		deliver = pbft_daemon_take(inst, &delivery);

@@ -4,7 +4,9 @@
  *
  * Only batches that overlap have such messages. While they do, PRE-PREPAREs and votes wait for a
  * tasklet. That runs when the softirq has dealt with the datagrams that were there, or at once
- * outside of one. So nothing waits for a datagram that is yet to come, and one client never waits.
+ * outside of one. So nothing waits for a datagram that is yet to come.
+ *
+ * The same tasklet ends the core's burst, so that the requests among those datagrams share a batch.
  */
 #include <linux/module.h>
 #include "io.h"
@@ -16,27 +18,29 @@ bool pbft_offload = true;
 module_param_named(offload, pbft_offload, bool, 0644);
 MODULE_PARM_DESC(offload, "several datagrams pass the network stack as one packet (default: on)");
 
-static bool is_of_agreement(u8 type)
-{
-	return type == PBFT_PRE_PREPARE || type == PBFT_PREPARE || type == PBFT_PREPARE_EARLY ||
-	       type == PBFT_COMMIT;
-}
-
 struct pbft_tx *pbft_train_place(struct pbft_instance *inst, const struct pbft_out *out)
 {
 	const struct pbft_hdr *hdr = (const void *)out->buf->data;
 	struct pbft_trains *t = &inst->trains;
 	u64 seq = le64_to_cpu(hdr->seq);
 
-	if (!is_of_agreement(hdr->type) || !READ_ONCE(pbft_offload))
+	if (!pbft_is_vote(out) || !READ_ONCE(pbft_offload))
 		return NULL;
 	if (seq > inst->settled.committed + 1)
 		t->until = max(t->until, seq + LINGER);
 	if (seq > t->until || t->count == ARRAY_SIZE(t->waiting))
 		return NULL;
-	if (!t->count)
-		tasklet_schedule(&t->departure);
 	return &t->waiting[t->count++];
+}
+
+void pbft_trains_schedule(struct pbft_instance *inst)
+{
+	struct pbft_trains *t = &inst->trains;
+
+	if (t->due || (!t->count && !pbft_burst_waits(inst->core)))
+		return;
+	t->due = true;
+	tasklet_schedule(&t->departure);
 }
 
 /* Move those that can go with the first of @tx behind it. Return how many that makes. */
@@ -54,6 +58,16 @@ static u32 couple(struct pbft_tx *tx, u32 count)
 	return coupled;
 }
 
+static void end_burst(struct pbft_instance *inst)
+{
+	u64 now;
+	struct pbft_core *core = pbft_lock_core(inst, &now);
+
+	if (core)
+		pbft_burst_ends(core, now);
+	pbft_unlock_and_act(inst);
+}
+
 static void depart(struct tasklet_struct *tasklet)
 {
 	struct pbft_instance *inst = container_of(tasklet, struct pbft_instance, trains.departure);
@@ -62,9 +76,17 @@ static void depart(struct tasklet_struct *tasklet)
 	u32 count, i, coupled;
 
 	spin_lock(&inst->lock);
+	if (inst->core && pbft_burst_waits(inst->core)) {
+		spin_unlock(&inst->lock);
+		end_burst(inst);
+		spin_lock(&inst->lock);
+	}
 	count = inst->trains.count;
 	memcpy(tx, inst->trains.waiting, count * sizeof(*tx));
 	inst->trains.count = 0;
+	inst->trains.due = false;
+	if (inst->core)		/* another processor may have begun the next burst */
+		pbft_trains_schedule(inst);
 	spin_unlock(&inst->lock);
 
 	rcu_read_lock();

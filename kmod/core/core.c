@@ -284,6 +284,26 @@ void pbft_step(struct pbft_core *c, u64 now, const struct pbft_packet *pkt,
 	pbft_settle(c);
 }
 
+void pbft_burst_begins(struct pbft_core *c)
+{
+	c->burst = true;
+}
+
+bool pbft_burst_waits(const struct pbft_core *c)
+{
+	return c->burst_waits;
+}
+
+void pbft_burst_ends(struct pbft_core *c, u64 now)
+{
+	c->burst = false;
+	if (!c->burst_waits)
+		return;
+	c->burst_waits = false;
+	pbft_set_now(c, now);
+	pbft_settle(c);
+}
+
 /* ---- looking in ------------------------------------------------------------ */
 
 static u64 memory_held(const struct pbft_core *c)

@@ -213,6 +213,14 @@ void pbft_vote_marks_get(const struct pbft_core *core, struct pbft_vote_marks *a
  */
 bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *head);
 
+/*
+ * A shell may say that input comes in a burst. Requests then gather while a batch is in flight.
+ * It must end the burst when it has no more input at hand, unless nothing waits for that.
+ */
+void pbft_burst_begins(struct pbft_core *core);
+bool pbft_burst_waits(const struct pbft_core *core);
+void pbft_burst_ends(struct pbft_core *core, u64 now);
+
 /* Time passes. Calling early or often is harmless. */
 void pbft_tick(struct pbft_core *core, u64 now);
 
@@ -438,6 +446,18 @@ struct pbft_out {
 	struct pbft_buf *buf;	/* reference passes to the shell */
 	struct pbft_batch *batch;	/* reference passes to the shell */
 };
+
+/* A PRE-PREPARE counts as one. */
+static inline bool pbft_is_vote(const struct pbft_out *out)
+{
+	u8 type;
+
+	if (out->type != PBFT_OUT_SEND || !out->buf)
+		return false;
+	type = ((const struct pbft_hdr *)out->buf->data)->type;
+	return type == PBFT_PRE_PREPARE || type == PBFT_PREPARE || type == PBFT_PREPARE_EARLY ||
+	       type == PBFT_COMMIT;
+}
 
 /**
  * pbft_ready() - take the things to do, in order

@@ -6,17 +6,6 @@
 
 /* ---- what waits ------------------------------------------------------------------ */
 
-static bool is_vote(const struct pbft_out *out)
-{
-	u8 type;
-
-	if (out->type != PBFT_OUT_SEND || !out->buf)
-		return false;
-	type = ((const struct pbft_hdr *)out->buf->data)->type;
-	return type == PBFT_PRE_PREPARE || type == PBFT_PREPARE || type == PBFT_PREPARE_EARLY ||
-	       type == PBFT_COMMIT;
-}
-
 bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out)
 {
 	if (d->failed) {
@@ -28,7 +17,7 @@ bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct p
 	}
 	if (out->type != PBFT_OUT_PERSIST && (d->async || pbft_gate_passes(&d->gate, out)))
 		return false;
-	core->cnt.flush_waits += is_vote(out);
+	core->cnt.flush_waits += pbft_is_vote(out);
 	if (!pbft_gate_put(&d->gate, out))
 		pbft_stop(core, "more waits for the journal than the window allows");
 	return true;

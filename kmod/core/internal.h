@@ -145,6 +145,8 @@ struct pbft_core {
 
 	/* log.c */
 	u64 h;
+	bool burst;		/* the shell has more input at hand ... */
+	bool burst_waits;	/* ... and requests wait for its end */
 	u64 next_seq;		/* next to be proposed; without turns only the primary knows */
 	u64 max_seen;		/* highest that was pre-prepared or committed */
 	u64 prepared;		/* all up to here are, in this view, or stable */

@@ -219,6 +219,7 @@ bool pbft_propose_null(struct pbft_core *c)
 /*
  * Propose while fewer batches are in flight than the pipeline holds. Requests that come
  * meanwhile gather. So batches grow with the load, and no timer is needed.
+ * The requests of a burst share a batch, but for one that finds none in flight.
  */
 void pbft_propose(struct pbft_core *c)
 {
@@ -226,7 +227,8 @@ void pbft_propose(struct pbft_core *c)
 		pass_turn(c);
 	while (may_propose(c) && in_flight(c) < c->cfg.pipeline) {
 		if (!list_empty(&c->proposable)) {
-			if (!propose_one(c))
+			c->burst_waits = c->burst && in_flight(c);
+			if (c->burst_waits || !propose_one(c))
 				break;
 		} else if (c->next_seq <= c->pad_until) {
 			if (!pbft_propose_null(c))

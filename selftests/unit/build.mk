@@ -229,7 +229,7 @@ unit-watch-lib = -lcrypto $(unit-alloc-wrap)
 core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \
 		unit-gate unit-guard unit-words unit-answers unit-settings unit-read unit-tentative unit-restore unit-witness unit-timers unit-early \
-		unit-logged unit-journal unit-journal-io unit-journal-room unit-journal-use unit-watch unit-epoch unit-voters
+		unit-burst unit-logged unit-journal unit-journal-io unit-journal-room unit-journal-use unit-watch unit-epoch unit-voters
 
 progs += unit-core unit-core-views unit-core-memory unit-gate unit-guard unit-words unit-answers unit-settings unit-read \
 	unit-tentative unit-restore unit-witness unit-timers unit-early
@@ -257,6 +257,10 @@ unit-settings-lib = -lcrypto $(unit-alloc-wrap)
 unit-read-src = selftests/unit/test-read.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-read-lib = -lcrypto $(unit-alloc-wrap)
+progs += unit-burst
+unit-burst-src = selftests/unit/test-burst.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
+unit-burst-lib = -lcrypto $(unit-alloc-wrap)
 progs += unit-logged
 unit-logged-src = selftests/unit/test-logged.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)

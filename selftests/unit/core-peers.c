@@ -9,6 +9,7 @@
 static struct pbft_buf *last_vc[PEERS_N];
 bool peers_read_only, peers_early;
 u32 peers_window = 4;
+u32 peers_pipeline = 1;
 
 /* ---- life -------------------------------------------------------------------------- */
 
@@ -36,7 +37,7 @@ void peers_start(struct peers *p, bool genesis)
 	p->cfg.genesis = genesis;
 	p->cfg.read_only = peers_read_only;
 	p->cfg.early = peers_early;
-	p->cfg.pipeline = 1;
+	p->cfg.pipeline = peers_pipeline;
 	p->id = (struct pbft_wire_id){ 5, 1, PEERS_N };
 	p->now = 1000 * PEERS_MS;
 	p->fail_nth = 1;

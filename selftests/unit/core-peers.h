@@ -53,6 +53,8 @@ extern bool peers_read_only;
 extern bool peers_early;
 /* Its l, if that is not to be 4. */
 extern u32 peers_window;
+/* Its pipeline, if that is not to be 1. */
+extern u32 peers_pipeline;
 
 /* n = 4, k = 2, l = 4, replica 0; a client, an application bound if @genesis. */
 void peers_start(struct peers *p, bool genesis);

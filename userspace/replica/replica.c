@@ -400,11 +400,14 @@ static int round_of_datagrams(struct pbft_replica *r)
 	r->in_poll = true;
 	r->now = now_ns();
 	look_at_wall(r);
+	pbft_burst_begins(r->core);
 	do {
 		n = rep_receive(r, &more);
 		if (n > 0)
 			total += n;
 	} while (more && total < ROUND_MAX);
+	pbft_burst_ends(r->core, r->now);
+	rep_drain(r);
 	tick(r);
 	finish(r);
 	r->in_poll = false;
