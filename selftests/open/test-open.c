@@ -290,6 +290,82 @@ static void test_belief(void)
 	ok(pbft_open_believe_fate(&cfg, &h, 0) < 0, "with ReadOnly a result needs a quorum");
 }
 
+static struct pbft_open_allowances allowances(void)
+{
+	struct pbft_open_allowances a;
+
+	must(pbft_store_allowances(st, &a));
+	return a;
+}
+
+/* Return true if that was a refill. */
+static bool consents(u32 client, u64 refill)
+{
+	const struct pbft_open_consent c = pbft_open_consent(refill);
+	const u64 before = allowances().refills;
+
+	apply(client, &c, sizeof(c), 1);
+	return allowances().refills != before;
+}
+
+/* How many of @count requests take a place. */
+static u32 brings(u32 client, u32 count)
+{
+	u32 places = 0;
+
+	while (count--) {
+		const struct made *m = make(NULL, 0);
+
+		agreed += CALM;
+		places += apply(client, &m->r, m->len, 1);
+	}
+	return places;
+}
+
+/* The rule itself has test-allowance.c. */
+static void test_allowances(void)
+{
+	static struct pbft_cluster file = {
+		.cfg = { .n = 4, .f = 1 }, .n_replicas = 4, .n_standbys = 1,
+		.replicas = { { 0, .serial = 9 }, { 1, .serial = 1 }, { 2, .serial = 7 }, { 3, .serial = 8 }, { 4, .serial = 2 } },
+	};
+	static struct pbft_voters voters;
+	struct pbft_session s;
+	bool known;
+	u32 looked;
+
+	pbft_voters_init(&voters, &file.cfg);
+	reopen("allowances");
+	st->opts.voters = &voters;
+	ok(brings(RELAY, 20) == 20 && !consents(RELAY + 4, 0), "before a voter's first consent there is no bound");
+	must(pbft_store_load_session(st, PBFT_CLIENT_ID_MAX + 4u, &s, &known));
+	ok(s.next == 2, "and no record of one");
+	st->opts.open_clients = false;
+	ok(consents(RELAY, 0) && brings(RELAY, 20) == 16, "then a relay has 16 requests, also without OpenClients");
+	looked = st->open_requests;
+	brings(RELAY, 1);
+	consents(RELAY, 1);
+	apply(RELAY, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, 1);
+	ok(st->open_requests == looked, "the share pays neither for further ones, nor for consents and empty operations");
+	ok(brings(RELAY + 1, 1) && st->open_requests == looked + 1, "it does for a request within an allowance");
+	reopen("allowances");
+	st->opts.voters = &voters;
+	ok(!brings(RELAY, 1) && !consents(RELAY + 1, 1), "a restart is no refill");
+	tentative = true;
+	ok(consents(RELAY + 2, 1), "nor does it forget a consent");
+	must(pbft_store_take_back(st));
+	tentative = false;
+	ok(!brings(RELAY, 1), "a refill can be undone");
+	ok(!brings(PBFT_RELAYS, 1) && !brings(RELAY + 4, 1), "what is no voter's relay has no allowance");
+	st->opts.epoch++;
+	ok(brings(RELAY, 20) == 16, "another epoch is a refill");
+	st->opts.epoch--;
+	st->opts.file = &file;
+	ok(brings(PBFT_RELAYS + 9, 1) && allowances().relay[0].taken == 1, "with administrators a Serial names the voter");
+	ok(!brings(PBFT_RELAYS + 2, 1) && !brings(PBFT_RELAYS + 3, 1), "and a standby has no allowance");
+	ok(!pbft_store_tidy(st) && !pbft_store_verify(st), "the database is sound with them");
+}
+
 /* The daemon goes on, so that the next checkpoint finds the damage. */
 static void test_damage(void)
 {
@@ -312,6 +388,7 @@ int main(void)
 	test_confined();
 	test_door();
 	test_belief();
+	test_allowances();
 	test_damage();
 	pbft_door_shut(&door);
 	pbft_store_close(st);

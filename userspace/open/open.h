@@ -9,7 +9,7 @@
 #include <pbft/open.h>
 
 #include "base/clock.h"
-#include "core/core.h"
+#include "core/voters.h"
 #include "libpbft/sign.h"
 
 /* ---- request.c ------------------------------------------------------------------------- */
@@ -98,6 +98,38 @@ bool pbft_open_fits(struct pbft_open_book *b, const struct pbft_open_request *r,
 /* Execute an operation of a relay. Unless it is ignored, the owner puts *@id into *@place. */
 enum pbft_open_entry pbft_open_enter(struct pbft_open_book *b, const struct pbft_open_request *r,
 				     u32 len, u64 time, struct pbft_digest *id, u32 *place);
+
+/* ---- allowance.c: replicated, too ------------------------------------------------------ */
+
+#define PBFT_OPEN_ALLOWANCE	16	/* requests of a relay from one refill to the next */
+
+/* An operation of a relay. */
+struct pbft_open_consent {
+	char magic[PBFT_OPEN_EMPTY];
+	__le64 refill;		/* they count from 0 */
+} __packed;
+
+/* All zero: there has been no consent, and nothing is counted or bounded. */
+struct pbft_open_allowances {
+	u64 refills;		/* so far */
+	u64 epoch;		/* whose voters the rest is about */
+	u64 consents;		/* voters, to the next refill */
+	struct {
+		u64 taken;	/* its requests in this epoch, whatever became of them */
+		u64 base;	/* ... at the last refill */
+	} relay[PBFT_N_MAX];
+};
+
+struct pbft_open_consent pbft_open_consent(u64 refill);
+/* Before any other use. A new epoch is a refill. */
+void pbft_open_allowances_in(struct pbft_open_allowances *a, u32 epoch);
+/* Count an operation of the relay of @voter, which may be none of @v. false: it is to be ignored. */
+bool pbft_open_allows(struct pbft_open_allowances *a, const struct pbft_voters *v, u32 voter,
+		      const void *op, u32 len);
+/* Is one more request allowed? @sent: what relay[@self].taken will be after those under way. */
+bool pbft_open_may_send(const struct pbft_open_allowances *a, u32 self, u64 sent);
+/* Is a refill due that lacks the consent of @self? */
+bool pbft_open_wants_consent(const struct pbft_open_allowances *a, u32 self);
 
 /* ---- believe.c: the client ------------------------------------------------------------- */
 

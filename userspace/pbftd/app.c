@@ -434,15 +434,19 @@ static bool has_relayed(const struct pbft_store_req *reqs, u32 count)
 	return false;
 }
 
-/* A service may answer a batch's operations together. So one of an open client pays for them all. */
+/*
+ * A service may answer a batch's operations together. So one of an open client pays for them all.
+ * What no allowance bounds pays nothing: with that a liar could keep all shares in debt for ever.
+ */
 static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 		   const struct pbft_store_req *reqs, u32 count, bool tentative)
 {
 	const u64 began = app->backend->open_clients && has_relayed(reqs, count) ? now_ns() : 0;
+	const u32 before = app->st->open_requests;
 	const int rc = tentative ? pbft_store_try(app->st, head, reqs, count, &app->open->results) :
 				   pbft_store_apply(app->st, head, reqs, count, &app->open->results);
 
-	if (began)
+	if (began && app->st->open_requests != before)
 		pbft_share_take(&app->open_share, began, now_ns() - began);
 	return rc;
 }
@@ -471,6 +475,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	if (!a)
 		return;
 	app->st->opts.open_clients = app->backend->open_clients;
+	app->st->opts.voters = &app->backend->voters;
 	pbft_room_batch(&app->room, head->time);
 	a->room = pbft_store_room_until(app->st, app->backend->batch_limit);
 	check_store(app, execute(app, head, reqs, count, tentative));

@@ -138,7 +138,7 @@ static int answer(struct pbft_hall *h, const struct pbft_open_question *q, u64 n
 
 	if (!key)
 		return -EKEYREJECTED;
-	if (!h->book.is.next && !h->asked) {
+	if (!h->asked) {
 		h->asked = true;
 		eventfd_write(h->bell, 1);
 	}

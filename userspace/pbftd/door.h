@@ -20,7 +20,7 @@ struct pbft_hall {
 	u32 epoch, self;
 	u8 key[32];
 	int bell;		/* an eventfd: there is something to relay */
-	bool asked;		/* ... or somebody needs terms, and the book has not begun */
+	bool asked;		/* ... or the first question has come */
 	struct pbft_share share;	/* of the desk's thread, for answers */
 
 	struct pbft_open_book book;	/* what is final */

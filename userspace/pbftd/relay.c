@@ -14,6 +14,13 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	struct pbft_relay_client *r = arg;
 
 	r->ended |= !!err;
+}
+
+static void request_answered(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	struct pbft_relay_client *r = arg;
+
+	r->ended |= !!err;
 	r->window += r->window < WINDOW;
 }
 
@@ -22,14 +29,19 @@ static void end_client(struct pbft_relay_client *r)
 	pbft_client_close(r->client);
 	r->client = NULL;
 	r->ended = false;
+	r->sent = 0;
+	r->consented = 0;
 }
 
 /* What is lost here, its client hands over again. */
-static void submit(struct pbft_relay_client *r, const void *op, u32 len, u64 now)
+static bool submit(struct pbft_relay_client *r, const void *op, u32 len, pbft_done_fn done, u64 now)
 {
+	int rc = r->client ? 0 : pbft_client_open(&r->client, r->cluster, r->id, r->door->hall->key);
+
 	r->paced = max(r->paced + WINDOW * GAP, now) - (WINDOW - 1) * GAP;
-	if (r->client || !pbft_client_open(&r->client, r->cluster, r->id, r->door->hall->key))
-		r->ended |= pbft_client_submit(r->client, op, len, 0, answered, r) == -ESTALE;
+	rc = rc ?: pbft_client_submit(r->client, op, len, 0, done, r);
+	r->ended |= rc == -ESTALE;
+	return !rc;
 }
 
 static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
@@ -42,33 +54,79 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 }
 
 /* The price of an operation shows only afterwards. So after dear ones the relay begins with one. */
-static void empty_queue(struct pbft_relay_client *r, struct pbft_hall *h, u64 now)
+static void empty_queue(struct pbft_relay_client *r, struct pbft_hall *h,
+			const struct pbft_open_allowances *a, u64 now)
 {
 	const u64 paid = pbft_share_due(r->share);
 	const struct pbft_queued *q;
 
 	if (now < paid)
 		r->window = 1;
-	while (h->head != h->tail && may_submit(r, r->window, max(r->paced, paid), now) &&
-	       (q = pbft_hall_next(h, now)))
-		submit(r, &q->request, q->len, now);
+	while (h->head != h->tail && pbft_open_may_send(a, h->self, r->sent) &&
+	       may_submit(r, r->window, max(r->paced, paid), now) && (q = pbft_hall_next(h, now))) {
+		r->sent += submit(r, &q->request, q->len, request_answered, now);
+		r->spoke_at = now;
+	}
 }
 
-/* An empty operation begins the book. It also brings the next batch, which makes the last final. */
+/* The own queue goes first. Else a liar could use up each refill before this relay has its turn. */
+static void consent(struct pbft_relay_client *r, struct pbft_hall *h, const struct pbft_open_allowances *a,
+		    u64 now)
+{
+	const struct pbft_open_consent c = pbft_open_consent(a->refills);
+	const u64 paid = a->refills ? pbft_share_due(r->share) : 0;
+
+	if (r->consented > a->refills || !pbft_open_wants_consent(a, h->self) ||
+	    (h->head != h->tail && pbft_open_may_send(a, h->self, r->sent)))
+		return;
+	if (may_submit(r, WINDOW, max(r->paced, paid), now) && submit(r, &c, sizeof(c), answered, now)) {
+		r->consented = a->refills + 1;
+		r->spoke_at = now;
+	}
+}
+
+/*
+ * Replicas without OpenClients take no operation of a relay, and one that waits for it leaves its view.
+ * So a relay is silent until the log says that the others have the line, or somebody asks.
+ */
+static bool may_speak(const struct pbft_relay_client *r, const struct pbft_hall *h, const struct pbft_store_book *b)
+{
+	const struct pbft_cluster *members = r->st->members.now;
+
+	return h->asked || b->seq > r->first_seq || (members && members->open_clients);
+}
+
+/* A consent may rest on a batch that was undone. So a relay that has been idle goes by the book alone. */
+static void follow_book(struct pbft_relay_client *r, u64 taken, u64 now)
+{
+	if (!pbft_client_outstanding(r->client) && now >= r->spoke_at + TICK) {
+		r->sent = 0;
+		r->consented = 0;
+	}
+	r->sent = max(r->sent, taken);
+}
+
+/* An empty operation brings the next batch, which makes the last final. */
 static int visit(struct pbft_relay_client *r, struct pbft_hall *h, u64 now)
 {
 	const int tentative = pbft_hall_copy(h, r->st, now);
+	struct pbft_open_allowances a;
+	struct pbft_store_book b;
+	const int err = min(tentative, 0) ?: pbft_store_book(r->st, &b) ?: pbft_store_allowances(r->st, &a);
 
-	if (tentative < 0) {
+	if (err) {
 		snprintf(r->papers->err, sizeof(r->papers->err), "%s", r->st->err);
-		return tentative;
+		return err;
 	}
 	r->due = now + TICK;
-	empty_queue(r, h, now);
-	if ((tentative || (h->asked && !h->book.is.next)) && may_submit(r, 1, r->paced, now)) {
-		submit(r, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, now);
-		h->asked = false;
-	}
+	if (!may_speak(r, h, &b))
+		return 0;
+	pbft_open_allowances_in(&a, h->epoch);
+	follow_book(r, a.relay[h->self].taken, now);
+	empty_queue(r, h, &a, now);
+	consent(r, h, &a, now);
+	if (tentative && may_submit(r, 1, r->paced, now))
+		submit(r, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, answered, now);
 	return 0;
 }
 
@@ -109,6 +167,7 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_door *door, struct
 	r->cluster->n_admins = 0;	/* it stays in its epoch, as the speaker does */
 	r->papers = p;
 	r->st = st;
+	r->first_seq = st->head.seq;
 	r->share = share;
 	r->window = 1;
 	r->door = door;

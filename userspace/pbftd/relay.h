@@ -21,6 +21,10 @@ struct pbft_relay_client {
 	u32 window;		/* operations that may be under way */
 	bool ended;
 	u64 seq;		/* of the state that the door has */
+	u64 first_seq;		/* ... and of the first one */
+	u64 sent;		/* what the book will have counted, after the requests under way */
+	u64 consented;		/* to the refills below this one */
+	u64 spoke_at;		/* of the last request or consent */
 	u64 paced;		/* no operation before */
 	u64 due;
 };

@@ -32,6 +32,7 @@ struct pbft_store_opts {
 	bool follows;		/* the database may be of an earlier epoch: see pbft_store_move() */
 	const struct pbft_cluster *file;	/* that may found the members; NULL: none */
 	bool open_clients;	/* unless the members say otherwise */
+	const struct pbft_voters *voters;	/* likewise; NULL: there are none */
 	enum pbft_sync sync;
 	size_t map_size;	/* the most bytes of keys and values */
 	size_t space;		/* ... of the file, all in all; 0: ample */
@@ -51,6 +52,7 @@ struct pbft_recent;
 struct pbft_skipped;
 struct pbft_traces;
 struct pbft_service_ops;
+struct pbft_voters;
 
 /*
  * A state to read: the one that @txn sees, or, with @past, the one before the
@@ -159,6 +161,7 @@ struct pbft_store {
 	struct pbft_loan loans[PBFT_LOANS];
 	u64 used, limit;	/* bytes of keys and values, and the most there may be */
 	u32 installs;		/* of states from elsewhere */
+	u32 open_requests;	/* that this process has looked at, within their relays' allowances */
 	bool refused;		/* something, for want of room */
 	char err[PBFT_ERR_MAX];
 	char lost[PBFT_ERR_MAX];	/* why copies of earlier states are gone, or "" */

@@ -6,7 +6,7 @@
 #include "store_open.h"
 
 #define ROW	PBFT_CLIENT_WINDOW		/* places */
-#define FACTS	(PBFT_CLIENT_ID_MAX + 4u)	/* one reply */
+#define FACTS	(PBFT_CLIENT_ID_MAX + 4u)	/* union facts; from the first consent on, union allowances */
 #define IDS	(FACTS + 1)			/* a reply for each row */
 #define RESULTS	(FACTS + 2)			/* plus the row: a reply for each place */
 
@@ -23,6 +23,14 @@ union facts {
 };
 
 _Static_assert(sizeof(union facts) == 10 * sizeof(u64), "the state has this layout");
+
+/* Likewise, without the zeroes at its end. */
+union allowances {
+	struct pbft_open_allowances are;
+	u64 number[3 + 2 * PBFT_N_MAX];
+};
+
+_Static_assert(sizeof(union allowances) == (3 + 2 * PBFT_N_MAX) * sizeof(u64), "and this one");
 
 /* ---- records --------------------------------------------------------------------------- */
 
@@ -118,6 +126,34 @@ static int put_facts(struct pbft_store_book *b, const struct pbft_log_head *head
 	return put(b->st, FACTS, 0, PBFT_ST_OK, stored, sizeof(stored));
 }
 
+int pbft_store_allowances(struct pbft_store *st, struct pbft_open_allowances *a)
+{
+	union allowances u;
+	__le64 stored[ARRAY_SIZE(u.number)] = { 0 };
+	struct pbft_result res;
+	const int err = pbft_store_begin(st) ?: get(st, FACTS, 1, sizeof(u64), sizeof(stored), &res);
+
+	if (!err)
+		memcpy(stored, res.data, res.len);
+	for (u32 i = 0; i < ARRAY_SIZE(stored); i++)
+		u.number[i] = le64_to_cpu(stored[i]);
+	*a = u.are;
+	return err == -ENOENT ? 0 : err;
+}
+
+static int put_allowances(struct pbft_store *st, const struct pbft_open_allowances *a)
+{
+	const union allowances u = { *a };
+	__le64 stored[ARRAY_SIZE(u.number)];
+	u32 count = 0;
+
+	for (u32 i = 0; i < ARRAY_SIZE(stored); i++) {
+		stored[i] = cpu_to_le64(u.number[i]);
+		count = u.number[i] ? i + 1 : count;
+	}
+	return a->refills ? put(st, FACTS, 1, PBFT_ST_OK, stored, count * sizeof(u64)) : 0;
+}
+
 int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result *res)
 {
 	const int err = get(st, RESULTS + place / ROW, place % ROW, 0, PBFT_OPEN_RESULT_MAX, res);
@@ -147,24 +183,47 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
 		(st->members.now ? st->members.now->open_clients : st->opts.open_clients));
 }
 
+/*
+ * The voters are those of the log, or before the founding those of the file. None of this depends on
+ * OpenClients. What is no voter's relay gets an id that no voter has.
+ */
+static bool allows(const struct pbft_store *st, struct pbft_open_allowances *a, const struct pbft_store_req *req)
+{
+	static const struct pbft_voters none;
+	const struct pbft_cluster *c = st->members.now ?: st->opts.file;
+	const u32 serial = req->client - PBFT_RELAYS;
+	const struct pbft_node *member;
+
+	pbft_open_allowances_in(a, st->members.now ? c->cfg.epoch : st->opts.epoch);
+	if (!c)
+		return pbft_open_allows(a, st->opts.voters ?: &none, serial - 1, req->op, req->op_len);
+	member = pbft_cluster_serial(c, serial);
+	return pbft_open_allows(a, PBFT_VOTERS(&c->cfg), member ? member->id : PBFT_N_MAX, req->op, req->op_len);
+}
+
 int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *head,
 			  const struct pbft_store_req *req, struct pbft_relayed *r)
 {
 	const struct pbft_open_request *inner = req->op;
+	struct pbft_open_allowances a;
 	struct pbft_store_book b;
 	struct pbft_digest id;
-	int err = pbft_store_book(st, &b);
+	int err = pbft_store_book(st, &b) ?: pbft_store_allowances(st, &a);
 	const u64 before = b.book.is.next;
 
 	if (err)
 		return err;
-	r->entry = pbft_open_enter(&b.book, inner, req->op_len, head->time, &id, &r->place);
+	r->entry = PBFT_OPEN_IGNORED;
+	if (allows(st, &a, req)) {
+		st->open_requests += req->op_len >= PBFT_OPEN_HEAD;
+		r->entry = pbft_open_enter(&b.book, inner, req->op_len, head->time, &id, &r->place);
+	}
 	if (r->entry == PBFT_OPEN_ADMITTED) {
 		r->req = (struct pbft_store_req){ .op = inner->op, .op_len = req->op_len - PBFT_OPEN_HEAD };
 		r->key = inner->key;
 	}
 	err = r->entry == PBFT_OPEN_IGNORED ? b.err : put_id(&b, r->place, &id);
-	return err ?: put_facts(&b, head, before);
+	return err ?: put_facts(&b, head, before) ?: put_allowances(st, &a);
 }
 
 /* The upper half of the room is for registered clients. */

@@ -18,6 +18,8 @@ struct pbft_store_book {
 };
 
 int pbft_store_book(struct pbft_store *st, struct pbft_store_book *b);
+/* As they are stored: of any epoch. */
+int pbft_store_allowances(struct pbft_store *st, struct pbft_open_allowances *a);
 int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result *res);
 
 /* An operation of a relay. */
