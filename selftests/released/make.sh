@@ -64,7 +64,7 @@ if [ "${2-}" = members ]; then
 	exit
 fi
 
-# More requests than one row of the book has.
+# More requests than one row of the book has, and than the relays' first allowances.
 if [ "${2-}" = open ]; then
 	"$bin/pbftctl" genkey open.key
 	open=("$bin/pbft-kv" -q -c cluster.conf --open -k open.key)
@@ -76,6 +76,7 @@ if [ "${2-}" = open ]; then
 	end TERM 1 2
 	end KILL 0 3
 	"$bin/open-book" db1 >book.expected
+	"$bin/open-book" db1 --allowances >allowances.expected
 	rm -f log? db?/control
 	exit
 fi

@@ -88,8 +88,14 @@ for archive in "$USER_TEST"/selftests/released/members-*.tar.xz; do
 	stop_stored
 done
 
+# The requests that the allowances of all relays have counted.
+counted() { awk '$1 == "relay" { sum += $4 } END { print sum + 0 }' "$1"; }
+
 for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
 	unpack "$archive"
+	[ -f allowances.expected ] || echo 'refills 0' >allowances.expected
+	"$bin/open-book" db1 --allowances >allowances.now
+	check "$version: the allowances are read as they were stored" cmp allowances.expected allowances.now
 	start_stored
 	check "$version: an open client goes on with its keys" \
 		"$bin/pbft-kv" -q -c here.conf -t 300 --open -k open.key cas count 70 71
@@ -98,6 +104,9 @@ for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
 	"$bin/open-book" db0 >book.now
 	check "$version: the book has all its requests, and that one" \
 		[ "$(sed '$d' book.now)" = "$(cat book.expected)" ]
+	"$bin/open-book" db0 --allowances >allowances.now
+	check "$version: the allowances have counted it" \
+		[ "$(counted allowances.now)" -gt "$(counted allowances.expected)" ]
 done
 
 listens() { grep -q listening front.log; }
