@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * pbft-sim-open: the clusters and faults of pbft-sim, with open clients. The rules are those of
- * userspace/open, with smaller numbers. Correct clients stand for the relays: a GET names a
- * request. The service counts, and each operation's result is its count.
+ * userspace/open, with smaller numbers. Correct clients stand for the relays: a GET names an
+ * operation of one. The service counts, and each operation's result is its count.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,11 +25,24 @@ static const struct pbft_open_rule rule = {
 /* It never changes once it is made. So the copies of a daemon's state share it. */
 struct ledger {
 	struct pbft_open_book book;
+	struct pbft_open_allowances allowances;
 	struct pbft_digest ids[KEPT];
 	u16 results[KEPT], count;
-	u16 result_of[OPS];	/* for the checks */
+	u16 result_of[OPS];	/* for the checks, as the next is */
+	struct tally {
+		bool bounded;
+		u32 epoch;
+		u64 willing;		/* voters that have consented to the next refill */
+		u8 places[PBFT_N_MAX];	/* that each relay has taken since the last one */
+	} tally;
 	u64 time, made_at;
 	struct ledger *older;
+};
+
+/* An operation of a relay. It ends with its epoch. */
+struct relayed {
+	u32 epoch, voter, len;
+	u8 bytes[LEN];
 };
 
 struct stranger {
@@ -47,13 +60,14 @@ static struct {
 	struct prng rng;
 	struct ledger empty, *newest;
 	struct stranger strangers[STRANGERS];
-	u8 (*sent)[LEN];
+	struct relayed *sent;
+	u64 consented[PBFT_N_MAX], consented_at[PBFT_N_MAX];
 	u32 n_sent, relayed, ops, flood;
 	int believed[OPS];
 } run;
 
 static struct {
-	u64 believed, lapsed, forgotten, worked, replayed, forged;
+	u64 believed, lapsed, forgotten, worked, replayed, forged, refills, beyond;
 } total;
 
 static bool too_many;	/* the doors of more voters lie than the cluster stands */
@@ -100,16 +114,37 @@ static struct ledger *ledger_of(const struct kv_state *s)
 	return s->rider ?: &run.empty;
 }
 
-static void relay(const void *request)
+static struct pbft_open_allowances allowances_of(const struct sim *sim, const struct ledger *l)
 {
+	struct pbft_open_allowances a = l->allowances;
+
+	pbft_open_allowances_in(&a, sim->id.epoch);
+	return a;
+}
+
+/* Return false if there is no room. */
+static bool relay(const struct sim *sim, u32 voter, const void *op, u32 len)
+{
+	struct relayed *m;
+
 	if (run.n_sent - run.relayed == QUEUE)
-		return;
-	for (u32 i = run.relayed; i < run.n_sent; i++)
-		if (!memcmp(run.sent[i], request, LEN))
-			return;
+		return false;
+	for (u32 i = run.relayed; len == LEN && i < run.n_sent; i++)
+		if (!memcmp(run.sent[i].bytes, op, LEN))
+			return true;
 	if (!(run.n_sent % 256))
-		run.sent = realloc(run.sent, (run.n_sent + 256) * LEN);
-	memcpy(run.sent[run.n_sent++], request, LEN);
+		run.sent = realloc(run.sent, (run.n_sent + 256) * sizeof(*run.sent));
+	m = &run.sent[run.n_sent++];
+	*m = (struct relayed){ .epoch = sim->id.epoch, .voter = voter, .len = len };
+	memcpy(m->bytes, op, len);
+	return true;
+}
+
+static bool relay_consent(const struct sim *sim, u32 voter, u64 refill)
+{
+	const struct pbft_open_consent c = pbft_open_consent(refill);
+
+	return relay(sim, voter, &c, sizeof(c));
 }
 
 static void speak(struct sim_op *op)
@@ -135,16 +170,56 @@ static u16 serve(struct sim *sim, struct ledger *l, const struct pbft_open_reque
 	return l->count;
 }
 
+/* @refills: their number before @m. */
+static void check_allowances(struct sim *sim, struct ledger *l, const struct relayed *m, u64 refills, bool placed)
+{
+	const struct pbft_open_consent due = pbft_open_consent(refills);
+	struct tally *t = &l->tally;
+
+	if (t->epoch != m->epoch)
+		*t = (struct tally){ .bounded = t->bounded, .epoch = m->epoch };
+	if (m->len == sizeof(due) && !memcmp(m->bytes, &due, sizeof(due)))
+		t->willing |= BIT_ULL(m->voter);
+	if (t->bounded && placed && ++t->places[m->voter] > PBFT_OPEN_ALLOWANCE)
+		sim_violation(sim, "29 beyond: relay %u has more requests than its allowance", m->voter);
+	if (l->allowances.refills == refills && (t->bounded || !t->willing))
+		return;
+	if (t->bounded && !pbft_is_quorum(PBFT_VOTERS(&sim->plan.cfg), t->willing))
+		sim_violation(sim, "29 refilled: only the voters %llx have consented to refill %llu", llu(t->willing),
+			      llu(refills));
+	*t = (struct tally){ .bounded = true, .epoch = m->epoch };
+}
+
+static void enter(struct sim *sim, struct ledger *l, const struct relayed *m)
+{
+	enum pbft_open_entry entry = PBFT_OPEN_IGNORED;
+	struct pbft_open_request r;
+	struct pbft_digest id;
+	u64 refills;
+	u32 place;
+
+	memcpy(&r, m->bytes, LEN);
+	pbft_open_allowances_in(&l->allowances, m->epoch);
+	refills = l->allowances.refills;
+	if (pbft_open_allows(&l->allowances, PBFT_VOTERS(&sim->plan.cfg), m->voter, &r, m->len))
+		entry = pbft_open_enter(&l->book, &r, m->len, l->time, &id, &place);
+	else
+		total.beyond++;
+	total.refills += l->allowances.refills - refills;
+	check_allowances(sim, l, m, refills, entry != PBFT_OPEN_IGNORED);
+	if (entry != PBFT_OPEN_IGNORED) {
+		l->ids[place] = id;
+		l->results[place] = entry == PBFT_OPEN_ADMITTED ? serve(sim, l, &r) : 0;
+	}
+}
+
 static void execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
 {
 	const u32 owner = sim_alloc.owner;
-	struct pbft_open_request r;
-	enum pbft_open_entry entry;
-	struct pbft_digest id;
 	struct ledger *l;
-	u32 place;
 
-	if (op->kind != KV_GET || op->key >= KV_KEYS - KV_WILD || le64_to_cpu(op->b) != RELAYED)
+	if (op->kind != KV_GET || op->key >= KV_KEYS - KV_WILD || le64_to_cpu(op->b) != RELAYED ||
+	    run.sent[le64_to_cpu(op->a)].epoch != sim->id.epoch)
 		return;
 	sim_alloc.owner = 0;	/* a core may be running, and this is not its memory */
 	l = malloc(sizeof(*l));
@@ -154,14 +229,10 @@ static void execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
 	run.newest = l;
 	l->time = s->head.time + 1;
 	l->made_at = sim->now;
-	memcpy(&r, run.sent[le64_to_cpu(op->a)], LEN);
-	entry = pbft_open_enter(&l->book, &r, LEN, l->time, &id, &place);
-	if (entry != PBFT_OPEN_IGNORED) {
-		l->ids[place] = id;
-		l->results[place] = entry == PBFT_OPEN_ADMITTED ? serve(sim, l, &r) : 0;
-	}
+	enter(sim, l, &run.sent[le64_to_cpu(op->a)]);
 	s->rider = l;
-	s->rider_sum = sim_hash64(&l->book.is, sizeof(l->book.is)) ^ sim_hash64(l->ids, sizeof(l->ids));
+	s->rider_sum = sim_hash64(&l->book.is, sizeof(l->book.is)) ^ sim_hash64(l->ids, sizeof(l->ids)) ^
+		       sim_hash64(&l->allowances, sizeof(l->allowances));
 }
 
 /* ---- doors ----------------------------------------------------------------------------- */
@@ -209,9 +280,9 @@ static void lie(const struct stranger *s, struct pbft_open_word *w)
 
 static void ask(struct stranger *s, struct sim_node *node)
 {
-	static const u8 empty[LEN];
 	struct pbft_open_word *w = &s->heard.word[node->id];
 	struct ledger *l = ledger_of(final_state(node));
+	const struct pbft_open_allowances a = allowances_of(s->sim, l);
 	const u64 time = time_of(s->sim, l);
 	struct pbft_digest id;
 	u32 place;
@@ -222,8 +293,6 @@ static void ask(struct stranger *s, struct sim_node *node)
 		lie(s, w);
 		return;
 	}
-	if (!l->book.is.next)
-		relay(empty);
 	if (s->state != SIGNED)
 		return;
 	w->fate = pbft_open_fate(&l->book, &s->id, le64_to_cpu(s->request.since), &place);
@@ -231,8 +300,29 @@ static void ask(struct stranger *s, struct sim_node *node)
 		check_door(node);
 		memcpy(&w->outcome, &l->results[place], sizeof(u16));
 	}
-	if (prng_chance(&run.rng, 300000 / s->sim->id.n) && pbft_open_fits(&l->book, &s->request, LEN, time, &id))
-		relay(&s->request);
+	if (prng_chance(&run.rng, 300000 / s->sim->id.n) && pbft_open_may_send(&a, node->id, 0) &&
+	    pbft_open_fits(&l->book, &s->request, LEN, time, &id))
+		relay(s->sim, node->id, &s->request, LEN);
+}
+
+static bool runs(const struct sim_node *node)
+{
+	return node->up && node->app.bound && node->sim->now >= node->paused_until;
+}
+
+/* A correct relay. It looks at tentative batches, too. Until all heals its share is in debt at times. */
+static void consent(struct sim_node *node)
+{
+	const struct sim *sim = node->sim;
+	const struct pbft_open_allowances a = allowances_of(sim, ledger_of(&node->app.state));
+	const bool in_debt = sim->phase == SIM_CHAOS && !(prng_mix(sim->seed + sim->now / SEC + node->id / 2) % 3);
+
+	if ((a.refills && in_debt) || !pbft_open_wants_consent(&a, node->id) ||
+	    (run.consented[node->id] > a.refills && sim->now < run.consented_at[node->id] + SEC) ||
+	    !relay_consent(sim, node->id, a.refills))
+		return;
+	run.consented[node->id] = a.refills + 1;
+	run.consented_at[node->id] = sim->now;
 }
 
 /* ---- open clients ---------------------------------------------------------------------- */
@@ -292,10 +382,30 @@ static void act(struct stranger *s, struct sim *sim)
 	if (s->state == IDLE || s->state == ENDED)
 		return;
 	for (struct sim_node *node = sim->nodes; node < sim->nodes + sim->id.n; node++)
-		if (node->up && node->app.bound && sim->now >= node->paused_until &&
-		    (!chaos || prng_chance(&run.rng, 900000 >> 2 * (s - run.strangers))))
+		if (runs(node) && (!chaos || prng_chance(&run.rng, 900000 >> 2 * (s - run.strangers))))
 			ask(s, node);
 	believe(s);
+}
+
+/* A liar's relay if there is one, mostly. No allowance holds it back. */
+static u32 attacker(const struct sim *sim)
+{
+	u32 voter = prng_below(&run.rng, sim->id.n);
+
+	if (!sim->plan.byz || prng_chance(&run.rng, 250000))
+		return run.flood ? 0 : voter;
+	while (!(sim->plan.byz & BIT_ULL(voter)))
+		voter = (voter + 1) % sim->id.n;
+	return voter;
+}
+
+/* Liars consent too early, too late and again. When all has healed they never do. */
+static void consent_falsely(const struct sim *sim, const struct ledger *l)
+{
+	const u32 voter = attacker(sim);
+
+	if (sim->plan.byz & BIT_ULL(voter) && prng_chance(&run.rng, 50000))
+		relay_consent(sim, voter, allowances_of(sim, l).refills + prng_below(&run.rng, 3) - 1);
 }
 
 /* Floods, and what a lying relay can do: requests come again with fresh work, or altered. */
@@ -307,13 +417,18 @@ static void attack(struct sim *sim)
 	struct pbft_open_request r;
 	struct pbft_digest id;
 
+	consent_falsely(sim, l);
 	if (prng_chance(&run.rng, 10000))
 		run.flood = 2 * KEPT;
 	if (run.flood && run.ops < OPS_CHAOS && run.n_sent - run.relayed < QUEUE) {
 		run.flood--;
 		make(&r, run.ops++, terms.since);
 	} else if (run.n_sent && prng_chance(&run.rng, 100000)) {
-		memcpy(&r, run.sent[run.n_sent - 1 - prng_below(&run.rng, min(run.n_sent, 4u * KEPT))], LEN);
+		const struct relayed *m = &run.sent[run.n_sent - 1 - prng_below(&run.rng, min(run.n_sent, 4u * KEPT))];
+
+		if (m->len != LEN)
+			return;
+		memcpy(&r, m->bytes, LEN);
 		if (how == 0)
 			memcpy(r.op, &forgery, sizeof(forgery));
 		if (how == 1)
@@ -325,7 +440,7 @@ static void attack(struct sim *sim)
 	}
 	id = pbft_open_id(&r, LEN);
 	pbft_open_work(&r, &id, &terms, 64);
-	relay(&r);
+	relay(sim, attacker(sim), &r, LEN);
 }
 
 /* A tentative batch needs no help here: heartbeats follow it. */
@@ -334,6 +449,9 @@ static bool tick(struct sim *first)
 	struct sim *sim = first->clients[0].sim;
 	bool done = true;
 
+	for (struct sim_node *node = sim->nodes; node < sim->nodes + sim->id.n; node++)
+		if (runs(node) && !node->byz)
+			consent(node);
 	if (sim->phase == SIM_CHAOS)
 		attack(sim);
 	for (struct stranger *s = run.strangers; s < run.strangers + STRANGERS; s++) {
@@ -414,6 +532,8 @@ int main(int argc, char **argv)
 	printf("%llu results believed (%llu with work), %llu requests lapsed, %llu forgotten; %llu played back, %llu altered\n",
 	       llu(total.believed), llu(total.worked), llu(total.lapsed), llu(total.forgotten),
 	       llu(total.replayed), llu(total.forged));
+	printf("in all replicas together: %llu refills, %llu requests beyond an allowance\n", llu(total.refills),
+	       llu(total.beyond));
 	printf("sim: %llu seeds from %llu, %llu violations\n", llu(seeds), llu(start), llu(violations));
 	return !violations == too_many;
 }
