@@ -5,6 +5,7 @@
 
 static struct pbft_door door = { .lock = PTHREAD_MUTEX_INITIALIZER };
 static const u8 voter[32] = { 8 }, client[32] = { 16 };
+static struct pbft_voters voters;
 static struct pbft_mac_key secret;
 static struct pbft_store *st;
 static struct fuzz_db db;
@@ -83,9 +84,62 @@ static struct pbft_digest others(void)
 	return sum;
 }
 
+static struct pbft_open_allowances allowances(void)
+{
+	struct pbft_open_allowances a;
+
+	fuzz_check(!pbft_store_allowances(st, &a), "%s", st->err);
+	return a;
+}
+
+/* The bound begins, and voter 0 uses all but two of its allowance. */
+static void begin_allowances(void)
+{
+	const struct pbft_open_consent c = pbft_open_consent(0);
+	struct pbft_store_req req = { PBFT_RELAYS + 1, 1, 1, &c, sizeof(c) };
+
+	for (u32 i = 0; i < PBFT_OPEN_ALLOWANCE - 1; i++) {
+		fuzz_check(!db_apply(st, &req, 1), "%s", st->err);
+		req = (struct pbft_store_req){ req.client, 1, req.t + 1, &usual.r, PBFT_OPEN_HEAD };
+	}
+}
+
+/* A request, or a consent. Mostly it is of a voter's relay. */
+static struct pbft_store_req relayed(struct fuzz_in *in, struct pbft_open_request *r, u64 session)
+{
+	const u8 how = fuzz_u8(in);
+	const struct pbft_open_consent c = pbft_open_consent(how >> 6);
+	u32 len = sizeof(c);
+
+	if (how & 8)
+		memcpy(r, &c, sizeof(c));
+	else
+		len = PBFT_OPEN_HEAD + fuzz_bytes(in, r->op, fuzz_u8(in));
+	len = spoil(in, r, len, sizeof(*r));
+	return (struct pbft_store_req){ PBFT_RELAYS + (how % 8 + 1) % 6, session, 1, exactly(r, len), len };
+}
+
+static void check_allowances(const struct pbft_store_req *reqs, u32 count, u32 looked_at)
+{
+	const struct pbft_open_allowances a = allowances();
+	u32 requests[4] = { 0 };
+	u64 rest = 0;
+
+	for (u32 i = 0; i < count; i++) {
+		const u32 id = reqs[i].client - PBFT_RELAYS - 1;
+
+		if (id < voters.n && reqs[i].op_len >= PBFT_OPEN_HEAD)
+			requests[id]++;
+		else if (id < voters.n)
+			rest |= BIT_ULL(id);
+	}
+	fuzz_check(a.refills == 1 || pbft_is_quorum(&voters, rest), "less than a quorum has refilled");
+	fuzz_check(a.refills > 1 || looked_at == min(requests[0], 2u) + requests[1] + requests[2] + requests[3],
+		   "%u requests are within the allowances", looked_at);
+}
+
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
-	const struct pbft_store_req empty = { PBFT_RELAYS, 1, 1, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY };
 	static struct pbft_cluster cluster;
 	struct pbft_store_opts opts;
 	char err[PBFT_ERR_MAX];
@@ -93,9 +147,11 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	db_make(&db, 4);
 	opts = db_options(&db, false, false);
 	opts.open_clients = true;
+	opts.voters = pbft_voters_init(&voters, &(struct pbft_config){ .n = 4, .f = 1 });
 	cluster.cfg.cluster = opts.cluster;
 	fuzz_check(!pbft_store_open(&st, &opts, err, sizeof(err)), "%s", err);
-	fuzz_check(!db_apply(st, &empty, 1) && !pbft_door_open(&door, &cluster, 0, voter) &&
+	begin_allowances();
+	fuzz_check(!pbft_door_open(&door, &cluster, 0, voter) &&
 		   !pbft_hall_copy(door.hall, st, 0) && !pbft_pubkey(usual.q.reply_key, client) &&
 		   !pbft_open_secret(&secret, voter, usual.q.reply_key), "no door");
 	memcpy(usual.r.magic, PBFT_OPEN_MAGIC, sizeof(usual.r.magic));
@@ -113,20 +169,18 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = st->head.time + 1 };
 	struct pbft_store_results res = { 0 };
 	struct fuzz_in in = { data, size };
-	struct pbft_store_req reqs[4];
+	struct pbft_store_req reqs[6];
 	struct pbft_digest before = others(), after;
 	const u32 count = 1 + fuzz_below(&in, ARRAY_SIZE(reqs));
+	const u32 looked_at = st->open_requests;
 	struct talk talks[ARRAY_SIZE(reqs)];
 
 	for (u32 i = 0; i < count; i++) {
-		struct pbft_open_request *r = &talks[i].r;
-		u32 len;
-
 		talks[i] = usual;
-		len = spoil(&in, r, PBFT_OPEN_HEAD + fuzz_bytes(&in, r->op, fuzz_u8(&in)), sizeof(*r));
-		reqs[i] = (struct pbft_store_req){ PBFT_RELAYS, 1, 2 + i, exactly(r, len), len };
+		reqs[i] = relayed(&in, &talks[i].r, 2 + i);
 	}
 	fuzz_check(!pbft_store_try(st, &head, reqs, count, &res), "%s", st->err);
+	check_allowances(reqs, count, st->open_requests - looked_at);
 	after = others();
 	fuzz_check(pbft_digest_eq(&before, &after), "an open client has changed a key of others");
 	st->tried.where = PBFT_TRIED_NONE;
