@@ -3,6 +3,7 @@
 # share.sh [ROUNDS]: what a flood of open clients costs registered ones. Four userspace replicas and
 # four registered clients share the first processor. 64 open clients have the second. Rounds with and
 # without them alternate. With SLOW=yes the service takes 20 ms for each operation of an open client.
+# With LIAR=yes three replicas run, and in the flood the fourth voter's relay never rests.
 # It measures, and judges nothing.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
@@ -22,16 +23,30 @@ measure()
 	echo "$(sed -n 's/.*"operations": *\([0-9]*\).*/\1/p' result) $(($(ticks) - before))"
 }
 
+# It ends by itself if this script does not get that far.
+begin_lying()
+{
+	setsid -w taskset -c 1 timeout 600 "$bin/open-liar" cluster.conf keys/replica-3.key 3 1000000000 >/dev/null &
+	liar=$!
+}
+
+end_lying() { kill "$liar" && wait "$liar"; }
+
 taskset -pc 0 $$ >/dev/null
 new_cluster OpenClients=yes
-for i in 0 1 2 3; do start $i --genesis --service "$service"; done
-all_ready
+voters='0 1 2 3'
+[ -z "${LIAR-}" ] || voters='0 1 2'
+for i in $voters; do start "$i" --genesis --service "$service"; done
+for i in $voters; do within 120 grep -qw ready "log.$i" || bail "replica $i is not ready"; done
 echo 'op/s alone  in a flood  ratio  ratio for each second of the daemons  open op/s'
 for _ in $(seq "${1:-5}"); do
 	measure >alone
 	setsid -w taskset -c 1 "$bin/open-flood" cluster.conf 64 $SECONDS_EACH >served &
+	flood=$!
+	[ -z "${LIAR-}" ] || begin_lying
 	measure >flooded
-	wait $!
+	[ -z "${LIAR-}" ] || end_lying
+	wait $flood
 	# it waits behind what the flood has left in the queues
 	"$bin/pbft-kv" -c cluster.conf -t 300 -q --open call x >/dev/null 2>&1
 	paste alone flooded served | awk -v s=$SECONDS_EACH \
