@@ -206,10 +206,14 @@ static void send_reply(struct fake *fk, u32 replica,
 		len = fake_result(fk, req->op, le32_to_cpu(req->op_len), m->result);
 	if (r->way & FAKE_LIE)
 		memcpy(m->result, "LIES", min(len, 4u));
+	if (r->way & FAKE_OWN_LIE)
+		m->result[0] = '0' + replica;
+	if (r->way & FAKE_ONCE)
+		r->way |= FAKE_SILENT;
 	pbft_result_digest(&m->result_digest, status, m->result, len);
 	m->full_len = cpu_to_le32(len);
-	if (len > PBFT_REPLY_INLINE && req->replier != replica &&
-	    req->replier != PBFT_REPLIER_ALL) {
+	if (r->way & FAKE_DIGEST_ONLY ||
+	    (len > PBFT_REPLY_INLINE && req->replier != replica && req->replier != PBFT_REPLIER_ALL)) {
 		m->flags = PBFT_REPLY_DIGEST_ONLY;
 		len = 0;
 	}

@@ -223,6 +223,26 @@ static void test_liars(void)
 	finish();
 }
 
+/* The client has room for two results. Replies come in the order of the replicas. */
+static void test_weights(void)
+{
+	static const u8 weights[FAKE_N] = { 2, 1, 1, 3 };
+
+	fake_init(&fk, false, PBFT_MAC_DEFAULT);
+	fk.cluster.cfg.f = 2;
+	for (u32 i = 0; i < FAKE_N; i++)
+		fk.cluster.cfg.weight[i] = weights[i];
+	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
+		abort();
+	ok(do_op("a"), "replicas with weights answer");
+	fk.r[0].way = FAKE_ONCE;
+	fk.r[1].way = FAKE_OWN_LIE;
+	fk.r[2].way = FAKE_OWN_LIE;
+	fk.r[3].way = FAKE_DIGEST_ONLY;
+	ok(do_op("b"), "two light liars do not push out the result of a heavier replica");
+	finish();
+}
+
 static void test_too_few(void)
 {
 	struct op op = { 0 };
@@ -636,6 +656,7 @@ int main(void)
 	test_ipv6();
 	test_hmac();
 	test_liars();
+	test_weights();
 	test_too_few();
 	test_wrong_mac();
 	test_tentative();

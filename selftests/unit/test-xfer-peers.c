@@ -120,6 +120,33 @@ static void test_silent(struct pbft_store *src)
 	pbft_store_close(none);
 }
 
+/* Does a newer target take the place of one that the peers @lacking do not have? Peer 3 is heavy. */
+static bool gives_way(struct pbft_store *src, const char *name, u64 lacking)
+{
+	const struct pbft_config cfg = { .n = 4, .f = 1, .weight = { 2, 1, 1, 3 } };
+	const struct pbft_log_head newer = { .seq = src->head.seq + 64 };
+	struct pbft_store *st = test_store(name, 1), *none = test_store("p-none", 1);
+	bool taken;
+
+	network(src, st);
+	pbft_xfer_weigh(peers[0].x, PBFT_VOTERS(&cfg));
+	for (u32 i = 1; i < 4; i++)
+		serves(i, lacking & BIT_ULL(i) ? none : src);
+	ok(!fetch(src, st, 100 * MS) && pbft_xfer_active(peers[0].x), "%s: a fetch is under way", name);
+	pbft_xfer_fetch(peers[0].x, now, &newer, &(struct pbft_digest){ { 1 } }, 0xe);
+	taken = pbft_xfer_stats(peers[0].x)->fetches == 2;
+	network_end();
+	pbft_store_close(st);
+	pbft_store_close(none);
+	return taken;
+}
+
+static void test_weights(struct pbft_store *src)
+{
+	ok(!gives_way(src, "p-light", 0x6), "a target stays that two light peers lack, and a heavy one has");
+	ok(gives_way(src, "p-heavy", 0x8), "it gives way when the heavy one lacks it");
+}
+
 static void test_noise(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("p-noise", 1);
@@ -208,6 +235,7 @@ int main(void)
 	test_network(src);
 	test_liars(src);
 	test_silent(src);
+	test_weights(src);
 	test_noise(src);
 	test_slow();
 	network_end();
