@@ -174,7 +174,9 @@ static u16 serve(struct sim *sim, struct ledger *l, const struct pbft_open_reque
 static void check_allowances(struct sim *sim, struct ledger *l, const struct relayed *m, u64 refills, bool placed)
 {
 	const struct pbft_open_consent due = pbft_open_consent(refills);
+	const bool refilled = l->allowances.refills != refills;
 	struct tally *t = &l->tally;
+	bool enough;
 
 	if (t->epoch != m->epoch)
 		*t = (struct tally){ .bounded = t->bounded, .epoch = m->epoch };
@@ -182,12 +184,12 @@ static void check_allowances(struct sim *sim, struct ledger *l, const struct rel
 		t->willing |= BIT_ULL(m->voter);
 	if (t->bounded && placed && ++t->places[m->voter] > PBFT_OPEN_ALLOWANCE)
 		sim_violation(sim, "29 beyond: relay %u has more requests than its allowance", m->voter);
-	if (l->allowances.refills == refills && (t->bounded || !t->willing))
-		return;
-	if (t->bounded && !pbft_is_quorum(PBFT_VOTERS(&sim->plan.cfg), t->willing))
-		sim_violation(sim, "29 refilled: only the voters %llx have consented to refill %llu", llu(t->willing),
-			      llu(refills));
-	*t = (struct tally){ .bounded = true, .epoch = m->epoch };
+	enough = t->bounded ? pbft_is_quorum(PBFT_VOTERS(&sim->plan.cfg), t->willing) : t->willing != 0;
+	if (refilled != enough)
+		sim_violation(sim, "29 %s: the voters 0x%llx have consented to refill %llu",
+			      refilled ? "refilled" : "blocked", llu(t->willing), llu(refills));
+	if (refilled)
+		*t = (struct tally){ .bounded = true, .epoch = m->epoch };
 }
 
 static void enter(struct sim *sim, struct ledger *l, const struct relayed *m)
