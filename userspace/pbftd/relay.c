@@ -69,7 +69,7 @@ static void empty_queue(struct pbft_relay_client *r, struct pbft_hall *h,
 	}
 }
 
-/* The own queue goes first. Else a liar could use up each refill before this relay has its turn. */
+/* The own queue goes first. Else a liar could use up each refill before this relay gets any. */
 static void consent(struct pbft_relay_client *r, struct pbft_hall *h, const struct pbft_open_allowances *a,
 		    u64 now)
 {
