@@ -8,6 +8,10 @@ quiet() { "$@" >/dev/null; }
 open() { quiet "$bin/pbft-kv" -c cluster.conf -t 300 -q --open call x; }
 boot_slow() { for m; do boot "$m" --genesis --service "$bin/open-slow.so"; done; }
 
+# The database has what was executed up to the last checkpoint.
+bounded() { "$bin/open-book" db.0 --allowances | grep -q '^refills [1-9]'; }
+unbounded() { "$bin/open-book" db.0 --allowances | grep -qx 'refills 0'; }
+
 # lie REQUESTS: as voter 3. Sets $executed, and $ms to the time that it took.
 lie()
 {
@@ -37,6 +41,9 @@ refilled_twice()
 seconds=300
 new_cluster Window=16 CheckpointInterval=8 OpenClients=yes
 boot_slow 0 1 2
+for _ in $(seq 16); do quiet kv 100 call x; done
+within 300 at_least 0 last_exec 16 || bail "replica 0 does not follow"
+check "relays are silent while other daemons may lack OpenClients" unbounded
 check "three voters serve an open client" open
 check "the requests of the fourth one's relay are valid" executes
 check "without rest it gets no more than the share" within_share
@@ -54,7 +61,9 @@ found
 sed -i 's/^Serial = \([1-4]\)$/Serial = 1\1/; /^Serials = /d' cluster.conf
 grep -q '^Serial = 14$' cluster.conf || bail "the file has no Serial"
 boot_slow 0 1 2 3
-check "with administrators an open client is served" open
+all_ready
+check "with administrators the bound begins before anybody asks" within 300 bounded
+check "an open client is served" open
 check "another epoch begins" change rekey
 votes 0 1 2 3 || bail "not all vote"
 halt TERM 3
