@@ -96,17 +96,29 @@ static void send_small(const struct route *r, struct pbft_peer *peer,
 
 /* ---- in fragments ---------------------------------------------------------------- */
 
+/* Fragments in one packet, if there is memory for it. */
+#define FRAGMENTS_TRAIN	8
+
 static void send_fragments(const struct route *r, struct pbft_peer *peer,
 			   const void *msg, u32 len)
 {
 	struct pbft_instance *inst = r->inst;
 	u32 mtu = inst->conf.mtu, count = pbft_frag_count(mtu, len), i, size;
+	u32 each = sizeof(struct pbft_fragment) + pbft_frag_size(mtu) + PBFT_MAC_LEN;
 	u64 id = pbft_frag_id(msg, len);
-	struct sk_buff *skb;
+	struct sk_buff *skb = NULL;
+	u32 places = 0;
 	void *frag;
 
 	for (i = 0; i < count; i++) {
-		skb = pbft_skb_alloc(mtu);
+		if (!places) {
+			places = min_t(u32, count - i, FRAGMENTS_TRAIN);
+			skb = pbft_skb_alloc_train(places, each);
+		}
+		if (!skb) {
+			places = 1;
+			skb = pbft_skb_alloc(each);
+		}
 		if (!skb) {
 			pbft_count(inst, PBFT_STAT_TX_NOMEM);
 			return;
@@ -120,7 +132,8 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer,
 			kfree_skb(skb);
 			return;
 		}
-		pbft_xmit(inst, r->sock, peer, skb);
+		if (!--places)
+			pbft_xmit(inst, r->sock, peer, skb);
 	}
 }
 

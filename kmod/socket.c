@@ -127,7 +127,8 @@ struct sk_buff *pbft_skb_alloc_train(u32 count, u32 each)
 	struct sk_buff *skb;
 
 	/* each header must be aligned */
-	if (count * each > TRAIN_MAX || !IS_ALIGNED(each, 8) || !READ_ONCE(pbft_offload))
+	if (count < 2 || count * each > TRAIN_MAX || !IS_ALIGNED(each, 8) ||
+	    !READ_ONCE(pbft_offload))
 		return NULL;
 	skb = alloc_skb(HEADROOM + count * each, GFP_NOWAIT | __GFP_NOWARN);
 	if (!skb)

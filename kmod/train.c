@@ -33,11 +33,18 @@ struct pbft_tx *pbft_train_place(struct pbft_instance *inst, const struct pbft_o
 	return &t->waiting[t->count++];
 }
 
+/* More batches would only queue behind those that the daemon is at. So the burst lasts as long. */
+static bool burst_is_over(const struct pbft_instance *inst)
+{
+	return inst->core && pbft_burst_waits(inst->core) &&
+	       !(inst->daemon.unanswered && pbft_app_awaited(inst->core));
+}
+
 void pbft_trains_schedule(struct pbft_instance *inst)
 {
 	struct pbft_trains *t = &inst->trains;
 
-	if (t->due || (!t->count && !pbft_burst_waits(inst->core)))
+	if (t->due || (!t->count && !burst_is_over(inst)))
 		return;
 	t->due = true;
 	tasklet_schedule(&t->departure);
@@ -76,7 +83,7 @@ static void depart(struct tasklet_struct *tasklet)
 	u32 count, i, coupled;
 
 	spin_lock(&inst->lock);
-	if (inst->core && pbft_burst_waits(inst->core)) {
+	if (burst_is_over(inst)) {
 		spin_unlock(&inst->lock);
 		end_burst(inst);
 		spin_lock(&inst->lock);
@@ -85,8 +92,7 @@ static void depart(struct tasklet_struct *tasklet)
 	memcpy(tx, inst->trains.waiting, count * sizeof(*tx));
 	inst->trains.count = 0;
 	inst->trains.due = false;
-	if (inst->core)		/* another processor may have begun the next burst */
-		pbft_trains_schedule(inst);
+	pbft_trains_schedule(inst);	/* another processor may have begun the next burst */
 	spin_unlock(&inst->lock);
 
 	rcu_read_lock();

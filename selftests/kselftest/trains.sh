@@ -1,25 +1,28 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Votes of batches that overlap share packets, unless the module's offload is off.
+# Votes of batches that overlap share packets, and so do fragments, unless the module's offload is off.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
 need pbft-bench check-history
 OFFLOAD=/sys/module/pbft/parameters/offload
 
-# Datagrams of replica 2, less the packets that its interface has sent. Those have ARP among them.
-saved()
+packets()
 {
-	echo $(($(counter 2 tx_packets) - $(in_ns 2 cat /sys/class/net/eth0/statistics/tx_packets)))
+	in_ns 2 cat /sys/class/net/eth0/statistics/tx_packets
 }
 
-# load NAME: SAVED is what saved() has risen by
+# load NAME CLIENTS OPTION...: SAVED is the datagrams of replica 2, less its packets. Those are counted
+# for a little longer, so it is never too high.
 load()
 {
-	SAVED=$(saved)
-	start_bench "$1" 100-103 -n 400 -d 4
+	SAVED=$(packets)
+	SAVED=$((SAVED - $(counter 2 tx_packets)))
+	start_bench "$@"
 	history_suite "$1"
-	SAVED=$(($(saved) - SAVED))
+	SAVED=$((SAVED + $(counter 2 tx_packets)))
+	SAVED=$((SAVED - $(packets)))
+	diag "$1: $SAVED packets are saved"
 }
 
 make_net 4
@@ -30,10 +33,12 @@ done
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s Heartbeat=60s
 start_cluster k u k k
 
-load shared
+load votes 100-103 -n 400 -d 4
 check "votes have shared packets" [ "$SAVED" -gt 30 ]
+load fragments 100-100 -n 120 -d 1 --value-size 20000
+check "so have the fragments of results" [ "$SAVED" -gt 10 ]
 echo N >$OFFLOAD
-load alone
+load alone 100-103 -n 200 -d 4 --value-size 3000
 echo Y >$OFFLOAD
 check "none have without offload" [ "$SAVED" -le 0 ]
 check_is "no datagram was cut in the wrong place" "$(fields 0 drop_magic drop_length drop_mac)" "0 0 0"

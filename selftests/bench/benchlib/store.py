@@ -7,8 +7,11 @@ from .vm import Guest
 KERNEL, USER = "j0", "w0"
 # Operations of a round, by clients.
 OPERATIONS = {1: 340, 8: 500, 64: 1500, 256: 3000}
-ROWS = [(work, clients) for work in ("put", "logged", "get") for clients in (1, 8, 64)]
-SHORT = [("logged", 1), ("put", 1), ("put", 8), ("put", 64), ("get", 1), ("get", 64)]
+ROWS = [*((work, clients) for work in ("put", "logged", "get") for clients in (1, 8, 64)),
+        ("mix", 8), ("cold", 1), ("cold", 64)]
+SHORT = [("logged", 1), ("put", 1), ("put", 8), ("put", 64), ("get", 1), ("get", 64), ("cold", 1)]
+NAMES = {"put": "`put`", "logged": "`put --logged`", "get": "`get`", "mix": "9 `get`, 1 `put`",
+         "cold": "`get` of a new key"}
 AIMS = {"latency": lambda x: x <= 0.5, "p999": lambda x: x <= 0.33,
         "throughput": lambda x: x >= 1.5}
 
@@ -64,7 +67,7 @@ def both_clocks(tables, ending):
 
     return table(["by", "operation", "clients", "median latency", "99.9th percentile",
                   "throughput", "kernel: median, µs", "99.9th, µs", "ops/s", "operations"],
-                 [[clock, row["work"].replace("logged", "logged put"), row["clients"],
+                 [[clock, NAMES[row["work"]], row["clients"],
                    *(judged(row, what) for what in AIMS),
                    *(round(f["median"]) for f in row["kernel"]), row["operations"]]
                   for clock, key in (("clock", ending), ("instructions", ending + "_icount"))
@@ -77,7 +80,7 @@ def measure_short(header):
     publish("short", {**header, "tables": tables}, [
         *heading("The key-value store in short: kernel / userspace", header),
         *table(["operation", "clients", "idle processors", "busy processors"],
-               [[f"`{both[0]['work'].replace('logged', 'put --logged')}`", both[0]["clients"],
+               [[NAMES[both[0]["work"]], both[0]["clients"],
                  *(", ".join(f"{row[what]['median']:.2f}" for what in AIMS) for row in both)]
                 for both in zip(*tables)])])
 
@@ -89,7 +92,8 @@ def measure(header):
     publish("store", {**header, "tables": tables}, [
         *heading("The key-value store: kernel / userspace", header),
         "The aims are 0.5 for the median, 0.33 for the 99.9th percentile and 1.5 for throughput.",
-        "The percentile is of all rounds together. `README.md` says where the time is.", "",
+        "The percentile is of all rounds together. `README.md` says where the time is.",
+        "All 1000 keys have been read before a `get` is measured. A new key has no value.", "",
         "## Idle processors", "", *both_clocks(tables, ""),
         "## Busy processors", "", "Two computations share the replicas' processor.", "",
         *both_clocks(tables, "_busy")])
