@@ -24,7 +24,7 @@ struct pbft_tx *pbft_train_place(struct pbft_instance *inst, const struct pbft_o
 	struct pbft_trains *t = &inst->trains;
 	u64 seq = le64_to_cpu(hdr->seq);
 
-	if (!pbft_is_vote(out) || !READ_ONCE(pbft_offload))
+	if (!pbft_is_vote(out) || out->auth != PBFT_AUTH_MAC || !READ_ONCE(pbft_offload))
 		return NULL;
 	if (seq > inst->settled.committed + 1)
 		t->until = max(t->until, seq + LINGER);
