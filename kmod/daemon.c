@@ -137,7 +137,7 @@ struct answer {
 	const struct pbft_nl_usage *usage;
 	const struct pbft_read *read;
 	u64 since;
-	struct pbft_topics topics;	/* of the read, or changed by the batch; NULL in it: not told */
+	struct pbft_topics topics;	/* the read's, or the changed ones; all zero: not told */
 };
 
 static int answer_read(struct pbft_cache *cache, struct pbft_core *core, u64 now,

@@ -85,7 +85,8 @@ done
 check "four replicas of today" put upgraded
 end TERM 3
 : >out
-check "the first release refuses a journal of today" says 'version' "$old/pbftd" --userspace -c cluster.conf \
+check "the first release refuses a journal of today" says 'journal is of a version' \
+	"$old/pbftd" --userspace -c cluster.conf \
 	-k keys/replica-3.key --self 3 --db db.3 --journal j3
 run 3 "$new"
 check "and has left it as it was" together 3

@@ -185,7 +185,7 @@ enum pbft_attr {
 
 	/* the cache of READs */
 	PBFT_A_CACHE,		/* u32, BIND's reply: its bytes; the next two are known */
-	PBFT_A_TOPICS,		/* u16 each, READ_DONE: the result holds until one of them changes */
+	PBFT_A_TOPICS,		/* u16 each, READ_DONE: the result holds until one changes */
 	PBFT_A_CHANGED,		/* u16 each, EXECUTED: no other topic has changed */
 
 	__PBFT_A_MAX,
