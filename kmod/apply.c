@@ -508,12 +508,13 @@ static bool read_by_ring(struct pbft_instance *inst, const struct pbft_message *
 	return ring_put_lesser(inst, m, RING_READS_MAX);
 }
 
+/* A tentative batch may be final by the time that the daemon has answered. */
 static bool read_by_cache(struct pbft_instance *inst, struct pbft_core *core,
 			  const struct pbft_read *read)
 {
 	struct pbft_read_answer ans;
 
-	if (!pbft_cache_find(inst->daemon.cache, read, &ans) ||
+	if (!pbft_cache_find(inst->daemon.cache, read, &ans) || !pbft_reads_from(core, ans.seq) ||
 	    pbft_read_done(core, inst->now, read, &ans))
 		return false;
 	pbft_count(inst, PBFT_STAT_READS_CACHED);

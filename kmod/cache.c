@@ -39,9 +39,16 @@ struct pbft_cache {
 
 /* ---- entries --------------------------------------------------------------------------- */
 
+_Static_assert(sizeof(struct entry) + PBFT_CACHE_ENTRY_MAX <= 4096, "an entry needs one page at most");
+
+/* The allocator rounds up, at most so far. */
 static u32 size_of(u32 op_len, u32 result_len)
 {
-	return sizeof(struct entry) + op_len + result_len;
+	u32 size = 128;
+
+	while (size < sizeof(struct entry) + op_len + result_len)
+		size *= 2;
+	return size;
 }
 
 static void drop(struct pbft_cache *c, struct entry *e)

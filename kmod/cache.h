@@ -11,7 +11,7 @@
 #include "siphash.h"
 
 #define PBFT_CACHE_BYTES	(8u << 20)
-#define PBFT_CACHE_ENTRY_MAX	4000	/* bytes of an operation and its result */
+#define PBFT_CACHE_ENTRY_MAX	3900	/* bytes of an operation and its result */
 
 /* Parts of the state, by numbers that the daemon chooses. */
 struct pbft_topics {

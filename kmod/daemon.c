@@ -186,7 +186,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		pbft_watch_usage(inst->watch, now, a->usage);
 		return 0;
 	case PBFT_CMD_RECOVERY:
-		pbft_cache_forget(cache);	/* a page may have been repaired */
+		pbft_cache_forget(cache);	/* pages may be repaired */
 		pbft_recovery_told(inst, core, a->recovery);
 		err = 0;
 		break;

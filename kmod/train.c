@@ -9,6 +9,7 @@
  * The same tasklet ends the core's burst, so that the requests among those datagrams share a batch.
  */
 #include <linux/module.h>
+#include "disk.h"
 #include "io.h"
 
 /* Messages wait for so many batches after the last that overlapped. */
@@ -33,10 +34,13 @@ struct pbft_tx *pbft_train_place(struct pbft_instance *inst, const struct pbft_o
 	return &t->waiting[t->count++];
 }
 
-/* More batches would only queue behind those that the daemon is at. So the burst lasts as long. */
-static bool burst_is_over(const struct pbft_instance *inst)
+/*
+ * More batches would only queue behind those that the daemon is at. So the burst lasts as long,
+ * and while the journal is behind. Both enter the core when they have caught up.
+ */
+static bool burst_is_over(struct pbft_instance *inst)
 {
-	return inst->core && pbft_burst_waits(inst->core) &&
+	return inst->core && pbft_burst_waits(inst->core) && pbft_disk_ready(inst) &&
 	       !(inst->daemon.unanswered && pbft_app_awaited(inst->core));
 }
 

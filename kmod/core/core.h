@@ -347,6 +347,8 @@ struct pbft_read_answer {
 };
 
 void pbft_out_read(const struct pbft_out *out, struct pbft_read *read);
+/* Would a client get an answer that comes from the state after batch @seq? */
+bool pbft_reads_from(const struct pbft_core *core, u64 seq);
 
 /**
  * pbft_read_done() - answers PBFT_OUT_READ

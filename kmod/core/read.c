@@ -110,6 +110,12 @@ static bool may_read(const struct pbft_core *c)
 	       c->executed.seq >= max(c->read_floor, c->amnesia.point);
 }
 
+/* With a tentative batch set aside the state would be older than what clients know. */
+bool pbft_reads_from(const struct pbft_core *c, u64 seq)
+{
+	return may_read(c) && seq == c->executed.seq && !c->ahead.answered;
+}
+
 /* ---- reads ----------------------------------------------------------------- */
 
 static void reply(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
@@ -249,9 +255,7 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 		/* what is executed tentatively is not executed, nor what is to be replaced */
 		if (ans->res && ans->seq <= c->executed.seq && !c->repairing)
 			found(c, cl, r->session, r->t, ans->res);
-	} else if (ans->res && may_read(c) && ans->seq == c->executed.seq &&
-		   !c->ahead.answered) {
-		/* with a tentative batch set aside it would be older than what clients know */
+	} else if (ans->res && pbft_reads_from(c, ans->seq)) {
 		c->cnt.reads++;
 		reply(c, cl, r->session, r->t, r->replier, ans);
 	} else {

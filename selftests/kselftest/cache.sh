@@ -41,9 +41,12 @@ end "$(daemon_pid 3)"
 PBFTD_OPTIONS=--no-cache start_daemon 3
 check "put" kv put alpha one
 check "a get is answered from the caches" wait_until cached one 0 1 2
+check "a daemon's first batch after a read empties them" kv put beta zero
+check "all have executed the same" wait_until agree head 0 1 2 3
+check "they fill again" wait_until cached one 0 1 2
 check "another key is written" kv put beta one
 check "all have executed the same" wait_until agree head 0 1 2 3
-check "the first is still in the caches" wait_until cached one 0 1 2
+check "the first is still in the caches" cached one 0 1 2
 daemons STOP
 check "which need no daemon" cached one 0 1 2
 daemons CONT
@@ -61,7 +64,7 @@ check "a new daemon is asked anew" asks_anew 0
 
 start_bench mixed 100-103 -n 400 --read-percent 85
 history_suite mixed
-check "the key is kept through all that" wait_until cached two 1
+check "the key is in the cache" wait_until cached two 1
 check "a recovery" in_ns 1 pbftctl recover "$NAME"
 records "$T/more.rec" 1 1
 recovered() { kv load "$T/more.rec" && field_is 1 recovery = "done"; }

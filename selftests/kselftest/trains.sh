@@ -5,7 +5,16 @@
 . "$(dirname "$0")/../lib.sh"
 
 need pbft-bench check-history
+need_module
 OFFLOAD=/sys/module/pbft/parameters/offload
+was=$(cat $OFFLOAD)
+put_back()
+{
+	ended=$?
+	echo "$was" >$OFFLOAD
+	return $ended
+}
+trap 'put_back; finish' EXIT
 
 packets()
 {
@@ -13,7 +22,7 @@ packets()
 }
 
 # load NAME CLIENTS OPTION...: SAVED is the datagrams of replica 2, less its packets. Those are counted
-# for a little longer, so it is never too high.
+# for a little longer, but the last may still be delayed.
 load()
 {
 	SAVED=$(packets)
@@ -33,13 +42,13 @@ done
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s Heartbeat=60s
 start_cluster k u k k
 
+echo Y >$OFFLOAD
 load votes 100-103 -n 400 -d 4
 check "votes have shared packets" [ "$SAVED" -gt 30 ]
 load fragments 100-100 -n 120 -d 1 --value-size 20000
 check "so have the fragments of results" [ "$SAVED" -gt 10 ]
 echo N >$OFFLOAD
 load alone 100-103 -n 200 -d 4 --value-size 3000
-echo Y >$OFFLOAD
-check "none have without offload" [ "$SAVED" -le 0 ]
+check "none have without offload" [ "$SAVED" -le 5 ]
 check_is "no datagram was cut in the wrong place" "$(fields 0 drop_magic drop_length drop_mac)" "0 0 0"
 agree_suite 0 1 2 3

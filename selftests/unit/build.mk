@@ -71,7 +71,7 @@ unit-app-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += unit-cache
 unit-cache-src = selftests/unit/test-cache.c selftests/unit/kvstore.c userspace/pbftd/app.c kmod/cache.c \
-	$(pbftd-store-src) $(libpbft-client-src)
+	selftests/redis/execute.c $(pbftd-store-src) $(libpbft-client-src)
 unit-cache-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += unit-service

@@ -5,7 +5,7 @@
  */
 #include <time.h>
 
-#include "kvstore.h"
+#include "../redis/execute.h"
 #include "pbftd/app.h"
 #include "pbftd/service.h"
 #include "tap.h"
@@ -92,7 +92,7 @@ static void test_room(void)
 /* ---- behind the application ------------------------------------------------------------- */
 
 #define KEYS		12
-#define QUESTIONS	(KEYS + 1)	/* the last lists them all */
+#define QUESTIONS	(KEYS + 2)	/* the last two are about them all */
 #define AHEAD		4		/* batches that are executed and not answered */
 
 struct truth {
@@ -107,12 +107,18 @@ static u32 executed, answered, hits, false_hits;
 
 static struct pbft_read question(u32 i)
 {
-	static u8 op[32];
+	static struct test_op op;
 	const char key = 'a' + i;
-	const int len = i < KEYS ? pbft_kv_get(op, sizeof(op), &key, 1) :
-				   pbft_kv_list(op, sizeof(op), "", 0, NULL, 0, KEYS);
 
-	return (struct pbft_read){ .client = 100 + lrand48() % 3, .op = op, .op_len = len };
+	if (i < KEYS) {
+		op.len = pbft_kv_get(op.b, PBFT_OP_MAX, &key, 1);
+	} else if (i == KEYS || st->service == &pbft_service_kv) {
+		op.len = pbft_kv_list(op.b, PBFT_OP_MAX, "", 0, NULL, 0, KEYS);
+	} else {
+		test_op_begin(&op, 0, NULL, 0);
+		test_op_add(&op, "mget a b c d e f g h i j k l");
+	}
+	return (struct pbft_read){ .client = 100 + lrand48() % 3, .op = op.b, .op_len = op.len };
 }
 
 static void find_out(struct truth *t)

@@ -267,10 +267,17 @@ static bool all_even(void)
 
 /* ---- tests ------------------------------------------------------------------------------ */
 
-static void test_agreement(void)
+/* Large batches make few numbers. Heartbeats bring the rest. */
+static bool stable_in_view_0(void)
 {
 	struct pbft_status st;
 
+	pbft_replica_status(nodes[0].r, &st);
+	return st.view == 0 && st.h > 0;
+}
+
+static void test_agreement(void)
+{
 	/* this service has no sessions, so a busy machine must not make anybody ask again */
 	ok(start_all(4, "Timeout = 60s\nHeartbeat = 100ms\n"),
 	   "four replicas start");
@@ -281,8 +288,7 @@ static void test_agreement(void)
 	ok(run(all_even, 120000 * MS), "all replicas reach the same state");
 	ok(nodes[0].s.ops == 523 && nodes[3].s.ops == 523,
 	   "each operation is executed once");
-	pbft_replica_status(nodes[0].r, &st);
-	ok(st.view == 0 && st.h > 0, "in view 0, with a stable checkpoint");
+	ok(run(stable_in_view_0, 120000 * MS), "in view 0, with a stable checkpoint");
 	ok(pbft_replica_counters(nodes[1].r)->tentative &&
 	   !pbft_replica_counters(nodes[0].r)->tentative,
 	   "who can undo executes before it is committed");

@@ -529,8 +529,9 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 	}
 	ans.seq = app->st->head.seq;
 	ans.res = rc ? &res : NULL;
+	/* a recovery repairs pages between two batches */
 	if (b->caches)
-		b->topics = pbft_recent_topics(app->st);
+		b->topics = app->recovery_state == PBFT_RECOVERY_RUNNING ? NULL : pbft_recent_topics(app->st);
 	check_backend(app, b->ops->read_done(b, read, &ans));
 }
 

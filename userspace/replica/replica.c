@@ -406,6 +406,8 @@ static int round_of_datagrams(struct pbft_replica *r)
 		if (n > 0)
 			total += n;
 	} while (more && total < ROUND_MAX);
+	if (!rep_disk_ready(r))
+		rep_disk_commit(r);
 	pbft_burst_ends(r->core, r->now);
 	rep_drain(r);
 	tick(r);
