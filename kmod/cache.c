@@ -22,7 +22,8 @@ struct entry {
 	struct pbft_digest digest;
 	u32 pass;			/* of this client; 0: it is a result */
 	u32 op_len;
-	u32 topics;
+	u8 topics;
+	bool digested;			/* when it was first found: many never are */
 	u16 topic[PBFT_TOPICS_MAX];
 	u8 bytes[];			/* operation and result */
 };
@@ -164,7 +165,7 @@ static bool can_keep(const struct pbft_cache *c, const struct pbft_read *read)
 }
 
 void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
-		     struct pbft_read_answer *ans, const struct pbft_topics *topics)
+		     const struct pbft_read_answer *ans, const struct pbft_topics *topics)
 {
 	struct entry **bucket, *e;
 
@@ -187,8 +188,6 @@ void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
 	memcpy(e->topic, topics->topic, e->topics * sizeof(e->topic[0]));
 	memcpy(e->bytes, read->op, e->op_len);
 	memcpy(e->bytes + e->op_len, ans->res->data, e->res.len);
-	pbft_result_digest(&e->digest, e->res.status, e->res.data, e->res.len);
-	ans->digest = &e->digest;
 }
 
 /* ---- what clients ask -------------------------------------------------------------------- */
@@ -196,13 +195,16 @@ void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 		     struct pbft_read_answer *ans)
 {
-	const struct entry *e;
+	struct entry *e;
 
 	if (!can_keep(c, read) || !has_pass(c, read->client))
 		return false;
 	e = result_in(c, *result_bucket(c, read), read);
 	if (!e)
 		return false;
+	if (!e->digested)
+		pbft_result_digest(&e->digest, e->res.status, e->res.data, e->res.len);
+	e->digested = true;
 	*ans = (struct pbft_read_answer){
 		.seq = c->seq, .since = e->since, .res = &e->res, .digest = &e->digest,
 	};

@@ -31,12 +31,9 @@ void pbft_cache_free(struct pbft_cache *c);
 void pbft_cache_moved(struct pbft_cache *c, u64 seq, const struct pbft_topics *changed);
 /* It stands where it stood, but anything may differ. */
 void pbft_cache_forget(struct pbft_cache *c);
-/*
- * @ans holds until one of @topics changes, for every client that has had such an answer. It may
- * get its digest, which is valid until the next call.
- */
+/* @ans holds until one of @topics changes, for every client that has had such an answer. */
 void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
-		     struct pbft_read_answer *ans, const struct pbft_topics *topics);
+		     const struct pbft_read_answer *ans, const struct pbft_topics *topics);
 /* What would the daemon answer? *@ans is valid until the next call. */
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 		     struct pbft_read_answer *ans);

@@ -143,7 +143,7 @@ struct answer {
 static int answer_read(struct pbft_cache *cache, struct pbft_core *core, u64 now,
 		       const struct answer *a)
 {
-	struct pbft_read_answer ans = {
+	const struct pbft_read_answer ans = {
 		.seq = a->seq, .since = a->since, .res = a->results,
 	};
 

@@ -169,10 +169,8 @@ static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result
 
 static int on_read(struct pbft_backend *b, const struct pbft_read *read, const struct pbft_read_answer *ans)
 {
-	struct pbft_read_answer copy = *ans;
-
 	if (b->topics)
-		pbft_cache_keep(cache, read, &copy, b->topics);
+		pbft_cache_keep(cache, read, ans, b->topics);
 	ask_cache();
 	return 0;
 }
