@@ -9,7 +9,8 @@ KERNEL, USER = "j0", "w0"
 OPERATIONS = {1: 340, 8: 500, 64: 1500, 256: 3000}
 ROWS = [*((work, clients) for work in ("put", "logged", "get") for clients in (1, 8, 64)),
         ("mix", 8), ("cold", 1), ("cold", 64)]
-SHORT = [("logged", 1), ("put", 1), ("put", 8), ("put", 64), ("get", 1), ("get", 64), ("cold", 1)]
+SHORT = [("logged", 1), ("logged", 64), ("put", 1), ("put", 8), ("put", 64), ("get", 1),
+         ("get", 64), ("cold", 1)]
 NAMES = {"put": "`put`", "logged": "`put --logged`", "get": "`get`", "mix": "9 `get`, 1 `put`",
          "cold": "`get` of a new key"}
 AIMS = {"latency": lambda x: x <= 0.5, "p999": lambda x: x <= 0.33,
