@@ -268,6 +268,22 @@ static void test_long(void)
 	peers_stop(&p);
 }
 
+/* No result has this digest, so it was not computed again. */
+static void test_known_digest(void)
+{
+	const struct pbft_result res = { .len = sizeof(found), .data = found };
+	const struct pbft_digest d = peers_digest('d');
+	const struct pbft_read_answer ans = { .seq = 3, .res = &res, .digest = &d };
+
+	start(true);
+	peers_run_to(&p, 3);
+	ok(pbft_reads_from(p.core, 3) && !pbft_reads_from(p.core, 2), "only the last state answers");
+	ok(asked(1) && !pbft_read_done(p.core, p.now, &p.read, &ans), "an answer comes with its digest");
+	peers_drain(&p);
+	ok(p.sent[PBFT_READ_REPLY] == 1 && pbft_digest_eq(&p.reply.result_digest, &d), "which the reply has");
+	peers_stop(&p);
+}
+
 int main(void)
 {
 	test_off();
@@ -279,5 +295,6 @@ int main(void)
 	test_owed();
 	test_untold();
 	test_long();
+	test_known_digest();
 	return done_testing();
 }
