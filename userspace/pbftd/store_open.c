@@ -69,6 +69,29 @@ static int put(struct pbft_store *st, u32 session, u32 index, u8 status, const v
 	       pbft_store_save_session(st, session, &s, known);
 }
 
+/* Reply @index of FACTS, with @least bytes or more, as @count numbers. Those that it lacks are zero. */
+static int get_numbers(struct pbft_store *st, u32 index, u32 least, u64 *number, u32 count)
+{
+	struct pbft_result res;
+	const int err = pbft_store_begin(st) ?: get(st, FACTS, index, least, count * sizeof(*number), &res);
+
+	memset(number, 0, count * sizeof(*number));
+	if (!err)
+		memcpy(number, res.data, res.len);
+	for (u32 i = 0; i < count; i++)
+		number[i] = le64_to_cpu(number[i]);
+	return err == -ENOENT ? 0 : err;
+}
+
+static int put_numbers(struct pbft_store *st, u32 index, const u64 *number, u32 count)
+{
+	__le64 stored[sizeof(union allowances) / sizeof(u64)];	/* the longer of the two */
+
+	for (u32 i = 0; i < count; i++)
+		stored[i] = cpu_to_le64(number[i]);
+	return put(st, FACTS, index, PBFT_ST_OK, stored, count * sizeof(*stored));
+}
+
 /* A row that was never written is all zero. */
 static const void *id_at(struct pbft_open_book *book, u32 place)
 {
@@ -99,19 +122,13 @@ static int put_id(struct pbft_store_book *b, u32 place, const struct pbft_digest
 int pbft_store_book(struct pbft_store *st, struct pbft_store_book *b)
 {
 	union facts f;
-	__le64 stored[ARRAY_SIZE(f.number)] = { 0 };
-	struct pbft_result res;
-	const int err = pbft_store_begin(st) ?: get(st, FACTS, 0, sizeof(stored), sizeof(stored), &res);
+	const int err = get_numbers(st, 0, sizeof(f), f.number, ARRAY_SIZE(f.number));
 
-	if (!err)
-		memcpy(stored, res.data, sizeof(stored));
-	for (u32 i = 0; i < ARRAY_SIZE(stored); i++)
-		f.number[i] = le64_to_cpu(stored[i]);
 	*b = (struct pbft_store_book){
 		.book = { &pbft_open_rule, st->opts.cluster, f.is, id_at },
 		.seq = f.seq, .time = f.time, .before = f.before, .st = st,
 	};
-	return err == -ENOENT ? 0 : err;
+	return err;
 }
 
 static int put_facts(struct pbft_store_book *b, const struct pbft_log_head *head, u64 before)
@@ -119,39 +136,27 @@ static int put_facts(struct pbft_store_book *b, const struct pbft_log_head *head
 	const union facts f = {
 		{ b->book.is, head->seq, head->time, b->seq == head->seq ? b->before : before }
 	};
-	__le64 stored[ARRAY_SIZE(f.number)];
 
-	for (u32 i = 0; i < ARRAY_SIZE(stored); i++)
-		stored[i] = cpu_to_le64(f.number[i]);
-	return put(b->st, FACTS, 0, PBFT_ST_OK, stored, sizeof(stored));
+	return put_numbers(b->st, 0, f.number, ARRAY_SIZE(f.number));
 }
 
 int pbft_store_allowances(struct pbft_store *st, struct pbft_open_allowances *a)
 {
 	union allowances u;
-	__le64 stored[ARRAY_SIZE(u.number)] = { 0 };
-	struct pbft_result res;
-	const int err = pbft_store_begin(st) ?: get(st, FACTS, 1, sizeof(u64), sizeof(stored), &res);
+	const int err = get_numbers(st, 1, sizeof(u64), u.number, ARRAY_SIZE(u.number));
 
-	if (!err)
-		memcpy(stored, res.data, res.len);
-	for (u32 i = 0; i < ARRAY_SIZE(stored); i++)
-		u.number[i] = le64_to_cpu(stored[i]);
 	*a = u.are;
-	return err == -ENOENT ? 0 : err;
+	return err;
 }
 
 static int put_allowances(struct pbft_store *st, const struct pbft_open_allowances *a)
 {
 	const union allowances u = { *a };
-	__le64 stored[ARRAY_SIZE(u.number)];
-	u32 count = 0;
+	u32 count = ARRAY_SIZE(u.number);
 
-	for (u32 i = 0; i < ARRAY_SIZE(stored); i++) {
-		stored[i] = cpu_to_le64(u.number[i]);
-		count = u.number[i] ? i + 1 : count;
-	}
-	return a->refills ? put(st, FACTS, 1, PBFT_ST_OK, stored, count * sizeof(u64)) : 0;
+	while (count && !u.number[count - 1])
+		count--;
+	return a->refills ? put_numbers(st, 1, u.number, count) : 0;
 }
 
 int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result *res)
