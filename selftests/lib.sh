@@ -317,7 +317,9 @@ make_net()
 # ---- clusters ----------------------------------------------------------------------
 
 # make_conf N [Key=Value...]: $CONF and $KEYS for replicas 0..N-1, clients $CLIENTS.
-# Idle clusters move slowly, so that replicas can be seen to agree.
+# Idle clusters move slowly, so that replicas can be seen to agree. All replicas share this
+# machine, so together they send at most 1000 STATUS messages a second: a busy emulator that loses
+# some would be asked for more, and never catch up.
 make_conf()
 {
 	count=$1
@@ -325,6 +327,10 @@ make_conf()
 	case "$*" in
 	*Heartbeat=*) ;;
 	*) set -- "$@" "Heartbeat=${HEARTBEAT:-3s}" ;;
+	esac
+	case "$*" in
+	*StatusInterval=*) ;;
+	*) [ "$count" -le 10 ] || set -- "$@" "StatusInterval=$((count * (count - 1)))ms" ;;
 	esac
 	reps=
 	i=0

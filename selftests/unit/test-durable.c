@@ -337,22 +337,27 @@ static bool finish_load(void)
 	return run(all_answered) && !failed && run(all_even);
 }
 
+/* They do once the replicas have each other's STATUS. A short load may end before that. */
+static bool votes_left_early(void)
+{
+	some_answered();
+	return pbft_counters_get(pbft_replica_core(nodes[1].r))->early;
+}
+
 /* ---- tests ------------------------------------------------------------------------------ */
 
 static void test_crash_of_all(void)
 {
-	u64 view, before, early = 0;
+	u64 view, before;
 	u32 i;
 
 	ok(make(PBFT_JOURNAL_SYNC), "four replicas with journals start");
 	ok(load(500), "500 operations");
 	ok(clock_ns(CLOCK_REALTIME) - nodes[0].first_time < 300000 * MS,
 	   "the time of the first one is the time of day");
-	view = status(1).view;
-	for (i = 0; i < N; i++)
-		early += pbft_counters_get(pbft_replica_core(nodes[i].r))->early;
-	ok(early && pbft_counters_get(pbft_replica_core(nodes[0].r))->flush_waits,
+	ok(run(votes_left_early) && pbft_counters_get(pbft_replica_core(nodes[0].r))->flush_waits,
 	   "votes leave early, and those that wait are counted");
+	view = status(1).view;
 	before = journal(0).stats.records;
 	ok(before > journal(0).stats.syncs, "%llu records took %llu flushes",
 	   (unsigned long long)before, (unsigned long long)journal(0).stats.syncs);
@@ -368,7 +373,6 @@ static void test_crash_of_all(void)
 	ok(finish_load(), "every operation is answered, all states are equal");
 	/* this service has no sessions: what is sent again, is executed again */
 	ok(nodes[0].ops >= sent, "each operation was executed");
-	ok(status(0).view == view || early, "in that view, unless votes had left early");
 }
 
 /* Position in the file of the last frame, by its own header. */
