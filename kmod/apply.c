@@ -8,10 +8,9 @@
  * certificate: nobody but the daemon is woken. Whatever that cannot do is
  * done by a work item. A full socket or a slow daemon stalls delivery and
  * loses nothing; the core holds every batch until it is answered, and tells a
- * daemon that binds anew what is to be repeated. Daemons' datagrams are lesser
- * goods: bounded for each peer, dropped when there is no room, and never in the
- * way of tasks. That it should recover, or that our keys have moved on, is not the
- * core's business: a word to the daemon, at once.
+ * daemon that binds anew what is to be repeated. Daemons' datagrams and READs
+ * (lesser.c) are never in the way of tasks. That it should recover, or that our keys
+ * have moved on, is not the core's business: a word to the daemon, at once.
  *
  * What is first in the queue is in one hand at a time. The work item has it unless
  * daemon.in_place is set; that is set and cleared under the instance's lock, only
@@ -22,24 +21,14 @@
  * A daemon with a ring gets tasks, READs and datagrams there, under the lock. Only a task that is
  * too large for it is the work item's, while daemon.announced is set.
  */
-#include <linux/log2.h>
-#include <linux/mm.h>
-#include <linux/random.h>
-#include <linux/slab.h>
 #include <net/sock.h>
 #include "apply.h"
-#include "cache.h"
-#include "events.h"
-#include "disk.h"
+#include "lesser.h"
 #include "netlink.h"
 #include "ring.h"
 
 /* Batches that may be with the daemon and not answered. */
 #define APPLY_CREDIT	64
-/* Datagrams of one peer that wait for the daemon. A state transfer brings many short ones. */
-#define PEER_RECV_MAX(len)	((len) > 2048 ? 64 : 512)
-/* READs that wait for it: a flood of them delays what is ordered by no more. */
-#define READS_MAX	256
 /* Until a full socket is tried again. */
 #define STALL_DELAY	max(1, HZ / 250)
 /* The largest message made in softirq: copying more holds up others, and may lack memory. */
@@ -50,13 +39,6 @@
 #define RING_READS_MAX	(32 * 1024)
 /* ... and a peer's datagram. */
 #define RING_PEERS_MAX	(128 * 1024)
-
-/* Of an skb in peer_recv: the peer it is charged to; NULL: a READ. */
-struct peer_recv_cb {
-	struct pbft_peer *peer;
-};
-
-#define PEER_RECV_CB(skb) ((struct peer_recv_cb *)(skb)->cb)
 
 /* ---- the queue, under inst->lock --------------------------------------------- */
 
@@ -74,6 +56,12 @@ static void queue_pop(struct pbft_daemon *d)
 {
 	pbft_batch_put(queue_at(d, d->head)->batch);
 	d->head++;
+}
+
+void pbft_tasks_purge(struct pbft_daemon *d)
+{
+	while (!queue_empty(d))
+		queue_pop(d);
 }
 
 /* The latest of these makes those right before it pointless. */
@@ -215,19 +203,6 @@ static bool sock_full(const struct sock *sk, u32 bytes)
 	u32 used = atomic_read(&sk->sk_rmem_alloc);
 
 	return used && used + bytes > (u32)READ_ONCE(sk->sk_rcvbuf);
-}
-
-static void peer_recv_release(struct pbft_daemon *d, struct sk_buff *skb)
-{
-	struct pbft_peer *peer = PEER_RECV_CB(skb)->peer;
-
-	if (peer) {
-		atomic_dec(&peer->daemon_queued);
-		pbft_peer_put(peer);
-	} else {
-		atomic_dec(&d->reads);
-	}
-	memset(skb->cb, 0, sizeof(skb->cb));	/* netlink's from here */
 }
 
 /* To whom: that cannot change under who delivers. */
@@ -403,8 +378,8 @@ void pbft_daemon_rekeyed(struct pbft_instance *inst)
 
 static int deliver_datagram(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
-	bool read = !PEER_RECV_CB(dv->skb)->peer;
 	struct pbft_daemon *d = &inst->daemon;
+	bool read;
 	int err;
 
 	if (sock_full(dv->sk, dv->skb->truesize)) {
@@ -412,7 +387,7 @@ static int deliver_datagram(struct pbft_instance *inst, struct pbft_delivery *dv
 		skb_queue_head(&d->peer_recv, dv->skb);
 		return -EAGAIN;
 	}
-	peer_recv_release(d, dv->skb);
+	read = pbft_lesser_release(d, dv->skb);
 	err = genlmsg_unicast(inst->net, dv->skb, dv->portid);
 	if (!read)
 		pbft_count(inst, err ? PBFT_STAT_PEER_LOST : PBFT_STAT_PEER_RECEIVED);
@@ -455,7 +430,7 @@ static bool ring_put_lesser(struct pbft_instance *inst, const struct pbft_messag
 	       pbft_ring_used(d->ring) < most && ring_put(inst, m, size);
 }
 
-static bool datagram_by_ring(struct pbft_instance *inst, const struct pbft_message *m)
+bool pbft_datagram_by_ring(struct pbft_instance *inst, const struct pbft_message *m)
 {
 	bool put;
 
@@ -469,187 +444,12 @@ static bool datagram_by_ring(struct pbft_instance *inst, const struct pbft_messa
 	return put;
 }
 
-enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
-				     struct pbft_peer *peer, const void *data,
-				     u32 len)
+bool pbft_read_by_ring(struct pbft_instance *inst, const struct pbft_message *m)
 {
-	const struct pbft_message m = {
-		.cmd = PBFT_CMD_PEER_RECV, .data = data, .len = len, .peer = peer->id,
-	};
-	struct pbft_daemon *d = &inst->daemon;
-	struct sk_buff *skb;
-	u32 portid = READ_ONCE(d->portid);
-
-	if (!portid || len > U16_MAX - NLA_HDRLEN) {
-		pbft_count(inst, PBFT_STAT_PEER_LOST);
-		return PBFT_OK;
-	}
-	if (datagram_by_ring(inst, &m))
-		return PBFT_OK;
-	if (atomic_inc_return(&peer->daemon_queued) > PEER_RECV_MAX(len)) {
-		atomic_dec(&peer->daemon_queued);
-		pbft_count(inst, PBFT_STAT_PEER_LOST);
-		return PBFT_DROP_QUOTA;
-	}
-	skb = pbft_message_skb(inst, &m, portid, GFP_ATOMIC);
-	if (!skb) {
-		atomic_dec(&peer->daemon_queued);
-		return PBFT_DROP_NOMEM;
-	}
-	PEER_RECV_CB(skb)->peer = pbft_peer_get(peer);
-	skb_queue_tail(&d->peer_recv, skb);
-	queue_delayed_work(pbft_wq, &d->work, 0);
-	return PBFT_OK;
-}
-
-static bool read_by_ring(struct pbft_instance *inst, const struct pbft_message *m)
-{
+	if (!inst->daemon.ring)
+		return false;
 	ring_fill(inst);
 	return ring_put_lesser(inst, m, RING_READS_MAX);
-}
-
-/* A tentative batch may be final by the time that the daemon has answered. */
-static bool read_by_cache(struct pbft_instance *inst, struct pbft_core *core,
-			  const struct pbft_read *read)
-{
-	struct pbft_read_answer ans;
-
-	if (!pbft_cache_find(inst->daemon.cache, read, &ans) || !pbft_reads_from(core, ans.seq) ||
-	    pbft_read_done(core, inst->now, read, &ans))
-		return false;
-	pbft_count(inst, PBFT_STAT_READS_CACHED);
-	return true;
-}
-
-/* May be lost: the client has it ordered then. */
-void pbft_daemon_read(struct pbft_instance *inst, struct pbft_core *core,
-		      const struct pbft_out *out)
-{
-	struct pbft_daemon *d = &inst->daemon;
-	struct sk_buff *skb = NULL;
-	struct pbft_read read;
-	const struct pbft_message m = { .cmd = PBFT_CMD_READ, .read = &read };
-
-	if (!d->portid)
-		return;
-	pbft_out_read(out, &read);
-	if (read_by_cache(inst, core, &read) || (d->ring && read_by_ring(inst, &m)))
-		return;
-	if (atomic_inc_return(&d->reads) <= READS_MAX)
-		skb = pbft_message_skb(inst, &m, d->portid, GFP_ATOMIC);
-	if (!skb) {
-		atomic_dec(&d->reads);
-		return;
-	}
-	PEER_RECV_CB(skb)->peer = NULL;
-	skb_queue_tail(&d->peer_recv, skb);
-	queue_delayed_work(pbft_wq, &d->work, 0);
-}
-
-/* ---- the binding --------------------------------------------------------------------- */
-
-static void peer_recv_purge(struct pbft_daemon *d)
-{
-	struct sk_buff *skb;
-
-	while ((skb = skb_dequeue(&d->peer_recv))) {
-		peer_recv_release(d, skb);
-		kfree_skb(skb);
-	}
-}
-
-/* Under inst->lock. Return the daemon's socket; its reference passes on. */
-static struct sock *unbind(struct pbft_instance *inst, struct pbft_core *core)
-{
-	struct pbft_daemon *d = &inst->daemon;
-	struct sock *sk = d->sk;
-
-	WRITE_ONCE(d->portid, 0);
-	d->sk = NULL;
-	pbft_ring_close(d->ring);
-	d->ring = NULL;
-	d->announced = false;
-	d->told = false;
-	d->generation++;
-	d->unanswered = 0;
-	d->undone = 0;
-	d->rekeyed = false;
-	memset(&d->progress, 0, sizeof(d->progress));
-	pbft_recovery_lost(inst, core);
-	while (!queue_empty(d))
-		queue_pop(d);
-	peer_recv_purge(d);
-	pbft_disk_unbind(inst);
-	pbft_unbind(core);
-	return sk;
-}
-
-int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
-		     const struct pbft_log_head *head, bool tentative, struct pbft_ring *ring)
-{
-	struct pbft_daemon *d = &inst->daemon;
-	struct sock *old = NULL;
-	struct pbft_core *core;
-	bool in_place = false;
-	int err = -ENETDOWN;
-	u64 now;
-
-	core = pbft_lock_core(inst, &now);
-	if (!core)
-		goto out;
-	err = -EBUSY;
-	if (d->portid && d->portid != portid)
-		goto out;
-	if (d->portid)		/* the same one begins anew */
-		old = unbind(inst, core);
-	err = pbft_bind(core, now, head);
-	if (err) {
-		if (old)
-			pbft_event_add(inst, core, PBFT_NL_EV_UNBOUND, 0);
-		goto out;
-	}
-	if (tentative)
-		pbft_allow_tentative(core);
-	pbft_cache_moved(d->cache, head->seq, NULL);
-	sock_hold(sk);
-	d->sk = sk;
-	d->ring = ring;
-	d->generation++;
-	WRITE_ONCE(d->portid, portid);
-	pbft_event_add(inst, core, PBFT_NL_EV_BOUND, 0);
-	in_place = d->in_place;
-out:
-	pbft_unlock_and_act(inst);
-	/*
-	 * A task of the last binding may be on its way in place, and a new socket may
-	 * have the old one's number. Bottom halves are off around that: it is over
-	 * after a grace period, and no other begins until the daemon has answered a batch.
-	 */
-	if (in_place)
-		synchronize_rcu();
-	if (old)
-		sock_put(old);
-	return err;
-}
-
-void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed)
-{
-	struct sock *sk = NULL;
-	struct pbft_core *core;
-	u64 now;
-
-	if (READ_ONCE(inst->daemon.portid) != portid)
-		return;
-	core = pbft_lock_core(inst, &now);
-	/* A new socket may have been given the closed one's number, and be bound. */
-	if (core && inst->daemon.portid == portid &&
-	    (!closed || sock_flag(inst->daemon.sk, SOCK_DEAD))) {
-		sk = unbind(inst, core);
-		pbft_event_add(inst, core, PBFT_NL_EV_UNBOUND, 0);
-	}
-	pbft_unlock_and_act(inst);
-	if (sk)
-		sock_put(sk);
 }
 
 void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)
@@ -669,68 +469,6 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)
 		d->added = true;
 	else if (!queue_empty(d) && !d->in_place)
 		mod_delayed_work(pbft_wq, &d->work, 0);
-}
-
-int pbft_daemon_init(struct pbft_instance *inst)
-{
-	/*
-	 * The core hands out no batch beyond its window, which state transfer
-	 * may move once while a daemon is slow; checkpoints come in between.
-	 */
-	u32 places = roundup_pow_of_two(4 * inst->conf.core.l + 64);
-	struct pbft_daemon *d = &inst->daemon;
-	u8 secret[PBFT_SIPHASH_KEY_LEN];
-
-	d->task = kvcalloc(places, sizeof(*d->task), GFP_KERNEL_ACCOUNT);
-	if (!d->task)
-		return -ENOMEM;
-	if (inst->conf.core.read_only && inst->conf.service == PBFT_SERVICE_DAEMON) {
-		get_random_bytes(secret, sizeof(secret));
-		d->cache = pbft_cache_new(secret);
-		if (!d->cache) {
-			pbft_daemon_exit(inst);
-			return -ENOMEM;
-		}
-	}
-	d->mask = places - 1;
-	d->head = 0;
-	d->tail = 0;
-	d->unanswered = 0;
-	return 0;
-}
-
-/* Down under the daemon's feet: its next receive says so. */
-static void tell_down(struct sock *sk)
-{
-	WRITE_ONCE(sk->sk_err, ENETDOWN);
-	sk_error_report(sk);
-	sock_put(sk);
-}
-
-void pbft_daemon_down(struct pbft_instance *inst, struct pbft_core *core)
-{
-	struct sock *sk = NULL;
-
-	spin_lock_bh(&inst->lock);
-	if (inst->daemon.portid)
-		sk = unbind(inst, core);
-	spin_unlock_bh(&inst->lock);
-	if (sk) {
-		tell_down(sk);
-		pbft_event_now(inst, PBFT_NL_EV_UNBOUND);
-	}
-}
-
-void pbft_daemon_exit(struct pbft_instance *inst)
-{
-	struct pbft_daemon *d = &inst->daemon;
-
-	cancel_delayed_work_sync(&d->work);
-	peer_recv_purge(d);
-	kvfree(d->task);
-	d->task = NULL;
-	pbft_cache_free(d->cache);
-	d->cache = NULL;
 }
 
 void pbft_daemon_setup(struct pbft_instance *inst)

@@ -9,11 +9,6 @@
 #include "task.h"
 
 void pbft_daemon_setup(struct pbft_instance *inst);	/* once */
-int pbft_daemon_init(struct pbft_instance *inst);	/* at up */
-/* Going down: end the binding. @core still exists, but nobody else enters it. */
-void pbft_daemon_down(struct pbft_instance *inst, struct pbft_core *core);
-/* Down: wait for the work item, free. */
-void pbft_daemon_exit(struct pbft_instance *inst);
 
 /* What is on its way to the daemon, and to which. */
 struct pbft_delivery {
@@ -34,6 +29,26 @@ struct pbft_delivery {
 bool pbft_daemon_take(struct pbft_instance *inst, struct pbft_delivery *dv);
 void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv);
 
+/* Under inst->lock: the APPLY of batch @seq has been answered. */
+void pbft_daemon_answered(struct pbft_instance *inst, u64 seq);
+/* Our keys are of another generation: the daemon, if any, has to hear that. */
+void pbft_daemon_rekeyed(struct pbft_instance *inst);
+
+/* Under inst->lock: the tasks that wait are void. */
+void pbft_tasks_purge(struct pbft_daemon *d);
+
+/* Return false if there is no ring, or no room in it. The first takes inst->lock itself. */
+bool pbft_datagram_by_ring(struct pbft_instance *inst, const struct pbft_message *m);
+bool pbft_read_by_ring(struct pbft_instance *inst, const struct pbft_message *m);
+
+/* ---- binding.c ------------------------------------------------------------- */
+
+int pbft_daemon_init(struct pbft_instance *inst);	/* at up */
+/* Going down: end the binding. @core still exists, but nobody else enters it. */
+void pbft_daemon_down(struct pbft_instance *inst, struct pbft_core *core);
+/* Down: wait for the work item, free. */
+void pbft_daemon_exit(struct pbft_instance *inst);
+
 /*
  * Make @sk, which is @portid, the application; @tentative: it can undo a batch. Under
  * deliver_mutex, which the caller keeps until its answer is on the way. Return what
@@ -44,21 +59,11 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 		     const struct pbft_log_head *head, bool tentative, struct pbft_ring *ring);
 /* The daemon is @portid no more; @closed: only if its socket has been closed. RCU. */
 void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed);
-/* Under inst->lock: the APPLY of batch @seq has been answered. */
-void pbft_daemon_answered(struct pbft_instance *inst, u64 seq);
 /* Under inst->lock: is @portid the daemon? */
 static inline bool pbft_daemon_is(const struct pbft_instance *inst, u32 portid)
 {
 	return portid && inst->daemon.portid == portid;
 }
-
-/* Our keys are of another generation: the daemon, if any, has to hear that. */
-void pbft_daemon_rekeyed(struct pbft_instance *inst);
-
-/* A datagram from the daemon of @peer; may be dropped. RCU, any context. */
-enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
-				     struct pbft_peer *peer, const void *data,
-				     u32 len);
 
 /* ---- recovery.c ------------------------------------------------------------ */
 

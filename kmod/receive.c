@@ -10,7 +10,7 @@
 #include <linux/ipv6.h>
 #include <linux/udp.h>
 #include <net/ipv6.h>
-#include "apply.h"
+#include "lesser.h"
 #include "io.h"
 #include "disk.h"
 #include "sleep.h"
