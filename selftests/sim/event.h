@@ -8,6 +8,7 @@
 enum sim_event_type {
 	SIM_EV_PACKET,		/* buf arrives at @end from @from */
 	SIM_EV_TIMER,		/* replica's core */
+	SIM_EV_BURST,		/* ... and the end of its burst */
 	SIM_EV_APP,		/* replica's daemon goes on */
 	SIM_EV_STATE_REQ,	/* daemon @from asks daemon @end for state @arg */
 	SIM_EV_STATE_RESP,	/* ... and is answered: @ptr */

@@ -122,6 +122,7 @@ static void add(struct totals *t, const struct result *r)
 	t->sum.reads_held += s->reads_held;
 	t->sum.lost += s->lost;
 	t->sum.flush_cuts += s->flush_cuts;
+	t->sum.bursts += s->bursts;
 	t->sum.repaired += s->repaired;
 	t->sum.turns += s->turns;
 	t->sum.rests += s->rests;
@@ -172,7 +173,8 @@ static void print_totals(const struct totals *t, double seconds, double cpu)
 	printf("%llu operations done when their order was final, %llu results fetched later, %llu READs held\n",
 	       (unsigned long long)t->sum.logged, (unsigned long long)t->sum.results,
 	       (unsigned long long)t->sum.reads_held);
-	printf("%llu turns to propose passed on within a view\n", llu(t->sum.passed));
+	printf("%llu turns to propose passed on within a view, %llu bursts held requests back\n",
+	       llu(t->sum.passed), llu(t->sum.bursts));
 	print_tables(t);
 	printf("highest view %llu (seed %llu)\n", (unsigned long long)t->most_views,
 	       (unsigned long long)t->most_views_seed);

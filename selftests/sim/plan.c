@@ -156,6 +156,9 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	prng_seed(&r, seed, 40);
 	if (prng_chance(&r, 500000))
 		p->flush_cut_ppm = prng_range(&r, 1000, 50000);
+	prng_seed(&r, seed, 42);
+	if (prng_chance(&r, 500000))
+		p->burst = prng_range(&r, 1000, prng_chance(&r, 200000) ? 2 * c->t_base : 2 * MS);
 	feature_apply(p, opt);
 	/* a liar can end a view whenever its turn comes */
 	if (c->turn && p->byz)
@@ -201,6 +204,8 @@ void sim_plan_print(const struct sim_plan *p, u64 seed)
 	mode_print(p);
 	if (c->turn)
 		printf("  turn %u\n", c->turn);
+	if (p->burst)
+		printf("  bursts %lluus\n", (unsigned long long)(p->burst / 1000));
 	if (p->changes)
 		printf("  changes of members %u%s\n", p->changes, p->late ? ", late" : "");
 	if (p->logged_ppm)

@@ -65,6 +65,7 @@ struct sim_plan {
 	u32 loss, dup, reorder, replay, corrupt, large_loss;	/* ppm */
 	u32 large;		/* bytes from which a message is large */
 	u64 app_delay;
+	u64 burst;		/* ns for which a burst holds requests back at most; 0: no bursts */
 	u32 journal;		/* bytes of each replica's; 0: none has one */
 	u64 sync_delay;		/* ns a sync takes at most */
 	u32 flush_cut_ppm;	/* steps of a flush at which the power fails */

@@ -36,6 +36,25 @@ static void set_timer(struct sim_node *node)
 	sim_event_add(sim, at, SIM_EV_TIMER, node->id)->gen = node->life;
 }
 
+/* As in the module, a burst ends only if it has held something back. */
+static void set_burst_end(struct sim_node *node)
+{
+	struct sim *sim = node->sim;
+	u64 at;
+
+	if (node->burst_due || !pbft_burst_waits(node->core))
+		return;
+	node->burst_due = true;
+	at = sim->now + prng_range(&sim->rng_app, 1, sim->plan.burst);
+	sim_event_add(sim, at, SIM_EV_BURST, node->id)->gen = node->life;
+}
+
+/* Nothing enters the core while too much waits for the journal. */
+static bool journal_behind(struct sim_node *node)
+{
+	return node->disk.on && !pbft_gate_open(&node->disk.durable.gate);
+}
+
 static void send_fragments(struct sim_node *node, u32 to, const struct pbft_buf *whole)
 {
 	struct sim *sim = node->sim;
@@ -183,6 +202,7 @@ void replica_leave(struct sim_node *node)
 		disk_kick(node);
 	}
 	set_timer(node);
+	set_burst_end(node);
 	if (!node->byz)
 		ghost_check(node);
 }
@@ -238,12 +258,14 @@ static void step(struct sim_node *node, const struct pbft_head *head, struct pbf
 	pbft_vote_marks_get(node->core, &settled);
 	if (pbft_vote_late(&settled, head))
 		return;
-	if (node->disk.on && !pbft_gate_open(&node->disk.durable.gate))
+	if (journal_behind(node))
 		return;
 	check_inner(node, buf, &verdict);
 	if (!node->byz)
 		ghost_hears(node, head);
 	now = replica_enter(node);
+	if (node->sim->plan.burst)
+		pbft_burst_begins(node->core);
 	pbft_step(node->core, now, &pkt, &verdict);
 	replica_leave(node);
 }
@@ -297,7 +319,7 @@ void replica_timer(struct sim_node *node)
 		if (node->storm > 200 && !node->byz)
 			sim_violation(sim, "timer: replica %u wants 200 ticks in a millisecond",
 				      node->id);
-		if (node->disk.on && !pbft_gate_open(&node->disk.durable.gate))
+		if (journal_behind(node))
 			return;	/* the journal's next sync asks again */
 		now = replica_enter(node);
 		pbft_tick(node->core, now);
@@ -305,6 +327,16 @@ void replica_timer(struct sim_node *node)
 	} else {
 		set_timer(node);
 	}
+}
+
+void replica_burst_ends(struct sim_node *node)
+{
+	node->burst_due = false;
+	if (journal_behind(node))
+		return;		/* its next sync asks again */
+	node->sim->stats->bursts += pbft_burst_waits(node->core);
+	pbft_burst_ends(node->core, replica_enter(node));
+	replica_leave(node);
 }
 
 /* A core that knows the clients, but not yet what it may remember. */
@@ -344,6 +376,7 @@ void replica_start(struct sim_node *node, bool genesis)
 	node->life++;
 	node->up = true;
 	node->timer_at = 0;
+	node->burst_due = false;
 	node->nomem_until = 0;
 	node->mono = prng_below(&sim->rng_app, 1000000 * SEC);
 	node->reasm = calloc(sim->id.n, sizeof(*node->reasm));

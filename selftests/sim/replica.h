@@ -19,6 +19,7 @@ struct sim_node {
 	u64 paused_until;
 	u64 nomem_until;
 	u64 timer_at;
+	bool burst_due;		/* the end of its burst is among the events */
 	u64 storm_at;
 	u32 storm;		/* ticks at this very time */
 	struct pbft_reasm *reasm;	/* by sender */
@@ -35,6 +36,7 @@ void replica_stop(struct sim_node *node);
 void replica_receive(struct sim_node *node, u32 from, struct pbft_buf *buf);
 void replica_send(struct sim_node *node, u32 to, struct pbft_buf *sealed);
 void replica_timer(struct sim_node *node);
+void replica_burst_ends(struct sim_node *node);
 /* Around every call into the core; replica_leave() does what comes out. */
 u64 replica_enter(struct sim_node *node);
 void replica_leave(struct sim_node *node);

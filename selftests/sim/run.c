@@ -166,6 +166,10 @@ static void replica_event(struct sim *sim, struct sim_event *ev)
 		if (node->up && ev->gen == node->life)
 			replica_timer(node);
 		break;
+	case SIM_EV_BURST:
+		if (node->up && ev->gen == node->life)
+			replica_burst_ends(node);
+		break;
 	case SIM_EV_APP:
 		if (node->up && ev->gen == node->app.gen)
 			app_work(node);
