@@ -134,6 +134,25 @@ static void test_replier(void)
 	finish();
 }
 
+/* It has answered, so nothing more will come. No timer expires within this test. */
+static void test_replier_differs(char found, const char *what)
+{
+	u32 i, good = 0;
+
+	start(true);
+	fk.cluster.cfg.t_base = 1000 * PATIENCE;
+	fk.cluster.cfg.t_max = fk.cluster.cfg.t_base;
+	fk.long_reads = true;
+	says(2, found, 11, 0);
+	for (i = 0; i < FAKE_N && !fk.executed && do_read() != '?'; i++)
+		;
+	if (ok(fk.executed == 1, "the replier %s: ordered at once", what))
+		for (i = 0; i < 20; i++)
+			good += do_read() == 'a';
+	ok(good == 20 && fk.executed == 1, "the next are not");
+	finish();
+}
+
 static void test_disagree(void)
 {
 	u64 end = now_ns() + PATIENCE;
@@ -230,6 +249,8 @@ int main(void)
 	test_off();
 	test_on();
 	test_replier();
+	test_replier_differs('b', "has another result");
+	test_replier_differs(0, "cannot tell");
 	test_disagree();
 	test_back_again();
 	test_writes();

@@ -136,6 +136,20 @@ static u32 most(const struct pbft_client *c, const struct slot *s,
 	return best;
 }
 
+/* If only the result is missing, that is the replier's failure and nobody else's. */
+static void give_up(struct pbft_client *c, struct slot *s, u64 now)
+{
+	u32 silent, refused;
+	const struct vote *v;
+
+	s->state = SLOT_ORDER;
+	pbft_client_forget(c, s, now);
+	if (most(c, s, &v, &silent, &refused) >= c->voters.quorum)
+		c->peers[s->replier].avoid_until = now + AVOID_NS;
+	else
+		c->order_until = now + SILENT_NS;
+}
+
 void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 {
 	u32 silent, refused, best;
@@ -145,6 +159,9 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 	best = most(c, s, &v, &silent, &refused);
 	if (best >= c->voters.quorum) {
 		body = pbft_client_find_body(s, &v->digest);
+		/* a replier that stands elsewhere than the others will not answer again */
+		if (!body && s->votes[s->replier].given)
+			give_up(c, s, now);
 		if (!body)
 			return;
 		if (body->sender == s->replier)
@@ -182,20 +199,6 @@ void pbft_client_read_pump(struct pbft_client *c, u64 now)
 	}
 }
 
-/* If only the result is missing, that is the replier's failure and nobody else's. */
-static void too_late(struct pbft_client *c, struct slot *s, u64 now)
-{
-	u32 silent, refused;
-	const struct vote *v;
-
-	s->state = SLOT_ORDER;
-	pbft_client_forget(c, s, now);
-	if (most(c, s, &v, &silent, &refused) >= c->voters.quorum)
-		c->peers[s->replier].avoid_until = now + AVOID_NS;
-	else
-		c->order_until = now + SILENT_NS;
-}
-
 void pbft_client_read_expire(struct pbft_client *c, u64 now)
 {
 	u32 i;
@@ -204,7 +207,7 @@ void pbft_client_read_expire(struct pbft_client *c, u64 now)
 		struct slot *s = &c->reads[i];
 
 		if (s->state == SLOT_SENT && now >= s->resend_at)
-			too_late(c, s, now);
+			give_up(c, s, now);
 		if (s->state != SLOT_FREE && s->expires && now >= s->expires)
 			finish(c, s, -ETIMEDOUT, 0, NULL);
 	}
