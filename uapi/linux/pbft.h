@@ -110,7 +110,7 @@ enum pbft_attr {
 	/* The whole list of these two; without any it stays as it is. */
 	PBFT_A_REPLICA,		/* nested, repeated: PBFT_NODE_A_*; ids 0..n-1, each once */
 	PBFT_A_CLIENT,		/* nested, repeated: PBFT_NODE_A_* */
-	PBFT_A_SERVICE,		/* u32: enum pbft_service */
+	PBFT_A_SERVICE,		/* u32: enum pbft_service_kind */
 	PBFT_A_NULL_REPLY,	/* u32: bytes of the null service's results */
 	PBFT_A_GENESIS,		/* flag, UP: this cluster has never run before */
 
@@ -270,10 +270,18 @@ enum pbft_journal_mode {
 #define PBFT_JF_FAILED	(1U << 2)	/* could not be written: the instance has stopped */
 #define PBFT_JF_OLD	(1U << 3)	/* was an old copy: others had heard of more */
 
-enum pbft_service {
+enum pbft_service_kind {
 	PBFT_SERVICE_DAEMON,	/* an application binds by netlink */
 	PBFT_SERVICE_NULL,	/* results of a fixed size, in the kernel; for measuring */
 };
+
+/*
+ * The former name of this enum. <pbft/service.h> uses that name for a struct, which takes
+ * precedence in a program that includes both headers.
+ */
+#if !defined(__KERNEL__) && !defined(PBFT_PUBLIC_SERVICE_H)
+#define pbft_service pbft_service_kind
+#endif
 
 enum pbft_state {
 	PBFT_STATE_DOWN,

@@ -16,6 +16,9 @@
 #include <stdint.h>
 #include <string.h>
 
+/* <linux/pbft.h> defines this name as an alias of enum pbft_service_kind. */
+#undef pbft_service
+
 #ifdef __cplusplus
 extern "C" {
 #endif
