@@ -18,11 +18,8 @@ static struct pbft_digest digest_of(const void *bytes, u32 len)
 
 static void keep(struct pbft_members *m, void *bytes, u32 len)
 {
-	free(m->bytes);
 	m->bytes = bytes;
 	m->len = len;
-	m->changed = false;
-	m->first_removed = 0;
 	for (u32 i = 0; i < m->now->n_clients; i++) {
 		const u64 removed = m->now->clients[i].removed;
 
@@ -31,12 +28,17 @@ static void keep(struct pbft_members *m, void *bytes, u32 len)
 	}
 }
 
+/*
+ * The rules modify @m in place, but fields such as the relays are derived only by the parser. @m is
+ * therefore replaced by what the bytes decode to, which is also what a restarted replica has.
+ */
 int pbft_members_encode(struct pbft_members *m)
 {
 	char *now = pbft_cluster_text(m->now), *next = m->next ? pbft_cluster_text(m->next) : strdup("");
 	const u32 len = now && next ? sizeof(struct encoding) + strlen(now) + strlen(next) + 2 : 0;
 	struct encoding *e = len ? malloc(len) : NULL;
 	u64 fact[FACTS];
+	int rc = -ENOMEM;
 
 	if (e) {
 		memcpy(fact, &m->is, sizeof(fact));
@@ -44,11 +46,12 @@ int pbft_members_encode(struct pbft_members *m)
 			e->fact[i] = cpu_to_le64(fact[i]);
 		stpcpy(stpcpy(e->files, now) + 1, next);
 		memcpy(e->digest, digest_of(e, len).b, sizeof(e->digest));
-		keep(m, e, len);
+		rc = pbft_members_decode(m, e, len);
 	}
+	free(e);
 	free(now);
 	free(next);
-	return e ? 0 : -ENOMEM;
+	return rc;
 }
 
 /* What the rules rely on. */

@@ -76,7 +76,10 @@ static int save(struct pbft_store *st)
 	if (!m->changed)
 		return 0;
 	pbft_recent_all_changed(st);	/* a client may be revoked, or the epoch end */
-	err = pbft_members_encode(m) ? no_memory(st) : pbft_store_drop_replies(st, RECORD);
+	err = pbft_members_encode(m);
+	if (err)
+		return err == -ENOMEM ? no_memory(st) : damaged(st);
+	err = pbft_store_drop_replies(st, RECORD);
 	for (u32 at = 0; !err && at < m->len; at += PBFT_OP_MAX)
 		err = pbft_store_keep_reply(st, RECORD, s.next++, PBFT_ST_OK, m->bytes + at,
 					    min_t(u32, m->len - at, PBFT_OP_MAX));
