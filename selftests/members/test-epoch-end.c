@@ -101,6 +101,23 @@ static void come_to_know_the_end(void)
 	batch(7, SPEAKER(3), false);
 }
 
+static void relay_cannot_read(void)
+{
+	struct pbft_result res;
+	u8 op[16];
+	struct pbft_read read = {
+		.client = PBFT_RELAYS + 1, .op = op, .op_len = pbft_kv_get(op, sizeof(op), "a", 1),
+	};
+	u64 since;
+
+	st = test_store("relay", 0);
+	ok(pbft_store_read(st, &read, &res, &since) == 1,
+	   "without OpenClients the id of a relay may belong to a registered client");
+	st->opts.open_clients = true;
+	ok(!pbft_store_read(st, &read, &res, &since), "with OpenClients it cannot read");
+	pbft_store_close(st);
+}
+
 int main(void)
 {
 	test_begin();
@@ -129,6 +146,8 @@ int main(void)
 	batch(17, 100, false);
 	ok(answered == 17 && room > 17 && reads(100) && st->members.now->cfg.epoch == 2, "where all goes on");
 	ok(may_keep, "with the cache");
+	ok(!reads(SPEAKER(0)) && !reads(SPEAKER(4)) && !may_keep,
+	   "neither a voter nor a standby can read as a client does");
 	pbft_recent_changes(st);	/* the first of a store's life say that all has changed */
 	say_change(st->members.now, "revoke 101", "12");
 	batch(18, 100, false);
@@ -140,5 +159,6 @@ int main(void)
 	ok(room == 18, "and is not told LOGGED");
 	pbft_app_destroy(app);
 	pbft_store_close(st);
+	relay_cannot_read();
 	return done_testing();
 }

@@ -280,6 +280,8 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 	if (!rc && app->st && prepare_transfer(app, b->ops->peer_mtu(b)))
 		fail(app, "out of memory for state transfer");
 	if (!failed(app) && app->st) {
+		app->st->opts.open_clients = b->open_clients;
+		app->st->opts.voters = &b->voters;
 		pbft_room_bind(&app->room, app->st, b);
 		pbft_trace_bind(&app->trace, app->st, b);
 		check_store(app, pbft_generation_bind(&app->generation, app->st, b));
@@ -476,8 +478,6 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	a = next_answer(app, head->seq);
 	if (!a)
 		return;
-	app->st->opts.open_clients = app->backend->open_clients;
-	app->st->opts.voters = &app->backend->voters;
 	pbft_room_batch(&app->room, head->time);
 	a->room = pbft_store_room_until(app->st, app->backend->batch_limit);
 	check_store(app, execute(app, head, reqs, count, tentative));

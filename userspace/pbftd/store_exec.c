@@ -238,6 +238,12 @@ struct plan {
 	u32 n_due;
 };
 
+/* The client id under which a member submits membership operations gives no access to the service. */
+static bool is_member(const struct pbft_store *st, u32 client)
+{
+	return st->members.now && pbft_cluster_speaker(st->members.now, client);
+}
+
 /* Return enum taker, or -errno. */
 static int taker_of(struct pbft_store *st, const struct pbft_log_head *head, struct turn *turn)
 {
@@ -255,8 +261,7 @@ static int taker_of(struct pbft_store *st, const struct pbft_log_head *head, str
 		ret = pbft_store_for_members(st, req->op, req->op_len);
 		if (ret)
 			return ret < 0 ? ret : MEMBERS;
-		/* a member has no rights of a client */
-		if (st->members.now && pbft_cluster_speaker(st->members.now, req->client))
+		if (is_member(st, req->client))
 			return NOBODY;
 	}
 	ret = pbft_store_skips(st, head->seq, turn->number);
@@ -427,6 +432,17 @@ static int stored_result(struct pbft_store *st, const struct pbft_read *read,
 	return repeat_reply(st, read->client, read->t, res);
 }
 
+/* A READ reaches the service only if an ordered operation of its client would. */
+static bool may_read(const struct pbft_store *st, const struct pbft_read *read)
+{
+	const struct pbft_store_req req = {
+		.client = read->client, .op = read->op, .op_len = read->op_len,
+	};
+
+	return pbft_members_serves(&st->members, req.client) && !is_member(st, req.client) &&
+	       !pbft_store_is_relayed(st, &req);
+}
+
 int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_store_results *res, u64 *since)
 {
@@ -445,7 +461,7 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 	if (read->owed)
 		return stored_result(st, read, res);
 	if (!st->service->reads || !pbft_epoch_reads(pbft_store_end(st), st->head.seq) ||
-	    !pbft_members_serves(&st->members, read->client))
+	    !may_read(st, read))
 		return 0;
 	err = execute(st, &op, SERVICE, res);
 	if (err || op.order)
