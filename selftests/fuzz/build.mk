@@ -39,7 +39,7 @@ fuzz-db-lib := $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=pbft_store_pr
 fuzz-xfer-src := $(fuzz-db-src)
 fuzz-xfer-lib := $(fuzz-db-lib)
 fuzz-open-src := $(fuzz-db-src) userspace/pbftd/door.c
-fuzz-open-lib := $(fuzz-db-lib) -Wl,--wrap=pbft_signed
+fuzz-open-lib := $(fuzz-db-lib) -Wl,--wrap=pbft_signature_verify
 # LMDB aligns what it hands out to two bytes.
 $(foreach f,$(pbftd-store-src),$(eval $(FUZZ_B)/$(f:.c=)-cflags := -fno-sanitize=alignment))
 

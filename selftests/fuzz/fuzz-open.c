@@ -15,8 +15,10 @@ static struct talk {
 	struct pbft_open_request r;
 } usual;
 
-bool __wrap_pbft_signed(const u8 *signature, const u8 *key, const struct pbft_digest *what);
-bool __wrap_pbft_signed(const u8 *signature, const u8 *key, const struct pbft_digest *what)
+int __wrap_pbft_signature_verify(const u8 *signature, const u8 *key,
+				 const struct pbft_digest *what);
+int __wrap_pbft_signature_verify(const u8 *signature, const u8 *key,
+				 const struct pbft_digest *what)
 {
 	return !signature[0];
 }

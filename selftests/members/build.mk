@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-progs += unit-members unit-epoch-end cut-pbftd
+progs += unit-members unit-epoch-end unit-no-memory cut-pbftd
 
 unit-members-src = $(addprefix selftests/members/,test-members.c people.c) $(members-src) \
 	$(libpbft-client-src)
@@ -8,6 +8,10 @@ unit-members-lib = $(libpbft-client-lib)
 unit-epoch-end-src = $(addprefix selftests/members/,test-epoch-end.c people.c) \
 	selftests/unit/kvstore.c userspace/pbftd/app.c $(pbftd-store-src) $(libpbft-client-src)
 unit-epoch-end-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+
+unit-no-memory-src = $(addprefix selftests/members/,test-no-memory.c people.c) $(members-src) \
+	$(libpbft-client-src)
+unit-no-memory-lib = $(libpbft-client-lib)
 
 cut-pbftd-src = selftests/members/cut.c $(pbftd-src)
 cut-pbftd-lib = $(pbftd-lib) -Wl,--wrap=fsync,--wrap=pbft_papers_turn_key

@@ -9,11 +9,26 @@ static struct pbft_log_head head;
 static struct pbft_members_op result;
 static int result_len;
 
-/* By way of its bytes, as a replica has it after a restart. */
+static bool same_clients(const struct pbft_cluster *a, const struct pbft_cluster *b)
+{
+	if (!a || !b)
+		return a == b;
+	return a->n_clients == b->n_clients &&
+	       !memcmp(a->clients, b->clients, a->n_clients * sizeof(*a->clients));
+}
+
+/* A running replica must have the same members as one that has decoded them after a restart. */
 static void store(void)
 {
-	if (m.changed && (pbft_members_encode(&m) || pbft_members_decode(&m, m.bytes, m.len)))
+	struct pbft_members restarted = { 0 };
+
+	if (!m.changed)
+		return;
+	if (pbft_members_encode(&m) || pbft_members_decode(&restarted, m.bytes, m.len))
 		abort();
+	if (!same_clients(m.now, restarted.now) || !same_clients(m.next, restarted.next))
+		ok(false, "the members equal the decoding of their encoding");
+	pbft_members_free(&restarted);
 }
 
 static void pass(u64 seconds)
@@ -216,6 +231,19 @@ static void missing(void)
 	ok(m.next && change("rekey") && !m.is.next.replaces, "administrators go before the next");
 }
 
+static void relays_after_replacement(void)
+{
+	begin("set ReplaceAfter=10min set OpenClients=yes");
+	ready("0123");
+	end_epoch();
+	miss("012", 0x8);
+	ready("0124");
+	end_epoch();
+	ok(m.now->cfg.epoch == 3 && pbft_members_serves(&m, PBFT_RELAYS + 5) &&
+	   !pbft_members_serves(&m, PBFT_RELAYS + 4),
+	   "after an automatic replacement the new voter has a relay, and the old one has none");
+}
+
 static void many_clients(void)
 {
 	struct pbft_members_fetch fetch = { 0 };
@@ -274,9 +302,9 @@ static void closings(void)
 	ok(pbft_statement_merge(ours, lie, m.now) == 0x3, "a signature for another end does not count");
 	ok(pbft_statement_merge(ours, third, m.now) == 0xb && !pbft_closing_next(ours, m.now, &next) &&
 	   next->cfg.l == 64, "a quorum leads to the next file");
-	ok(!pbft_statement_holds(ours, m.next), "the old keys sign nothing there");
+	ok(!pbft_statement_verify(ours, m.next), "the old keys sign nothing there");
 	ours->text[20] ^= 1;
-	ok(!pbft_statement_holds(ours, m.now), "the file cannot be altered");
+	ok(!pbft_statement_verify(ours, m.now), "the file cannot be altered");
 	pbft_cluster_close(next);
 	free(ours);
 	free(lie);
@@ -290,6 +318,7 @@ int main(void)
 	readiness();
 	false_keys();
 	missing();
+	relays_after_replacement();
 	many_clients();
 	closings();
 	return done_testing();

@@ -82,7 +82,8 @@ struct pbft_digest pbft_labelled(const char *label, const void *data, size_t len
 	return d;
 }
 
-bool pbft_signed(const u8 signature[PBFT_SIGNATURE_LEN], const u8 key[32], const struct pbft_digest *what)
+int pbft_signature_verify(const u8 signature[PBFT_SIGNATURE_LEN], const u8 key[32],
+			  const struct pbft_digest *what)
 {
 	return !memcmp(signature, key, 32) && !memcmp(signature + 32, what, sizeof(*what));
 }

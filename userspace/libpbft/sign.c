@@ -52,13 +52,30 @@ int pbft_sign(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32],
 		      EVP_DigestSign(ctx, signature, &len, what->b, sizeof(*what)) == 1);
 }
 
-bool pbft_signed(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
-		 const struct pbft_digest *what)
+/* Return 1 if the signature is valid, 0 if libcrypto rejects it, or -ENOMEM. */
+static int verify_once(const u8 *signature, const u8 *sign_key, const struct pbft_digest *what)
 {
-	EVP_PKEY *key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, sign_key, 32);
 	EVP_MD_CTX *ctx = EVP_MD_CTX_new();
+	EVP_PKEY *key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, sign_key, 32);
+	int ret = -ENOMEM;
 
-	return !finish(key, ctx, key && ctx &&
-		       EVP_DigestVerifyInit(ctx, NULL, NULL, NULL, key) == 1 &&
-		       EVP_DigestVerify(ctx, signature, PBFT_SIGNATURE_LEN, what->b, sizeof(*what)) == 1);
+	if (key && ctx && EVP_DigestVerifyInit(ctx, NULL, NULL, NULL, key) == 1) {
+		errno = 0;
+		ret = EVP_DigestVerify(ctx, signature, PBFT_SIGNATURE_LEN, what->b, sizeof(*what));
+		if (ret < 0 || (!ret && errno == ENOMEM))
+			ret = -ENOMEM;
+	}
+	finish(key, ctx, ret > 0);
+	return ret;
+}
+
+/*
+ * EVP_DigestVerify() returns 0 both for an invalid signature and for a failure inside the provider,
+ * and its error queue does not tell them apart. A rejection therefore counts only if no allocation
+ * has set errno and a second attempt confirms it.
+ */
+int pbft_signature_verify(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
+			  const struct pbft_digest *what)
+{
+	return verify_once(signature, sign_key, what) ?: verify_once(signature, sign_key, what);
 }

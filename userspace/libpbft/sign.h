@@ -11,8 +11,12 @@
 int pbft_sign_key(u8 sign_key[32], const u8 private_key[32]);
 int pbft_sign(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32],
 	      const struct pbft_digest *what);
-bool pbft_signed(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
-		 const struct pbft_digest *what);
+/*
+ * Return 1 if @signature is valid, 0 if it is invalid, or -ENOMEM if libcrypto could not verify it.
+ * The last is a local failure, which must never become the result of an operation.
+ */
+int pbft_signature_verify(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
+			  const struct pbft_digest *what);
 
 /* SHA-256 of @label, its NUL, and @data. The label keeps one signed thing from being another. */
 struct pbft_digest pbft_labelled(const char *label, const void *data, size_t len);

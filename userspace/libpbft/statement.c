@@ -89,22 +89,29 @@ const struct pbft_statement *pbft_statement_of(const void *data, size_t len, str
 	return rest > SIGNATURES_MAX || rest % sizeof(struct pbft_signature) ? NULL : s;
 }
 
-/* Who signs @d in @s, beside @signers. No correct daemon shows a false signature: that ends it. */
-static u64 count(const struct pbft_statement *s, const struct pbft_digest *d,
-		 const struct pbft_cluster *c, u64 signers, struct pbft_statement *keep)
+/*
+ * Add the voters whose signatures in @s are valid for @d to *@signers, and the signatures to @keep
+ * unless it is NULL. A correct daemon never sends an invalid signature, so the first one ends the
+ * search. Return 0 or -ENOMEM.
+ */
+static int count(const struct pbft_statement *s, const struct pbft_digest *d,
+		 const struct pbft_cluster *c, u64 *signers, struct pbft_statement *keep)
 {
 	for_each_signature(sig, s) {
+		int ret;
+
 		if (sig->signer >= c->n_replicas)
 			break;
-		if (signers & BIT_ULL(sig->signer))
+		if (*signers & BIT_ULL(sig->signer))
 			continue;
-		if (!pbft_signed(sig->b, c->replicas[sig->signer].sign_key, d))
-			break;
-		signers |= BIT_ULL(sig->signer);
+		ret = pbft_signature_verify(sig->b, c->replicas[sig->signer].sign_key, d);
+		if (ret <= 0)
+			return ret;
+		*signers |= BIT_ULL(sig->signer);
 		if (keep)
 			append(keep, sig);
 	}
-	return signers;
+	return 0;
 }
 
 u64 pbft_statement_merge(struct pbft_statement *s, const struct pbft_statement *other,
@@ -115,26 +122,36 @@ u64 pbft_statement_merge(struct pbft_statement *s, const struct pbft_statement *
 
 	for_each_signature(sig, s)
 		signers |= BIT_ULL(sig->signer);
-	return count(other, &d, c, signers, s);
+	count(other, &d, c, &signers, s);	/* the caller asks again for what is missing */
+	return signers;
 }
 
-bool pbft_statement_holds(const struct pbft_statement *s, const struct pbft_cluster *c)
+int pbft_statement_signers(const struct pbft_statement *s, const struct pbft_cluster *c,
+			   u64 *signers)
 {
 	const struct pbft_digest d = digest_of(s);
 
+	*signers = 0;
+	return count(s, &d, c, signers, NULL);
+}
+
+int pbft_statement_verify(const struct pbft_statement *s, const struct pbft_cluster *c)
+{
+	u64 signers;
+
 	/* while an epoch ends, all ask again and again, and most answers have one signature */
 	if ((le32_to_cpu(s->len) - unsigned_len(s)) / sizeof(struct pbft_signature) < 2)
-		return false;
-	return pbft_epoch_closed(&c->cfg, count(s, &d, c, 0, NULL));
+		return 0;
+	return pbft_statement_signers(s, c, &signers) ?: pbft_epoch_closed(&c->cfg, signers);
 }
 
 int pbft_closing_next(const struct pbft_statement *s, const struct pbft_cluster *c,
 		      struct pbft_cluster **next)
 {
-	int rc;
+	int rc = pbft_statement_verify(s, c);
 
-	if (!pbft_statement_holds(s, c))
-		return -EBADMSG;
+	if (rc <= 0)
+		return rc ?: -EBADMSG;
 	rc = pbft_cluster_open_text(next, "closing", s->text, NULL, 0);
 	if (rc)
 		return rc == -ENOMEM ? rc : -EBADMSG;

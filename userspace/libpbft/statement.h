@@ -57,8 +57,11 @@ u64 pbft_statement_merge(struct pbft_statement *s, const struct pbft_statement *
 
 /* Bytes from outside, as a statement on @topic. NULL: they are none. */
 const struct pbft_statement *pbft_statement_of(const void *data, size_t len, struct pbft_topic topic);
-/* Has a quorum of the voters in @c signed it? */
-bool pbft_statement_holds(const struct pbft_statement *s, const struct pbft_cluster *c);
+/* Set *@signers to the voters of @c whose signatures in @s are valid. Return 0 or -ENOMEM. */
+int pbft_statement_signers(const struct pbft_statement *s, const struct pbft_cluster *c,
+			   u64 *signers);
+/* Return 1 if a quorum of the voters in @c has signed @s, 0 if not, or -ENOMEM. */
+int pbft_statement_verify(const struct pbft_statement *s, const struct pbft_cluster *c);
 
 /* The epoch after @c, by its closing. Return 0; -EBADMSG: @s does not prove it; -ENOMEM. */
 int pbft_closing_next(const struct pbft_statement *s, const struct pbft_cluster *c,

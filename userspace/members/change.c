@@ -136,6 +136,7 @@ static int check_signatures(const struct pbft_change *ch, const struct pbft_clus
 	for (u32 i = 0; i < ch->n_signed; i++) {
 		const u64 id = ch->signature[i].admin;
 		u32 a = 0;
+		int valid;
 
 		while (a < c->n_admins && c->admins[a].id != id)
 			a++;
@@ -143,7 +144,10 @@ static int check_signatures(const struct pbft_change *ch, const struct pbft_clus
 			return pbft_refusal(why, "admin %" PRIu64 " has signed, and there is no such administrator", id);
 		if (seen & BIT_ULL(a))
 			return pbft_refusal(why, "admin %" PRIu64 " has signed twice", id);
-		if (!pbft_signed(ch->signature[i].b, c->admins[a].sign_key, &ch->digest))
+		valid = pbft_signature_verify(ch->signature[i].b, c->admins[a].sign_key, &ch->digest);
+		if (valid < 0)
+			return valid;
+		if (!valid)
 			return pbft_refusal(why, "the signature of admin %" PRIu64 " is not for these words", id);
 		seen |= BIT_ULL(a);
 	}

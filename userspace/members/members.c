@@ -246,9 +246,11 @@ static int take_keys(struct pbft_members *m, const struct pbft_members_ready *r)
 	const struct pbft_digest d = pbft_ready_digest(r);
 	struct pbft_cluster draft = *m->next, *next;
 	struct pbft_node *node;
-	int rc;
+	int rc = pbft_signature_verify(r->proof, r->sign_key, &d);
 
-	if (!pbft_signed(r->proof, r->sign_key, &d) || !pbft_key_usable(r->public_key))
+	if (rc < 0)
+		return rc;
+	if (!rc || !pbft_key_usable(r->public_key))
 		return -EINVAL;
 	node = &draft.replicas[pbft_cluster_serial(&draft, le32_to_cpu(r->serial))->id];
 	memcpy(node->public_key, r->public_key, sizeof(node->public_key));

@@ -42,12 +42,14 @@ int pbft_members_founds(const struct pbft_cluster *file, const struct pbft_membe
 	const struct pbft_statement *said;
 	struct pbft_statement *ours;
 	bool same;
+	int ret;
 
 	if (!file || op->code != PBFT_MEMBERS_FOUND)
 		return 0;
 	said = pbft_statement_of(op->body, len - PBFT_MEMBERS_HEAD, pbft_topic(file, PBFT_FOUNDING));
-	if (!said || !pbft_statement_holds(said, file))
-		return 0;
+	ret = said ? pbft_statement_verify(said, file) : 0;
+	if (ret <= 0)
+		return ret;
 	ours = pbft_founding(file);
 	if (!ours)
 		return -ENOMEM;

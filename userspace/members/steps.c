@@ -3,8 +3,9 @@
  * What the steps of a change do to a cluster. Those that touch no quorum are taken first, and hold
  * at once. The others make the next epoch. Ids always mean what they meant before the change.
  */
+#include <pbft/key.h>
+
 #include "core/epoch.h"
-#include "libpbft/crypto.h"
 #include "members/change.h"
 
 #define PADDING_MAX	4096	/* batches from one checkpoint of both epochs to the next */
@@ -35,12 +36,31 @@ u64 pbft_cluster_only(const struct pbft_cluster *c, const struct pbft_cluster *o
 	return only;
 }
 
+/*
+ * X25519 yields no shared secret exactly for the points of small order. The key is compared with
+ * their encodings, because a trial in libcrypto could also fail for lack of memory.
+ */
 bool pbft_key_usable(const u8 public_key[32])
 {
-	static const u8 any[32] = { 8 };
-	u8 shared[32];
+	static const u64 small_order[][4] = {
+		{ 0 },
+		{ 1 },
+		{ 0xaeb8413b7c7aebe0, 0x6ac49ff1fae35616, 0xfdb1329ceb8d09da, 0x00b8495f16056286 },
+		{ 0x248c50a3bc959c5f, 0x5bef839c55b1d0b1, 0x868e1c58c45c4404, 0x57119fd0dd4e22d8 },
+		{ -20ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p - 1 */
+		{ -19ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p, which is 0 */
+		{ -18ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p + 1, which is 1 */
+	};
+	u64 u[4];
 
-	return !pbft_shared_secret(shared, any, public_key);
+	memcpy(u, public_key, sizeof(u));
+	for (size_t i = 0; i < ARRAY_SIZE(u); i++)
+		u[i] = le64_to_cpu(u[i]);
+	u[3] &= U64_MAX >> 1;	/* X25519 ignores the top bit */
+	for (size_t i = 0; i < ARRAY_SIZE(small_order); i++)
+		if (!memcmp(u, small_order[i], sizeof(u)))
+			return false;
+	return true;
 }
 
 /* ---- arguments ------------------------------------------------------------------------ */

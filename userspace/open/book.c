@@ -103,10 +103,11 @@ static void begin(struct pbft_open_book *b, u64 time)
 }
 
 /* A signature is checked last, and counts as load also if it is false: each check has cost work. */
-enum pbft_open_entry pbft_open_enter(struct pbft_open_book *b, const struct pbft_open_request *r,
-				     u32 len, u64 time, struct pbft_digest *id, u32 *place)
+int pbft_open_enter(struct pbft_open_book *b, const struct pbft_open_request *r, u32 len, u64 time,
+		    struct pbft_digest *id, u32 *place)
 {
 	struct pbft_digest what;
+	int valid;
 
 	if (!b->is.next)
 		begin(b, time);
@@ -115,5 +116,6 @@ enum pbft_open_entry pbft_open_enter(struct pbft_open_book *b, const struct pbft
 	*place = b->is.next++ % b->rule->kept;
 	count(b, time);
 	what = pbft_open_to_sign(r, len);
-	return pbft_signed(r->signature, r->key, &what) ? PBFT_OPEN_ADMITTED : PBFT_OPEN_FORGED;
+	valid = pbft_signature_verify(r->signature, r->key, &what);
+	return valid < 0 ? valid : valid ? PBFT_OPEN_ADMITTED : PBFT_OPEN_FORGED;
 }

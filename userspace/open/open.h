@@ -95,9 +95,12 @@ enum pbft_open_fate pbft_open_fate(struct pbft_open_book *b, const struct pbft_d
 /* Would these bytes from outside take a place at @time? No signature is checked. */
 bool pbft_open_fits(struct pbft_open_book *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id);
-/* Execute an operation of a relay. Unless it is ignored, the owner puts *@id into *@place. */
-enum pbft_open_entry pbft_open_enter(struct pbft_open_book *b, const struct pbft_open_request *r,
-				     u32 len, u64 time, struct pbft_digest *id, u32 *place);
+/*
+ * Execute an operation of a relay. Unless it is ignored, the caller puts *@id into *@place.
+ * Return enum pbft_open_entry, or -ENOMEM, after which the caller must discard @b.
+ */
+int pbft_open_enter(struct pbft_open_book *b, const struct pbft_open_request *r, u32 len, u64 time,
+		    struct pbft_digest *id, u32 *place);
 
 /* ---- allowance.c: replicated, too ------------------------------------------------------ */
 

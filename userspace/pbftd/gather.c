@@ -26,7 +26,7 @@ static bool hear(struct pbft_gather *g, const struct pbft_cluster *c, struct pbf
 		holds = pbft_epoch_closed(&c->cfg, g->signers);
 	}
 	/* it may say something else than we do */
-	if (!holds && pbft_statement_holds(s, c)) {
+	if (!holds && pbft_statement_verify(s, c) > 0) {
 		swap(g->have, s);
 		g->signers = 0;
 		holds = true;

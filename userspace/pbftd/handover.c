@@ -91,8 +91,9 @@ static int begin_journal(struct pbft_papers *p, struct pbft_store *st, const str
 static int cross(struct pbft_papers *p, struct pbft_store *st, const struct pbft_statement *s,
 		 const struct pbft_cluster *next)
 {
-	const struct pbft_node *then = p->self && p->has_next ? pbft_member_with(next, p->next_key) : NULL;
-	const struct pbft_node *self = then ?: pbft_member_with(next, p->key);
+	const struct pbft_node *then = p->self && p->has_next ?
+				       pbft_cluster_member(next, p->next_sign_key) : NULL;
+	const struct pbft_node *self = then ?: pbft_cluster_member(next, p->sign_key);
 	const char *journal = p->o->user.journal;
 	int rc = pbft_instance_down(p, false);
 
@@ -115,7 +116,13 @@ static int step(struct pbft_papers *p, struct pbft_store *st)
 	struct pbft_cluster *next = NULL;
 	int rc = 0;
 
-	if (s && (!memcmp(&s->topic, &p->held, sizeof(p->held)) || pbft_statement_holds(s, p->cluster)))
+	if (s)
+		rc = !memcmp(&s->topic, &p->held, sizeof(p->held)) ? 1 :
+		     pbft_statement_verify(s, p->cluster);
+	if (rc < 0)
+		snprintf(p->err, sizeof(p->err), "cannot verify the epoch certificate: %s",
+			 strerror(-rc));
+	if (rc > 0)
 		rc = pbft_cluster_open_text(&next, "the file of the next epoch", s->text, p->err, sizeof(p->err)) ?:
 		     cross(p, st, s, next) ?: 1;
 	pbft_cluster_close(next);

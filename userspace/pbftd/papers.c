@@ -40,11 +40,15 @@ static int put(struct pbft_papers *p, const char *path, const void *data, size_t
 	return failed(p, path, have_dir(p) ?: pbft_file_replace(path, data, len));
 }
 
-const struct pbft_node *pbft_member_with(const struct pbft_cluster *c, const u8 key[32])
+/* Derived once, so that a later failure in libcrypto is not mistaken for a key of no member. */
+static int derive_sign_key(struct pbft_papers *p, u8 sign_key[32], const u8 key[32])
 {
-	u8 sign_key[32];
+	const int rc = pbft_sign_key(sign_key, key);
 
-	return pbft_sign_key(sign_key, key) ? NULL : pbft_cluster_member(c, sign_key);
+	if (rc)
+		snprintf(p->err, sizeof(p->err),
+			 "cannot derive the SignKey: libcrypto lacks Ed25519 or memory");
+	return rc;
 }
 
 /* ---- opening --------------------------------------------------------------------------- */
@@ -57,7 +61,9 @@ static int load_next_key(struct pbft_papers *p)
 
 	/* the same as the present one: a crash came before it was removed */
 	p->has_next = !rc && memcmp(p->next_key, p->key, sizeof(p->key));
-	return rc == -ENOENT ? 0 : rc;
+	if (rc)
+		return rc == -ENOENT ? 0 : rc;
+	return derive_sign_key(p, p->next_sign_key, p->next_key);
 }
 
 /* An epoch that the log has made has new keys. To go to any other would cost the journal. */
@@ -93,7 +99,7 @@ static int load_own(struct pbft_papers *p)
 		swap(p->cluster, own);
 	pbft_cluster_close(own);
 	/* it has slept for longer, and others know it by the key that it made before */
-	if (!p->own && p->has_next && pbft_member_with(p->cluster, p->next_key))
+	if (!p->own && p->has_next && pbft_cluster_member(p->cluster, p->next_sign_key))
 		return pbft_papers_turn_key(p);
 	return 0;
 }
@@ -111,7 +117,9 @@ static int find_self(struct pbft_papers *p)
 		       refuse(p, -EKEYREJECTED, "%s: the key is not one of a replica in %s", u->key_path,
 			      u->cluster_path);
 	}
-	p->self = pbft_member_with(p->cluster, p->key);
+	if (derive_sign_key(p, p->sign_key, p->key))
+		return -EIO;
+	p->self = pbft_cluster_member(p->cluster, p->sign_key);
 	if (node && !p->self && !p->own)
 		return refuse(p, -EKEYREJECTED, "%s: no replica has the SignKey of %s: pbftctl pubkey --sign prints it",
 			      u->cluster_path, u->key_path);
@@ -156,7 +164,7 @@ int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c)
 	p->cluster = copy;
 	p->own = true;
 	p->founded = true;
-	p->self = pbft_member_with(copy, p->key);
+	p->self = pbft_cluster_member(copy, p->sign_key);
 	return 0;
 }
 
@@ -228,7 +236,8 @@ int pbft_papers_make_key(struct pbft_papers *p)
 
 	if (p->has_next)
 		return 0;
-	rc = failed(p, path.s, pbft_genkey(p->next_key));
+	rc = failed(p, path.s, pbft_genkey(p->next_key)) ?:
+	     derive_sign_key(p, p->next_sign_key, p->next_key);
 	pbft_key_to_text(text, p->next_key);
 	rc = rc ?: put(p, path.s, text, PBFT_KEY_TEXT_LEN);
 	explicit_bzero(text, sizeof(text));
@@ -278,6 +287,7 @@ int pbft_papers_turn_key(struct pbft_papers *p)
 	if (rc)
 		return rc;
 	memcpy(p->key, p->next_key, sizeof(p->key));
+	memcpy(p->sign_key, p->next_sign_key, sizeof(p->sign_key));
 	return pbft_papers_drop_key(p);
 }
 

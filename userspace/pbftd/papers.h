@@ -21,6 +21,7 @@ struct pbft_papers {
 	bool founded, own;		/* the directory has a file; and it is this one */
 	const struct pbft_node *self;	/* NULL: we are no member of it */
 	u8 key[32], next_key[32];
+	u8 sign_key[32], next_sign_key[32];	/* of these two, in a cluster with administrators */
 	bool has_next;
 	struct pbft_topic held;		/* of the last that was kept: its signatures are checked */
 	char err[PBFT_ERR_MAX];
@@ -55,8 +56,6 @@ int pbft_papers_make_key(struct pbft_papers *p);
 /* The next key takes the place of the present one, which is gone for good. */
 int pbft_papers_turn_key(struct pbft_papers *p);
 int pbft_papers_drop_key(struct pbft_papers *p);
-/* The member of @c that has this private key, or NULL. */
-const struct pbft_node *pbft_member_with(const struct pbft_cluster *c, const u8 key[32]);
 
 /* ---- handover.c ---------------------------------------------------------------------- */
 

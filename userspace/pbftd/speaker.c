@@ -51,8 +51,9 @@ static u32 say_ready(struct pbft_steward *s, struct pbft_members_op *op, u64 now
 	if (pbft_handover_prepare(p, m->next) ||
 	    pbft_desk_open(&s->desks, p, &pbft_cluster_serial(m->next, p->self->serial)->endpoint))
 		return not_ready(s, p->err);
-	if (pbft_pubkey(r.public_key, p->next_key) || pbft_sign_key(r.sign_key, p->next_key))
+	if (pbft_pubkey(r.public_key, p->next_key))
 		return not_ready(s, "out of memory");
+	memcpy(r.sign_key, p->next_sign_key, sizeof(r.sign_key));
 	d = pbft_ready_digest(&r);
 	if (pbft_sign(r.proof, p->next_key, &d))
 		return not_ready(s, "out of memory");

@@ -221,7 +221,10 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 	r->entry = PBFT_OPEN_IGNORED;
 	if (allows(st, &a, req)) {
 		st->open_requests += req->op_len >= PBFT_OPEN_HEAD;
-		r->entry = pbft_open_enter(&b.book, inner, req->op_len, head->time, &id, &r->place);
+		err = pbft_open_enter(&b.book, inner, req->op_len, head->time, &id, &r->place);
+		if (err < 0)
+			return pbft_store_fail(st, "verify a signature", -err);
+		r->entry = err;
 	}
 	if (r->entry == PBFT_OPEN_ADMITTED) {
 		r->req = (struct pbft_store_req){ .op = inner->op, .op_len = req->op_len - PBFT_OPEN_HEAD };
