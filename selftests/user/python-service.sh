@@ -146,14 +146,15 @@ ok "a result that is too long" $?
 check "a key that is too long" refuses 'a key has 1 to 256 bytes' 100 "get $(printf %0257d 0)"
 refuses ValueError 100 'number x'
 caught_up
-grep -q 'this is no frame' log.0 && [ "$(grep -c '^ValueError' log.0)" = 1 ]
+within 60 grep -q 'service: ValueError' log.0 && grep -q 'this is no frame' log.0 &&
+	[ "$(grep -c '^pbftd: service: ValueError' log.0)" = 1 ]
 ok "the log has what it prints, and each traceback once" $?
 check "all replicas have one state" within 120 alike 'put k v'
 "$bin/pbft-kv" -c cluster.conf -k keys/client-100.key call deep >out 2>&1 &
 check "a RecursionError ends the replica" within 120 one_gone
 pids="$pids $!"
 grep -q 'the service mine has ended with status 1; it had not answered .*"deep"' "log.$ended" &&
-	grep -q '^RecursionError' "log.$ended"
+	grep -q '^pbftd: service: RecursionError' "log.$ended"
 ok "which says why" $?
 stop_all
 python3 -c 'import pty, sys; sys.exit(pty.spawn(["./mine.py"]) >> 8)' >out

@@ -130,7 +130,8 @@ refused 100 fnew 'not this' && [ -z "$(call 100 lnew)" ]
 ok "what refuses and goes on is refused" $?
 [ "$(call 101 w)" = '101 1' ]
 ok "an operation knows its client and the time" $?
-check "what a service prints is in the log" within 60 grep -qx 'a word from client 101' log.0
+check "what a service prints is in the log" \
+	within 60 grep -qx 'pbftd: service: a word from client 101' log.0
 # A replica that is late finds the others gone, and never comes to this operation.
 "$bin/pbft-kv" -c cluster.conf -k keys/client-102.key call x >out 2>&1 &
 pids="$pids $!"

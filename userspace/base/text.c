@@ -142,8 +142,7 @@ void pbft_text_unify_lines(u8 *data, size_t *len, enum pbft_line_ends ends)
 
 /* ---- characters ---------------------------------------------------------------- */
 
-/* The character at @p; its length to *@len. A byte that is no UTF-8 is one by itself. */
-static u32 char_at(const u8 *p, size_t left, size_t *len)
+u32 pbft_text_char(const u8 *p, size_t left, size_t *len)
 {
 	static const u32 least[] = { 0, 0, 0x80, 0x800, 0x10000 };
 	size_t n = *p < 0xc0 ? 1 : *p < 0xe0 ? 2 : *p < 0xf0 ? 3 : 4, i;
@@ -184,7 +183,7 @@ void pbft_text_plain(char *text)
 	u32 c;
 
 	for (; p < end; p += len) {
-		c = char_at(p, end - p, &len);
+		c = pbft_text_char(p, end - p, &len);
 		if (is_nothing(c))
 			continue;
 		if (c == '\r') {
@@ -203,7 +202,7 @@ void pbft_text_plain(char *text)
 
 static bool unseen(const u8 *p, size_t left, size_t *len)
 {
-	u32 c = char_at(p, left, len);
+	u32 c = pbft_text_char(p, left, len);
 
 	/* a byte by itself may be a part of anything */
 	return c == ' ' || c == '\t' || (*len > 1 && (is_blank(c) || is_nothing(c)));
@@ -233,7 +232,7 @@ bool pbft_text_is_utf8(const u8 *data, size_t len)
 	size_t i, n;
 
 	for (i = 0; i < len; i += n) {
-		char_at(data + i, len - i, &n);
+		pbft_text_char(data + i, len - i, &n);
 		if (n == 1 && data[i] >= 0x80)
 			return false;
 	}
@@ -247,6 +246,6 @@ u32 pbft_text_odd(const char *text, size_t len)
 
 	for (i = 0; i < len; i++)
 		if (p[i] >= 0x80)
-			return char_at(p + i, len - i, &n);
+			return pbft_text_char(p + i, len - i, &n);
 	return 0;
 }

@@ -34,6 +34,8 @@ void pbft_text_unify_lines(u8 *data, size_t *len, enum pbft_line_ends ends);
 void pbft_text_plain(char *text);
 /* Cut blanks of all kinds off both ends. Return: there were some. */
 bool pbft_text_trim(const u8 **text, u32 *len);
+/* The character at @p; its length to *@len. A byte that is no UTF-8 is one by itself. */
+u32 pbft_text_char(const u8 *p, size_t left, size_t *len);
 bool pbft_text_is_utf8(const u8 *data, size_t len);
 /* The first character of @len bytes that is not ASCII, or 0. */
 u32 pbft_text_odd(const char *text, size_t len);

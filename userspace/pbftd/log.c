@@ -3,8 +3,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/escape.h"
 #include "log.h"
 
 static bool verbose;
@@ -27,14 +29,15 @@ static bool to_journal(void)
 
 void pbft_log(int level, const char *fmt, ...)
 {
-	char line[512];
+	char text[1024], line[PBFT_ESCAPED_SIZE(sizeof(text))];
 	va_list ap;
 
 	if (level >= LOG_DEBUG && !verbose)
 		return;
 	va_start(ap, fmt);
-	vsnprintf(line, sizeof(line), fmt, ap);
+	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
+	pbft_escape(line, sizeof(line), text, strlen(text));
 	if (to_journal())
 		fprintf(stderr, "<%d>%s\n", level, line);
 	else

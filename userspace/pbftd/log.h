@@ -6,7 +6,10 @@
 #include <syslog.h>
 #include <stdbool.h>
 
-/* @level: LOG_ERR ... LOG_DEBUG of syslog.h; debug only when asked for. */
+/*
+ * Log one line, with control characters escaped. @level: LOG_ERR ... LOG_DEBUG of syslog.h; debug
+ * only when asked for.
+ */
 __attribute__((format(printf, 2, 3)))
 void pbft_log(int level, const char *fmt, ...);
 void pbft_log_verbose(bool on);

@@ -93,8 +93,6 @@ static void allow_system(const struct files *f)
 		globfree(&found);
 	}
 	allow(f, "/dev/null", READ | WRITE_FILE | TRUNCATE);
-	/* a shell opens it anew for >/dev/stderr */
-	allow_fd(f, STDERR_FILENO, WRITE_FILE | TRUNCATE);
 }
 
 /*

@@ -10,11 +10,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "libpbft/clock.h"
+#include "log.h"
 #include "service_command.h"
 #include "service_run.h"
 #include "service_sandbox.h"
@@ -39,8 +41,11 @@ static void limit(int what, rlim_t most)
 	setrlimit(what, &l);
 }
 
+/* The pipes to and from a service. START carries the errno of a failed exec. */
+enum { INPUT, OUTPUT, ERRORS, START, PIPES };
+
 /* In the child. Return only if it fails. */
-static void become(const struct pbft_run_opts *o, char **argv, int in, int out, pid_t parent)
+static void become(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2], pid_t parent)
 {
 	static char *const usual[] = {
 		"PATH=/usr/local/bin:/usr/bin:/bin", "LANG=C.UTF-8", "TZ=UTC",
@@ -58,26 +63,26 @@ static void become(const struct pbft_run_opts *o, char **argv, int in, int out, 
 		signal(sig, SIG_DFL);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
-	dup2(in, STDIN_FILENO);
-	dup2(out, STDOUT_FILENO);
+	dup2(fds[INPUT][0], STDIN_FILENO);
+	dup2(fds[OUTPUT][1], STDOUT_FILENO);
 	limit(RLIMIT_CORE, 0);
 	argv[0] = pbft_command_find(argv[0]);
 	if (o->strange)
 		env = pbft_strange_place(argv);
 	pbft_sandbox(argv, o->readable);
+	dup2(fds[ERRORS][1], STDERR_FILENO);	/* only now: the sandbox logs as pbftd */
 	limit(RLIMIT_DATA, o->memory);	/* we may have more ourselves */
 	execvpe(argv[0], argv, env);
 }
 
-static void child(const struct pbft_run_opts *o, char **argv, int in, int out, int word,
-		  pid_t parent)
+static void child(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2], pid_t parent)
 {
 	int err;
 
 	close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
-	become(o, argv, in, out, parent);
+	become(o, argv, fds, parent);
 	err = errno;
-	_exit(write(word, &err, sizeof(err)) != sizeof(err));
+	_exit(write(fds[START][1], &err, sizeof(err)) != sizeof(err));
 }
 
 /* Wait until the child runs its program. Return 0, or why it does not. */
@@ -100,8 +105,7 @@ static void close_all(int (*fds)[2], u32 count)
 	}
 }
 
-/* Pipes: to it, from it, and one for why it does not begin. */
-static int run(struct pbft_run *r, char **argv, int fds[3][2])
+static int run(struct pbft_run *r, char **argv, int fds[PIPES][2])
 {
 	const pid_t parent = getpid();
 	char what[64];
@@ -112,20 +116,21 @@ static int run(struct pbft_run *r, char **argv, int fds[3][2])
 	if (r->pid < 0) {
 		err = errno;
 		r->pid = 0;
-		close_all(fds, 3);
+		close_all(fds, PIPES);
 		return failed(r, err, "cannot be started");
 	}
 	if (!r->pid)
-		child(r->opts, argv, fds[0][0], fds[1][1], fds[2][1], parent);
-	close(fds[0][0]);
-	close(fds[1][1]);
-	close(fds[2][1]);
-	r->out = fds[0][1];
-	r->in = fds[1][0];
+		child(r->opts, argv, fds, parent);
+	close(fds[INPUT][0]);
+	close(fds[OUTPUT][1]);
+	close(fds[ERRORS][1]);
+	close(fds[START][1]);
+	r->out = fds[INPUT][1];
+	r->in = fds[OUTPUT][0];
 	fcntl(r->out, F_SETFL, O_NONBLOCK);
 	fcntl(r->in, F_SETFL, O_NONBLOCK);
-	err = began(fds[2][0]);
-	close(fds[2][0]);
+	err = -pbft_service_log_start(&r->log, fds[ERRORS][0]) ?: began(fds[START][0]);
+	close(fds[START][0]);
 	if (!err)
 		return 0;
 	pbft_run_stop(r);
@@ -136,13 +141,13 @@ static int run(struct pbft_run *r, char **argv, int fds[3][2])
 int pbft_run_start(struct pbft_run *r, const struct pbft_run_opts *opts)
 {
 	struct pbft_command command;
-	int fds[3][2], err = -pbft_command_parse(&command, opts->service);
+	int fds[PIPES][2], err = -pbft_command_parse(&command, opts->service);
 	u32 n;
 
 	r->opts = opts;
 	if (err)
 		return failed(r, err, "cannot be started");
-	for (n = 0; n < 3; n++) {
+	for (n = 0; n < PIPES; n++) {
 		if (pipe2(fds[n], O_CLOEXEC)) {
 			err = errno;
 			close_all(fds, n);
@@ -169,6 +174,7 @@ static int stop(struct pbft_run *r)
 	r->pid = 0;
 	close(r->in);
 	close(r->out);
+	pbft_service_log_stop(&r->log);
 	return status;
 }
 
@@ -176,6 +182,18 @@ void pbft_run_stop(struct pbft_run *r)
 {
 	if (r->pid)
 		stop(r);
+}
+
+/* A service inherits this restriction, and a runtime with a JIT compiler cannot start under it. */
+static void log_if_jit_denied(void)
+{
+	void *page = mmap(NULL, 1, PROT_WRITE | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+	if (page != MAP_FAILED)
+		munmap(page, 1);
+	else if (errno == EPERM || errno == EACCES)
+		pbft_log(LOG_NOTICE,
+			 "writable executable memory is denied here: if the service uses a JIT compiler (Java, Node.js, .NET), set MemoryDenyWriteExecute=no in the systemd unit");
 }
 
 /* It hears or says nothing more: that is because it has ended, or is about to. */
@@ -190,6 +208,7 @@ static int ended(struct pbft_run *r)
 		waitid(P_PID, r->pid, &info, WEXITED | WNOHANG | WNOWAIT);
 	}
 	status = stop(r);
+	log_if_jit_denied();
 	if (!info.si_pid)
 		return failed(r, 0, "has closed its standard input or output");
 	if (WIFSIGNALED(status))

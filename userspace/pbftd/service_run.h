@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 #include "core/types.h"
+#include "service_log.h"
 
 /* A frame that is longer is read, and its rest is not kept. */
 #define PBFT_FRAME_MAX	(64u << 10)
@@ -27,6 +28,7 @@ struct pbft_run {
 	const struct pbft_run_opts *opts;
 	pid_t pid;		/* 0: it does not run */
 	int in, out;		/* the ends of ours */
+	struct pbft_service_log log;
 	u64 deadline;		/* until which the answer must be here */
 	u8 buf[2 * PBFT_FRAME_MAX];	/* what has been read: [at, len) is to come */
 	size_t at, len;

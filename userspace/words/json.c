@@ -6,6 +6,7 @@
 #include <string.h>
 #include <wchar.h>
 
+#include "base/escape.h"
 #include "words.h"
 
 bool wants_json;
@@ -115,22 +116,23 @@ void print_record_json(const void *key, size_t klen, const void *value, size_t v
 void print_error(const char *who, const char *fmt, va_list ap)
 {
 	struct json_object *o;
-	char *text;
+	char *text, *line;
 	int len = vasprintf(&text, fmt, ap);
 
 	progress_end();
-	if (len < 0)
+	line = len < 0 ? NULL : malloc(PBFT_ESCAPED_SIZE(len));
+	if (!line)
 		no_memory();
+	/* File names, keys and the results of a service may contain any bytes. */
+	pbft_escape(line, PBFT_ESCAPED_SIZE(len), text, len);
 	if (wants_json) {
-		/* names of files and keys may be any bytes */
-		for (int at = 0; (at += text_length(text + at, len - at)) < len;)
-			text[at] = '?';
 		o = json_object_new_object();
 		put_string(o, "program", who);
-		put_string(o, "error", text);
+		put_string(o, "error", line);
 		print_to(stderr, o, 0);
 	} else {
-		fprintf(stderr, "%s: %s\n", who, text);
+		fprintf(stderr, "%s: %s\n", who, line);
 	}
+	free(line);
 	free(text);
 }

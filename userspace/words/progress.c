@@ -12,7 +12,7 @@
 
 static pthread_t thread;
 static sem_t over;
-static bool running;
+static atomic_bool running;	/* any thread that reports an error ends the display */
 static atomic_ullong count;
 
 static void *show(void *what)
@@ -53,9 +53,8 @@ void progress_record(void)
 
 void progress_end(void)
 {
-	if (!running)
+	if (!atomic_exchange(&running, false))
 		return;
-	running = false;
 	sem_post(&over);
 	pthread_join(thread, NULL);
 	sem_destroy(&over);

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Untrusted bytes as one line of text that is safe to write to a terminal or a log. */
+#ifndef PBFT_ESCAPE_H
+#define PBFT_ESCAPE_H
+
+#include <stddef.h>
+
+/* Enough for the escaped form of any @len bytes, with its NUL. */
+#define PBFT_ESCAPED_SIZE(len)	(4 * (size_t)(len) + 4)
+
+/*
+ * Copy @len bytes to the string @out. Control characters, invalid UTF-8 and characters that
+ * reorder or break a line become \n, \r, \t or \xNN. Backslashes stay, so that escaping twice
+ * changes nothing. Text that exceeds @size, at least 4, ends with "...". Return @out.
+ */
+char *pbft_escape(char *out, size_t size, const void *bytes, size_t len);
+
+/* The start of a key or a value, for "%s" in a message; valid in the enclosing block. */
+#define pbft_escaped(bytes, len)	pbft_escape((char[1028]) { 0 }, 1028, bytes, len)
+
+#endif /* PBFT_ESCAPE_H */

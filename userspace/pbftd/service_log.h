@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Copies the standard error of a service to the log. */
+#ifndef PBFTD_SERVICE_LOG_H
+#define PBFTD_SERVICE_LOG_H
+
+#include <pthread.h>
+#include <stdbool.h>
+
+struct pbft_service_log {
+	bool running;
+	pthread_t thread;
+	int pipe;
+	int stop;		/* an eventfd */
+	char line[240];		/* a longer line is logged in pieces */
+	size_t len;
+};
+
+/* Takes over @pipe, also if it fails. Return 0 or -errno. */
+int pbft_service_log_start(struct pbft_service_log *log, int pipe);
+/* Log what is left in the pipe, and close it. */
+void pbft_service_log_stop(struct pbft_service_log *log);
+
+#endif /* PBFTD_SERVICE_LOG_H */
