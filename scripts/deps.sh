@@ -22,7 +22,7 @@ set -e
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 
 build='gcc make libc6-dev libnl-3-dev libnl-genl-3-dev liblmdb-dev libssl-dev libjson-c-dev
-	libinih-dev libblkid-dev pkg-config'
+	libinih-dev libblkid-dev libseccomp-dev pkg-config'
 kmod='gcc make kmod linux-headers-cloud-amd64'
 # The kernel image itself is unpacked, not installed: see vm/fetch-kernel.
 vm='qemu-system-x86 busybox-static iproute2 kmod xz-utils zstd lz4 dash bash coreutils

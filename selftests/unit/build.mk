@@ -81,6 +81,7 @@ unit-service-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += unit-service-limits
 unit-service-limits-src = selftests/unit/test-service-limits.c userspace/pbftd/service_syscalls.c
+unit-service-limits-lib = -lseccomp
 
 progs += unit-service-differ
 unit-service-differ-src = selftests/unit/test-service-differ.c selftests/unit/kvstore.c \

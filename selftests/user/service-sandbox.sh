@@ -61,6 +61,12 @@ ok "which is that of pbftd" $?
 check "also as a shell does" does 'subprocess.call("echo another word >>/dev/stderr", shell=True)' 0
 within 60 grep -q 'another word' log.0
 ok "with the same end" $?
+does 'print("a\033[2J\0\npbftd: forged", end="", file=sys.stderr, flush=True)' None &&
+	within 60 grep -qx 'pbftd: service: pbftd: forged' log.0 &&
+	grep -qxF 'pbftd: service: a\x1b[2J\x00' log.0
+ok "each of its lines is marked and escaped, also one without a newline" $?
+check "it may print more than a pipe holds" does 'print("x" * 200000, file=sys.stderr)' None
+check "it cannot truncate the log" cannot 'os.ftruncate(2, 0)' OSError
 check "it ends itself, if it likes" does 'os.kill(os.getpid(), 0)' None
 grep -E 'there is no Landlock|there are no seccomp' log.0 >missing
 if grep -q Landlock missing; then
@@ -79,6 +85,26 @@ if grep -q seccomp missing; then
 else
 	check "it opens no socket" cannot 'socket.socket()'
 	check "it has pairs of them, as event loops do" does 'len(socket.socketpair())' 2
+	for type in DGRAM RAW; do
+		check "but no pair of type $type, which could send to any path" \
+			cannot "socket.socketpair(type=socket.SOCK_$type)"
+	done
+	check "it binds no name" cannot 'socket.socketpair()[0].bind("\0name")'
+	file='"mine/file"' fd='os.open("mine/file", os.O_RDONLY)'
+	for change in "chmod($file, 0o600)" "fchmod($fd, 0o600)" "chown($file, -1, -1)" \
+		"utime($file)" "setxattr($file, 'user.a', b'')" "removexattr($fd, 'user.a')" \
+		"truncate($file, 0)" "open($file, os.O_TRUNC)" "open($file, os.O_ACCMODE)" \
+		'setpriority(os.PRIO_PROCESS, os.getppid(), 19)' \
+		'sched_setaffinity(os.getppid(), os.sched_getaffinity(0))'; do
+		check "os.$change is refused" cannot "os.$change"
+	done
+	check "so is FS_IOC_SETFLAGS" cannot "fcntl.ioctl($fd, 0x40086602, bytes(8))"
+	# fchmodat2 and setxattrat, which libseccomp may be too old to name
+	check "so are newer calls of that kind" does \
+		'[ctypes.CDLL(None).syscall(452, -100, b"mine/file", 0o600, 0),
+		ctypes.CDLL(None).syscall(463, -100, b"mine/file", 0, b"user.a", bytes(16), 16)]' \
+		'[-1, -1]'
+	check "it has no shared memory" does 'ctypes.CDLL(None).shmget(0, 1, 0o600)' -1
 	check "it sends no signal to pbftd" cannot 'os.kill(os.getppid(), 0)'
 	check "nor sets its limits" cannot '__import__("resource").prlimit(os.getppid(), 7)'
 	check "nor looks into it" does 'ctypes.CDLL(None).ptrace(16, os.getppid(), 0, 0)' -1
@@ -123,6 +149,20 @@ else
 	check "a service runs where a service manager forbids Landlock" does '1+1' 2
 	check "and the log says so" within 60 grep -q 'there is no Landlock (Operation not permitted)' log.0
 	stop_all
+fi
+cat >no-jit.py <<-'END'
+	import ctypes, os, sys
+	PR_SET_MDWE = 65
+	if ctypes.CDLL(None).prctl(PR_SET_MDWE, 1, 0, 0, 0):
+	    sys.exit(1)
+	os.execv(sys.argv[1], sys.argv[1:])
+END
+if python3 no-jit.py /bin/true; then
+	python3 no-jit.py "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db none \
+		--service exec:false 2>out
+	check "a service that fails without JIT memory gets a hint" grep -q MemoryDenyWriteExecute out
+else
+	skip "a service without JIT memory" "the kernel lacks PR_SET_MDWE"
 fi
 for size in 12 x 100K; do
 	! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db none --service exec:true \

@@ -3,7 +3,7 @@
 # The state machine, apart from who drives it: tests link it too.
 pbftd-store-src = $(members-src) $(wildcard $(addprefix userspace/pbftd/,store*.c service*.c xfer*.c)) \
 	$(addprefix userspace/pbftd/,bytes.c tree.c scrub.c scrub_repair.c recovery.c room.c generation.c trace.c log.c)
-pbftd-store-lib = -llmdb -lpthread
+pbftd-store-lib = -llmdb -lseccomp -lpthread
 
 progs += pbftd
 pbftd-src = $(filter-out $(pbftd-store-src),$(wildcard userspace/pbftd/*.c)) \

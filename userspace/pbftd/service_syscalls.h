@@ -5,8 +5,9 @@
 #include <stdbool.h>
 
 /*
- * This process can no longer open a socket, look into other processes or change them; nor send
- * them a signal, if @signals. Return 0, or -errno: there are no seccomp filters.
+ * This process can no longer open a socket, truncate a file or change its metadata, inspect or
+ * change other processes; nor send them a signal, if @signals. Return 0, or -errno: there are no
+ * seccomp filters.
  */
 int pbft_limit_syscalls(bool signals);
 
