@@ -129,6 +129,8 @@ int pbft_client_open_on(struct pbft_client **client, struct pbft_transport *t,
 
 	if (!client || !t || !private_key)
 		return -EINVAL;
+	if (!pbft_fork_guard_claim(&t->guard))
+		return -ESTALE;
 	c = calloc(1, sizeof(*c));
 	if (!c)
 		return -ENOMEM;
@@ -252,7 +254,7 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 		return -EINVAL;
 	if (len > PBFT_OP_MAX)
 		return -EMSGSIZE;
-	if (c->stale)
+	if (c->stale || !pbft_fork_guard_claim(&c->transport->guard))
 		return c->left_behind ?: -ESTALE;
 	if (c->next_t >= c->oldest + PBFT_CLIENT_WINDOW)
 		return -EAGAIN;
@@ -291,7 +293,7 @@ int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done
 
 	if (!c || !done)
 		return -EINVAL;
-	if (c->stale)
+	if (c->stale || !pbft_fork_guard_claim(&c->transport->guard))
 		return c->left_behind ?: -ESTALE;
 	s = slot_of(c, ticket);
 	if (!ticket || s->t != ticket)

@@ -69,6 +69,8 @@ const char *pbft_client_explain(struct pbft_client *c, int err)
 {
 	FILE *f;
 
+	if (c && err == -ESTALE && c->transport->guard.lost)
+		return "another process has used this client since fork(): open a client in each process, each with its own key";
 	if (!c || err != -ETIMEDOUT)
 		return pbft_client_strerror(err);
 	f = fmemopen(c->explained, sizeof(c->explained) - 1, "w");

@@ -120,11 +120,18 @@ struct follow {
 	struct pbft_ask ask;
 };
 
+/* See client_fork.c. */
+struct fork_guard {
+	unsigned long uses, *shared_uses;
+	bool lost;		/* another process has used the transport */
+};
+
 /* A socket, and the clients that share it. */
 struct pbft_transport {
 	const struct pbft_cluster *cluster;
 	struct pbft_wire_id wire;
 	int fd;
+	struct fork_guard guard;
 	bool shared;		/* made for several clients */
 	bool closing;		/* ends with the last client */
 	bool calling;		/* a callback runs */
@@ -311,6 +318,12 @@ void pbft_client_begin_again(struct pbft_client *c, u64 now);
 void pbft_client_replaced(struct pbft_client *c, u64 now);
 /* As many as are needed say that no other program has greeted them since. */
 void pbft_client_alone(struct pbft_client *c, u64 now);
+
+/* client_fork.c */
+int pbft_fork_guard_init(struct fork_guard *g);
+void pbft_fork_guard_free(struct fork_guard *g);
+/* Before anything is numbered, sent or received. false: the transport is another process's. */
+bool pbft_fork_guard_claim(struct fork_guard *g);
 
 /* client_transport.c */
 /* As pbft_transport_open(), also with PBFT_TRANSPORT_ALONE. */

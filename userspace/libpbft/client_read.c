@@ -32,6 +32,8 @@ int pbft_client_read(struct pbft_client *c, const void *op, u32 len, u64 timeout
 
 	if (!c || !done || (len && !op))
 		return -EINVAL;
+	if (!pbft_fork_guard_claim(&c->transport->guard))
+		return -ESTALE;
 	s = free_read(c);
 	if (!c->cluster->cfg.read_only || c->stale || !s || len > PBFT_OP_MAX ||
 	    size > c->cluster->mtu || now < c->order_until)

@@ -126,6 +126,7 @@ static void free_transport(struct pbft_transport *t)
 		pbft_cluster_close(t->follow->cluster);
 	}
 	free(t->follow);
+	pbft_fork_guard_free(&t->guard);
 	pbft_udp_tx_free(&t->tx);
 	pbft_udp_rx_free(&t->rx);
 	free(t->by_id);
@@ -157,7 +158,7 @@ int pbft_transport_make(struct pbft_transport **transport,
 	t->look_at = U64_MAX;
 	t->batch = 1;
 	t->fd = -1;
-	ret = open_tables(t);
+	ret = pbft_fork_guard_init(&t->guard) ?: open_tables(t);
 	if (!ret)
 		ret = open_socket(t);
 	if (!ret)
@@ -472,6 +473,22 @@ u64 pbft_transport_deadline(const struct pbft_transport *t)
 	return list_empty(&t->active) ? t->look_at : 0;
 }
 
+/* The socket and the sessions belong to another process now, so neither may be touched. */
+static int fail_after_fork(struct pbft_transport *t, const int *called)
+{
+	struct pbft_client *c;
+	int count;
+
+	list_for_each_entry(c, &t->clients, entry) {
+		pbft_client_end(c, -ESTALE);
+		list_del_init(&c->active);
+	}
+	t->look_at = U64_MAX;
+	count = *called;
+	pbft_transport_sweep(t);
+	return count ?: -ESTALE;
+}
+
 int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 {
 	u64 now = now_ns();
@@ -482,6 +499,8 @@ int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 		return 0;
 	*called = 0;
 	for (;;) {
+		if (!pbft_fork_guard_claim(&t->guard))
+			return fail_after_fork(t, called);
 		turn(t, now);
 		count = *called;
 		/* whoever counts may be gone */

@@ -35,6 +35,7 @@ struct pbft_open_client {
 	u64 closing_at;
 	u8 private_key[32], reply_key[32];
 	struct line *lines;
+	pid_t pid;			/* the process that opened the connections */
 
 	struct pbft_open_request request;
 	u32 len;
@@ -63,6 +64,16 @@ static void free_lines(struct line *lines, u32 n)
 		explicit_bzero(&lines[i].secret, sizeof(lines[i].secret));
 	}
 	free(lines);
+}
+
+/* After fork() two processes would otherwise read parts of each other's answers. */
+static void close_inherited(struct pbft_open_client *c)
+{
+	if (c->pid == getpid())
+		return;
+	c->pid = getpid();
+	for (u32 i = 0; i < c->cluster->n_replicas; i++)
+		hang_up(&c->lines[i]);
 }
 
 /* Nothing changes if it fails. */
@@ -304,6 +315,7 @@ int pbft_open_client_call(struct pbft_open_client *c, const void *op, u32 len, u
 	if (len)
 		memcpy(c->request.op, op, len);
 	c->len = PBFT_OPEN_HEAD + len;
+	close_inherited(c);
 	rc = run(c, timeout, &a);
 	pbft_ask_end(&c->closing);
 	if (rc)

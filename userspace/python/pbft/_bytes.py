@@ -26,6 +26,12 @@ def to_bytes(data: Data) -> bytes:
     raise TypeError(f"bytes or str are wanted, not {type(data).__name__}")
 
 
+def printable(data: bytes) -> str:
+    """Return untrusted bytes as one line of text, with control characters escaped."""
+    text = data.decode(errors="backslashreplace")
+    return "".join(c if c.isprintable() else ascii(c)[1:-1] for c in text)
+
+
 def string(data: bytes) -> bytes:
     """Its length, and the bytes."""
     return pack("<I", len(data)) + data

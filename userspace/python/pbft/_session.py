@@ -9,7 +9,7 @@ import os
 from dataclasses import dataclass
 from typing import Callable, Optional, Union
 
-from ._bytes import LONG_OPERATION, OPERATION_MAX
+from ._bytes import LONG_OPERATION, OPERATION_MAX, printable
 from ._library import DONE, library
 from .errors import Canceled, ConfigurationError, Error, Refused, Replaced, Timeout
 
@@ -80,6 +80,7 @@ class Session:
         self._cluster = ctypes.c_void_p()
         self._pending: dict[int, Callable[[Answer], None]] = {}
         self._last = 0
+        self._abandoned = False
         self._lib = library()
         self._done = DONE(self._finished)       # the library has its address: it lives as long
         cluster = find("cluster file", cluster, "PBFT_CLUSTER", "/etc/pbft/cluster.conf")
@@ -87,7 +88,7 @@ class Session:
         why = ctypes.create_string_buffer(_WHY)
         if self._lib.pbft_cluster_open(ctypes.byref(self._cluster), os.fsencode(cluster),
                                        why, _WHY):
-            raise ConfigurationError(why.value.decode(errors="replace"))
+            raise ConfigurationError(printable(why.value))
         private = ctypes.create_string_buffer(32)
         try:
             self._open(cluster, key, private, why)
@@ -102,7 +103,7 @@ class Session:
         lib = self._lib
         if (lib.pbft_key_load(os.fsencode(key), False, private, why, _WHY) or
                 lib.pbft_cluster_hides(self._cluster, private, why, _WHY)):
-            raise ConfigurationError(why.value.decode(errors="replace"))
+            raise ConfigurationError(printable(why.value))
         public = ctypes.create_string_buffer(32)
         number = ctypes.c_uint32()
         if (lib.pbft_key_public(public, private) or
@@ -123,6 +124,11 @@ class Session:
         if cluster:
             self._lib.pbft_cluster_close(cluster)
 
+    def abandon(self) -> None:
+        """Drop a session that fork() copied in the middle of a call: not even closing is safe."""
+        self._client, self._cluster = ctypes.c_void_p(), ctypes.c_void_p()
+        self._abandoned = True
+
     def __del__(self) -> None:
         if self._client:
             self.close()
@@ -135,6 +141,9 @@ class Session:
     def submit(self, request: Request, timeout: Optional[float],
                done: Callable[[Answer], None]) -> bool:
         """Hand over an operation, for which done is called once. False: there is no room."""
+        if self._abandoned:
+            raise Replaced("another thread was using this client during fork(): open a client in "
+                           "each process, each with its own key")
         if self.closed:
             raise Canceled("the client is closed")
         if len(request.operation) > OPERATION_MAX:
@@ -174,9 +183,9 @@ class Session:
         """... or this time of time.monotonic_ns() has come. NEVER: there is none."""
         return int(self._lib.pbft_client_deadline(self._client))
 
-    def poll(self) -> None:
-        """Send, receive, and call back, without waiting."""
-        self._lib.pbft_client_poll(self._client, 0)
+    def poll(self) -> bool:
+        """Send, receive, and call back, without waiting. False: another process owns the socket."""
+        return int(self._lib.pbft_client_poll(self._client, 0)) >= 0
 
     def _finished(self, number: int, err: int, status: int, result: Optional[int],
                   size: int) -> None:
@@ -189,7 +198,7 @@ class Session:
             done(Logged())
             return
         data = ctypes.string_at(result, size) if result else b""
-        done(Refused(f"refused: {data.decode(errors='replace')}", data) if status else data)
+        done(Refused(f"refused: {printable(data)}", data) if status else data)
 
     def _error(self, err: int) -> Error:
         why = self._lib.pbft_client_explain(self._client, err).decode(errors="replace")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import time
 from collections import deque
 from collections.abc import AsyncIterator
@@ -31,7 +32,8 @@ class AsyncClient:
     """As Client, but its methods are coroutines, and any number of them may be under way.
 
     The cluster executes them in the order in which they were called. One that is cancelled may
-    still execute. A client belongs to the event loop that it was first used in.
+    still execute. A client belongs to the event loop that it was first used in. After fork() the
+    first process that uses a client keeps it, and the others get Replaced.
     """
 
     def __init__(self, cluster: Optional[Path] = None, key: Optional[Path] = None, *,
@@ -39,6 +41,7 @@ class AsyncClient:
         self.timeout = check_timeout(timeout)
         self._session = Session(cluster, key)
         self._loop: Optional[asyncio.AbstractEventLoop] = None
+        self._loop_pid = 0
         self._timer: Optional[asyncio.Handle] = None
         self._jobs: deque[_Job] = deque()
 
@@ -53,7 +56,7 @@ class AsyncClient:
         """End the session; what is under way ends with Canceled. A second time does nothing."""
         if self._timer:
             self._timer.cancel()
-        if self._loop and not self._session.closed:
+        if self._loop and not self._session.closed and not self._loop_is_inherited():
             self._loop.remove_reader(self._session.fileno())
         self._session.close()
         while self._jobs:
@@ -127,7 +130,7 @@ class AsyncClient:
         if self._session.closed:
             raise Canceled("the client is closed")
         if not self._loop:
-            self._loop = loop
+            self._loop, self._loop_pid = loop, os.getpid()
             loop.add_reader(self._session.fileno(), self._turn)
         elif self._loop is not loop:
             raise RuntimeError("this client belongs to another event loop")
@@ -143,6 +146,10 @@ class AsyncClient:
             return await job.answer
         finally:
             timer.cancel()
+
+    def _loop_is_inherited(self) -> bool:
+        """The parent's loop shares its epoll instance with this copy, so it must not be changed."""
+        return self._loop_pid != os.getpid() and self._loop is not asyncio.get_running_loop()
 
     @staticmethod
     def _settle(job: _Job, answer: Answer) -> None:
@@ -177,5 +184,7 @@ class AsyncClient:
             max(0, due - time.monotonic_ns()) / 1e9, self._turn)
 
     def _turn(self) -> None:
-        self._session.poll()
+        assert self._loop
+        if not self._session.poll():
+            self._loop.remove_reader(self._session.fileno())
         self._admit()

@@ -2,9 +2,11 @@
 """The client for programs without an event loop."""
 from __future__ import annotations
 
+import os
 import select
 import threading
 import time
+import weakref
 from collections.abc import Iterator
 from operator import index
 from types import TracebackType
@@ -26,7 +28,8 @@ class Client:
     operation may take timeout seconds, or any time if that is None.
 
     Any number of threads may share it, and wait for one another. Two programs may not: each needs
-    a key of its own.
+    a key of its own. After fork() the first process that uses a client keeps it, and the others
+    get Replaced.
     """
 
     def __init__(self, cluster: Optional[Path] = None, key: Optional[Path] = None, *,
@@ -34,6 +37,7 @@ class Client:
         self.timeout = check_timeout(timeout)
         self._lock = threading.Lock()
         self._session = Session(cluster, key)
+        _clients.add(self)
 
     def __enter__(self) -> Client:
         return self
@@ -136,3 +140,20 @@ class Client:
         waiter.register(self._session.fileno(), select.POLLIN)
         waiter.poll(None if due == NEVER else max(0, due - time.monotonic_ns()) / 1e6)
         self._session.poll()
+
+    def _after_fork(self) -> None:
+        """A thread that held the lock does not exist in the child, and would never release it."""
+        if self._lock.locked():
+            self._lock = threading.Lock()
+            self._session.abandon()
+
+
+_clients: weakref.WeakSet[Client] = weakref.WeakSet()
+
+
+def _after_fork_in_child() -> None:
+    for client in _clients:
+        client._after_fork()  # pylint: disable=protected-access
+
+
+os.register_at_fork(after_in_child=_after_fork_in_child)

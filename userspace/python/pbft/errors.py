@@ -21,6 +21,8 @@ class Canceled(Error):
 class Replaced(Error):
     """Another program runs as the same client, with a later session, which is the one that counts.
 
+    Or another process has used this client since fork().
+
     The operation may have executed. Each program needs a key of its own.
     """
 

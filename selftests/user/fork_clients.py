@@ -1,0 +1,142 @@
+# SPDX-License-Identifier: GPL-2.0
+"""The cases of fork-clients.sh. The argument names one."""
+import asyncio
+import ctypes
+import os
+import sys
+import threading
+from struct import pack
+
+import pbft
+from pbft._session import Request, Way
+
+
+def start_child(work):
+    """Return a function that waits for the result of work, or the name of what it raised."""
+    reader, writer = os.pipe()
+    pid = os.fork()
+    if not pid:
+        try:
+            text = repr(work())
+        except BaseException as err:
+            text = type(err).__name__
+        os.write(writer, text.encode())
+        os._exit(0)
+
+    def wait():
+        os.waitpid(pid, 0)
+        return os.read(reader, 1000).decode()
+    os.close(writer)
+    return wait
+
+
+def in_child(work):
+    return start_child(work)()
+
+
+def new_client():
+    client = pbft.Client(timeout=120)
+    client.put("a", "1")
+    client.put("b", "2")
+    return client
+
+
+def siblings():
+    client = new_client()
+    assert in_child(lambda: client.get("a")) == "b'1'"
+    for work in (lambda: client.get("b"), lambda: client.put("c", "3"),
+                 lambda: client.put("c", "3", logged=True), lambda: client.result(1)):
+        assert in_child(work) == "Replaced"
+    try:
+        client.get("b")
+        raise AssertionError("the parent got a result")
+    except pbft.Replaced as err:
+        assert "fork" in str(err)
+    assert new_client().get("c") is None
+
+
+def daemonize():
+    client = new_client()
+    assert in_child(lambda: (client.put("d", "4"), client.get("d"))) == "(None, b'4')"
+
+
+def child_closes():
+    client = new_client()
+    assert in_child(client.close) == "None"
+    assert client.get("b") == b"2"
+
+
+def outstanding():
+    """An operation that was submitted before the fork completes in one process only."""
+    session, answers = new_client()._session, []
+    session.submit(Request(Way.CALL, b"\2" + pack("<I", 1) + b"a"), 120, answers.append)
+
+    def finish():
+        while not answers:
+            session.poll()
+        return answers[0][-1:]
+    assert in_child(finish) == "b'1'"
+    session.poll()
+    assert isinstance(answers[0], pbft.Replaced) and not session.poll()
+
+
+def busy_thread():
+    client, inside, leave = new_client(), threading.Event(), threading.Event()
+
+    def hold():
+        with client._lock:
+            inside.set()
+            leave.wait()
+    threading.Thread(target=hold, daemon=True).start()
+    inside.wait()
+    assert in_child(lambda: client.get("a")) == "Replaced"
+    leave.set()
+    assert client.get("a") == b"1"
+
+
+def asyncio_siblings():
+    new_client()
+    client = pbft.AsyncClient(timeout=120)
+    assert in_child(lambda: asyncio.run(client.get("a"))) == "b'1'"
+    assert in_child(lambda: asyncio.run(client.get("b"))) == "Replaced"
+
+
+def asyncio_child_closes():
+    """The parent's event loop still watches the socket."""
+    client, loop = pbft.AsyncClient(timeout=120), asyncio.new_event_loop()
+    loop.run_until_complete(client.put("a", "1"))
+    assert in_child(lambda: asyncio.run(client.close())) == "None"
+    with open(f"/proc/self/fdinfo/{loop._selector.fileno()}") as info:
+        watched = [int(line.split()[1]) for line in info if line.startswith("tfd:")]
+    assert client._session.fileno() in watched
+
+
+def open_client():
+    """Children use the parent's open client at the same time, on connections of their own."""
+    lib, cluster, client = ctypes.CDLL("libpbft.so.0"), ctypes.c_void_p(), ctypes.c_void_p()
+    assert not lib.pbft_cluster_open(ctypes.byref(cluster), b"cluster.conf", None, 0)
+    assert not lib.pbft_open_client_new(ctypes.byref(client), cluster, None)
+
+    def echo(size):
+        status, result, length = ctypes.c_uint8(), ctypes.c_void_p(), ctypes.c_uint32()
+        err = lib.pbft_open_client_call(client, b"\6" + pack("<II", size, 0), 9,
+                                        ctypes.c_uint64(120 * 10**9), ctypes.byref(status),
+                                        ctypes.byref(result), ctypes.byref(length))
+        return err or length.value - 1
+
+    def sockets():
+        links = (os.path.realpath(f"/proc/self/fd/{fd}") for fd in os.listdir("/proc/self/fd")
+                 if int(fd) > 2)
+        return {os.path.basename(link) for link in links if "socket:" in link}
+
+    others = sockets()
+    assert echo(1) == 1
+    inherited = sockets() - others
+    assert inherited
+    waits = [start_child(lambda n=n: (echo(n), echo(n), len(sockets() & inherited)))
+             for n in (2, 3, 4)]
+    assert [wait() for wait in waits] == ["(2, 2, 0)", "(3, 3, 0)", "(4, 4, 0)"]
+    assert echo(5) == 5
+
+
+globals()[sys.argv[1]]()
