@@ -72,13 +72,13 @@ def cut() -> bool:
 
 
 def deaf(held: list[socket.socket]) -> bool:
-    """Ask for much and read nothing, until there is no more room."""
+    """Ask for much and read nothing."""
     for _ in range(20):
         s = connect()
         s.setblocking(False)
         held.append(s)
         try:
-            while True:
+            for _ in range(100):
                 s.send(b"ECHO " + b"x" * 10000 + b"\r\n")
         except BlockingIOError:
             pass

@@ -9,16 +9,18 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/escape.h"
 #include "front.h"
 
 #define TURN		16		/* reads of one connection, before others have theirs */
 #define OUT_MAX		(256 * 1024)	/* bytes that a client has not read yet, before we wait */
+#define BACKLOG_MIB	512		/* of commands that may wait for that */
 
 /* ---- replies --------------------------------------------------------------------- */
 
 void reply_error(struct conn *c, const char *fmt, ...)
 {
-	char text[640];
+	char text[640], line[1000];
 	va_list ap;
 	char *s;
 
@@ -28,7 +30,7 @@ void reply_error(struct conn *c, const char *fmt, ...)
 	for (s = text; *s; s++)
 		if (*s == '\r' || *s == '\n')
 			*s = ' ';
-	buf_printf(&c->out, "-%s\r\n", text);
+	buf_printf(&c->out, "-%s\r\n", pbft_escape(line, sizeof(line), text, strlen(text)));
 }
 
 void reply_bulk(struct conn *c, const void *s, size_t len)
@@ -115,6 +117,7 @@ static void free_conn(struct conn *c)
 		c->next->prev = c->prev;
 	c->front->conns--;
 	resp_free(&c->resp);
+	buf_free(&c->backlog);
 	buf_free(&c->out);
 	buf_free(&c->op);
 	buf_free(&c->queue);
@@ -178,28 +181,83 @@ static void write_out(struct conn *c)
 	}
 }
 
-/* true: there is more in c->in than before. */
-static bool read_in(struct conn *c)
+/* false: the connection has had its share of this iteration, and continues in the next. */
+static bool take_turn(struct conn *c)
+{
+	if (c->turns) {
+		c->turns--;
+		return true;
+	}
+	c->again = true;
+	c->front->sweep = true;
+	return false;
+}
+
+/* Return the number of bytes; 0: none now; -1: none ever again. */
+static ssize_t receive(struct conn *c, void *to, size_t room)
 {
 	ssize_t n;
 
-	if (!c->readable || c->again)
-		return false;
-	if (!c->turns) {
-		c->again = true;
-		c->front->sweep = true;
-		return false;
-	}
-	c->turns--;
-	n = recv(c->fd, c->in + c->in_len, sizeof(c->in) - c->in_len, 0);
-	if (n > 0) {
-		c->in_len += n;
-		return true;
-	}
-	c->readable = false;
+	if (!c->readable || !take_turn(c))
+		return 0;
+	n = recv(c->fd, to, room, 0);
+	if (n > 0)
+		return n;
 	if (!n || (errno != EAGAIN && errno != EINTR))
-		c->ended = true;
-	return false;
+		return -1;
+	c->readable = false;
+	return 0;
+}
+
+/*
+ * Many clients write a whole pipeline before they read. So while replies wait, input is still
+ * received. Commands wait instead of replies, because a short command can have a long reply.
+ */
+static void fill_backlog(struct conn *c)
+{
+	uint8_t data[64 * 1024];
+	ssize_t n;
+
+	while ((n = receive(c, data, sizeof(data))) > 0) {
+		if (c->quit || c->overflow)
+			continue;
+		buf_add(&c->backlog, data, n);
+		if (c->backlog.lost || c->backlog.len - c->backlog_at > (size_t)BACKLOG_MIB << 20) {
+			buf_free(&c->backlog);
+			c->backlog_at = 0;
+			c->overflow = true;
+		}
+	}
+}
+
+static size_t take_backlog(struct conn *c, void *to, size_t room)
+{
+	const size_t left = c->backlog.len - c->backlog_at, n = left < room ? left : room;
+
+	if (!take_turn(c))
+		return 0;
+	memcpy(to, c->backlog.b + c->backlog_at, n);
+	c->backlog_at += n;
+	if (c->backlog_at > c->backlog.len / 2) {
+		buf_cut(&c->backlog, c->backlog_at);
+		c->backlog_at = 0;
+	}
+	if (!c->backlog.len)
+		buf_free(&c->backlog);
+	return n;
+}
+
+/* true: there is more in c->in than before. */
+static bool read_in(struct conn *c)
+{
+	const size_t room = sizeof(c->in) - c->in_len;
+	const ssize_t n = c->backlog.len ? (ssize_t)take_backlog(c, c->in + c->in_len, room) :
+					   receive(c, c->in + c->in_len, room);
+
+	if (n > 0)
+		c->in_len += n;
+	c->ended = n < 0;
+	return n > 0;
 }
 
 /* true: a command is there. */
@@ -208,7 +266,12 @@ static bool next_command(struct conn *c)
 	enum resp_state state = RESP_MORE;
 	size_t used;
 
-	while (!c->have && !c->quit && !c->ended) {
+	if (c->overflow && !c->have && !c->quit && !c->n) {
+		reply_error(c, "ERR more than %d MiB of commands, or all memory, wait for their replies to be read: the rest of the pipeline was not executed",
+			    BACKLOG_MIB);
+		c->quit = true;
+	}
+	while (!c->have && !c->quit && !c->ended && !c->overflow) {
 		state = resp_take(&c->resp, c->in, c->in_len, &used);
 		c->in_len -= used;
 		memmove(c->in, c->in + used, c->in_len);
@@ -250,6 +313,8 @@ void conn_run(struct conn *c)
 		if (c->fd >= 0)
 			write_out(c);
 	}
+	if (c->fd >= 0 && c->out.len && (c->out.len >= OUT_MAX || c->quit))
+		fill_backlog(c);
 	/* Nobody reads any more: what was sent is answered all the same. */
 	if (c->fd >= 0 && c->ended && !c->busy && !c->out.len)
 		drop(c);

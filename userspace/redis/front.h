@@ -44,6 +44,9 @@ struct conn {
 
 	uint8_t in[RESP_LINE_MAX];
 	size_t in_len;
+	struct buf backlog;	/* input that was received while the client did not read */
+	size_t backlog_at;	/* how much of it has been moved to @in */
+	bool overflow;		/* the backlog was too large, and has been discarded */
 	struct resp resp;
 	bool have;		/* a command that is complete, and not taken yet */
 	struct buf out;

@@ -247,18 +247,19 @@ static bool add(struct front *f, int fd, void *what)
 	return false;
 }
 
-static void say_listening(const char *where)
+/* false: standard output cannot be written, so whoever waits for this line would wait forever. */
+static bool say_listening(const char *where)
 {
 	struct json_object *o;
 
 	if (!wants_json) {
 		complain("listening on %s", where);
-		return;
+		return true;
 	}
 	o = json_object_new_object();
 	put_bytes(o, "listening", where, strlen(where));
 	print_json_line(o);
-	output_complete();
+	return output_complete();
 }
 
 static int serve(struct front *f, const struct options *o)
@@ -278,9 +279,10 @@ static int serve(struct front *f, const struct options *o)
 		}
 	}
 	if (count == o->n_listen && add(f, pbft_client_fd(f->client), NULL)) {
-		for (i = 0; i < count; i++)
-			say_listening(o->listen[i]);
-		ret = loop(f, listeners, count);
+		for (i = 0; i < count && say_listening(o->listen[i]); i++)
+			;
+		if (i == count)
+			ret = loop(f, listeners, count);
 	}
 	for (i = 0; i < count; i++) {
 		close(listeners[i]);
