@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0
 """A service: locks that end by themselves, each with a token that is higher than all before it.
 
-lock NAME SECONDS    take or extend it: the result is the token. Give it to what the lock protects,
-                     which refuses a lower token than it has seen: its owner may think that it has
-                     the lock when that has ended.
-unlock NAME TOKEN    give it back
+lock NAME SECONDS        take it: the result is the token. What the lock protects should refuse a
+                         lower token than it has seen, because a holder may miss the lock's end.
+lock NAME SECONDS TOKEN  extend it. The token names the holder, because jobs may share a client id.
+unlock NAME TOKEN        give it back
 """
 from re import fullmatch
 from struct import pack, unpack_from
@@ -26,14 +26,15 @@ def tell(frame: bytes) -> None:
 
 def execute(text: bytes, client: int, time: int) -> bytes:
     """Return 0 or 1, done or refused, and the result. Clients send what they like."""
-    words = fullmatch(rb"(lock|unlock) ([!-~]{1,200}) ([0-9]{1,9})", text)
-    if not words:
-        return b"\1lock NAME SECONDS, or unlock NAME TOKEN"
+    words = fullmatch(rb"(lock|unlock) ([!-~]{1,200}) ([0-9]{1,9})(?: ([0-9]{1,9}))?", text)
+    if not words or words[1] == b"unlock" and words[4]:
+        return b"\1lock NAME SECONDS [TOKEN], or unlock NAME TOKEN"
     what, name, number = words[1], words[2], int(words[3])
+    shown = words[4] if what == b"lock" else words[3]
     tell(b"g" + name)
     token, owner, until = map(int, take()[2:].split() or (0, 0, 0))
-    ours = until > time and owner == client
-    if what == b"unlock" and not (ours and token == number):
+    ours = until > time and owner == client and token == int(shown or 0)
+    if shown and not ours:
         return b"\1it is not yours"
     if until > time and not ours:
         return b"\1client %d has it" % owner

@@ -177,7 +177,7 @@ static void try_landlock(void)
 	syscall(SYS_landlock_restrict_self, -1, 0);
 }
 
-int pbft_limit_files(char *const *argv, const char *readable, bool *signals)
+int pbft_limit_files(char *const *argv, const char *readable, const char *modules, bool *signals)
 {
 	const bool may = pbft_may(try_landlock);
 	const int version = may ? syscall(SYS_landlock_create_ruleset, NULL, 0, ASK_VERSION) : 0;
@@ -200,6 +200,8 @@ int pbft_limit_files(char *const *argv, const char *readable, bool *signals)
 	allow_system(&f);
 	for (i = 0; argv[i]; i++)
 		allow_program(&f, argv[i]);
+	if (modules)
+		allow(&f, modules, READ);
 	while (readable && *readable) {
 		const int len = strcspn(readable, ":");
 

@@ -8,6 +8,6 @@
  * This process may no longer write a file, and read only what pbft_sandbox() says. @signals:
  * it cannot send any to others, either. Return 0, or -errno: there is no Landlock.
  */
-int pbft_limit_files(char *const *argv, const char *readable, bool *signals);
+int pbft_limit_files(char *const *argv, const char *readable, const char *modules, bool *signals);
 
 #endif /* PBFTD_SERVICE_FILES_H */

@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@
 #include "libpbft/clock.h"
 #include "log.h"
 #include "service_command.h"
+#include "service_python.h"
 #include "service_run.h"
 #include "service_sandbox.h"
 #include "service_strange.h"
@@ -41,6 +43,16 @@ static void limit(int what, rlim_t most)
 	setrlimit(what, &l);
 }
 
+static char *const *with_python_path(char *const *env, const char *dir)
+{
+	static char variable[PATH_MAX + sizeof("PYTHONPATH=")], *all[16] = { variable };
+
+	snprintf(variable, sizeof(variable), "PYTHONPATH=%s", dir);
+	for (size_t i = 0; env[i] && i + 2 < ARRAY_SIZE(all); i++)
+		all[i + 1] = env[i];
+	return all;
+}
+
 /* The pipes to and from a service. START carries the errno of a failed exec. */
 enum { INPUT, OUTPUT, ERRORS, START, PIPES };
 
@@ -52,6 +64,7 @@ static void become(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2]
 		"PYTHONHASHSEED=0", "PYTHONDONTWRITEBYTECODE=1", NULL,
 	};
 	char *const *env = usual;
+	const char *python;
 	sigset_t none;
 	int sig;
 
@@ -69,7 +82,10 @@ static void become(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2]
 	argv[0] = pbft_command_find(argv[0]);
 	if (o->strange)
 		env = pbft_strange_place(argv);
-	pbft_sandbox(argv, o->readable);
+	python = pbft_python_path(argv);
+	if (python)
+		env = with_python_path(env, python);
+	pbft_sandbox(argv, o->readable, python);
 	dup2(fds[ERRORS][1], STDERR_FILENO);	/* only now: the sandbox logs as pbftd */
 	limit(RLIMIT_DATA, o->memory);	/* we may have more ourselves */
 	execvpe(argv[0], argv, env);

@@ -69,13 +69,13 @@ static void drop_privileges(void)
 		set_caps();
 }
 
-void pbft_sandbox(char *const *argv, const char *readable)
+void pbft_sandbox(char *const *argv, const char *readable, const char *modules)
 {
 	bool signals;
 	int err;
 
 	prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-	err = pbft_limit_files(argv, readable, &signals);
+	err = pbft_limit_files(argv, readable, modules, &signals);
 	if (err)
 		pbft_log(LOG_WARNING,
 			 "there is no Landlock (%s): the service can read and write the files of its user",

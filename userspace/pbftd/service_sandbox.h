@@ -7,9 +7,10 @@
 
 /*
  * In the process that will run the program @argv. @readable: more files and folders that it may
- * read, with ':' between them, or NULL. What the kernel lacks is said in the log.
+ * read, with ':' between them, or NULL. @modules: one more folder, or NULL. What the kernel lacks
+ * is said in the log.
  */
-void pbft_sandbox(char *const *argv, const char *readable);
+void pbft_sandbox(char *const *argv, const char *readable, const char *modules);
 
 /*
  * Does this process survive @try? A service manager may end whoever makes a system call that is

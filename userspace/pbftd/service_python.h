@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Finds the Python package pbft for a service, which gets no PYTHONPATH from its user. */
+#ifndef PBFTD_SERVICE_PYTHON_H
+#define PBFTD_SERVICE_PYTHON_H
+
+/*
+ * The directory for PYTHONPATH if a script in @argv imports the package, and the copy that was
+ * built or installed with this program is where Python does not look. Otherwise NULL.
+ */
+const char *pbft_python_path(char *const *argv);
+
+#endif /* PBFTD_SERVICE_PYTHON_H */
