@@ -9,11 +9,14 @@
 #   static  the static checkers
 #   install what the test of installing needs
 #   deb     what Debian packages are built with
+#   torture what `make torture` needs
+#   arm64   a cross compiler and QEMU, for check-arm64
+#   debian13 debootstrap, for check-debian13
 #   bench   what the benchmarks need
 #   peers   etcd and a load for it, for bench-peers
 #   profile perf, for bench-profile
 #   tracing perf and bpftrace, for check-tracing
-#   check   all but those three, and what only the tests use
+#   check   all but peers, profile, tracing, arm64 and debian13, and what only the tests use
 #
 # Without a group: build, kmod and vm. Quiet, and quick when nothing is missing.
 # Not root: prints the command to run, and fails.
@@ -27,23 +30,25 @@ kmod='gcc make kmod linux-headers-cloud-amd64'
 # The kernel image itself is unpacked, not installed: see vm/fetch-kernel.
 vm='qemu-system-x86 busybox-static iproute2 kmod xz-utils zstd lz4 dash bash coreutils
 	e2fsprogs dmsetup mount python3 gcc libc6-dev'
-kernels='linux-source-6.1 gcc make patch flex bison bc libelf-dev libssl-dev xz-utils kmod'
+kernels='linux-source gcc make patch flex bison bc libelf-dev libssl-dev xz-utils kmod'
 static="$kernels sparse coccinelle libpython3-dev clang lld llvm shellcheck perl flake8 mypy
 	python3-yaml lua-check"
 install='dkms openssl lintian mmdebstrap'
 deb="$build debhelper dh-dkms dh-python dpkg-dev python3"
+torture="$build python3 iproute2 util-linux mount git"
+arm64='gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
 bench='valgrind gnuplot-nox python3'
 peers='etcd-server nghttp2-client'
 profile='linux-perf'
 tracing='linux-perf bpftrace'
 # What clang's sanitizers need is for the fuzzers, spin for the model, g++ for libpbft's headers, zsh
 # for its completion, Redis' own clients for pbft-redis, tshark for the dissector, the rest for metrics.
-check="$build $kmod $vm $static $install $deb $bench libclang-rt-dev spin g++ zsh
+check="$build $kmod $vm $static $install $deb $bench $torture libclang-rt-dev spin g++ zsh
 	redis-tools python3-redis libhiredis-dev tshark curl python3-prometheus-client"
 
 usage()
 {
-	sed -n '3,20s/^# \{0,1\}//p' "$0"
+	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
 
 wanted='' kernel='' promtool=''
@@ -57,6 +62,9 @@ for group; do
 	static) wanted="$wanted $static $kmod" ;;
 	install) wanted="$wanted $install $kmod" ;;
 	deb) wanted="$wanted $deb" ;;
+	torture) wanted="$wanted $torture" ;;
+	arm64) wanted="$wanted $arm64" ;;
+	debian13) wanted="$wanted debootstrap" ;;
 	bench) wanted="$wanted $bench" ;;
 	peers) wanted="$wanted $peers" ;;
 	profile) wanted="$wanted $profile" ;;

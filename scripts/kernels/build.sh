@@ -17,7 +17,6 @@
 set -e
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 top=$(CDPATH='' cd -- "$here/../.." && pwd)
-series=${LINUX_SOURCE:-6.1}
 trees=${KERNELS_DIR:-$top/build/kernels}
 kernels=${VM_DIR:-$top/build/vm}/kernels
 
@@ -55,7 +54,10 @@ if [ $mode = version ]; then
 	exit 0
 fi
 
-"$top/scripts/deps.sh" kernels
+"$top/scripts/deps.sh" kernels >&2
+# The series that the distribution's linux-source stands for: 6.1 on Debian 12, 6.12 on 13.
+series=${LINUX_SOURCE:-$(dpkg-query -W -f '${Depends}' linux-source |
+	sed 's/^linux-source-\([0-9.]*\).*/\1/')}
 tarball=/usr/src/linux-source-$series.tar.xz
 [ -r "$tarball" ] || die "no $tarball: install linux-source-$series"
 package=$(dpkg-query -W -f '${Version}' "linux-source-$series")

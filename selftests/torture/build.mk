@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: GPL-2.0
+progs += torture-inject.so torture-service.so
+torture-inject.so-src = selftests/torture/inject.c
+torture-inject.so-lib = -shared -lcrypto -ldl -lpthread
+selftests/torture/inject-cflags = -fPIC
+torture-service.so-src = selftests/torture/service.c
+torture-service.so-lib = -shared
+selftests/torture/service-cflags = -fPIC
+
+torture-progs := pbftd pbftctl pbft-redis pbft-service check-history evil-replica \
+	torture-inject.so torture-service.so
+
+.PHONY: torture torture-programs torture-kernel
+torture-programs: $(addprefix $(B)/bin/,$(torture-progs)) $(B)/lib/libpbft.so.0
+
+# SEEDS and START have defaults for the simulator, so only those of the command line count.
+torture-option = $(if $(filter command line,$(origin $(1))),$(2) $($(1)))
+torture-run = B=$(B) selftests/torture/torture.py $(call torture-option,SEEDS,--seeds) \
+	$(call torture-option,START,--start) $(call torture-option,JOBS,--jobs)
+
+torture:
+	scripts/deps.sh torture
+	$(MAKE) -s -j$(shell nproc) torture-programs
+	$(torture-run)
+
+torture-kernel:
+	scripts/deps.sh torture vm
+	$(MAKE) -s -j$(shell nproc) torture-programs modules
+	$(torture-run) --kernel

@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * For LD_PRELOAD: injects faults into an unmodified pbftd. The test controls the faults while the
+ * daemon runs, through a shared mapping of the file that TORTURE_CONTROL names.
+ */
+#include <dlfcn.h>
+#include <errno.h>
+#include <execinfo.h>
+#include <fcntl.h>
+#include <lmdb.h>
+#include <netinet/in.h>
+#include <openssl/evp.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <time.h>
+#include <unistd.h>
+
+#define HOSTS		32	/* indexed by the last byte of 127.0.0.x */
+#define CLIENT_HOST	1
+#define TOKEN		"value-"
+#define TOKEN_LEN	16
+
+/* torturelib/injector.py has the same layout. Rates are in parts per million. */
+struct control {
+	int64_t seed;
+	int64_t clock_offset;	/* seconds */
+	int64_t disk_errno;
+	int64_t disk_rate;
+	int64_t alloc_rate;
+	int64_t stale_rate;
+	int64_t injected;	/* counts disk errors, failed allocations and stale values */
+	int64_t loss[HOSTS];
+};
+
+static struct control none;
+static volatile struct control *control = &none;
+static uint64_t random_state;
+
+/* The C library's allocator: dlsym() may allocate, so it cannot look these up. */
+void *__libc_malloc(size_t size);
+void *__libc_calloc(size_t count, size_t size);
+void *__libc_realloc(void *old, size_t size);
+
+#define REAL(function) ({						\
+	static typeof(function) *real;					\
+									\
+	real = real ?: dlsym(RTLD_NEXT, #function);			\
+})
+
+static void detach(void)
+{
+	control = &none;
+}
+
+/* The daemon's log shows where it crashed. addr2line resolves the offsets. */
+static void on_crash(int number)
+{
+	void *frames[32];
+
+	detach();
+	backtrace_symbols_fd(frames, backtrace(frames, 32), STDERR_FILENO);
+	signal(number, SIG_DFL);
+	raise(number);
+}
+
+/* OpenSSL 3.0 crashes if an allocation fails while it initializes itself, so it does that first. */
+static void initialize_libcrypto(void)
+{
+	EVP_KEYMGMT_free(EVP_KEYMGMT_fetch(NULL, "ED25519", NULL));
+	EVP_KEYEXCH_free(EVP_KEYEXCH_fetch(NULL, "X25519", NULL));
+	EVP_SIGNATURE_free(EVP_SIGNATURE_fetch(NULL, "ED25519", NULL));
+	EVP_MD_free(EVP_MD_fetch(NULL, "SHA512", NULL));
+}
+
+static void __attribute__((constructor)) attach(void)
+{
+	const char *path = getenv("TORTURE_CONTROL");
+	int fd = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
+	void *map = mmap(NULL, sizeof(*control), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+
+	if (map == MAP_FAILED)
+		abort();
+	close(fd);
+	/* The daemon's service is a child process, and runs without faults. */
+	unsetenv("LD_PRELOAD");
+	pthread_atfork(NULL, NULL, detach);
+	signal(SIGSEGV, on_crash);
+	signal(SIGABRT, on_crash);
+	initialize_libcrypto();
+	control = map;
+	random_state = control->seed;
+}
+
+static bool chance(int64_t rate)
+{
+	uint64_t x;
+
+	if (!rate)
+		return false;
+	x = __atomic_add_fetch(&random_state, 0x9e3779b97f4a7c15, __ATOMIC_RELAXED);
+	x = (x ^ x >> 32) * 0xd6e8feb86659fd93;
+	return (x >> 32) % 1000000 < (uint64_t)rate;
+}
+
+static bool inject(int64_t rate, int error)
+{
+	if (!chance(rate))
+		return false;
+	__atomic_add_fetch(&control->injected, 1, __ATOMIC_RELAXED);
+	errno = error;
+	return true;
+}
+
+/* ---- clock ---- */
+
+int clock_gettime(clockid_t id, struct timespec *t)
+{
+	int err = REAL(clock_gettime)(id, t);
+
+	if (!err && id == CLOCK_REALTIME)
+		t->tv_sec += control->clock_offset;
+	return err;
+}
+
+/* ---- memory ---- */
+
+void *malloc(size_t size)
+{
+	return inject(control->alloc_rate, ENOMEM) ? NULL : __libc_malloc(size);
+}
+
+void *calloc(size_t count, size_t size)
+{
+	return inject(control->alloc_rate, ENOMEM) ? NULL : __libc_calloc(count, size);
+}
+
+void *realloc(void *old, size_t size)
+{
+	return size && inject(control->alloc_rate, ENOMEM) ? NULL : __libc_realloc(old, size);
+}
+
+/* ---- disk ---- */
+
+static bool disk_fails(int fd)
+{
+	struct stat st;
+
+	return control->disk_rate && fd > STDERR_FILENO && !fstat(fd, &st) &&
+	       (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)) &&
+	       inject(control->disk_rate, control->disk_errno);
+}
+
+ssize_t write(int fd, const void *data, size_t len)
+{
+	return disk_fails(fd) ? -1 : REAL(write)(fd, data, len);
+}
+
+ssize_t writev(int fd, const struct iovec *iov, int count)
+{
+	return disk_fails(fd) ? -1 : REAL(writev)(fd, iov, count);
+}
+
+ssize_t pwrite(int fd, const void *data, size_t len, off_t offset)
+{
+	return disk_fails(fd) ? -1 : REAL(pwrite)(fd, data, len, offset);
+}
+
+ssize_t pread(int fd, void *data, size_t len, off_t offset)
+{
+	if (control->disk_errno == EIO && disk_fails(fd))
+		return -1;
+	return REAL(pread)(fd, data, len, offset);
+}
+
+int fsync(int fd)
+{
+	return disk_fails(fd) ? -1 : REAL(fsync)(fd);
+}
+
+int fdatasync(int fd)
+{
+	return disk_fails(fd) ? -1 : REAL(fdatasync)(fd);
+}
+
+/* ---- network ---- */
+
+/* 0 for an address that is not IPv4. No datagram is lost there. */
+static unsigned int host_of(const struct sockaddr_in *address)
+{
+	if (!address || address->sin_family != AF_INET)
+		return 0;
+	return ntohl(address->sin_addr.s_addr) % HOSTS;
+}
+
+/* A lost datagram arrives empty, and the replica drops it. */
+int recvmmsg(int fd, struct mmsghdr *msg, unsigned int room, int flags, struct timespec *timeout)
+{
+	int count = REAL(recvmmsg)(fd, msg, room, flags, timeout);
+
+	for (int i = 0; i < count; i++)
+		if (chance(control->loss[host_of(msg[i].msg_hdr.msg_name)]))
+			msg[i].msg_len = 0;
+	return count;
+}
+
+/* Clients run without this library, so their replies are lost at the sender. */
+int sendmmsg(int fd, struct mmsghdr *msg, unsigned int count, int flags)
+{
+	if (!control->loss[CLIENT_HOST])
+		return REAL(sendmmsg)(fd, msg, count, flags);
+	for (unsigned int i = 0; i < count; i++) {
+		if (host_of(msg[i].msg_hdr.msg_name) == CLIENT_HOST &&
+		    chance(control->loss[CLIENT_HOST]))
+			continue;
+		if (REAL(sendmmsg)(fd, msg + i, 1, flags) < 0)
+			return i ? (int)i : -1;
+	}
+	return count;
+}
+
+int connect(int fd, __CONST_SOCKADDR_ARG address, socklen_t len)
+{
+	if (chance(control->loss[host_of(address.__sockaddr_in__)])) {
+		errno = EHOSTUNREACH;
+		return -1;
+	}
+	return REAL(connect)(fd, address, len);
+}
+
+/* ---- wrong results ---- */
+
+struct versions {
+	char latest[TOKEN_LEN], previous[TOKEN_LEN];
+};
+
+static struct versions *versions_of(const MDB_val *key)
+{
+	static struct versions table[1024];
+	const unsigned char *bytes = key->mv_data;
+	unsigned int hash = 0;
+
+	for (size_t i = 0; i < key->mv_size; i++)
+		hash = hash * 31 + bytes[i];
+	return &table[hash % 1024];
+}
+
+/*
+ * Return the previous value of a key instead of its present one. The daemon then sends a
+ * well-formed and authenticated result that a client once wrote. Each value of the workloads
+ * contains a token of fixed length, so the service's encoding need not be known here.
+ */
+int mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value)
+{
+	static char copies[64][128];
+	static unsigned int next;
+	int err = REAL(mdb_get)(txn, dbi, key, value);
+	struct versions *v;
+	char *token, *copy;
+
+	if (err || !control->stale_rate || value->mv_size > sizeof(copies[0]))
+		return err;
+	token = memmem(value->mv_data, value->mv_size, TOKEN, strlen(TOKEN));
+	if (!token || token + TOKEN_LEN > (char *)value->mv_data + value->mv_size)
+		return 0;
+	v = versions_of(key);
+	if (memcmp(v->latest, token, TOKEN_LEN)) {
+		memcpy(v->previous, v->latest, TOKEN_LEN);
+		memcpy(v->latest, token, TOKEN_LEN);
+	}
+	if (!v->previous[0] || !inject(control->stale_rate, 0))
+		return 0;
+	copy = memcpy(copies[next++ % 64], value->mv_data, value->mv_size);
+	memcpy(copy + (token - (char *)value->mv_data), v->previous, TOKEN_LEN);
+	value->mv_data = copy;
+	return 0;
+}

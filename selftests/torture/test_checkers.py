@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: GPL-2.0
+# mypy: allow-untyped-defs, allow-untyped-calls
+"""Each checker of the torture test fails when its property is violated. Prints TAP.
+
+selftests/user/torture-checkers.sh runs this in an empty directory and a network namespace.
+"""
+import contextlib
+import os
+import signal
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python"))
+
+from torturelib import checkers, plan               # noqa: E402
+from torturelib.common import Failure               # noqa: E402
+from torturelib.injector import ALWAYS              # noqa: E402
+from torturelib.run import Run                      # noqa: E402
+
+results = []
+
+
+def ok(passed, name):
+    results.append(passed)
+    print(f"{'ok' if passed else 'not ok'} {len(results)} - {name}", flush=True)
+
+
+def fails(name, text, function, *arguments):
+    try:
+        function(*arguments)
+    except Failure as failure:
+        ok(text in str(failure), name)
+        print(f"# {failure}")
+    else:
+        ok(False, name)
+
+
+@contextlib.contextmanager
+def cluster():
+    """Four replicas under load, without faults."""
+    os.chdir(tempfile.mkdtemp(dir=top))
+    run = Run(plan.Plan(1, frozenset({"kv", "byzantine"}), (1, 1, 1, 1), ()), None, False, 120)
+    try:
+        run.start()
+        yield run, run.cluster.machines
+    finally:
+        for workload in run.monitor.workloads:
+            workload.stopping.set()
+        for machine in run.cluster.machines:
+            machine.kill()
+
+
+def check_until_it_fails(run):
+    for _ in range(100):
+        run.monitor.progress(5)
+        run.history.check(Path("history"))
+
+
+def test_wrong_results():
+    with cluster() as (run, machines):
+        machines[2].injector.stale_rate = ALWAYS
+        fails("a replica that computes another state fails the digest check", "diverge",
+              check_until_it_fails, run)
+    with cluster() as (run, machines):
+        for machine in machines:
+            machine.byzantine = True
+            machine.injector.stale_rate = ALWAYS
+        fails("stale values from all replicas fail the history check", "not linearizable",
+              check_until_it_fails, run)
+
+
+def test_recovery():
+    with cluster() as (run, machines):
+        machines[0].send_signal(signal.SIGSEGV)
+        fails("a daemon that crashes fails the run", "crashed with SIGSEGV",
+              run.monitor.progress, 1000)
+        machines[0].kill()
+        run.monitor.patience = 1
+        fails("a voter that does not return fails the recovery check", "no recovery",
+              run.monitor.settle)
+        run.monitor.patience = 120
+        machines[1].send_signal(signal.SIGTERM)
+        fails("a daemon that exits without a fault fails the run", "without a fault",
+              run.monitor.progress, 1000)
+        machines[1].kill()
+        run.monitor.patience = 1
+        fails("a cluster without a quorum fails the progress check", "no recovery",
+              run.monitor.progress, 2)
+
+
+def test_ledger():
+    ledger = checkers.Ledger()
+    ledger.expect("acknowledged", b"a")
+    ledger.expect("refused", None)
+    ledger.expect("unanswered", b"u", None)
+    ledger.check({"acknowledged": b"a"}.get)
+    ledger.check({"acknowledged": b"a", "unanswered": b"u"}.get)
+    fails("a lost record fails the ledger", "is lost", ledger.check, {}.get)
+    fails("a stored record that was refused fails the ledger", "is stored", ledger.check,
+          {"acknowledged": b"a", "refused": b"r"}.get)
+    fails("a changed record fails the ledger", "no client has written", ledger.check,
+          {"acknowledged": b"b"}.get)
+
+
+def test_agreed_time():
+    checkers.check_agreed_time(time.time_ns(), 60)
+    fails("an agreed time far ahead fails", "ahead", checkers.check_agreed_time,
+          time.time_ns() + 3600 * 10**9, 60)
+
+
+def test_plans():
+    ok(all(plan.make(seed) == plan.make(seed) for seed in range(20)), "a seed determines its plan")
+    runs = [{*p.features, *(name for e in p.episodes for name in (*e.faults, e.action) if name)}
+            for p in map(plan.make, range(1000))]
+    ok(all(map(plan.compatible, runs)), "no plan combines conflicting features")
+    ok(not plan.uncovered_pairs(runs)[0], "plans reach every compatible pair")
+    ok(plan.uncovered_pairs(run for run in runs if not {"turn", "wipe"} <= run)[0]
+       == [("turn", "wipe")], "a missing pair is reported")
+
+
+top = os.getcwd()
+for test in test_plans, test_ledger, test_agreed_time, test_wrong_results, test_recovery:
+    test()
+print(f"1..{len(results)}", flush=True)
+os._exit(not all(results))      # workloads still wait for clusters that are gone

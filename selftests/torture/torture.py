@@ -1,0 +1,151 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""Run clusters of real daemons and clients through random faults, and print TAP.
+
+Documentation/torture.rst describes the features, faults and checks. PBFT_BIN names another
+directory with the programs under test than build/bin.
+"""
+import argparse
+import concurrent.futures
+import os
+import random
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Optional
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python"))
+
+from torturelib import plan, sandbox            # noqa: E402
+from torturelib.common import BUILD, TOP        # noqa: E402
+
+OLD_RELEASE = "5934de6"
+RESULTS = BUILD / "torture"
+
+
+def positive(text: str) -> int:
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError("must be at least 1")
+    return int(text)
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seeds", type=positive, metavar="N",
+                        help="how many seeds to run (30; with --kernel 2)")
+    parser.add_argument("--start", type=int, default=random.randrange(10**9), metavar="SEED",
+                        help="the first seed (random)")
+    parser.add_argument("--jobs", type=positive, metavar="N",
+                        help="seeds that run side by side (three for each processor)")
+    parser.add_argument("--kernel", action="store_true", help="kernel replicas, in a VM")
+    parser.add_argument("--old", type=Path, default=os.environ.get("PBFT_OLD_BIN"), metavar="DIR",
+                        help=f"the programs of release {OLD_RELEASE} ($PBFT_OLD_BIN, or built "
+                             "from the git history)")
+    parser.add_argument("--all-pairs", action="store_true",
+                        help="fail unless every pair of compatible features was exercised")
+    parser.add_argument("--patience", type=positive, metavar="SECONDS",
+                        help="how long a cluster may stall (120; with --kernel 600)")
+    parser.add_argument("--list", action="store_true", help="only print the plans")
+    parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    processors = len(os.sched_getaffinity(0))
+    options.seeds = options.seeds or (2 if options.kernel else 30)
+    options.jobs = options.jobs or processors * (1 if options.kernel else 3)
+    options.patience = options.patience or (600 if options.kernel else 120)
+    return options
+
+
+def build_old_release() -> Optional[Path]:
+    """Return the directory of its programs, or None if the git history does not have it."""
+    tree = RESULTS / f"release-{OLD_RELEASE}"
+    if not tree.exists():
+        if subprocess.run(["sh", "-c", f"git -c 'safe.directory=*' cat-file -e {OLD_RELEASE}"],
+                          cwd=TOP, capture_output=True, check=False).returncode:
+            return None
+        print(f"# building release {OLD_RELEASE}", flush=True)
+        RESULTS.mkdir(parents=True, exist_ok=True)
+        partial = tree.with_suffix(".partial")
+        shutil.rmtree(partial, ignore_errors=True)
+        subprocess.run(["env", "-u", "MAKEFLAGS", f"RELEASE={OLD_RELEASE}",
+                        str(TOP / "scripts/first-release"), str(partial), "B=build", "OPT=-O0",
+                        *(f"build/bin/{name}" for name in ("pbftd", "pbftctl", "pbft-service"))],
+                       stdout=sys.stderr, check=True)
+        partial.rename(tree)
+    return tree / "build/bin"
+
+
+def report(number: int, seed: int, result: sandbox.Result, kernel: bool) -> None:
+    print(f"{'not ok' if result.failure else 'ok'} {number} - seed {seed}: {plan.make(seed)}")
+    if result.failure:
+        directory = RESULTS / f"seed-{seed}"
+        shutil.rmtree(directory, ignore_errors=True)
+        directory.mkdir(parents=True)
+        (directory / "failure").write_text(result.failure + "\n")
+        if result.archive:
+            subprocess.run(["tar", "-xzmC", directory], input=result.archive, check=True)
+        for line in result.failure.splitlines():
+            print(f"#   {line}")
+        print(f"#   logs: {directory}")
+        print(f"#   repeat: make torture{'-kernel' if kernel else ''} START={seed} SEEDS=1")
+    sys.stdout.flush()
+
+
+def report_coverage(results: list[sandbox.Result], skipped: list[str], required: bool) -> bool:
+    """Return False if all pairs are required and some are missing."""
+    missing, total = plan.uncovered_pairs((result.features for result in results), skipped)
+    text = f"{total - len(missing)} of {total} pairs of compatible features were exercised"
+    print(f"{'not ok' if missing else 'ok'} {len(results) + 1} - {text}" if required
+          else f"# {text}")
+    if missing and (required or len(missing) <= 20):
+        print("# missing:", ", ".join(map("+".join, missing)))
+    return not (required and missing)
+
+
+def run_seeds(options: argparse.Namespace, seeds: range) -> bool:
+    arguments = [f"--patience={options.patience}"]
+    skipped = ["old-release"]
+    if options.kernel:
+        print(f"# release {OLD_RELEASE} does not run in the VM: its seeds use current replicas")
+    elif any("old-release" in plan.make(seed) for seed in seeds):
+        if old := options.old or build_old_release():
+            arguments.append(f"--old={old.resolve()}")
+            skipped = []
+        else:
+            print(f"# the git history lacks {OLD_RELEASE}: its seeds use current replicas")
+    print(f"1..{len(seeds) + options.all_pairs}", flush=True)
+    run = sandbox.in_vm if options.kernel else sandbox.in_namespaces
+    results = []
+    pool = concurrent.futures.ThreadPoolExecutor(options.jobs)
+    try:
+        running = {pool.submit(run, seed, arguments): seed for seed in seeds}
+        for done in concurrent.futures.as_completed(running):
+            results.append(done.result())
+            report(len(results), running[done], results[-1], options.kernel)
+    finally:
+        pool.shutdown(cancel_futures=True)
+    covered = report_coverage(results, skipped, options.all_pairs)
+    failed = sum(bool(result.failure) for result in results)
+    print(f"# {failed} of {len(results)} seeds failed; a seed took "
+          f"{sum(result.cpu_seconds for result in results) / len(results):.1f} s of processor time")
+    return covered and not failed
+
+
+def main() -> int:
+    options = parse_arguments()
+    seeds = range(options.start, options.start + options.seeds)
+    if options.inside:
+        sandbox.serve(options.start, options.inside, options.old, options.kernel, options.patience)
+    elif options.list:
+        for seed in seeds:
+            print(f"seed {seed}: {plan.make(seed)}")
+    elif not options.kernel and not sandbox.namespaces_available():
+        print("1..0 # SKIP this user cannot create user, network, mount and PID namespaces")
+    elif not run_seeds(options, seeds):
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: GPL-2.0
+"""What operators do to a cluster. Each action of plan.ACTIONS is the function of that name."""
+import random
+import shutil
+from collections.abc import Callable
+from typing import Optional
+
+from .cluster import CONF, FULL_STORE, Members, output_of
+from .common import PROGRAMS
+from .machine import Machine
+from .monitor import Monitor
+
+# The steps of a change for these members, or None if the change is not needed.
+Steps = Callable[[Members], Optional[list[str]]]
+
+
+def change(monitor: Monitor, steps_for: Steps) -> None:
+    """Submit a change until it holds. An automatic replacement may invalidate an attempt."""
+    def attempt() -> bool:
+        if not monitor.cluster.refresh():
+            return False
+        steps = steps_for(monitor.cluster.members)
+        if not steps:
+            return True
+        error = monitor.cluster.submit(steps)
+        monitor.log(f"change {' '.join(steps)}: {error or 'done'}")
+        return not error
+
+    monitor.wait("a change of the cluster", attempt, 0.2)
+    monitor.refresh_members()
+
+
+def add_standby(monitor: Monitor, replace_after: str) -> None:
+    standby = monitor.cluster.machines[-1]
+    key = str(standby.key)
+    output_of("genkey", key)
+    steps = ["standby", standby.endpoint, output_of("pubkey", key).strip(),
+             output_of("pubkey", "--sign", key).strip(), "set", f"ReplaceAfter={replace_after}"]
+    change(monitor, lambda members: None if members.standbys else steps)
+    shutil.copy(CONF, standby.conf)
+    standby.start()
+
+
+def await_replacement(monitor: Monitor, unreachable: set[Machine], impaired: set[Machine]) -> None:
+    """With ReplaceAfter, a healthy standby must take the place of an unreachable voter."""
+    cluster = monitor.cluster
+
+    def replaced() -> bool:
+        return cluster.refresh() and impaired.issuperset(cluster.members.standbys)
+
+    if unreachable.intersection(cluster.members.voters):
+        monitor.wait("an automatic replacement", replaced, 0.3)
+        monitor.log(f"epoch {cluster.members.epoch} has begun")
+        monitor.progress(10)
+
+
+def membership(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    kind = rng.choice(("replace", "replace", "grow", "rekey", "set", "client"))
+    count = len(monitor.cluster.plan.weights)
+    position = rng.randrange(count)
+
+    def has_standby(members: Members) -> bool:
+        return bool(members.standbys) and members.standbys[0] not in impaired
+
+    def replace(members: Members) -> list[str]:
+        # An impaired voter leaves first: with it, the new voter would be a second failure.
+        ids = [i for i, voter in enumerate(members.voters) if voter in impaired] or [position]
+        return ["replace", str(ids[0]), str(count)] if has_standby(members) else ["rekey"]
+
+    if kind == "replace":
+        change(monitor, replace)
+    elif kind == "grow" and not impaired:
+        change(monitor, lambda members: ["add", str(count)] if members.standbys else None)
+        monitor.settle()
+        change(monitor, lambda members: None if members.standbys else ["remove", str(count)])
+    elif kind == "set":
+        setting = rng.choice(("CheckpointInterval=2", "BatchMax=2", "Pipeline=1", "Mtu=1024",
+                              "Mac=hmac(sha256)", "InlineMax=100"))
+        change(monitor, lambda _: ["set", setting])
+    elif kind == "client":
+        number = str(rng.randrange(1000, 10**6))
+        output_of("genkey", f"keys/{number}.key")
+        public = output_of("pubkey", f"keys/{number}.key").strip()
+
+        def registered() -> bool:
+            with open(CONF, encoding="utf-8") as conf:
+                return public in conf.read()
+
+        change(monitor, lambda _: None if registered() else ["client", number, public])
+    else:
+        change(monitor, lambda _: ["rekey"])
+
+
+def _stop(monitor: Monitor, machine: Machine, rng: random.Random) -> None:
+    if rng.random() < 0.5:
+        machine.terminate()
+        monitor.wait(f"{machine} to exit after SIGTERM", machine.has_exited)
+    machine.kill()
+
+
+def local_options(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    """Restart one machine after the other with other options, and upgrade some."""
+    cluster = monitor.cluster
+    # Replicas of the old release diverge in a full store if their --map-size differs.
+    if "full-store" not in cluster.plan:
+        cluster.map_size = rng.choice((32, 64, 1024)) << 10
+    elif all(machine.programs == PROGRAMS for machine in cluster.machines):
+        cluster.map_size += FULL_STORE // rng.choice((4, 2))
+    for machine in rng.sample(cluster.machines, len(cluster.machines)):
+        cluster.choose_options(machine, rng)
+        if machine in impaired:
+            continue
+        _stop(monitor, machine, rng)
+        if rng.random() < 0.5:
+            machine.programs = PROGRAMS
+        monitor.log(f"{machine} restarts with {' '.join(machine.options)}")
+        machine.start()
+        monitor.progress(5)
+
+
+def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    """Remove the database of a voter, its journal, or both."""
+    monitor.refresh_members()
+    voters = monitor.cluster.members.voters
+    victim = rng.choice([m for m in voters if m.byzantine] or voters)
+    database, journal = rng.choice(((True, True), (True, True), (True, False), (False, True)))
+    monitor.log(f"{victim} loses" + " database" * database + " journal" * journal)
+    victim.kill()
+    victim.wipe(database, journal)
+    shutil.copy(CONF, victim.conf)
+    victim.start()

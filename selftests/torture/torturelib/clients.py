@@ -1,0 +1,149 @@
+# SPDX-License-Identifier: GPL-2.0
+"""The three ways to reach a cluster, behind one interface: libpbft, open clients and Redis."""
+import ctypes
+import io
+import os
+import shutil
+import socket
+import struct
+import subprocess
+import time
+from typing import Optional, Protocol
+
+import pbft
+
+from .cluster import CONF
+from .common import LIBRARY, PROGRAMS, Failure
+
+TIMEOUT = 60            # seconds for one operation
+
+
+class Unknown(Exception):
+    """The operation has no answer. It may have executed, or may execute later."""
+
+
+class Refused(Exception):
+    """The cluster has refused the operation, which has changed nothing."""
+
+
+class Client(Protocol):
+    def put(self, key: str, value: bytes) -> None: ...
+    def get(self, key: str) -> Optional[bytes]: ...
+    def delete(self, key: str) -> bool: ...
+
+
+def _private_conf(name: str) -> str:
+    """Clients rewrite their cluster file in a new epoch, so each has its own copy."""
+    return str(shutil.copy(CONF, f"{name}.conf"))
+
+
+class RegisteredClient:
+    """The Python client. With logged, a put is acknowledged as soon as its order is final."""
+
+    def __init__(self, number: int, logged: bool) -> None:
+        ctypes.CDLL(str(LIBRARY))       # pbft then finds it by its soname
+        self._client = pbft.Client(_private_conf(f"client-{number}"), f"keys/client-{number}.key",
+                                   timeout=TIMEOUT)
+        self._logged = logged
+
+    def put(self, key: str, value: bytes) -> None:
+        try:
+            self._client.put(key, value, logged=self._logged)
+        except pbft.Timeout as error:
+            raise Unknown(error) from None
+        except (pbft.Refused, pbft.UnexpectedAnswer) as error:
+            # pbftd refuses for an external service with a sentence instead of the store's code.
+            raise Refused(error) from None
+
+    def get(self, key: str) -> Optional[bytes]:
+        try:
+            value: Optional[bytes] = self._client.get(key)
+        except pbft.Timeout as error:
+            raise Unknown(error) from None
+        return value
+
+    def delete(self, key: str) -> bool:
+        try:
+            return bool(self._client.delete(key))
+        except pbft.Timeout as error:
+            raise Unknown(error) from None
+
+
+def _string(data: bytes) -> bytes:
+    return struct.pack("<I", len(data)) + data
+
+
+class OpenClient:
+    """pbft_open_client(3). All instances have the same key, and so share their records."""
+
+    def __init__(self, name: str) -> None:
+        self._lib = ctypes.CDLL(str(LIBRARY))
+        self._cluster, self._client = ctypes.c_void_p(), ctypes.c_void_p()
+        why = ctypes.create_string_buffer(512)
+        if (self._lib.pbft_cluster_open(ctypes.byref(self._cluster), _private_conf(name).encode(),
+                                        why, ctypes.c_size_t(len(why)))
+                or self._lib.pbft_open_client_new(ctypes.byref(self._client), self._cluster,
+                                                  bytes(range(32)))):
+            raise Failure(f"the open client cannot start: {why.value.decode()}")
+
+    def _call(self, operation: bytes) -> bytes:
+        status, result, size = ctypes.c_uint8(), ctypes.c_void_p(), ctypes.c_uint32()
+        error = self._lib.pbft_open_client_call(
+            self._client, operation, len(operation), ctypes.c_uint64(TIMEOUT * 10**9),
+            ctypes.byref(status), ctypes.byref(result), ctypes.byref(size))
+        if error:
+            raise Unknown(os.strerror(-error))
+        data = ctypes.string_at(result, size.value)
+        ctypes.CDLL(None).free(result)
+        if status.value:
+            raise Refused(repr(data))
+        return data
+
+    def put(self, key: str, value: bytes) -> None:
+        self._call(b"\1" + _string(key.encode()) + _string(value))
+
+    def get(self, key: str) -> Optional[bytes]:
+        result = self._call(b"\2" + _string(key.encode()))
+        return None if result[0] else result[5:]
+
+    def delete(self, key: str) -> bool:
+        return not self._call(b"\3" + _string(key.encode()))[0]
+
+
+class RedisClient:
+    """A connection to a pbft-redis of its own, which ends with the seed's PID namespace."""
+
+    def __init__(self, number: int) -> None:
+        name = f"redis-{number}"
+        with open(f"{name}.log", "ab") as log:
+            self._server = subprocess.Popen(
+                [str(PROGRAMS / "pbft-redis"), "-c", _private_conf(name), "-l", f"./{name}.sock",
+                 "-k", f"keys/client-{number}.key", "-t", str(TIMEOUT)], stdout=log, stderr=log)
+        self._socket = socket.socket(socket.AF_UNIX)
+        while self._socket.connect_ex(f"{name}.sock"):
+            if self._server.poll() is not None:
+                raise Failure(f"pbft-redis does not start: see {name}.log")
+            time.sleep(0.02)
+        self._replies: io.BufferedReader = self._socket.makefile("rb")
+
+    def _call(self, *words: bytes) -> Optional[bytes]:
+        self._socket.sendall(b"*%d\r\n" % len(words)
+                             + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words))
+        line = self._replies.readline()
+        kind, rest = line[:1], line[1:-2]
+        if not line:
+            raise Failure("pbft-redis has closed the connection")
+        if kind == b"-":
+            raise (Refused if rest.startswith(b"OOM") else Unknown)(rest.decode())
+        if kind != b"$":
+            return rest
+        return None if int(rest) < 0 else self._replies.read(int(rest) + 2)[:-2]
+
+    def put(self, key: str, value: bytes) -> None:
+        self._call(b"SET", key.encode(), value)
+
+    def get(self, key: str) -> Optional[bytes]:
+        return self._call(b"GET", key.encode())
+
+    def delete(self, key: str) -> bool:
+        return self._call(b"DEL", key.encode()) == b"1"

@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: GPL-2.0
+"""A cluster with the features of a plan, set up and administered with pbftctl."""
+import json
+import random
+import shutil
+import subprocess
+from pathlib import Path
+from typing import NamedTuple, Optional
+
+from .common import HELPERS, PROGRAMS, Failure
+from .machine import Machine
+from .network import Network
+from .plan import Plan
+
+CONF = "cluster.conf"
+ADMIN_CLIENT = 100      # pbftctl submits changes as this client; workloads have the next ids
+CLOCK_SKEW = 60
+FULL_STORE = 1024       # KiB, the least that --map-size accepts
+
+
+class Members(NamedTuple):
+    epoch: int
+    faults: int
+    voters: list[Machine]       # by replica id; the standbys' ids follow
+    standbys: list[Machine]
+    weights: dict[Machine, int]
+
+    def tolerates(self, failed: set[Machine]) -> bool:
+        return sum(self.weights[m] for m in failed if m in self.voters) <= self.faults
+
+
+def pbftctl(*arguments: str) -> "subprocess.CompletedProcess[str]":
+    return subprocess.run([str(PROGRAMS / "pbftctl"), *arguments], capture_output=True, text=True,
+                          errors="replace", check=False)
+
+
+def output_of(*arguments: str) -> str:
+    done = pbftctl(*arguments)
+    if done.returncode:
+        raise Failure(f"pbftctl {' '.join(arguments)}: {done.stderr.strip()}")
+    return done.stdout
+
+
+class Cluster:
+    """All files are in the current directory."""
+
+    def __init__(self, plan: Plan, old_release: Optional[Path], kernel: bool) -> None:
+        self.plan = plan
+        rng = plan.random("cluster")
+        voters = len(plan.weights)
+        self.machines = [Machine(i, plan.random(f"machine {i}"))
+                         for i in range(voters + ("administrators" in plan))]
+        self.network = Network(self.machines)
+        self.mixed = "old-release" in plan and old_release is not None
+        if self.mixed and old_release:
+            for machine in rng.sample(self.machines[:voters], rng.randrange(1, voters)):
+                machine.programs = old_release
+        if kernel:
+            for machine in rng.sample(self.machines, rng.randint(voters - 1, len(self.machines))):
+                machine.in_kernel = True
+        self.map_size = FULL_STORE if "full-store" in plan else 64 << 10
+        for machine in self.machines:
+            self.choose_options(machine, rng)
+        self._configure(self.machines[:voters], rng, slow=kernel)
+        self.members = Members(1, json.loads(output_of("check", CONF, "--json"))["faults"],
+                               self.machines[:voters], [], dict(zip(self.machines, plan.weights)))
+
+    def _configure(self, voters: list[Machine], rng: random.Random, slow: bool) -> None:
+        plan = self.plan
+        settings = {"Window": 16, "CheckpointInterval": rng.choice((4, 8)),
+                    "Timeout": "2s" if slow else "300ms", "TimeoutMax": "20s" if slow else "5s",
+                    "StatusInterval": "400ms" if slow else "100ms",
+                    "Heartbeat": "1s" if slow else "200ms", "ClockSkew": f"{CLOCK_SKEW}s",
+                    "FaultModel": "crash" if "crash" in plan else "byzantine",
+                    "Turn": rng.choice((1, 2)) if "turn" in plan else 0,
+                    "ReadOnly": "yes" if "read-only" in plan else "no",
+                    "OpenClients": "yes" if "open-clients" in plan else "no"}
+        output_of("genconf", "--keys", "keys", "--clients", f"{ADMIN_CLIENT}-{ADMIN_CLIENT + 4}",
+                  "--replica", ",".join(f"{i}={m.endpoint}" for i, m in enumerate(voters)),
+                  "--weights", ",".join(map(str, plan.weights)), "-o", CONF,
+                  *(f"--set={key}={value}" for key, value in settings.items()))
+        if "administrators" in plan:
+            output_of("genkey", "admin.key")
+            Path(CONF).write_text(output_of("found", "-c", CONF, "--admin", "admin.key",
+                                            *(str(machine.key) for machine in voters)))
+        for machine in voters:
+            shutil.copy(CONF, machine.conf)
+
+    def choose_options(self, machine: Machine, rng: random.Random) -> None:
+        """Choose the options for the next start. None of them may influence a result."""
+        options = ["--map-size", f"{self.map_size}K"]
+        if "redis" in self.plan:
+            options += ["--service", "redis"]
+        if "program" in self.plan:
+            options += ["--service", str(HELPERS / "torture-service.so"),
+                        "--service-time", rng.choice(("5min", "10min")),
+                        "--service-memory", rng.choice(("256M", "1G"))]
+        if "tentative" in self.plan and rng.random() < 0.8:
+            options.append("--tentative")
+        else:
+            options += ["--sync", rng.choice(("checkpoint", "always"))]
+        optional = ["--check", "--verbose"] + (
+            ["--no-ring", "--no-cache"] if machine.in_kernel
+            else ["--no-offload", f"--status={machine}.status"])
+        machine.options = options + [option for option in optional if rng.random() < 0.25]
+
+    def _as_client(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
+        return pbftctl(*arguments, "-c", CONF, "-k", f"keys/client-{ADMIN_CLIENT}.key")
+
+    def refresh(self) -> bool:
+        """Update the members and the cluster file. Return False if the cluster does not answer."""
+        if "administrators" not in self.plan:
+            return True
+        done = self._as_client("members", "--json", "--timeout", "2")
+        if done.returncode:
+            return False
+        answer = json.loads(done.stdout)
+        at = {machine.endpoint: machine for machine in self.machines}
+        listed = sorted(answer["members"], key=lambda member: int(member["id"]))
+        self.members = Members(answer["epoch"], answer["faults"],
+                               [at[m["endpoint"]] for m in listed if m["role"] == "voter"],
+                               [at[m["endpoint"]] for m in listed if m["role"] != "voter"],
+                               {at[m["endpoint"]]: m.get("weight", 1) for m in listed})
+        return True
+
+    def submit(self, steps: list[str]) -> str:
+        """Sign and submit a change. Return an empty string if it holds, else the error."""
+        done = pbftctl("change", "-c", CONF, *steps)
+        if not done.returncode:
+            Path("change").write_text(done.stdout)
+            output_of("sign", "change", "-c", CONF, "-k", "admin.key")
+            done = self._as_client("submit", "change", "--timeout", "5")
+        return done.stderr.strip() or "failed" if done.returncode else ""

@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: GPL-2.0
+"""Paths, and the exception that fails a seed."""
+import os
+from pathlib import Path
+
+TOP = Path(__file__).resolve().parents[3]
+BUILD = TOP / os.environ.get("B", "build")
+# The programs under test. The test's own helpers always come from the build directory.
+PROGRAMS = Path(os.environ.get("PBFT_BIN", BUILD / "bin")).resolve()
+HELPERS = BUILD / "bin"
+LIBRARY = BUILD / "lib/libpbft.so.0"
+
+PORT = 7000
+CLIENT_HOST = 1         # the last byte of an address
+FIRST_MACHINE_HOST = 10
+
+
+class Failure(Exception):
+    """The cluster has violated one of its guarantees."""

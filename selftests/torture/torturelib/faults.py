@@ -1,0 +1,169 @@
+# SPDX-License-Identifier: GPL-2.0
+"""Runs one episode: injects its faults, performs its action, and ends the faults.
+
+The cluster must serve clients while the impaired voters weigh no more than Faults. Crashes and
+partitions may exceed that, and the cluster then only has to stay safe and recover afterwards.
+Wiped and Byzantine replicas never exceed it.
+"""
+import errno
+import random
+import signal
+from collections.abc import Callable
+
+from . import actions
+from .common import CLIENT_HOST, PROGRAMS
+from .injector import ALWAYS
+from .machine import Machine
+from .monitor import Monitor
+from .plan import Episode
+
+YEAR = 365 * 86400
+
+
+class Faults:
+    """Each fault of plan.FAULTS is the method of that name."""
+
+    def __init__(self, monitor: Monitor, rng: random.Random) -> None:
+        self.monitor, self.cluster, self.rng = monitor, monitor.cluster, rng
+        self.impaired: set[Machine] = set()
+        self.unreachable: set[Machine] = set()
+        self.exercised: set[str] = set()
+        self._injecting: list[tuple[str, Machine, int]] = []
+        self._undo: list[Callable[[], None]] = []
+
+    def inject(self, name: str) -> None:
+        self.exercised.add(name)
+        getattr(self, name.replace("-", "_"))()
+
+    def await_injections(self) -> None:
+        """An error counts as exercised only if the daemon has received it."""
+        for name, machine, before in self._injecting:
+            for _ in range(20):
+                if machine.injector.injected > before or machine in self.unreachable:
+                    break
+                self.monitor.sleep(0.1)
+            if machine.injector.injected == before:
+                self.exercised.discard(name)
+
+    def heal(self) -> None:
+        self.monitor.log("the faults end")
+        self.cluster.network.heal()
+        for machine in self.cluster.machines:
+            control = machine.injector
+            control.clock_offset = control.disk_rate = control.alloc_rate = control.stale_rate = 0
+        for undo in self._undo:
+            undo()
+
+    def _victim(self, what: str, eligible: Callable[[Machine], bool] = lambda _: True) -> Machine:
+        """Choose a voter that has no fault yet, if there is one."""
+        voters = self.cluster.members.voters
+        candidates = ([m for m in voters if eligible(m) and m not in self.impaired]
+                      or [m for m in self.cluster.machines if eligible(m)])
+        victim = self.rng.choice(candidates)
+        self.impaired.add(victim)
+        self.monitor.log(f"{victim}: {what}")
+        return victim
+
+    def _crash(self, machine: Machine) -> None:
+        self.unreachable.add(machine)
+        if machine.running:
+            machine.kill()
+            self._undo.append(machine.start)
+
+    def kill(self) -> None:
+        self._crash(self._victim("killed"))
+
+    def blackout(self) -> None:
+        self.monitor.log("all machines are killed")
+        for machine in self.cluster.machines:
+            machine.send_signal(signal.SIGKILL)
+        for machine in self.cluster.machines:
+            self.impaired.add(machine)
+            self._crash(machine)
+
+    def pause(self) -> None:
+        victim = self._victim("paused")
+        self.unreachable.add(victim)
+        victim.send_signal(signal.SIGSTOP)
+        self._undo.append(lambda: victim.send_signal(signal.SIGCONT))
+
+    def partition(self) -> None:
+        shape = self.rng.choice(("isolated", "isolated", "inbound", "outbound", "one link", "pair"))
+        side = [self._victim(f"partition, {shape}") for _ in range(2 if shape == "pair" else 1)]
+        others = [machine for machine in self.cluster.machines if machine not in side]
+        if shape == "one link":
+            others = [self.rng.choice(others)]
+        links = [(a.host, b.host) for a in side for b in others if shape != "inbound"]
+        links += [(b.host, a.host) for a in side for b in others if shape != "outbound"]
+        if shape == "isolated":
+            self.unreachable.update(side)
+        self.cluster.network.add_loss(links, 1)
+
+    def loss(self) -> None:
+        # A full store is written in operations of up to 40 fragments, which make loss slow.
+        large = "full-store" in self.cluster.plan
+        share = self.rng.choice((0.02, 0.05) if large else (0.02, 0.1, 0.2))
+        self.monitor.log(f"{share:.0%} of all packets are lost")
+        hosts = [CLIENT_HOST, *(machine.host for machine in self.cluster.machines)]
+        self.cluster.network.add_loss([(a, b) for a in hosts for b in hosts if a != b], share)
+
+    def clock(self) -> None:
+        offset = self.rng.choice((-1, 1)) * self.rng.choice((2, 3600, YEAR))
+        self._victim(f"the clock is off by {offset} s").injector.clock_offset = offset
+
+    def _count_injections(self, name: str, machine: Machine) -> None:
+        self._injecting.append((name, machine, machine.injector.injected))
+
+    def _disk(self, name: str, error: int) -> None:
+        rate = self.rng.choice((ALWAYS, ALWAYS // 10, ALWAYS // 50))
+        victim = self._victim(f"{rate} ppm of disk accesses fail with {errno.errorcode[error]}")
+        self._count_injections(name, victim)
+        victim.injector.disk_errno, victim.injector.disk_rate = error, rate
+
+    def disk_full(self) -> None:
+        self._disk("disk-full", errno.ENOSPC)
+
+    def disk_error(self) -> None:
+        self._disk("disk-error", errno.EIO)
+
+    def allocation(self) -> None:
+        # The old release takes a failed allocation in libcrypto for a bad signature.
+        rate = self.rng.choice((ALWAYS // 50, ALWAYS // 500))
+        victim = self._victim(f"{rate} ppm of allocations fail", lambda m: m.programs == PROGRAMS)
+        self._count_injections("allocation", victim)
+        victim.injector.alloc_rate = rate
+
+    def wrong_results(self) -> None:
+        # Only one machine is ever Byzantine, because it may keep wrong results in its state.
+        known = [machine for machine in self.cluster.machines if machine.byzantine]
+        victim = self._victim("returns stale values", lambda m: not known or m in known)
+        victim.byzantine = True
+        self._count_injections("wrong-results", victim)
+        victim.injector.stale_rate = self.rng.choice((ALWAYS, ALWAYS // 3))
+
+
+def run(episode: Episode, monitor: Monitor) -> set[str]:
+    """Return the features that the episode has exercised."""
+    cluster, rng = monitor.cluster, random.Random(episode.seed)
+    monitor.log(f"episode {episode}")
+    monitor.refresh_members()
+    if episode.action == "wipe" or "wrong-results" in episode.faults:
+        monitor.settle()
+    faults = Faults(monitor, rng)
+    for name in episode.faults:
+        faults.inject(name)
+    if cluster.members.tolerates(faults.impaired):
+        monitor.progress(5)
+        if "replace-after" in cluster.plan:
+            actions.await_replacement(monitor, faults.unreachable, faults.impaired)
+        if episode.action:
+            getattr(actions, episode.action.replace("-", "_"))(monitor, rng, faults.impaired)
+            faults.exercised.add(episode.action)
+        monitor.progress(10)
+    else:
+        monitor.sleep(rng.uniform(0.1, 1.5))
+    faults.await_injections()
+    faults.heal()
+    # The next episode may impair another replica, so this one must have recovered.
+    monitor.settle()
+    return faults.exercised

@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: GPL-2.0
+"""One machine of the cluster: its files, and the pbftd that runs on it."""
+import json
+import os
+import random
+import shutil
+import signal
+import subprocess
+import time
+from pathlib import Path
+from typing import Any, Optional
+
+from . import injector
+from .common import FIRST_MACHINE_HOST, HELPERS, PORT, PROGRAMS, Failure
+
+RESTART_DELAY = 0.3
+
+
+class Machine:
+    """A machine keeps its number, while its replica id may change with the membership."""
+
+    def __init__(self, number: int, rng: random.Random) -> None:
+        self.name = f"m{number}"
+        self.host = FIRST_MACHINE_HOST + number
+        self.address = f"127.0.0.{self.host}"
+        self.endpoint = f"{self.address}:{PORT}"
+        self.key = Path(f"keys/replica-{number}.key")
+        self.conf, self.db, self.journal, self.log = (
+            Path(f"{self.name}.{suffix}") for suffix in ("conf", "db", "journal", "log"))
+        self.injector = injector.create(Path(f"{self.name}.inject"))
+        self.programs = PROGRAMS
+        self.in_kernel = False
+        self.options: list[str] = []
+        self.byzantine = False      # it has been Byzantine, so its digests are not checked
+        self._rng = rng
+        self._process: Optional[subprocess.Popen[bytes]] = None
+        self._started = 0.0
+        self._terminating = False
+        self._injected_at_start = 0
+
+    def __str__(self) -> str:
+        return self.name
+
+    @property
+    def running(self) -> bool:
+        return self._process is not None
+
+    def start(self, genesis: bool = False) -> None:
+        self.injector.seed = self._rng.getrandbits(63)
+        self.spawn([str(self.programs / "pbftd"),
+                    *(["-i", self.name] if self.in_kernel else ["--userspace"]),
+                    "-c", str(self.conf), "-k", str(self.key), "--db", str(self.db),
+                    "--journal", str(self.journal), "--journal-size", "16M", *self.options,
+                    *(["--genesis"] if genesis else [])],
+                   LD_PRELOAD=str(HELPERS / "torture-inject.so"),
+                   TORTURE_CONTROL=f"{self.name}.inject")
+
+    def spawn(self, argv: list[str], **environment: str) -> None:
+        self._started = time.monotonic()
+        self._terminating = False
+        self._injected_at_start = self.injector.injected
+        with self.log.open("a") as log:
+            print(f"--- {self._started:.3f}", *argv, file=log, flush=True)
+            self._process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log,
+                                             stderr=log, env={**os.environ, **environment})
+
+    def send_signal(self, number: signal.Signals) -> None:
+        if self._process:
+            self._process.send_signal(number)
+
+    def terminate(self) -> None:
+        self._terminating = True
+        self.send_signal(signal.SIGTERM)
+
+    def has_exited(self) -> bool:
+        return self._process is None or self._process.poll() is not None
+
+    def kill(self) -> None:
+        """Crash the machine. A kernel replica loses its instance, too."""
+        if self._process:
+            self._process.kill()
+            self._process.wait()
+            self._process = None
+        if self.in_kernel:
+            self._pbftctl("del", self.name)
+
+    def wipe(self, database: bool, journal: bool) -> None:
+        if database:
+            shutil.rmtree(self.db, ignore_errors=True)
+        if journal:
+            self.journal.unlink(missing_ok=True)
+
+    def has_received_error(self) -> bool:
+        """Has an error been injected since the daemon started?"""
+        return bool(self.injector.injected > self._injected_at_start)
+
+    def supervise(self) -> None:
+        """Restart a daemon that an injected error has stopped, as a service manager would.
+
+        A daemon must not exit for any other reason, and must never crash.
+        """
+        if not self._process or self._process.poll() is None:
+            return
+        status = self._process.returncode
+        if self._terminating and status in (0, -signal.SIGTERM):
+            return
+        if status < 0:
+            raise Failure(f"pbftd on {self} crashed with {signal.Signals(-status).name}")
+        if not self.has_received_error():
+            last = self.log.read_text(errors="replace").splitlines()[-1]
+            raise Failure(f"pbftd on {self} exited with status {status} without a fault: {last}")
+        if time.monotonic() > self._started + RESTART_DELAY:
+            self.start()
+
+    def status(self) -> dict[str, Any]:
+        """Return what pbftctl show reports, or nothing if the replica does not answer."""
+        done = self._pbftctl("show", self.name if self.in_kernel else f"./{self.db}", "--json")
+        return {} if done.returncode else dict(json.loads(done.stdout)[0])
+
+    def _pbftctl(self, *arguments: str) -> "subprocess.CompletedProcess[bytes]":
+        return subprocess.run([str(self.programs / "pbftctl"), *arguments], capture_output=True,
+                              check=False)

@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: GPL-2.0
+"""Waits for conditions, and checks the running cluster meanwhile. This is the liveness checker."""
+import time
+from collections.abc import Callable
+from typing import Any
+
+from .checkers import Digests, check_agreed_time
+from .cluster import CLOCK_SKEW, Cluster
+from .common import Failure
+from .machine import Machine
+from .workloads import Workload
+
+TICK = 0.05
+
+
+class Monitor:
+    def __init__(self, cluster: Cluster, workloads: list[Workload], patience: float) -> None:
+        self.cluster = cluster
+        self.workloads = workloads
+        self.digests = Digests()
+        self.patience = patience
+
+    def log(self, text: str) -> None:
+        with open("events.log", "a", encoding="utf-8") as file:
+            print(f"{time.monotonic():.3f} checkpoint {self.digests.latest}: {text}", file=file)
+
+    def check(self) -> None:
+        machines = {machine.host: machine for machine in self.cluster.machines}
+        for host, epoch, seq, digest, state in self.cluster.network.checkpoints():
+            if not machines[host].byzantine:
+                self.digests.add(machines[host].name, epoch, seq, digest, state)
+        for machine in self.cluster.machines:
+            machine.supervise()
+        for workload in self.workloads:
+            if workload.failure:
+                raise Failure(f"{workload.name}: {workload.failure}") from workload.failure
+
+    def sleep(self, seconds: float) -> None:
+        for _ in range(round(seconds / TICK)):
+            time.sleep(TICK)
+            self.check()
+
+    def wait(self, what: str, condition: Callable[[], object], interval: float = TICK) -> None:
+        """The limit is many times TimeoutMax, so only a stalled cluster reaches it.
+
+        An attempt counts for at most two seconds, in case the whole machine was suspended.
+        """
+        waited = 0.0
+        while True:
+            began = time.monotonic()
+            done = condition()
+            # A long wait would cost much processor time under the full load.
+            for workload in self.workloads:
+                workload.throttled = not done and waited > 2
+            if done:
+                return
+            if waited > self.patience:
+                raise Failure(f"no recovery: waited {waited:.0f} s for {what}")
+            self.sleep(interval)
+            waited += min(time.monotonic() - began, 2)
+
+    def progress(self, operations: int) -> None:
+        """Wait until each client has received this many more answers."""
+        for workload, goal in [(w, w.answered + operations) for w in self.workloads]:
+            self.wait(f"answers to {workload.name}", lambda: workload.answered >= goal)
+
+    def refresh_members(self) -> None:
+        self.wait("pbftctl members", self.cluster.refresh)
+
+    def settle(self) -> None:
+        """Wait until every voter votes, and agrees with the others on a new checkpoint."""
+        since = self.digests.latest
+        self.wait("a new checkpoint", lambda: self.digests.latest > since)
+        recovered: set[tuple[int, Machine]] = set()
+
+        def all_recovered() -> bool:
+            if not self.cluster.refresh():
+                return False
+            epoch, voters = self.cluster.members.epoch, self.cluster.members.voters
+            recovered.update([(epoch, m) for m in voters if (epoch, m) not in recovered
+                              and self._has_recovered(m, epoch, since)])
+            return all((epoch, m) in recovered for m in voters)
+
+        self.wait("all voters to vote and catch up", all_recovered, 0.3)
+
+    def _has_recovered(self, machine: Machine, epoch: int, since: int) -> bool:
+        status = machine.status()
+        self.check()
+        if status.get("state") == "stopped":
+            self._restart_stopped(machine, status)
+        if status.get("state") != "up" or status["config"]["epoch"] != epoch:
+            return False
+        if (status["mute"] or status["asking"] or status["fetching"] or status["h"] <= since
+                or not self.digests.confirms(machine.name, status["checkpoint"],
+                                             status["checkpoint_digest"])):
+            return False
+        check_agreed_time(status["time"], CLOCK_SKEW)
+        return True
+
+    def _restart_stopped(self, machine: Machine, status: dict[str, Any]) -> None:
+        """A replica whose journal cannot be written waits for its operator to restart it."""
+        if not (status["journal"]["failed"] and machine.has_received_error()):
+            raise Failure(f"the replica on {machine} has stopped: {status.get('reason')}")
+        self.log(f"{machine} is restarted, because its journal has failed")
+        machine.kill()
+        machine.start()

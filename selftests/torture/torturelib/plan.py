@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: GPL-2.0
+"""Derives the features of a cluster and its schedule of faults from a seed."""
+import itertools
+import random
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+SERVICES = ("kv", "redis", "program")
+MODELS = ("byzantine", "crash")
+# The probability of each optional feature. A new feature of the product gets a line here.
+OPTIONS = {
+    "weights": 0.3, "turn": 0.3, "read-only": 0.4, "tentative": 0.4, "open-clients": 0.5,
+    "administrators": 0.6, "replace-after": 0.4, "full-store": 0.4, "old-release": 0.3,
+}
+# An episode holds a fault, and performs an action meanwhile. The numbers are relative frequencies.
+FAULTS = {
+    "kill": 4, "pause": 2, "partition": 2, "loss": 2, "clock": 2, "disk-full": 2, "disk-error": 2,
+    "allocation": 2, "blackout": 2, "wrong-results": 3,
+}
+ACTIONS = {"local-options": 3, "membership": 3, "wipe": 2}
+# A replica that violates the protocol takes the place of one machine until the episodes begin.
+EVIL = "evil-replica"
+FEATURES = (*SERVICES, *MODELS, *OPTIONS, *FAULTS, *ACTIONS, EVIL)
+
+REQUIRES = {"replace-after": "administrators", "membership": "administrators"}
+CONFLICTS = (
+    SERVICES, MODELS,
+    ("crash", "wrong-results"), ("crash", EVIL),
+    # evil-replica has no daemon that could follow an epoch or relay for open clients.
+    (EVIL, "administrators"), (EVIL, "open-clients"),
+    # Replicas of the old release diverge after an automatic replacement with open clients.
+    ("old-release", "replace-after", "open-clients"),
+)
+EPISODES = 3
+
+
+@dataclass(frozen=True)
+class Episode:
+    """The seed decides the details, such as the victim, when the episode runs."""
+    faults: tuple[str, ...]
+    action: str
+    seed: int
+
+    def __str__(self) -> str:
+        return "+".join(filter(None, (*self.faults, self.action)))
+
+
+@dataclass(frozen=True)
+class Plan:
+    seed: int
+    features: frozenset[str]
+    weights: tuple[int, ...]
+    episodes: tuple[Episode, ...]
+
+    def __contains__(self, feature: str) -> bool:
+        return feature in self.features
+
+    def __str__(self) -> str:
+        return (" ".join(name for name in FEATURES if name in self) + "; "
+                + ", ".join(map(str, self.episodes)))
+
+    def random(self, purpose: str) -> random.Random:
+        """Return a generator that is independent of those for other purposes."""
+        return random.Random(f"{self.seed} {purpose}")
+
+
+def compatible(features: Iterable[str]) -> bool:
+    chosen = set(features)
+    chosen |= {REQUIRES[name] for name in chosen if name in REQUIRES}
+    for group in CONFLICTS:
+        allowed = 1 if group in (SERVICES, MODELS) else len(group) - 1
+        if len(chosen.intersection(group)) > allowed:
+            return False
+    return True
+
+
+def uncovered_pairs(runs: Iterable[Iterable[str]], skipped: Iterable[str] = ()
+                    ) -> tuple[list[tuple[str, str]], int]:
+    """Return the compatible pairs of features that no run had, and the number of all pairs."""
+    names = sorted(set(FEATURES).difference(skipped))
+    pairs = set(filter(compatible, itertools.combinations(names, 2)))
+    covered = {pair for run in runs for pair in itertools.combinations(sorted(run), 2)}
+    return sorted(pairs - covered), len(pairs)
+
+
+def _features(rng: random.Random) -> set[str]:
+    features = {rng.choice(SERVICES), rng.choices(MODELS, (7, 3))[0]}
+    optional = [*OPTIONS.items(), (EVIL, 0.35)]
+    for name, probability in rng.sample(optional, len(optional)):
+        if rng.random() < probability and compatible([*features, name]):
+            features |= {name, REQUIRES.get(name, name)}
+    return features
+
+
+def _choose(rng: random.Random, table: dict[str, int], features: set[str]) -> str:
+    names = [name for name in table if compatible([*features, name])
+             and (name not in REQUIRES or REQUIRES[name] in features)]
+    return rng.choices(names, [table[name] for name in names])[0]
+
+
+def _episode(rng: random.Random, features: set[str]) -> Episode:
+    faults = {_choose(rng, FAULTS, features) for _ in range(rng.choice((1, 1, 2)))}
+    action = _choose(rng, ACTIONS, features) if rng.random() < 0.7 else ""
+    if "blackout" in faults:
+        action = ""
+    if action == "wipe":
+        # A wiped replica counts as faulty until it has recovered, so no other may fail.
+        faults &= {"loss"}
+    return Episode(tuple(name for name in FAULTS if name in faults), action, rng.getrandbits(32))
+
+
+def make(seed: int) -> Plan:
+    rng = random.Random(seed)
+    features = _features(rng)
+    # No replica weighs more than Faults, so any single one may fail.
+    if "crash" in features:
+        equal = [(1,) * 3] * 4 + [(1,) * 5]
+        layouts = [(2, 2, 1), (2, 1, 1, 1)] if "weights" in features else equal
+    else:
+        layouts = [(3, 3, 2, 2), (2, 2, 1, 1, 1)] if "weights" in features else [(1,) * 4]
+    layout = rng.choice(layouts)
+    return Plan(seed, frozenset(features), tuple(rng.sample(layout, len(layout))),
+                tuple(_episode(rng, features) for _ in range(EPISODES)))

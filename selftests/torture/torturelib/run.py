@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: GPL-2.0
+"""Runs one seed in the current directory, as the only user of its network namespace."""
+import json
+from pathlib import Path
+from typing import Optional
+
+from . import actions, faults, workloads
+from .checkers import History
+from .cluster import Cluster
+from .common import HELPERS, Failure
+from .monitor import Monitor
+from .plan import EVIL, Plan
+
+
+class Run:
+    def __init__(self, plan: Plan, old_release: Optional[Path], kernel: bool,
+                 patience: float) -> None:
+        self.plan = plan
+        self.cluster = Cluster(plan, old_release, kernel)
+        self.history = History()
+        self.monitor = Monitor(self.cluster, [], patience)
+        self._replace_after = ("10s" if kernel else "1200ms") if "replace-after" in plan else "0"
+
+    def start(self) -> None:
+        """Start the machines and the workloads."""
+        cluster, monitor = self.cluster, self.monitor
+        monitor.log(f"seed {self.plan.seed}: {self.plan}")
+        rng = self.plan.random("evil")
+        evil = rng.choice(cluster.machines) if EVIL in self.plan else None
+        for number, machine in enumerate(cluster.members.voters):
+            if machine is not evil:
+                machine.start(genesis=True)
+                continue
+            traits = rng.sample(("equivocate", "macs", "replay", "views"), rng.randint(1, 3))
+            machine.byzantine = True
+            machine.spawn([str(HELPERS / "evil-replica"), "-c", str(machine.conf),
+                           "-k", str(machine.key), "-s", str(number), "-S", str(self.plan.seed),
+                           "-t", ",".join(traits)])
+        if "administrators" in self.plan:
+            actions.add_standby(monitor, self._replace_after)
+        monitor.workloads = workloads.create(self.plan, self.history)
+        for workload in monitor.workloads:
+            workload.start()
+        if "full-store" in self.plan:
+            monitor.wait("the store to fill", lambda: any(
+                w.refused for w in monitor.workloads if isinstance(w, workloads.Records)))
+        if evil:
+            monitor.progress(20)
+            monitor.log(f"{evil}: a correct daemon without a journal replaces evil-replica")
+            evil.kill()
+            evil.start()
+        monitor.settle()
+        if evil:
+            evil.byzantine = False
+
+    def finish(self) -> None:
+        """Check that clients are served, then read everything back and check the history."""
+        monitor = self.monitor
+        monitor.progress(2)
+        monitor.log("the workloads read everything back")
+        for workload in monitor.workloads:
+            workload.stopping.set()
+        for workload in monitor.workloads:
+            while workload.is_alive():
+                answered = workload.answered
+                monitor.wait(f"the final reads of {workload.name}",
+                             lambda: workload.answered > answered or not workload.is_alive())
+        monitor.check()
+        self.history.check(Path("history"))
+
+    def execute(self) -> set[str]:
+        """Return the features that were exercised, or raise Failure."""
+        exercised = set(self.plan.features)
+        if not self.cluster.mixed:
+            exercised.discard("old-release")
+        try:
+            self.start()
+            for episode in self.plan.episodes:
+                exercised |= faults.run(episode, self.monitor)
+            self.finish()
+        except Failure as failure:
+            self._save_evidence(failure)
+            raise
+        finally:
+            for machine in self.cluster.machines:
+                machine.kill()
+        return exercised
+
+    def _save_evidence(self, failure: Failure) -> None:
+        self.monitor.log(f"FAILED: {failure}")
+        for workload in self.monitor.workloads:
+            self.monitor.log(f"{workload.name}: {workload.answered} answers; "
+                             f"last error: {workload.last_error or 'none'}")
+        self.history.save(Path("history"))
+        for machine in self.cluster.machines:
+            Path(f"{machine}.json").write_text(json.dumps(machine.status(), indent=1))

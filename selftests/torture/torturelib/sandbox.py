@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: GPL-2.0
+"""Runs one seed in namespaces or a VM of its own, so that seeds run side by side and nothing
+outlives them. The seed reports in one line of JSON, which includes its files if it failed."""
+import base64
+import gzip
+import io
+import json
+import os
+import resource
+import subprocess
+import sys
+import tarfile
+import tempfile
+import traceback
+from pathlib import Path
+from typing import NamedTuple, Optional
+
+import pbft.client
+
+from . import plan
+from .common import BUILD, LIBRARY, TOP, Failure
+from .run import Run
+
+UNSHARE = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child",
+           "--mount-proc"]
+SCRIPT = "selftests/torture/torture.py"
+
+
+class Result(NamedTuple):
+    failure: str
+    features: list[str]
+    cpu_seconds: float
+    archive: bytes
+
+
+def namespaces_available() -> bool:
+    return not subprocess.run([*UNSHARE, "true"], capture_output=True, check=False).returncode
+
+
+def _archive() -> bytes:
+    data = io.BytesIO()
+    with tarfile.open(fileobj=data, mode="w") as tar:
+        tar.add(".", filter=lambda file: None if file.name.endswith(".journal") else file)
+    return gzip.compress(data.getvalue(), 1)
+
+
+def serve(seed: int, directory: Path, old: Optional[Path], kernel: bool, patience: float) -> None:
+    """Run a seed inside its sandbox. Flushes to a tmpfs take no time, whatever the disk's load."""
+    subprocess.run(["mount", "-t", "tmpfs", "torture", directory], check=True)
+    os.chdir(directory)
+    failure, features = "", set()
+    try:
+        features = Run(plan.make(seed), old, kernel, patience).execute()
+    except Failure as error:
+        failure = str(error)
+    except Exception:
+        failure = "the test itself failed: " + traceback.format_exc()
+    usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
+    print(json.dumps([failure, sorted(features), sum(u.ru_utime + u.ru_stime for u in usages),
+                      base64.b64encode(_archive() if failure else b"").decode()]), flush=True)
+
+
+def _result_of(argv: list[str]) -> Result:
+    done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                          errors="replace", check=False)
+    problem = f"the sandbox exited with status {done.returncode}: {done.stderr[-4000:]}"
+    try:
+        failure, features, cpu_seconds, archive = json.loads(done.stdout)
+    except ValueError:
+        return Result(problem, [], 0, b"")
+    return Result(problem if done.returncode else failure, features, cpu_seconds,
+                  base64.b64decode(archive))
+
+
+def in_namespaces(seed: int, options: list[str]) -> Result:
+    with tempfile.TemporaryDirectory(prefix="pbft-torture.") as directory:
+        return _result_of([*UNSHARE, sys.executable, "-B", str(TOP / SCRIPT), f"--start={seed}",
+                           f"--inside={directory}", *options])
+
+
+def _python_files() -> list[str]:
+    """The guest has no Python, so it gets this interpreter and the modules that it has loaded."""
+    files = [f"{os.path.realpath(sys.executable)}:{os.path.realpath(sys.executable)}"]
+    for module in list(sys.modules.values()):
+        source, compiled = (getattr(module, name, None) for name in ("__file__", "__cached__"))
+        if not source or not os.path.isabs(source) or Path(source).is_relative_to(TOP):
+            continue
+        if compiled and os.path.exists(compiled):
+            files.append(f"{compiled}:{source}c")
+        else:
+            files.append(f"{source}:{source}")
+    return files
+
+
+def in_vm(seed: int, options: list[str]) -> Result:
+    package = Path(pbft.client.__file__).parent
+    files = [f"{LIBRARY}:/usr/lib/{LIBRARY.name}", *_python_files()]
+    return _result_of([
+        "env", f"VM_BUILD={BUILD}", str(TOP / "scripts/vm/vm"), "run", "--mem=1536",
+        "--timeout=3600", *(f"--file={file}" for file in files),
+        f"--dir={package}:/{package.relative_to(TOP)}", "--",
+        "sh", "-ec", 'load-pbft; mkdir /tmp/seed; B=/usr exec "$@"', "sh",
+        os.path.realpath(sys.executable), "-BS", "-Xutf8", f"/{SCRIPT}", f"--start={seed}",
+        "--inside=/tmp/seed", "--kernel", *options])
