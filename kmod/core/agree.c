@@ -99,16 +99,28 @@ static void advance_prepared(struct pbft_core *c)
 		c->prepared++;
 }
 
-/* Can no other batch be prepared here in this view? A proposer that cannot lie makes none. */
-static inline bool unrivalled(const struct pbft_core *c, const struct pbft_slot *s)
+/*
+ * In the crash model no other batch can be prepared at this number, so votes are needed only to
+ * confirm the time: a batch in P may be ordered by any later view without a check. A peer whose
+ * clock is known to allow the time need not vote. The entries of a NEW-VIEW were in P before.
+ */
+static bool time_confirmed(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	u64 who = s->prep_ok | s->commit_ok | BIT_ULL(c->self) | BIT_ULL(pbft_proposer(c, s->seq));
+
+	return s->seq <= c->nv_max || pbft_is_quorum(&c->voters, who) ||
+	       pbft_is_quorum(&c->voters, who | pbft_clocks_allow(c, s->batch));
+}
+
+static inline bool has_certificate(const struct pbft_core *c, const struct pbft_slot *s)
 {
 	return pbft_is_quorum(&c->voters, s->prep_ok | BIT_ULL(pbft_proposer(c, s->seq))) ||
-	       c->cfg.crash_only;
+	       (c->cfg.crash_only && time_confirmed(c, s));
 }
 
 static void check_prepared(struct pbft_core *c, struct pbft_slot *s)
 {
-	if (s->prepared || !s->voted || !unrivalled(c, s) || !pbft_pp_counts(c, s))
+	if (s->prepared || !s->voted || !has_certificate(c, s) || !pbft_pp_counts(c, s))
 		return;
 	s->prepared = true;
 	advance_prepared(c);
@@ -263,6 +275,9 @@ void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->cnt.commits++;
 	if (s->pp && pbft_digest_eq(d, &s->d))
 		s->commit_ok |= BIT_ULL(from);
+	/* in the crash model it may confirm the time of a batch that is not prepared yet */
+	if (unlikely(c->cfg.crash_only))
+		check_prepared(c, s);
 	check_committed(c, s);
 }
 
@@ -286,7 +301,7 @@ static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_
 		pbft_clients_proposed(c, s->batch, s->seq);
 		return;
 	}
-	if (c->cfg.crash_only)
+	if (c->cfg.crash_only && time_confirmed(c, s))
 		return;		/* its COMMIT says all */
 	if (early)
 		prepare_early(c, s, after);
@@ -319,7 +334,7 @@ void pbft_accept(struct pbft_core *c, struct pbft_slot *s,
 
 static bool time_ok(const struct pbft_core *c, const struct pbft_batch *b)
 {
-	u64 here = c->now + c->wall_offset;
+	u64 here = pbft_clock(c);
 
 	if (!c->cfg.clock_skew || !b->count)
 		return true;

@@ -126,11 +126,6 @@ void pbft_core_destroy(struct pbft_core *c)
 	kvfree(c);
 }
 
-void pbft_set_wall_offset(struct pbft_core *c, s64 offset)
-{
-	c->wall_offset = offset;
-}
-
 u64 pbft_config_memory(const struct pbft_config *cfg)
 {
 	u64 l = cfg->l, n = cfg->n, w = PBFT_CLIENT_WINDOW;

@@ -167,11 +167,32 @@ static u64 member(const struct pbft_vcset *s, u32 i)
 	return BIT_ULL(origin(s, i));
 }
 
+/*
+ * Does the set show that the digest which @hold list at @seq is the stable one? A member with
+ * h = @seq lists the stable digest, whereas one with a lower h may have a damaged state. Only a
+ * member of an older release can have an h without listing its digest.
+ */
+static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
+{
+	u64 stable = 0, named = 0;
+	u32 i;
+
+	for (i = 0; i < s->count; i++) {
+		const struct pbft_view_change *vc = s->vc[i];
+
+		if (le64_to_cpu(vc->h) >= seq)
+			stable |= member(s, i);
+		if (le64_to_cpu(vc->h) == seq && vc->c_count && pbft_vc_cs(vc)->seq == vc->h)
+			named |= member(s, i);
+	}
+	return pbft_has_honest(s->voters, named ? named & hold : stable);
+}
+
 /* Nobody votes below the base again, so its state must outlive any faults. A stable one does. */
 static bool base_ok(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d)
 {
-	u64 reach = 0, hold = 0, stable = 0;
+	u64 reach = 0, hold = 0;
 	u32 i, j;
 
 	for (i = 0; i < s->count; i++) {
@@ -180,15 +201,13 @@ static bool base_ok(const struct pbft_vcset *s, u64 seq,
 		/* over all of the set, not only those that hold it */
 		if (le64_to_cpu(s->vc[i]->h) <= seq)
 			reach |= member(s, i);
-		if (le64_to_cpu(s->vc[i]->h) >= seq)
-			stable |= member(s, i);
 		for (j = 0; j < le32_to_cpu(s->vc[i]->c_count); j++)
 			if (le64_to_cpu(cs[j].seq) == seq &&
 			    pbft_digest_eq(&cs[j].digest, d))
 				hold |= member(s, i);
 	}
 	return pbft_is_quorum(s->voters, reach) && pbft_has_honest(s->voters, hold) &&
-	       (pbft_has_survivor(s->voters, hold) || pbft_has_honest(s->voters, stable));
+	       (pbft_has_survivor(s->voters, hold) || base_stable(s, seq, hold));
 }
 
 bool pbft_decide_base(const struct pbft_vcset *s, u64 *seq,

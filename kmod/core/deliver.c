@@ -5,6 +5,38 @@
  */
 #include "internal.h"
 
+/*
+ * Does this batch show that the base timeout is long enough again? The view must have ordered
+ * requests before, the batch must have committed within half of the base timeout, and no request
+ * may have waited longer. So a starved client keeps the timeouts growing, however promptly others
+ * are served (protocol.rst, "Timers").
+ */
+static bool prompt(struct pbft_core *c, const struct pbft_slot *s)
+{
+	u64 soon = c->cfg.t_base / 2;
+	struct pbft_client *cl;
+
+	if (!c->view_batches || !s->pp || s->seq <= c->nv_max || !pbft_within(c, s->pp_heard, soon))
+		return false;
+	list_for_each_entry(cl, &c->waiting, wait_node) {
+		const struct pbft_pending *p = pbft_client_owed(c, cl);
+
+		if (p && !pbft_within(c, p->arrived, soon))
+			return false;
+	}
+	return true;
+}
+
+/* Does the commit of @s reset the timeout? An idle view that lasts is as good as K batches. */
+static bool view_works(struct pbft_core *c, const struct pbft_slot *s)
+{
+	if (prompt(c, s))
+		return true;
+	if (s->cbatch)
+		return c->view_batches + 1 == c->cfg.k;
+	return !c->pending && !pbft_within(c, c->entered, c->cfg.t_max);
+}
+
 void pbft_advance_committed(struct pbft_core *c)
 {
 	struct pbft_slot *s;
@@ -15,17 +47,15 @@ void pbft_advance_committed(struct pbft_core *c)
 		c->commit_progress = c->now;
 		c->quorum_lost = false;
 		c->cnt.batches++;
+		if (unlikely(c->v_progress != c->view) && view_works(c, s))
+			c->v_progress = c->view;
 		if (!s->cbatch) {
 			c->cnt.batches_null++;
-			/* an idle view that lasts is as good a sign as K batches */
-			if (!c->pending && !pbft_within(c, c->entered, c->cfg.t_max))
-				c->v_progress = c->view;
 			continue;
 		}
 		c->cnt.ops += s->cbatch->count;
 		pbft_front_advance(c, s->cbatch);
-		if (++c->view_batches == c->cfg.k)
-			c->v_progress = c->view;
+		c->view_batches++;
 	}
 }
 

@@ -10,15 +10,18 @@
  * hold for a batch that no correct replica has seen, with invented requests. So a correct
  * replica must have found them authentic: one of f + 1 in V that pre-prepared it, we ourselves,
  * or one of f backups that prepare it now.
+ *
+ * The time of such a batch may be invented too, so we check it unless f + 1 in V have. There is
+ * no lower bound, because a batch that was really proposed may be arbitrarily old by now.
  */
-static bool entry_authentic(struct pbft_core *c, struct pbft_slot *s,
+static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 			    struct pbft_batch *b)
 {
 	struct pbft_vcset set;
 
 	pbft_batch_fill(c, b);	/* by requests that came from their clients */
 	if (s->committed || pbft_q_find(s, &b->digest) ||
-	    (pbft_batch_fits(c, b) && pbft_authentic(c, s, b)))
+	    (pbft_batch_fits(c, b) && !pbft_time_ahead(c, b) && pbft_authentic(c, s, b)))
 		return true;
 	pbft_vcset_of(c, &c->nv_in, &set);
 	return pbft_decide_vouched(&set, s->seq, &b->digest);
@@ -55,8 +58,8 @@ static void take(struct pbft_core *c, const struct pbft_new_view *m)
 		b = pbft_slot_body(s, d);
 		if (!b && !pbft_digest_eq(d, &c->null_d)) {
 			pbft_want(c, s, d, true);
-		} else if (b && !entry_authentic(c, s, b)) {
-			/* others may have a copy whose MACs hold here */
+		} else if (b && !entry_acceptable(c, s, b)) {
+			/* by the next copy, its MACs may hold or our clock may have caught up */
 			pbft_want(c, s, d, false);
 		} else {
 			if (s->want && pbft_digest_eq(&s->want_d, d))

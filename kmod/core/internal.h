@@ -22,6 +22,7 @@
  *	batch.c		batches
  *	outbox.c	what goes out
  *	answer.c	how much others may have us send
+ *	clock.c		wall clocks, ours and those of peers
  *	rota.c		whose turn it is to propose
  *	log.c		slots, with P and Q
  *	client.c	clients, their requests and replies
@@ -132,7 +133,7 @@ struct pbft_core {
 	bool nv_unsent;		/* we made it, and have yet to take its entries */
 	u64 vc_timer;		/* start of T(v); 0: it does not run */
 	u64 vc_resend;
-	u64 v_progress;		/* last view that ordered something, or lasted */
+	u64 v_progress;		/* last view that worked: see deliver.c */
 	u64 entered;		/* when our view began */
 	u32 view_batches;	/* ordered in it, without null batches */
 	u64 primary_life;	/* last sign of it */
@@ -217,7 +218,6 @@ struct pbft_core {
 	struct pbft_known_peer *peers;	/* [n] */
 	u64 words_at;		/* when others' words were looked through last */
 	u64 status_at;		/* when STATUS was sent last */
-	u64 status_nonce;
 	u64 dropped_at;		/* when a vote last came too early to be kept */
 	bool status_soon;
 
@@ -231,6 +231,8 @@ struct pbft_core {
 	bool restoring;		/* nothing comes out: it was said before */
 	bool again;		/* what is persisted was persisted before */
 	bool remembers;		/* restoring: no promise is missing so far */
+	bool restored_state;	/* restoring: a record has changed the protocol state */
+	bool skip_copy;		/* restoring: the current copy repeats that state */
 
 	/* outbox.c */
 	struct pbft_out *outbox;	/* a ring */
@@ -314,6 +316,12 @@ static inline void pbft_set_now(struct pbft_core *c, u64 now)
 {
 	if (now > c->now)
 		c->now = now;
+}
+
+/* Our wall clock, in ns since the epoch. */
+static inline u64 pbft_clock(const struct pbft_core *c)
+{
+	return c->now + c->wall_offset;
 }
 
 /* For a question: who has not heard it cannot answer. Never 0. */

@@ -56,11 +56,15 @@ static void enter(struct pbft_core *c, u64 h)
 	 * Only a checkpoint that f + 1 replicas call stable moves h. The base has a weak
 	 * certificate. If it moved h, this replica could be the only one to exclude lower
 	 * bases, while the faulty replica that vouched for the higher one denies it.
+	 *
+	 * In the crash model one VIEW-CHANGE decides which digest is stable at its h. So h
+	 * moves only with the proof, which STATUS brings.
 	 */
 	prune(c, m);
 	pbft_event(c, PBFT_EV_NEW_VIEW, 0, 0);
 	pbft_clients_new_view(c);
-	pbft_raise_h(c, h, NULL);
+	if (!c->cfg.crash_only)
+		pbft_raise_h(c, h, NULL);
 	pbft_add_base(c, base, &m->base_digest);
 	c->next_seq = max(c->nv_max, c->h) + 1;
 	if (!c->restoring && pbft_vote_early(c, c->next_seq, NULL))
@@ -123,8 +127,8 @@ static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft
  * in the next view change, and no view would ever begin again.
  *
  * @vouched: f + 1 members have the digest in Q. So a correct one found the batch authentic, and
- * holds it for all who ask. If not, we must have pre-prepared or authenticated it ourselves.
- * The next base covers what is stable here.
+ * holds it for all who ask. If not, we must have pre-prepared it, or check its requests and
+ * its time now. The next base covers what is stable here.
  */
 static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool vouched)
 {
@@ -146,6 +150,8 @@ static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool vouc
 	}
 	if (vouched || pbft_q_find(s, d))
 		return true;
+	if (pbft_time_ahead(c, b))
+		return false;
 	/* others may have a copy whose MACs hold here */
 	if (!items_authentic(b))
 		lack(l, s, d, false);

@@ -15,6 +15,8 @@ struct pbft_quota {
 struct pbft_known_peer {
 	u64 status_at;		/* when we last answered a STATUS of it */
 	u64 status_nonce;
+	u64 wall_offset;	/* its wall clock minus our monotonic clock ... */
+	u64 clock_at;		/* ... according to the STATUS received at this time */
 	u64 nv_sent;		/* when NEW-VIEW and VIEW-CHANGEs were last passed on to it */
 	struct pbft_budget answers;	/* see answer.c */
 	u64 heard;		/* last message from it */
@@ -39,6 +41,14 @@ struct pbft_known_peer {
 bool pbft_answer_room(struct pbft_core *c, u32 to, u32 bytes);
 void pbft_answer(struct pbft_core *c, u32 to, u8 auth, struct pbft_buf *buf);
 bool pbft_repeat_room(struct pbft_core *c, struct pbft_client *cl, u32 bytes);
+
+/* ---- clock.c: bounds on the time of a batch ------------------------------------ */
+
+/* Is the time of @b more than ClockSkew ahead of our clock? */
+bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b);
+void pbft_clock_note(struct pbft_core *c, u32 from, u64 clock);
+/* The peers whose clocks are known to be at most ClockSkew behind @b, which may be NULL. */
+u64 pbft_clocks_allow(const struct pbft_core *c, const struct pbft_batch *b);
 
 /* ---- settings.c: what must be the same everywhere ------------------------------ */
 

@@ -147,6 +147,7 @@ static bool pre_prepare(struct pbft_core *c, struct pbft_buf *buf, bool sealed)
 	b->sealed = sealed;
 	c->next_seq++;
 	c->last_pp = c->now;
+	s->pp_heard = c->now;
 	pbft_accept(c, s, &b->digest, b->count ? b : NULL, buf);
 	pbft_batch_put(b);
 	if (c->cfg.turn)
@@ -164,7 +165,7 @@ static struct pbft_buf *begin_pre_prepare(struct pbft_core *c, u32 room)
 	if (!buf)
 		return NULL;
 	m = (void *)buf->data;
-	m->time = cpu_to_le64(c->now + c->wall_offset);
+	m->time = cpu_to_le64(pbft_clock(c));
 	m->count = 0;
 	m->reserved = 0;
 	return buf;

@@ -7,7 +7,7 @@
  * forgotten, said once more, so that older records can go.
  *
  * Records may come twice: a journal that was being written anew when the power
- * failed is read from where it began before.
+ * failed is read from where it began before. The copy is skipped then.
  */
 #include "internal.h"
 
@@ -160,11 +160,28 @@ static int restore_checkpoint(struct pbft_core *c, const struct pbft_record *rec
 	return 0;
 }
 
+/*
+ * A copy begins with REMEMBERS or FORGOT. If earlier records have restored the state, the copy
+ * adds nothing, and a crash may have cut it after any record. Applying a prefix would be unsafe:
+ * a LOST cancels the EARLY, and a CHECKPOINT the repair, that only a later record sets again.
+ */
+static bool redundant(struct pbft_core *c, const struct pbft_record *rec)
+{
+	if (rec->code == PBFT_REC_REMEMBERS || rec->code == PBFT_REC_FORGOT) {
+		c->skip_copy = c->restored_state;
+		return false;
+	}
+	c->restored_state = true;
+	return rec->again && c->skip_copy;
+}
+
 int pbft_restore(struct pbft_core *c, const struct pbft_record *rec)
 {
 	if (!c->restoring)
 		return -EBADMSG;
 	c->records += !rec->again;
+	if (redundant(c, rec))
+		return 0;
 	switch (rec->code) {
 	case PBFT_REC_PRE_PREPARED:
 		return restore_pre_prepared(c, rec);

@@ -58,11 +58,11 @@ void pbft_send_status(struct pbft_core *c)
 		flags |= PBFT_STF_HAVE_NEW_VIEW;
 	if (!pbft_may_vote(c))
 		flags |= PBFT_STF_MUTE;
-	/* rises over restarts too, as long as the clock does */
-	c->status_nonce = max(c->status_nonce + 1, c->now + c->wall_offset);
+	if (c->stable.seq == c->h)
+		flags |= PBFT_STF_PROVEN;
 	m = (void *)buf->data;
 	m->h = cpu_to_le64(c->h);
-	m->nonce = cpu_to_le64(c->status_nonce);
+	m->nonce = cpu_to_le64(pbft_clock(c));
 	m->records = cpu_to_le64(pbft_witness_records(c));
 	m->vc_have = cpu_to_le64(vcs_held(c));
 	m->vc_need = cpu_to_le64(c->nv.view == c->view ? pbft_nv_need(c) : 0);
@@ -277,6 +277,16 @@ static void answer_committed(struct pbft_core *c, const struct asker *a)
 	pbft_answer(c, a->id, PBFT_AUTH_MAC, buf);
 }
 
+/*
+ * A peer that took h from a NEW-VIEW needs the proof, either to fetch that state or to detect
+ * that its own is damaged. Older releases never set the flag, so they always get the proof.
+ */
+static bool needs_claim_at_h(const struct pbft_core *c, const struct asker *a)
+{
+	return a->seq < a->h ||
+	       (a->h && c->stable.seq == a->h && !(le32_to_cpu(a->m->flags) & PBFT_STF_PROVEN));
+}
+
 static void answer_checkpoints(struct pbft_core *c, const struct asker *a)
 {
 	struct pbft_ck_own *own = pbft_own_find(c, c->h);
@@ -287,10 +297,10 @@ static void answer_checkpoints(struct pbft_core *c, const struct asker *a)
 			pbft_answer(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
 		return;
 	}
-	/* checkpoints not stable there yet need our claim; so does one it only knows by h */
+	/* checkpoints not stable there yet need our claim */
 	for (i = 0; i < c->own_count; i++) {
 		own = &c->own[i];
-		if (own->held && (own->seq > a->h || (own->seq == a->h && a->seq < a->h)))
+		if (own->held && (own->seq > a->h || (own->seq == a->h && needs_claim_at_h(c, a))))
 			pbft_answer(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
 	}
 }
@@ -337,6 +347,7 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	};
 
 	pbft_witness_note(c, a.id, a.view, le64_to_cpu(m->records));
+	pbft_clock_note(c, a.id, le64_to_cpu(m->nonce));
 	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !due(c, a.id, le64_to_cpu(m->nonce)))
 		return;
 	c->peers[a.id].mute = le32_to_cpu(m->flags) & PBFT_STF_MUTE;

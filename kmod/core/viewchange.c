@@ -58,8 +58,19 @@ static struct pbft_vc_pq *put_q(struct pbft_vc_pq *out, const struct pbft_slot *
 	return out;
 }
 
+/*
+ * In the crash model C begins with the stable digest even if we lack that state, so that a
+ * damaged state of another member cannot become the base: see decide.c.
+ */
+static bool lists_proof(const struct pbft_core *c)
+{
+	return c->cfg.crash_only && c->h && c->stable.seq == c->h && c->own_count < c->own_cap &&
+	       (!c->own_count || c->own[0].seq != c->h);
+}
+
 static struct pbft_buf *build_vc(struct pbft_core *c)
 {
+	u32 nc = c->own_count + lists_proof(c);
 	struct pbft_view_change *m;
 	struct pbft_vc_lost *lost;
 	struct pbft_vc_pq *p, *q;
@@ -71,17 +82,19 @@ static struct pbft_buf *build_vc(struct pbft_core *c)
 	count_pq(c, &np, &nq);
 	pbft_lost_prune(c);
 	buf = pbft_msg(c, PBFT_VIEW_CHANGE,
-		       sizeof(*m) + c->own_count * sizeof(*cs) +
+		       sizeof(*m) + nc * sizeof(*cs) +
 		       (np + nq) * sizeof(*p) + c->early.lost_count * sizeof(*lost), c->view, 0);
 	if (!buf)
 		return NULL;
 	m = (void *)buf->data;
 	m->h = cpu_to_le64(c->h);
-	m->c_count = cpu_to_le32(c->own_count);
+	m->c_count = cpu_to_le32(nc);
 	m->p_count = cpu_to_le32(np);
 	m->q_count = cpu_to_le32(nq);
 	m->lost_count = cpu_to_le32(c->early.lost_count);
 	cs = (void *)m->body;
+	if (nc > c->own_count)
+		*cs++ = (struct pbft_vc_c){ .seq = m->h, .digest = c->stable.d };
 	for (i = 0; i < c->own_count; i++) {
 		cs[i].seq = cpu_to_le64(c->own[i].seq);
 		cs[i].digest = c->own[i].d;

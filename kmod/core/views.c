@@ -5,7 +5,7 @@
  */
 #include "internal.h"
 
-/* It doubles with each view since the last one that ordered something. */
+/* It doubles with each view since the last one that worked. */
 u64 pbft_timeout(const struct pbft_core *c, u64 view)
 {
 	u64 t = c->cfg.t_base, i;

@@ -237,7 +237,7 @@ struct pbft_new_view {
 struct pbft_status_msg {
 	struct pbft_hdr hdr;
 	__le64 h;		/* stable checkpoint */
-	__le64 nonce;		/* rises with every STATUS of this sender's life */
+	__le64 nonce;		/* the sender's wall clock, ns since the epoch */
 	__le64 records;		/* promises on record by now; 0: says nothing */
 	__le64 vc_have;		/* pending: VIEW-CHANGEs of this view held */
 	__le64 vc_need;		/* pending: bodies or acks the NEW-VIEW held still needs */
@@ -252,6 +252,7 @@ struct pbft_status_msg {
 #define PBFT_STF_HAVE_NEW_VIEW	0x02
 #define PBFT_STF_MUTE		0x04	/* recovering: does not vote */
 #define PBFT_STF_EARLY		0x08	/* knows PREPARE-EARLY and LOST */
+#define PBFT_STF_PROVEN		0x40000000	/* holds the proof that h is stable */
 /* From these bits on settings that all must have alike, see settings.c; 0: not said */
 #define PBFT_STF_K		8
 #define PBFT_STF_WINDOWS	18

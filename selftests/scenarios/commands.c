@@ -397,6 +397,7 @@ static const struct {
 	{ "result", cmd_result }, { "reboot", cmd_reboot }, { "stand", cmd_stand },
 	{ "full", cmd_full }, { "change", cmd_change }, { "say", cmd_say }, { "move", cmd_move },
 	{ "cut", cmd_cut }, { "follow", cmd_follow }, { "steal", cmd_steal },
+	{ "clock", cmd_clock },
 };
 
 const char *scene_command(char *line)

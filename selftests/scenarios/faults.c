@@ -139,6 +139,20 @@ const char *cmd_pause(char **args, u32 count)
 	return NULL;
 }
 
+/* rN,rM [TIME]: their wall clocks are so far ahead; without a time they are right. */
+const char *cmd_clock(char **args, u32 count)
+{
+	u64 set, ns = 0;
+	u32 i;
+
+	if (!count || !parse_replicas(args[0], &set) || (count > 1 && !parse_time(args[1], &ns)))
+		return "clock takes replicas and perhaps a time, as in r0 86400s";
+	for (i = 0; i < scene.sim->id.n; i++)
+		if (set >> i & 1)
+			replica_set_clock(&scene.sim->nodes[i], ns);
+	return NULL;
+}
+
 /* cN rM,rK: a faulty client, its authenticators do not hold at these replicas; without them: they do. */
 const char *cmd_spoil(char **args, u32 count)
 {

@@ -339,6 +339,23 @@ void lie_view_change(struct byz_lie *l)
 	vc_build(l);
 }
 
+/* Prepared in view 0, so that a LOST or a second digest of any view supports the claim. */
+void lie_invented(struct byz_lie *l)
+{
+	const struct pbft_pre_prepare *b = byz_invent(l->node, le64_to_cpu(byz_hdr(l)->view));
+	struct pbft_view_change *m = (void *)l->msg;
+	struct pbft_vc_pq e = {};
+
+	if (!b || le64_to_cpu(b->hdr.seq) - le64_to_cpu(m->h) > l->sim->plan.cfg.l)
+		return;
+	e.seq = b->hdr.seq;
+	e.digest = b->digest;
+	vc_parse(m);
+	vc.ps = replace(vc.p, vc.ps, le64_to_cpu(e.seq), &e, 1);
+	vc.qs = replace(vc.q, vc.qs, le64_to_cpu(e.seq), &e, 1);
+	vc_build(l);
+}
+
 /* ---- NEW-VIEW ------------------------------------------------------------------ */
 
 void lie_new_view(struct byz_lie *l)

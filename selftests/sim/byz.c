@@ -18,7 +18,7 @@ const char * const byz_trait_names[BYZ_TRAITS] = {
 	[BYZ_CHOOSE] = "choose", [BYZ_FORGE_VC] = "forge-vc", [BYZ_REOPEN] = "reopen",
 	[BYZ_DENY] = "deny", [BYZ_VANISH] = "vanish", [BYZ_STARVE] = "starve",
 	[BYZ_MOVE_ON] = "move-on", [BYZ_BODY] = "body", [BYZ_WORD] = "word",
-	[BYZ_DEAD] = "dead",
+	[BYZ_DEAD] = "dead", [BYZ_INVENT] = "invent",
 };
 
 void byz_init(struct sim *sim)
@@ -91,6 +91,12 @@ static void lie_vote(struct byz_lie *l)
 		((struct pbft_early_vote *)m)->copy.b[0] ^= 1;
 }
 
+/* Without ClockSkew nothing bounds the time. */
+static bool invents(const struct byz_lie *l)
+{
+	return byz_has(l->sim, BYZ_INVENT) && l->sim->plan.cfg.clock_skew;
+}
+
 static void lie(struct byz_lie *l, u32 to)
 {
 	struct sim *sim = l->sim;
@@ -110,9 +116,11 @@ static void lie(struct byz_lie *l, u32 to)
 	case PBFT_VIEW_CHANGE:
 		if ((byz_has(sim, BYZ_VIEW_CHANGE) && l->face) || byz_has(sim, BYZ_DENY))
 			lie_view_change(l);
+		if (invents(l))
+			lie_invented(l);
 		break;
 	case PBFT_NEW_VIEW:
-		if (byz_has(sim, BYZ_CHOOSE) && lie_choose_new_view(l, to))
+		if ((byz_has(sim, BYZ_CHOOSE) || invents(l)) && lie_choose_new_view(l, to))
 			break;
 		if (byz_has(sim, BYZ_NEW_VIEW) && l->face)
 			lie_new_view(l);

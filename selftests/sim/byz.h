@@ -31,6 +31,7 @@ enum byz_trait {
 	BYZ_BODY,		/* batches and what is passed on are not what was asked for */
 	BYZ_WORD,		/* vouches for what a faulty client told others */
 	BYZ_DEAD,		/* falls silent for good when all heals */
+	BYZ_INVENT,		/* claims a batch with a time far ahead that nobody proposed */
 	BYZ_TRAITS
 };
 
@@ -73,6 +74,9 @@ void byz_say(struct sim_node *node, const void *msg, u32 to);
 void lie_pre_prepare(struct byz_lie *l);
 void lie_copy(struct byz_lie *l, u32 to);
 void lie_view_change(struct byz_lie *l);
+/* byz-invent.c: the same batch for all VIEW-CHANGEs of @view, or NULL. */
+const struct pbft_pre_prepare *byz_invent(struct sim_node *node, u64 view);
+void lie_invented(struct byz_lie *l);
 void lie_new_view(struct byz_lie *l);
 /* byz-choose.c. Return: false if there was no other choice. */
 bool lie_choose_new_view(struct byz_lie *l, u32 to);

@@ -165,16 +165,6 @@ static void pause(struct sim *sim)
 	trace(sim, "chaos: pause %u", node->id);
 }
 
-static void set_skew(struct sim_node *node, s64 skew)
-{
-	node->wall_skew = skew;
-	if (!node->up)
-		return;
-	replica_enter(node);
-	pbft_set_wall_offset(node->core, (s64)(SIM_EPOCH - node->mono) + skew);
-	replica_leave(node);
-}
-
 static void clock_jump(struct sim *sim)
 {
 	struct sim_node *node = some_correct(sim);
@@ -186,7 +176,7 @@ static void clock_jump(struct sim *sim)
 	if (prng_chance(rng(sim), 500000))
 		skew /= 100;
 	trace(sim, "chaos: clock of %u off by %lldms", node->id, (long long)skew / 1000000);
-	set_skew(node, skew);
+	replica_set_clock(node, skew);
 	repair_later(sim, node->id, SIM_F_CLOCK, 10 * sim->plan.cfg.t_base);
 }
 
@@ -330,7 +320,7 @@ void chaos_repair(struct sim *sim, u32 end, u32 fault)
 			replica_start(node, false);
 		break;
 	case SIM_F_CLOCK:
-		set_skew(node, 0);
+		replica_set_clock(node, 0);
 		break;
 	case SIM_F_DAEMON_DIES:
 		app_bind(node);
@@ -371,7 +361,7 @@ void chaos_heal(struct sim *sim)
 		node->wall_skew = 0;
 		if (!node->up)
 			replica_start(node, false);
-		set_skew(node, 0);
+		replica_set_clock(node, 0);
 		app_bind(node);
 	}
 }

@@ -296,6 +296,21 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 
 /* ---- what it hands to its application ----------------------------------------- */
 
+/* It takes more than f replicas that are Byzantine, or whose clocks have allowed this time. */
+static void check_time(struct sim *sim, const struct pbft_log_head *head)
+{
+	s64 ahead = head->time - (SIM_EPOCH + sim->now);
+	u64 who = sim->byz_ever | sim->plan.byz, allow = 0;
+	const struct pbft_config *cfg = &sim->plan.cfg;
+	u32 i;
+
+	for (i = 0; i < cfg->n; i++)
+		allow |= (u64)(ahead <= sim->nodes[i].most_ahead + (s64)cfg->clock_skew) << i;
+	if (cfg->clock_skew && (!allow || mode_weight(cfg, who | allow) <= cfg->f))
+		sim_violation(sim, "30 time: batch %llu moves the agreed time %lld s ahead",
+			      llu(head->seq), (long long)(ahead / (s64)SEC));
+}
+
 void check_apply(struct sim_node *node, const struct ghost_apply *a)
 {
 	struct ghost *g = node->sim->ghost;
@@ -322,6 +337,8 @@ void check_apply(struct sim_node *node, const struct ghost_apply *a)
 	if (a->head.time < gn->apply_time)
 		sim_violation(g->sim, "time runs backwards at replica %u, batch %llu",
 			      node->id, llu(seq));
+	if (!s->applied && a->head.time > gn->apply_time + 1)
+		check_time(g->sim, &a->head);
 	if (!s->applied) {
 		s->applied = true;
 		s->time = a->head.time;
@@ -669,6 +686,10 @@ void ghost_check(struct sim_node *node)
 	if (c->h != gn->h) {
 		grows(node, &gn->h, c->h, "h");
 		check_stable(node, c->h);
+		if (c->cfg.crash_only && c->stable.seq != c->h)
+			sim_violation(node->sim,
+				      "10 stable: replica %u has h = %llu without its proof",
+				      node->id, llu(c->h));
 		aim_at(node, SIM_AT_STABLE);
 	}
 	grows(node, &gn->committed, c->last_committed, "last_committed");

@@ -226,6 +226,8 @@ void disk_synced(struct sim_node *node)
 		chaos_cut(node);
 		return;
 	}
+	if (!d->busy && !d->durable.again && !d->durable.journal.mark && compact_cut(node))
+		return;
 	/* it is not wanted as often as it would find something to forget */
 	if (!d->durable.again && !d->durable.journal.mark &&
 	    (pbft_journal_wants_compaction(&d->durable.journal) ||
@@ -245,6 +247,7 @@ static void told(void *arg, const struct pbft_record *rec)
 	struct sim_node *node = arg;
 	struct sim_disk *d = &node->disk;
 
+	compact_check(node, rec);
 	/* what survived without having been waited for was promised to nobody yet */
 	if (d->durable.journal.end >= d->synced)
 		ghost_survived(node, rec);
@@ -260,6 +263,7 @@ static void open_journal(struct sim_node *node, const struct pbft_config *cfg, c
 
 	io.arg = d;
 	memset(&d->durable, 0, sizeof(d->durable));
+	memset(&d->reading, 0, sizeof(d->reading));
 	d->durable.cfg = *cfg;
 	d->durable.shell.enter = enter;
 	d->durable.shell.leave = leave;

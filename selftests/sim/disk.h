@@ -10,6 +10,14 @@
 
 #define SIM_DISK_MAX	(6u << 20)
 
+enum { COMPACT_CHECKPOINTS, COMPACT_VOTES, COMPACT_EARLY, COMPACT_PARTS };
+
+struct compact_reading {	/* while a journal is replayed: compact.c */
+	bool old;		/* original records have been read */
+	bool in_copy;		/* ... and the last record was part of a copy of them */
+	u64 before[COMPACT_PARTS];	/* hashes of the state before that copy */
+};
+
 struct sim_disk {
 	bool on;
 	u8 *bytes;		/* as they are read, up to @top */
@@ -25,6 +33,7 @@ struct sim_disk {
 	u64 synced;		/* the journal, when the power failed */
 	u64 top;		/* nothing was ever written from here on */
 	u64 group;		/* where the frames begin that were synced last */
+	struct compact_reading reading;
 	u8 *image;		/* a copy taken once, of ... */
 	u64 image_size;		/* ... so much, when this was on record: */
 	u64 image_view, image_records;
@@ -42,6 +51,13 @@ void disk_stop(struct sim_node *node);
 void disk_move(struct sim_node *to, struct sim_node *from);
 /* pbft_journal_begin(). Return: false: the power has failed, at sync number @cut_in. */
 bool disk_begin(struct sim_node *node, const struct pbft_epoch_start *start, u32 cut_in);
+
+/* ---- compact.c: power cuts during a compaction -------------------------- */
+
+/* Now and then, begin a compaction and cut it short. Return: the power has failed. */
+bool compact_cut(struct sim_node *node);
+/* Call before the core restores @rec. */
+void compact_check(struct sim_node *node, const struct pbft_record *rec);
 
 /* ---- rollback.c: old images of disks ----------------------------------- */
 

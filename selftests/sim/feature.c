@@ -12,6 +12,7 @@ enum {
 	X_LOSS, X_DUP, X_REORDER, X_REPLAY, X_CORRUPT, X_MTU, X_BIG, X_BYZ_CLIENTS,
 	X_LIARS, X_SLOW_APP, X_JOURNAL, X_CORRUPT_STATE, X_READS, X_TENTATIVE, X_TURNS,
 	X_EARLY, X_LOGGED, X_MEMBERS, X_ROTA, X_EARLY_CHANGES, X_AT_FLUSH, X_BURSTS,
+	X_AT_COMPACTION, X_SLOW_NETWORK,
 	X_MAX
 };
 
@@ -43,7 +44,8 @@ static const char * const names[FEATURES] = {
 	[X_FIRST + X_EARLY] = "early-votes", [X_FIRST + X_LOGGED] = "logged",
 	[X_FIRST + X_MEMBERS] = "members", [X_FIRST + X_ROTA] = "rota",
 	[X_FIRST + X_EARLY_CHANGES] = "early-changes", [X_FIRST + X_AT_FLUSH] = "at-flush",
-	[X_FIRST + X_BURSTS] = "bursts",
+	[X_FIRST + X_BURSTS] = "bursts", [X_FIRST + X_AT_COMPACTION] = "at-compaction",
+	[X_FIRST + X_SLOW_NETWORK] = "slow-network",
 };
 
 u32 feature_count(void)
@@ -122,6 +124,8 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 	p->cfg.early = p->cfg.early && p->journal && !has(out, X_EARLY);
 	p->flush_cut_ppm = has(out, X_AT_FLUSH) ? 0 : p->flush_cut_ppm;
 	p->burst = has(out, X_BURSTS) ? 0 : p->burst;
+	p->compaction_cuts &= !has(out, X_AT_COMPACTION);
+	p->slow_network &= !has(out, X_SLOW_NETWORK);
 	if (has(out, X_CORRUPT_STATE))
 		p->corrupt_every = 0;
 	if (has(out, X_READS)) {

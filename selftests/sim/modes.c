@@ -63,7 +63,6 @@ void mode_weigh(struct pbft_config *cfg, struct prng *r)
 static void plan_crashes(struct sim_plan *p, struct prng *r)
 {
 	p->byz = 0;
-	p->corrupt_every = 0;
 	if (prng_chance(r, 500000))
 		return;
 	p->dead = mode_fill(&p->cfg, r, 0, p->cfg.f);

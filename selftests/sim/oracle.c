@@ -400,6 +400,11 @@ void oracle_new_view(struct sim_node *node, const struct pbft_new_view *m)
 			      llu(base), llu(view), node->id);
 		return;
 	}
+	if (base && ghost_slot(sim->ghost, base)->checkpointed &&
+	    !pbft_digest_eq(&ghost_slot(sim->ghost, base)->ck, &m->base_digest))
+		sim_violation(sim,
+			      "13 base: view %llu, entered by replica %u, begins from a damaged state at %llu",
+			      llu(view), node->id, llu(base));
 	for (n = base + 1; n <= base + sim->plan.cfg.l; n++) {
 		const struct pbft_digest *d = n - base <= xs ? &x[n - base - 1] : &null_d;
 		bool is_null = pbft_digest_eq(d, &null_d);

@@ -159,7 +159,12 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	prng_seed(&r, seed, 42);
 	if (prng_chance(&r, 500000))
 		p->burst = prng_range(&r, 1000, prng_chance(&r, 200000) ? 2 * c->t_base : 2 * MS);
+	prng_seed(&r, seed, 44);
+	p->compaction_cuts = prng_chance(&r, 500000);
+	p->slow_network = prng_chance(&r, 50000);
 	feature_apply(p, opt);
+	if (p->slow_network)
+		p->delay_max = c->t_base / prng_range(&r, 2, 4);
 	/* a liar can end a view whenever its turn comes */
 	if (c->turn && p->byz)
 		p->rest = false;

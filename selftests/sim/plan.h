@@ -69,6 +69,8 @@ struct sim_plan {
 	u32 journal;		/* bytes of each replica's; 0: none has one */
 	u64 sync_delay;		/* ns a sync takes at most */
 	u32 flush_cut_ppm;	/* steps of a flush at which the power fails */
+	bool compaction_cuts;	/* the power fails after any record of a compaction */
+	bool slow_network;	/* an operation takes about the base timeout, also when healed */
 	u32 durable_ppm;	/* executions after which the daemon's database is synced */
 	u32 faults;		/* kinds that occur */
 	u64 corrupt_every;	/* ns between corruptions of a daemon's state; 0: none */

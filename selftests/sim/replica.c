@@ -285,6 +285,8 @@ void replica_receive(struct sim_node *node, u32 from, struct pbft_buf *buf)
 	sim->hash = prng_mix(sim->hash ^ sim->now ^ ((u64)node->id << 56));
 	if (node->byz && byz_ignores(node, from, &head, buf))
 		goto out;
+	if (node->byz && head.type == PBFT_FETCH)
+		byz_serve_invented(node, (const void *)buf->data);
 	switch (head.type) {
 	case PBFT_FRAGMENT:
 		receive_fragment(node, &head, buf);
@@ -339,6 +341,22 @@ void replica_burst_ends(struct sim_node *node)
 	replica_leave(node);
 }
 
+static void tell_clock(struct sim_node *node)
+{
+	node->most_ahead = max(node->most_ahead, node->wall_skew);
+	pbft_set_wall_offset(node->core, (s64)(SIM_EPOCH - node->mono) + node->wall_skew);
+}
+
+void replica_set_clock(struct sim_node *node, s64 skew)
+{
+	node->wall_skew = skew;
+	if (!node->up)
+		return;
+	replica_enter(node);
+	tell_clock(node);
+	replica_leave(node);
+}
+
 /* A core that knows the clients, but not yet what it may remember. */
 void replica_make(struct sim_node *node, const struct pbft_config *cfg)
 {
@@ -356,7 +374,7 @@ void replica_make(struct sim_node *node, const struct pbft_config *cfg)
 	for (i = 0; i < sim->client_count; i++)
 		if (pbft_client_add(node->core, PBFT_CLIENT_ID_MIN + i))
 			sim_violation(sim, "replica %u refuses client %u", node->id, i);
-	pbft_set_wall_offset(node->core, (s64)(SIM_EPOCH - node->mono) + node->wall_skew);
+	tell_clock(node);
 	sim_alloc.owner = 0;
 }
 

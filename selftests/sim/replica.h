@@ -16,6 +16,7 @@ struct sim_node {
 	struct pbft_core *core;
 	u64 mono;		/* local clock minus virtual time */
 	s64 wall_skew;
+	s64 most_ahead;		/* the largest wall_skew that a core of it has seen */
 	u64 paused_until;
 	u64 nomem_until;
 	u64 timer_at;
@@ -43,6 +44,8 @@ void replica_leave(struct sim_node *node);
 /* Do what the journal allows by now. */
 void replica_pass(struct sim_node *node);
 void replica_make(struct sim_node *node, const struct pbft_config *cfg);
+/* Set its wall clock to the true time plus @skew. */
+void replica_set_clock(struct sim_node *node, s64 skew);
 u64 replica_now(const struct sim_node *node);
 
 #endif /* SIM_REPLICA_H */

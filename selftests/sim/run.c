@@ -54,6 +54,7 @@ void sim_world(struct sim *sim, struct sim *first, u64 seed, const struct sim_pl
 	prng_seed(&sim->rng_disk, seed, 9);
 	prng_seed(&sim->rng_corrupt, seed, 10);
 	prng_seed(&sim->rng_flush, seed, 41);
+	prng_seed(&sim->rng_compact, seed, 43);
 	prng_seed(&sim->rng_read, seed, 11);
 	prng_seed(&sim->rng_turn, seed, 13);
 	prng_seed(&sim->rng_logged, seed, 17);

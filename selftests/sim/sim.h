@@ -46,11 +46,13 @@ struct sim_byz {
 	u32 digest_count;
 	struct byz_told told[BYZ_TOLD];
 	u32 told_count;
+	u64 invented[2048];	/* a BATCH that nobody has proposed: byz-invent.c */
 };
 
 void byz_init(struct sim *sim);
 void byz_send(struct sim_node *node, struct pbft_out *out);
 void byz_act(struct sim_node *node);
+void byz_serve_invented(struct sim_node *node, const struct pbft_fetch *asked);
 bool byz_ignores(const struct sim_node *node, u32 from, const struct pbft_head *head,
 		 const struct pbft_buf *buf);
 
@@ -135,7 +137,7 @@ struct sim {
 	u64 now;
 	struct sim_events events;
 	struct prng rng_net, rng_app, rng_client, rng_chaos, rng_byz, rng_aim, rng_disk,
-		rng_corrupt, rng_read, rng_turn, rng_logged, rng_flush;
+		rng_corrupt, rng_read, rng_turn, rng_logged, rng_flush, rng_compact;
 	struct sim_node *nodes;
 	struct sim_client *clients;
 	u32 client_count;

@@ -230,7 +230,8 @@ unit-watch-lib = -lcrypto $(unit-alloc-wrap)
 core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \
 		unit-gate unit-guard unit-words unit-answers unit-settings unit-read unit-tentative unit-restore unit-witness unit-timers unit-early \
-		unit-burst unit-logged unit-journal unit-journal-io unit-journal-room unit-journal-use unit-watch unit-epoch unit-voters
+		unit-burst unit-logged unit-journal unit-journal-io unit-journal-room unit-journal-use \
+		unit-watch unit-epoch unit-voters unit-agreed-time unit-torn-copy
 
 progs += unit-core unit-core-views unit-core-memory unit-gate unit-guard unit-words unit-answers unit-settings unit-read \
 	unit-tentative unit-restore unit-witness unit-timers unit-early
@@ -284,3 +285,11 @@ unit-timers-lib = -lcrypto $(unit-alloc-wrap)
 unit-early-src = selftests/unit/test-early.c selftests/unit/tapes.c \
 	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
 unit-early-lib = -lcrypto $(unit-alloc-wrap)
+
+progs += unit-agreed-time unit-torn-copy
+unit-agreed-time-src = selftests/unit/test-agreed-time.c \
+	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
+unit-agreed-time-lib = -lcrypto $(unit-alloc-wrap)
+unit-torn-copy-src = selftests/unit/test-torn-copy.c selftests/unit/tapes.c \
+	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/libpbft/hash.c $(core-src)
+unit-torn-copy-lib = -lcrypto $(unit-alloc-wrap)

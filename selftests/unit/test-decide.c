@@ -201,6 +201,31 @@ static void test_base(void)
 	empty(&s);
 }
 
+/* The digest of the base as a letter, in the crash model. Empties @s. */
+static char crash_base(struct pbft_vcset *s)
+{
+	const struct pbft_config cfg = { .n = 3, .f = 1, .crash_only = 1 };
+	struct pbft_digest d = digest('?');
+	u64 seq;
+
+	s->voters = PBFT_VOTERS(&cfg);
+	pbft_decide_base(s, &seq, &d);
+	empty(s);
+	return d.b[0];
+}
+
+static void test_crash_base(void)
+{
+	struct pbft_vcset s = set_of(3, 1);
+
+	put(&s, VC(0, 1, 0, C0, { 'C', 8, 0, 'y' }));
+	put(&s, VC(1, 1, 8, { 'C', 8, 0, 'x' }));
+	ok(crash_base(&s) == 'x', "crash model: the stable digest wins over a damaged one");
+	put(&s, VC(0, 1, 0, C0, { 'C', 8, 0, 'x' }));
+	put(&s, VC(1, 1, 8, { 0 }));
+	ok(crash_base(&s) == 'x', "an older release need not list the digest at its h");
+}
+
 /* ---- the slots --------------------------------------------------------------------- */
 
 static void test_equivocation(void)
@@ -495,6 +520,7 @@ int main(void)
 	test_valid();
 	test_lost();
 	test_base();
+	test_crash_base();
 	test_equivocation();
 	test_null();
 	test_churn();
