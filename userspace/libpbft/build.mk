@@ -22,6 +22,7 @@ libpbft-tool-src = $(addprefix userspace/libpbft/,control.c lock.c)
 # libpbft.map says what it exports. libpbft.a is one object with the same names and no others.
 libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out $(libpbft-tool-src),$(libpbft-client-src)))
 libpbft-map := userspace/libpbft/libpbft.map
+OBJCOPY ?= objcopy
 userspace: $(addprefix $(B)/lib/libpbft.,so.0 so a)
 
 $(B)/pic/%.o: %.c
@@ -42,7 +43,7 @@ $(B)/lib/libpbft.a: $(libpbft-objects) $(libpbft-map)
 	@mkdir -p $(@D)
 	sed -n 's/^\t\(pbft_[a-z0-9_]*\);$$/\1/p' $(libpbft-map) >$(B)/pic/exports
 	$(CC) $(CFLAGS_ALL) -r -nostdlib -o $(B)/pic/libpbft.o $(libpbft-objects)
-	objcopy --keep-global-symbols=$(B)/pic/exports $(B)/pic/libpbft.o
+	$(OBJCOPY) --keep-global-symbols=$(B)/pic/exports $(B)/pic/libpbft.o
 	rm -f $@ && ar rcsD $@ $(B)/pic/libpbft.o
 
 libpbft-installed = $(addprefix $(B)/lib/libpbft.,so.0:$(LIBDIR) a:$(LIBDIR)) \
