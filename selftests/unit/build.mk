@@ -114,8 +114,12 @@ unit-precheck-src = selftests/unit/test-precheck.c selftests/unit/kvstore.c \
 	$(pbftd-store-src) $(libpbft-client-src)
 unit-precheck-lib = $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=getppid
 
-progs += unit-room
-unit-room-src = selftests/unit/test-room.c $(pbftd-store-src) $(libpbft-client-src)
+progs += unit-room unit-limit
+unit-limit-src = selftests/unit/test-limit.c selftests/unit/kvstore.c $(pbftd-store-src) \
+	$(libpbft-client-src)
+unit-limit-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+unit-room-src = selftests/unit/test-room.c selftests/unit/kvstore.c $(pbftd-store-src) \
+	$(libpbft-client-src)
 unit-room-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += unit-xfer-damage

@@ -2,6 +2,7 @@
 /* How much replicas let the store hold, when they do not allow the same. */
 #include <string.h>
 
+#include "kvstore.h"
 #include "pbftd/room.h"
 #include "pbftd/service.h"
 #include "pbftd/xfer.h"
@@ -25,7 +26,7 @@ static struct pbft_backend backend = {
 	.voters = { .n = 4, .total = 4, .faults = 1 },
 };
 static struct pbft_room room;
-static struct pbft_store store;
+static struct pbft_store *st;
 
 static void says(u32 peer, u64 bytes)
 {
@@ -44,33 +45,35 @@ static u64 limit(u32 s, u64 one, u64 two, u64 three)
 	says(2, two);
 	says(3, three);
 	pbft_room_batch(&room, s * SECOND);
-	return store.limit;
+	return st->limit;
 }
 
 static void test_promise(void)
 {
 	static const struct pbft_service_ops other = { .name = "other" };
 
-	store.service = &pbft_service_kv;
-	store.head.seq = 10;
-	store.limit = 5000;
-	store.used = 2001;
-	ok(pbft_store_room_until(&store, 1000) == 12, "room is promised for whole batches");
-	ok(!pbft_store_room_until(&store, 0), "not to a module that does not ask");
-	store.used = 5001;
-	ok(!pbft_store_room_until(&store, 1000), "nor beyond the limit");
-	store.service = &other;
-	store.limit = 1 << 30;
-	ok(pbft_store_room_until(&store, 1000) == 13, "another service may write 256 MiB in a batch");
+	st->service = &pbft_service_kv;
+	st->head.seq = 10;
+	st->limit = 5000;
+	st->used = 2001;
+	ok(pbft_store_room_until(st, 1000) == 12, "room is promised for whole batches");
+	ok(!pbft_store_room_until(st, 0), "not to a module that does not ask");
+	st->used = 5001;
+	ok(!pbft_store_room_until(st, 1000), "nor beyond the limit");
+	st->service = &other;
+	st->limit = 1 << 30;
+	ok(pbft_store_room_until(st, 1000) == 13, "another service may write 256 MiB in a batch");
 }
 
 int main(void)
 {
 	struct pbft_xfer_hdr h = { .type = PBFT_XFER_GET };
 
-	store.opts.map_size = 100;
-	pbft_room_bind(&room, &store, &backend);
-	ok(store.limit == 100 && sent == 3 && asked == 3, "alone it goes by its own, and asks");
+	test_begin();
+	st = test_store("db", 0);
+	st->opts.map_size = 100;
+	pbft_room_bind(&room, st, &backend);
+	ok(st->limit == 100 && sent == 3 && asked == 3, "alone it goes by its own, and asks");
 	ok(limit(1, 100, 100, 100) == 100, "all allow the same");
 	ok(limit(2, 1, 100, 100) == 100, "one that allows less does not count");
 	ok(limit(3, 1000, 100, 100) == 100 && limit(4, 1000, 1000, 100) == 100,
@@ -80,14 +83,16 @@ int main(void)
 	says(1, 100);
 	says(2, 100);
 	pbft_room_batch(&room, 6 * SECOND + 999);
-	ok(store.limit == 50, "within a second nothing changes");
+	ok(st->limit == 50, "within a second nothing changes");
 	pbft_room_batch(&room, 7 * SECOND);
-	ok(store.limit == 100, "but in the next");
-	store.used = 5000;
+	ok(st->limit == 100, "but in the next");
+	ok(limit(8, 100, 50, 0) == 50, "a silent voter counts as the one that allows least");
+	st->used = 5000;
 	pbft_room_installed(&room);
-	ok(store.limit >= 5000, "a state that is larger came from others: they have more room");
+	ok(st->limit >= 5000, "a state that is larger came from others: they have more room");
 	ok(!pbft_room_recv(&room, 1, &h, sizeof(h)) && !pbft_room_recv(&room, 1, &h, 3),
 	   "other messages are not its business");
 	test_promise();
+	pbft_store_close(st);
 	return done_testing();
 }

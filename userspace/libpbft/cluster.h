@@ -57,6 +57,22 @@
 /* A member's daemon speaks in the log as the client with this id plus its serial. */
 #define PBFT_SPEAKERS	0x7fff0000u
 
+/*
+ * A voter votes on the store's limit as a client of its own. The id changes with the epoch, so that
+ * a Byzantine voter cannot spoil the session of the machine that takes its place.
+ */
+#define PBFT_LIMIT_IDS	0x7ffd0000u
+
+static inline bool pbft_is_limit_id(u32 client)
+{
+	return client - PBFT_LIMIT_IDS <= 0xffff;
+}
+
+static inline u32 pbft_limit_id(u32 epoch, u32 voter)
+{
+	return PBFT_LIMIT_IDS + (u16)(epoch * PBFT_N_MAX + voter);
+}
+
 struct pbft_node {
 	u32 id;
 	u8 public_key[32];
@@ -65,7 +81,7 @@ struct pbft_node {
 	u8 sign_key[32];	/* members and administrators */
 	u32 serial;		/* members: it stays when the id changes, and no other ever has it */
 	u64 removed;		/* clients: by this batch; its key lingers. 0: it is not */
-	bool relay;		/* clients: it follows from OpenClients, and stands in no file */
+	bool relay;		/* clients: it has the key of a voter, and stands in no file */
 };
 
 struct pbft_cluster {
@@ -78,6 +94,7 @@ struct pbft_cluster {
 	struct pbft_node replicas[PBFT_N_MAX];	/* by id; standbys follow the voters */
 	u32 n_clients;
 	struct pbft_node *clients;	/* by id, ascending; speakers and relays among them */
+	bool limit_clients;	/* the replica has the clients that vote on the limit */
 
 	u32 n_admins;		/* 0: the cluster cannot change itself, and the next six are 0 */
 	struct pbft_node admins[PBFT_ADMINS_MAX];
@@ -131,6 +148,14 @@ bool pbft_cluster_has_speakers(const struct pbft_cluster *c);
 u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id);
 /* Netlink knows no OpenClients. Find it out by the clients. */
 void pbft_cluster_find_relays(struct pbft_cluster *c);
+/* Is a client registered with an id for which pbft_is_limit_id() is true? */
+bool pbft_cluster_uses_limit_ids(const struct pbft_cluster *c);
+/* Can the clients that vote on the store's limit be added to a running replica of @c? */
+bool pbft_cluster_allows_limit_clients(const struct pbft_cluster *c);
+/* Add them. Return 0, -EOPNOTSUPP if that is not possible, or -ENOMEM. */
+int pbft_cluster_add_limit_clients(struct pbft_cluster *c);
+/* Remove them from the configuration that a replica has reported. */
+void pbft_cluster_hide_limit_clients(struct pbft_cluster *c);
 /* For qsort(). */
 int pbft_node_by_id(const void *a, const void *b);
 

@@ -187,6 +187,7 @@ int pbft_nl_get(struct pbft_nl *nl, const char *name,
 	for (struct pbft_nl_instance *in = *out; in; in = in->next) {
 		qsort(in->cluster.clients, in->cluster.n_clients,
 		      sizeof(*in->cluster.clients), pbft_node_by_id);
+		pbft_cluster_hide_limit_clients(&in->cluster);
 		pbft_cluster_find_relays(&in->cluster);
 	}
 	return rc;

@@ -110,7 +110,7 @@ static void xfer_installed(void *arg, u64 seq, const struct pbft_digest *root)
 	if (app->recovery)
 		pbft_recovery_moved(app->recovery);
 	if (app->st)
-		pbft_room_installed(&app->room);
+		check_store(app, pbft_room_installed(&app->room));
 	check_backend(app, app->backend->ops->state_installed(app->backend, seq,
 							      root));
 }
@@ -282,7 +282,8 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 	if (!failed(app) && app->st) {
 		app->st->opts.open_clients = b->open_clients;
 		app->st->opts.voters = &b->voters;
-		pbft_room_bind(&app->room, app->st, b);
+		app->st->opts.uses_limit_ids = b->uses_limit_ids;
+		check_store(app, pbft_room_bind(&app->room, app->st, b));
 		pbft_trace_bind(&app->trace, app->st, b);
 		check_store(app, pbft_generation_bind(&app->generation, app->st, b));
 		pbft_xfer_weigh(app->xfer, &b->voters);
@@ -478,7 +479,10 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	a = next_answer(app, head->seq);
 	if (!a)
 		return;
-	pbft_room_batch(&app->room, head->time);
+	app->st->opts.uses_limit_ids = app->backend->uses_limit_ids;
+	check_store(app, pbft_room_batch(&app->room, head->time));
+	if (failed(app))
+		return;
 	a->room = pbft_store_room_until(app->st, app->backend->batch_limit);
 	check_store(app, execute(app, head, reqs, count, tentative));
 	a->room = pbft_store_members_room(app->st, a->room);
@@ -665,6 +669,11 @@ const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app)
 const struct pbft_store *pbft_app_room(const struct pbft_app *app)
 {
 	return app->st;
+}
+
+struct pbft_room *pbft_app_limit(struct pbft_app *app)
+{
+	return &app->room;
 }
 
 const struct pbft_share *pbft_app_open_share(const struct pbft_app *app)

@@ -15,6 +15,7 @@
 #include "xfer.h"
 
 struct pbft_app;
+struct pbft_room;
 
 /* @st NULL: the null service, with results of @null_reply bytes. */
 struct pbft_app *pbft_app_create(struct pbft_store *st, u32 null_reply);
@@ -57,6 +58,8 @@ bool pbft_app_progress(const struct pbft_app *app, struct pbft_xfer_progress *p)
 const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app);
 /* Its used and limit; NULL: the null service has no state. */
 const struct pbft_store *pbft_app_room(const struct pbft_app *app);
+/* What the daemons have announced about the limit. The application must be bound and have a store. */
+struct pbft_room *pbft_app_limit(struct pbft_app *app);
 /* What the operations of open clients have taken of our time. */
 const struct pbft_share *pbft_app_open_share(const struct pbft_app *app);
 const struct pbft_xfer_stats *pbft_app_xfer_stats(const struct pbft_app *app);

@@ -65,6 +65,9 @@ struct pbft_backend_ops {
 	/* Likewise: take the clients of @c, which the log has. */
 	int (*set)(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
 
+	/* Let the replica authenticate the votes on the store's limit. It may do so already. */
+	int (*add_limit_clients)(struct pbft_backend *b);
+
 	/* Optional: in good order; close() alone is what a crash would be. */
 	int (*down)(struct pbft_backend *b);
 	void (*close)(struct pbft_backend *b);
@@ -86,6 +89,8 @@ struct pbft_backend {
 	u8 generation;		/* of the keys that we use */
 	bool open_clients;	/* likewise */
 	struct pbft_voters voters;	/* likewise */
+	bool uses_limit_ids;	/* likewise: as pbft_cluster_uses_limit_ids() */
+	bool can_vote;		/* the daemon can vote on the store's limit: set before bind() */
 	u32 batch_limit;	/* most bytes of a batch, as of bind(); 0: room is not asked for */
 	u64 room;		/* for pbft_allow_logged(): set before executed() */
 	bool caches;		/* results of reads, as of bind(): it wants to know their topics */
@@ -107,6 +112,11 @@ static inline struct pbft_nl_recovery pbft_recovery_shown(const struct pbft_reco
 		.checked = r->checked, .damaged = r->damaged, .repaired = r->repaired,
 	};
 }
+
+/* The replicas' last reports, for free(), or NULL. They are asked for new ones. */
+struct pbft_survey *pbft_backend_survey(struct pbft_backend *b);
+/* Has any replica lately received a message from one of @voters? Also true if that is unknown. */
+bool pbft_backend_heard(struct pbft_backend *b, u64 voters);
 
 struct pbft_user_opts {
 	const char *cluster_path, *key_path;

@@ -196,6 +196,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	who->mute = inst->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING);
 	who->standing.start.genesis = inst->st.flags & PBFT_F_GENESIS;
 	who->open_clients = inst->cluster.open_clients;
+	who->uses_limit_ids = pbft_cluster_uses_limit_ids(&inst->cluster);
 	who->timeout = inst->cluster.cfg.t_base;
 	pbft_voters_init(&who->voters, &inst->cluster.cfg);
 	who->schedule = pbft_schedule_of(&who->voters, inst->st.self, inst->cluster.recovery);
@@ -225,6 +226,7 @@ static int new_socket(struct kernel *k)
 	}
 	k->b.generation = now.generation;
 	k->b.open_clients = now.open_clients;
+	k->b.uses_limit_ids = now.uses_limit_ids;
 	k->b.timeout = now.timeout;
 	k->b.schedule = now.schedule;
 	k->b.voters = now.voters;
@@ -371,6 +373,24 @@ static struct pbft_nl_instance *kernel_instance(struct pbft_backend *b)
 	return inst;
 }
 
+static int kernel_add_limit_clients(struct pbft_backend *b)
+{
+	struct pbft_nl_instance *inst = kernel_instance(b);
+	struct kernel *k = to_kernel(b);
+	int rc = inst ? 0 : -EAGAIN;
+
+	if (inst && !inst->cluster.limit_clients) {
+		const struct pbft_nl_setup setup = {
+			.cluster = &inst->cluster, .self = b->self, .service = inst->service,
+		};
+
+		rc = pbft_cluster_add_limit_clients(&inst->cluster) ?:
+		     pbft_nl_set(k->admin, k->name, &setup);
+	}
+	pbft_nl_instance_free(inst);
+	return rc;
+}
+
 static bool kernel_survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
 {
 	struct kernel *k = to_kernel(b);
@@ -513,6 +533,7 @@ static const struct pbft_backend_ops kernel_ops = {
 	.recovery = kernel_recovery,
 	.usage = kernel_usage,
 	.instance = kernel_instance,
+	.add_limit_clients = kernel_add_limit_clients,
 	.survey = kernel_survey,
 	.votes = kernel_votes,
 	.stable = kernel_stable,

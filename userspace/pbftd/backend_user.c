@@ -280,6 +280,7 @@ static const struct pbft_backend_ops user_ops = {
 	.survey = user_survey,
 	.reload = pbft_user_reload,
 	.set = pbft_user_follow,
+	.add_limit_clients = pbft_user_add_limit_clients,
 	.stable = user_stable,
 	.set_key = user_set_key,
 	.peer_send = user_peer_send,
@@ -364,6 +365,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	u->b.generation = opts->generation;
 	pbft_replica_set_key(u->replica, opts->generation);
 	u->b.open_clients = u->cluster->open_clients;
+	u->b.uses_limit_ids = pbft_cluster_uses_limit_ids(u->cluster);
 	u->b.timeout = u->cluster->cfg.t_base;
 	pbft_voters_init(&u->b.voters, &u->cluster->cfg);
 	u->b.schedule = pbft_schedule_of(&u->b.voters, cfg.self, u->cluster->recovery);

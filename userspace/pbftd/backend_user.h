@@ -37,6 +37,7 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b);
 /* Go on with @c, which is taken over in any case. Return 0, or -errno with a sentence in @err. */
 int pbft_user_set(struct user *u, struct pbft_cluster *c, char *err, size_t errlen);
 int pbft_user_follow(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
+int pbft_user_add_limit_clients(struct pbft_backend *b);
 int pbft_user_reload(struct pbft_backend *b, char *err, size_t errlen);
 
 #endif /* PBFTD_BACKEND_USER_H */

@@ -5,6 +5,7 @@
 
 #include "app.h"
 #include "control.h"
+#include "limit_voter.h"
 #include "metrics.h"
 #include "notify.h"
 #include "relay.h"
@@ -14,6 +15,7 @@ struct daemon {
 	struct options o;
 	struct pbft_steward steward;
 	struct pbft_relay_client relay;
+	struct pbft_limit_voter limit_voter;
 	struct pbft_store *store;
 	struct pbft_backend *backend;	/* NULL: we stand by, and the next three are NULL, too */
 	struct pbft_app *app;
@@ -33,8 +35,10 @@ struct daemon {
 
 /* Open what is not open, in the epoch that the papers lead to. Return 0, or -errno with d->err. */
 int pbft_parts_open(struct daemon *d);
-/* After each binding: serve open clients, if the cluster has them. Returns likewise. */
-int pbft_parts_open_door(struct daemon *d);
+/* After each binding: vote on the store's limit, and serve open clients. Returns likewise. */
+int pbft_parts_bound(struct daemon *d);
+/* Close the clients by which this daemon submits operations, because nobody will poll them. */
+void pbft_parts_close_clients(struct daemon *d);
 /* Close the replica, and after a failure of the service its state, to be opened anew. */
 void pbft_parts_rest(struct daemon *d);
 void pbft_parts_close(struct daemon *d);

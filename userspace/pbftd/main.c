@@ -140,13 +140,14 @@ static u64 next_deadline(struct daemon *d, u64 now)
 	if (d->watchdog.interval)
 		t = min(t, d->watchdog.at);
 	t = min(t, pbft_relay_deadline(&d->relay));
+	t = min(t, pbft_limit_voter_deadline(&d->limit_voter));
 	return max(min(t, d->steward.due), now);
 }
 
 /* Wait for @fd, and serve administrators. Return true when told to stop. */
 static bool wait_for(struct daemon *d, int fd, u64 ns)
 {
-	enum { WORK, END, HANGUP, CONTROL, METRICS, SPEAKER, RELAY, BELL };
+	enum { WORK, END, HANGUP, CONTROL, METRICS, SPEAKER, RELAY, BELL, LIMIT };
 	struct pollfd p[] = {
 		[WORK] = { .fd = fd, .events = POLLIN },
 		[END] = { .fd = d->sigfd, .events = POLLIN },
@@ -156,6 +157,7 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 		[SPEAKER] = { .fd = pbft_speaker_fd(&d->steward.speaker), .events = POLLIN },
 		[RELAY] = { .fd = pbft_relay_fd(&d->relay), .events = POLLIN },
 		[BELL] = { .fd = pbft_relay_bell(&d->relay), .events = POLLIN },
+		[LIMIT] = { .fd = pbft_limit_voter_fd(&d->limit_voter), .events = POLLIN },
 	};
 	struct timespec ts = { ns / NSEC_PER_SEC, ns % NSEC_PER_SEC };
 
@@ -166,6 +168,8 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 		d->steward.due = 0;
 	if (p[RELAY].revents || p[BELL].revents)
 		d->relay.due = 0;
+	if (p[LIMIT].revents)
+		d->limit_voter.due = 0;
 	if (p[METRICS].revents)
 		pbft_metrics_poll(d->metrics);
 	return p[END].revents || (p[CONTROL].revents && pbft_control_poll(d->control));
@@ -201,8 +205,7 @@ static int bind_backend(struct daemon *d)
 	bool told = false;
 	int rc;
 
-	pbft_speaker_end(&d->steward.speaker);	/* nobody would read its answers */
-	pbft_relay_end(&d->relay);
+	pbft_parts_close_clients(d);
 	while ((rc = pbft_app_bind(d->app, d->backend)) == -ENETDOWN) {
 		if (!told)
 			pbft_log(LOG_NOTICE, "%s: waiting for it", d->backend->err);
@@ -215,7 +218,7 @@ static int bind_backend(struct daemon *d)
 		snprintf(d->err, sizeof(d->err), "%s", pbft_app_error(d->app));
 		return rc;
 	}
-	rc = pbft_parts_open_door(d);
+	rc = pbft_parts_bound(d);
 	if (rc)
 		return rc;
 	d->ready = votes(d);
@@ -257,6 +260,11 @@ static int go_round(struct daemon *d)
 		rc = pbft_by_papers(d, pbft_relay_tick(&d->relay, now) ?: pbft_steward_tick(&d->steward, now));
 		if (rc)
 			return rc;
+		rc = pbft_limit_voter_tick(&d->limit_voter, now);
+		if (rc) {
+			snprintf(d->err, sizeof(d->err), "%s", d->store->err);
+			return rc;
+		}
 		if (!d->ready && votes(d)) {
 			d->ready = true;
 			say_ready(d);
@@ -320,8 +328,7 @@ static int outlast_failure(struct daemon *d)
 	d->careful = d->backend->tentative;	/* the batch may never commit */
 	if (d->careful)
 		return PBFT_STEWARD_ANEW;
-	pbft_speaker_end(&d->steward.speaker);
-	pbft_relay_end(&d->relay);
+	pbft_parts_close_clients(d);
 	topic.batch = cpu_to_le64(at->head.seq);
 	topic.operation = cpu_to_le16(at->number);
 	rc = pbft_gather_sign(&g, p, pbft_statement_new(topic, NULL, &at->head.chain, ""), now_ns());

@@ -135,6 +135,7 @@ static int open_backend(struct daemon *d, struct pbft_papers *p)
 	if (rc)
 		return rc;
 	d->backend->tentative = o->tentative && !d->careful;
+	d->backend->can_vote = p->cluster && pbft_cluster_allows_limit_clients(p->cluster);
 	d->backend->link = o->link;
 	d->backend->link.no_offload = o->user.no_offload;
 	return 0;
@@ -176,7 +177,7 @@ int pbft_parts_open(struct daemon *d)
 	return rc;
 }
 
-int pbft_parts_open_door(struct daemon *d)
+static int serve_open_clients(struct daemon *d)
 {
 	struct pbft_desks *desks = &d->steward.desks;
 	struct pbft_papers *p = &d->steward.papers;
@@ -192,6 +193,14 @@ int pbft_parts_open_door(struct daemon *d)
 						  pbft_app_open_share(d->app)));
 }
 
+int pbft_parts_bound(struct daemon *d)
+{
+	if (d->store && d->backend->can_vote)
+		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
+				       d->steward.papers.key);
+	return serve_open_clients(d);
+}
+
 /* ---- closing: d->err is empty afterwards, or says what went wrong ------------------ */
 
 static void stop_failed(struct daemon *d, const char *why)
@@ -200,10 +209,17 @@ static void stop_failed(struct daemon *d, const char *why)
 	snprintf(d->err, sizeof(d->err), "%s", why);
 }
 
+void pbft_parts_close_clients(struct daemon *d)
+{
+	pbft_speaker_end(&d->steward.speaker);
+	pbft_relay_end(&d->relay);
+	pbft_limit_voter_end(&d->limit_voter);
+}
+
 static void close_replica(struct daemon *d)
 {
 	d->err[0] = 0;
-	pbft_relay_end(&d->relay);
+	pbft_parts_close_clients(d);
 	pbft_metrics_close(d->metrics);
 	pbft_control_unlink(d->control);
 	if (d->app)

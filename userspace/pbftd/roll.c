@@ -3,16 +3,6 @@
 #include "log.h"
 #include "steward.h"
 
-static struct pbft_survey *survey(struct pbft_backend *b)
-{
-	struct pbft_survey *v = malloc(sizeof(*v));
-
-	if (v && b->ops->survey(b, v, true))
-		return v;
-	free(v);
-	return NULL;
-}
-
 /* It changes as long as the replica executes, or answers that it fetches a state. */
 static u64 mark(const struct pbft_survey *v, u32 id)
 {
@@ -34,7 +24,7 @@ void pbft_roll_call(struct pbft_steward *s, u64 now)
 		r->missing = 0;
 	if (!s->backend || !after || now - r->called_at < after / 8 || r->seq == s->st->head.seq)
 		return;
-	v = survey(s->backend);
+	v = pbft_backend_survey(s->backend);
 	if (!v)
 		return;
 	for (u32 id = 0; id < v->n; id++) {
@@ -53,15 +43,4 @@ void pbft_roll_call(struct pbft_steward *s, u64 now)
 	r->called_at = now;
 	r->seq = s->st->head.seq;
 	free(v);
-}
-
-bool pbft_roll_heard(struct pbft_steward *s, u64 voters)
-{
-	struct pbft_survey *v = survey(s->backend);
-	bool heard = !v;
-
-	for_each_replica(id, voters)
-		heard = heard || pbft_survey_hearers(v, id);
-	free(v);
-	return heard;
 }

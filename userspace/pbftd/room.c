@@ -1,26 +1,29 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * The limit of the store. Whoever is restarted with another --map-size tells it, and the
- * limit follows when all but f allow it: at the beginning of a second of agreed time, so
- * that all change over between the same two batches.
- */
+/* Announcements of --map-size between daemons, and warnings when the store or its disk fills up. */
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "libpbft/clock.h"
 #include "log.h"
 #include "room.h"
+#include "store_limit.h"
 #include "xfer.h"
 
 #define SLOT		NSEC_PER_SEC
 #define TELL_EVERY	(10 * NSEC_PER_SEC)
 #define DISK_AMPLE	(1ull << 30)	/* bytes that are enough for any database */
+#define ASK_EVERY	NSEC_PER_SEC
 #define ANSWER		1	/* in rid: the sender wants to know ours */
+/* In level, which earlier releases leave zero and ignore. */
+#define CAN_VOTE	1
+#define HAS_KEYS	2
 
 static void tell(const struct pbft_room *r, u32 peer, bool ask)
 {
+	const u64 self = BIT_ULL(r->backend->self);
 	const struct pbft_xfer_hdr h = {
 		PBFT_XFER_OF(PBFT_XFER_ROOM), .rid = cpu_to_le32(ask ? ANSWER : 0),
+		.level = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0),
 		.seq = cpu_to_le64(r->allowed[r->backend->self]),
 	};
 
@@ -36,34 +39,40 @@ static void tell_all(struct pbft_room *r, bool ask)
 			tell(r, i, ask);
 }
 
-/* What all but f allow. Who says nothing counts as one that allows what we do. */
-static u64 agreed(const struct pbft_room *r)
+/*
+ * The limit while the state has none: what all but f allow. A silent voter counts as allowing the
+ * least that any has announced, so that daemons with different --map-size assume the same of it.
+ */
+static u64 announced_limit(const struct pbft_room *r)
 {
-	const u32 n = r->backend->schedule.n, self = r->backend->self;
-	u64 limit = 0, a, b, less;
-	u32 i, j;
+	const struct pbft_voters *v = &r->backend->voters;
+	u64 allowed[PBFT_N_MAX], least = U64_MAX;
 
-	for (i = 0; i < n; i++) {
-		a = r->allowed[i] ?: r->allowed[self];
-		less = 0;
-		for (j = 0; j < n; j++) {
-			b = r->allowed[j] ?: r->allowed[self];
-			less |= (u64)(b < a) << j;
-		}
-		if (!pbft_has_survivor(&r->backend->voters, less))
-			limit = max(limit, a);
-	}
-	return limit ?: r->allowed[self];
+	for (u32 i = 0; i < v->n; i++)
+		least = min(least, r->allowed[i] ?: U64_MAX);
+	for (u32 i = 0; i < v->n; i++)
+		allowed[i] = r->allowed[i] ?: least;
+	return pbft_limit_allowed(v, allowed, 0) ?: r->allowed[r->backend->self];
 }
 
-void pbft_room_bind(struct pbft_room *r, struct pbft_store *st, struct pbft_backend *b)
+static int set_limit(struct pbft_room *r)
 {
-	memset(r, 0, sizeof(*r));
-	r->st = st;
-	r->backend = b;
+	r->st->limit = r->announced;
+	return pbft_store_limit_load(r->st);
+}
+
+int pbft_room_bind(struct pbft_room *r, struct pbft_store *st, struct pbft_backend *b)
+{
+	*r = (struct pbft_room){ .st = st, .backend = b, .can_vote = (u64)b->can_vote << b->self };
 	r->allowed[b->self] = st->opts.map_size;
-	st->limit = agreed(r);
+	r->announced = st->opts.map_size;
 	tell_all(r, true);
+	return set_limit(r);
+}
+
+static u64 with(u64 set, u32 id, bool in)
+{
+	return (set & ~BIT_ULL(id)) | (u64)in << id;
 }
 
 bool pbft_room_recv(struct pbft_room *r, u32 peer, const void *data, u32 len)
@@ -75,29 +84,60 @@ bool pbft_room_recv(struct pbft_room *r, u32 peer, const void *data, u32 len)
 	if (peer >= PBFT_N_MAX || !r->backend || peer == r->backend->self)
 		return true;
 	r->allowed[peer] = le64_to_cpu(h->seq);
+	r->can_vote = with(r->can_vote, peer, h->level & CAN_VOTE);
+	r->has_keys = with(r->has_keys, peer, h->level & HAS_KEYS);
 	if (le32_to_cpu(h->rid) & ANSWER)
 		tell(r, peer, false);
 	return true;
 }
 
-void pbft_room_batch(struct pbft_room *r, u64 time)
+void pbft_room_ask(struct pbft_room *r, u64 now)
 {
-	if (time / SLOT == r->slot)
+	if (now < r->ask_at)
 		return;
-	r->slot = time / SLOT;
-	r->st->limit = agreed(r);
+	r->ask_at = now + ASK_EVERY;
+	tell_all(r, true);
 }
 
-/* Others store more than we would: so do we from now on. */
-void pbft_room_installed(struct pbft_room *r)
+void pbft_room_set_has_keys(struct pbft_room *r, bool has_keys)
+{
+	const u64 was = r->has_keys;
+
+	r->has_keys = with(was, r->backend->self, has_keys);
+	if (r->has_keys != was)
+		tell_all(r, true);
+}
+
+int pbft_room_batch(struct pbft_room *r, u64 time)
+{
+	if (time / SLOT != r->slot)
+		r->announced = announced_limit(r);
+	r->slot = time / SLOT;
+	return set_limit(r);
+}
+
+int pbft_room_installed(struct pbft_room *r)
 {
 	u64 *own = &r->allowed[r->backend->self];
+	const int err = set_limit(r);
 
-	if (r->st->used <= r->st->limit)
-		return;
+	if (err || r->st->limit_replicated || r->st->used <= r->st->limit)
+		return err;
 	pbft_log(LOG_WARNING, "the other replicas store more than --map-size allows here: this one follows");
 	*own = max(*own, 2 * r->st->used);
-	r->st->limit = max(r->st->limit, *own);
+	r->announced = max(r->announced, *own);
+	return set_limit(r);
+}
+
+static void log_limit(struct pbft_room *r)
+{
+	const struct pbft_store *st = r->st;
+
+	if (!st->limit_replicated || st->limit == r->logged)
+		return;
+	r->logged = st->limit;
+	pbft_log(LOG_INFO, "the voters have agreed on a store limit of %llu bytes; --map-size is %zu here",
+		 (unsigned long long)st->limit, st->opts.map_size);
 }
 
 static void watch(struct pbft_room *r)
@@ -112,6 +152,8 @@ static void watch(struct pbft_room *r)
 			 (unsigned long long)st->limit,
 			 level == 100 ? "there is no room for what clients want to store" :
 					"room is short");
+		if (!st->limit_replicated && !r->backend->can_vote)
+			pbft_log(LOG_WARNING, "this daemon cannot vote on the store limit: it needs -c and -k, and a Mac that clients have");
 		r->told = level;
 	} else if (percent < 75) {
 		r->told = 0;
@@ -141,6 +183,7 @@ static void watch_disk(struct pbft_room *r)
 
 void pbft_room_tick(struct pbft_room *r, u64 now)
 {
+	log_limit(r);
 	watch(r);
 	if (now < r->next)
 		return;

@@ -20,7 +20,7 @@ static u32 say_found(struct pbft_steward *s, struct pbft_members_op *op, u64 now
 	if (!g->holds || !g->signers)
 		return 0;
 	*due = now + TRY_AGAIN;
-	if (others && pbft_roll_heard(s, others))
+	if (others && pbft_backend_heard(s->backend, others))
 		return 0;
 	return pbft_members_op(op, PBFT_MEMBERS_FOUND, g->have, le32_to_cpu(g->have->len));
 }

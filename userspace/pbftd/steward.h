@@ -66,7 +66,5 @@ void pbft_speaker_end(struct pbft_speaker *sp);
 /* ---- roll.c --------------------------------------------------------------------------- */
 
 void pbft_roll_call(struct pbft_steward *s, u64 now);
-/* Does any replica hear one of @voters? Also true if that cannot be told. */
-bool pbft_roll_heard(struct pbft_steward *s, u64 voters);
 
 #endif /* PBFTD_STEWARD_H */

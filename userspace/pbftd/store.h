@@ -34,8 +34,9 @@ struct pbft_store_opts {
 	const struct pbft_cluster *file;	/* that may found the members; NULL: none */
 	bool open_clients;	/* unless the members say otherwise */
 	const struct pbft_voters *voters;	/* likewise; NULL: there are none */
+	bool uses_limit_ids;	/* likewise: as pbft_cluster_uses_limit_ids() */
 	enum pbft_sync sync;
-	size_t map_size;	/* the most bytes of keys and values */
+	size_t map_size;	/* our vote on the most bytes of keys and values */
 	size_t space;		/* ... of the file, all in all; 0: ample */
 	bool check;		/* verify everything before use */
 	bool read_only;
@@ -161,6 +162,8 @@ struct pbft_store {
 	u64 held_bytes;
 	struct pbft_loan loans[PBFT_LOANS];
 	u64 used, limit;	/* bytes of keys and values, and the most there may be */
+	bool limit_replicated;	/* @limit comes from the state (store_limit.c), not from room.c */
+	u64 limit_falls_at;	/* the first batch with a lower limit; 0: none is pending */
 	u32 installs;		/* of states from elsewhere */
 	u32 open_requests;	/* that this process has looked at, within their relays' allowances */
 	bool refused;		/* something, for want of room */

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include "core/epoch.h"
+#include "store_limit.h"
 #include "store_open.h"
 
 /* ---- results ------------------------------------------------------------------ */
@@ -71,6 +72,7 @@ static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
 enum taker {
 	SERVICE,
 	MEMBERS,
+	LIMIT,
 	SKIPPED,
 	REVOKED,
 	FORGED,
@@ -92,6 +94,8 @@ static int execute(struct pbft_store *st, struct pbft_op *op, enum taker taker,
 	op->result = (struct pbft_kv_writer){ res->buf + res->len, PBFT_OP_MAX, 0 };
 	if (taker == MEMBERS)
 		return pbft_store_members_execute(op);
+	if (taker == LIMIT)
+		return pbft_store_limit_execute(op);
 	if (taker != SERVICE) {
 		pbft_op_refuse(op, refusals[taker]);
 		return 0;
@@ -250,6 +254,8 @@ static int taker_of(struct pbft_store *st, const struct pbft_log_head *head, str
 	const struct pbft_store_req *req = turn->req;
 	int ret;
 
+	if (pbft_store_is_limit_client(st, req->client))
+		return LIMIT;
 	if (!pbft_members_serves(&st->members, req->client))
 		return REVOKED;
 	if (pbft_store_is_relayed(st, req)) {
@@ -411,7 +417,8 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 			 (unsigned long long)st->head.seq);
 		return -EINVAL;
 	}
-	err = pbft_store_members_batch(st, head) ?: execute_batch(st, head, reqs, count, res);
+	err = pbft_store_members_batch(st, head) ?: pbft_store_limit_load(st) ?:
+	      execute_batch(st, head, reqs, count, res);
 	if (!err)
 		st->head = *head;
 	pbft_recent_batch(st);
@@ -440,7 +447,7 @@ static bool may_read(const struct pbft_store *st, const struct pbft_read *read)
 	};
 
 	return pbft_members_serves(&st->members, req.client) && !is_member(st, req.client) &&
-	       !pbft_store_is_relayed(st, &req);
+	       !pbft_store_is_relayed(st, &req) && !pbft_store_is_limit_client(st, req.client);
 }
 
 int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,

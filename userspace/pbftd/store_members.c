@@ -6,8 +6,9 @@
  */
 #include "core/epoch.h"
 #include "service.h"
+#include "store_record.h"
 
-#define RECORD	(PBFT_CLIENT_ID_MAX + 1)
+#define RECORD	PBFT_SESSION_MEMBERS
 
 static int no_memory(struct pbft_store *st)
 {

@@ -4,9 +4,10 @@
  * digested, undone and transferred like the rest. Its places form rows.
  */
 #include "store_open.h"
+#include "store_record.h"
 
 #define ROW	PBFT_CLIENT_WINDOW		/* places */
-#define FACTS	(PBFT_CLIENT_ID_MAX + 4u)	/* union facts; from the first consent on, union allowances */
+#define FACTS	PBFT_SESSION_OPEN	/* union facts; from the first consent on, union allowances */
 #define IDS	(FACTS + 1)			/* a reply for each row */
 #define RESULTS	(FACTS + 2)			/* plus the row: a reply for each place */
 
@@ -27,70 +28,12 @@ _Static_assert(sizeof(union facts) == 10 * sizeof(u64), "the state has this layo
 /* Likewise, without the zeroes at its end. */
 union allowances {
 	struct pbft_open_allowances are;
-	u64 number[3 + 2 * PBFT_N_MAX];
+	u64 number[PBFT_STATE_NUMBERS_MAX];
 };
 
 _Static_assert(sizeof(union allowances) == (3 + 2 * PBFT_N_MAX) * sizeof(u64), "and this one");
 
 /* ---- records --------------------------------------------------------------------------- */
-
-/* Reply @index of @session, from 0 on, with @least to @most bytes. -ENOENT: also if it is damaged. */
-static int get(struct pbft_store *st, u32 session, u32 index, u32 least, u32 most, struct pbft_result *res)
-{
-	const struct pbft_reply_rec *rec;
-	u8 key[5];
-	MDB_val v;
-	int err;
-
-	pbft_reply_key(key, session, index + 1);
-	err = pbft_store_get(st, st->txn, st->reply, key, sizeof(key), &v);
-	if (err)
-		return err;
-	if (v.mv_size < sizeof(*rec) + least || v.mv_size > sizeof(*rec) + most) {
-		pbft_store_session_damaged(st, session);
-		return -ENOENT;
-	}
-	rec = v.mv_data;
-	*res = (struct pbft_result){
-		.status = le32_to_cpu(rec->status), .data = rec->data, .len = v.mv_size - sizeof(*rec),
-	};
-	return 0;
-}
-
-/* A session has no gap, so its replies are written in their order at first. */
-static int put(struct pbft_store *st, u32 session, u32 index, u8 status, const void *data, u32 len)
-{
-	struct pbft_session s;
-	bool known;
-	int err = pbft_store_load_session(st, session, &s, &known);
-
-	s = (struct pbft_session){ .session = 1, .next = max_t(u64, s.next, index + 2) };
-	return err ?: pbft_store_keep_reply(st, session, index + 1, status, data, len) ?:
-	       pbft_store_save_session(st, session, &s, known);
-}
-
-/* Reply @index of FACTS, with @least bytes or more, as @count numbers. Those that it lacks are zero. */
-static int get_numbers(struct pbft_store *st, u32 index, u32 least, u64 *number, u32 count)
-{
-	struct pbft_result res;
-	const int err = pbft_store_begin(st) ?: get(st, FACTS, index, least, count * sizeof(*number), &res);
-
-	memset(number, 0, count * sizeof(*number));
-	if (!err)
-		memcpy(number, res.data, res.len);
-	for (u32 i = 0; i < count; i++)
-		number[i] = le64_to_cpu(number[i]);
-	return err == -ENOENT ? 0 : err;
-}
-
-static int put_numbers(struct pbft_store *st, u32 index, const u64 *number, u32 count)
-{
-	__le64 stored[sizeof(union allowances) / sizeof(u64)];	/* the longer of the two */
-
-	for (u32 i = 0; i < count; i++)
-		stored[i] = cpu_to_le64(number[i]);
-	return put(st, FACTS, index, PBFT_ST_OK, stored, count * sizeof(*stored));
-}
 
 /* A row that was never written is all zero. */
 static const void *id_at(struct pbft_open_book *book, u32 place)
@@ -100,7 +43,8 @@ static const void *id_at(struct pbft_open_book *book, u32 place)
 
 	if (!b->ids || b->row != place / ROW) {
 		struct pbft_result res = { .data = none };
-		const int err = get(b->st, IDS, place / ROW, sizeof(none), sizeof(none), &res);
+		const int err = pbft_state_get(b->st, IDS, place / ROW, sizeof(none),
+						sizeof(none), &res);
 
 		if (err && err != -ENOENT)
 			b->err = err;
@@ -116,13 +60,14 @@ static int put_id(struct pbft_store_book *b, u32 place, const struct pbft_digest
 
 	memcpy(row, id_at(&b->book, place - place % ROW), sizeof(row));
 	row[place % ROW] = *id;
-	return b->err ?: put(b->st, IDS, place / ROW, PBFT_ST_OK, row, sizeof(row));
+	return b->err ?: pbft_state_put(b->st, IDS, place / ROW, PBFT_ST_OK, row, sizeof(row));
 }
 
 int pbft_store_book(struct pbft_store *st, struct pbft_store_book *b)
 {
 	union facts f;
-	const int err = get_numbers(st, 0, sizeof(f), f.number, ARRAY_SIZE(f.number));
+	const int err = pbft_state_get_numbers(st, FACTS, 0, sizeof(f), f.number,
+						ARRAY_SIZE(f.number));
 
 	*b = (struct pbft_store_book){
 		.book = { &pbft_open_rule, st->opts.cluster, f.is, id_at },
@@ -137,13 +82,14 @@ static int put_facts(struct pbft_store_book *b, const struct pbft_log_head *head
 		{ b->book.is, head->seq, head->time, b->seq == head->seq ? b->before : before }
 	};
 
-	return put_numbers(b->st, 0, f.number, ARRAY_SIZE(f.number));
+	return pbft_state_put_numbers(b->st, FACTS, 0, f.number, ARRAY_SIZE(f.number));
 }
 
 int pbft_store_allowances(struct pbft_store *st, struct pbft_open_allowances *a)
 {
 	union allowances u;
-	const int err = get_numbers(st, 1, sizeof(u64), u.number, ARRAY_SIZE(u.number));
+	const int err = pbft_state_get_numbers(st, FACTS, 1, sizeof(u64), u.number,
+						ARRAY_SIZE(u.number));
 
 	*a = u.are;
 	return err;
@@ -156,12 +102,13 @@ static int put_allowances(struct pbft_store *st, const struct pbft_open_allowanc
 
 	while (count && !u.number[count - 1])
 		count--;
-	return a->refills ? put_numbers(st, 1, u.number, count) : 0;
+	return a->refills ? pbft_state_put_numbers(st, FACTS, 1, u.number, count) : 0;
 }
 
 int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result *res)
 {
-	const int err = get(st, RESULTS + place / ROW, place % ROW, 0, PBFT_OPEN_RESULT_MAX, res);
+	const int err = pbft_state_get(st, RESULTS + place / ROW, place % ROW, 0,
+					PBFT_OPEN_RESULT_MAX, res);
 
 	if (err != -ENOENT)
 		return err;
@@ -172,7 +119,8 @@ int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result 
 
 int pbft_store_open_keep(struct pbft_store *st, u32 place, const struct pbft_op *op)
 {
-	return put(st, RESULTS + place / ROW, place % ROW, op->status, op->result.out, op->result.len);
+	return pbft_state_put(st, RESULTS + place / ROW, place % ROW, op->status, op->result.out,
+			       op->result.len);
 }
 
 /* ---- executing ------------------------------------------------------------------------- */

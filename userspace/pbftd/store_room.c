@@ -60,7 +60,8 @@ u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit)
 
 	if (!batch_limit || st->used > st->limit)
 		return 0;
-	return st->head.seq + (st->limit - st->used) / most;
+	return min(st->head.seq + (st->limit - st->used) / most,
+		   st->limit_falls_at ? st->limit_falls_at - 1 : U64_MAX);
 }
 
 int pbft_store_weigh(struct pbft_store *st)

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include "service.h"
+#include "store_record.h"
 
 #define NAME	"service"	/* the record in the meta data */
 
@@ -13,7 +14,7 @@
  * The state itself says it too, in a session that no client can have. So it has another digest
  * than one that looks the same, and a replica that is given it notices.
  */
-#define MARK	(PBFT_CLIENT_ID_MAX + 3)
+#define MARK	PBFT_SESSION_SERVICE
 
 int pbft_store_name(struct pbft_store *st)
 {

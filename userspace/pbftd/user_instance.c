@@ -124,6 +124,7 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b)
 		in->cluster.clients[i] = c->clients[i];
 		add_peer(u, in, &in->cluster.clients[i]);
 	}
+	pbft_cluster_hide_limit_clients(&in->cluster);
 	pbft_user_status(u, &in->st);
 	memcpy(in->public_key, c->replicas[b->self].public_key, sizeof(in->public_key));
 	add_counters(u, &in->counters);
@@ -136,22 +137,52 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b)
 	return in;
 }
 
+/* @c is taken over in any case. */
+static int set_nodes(struct user *u, struct pbft_cluster *c)
+{
+	const int rc = pbft_replica_set_nodes(u->replica, u->cluster, c);
+
+	if (!rc)
+		swap(u->cluster, c);
+	pbft_cluster_close(c);
+	return rc;
+}
+
+int pbft_user_add_limit_clients(struct pbft_backend *b)
+{
+	struct user *u = to_user(b);
+	struct pbft_cluster *c = NULL;
+	int rc;
+
+	if (u->cluster->limit_clients)
+		return 0;
+	rc = pbft_cluster_copy(&c, u->cluster, NULL, 0) ?: pbft_cluster_add_limit_clients(c);
+	if (!rc)
+		return set_nodes(u, c);
+	pbft_cluster_close(c);
+	return rc;
+}
+
 static int take_over(struct user *u, struct pbft_cluster *c, char *err, size_t errlen)
 {
 	int rc = pbft_cluster_still_hides(u->cluster, c, u->b.self, err, errlen) ?:
 		 pbft_cluster_fixed(u->cluster, c, u->b.self, err, errlen);
 
-	if (!rc) {
-		rc = pbft_replica_set_nodes(u->replica, u->cluster, c);
-		if (rc)
-			snprintf(err, errlen, "%s", rc == -ENOSPC ?
-				 "more clients than there is room for while up: bring it down first" :
-				 "no memory for the clients");
-	}
-	pbft_cluster_close(rc ? c : u->cluster);
-	if (rc)
+	if (rc) {
+		pbft_cluster_close(c);
 		return rc;
-	u->cluster = c;
+	}
+	/* If this fails, the daemon tries again by pbft_user_add_limit_clients(). */
+	if (u->cluster->limit_clients)
+		pbft_cluster_add_limit_clients(c);
+	rc = set_nodes(u, c);
+	if (rc) {
+		snprintf(err, errlen, "%s", rc == -ENOSPC ?
+			 "more clients than there is room for while up: bring it down first" :
+			 "no memory for the clients");
+		return rc;
+	}
+	u->b.uses_limit_ids = pbft_cluster_uses_limit_ids(c);
 	pbft_log(LOG_INFO, "the configuration is taken over: %u clients", pbft_cluster_clients(c));
 	return 0;
 }

@@ -1,0 +1,66 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# The store's limit changes at one point in the log, also while a replica is down.
+# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
+. "${0%/*}/libmembers.sh"
+
+journal_size=16M
+value=$(printf %050000d 0)
+
+# limit_is BYTES MACHINE...: their logs name it as the last limit that the voters agreed on
+limit_is()
+{
+	bytes=$1
+	shift
+	for m; do
+		grep 'agreed on a store limit' "log.$m" | tail -n 1 | grep -q " $bytes bytes" || return 1
+	done
+}
+
+restart()
+{
+	halt TERM "$1"
+	cat "log.$1" >>logs
+	boot "$1" --map-size "$2"
+	logs "$1" ': ready at' || bail "replica $1 does not come back"
+}
+
+refused() { ! kv 100 put "$1" "$value" 2>err && grep -q full err; }
+deletes() { for n in $(seq 20); do kv 101 del "key$n" || return 1; done; }
+no_mismatch() { ! grep -h 'is another here' logs log.?; }
+
+new_cluster Window=16 CheckpointInterval=8 Timeout=500ms
+for i in 0 1 2 3; do boot $i --map-size 1M --genesis; done
+check "the voters agree on the limit" within 120 limit_is 1048576 0 1 2 3
+for n in $(seq 20); do kv 100 put "key$n" "$value" || bail "the store does not take 1 MB"; done
+check "the store is full" refused more
+ctl syncconf ./db.0 cluster.conf >out
+check "the voters' own client ids are not reported as configuration" [ ! -s out ]
+
+halt KILL 3
+restart 0 4M
+restart 1 4M
+check "with one voter down, two larger --map-size do not raise the limit" refused more
+restart 2 4M
+check "three do" within 120 limit_is 4194304 0 1 2
+check "the value is stored" kv 100 put more "$value"
+boot 3 --map-size 1M
+check "a replica with a smaller --map-size follows" within 120 limit_is 4194304 3
+
+restart 0 1M
+check "two smaller --map-size lower the limit in an idle cluster" within 120 limit_is 1048576 0 1 2 3
+check "the store is full again" refused again
+check "keys can be deleted" deletes
+check "no replica has computed another state" no_mismatch
+
+stop_all
+rm -rf db.* journal.* conf.*
+found
+for i in 0 1 2 3; do boot $i --map-size 1M --genesis; done
+check "a cluster with administrators agrees on the limit" within 120 limit_is 1048576 0 1 2 3
+members >out
+check "it begins a new epoch" change rekey
+for i in 0 1 2; do votes 0 1 2 3 && restart $i 2M; done
+check "and raises the limit there" within 120 limit_is 2097152 0 1 2 3
+check "with one state" no_mismatch
+done_testing

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The store's limit as a part of the replicated state (Documentation/store-limit.rst). Each voter
+ * submits its --map-size as an operation, and the limit follows from the votes in the log.
+ */
+#ifndef PBFTD_STORE_LIMIT_H
+#define PBFTD_STORE_LIMIT_H
+
+#include "service.h"
+
+#define PBFT_LIMIT_MAGIC	"\0pbftlm\1"
+
+/*
+ * A lower limit applies so many batches after the vote that decides it, because replicas may
+ * already have answered LOGGED for batches up to an eighth of the largest window ahead.
+ */
+#define PBFT_LIMIT_DELAY	(1024 / 8 + 2)
+
+/* The operation by which a voter votes. */
+struct pbft_limit_vote {
+	char magic[8];
+	__le64 bytes;
+} __packed;
+
+/* Stored in this order, little endian. All zero: nobody has voted. */
+struct pbft_limit {
+	u64 bytes;		/* 0: too few have voted, and the limit is not replicated yet */
+	u64 lower, lower_at;	/* the limit is @lower from batch @lower_at on; 0: none is pending */
+	u64 epoch;		/* of the votes */
+	u64 vote[PBFT_N_MAX];	/* by replica id; 0: none */
+};
+
+/*
+ * The largest of @vote[] that all but f voters allow, or 0. A voter whose vote is 0 is taken to
+ * allow nothing if it is in @absent, and anything otherwise.
+ */
+u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent);
+
+/* These return 0, or -errno with st->err. */
+
+/* Get the record as it applies to the next batch. */
+int pbft_store_limit(struct pbft_store *st, struct pbft_limit *l);
+/* Set st->limit for the next batch, if the state has a limit. */
+int pbft_store_limit_load(struct pbft_store *st);
+/* Execute an operation of a client for which pbft_store_is_limit_client() is true. */
+int pbft_store_limit_execute(struct pbft_op *op);
+
+bool pbft_store_is_limit_client(const struct pbft_store *st, u32 client);
+
+#endif /* PBFTD_STORE_LIMIT_H */

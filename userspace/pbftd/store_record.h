@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Replicated records that belong to pbftd and not to the service. They are stored as the replies of
+ * sessions that no client can have, so that they are digested, undone and transferred like the rest
+ * of the state. All functions return 0, or -errno with st->err.
+ */
+#ifndef PBFTD_STORE_RECORD_H
+#define PBFTD_STORE_RECORD_H
+
+#include "store.h"
+
+#define PBFT_SESSION_MEMBERS	(PBFT_CLIENT_ID_MAX + 1u)
+#define PBFT_SESSION_LIMIT	(PBFT_CLIENT_ID_MAX + 2u)
+#define PBFT_SESSION_SERVICE	(PBFT_CLIENT_ID_MAX + 3u)
+#define PBFT_SESSION_OPEN	(PBFT_CLIENT_ID_MAX + 4u)	/* and those above it */
+
+#define PBFT_STATE_NUMBERS_MAX	(3 + 2 * PBFT_N_MAX)
+
+/*
+ * Get record @index of @session, counted from 0, which has @least to @most bytes. A record of
+ * another size is marked for repair and reported as -ENOENT.
+ */
+int pbft_state_get(struct pbft_store *st, u32 session, u32 index, u32 least, u32 most,
+		   struct pbft_result *res);
+/* A session has no gaps, so its records must be created in ascending order. */
+int pbft_state_put(struct pbft_store *st, u32 session, u32 index, u8 status, const void *data,
+		   u32 len);
+/* The same for @count little-endian numbers. Numbers that the record lacks are read as zero. */
+int pbft_state_get_numbers(struct pbft_store *st, u32 session, u32 index, u32 least, u64 *number,
+			   u32 count);
+int pbft_state_put_numbers(struct pbft_store *st, u32 session, u32 index, const u64 *number,
+			   u32 count);
+
+#endif /* PBFTD_STORE_RECORD_H */
