@@ -85,6 +85,8 @@ struct pbft_client {
 	u64 nacked_since;	/* ... and said so after this */
 	u32 outlasted;		/* views that ended while its request waited ... */
 	u64 expired;		/* ... and when the last of them did */
+	u64 expired_view;	/* that view ... */
+	u64 suspect;		/* ... and its proposer, as a set; 0 once the client is served */
 	u32 probation;		/* operations until it is trusted again */
 	u32 probation_left;
 	struct pbft_endorsement **words;	/* what replica i said: [i][t % W]; NULL: nothing */

@@ -48,6 +48,8 @@ static void blamed(struct pbft_core *c, struct pbft_client *cl)
 	if (!pbft_within(c, cl->expired, PATIENCE * c->cfg.t_max))
 		cl->outlasted = 0;
 	cl->expired = c->now;
+	cl->expired_view = c->view;
+	cl->suspect = BIT_ULL(c->proposer) & pbft_others(c);
 	if (++cl->outlasted >= VIEWS_OUTLASTED)
 		put_under_guard(c, cl);
 }

@@ -40,8 +40,23 @@ void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl)
 	list_add_tail(&cl->wait_node, &c->waiting);
 }
 
+/*
+ * The client's timer has ended a view, and the client is served now. If the old proposer has sent
+ * nothing in between, not even its VIEW-CHANGE, it had failed, and that view does not count against
+ * the client. A faulty client cannot silence a correct replica.
+ */
+static void acquit(struct pbft_core *c, struct pbft_client *cl)
+{
+	if (!c->pending && c->view > cl->expired_view &&
+	    c->peers[__ffs64(cl->suspect)].heard < cl->expired)
+		cl->outlasted--;
+	cl->suspect = 0;
+}
+
 void pbft_client_served(struct pbft_core *c, struct pbft_client *cl)
 {
+	if (unlikely(cl->suspect))
+		acquit(c, cl);
 	if (cl->guarded)
 		pbft_client_proved(c, cl);
 	pbft_client_wait(c, cl);
