@@ -17,6 +17,8 @@ const char *pbft_client_strerror(int err)
 		return "the private key is not this client's, or a replica's public key is no Curve25519 key";
 	case -EPROTONOSUPPORT:
 		return "the cluster's MAC is none of those that this library has: " PBFT_MAC_NAMES;
+	case -ENOPKG:
+		return PBFT_NO_X25519_TEXT;
 	case -EDESTADDRREQ:
 		return "a replica in the cluster file has no endpoint";
 	case -ETIMEDOUT:

@@ -134,15 +134,22 @@ int pbft_genkey(u8 private_key[32])
 
 static EVP_PKEY *load_private(const u8 private_key[32])
 {
+	ERR_clear_error();
 	return EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL, private_key,
 					    PBFT_CURVE_KEY_LEN);
+}
+
+/* Why a key could not be loaded, by libcrypto's error queue. */
+static int load_error(void)
+{
+	return ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED ? -ENOPKG : -ENOMEM;
 }
 
 int pbft_pubkey(u8 public_key[32], const u8 private_key[32])
 {
 	EVP_PKEY *own = load_private(private_key);
 	size_t len = PBFT_CURVE_KEY_LEN;
-	int ret = -ENOMEM;
+	int ret = own ? -ENOMEM : load_error();
 
 	if (own && EVP_PKEY_get_raw_public_key(own, public_key, &len) == 1)
 		ret = 0;
@@ -180,7 +187,7 @@ int pbft_shared_secret(u8 shared[32], const u8 own_private[32],
 						     peer_public,
 						     PBFT_CURVE_KEY_LEN);
 	EVP_PKEY_CTX *ctx = own ? EVP_PKEY_CTX_new(own, NULL) : NULL;
-	int ret = -ENOMEM;
+	int ret = own ? -ENOMEM : load_error();
 
 	if (ctx && peer) {
 		/* libcrypto refuses points of low order; do not depend on it */

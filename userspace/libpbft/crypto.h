@@ -57,6 +57,10 @@ struct pbft_pair_id {
 	enum pbft_mac_kind mac;
 };
 
+/* The text for -ENOPKG, which the functions that use X25519 return. */
+#define PBFT_NO_X25519_TEXT \
+	"libcrypto lacks X25519, which kpbft needs: does OpenSSL's configuration allow only FIPS algorithms?"
+
 /* X25519. -EKEYREJECTED for a public key of low order. */
 int pbft_shared_secret(u8 shared[32], const u8 own_private[32],
 		       const u8 peer_public[32]);

@@ -199,6 +199,7 @@ static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 static int load(int fd, const char *name, bool lax, u8 private_key[32],
 		char *errbuf, size_t errlen)
 {
+	u8 public_key[32];
 	char unheard[1];
 	int ret;
 
@@ -210,6 +211,12 @@ static int load(int fd, const char *name, bool lax, u8 private_key[32],
 	}
 	*errbuf = '\0';
 	ret = load_fd(fd, name, lax, private_key, errbuf, errlen);
+	/* Checked here, because every later use of the key would blame the key or the memory. */
+	if (!ret && pbft_pubkey(public_key, private_key) == -ENOPKG) {
+		explicit_bzero(private_key, 32);
+		snprintf(errbuf, errlen, "%s cannot be used: " PBFT_NO_X25519_TEXT, name);
+		return -ENOPKG;
+	}
 	if (ret && !*errbuf)
 		snprintf(errbuf, errlen, "%s: cannot read the private key: %s",
 			 name, strerror(-ret));

@@ -140,7 +140,8 @@ static int print_nodes(struct genconf *g, FILE *f)
 		int rc = pbft_pubkey(public_key, n->private_key);
 
 		if (rc)
-			return failed(g->cmd, "no public key: %s", strerror(-rc));
+			return failed(g->cmd, "no public key: %s",
+				      rc == -ENOPKG ? PBFT_NO_X25519_TEXT : strerror(-rc));
 		pbft_key_to_text(text, public_key);
 		fprintf(f, "\n[%s]\nId = %u\nPublicKey = %s\n",
 			n->replica ? "Replica" : "Client", n->id, text);
