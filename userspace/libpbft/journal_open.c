@@ -38,13 +38,34 @@ static int sync_dir(const char *path)
 	return rc;
 }
 
+/*
+ * Allocated blocks that were never written are marked so in the file system's metadata. The first
+ * write to each would change that, and so make every flush of the first round a metadata flush.
+ */
+static int write_zeroes(int fd, u64 size)
+{
+	static const u8 zeroes[64 << 10];
+	ssize_t n;
+
+	for (u64 at = 0; at < size; at += n) {
+		n = pwrite(fd, zeroes, min_t(u64, sizeof(zeroes), size - at), at);
+		if (n < 0 && errno == EINTR)
+			n = 0;
+		else if (n <= 0)
+			return n ? errno : ENOSPC;
+	}
+	return 0;
+}
+
 static int allocate(int fd, const char *path, u64 size, char *err, size_t errlen)
 {
-	errno = posix_fallocate(fd, 0, size);
+	errno = posix_fallocate(fd, 0, size) ?: write_zeroes(fd, size);
 	if (errno)
 		return failed(err, errlen, path, "cannot allocate the journal");
 	if (fsync(fd) || sync_dir(path))
 		return failed(err, errlen, path, "cannot make the new journal durable");
+	/* Large writes leave large folios, and a small write would later flush a whole one. */
+	posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 	return 0;
 }
 
