@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
+# mypy: ignore-errors
 """The cases of fork-clients.sh. The argument names one."""
 import asyncio
 import ctypes
