@@ -103,6 +103,12 @@ unit-xfer-src = selftests/unit/test-xfer.c selftests/unit/xfer-net.c \
 	$(pbftd-store-src) $(libpbft-client-src)
 unit-xfer-lib = $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 
+progs += unit-xfer-large
+unit-xfer-large-src = selftests/unit/test-xfer-large.c selftests/unit/xfer-net.c \
+	selftests/unit/kvstore.c $(pbftd-store-src) $(libpbft-client-src)
+unit-xfer-large-lib = $(pbftd-store-lib) $(libpbft-client-lib) \
+	-Wl,--wrap=clock_gettime,--wrap=mdb_txn_commit
+
 progs += unit-xfer-peers
 unit-xfer-peers-src = selftests/unit/test-xfer-peers.c selftests/unit/xfer-net.c \
 	selftests/unit/kvstore.c \
@@ -165,7 +171,6 @@ unit-durable-lib = $(replica-lib) $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 progs += unit-pbftd
 
 unit-pbftd-src = selftests/unit/test-pbftd.c selftests/unit/replicas.c \
-	userspace/kv/records.c \
 	$(libpbft-client-src)
 unit-pbftd-lib = -ljson-c $(libpbft-client-lib)
 

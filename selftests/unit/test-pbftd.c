@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <json-c/json.h>
+#include <pbft/kv.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,7 +20,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "kv/tool.h"
 #include "replicas.h"
 #include "tap.h"
 
@@ -392,42 +392,37 @@ static void test_damage(void)
 		RUN("--dump-head", "--check", "--db", db));
 }
 
-/* ... for who reads records, as pbft-kv does. */
-void complain(const char *fmt, ...)
+static bool record_is_right(const char *key, const char *value)
 {
-	char text[256];
-	va_list ap;
+	const u32 k = strlen(key) > 4 ? atoi(key + 4) : 0;
+	const size_t len = strlen(value);
 
-	va_start(ap, fmt);
-	vsnprintf(text, sizeof(text), fmt, ap);
-	va_end(ap);
-	diag("%s", text);
-}
-
-static bool record_is_right(const struct record *r)
-{
-	u32 k = r->klen > 4 ? atoi((const char *)r->key + 4) : 0;
-
-	return r->vlen && r->value[0] == filler(k) &&
-	       !memcmp(r->value, r->value + 1, r->vlen - 1);
+	return len && (u8)value[0] == (u8)filler(k) && !memcmp(value, value + 1, len - 1);
 }
 
 /* All @count records there are, but for those that the format does not take: then @code. */
 static void test_records(const char *db, u32 count, int code)
 {
 	const char *out = path_of("records", code);
-	struct records r = { 0 };
-	u32 i, right = 0;
+	char *key = NULL, *value = NULL;
+	size_t key_size, value_size;
+	u32 found = 0, right = 0;
+	FILE *f;
 	int status = -1;
 
 	waitpid(spawn_to(RUN("--dump-records", "--db", db), out, path_of("said", 0)), &status, 0);
 	ok(WIFEXITED(status) && WEXITSTATUS(status) == code, "a stopped daemon's records%s",
 	   code ? ", one of which has a NUL" : "");
-	ok(records_load(&r, out, true), "are such as pbft-kv loads");
-	for (i = 0; i < r.count; i++)
-		right += record_is_right(&r.v[i]);
-	ok(r.count == count && right == count, "%u of %u, %u right", r.count, count, right);
-	records_free(&r);
+	f = fopen(out, "r");
+	while (f && getdelim(&key, &key_size, 0, f) > 0 && getdelim(&value, &value_size, 0, f) > 0) {
+		found++;
+		right += record_is_right(key, value);
+	}
+	ok(found == count && right == count, "%u of %u, %u right", found, count, right);
+	if (f)
+		fclose(f);
+	free(key);
+	free(value);
 }
 
 static void test_refusals(void)

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "service.h"
+#include "store_install.h"
 
 #define FORMAT_MAGIC	"PBFTKVDB"
 #define FORMAT_KV	1	/* earlier programs know this one alone */
@@ -417,6 +418,13 @@ static int write_fresh(struct pbft_store *st)
 	return err ?: pbft_store_name(st);
 }
 
+static int reset_if_partial(struct pbft_store *st)
+{
+	const int ret = pbft_store_discard_partial(st);
+
+	return ret <= 0 ? ret : write_fresh(st) ?: pbft_store_write_head(st);
+}
+
 static int write_run(struct pbft_store *st, bool clean)
 {
 	struct pbft_run_rec rec = { .clean = clean, .sync = st->opts.sync };
@@ -447,7 +455,7 @@ static int load(struct pbft_store *st)
 	if (!err)
 		err = open_dbis(st, fresh);
 	if (!err)
-		err = fresh ? write_fresh(st) : check_identity(st);
+		err = fresh ? write_fresh(st) : check_identity(st) ?: reset_if_partial(st);
 	if (!err && !fresh)
 		err = pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
 		      pbft_store_load_tree(st, NULL, &st->tree) ?:

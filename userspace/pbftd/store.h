@@ -361,11 +361,8 @@ int pbft_page_encode(struct pbft_store *st, const struct pbft_view *v, u32 page,
  */
 int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 		     const void *data, u64 len);
-/*
- * Replace @page in the open transaction. Checks the form of @data; its digest is for the caller.
- * @index has the digests of its values, as computed from these very bytes, or is NULL.
- */
-int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len, const u8 *index);
+/* Replace @page in the open transaction. Checks the form of @data; its digest is for the caller. */
+int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len);
 /* Its index: le32 lengths of key and value, key, value's digest, each entry. */
 int pbft_page_index(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		    u8 **out, u64 *len);
@@ -413,7 +410,7 @@ int pbft_store_unstage(struct pbft_store *st);
 bool pbft_store_has(const struct pbft_store *st, u32 page,
 		    const struct pbft_tree_node *want);
 /**
- * pbft_store_install() - become the state @target at @head, in one transaction
+ * pbft_store_install() - become the state @target at @head
  *
  * Return 0; -EAGAIN: pages are missing (the state moved on since they were
  * compared, or more of it is damaged than was known); -errno with st->err.

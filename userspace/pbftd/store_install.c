@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * A state that came from elsewhere: pages are staged as they arrive, verified,
- * and replace the local ones in one transaction together with the log head.
- * Until then the state served and executed on is the old one.
+ * and replace the local ones together with the log head: in one transaction, unless that
+ * would be too large (store_partial.c). Until then the state served and executed on is the old one.
  */
 #include <errno.h>
+#include <malloc.h>
 #include <stdio.h>
-#include "store.h"
+#include "store_install.h"
 
 /* Does the state, refreshed, have @page so? */
 static bool stands(const struct pbft_store *st, u32 page, const struct pbft_tree_node *want)
@@ -44,46 +45,37 @@ static bool drop_spoilt(struct pbft_store *st)
 	return found;
 }
 
-/*
- * A disk may have changed a staged page since it was verified. Each value from there is hashed as
- * it is written, so the root shows that before anything is committed.
- */
-static int install_page(struct pbft_store *st, u32 page,
-			const struct pbft_tree_node *want)
+static int install_sessions(struct pbft_install *in, u32 page)
 {
+	const u64 size = in->target->page[page].size;
 	const u8 *data;
-	u8 *copy;
-	int err = pbft_store_staged(st, page, &data);
 
-	if (err)
-		return err;
-	if (st->held[page])
-		return pbft_page_install(st, page, data, want->size, data + want->size);
-	/* The bytes must outlive the writes that follow. */
-	copy = malloc(want->size + 1);
-	if (!copy) {
-		snprintf(st->err, sizeof(st->err), "out of memory for a page");
-		return -ENOMEM;
-	}
-	memcpy(copy, data, want->size);
-	err = pbft_page_install(st, page, copy, want->size, NULL);
-	free(copy);
-	return err;
+	return pbft_store_staged_in(in->st, in->before.txn, page, &data) ?:
+	       pbft_page_install(in->st, page, data, size) ?:
+	       pbft_install_changed(in, 1, size);
 }
 
-/* Nothing of it is to stay, and no way leads through it. */
-static int empty_tables(struct pbft_store *st)
+static u64 leaf_bytes(MDB_txn *txn, MDB_dbi dbi)
 {
-	const MDB_dbi tables[] = { st->kv, st->leaf, st->session, st->reply };
-	u32 i;
-	int rc;
+	MDB_stat stat;
 
-	for (i = 0; i < ARRAY_SIZE(tables); i++) {
-		rc = mdb_drop(st->txn, tables[i], 0);
-		if (rc)
-			return pbft_store_fail(st, "empty a table", rc);
-	}
-	return 0;
+	return mdb_stat(txn, dbi, &stat) ? U32_MAX : (u64)stat.ms_leaf_pages * stat.ms_psize;
+}
+
+static int replace_pages(struct pbft_install *in)
+{
+	struct pbft_store *st = in->st;
+	int err = mdb_txn_begin(st->env, NULL, MDB_RDONLY, &in->before.txn);
+
+	if (err)
+		return pbft_store_fail(st, "read the staged pages", err);
+	in->old_bytes = leaf_bytes(st->txn, st->kv) + leaf_bytes(st->txn, st->leaf);
+	err = pbft_install_merge(in);
+	for (u32 i = PBFT_TREE_SPACE_PAGES; !err && i < PBFT_TREE_PAGES; i++)
+		if (test_bit(i, in->pages))
+			err = install_sessions(in, i);
+	mdb_txn_abort(in->before.txn);
+	return err;
 }
 
 /* Where something is damaged, what no page would replace goes first. */
@@ -92,15 +84,17 @@ static int clean_up(struct pbft_store *st)
 	u32 i;
 
 	if (st->scrambled)
-		return empty_tables(st);
+		return pbft_store_empty_tables(st);
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
 		if (test_bit(i, st->damaged))
 			return pbft_store_sweep(st);
 	return pbft_store_balanced(st) ? 0 : pbft_store_sweep(st);
 }
 
-static int install_pages(struct pbft_store *st, const struct pbft_tree *target, u64 seq)
+static int install_pages(struct pbft_install *in, u64 seq)
 {
+	const struct pbft_tree *target = in->target;
+	struct pbft_store *st = in->st;
 	u32 i;
 	int err;
 
@@ -108,18 +102,14 @@ static int install_pages(struct pbft_store *st, const struct pbft_tree *target, 
 		if (!pbft_store_has(st, i, &target->page[i]))
 			return -EAGAIN;
 	pbft_store_tell_difference(st, target, seq);
-	err = clean_up(st);
-	if (err)
-		return err;
-	for (i = 0; i < PBFT_TREE_PAGES; i++) {
-		if (stands(st, i, &target->page[i]))
-			continue;
-		err = install_page(st, i, &target->page[i]);
-		if (err)
-			return err;
-		__set_bit(i, st->dirty);
-	}
-	return 0;
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		if (!stands(st, i, &target->page[i]))
+			__set_bit(i, in->pages);
+	err = clean_up(st) ?: replace_pages(in);
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		if (test_bit(i, in->pages))
+			__set_bit(i, st->dirty);
+	return err;
 }
 
 /* All pages are there: but nothing else may be, either. */
@@ -154,6 +144,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		       const struct pbft_log_head *head)
 {
 	struct pbft_tree *before = malloc(sizeof(*before));
+	struct pbft_install in = { .st = st, .target = target };
 	struct pbft_log_head old = st->head;
 	struct pbft_digest root;
 	int err;
@@ -167,7 +158,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	*before = st->tree;
 	if (!err) {
 		pbft_undo_stop(st);
-		err = install_pages(st, target, head->seq) ?: check_balance(st) ?: pbft_store_refresh(st);
+		err = install_pages(&in, head->seq) ?: check_balance(st) ?: pbft_store_refresh(st);
 	}
 	if (!err && !pbft_digest_eq(&st->tree.root.digest, &target->root.digest)) {
 		snprintf(st->err, sizeof(st->err),
@@ -176,7 +167,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		err = -EIO;
 	}
 	if (!err)
-		err = pbft_store_check_state(st);
+		err = pbft_store_check_state(st) ?: pbft_install_complete(&in);
 	if (!err) {
 		int rc = mdb_drop(st->txn, st->stage, 0);
 
@@ -192,6 +183,11 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		st->installs++;
 		err = pbft_store_weigh(st);
 	}
+	free(before);
+	malloc_trim(0);
+	/* There is no old state to go on with: the replica stops, and its next start is empty. */
+	if (err && in.partial)
+		return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;
 	if (err == -EIO && drop_spoilt(st))
 		err = -EAGAIN;
 	if (err == -EIO && !st->scrambled) {
@@ -200,6 +196,5 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		memset(st->damaged, 0xff, sizeof(st->damaged));
 		err = -EAGAIN;
 	}
-	free(before);
 	return err;
 }

@@ -30,18 +30,3 @@ bool pbft_known_entry(struct pbft_store *st, u32 page, const struct pbft_page_en
 	memcpy(vhash->b, leaf->vhash, sizeof(vhash->b));
 	return true;
 }
-
-bool pbft_known_keys_stay(struct pbft_store *st, u32 page, const void *data, u64 len)
-{
-	struct pbft_page_entry e, prev = { 0 };
-	struct pbft_kv_reader r;
-	u64 index = 0;
-
-	if (!trusted(st, page))
-		return false;
-	pbft_kv_read_init(&r, data, len);
-	while (pbft_page_next(&r, page, &prev, &e) > 0)
-		if (leaf_of(st, page, &e))
-			index += 2 * sizeof(__le32) + e.klen + PBFT_DIGEST_LEN;
-	return index == st->tree.page[page].index;
-}

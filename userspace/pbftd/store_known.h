@@ -12,11 +12,12 @@
 /* Is @e here? Then *@vhash is its digest. @st may be NULL. */
 bool pbft_known_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
 		      struct pbft_digest *vhash);
-/* Does the encoding @data have all keys that @page has here? */
-bool pbft_known_keys_stay(struct pbft_store *st, u32 page, const void *data, u64 len);
 
 /* store_page.c: as pbft_page_verify(). st->sum has the page's index afterwards. */
 int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tree_node *want,
 			   const void *data, u64 len);
+/* store_page.c: write one entry. @digest is that of its value, or NULL: it is computed. */
+int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
+			    const u8 *digest);
 
 #endif /* PBFTD_STORE_KNOWN_H */

@@ -508,8 +508,8 @@ static int install_reply(void *arg, const struct reply_head *head, const u8 *dat
 	return 0;
 }
 
-static int install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
-			 const u8 *digest)
+int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
+			    const u8 *digest)
 {
 	struct install in = { .st = st };
 	struct pbft_session_rec rec;
@@ -536,21 +536,17 @@ static int install_entry(struct pbft_store *st, u32 page, const struct pbft_page
 	       pbft_store_put(st, st->leaf, lk.b, lk.len, "", 0);
 }
 
-int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len, const u8 *index)
+int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len)
 {
 	struct pbft_page_entry e, prev = { 0 };
 	struct pbft_kv_reader r;
-	struct pbft_digest vhash;
-	int ret = pbft_known_keys_stay(st, page, data, len) ? 0 : clear_page(st, page);
+	int ret = clear_page(st, page);
 
 	if (ret)
 		return ret;
 	pbft_kv_read_init(&r, data, len);
 	while ((ret = pbft_page_next(&r, page, &prev, &e)) > 0) {
-		const u8 *digest = index ? index + 2 * sizeof(__le32) + e.klen : NULL;
-
-		index = index ? digest + PBFT_DIGEST_LEN : NULL;
-		ret = pbft_known_entry(st, page, &e, &vhash) ? 0 : install_entry(st, page, &e, digest);
+		ret = pbft_page_install_entry(st, page, &e, NULL);
 		if (ret)
 			break;
 	}

@@ -4,9 +4,10 @@
  * are then hashed and written only once. The others wait in a table of the database.
  */
 #include <errno.h>
-#include "store.h"
+#include <malloc.h>
+#include "store_install.h"
 
-#define HELD_MAX	(256ull << 20)
+#define HELD_MAX	(32ull << 20)
 
 static void let_go(struct pbft_store *st, u32 page)
 {
@@ -81,6 +82,7 @@ int pbft_store_unstage(struct pbft_store *st)
 	if (rc)
 		return pbft_store_fail(st, "clear the staged pages", rc);
 	pbft_store_forget_staged(st);
+	malloc_trim(0);
 	return 0;
 }
 
@@ -94,7 +96,7 @@ int pbft_store_spill(struct pbft_store *st)
 	return err;
 }
 
-int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data)
+int pbft_store_staged_in(struct pbft_store *st, MDB_txn *txn, u32 page, const u8 **data)
 {
 	const size_t head = sizeof(struct pbft_tree_child);
 	u8 key[2];
@@ -105,7 +107,7 @@ int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data)
 	if (*data)
 		return 0;
 	pbft_be16(key, page);
-	err = pbft_store_get(st, st->txn, st->stage, key, sizeof(key), &v);
+	err = pbft_store_get(st, txn, st->stage, key, sizeof(key), &v);
 	if (err && err != -ENOENT)
 		return err;
 	if (err || v.mv_size != head + st->stage_node[page].size) {
@@ -114,4 +116,9 @@ int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data)
 	}
 	*data = (const u8 *)v.mv_data + head;
 	return 0;
+}
+
+int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data)
+{
+	return pbft_store_staged_in(st, st->txn, page, data);
 }

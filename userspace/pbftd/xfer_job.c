@@ -248,14 +248,11 @@ static bool worth_an_index(const struct pbft_xfer *x, u32 page)
 
 static bool place_free(const struct pbft_xfer *x)
 {
-	u32 i;
+	u32 used = 0;
 
-	if (x->job_bytes > XFER_JOB_BYTES)
-		return false;
-	for (i = 0; i < XFER_JOBS; i++)
-		if (!x->jobs[i].used)
-			return true;
-	return false;
+	for (u32 i = 0; i < XFER_JOBS; i++)
+		used += x->jobs[i].used;
+	return used < (x->job_bytes > XFER_JOB_BYTES ? XFER_JOBS_MIN : XFER_JOBS);
 }
 
 bool pbft_xfer_job_room(struct pbft_xfer *x, u64 now)
@@ -428,9 +425,12 @@ static int take_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	if (err || pbft_store_hold(x->st, j->index, want, &j->buf, &x->st->sum))
 		return err;
 	err = pbft_store_stage(x->st, j->index, want, j->buf);
-	if (!err && ++x->staged % XFER_STAGE_GROUP == 0)
-		err = pbft_store_commit(x->st);
-	return err;
+	x->staged_bytes += want->size;
+	if (err || (++x->staged < XFER_STAGE_GROUP && x->staged_bytes < XFER_STAGE_BYTES))
+		return err;
+	x->staged = 0;
+	x->staged_bytes = 0;
+	return pbft_store_commit(x->st);
 }
 
 struct missing {

@@ -8,16 +8,18 @@
 
 #define XFER_TIMEOUT	(200 * NSEC_PER_MSEC)	/* ns: the least patience */
 #define XFER_JOBS	64	/* nodes being fetched at a time */
-#define XFER_JOB_BYTES	(64ull << 20)	/* ... unless they are so large together */
+#define XFER_JOB_BYTES	(16ull << 20)	/* ... unless they are so large together */
+#define XFER_JOBS_MIN	4	/* of any size, so that one slow peer cannot hold all memory */
 #define XFER_FLIGHT_MIN	32	/* chunks asked for and not here: limits of the limit */
 #define XFER_FLIGHT_MAX	512
 /* Encoded pages kept for the chunks still to come, of several who fetch at a time. */
 #define XFER_CACHE	(4 * XFER_JOBS)
-#define XFER_CACHE_BYTES	(2 * XFER_JOB_BYTES)	/* ... unless they are so large together */
+#define XFER_CACHE_BYTES	(128ull << 20)	/* ... unless they are so large together */
 #define XFER_MORE	15	/* chunks that one request may bring behind its first */
 #define XFER_STALL	(2 * NSEC_PER_SEC)	/* without a node a target gives way to a newer one */
 #define XFER_LATE	2	/* after so many states that came too late, peers are asked to wait */
 #define XFER_STAGE_GROUP	64	/* pages staged in one transaction */
+#define XFER_STAGE_BYTES	(16ull << 20)	/* ... unless they are so large together */
 
 struct xfer_job {
 	bool used;
@@ -108,6 +110,7 @@ struct pbft_xfer {
 	u64 patience;		/* ns for an answer: grows with timeouts, shrinks with answers */
 	u64 job_bytes;
 	u32 staged;		/* pages since the last commit */
+	u64 staged_bytes;
 	u32 damaged;		/* pages found so for this target */
 	struct xfer_job jobs[XFER_JOBS];
 

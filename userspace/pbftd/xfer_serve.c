@@ -7,6 +7,7 @@
  * for that is limited, too: to a part of ours, after all of a state once at any speed.
  */
 #include <errno.h>
+#include <malloc.h>
 #include "xfer_priv.h"
 
 #define REQUEST_COST	(NSEC_PER_SEC / 60000)	/* so many a second: 80 MB, and a quarter of our time */
@@ -35,10 +36,13 @@ static void cached_free(struct pbft_xfer *x, struct xfer_cached *c)
 
 void pbft_xfer_cache_free(struct pbft_xfer *x)
 {
+	const bool used = x->cache_bytes;
 	u32 i;
 
 	for (i = 0; i < XFER_CACHE; i++)
 		cached_free(x, &x->cache[i]);
+	if (used)
+		malloc_trim(0);
 }
 
 /*
