@@ -2,6 +2,7 @@
 /* One operation, whatever the service makes of it. */
 #include <stdlib.h>
 
+#include "base/escape.h"
 #include "tool.h"
 
 int call_cluster(struct tool *t, call_fn call, const void *op, u32 len, u8 *status, void **result,
@@ -21,6 +22,7 @@ int call_cluster(struct tool *t, call_fn call, const void *op, u32 len, u8 *stat
 int cmd_call(struct tool *t, int argc, char **argv)
 {
 	const size_t size = strlen(argv[0]);
+	static char text[PBFT_ESCAPED_SIZE(PBFT_OP_MAX)];
 	void *result;
 	u8 status;
 	u32 len;
@@ -36,7 +38,7 @@ int cmd_call(struct tool *t, int argc, char **argv)
 	if (status == PBFT_DONE)
 		print_value(t, "result", result, len);
 	else
-		complain("refused: %.*s", (int)len, (const char *)result);
+		complain("refused: %s", pbft_escape(text, sizeof(text), result, len));
 	free(result);
 	return status == PBFT_DONE ? EXIT_DONE : EXIT_NO;
 }

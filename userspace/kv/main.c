@@ -28,7 +28,7 @@ static const struct command commands[] = {
 	{ "list", 0, 1, cmd_list, "[PREFIX]", "print the keys, in order" },
 	{ "dump", 0, 1, cmd_dump, "[PREFIX]", "print records, as load reads them" },
 	{ "load", 1, 1, cmd_load, "FILE|-",
-	  "store every record: KEY tab VALUE newline; with -0 KEY NUL VALUE NUL" },
+	  "store a dump, or lines of KEY tab VALUE; with -0 KEY NUL VALUE NUL" },
 	{ "verify", 1, 1, cmd_verify, "FILE|-",
 	  "read every record back and compare; with --acked only those keys" },
 	{ "load-dpkg", 0, 1, cmd_load_dpkg, "[FILE]",
@@ -59,6 +59,7 @@ static void help(FILE *out)
 	      "  -t, --timeout TIME   for one operation: 500ms, 2min, or seconds; default 60,\n"
 	      "                       0: for ever\n"
 	      "  -0, --null           records and keys end with NUL instead of newline\n"
+	      "      --backup         dump: any bytes, and a checksum that load verifies\n"
 	      "      --acked FILE     load: append every acknowledged key;\n"
 	      "                       verify: check only the keys in it\n"
 	      "      --logged         put: done when its order is final, before it is executed\n"
@@ -94,6 +95,7 @@ static const struct option long_options[] = {
 	{ "open", no_argument, NULL, 'O' },
 	{ "timeout", required_argument, NULL, 't' },
 	{ "null", no_argument, NULL, '0' },
+	{ "backup", no_argument, NULL, 'B' },
 	{ "acked", required_argument, NULL, 'A' },
 	{ "logged", no_argument, NULL, 'L' },
 	{ "json", no_argument, NULL, 'J' },
@@ -135,6 +137,9 @@ static int take_option(int opt, char **argv, struct tool *t, struct options *o)
 		return 1 + EXIT_USAGE;
 	case '0':
 		t->nul = true;
+		return 0;
+	case 'B':
+		t->backup = true;
 		return 0;
 	case 'A':
 		t->acked = optarg;
@@ -279,6 +284,10 @@ static int run(int argc, char **argv)
 	cmd = find_command(name, argc);
 	if (cmd && tool.logged && cmd->run != cmd_put) {
 		complain("--logged goes with put only");
+		return EXIT_USAGE;
+	}
+	if (cmd && tool.backup && cmd->run != cmd_dump) {
+		complain("--backup goes with dump only: load and verify recognize a backup");
 		return EXIT_USAGE;
 	}
 	ret = EXIT_USAGE;

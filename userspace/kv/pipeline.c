@@ -12,36 +12,44 @@
 
 #define PROGRESS_NS	100000000ull
 
-struct item {
-	struct pipeline *p;
-	u64 i;
-	bool busy;
-};
+static bool service_answer(u8 status, const void *data, u32 len,
+			   struct pbft_kv_reader *rest, u8 *code)
+{
+	pbft_kv_read_init(rest, data, len);
+	if (status == PBFT_DONE && !pbft_kv_read_u8(rest, code) &&
+	    *code < PBFT_KV_INVALID)
+		return true;
+	if (status == PBFT_REFUSED) {
+		complain("%s", pbft_kv_refusal(data, len));
+		return false;
+	}
+	complain("the cluster's answer is not one of the key-value service: does it run another?");
+	return false;
+}
 
 static void item_done(void *arg, int err, u8 status, const void *data, u32 len)
 {
-	struct item *item = arg;
+	struct pending *item = arg;
 	struct pipeline *p = item->p;
+	struct pbft_kv_reader rest;
+	u8 code;
 
 	item->busy = false;
-	if (err) {
-		if (!p->failed)
-			complain("operation %llu of %llu: %s",
-				 (unsigned long long)item->i + 1,
-				 (unsigned long long)p->total,
-				 p->tool->open ? pbft_open_client_explain(p->tool->open, err) :
-						 pbft_client_explain(p->tool->client, err));
-		p->failed = true;
-		return;
-	}
-	if (p->result(p, item->i, status, data, len))
+	if (err && !p->status)
+		complain("operation %llu of %llu: %s", (unsigned long long)item->number,
+			 (unsigned long long)p->total,
+			 p->tool->open ? pbft_open_client_explain(p->tool->open, err) :
+					 pbft_client_explain(p->tool->client, err));
+	if (!err && service_answer(status, data, len, &rest, &code) &&
+	    p->result(p, item, code, &rest))
 		p->done++;
 	else
-		p->failed = true;
+		p->status = p->status ?: EXIT_CLUSTER;
 }
 
-static struct item *free_item(struct item *items)
+static struct pending *free_item(void)
 {
+	static struct pending items[PBFT_CLIENT_WINDOW];
 	u32 i;
 
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
@@ -51,54 +59,52 @@ static struct item *free_item(struct item *items)
 }
 
 /* An open client has no window. */
-static void call_open(struct item *item, const void *op, u32 len)
+static void call_open(struct pending *item, const void *op, u32 len)
 {
 	const struct tool *t = item->p->tool;
 	void *result;
 	u8 status = 0;
 	const int ret = pbft_open_client_call(t->open, op, len, t->timeout, &status, &result, &len);
 
-	item->p->next++;
 	item_done(item, ret, status, result, len);
 	free(result);
 }
 
-/* Fill the window. */
-static void submit(struct pipeline *p, struct item *items)
+/* Return true if an operation was handed over, and there may be room for another. */
+static bool submit(struct pipeline *p)
 {
 	static u8 op[PBFT_OP_MAX];
-	struct item *item;
-	int len, ret;
+	struct pending *item = p->encoded ?: free_item();
+	int ret;
 
-	while (p->next < p->total && !p->failed) {
-		item = free_item(items);
-		if (!item)
-			return;
-		len = p->encode(p, p->next, op, sizeof(op));
-		if (len < 0) {
-			complain("operation %llu is too large",
-				 (unsigned long long)p->next + 1);
-			p->failed = true;
-			return;
-		}
-		item->p = p;
-		item->i = p->next;
-		if (p->tool->open) {
-			call_open(item, op, len);
-			return;
-		}
-		ret = pbft_client_submit(p->tool->client, op, len,
-					 p->tool->timeout, item_done, item);
-		if (ret == -EAGAIN)
-			return;
-		if (ret) {
-			complain("%s", pbft_client_strerror(ret));
-			p->failed = true;
-			return;
-		}
+	if (!item || p->next == p->total || p->status)
+		return false;
+	if (!p->encoded)
+		p->encoded_len = p->encode(p, item, op, sizeof(op));
+	p->encoded = NULL;
+	if (p->encoded_len < 0) {
+		p->status = EXIT_USAGE;
+		return false;
+	}
+	item->p = p;
+	item->number = p->next + 1;
+	if (p->tool->open) {
+		p->next++;
+		call_open(item, op, p->encoded_len);
+		return false;
+	}
+	ret = pbft_client_submit(p->tool->client, op, p->encoded_len, p->tool->timeout, item_done,
+				 item);
+	if (ret == -EAGAIN) {
+		p->encoded = item;
+	} else if (ret) {
+		complain("%s", pbft_client_strerror(ret));
+		p->status = EXIT_CLUSTER;
+	} else {
 		item->busy = true;
 		p->next++;
 	}
+	return !ret;
 }
 
 static void show(const struct pipeline *p, u64 since, bool last)
@@ -112,16 +118,16 @@ static void show(const struct pipeline *p, u64 since, bool last)
 		fputc('\n', stderr);
 }
 
-bool pipeline_run(struct pipeline *p)
+int pipeline_run(struct pipeline *p)
 {
-	struct item items[PBFT_CLIENT_WINDOW] = { { 0 } };
 	bool watched = !p->tool->quiet && !wants_json && isatty(STDERR_FILENO);
 	u64 start = now_ns(), shown = 0;
 
 	/* after a failure, what is on its way may still be acknowledged */
-	while ((p->next < p->total && !p->failed) ||
+	while ((p->next < p->total && !p->status) ||
 	       pbft_client_outstanding(p->tool->client)) {
-		submit(p, items);
+		while (submit(p))
+			;
 		pbft_client_poll(p->tool->client, PROGRESS_NS);
 		if (watched && now_ns() - shown > PROGRESS_NS) {
 			show(p, start, false);
@@ -130,5 +136,5 @@ bool pipeline_run(struct pipeline *p)
 	}
 	if (watched)
 		show(p, start, true);
-	return !p->failed;
+	return p->status;
 }

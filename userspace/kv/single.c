@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/escape.h"
 #include "tool/output.h"
 #include "tool.h"
 
@@ -150,7 +151,7 @@ static int report_conflict(struct answer *a)
 	}
 	if (!take_string(a, &value, &vlen))
 		return EXIT_CLUSTER;
-	complain("conflict: the value is \"%.*s\"", (int)vlen, value);
+	complain("conflict: the value is \"%s\"", pbft_escaped(value, vlen));
 	return EXIT_NO;
 }
 
@@ -172,102 +173,78 @@ int cmd_cas(struct tool *t, int argc, char **argv)
 
 /* ---- ranges --------------------------------------------------------- */
 
-static bool has_byte(const u8 *s, u32 len, char c)
+struct page {
+	struct record records[PAGE_RECORDS];
+	u32 count;
+	u8 more;
+};
+
+static bool parse_page(struct answer *a, struct page *page)
 {
-	return len && memchr(s, c, len);
-}
-
-/* Values that were printed as lines, and those of them that end with CR. */
-static u64 printed, ending_cr;
-
-static bool print_record(struct tool *t, bool values, const u8 *key, u32 klen,
-			 const u8 *value, u32 vlen)
-{
-	char sep = t->nul ? '\0' : '\t', end = t->nul ? '\0' : '\n';
-
-	progress_record();
-	if (wants_json) {
-		print_record_json(key, klen, values ? value : NULL, vlen);
-		return true;
-	}
-	if (has_byte(key, klen, end) ||
-	    (values && (has_byte(key, klen, sep) || has_byte(value, vlen, end)))) {
-		complain("the record of key \"%.*s\" contains %s", (int)klen, key,
-			 t->nul ? "a NUL" : "a tab or newline: use -0");
+	if (pbft_kv_read_u8(&a->rest, &page->more) || (page->more && pbft_kv_read_end(&a->rest))) {
+		complain("the key-value service's answer ends early");
 		return false;
 	}
-	fwrite(key, 1, klen, stdout);
-	if (values) {
-		putchar(sep);
-		fwrite(value, 1, vlen, stdout);
-		printed++;
-		ending_cr += vlen && value[vlen - 1] == '\r';
+	for (page->count = 0; !pbft_kv_read_end(&a->rest); page->count++) {
+		struct record r;
+
+		if (!take_string(a, &r.key, &r.klen) || !take_string(a, &r.value, &r.vlen))
+			return false;
+		if (r.klen > PBFT_KV_KEY_MAX || page->count == PAGE_RECORDS) {
+			complain("the key-value service gave too long a key, or too many");
+			return false;
+		}
+		page->records[page->count] = r;
 	}
-	putchar(end);
 	return true;
 }
 
-enum page {
-	PAGE_MORE,
-	PAGE_LAST,
-	PAGE_BAD,		/* the answer makes no sense */
-	PAGE_UNPRINTABLE,	/* in the format asked for */
-};
-
-/* Print one page and leave the last key in @last. */
-static enum page print_page(struct tool *t, bool values, struct answer *a,
-			    u8 *last, u32 *last_len)
+static bool print_page(const struct page *page, bool values, struct dump *dump,
+		       struct dump_redis *redis)
 {
-	const u8 *key, *value;
-	u32 klen, vlen;
-	u8 more;
-
-	if (pbft_kv_read_u8(&a->rest, &more) ||
-	    (more && pbft_kv_read_end(&a->rest))) {
-		complain("the key-value service's answer ends early");
-		return PAGE_BAD;
-	}
-	while (!pbft_kv_read_end(&a->rest)) {
-		if (!take_string(a, &key, &klen) || !take_string(a, &value, &vlen))
-			return PAGE_BAD;
-		if (klen > PBFT_KV_KEY_MAX) {
-			complain("the key-value service gave a key that is too long");
-			return PAGE_BAD;
-		}
-		if (!print_record(t, values, key, klen, value, vlen))
-			return PAGE_UNPRINTABLE;
-		memcpy(last, key, klen);
-		*last_len = klen;
-	}
-	return more ? PAGE_MORE : PAGE_LAST;
+	if (redis->active)
+		return dump_redis_records(redis, page->records, page->count);
+	for (const struct record *r = page->records; r < page->records + page->count; r++)
+		dump_record(dump, r->key, r->klen, values ? r->value : NULL, r->vlen);
+	return true;
 }
 
 static int print_range(struct tool *t, const char *prefix, bool values)
 {
+	struct dump_redis redis = { 0 };
+	struct page page = { .more = 1 };
 	u8 last[PBFT_KV_KEY_MAX];
-	enum page page = PAGE_MORE;
+	bool good = true;
 	u32 last_len = 0;
+	struct dump dump;
 	struct answer a;
 	int len;
 
 	if (!t->quiet && !isatty(STDOUT_FILENO))
 		progress_begin("reading");
+	dump_begin(&dump, t->backup ? DUMP_BACKUP : wants_json ? DUMP_JSON :
+			  t->nul ? DUMP_PAIRS : DUMP_LINES);
 	/* an error of the output is reported by main() */
-	while (page == PAGE_MORE && pbft_output_good()) {
-		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last,
-				   last_len, PAGE_RECORDS);
+	while (good && page.more && pbft_output_good()) {
+		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last, last_len,
+				   PAGE_RECORDS);
 		if (!encoded(t, len))
 			return EXIT_USAGE;
-		page = ask(t, len, &a) ?
-		       print_page(t, values, &a, last, &last_len) : PAGE_BAD;
+		good = ask(t, len, &a) && parse_page(&a, &page) &&
+		       (!values || last_len || dump_redis_begin(&redis, t, &dump, prefix)) &&
+		       print_page(&page, values, &dump, &redis);
+		if (good && page.count) {
+			last_len = page.records[page.count - 1].klen;
+			memcpy(last, page.records[page.count - 1].key, last_len);
+		}
 		free(a.data);
 	}
 	progress_end();
-	if (!t->nul && printed && printed == ending_cr)
-		complain("every value ends with a CR, which load takes for a part of the line end: use -0");
-	if (page == PAGE_UNPRINTABLE)
-		return EXIT_USAGE;
-	return page == PAGE_BAD ? EXIT_CLUSTER : EXIT_DONE;
+	if (!good)
+		return EXIT_CLUSTER;
+	if (!pbft_output_good())
+		return EXIT_OUTPUT;
+	return dump_end(&dump) ? EXIT_DONE : EXIT_USAGE;
 }
 
 int cmd_list(struct tool *t, int argc, char **argv)

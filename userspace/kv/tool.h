@@ -12,7 +12,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "records.h"
 #include "words/words.h"
+
+#define DPKG_STATUS	"/var/lib/dpkg/status"
 
 enum exit_code {
 	EXIT_DONE = 0,
@@ -30,6 +33,7 @@ struct tool {
 	struct pbft_open_client *open;	/* in its place, with --open */
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
 	bool nul;		/* records end with NUL, not newline */
+	bool backup;		/* dump writes the format that shows whether it is complete */
 	bool quiet;
 	bool logged;		/* put is done when its order is final */
 	const char *acked;	/* file of acknowledged keys, or NULL */
@@ -58,53 +62,56 @@ int call_cluster(struct tool *t, call_fn call, const void *op, u32 len, u8 *stat
 /* A value or a result on standard output; @name is for JSON. */
 void print_value(const struct tool *t, const char *name, const void *data, u32 len);
 
-/* ---- records.c: input ------------------------------------------------ */
-
-struct record {
-	const u8 *key, *value;
-	u32 klen, vlen;
-	u32 index;		/* place in the input */
-};
-
-struct records {
-	u8 *data;		/* the whole input; records point into it */
-	size_t len;
-	u8 *keys;		/* or into this, where keys had to be made up */
-	struct record *v;
-	u32 count, cap;
-};
-
-/* false after complaining. "-" is standard input. */
-bool records_load(struct records *r, const char *path, bool nul);
-bool records_load_dpkg(struct records *r, const char *path);
-/* Keys alone, one a line (or NUL-terminated). */
-bool records_load_keys(struct records *r, const char *path, bool nul);
-/* May keys be appended to the list @path, if there is one? @cut: its last one has no end. */
-bool records_may_append(const char *path, bool nul, bool *cut);
-void records_free(struct records *r);
-
-/* Order by key, equal keys by place in the input. */
-void records_sort(struct records *r);
-int record_key_cmp(const struct record *a, const struct record *b);
-
 /* ---- pipeline.c: many operations at a time ---------------------------- */
+
+/* An operation that has no result yet. */
+struct pending {
+	struct pipeline *p;
+	u64 number;
+	bool busy;
+	u8 key[PBFT_KV_KEY_MAX];
+	u32 klen;
+	u8 value[PBFT_KV_VALUE_MAX];	/* that verify expects */
+	u32 vlen;
+};
+
+static inline void pending_set_key(struct pending *item, const struct record *r)
+{
+	memcpy(item->key, r->key, r->klen);
+	item->klen = r->klen;
+}
 
 struct pipeline {
 	struct tool *tool;
 	const char *verb;	/* "loaded", for the progress line */
 	u64 total;
 	void *arg;
-	/* Write operation @i; bytes, or -errno. */
-	int (*encode)(struct pipeline *p, u64 i, void *out, size_t cap);
+	/* Write the next operation. Return its length, or -1 after reporting what is wrong. */
+	int (*encode)(struct pipeline *p, struct pending *item, void *out, size_t cap);
 	/* Its result, in any order. false stops the pipeline. */
-	bool (*result)(struct pipeline *p, u64 i, u8 status, const void *data,
-		       u32 len);
+	bool (*result)(struct pipeline *p, const struct pending *item, u8 code,
+		       struct pbft_kv_reader *rest);
 	u64 next, done;
-	bool failed;
+	struct pending *encoded;	/* waits for room in the client's window */
+	int encoded_len;
+	int status;
 };
 
-/* Run all operations; false if one failed, after complaining. */
-bool pipeline_run(struct pipeline *p);
+/* Run all operations. Return an exit status, after reporting a failure. */
+int pipeline_run(struct pipeline *p);
+
+/* ---- dump_redis.c: what the key-value operations do not show ----------- */
+
+struct dump_redis {
+	struct tool *tool;
+	struct dump *dump;
+	bool active;		/* the cluster runs the service redis */
+};
+
+/* These return false after reporting that the cluster gave no usable answer. */
+bool dump_redis_begin(struct dump_redis *r, struct tool *t, struct dump *dump, const char *prefix);
+/* Write @count records, and report those that are hashes or lists, or expire. */
+bool dump_redis_records(struct dump_redis *r, const struct record *records, u32 count);
 
 /* ---- commands --------------------------------------------------------- */
 

@@ -4,6 +4,10 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "dump.h"
+#include "service_redis.h"
+#include "store_install.h"
+#include "tool/output.h"
+#include "words/dump.h"
 #include "words/words.h"
 
 static struct pbft_store *open_to_read(const struct options *o)
@@ -51,72 +55,91 @@ int pbft_dump_head(const struct options *o)
 		printf(wants_json ? ",\"generation\":%u" : "\ngeneration %u", generation);
 	puts(wants_json ? "}" : "");
 	pbft_store_close(st);
-	return EXIT_OK;
+	return output_complete() ? EXIT_OK : EXIT_FAILED;
 }
 
 /* ---- --dump-records -------------------------------------------------------------------- */
 
-/* KEY NUL VALUE NUL. What has a NUL itself is named and left out: the rest is worth having. */
-static bool print_record(const MDB_val *k, const MDB_val *v)
+static bool has_service_redis(struct pbft_store *st)
 {
-	progress_record();
-	if (wants_json) {
-		print_record_json(k->mv_data, k->mv_size, v->mv_data, v->mv_size);
-		return true;
-	}
-	if (memchr(k->mv_data, 0, k->mv_size) ||
-	    (v->mv_size && memchr(v->mv_data, 0, v->mv_size))) {
-		complain("left out, for it contains a NUL: the record of key \"%.*s\"",
-			 (int)k->mv_size, (const char *)k->mv_data);
-		return false;
-	}
-	fwrite(k->mv_data, 1, k->mv_size, stdout);
-	putchar(0);
-	fwrite(v->mv_data, 1, v->mv_size, stdout);
-	putchar(0);
-	return true;
+	const char *redis = pbft_service_redis.name;
+	MDB_val name;
+
+	return !pbft_store_get(st, st->txn, st->meta, "service", strlen("service"), &name) &&
+	       name.mv_size == strlen(redis) && !memcmp(name.mv_data, redis, name.mv_size);
 }
 
-static int print_records(struct pbft_store *st)
+/* Write the key as clients see it. The records that the service keeps for itself are not keys. */
+static int print_redis_record(struct pbft_store *st, struct dump *dump, const MDB_val *name,
+			      const MDB_val *value)
 {
-	bool all = true;
+	struct pbft_op op = { .st = st, .time = st->head.time };
+	struct redis r = { .op = &op, .now = op.time / 1000000 };
+	const u8 *s = name->mv_data;
+	struct redis_str key;
+	struct redis_key k;
+	int rc;
+
+	if (name->mv_size > 1 && !s[0] && s[1] >= REDIS_RECORD)
+		return 0;
+	if (name->mv_size > REDIS_NAME_MAX)
+		return pbft_store_damaged(st, "a key is too long");
+	rc = redis_peek(&r, s, name->mv_size, &k);
+	if (rc || !k.exists)
+		return rc;
+	key = redis_key_name(&k);
+	if (k.type != REDIS_STRING || !key.len) {
+		dump_incomplete(dump, key.s, key.len, !key.len ? DUMP_REDIS_EMPTY :
+				k.type == REDIS_HASH ? DUMP_REDIS_HASH : DUMP_REDIS_LIST);
+		return 0;
+	}
+	if (k.expire)
+		dump_incomplete(dump, key.s, key.len, DUMP_REDIS_EXPIRY);
+	dump_record(dump, key.s, key.len, value->mv_data, value->mv_size);
+	return 0;
+}
+
+/* What the output cannot hold is reported and left out, because the rest is worth having. */
+static int print_records(struct pbft_store *st, struct dump *dump)
+{
+	int err = pbft_store_begin(st) ?: pbft_store_check_whole(st), rc;
 	MDB_cursor *cur;
 	MDB_val k, v;
-	int rc = pbft_store_begin(st);
+	bool redis;
 
-	if (rc)
-		return rc;
+	if (err)
+		return err;
+	redis = has_service_redis(st);
 	rc = mdb_cursor_open(st->txn, st->kv, &cur);
 	if (rc)
 		return pbft_store_fail(st, "read the records", rc);
-	while (!(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT)) && !ferror(stdout))
-		all &= print_record(&k, &v);
-	mdb_cursor_close(cur);
-	if (rc && rc != MDB_NOTFOUND)
-		return pbft_store_fail(st, "read the records", rc);
-	if (fflush(stdout) || ferror(stdout)) {
-		snprintf(st->err, sizeof(st->err), "the records cannot be written: %s",
-			 strerror(errno));
-		return -EIO;
+	while (!err && pbft_output_good() && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
+		if (redis)
+			err = print_redis_record(st, dump, &k, &v);
+		else
+			dump_record(dump, k.mv_data, k.mv_size, v.mv_data, v.mv_size);
 	}
-	snprintf(st->err, sizeof(st->err), "%s: not all records are in the output",
-		 st->opts.dir);
-	return all ? 0 : -EILSEQ;
+	mdb_cursor_close(cur);
+	return rc && rc != MDB_NOTFOUND ? pbft_store_fail(st, "read the records", rc) : err;
 }
 
 int pbft_dump_records(const struct options *o)
 {
 	struct pbft_store *st = open_to_read(o);
+	struct dump dump;
+	bool whole;
 	int rc;
 
 	if (!st)
 		return EXIT_FAILED;
 	if (!isatty(STDOUT_FILENO))
 		progress_begin("reading");
-	rc = print_records(st);
+	dump_begin(&dump, o->backup ? DUMP_BACKUP : wants_json ? DUMP_JSON : DUMP_PAIRS);
+	rc = print_records(st, &dump);
 	progress_end();
 	if (rc)
 		complain("%s", st->err);
 	pbft_store_close(st);
-	return rc ? EXIT_FAILED : EXIT_OK;
+	whole = !rc && pbft_output_good() && dump_end(&dump);
+	return output_complete() && whole ? EXIT_OK : EXIT_FAILED;
 }

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include "base/escape.h"
 #include "libpbft/cluster.h"
 #include "libpbft/journal_file.h"
 #include "tool/version.h"
@@ -72,6 +73,7 @@ PBFT_SERVICE_OPTIONS_HELP
 "  -v, --verbose\n"
 "      --dump-head         print where the database stands, and its digest\n"
 "      --dump-records      print its records, as pbft-kv -0 load reads them\n"
+"      --backup            ... as pbft-kv --backup dump does: any bytes, and a checksum\n"
 "      --json              either of them in JSON\n"
 "  -h, --help\n"
 "      --version\n";
@@ -82,7 +84,7 @@ enum {
 	OPT_FOREGROUND, OPT_DUMP_HEAD, OPT_GENERATION, OPT_JOURNAL, OPT_JOURNAL_MODE, OPT_JOURNAL_SIZE,
 	OPT_NO_RING, OPT_NO_CACHE, OPT_SPIN,
 	OPT_NO_OFFLOAD, OPT_TENTATIVE, OPT_DUMP_RECORDS, OPT_EXIT_FINAL, OPT_RECORD, OPT_SKIP,
-	OPT_CONTROL, OPT_METRICS, OPT_JSON,
+	OPT_CONTROL, OPT_METRICS, OPT_JSON, OPT_BACKUP,
 };
 
 static const struct option long_options[] = {
@@ -122,6 +124,7 @@ static const struct option long_options[] = {
 	{ "journal-size", required_argument, NULL, OPT_JOURNAL_SIZE },
 	{ "dump-head", no_argument, NULL, OPT_DUMP_HEAD },
 	{ "dump-records", no_argument, NULL, OPT_DUMP_RECORDS },
+	{ "backup", no_argument, NULL, OPT_BACKUP },
 	{ "json", no_argument, NULL, OPT_JSON },
 	{ }
 };
@@ -132,7 +135,7 @@ static const char skip_text[] =
 static int bad_usage(const char *what, const char *value)
 {
 	fprintf(stderr, "pbftd: %s%s%s\npbftd --help tells how it is used\n", what,
-		value ? ": " : "", value ? value : "");
+		value ? ": " : "", value ? pbft_escaped(value, strlen(value)) : "");
 	return EXIT_USAGE;
 }
 
@@ -291,6 +294,8 @@ static bool *flag_option(struct options *o, int opt)
 		return &o->dump_head;
 	case OPT_DUMP_RECORDS:
 		return &o->dump_records;
+	case OPT_BACKUP:
+		return &o->backup;
 	case OPT_JSON:
 		return &wants_json;
 	case OPT_EXIT_FINAL:
@@ -339,7 +344,7 @@ static int set_option(struct options *o, int opt, const char *arg)
 		return wrong ? bad_usage(wrong, arg) : -1;
 	case 'h':
 		fputs(usage_text, stdout);
-		return EXIT_OK;
+		return output_complete() ? EXIT_OK : EXIT_FAILED;
 	default:
 		return bad_usage("an option is unknown or lacks its value", NULL);
 	}
@@ -351,6 +356,8 @@ static int check_options(const struct options *o)
 
 	if (o->dump_head && o->dump_records)
 		return bad_usage("either --dump-head or --dump-records", NULL);
+	if (o->backup && !o->dump_records)
+		return bad_usage("--backup goes with --dump-records", NULL);
 	if (o->dump_head || o->dump_records)
 		return o->db ? -1 : bad_usage("--dump-head and --dump-records need --db", NULL);
 	if (wants_json)
@@ -400,7 +407,7 @@ int pbft_options_parse(struct options *o, int argc, char **argv)
 
 	if (argc == 2 && !strcmp(argv[1], "--version")) {
 		pbft_print_version("pbftd");
-		return EXIT_OK;
+		return output_complete() ? EXIT_OK : EXIT_FAILED;
 	}
 	o->user.self = -1;
 	o->link.spin = PBFT_SPIN_DEFAULT;

@@ -23,6 +23,7 @@ struct options {
 	struct pbft_link_opts link;
 	struct pbft_store_opts store;
 	bool userspace, dump_head, dump_records, null_service, tentative, verbose;
+	bool backup;		/* the format of --dump-records */
 	bool exit_final;
 	bool foreground;	/* always so; taken for those who say it */
 	u32 null_reply;

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Records as dump --json writes them, and backups, which add a header and a trailer. */
+#include <ctype.h>
+#include <stdlib.h>
+
+#include "tool.h"
+
+static enum next malformed(const struct records *r, const char *why)
+{
+	complain("%s: line %llu %s", r->in.path, (unsigned long long)r->pass.line, why);
+	return NEXT_FAILED;
+}
+
+static const char *string_field(struct json_object *o, const char *name, size_t *len)
+{
+	struct json_object *v = json_object_object_get(o, name);
+
+	if (!json_object_is_type(v, json_type_string))
+		return NULL;
+	*len = json_object_get_string_len(v);
+	return json_object_get_string(v);
+}
+
+static u8 hex_digit(char c)
+{
+	return isdigit((u8)c) ? c - '0' : tolower(c) - 'a' + 10;
+}
+
+/* Copy at most @size bytes of the field @name, or of @hex_name. *@len is its whole length. */
+static bool bytes_field(struct json_object *o, const char *name, const char *hex_name, u8 *out,
+			size_t size, size_t *len)
+{
+	const char *text = string_field(o, name, len);
+
+	if (text) {
+		memcpy(out, text, min(*len, size));
+		return true;
+	}
+	text = string_field(o, hex_name, len);
+	if (!text || *len % 2 || strspn(text, "0123456789abcdefABCDEF") != *len)
+		return false;
+	*len /= 2;
+	for (size_t i = 0; i < min(*len, size); i++)
+		out[i] = hex_digit(text[2 * i]) << 4 | hex_digit(text[2 * i + 1]);
+	return true;
+}
+
+/* These return NEXT_END for a line that is valid and no record. */
+
+static enum next take_record(struct records *r, struct json_object *o, struct record *out)
+{
+	static u8 key[PBFT_KV_KEY_MAX], value[PBFT_KV_VALUE_MAX];
+	size_t klen, vlen;
+
+	if (!bytes_field(o, "key", "key_hex", key, sizeof(key), &klen) ||
+	    !bytes_field(o, "value", "value_hex", value, sizeof(value), &vlen) ||
+	    json_object_object_length(o) != 2)
+		return malformed(r, "must have exactly two strings: key or key_hex, and value or value_hex");
+	if (records_found(r, out, key, klen, value, vlen) != NEXT_RECORD)
+		return NEXT_FAILED;
+	if (r->pass.in_backup)
+		backup_sum_add(&r->pass.sum, key, klen, value, vlen);
+	return NEXT_RECORD;
+}
+
+static enum next take_header(struct records *r, struct json_object *o)
+{
+	size_t len;
+
+	if (r->pass.in_backup)
+		return malformed(r, "begins another backup, so the one before it is truncated");
+	if (strcmp(string_field(o, "format", &len) ?: "", BACKUP_NAME) ||
+	    json_object_get_int(json_object_object_get(o, "version")) != BACKUP_VERSION)
+		return malformed(r, "names a format or a version that this program does not know");
+	r->pass.in_backup = true;
+	r->pass.sum = (struct backup_sum){ 0 };
+	return NEXT_END;
+}
+
+static enum next take_trailer(struct records *r, struct json_object *o)
+{
+	const u64 records = json_object_get_uint64(json_object_object_get(o, "records"));
+	char hex[2 * sizeof(r->pass.sum.sha256) + 1];
+	size_t len;
+
+	if (!r->pass.in_backup)
+		return malformed(r, "ends a backup whose first line is missing");
+	r->pass.in_backup = false;
+	if (records != r->pass.sum.records) {
+		complain("%s is damaged: it has %llu records, and the backup had %llu", r->in.path,
+			 (unsigned long long)r->pass.sum.records, (unsigned long long)records);
+		return NEXT_FAILED;
+	}
+	hex_text(hex, r->pass.sum.sha256, sizeof(r->pass.sum.sha256));
+	if (strcmp(string_field(o, "checksum", &len) ?: "", hex))
+		return malformed(r, "has a checksum that does not match: the backup is damaged");
+	return NEXT_END;
+}
+
+static enum next take_line(struct records *r, const u8 *line, u32 len, struct record *out)
+{
+	struct json_tokener *parser = json_tokener_new();
+	struct json_object *o;
+	enum next next;
+
+	if (!parser)
+		return malformed(r, "cannot be read: out of memory");
+	json_tokener_set_flags(parser, JSON_TOKENER_STRICT);
+	o = json_tokener_parse_ex(parser, (const char *)line, len);
+	if (!pbft_text_is_utf8(line, len) && !r->pass.unterminated)
+		next = malformed(r, "is not UTF-8: save the file as UTF-8");
+	else if (!json_object_is_type(o, json_type_object) ||
+		 json_tokener_get_parse_end(parser) != len)
+		next = malformed(r, r->pass.unterminated ? "is incomplete: the file is truncated" :
+							   "is not one JSON object");
+	else if (json_object_object_get(o, "format"))
+		next = take_header(r, o);
+	else if (json_object_object_get(o, "checksum"))
+		next = take_trailer(r, o);
+	else
+		next = take_record(r, o, out);
+	json_object_put(o);
+	json_tokener_free(parser);
+	return next;
+}
+
+enum next records_parse_json(struct records *r, struct record *out)
+{
+	enum next next = NEXT_END;
+	const u8 *line;
+	size_t size;
+	u32 len;
+
+	while (next == NEXT_END && (line = records_line(r, &size))) {
+		if (size > RECORDS_LINE_MAX)
+			return malformed(r, "is longer than any record");
+		len = size - (size && line[size - 1] == '\r');
+		pbft_text_trim(&line, &len);
+		if (len)
+			next = take_line(r, line, len, out);
+	}
+	if (next != NEXT_END || !r->pass.in_backup)
+		return next;
+	if (input_good(&r->in))
+		complain("%s is truncated, or its dump failed: there is no checksum after %llu records",
+			 r->in.path, (unsigned long long)r->pass.sum.records);
+	return NEXT_FAILED;
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Writes records to standard output, in the formats that pbft-kv load reads. See pbft-kv(8). */
+#ifndef PBFT_WORDS_DUMP_H
+#define PBFT_WORDS_DUMP_H
+
+#include <linux/types.h>
+
+#define BACKUP_NAME	"pbft-kv backup"
+#define BACKUP_VERSION	1
+
+enum dump_format {
+	DUMP_LINES,	/* KEY tab VALUE newline */
+	DUMP_PAIRS,	/* KEY NUL VALUE NUL */
+	DUMP_JSON,	/* one object on each line */
+	DUMP_BACKUP,	/* the same between a header, and a trailer with a count and a checksum */
+};
+
+/* Covers the records and not their text, so that a backup survives a change of line ends. */
+struct backup_sum {
+	u64 records;
+	u8 sha256[32];
+};
+
+void backup_sum_add(struct backup_sum *sum, const void *key, u32 klen, const void *value, u32 vlen);
+
+struct dump {
+	enum dump_format format;
+	u64 written, ending_with_cr;
+	u64 incomplete;		/* keys of which something is missing */
+	struct backup_sum sum;
+};
+
+void dump_begin(struct dump *d, enum dump_format format);
+/* A record that the format cannot hold is reported and left out. @value NULL: the key alone. */
+void dump_record(struct dump *d, const u8 *key, u32 klen, const u8 *value, u32 vlen);
+/* Report that the output lacks something of @key. @why completes "key K ...". */
+void dump_incomplete(struct dump *d, const void *key, u32 klen, const char *why);
+/* After the last record. false: something is missing, which has been reported. */
+bool dump_end(struct dump *d);
+
+/* Reasons for dump_incomplete(), for the service redis. */
+#define DUMP_REDIS_HASH		"is left out: a dump cannot hold a Redis hash"
+#define DUMP_REDIS_LIST		"is left out: a dump cannot hold a Redis list"
+#define DUMP_REDIS_EXPIRY	"loses its expiry time: a dump cannot hold one"
+#define DUMP_REDIS_EMPTY	"is left out: a dump cannot hold the empty key"
+
+#endif /* PBFT_WORDS_DUMP_H */
