@@ -255,6 +255,14 @@ static void hello(void)
 	frame_add(service->name, len);
 }
 
+static int output_status(void)
+{
+	errno = pbft_output_end();
+	if (errno)
+		warn("standard output");
+	return !!pbft_output_end();
+}
+
 int main(int argc, char **argv)
 {
 	struct running r = { .op.calls = &calls };
@@ -264,7 +272,7 @@ int main(int argc, char **argv)
 	pbft_output_begin();
 	if (argc == 2 && !strcmp(argv[1], "--version")) {
 		pbft_print_version("pbft-service");
-		return 0;
+		return output_status();
 	}
 	if (argc == 2 && (!strcmp(argv[1], "--help") || !strcmp(argv[1], "-h"))) {
 		puts("usage: pbft-service FILE.so\n"
@@ -274,10 +282,7 @@ int main(int argc, char **argv)
 		     "\n"
 		     "  -h, --help\n"
 		     "      --version");
-		errno = pbft_output_end();
-		if (errno)
-			err(1, "standard output");
-		return 0;
+		return output_status();
 	}
 	if (argc != 2 || argv[1][0] == '-')
 		errx(2, "one argument is needed: a service, FILE.so");

@@ -34,7 +34,13 @@ bool pbft_output_good(void)
 
 int pbft_output_end(void)
 {
+	int copy;
+
 	if (pbft_output_good() && fflush(stdout))
+		lost = errno;
+	/* NFS reports a failed write only when a descriptor is closed. */
+	copy = lost ? -1 : dup(STDOUT_FILENO);
+	if (copy >= 0 && close(copy) && errno != EINTR)
 		lost = errno;
 	return lost;
 }

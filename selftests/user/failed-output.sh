@@ -1,0 +1,50 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# No program succeeds when its output cannot be written, and no message has control characters.
+# shellcheck source=selftests/user/lib.sh disable=SC2317,SC2119 # functions are called by name
+. "${0%/*}/lib.sh"
+
+notices()
+{
+	program=$1
+	shift
+	timeout 120 "$bin/$program" "$@" >/dev/full 2>err
+	case $? in 0 | 124) ;; *) grep -q 'No space left' err && return ;; esac
+	sed 's/^/# /' err
+	return 1
+}
+
+new_cluster
+start_all --service redis
+all_ready
+for program in pbftctl pbftd pbft-kv pbft-bench pbft-redis pbft-service pbft-service-check; do
+	check "$program --help" notices $program --help
+	check "$program --version" notices $program --version
+done
+check "pbftd --dump-head" notices pbftd --dump-head --db db.0
+check "pbftd --dump-records" notices pbftd --dump-records --backup --db db.0
+check "pbftctl show" notices pbftctl show ./db.0
+check "pbftctl genkey" notices pbftctl genkey
+export PBFT_CLUSTER=cluster.conf PBFT_KEY=keys/client-100.key
+check "pbft-kv status" notices pbft-kv status
+check "pbft-kv --backup dump" notices pbft-kv --backup dump
+check "pbft-redis --json" notices pbft-redis --json -l ./socket
+
+# escapes PROGRAM ARGUMENT...: standard error shows the text, and is one printable line
+text=$(printf 'a\033[2J\302\233\nb')
+escapes()
+{
+	program=$1
+	shift
+	"$bin/$program" "$@" >out 2>err
+	grep -qF 'a\x1b[2J\xc2\x9b\nb' err && ! LC_ALL=C grep -q '[^ -~]' err
+}
+kv 100 put "$text" "$text" || bail "put failed"
+check "a value in a conflict is escaped" escapes pbft-kv cas "$text" old new
+check "a key that list cannot print" escapes pbft-kv list
+printf '%s\0other\0' "$text" >pairs
+check "a key that differs" escapes pbft-kv -0 verify pairs
+check "a file name in pbftctl" escapes pbftctl check "$text"
+check "in pbftd's log" escapes pbftd --userspace -c "$text" -k keys/replica-0.key --db none
+check "in its usage error" escapes pbftd --sync "$text"
+done_testing
