@@ -42,8 +42,37 @@ static bool client_says(const char *words)
 	return has(text, words);
 }
 
+static bool own_file_differs(const struct pbft_cluster *c, const char *words)
+{
+	char text[1024] = "";
+	FILE *f = fmemopen(text, sizeof(text), "w");
+
+	pbft_why_client(&s, c, f);
+	fclose(f);
+	return has(text, words);
+}
+
+static void test_own_file(void)
+{
+	static struct pbft_cluster c = { .n_replicas = 4, .cfg.f = 1 };
+
+	all_well();
+	for (u32 i = 0; i < s.n; i++) {
+		s.seen[i].report.setting[PBFT_SET_REPLICAS] = cpu_to_le64(4);
+		s.seen[i].report.own_key = cpu_to_le64(1);
+	}
+	ok(own_file_differs(&c, NULL), "a client with the same cluster file reports nothing");
+	c.mtu = 9000;
+	ok(own_file_differs(&c, "this client has Mtu = 9000, replica 0 has 0"), "it names its Mtu");
+	c.replicas[2].public_key[0] = 1;
+	ok(own_file_differs(&c, "another PublicKey"), "it names a replica's key");
+	c.cfg.crash_only = 1;
+	ok(own_file_differs(&c, "another FaultModel"), "it names its fault model");
+}
+
 int main(void)
 {
+	test_own_file();
 	all_well();
 	ok(replica_says(NULL, NULL) && client_says(NULL), "nothing is said of a healthy cluster");
 	s.seen[1].report.refused = cpu_to_le64(1);

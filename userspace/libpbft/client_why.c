@@ -57,6 +57,8 @@ void pbft_client_why(const struct pbft_client *c, FILE *f)
 {
 	const struct inquiry *q = c->transport->inquiry;
 
-	if (q && now_ns() <= q->until)
-		pbft_why_cluster(&q->survey, f);
+	if (!q || now_ns() > q->until)
+		return;
+	pbft_why_cluster(&q->survey, f);
+	pbft_why_client(&q->survey, c->cluster, f);
 }

@@ -49,7 +49,7 @@ static void not_authentic(const struct pbft_survey *s, u32 id, char *text)
 		say(text, "replica %u is not heard: it has other members, with another PublicKey for itself or for this one" ALL_ALIKE,
 		    id);
 	else
-		say(text, "replica %u is not heard: its messages are not authentic; its Mac is another one, or a key of its or of this replica is not that of the cluster file",
+		say(text, "replica %u is not heard: its messages are not authentic; its Mac is another one, or a key of its or of this replica is not that of the cluster file, or it has this Endpoint for another replica",
 		    id);
 }
 
@@ -204,8 +204,9 @@ static enum pbft_why_kind stands(const struct pbft_survey *s, const struct pbft_
 
 	voters_of(s, &v);
 	if (!pbft_is_quorum(&v, pbft_everybody(&v) & ~silent(s))) {
-		snprintf(text, size, "too few replicas are there for a quorum: nothing is heard of %s; are they down, or unreachable? %s",
-			 REPLICAS(silent(s)), NEEDED(&v));
+		snprintf(text, size, "too few replicas are there for a quorum: nothing is heard of %s; are they down, or unreachable%s? %s",
+			 REPLICAS(silent(s)), hweight64(silent(s)) + 1u < s->n ? "" :
+			 ", or do they have another Endpoint for this replica", NEEDED(&v));
 		return PBFT_WHY_SILENT;
 	}
 	for_each_replica(i, known)
@@ -271,5 +272,54 @@ void pbft_why_cluster(const struct pbft_survey *s, FILE *f)
 		else
 			continue;
 		break;
+	}
+}
+
+static bool client_differs(const struct pbft_survey *s, u32 id, enum pbft_setting which, u64 ours,
+			   FILE *f)
+{
+	const u64 theirs = SAID(s, id, setting[which]);
+
+	if (theirs == ours)
+		return false;
+	if (which == PBFT_SET_REPLICAS)
+		fprintf(f, "; this client has %" PRIu64 " replicas", ours);
+	else
+		fprintf(f, "; this client has %s = %" PRIu64, pbft_setting_name(which), ours);
+	fprintf(f, ", replica %u has %" PRIu64, id, theirs);
+	return true;
+}
+
+static bool client_members_differ(const struct pbft_survey *s, u32 id,
+				  const struct pbft_cluster *c, FILE *f)
+{
+	u64 marks = 0;
+
+	for (u32 i = 0; i < c->n_replicas; i++)
+		marks += pbft_key_mark(i, c->replicas[i].public_key) +
+			 pbft_weight_mark(i, c->cfg.weight[i] ?: 1);
+	if (pbft_says(s, id, PBFT_RPF_CRASH_ONLY) != c->cfg.crash_only)
+		fprintf(f, "; this client has another FaultModel than replica %u", id);
+	else if (SAID(s, id, own_key) && SAID(s, id, replica_keys) != marks)
+		fprintf(f, "; this client has another PublicKey or Weight for a replica than replica %u",
+			id);
+	else
+		return false;
+	return true;
+}
+
+void pbft_why_client(const struct pbft_survey *s, const struct pbft_cluster *c, FILE *f)
+{
+	const u64 answered = pbft_survey_answered(s);
+
+	for_each_replica(i, answered) {
+		if (client_differs(s, i, PBFT_SET_REPLICAS, c->n_replicas, f) ||
+		    client_members_differ(s, i, c, f) ||
+		    client_differs(s, i, PBFT_SET_FAULTS, c->cfg.f, f) ||
+		    client_differs(s, i, PBFT_SET_MTU, c->mtu, f) ||
+		    client_differs(s, i, PBFT_SET_READ_ONLY, c->cfg.read_only, f)) {
+			fputs(": all nodes must have the same", f);
+			return;
+		}
 	}
 }

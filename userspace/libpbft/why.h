@@ -46,5 +46,7 @@ void pbft_why(const struct pbft_survey *s, const struct pbft_start *start, struc
 bool pbft_why_differs(const struct pbft_survey *s, u32 id, char text[PBFT_WHY_LEN]);
 /* For a client: each reason that the replicas give, behind "; ". */
 void pbft_why_cluster(const struct pbft_survey *s, FILE *f);
+/* Likewise, the first setting in which the client's cluster file @c differs from a replica's. */
+void pbft_why_client(const struct pbft_survey *s, const struct pbft_cluster *c, FILE *f);
 
 #endif /* PBFT_WHY_H */

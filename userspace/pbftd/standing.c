@@ -77,19 +77,23 @@ bool pbft_standing_tick(struct pbft_standing *t, struct pbft_backend *b, u64 now
 	say_caught_up(t, now);
 	t->began = t->began ?: now;
 	ask = now - (t->asked_at ?: t->began) + LOOK_EVERY > interval * (t->uneasy ? 1 : PBFT_WHY_CALM);
-	if (ask)
-		t->asked_at = now;
 	if (!b->ops->survey(b, &s, ask))
 		return false;
+	if (t->asked_at && !t->judged)
+		t->ignored = pbft_mismatch_queried(&t->mismatch, b, &s, now_ns() - t->asked_at);
+	t->judged = !ask;
+	if (ask)
+		t->asked_at = now;
 	pbft_why(&s, &t->start, &why);
 	t->votes = pbft_says(&s, s.self, PBFT_RPF_VOTES);
-	t->uneasy = why.kind || why.differs[0] || SAID(&s, s.self, refused) ||
+	t->uneasy = why.kind || why.differs[0] || SAID(&s, s.self, refused) || t->ignored ||
 		    now - t->began < FIRST_SURVEYS * interval;
 	if (pbft_says(&s, s.self, PBFT_RPF_STOPPED)) {
 		t->why = why;
 		return true;
 	}
 	say_differences(t, &s);
+	pbft_mismatch_look(&t->mismatch, &s, now);
 	say_reason(t, &why);
 	return true;
 }

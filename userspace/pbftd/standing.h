@@ -4,6 +4,7 @@
 #define PBFTD_STANDING_H
 
 #include "libpbft/why.h"
+#include "mismatch.h"
 
 struct pbft_backend;
 
@@ -15,6 +16,9 @@ struct pbft_standing {
 	enum pbft_why_kind seemed;	/* ... likewise */
 	struct pbft_why why;		/* as the log has it */
 	char differs[PBFT_N_MAX][PBFT_WHY_LEN];
+	struct pbft_mismatch mismatch;
+	bool ignored;		/* a live replica has not answered the last query */
+	bool judged;		/* the answers to that query have been counted */
 	bool behind;		/* said, and not taken back */
 	u64 synced_at;		/* when it caught up; 0: it has not, or has told */
 	u64 target;
