@@ -15,8 +15,16 @@
 enum pbft_topic_kind {
 	PBFT_FOUNDING,		/* the digest is that of the cluster file */
 	PBFT_CLOSING,		/* the digest is that of the state; the text is the next cluster file */
-	PBFT_FAILURE,		/* the service fails at an operation */
+	/* These four say that the service fails at an operation (pbftd/failure_vote.c). */
+	PBFT_FAILURE,		/* a vote to refuse it; it takes a quorum */
+	PBFT_FAILURE_UNANIMOUS,	/* a vote to refuse it; it takes all voters */
+	PBFT_CRASH_REPORT,	/* the service ends by itself there */
+	PBFT_RESOURCE_REPORT,	/* it runs out of time or memory there */
+	PBFT_REQUIREMENTS,	/* the text is the service's name, and seq the size of the state */
+	PBFT_TOPIC_KINDS,
 };
+
+#define PBFT_FAILURE_KINDS	4
 
 /* What a statement is about. It is also the question for one. */
 struct pbft_topic {

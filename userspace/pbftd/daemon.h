@@ -27,6 +27,7 @@ struct daemon {
 	int pidfd;		/* the locked file with our pid; -1: there is none */
 	u64 status_at;		/* of the last status file */
 	int status_rc;		/* ... and what became of it */
+	u64 executed;		/* batches up to here may have been executed before the store was opened */
 	bool careful;		/* nothing is tentative: the service has failed */
 	bool ready;		/* the log says so */
 	struct pbft_watchdog watchdog;

@@ -112,13 +112,13 @@ static int cross(struct pbft_papers *p, struct pbft_store *st, const struct pbft
 /* 1: one epoch further; 0: there is no closing; or -errno. */
 static int step(struct pbft_papers *p, struct pbft_store *st)
 {
-	struct pbft_statement *s = pbft_papers_statement(p->dir, pbft_topic(p->cluster, PBFT_CLOSING));
 	struct pbft_cluster *next = NULL;
-	int rc = 0;
+	struct pbft_statement *s;
+	int rc = pbft_papers_load(p, pbft_topic(p->cluster, PBFT_CLOSING), &s);
 
-	if (s)
-		rc = !memcmp(&s->topic, &p->held, sizeof(p->held)) ? 1 :
-		     pbft_statement_verify(s, p->cluster);
+	if (!s)
+		return rc;
+	rc = !memcmp(&s->topic, &p->held, sizeof(p->held)) ? 1 : pbft_statement_verify(s, p->cluster);
 	if (rc < 0)
 		snprintf(p->err, sizeof(p->err), "cannot verify the epoch certificate: %s",
 			 strerror(-rc));

@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include "daemon.h"
 #include "dump.h"
+#include "failure_vote.h"
 #include "libpbft/clock.h"
 #include "tool/output.h"
 #include "tool/secret.h"
@@ -311,43 +312,44 @@ static int stand_by(struct daemon *d)
 }
 
 /*
- * An operation at which the service fails on a quorum counts as refused. The replica goes on
- * meanwhile, for the others may need it to come to that batch. They may hang twice before they sign.
+ * The voters may agree to refuse the operation at which the service fails. The replica goes on
+ * meanwhile, because the others may need it to reach that batch. They may hang twice before they
+ * report. A replica that is bound by its vote also follows the others into a later epoch.
  */
 static int outlast_failure(struct daemon *d)
 {
 	const struct pbft_failed *at = &d->store->failed;
 	struct pbft_papers *p = &d->steward.papers;
 	const u64 until = now_ns() + 2 * d->o.exec.patience + FAILURE_TIMEOUTS * p->cluster->cfg.t_base;
-	struct pbft_topic topic = pbft_topic(p->cluster, PBFT_FAILURE);
-	struct pbft_gather g = { 0 };
+	struct pbft_gather *closing = &d->steward.closing;
+	struct pbft_failure_vote vote;
 	bool stop = false;
 	int rc;
 
-	pbft_log(LOG_WARNING, "this replica will end, unless a quorum says the same: %s", d->err);
+	pbft_log(LOG_WARNING, "this replica will end, unless a quorum reports the same (for lack of time or memory, every voter must): %s",
+		 d->err);
 	d->careful = d->backend->tentative;	/* the batch may never commit */
+	d->executed = max(d->executed, at->head.seq - 1);
 	if (d->careful)
 		return PBFT_STEWARD_ANEW;
 	pbft_parts_close_clients(d);
-	topic.batch = cpu_to_le64(at->head.seq);
-	topic.operation = cpu_to_le16(at->number);
-	rc = pbft_gather_sign(&g, p, pbft_statement_new(topic, NULL, &at->head.chain, ""), now_ns());
-	for (u64 now; !rc && !g.holds && !stop && (now = now_ns()) < until;) {
+	rc = pbft_failure_vote_begin(&vote, p, d->backend, at, d->executed);
+	for (u64 now; !rc && !closing->holds && !stop && (now = now_ns()) < until;) {
 		d->backend->ops->poll(d->backend);
 		pbft_watchdog_tick(&d->watchdog, now);
-		rc = pbft_gather_tick(&g, p, topic, NSEC_PER_SEC, now);
+		rc = pbft_gather_tick(closing, p, pbft_topic(p->cluster, PBFT_CLOSING), NSEC_PER_SEC,
+				      now) ?: pbft_failure_vote_tick(&vote, now);
 		stop = wait_for(d, -1, SIGNAL_INTERVAL);
 	}
-	if (g.holds) {
+	pbft_failure_vote_end(&vote);
+	if (rc == PBFT_FAILURE_REFUSE) {
 		pbft_log(LOG_NOTICE, "the service fails there on a quorum: the operation is refused");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
 		d->o.n_skip = 1;	/* the database has the earlier ones */
-	} else {
-		pbft_papers_withdraw(p, topic);	/* the next start may execute it */
+	} else if (rc == PBFT_FAILURE_EXECUTE) {
+		pbft_log(LOG_NOTICE, "the other replicas have executed the operation: this one withdraws its vote and tries again");
 	}
-	rc = stop ? 0 : g.holds ? PBFT_STEWARD_ANEW : pbft_by_papers(d, rc) ?: -EIO;
-	pbft_gather_end(&g);
-	return rc;
+	return stop ? 0 : rc > 0 || closing->holds ? PBFT_STEWARD_ANEW : pbft_by_papers(d, rc) ?: -EIO;
 }
 
 static int take_part(struct daemon *d)

@@ -179,17 +179,52 @@ int pbft_papers_release(struct pbft_papers *p, bool released)
 	return failed(p, path.s, unlink(path.s) ? -errno : pbft_file_sync_name(path.s));
 }
 
+static const char *const kind_names[PBFT_TOPIC_KINDS] = {
+	[PBFT_FOUNDING] = "founding",
+	[PBFT_CLOSING] = "closing",
+	[PBFT_FAILURE] = "failure",
+	[PBFT_FAILURE_UNANIMOUS] = "failure-unanimous",
+	[PBFT_CRASH_REPORT] = "report-crash",
+	[PBFT_RESOURCE_REPORT] = "report-resource",
+	[PBFT_REQUIREMENTS] = "requirements",
+};
+
+static bool is_failure(u32 kind)
+{
+	return kind - PBFT_FAILURE < PBFT_FAILURE_KINDS;
+}
+
+/* @t may come from anybody. No file has the name of an unknown kind. */
 static struct path path_of(const char *dir, struct pbft_topic t)
 {
-	const u32 kind = le16_to_cpu(t.kind), epoch = le32_to_cpu(t.epoch);
-	char name[48];
+	const u32 kind = le16_to_cpu(t.kind);
+	char name[64] = "unknown";
 
-	if (kind == PBFT_FAILURE)
-		snprintf(name, sizeof(name), "failure.%llu.%u", (unsigned long long)le64_to_cpu(t.batch),
-			 le16_to_cpu(t.operation));
-	else
-		snprintf(name, sizeof(name), "%s.%u", kind == PBFT_CLOSING ? "closing" : "founding", epoch);
+	if (is_failure(kind))
+		snprintf(name, sizeof(name), "%s.%llu.%u", kind_names[kind],
+			 (unsigned long long)le64_to_cpu(t.batch), le16_to_cpu(t.operation));
+	else if (kind < PBFT_TOPIC_KINDS)
+		snprintf(name, sizeof(name), "%s.%u", kind_names[kind], le32_to_cpu(t.epoch));
 	return in_dir(dir, name);
+}
+
+bool pbft_papers_topic_of(const struct pbft_papers *p, const char *name, struct pbft_topic *topic)
+{
+	unsigned long long batch;
+	unsigned short operation;
+	char kind_name[32];
+
+	if (sscanf(name, "%31[^.].%llu.%hu", kind_name, &batch, &operation) != 3)
+		return false;
+	for (u32 kind = PBFT_FAILURE; is_failure(kind); kind++) {
+		if (strcmp(kind_name, kind_names[kind]))
+			continue;
+		*topic = pbft_topic(p->cluster, kind);
+		topic->batch = cpu_to_le64(batch);
+		topic->operation = cpu_to_le16(operation);
+		return true;
+	}
+	return false;
 }
 
 int pbft_papers_show(struct pbft_papers *p, const struct pbft_statement *s)
@@ -214,16 +249,32 @@ void pbft_papers_withdraw(struct pbft_papers *p, struct pbft_topic topic)
 	unlink(path_of(p->dir, topic).s);
 }
 
-struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic topic)
+static int read_statement(const char *dir, struct pbft_topic topic, struct pbft_statement **s)
 {
 	size_t len;
 	u8 *data;
+	const int rc = pbft_file_read(path_of(dir, topic).s, PBFT_STATEMENT_MAX, &data, &len);
 
-	if (!pbft_file_read(path_of(dir, topic).s, PBFT_STATEMENT_MAX, &data, &len) &&
-	    pbft_statement_of(data, len, topic))
-		return (void *)data;
-	free(data);
-	return NULL;
+	*s = !rc && pbft_statement_of(data, len, topic) ? (void *)data : NULL;
+	if (!*s)
+		free(data);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+int pbft_papers_load(struct pbft_papers *p, struct pbft_topic topic, struct pbft_statement **s)
+{
+	const int rc = read_statement(p->dir, topic, s);
+
+	return rc ? refuse(p, rc, "%.300s cannot be read: %s", path_of(p->dir, topic).s,
+			   strerror(-rc)) : 0;
+}
+
+struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic topic)
+{
+	struct pbft_statement *s;
+
+	read_statement(dir, topic, &s);
+	return s;
 }
 
 /* ---- keys ------------------------------------------------------------------------------ */

@@ -46,9 +46,13 @@ int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c);
 int pbft_papers_release(struct pbft_papers *p, bool released);
 /* Others may ask for @s, which we have signed. A power cut may take it: we then sign again. */
 int pbft_papers_show(struct pbft_papers *p, const struct pbft_statement *s);
-/* @s holds, and goes on record. */
+/* Store @s durably. It is a complete certificate, or a vote that binds this replica. */
 int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s);
 void pbft_papers_withdraw(struct pbft_papers *p, struct pbft_topic topic);
+/* Set *@s to the stored statement, for free(), or to NULL if there is none. */
+int pbft_papers_load(struct pbft_papers *p, struct pbft_topic topic, struct pbft_statement **s);
+/* Is @name that of a file about a service failure? If so, set its topic in the present epoch. */
+bool pbft_papers_topic_of(const struct pbft_papers *p, const char *name, struct pbft_topic *topic);
 /* For free(), or NULL. Any thread may call this. */
 struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic topic);
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "daemon.h"
+#include "failure_vote.h"
 #include "libpbft/control.h"
 #include "libpbft/lock.h"
 #include "log.h"
@@ -110,6 +111,10 @@ static int enter_epoch(struct daemon *d, struct pbft_papers *p)
 	d->o.store.follows = p->founded;
 	rc = open_state(d, p->cluster->cfg.cluster, epoch, pbft_papers_vote(p) ? p->self->id : PBFT_N_MAX) ?:
 	     pbft_by_papers(d, pbft_handover(p, d->store));
+	if (!rc)
+		rc = pbft_by_papers(d, pbft_failure_votes_load(p, d->store));
+	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))
+		d->executed = d->store->head.seq + p->cluster->cfg.k;	/* each checkpoint is durable */
 	if (!rc && p->self)
 		rc = pbft_by_papers(d, pbft_desk_open(&d->steward.desks, p, &p->self->endpoint));
 	/* what the command line says of the first start */

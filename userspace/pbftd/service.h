@@ -60,6 +60,8 @@ struct pbft_service_ops {
 	 * Begin anew, to find out by itself which operation it was. 0 or -errno.
 	 */
 	int (*again)(const struct pbft_service_ops *s);
+	/* Required with again(): is the last failure one that more time or memory would not avoid? */
+	bool (*crashed)(const struct pbft_service_ops *s);
 };
 
 #define PBFT_SERVICE_FAILED	(-EREMOTEIO)

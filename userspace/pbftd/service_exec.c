@@ -63,6 +63,7 @@ static int failed(const struct exec *x, const struct pbft_op *op)
 static int malformed(struct exec *x, const struct pbft_op *op, char kind)
 {
 	pbft_run_stop(&x->run);
+	x->run.crashed = true;
 	snprintf(x->run.why, sizeof(x->run.why), "has sent a malformed frame of kind 0x%02x",
 		 (u8)kind);
 	return failed(x, op);
@@ -333,6 +334,14 @@ static int again(const struct pbft_service_ops *ops)
 	return pbft_run_start(&x->run, x->run.opts) ?: hello(x);
 }
 
+/* A program that runs out of memory ends like any other, so a low limit may be the cause. */
+static bool crashed(const struct pbft_service_ops *ops)
+{
+	const struct pbft_run *r = &to_exec(ops)->run;
+
+	return r->crashed && r->opts->memory >= PBFT_RUN_DEFAULTS.memory;
+}
+
 int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run_opts *opts,
 		      char *err, size_t errlen)
 {
@@ -345,6 +354,7 @@ int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run
 	}
 	x->ops = (struct pbft_service_ops){
 		.name = x->name, .refuses = true, .begin = begin, .execute = execute, .again = again,
+		.crashed = crashed,
 	};
 	rc = pbft_run_start(&x->run, opts) ?: hello(x);
 	if (rc)

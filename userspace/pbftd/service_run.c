@@ -161,6 +161,7 @@ int pbft_run_start(struct pbft_run *r, const struct pbft_run_opts *opts)
 	u32 n;
 
 	r->opts = opts;
+	r->crashed = false;
 	if (err)
 		return failed(r, err, "cannot be started");
 	for (n = 0; n < PIPES; n++) {
@@ -227,6 +228,7 @@ static int ended(struct pbft_run *r)
 	log_if_jit_denied();
 	if (!info.si_pid)
 		return failed(r, 0, "has closed its standard input or output");
+	r->crashed = !WIFSIGNALED(status) || WTERMSIG(status) != SIGKILL;
 	if (WIFSIGNALED(status))
 		snprintf(r->why, sizeof(r->why), "was ended by a signal: %s",
 			 strsignal(WTERMSIG(status)));

@@ -33,6 +33,7 @@ struct pbft_run {
 	u8 buf[2 * PBFT_FRAME_MAX];	/* what has been read: [at, len) is to come */
 	size_t at, len;
 	u8 frame[PBFT_FRAME_MAX];
+	bool crashed;		/* it has failed by itself: it was neither killed nor too slow */
 	char why[PBFT_WHY_MAX];	/* it has failed: "has ended with status 1" */
 };
 

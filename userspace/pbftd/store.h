@@ -154,7 +154,12 @@ struct pbft_store {
 	struct pbft_failed {		/* the service has failed twice, the second time ... */
 		struct pbft_log_head head;
 		u32 number;		/* ... at this operation; 0: it has not */
+		bool crashed;		/* ... by itself, and not for lack of time or memory */
 	} failed;
+	struct pbft_withheld {		/* we have voted to refuse this operation, and must not execute it */
+		u64 seq;
+		u32 number;
+	} withheld;
 	struct pbft_traces *traces;	/* NULL: nothing was executed that is traced */
 	bool staged[PBFT_TREE_PAGES];
 	struct pbft_tree_node stage_node[PBFT_TREE_PAGES];

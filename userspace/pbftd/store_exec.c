@@ -248,6 +248,17 @@ static bool is_member(const struct pbft_store *st, u32 client)
 	return st->members.now && pbft_cluster_speaker(st->members.now, client);
 }
 
+static int withhold(struct pbft_store *st, const struct pbft_log_head *head, u32 number)
+{
+	if (st->withheld.seq != head->seq || st->withheld.number != number)
+		return 0;
+	snprintf(st->err, sizeof(st->err),
+		 "operation %u of batch %llu is not executed, because this replica has voted to refuse it and the vote is undecided",
+		 number, (unsigned long long)head->seq);
+	st->failed = (struct pbft_failed){ *head, number, false };
+	return -ECANCELED;
+}
+
 /* Return enum taker, or -errno. */
 static int taker_of(struct pbft_store *st, const struct pbft_log_head *head, struct turn *turn)
 {
@@ -271,7 +282,9 @@ static int taker_of(struct pbft_store *st, const struct pbft_log_head *head, str
 			return NOBODY;
 	}
 	ret = pbft_store_skips(st, head->seq, turn->number);
-	return ret < 0 ? ret : ret ? SKIPPED : SERVICE;
+	if (ret)
+		return ret < 0 ? ret : SKIPPED;
+	return withhold(st, head, turn->number) ?: SERVICE;
 }
 
 static int plan_req(struct pbft_store *st, const struct pbft_log_head *head,
@@ -371,7 +384,7 @@ static void find_fault(struct pbft_store *st, const struct pbft_log_head *head,
 		err = err ?: answer_req(st, &reqs[i], head, &plan->turn[i], res);
 	}
 	if (err == PBFT_SERVICE_FAILED)
-		st->failed = (struct pbft_failed){ *head, i };
+		st->failed = (struct pbft_failed){ *head, i, s->crashed(s) };
 	else
 		memcpy(st->err, first, sizeof(first));
 }
