@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "libpbft/file.h"
+#include "lockout.h"
 #include "members/members.h"
 #include "pbftctl.h"
 
@@ -16,7 +17,8 @@ int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *
 	       failed(cmd, "the cluster file has no [Admin], so its members are fixed: see pbftctl found");
 }
 
-int load_change(const struct command *cmd, struct pbft_change *ch, const char *path)
+int load_change(const struct command *cmd, struct pbft_change *ch, struct key_proofs *proofs,
+		const char *path)
 {
 	char err[512] = "out of memory", *text;
 	int rc;
@@ -24,23 +26,30 @@ int load_change(const struct command *cmd, struct pbft_change *ch, const char *p
 	if (pbft_file_text(path, 1 << 20, &text, err, sizeof(err)))
 		return failed(cmd, "%s", err);
 	pbft_text_plain(text);
+	key_proofs_parse(proofs, text);
 	rc = pbft_change_parse(ch, text, strlen(text), err);
 	free(text);
 	return rc ? failed(cmd, "%s: %s", path, err) : 0;
 }
 
-static int try_change(const struct command *cmd, const struct pbft_change *ch, const struct pbft_cluster *c)
+/* *@after, for pbft_cluster_close(), has the steps that hold at once. */
+static int try_change(const struct command *cmd, const struct pbft_change *ch,
+		      const struct pbft_cluster *c, struct pbft_cluster **after)
 {
 	char why[PBFT_REFUSAL_MAX] = "out of memory";
 	struct pbft_cluster *now, *next;
+	int rc = 0;
 
 	if (pbft_change_fits(ch, c, why))
 		return failed(cmd, "%s, by the cluster file; pbftctl members brings that up to date", why);
 	if (pbft_change_apply(ch, c, 1, &now, &next, why))
 		return failed(cmd, "%s", why);
-	pbft_cluster_close(now);
+	*after = now;
+	if (next && next->cfg.clock_skew && next->cfg.clock_skew <
+	    min_t(u64, NSEC_PER_MSEC, c->cfg.clock_skew ?: U64_MAX))
+		rc = failed(cmd, "with a ClockSkew below 1ms no batch would be accepted: is the unit right?");
 	pbft_cluster_close(next);
-	return 0;
+	return rc;
 }
 
 /* ---- change ---------------------------------------------------------------------------- */
@@ -63,15 +72,16 @@ static int run_change(const struct command *cmd, int argc, char **argv)
 {
 	const char *path = NULL, **words = calloc(argc + 1, sizeof(*words));
 	const struct opt opts[] = { { .name = "cluster", .letter = 'c', .value = &path } };
-	struct pbft_cluster c = { 0 };
+	struct pbft_cluster c = { 0 }, *after = NULL;
 	struct pbft_change ch = { 0 };
 	int rc;
 
 	if (!words)
 		return failed(cmd, "out of memory");
 	rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), words, 1, argc) ?:
-	     find_founded(cmd, &c, path) ?: compose(cmd, &ch, &c, words) ?: try_change(cmd, &ch, &c) ?:
-	     print_file(cmd, "change", pbft_change_text(&ch));
+	     find_founded(cmd, &c, path) ?: compose(cmd, &ch, &c, words) ?:
+	     try_change(cmd, &ch, &c, &after) ?: print_file(cmd, "change", pbft_change_text(&ch));
+	pbft_cluster_close(after);
 	pbft_change_free(&ch);
 	pbft_cluster_free(&c);
 	free(words);
@@ -80,36 +90,51 @@ static int run_change(const struct command *cmd, int argc, char **argv)
 
 /* ---- sign ------------------------------------------------------------------------------ */
 
-static int add_signature(const struct command *cmd, struct pbft_change *ch, const struct pbft_cluster *c,
-			 const u8 key[32])
+/* A change that is being signed. */
+struct signing {
+	const struct command *cmd;
+	struct pbft_cluster before, *after;
+	struct pbft_change ch;
+	struct key_proofs proofs;
+};
+
+static int add_signature(struct signing *s, const u8 key[32])
 {
+	struct pbft_change *ch = &s->ch;
 	const struct pbft_node *admin;
 	u8 sign_key[32];
 
-	admin = pbft_sign_key(sign_key, key) ? NULL : pbft_cluster_admin(c, sign_key);
-	if (!admin)
-		return failed(cmd, "the key belongs to no administrator in the cluster file");
+	if (pbft_sign_key(sign_key, key))
+		return failed(s->cmd, "cannot derive the SignKey: libcrypto lacks Ed25519 or memory");
+	admin = pbft_cluster_admin(&s->before, sign_key);
+	if (!admin) {
+		admin = pbft_cluster_admin(s->after, sign_key);
+		if (!admin)
+			return failed(s->cmd, "the key belongs to no administrator in the cluster file or in the change");
+		return key_proofs_add(&s->proofs, ch, admin->id, key) ?
+		       failed(s->cmd, "the proof of the new key cannot be added") : 0;
+	}
 	for (u32 i = 0; i < ch->n_signed; i++)
 		if (ch->signature[i].admin == admin->id)
 			return 0;
 	ch->signature[ch->n_signed].admin = admin->id;
-	return pbft_sign(ch->signature[ch->n_signed++].b, key, &ch->digest) ? failed(cmd, "out of memory") : 0;
+	return pbft_sign(ch->signature[ch->n_signed++].b, key, &ch->digest) ?
+	       failed(s->cmd, "out of memory") : 0;
 }
 
-static int sign(const struct command *cmd, struct pbft_change *ch, const struct pbft_cluster *c,
-		const char *key_path, const char *path)
+static int sign(struct signing *s, const char *key_path, const char *path)
 {
 	u8 key[32], public_key[32];
 	char *text;
-	int rc = load_key(cmd, key, public_key, key_path) ?: add_signature(cmd, ch, c, key);
+	int rc = load_key(s->cmd, key, public_key, key_path) ?: add_signature(s, key);
 
 	explicit_bzero(key, sizeof(key));
 	if (rc)
 		return rc;
-	text = pbft_change_text(ch);
+	text = key_proofs_text(&s->proofs, &s->ch);
 	rc = text ? pbft_file_replace(path, text, strlen(text)) : -ENOMEM;
 	free(text);
-	return rc ? failed(cmd, "%s cannot be written: %s", path, strerror(-rc)) : 0;
+	return rc ? failed(s->cmd, "%s cannot be written: %s", path, strerror(-rc)) : 0;
 }
 
 static const char *meaning(const struct pbft_step *step)
@@ -122,7 +147,7 @@ static const char *meaning(const struct pbft_step *step)
 	return text;
 }
 
-static void tell_json(const struct pbft_change *ch, u32 needed)
+static void tell_json(const struct pbft_change *ch, u32 needed, const char *lockout)
 {
 	struct json_object *o = json_object_new_object();
 	struct json_object *steps = json_object_new_array(), *admins = json_object_new_array();
@@ -132,6 +157,7 @@ static void tell_json(const struct pbft_change *ch, u32 needed)
 	put_json(o, "steps", steps);
 	put_json(o, "signed", admins);
 	put_u64(o, "needed", needed);
+	put_string(o, "lockout", lockout);
 	for (u32 i = 0; i < ch->n_steps; i++)
 		json_object_array_add(steps, json_object_new_string(meaning(&ch->steps[i])));
 	for (u32 i = 0; i < ch->n_signed; i++)
@@ -139,7 +165,7 @@ static void tell_json(const struct pbft_change *ch, u32 needed)
 	print_json(o);
 }
 
-static void tell(const struct pbft_change *ch, u32 needed)
+static void tell(const struct pbft_change *ch, u32 needed, const char *lockout)
 {
 	printf("change %" PRIu64 " in epoch %" PRIu64 ":\n", ch->number, ch->epoch);
 	for (u32 i = 0; i < ch->n_steps; i++)
@@ -149,6 +175,8 @@ static void tell(const struct pbft_change *ch, u32 needed)
 		printf("%sadmin %" PRIu64, i ? ", " : "", ch->signature[i].admin);
 	if (needed)
 		printf("; %u more must sign\n", needed);
+	else if (*lockout)
+		printf("; %s\n", lockout);
 	else
 		puts("; it can be submitted");
 }
@@ -160,17 +188,24 @@ static int run_sign(const struct command *cmd, int argc, char **argv)
 		{ .name = "cluster", .letter = 'c', .value = &path },
 		{ .name = "key", .letter = 'k', .value = &key },
 	};
-	struct pbft_cluster c = { 0 };
-	struct pbft_change ch = { 0 };
+	struct signing s = { .cmd = cmd };
+	char lockout[PBFT_REFUSAL_MAX] = "";
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &file, 1, 1) ?:
-		 find_founded(cmd, &c, path) ?: load_change(cmd, &ch, file) ?: try_change(cmd, &ch, &c);
+		 find_founded(cmd, &s.before, path) ?: load_change(cmd, &s.ch, &s.proofs, file) ?:
+		 try_change(cmd, &s.ch, &s.before, &s.after);
 
 	if (!rc && key)
-		rc = sign(cmd, &ch, &c, key, file);
-	if (!rc)
-		(wants_json ? tell_json : tell)(&ch, c.approvals - min(c.approvals, ch.n_signed));
-	pbft_change_free(&ch);
-	pbft_cluster_free(&c);
+		rc = sign(&s, key, file);
+	if (!rc) {
+		const u32 needed = s.before.approvals - min(s.before.approvals, s.ch.n_signed);
+
+		if (!needed)
+			lockout_check(&s.ch, &s.proofs, &s.before, s.after, lockout);
+		(wants_json ? tell_json : tell)(&s.ch, needed, lockout);
+	}
+	pbft_change_free(&s.ch);
+	pbft_cluster_close(s.after);
+	pbft_cluster_free(&s.before);
 	return rc;
 }
 
@@ -186,7 +221,8 @@ const struct command cmd_change = {
 	"  standby ENDPOINT PUBLICKEY SIGNKEY\n"
 	"                         a new machine; it gets the next free id\n"
 	"  forget STANDBY         ... and is a member no more\n"
-	"  admin ID SIGNKEY       a new administrator, or another key of one\n"
+	"  admin ID SIGNKEY       a new administrator, or another key of one;\n"
+	"                         the new key signs the change too\n"
 	"  dismiss ID             ... and one less\n"
 	"  set Approvals=K, set ReplaceAfter=TIME\n"
 	"  drop                   take back the change that waits\n"

@@ -4,6 +4,7 @@
 #include <pbft/client.h>
 #include <poll.h>
 
+#include "lockout.h"
 #include "members/members.h"
 #include "pbftctl.h"
 #include "tool/places.h"
@@ -20,6 +21,7 @@ struct talk {
 	struct pbft_client *client;
 	struct pbft_members m;
 	struct pbft_members_fetch fetch;
+	struct key_proofs proofs;
 	struct pbft_members_op op, *result;
 	u32 result_len;
 	char waits[400];		/* as it was told last */
@@ -206,9 +208,15 @@ static int foresee(struct talk *t, const struct pbft_change *ch, struct pbft_mem
 	int rc = fetch(t);
 
 	t->waits[0] = 0;
-	if (!rc && (pbft_members_decode(then, t->m.bytes, t->m.len) || pbft_members_change(then, ch, &head, why)))
-		rc = failed(t->cmd, "refused: %s", why);
-	return rc;
+	if (rc)
+		return rc;
+	if (pbft_members_decode(then, t->m.bytes, t->m.len) ||
+	    pbft_members_change(then, ch, &head, why) ||
+	    lockout_check(ch, &t->proofs, t->m.now, then->now, why))
+		return failed(t->cmd, "refused: %s", why);
+	if (then->now->approvals > max(t->m.now->approvals, lockout_proven(ch, &t->proofs, then->now)))
+		failed(t->cmd, "warning: fewer administrators have signed this change than the next one will need");
+	return 0;
 }
 
 static int hand_in(struct talk *t, const struct pbft_change *ch, struct pbft_members *then)
@@ -250,7 +258,8 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 	struct talk t = { .cmd = cmd };
 	struct pbft_change ch = { 0 };
 	const char *file = NULL;
-	int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, file) ?: foresee(&t, &ch, &then);
+	int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, &t.proofs, file) ?:
+		 foresee(&t, &ch, &then);
 
 	if (!rc && t.dry_run)
 		rc = tell(&(struct pbft_members){ .now = then.next ?: then.now });

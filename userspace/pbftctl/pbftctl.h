@@ -115,8 +115,10 @@ bool runs_at(const char *path);
 struct pbft_change;
 
 /* As find_cluster(), for a file with administrators. */
+struct key_proofs;
 int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path);
-int load_change(const struct command *cmd, struct pbft_change *ch, const char *path);
+int load_change(const struct command *cmd, struct pbft_change *ch, struct key_proofs *proofs,
+		const char *path);
 
 /* ---- wait.c --------------------------------------------------------------- */
 

@@ -36,6 +36,8 @@ struct daemon {
 
 /* Open what is not open, in the epoch that the papers lead to. Return 0, or -errno with d->err. */
 int pbft_parts_open(struct daemon *d);
+/* Can a voter that could not listen on its endpoint do so now? */
+bool pbft_parts_endpoint_is_back(struct daemon *d);
 /* After each binding: vote on the store's limit, and serve open clients. Returns likewise. */
 int pbft_parts_bound(struct daemon *d);
 /* Close the clients by which this daemon submits operations, because nobody will poll them. */

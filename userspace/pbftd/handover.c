@@ -42,12 +42,13 @@ static int may_write_key(struct pbft_papers *p)
 	return rc;
 }
 
-static int may_listen(struct pbft_papers *p, const struct pbft_node *then)
+int pbft_may_listen(struct pbft_papers *p, const struct pbft_node *then)
 {
 	char where[PBFT_ENDPOINT_TEXT_LEN];
 	int fd, rc;
 
-	if (pbft_papers_vote(p) && !memcmp(&then->endpoint, &p->self->endpoint, then->endpoint_len))
+	if (pbft_papers_vote(p) && !p->no_endpoint &&
+	    !memcmp(&then->endpoint, &p->self->endpoint, then->endpoint_len))
 		return 0;
 	fd = socket(then->endpoint.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	rc = fd < 0 || bind(fd, (const void *)&then->endpoint, then->endpoint_len) ? -errno : 0;
@@ -61,7 +62,7 @@ static int may_listen(struct pbft_papers *p, const struct pbft_node *then)
 
 int pbft_handover_prepare(struct pbft_papers *p, const struct pbft_cluster *next)
 {
-	return may_write_key(p) ?: may_listen(p, pbft_cluster_serial(next, p->self->serial)) ?:
+	return may_write_key(p) ?: pbft_may_listen(p, pbft_cluster_serial(next, p->self->serial)) ?:
 	       have_journal(p) ?:
 	       pbft_journal_file_fits(p->o->user.journal, &next->cfg, p->err, sizeof(p->err)) ?:
 	       pbft_papers_make_key(p);

@@ -72,6 +72,29 @@ int pbft_instance_up(struct pbft_papers *p)
 	return rc;
 }
 
+int pbft_instance_try(struct pbft_papers *p, const struct pbft_cluster *next)
+{
+	const struct pbft_node *then = pbft_cluster_serial(next, p->self->serial);
+	const bool rekeyed = memcmp(then->sign_key, p->sign_key, sizeof(p->sign_key));
+	const struct pbft_nl_setup setup = {
+		.cluster = next, .self = then->id, .private_key = rekeyed ? p->next_key : p->key,
+		.service = PBFT_SERVICE_DAEMON,
+	};
+	char name[PBFT_NAME_MAX + 1];
+	struct pbft_nl *nl;
+	int rc;
+
+	if (!p->o->instance || then->id >= next->n_replicas)
+		return 0;
+	rc = pbft_nl_open(&nl, p->err, sizeof(p->err));
+	if (rc)
+		return rc;
+	snprintf(name, sizeof(name), "trial-%d", (int)getpid());
+	rc = refused(p, nl, pbft_nl_set(nl, name, &setup) ?: pbft_nl_del(nl, name));
+	pbft_nl_close(nl);
+	return rc;
+}
+
 int pbft_instance_down(struct pbft_papers *p, bool gone)
 {
 	struct pbft_nl *nl;

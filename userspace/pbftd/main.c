@@ -294,19 +294,21 @@ static int stand_by(struct daemon *d)
 	u64 now;
 	int rc;
 
-	if (p->self)
+	if (p->self && !p->no_endpoint)
 		pbft_log(LOG_INFO, "replica %u stands by in epoch %u", p->self->id, p->cluster->cfg.epoch);
-	else
+	else if (!p->self)
 		pbft_log(LOG_WARNING, "%s is the key of no member in epoch %u: waiting for a later one; a new machine needs a cluster file that names it",
 			 d->o.user.key_path, p->cluster->cfg.epoch);
 	pbft_notify_ready();
-	pbft_notify("STATUS=Stands by");
+	pbft_notify(p->no_endpoint ? "STATUS=Cannot listen on its endpoint" : "STATUS=Stands by");
 	if (d->o.status)
 		unlink(d->o.status);
 	do {
 		now = now_ns();
 		pbft_watchdog_tick(&d->watchdog, now);
 		rc = pbft_by_papers(d, pbft_steward_tick(&d->steward, now));
+		if (!rc && pbft_parts_endpoint_is_back(d))
+			rc = PBFT_STEWARD_ANEW;
 	} while (!rc && !wait_for(d, -1, max(d->steward.due, now) - now));
 	return rc;
 }

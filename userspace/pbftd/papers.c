@@ -6,6 +6,7 @@
 #include "libpbft/control.h"
 #include "libpbft/crypto.h"
 #include "libpbft/file.h"
+#include "log.h"
 #include "papers.h"
 
 #define CLUSTER_FILE	"cluster.conf"
@@ -55,6 +56,42 @@ static int derive_sign_key(struct pbft_papers *p, u8 sign_key[32], const u8 key[
 
 #define refuse(p, rc, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), rc)
 
+/* Is @key that of a member in the later of our two cluster files? Return 1, 0 or -errno. */
+static int is_member_key(struct pbft_papers *p, const u8 key[32])
+{
+	struct pbft_cluster *own;
+	u8 sign_key[32];
+	int ret = derive_sign_key(p, sign_key, key) ?:
+		  pbft_cluster_open(&own, in_dir(p->dir, CLUSTER_FILE).s, p->err, sizeof(p->err));
+
+	if (ret)
+		return ret;
+	ret = !!pbft_cluster_member(p->cluster->change > own->change ||
+				    p->cluster->cfg.epoch > own->cfg.epoch ? p->cluster : own, sign_key);
+	pbft_cluster_close(own);
+	return ret;
+}
+
+/* An earlier run has saved its key if the key file lost it. A member's key in the file goes first. */
+static int load_key(struct pbft_papers *p)
+{
+	const struct path saved = in_dir(p->dir, PBFT_RUNNING_KEY);
+	const struct pbft_user_opts *u = &p->o->user;
+	int ret = pbft_key_load(u->key_path, u->lax_key, p->key, p->err, sizeof(p->err));
+	struct stat sb;
+
+	p->key_file.watched = stat(u->key_path, &sb) || S_ISREG(sb.st_mode);
+	if (!p->o->db || access(saved.s, F_OK))
+		return ret;
+	p->key_file.differs = true;
+	ret = ret ? 0 : is_member_key(p, p->key);
+	if (ret)
+		return min(ret, 0);
+	pbft_log(LOG_WARNING, "the key file %s does not have the key of a member: using %s",
+		 u->key_path, saved.s);
+	return pbft_key_load(saved.s, true, p->key, p->err, sizeof(p->err));
+}
+
 static int load_next_key(struct pbft_papers *p)
 {
 	int rc = pbft_key_load(in_dir(p->dir, NEXT_KEY).s, true, p->next_key, p->err, sizeof(p->err));
@@ -98,6 +135,7 @@ static int load_own(struct pbft_papers *p)
 	if (p->own)
 		swap(p->cluster, own);
 	pbft_cluster_close(own);
+	pbft_given_file_check(p);
 	/* it has slept for longer, and others know it by the key that it made before */
 	if (!p->own && p->has_next && pbft_cluster_member(p->cluster, p->next_sign_key))
 		return pbft_papers_turn_key(p);
@@ -136,7 +174,7 @@ int pbft_papers_open(struct pbft_papers *p, const struct options *o)
 	if (o->db && snprintf(p->dir, sizeof(p->dir), "%s/" PBFT_MEMBERS_DIR, o->db) >= (int)sizeof(p->dir))
 		return refuse(p, -ENAMETOOLONG, "--db: the name is too long");
 	return pbft_cluster_open(&p->cluster, u->cluster_path, p->err, sizeof(p->err)) ?:
-	       pbft_key_load(u->key_path, u->lax_key, p->key, p->err, sizeof(p->err)) ?:
+	       load_key(p) ?:
 	       pbft_cluster_hides(p->cluster, p->key, p->err, sizeof(p->err)) ?:
 	       load_own(p) ?: find_self(p);
 }
@@ -165,6 +203,7 @@ int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c)
 	p->own = true;
 	p->founded = true;
 	p->self = pbft_cluster_member(copy, p->sign_key);
+	pbft_given_file_check(p);
 	return 0;
 }
 
@@ -279,19 +318,26 @@ struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic 
 
 /* ---- keys ------------------------------------------------------------------------------ */
 
+int pbft_papers_save_key(struct pbft_papers *p, const char *name, const u8 key[32])
+{
+	char text[PBFT_KEY_TEXT_LEN + 1];
+	int rc;
+
+	pbft_key_to_text(text, key);
+	rc = put(p, in_dir(p->dir, name).s, text, PBFT_KEY_TEXT_LEN);
+	explicit_bzero(text, sizeof(text));
+	return rc;
+}
+
 int pbft_papers_make_key(struct pbft_papers *p)
 {
-	const struct path path = in_dir(p->dir, NEXT_KEY);
-	char text[PBFT_KEY_TEXT_LEN + 1];
 	int rc;
 
 	if (p->has_next)
 		return 0;
-	rc = failed(p, path.s, pbft_genkey(p->next_key)) ?:
-	     derive_sign_key(p, p->next_sign_key, p->next_key);
-	pbft_key_to_text(text, p->next_key);
-	rc = rc ?: put(p, path.s, text, PBFT_KEY_TEXT_LEN);
-	explicit_bzero(text, sizeof(text));
+	rc = failed(p, in_dir(p->dir, NEXT_KEY).s, pbft_genkey(p->next_key)) ?:
+	     derive_sign_key(p, p->next_sign_key, p->next_key) ?:
+	     pbft_papers_save_key(p, NEXT_KEY, p->next_key);
 	p->has_next = !rc;
 	return rc;
 }
@@ -339,16 +385,23 @@ int pbft_papers_turn_key(struct pbft_papers *p)
 		return rc;
 	memcpy(p->key, p->next_key, sizeof(p->key));
 	memcpy(p->sign_key, p->next_sign_key, sizeof(p->sign_key));
-	return pbft_papers_drop_key(p);
+	return pbft_papers_shred_key(p, PBFT_RUNNING_KEY) ?: pbft_papers_drop_key(p);
 }
 
 /* What a crash may leave of the file is a key that nobody knows, and so as good as a new one. */
-int pbft_papers_drop_key(struct pbft_papers *p)
+int pbft_papers_shred_key(struct pbft_papers *p, const char *name)
 {
-	const struct path path = in_dir(p->dir, NEXT_KEY);
-	int rc = pbft_genkey(p->next_key) ?: overwrite_file(path.s, p->next_key);
+	const struct path path = in_dir(p->dir, name);
+	u8 noise[32];
+	int rc = pbft_genkey(noise) ?: overwrite_file(path.s, noise);
 
-	p->has_next = false;
 	unlink(path.s);
 	return failed(p, path.s, rc == -ENOENT ? 0 : rc);
+}
+
+int pbft_papers_drop_key(struct pbft_papers *p)
+{
+	p->has_next = false;
+	explicit_bzero(p->next_key, sizeof(p->next_key));
+	return pbft_papers_shred_key(p, NEXT_KEY);
 }

@@ -164,6 +164,31 @@ static int open_replica(struct daemon *d)
 	return rc ?: write_pidfile(d) ?: open_control(d);
 }
 
+/*
+ * A voter whose address is gone goes on like a standby, because the step move needs its READY. It
+ * learns of that change as a client, which needs no particular address.
+ */
+static int open_member(struct daemon *d, struct pbft_papers *p)
+{
+	int rc = enter_epoch(d, p) ?: pbft_papers_vote(p) ? open_replica(d) : write_pidfile(d);
+
+	p->no_endpoint = (rc == -EADDRINUSE || rc == -EADDRNOTAVAIL) && p->own &&
+			 pbft_papers_vote(p) && !d->backend;
+	if (!p->no_endpoint)
+		return rc;
+	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there, or the step move of pbftctl change gives it another Endpoint",
+		 d->err);
+	return write_pidfile(d);
+}
+
+bool pbft_parts_endpoint_is_back(struct daemon *d)
+{
+	struct pbft_papers *p = &d->steward.papers;
+
+	return p->no_endpoint && !pbft_may_listen(p, p->self) &&
+	       !pbft_desk_open(&d->steward.desks, p, &p->self->endpoint);
+}
+
 int pbft_parts_open(struct daemon *d)
 {
 	struct pbft_papers *p = &d->steward.papers;
@@ -174,7 +199,7 @@ int pbft_parts_open(struct daemon *d)
 	if (rc)
 		return rc;
 	if (p->cluster && pbft_papers_live(p))
-		rc = enter_epoch(d, p) ?: pbft_papers_vote(p) ? open_replica(d) : write_pidfile(d);
+		rc = open_member(d, p);
 	else
 		rc = open_replica(d);
 	if (!rc)
@@ -272,6 +297,7 @@ void pbft_parts_close(struct daemon *d)
 {
 	close_replica(d);
 	pbft_desks_close(&d->steward.desks);
+	pbft_key_file_check(&d->steward.papers, U64_MAX);
 	pbft_papers_close(&d->steward.papers);
 	close_state(d);
 	remove_pidfile(d);

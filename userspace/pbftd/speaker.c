@@ -7,6 +7,7 @@
 
 #define AGAIN		(PBFT_WORD_LIFE / 3)
 #define TRY_AGAIN	NSEC_PER_SEC
+#define CHECK_AGAIN	(20 * NSEC_PER_MSEC)
 #define SHOW_WAITING	(200 * NSEC_PER_MSEC)
 
 /* ---- words: each returns the length of @op, or 0 if there is nothing to say ------------- */
@@ -33,6 +34,18 @@ static u32 not_ready(struct pbft_steward *s, const char *why)
 	return 0;
 }
 
+/* Answers and measurements take a moment, so the reason is logged only when it lasts. */
+static u32 not_ready_yet(struct pbft_steward *s, struct pbft_members_op *op, u64 now, u64 *due)
+{
+	if (now - s->speaker.asked_at < PBFT_OVERDUE)
+		*due = now + CHECK_AGAIN;
+	else
+		not_ready(s, s->papers.err);
+	if (!pbft_readiness_needs_probe(s->papers.cluster, s->members.next))
+		return 0;
+	return pbft_members_op(op, PBFT_MEMBERS_PAD, NULL, 0);
+}
+
 static u32 say_ready(struct pbft_steward *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	const struct pbft_members *m = &s->members;
@@ -51,6 +64,8 @@ static u32 say_ready(struct pbft_steward *s, struct pbft_members_op *op, u64 now
 	if (pbft_handover_prepare(p, m->next) ||
 	    pbft_desk_open(&s->desks, p, &pbft_cluster_serial(m->next, p->self->serial)->endpoint))
 		return not_ready(s, p->err);
+	if (pbft_readiness_check(&s->speaker.readiness, p, s->st, m->next, now))
+		return not_ready_yet(s, op, now, due);
 	if (pbft_pubkey(r.public_key, p->next_key))
 		return not_ready(s, "out of memory");
 	memcpy(r.sign_key, p->next_sign_key, sizeof(r.sign_key));
@@ -105,6 +120,8 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 
 	sp->busy = false;
 	sp->ended = err;
+	if (!err)
+		pbft_readiness_round_trip(&sp->readiness, now_ns() - sp->sent_at);
 	if (!err && pbft_is_members_op(result, len) && ((const struct pbft_members_op *)result)->code)
 		sp->due[sp->type] = now_ns() + TRY_AGAIN;
 	if (err || sp->type != PBFT_MEMBERS_SHOW)
@@ -139,6 +156,7 @@ static void notice(struct pbft_steward *s, u64 now)
 	sp->change = s->members.is.next.since;
 	sp->asked_at = now;
 	sp->not_ready[0] = 0;
+	pbft_readiness_end(&sp->readiness);
 	sp->due[PBFT_MEMBERS_READY] = 0;
 	sp->due[PBFT_MEMBERS_SHOW] = 0;
 }
@@ -156,6 +174,7 @@ static void speak(struct pbft_steward *s, u64 now)
 	if (!len || open_client(sp, &s->papers))
 		return;
 	sp->type = op.code;
+	sp->sent_at = now_ns();
 	sp->busy = !pbft_client_submit(sp->client, &op, len, 0, answered, s);
 	sp->ended = !sp->busy;
 	pbft_client_poll(sp->client, 0);
@@ -170,6 +189,8 @@ u64 pbft_speaker_tick(struct pbft_steward *s, u64 now)
 		pbft_speaker_end(sp);
 	else if (!sp->busy && !s->news)
 		speak(s, now);
+	if (sp->due[PBFT_MEMBERS_READY] > now)
+		return min(pbft_client_deadline(sp->client), sp->due[PBFT_MEMBERS_READY]);
 	return pbft_client_deadline(sp->client);
 }
 
@@ -180,6 +201,7 @@ int pbft_speaker_fd(const struct pbft_speaker *sp)
 
 void pbft_speaker_end(struct pbft_speaker *sp)
 {
+	pbft_readiness_end(&sp->readiness);
 	pbft_client_close(sp->client);
 	pbft_cluster_close(sp->cluster);
 	free(sp->fetch.bytes);

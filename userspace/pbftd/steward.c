@@ -7,6 +7,7 @@
 #define ASK_WAITING	(200 * NSEC_PER_MSEC)
 #define ASK_STILL	NSEC_PER_SEC
 #define ASK_MOVING	(600 * NSEC_PER_SEC)
+#define SIZE_STEP	(1u << 20)	/* bytes by which the published size of the state may be off */
 
 void pbft_steward_begin(struct pbft_steward *s, struct pbft_store *st, struct pbft_backend *b)
 {
@@ -98,6 +99,8 @@ static int take_news(struct pbft_steward *s)
 	s->st->opts.file = p->cluster;
 	if (rc || !p->self)
 		return rc ?: PBFT_STEWARD_ANEW;
+	if (p->no_endpoint)
+		return 0;
 	return pbft_desk_open(&s->desks, p, &p->self->endpoint) ?: tell_replica(s);
 }
 
@@ -117,6 +120,19 @@ static int found(struct pbft_steward *s, u64 now)
 	rc = rc ?: pbft_gather_tick(g, p, pbft_topic(p->cluster, PBFT_FOUNDING), ASK_STILL, now);
 	s->due = min(s->due, g->look_at);
 	return rc;
+}
+
+/* While a change is pending, the clock reading in them has to be fresh. */
+static int publish_requirements(struct pbft_steward *s, u64 now)
+{
+	const u64 size = s->st->used / SIZE_STEP;
+	const bool outdated = s->members.next || s->published_size != size;
+
+	if (s->published_at && !(outdated && now - s->published_at >= NSEC_PER_SEC))
+		return 0;
+	s->published_at = now;
+	s->published_size = size;
+	return pbft_requirements_publish(&s->papers, s->st);
 }
 
 /* A copy of the last state is final and durable. It may turn out wrong, and be replaced. */
@@ -187,6 +203,9 @@ int pbft_steward_tick(struct pbft_steward *s, u64 now)
 
 	if (!s->papers.cluster)
 		return without_papers(s);
+	pbft_key_file_check(&s->papers, now);
+	if (s->backend && s->members.next)
+		pbft_readiness_batch(&s->speaker.readiness, &s->st->head);
 	if (!s->st || (now < s->due && !state_has_news(s) && !to_sign(s)))
 		return 0;
 	s->due = now + TICK;
@@ -196,7 +215,7 @@ int pbft_steward_tick(struct pbft_steward *s, u64 now)
 	if (rc || !pbft_papers_live(&s->papers))
 		return rc;
 	rc = pbft_papers_release(&s->papers, is_released(s)) ?: close_epoch(s, now) ?:
-	     s->backend ? found(s, now) : 0;
+	     (s->backend ? found(s, now) ?: publish_requirements(s, now) : 0);
 	if (rc || !s->papers.self)
 		return rc;
 	pbft_roll_call(s, now);

@@ -10,6 +10,7 @@
 
 #include "desk.h"
 #include "gather.h"
+#include "readiness.h"
 
 /* A member's voice in the log: a client with one operation at a time. */
 struct pbft_speaker {
@@ -21,6 +22,8 @@ struct pbft_speaker {
 	struct pbft_members_fetch fetch;
 	u64 change, asked_at;		/* we were asked to be ready for the one that began then */
 	char not_ready[PBFT_ERR_MAX];	/* as the log was told */
+	struct pbft_readiness readiness;
+	u64 sent_at;			/* of the operation under way */
 	u64 missing;			/* voters, as we said last */
 };
 
@@ -46,6 +49,7 @@ struct pbft_steward {
 	struct pbft_speaker speaker;
 	struct pbft_roll roll;
 	u64 seq, moved_at;		/* of the state */
+	u64 published_at, published_size;	/* of our requirements */
 	u64 due;
 };
 
