@@ -81,6 +81,11 @@ bool pbft_epoch_reads(u64 end, u64 seq)
 	return !end || seq < end;
 }
 
+bool pbft_epoch_fetches(u64 end, u64 at, u64 target)
+{
+	return !end || at < end || target >= end;
+}
+
 u64 pbft_epoch_room(u64 end, u64 room)
 {
 	return end ? min(end, room) : room;

@@ -38,6 +38,12 @@ bool pbft_epoch_closed(const struct pbft_config *cfg, u64 signers);
 bool pbft_epoch_executes(u64 end, u64 seq);
 /* May it answer a READ from the state after batch @seq? */
 bool pbft_epoch_reads(u64 end, u64 seq);
+/*
+ * May the state after batch @target replace an undamaged one at @at? A daemon may have executed
+ * up to the end before it sees the request of its core. It may have signed that state, so it
+ * must keep it. The core asks for a newer one after a while.
+ */
+bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /* What it tells pbft_allow_logged(), if it has room up to batch @room. */
 u64 pbft_epoch_room(u64 end, u64 room);
 

@@ -129,6 +129,9 @@ void app_fetch(struct sim_node *node, const struct app_item *it)
 {
 	struct sim_app *app = &node->app;
 
+	if (!app->state.corrupt &&
+	    !pbft_epoch_fetches(members_end(node), app->state.head.seq, it->head.seq))
+		return;
 	trace(node->sim, "%s fetches state %llu", trace_end(node->id),
 	      (unsigned long long)it->head.seq);
 	app->fetch = *it;

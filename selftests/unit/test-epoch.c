@@ -24,6 +24,9 @@ static void test_end(void)
 	   "nothing executes above it");
 	ok(pbft_epoch_reads(0, 9) && pbft_epoch_reads(8, 7) && !pbft_epoch_reads(8, 8),
 	   "nothing is read at it");
+	ok(pbft_epoch_fetches(0, 8, 4) && pbft_epoch_fetches(8, 7, 4) &&
+	   pbft_epoch_fetches(8, 8, 8) && !pbft_epoch_fetches(8, 8, 4),
+	   "the state at it is not replaced by an older one");
 	ok(pbft_epoch_room(0, 9) == 9 && pbft_epoch_room(8, 9) == 8 && pbft_epoch_room(8, 7) == 7,
 	   "no room is promised beyond it");
 }

@@ -593,6 +593,8 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 		pbft_trace_start(&app->trace, now_ns(), head->seq);
 		pbft_log(LOG_WARNING, "the state at batch %llu is another here than on the other replicas: what was executed, or the database, differs",
 			 (unsigned long long)head->seq);
+	} else if (!pbft_epoch_fetches(pbft_store_end(app->st), app->st->head.seq, head->seq)) {
+		return;
 	}
 	check_store(app, pbft_store_keep(app->st));
 	app->fetch.wanted = true;
