@@ -6,14 +6,18 @@
 #	make.sh BIN .../counter.py && tar -cSJf service-NAME.tar.xz *
 #	make.sh BIN redis && tar -cSJf redis-NAME.tar.xz *
 #	make.sh BIN members && tar -cSJf members-NAME.tar.xz *
+#	make.sh BIN limit && tar -cSJf limit-NAME.tar.xz *
 #	make.sh BIN open && tar -cSJf open-NAME.tar.xz *
 set -eu
 bin=$(realpath "$1")
-pids=() service=() settings=()
+pids=() service=() settings=() size=()
 if [ "${2-}" = redis ]; then
 	service=(--service redis)
 elif [ "${2-}" = open ]; then
 	settings=(--set OpenClients=yes)
+elif [ "${2-}" = limit ]; then
+	settings=(--set Window=16 --set CheckpointInterval=8)
+	size=(--map-size 1M --journal-size 16M)
 elif [ $# -gt 1 ] && [ "$2" != members ]; then
 	cp "$2" service
 	service=(--service exec:./service)
@@ -23,7 +27,7 @@ fi
 start()
 {
 	"$bin/pbftd" --userspace -c cluster.conf -k "keys/replica-$1.key" --self "$1" --db "db$1" \
-		--journal "j$1" "${service[@]}" "${@:2}" >>"log$1" 2>&1 &
+		--journal "j$1" "${service[@]}" "${size[@]}" "${@:2}" >>"log$1" 2>&1 &
 	pids[$1]=$!
 }
 
@@ -61,6 +65,19 @@ if [ "${2-}" = members ]; then
 	end TERM 1 2
 	end KILL 0
 	rm -f log? present.conf db?/control
+	exit
+fi
+
+# All four have voted for a limit of 1 MiB, and the store has no room for another large value.
+if [ "${2-}" = limit ]; then
+	for i in 0 1 2 3; do
+		until grep -q 'agreed on a store limit' log$i; do sleep 0.1; done
+	done
+	for ((i = 0; i < 20; i++)); do kv 100 put "large/$i" "$(printf %050000d $i)"; done
+	kv 100 -0 dump >dump.expected
+	end TERM 1 2
+	end KILL 0 3
+	rm -f log? db?/control
 	exit
 fi
 

@@ -58,6 +58,22 @@ for archive in "$USER_TEST"/selftests/released/cluster-*.tar.xz; do
 	check "$version: a database can be verified" "$bin/pbftd" --dump-head --check --db db1
 done
 
+is_full() { ! kv 100 put more "$(printf %050000d 0)" 2>err && grep -q full err; }
+
+# Replica 0 comes back with the default --map-size, and one vote does not raise the limit.
+for archive in "$USER_TEST"/selftests/released/limit-*.tar.xz; do
+	unpack "$archive"
+	for i in 0 1 2 3; do ln -s db$i db.$i; done
+	start 0 --journal j0
+	for i in 1 2 3; do start $i --journal j$i --map-size 1M; done
+	kv 100 -0 dump >dump.now
+	check "$version: the cluster has all that was stored" cmp dump.expected dump.now
+	check "$version: a replica takes the limit from its state" \
+		within 60 grep -q 'agreed on a store limit of 1048576 bytes' log.0
+	check "$version: and the store is still full" is_full
+	stop_stored
+done
+
 for archive in "$USER_TEST"/selftests/released/service-*.tar.xz; do
 	if ! command -v python3 >/dev/null; then
 		skip "$(basename "$archive")" "there is no python3"
