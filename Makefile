@@ -30,7 +30,7 @@ core-src := $(wildcard kmod/core/*.c)
 include $(wildcard userspace/*/build.mk selftests/*/build.mk scripts/*/build.mk)
 include scripts/packaging/install.mk
 
-.PHONY: all userspace modules check quick try demo sim install uninstall modules_install \
+.PHONY: all userspace modules check check-all quick try demo sim install uninstall modules_install \
 	dkms-install deps clean help
 .DEFAULT_GOAL := all
 
@@ -40,8 +40,9 @@ help:
 	@echo 'make             userspace programs and pbft.ko, into $(B)/'
 	@echo 'make demo        four VMs, one replicated log, a killed primary: the main job'
 	@echo 'make try         four replicas on this machine, and a prompt for their store'
-	@echo 'make check       all tests; installs what it needs; ALL=1 also those that passed before'
-	@echo '                 with the same inputs; STEPS="units sim": only these'
+	@echo 'make check       the tests that a change usually breaks, and the linters; installs what'
+	@echo '                 it needs; STEPS="units sim": only these'
+	@echo 'make check-all   all tests, the debug kernel included; ALL=1 ignores cached passes'
 	@echo 'make quick       the tests to run before a commit: under three minutes'
 	@echo 'make sim         the simulator: SEEDS=N START=S REPLICAS=n'
 	@echo 'make fuzz        the fuzzers: FUZZ_TIME=seconds each (clang, libclang-rt-14-dev)'
@@ -74,6 +75,7 @@ help:
 	@echo 'make modules_install   pbft.ko for the running kernel (or KVER=)'
 	@echo 'make dkms-install      sources for DKMS, below $(PREFIX_SRC)'
 	@echo 'make deb         Debian packages, into $(B)/deb'
+	@echo 'make compile_commands.json   for clangd and other tools'
 	@echo 'make deps        Debian packages that are missing'
 
 deps:
@@ -81,6 +83,16 @@ deps:
 
 check:
 	ALL=$(ALL) scripts/check.py $(STEPS)
+
+check-all:
+	ALL=$(ALL) scripts/check.py all
+
+# For clangd and other tools. Only what is compiled gets an entry, so the build starts afresh.
+.PHONY: compile_commands.json
+compile_commands.json:
+	scripts/deps.sh build kmod editor
+	rm -rf $(B)/bear
+	bear --output $@ -- $(MAKE) -s -j$(shell nproc) B=$(B)/bear KDIR=$(abspath $(KDIR)) userspace modules
 
 # In under three minutes: what to run before each commit.
 quick:

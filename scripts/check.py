@@ -1,15 +1,17 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""All tests, side by side where they can be.
+"""Run the tests, in parallel where possible.
 
-usage: scripts/check.py [STEP...]      (default: all; `list` names them)
-       scripts/check.py quick          what a developer runs before each commit
+usage: scripts/check.py             the steps that a change usually breaks
+       scripts/check.py all         every step
+       scripts/check.py STEP...     only these; `list` prints their names
+       scripts/check.py quick       what a developer runs before each commit
 
-After the build there are two queues. One has what needs virtual machines, one after the other.
-The other keeps the processors busy with all the rest, which gives way to the machines; only the
-short tests, which come first there, do not. Each test's output goes to build/check/TEST.log. TAP
-lines in it are counted; any other test counts as one. What takes long and depends on few files
-runs only when these have changed: scripts/once.py. ALL=1 runs it in any case.
+After the build there are two queues. One runs the tests that need virtual machines, one at a time.
+The other keeps the processors busy with the rest, at a lower priority except for the short tests.
+Each test's output goes to build/check/TEST.log. TAP lines in it are counted; any other test counts
+as one. A slow step is skipped if it has passed in this build directory with the same inputs
+(scripts/once.py). ALL=1 runs it in any case.
 
 Ends with "N passed, N failed, N skipped".
 """
@@ -32,9 +34,23 @@ SHOWN = 25              # last lines of a log that are shown when its test fails
 GRACE = 20              # seconds for a test to clean up after its time is over
 STATIC = "scripts/static.sh"
 CHEAP_STATIC = "kerneldoc", "lua", "floors", "netlink", "mutants"
+LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "python"
 # These take much of a processor, so `quick` does without them.
 DEAR = ("unit-journal-io", "user-released-cluster", "user-upgrade-by-turns", "user-members-cuts",
-        "user-members-epochs")
+        "user-members-epochs", "user-members-slow")
+# Only `all` runs these steps. Each has the changes after which it should be run.
+SLOW = {
+    "static-module": "the module",
+    "coverage": "the core",
+    "scenarios-prove": "the core, the scenarios or the mutants",
+    "prove": "the wire decoders",
+    "model": "the view change",
+    "vms": "the VM runner",
+    "installed": "installation or DKMS",
+    "packages": "packaging or the systemd units",
+    "other-kernels": "the module",
+    "debug-kernel": "the module or the core",
+}
 
 
 @dataclasses.dataclass
@@ -86,10 +102,11 @@ def cpu_tests() -> dict[str, list[Test]]:
         "scenarios": [Test("scenarios", [f"{B}/bin/pbft-scenario", "selftests/scenarios"], nice=0)],
         "bench-insn": [make("bench-insn")],
         "static": [Test("static", [STATIC, *CHEAP_STATIC]),
-                   *(once(f"static-{check}".replace("_", "-"), STATIC, check)
-                     for check in ("style_programs", "style_tests", "shell", "python"))],
-        "static-module": [once("static-module", STATIC, "w1", "style_kernel", "clang",
-                               "coccinelle")],
+                   *(Test(f"static-{check}".replace("_", "-"), [STATIC, check])
+                     for check in LINTERS)],
+        "torture": [Test("torture", ["selftests/torture/torture.py", "--start", "1",
+                                     "--seeds", "6"], nice=0)],
+        "static-module": [once("static-module", STATIC, "clang", "coccinelle")],
         # it runs unit tests that go by the clock
         "coverage": [once("coverage", "selftests/coverage/check.sh", nice=0)],
         "fuzz": [make("fuzz", f"FUZZ_TIME={seconds}")],
@@ -112,6 +129,8 @@ def vm_tests() -> dict[str, list[Test]]:
                                     "7000,7100"], tap=False, nice=0)],
         "packages": [once("packages", "scripts/packaging/test.sh", nice=0)],
         "other-kernels": [once("other-kernels", "scripts/check-kernels.sh", nice=0)],
+        "debug-kernel": [Test("debug-kernel", ["make", "-s", "check-debug", f"B={B}"], limit=14400,
+                              nice=0)],
     }
 
 
@@ -238,7 +257,9 @@ def main() -> int:
     os.makedirs(LOGS, exist_ok=True)
     began = time.monotonic()
     steps = ["build", *cpu_tests(), *vm_tests()]
-    wanted = sys.argv[1:] or steps
+    wanted = sys.argv[1:] or [name for name in steps if name not in SLOW]
+    if wanted == ["all"]:
+        wanted = steps
     if wanted == ["list"]:
         print("\n".join(steps))
         return 0
@@ -261,6 +282,10 @@ def main() -> int:
                 for name in tests:
                     for test in tests[name] if name in wanted else []:
                         pool.submit(check.run, test)
+    if not sys.argv[1:]:
+        print("Left out, and run by `make check-all`:")
+        for name, when in SLOW.items():
+            print(f"  {name:16} run it after a change of {when}")
     print("".join(f"{line}\n" for line in check.wrong), end="")
     print(f"took {time.monotonic() - began:.0f} s")
     print(f"{check.passed} passed, {check.failed} failed, {check.skipped} skipped")

@@ -16,7 +16,8 @@
 #   peers   etcd and a load for it, for bench-peers
 #   profile perf, for bench-profile
 #   tracing perf and bpftrace, for check-tracing
-#   check   all but peers, profile, tracing, arm64 and debian13, and what only the tests use
+#   editor  bear, for compile_commands.json
+#   check   all but peers, profile, tracing, editor, arm64 and debian13; and what only tests use
 #
 # Without a group: build, kmod and vm. Quiet, and quick when nothing is missing.
 # Not root: prints the command to run, and fails.
@@ -69,6 +70,7 @@ for group; do
 	peers) wanted="$wanted $peers" ;;
 	profile) wanted="$wanted $profile" ;;
 	tracing) wanted="$wanted $tracing" ;;
+	editor) wanted="$wanted bear" ;;
 	check) wanted="$wanted $check" kernel=yes promtool=yes ;;
 	-h | --help) usage; exit 0 ;;
 	*) usage >&2; exit 2 ;;

@@ -4,10 +4,10 @@
 
 usage: once.py NAME SCRIPT [ARGUMENT...]
 
-`SCRIPT -i ARGUMENT...` prints what the result depends on: names of files, of which the content
-counts, and any other lines, such as versions of tools. Their digest is kept in scripts/passed.txt
-when the test has passed and has skipped nothing. Commit that file, and nobody repeats the test;
-never edit it. Output is TAP. With ALL=1 in the environment the test runs in any case.
+`SCRIPT -i ARGUMENT...` prints what the result depends on: names of files, whose content counts,
+and any other lines, such as versions of tools. When the test has passed and has skipped nothing,
+their digest is cached in build/passed.txt. Output is TAP. With ALL=1 in the environment the test
+runs in any case.
 """
 import fcntl
 import hashlib
@@ -16,7 +16,7 @@ import subprocess
 import sys
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-PASSED = os.environ.get("PASSED") or os.path.join(TOP, "scripts/passed.txt")
+PASSED = os.environ.get("PASSED") or os.path.join(TOP, os.environ.get("B", "build"), "passed.txt")
 HEAD = "# Written by scripts/once.py, when a test has passed: its name, a digest of its inputs.\n"
 
 
@@ -36,6 +36,7 @@ def digest(command: list[str]) -> str:
 
 def record(name: str, value: str) -> None:
     """Several may do so at a time."""
+    os.makedirs(os.path.dirname(PASSED), exist_ok=True)
     with open(PASSED, "a+", encoding="ascii") as text:
         fcntl.flock(text, fcntl.LOCK_EX)
         text.seek(0)
