@@ -65,6 +65,8 @@ printf 'a\0001\0b\00012' >short
 check "a dump -0 cut inside a value" fails 2 truncated kv 100 -0 load short
 head -c -3 expected >short
 check "a dump --json cut inside a record" fails 2 truncated kv 100 load short
+check "with --backup, a file that is empty" fails 2 truncated kv 100 --backup load /dev/null
+check "or that is no backup" fails 2 'not a part of a backup' kv 100 --backup load expected
 check "none of them has stored anything" has /dev/null
 
 { printf '\377\376' && sed 's/$/\r/' backup | iconv -f UTF-8 -t UTF-16LE; } | kv 100 load - >out &&

@@ -104,7 +104,7 @@ static int load(struct tool *t, const char *path, enum records_kind kind)
 
 int cmd_load(struct tool *t, int argc, char **argv)
 {
-	return load(t, argv[0], RECORDS_TABLE);
+	return load(t, argv[0], t->backup ? RECORDS_BACKUP : RECORDS_TABLE);
 }
 
 int cmd_load_dpkg(struct tool *t, int argc, char **argv)

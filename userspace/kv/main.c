@@ -59,7 +59,8 @@ static void help(FILE *out)
 	      "  -t, --timeout TIME   for one operation: 500ms, 2min, or seconds; default 60,\n"
 	      "                       0: for ever\n"
 	      "  -0, --null           records and keys end with NUL instead of newline\n"
-	      "      --backup         dump: any bytes, and a checksum that load verifies\n"
+	      "      --backup         dump: any bytes, and a checksum that load verifies;\n"
+	      "                       load, verify: accept nothing else\n"
 	      "      --acked FILE     load: append every acknowledged key;\n"
 	      "                       verify: check only the keys in it\n"
 	      "      --logged         put: done when its order is final, before it is executed\n"
@@ -286,8 +287,9 @@ static int run(int argc, char **argv)
 		complain("--logged goes with put only");
 		return EXIT_USAGE;
 	}
-	if (cmd && tool.backup && cmd->run != cmd_dump) {
-		complain("--backup goes with dump only: load and verify recognize a backup");
+	if (cmd && tool.backup && cmd->run != cmd_dump && cmd->run != cmd_load &&
+	    cmd->run != cmd_verify) {
+		complain("--backup goes with dump, load and verify only");
 		return EXIT_USAGE;
 	}
 	ret = EXIT_USAGE;

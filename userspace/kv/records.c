@@ -141,7 +141,7 @@ static bool has_blank_end(const u8 *s, u32 len, bool or_beginning)
 
 /* Whatever bytes a line has, they are stored. These count records where that may be unintended. */
 struct doubts {
-	unsigned long long quotes, blank_keys, blank_values, foreign, nuls, bare;
+	unsigned long long quotes, blank_keys, blank_values, foreign, nuls, bare, tabs;
 	bool first_bare;
 };
 
@@ -151,6 +151,7 @@ static void count_doubts(struct doubts *d, const struct record *v, bool first)
 	d->blank_keys += has_blank_end(v->key, v->klen, true);
 	d->blank_values += has_blank_end(v->value, v->vlen, false);
 	d->nuls += !!memchr(v->key, '\0', v->klen);
+	d->tabs += !!memchr(v->value, '\t', v->vlen);
 	d->bare += !v->vlen;
 	d->first_bare |= first && !v->vlen;
 	d->foreign += !pbft_text_is_utf8(v->key, v->klen) || !pbft_text_is_utf8(v->value, v->vlen);
@@ -167,6 +168,9 @@ static void report_doubts(const struct records *r, const struct doubts *d)
 			 d->blank_keys);
 	if (d->blank_values == r->count)
 		complain("%s: all values are taken with the blank at their end", path);
+	else if (d->tabs == r->count && r->count > 1)
+		complain("%s: all lines have more than two columns: the further ones are taken as a part of the value",
+			 path);
 	if (d->bare == 1 && r->count > 2 && d->first_bare)
 		complain("%s: the first line has no value, like a title, and is taken as a record",
 			 path);
@@ -262,11 +266,16 @@ static bool is_json(struct records *r)
 
 bool records_open(struct records *r, const char *path, enum records_kind kind, bool nul)
 {
-	*r = (struct records){ .nul = nul && kind != RECORDS_DPKG };
+	*r = (struct records){
+		.nul = nul && (kind == RECORDS_TABLE || kind == RECORDS_KEYS),
+		.only_backup = kind == RECORDS_BACKUP,
+	};
 	if (!input_open(&r->in, path) || (!r->nul && !input_decode(&r->in)))
 		return false;
 	if (kind == RECORDS_TABLE)
 		r->parse = is_json(r) ? records_parse_json : nul ? parse_pair : parse_line;
+	else if (kind == RECORDS_BACKUP)
+		r->parse = records_parse_json;
 	else
 		r->parse = kind == RECORDS_DPKG ? records_parse_dpkg : parse_key;
 	return (r->nul || unify_lines(&r->in, r->parse == parse_line)) && check_all(r);

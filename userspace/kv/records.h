@@ -16,6 +16,7 @@ struct record {
 
 enum records_kind {
 	RECORDS_TABLE,		/* any format of dump */
+	RECORDS_BACKUP,		/* only that of dump --backup */
 	RECORDS_DPKG,		/* a dpkg status file */
 	RECORDS_KEYS,		/* keys alone */
 };
@@ -25,7 +26,7 @@ enum next { NEXT_FAILED = -1, NEXT_END, NEXT_RECORD };
 struct records {
 	struct input in;
 	enum next (*parse)(struct records *r, struct record *out);
-	bool nul;
+	bool nul, only_backup;
 	u64 count;		/* of records in the file */
 	bool ascending;		/* by key, so no key comes twice */
 
@@ -33,6 +34,7 @@ struct records {
 		u64 done, line;
 		bool unterminated;	/* the last line has no line end */
 		bool in_backup;		/* between its header and its trailer */
+		bool had_backup;
 		struct backup_sum sum;
 	} pass;
 };

@@ -52,6 +52,8 @@ static enum next take_record(struct records *r, struct json_object *o, struct re
 	static u8 key[PBFT_KV_KEY_MAX], value[PBFT_KV_VALUE_MAX];
 	size_t klen, vlen;
 
+	if (r->only_backup && !r->pass.in_backup)
+		return malformed(r, "is not a part of a backup");
 	if (!bytes_field(o, "key", "key_hex", key, sizeof(key), &klen) ||
 	    !bytes_field(o, "value", "value_hex", value, sizeof(value), &vlen) ||
 	    json_object_object_length(o) != 2)
@@ -73,6 +75,7 @@ static enum next take_header(struct records *r, struct json_object *o)
 	    json_object_get_int(json_object_object_get(o, "version")) != BACKUP_VERSION)
 		return malformed(r, "names a format or a version that this program does not know");
 	r->pass.in_backup = true;
+	r->pass.had_backup = true;
 	r->pass.sum = (struct backup_sum){ 0 };
 	return NEXT_END;
 }
@@ -139,7 +142,7 @@ enum next records_parse_json(struct records *r, struct record *out)
 		if (len)
 			next = take_line(r, line, len, out);
 	}
-	if (next != NEXT_END || !r->pass.in_backup)
+	if (next != NEXT_END || (!r->pass.in_backup && (r->pass.had_backup || !r->only_backup)))
 		return next;
 	if (input_good(&r->in))
 		complain("%s is truncated, or its dump failed: there is no checksum after %llu records",

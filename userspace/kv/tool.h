@@ -33,7 +33,7 @@ struct tool {
 	struct pbft_open_client *open;	/* in its place, with --open */
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
 	bool nul;		/* records end with NUL, not newline */
-	bool backup;		/* dump writes the format that shows whether it is complete */
+	bool backup;		/* the format that shows whether it is complete */
 	bool quiet;
 	bool logged;		/* put is done when its order is final */
 	const char *acked;	/* file of acknowledged keys, or NULL */

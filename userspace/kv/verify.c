@@ -207,7 +207,7 @@ static int verify(struct tool *t, const char *path, enum records_kind kind)
 
 int cmd_verify(struct tool *t, int argc, char **argv)
 {
-	return verify(t, argv[0], RECORDS_TABLE);
+	return verify(t, argv[0], t->backup ? RECORDS_BACKUP : RECORDS_TABLE);
 }
 
 int cmd_verify_dpkg(struct tool *t, int argc, char **argv)
