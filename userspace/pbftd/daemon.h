@@ -6,6 +6,7 @@
 #include "app.h"
 #include "control.h"
 #include "limit_voter.h"
+#include "file_watch.h"
 #include "metrics.h"
 #include "notify.h"
 #include "relay.h"
@@ -31,6 +32,7 @@ struct daemon {
 	bool careful;		/* nothing is tentative: the service has failed */
 	bool ready;		/* the log says so */
 	struct pbft_watchdog watchdog;
+	struct pbft_file_watch files;
 	char err[PBFT_ERR_MAX + 256];
 };
 

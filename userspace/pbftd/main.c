@@ -141,6 +141,7 @@ static u64 next_deadline(struct daemon *d, u64 now)
 	if (d->watchdog.interval)
 		t = min(t, d->watchdog.at);
 	t = min(t, pbft_relay_deadline(&d->relay));
+	t = min(t, d->files.due);
 	t = min(t, pbft_limit_voter_deadline(&d->limit_voter));
 	return max(min(t, d->steward.due), now);
 }
@@ -272,6 +273,7 @@ static int go_round(struct daemon *d)
 		}
 		tell_usage(d, now);
 		keep_status(d, now);
+		pbft_file_watch_tick(&d->files, now);
 		pbft_watchdog_tick(&d->watchdog, now);
 		if (n > 0)
 			busy_until = now + d->o.user.busy_poll;
@@ -360,6 +362,7 @@ static int take_part(struct daemon *d)
 
 	if (rc > 0)
 		return 0;
+	pbft_file_watch_begin(&d->files, d->store, d->o.user.journal);
 	rc = rc ?: go_round(d);
 	if (rc < 0 && d->steward.desks.first && pbft_papers_live(&d->steward.papers) && d->store->failed.number)
 		return outlast_failure(d);
