@@ -3,9 +3,10 @@
 import random
 import shutil
 from collections.abc import Callable
+from pathlib import Path
 from typing import Optional
 
-from .cluster import CONF, FULL_STORE, Members, output_of
+from .cluster import CONF, FULL_SIZES, Members, output_of
 from .common import PROGRAMS
 from .machine import Machine
 from .monitor import Monitor
@@ -17,17 +18,18 @@ Steps = Callable[[Members], Optional[list[str]]]
 def change(monitor: Monitor, steps_for: Steps) -> None:
     """Submit a change until it holds. An automatic replacement may invalidate an attempt."""
     def attempt() -> bool:
-        if not monitor.cluster.refresh():
-            return False
-        steps = steps_for(monitor.cluster.members)
+        steps = steps_for(monitor.members())
         if not steps:
             return True
-        error = monitor.cluster.submit(steps)
-        monitor.log(f"change {' '.join(steps)}: {error or 'done'}")
-        return not error
+        Path("change").write_text(output_of("change", "-c", CONF, *steps))
+        output_of("sign", "change", "-c", CONF, "-k", "admin.key")
+        monitor.log(f"change {' '.join(steps)}")
+        succeeded, text = monitor.ask("submit", "change")
+        monitor.log("the change holds" if succeeded else text)
+        return succeeded
 
     monitor.wait("a change of the cluster", attempt, 0.2)
-    monitor.refresh_members()
+    monitor.members()
 
 
 def add_standby(monitor: Monitor, replace_after: str) -> None:
@@ -46,7 +48,7 @@ def await_replacement(monitor: Monitor, unreachable: set[Machine], impaired: set
     cluster = monitor.cluster
 
     def replaced() -> bool:
-        return cluster.refresh() and impaired.issuperset(cluster.members.standbys)
+        return impaired.issuperset(monitor.members().standbys)
 
     if unreachable.intersection(cluster.members.voters):
         monitor.wait("an automatic replacement", replaced, 0.3)
@@ -83,8 +85,7 @@ def membership(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> 
         public = output_of("pubkey", f"keys/{number}.key").strip()
 
         def registered() -> bool:
-            with open(CONF, encoding="utf-8") as conf:
-                return public in conf.read()
+            return public in Path(CONF).read_text()
 
         change(monitor, lambda _: None if registered() else ["client", number, public])
     else:
@@ -105,7 +106,7 @@ def local_options(monitor: Monitor, rng: random.Random, impaired: set[Machine]) 
     if "full-store" not in cluster.plan:
         cluster.map_size = rng.choice((32, 64, 1024)) << 10
     elif all(machine.programs == PROGRAMS for machine in cluster.machines):
-        cluster.map_size += FULL_STORE // rng.choice((4, 2))
+        cluster.map_size = rng.choice([size for size in FULL_SIZES if size != cluster.map_size])
     for machine in rng.sample(cluster.machines, len(cluster.machines)):
         cluster.choose_options(machine, rng)
         if machine in impaired:
@@ -120,8 +121,7 @@ def local_options(monitor: Monitor, rng: random.Random, impaired: set[Machine]) 
 
 def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     """Remove the database of a voter, its journal, or both."""
-    monitor.refresh_members()
-    voters = monitor.cluster.members.voters
+    voters = monitor.members().voters
     victim = rng.choice([m for m in voters if m.byzantine] or voters)
     database, journal = rng.choice(((True, True), (True, True), (True, False), (False, True)))
     monitor.log(f"{victim} loses" + " database" * database + " journal" * journal)

@@ -5,7 +5,7 @@ import random
 import shutil
 import subprocess
 from pathlib import Path
-from typing import NamedTuple, Optional
+from typing import Any, NamedTuple, Optional
 
 from .common import HELPERS, PROGRAMS, Failure
 from .machine import Machine
@@ -15,7 +15,7 @@ from .plan import Plan
 CONF = "cluster.conf"
 ADMIN_CLIENT = 100      # pbftctl submits changes as this client; workloads have the next ids
 CLOCK_SKEW = 60
-FULL_STORE = 1024       # KiB, the least that --map-size accepts
+FULL_SIZES = (1024, 1280, 1536)     # KiB; --map-size accepts no less
 
 
 class Members(NamedTuple):
@@ -29,13 +29,10 @@ class Members(NamedTuple):
         return sum(self.weights[m] for m in failed if m in self.voters) <= self.faults
 
 
-def pbftctl(*arguments: str) -> "subprocess.CompletedProcess[str]":
-    return subprocess.run([str(PROGRAMS / "pbftctl"), *arguments], capture_output=True, text=True,
-                          errors="replace", check=False)
-
-
 def output_of(*arguments: str) -> str:
-    done = pbftctl(*arguments)
+    """Run a command of pbftctl that needs no answer from the cluster."""
+    done = subprocess.run([PROGRAMS / "pbftctl", *arguments], capture_output=True, text=True,
+                          errors="replace", check=False)
     if done.returncode:
         raise Failure(f"pbftctl {' '.join(arguments)}: {done.stderr.strip()}")
     return done.stdout
@@ -58,7 +55,7 @@ class Cluster:
         if kernel:
             for machine in rng.sample(self.machines, rng.randint(voters - 1, len(self.machines))):
                 machine.in_kernel = True
-        self.map_size = FULL_STORE if "full-store" in plan else 64 << 10
+        self.map_size = rng.choice(FULL_SIZES[:2]) if "full-store" in plan else 64 << 10
         for machine in self.machines:
             self.choose_options(machine, rng)
         self._configure(self.machines[:voters], rng, slow=kernel)
@@ -104,30 +101,11 @@ class Cluster:
             else ["--no-offload", f"--status={machine}.status"])
         machine.options = options + [option for option in optional if rng.random() < 0.25]
 
-    def _as_client(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
-        return pbftctl(*arguments, "-c", CONF, "-k", f"keys/client-{ADMIN_CLIENT}.key")
-
-    def refresh(self) -> bool:
-        """Update the members and the cluster file. Return False if the cluster does not answer."""
-        if "administrators" not in self.plan:
-            return True
-        done = self._as_client("members", "--json", "--timeout", "2")
-        if done.returncode:
-            return False
-        answer = json.loads(done.stdout)
+    def set_members(self, answer: dict[str, Any]) -> None:
+        """Take the output of pbftctl members --json."""
         at = {machine.endpoint: machine for machine in self.machines}
         listed = sorted(answer["members"], key=lambda member: int(member["id"]))
         self.members = Members(answer["epoch"], answer["faults"],
                                [at[m["endpoint"]] for m in listed if m["role"] == "voter"],
                                [at[m["endpoint"]] for m in listed if m["role"] != "voter"],
                                {at[m["endpoint"]]: m.get("weight", 1) for m in listed})
-        return True
-
-    def submit(self, steps: list[str]) -> str:
-        """Sign and submit a change. Return an empty string if it holds, else the error."""
-        done = pbftctl("change", "-c", CONF, *steps)
-        if not done.returncode:
-            Path("change").write_text(done.stdout)
-            output_of("sign", "change", "-c", CONF, "-k", "admin.key")
-            done = self._as_client("submit", "change", "--timeout", "5")
-        return done.stderr.strip() or "failed" if done.returncode else ""

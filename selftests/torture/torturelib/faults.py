@@ -8,6 +8,7 @@ Wiped and Byzantine replicas never exceed it.
 import errno
 import random
 import signal
+import time
 from collections.abc import Callable
 
 from . import actions
@@ -18,6 +19,9 @@ from .monitor import Monitor
 from .plan import Episode
 
 YEAR = 365 * 86400
+# A replica of the old release counts as faulty when it returns after 30 seconds, because the
+# others have begun to vote on the store's limit (store-limit.rst). Only a slow run gets there.
+OLD_RELEASE_ABSENCE = 25
 
 
 class Faults:
@@ -29,6 +33,7 @@ class Faults:
         self.unreachable: set[Machine] = set()
         self.exercised: set[str] = set()
         self._injecting: list[tuple[str, Machine, int]] = []
+        self._began = time.monotonic()
         self._undo: list[Callable[[], None]] = []
 
     def inject(self, name: str) -> None:
@@ -48,6 +53,9 @@ class Faults:
     def heal(self) -> None:
         self.monitor.log("the faults end")
         self.cluster.network.heal()
+        if time.monotonic() - self._began > OLD_RELEASE_ABSENCE:
+            for machine in self.impaired:
+                machine.byzantine |= machine.programs != PROGRAMS
         for machine in self.cluster.machines:
             control = machine.injector
             control.clock_offset = control.disk_rate = control.alloc_rate = control.stale_rate = 0
@@ -146,9 +154,7 @@ def run(episode: Episode, monitor: Monitor) -> set[str]:
     """Return the features that the episode has exercised."""
     cluster, rng = monitor.cluster, random.Random(episode.seed)
     monitor.log(f"episode {episode}")
-    monitor.refresh_members()
-    if episode.action == "wipe" or "wrong-results" in episode.faults:
-        monitor.settle()
+    monitor.members()
     faults = Faults(monitor, rng)
     for name in episode.faults:
         faults.inject(name)

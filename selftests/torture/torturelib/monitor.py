@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0
 """Waits for conditions, and checks the running cluster meanwhile. This is the liveness checker."""
+import json
+import subprocess
 import time
 from collections.abc import Callable
 from typing import Any
 
 from .checkers import Digests, check_agreed_time
-from .cluster import CLOCK_SKEW, Cluster
-from .common import Failure
+from .cluster import ADMIN_CLIENT, CLOCK_SKEW, CONF, Cluster, Members
+from .common import PROGRAMS, Failure
 from .machine import Machine
 from .workloads import Workload
 
@@ -27,7 +29,7 @@ class Monitor:
     def check(self) -> None:
         machines = {machine.host: machine for machine in self.cluster.machines}
         for host, epoch, seq, digest, state in self.cluster.network.checkpoints():
-            if not machines[host].byzantine:
+            if host in machines and not machines[host].byzantine:
                 self.digests.add(machines[host].name, epoch, seq, digest, state)
         for machine in self.cluster.machines:
             machine.supervise()
@@ -64,8 +66,24 @@ class Monitor:
         for workload, goal in [(w, w.answered + operations) for w in self.workloads]:
             self.wait(f"answers to {workload.name}", lambda: workload.answered >= goal)
 
-    def refresh_members(self) -> None:
-        self.wait("pbftctl members", self.cluster.refresh)
+    def ask(self, *arguments: str) -> tuple[bool, str]:
+        """Run pbftctl as a client. Return whether it succeeded, and its output or its error."""
+        process = subprocess.Popen(
+            [PROGRAMS / "pbftctl", *arguments, "-c", CONF, "-k", f"keys/client-{ADMIN_CLIENT}.key",
+             "--timeout", "600min"],
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, errors="replace")
+        self.wait(f"pbftctl {arguments[0]}", lambda: process.poll() is not None)
+        output, error = process.communicate()
+        return (False, error.strip()) if process.returncode else (True, output)
+
+    def members(self) -> Members:
+        """Return the present members. This also updates the cluster file."""
+        if "administrators" in self.cluster.plan:
+            succeeded, text = self.ask("members", "--json")
+            if not succeeded:
+                raise Failure(text)
+            self.cluster.set_members(json.loads(text))
+        return self.cluster.members
 
     def settle(self) -> None:
         """Wait until every voter votes, and agrees with the others on a new checkpoint."""
@@ -74,9 +92,8 @@ class Monitor:
         recovered: set[tuple[int, Machine]] = set()
 
         def all_recovered() -> bool:
-            if not self.cluster.refresh():
-                return False
-            epoch, voters = self.cluster.members.epoch, self.cluster.members.voters
+            members = self.members()
+            epoch, voters = members.epoch, members.voters
             recovered.update([(epoch, m) for m in voters if (epoch, m) not in recovered
                               and self._has_recovered(m, epoch, since)])
             return all((epoch, m) in recovered for m in voters)

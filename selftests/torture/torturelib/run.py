@@ -19,6 +19,7 @@ class Run:
         self.cluster = Cluster(plan, old_release, kernel)
         self.history = History()
         self.monitor = Monitor(self.cluster, [], patience)
+        self._slowdown = 8 if kernel else 1     # the VM may be emulated
         self._replace_after = ("10s" if kernel else "1200ms") if "replace-after" in plan else "0"
 
     def start(self) -> None:
@@ -40,6 +41,7 @@ class Run:
             actions.add_standby(monitor, self._replace_after)
         monitor.workloads = workloads.create(self.plan, self.history)
         for workload in monitor.workloads:
+            workload.interval *= self._slowdown
             workload.start()
         if "full-store" in self.plan:
             monitor.wait("the store to fill", lambda: any(

@@ -8,7 +8,7 @@ from typing import Optional
 
 from .checkers import History, Ledger
 from .clients import Client, OpenClient, RedisClient, Refused, RegisteredClient, Unknown
-from .cluster import ADMIN_CLIENT, FULL_STORE
+from .cluster import ADMIN_CLIENT
 from .common import Failure
 from .plan import Plan
 
@@ -30,6 +30,7 @@ class Workload(threading.Thread):
         self.answered = 0
         self.refused = 0
         self.throttled = False
+        self.interval = PAUSE
         self.last_error = ""
         self.failure: Optional[Exception] = None
         self.stopping = threading.Event()
@@ -43,7 +44,7 @@ class Workload(threading.Thread):
         raise NotImplementedError
 
     def pause(self) -> float:
-        return self.rng.uniform(0, 2 * PAUSE) * (4 if self.throttled else 1)
+        return self.rng.uniform(0, 2 * self.interval) * (4 if self.throttled else 1)
 
     def read(self, key: str) -> Optional[bytes]:
         """Read a key, however long that takes."""
@@ -124,7 +125,7 @@ class Records(Workload):
         if stored and self.rng.random() < (0.3 if self._full else 0.05):
             self._delete(self.rng.choice(stored))
             return
-        size = FULL_STORE * 1024 // 20 if self.may_be_full else self.rng.choice((50, 50, 5000))
+        size = 50000 if self.may_be_full else self.rng.choice((50, 50, 5000))
         key, value = next(self._keys), self.rng.randbytes(self.rng.randint(size // 2, size))
         self._ledger.expect(key, value, None)
         try:
