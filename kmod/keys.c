@@ -61,8 +61,8 @@ static bool shared_secret(u8 shared[PBFT_KEY_LEN],
 }
 
 /* HMAC-SHA256 with a key no longer than a block; only for derivation. */
-static void hmac_sha256(struct pbft_digest *out, const u8 key[PBFT_KEY_LEN],
-			const void *data, size_t len)
+static void kdf_hmac(struct pbft_digest *out, const u8 key[PBFT_KEY_LEN],
+		     const void *data, size_t len)
 {
 	u8 pad[HMAC_BLOCK];
 	struct pbft_digest inner;
@@ -101,7 +101,7 @@ struct pbft_key *pbft_derive_key(const struct pbft_peer *peer,
 		pbft_kdf_fill(&kdf, id->cluster, id->epoch,
 			      peer->id, peer->public_key,
 			      id->self, id->public_key, key_id);
-	hmac_sha256(&bytes, peer->shared, &kdf, sizeof(kdf));
+	kdf_hmac(&bytes, peer->shared, &kdf, sizeof(kdf));
 	key = pbft_key_new(id->mac, key_id, bytes.b);
 	memzero_explicit(&bytes, sizeof(bytes));
 	return key;
