@@ -356,10 +356,10 @@ static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx)
 
 	rx->len = skb->len;
 	rx->data = skb->data;
-	if (!skb_is_nonlinear(skb) && IS_ALIGNED((unsigned long)skb->data, 8))
-		return PBFT_OK;
 	if (skb->len > inst->scratch_size)
 		return PBFT_DROP_LENGTH;
+	if (!skb_is_nonlinear(skb) && IS_ALIGNED((unsigned long)skb->data, 8))
+		return PBFT_OK;
 	copy = room(inst, rx);
 	if (!copy)
 		return PBFT_DROP_NOMEM;

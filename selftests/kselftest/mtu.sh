@@ -41,5 +41,26 @@ with()
 	cleanup
 }
 
+# Over IPv6 and veth the payload is linear and aligned, so the module does not have to copy it.
+oversized()
+{
+	FAMILY=6 NAME=oversized
+	make_net 4
+	check "oversized: links" set_mtu 9000
+	make_conf 4 Mtu=1400
+	start_cluster n n n n
+	head -c 2000 /dev/zero >"$T/datagram"
+	in_ns c bash -c "cat $T/datagram >/dev/udp/$(address 0)/$PORT"
+	wait_until is_dropped
+	check_is "a datagram above Mtu is dropped for its length" "$(field 0 drop_length)" 1
+	cleanup
+}
+
+is_dropped()
+{
+	[ "$(fields 0 drop_length drop_magic)" != "0 0" ]
+}
+
+oversized
 with 6 1280 1232
 with 4 9000 8972
