@@ -56,6 +56,15 @@ void f(struct hrtimer *t, enum hrtimer_restart (*fn)(struct hrtimer *))
 }
 END
 
+probe HAVE_BH_WORKQUEUE <<END
+#include <linux/workqueue.h>
+bool f(struct work_struct *work);
+bool f(struct work_struct *work)
+{
+	return queue_work(system_bh_wq, work);
+}
+END
+
 probe HAVE_UDP_TUNNEL_SOCK_SK <<END
 #include <net/udp_tunnel.h>
 void f(struct net *net, struct sock *sk, struct udp_tunnel_sock_cfg *cfg);

@@ -9,6 +9,8 @@
 
 #include <linux/eventfd.h>
 #include <linux/hrtimer.h>
+#include <linux/interrupt.h>
+#include <linux/workqueue.h>
 #include <net/genetlink.h>
 #include <net/udp_tunnel.h>
 #include "compat-probed.h"
@@ -33,6 +35,35 @@ static inline void pbft_compat_hrtimer_setup(struct hrtimer *timer,
 #else
 	hrtimer_init(timer, CLOCK_MONOTONIC, HRTIMER_MODE_ABS_SOFT);
 	timer->function = fn;
+#endif
+}
+
+/* Work that runs in softirq context. Kernels without the BH workqueue use a tasklet. */
+#ifdef HAVE_BH_WORKQUEUE
+#define pbft_compat_bh_work	work_struct
+#define pbft_compat_bh_init	INIT_WORK
+#else
+#define pbft_compat_bh_work	tasklet_struct
+#define pbft_compat_bh_init	tasklet_setup
+#endif
+
+static inline void pbft_compat_bh_queue(struct pbft_compat_bh_work *work)
+{
+#ifdef HAVE_BH_WORKQUEUE
+	queue_work(system_bh_wq, work);
+#else
+	tasklet_schedule(work);
+#endif
+}
+
+/* Wait until @work is neither queued nor running. It may queue itself again meanwhile. */
+static inline void pbft_compat_bh_drain(struct pbft_compat_bh_work *work)
+{
+#ifdef HAVE_BH_WORKQUEUE
+	while (flush_work(work))
+		cond_resched();
+#else
+	tasklet_kill(work);
 #endif
 }
 

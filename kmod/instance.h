@@ -14,7 +14,6 @@
 #define PBFT_INSTANCE_H
 
 #include <linux/hrtimer.h>
-#include <linux/interrupt.h>
 #include <linux/mutex.h>
 #include <linux/net.h>
 #include <linux/ratelimit.h>
@@ -28,6 +27,7 @@
 #include "core/core.h"
 #include "core/frag.h"
 #include "core/watch.h"
+#include "compat.h"
 #include "counters.h"
 #include "peer.h"
 
@@ -59,7 +59,7 @@ struct pbft_conf {
 	struct pbft_identity self;
 	union pbft_addr listen;
 	u32 mtu;		/* bytes of UDP payload */
-	u32 service;		/* enum pbft_service */
+	u32 service;		/* enum pbft_service_kind */
 	u32 null_reply;		/* bytes */
 	u64 recovery;		/* ns in which each replica recovers once; 0: never */
 	u8 key_id;		/* generation at the time of configuration */
@@ -120,10 +120,10 @@ struct pbft_tx {
 /* Under inst->lock. */
 struct pbft_trains {
 	u64 until;		/* messages of later batches do not wait */
-	bool due;		/* the tasklet will look at all this */
+	bool due;		/* @departure is queued */
 	u32 count;
 	struct pbft_tx waiting[PBFT_TRAINS_WAITING];
-	struct tasklet_struct departure;
+	struct pbft_compat_bh_work departure;
 };
 
 struct pbft_instance {

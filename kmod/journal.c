@@ -188,8 +188,7 @@ out_free:
 
 int __init pbft_journal_init(void)
 {
-	disk_wq = alloc_workqueue("pbft-journal",
-				  WQ_UNBOUND | WQ_MEM_RECLAIM | WQ_FREEZABLE, 0);
+	disk_wq = alloc_workqueue("pbft-journal", WQ_UNBOUND | WQ_FREEZABLE, 0);
 	return disk_wq ? 0 : -ENOMEM;
 }
 

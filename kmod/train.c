@@ -3,10 +3,10 @@
  * Trains: messages of one length to the same replicas pass the network stack as one packet.
  *
  * Only batches that overlap have such messages. While they do, PRE-PREPAREs and votes wait for a
- * tasklet. That runs when the softirq has dealt with the datagrams that were there, or at once
- * outside of one. So nothing waits for a datagram that is yet to come.
+ * bottom-half work item. That runs when the softirq has dealt with the datagrams that were there,
+ * or at once outside of one. So nothing waits for a datagram that is yet to come.
  *
- * The same tasklet ends the core's burst, so that the requests among those datagrams share a batch.
+ * The same work ends the core's burst, so that the requests among those datagrams share a batch.
  */
 #include <linux/module.h>
 #include "disk.h"
@@ -51,7 +51,7 @@ void pbft_trains_schedule(struct pbft_instance *inst)
 	if (t->due || (!t->count && !burst_is_over(inst)))
 		return;
 	t->due = true;
-	tasklet_schedule(&t->departure);
+	pbft_compat_bh_queue(&t->departure);
 }
 
 /* Move those that can go with the first of @tx behind it. Return how many that makes. */
@@ -79,9 +79,9 @@ static void end_burst(struct pbft_instance *inst)
 	pbft_unlock_and_act(inst);
 }
 
-static void depart(struct tasklet_struct *tasklet)
+static void depart(struct pbft_compat_bh_work *work)
 {
-	struct pbft_instance *inst = container_of(tasklet, struct pbft_instance, trains.departure);
+	struct pbft_instance *inst = container_of(work, struct pbft_instance, trains.departure);
 	struct pbft_tx tx[PBFT_TRAINS_WAITING];
 	struct socket *sock;
 	u32 count, i, coupled;
@@ -112,11 +112,11 @@ static void depart(struct tasklet_struct *tasklet)
 
 void pbft_trains_init(struct pbft_instance *inst)
 {
-	tasklet_setup(&inst->trains.departure, depart);
+	pbft_compat_bh_init(&inst->trains.departure, depart);
 }
 
 void pbft_trains_stop(struct pbft_instance *inst)
 {
-	tasklet_kill(&inst->trains.departure);	/* it runs first, if it is due */
+	pbft_compat_bh_drain(&inst->trains.departure);
 	inst->trains.until = 0;
 }
