@@ -42,3 +42,14 @@ check-install:
 	scripts/deps.sh build vm install
 	$(MAKE) -s -j$(shell nproc) userspace
 	scripts/install-test.sh
+
+.PHONY: check-debian13 check-arm64
+
+check-debian13:
+	scripts/deps.sh debian13
+	scripts/check-debian13.sh $(TESTS)
+
+check-arm64:
+	scripts/deps.sh build vm arm64
+	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,$(installed-progs)) modules
+	scripts/check-arm64.sh $(TESTS)

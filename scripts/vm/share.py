@@ -12,6 +12,7 @@ their time waiting for timeouts. The emulated CPUs of a VM take turns on one thr
 threads than processors each would spin while it waits for another that is not running.
 """
 import argparse
+import glob
 import os
 import queue
 import shutil
@@ -137,8 +138,8 @@ def main() -> int:
           f" failed: {' '.join(share.failed) or 'none'}")
     bad = bool(share.failed or splats.returncode)
     # of a bad run the consoles stay
-    for left in [cluster + "/initrd", cluster + ".lock"] + [cluster] * (not bad):
-        path = os.path.join(VM_DIR, "cluster", left)
+    where = os.path.join(VM_DIR, "cluster", cluster)
+    for path in [*glob.glob(where + "/*.initrd"), where + ".lock"] + [where] * (not bad):
         if os.path.isdir(path):
             shutil.rmtree(path)
         elif os.path.exists(path):

@@ -5,6 +5,9 @@ kst-progs := nl-refusals nl-events check-history evil-replica nl-fuzz udp-fuzz \
 	alloc-sites no-memlock
 progs += $(kst-progs)
 
+.PHONY: kselftest-programs
+kselftest-programs: $(addprefix $(B)/bin/,$(kst-progs))
+
 nl-refusals-src = $(wildcard $(kst)/nl-refusals*.c) $(B)/gen/extack-texts.c \
 	$(libpbft-src)
 nl-refusals-lib = $(libpbft-lib)

@@ -26,7 +26,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#ifdef __x86_64__
 #include <sys/io.h>
+#endif
 #include <sys/ioctl.h>
 #include <sys/reboot.h>
 #include <sys/signalfd.h>
@@ -78,8 +80,10 @@ static int one_status = -1;
 static void end_vm(void)
 {
 	sync();
+#ifdef __x86_64__
 	if (!ioperm(DEBUG_EXIT_PORT, 2, 1))
 		outb(0, DEBUG_EXIT_PORT);
+#endif
 	reboot(RB_POWER_OFF);
 	for (;;)
 		pause();

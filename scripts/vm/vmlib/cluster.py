@@ -58,7 +58,7 @@ def disk_options(name, logged):
             "-device", "virtio-blk-pci,drive=disk,write-cache=on"]
 
 
-def guest_command(kernel, accel, opts, name, number):
+def guest_command(kernel, opts, name, number):
     """QEMU for one VM, with paths as seen from the cluster's directory."""
     modules = ["virtio_pci", "virtio_console", "virtio_net"]
     append = f"vm.mode=serve vm.port=/dev/vport0p1 vm.name={name} vm.id={number}"
@@ -72,8 +72,9 @@ def guest_command(kernel, accel, opts, name, number):
         modules.append("virtio_blk")
         append += " vm.disk=/dev/vda"
     append += f" vm.mods={','.join(modules)} {opts.append}"
-    return qemu.command(kernel, initrd="initrd", console=name + ".console", accel=accel,
-                        smp=opts.smp, mem=opts.mem, append=append, extra=extra)
+    return qemu.command(kernel, initrd=kernel.version + ".initrd", console=name + ".console",
+                        accel=qemu.choose_accel(kernel), smp=opts.smp, mem=opts.mem,
+                        append=append, extra=extra)
 
 
 def up(opts):
@@ -104,13 +105,17 @@ def up(opts):
 
 def start_supervisor(opts, ids):
     kernel = Kernel(opts.kernel)
-    if kernel.is_uml():
-        raise VmError(f"kernel {kernel.version} has no network to other VMs: vm run only")
+    kernels = dict.fromkeys(ids, kernel)
+    for names, version in opts.kernel_of:
+        kernels.update(dict.fromkeys(expand(names, ids), Kernel(version)))
     accel = qemu.choose_accel(kernel)
     switch = helper("switch", "switch.c", static=False)
-    overlay = initramfs.overlay(files=opts.file, dirs=opts.dir,
-                                texts={"etc/hosts": hosts_file(ids)})
-    initramfs.compose(os.path.join(CLUSTER, "initrd"), kernel, overlay)
+    for each in set(kernels.values()):
+        if each.is_uml():
+            raise VmError(f"kernel {each.version} has no network to other VMs: vm run only")
+        overlay = initramfs.overlay(each, files=opts.file, dirs=opts.dir,
+                                    texts={"etc/hosts": hosts_file(ids)})
+        initramfs.compose(os.path.join(CLUSTER, each.version + ".initrd"), each, overlay)
     for name in ids:
         if name.startswith("r") and opts.disk:
             qemu.make_disk(os.path.join(CLUSTER, name + ".disk"), opts.disk)
@@ -121,7 +126,7 @@ def start_supervisor(opts, ids):
         "lifetime": opts.lifetime, "accel": accel, "kernel": kernel.version, "ids": ids,
         "logged": [n for n in ids if n.startswith("r") and opts.disk and opts.log_writes],
         "switch": [switch, *capture, str(opts.seed)] + [f"{name}={n}" for name, n in ids.items()],
-        "guests": {name: guest_command(kernel, accel, opts, name, n) for name, n in ids.items()},
+        "guests": {name: guest_command(kernels[name], opts, name, n) for name, n in ids.items()},
     }
     with open(os.path.join(CLUSTER, "plan"), "w", encoding="utf-8") as text:
         json.dump(plan, text, indent=1)

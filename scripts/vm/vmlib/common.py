@@ -115,7 +115,7 @@ def newer(path, sources):
     return all(os.stat(s).st_mtime_ns <= made for s in sources)
 
 
-def helper(name, source, static):
+def helper(name, source, static, prefix=""):
     """A C helper of ours, compiled when it is missing or old."""
     path = os.path.join(VM_DIR, "bin", name)
     source = os.path.join(VM_SRC, source)
@@ -124,12 +124,9 @@ def helper(name, source, static):
     with Locked(os.path.join(VM_DIR, "lock")):
         if not newer(path, [source]):
             os.makedirs(os.path.dirname(path), exist_ok=True)
-            argv = [tool(os.environ.get("CC", "gcc")), "-O2", "-Wall", "-Wextra"]
+            compiler = prefix + "gcc" if prefix else os.environ.get("CC", "gcc")
+            argv = [tool(compiler), "-O2", "-Wall", "-Wextra"]
             argv += (["-static"] if static else []) + ["-o", path + ".new", source]
             output_of(argv)
             os.replace(path + ".new", path)
     return path
-
-
-def agent():
-    return helper("agent", "guest/agent.c", static=True)

@@ -10,11 +10,9 @@ import json
 import os
 import shutil
 import stat
-import subprocess
 import tempfile
 
-from .common import (BUILD, SYSTEM_PATH, TOP, VM_DIR, VM_SRC, Locked, VmError, agent, output_of,
-                     tool, write_atomic)
+from .common import TOP, VM_DIR, VM_SRC, Locked, output_of, tool, write_atomic
 from .cpio import Archive
 from .kernel import inflate
 
@@ -28,7 +26,7 @@ MODULES = """
     udp_tunnel ip6_udp_tunnel veth bridge dummy ifb macvlan
     sch_netem sch_tbf sch_fq sch_htb sch_ingress cls_u32 cls_matchall act_mirred
     libcurve25519 curve25519-x86_64 hmac sha256-ssse3 sha256_generic cmac aesni-intel
-    blake2s-x86_64 libblake2s xor tun
+    blake2s-x86_64 sha2-ce libblake2s xor tun
     loop dm-mod dm-delay dm-flakey dm-log-writes
 """.split()
 
@@ -39,27 +37,16 @@ HOST_ONLY = ("unit-", "pbft-sim", "pbft-scenario", "bench-insn")
 # What a build or an editor leaves beside the tests.
 NOT_TESTS = (".c", ".h", ".o", ".d", ".a", ".pyc", ".mk", "~", ".swp")
 
-def module_path(version):
-    return os.path.join(BUILD, "kmod", version, "pbft.ko")
+def module_path(kernel):
+    return os.path.join(kernel.arch.build, "kmod", kernel.version, "pbft.ko")
 
-def test_modules(version):
+def test_modules(kernel):
     """Modules that tests load beside ours, as far as they were built."""
-    return sorted(glob.glob(os.path.join(BUILD, "kmod", version, "failsites", "*.ko")))
+    return sorted(glob.glob(os.path.join(os.path.dirname(module_path(kernel)), "failsites/*.ko")))
 
 def is_elf(path):
     with open(path, "rb") as data:
         return data.read(4) == b"\x7fELF"
-
-def libraries(path):
-    """Shared libraries of a program, its loader included."""
-    done = subprocess.run([tool("ldd"), path], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
-                          timeout=30, check=False)
-    found = []
-    for line in done.stdout.decode().splitlines():
-        if "not found" in line:
-            raise VmError(f"{path}: missing library:{line}")
-        found += [word for word in line.split() if word.startswith("/")][:1]
-    return found
 
 def guest_path(path):
     """Where a host file goes: the guest has /bin, /lib and so on in /usr."""
@@ -71,8 +58,9 @@ def guest_path(path):
 class Builder:
     """Collects a tree and remembers every host file that went into it."""
 
-    def __init__(self, archive):
+    def __init__(self, archive, arch):
         self.archive = archive
+        self.arch = arch
         self.inputs = set()
 
     def add(self, src, dst):
@@ -81,10 +69,10 @@ class Builder:
         self.archive.copy(src, dst)
         if not is_elf(src):
             return
-        for lib in libraries(src):
-            if guest_path(lib) not in self.archive.tree:
+        for where, lib in self.arch.libraries(src).items():
+            if guest_path(where) not in self.archive.tree:
                 self.inputs.add(lib)
-                self.archive.copy(lib, guest_path(lib))
+                self.archive.copy(lib, guest_path(where))
 
     def add_tree(self, src, dst, skip=()):
         for path in files_below(src, skip):
@@ -102,20 +90,21 @@ def files_below(top, skip=()):
 
 def recipe(kernel):
     """Everything that decides the base's contents, found without opening a file."""
-    host = [path for path in (shutil.which(p, path=SYSTEM_PATH) for p in PROGRAMS) if path]
-    ours = [p for p in sorted(glob.glob(os.path.join(BUILD, "bin", "*")))
+    host = [path for path in map(kernel.arch.which, PROGRAMS) if path]
+    ours = [p for p in sorted(glob.glob(os.path.join(kernel.arch.build, "bin", "*")))
             if os.path.isfile(p) and not os.path.basename(p).startswith(HOST_ONLY)]
-    pbft = module_path(kernel.version)
+    pbft = module_path(kernel)
     return {
         "kernel": kernel.modules,
-        "busybox": tool("busybox"),
+        "busybox": kernel.arch.which("busybox") or tool("busybox"),
         "host": host,
         "ours": ours,
         "pbft": pbft if os.path.isfile(pbft) else None,
-        "test modules": test_modules(kernel.version),
+        "test modules": test_modules(kernel),
         "selftests": files_below(os.path.join(TOP, "selftests"), NOT_TESTS),
-        "guest": [agent()] + [os.path.join(VM_SRC, "guest", n) for n in ("init", "load-pbft", "leak-check")],
-        "maker": [os.path.join(VM_SRC, "vmlib", n) for n in ("initramfs.py", "cpio.py")],
+        "guest": [kernel.arch.agent(), *(os.path.join(VM_SRC, "guest", n)
+                                         for n in ("init", "load-pbft", "leak-check"))],
+        "maker": [os.path.join(VM_SRC, "vmlib", n) for n in ("initramfs.py", "cpio.py", "arch.py")],
     }
 
 def signature(path):
@@ -150,7 +139,7 @@ def base(kernel):
 
 def build(kernel, wanted):
     archive = Archive()
-    builder = Builder(archive)
+    builder = Builder(archive, kernel.arch)
     skeleton(archive)
     agent_path, init, *programs = wanted["guest"]
     builder.add(agent_path, "vm/agent")
@@ -169,7 +158,8 @@ def build(kernel, wanted):
         builder.add(path, "usr/bin/" + os.path.basename(path))
     for path in wanted["selftests"]:
         builder.add(path, os.path.relpath(path, TOP))
-    for name in output_of([wanted["busybox"], "--list"]).split():
+    # The host's busybox can run here, and has the same applets as that of another architecture.
+    for name in output_of([tool("busybox"), "--list"]).split():
         if "usr/bin/" + name not in archive.tree:
             archive.link("usr/bin/" + name, "busybox")
     add_modules(builder, kernel, wanted["pbft"], wanted["test modules"])
@@ -218,7 +208,7 @@ def add_modules(builder, kernel, pbft, others):
                 out.write(plain_module(path))
         for path in [pbft] * bool(pbft) + others:
             builder.inputs.add(path)
-            output_of([tool("objcopy"), "--strip-debug", path,
+            output_of([tool(kernel.arch.prefix + "objcopy"), "--strip-debug", path,
                        os.path.join(stage, where, "extra", os.path.basename(path))])
         for path in glob.glob(os.path.join(kernel.modules, "modules.builtin*")):
             shutil.copy(path, os.path.join(stage, where))
@@ -226,10 +216,10 @@ def add_modules(builder, kernel, pbft, others):
         for path in files_below(os.path.join(stage, where)):
             builder.archive.copy(path, "usr/" + os.path.relpath(path, stage))
 
-def overlay(argv=None, files=(), dirs=(), texts=None):
+def overlay(kernel, argv=None, files=(), dirs=(), texts=None):
     """The per-VM archive: a command to run, files and trees from the host."""
     archive = Archive()
-    builder = Builder(archive)
+    builder = Builder(archive, kernel.arch)
     if argv:
         archive.file("vm/argv", b"".join(os.fsencode(a) + b"\0" for a in argv))
     for src, dst in files:

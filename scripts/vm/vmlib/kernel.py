@@ -9,6 +9,7 @@ import struct
 import subprocess
 import zlib
 
+from . import arch
 from .common import (SYSTEM_PATH, VM_DIR, VM_SRC, Locked, VmError, newer, output_of, tool,
                      write_atomic)
 
@@ -28,6 +29,7 @@ class Kernel:
             self.modules = os.path.join(root, "lib/modules", self.version)
             if os.access(self.vmlinuz, os.R_OK) and os.path.isdir(self.modules):
                 self.root = root
+                self.arch = arch.Arm64() if self.is_arm64() else arch.Host()
                 return
         raise VmError(f"no image of kernel {self.version}: run scripts/vm/fetch-kernel "
                       f"{self.version}")
@@ -35,6 +37,9 @@ class Kernel:
     def is_uml(self):
         """Is it a program of the host, and not for a machine of QEMU's?"""
         return self.has("CONFIG_UML")
+
+    def is_arm64(self):
+        return self.has("CONFIG_ARM64")
 
     def image(self):
         """What to give QEMU. Unpacked here once, since under TCG the guest takes

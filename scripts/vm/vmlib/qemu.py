@@ -4,7 +4,7 @@
 import os
 import subprocess
 
-from .common import VM_DIR, VmError, agent, die_with_parent, output_of, say, tool, write_atomic
+from .common import VM_DIR, VmError, die_with_parent, output_of, say, tool, write_atomic
 from .cpio import Archive
 
 QEMU = "qemu-system-x86_64"
@@ -14,8 +14,14 @@ PROBE_TIMEOUT = 5
 # that crashes or powers off ends QEMU with 0.
 CLEAN_EXIT = 1
 
-MACHINE = ["-M", "q35", "-nodefaults", "-no-user-config", "-no-reboot", "-display", "none",
-           "-nic", "none", "-device", "isa-debug-exit,iobase=0x501,iosize=2"]
+BARE = ["-nodefaults", "-no-user-config", "-no-reboot", "-display", "none", "-nic", "none"]
+MACHINE = ["-M", "q35", *BARE, "-device", "isa-debug-exit,iobase=0x501,iosize=2"]
+
+# An arm64 guest is always emulated. It has no exit device and powers off instead, so only the
+# agent's last frame and the console distinguish success from a crash.
+ARM64_QEMU = "qemu-system-aarch64"
+ARM64_MACHINE = ["-M", "virt", *BARE, "-accel", "tcg", "-cpu", "cortex-a72"]
+ARM64_CLEAN_EXIT = 0
 
 # loglevel=5 shows warnings, which is where WARN() and lockdep speak.
 APPEND = ("console=ttyS0 quiet loglevel=5 panic=-1 mitigations=off cryptomgr.notests "
@@ -48,7 +54,7 @@ def probe_kvm(kernel):
     """/dev/kvm may be there and yet run no guest: boot one and see."""
     archive = Archive()
     archive.node("dev/console", 0o020600, 5, 1)
-    archive.copy(agent(), "agent")
+    archive.copy(kernel.arch.agent(), "agent")
     initrd = os.path.join(VM_DIR, f"probe.{os.getpid()}.cpio")
     write_atomic(initrd, archive.bytes())
     argv = [tool(QEMU), *MACHINE, *accel_args("kvm"), "-m", "256", "-serial", "stdio",
@@ -69,6 +75,8 @@ def probe_kvm(kernel):
 
 def choose_accel(kernel):
     """kvm or tcg: $ACCEL, else the verdict of a probe, kept for this host and QEMU."""
+    if kernel.is_arm64():
+        return "tcg"
     forced = os.environ.get("ACCEL")
     if forced:
         if forced not in ("kvm", "tcg"):
@@ -102,10 +110,14 @@ def make_disk(path, megabytes):
 def command(kernel, *, initrd, console, accel, smp=1, mem=256, append="", extra=(), icount=False):
     """The command line. console: a file, to which the kernel's log is appended."""
     words = [APPEND, append]
-    if accel == "tcg":
-        words.insert(1, APPEND_TCG)
-        words.insert(2, CLOCK_ICOUNT if icount else CLOCK_TCG)
-    argv = [tool(QEMU), *MACHINE, *accel_args(accel), "-m", str(mem), "-smp", str(smp)]
+    if kernel.is_arm64():
+        words = [APPEND.replace("ttyS0", "ttyAMA0"), APPEND_TCG, append]
+        argv = [tool(ARM64_QEMU), *ARM64_MACHINE]
+    else:
+        if accel == "tcg":
+            words[1:1] = [APPEND_TCG, CLOCK_ICOUNT if icount else CLOCK_TCG]
+        argv = [tool(QEMU), *MACHINE, *accel_args(accel)]
+    argv += ["-m", str(mem), "-smp", str(smp)]
     if icount:
         if smp != 1:
             raise VmError("--icount hangs with more than one vCPU")

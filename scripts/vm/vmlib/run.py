@@ -79,7 +79,7 @@ class Machine:
         self.copier = None
         kernel = Kernel(opts.kernel)
         initrd = os.path.join(where, "initrd")
-        initramfs.compose(initrd, kernel, initramfs.overlay(opts.cmd, opts.file, opts.dir))
+        initramfs.compose(initrd, kernel, initramfs.overlay(kernel, opts.cmd, opts.file, opts.dir))
         with open(self.errors, "wb") as stderr:
             if kernel.is_uml():
                 self.start_uml(where, opts, kernel, initrd, stderr)
@@ -96,14 +96,23 @@ class Machine:
                                            port=self.port, stderr=stderr)
 
     def start_qemu(self, where, opts, kernel, initrd, stderr):
-        self.clean = qemu.CLEAN_EXIT
+        self.clean = qemu.ARM64_CLEAN_EXIT if kernel.is_arm64() else qemu.CLEAN_EXIT
         accel = "tcg" if opts.icount else qemu.choose_accel(kernel)
-        extra = ["-chardev", f"file,id=port,path={self.port}", "-serial", "chardev:port"]
-        append = f"vm.mode=run vm.port=/dev/ttyS1 {opts.append}"
+        extra = ["-chardev", f"file,id=port,path={self.port}"]
+        port, modules = "/dev/ttyS1", []
+        if kernel.is_arm64():       # its machine has only one serial port
+            extra += ["-device", "virtio-serial-pci", "-device", "virtserialport,chardev=port"]
+            port, modules = "/dev/vport0p1", ["virtio_pci", "virtio_console"]
+        else:
+            extra += ["-serial", "chardev:port"]
+        append = f"vm.mode=run vm.port={port} {opts.append}"
         if opts.disk:
             qemu.make_disk(os.path.join(where, "disk"), opts.disk)
             extra += ["-drive", "if=virtio,file=disk,format=raw,cache=writeback"]
-            append += " vm.mods=virtio_pci,virtio_blk vm.disk=/dev/vda"
+            modules += ["virtio_pci", "virtio_blk"]
+            append += " vm.disk=/dev/vda"
+        if modules:
+            append += " vm.mods=" + ",".join(modules)
         argv = qemu.command(kernel, initrd=initrd, console=self.console, accel=accel,
                             smp=opts.smp, mem=opts.mem, extra=extra, icount=opts.icount,
                             append=append)

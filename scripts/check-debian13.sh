@@ -1,0 +1,106 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# check-debian13.sh [TEST...]: build and test the project on a fresh Debian 13.
+#
+# Bootstraps Debian 13 in build/debian13 from the mirror that apt uses on this machine, and copies
+# the sources into it. There it runs deps.sh, builds everything without a warning, passes the
+# kselftests TEST... on the newest kernel of trixie-backports, and runs `make demo`. A second run
+# reuses the system and its build directory. Needs root, for chroot. Prints TAP.
+#
+# STEPS="build kernel" runs only those of: deps build kernel demo.
+# shellcheck source-path=SCRIPTDIR disable=SC2317 # step calls the functions
+
+set -u
+cd "$(dirname "$0")/.." || exit 1
+root=$(realpath -m "${B:-build}/debian13")
+logs=${B:-build}/check/debian13
+tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key trains journal mtu}
+. scripts/lib-tap.sh
+
+# The mounts belong to a private namespace, so they disappear with the command.
+inside()	# COMMAND
+{
+	# shellcheck disable=SC2016 # for the inner shell
+	unshare --mount sh -ec '
+		mount --rbind /dev "$1/dev"
+		mount --rbind /proc "$1/proc"
+		mount --rbind /sys "$1/sys"
+		exec env -i PATH=/usr/sbin:/usr/bin HOME=/root DEBIAN_FRONTEND=noninteractive \
+			${http_proxy:+"http_proxy=$http_proxy"} ${ACCEL:+"ACCEL=$ACCEL"} \
+			chroot "$1" sh -ec "cd /src; $2"' sh "$root" "$1"
+}
+
+bootstrap()
+{
+	[ ! -e "$root/bootstrapped" ] || return 0
+	sources=$(scripts/debian-sources) || return 1
+	mirror=${sources%% *}
+	rm -rf --one-file-system "$root"
+	unshare --mount debootstrap --variant=minbase trixie "$root" "$mirror" || return 1
+	echo "deb $mirror trixie-backports main" >"$root/etc/apt/sources.list.d/backports.list"
+	apt-config dump | grep -i '^Acquire::.*::Proxy' >"$root/etc/apt/apt.conf.d/90proxy"
+	echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/unsafe-io"
+	printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d"
+	chmod 755 "$root/usr/sbin/policy-rc.d"
+	cp /etc/hosts "$root/etc/hosts" && touch "$root/bootstrapped"
+}
+
+# tar preserves the files' times, so make rebuilds only what has changed.
+copy_sources()
+{
+	mkdir -p "$root/src" &&
+		find "$root/src" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} + &&
+		tar -c Documentation Makefile README.md kmod scripts selftests uapi userspace |
+		tar -xC "$root/src"
+}
+
+newest_kernel()
+{
+	inside 'apt-get -q -y --no-install-recommends -t trixie-backports --dry-run \
+		install linux-headers-cloud-amd64' |
+		sed -n 's/^Inst linux-headers-cloud-amd64 .*(\([^ ]*\) .*/\1/p'
+}
+
+# The headers are installed by version, so that the demo still boots Debian 13's own kernel.
+install_backports_kernel()
+{
+	package=$(newest_kernel)
+	kernel=$(inside "apt-cache show linux-headers-cloud-amd64=$package" |
+		sed -n 's/^Depends:.*linux-headers-\([0-9][^ ,]*\).*/\1/p')
+	inside "apt-get -q -y --no-install-recommends -t trixie-backports \
+		install linux-headers-$kernel"
+}
+
+run()	# STEP
+{
+	case $1 in
+	deps) step deps "deps.sh installs what is needed" inside scripts/deps.sh ;;
+	build)
+		step build "everything builds without a warning" \
+			inside "make -s -j$(nproc) WERROR=1 all"
+		;;
+	kernel)
+		step headers "trixie-backports has a kernel" install_backports_kernel &&
+			step kernel "Linux $kernel: $tests" \
+				inside "KERNELS=$kernel scripts/check-kernels.sh $tests"
+		;;
+	demo) step demo "make demo" inside 'make demo' ;;
+	*) step usage "$1 is a step" false ;;
+	esac
+}
+
+run_all()
+{
+	step bootstrap "Debian 13 is bootstrapped" bootstrap &&
+		step sources "the sources are copied" copy_sources || return 1
+	for name in ${STEPS:-deps build kernel demo}; do
+		run "$name" || return 1
+	done
+}
+
+if [ "$(id -u)" -ne 0 ]; then
+	echo "Bail out! check-debian13.sh needs root, for debootstrap and chroot"
+	exit 1
+fi
+run_all
+finish
