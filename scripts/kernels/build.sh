@@ -70,6 +70,12 @@ source=$trees/source-$package
 # shellcheck disable=SC2016 # for make
 checked='$(if $(filter net/% drivers/net/%,$(obj)/),y,n)'
 
+# They are written for Linux 6.1, and do not apply to other series.
+patches()
+{
+	[ "$series" != 6.1 ] || cat "$here"/*.patch
+}
+
 # Everything that decides what comes out.
 recipe()
 {
@@ -78,7 +84,7 @@ recipe()
 	for f in $fragments; do
 		cat "$here/$f.config"
 	done
-	cat "$here"/*.patch
+	patches
 }
 
 up_to_date()
@@ -92,7 +98,7 @@ up_to_date()
 # moved there. Build trees of other flavours go on using it, so it never differs.
 unpack()
 {
-	cat "$here"/*.patch >"$trees/patches"
+	patches >"$trees/patches"
 	if cmp -s "$trees/patches" "$source/.pbft-patches"; then
 		return 0
 	fi

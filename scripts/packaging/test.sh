@@ -59,7 +59,8 @@ clean_debian()
 		mmdebstrap --format=tar --variant=minbase --include="$base_packages" \
 			--dpkgopt='path-exclude=/usr/share/man/*' \
 			--dpkgopt='path-exclude=/usr/share/locale/*' --dpkgopt=force-unsafe-io \
-			bookworm "$base.new" && mv "$base.new" "$base" || return 1
+			"$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$base.new" &&
+			mv "$base.new" "$base" || return 1
 	fi
 	mkdir -p "$root" && tar -xf "$base" -C "$root" || return 1
 	# The kernel that the VM boots
