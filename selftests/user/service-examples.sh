@@ -9,7 +9,7 @@ try()
 {
 	service=$1
 	shift
-	printf 'call "%s"\n' "$@" |
+	printf 'call %s\n' "$@" |
 		PBFT_BIN=$bin TMPDIR=$dir SERVICE=$service "$USER_TEST/scripts/try" 2>&1 |
 		sed 's/^pbft-kv: refused: //' | paste -s -d , >out
 }
