@@ -19,6 +19,7 @@ struct pbft_disk {
 	bool torn;
 
 	bool old;			/* others heard of more than it held; under inst->lock */
+	bool unlinked;			/* that has been logged; for the work item only */
 	struct work_struct work;
 	struct pbft_durable durable;
 };

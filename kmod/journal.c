@@ -12,6 +12,7 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
+#include <linux/fs.h>
 #include <linux/ktime.h>
 #include <linux/mm.h>
 #include <linux/random.h>
@@ -65,6 +66,19 @@ static void tell_failure(const struct pbft_disk *disk, const char *why)
 	pr_err("instance %s: %s (error %d)\n", disk->inst->name, why, -disk->durable.io_err);
 }
 
+/* An unlinked file stays writable, so its loss would otherwise show only at the next start. */
+static void report_unlinked(struct pbft_disk *disk)
+{
+	const struct file *file = disk->file;
+
+	if (disk->unlinked || !S_ISREG(file_inode(file)->i_mode) ||
+	    !d_unlinked(file->f_path.dentry))
+		return;
+	disk->unlinked = true;
+	pr_err("instance %s: the journal was deleted or replaced while in use: the replica goes on, but a restart will not find its votes\n",
+	       disk->inst->name);
+}
+
 static void disk_work(struct work_struct *work)
 {
 	struct pbft_disk *disk = container_of(work, struct pbft_disk, work);
@@ -72,6 +86,7 @@ static void disk_work(struct work_struct *work)
 
 	if (why)
 		tell_failure(disk, why);
+	report_unlinked(disk);
 }
 
 /* ---- life ---------------------------------------------------------------------------- */
