@@ -212,7 +212,7 @@ coccinelle()
 kerneldoc()
 {
 	local status=0
-	sources 'uapi/*.h' kmod/core/core.h 'userspace/libpbft/*.h' 'userspace/include/pbft/*.h' |
+	sources 'uapi/*.h' kmod/core/core.h 'userspace/lib*/*.h' 'userspace/include/pbft/*.h' |
 		xargs -r -P "$(nproc)" -n 8 perl "$linux/scripts/kernel-doc" -none -Werror >"$out/kerneldoc.log" 2>&1 || status=1
 	! grep -q 'warning:\|error:' "$out/kerneldoc.log" || status=1
 	result $status 'kernel-doc: no warning' "$out/kerneldoc.log"

@@ -4,7 +4,7 @@
 bench := selftests/bench
 
 progs += bench-insn
-bench-insn-src = $(bench)/insn.c $(bench)/insn-count.c userspace/libpbft/hash.c $(core-src)
+bench-insn-src = $(bench)/insn.c $(bench)/insn-count.c userspace/lib/crypto/hash.c $(core-src)
 bench-comma := ,
 bench-insn-lib = -lcrypto $(addprefix -Wl$(bench-comma)--wrap=,malloc calloc memcpy memmove \
 	memset memcmp pbft_hash)
@@ -14,11 +14,11 @@ bench-mac-src = $(bench)/mac.c $(libpbft-client-src)
 bench-mac-lib = $(libpbft-client-lib)
 
 progs += bench-norep
-bench-norep-src = $(bench)/norep.c $(bench)/result.c userspace/bench/hist.c
+bench-norep-src = $(bench)/norep.c $(bench)/result.c userspace/tools/bench/hist.c
 bench-norep-lib = -lm
 
 progs += bench-spin
-bench-spin-src = $(bench)/spin.c $(bench)/result.c userspace/bench/hist.c
+bench-spin-src = $(bench)/spin.c $(bench)/result.c userspace/tools/bench/hist.c
 bench-spin-lib = -lm
 
 progs += bench-checkpoint

@@ -5,9 +5,9 @@
  */
 #include <err.h>
 #include <stdio.h>
-#include "libpbft/clock.h"
-#include "libpbft/kv.h"
-#include "pbftd/store.h"
+#include "lib/util/clock.h"
+#include "lib/ops/kv.h"
+#include "store/store.h"
 
 #define INTERVAL	64
 #define WARM_UP		6	/* intervals: each client has all its replies */

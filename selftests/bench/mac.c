@@ -5,8 +5,8 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include "libpbft/clock.h"
-#include "libpbft/crypto.h"
+#include "lib/util/clock.h"
+#include "lib/crypto/crypto.h"
 
 #define SIZE_MAX_BYTES	8192
 

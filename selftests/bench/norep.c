@@ -14,7 +14,7 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include "libpbft/clock.h"
+#include "lib/util/clock.h"
 #include "result.h"
 
 #define SIZE_MAX_BYTES	8192

@@ -3,7 +3,7 @@
 #ifndef PBFT_BENCH_RESULT_H
 #define PBFT_BENCH_RESULT_H
 
-#include "bench/hist.h"
+#include "tools/bench/hist.h"
 
 /* @hist: latencies; ns. @took: of all that is in it; ns. @resent: requests. */
 void result_print(const struct hist *hist, u32 clients, u64 took, u64 resent);

@@ -6,7 +6,7 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include "libpbft/clock.h"
+#include "lib/util/clock.h"
 #include "result.h"
 
 static u64 spin(u64 steps)

@@ -30,15 +30,15 @@ fuzz-config-src := $(fuzz-common) $(libpbft-client-src)
 fuzz-config-lib := $(libpbft-client-lib)
 fuzz-members-src := $(fuzz-config-src) selftests/members/people.c $(members-src)
 fuzz-members-lib := $(libpbft-client-lib)
-fuzz-kv-src := $(fuzz-common) userspace/libpbft/kv.c kmod/core/session.c
-fuzz-keys-src := $(fuzz-common) $(addprefix userspace/libpbft/,keytext.c crypto.c hash.c) \
-	userspace/base/text.c kmod/siphash.c
+fuzz-kv-src := $(fuzz-common) userspace/lib/ops/kv.c kmod/core/session.c
+fuzz-keys-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,keytext.c crypto.c hash.c) \
+	userspace/lib/util/text.c kmod/siphash.c
 fuzz-keys-lib := -lcrypto
 fuzz-db-src := $(fuzz-common) $(fuzz-dir)/db.c $(pbftd-store-src) $(libpbft-client-src)
 fuzz-db-lib := $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=pbft_store_precheck
 fuzz-xfer-src := $(fuzz-db-src)
 fuzz-xfer-lib := $(fuzz-db-lib)
-fuzz-open-src := $(fuzz-db-src) userspace/pbftd/door.c
+fuzz-open-src := $(fuzz-db-src) userspace/pbftd/open/frontend.c
 fuzz-open-lib := $(fuzz-db-lib) -Wl,--wrap=pbft_signature_verify
 # LMDB aligns what it hands out to two bytes.
 $(foreach f,$(pbftd-store-src),$(eval $(FUZZ_B)/$(f:.c=)-cflags := -fno-sanitize=alignment))

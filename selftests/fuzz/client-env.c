@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <time.h>
 #include "client-env.h"
-#include "libpbft/crypto.h"
+#include "lib/crypto/crypto.h"
 
 #define QUEUE	64
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "db.h"
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 
 #define DBS_MAX	4
 

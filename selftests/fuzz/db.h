@@ -7,7 +7,7 @@
 #define PBFT_FUZZ_DB_H
 
 #include "fuzz.h"
-#include "pbftd/store.h"
+#include "store/store.h"
 
 #define DB_CLIENT	100u	/* and the next: the clients that have sessions */
 #define DB_MAP_SIZE	(32u << 20)

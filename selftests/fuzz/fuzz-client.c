@@ -12,7 +12,7 @@
 #include "client-env.h"
 #include "core/frag.h"
 #include "libpbft/client.h"
-#include "libpbft/crypto.h"
+#include "lib/crypto/crypto.h"
 
 #define CLIENT	100
 #define REPLICAS_MAX	7

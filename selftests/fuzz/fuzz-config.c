@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "fuzz.h"
-#include "libpbft/cluster.h"
+#include "lib/config/cluster.h"
 
 #define NAME	"fuzzed.conf"
 

@@ -9,7 +9,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 #include "fuzz.h"
-#include "libpbft/crypto.h"
+#include "lib/crypto/crypto.h"
 
 static bool all_zero(const u8 key[32])
 {

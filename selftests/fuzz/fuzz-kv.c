@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include "fuzz.h"
 #include "core/session.h"
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 
 static volatile u64 sink;
 

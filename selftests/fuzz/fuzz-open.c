@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Open clients: what a relay brings into the store, what comes to a door, and what comes back. */
 #include "db.h"
-#include "pbftd/door.h"
+#include "pbftd/open/frontend.h"
 
 static struct pbft_door door = { .lock = PTHREAD_MUTEX_INITIALIZER };
 static const u8 voter[32] = { 8 }, client[32] = { 16 };

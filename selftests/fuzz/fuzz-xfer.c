@@ -8,7 +8,7 @@
  */
 #include <stdlib.h>
 #include "db.h"
-#include "pbftd/xfer.h"
+#include "pbftd/transfer/fetch.h"
 
 #define BEHIND		20
 #define AHEAD		75

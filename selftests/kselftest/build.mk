@@ -37,7 +37,7 @@ check-history-src = $(kst)/check-history.c
 
 disk-log-src = $(kst)/disk-log.c $(kst)/disklog.c
 
-journal-crash-src = $(kst)/journal-crash.c $(kst)/disklog.c userspace/libpbft/hash.c $(core-src)
+journal-crash-src = $(kst)/journal-crash.c $(kst)/disklog.c userspace/lib/crypto/hash.c $(core-src)
 kst-comma := ,
 journal-crash-lib = -lcrypto -Wl$(kst-comma)--wrap=pbft_hash
 

@@ -8,8 +8,8 @@
 #define PBFT_MOUTH_H
 
 #include "core/buf.h"
-#include "libpbft/cluster.h"
-#include "libpbft/crypto.h"
+#include "lib/config/cluster.h"
+#include "lib/crypto/crypto.h"
 
 #define MOUTH_MAX	(PBFT_MSG_MAX + PBFT_N_MAX * PBFT_MAC_LEN)
 

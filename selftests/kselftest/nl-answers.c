@@ -16,9 +16,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "libpbft/crypto.h"
-#include "libpbft/nl_priv.h"
-#include "libpbft/nl_ring.h"
+#include "lib/crypto/crypto.h"
+#include "lib/netlink/priv.h"
+#include "lib/netlink/ring.h"
 #include "failnth.h"
 #include "../unit/tap.h"
 

@@ -17,7 +17,7 @@
 
 #include "core/hash.h"
 #include "core/session.h"
-#include "libpbft/nl.h"
+#include "lib/netlink/netlink.h"
 
 #define CLIENT_FIRST	100
 #define CLIENTS		10

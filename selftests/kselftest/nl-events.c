@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "libpbft/nl.h"
+#include "lib/netlink/netlink.h"
 #include "../unit/tap.h"
 
 static const struct pbft_nl_up genesis = { .genesis = true };

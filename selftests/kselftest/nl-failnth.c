@@ -13,8 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libpbft/crypto.h"
-#include "libpbft/nl.h"
+#include "lib/crypto/crypto.h"
+#include "lib/netlink/netlink.h"
 #include "failnth.h"
 #include "../unit/tap.h"
 

@@ -21,8 +21,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "libpbft/crypto.h"
-#include "libpbft/nl_priv.h"
+#include "lib/crypto/crypto.h"
+#include "lib/netlink/priv.h"
 #include "nl-fuzz.h"
 #include "../unit/tap.h"
 

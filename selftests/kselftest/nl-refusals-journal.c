@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "libpbft/journal_file.h"
+#include "lib/journal/file.h"
 #include "nl-refusals.h"
 
 static struct fixture *fix;

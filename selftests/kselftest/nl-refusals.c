@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "libpbft/crypto.h"
+#include "lib/crypto/crypto.h"
 #include "nl-refusals.h"
 #include "../unit/tap.h"
 

@@ -3,7 +3,7 @@
 #ifndef PBFT_NL_REFUSALS_H
 #define PBFT_NL_REFUSALS_H
 
-#include "libpbft/nl_priv.h"
+#include "lib/netlink/priv.h"
 #include "nl-spec.h"
 
 #define TOP		-1	/* an edit of the message's own attributes */

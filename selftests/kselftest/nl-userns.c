@@ -14,8 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "libpbft/crypto.h"
-#include "libpbft/nl_priv.h"
+#include "lib/crypto/crypto.h"
+#include "lib/netlink/priv.h"
 #include "nl-spec.h"
 #include "../unit/tap.h"
 

@@ -23,8 +23,8 @@
 #include <unistd.h>
 
 #include "core/frag.h"
-#include "libpbft/clock.h"
-#include "libpbft/nl.h"
+#include "lib/util/clock.h"
+#include "lib/netlink/netlink.h"
 #include "mouth.h"
 #include "../fuzz/world.h"
 #include "../sim/prng.h"

@@ -3,7 +3,7 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "pbftd/papers.h"
+#include "pbftd/config/node_config.h"
 
 typeof(fsync) __real_fsync, __wrap_fsync;
 typeof(pbft_papers_turn_key) __real_pbft_papers_turn_key, __wrap_pbft_papers_turn_key;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-#include "libpbft/crypto.h"
+#include "lib/crypto/crypto.h"
 #include "people.h"
 
 struct pbft_members_op said;

@@ -6,7 +6,7 @@
 #ifndef PBFT_TEST_PEOPLE_H
 #define PBFT_TEST_PEOPLE_H
 
-#include "members/members.h"
+#include "lib/membership/members.h"
 
 #define ADMIN_KEY(id)	(200 + (id))	/* replicas and clients have the key of their id */
 #define SPEAKER(id)	(PBFT_SPEAKERS + 1 + (id))

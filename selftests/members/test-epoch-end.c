@@ -4,7 +4,7 @@
 
 #include "../unit/kvstore.h"
 #include "../unit/tap.h"
-#include "pbftd/app.h"
+#include "pbftd/app/app.h"
 #include "people.h"
 
 static struct pbft_app *app;

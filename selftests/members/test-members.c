@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The rules by which members change, batch by batch, with liars among members and clients. */
 #include "../unit/tap.h"
-#include "libpbft/crypto.h"
+#include "lib/crypto/crypto.h"
 #include "people.h"
 
 static struct pbft_members m;

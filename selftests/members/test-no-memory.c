@@ -5,7 +5,7 @@
  * kind of membership operation with a failure at each allocation.
  */
 #include "../unit/tap.h"
-#include "libpbft/crypto.h"
+#include "lib/crypto/crypto.h"
 #include "people.h"
 
 void *__libc_malloc(size_t size);

@@ -6,7 +6,7 @@
 #include <err.h>
 #include <stdio.h>
 
-#include "pbftd/store_open.h"
+#include "apply/open_clients.h"
 
 static void print_allowances(struct pbft_store *st)
 {

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0
 progs += unit-open open-flood pbft-sim-open
 
-unit-open-src = selftests/open/test-open.c selftests/unit/kvstore.c userspace/pbftd/door.c \
+unit-open-src = selftests/open/test-open.c selftests/unit/kvstore.c userspace/pbftd/open/frontend.c \
 	$(pbftd-store-src) $(libpbft-client-src)
 unit-open-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 open-flood-src = selftests/open/flood.c $(libpbft-client-src)
 open-flood-lib = $(libpbft-client-lib) -lpthread
 
-pbft-sim-open-src = $(core-src) $(sim-world) selftests/sim/open.c $(wildcard userspace/open/*.c)
+pbft-sim-open-src = $(core-src) $(sim-world) selftests/sim/open.c $(filter-out %/wire.c,$(call lib-src,open))
 pbft-sim-open-lib = $(sim-wrap)
 selftests/sim/open-cflags := -Ikmod/core -fno-builtin-malloc
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
+#include "lib/util/clock.h"
 
 #define CLIENTS_MAX	200
 

@@ -12,8 +12,8 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "libpbft/cluster.h"
-#include "libpbft/open_talk.h"
+#include "lib/config/cluster.h"
+#include "lib/open/wire.h"
 
 #define PAUSE	(10 * NSEC_PER_MSEC)
 

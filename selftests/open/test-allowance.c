@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The allowances of relays, and who can refill them. */
 #include "../unit/tap.h"
-#include "open/open.h"
+#include "lib/open/open.h"
 
 static struct pbft_open_allowances a;
 static struct pbft_voters voters;

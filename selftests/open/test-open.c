@@ -2,7 +2,7 @@
 /* Open clients in a real store, and at a door before it. The test chooses the agreed time. */
 #include "../unit/kvstore.h"
 #include "../unit/tap.h"
-#include "pbftd/door.h"
+#include "pbftd/open/frontend.h"
 
 #define RELAY	(PBFT_RELAYS + 1)
 #define CALM	(50 * NSEC_PER_MSEC)	/* between two requests that never need work */

@@ -11,7 +11,7 @@ unit-redis-limits-src = selftests/redis/test-limits.c selftests/redis/execute.c 
 unit-redis-limits-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += unit-redis-resp
-unit-redis-resp-src = selftests/redis/test-resp.c userspace/redis/resp.c userspace/redis/buf.c
+unit-redis-resp-src = selftests/redis/test-resp.c userspace/gateway/redis/resp.c userspace/gateway/common/buf.c
 unit-redis-resp-lib = $(libpbft-client-lib)
 $(B)/bin/unit-redis-resp: $(B)/lib/libpbft.a
 

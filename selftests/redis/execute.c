@@ -2,8 +2,8 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "libpbft/kv.h"
-#include "pbftd/service_redis.h"
+#include "lib/ops/kv.h"
+#include "services/redis/redis.h"
 #include "execute.h"
 
 struct pbft_store *test_db;

@@ -3,7 +3,7 @@
 #ifndef PBFT_TEST_REDIS_EXECUTE_H
 #define PBFT_TEST_REDIS_EXECUTE_H
 
-#include "redis/commands.h"
+#include "lib/ops/redis_commands.h"
 #include "../unit/kvstore.h"
 
 extern struct pbft_store *test_db;

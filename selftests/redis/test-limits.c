@@ -7,7 +7,7 @@
 
 #include "../unit/tap.h"
 #include "execute.h"
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 
 static struct test_op op;
 

@@ -10,7 +10,7 @@
 
 #include "../unit/tap.h"
 #include "execute.h"
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 
 static struct pbft_store *db[2];
 static u32 done[256];		/* operations by their status */

@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "../unit/tap.h"
-#include "redis/resp.h"
+#include "gateway/redis/resp.h"
 
 /* One line of text for all commands in @data, which comes in pieces of at most @piece bytes. */
 static void parse(const char *data, size_t len, size_t piece, struct buf *out)

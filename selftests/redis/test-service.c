@@ -2,7 +2,7 @@
 /* What the service redis makes of commands, of operations of the key-value store, and of others. */
 #include <stdio.h>
 
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 #include "execute.h"
 #include "../unit/tap.h"
 

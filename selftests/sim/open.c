@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * pbft-sim-open: the clusters and faults of pbft-sim, with open clients. The rules are those of
- * userspace/open, with smaller numbers. Correct clients stand for the relays: a GET names an
+ * userspace/lib/open, with smaller numbers. Correct clients stand for the relays: a GET names an
  * operation of one. The service counts, and each operation's result is its count.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include "ghost.h"
-#include "open/open.h"
+#include "lib/open/open.h"
 
 #define KEPT		32
 #define STRANGERS	3

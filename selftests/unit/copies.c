@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "copies.h"
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 
 #define LARGE	50000u		/* bytes: more than LMDB has in a page */
 

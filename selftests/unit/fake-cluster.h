@@ -8,8 +8,8 @@
 
 #include "core/frag.h"
 #include "core/wire.h"
-#include "libpbft/cluster.h"
-#include "libpbft/crypto.h"
+#include "lib/config/cluster.h"
+#include "lib/crypto/crypto.h"
 
 #define FAKE_N		4
 #define FAKE_CLIENT	100

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "kvstore.h"
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 
 static char top[64];
 static int remove_one(const char *path, const struct stat *sb, int type,

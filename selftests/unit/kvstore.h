@@ -3,7 +3,7 @@
 #ifndef PBFT_TEST_KVSTORE_H
 #define PBFT_TEST_KVSTORE_H
 
-#include "pbftd/store.h"
+#include "store/store.h"
 
 #define TEST_CLUSTER	0x1234ull
 

@@ -4,8 +4,8 @@
 #define PBFT_TEST_REPLICAS_H
 
 #include "libpbft/client.h"
-#include "libpbft/clock.h"
-#include "libpbft/crypto.h"
+#include "lib/util/clock.h"
+#include "lib/crypto/crypto.h"
 
 #define TEST_CLIENT	100u
 #define TEST_CLIENTS	4u

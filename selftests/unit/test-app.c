@@ -8,9 +8,9 @@
 #include <stdio.h>
 
 #include "kvstore.h"
-#include "libpbft/kv.h"
-#include "pbftd/app.h"
-#include "pbftd/xfer_wait.h"
+#include "lib/ops/kv.h"
+#include "pbftd/app/app.h"
+#include "pbftd/app/checkpoint_delay.h"
 #include "tap.h"
 
 /* What came back last, and how much of it. */

@@ -6,8 +6,8 @@
 #include <time.h>
 
 #include "../redis/execute.h"
-#include "pbftd/app.h"
-#include "pbftd/service.h"
+#include "pbftd/app/app.h"
+#include "apply/service.h"
 #include "tap.h"
 
 static const u8 secret[PBFT_SIPHASH_KEY_LEN] = "a secret";

@@ -7,7 +7,7 @@
 
 #include "fake-cluster.h"
 #include "libpbft/client.h"
-#include "libpbft/clock.h"
+#include "lib/util/clock.h"
 #include "tap.h"
 
 #define PATIENCE	(20 * NSEC_PER_SEC)	/* nothing here takes a second */

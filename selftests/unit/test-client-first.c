@@ -13,8 +13,8 @@
 
 #include "fake-cluster.h"
 #include "libpbft/client.h"
-#include "libpbft/clock.h"
-#include "tool/output.h"
+#include "lib/util/clock.h"
+#include "lib/cli/output.h"
 #include "tap.h"
 
 #define MS	1000000ull

@@ -5,7 +5,7 @@
 
 #include "fake-cluster.h"
 #include "libpbft/client.h"
-#include "libpbft/clock.h"
+#include "lib/util/clock.h"
 #include "tap.h"
 
 #define PATIENCE	(120 * NSEC_PER_SEC)

@@ -10,7 +10,7 @@
 
 #include "fake-cluster.h"
 #include "libpbft/client.h"
-#include "libpbft/clock.h"
+#include "lib/util/clock.h"
 #include "tap.h"
 
 #define MS	1000000ull

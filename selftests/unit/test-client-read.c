@@ -6,7 +6,7 @@
 
 #include "fake-cluster.h"
 #include "libpbft/client.h"
-#include "libpbft/clock.h"
+#include "lib/util/clock.h"
 #include "tap.h"
 
 #define SEC		1000000000ull

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libpbft/cluster.h"
-#include "libpbft/crypto.h"
+#include "lib/config/cluster.h"
+#include "lib/crypto/crypto.h"
 #include "tap.h"
 
 #define R0 "[Replica]\nId = 0\nPublicKey = @a\nEndpoint = 10.0.0.1:7000\n"	/* 4 lines */

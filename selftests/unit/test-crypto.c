@@ -12,7 +12,7 @@
 #include <openssl/evp.h>
 
 #include "core/kdf.h"
-#include "libpbft/crypto.h"
+#include "lib/crypto/crypto.h"
 #include "tap.h"
 
 static size_t unhex(u8 *out, const char *hex)

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "core/journal.h"
-#include "libpbft/nl.h"
+#include "lib/netlink/netlink.h"
 #include "tap.h"
 
 #define RUN(...)	((const char *const []) { "pbftctl", __VA_ARGS__, NULL })

@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "libpbft/journal_epoch.h"
+#include "lib/journal/epoch.h"
 #include "replica/replica.h"
 #include "replicas.h"
 #include "tap.h"

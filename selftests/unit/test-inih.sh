@@ -3,7 +3,7 @@
 # The cluster reader needs nothing of libinih that only some distributions' builds have. Prints TAP.
 
 cd "$(dirname "$0")/../.." || exit 1
-used=$(nm -u "${B:-build}/obj/userspace/libpbft/cluster.o" | sed -n 's/^ *U \(ini_.*\)/\1/p')
+used=$(nm -u "${B:-build}/obj/userspace/lib/config/parse.o" | sed -n 's/^ *U \(ini_.*\)/\1/p')
 if [ "$used" = ini_parse_stream ]; then
 	echo "ok 1 - libinih's own functions are enough"
 else

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 #include "tap.h"
 
 static u8 big[PBFT_OP_MAX];

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "kvstore.h"
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 #include "tap.h"
 
 static struct pbft_store_results res;

@@ -2,7 +2,7 @@
 /* The store's limit follows from the votes in the log, whatever --map-size a replica has. */
 #include "core/voters.h"
 #include "kvstore.h"
-#include "pbftd/store_limit.h"
+#include "apply/limit.h"
 #include "tap.h"
 
 #define LOCAL	777777	/* what a replica goes by while the state has no limit */

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "libpbft/nl_priv.h"
+#include "lib/netlink/priv.h"
 #include "tap.h"
 
 int __wrap_pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,

@@ -6,8 +6,8 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "libpbft/clock.h"
-#include "pbftd/backend.h"
+#include "lib/util/clock.h"
+#include "pbftd/app/backend.h"
 #include "tap.h"
 
 #define PATIENCE	(10 * NSEC_PER_SEC)

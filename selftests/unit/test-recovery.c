@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "kvstore.h"
-#include "libpbft/kv.h"
-#include "pbftd/recovery.h"
-#include "pbftd/scrub.h"
+#include "lib/ops/kv.h"
+#include "pbftd/app/recovery.h"
+#include "store/scrub.h"
 #include "tap.h"
 
 #define MTU	900

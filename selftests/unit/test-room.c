@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "kvstore.h"
-#include "pbftd/room.h"
-#include "pbftd/service.h"
-#include "pbftd/xfer.h"
+#include "pbftd/app/limit_announce.h"
+#include "apply/service.h"
+#include "pbftd/transfer/fetch.h"
 #include "tap.h"
 
 #define SECOND	1000000000ull

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "kvstore.h"
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 #include "tap.h"
 
 /* A batch that puts a value, or deletes the key. */

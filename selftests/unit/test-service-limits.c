@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "core/types.h"
-#include "pbftd/service_syscalls.h"
+#include "services/exec/seccomp.h"
 #include "tap.h"
 
 static bool refused(long ret)

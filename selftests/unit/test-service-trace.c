@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "pbftd/bytes.h"
-#include "pbftd/service.h"
-#include "pbftd/trace.h"
-#include "pbftd/xfer.h"
+#include "lib/util/bytes.h"
+#include "apply/service.h"
+#include "pbftd/app/divergence.h"
+#include "pbftd/transfer/fetch.h"
 #include "tap.h"
 
 struct entry {

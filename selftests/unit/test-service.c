@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "kvstore.h"
-#include "pbftd/service_exec.h"
+#include "services/exec/exec.h"
 #include "tap.h"
 
 #define PROGRAM	"selftests/unit/odd_service.py"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* When a daemon spins, by a clock of the test's. */
-#include "pbftd/spin.h"
+#include "lib/util/spin.h"
 #include "tap.h"
 
 #define US	1000ull

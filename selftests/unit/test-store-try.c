@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "kvstore.h"
-#include "pbftd/scrub.h"
+#include "store/scrub.h"
 #include "tap.h"
 
 #define INTERVAL	16	/* between checkpoints */

@@ -2,9 +2,9 @@
 /* Text as people save it, and times as they write them. */
 #include <stdlib.h>
 
-#include "libpbft/cluster.h"
-#include "libpbft/crypto.h"
-#include "base/text.h"
+#include "lib/config/cluster.h"
+#include "lib/crypto/crypto.h"
+#include "lib/util/text.h"
 #include "tap.h"
 
 struct text {

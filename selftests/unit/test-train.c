@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Trains, cut up as the module does it, are the datagrams that went in. */
-#include "pbftd/train.h"
+#include "pbftd/backend/gso.h"
 #include "tap.h"
 
 #define PEERS	3

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The sentences for a standstill, of surveys that are made up: what one liar says is no reason. */
-#include "libpbft/why.h"
+#include "lib/health/diagnose.h"
 #include "tap.h"
 
 static struct pbft_survey s;

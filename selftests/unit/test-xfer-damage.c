@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "kvstore.h"
-#include "pbftd/scrub.h"
+#include "store/scrub.h"
 #include "tap.h"
 #include "xfer-net.h"
 

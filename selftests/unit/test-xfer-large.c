@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "kvstore.h"
-#include "pbftd/store_install.h"
+#include "store/install.h"
 #include "tap.h"
 #include "xfer-net.h"
 

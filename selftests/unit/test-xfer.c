@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "kvstore.h"
-#include "libpbft/kv.h"
+#include "lib/ops/kv.h"
 #include "tap.h"
 #include "xfer-net.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "kvstore.h"
-#include "libpbft/clock.h"
+#include "lib/util/clock.h"
 #include "xfer-net.h"
 
 #define QUEUE	4096

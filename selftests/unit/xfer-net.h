@@ -6,7 +6,7 @@
 #ifndef PBFT_TEST_XFER_NET_H
 #define PBFT_TEST_XFER_NET_H
 
-#include "pbftd/xfer.h"
+#include "pbftd/transfer/fetch.h"
 
 #define MTU	900
 #define MS	1000000ull

@@ -76,10 +76,11 @@ private_headers()
 	for source in "$USER_TEST/userspace/$1"/*.c; do
 		source=${source##*/}
 		cat "$USER_TEST/${B:-build}/obj/userspace/$1/${source%.c}.d" 2>&1
-	done | grep -e userspace/libpbft -e kmod/core -e '^cat:'
+	done | grep -oE 'userspace/lib[^ ]*|kmod/core|^cat:' |
+		grep -vE 'lib/(cli/|ops/redis_|util/(clock|escape|number|text))'
 }
-for tool in kv bench redis; do
-	check "pbft-$tool includes no private header of the library" [ -z "$(private_headers $tool)" ]
+for tool in tools/kv tools/bench gateway/redis; do
+	check "pbft-${tool#*/} includes no private header of the library" [ -z "$(private_headers $tool)" ]
 done
 
 # ---- building with it

@@ -2,25 +2,24 @@
 # The library that is installed, for clients, and the same sources for programs of this tree,
 # which may use what the library keeps to itself.
 
-libpbft-src = $(filter-out $(libpbft-epoch-src),$(wildcard userspace/libpbft/*.c)) \
-	$(wildcard userspace/open/*.c) $(base-src) kmod/siphash.c $(libpbft-core-src)
-libpbft-lib = -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3
-
-# What needs all of the core beside it.
-libpbft-epoch-src = userspace/libpbft/journal_epoch.c
-
-# What a client needs: all of it but netlink and journals.
-libpbft-client-src = $(filter-out userspace/libpbft/nl% userspace/libpbft/journal%,$(libpbft-src))
+# What a client needs.
+libpbft-client-src = $(wildcard userspace/libpbft/*.c \
+		$(patsubst %,userspace/lib/%/*.c,certificate config crypto health open ops)) \
+	$(addprefix userspace/lib/util/,escape.c file.c lock.c number.c text.c udp.c) \
+	kmod/siphash.c $(libpbft-core-src)
 libpbft-client-lib = -lcrypto -linih
+
+# The same with netlink and journal files, for our own tools and daemons. The file epoch.c is left
+# out because it needs the whole core.
+libpbft-src = $(libpbft-client-src) \
+	$(filter-out %/epoch.c,$(call lib-src,netlink journal))
+libpbft-lib = -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3
 
 # The parts of the core that both sides of the wire share.
 libpbft-core-src = $(addprefix kmod/core/,believe.c config.c digest.c epoch.c frag.c session.c voters.c wire.c)
 
-# What only our own tools and daemons need.
-libpbft-tool-src = $(addprefix userspace/libpbft/,control.c lock.c)
-
 # libpbft.map says what it exports. libpbft.a is one object with the same names and no others.
-libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out $(libpbft-tool-src),$(libpbft-client-src)))
+libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out %/lock.c,$(libpbft-client-src)))
 libpbft-map := userspace/libpbft/libpbft.map
 OBJCOPY ?= objcopy
 userspace: $(addprefix $(B)/lib/libpbft.,so.0 so a)
@@ -48,7 +47,3 @@ $(B)/lib/libpbft.a: $(libpbft-objects) $(libpbft-map)
 
 libpbft-installed = $(addprefix $(B)/lib/libpbft.,so.0:$(LIBDIR) a:$(LIBDIR)) \
 	$(patsubst %,%:$(PREFIX)/include/pbft,$(wildcard userspace/include/pbft/*.h))
-
-libnl-cflags := $(shell pkg-config --cflags libnl-genl-3.0 2>/dev/null || \
-	echo -I/usr/include/libnl3)
-$(foreach f,$(wildcard userspace/libpbft/nl*.c),$(eval $(f:.c=)-cflags := $(libnl-cflags)))

@@ -6,6 +6,6 @@
 #include <linux/types.h>
 #include <pbft/client.h>
 
-#include "cluster.h"
+#include "lib/config/cluster.h"
 
 #endif /* PBFT_CLIENT_H */

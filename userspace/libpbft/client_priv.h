@@ -18,11 +18,11 @@
 #include "core/voters.h"
 #include "core/frag.h"
 #include "core/wire.h"
-#include "libpbft/ask.h"
+#include "lib/certificate/fetch.h"
 #include "libpbft/client.h"
-#include "libpbft/clock.h"
-#include "libpbft/crypto.h"
-#include "libpbft/udp.h"
+#include "lib/util/clock.h"
+#include "lib/crypto/crypto.h"
+#include "lib/util/udp.h"
 
 #define TX_FRAGS	16	/* different fragments in one batch of datagrams */
 #define AVOID_NS	(5 * NSEC_PER_SEC)	/* a replier that failed us */

@@ -1,3 +1,3 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The name under which programs of the first release know the clocks. */
-#include "base/clock.h"
+#include "lib/util/clock.h"

@@ -8,8 +8,8 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "libpbft/ask.h"
-#include "libpbft/open_talk.h"
+#include "lib/certificate/fetch.h"
+#include "lib/open/wire.h"
 
 #define PAUSE_MIN	NSEC_PER_MSEC		/* between an answer and the next question */
 #define PAUSE_MAX	(250 * NSEC_PER_MSEC)

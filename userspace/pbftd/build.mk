@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0
 
-# The state machine, apart from who drives it: tests link it too.
-pbftd-store-src = $(members-src) $(wildcard $(addprefix userspace/pbftd/,store*.c service*.c xfer*.c)) \
-	$(addprefix userspace/pbftd/,bytes.c tree.c scrub.c scrub_repair.c recovery.c room.c generation.c trace.c log.c)
+# The state machine and its state transfer, without a backend: tests link this too.
+pbftd-store-src = $(members-src) $(call lib-src,log) userspace/lib/util/bytes.c \
+	$(wildcard $(addprefix userspace/,store/*.c apply/*.c services/*.c services/*/*.c)) \
+	$(wildcard userspace/pbftd/transfer/*.c) $(addprefix userspace/pbftd/app/, \
+		checkpoint_delay.c divergence.c key_rotation.c limit_announce.c recovery.c)
 pbftd-store-lib = -llmdb -lseccomp -lpthread
 
 progs += pbftd
-pbftd-src = $(filter-out $(pbftd-store-src),$(wildcard userspace/pbftd/*.c)) \
-	$(pbftd-store-src) $(words-src) $(status-src) $(tool-src) $(sort $(replica-src) $(libpbft-src))
+pbftd-src = $(sort $(wildcard userspace/pbftd/*.c userspace/pbftd/*/*.c) $(call lib-src,util) \
+	$(pbftd-store-src) $(cli-src) $(status-src) $(replica-src) $(libpbft-src))
 pbftd-lib = $(pbftd-store-lib) -ljson-c $(libpbft-lib)
-userspace/pbftd/control-cflags = $(libnl-cflags)
+userspace/pbftd/backend/control-cflags = $(libnl-cflags)

@@ -3,14 +3,14 @@
 #ifndef PBFTD_DAEMON_H
 #define PBFTD_DAEMON_H
 
-#include "app.h"
-#include "control.h"
-#include "limit_voter.h"
-#include "file_watch.h"
-#include "metrics.h"
-#include "notify.h"
-#include "relay.h"
-#include "steward.h"
+#include "pbftd/app/app.h"
+#include "pbftd/backend/control.h"
+#include "pbftd/app/limit_voter.h"
+#include "pbftd/monitor/file_watch.h"
+#include "pbftd/monitor/metrics.h"
+#include "pbftd/monitor/sd_notify.h"
+#include "pbftd/open/relay.h"
+#include "pbftd/membership/manager.h"
 
 struct daemon {
 	struct options o;

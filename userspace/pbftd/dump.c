@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "dump.h"
-#include "service_redis.h"
-#include "store_install.h"
-#include "tool/output.h"
-#include "words/dump.h"
-#include "words/words.h"
+#include "services/redis/redis.h"
+#include "store/install.h"
+#include "lib/cli/output.h"
+#include "lib/cli/dump.h"
+#include "lib/cli/cli.h"
 
 static struct pbft_store *open_to_read(const struct options *o)
 {

@@ -3,7 +3,7 @@
 #ifndef PBFTD_DUMP_H
 #define PBFTD_DUMP_H
 
-#include "options.h"
+#include "pbftd/config/options.h"
 
 /*
  * --dump-head and --dump-records, to standard output. Return the exit status, with what

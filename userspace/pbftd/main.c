@@ -14,12 +14,12 @@
 #include <unistd.h>
 #include "daemon.h"
 #include "dump.h"
-#include "failure_vote.h"
-#include "libpbft/clock.h"
-#include "tool/output.h"
-#include "tool/secret.h"
-#include "log.h"
-#include "status.h"
+#include "pbftd/membership/failure_vote.h"
+#include "lib/util/clock.h"
+#include "lib/cli/output.h"
+#include "lib/cli/no_coredump.h"
+#include "lib/log/log.h"
+#include "pbftd/monitor/status_file.h"
 
 #define STATUS_INTERVAL	(250 * NSEC_PER_MSEC)
 #define BIND_INTERVAL	(200 * NSEC_PER_MSEC)	/* between two attempts */

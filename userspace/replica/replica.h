@@ -12,8 +12,8 @@
 #define PBFT_REPLICA_H
 
 #include "core/journal.h"
-#include "libpbft/cluster.h"
-#include "libpbft/survey.h"
+#include "lib/config/cluster.h"
+#include "lib/health/survey.h"
 #include "linux/pbft.h"
 
 struct pbft_replica;

@@ -6,10 +6,10 @@
 #include "core/frag.h"
 #include "core/durable.h"
 #include "core/hello.h"
-#include "libpbft/clock.h"
-#include "libpbft/crypto.h"
-#include "libpbft/journal_file.h"
-#include "libpbft/udp.h"
+#include "lib/util/clock.h"
+#include "lib/crypto/crypto.h"
+#include "lib/journal/file.h"
+#include "lib/util/udp.h"
 #include "replica.h"
 
 #define RX_BATCH	64	/* packets of one recvmmsg() */

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The members, as a part of the state. Their encoding lies in the replies of a session that no
+ * client can have, so it is digested, undone and transferred like the rest. st->members is a
+ * decoded copy, which is compared with the state before each use.
+ */
+#include "core/epoch.h"
+#include "service.h"
+#include "store/state_record.h"
+
+#define RECORD	PBFT_SESSION_MEMBERS
+
+static int no_memory(struct pbft_store *st)
+{
+	snprintf(st->err, sizeof(st->err), "out of memory for the members");
+	return -ENOMEM;
+}
+
+static int damaged(struct pbft_store *st)
+{
+	return pbft_store_damaged(st, "the list of members cannot be read");
+}
+
+/* Piece @t, from 1 on. */
+static int piece(struct pbft_store *st, u64 t, MDB_val *v)
+{
+	const size_t head = sizeof(struct pbft_reply_rec);
+	u8 key[5];
+	int err;
+
+	pbft_reply_key(key, RECORD, t);
+	err = pbft_store_get(st, st->txn, st->reply, key, sizeof(key), v);
+	if (err)
+		return err;
+	if (v->mv_size < head)
+		return damaged(st);
+	*v = (MDB_val){ v->mv_size - head, (char *)v->mv_data + head };
+	return 0;
+}
+
+static int load(struct pbft_store *st)
+{
+	u8 *bytes = malloc(PBFT_MEMBERS_MAX);
+	u32 len = 0;
+	MDB_val v;
+	int err;
+
+	if (!bytes)
+		return no_memory(st);
+	for (u64 t = 1; !piece(st, t, &v) && v.mv_size && v.mv_size <= PBFT_MEMBERS_MAX - len; t++) {
+		memcpy(bytes + len, v.mv_data, v.mv_size);
+		len += v.mv_size;
+	}
+	err = pbft_members_decode(&st->members, bytes, len);
+	free(bytes);
+	return !err ? 0 : err == -ENOMEM ? no_memory(st) : damaged(st);
+}
+
+int pbft_store_members(struct pbft_store *st)
+{
+	MDB_val v;
+	int err = pbft_store_begin(st) ?: piece(st, 1, &v);
+
+	if (err == -ENOENT && st->members.now)
+		pbft_members_free(&st->members);
+	if (err)
+		return err == -ENOENT ? 0 : err;
+	return v.mv_size >= PBFT_DIGEST_LEN && pbft_members_are(&st->members, v.mv_data) ? 0 : load(st);
+}
+
+static int save(struct pbft_store *st)
+{
+	struct pbft_session s = { .session = 1, .next = 1 };
+	struct pbft_members *m = &st->members;
+	int err;
+
+	if (!m->changed)
+		return 0;
+	pbft_recent_all_changed(st);	/* a client may be revoked, or the epoch end */
+	err = pbft_members_encode(m);
+	if (err)
+		return err == -ENOMEM ? no_memory(st) : damaged(st);
+	err = pbft_store_drop_replies(st, RECORD);
+	for (u32 at = 0; !err && at < m->len; at += PBFT_OP_MAX)
+		err = pbft_store_keep_reply(st, RECORD, s.next++, PBFT_ST_OK, m->bytes + at,
+					    min_t(u32, m->len - at, PBFT_OP_MAX));
+	return err ?: pbft_store_save_session(st, RECORD, &s, false);
+}
+
+u64 pbft_store_end(const struct pbft_store *st)
+{
+	const struct pbft_members *m = &st->members;
+
+	return m->now && m->now->cfg.epoch == st->opts.epoch ? m->is.next.end : 0;
+}
+
+/* The core would say it to a revoked client too, as long as it has that key. */
+u64 pbft_store_members_room(const struct pbft_store *st, u64 room)
+{
+	return pbft_epoch_room(pbft_store_end(st), min(room, st->members.first_removed ?: room));
+}
+
+int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head)
+{
+	return pbft_store_members(st) ?:
+	       pbft_members_batch(&st->members, head) == -ENOMEM ? no_memory(st) : save(st);
+}
+
+/* Until the founding the key-value store calls these operations invalid, as its older releases do. */
+int pbft_store_for_members(struct pbft_store *st, const void *op, u32 len)
+{
+	int ret;
+
+	if (!pbft_is_members_op(op, len))
+		return 0;
+	if (st->members.now || st->service != &pbft_service_kv)
+		return 1;
+	ret = pbft_members_founds(st->opts.file, op, len);
+	return ret < 0 ? no_memory(st) : ret;
+}
+
+int pbft_store_members_execute(struct pbft_op *op)
+{
+	struct pbft_store *st = op->st;
+	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = op->time };
+	const int len = pbft_members_execute(&st->members, st->opts.file, op->client, &head, op->data,
+					     op->len, (void *)op->result.out);
+
+	if (len < 0)
+		return no_memory(st);
+	op->result.len = len;
+	return save(st);
+}

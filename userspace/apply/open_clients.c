@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The book lies in the replies of sessions that no client can have, as the members do. So it is
+ * digested, undone and transferred like the rest. Its places form rows.
+ */
+#include "open_clients.h"
+#include "store/state_record.h"
+
+#define ROW	PBFT_CLIENT_WINDOW		/* places */
+#define FACTS	PBFT_SESSION_OPEN	/* union facts; from the first consent on, union allowances */
+#define IDS	(FACTS + 1)			/* a reply for each row */
+#define RESULTS	(FACTS + 2)			/* plus the row: a reply for each place */
+
+_Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "one session has the ids");
+_Static_assert(2 * PBFT_BATCH_MAX <= PBFT_OPEN_KEPT, "no batch takes a place twice");
+
+/* Stored as it stands here, little endian. */
+union facts {
+	struct {
+		struct pbft_open_state is;
+		u64 seq, time, before;
+	};
+	u64 number[10];
+};
+
+_Static_assert(sizeof(union facts) == 10 * sizeof(u64), "the state has this layout");
+
+/* Likewise, without the zeroes at its end. */
+union allowances {
+	struct pbft_open_allowances are;
+	u64 number[PBFT_STATE_NUMBERS_MAX];
+};
+
+_Static_assert(sizeof(union allowances) == (3 + 2 * PBFT_N_MAX) * sizeof(u64), "and this one");
+
+/* ---- records --------------------------------------------------------------------------- */
+
+/* A row that was never written is all zero. */
+static const void *id_at(struct pbft_open_book *book, u32 place)
+{
+	struct pbft_store_book *b = container_of(book, struct pbft_store_book, book);
+	static const u8 none[ROW * PBFT_DIGEST_LEN];
+
+	if (!b->ids || b->row != place / ROW) {
+		struct pbft_result res = { .data = none };
+		const int err = pbft_state_get(b->st, IDS, place / ROW, sizeof(none),
+						sizeof(none), &res);
+
+		if (err && err != -ENOENT)
+			b->err = err;
+		b->ids = res.data;
+		b->row = place / ROW;
+	}
+	return b->ids + place % ROW * PBFT_DIGEST_LEN;
+}
+
+static int put_id(struct pbft_store_book *b, u32 place, const struct pbft_digest *id)
+{
+	struct pbft_digest row[ROW];
+
+	memcpy(row, id_at(&b->book, place - place % ROW), sizeof(row));
+	row[place % ROW] = *id;
+	return b->err ?: pbft_state_put(b->st, IDS, place / ROW, PBFT_ST_OK, row, sizeof(row));
+}
+
+int pbft_store_book(struct pbft_store *st, struct pbft_store_book *b)
+{
+	union facts f;
+	const int err = pbft_state_get_numbers(st, FACTS, 0, sizeof(f), f.number,
+						ARRAY_SIZE(f.number));
+
+	*b = (struct pbft_store_book){
+		.book = { &pbft_open_rule, st->opts.cluster, f.is, id_at },
+		.seq = f.seq, .time = f.time, .before = f.before, .st = st,
+	};
+	return err;
+}
+
+static int put_facts(struct pbft_store_book *b, const struct pbft_log_head *head, u64 before)
+{
+	const union facts f = {
+		{ b->book.is, head->seq, head->time, b->seq == head->seq ? b->before : before }
+	};
+
+	return pbft_state_put_numbers(b->st, FACTS, 0, f.number, ARRAY_SIZE(f.number));
+}
+
+int pbft_store_allowances(struct pbft_store *st, struct pbft_open_allowances *a)
+{
+	union allowances u;
+	const int err = pbft_state_get_numbers(st, FACTS, 1, sizeof(u64), u.number,
+						ARRAY_SIZE(u.number));
+
+	*a = u.are;
+	return err;
+}
+
+static int put_allowances(struct pbft_store *st, const struct pbft_open_allowances *a)
+{
+	const union allowances u = { *a };
+	u32 count = ARRAY_SIZE(u.number);
+
+	while (count && !u.number[count - 1])
+		count--;
+	return a->refills ? pbft_state_put_numbers(st, FACTS, 1, u.number, count) : 0;
+}
+
+int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result *res)
+{
+	const int err = pbft_state_get(st, RESULTS + place / ROW, place % ROW, 0,
+					PBFT_OPEN_RESULT_MAX, res);
+
+	if (err != -ENOENT)
+		return err;
+	pbft_store_session_damaged(st, RESULTS + place / ROW);
+	*res = (struct pbft_result){ .status = PBFT_ST_APP_ERROR, .data = "" };
+	return 0;
+}
+
+int pbft_store_open_keep(struct pbft_store *st, u32 place, const struct pbft_op *op)
+{
+	return pbft_state_put(st, RESULTS + place / ROW, place % ROW, op->status, op->result.out,
+			       op->result.len);
+}
+
+/* ---- executing ------------------------------------------------------------------------- */
+
+/*
+ * What a correct relay sends is executed alike with and without OpenClients, so replicas may get the
+ * setting one by one. Without it such an id may be that of a registered client.
+ */
+bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
+{
+	return pbft_is_relay(req->client) &&
+	       (pbft_is_open_op(req->op, req->op_len) ||
+		(st->members.now ? st->members.now->open_clients : st->opts.open_clients));
+}
+
+/*
+ * The voters are those of the log, or before the founding those of the file. None of this depends on
+ * OpenClients. What is no voter's relay gets an id that no voter has.
+ */
+static bool allows(const struct pbft_store *st, struct pbft_open_allowances *a, const struct pbft_store_req *req)
+{
+	static const struct pbft_voters none;
+	const struct pbft_cluster *c = st->members.now ?: st->opts.file;
+	const u32 serial = req->client - PBFT_RELAYS;
+	const struct pbft_node *member;
+
+	pbft_open_allowances_in(a, st->members.now ? c->cfg.epoch : st->opts.epoch);
+	if (!c)
+		return pbft_open_allows(a, st->opts.voters ?: &none, serial - 1, req->op, req->op_len);
+	member = pbft_cluster_serial(c, serial);
+	return pbft_open_allows(a, PBFT_VOTERS(&c->cfg), member ? member->id : PBFT_N_MAX, req->op, req->op_len);
+}
+
+int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *head,
+			  const struct pbft_store_req *req, struct pbft_relayed *r)
+{
+	const struct pbft_open_request *inner = req->op;
+	struct pbft_open_allowances a;
+	struct pbft_store_book b;
+	struct pbft_digest id;
+	int err = pbft_store_book(st, &b) ?: pbft_store_allowances(st, &a);
+	const u64 before = b.book.is.next;
+
+	if (err)
+		return err;
+	r->entry = PBFT_OPEN_IGNORED;
+	if (allows(st, &a, req)) {
+		st->open_requests += req->op_len >= PBFT_OPEN_HEAD;
+		err = pbft_open_enter(&b.book, inner, req->op_len, head->time, &id, &r->place);
+		if (err < 0)
+			return pbft_store_fail(st, "verify a signature", -err);
+		r->entry = err;
+	}
+	if (r->entry == PBFT_OPEN_ADMITTED) {
+		r->req = (struct pbft_store_req){ .op = inner->op, .op_len = req->op_len - PBFT_OPEN_HEAD };
+		r->key = inner->key;
+	}
+	err = r->entry == PBFT_OPEN_IGNORED ? b.err : put_id(&b, r->place, &id);
+	return err ?: put_facts(&b, head, before) ?: put_allowances(st, &a);
+}
+
+/* The upper half of the room is for registered clients. */
+int pbft_store_open_execute(struct pbft_op *op)
+{
+	struct pbft_store *st = op->st;
+	const struct pbft_service_ops *s = st->service;
+	const bool refused = st->refused;
+	const u64 limit = st->limit;
+	int err;
+
+	st->limit /= 2;
+	err = s->confines ? pbft_confined_execute(s, op) : s->execute(s, op);
+	st->limit = limit;
+	st->refused = refused;
+	if (!err && op->result.len > PBFT_OPEN_RESULT_MAX)
+		pbft_op_refuse(op, "a result for an open client has at most 8192 bytes");
+	return err;
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: GPL-2.0
+/* In the key-value store an open client sees only the keys under "open/ITS PUBLIC KEY/". */
+#include <pbft/key.h>
+
+#include "open_clients.h"
+
+#define HOME_LEN	((u32)sizeof("open//") - 1 + PBFT_KEY_TEXT_LEN)
+
+struct name {
+	char s[HOME_LEN + PBFT_KV_KEY_MAX + 1];
+	u32 len;
+};
+
+static struct name at_home(const u8 *open_key, const u8 *key, u32 len)
+{
+	char text[PBFT_KEY_TEXT_LEN + 1];
+	struct name n = { .len = HOME_LEN + len };
+
+	pbft_key_to_text(text, open_key);
+	sprintf(n.s, "open/%s/", text);
+	if (len)
+		memcpy(n.s + HOME_LEN, key, len);
+	return n;
+}
+
+/* Return as the encoders do. */
+static int move_home(const u8 *open_key, const struct pbft_kv_parsed *p, u8 *out, size_t cap)
+{
+	const struct name key = at_home(open_key, p->key, p->klen);
+	const struct name from = at_home(open_key, p->from, p->flen);
+
+	switch (p->op) {
+	case PBFT_KV_PUT:
+		return pbft_kv_put(out, cap, key.s, key.len, p->value, p->vlen);
+	case PBFT_KV_GET:
+		return pbft_kv_get(out, cap, key.s, key.len);
+	case PBFT_KV_DELETE:
+		return pbft_kv_delete(out, cap, key.s, key.len);
+	case PBFT_KV_CAS:
+		return pbft_kv_cas(out, cap, key.s, key.len, p->old, p->olen, p->have_old, p->value, p->vlen);
+	case PBFT_KV_LIST:
+		return pbft_kv_list(out, cap, key.s, key.len, from.s, from.len, p->limit);
+	default:
+		return pbft_kv_echo(out, cap, 0, p->limit);
+	}
+}
+
+static int invalid(struct pbft_op *op, u8 why)
+{
+	op->status = PBFT_ST_APP_ERROR;
+	op->result.out[0] = PBFT_KV_INVALID;
+	op->result.out[1] = why;
+	op->result.len = 1 + !!why;
+	return 0;
+}
+
+/* The pairs of a list lose their prefix. Those beyond the limit are left for the next page. */
+static void shorten_list(struct pbft_kv_writer *result)
+{
+	u8 pairs[PBFT_OPEN_RESULT_MAX - 2];
+	struct pbft_kv_writer w = { pairs, sizeof(pairs), 0 };
+	struct pbft_kv_reader r;
+	const u8 *key, *value;
+	u32 klen, vlen;
+
+	pbft_kv_read_init(&r, result->out + 2, result->len - 2);
+	while (!pbft_kv_read_string(&r, &key, &klen) && !pbft_kv_read_string(&r, &value, &vlen)) {
+		if (w.cap - w.len < 8 + klen - HOME_LEN + vlen) {
+			if (!w.len)
+				return;
+			result->out[1] = 1;
+			break;
+		}
+		pbft_kv_write_string(&w, key + HOME_LEN, klen - HOME_LEN);
+		pbft_kv_write_string(&w, value, vlen);
+	}
+	memcpy(result->out + 2, pairs, w.len);
+	result->len = 2 + w.len;
+}
+
+int pbft_confined_execute(const struct pbft_service_ops *s, struct pbft_op *op)
+{
+	u8 bytes[PBFT_OPEN_OP_MAX + 2 * HOME_LEN];
+	struct pbft_op moved = *op;
+	struct pbft_kv_parsed p;
+	int ret;
+
+	if (pbft_kv_parse(&p, op->data, op->len))
+		return invalid(op, 0);
+	ret = move_home(op->open_key, &p, bytes, sizeof(bytes));
+	if (ret < 0)
+		return invalid(op, PBFT_KV_LONG);
+	moved.data = bytes;
+	moved.len = ret;
+	ret = s->execute(s, &moved);
+	if (ret)
+		return ret;
+	op->status = moved.status;
+	op->result = moved.result;
+	if (p.op == PBFT_KV_LIST && op->status == PBFT_ST_OK)
+		shorten_list(&op->result);
+	return op->result.len > PBFT_OPEN_RESULT_MAX ? invalid(op, PBFT_KV_LARGE) : 0;
+}

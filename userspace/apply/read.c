@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Reads without an order: the answer, and since when it has been the same, which is
+ * what lets clients put together answers of replicas that stand at different batches.
+ *
+ * That is known by a table of the last change of keys, by a hash of them. It is not
+ * part of the state and begins with the first read; what it does not know it dates
+ * too late, never too early.
+ *
+ * The places of that table are also the topics by which the module keeps results.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include "store/store.h"
+
+#define PLACES	4096
+#define ANY	PLACES		/* one more, which changes with each */
+
+struct pbft_recent {
+	u64 seq;		/* the table is right for the state after this batch */
+	u64 changed[PLACES + 1];
+	struct pbft_store_results result;
+	struct pbft_topics looked_at;	/* by the last read */
+	u16 looked[PBFT_TOPICS_MAX];
+	bool all_changed;	/* this and the next two: since pbft_recent_changes() */
+	u32 writes;
+	u16 written[PBFT_CHANGED_MAX];
+	struct pbft_topics changes;
+};
+
+/* FNV-1a. Keys made to collide make their own reads be ordered, nothing worse. */
+static u16 place(const u8 *key, u32 len)
+{
+	u32 h = 2166136261u, i;
+
+	for (i = 0; i < len; i++)
+		h = (h ^ key[i]) * 16777619u;
+	return (h ^ h >> 16) % PLACES;
+}
+
+/* The state is another than the table knows of: a new one, or one that was fetched. */
+static void begin(struct pbft_recent *r, u64 seq)
+{
+	u32 i;
+
+	r->seq = seq;
+	r->all_changed = true;
+	for (i = 0; i <= ANY; i++)
+		r->changed[i] = seq;
+}
+
+static void write_to(struct pbft_recent *r, u16 topic, u64 seq)
+{
+	r->changed[topic] = seq;
+	if (topic == ANY && r->writes)
+		return;		/* it is the first of them */
+	if (r->writes < PBFT_CHANGED_MAX)
+		r->written[r->writes++] = topic;
+	else
+		r->all_changed = true;
+}
+
+/* By the batch under way. */
+void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen)
+{
+	struct pbft_recent *r = st->recent;
+
+	if (!r)
+		return;
+	write_to(r, ANY, st->head.seq + 1);
+	write_to(r, place(key, klen), st->head.seq + 1);
+}
+
+void pbft_recent_all_changed(struct pbft_store *st)
+{
+	if (st->recent)
+		st->recent->all_changed = true;
+}
+
+const struct pbft_topics *pbft_recent_changes(struct pbft_store *st)
+{
+	struct pbft_recent *r = st->recent;
+	bool all;
+
+	if (!r)
+		return NULL;
+	all = r->all_changed;
+	r->changes = (struct pbft_topics){ r->written, r->writes };
+	r->all_changed = false;
+	r->writes = 0;
+	return all ? NULL : &r->changes;
+}
+
+void pbft_recent_batch(struct pbft_store *st)
+{
+	struct pbft_recent *r = st->recent;
+
+	if (r && st->head.seq != r->seq + 1)
+		begin(r, st->head.seq);
+	else if (r)
+		r->seq = st->head.seq;
+}
+
+/* One topic too many, and the last of them stands for all. */
+static u64 look_at(struct pbft_recent *r, u16 topic)
+{
+	if (r->looked_at.count < PBFT_TOPICS_MAX)
+		r->looked[r->looked_at.count++] = topic;
+	else
+		r->looked[PBFT_TOPICS_MAX - 1] = ANY;
+	return r->changed[topic];
+}
+
+u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen)
+{
+	return look_at(st->recent, place(key, klen));
+}
+
+u64 pbft_recent_any(const struct pbft_store *st)
+{
+	return look_at(st->recent, ANY);
+}
+
+int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
+		    struct pbft_result *res, u64 *from)
+{
+	struct pbft_recent *r = st->recent;
+	int ret;
+
+	if (!r) {
+		r = calloc(1, sizeof(*r));
+		if (!r) {
+			snprintf(st->err, sizeof(st->err), "out of memory for reads");
+			return -ENOMEM;
+		}
+		begin(r, st->head.seq);
+		st->recent = r;
+	}
+	if (r->seq != st->head.seq)
+		begin(r, st->head.seq);
+	r->looked_at = (struct pbft_topics){ .topic = r->looked };
+	r->result.count = 0;
+	r->result.len = 0;
+	ret = pbft_store_peek(st, read, &r->result, from);
+	if (ret <= 0) {
+		r->looked_at.count = 0;
+		return ret;
+	}
+	res->status = r->result.r[0].status;
+	res->len = r->result.r[0].len;
+	res->data = r->result.buf;
+	if (read->op_len + res->len > PBFT_CACHE_ENTRY_MAX)
+		r->looked_at.count = 0;
+	return 1;
+}
+
+/* Reads stop at the end of an epoch, though nothing changes there. */
+const struct pbft_topics *pbft_recent_topics(const struct pbft_store *st)
+{
+	const struct pbft_topics *topics = &st->recent->looked_at;
+
+	return topics->count && !pbft_store_end(st) ? topics : NULL;
+}
+
+void pbft_recent_free(struct pbft_store *st)
+{
+	if (!st->recent)
+		return;
+	pbft_store_results_free(&st->recent->result);
+	free(st->recent);
+	st->recent = NULL;
+}

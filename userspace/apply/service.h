@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A service: what operations do to the state, and what their results are.
+ *
+ * The state is an ordered set of keys with values. What an operation does follows from its
+ * bytes, the agreed time, its client and the state, and from nothing else: every replica must
+ * reach the same bytes, on malformed operations too. A service remembers nothing outside the
+ * state, for batches are taken back, repeated, and replaced by a state from elsewhere.
+ */
+#ifndef PBFTD_SERVICE_H
+#define PBFTD_SERVICE_H
+
+#include <errno.h>
+#include "lib/ops/kv.h"
+#include "store/store.h"
+
+#define PBFT_SERVICE_NAME_MAX	15
+#define PBFT_OP_WRITES_MAX	(1u << 20)	/* bytes, with what they replace */
+
+/* An operation under way. */
+struct pbft_op {
+	struct pbft_store *st;
+	const void *data;
+	u32 len, client;
+	const u8 *open_key;	/* 32 bytes, and @client is 0; NULL: the client is registered */
+	u32 number;		/* in its batch, from 1 on; 0: a read */
+	u64 time;		/* ns since 1970, the same on all replicas */
+	bool read;		/* sent as a read: it may change nothing */
+	bool order;		/* it needs an order, so there is no answer to the read */
+	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */
+	struct pbft_kv_writer result;	/* room for PBFT_OP_MAX bytes */
+	u64 since;		/* of a read: the last change of what it has looked at */
+	u64 written;		/* bytes, with those that were replaced */
+	u64 sum;		/* of its writes (store_trace.c) */
+};
+
+/* The state has @why, so it is the same in all releases. */
+static inline void pbft_op_refuse(struct pbft_op *op, const char *why)
+{
+	op->status = PBFT_ST_APP_ERROR;
+	op->result.len = strlen(why);
+	memcpy(op->result.out, why, op->result.len);
+}
+
+struct pbft_service_ops {
+	const char *name;	/* 1 to 15 of a-z, 0-9 and '-' */
+	bool refuses;		/* after it has written: with APP_ERROR, nothing of that stays */
+	bool reads;		/* it answers operations that were sent as reads, alike for all clients */
+	bool confines;		/* an open client has the key-value store, and only its own keys there */
+	/*
+	 * Optional: these will be executed next, in this order. Functions return 0 or -errno
+	 * with st->err: the replica cannot go on.
+	 */
+	int (*begin)(const struct pbft_service_ops *s, struct pbft_store *st,
+		     const struct pbft_log_head *head, const struct pbft_store_req *const *reqs,
+		     u32 count);
+	int (*execute)(const struct pbft_service_ops *s, struct pbft_op *op);
+	/*
+	 * Optional, for one that may fail by itself: execute() then returns PBFT_SERVICE_FAILED.
+	 * Begin anew, to find out by itself which operation it was. 0 or -errno.
+	 */
+	int (*again)(const struct pbft_service_ops *s);
+	/* Required with again(): is the last failure one that more time or memory would not avoid? */
+	bool (*crashed)(const struct pbft_service_ops *s);
+};
+
+#define PBFT_SERVICE_FAILED	(-EREMOTEIO)
+
+/* The key-value store (service_kv.c). */
+extern const struct pbft_service_ops pbft_service_kv;
+
+/* One that is part of pbftd, or NULL (service_list.c). */
+const struct pbft_service_ops *pbft_service_named(const char *name);
+
+/* ---- what operations have come to (store_trace.c) ------------------------------ */
+
+/* @value: NULL: @key is deleted. */
+void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const struct pbft_digest *value);
+/* Batch @seq begins. */
+void pbft_trace_batch(struct pbft_store *st, u64 seq);
+/* An operation of it is done. */
+void pbft_trace_operation(struct pbft_store *st, u64 seq, const struct pbft_op *op);
+
+/* ---- the state, for a service (store_op.c) ------------------------------------ */
+
+/* 0, -ENOENT or an error; *@value is valid until the next write. */
+int pbft_op_get(struct pbft_op *op, const void *key, u32 klen, MDB_val *value);
+/*
+ * 1: it is stored; 0: there is no room, or the operation has written more than
+ * PBFT_OP_WRITES_MAX, so it must be refused; or an error.
+ */
+int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value, u32 vlen);
+/* 1: it is gone; 0: as above; -ENOENT: there is no such key; or an error. */
+int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen);
+
+/* Along the keys that begin with @prefix and come after @from. Nothing is written meanwhile. */
+struct pbft_pairs {
+	struct pbft_store *st;
+	MDB_cursor *cur;
+	const void *prefix, *from;
+	u32 plen, flen;
+	bool begun;
+};
+
+int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefix, u32 plen,
+		     const void *from, u32 flen);
+/* 1: a pair, valid until the next write; 0: no more; or an error */
+int pbft_pairs_next(struct pbft_pairs *p, MDB_val *key, MDB_val *value);
+void pbft_pairs_end(struct pbft_pairs *p);
+
+#endif /* PBFTD_SERVICE_H */

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Operations that are refused without asking the service, for they would end it on every replica
+ * (pbftd --skip). The refusal is a part of the state. So whoever executes the batch again must
+ * refuse it again: after a crash, after going back to a checkpoint, or when the batch was
+ * tentative. That is why the database remembers the operation, outside the state, and before
+ * the batch is executed. A replica that is given a later state has the refusal in it.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include "lib/log/log.h"
+#include "store/store.h"
+
+#define NAME	"skip"		/* the record in the meta data */
+#define MOST	1024		/* of them; more than anybody types for one window of the log */
+
+struct pbft_skipped {
+	__le64 seq;
+	__le32 number;
+} __packed;
+
+static int load(struct pbft_store *st)
+{
+	MDB_val v;
+	int err;
+
+	if (st->skipped)
+		return 0;
+	err = pbft_store_begin(st) ?: pbft_store_get(st, st->txn, st->meta, NAME, sizeof(NAME) - 1, &v);
+	if (err && err != -ENOENT)
+		return err;
+	if (err)
+		v.mv_size = 0;
+	if (v.mv_size % sizeof(*st->skipped) || v.mv_size > MOST * sizeof(*st->skipped))
+		return pbft_store_damaged(st, "the list of operations to skip is none");
+	st->skipped = malloc(MOST * sizeof(*st->skipped));
+	if (!st->skipped) {
+		snprintf(st->err, sizeof(st->err), "out of memory for operations to skip");
+		return -ENOMEM;
+	}
+	if (v.mv_size)
+		memcpy(st->skipped, v.mv_data, v.mv_size);
+	st->n_skipped = v.mv_size / sizeof(*st->skipped);
+	return 0;
+}
+
+static bool has(const struct pbft_store *st, u64 seq, u32 number)
+{
+	u32 i;
+
+	for (i = 0; i < st->n_skipped; i++)
+		if (le64_to_cpu(st->skipped[i].seq) == seq && le32_to_cpu(st->skipped[i].number) == number)
+			return true;
+	return false;
+}
+
+int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
+{
+	int err = load(st);
+
+	if (err || has(st, seq, number))
+		return err;
+	if (st->head.seq >= seq)
+		pbft_log(LOG_WARNING,
+			 "batch %llu has been executed here: if its operation %u was, too, the other replicas must not skip it",
+			 (unsigned long long)seq, number);
+	if (st->n_skipped == MOST)	/* the first is the oldest */
+		memmove(st->skipped, st->skipped + 1, --st->n_skipped * sizeof(*st->skipped));
+	st->skipped[st->n_skipped++] = (struct pbft_skipped){ cpu_to_le64(seq), cpu_to_le32(number) };
+	return pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, st->skipped,
+			      st->n_skipped * sizeof(*st->skipped)) ?:
+	       pbft_store_commit(st);
+}
+
+int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number)
+{
+	int err = load(st);
+
+	if (err || !has(st, seq, number))
+		return err;
+	pbft_log(LOG_NOTICE, "operation %u of batch %llu is skipped", number, (unsigned long long)seq);
+	return 1;
+}

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Which command it is, and who executes it: the replicas, or the front itself. */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "gateway.h"
+
+bool command_arg(struct conn *c, uint32_t i, const uint8_t **s, uint32_t *len)
+{
+	size_t at = 0;
+
+	do {
+		if (!resp_arg(&c->resp.command, &at, s, len))
+			return false;
+	} while (i--);
+	return true;
+}
+
+bool command_is(struct conn *c, uint32_t i, const char *word)
+{
+	const uint8_t *s;
+	uint32_t len;
+
+	return command_arg(c, i, &s, &len) && len == strlen(word) &&
+	       !strncasecmp((const char *)s, word, len);
+}
+
+struct command {
+	const char *name;
+	int arity;		/* with the name; negative: at least */
+	void (*run)(struct conn *c);
+	enum within_multi {
+		REFUSED,
+		QUEUED,		/* the replicas know it, too */
+		AT_ONCE,
+	} within;
+};
+
+static const struct command local[] = {
+	{ "auth", -2, local_auth, REFUSED },
+	{ "client", -2, local_client, REFUSED },
+	{ "command", -1, local_command, REFUSED },
+	{ "config", -2, local_config, REFUSED },
+	{ "discard", 1, multi_discard, AT_ONCE },
+	{ "echo", 2, local_echo, QUEUED },
+	{ "exec", 1, multi_exec, AT_ONCE },
+	{ "flushall", -1, scan_flush, REFUSED },
+	{ "flushdb", -1, scan_flush, REFUSED },
+	{ "hello", -1, local_hello, REFUSED },
+	{ "hscan", -3, scan_hscan, REFUSED },
+	{ "info", -1, local_info, REFUSED },
+	{ "keys", 2, scan_keys, REFUSED },
+	{ "multi", 1, multi_begin, AT_ONCE },
+	{ "ping", -1, local_ping, QUEUED },
+	{ "quit", -1, local_quit, AT_ONCE },
+	{ "reset", 1, local_reset, AT_ONCE },
+	{ "scan", -2, scan_scan, REFUSED },
+	{ "select", 2, local_select, REFUSED },
+	{ "unwatch", 1, multi_unwatch, REFUSED },
+	{ "watch", -2, multi_watch, AT_ONCE },
+};
+
+struct remote {
+	const char *name;
+	int arity;
+	bool reads;
+};
+
+static const struct remote remote[] = {
+#define X(name, arity, reads, first, last, step) { #name, arity, reads },
+	PBFT_REDIS_COMMANDS(X)
+#undef X
+};
+
+static const struct command *find_local(struct conn *c)
+{
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(local); i++)
+		if (command_is(c, 0, local[i].name))
+			return &local[i];
+	return NULL;
+}
+
+static int compare(const void *name, const void *command)
+{
+	return strcasecmp(name, ((const struct remote *)command)->name);
+}
+
+static const struct remote *find_remote(struct conn *c)
+{
+	char name[16];
+	const uint8_t *s;
+	uint32_t len;
+
+	if (!command_arg(c, 0, &s, &len) || len >= sizeof(name) || memchr(s, 0, len))
+		return NULL;
+	memcpy(name, s, len);
+	name[len] = 0;
+	return bsearch(name, remote, ARRAY_SIZE(remote), sizeof(*remote), compare);
+}
+
+static bool arity_ok(const struct conn *c, int arity)
+{
+	return arity < 0 ? c->resp.argc >= (uint32_t)-arity : c->resp.argc == (uint32_t)arity;
+}
+
+/* An error is the reply, if it is this command's turn: nor will its transaction be executed. */
+static bool may_refuse(struct conn *c)
+{
+	if (c->n)
+		return false;
+	c->broken |= c->multi;
+	return true;
+}
+
+static bool wrong_arity(struct conn *c, const char *name)
+{
+	if (!may_refuse(c))
+		return false;
+	reply_error(c, "ERR wrong number of arguments for '%s' command", name);
+	return true;
+}
+
+static bool unknown(struct conn *c)
+{
+	const uint8_t *s = NULL;
+	uint32_t len = 0;
+
+	if (!may_refuse(c))
+		return false;
+	command_arg(c, 0, &s, &len);
+	reply_error(c, "ERR unknown command '%.*s': pbft-redis has strings, hashes, lists and transactions",
+		    len < 100 ? (int)len : 100, (const char *)s);
+	return true;
+}
+
+static bool too_large(struct conn *c)
+{
+	if (!may_refuse(c))
+		return false;
+	reply_error(c, "ERR a command has at most 60 KiB");
+	return true;
+}
+
+/* A page of a web site can send lines here, but not without a line that gives it away. */
+static bool is_browser(struct conn *c)
+{
+	return command_is(c, 0, "post") || command_is(c, 0, "host:");
+}
+
+static bool run_local(struct conn *c, const struct command *cmd)
+{
+	if (!arity_ok(c, cmd->arity))
+		return wrong_arity(c, cmd->name);
+	if (c->n)
+		return false;
+	if (c->multi && cmd->within == QUEUED) {
+		multi_queue(c);
+	} else if (c->multi && cmd->within == REFUSED) {
+		c->broken = true;
+		reply_error(c, "ERR '%s' is not possible within MULTI", cmd->name);
+	} else {
+		cmd->run(c);
+	}
+	return true;
+}
+
+bool command_take(struct conn *c)
+{
+	const struct command *cmd;
+	const struct remote *r;
+
+	if (c->resp.too_large)
+		return too_large(c);
+	cmd = find_local(c);
+	if (cmd)
+		return run_local(c, cmd);
+	if (is_browser(c)) {
+		c->quit = true;
+		return true;
+	}
+	r = find_remote(c);
+	if (!r)
+		return unknown(c);
+	if (!arity_ok(c, r->arity))
+		return wrong_arity(c, r->name);
+	if (c->multi) {
+		multi_queue(c);
+		return true;
+	}
+	if (op_add(c, &c->resp.command, !r->reads))
+		return true;
+	if (c->n)
+		return false;	/* the next operation has room for it */
+	reply_error(c, "ERR a command has at most 60 KiB, with what is watched");
+	return true;
+}

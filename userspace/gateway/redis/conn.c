@@ -1,0 +1,330 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Connections: bytes in and out. */
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "lib/util/escape.h"
+#include "gateway.h"
+
+#define TURN		16		/* reads of one connection, before others have theirs */
+#define OUT_MAX		(256 * 1024)	/* bytes that a client has not read yet, before we wait */
+#define BACKLOG_MIB	512		/* of commands that may wait for that */
+
+/* ---- replies --------------------------------------------------------------------- */
+
+void reply_error(struct conn *c, const char *fmt, ...)
+{
+	char text[640], line[1000];
+	va_list ap;
+	char *s;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	for (s = text; *s; s++)
+		if (*s == '\r' || *s == '\n')
+			*s = ' ';
+	buf_printf(&c->out, "-%s\r\n", pbft_escape(line, sizeof(line), text, strlen(text)));
+}
+
+void reply_bulk(struct conn *c, const void *s, size_t len)
+{
+	buf_printf(&c->out, "$%zu\r\n", len);
+	buf_add(&c->out, s, len);
+	buf_add(&c->out, "\r\n", 2);
+}
+
+void reply_text(struct conn *c, const char *s)
+{
+	reply_bulk(c, s, strlen(s));
+}
+
+void reply_map(struct conn *c, uint32_t pairs)
+{
+	if (c->proto == 3)
+		buf_printf(&c->out, "%%%u\r\n", pairs);
+	else
+		buf_printf(&c->out, "*%u\r\n", 2 * pairs);
+}
+
+void reply_nil(struct conn *c)
+{
+	buf_printf(&c->out, c->proto == 3 ? "_\r\n" : "$-1\r\n");
+}
+
+/* ---- to begin and end ------------------------------------------------------------ */
+
+static void drop(struct conn *c)
+{
+	if (c->fd >= 0)
+		close(c->fd);
+	c->fd = -1;
+	c->front->sweep = true;
+}
+
+static void add_conn(struct front *f, int fd)
+{
+	struct conn *c = calloc(1, sizeof(*c));
+	struct epoll_event ev = {
+		.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = c,
+	};
+
+	if (!c || epoll_ctl(f->epoll, EPOLL_CTL_ADD, fd, &ev)) {
+		free(c);
+		close(fd);
+		return;
+	}
+	c->front = f;
+	c->fd = fd;
+	c->id = ++f->next_id;
+	c->proto = 2;
+	c->next = f->first;
+	if (c->next)
+		c->next->prev = c;
+	f->first = c;
+	f->conns++;
+}
+
+void conn_accept(struct front *f, int listener)
+{
+	static const char full[] = "-ERR max number of clients reached\r\n";
+	int fd;
+
+	while ((fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC)) >= 0) {
+		if (f->conns < f->conns_max) {
+			add_conn(f, fd);
+			continue;
+		}
+		if (send(fd, full, sizeof(full) - 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
+			errno = 0;	/* it will see that we close */
+		close(fd);
+	}
+}
+
+static void free_conn(struct conn *c)
+{
+	if (c->prev)
+		c->prev->next = c->next;
+	else
+		c->front->first = c->next;
+	if (c->next)
+		c->next->prev = c->prev;
+	c->front->conns--;
+	resp_free(&c->resp);
+	buf_free(&c->backlog);
+	buf_free(&c->out);
+	buf_free(&c->op);
+	buf_free(&c->queue);
+	buf_free(&c->marks);
+	buf_free(&c->found);
+	free(c);
+}
+
+void conn_sweep(struct front *f)
+{
+	struct conn *c, *next;
+
+	f->sweep = false;
+	for (c = f->first; c; c = next) {
+		next = c->next;
+		if (c->again)
+			conn_run(c);
+		if (c->fd < 0 && !c->busy)
+			free_conn(c);
+	}
+}
+
+void conn_close_all(struct front *f)
+{
+	struct conn *c;
+
+	for (c = f->first; c; c = c->next) {
+		drop(c);
+		c->busy = false;
+		c->again = false;
+	}
+	conn_sweep(f);
+}
+
+/* ---- in and out ------------------------------------------------------------------ */
+
+static void write_out(struct conn *c)
+{
+	ssize_t n = 0;
+	size_t at = 0;
+
+	if (c->out.lost) {
+		drop(c);
+		return;
+	}
+	while (at < c->out.len) {
+		n = send(c->fd, c->out.b + at, c->out.len - at, MSG_NOSIGNAL);
+		if (n < 0)
+			break;
+		at += n;
+	}
+	if (n < 0 && errno != EAGAIN && errno != EINTR) {
+		drop(c);
+		return;
+	}
+	buf_cut(&c->out, at);
+	if (!c->out.len) {
+		buf_reset(&c->out);
+		if (c->quit)
+			drop(c);
+	}
+}
+
+/* false: the connection has had its share of this iteration, and continues in the next. */
+static bool take_turn(struct conn *c)
+{
+	if (c->turns) {
+		c->turns--;
+		return true;
+	}
+	c->again = true;
+	c->front->sweep = true;
+	return false;
+}
+
+/* Return the number of bytes; 0: none now; -1: none ever again. */
+static ssize_t receive(struct conn *c, void *to, size_t room)
+{
+	ssize_t n;
+
+	if (!c->readable || !take_turn(c))
+		return 0;
+	n = recv(c->fd, to, room, 0);
+	if (n > 0)
+		return n;
+	if (!n || (errno != EAGAIN && errno != EINTR))
+		return -1;
+	c->readable = false;
+	return 0;
+}
+
+/*
+ * Many clients write a whole pipeline before they read. So while replies wait, input is still
+ * received. Commands wait instead of replies, because a short command can have a long reply.
+ */
+static void fill_backlog(struct conn *c)
+{
+	uint8_t data[64 * 1024];
+	ssize_t n;
+
+	while ((n = receive(c, data, sizeof(data))) > 0) {
+		if (c->quit || c->overflow)
+			continue;
+		buf_add(&c->backlog, data, n);
+		if (c->backlog.lost || c->backlog.len - c->backlog_at > (size_t)BACKLOG_MIB << 20) {
+			buf_free(&c->backlog);
+			c->backlog_at = 0;
+			c->overflow = true;
+		}
+	}
+}
+
+static size_t take_backlog(struct conn *c, void *to, size_t room)
+{
+	const size_t left = c->backlog.len - c->backlog_at, n = left < room ? left : room;
+
+	if (!take_turn(c))
+		return 0;
+	memcpy(to, c->backlog.b + c->backlog_at, n);
+	c->backlog_at += n;
+	if (c->backlog_at > c->backlog.len / 2) {
+		buf_cut(&c->backlog, c->backlog_at);
+		c->backlog_at = 0;
+	}
+	if (!c->backlog.len)
+		buf_free(&c->backlog);
+	return n;
+}
+
+/* true: there is more in c->in than before. */
+static bool read_in(struct conn *c)
+{
+	const size_t room = sizeof(c->in) - c->in_len;
+	const ssize_t n = c->backlog.len ? (ssize_t)take_backlog(c, c->in + c->in_len, room) :
+					   receive(c, c->in + c->in_len, room);
+
+	if (n > 0)
+		c->in_len += n;
+	c->ended = n < 0;
+	return n > 0;
+}
+
+/* true: a command is there. */
+static bool next_command(struct conn *c)
+{
+	enum resp_state state = RESP_MORE;
+	size_t used;
+
+	if (c->overflow && !c->have && !c->quit && !c->n) {
+		reply_error(c, "ERR more than %d MiB of commands, or all memory, wait for their replies to be read: the rest of the pipeline was not executed",
+			    BACKLOG_MIB);
+		c->quit = true;
+	}
+	while (!c->have && !c->quit && !c->ended && !c->overflow) {
+		state = resp_take(&c->resp, c->in, c->in_len, &used);
+		c->in_len -= used;
+		memmove(c->in, c->in + used, c->in_len);
+		if (state == RESP_COMMAND)
+			c->have = true;
+		else if (state == RESP_MORE && !read_in(c))
+			break;
+		else if (state == RESP_ERROR)
+			break;
+	}
+	if (state == RESP_ERROR && !c->n) {
+		reply_error(c, "ERR Protocol error: %s", c->resp.error);
+		c->quit = true;
+	}
+	return c->have;
+}
+
+static void take_commands(struct conn *c)
+{
+	while (c->fd >= 0 && !c->busy && c->out.len < OUT_MAX) {
+		if (next_command(c) && command_take(c))
+			c->have = false;
+		else if (c->n)
+			op_send(c, op_answered);
+		else if (!c->have)
+			break;
+	}
+}
+
+void conn_run(struct conn *c)
+{
+	bool full = true;
+
+	c->again = false;
+	c->turns = TURN;
+	while (full && c->fd >= 0 && c->out.len < OUT_MAX) {
+		take_commands(c);
+		full = c->out.len >= OUT_MAX;
+		if (c->fd >= 0)
+			write_out(c);
+	}
+	if (c->fd >= 0 && c->out.len && (c->out.len >= OUT_MAX || c->quit))
+		fill_backlog(c);
+	/* Nobody reads any more: what was sent is answered all the same. */
+	if (c->fd >= 0 && c->ended && !c->busy && !c->out.len)
+		drop(c);
+}
+
+void conn_event(struct conn *c, uint32_t events)
+{
+	if (events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR))
+		c->readable = true;
+	if (c->fd >= 0 && c->out.len)
+		write_out(c);
+	conn_run(c);
+}

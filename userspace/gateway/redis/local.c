@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What the front answers itself: mostly what client libraries send before anything else. */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "gateway.h"
+
+/* Client libraries ask which Redis it is: commands are as in this one. */
+#define REDIS_VERSION	"7.0.0"
+
+static void reply_ok(struct conn *c)
+{
+	buf_printf(&c->out, "+OK\r\n");
+}
+
+void local_ping(struct conn *c)
+{
+	const uint8_t *s;
+	uint32_t len;
+
+	if (c->resp.argc > 2)
+		reply_error(c, "ERR wrong number of arguments for 'ping' command");
+	else if (command_arg(c, 1, &s, &len))
+		reply_bulk(c, s, len);
+	else
+		buf_printf(&c->out, "+PONG\r\n");
+}
+
+void local_echo(struct conn *c)
+{
+	const uint8_t *s;
+	uint32_t len;
+
+	if (command_arg(c, 1, &s, &len))
+		reply_bulk(c, s, len);
+}
+
+void local_select(struct conn *c)
+{
+	if (command_is(c, 1, "0"))
+		reply_ok(c);
+	else
+		reply_error(c, "ERR DB index is out of range: there is only database 0");
+}
+
+void local_quit(struct conn *c)
+{
+	reply_ok(c);
+	c->quit = true;
+}
+
+void local_reset(struct conn *c)
+{
+	multi_end(c);
+	c->proto = 2;
+	c->name[0] = 0;
+	buf_printf(&c->out, "+RESET\r\n");
+}
+
+void local_auth(struct conn *c)
+{
+	reply_error(c, "ERR AUTH called without any password configured: whoever can connect may do anything");
+}
+
+/* ---- HELLO ----------------------------------------------------------------------- */
+
+static bool set_name(struct conn *c, uint32_t i)
+{
+	const uint8_t *s;
+	uint32_t len, at;
+
+	if (!command_arg(c, i, &s, &len))
+		return false;
+	for (at = 0; at < len; at++)
+		if (s[at] < '!' || s[at] > '~')
+			break;
+	if (at < len || len >= sizeof(c->name)) {
+		reply_error(c, "ERR Client names cannot contain spaces, newlines or special characters, and have less than %zu bytes",
+			    sizeof(c->name));
+		return false;
+	}
+	memcpy(c->name, s, len);
+	c->name[len] = 0;
+	return true;
+}
+
+/* false: there is a reply, an error. */
+static bool hello_options(struct conn *c)
+{
+	uint32_t i;
+
+	for (i = 2; i < c->resp.argc; i++) {
+		if (i > 6) {
+			reply_error(c, "ERR Syntax error in HELLO");
+			return false;
+		}
+		if (command_is(c, i, "auth") && i + 2 < c->resp.argc) {
+			local_auth(c);
+			return false;
+		}
+		if (!command_is(c, i, "setname") || i + 1 == c->resp.argc) {
+			reply_error(c, "ERR Syntax error in HELLO");
+			return false;
+		}
+		if (!set_name(c, ++i))
+			return false;
+	}
+	return true;
+}
+
+void local_hello(struct conn *c)
+{
+	const bool three = command_is(c, 1, "3");
+
+	if (c->resp.argc > 1 && !three && !command_is(c, 1, "2")) {
+		reply_error(c, "NOPROTO unsupported protocol version");
+		return;
+	}
+	if (!hello_options(c))
+		return;
+	if (c->resp.argc > 1)
+		c->proto = three ? 3 : 2;
+	reply_map(c, 7);
+	reply_text(c, "server");
+	reply_text(c, "redis");
+	reply_text(c, "version");
+	reply_text(c, REDIS_VERSION);
+	reply_text(c, "proto");
+	buf_printf(&c->out, ":%d\r\n", c->proto);
+	reply_text(c, "id");
+	buf_printf(&c->out, ":%llu\r\n", (unsigned long long)c->id);
+	reply_text(c, "mode");
+	reply_text(c, "standalone");
+	reply_text(c, "role");
+	reply_text(c, "master");
+	reply_text(c, "modules");
+	buf_printf(&c->out, "*0\r\n");
+}
+
+/* ---- CLIENT ---------------------------------------------------------------------- */
+
+void local_client(struct conn *c)
+{
+	if (command_is(c, 1, "id") && c->resp.argc == 2) {
+		buf_printf(&c->out, ":%llu\r\n", (unsigned long long)c->id);
+	} else if (command_is(c, 1, "getname") && c->resp.argc == 2) {
+		if (c->name[0])
+			reply_text(c, c->name);
+		else
+			reply_nil(c);
+	} else if (command_is(c, 1, "setname") && c->resp.argc == 3) {
+		if (set_name(c, 2))
+			reply_ok(c);
+	} else if (command_is(c, 1, "setinfo") && c->resp.argc == 4) {
+		reply_ok(c);
+	} else {
+		reply_error(c, "ERR of CLIENT there are ID, GETNAME, SETNAME and SETINFO");
+	}
+}
+
+/* ---- COMMAND --------------------------------------------------------------------- */
+
+struct info {
+	const char *name;
+	int arity;
+	bool reads;
+	int first, last, step;
+};
+
+static const struct info infos[] = {
+#define X(name, arity, reads, first, last, step) { #name, arity, reads, first, last, step },
+	PBFT_REDIS_COMMANDS(X)
+#undef X
+};
+
+static void reply_info(struct conn *c, const struct info *i)
+{
+	buf_printf(&c->out, "*6\r\n");
+	reply_text(c, i->name);
+	buf_printf(&c->out, ":%d\r\n*1\r\n+%s\r\n:%d\r\n:%d\r\n:%d\r\n", i->arity,
+		   i->reads ? "readonly" : "write", i->first, i->last, i->step);
+}
+
+static void command_info(struct conn *c)
+{
+	uint32_t i;
+	size_t at;
+
+	if (c->resp.argc > 2 + ARRAY_SIZE(infos)) {
+		reply_error(c, "ERR there are not so many commands");
+		return;
+	}
+	buf_printf(&c->out, "*%u\r\n", c->resp.argc - 2);
+	for (i = 2; i < c->resp.argc; i++) {
+		for (at = 0; at < ARRAY_SIZE(infos) && !command_is(c, i, infos[at].name); at++)
+			;
+		if (at < ARRAY_SIZE(infos))
+			reply_info(c, &infos[at]);
+		else
+			buf_printf(&c->out, c->proto == 3 ? "_\r\n" : "*-1\r\n");
+	}
+}
+
+void local_command(struct conn *c)
+{
+	size_t at;
+
+	if (c->resp.argc == 1) {
+		buf_printf(&c->out, "*%zu\r\n", ARRAY_SIZE(infos));
+		for (at = 0; at < ARRAY_SIZE(infos); at++)
+			reply_info(c, &infos[at]);
+	} else if (command_is(c, 1, "count")) {
+		buf_printf(&c->out, ":%zu\r\n", ARRAY_SIZE(infos));
+	} else if (command_is(c, 1, "info")) {
+		command_info(c);
+	} else if (command_is(c, 1, "docs")) {
+		reply_map(c, 0);	/* redis-cli then knows the names that it was built with */
+	} else {
+		reply_error(c, "ERR of COMMAND there are COUNT, INFO and DOCS");
+	}
+}
+
+/* ---- CONFIG, INFO ---------------------------------------------------------------- */
+
+/* What benchmarks and libraries look at. */
+static const char *const settings[][2] = {
+	{ "appendonly", "yes" },
+	{ "databases", "1" },
+	{ "maxmemory", "0" },
+	{ "proto-max-bulk-len", "60416" },
+	{ "save", "" },
+	{ "timeout", "0" },
+};
+
+void local_config(struct conn *c)
+{
+	const bool all = command_is(c, 2, "*");
+	uint32_t found = 0;
+	size_t i;
+
+	if (!command_is(c, 1, "get") || c->resp.argc != 3) {
+		reply_error(c, "ERR of CONFIG there is GET, with one name or *: the cluster file has the settings");
+		return;
+	}
+	for (i = 0; i < ARRAY_SIZE(settings); i++)
+		found += all || command_is(c, 2, settings[i][0]);
+	reply_map(c, found);
+	for (i = 0; i < ARRAY_SIZE(settings); i++) {
+		if (!all && !command_is(c, 2, settings[i][0]))
+			continue;
+		reply_text(c, settings[i][0]);
+		reply_text(c, settings[i][1]);
+	}
+}
+
+static void add_number(struct buf *text, const char *name, uint64_t v)
+{
+	buf_printf(text, "pbft_%s:%llu\r\n", name, (unsigned long long)v);
+}
+
+void local_info(struct conn *c)
+{
+	struct pbft_client_stats stats;
+	struct buf text = { 0 };
+
+	pbft_client_stats(c->front->client, &stats);
+	buf_printf(&text, "# Server\r\nredis_version:%s\r\nredis_mode:standalone\r\n",
+		   REDIS_VERSION);
+	buf_printf(&text, "\r\n# Clients\r\nconnected_clients:%u\r\nmaxclients:%u\r\n",
+		   c->front->conns, c->front->conns_max);
+	buf_printf(&text, "\r\n# Replication\r\nrole:master\r\nconnected_slaves:0\r\n");
+	buf_printf(&text, "\r\n# Cluster\r\ncluster_enabled:0\r\n");
+	buf_printf(&text, "\r\n# PBFT\r\n");
+	add_number(&text, "view", stats.view);
+	add_number(&text, "operations", stats.completed);
+	add_number(&text, "unordered_reads", stats.reads);
+	add_number(&text, "retransmits", stats.retransmits);
+	add_number(&text, "round_trip_us", stats.rtt / 1000);
+	reply_bulk(c, text.b, text.len);
+	buf_free(&text);
+}

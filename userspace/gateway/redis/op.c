@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Operations for the cluster: commands.h has their format. */
+#include <errno.h>
+#include <pbft/kv.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "gateway.h"
+
+static const char same_client[] =
+	"another program is the same client of the cluster: each needs its own";
+
+uint64_t op_now(void)
+{
+	struct timespec ts;
+
+	clock_gettime(CLOCK_MONOTONIC, &ts);
+	return ts.tv_sec * 1000000000ull + ts.tv_nsec;
+}
+
+/* In front of the commands: two bytes, and the marks of watched keys as a string. */
+static size_t head_len(const struct conn *c)
+{
+	return 2 + 4 + c->marks.len;
+}
+
+static void begin(struct conn *c)
+{
+	const uint8_t head[2] = { PBFT_REDIS_OP };
+
+	buf_reset(&c->op);
+	buf_add(&c->op, head, sizeof(head));
+	buf_add_string(&c->op, c->marks.b, c->marks.len);
+	c->writes = false;
+	c->atomic = false;
+}
+
+bool op_add(struct conn *c, const struct buf *command, bool writes)
+{
+	if (!c->n)
+		begin(c);
+	if (c->op.len + command->len > PBFT_OP_MAX)
+		return false;
+	buf_add(&c->op, command->b, command->len);
+	c->writes |= writes;
+	c->n++;
+	return true;
+}
+
+void op_add_words(struct conn *c, const struct token *words, uint32_t count, bool writes)
+{
+	uint32_t i;
+
+	begin(c);
+	buf_add_u32(&c->op, count);
+	for (i = 0; i < count; i++)
+		buf_add_string(&c->op, words[i].s, words[i].len);
+	c->writes = writes;
+	c->n = 1;
+}
+
+/* ---- answers --------------------------------------------------------------------- */
+
+/* One for each command, whatever had become of it. */
+static void failed(struct conn *c, const char *why)
+{
+	uint32_t n = c->n;
+
+	c->n = 0;
+	if (c->answer != op_answered)
+		n = 1;
+	while (n--)
+		reply_error(c, "%s", why);
+}
+
+static bool drop_commands(struct conn *c, uint32_t n)
+{
+	struct pbft_kv_reader r;
+	const uint8_t *s;
+	uint32_t argc, len;
+
+	pbft_kv_read_init(&r, c->op.b, c->op.len);
+	r.p += head_len(c);
+	for (c->n -= n; n; n--) {
+		if (pbft_kv_read_u32(&r, &argc))
+			return false;
+		while (argc--)
+			if (pbft_kv_read_string(&r, &s, &len))
+				return false;
+	}
+	len = r.p - c->op.b - head_len(c);
+	memmove(c->op.b + head_len(c), r.p, r.end - r.p);
+	c->op.len -= len;
+	return true;
+}
+
+void op_answered(struct conn *c, const struct answer *a)
+{
+	buf_add(&c->out, a->data, a->len);
+	if (a->done < c->n && a->done && drop_commands(c, a->done))
+		op_send(c, op_answered);	/* there was no room for the other replies */
+	else
+		c->n = 0;
+}
+
+static void not_redis(struct conn *c)
+{
+	failed(c, "ERR the cluster's answer is not one of the service redis: does it run another?");
+}
+
+/* All of it: it was atomic, or made no sense to the replicas. */
+static void refused(struct conn *c, const char *why, int len)
+{
+	char text[256];
+
+	if (len < 4 || memcmp(why, "ERR ", 4)) {
+		not_redis(c);
+		return;
+	}
+	snprintf(text, sizeof(text), "%s%.*s", c->atomic ? "EXECABORT " : "", len, why);
+	failed(c, text);
+}
+
+static void take_result(struct conn *c, uint8_t status, const uint8_t *data, uint32_t len)
+{
+	struct answer a;
+	struct pbft_kv_reader r;
+	uint8_t changed;
+
+	pbft_kv_read_init(&r, data, len);
+	if (status == PBFT_REFUSED) {
+		refused(c, (const char *)data, len);
+	} else if (status != PBFT_DONE || pbft_kv_read_u8(&r, &changed) || changed > 1 ||
+		   pbft_kv_read_u32(&r, &a.done) || a.done > c->n ||
+		   (!a.done && !(changed && c->atomic))) {
+		not_redis(c);
+	} else {
+		c->changed |= changed;
+		a.data = r.p;
+		a.len = r.end - r.p;
+		c->answer(c, &a);
+	}
+}
+
+static void done(void *arg, int err, uint8_t status, const void *result, uint32_t len)
+{
+	struct conn *c = arg;
+	struct front *f = c->front;
+	char why[1100];
+
+	c->busy = false;
+	if (err == -ESTALE)
+		f->failed = same_client;
+	if (err == -ECANCELED)	/* we end */
+		return;
+	if (c->fd < 0) {
+		f->sweep = true;
+	} else if (err) {
+		snprintf(why, sizeof(why), "ERR it is not known whether this was executed: %s",
+			 pbft_client_explain(f->client, err));
+		failed(c, why);
+	} else {
+		take_result(c, status, result, len);
+	}
+	op_send_waiting(f);
+	conn_run(c);
+}
+
+/* ---- to send --------------------------------------------------------------------- */
+
+static int submit(struct conn *c)
+{
+	struct front *f = c->front;
+
+	return (c->writes ? pbft_client_submit : pbft_client_read)(f->client, c->op.b, c->op.len,
+								   f->timeout, done, c);
+}
+
+static void wait_for_place(struct conn *c)
+{
+	struct front *f = c->front;
+
+	c->waiting = NULL;
+	*f->waiting_end = c;
+	f->waiting_end = &c->waiting;
+}
+
+/* There is a place, or something is wrong. */
+static void sent(struct conn *c, int err)
+{
+	if (!err)
+		return;
+	c->busy = false;
+	if (err == -ESTALE)
+		c->front->failed = same_client;
+	failed(c, err == -EMSGSIZE ? "ERR a command has at most 60 KiB" :
+		  err == -ESTALE ? "ERR another program is the same client of the cluster" :
+		  err == -ETIMEDOUT ? "ERR the cluster does not answer: this was not executed" :
+				      "ERR out of memory");
+}
+
+void op_send(struct conn *c, answer_fn answer)
+{
+	int err = c->op.lost ? -ENOMEM : 0;
+
+	if (!err)
+		c->op.b[1] = (c->proto == 3 ? PBFT_REDIS_RESP3 : 0) |
+			     (c->atomic ? PBFT_REDIS_ATOMIC : 0);
+	c->answer = answer;
+	c->busy = true;
+	c->since = op_now();
+	if (!err)
+		err = c->front->waiting ? -EAGAIN : submit(c);
+	if (err == -EAGAIN)
+		wait_for_place(c);
+	else
+		sent(c, err);
+}
+
+/*
+ * An operation that has timed out keeps its place until it is decided, and nobody is told then.
+ * So this is called again and again.
+ */
+void op_send_waiting(struct front *f)
+{
+	struct conn *c;
+	int err;
+
+	while ((c = f->waiting)) {
+		err = c->fd < 0 ? 0 : submit(c);
+		if (err == -EAGAIN && op_now() - c->since >= f->timeout)
+			err = -ETIMEDOUT;
+		if (err == -EAGAIN)
+			break;
+		f->waiting = c->waiting;
+		if (!f->waiting)
+			f->waiting_end = &f->waiting;
+		if (c->fd < 0) {
+			c->busy = false;
+			f->sweep = true;
+		} else if (err) {
+			sent(c, err);
+			conn_run(c);
+		}
+	}
+}

@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Commands that take several operations: all keys may be more than one result has room for.
+ * The replicas name the key after which to go on; clients know it by a number.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "gateway.h"
+
+#define FOUND_MAX	(16 * 1024 * 1024)	/* bytes of the reply to one KEYS */
+#define CURSORS		1024			/* that are remembered */
+
+struct cursor {
+	uint64_t number;
+	uint8_t name[256];
+	uint32_t len;
+};
+
+struct cursors {
+	struct cursor v[CURSORS];
+	uint64_t last;
+};
+
+/* ---- cursors --------------------------------------------------------------------- */
+
+/* Numbers of an earlier run are not among ours. */
+static struct cursors *cursors_of(struct front *f)
+{
+	if (!f->cursors) {
+		f->cursors = calloc(1, sizeof(*f->cursors));
+		if (f->cursors)
+			f->cursors->last = (uint64_t)time(NULL) << 20;
+	}
+	return f->cursors;
+}
+
+/* 0: out of memory, so the client begins anew. */
+static uint64_t remember(struct front *f, struct token name)
+{
+	struct cursors *all = cursors_of(f);
+	struct cursor *c;
+
+	if (!all || name.len > sizeof(c->name))
+		return 0;
+	c = &all->v[++all->last % CURSORS];
+	c->number = all->last;
+	c->len = name.len;
+	memcpy(c->name, name.s, name.len);
+	return c->number;
+}
+
+static bool recall(struct front *f, uint64_t number, struct token *name)
+{
+	struct cursors *all = cursors_of(f);
+	struct cursor *c;
+
+	*name = (struct token){ "", 0 };
+	if (!number)
+		return true;
+	c = all ? &all->v[number % CURSORS] : NULL;
+	if (!c || c->number != number)
+		return false;
+	*name = (struct token){ c->name, c->len };
+	return true;
+}
+
+/* ---- answers --------------------------------------------------------------------- */
+
+/* "KIND number" and the end of the line. */
+static bool take_number(const uint8_t **p, const uint8_t *end, char kind, long long *v)
+{
+	const uint8_t *eol = memchr(*p, '\n', end - *p);
+	char text[24];
+
+	if (!eol || **p != kind || eol - *p > (ptrdiff_t)sizeof(text))
+		return false;
+	memcpy(text, *p + 1, eol - *p - 1);
+	text[eol - *p - 1] = 0;
+	*v = strtoll(text, NULL, 10);
+	*p = eol + 1;
+	return true;
+}
+
+/* A string, or len -1: there is none. */
+static bool take_string(const uint8_t **p, const uint8_t *end, struct token *s, bool *nil)
+{
+	long long len;
+
+	*nil = *p < end && **p == '_';
+	if (*nil) {
+		*p += 3;
+		return *p <= end;
+	}
+	if (!take_number(p, end, '$', &len))
+		return false;
+	*nil = len < 0;
+	if (*nil)
+		return true;
+	if (len > 256 || end - *p < len + 2)
+		return false;
+	*s = (struct token){ *p, len };
+	*p += len + 2;
+	return true;
+}
+
+/* An error of the replicas is the reply; anything else but what is expected is one, too. */
+static void strange(struct conn *c, const struct answer *a)
+{
+	if (a->len && *a->data == '-')
+		buf_add(&c->out, a->data, a->len);
+	else
+		reply_error(c, "ERR the replicas' answer cannot be read: do they have another version?");
+}
+
+/* ---- SCAN ------------------------------------------------------------------------ */
+
+static void scanned(struct conn *c, const struct answer *a)
+{
+	const uint8_t *p = a->data, *end = p + a->len;
+	struct token next;
+	long long parts;
+	char number[24];
+	bool last;
+
+	c->n = 0;
+	if (!take_number(&p, end, '*', &parts) || !take_string(&p, end, &next, &last)) {
+		strange(c, a);
+		return;
+	}
+	snprintf(number, sizeof(number), "%llu",
+		 last ? 0 : (unsigned long long)remember(c->front, next));
+	buf_printf(&c->out, "*2\r\n");
+	reply_text(c, number);
+	buf_add(&c->out, p, end - p);
+}
+
+static bool cursor_arg(struct conn *c, uint32_t i, struct token *from)
+{
+	const uint8_t *s;
+	uint64_t number = 0;
+	uint32_t len, at;
+
+	if (!command_arg(c, i, &s, &len) || !len || len > 19)
+		return false;
+	for (at = 0; at < len; at++) {
+		if (s[at] < '0' || s[at] > '9')
+			return false;
+		number = number * 10 + s[at] - '0';
+	}
+	return recall(c->front, number, from);
+}
+
+/* What follows the cursor. */
+static bool options(struct conn *c, uint32_t i, struct token *count, struct token *pattern,
+		    struct token *type)
+{
+	struct token *to;
+
+	if (c->resp.argc > i + 6)
+		return false;
+	for (; i < c->resp.argc; i += 2) {
+		if (command_is(c, i, "match"))
+			to = pattern;
+		else if (command_is(c, i, "count"))
+			to = count;
+		else if (type && command_is(c, i, "type"))
+			to = type;
+		else
+			return false;
+		if (!command_arg(c, i + 1, (const uint8_t **)&to->s, &to->len))
+			return false;
+	}
+	return true;
+}
+
+void scan_scan(struct conn *c)
+{
+	struct token words[] = { { "scan", 4 }, { "", 0 }, { "10", 2 }, { "*", 1 }, { "", 0 } };
+
+	if (!cursor_arg(c, 1, &words[1])) {
+		reply_error(c, "ERR invalid cursor: begin again with 0");
+	} else if (!options(c, 2, &words[2], &words[3], &words[4])) {
+		reply_error(c, "ERR syntax error");
+	} else {
+		op_add_words(c, words, ARRAY_SIZE(words), false);
+		op_send(c, scanned);
+	}
+}
+
+void scan_hscan(struct conn *c)
+{
+	struct token words[] = { { "hscan", 5 }, { "", 0 }, { "", 0 }, { "10", 2 }, { "*", 1 } };
+
+	if (!command_arg(c, 1, (const uint8_t **)&words[1].s, &words[1].len) ||
+	    !cursor_arg(c, 2, &words[2])) {
+		reply_error(c, "ERR invalid cursor: begin again with 0");
+	} else if (!options(c, 3, &words[3], &words[4], NULL)) {
+		reply_error(c, "ERR syntax error");
+	} else {
+		op_add_words(c, words, ARRAY_SIZE(words), false);
+		op_send(c, scanned);
+	}
+}
+
+/* ---- KEYS ------------------------------------------------------------------------ */
+
+static void more_keys(struct conn *c, const struct answer *a);
+
+static void ask_for_keys(struct conn *c, struct token from)
+{
+	const struct token words[] = {
+		{ "scan", 4 }, from, { "1000", 4 }, { c->pattern, c->pattern_len }, { "", 0 },
+	};
+
+	op_add_words(c, words, ARRAY_SIZE(words), false);
+	op_send(c, more_keys);
+}
+
+static void more_keys(struct conn *c, const struct answer *a)
+{
+	const uint8_t *p = a->data, *end = p + a->len;
+	long long parts, count;
+	struct token next;
+	bool last;
+
+	c->n = 0;
+	if (!take_number(&p, end, '*', &parts) || !take_string(&p, end, &next, &last) ||
+	    !take_number(&p, end, '*', &count)) {
+		strange(c, a);
+		return;
+	}
+	c->count += count;
+	buf_add(&c->found, p, end - p);
+	if (c->found.len > FOUND_MAX || c->found.lost) {
+		reply_error(c, "ERR the keys have more than 16 MiB: use SCAN");
+	} else if (last) {
+		buf_printf(&c->out, "*%u\r\n", c->count);
+		buf_add(&c->out, c->found.b, c->found.len);
+	} else {
+		ask_for_keys(c, next);
+		return;
+	}
+	buf_reset(&c->found);
+}
+
+void scan_keys(struct conn *c)
+{
+	const uint8_t *s;
+	uint32_t len;
+
+	if (!command_arg(c, 1, &s, &len) || len > sizeof(c->pattern)) {
+		reply_error(c, "ERR a pattern has at most %zu bytes", sizeof(c->pattern));
+		return;
+	}
+	memcpy(c->pattern, s, len);
+	c->pattern_len = len;
+	c->count = 0;
+	buf_reset(&c->found);
+	ask_for_keys(c, (struct token){ "", 0 });
+}
+
+/* ---- FLUSHALL -------------------------------------------------------------------- */
+
+static void flushed(struct conn *c, const struct answer *a);
+
+static void flush_from(struct conn *c, struct token from)
+{
+	const struct token words[] = { { "flushall", 8 }, from };
+
+	op_add_words(c, words, ARRAY_SIZE(words), true);
+	op_send(c, flushed);
+}
+
+static void flushed(struct conn *c, const struct answer *a)
+{
+	const uint8_t *p = a->data;
+	struct token next;
+	bool last;
+
+	c->n = 0;
+	if (!take_string(&p, p + a->len, &next, &last))
+		strange(c, a);
+	else if (last)
+		buf_printf(&c->out, "+OK\r\n");
+	else
+		flush_from(c, next);
+}
+
+void scan_flush(struct conn *c)
+{
+	if (c->resp.argc > 2 ||
+	    (c->resp.argc == 2 && !command_is(c, 1, "async") && !command_is(c, 1, "sync")))
+		reply_error(c, "ERR syntax error");
+	else
+		flush_from(c, (struct token){ "", 0 });
+}

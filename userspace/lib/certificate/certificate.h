@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Statements: what a quorum of an epoch's voters signs, so that it proves itself to anybody who has
+ * that epoch's cluster file. Documentation/members.rst has the bytes.
+ */
+#ifndef PBFT_STATEMENT_H
+#define PBFT_STATEMENT_H
+
+#include "lib/config/cluster.h"
+#include "lib/crypto/sign.h"
+
+#define PBFT_TOPIC_MAGIC	"pbftask1"
+#define PBFT_STATEMENT_MAX	(1u << 20)	/* bytes */
+
+enum pbft_topic_kind {
+	PBFT_FOUNDING,		/* the digest is that of the cluster file */
+	PBFT_CLOSING,		/* the digest is that of the state; the text is the next cluster file */
+	/* These four say that the service fails at an operation (pbftd/failure_vote.c). */
+	PBFT_FAILURE,		/* a vote to refuse it; it takes a quorum */
+	PBFT_FAILURE_UNANIMOUS,	/* a vote to refuse it; it takes all voters */
+	PBFT_CRASH_REPORT,	/* the service ends by itself there */
+	PBFT_RESOURCE_REPORT,	/* it runs out of time or memory there */
+	PBFT_REQUIREMENTS,	/* the text is the service's name, and seq the size of the state */
+	PBFT_TOPIC_KINDS,
+};
+
+#define PBFT_FAILURE_KINDS	4
+
+/* What a statement is about. It is also the question for one. */
+struct pbft_topic {
+	char magic[8];
+	__le64 cluster;
+	__le32 epoch;
+	__le16 kind;
+	__le16 operation;	/* these two: of a failure, else 0 */
+	__le64 batch;
+} __packed;
+
+/* Its text follows, with NUL, and then the signatures. */
+struct pbft_statement {
+	__le32 len;		/* of all that */
+	__le32 text_len;	/* signed from here to the end of the text */
+	struct pbft_topic topic;
+	__le64 seq, time;	/* these three: of a closing, the head of the log; else 0 */
+	u8 chain[PBFT_DIGEST_LEN];
+	u8 digest[PBFT_DIGEST_LEN];
+	char text[];
+} __packed;
+
+struct pbft_signature {
+	u8 signer;
+	u8 b[PBFT_SIGNATURE_LEN];
+} __packed;
+
+struct pbft_topic pbft_topic(const struct pbft_cluster *c, enum pbft_topic_kind kind);
+
+/* One without signatures and with room for all, for free(). @head may be NULL. NULL: no memory. */
+struct pbft_statement *pbft_statement_new(struct pbft_topic topic, const struct pbft_log_head *head,
+					  const struct pbft_digest *digest, const char *text);
+/* These two take one from pbft_statement_new(). Return 0 or -errno. */
+int pbft_statement_sign(struct pbft_statement *s, u32 signer, const u8 private_key[32]);
+/* Take over the true signatures of @other if it says the same. Return who has signed @s. */
+u64 pbft_statement_merge(struct pbft_statement *s, const struct pbft_statement *other,
+			 const struct pbft_cluster *c);
+
+/* Bytes from outside, as a statement on @topic. NULL: they are none. */
+const struct pbft_statement *pbft_statement_of(const void *data, size_t len, struct pbft_topic topic);
+/* Set *@signers to the voters of @c whose signatures in @s are valid. Return 0 or -ENOMEM. */
+int pbft_statement_signers(const struct pbft_statement *s, const struct pbft_cluster *c,
+			   u64 *signers);
+/* Return 1 if a quorum of the voters in @c has signed @s, 0 if not, or -ENOMEM. */
+int pbft_statement_verify(const struct pbft_statement *s, const struct pbft_cluster *c);
+
+/* The epoch after @c, by its closing. Return 0; -EBADMSG: @s does not prove it; -ENOMEM. */
+int pbft_closing_next(const struct pbft_statement *s, const struct pbft_cluster *c,
+		      struct pbft_cluster **next);
+
+#endif /* PBFT_STATEMENT_H */

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <errno.h>
+#include <unistd.h>
+
+#include "fetch.h"
+#include "lib/health/survey.h"
+
+#define CONNECT_TIME	(3 * NSEC_PER_SEC)
+#define ANSWER_TIME	(30 * NSEC_PER_SEC)
+
+static void hang_up(struct pbft_ask *a, u32 id)
+{
+	close(a->to[id].fd);
+	free(a->to[id].answer);
+	a->open &= ~BIT_ULL(id);
+}
+
+void pbft_ask_end(struct pbft_ask *a)
+{
+	for_each_replica(id, a->open)
+		hang_up(a, id);
+	a->reached = 0;
+}
+
+int pbft_dial(const struct pbft_node *node)
+{
+	const int fd = socket(node->endpoint.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	const int one = 1;
+
+	if (fd < 0)
+		return -1;
+	/* the port that this gets may be one on which a daemon is about to listen */
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+	if (!connect(fd, (const void *)&node->endpoint, node->endpoint_len) || errno == EINPROGRESS)
+		return fd;
+	close(fd);
+	return -1;
+}
+
+void pbft_ask_some(struct pbft_ask *a, const struct pbft_cluster *c, u64 who, struct pbft_topic topic,
+		   u64 now)
+{
+	if (memcmp(&a->topic, &topic, sizeof(topic)))
+		pbft_ask_end(a);
+	a->topic = topic;
+	a->stirred = now;
+	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
+		int fd;
+
+		if (!(who & ~a->open & BIT_ULL(id)))
+			continue;
+		fd = pbft_dial(&c->replicas[id]);
+		if (fd < 0) {
+			a->reached &= ~BIT_ULL(id);
+			continue;
+		}
+		a->to[id] = (struct pbft_question){ .fd = fd, .began = now };
+		a->open |= BIT_ULL(id);
+	}
+}
+
+/* Until @len bytes are in @buf. Return 0, -EAGAIN, or another -errno. */
+static int fill(struct pbft_question *q, void *buf, u32 len)
+{
+	while (q->got < len) {
+		const ssize_t n = recv(q->fd, (char *)buf + q->got, len - q->got, 0);
+
+		if (n <= 0)
+			return n ? -errno : -EPIPE;
+		q->got += n;
+	}
+	return 0;
+}
+
+static int converse(struct pbft_question *q, const struct pbft_topic *topic)
+{
+	u32 len;
+	int rc;
+
+	if (!q->sent && send(q->fd, topic, sizeof(*topic), MSG_NOSIGNAL) < 0)
+		return -errno;
+	q->sent = true;
+	rc = fill(q, &q->len, sizeof(q->len));
+	len = le32_to_cpu(q->len);
+	if (rc || !len)
+		return rc;
+	if (len < sizeof(struct pbft_statement) || len > PBFT_STATEMENT_MAX)
+		return -EBADMSG;
+	q->answer = q->answer ?: malloc(len);
+	if (!q->answer)
+		return -ENOMEM;
+	memcpy(q->answer, &q->len, sizeof(q->len));
+	return fill(q, q->answer, len);
+}
+
+struct pbft_statement *pbft_ask_next(struct pbft_ask *a, u64 now)
+{
+	for_each_replica(id, a->open) {
+		struct pbft_question *q = &a->to[id];
+		const u32 had = q->got;
+		const int rc = converse(q, &a->topic);
+		void *s = NULL;
+
+		if (q->got != had)
+			a->stirred = now;
+		if (rc == -EAGAIN && now - q->began < (q->sent ? ANSWER_TIME : CONNECT_TIME))
+			continue;
+		a->reached = (a->reached & ~BIT_ULL(id)) | (u64)!rc << id;
+		if (!rc && q->answer && pbft_statement_of(q->answer, q->got, a->topic)) {
+			s = q->answer;
+			q->answer = NULL;
+		}
+		hang_up(a, id);
+		if (s)
+			return s;
+	}
+	return NULL;
+}
+
+struct pbft_cluster *pbft_ask_epoch(struct pbft_ask *a, const struct pbft_cluster *c, u64 now)
+{
+	struct pbft_cluster *next = NULL;
+	struct pbft_statement *s;
+
+	while (!next && (s = pbft_ask_next(a, now))) {
+		pbft_closing_next(s, c, &next);
+		free(s);
+	}
+	if (next) {
+		memcpy(next->path, c->path, sizeof(next->path));
+		pbft_cluster_update(next, next->path);
+	}
+	return next;
+}
+
+u64 pbft_ask_deadline(const struct pbft_ask *a, u64 now)
+{
+	return a->open ? now + NSEC_PER_MSEC + (now - a->stirred) / 2 : U64_MAX;
+}

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "default_paths.h"
+
+static const char *find(const char *what, const char *given, const char *option,
+			const char *variable, const char *path, char *err, size_t errlen)
+{
+	const char *named = getenv(variable);
+
+	if (given)
+		return given;
+	if (named && *named) {
+		if (!access(named, F_OK))
+			return named;
+		snprintf(err, errlen, "%s names %s: %s", variable, named, strerror(errno));
+		return NULL;
+	}
+	/* What is there and cannot be read is said by who reads it. */
+	if (!access(path, F_OK) || (errno != ENOENT && errno != ENOTDIR))
+		return path;
+	snprintf(err, errlen, "no %s: there is no %s, %s is not set, and %s does not exist", what,
+		 option, variable, path);
+	return NULL;
+}
+
+const char *pbft_find_cluster(const char *given, const char *option, char *err, size_t errlen)
+{
+	return find("cluster file", given, option, "PBFT_CLUSTER", PBFT_CONF_DIR "/cluster.conf",
+		    err, errlen);
+}
+
+const char *pbft_find_client_key(const char *given, const char *option, char *err, size_t errlen)
+{
+	return find("private key", given, option, "PBFT_KEY", PBFT_CONF_DIR "/client.key", err,
+		    errlen);
+}
+
+int pbft_find_client(const struct pbft_cluster *c, const uint8_t private_key[32], uint32_t *id,
+		     char *err, size_t errlen)
+{
+	uint8_t public_key[32];
+	int rc = pbft_key_public(public_key, private_key);
+
+	if (rc) {
+		snprintf(err, errlen, "no public key of it: %s", strerror(-rc));
+		return rc;
+	}
+	rc = pbft_cluster_client_id(c, public_key, id);
+	if (rc)
+		snprintf(err, errlen, "the key belongs to no client in the cluster file");
+	return rc;
+}

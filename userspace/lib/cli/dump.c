@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <endian.h>
+#include <openssl/sha.h>
+#include <pbft/kv.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/util/escape.h"
+#include "dump.h"
+#include "cli.h"
+
+#define REPORT_MAX	20	/* keys that are named one by one */
+
+/* The sum so far, the key's length as le32, the key and the value give the next sum. */
+void backup_sum_add(struct backup_sum *sum, const void *key, u32 klen, const void *value, u32 vlen)
+{
+	static u8 bytes[sizeof(sum->sha256) + sizeof(u32) + PBFT_KV_KEY_MAX + PBFT_KV_VALUE_MAX];
+	const u32 le_klen = htole32(klen);
+	u8 *end = mempcpy(bytes, sum->sha256, sizeof(sum->sha256));
+
+	end = mempcpy(end, &le_klen, sizeof(le_klen));
+	end = mempcpy(mempcpy(end, key, klen), value, vlen);
+	if (!SHA256(bytes, end - bytes, sum->sha256)) {
+		complain("libcrypto cannot compute SHA-256");
+		exit(2);
+	}
+	sum->records++;
+}
+
+void dump_begin(struct dump *d, enum dump_format format)
+{
+	*d = (struct dump){ .format = format };
+	if (format == DUMP_BACKUP)
+		printf("{\"format\":\"%s\",\"version\":%d}\n", BACKUP_NAME, BACKUP_VERSION);
+}
+
+void dump_incomplete(struct dump *d, const void *key, u32 klen, const char *why)
+{
+	if (d->incomplete++ < REPORT_MAX)
+		complain("key \"%s\" %s", pbft_escaped(key, klen), why);
+}
+
+static bool begins_with_bom(const u8 *key, u32 klen)
+{
+	return (klen >= 2 && (!memcmp(key, "\xff\xfe", 2) || !memcmp(key, "\xfe\xff", 2))) ||
+	       (klen >= 3 && !memcmp(key, "\xef\xbb\xbf", 3));
+}
+
+/* Why load would not read this record back as it is, or NULL. */
+static const char *misfit(const struct dump *d, const u8 *key, u32 klen, const u8 *value, u32 vlen)
+{
+	if (!klen || klen > PBFT_KV_KEY_MAX || vlen > PBFT_KV_VALUE_MAX)
+		return "is left out: its record has an impossible length";
+	if (d->format == DUMP_JSON || d->format == DUMP_BACKUP)
+		return NULL;
+	if (d->format == DUMP_PAIRS && !value)
+		return memchr(key, 0, klen) ? "is left out: it contains a NUL; use --json" : NULL;
+	if (d->format == DUMP_PAIRS)
+		return memchr(key, 0, klen) || memchr(value, 0, vlen) ?
+		       "is left out: its record contains a NUL; use --backup" : NULL;
+	if (memchr(key, '\n', klen) ||
+	    (value && (memchr(key, '\t', klen) || memchr(value, '\n', vlen))))
+		return "is left out: its record contains a tab or newline; use -0";
+	if (value && !d->written && begins_with_bom(key, klen))
+		return "is left out: load would take its start for a byte-order mark; use -0";
+	return NULL;
+}
+
+void dump_record(struct dump *d, const u8 *key, u32 klen, const u8 *value, u32 vlen)
+{
+	const char *why = misfit(d, key, klen, value, value ? vlen : 0);
+
+	progress_record();
+	if (why) {
+		dump_incomplete(d, key, klen, why);
+		return;
+	}
+	d->written++;
+	if (d->format == DUMP_BACKUP)
+		backup_sum_add(&d->sum, key, klen, value, vlen);
+	if (d->format == DUMP_JSON || d->format == DUMP_BACKUP) {
+		print_record_json(key, klen, value, vlen);
+		return;
+	}
+	fwrite(key, 1, klen, stdout);
+	if (value) {
+		putchar(d->format == DUMP_PAIRS ? '\0' : '\t');
+		fwrite(value, 1, vlen, stdout);
+		d->ending_with_cr += vlen && value[vlen - 1] == '\r';
+	}
+	putchar(d->format == DUMP_PAIRS ? '\0' : '\n');
+}
+
+bool dump_end(struct dump *d)
+{
+	char hex[2 * sizeof(d->sum.sha256) + 1];
+
+	if (d->format == DUMP_LINES && d->written && d->written == d->ending_with_cr) {
+		complain("every value ends with a CR: an empty last line keeps load from taking them for line ends; to avoid it use -0");
+		putchar('\n');
+	}
+	if (d->incomplete) {
+		complain("the output is incomplete: %llu keys are affected",
+			 (unsigned long long)d->incomplete);
+		return false;
+	}
+	if (d->format == DUMP_BACKUP) {
+		hex_text(hex, d->sum.sha256, sizeof(d->sum.sha256));
+		printf("{\"records\":%llu,\"checksum\":\"%s\"}\n",
+		       (unsigned long long)d->sum.records, hex);
+	}
+	return true;
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What all programs say alike: errors, wrong options, output that was lost. */
+#include <errno.h>
+#include <getopt.h>
+#include <string.h>
+
+#include "output.h"
+#include "cli.h"
+
+const char *speaker;
+
+void complain(const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	print_error(speaker ?: program_invocation_short_name, fmt, ap);
+	va_end(ap);
+}
+
+void find_json(int argc, char **argv, const char *letters, const struct option *options, int json)
+{
+	char in_order[64];
+	int opt;
+
+	snprintf(in_order, sizeof(in_order), "-%s", letters);
+	opterr = 0;
+	while ((opt = getopt_long(argc, argv, in_order, options, NULL)) != -1)
+		wants_json |= opt == json;
+	opterr = !wants_json;
+	optind = 0;
+}
+
+void wrong_option(char **argv)
+{
+	if (opterr)
+		complain("try %s --help", speaker);
+	else
+		complain("an option is unknown or lacks its value, near %s: try %s --help",
+			 argv[optind - 1], speaker);
+}
+
+bool output_complete(void)
+{
+	const int lost = pbft_output_end();
+
+	progress_end();
+	if (lost && lost != EPIPE)
+		complain("standard output cannot be written: %s", strerror(lost));
+	return !lost;
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Times, sizes and colours, for people. */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "cli.h"
+
+struct unit {
+	const char *name;
+	double next;		/* so many make the next one; 0: there is none */
+};
+
+static struct word scaled(double value, const struct unit *u)
+{
+	const struct unit *first = u;
+	struct word w;
+
+	for (; u->next && value >= u->next - 0.5; u++)
+		value /= u->next;
+	snprintf(w.s, sizeof(w.s), "%.*f%s", u != first && value < 9.95, value, u->name);
+	return w;
+}
+
+struct word span_text(u64 ns)
+{
+	static const struct unit units[] = {
+		{ "us", 1000 }, { "ms", 1000 }, { "s", 60 }, { "min", 60 }, { "h", 24 }, { "d", 0 },
+	};
+
+	return scaled(ns / 1e3, units);
+}
+
+struct word size_text(u64 bytes)
+{
+	static const struct unit units[] = {
+		{ "B", 1024 }, { "K", 1024 }, { "M", 1024 }, { "G", 1024 }, { "T", 1024 }, { "P", 0 },
+	};
+
+	return scaled(bytes, units);
+}
+
+struct word count_text(double count)
+{
+	static const struct unit units[] = { { "", 1000 }, { "k", 1000 }, { "M", 1000 }, { "G", 0 } };
+
+	return scaled(count, units);
+}
+
+struct word moment_text(u64 ns)
+{
+	const time_t t = ns / NSEC_PER_SEC;
+	struct word w = { "?" };
+	struct tm tm;
+	size_t len;
+
+	tzset();
+	len = localtime_r(&t, &tm) ? strftime(w.s, sizeof(w.s) - 1, "%FT%T%z", &tm) : 0;
+	if (len) {
+		/* +0100 becomes +01:00 */
+		memmove(w.s + len - 1, w.s + len - 2, 3);
+		w.s[len - 2] = ':';
+	}
+	return w;
+}
+
+void print_coloured(enum colour colour, int width, const char *text)
+{
+	const char *no = getenv("NO_COLOR"), *term = getenv("TERM");
+
+	if (isatty(STDOUT_FILENO) && !(no && *no) && term && strcmp(term, "dumb"))
+		printf("\033[%dm%-*s\033[0m", colour, width, text);
+	else
+		printf("%-*s", width, text);
+}

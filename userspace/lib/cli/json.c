@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: GPL-2.0
+/* JSON, for programs. */
+#include <errno.h>
+#include <locale.h>
+#include <stdlib.h>
+#include <string.h>
+#include <wchar.h>
+
+#include "lib/util/escape.h"
+#include "cli.h"
+
+bool wants_json;
+
+static void no_memory(void)
+{
+	fprintf(stderr, "%s: out of memory\n", program_invocation_short_name);
+	exit(EXIT_FAILURE);
+}
+
+void put_json(struct json_object *o, const char *key, struct json_object *v)
+{
+	if (!o || !v || json_object_object_add(o, key, v))
+		no_memory();
+}
+
+void put_u64(struct json_object *o, const char *key, u64 v)
+{
+	put_json(o, key, json_object_new_uint64(v));
+}
+
+void put_bool(struct json_object *o, const char *key, bool v)
+{
+	put_json(o, key, json_object_new_boolean(v));
+}
+
+void put_string(struct json_object *o, const char *key, const char *v)
+{
+	put_json(o, key, json_object_new_string(v));
+}
+
+void hex_text(char *out, const u8 *bytes, size_t len)
+{
+	for (size_t i = 0; i < len; i++)
+		sprintf(out + 2 * i, "%02x", bytes[i]);
+	out[2 * len] = 0;
+}
+
+/* So many bytes are UTF-8. Where the C library lacks that, they are ASCII. */
+static size_t text_length(const char *bytes, size_t len)
+{
+	static locale_t utf8;
+	mbstate_t state = { 0 };
+	size_t at = 0, n;
+	locale_t was;
+	wchar_t c;
+
+	if (!utf8)
+		utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL);
+	was = uselocale(utf8);
+	for (; at < len; at += n ?: 1) {
+		n = mbrtowc(&c, bytes + at, len - at, &state);
+		if (n > len - at || c > (utf8 ? 0x10ffff : 0x7f))
+			break;
+	}
+	uselocale(was);
+	return at;
+}
+
+void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t len)
+{
+	char name[32], *hex;
+
+	if (text_length(bytes, len) == len) {
+		put_json(o, key, json_object_new_string_len(len ? bytes : "", len));
+		return;
+	}
+	hex = malloc(2 * len + 1);
+	if (!hex)
+		no_memory();
+	hex_text(hex, bytes, len);
+	snprintf(name, sizeof(name), "%s_hex", key);
+	put_string(o, name, hex);
+	free(hex);
+}
+
+static void print_to(FILE *f, struct json_object *o, int flags)
+{
+	const char *text = json_object_to_json_string_ext(o, flags | JSON_C_TO_STRING_NOSLASHESCAPE);
+
+	if (!text)
+		no_memory();
+	fprintf(f, "%s\n", text);
+	json_object_put(o);
+}
+
+void print_json_line(struct json_object *o)
+{
+	print_to(stdout, o, 0);
+}
+
+void print_json(struct json_object *o)
+{
+	print_to(stdout, o, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED);
+}
+
+void print_record_json(const void *key, size_t klen, const void *value, size_t vlen)
+{
+	struct json_object *o = json_object_new_object();
+
+	put_bytes(o, "key", key, klen);
+	if (value)
+		put_bytes(o, "value", value, vlen);
+	print_json_line(o);
+}
+
+void print_error(const char *who, const char *fmt, va_list ap)
+{
+	struct json_object *o;
+	char *text, *line;
+	int len = vasprintf(&text, fmt, ap);
+
+	progress_end();
+	line = len < 0 ? NULL : malloc(PBFT_ESCAPED_SIZE(len));
+	if (!line)
+		no_memory();
+	/* File names, keys and the results of a service may contain any bytes. */
+	pbft_escape(line, PBFT_ESCAPED_SIZE(len), text, len);
+	if (wants_json) {
+		o = json_object_new_object();
+		put_string(o, "program", who);
+		put_string(o, "error", line);
+		print_to(stderr, o, 0);
+	} else {
+		fprintf(stderr, "%s: %s\n", who, line);
+	}
+	free(line);
+	free(text);
+}

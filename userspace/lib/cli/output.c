@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "output.h"
+
+/* stdio keeps the fact, but not the reason. */
+static int lost;
+
+void pbft_output_begin(void)
+{
+	int fd, none;
+
+	for (fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+		if (fcntl(fd, F_GETFD) >= 0)
+			continue;
+		/* who uses it is told, as if it were closed */
+		none = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+		if (none < 0 || none == fd)
+			continue;
+		dup2(none, fd);
+		close(none);
+	}
+}
+
+bool pbft_output_good(void)
+{
+	if (!lost && ferror(stdout))
+		lost = errno ?: EIO;
+	return !lost;
+}
+
+int pbft_output_end(void)
+{
+	int copy;
+
+	if (pbft_output_good() && fflush(stdout))
+		lost = errno;
+	/* NFS reports a failed write only when a descriptor is closed. */
+	copy = lost ? -1 : dup(STDOUT_FILENO);
+	if (copy >= 0 && close(copy) && errno != EINTR)
+		lost = errno;
+	return lost;
+}

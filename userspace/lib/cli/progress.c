@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A sign of life for who waits at a terminal. A thread gives it, for the work may be one system call. */
+#include <pthread.h>
+#include <semaphore.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <unistd.h>
+
+#include "cli.h"
+
+#define QUIET_SECONDS	2
+
+static pthread_t thread;
+static sem_t over;
+static atomic_bool running;	/* any thread that reports an error ends the display */
+static atomic_ullong count;
+
+static void *show(void *what)
+{
+	struct timespec at;
+	int len = 0;
+
+	clock_gettime(CLOCK_MONOTONIC, &at);
+	at.tv_sec += QUIET_SECONDS;
+	for (u32 s = QUIET_SECONDS; sem_clockwait(&over, CLOCK_MONOTONIC, &at); s++, at.tv_sec++) {
+		len = dprintf(STDERR_FILENO, "\r%s: %u s", (const char *)what, s);
+		if (count)
+			len += dprintf(STDERR_FILENO, ", %llu records", count);
+	}
+	if (len > 0)
+		dprintf(STDERR_FILENO, "\r%*s\r", len, "");
+	return NULL;
+}
+
+bool progress_begin(const char *what)
+{
+	sigset_t all, was;
+
+	if (running || wants_json || !isatty(STDERR_FILENO))
+		return false;
+	count = 0;
+	sigfillset(&all);
+	pthread_sigmask(SIG_BLOCK, &all, &was);
+	running = !sem_init(&over, 0, 0) && !pthread_create(&thread, NULL, show, (void *)what);
+	pthread_sigmask(SIG_SETMASK, &was, NULL);
+	return running;
+}
+
+void progress_record(void)
+{
+	count++;
+}
+
+void progress_end(void)
+{
+	if (!atomic_exchange(&running, false))
+		return;
+	sem_post(&over);
+	pthread_join(thread, NULL);
+	sem_destroy(&over);
+}

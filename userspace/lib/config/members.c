@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A cluster file with [Admin] or OpenClients: what more it must fulfil, and what follows from it. */
+#include <errno.h>
+
+#include "cluster.h"
+#include "lib/crypto/crypto.h"
+
+#define wrong(...)	(snprintf(err, errlen, __VA_ARGS__), -EINVAL)
+
+static const u8 no_key[32];
+
+static int check_fixed(const struct pbft_cluster *c, char *err, size_t errlen)
+{
+	if (c->n_standbys || c->approvals || c->replace_after || c->change || c->serials)
+		return wrong("Voters, Approvals, ReplaceAfter, Change and Serials need an [Admin]");
+	for (u32 i = 0; i < c->n_clients; i++)
+		if (c->clients[i].removed)
+			return wrong("client %u: Removed needs an [Admin]", c->clients[i].id);
+	return 0;
+}
+
+static int check_admins(const struct pbft_cluster *c, char *err, size_t errlen)
+{
+	if (!c->approvals || c->approvals > c->n_admins)
+		return wrong("Approvals must be from 1 to the number of administrators, %u", c->n_admins);
+	for (u32 i = 0; i < c->n_admins; i++)
+		if (pbft_cluster_admin(c, c->admins[i].sign_key) != &c->admins[i])
+			return wrong("admin %u has the SignKey of another one", c->admins[i].id);
+	return 0;
+}
+
+static int check_members(struct pbft_cluster *c, char *err, size_t errlen)
+{
+	for (u32 i = 0; i < pbft_cluster_members(c); i++) {
+		struct pbft_node *node = &c->replicas[i];
+
+		if (!memcmp(node->sign_key, no_key, sizeof(no_key)))
+			return wrong("replica %u has no SignKey: pbftctl pubkey --sign prints it", i);
+		if (pbft_cluster_member(c, node->sign_key) != node)
+			return wrong("replica %u has the SignKey of another one", i);
+		node->serial = node->serial ?: i + 1;
+		if (pbft_cluster_serial(c, node->serial) != node)
+			return wrong("replica %u has the Serial of another one", i);
+		c->serials = max(c->serials, node->serial);
+	}
+	if (c->serials > PBFT_CLIENT_ID_MAX - PBFT_SPEAKERS)
+		return wrong("a Serial is at most %u", PBFT_CLIENT_ID_MAX - PBFT_SPEAKERS);
+	for (u32 i = 0; i < c->n_clients; i++) {
+		const u32 id = c->clients[i].id;
+
+		if (id >= PBFT_SPEAKERS)
+			return wrong("client %u: the ids from %u on are those of members", id, PBFT_SPEAKERS);
+	}
+	return 0;
+}
+
+int pbft_node_by_id(const void *a, const void *b)
+{
+	const struct pbft_node *x = a, *y = b;
+
+	return x->id < y->id ? -1 : x->id > y->id;
+}
+
+static void add_speakers(struct pbft_cluster *c)
+{
+	for (u32 i = 0; i < pbft_cluster_members(c); i++) {
+		struct pbft_node *speaker = &c->clients[c->n_clients++];
+
+		speaker->id = PBFT_SPEAKERS + c->replicas[i].serial;
+		memcpy(speaker->public_key, c->replicas[i].public_key, sizeof(speaker->public_key));
+	}
+}
+
+static int complete_members(struct pbft_cluster *c, char *err, size_t errlen)
+{
+	enum pbft_mac_kind mac;
+	int rc;
+
+	if (!c->n_admins)
+		return check_fixed(c, err, errlen);
+	if (!pbft_mac_by_name(&mac, c->mac))
+		return wrong("with an [Admin], daemons are clients, and these have " PBFT_MAC_NAMES);
+	if (c->replace_after && c->replace_after / 4 < max(c->cfg.t_base, c->cfg.t_heartbeat))
+		return wrong("ReplaceAfter must be 0, or at least four times Timeout and Heartbeat");
+	if (c->n_clients + pbft_cluster_members(c) > PBFT_CLUSTER_CLIENTS_MAX)
+		return wrong("clients and members together are at most %u", PBFT_CLUSTER_CLIENTS_MAX);
+	rc = check_admins(c, err, errlen) ?: check_members(c, err, errlen);
+	if (!rc)
+		add_speakers(c);
+	return rc;
+}
+
+u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id)
+{
+	return PBFT_RELAYS + (c->n_admins ? c->replicas[id].serial : id + 1);
+}
+
+static int add_relays(struct pbft_cluster *c, char *err, size_t errlen)
+{
+	enum pbft_mac_kind mac;
+
+	if (!c->open_clients)
+		return 0;
+	if (!pbft_mac_by_name(&mac, c->mac))
+		return wrong("with OpenClients, daemons are clients, and these have " PBFT_MAC_NAMES);
+	if (c->n_clients + c->n_replicas > PBFT_CLUSTER_CLIENTS_MAX)
+		return wrong("with OpenClients, each voter takes one of the %u places for clients",
+			     PBFT_CLUSTER_CLIENTS_MAX);
+	for (u32 i = 0; i < c->n_clients; i++)
+		if (pbft_is_relay(c->clients[i].id))
+			return wrong("client %u: with OpenClients, the ids from %u to %u are those of voters",
+				     c->clients[i].id, PBFT_RELAYS, PBFT_SPEAKERS - 1);
+	for (u32 i = 0; i < c->n_replicas; i++) {
+		struct pbft_node *relay = &c->clients[c->n_clients++];
+
+		*relay = (struct pbft_node){ .id = pbft_cluster_relay(c, i), .relay = true };
+		memcpy(relay->public_key, c->replicas[i].public_key, sizeof(relay->public_key));
+	}
+	return 0;
+}
+
+void pbft_cluster_find_relays(struct pbft_cluster *c)
+{
+	for (u32 i = 0; i < c->n_clients; i++) {
+		struct pbft_node *node = &c->clients[i];
+
+		node->relay = pbft_is_relay(node->id) && memcmp(node->public_key, no_key, sizeof(no_key)) &&
+			      pbft_cluster_by_key(c, node->public_key)->id < PBFT_CLIENT_ID_MIN;
+		c->open_clients |= node->relay;
+	}
+}
+
+int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen)
+{
+	const int rc = complete_members(c, err, errlen) ?: add_relays(c, err, errlen);
+
+	qsort(c->clients, c->n_clients, sizeof(*c->clients), pbft_node_by_id);
+	return rc;
+}
+
+static const struct pbft_node *signer(const struct pbft_node *nodes, u32 count, const u8 *sign_key)
+{
+	for (u32 i = 0; i < count; i++)
+		if (!memcmp(nodes[i].sign_key, sign_key, sizeof(nodes[i].sign_key)))
+			return &nodes[i];
+	return NULL;
+}
+
+const struct pbft_node *pbft_cluster_admin(const struct pbft_cluster *c, const u8 sign_key[32])
+{
+	return signer(c->admins, c->n_admins, sign_key);
+}
+
+const struct pbft_node *pbft_cluster_member(const struct pbft_cluster *c, const u8 sign_key[32])
+{
+	return signer(c->replicas, pbft_cluster_members(c), sign_key);
+}
+
+const struct pbft_node *pbft_cluster_serial(const struct pbft_cluster *c, u32 serial)
+{
+	for (u32 i = 0; i < pbft_cluster_members(c); i++)
+		if (c->replicas[i].serial == serial)
+			return &c->replicas[i];
+	return NULL;
+}
+
+const struct pbft_node *pbft_cluster_speaker(const struct pbft_cluster *c, u32 client)
+{
+	return c->n_admins && client > PBFT_SPEAKERS ?
+	       pbft_cluster_serial(c, client - PBFT_SPEAKERS) : NULL;
+}
+
+u32 pbft_cluster_clients(const struct pbft_cluster *c)
+{
+	u32 count = 0;
+
+	for (u32 i = 0; i < c->n_clients; i++)
+		count += !c->clients[i].removed && !c->clients[i].relay &&
+			 !pbft_cluster_speaker(c, c->clients[i].id);
+	return count;
+}
+
+bool pbft_cluster_has_speakers(const struct pbft_cluster *c)
+{
+	for (u32 i = c->n_clients; i-- && c->clients[i].id > PBFT_SPEAKERS;)
+		if (!memcmp(c->clients[i].public_key, c->replicas[0].public_key, sizeof(no_key)))
+			return memcmp(c->clients[i].public_key, no_key, sizeof(no_key));
+	return false;
+}

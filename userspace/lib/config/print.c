@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The values of the cluster file as text, in both directions, and the printing
+ * of a whole file.
+ */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+
+#include "cluster.h"
+#include "lib/crypto/crypto.h"
+
+const char *pbft_replicas_to_text(char text[PBFT_REPLICAS_TEXT_LEN], u64 set)
+{
+	const char *before = hweight64(set) > 1 ? "replicas " : "replica ";
+	char *at = text;
+
+	*at = 0;
+	for (; set; set &= set - 1) {
+		at += sprintf(at, "%s%lu", before, (unsigned long)__ffs64(set));
+		before = hweight64(set) == 2 ? " and " : ", ";
+	}
+	return text;
+}
+
+/* The address without its port; @host is cut out of the text already. */
+static const char *host_from_text(struct sockaddr_storage *addr, socklen_t *len,
+				  const char *host, bool bracketed, u16 port)
+{
+	struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)addr;
+	struct sockaddr_in *in = (struct sockaddr_in *)addr;
+
+	memset(addr, 0, sizeof(*addr));
+	if (bracketed) {
+		if (strchr(host, '%'))
+			return "an address with a link, %..., is good on one machine only";
+		if (inet_pton(AF_INET6, host, &in6->sin6_addr) != 1)
+			return "not a numeric IPv6 address";
+		if (IN6_IS_ADDR_UNSPECIFIED(&in6->sin6_addr) ||
+		    IN6_IS_ADDR_MULTICAST(&in6->sin6_addr))
+			return "not the address of one host";
+		if (IN6_IS_ADDR_V4MAPPED(&in6->sin6_addr))
+			return "an IPv4 address is written without brackets";
+		if (IN6_IS_ADDR_LINKLOCAL(&in6->sin6_addr))
+			return "a link-local address means another host on every machine";
+		in6->sin6_family = AF_INET6;
+		in6->sin6_port = htons(port);
+		*len = sizeof(*in6);
+		return NULL;
+	}
+	if (inet_pton(AF_INET, host, &in->sin_addr) != 1)
+		return "not a numeric IPv4 address, or an IPv6 address in brackets";
+	if (!in->sin_addr.s_addr || in->sin_addr.s_addr == htonl(INADDR_BROADCAST) ||
+	    IN_MULTICAST(ntohl(in->sin_addr.s_addr)))
+		return "not the address of one host";
+	in->sin_family = AF_INET;
+	in->sin_port = htons(port);
+	*len = sizeof(*in);
+	return NULL;
+}
+
+const char *pbft_endpoint_from_text(struct sockaddr_storage *addr,
+				    socklen_t *len, const char *text)
+{
+	const char *end, *port_text;
+	char host[INET6_ADDRSTRLEN];
+	bool bracketed = *text == '[';
+	u64 port;
+
+	if (bracketed) {
+		text++;
+		end = strchr(text, ']');
+		if (!end || end[1] != ':')
+			return "an IPv6 endpoint is [ADDRESS]:PORT";
+		port_text = end + 2;
+	} else {
+		end = strrchr(text, ':');
+		if (!end)
+			return "an endpoint is ADDRESS:PORT";
+		port_text = end + 1;
+	}
+	if (port_text[strspn(port_text, "0123456789")] ||
+	    !pbft_number_from_text(&port, port_text, 65535) || !port)
+		return "the port is a number from 1 to 65535";
+	if ((size_t)(end - text) >= sizeof(host))
+		return "the address is too long";
+	memcpy(host, text, end - text);
+	host[end - text] = 0;
+	return host_from_text(addr, len, host, bracketed, port);
+}
+
+/* "%eth0", or its number if it has no name here. */
+static void scope_to_text(char text[IF_NAMESIZE + 1], u32 scope)
+{
+	text[0] = scope ? '%' : 0;
+	if (scope && !if_indextoname(scope, text + 1))
+		snprintf(text + 1, IF_NAMESIZE, "%u", scope);
+}
+
+void pbft_endpoint_to_text(char text[PBFT_ENDPOINT_TEXT_LEN],
+			   const struct sockaddr_storage *addr)
+{
+	const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)addr;
+	const struct sockaddr_in *in = (const struct sockaddr_in *)addr;
+	char host[INET6_ADDRSTRLEN], scope[IF_NAMESIZE + 1];
+
+	if (addr->ss_family == AF_INET6) {
+		inet_ntop(AF_INET6, &in6->sin6_addr, host, sizeof(host));
+		scope_to_text(scope, in6->sin6_scope_id);
+		snprintf(text, PBFT_ENDPOINT_TEXT_LEN, "[%s%s]:%u", host, scope,
+			 ntohs(in6->sin6_port));
+	} else if (addr->ss_family == AF_INET) {
+		inet_ntop(AF_INET, &in->sin_addr, host, sizeof(host));
+		snprintf(text, PBFT_ENDPOINT_TEXT_LEN, "%s:%u", host,
+			 ntohs(in->sin_port));
+	} else {
+		strcpy(text, "(none)");
+	}
+}
+
+static void print_time(FILE *f, const char *key, u64 ns)
+{
+	char text[PBFT_TIME_TEXT_LEN];
+
+	pbft_time_to_text(text, ns);
+	fprintf(f, "%s = %s\n", key, text);
+}
+
+static void print_node(FILE *f, const char *section, const struct pbft_node *n)
+{
+	char key[PBFT_KEY_TEXT_LEN + 1], endpoint[PBFT_ENDPOINT_TEXT_LEN];
+
+	pbft_key_to_text(key, n->public_key);
+	fprintf(f, "\n[%s]\nId = %u\nPublicKey = %s\n", section, n->id, key);
+	/* a client that the kernel tells of has one too, but not by configuration */
+	if (n->id >= PBFT_CLIENT_ID_MIN || !n->endpoint.ss_family)
+		return;
+	pbft_endpoint_to_text(endpoint, &n->endpoint);
+	fprintf(f, "Endpoint = %s\n", endpoint);
+}
+
+static void print_sign_key(FILE *f, const struct pbft_node *n)
+{
+	char key[PBFT_KEY_TEXT_LEN + 1];
+
+	pbft_key_to_text(key, n->sign_key);
+	fprintf(f, "SignKey = %s\n", key);
+}
+
+static void print_admins(FILE *f, const struct pbft_cluster *c)
+{
+	fprintf(f, "Voters = %u\nApprovals = %u\n", c->n_replicas, c->approvals);
+	print_time(f, "ReplaceAfter", c->replace_after);
+	fprintf(f, "Change = %u\nSerials = %u\n", c->change, c->serials);
+	for (u32 i = 0; i < c->n_admins; i++) {
+		fprintf(f, "\n[Admin]\nId = %u\n", c->admins[i].id);
+		print_sign_key(f, &c->admins[i]);
+	}
+}
+
+static void print_nodes(FILE *f, const struct pbft_cluster *c)
+{
+	for (u32 i = 0; i < pbft_cluster_members(c); i++) {
+		print_node(f, "Replica", &c->replicas[i]);
+		if (c->cfg.weight[i] > 1)
+			fprintf(f, "Weight = %u\n", c->cfg.weight[i]);
+		if (!c->n_admins)
+			continue;
+		print_sign_key(f, &c->replicas[i]);
+		fprintf(f, "Serial = %u\n", c->replicas[i].serial);
+	}
+	for (u32 i = 0; i < c->n_clients; i++) {
+		if (c->clients[i].relay || pbft_cluster_speaker(c, c->clients[i].id))
+			continue;
+		print_node(f, "Client", &c->clients[i]);
+		if (c->clients[i].removed)
+			fprintf(f, "Removed = %" PRIu64 "\n", c->clients[i].removed);
+	}
+}
+
+void pbft_cluster_print(FILE *f, const struct pbft_cluster *c)
+{
+	const struct pbft_config *cfg = &c->cfg;
+
+	fprintf(f, "[Cluster]\nId = 0x%016" PRIx64 "\nEpoch = %u\nFaults = %u\n",
+		cfg->cluster, cfg->epoch, cfg->f);
+	fprintf(f, "Mac = %s\nMtu = %u\nCheckpointInterval = %u\nWindow = %u\n",
+		c->mac, c->mtu, cfg->k, cfg->l);
+	fprintf(f, "Pipeline = %u\nBatchMax = %u\nBatchBytes = %u\nInlineMax = %u\n",
+		cfg->pipeline, cfg->batch_max, cfg->batch_bytes, cfg->inline_max);
+	print_time(f, "Timeout", cfg->t_base);
+	print_time(f, "TimeoutMax", cfg->t_max);
+	print_time(f, "StatusInterval", cfg->t_status);
+	print_time(f, "Heartbeat", cfg->t_heartbeat);
+	print_time(f, "ClockSkew", cfg->clock_skew);
+	print_time(f, "Recovery", c->recovery);
+	fprintf(f, "ReadOnly = %s\n", cfg->read_only ? "yes" : "no");
+	if (cfg->crash_only)
+		fputs("FaultModel = crash\n", f);
+	if (cfg->turn)
+		fprintf(f, "Turn = %u\n", cfg->turn);
+	if (c->open_clients)
+		fputs("OpenClients = yes\n", f);
+	if (c->n_admins)
+		print_admins(f, c);
+	print_nodes(f, c);
+}
+
+char *pbft_cluster_text(const struct pbft_cluster *c)
+{
+	char *text = NULL;
+	size_t len;
+	FILE *f = open_memstream(&text, &len);
+	bool bad;
+
+	if (!f)
+		return NULL;
+	pbft_cluster_print(f, c);
+	bad = ferror(f);
+	if (!fclose(f) && !bad)
+		return text;
+	free(text);
+	return NULL;
+}

@@ -1,0 +1,325 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <inttypes.h>
+
+#include "diagnose.h"
+
+#define ALL_ALIKE	": all replicas must have the same"
+#define GENESIS		"start them with --genesis"
+
+#define OURS(s, field)	SAID(s, (s)->self, field)
+#define say(text, ...)	snprintf(text, PBFT_WHY_LEN, __VA_ARGS__)
+
+static u64 silent(const struct pbft_survey *s)
+{
+	const u64 timeout = OURS(s, setting[PBFT_SET_TIMEOUT]);
+	u64 set = 0;
+
+	for (u32 i = 0; i < s->n; i++)
+		if (!pbft_survey_hears(s, s->self, i) && pbft_survey_ago(s, s->self, i) > 2 * timeout)
+			set |= BIT_ULL(i);
+	return set;
+}
+
+static bool recent(const struct pbft_survey *s, u32 id)
+{
+	return s->seen[id].is.age < 3 * PBFT_WHY_CALM * pbft_why_interval(s->n);
+}
+
+/* Other replicas that this one hears, and whose REPORTs are not outdated. */
+static u64 reporting(const struct pbft_survey *s)
+{
+	u64 set = 0;
+
+	for (u32 i = 0; i < s->n; i++)
+		set |= (u64)(i != s->self && s->seen[i].is.authentic && recent(s, i)) << i;
+	return set & ~silent(s);
+}
+
+/* ---- another replica --------------------------------------------------------------- */
+
+/* Its REPORT is refused as well, and may show why. */
+static void not_authentic(const struct pbft_survey *s, u32 id, char *text)
+{
+	const bool hint = recent(s, id) && !s->seen[id].is.authentic;
+
+	if (hint && strcmp(SAID_TEXT(s, id, mac), SAID_TEXT(s, s->self, mac)))
+		say(text, "replica %u is not heard: it has Mac = %s, this one %s" ALL_ALIKE, id,
+		    SAID_TEXT(s, id, mac), SAID_TEXT(s, s->self, mac));
+	else if (hint && SAID(s, id, replica_keys) != OURS(s, replica_keys))
+		say(text, "replica %u is not heard: it has other members, with another PublicKey for itself or for this one" ALL_ALIKE,
+		    id);
+	else
+		say(text, "replica %u is not heard: its messages are not authentic; its Mac is another one, or a key of its or of this replica is not that of the cluster file, or it has this Endpoint for another replica",
+		    id);
+}
+
+static void refused(const struct pbft_survey *s, u32 id, char *text)
+{
+	switch (s->seen[id].is.refused) {
+	case 0:
+		break;
+	case PBFT_DROP_EPOCH:
+		say(text, "replica %u is not heard: it has Epoch = %u, this one %u" ALL_ALIKE, id,
+		    s->seen[id].is.epoch, le32_to_cpu(s->seen[s->self].report.hdr.epoch));
+		break;
+	case PBFT_DROP_CLUSTER:
+		say(text, "replica %u is not heard: the Id of its cluster is another one" ALL_ALIKE, id);
+		break;
+	case PBFT_DROP_VERSION:
+		say(text, "replica %u is not heard: it speaks another version of the protocol; install the same release there",
+		    id);
+		break;
+	case PBFT_DROP_KEY:
+		say(text, "replica %u is not heard: it uses an old generation of its keys; run pbftctl rotate-key there, with the one that pbftctl show has for it here",
+		    id);
+		break;
+	default:
+		not_authentic(s, id, text);
+	}
+}
+
+/* Raw keys cannot be compared. */
+static bool keys_known(const struct pbft_survey *s, u32 a, u32 b)
+{
+	return SAID(s, a, own_key) && SAID(s, b, own_key);
+}
+
+/* What must be alike, and is not. Replica @than is called @name. */
+static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *name, char *text)
+{
+	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++) {
+		const char *theirs = pbft_survey_flagged(s, id, f), *ours = pbft_survey_flagged(s, than, f);
+
+		if (theirs == ours)
+			continue;
+		say(text, "replica %u has %s = %s, %s %s" ALL_ALIKE, id, f->name, theirs, name, ours);
+		return true;
+	}
+	for (u32 i = 0; i < PBFT_SETTINGS; i++) {
+		const u64 theirs = SAID(s, id, setting[i]), ours = SAID(s, than, setting[i]);
+
+		if (theirs == ours || pbft_setting_may_differ(i))
+			continue;
+		if (i == PBFT_SET_REPLICAS)
+			say(text, "replica %u has other members: %" PRIu64 " replicas, %s %" PRIu64 ALL_ALIKE,
+			    id, theirs, name, ours);
+		else
+			say(text, "replica %u has %s = %" PRIu64 ", %s %" PRIu64 ALL_ALIKE, id,
+			    pbft_setting_name(i), theirs, name, ours);
+		return true;
+	}
+	if (!keys_known(s, id, than) || SAID(s, id, replica_keys) == SAID(s, than, replica_keys))
+		return false;
+	say(text, "replica %u has other members: a replica's %s is not as %s has it" ALL_ALIKE, id,
+	    pbft_survey_marked(s, id, than), name);
+	return true;
+}
+
+bool pbft_why_differs(const struct pbft_survey *s, u32 id, char text[PBFT_WHY_LEN])
+{
+	text[0] = 0;
+	if (silent(s) & BIT_ULL(id))
+		refused(s, id, text);
+	if (!(reporting(s) & BIT_ULL(id)))
+		return text[0];
+	return compare(s, id, s->self, "this one", text);
+}
+
+/* ---- clocks -------------------------------------------------------------------------- */
+
+/* Are the clocks of @a and @b further apart than @a allows? Then @text says so. */
+static bool clocks_apart(const struct pbft_survey *s, u32 a, u32 b, char *text)
+{
+	const struct pbft_nl_seen *x = &s->seen[a].is, *y = &s->seen[b].is;
+	const bool ahead = x->clock_ahead > y->clock_ahead;
+	const u64 gap = (u64)x->clock_ahead - y->clock_ahead, apart = ahead ? gap : -gap;
+	const u64 skew = SAID(s, a, setting[PBFT_SET_CLOCK_SKEW]);
+
+	if (!skew || apart <= skew || apart - skew <= x->delay + y->delay)
+		return false;
+	say(text, "refuses to vote for batches, for its clock is %llu s %s that of replica %u: set the one that is wrong",
+	    (apart + NSEC_PER_SEC / 2) / NSEC_PER_SEC, ahead ? "ahead of" : "behind", b);
+	return true;
+}
+
+/* The clock of @id is wrong by the word of more than f of @others. */
+static bool clock_wrong(const struct pbft_survey *s, u32 id, u64 others, char *text)
+{
+	u64 weight = 0;
+
+	for_each_replica(i, others)
+		if (clocks_apart(s, id, i, text))
+			weight += s->weight[i] ?: 1;
+	return weight > SAID(s, id, setting[PBFT_SET_FAULTS]);
+}
+
+/* ---- this replica ------------------------------------------------------------------- */
+
+static bool is_new(const struct pbft_survey *s, u32 id)
+{
+	return !SAID(s, id, h) && !SAID(s, id, executed);
+}
+
+static enum pbft_why_kind no_vote(const struct pbft_survey *s, const struct pbft_start *start,
+				  char *text, size_t size)
+{
+	char here[PBFT_WHY_LEN] = "";
+
+	if (pbft_says(s, s->self, PBFT_RPF_ASKING)) {
+		say(text, "does not vote yet: it asks the others whether its journal is complete");
+		return PBFT_WHY_ASKING;
+	}
+	if (!is_new(s, s->self)) {
+		say(text, "does not vote yet: it has forgotten what it promised, and votes again by itself while the others work");
+		return PBFT_WHY_MUTE;
+	}
+	if (start->journal)
+		say(here, " (here %s)", start->journal);
+	if (start->genesis)
+		snprintf(text, size, "does not vote: --genesis has no effect, for the journal has records. If this cluster has never worked, end all replicas, remove their journals%s, and " GENESIS,
+			 here);
+	else
+		snprintf(text, size, "does not vote yet: it has no memory of earlier votes. If this cluster has never run, end all replicas, remove their journals%s, and " GENESIS "; if it has, this ends by itself while the others work",
+			 here);
+	return PBFT_WHY_NEW;
+}
+
+static void voters_of(const struct pbft_survey *s, struct pbft_voters *v)
+{
+	struct pbft_config cfg = {
+		.n = s->n, .f = OURS(s, setting[PBFT_SET_FAULTS]),
+		.crash_only = pbft_says(s, s->self, PBFT_RPF_CRASH_ONLY),
+	};
+
+	memcpy(cfg.weight, s->weight, sizeof(cfg.weight));
+	pbft_voters_init(v, &cfg);
+}
+
+static enum pbft_why_kind stands(const struct pbft_survey *s, const struct pbft_start *start,
+				 char *text, size_t size)
+{
+	const u64 known = reporting(s);
+	struct pbft_voters v;
+	u64 refusing = 0;
+
+	voters_of(s, &v);
+	if (!pbft_is_quorum(&v, pbft_everybody(&v) & ~silent(s))) {
+		snprintf(text, size, "too few replicas are there for a quorum: nothing is heard of %s; are they down, or unreachable%s? %s",
+			 REPLICAS(silent(s)), hweight64(silent(s)) + 1u < s->n ? "" :
+			 ", or do they have another Endpoint for this replica", NEEDED(&v));
+		return PBFT_WHY_SILENT;
+	}
+	for_each_replica(i, known)
+		refusing |= (SAID(s, i, refused) >> s->self & 1) << i;
+	if (pbft_has_honest(&v, refusing)) {
+		snprintf(text, size, "is shut out by %s: it uses an old generation of its keys, as after the loss of its database. Run pbftctl rotate-key here, with the one that pbftctl show has for it there",
+			 REPLICAS(refusing));
+		return PBFT_WHY_SHUT_OUT;
+	}
+	if (!pbft_says(s, s->self, PBFT_RPF_VOTES))
+		return no_vote(s, start, text, size);
+	return clock_wrong(s, s->self, known, text) ? PBFT_WHY_CLOCK : PBFT_WHY_NOT;
+}
+
+void pbft_why(const struct pbft_survey *s, const struct pbft_start *start, struct pbft_why *why)
+{
+	memset(why, 0, sizeof(*why));
+	if (pbft_says(s, s->self, PBFT_RPF_STOPPED))
+		return;		/* it has a reason of its own */
+	why->kind = stands(s, start, why->text, sizeof(why->text));
+	if (!why->kind)
+		why->text[0] = 0;
+	for (u32 i = 0; i < s->n && !why->differs[0]; i++)
+		pbft_why_differs(s, i, why->differs);
+}
+
+/* ---- for a client ------------------------------------------------------------------- */
+
+static void blame(FILE *f, const char *what, u64 set, const char *advice)
+{
+	if (set)
+		fprintf(f, "; %s %s: %s", what, REPLICAS(set), advice);
+}
+
+void pbft_why_cluster(const struct pbft_survey *s, FILE *f)
+{
+	const u64 answered = pbft_survey_answered(s);
+	u64 stopped = 0, mute = 0, unbound = 0, shunned = 0, old = 0;
+	char text[PBFT_WHY_LEN], name[32];
+	const u32 first = pbft_next_replica(answered, 0);
+
+	for_each_replica(i, answered) {
+		if (pbft_says(s, i, PBFT_RPF_STOPPED))
+			stopped |= BIT_ULL(i);
+		else if (!pbft_says(s, i, PBFT_RPF_BOUND))
+			unbound |= BIT_ULL(i);
+		else if (!pbft_says(s, i, PBFT_RPF_VOTES))
+			mute |= BIT_ULL(i);
+		old |= !is_new(s, i);
+		shunned |= SAID(s, i, refused) & (U64_MAX >> (64 - s->n));
+	}
+	blame(f, "a fault has stopped", stopped, "read the log there");
+	blame(f, "no daemon serves", unbound, "start pbftd there");
+	blame(f, "no vote comes from", mute, old ? "a replica that has lost its memory needs the others" :
+	      "if this cluster has never run, end all replicas, remove their journals, and " GENESIS);
+	blame(f, "others refuse", shunned, "compare Mac, Epoch and keys in the cluster files");
+	snprintf(name, sizeof(name), "replica %u", first);
+	for_each_replica(i, answered) {
+		if (compare(s, i, first, name, text))
+			fprintf(f, "; %s", text);
+		else if (clock_wrong(s, i, answered, text))
+			fprintf(f, "; replica %u %s", i, text);
+		else
+			continue;
+		break;
+	}
+}
+
+static bool client_differs(const struct pbft_survey *s, u32 id, enum pbft_setting which, u64 ours,
+			   FILE *f)
+{
+	const u64 theirs = SAID(s, id, setting[which]);
+
+	if (theirs == ours)
+		return false;
+	if (which == PBFT_SET_REPLICAS)
+		fprintf(f, "; this client has %" PRIu64 " replicas", ours);
+	else
+		fprintf(f, "; this client has %s = %" PRIu64, pbft_setting_name(which), ours);
+	fprintf(f, ", replica %u has %" PRIu64, id, theirs);
+	return true;
+}
+
+static bool client_members_differ(const struct pbft_survey *s, u32 id,
+				  const struct pbft_cluster *c, FILE *f)
+{
+	u64 marks = 0;
+
+	for (u32 i = 0; i < c->n_replicas; i++)
+		marks += pbft_key_mark(i, c->replicas[i].public_key) +
+			 pbft_weight_mark(i, c->cfg.weight[i] ?: 1);
+	if (pbft_says(s, id, PBFT_RPF_CRASH_ONLY) != c->cfg.crash_only)
+		fprintf(f, "; this client has another FaultModel than replica %u", id);
+	else if (SAID(s, id, own_key) && SAID(s, id, replica_keys) != marks)
+		fprintf(f, "; this client has another PublicKey or Weight for a replica than replica %u",
+			id);
+	else
+		return false;
+	return true;
+}
+
+void pbft_why_client(const struct pbft_survey *s, const struct pbft_cluster *c, FILE *f)
+{
+	const u64 answered = pbft_survey_answered(s);
+
+	for_each_replica(i, answered) {
+		if (client_differs(s, i, PBFT_SET_REPLICAS, c->n_replicas, f) ||
+		    client_members_differ(s, i, c, f) ||
+		    client_differs(s, i, PBFT_SET_FAULTS, c->cfg.f, f) ||
+		    client_differs(s, i, PBFT_SET_MTU, c->mtu, f) ||
+		    client_differs(s, i, PBFT_SET_READ_ONLY, c->cfg.read_only, f)) {
+			fputs(": all nodes must have the same", f);
+			return;
+		}
+	}
+}

@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What the REPORTs of a survey come to: who takes part, and whether that is enough. */
+#include "survey.h"
+
+u64 pbft_survey_answered(const struct pbft_survey *s)
+{
+	u64 set = 0;
+
+	for (u32 i = 0; i < s->n; i++)
+		if (s->seen[i].is.authentic && s->seen[i].is.age < PBFT_OVERDUE)
+			set |= BIT_ULL(i);
+	return set;
+}
+
+static u64 said_at(const struct pbft_survey *s, u32 id, size_t at)
+{
+	return le64_to_cpu(*(const __le64 *)((const char *)&s->seen[id].report + at));
+}
+
+u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id)
+{
+	return le32_to_cpu(s->seen[by].report.heard[id]) * NSEC_PER_MSEC;
+}
+
+/* An idle replica sends a STATUS in every eighth interval. */
+bool pbft_survey_hears(const struct pbft_survey *s, u32 by, u32 id)
+{
+	const u64 idle = 20 * SAID(s, by, setting[PBFT_SET_STATUS_INTERVAL]);
+
+	return pbft_survey_ago(s, by, id) < max_t(u64, PBFT_OVERDUE, idle);
+}
+
+u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id)
+{
+	const u64 others = pbft_survey_answered(s) & ~BIT_ULL(id);
+	u64 set = 0;
+
+	for_each_replica(i, others)
+		set |= (u64)pbft_survey_hears(s, i, id) << i;
+	return set;
+}
+
+u64 pbft_survey_naming(const struct pbft_survey *s, size_t at, u32 id)
+{
+	const u64 others = pbft_survey_answered(s) & ~BIT_ULL(id);
+	u64 set = 0;
+
+	for_each_replica(i, others)
+		set |= (said_at(s, i, at) >> id & 1) << i;
+	return set;
+}
+
+u32 pbft_survey_usual(const struct pbft_survey *s, size_t at)
+{
+	const u64 answered = pbft_survey_answered(s);
+	u32 best = 0, most = 0;
+
+	for_each_replica(i, answered) {
+		u32 same = 0;
+
+		for_each_replica(j, answered)
+			same += said_at(s, i, at) == said_at(s, j, at);
+		if (same > most) {
+			most = same;
+			best = i;
+		}
+	}
+	return best;
+}
+
+bool pbft_survey_moves(const struct pbft_survey *s, u32 id)
+{
+	return SAID(s, id, still) < SAID(s, id, setting[PBFT_SET_HEARTBEAT]) + PBFT_OVERDUE;
+}
+
+bool pbft_setting_may_differ(enum pbft_setting which)
+{
+	return which == PBFT_SET_CLIENTS || which > PBFT_SET_READ_ONLY;
+}
+
+const char *pbft_setting_name(enum pbft_setting which)
+{
+	static const char *const names[PBFT_SETTINGS] = {
+		[PBFT_SET_FAULTS] = "Faults",
+		[PBFT_SET_MTU] = "Mtu",
+		[PBFT_SET_CHECKPOINT_INTERVAL] = "CheckpointInterval",
+		[PBFT_SET_WINDOW] = "Window",
+		[PBFT_SET_READ_ONLY] = "ReadOnly",
+		[PBFT_SET_PIPELINE] = "Pipeline",
+		[PBFT_SET_BATCH_MAX] = "BatchMax",
+		[PBFT_SET_BATCH_BYTES] = "BatchBytes",
+		[PBFT_SET_INLINE_MAX] = "InlineMax",
+		[PBFT_SET_TIMEOUT] = "Timeout",
+		[PBFT_SET_TIMEOUT_MAX] = "TimeoutMax",
+		[PBFT_SET_STATUS_INTERVAL] = "StatusInterval",
+		[PBFT_SET_HEARTBEAT] = "Heartbeat",
+		[PBFT_SET_CLOCK_SKEW] = "ClockSkew",
+		[PBFT_SET_RECOVERY] = "Recovery",
+	};
+
+	return names[which];
+}
+
+const char *pbft_survey_text(char *out, const char *text, size_t size)
+{
+	size_t i;
+
+	for (i = 0; i < size && text[i]; i++)
+		out[i] = text[i] >= ' ' && text[i] <= '~' ? text[i] : '?';
+	out[i] = 0;
+	return out;
+}
+
+const char *pbft_phase_name(enum pbft_nl_phase phase)
+{
+	static const char *const names[PBFT_PHASES] = { "prepare", "commit", "execute", "flush" };
+
+	return names[phase];
+}
+
+static const char *const turns[PBFT_TURN_MAX + 1] = {
+	"0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12", "13", "14", "15",
+};
+
+static const char *const no_yes[] = { "no", "yes" };
+
+const struct pbft_flagged pbft_flagged[] = {
+	{ "FaultModel", PBFT_RPF_CRASH_ONLY, pbft_fault_models },
+	{ "Turn", PBFT_TURN_MAX << PBFT_RPF_TURN, turns },
+	{ "OpenClients", PBFT_RPF_OPEN, no_yes },
+	{ 0 }
+};
+
+const char *pbft_survey_flagged(const struct pbft_survey *s, u32 id, const struct pbft_flagged *f)
+{
+	return f->words[(le16_to_cpu(s->seen[id].report.flags) & f->mask) >> __ffs64(f->mask)];
+}
+
+u32 pbft_survey_usual_flagged(const struct pbft_survey *s, const struct pbft_flagged *f)
+{
+	const u64 answered = pbft_survey_answered(s);
+	u32 most = 0, usual = 0;
+
+	for_each_replica(i, answered) {
+		u32 same = 0;
+
+		for_each_replica(j, answered)
+			same += j <= i && pbft_survey_flagged(s, j, f) == pbft_survey_flagged(s, i, f);
+		if (same > most) {
+			most = same;
+			usual = i;
+		}
+	}
+	return usual;
+}
+
+const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b)
+{
+	return pbft_says(s, a, PBFT_RPF_WEIGHTED) || pbft_says(s, b, PBFT_RPF_WEIGHTED) ?
+	       "Weight or PublicKey" : "PublicKey";
+}
+
+/* ---- health -------------------------------------------------------------------- */
+
+static bool differs(const struct pbft_survey *s, u32 id)
+{
+	for (u32 i = 0; i < PBFT_SETTINGS; i++)
+		if (!pbft_setting_may_differ(i) && SAID(s, id, setting[i]) !=
+		    SAID(s, pbft_survey_usual(s, SAID_AT(setting[i])), setting[i]))
+			return true;
+	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++)
+		if (pbft_survey_flagged(s, id, f) != pbft_survey_flagged(s, pbft_survey_usual_flagged(s, f), f))
+			return true;
+	return false;
+}
+
+/* Do messages get from @by to @id and back, as far as @by can tell? */
+static bool reaches(const struct pbft_survey *s, u32 by, u32 id)
+{
+	return by != id && pbft_survey_hears(s, by, id) &&
+	       !(SAID(s, by, unanswered) & ~SAID(s, by, older) & BIT_ULL(id));
+}
+
+static enum pbft_member_state state_by_others(const struct pbft_survey *s, u32 id)
+{
+	const u64 answered = pbft_survey_answered(s);
+	u32 count = 0;
+
+	for_each_replica(i, answered)
+		count += reaches(s, i, id);
+	return 2 * count > (u32)hweight64(answered) ? PBFT_MEMBER_HEARD : PBFT_MEMBER_SILENT;
+}
+
+static enum pbft_member_state state_by_itself(const struct pbft_survey *s, u32 id)
+{
+	bool alone = true;
+
+	for (u32 i = 0; i < s->n; i++)
+		alone &= !reaches(s, id, i);
+	if (pbft_says(s, id, PBFT_RPF_STOPPED))
+		return PBFT_MEMBER_STOPPED;
+	if (alone)
+		return PBFT_MEMBER_CUT_OFF;
+	if (differs(s, id))
+		return PBFT_MEMBER_DIFFERS;
+	if (!pbft_says(s, id, PBFT_RPF_VOTES))
+		return PBFT_MEMBER_MUTE;
+	if (!pbft_says(s, id, PBFT_RPF_BOUND))
+		return PBFT_MEMBER_NO_DAEMON;
+	if (SAID(s, id, waits) > PBFT_OVERDUE || SAID(s, id, flushing) > PBFT_OVERDUE)
+		return PBFT_MEMBER_STUCK;
+	if (pbft_says(s, id, PBFT_RPF_FETCHING))
+		return PBFT_MEMBER_FETCHING;
+	return pbft_says(s, id, PBFT_RPF_PENDING) ? PBFT_MEMBER_VIEW_CHANGE : PBFT_MEMBER_VOTING;
+}
+
+static void member_of(const struct pbft_survey *s, u32 id, struct pbft_member *m)
+{
+	const struct pbft_seen *seen = &s->seen[id];
+	const u64 answered = pbft_survey_answered(s);
+
+	m->answered = answered >> id & 1;
+	if (!m->answered) {
+		m->state = state_by_others(s, id);
+		m->heard = U64_MAX;
+		for_each_replica(i, answered)
+			m->heard = min_t(u64, m->heard, pbft_survey_ago(s, i, id) + s->seen[i].is.age);
+		return;
+	}
+	m->state = state_by_itself(s, id);
+	m->heard = seen->is.age;
+	m->delay = seen->is.delay;
+	m->since = SAID(s, id, since);
+	m->view = SAID(s, id, hdr.view);
+	m->committed = SAID(s, id, committed);
+	m->executed = SAID(s, id, executed);
+	m->state_bytes = SAID(s, id, state_bytes);
+	m->state_limit = SAID(s, id, state_limit);
+	m->disk_free = SAID(s, id, disk_free);
+	m->flush = SAID(s, id, flush);
+	m->kernel = pbft_says(s, id, PBFT_RPF_KERNEL);
+	pbft_survey_text(m->release, seen->report.release, sizeof(seen->report.release));
+}
+
+void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *c,
+			struct pbft_health *h)
+{
+	const struct pbft_voters *v = PBFT_VOTERS(&c->cfg);
+	u64 taking_part = 0, moving = 0;
+
+	memset(h, 0, sizeof(*h));
+	h->replicas = s->n;
+	h->quorum = pbft_any_within(v, pbft_everybody(v), v->quorum - 1) + 1;
+	for (u32 i = 0; i < s->n; i++) {
+		struct pbft_member *m = &h->member[i];
+
+		pbft_endpoint_to_text(m->address, &c->replicas[i].endpoint);
+		member_of(s, i, m);
+		taking_part |= (u64)(m->state == PBFT_MEMBER_VOTING || m->state == PBFT_MEMBER_HEARD) << i;
+		moving |= (u64)(m->answered && pbft_survey_moves(s, i)) << i;
+	}
+	h->taking_part = hweight64(taking_part);
+	h->weight_total = v->total;
+	h->weight_quorum = v->quorum;
+	h->weight_taking_part = pbft_weight(v, taking_part);
+	h->works = pbft_is_quorum(v, taking_part) &&
+		   (moving == pbft_survey_answered(s) || pbft_has_survivor(v, moving));
+	if (h->works)
+		h->spare = pbft_any_within(v, taking_part, min(h->weight_taking_part - v->quorum, v->faults));
+}

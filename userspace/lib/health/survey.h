@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* A survey: the last REPORT of each replica, as one node has them, and what they come to. */
+#ifndef PBFT_SURVEY_H
+#define PBFT_SURVEY_H
+
+#include <pbft/health.h>
+#include "core/watch.h"
+#include "lib/util/clock.h"
+#include "lib/config/cluster.h"
+#include "lib/config/faults_text.h"
+
+/* Who has not answered for so long is not merely slow: a replica, a daemon, a disk. */
+#define PBFT_OVERDUE	(3 * NSEC_PER_SEC)
+
+struct pbft_survey {
+	u32 n, self;		/* self may be a client */
+	u32 weight[PBFT_N_MAX];	/* as in the configuration of self */
+	struct pbft_seen seen[PBFT_N_MAX];
+	struct pbft_nl_times times[PBFT_PHASES];
+};
+
+/* A field of 64 bits in the REPORT of replica @id. */
+#define SAID(s, id, field)	le64_to_cpu((s)->seen[id].report.field)
+/* Where it stands. */
+#define SAID_AT(field)		offsetof(struct pbft_report, field)
+
+/* "replicas 1 and 2", until the end of the block */
+#define REPLICAS(set)	pbft_replicas_to_text((char [PBFT_REPLICAS_TEXT_LEN]) { 0 }, set)
+#define SAID_TEXT(s, id, field) \
+	pbft_survey_text((char [sizeof((s)->seen[0].report.field) + 1]) { 0 }, \
+			 (s)->seen[id].report.field, sizeof((s)->seen[0].report.field))
+
+#define for_each_replica(id, set) \
+	for (u32 id = pbft_next_replica(set, 0); id < PBFT_N_MAX; id = pbft_next_replica(set, id + 1))
+
+static inline u32 pbft_next_replica(u64 set, u32 from)
+{
+	return from < PBFT_N_MAX && set >> from ? from + __ffs64(set >> from) : PBFT_N_MAX;
+}
+
+static inline bool pbft_says(const struct pbft_survey *s, u32 id, u16 flag)
+{
+	return le16_to_cpu(s->seen[id].report.flags) & flag;
+}
+
+/* A setting that must be alike, and travels in the flags of a REPORT. */
+struct pbft_flagged {
+	const char *name;	/* in the cluster file; NULL ends the list */
+	u16 mask;
+	const char *const *words;	/* by value */
+};
+
+extern const struct pbft_flagged pbft_flagged[];
+
+/* The value that @id has. Equal values are equal pointers. */
+const char *pbft_survey_flagged(const struct pbft_survey *s, u32 id, const struct pbft_flagged *f);
+/* A replica with the value that most have. */
+u32 pbft_survey_usual_flagged(const struct pbft_survey *s, const struct pbft_flagged *f);
+/* What it may be due to that two replicas have other marks of their members. */
+const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b);
+
+/* Replicas whose REPORTs are fresh and authentic. The others' count for nothing below. */
+u64 pbft_survey_answered(const struct pbft_survey *s);
+/* How long ago has @by heard @id, and is that lately? */
+u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id);
+bool pbft_survey_hears(const struct pbft_survey *s, u32 by, u32 id);
+/* Those that have heard @id lately, @id not among them. */
+u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id);
+/* Those that have @id in their set at @at. */
+u64 pbft_survey_naming(const struct pbft_survey *s, size_t at, u32 id);
+/* A replica that says at @at what most say. Somebody must have answered. */
+u32 pbft_survey_usual(const struct pbft_survey *s, size_t at);
+/* Has it committed as lately as an idle cluster does? */
+bool pbft_survey_moves(const struct pbft_survey *s, u32 id);
+/* Can a replica follow others that have another value? */
+bool pbft_setting_may_differ(enum pbft_setting which);
+/* As the cluster file has it. NULL: it counts sections. */
+const char *pbft_setting_name(enum pbft_setting which);
+/* A text of a REPORT, fit for a terminal. @out has room for @size bytes and NUL. Return @out. */
+const char *pbft_survey_text(char *out, const char *text, size_t size);
+const char *pbft_phase_name(enum pbft_nl_phase phase);
+
+void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *c,
+			struct pbft_health *health);
+
+#endif /* PBFT_SURVEY_H */

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A journal's file or device goes from one epoch to the next. See journal_epoch.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "epoch.h"
+
+/* Without a lock. Return: a descriptor or -errno. */
+static int open_to_read(const char *path, u64 *bytes, char *why, size_t why_len)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	int rc = fd < 0 ? -errno : pbft_journal_file_size(fd, bytes);
+
+	if (!rc)
+		return fd;
+	snprintf(why, why_len, "%s: cannot open the journal: %s", path, strerror(-rc));
+	if (fd >= 0)
+		close(fd);
+	return rc;
+}
+
+int pbft_journal_file_epoch(const char *path, u32 *epoch, char *why, size_t why_len)
+{
+	u64 bytes = 0;
+	int rc, fd = open_to_read(path, &bytes, why, why_len);
+	struct pbft_journal_io io = pbft_journal_file_io_look(&fd);
+	const char *what = "the file is empty";
+	struct pbft_wire_id id;
+	u32 self;
+
+	if (fd < 0)
+		return fd;
+	rc = bytes ? pbft_journal_peek(&io, &id, &self, &what) : -ENODATA;
+	close(fd);
+	if (rc)
+		snprintf(why, why_len, "%s: %s", path, what);
+	else
+		*epoch = id.epoch;
+	return rc;
+}
+
+static int note_memory(void *remembers, const struct pbft_record *rec)
+{
+	if (rec->code == PBFT_REC_REMEMBERS || rec->code == PBFT_REC_FORGOT)
+		*(bool *)remembers = rec->code == PBFT_REC_REMEMBERS;
+	return 0;
+}
+
+bool pbft_journal_file_remembers(const char *path, u32 epoch)
+{
+	u64 bytes = 0;
+	int fd = open_to_read(path, &bytes, NULL, 0);
+	struct pbft_journal_io io = pbft_journal_file_io_look(&fd);
+	struct pbft_journal j = { .frame = NULL };
+	bool whole, remembers = false;
+	struct pbft_wire_id id;
+	const char *why;
+	u32 self;
+
+	if (fd < 0)
+		return false;
+	whole = !pbft_journal_peek(&io, &id, &self, &why) && id.epoch == epoch &&
+		!pbft_journal_open(&j, &id, self, &io, bytes, 0, NULL, &why) &&
+		!pbft_journal_replay(&j, note_memory, &remembers, &why);
+	pbft_journal_close(&j);
+	close(fd);
+	return whole && remembers;
+}
+
+int pbft_journal_file_fits(const char *path, const struct pbft_config *cfg, char *why,
+			   size_t why_len)
+{
+	u64 bytes = 0, need = pbft_journal_need(cfg);
+	int fd = open_to_read(path, &bytes, why, why_len);
+
+	if (fd < 0)
+		return fd;
+	close(fd);
+	if (bytes >= need)
+		return 0;
+	snprintf(why, why_len, "%s: the journal has %llu MB, and epoch %u takes %llu MB: enlarge it by fallocate -l",
+		 path, (unsigned long long)bytes >> 20, cfg->epoch,
+		 (unsigned long long)DIV_ROUND_UP(need, 1 << 20));
+	return -ENOSPC;
+}
+
+static int begin(int fd, const struct pbft_config *cfg, const struct pbft_epoch_start *start,
+		 const char **what)
+{
+	struct pbft_journal_io io = pbft_journal_file_io(&fd);
+	u8 nonce[PBFT_JOURNAL_NONCE];
+	u64 bytes;
+
+	*what = "there are no random bytes for the journal";
+	if (getentropy(nonce, sizeof(nonce)))
+		return -errno;
+	*what = "the journal cannot be looked at";
+	return pbft_journal_file_size(fd, &bytes) ?:
+	       pbft_journal_begin(cfg, start, &io, bytes, pbft_journal_need(cfg), nonce, what);
+}
+
+int pbft_journal_file_begin(const char *path, const struct pbft_config *cfg,
+			    const struct pbft_log_head *head, const struct pbft_digest *app,
+			    bool has_state, char *why, size_t why_len)
+{
+	struct pbft_epoch_start start = { .has_state = has_state };
+	int fd, rc = pbft_journal_file_fits(path, cfg, why, why_len);
+	enum pbft_journal_was was;
+	const char *what;
+
+	if (rc)
+		return rc;
+	fd = pbft_journal_file_open(path, pbft_journal_need(cfg), &was, why, why_len);
+	if (fd < 0)
+		return fd;
+	if (head) {
+		start.head = *head;
+		start.app = *app;
+	}
+	rc = begin(fd, cfg, head ? &start : NULL, &what);
+	close(fd);
+	if (rc)
+		snprintf(why, why_len, "%s: %s", path, what);
+	return rc;
+}

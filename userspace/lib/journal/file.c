@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Journal files, once they are open (journal_open.c): read and written, their size, and
+ * what options say of them.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <linux/fs.h>
+
+#include "file.h"
+#include "linux/pbft.h"
+
+int pbft_journal_file_size(int fd, u64 *bytes)
+{
+	struct stat st;
+
+	if (fstat(fd, &st))
+		return -errno;
+	*bytes = st.st_size;
+	if (S_ISBLK(st.st_mode) && ioctl(fd, BLKGETSIZE64, bytes))
+		return -errno;
+	return 0;
+}
+
+/* ---- input and output --------------------------------------------------------- */
+
+static int file_read(void *arg, u64 off, void *buf, u32 len)
+{
+	int fd = *(const int *)arg;
+	ssize_t n;
+
+	while (len) {
+		n = pread(fd, buf, len, off);
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n <= 0)
+			return n ? -errno : -EIO;
+		buf += n;
+		off += n;
+		len -= n;
+	}
+	return 0;
+}
+
+static int file_write(void *arg, u64 off, const void *buf, u32 len)
+{
+	int fd = *(const int *)arg;
+	ssize_t n;
+
+	while (len) {
+		n = pwrite(fd, buf, len, off);
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n <= 0)
+			return n ? -errno : -EIO;
+		buf += n;
+		off += n;
+		len -= n;
+	}
+	return 0;
+}
+
+static int file_sync(void *arg)
+{
+	return fdatasync(*(const int *)arg) ? -errno : 0;
+}
+
+struct pbft_journal_io pbft_journal_file_io(const int *fd)
+{
+	return (struct pbft_journal_io) {
+		.read = file_read, .write = file_write, .sync = file_sync,
+		.arg = (void *)fd,
+	};
+}
+
+struct pbft_journal_io pbft_journal_file_io_look(const int *fd)
+{
+	return (struct pbft_journal_io) { .read = file_read, .arg = (void *)fd };
+}
+
+/* ---- modes ------------------------------------------------------------------------- */
+
+static const char *const modes[] = {
+	[PBFT_JOURNAL_NONE] = "none",
+	[PBFT_JOURNAL_ASYNC] = "async",
+	[PBFT_JOURNAL_SYNC] = "sync",
+};
+
+const char *pbft_journal_mode_name(u32 mode)
+{
+	return mode < ARRAY_SIZE(modes) ? modes[mode] : "unknown";
+}
+
+int pbft_journal_mode_from_text(u32 *mode, const char *text)
+{
+	for (*mode = 0; *mode < ARRAY_SIZE(modes); (*mode)++)
+		if (!strcmp(modes[*mode], text))
+			return 0;
+	return -EINVAL;
+}
+
+int pbft_journal_size_from_text(u64 *size, const char *text)
+{
+	static const char units[] = "KMG";
+	const char *unit;
+	char *end;
+	u32 shift;
+
+	if (text[0] < '0' || text[0] > '9')
+		return -EINVAL;
+	errno = 0;
+	*size = strtoull(text, &end, 10);
+	unit = *end ? strchr(units, *end) : NULL;
+	shift = unit ? 10 * (unit - units + 1) : 0;
+	if (errno || *size > (u64)S64_MAX >> shift)
+		return -EINVAL;
+	*size <<= shift;
+	return (*end && (!unit || end[1])) || *size < PBFT_JOURNAL_MIN ? -EINVAL : 0;
+}

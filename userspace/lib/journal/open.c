@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Whose is it? A journal is opened for one replica, and made for it if need be; nothing
+ * that has another use is taken, and nothing is left of what nobody began with.
+ */
+#include <blkid/blkid.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "file.h"
+#include "lib/util/lock.h"
+
+static int failed(char *err, size_t errlen, const char *path, const char *what)
+{
+	int rc = -errno;
+
+	snprintf(err, errlen, "%s: %s: %s", path, what, strerror(errno));
+	return rc;
+}
+
+/* The name of a new file survives a power cut. */
+static int sync_dir(const char *path)
+{
+	char *copy = strdup(path);
+	int fd = copy ? open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	int rc = fd < 0 || fsync(fd) ? -1 : 0, kept = errno;
+
+	if (fd >= 0)
+		close(fd);
+	free(copy);
+	errno = kept;
+	return rc;
+}
+
+/*
+ * Allocated blocks that were never written are marked so in the file system's metadata. The first
+ * write to each would change that, and so make every flush of the first round a metadata flush.
+ */
+static int write_zeroes(int fd, u64 size)
+{
+	static const u8 zeroes[64 << 10];
+	ssize_t n;
+
+	for (u64 at = 0; at < size; at += n) {
+		n = pwrite(fd, zeroes, min_t(u64, sizeof(zeroes), size - at), at);
+		if (n < 0 && errno == EINTR)
+			n = 0;
+		else if (n <= 0)
+			return n ? errno : ENOSPC;
+	}
+	return 0;
+}
+
+static int allocate(int fd, const char *path, u64 size, char *err, size_t errlen)
+{
+	errno = posix_fallocate(fd, 0, size) ?: write_zeroes(fd, size);
+	if (errno)
+		return failed(err, errlen, path, "cannot allocate the journal");
+	if (fsync(fd) || sync_dir(path))
+		return failed(err, errlen, path, "cannot make the new journal durable");
+	/* Large writes leave large folios, and a small write would later flush a whole one. */
+	posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	return 0;
+}
+
+/*
+ * The journal's own check sees what is where its superblocks will be. Some file systems and
+ * volumes leave that blank.
+ */
+static int use_check(int fd, const char *path, char *err, size_t errlen)
+{
+	static const u8 blank[2 * PBFT_JOURNAL_BLOCK];
+	u8 start[sizeof(blank)];
+	const char *what = NULL;
+	blkid_probe probe;
+	int rc;
+
+	if (pread(fd, start, sizeof(start), 0) != sizeof(start) ||
+	    memcmp(start, blank, sizeof(blank)))
+		return 0;
+	probe = blkid_new_probe();
+	if (!probe || blkid_probe_set_device(probe, fd, 0, 0)) {
+		snprintf(err, errlen, "%s: cannot look at what is stored here", path);
+		blkid_free_probe(probe);
+		return -EIO;
+	}
+	blkid_probe_enable_partitions(probe, 1);
+	rc = blkid_do_safeprobe(probe);	/* 1: nothing */
+	if (rc != 1) {
+		if (rc || blkid_probe_lookup_value(probe, "TYPE", &what, NULL))
+			what = "of an unknown type";
+		snprintf(err, errlen,
+			 "%s: something else than a journal is stored here (%s): use wipefs if it is to go",
+			 path, what);
+	}
+	blkid_free_probe(probe);
+	return rc == 1 ? 0 : -EMEDIUMTYPE;
+}
+
+/* Ours alone, and of some size: a file that was made and not allocated has none. */
+static int prepare(int fd, const char *path, u64 size, bool made,
+		   enum pbft_journal_was *was, char *err, size_t errlen)
+{
+	int rc = pbft_lock(fd, path);
+	struct stat st;
+
+	if (rc == -EWOULDBLOCK) {
+		snprintf(err, errlen, "%s: another replica uses this journal", path);
+		return -EBUSY;
+	}
+	if (rc || fstat(fd, &st))
+		return failed(err, errlen, path, "cannot lock the journal");
+	if (!S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode)) {
+		snprintf(err, errlen,
+			 "%s: the journal must be a regular file or a block device", path);
+		return -EINVAL;
+	}
+	if (S_ISBLK(st.st_mode) || st.st_size)
+		return use_check(fd, path, err, errlen);
+	*was = made ? PBFT_JOURNAL_WAS_NOT : PBFT_JOURNAL_WAS_EMPTY;
+	return allocate(fd, path, size, err, errlen);
+}
+
+/* A device that is not there is not to become a file, in memory, of its name. */
+static bool among_devices(const char *path)
+{
+	char *copy = strdup(path), *dir = copy ? realpath(dirname(copy), NULL) : NULL;
+	bool is = dir && (!strcmp(dir, "/dev") || !strncmp(dir, "/dev/", 5)) &&
+		  strncmp(dir, "/dev/shm", 8);
+
+	free(dir);
+	free(copy);
+	return is;
+}
+
+/* There is nothing at @path: may there be a new file? */
+static int may_make(const char *path, char *err, size_t errlen)
+{
+	struct stat st;
+
+	if (!lstat(path, &st)) {
+		snprintf(err, errlen, "%s: a link to what is not there", path);
+		return -ENOENT;
+	}
+	if (among_devices(path)) {
+		snprintf(err, errlen, "%s: there is no such device", path);
+		return -ENODEV;
+	}
+	return 0;
+}
+
+static int try_open(const char *path, u64 size, enum pbft_journal_was *was, char *err,
+		    size_t errlen)
+{
+	int fd, rc, flags = O_CREAT;
+	struct stat st;
+	bool made = stat(path, &st);
+
+	*was = PBFT_JOURNAL_WAS_THERE;
+	rc = made ? may_make(path, err, errlen) : 0;
+	if (rc)
+		return rc;
+	if (!made && S_ISBLK(st.st_mode))
+		flags = O_EXCL;		/* not while anybody has it so, or has mounted it */
+	fd = open(path, O_RDWR | O_CLOEXEC | O_NONBLOCK | flags, 0600);
+	if (fd < 0 && errno == EBUSY) {
+		snprintf(err, errlen,
+			 "%s: in use: mounted, a part of another device, or another replica uses this journal",
+			 path);
+		return -EBUSY;
+	}
+	if (fd < 0)
+		return failed(err, errlen, path, "cannot open the journal");
+	rc = prepare(fd, path, size, made, was, err, errlen);
+	if (!rc)
+		return fd;
+	close(fd);
+	pbft_journal_file_undo(path, *was);
+	return rc;
+}
+
+int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_was *was,
+			   char *err, size_t errlen)
+{
+	int rc;
+
+	if (size < PBFT_JOURNAL_MIN) {
+		*was = PBFT_JOURNAL_WAS_THERE;
+		snprintf(err, errlen, "%s: a journal of less than %llu MB is too small", path,
+			 PBFT_JOURNAL_MIN >> 20);
+		return -EINVAL;
+	}
+	do	/* who is refused another may remove it meanwhile */
+		rc = try_open(path, size, was, err, errlen);
+	while (rc == -ESTALE);
+	return rc;
+}
+
+int pbft_journal_file_undo(const char *path, enum pbft_journal_was was)
+{
+	int fd, rc;
+
+	if (was == PBFT_JOURNAL_WAS_THERE)
+		return 0;
+	fd = open(path, O_RDWR | O_CLOEXEC | O_NONBLOCK);
+	if (fd < 0)
+		return -errno;
+	/* In use after all: only the kernel's answer was lost, or another was faster. */
+	rc = flock(fd, LOCK_EX | LOCK_NB);
+	if (!rc)
+		rc = was == PBFT_JOURNAL_WAS_NOT ? unlink(path) : ftruncate(fd, 0);
+	if (rc)
+		rc = -errno;
+	close(fd);
+	return rc;
+}
+
+int pbft_journal_file_look(const char *path, char *err, size_t errlen)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+
+	if (fd < 0)
+		return failed(err, errlen, path, "cannot open the journal");
+	if (!flock(fd, LOCK_SH | LOCK_NB)) {
+		/* its replica need not wait for us */
+		flock(fd, LOCK_UN);
+	} else if (errno == EWOULDBLOCK) {
+		snprintf(err, errlen, "%s: a replica uses this journal: bring it down first", path);
+		close(fd);
+		return -EBUSY;
+	}
+	return fd;
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Lines to stderr. One write for each, so that lines of several processes stay whole. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "lib/util/escape.h"
+#include "log.h"
+
+static bool verbose;
+
+void pbft_log_verbose(bool on)
+{
+	verbose = on;
+}
+
+/* Is standard error a service manager's journal? The variable may be that of another process. */
+static bool to_journal(void)
+{
+	const char *stream = getenv("JOURNAL_STREAM");
+	unsigned long long dev, ino;
+	struct stat sb;
+
+	return stream && sscanf(stream, "%llu:%llu", &dev, &ino) == 2 &&
+	       !fstat(STDERR_FILENO, &sb) && sb.st_dev == dev && sb.st_ino == ino;
+}
+
+void pbft_log(int level, const char *fmt, ...)
+{
+	char text[1024], line[PBFT_ESCAPED_SIZE(sizeof(text))];
+	va_list ap;
+
+	if (level >= LOG_DEBUG && !verbose)
+		return;
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	pbft_escape(line, sizeof(line), text, strlen(text));
+	if (to_journal())
+		fprintf(stderr, "<%d>%s\n", level, line);
+	else
+		fprintf(stderr, "pbftd: %s\n", line);
+}

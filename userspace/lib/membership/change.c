@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The text of a change, and its signatures. */
+#include <inttypes.h>
+#include <pbft/key.h>
+
+#include "change.h"
+
+/* Into @words, each with its NUL, and one more NUL at the end. */
+static int split(char *words, const char *text, size_t len, char *why)
+{
+	bool comment = false, within = false;
+
+	for (size_t i = 0; i < len; i++) {
+		const u8 c = text[i];
+
+		comment = c == '#' || (comment && c != '\n');
+		if (comment || c == ' ' || (c >= '\t' && c <= '\r')) {
+			words += within;
+			within = false;
+			continue;
+		}
+		if (c < ' ' || c > '~')
+			return pbft_refusal(why, "byte 0x%02x stands in it: outside of comments a change is ASCII", c);
+		*words++ = c;
+		within = true;
+	}
+	return 0;
+}
+
+/* Empty at the end. */
+static const char *next(const char **at)
+{
+	const char *word = *at;
+
+	*at += *word ? strlen(word) + 1 : 0;
+	return word;
+}
+
+static bool numbered(const char **at, const char *name, u64 *value)
+{
+	return !strcmp(next(at), name) && pbft_number_from_text(value, next(at), U64_MAX);
+}
+
+static int parse_step(struct pbft_step *step, const char **at, char *why)
+{
+	const char *name = next(at);
+
+	step->kind = pbft_step_kind(name);
+	if (!step->kind)
+		return pbft_refusal(why, "%.50s is no step of a change", name);
+	for (u32 i = 0; i < step->kind->n_args; i++) {
+		step->arg[i] = next(at);
+		if (!*step->arg[i])
+			return pbft_refusal(why, "%s takes %s", name, step->kind->args);
+	}
+	return 0;
+}
+
+static int parse_signatures(struct pbft_change *ch, const char *at, char *why)
+{
+	for (; *at; ch->n_signed++) {
+		typeof(*ch->signature) *s = &ch->signature[ch->n_signed];
+
+		if (ch->n_signed == PBFT_ADMINS_MAX)
+			return pbft_refusal(why, "it has more than %u signatures", PBFT_ADMINS_MAX);
+		if (!numbered(&at, "signed", &s->admin) || !pbft_key_from_text(s->b, next(&at)) ||
+		    !pbft_key_from_text(s->b + 32, next(&at)))
+			return pbft_refusal(why, "signature %u is damaged, or a step stands in its place",
+					    ch->n_signed + 1);
+	}
+	return 0;
+}
+
+int pbft_change_parse(struct pbft_change *ch, const char *text, size_t len, char *why)
+{
+	const char *at;
+	int rc;
+
+	/* no step is shorter than four bytes */
+	*ch = (struct pbft_change){
+		.words = calloc(len + 2, 1), .steps = calloc(len / 4 + 1, sizeof(*ch->steps)),
+	};
+	rc = ch->words && ch->steps ? split(ch->words, text, len, why) : -ENOMEM;
+	if (rc)
+		return rc;
+	at = ch->words;
+	if (!numbered(&at, "cluster", &ch->cluster) || !numbered(&at, "epoch", &ch->epoch) ||
+	    !numbered(&at, "change", &ch->number))
+		return pbft_refusal(why, "this is no change: one begins with the lines cluster, epoch and change");
+	while (!rc && *at && strcmp(at, "signed"))
+		rc = parse_step(&ch->steps[ch->n_steps++], &at, why);
+	if (!ch->n_steps)
+		return pbft_refusal(why, "the change has no step");
+	ch->digest = pbft_labelled("pbft change v1", ch->words, at - ch->words);
+	return rc ?: parse_signatures(ch, at, why);
+}
+
+void pbft_change_free(struct pbft_change *ch)
+{
+	free(ch->words);
+	free(ch->steps);
+}
+
+static void print_line(FILE *f, const char **at, u32 words)
+{
+	while (words--)
+		fprintf(f, "%s%c", next(at), words ? ' ' : '\n');
+}
+
+char *pbft_change_text(const struct pbft_change *ch)
+{
+	char half[2][PBFT_KEY_TEXT_LEN + 1], *text = NULL;
+	const char *at = ch->words;
+	size_t len;
+	FILE *f = open_memstream(&text, &len);
+
+	if (!f)
+		return NULL;
+	for (u32 i = 0; i < 3; i++)
+		print_line(f, &at, 2);
+	for (u32 i = 0; i < ch->n_steps; i++)
+		print_line(f, &at, 1 + ch->steps[i].kind->n_args);
+	for (u32 i = 0; i < ch->n_signed; i++) {
+		pbft_key_to_text(half[0], ch->signature[i].b);
+		pbft_key_to_text(half[1], ch->signature[i].b + 32);
+		fprintf(f, "signed %" PRIu64 " %s %s\n", ch->signature[i].admin, half[0], half[1]);
+	}
+	fclose(f);
+	return text;
+}
+
+static int check_signatures(const struct pbft_change *ch, const struct pbft_cluster *c, char *why)
+{
+	u64 seen = 0;
+
+	for (u32 i = 0; i < ch->n_signed; i++) {
+		const u64 id = ch->signature[i].admin;
+		u32 a = 0;
+		int valid;
+
+		while (a < c->n_admins && c->admins[a].id != id)
+			a++;
+		if (a == c->n_admins)
+			return pbft_refusal(why, "admin %" PRIu64 " has signed, and there is no such administrator", id);
+		if (seen & BIT_ULL(a))
+			return pbft_refusal(why, "admin %" PRIu64 " has signed twice", id);
+		valid = pbft_signature_verify(ch->signature[i].b, c->admins[a].sign_key, &ch->digest);
+		if (valid < 0)
+			return valid;
+		if (!valid)
+			return pbft_refusal(why, "the signature of admin %" PRIu64 " is not for these words", id);
+		seen |= BIT_ULL(a);
+	}
+	return 0;
+}
+
+int pbft_change_fits(const struct pbft_change *ch, const struct pbft_cluster *c, char *why)
+{
+	if (ch->cluster != c->cfg.cluster)
+		return pbft_refusal(why, "the change is for another cluster, 0x%016" PRIx64, ch->cluster);
+	if (ch->number != c->change + 1ull)
+		return pbft_refusal(why, "number %" PRIu64 " is %s: the next change is %llu", ch->number,
+				    ch->number > c->change ? "not due" : "taken", c->change + 1ull);
+	if (ch->epoch != c->cfg.epoch)
+		return pbft_refusal(why, "the change is for epoch %" PRIu64 ", and this is epoch %u",
+				    ch->epoch, c->cfg.epoch);
+	return check_signatures(ch, c, why);
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The members as bytes: in the state, and for clients that ask. */
+#include "members.h"
+
+#define FACTS	(sizeof(struct pbft_members_facts) / sizeof(u64))
+
+struct encoding {
+	u8 digest[PBFT_DIGEST_LEN];
+	__le64 fact[FACTS];
+	char files[];		/* of this epoch and of the next, each with NUL; the next may be empty */
+} __packed;
+
+static struct pbft_digest digest_of(const void *bytes, u32 len)
+{
+	return pbft_labelled("pbft members v1", (const u8 *)bytes + PBFT_DIGEST_LEN,
+			     len - PBFT_DIGEST_LEN);
+}
+
+static void keep(struct pbft_members *m, void *bytes, u32 len)
+{
+	m->bytes = bytes;
+	m->len = len;
+	for (u32 i = 0; i < m->now->n_clients; i++) {
+		const u64 removed = m->now->clients[i].removed;
+
+		if (removed && (!m->first_removed || removed < m->first_removed))
+			m->first_removed = removed;
+	}
+}
+
+/*
+ * The rules modify @m in place, but fields such as the relays are derived only by the parser. @m is
+ * therefore replaced by what the bytes decode to, which is also what a restarted replica has.
+ */
+int pbft_members_encode(struct pbft_members *m)
+{
+	char *now = pbft_cluster_text(m->now), *next = m->next ? pbft_cluster_text(m->next) : strdup("");
+	const u32 len = now && next ? sizeof(struct encoding) + strlen(now) + strlen(next) + 2 : 0;
+	struct encoding *e = len ? malloc(len) : NULL;
+	u64 fact[FACTS];
+	int rc = -ENOMEM;
+
+	if (e) {
+		memcpy(fact, &m->is, sizeof(fact));
+		for (u32 i = 0; i < FACTS; i++)
+			e->fact[i] = cpu_to_le64(fact[i]);
+		stpcpy(stpcpy(e->files, now) + 1, next);
+		memcpy(e->digest, digest_of(e, len).b, sizeof(e->digest));
+		rc = pbft_members_decode(m, e, len);
+	}
+	free(e);
+	free(now);
+	free(next);
+	return rc;
+}
+
+/* What the rules rely on. */
+static bool sound(const struct pbft_members *m)
+{
+	const u32 count = pbft_cluster_members(m->now);
+
+	if (!m->next)
+		return !m->is.next.end && !m->is.next.replaces;
+	for (u32 i = 0; i < count; i++)
+		if (!pbft_cluster_serial(m->next, m->now->replicas[i].serial))
+			return false;
+	return m->next->n_admins && count == pbft_cluster_members(m->next) &&
+	       m->is.next.replaces <= m->now->n_replicas;
+}
+
+static int parse(struct pbft_members *m, const struct encoding *e, u32 len)
+{
+	const char *end = (const char *)e + len, *next;
+	u64 fact[FACTS];
+	int rc;
+
+	if (len <= sizeof(*e) || end[-1] || memcmp(e->digest, digest_of(e, len).b, sizeof(e->digest)))
+		return -EBADMSG;
+	next = e->files + strlen(e->files) + 1;
+	if (next == end)
+		return -EBADMSG;
+	for (u32 i = 0; i < FACTS; i++)
+		fact[i] = le64_to_cpu(e->fact[i]);
+	memcpy(&m->is, fact, sizeof(fact));
+	rc = pbft_cluster_open_text(&m->now, "", e->files, NULL, 0);
+	if (!rc && *next)
+		rc = pbft_cluster_open_text(&m->next, "", next, NULL, 0);
+	return rc == -ENOMEM ? rc : rc || !m->now->n_admins || !sound(m) ? -EBADMSG : 0;
+}
+
+int pbft_members_decode(struct pbft_members *m, const void *bytes, u32 len)
+{
+	struct pbft_members new = { 0 };
+	void *copy = malloc(len + 1);
+	int rc = copy ? parse(&new, bytes, len) : -ENOMEM;
+
+	if (rc) {
+		free(copy);
+	} else {
+		keep(&new, memcpy(copy, bytes, len), len);
+		swap(*m, new);
+	}
+	pbft_members_free(&new);
+	return rc;
+}
+
+bool pbft_members_are(const struct pbft_members *m, const void *digest)
+{
+	return m->bytes && !m->changed && !memcmp(m->bytes, digest, PBFT_DIGEST_LEN);
+}
+
+void pbft_members_free(struct pbft_members *m)
+{
+	pbft_cluster_close(m->now);
+	pbft_cluster_close(m->next);
+	free(m->bytes);
+	memset(m, 0, sizeof(*m));
+}

@@ -1,0 +1,296 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The life of a change: it is signed or a voter is missed, members are ready, the epoch ends. */
+#include <inttypes.h>
+
+#include "core/epoch.h"
+#include "members.h"
+
+#define GRACE	5	/* times Timeout */
+#define WORD_GAP	NSEC_PER_SEC	/* a liar's words must leave time to read the members */
+
+static u64 first(u32 count)
+{
+	return count < 64 ? BIT_ULL(count) - 1 : U64_MAX;
+}
+
+static bool too_soon(u64 said, u64 time)
+{
+	return said && time < said + WORD_GAP;
+}
+
+/* @set of members, by their ids in @to. Both epochs have the same members. */
+static u64 renumber(u64 set, const struct pbft_cluster *from, const struct pbft_cluster *to)
+{
+	u64 there = 0;
+
+	for (; set; set &= set - 1)
+		there |= BIT_ULL(pbft_cluster_serial(to, from->replicas[__ffs64(set)].serial)->id);
+	return there;
+}
+
+static u64 voters_of_both(const struct pbft_members *m)
+{
+	return first(m->now->n_replicas) | renumber(first(m->next->n_replicas), m->next, m->now);
+}
+
+u64 pbft_members_asked(const struct pbft_members *m)
+{
+	if (!m->next || m->is.next.end)
+		return 0;
+	return m->is.next.replaces ? first(pbft_cluster_members(m->now)) : voters_of_both(m);
+}
+
+u64 pbft_members_said(const struct pbft_members *m, u64 time)
+{
+	return pbft_epoch_fresh(m->is.next.ready_at, pbft_cluster_members(m->now), time, PBFT_WORD_LIFE);
+}
+
+u64 pbft_members_missed(const struct pbft_members *m, u64 time)
+{
+	return pbft_epoch_missed(&m->now->cfg, m->is.misses,
+				 pbft_epoch_fresh(m->is.missed_at, m->now->cfg.n, time, PBFT_WORD_LIFE));
+}
+
+bool pbft_members_serves(const struct pbft_members *m, u32 client)
+{
+	const struct pbft_node *node = m->now ? pbft_cluster_client(m->now, client) : NULL;
+
+	return !m->now || (node && !node->removed);
+}
+
+/* @next NULL: nothing waits. */
+static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time)
+{
+	pbft_cluster_close(m->next);
+	m->next = next;
+	memset(&m->is.next, 0, sizeof(m->is.next));
+	m->is.next.since = next ? time : 0;
+	m->changed = true;
+}
+
+/* ---- a change becomes final ----------------------------------------------------------- */
+
+/* Voters of @next that are new, or at a new endpoint: each has to show that it can be there. */
+static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *now)
+{
+	u64 set = pbft_cluster_only(next, now);
+
+	for (const struct pbft_node *v = next->replicas; v < next->replicas + next->n_replicas; v++)
+		if (memcmp(&v->endpoint, &pbft_cluster_serial(now, v->serial)->endpoint, v->endpoint_len))
+			set |= BIT_ULL(v->id);
+	return set;
+}
+
+static bool enough(const struct pbft_members *m, u64 ready)
+{
+	const struct pbft_cluster *a = m->now, *b = m->next;
+	const struct pbft_epoch_side old = {
+		&a->cfg, ready & first(a->cfg.n), pbft_cluster_only(a, b),
+	};
+	const struct pbft_epoch_side next = {
+		&b->cfg, renumber(ready, a, b) & first(b->cfg.n), untried(b, a),
+	};
+
+	return pbft_epoch_ready(&old, &next);
+}
+
+/* Who is not ready keeps its old key. So the last ones get some time. */
+static bool is_final(struct pbft_members *m, u64 ready, u64 time)
+{
+	if (!enough(m, ready))
+		return false;
+	if (!m->is.next.enough_at) {
+		m->is.next.enough_at = time;
+		m->changed = true;
+	}
+	return !(voters_of_both(m) & ~ready & ~pbft_members_missed(m, time)) ||
+	       time - m->is.next.enough_at >= min_t(u64, GRACE * m->now->cfg.t_base, PBFT_WORD_LIFE);
+}
+
+/* Of the standbys that are ready, the one with the lowest id takes the missing voter's place. */
+static bool is_replaced(struct pbft_members *m, u64 ready, u64 time)
+{
+	const u64 standbys = ready & ~first(m->now->n_replicas);
+
+	if (!standbys)
+		return false;
+	pbft_cluster_swap(m->next, m->is.next.replaces - 1, __ffs64(standbys));
+	if (is_final(m, ready, time)) {
+		m->is.replaced_at = time;
+		return true;
+	}
+	pbft_cluster_swap(m->next, m->is.next.replaces - 1, __ffs64(standbys));
+	return false;
+}
+
+static int begin_replacing(struct pbft_members *m, u64 time)
+{
+	const struct pbft_cluster *c = m->now;
+	struct pbft_cluster *next;
+	u64 missed;
+	int rc;
+
+	if (!c->replace_after || !c->n_standbys || time - m->is.replaced_at < c->replace_after)
+		return 0;
+	missed = pbft_members_missed(m, time);
+	/* of a heavy one the state might leave with it */
+	while (missed && !pbft_epoch_spares(&c->cfg, missed & -missed))
+		missed &= missed - 1;
+	if (!missed || c->cfg.epoch == U32_MAX)
+		return 0;
+	rc = pbft_cluster_copy(&next, c, NULL, 0);
+	if (rc)
+		return rc;
+	next->cfg.epoch++;
+	set_next(m, next, time);
+	m->is.next.replaces = 1 + __ffs64(missed);
+	return 0;
+}
+
+static int settle(struct pbft_members *m, const struct pbft_log_head *head)
+{
+	const u64 replaces = m->is.next.replaces, time = head->time;
+
+	if (!m->next)
+		return begin_replacing(m, time);
+	if (m->is.next.end)
+		return 0;
+	if (time - m->is.next.since > PBFT_CHANGE_LIFE ||
+	    (replaces && !(pbft_members_missed(m, time) & BIT_ULL(replaces - 1)))) {
+		set_next(m, NULL, time);
+	} else if ((replaces ? is_replaced : is_final)(m, pbft_members_said(m, time), time)) {
+		m->is.next.end = pbft_epoch_end(head->seq, m->now->cfg.l, m->now->cfg.k, m->next->cfg.k);
+		m->changed = true;
+	}
+	return 0;
+}
+
+/* ---- batches -------------------------------------------------------------------------- */
+
+/* Until then a batch with its requests may have to convince its voters again. */
+static bool has_lingered(const struct pbft_cluster *c, u64 removed, u64 seq)
+{
+	return removed && (seq < removed || seq - removed >= 2 * c->cfg.l);
+}
+
+static void drop_removed(struct pbft_cluster *c, u64 seq)
+{
+	u32 kept = 0;
+
+	for (u32 i = 0; i < c->n_clients; i++)
+		if (!has_lingered(c, c->clients[i].removed, seq))
+			c->clients[kept++] = c->clients[i];
+	c->n_clients = kept;
+}
+
+int pbft_members_batch(struct pbft_members *m, const struct pbft_log_head *head)
+{
+	if (!m->now)
+		return 0;
+	if (!pbft_epoch_executes(m->is.next.end, head->seq)) {
+		swap(m->now, m->next);
+		set_next(m, NULL, head->time);
+		m->is = (struct pbft_members_facts){ .replaced_at = m->is.replaced_at };
+	} else if (has_lingered(m->now, m->first_removed, head->seq)) {
+		drop_removed(m->now, head->seq);
+		m->changed = true;
+	}
+	return settle(m, head);
+}
+
+/* ---- operations ----------------------------------------------------------------------- */
+
+static int may_begin(const struct pbft_members *m, const struct pbft_change *ch, char *why)
+{
+	bool drops = false;
+
+	for (u32 i = 0; i < ch->n_steps; i++)
+		drops |= ch->steps[i].kind == pbft_step_kind("drop");
+	if (ch->n_signed < m->now->approvals)
+		return pbft_refusal(why, "it has %u of the %u signatures that it needs", ch->n_signed,
+				    m->now->approvals);
+	if (m->is.next.end)
+		return pbft_refusal(why, "epoch %u is ending with batch %" PRIu64 ", and that is final",
+				    m->now->cfg.epoch, m->is.next.end);
+	if (drops && !m->next)
+		return pbft_refusal(why, "no change waits, so there is none to drop");
+	/* administrators go before the replacement of a missing voter, which then begins again */
+	if (!drops && m->next && !m->is.next.replaces)
+		return pbft_refusal(why, "change %u still waits: the step drop takes it back", m->now->change);
+	return 0;
+}
+
+int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
+			const struct pbft_log_head *head, char *why)
+{
+	struct pbft_cluster *now, *next;
+	int rc = pbft_change_fits(ch, m->now, why) ?: may_begin(m, ch, why);
+
+	if (rc)
+		return rc;
+	rc = pbft_change_apply(ch, m->now, head->seq, &now, &next, why);
+	if (rc)
+		return rc;
+	pbft_cluster_close(m->now);
+	m->now = now;
+	set_next(m, next, head->time);
+	return 0;
+}
+
+/*
+ * A faulty member may copy the new PublicKey of another before that one's READY is ordered. It must
+ * not keep the other out by that, so both may have it. The proof keeps their SignKeys apart.
+ */
+static int take_keys(struct pbft_members *m, const struct pbft_members_ready *r)
+{
+	const struct pbft_digest d = pbft_ready_digest(r);
+	struct pbft_cluster draft = *m->next, *next;
+	struct pbft_node *node;
+	int rc = pbft_signature_verify(r->proof, r->sign_key, &d);
+
+	if (rc < 0)
+		return rc;
+	if (!rc || !pbft_key_usable(r->public_key))
+		return -EINVAL;
+	node = &draft.replicas[pbft_cluster_serial(&draft, le32_to_cpu(r->serial))->id];
+	memcpy(node->public_key, r->public_key, sizeof(node->public_key));
+	memcpy(node->sign_key, r->sign_key, sizeof(node->sign_key));
+	rc = pbft_cluster_copy(&next, &draft, NULL, 0);
+	if (rc)
+		return rc;
+	pbft_cluster_close(m->next);
+	m->next = next;
+	return 0;
+}
+
+int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_members_ready *r,
+		       const struct pbft_log_head *head)
+{
+	const struct pbft_node *who = pbft_cluster_speaker(m->now, client);
+	int rc;
+
+	if (!who || who->serial != le32_to_cpu(r->serial) ||
+	    !(pbft_members_asked(m) & BIT_ULL(who->id)) || le64_to_cpu(r->since) != m->is.next.since ||
+	    too_soon(m->is.next.ready_at[who->id], head->time))
+		return -EINVAL;
+	rc = take_keys(m, r);
+	if (rc)
+		return rc;
+	m->is.next.ready_at[who->id] = head->time;
+	m->changed = true;
+	return settle(m, head);
+}
+
+int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_members_missing *w,
+			 const struct pbft_log_head *head)
+{
+	const struct pbft_node *who = pbft_cluster_speaker(m->now, client);
+
+	if (!who || who->id >= m->now->n_replicas || le32_to_cpu(w->epoch) != m->now->cfg.epoch ||
+	    too_soon(m->is.missed_at[who->id], head->time))
+		return -EINVAL;
+	m->is.misses[who->id] = le64_to_cpu(w->voters) & first(m->now->n_replicas);
+	m->is.missed_at[who->id] = head->time;
+	m->changed = true;
+	return settle(m, head);
+}

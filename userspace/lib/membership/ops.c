@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Operations on the members as bytes: made, told apart, executed; and what SHOW brings. */
+#include "members.h"
+
+#define PIECE	(PBFT_OP_MAX - PBFT_MEMBERS_HEAD - sizeof(struct pbft_members_show))
+
+u32 pbft_members_op(struct pbft_members_op *op, u8 code, const void *body, u32 len)
+{
+	memcpy(op->magic, PBFT_MEMBERS_MAGIC, sizeof(op->magic));
+	op->code = code;
+	if (len)
+		memcpy(op->body, body, len);
+	return PBFT_MEMBERS_HEAD + len;
+}
+
+bool pbft_is_members_op(const void *op, u32 len)
+{
+	return len >= PBFT_MEMBERS_HEAD && !memcmp(op, PBFT_MEMBERS_MAGIC, PBFT_MEMBERS_HEAD - 1);
+}
+
+struct pbft_digest pbft_ready_digest(const struct pbft_members_ready *r)
+{
+	return pbft_labelled("pbft ready v1", r, offsetof(struct pbft_members_ready, proof));
+}
+
+/* ---- founding ------------------------------------------------------------------------- */
+
+struct pbft_statement *pbft_founding(const struct pbft_cluster *file)
+{
+	char *text = pbft_cluster_text(file);
+	struct pbft_digest d;
+
+	if (!text)
+		return NULL;
+	d = pbft_labelled("pbft file v1", text, strlen(text));
+	free(text);
+	return pbft_statement_new(pbft_topic(file, PBFT_FOUNDING), NULL, &d, "");
+}
+
+int pbft_members_founds(const struct pbft_cluster *file, const struct pbft_members_op *op, u32 len)
+{
+	const struct pbft_statement *said;
+	struct pbft_statement *ours;
+	bool same;
+	int ret;
+
+	if (!file || op->code != PBFT_MEMBERS_FOUND)
+		return 0;
+	said = pbft_statement_of(op->body, len - PBFT_MEMBERS_HEAD, pbft_topic(file, PBFT_FOUNDING));
+	ret = said ? pbft_statement_verify(said, file) : 0;
+	if (ret <= 0)
+		return ret;
+	ours = pbft_founding(file);
+	if (!ours)
+		return -ENOMEM;
+	same = !memcmp(ours->digest, said->digest, sizeof(ours->digest));
+	free(ours);
+	return same;
+}
+
+static int found(struct pbft_members *m, const struct pbft_cluster *file,
+		 const struct pbft_members_op *op, u32 len)
+{
+	int rc = pbft_members_founds(file, op, len);
+
+	if (rc <= 0)
+		return rc ?: -EINVAL;
+	rc = pbft_cluster_copy(&m->now, file, NULL, 0);
+	m->changed = !rc;
+	return rc;
+}
+
+/* ---- executing ------------------------------------------------------------------------ */
+
+static int change(struct pbft_members *m, const void *text, u32 len, const struct pbft_log_head *head)
+{
+	char why[PBFT_REFUSAL_MAX];
+	struct pbft_change ch;
+	int rc = pbft_change_parse(&ch, text, len, why) ?: pbft_members_change(m, &ch, head, why);
+
+	pbft_change_free(&ch);
+	return rc;
+}
+
+/* Who asks from the start for what it has gets no bytes. Return the length of @out. */
+static int show(const struct pbft_members *m, const struct pbft_members_show *asked,
+		struct pbft_members_show *out)
+{
+	const u32 at = le32_to_cpu(asked->at);
+	const bool needless = at ? at > m->len : pbft_members_are(m, asked->digest);
+	const u32 len = needless ? 0 : min_t(u32, m->len - at, PIECE);
+
+	memcpy(out->digest, m->bytes, sizeof(out->digest));
+	out->at = cpu_to_le32(m->len);
+	if (len)
+		memcpy(out->bytes, m->bytes + at, len);
+	return sizeof(*out) + len;
+}
+
+static int dispatch(struct pbft_members *m, u32 client, const struct pbft_log_head *head, u8 type,
+		    const void *body, u32 len, void *out)
+{
+	if (type == PBFT_MEMBERS_CHANGE)
+		return change(m, body, len, head);
+	if (type == PBFT_MEMBERS_READY && len == sizeof(struct pbft_members_ready))
+		return pbft_members_ready(m, client, body, head);
+	if (type == PBFT_MEMBERS_MISSING && len == sizeof(struct pbft_members_missing))
+		return pbft_members_missing(m, client, body, head);
+	if (type == PBFT_MEMBERS_SHOW && len == sizeof(struct pbft_members_show))
+		return show(m, body, out);
+	return type == PBFT_MEMBERS_PAD ? 0 : -EINVAL;
+}
+
+int pbft_members_execute(struct pbft_members *m, const struct pbft_cluster *file, u32 client,
+			 const struct pbft_log_head *head, const struct pbft_members_op *op, u32 len,
+			 struct pbft_members_op *result)
+{
+	const int rc = !m->now ? found(m, file, op, len) :
+		       dispatch(m, client, head, op->code, op->body, len - PBFT_MEMBERS_HEAD, result->body);
+
+	return rc == -ENOMEM ? rc : (int)pbft_members_op(result, rc < 0, NULL, 0) + max(rc, 0);
+}
+
+/* ---- a client that asks ----------------------------------------------------------------- */
+
+u32 pbft_members_ask(const struct pbft_members_fetch *f, const struct pbft_members *m,
+		     struct pbft_members_op *op)
+{
+	struct pbft_members_show ask = { .at = cpu_to_le32(f->got) };
+
+	if (m->bytes && !m->changed)
+		memcpy(ask.digest, m->bytes, sizeof(ask.digest));
+	return pbft_members_op(op, PBFT_MEMBERS_SHOW, &ask, sizeof(ask));
+}
+
+int pbft_members_take(struct pbft_members_fetch *f, struct pbft_members *m,
+		      const struct pbft_members_op *result, u32 len)
+{
+	const struct pbft_members_show *s;
+	const u32 had = f->got;
+	u32 total;
+
+	f->got = 0;
+	if (!pbft_is_members_op(result, len) || result->code || len < PBFT_MEMBERS_HEAD + sizeof(*s))
+		return -ENODATA;
+	s = (const void *)result->body;
+	len -= PBFT_MEMBERS_HEAD + sizeof(*s);
+	total = le32_to_cpu(s->at);
+	if (pbft_members_are(m, s->digest))
+		return 0;
+	if (had && memcmp(f->bytes, s->digest, sizeof(s->digest)))
+		return -EAGAIN;		/* they have changed meanwhile */
+	if (!len || total > PBFT_MEMBERS_MAX || had + len > total)
+		return -EBADMSG;
+	f->bytes = f->bytes ?: calloc(1, PBFT_MEMBERS_MAX);
+	if (!f->bytes)
+		return -ENOMEM;
+	memcpy(f->bytes + had, s->bytes, len);
+	if (had + len == total)
+		return pbft_members_decode(m, f->bytes, total);
+	f->got = had + len;
+	return -EAGAIN;
+}

@@ -1,0 +1,425 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What the steps of a change do to a cluster. Those that touch no quorum are taken first, and hold
+ * at once. The others make the next epoch. Ids always mean what they meant before the change.
+ */
+#include <pbft/key.h>
+
+#include "core/epoch.h"
+#include "change.h"
+
+#define PADDING_MAX	4096	/* batches from one checkpoint of both epochs to the next */
+
+struct draft {
+	struct pbft_cluster *c;
+	u64 seq;
+	u32 n_ids, serial[PBFT_N_MAX];	/* whom the ids mean; new standbys get the next ones */
+	bool faults_set;
+	char *why;
+};
+
+void pbft_cluster_swap(struct pbft_cluster *c, u32 a, u32 b)
+{
+	swap(c->replicas[a], c->replicas[b]);
+	swap(c->replicas[a].id, c->replicas[b].id);
+}
+
+u64 pbft_cluster_only(const struct pbft_cluster *c, const struct pbft_cluster *other)
+{
+	u64 only = 0;
+
+	for (u32 i = 0; i < c->n_replicas; i++) {
+		const struct pbft_node *there = pbft_cluster_serial(other, c->replicas[i].serial);
+
+		only |= (u64)(!there || there->id >= other->n_replicas) << i;
+	}
+	return only;
+}
+
+/*
+ * X25519 yields no shared secret exactly for the points of small order. The key is compared with
+ * their encodings, because a trial in libcrypto could also fail for lack of memory.
+ */
+bool pbft_key_usable(const u8 public_key[32])
+{
+	static const u64 small_order[][4] = {
+		{ 0 },
+		{ 1 },
+		{ 0xaeb8413b7c7aebe0, 0x6ac49ff1fae35616, 0xfdb1329ceb8d09da, 0x00b8495f16056286 },
+		{ 0x248c50a3bc959c5f, 0x5bef839c55b1d0b1, 0x868e1c58c45c4404, 0x57119fd0dd4e22d8 },
+		{ -20ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p - 1 */
+		{ -19ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p, which is 0 */
+		{ -18ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p + 1, which is 1 */
+	};
+	u64 u[4];
+
+	memcpy(u, public_key, sizeof(u));
+	for (size_t i = 0; i < ARRAY_SIZE(u); i++)
+		u[i] = le64_to_cpu(u[i]);
+	u[3] &= U64_MAX >> 1;	/* X25519 ignores the top bit */
+	for (size_t i = 0; i < ARRAY_SIZE(small_order); i++)
+		if (!memcmp(u, small_order[i], sizeof(u)))
+			return false;
+	return true;
+}
+
+/* ---- arguments ------------------------------------------------------------------------ */
+
+static int number(struct draft *d, const char *word, u32 *id)
+{
+	u64 v;
+
+	*id = 0;
+	if (!pbft_number_from_text(&v, word, U32_MAX))
+		return pbft_refusal(d->why, "%.50s is no id", word);
+	*id = v;
+	return 0;
+}
+
+static int key(struct draft *d, const char *word, u8 out[32])
+{
+	return pbft_key_from_text(out, word) ? 0 :
+	       pbft_refusal(d->why, "%.50s is not the base64 of 32 bytes", word);
+}
+
+static int new_public_key(struct draft *d, const char *word, u8 out[32])
+{
+	if (key(d, word, out))
+		return -EINVAL;
+	if (pbft_cluster_by_key(d->c, out))
+		return pbft_refusal(d->why, "%s is the PublicKey of another replica or client", word);
+	return pbft_key_usable(out) ? 0 : pbft_refusal(d->why, "%s is no usable PublicKey", word);
+}
+
+static int endpoint(struct draft *d, const char *word, struct pbft_node *node)
+{
+	const int family = d->c->replicas[0].endpoint.ss_family;
+	const char *wrong = pbft_endpoint_from_text(&node->endpoint, &node->endpoint_len, word);
+
+	if (!wrong && node->endpoint.ss_family != family)
+		wrong = "a cluster keeps its address family";
+	return wrong ? pbft_refusal(d->why, "%.80s: %s", word, wrong) : 0;
+}
+
+enum role { ANY, VOTER, STANDBY };
+
+/* *@place: where that member is by now. */
+static int member(struct draft *d, const char *word, enum role role, u32 *place)
+{
+	const struct pbft_node *node;
+	u32 id;
+
+	*place = 0;
+	if (number(d, word, &id))
+		return -EINVAL;
+	node = id < d->n_ids ? pbft_cluster_serial(d->c, d->serial[id]) : NULL;
+	if (!node)
+		return pbft_refusal(d->why, "there is no replica %u", id);
+	if (role != ANY && (node->id < d->c->n_replicas) != (role == VOTER))
+		return pbft_refusal(d->why, "replica %u is no %s", id, role == VOTER ? "voter" : "standby");
+	*place = node->id;
+	return 0;
+}
+
+/* The list has no order while steps are taken. */
+static struct pbft_node *find(struct pbft_node *nodes, u32 count, u32 id)
+{
+	for (u32 i = 0; i < count; i++)
+		if (nodes[i].id == id)
+			return &nodes[i];
+	return NULL;
+}
+
+/* ---- at once -------------------------------------------------------------------------- */
+
+static int step_client(struct draft *d, const char *const *arg)
+{
+	struct pbft_node node = { 0 }, *old, *all;
+	struct pbft_cluster *c = d->c;
+
+	if (number(d, arg[0], &node.id))
+		return -EINVAL;
+	old = find(c->clients, c->n_clients, node.id);
+	if (node.id >= PBFT_SPEAKERS)
+		return pbft_refusal(d->why, "the ids from %u on are those of members", PBFT_SPEAKERS);
+	if (old)
+		return pbft_refusal(d->why, "client %u %s", node.id, !old->removed ? "is registered already" :
+				    "was revoked lately: its id is free two windows after that");
+	if (new_public_key(d, arg[1], node.public_key))
+		return -EINVAL;
+	all = reallocarray(c->clients, c->n_clients + 1, sizeof(*all));
+	if (!all)
+		return -ENOMEM;
+	c->clients = all;
+	all[c->n_clients++] = node;
+	return 0;
+}
+
+static int step_revoke(struct draft *d, const char *const *arg)
+{
+	struct pbft_node *node;
+	u32 id;
+
+	if (number(d, arg[0], &id))
+		return -EINVAL;
+	node = find(d->c->clients, d->c->n_clients, id);
+	if (!node || node->removed || node->relay || id >= PBFT_SPEAKERS)
+		return pbft_refusal(d->why, "there is no client %u", id);
+	node->removed = d->seq;
+	return 0;
+}
+
+static int step_standby(struct draft *d, const char *const *arg)
+{
+	struct pbft_node node = { .id = pbft_cluster_members(d->c), .serial = d->c->serials + 1 };
+
+	if (d->n_ids == PBFT_N_MAX)
+		return pbft_refusal(d->why, "voters and standbys together are at most %u", PBFT_N_MAX);
+	if (endpoint(d, arg[0], &node) || new_public_key(d, arg[1], node.public_key) ||
+	    key(d, arg[2], node.sign_key))
+		return -EINVAL;
+	d->c->replicas[node.id] = node;
+	d->c->n_standbys++;
+	d->c->serials++;
+	d->serial[d->n_ids++] = node.serial;
+	return 0;
+}
+
+/* Its speaker goes at once: a faulty member's key may be that of another, and cannot linger. */
+static int step_forget(struct draft *d, const char *const *arg)
+{
+	struct pbft_cluster *c = d->c;
+	struct pbft_node *speaker;
+	u32 place;
+
+	if (member(d, arg[0], STANDBY, &place))
+		return -EINVAL;
+	speaker = find(c->clients, c->n_clients, PBFT_SPEAKERS + c->replicas[place].serial);
+	if (speaker)
+		*speaker = c->clients[--c->n_clients];
+	for (c->n_standbys--; place < pbft_cluster_members(c); place++)
+		pbft_cluster_swap(c, place, place + 1);
+	return 0;
+}
+
+static int step_admin(struct draft *d, const char *const *arg)
+{
+	struct pbft_node node = { 0 }, *old;
+
+	if (number(d, arg[0], &node.id) || key(d, arg[1], node.sign_key))
+		return -EINVAL;
+	old = find(d->c->admins, d->c->n_admins, node.id);
+	if (!old && d->c->n_admins == PBFT_ADMINS_MAX)
+		return pbft_refusal(d->why, "more than %u administrators", PBFT_ADMINS_MAX);
+	*(old ?: &d->c->admins[d->c->n_admins++]) = node;
+	return 0;
+}
+
+static int step_dismiss(struct draft *d, const char *const *arg)
+{
+	struct pbft_node *node;
+	u32 id;
+
+	if (number(d, arg[0], &id))
+		return -EINVAL;
+	node = find(d->c->admins, d->c->n_admins, id);
+	if (!node)
+		return pbft_refusal(d->why, "there is no admin %u", id);
+	if (d->c->n_admins == 1)
+		return pbft_refusal(d->why, "admin %u is the last one", id);
+	*node = d->c->admins[--d->c->n_admins];
+	return 0;
+}
+
+/* ---- in a new epoch ------------------------------------------------------------------- */
+
+static bool sets(const char *word, const char *name)
+{
+	return !strncmp(word, name, strlen(name)) && word[strlen(name)] == '=';
+}
+
+static int step_set(struct draft *d, const char *const *arg)
+{
+	static const char *const follow[] = { "Id", "Epoch", "Voters", "Change", "Serials" };
+	const char *value = strchr(arg[0], '=');
+	char name[32];
+
+	if (!value)
+		return pbft_refusal(d->why, "set takes KEY=VALUE, such as Window=128");
+	for (size_t i = 0; i < ARRAY_SIZE(follow); i++)
+		if (sets(arg[0], follow[i]))
+			return pbft_refusal(d->why, "%s cannot be set", follow[i]);
+	snprintf(name, sizeof(name), "%.*s", (int)(value - arg[0]), arg[0]);
+	d->faults_set |= sets(arg[0], "Faults");
+	return pbft_cluster_set(d->c, name, value + 1, d->why, PBFT_REFUSAL_MAX);
+}
+
+static int step_replace(struct draft *d, const char *const *arg)
+{
+	u32 voter, standby;
+
+	if (member(d, arg[0], VOTER, &voter) || member(d, arg[1], STANDBY, &standby))
+		return -EINVAL;
+	pbft_cluster_swap(d->c, voter, standby);
+	return 0;
+}
+
+static int step_add(struct draft *d, const char *const *arg)
+{
+	u32 standby;
+
+	if (member(d, arg[0], STANDBY, &standby))
+		return -EINVAL;
+	pbft_cluster_swap(d->c, d->c->n_replicas++, standby);
+	d->c->n_standbys--;
+	return 0;
+}
+
+static int step_remove(struct draft *d, const char *const *arg)
+{
+	const u32 least = d->c->cfg.crash_only ? PBFT_N_MIN : PBFT_N_MIN_BYZANTINE;
+	u32 voter, *weight = d->c->cfg.weight;
+
+	if (member(d, arg[0], VOTER, &voter))
+		return -EINVAL;
+	if (d->c->n_replicas <= least)
+		return pbft_refusal(d->why, "a cluster has at least %u voters", least);
+	pbft_cluster_swap(d->c, --d->c->n_replicas, voter);
+	weight[voter] = weight[d->c->n_replicas];
+	weight[d->c->n_replicas] = 0;
+	d->c->n_standbys++;
+	return 0;
+}
+
+static int step_weigh(struct draft *d, const char *const *arg)
+{
+	u64 weight;
+	u32 voter;
+
+	if (member(d, arg[0], VOTER, &voter))
+		return -EINVAL;
+	if (!pbft_number_from_text(&weight, arg[1], PBFT_WEIGHT_MAX) || !weight)
+		return pbft_refusal(d->why, "%.50s is no weight from 1 to %u", arg[1], PBFT_WEIGHT_MAX);
+	d->c->cfg.weight[voter] = weight;
+	return 0;
+}
+
+static int step_move(struct draft *d, const char *const *arg)
+{
+	u32 place;
+
+	return member(d, arg[0], ANY, &place) ?: endpoint(d, arg[1], &d->c->replicas[place]);
+}
+
+/* ---- all of them ---------------------------------------------------------------------- */
+
+static const struct rule {
+	struct pbft_step_kind kind;
+	int (*take)(struct draft *d, const char *const *arg);
+	bool new_epoch;
+} rules[] = {
+	{ { "client", 2, "ID PUBLICKEY", "client $1 is registered with the key $2" }, step_client, false },
+	{ { "revoke", 1, "ID", "client $1 is served no more" }, step_revoke, false },
+	{ { "standby", 3, "ENDPOINT PUBLICKEY SIGNKEY", "the machine at $1 with the keys $2 and $3 stands by" },
+	  step_standby, false },
+	{ { "forget", 1, "STANDBY", "replica $1 is a member no more" }, step_forget, false },
+	{ { "admin", 2, "ID SIGNKEY", "admin $1 signs with the key $2" }, step_admin, false },
+	{ { "dismiss", 1, "ID", "admin $1 signs no more" }, step_dismiss, false },
+	{ { "drop", 0, "", "the change that waits is taken back" }, NULL, false },
+	{ { "set", 1, "KEY=VALUE", "the cluster has $1" }, step_set, true },
+	{ { "replace", 2, "VOTER STANDBY", "replica $2 takes the place of replica $1, which stands by" },
+	  step_replace, true },
+	{ { "add", 1, "STANDBY", "replica $1 votes" }, step_add, true },
+	{ { "remove", 1, "VOTER", "replica $1 stands by" }, step_remove, true },
+	{ { "weigh", 2, "VOTER WEIGHT", "replica $1 has the weight $2" }, step_weigh, true },
+	{ { "move", 2, "ID ENDPOINT", "replica $1 is at $2" }, step_move, true },
+	{ { "rekey", 0, "", "all voters make new keys" }, NULL, true },
+};
+
+const struct pbft_step_kind *pbft_step_kind(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
+		if (!strcmp(rules[i].kind.name, name))
+			return &rules[i].kind;
+	return NULL;
+}
+
+static const struct rule *rule_of(const struct pbft_step *step)
+{
+	return (const struct rule *)step->kind;
+}
+
+static bool needs_epoch(const struct pbft_step *step)
+{
+	if (rule_of(step)->take == step_set)
+		return !sets(step->arg[0], "Approvals") && !sets(step->arg[0], "ReplaceAfter");
+	return rule_of(step)->new_epoch;
+}
+
+/* A cluster that stood as many faults as it could goes on doing so. */
+static u32 faults(const struct pbft_config *was, const struct pbft_config *is)
+{
+	const u32 most = pbft_default_faults(is);
+
+	return was->f == pbft_default_faults(was) ? most : min(was->f, most);
+}
+
+static int take_steps(struct draft *d, const struct pbft_change *ch, bool new_epoch,
+		      const struct pbft_cluster *from, struct pbft_cluster **to)
+{
+	int rc = pbft_cluster_copy(&d->c, from, d->why, PBFT_REFUSAL_MAX);
+
+	if (rc)
+		return rc;
+	for (const struct pbft_step *s = ch->steps; !rc && s < ch->steps + ch->n_steps; s++)
+		if (needs_epoch(s) == new_epoch && rule_of(s)->take)
+			rc = rule_of(s)->take(d, s->arg);
+	d->c->change = ch->number;
+	d->c->cfg.epoch += new_epoch;
+	d->c->cfg.n = d->c->n_replicas;
+	if (new_epoch && !d->faults_set)
+		d->c->cfg.f = faults(&from->cfg, &d->c->cfg);
+	rc = rc ?: pbft_cluster_copy(to, d->c, d->why, PBFT_REFUSAL_MAX);
+	pbft_cluster_close(d->c);
+	return rc;
+}
+
+static int may_follow(const struct pbft_cluster *now, const struct pbft_cluster *next, char *why)
+{
+	const struct pbft_voters *v = PBFT_VOTERS(&now->cfg);
+
+	if (!next->cfg.epoch)
+		return pbft_refusal(why, "this is the last epoch that there is");
+	if (!pbft_epoch_spares(&now->cfg, pbft_cluster_only(now, next)))
+		return pbft_refusal(why, "at most %u of %u %s may leave at once, or the state might leave with them",
+				    pbft_epoch_may_leave(&now->cfg), v->total, pbft_weighted(v) ? "in weight" : "voters");
+	if (pbft_epoch_end(0, 1, now->cfg.k, next->cfg.k) > PADDING_MAX)
+		return pbft_refusal(why, "the checkpoint intervals %u and %u have no common multiple up to %u",
+				    now->cfg.k, next->cfg.k, PADDING_MAX);
+	return 0;
+}
+
+int pbft_change_apply(const struct pbft_change *ch, const struct pbft_cluster *c, u64 seq,
+		      struct pbft_cluster **now, struct pbft_cluster **next, char *why)
+{
+	struct draft d = { .seq = seq, .n_ids = pbft_cluster_members(c), .why = why };
+	bool new_epoch = false;
+	int rc;
+
+	*now = NULL;
+	*next = NULL;
+	for (u32 i = 0; i < d.n_ids; i++)
+		d.serial[i] = c->replicas[i].serial;
+	for (u32 i = 0; i < ch->n_steps; i++)
+		new_epoch |= needs_epoch(&ch->steps[i]);
+	rc = take_steps(&d, ch, false, c, now);
+	if (!rc && !pbft_cluster_clients(*now))
+		rc = pbft_refusal(why, "no client would be left to submit a change");
+	if (!rc && new_epoch)
+		rc = take_steps(&d, ch, true, *now, next) ?: may_follow(*now, *next, why);
+	if (rc) {
+		pbft_cluster_close(*now);
+		pbft_cluster_close(*next);
+	}
+	return rc;
+}

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Netlink: the commands of administration. nl_attrs.c has what is in them. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "priv.h"
+
+/* ---- SET ----------------------------------------------------------------- */
+
+static int set(struct pbft_nl *nl, const char *name,
+	       const struct pbft_nl_setup *setup, size_t without)
+{
+	size_t nodes = setup->cluster->n_replicas + setup->cluster->n_clients;
+	struct nl_msg *msg;
+	int rc;
+
+	msg = pbft_nl_msg(nl, PBFT_CMD_SET, NLM_F_ACK,
+			  4096 + strlen(name) + 128 * nodes);
+	if (!msg)
+		return -ENOMEM;
+	if (pbft_nl_setup_put(msg, name, setup, without)) {
+		explicit_bzero(nlmsg_hdr(msg), nlmsg_hdr(msg)->nlmsg_len);
+		nlmsg_free(msg);
+		return pbft_nl_fail(nl, -EMSGSIZE,
+				    "the configuration does not fit in a message");
+	}
+	nlmsg_get(msg);
+	rc = pbft_nl_transact(nl, msg, NULL, NULL);
+	explicit_bzero(nlmsg_hdr(msg), nlmsg_hdr(msg)->nlmsg_len);
+	nlmsg_free(msg);
+	return rc;
+}
+
+int pbft_nl_set(struct pbft_nl *nl, const char *name,
+		const struct pbft_nl_setup *setup)
+{
+	struct pbft_nl_setup s = *setup;
+	size_t without = 0;
+	int rc;
+
+	if (nl->control)
+		s.private_key = NULL;	/* that replica has its key, and keeps it */
+	rc = set(nl, name, &s, without);
+	/* An older module has refused the whole, and changed nothing. */
+	while (rc == -EINVAL && strstr(nl->error, "Unknown attribute type") &&
+	       pbft_nl_dispensable(s.cluster, ++without))
+		rc = set(nl, name, &s, without);
+	return rc;
+}
+
+/* ---- commands with nothing but a name ---------------------------------------- */
+
+struct nl_msg *pbft_nl_named(struct pbft_nl *nl, u8 cmd, const char *name)
+{
+	struct nl_msg *msg;
+
+	msg = pbft_nl_msg(nl, cmd, NLM_F_ACK, strlen(name) + 64);
+	if (msg)
+		nla_put_string(msg, PBFT_A_NAME, name);
+	return msg;
+}
+
+static int simple(struct pbft_nl *nl, u8 cmd, const char *name)
+{
+	struct nl_msg *msg = pbft_nl_named(nl, cmd, name);
+
+	return msg ? pbft_nl_transact(nl, msg, NULL, NULL) : -ENOMEM;
+}
+
+int pbft_nl_del(struct pbft_nl *nl, const char *name)
+{
+	return simple(nl, PBFT_CMD_DEL, name);
+}
+
+int pbft_nl_down(struct pbft_nl *nl, const char *name)
+{
+	return simple(nl, PBFT_CMD_DOWN, name);
+}
+
+int pbft_nl_recover(struct pbft_nl *nl, const char *name)
+{
+	return simple(nl, PBFT_CMD_RECOVER, name);
+}
+
+int pbft_nl_reload(struct pbft_nl *nl, const char *name)
+{
+	return simple(nl, PBFT_CMD_SET, name);
+}
+
+int pbft_nl_up(struct pbft_nl *nl, const char *name, const struct pbft_nl_up *up)
+{
+	struct nl_msg *msg = pbft_nl_named(nl, PBFT_CMD_UP, name);
+
+	if (!msg)
+		return -ENOMEM;
+	if (up->genesis)
+		nla_put_flag(msg, PBFT_A_GENESIS);
+	if (up->journal_mode != PBFT_JOURNAL_NONE) {
+		nla_put_u32(msg, PBFT_A_JOURNAL_FD, up->journal_fd);
+		nla_put_u32(msg, PBFT_A_JOURNAL_MODE, up->journal_mode);
+	}
+	return pbft_nl_transact(nl, msg, NULL, NULL);
+}
+
+int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id)
+{
+	struct nl_msg *msg = pbft_nl_named(nl, PBFT_CMD_SET_KEY, name);
+
+	if (!msg)
+		return -ENOMEM;
+	nla_put_u8(msg, PBFT_A_KEY_ID, key_id);
+	return pbft_nl_transact(nl, msg, NULL, NULL);
+}
+
+/* ---- GET ----------------------------------------------------------------- */
+
+struct get_arg {
+	struct pbft_nl *nl;
+	struct pbft_nl_instance **list;
+};
+
+/*
+ * An instance with many clients comes in several messages, each beginning with
+ * its name; what they repeat is the same.
+ */
+static struct pbft_nl_instance *instance_of(struct get_arg *ga,
+					    const struct nlmsghdr *nlh)
+{
+	struct pbft_nl_instance **pos = ga->list;
+	struct pbft_nl_status st = { 0 };
+
+	if (!pbft_nl_status_parse(&st, nlh))
+		return NULL;
+	while (*pos && strcmp((*pos)->st.name, st.name))
+		pos = &(*pos)->next;
+	if (!*pos)
+		*pos = calloc(1, sizeof(**pos));
+	return *pos;
+}
+
+static int on_instance(void *arg, struct nlmsghdr *nlh)
+{
+	struct get_arg *ga = arg;
+	struct pbft_nl_instance *in = instance_of(ga, nlh);
+	int rc = in ? pbft_nl_instance_parse(in, nlh) : -EBADMSG;
+
+	if (rc == -ENOMEM)
+		return pbft_nl_fail(ga->nl, rc, "out of memory");
+	if (rc)
+		return pbft_nl_fail(ga->nl, rc,
+				    "the kernel sent a malformed instance");
+	in->cluster.cfg.self = in->st.self;
+	in->cluster.cfg.genesis = in->st.flags & PBFT_F_GENESIS;
+	return 0;
+}
+
+static int get_once(struct pbft_nl *nl, const char *name,
+		    struct pbft_nl_instance **out)
+{
+	struct get_arg ga = { nl, out };
+	struct nl_msg *msg;
+	int rc;
+
+	*out = NULL;
+	msg = pbft_nl_msg(nl, PBFT_CMD_GET, name ? NLM_F_ACK : NLM_F_DUMP,
+			  64 + (name ? strlen(name) : 0));
+	if (!msg)
+		return -ENOMEM;
+	if (name)
+		nla_put_string(msg, PBFT_A_NAME, name);
+	rc = pbft_nl_transact(nl, msg, on_instance, &ga);
+	if (rc) {
+		pbft_nl_instance_free(*out);
+		*out = NULL;
+	}
+	return rc;
+}
+
+int pbft_nl_get(struct pbft_nl *nl, const char *name,
+		struct pbft_nl_instance **out)
+{
+	int rc, tries = 0;
+
+	do {	/* a list that changed underway is asked for again */
+		rc = get_once(nl, name, out);
+	} while (rc == -EAGAIN && ++tries < 20);
+	for (struct pbft_nl_instance *in = *out; in; in = in->next) {
+		qsort(in->cluster.clients, in->cluster.n_clients,
+		      sizeof(*in->cluster.clients), pbft_node_by_id);
+		pbft_cluster_hide_limit_clients(&in->cluster);
+		pbft_cluster_find_relays(&in->cluster);
+	}
+	return rc;
+}
+
+void pbft_nl_instance_free(struct pbft_nl_instance *list)
+{
+	while (list) {
+		struct pbft_nl_instance *in = list;
+
+		list = in->next;
+		for (u32 i = 0; i < in->n_peers; i++)
+			free(in->peers[i].counters.c);
+		free(in->peers);
+		free(in->counters.c);
+		pbft_cluster_free(&in->cluster);
+		free(in);
+	}
+}

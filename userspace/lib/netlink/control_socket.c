@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/time.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "control_socket.h"
+
+int pbft_control_patience = 60;
+
+static int attach(const struct sockaddr_un *addr, bool listens)
+{
+	const struct timeval patience = { .tv_sec = pbft_control_patience };
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | (listens ? SOCK_NONBLOCK : 0), 0), rc;
+
+	if (fd < 0)
+		return -errno;
+	/* the file gets the mode that the socket has */
+	if (listens)
+		rc = fchmod(fd, 0600) ?: bind(fd, (const void *)addr, sizeof(*addr)) ?:
+		     listen(fd, SOMAXCONN);
+	else
+		rc = setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) ?:
+		     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) ?:
+		     connect(fd, (const void *)addr, sizeof(*addr));
+	if (!rc)
+		return fd;
+	rc = -errno;
+	close(fd);
+	return rc;
+}
+
+int pbft_control_socket(const char *path, bool listens)
+{
+	struct sockaddr_un addr = { .sun_family = AF_UNIX };
+	const int room = sizeof(addr.sun_path);
+	const char *slash = strrchr(path, '/');
+	int dir, fd = -ENAMETOOLONG;
+
+	if (snprintf(addr.sun_path, room, "%s", path) < room)
+		return attach(&addr, listens);
+	if (!slash)
+		return fd;
+	/* an open directory has a short name */
+	dir = open(strndupa(path, slash - path + 1), O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (dir < 0)
+		return -errno;
+	if (snprintf(addr.sun_path, room, "/proc/self/fd/%d%s", dir, slash) < room)
+		fd = attach(&addr, listens);
+	close(dir);
+	return fd;
+}

@@ -1,0 +1,560 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Netlink: the daemon bound to an instance. Answers go out without waiting for
+ * an acknowledgment; what the kernel sends is checked and handed out.
+ */
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+
+#include "priv.h"
+#include "ring.h"
+
+/* ---- daemon to kernel ------------------------------------------------- */
+
+struct bind_arg {
+	struct pbft_nl *nl;
+	struct pbft_nl_bound *out;
+	struct nl_ring *ring;	/* until the binding has it */
+	bool id, mtu;
+};
+
+static int on_bound(void *arg, struct nlmsghdr *nlh)
+{
+	struct bind_arg *ba = arg;
+	const struct nlattr *a;
+	int rem;
+
+	/* What came before was for a binding that has ended. */
+	pbft_nl_forget(ba->nl);
+	pbft_nl_ring_free(ba->nl->ring);
+	ba->nl->ring = ba->ring;
+	ba->ring = NULL;
+	ba->out->batch_limit = 0;
+	ba->out->cache = 0;
+	nl_for_each(a, nlh, rem) {
+		if (nla_type(a) == PBFT_A_ID)
+			ba->id = pbft_nl_u32(a, &ba->out->id);
+		else if (nla_type(a) == PBFT_A_PEER_MTU)
+			ba->mtu = pbft_nl_u32(a, &ba->out->peer_mtu);
+		else if (nla_type(a) == PBFT_A_BATCH_LIMIT)
+			pbft_nl_u32(a, &ba->out->batch_limit);
+		else if (nla_type(a) == PBFT_A_CACHE)
+			pbft_nl_u32(a, &ba->out->cache);
+	}
+	return 0;
+}
+
+void pbft_nl_use_ring(struct pbft_nl *nl, u32 size)
+{
+	nl->ring_size = size;
+}
+
+static int put_ring(struct nl_msg *msg, struct bind_arg *ba)
+{
+	struct pbft_nl_ring named = { .size = ba->nl->ring_size };
+
+	ba->ring = pbft_nl_ring_new(named.size, ba->nl->fd);
+	if (!ba->ring)
+		return pbft_nl_fail(ba->nl, -errno, "cannot make a ring: %s", strerror(errno));
+	named.address = (uintptr_t)ba->ring->shared;
+	named.bell = ba->ring->bell;
+	nla_put(msg, PBFT_A_RING, sizeof(named), &named);
+	return 0;
+}
+
+int pbft_nl_bind(struct pbft_nl *nl, const char *name,
+		 const struct pbft_nl_head *head, bool tentative, struct pbft_nl_bound *out)
+{
+	struct bind_arg ba = { .nl = nl, .out = out };
+	struct nl_msg *msg;
+	int rc;
+
+	msg = pbft_nl_msg(nl, PBFT_CMD_BIND, NLM_F_ACK, 256 + strlen(name));
+	if (!msg)
+		return -ENOMEM;
+	nla_put_string(msg, PBFT_A_NAME, name);
+	nla_put(msg, PBFT_A_HEAD, sizeof(*head), head);
+	if (tentative)
+		nla_put_flag(msg, PBFT_A_TENTATIVE);
+	rc = nl->ring_size ? put_ring(msg, &ba) : 0;
+	if (rc) {
+		nlmsg_free(msg);
+		return rc;
+	}
+	rc = pbft_nl_transact(nl, msg, on_bound, &ba);
+	pbft_nl_ring_free(ba.ring);
+	if (rc)
+		return rc;
+	if (!ba.id || !ba.mtu)
+		return pbft_nl_fail(nl, -EBADMSG,
+				    "the kernel's answer to BIND is malformed");
+	return 0;
+}
+
+static struct nl_msg *daemon_msg(struct pbft_nl *nl, u8 cmd, u32 id, size_t room)
+{
+	struct nl_msg *msg = pbft_nl_msg(nl, cmd, 0, room + 64);
+
+	if (msg)
+		nla_put_u32(msg, PBFT_A_ID, id);
+	return msg;
+}
+
+static int put_result(struct nl_msg *msg, const struct pbft_result *r)
+{
+	struct pbft_nl_result *out;
+	struct nlattr *a;
+
+	a = nla_reserve(msg, PBFT_A_RESULT, sizeof(*out) + r->len);
+	if (!a)
+		return -EMSGSIZE;
+	out = nla_data(a);
+	out->status = r->status;
+	if (r->len)
+		memcpy(out->data, r->data, r->len);
+	return 0;
+}
+
+static u32 topics_len(const struct pbft_topics *topics)
+{
+	return topics ? topics->count * sizeof(*topics->topic) : 0;
+}
+
+int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
+		     const struct pbft_result *results, u32 count, u64 room_until,
+		     const struct pbft_topics *changed)
+{
+	size_t room = topics_len(changed);
+	struct nl_msg *msg;
+
+	for (u32 i = 0; i < count; i++) {
+		if (results[i].len > PBFT_OP_MAX)
+			return pbft_nl_fail(nl, -EMSGSIZE,
+					    "a result of %u bytes, more than %u",
+					    results[i].len, PBFT_OP_MAX);
+		room += nla_total_size(sizeof(struct pbft_nl_result) +
+				       results[i].len);
+	}
+	msg = daemon_msg(nl, PBFT_CMD_EXECUTED, id, room);
+	if (!msg)
+		return -ENOMEM;
+	nla_put_u64(msg, PBFT_A_SEQ, seq);
+	if (room_until)
+		nla_put_u64(msg, PBFT_A_ROOM, room_until);
+	if (changed)
+		nla_put(msg, PBFT_A_CHANGED, topics_len(changed), changed->topic);
+	for (u32 i = 0; i < count; i++) {
+		if (put_result(msg, &results[i])) {
+			nlmsg_free(msg);
+			return pbft_nl_fail(nl, -EMSGSIZE,
+					    "the results do not fit in a message");
+		}
+	}
+	return pbft_nl_post_soon(nl, msg);
+}
+
+static int post_state(struct pbft_nl *nl, u8 cmd, u32 id, u64 seq,
+		      const u8 digest[PBFT_DIGEST_LEN])
+{
+	struct nl_msg *msg = daemon_msg(nl, cmd, id, 64);
+
+	if (!msg)
+		return -ENOMEM;
+	nla_put_u64(msg, PBFT_A_SEQ, seq);
+	nla_put(msg, PBFT_A_DIGEST, PBFT_DIGEST_LEN, digest);
+	return pbft_nl_post(nl, msg);
+}
+
+int pbft_nl_checkpointed(struct pbft_nl *nl, u32 id, u64 seq,
+			 const u8 digest[PBFT_DIGEST_LEN])
+{
+	return post_state(nl, PBFT_CMD_CHECKPOINTED, id, seq, digest);
+}
+
+int pbft_nl_state_installed(struct pbft_nl *nl, u32 id, u64 seq,
+			    const u8 digest[PBFT_DIGEST_LEN])
+{
+	return post_state(nl, PBFT_CMD_STATE_INSTALLED, id, seq, digest);
+}
+
+int pbft_nl_fetch_progress(struct pbft_nl *nl, u32 id, u64 seq, u64 done, u64 total)
+{
+	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_FETCH_PROGRESS, id, 64);
+
+	if (!msg)
+		return -ENOMEM;
+	nla_put_u64(msg, PBFT_A_SEQ, seq);
+	nla_put_u64(msg, PBFT_A_FETCH_DONE, done);
+	nla_put_u64(msg, PBFT_A_FETCH_TOTAL, total);
+	return pbft_nl_post(nl, msg);
+}
+
+int pbft_nl_usage(struct pbft_nl *nl, u32 id, u64 seq, const struct pbft_nl_usage *usage)
+{
+	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_USAGE, id, 64);
+
+	if (!msg)
+		return -ENOMEM;
+	nla_put_u64(msg, PBFT_A_SEQ, seq);
+	nla_put(msg, PBFT_A_USAGE, sizeof(*usage), usage);
+	return pbft_nl_post(nl, msg);
+}
+
+int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *r)
+{
+	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_RECOVERY, id, 128);
+	struct nlattr *nest;
+
+	if (!msg)
+		return -ENOMEM;
+	nla_put_u64(msg, PBFT_A_SEQ, r->seq);
+	nest = nla_nest_start(msg, PBFT_A_RECOVERY | NLA_F_NESTED);
+	nla_put_u32(msg, PBFT_RECOVERY_A_STATE, r->state);
+	if (r->scheduled)
+		nla_put_flag(msg, PBFT_RECOVERY_A_SCHEDULED);
+	nla_put_u32(msg, PBFT_RECOVERY_A_TOTAL, r->total);
+	nla_put_u32(msg, PBFT_RECOVERY_A_CHECKED, r->checked);
+	nla_put_u32(msg, PBFT_RECOVERY_A_DAMAGED, r->damaged);
+	nla_put_u32(msg, PBFT_RECOVERY_A_REPAIRED, r->repaired);
+	nla_nest_end(msg, nest);
+	return pbft_nl_post(nl, msg);
+}
+
+int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
+		      const struct pbft_read_answer *ans, const struct pbft_topics *topics)
+{
+	const struct pbft_nl_request req = {
+		.client = read->client, .session = read->session, .t = read->t,
+		.flags = read->owed ? PBFT_RF_STORED : 0,
+	};
+	const u32 len = ans->res ? ans->res->len : 0, op_len = topics ? read->op_len : 0;
+	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_READ_DONE, id,
+					len + op_len + topics_len(topics) + 128);
+	u8 *request;
+
+	if (!msg)
+		return -ENOMEM;
+	nla_put_u64(msg, PBFT_A_SEQ, ans->seq);
+	request = nla_data(nla_reserve(msg, PBFT_A_REQUEST, sizeof(req) + op_len));
+	memcpy(request, &req, sizeof(req));
+	if (topics) {
+		memcpy(request + sizeof(req), read->op, op_len);
+		nla_put(msg, PBFT_A_TOPICS, topics_len(topics), topics->topic);
+	}
+	nla_put_u64(msg, PBFT_A_SINCE, ans->since);
+	if (ans->res && put_result(msg, ans->res)) {
+		nlmsg_free(msg);
+		return pbft_nl_fail(nl, -EMSGSIZE, "the result does not fit in a message");
+	}
+	return pbft_nl_post_soon(nl, msg);
+}
+
+int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
+		      const void *data, u32 len)
+{
+	return pbft_nl_peer_send_train(nl, id, peer, data, len, len);
+}
+
+int pbft_nl_peer_send_train(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
+			    u32 each)
+{
+	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_PEER_SEND, id, len + 64);
+
+	if (!msg)
+		return -ENOMEM;
+	nla_put_u32(msg, PBFT_A_PEER_ID, peer);
+	if (each < len)
+		nla_put_u32(msg, PBFT_A_PEER_MTU, each);
+	if (nla_put(msg, PBFT_A_DATA, len, data)) {
+		nlmsg_free(msg);
+		return pbft_nl_fail(nl, -EMSGSIZE,
+				    "%u bytes for a peer do not fit in a message",
+				    len);
+	}
+	return pbft_nl_post(nl, msg);
+}
+
+/* ---- kernel to daemon --------------------------------------------------- */
+
+struct dispatch {
+	struct pbft_nl *nl;
+	const struct pbft_nl_daemon_ops *ops;
+	void *arg;
+	int count;
+};
+
+/* An attribute as a bit; for one beyond 63 the compiler warns. */
+#define HAS(attr) (1ull << (attr))
+
+/* What any message to the daemon may hold; have: attributes seen. */
+struct daemon_attrs {
+	u64 have;
+	u32 id, peer;
+	u64 seq, peers;
+	struct pbft_nl_head head;
+	u8 digest[PBFT_DIGEST_LEN];
+	const void *data;
+	u32 data_len;
+	u32 n_ops;
+	struct pbft_nl_op ops[PBFT_BATCH_MAX];
+};
+
+static bool get_request(struct daemon_attrs *d, const struct nlattr *a)
+{
+	struct pbft_nl_request head;
+	struct pbft_nl_op *op;
+
+	if (d->n_ops == PBFT_BATCH_MAX || (size_t)nla_len(a) < sizeof(head))
+		return false;
+	memcpy(&head, nla_data(a), sizeof(head));
+	op = &d->ops[d->n_ops++];
+	op->client = head.client;
+	op->flags = head.flags;
+	op->session = head.session;
+	op->t = head.t;
+	op->op = (const char *)nla_data(a) + sizeof(head);
+	op->op_len = nla_len(a) - sizeof(head);
+	return true;
+}
+
+static bool get_attr(struct daemon_attrs *d, const struct nlattr *a)
+{
+	switch (nla_type(a)) {
+	case PBFT_A_ID:
+		return pbft_nl_u32(a, &d->id);
+	case PBFT_A_SEQ:
+		return pbft_nl_u64(a, &d->seq);
+	case PBFT_A_HEAD:
+		return pbft_nl_bytes(a, &d->head, sizeof(d->head));
+	case PBFT_A_DIGEST:
+		return pbft_nl_bytes(a, d->digest, sizeof(d->digest));
+	case PBFT_A_PEERS:
+		return pbft_nl_u64(a, &d->peers);
+	case PBFT_A_PEER_ID:
+		return pbft_nl_u32(a, &d->peer);
+	case PBFT_A_DATA:
+		d->data = nla_data(a);
+		d->data_len = nla_len(a);
+		return true;
+	case PBFT_A_REQUEST:
+		return get_request(d, a);
+	default:
+		return true;
+	}
+}
+
+static bool get_attrs(struct daemon_attrs *d, const struct nlmsghdr *nlh)
+{
+	const struct nlattr *a;
+	int rem;
+
+	d->have = 0;
+	d->n_ops = 0;
+	nl_for_each(a, nlh, rem) {
+		if (!get_attr(d, a))
+			return false;
+		if (nla_type(a) < 64)	/* none that is asked for below is higher */
+			d->have |= HAS(nla_type(a));
+	}
+	return true;
+}
+
+static u64 required(u8 cmd)
+{
+	switch (cmd) {
+	case PBFT_CMD_APPLY:
+		return HAS(PBFT_A_ID) | HAS(PBFT_A_HEAD);
+	case PBFT_CMD_SNAPSHOT:
+	case PBFT_CMD_DISCARD:
+	case PBFT_CMD_UNDO:
+		return HAS(PBFT_A_ID) | HAS(PBFT_A_SEQ);
+	case PBFT_CMD_FETCH_STATE:
+		return HAS(PBFT_A_ID) | HAS(PBFT_A_HEAD) | HAS(PBFT_A_DIGEST) |
+		       HAS(PBFT_A_PEERS);
+	case PBFT_CMD_PEER_RECV:
+		return HAS(PBFT_A_ID) | HAS(PBFT_A_PEER_ID) | HAS(PBFT_A_DATA);
+	case PBFT_CMD_REVALIDATE:
+	case PBFT_CMD_REKEYED:
+		return HAS(PBFT_A_ID);
+	case PBFT_CMD_READ:
+		return HAS(PBFT_A_ID) | HAS(PBFT_A_REQUEST);
+	default:
+		return 0;
+	}
+}
+
+static void call_read(struct dispatch *dp, const struct daemon_attrs *d)
+{
+	const struct pbft_nl_op *op = &d->ops[0];
+	const struct pbft_read read = {
+		.client = op->client, .owed = op->flags & PBFT_RF_STORED,
+		.session = op->session, .t = op->t, .op = op->op, .op_len = op->op_len,
+	};
+
+	if (dp->ops->read)
+		dp->ops->read(dp->arg, d->id, &read);
+}
+
+static void call(struct dispatch *dp, u8 cmd, const struct daemon_attrs *d)
+{
+	const struct pbft_nl_daemon_ops *ops = dp->ops;
+
+	switch (cmd) {
+	case PBFT_CMD_APPLY:
+		if (ops->apply)
+			ops->apply(dp->arg, d->id, &d->head, d->ops, d->n_ops,
+				   d->have & HAS(PBFT_A_TENTATIVE));
+		break;
+	case PBFT_CMD_UNDO:
+		if (ops->undo)
+			ops->undo(dp->arg, d->id, d->seq);
+		break;
+	case PBFT_CMD_SNAPSHOT:
+		if (ops->snapshot)
+			ops->snapshot(dp->arg, d->id, d->seq);
+		break;
+	case PBFT_CMD_DISCARD:
+		if (ops->discard)
+			ops->discard(dp->arg, d->id, d->seq);
+		break;
+	case PBFT_CMD_FETCH_STATE:
+		if (ops->fetch_state)
+			ops->fetch_state(dp->arg, d->id, &d->head, d->digest,
+					 d->peers);
+		break;
+	case PBFT_CMD_PEER_RECV:
+		if (ops->peer_recv)
+			ops->peer_recv(dp->arg, d->id, d->peer, d->data,
+				       d->data_len);
+		break;
+	case PBFT_CMD_REVALIDATE:
+		if (ops->revalidate)
+			ops->revalidate(dp->arg, d->id);
+		break;
+	case PBFT_CMD_REKEYED:
+		if (ops->rekeyed)
+			ops->rekeyed(dp->arg, d->id);
+		break;
+	case PBFT_CMD_READ:
+		call_read(dp, d);
+		break;
+	}
+}
+
+/* An answer of ours that the kernel refused. */
+static void refused(struct dispatch *dp, const struct nlmsghdr *nlh)
+{
+	char text[256];
+	int err = pbft_nl_error_of(nlh, NULL, text, sizeof(text));
+
+	if (err && dp->ops->refused)
+		dp->ops->refused(dp->arg,
+				 dp->nl->posted[nlh->nlmsg_seq % NL_POSTED],
+				 err, text);
+}
+
+static int on_message(void *arg, struct nlmsghdr *nlh)
+{
+	struct dispatch *dp = arg;
+	struct daemon_attrs d;
+	u64 need;
+
+	if (nlh->nlmsg_type == NLMSG_ERROR) {
+		refused(dp, nlh);
+		dp->count++;
+		return 0;
+	}
+	need = required(nl_cmd(nlh));
+	if (!need)
+		return 0;	/* not for a daemon */
+	if (!get_attrs(&d, nlh) || (d.have & need) != need)
+		return pbft_nl_fail(dp->nl, -EBADMSG,
+				    "the kernel sent a malformed message (command %u)",
+				    nl_cmd(nlh));
+	if (nl_cmd(nlh) != PBFT_CMD_READ)
+		pbft_nl_send_gathered(dp->nl);
+	call(dp, nl_cmd(nlh), &d);
+	dp->count++;
+	return 0;
+}
+
+static int ring_damaged(struct pbft_nl *nl)
+{
+	return pbft_nl_fail(nl, -EBADMSG, "the ring holds what the kernel has not written");
+}
+
+/* Up to @max of the messages that are there now; 0: all. It stops where the socket is next. */
+static int from_ring(struct dispatch *dp, unsigned int max)
+{
+	struct nl_ring *ring = dp->nl->ring;
+	u32 began = ring->head, used = pbft_nl_ring_used(ring), count = 0;
+	int rc = 0;
+
+	while (!rc && ring->head - began < used && (!max || count < max)) {
+		struct nlmsghdr *nlh = pbft_nl_ring_first(ring);
+
+		if (!nlh)
+			return ring_damaged(dp->nl);
+		if (nlh->nlmsg_type == NLMSG_OVERRUN)
+			break;
+		if (nlh->nlmsg_type != NLMSG_NOOP) {
+			rc = nl_is_ours(dp->nl, nlh) ? on_message(dp, nlh) : ring_damaged(dp->nl);
+			count++;
+		}
+		pbft_nl_ring_pop(ring, nlh);
+	}
+	return rc;
+}
+
+/* What comes by the socket overtakes nothing in the ring. */
+static int beside_ring(void *arg, struct nlmsghdr *nlh)
+{
+	struct dispatch *dp = arg;
+	const struct nlmsghdr *mark;
+	int rc = from_ring(dp, 0);
+
+	if (rc)
+		return rc;
+	if (nlh->nlmsg_type != NLMSG_ERROR && nl_cmd(nlh) == PBFT_CMD_APPLY) {
+		mark = pbft_nl_ring_first(dp->nl->ring);
+		if (!mark || mark->nlmsg_type != NLMSG_OVERRUN)
+			return ring_damaged(dp->nl);
+		pbft_nl_ring_pop(dp->nl->ring, mark);
+	}
+	return on_message(dp, nlh);
+}
+
+static int from_both(struct dispatch *dp, unsigned int max)
+{
+	struct pbft_nl *nl = dp->nl;
+	int rc = 0;
+
+	if (pbft_nl_ring_woken(nl->ring) || nl->stash)
+		rc = pbft_nl_receive(nl, max, beside_ring, dp);
+	if (rc >= 0)
+		rc = from_ring(dp, max);
+	pbft_nl_ring_leave(nl->ring);
+	return rc;
+}
+
+bool pbft_nl_pending(const struct pbft_nl *nl)
+{
+	return nl->ring && pbft_nl_ring_used(nl->ring);
+}
+
+bool pbft_nl_doze(struct pbft_nl *nl, int ms)
+{
+	if (nl->ring)
+		pbft_nl_ring_wait(nl->ring, ms);
+	return nl->ring;
+}
+
+int pbft_nl_dispatch(struct pbft_nl *nl, const struct pbft_nl_daemon_ops *ops,
+		     void *arg, unsigned int max)
+{
+	struct dispatch dp = { .nl = nl, .ops = ops, .arg = arg };
+	int rc = nl->ring ? from_both(&dp, max) : pbft_nl_receive(nl, max, on_message, &dp);
+
+	return rc < 0 ? rc : dp.count;
+}

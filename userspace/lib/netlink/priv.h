@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* What the parts of the netlink wrapper share: nl*.c. */
+#ifndef PBFT_NL_PRIV_H
+#define PBFT_NL_PRIV_H
+
+#include <netlink/attr.h>
+#include <netlink/msg.h>
+#include <netlink/netlink.h>
+#include <netlink/genl/genl.h>
+
+#include "netlink.h"
+
+struct nl_ring;
+struct nl_stash;
+
+#define NL_POSTED	256
+#define NL_AT_ONCE	4	/* datagrams of one recvmmsg() */
+#define NL_GATHER	3584	/* bytes: the kernel takes a longer datagram by vmalloc() */
+
+struct pbft_nl {
+	struct nl_sock *sk;
+	int fd;
+	int family;
+	bool control;			/* fd is a control socket, and not that of sk */
+	u8 *buf;			/* NL_AT_ONCE datagrams: memory only where they are long */
+	size_t cap;			/* of one */
+	struct nl_stash *stash;		/* came while an answer was awaited */
+	struct nl_stash **stash_tail;
+	u8 posted[NL_POSTED];		/* command by sequence number: errors name only that */
+	struct nl_ring *ring;		/* of the binding; NULL: all comes by the socket */
+	u32 ring_size;			/* for the next binding */
+	bool gathers;			/* answers wait for pbft_nl_flush() ... */
+	int gather_rc;			/* ... which tells that some could not be sent */
+	u32 gathered;			/* bytes */
+	u8 gather[NL_GATHER];
+	char error[320];
+};
+
+/* Called for one message; negative ends the exchange with that error. */
+typedef int (*nl_message_fn)(void *arg, struct nlmsghdr *nlh);
+
+/* Remember a sentence and return @rc. */
+int pbft_nl_fail(struct pbft_nl *nl, int rc, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/* A command with room for @room bytes of attributes; NULL: pbft_nl_fail()ed. */
+struct nl_msg *pbft_nl_msg(struct pbft_nl *nl, u8 cmd, int flags, size_t room);
+/* One that names an instance, and is to be acknowledged. */
+struct nl_msg *pbft_nl_named(struct pbft_nl *nl, u8 cmd, const char *name);
+
+/* Both consume @msg. The first waits for the answer, the second does not. */
+int pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
+		     void *arg);
+int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg);
+/* As the second, but after pbft_nl_gather() it may wait for others. */
+int pbft_nl_post_soon(struct pbft_nl *nl, struct nl_msg *msg);
+
+/*
+ * What has arrived, message by message, without waiting; at most @max
+ * datagrams, 0 for all. Return their number or the first error.
+ */
+int pbft_nl_receive(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
+		    void *arg);
+
+/* nl_control.c: the same messages by a control socket. All return -errno, with a sentence. */
+#define NL_CONTROL_SILENT	"the replica does not answer: its process is stopped, or waits for its disk or service"
+int pbft_nl_control_connect(struct pbft_nl *nl, const char *path);
+int pbft_nl_control_send(struct pbft_nl *nl, const struct nlmsghdr *nlh);
+/* One message into nl->buf. Return its length; -EAGAIN: none has begun; -ENETDOWN: the end. */
+int pbft_nl_control_receive(struct pbft_nl *nl);
+
+/* What came while an answer was awaited is not to be handed out. */
+void pbft_nl_forget(struct pbft_nl *nl);
+
+/*
+ * The kernel's words in an NLMSG_ERROR or NLMSG_DONE; its error as -errno.
+ * @sent, the message it is about, tells which attribute was meant; NULL if gone.
+ */
+int pbft_nl_error_of(const struct nlmsghdr *nlh, const struct nlmsghdr *sent,
+		     char *text, size_t len);
+const char *pbft_nl_plain_error(int err);
+
+/* Fill @st from the attributes of a GET or EVENT. false: malformed. */
+bool pbft_nl_status_parse(struct pbft_nl_status *st, const struct nlmsghdr *nlh);
+/* Add what a GET or SET says to @in. Return 0 or -errno. */
+int pbft_nl_instance_parse(struct pbft_nl_instance *in, const struct nlmsghdr *nlh);
+
+/* The attributes of SET, @without the cluster's last fields. These four return 0 if all fit. */
+int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
+		      size_t without);
+/* Those of EVENT, GET and SURVEY, for a control socket. */
+int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
+int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
+int pbft_nl_survey_put(struct nl_msg *msg, const struct pbft_survey *s);
+/* May SET go @without so many of the cluster's last fields, for a module that lacks them? */
+bool pbft_nl_dispensable(const struct pbft_cluster *c, size_t without);
+
+/* The value of an attribute, if its length is right. */
+bool pbft_nl_u32(const struct nlattr *a, u32 *v);
+bool pbft_nl_u64(const struct nlattr *a, u64 *v);
+bool pbft_nl_bytes(const struct nlattr *a, void *out, size_t len);
+
+#define nl_for_each(pos, nlh, rem) \
+	nlmsg_for_each_attr(pos, nlh, GENL_HDRLEN, rem)
+
+static inline bool nl_is_ours(const struct pbft_nl *nl, const struct nlmsghdr *nlh)
+{
+	return nlh->nlmsg_type == nl->family && nlmsg_datalen(nlh) >= (int)GENL_HDRLEN;
+}
+
+static inline u8 nl_cmd(const struct nlmsghdr *nlh)
+{
+	return ((const struct genlmsghdr *)nlmsg_data(nlh))->cmd;
+}
+
+#endif /* PBFT_NL_PRIV_H */

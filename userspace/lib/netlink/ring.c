@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The daemon's end of the ring. The kernel rings the bell after it has written, and we silence
+ * it before we read. So no message is slept on.
+ */
+#include <errno.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "ring.h"
+
+static size_t mapped(const struct nl_ring *ring)
+{
+	return sizeof(*ring->shared) + ring->size;
+}
+
+static int listen_to(struct nl_ring *ring, int fd, u32 events)
+{
+	struct epoll_event ev = { .events = events, .data.fd = fd };
+
+	return epoll_ctl(ring->fd, EPOLL_CTL_ADD, fd, &ev);
+}
+
+struct nl_ring *pbft_nl_ring_new(u32 size, int sock)
+{
+	struct nl_ring *ring = calloc(1, sizeof(*ring));
+	int err;
+
+	if (!ring)
+		return NULL;
+	ring->size = size;
+	ring->shared = mmap(NULL, mapped(ring), PROT_READ | PROT_WRITE,
+			    MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+	ring->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	ring->fd = epoll_create1(EPOLL_CLOEXEC);
+	/* Each stroke of the bell is an edge, so its count need never be read. */
+	if (ring->shared != MAP_FAILED && ring->bell >= 0 && ring->fd >= 0 &&
+	    !madvise(ring->shared, mapped(ring), MADV_DONTFORK) &&
+	    !listen_to(ring, ring->bell, EPOLLIN | EPOLLET) && !listen_to(ring, sock, EPOLLIN))
+		return ring;
+	err = errno;
+	pbft_nl_ring_free(ring);
+	errno = err;
+	return NULL;
+}
+
+void pbft_nl_ring_free(struct nl_ring *ring)
+{
+	if (!ring)
+		return;
+	if (ring->fd >= 0)
+		close(ring->fd);
+	if (ring->bell >= 0)
+		close(ring->bell);
+	if (ring->shared != MAP_FAILED)
+		munmap(ring->shared, mapped(ring));
+	free(ring);
+}
+
+void pbft_nl_ring_wait(struct nl_ring *ring, int ms)
+{
+	struct epoll_event ev[2];
+	int n = epoll_wait(ring->fd, ev, ARRAY_SIZE(ev), ms);
+
+	ring->socket = n == 1 ? ev[0].data.fd != ring->bell : n;
+	ring->waited = true;
+}
+
+bool pbft_nl_ring_woken(struct nl_ring *ring)
+{
+	if (!ring->waited)
+		pbft_nl_ring_wait(ring, 0);
+	ring->waited = false;
+	return ring->socket;
+}
+
+void pbft_nl_ring_leave(struct nl_ring *ring)
+{
+	const struct nlmsghdr *first = pbft_nl_ring_first(ring);
+
+	if (first && first->nlmsg_type != NLMSG_OVERRUN)
+		eventfd_write(ring->bell, 1);
+}
+
+u32 pbft_nl_ring_used(const struct nl_ring *ring)
+{
+	return __atomic_load_n(&ring->shared->tail, __ATOMIC_ACQUIRE) - ring->head;
+}
+
+struct nlmsghdr *pbft_nl_ring_first(const struct nl_ring *ring)
+{
+	u32 at = ring->head & (ring->size - 1), used = pbft_nl_ring_used(ring);
+	struct nlmsghdr *nlh = (void *)(ring->shared->messages + at);
+
+	if (!used || used > ring->size || nlh->nlmsg_len < sizeof(*nlh) ||
+	    nlh->nlmsg_len > min(used, ring->size - at))
+		return NULL;
+	return nlh;
+}
+
+void pbft_nl_ring_pop(struct nl_ring *ring, const struct nlmsghdr *first)
+{
+	ring->head += (first->nlmsg_len + PBFT_RING_ALIGN - 1) & ~(PBFT_RING_ALIGN - 1);
+	__atomic_store_n(&ring->shared->head, ring->head, __ATOMIC_RELEASE);
+}

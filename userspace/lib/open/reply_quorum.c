@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What an open client believes of the voters' words. */
+#include "core/voters.h"
+#include "open.h"
+
+static bool enough(const struct pbft_config *cfg, u64 voters, bool quorum)
+{
+	return (quorum ? pbft_is_quorum : pbft_has_survivor)(PBFT_VOTERS(cfg), voters);
+}
+
+static int believe(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now, bool quorum,
+		   bool (*same)(const struct pbft_open_word *a, const struct pbft_open_word *b))
+{
+	for (u64 one = h->voters; one; one &= one - 1) {
+		u64 with = 0;
+
+		for (u64 other = one; other; other &= other - 1)
+			if (now - h->word[__ffs64(other)].at < cfg->t_max &&
+			    same(&h->word[__ffs64(one)], &h->word[__ffs64(other)]))
+				with |= BIT_ULL(__ffs64(other));
+		if (with && enough(cfg, with, quorum))
+			return __ffs64(one);
+	}
+	return -1;
+}
+
+static bool same_terms(const struct pbft_open_word *a, const struct pbft_open_word *b)
+{
+	return a->terms.stamp && !memcmp(&a->terms, &b->terms, sizeof(a->terms));
+}
+
+/* Less than a quorum could be the liars and one that lags far behind. */
+int pbft_open_believe_terms(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
+{
+	return believe(cfg, h, now, true, same_terms);
+}
+
+static bool same_fate(const struct pbft_open_word *a, const struct pbft_open_word *b)
+{
+	return a->fate != PBFT_OPEN_WAITS && a->fate == b->fate && pbft_digest_eq(&a->outcome, &b->outcome);
+}
+
+/* With ReadOnly, whoever reads next must meet a correct voter that has executed it. */
+int pbft_open_believe_fate(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
+{
+	return believe(cfg, h, now, cfg->read_only, same_fate);
+}

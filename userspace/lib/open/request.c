@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The digests of a request: what is signed, its id, its work. */
+#include "open.h"
+
+bool pbft_is_open_op(const void *op, u32 len)
+{
+	return len >= PBFT_OPEN_EMPTY && !memcmp(op, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY);
+}
+
+struct pbft_digest pbft_open_to_sign(const struct pbft_open_request *r, u32 len)
+{
+	const size_t from = offsetof(struct pbft_open_request, cluster);
+
+	return pbft_labelled("pbft open request v1", (const u8 *)r + from, len - from);
+}
+
+/* It covers the signature: a copy with a false one must not take the place of the request. */
+struct pbft_digest pbft_open_id(const struct pbft_open_request *r, u32 len)
+{
+	const size_t from = offsetof(struct pbft_open_request, signature);
+
+	return pbft_labelled("pbft open id v1", (const u8 *)r + from, len - from);
+}
+
+bool pbft_open_has_work(const struct pbft_open_request *r, const struct pbft_digest *id, u32 bits)
+{
+	const struct {
+		struct pbft_digest id;
+		__le64 stamp, nonce;
+	} all = { *id, r->stamp, r->nonce };
+	const struct pbft_digest d = pbft_labelled("pbft open work v1", &all, sizeof(all));
+	__le64 low;
+
+	memcpy(&low, d.b, sizeof(low));
+	return bits < 64 && !(le64_to_cpu(low) & (BIT_ULL(bits) - 1));
+}
+
+bool pbft_open_work(struct pbft_open_request *r, const struct pbft_digest *id,
+		    const struct pbft_open_terms *terms, u32 tries)
+{
+	r->stamp = terms->stamp;
+	for (; tries; tries--, r->nonce = cpu_to_le64(le64_to_cpu(r->nonce) + 1))
+		if (pbft_open_has_work(r, id, terms->bits))
+			return true;
+	return false;
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Which requests of open clients execute. All follows from the log and its agreed time. */
+#include "open.h"
+
+const struct pbft_open_rule pbft_open_rule = {
+	.kept = PBFT_OPEN_KEPT, .load = 100, .least = 12, .step = NSEC_PER_SEC, .round = 10 * NSEC_PER_SEC,
+};
+
+/* ---- the work -------------------------------------------------------------------------- */
+
+static u64 steps_until(const struct pbft_open_book *b, u64 time)
+{
+	return time > b->is.step_at ? (time - b->is.step_at) / b->rule->step : 0;
+}
+
+/* Each step with less than a quarter of the load halves the work. */
+static u32 bits_at(const struct pbft_open_book *b, u64 time)
+{
+	const u64 steps = steps_until(b, time);
+	const u64 quiet = steps - (steps && b->is.load >= b->rule->load / 4);
+
+	return b->is.bits >= b->rule->least + quiet ? b->is.bits - quiet : 0;
+}
+
+static void begin_step(struct pbft_open_state *is, u64 bits, u64 time)
+{
+	is->bits = bits;
+	is->load = 0;
+	is->step_at = time;
+}
+
+static void count(struct pbft_open_book *b, u64 time)
+{
+	struct pbft_open_state *is = &b->is;
+
+	if (steps_until(b, time))
+		begin_step(is, bits_at(b, time), time);
+	if (++is->load == b->rule->load)
+		begin_step(is, is->bits ? is->bits + 1 : b->rule->least, time);
+	if (time - is->stamp[0] >= b->rule->round) {
+		is->stamp[1] = is->stamp[0];
+		is->stamp[0] = time;
+	}
+}
+
+/* @since is coarse, so that voters say the same although they stand at different batches. */
+struct pbft_open_terms pbft_open_terms(const struct pbft_open_book *b, u64 time)
+{
+	return (struct pbft_open_terms){
+		.since = cpu_to_le64(b->is.next - b->is.next % (b->rule->kept / 8)),
+		.stamp = cpu_to_le64(b->is.stamp[0]),
+		.bits = bits_at(b, time),
+	};
+}
+
+/* ---- once ------------------------------------------------------------------------------ */
+
+/* A request gets a number from @since on. So it is remembered for longer than it may execute. */
+enum pbft_open_fate pbft_open_fate(struct pbft_open_book *b, const struct pbft_digest *id, u64 since,
+				   u32 *place)
+{
+	const u64 kept = b->rule->kept, next = b->is.next;
+	const u64 oldest = next - min(next - b->is.first, kept);
+
+	if (since > next)
+		return PBFT_OPEN_WAITS;
+	for (u64 number = max(since, oldest); number < min(next, since + kept / 2); number++) {
+		*place = number % kept;
+		if (!memcmp(b->id_at(b, *place), id, sizeof(*id)))
+			return PBFT_OPEN_DONE;
+	}
+	if (since < oldest)
+		return PBFT_OPEN_FORGOTTEN;
+	return next - since < kept / 2 ? PBFT_OPEN_WAITS : PBFT_OPEN_LAPSED;
+}
+
+bool pbft_open_fits(struct pbft_open_book *b, const struct pbft_open_request *r, u32 len, u64 time,
+		    struct pbft_digest *id)
+{
+	u64 stamp, since;
+	u32 place;
+
+	if (!b->is.next || len < PBFT_OPEN_HEAD || len > sizeof(*r) || !pbft_is_open_op(r, len))
+		return false;
+	stamp = le64_to_cpu(r->stamp);
+	since = le64_to_cpu(r->since);
+	if (le64_to_cpu(r->cluster) != b->cluster || since > b->is.next ||
+	    (stamp != b->is.stamp[0] && stamp != b->is.stamp[1]))
+		return false;
+	*id = pbft_open_id(r, len);
+	return pbft_open_has_work(r, id, bits_at(b, time)) &&
+	       pbft_open_fate(b, id, since, &place) == PBFT_OPEN_WAITS;
+}
+
+/* Numbers begin with the time. So a cluster that begins anew takes no request of its former life. */
+static void begin(struct pbft_open_book *b, u64 time)
+{
+	const u64 first = (time / 1000 / b->rule->kept + 1) * b->rule->kept;
+
+	b->is = (struct pbft_open_state){
+		.first = first, .next = first, .stamp = { time, time }, .step_at = time,
+	};
+}
+
+/* A signature is checked last, and counts as load also if it is false: each check has cost work. */
+int pbft_open_enter(struct pbft_open_book *b, const struct pbft_open_request *r, u32 len, u64 time,
+		    struct pbft_digest *id, u32 *place)
+{
+	struct pbft_digest what;
+	int valid;
+
+	if (!b->is.next)
+		begin(b, time);
+	if (!pbft_open_fits(b, r, len, time, id))
+		return PBFT_OPEN_IGNORED;
+	*place = b->is.next++ % b->rule->kept;
+	count(b, time);
+	what = pbft_open_to_sign(r, len);
+	valid = pbft_signature_verify(r->signature, r->key, &what);
+	return valid < 0 ? valid : valid ? PBFT_OPEN_ADMITTED : PBFT_OPEN_FORGED;
+}

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* What an open client and a voter's door say to each other, by TCP. Each question has one answer. */
+#ifndef PBFT_OPEN_TALK_H
+#define PBFT_OPEN_TALK_H
+
+#include "lib/crypto/crypto.h"
+#include "open.h"
+
+#define PBFT_OPEN_ASK_MAGIC	"pbftopn1"
+
+/* A request may follow. */
+struct pbft_open_question {
+	char magic[8];
+	__le64 cluster;
+	__le32 epoch;
+	__le16 voter;
+	__le16 request_len;
+	u8 reply_key[32];	/* X25519 */
+	__le64 since;		/* these two: of the request that is asked about */
+	u8 id[PBFT_DIGEST_LEN];
+} __packed;
+
+#define PBFT_OPEN_QUESTION_MAX	(sizeof(struct pbft_open_question) + sizeof(struct pbft_open_request))
+
+struct pbft_open_answer {
+	u8 mac[PBFT_MAC_LEN];
+	struct pbft_open_terms terms;
+	u8 fate, status;
+	__le16 result_len;
+	u8 result[PBFT_OPEN_RESULT_MAX];
+} __packed;
+
+#define PBFT_OPEN_ANSWER_HEAD	offsetof(struct pbft_open_answer, result)
+
+static inline u32 pbft_open_answer_len(const struct pbft_open_answer *a)
+{
+	return PBFT_OPEN_ANSWER_HEAD + le16_to_cpu(a->result_len);
+}
+
+/* The key of answers. Return as pbft_shared_secret(). */
+int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 peer_public[32]);
+void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question *q,
+		    const struct pbft_mac_key *k);
+/* Of @len bytes from outside. Return 0 with *@word; -EAGAIN: more must come; -EBADMSG. */
+int pbft_open_hear(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
+		   const struct pbft_mac_key *k, struct pbft_open_word *word);
+
+#endif /* PBFT_OPEN_TALK_H */

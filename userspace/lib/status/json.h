@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* A replica's status in JSON, for pbftctl and for the status file of pbftd. */
+#ifndef PBFT_STATUS_JSON_H
+#define PBFT_STATUS_JSON_H
+
+#include "lib/netlink/netlink.h"
+#include "lib/health/diagnose.h"
+#include "lib/cli/cli.h"
+
+struct flag_name {
+	u32 flag;		/* 0: the end */
+	const char *name;	/* in a sentence */
+	const char *key;	/* in JSON */
+};
+
+extern const struct flag_name status_flags[], journal_flags[];
+
+struct json_object *status_json(const struct pbft_nl_status *st);
+struct json_object *counters_json(const struct pbft_nl_counters *cs);
+/* The status, why it stands still, its journal and its counters. */
+struct json_object *replica_json(const struct pbft_nl_instance *in, const struct pbft_why *why);
+
+#endif /* PBFT_STATUS_JSON_H */

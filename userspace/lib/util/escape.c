@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <stdio.h>
+#include <string.h>
+
+#include "escape.h"
+#include "text.h"
+
+/* @len: of the character's encoding */
+static bool is_printable(u32 c, size_t len)
+{
+	if (len == 1)
+		return c >= ' ' && c <= '~';
+	/* C1 controls, surrogates, line separators and bidirectional controls */
+	return c >= 0xa0 && c <= 0x10ffff && !(c >= 0xd800 && c <= 0xdfff) &&
+	       !(c >= 0x2028 && c <= 0x202e) && !(c >= 0x2066 && c <= 0x2069);
+}
+
+static size_t escape_byte(char out[5], u8 byte)
+{
+	if (byte == '\n' || byte == '\r' || byte == '\t')
+		return sprintf(out, "\\%c", byte == '\n' ? 'n' : byte == '\r' ? 'r' : 't');
+	return sprintf(out, "\\x%02x", byte);
+}
+
+char *pbft_escape(char *out, size_t size, const void *bytes, size_t len)
+{
+	const u8 *p = bytes;
+	size_t at, n, used = 0, width;
+	char piece[5];
+
+	for (at = 0; at < len; at += n) {
+		const u32 c = pbft_text_char(p + at, len - at, &n);
+
+		if (is_printable(c, n)) {
+			memcpy(piece, p + at, n);
+			width = n;
+		} else {
+			n = 1;
+			width = escape_byte(piece, p[at]);
+		}
+		if (used + width + sizeof("...") > size)
+			break;
+		memcpy(out + used, piece, width);
+		used += width;
+	}
+	snprintf(out + used, size - used, "%s", at < len ? "..." : "");
+	return out;
+}

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Numbers and times as people write them. */
+#include <errno.h>
+#include <inttypes.h>
+#include <linux/kernel.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "number.h"
+
+static int digit_of(char c)
+{
+	if (c >= '0' && c <= '9')
+		return c - '0';
+	if (c >= 'a' && c <= 'f')
+		return c - 'a' + 10;
+	if (c >= 'A' && c <= 'F')
+		return c - 'A' + 10;
+	return 16;
+}
+
+/* Digits from *@text on, which is left at the first other character. */
+static bool digits(u64 *out, const char **text, unsigned int base, u64 max)
+{
+	const char *p = *text;
+	u64 v = 0;
+
+	for (; digit_of(*p) < (int)base; p++) {
+		unsigned int d = digit_of(*p);
+
+		if (v > (max - d) / base || d > max)
+			return false;
+		v = v * base + d;
+	}
+	if (p == *text)
+		return false;
+	*text = p;
+	*out = v;
+	return true;
+}
+
+bool pbft_number_from_text(u64 *out, const char *text, u64 max)
+{
+	unsigned int base = 10;
+
+	if (text[0] == '0' && (text[1] == 'x' || text[1] == 'X')) {
+		base = 16;
+		text += 2;
+	}
+	return digits(out, &text, base, max) && !*text;
+}
+
+static const struct {
+	const char *name;
+	u64 ns;
+} units[] = {
+	{ "min", 60000000000ull },
+	{ "s", 1000000000ull },
+	{ "ms", 1000000ull },
+	{ "us", 1000ull },
+	{ "ns", 1ull },
+};
+
+/* What is behind the point, of @unit ns. false: less than a nanosecond, or no digits. */
+static bool fraction(u64 *ns, const char *text, u64 unit)
+{
+	*ns = 0;
+	if (digit_of(*text) > 9)
+		return false;
+	for (; digit_of(*text) <= 9; text++) {
+		if (*text != '0' && unit % 10)
+			return false;
+		unit /= 10;
+		*ns += digit_of(*text) * unit;
+	}
+	return true;
+}
+
+bool pbft_time_from_text(u64 *ns, const char *text)
+{
+	const char *point = NULL;
+	u64 v, part = 0;
+
+	if (!digits(&v, &text, 10, U64_MAX))
+		return false;
+	if (*text == '.') {
+		point = text + 1;
+		text = point + strspn(point, "0123456789");
+	}
+	while (*text == ' ')
+		text++;
+	if (!*text) {
+		*ns = 0;
+		return !v && !point;	/* only zero needs no unit */
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
+		if (strcmp(text, units[i].name))
+			continue;
+		if (point && !fraction(&part, point, units[i].ns))
+			return false;
+		if (v > U64_MAX / units[i].ns || v * units[i].ns > U64_MAX - part)
+			return false;
+		*ns = v * units[i].ns + part;
+		return true;
+	}
+	return false;
+}
+
+bool pbft_seconds_from_text(u64 *ns, const char *text, u32 max)
+{
+	double seconds;
+	char *end;
+
+	if (pbft_time_from_text(ns, text))
+		return *ns <= max * 1000000000ull;
+	errno = 0;
+	seconds = strtod(text, &end);
+	if (end == text || *end || errno || !(seconds >= 0 && seconds <= max))
+		return false;
+	*ns = seconds * 1e9;
+	return true;
+}
+
+void pbft_time_to_text(char text[PBFT_TIME_TEXT_LEN], u64 ns)
+{
+	size_t i = 0;
+
+	if (!ns) {
+		strcpy(text, "0");
+		return;
+	}
+	while (ns % units[i].ns)
+		i++;
+	snprintf(text, PBFT_TIME_TEXT_LEN, "%" PRIu64 "%s", ns / units[i].ns,
+		 units[i].name);
+}

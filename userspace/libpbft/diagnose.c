@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A client whose operation is long overdue asks the replicas why. The answers only explain a timeout. */
+#include <stdlib.h>
+
+#include "client_priv.h"
+#include "lib/health/diagnose.h"
+
+#define ASK_EVERY	(500 * NSEC_PER_MSEC)
+
+/* One for all clients of a transport. */
+struct inquiry {
+	u64 asked, seq;		/* the last question */
+	u64 until;		/* the answers are of no use after that */
+	struct pbft_report question;
+	struct pbft_survey survey;
+};
+
+void pbft_client_inquire(struct pbft_client *c, const struct slot *s, u64 now)
+{
+	struct pbft_transport *t = c->transport;
+	struct inquiry *q;
+
+	if (!s->owed || s->expires <= now || now - s->first_sent < (s->expires - s->first_sent) / 4)
+		return;
+	t->inquiry = t->inquiry ?: calloc(1, sizeof(*q));
+	q = t->inquiry;
+	if (!q || now - q->asked < ASK_EVERY)
+		return;
+	if (now > q->until)
+		memset(&q->survey, 0, sizeof(q->survey));
+	t->inquirer = c->id;
+	q->survey.n = c->n;
+	q->asked = now;
+	q->seq = now + (c->rng >> 3);
+	q->until = max_t(u64, q->until, s->expires + PBFT_OVERDUE);
+	q->question.kind = PBFT_REPORT_ASK;
+	pbft_wire_header(&q->question.hdr, &c->wire, PBFT_REPORT, sizeof(q->question), c->id, 0, q->seq);
+	pbft_client_to_all(c, &q->question, sizeof(q->question));
+}
+
+void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
+			  const struct pbft_head *head, u64 now)
+{
+	struct inquiry *q = c->transport->inquiry;
+
+	if (!q || m->kind != PBFT_REPORT_ANSWER || head->seq != q->seq)
+		return;
+	/* only the differences between the clocks count */
+	q->survey.seen[head->sender] = (struct pbft_seen){
+		.is = { .authentic = true, .delay = now - q->asked,
+			.clock_ahead = le64_to_cpu(m->clock) - now },
+		.report = *m,
+	};
+}
+
+void pbft_client_why(const struct pbft_client *c, FILE *f)
+{
+	const struct inquiry *q = c->transport->inquiry;
+
+	if (!q || now_ns() > q->until)
+		return;
+	pbft_why_cluster(&q->survey, f);
+	pbft_why_client(&q->survey, c->cluster, f);
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Clients follow their cluster from epoch to epoch (members.rst). When answers stay away, the
+ * transport asks for the closing of its epoch. With one, all its clients take the new members and
+ * send again what is outstanding. Sessions and numbers stay, so nothing executes twice.
+ */
+#include <errno.h>
+
+#include "client_priv.h"
+
+static bool grow_messages(struct pbft_client *c, u32 n)
+{
+	/* a slot that is free may be opened again by pbft_client_result() */
+	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++) {
+		struct bytes *msg = &c->slots[i].msg;
+
+		if (msg->data && !bytes_reserve(msg, msg->len + n * PBFT_MAC_LEN))
+			return false;
+	}
+	return true;
+}
+
+static void move_slots(const struct pbft_client *c, struct slot *s, u32 count)
+{
+	for (; count--; s++) {
+		if (s->msg.data)
+			request_of(s)->hdr.epoch = cpu_to_le32(c->wire.epoch);
+		for (u32 i = 0; i < BODIES; i++)
+			s->body[i].used = false;
+		s->out_of_order = 0;
+	}
+}
+
+static void move_client(struct pbft_client *c, u64 now)
+{
+	/* whatever was sent may have been executed in the old epoch */
+	const bool resent = c->resent || c->flight;
+	const int rc = pbft_client_meet(c, c->private_key);
+
+	move_slots(c, c->slots, PBFT_CLIENT_WINDOW);
+	move_slots(c, c->reads, PBFT_CLIENT_READS);
+	c->view = 0;
+	c->backoff = 0;
+	pbft_client_begin_again(c, now);
+	c->resent = resent;
+	c->left_behind = rc;
+	client_activate(c);
+}
+
+/* All that may fail comes first, and callbacks come last. */
+static bool move(struct pbft_transport *t, struct pbft_cluster *next, u64 now)
+{
+	struct pbft_client *c;
+
+	pbft_transport_flush(t);
+	list_for_each_entry(c, &t->clients, entry)
+		if (pbft_client_room(c, next->n_replicas) || !grow_messages(c, next->n_replicas))
+			return false;
+	if (pbft_transport_turn_to(t, next))
+		return false;
+	list_for_each_entry(c, &t->clients, entry)
+		move_client(c, now);
+	pbft_cluster_close(t->follow->cluster);
+	t->follow->cluster = next;
+	list_for_each_entry(c, &t->clients, entry)
+		if (c->left_behind)
+			pbft_client_end(c, c->left_behind);
+	return true;
+}
+
+static bool hear(struct pbft_transport *t, u64 now)
+{
+	struct pbft_cluster *next = pbft_ask_epoch(&t->follow->ask, t->cluster, now);
+
+	if (next && move(t, next, now))
+		return true;
+	pbft_cluster_close(next);
+	return false;
+}
+
+static bool anybody_waits(const struct pbft_transport *t)
+{
+	const struct pbft_client *c;
+
+	list_for_each_entry(c, &t->clients, entry)
+		if (client_waits(c))
+			return true;
+	return false;
+}
+
+/*
+ * Any one daemon's closing will do, and a cluster that is slow gets no faster by questions. So at
+ * first a quarter of the voters is asked, in turns. Each client begins with others.
+ */
+static u64 whom_to_ask(struct pbft_transport *t, u64 now)
+{
+	const struct pbft_client *first = list_first_entry(&t->clients, struct pbft_client, entry);
+	const u32 n = t->cluster->n_replicas;
+	u64 who = 0;
+
+	if (now - t->follow->since >= t->cluster->cfg.t_base)
+		return U64_MAX;
+	for (u32 i = 0; i < DIV_ROUND_UP(n, 4); i++)
+		who |= BIT_ULL((first->id + t->follow->turn++) % n);
+	return who;
+}
+
+void pbft_transport_follow(struct pbft_transport *t, u64 now)
+{
+	const u64 t_base = t->cluster->cfg.t_base, least = max_t(u64, t_base / 16, 10 * NSEC_PER_MSEC);
+	const bool waits = anybody_waits(t);
+	struct follow *f = t->follow;
+
+	if (!waits || !f->since) {
+		pbft_ask_end(&f->ask);
+		f->since = waits ? now : 0;
+		f->ask_at = waits ? now + least : U64_MAX;
+	} else if (hear(t, now)) {
+		f->since = now;
+		f->ask_at = now;	/* that epoch may be over, too */
+	}
+	if (now >= f->ask_at) {
+		pbft_ask_some(&f->ask, t->cluster, whom_to_ask(t, now), pbft_topic(t->cluster, PBFT_CLOSING),
+			      now);
+		f->ask_at = now + max(least, min((now - f->since) / 4, 8 * t_base));
+	}
+	f->look_at = min(f->ask_at, pbft_ask_deadline(&f->ask, now));
+	t->look_at = min(t->look_at, f->look_at);
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What a client says when it has no result. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "client_priv.h"
+#include "lib/config/faults_text.h"
+
+const char *pbft_client_strerror(int err)
+{
+	switch (err) {
+	case -ENOENT:
+		return "this client is not in the cluster file";
+	case -EEXIST:
+		return "this transport has a client of this id already";
+	case -EKEYREJECTED:
+		return "the private key is not this client's, or a replica's public key is no Curve25519 key";
+	case -EPROTONOSUPPORT:
+		return "the cluster's MAC is none of those that this library has: " PBFT_MAC_NAMES;
+	case -ENOPKG:
+		return PBFT_NO_X25519_TEXT;
+	case -EDESTADDRREQ:
+		return "a replica in the cluster file has no endpoint";
+	case -ETIMEDOUT:
+		return "no answer from the cluster in time; the operation may still execute";
+	case -ESTALE:
+		return "the cluster knows a newer session of this client: another program runs as the same client";
+	case -ECANCELED:
+		return "canceled; the operation may still execute";
+	case -EMSGSIZE:
+		return "the operation is larger than a request may be";
+	default:
+		return strerror(-err);
+	}
+}
+
+u64 pbft_client_silent(const struct pbft_client *c)
+{
+	u64 now = now_ns(), silent = 0;
+	u32 i;
+
+	if (!c)
+		return 0;
+	for (i = 0; i < c->n; i++)
+		silent |= (u64)pbft_client_is_silent(c, i, now) << i;
+	return silent;
+}
+
+static void explain_timeout(const struct pbft_client *c, FILE *f)
+{
+	u64 silent = pbft_client_silent(c);
+	u32 heard = c->n - hweight64(silent);
+	char names[PBFT_REPLICAS_TEXT_LEN];
+
+	fputs("no answer in time", f);
+	if (pbft_is_quorum(&c->voters, pbft_everybody(&c->voters) & ~silent)) {
+		fprintf(f, ", though %u of %u replicas are heard of", heard, c->n);
+	} else {
+		fputs(": nothing is heard of ", f);
+		if (heard)
+			fputs(pbft_replicas_to_text(names, silent), f);
+		else
+			fprintf(f, "any of the %u replicas", c->n);
+		fprintf(f, "; %s", NEEDED(&c->voters));
+	}
+	fputs("; the operation may still execute", f);
+	pbft_client_why(c, f);
+}
+
+const char *pbft_client_explain(struct pbft_client *c, int err)
+{
+	FILE *f;
+
+	if (c && err == -ESTALE && c->transport->guard.lost)
+		return "another process has used this client since fork(): open a client in each process, each with its own key";
+	if (!c || err != -ETIMEDOUT)
+		return pbft_client_strerror(err);
+	f = fmemopen(c->explained, sizeof(c->explained) - 1, "w");
+	if (!f)
+		return pbft_client_strerror(err);
+	explain_timeout(c, f);
+	fclose(f);
+	return c->explained;
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A client's survey. It has a socket of its own and sends no HELLO, so it ends no session. */
+#include <errno.h>
+#include <poll.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "core/frag.h"
+#include "lib/certificate/fetch.h"
+#include "lib/crypto/crypto.h"
+#include "lib/health/survey.h"
+
+#define ASK_EVERY	(200 * NSEC_PER_MSEC)
+#define LOOK_MS		5
+
+struct asker {
+	const struct pbft_cluster *cluster;
+	struct pbft_wire_id wire;
+	struct pbft_pair_id pair;
+	u8 public_key[32], shared[PBFT_N_MAX][32];
+	int fd;
+	u64 began, salt;	/* the seq of a question is its time and the salt */
+	struct pbft_survey survey;
+	struct pbft_ask closing;
+	struct pbft_cluster *next;	/* the epoch is over, and this one follows */
+};
+
+static void key_of(struct asker *a, u32 id, u8 generation, bool tx, struct pbft_mac_key *key)
+{
+	a->pair.peer = id;
+	pbft_pair_key_shared(&a->pair, a->shared[id], a->public_key,
+			     a->cluster->replicas[id].public_key, generation, tx, key);
+}
+
+static void ask(struct asker *a, u32 id)
+{
+	const struct pbft_node *to = &a->cluster->replicas[id];
+	struct pbft_mac_key key;
+	struct {
+		struct pbft_report m;
+		u8 mac[PBFT_MAC_LEN];
+	} out = { .m.kind = PBFT_REPORT_ASK };
+
+	key_of(a, id, 0, true, &key);
+	pbft_wire_header(&out.m.hdr, &a->wire, PBFT_REPORT, sizeof(out.m), a->pair.self, 0,
+			 now_ns() + a->salt);
+	pbft_mac(&key, &out.m, sizeof(out.m), out.mac);
+	explicit_bzero(&key, sizeof(key));
+	sendto(a->fd, &out, sizeof(out), 0, (const void *)&to->endpoint, to->endpoint_len);
+}
+
+static void receive(struct asker *a)
+{
+	union {
+		struct pbft_report m;
+		u8 bytes[PBFT_MTU_MIN];
+	} in;
+	const ssize_t len = recv(a->fd, &in, sizeof(in), 0);
+	const u64 now = now_ns();
+	struct pbft_mac_key key;
+	struct pbft_head head;
+	u64 asked;
+
+	if (len < 0 || pbft_wire_check(&a->wire, &in, len, &head) != PBFT_OK ||
+	    head.type != PBFT_REPORT || head.sender >= a->wire.n || in.m.kind != PBFT_REPORT_ANSWER)
+		return;
+	asked = head.seq - a->salt;
+	key_of(a, head.sender, head.key_id, false, &key);
+	if (asked >= a->began && asked <= now && pbft_mac_ok(&key, &in, head.len, in.bytes + head.len))
+		a->survey.seen[head.sender] = (struct pbft_seen){
+			.is = { .authentic = true, .delay = now - asked }, .report = in.m,
+		};
+	explicit_bzero(&key, sizeof(key));
+}
+
+/* All are asked again while one is missing: the others then tell how long they have missed it. */
+static void survey(struct asker *a, u64 timeout)
+{
+	struct pollfd p = { .fd = a->fd, .events = POLLIN };
+	u64 next = 0, passed = 0;
+
+	a->began = now_ns();
+	do {
+		if (passed >= next) {
+			for (u32 i = 0; i < a->wire.n; i++)
+				ask(a, i);
+			if (next && a->cluster->n_admins)
+				pbft_ask_all(&a->closing, a->cluster, pbft_topic(a->cluster, PBFT_CLOSING), now_ns());
+			next = passed + ASK_EVERY;
+		}
+		if (poll(&p, 1, a->closing.open ? LOOK_MS : (min(next, timeout) - passed) / NSEC_PER_MSEC + 1) > 0)
+			receive(a);
+		passed = now_ns() - a->began;
+		a->next = pbft_ask_epoch(&a->closing, a->cluster, now_ns());
+	} while (!a->next && passed < timeout &&
+		 (u32)hweight64(pbft_survey_answered(&a->survey)) < a->wire.n);
+}
+
+static int prepare(struct asker *a, const struct pbft_cluster *c, u32 id, const u8 key[32])
+{
+	const struct pbft_node *self = pbft_cluster_client(c, id);
+	int rc = pbft_pubkey(a->public_key, key);
+
+	a->cluster = c;
+	a->wire = (struct pbft_wire_id){ c->cfg.cluster, c->cfg.epoch, c->n_replicas };
+	a->pair = (struct pbft_pair_id){ .cluster = c->cfg.cluster, .epoch = c->cfg.epoch, .self = id };
+	a->survey.n = c->n_replicas;
+	memcpy(a->survey.weight, c->cfg.weight, sizeof(a->survey.weight));
+	a->survey.self = id;
+	if (!self)
+		return -ENOENT;
+	if (rc || memcmp(a->public_key, self->public_key, sizeof(a->public_key)))
+		return -EKEYREJECTED;
+	if (!pbft_mac_by_name(&a->pair.mac, c->mac))
+		return -EOPNOTSUPP;
+	for (u32 i = 0; !rc && i < c->n_replicas; i++)
+		rc = pbft_shared_secret(a->shared[i], key, c->replicas[i].public_key);
+	if (rc)
+		return rc;
+	if (getrandom(&a->salt, sizeof(a->salt), 0) < 0)
+		return -errno;
+	a->salt >>= 2;
+	a->fd = socket(c->replicas[0].endpoint.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	return a->fd < 0 ? -errno : 0;
+}
+
+int pbft_cluster_health(const struct pbft_cluster *cluster, u32 id, const u8 private_key[32],
+			u64 timeout, struct pbft_health *health)
+{
+	struct pbft_cluster *later = NULL;
+	struct asker *a;
+	int rc;
+
+	if (!cluster || !private_key || !health)
+		return -EINVAL;
+	a = calloc(1, sizeof(*a));
+	if (!a)
+		return -ENOMEM;
+	do {
+		rc = prepare(a, later ?: cluster, id, private_key);
+		if (!rc) {
+			survey(a, timeout);
+			close(a->fd);
+			pbft_ask_end(&a->closing);
+			pbft_survey_health(&a->survey, a->cluster, health);
+		}
+		pbft_cluster_close(later);
+		later = a->next;
+		explicit_bzero(a, sizeof(*a));
+	} while (later);
+	free(a);
+	return rc;
+}

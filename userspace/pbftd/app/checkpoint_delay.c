@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: GPL-2.0
+#include "checkpoint_delay.h"
+
+#define WAIT_MAX	NSEC_PER_SEC
+#define WAIT_SHARE	5	/* all waiting takes one part in so many of the cluster's time */
+
+bool pbft_wait_recv(struct pbft_wait *w, struct pbft_backend *b, u64 now, const void *data, u32 len)
+{
+	const struct pbft_xfer_hdr *h = data;
+	u64 ns;
+
+	if (!pbft_xfer_is(data, len, PBFT_XFER_WAIT))
+		return false;
+	if (now < w->rest_until || w->until)
+		return true;
+	/* no backup may take the primary for dead */
+	ns = min_t(u64, b->timeout / 3, WAIT_MAX);
+	ns = min_t(u64, ns, le64_to_cpu(h->seq));
+	w->until = now + ns;
+	/* a liar may ask one replica after another */
+	w->rest_until = now + ns * WAIT_SHARE * (b->schedule.n - 1);
+	return true;
+}
+
+int pbft_wait_checkpointed(struct pbft_wait *w, struct pbft_backend *b, u64 seq,
+			   const struct pbft_digest *root)
+{
+	if (!w->until || w->count == ARRAY_SIZE(w->kept))
+		return b->ops->checkpointed(b, seq, root);
+	w->kept[w->count++] = (struct pbft_kept_back){ seq, *root };
+	return 0;
+}
+
+int pbft_wait_end(struct pbft_wait *w, struct pbft_backend *b)
+{
+	const u32 count = w->count;
+	int rc = 0;
+
+	w->until = 0;
+	w->count = 0;
+	for (u32 i = 0; !rc && i < count; i++)
+		rc = b->ops->checkpointed(b, w->kept[i].seq, &w->kept[i].root);
+	return rc;
+}

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: GPL-2.0
+#include "lib/util/number.h"
+#include "backend.h"
+#include "lib/log/log.h"
+
+#define REPEAT_AFTER	(600 * NSEC_PER_SEC)
+#define IGNORED_MAX	4	/* so many queries in a row are not lost by chance */
+
+/* ---- clients ----------------------------------------------------------------------- */
+
+static const char *refusal(u8 drop)
+{
+	switch (drop) {
+	case PBFT_DROP_VERSION:
+		return "it uses another version of the protocol";
+	case PBFT_DROP_CLUSTER:
+		return "its cluster file has another cluster Id";
+	case PBFT_DROP_EPOCH:
+		return "its cluster file has another Epoch";
+	case PBFT_DROP_SENDER:
+		return "the cluster file of this replica does not list it";
+	case PBFT_DROP_KEY:
+		return "it uses an old or unknown generation of its keys";
+	}
+	return "authentication fails; compare Mac, PublicKeys and Endpoints in the cluster files";
+}
+
+/* Anybody can forge a refused datagram, so the size of the table limits the rate of lines. */
+static void log_client(struct pbft_mismatch *m, const struct pbft_report *own, u64 now)
+{
+	const u32 id = le32_to_cpu(own->client);
+	int unused = -1;
+
+	for (int i = 0; id && i < PBFT_CLIENTS_LOGGED; i++) {
+		if (!m->clients[i].at || now - m->clients[i].at > REPEAT_AFTER)
+			unused = i;
+		else if (m->clients[i].id == id && m->clients[i].drop == own->client_drop)
+			return;
+	}
+	if (unused < 0)
+		return;
+	m->clients[unused].id = id;
+	m->clients[unused].drop = own->client_drop;
+	m->clients[unused].at = now;
+	pbft_log(LOG_WARNING, "dropping messages from client %u: %s", id,
+		 refusal(own->client_drop));
+}
+
+/* ---- settings ---------------------------------------------------------------------- */
+
+static const char *value_text(char text[PBFT_TIME_TEXT_LEN], const struct pbft_survey *s, u32 id,
+			      enum pbft_setting which)
+{
+	const u64 value = SAID(s, id, setting[which]);
+
+	if (which >= PBFT_SET_TIMEOUT)
+		pbft_time_to_text(text, value);
+	else
+		snprintf(text, PBFT_TIME_TEXT_LEN, "%llu", (unsigned long long)value);
+	return text;
+}
+
+/* Once per replica and setting, because a Byzantine replica could change its values at will. */
+static void log_settings(struct pbft_mismatch *m, const struct pbft_survey *s, u32 id)
+{
+	char theirs[PBFT_TIME_TEXT_LEN], ours[PBFT_TIME_TEXT_LEN];
+
+	for (u32 i = 0; i < PBFT_SETTINGS; i++) {
+		if (!pbft_setting_may_differ(i) || !pbft_setting_name(i) ||
+		    m->settings[id] & BIT(i) ||
+		    SAID(s, id, setting[i]) == SAID(s, s->self, setting[i]))
+			continue;
+		m->settings[id] |= BIT(i);
+		pbft_log(LOG_NOTICE,
+			 "replica %u has %s = %s, this one %s: this can cause needless view changes",
+			 id, pbft_setting_name(i), value_text(theirs, s, id, i),
+			 value_text(ours, s, s->self, i));
+	}
+}
+
+void pbft_mismatch_look(struct pbft_mismatch *m, const struct pbft_survey *s, u64 now)
+{
+	const u64 others = pbft_survey_answered(s) & ~BIT_ULL(s->self);
+
+	log_client(m, &s->seen[s->self].report, now);
+	for_each_replica(i, others)
+		log_settings(m, s, i);
+}
+
+/* ---- endpoints --------------------------------------------------------------------- */
+
+/*
+ * The source address of its datagrams proves nothing, because a machine with several addresses or
+ * behind NAT sends from another one than it listens on. That it never answers does.
+ */
+static void log_unreachable(struct pbft_backend *b, u32 id)
+{
+	struct pbft_nl_instance *in = b->ops->instance(b);
+	char endpoint[PBFT_ENDPOINT_TEXT_LEN] = "its endpoint";
+
+	if (in && id < in->cluster.n_replicas && in->cluster.replicas[id].endpoint_len)
+		pbft_endpoint_to_text(endpoint, &in->cluster.replicas[id].endpoint);
+	pbft_nl_instance_free(in);
+	pbft_log(LOG_WARNING,
+		 "replica %u is running but does not answer at %s: it listens on another address (compare its Endpoint in the cluster files), or a firewall drops our messages",
+		 id, endpoint);
+}
+
+bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
+			   const struct pbft_survey *s, u64 age)
+{
+	bool suspect = false;
+
+	for (u32 i = 0; i < s->n; i++) {
+		const bool answered = s->seen[i].is.age < age;
+
+		if (answered && m->ignored[i] == IGNORED_MAX)
+			pbft_log(LOG_NOTICE, "replica %u answers again", i);
+		/* an older release does not know the query */
+		if (answered || i == s->self || !pbft_survey_hears(s, s->self, i) ||
+		    SAID(s, s->self, older) & BIT_ULL(i)) {
+			m->ignored[i] = 0;
+			continue;
+		}
+		suspect = true;
+		if (pbft_survey_ago(s, s->self, i) < age && m->ignored[i] < IGNORED_MAX &&
+		    ++m->ignored[i] == IGNORED_MAX)
+			log_unreachable(b, i);
+	}
+	return suspect;
+}

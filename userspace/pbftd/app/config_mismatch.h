@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Log the effects of cluster files that differ between nodes, where this replica itself keeps
+ * working: refused clients, unreachable endpoints, and settings that are allowed to differ.
+ * Everything comes from the survey, so kernel and userspace replicas are treated alike.
+ */
+#ifndef PBFTD_MISMATCH_H
+#define PBFTD_MISMATCH_H
+
+#include "lib/health/survey.h"
+
+#define PBFT_CLIENTS_LOGGED	16
+
+struct pbft_backend;
+
+/* Begins as all zeros. */
+struct pbft_mismatch {
+	struct {
+		u32 id;
+		u8 drop;
+		u64 at;
+	} clients[PBFT_CLIENTS_LOGGED];	/* refusals that were logged recently */
+	u8 ignored[PBFT_N_MAX];		/* queries in a row that a live replica has not answered */
+	u32 settings[PBFT_N_MAX];	/* logged as differing, by enum pbft_setting */
+};
+
+/* Call for each survey. */
+void pbft_mismatch_look(struct pbft_mismatch *m, const struct pbft_survey *s, u64 now);
+/*
+ * Call once for each query of the other replicas, @age ns after it was sent.
+ * Return: true if a live replica has not answered, so that the next query should follow soon.
+ */
+bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
+			   const struct pbft_survey *s, u64 age);
+
+#endif /* PBFTD_MISMATCH_H */

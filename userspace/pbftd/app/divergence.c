@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Which operation differs. Each of the others is asked for what its operations have come to since
+ * the last state that was fetched, for a difference may be noticed some checkpoints late. They
+ * answer a datagram at a time, until an operation is not as here.
+ * When f + 1 name the same one, a correct replica is among them.
+ */
+#include "lib/util/bytes.h"
+#include "lib/util/clock.h"
+#include "lib/log/log.h"
+#include "divergence.h"
+#include "pbftd/transfer/fetch.h"
+
+#define PATIENCE	(200 * NSEC_PER_MSEC)
+#define TRIES		20
+#define ANSWER		1	/* in rid */
+#define ENTRIES		64	/* in a datagram, if it takes as many */
+
+struct answer_entry {
+	__le64 seq, sum;
+	__le32 number, reserved;
+} __packed;
+
+void pbft_trace_bind(struct pbft_trace *t, struct pbft_store *st, struct pbft_backend *b)
+{
+	*t = (struct pbft_trace){ .st = st, .backend = b, .installed = t->installed };
+}
+
+static void ask(struct pbft_trace *t, u32 peer)
+{
+	const struct pbft_xfer_hdr h = {
+		PBFT_XFER_OF(PBFT_XFER_TRACE), .seq = cpu_to_le64(t->peers[peer].seq),
+		.index = cpu_to_le32(t->peers[peer].number),
+	};
+
+	t->backend->ops->peer_send(t->backend, peer, &h, sizeof(h));
+}
+
+static void ask_all(struct pbft_trace *t, u64 now)
+{
+	u32 i;
+
+	for (i = 0; i < t->backend->schedule.n; i++)
+		if (i != t->backend->self && !t->peers[i].found)
+			ask(t, i);
+	t->next = now + PATIENCE;
+}
+
+void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
+{
+	const struct pbft_traced *e;
+	u32 i;
+
+	if (t->until == seq)
+		return;
+	e = pbft_traced_from(t->st, t->installed + 1, 0, 0);
+	if (!e)
+		return;		/* executed by an earlier process, or by the key-value store */
+	for (i = 0; i < PBFT_N_MAX; i++)
+		t->peers[i] = (struct pbft_trace_peer){ .seq = e->seq, .number = e->number };
+	t->until = seq;
+	t->tries = 0;
+	ask_all(t, now);
+}
+
+/* ---- answers ------------------------------------------------------------------------- */
+
+static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *question)
+{
+	u8 packet[sizeof(struct pbft_xfer_hdr) + ENTRIES * sizeof(struct answer_entry)] __aligned(8);
+	struct pbft_xfer_hdr *head = (void *)packet;
+	struct answer_entry *entries = (void *)head->data;
+	const u32 room = (t->backend->ops->peer_mtu(t->backend) - sizeof(*head)) / sizeof(*entries);
+	const struct pbft_traced *e;
+	u32 n;
+
+	for (n = 0; n < min(room, (u32)ENTRIES); n++) {
+		e = pbft_traced_from(t->st, le64_to_cpu(question->seq), le32_to_cpu(question->index), n);
+		if (!e)
+			break;
+		entries[n] = (struct answer_entry){
+			.seq = cpu_to_le64(e->seq), .sum = cpu_to_le64(e->sum),
+			.number = cpu_to_le32(e->number),
+		};
+	}
+	memcpy(head, question, sizeof(*head));
+	head->rid = cpu_to_le32(ANSWER);
+	t->backend->ops->peer_send(t->backend, peer, packet, sizeof(*head) + n * sizeof(*entries));
+}
+
+static void tell(struct pbft_trace *t, const struct pbft_trace_peer *p)
+{
+	const struct pbft_traced *e = pbft_traced_from(t->st, p->seq, p->number, 0);
+	char text[PBFT_SHOWN];
+
+	if (e)
+		pbft_log(LOG_WARNING, "operation %u of batch %llu, client %u, %s came to something else here than on the other replicas",
+			 e->number, (unsigned long long)e->seq, e->client,
+			 pbft_show_bytes(text, e->text, e->len, 0));
+	t->until = 0;
+}
+
+static void found(struct pbft_trace *t, struct pbft_trace_peer *p)
+{
+	u64 same = 0;
+	u32 i;
+
+	p->found = true;
+	for (i = 0; i < t->backend->schedule.n; i++)
+		if (t->peers[i].found && t->peers[i].seq == p->seq && t->peers[i].number == p->number)
+			same |= BIT_ULL(i);
+	if (pbft_has_survivor(&t->backend->voters, same))
+		tell(t, p);
+}
+
+/* Compare them with ours, from where the last answer has ended. */
+static void compare(struct pbft_trace *t, u32 peer, const struct answer_entry *entries, u32 n)
+{
+	struct pbft_trace_peer *p = &t->peers[peer];
+	const struct pbft_traced *e;
+	u32 i;
+
+	for (i = 0; i < n; i++) {
+		const u64 seq = le64_to_cpu(entries[i].seq);
+		const u32 number = le32_to_cpu(entries[i].number);
+
+		/* an old answer; what it does not begin with, that replica has forgotten */
+		if (seq < p->seq || (seq == p->seq && number < p->number))
+			return;
+		e = pbft_traced_from(t->st, seq, number, 0);
+		if (!e || e->seq > t->until || e->seq != seq || e->number != number)
+			return;
+		p->seq = seq;
+		p->number = number;
+		if (e->sum != le64_to_cpu(entries[i].sum)) {
+			found(t, p);
+			return;
+		}
+		p->number++;
+	}
+	if (!n)
+		return;
+	t->tries = 0;
+	ask(t, peer);
+}
+
+bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len)
+{
+	const struct pbft_xfer_hdr *h = data;
+
+	if (!pbft_xfer_is(h, len, PBFT_XFER_TRACE))
+		return false;
+	if (!t->backend || peer >= t->backend->schedule.n || peer == t->backend->self)
+		return true;
+	if (le32_to_cpu(h->rid) != ANSWER)
+		answer(t, peer, h);
+	else if (t->until && !t->peers[peer].found)
+		compare(t, peer, (const void *)h->data, (len - sizeof(*h)) / sizeof(struct answer_entry));
+	return true;
+}
+
+/* ---- time -------------------------------------------------------------------------------- */
+
+void pbft_trace_tick(struct pbft_trace *t, u64 now)
+{
+	if (!t->until || now < t->next)
+		return;
+	if (++t->tries == TRIES)
+		t->until = 0;	/* they have forgotten, or are older programs */
+	else
+		ask_all(t, now);
+}
+
+u64 pbft_trace_deadline(const struct pbft_trace *t)
+{
+	return t->until ? t->next : U64_MAX;
+}

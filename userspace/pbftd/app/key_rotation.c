@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Generations of our keys: restored, changed, and learnt from others. */
+#include <errno.h>
+#include "key_rotation.h"
+#include "lib/log/log.h"
+#include "pbftd/transfer/fetch.h"
+
+static int look(struct pbft_backend *b)
+{
+	return b->ops->look_at_keys ? b->ops->look_at_keys(b) : 0;
+}
+
+/* To @generation; where there are no keys of it, those in use go on. */
+static void use(struct pbft_backend *b, u8 generation)
+{
+	if (b->ops->set_key(b, generation))
+		pbft_log(LOG_WARNING, "the keys stay at generation %u: %s",
+			 b->generation, b->err);
+	else
+		b->generation = generation;
+	b->err[0] = 0;
+}
+
+int pbft_generation_rotate(struct pbft_generation *g)
+{
+	u8 next;
+	int rc;
+
+	look(g->b);
+	next = g->b->generation + 1;
+	if (!next) {
+		pbft_log(LOG_WARNING, "the last generation of keys is in use, and stays: a new Epoch is due");
+		return 0;
+	}
+	rc = pbft_store_set_generation(g->st, next);
+	if (!rc)
+		use(g->b, next);
+	return rc;
+}
+
+int pbft_generation_bind(struct pbft_generation *g, struct pbft_store *st,
+			 struct pbft_backend *b)
+{
+	u8 last;
+	int rc;
+
+	memset(g, 0, sizeof(*g));
+	g->st = st;
+	g->b = b;
+	look(b);
+	last = b->generation;
+	rc = pbft_store_generation(st, &last);
+	if (rc && rc != -ENOENT)
+		return rc;
+	if (b->generation > last)
+		return pbft_store_set_generation(st, b->generation);
+	if (b->generation < last)
+		use(b, last);
+	return 0;
+}
+
+int pbft_generation_record(struct pbft_generation *g, bool *done)
+{
+	u8 now, last;
+	int rc;
+
+	*done = !look(g->b);
+	if (!*done)
+		return 0;	/* and try again */
+	now = g->b->generation;
+	rc = pbft_store_generation(g->st, &last);
+	if (rc && rc != -ENOENT)
+		return rc;
+	return rc || last != now ? pbft_store_set_generation(g->st, now) : 0;
+}
+
+/* ---- from others ------------------------------------------------------------------- */
+
+void pbft_generation_tell(struct pbft_generation *g, u32 peer, u8 generation)
+{
+	const struct pbft_xfer_hdr h = {
+		PBFT_XFER_OF(PBFT_XFER_KEYS), .index = cpu_to_le32(generation),
+	};
+
+	g->b->ops->peer_send(g->b, peer, &h, sizeof(h));
+}
+
+/* The latest that f + 1 know, so that one of them is correct. */
+static u8 known(const struct pbft_generation *g)
+{
+	const struct pbft_voters *v = &g->b->voters;
+	u64 told[PBFT_N_MAX];
+
+	for (u32 i = 0; i < v->n; i++)
+		told[i] = g->told[i];
+	return pbft_honest_reach(v, pbft_everybody(v), told);
+}
+
+int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
+			 bool *ours)
+{
+	const struct pbft_xfer_hdr *h = data;
+	u8 gen;
+	int rc;
+
+	*ours = len == sizeof(*h) && pbft_xfer_is(h, len, PBFT_XFER_KEYS);
+	if (!*ours || peer >= PBFT_N_MAX || le32_to_cpu(h->index) > 255)
+		return 0;
+	g->told[peer] = le32_to_cpu(h->index);
+	gen = known(g);
+	if (gen <= g->b->generation)
+		return 0;
+	pbft_log(LOG_NOTICE, "the others know generation %u of our keys: it is used again", gen);
+	rc = pbft_store_set_generation(g->st, gen);
+	if (!rc)
+		use(g->b, gen);
+	return rc;
+}

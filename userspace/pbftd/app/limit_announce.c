@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Announcements of --map-size between daemons, and warnings when the store or its disk fills up. */
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include "lib/util/clock.h"
+#include "lib/log/log.h"
+#include "limit_announce.h"
+#include "apply/limit.h"
+#include "pbftd/transfer/fetch.h"
+
+#define SLOT		NSEC_PER_SEC
+#define TELL_EVERY	(10 * NSEC_PER_SEC)
+#define DISK_AMPLE	(1ull << 30)	/* bytes that are enough for any database */
+#define ASK_EVERY	NSEC_PER_SEC
+#define ANSWER		1	/* in rid: the sender wants to know ours */
+/* In level, which earlier releases leave zero and ignore. */
+#define CAN_VOTE	1
+#define HAS_KEYS	2
+
+static void tell(const struct pbft_room *r, u32 peer, bool ask)
+{
+	const u64 self = BIT_ULL(r->backend->self);
+	const struct pbft_xfer_hdr h = {
+		PBFT_XFER_OF(PBFT_XFER_ROOM), .rid = cpu_to_le32(ask ? ANSWER : 0),
+		.level = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0),
+		.seq = cpu_to_le64(r->allowed[r->backend->self]),
+	};
+
+	r->backend->ops->peer_send(r->backend, peer, &h, sizeof(h));
+}
+
+static void tell_all(struct pbft_room *r, bool ask)
+{
+	u32 i;
+
+	for (i = 0; i < r->backend->schedule.n; i++)
+		if (i != r->backend->self)
+			tell(r, i, ask);
+}
+
+/*
+ * The limit while the state has none: what all but f allow. A silent voter counts as allowing the
+ * least that any has announced, so that daemons with different --map-size assume the same of it.
+ */
+static u64 announced_limit(const struct pbft_room *r)
+{
+	const struct pbft_voters *v = &r->backend->voters;
+	u64 allowed[PBFT_N_MAX], least = U64_MAX;
+
+	for (u32 i = 0; i < v->n; i++)
+		least = min(least, r->allowed[i] ?: U64_MAX);
+	for (u32 i = 0; i < v->n; i++)
+		allowed[i] = r->allowed[i] ?: least;
+	return pbft_limit_allowed(v, allowed, 0) ?: r->allowed[r->backend->self];
+}
+
+static int set_limit(struct pbft_room *r)
+{
+	r->st->limit = r->announced;
+	return pbft_store_limit_load(r->st);
+}
+
+int pbft_room_bind(struct pbft_room *r, struct pbft_store *st, struct pbft_backend *b)
+{
+	*r = (struct pbft_room){ .st = st, .backend = b, .can_vote = (u64)b->can_vote << b->self };
+	r->allowed[b->self] = st->opts.map_size;
+	r->announced = st->opts.map_size;
+	tell_all(r, true);
+	return set_limit(r);
+}
+
+static u64 with(u64 set, u32 id, bool in)
+{
+	return (set & ~BIT_ULL(id)) | (u64)in << id;
+}
+
+bool pbft_room_recv(struct pbft_room *r, u32 peer, const void *data, u32 len)
+{
+	const struct pbft_xfer_hdr *h = data;
+
+	if (len != sizeof(*h) || !pbft_xfer_is(h, len, PBFT_XFER_ROOM))
+		return false;
+	if (peer >= PBFT_N_MAX || !r->backend || peer == r->backend->self)
+		return true;
+	r->allowed[peer] = le64_to_cpu(h->seq);
+	r->can_vote = with(r->can_vote, peer, h->level & CAN_VOTE);
+	r->has_keys = with(r->has_keys, peer, h->level & HAS_KEYS);
+	if (le32_to_cpu(h->rid) & ANSWER)
+		tell(r, peer, false);
+	return true;
+}
+
+void pbft_room_ask(struct pbft_room *r, u64 now)
+{
+	if (now < r->ask_at)
+		return;
+	r->ask_at = now + ASK_EVERY;
+	tell_all(r, true);
+}
+
+void pbft_room_set_has_keys(struct pbft_room *r, bool has_keys)
+{
+	const u64 was = r->has_keys;
+
+	r->has_keys = with(was, r->backend->self, has_keys);
+	if (r->has_keys != was)
+		tell_all(r, true);
+}
+
+int pbft_room_batch(struct pbft_room *r, u64 time)
+{
+	if (time / SLOT != r->slot)
+		r->announced = announced_limit(r);
+	r->slot = time / SLOT;
+	return set_limit(r);
+}
+
+int pbft_room_installed(struct pbft_room *r)
+{
+	u64 *own = &r->allowed[r->backend->self];
+	const int err = set_limit(r);
+
+	if (err || r->st->limit_replicated || r->st->used <= r->st->limit)
+		return err;
+	pbft_log(LOG_WARNING, "the other replicas store more than --map-size allows here: this one follows");
+	*own = max(*own, 2 * r->st->used);
+	r->announced = max(r->announced, *own);
+	return set_limit(r);
+}
+
+static void log_limit(struct pbft_room *r)
+{
+	const struct pbft_store *st = r->st;
+
+	if (!st->limit_replicated || st->limit == r->logged)
+		return;
+	r->logged = st->limit;
+	pbft_log(LOG_INFO, "the voters have agreed on a store limit of %llu bytes; --map-size is %zu here",
+		 (unsigned long long)st->limit, st->opts.map_size);
+}
+
+static void watch(struct pbft_room *r)
+{
+	const struct pbft_store *st = r->st;
+	const u32 percent = st->used / (st->limit / 100 + 1);
+	const u32 level = st->refused ? 100 : percent >= 95 ? 95 : percent >= 80 ? 80 : 0;
+
+	if (level > r->told) {
+		pbft_log(LOG_WARNING, "%s: %llu of %llu bytes are used: %s; restart one replica after the other with a larger --map-size",
+			 st->opts.dir, (unsigned long long)st->used,
+			 (unsigned long long)st->limit,
+			 level == 100 ? "there is no room for what clients want to store" :
+					"room is short");
+		if (!st->limit_replicated && !r->backend->can_vote)
+			pbft_log(LOG_WARNING, "this daemon cannot vote on the store limit: it needs -c and -k, and a Mac that clients have");
+		r->told = level;
+	} else if (percent < 75) {
+		r->told = 0;
+	}
+	r->st->refused = false;
+}
+
+/* The disk is not ours alone: nobody else may tell. */
+static void watch_disk(struct pbft_room *r)
+{
+	struct statvfs fs;
+	struct stat sb;
+	u64 left;
+	int fd;
+
+	if (mdb_env_get_fd(r->st->env, &fd) || fstat(fd, &sb) || fstatvfs(fd, &fs))
+		return;
+	left = (u64)fs.f_bavail * fs.f_frsize;
+	if (left > (u64)sb.st_size || left > DISK_AMPLE)
+		r->disk_told = false;
+	else if (!r->disk_told && left < (u64)sb.st_size / 2) {
+		pbft_log(LOG_WARNING, "%s: the disk is nearly full: %llu MB are left, and the replica ends when it has none",
+			 r->st->opts.dir, (unsigned long long)left >> 20);
+		r->disk_told = true;
+	}
+}
+
+void pbft_room_tick(struct pbft_room *r, u64 now)
+{
+	log_limit(r);
+	watch(r);
+	if (now < r->next)
+		return;
+	watch_disk(r);
+	if (r->next)
+		tell_all(r, false);
+	r->next = now + TELL_EVERY;
+}

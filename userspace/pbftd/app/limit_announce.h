@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Daemons announce their --map-size to each other, and whether they can vote on the store's limit
+ * in the log (limit_voter.c). Until the state has a limit they go by the announcements, as earlier
+ * releases do: the limit is the most that all but f allow, and changes at the beginning of a second
+ * of agreed time. A replica that allows less follows the others, because its database has address
+ * space beyond its own limit (store.c).
+ */
+#ifndef PBFTD_ROOM_H
+#define PBFTD_ROOM_H
+
+#include "backend.h"
+#include "store/store.h"
+
+struct pbft_room {
+	struct pbft_store *st;
+	struct pbft_backend *backend;
+	u64 allowed[PBFT_N_MAX];	/* bytes; 0: not told. Our own is --map-size */
+	u64 announced;		/* the limit that follows from these */
+	u64 slot;		/* of agreed time: @announced changes between two */
+	u64 can_vote;		/* voters whose daemons can vote on the limit ... */
+	u64 has_keys;		/* ... and whose replicas can authenticate the votes */
+	u64 logged;		/* the replicated limit that the log has named */
+	u64 ask_at;		/* when the others may be asked again */
+	u64 next;		/* when to tell the others again */
+	u32 told;		/* percent of the limit that the log has named */
+	bool disk_told;		/* ... that the disk is nearly full */
+};
+
+/* These three set st->limit. They return 0, or -errno with st->err. */
+int pbft_room_bind(struct pbft_room *r, struct pbft_store *st, struct pbft_backend *b);
+/* A batch of agreed time @time is about to be executed. */
+int pbft_room_batch(struct pbft_room *r, u64 time);
+/* A state transfer has replaced the state. */
+int pbft_room_installed(struct pbft_room *r);
+
+/* Return false if the message is not an announcement. */
+bool pbft_room_recv(struct pbft_room *r, u32 peer, const void *data, u32 len);
+/* Ask the other daemons to repeat their announcements, at most once a second. */
+void pbft_room_ask(struct pbft_room *r, u64 now);
+/* Announce whether our replica can authenticate the votes. */
+void pbft_room_set_has_keys(struct pbft_room *r, bool has_keys);
+/* Tell the others, and the log if room is short. */
+void pbft_room_tick(struct pbft_room *r, u64 now);
+
+#endif /* PBFTD_ROOM_H */

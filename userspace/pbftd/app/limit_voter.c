@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A voter votes on the store's limit as a client that has the replica's key. Replicas of earlier
+ * releases would execute such a vote as an operation of the service. A daemon therefore gives the
+ * keys of these clients to its replica only when every running voter has announced that it can
+ * vote. Until then no request under their ids is authentic, not even one of a Byzantine replica.
+ */
+#include "lib/util/clock.h"
+#include "limit_voter.h"
+#include "apply/limit.h"
+
+#define IDLE		NSEC_PER_SEC
+#define BUSY		(100 * NSEC_PER_MSEC)
+#define REINSTALL	(10 * NSEC_PER_SEC)	/* pbftctl syncconf removes the keys from the module */
+#define SILENT		(30 * NSEC_PER_SEC)	/* a voter that is silent for so long is not waited for */
+
+static void close_client(struct pbft_limit_voter *v)
+{
+	pbft_client_close(v->client);
+	pbft_nl_instance_free(v->instance);
+	v->client = NULL;
+	v->instance = NULL;
+	v->failed = false;
+}
+
+void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_room *room, const u8 key[32])
+{
+	*v = (struct pbft_limit_voter){ .room = room, .key = key };
+}
+
+void pbft_limit_voter_end(struct pbft_limit_voter *v)
+{
+	close_client(v);
+	memset(v, 0, sizeof(*v));
+}
+
+/* Voters that all have the default agree without a vote, while the store is far from full. */
+static bool needs_votes(const struct pbft_room *r, const struct pbft_limit *l)
+{
+	for (u32 id = 0; id < r->backend->voters.n; id++)
+		if (r->allowed[id] && r->allowed[id] != PBFT_STORE_MAP_DEFAULT)
+			return true;
+	return l->epoch || r->st->used > PBFT_STORE_MAP_DEFAULT / 4;
+}
+
+static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l, u64 now)
+{
+	const struct pbft_room *r = v->room;
+	const struct pbft_voters *voters = &r->backend->voters;
+	const u64 others = pbft_everybody(voters) & ~r->can_vote;
+
+	if (!others || l->epoch || pbft_has_honest(voters, r->has_keys))
+		return true;
+	if (pbft_backend_heard(r->backend, others))
+		v->silent_since = 0;
+	else if (!v->silent_since)
+		v->silent_since = now;
+	return v->silent_since && now - v->silent_since >= SILENT;
+}
+
+static void install_keys(struct pbft_limit_voter *v, u64 now)
+{
+	struct pbft_backend *b = v->room->backend;
+
+	if (v->installed_at && now - v->installed_at < REINSTALL)
+		return;
+	v->installed_at = now;
+	pbft_room_set_has_keys(v->room, !b->ops->add_limit_clients(b));
+}
+
+/* A primary without the keys would not order the vote, so the last voters get some time. */
+static bool peers_have_keys(struct pbft_limit_voter *v, u64 now)
+{
+	const struct pbft_room *r = v->room;
+	const struct pbft_backend *b = r->backend;
+
+	if (!(r->has_keys & BIT_ULL(b->self)) || !pbft_is_quorum(&b->voters, r->has_keys))
+		v->quorum_since = 0;
+	else if (!v->quorum_since)
+		v->quorum_since = now;
+	return v->quorum_since &&
+	       (r->has_keys == pbft_everybody(&b->voters) || now - v->quorum_since >= IDLE / 2);
+}
+
+static void answered(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	struct pbft_limit_voter *v = arg;
+
+	v->failed = err;
+	v->voted |= !err;
+}
+
+static int open_client(struct pbft_limit_voter *v)
+{
+	struct pbft_backend *b = v->room->backend;
+	struct pbft_cluster *c;
+
+	v->instance = b->ops->instance(b);
+	if (!v->instance)
+		return -ENOMEM;
+	c = &v->instance->cluster;
+	c->n_admins = 0;	/* the client must not follow the cluster into the next epoch */
+	return pbft_cluster_add_limit_clients(c) ?:
+	       pbft_client_open(&v->client, c, pbft_limit_id(b->epoch, b->self), v->key);
+}
+
+static void submit(struct pbft_limit_voter *v)
+{
+	const struct pbft_limit_vote vote = {
+		.magic = PBFT_LIMIT_MAGIC, .bytes = cpu_to_le64(v->room->st->opts.map_size),
+	};
+
+	if ((!v->client && open_client(v)) ||
+	    pbft_client_submit(v->client, &vote, sizeof(vote), 0, answered, v))
+		close_client(v);
+	pbft_client_poll(v->client, 0);
+}
+
+/* While a lower limit is pending, repeated votes bring an idle log to the batch where it applies. */
+static bool has_to_vote(const struct pbft_limit_voter *v, const struct pbft_limit *l)
+{
+	const struct pbft_backend *b = v->room->backend;
+
+	return l->lower_at || (!v->voted && (l->epoch != b->epoch ||
+					     l->vote[b->self] != v->room->st->opts.map_size));
+}
+
+int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
+{
+	struct pbft_room *r = v->room;
+	struct pbft_limit l;
+	int err;
+
+	if (!r || now < v->due)
+		return 0;
+	/* Announcements arrive just after the start, and the first vote should not wait. */
+	v->began = v->began ?: now;
+	v->due = now + (now - v->began < IDLE ? BUSY : IDLE);
+	pbft_client_poll(v->client, 0);
+	err = pbft_store_limit(r->st, &l);
+	if (err || !needs_votes(r, &l) || !all_can_vote(v, &l, now))
+		return err;
+	install_keys(v, now);
+	if (v->client && pbft_client_outstanding(v->client)) {
+		v->due = min(v->due, pbft_client_deadline(v->client));
+	} else if (v->failed || !has_to_vote(v, &l)) {
+		close_client(v);
+	} else if (peers_have_keys(v, now)) {
+		submit(v);
+		v->due = min(v->due, pbft_client_deadline(v->client));
+	} else {
+		pbft_room_ask(r, now);
+		v->due = now + BUSY;
+	}
+	return 0;
+}

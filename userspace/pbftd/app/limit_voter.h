@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Submits this daemon's --map-size to the log, as its vote on the store's limit. */
+#ifndef PBFTD_LIMIT_VOTER_H
+#define PBFTD_LIMIT_VOTER_H
+
+#include <pbft/client.h>
+
+#include "limit_announce.h"
+
+/* All zero: this daemon does not vote. */
+struct pbft_limit_voter {
+	struct pbft_room *room;
+	const u8 *key;			/* the replica's private key */
+	struct pbft_nl_instance *instance;	/* holds the cluster of @client */
+	struct pbft_client *client;
+	bool voted, failed;
+	u64 installed_at;		/* when the replica was last given the voters' client keys */
+	u64 silent_since;		/* since when no daemon that cannot vote was heard; 0: one is */
+	u64 quorum_since;		/* since when a quorum has those keys; 0: it has not */
+	u64 began, due;
+};
+
+void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_room *room, const u8 key[32]);
+void pbft_limit_voter_end(struct pbft_limit_voter *v);
+/*
+ * Call in every iteration of the event loop, and by the deadline. Set v->due to 0 first if the
+ * descriptor is readable. Return 0, or -errno with the store's message.
+ */
+int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now);
+
+static inline int pbft_limit_voter_fd(const struct pbft_limit_voter *v)
+{
+	return v->client ? pbft_client_fd(v->client) : -1;
+}
+
+static inline u64 pbft_limit_voter_deadline(const struct pbft_limit_voter *v)
+{
+	return v->room ? v->due : U64_MAX;
+}
+
+#endif /* PBFTD_LIMIT_VOTER_H */

@@ -1,0 +1,328 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The control socket carries the netlink family's messages of administration, so pbftctl needs
+ * one way for both kinds of replica. Documentation/netlink.rst, "The control socket".
+ */
+#include <errno.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "user.h"
+#include "control.h"
+#include "lib/netlink/control_socket.h"
+#include "lib/netlink/priv.h"
+#include "lib/cli/default_paths.h"
+#include "lib/util/stream_server.h"
+
+#define MESSAGE_MAX	PBFT_MSG_MAX	/* an instance with the most clients fits */
+#define SHORT_MAX	4096		/* an event, an error */
+
+struct pbft_control {
+	struct pbft_server server;
+	struct user *u;
+	char path[PATH_MAX];
+	char name[PBFT_NAME_MAX + 1];
+	struct pbft_connection *from;	/* of the command in hand */
+	struct nlmsghdr request;
+	bool down;			/* it is DOWN, which is answered at the very end */
+	char err[PBFT_ERR_MAX];
+};
+
+__attribute__((format(printf, 3, 4)))
+static int refuse(struct pbft_control *c, int rc, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(c->err, sizeof(c->err), fmt, ap);
+	va_end(ap);
+	return rc;
+}
+
+/* ---- messages out --------------------------------------------------------------- */
+
+static struct nl_msg *message(u8 cmd, u32 seq, size_t size)
+{
+	struct nl_msg *msg = nlmsg_alloc_size(size);
+
+	if (msg)
+		genlmsg_put(msg, 0, seq, PBFT_CONTROL_FAMILY, 0, 0, cmd, PBFT_GENL_VERSION);
+	return msg;
+}
+
+/* Takes @msg, which is of no use unless it is @whole. */
+static int tell(struct pbft_control *c, struct pbft_connection *to, struct nl_msg *msg, bool whole)
+{
+	if (whole)
+		pbft_server_send(&c->server, to, nlmsg_hdr(msg), nlmsg_hdr(msg)->nlmsg_len);
+	nlmsg_free(msg);
+	return whole ? 0 : refuse(c, -ENOMEM, "no memory for the answer");
+}
+
+static void acknowledge(struct pbft_control *c, int rc)
+{
+	struct nlmsgerr e = { .error = rc, .msg = c->request };
+	struct nl_msg *msg = nlmsg_alloc_size(SHORT_MAX);
+
+	tell(c, c->from, msg, msg &&
+	     nlmsg_put(msg, 0, e.msg.nlmsg_seq, NLMSG_ERROR, 0, NLM_F_CAPPED | NLM_F_ACK_TLVS) &&
+	     !nlmsg_append(msg, &e, sizeof(e), NLMSG_ALIGNTO) &&
+	     (!rc || !nla_put_string(msg, NLMSGERR_ATTR_MSG, c->err)));
+}
+
+void pbft_control_event(struct pbft_control *c, enum pbft_nl_event event, u32 suspect)
+{
+	for (u32 i = 0; c && i < PBFT_CONNECTIONS; i++) {
+		struct pbft_nl_status st = { .self = c->u->b.self, .state = PBFT_STATE_DOWN };
+		struct nl_msg *msg;
+
+		if (!c->server.connection[i].listens)
+			continue;
+		if (event != PBFT_NL_EV_DOWN)
+			pbft_user_status(c->u, &st);
+		strcpy(st.name, c->name);
+		st.suspect = suspect;
+		msg = message(PBFT_CMD_EVENT, 0, SHORT_MAX);
+		tell(c, &c->server.connection[i], msg,
+		     msg && !nla_put_u32(msg, PBFT_A_EVENT, event) && !pbft_nl_status_put(msg, &st));
+	}
+}
+
+/* ---- commands -------------------------------------------------------------------- */
+
+static int do_get(struct pbft_control *c)
+{
+	struct nl_msg *msg = message(PBFT_CMD_GET, c->request.nlmsg_seq, MESSAGE_MAX);
+	struct pbft_nl_instance *in = pbft_user_instance(&c->u->b);
+	int rc;
+
+	if (in)
+		strcpy(in->st.name, c->name);
+	rc = tell(c, c->from, msg, msg && in && !pbft_nl_instance_put(msg, in));
+	pbft_nl_instance_free(in);
+	return rc;
+}
+
+static int do_survey(struct pbft_control *c, struct nlmsghdr *nlh)
+{
+	struct pbft_survey s;
+	struct nl_msg *msg = message(PBFT_CMD_SURVEY, c->request.nlmsg_seq, sizeof(s) + SHORT_MAX);
+
+	pbft_replica_survey(c->u->replica, &s, !nlmsg_find_attr(nlh, GENL_HDRLEN, PBFT_A_PASSIVE));
+	return tell(c, c->from, msg, msg && !pbft_nl_survey_put(msg, &s));
+}
+
+/* By way of its text, so that it is checked as a cluster file is. */
+static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
+{
+	struct pbft_cluster *checked;
+	char *text = NULL;
+	size_t len;
+	FILE *f = open_memstream(&text, &len);
+	int rc;
+
+	pbft_cluster_find_relays(wanted);
+	if (f)
+		pbft_cluster_print(f, wanted);
+	if (!f || fclose(f))
+		rc = refuse(c, -ENOMEM, "out of memory");
+	else
+		rc = pbft_cluster_open_text(&checked, "the configuration", text, c->err, sizeof(c->err)) ?:
+		     pbft_user_set(c->u, checked, c->err, sizeof(c->err));
+	free(text);
+	return rc;
+}
+
+static int do_set(struct pbft_control *c, struct nlmsghdr *nlh)
+{
+	struct pbft_nl_instance *in;
+	int rc;
+
+	if (!nlmsg_find_attr(nlh, GENL_HDRLEN, PBFT_A_CLUSTER))
+		return pbft_user_reload(&c->u->b, c->err, sizeof(c->err));
+	in = calloc(1, sizeof(*in));
+	rc = in ? pbft_nl_instance_parse(in, nlh) : -ENOMEM;
+	if (rc)
+		refuse(c, rc, "the configuration cannot be read: %s", strerror(-rc));
+	else if (in->st.self != c->u->b.self)
+		rc = refuse(c, -EBUSY, "it is replica %u, not %u", c->u->b.self, in->st.self);
+	else if (in->service != PBFT_SERVICE_DAEMON)
+		rc = refuse(c, -EBUSY, "the service cannot change while up: see pbftd --service");
+	else
+		rc = set_cluster(c, &in->cluster);
+	pbft_nl_instance_free(in);
+	return rc;
+}
+
+/* What the application was told is done, or begun, when the command is answered. */
+static int at_once(struct pbft_control *c, struct pbft_app *app)
+{
+	pbft_app_tick(app, now_ns());
+	return pbft_app_error(app) ? refuse(c, -EIO, "%s", pbft_app_error(app)) : 0;
+}
+
+static int do_set_key(struct pbft_control *c, struct nlmsghdr *nlh)
+{
+	const struct nlattr *a = nlmsg_find_attr(nlh, GENL_HDRLEN, PBFT_A_KEY_ID);
+	struct pbft_backend *b = &c->u->b;
+	u8 id;
+
+	if (!a || !pbft_nl_bytes(a, &id, sizeof(id)))
+		return refuse(c, -EINVAL, "PBFT_A_KEY_ID is missing");
+	if (id < b->generation)
+		return refuse(c, -EINVAL, "key generation %u is older than %u: others would refuse it",
+			      id, b->generation);
+	pbft_replica_set_key(c->u->replica, id);
+	b->generation = id;
+	pbft_app_rekeyed(b->app);
+	return at_once(c, b->app);
+}
+
+static int do_recover(struct pbft_control *c)
+{
+	struct pbft_app *app = c->u->b.app;
+
+	if (!pbft_app_recovery(app))
+		return refuse(c, -EINVAL, "this replica runs the null service, which has no state to recover");
+	if (pbft_app_recovery(app)->state == PBFT_RECOVERY_RUNNING)
+		return refuse(c, -EALREADY, "a recovery is under way already");
+	pbft_app_revalidate(app);
+	return at_once(c, app);
+}
+
+static int command(struct pbft_control *c, struct nlmsghdr *nlh)
+{
+	switch (nl_cmd(nlh)) {
+	case PBFT_CMD_GET:
+		return do_get(c);
+	case PBFT_CMD_SURVEY:
+		return do_survey(c, nlh);
+	case PBFT_CMD_SET:
+		return do_set(c, nlh);
+	case PBFT_CMD_SET_KEY:
+		return do_set_key(c, nlh);
+	case PBFT_CMD_RECOVER:
+		return do_recover(c);
+	case PBFT_CMD_EVENT:
+		c->from->listens = true;
+		return 0;
+	case PBFT_CMD_DOWN:
+		c->down = true;
+		return 0;
+	case PBFT_CMD_UP:
+		return refuse(c, -EALREADY, "the instance is up already");
+	case PBFT_CMD_DEL:
+		return refuse(c, -EINVAL, "a userspace replica leaves nothing to delete: bring it down");
+	}
+	return refuse(c, -EINVAL, "a userspace replica has no command %u", nl_cmd(nlh));
+}
+
+static size_t request(struct pbft_server *s, struct pbft_connection *from)
+{
+	struct pbft_control *c = container_of(s, struct pbft_control, server);
+	struct nlmsghdr *nlh = (void *)from->in;
+	int rc;
+
+	if (c->down || from->in_len < sizeof(*nlh))
+		return 0;
+	from->ends = nlh->nlmsg_type != PBFT_CONTROL_FAMILY || nlh->nlmsg_len > MESSAGE_MAX ||
+		     nlh->nlmsg_len < NLMSG_HDRLEN + GENL_HDRLEN;
+	if (from->ends || from->in_len < nlh->nlmsg_len)
+		return 0;
+	c->from = from;
+	c->request = *nlh;
+	rc = command(c, nlh);
+	if (!c->down)
+		acknowledge(c, rc);
+	return nlh->nlmsg_len;
+}
+
+/* ---- life ------------------------------------------------------------------------ */
+
+/* That of its service, or of its database, or of the socket. */
+static void find_name(struct pbft_control *c)
+{
+	char path[PATH_MAX], *name, *slash;
+
+	if (!realpath(c->path, path))
+		strcpy(path, c->path);
+	slash = strrchr(path, '/');
+	if (slash && slash != path && !strcmp(slash + 1, PBFT_CONTROL_FILE))
+		*slash = 0;
+	name = basename(path);
+	if (!strncmp(path, PBFT_STATE_DIR "/", sizeof(PBFT_STATE_DIR)))
+		name = path + sizeof(PBFT_STATE_DIR);
+	pbft_survey_text(c->name, name, min_t(size_t, strcspn(name, "/"), PBFT_NAME_MAX));
+}
+
+/* The socket of a daemon that was killed is removed, and nothing else is. */
+static int listen_at(const char *path)
+{
+	struct stat sb;
+	int fd;
+
+	if (!lstat(path, &sb)) {
+		if (!S_ISSOCK(sb.st_mode))
+			return -EEXIST;
+		fd = pbft_control_socket(path, false);
+		if (fd == -ECONNREFUSED)
+			unlink(path);
+		if (fd >= 0)
+			close(fd);
+	}
+	return pbft_control_socket(path, true);
+}
+
+int pbft_control_open(struct pbft_control **out, const char *path, struct pbft_backend *b,
+		      char *err, size_t errlen)
+{
+	struct pbft_control *c = calloc(1, sizeof(*c));
+	int rc = c ? listen_at(path) : -ENOMEM;
+
+	if (rc >= 0) {
+		c->server.request = request;
+		c->server.request_max = MESSAGE_MAX;
+		c->server.listener = rc;
+		rc = pbft_server_open(&c->server);
+	}
+	if (rc) {
+		snprintf(err, errlen, "%s: no control socket: %s", path, strerror(-rc));
+		free(c);
+		return rc;
+	}
+	snprintf(c->path, sizeof(c->path), "%s", path);
+	find_name(c);
+	c->u = to_user(b);
+	c->u->control = c;
+	*out = c;
+	return 0;
+}
+
+int pbft_control_fd(const struct pbft_control *c)
+{
+	return c ? c->server.fd : -1;
+}
+
+bool pbft_control_poll(struct pbft_control *c)
+{
+	pbft_server_poll(&c->server);
+	return c->down;
+}
+
+void pbft_control_unlink(struct pbft_control *c)
+{
+	if (c)
+		unlink(c->path);
+}
+
+void pbft_control_close(struct pbft_control *c, const char *trouble)
+{
+	if (!c)
+		return;
+	if (c->down)
+		acknowledge(c, *trouble ? refuse(c, -EIO, "it is down, but %s", trouble) : 0);
+	pbft_server_close(&c->server);
+	free(c);
+}

@@ -1,0 +1,580 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The backend that is the application of an instance in the kernel. */
+#include <errno.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include "pbftd/app/app.h"
+#include "lib/util/clock.h"
+#include "lib/netlink/netlink.h"
+#include "lib/log/log.h"
+#include "lib/util/spin.h"
+#include "gso.h"
+
+/* Datagrams taken in one turn before what they brought is committed. */
+#define TURN_MAX	64
+/* It holds several batches of the default size, and stays in a cache. */
+#define RING_SIZE	(256 * 1024)
+
+struct kernel {
+	struct pbft_backend b;
+	char name[PBFT_NAME_MAX + 1];
+	struct pbft_nl *nl;
+	struct pbft_nl *admin;	/* for what is answered; NULL: not needed yet */
+	struct pbft_nl_bound bound;
+	struct pbft_spin spin;
+	bool told_no_ring;
+	bool no_trains;
+	struct pbft_store_req reqs[PBFT_BATCH_MAX];
+	struct pbft_trains trains;
+};
+
+static struct kernel *to_kernel(struct pbft_backend *b)
+{
+	return container_of(b, struct kernel, b);
+}
+
+static int nl_failed(struct kernel *k, const char *what, int rc)
+{
+	if (rc < 0)
+		snprintf(k->b.err, sizeof(k->b.err), "instance %s: %s: %s", k->name,
+			 what, pbft_nl_error(k->nl));
+	return rc;
+}
+
+/*
+ * An answer that could not be sent. Only one that is too large is wrong in
+ * itself; after anything else the kernel replays from where the state stands.
+ */
+static int post_failed(struct kernel *k, const char *what, int rc)
+{
+	if (rc < 0 && rc != -EMSGSIZE) {
+		pbft_log(LOG_WARNING, "instance %s: %s: %s", k->name, what,
+			 pbft_nl_error(k->nl));
+		k->b.lost = true;
+		return 0;
+	}
+	return nl_failed(k, what, rc);
+}
+
+/* ---- from the kernel ------------------------------------------------------------ */
+
+static void head_from_nl(struct pbft_log_head *head, const struct pbft_nl_head *nl)
+{
+	head->seq = nl->seq;
+	head->time = nl->time;
+	memcpy(head->chain.b, nl->chain, sizeof(head->chain.b));
+}
+
+static void on_apply(void *arg, u32 id, const struct pbft_nl_head *nl_head,
+		     const struct pbft_nl_op *ops, u32 count, bool tentative)
+{
+	struct kernel *k = arg;
+	struct pbft_log_head head;
+	u32 i;
+
+	for (i = 0; i < count && i < PBFT_BATCH_MAX; i++) {
+		k->reqs[i].client = ops[i].client;
+		k->reqs[i].session = ops[i].session;
+		k->reqs[i].t = ops[i].t;
+		k->reqs[i].op = ops[i].op;
+		k->reqs[i].op_len = ops[i].op_len;
+	}
+	head_from_nl(&head, nl_head);
+	pbft_app_apply(k->b.app, &head, k->reqs, count, tentative);
+}
+
+static void on_undo(void *arg, u32 id, u64 seq)
+{
+	pbft_app_undo(((struct kernel *)arg)->b.app, seq);
+}
+
+static void on_read(void *arg, u32 id, const struct pbft_read *read)
+{
+	pbft_app_read(((struct kernel *)arg)->b.app, read);
+}
+
+/* Results leave before the checkpoint is made, unless they need its commit. */
+static void on_snapshot(void *arg, u32 id, u64 seq)
+{
+	struct kernel *k = arg;
+	const struct pbft_store *st = pbft_app_room(k->b.app);
+
+	if (st && st->opts.sync != PBFT_SYNC_ALWAYS) {
+		pbft_app_settle(k->b.app);
+		pbft_nl_send_gathered(k->nl);
+	}
+	pbft_app_snapshot(k->b.app, seq);
+}
+
+static void on_discard(void *arg, u32 id, u64 seq)
+{
+	pbft_app_discard(((struct kernel *)arg)->b.app, seq);
+}
+
+static void on_fetch_state(void *arg, u32 id, const struct pbft_nl_head *nl_head,
+			   const u8 digest[PBFT_DIGEST_LEN], u64 peers)
+{
+	struct kernel *k = arg;
+	struct pbft_log_head head;
+	struct pbft_digest root;
+
+	head_from_nl(&head, nl_head);
+	memcpy(root.b, digest, sizeof(root.b));
+	pbft_standing_behind(&k->b.standing, head.seq);
+	pbft_app_fetch_state(k->b.app, &head, &root, peers);
+}
+
+static void on_peer_recv(void *arg, u32 id, u32 peer, const void *data, u32 len)
+{
+	pbft_app_peer_recv(((struct kernel *)arg)->b.app, peer, data, len);
+}
+
+static void on_revalidate(void *arg, u32 id)
+{
+	pbft_app_revalidate(((struct kernel *)arg)->b.app);
+}
+
+static void on_rekeyed(void *arg, u32 id)
+{
+	pbft_app_rekeyed(((struct kernel *)arg)->b.app);
+}
+
+static void on_refused(void *arg, u32 cmd, int err, const char *text)
+{
+	struct kernel *k = arg;
+
+	k->no_trains |= cmd == PBFT_CMD_PEER_SEND && err == -EINVAL;
+	/* A datagram to a peer may always be lost, and what is only for show. */
+	if (cmd == PBFT_CMD_PEER_SEND || cmd == PBFT_CMD_USAGE ||
+	    (cmd == PBFT_CMD_FETCH_PROGRESS && err == -ENOMEM))
+		return;
+	if (err == -ENOTCONN || err == -ENOMEM || err == -ENOENT) {
+		pbft_log(LOG_WARNING, "instance %s: %s", k->name,
+			 text && text[0] ? text : strerror(-err));
+		k->b.lost = true;
+		return;
+	}
+	if (!k->b.err[0])
+		snprintf(k->b.err, sizeof(k->b.err),
+			 "instance %s: the kernel refuses an answer: %s (%s)",
+			 k->name, text && text[0] ? text : "no reason given",
+			 strerror(-err));
+}
+
+static const struct pbft_nl_daemon_ops daemon_ops = {
+	.apply = on_apply,
+	.undo = on_undo,
+	.read = on_read,
+	.snapshot = on_snapshot,
+	.discard = on_discard,
+	.fetch_state = on_fetch_state,
+	.peer_recv = on_peer_recv,
+	.revalidate = on_revalidate,
+	.rekeyed = on_rekeyed,
+	.refused = on_refused,
+};
+
+/* ---- to the kernel ---------------------------------------------------------------- */
+
+/* Which cluster's state this instance wants. */
+static int identify(struct kernel *k, struct pbft_backend *who, char *err,
+		    size_t errlen)
+{
+	struct pbft_nl_instance *inst = NULL;
+	int rc = pbft_nl_get(k->nl, k->name, &inst);
+
+	if (rc || !inst) {
+		snprintf(err, errlen, "instance %s: %s", k->name,
+			 rc ? pbft_nl_error(k->nl) : "there is none");
+		return rc ? rc : -ENOENT;
+	}
+	who->cluster = inst->cluster.cfg.cluster;
+	who->epoch = inst->cluster.cfg.epoch;
+	who->self = inst->st.self;
+	who->generation = inst->st.key_id;
+	who->mute = inst->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING);
+	who->standing.start.genesis = inst->st.flags & PBFT_F_GENESIS;
+	who->open_clients = inst->cluster.open_clients;
+	who->uses_limit_ids = pbft_cluster_uses_limit_ids(&inst->cluster);
+	who->timeout = inst->cluster.cfg.t_base;
+	pbft_voters_init(&who->voters, &inst->cluster.cfg);
+	who->schedule = pbft_schedule_of(&who->voters, inst->st.self, inst->cluster.recovery);
+	pbft_nl_instance_free(inst);
+	return 0;
+}
+
+/* A binding ends with its socket, and so does all that was under way on it. */
+static int new_socket(struct kernel *k)
+{
+	struct pbft_backend now;
+	int rc;
+
+	pbft_nl_close(k->nl);
+	k->nl = NULL;
+	rc = pbft_nl_open(&k->nl, k->b.err, sizeof(k->b.err));
+	if (!rc)
+		rc = identify(k, &now, k->b.err, sizeof(k->b.err));
+	if (rc)
+		return rc == -ENETDOWN ? -ENODEV : rc;
+	if (now.cluster != k->b.cluster || now.epoch != k->b.epoch ||
+	    now.self != k->b.self) {
+		snprintf(k->b.err, sizeof(k->b.err),
+			 "instance %s has become another replica, cluster or epoch: its state is another too",
+			 k->name);
+		return -ESTALE;
+	}
+	k->b.generation = now.generation;
+	k->b.open_clients = now.open_clients;
+	k->b.uses_limit_ids = now.uses_limit_ids;
+	k->b.timeout = now.timeout;
+	k->b.schedule = now.schedule;
+	k->b.voters = now.voters;
+	k->b.standing.start.genesis = now.standing.start.genesis;
+	k->b.mute = now.mute;
+	return 0;
+}
+
+static bool kernel_votes(struct pbft_backend *b)
+{
+	return !b->mute;
+}
+
+/* On a single processor nothing can come while we spin. */
+static bool may_spin(void)
+{
+	cpu_set_t cpus;
+
+	return sched_getaffinity(0, sizeof(cpus), &cpus) || CPU_COUNT(&cpus) > 1;
+}
+
+static int bind_with(struct kernel *k, const struct pbft_nl_head *head, u32 ring_size)
+{
+	k->spin = (struct pbft_spin){ .limit = ring_size && may_spin() ? k->b.link.spin : 0 };
+	pbft_nl_use_ring(k->nl, ring_size);
+	return pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
+}
+
+/* The ring was at fault if the same BIND succeeds without it. */
+static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
+{
+	int rc = bind_with(k, head, RING_SIZE);
+	char why[PBFT_ERR_MAX];
+
+	/* these two may pass between the attempts */
+	if (!rc || rc == -ENETDOWN || rc == -EBUSY)
+		return rc;
+	snprintf(why, sizeof(why), "%s",
+		 rc == -EINVAL ? "this module knows no ring" : pbft_nl_error(k->nl));
+	rc = bind_with(k, head, 0);
+	if (!rc && !k->told_no_ring) {
+		pbft_log(LOG_NOTICE, "instance %s: batches come by netlink: %s", k->name, why);
+		k->told_no_ring = true;
+	}
+	return rc;
+}
+
+static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
+{
+	struct kernel *k = to_kernel(b);
+	struct pbft_nl_head nl_head = { .seq = head->seq, .time = head->time };
+	int rc = new_socket(k);
+
+	if (rc)
+		return rc;
+	b->err[0] = 0;
+	memcpy(nl_head.chain, head->chain.b, sizeof(nl_head.chain));
+	rc = b->link.no_ring ? bind_with(k, &nl_head, 0) : bind_best(k, &nl_head);
+	b->batch_limit = k->bound.batch_limit;
+	b->caches = k->bound.cache && !b->link.no_cache;
+	b->topics = NULL;
+	/* the first release knows neither */
+	k->no_trains = b->link.no_offload || !b->batch_limit;
+	return nl_failed(k, "cannot bind", rc);
+}
+
+static int kernel_executed(struct pbft_backend *b, u64 seq,
+			   const struct pbft_result *results, u32 count)
+{
+	struct kernel *k = to_kernel(b);
+
+	return post_failed(k, "cannot send results",
+			   pbft_nl_executed(k->nl, k->bound.id, seq, results,
+					    count, b->room, b->topics));
+}
+
+static int kernel_checkpointed(struct pbft_backend *b, u64 seq,
+			       const struct pbft_digest *root)
+{
+	struct kernel *k = to_kernel(b);
+
+	return post_failed(k, "cannot send a checkpoint's digest",
+			   pbft_nl_checkpointed(k->nl, k->bound.id, seq, root->b));
+}
+
+static int kernel_state_installed(struct pbft_backend *b, u64 seq,
+				  const struct pbft_digest *root)
+{
+	struct kernel *k = to_kernel(b);
+
+	pbft_standing_synced(&b->standing, seq);
+	return post_failed(k, "cannot tell that the state is installed",
+			   pbft_nl_state_installed(k->nl, k->bound.id, seq,
+						   root->b));
+}
+
+static int kernel_read_done(struct pbft_backend *b, const struct pbft_read *read,
+			    const struct pbft_read_answer *ans)
+{
+	struct kernel *k = to_kernel(b);
+
+	return post_failed(k, "cannot answer a read",
+			   pbft_nl_read_done(k->nl, k->bound.id, read, ans, b->topics));
+}
+
+/* For show only: if it is lost, the next one comes soon. */
+static int kernel_progress(struct pbft_backend *b, const struct pbft_xfer_progress *p)
+{
+	struct kernel *k = to_kernel(b);
+
+	pbft_nl_fetch_progress(k->nl, k->bound.id, p->seq, p->done, p->total);
+	return 0;
+}
+
+static void kernel_usage(struct pbft_backend *b, u64 seq, const struct pbft_nl_usage *usage)
+{
+	pbft_nl_usage(to_kernel(b)->nl, to_kernel(b)->bound.id, seq, usage);
+}
+
+static int kernel_recovery(struct pbft_backend *b, const struct pbft_recovery_report *r)
+{
+	const struct pbft_nl_recovery nl = pbft_recovery_shown(r);
+	struct kernel *k = to_kernel(b);
+
+	return post_failed(k, "cannot tell how far the recovery is",
+			   pbft_nl_recovery(k->nl, k->bound.id, &nl));
+}
+
+/* The bound socket does not wait for answers. */
+static int open_admin(struct kernel *k)
+{
+	return k->admin ? 0 : pbft_nl_open(&k->admin, k->b.err, sizeof(k->b.err));
+}
+
+/* The instance as it is now, to be freed; NULL: it cannot be told, and need not be. */
+static struct pbft_nl_instance *kernel_instance(struct pbft_backend *b)
+{
+	struct kernel *k = to_kernel(b);
+	struct pbft_nl_instance *inst = NULL;
+
+	if (open_admin(k) || pbft_nl_get(k->admin, k->name, &inst))
+		inst = NULL;
+	k->b.err[0] = 0;
+	return inst;
+}
+
+static int kernel_add_limit_clients(struct pbft_backend *b)
+{
+	struct pbft_nl_instance *inst = kernel_instance(b);
+	struct kernel *k = to_kernel(b);
+	int rc = inst ? 0 : -EAGAIN;
+
+	if (inst && !inst->cluster.limit_clients) {
+		const struct pbft_nl_setup setup = {
+			.cluster = &inst->cluster, .self = b->self, .service = inst->service,
+		};
+
+		rc = pbft_cluster_add_limit_clients(&inst->cluster) ?:
+		     pbft_nl_set(k->admin, k->name, &setup);
+	}
+	pbft_nl_instance_free(inst);
+	return rc;
+}
+
+static bool kernel_survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
+{
+	struct kernel *k = to_kernel(b);
+	bool told = !open_admin(k) && !pbft_nl_survey(k->admin, k->name, s, ask);
+
+	b->err[0] = 0;
+	return told;
+}
+
+static u64 kernel_stable(struct pbft_backend *b)
+{
+	struct pbft_nl_instance *inst = kernel_instance(b);
+	u64 stable = inst ? inst->st.stable : 0;
+
+	pbft_nl_instance_free(inst);
+	return stable;
+}
+
+static int kernel_look_at_keys(struct pbft_backend *b)
+{
+	struct pbft_nl_instance *inst = kernel_instance(b);
+
+	if (!inst)
+		return -EAGAIN;
+	b->generation = inst->st.key_id;
+	pbft_nl_instance_free(inst);
+	return 0;
+}
+
+static int kernel_set_key(struct pbft_backend *b, u8 generation)
+{
+	struct kernel *k = to_kernel(b);
+	int rc = open_admin(k);
+
+	if (!rc && pbft_nl_set_key(k->admin, k->name, generation)) {
+		snprintf(b->err, sizeof(b->err), "instance %s: %s", k->name,
+			 pbft_nl_error(k->admin));
+		rc = -EIO;
+	}
+	return rc;
+}
+
+static void send_train(struct pbft_trains *all, u32 peer, const void *data, u32 len, u32 each)
+{
+	struct kernel *k = container_of(all, struct kernel, trains);
+
+	pbft_nl_peer_send_train(k->nl, k->bound.id, peer, data, len, each);
+}
+
+static void kernel_peer_send(struct pbft_backend *b, u32 peer, const void *data,
+			     u32 len)
+{
+	if (peer < PBFT_N_MAX)
+		pbft_trains_add(&to_kernel(b)->trains, peer, data, len);
+}
+
+static u32 kernel_peer_mtu(struct pbft_backend *b)
+{
+	return to_kernel(b)->bound.peer_mtu;
+}
+
+static int kernel_fd(struct pbft_backend *b)
+{
+	return pbft_nl_fd(to_kernel(b)->nl);
+}
+
+static u64 kernel_deadline(struct pbft_backend *b)
+{
+	return U64_MAX;
+}
+
+static int take_turn(struct kernel *k)
+{
+	struct pbft_backend *b = &k->b;
+	int n = pbft_nl_dispatch(k->nl, &daemon_ops, k, TURN_MAX);
+
+	if (n == -ENETDOWN || n == -ENOBUFS) {
+		pbft_log(LOG_WARNING, "instance %s: %s", k->name,
+			 pbft_nl_error(k->nl));
+		b->lost = true;
+		return 0;
+	}
+	if (n < 0)
+		return nl_failed(k, "the binding is lost", n);
+	pbft_app_settle(b->app);
+	return b->err[0] ? -EPROTO : n;
+}
+
+/* The caller's next wait ends at once for what has come meanwhile, and wakes nobody. */
+static void look_out(struct kernel *k, u64 woke)
+{
+	pbft_spin_end(&k->spin, woke);
+	while (pbft_spin_on(&k->spin, now_ns()) && !pbft_nl_pending(k->nl))
+		;
+}
+
+static int kernel_poll(struct pbft_backend *b)
+{
+	struct kernel *k = to_kernel(b);
+	u64 woke = k->spin.limit ? now_ns() : 0;
+	int n, rc;
+
+	pbft_nl_gather(k->nl);
+	k->trains.open = !k->no_trains;
+	n = take_turn(k);
+	pbft_trains_leave(&k->trains);
+	rc = post_failed(k, "cannot send results", pbft_nl_flush(k->nl));
+	if (n > 0 && k->spin.limit)
+		look_out(k, woke);
+	return rc ?: n;
+}
+
+static bool kernel_doze(struct pbft_backend *b, int ms)
+{
+	return pbft_nl_doze(to_kernel(b)->nl, ms);
+}
+
+static void kernel_tick(struct pbft_backend *b, u64 now)
+{
+	if (pbft_standing_tick(&b->standing, b, now))
+		b->mute = !b->standing.votes;
+}
+
+static void kernel_close(struct pbft_backend *b)
+{
+	struct kernel *k = to_kernel(b);
+
+	pbft_nl_close(k->admin);
+	pbft_nl_close(k->nl);
+	free(k);
+}
+
+static const struct pbft_backend_ops kernel_ops = {
+	.bind = kernel_bind,
+	.executed = kernel_executed,
+	.checkpointed = kernel_checkpointed,
+	.state_installed = kernel_state_installed,
+	.read_done = kernel_read_done,
+	.progress = kernel_progress,
+	.recovery = kernel_recovery,
+	.usage = kernel_usage,
+	.instance = kernel_instance,
+	.add_limit_clients = kernel_add_limit_clients,
+	.survey = kernel_survey,
+	.votes = kernel_votes,
+	.stable = kernel_stable,
+	.look_at_keys = kernel_look_at_keys,
+	.set_key = kernel_set_key,
+	.peer_send = kernel_peer_send,
+	.peer_mtu = kernel_peer_mtu,
+	.fd = kernel_fd,
+	.deadline = kernel_deadline,
+	.poll = kernel_poll,
+	.doze = kernel_doze,
+	.tick = kernel_tick,
+	.close = kernel_close,
+};
+
+int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
+			size_t errlen)
+{
+	struct kernel *k;
+	int rc;
+
+	if (!name[0] || strlen(name) > PBFT_NAME_MAX) {
+		snprintf(err, errlen, "an instance's name has 1 to %d bytes",
+			 PBFT_NAME_MAX);
+		return -EINVAL;
+	}
+	k = calloc(1, sizeof(*k));
+	if (!k) {
+		snprintf(err, errlen, "out of memory");
+		return -ENOMEM;
+	}
+	strcpy(k->name, name);
+	k->b.ops = &kernel_ops;
+	k->trains.send = send_train;
+	rc = pbft_nl_open(&k->nl, err, errlen);
+	if (!rc)
+		rc = identify(k, &k->b, err, errlen);
+	if (rc) {
+		kernel_close(&k->b);
+		return rc;
+	}
+	*out = &k->b;
+	return 0;
+}

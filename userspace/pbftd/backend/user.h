@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The backend that hosts a replica in this process: what its files share. */
+#ifndef PBFTD_BACKEND_USER_H
+#define PBFTD_BACKEND_USER_H
+
+#include "pbftd/app/app.h"
+#include "lib/journal/file.h"
+#include "lib/netlink/netlink.h"
+#include "user_events.h"
+
+struct user {
+	struct pbft_backend b;
+	const struct pbft_user_opts *opts;
+	struct pbft_cluster *cluster;
+	struct pbft_replica_ops ops;
+	struct pbft_replica *replica;
+	struct pbft_replica_stats stats;
+	struct pbft_tell tell;
+	int journal_fd;
+	const char *journal;
+	enum pbft_journal_was journal_was;
+	bool began;		/* it was bound, and may have been heard */
+	struct pbft_nl_recovery recovery;
+	struct pbft_control *control;	/* NULL: there is none */
+	struct pbft_store_req reqs[PBFT_BATCH_MAX];
+};
+
+static inline struct user *to_user(struct pbft_backend *b)
+{
+	return container_of(b, struct user, b);
+}
+
+/* ---- user_instance.c: the replica as an instance in the kernel would be ----------- */
+
+void pbft_user_status(struct user *u, struct pbft_nl_status *st);
+struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b);
+/* Go on with @c, which is taken over in any case. Return 0, or -errno with a sentence in @err. */
+int pbft_user_set(struct user *u, struct pbft_cluster *c, char *err, size_t errlen);
+int pbft_user_follow(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
+int pbft_user_add_limit_clients(struct pbft_backend *b);
+int pbft_user_reload(struct pbft_backend *b, char *err, size_t errlen);
+
+#endif /* PBFTD_BACKEND_USER_H */

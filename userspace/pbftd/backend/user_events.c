@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The events of a userspace replica, in its log. */
+#include "pbftd/app/app.h"
+#include "lib/util/clock.h"
+#include "lib/log/log.h"
+#include "user_events.h"
+
+#define TELL_EVERY	NSEC_PER_SEC
+#define LOOK_EVERY	(250 * NSEC_PER_MSEC)
+
+static void evidence(struct pbft_tell *t, u32 who)
+{
+	if (who < 64 && !(t->evidence & BIT_ULL(who)))
+		pbft_log(LOG_WARNING, "replica %u is provably faulty", who);
+	t->evidence |= who < 64 ? BIT_ULL(who) : 0;
+}
+
+void pbft_tell_event(struct pbft_tell *t, const struct pbft_out *ev)
+{
+	unsigned long long view = ev->view, seq = ev->head.seq;
+	struct pbft_status st;
+
+	switch (ev->code) {
+	case PBFT_EV_VIEW_CHANGE:
+		pbft_log(LOG_NOTICE, "left for view %llu", view);
+		break;
+	case PBFT_EV_NEW_VIEW:
+		pbft_log(LOG_NOTICE, "entered view %llu", view);
+		break;
+	case PBFT_EV_STABLE:
+		pbft_log(LOG_DEBUG, "checkpoint %llu is stable", seq);
+		break;
+	case PBFT_EV_QUORUM_LOST:
+		pbft_log(LOG_WARNING, "as primary: batches do not commit, the quorum is lost");
+		break;
+	case PBFT_EV_RECOVERED:
+		pbft_log(LOG_NOTICE, "recovered: taking part in votes again");
+		break;
+	case PBFT_EV_FORGOT:
+		pbft_log(LOG_WARNING, "other replicas have heard promises of this one that it does not know of: an old copy of its journal or memory? It goes on as one that has forgotten");
+		break;
+	case PBFT_EV_EVIDENCE:
+		evidence(t, ev->client);
+		break;
+	case PBFT_EV_BEHIND:
+	case PBFT_EV_SYNCED:
+	case PBFT_EV_DIFFERS:	/* standing.c says so */
+		break;
+	case PBFT_EV_STOPPED:
+		pbft_replica_status(t->replica, &st);
+		pbft_log(LOG_ERR, "stopped: %s", st.reason ? st.reason : "?");
+		break;
+	}
+}
+
+/* Who has lost its database begins with the first generation of its keys. */
+static void look_at_keys(struct pbft_tell *t, u64 now, struct pbft_app *app,
+			 const struct pbft_replica_signs *signs)
+{
+	const u64 fresh = signs->outdated & ~t->outdated;
+	u32 i;
+
+	for (i = 0; i < PBFT_N_MAX; i++)
+		if (fresh & BIT_ULL(i))
+			pbft_log(LOG_WARNING, "replica %u is not heard: it uses generation %u of its keys, and has used %u before, as after the loss of its database. It is told; if it stays away, start it with --generation %u",
+				 i, signs->old_generation[i], signs->generation[i],
+				 signs->generation[i]);
+	t->outdated = signs->outdated;
+	for (i = 0; i < PBFT_N_MAX && now - t->told_at > TELL_EVERY; i++)
+		if (t->outdated & BIT_ULL(i))
+			pbft_app_outdated(app, i, signs->generation[i]);
+	if (now - t->told_at > TELL_EVERY)
+		t->told_at = now;
+}
+
+bool pbft_tell_votes(const struct pbft_tell *t)
+{
+	struct pbft_status st;
+
+	pbft_replica_status(t->replica, &st);
+	return !st.mute && !st.asking && !st.stopped;
+}
+
+void pbft_tell_tick(struct pbft_tell *t, u64 now, struct pbft_app *app)
+{
+	struct pbft_replica_signs signs;
+
+	if (now - t->looked_at < LOOK_EVERY)
+		return;
+	t->looked_at = now;
+	pbft_replica_signs(t->replica, &signs);
+	look_at_keys(t, now, app, &signs);
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Tells the operator when the cluster file of -c is not the one that the daemon goes by. */
+#include "lib/log/log.h"
+#include "node_config.h"
+
+/* The first line of @text that @other does not have in its place; NULL: the texts are equal. */
+static const char *first_difference(const char *text, const char *other)
+{
+	const char *line = text;
+
+	for (; *text == *other; text++, other++) {
+		if (!*text)
+			return NULL;
+		if (*text == '\n')
+			line = text + 1;
+	}
+	return line;
+}
+
+/* A revoked client leaves the file some time after the change, and not by a change of its own. */
+static char *text_without_revoked(const struct pbft_cluster *c)
+{
+	struct pbft_cluster *copy;
+	u32 kept = 0;
+	char *text;
+
+	if (pbft_cluster_copy(&copy, c, NULL, 0))
+		return NULL;
+	for (u32 i = 0; i < copy->n_clients; i++)
+		if (!copy->clients[i].removed)
+			copy->clients[kept++] = copy->clients[i];
+	copy->n_clients = kept;
+	text = pbft_cluster_text(copy);
+	pbft_cluster_close(copy);
+	return text;
+}
+
+static void warn_if_edited(const struct pbft_papers *p, const struct pbft_cluster *given)
+{
+	char *text = text_without_revoked(given), *own = text_without_revoked(p->cluster);
+	const char *line = text && own ? first_difference(text, own) : NULL;
+
+	if (line)
+		pbft_log(LOG_WARNING, "%s was edited, first at \"%.*s\", which has no effect: the daemon uses %s/cluster.conf, and only pbftctl change modifies that",
+			 p->o->user.cluster_path, (int)strcspn(line, "\n"), line, p->dir);
+	free(text);
+	free(own);
+}
+
+void pbft_given_file_check(const struct pbft_papers *p)
+{
+	const char *path = p->o->user.cluster_path;
+	const struct pbft_cluster *own = p->cluster;
+	struct pbft_cluster *given;
+	struct stat sb;
+
+	if (!p->own || stat(path, &sb) || !S_ISREG(sb.st_mode) ||
+	    pbft_cluster_open(&given, path, NULL, 0))
+		return;
+	if (given->cfg.cluster == own->cfg.cluster && given->cfg.epoch == own->cfg.epoch &&
+	    given->change == own->change)
+		warn_if_edited(p, given);
+	else if (given->cfg.epoch <= own->cfg.epoch && given->change <= own->change)
+		pbft_log(LOG_WARNING, "%s is out of date (epoch %u, change %u) and has no effect: the daemon uses %s/cluster.conf (epoch %u, change %u), and a restore must begin with that file",
+			 path, given->cfg.epoch, given->change, p->dir, own->cfg.epoch, own->change);
+	pbft_cluster_close(given);
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Watches the key file while the daemon runs. With administrators each epoch writes a new key into
+ * it, so a tool that restores the file leaves the only copy of that key in this process.
+ */
+#include <pbft/key.h>
+
+#include "lib/util/clock.h"
+#include "lib/log/log.h"
+#include "node_config.h"
+
+static bool unchanged(const struct stat *a, const struct stat *b)
+{
+	return a->st_dev == b->st_dev && a->st_ino == b->st_ino && a->st_size == b->st_size &&
+	       !memcmp(&a->st_ctim, &b->st_ctim, sizeof(a->st_ctim));
+}
+
+static bool has_our_key(const struct pbft_papers *p, const struct stat *sb)
+{
+	char err[PBFT_ERR_MAX];
+	u8 key[32];
+	const bool same = S_ISREG(sb->st_mode) &&
+			  !pbft_key_load(p->o->user.key_path, true, key, err, sizeof(err)) &&
+			  !memcmp(key, p->key, sizeof(key));
+
+	explicit_bzero(key, sizeof(key));
+	return same;
+}
+
+/* The file is left alone, because it may now hold the only copy of another key. */
+static int save_key(struct pbft_papers *p)
+{
+	const char *path = p->o->user.key_path;
+	int rc = 0;
+
+	if (pbft_papers_live(p) && p->own)
+		rc = pbft_papers_save_key(p, PBFT_RUNNING_KEY, p->key);
+	if (p->key_file.differs)
+		return rc;
+	if (!pbft_papers_live(p) || !p->own)
+		pbft_log(LOG_WARNING, "the key file %s no longer has the key that this replica uses: its next start will fail unless the cluster file changes too",
+			 path);
+	else if (rc)
+		pbft_log(LOG_ERR, "the key file %s no longer has the key that this replica uses, which is lost when the daemon ends: %s",
+			 path, p->err);
+	else
+		pbft_log(LOG_WARNING, "the key file %s no longer has the key that this replica uses: the key is saved in %s/" PBFT_RUNNING_KEY "; copy it back, and keep other programs from restoring the key file",
+			 path, p->dir);
+	return rc;
+}
+
+void pbft_key_file_check(struct pbft_papers *p, u64 now)
+{
+	struct pbft_key_file *f = &p->key_file;
+	struct stat sb = { 0 };
+	bool same;
+	int rc = 0;
+
+	if (!f->watched || !p->self || now < f->check_at)
+		return;
+	f->check_at = now + NSEC_PER_SEC;
+	if (stat(p->o->user.key_path, &sb))
+		sb = (struct stat){ .st_size = -1 };
+	if (unchanged(&sb, &f->seen))
+		return;
+	same = has_our_key(p, &sb);
+	if (!same)
+		rc = save_key(p);
+	else if (f->differs && pbft_papers_live(p))
+		rc = pbft_papers_shred_key(p, PBFT_RUNNING_KEY);
+	f->differs = !same;
+	if (!rc)
+		f->seen = sb;
+}

@@ -1,0 +1,407 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/netlink/control_socket.h"
+#include "lib/crypto/crypto.h"
+#include "lib/util/file.h"
+#include "lib/log/log.h"
+#include "node_config.h"
+
+#define CLUSTER_FILE	"cluster.conf"
+#define NEXT_KEY	"next.key"
+
+struct path {
+	char s[PATH_MAX];
+};
+
+static struct path in_dir(const char *dir, const char *name)
+{
+	struct path path;
+
+	snprintf(path.s, sizeof(path.s), "%s/%s", dir, name);
+	return path;
+}
+
+static int failed(struct pbft_papers *p, const char *path, int rc)
+{
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "%.300s cannot be written: %s", path, strerror(-rc));
+	return rc;
+}
+
+static int have_dir(const struct pbft_papers *p)
+{
+	return mkdir(p->dir, 0700) ? 0 : pbft_file_sync_name(p->dir);
+}
+
+static int put(struct pbft_papers *p, const char *path, const void *data, size_t len)
+{
+	return failed(p, path, have_dir(p) ?: pbft_file_replace(path, data, len));
+}
+
+/* Derived once, so that a later failure in libcrypto is not mistaken for a key of no member. */
+static int derive_sign_key(struct pbft_papers *p, u8 sign_key[32], const u8 key[32])
+{
+	const int rc = pbft_sign_key(sign_key, key);
+
+	if (rc)
+		snprintf(p->err, sizeof(p->err),
+			 "cannot derive the SignKey: libcrypto lacks Ed25519 or memory");
+	return rc;
+}
+
+/* ---- opening --------------------------------------------------------------------------- */
+
+#define refuse(p, rc, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), rc)
+
+/* Is @key that of a member in the later of our two cluster files? Return 1, 0 or -errno. */
+static int is_member_key(struct pbft_papers *p, const u8 key[32])
+{
+	struct pbft_cluster *own;
+	u8 sign_key[32];
+	int ret = derive_sign_key(p, sign_key, key) ?:
+		  pbft_cluster_open(&own, in_dir(p->dir, CLUSTER_FILE).s, p->err, sizeof(p->err));
+
+	if (ret)
+		return ret;
+	ret = !!pbft_cluster_member(p->cluster->change > own->change ||
+				    p->cluster->cfg.epoch > own->cfg.epoch ? p->cluster : own, sign_key);
+	pbft_cluster_close(own);
+	return ret;
+}
+
+/* An earlier run has saved its key if the key file lost it. A member's key in the file goes first. */
+static int load_key(struct pbft_papers *p)
+{
+	const struct path saved = in_dir(p->dir, PBFT_RUNNING_KEY);
+	const struct pbft_user_opts *u = &p->o->user;
+	int ret = pbft_key_load(u->key_path, u->lax_key, p->key, p->err, sizeof(p->err));
+	struct stat sb;
+
+	p->key_file.watched = stat(u->key_path, &sb) || S_ISREG(sb.st_mode);
+	if (!p->o->db || access(saved.s, F_OK))
+		return ret;
+	p->key_file.differs = true;
+	ret = ret ? 0 : is_member_key(p, p->key);
+	if (ret)
+		return min(ret, 0);
+	pbft_log(LOG_WARNING, "the key file %s does not have the key of a member: using %s",
+		 u->key_path, saved.s);
+	return pbft_key_load(saved.s, true, p->key, p->err, sizeof(p->err));
+}
+
+static int load_next_key(struct pbft_papers *p)
+{
+	int rc = pbft_key_load(in_dir(p->dir, NEXT_KEY).s, true, p->next_key, p->err, sizeof(p->err));
+
+	/* the same as the present one: a crash came before it was removed */
+	p->has_next = !rc && memcmp(p->next_key, p->key, sizeof(p->key));
+	if (rc)
+		return rc == -ENOENT ? 0 : rc;
+	return derive_sign_key(p, p->next_sign_key, p->next_key);
+}
+
+/* An epoch that the log has made has new keys. To go to any other would cost the journal. */
+static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluster *own)
+{
+	for (u32 i = 0; i < given->n_replicas; i++)
+		if (!pbft_cluster_member(own, given->replicas[i].sign_key))
+			return false;
+	return given->cfg.epoch > own->cfg.epoch;
+}
+
+/* An administrator may bring the file of a later epoch. Who has a key for the next one goes there. */
+static int load_own(struct pbft_papers *p)
+{
+	const struct path path = in_dir(p->dir, CLUSTER_FILE);
+	struct pbft_cluster *own;
+	int rc;
+
+	if (!p->o->db || access(path.s, F_OK))
+		return 0;
+	rc = load_next_key(p) ?: pbft_cluster_open(&own, path.s, p->err, sizeof(p->err));
+	if (rc)
+		return rc;
+	p->founded = true;
+	if (is_edited(p->cluster, own)) {
+		pbft_cluster_close(own);
+		return refuse(p, -EINVAL, "%s: its Epoch was raised by hand: use pbftctl change, or a new database and journal",
+			      p->o->user.cluster_path);
+	}
+	p->own = own->cfg.cluster == p->cluster->cfg.cluster &&
+		 (own->cfg.epoch + p->has_next >= p->cluster->cfg.epoch);
+	if (p->own)
+		swap(p->cluster, own);
+	pbft_cluster_close(own);
+	pbft_given_file_check(p);
+	/* it has slept for longer, and others know it by the key that it made before */
+	if (!p->own && p->has_next && pbft_cluster_member(p->cluster, p->next_sign_key))
+		return pbft_papers_turn_key(p);
+	return 0;
+}
+
+static int find_self(struct pbft_papers *p)
+{
+	const struct pbft_user_opts *u = &p->o->user;
+	const struct pbft_node *node;
+	u8 public_key[32];
+
+	node = pbft_pubkey(public_key, p->key) ? NULL : pbft_cluster_by_key(p->cluster, public_key);
+	if (!pbft_papers_live(p)) {
+		p->self = node;
+		return u->self >= 0 || pbft_papers_vote(p) ? 0 :
+		       refuse(p, -EKEYREJECTED, "%s: the key is not one of a replica in %s", u->key_path,
+			      u->cluster_path);
+	}
+	if (derive_sign_key(p, p->sign_key, p->key))
+		return -EIO;
+	p->self = pbft_cluster_member(p->cluster, p->sign_key);
+	if (node && !p->self && !p->own)
+		return refuse(p, -EKEYREJECTED, "%s: no replica has the SignKey of %s: pbftctl pubkey --sign prints it",
+			      u->cluster_path, u->key_path);
+	if (!u->journal)
+		return refuse(p, -EINVAL, "a cluster with an [Admin] needs --journal: each epoch begins there");
+	return 0;
+}
+
+int pbft_papers_open(struct pbft_papers *p, const struct options *o)
+{
+	const struct pbft_user_opts *u = &o->user;
+
+	p->o = o;
+	if (o->db && snprintf(p->dir, sizeof(p->dir), "%s/" PBFT_MEMBERS_DIR, o->db) >= (int)sizeof(p->dir))
+		return refuse(p, -ENAMETOOLONG, "--db: the name is too long");
+	return pbft_cluster_open(&p->cluster, u->cluster_path, p->err, sizeof(p->err)) ?:
+	       load_key(p) ?:
+	       pbft_cluster_hides(p->cluster, p->key, p->err, sizeof(p->err)) ?:
+	       load_own(p) ?: find_self(p);
+}
+
+void pbft_papers_close(struct pbft_papers *p)
+{
+	pbft_cluster_close(p->cluster);
+	explicit_bzero(p, sizeof(*p));
+}
+
+/* ---- the cluster file, statements ---------------------------------------------------- */
+
+int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c)
+{
+	const struct path path = in_dir(p->dir, CLUSTER_FILE);
+	char *text = pbft_cluster_text(c);
+	struct pbft_cluster *copy;
+	int rc = text ? put(p, path.s, text, strlen(text)) : failed(p, path.s, -ENOMEM);
+
+	rc = rc ?: pbft_cluster_copy(&copy, c, p->err, sizeof(p->err));
+	free(text);
+	if (rc)
+		return rc;
+	pbft_cluster_close(p->cluster);
+	p->cluster = copy;
+	p->own = true;
+	p->founded = true;
+	p->self = pbft_cluster_member(copy, p->sign_key);
+	pbft_given_file_check(p);
+	return 0;
+}
+
+int pbft_papers_release(struct pbft_papers *p, bool released)
+{
+	const struct path path = in_dir(p->o->db, PBFT_RELEASED_FILE);
+
+	if (released == !access(path.s, F_OK))
+		return 0;
+	if (released)
+		return put(p, path.s, "", 0);
+	return failed(p, path.s, unlink(path.s) ? -errno : pbft_file_sync_name(path.s));
+}
+
+static const char *const kind_names[PBFT_TOPIC_KINDS] = {
+	[PBFT_FOUNDING] = "founding",
+	[PBFT_CLOSING] = "closing",
+	[PBFT_FAILURE] = "failure",
+	[PBFT_FAILURE_UNANIMOUS] = "failure-unanimous",
+	[PBFT_CRASH_REPORT] = "report-crash",
+	[PBFT_RESOURCE_REPORT] = "report-resource",
+	[PBFT_REQUIREMENTS] = "requirements",
+};
+
+static bool is_failure(u32 kind)
+{
+	return kind - PBFT_FAILURE < PBFT_FAILURE_KINDS;
+}
+
+/* @t may come from anybody. No file has the name of an unknown kind. */
+static struct path path_of(const char *dir, struct pbft_topic t)
+{
+	const u32 kind = le16_to_cpu(t.kind);
+	char name[64] = "unknown";
+
+	if (is_failure(kind))
+		snprintf(name, sizeof(name), "%s.%llu.%u", kind_names[kind],
+			 (unsigned long long)le64_to_cpu(t.batch), le16_to_cpu(t.operation));
+	else if (kind < PBFT_TOPIC_KINDS)
+		snprintf(name, sizeof(name), "%s.%u", kind_names[kind], le32_to_cpu(t.epoch));
+	return in_dir(dir, name);
+}
+
+bool pbft_papers_topic_of(const struct pbft_papers *p, const char *name, struct pbft_topic *topic)
+{
+	unsigned long long batch;
+	unsigned short operation;
+	char kind_name[32];
+
+	if (sscanf(name, "%31[^.].%llu.%hu", kind_name, &batch, &operation) != 3)
+		return false;
+	for (u32 kind = PBFT_FAILURE; is_failure(kind); kind++) {
+		if (strcmp(kind_name, kind_names[kind]))
+			continue;
+		*topic = pbft_topic(p->cluster, kind);
+		topic->batch = cpu_to_le64(batch);
+		topic->operation = cpu_to_le16(operation);
+		return true;
+	}
+	return false;
+}
+
+int pbft_papers_show(struct pbft_papers *p, const struct pbft_statement *s)
+{
+	const struct path path = path_of(p->dir, s->topic);
+
+	memset(&p->held, 0, sizeof(p->held));	/* it may take that one's place */
+	return failed(p, path.s, have_dir(p) ?: pbft_file_replace_lightly(path.s, s, le32_to_cpu(s->len)));
+}
+
+int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s)
+{
+	const int rc = put(p, path_of(p->dir, s->topic).s, s, le32_to_cpu(s->len));
+
+	if (!rc)
+		p->held = s->topic;
+	return rc;
+}
+
+void pbft_papers_withdraw(struct pbft_papers *p, struct pbft_topic topic)
+{
+	unlink(path_of(p->dir, topic).s);
+}
+
+static int read_statement(const char *dir, struct pbft_topic topic, struct pbft_statement **s)
+{
+	size_t len;
+	u8 *data;
+	const int rc = pbft_file_read(path_of(dir, topic).s, PBFT_STATEMENT_MAX, &data, &len);
+
+	*s = !rc && pbft_statement_of(data, len, topic) ? (void *)data : NULL;
+	if (!*s)
+		free(data);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+int pbft_papers_load(struct pbft_papers *p, struct pbft_topic topic, struct pbft_statement **s)
+{
+	const int rc = read_statement(p->dir, topic, s);
+
+	return rc ? refuse(p, rc, "%.300s cannot be read: %s", path_of(p->dir, topic).s,
+			   strerror(-rc)) : 0;
+}
+
+struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic topic)
+{
+	struct pbft_statement *s;
+
+	read_statement(dir, topic, &s);
+	return s;
+}
+
+/* ---- keys ------------------------------------------------------------------------------ */
+
+int pbft_papers_save_key(struct pbft_papers *p, const char *name, const u8 key[32])
+{
+	char text[PBFT_KEY_TEXT_LEN + 1];
+	int rc;
+
+	pbft_key_to_text(text, key);
+	rc = put(p, in_dir(p->dir, name).s, text, PBFT_KEY_TEXT_LEN);
+	explicit_bzero(text, sizeof(text));
+	return rc;
+}
+
+int pbft_papers_make_key(struct pbft_papers *p)
+{
+	int rc;
+
+	if (p->has_next)
+		return 0;
+	rc = failed(p, in_dir(p->dir, NEXT_KEY).s, pbft_genkey(p->next_key)) ?:
+	     derive_sign_key(p, p->next_sign_key, p->next_key) ?:
+	     pbft_papers_save_key(p, NEXT_KEY, p->next_key);
+	p->has_next = !rc;
+	return rc;
+}
+
+/* In place and by one write: a new file would leave the old bytes on the disk. */
+static int overwrite(int fd, const u8 *key)
+{
+	struct stat sb;
+	ssize_t len, n;
+	char *text;
+	int rc;
+
+	if (fstat(fd, &sb))
+		return -errno;
+	len = max_t(ssize_t, sb.st_size, PBFT_KEY_TEXT_LEN + 1);
+	text = malloc(len);
+	if (!text)
+		return -ENOMEM;
+	pbft_key_to_text(text, key);
+	memset(text + PBFT_KEY_TEXT_LEN, '\n', len - PBFT_KEY_TEXT_LEN);
+	n = pwrite(fd, text, len, 0);
+	rc = n < 0 || fsync(fd) ? -errno : n < len ? -ENOSPC : 0;
+	explicit_bzero(text, len);
+	free(text);
+	return rc;
+}
+
+static int overwrite_file(const char *path, const u8 *key)
+{
+	int fd = open(path, O_WRONLY | O_CLOEXEC), rc;
+
+	if (fd < 0)
+		return -errno;
+	rc = overwrite(fd, key);
+	close(fd);
+	return rc;
+}
+
+int pbft_papers_turn_key(struct pbft_papers *p)
+{
+	const char *path = p->o->user.key_path;
+	int rc = failed(p, path, overwrite_file(path, p->next_key));
+
+	if (rc)
+		return rc;
+	memcpy(p->key, p->next_key, sizeof(p->key));
+	memcpy(p->sign_key, p->next_sign_key, sizeof(p->sign_key));
+	return pbft_papers_shred_key(p, PBFT_RUNNING_KEY) ?: pbft_papers_drop_key(p);
+}
+
+/* What a crash may leave of the file is a key that nobody knows, and so as good as a new one. */
+int pbft_papers_shred_key(struct pbft_papers *p, const char *name)
+{
+	const struct path path = in_dir(p->dir, name);
+	u8 noise[32];
+	int rc = pbft_genkey(noise) ?: overwrite_file(path.s, noise);
+
+	unlink(path.s);
+	return failed(p, path.s, rc == -ENOENT ? 0 : rc);
+}
+
+int pbft_papers_drop_key(struct pbft_papers *p)
+{
+	p->has_next = false;
+	explicit_bzero(p->next_key, sizeof(p->next_key));
+	return pbft_papers_shred_key(p, NEXT_KEY);
+}

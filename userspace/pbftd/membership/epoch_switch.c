@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * From one epoch to the next, in this order: the closing is on record, the replica is down, the
+ * journal begins anew, the key is replaced, then the cluster file, then the database's epoch.
+ * After a crash each step finds those before it done.
+ */
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/journal/epoch.h"
+#include "lib/log/log.h"
+#include "pbftd/config/node_config.h"
+
+/* ---- before READY ---------------------------------------------------------------------- */
+
+static int have_journal(struct pbft_papers *p)
+{
+	const struct pbft_user_opts *u = &p->o->user;
+	enum pbft_journal_was was;
+	struct stat sb;
+	int fd;
+
+	if (!u->journal) {
+		snprintf(p->err, sizeof(p->err), "there is no --journal");
+		return -EINVAL;
+	}
+	if (!stat(u->journal, &sb) && (sb.st_size || !S_ISREG(sb.st_mode)))
+		return 0;
+	fd = pbft_journal_file_open(u->journal, u->journal_size, &was, p->err, sizeof(p->err));
+	return fd < 0 ? fd : close(fd);
+}
+
+static int may_write_key(struct pbft_papers *p)
+{
+	const char *path = p->o->user.key_path;
+	struct stat sb;
+	int rc = stat(path, &sb) || access(path, W_OK) ? -errno : S_ISREG(sb.st_mode) ? 0 : -ESPIPE;
+
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "%s cannot be overwritten with the next key: %s", path,
+			 strerror(-rc));
+	return rc;
+}
+
+int pbft_may_listen(struct pbft_papers *p, const struct pbft_node *then)
+{
+	char where[PBFT_ENDPOINT_TEXT_LEN];
+	int fd, rc;
+
+	if (pbft_papers_vote(p) && !p->no_endpoint &&
+	    !memcmp(&then->endpoint, &p->self->endpoint, then->endpoint_len))
+		return 0;
+	fd = socket(then->endpoint.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	rc = fd < 0 || bind(fd, (const void *)&then->endpoint, then->endpoint_len) ? -errno : 0;
+	if (fd >= 0)
+		close(fd);
+	pbft_endpoint_to_text(where, &then->endpoint);
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "cannot listen on %s: %s", where, strerror(-rc));
+	return rc;
+}
+
+int pbft_handover_prepare(struct pbft_papers *p, const struct pbft_cluster *next)
+{
+	return may_write_key(p) ?: pbft_may_listen(p, pbft_cluster_serial(next, p->self->serial)) ?:
+	       have_journal(p) ?:
+	       pbft_journal_file_fits(p->o->user.journal, &next->cfg, p->err, sizeof(p->err)) ?:
+	       pbft_papers_make_key(p);
+}
+
+/* ---- with the closing ------------------------------------------------------------------ */
+
+static int begin_journal(struct pbft_papers *p, struct pbft_store *st, const struct pbft_statement *s,
+			 const struct pbft_cluster *next, u32 self)
+{
+	struct pbft_log_head head = { .seq = le64_to_cpu(s->seq), .time = le64_to_cpu(s->time) };
+	struct pbft_config cfg = next->cfg;
+	struct pbft_digest state;
+
+	cfg.self = self;
+	memcpy(head.chain.b, s->chain, sizeof(head.chain));
+	memcpy(state.b, s->digest, sizeof(state));
+	return have_journal(p) ?:
+	       pbft_journal_file_begin(p->o->user.journal, &cfg, &head, &state,
+				       pbft_store_snapshot(st, head.seq, &state), p->err, sizeof(p->err));
+}
+
+/*
+ * A voter knows that it has promised nothing in the next epoch if it still has both keys, or a
+ * journal of this epoch that has forgotten nothing.
+ */
+static int cross(struct pbft_papers *p, struct pbft_store *st, const struct pbft_statement *s,
+		 const struct pbft_cluster *next)
+{
+	const struct pbft_node *then = p->self && p->has_next ?
+				       pbft_cluster_member(next, p->next_sign_key) : NULL;
+	const struct pbft_node *self = then ?: pbft_cluster_member(next, p->sign_key);
+	const char *journal = p->o->user.journal;
+	int rc = pbft_instance_down(p, false);
+
+	if (!rc && self && self->id < next->n_replicas &&
+	    (then || (journal && pbft_journal_file_remembers(journal, p->cluster->cfg.epoch))))
+		rc = begin_journal(p, st, s, next, self->id);
+	rc = rc ?: then ? pbft_papers_turn_key(p) : pbft_papers_drop_key(p);
+	rc = rc ?: pbft_papers_adopt(p, next);
+	if (!rc)
+		pbft_log(LOG_NOTICE, "epoch %u begins after batch %llu: %u replicas, %s%s",
+			 next->cfg.epoch, (unsigned long long)le64_to_cpu(s->seq), next->cfg.n,
+			 SURVIVED(&next->cfg), then ? "; this one has a new key" : "; this one keeps its key");
+	return rc;
+}
+
+/* 1: one epoch further; 0: there is no closing; or -errno. */
+static int step(struct pbft_papers *p, struct pbft_store *st)
+{
+	struct pbft_cluster *next = NULL;
+	struct pbft_statement *s;
+	int rc = pbft_papers_load(p, pbft_topic(p->cluster, PBFT_CLOSING), &s);
+
+	if (!s)
+		return rc;
+	rc = !memcmp(&s->topic, &p->held, sizeof(p->held)) ? 1 : pbft_statement_verify(s, p->cluster);
+	if (rc < 0)
+		snprintf(p->err, sizeof(p->err), "cannot verify the epoch certificate: %s",
+			 strerror(-rc));
+	if (rc > 0)
+		rc = pbft_cluster_open_text(&next, "the file of the next epoch", s->text, p->err, sizeof(p->err)) ?:
+		     cross(p, st, s, next) ?: 1;
+	pbft_cluster_close(next);
+	free(s);
+	return rc;
+}
+
+/* A voter whose journal is still of an earlier epoch may have voted in this one, with another journal. */
+static int forget(struct pbft_papers *p)
+{
+	struct pbft_config cfg = p->cluster->cfg;
+	const char *path = p->o->user.journal;
+	u32 epoch;
+
+	if (!path || pbft_journal_file_epoch(path, &epoch, p->err, sizeof(p->err)) || epoch >= cfg.epoch)
+		return 0;
+	cfg.self = p->self->id;
+	pbft_log(LOG_WARNING, "this replica cannot know what it has promised in epoch %u: it is mute at first",
+		 cfg.epoch);
+	return pbft_instance_down(p, false) ?:
+	       pbft_journal_file_begin(path, &cfg, NULL, NULL, false, p->err, sizeof(p->err));
+}
+
+int pbft_handover(struct pbft_papers *p, struct pbft_store *st)
+{
+	int rc;
+
+	while ((rc = step(p, st)) > 0)
+		;
+	if (rc || !pbft_papers_vote(p))
+		return rc ?: pbft_instance_down(p, true);
+	rc = pbft_store_move(st, p->cluster->cfg.epoch, p->self->id);
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "%s", st->err);
+	return rc ?: forget(p);
+}

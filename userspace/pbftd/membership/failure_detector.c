@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Which voters this one misses. Time counts only while our own state moves on. */
+#include "lib/log/log.h"
+#include "manager.h"
+
+/* It changes as long as the replica executes, or answers that it fetches a state. */
+static u64 mark(const struct pbft_survey *v, u32 id)
+{
+	if (!v->seen[id].is.authentic)
+		return 0;
+	return pbft_says(v, id, PBFT_RPF_FETCHING) && pbft_says(v, id, PBFT_RPF_BOUND) ?
+	       SAID(v, id, clock) : SAID(v, id, executed);
+}
+
+void pbft_roll_call(struct pbft_steward *s, u64 now)
+{
+	const u64 after = s->papers.cluster->replace_after;
+	char names[PBFT_REPLICAS_TEXT_LEN];
+	struct pbft_roll *r = &s->roll;
+	struct pbft_survey *v;
+	u64 missing = 0;
+
+	if (!after)
+		r->missing = 0;
+	if (!s->backend || !after || now - r->called_at < after / 8 || r->seq == s->st->head.seq)
+		return;
+	v = pbft_backend_survey(s->backend);
+	if (!v)
+		return;
+	for (u32 id = 0; id < v->n; id++) {
+		if (id == v->self || !r->called_at || r->voter[id].mark != mark(v, id))
+			r->voter[id].still = 0;
+		else
+			r->voter[id].still += min(now - r->called_at, after / 4);
+		r->voter[id].mark = mark(v, id);
+		missing |= (u64)(r->voter[id].still >= after) << id;
+	}
+	if (missing & ~r->missing)
+		pbft_log(LOG_WARNING, "missing for longer than ReplaceAfter: %s%s",
+			 pbft_replicas_to_text(names, missing),
+			 s->papers.cluster->n_standbys ? "" : "; there is no standby");
+	r->missing = missing;
+	r->called_at = now;
+	r->seq = s->st->head.seq;
+	free(v);
+}

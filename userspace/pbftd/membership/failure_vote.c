@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A replica first reports that its service fails, which binds it to nothing. It votes only when it
+ * has seen enough reports for a certificate. A vote is durable, and the replica does not execute the
+ * operation as long as that vote can still count.
+ */
+#include <dirent.h>
+
+#include "failure_vote.h"
+#include "lib/log/log.h"
+
+#define ROUND	(250 * NSEC_PER_MSEC)
+
+static struct pbft_failure_tally *tally(struct pbft_failure_vote *v, enum pbft_topic_kind kind)
+{
+	return &v->tally[kind - PBFT_FAILURE];
+}
+
+static bool is_vote(enum pbft_topic_kind kind)
+{
+	return kind == PBFT_FAILURE || kind == PBFT_FAILURE_UNANIMOUS;
+}
+
+#define for_each_kind(kind) \
+	for (enum pbft_topic_kind kind = PBFT_FAILURE; kind < PBFT_FAILURE + PBFT_FAILURE_KINDS; kind++)
+
+static struct pbft_topic topic_of(const struct pbft_papers *p, enum pbft_topic_kind kind, u64 seq,
+				  u32 number)
+{
+	struct pbft_topic topic = pbft_topic(p->cluster, kind);
+
+	topic.batch = cpu_to_le64(seq);
+	topic.operation = cpu_to_le16(number);
+	return topic;
+}
+
+static int no_memory(struct pbft_papers *p)
+{
+	snprintf(p->err, sizeof(p->err), "out of memory for a vote on a service failure");
+	return -ENOMEM;
+}
+
+/* ---- votes of earlier runs ------------------------------------------------------------- */
+
+/* A replica stops at its first undecided vote, so only the latest one can be undecided. */
+static int load_vote(struct pbft_papers *p, struct pbft_store *st, const char *name)
+{
+	struct pbft_statement *s;
+	struct pbft_topic topic;
+	u64 seq;
+	int rc;
+
+	if (!pbft_papers_topic_of(p, name, &topic) || !is_vote(le16_to_cpu(topic.kind)))
+		return 0;
+	seq = le64_to_cpu(topic.batch);
+	rc = pbft_papers_load(p, topic, &s);
+	if (s && (seq > st->withheld.seq ||
+		  (seq == st->withheld.seq && le16_to_cpu(topic.operation) > st->withheld.number)))
+		st->withheld = (struct pbft_withheld){ seq, le16_to_cpu(topic.operation) };
+	free(s);
+	return rc;
+}
+
+int pbft_failure_votes_load(struct pbft_papers *p, struct pbft_store *st)
+{
+	DIR *dir = opendir(p->dir);
+	const struct dirent *e;
+	int rc = dir || errno == ENOENT ? 0 : -errno;
+
+	st->withheld = (struct pbft_withheld){ 0 };
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "%.300s cannot be read: %s", p->dir, strerror(-rc));
+	while (dir && !rc && (e = readdir(dir)))
+		rc = load_vote(p, st, e->d_name);
+	if (dir)
+		closedir(dir);
+	return rc;
+}
+
+/* ---- signing ---------------------------------------------------------------------------- */
+
+static int sign(struct pbft_failure_vote *v, enum pbft_topic_kind kind)
+{
+	struct pbft_failure_tally *t = tally(v, kind);
+	const u32 self = v->p->self->id;
+
+	if (!(t->signers & BIT_ULL(self)) && pbft_statement_sign(t->statement, self, v->p->key))
+		return no_memory(v->p);
+	t->signers |= BIT_ULL(self);
+	return (is_vote(kind) ? pbft_papers_keep : pbft_papers_show)(v->p, t->statement);
+}
+
+static int vote(struct pbft_failure_vote *v, enum pbft_topic_kind kind)
+{
+	if (v->bound && (tally(v, kind)->signers & BIT_ULL(v->p->self->id)))
+		return 0;
+	v->bound = true;
+	return sign(v, kind);
+}
+
+static int begin_tally(struct pbft_failure_vote *v, enum pbft_topic_kind kind,
+		       const struct pbft_failed *at)
+{
+	const struct pbft_topic topic = topic_of(v->p, kind, at->head.seq, at->number);
+	struct pbft_failure_tally *t = tally(v, kind);
+	struct pbft_statement *earlier;
+	int rc;
+
+	t->statement = pbft_statement_new(topic, NULL, &at->head.chain, "");
+	if (!t->statement)
+		return no_memory(v->p);
+	if (!is_vote(kind)) {
+		pbft_papers_withdraw(v->p, topic);	/* a killed run has left its report */
+		return 0;
+	}
+	rc = pbft_papers_load(v->p, topic, &earlier);
+	if (earlier) {
+		t->signers = pbft_statement_merge(t->statement, earlier, v->p->cluster);
+		v->bound = true;
+		v->crashed |= kind == PBFT_FAILURE;
+	}
+	free(earlier);
+	return rc;
+}
+
+int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_papers *p,
+			    struct pbft_backend *b, const struct pbft_failed *at, u64 executed)
+{
+	int rc = 0;
+
+	*v = (struct pbft_failure_vote){ .p = p, .backend = b, .crashed = at->crashed };
+	for_each_kind(kind)
+		rc = rc ?: begin_tally(v, kind, at);
+	if (rc)
+		return rc;
+	/* A slow service may have been fast enough before, and a client may have its result. */
+	v->reported = v->crashed || v->bound || at->head.seq > executed;
+	if (v->reported)
+		return sign(v, v->crashed ? PBFT_CRASH_REPORT : PBFT_RESOURCE_REPORT);
+	pbft_log(LOG_WARNING, "this replica does not vote to refuse the operation, because it may have executed batch %llu before its restart",
+		 (unsigned long long)at->head.seq);
+	return 0;
+}
+
+/* ---- deciding --------------------------------------------------------------------------- */
+
+/* Reports can be withdrawn, so they count only within one round. */
+static void begin_round(struct pbft_failure_vote *v, u64 now)
+{
+	const u64 self = BIT_ULL(v->p->self->id);
+
+	v->round_at = now;
+	for_each_kind(kind) {
+		struct pbft_failure_tally *t = tally(v, kind);
+
+		if (!is_vote(kind))
+			t->signers &= self;
+		pbft_ask_some(&t->ask, v->p->cluster, ~self, t->statement->topic, now);
+	}
+}
+
+static void receive(struct pbft_failure_vote *v, enum pbft_topic_kind kind, u64 now)
+{
+	struct pbft_failure_tally *t = tally(v, kind);
+	struct pbft_statement *s;
+	u64 signers;
+
+	while ((s = pbft_ask_next(&t->ask, now))) {
+		if (is_vote(kind))
+			t->signers = pbft_statement_merge(t->statement, s, v->p->cluster);
+		else if (!memcmp(s->digest, t->statement->digest, sizeof(s->digest)) &&
+			 !pbft_statement_signers(s, v->p->cluster, &signers))
+			t->signers |= signers;
+		free(s);
+	}
+}
+
+/* Does a correct peer report a stable checkpoint that includes the batch? */
+static bool peers_have_passed(struct pbft_failure_vote *v)
+{
+	const u64 seq = le64_to_cpu(tally(v, PBFT_FAILURE)->statement->topic.batch);
+	struct pbft_survey *s = pbft_backend_survey(v->backend);
+	u64 past = 0;
+
+	for_each_replica(id, s ? pbft_survey_answered(s) : 0)
+		past |= (u64)(SAID(s, id, h) >= seq) << id;
+	free(s);
+	return pbft_has_honest(&v->backend->voters, past);
+}
+
+/*
+ * If the quorum behind that checkpoint had refused the operation, more than f correct peers would
+ * have the certificate, and one of them would be among those that have answered since.
+ */
+static bool others_have_executed(struct pbft_failure_vote *v)
+{
+	const struct pbft_voters *voters = &v->backend->voters;
+	const u64 answered = tally(v, PBFT_FAILURE)->ask.reached &
+			     tally(v, PBFT_FAILURE_UNANIMOUS)->ask.reached;
+
+	return v->passed && pbft_is_quorum(voters, pbft_everybody(voters) &
+					   (answered | BIT_ULL(v->p->self->id)));
+}
+
+static int withdraw_votes(struct pbft_failure_vote *v)
+{
+	for_each_kind(kind)
+		pbft_papers_withdraw(v->p, tally(v, kind)->statement->topic);
+	return PBFT_FAILURE_EXECUTE;
+}
+
+static int decide(struct pbft_failure_vote *v)
+{
+	const struct pbft_voters *voters = &v->backend->voters;
+	const struct pbft_failure_tally *quorum = tally(v, PBFT_FAILURE);
+	const struct pbft_failure_tally *all = tally(v, PBFT_FAILURE_UNANIMOUS);
+	/* Earlier releases vote without a report. */
+	const u64 crashed = tally(v, PBFT_CRASH_REPORT)->signers | quorum->signers;
+	const u64 failed = crashed | tally(v, PBFT_RESOURCE_REPORT)->signers | all->signers;
+	int rc = 0;
+
+	if (pbft_is_quorum(voters, quorum->signers))
+		return pbft_papers_keep(v->p, quorum->statement) ?: PBFT_FAILURE_REFUSE;
+	if (all->signers == pbft_everybody(voters))
+		return pbft_papers_keep(v->p, all->statement) ?: PBFT_FAILURE_REFUSE;
+	if (v->bound && others_have_executed(v))
+		return withdraw_votes(v);
+	if (v->crashed && pbft_is_quorum(voters, crashed))
+		rc = vote(v, PBFT_FAILURE);
+	if (!rc && v->reported && failed == pbft_everybody(voters))
+		rc = vote(v, PBFT_FAILURE_UNANIMOUS);
+	return rc;
+}
+
+int pbft_failure_vote_tick(struct pbft_failure_vote *v, u64 now)
+{
+	if (now - v->round_at >= ROUND) {
+		if (v->bound && !v->passed && peers_have_passed(v)) {
+			v->passed = true;
+			for_each_kind(kind)
+				pbft_ask_end(&tally(v, kind)->ask);
+		}
+		begin_round(v, now);
+	}
+	for_each_kind(kind)
+		receive(v, kind, now);
+	return decide(v);
+}
+
+void pbft_failure_vote_end(struct pbft_failure_vote *v)
+{
+	for_each_kind(kind) {
+		struct pbft_failure_tally *t = tally(v, kind);
+
+		if (t->statement && !is_vote(kind))
+			pbft_papers_withdraw(v->p, t->statement->topic);
+		pbft_ask_end(&t->ask);
+		free(t->statement);
+	}
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Agreement that an operation is refused because the service fails at it. It runs outside the log,
+ * whose window may be full behind that batch. Documentation/epochs.rst has the argument.
+ */
+#ifndef PBFTD_FAILURE_VOTE_H
+#define PBFTD_FAILURE_VOTE_H
+
+#include "lib/certificate/fetch.h"
+#include "pbftd/config/node_config.h"
+
+enum pbft_failure_outcome {
+	PBFT_FAILURE_UNDECIDED,
+	PBFT_FAILURE_REFUSE,	/* a certificate is durable: the operation must be skipped */
+	PBFT_FAILURE_EXECUTE,	/* the others have executed it, and our vote is withdrawn */
+};
+
+struct pbft_failure_vote {
+	struct pbft_papers *p;
+	struct pbft_backend *backend;
+	struct pbft_failure_tally {
+		struct pbft_ask ask;
+		struct pbft_statement *statement;
+		u64 signers;
+	} tally[PBFT_FAILURE_KINDS];
+	bool crashed;		/* our service has ended by itself, with enough memory */
+	bool reported;		/* peers can fetch our report */
+	bool bound;		/* our vote is durable */
+	bool passed;		/* a correct peer had a stable checkpoint past the batch before this round */
+	u64 round_at;
+};
+
+/* These return -errno with p->err. */
+
+/* Tell @st of the operation, if any, against which this replica has a vote from an earlier run. */
+int pbft_failure_votes_load(struct pbft_papers *p, struct pbft_store *st);
+/* @executed: the replica may have executed and answered the batches up to this one before. */
+int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_papers *p,
+			    struct pbft_backend *b, const struct pbft_failed *at, u64 executed);
+/* Call every few milliseconds. Return enum pbft_failure_outcome. */
+int pbft_failure_vote_tick(struct pbft_failure_vote *v, u64 now);
+/* Withdraw the report, which binds nobody. A vote stays. */
+void pbft_failure_vote_end(struct pbft_failure_vote *v);
+
+#endif /* PBFTD_FAILURE_VOTE_H */

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <pthread.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "listener.h"
+#include "lib/util/stream_server.h"
+
+#define NICE	10	/* of a desk that serves open clients: the replica goes first */
+
+struct pbft_desk {
+	struct pbft_desk *next;
+	struct sockaddr_storage at;
+	const char *dir;
+	struct pbft_door *door;
+	struct pbft_server server;
+	pthread_t thread;
+	int stop;
+	bool yields;
+};
+
+static size_t open_client(struct pbft_desk *d, struct pbft_connection *c)
+{
+	struct pbft_open_answer a;
+	const int done = pbft_door_answer(d->door, c->in, c->in_len, now_ns(), &a);
+
+	c->ends = done < 0;
+	if (done <= 0)
+		return 0;
+	pbft_server_send(&d->server, c, &a, pbft_open_answer_len(&a));
+	return done;
+}
+
+static size_t request(struct pbft_server *server, struct pbft_connection *c)
+{
+	struct pbft_desk *d = container_of(server, struct pbft_desk, server);
+	struct pbft_statement *s;
+	const __le32 none = 0;
+
+	if (c->in_len < sizeof(struct pbft_topic))
+		return 0;
+	if (!memcmp(c->in, PBFT_OPEN_ASK_MAGIC, strlen(PBFT_OPEN_ASK_MAGIC)))
+		return open_client(d, c);
+	s = pbft_papers_statement(d->dir, *(const struct pbft_topic *)c->in);
+	if (s)
+		pbft_server_send(server, c, s, le32_to_cpu(s->len));
+	else
+		pbft_server_send(server, c, &none, sizeof(none));
+	free(s);
+	c->ends = true;
+	return c->in_len;
+}
+
+/* On Linux each thread has a priority of its own. */
+static void give_way(struct pbft_desk *d)
+{
+	if (d->yields || !pbft_door_is_open(d->door))
+		return;
+	setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICE);
+	d->yields = true;
+}
+
+static void *serve(void *arg)
+{
+	struct pbft_desk *d = arg;
+	struct pollfd p[] = { { .fd = d->server.fd, .events = POLLIN }, { .fd = d->stop, .events = POLLIN } };
+
+	while (poll(p, ARRAY_SIZE(p), -1) < 0 || !p[1].revents) {
+		give_way(d);
+		pbft_server_poll(&d->server);
+	}
+	return NULL;
+}
+
+static int begin(struct pbft_desk *d)
+{
+	const int seconds = 5, bytes = PBFT_STATEMENT_MAX;
+	int rc;
+
+	d->server.request = request;
+	d->server.request_max = PBFT_OPEN_QUESTION_MAX;
+	rc = pbft_server_listen(&d->server, &d->at);
+	if (rc)
+		return rc;
+	/* A connection is taken with its question and answered at once, so it needs no place for long. */
+	setsockopt(d->server.listener, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof(seconds));
+	setsockopt(d->server.listener, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));
+	d->stop = eventfd(0, EFD_CLOEXEC);
+	rc = d->stop < 0 ? -errno : -pthread_create(&d->thread, NULL, serve, d);
+	if (rc && d->stop >= 0)
+		close(d->stop);
+	if (rc)
+		pbft_server_close(&d->server);
+	return rc;
+}
+
+int pbft_desk_open(struct pbft_desks *desks, struct pbft_papers *p, const struct sockaddr_storage *at)
+{
+	char where[PBFT_ENDPOINT_TEXT_LEN];
+	struct pbft_desk *d;
+	int rc = -ENOMEM;
+
+	for (d = desks->first; d; d = d->next)
+		if (!memcmp(&d->at, at, sizeof(*at)))
+			return 0;
+	d = malloc(sizeof(*d));
+	if (d) {
+		*d = (struct pbft_desk){ .next = desks->first, .at = *at, .dir = p->dir, .door = &desks->door };
+		rc = begin(d);
+	}
+	if (!rc) {
+		desks->first = d;
+		return 0;
+	}
+	free(d);
+	pbft_endpoint_to_text(where, at);
+	snprintf(p->err, sizeof(p->err), "cannot listen on %s by TCP: %s", where, strerror(-rc));
+	return rc;
+}
+
+void pbft_desks_close(struct pbft_desks *desks)
+{
+	while (desks->first) {
+		struct pbft_desk *d = desks->first;
+
+		desks->first = d->next;
+		eventfd_write(d->stop, 1);
+		pthread_join(d->thread, NULL);
+		close(d->stop);
+		pbft_server_close(&d->server);
+		free(d);
+	}
+}

@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The checks of a next epoch: see readiness.h. */
+#include <netinet/in.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "lib/health/survey.h"
+#include "readiness.h"
+#include "apply/service.h"
+
+#define ASK_EVERY	(200 * NSEC_PER_MSEC)
+#define MARGIN		4			/* times the fastest round trip */
+#define TIMEOUT_MAX_MIN	(100 * NSEC_PER_MSEC)	/* a process may wait so long for a processor */
+#define TIMEOUT_LONG	(60 * NSEC_PER_SEC)
+#define CLOCK_AGE	(2 * NSEC_PER_SEC)	/* of the clock reading in published requirements */
+
+#define not_ready(p, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), -EAGAIN)
+#define MS(ns)			((double)(ns) / NSEC_PER_MSEC)
+
+static u64 distance(u64 a, u64 b)
+{
+	return max(a, b) - min(a, b);
+}
+
+int pbft_requirements_publish(struct pbft_papers *p, const struct pbft_store *st)
+{
+	const struct pbft_log_head head = { .seq = st->used, .time = clock_ns(CLOCK_REALTIME) };
+	struct pbft_statement *s = pbft_statement_new(pbft_topic(p->cluster, PBFT_REQUIREMENTS),
+						      &head, &head.chain, st->service->name);
+	int rc = s ? pbft_statement_sign(s, p->self->id, p->key) : -ENOMEM;
+
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "out of memory for a signature");
+	rc = rc ?: pbft_papers_show(p, s);
+	free(s);
+	return rc;
+}
+
+/* ---- timers ----------------------------------------------------------------------------- */
+
+void pbft_readiness_round_trip(struct pbft_readiness *r, u64 ns)
+{
+	r->round_trip = min(r->round_trip ?: U64_MAX, ns + 1);
+}
+
+void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *head)
+{
+	if (r->seq == head->seq)
+		return;
+	r->seq = head->seq;
+	r->clock_offset = min(r->clock_offset ?: U64_MAX,
+			      distance(head->time, clock_ns(CLOCK_REALTIME)) + 1);
+}
+
+/* Only values that become stricter are checked, so that a change can always relax one. */
+static bool skew_falls(const struct pbft_config *now, const struct pbft_config *next)
+{
+	return next->clock_skew && next->clock_skew < (now->clock_skew ?: U64_MAX);
+}
+
+bool pbft_readiness_needs_probe(const struct pbft_cluster *now, const struct pbft_cluster *next)
+{
+	return next->cfg.t_base < now->cfg.t_base || next->cfg.t_max < now->cfg.t_max ||
+	       skew_falls(&now->cfg, &next->cfg);
+}
+
+static int check_timers(const struct pbft_readiness *r, struct pbft_papers *p,
+			const struct pbft_cluster *next)
+{
+	const struct pbft_config *was = &p->cluster->cfg, *cfg = &next->cfg;
+	const u64 delay = MARGIN * r->round_trip;
+	/* Two backups may differ from the primary in opposite directions. */
+	const u64 skew = delay + 2 * r->clock_offset;
+	const u64 t_max = max_t(u64, MARGIN * delay, TIMEOUT_MAX_MIN);
+
+	if (!pbft_readiness_needs_probe(p->cluster, next))
+		return 0;
+	if (!r->round_trip)
+		return not_ready(p, "no operation has been answered, so the new timers cannot be checked");
+	if (cfg->t_base < was->t_base && cfg->t_base < delay)
+		return not_ready(p, "Timeout is too short: an operation takes %.3g ms here, so it must be at least %.3g ms",
+				 MS(r->round_trip), MS(delay));
+	if (cfg->t_max < was->t_max && cfg->t_max < t_max)
+		return not_ready(p, "TimeoutMax is too short for a view change: it must be at least %.3g ms here",
+				 MS(t_max));
+	if (skew_falls(was, cfg) && cfg->clock_skew < skew)
+		return not_ready(p, "ClockSkew is too small: with the clocks and delays here it must be at least %.3g ms",
+				 MS(skew));
+	return 0;
+}
+
+/* ---- the network ------------------------------------------------------------------------ */
+
+/* The largest UDP payload that the route to @node carries in one packet; U32_MAX: unknown. */
+static u32 route_payload(const struct pbft_node *node)
+{
+	const bool v6 = node->endpoint.ss_family == AF_INET6;
+	const int fd = socket(node->endpoint.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	socklen_t len = sizeof(int);
+	int mtu = 0;
+
+	if (fd < 0)
+		return U32_MAX;
+	if (!connect(fd, (const void *)&node->endpoint, node->endpoint_len))
+		getsockopt(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_MTU : IP_MTU, &mtu, &len);
+	close(fd);
+	return mtu ? mtu - (v6 ? 48u : 28u) : U32_MAX;
+}
+
+/* Many networks drop IP fragments, and nothing would show that before the epoch begins. */
+static int check_mtu(struct pbft_papers *p, const struct pbft_cluster *next)
+{
+	for (u32 id = 0; next->mtu > p->cluster->mtu && id < next->n_replicas; id++) {
+		const u32 payload = route_payload(&next->replicas[id]);
+
+		if (next->mtu > payload)
+			return not_ready(p, "Mtu is too large: the route to replica %u carries %u bytes without IP fragmentation",
+					 id, payload);
+	}
+	return 0;
+}
+
+static int check_endpoints(const struct pbft_readiness *r, struct pbft_papers *p,
+			   const struct pbft_cluster *next)
+{
+	const struct pbft_voters *v = PBFT_VOTERS(&next->cfg);
+	const u64 reached = r->endpoints.reached & pbft_everybody(v);
+
+	if (!pbft_is_quorum(v, reached))
+		return not_ready(p, "no quorum answers by TCP at the endpoints of that epoch; silent: %s",
+				 REPLICAS(pbft_everybody(v) & ~reached));
+	if (next->cfg.t_base > TIMEOUT_LONG && !(reached & 1))
+		return not_ready(p, "its first primary, replica 0, does not answer, and Timeout is above a minute");
+	return 0;
+}
+
+/* ---- what a new voter needs --------------------------------------------------------------- */
+
+static void take_requirements(struct pbft_readiness *r, const struct pbft_statement *s,
+			      const struct pbft_cluster *c, const struct pbft_store *st)
+{
+	const bool other = strcmp(s->text, st->service->name);
+	u64 signers;
+
+	if (pbft_statement_signers(s, c, &signers) || !signers)
+		return;
+	r->answered |= signers;
+	r->other_service = other ? r->other_service | signers : r->other_service & ~signers;
+	if (other)
+		snprintf(r->service, sizeof(r->service), "%s", s->text);
+	for_each_replica(id, signers) {
+		r->state_bytes[id] = le64_to_cpu(s->seq);
+		r->clock_error[id] = distance(le64_to_cpu(s->time), clock_ns(CLOCK_REALTIME));
+	}
+}
+
+/* Daemons of earlier releases publish nothing, and the machine is then taken on trust. */
+static int check_requirements(const struct pbft_readiness *r, struct pbft_papers *p,
+			      const struct pbft_store *st, const struct pbft_cluster *next)
+{
+	const struct pbft_voters *v = PBFT_VOTERS(&p->cluster->cfg);
+	const u64 bytes = pbft_honest_reach(v, r->answered, r->state_bytes);
+	const u64 clock_error = pbft_honest_reach(v, r->answered, r->clock_error);
+	struct statvfs fs;
+
+	if (!pbft_is_quorum(v, r->requirements.reached & pbft_everybody(v)))
+		return not_ready(p, "too few voters have told by TCP which service they run");
+	if (pbft_has_honest(v, r->other_service))
+		return not_ready(p, "the voters run the service %s, and this daemon runs %s: see --service",
+				 r->service, st->service->name);
+	if (!statvfs(st->opts.dir, &fs) && fs.f_blocks &&
+	    (u64)fs.f_bavail * fs.f_frsize + st->used < bytes)
+		return not_ready(p, "the state has %llu MB, and the disk of %.200s has %llu MB free",
+				 (unsigned long long)bytes >> 20, st->opts.dir,
+				 (unsigned long long)fs.f_bavail * fs.f_frsize >> 20);
+	if (next->cfg.clock_skew && clock_error > next->cfg.clock_skew + CLOCK_AGE)
+		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew",
+				 (unsigned long long)(clock_error / NSEC_PER_SEC));
+	return 0;
+}
+
+/* A running instance has shown that the module works, but not that the kernel has another Mac. */
+static int check_module(struct pbft_readiness *r, struct pbft_papers *p,
+			const struct pbft_cluster *next)
+{
+	int rc = 0;
+
+	if (!r->module_tried && (!pbft_papers_vote(p) || strcmp(next->mac, p->cluster->mac)))
+		rc = pbft_instance_try(p, next);
+	r->module_tried = !rc;
+	return rc;
+}
+
+/* ---- all of them ------------------------------------------------------------------------ */
+
+static void ask_peers(struct pbft_readiness *r, const struct pbft_papers *p,
+		      const struct pbft_store *st, const struct pbft_cluster *next, u64 now)
+{
+	const struct pbft_topic topic = pbft_topic(p->cluster, PBFT_REQUIREMENTS);
+	struct pbft_statement *s;
+
+	if (now - r->asked_at >= ASK_EVERY) {
+		r->asked_at = now;
+		pbft_ask_some(&r->endpoints, next, pbft_everybody(PBFT_VOTERS(&next->cfg)), topic, now);
+		if (!pbft_papers_vote(p))
+			pbft_ask_all(&r->requirements, p->cluster, topic, now);
+	}
+	while ((s = pbft_ask_next(&r->endpoints, now)))
+		free(s);
+	while ((s = pbft_ask_next(&r->requirements, now))) {
+		take_requirements(r, s, p->cluster, st);
+		free(s);
+	}
+}
+
+int pbft_readiness_check(struct pbft_readiness *r, struct pbft_papers *p, struct pbft_store *st,
+			 const struct pbft_cluster *next, u64 now)
+{
+	ask_peers(r, p, st, next, now);
+	return check_timers(r, p, next) ?: check_mtu(p, next) ?: check_module(r, p, next) ?:
+	       (pbft_papers_vote(p) ? 0 : check_requirements(r, p, st, next)) ?:
+	       check_endpoints(r, p, next);
+}
+
+void pbft_readiness_end(struct pbft_readiness *r)
+{
+	pbft_ask_end(&r->endpoints);
+	pbft_ask_end(&r->requirements);
+	memset(r, 0, sizeof(*r));
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * What a member measures before it submits READY. An epoch that cannot order requests cannot order
+ * the change that would repair it either, so a change waits until its members have seen it can work.
+ */
+#ifndef PBFTD_READINESS_H
+#define PBFTD_READINESS_H
+
+#include "lib/certificate/fetch.h"
+#include "pbftd/config/node_config.h"
+
+/* All zero at first, and again for each change. */
+struct pbft_readiness {
+	struct pbft_ask endpoints;	/* of the next epoch's voters */
+	struct pbft_ask requirements;	/* of the present voters ... */
+	u64 answered, other_service;	/* ... who has sent them, and named another service */
+	u64 state_bytes[PBFT_N_MAX], clock_error[PBFT_N_MAX];
+	char service[16];		/* that other service */
+	u64 asked_at;
+	u64 round_trip;			/* ns: the fastest of our own operations; 0: unknown */
+	u64 clock_offset;		/* ns: the least distance of a batch's time from our clock */
+	u64 seq;			/* of the last batch that was measured */
+	bool module_tried;
+};
+
+/* Let others fetch what a machine needs to run the state in @st. 0, or -errno with p->err. */
+int pbft_requirements_publish(struct pbft_papers *p, const struct pbft_store *st);
+
+/* One of our operations was ordered and answered in @ns. */
+void pbft_readiness_round_trip(struct pbft_readiness *r, u64 ns);
+/* Call soon after each batch while a change is pending. */
+void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *head);
+/* Does the check of @next need pbft_readiness_round_trip()? */
+bool pbft_readiness_needs_probe(const struct pbft_cluster *now, const struct pbft_cluster *next);
+/*
+ * Return 0 if this member has found that @next can work. Otherwise return -errno with the reason in
+ * p->err. Answers arrive in the background, so the caller tries again.
+ */
+int pbft_readiness_check(struct pbft_readiness *r, struct pbft_papers *p, struct pbft_store *st,
+			 const struct pbft_cluster *next, u64 now);
+void pbft_readiness_end(struct pbft_readiness *r);
+
+#endif /* PBFTD_READINESS_H */

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Notices that the database or the journal was deleted, moved or replaced while it is in use. */
+#ifndef PBFTD_FILE_WATCH_H
+#define PBFTD_FILE_WATCH_H
+
+#include <limits.h>
+#include <sys/stat.h>
+#include "store/store.h"
+
+struct pbft_watched_file {
+	const char *role;	/* NULL: there is no such file */
+	char path[PATH_MAX];
+	dev_t dev;
+	ino_t ino;
+	u64 reported_at;	/* 0: it is in its place */
+};
+
+struct pbft_file_watch {
+	struct pbft_watched_file database, journal;
+	u64 due;
+};
+
+/* Call when the files have been opened. @st and @journal may be NULL. */
+void pbft_file_watch_begin(struct pbft_file_watch *w, struct pbft_store *st, const char *journal);
+void pbft_file_watch_tick(struct pbft_file_watch *w, u64 now);
+
+#endif /* PBFTD_FILE_WATCH_H */

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A replica's numbers as metrics. Their names are an interface: they are only added to. */
+#include <inttypes.h>
+
+#include "lib/netlink/netlink.h"
+#include "metrics.h"
+
+struct page {
+	FILE *f;
+	bool open_metrics;
+};
+
+/* OpenMetrics names a family of counters without the ending of its samples. */
+static void family(const struct page *p, const char *name, const char *type, const char *help)
+{
+	const char *ending = !p->open_metrics && !strcmp(type, "counter") ? "_total" : "";
+
+	fprintf(p->f, "# HELP pbft_%s%s %s\n# TYPE pbft_%s%s %s\n", name, ending, help, name, ending,
+		type);
+}
+
+static void gauge(const struct page *p, const char *name, double value, const char *help)
+{
+	family(p, name, "gauge", help);
+	fprintf(p->f, "pbft_%s %.15g\n", name, value);
+}
+
+static void counter(const struct page *p, const char *name, u64 value, const char *help)
+{
+	family(p, name, "counter", help);
+	fprintf(p->f, "pbft_%s_total %" PRIu64 "\n", name, value);
+}
+
+static void print_state(const struct page *p, const struct pbft_nl_instance *in,
+			const struct pbft_survey *s)
+{
+	const struct pbft_report *own = &s->seen[s->self].report;
+	const struct pbft_config *cfg = &in->cluster.cfg;
+	char release[sizeof(own->release) + 1];
+	const u32 self = s->self;
+
+	family(p, "replica_info", "gauge", "Which replica this is.");
+	fprintf(p->f, "pbft_replica_info{cluster=\"0x%016" PRIx64 "\",epoch=\"%u\",replica=\"%u\",kind=\"%s\",version=\"%s\"} 1\n",
+		cfg->cluster, cfg->epoch, self, pbft_says(s, self, PBFT_RPF_KERNEL) ? "kernel" : "user",
+		pbft_survey_text(release, own->release, sizeof(own->release)));
+	gauge(p, "replicas", s->n, "Replicas in the cluster.");
+	gauge(p, "quorum", PBFT_VOTERS(cfg)->quorum, "The weight that must take part.");
+	gauge(p, "weight", PBFT_VOTERS(cfg)->weight[self], "The weight of this replica; 1 unless Weight is set.");
+	gauge(p, "voting", pbft_says(s, self, PBFT_RPF_VOTES), "1 if the replica votes.");
+	gauge(p, "stopped", pbft_says(s, self, PBFT_RPF_STOPPED), "1 if it has stopped itself.");
+	gauge(p, "fetching", pbft_says(s, self, PBFT_RPF_FETCHING), "1 while it fetches a state.");
+	gauge(p, "settings_differ", !!in->st.differs[0], "1 if a peer has other settings.");
+	gauge(p, "view", in->st.view, "The view that it is in, or waits for.");
+	gauge(p, "last_stable", in->st.stable, "The stable checkpoint.");
+	gauge(p, "last_committed", in->st.committed, "The last batch that is committed.");
+	gauge(p, "last_executed", in->st.head.seq, "The last batch that is executed.");
+	gauge(p, "since_commit_seconds", SAID(s, self, still) / 1e9, "Time since the last commit.");
+	gauge(p, "heartbeat_seconds", cfg->t_heartbeat / 1e9, "An idle cluster commits so often.");
+	gauge(p, "pending_requests", in->st.pending, "Requests that wait for their order.");
+	gauge(p, "memory_bytes", in->st.memory, "Memory of requests and batches.");
+	gauge(p, "key_generation", in->st.key_id, "Generation of its keys; 255 is the last.");
+	if (!SAID(s, self, state_limit))
+		return;
+	gauge(p, "state_bytes", SAID(s, self, state_bytes), "What keys and values take.");
+	gauge(p, "state_limit_bytes", SAID(s, self, state_limit), "The most that they may take.");
+	gauge(p, "disk_free_bytes", SAID(s, self, disk_free), "Room on the disk of the database.");
+}
+
+static void print_journal(const struct page *p, const struct pbft_nl_journal *j)
+{
+	if (j->mode == PBFT_JOURNAL_NONE)
+		return;
+	gauge(p, "journal_size_bytes", j->size, "Size of the journal.");
+	gauge(p, "journal_used_bytes", j->used, "What is in use of it.");
+	counter(p, "journal_written_bytes", j->bytes, "What was written to it.");
+	counter(p, "journal_compactions", j->compactions, "How often it was written anew.");
+}
+
+static void print_counters(const struct page *p, const struct pbft_nl_counters *cs)
+{
+	static const char drop[] = "drop_";
+	const struct pbft_nl_counter *c;
+
+	/* the last two say yes or no */
+	for (c = cs->c; c < cs->c + cs->count; c++)
+		if (strncmp(c->name, drop, strlen(drop)) && strcmp(c->name, "gso") &&
+		    strcmp(c->name, "gro"))
+			counter(p, c->name, c->value, "The counter of this name in pbftctl show.");
+	family(p, "dropped", "counter", "Datagrams that were dropped; late votes are normal.");
+	for (c = cs->c; c < cs->c + cs->count; c++)
+		if (!strncmp(c->name, drop, strlen(drop)))
+			fprintf(p->f, "pbft_dropped_total{reason=\"%s\"} %" PRIu64 "\n",
+				c->name + strlen(drop), c->value);
+}
+
+static void print_times(const struct page *p, const struct pbft_survey *s)
+{
+	family(p, "phase_seconds", "histogram", "What a phase of a batch takes, or a flush of the journal.");
+	for (u32 phase = 0; phase < PBFT_PHASES; phase++) {
+		const struct pbft_nl_times *t = &s->times[phase];
+		const char *name = pbft_phase_name(phase);
+		u64 count = 0;
+
+		for (u32 i = 0; i < PBFT_TIMES_BUCKETS; i++) {
+			char limit[24] = "+Inf";
+
+			if (i < PBFT_TIMES_BUCKETS - 1)
+				snprintf(limit, sizeof(limit), "%.9g", (1u << i) / 1e6);
+			count += t->count[i];
+			fprintf(p->f, "pbft_phase_seconds_bucket{phase=\"%s\",le=\"%s\"} %" PRIu64 "\n",
+				name, limit, count);
+		}
+		fprintf(p->f, "pbft_phase_seconds_count{phase=\"%s\"} %" PRIu64 "\n", name, count);
+		fprintf(p->f, "pbft_phase_seconds_sum{phase=\"%s\"} %.9f\n", name, t->sum / 1e9);
+	}
+}
+
+static void print_peers(const struct page *p, const struct pbft_survey *s)
+{
+	const u64 others = U64_MAX >> (64 - s->n) & ~BIT_ULL(s->self);
+	u64 answered = 0;
+
+	family(p, "peer_silence_seconds", "gauge", "Time since the peer was heard.");
+	for_each_replica(i, others) {
+		fprintf(p->f, "pbft_peer_silence_seconds{peer=\"%u\"} %.3f\n", i,
+			le32_to_cpu(s->seen[s->self].report.heard[i]) / 1e3);
+		answered |= (u64)!!s->seen[i].is.authentic << i;
+	}
+	family(p, "peer_delay_seconds", "gauge", "Time to the peer and back, when it answered last.");
+	for_each_replica(i, answered)
+		fprintf(p->f, "pbft_peer_delay_seconds{peer=\"%u\"} %.6f\n", i, s->seen[i].is.delay / 1e9);
+	family(p, "peer_clock_ahead_seconds", "gauge", "How far its clock was ahead of ours then.");
+	for_each_replica(i, answered)
+		fprintf(p->f, "pbft_peer_clock_ahead_seconds{peer=\"%u\"} %.6f\n", i,
+			s->seen[i].is.clock_ahead / 1e9);
+}
+
+bool pbft_metrics_print(FILE *f, struct pbft_backend *b, bool open_metrics)
+{
+	const struct page p = { f, open_metrics };
+	struct pbft_nl_instance *in;
+	struct pbft_survey s;
+
+	in = b->ops->survey(b, &s, true) ? b->ops->instance(b) : NULL;
+	if (!in)
+		return false;
+	print_state(&p, in, &s);
+	print_journal(&p, &in->journal);
+	print_counters(&p, &in->counters);
+	print_times(&p, &s);
+	print_peers(&p, &s);
+	if (open_metrics)
+		fputs("# EOF\n", f);
+	pbft_nl_instance_free(in);
+	return true;
+}

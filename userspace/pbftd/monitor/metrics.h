@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* pbftd --metrics: Documentation/monitoring.rst. */
+#ifndef PBFTD_METRICS_H
+#define PBFTD_METRICS_H
+
+#include <stdio.h>
+#include <sys/socket.h>
+#include "pbftd/app/backend.h"
+
+struct pbft_metrics;
+
+/* ---- metrics_http.c --------------------------------------------------------------- */
+
+/* Return 0, or -errno with a sentence in @err. */
+int pbft_metrics_open(struct pbft_metrics **out, const struct sockaddr_storage *at,
+		      struct pbft_backend *b, char *err, size_t errlen);
+void pbft_metrics_poll(struct pbft_metrics *m);
+/* These take NULL, too. */
+int pbft_metrics_fd(const struct pbft_metrics *m);
+void pbft_metrics_close(struct pbft_metrics *m);
+
+/* ---- metrics.c -------------------------------------------------------------------- */
+
+/* As OpenMetrics, or in Prometheus' older text. false: the replica cannot be looked at. */
+bool pbft_metrics_print(FILE *f, struct pbft_backend *b, bool open_metrics);
+
+#endif /* PBFTD_METRICS_H */

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: GPL-2.0
+/* As much of HTTP as one page needs: a request without a body, an answer, the end. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "lib/config/cluster.h"
+#include "metrics.h"
+#include "lib/util/stream_server.h"
+
+#define REQUEST_MAX	16384
+#define TEXT		"text/plain; version=0.0.4; charset=utf-8"
+#define OPEN_METRICS	"application/openmetrics-text"
+
+struct pbft_metrics {
+	struct pbft_server server;
+	struct pbft_backend *backend;
+};
+
+static void answer(struct pbft_server *s, struct pbft_connection *c, const char *status,
+		   const char *type, const char *body)
+{
+	char head[256];
+	int len = snprintf(head, sizeof(head),
+			   "HTTP/1.1 %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nAllow: GET, HEAD\r\nConnection: close\r\n\r\n",
+			   status, type, strlen(body));
+
+	pbft_server_send(s, c, head, len);
+	if (strncmp((const char *)c->in, "HEAD ", 5))
+		pbft_server_send(s, c, body, strlen(body));
+}
+
+static void page(struct pbft_metrics *m, struct pbft_connection *c, bool open_metrics)
+{
+	char *text = NULL;
+	size_t len;
+	FILE *f = open_memstream(&text, &len);
+	bool good = f && pbft_metrics_print(f, m->backend, open_metrics);
+
+	if (f && !fclose(f) && good)
+		answer(&m->server, c, "200 OK",
+		       open_metrics ? OPEN_METRICS "; version=1.0.0; charset=utf-8" : TEXT, text);
+	else
+		answer(&m->server, c, "503 Service Unavailable", TEXT, "The replica is down.\n");
+	free(text);
+}
+
+static size_t request(struct pbft_server *s, struct pbft_connection *c)
+{
+	char *text = (char *)c->in, method[8], path[16];
+	char *end = memmem(text, c->in_len, "\n\r\n", 3) ?: memmem(text, c->in_len, "\n\n", 2);
+
+	if (!end)
+		return 0;
+	*end = 0;
+	if (sscanf(text, "%7[A-Z] %15[^ ?\r\n]", method, path) != 2)
+		answer(s, c, "400 Bad Request", TEXT, "This is HTTP.\n");
+	else if (strcmp(method, "GET") && strcmp(method, "HEAD"))
+		answer(s, c, "405 Method Not Allowed", TEXT, "Metrics can only be read.\n");
+	else if (strcmp(path, "/metrics"))
+		answer(s, c, "404 Not Found", TEXT, "See /metrics.\n");
+	else
+		page(container_of(s, struct pbft_metrics, server), c, strcasestr(text, OPEN_METRICS));
+	c->ends = true;
+	return c->in_len;
+}
+
+int pbft_metrics_open(struct pbft_metrics **out, const struct sockaddr_storage *at,
+		      struct pbft_backend *b, char *err, size_t errlen)
+{
+	struct pbft_metrics *m = calloc(1, sizeof(*m));
+	char where[PBFT_ENDPOINT_TEXT_LEN];
+	int rc = -ENOMEM;
+
+	if (m) {
+		m->backend = b;
+		m->server.request = request;
+		m->server.request_max = REQUEST_MAX;
+		rc = pbft_server_listen(&m->server, at);
+	}
+	if (!rc) {
+		*out = m;
+		return 0;
+	}
+	pbft_endpoint_to_text(where, at);
+	snprintf(err, errlen, "--metrics: cannot listen on %s: %s", where, strerror(-rc));
+	free(m);
+	return rc;
+}
+
+int pbft_metrics_fd(const struct pbft_metrics *m)
+{
+	return m ? m->server.fd : -1;
+}
+
+void pbft_metrics_poll(struct pbft_metrics *m)
+{
+	pbft_server_poll(&m->server);
+}
+
+void pbft_metrics_close(struct pbft_metrics *m)
+{
+	if (m)
+		pbft_server_close(&m->server);
+	free(m);
+}

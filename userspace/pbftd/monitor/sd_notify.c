@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <errno.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+#include "lib/util/clock.h"
+#include "lib/config/cluster.h"
+#include "lib/log/log.h"
+#include "sd_notify.h"
+
+#define SIGNS	4	/* in the time that the manager allows: some may be lost */
+
+static bool begun;	/* it knows that we are ready */
+
+/* Return 0 or errno; 0 also if there is no manager. */
+static int tell(const char *what, int flags)
+{
+	const char *path = getenv("NOTIFY_SOCKET");
+	struct sockaddr_un addr = { .sun_family = AF_UNIX };
+	size_t len = path ? strlen(path) : 0;
+	int fd, rc = 0;
+
+	if (!len || len >= sizeof(addr.sun_path))
+		return 0;
+	memcpy(addr.sun_path, path, len);
+	if (addr.sun_path[0] == '@')
+		addr.sun_path[0] = 0;
+	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return errno;
+	if (sendto(fd, what, strlen(what), MSG_NOSIGNAL | flags, (void *)&addr,
+		   offsetof(struct sockaddr_un, sun_path) + len) < 0)
+		rc = errno;
+	close(fd);
+	return rc;
+}
+
+void pbft_notify_ready(void)
+{
+	int rc = begun ? 0 : tell("READY=1", 0);
+
+	if (rc)
+		pbft_log(LOG_WARNING, "cannot notify %s: %s", getenv("NOTIFY_SOCKET"),
+			 strerror(rc));
+	begun = true;
+}
+
+void pbft_notify(const char *what)
+{
+	if (begun)
+		tell(what, MSG_DONTWAIT);
+}
+
+/* ---- the watchdog ------------------------------------------------------------- */
+
+void pbft_watchdog_begin(struct pbft_watchdog *w)
+{
+	const char *time = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
+	u64 v;
+
+	/* the variables may be those of a parent */
+	if (pid && (!pbft_number_from_text(&v, pid, U32_MAX) || v != (u64)getpid()))
+		return;
+	if (time && pbft_number_from_text(&v, time, U64_MAX / 1000))
+		w->interval = v * 1000 / SIGNS;
+}
+
+void pbft_watchdog_tick(struct pbft_watchdog *w, u64 now)
+{
+	if (!w->interval || now < w->at)
+		return;
+	w->at = now + w->interval;
+	pbft_notify("WATCHDOG=1");
+}

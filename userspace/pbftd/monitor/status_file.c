@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The status file of a userspace replica, in JSON, with the keys that pbftctl
+ * show --json has for an instance in the kernel. Readers never see half a file.
+ */
+#include <errno.h>
+#include <json-c/json.h>
+#include <stdio.h>
+#include <unistd.h>
+#include "status_file.h"
+#include "lib/status/json.h"
+
+static struct json_object *xfer_json(const struct pbft_xfer_stats *s)
+{
+	struct json_object *o = json_object_new_object();
+
+	put_u64(o, "fetches", s->fetches);
+	put_u64(o, "installed", s->installed);
+	put_u64(o, "nodes", s->nodes);
+	put_u64(o, "pages", s->pages);
+	put_u64(o, "indexes", s->indexes);
+	put_u64(o, "pages_kept", s->pages_kept);
+	put_u64(o, "pages_damaged", s->pages_damaged);
+	put_u64(o, "bytes", s->bytes);
+	put_u64(o, "bytes_kept", s->bytes_kept);
+	put_u64(o, "timeouts", s->timeouts);
+	put_u64(o, "bad", s->bad);
+	put_u64(o, "unexpected", s->unexpected);
+	put_u64(o, "served", s->served);
+	put_u64(o, "served_none", s->served_none);
+	put_u64(o, "throttled", s->throttled);
+	return o;
+}
+
+/* NULL: no memory. */
+static struct json_object *file_json(struct pbft_backend *b, const struct pbft_app *app)
+{
+	struct pbft_nl_instance *in = b->ops->instance(b);
+	struct json_object *o;
+
+	if (!in)
+		return NULL;
+	o = replica_json(in, &b->standing.why);
+	pbft_nl_instance_free(in);
+	json_object_object_del(o, "name");
+	if (pbft_app_room(app)) {
+		put_u64(o, "state_bytes", pbft_app_room(app)->used);
+		put_u64(o, "state_limit", pbft_app_room(app)->limit);
+	}
+	put_json(o, "state_transfer", xfer_json(pbft_app_xfer_stats(app)));
+	return o;
+}
+
+int pbft_status_write(const char *path, struct pbft_backend *b,
+		      const struct pbft_app *app)
+{
+	struct json_object *o = file_json(b, app);
+	char tmp[4096];
+	int rc = 0;
+	FILE *f;
+
+	if (!o)
+		return -ENOMEM;
+	if (snprintf(tmp, sizeof(tmp), "%s.new", path) >= (int)sizeof(tmp)) {
+		json_object_put(o);
+		return -ENAMETOOLONG;
+	}
+	f = fopen(tmp, "we");
+	if (!f) {
+		json_object_put(o);
+		return -errno;
+	}
+	if (fprintf(f, "%s\n", json_object_to_json_string_ext(o,
+		    JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED |
+		    JSON_C_TO_STRING_NOSLASHESCAPE)) < 0 || fflush(f))
+		rc = -errno;
+	if (fclose(f) && !rc)
+		rc = -errno;
+	if (!rc && rename(tmp, path))
+		rc = -errno;
+	if (rc)
+		unlink(tmp);
+	json_object_put(o);
+	return rc;
+}

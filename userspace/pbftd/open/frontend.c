@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "frontend.h"
+
+#define RECENT		16			/* requests that have left the queue may be on their way ... */
+#define RECENT_TIME	(NSEC_PER_SEC / 4)	/* ... for so long */
+
+/* ---- the copy -------------------------------------------------------------------------- */
+
+static const void *id_at(struct pbft_open_book *b, u32 place)
+{
+	return &container_of(b, struct pbft_hall, book)->places[place].id;
+}
+
+/* The agreed time stands still in an idle cluster. The next batch will have about this one. */
+static u64 time_at(const struct pbft_hall *h, u64 now)
+{
+	return h->time + max(now, h->time_at) - h->time_at;
+}
+
+static int copy_place(struct pbft_hall *h, struct pbft_store_book *b, u32 place)
+{
+	struct pbft_hall_place *p = &h->places[place];
+	struct pbft_result res;
+	int err = pbft_store_open_result(b->st, place, &res);
+	u8 *bytes;
+
+	if (err)
+		return err;
+	bytes = realloc(p->result, res.len + 1);
+	if (!bytes) {
+		snprintf(b->st->err, sizeof(b->st->err), "out of memory for the results of open clients");
+		return -ENOMEM;
+	}
+	p->result = memcpy(bytes, res.data, res.len);
+	p->len = res.len;
+	p->status = res.status;
+	memcpy(&p->id, b->book.id_at(&b->book, place), sizeof(p->id));
+	return b->err;
+}
+
+int pbft_hall_copy(struct pbft_hall *h, struct pbft_store *st, u64 now)
+{
+	struct pbft_store_book b;
+	int err = pbft_store_book(st, &b);
+	const struct pbft_open_state *is = &b.book.is;
+	const bool tried = st->tried.where == PBFT_TRIED_IN && b.seq == st->head.seq && b.before != is->next;
+	const u64 final = tried ? b.before : is->next;
+	const u64 oldest = is->next - min_t(u64, is->next - is->first, PBFT_OPEN_KEPT);
+	u64 first = h->book.is.first, next = h->book.is.next;
+
+	h->book.is = (struct pbft_open_state){ 0 };
+	if (err || !final)
+		return err ?: tried;
+	if (h->installs != st->installs || next < oldest || next > final) {
+		h->installs = st->installs;
+		first = oldest;
+		next = oldest;
+	}
+	for (; !err && next < min(final, is->next); next++)
+		err = copy_place(h, &b, next % PBFT_OPEN_KEPT);
+	if (err)
+		return err;
+	h->book.is = *is;
+	h->book.is.first = first;
+	h->book.is.next = next;
+	if (h->time != b.time) {
+		h->time = b.time;
+		h->time_at = now;
+	}
+	return tried;
+}
+
+/* ---- the queue ------------------------------------------------------------------------- */
+
+/* A client repeats its request with each question. */
+static bool is_queued(const struct pbft_hall *h, const struct pbft_digest *id, u64 now)
+{
+	const u32 recent = now < h->taken_at + RECENT_TIME ? RECENT : 0;
+
+	for (u32 i = h->head - recent; i != h->tail; i++)
+		if (pbft_digest_eq(&h->queue[i % PBFT_DOOR_QUEUE].id, id))
+			return true;
+	return false;
+}
+
+static void take(struct pbft_hall *h, const void *request, u32 len, u64 now)
+{
+	struct pbft_queued *q = &h->queue[h->tail % PBFT_DOOR_QUEUE];
+	struct pbft_digest id;
+
+	if (h->tail - h->head == PBFT_DOOR_QUEUE ||
+	    !pbft_open_fits(&h->book, request, len, time_at(h, now), &id) || is_queued(h, &id, now))
+		return;
+	q->id = id;
+	q->len = len;
+	memcpy(&q->request, request, len);
+	if (h->tail++ == h->head)
+		eventfd_write(h->bell, 1);
+}
+
+const struct pbft_queued *pbft_hall_next(struct pbft_hall *h, u64 now)
+{
+	while (h->head != h->tail) {
+		struct pbft_queued *q = &h->queue[h->head++ % PBFT_DOOR_QUEUE];
+
+		if (pbft_open_fits(&h->book, &q->request, q->len, time_at(h, now), &q->id)) {
+			h->taken_at = now;
+			return q;
+		}
+		memset(&q->id, 0, sizeof(q->id));
+	}
+	return NULL;
+}
+
+/* ---- questions ------------------------------------------------------------------------- */
+
+static const struct pbft_mac_key *secret_of(struct pbft_hall *h, const u8 reply_key[32])
+{
+	struct pbft_hall_secret *s = &h->secrets[(reply_key[0] | reply_key[1] << 8) % PBFT_DOOR_SECRETS];
+
+	if (s->key.valid && !memcmp(s->reply_key, reply_key, sizeof(s->reply_key)))
+		return &s->key;
+	if (pbft_open_secret(&s->key, h->key, reply_key))
+		return NULL;
+	memcpy(s->reply_key, reply_key, sizeof(s->reply_key));
+	return &s->key;
+}
+
+static int answer(struct pbft_hall *h, const struct pbft_open_question *q, u64 now,
+		  struct pbft_open_answer *a)
+{
+	const struct pbft_mac_key *key = secret_of(h, q->reply_key);
+	struct pbft_digest id;
+	u32 place;
+
+	if (!key)
+		return -EKEYREJECTED;
+	if (!h->asked) {
+		h->asked = true;
+		eventfd_write(h->bell, 1);
+	}
+	take(h, q + 1, le16_to_cpu(q->request_len), now);
+	memcpy(&id, q->id, sizeof(id));
+	memset(a, 0, PBFT_OPEN_ANSWER_HEAD);
+	a->terms = pbft_open_terms(&h->book, time_at(h, now));
+	a->fate = pbft_open_fate(&h->book, &id, le64_to_cpu(q->since), &place);
+	if (a->fate == PBFT_OPEN_DONE) {
+		a->status = h->places[place].status;
+		a->result_len = cpu_to_le16(h->places[place].len);
+		memcpy(a->result, h->places[place].result, h->places[place].len);
+	}
+	pbft_open_seal(a, q, key);
+	return 0;
+}
+
+/* Beyond its share the door hangs up. To rest instead would hold up the statements of its desk. */
+static int answer_in_share(struct pbft_hall *h, const struct pbft_open_question *q, u64 now,
+			   struct pbft_open_answer *a)
+{
+	u64 began;
+	int rc;
+
+	if (!h || le64_to_cpu(q->cluster) != h->book.cluster || le32_to_cpu(q->epoch) != h->epoch ||
+	    le16_to_cpu(q->voter) != h->self)
+		return -ENOENT;
+	if (now < pbft_share_due(&h->share))
+		return -EBUSY;
+	began = clock_ns(CLOCK_THREAD_CPUTIME_ID);
+	rc = answer(h, q, now, a);
+	pbft_share_take(&h->share, now, clock_ns(CLOCK_THREAD_CPUTIME_ID) - began);
+	return rc;
+}
+
+int pbft_door_answer(struct pbft_door *d, const void *in, size_t len, u64 now, struct pbft_open_answer *a)
+{
+	const struct pbft_open_question *q = in;
+	const u32 size = sizeof(*q) + (len < sizeof(*q) ? 0 : le16_to_cpu(q->request_len));
+	int rc;
+
+	if (size > PBFT_OPEN_QUESTION_MAX)
+		return -EMSGSIZE;
+	if (len < size)
+		return 0;
+	pthread_mutex_lock(&d->lock);
+	rc = answer_in_share(d->hall, q, now, a);
+	pthread_mutex_unlock(&d->lock);
+	return rc ?: (int)size;
+}
+
+/* ---- life ------------------------------------------------------------------------------ */
+
+static void set_hall(struct pbft_door *d, struct pbft_hall *h)
+{
+	pthread_mutex_lock(&d->lock);
+	d->hall = h;
+	pthread_mutex_unlock(&d->lock);
+}
+
+bool pbft_door_is_open(struct pbft_door *d)
+{
+	bool open;
+
+	pthread_mutex_lock(&d->lock);
+	open = d->hall;
+	pthread_mutex_unlock(&d->lock);
+	return open;
+}
+
+int pbft_door_open(struct pbft_door *d, const struct pbft_cluster *c, u32 self, const u8 key[32])
+{
+	const int bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	struct pbft_hall *h;
+
+	if (bell < 0)
+		return -errno;
+	h = calloc(1, sizeof(*h));
+	if (!h) {
+		close(bell);
+		return -ENOMEM;
+	}
+	h->bell = bell;
+	h->epoch = c->cfg.epoch;
+	h->self = self;
+	h->book = (struct pbft_open_book){ .rule = &pbft_open_rule, .cluster = c->cfg.cluster, .id_at = id_at };
+	memcpy(h->key, key, sizeof(h->key));
+	set_hall(d, h);
+	return 0;
+}
+
+void pbft_door_shut(struct pbft_door *d)
+{
+	struct pbft_hall *h = d->hall;
+
+	if (!h)
+		return;
+	set_hall(d, NULL);
+	for (u32 i = 0; i < PBFT_OPEN_KEPT; i++)
+		free(h->places[i].result);
+	close(h->bell);
+	explicit_bzero(h, sizeof(*h));
+	free(h);
+}

@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A store, a service and a backend are made of the options. The backend is a new one in each epoch. */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "daemon.h"
+#include "pbftd/membership/failure_vote.h"
+#include "lib/netlink/control_socket.h"
+#include "lib/util/lock.h"
+#include "lib/log/log.h"
+#include "services/exec/exec.h"
+
+int pbft_by_papers(struct daemon *d, int rc)
+{
+	if (rc < 0)
+		snprintf(d->err, sizeof(d->err), "%s", d->steward.papers.err);
+	return rc;
+}
+
+/* Locked as long as we run: a second daemon neither overwrites nor removes it. */
+static int write_pidfile(struct daemon *d)
+{
+	char text[16];
+	int len = snprintf(text, sizeof(text), "%d\n", (int)getpid()), fd, rc;
+
+	if (!d->o.pidfile || d->pidfd >= 0)
+		return 0;
+again:
+	fd = open(d->o.pidfile, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+	rc = fd < 0 ? 0 : pbft_lock(fd, d->o.pidfile);
+	if (rc)
+		close(fd);
+	if (rc == -ESTALE)
+		goto again;	/* a daemon that ended has removed it */
+	if (rc) {
+		snprintf(d->err, sizeof(d->err), "%s: %s", d->o.pidfile,
+			 rc == -EWOULDBLOCK ? "a daemon that runs has this pidfile" :
+					      strerror(-rc));
+		return -EBUSY;
+	}
+	d->pidfd = fd;
+	if (fd >= 0 && !ftruncate(fd, 0) && write(fd, text, len) == len)
+		return 0;
+	snprintf(d->err, sizeof(d->err), "%s: %s", d->o.pidfile, strerror(errno));
+	return -EIO;
+}
+
+static void remove_pidfile(struct daemon *d)
+{
+	if (d->pidfd < 0)
+		return;
+	unlink(d->o.pidfile);
+	close(d->pidfd);
+}
+
+/* ---- opening ---------------------------------------------------------------------- */
+
+/* Not every file system has sockets: the replica does without one that nobody has asked for. */
+static int open_control(struct daemon *d)
+{
+	char path[PATH_MAX];
+
+	if (d->o.control)
+		return pbft_control_open(&d->control, d->o.control, d->backend, d->err, sizeof(d->err));
+	if (!d->o.userspace || !d->o.db)
+		return 0;
+	snprintf(path, sizeof(path), "%s/" PBFT_CONTROL_FILE, d->o.db);
+	if (pbft_control_open(&d->control, path, d->backend, d->err, sizeof(d->err)))
+		pbft_log(LOG_WARNING, "%s; --control names another place", d->err);
+	return 0;
+}
+
+static int skip_operations(struct daemon *d)
+{
+	int rc = 0;
+	u32 i;
+
+	for (i = 0; !rc && i < d->o.n_skip; i++)
+		rc = pbft_store_skip(d->store, d->o.skip[i].seq, d->o.skip[i].number);
+	if (rc)
+		snprintf(d->err, sizeof(d->err), "%s", d->store->err);
+	return rc;
+}
+
+static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
+{
+	struct options *o = &d->o;
+	int rc = 0;
+
+	if (d->store || !o->db)
+		return 0;
+	o->store.cluster = cluster;
+	o->store.epoch = epoch;
+	o->store.self = self;
+	o->store.stop_fd = d->sigfd;
+	if (o->exec.service)
+		rc = pbft_service_exec(&o->store.service, &o->exec, d->err, sizeof(d->err));
+	rc = rc ?: pbft_store_open(&d->store, &o->store, d->err, sizeof(d->err));
+	if (!rc && d->store->lost[0])
+		pbft_log(LOG_WARNING, "%s", d->store->lost);
+	return rc ?: skip_operations(d);
+}
+
+/* The database comes first: its lock keeps a second daemon from the papers. */
+static int enter_epoch(struct daemon *d, struct pbft_papers *p)
+{
+	const u32 epoch = p->cluster->cfg.epoch;
+	struct pbft_user_opts *u = &d->o.user;
+	int rc;
+
+	d->o.store.follows = p->founded;
+	rc = open_state(d, p->cluster->cfg.cluster, epoch, pbft_papers_vote(p) ? p->self->id : PBFT_N_MAX) ?:
+	     pbft_by_papers(d, pbft_handover(p, d->store));
+	if (!rc)
+		rc = pbft_by_papers(d, pbft_failure_votes_load(p, d->store));
+	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))
+		d->executed = d->store->head.seq + p->cluster->cfg.k;	/* each checkpoint is durable */
+	if (!rc && p->self)
+		rc = pbft_by_papers(d, pbft_desk_open(&d->steward.desks, p, &p->self->endpoint));
+	/* what the command line says of the first start */
+	u->self = -1;
+	u->genesis &= !p->own;
+	if (epoch != p->cluster->cfg.epoch)
+		u->generation = 0;
+	return rc;
+}
+
+static int open_backend(struct daemon *d, struct pbft_papers *p)
+{
+	struct options *o = &d->o;
+	int rc;
+
+	if (p->cluster && o->user.self < 0)
+		o->user.self = p->self->id;
+	if (o->userspace)
+		rc = pbft_backend_user(&d->backend, &o->user, p->cluster, p->key, d->err, sizeof(d->err));
+	else
+		rc = pbft_by_papers(d, p->cluster ? pbft_instance_up(p) : 0) ?:
+		     pbft_backend_kernel(&d->backend, o->instance, d->err, sizeof(d->err));
+	if (rc)
+		return rc;
+	d->backend->tentative = o->tentative && !d->careful;
+	d->backend->can_vote = p->cluster && pbft_cluster_allows_limit_clients(p->cluster);
+	d->backend->link = o->link;
+	d->backend->link.no_offload = o->user.no_offload;
+	return 0;
+}
+
+static int open_replica(struct daemon *d)
+{
+	const struct options *o = &d->o;
+	int rc = open_backend(d, &d->steward.papers) ?:
+		 open_state(d, d->backend->cluster, d->backend->epoch, d->backend->self);
+
+	if (rc)
+		return rc;
+	d->app = pbft_app_create(d->store, o->null_reply);
+	if (!d->app) {
+		snprintf(d->err, sizeof(d->err), "out of memory");
+		return -ENOMEM;
+	}
+	if (o->metrics.ss_family)
+		rc = pbft_metrics_open(&d->metrics, &o->metrics, d->backend, d->err, sizeof(d->err));
+	return rc ?: write_pidfile(d) ?: open_control(d);
+}
+
+/*
+ * A voter whose address is gone goes on like a standby, because the step move needs its READY. It
+ * learns of that change as a client, which needs no particular address.
+ */
+static int open_member(struct daemon *d, struct pbft_papers *p)
+{
+	int rc = enter_epoch(d, p) ?: pbft_papers_vote(p) ? open_replica(d) : write_pidfile(d);
+
+	p->no_endpoint = (rc == -EADDRINUSE || rc == -EADDRNOTAVAIL) && p->own &&
+			 pbft_papers_vote(p) && !d->backend;
+	if (!p->no_endpoint)
+		return rc;
+	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there, or the step move of pbftctl change gives it another Endpoint",
+		 d->err);
+	return write_pidfile(d);
+}
+
+bool pbft_parts_endpoint_is_back(struct daemon *d)
+{
+	struct pbft_papers *p = &d->steward.papers;
+
+	return p->no_endpoint && !pbft_may_listen(p, p->self) &&
+	       !pbft_desk_open(&d->steward.desks, p, &p->self->endpoint);
+}
+
+int pbft_parts_open(struct daemon *d)
+{
+	struct pbft_papers *p = &d->steward.papers;
+	int rc = 0;
+
+	if (d->o.user.cluster_path && !p->cluster)
+		rc = pbft_by_papers(d, pbft_papers_open(p, &d->o));
+	if (rc)
+		return rc;
+	if (p->cluster && pbft_papers_live(p))
+		rc = open_member(d, p);
+	else
+		rc = open_replica(d);
+	if (!rc)
+		pbft_steward_begin(&d->steward, d->store, d->backend);
+	return rc;
+}
+
+static int serve_open_clients(struct daemon *d)
+{
+	struct pbft_desks *desks = &d->steward.desks;
+	struct pbft_papers *p = &d->steward.papers;
+
+	if (!d->backend->open_clients)
+		return 0;
+	if (!d->store || !pbft_papers_vote(p) || !p->cluster->open_clients) {
+		pbft_log(LOG_WARNING, "the cluster has OpenClients, and this replica will not answer them: start pbftd with -c, -k and --db");
+		return 0;
+	}
+	return pbft_by_papers(d, pbft_desk_open(desks, p, &p->self->endpoint) ?:
+				 pbft_relay_begin(&d->relay, &desks->door, p, d->store,
+						  pbft_app_open_share(d->app)));
+}
+
+int pbft_parts_bound(struct daemon *d)
+{
+	if (d->store && d->backend->can_vote)
+		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
+				       d->steward.papers.key);
+	return serve_open_clients(d);
+}
+
+/* ---- closing: d->err is empty afterwards, or says what went wrong ------------------ */
+
+static void stop_failed(struct daemon *d, const char *why)
+{
+	pbft_log(LOG_ERR, "%s", why);
+	snprintf(d->err, sizeof(d->err), "%s", why);
+}
+
+void pbft_parts_close_clients(struct daemon *d)
+{
+	pbft_speaker_end(&d->steward.speaker);
+	pbft_relay_end(&d->relay);
+	pbft_limit_voter_end(&d->limit_voter);
+}
+
+static void close_replica(struct daemon *d)
+{
+	d->err[0] = 0;
+	pbft_parts_close_clients(d);
+	pbft_metrics_close(d->metrics);
+	pbft_control_unlink(d->control);
+	if (d->app)
+		pbft_app_settle(d->app);
+	/* What was executed since the checkpoint need not be executed again. */
+	if (d->app && d->store && !pbft_app_error(d->app) && pbft_store_commit(d->store))
+		stop_failed(d, d->store->err);
+	if (d->backend && d->backend->ops->down && d->backend->ops->down(d->backend))
+		stop_failed(d, d->backend->err);
+	if (d->backend)
+		d->backend->ops->close(d->backend);
+	pbft_app_destroy(d->app);
+	pbft_steward_end(&d->steward);
+	d->metrics = NULL;
+	d->backend = NULL;
+	d->app = NULL;
+}
+
+static void close_state(struct daemon *d)
+{
+	pbft_store_close(d->store);
+	d->store = NULL;
+	if (!d->o.exec.service)
+		return;
+	pbft_service_exec_stop(d->o.store.service);
+	d->o.store.service = NULL;
+	d->o.exec.record = NULL;	/* the file has what led to the failure */
+}
+
+void pbft_parts_rest(struct daemon *d)
+{
+	bool failed;
+
+	if (d->app)
+		pbft_app_settle(d->app);
+	failed = d->app && pbft_app_error(d->app);
+	close_replica(d);
+	if (failed || d->err[0])
+		close_state(d);
+	pbft_control_close(d->control, d->err);
+	d->control = NULL;
+}
+
+void pbft_parts_close(struct daemon *d)
+{
+	close_replica(d);
+	pbft_desks_close(&d->steward.desks);
+	pbft_key_file_check(&d->steward.papers, U64_MAX);
+	pbft_papers_close(&d->steward.papers);
+	close_state(d);
+	remove_pidfile(d);
+	pbft_control_close(d->control, d->err);
+}

@@ -1,0 +1,492 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * State transfer, asking: from a certified root down to the pages that differ.
+ * What is fetched by xfer_job.c is staged in the store; when nothing is missing
+ * it is installed together.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include "fetch_priv.h"
+
+struct pbft_xfer *pbft_xfer_create(struct pbft_store *st, u32 mtu,
+				   const struct pbft_xfer_ops *ops, void *arg)
+{
+	struct pbft_xfer *x = calloc(1, sizeof(*x));
+
+	if (!x)
+		return NULL;
+	if (pbft_xfer_set_mtu(x, mtu)) {
+		free(x);
+		return NULL;
+	}
+	x->st = st;
+	x->ops = ops;
+	x->arg = arg;
+	x->retry = U64_MAX;
+	x->flight_max = 2 * XFER_FLIGHT_MIN;
+	x->choice = 1;
+	x->patience = XFER_TIMEOUT;
+	return x;
+}
+
+void pbft_xfer_weigh(struct pbft_xfer *x, const struct pbft_voters *v)
+{
+	x->voters = *v;
+}
+
+static void stop_jobs(struct pbft_xfer *x)
+{
+	u32 i;
+
+	for (i = 0; i < XFER_JOBS; i++)
+		pbft_xfer_job_free(x, &x->jobs[i]);
+	x->retry = U64_MAX;
+}
+
+int pbft_xfer_set_mtu(struct pbft_xfer *x, u32 mtu)
+{
+	u8 *packet;
+
+	if (mtu == x->mtu)
+		return 0;
+	packet = aligned_alloc(8, ALIGN(mtu, 8));
+	if (!packet)
+		return -ENOMEM;
+	free(x->packet);
+	x->packet = packet;
+	/* Nodes are being fetched in pieces of the old size: begin them anew at once. */
+	stop_jobs(x);
+	x->retry = 0;
+	x->mtu = mtu;
+	return 0;
+}
+
+void pbft_xfer_destroy(struct pbft_xfer *x)
+{
+	if (!x)
+		return;
+	stop_jobs(x);
+	pbft_xfer_cache_free(x);
+	free(x->packet);
+	free(x);
+}
+
+/* ---- what is missing -------------------------------------------------------- */
+
+static bool busy(const struct pbft_xfer *x, u32 level, u32 index)
+{
+	u32 i;
+
+	for (i = 0; i < XFER_JOBS; i++)
+		if (x->jobs[i].used && x->jobs[i].index == index &&
+		    pbft_xfer_job_level(&x->jobs[i]) == level)
+			return true;
+	return false;
+}
+
+/* Where a subtree is the one we have, all of it is known. */
+void pbft_xfer_adopt(struct pbft_xfer *x, u32 level, u32 index)
+{
+	struct pbft_tree_node *want = pbft_tree_node(&x->target, level, index);
+	struct pbft_tree *have = &x->st->tree;
+	u32 first, n, i;
+
+	if (level >= PBFT_TREE_PAGE_LEVEL ||
+	    !pbft_digest_eq(&want->digest,
+			    &pbft_tree_node(have, level, index)->digest))
+		return;
+	x->known[level][index] = true;
+	n = pbft_tree_children(level, index, &first);
+	for (i = first; i < first + n; i++) {
+		*pbft_tree_node(&x->target, level + 1, i) =
+			*pbft_tree_node(have, level + 1, i);
+		pbft_xfer_adopt(x, level + 1, i);
+	}
+}
+
+/* An empty page needs no peer. 0: it is staged. */
+static int stage_empty(struct pbft_xfer *x, u32 page)
+{
+	const struct pbft_tree_node *want = &x->target.page[page];
+
+	if (pbft_page_verify(page, want, NULL, 0)) {
+		snprintf(x->st->err, sizeof(x->st->err),
+			 "the certified state is malformed: page %u is empty but does not have that digest",
+			 page);
+		return -EIO;
+	}
+	return pbft_store_stage(x->st, page, want, NULL);
+}
+
+/* Of the pages that plan() has found here, some may be damaged or of another target. */
+static void look_anew(struct pbft_xfer *x)
+{
+	memset(x->here, 0, sizeof(x->here));
+}
+
+static bool can_start(struct pbft_xfer *x, u64 now)
+{
+	return x->retry == U64_MAX && pbft_xfer_job_room(x, now);
+}
+
+struct plan {
+	u64 now;
+	bool room;		/* for another job */
+	u32 missing;
+};
+
+static bool goes_on(const struct plan *p)
+{
+	return p->room || !p->missing;
+}
+
+static int start(struct pbft_xfer *x, struct plan *p, u32 level, u32 index)
+{
+	int err;
+
+	p->missing++;
+	if (!p->room || busy(x, level, index))
+		return 0;
+	err = pbft_xfer_job_start(x, p->now, level, index);
+	p->room = can_start(x, p->now);
+	return err;
+}
+
+static int plan_level(struct pbft_xfer *x, struct plan *p, u32 level)
+{
+	const u32 count = pbft_tree_count(level);
+	int err = 0;
+
+	for (u32 i = 0; !err && i < count && goes_on(p); i++)
+		if (!x->known[level][i] &&
+		    (!level || x->known[level - 1][i * pbft_tree_count(level - 1) / count]))
+			err = start(x, p, level, i);
+	return err;
+}
+
+static int plan_page(struct pbft_xfer *x, struct plan *p, u32 page)
+{
+	const struct pbft_tree_node *want = &x->target.page[page];
+
+	if (!pbft_store_has(x->st, page, want))
+		return want->size ? start(x, p, PBFT_TREE_PAGE_LEVEL, page) : stage_empty(x, page);
+	x->here[page / PBFT_TREE_FANOUT] |= 1u << page % PBFT_TREE_FANOUT;
+	return 0;
+}
+
+static int plan_pages(struct pbft_xfer *x, struct plan *p)
+{
+	u32 asked[PBFT_TREE_MIDS] = { 0 }, left;
+	int err = 0;
+
+	for (const struct xfer_job *j = x->jobs; j < x->jobs + XFER_JOBS; j++) {
+		if (!j->used || j->level < PBFT_TREE_PAGE_LEVEL)
+			continue;
+		asked[j->index / PBFT_TREE_FANOUT] |= 1u << j->index % PBFT_TREE_FANOUT;
+		p->missing++;
+	}
+	for (u32 mid = 0; mid < PBFT_TREE_MIDS; mid++) {
+		left = x->known[PBFT_TREE_PAGE_LEVEL - 1][mid] ? ~(x->here[mid] | asked[mid]) : 0;
+		for (; !err && left && goes_on(p); left &= left - 1)
+			err = plan_page(x, p, mid * PBFT_TREE_FANOUT + __builtin_ctz(left));
+	}
+	return err;
+}
+
+/* Start jobs for what is missing. *missing is 0 if nothing is, with a job or not. */
+static int plan(struct pbft_xfer *x, u64 now, u32 *missing)
+{
+	struct plan p = { .now = now, .room = can_start(x, now) };
+	int err = 0;
+
+	for (u32 level = 0; !err && level < PBFT_TREE_PAGE_LEVEL; level++)
+		err = plan_level(x, &p, level);
+	err = err ?: plan_pages(x, &p);
+	*missing = p.missing;
+	if (!p.missing)
+		look_anew(x);
+	return err;
+}
+
+static int finish(struct pbft_xfer *x)
+{
+	u64 seq = x->head.seq;
+	u32 i, kept = 0;
+	int err;
+
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		kept += !test_bit(i, x->st->damaged) &&
+			pbft_digest_eq(&x->st->tree.page[i].digest,
+				       &x->target.page[i].digest);
+	err = pbft_store_install(x->st, &x->target, &x->head);
+	if (err)
+		return err;
+	stop_jobs(x);
+	x->active = false;
+	x->stats.installed++;
+	x->installed = seq;
+	x->pace.polite = 0;
+	x->stats.pages_damaged += x->damaged;
+	x->damaged = 0;
+	x->stats.pages_kept += kept;
+	x->ops->installed(x->arg, seq, &x->target.root.digest);
+	return 0;
+}
+
+/* Who had nothing of the last target may have this one; who was silent still may be. */
+static void forget_nones(struct pbft_xfer *x)
+{
+	u32 i;
+
+	for (i = 0; i < PBFT_N_MAX; i++) {
+		if (x->silent & BIT_ULL(i))
+			continue;
+		x->absent_until[i] = 0;
+		x->strikes[i] = 0;
+	}
+}
+
+/*
+ * One short fetch follows another: the cluster moves on by a window in less time than the least
+ * fetch takes. This one and the next must end while the peers wait.
+ */
+static void ask_to_wait(struct pbft_xfer *x, u64 now)
+{
+	const u64 took = now - x->begun_at;
+	const struct pbft_xfer_hdr h = { PBFT_XFER_OF(PBFT_XFER_WAIT), .seq = cpu_to_le64(4 * took) };
+
+	x->begun_at = now;
+	if (x->active)
+		return;		/* given up, not installed */
+	x->late = took < XFER_STALL ? x->late + 1 : 0;
+	for (u32 i = 0; x->late >= XFER_LATE && i < PBFT_N_MAX; i++)
+		if (x->peers & BIT_ULL(i))
+			x->ops->send(x->arg, i, &h, sizeof(h));
+}
+
+static int take_newer(struct pbft_xfer *x, u64 now)
+{
+	int err;
+
+	ask_to_wait(x, now);
+	pbft_pace_target(&x->pace, x->stats.fetches ? now - x->moved_at : U64_MAX);
+	stop_jobs(x);
+	x->single = false;
+	x->active = true;
+	x->head = x->newer.head;
+	x->peers = x->newer.peers;
+	x->overtaken = false;
+	x->lacking = 0;
+	x->moved_at = now;
+	look_anew(x);
+	memset(x->known, 0, sizeof(x->known));
+	forget_nones(x);
+	x->target.root.digest = x->newer.root;
+	x->stats.fetches++;
+	/* Ours is a wrong one: something may have rotted since we looked. */
+	if (x->head.seq <= x->st->head.seq)
+		memset(x->st->sound, 0, sizeof(x->st->sound));
+	err = pbft_store_tidy(x->st);
+	if (err)
+		return err;
+	pbft_xfer_adopt(x, 0, 0);
+	return 0;
+}
+
+/*
+ * Who began anew at each checkpoint of a busy cluster would never end. So a target stays while it
+ * gets on. A liar cannot keep us at one that the others have dropped, nor drive us from one.
+ */
+static bool gives_way(const struct pbft_xfer *x, u64 now)
+{
+	return x->overtaken && (!x->active || now > x->moved_at + XFER_STALL ||
+				2 * pbft_weight(&x->voters, x->lacking | x->silent) >
+				pbft_weight(&x->voters, x->peers));
+}
+
+/* Go on: ask for what is missing, install when nothing is. */
+int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
+{
+	u32 missing;
+	bool done;
+	int err = gives_way(x, now) ? take_newer(x, now) : 0;
+
+	if (err)
+		return err;
+	if (x->single && x->retry == U64_MAX && !busy(x, PBFT_TREE_PAGE_LEVEL, x->page))
+		return pbft_xfer_job_start(x, now, PBFT_TREE_PAGE_LEVEL, x->page);
+	if (!x->active)
+		return pbft_xfer_job_help(x, now);
+	err = plan(x, now, &missing);
+	if (err || missing)
+		return err ?: pbft_xfer_job_help(x, now);
+	err = pbft_xfer_check(x, &done);
+	if (!err && done)
+		err = plan(x, now, &missing);
+	if (err || missing)
+		return err;
+	if (!done) {
+		x->retry = now;
+		return 0;
+	}
+	err = finish(x);
+	if (!err && gives_way(x, now))
+		return pbft_xfer_advance(x, now);
+	if (err != -EAGAIN)
+		return err;
+	/* A staged page has spoilt on the disk, or more than pages have. */
+	err = plan(x, now, &missing);
+	if (!err && !missing)
+		x->retry = now + XFER_TIMEOUT;
+	return err;
+}
+
+int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
+		    const struct pbft_log_head *head,
+		    const struct pbft_digest *root, u64 peers)
+{
+	if (x->active && x->head.seq == head->seq &&
+	    pbft_digest_eq(&x->target.root.digest, root)) {
+		x->peers = peers;
+		x->overtaken = false;
+		return 0;
+	}
+	x->newer = (struct xfer_target){ *head, *root, peers };
+	x->overtaken = true;
+	/* a state that is behind ours, or is not behind the new one, is no step on the way */
+	if (x->head.seq >= head->seq || x->head.seq <= x->st->head.seq)
+		x->active = false;
+	return pbft_xfer_advance(x, now);
+}
+
+int pbft_xfer_page(struct pbft_xfer *x, u64 now, u64 seq, const struct pbft_digest *root,
+		   u32 page, const struct pbft_tree_node *want, u64 peers)
+{
+	if (x->active)
+		return 0;
+	stop_jobs(x);
+	x->single = true;
+	x->page = page;
+	x->head = (struct pbft_log_head){ .seq = seq };
+	x->peers = peers;
+	forget_nones(x);
+	x->target.root.digest = *root;
+	x->target.page[page] = *want;
+	return pbft_xfer_advance(x, now);
+}
+
+void pbft_xfer_page_stop(struct pbft_xfer *x)
+{
+	if (!x->single)
+		return;
+	stop_jobs(x);
+	x->single = false;
+}
+
+void pbft_xfer_stop(struct pbft_xfer *x)
+{
+	stop_jobs(x);
+	x->active = false;
+	x->overtaken = false;
+	x->single = false;
+}
+
+int pbft_xfer_cancel(struct pbft_xfer *x)
+{
+	if (!x->active)
+		return 0;
+	pbft_xfer_stop(x);
+	return pbft_store_unstage(x->st);
+}
+
+int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
+		   u32 len)
+{
+	const struct pbft_xfer_hdr *h = data;
+	struct xfer_job *j;
+
+	if (peer >= PBFT_N_MAX || len < sizeof(*h) ||
+	    le32_to_cpu(h->magic) != PBFT_XFER_MAGIC ||
+	    h->version != PBFT_XFER_VERSION) {
+		x->stats.unexpected++;
+		return 0;
+	}
+	if (h->type == PBFT_XFER_GET) {
+		pbft_xfer_serve(x, now, peer, h, len);
+		return 0;
+	}
+	j = pbft_xfer_job_find(x, peer, h);
+	if (j && h->type == PBFT_XFER_DATA)
+		return pbft_xfer_job_recv(x, now, j, h, len - sizeof(*h));
+	if (j && h->type == PBFT_XFER_NONE) {
+		pbft_xfer_job_none(x, j, now);
+		return gives_way(x, now) ? pbft_xfer_advance(x, now) : 0;
+	}
+	x->stats.unexpected++;
+	return 0;
+}
+
+/* ---- time ------------------------------------------------------------------------ */
+
+static bool fetching(const struct pbft_xfer *x)
+{
+	return x->active || x->single;
+}
+
+int pbft_xfer_tick(struct pbft_xfer *x, u64 now)
+{
+	u32 i;
+
+	if (!fetching(x))
+		return 0;
+	for (i = 0; i < XFER_JOBS; i++)
+		if (x->jobs[i].used && x->jobs[i].deadline <= now)
+			pbft_xfer_job_timeout(x, &x->jobs[i], now);
+	if (x->retry <= now)
+		x->retry = U64_MAX;
+	return pbft_xfer_advance(x, now);
+}
+
+u64 pbft_xfer_deadline(const struct pbft_xfer *x)
+{
+	u64 t = x->retry;
+	u32 i;
+
+	if (!fetching(x))
+		return U64_MAX;
+	for (i = 0; i < XFER_JOBS; i++)
+		if (x->jobs[i].used)
+			t = min(t, x->jobs[i].deadline);
+	return t;
+}
+
+bool pbft_xfer_active(const struct pbft_xfer *x)
+{
+	return x->active;
+}
+
+/* The pages are known by digest and size once all nodes above them are. */
+bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
+{
+	u32 level, i;
+
+	if (!x->active)
+		return false;
+	for (level = 0; level < PBFT_TREE_PAGE_LEVEL; level++)
+		for (i = 0; i < pbft_tree_count(level); i++)
+			if (!x->known[level][i])
+				return false;
+	/* an older target is a step on the way to the one that was asked for */
+	*p = (struct pbft_xfer_progress){ .seq = x->overtaken ? x->newer.head.seq : x->head.seq };
+	for (i = 0; i < PBFT_TREE_PAGES; i++) {
+		p->total += x->target.page[i].size;
+		if (pbft_store_has(x->st, i, &x->target.page[i]))
+			p->done += x->target.page[i].size;
+	}
+	return true;
+}
+
+const struct pbft_xfer_stats *pbft_xfer_stats(const struct pbft_xfer *x)
+{
+	return &x->stats;
+}

@@ -1,0 +1,595 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * State transfer, asking: one node, in chunks, from one peer, verified as a whole
+ * against its parent. A wrong one is that peer's fault: it is not asked again
+ * while another is left.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include "store/page_reuse.h"
+#include "fetch_priv.h"
+
+#define PATIENCE_MAX	(1600 * NSEC_PER_MSEC)
+#define PEER_PAUSE	(500 * NSEC_PER_MSEC)	/* likewise, for a peer that has no answer */
+
+enum xfer_chunk {
+	CHUNK_TODO,
+	CHUNK_ASKED,
+	CHUNK_GOT,
+	CHUNK_HERE,	/* never asked for */
+};
+
+/* @n more chunks of @j are in flight. */
+static void fly(struct pbft_xfer *x, struct xfer_job *j, int n)
+{
+	j->inflight += n;
+	x->inflight += n;
+	x->asked[j->peer] += n;
+}
+
+void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j)
+{
+	fly(x, j, -j->inflight);
+	x->job_bytes -= j->size;
+	free(j->buf);
+	free(j->state);
+	free(j->part);
+	memset(j, 0, sizeof(*j));
+}
+
+/* ---- asking ---------------------------------------------------------------- */
+
+static u32 chunk_len(const struct pbft_xfer *x, const struct xfer_job *j, u32 chunk)
+{
+	u32 max = xfer_chunk_max(x);
+
+	return min((u64)max, j->size - (u64)chunk * max);
+}
+
+static void ask(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk, u8 more)
+{
+	struct pbft_xfer_hdr *h = (void *)x->packet;
+
+	memset(h, 0, sizeof(*h));
+	h->magic = cpu_to_le32(PBFT_XFER_MAGIC);
+	h->version = PBFT_XFER_VERSION;
+	h->type = PBFT_XFER_GET;
+	h->level = j->level;
+	h->more = more;
+	h->rid = cpu_to_le32(j->rid);
+	h->index = cpu_to_le32(j->index);
+	h->seq = cpu_to_le64(x->head.seq);
+	h->offset = cpu_to_le64((u64)chunk * xfer_chunk_max(x) + j->part[chunk]);
+	h->len = cpu_to_le32(chunk_len(x, j, chunk) - j->part[chunk]);
+	memcpy(h->data, x->target.root.digest.b, PBFT_DIGEST_LEN);
+	x->ops->send(x->arg, j->peer, h, sizeof(*h) + PBFT_DIGEST_LEN);
+}
+
+/*
+ * May @peer be asked for one more chunk? However many are in flight, each peer has its
+ * share: one that is slow, or feigns to be, must not take up what others need.
+ */
+static bool has_share(const struct pbft_xfer *x, u32 peer)
+{
+	return x->inflight < x->flight_max || x->asked[peer] < x->flight_max / x->choice;
+}
+
+static bool untouched(const struct xfer_job *j, u32 chunk)
+{
+	return chunk < j->chunks && j->state[chunk] == CHUNK_TODO && !j->part[chunk];
+}
+
+/* How many chunks behind the next one can come by the same request? */
+static u8 followers(const struct pbft_xfer *x, const struct xfer_job *j)
+{
+	u8 more = 0;
+
+	if (j->timeouts || !has_share(x, j->peer) || !untouched(j, j->next))
+		return 0;
+	while (more < x->more[j->peer] && untouched(j, j->next + more + 1))
+		more++;
+	return more;
+}
+
+/* Every node may ask for one chunk, however many are in flight. */
+static void ask_more(struct pbft_xfer *x, struct xfer_job *j)
+{
+	u8 more;
+
+	for (; j->next < j->chunks; j->next++) {
+		if (j->state[j->next] != CHUNK_TODO)
+			continue;
+		if (j->inflight && !has_share(x, j->peer))
+			break;
+		more = followers(x, j);
+		memset(j->state + j->next, CHUNK_ASKED, 1 + more);
+		fly(x, j, 1 + more);
+		ask(x, j, j->next, more);
+	}
+}
+
+/* Ask for what was asked for and did not come, and for all that did not yet. */
+static void ask_again(struct pbft_xfer *x, struct xfer_job *j)
+{
+	u32 i;
+
+	for (i = 0; i < j->chunks; i++)
+		if (j->state[i] == CHUNK_ASKED)
+			j->state[i] = CHUNK_TODO;
+	fly(x, j, -j->inflight);
+	j->next = 0;
+	ask_more(x, j);
+}
+
+/* Is it not known to lie or to be away, and has it had its rest? */
+static bool may_be_asked(const struct pbft_xfer *x, u32 peer, u64 now)
+{
+	if (!(x->peers & ~x->blamed & BIT_ULL(peer)) || x->absent_until[peer] > now ||
+	    x->pace.rest_until[peer] > now)
+		return false;
+	/* one question tells whether it is there again */
+	return !(x->silent & BIT_ULL(peer)) || !x->asked[peer];
+}
+
+/* Of those who may be asked the next in turn with the fewest nodes to give; -1: none. */
+static int next_peer(struct pbft_xfer *x, u64 now)
+{
+	u32 load[PBFT_N_MAX] = { 0 }, i, p;
+	int best = -1;
+
+	for (i = 0; i < XFER_JOBS; i++)
+		load[x->jobs[i].peer] += !!x->jobs[i].inflight;
+	x->choice = 0;
+	for (i = 1; i <= PBFT_N_MAX; i++) {
+		p = (x->last_peer + i) % PBFT_N_MAX;
+		if (!may_be_asked(x, p, now))
+			continue;
+		x->choice++;
+		if (best < 0 || load[p] < load[best])
+			best = p;
+	}
+	x->choice = max(x->choice, 1u);
+	return best;
+}
+
+static int pick_peer(struct pbft_xfer *x, u64 now)
+{
+	int peer;
+
+	if (!(x->peers & ~x->blamed))
+		x->blamed = 0;
+	peer = next_peer(x, now);
+	if (peer >= 0)
+		x->last_peer = peer;
+	return peer;
+}
+
+/* Leave @peer alone for a while, longer each time in a row. */
+static void peer_pause(struct pbft_xfer *x, u32 peer, u64 now)
+{
+	if (x->absent_until[peer] > now)
+		return;
+	x->absent_until[peer] = now + (PEER_PAUSE << x->strikes[peer]);
+	if (x->strikes[peer] < 5)
+		x->strikes[peer]++;
+}
+
+/* Ask another peer for the node, from its first byte: one peer, one verdict. */
+void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	int peer;
+	u32 i;
+
+	fly(x, j, -j->inflight);
+	peer = pick_peer(x, now);
+	if (peer < 0) {
+		x->retry = min(x->retry, now + XFER_TIMEOUT);
+		x->retry = min(x->retry, pbft_pace_deadline(&x->pace, now));
+		pbft_xfer_job_free(x, j);
+		return;
+	}
+	j->peer = peer;
+	j->rid = ++x->last_rid;
+	j->timeouts = 0;
+	j->got = 0;
+	memset(j->part, 0, j->chunks * sizeof(*j->part));
+	for (i = 0; i < j->chunks; i++) {
+		if (j->state[i] == CHUNK_HERE)
+			j->got++;
+		else
+			j->state[i] = CHUNK_TODO;
+	}
+	j->begun = now;
+	j->since = now;
+	j->deadline = now + x->patience;
+	ask_again(x, j);
+}
+
+/* Memory for the node that @j is to fetch. */
+static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
+{
+	const struct pbft_tree_node *page = &x->target.page[j->index];
+	u32 first;
+
+	if (j->level == PBFT_TREE_PAGE_LEVEL)
+		j->size = page->size;
+	else if (j->level == PBFT_TREE_INDEX_LEVEL)
+		j->size = page->index;
+	else
+		j->size = pbft_tree_children(j->level, j->index, &first) *
+			  sizeof(struct pbft_tree_child);
+	x->job_bytes += j->size;
+	j->chunks = DIV_ROUND_UP(j->size, xfer_chunk_max(x));
+	/* a page is held together with its index */
+	j->buf = malloc(j->size + (j->level == PBFT_TREE_PAGE_LEVEL ? page->index : 0) + 1);
+	j->state = calloc(1, j->chunks + 1);
+	j->part = calloc(j->chunks + 1, sizeof(*j->part));
+	if (j->buf && j->state && j->part)
+		return 0;
+	snprintf(x->st->err, sizeof(x->st->err),
+		 "out of memory for a page of %llu bytes",
+		 (unsigned long long)j->size);
+	pbft_xfer_job_free(x, j);
+	return -ENOMEM;
+}
+
+/*
+ * Is there anything here that a large page may have in common with the target? Of
+ * one that is fetched since it is damaged here, nothing is taken for granted.
+ */
+static bool worth_an_index(const struct pbft_xfer *x, u32 page)
+{
+	const struct pbft_tree_node *want = &x->target.page[page];
+
+	return !x->single && want->size > 4 * xfer_chunk_max(x) &&
+	       want->index < want->size / 2 &&
+	       (x->st->tree.page[page].size || x->st->staged[page]);
+}
+
+static bool place_free(const struct pbft_xfer *x)
+{
+	u32 used = 0;
+
+	for (u32 i = 0; i < XFER_JOBS; i++)
+		used += x->jobs[i].used;
+	return used < (x->job_bytes > XFER_JOB_BYTES ? XFER_JOBS_MIN : XFER_JOBS);
+}
+
+bool pbft_xfer_job_room(struct pbft_xfer *x, u64 now)
+{
+	int peer;
+
+	if (!place_free(x))
+		return false;
+	peer = next_peer(x, now);
+	return peer < 0 || has_share(x, peer);
+}
+
+u32 pbft_xfer_job_level(const struct xfer_job *j)
+{
+	return min((u32)j->level, (u32)PBFT_TREE_PAGE_LEVEL);
+}
+
+int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
+{
+	struct xfer_job *j = x->jobs;
+	int err;
+
+	while (j->used)
+		j++;
+	j->used = true;
+	j->level = level;
+	j->index = index;
+	if (level == PBFT_TREE_PAGE_LEVEL && worth_an_index(x, index))
+		j->level = PBFT_TREE_INDEX_LEVEL;
+	/* what is here counts as known only if it has just been installed */
+	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))
+		__clear_bit(index, x->st->sound);
+	err = job_memory(x, j);
+	if (!err)
+		pbft_xfer_job_restart(x, j, now);
+	return err;
+}
+
+static bool same_node(const struct xfer_job *a, const struct xfer_job *b)
+{
+	return a->used && b->used && a->index == b->index &&
+	       pbft_xfer_job_level(a) == pbft_xfer_job_level(b);
+}
+
+/*
+ * How long a node may take before one more peer is asked: longer each time, for it may be
+ * our own link that is slow, and every copy makes it slower.
+ */
+static u64 patience_for(const struct pbft_xfer *x, const struct xfer_job *j)
+{
+	const struct xfer_job *k;
+	u64 wait = XFER_TIMEOUT;
+
+	for (k = x->jobs; k < x->jobs + XFER_JOBS && wait < PATIENCE_MAX; k++)
+		if (k != j && same_node(k, j))
+			wait *= 2;
+	return wait;
+}
+
+/* What has taken long since somebody was asked for it, and longest; NULL: nothing has. */
+static struct xfer_job *latest(struct pbft_xfer *x, u64 now)
+{
+	struct xfer_job *late = NULL, *j;
+
+	for (j = x->jobs; j < x->jobs + XFER_JOBS; j++)
+		if (j->used && now - j->since >= patience_for(x, j) &&
+		    (!late || j->since < late->since))
+			late = j;
+	return late;
+}
+
+/*
+ * Who has nothing to do is asked as well for what another takes long to give. What that one
+ * has given is kept, for all may be as slow: the first answer that is whole will do.
+ */
+int pbft_xfer_job_help(struct pbft_xfer *x, u64 now)
+{
+	struct xfer_job *j;
+	int peer, err = 0;
+
+	while (!err) {
+		peer = next_peer(x, now);
+		if (peer < 0 || x->asked[peer] || !place_free(x))
+			break;
+		j = latest(x, now);
+		if (!j)
+			break;
+		j->since = now;
+		err = pbft_xfer_job_start(x, now, pbft_xfer_job_level(j), j->index);
+	}
+	return err;
+}
+
+/* The node of @j is here. Who was asked for it before and has not given it is slow. */
+static void stop_others(struct pbft_xfer *x, const struct xfer_job *j, u64 now)
+{
+	struct xfer_job *k;
+
+	for (k = x->jobs; k < x->jobs + XFER_JOBS; k++) {
+		if (k == j || !same_node(k, j))
+			continue;
+		if (now - k->begun >= XFER_TIMEOUT && k->begun <= j->begun) {
+			x->silent |= BIT_ULL(k->peer);
+			peer_pause(x, k->peer, now);
+		}
+		pbft_xfer_job_free(x, k);
+	}
+}
+
+/* ---- answers ------------------------------------------------------------------ */
+
+struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
+				    const struct pbft_xfer_hdr *h)
+{
+	u32 i;
+
+	for (i = 0; i < XFER_JOBS; i++) {
+		struct xfer_job *j = &x->jobs[i];
+
+		if (j->used && j->peer == peer && j->rid == le32_to_cpu(h->rid) &&
+		    j->level == h->level && j->index == le32_to_cpu(h->index) &&
+		    x->head.seq == le64_to_cpu(h->seq))
+			return j;
+	}
+	return NULL;
+}
+
+static int take_interior(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	u32 first, n, i;
+
+	if (!pbft_tree_decode(&x->target, j->level, j->index, j->buf, j->size))
+		return 1;
+	stop_others(x, j, now);
+	x->known[j->level][j->index] = true;
+	n = pbft_tree_children(j->level, j->index, &first);
+	for (i = first; i < first + n; i++)
+		pbft_xfer_adopt(x, j->level + 1, i);
+	x->stats.nodes++;
+	return 0;
+}
+
+/* What is done with it may be to ask for another one: nothing is left of this. */
+static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
+{
+	u8 *data = j->buf;
+	u64 len = j->size;
+	int err;
+
+	j->buf = NULL;
+	pbft_xfer_job_free(x, j);
+	x->single = false;
+	x->stats.pages++;
+	err = x->ops->page(x->arg, x->page, data, len);
+	free(data);
+	return err;
+}
+
+static int take_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	const struct pbft_tree_node *want = &x->target.page[j->index];
+	int err = pbft_page_verify_known(x->st, j->index, want, j->buf, j->size);
+
+	if (err == -EBADMSG)
+		return 1;
+	stop_others(x, j, now);
+	if (!err && x->single)
+		return deliver_page(x, j);
+	x->stats.pages += !err;
+	if (err || pbft_store_hold(x->st, j->index, want, &j->buf, &x->st->sum))
+		return err;
+	err = pbft_store_stage(x->st, j->index, want, j->buf);
+	x->staged_bytes += want->size;
+	if (err || (++x->staged < XFER_STAGE_GROUP && x->staged_bytes < XFER_STAGE_BYTES))
+		return err;
+	x->staged = 0;
+	x->staged_bytes = 0;
+	return pbft_store_commit(x->st);
+}
+
+struct missing {
+	struct xfer_job *job;
+	u32 max;
+};
+
+static void mark_missing(void *arg, u64 off, u64 len)
+{
+	struct missing *m = arg;
+	u64 i;
+
+	for (i = off / m->max; i <= (off + len - 1) / m->max; i++)
+		m->job->state[i] = CHUNK_TODO;
+}
+
+/* The index is right: go on with those chunks of its page that are not here. */
+static int take_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	const struct pbft_tree_node *want = &x->target.page[j->index];
+	struct missing m = { j, xfer_chunk_max(x) };
+	u8 *index = j->buf;
+	u32 i;
+	int err;
+
+	if (!pbft_page_index_ok(j->index, want, index, j->size))
+		return 1;
+	x->stats.indexes++;
+	free(j->state);
+	free(j->part);
+	x->job_bytes -= j->size;
+	j->level = PBFT_TREE_PAGE_LEVEL;
+	err = job_memory(x, j);
+	if (!err) {
+		memset(j->state, CHUNK_HERE, j->chunks);
+		err = pbft_page_prefill(x->st, j->index, want, index, j->buf,
+					mark_missing, &m);
+	}
+	free(index);
+	if (err)
+		return err;
+	for (i = 0; i < j->chunks; i++)
+		if (j->state[i] == CHUNK_HERE)
+			x->stats.bytes_kept += chunk_len(x, j, i);
+	/* a node that is begun waits for no rest: its index would be lost */
+	x->pace.rest_until[j->peer] = 0;
+	pbft_xfer_job_restart(x, j, now);
+	return 0;
+}
+
+/* Whole: verify it. Return 0; 1: it is not what its parent says; -errno. */
+static int take_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	int ret;
+
+	if (j->level < PBFT_TREE_PAGE_LEVEL)
+		return take_interior(x, j, now);
+	if (j->level == PBFT_TREE_PAGE_LEVEL)
+		return take_page(x, j, now);
+	ret = take_index(x, j, now);
+	/* All of it may be here: entries that only went away. */
+	if (!ret && j->used && j->got == j->chunks)
+		ret = take_page(x, j, now);
+	return ret;
+}
+
+/*
+ * Keep what @h brings. Return true when a chunk is whole: the datagrams of the peer may be
+ * smaller than ours, then the rest of it is asked for.
+ */
+static bool take_chunk(struct pbft_xfer *x, struct xfer_job *j,
+		       const struct pbft_xfer_hdr *h, u32 len)
+{
+	u64 off = le64_to_cpu(h->offset), chunk = off / xfer_chunk_max(x);
+	u32 at = off % xfer_chunk_max(x);
+
+	if (chunk >= j->chunks || !len || len != le32_to_cpu(h->len) ||
+	    (u64)at + len > chunk_len(x, j, chunk)) {
+		x->stats.unexpected++;
+		return false;
+	}
+	if (j->state[chunk] != CHUNK_ASKED || at != j->part[chunk])
+		return false;	/* a double */
+	memcpy(j->buf + off, h->data, len);
+	x->stats.bytes += len;
+	j->part[chunk] += len;
+	if (j->part[chunk] < chunk_len(x, j, chunk)) {
+		ask(x, j, chunk, 0);
+		return false;
+	}
+	j->state[chunk] = CHUNK_GOT;
+	return true;
+}
+
+int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
+		       const struct pbft_xfer_hdr *h, u32 len)
+{
+	int ret;
+
+	if (!take_chunk(x, j, h, len))
+		return 0;
+	fly(x, j, -1);
+	/* a short burst holds up few operations of that peer */
+	if (pbft_pace_grant(&x->pace, now, j->peer, le16_to_cpu(h->rest)))
+		x->flight_max -= x->flight_max > XFER_FLIGHT_MIN;
+	else if (x->flight_max < XFER_FLIGHT_MAX && j->got % 4 == 0)
+		x->flight_max++;
+	j->got++;
+	j->timeouts = 0;
+	x->patience -= (x->patience - XFER_TIMEOUT) / 64;
+	j->deadline = now + x->patience;
+	x->strikes[j->peer] = 0;
+	x->lacking &= ~BIT_ULL(j->peer);
+	x->more[j->peer] = min_t(u32, le16_to_cpu(h->more_max), XFER_MORE);
+	x->silent &= ~BIT_ULL(j->peer);
+	if (j->got < j->chunks) {
+		ask_more(x, j);
+		/* It takes long: others may have time meanwhile. */
+		return now - j->since >= XFER_TIMEOUT && pbft_xfer_job_room(x, now) ?
+			       pbft_xfer_advance(x, now) : 0;
+	}
+	ret = take_node(x, j, now);
+	if (ret < 0)
+		return ret;
+	if (ret) {
+		x->stats.bad++;
+		x->blamed |= BIT_ULL(j->peer);
+		pbft_xfer_job_restart(x, j, now);
+		return 0;
+	}
+	x->moved_at = now;
+	/* After its index a page is still to come. */
+	if (j->used && j->got == j->chunks)
+		pbft_xfer_job_free(x, j);
+	return pbft_xfer_advance(x, now);
+}
+
+void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	x->stats.timeouts++;
+	if (now - x->shrunk_at > x->patience) {
+		x->shrunk_at = now;
+		x->patience = min(x->patience * 2, PATIENCE_MAX);
+		x->flight_max = max(x->flight_max / 2, (u32)XFER_FLIGHT_MIN);
+	}
+	if (++j->timeouts > 2 || x->silent & BIT_ULL(j->peer)) {
+		x->silent |= BIT_ULL(j->peer);
+		peer_pause(x, j->peer, now);
+		pbft_xfer_job_restart(x, j, now);
+		return;
+	}
+	j->deadline = now + (x->patience << j->timeouts);
+	ask_again(x, j);
+}
+
+void pbft_xfer_job_none(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	x->lacking |= BIT_ULL(j->peer);
+	x->silent &= ~BIT_ULL(j->peer);
+	peer_pause(x, j->peer, now);
+	pbft_xfer_job_restart(x, j, now);
+}

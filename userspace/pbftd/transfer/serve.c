@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * State transfer, answering: pieces of retained snapshots, and of nothing else.
+ *
+ * A peer gets only so many datagrams a second, however it asks for them. But the first
+ * request for a page makes us encode all of it, in the thread that executes batches: the time
+ * for that is limited, too: to a part of ours, after all of a state once at any speed.
+ */
+#include <errno.h>
+#include <malloc.h>
+#include "fetch_priv.h"
+
+#define REQUEST_COST	(NSEC_PER_SEC / 60000)	/* so many a second: 80 MB, and a quarter of our time */
+#define REQUEST_CREDIT	(100 * NSEC_PER_MSEC)
+#define ENCODE_COST	4	/* times what it took: a quarter of our time */
+#define ENCODE_CREDIT	(1000 * NSEC_PER_MSEC)
+#define ENCODE_BYTE	10	/* ns that a byte may take, so that a state fits the credit */
+
+/* Is a peer that has used its time up to @used not too far ahead of ours? */
+static bool has_credit(u64 used, u64 now, u64 credit)
+{
+	return used < now + credit;
+}
+
+static void charge(u64 *used, u64 now, u64 cost)
+{
+	*used = max(*used, now) + cost;
+}
+
+static void cached_free(struct pbft_xfer *x, struct xfer_cached *c)
+{
+	x->cache_bytes -= c->len;
+	free(c->buf);
+	memset(c, 0, sizeof(*c));
+}
+
+void pbft_xfer_cache_free(struct pbft_xfer *x)
+{
+	const bool used = x->cache_bytes;
+	u32 i;
+
+	for (i = 0; i < XFER_CACHE; i++)
+		cached_free(x, &x->cache[i]);
+	if (used)
+		malloc_trim(0);
+}
+
+/*
+ * Does @a go before @b? What was given goes first. Else a new page would drive out one that is
+ * being fetched, whose next chunk would drive out the next, and all would be encoded again.
+ */
+static bool goes_before(const struct xfer_cached *a, const struct xfer_cached *b)
+{
+	if (!a->used || !b->used)
+		return !a->used && b->used;
+	return a->given != b->given ? a->given : a->used < b->used;
+}
+
+/* The place of what is missed least; more of that if it is too much. */
+static struct xfer_cached *make_room(struct pbft_xfer *x)
+{
+	struct xfer_cached *oldest;
+	u32 i;
+
+	do {
+		oldest = NULL;
+		for (i = 0; i < XFER_CACHE; i++) {
+			struct xfer_cached *c = &x->cache[i];
+
+			if (x->cache_bytes > XFER_CACHE_BYTES && !c->used)
+				continue;
+			if (!oldest || goes_before(c, oldest))
+				oldest = c;
+		}
+		cached_free(x, oldest);
+	} while (x->cache_bytes > XFER_CACHE_BYTES);
+	return oldest;
+}
+
+static int encode(struct pbft_xfer *x, const struct pbft_snapshot *s,
+		  struct xfer_cached *c)
+{
+	if (c->level == PBFT_TREE_INDEX_LEVEL)
+		return pbft_page_index(x->st, &s->view, c->page, &c->buf, &c->len);
+	return pbft_page_encode(x->st, &s->view, c->page, &c->buf, &c->len);
+}
+
+static struct xfer_cached *find_cached(struct pbft_xfer *x, const struct pbft_digest *root,
+				       u8 level, u32 page)
+{
+	u32 i;
+
+	for (i = 0; i < XFER_CACHE; i++) {
+		struct xfer_cached *c = &x->cache[i];
+
+		if (c->used && c->page == page && c->level == level &&
+		    pbft_digest_eq(&c->root, root))
+			return c;
+	}
+	return NULL;
+}
+
+static struct xfer_cached *add_cached(struct pbft_xfer *x, const struct pbft_snapshot *s,
+				      u8 level, u32 page)
+{
+	struct xfer_cached *c = make_room(x);
+
+	c->page = page;
+	c->level = level;
+	if (encode(x, s, c))
+		return NULL;
+	x->cache_bytes += c->len;
+	c->root = s->tree.root.digest;
+	return c;
+}
+
+/* Who fetches a state wants all of it, maybe from us alone. */
+static u64 encode_credit(const struct pbft_snapshot *s)
+{
+	u64 bytes = 0;
+	u32 i;
+
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		bytes += s->tree.page[i].size;
+	return ENCODE_CREDIT + bytes * ENCODE_BYTE * ENCODE_COST;
+}
+
+/*
+ * A page of a snapshot, encoded, or its index: a large one is asked for in many
+ * chunks. NULL: it is damaged, or @peer has had too many.
+ */
+static struct xfer_cached *cached_page(struct pbft_xfer *x, u64 now, u32 peer,
+				       const struct pbft_snapshot *s, u8 level, u32 page)
+{
+	struct xfer_cached *c = find_cached(x, &s->tree.root.digest, level, page);
+	u64 *used = &x->budget[peer].encoding, began;
+
+	if (!c && !has_credit(*used, now, ENCODE_CREDIT) &&
+	    !has_credit(*used, now, encode_credit(s))) {
+		x->stats.throttled++;
+		return NULL;
+	}
+	if (!c) {
+		began = now_ns();
+		c = add_cached(x, s, level, page);
+		charge(used, now, ENCODE_COST * (now_ns() - began));
+	}
+	if (c)
+		c->used = ++x->cache_clock;
+	return c;
+}
+
+static void answer(struct pbft_xfer *x, u32 peer, const struct pbft_xfer_hdr *req,
+		   enum pbft_xfer_type type, u64 off, const void *data, u32 len)
+{
+	struct pbft_xfer_hdr *h = (void *)x->packet;
+
+	*h = *req;
+	h->type = type;
+	h->more_max = cpu_to_le16(XFER_MORE);
+	h->rest = cpu_to_le16(pbft_pace_rest(&x->pace, x->served_at));
+	h->offset = cpu_to_le64(off);
+	h->len = cpu_to_le32(len);
+	if (len)
+		memcpy(h->data, data, len);
+	x->ops->send(x->arg, peer, h, sizeof(*h) + len);
+}
+
+static bool may_answer(struct pbft_xfer *x, u64 now, u32 peer)
+{
+	if (!has_credit(x->budget[peer].requests, now, REQUEST_CREDIT)) {
+		x->stats.throttled++;
+		return false;
+	}
+	charge(&x->budget[peer].requests, now, REQUEST_COST);
+	return true;
+}
+
+/* The chunks that @req wants of @total bytes. Return true if the last byte was among them. */
+static bool give(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req,
+		 const u8 *bytes, u64 total)
+{
+	const u32 want = le32_to_cpu(req->len);
+	u32 more = min_t(u32, req->more, XFER_MORE), len;
+
+	for (u64 off = le64_to_cpu(req->offset);; off += want) {
+		len = min_t(u64, want, total - off);
+		len = min(len, xfer_chunk_max(x));
+		x->stats.served++;
+		answer(x, peer, req, PBFT_XFER_DATA, off, bytes + off, len);
+		if (!more-- || off + want >= total || !may_answer(x, now, peer))
+			return off + len == total;
+	}
+}
+
+static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req, u32 len)
+{
+	u8 node[PBFT_TREE_NODE_MAX] __aligned(8);
+	u64 total, off = le64_to_cpu(req->offset);
+	u32 index = le32_to_cpu(req->index);
+	struct xfer_cached *c = NULL;
+	struct pbft_snapshot *s;
+	struct pbft_digest root;
+	const u8 *bytes = node;
+	bool given;
+
+	if (len != sizeof(*req) + PBFT_DIGEST_LEN ||
+	    index >= pbft_tree_count(req->level == PBFT_TREE_INDEX_LEVEL ?
+				     PBFT_TREE_PAGE_LEVEL : req->level)) {
+		x->stats.unexpected++;
+		return;
+	}
+	if (!may_answer(x, now, peer))
+		return;
+	x->served_at = now;
+	memcpy(root.b, req->data, sizeof(root.b));
+	s = pbft_store_serve(x->st, now, le64_to_cpu(req->seq), &root);
+	if (!s) {
+		x->stats.served_none++;
+		answer(x, peer, req, PBFT_XFER_NONE, off, NULL, 0);
+		return;
+	}
+	if (req->level < PBFT_TREE_PAGE_LEVEL) {
+		total = pbft_tree_encode(&s->tree, req->level, index, node);
+	} else {
+		c = cached_page(x, now, peer, s, req->level, index);
+		if (!c)
+			return;
+		bytes = c->buf;
+		total = c->len;
+	}
+	if (off >= total) {
+		x->stats.unexpected++;
+		return;
+	}
+	given = give(x, now, peer, req, bytes, total);
+	if (c)
+		c->given = given;
+}
+
+void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
+		     const struct pbft_xfer_hdr *req, u32 len)
+{
+	const u64 began = pbft_pace_begin(&x->pace, now), served = x->stats.served;
+
+	serve(x, now, peer, req, len);
+	pbft_pace_end(&x->pace, now, began, x->stats.served - served);
+}
+
+void pbft_xfer_discard(struct pbft_xfer *x, u64 now, u64 seq)
+{
+	pbft_store_discard_idle(x->st, seq, now);
+	if (now - x->served_at > XFER_STALL)
+		pbft_xfer_cache_free(x);
+}

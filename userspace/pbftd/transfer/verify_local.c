@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * State transfer, what is not fetched: pages that are here, for the digests stored with
+ * them are the target's. But a value that has rotted on the disk keeps its digest. So the
+ * bytes are looked at before they become a part of the state that is installed, and a page
+ * that is damaged is fetched as if it were another.
+ */
+#include "lib/log/log.h"
+#include "store/scrub.h"
+#include "fetch_priv.h"
+
+#define STEP_PAGES	256
+#define STEP_BYTES	(1u << 20)
+
+/* Return 0, or the store's error: nothing is known of the page. */
+static int look(struct pbft_xfer *x, u32 page, u64 *bytes)
+{
+	const struct pbft_tree_node *want = &x->target.page[page];
+	struct pbft_store *st = x->st;
+	int bad = pbft_scrub_entries(st, NULL, page, want, bytes);
+
+	if (bad < 0)
+		return bad;
+	if (!bad) {
+		__set_bit(page, st->sound);
+		return 0;
+	}
+	if (!x->damaged++)
+		pbft_log(LOG_WARNING, "%s: the database is damaged: what is wrong is fetched from other replicas",
+			 st->opts.dir);
+	__set_bit(page, st->damaged);
+	return 0;
+}
+
+int pbft_xfer_check(struct pbft_xfer *x, bool *done)
+{
+	struct pbft_store *st = x->st;
+	u32 page, n = 0;
+	u64 sum = 0;
+	const bool mine = !st->txn;
+	int err = pbft_store_begin(st);
+
+	for (page = 0; !err && page < PBFT_TREE_PAGES; page++) {
+		u64 bytes = 0;
+
+		if (test_bit(page, st->sound) || test_bit(page, st->damaged) ||
+		    !pbft_tree_node_eq(&st->tree.page[page], &x->target.page[page]))
+			continue;
+		if (n++ == STEP_PAGES || sum > STEP_BYTES)
+			break;
+		err = look(x, page, &bytes);
+		sum += bytes;
+	}
+	if (mine)
+		pbft_store_abort(st);
+	*done = page == PBFT_TREE_PAGES;
+	return err;
+}

@@ -1,0 +1,383 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The conversation with a service. A batch goes to it whole. Then it asks for keys, writes,
+ * and says what each operation's result is, in their order.
+ *
+ * What is too large refuses the operation, on every replica alike. A service that fails in any
+ * other way stops the replica: another one may have had more time or memory.
+ */
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include "lib/util/bytes.h"
+#include "command.h"
+#include "exec.h"
+#include "record.h"
+
+struct exec {
+	struct pbft_service_ops ops;
+	char name[PBFT_SERVICE_NAME_MAX + 1];
+	struct pbft_run run;
+	u64 seq;		/* of the batch */
+	struct pbft_bytes batch;	/* as it is sent */
+	const char *refused;	/* why the operation under way is */
+	bool again;		/* it has failed, and shows where */
+	struct pbft_recording *record;
+};
+
+static struct exec *to_exec(const struct pbft_service_ops *ops)
+{
+	return container_of((struct pbft_service_ops *)ops, struct exec, ops);
+}
+
+/* ---- sentences ---------------------------------------------------------------------- */
+
+/*
+ * Say which operation has no answer. If the service writes answers late, it may have been at a
+ * later one, the first time.
+ */
+static int failed(const struct exec *x, const struct pbft_op *op)
+{
+	char text[41];
+	int len;
+	u32 i;
+
+	for (i = 0; i < op->len && i < sizeof(text) - 1; i++) {
+		const u8 c = ((const u8 *)op->data)[i];
+
+		text[i] = c < 0x80 && isprint(c) ? c : '.';
+	}
+	text[i] = 0;
+	len = snprintf(op->st->err, sizeof(op->st->err),
+		 "the service %s %s; it had not answered operation %u of batch %llu, client %u, \"%s\"%s", x->name,
+		 x->run.why, op->number, (unsigned long long)x->seq, op->client, text,
+		 i < op->len ? "..." : "");
+	if (x->again && len < (int)sizeof(op->st->err))
+		snprintf(op->st->err + len, sizeof(op->st->err) - len,
+			 "; if all replicas end so, start each with --skip %llu.%u",
+			 (unsigned long long)x->seq, op->number);
+	return PBFT_SERVICE_FAILED;
+}
+
+static int malformed(struct exec *x, const struct pbft_op *op, char kind)
+{
+	pbft_run_stop(&x->run);
+	x->run.crashed = true;
+	snprintf(x->run.why, sizeof(x->run.why), "has sent a malformed frame of kind 0x%02x",
+		 (u8)kind);
+	return failed(x, op);
+}
+
+/* ---- one operation -------------------------------------------------------------------- */
+
+static const char long_key[] = "a key has 1 to 256 bytes";
+
+/* The first reason counts. */
+static void refuse(struct exec *x, const char *why)
+{
+	if (!x->refused)
+		x->refused = why;
+}
+
+static bool key_fits(struct exec *x, u32 klen)
+{
+	if (klen >= 1 && klen <= PBFT_KV_KEY_MAX)
+		return true;
+	refuse(x, long_key);
+	return false;
+}
+
+/* To what it has asked: nothing, or a key, if @key, and a value. */
+static int answer(struct exec *x, const struct pbft_op *op, const MDB_val *key,
+		  const MDB_val *value)
+{
+	u8 head[4 + 2 + 4 + PBFT_KV_KEY_MAX];
+	struct pbft_kv_writer w = { head, sizeof(head), 4 };
+	const size_t more = value ? value->mv_size : 0;
+	__le32 len;
+	int err;
+
+	pbft_kv_write_u8(&w, 'V');
+	pbft_kv_write_u8(&w, !!value);
+	if (key)
+		pbft_kv_write_string(&w, key->mv_data, key->mv_size);
+	len = cpu_to_le32(w.len - 4 + more);
+	memcpy(head, &len, sizeof(len));
+	err = pbft_run_write(&x->run, head, w.len) ?:
+	      more ? pbft_run_write(&x->run, value->mv_data, more) : 0;
+	return err ? failed(x, op) : 0;
+}
+
+static int get(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
+{
+	MDB_val value;
+	int err = key_fits(x, f->len) ? pbft_op_get(op, f->data, f->len, &value) : -ENOENT;
+
+	if (err && err != -ENOENT)
+		return err;
+	if (!err)
+		pbft_recording_found(x->record, f->data, f->len, value.mv_data, value.mv_size);
+	return answer(x, op, NULL, err ? NULL : &value);
+}
+
+static int open_key(struct exec *x, struct pbft_op *op)
+{
+	const MDB_val key = { 32, (void *)op->open_key };
+
+	return answer(x, op, NULL, op->open_key ? &key : NULL);
+}
+
+/* The first key after one that begins with a prefix. */
+static int next(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
+{
+	struct pbft_kv_reader r;
+	struct pbft_pairs pairs;
+	const u8 *prefix;
+	MDB_val k, v;
+	u32 plen;
+	int ret;
+
+	pbft_kv_read_init(&r, f->data, min(f->len, PBFT_FRAME_MAX - 1));
+	if (pbft_kv_read_string(&r, &prefix, &plen))
+		return malformed(x, op, f->kind);
+	if (plen > PBFT_KV_KEY_MAX || r.end - r.p > PBFT_KV_KEY_MAX) {
+		refuse(x, long_key);
+		return answer(x, op, NULL, NULL);
+	}
+	ret = pbft_pairs_start(op, &pairs, prefix, plen, r.p, r.end - r.p);
+	if (ret)
+		return ret;
+	ret = pbft_pairs_next(&pairs, &k, &v);
+	if (ret > 0)
+		pbft_recording_found(x->record, k.mv_data, k.mv_size, v.mv_data, v.mv_size);
+	if (ret >= 0)
+		ret = answer(x, op, ret ? &k : NULL, ret ? &v : NULL);
+	pbft_pairs_end(&pairs);
+	return ret;
+}
+
+static int written(struct exec *x, const struct pbft_op *op, int ret)
+{
+	if (!ret)
+		refuse(x, op->written > PBFT_OP_WRITES_MAX ? "an operation writes at most 1 MiB" :
+							     "there is no room");
+	return min(ret, 0);
+}
+
+static int put(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
+{
+	struct pbft_kv_reader r;
+	const u8 *key;
+	u32 klen;
+
+	if (f->len > PBFT_FRAME_MAX - 1) {
+		refuse(x, "a value has at most 60416 bytes");
+		return 0;
+	}
+	pbft_kv_read_init(&r, f->data, f->len);
+	if (pbft_kv_read_string(&r, &key, &klen))
+		return malformed(x, op, f->kind);
+	if (r.end - r.p > PBFT_KV_VALUE_MAX)
+		refuse(x, "a value has at most 60416 bytes");
+	if (!key_fits(x, klen) || x->refused)
+		return 0;
+	pbft_recording_changed(x->record, key, klen);
+	return written(x, op, pbft_op_put(op, key, klen, r.p, r.end - r.p));
+}
+
+static int delete(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
+{
+	int ret;
+
+	if (!key_fits(x, f->len) || x->refused)
+		return 0;
+	pbft_recording_changed(x->record, f->data, f->len);
+	ret = pbft_op_delete(op, f->data, f->len);
+	return ret == -ENOENT ? 0 : written(x, op, ret);
+}
+
+/* Its result is there. */
+static int done(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
+{
+	if (!f->len || f->data[0] > 1)
+		return malformed(x, op, f->kind);
+	if (f->len - 1 > PBFT_OP_MAX)
+		refuse(x, "a result has at most 61440 bytes");
+	op->status = x->refused || f->data[0] ? PBFT_ST_APP_ERROR : PBFT_ST_OK;
+	op->result.len = x->refused ? strlen(x->refused) : f->len - 1;
+	memcpy(op->result.out, x->refused ? (const u8 *)x->refused : f->data + 1, op->result.len);
+	return 0;
+}
+
+static int execute(const struct pbft_service_ops *ops, struct pbft_op *op)
+{
+	struct exec *x = to_exec(ops);
+	struct pbft_frame f;
+	int err;
+
+	x->refused = NULL;
+	pbft_recording_open_key(x->record, op->open_key);
+	pbft_run_wait(&x->run);
+	for (;;) {
+		err = pbft_run_frame(&x->run, &f);
+		if (err)
+			return failed(x, op);
+		switch (f.kind) {
+		case 'g':
+			err = get(x, op, &f);
+			break;
+		case 'n':
+			err = next(x, op, &f);
+			break;
+		case 'k':
+			err = f.len ? malformed(x, op, f.kind) : open_key(x, op);
+			break;
+		case 'p':
+			err = put(x, op, &f);
+			break;
+		case 'd':
+			err = delete(x, op, &f);
+			break;
+		case '=':
+			return done(x, op, &f);
+		default:
+			return malformed(x, op, f.kind);
+		}
+		if (err)
+			return err;
+	}
+}
+
+/* ---- a batch ---------------------------------------------------------------------------- */
+
+static int begin(const struct pbft_service_ops *ops, struct pbft_store *st,
+		 const struct pbft_log_head *head, const struct pbft_store_req *const *reqs,
+		 u32 count)
+{
+	struct exec *x = to_exec(ops);
+	struct pbft_bytes *b = &x->batch;
+	__le32 len;
+	int err;
+	u32 i;
+
+	x->seq = head->seq;
+	b->len = 0;
+	err = pbft_bytes_le32(b, 0) ?: pbft_bytes_add(b, "B", 1) ?:
+	      pbft_bytes_le64(b, head->seq) ?: pbft_bytes_le64(b, head->time);
+	for (i = 0; !err && i < count; i++)
+		err = pbft_bytes_le32(b, reqs[i]->client) ?:
+		      pbft_bytes_le32(b, reqs[i]->op_len) ?:
+		      pbft_bytes_add(b, reqs[i]->op, reqs[i]->op_len);
+	if (err) {
+		snprintf(st->err, sizeof(st->err), "out of memory for a batch");
+		return err;
+	}
+	len = cpu_to_le32(b->len - sizeof(len));
+	memcpy(b->buf, &len, sizeof(len));
+	pbft_recording_batch(x->record, b->buf, b->len);
+	pbft_run_wait(&x->run);
+	/* Who does not read it gives no answer either, and that is when it is said. */
+	pbft_run_write(&x->run, b->buf, b->len);
+	return 0;
+}
+
+/* ---- life --------------------------------------------------------------------------------- */
+
+static bool name_fits(const u8 *name, u32 len)
+{
+	u32 i;
+
+	for (i = 0; i < len; i++)
+		if (!(name[i] >= 'a' && name[i] <= 'z') && !(name[i] >= '0' && name[i] <= '9') &&
+		    name[i] != '-')
+			return false;
+	return len >= 1 && len <= PBFT_SERVICE_NAME_MAX &&
+	       !(len == 2 && !memcmp(name, "kv", 2));
+}
+
+/* Both say which protocol they speak, and it says who it is. */
+static int hello(struct exec *x)
+{
+	const u8 ours[] = { 5, 0, 0, 0, 'H', PBFT_SERVICE_PROTOCOL, 0, 0, 0 };
+	struct pbft_frame f;
+	__le32 version;
+	int err;
+
+	pbft_run_wait(&x->run);
+	err = pbft_run_write(&x->run, ours, sizeof(ours)) ?: pbft_run_frame(&x->run, &f);
+	if (err)
+		return err;
+	memcpy(&version, f.data, sizeof(version));
+	if (f.kind != 'h' || f.len < sizeof(version))
+		snprintf(x->run.why, sizeof(x->run.why), "does not answer with a hello");
+	else if (le32_to_cpu(version) != PBFT_SERVICE_PROTOCOL)
+		snprintf(x->run.why, sizeof(x->run.why),
+			 "speaks version %u of the protocol, this program version %u",
+			 le32_to_cpu(version), PBFT_SERVICE_PROTOCOL);
+	else if (!name_fits(f.data + 4, f.len - 4))
+		snprintf(x->run.why, sizeof(x->run.why),
+			 "has no name of 1 to 15 letters a to z, digits and hyphens, or that of another");
+	else
+		memcpy(x->name, f.data + 4, f.len - 4);
+	return x->name[0] ? 0 : -EPROTO;
+}
+
+static int again(const struct pbft_service_ops *ops)
+{
+	struct exec *x = to_exec(ops);
+
+	pbft_run_stop(&x->run);
+	pbft_recording_close(x->record);	/* it has the batch */
+	x->record = NULL;
+	x->again = true;
+	return pbft_run_start(&x->run, x->run.opts) ?: hello(x);
+}
+
+/* A program that runs out of memory ends like any other, so a low limit may be the cause. */
+static bool crashed(const struct pbft_service_ops *ops)
+{
+	const struct pbft_run *r = &to_exec(ops)->run;
+
+	return r->crashed && r->opts->memory >= PBFT_RUN_DEFAULTS.memory;
+}
+
+int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run_opts *opts,
+		      char *err, size_t errlen)
+{
+	struct exec *x = calloc(1, sizeof(*x));
+	int rc;
+
+	if (!x) {
+		snprintf(err, errlen, "out of memory for the service");
+		return -ENOMEM;
+	}
+	x->ops = (struct pbft_service_ops){
+		.name = x->name, .refuses = true, .begin = begin, .execute = execute, .again = again,
+		.crashed = crashed,
+	};
+	rc = pbft_run_start(&x->run, opts) ?: hello(x);
+	if (rc)
+		snprintf(err, errlen, "the service %s %s", pbft_command_name(opts->service), x->run.why);
+	else if (opts->record)
+		rc = pbft_recording_open(&x->record, opts->record, x->name, err, errlen);
+	if (rc) {
+		pbft_service_exec_stop(&x->ops);
+		return rc;
+	}
+	*out = &x->ops;
+	return 0;
+}
+
+void pbft_service_exec_stop(const struct pbft_service_ops *ops)
+{
+	struct exec *x;
+
+	if (!ops)
+		return;
+	x = to_exec(ops);
+	pbft_run_stop(&x->run);
+	pbft_recording_close(x->record);
+	free(x->batch.buf);
+	free(x);
+}

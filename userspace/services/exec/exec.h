@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* A service in a process of its own (Documentation/services.rst). */
+#ifndef PBFTD_SERVICE_EXEC_H
+#define PBFTD_SERVICE_EXEC_H
+
+#include "apply/service.h"
+#include "process.h"
+
+#define PBFT_SERVICE_PROTOCOL	1
+
+/*
+ * Start the service that @opts name, which stay until it has ended. Return 0, or -errno with a
+ * sentence in @err.
+ */
+int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run_opts *opts,
+		      char *err, size_t errlen);
+/* End it. NULL is allowed. */
+void pbft_service_exec_stop(const struct pbft_service_ops *ops);
+
+#endif /* PBFTD_SERVICE_EXEC_H */

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Options about a service in a process of its own, of pbftd and pbft-service-check. */
+#ifndef PBFTD_SERVICE_OPTIONS_H
+#define PBFTD_SERVICE_OPTIONS_H
+
+#include <getopt.h>
+#include "process.h"
+
+enum { PBFT_OPT_SERVICE_TIME = 512, PBFT_OPT_SERVICE_MEMORY, PBFT_OPT_SERVICE_READ };
+
+#define PBFT_SERVICE_OPTIONS \
+	{ "service-time", required_argument, NULL, PBFT_OPT_SERVICE_TIME }, \
+	{ "service-memory", required_argument, NULL, PBFT_OPT_SERVICE_MEMORY }, \
+	{ "service-read", required_argument, NULL, PBFT_OPT_SERVICE_READ }
+
+#define PBFT_SERVICE_OPTIONS_HELP \
+"      --service-time TIME   the most it may take for one; default 10 seconds\n" \
+"      --service-memory SIZE   the most data it may have in memory; default 1G\n" \
+"      --service-read PATH[:PATH...]\n" \
+"                            more folders that it may read than its own\n"
+
+/* A number up to @max, with K, M or G behind it if @suffix. */
+bool pbft_size_from_text(const char *text, bool suffix, u64 max, u64 *out);
+/* Return NULL, or what is wrong with @text. */
+const char *pbft_service_option(struct pbft_run_opts *o, int opt, const char *text);
+
+#endif /* PBFTD_SERVICE_OPTIONS_H */

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Another folder, host name and environment than a service has on a cluster. */
+#include <limits.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+#include "perturb_env.h"
+
+/* Files by their whole paths, for they are looked for from another folder. */
+static void keep_files(char **argv)
+{
+	static char text[4 * PATH_MAX];
+	char folder[PATH_MAX];
+	size_t at = 0;
+	int i;
+
+	if (!getcwd(folder, sizeof(folder)))
+		return;
+	for (i = 0; argv[i]; i++) {
+		if (argv[i][0] == '/' || (!i && !strchr(argv[i], '/')) || access(argv[i], F_OK))
+			continue;
+		if (strlen(folder) + strlen(argv[i]) + 2 > sizeof(text) - at)
+			return;
+		sprintf(text + at, "%s/%s", folder, argv[i]);
+		argv[i] = text + at;
+		at += strlen(text + at) + 1;
+	}
+}
+
+char *const *pbft_strange_place(char **argv)
+{
+	static char *const env[] = {
+		"PATH=/usr/local/bin:/usr/bin:/bin", "LANG=C.UTF-8", "TZ=XST-05:45", "HOME=/nowhere",
+		"USER=stranger", "PYTHONHASHSEED=4711", "PYTHONDONTWRITEBYTECODE=1",
+		"MALLOC_PERTURB_=165", NULL,
+	};
+	static const char host[] = "strange-place";
+
+	keep_files(argv);
+	if (chdir("/"))
+		return env;
+	/* Whoever may not do this keeps the host name. */
+	if (!unshare(CLONE_NEWUTS) || !unshare(CLONE_NEWUSER | CLONE_NEWUTS))
+		if (sethostname(host, strlen(host)))
+			return env;
+	return env;
+}

@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftd --record: what the service gets is kept, whole frames only. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "lib/util/bytes.h"
+#include "lib/util/lock.h"
+#include "lib/log/log.h"
+#include "record.h"
+
+#define VERSION	1
+#define HASHES	(1u << 20)
+
+struct pbft_recording {
+	const char *path;
+	int fd;			/* -1: it has failed */
+	off_t len;
+	struct pbft_bytes frame;
+	/*
+	 * Keys by their hash: what was there before is known, or changed. A key that shares its
+	 * hash with another is not in the file, so the state there is not quite the same.
+	 */
+	DECLARE_BITMAP(known, HASHES);
+};
+
+/* ---- reading -------------------------------------------------------------------------- */
+
+int pbft_recorded_open(struct pbft_recorded *r, int fd)
+{
+	struct pbft_frame f;
+	struct stat sb;
+	void *p = NULL;
+	__le32 version;
+
+	if (fstat(fd, &sb))
+		return -errno;
+	if (!S_ISREG(sb.st_mode))
+		return -EBADMSG;
+	if (sb.st_size) {
+		p = mmap(NULL, sb.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+		if (p == MAP_FAILED)
+			return -errno;
+	}
+	*r = (struct pbft_recorded){ .data = p, .len = sb.st_size };
+	if (!sb.st_size)
+		return 0;
+	if (pbft_recorded_next(r, &f) && f.kind == 'R' && f.len >= sizeof(version)) {
+		memcpy(&version, f.data, sizeof(version));
+		r->at = 0;
+		if (le32_to_cpu(version) == VERSION)
+			return 0;
+	}
+	pbft_recorded_close(r);
+	return -EBADMSG;
+}
+
+void pbft_recorded_close(struct pbft_recorded *r)
+{
+	if (r->len)
+		munmap((void *)r->data, r->len);
+	*r = (struct pbft_recorded){ 0 };
+}
+
+int pbft_recorded_next(struct pbft_recorded *r, struct pbft_frame *f)
+{
+	__le32 le;
+	u32 len;
+
+	if (r->len - r->at < sizeof(le) + 1)
+		return 0;
+	memcpy(&le, r->data + r->at, sizeof(le));
+	len = le32_to_cpu(le);
+	if (!len || len > r->len - r->at - sizeof(le))
+		return 0;
+	f->kind = r->data[r->at + sizeof(le)];
+	f->data = r->data + r->at + sizeof(le) + 1;
+	f->len = len - 1;
+	r->at += sizeof(le) + len;
+	return 1;
+}
+
+/* ---- writing --------------------------------------------------------------------------- */
+
+static void add(struct pbft_recording *r, const void *frame, size_t len)
+{
+	const ssize_t n = r->fd < 0 ? 0 : write(r->fd, frame, len);
+
+	if (r->fd < 0)
+		return;
+	if (n == (ssize_t)len) {
+		r->len += len;
+		return;
+	}
+	pbft_log(LOG_WARNING, "%s: nothing more is recorded: %s", r->path,
+		 n < 0 ? strerror(errno) : "there is no room");
+	if (ftruncate(r->fd, r->len))
+		pbft_log(LOG_WARNING, "%s: its last frame is cut short", r->path);
+	close(r->fd);
+	r->fd = -1;
+}
+
+/* A frame that is one string, if @key, and more bytes. */
+static void add_frame(struct pbft_recording *r, char kind, const void *key, u32 klen,
+		      const void *more, u32 len)
+{
+	struct pbft_bytes *b = &r->frame;
+
+	b->len = 0;
+	if (pbft_bytes_le32(b, 1 + 4 + klen + len) || pbft_bytes_add(b, &kind, 1) ||
+	    pbft_bytes_le32(b, key ? klen : VERSION) || pbft_bytes_add(b, key, klen) ||
+	    pbft_bytes_add(b, more, len))
+		return;		/* that pair is not in the file */
+	add(r, b->buf, b->len);
+}
+
+static int refuse(int err, const char *path, const char *why, char *text, size_t len)
+{
+	snprintf(text, len, "%s: %s", path, why);
+	return err;
+}
+
+/* Stand behind its last whole frame. */
+static int find_end(struct pbft_recording *r, const char *name, char *err, size_t errlen)
+{
+	struct pbft_recorded old;
+	struct pbft_frame f;
+	int rc = pbft_recorded_open(&old, r->fd);
+
+	if (rc)
+		return refuse(rc, r->path, rc == -EBADMSG ? "this file is no record of operations" :
+							    strerror(-rc), err, errlen);
+	while (pbft_recorded_next(&old, &f))
+		if (f.kind == 'R' && f.len >= 4 &&
+		    (f.len - 4 != strlen(name) || memcmp(f.data + 4, name, f.len - 4)))
+			rc = refuse(-EINVAL, r->path, "it has the operations of another service",
+				    err, errlen);
+	r->len = old.at;
+	pbft_recorded_close(&old);
+	if (!rc && (ftruncate(r->fd, r->len) || lseek(r->fd, r->len, SEEK_SET) < 0))
+		rc = refuse(-errno, r->path, strerror(errno), err, errlen);
+	return rc;
+}
+
+int pbft_recording_open(struct pbft_recording **out, const char *path, const char *name, char *err,
+			size_t errlen)
+{
+	struct pbft_recording *r = calloc(1, sizeof(*r));
+	int rc;
+
+	*out = NULL;
+	if (!r)
+		return refuse(-ENOMEM, path, strerror(ENOMEM), err, errlen);
+	r->path = path;
+	do {
+		r->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);
+		rc = r->fd < 0 ? -errno : pbft_lock(r->fd, path);
+		if (rc && r->fd >= 0)
+			close(r->fd);
+	} while (rc == -ESTALE);
+	if (rc) {
+		r->fd = -1;
+		refuse(rc, path, rc == -EWOULDBLOCK ? "another daemon records there" : strerror(-rc),
+		       err, errlen);
+	} else {
+		rc = find_end(r, name, err, errlen);
+	}
+	if (rc) {
+		pbft_recording_close(r);
+		return rc;
+	}
+	add_frame(r, 'R', NULL, 0, name, strlen(name));
+	*out = r;
+	return 0;
+}
+
+void pbft_recording_close(struct pbft_recording *r)
+{
+	if (!r)
+		return;
+	if (r->fd >= 0)
+		close(r->fd);
+	free(r->frame.buf);
+	free(r);
+}
+
+void pbft_recording_batch(struct pbft_recording *r, const void *frame, size_t len)
+{
+	if (r)
+		add(r, frame, len);
+}
+
+void pbft_recording_open_key(struct pbft_recording *r, const u8 *key)
+{
+	if (r && key)
+		add_frame(r, 'K', key, 32, "", 0);
+}
+
+/* Return true if it was known. */
+static bool know(struct pbft_recording *r, const u8 *key, u32 klen)
+{
+	u32 hash = 2166136261u, i;	/* FNV-1a */
+	bool was;
+
+	for (i = 0; i < klen; i++)
+		hash = (hash ^ key[i]) * 16777619u;
+	hash = (hash ^ hash >> 20) % HASHES;
+	was = test_bit(hash, r->known);
+	__set_bit(hash, r->known);
+	return was;
+}
+
+void pbft_recording_found(struct pbft_recording *r, const void *key, u32 klen, const void *value,
+			  u32 vlen)
+{
+	if (r && !know(r, key, klen))
+		add_frame(r, 'S', key, klen, value, vlen);
+}
+
+void pbft_recording_changed(struct pbft_recording *r, const void *key, u32 klen)
+{
+	if (r)
+		know(r, key, klen);
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * What a service was given, for pbft-service-check: frames as in Documentation/services.rst.
+ *
+ *	R	le32 version, name of the service	where a daemon began
+ *	B	a batch, as the service got it
+ *	K	string key		of the next open client in the last batch
+ *	S	string key, value	was in the state before all that is recorded
+ */
+#ifndef PBFTD_SERVICE_RECORD_H
+#define PBFTD_SERVICE_RECORD_H
+
+#include "process.h"
+
+struct pbft_recording;
+
+/*
+ * Go on at the end of the file, which is made if there is none. Return 0, or -errno with a
+ * sentence in @err.
+ */
+int pbft_recording_open(struct pbft_recording **out, const char *path, const char *name, char *err,
+			size_t errlen);
+void pbft_recording_close(struct pbft_recording *r);
+
+/* All that follows allows NULL: nothing is recorded. @frame: with its length. */
+void pbft_recording_batch(struct pbft_recording *r, const void *frame, size_t len);
+/* An operation of it begins. @key NULL: its client is registered. */
+void pbft_recording_open_key(struct pbft_recording *r, const u8 *key);
+/* The state has this value. */
+void pbft_recording_found(struct pbft_recording *r, const void *key, u32 klen, const void *value,
+			  u32 vlen);
+/* It will have another. */
+void pbft_recording_changed(struct pbft_recording *r, const void *key, u32 klen);
+
+/* The file, in memory. */
+struct pbft_recorded {
+	const u8 *data;
+	size_t len, at;
+};
+
+/* Return 0, or -errno: -EBADMSG: that is no such file. */
+int pbft_recorded_open(struct pbft_recorded *r, int fd);
+void pbft_recorded_close(struct pbft_recorded *r);
+/* 1: the next frame; 0: no more, or a part of one, at r->at. */
+int pbft_recorded_next(struct pbft_recorded *r, struct pbft_frame *f);
+
+#endif /* PBFTD_SERVICE_RECORD_H */

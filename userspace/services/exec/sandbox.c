@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The sandbox of a service. Landlock leaves it nothing to write, and to read only what programs
+ * need, and the folder that it is in. Seccomp takes away what reaches other processes and
+ * machines. Both are inherited, and cannot be undone.
+ *
+ * It keeps our user. Its modules may be files that only this user reads, and nobody can say
+ * before it runs which files it will open. So root loses its privileges instead, but for that
+ * of reading.
+ */
+#include <errno.h>
+#include <linux/capability.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include "core/types.h"
+#include "lib/log/log.h"
+#include "landlock.h"
+#include "sandbox.h"
+#include "seccomp.h"
+
+bool pbft_may(void (*try)(void))
+{
+	const pid_t pid = fork();
+	int status = 0;
+
+	if (!pid) {
+		try();
+		_exit(0);
+	}
+	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
+		;
+	return pid > 0 && !status;
+}
+
+static struct __user_cap_header_struct cap_head = { .version = _LINUX_CAPABILITY_VERSION_3 };
+static struct __user_cap_data_struct caps[_LINUX_CAPABILITY_U32S_3];
+
+static void set_caps(void)
+{
+	syscall(SYS_capset, &cap_head, caps);
+}
+
+/*
+ * A program of root's begins with the privileges in its bounding set, and with those that are
+ * inherited. Where these sets stay, it gets no more than this process has.
+ */
+static void drop_privileges(void)
+{
+	bool dropped = true;
+	int cap, had;
+
+	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
+	if (geteuid())
+		return;
+	for (cap = 0; (had = prctl(PR_CAPBSET_READ, cap, 0, 0, 0)) >= 0; cap++)
+		if (had && cap != CAP_DAC_READ_SEARCH && prctl(PR_CAPBSET_DROP, cap, 0, 0, 0))
+			dropped = false;
+	if (syscall(SYS_capget, &cap_head, caps) ||
+	    (dropped && !caps[0].inheritable && !caps[1].inheritable))
+		return;
+	caps[0].permitted &= 1u << CAP_DAC_READ_SEARCH;
+	caps[0].effective = caps[0].permitted;
+	caps[0].inheritable = 0;
+	memset(&caps[1], 0, sizeof(caps[1]));
+	if (pbft_may(set_caps))
+		set_caps();
+}
+
+void pbft_sandbox(char *const *argv, const char *readable, const char *modules)
+{
+	bool signals;
+	int err;
+
+	prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+	err = pbft_limit_files(argv, readable, modules, &signals);
+	if (err)
+		pbft_log(LOG_WARNING,
+			 "there is no Landlock (%s): the service can read and write the files of its user",
+			 strerror(-err));
+	drop_privileges();
+	err = pbft_limit_syscalls(!signals);
+	if (err)
+		pbft_log(LOG_WARNING,
+			 "there are no seccomp filters (%s): the service can reach the network and other processes",
+			 strerror(-err));
+}

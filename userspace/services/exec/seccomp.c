@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The seccomp filters of a service. The first refuses, with EPERM, the system calls that reach
+ * other processes or the network, and those that change files in ways Landlock does not cover.
+ * The second fails with ENOSYS every call that libseccomp has no name for, because new kernels
+ * add further calls of those kinds, which the first filter cannot list.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/net.h>
+#include <linux/sockios.h>
+#include <seccomp.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+#include "core/types.h"
+#include "seccomp.h"
+
+#define REFUSE		SCMP_ACT_ERRNO(EPERM)
+#define ABSENT		SCMP_ACT_ERRNO(38)	/* ENOSYS, as if the kernel lacked the call */
+#define SYSCALL_MAX	1024
+#define IOPRIO_PROCESS	1
+
+#define BITS(n, mask, value)	{ n, SCMP_CMP_MASKED_EQ, mask, value }
+/* The kernel ignores the upper half of an int argument, so a rule that refuses must do so too. */
+#define IS(n, value)		BITS(n, 0xffffffff, value)
+#define IS_NOT(n, value)	{ n, SCMP_CMP_NE, value, 0 }
+#define IOCTL_TYPE(type)	BITS(1, 0xff00, (type) << 8)
+
+/* A call is refused if all of its conditions hold. */
+struct rule {
+	const char *name;
+	struct scmp_arg_cmp when[2];
+};
+
+static const char *const refused_calls[] = {
+	/* the network; io_uring has its own operations for sockets and files */
+	"socket", "bind", "connect", "io_uring_setup",
+	/* other processes, and state that is shared with them */
+	"ptrace", "process_vm_readv", "process_vm_writev", "process_madvise", "process_mrelease",
+	"pidfd_getfd", "kcmp", "perf_event_open", "bpf", "userfaultfd", "migrate_pages",
+	"add_key", "request_key", "keyctl", "mq_open", "mq_unlink",
+	"shmget", "shmat", "shmctl", "msgget", "msgsnd", "msgrcv", "msgctl",
+	"semget", "semop", "semtimedop", "semtimedop_time64", "semctl", "ipc",
+	/* files: Landlock covers no metadata, and truncation only from Linux 6.2 on */
+	"open_by_handle_at", "truncate", "truncate64", "file_setattr",
+	"chmod", "fchmod", "fchmodat", "fchmodat2",
+	"chown", "chown32", "fchown", "fchown32", "lchown", "lchown32", "fchownat",
+	"setxattr", "lsetxattr", "fsetxattr", "setxattrat",
+	"removexattr", "lremovexattr", "fremovexattr", "removexattrat",
+	"utime", "utimes", "futimesat", "utimensat", "utimensat_time64",
+};
+
+static const struct rule rules[] = {
+	/* Event loops need socket pairs, but a datagram socket can send to any path. */
+	{ "socketpair", { BITS(1, 0xf, SOCK_RDM) } },
+	{ "socketpair", { BITS(1, 0xf, SOCK_DGRAM) } },
+	{ "socketpair", { BITS(1, 0xf, SOCK_RAW) } },
+	/* socketcall() passes the type in memory, which a filter cannot read. */
+	{ "socketcall", { IS(0, SYS_SOCKETPAIR), IS_NOT(1, 0) } },
+	/* Landlock checks neither of these as a write, yet both can truncate the file. */
+	{ "open", { BITS(1, O_ACCMODE | O_TRUNC, O_RDONLY | O_TRUNC) } },
+	{ "open", { BITS(1, O_ACCMODE, O_ACCMODE) } },
+	{ "openat", { BITS(2, O_ACCMODE | O_TRUNC, O_RDONLY | O_TRUNC) } },
+	{ "openat", { BITS(2, O_ACCMODE, O_ACCMODE) } },
+	{ "ioctl", { IS(1, TIOCSTI) } },
+	{ "ioctl", { IS(1, TIOCLINUX) } },
+	/* File systems accept these on read-only descriptors: generic, XFS, Btrfs, F2FS. */
+	{ "ioctl", { IOCTL_TYPE('f') } },
+	{ "ioctl", { IOCTL_TYPE('v') } },
+	{ "ioctl", { IOCTL_TYPE('X') } },
+	{ "ioctl", { IOCTL_TYPE(0x94) } },
+	{ "ioctl", { IOCTL_TYPE(0xf5) } },
+	/* Scheduling may be changed for the caller only. */
+	{ "setpriority", { IS_NOT(0, PRIO_PROCESS) } },
+	{ "setpriority", { IS_NOT(1, 0) } },
+	{ "ioprio_set", { IS_NOT(0, IOPRIO_PROCESS) } },
+	{ "ioprio_set", { IS_NOT(1, 0) } },
+	{ "sched_setaffinity", { IS_NOT(0, 0) } },
+	{ "sched_setattr", { IS_NOT(0, 0) } },
+	{ "sched_setparam", { IS_NOT(0, 0) } },
+	{ "sched_setscheduler", { IS_NOT(0, 0) } },
+	{ "move_pages", { IS_NOT(0, 0) } },
+};
+
+static const struct rule signal_rules[] = {
+	{ .name = "pidfd_send_signal" },
+	{ "fcntl", { IS(1, F_SETOWN) } },
+	{ "fcntl", { IS(1, F_SETOWN_EX) } },
+	{ "fcntl64", { IS(1, F_SETOWN) } },
+	{ "fcntl64", { IS(1, F_SETOWN_EX) } },
+	{ "ioctl", { IS(1, FIOSETOWN) } },
+	{ "ioctl", { IS(1, SIOCSPGRP) } },
+};
+
+/* Their first argument is the process that receives the signal. */
+static const char *const signal_calls[] = {
+	"kill", "tkill", "tgkill", "rt_sigqueueinfo", "rt_tgsigqueueinfo",
+};
+
+struct filter {
+	scmp_filter_ctx ctx;
+	int err;		/* the first one */
+};
+
+/* Any program on x86-64 can make the 32-bit calls. Those of every other ABI fail. */
+static bool has_i386(void)
+{
+	return seccomp_arch_native() == SCMP_ARCH_X86_64;
+}
+
+static struct filter filter_new(u32 default_action)
+{
+	struct filter f = { .ctx = seccomp_init(default_action) };
+
+	f.err = !f.ctx ? -ENOMEM : seccomp_attr_set(f.ctx, SCMP_FLTATR_ACT_BADARCH, ABSENT) ?:
+		seccomp_attr_set(f.ctx, SCMP_FLTATR_API_SYSRAWRC, 1) ?:
+		has_i386() ? seccomp_arch_add(f.ctx, SCMP_ARCH_X86) : 0;
+	return f;
+}
+
+static int filter_load(struct filter *f)
+{
+	const int err = f->err ?: seccomp_load(f->ctx);
+
+	seccomp_release(f->ctx);
+	return err;
+}
+
+/* A name that this libseccomp lacks needs no rule: limit_to_known() covers the call. */
+static void add(struct filter *f, u32 action, const struct rule *r)
+{
+	const int number = seccomp_syscall_resolve_name(r->name);
+	const u32 conditions = !!r->when[0].op + !!r->when[1].op;
+
+	if (!f->err && number != __NR_SCMP_ERROR)
+		f->err = seccomp_rule_add_array(f->ctx, action, number, conditions, r->when);
+}
+
+#define refuse(f, ...)	add(f, REFUSE, &(struct rule){ __VA_ARGS__ })
+
+/*
+ * Refuse a first argument that is neither 0 nor @pid. A rule can test an argument only once, so
+ * this goes by bits: such a value has a bit that @pid lacks, or has one bit of @pid and lacks the
+ * next, counted cyclically.
+ */
+static void refuse_other_pids(struct filter *f, const char *name, u32 pid)
+{
+	for (u32 bit = 1; bit; bit <<= 1) {
+		const u32 following = (pid & ~(bit | (bit - 1))) ?: pid;
+		const u32 next = following & -following;
+
+		if (!(pid & bit))
+			refuse(f, name, { BITS(0, bit, bit) });
+		else if (next != bit)
+			refuse(f, name, { BITS(0, bit | next, bit) });
+	}
+}
+
+static int refuse_listed(bool signals)
+{
+	struct filter f = filter_new(SCMP_ACT_ALLOW);
+	const u32 pid = getpid();
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(refused_calls); i++)
+		refuse(&f, .name = refused_calls[i]);
+	for (i = 0; i < ARRAY_SIZE(rules); i++)
+		add(&f, REFUSE, &rules[i]);
+	refuse_other_pids(&f, "prlimit64", pid);
+	/* Its flags are in memory, which a filter cannot read. Callers fall back to openat(). */
+	add(&f, ABSENT, &(struct rule){ .name = "openat2" });
+	for (i = 0; signals && i < ARRAY_SIZE(signal_rules); i++)
+		add(&f, REFUSE, &signal_rules[i]);
+	for (i = 0; signals && i < ARRAY_SIZE(signal_calls); i++)
+		refuse(&f, signal_calls[i], { IS_NOT(0, pid) });
+	return filter_load(&f);
+}
+
+static void allow_known(struct filter *f, u32 arch)
+{
+	for (int number = 0; number < SYSCALL_MAX; number++) {
+		char *name = seccomp_syscall_resolve_num_arch(arch, number);
+
+		if (name)
+			add(f, SCMP_ACT_ALLOW, &(struct rule){ .name = name });
+		free(name);
+	}
+}
+
+static int limit_to_known(void)
+{
+	struct filter f;
+
+	/* 32-bit ARM and MIPS have calls beyond SYSCALL_MAX that every program needs. */
+	if (seccomp_arch_native() == SCMP_ARCH_ARM || SYS_read >= SYSCALL_MAX)
+		return 0;
+	f = filter_new(ABSENT);
+	allow_known(&f, SCMP_ARCH_NATIVE);
+	if (has_i386())
+		allow_known(&f, SCMP_ARCH_X86);
+	return filter_load(&f);
+}
+
+int pbft_limit_syscalls(bool signals)
+{
+	/* Level 1 loads filters with prctl(). A service manager may kill a caller of seccomp(). */
+	return seccomp_api_set(1) ?: limit_to_known() ?: refuse_listed(signals);
+}

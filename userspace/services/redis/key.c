@@ -1,0 +1,386 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The service redis: what a key holds.
+ *
+ * The record of a key has the key's own name, and a string's value. So these are the records
+ * that the key-value store would have. A key that begins with a zero byte has another one in
+ * front, and the empty key is 00 01. That leaves room for other records:
+ *	00 80 name		struct record, for keys that expire, hashes and lists
+ *	00 81 be64 time, name	... those that expire, in order
+ *	00 82 be64 id		a hash or list that is gone, and has elements left
+ *	00 83 be64 id, field	an element of a hash
+ *	00 84 be64 id, be64 n	an element of a list
+ *	00 85			struct counts
+ */
+#include <stdio.h>
+#include "core/hash.h"
+#include "redis.h"
+
+struct record {
+	u8 type;
+	__le64 expire, id, changes, first, size;
+} __packed;
+
+struct counts {
+	__le64 keys, next_id;
+} __packed;
+
+static const u8 counts_key[] = { 0, REDIS_COUNTS };
+
+const char *redis_type_name(enum redis_type type)
+{
+	static const char *const names[] = { "none", "string", "hash", "list" };
+
+	return names[type];
+}
+
+/* ---- names ----------------------------------------------------------------------- */
+
+static void name_of(struct redis_str key, struct redis_key *k)
+{
+	const u32 more = !key.len || !key.s[0];
+
+	k->name[0] = 0;
+	k->name[1] = !key.len;
+	if (key.len)
+		memcpy(k->name + more, key.s, key.len);
+	k->len = key.len ? key.len + more : 2;
+}
+
+struct redis_str redis_key_name(const struct redis_key *k)
+{
+	if (k->name[0])
+		return (struct redis_str){ k->name, k->len };
+	return (struct redis_str){ k->name + 1, k->name[1] ? 0 : k->len - 1 };
+}
+
+/* ---- records --------------------------------------------------------------------- */
+
+static int refused(struct redis *r, int ret)
+{
+	if (ret)
+		return ret < 0 ? ret : 0;
+	if (r->op->written > PBFT_OP_WRITES_MAX)
+		return redis_stop(r, REDIS_WRITES);
+	return redis_error(r, "OOM the store is full: there is no room for this value");
+}
+
+int redis_put(struct redis *r, const void *key, u32 klen, const void *value, u32 vlen)
+{
+	if (vlen > PBFT_KV_VALUE_MAX)
+		return redis_error(r, "ERR string exceeds maximum allowed size (%d bytes)",
+				   PBFT_KV_VALUE_MAX);
+	return refused(r, pbft_op_put(r->op, key, klen, value, vlen));
+}
+
+int redis_delete(struct redis *r, const void *key, u32 klen)
+{
+	const int ret = pbft_op_delete(r->op, key, klen);
+
+	return ret == -ENOENT ? 0 : refused(r, ret);
+}
+
+static u32 record_key(const struct redis_key *k, u8 out[2 + REDIS_NAME_MAX])
+{
+	out[0] = 0;
+	out[1] = REDIS_RECORD;
+	memcpy(out + 2, k->name, k->len);
+	return 2 + k->len;
+}
+
+static u32 expire_key(const struct redis_key *k, u8 out[REDIS_ID_KEY + REDIS_NAME_MAX])
+{
+	redis_id_key(out, REDIS_EXPIRE, k->expire);
+	memcpy(out + REDIS_ID_KEY, k->name, k->len);
+	return REDIS_ID_KEY + k->len;
+}
+
+/* The second record, for a key that is in the state already. */
+static int save_record(struct redis *r, struct redis_key *k)
+{
+	const struct record rec = {
+		.type = k->type,
+		.expire = cpu_to_le64(k->expire),
+		.id = cpu_to_le64(k->id),
+		.changes = cpu_to_le64(k->changes),
+		.first = cpu_to_le64(k->first),
+		.size = cpu_to_le64(k->size),
+	};
+	u8 key[2 + REDIS_NAME_MAX];
+	const u32 len = record_key(k, key);
+	const bool more = k->expire || k->type != REDIS_STRING;
+
+	if (!more && !k->more)
+		return 0;
+	k->more = more;
+	return more ? redis_put(r, key, len, &rec, sizeof(rec)) : redis_delete(r, key, len);
+}
+
+static int write_expire(struct redis *r, const struct redis_key *k, bool there)
+{
+	u8 key[REDIS_ID_KEY + REDIS_NAME_MAX];
+	u32 len;
+
+	if (!k->expire)
+		return 0;
+	len = expire_key(k, key);
+	return there ? redis_put(r, key, len, "", 0) : redis_delete(r, key, len);
+}
+
+/* ---- counts ---------------------------------------------------------------------- */
+
+static int load_counts(struct redis *r, struct counts *c)
+{
+	MDB_val v;
+	int err = pbft_op_get(r->op, counts_key, sizeof(counts_key), &v);
+
+	*c = (struct counts){ 0 };
+	if (!err && v.mv_size == sizeof(*c))
+		memcpy(c, v.mv_data, sizeof(*c));
+	return err == -ENOENT ? 0 : err;
+}
+
+static int save_counts(struct redis *r, const struct counts *c)
+{
+	return redis_put(r, counts_key, sizeof(counts_key), c, sizeof(*c));
+}
+
+static int count_key(struct redis *r, s64 change)
+{
+	struct counts c;
+	const int err = load_counts(r, &c);
+
+	if (err)
+		return err;
+	c.keys = cpu_to_le64(le64_to_cpu(c.keys) + change);
+	return save_counts(r, &c);
+}
+
+int redis_count(struct redis *r, u64 *keys)
+{
+	struct counts c;
+	const int err = load_counts(r, &c);
+
+	*keys = le64_to_cpu(c.keys);
+	return err;
+}
+
+int redis_new_id(struct redis *r, u64 *id)
+{
+	struct counts c;
+	const int err = load_counts(r, &c);
+
+	if (err)
+		return err;
+	*id = le64_to_cpu(c.next_id) + 1;
+	c.next_id = cpu_to_le64(*id);
+	return save_counts(r, &c);
+}
+
+/* ---- to find --------------------------------------------------------------------- */
+
+static int load_record(struct redis *r, struct redis_key *k)
+{
+	u8 key[2 + REDIS_NAME_MAX];
+	struct record rec;
+	MDB_val v;
+	int err = pbft_op_get(r->op, key, record_key(k, key), &v);
+
+	if (err || v.mv_size != sizeof(rec))
+		return err == -ENOENT ? 0 : err;
+	memcpy(&rec, v.mv_data, sizeof(rec));
+	if (rec.type > REDIS_LIST)	/* the database is damaged, and will be repaired */
+		return 0;
+	k->more = true;
+	k->type = rec.type;
+	k->expire = le64_to_cpu(rec.expire);
+	k->id = le64_to_cpu(rec.id);
+	k->changes = le64_to_cpu(rec.changes);
+	k->first = le64_to_cpu(rec.first);
+	k->size = le64_to_cpu(rec.size);
+	if (k->expire && r->op->read)
+		return redis_stop(r, REDIS_ORDER);
+	k->stale = k->expire && r->now > k->expire;
+	k->exists = !k->stale;
+	return 0;
+}
+
+static int load(struct redis *r, struct redis_key *k)
+{
+	const int err = pbft_op_get(r->op, k->name, k->len, &k->value);
+
+	if (err)
+		return err == -ENOENT ? 0 : err;
+	k->exists = true;
+	k->type = REDIS_STRING;
+	return load_record(r, k);
+}
+
+int redis_peek(struct redis *r, const void *name, u32 len, struct redis_key *k)
+{
+	*k = (struct redis_key){ .len = len };
+	memcpy(k->name, name, len);
+	return load(r, k);
+}
+
+int redis_peek_key(struct redis *r, struct redis_str key, struct redis_key *k)
+{
+	if (key.len > PBFT_REDIS_KEY_MAX)
+		return redis_error(r, "ERR a key has at most %d bytes", PBFT_REDIS_KEY_MAX);
+	*k = (struct redis_key){ 0 };
+	name_of(key, k);
+	return load(r, k);
+}
+
+int redis_find(struct redis *r, struct redis_str key, struct redis_key *k)
+{
+	const int ret = redis_peek_key(r, key, k);
+
+	return ret || !k->stale ? ret : redis_remove(r, k);
+}
+
+int redis_find_type(struct redis *r, struct redis_str key, enum redis_type type,
+		    struct redis_key *k)
+{
+	const int ret = redis_find(r, key, k);
+
+	if (ret || !k->exists || k->type == type)
+		return ret;
+	return redis_error(r, "WRONGTYPE Operation against a key holding the wrong kind of value");
+}
+
+/* ---- to change ------------------------------------------------------------------- */
+
+int redis_forget_elements(struct redis *r, const struct redis_key *k)
+{
+	u8 key[REDIS_ID_KEY], type = k->type;
+
+	if (k->type == REDIS_STRING || !k->size)
+		return 0;
+	redis_id_key(key, REDIS_GONE, k->id);
+	return redis_put(r, key, sizeof(key), &type, sizeof(type));
+}
+
+/* All but the first record, which gets another value or is removed. */
+static int forget(struct redis *r, struct redis_key *k)
+{
+	u8 key[2 + REDIS_NAME_MAX];
+	int ret;
+
+	if (!k->more)
+		return 0;
+	ret = write_expire(r, k, false) ?: redis_forget_elements(r, k) ?:
+	      redis_delete(r, key, record_key(k, key));
+	k->more = false;
+	k->expire = 0;
+	k->id = 0;
+	k->changes = 0;
+	k->size = 0;
+	return ret;
+}
+
+int redis_remove(struct redis *r, struct redis_key *k)
+{
+	const int ret = forget(r, k) ?: redis_delete(r, k->name, k->len) ?: count_key(r, -1);
+
+	k->exists = false;
+	k->stale = false;
+	k->type = REDIS_ANY;
+	return ret;
+}
+
+int redis_store(struct redis *r, struct redis_key *k, const void *value, u32 len, u64 expire)
+{
+	u8 copy[PBFT_KV_VALUE_MAX];
+	const bool anew = !k->exists;
+	int ret;
+
+	if (len > sizeof(copy))
+		return redis_error(r, "ERR string exceeds maximum allowed size (%d bytes)",
+				   PBFT_KV_VALUE_MAX);
+	if (len)
+		memcpy(copy, value, len);
+	if (k->exists && k->type == REDIS_STRING && k->expire == expire)
+		return redis_put(r, k->name, k->len, copy, len);
+	ret = forget(r, k) ?: redis_put(r, k->name, k->len, copy, len) ?:
+	      (anew ? count_key(r, 1) : 0);
+	if (ret)
+		return ret;
+	k->exists = true;
+	k->type = REDIS_STRING;
+	return redis_set_expire(r, k, expire);
+}
+
+int redis_set_expire(struct redis *r, struct redis_key *k, u64 expire)
+{
+	int ret;
+
+	if (k->expire == expire)
+		return 0;
+	ret = write_expire(r, k, false);
+	k->expire = expire;
+	return ret ?: write_expire(r, k, true) ?: save_record(r, k);
+}
+
+int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type)
+{
+	if (k->exists)
+		return 0;
+	k->type = type;
+	k->size = 0;
+	k->first = 1ull << 63;	/* a list grows at both ends */
+	return redis_new_id(r, &k->id);
+}
+
+int redis_save(struct redis *r, struct redis_key *k)
+{
+	static const char *const what[] = { "", "", "(hash)", "(list)" };
+	int ret = 0;
+
+	if (!k->size)
+		return redis_remove(r, k);
+	if (!k->exists)
+		ret = redis_put(r, k->name, k->len, what[k->type], strlen(what[k->type])) ?:
+		      count_key(r, 1);
+	k->exists = true;
+	k->changes++;
+	return ret ?: save_record(r, k);
+}
+
+int redis_move(struct redis *r, struct redis_key *from, struct redis_key *to)
+{
+	struct redis_key as = *from;
+	int ret;
+
+	if (from->type == REDIS_STRING) {
+		ret = redis_store(r, to, from->value.mv_data, from->value.mv_size, from->expire);
+		return ret ?: redis_remove(r, from);
+	}
+	ret = to->exists ? redis_remove(r, to) : 0;
+	if (ret)
+		return ret;
+	memcpy(as.name, to->name, to->len);
+	as.len = to->len;
+	as.exists = false;
+	from->size = 0;		/* the elements stay */
+	return redis_remove(r, from) ?: redis_save(r, &as) ?: write_expire(r, &as, true);
+}
+
+int redis_mark(struct redis *r, const struct redis_key *k, u8 mark[PBFT_REDIS_MARK])
+{
+	const __le64 what[4] = { cpu_to_le64(k->type), cpu_to_le64(k->expire),
+				 cpu_to_le64(k->id), cpu_to_le64(k->changes) };
+	const bool string = k->exists && k->type == REDIS_STRING;
+	const struct pbft_iov iov[] = {
+		{ what, k->exists ? sizeof(what) : 0 },
+		{ string ? k->value.mv_data : "", string ? k->value.mv_size : 0 },
+	};
+	struct pbft_digest digest;
+	const int ret = redis_look(r, iov[1].len);
+
+	if (ret)
+		return ret;
+	pbft_hash(&digest, iov, ARRAY_SIZE(iov));
+	memcpy(mark, digest.b, PBFT_REDIS_MARK);
+	return 0;
+}

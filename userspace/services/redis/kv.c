@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The service redis: operations of the key-value store, on the same records. What they write is
+ * a string without an expiry.
+ */
+#include "redis.h"
+
+/* The state is as it was, for the caller takes back what was written. */
+static int refuse(struct redis *r, enum pbft_kv_why why)
+{
+	struct pbft_op *op = r->op;
+
+	op->result.len = 0;
+	pbft_kv_write_u8(&op->result, PBFT_KV_INVALID);
+	pbft_kv_write_u8(&op->result, why);
+	op->status = PBFT_ST_APP_ERROR;
+	return 0;
+}
+
+static void code(struct redis *r, enum pbft_kv_code c)
+{
+	pbft_kv_write_u8(&r->op->result, c);
+}
+
+static int put(struct redis *r, const struct pbft_kv_parsed *p, struct redis_key *k)
+{
+	const int ret = redis_store(r, k, p->value, p->vlen, 0);
+
+	/* A single value is never more than an operation may write. */
+	if (ret == STOP)
+		return refuse(r, PBFT_KV_FULL);
+	code(r, PBFT_KV_OK);
+	return ret;
+}
+
+static int get(struct redis *r, const struct redis_key *k)
+{
+	if (k->exists && k->type != REDIS_STRING)
+		return refuse(r, PBFT_KV_TYPE);
+	code(r, k->exists ? PBFT_KV_OK : PBFT_KV_NOT_FOUND);
+	if (k->exists)
+		pbft_kv_write_string(&r->op->result, k->value.mv_data, k->value.mv_size);
+	return 0;
+}
+
+static int delete(struct redis *r, struct redis_key *k)
+{
+	code(r, k->exists ? PBFT_KV_OK : PBFT_KV_NOT_FOUND);
+	return k->exists ? redis_remove(r, k) : 0;
+}
+
+static int cas(struct redis *r, const struct pbft_kv_parsed *p, struct redis_key *k)
+{
+	const MDB_val *v = &k->value;
+
+	if (k->exists && k->type != REDIS_STRING)
+		return refuse(r, PBFT_KV_TYPE);
+	if (k->exists == p->have_old &&
+	    (!k->exists || (v->mv_size == p->olen && !memcmp(v->mv_data, p->old, p->olen))))
+		return put(r, p, k);
+	code(r, PBFT_KV_CONFLICT);
+	pbft_kv_write_u8(&r->op->result, k->exists);
+	if (k->exists)
+		pbft_kv_write_string(&r->op->result, v->mv_data, v->mv_size);
+	return 0;
+}
+
+/* ---- many keys ------------------------------------------------------------------- */
+
+/* As records have it: behind another zero byte if it begins with one. */
+static u32 record_name(const u8 *s, u32 len, u8 out[PBFT_KV_KEY_MAX + 1])
+{
+	const u32 more = len && !s[0];
+
+	out[0] = 0;
+	if (len)
+		memcpy(out + more, s, len);
+	return len + more;
+}
+
+/* 1: it is in the result; 0: there is no room. */
+static int put_pair(struct redis *r, const MDB_val *name, const MDB_val *value)
+{
+	struct redis_key k = { .len = name->mv_size };
+	struct pbft_kv_writer *w = &r->op->result;
+	struct redis_str key;
+
+	memcpy(k.name, name->mv_data, name->mv_size);
+	key = redis_key_name(&k);
+	if (!key.len)
+		return 1;	/* the key-value store has no empty key */
+	if (w->cap - w->len < 8 + key.len + value->mv_size)
+		return 0;
+	pbft_kv_write_string(w, key.s, key.len);
+	pbft_kv_write_string(w, value->mv_data, value->mv_size);
+	return 1;
+}
+
+/*
+ * A key that is past its time is left out. If there are too many of those they are not, as
+ * one operation cannot look at any number of keys, and clients rely on one at least.
+ */
+static int is_stale(struct redis *r, const MDB_val *name, bool *stale)
+{
+	struct redis_key k;
+	int ret;
+
+	*stale = false;
+	if (!r->looks)
+		return 0;
+	r->looks--;
+	ret = redis_peek(r, name->mv_data, name->mv_size, &k);
+	*stale = k.stale;
+	return ret;
+}
+
+static int list(struct redis *r, const struct pbft_kv_parsed *p)
+{
+	u8 prefix[PBFT_KV_KEY_MAX + 1], from[PBFT_KV_KEY_MAX + 1];
+	const u32 plen = record_name(p->key, p->klen, prefix);
+	const u32 flen = record_name(p->from, p->flen, from);
+	struct redis_walk w;
+	MDB_val k, v;
+	u32 count = 0;
+	bool more, stale;
+	int ret = redis_walk_start(r, &w, prefix, plen, from, flen);
+
+	if (ret)
+		return ret;
+	code(r, PBFT_KV_OK);
+	pbft_kv_write_u8(&r->op->result, 0);
+	while (!(ret = redis_walk_next(&w, &k, &v, &more)) && more) {
+		ret = is_stale(r, &k, &stale);
+		if (ret)
+			break;
+		if (stale)
+			continue;
+		if (count == p->limit || !put_pair(r, &k, &v)) {
+			r->op->result.out[1] = 1;	/* there is more */
+			break;
+		}
+		count++;
+	}
+	redis_walk_end(&w);
+	return ret;
+}
+
+/* ---- all ------------------------------------------------------------------------- */
+
+static int with_key(struct redis *r, const struct pbft_kv_parsed *p)
+{
+	struct redis_key k;
+	int ret;
+
+	if (p->klen > PBFT_REDIS_KEY_MAX)
+		return refuse(r, PBFT_KV_LONG);
+	ret = redis_find(r, (struct redis_str){ p->key, p->klen }, &k);
+	if (ret)
+		return ret;
+	switch (p->op) {
+	case PBFT_KV_PUT:
+		return put(r, p, &k);
+	case PBFT_KV_GET:
+		return get(r, &k);
+	case PBFT_KV_DELETE:
+		return delete(r, &k);
+	default:
+		return cas(r, p, &k);
+	}
+}
+
+int redis_kv(struct redis *r)
+{
+	struct pbft_kv_parsed p;
+
+	/* What reads nothing, and what is malformed, is the same there. */
+	if (pbft_kv_parse(&p, r->op->data, r->op->len) || p.op == PBFT_KV_ECHO)
+		return pbft_service_kv.execute(&pbft_service_kv, r->op);
+	if (r->op->read && p.op != PBFT_KV_GET && p.op != PBFT_KV_LIST)
+		return redis_stop(r, REDIS_ORDER);
+	return p.op == PBFT_KV_LIST ? list(r, &p) : with_key(r, &p);
+}

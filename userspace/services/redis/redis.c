@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The service redis: commands of Redis, and operations of the key-value store, on one state.
+ * redis/commands.h has the format of an operation; here its commands are executed one by one.
+ */
+#include <stdio.h>
+#include "redis.h"
+
+/* The most arguments that an operation has room for. */
+#define ARGS_MAX	(PBFT_OP_MAX / 4)
+
+struct command {
+	const char *name;
+	int arity;
+	bool reads;
+	redis_command *run;
+};
+
+static const struct command commands[] = {
+#define X(name, arity, reads, first, last, step) { #name, arity, reads, redis_cmd_##name },
+	PBFT_REDIS_COMMANDS(X)
+#undef X
+};
+
+static int compare(const void *name, const void *command)
+{
+	return strcmp(name, ((const struct command *)command)->name);
+}
+
+static const struct command *find_command(struct redis_str name)
+{
+	char low[16];
+	u32 i;
+
+	if (name.len >= sizeof(low))
+		return NULL;
+	for (i = 0; i < name.len; i++)
+		low[i] = name.s[i] >= 'A' && name.s[i] <= 'Z' ? name.s[i] + 'a' - 'A' : name.s[i];
+	low[i] = 0;
+	return bsearch(low, commands, ARRAY_SIZE(commands), sizeof(*commands), compare);
+}
+
+/* ---- one command ----------------------------------------------------------------- */
+
+static int run(struct redis *r)
+{
+	const struct command *c = find_command(r->argv[0]);
+
+	if (!c)
+		return redis_error(r, "ERR unknown command '%.*s'", (int)min(r->argv[0].len, 100u),
+				   r->argv[0].s);
+	r->name = c->name;
+	if (c->arity < 0 ? r->argc < (u32)-c->arity : r->argc != (u32)c->arity)
+		return redis_error(r, "ERR wrong number of arguments for '%s' command", c->name);
+	if (r->op->read && !c->reads)
+		return redis_stop(r, REDIS_ORDER);
+	return c->run(r);
+}
+
+/* What it has written stays if it returns 0. */
+static int run_or_undo(struct redis *r, redis_command *fn)
+{
+	struct pbft_store *st = r->op->st;
+	struct pbft_op_start start;
+	int ret, err = 0;
+
+	if (r->op->read)
+		return fn(r);
+	pbft_store_op_begin(st, &start);
+	ret = fn(r);
+	if (ret == STOP || (!ret && r->op->status != PBFT_ST_OK))
+		err = pbft_store_op_undo(st, &start);
+	pbft_store_op_end(st, &start);
+	return err ?: ret;
+}
+
+/* For a client, not for a person: whatever was in the command is in one line. */
+static int reply_error(struct redis *r, const char *error)
+{
+	char line[sizeof(r->error) + 4];
+	const int len = snprintf(line, sizeof(line), "-%s\r\n", error);
+	int i;
+
+	for (i = 0; i < len - 2; i++)
+		if (line[i] == '\r' || line[i] == '\n' || !line[i])
+			line[i] = ' ';
+	return redis_reply(r, line, len);
+}
+
+static const char *limit_error(enum redis_why why)
+{
+	switch (why) {
+	case REDIS_REPLY:
+		return "ERR the reply has more than 60 KiB: ask for a part of it";
+	case REDIS_WRITES:
+		return "ERR the command writes more than 1 MiB";
+	default:
+		return "ERR the command looks at too many elements";
+	}
+}
+
+/* 0: it is executed, be it with an error; STOP: not here, r->why says why. */
+static int execute_command(struct redis *r, bool alone)
+{
+	const size_t len = r->op->result.len;
+	const int ret = run_or_undo(r, run);
+
+	if (ret != STOP)
+		return ret;
+	r->op->result.len = len;
+	if (r->why == REDIS_ERROR)
+		return reply_error(r, r->error);
+	return alone && r->why != REDIS_ORDER ? reply_error(r, limit_error(r->why)) : STOP;
+}
+
+/* ---- an operation ---------------------------------------------------------------- */
+
+/* All of the operation: nothing of it stays. */
+static int refuse(struct redis *r, const char *why)
+{
+	r->op->result.len = 0;
+	r->op->status = PBFT_ST_APP_ERROR;
+	return redis_reply(r, why, strlen(why));
+}
+
+static int malformed(struct redis *r)
+{
+	return refuse(r, "ERR malformed operation");
+}
+
+static bool read_str(struct pbft_kv_reader *p, struct redis_str *s)
+{
+	return !pbft_kv_read_string(p, &s->s, &s->len);
+}
+
+static bool read_command(struct pbft_kv_reader *p, struct redis *r)
+{
+	u32 i;
+
+	if (pbft_kv_read_u32(p, &r->argc) || !r->argc || r->argc > ARGS_MAX)
+		return false;
+	for (i = 0; i < r->argc; i++)
+		if (!read_str(p, &r->argv[i]))
+			return false;
+	return true;
+}
+
+/* Has a watched key changed? */
+static int check_marks(struct redis *r, struct redis_str marks, bool *changed, bool *valid)
+{
+	u8 now[PBFT_REDIS_MARK];
+	struct pbft_kv_reader p;
+	struct redis_str key;
+	struct redis_key k;
+	int ret;
+
+	pbft_kv_read_init(&p, marks.s, marks.len);
+	*valid = true;
+	while (!pbft_kv_read_end(&p)) {
+		if (!read_str(&p, &key) || key.len > PBFT_REDIS_KEY_MAX ||
+		    p.end - p.p < PBFT_REDIS_MARK) {
+			*valid = false;
+			return 0;
+		}
+		ret = redis_peek_key(r, key, &k) ?: redis_mark(r, &k, now);
+		if (ret)
+			return ret;
+		*changed |= memcmp(now, p.p, PBFT_REDIS_MARK) != 0;
+		p.p += PBFT_REDIS_MARK;
+	}
+	return 0;
+}
+
+/* One after the other, until there is no room for what comes from the next one. */
+static int run_commands(struct redis *r, struct pbft_kv_reader *p, bool atomic, u32 *done)
+{
+	int ret = 0;
+
+	for (*done = 0; !pbft_kv_read_end(p); ++*done) {
+		if (!read_command(p, r))
+			return malformed(r);
+		ret = execute_command(r, !atomic && !*done);
+		if (ret)
+			break;
+	}
+	if (ret != STOP || r->why == REDIS_ORDER)
+		return ret;
+	return atomic ? refuse(r, limit_error(r->why)) : 0;
+}
+
+static int commands_op(struct redis *r)
+{
+	u8 *out = r->op->result.out;
+	struct pbft_kv_reader p;
+	struct redis_str marks;
+	bool changed = false, valid;
+	u8 op, flags;
+	u32 done = 0;
+	int ret;
+
+	pbft_kv_read_init(&p, r->op->data, r->op->len);
+	if (pbft_kv_read_u8(&p, &op) || pbft_kv_read_u8(&p, &flags) || !read_str(&p, &marks))
+		return malformed(r);
+	r->resp3 = flags & PBFT_REDIS_RESP3;
+	r->op->result.len = PBFT_REDIS_RESULT_HEAD;
+	ret = check_marks(r, marks, &changed, &valid);
+	if (ret || !valid)
+		return ret ?: malformed(r);
+	if (!changed || !(flags & PBFT_REDIS_ATOMIC))
+		ret = run_commands(r, &p, flags & PBFT_REDIS_ATOMIC, &done);
+	if (ret || r->op->status != PBFT_ST_OK)
+		return ret;
+	out[0] = changed;
+	out[1] = done;
+	out[2] = done >> 8;
+	out[3] = done >> 16;
+	out[4] = done >> 24;
+	return 0;
+}
+
+static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
+{
+	struct redis_str argv[ARGS_MAX];
+	struct redis r = {
+		.op = op, .now = op->time / 1000000, .looks = REDIS_LOOKS_MAX, .argv = argv,
+	};
+	const bool ours = op->len && *(const u8 *)op->data == PBFT_REDIS_OP;
+	int ret = op->read ? 0 : redis_clean(&r);
+
+	if (!ret)
+		ret = run_or_undo(&r, ours ? commands_op : redis_kv);
+	if (ret != STOP)
+		return ret;
+	op->order = op->read;
+	return op->read ? 0 : refuse(&r, limit_error(r.why));
+}
+
+const struct pbft_service_ops pbft_service_redis = {
+	.name = "redis",
+	.reads = true,
+	.confines = true,
+	.execute = execute,
+};

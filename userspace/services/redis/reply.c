@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The service redis: replies, in RESP2 or RESP3, and why there is none. */
+#include <stdarg.h>
+#include <stdio.h>
+#include "redis.h"
+
+int redis_stop(struct redis *r, enum redis_why why)
+{
+	r->why = why;
+	return STOP;
+}
+
+int redis_error(struct redis *r, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(r->error, sizeof(r->error), fmt, ap);
+	va_end(ap);
+	return redis_stop(r, REDIS_ERROR);
+}
+
+int redis_syntax(struct redis *r)
+{
+	return redis_error(r, "ERR syntax error");
+}
+
+int redis_look(struct redis *r, u64 bytes)
+{
+	const u64 cost = 1 + bytes / 1024;
+
+	if (r->looks < cost)
+		return redis_stop(r, REDIS_LOOKS);
+	r->looks -= cost;
+	return 0;
+}
+
+int redis_reply(struct redis *r, const void *data, u32 len)
+{
+	struct pbft_kv_writer *w = &r->op->result;
+
+	if (len > w->cap - w->len)
+		return redis_stop(r, REDIS_REPLY);
+	if (len)
+		memcpy(w->out + w->len, data, len);
+	w->len += len;
+	return 0;
+}
+
+int redis_reply_ok(struct redis *r)
+{
+	return redis_reply(r, "+OK\r\n", 5);
+}
+
+int redis_reply_nil(struct redis *r)
+{
+	return r->resp3 ? redis_reply(r, "_\r\n", 3) : redis_reply(r, "$-1\r\n", 5);
+}
+
+int redis_reply_no_array(struct redis *r)
+{
+	return r->resp3 ? redis_reply_nil(r) : redis_reply(r, "*-1\r\n", 5);
+}
+
+static int number(struct redis *r, char kind, s64 v)
+{
+	char text[24];
+
+	return redis_reply(r, text, snprintf(text, sizeof(text), "%c%lld\r\n", kind, (long long)v));
+}
+
+int redis_reply_int(struct redis *r, s64 v)
+{
+	return number(r, ':', v);
+}
+
+int redis_reply_bulk(struct redis *r, const void *data, u32 len)
+{
+	return number(r, '$', len) ?: redis_reply(r, data, len) ?: redis_reply(r, "\r\n", 2);
+}
+
+int redis_reply_array(struct redis *r, u32 count)
+{
+	return number(r, '*', count);
+}
+
+int redis_reply_map(struct redis *r, u32 pairs)
+{
+	return r->resp3 ? number(r, '%', pairs) : number(r, '*', 2 * (s64)pairs);
+}

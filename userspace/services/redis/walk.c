@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The service redis: along the keys, and what is removed without being asked for. */
+#include "redis.h"
+
+/* ---- keys ------------------------------------------------------------------------ */
+
+/* Between keys that begin with a zero byte and all others stand records that are no keys. */
+static const u8 behind[] = { 0, 0xff };
+
+static int start(struct redis_walk *w, const void *from, u32 flen)
+{
+	return pbft_pairs_start(w->r->op, &w->pairs, w->prefix, w->plen, from, flen);
+}
+
+int redis_walk_start(struct redis *r, struct redis_walk *w, const void *prefix, u32 plen,
+		     const void *from, u32 flen)
+{
+	*w = (struct redis_walk){ .r = r, .prefix = prefix, .plen = plen };
+	return start(w, from, flen);
+}
+
+int redis_walk_next(struct redis_walk *w, MDB_val *name, MDB_val *value, bool *more)
+{
+	const u8 *s;
+	int ret = pbft_pairs_next(&w->pairs, name, value);
+
+	s = name->mv_data;
+	if (ret > 0 && name->mv_size > 1 && !s[0] && s[1] >= REDIS_RECORD) {
+		pbft_pairs_end(&w->pairs);
+		ret = start(w, behind, sizeof(behind)) ?:
+		      pbft_pairs_next(&w->pairs, name, value);
+	}
+	*more = ret > 0;
+	return min(ret, 0);
+}
+
+void redis_walk_end(struct redis_walk *w)
+{
+	pbft_pairs_end(&w->pairs);
+}
+
+/* ---- what is past its time ------------------------------------------------------- */
+
+#define AT_ONCE		16	/* keys, or elements, that one operation removes */
+
+/* Names of records, as they cannot be removed while one walks along them. */
+struct names {
+	u8 name[AT_ONCE][PBFT_KV_KEY_MAX];
+	u32 len[AT_ONCE], count;
+};
+
+/* Those that begin with @prefix, and whose time, if they have one, is before @before. */
+static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, struct names *n)
+{
+	struct pbft_pairs pairs;
+	MDB_val k, v;
+	int ret = pbft_pairs_start(r->op, &pairs, prefix, plen, "", 0);
+
+	n->count = 0;
+	if (ret)
+		return ret;
+	while (n->count < AT_ONCE && (ret = pbft_pairs_next(&pairs, &k, &v)) > 0) {
+		if (before && (k.mv_size < REDIS_ID_KEY ||
+			       redis_id_of((u8 *)k.mv_data + 2) >= before))
+			break;
+		memcpy(n->name[n->count], k.mv_data, k.mv_size);
+		n->len[n->count++] = k.mv_size;
+	}
+	pbft_pairs_end(&pairs);
+	return min(ret, 0);
+}
+
+static int remove_stale(struct redis *r, struct names *n)
+{
+	const u8 prefix[] = { 0, REDIS_EXPIRE };
+	struct redis_key k;
+	int ret = collect(r, prefix, sizeof(prefix), r->now, n);
+	u32 i;
+
+	for (i = 0; !ret && i < n->count; i++) {
+		ret = redis_peek(r, n->name[i] + REDIS_ID_KEY, n->len[i] - REDIS_ID_KEY, &k);
+		if (!ret)
+			ret = k.stale ? redis_remove(r, &k) :
+					redis_delete(r, n->name[i], n->len[i]);
+		r->op->written = 0;	/* that was not for the client */
+	}
+	return ret;
+}
+
+/* Elements of the first hash or list that is gone. */
+static int remove_elements(struct redis *r, struct names *n)
+{
+	const u8 prefix[] = { 0, REDIS_GONE };
+	u8 gone[REDIS_ID_KEY], element[REDIS_ID_KEY];
+	struct pbft_pairs pairs;
+	MDB_val k, v;
+	u32 i;
+	int ret = pbft_pairs_start(r->op, &pairs, prefix, sizeof(prefix), "", 0);
+
+	if (ret)
+		return ret;
+	ret = pbft_pairs_next(&pairs, &k, &v);
+	if (ret > 0 && k.mv_size == sizeof(gone) && v.mv_size == 1) {
+		memcpy(gone, k.mv_data, sizeof(gone));
+		redis_id_key(element, *(u8 *)v.mv_data == REDIS_HASH ? REDIS_FIELD : REDIS_ITEM,
+			     redis_id_of(gone + 2));
+	} else {
+		ret = min(ret, 0);
+	}
+	pbft_pairs_end(&pairs);
+	if (ret <= 0)
+		return ret;
+	ret = collect(r, element, sizeof(element), 0, n);
+	for (i = 0; !ret && i < n->count; i++) {
+		ret = redis_delete(r, n->name[i], n->len[i]);
+		r->op->written = 0;
+	}
+	return ret ?: n->count < AT_ONCE ? redis_delete(r, gone, sizeof(gone)) : 0;
+}
+
+int redis_clean(struct redis *r)
+{
+	struct names names;
+
+	return remove_stale(r, &names) ?: remove_elements(r, &names);
+}

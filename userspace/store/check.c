@@ -1,0 +1,350 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Is a database what it should be? Looked at before use, in a child process:
+ * LMDB trusts its pages, and a damaged one may kill who reads it.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include "lib/ops/kv.h"
+#include "scrub.h"
+#include "store.h"
+
+/* Every key has its leaf, and the leaf its value's digest. */
+static int check_values(struct pbft_store *st, u64 *count)
+{
+	struct pbft_digest vhash;
+	struct pbft_leaf_key lk;
+	const struct pbft_leaf *leaf;
+	MDB_cursor *cur;
+	MDB_val k, v, l;
+	int err = 0, rc = mdb_cursor_open(st->txn, st->kv, &cur);
+
+	if (rc)
+		return pbft_store_fail(st, "read the keys", rc);
+	while (!err && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
+		if (k.mv_size > PBFT_KV_KEY_MAX || v.mv_size > PBFT_KV_VALUE_MAX) {
+			err = pbft_store_damaged(st, "a key or value is too long");
+			break;
+		}
+		pbft_leaf_key(&lk, pbft_tree_page_of(PBFT_SPACE_KV, k.mv_data,
+						     k.mv_size),
+			      k.mv_data, k.mv_size);
+		err = pbft_store_get(st, st->txn, st->leaf, lk.b, lk.len, &l);
+		if (err) {
+			err = pbft_store_damaged(st, "a key is missing in the index");
+			break;
+		}
+		leaf = l.mv_data;
+		pbft_value_digest(&vhash, v.mv_data, v.mv_size);
+		if (l.mv_size != sizeof(*leaf) ||
+		    le32_to_cpu(leaf->vlen) != v.mv_size ||
+		    memcmp(leaf->vhash, &vhash, sizeof(vhash)))
+			err = pbft_store_damaged(st, "a value does not have its digest");
+		(*count)++;
+	}
+	mdb_cursor_close(cur);
+	if (!err && rc != MDB_NOTFOUND)
+		err = pbft_store_fail(st, "read the keys", rc);
+	return err;
+}
+
+static int check_replies(struct pbft_store *st)
+{
+	const struct pbft_reply_rec *rec;
+	struct pbft_digest d;
+	MDB_cursor *cur;
+	MDB_val k, v;
+	int err = 0, rc = mdb_cursor_open(st->txn, st->reply, &cur);
+
+	if (rc)
+		return pbft_store_fail(st, "read the replies", rc);
+	while (!err && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
+		rec = v.mv_data;
+		if (v.mv_size < sizeof(*rec) ||
+		    v.mv_size - sizeof(*rec) > PBFT_OP_MAX) {
+			err = pbft_store_damaged(st, "a reply is malformed");
+			break;
+		}
+		pbft_value_digest(&d, rec->data, v.mv_size - sizeof(*rec));
+		if (memcmp(&d, rec->digest, sizeof(d)))
+			err = pbft_store_damaged(st, "a reply does not have its digest");
+	}
+	mdb_cursor_close(cur);
+	if (!err && rc != MDB_NOTFOUND)
+		err = pbft_store_fail(st, "read the replies", rc);
+	return err;
+}
+
+static int check_pages(struct pbft_store *st)
+{
+	struct pbft_tree_node node;
+	u32 i;
+	int err;
+
+	for (i = 0; i < PBFT_TREE_PAGES; i++) {
+		err = pbft_page_compute(st, NULL, i, &node);
+		if (err)
+			return err;
+		if (test_bit(i, st->dirty))
+			continue;
+		if (!pbft_tree_node_eq(&node, &st->tree.page[i]))
+			return pbft_store_damaged(st, "a page does not have its digest");
+	}
+	return 0;
+}
+
+/* The pages of a copy that are others than the state's. */
+static int check_copy(struct pbft_store *st, const struct pbft_snapshot *s)
+{
+	struct pbft_tree_node node;
+	u32 i;
+	int err;
+
+	for (i = 0; i < PBFT_TREE_PAGES; i++) {
+		if (!test_bit(i, st->dirty) &&
+		    pbft_digest_eq(&s->tree.page[i].digest, &st->tree.page[i].digest))
+			continue;
+		err = pbft_page_compute(st, &s->view, i, &node);
+		if (err)
+			return err;
+		if (!pbft_digest_eq(&node.digest, &s->tree.page[i].digest))
+			return pbft_store_damaged(st, "a copy of an earlier state does not have its digest");
+	}
+	return 0;
+}
+
+static int check_copies(struct pbft_store *st)
+{
+	u32 i;
+	int err = 0;
+
+	if (st->undo.damaged)
+		return pbft_store_damaged(st, "the way back to copies of earlier states is broken");
+	for (i = 0; !err && i < st->n_snapshots; i++)
+		err = check_copy(st, st->snapshots[i]);
+	return err;
+}
+
+int pbft_store_verify(struct pbft_store *st)
+{
+	MDB_stat leaves, sessions;
+	u64 count = 0;
+	bool mine = !st->txn;
+	int err = pbft_store_begin(st);
+
+	if (!err)
+		err = check_values(st, &count) ?: check_replies(st) ?:
+		      check_pages(st) ?: check_copies(st);
+	if (!err && (mdb_stat(st->txn, st->leaf, &leaves) ||
+		     mdb_stat(st->txn, st->session, &sessions) ||
+		     leaves.ms_entries != count + sessions.ms_entries))
+		err = pbft_store_damaged(st, "the index has entries without a key or session");
+	if (mine)
+		pbft_store_abort(st);
+	return err;
+}
+
+/*
+ * Pages that have changed since the last checkpoint but one. What is older was flushed by
+ * several commits since.
+ */
+static int verify_recent(struct pbft_store *st)
+{
+	const struct pbft_snapshot *old;
+	struct pbft_tree_node node;
+	u64 bytes;
+	u32 i;
+	int err = pbft_store_begin(st);
+
+	if (err || st->n_snapshots < 2)
+		return err ?: pbft_store_verify(st);
+	old = st->snapshots[st->n_snapshots - 2];
+	for (i = 0; !err && i < PBFT_TREE_PAGES; i++) {
+		node = st->tree.page[i];
+		if (test_bit(i, st->dirty))
+			err = pbft_page_compute(st, NULL, i, &node);
+		else if (pbft_tree_node_eq(&node, &old->tree.page[i]))
+			continue;
+		if (!err)
+			err = pbft_scrub_entries(st, NULL, i, &node, &bytes);
+		if (err > 0)
+			err = pbft_store_damaged(st, "what was written last does not have its digest");
+	}
+	return err;
+}
+
+/*
+ * LMDB flushes at every commit, but a disk may say that it has when it has not. Then a crash
+ * of the machine leaves pages of several ages. One of the daemon alone is harmless.
+ */
+static int machine_crashed(struct pbft_store *st, bool *crashed)
+{
+	const struct pbft_run_rec *run;
+	char now[40];
+	MDB_val v;
+	int err = pbft_store_begin(st);
+
+	if (!err)
+		err = pbft_store_get(st, st->txn, st->meta, "run", 3, &v);
+	*crashed = true;
+	if (!err && v.mv_size == sizeof(*run)) {
+		run = v.mv_data;
+		pbft_boot_id(now);
+		*crashed = !run->clean && run->sync != PBFT_SYNC_ALWAYS &&
+			   (!now[0] || memcmp(now, run->boot_id, sizeof(now)));
+	}
+	pbft_store_abort(st);
+	return err == -ENOENT ? 0 : err;
+}
+
+static int look(const struct pbft_store_opts *opts, char *err, size_t errlen)
+{
+	struct pbft_store_opts ro = *opts;
+	struct pbft_store *st;
+	bool crashed = false;
+	int rc;
+
+	ro.read_only = true;
+	rc = pbft_store_open(&st, &ro, err, errlen);
+	if (rc == -ENODATA)
+		return 0;	/* an empty one, to be made anew */
+	if (rc)
+		return rc;
+	rc = machine_crashed(st, &crashed);
+	if (!rc && (crashed || opts->check))
+		rc = opts->check ? pbft_store_verify(st) : verify_recent(st);
+	if (rc)
+		snprintf(err, errlen, "%s%s", st->err, crashed ?
+			 " (the machine stopped while it was in use): move it away and start with an empty one, the other replicas have the state" : "");
+	pbft_store_close(st);
+	return rc;
+}
+
+/* The verdict, and what the child has to say of it. */
+struct word {
+	int rc;
+	char err[PBFT_ERR_MAX + 160];
+};
+
+/* Nothing of the parent's is held open by it, and it does not outlive him. */
+static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
+{
+	struct word w = { 0 };
+	ssize_t n;
+
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != parent)
+		_exit(1);
+	if (fd > 3)
+		close_range(3, fd - 1, 0);
+	close_range(fd + 1, ~0U, 0);
+	w.rc = look(opts, w.err, sizeof(w.err));
+	n = write(fd, &w, sizeof(w));
+	_exit(n != sizeof(w));
+}
+
+/* Return bytes of the child's word, or -EINTR: told to stop. */
+static int hear(int fd, int stop_fd, struct word *w)
+{
+	struct pollfd p[2] = {
+		{ .fd = fd, .events = POLLIN }, { .fd = stop_fd ?: -1, .events = POLLIN },
+	};
+	size_t got = 0;
+	ssize_t n = 1;
+
+	while (n > 0 && got < sizeof(*w)) {
+		if (poll(p, 2, -1) < 0)
+			continue;
+		if (p[1].revents)
+			return -EINTR;
+		n = read(fd, (char *)w + got, sizeof(*w) - got);
+		got += max(n, (ssize_t)0);
+	}
+	return got;
+}
+
+/* The child has said nothing. What LMDB does with a damaged database are these. */
+static bool died_of_it(int status)
+{
+	static const int signals[] = { SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL };
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(signals); i++)
+		if (WIFSIGNALED(status) && WTERMSIG(status) == signals[i])
+			return true;
+	return false;
+}
+
+static int judge(const struct pbft_store_opts *opts, int status, char *err, size_t errlen)
+{
+	if (died_of_it(status)) {
+		snprintf(err, errlen,
+			 "%s: the database is damaged: reading it failed; move it away and start with an empty one, the other replicas have the state",
+			 opts->dir);
+		return -EIO;
+	}
+	snprintf(err, errlen, "%s: the process that looks at the database was ended%s%s: start again",
+		 opts->dir, WIFSIGNALED(status) ? " by a signal: " : "",
+		 WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "");
+	return -ECHILD;
+}
+
+static int run(const struct pbft_store_opts *opts, const int fds[2], char *err, size_t errlen)
+{
+	const pid_t parent = getpid();
+	struct word w;
+	int n, status = 0;
+	pid_t pid;
+
+	fflush(NULL);
+	pid = fork();
+	if (pid < 0) {
+		n = -errno;
+		snprintf(err, errlen, "cannot fork: %s", strerror(-n));
+		close(fds[1]);
+		return n;
+	}
+	if (!pid)
+		child(opts, fds[1], parent);
+	close(fds[1]);
+	n = hear(fds[0], opts->stop_fd, &w);
+	if (n == -EINTR)
+		kill(pid, SIGKILL);
+	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+		;
+	if (n == -EINTR) {
+		snprintf(err, errlen, "%s: told to stop", opts->dir);
+		return n;
+	}
+	if (n != sizeof(w))
+		return judge(opts, status, err, errlen);
+	if (w.rc)
+		snprintf(err, errlen, "%.*s", (int)sizeof(w.err) - 1, w.err);
+	return w.rc;
+}
+
+int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
+			size_t errlen)
+{
+	const struct sigaction wait = { .sa_handler = SIG_DFL };
+	struct sigaction before;
+	int fds[2], rc;
+
+	if (pipe2(fds, O_CLOEXEC)) {
+		rc = -errno;
+		snprintf(err, errlen, "cannot make a pipe: %s", strerror(-rc));
+		return rc;
+	}
+	/* who has started us may have told the kernel that nobody waits for children */
+	sigaction(SIGCHLD, &wait, &before);
+	rc = run(opts, fds, err, errlen);
+	sigaction(SIGCHLD, &before, NULL);
+	close(fds[0]);
+	return rc;
+}

@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Checkpoints: the digest of the state, and copies of the state as it was.
+ *
+ * A copy costs nothing when it is made: LMDB is copy on write, and a read
+ * transaction keeps the pages it can see from being used again. For the next
+ * process, which begins without these transactions, there is the undo log.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include "lib/log/log.h"
+#include "store.h"
+
+/* Batches before a checkpoint, each of which digests a part of the keys. */
+#define AHEAD		8
+#define KV_MIDS		(PBFT_TREE_SPACE_PAGES / PBFT_TREE_FANOUT)
+
+/*
+ * A page that cannot be computed is damaged. It gets a digest that no other replica comes to,
+ * so ours of the state is not theirs, and we are given the certified state in its place.
+ */
+static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node *node)
+{
+	if (!test_bit(page, st->damaged))
+		pbft_log(LOG_ERR, "%s: the state is wrong until the others' is here", st->err);
+	__set_bit(page, st->damaged);
+	st->err[0] = 0;
+	memset(node, 0, sizeof(*node));
+	memset(&node->digest, 0xff, sizeof(node->digest));
+	node->digest.b[0] = st->opts.self;
+}
+
+/* The pages below @mid that have changed. *@changed: there were some. */
+static int update_pages(struct pbft_store *st, struct pbft_tree *tree, u32 mid, bool *changed)
+{
+	int err;
+
+	*changed = false;
+	for (u32 i = mid * PBFT_TREE_FANOUT; i < (mid + 1) * PBFT_TREE_FANOUT; i++) {
+		if (!test_bit(i, st->dirty))
+			continue;
+		err = pbft_page_compute(st, NULL, i, &tree->page[i]);
+		if (err == -EIO && tree == &st->tree)
+			mark_damaged(st, i, &tree->page[i]);
+		else if (err)
+			return err;
+		*changed = true;
+	}
+	return 0;
+}
+
+/* The digest tree for the state: only pages that changed are computed. */
+static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
+		       bool changed[PBFT_TREE_MIDS])
+{
+	for (u32 mid = 0; mid < PBFT_TREE_MIDS; mid++) {
+		int err = update_pages(st, tree, mid, &changed[mid]);
+
+		if (err)
+			return err;
+	}
+	pbft_tree_build(tree, changed);
+	return 0;
+}
+
+/* How many level 2 nodes should be prepared by now. The last two copies tell the interval. */
+static u32 mids_due(const struct pbft_store *st)
+{
+	u64 last, interval, left;
+
+	if (st->n_snapshots < 2)
+		return 0;
+	last = st->snapshots[st->n_snapshots - 1]->seq;
+	interval = last - st->snapshots[st->n_snapshots - 2]->seq;
+	left = last + interval - st->head.seq;
+	if (interval < 4 * AHEAD || !left || left > AHEAD)
+		return 0;
+	return (AHEAD + 1 - left) * KV_MIDS / AHEAD;
+}
+
+static int prepare_mid(struct pbft_store *st, u32 mid)
+{
+	bool changed;
+	int err = update_pages(st, &st->tree, mid, &changed);
+
+	if (err || !changed)
+		return err;
+	for (u32 i = 0; i < PBFT_TREE_FANOUT; i++)
+		__clear_bit(mid * PBFT_TREE_FANOUT + i, st->dirty);
+	pbft_tree_build_node(&st->tree, PBFT_TREE_PAGE_LEVEL - 1, mid);
+	return pbft_store_write_tree(st, mid);
+}
+
+/* Sessions are left out: their clients would change them again. */
+int pbft_store_prepare(struct pbft_store *st)
+{
+	const u32 due = st->txn && st->tried.where == PBFT_TRIED_NONE ? mids_due(st) : 0;
+	int err = 0;
+
+	while (!err && st->prepared < due)
+		err = prepare_mid(st, st->prepared++);
+	return err;
+}
+
+int pbft_store_refresh(struct pbft_store *st)
+{
+	bool changed[PBFT_TREE_MIDS];
+	u32 mid;
+	int err = pbft_store_begin(st) ?: pbft_store_set_aside(st);
+
+	if (!err)
+		err = update_tree(st, &st->tree, changed);
+	for (mid = 0; !err && mid < PBFT_TREE_MIDS; mid++)
+		if (changed[mid])
+			err = pbft_store_write_tree(st, mid);
+	if (err)
+		return err;
+	memset(st->dirty, 0, sizeof(st->dirty));
+	st->prepared = 0;
+	return 0;
+}
+
+int pbft_store_tidy(struct pbft_store *st)
+{
+	static const DECLARE_BITMAP(none, PBFT_TREE_PAGES);
+
+	if (!st->txn && !st->prepared && !memcmp(st->dirty, none, sizeof(none)))
+		return 0;
+	return pbft_store_refresh(st) ?: pbft_store_commit(st);
+}
+
+int pbft_store_root(struct pbft_store *st, struct pbft_digest *root)
+{
+	struct pbft_tree *tree = malloc(sizeof(*tree));
+	bool changed[PBFT_TREE_MIDS], mine = !st->txn;
+	int err;
+
+	if (!tree) {
+		snprintf(st->err, sizeof(st->err), "out of memory");
+		return -ENOMEM;
+	}
+	*tree = st->tree;
+	err = pbft_store_begin(st);
+	if (!err)
+		err = update_tree(st, tree, changed);
+	if (mine)
+		pbft_store_abort(st);
+	*root = tree->root.digest;
+	free(tree);
+	return err;
+}
+
+void pbft_snapshot_close(struct pbft_snapshot *s)
+{
+	pbft_view_close(&s->view);
+	free(s);
+}
+
+static void unlist(struct pbft_store *st, u32 i)
+{
+	st->n_snapshots--;
+	memmove(&st->snapshots[i], &st->snapshots[i + 1],
+		(st->n_snapshots - i) * sizeof(st->snapshots[0]));
+}
+
+void pbft_store_drop(struct pbft_store *st, u32 i)
+{
+	pbft_snapshot_close(st->snapshots[i]);
+	unlist(st, i);
+}
+
+/* Copies that the one at st->head takes the place of. */
+static void make_room(struct pbft_store *st)
+{
+	while (st->n_snapshots &&
+	       st->snapshots[st->n_snapshots - 1]->seq >= st->head.seq)
+		pbft_store_drop(st, st->n_snapshots - 1);
+	if (st->n_snapshots == PBFT_SNAPSHOTS_MAX)
+		pbft_store_drop(st, 0);
+}
+
+/* The state at st->head is committed and its tree up to date. */
+static int take_snapshot(struct pbft_store *st)
+{
+	struct pbft_snapshot *s = calloc(1, sizeof(*s));
+	int rc;
+
+	if (!s) {
+		snprintf(st->err, sizeof(st->err), "out of memory for a snapshot");
+		return -ENOMEM;
+	}
+	s->seq = st->head.seq;
+	s->tree = st->tree;
+	/* a dump that was killed would keep all pages from being used again */
+	mdb_reader_check(st->env, NULL);
+	rc = mdb_txn_begin(st->env, NULL, MDB_RDONLY, &s->view.txn);
+	if (rc) {
+		free(s);
+		return pbft_store_fail(st, "keep a snapshot", rc);
+	}
+	st->snapshots[st->n_snapshots++] = s;
+	return 0;
+}
+
+int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root)
+{
+	int err = pbft_store_refresh(st);
+
+	if (err)
+		return err;
+	make_room(st);
+	err = pbft_undo_checkpoint(st, st->n_snapshots ? st->snapshots[0]->seq :
+							 st->head.seq) ?:
+	      pbft_store_commit(st) ?: take_snapshot(st);
+	if (!err)
+		*root = st->tree.root.digest;
+	return err;
+}
+
+void pbft_store_discard_idle(struct pbft_store *st, u64 seq, u64 now)
+{
+	pbft_store_recall(st, now);
+	while (st->n_snapshots > 2 && st->snapshots[0]->seq < seq) {
+		if (!pbft_store_lend(st, st->snapshots[0], now))
+			pbft_snapshot_close(st->snapshots[0]);
+		unlist(st, 0);
+	}
+}
+
+void pbft_store_discard(struct pbft_store *st, u64 seq)
+{
+	pbft_store_discard_idle(st, seq, U64_MAX);
+}
+
+bool pbft_store_differs(const struct pbft_store *st, u64 seq, const struct pbft_digest *root)
+{
+	u32 i;
+
+	for (i = 0; i < st->n_snapshots; i++)
+		if (st->snapshots[i]->seq == seq)
+			return !pbft_digest_eq(&st->snapshots[i]->tree.root.digest, root);
+	return false;
+}
+
+struct pbft_snapshot *pbft_store_snapshot(struct pbft_store *st, u64 seq,
+					  const struct pbft_digest *root)
+{
+	u32 i;
+
+	for (i = 0; i < st->n_snapshots; i++) {
+		struct pbft_snapshot *s = st->snapshots[i];
+
+		if (s->seq == seq && pbft_digest_eq(&s->tree.root.digest, root))
+			return s;
+	}
+	return NULL;
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A state comes from the others, for ours of the same batch is another one. What differs is said
+ * while both are here: whoever has written the service wants to know.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include "lib/util/bytes.h"
+#include "lib/ops/kv.h"
+#include "lib/log/log.h"
+#include "store.h"
+
+#define BEFORE	10		/* bytes that are shown of what is the same */
+
+struct difference {
+	u32 keys;
+	char text[400];		/* about the first one */
+};
+
+/* Our copy at @seq. It is another one, or there would be no need for theirs. */
+static const struct pbft_snapshot *copy_at(const struct pbft_store *st, u64 seq)
+{
+	u32 i;
+
+	for (i = 0; i < st->n_snapshots; i++)
+		if (st->snapshots[i]->seq == seq)
+			return st->snapshots[i];
+	return NULL;
+}
+
+static void note(struct difference *d, const struct pbft_page_entry *here,
+		 const struct pbft_page_entry *there)
+{
+	const struct pbft_page_entry *any = here ?: there;
+	char key[PBFT_SHOWN], mine[PBFT_SHOWN] = "missing", theirs[PBFT_SHOWN] = "missing";
+	u32 at = 0;
+
+	if (d->keys++)
+		return;
+	while (here && there && at < here->vlen && at < there->vlen && here->value[at] == there->value[at])
+		at++;
+	at = at > 2 * BEFORE ? at - BEFORE : 0;
+	if (here)
+		pbft_show_bytes(mine, here->value, here->vlen, at);
+	if (there)
+		pbft_show_bytes(theirs, there->value, there->vlen, at);
+	snprintf(d->text, sizeof(d->text), "key %s is %s here and %s there",
+		 pbft_show_bytes(key, any->key, any->klen, 0), mine, theirs);
+}
+
+/* Both have their keys in order. */
+static void compare(struct difference *d, u32 page, const void *ours, u64 our_len,
+		    const void *theirs, u64 their_len)
+{
+	struct pbft_page_entry a, b, last_a = { 0 }, last_b = { 0 };
+	struct pbft_kv_reader ra, rb;
+	int more_a, more_b, order;
+
+	pbft_kv_read_init(&ra, ours, our_len);
+	pbft_kv_read_init(&rb, theirs, their_len);
+	more_a = pbft_page_next(&ra, page, &last_a, &a);
+	more_b = pbft_page_next(&rb, page, &last_b, &b);
+	while (more_a > 0 || more_b > 0) {
+		order = more_a <= 0 ? 1 : more_b <= 0 ? -1 : pbft_key_cmp(a.key, a.klen, b.key, b.klen);
+		if (order || a.vlen != b.vlen || memcmp(a.value, b.value, a.vlen))
+			note(d, order > 0 ? NULL : &a, order < 0 ? NULL : &b);
+		if (order <= 0)
+			more_a = pbft_page_next(&ra, page, &last_a, &a);
+		if (order >= 0)
+			more_b = pbft_page_next(&rb, page, &last_b, &b);
+	}
+}
+
+void pbft_store_tell_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq)
+{
+	const struct pbft_snapshot *s = copy_at(st, seq);
+	struct difference d = { 0 };
+	char err[PBFT_ERR_MAX];
+	u32 page;
+
+	if (!s)
+		return;
+	memcpy(err, st->err, sizeof(err));
+	for (page = 0; page < PBFT_TREE_PAGES; page++) {
+		const struct pbft_tree_node *want = &target->page[page];
+		const u8 *theirs;
+		u8 *ours;
+		u64 len;
+
+		if (pbft_tree_page_space(page) != PBFT_SPACE_KV || !st->staged[page] ||
+		    pbft_tree_node_eq(&s->tree.page[page], want) ||
+		    pbft_page_encode(st, &s->view, page, &ours, &len))
+			continue;
+		if (pbft_tree_node_eq(&st->stage_node[page], want) && !pbft_store_staged(st, page, &theirs))
+			compare(&d, page, ours, len, theirs, want->size);
+		free(ours);
+	}
+	memcpy(st->err, err, sizeof(err));
+	if (d.keys)
+		pbft_log(LOG_WARNING, "after batch %llu %s; keys that differ: %u", (unsigned long long)seq,
+			 d.text, d.keys);
+}

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A state that came from elsewhere: pages are staged as they arrive, verified,
+ * and replace the local ones together with the log head: in one transaction, unless that
+ * would be too large (store_partial.c). Until then the state served and executed on is the old one.
+ */
+#include <errno.h>
+#include <malloc.h>
+#include <stdio.h>
+#include "install.h"
+
+/* Does the state, refreshed, have @page so? */
+static bool stands(const struct pbft_store *st, u32 page, const struct pbft_tree_node *want)
+{
+	return !test_bit(page, st->damaged) && pbft_tree_node_eq(&st->tree.page[page], want);
+}
+
+bool pbft_store_has(const struct pbft_store *st, u32 page,
+		    const struct pbft_tree_node *want)
+{
+	if (!test_bit(page, st->dirty) && stands(st, page, want))
+		return true;
+	return st->staged[page] && pbft_tree_node_eq(&st->stage_node[page], want);
+}
+
+/* An installation has failed. Return: some staged pages have spoilt, and count as missing. */
+static bool drop_spoilt(struct pbft_store *st)
+{
+	bool found = false;
+	const u8 *data;
+	u32 i;
+
+	if (pbft_store_begin(st))
+		return false;
+	for (i = 0; i < PBFT_TREE_PAGES; i++) {
+		const struct pbft_tree_node *node = &st->stage_node[i];
+
+		if (!st->staged[i] || pbft_store_staged(st, i, &data) ||
+		    pbft_page_verify(i, node, data, node->size) != -EBADMSG)
+			continue;
+		st->staged[i] = false;
+		found = true;
+	}
+	pbft_store_abort(st);
+	return found;
+}
+
+static int install_sessions(struct pbft_install *in, u32 page)
+{
+	const u64 size = in->target->page[page].size;
+	const u8 *data;
+
+	return pbft_store_staged_in(in->st, in->before.txn, page, &data) ?:
+	       pbft_page_install(in->st, page, data, size) ?:
+	       pbft_install_changed(in, 1, size);
+}
+
+static u64 leaf_bytes(MDB_txn *txn, MDB_dbi dbi)
+{
+	MDB_stat stat;
+
+	return mdb_stat(txn, dbi, &stat) ? U32_MAX : (u64)stat.ms_leaf_pages * stat.ms_psize;
+}
+
+static int replace_pages(struct pbft_install *in)
+{
+	struct pbft_store *st = in->st;
+	int err = mdb_txn_begin(st->env, NULL, MDB_RDONLY, &in->before.txn);
+
+	if (err)
+		return pbft_store_fail(st, "read the staged pages", err);
+	in->old_bytes = leaf_bytes(st->txn, st->kv) + leaf_bytes(st->txn, st->leaf);
+	err = pbft_install_merge(in);
+	for (u32 i = PBFT_TREE_SPACE_PAGES; !err && i < PBFT_TREE_PAGES; i++)
+		if (test_bit(i, in->pages))
+			err = install_sessions(in, i);
+	mdb_txn_abort(in->before.txn);
+	return err;
+}
+
+/* Where something is damaged, what no page would replace goes first. */
+static int clean_up(struct pbft_store *st)
+{
+	u32 i;
+
+	if (st->scrambled)
+		return pbft_store_empty_tables(st);
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		if (test_bit(i, st->damaged))
+			return pbft_store_sweep(st);
+	return pbft_store_balanced(st) ? 0 : pbft_store_sweep(st);
+}
+
+static int install_pages(struct pbft_install *in, u64 seq)
+{
+	const struct pbft_tree *target = in->target;
+	struct pbft_store *st = in->st;
+	u32 i;
+	int err;
+
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		if (!pbft_store_has(st, i, &target->page[i]))
+			return -EAGAIN;
+	pbft_store_tell_difference(st, target, seq);
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		if (!stands(st, i, &target->page[i]))
+			__set_bit(i, in->pages);
+	err = clean_up(st) ?: replace_pages(in);
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		if (test_bit(i, in->pages))
+			__set_bit(i, st->dirty);
+	return err;
+}
+
+/* All pages are there: but nothing else may be, either. */
+static int check_balance(struct pbft_store *st)
+{
+	return pbft_store_balanced(st) ? 0 :
+	       pbft_store_damaged(st, "the index has entries without a key or session");
+}
+
+/* What was installed is sound. */
+static void note_installed(struct pbft_store *st, const struct pbft_tree *before)
+{
+	u32 i;
+
+	for (i = 0; i < PBFT_TREE_PAGES; i++)
+		if (!stands(st, i, &before->page[i]))
+			__set_bit(i, st->sound);
+	memset(st->damaged, 0, sizeof(st->damaged));
+	pbft_store_forget_staged(st);
+	st->scrambled = false;
+}
+
+/* The caller's transaction is lost: go back to what is on disk. */
+static void back_out(struct pbft_store *st, const struct pbft_tree *tree)
+{
+	pbft_store_abort(st);
+	memset(st->dirty, 0, sizeof(st->dirty));
+	st->tree = *tree;
+}
+
+int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
+		       const struct pbft_log_head *head)
+{
+	struct pbft_tree *before = malloc(sizeof(*before));
+	struct pbft_install in = { .st = st, .target = target };
+	struct pbft_log_head old = st->head;
+	struct pbft_digest root;
+	int err;
+
+	if (!before) {
+		snprintf(st->err, sizeof(st->err), "out of memory");
+		return -ENOMEM;
+	}
+	/* So that backing out of what follows costs nothing else. */
+	err = pbft_store_keep(st) ?: pbft_store_tidy(st) ?: pbft_store_begin(st);
+	*before = st->tree;
+	if (!err) {
+		pbft_undo_stop(st);
+		err = install_pages(&in, head->seq) ?: check_balance(st) ?: pbft_store_refresh(st);
+	}
+	if (!err && !pbft_digest_eq(&st->tree.root.digest, &target->root.digest)) {
+		snprintf(st->err, sizeof(st->err),
+			 "%s: the installed state has another digest than the pages it came from",
+			 st->opts.dir);
+		err = -EIO;
+	}
+	if (!err)
+		err = pbft_store_check_state(st) ?: pbft_install_complete(&in);
+	if (!err) {
+		int rc = mdb_drop(st->txn, st->stage, 0);
+
+		st->head = *head;
+		err = rc ? pbft_store_fail(st, "clear the staged pages", rc) :
+			   pbft_store_checkpoint(st, &root);
+	}
+	if (err) {
+		back_out(st, before);
+		st->head = old;
+	} else {
+		note_installed(st, before);
+		st->installs++;
+		err = pbft_store_weigh(st);
+	}
+	free(before);
+	malloc_trim(0);
+	/* There is no old state to go on with: the replica stops, and its next start is empty. */
+	if (err && in.partial)
+		return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;
+	if (err == -EIO && drop_spoilt(st))
+		err = -EAGAIN;
+	if (err == -EIO && !st->scrambled) {
+		/* Keys in a wrong order, maybe: without what is here it will do. */
+		st->scrambled = true;
+		memset(st->damaged, 0xff, sizeof(st->damaged));
+		err = -EAGAIN;
+	}
+	return err;
+}

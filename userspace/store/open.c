@@ -1,0 +1,645 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The store's life: opening what is ours, refusing what is not, transactions.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "apply/service.h"
+#include "install.h"
+
+#define FORMAT_MAGIC	"PBFTKVDB"
+#define FORMAT_KV	1	/* earlier programs know this one alone */
+#define FORMAT_SERVICE	2	/* has the name of another service */
+#define LOCK_NAME	"pbftd.lock"
+#define SPACE_MORE	((size_t)64 << 30)	/* bytes, beside what --map-size makes */
+#define SPACE_MAX	((size_t)1 << 46)
+
+struct id_rec {
+	char magic[8];
+	__le32 version;
+	__le32 epoch;
+	__le64 cluster;
+	__le32 self;
+	__le32 reserved;
+} __packed;
+
+struct head_rec {
+	__le64 seq;
+	__le64 time;
+	u8 chain[PBFT_DIGEST_LEN];
+	__le64 dirty[PBFT_TREE_PAGES / 64];
+} __packed;
+
+int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
+{
+	rc = pbft_store_reason(st, rc);
+	if (rc == MDB_MAP_FULL) {
+		snprintf(st->err, sizeof(st->err),
+			 "%s: the database has no room in %zu bytes of address space: is there a limit (ulimit -v)?",
+			 st->opts.dir, st->opts.space);
+		return -ENOSPC;
+	}
+	snprintf(st->err, sizeof(st->err), "%s: cannot %s: %s", st->opts.dir, what,
+		 mdb_strerror(rc));
+	return rc == ENOMEM ? -ENOMEM : rc == ENOSPC || rc == EDQUOT || rc == EFBIG ? -ENOSPC : -EIO;
+}
+
+int pbft_store_damaged(struct pbft_store *st, const char *what)
+{
+	snprintf(st->err, sizeof(st->err), "%s: the database is damaged: %s",
+		 st->opts.dir, what);
+	return -EIO;
+}
+
+void pbft_boot_id(char out[40])
+{
+	int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+
+	memset(out, 0, 40);
+	if (fd < 0)
+		return;
+	if (read(fd, out, 36) != 36)
+		out[0] = 0;
+	close(fd);
+}
+
+/* ---- transactions ----------------------------------------------------- */
+
+int pbft_store_begin(struct pbft_store *st)
+{
+	int rc;
+
+	if (st->txn)
+		return 0;
+	rc = mdb_txn_begin(st->env, NULL, st->opts.read_only ? MDB_RDONLY : 0,
+			   &st->txn);
+	if (rc) {
+		st->txn = NULL;
+		return pbft_store_fail(st, "begin a transaction", rc);
+	}
+	return 0;
+}
+
+void pbft_store_abort(struct pbft_store *st)
+{
+	if (!st->txn)
+		return;
+	mdb_txn_abort(st->txn);
+	st->txn = NULL;
+	pbft_undo_ended(st, false);
+}
+
+static int end_txn(struct pbft_store *st)
+{
+	int rc = mdb_txn_commit(st->txn);
+
+	st->txn = NULL;
+	pbft_undo_ended(st, !rc);
+	return rc ? pbft_store_fail(st, "commit", rc) : 0;
+}
+
+/* Which of the state's tables is it? All that is written passes here. */
+enum pbft_table pbft_store_table(const struct pbft_store *st, MDB_dbi dbi,
+				 const void *key, size_t klen)
+{
+	if (dbi == st->kv)
+		return PBFT_TABLE_KV;
+	if (dbi == st->leaf)
+		return PBFT_TABLE_LEAF;
+	if (dbi == st->session)
+		return PBFT_TABLE_SESSION;
+	if (dbi == st->reply)
+		return PBFT_TABLE_REPLY;
+	if (dbi == st->tree_db)
+		return PBFT_TABLE_TREE;
+	if (dbi == st->meta && klen == 4 && !memcmp(key, "head", 4))
+		return PBFT_TABLE_HEAD;
+	return PBFT_TABLE_NONE;
+}
+
+static int put(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t klen,
+	       MDB_val *v, unsigned int flags)
+{
+	enum pbft_table table = pbft_store_table(st, dbi, key, klen);
+	MDB_val k = { klen, (void *)key };
+	int rc;
+
+	if (table && pbft_undo_on(st))
+		return pbft_undo_put(st, table, dbi, &k, v, flags);
+	rc = mdb_put(st->txn, dbi, &k, v, flags);
+	return rc ? pbft_store_fail(st, "write a record", rc) : 0;
+}
+
+int pbft_store_put(struct pbft_store *st, MDB_dbi dbi, const void *key,
+		   size_t klen, const void *val, size_t vlen)
+{
+	MDB_val v = { vlen, (void *)val };
+
+	return put(st, dbi, key, klen, &v, 0);
+}
+
+int pbft_store_reserve(struct pbft_store *st, MDB_dbi dbi, const void *key,
+		       size_t klen, MDB_val *val)
+{
+	return put(st, dbi, key, klen, val, MDB_RESERVE);
+}
+
+int pbft_store_get(struct pbft_store *st, MDB_txn *txn, MDB_dbi dbi,
+		   const void *key, size_t klen, MDB_val *val)
+{
+	MDB_val k = { klen, (void *)key };
+	int rc = mdb_get(txn, dbi, &k, val);
+
+	if (rc == MDB_NOTFOUND)
+		return -ENOENT;
+	return rc ? pbft_store_fail(st, "read a record", rc) : 0;
+}
+
+int pbft_store_del(struct pbft_store *st, MDB_dbi dbi, const void *key,
+		   size_t klen)
+{
+	enum pbft_table table = pbft_store_table(st, dbi, key, klen);
+	MDB_val k = { klen, (void *)key };
+	int rc;
+
+	if (table && pbft_undo_on(st))
+		return pbft_undo_del(st, table, dbi, &k);
+	rc = mdb_del(st->txn, dbi, &k, NULL);
+	return rc && rc != MDB_NOTFOUND ?
+		       pbft_store_fail(st, "delete a record", rc) : 0;
+}
+
+static u64 dirty_word(const struct pbft_store *st, u32 i)
+{
+	if (sizeof(st->dirty[0]) == sizeof(u64))
+		return st->dirty[i];
+	return st->dirty[2 * i] | (u64)st->dirty[2 * i + 1] << 32;
+}
+
+int pbft_store_write_head(struct pbft_store *st)
+{
+	struct head_rec rec = {
+		.seq = cpu_to_le64(st->head.seq),
+		.time = cpu_to_le64(st->head.time),
+	};
+	u32 i;
+
+	memcpy(rec.chain, st->head.chain.b, sizeof(rec.chain));
+	for (i = 0; i < ARRAY_SIZE(rec.dirty); i++)
+		rec.dirty[i] = cpu_to_le64(dirty_word(st, i));
+	return pbft_store_put(st, st->meta, "head", 4, &rec, sizeof(rec));
+}
+
+int pbft_store_write_tree(struct pbft_store *st, u32 mid)
+{
+	u8 key[2], buf[PBFT_TREE_NODE_MAX] __aligned(8);
+	u32 len = pbft_tree_encode(&st->tree, PBFT_TREE_PAGE_LEVEL - 1, mid, buf);
+
+	pbft_be16(key, mid);
+	return pbft_store_put(st, st->tree_db, key, sizeof(key), buf, len);
+}
+
+int pbft_store_commit(struct pbft_store *st)
+{
+	if (!st->txn)
+		return 0;
+	return pbft_store_set_aside(st) ?: pbft_store_write_head(st) ?:
+	       pbft_undo_flush(st) ?: end_txn(st);
+}
+
+int pbft_store_settle(struct pbft_store *st)
+{
+	return st->opts.sync == PBFT_SYNC_ALWAYS ? pbft_store_commit(st) : 0;
+}
+
+/* ---- reading what is there ------------------------------------------------ */
+
+static int refuse(struct pbft_store *st, int err, const char *why)
+{
+	snprintf(st->err, sizeof(st->err), "%s: %s", st->opts.dir, why);
+	return err;
+}
+
+static int check_identity(struct pbft_store *st)
+{
+	const struct pbft_store_opts *o = &st->opts;
+	const struct id_rec *rec;
+	MDB_val v;
+	int err = pbft_store_get(st, st->txn, st->meta, "id", 2, &v);
+
+	if (err && err != -ENOENT)
+		return err;
+	rec = v.mv_data;
+	if (err || v.mv_size != sizeof(*rec) ||
+	    memcmp(rec->magic, FORMAT_MAGIC, sizeof(rec->magic)))
+		return refuse(st, -EINVAL, "this is not a database of pbftd");
+	if (le32_to_cpu(rec->version) != FORMAT_KV &&
+	    le32_to_cpu(rec->version) != FORMAT_SERVICE) {
+		snprintf(st->err, sizeof(st->err),
+			 "%s: the database has format %u, this program knows formats %u and %u",
+			 o->dir, le32_to_cpu(rec->version), FORMAT_KV, FORMAT_SERVICE);
+		return -EINVAL;
+	}
+	if (!o->cluster)
+		return 0;
+	if (le64_to_cpu(rec->cluster) != o->cluster) {
+		snprintf(st->err, sizeof(st->err),
+			 "%s: the database belongs to cluster 0x%llx, not to 0x%llx",
+			 o->dir, (unsigned long long)le64_to_cpu(rec->cluster),
+			 (unsigned long long)o->cluster);
+		return -EINVAL;
+	}
+	if (o->follows && (le32_to_cpu(rec->epoch) < o->epoch || o->self == PBFT_N_MAX)) {
+		st->opts.epoch = le32_to_cpu(rec->epoch);
+		st->opts.self = le32_to_cpu(rec->self);
+	} else if (le32_to_cpu(rec->epoch) != o->epoch || le32_to_cpu(rec->self) != o->self) {
+		snprintf(st->err, sizeof(st->err),
+			 "%s: the database belongs to replica %u in epoch %u, not to replica %u in epoch %u",
+			 o->dir, le32_to_cpu(rec->self), le32_to_cpu(rec->epoch),
+			 o->self, o->epoch);
+		return -EINVAL;
+	}
+	return pbft_store_check_name(st, le32_to_cpu(rec->version) == FORMAT_SERVICE);
+}
+
+int pbft_store_load_head(struct pbft_store *st, const struct pbft_view *v,
+			 struct pbft_log_head *head, unsigned long *dirty)
+{
+	const struct head_rec *rec;
+	MDB_val val;
+	u32 i;
+	int err = pbft_view_get(st, v, st->meta, "head", 4, &val);
+
+	if (err && err != -ENOENT)
+		return err;
+	if (err || val.mv_size != sizeof(*rec))
+		return refuse(st, -EINVAL, "the database is damaged: it has no log head");
+	rec = val.mv_data;
+	head->seq = le64_to_cpu(rec->seq);
+	head->time = le64_to_cpu(rec->time);
+	memcpy(head->chain.b, rec->chain, sizeof(rec->chain));
+	for (i = 0; dirty && i < PBFT_TREE_PAGES; i++)
+		if (le64_to_cpu(rec->dirty[i / 64]) & BIT_ULL(i % 64))
+			__set_bit(i, dirty);
+	return 0;
+}
+
+int pbft_store_load_tree(struct pbft_store *st, const struct pbft_view *v,
+			 struct pbft_tree *tree)
+{
+	struct pbft_tree_child c[PBFT_TREE_FANOUT];
+	MDB_val val;
+	u32 mid, i;
+	u8 key[2];
+	int err;
+
+	for (mid = 0; mid < PBFT_TREE_MIDS; mid++) {
+		pbft_be16(key, mid);
+		err = pbft_view_get(st, v, st->tree_db, key, 2, &val);
+		if (err && err != -ENOENT)
+			return err;
+		if (err || val.mv_size != sizeof(c))
+			return refuse(st, -EINVAL,
+				      "the database is damaged: its digest tree is incomplete");
+		memcpy(c, val.mv_data, sizeof(c));
+		for (i = 0; i < PBFT_TREE_FANOUT; i++) {
+			struct pbft_tree_node *p =
+				&tree->page[mid * PBFT_TREE_FANOUT + i];
+
+			memcpy(&p->digest, &c[i].digest, sizeof(p->digest));
+			p->size = le64_to_cpu(c[i].size);
+			p->index = le64_to_cpu(c[i].index);
+		}
+	}
+	pbft_tree_build(tree, NULL);
+	return 0;
+}
+
+/* Pages that an interrupted state transfer left. */
+static int load_stage(struct pbft_store *st)
+{
+	MDB_cursor *cur;
+	MDB_val k, v;
+	int rc = mdb_cursor_open(st->txn, st->stage, &cur);
+
+	if (rc)
+		return pbft_store_fail(st, "read the staged pages", rc);
+	while (!(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
+		const struct pbft_tree_child *c = v.mv_data;
+		const u8 *b = k.mv_data;
+		u32 page = k.mv_size == 2 ? b[0] << 8 | b[1] : PBFT_TREE_PAGES;
+
+		if (page >= PBFT_TREE_PAGES || v.mv_size < sizeof(*c) ||
+		    le64_to_cpu(c->size) != v.mv_size - sizeof(*c)) {
+			mdb_cursor_close(cur);
+			return refuse(st, -EINVAL,
+				      "the database is damaged: a staged page is malformed");
+		}
+		st->staged[page] = true;
+		memcpy(&st->stage_node[page].digest, &c->digest,
+		       sizeof(c->digest));
+		st->stage_node[page].size = le64_to_cpu(c->size);
+		st->stage_node[page].index = le64_to_cpu(c->index);
+	}
+	mdb_cursor_close(cur);
+	return rc == MDB_NOTFOUND ? 0 :
+				    pbft_store_fail(st, "read the staged pages", rc);
+}
+
+/* ---- opening ------------------------------------------------------------------ */
+
+static int open_dbis(struct pbft_store *st, bool create)
+{
+	const struct {
+		const char *name;
+		MDB_dbi *dbi;
+	} dbs[] = {
+		{ "meta", &st->meta }, { "kv", &st->kv }, { "leaf", &st->leaf },
+		{ "session", &st->session }, { "reply", &st->reply },
+		{ "tree", &st->tree_db }, { "stage", &st->stage },
+	};
+	u32 i;
+	int rc;
+
+	for (i = 0; i < ARRAY_SIZE(dbs); i++) {
+		rc = mdb_dbi_open(st->txn, dbs[i].name, create ? MDB_CREATE : 0,
+				  dbs[i].dbi);
+		if (rc == MDB_NOTFOUND)
+			return refuse(st, -EINVAL, "this is not a database of pbftd");
+		if (rc)
+			return pbft_store_fail(st, "open a table", rc);
+	}
+	/* Earlier versions did not have it, and need not find it. */
+	rc = mdb_dbi_open(st->txn, "undo", st->opts.read_only ? 0 : MDB_CREATE,
+			  &st->undo.dbi);
+	if (rc == MDB_NOTFOUND && st->opts.read_only)
+		return 0;
+	return rc ? pbft_store_fail(st, "open a table", rc) : 0;
+}
+
+static int write_identity(struct pbft_store *st)
+{
+	const bool kv = st->service == &pbft_service_kv;
+	struct id_rec rec = {
+		.magic = FORMAT_MAGIC,
+		.version = cpu_to_le32(kv ? FORMAT_KV : FORMAT_SERVICE),
+		.epoch = cpu_to_le32(st->opts.epoch),
+		.cluster = cpu_to_le64(st->opts.cluster),
+		.self = cpu_to_le32(st->opts.self),
+	};
+
+	return pbft_store_put(st, st->meta, "id", 2, &rec, sizeof(rec));
+}
+
+int pbft_store_move(struct pbft_store *st, u32 epoch, u32 self)
+{
+	if (st->opts.epoch == epoch && st->opts.self == self)
+		return 0;
+	if (st->opts.epoch >= epoch)
+		return refuse(st, -EINVAL, "the database belongs to another replica, or to a later epoch");
+	st->opts.epoch = epoch;
+	st->opts.self = self;
+	return pbft_store_begin(st) ?: write_identity(st) ?: pbft_store_set_generation(st, 0);
+}
+
+static int write_fresh(struct pbft_store *st)
+{
+	int err = write_identity(st);
+	u32 mid;
+
+	pbft_tree_init(&st->tree);
+	for (mid = 0; !err && mid < PBFT_TREE_MIDS; mid++)
+		err = pbft_store_write_tree(st, mid);
+	return err ?: pbft_store_name(st);
+}
+
+static int reset_if_partial(struct pbft_store *st)
+{
+	const int ret = pbft_store_discard_partial(st);
+
+	return ret <= 0 ? ret : write_fresh(st) ?: pbft_store_write_head(st);
+}
+
+static int write_run(struct pbft_store *st, bool clean)
+{
+	struct pbft_run_rec rec = { .clean = clean, .sync = st->opts.sync };
+
+	pbft_boot_id(rec.boot_id);
+	return pbft_store_put(st, st->meta, "run", 3, &rec, sizeof(rec));
+}
+
+/*
+ * Nothing is in it: it has just been made, or whoever made it was stopped before the first
+ * commit, which brings all tables.
+ */
+static bool is_fresh(struct pbft_store *st)
+{
+	MDB_stat tables;
+
+	return !mdb_env_stat(st->env, &tables) && !tables.ms_entries;
+}
+
+static int load(struct pbft_store *st)
+{
+	const bool fresh = is_fresh(st);
+	int err;
+
+	if (fresh && st->opts.read_only)
+		return refuse(st, -ENODATA, "there is no database");
+	err = pbft_store_begin(st);
+	if (!err)
+		err = open_dbis(st, fresh);
+	if (!err)
+		err = fresh ? write_fresh(st) : check_identity(st) ?: reset_if_partial(st);
+	if (!err && !fresh)
+		err = pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
+		      pbft_store_load_tree(st, NULL, &st->tree) ?:
+		      load_stage(st) ?: pbft_store_weigh(st);
+	if (err)
+		goto abort;
+	if (st->opts.read_only) {
+		/* LMDB keeps table handles only of transactions that commit. */
+		err = end_txn(st);
+	} else {
+		err = write_run(st, false) ?: pbft_store_commit(st);
+	}
+	if (!err)
+		return st->opts.no_copies ? 0 : pbft_past_restore(st);
+
+abort:
+	pbft_store_abort(st);
+	return err;
+}
+
+static int try_env(struct pbft_store *st)
+{
+	const unsigned int flags = MDB_NOTLS | (st->opts.read_only ? MDB_RDONLY : 0);
+	int rc = mdb_env_create(&st->env);
+
+	if (rc) {
+		st->env = NULL;
+		return rc;
+	}
+	mdb_env_set_maxdbs(st->env, 16);
+	mdb_env_set_maxreaders(st->env, PBFT_SNAPSHOTS_MAX + 24);
+	rc = mdb_env_set_mapsize(st->env, st->opts.space);
+	return rc ? rc : mdb_env_open(st->env, st->opts.dir, flags, 0600);
+}
+
+/* The file has copies of earlier states, what is fetched, and gaps besides the state. */
+static int open_env(struct pbft_store *st)
+{
+	int rc;
+
+	if (!st->opts.space)
+		st->opts.space = min(st->opts.map_size, SPACE_MAX / 8) * 8 + SPACE_MORE;
+	while ((rc = try_env(st)) == ENOMEM && st->opts.space / 2 >= st->opts.map_size) {
+		mdb_env_close(st->env);
+		st->opts.space = ALIGN(st->opts.space / 2, 4096);
+	}
+	if (rc == MDB_INVALID || rc == MDB_VERSION_MISMATCH ||
+	    rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND)
+		return refuse(st, -EINVAL, "data.mdb is damaged, or not an LMDB database");
+	return rc ? pbft_store_fail(st, "open the database", rc) : 0;
+}
+
+/* One daemon for one database: its tree and log head are in memory too. */
+static int take_lock(struct pbft_store *st)
+{
+	char path[4096];
+
+	if (snprintf(path, sizeof(path), "%s/" LOCK_NAME, st->opts.dir) >=
+	    (int)sizeof(path))
+		return refuse(st, -ENAMETOOLONG, "the name is too long");
+	st->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (st->lock_fd < 0)
+		return refuse(st, -errno, strerror(errno));
+	if (flock(st->lock_fd, LOCK_EX | LOCK_NB))
+		return refuse(st, -EBUSY, "another pbftd uses this database");
+	return 0;
+}
+
+/* Return 1: there is a database, 0: an empty or new directory, or -errno. */
+static int look_at_dir(struct pbft_store *st)
+{
+	const char *dir = st->opts.dir;
+	bool data = false, other = false;
+	struct dirent *e;
+	struct stat sb;
+	DIR *d = opendir(dir);
+
+	if (!d && errno == ENOENT && !st->opts.read_only) {
+		if (mkdir(dir, 0700))
+			return refuse(st, -errno, strerror(errno));
+		return 0;
+	}
+	if (!d)
+		return refuse(st, -errno, strerror(errno));
+	while ((e = readdir(d))) {
+		if (!strcmp(e->d_name, "data.mdb"))
+			/* an empty file is what a power cut may leave of a new one */
+			data = fstatat(dirfd(d), e->d_name, &sb, 0) || sb.st_size;
+		else if (strcmp(e->d_name, ".") && strcmp(e->d_name, "..") &&
+			 strcmp(e->d_name, "lock.mdb") && strcmp(e->d_name, PBFT_MEMBERS_DIR) &&
+			 strcmp(e->d_name, LOCK_NAME))
+			other = true;
+	}
+	closedir(d);
+	if (data)
+		return 1;
+	if (other || st->opts.read_only)
+		return refuse(st, -EINVAL, other ?
+			      "the directory holds other files and no database: give the database a directory of its own" :
+			      "there is no database");
+	return 0;
+}
+
+static int open_parts(struct pbft_store *st)
+{
+	int exists = look_at_dir(st), err;
+
+	if (exists < 0)
+		return exists;
+	if (!st->opts.read_only) {
+		err = take_lock(st);
+		if (err)
+			return err;
+		if (exists) {
+			err = pbft_store_precheck(&st->opts, st->err,
+						  sizeof(st->err));
+			if (err)
+				return err;
+		}
+	}
+	err = pbft_store_lock_room(st) ?: open_env(st) ?: load(st);
+	if (err || exists)
+		return err;
+	return pbft_store_sync_dirs(st);
+}
+
+static void free_store(struct pbft_store *st)
+{
+	while (st->n_snapshots)
+		pbft_store_drop(st, st->n_snapshots - 1);
+	pbft_store_recall(st, U64_MAX);
+	pbft_store_forget_staged(st);
+	pbft_store_abort(st);
+	free(st->undo.buf);
+	free(st->tried.way.buf);
+	pbft_recent_free(st);
+	free(st->skipped);
+	pbft_members_free(&st->members);
+	free(st->traces);
+	if (st->env)
+		mdb_env_close(st->env);
+	if (st->lock_fd >= 0)
+		close(st->lock_fd);
+	pbft_page_sum_free(&st->sum);
+	free(st);
+}
+
+int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
+		    char *err, size_t errlen)
+{
+	struct pbft_store *st = calloc(1, sizeof(*st));
+	int rc;
+
+	if (!st) {
+		snprintf(err, errlen, "%s: out of memory", opts->dir);
+		return -ENOMEM;
+	}
+	st->opts = *opts;
+	st->service = opts->service ?: &pbft_service_kv;
+	st->lock_fd = -1;
+	if (!st->opts.map_size)
+		st->opts.map_size = PBFT_STORE_MAP_DEFAULT;
+	st->limit = st->opts.map_size;
+	rc = open_parts(st);
+	if (rc) {
+		snprintf(err, errlen, "%s", st->err);
+		free_store(st);
+		return rc;
+	}
+	*out = st;
+	return 0;
+}
+
+void pbft_store_close(struct pbft_store *st)
+{
+	if (!st)
+		return;
+	pbft_store_abort(st);
+	if (st->held_bytes && !pbft_store_spill(st))
+		end_txn(st);
+	pbft_store_abort(st);
+	if (!st->opts.read_only && !pbft_store_begin(st) && !write_run(st, true)) {
+		/* If it fails this was no clean end. */
+		end_txn(st);
+	}
+	free_store(st);
+}

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * LMDB keeps all that a transaction writes in memory, so a large state is installed in several
+ * transactions. Between the first and the last the tables hold neither the old state nor the new
+ * one. The record "installing" marks that time, and the log head is absent, so that releases
+ * which do not know the mark refuse the database. A start that finds the mark empties the state,
+ * as if the database were new. The staged pages stay, so few must be fetched again.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include "lib/log/log.h"
+#include "install.h"
+
+#define MARK		"installing"
+#define DIRTY_MAX	(32ull << 20)	/* estimated bytes of one transaction */
+#define RECORD_OVERHEAD	96		/* of a record and its leaf in the index */
+#define DB_PAGE		4096
+
+/* A staged page that the disk has changed must be found while there is a state to go back to. */
+static int verify_staged(struct pbft_install *in)
+{
+	struct pbft_store *st = in->st;
+	const u8 *data;
+	int err = 0;
+
+	for (u32 i = 0; !err && i < PBFT_TREE_PAGES; i++) {
+		const struct pbft_tree_node *want = &in->target->page[i];
+
+		if (test_bit(i, in->pages) && !st->held[i])
+			err = pbft_store_staged_in(st, in->before.txn, i, &data) ?:
+			      pbft_page_verify(i, want, data, want->size);
+	}
+	if (err == -ENOMEM)
+		snprintf(st->err, sizeof(st->err), "out of memory for a page");
+	return err == -EBADMSG ? pbft_store_damaged(st, "a staged page has changed") : err;
+}
+
+static int commit_part(struct pbft_install *in)
+{
+	struct pbft_store *st = in->st;
+	int rc;
+
+	if (!in->partial) {
+		rc = verify_staged(in) ?: pbft_store_put(st, st->meta, MARK, strlen(MARK), "", 0) ?:
+		     pbft_store_del(st, st->meta, "head", strlen("head"));
+		if (rc)
+			return rc;
+	}
+	/* A commit that fails may still have reached the disk. */
+	in->partial = true;
+	rc = mdb_txn_commit(st->txn);
+	st->txn = NULL;
+	pbft_undo_ended(st, !rc);
+	in->records = 0;
+	in->bytes = 0;
+	return rc ? pbft_store_fail(st, "commit", rc) : pbft_store_begin(st);
+}
+
+int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes)
+{
+	u64 copied;
+
+	in->records += records;
+	in->bytes += bytes + records * RECORD_OVERHEAD;
+	/* New B-tree pages may be half empty, and a change may copy an old one in two tables. */
+	copied = min(2 * in->records * DB_PAGE, in->old_bytes);
+	return 2 * in->bytes + copied > DIRTY_MAX ? commit_part(in) : 0;
+}
+
+int pbft_install_complete(struct pbft_install *in)
+{
+	return in->partial ? pbft_store_del(in->st, in->st->meta, MARK, strlen(MARK)) : 0;
+}
+
+int pbft_store_check_whole(struct pbft_store *st)
+{
+	MDB_val v;
+	const int err = pbft_store_get(st, st->txn, st->meta, MARK, strlen(MARK), &v);
+
+	if (err)
+		return err == -ENOENT ? 0 : err;
+	snprintf(st->err, sizeof(st->err),
+		 "%s: the database holds no complete state, because a state transfer has installed only a part of one",
+		 st->opts.dir);
+	return -ENODATA;
+}
+
+int pbft_store_empty_tables(struct pbft_store *st)
+{
+	const MDB_dbi tables[] = { st->kv, st->leaf, st->session, st->reply };
+	int rc = 0;
+
+	for (u32 i = 0; !rc && i < ARRAY_SIZE(tables); i++)
+		rc = mdb_drop(st->txn, tables[i], 0);
+	return rc ? pbft_store_fail(st, "empty a table", rc) : 0;
+}
+
+int pbft_store_discard_partial(struct pbft_store *st)
+{
+	int rc = pbft_store_check_whole(st);
+
+	if (rc != -ENODATA || st->opts.read_only)
+		return rc;
+	pbft_log(LOG_WARNING, "%s; starting empty, and fetching the state again", st->err);
+	st->err[0] = 0;
+	rc = mdb_drop(st->txn, st->undo.dbi, 0);
+	if (rc)
+		return pbft_store_fail(st, "empty a table", rc);
+	return pbft_store_empty_tables(st) ?: pbft_store_del(st, st->meta, MARK, strlen(MARK)) ?: 1;
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * How much the store holds, and whether there is room for more. What counts is the
+ * entries themselves, as a peer would be sent them: it follows from the state alone. The
+ * file is larger, by how much depends on what was written when, so LMDB is given more
+ * address space than the limit, and the limit is what is met first.
+ */
+#include <errno.h>
+#include "apply/service.h"
+
+static u64 entry_size(u32 klen, u32 vlen)
+{
+	return 8 + (u64)klen + vlen;
+}
+
+/* What the entry of @key takes; 0: there is none. */
+static int size_now(struct pbft_store *st, const u8 *key, u32 klen, u64 *size)
+{
+	struct pbft_leaf_key lk;
+	MDB_val v;
+	int err;
+
+	pbft_leaf_key(&lk, pbft_tree_page_of(PBFT_SPACE_KV, key, klen), key, klen);
+	err = pbft_store_get(st, st->txn, st->leaf, lk.b, lk.len, &v);
+	*size = !err && v.mv_size == sizeof(struct pbft_leaf) ?
+			entry_size(klen, le32_to_cpu(((struct pbft_leaf *)v.mv_data)->vlen)) : 0;
+	return err == -ENOENT ? 0 : err;
+}
+
+int pbft_store_make_room(struct pbft_store *st, const u8 *key, u32 klen, u32 vlen)
+{
+	const u64 size = entry_size(klen, vlen);
+	u64 old;
+	int err = size_now(st, key, klen, &old);
+
+	if (err)
+		return err;
+	if (size > old && st->used - old + size > st->limit) {
+		st->refused = true;
+		return 0;
+	}
+	st->used += size - old;
+	return 1;
+}
+
+int pbft_store_give_room(struct pbft_store *st, const u8 *key, u32 klen)
+{
+	u64 old;
+	int err = size_now(st, key, klen, &old);
+
+	st->used -= old;
+	return err;
+}
+
+/* An entry of the key-value store is shorter than its operation. Other services write freely. */
+u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit)
+{
+	const u64 most = st->service == &pbft_service_kv ?
+			 batch_limit : (u64)PBFT_BATCH_MAX * PBFT_OP_WRITES_MAX;
+
+	if (!batch_limit || st->used > st->limit)
+		return 0;
+	return min(st->head.seq + (st->limit - st->used) / most,
+		   st->limit_falls_at ? st->limit_falls_at - 1 : U64_MAX);
+}
+
+int pbft_store_weigh(struct pbft_store *st)
+{
+	struct pbft_tree_node node;
+	u64 used = 0;
+	u32 page;
+	int err;
+
+	for (page = 0; page < PBFT_TREE_PAGES; page++) {
+		if (pbft_tree_page_space(page) != PBFT_SPACE_KV)
+			continue;
+		node = st->tree.page[page];
+		err = test_bit(page, st->dirty) ? pbft_page_compute(st, NULL, page, &node) : 0;
+		if (err && err != -EIO)
+			return err;
+		used += node.size;
+	}
+	st->used = used;
+	return 0;
+}

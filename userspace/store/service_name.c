@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Whose state it is. The key-value store was the only service once, and its databases do not
+ * name it. All others have another format, which earlier programs refuse, and a name.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include "apply/service.h"
+#include "state_record.h"
+
+#define NAME	"service"	/* the record in the meta data */
+
+/*
+ * The state itself says it too, in a session that no client can have. So it has another digest
+ * than one that looks the same, and a replica that is given it notices.
+ */
+#define MARK	PBFT_SESSION_SERVICE
+
+int pbft_store_name(struct pbft_store *st)
+{
+	const struct pbft_session s = { .session = 1, .next = 2 };
+	const char *name = st->service->name;
+	const size_t len = strlen(name);
+
+	if (st->service == &pbft_service_kv)
+		return 0;
+	return pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, name, len) ?:
+	       pbft_store_save_session(st, MARK, &s, false) ?:
+	       pbft_store_keep_reply(st, MARK, 1, PBFT_ST_OK, name, len);
+}
+
+static bool ours(const struct pbft_store *st, const MDB_val *name)
+{
+	return name->mv_size == strlen(st->service->name) &&
+	       !memcmp(name->mv_data, st->service->name, name->mv_size);
+}
+
+int pbft_store_check_name(struct pbft_store *st, bool named)
+{
+	MDB_val name = { 2, "kv" };
+	int err = named ? pbft_store_get(st, st->txn, st->meta, NAME, sizeof(NAME) - 1, &name) : 0;
+
+	if (err && err != -ENOENT)
+		return err;
+	if (err || name.mv_size > PBFT_SERVICE_NAME_MAX) {
+		pbft_store_damaged(st, "it does not say which service it is of");
+		return -EINVAL;
+	}
+	if (ours(st, &name))
+		return 0;
+	snprintf(st->err, sizeof(st->err),
+		 "%s: the database belongs to the service %.*s, not to %s", st->opts.dir,
+		 (int)name.mv_size, (const char *)name.mv_data, st->service->name);
+	return -EINVAL;
+}
+
+int pbft_store_check_state(struct pbft_store *st)
+{
+	const struct pbft_reply_rec *rec;
+	MDB_val name = { 2, "kv" }, v;
+	u8 key[5];
+	int err;
+
+	pbft_reply_key(key, MARK, 1);
+	err = pbft_store_get(st, st->txn, st->reply, key, sizeof(key), &v);
+	if (err && err != -ENOENT)
+		return err;
+	if (!err && v.mv_size >= sizeof(*rec)) {
+		rec = v.mv_data;
+		name.mv_data = (void *)rec->data;
+		name.mv_size = min(v.mv_size - sizeof(*rec), (size_t)PBFT_SERVICE_NAME_MAX);
+	}
+	if (ours(st, &name))
+		return 0;
+	snprintf(st->err, sizeof(st->err),
+		 "%s: the other replicas have the service %.*s, and this one %s", st->opts.dir,
+		 (int)name.mv_size, (const char *)name.mv_data, st->service->name);
+	return -EINVAL;
+}

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Verified pages that wait for the rest of their state. They wait in memory while there is room, and
+ * are then hashed and written only once. The others wait in a table of the database.
+ */
+#include <errno.h>
+#include <malloc.h>
+#include "install.h"
+
+#define HELD_MAX	(32ull << 20)
+
+static void let_go(struct pbft_store *st, u32 page)
+{
+	if (!st->held[page])
+		return;
+	st->held_bytes -= st->stage_node[page].size + st->stage_node[page].index;
+	free(st->held[page]);
+	st->held[page] = NULL;
+}
+
+void pbft_store_forget_staged(struct pbft_store *st)
+{
+	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
+		let_go(st, i);
+	memset(st->staged, 0, sizeof(st->staged));
+}
+
+bool pbft_store_hold(struct pbft_store *st, u32 page, const struct pbft_tree_node *node, u8 **data,
+		     const struct pbft_page_sum *sum)
+{
+	u64 len;
+	const u8 *index = pbft_page_sum_index(sum, &len);
+	u8 *both = st->held_bytes + node->size + len > HELD_MAX ? NULL :
+		   realloc(*data, node->size + len + 1);
+
+	if (!both)
+		return false;
+	*data = NULL;
+	memcpy(both + node->size, index, len);
+	let_go(st, page);
+	st->held[page] = both;
+	st->held_bytes += node->size + len;
+	st->staged[page] = true;
+	st->stage_node[page] = *node;
+	return true;
+}
+
+int pbft_store_stage(struct pbft_store *st, u32 page,
+		     const struct pbft_tree_node *node, const void *data)
+{
+	struct pbft_tree_child c = {
+		.digest = node->digest,
+		.size = cpu_to_le64(node->size),
+		.index = cpu_to_le64(node->index),
+	};
+	u8 key[2];
+	MDB_val k = { sizeof(key), key }, v = { sizeof(c) + node->size, NULL };
+	int err = pbft_store_begin(st), rc;
+
+	if (err)
+		return err;
+	pbft_be16(key, page);
+	rc = mdb_put(st->txn, st->stage, &k, &v, MDB_RESERVE);
+	if (rc)
+		return pbft_store_fail(st, "stage a page", rc);
+	memcpy(v.mv_data, &c, sizeof(c));
+	if (node->size)
+		memcpy((u8 *)v.mv_data + sizeof(c), data, node->size);
+	let_go(st, page);
+	st->staged[page] = true;
+	st->stage_node[page] = *node;
+	return 0;
+}
+
+int pbft_store_unstage(struct pbft_store *st)
+{
+	int err = pbft_store_begin(st), rc;
+
+	if (err)
+		return err;
+	rc = mdb_drop(st->txn, st->stage, 0);
+	if (rc)
+		return pbft_store_fail(st, "clear the staged pages", rc);
+	pbft_store_forget_staged(st);
+	malloc_trim(0);
+	return 0;
+}
+
+int pbft_store_spill(struct pbft_store *st)
+{
+	int err = 0;
+
+	for (u32 i = 0; !err && i < PBFT_TREE_PAGES; i++)
+		if (st->held[i])
+			err = pbft_store_stage(st, i, &st->stage_node[i], st->held[i]);
+	return err;
+}
+
+int pbft_store_staged_in(struct pbft_store *st, MDB_txn *txn, u32 page, const u8 **data)
+{
+	const size_t head = sizeof(struct pbft_tree_child);
+	u8 key[2];
+	MDB_val v;
+	int err;
+
+	*data = st->held[page];
+	if (*data)
+		return 0;
+	pbft_be16(key, page);
+	err = pbft_store_get(st, txn, st->stage, key, sizeof(key), &v);
+	if (err && err != -ENOENT)
+		return err;
+	if (err || v.mv_size != head + st->stage_node[page].size) {
+		st->staged[page] = false;
+		return -EAGAIN;
+	}
+	*data = (const u8 *)v.mv_data + head;
+	return 0;
+}
+
+int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data)
+{
+	return pbft_store_staged_in(st, st->txn, page, data);
+}

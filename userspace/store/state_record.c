@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Replicated records of pbftd itself: see store_record.h. */
+#include "state_record.h"
+
+int pbft_state_get(struct pbft_store *st, u32 session, u32 index, u32 least, u32 most,
+		   struct pbft_result *res)
+{
+	const struct pbft_reply_rec *rec;
+	u8 key[5];
+	MDB_val v;
+	int err;
+
+	pbft_reply_key(key, session, index + 1);
+	err = pbft_store_get(st, st->txn, st->reply, key, sizeof(key), &v);
+	if (err)
+		return err;
+	if (v.mv_size < sizeof(*rec) + least || v.mv_size > sizeof(*rec) + most) {
+		pbft_store_session_damaged(st, session);
+		return -ENOENT;
+	}
+	rec = v.mv_data;
+	*res = (struct pbft_result){
+		.status = le32_to_cpu(rec->status),
+		.data = rec->data,
+		.len = v.mv_size - sizeof(*rec),
+	};
+	return 0;
+}
+
+int pbft_state_put(struct pbft_store *st, u32 session, u32 index, u8 status, const void *data,
+		   u32 len)
+{
+	struct pbft_session s;
+	bool known;
+	int err = pbft_store_load_session(st, session, &s, &known);
+
+	s = (struct pbft_session){ .session = 1, .next = max_t(u64, s.next, index + 2) };
+	return err ?: pbft_store_keep_reply(st, session, index + 1, status, data, len) ?:
+	       pbft_store_save_session(st, session, &s, known);
+}
+
+int pbft_state_get_numbers(struct pbft_store *st, u32 session, u32 index, u32 least, u64 *number,
+			   u32 count)
+{
+	struct pbft_result res;
+	const int err = pbft_store_begin(st) ?:
+			pbft_state_get(st, session, index, least, count * sizeof(*number), &res);
+
+	memset(number, 0, count * sizeof(*number));
+	if (err)
+		return err == -ENOENT ? 0 : err;
+	memcpy(number, res.data, res.len);
+	for (u32 i = 0; i < count; i++)
+		number[i] = le64_to_cpu(number[i]);
+	return 0;
+}
+
+int pbft_state_put_numbers(struct pbft_store *st, u32 session, u32 index, const u64 *number,
+			   u32 count)
+{
+	__le64 stored[PBFT_STATE_NUMBERS_MAX];
+
+	for (u32 i = 0; i < count; i++)
+		stored[i] = cpu_to_le64(number[i]);
+	return pbft_state_put(st, session, index, PBFT_ST_OK, stored, count * sizeof(*stored));
+}

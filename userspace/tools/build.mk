@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: GPL-2.0
+
+progs += pbftctl
+pbftctl-src = $(wildcard userspace/tools/pbftctl/*.c userspace/tools/pbftctl/*/*.c) $(members-src) \
+	$(cli-src) $(status-src) $(sort $(libpbft-src) $(core-src))
+pbftctl-lib = -ljson-c $(libpbft-lib)
+
+# These two use only what libpbft exports, like the programs of its users.
+progs += pbft-kv
+pbft-kv-src = $(wildcard userspace/tools/kv/*.c) $(cli-src) $(base-src)
+pbft-kv-lib = -ljson-c $(libpbft-client-lib)
+$(B)/bin/pbft-kv: $(B)/lib/libpbft.a
+
+progs += pbft-bench
+pbft-bench-src = $(wildcard userspace/tools/bench/*.c) $(cli-src) $(base-src)
+pbft-bench-lib = -ljson-c -lm $(libpbft-client-lib)
+$(B)/bin/pbft-bench: $(B)/lib/libpbft.a
+
+progs += pbft-service pbft-service-check
+installed-progs += pbft-service pbft-service-check
+pbft-service-src = $(addprefix userspace/tools/service/,main.c frames.c) \
+	$(addprefix userspace/lib/cli/,output.c version.c)
+pbft-service-lib = -ldl
+# It has a pbft_log() of its own.
+pbft-service-check-src = $(wildcard userspace/tools/service/check*.c) \
+	$(filter-out %/log.c,$(pbftd-store-src)) $(cli-src) $(libpbft-client-src)
+pbft-service-check-lib = -ljson-c $(pbftd-store-lib) $(libpbft-client-lib)

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * load: a file of records into the cluster. A key appended to the file of --acked has been
+ * acknowledged by f + 1 replicas: whatever happens to replicas afterwards, verify --acked must
+ * find it.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "lib/util/escape.h"
+#include "tool.h"
+
+struct load {
+	struct records records;
+	int acked_fd;		/* -1: none */
+};
+
+static int load_encode(struct pipeline *p, struct pending *item, void *out, size_t cap)
+{
+	struct load *l = p->arg;
+	struct record r;
+
+	if (records_next(&l->records, &r) != NEXT_RECORD)
+		return -1;
+	pending_set_key(item, &r);
+	return pbft_kv_put(out, cap, r.key, r.klen, r.value, r.vlen);
+}
+
+/* One write() for each: what was acknowledged stands there even if we die. */
+static bool note_acked(struct pipeline *p, const struct pending *r)
+{
+	struct load *l = p->arg;
+	char end = p->tool->nul ? '\0' : '\n';
+	struct iovec iov[2] = { { (void *)r->key, r->klen }, { &end, 1 } };
+
+	if (l->acked_fd < 0)
+		return true;
+	errno = ENOSPC;		/* if not all of it is written */
+	if (writev(l->acked_fd, iov, 2) == (ssize_t)r->klen + 1)
+		return true;
+	if (!p->tool->lost)
+		complain("%s: cannot append: %s", p->tool->acked, strerror(errno));
+	p->tool->lost = true;
+	return false;
+}
+
+static bool load_result(struct pipeline *p, const struct pending *item, u8 code,
+			struct pbft_kv_reader *rest)
+{
+	if (code == PBFT_KV_OK)
+		return note_acked(p, item);
+	complain("the key-value service did not store \"%s\"", pbft_escaped(item->key, item->klen));
+	return false;
+}
+
+static bool open_acked(struct tool *t, struct load *l)
+{
+	bool cut;
+
+	l->acked_fd = -1;
+	if (!t->acked)
+		return true;
+	if (!records_may_append(t->acked, t->nul, &cut))
+		return false;
+	l->acked_fd = open(t->acked, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+	/* as an editor may leave it */
+	if (l->acked_fd >= 0 && (!cut || write(l->acked_fd, t->nul ? "" : "\n", 1) == 1))
+		return true;
+	complain("%s: %s", t->acked, strerror(errno));
+	return false;
+}
+
+static int load(struct tool *t, const char *path, enum records_kind kind)
+{
+	struct load l = { .acked_fd = -1 };
+	struct pipeline p = {
+		.tool = t,
+		.verb = "acknowledged",
+		.arg = &l,
+		.encode = load_encode,
+		.result = load_result,
+	};
+	int ret = EXIT_USAGE;
+	struct record more;
+
+	if (records_open(&l.records, path, kind, t->nul) && open_acked(t, &l)) {
+		p.total = l.records.count;
+		ret = pipeline_run(&p);
+		if (!ret && records_next(&l.records, &more) != NEXT_END)
+			ret = EXIT_USAGE;
+		printf(wants_json ? "{\"acknowledged\":%llu,\"records\":%llu}\n" :
+				    "%llu of %llu records acknowledged\n",
+		       (unsigned long long)p.done, (unsigned long long)p.total);
+	}
+	if (l.acked_fd >= 0 && close(l.acked_fd) && !t->lost) {
+		complain("%s: cannot append: %s", t->acked, strerror(errno));
+		t->lost = true;
+	}
+	records_close(&l.records);
+	return t->lost ? EXIT_OUTPUT : ret;
+}
+
+int cmd_load(struct tool *t, int argc, char **argv)
+{
+	return load(t, argv[0], t->backup ? RECORDS_BACKUP : RECORDS_TABLE);
+}
+
+int cmd_load_dpkg(struct tool *t, int argc, char **argv)
+{
+	return load(t, argc ? argv[0] : DPKG_STATUS, RECORDS_DPKG);
+}

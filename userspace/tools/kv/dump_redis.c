@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * With the service redis, LIST shows a hash or a list as a placeholder string, and shows neither
+ * expiry times nor the empty key. Its results are part of the state and cannot change, so dump
+ * asks for the rest with Redis commands, and reports what it cannot save.
+ */
+#include <endian.h>
+#include <stdlib.h>
+
+#include "lib/ops/redis_commands.h"
+#include "tool.h"
+
+#define KEYS_AT_ONCE	100	/* two commands for each of so many keys fit in an operation */
+
+static u8 op[PBFT_OP_MAX];
+
+static u8 *put_u32(u8 *at, u32 value)
+{
+	value = htole32(value);
+	return mempcpy(at, &value, sizeof(value));
+}
+
+static u8 *begin_op(void)
+{
+	op[0] = PBFT_REDIS_OP;
+	op[1] = 0;
+	return put_u32(op + 2, 0);	/* no key is watched */
+}
+
+static u8 *put_command(u8 *at, const char *name, const void *key, u32 klen)
+{
+	at = mempcpy(put_u32(put_u32(at, 2), strlen(name)), name, strlen(name));
+	return mempcpy(put_u32(at, klen), key, klen);
+}
+
+/* Replies of one line each. */
+struct replies {
+	void *result;
+	const char *at, *end;	/* the same: there are none, or this is another service */
+};
+
+static bool send_op(struct tool *t, const u8 *end, struct replies *r)
+{
+	u8 status;
+	u32 len;
+
+	*r = (struct replies){ 0 };
+	if (call_cluster(t, pbft_client_call_read, op, end - op, &status, &r->result, &len))
+		return false;
+	if (status == PBFT_DONE && len >= PBFT_REDIS_RESULT_HEAD) {
+		r->at = (const char *)r->result + PBFT_REDIS_RESULT_HEAD;
+		r->end = (const char *)r->result + len;
+	}
+	return true;
+}
+
+/* Copy the next reply without its CR LF. */
+static bool next_reply(struct replies *r, char out[32])
+{
+	const char *cr = r->at == r->end ? NULL : memmem(r->at, r->end - r->at, "\r\n", 2);
+
+	if (!cr)
+		return false;
+	snprintf(out, 32, "%.*s", (int)(cr - r->at), r->at);
+	r->at = cr + 2;
+	return true;
+}
+
+bool dump_redis_begin(struct dump_redis *r, struct tool *t, struct dump *dump, const char *prefix)
+{
+	struct replies replies;
+	char reply[32];
+
+	*r = (struct dump_redis){ .tool = t, .dump = dump };
+	/* An open client has only the key-value operations, and so can store only strings. */
+	if (t->open)
+		return true;
+	if (!send_op(t, put_command(begin_op(), "exists", "", 0), &replies))
+		return false;
+	r->active = next_reply(&replies, reply) && reply[0] == ':';
+	if (r->active && !*prefix && strcmp(reply, ":0"))
+		dump_incomplete(dump, "", 0, DUMP_REDIS_EMPTY);
+	free(replies.result);
+	return true;
+}
+
+static void write_record(struct dump *dump, const struct record *r, const char *type,
+			 const char *expiry)
+{
+	if (!strcmp(type, "+none"))
+		return;		/* it has expired or was deleted since it was listed */
+	if (strcmp(type, "+string")) {
+		dump_incomplete(dump, r->key, r->klen,
+				strcmp(type, "+hash") ? DUMP_REDIS_LIST : DUMP_REDIS_HASH);
+		return;
+	}
+	if (strcmp(expiry, ":-1"))
+		dump_incomplete(dump, r->key, r->klen, DUMP_REDIS_EXPIRY);
+	dump_record(dump, r->key, r->klen, r->value, r->vlen);
+}
+
+/* Return how many of the records are done; 0 after reporting a failure. */
+static u32 write_some(struct dump_redis *r, const struct record *records, u32 count)
+{
+	char type[32], expiry[32];
+	struct replies replies;
+	u8 *end = begin_op();
+	u32 i;
+
+	for (i = 0; i < count; i++) {
+		end = put_command(end, "type", records[i].key, records[i].klen);
+		end = put_command(end, "pexpiretime", records[i].key, records[i].klen);
+	}
+	if (!send_op(r->tool, end, &replies))
+		return 0;
+	/* The replicas may stop before the last command. */
+	for (i = 0; i < count && next_reply(&replies, type) && next_reply(&replies, expiry) &&
+		    type[0] == '+' && expiry[0] == ':'; i++)
+		write_record(r->dump, &records[i], type, expiry);
+	if (!i)
+		complain("the service redis does not tell the type and the expiry time of a key");
+	free(replies.result);
+	return i;
+}
+
+bool dump_redis_records(struct dump_redis *r, const struct record *records, u32 count)
+{
+	for (u32 at = 0, done; at < count; at += done) {
+		done = write_some(r, records + at, min_t(u32, count - at, KEYS_AT_ONCE));
+		if (!done)
+			return false;
+	}
+	return true;
+}

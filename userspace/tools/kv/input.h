@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* An input file that can be read several times, in constant memory. */
+#ifndef PBFT_KV_INPUT_H
+#define PBFT_KV_INPUT_H
+
+#include <linux/types.h>
+#include <stdio.h>
+
+#include "lib/util/text.h"
+
+struct input {
+	const char *path;
+	FILE *file;		/* the file itself, or a temporary copy */
+	off_t start;
+};
+
+/* Functions that return bool report the cause before they return false. */
+
+/* "-" is standard input. Call input_close() whatever the result. */
+bool input_open(struct input *in, const char *path);
+void input_close(struct input *in);
+bool input_rewind(struct input *in);
+/* false: a read has failed. Ask at what looks like the end of the file. */
+bool input_good(const struct input *in);
+/* Copy at most @size of the first bytes to @out. Return their number, or -1. */
+ssize_t input_head(struct input *in, u8 *out, size_t size);
+/* Remove a byte-order mark, and convert UTF-16 to UTF-8. */
+bool input_decode(struct input *in);
+bool input_line_ends(struct input *in, enum pbft_line_ends *ends);
+/* Convert line ends of the kind @ends to LF. */
+bool input_unify_lines(struct input *in, enum pbft_line_ends ends);
+
+/*
+ * Read up to and including the byte @end, and keep at most @size bytes before it in @out. Return
+ * the number of bytes before it. *@terminated: @end was found before the file ended.
+ */
+size_t input_field(struct input *in, char end, u8 *out, size_t size, bool *terminated);
+/* The next byte, which stays unread, or EOF. */
+int input_peek(struct input *in);
+
+/* An unnamed file in $TMPDIR or /var/tmp. Return its descriptor, or -1 after reporting why. */
+int temporary_file(void);
+void report_temporary_file(void);	/* by errno */
+
+#endif /* PBFT_KV_INPUT_H */

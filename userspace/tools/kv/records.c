@@ -1,0 +1,310 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Records from files: KEY tab VALUE lines, NUL-separated pairs and keys alone. In text, a
+ * byte-order mark, UTF-16 and the line ends of other systems are undone; pairs are taken as
+ * they are.
+ */
+#include <sys/stat.h>
+
+#include "lib/util/escape.h"
+#include "tool.h"
+
+static u8 line[RECORDS_LINE_MAX];
+
+u8 *records_line(struct records *r, size_t *len)
+{
+	bool terminated;
+
+	*len = input_field(&r->in, '\n', line, sizeof(line), &terminated);
+	if (!*len && !terminated)
+		return NULL;
+	r->pass.line++;
+	r->pass.unterminated = !terminated;
+	return line;
+}
+
+enum next records_found(struct records *r, struct record *out, const u8 *key, size_t klen,
+			const u8 *value, size_t vlen)
+{
+	if (!klen || klen > PBFT_KV_KEY_MAX) {
+		complain("%s: the key of record %llu has %zu bytes: 1 to %d are allowed",
+			 r->in.path, (unsigned long long)r->pass.done + 1, klen, PBFT_KV_KEY_MAX);
+		return NEXT_FAILED;
+	}
+	if (vlen > PBFT_KV_VALUE_MAX) {
+		complain("%s: the value of key \"%s\" has %zu bytes: at most %d are allowed",
+			 r->in.path, pbft_escaped(key, klen), vlen, PBFT_KV_VALUE_MAX);
+		return NEXT_FAILED;
+	}
+	*out = (struct record){ key, value, klen, vlen };
+	return NEXT_RECORD;
+}
+
+/* ---- formats -------------------------------------------------------- */
+
+/* Blanks alone, as a spreadsheet leaves them; but " " is a key, if a tab follows it. */
+static bool empty(const u8 *p, size_t len)
+{
+	size_t i;
+
+	for (i = 0; i < len && (p[i] == ' ' || p[i] == '\t'); i++)
+		;
+	return i == len && (!len || *p == '\t' || !memchr(p, '\t', len));
+}
+
+static enum next parse_line(struct records *r, struct record *out)
+{
+	const u8 *tab;
+	size_t len;
+
+	do {
+		if (!records_line(r, &len))
+			return NEXT_END;
+	} while (len <= sizeof(line) && empty(line, len));
+	tab = memchr(line, '\t', min(len, sizeof(line)));
+	if (tab)
+		return records_found(r, out, line, tab - line, tab + 1, line + len - tab - 1);
+	complain("%s: line %llu has no tab between key and value%s", r->in.path,
+		 (unsigned long long)r->pass.line,
+		 memchr(line, 0, min(len, sizeof(line))) ? "; for a dump made with -0 use -0" : "");
+	return NEXT_FAILED;
+}
+
+static enum next parse_pair(struct records *r, struct record *out)
+{
+	u8 *value = line + PBFT_KV_KEY_MAX;
+	size_t klen, vlen;
+	bool terminated;
+
+	if (input_peek(&r->in) == EOF)
+		return NEXT_END;
+	klen = input_field(&r->in, '\0', line, PBFT_KV_KEY_MAX, &terminated);
+	vlen = input_field(&r->in, '\0', value, PBFT_KV_VALUE_MAX, &terminated);
+	if (terminated)
+		return records_found(r, out, line, klen, value, vlen);
+	if (input_good(&r->in))
+		complain("%s is truncated: record %llu %s", r->in.path,
+			 (unsigned long long)r->pass.done + 1,
+			 vlen ? "does not end with a NUL" : "has no value");
+	return NEXT_FAILED;
+}
+
+static enum next parse_key(struct records *r, struct record *out)
+{
+	bool terminated;
+	size_t len;
+
+	do {
+		len = input_field(&r->in, r->nul ? '\0' : '\n', line, sizeof(line), &terminated);
+	} while (!len && terminated);
+	return len ? records_found(r, out, line, len, line, 0) : NEXT_END;
+}
+
+static enum next parse_next(struct records *r, struct record *out)
+{
+	const enum next next = r->parse(r, out);
+
+	r->pass.done += next == NEXT_RECORD;
+	return next == NEXT_FAILED || input_good(&r->in) ? next : NEXT_FAILED;
+}
+
+enum next records_next(struct records *r, struct record *out)
+{
+	const enum next next = parse_next(r, out);
+
+	if (next == NEXT_END ? r->pass.done == r->count : r->pass.done <= r->count)
+		return next;
+	complain("%s has changed while it was read", r->in.path);
+	return NEXT_FAILED;
+}
+
+bool records_rewind(struct records *r)
+{
+	memset(&r->pass, 0, sizeof(r->pass));
+	return input_rewind(&r->in);
+}
+
+/* ---- checking a whole file ------------------------------------------ */
+
+static bool quoted(const u8 *s, u32 len)
+{
+	return len > 1 && *s == '"' && s[len - 1] == '"';
+}
+
+static bool has_blank_end(const u8 *s, u32 len, bool or_beginning)
+{
+	const u8 *p = s;
+	u32 left = len;
+
+	return pbft_text_trim(&p, &left) && (or_beginning || !left || p + left != s + len);
+}
+
+/* Whatever bytes a line has, they are stored. These count records where that may be unintended. */
+struct doubts {
+	unsigned long long quotes, blank_keys, blank_values, foreign, nuls, bare, tabs;
+	bool first_bare;
+};
+
+static void count_doubts(struct doubts *d, const struct record *v, bool first)
+{
+	d->quotes += quoted(v->key, v->klen) && (!v->vlen || quoted(v->value, v->vlen));
+	d->blank_keys += has_blank_end(v->key, v->klen, true);
+	d->blank_values += has_blank_end(v->value, v->vlen, false);
+	d->nuls += !!memchr(v->key, '\0', v->klen);
+	d->tabs += !!memchr(v->value, '\t', v->vlen);
+	d->bare += !v->vlen;
+	d->first_bare |= first && !v->vlen;
+	d->foreign += !pbft_text_is_utf8(v->key, v->klen) || !pbft_text_is_utf8(v->value, v->vlen);
+}
+
+static void report_doubts(const struct records *r, const struct doubts *d)
+{
+	const char *path = r->in.path;
+
+	if (d->quotes == r->count)
+		complain("%s: all keys and values are taken with their quotation marks", path);
+	if (d->blank_keys)
+		complain("%s: %llu keys begin or end with a blank, and are taken with it", path,
+			 d->blank_keys);
+	if (d->blank_values == r->count)
+		complain("%s: all values are taken with the blank at their end", path);
+	else if (d->tabs == r->count && r->count > 1)
+		complain("%s: all lines have more than two columns: the further ones are taken as a part of the value",
+			 path);
+	if (d->bare == 1 && r->count > 2 && d->first_bare)
+		complain("%s: the first line has no value, like a title, and is taken as a record",
+			 path);
+	if (d->nuls)
+		complain("%s: %llu keys have a NUL, and no command line can name them", path,
+			 d->nuls);
+	if (d->foreign)
+		complain("%s: %llu records are not UTF-8, and are taken as they are", path,
+			 d->foreign);
+	if (r->pass.unterminated)
+		complain("%s: the last line has no line end: if this is a dump, it is truncated",
+			 path);
+}
+
+static bool check_all(struct records *r)
+{
+	struct doubts doubts = { 0 };
+	u8 last[PBFT_KV_KEY_MAX];
+	struct record rec;
+	u32 last_len = 0;
+	enum next next;
+
+	r->ascending = true;
+	while ((next = parse_next(r, &rec)) == NEXT_RECORD) {
+		const int order = memcmp(last, rec.key, min(last_len, rec.klen));
+
+		r->ascending &= order < 0 || (!order && last_len < rec.klen);
+		last_len = rec.klen;
+		memcpy(last, rec.key, last_len);
+		if (r->parse == parse_line)
+			count_doubts(&doubts, &rec, r->pass.done == 1);
+	}
+	if (next == NEXT_FAILED)
+		return false;
+	r->count = r->pass.done;
+	if (!r->count)
+		complain("%s: there is nothing in it", r->in.path);
+	else if (r->parse == parse_line)
+		report_doubts(r, &doubts);
+	return records_rewind(r);
+}
+
+/* ---- opening -------------------------------------------------------- */
+
+/* Of lines that end with CR. */
+static bool all_have_tabs(struct input *in)
+{
+	bool terminated;
+
+	while (input_peek(in) != EOF) {
+		const size_t len = input_field(in, '\r', line, sizeof(line), &terminated);
+
+		if (!memchr(line, '\t', min(len, sizeof(line))))
+			return false;
+	}
+	return true;
+}
+
+/* @tabs: every line should have one. */
+static bool unify_lines(struct input *in, bool tabs)
+{
+	enum pbft_line_ends ends;
+
+	if (!input_line_ends(in, &ends))
+		return false;
+	/* or there is one record, with CRs in its value */
+	if (ends == PBFT_LINES_CR && tabs && !all_have_tabs(in))
+		ends = PBFT_LINES_LF;
+	if (ends == PBFT_LINES_MIXED)
+		complain("%s: some lines end with CR LF, others with LF: the CRs are taken for a part of the text",
+			 in->path);
+	if (ends == PBFT_LINES_CR)
+		complain("%s: the lines end with CR", in->path);
+	return input_rewind(in) &&
+	       (ends == PBFT_LINES_LF || ends == PBFT_LINES_MIXED || input_unify_lines(in, ends));
+}
+
+/*
+ * JSON is told from the other formats by what they must have within a key's length of the start:
+ * a NUL with -0, else a tab in the first line that is not empty.
+ */
+static bool is_json(struct records *r)
+{
+	const ssize_t len = input_head(&r->in, line, 4 * PBFT_KV_KEY_MAX);
+	const char *text = (const char *)line;
+
+	if (len <= 0 || memchr(line, 0, len))
+		return false;
+	line[len] = 0;
+	text += strspn(text, " \r\n");
+	return *text == '{' && text[strcspn(text, "\t\r\n")] != '\t';
+}
+
+bool records_open(struct records *r, const char *path, enum records_kind kind, bool nul)
+{
+	*r = (struct records){
+		.nul = nul && (kind == RECORDS_TABLE || kind == RECORDS_KEYS),
+		.only_backup = kind == RECORDS_BACKUP,
+	};
+	if (!input_open(&r->in, path) || (!r->nul && !input_decode(&r->in)))
+		return false;
+	if (kind == RECORDS_TABLE)
+		r->parse = is_json(r) ? records_parse_json : nul ? parse_pair : parse_line;
+	else if (kind == RECORDS_BACKUP)
+		r->parse = records_parse_json;
+	else
+		r->parse = kind == RECORDS_DPKG ? records_parse_dpkg : parse_key;
+	return (r->nul || unify_lines(&r->in, r->parse == parse_line)) && check_all(r);
+}
+
+void records_close(struct records *r)
+{
+	input_close(&r->in);
+}
+
+bool records_may_append(const char *path, bool nul, bool *cut)
+{
+	enum pbft_line_ends ends = PBFT_LINES_LF;
+	u8 head[2] = { 0 };
+	struct input in;
+	struct stat st;
+	bool good;
+
+	*cut = false;
+	if (stat(path, &st) || !S_ISREG(st.st_mode) || !st.st_size)
+		return true;
+	good = input_open(&in, path) &&
+	       (nul || (input_head(&in, head, sizeof(head)) >= 0 && input_line_ends(&in, &ends)));
+	*cut = good && !fseeko(in.file, -1, SEEK_END) && getc(in.file) != (nul ? '\0' : '\n');
+	if (good && ((head[0] >= 0xfe && (head[0] ^ head[1]) == 1) || ends == PBFT_LINES_CRLF)) {
+		complain("%s: this list is UTF-16, or its lines end with CR LF: begin a new one",
+			 path);
+		good = false;
+	}
+	input_close(&in);
+	return good;
+}

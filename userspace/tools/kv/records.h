@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Reads records from a file, one at a time. */
+#ifndef PBFT_KV_RECORDS_H
+#define PBFT_KV_RECORDS_H
+
+#include <pbft/kv.h>
+
+#include "input.h"
+#include "lib/cli/dump.h"
+
+/* Valid until the next record is read from any file. */
+struct record {
+	const u8 *key, *value;
+	u32 klen, vlen;
+};
+
+enum records_kind {
+	RECORDS_TABLE,		/* any format of dump */
+	RECORDS_BACKUP,		/* only that of dump --backup */
+	RECORDS_DPKG,		/* a dpkg status file */
+	RECORDS_KEYS,		/* keys alone */
+};
+
+enum next { NEXT_FAILED = -1, NEXT_END, NEXT_RECORD };
+
+struct records {
+	struct input in;
+	enum next (*parse)(struct records *r, struct record *out);
+	bool nul, only_backup;
+	u64 count;		/* of records in the file */
+	bool ascending;		/* by key, so no key comes twice */
+
+	struct records_pass {
+		u64 done, line;
+		bool unterminated;	/* the last line has no line end */
+		bool in_backup;		/* between its header and its trailer */
+		bool had_backup;
+		struct backup_sum sum;
+	} pass;
+};
+
+/*
+ * Open @path and check all of it, so that a wrong or truncated file has no effect. false: the
+ * cause has been reported. Call records_close() whatever the result.
+ */
+bool records_open(struct records *r, const char *path, enum records_kind kind, bool nul);
+bool records_rewind(struct records *r);
+/* NEXT_FAILED: the cause has been reported. */
+enum next records_next(struct records *r, struct record *out);
+void records_close(struct records *r);
+
+/* May keys be appended to the list @path, if there is one? @cut: its last one has no end. */
+bool records_may_append(const char *path, bool nul, bool *cut);
+
+/* ---- for the parsers ---- */
+
+/* JSON may need six characters for a byte. */
+#define RECORDS_LINE_MAX	(6 * (PBFT_KV_KEY_MAX + PBFT_KV_VALUE_MAX) + 1024)
+
+/* The next line, or NULL at the end of the file. Only RECORDS_LINE_MAX of *@len bytes are kept. */
+u8 *records_line(struct records *r, size_t *len);
+/* Fill in @out if the lengths are within the limits. */
+enum next records_found(struct records *r, struct record *out, const u8 *key, size_t klen,
+			const u8 *value, size_t vlen);
+
+enum next records_parse_json(struct records *r, struct record *out);
+enum next records_parse_dpkg(struct records *r, struct record *out);
+
+#endif /* PBFT_KV_RECORDS_H */

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The commands on one key, and on a range of keys read page by page. */
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "lib/util/escape.h"
+#include "lib/cli/output.h"
+#include "tool.h"
+
+#define PAGE_RECORDS	512	/* a result holds fewer if they are large */
+
+static u8 op[PBFT_OP_MAX];
+
+static bool encoded(const struct tool *t, int len)
+{
+	if (t->open && len > PBFT_OPEN_OP_MAX) {
+		complain("%s", pbft_open_client_explain(t->open, -EMSGSIZE));
+		return false;
+	}
+	if (len == -EINVAL)
+		complain("a key has 1 to %d bytes, a value at most %d",
+			 PBFT_KV_KEY_MAX, PBFT_KV_VALUE_MAX);
+	else if (len < 0)
+		complain("old and new value together are too large");
+	return len >= 0;
+}
+
+struct answer {
+	void *data;
+	u8 code;		/* enum pbft_kv_code */
+	struct pbft_kv_reader rest;
+};
+
+/* Run one operation; false after complaining. free(a->data) afterwards. */
+static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
+{
+	u32 result_len;
+	u8 status;
+
+	a->data = NULL;
+	if (call_cluster(t, call, op, len, &status, &a->data, &result_len))
+		return false;
+	pbft_kv_read_init(&a->rest, a->data, result_len);
+	if (status == PBFT_LOGGED) {
+		a->code = PBFT_KV_OK;
+		return true;
+	}
+	if (pbft_kv_read_u8(&a->rest, &a->code) || a->code > PBFT_KV_INVALID) {
+		complain("the cluster's answer is not one of the key-value service: does it run another?");
+		return false;
+	}
+	if (status == PBFT_DONE && a->code != PBFT_KV_INVALID)
+		return true;
+	complain("%s", pbft_kv_refusal(a->data, result_len));
+	return false;
+}
+
+static bool ask(struct tool *t, int len, struct answer *a)
+{
+	return ask_by(t->logged ? pbft_client_call_append : pbft_client_call, t, len, a);
+}
+
+static bool take_string(struct answer *a, const u8 **s, u32 *len)
+{
+	if (!pbft_kv_read_string(&a->rest, s, len))
+		return true;
+	complain("the key-value service's answer ends early");
+	return false;
+}
+
+/* For answers that are a code alone. */
+static int ask_code(struct tool *t, int len, const char *no)
+{
+	struct answer a;
+	int ret = EXIT_CLUSTER;
+
+	if (!encoded(t, len))
+		return EXIT_USAGE;
+	if (ask(t, len, &a)) {
+		ret = a.code == PBFT_KV_OK ? EXIT_DONE : EXIT_NO;
+		if (ret == EXIT_NO)
+			complain("%s", no);
+	}
+	free(a.data);
+	return ret;
+}
+
+int cmd_put(struct tool *t, int argc, char **argv)
+{
+	return ask_code(t, pbft_kv_put(op, sizeof(op), argv[0], strlen(argv[0]),
+				       argv[1], strlen(argv[1])), "not stored");
+}
+
+int cmd_del(struct tool *t, int argc, char **argv)
+{
+	return ask_code(t, pbft_kv_delete(op, sizeof(op), argv[0],
+					  strlen(argv[0])), "no such key");
+}
+
+void print_value(const struct tool *t, const char *name, const void *data, u32 len)
+{
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_bytes(o, name, data, len);
+		print_json_line(o);
+		return;
+	}
+	fwrite(data, 1, len, stdout);
+	if (!t->nul)
+		putchar('\n');
+}
+
+int cmd_get(struct tool *t, int argc, char **argv)
+{
+	int len = pbft_kv_get(op, sizeof(op), argv[0], strlen(argv[0]));
+	struct answer a;
+	const u8 *value;
+	u32 vlen;
+	int ret = EXIT_CLUSTER;
+
+	if (!encoded(t, len))
+		return EXIT_USAGE;
+	if (ask_by(pbft_client_call_read, t, len, &a)) {
+		if (a.code != PBFT_KV_OK) {
+			complain("no such key");
+			ret = EXIT_NO;
+		} else if (take_string(&a, &value, &vlen)) {
+			print_value(t, "value", value, vlen);
+			ret = EXIT_DONE;
+		}
+	}
+	free(a.data);
+	return ret;
+}
+
+static int report_conflict(struct answer *a)
+{
+	const u8 *value;
+	u32 vlen;
+	u8 have;
+
+	if (pbft_kv_read_u8(&a->rest, &have)) {
+		complain("the key-value service's answer ends early");
+		return EXIT_CLUSTER;
+	}
+	if (!have) {
+		complain("conflict: there is no such key");
+		return EXIT_NO;
+	}
+	if (!take_string(a, &value, &vlen))
+		return EXIT_CLUSTER;
+	complain("conflict: the value is \"%s\"", pbft_escaped(value, vlen));
+	return EXIT_NO;
+}
+
+int cmd_cas(struct tool *t, int argc, char **argv)
+{
+	bool have_old = strcmp(argv[1], "-");
+	int len = pbft_kv_cas(op, sizeof(op), argv[0], strlen(argv[0]), argv[1],
+			      strlen(argv[1]), have_old, argv[2], strlen(argv[2]));
+	struct answer a;
+	int ret = EXIT_CLUSTER;
+
+	if (!encoded(t, len))
+		return EXIT_USAGE;
+	if (ask(t, len, &a))
+		ret = a.code == PBFT_KV_OK ? EXIT_DONE : report_conflict(&a);
+	free(a.data);
+	return ret;
+}
+
+/* ---- ranges --------------------------------------------------------- */
+
+struct page {
+	struct record records[PAGE_RECORDS];
+	u32 count;
+	u8 more;
+};
+
+static bool parse_page(struct answer *a, struct page *page)
+{
+	if (pbft_kv_read_u8(&a->rest, &page->more) || (page->more && pbft_kv_read_end(&a->rest))) {
+		complain("the key-value service's answer ends early");
+		return false;
+	}
+	for (page->count = 0; !pbft_kv_read_end(&a->rest); page->count++) {
+		struct record r;
+
+		if (!take_string(a, &r.key, &r.klen) || !take_string(a, &r.value, &r.vlen))
+			return false;
+		if (r.klen > PBFT_KV_KEY_MAX || page->count == PAGE_RECORDS) {
+			complain("the key-value service gave too long a key, or too many");
+			return false;
+		}
+		page->records[page->count] = r;
+	}
+	return true;
+}
+
+static bool print_page(const struct page *page, bool values, struct dump *dump,
+		       struct dump_redis *redis)
+{
+	if (redis->active)
+		return dump_redis_records(redis, page->records, page->count);
+	for (const struct record *r = page->records; r < page->records + page->count; r++)
+		dump_record(dump, r->key, r->klen, values ? r->value : NULL, r->vlen);
+	return true;
+}
+
+static int print_range(struct tool *t, const char *prefix, bool values)
+{
+	struct dump_redis redis = { 0 };
+	struct page page = { .more = 1 };
+	u8 last[PBFT_KV_KEY_MAX];
+	bool good = true;
+	u32 last_len = 0;
+	struct dump dump;
+	struct answer a;
+	int len;
+
+	if (!t->quiet && !isatty(STDOUT_FILENO))
+		progress_begin("reading");
+	dump_begin(&dump, t->backup ? DUMP_BACKUP : wants_json ? DUMP_JSON :
+			  t->nul ? DUMP_PAIRS : DUMP_LINES);
+	/* an error of the output is reported by main() */
+	while (good && page.more && pbft_output_good()) {
+		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last, last_len,
+				   PAGE_RECORDS);
+		if (!encoded(t, len))
+			return EXIT_USAGE;
+		good = ask(t, len, &a) && parse_page(&a, &page) &&
+		       (!values || last_len || dump_redis_begin(&redis, t, &dump, prefix)) &&
+		       print_page(&page, values, &dump, &redis);
+		if (good && page.count) {
+			last_len = page.records[page.count - 1].klen;
+			memcpy(last, page.records[page.count - 1].key, last_len);
+		}
+		free(a.data);
+	}
+	progress_end();
+	if (!good)
+		return EXIT_CLUSTER;
+	if (!pbft_output_good())
+		return EXIT_OUTPUT;
+	return dump_end(&dump) ? EXIT_DONE : EXIT_USAGE;
+}
+
+int cmd_list(struct tool *t, int argc, char **argv)
+{
+	return print_range(t, argc ? argv[0] : "", false);
+}
+
+int cmd_dump(struct tool *t, int argc, char **argv)
+{
+	return print_range(t, argc ? argv[0] : "", true);
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: GPL-2.0
+/* How the replicas are, as a client sees them. */
+#include "lib/util/clock.h"
+#include "tool.h"
+
+/* After so long the others, too, miss a replica that has just ended. */
+#define PATIENCE	(3500 * NSEC_PER_MSEC)
+
+int cmd_status(struct tool *t, int argc, char **argv)
+{
+	struct pbft_health health;
+	bool shown = waiting(t);
+	int ret = pbft_cluster_health(t->cluster, t->id, t->key,
+				      min_t(u64, t->timeout ?: PATIENCE, PATIENCE), &health);
+
+	waited(shown);
+	if (ret) {
+		complain("client %u: %s", t->id, pbft_client_strerror(ret));
+		return EXIT_USAGE;
+	}
+	print_health(&health);
+	return health.works ? EXIT_DONE : EXIT_CLUSTER;
+}

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* pbft-kv: what its files share. */
+#ifndef PBFT_KV_TOOL_H
+#define PBFT_KV_TOOL_H
+
+#include <errno.h>
+#include <linux/kernel.h>
+#include <pbft/client.h>
+#include <pbft/key.h>
+#include <pbft/kv.h>
+#include <pbft/open.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "records.h"
+#include "lib/cli/cli.h"
+
+#define DPKG_STATUS	"/var/lib/dpkg/status"
+
+enum exit_code {
+	EXIT_DONE = 0,
+	EXIT_NO = 1,		/* the answer is no: not found, conflict, differs */
+	EXIT_USAGE = 2,		/* wrong arguments, files or keys */
+	EXIT_CLUSTER = 3,	/* no answer, or none that can be used */
+	EXIT_OUTPUT = 4,	/* what there is to say cannot be written */
+};
+
+struct tool {
+	struct pbft_cluster *cluster;
+	u32 id;
+	u8 key[32];		/* wiped when the client has it */
+	struct pbft_client *client;	/* NULL for status, which begins no session */
+	struct pbft_open_client *open;	/* in its place, with --open */
+	u64 timeout;		/* ns for one operation; 0: wait for ever */
+	bool nul;		/* records end with NUL, not newline */
+	bool backup;		/* the format that shows whether it is complete */
+	bool quiet;
+	bool logged;		/* put is done when its order is final */
+	const char *acked;	/* file of acknowledged keys, or NULL */
+	bool lost;		/* ... that cannot be written */
+};
+
+/* Around a call that waits for the cluster. */
+static inline bool waiting(const struct tool *t)
+{
+	return !t->quiet && progress_begin("waiting for the cluster");
+}
+
+static inline void waited(bool shown)
+{
+	if (shown)
+		progress_end();
+}
+
+typedef int (*call_fn)(struct pbft_client *client, const void *op, u32 len, u64 timeout,
+		       u8 *status, void **result, u32 *result_len);
+
+/* One operation: by @call, or as an open client. Return an exit status, after complaining. */
+int call_cluster(struct tool *t, call_fn call, const void *op, u32 len, u8 *status, void **result,
+		 u32 *result_len);
+
+/* A value or a result on standard output; @name is for JSON. */
+void print_value(const struct tool *t, const char *name, const void *data, u32 len);
+
+/* ---- pipeline.c: many operations at a time ---------------------------- */
+
+/* An operation that has no result yet. */
+struct pending {
+	struct pipeline *p;
+	u64 number;
+	bool busy;
+	u8 key[PBFT_KV_KEY_MAX];
+	u32 klen;
+	u8 value[PBFT_KV_VALUE_MAX];	/* that verify expects */
+	u32 vlen;
+};
+
+static inline void pending_set_key(struct pending *item, const struct record *r)
+{
+	memcpy(item->key, r->key, r->klen);
+	item->klen = r->klen;
+}
+
+struct pipeline {
+	struct tool *tool;
+	const char *verb;	/* "loaded", for the progress line */
+	u64 total;
+	void *arg;
+	/* Write the next operation. Return its length, or -1 after reporting what is wrong. */
+	int (*encode)(struct pipeline *p, struct pending *item, void *out, size_t cap);
+	/* Its result, in any order. false stops the pipeline. */
+	bool (*result)(struct pipeline *p, const struct pending *item, u8 code,
+		       struct pbft_kv_reader *rest);
+	u64 next, done;
+	struct pending *encoded;	/* waits for room in the client's window */
+	int encoded_len;
+	int status;
+};
+
+/* Run all operations. Return an exit status, after reporting a failure. */
+int pipeline_run(struct pipeline *p);
+
+/* ---- dump_redis.c: what the key-value operations do not show ----------- */
+
+struct dump_redis {
+	struct tool *tool;
+	struct dump *dump;
+	bool active;		/* the cluster runs the service redis */
+};
+
+/* These return false after reporting that the cluster gave no usable answer. */
+bool dump_redis_begin(struct dump_redis *r, struct tool *t, struct dump *dump, const char *prefix);
+/* Write @count records, and report those that are hashes or lists, or expire. */
+bool dump_redis_records(struct dump_redis *r, const struct record *records, u32 count);
+
+/* ---- commands --------------------------------------------------------- */
+
+int cmd_put(struct tool *t, int argc, char **argv);
+int cmd_get(struct tool *t, int argc, char **argv);
+int cmd_del(struct tool *t, int argc, char **argv);
+int cmd_cas(struct tool *t, int argc, char **argv);
+int cmd_list(struct tool *t, int argc, char **argv);
+int cmd_dump(struct tool *t, int argc, char **argv);
+int cmd_load(struct tool *t, int argc, char **argv);
+int cmd_verify(struct tool *t, int argc, char **argv);
+int cmd_load_dpkg(struct tool *t, int argc, char **argv);
+int cmd_verify_dpkg(struct tool *t, int argc, char **argv);
+int cmd_call(struct tool *t, int argc, char **argv);
+int cmd_status(struct tool *t, int argc, char **argv);
+
+#endif /* PBFT_KV_TOOL_H */

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * verify: read the records of a file back from the cluster, and compare.
+ *
+ * Where a key comes several times, the value found must be that of the last record acknowledged,
+ * or of a later one whose acknowledgement was not seen. Each of those records is a candidate and
+ * gets a GET. A file in key order without --acked, such as a dump, has one candidate for each
+ * key; any other needs the counters of a key table.
+ */
+#include "lib/util/escape.h"
+#include "key_table.h"
+#include "tool.h"
+
+#define REPORT_MAX	20	/* keys that are named one by one */
+
+struct verify {
+	struct tool *tool;
+	struct records records, acked;
+	struct key_table table;	/* fd -1: not needed */
+	u64 candidates;
+	u64 unknown;		/* acknowledged keys that no record has */
+	u64 keys, missing, wrong;
+};
+
+/* The last so many records of a key are its candidates. */
+static u64 candidates(const struct verify *v, const struct key_entry *e)
+{
+	const u64 acked = v->tool->acked ? min(e->acked, e->records) : e->records;
+
+	return acked ? e->records - acked + 1 : 0;
+}
+
+/* ---- counting -------------------------------------------------------- */
+
+/* An editor may have left blanks or a CR around a key. They count if a record has them. */
+static bool get_acked(struct verify *v, struct record key, struct key_entry *e)
+{
+	struct key_entry bare;
+
+	if (!key_table_get(&v->table, key.key, key.klen, e))
+		return false;
+	if (e->records || v->tool->nul)
+		return true;
+	key.klen -= key.key[key.klen - 1] == '\r';
+	pbft_text_trim(&key.key, &key.klen);
+	if (!key_table_get(&v->table, key.key, key.klen, &bare))
+		return false;
+	if (bare.records)
+		*e = bare;
+	return true;
+}
+
+static bool count(struct verify *v, struct records *file)
+{
+	const bool acked = file == &v->acked;
+	struct key_entry e;
+	struct record r;
+	enum next next;
+
+	while ((next = records_next(file, &r)) == NEXT_RECORD) {
+		if (!(acked ? get_acked(v, r, &e) : key_table_get(&v->table, r.key, r.klen, &e)))
+			return false;
+		v->unknown += acked && !e.records && !e.acked;
+		v->candidates -= candidates(v, &e);
+		e.acked += acked;
+		e.records += !acked;
+		v->candidates += candidates(v, &e);
+		if (!key_table_put(&v->table, &e))
+			return false;
+	}
+	return next == NEXT_END && records_rewind(file);
+}
+
+static bool count_candidates(struct verify *v)
+{
+	const char *list = v->tool->acked;
+
+	if (!list && v->records.ascending) {
+		v->candidates = v->records.count;
+		return true;
+	}
+	if ((list && !records_open(&v->acked, list, RECORDS_KEYS, v->tool->nul)) ||
+	    !key_table_open(&v->table, v->records.count + v->acked.count) ||
+	    !count(v, &v->records) || (list && !count(v, &v->acked)))
+		return false;
+	/* The list may be of several files; but one that has nothing of this file proves nothing. */
+	if (v->unknown)
+		complain("%s: %llu of its keys are in no record of this file, and are not verified",
+			 list, (unsigned long long)v->unknown);
+	return v->candidates || !v->unknown;
+}
+
+/* ---- comparing ------------------------------------------------------- */
+
+static bool next_candidate(struct verify *v, struct record *r)
+{
+	struct key_entry e;
+	enum next next;
+
+	while ((next = records_next(&v->records, r)) == NEXT_RECORD) {
+		if (v->table.fd < 0)
+			return true;
+		if (!key_table_get(&v->table, r->key, r->klen, &e))
+			return false;
+		if (++e.seen > e.records)
+			break;
+		if (!key_table_put(&v->table, &e))
+			return false;
+		if (e.seen > e.records - candidates(v, &e))
+			return true;
+	}
+	if (next != NEXT_FAILED)
+		complain("%s has changed while it was read", v->records.in.path);
+	return false;
+}
+
+static int verify_encode(struct pipeline *p, struct pending *item, void *out, size_t cap)
+{
+	struct record r;
+
+	if (!next_candidate(p->arg, &r))
+		return -1;
+	pending_set_key(item, &r);
+	memcpy(item->value, r.value, r.vlen);
+	item->vlen = r.vlen;
+	return pbft_kv_get(out, cap, r.key, r.klen);
+}
+
+static void judge(struct verify *v, const struct pending *item, bool found, bool matched)
+{
+	v->keys++;
+	if (matched)
+		return;
+	v->wrong += found;
+	v->missing += !found;
+	if (v->missing + v->wrong <= REPORT_MAX)
+		complain("%s: %s", found ? "differs" : "missing",
+			 pbft_escaped(item->key, item->klen));
+	else if (v->missing + v->wrong == REPORT_MAX + 1)
+		complain("and more, not shown");
+}
+
+static bool verify_result(struct pipeline *p, const struct pending *item, u8 code,
+			  struct pbft_kv_reader *rest)
+{
+	const bool found = code == PBFT_KV_OK;
+	struct verify *v = p->arg;
+	struct key_entry e;
+	const u8 *value;
+	bool matched;
+	u32 vlen;
+
+	if (found && pbft_kv_read_string(rest, &value, &vlen)) {
+		complain("the key-value service's answer ends early");
+		return false;
+	}
+	matched = found && vlen == item->vlen && !memcmp(value, item->value, vlen);
+	if (v->table.fd < 0) {
+		judge(v, item, found, matched);
+		return true;
+	}
+	if (key_table_get(&v->table, item->key, item->klen, &e)) {
+		e.found |= found;
+		e.matched |= matched;
+		if (++e.answered == candidates(v, &e))
+			judge(v, item, e.found, e.matched);
+		if (key_table_put(&v->table, &e))
+			return true;
+	}
+	p->status = EXIT_USAGE;
+	return false;
+}
+
+static int compare(struct verify *v)
+{
+	struct pipeline p = {
+		.tool = v->tool,
+		.verb = "verified",
+		.total = v->candidates,
+		.arg = v,
+		.encode = verify_encode,
+		.result = verify_result,
+	};
+	const int ret = pipeline_run(&p);
+
+	if (ret)
+		return ret;
+	printf(wants_json ? "{\"keys\":%llu,\"right\":%llu,\"missing\":%llu,\"different\":%llu}\n" :
+			    "%llu keys verified: %llu right, %llu missing, %llu different\n",
+	       (unsigned long long)v->keys, (unsigned long long)(v->keys - v->missing - v->wrong),
+	       (unsigned long long)v->missing, (unsigned long long)v->wrong);
+	return v->missing || v->wrong ? EXIT_NO : EXIT_DONE;
+}
+
+static int verify(struct tool *t, const char *path, enum records_kind kind)
+{
+	struct verify v = { .tool = t, .table.fd = -1 };
+	int ret = EXIT_USAGE;
+
+	if (records_open(&v.records, path, kind, t->nul) && count_candidates(&v))
+		ret = compare(&v);
+	key_table_close(&v.table);
+	records_close(&v.acked);
+	records_close(&v.records);
+	return ret;
+}
+
+int cmd_verify(struct tool *t, int argc, char **argv)
+{
+	return verify(t, argv[0], t->backup ? RECORDS_BACKUP : RECORDS_TABLE);
+}
+
+int cmd_verify_dpkg(struct tool *t, int argc, char **argv)
+{
+	return verify(t, argc ? argv[0] : DPKG_STATUS, RECORDS_DPKG);
+}

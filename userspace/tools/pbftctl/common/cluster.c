@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl cluster: all replicas, as one of them sees them. */
+#include "probe.h"
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	const char *name = NULL;
+	struct visit v;
+	int rc;
+
+	if (parse_args(cmd, argc, argv, NULL, 0, &name, 0, 1))
+		return EXIT_USAGE;
+	rc = visit_begin(&v, cmd, name) ?: visit_for(&v, 8 * VISIT_ROUND, true);
+	if (!rc) {
+		print_health(&v.health);
+		rc = v.health.works ? EXIT_OK : EXIT_STANDS_STILL;
+	}
+	visit_end(&v);
+	return rc;
+}
+
+const struct command cmd_cluster = {
+	.name = "cluster",
+	.args = "[NAME] [--json]",
+	.summary = "Show all replicas, and how many more failures the cluster stands.",
+	.help =
+	"  --json  one JSON object; spans in nanoseconds, sizes in bytes\n"
+	"A star marks the primary. The exit status is 5 if the cluster stands still.\n",
+	.run = run,
+};

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <unistd.h>
+
+#include "probe.h"
+
+int visit_begin(struct visit *v, const struct command *cmd, const char *name)
+{
+	int rc = the_only_one(cmd, &name);
+
+	memset(v, 0, sizeof(*v));
+	v->cmd = cmd;
+	v->name = name;
+	v->began = now_ns();
+	rc = rc ?: open_replica(cmd, name, &v->nl) ?: get_instance(cmd, v->nl, name, &v->in);
+	return rc ?: visit_round(v);
+}
+
+int visit_round(struct visit *v)
+{
+	if (pbft_nl_survey(v->nl, v->name, &v->s, true))
+		return set_failed(v->cmd, v->nl, v->name);
+	if (v->s.n != v->in->cluster.n_replicas)
+		return failed(v->cmd, "%s has got another configuration meanwhile: try again", v->name);
+	for (u32 i = 0; i < v->s.n; i++) {
+		struct pbft_nl_seen *is = &v->s.seen[i].is;
+
+		if (is->age > now_ns() - v->began)
+			is->age = U64_MAX;
+		if (is->age == U64_MAX || !is->authentic || SAID(&v->s, i, hdr.seq) == v->of[i].question)
+			continue;
+		v->of[i].question = SAID(&v->s, i, hdr.seq);
+		if (!v->of[i].answers++ || is->delay < v->of[i].delay)
+			v->of[i].delay = is->delay;
+	}
+	v->rounds++;
+	pbft_survey_health(&v->s, &v->in->cluster, &v->health);
+	return 0;
+}
+
+int visit_for(struct visit *v, u64 ns, bool until_all)
+{
+	const bool shown = isatty(STDERR_FILENO) && !wants_json;
+	int rc = 0;
+
+	for (u64 left = ns; !rc && left; left -= min_t(u64, left, VISIT_ROUND)) {
+		const u32 answered = hweight64(pbft_survey_answered(&v->s));
+		int len = 0;
+
+		if (until_all && answered == v->s.n)
+			break;
+		if (shown)
+			len = fprintf(stderr, "%u of %u replicas answer; %s left", answered, v->s.n,
+				      span_text(left).s);
+		usleep(VISIT_ROUND / 1000);
+		if (shown)
+			fprintf(stderr, "\r%*s\r", len, "");
+		rc = visit_round(v);
+	}
+	return rc;
+}
+
+void visit_end(struct visit *v)
+{
+	pbft_nl_instance_free(v->in);
+	pbft_nl_close(v->nl);
+}

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl: words, arguments, and the files and sockets every command opens. */
+#include <errno.h>
+#include <fcntl.h>
+#include <getopt.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/cli/default_paths.h"
+#include "pbftctl.h"
+
+void speak_for(const struct command *cmd)
+{
+	static char who[32];
+
+	snprintf(who, sizeof(who), "pbftctl%s%s", cmd ? " " : "", cmd ? cmd->name : "");
+	speaker = who;
+}
+
+int failed(const struct command *cmd, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	speak_for(cmd);
+	print_error(speaker, fmt, ap);
+	va_end(ap);
+	return EXIT_FAILED;
+}
+
+int misused(const struct command *cmd, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	speak_for(cmd);
+	print_error(speaker, fmt, ap);
+	va_end(ap);
+	if (!wants_json)
+		fprintf(stderr, "usage: pbftctl %s %s\n", cmd->name, cmd->args);
+	return EXIT_USAGE;
+}
+
+/* ---- arguments ----------------------------------------------------------- */
+
+#define OPT_JSON	(256 + OPTS_MAX)
+
+static void print_help(const struct command *cmd)
+{
+	printf("usage: pbftctl %s %s\n%s\n", cmd->name, cmd->args, cmd->summary);
+	if (cmd->help)
+		printf("\n%s", cmd->help);
+	exit(finish(cmd, EXIT_OK));
+}
+
+static int take_opt(const struct command *cmd, const struct opt *o,
+		    const char *arg)
+{
+	if (o->flag) {
+		*o->flag = true;
+		return 0;
+	}
+	if (o->values) {
+		if (o->values->count == VALUES_MAX)
+			return misused(cmd, "--%s stands more than %d times",
+				       o->name, VALUES_MAX);
+		o->values->v[o->values->count++] = arg;
+		return 0;
+	}
+	if (*o->value)
+		return misused(cmd, "--%s stands twice", o->name);
+	*o->value = arg;
+	return 0;
+}
+
+int parse_args(const struct command *cmd, int argc, char **argv,
+	       const struct opt *opts, int n_opts, const char **pos, int min,
+	       int max)
+{
+	struct option longs[OPTS_MAX + 3] = { 0 };
+	char shorts[3 + 2 * OPTS_MAX] = ":h";
+	int i, c;
+
+	for (i = 0; i < n_opts; i++) {
+		longs[i].name = opts[i].name;
+		longs[i].has_arg = opts[i].flag ? no_argument : required_argument;
+		longs[i].val = 256 + i;
+		if (opts[i].letter)
+			sprintf(shorts + strlen(shorts), "%c%s", opts[i].letter,
+				opts[i].flag ? "" : ":");
+	}
+	longs[n_opts].name = "help";
+	longs[n_opts].val = 'h';
+	longs[n_opts + 1].name = "json";
+	longs[n_opts + 1].val = OPT_JSON;
+	opterr = 0;
+	while ((c = getopt_long(argc, argv, shorts, longs, NULL)) != -1) {
+		if (c == 'h')
+			print_help(cmd);
+		if (c == OPT_JSON) {
+			wants_json = true;
+			continue;
+		}
+		if (c == ':')
+			return misused(cmd, "%s needs a value", argv[optind - 1]);
+		if (c == '?' && optopt > 0 && optopt < 256)
+			return misused(cmd, "unknown option -%c", optopt);
+		if (c == '?')
+			return misused(cmd, "%s %s", optopt ? "no value goes with" : "unknown option",
+				       argv[optind - 1]);
+		for (i = 0; c < 256 && i < n_opts; i++)
+			if (opts[i].letter == c)
+				c = 256 + i;
+		if (take_opt(cmd, &opts[c - 256], optarg))
+			return EXIT_USAGE;
+	}
+	if (argc - optind < min)
+		return misused(cmd, "too few arguments");
+	if (argc - optind > max)
+		return misused(cmd, "too many arguments: %s",
+			       argv[optind + max]);
+	for (i = 0; i < argc - optind; i++)
+		pos[i] = argv[optind + i];
+	return 0;
+}
+
+/* ---- files and sockets ----------------------------------------------------- */
+
+int load_cluster(const struct command *cmd, struct pbft_cluster *c,
+		 const char *path)
+{
+	char err[512];
+
+	if (pbft_cluster_load(c, path, err, sizeof(err)))
+		return failed(cmd, "%s", err);
+	return 0;
+}
+
+int find_cluster(const struct command *cmd, struct pbft_cluster *c, const char *path)
+{
+	char err[512];
+
+	path = pbft_find_cluster(path, "-c FILE", err, sizeof(err));
+	return path ? load_cluster(cmd, c, path) : misused(cmd, "%s", err);
+}
+
+int print_file(const struct command *cmd, const char *name, char *text)
+{
+	if (!text)
+		return failed(cmd, "out of memory");
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_string(o, name, text);
+		print_json(o);
+	} else {
+		fputs(text, stdout);
+	}
+	free(text);
+	return 0;
+}
+
+const char *instance_file(const struct command *cmd, const char *name, const char *ending,
+			  const char *what)
+{
+	char *path;
+
+	if (strchr(name, '/')) {
+		misused(cmd, "there is no %s", what);
+		return NULL;
+	}
+	if (asprintf(&path, PBFT_CONF_DIR "/%s.%s", name, ending) < 0) {
+		failed(cmd, "out of memory");
+		return NULL;
+	}
+	if (!access(path, F_OK) || (errno != ENOENT && errno != ENOTDIR))
+		return path;
+	misused(cmd, "there is no %s, and %s does not exist", what, path);
+	free(path);
+	return NULL;
+}
+
+void look_at_mac(const struct command *cmd, const struct pbft_cluster *c)
+{
+	enum pbft_mac_kind kind;
+
+	if (!pbft_mac_by_name(&kind, c->mac))
+		failed(cmd, "warning: only replicas in the kernel may have Mac = %s; clients and others have "
+		       PBFT_MAC_NAMES, c->mac);
+}
+
+int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
+	     const char *path)
+{
+	char err[512];
+	int rc;
+
+	if (pbft_key_load(path, false, private_key, err, sizeof(err)))
+		return failed(cmd, "%s", err);
+	rc = pbft_pubkey(public_key, private_key);
+	if (rc)
+		return failed(cmd, "%s: no public key of it: %s", path,
+			      strerror(-rc));
+	return 0;
+}
+
+int set_failed(const struct command *cmd, struct pbft_nl *nl, const char *name)
+{
+	return failed(cmd, "%s: %s", name, pbft_nl_error(nl));
+}
+
+int get_instance(const struct command *cmd, struct pbft_nl *nl,
+		 const char *name, struct pbft_nl_instance **in)
+{
+	if (pbft_nl_get(nl, name, in))
+		return set_failed(cmd, nl, name);
+	if (!*in)
+		return failed(cmd, "%s: the kernel told nothing of it", name);
+	return 0;
+}
+
+/* And close it. */
+static bool write_all(int fd, const char *text, size_t len)
+{
+	ssize_t n = write(fd, text, len);
+
+	if (n >= 0 && n < (ssize_t)len)
+		errno = ENOSPC;
+	if (n == (ssize_t)len)
+		return !close(fd);
+	len = errno;
+	close(fd);
+	errno = len;
+	return false;
+}
+
+int write_key_file(const struct command *cmd, const char *path,
+		   const u8 key[32])
+{
+	char text[PBFT_KEY_TEXT_LEN + 2];
+	size_t len;
+	int fd, rc;
+
+	pbft_key_to_text(text, key);
+	strcat(text, "\n");
+	len = strlen(text);
+	/* O_EXCL: a key that is overwritten is lost for good */
+	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (fd < 0) {
+		rc = failed(cmd, "%s: %s", path, strerror(errno));
+	} else if (!write_all(fd, text, len)) {
+		rc = failed(cmd, "%s: cannot be written: %s", path,
+			    strerror(errno));
+		unlink(path);
+	} else {
+		rc = 0;
+	}
+	explicit_bzero(text, sizeof(text));
+	return rc;
+}
+
+int sync_keys(const struct command *cmd, const char *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0 || syncfs(fd))
+		return failed(cmd, "%s: cannot be made durable: %s", path,
+			      strerror(errno));
+	close(fd);
+	return 0;
+}

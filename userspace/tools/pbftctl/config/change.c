@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl change and sign: a change is written and signed without the cluster. */
+#include <inttypes.h>
+
+#include "lib/util/text.h"
+#include "lib/util/file.h"
+#include "lockout.h"
+#include "lib/membership/members.h"
+#include "tools/pbftctl/common/pbftctl.h"
+
+/* What an operation has room for, beside the signatures of all administrators. */
+#define STEPS_BYTES	(PBFT_OP_MAX - 128 * PBFT_ADMINS_MAX)
+
+int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path)
+{
+	return find_cluster(cmd, c, path) ?: c->n_admins ? 0 :
+	       failed(cmd, "the cluster file has no [Admin], so its members are fixed: see pbftctl found");
+}
+
+int load_change(const struct command *cmd, struct pbft_change *ch, struct key_proofs *proofs,
+		const char *path)
+{
+	char err[512] = "out of memory", *text;
+	int rc;
+
+	if (pbft_file_text(path, 1 << 20, &text, err, sizeof(err)))
+		return failed(cmd, "%s", err);
+	pbft_text_plain(text);
+	key_proofs_parse(proofs, text);
+	rc = pbft_change_parse(ch, text, strlen(text), err);
+	free(text);
+	return rc ? failed(cmd, "%s: %s", path, err) : 0;
+}
+
+/* *@after, for pbft_cluster_close(), has the steps that hold at once. */
+static int try_change(const struct command *cmd, const struct pbft_change *ch,
+		      const struct pbft_cluster *c, struct pbft_cluster **after)
+{
+	char why[PBFT_REFUSAL_MAX] = "out of memory";
+	struct pbft_cluster *now, *next;
+	int rc = 0;
+
+	if (pbft_change_fits(ch, c, why))
+		return failed(cmd, "%s, by the cluster file; pbftctl members brings that up to date", why);
+	if (pbft_change_apply(ch, c, 1, &now, &next, why))
+		return failed(cmd, "%s", why);
+	*after = now;
+	if (next && next->cfg.clock_skew && next->cfg.clock_skew <
+	    min_t(u64, NSEC_PER_MSEC, c->cfg.clock_skew ?: U64_MAX))
+		rc = failed(cmd, "with a ClockSkew below 1ms no batch would be accepted: is the unit right?");
+	pbft_cluster_close(next);
+	return rc;
+}
+
+/* ---- change ---------------------------------------------------------------------------- */
+
+static int compose(const struct command *cmd, struct pbft_change *ch, const struct pbft_cluster *c,
+		   const char **words)
+{
+	char text[STEPS_BYTES], why[PBFT_REFUSAL_MAX] = "out of memory";
+	size_t len = sprintf(text, "cluster 0x%016" PRIx64 " epoch %u change %u", c->cfg.cluster,
+			     c->cfg.epoch, c->change + 1);
+
+	for (; *words && len < sizeof(text); words++)
+		len += snprintf(text + len, sizeof(text) - len, "\n%s", *words);
+	if (len >= sizeof(text))
+		return failed(cmd, "a change has at most %zu bytes: make two of it", sizeof(text) - 1);
+	return pbft_change_parse(ch, text, len, why) ? misused(cmd, "%s", why) : 0;
+}
+
+static int run_change(const struct command *cmd, int argc, char **argv)
+{
+	const char *path = NULL, **words = calloc(argc + 1, sizeof(*words));
+	const struct opt opts[] = { { .name = "cluster", .letter = 'c', .value = &path } };
+	struct pbft_cluster c = { 0 }, *after = NULL;
+	struct pbft_change ch = { 0 };
+	int rc;
+
+	if (!words)
+		return failed(cmd, "out of memory");
+	rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), words, 1, argc) ?:
+	     find_founded(cmd, &c, path) ?: compose(cmd, &ch, &c, words) ?:
+	     try_change(cmd, &ch, &c, &after) ?: print_file(cmd, "change", pbft_change_text(&ch));
+	pbft_cluster_close(after);
+	pbft_change_free(&ch);
+	pbft_cluster_free(&c);
+	free(words);
+	return rc;
+}
+
+/* ---- sign ------------------------------------------------------------------------------ */
+
+/* A change that is being signed. */
+struct signing {
+	const struct command *cmd;
+	struct pbft_cluster before, *after;
+	struct pbft_change ch;
+	struct key_proofs proofs;
+};
+
+static int add_signature(struct signing *s, const u8 key[32])
+{
+	struct pbft_change *ch = &s->ch;
+	const struct pbft_node *admin;
+	u8 sign_key[32];
+
+	if (pbft_sign_key(sign_key, key))
+		return failed(s->cmd, "cannot derive the SignKey: libcrypto lacks Ed25519 or memory");
+	admin = pbft_cluster_admin(&s->before, sign_key);
+	if (!admin) {
+		admin = pbft_cluster_admin(s->after, sign_key);
+		if (!admin)
+			return failed(s->cmd, "the key belongs to no administrator in the cluster file or in the change");
+		return key_proofs_add(&s->proofs, ch, admin->id, key) ?
+		       failed(s->cmd, "the proof of the new key cannot be added") : 0;
+	}
+	for (u32 i = 0; i < ch->n_signed; i++)
+		if (ch->signature[i].admin == admin->id)
+			return 0;
+	ch->signature[ch->n_signed].admin = admin->id;
+	return pbft_sign(ch->signature[ch->n_signed++].b, key, &ch->digest) ?
+	       failed(s->cmd, "out of memory") : 0;
+}
+
+static int sign(struct signing *s, const char *key_path, const char *path)
+{
+	u8 key[32], public_key[32];
+	char *text;
+	int rc = load_key(s->cmd, key, public_key, key_path) ?: add_signature(s, key);
+
+	explicit_bzero(key, sizeof(key));
+	if (rc)
+		return rc;
+	text = key_proofs_text(&s->proofs, &s->ch);
+	rc = text ? pbft_file_replace(path, text, strlen(text)) : -ENOMEM;
+	free(text);
+	return rc ? failed(s->cmd, "%s cannot be written: %s", path, strerror(-rc)) : 0;
+}
+
+static const char *meaning(const struct pbft_step *step)
+{
+	static char text[512];
+	char *out = text;
+
+	for (const char *at = step->kind->means; *at; at++)
+		out += *at == '$' ? sprintf(out, "%.100s", step->arg[*++at - '1']) : sprintf(out, "%c", *at);
+	return text;
+}
+
+static void tell_json(const struct pbft_change *ch, u32 needed, const char *lockout)
+{
+	struct json_object *o = json_object_new_object();
+	struct json_object *steps = json_object_new_array(), *admins = json_object_new_array();
+
+	put_u64(o, "change", ch->number);
+	put_u64(o, "epoch", ch->epoch);
+	put_json(o, "steps", steps);
+	put_json(o, "signed", admins);
+	put_u64(o, "needed", needed);
+	put_string(o, "lockout", lockout);
+	for (u32 i = 0; i < ch->n_steps; i++)
+		json_object_array_add(steps, json_object_new_string(meaning(&ch->steps[i])));
+	for (u32 i = 0; i < ch->n_signed; i++)
+		json_object_array_add(admins, json_object_new_uint64(ch->signature[i].admin));
+	print_json(o);
+}
+
+static void tell(const struct pbft_change *ch, u32 needed, const char *lockout)
+{
+	printf("change %" PRIu64 " in epoch %" PRIu64 ":\n", ch->number, ch->epoch);
+	for (u32 i = 0; i < ch->n_steps; i++)
+		printf("  %s\n", meaning(&ch->steps[i]));
+	printf("signed by %s", ch->n_signed ? "" : "nobody");
+	for (u32 i = 0; i < ch->n_signed; i++)
+		printf("%sadmin %" PRIu64, i ? ", " : "", ch->signature[i].admin);
+	if (needed)
+		printf("; %u more must sign\n", needed);
+	else if (*lockout)
+		printf("; %s\n", lockout);
+	else
+		puts("; it can be submitted");
+}
+
+static int run_sign(const struct command *cmd, int argc, char **argv)
+{
+	const char *path = NULL, *key = NULL, *file = NULL;
+	const struct opt opts[] = {
+		{ .name = "cluster", .letter = 'c', .value = &path },
+		{ .name = "key", .letter = 'k', .value = &key },
+	};
+	struct signing s = { .cmd = cmd };
+	char lockout[PBFT_REFUSAL_MAX] = "";
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &file, 1, 1) ?:
+		 find_founded(cmd, &s.before, path) ?: load_change(cmd, &s.ch, &s.proofs, file) ?:
+		 try_change(cmd, &s.ch, &s.before, &s.after);
+
+	if (!rc && key)
+		rc = sign(&s, key, file);
+	if (!rc) {
+		const u32 needed = s.before.approvals - min(s.before.approvals, s.ch.n_signed);
+
+		if (!needed)
+			lockout_check(&s.ch, &s.proofs, &s.before, s.after, lockout);
+		(wants_json ? tell_json : tell)(&s.ch, needed, lockout);
+	}
+	pbft_change_free(&s.ch);
+	pbft_cluster_close(s.after);
+	pbft_cluster_free(&s.before);
+	return rc;
+}
+
+const struct command cmd_change = {
+	.name = "change",
+	.args = "[-c CLUSTERFILE] STEP...",
+	.summary = "Print a change of the running cluster, to be signed and submitted.",
+	.help =
+	"  -c, --cluster FILE     the present one: pbftctl members brings it up to date\n"
+	"These steps hold at once:\n"
+	"  client ID PUBLICKEY    register a client\n"
+	"  revoke ID              ... and remove it\n"
+	"  standby ENDPOINT PUBLICKEY SIGNKEY\n"
+	"                         a new machine; it gets the next free id\n"
+	"  forget STANDBY         ... and is a member no more\n"
+	"  admin ID SIGNKEY       a new administrator, or another key of one;\n"
+	"                         the new key signs the change too\n"
+	"  dismiss ID             ... and one less\n"
+	"  set Approvals=K, set ReplaceAfter=TIME\n"
+	"  drop                   take back the change that waits\n"
+	"These make a new epoch, in which all voters have new keys:\n"
+	"  replace VOTER STANDBY  the two take each other's ids\n"
+	"  add STANDBY            it votes, with the id after the last voter's\n"
+	"  remove VOTER           it stands by, and the last voter takes its id\n"
+	"  move ID ENDPOINT\n"
+	"  set KEY=VALUE          any other key of [Cluster], such as Window=128\n"
+	"  weigh VOTER WEIGHT     it has that weight\n"
+	"  rekey                  nothing else\n"
+	"Ids mean what they mean in the cluster file.\n",
+	.run = run_change,
+};
+
+const struct command cmd_sign = {
+	.name = "sign",
+	.args = "FILE [-c CLUSTERFILE] [--key FILE]",
+	.summary = "Say what a change does, and add an administrator's signature to it.",
+	.help =
+	"  -c, --cluster FILE  the present one\n"
+	"  -k, --key FILE      the administrator's private key; without it nothing is signed\n",
+	.run = run_sign,
+};

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl check: is this a cluster file? Needs no kernel module. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "lib/cli/default_paths.h"
+#include "tools/pbftctl/common/pbftctl.h"
+
+static void name_heavy(const struct pbft_voters *v)
+{
+	for (u32 i = 0; i < v->n; i++)
+		if (pbft_has_survivor(v, BIT_ULL(i)))
+			fprintf(stderr, "pbftctl check: the cluster does not survive the failure of replica %u: it weighs %u, and Faults is %u\n",
+				i, v->weight[i], v->faults);
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	const char *path = NULL;
+	struct pbft_cluster c;
+	char err[512];
+
+	if (parse_args(cmd, argc, argv, NULL, 0, &path, 0, 1))
+		return EXIT_USAGE;
+	path = pbft_find_cluster(path, "CLUSTERFILE", err, sizeof(err));
+	if (!path)
+		return misused(cmd, "%s", err);
+	if (load_cluster(cmd, &c, path))
+		return EXIT_FAILED;
+	if (wants_json)
+		print_json(cluster_json(&c));
+	else
+		printf("%s: cluster 0x%016" PRIx64 ", epoch %u: %u replicas, %s, quorum %u, %u clients\n",
+		       path, c.cfg.cluster, c.cfg.epoch, c.cfg.n, SURVIVED(&c.cfg),
+		       PBFT_VOTERS(&c.cfg)->quorum, pbft_cluster_clients(&c));
+	name_heavy(PBFT_VOTERS(&c.cfg));
+	look_at_mac(cmd, &c);
+	pbft_cluster_free(&c);
+	return EXIT_OK;
+}
+
+const struct command cmd_check = {
+	.name = "check",
+	.args = "[CLUSTERFILE]",
+	.summary = "Check a cluster file; needs no kernel module.",
+	.help =
+	"Names file and line of the first mistake. By default the file is what PBFT_CLUSTER\n"
+	"says, else " PBFT_CONF_DIR "/cluster.conf.\n",
+	.run = run,
+};

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl found: the cluster file with administrators. */
+#include "lib/membership/change.h"
+#include "tools/pbftctl/common/pbftctl.h"
+
+static int sign_key(const struct command *cmd, const char *word, struct pbft_node *node, bool replica)
+{
+	u8 key[32], public_key[32];
+	int rc;
+
+	if (pbft_key_from_text(node->sign_key, word))
+		return memcmp(node->sign_key, node->public_key, sizeof(key)) ? 0 :
+		       failed(cmd, "%s is a PublicKey: pbftctl pubkey --sign prints the SignKey", word);
+	rc = load_key(cmd, key, public_key, word);
+	if (!rc && replica && memcmp(public_key, node->public_key, sizeof(key)))
+		rc = failed(cmd, "%s is not the key of replica %u", word, node->id);
+	if (!rc && pbft_sign_key(node->sign_key, key))
+		rc = failed(cmd, "out of memory");
+	explicit_bzero(key, sizeof(key));
+	return rc;
+}
+
+static int take_keys(const struct command *cmd, struct pbft_cluster *c, const struct values *admins,
+		     const char *const *replicas)
+{
+	int rc = 0;
+
+	if (c->n_admins)
+		return failed(cmd, "the cluster has administrators already: see pbftctl change");
+	if (!admins->count || admins->count > PBFT_ADMINS_MAX)
+		return misused(cmd, "--admin stands 1 to %u times", PBFT_ADMINS_MAX);
+	if (!replicas[c->n_replicas - 1] || replicas[c->n_replicas])
+		return misused(cmd, "the cluster has %u replicas: give a KEY for each", c->n_replicas);
+	for (; !rc && c->n_admins < (u32)admins->count; c->n_admins++) {
+		c->admins[c->n_admins].id = c->n_admins + 1;
+		rc = sign_key(cmd, admins->v[c->n_admins], &c->admins[c->n_admins], false);
+	}
+	for (u32 i = 0; !rc && i < c->n_replicas; i++)
+		rc = sign_key(cmd, replicas[i], &c->replicas[i], true);
+	c->approvals = c->n_admins / 2 + 1;
+	return rc;
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	const char *path = NULL, *approvals = NULL, *replicas[PBFT_N_MAX + 1] = { 0 };
+	struct pbft_cluster c = { 0 }, *checked = NULL;
+	char why[PBFT_REFUSAL_MAX] = "out of memory";
+	struct values admins = { 0 };
+	const struct opt opts[] = {
+		{ .name = "cluster", .letter = 'c', .value = &path },
+		{ .name = "admin", .values = &admins },
+		{ .name = "approvals", .value = &approvals },
+	};
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), replicas, 1, PBFT_N_MAX) ?:
+		 find_cluster(cmd, &c, path) ?: take_keys(cmd, &c, &admins, replicas);
+
+	if (!rc && approvals && pbft_cluster_set(&c, "Approvals", approvals, NULL, 0))
+		rc = misused(cmd, "--approvals %s: not a number", approvals);
+	if (!rc && pbft_cluster_copy(&checked, &c, why, sizeof(why)))
+		rc = failed(cmd, "%s", why);
+	rc = rc ?: print_file(cmd, "cluster_file", pbft_cluster_text(checked));
+	pbft_cluster_close(checked);
+	pbft_cluster_free(&c);
+	return rc;
+}
+
+const struct command cmd_found = {
+	.name = "found",
+	.args = "[-c CLUSTERFILE] --admin KEY [--admin KEY]... [--approvals K] KEY...",
+	.summary = "Print a cluster file with administrators, who can change the cluster.",
+	.help =
+	"  -c, --cluster FILE  the file without them\n"
+	"  --admin KEY         of an administrator; they get the ids 1, 2, ...\n"
+	"  --approvals K       so many sign a change; default: more than half\n"
+	"  KEY...              of each replica, in the order of their ids\n"
+	"A KEY is what `pbftctl pubkey --sign` prints, or the file of a private key.\n"
+	"Start one daemon after the other with the new file, and give it to all clients.\n",
+	.run = run,
+};

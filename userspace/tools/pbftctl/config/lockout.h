@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Keeps administrators from locking themselves out. The holder of each new administrator key signs
+ * the change to prove possession. Such a proof stands in a comment of the change, because replicas
+ * of all releases must judge a change alike:
+ *
+ *	# proof 4 <base64> <base64>
+ */
+#ifndef PBFTCTL_LOCKOUT_H
+#define PBFTCTL_LOCKOUT_H
+
+#include "lib/membership/change.h"
+
+struct key_proofs {
+	u32 count;
+	struct {
+		u32 admin;
+		u8 b[PBFT_SIGNATURE_LEN];
+	} proof[PBFT_ADMINS_MAX];
+};
+
+/* Collect the proofs in the @text of a change. A damaged one counts as missing. */
+void key_proofs_parse(struct key_proofs *proofs, const char *text);
+/* The text of @ch with its proofs, for free(). NULL: no memory. */
+char *key_proofs_text(const struct key_proofs *proofs, const struct pbft_change *ch);
+/* Add the proof that @admin has @private_key. Return 0 or -errno. */
+int key_proofs_add(struct key_proofs *proofs, const struct pbft_change *ch, u32 admin,
+		   const u8 private_key[32]);
+
+/*
+ * Could nobody change the cluster again after @ch has turned @before into @after? Return 0 if
+ * somebody could, or -EINVAL with the reason in @why, which has PBFT_REFUSAL_MAX bytes.
+ */
+int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
+		  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why);
+/* How many administrators of @after have signed @ch, or proved their key in it. */
+u32 lockout_proven(const struct pbft_change *ch, const struct key_proofs *proofs,
+		   const struct pbft_cluster *after);
+
+#endif /* PBFTCTL_LOCKOUT_H */

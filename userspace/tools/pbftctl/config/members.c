@@ -1,0 +1,296 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl members and submit: as a client of the cluster, which has its members in the log. */
+#include <inttypes.h>
+#include <pbft/client.h>
+#include <poll.h>
+
+#include "lockout.h"
+#include "lib/membership/members.h"
+#include "tools/pbftctl/common/pbftctl.h"
+#include "lib/cli/default_paths.h"
+
+#define PAUSE_MS	100
+#define TIMEOUT		"180"
+
+struct talk {
+	const struct command *cmd;
+	const char *cluster_path, *key_path, *timeout;
+	bool dry_run;
+	u64 deadline;
+	struct pbft_cluster file;
+	struct pbft_client *client;
+	struct pbft_members m;
+	struct pbft_members_fetch fetch;
+	struct key_proofs proofs;
+	struct pbft_members_op op, *result;
+	u32 result_len;
+	char waits[400];		/* as it was told last */
+};
+
+static int open_client(struct talk *t)
+{
+	u8 key[32], public_key[32];
+	char err[512];
+	const char *path = pbft_find_client_key(t->key_path, "-k FILE", err, sizeof(err));
+	int rc = path ? load_key(t->cmd, key, public_key, path) : misused(t->cmd, "%s", err);
+	u32 id;
+
+	if (!rc && pbft_find_client(&t->file, key, &id, err, sizeof(err)))
+		rc = failed(t->cmd, "%s: %s", path, err);
+	rc = rc ?: pbft_client_open(&t->client, &t->file, id, key);
+	explicit_bzero(key, sizeof(key));
+	return rc < 0 ? failed(t->cmd, "%s", pbft_client_strerror(rc)) : rc;
+}
+
+/* @file: where the one argument goes, if there is one. */
+static int begin(struct talk *t, int argc, char **argv, const char **file)
+{
+	const struct opt opts[] = {
+		{ .name = "cluster", .letter = 'c', .value = &t->cluster_path },
+		{ .name = "key", .letter = 'k', .value = &t->key_path },
+		{ .name = "timeout", .value = &t->timeout },
+		{ .name = "dry-run", .flag = &t->dry_run },
+	};
+
+	return parse_args(t->cmd, argc, argv, opts, ARRAY_SIZE(opts) - !file, file, !!file, !!file) ?:
+	       get_deadline(t->cmd, t->timeout ?: TIMEOUT, &t->deadline) ?:
+	       find_founded(t->cmd, &t->file, t->cluster_path) ?: open_client(t);
+}
+
+static int end(struct talk *t, int rc)
+{
+	const int kept = t->m.now && !t->dry_run ? pbft_cluster_update(t->m.now, t->file.path) : 0;
+
+	if (kept < 0)
+		failed(t->cmd, "warning: %s is out of date, and cannot be written: %s", t->file.path,
+		       strerror(-kept));
+	pbft_client_close(t->client);
+	pbft_cluster_free(&t->file);
+	pbft_members_free(&t->m);
+	free(t->fetch.bytes);
+	free(t->result);
+	return rc;
+}
+
+/* A timeout is told by t->waits if there is something in it. */
+static int call(struct talk *t, u32 len)
+{
+	const u64 now = now_ns();
+	void *result = NULL;
+	u8 status;
+	int rc;
+
+	progress_begin("waiting for the cluster");
+	rc = now >= t->deadline ? -ETIMEDOUT :
+	     pbft_client_call(t->client, &t->op, len, t->deadline - now, &status, &result, &t->result_len);
+	progress_end();
+	free(t->result);
+	t->result = result;
+	if (rc == -ETIMEDOUT && t->waits[0])
+		failed(t->cmd, "timeout: %s", t->waits);
+	else if (rc)
+		failed(t->cmd, "%s", pbft_client_explain(t->client, rc));
+	else if (t->result_len == strlen(PBFT_REVOKED_TEXT) && !memcmp(result, PBFT_REVOKED_TEXT, t->result_len))
+		return failed(t->cmd, PBFT_REVOKED_TEXT);
+	return rc == -ETIMEDOUT ? EXIT_TIMEOUT : rc ? EXIT_FAILED : 0;
+}
+
+static int fetch(struct talk *t)
+{
+	int rc;
+
+	do {
+		rc = call(t, pbft_members_ask(&t->fetch, &t->m, &t->op)) ?:
+		     pbft_members_take(&t->fetch, &t->m, t->result, t->result_len);
+		if (rc == -ENODATA) {
+			snprintf(t->waits, sizeof(t->waits),
+				 "the members are not in the log yet: start each daemon with this cluster file");
+			poll(NULL, 0, PAUSE_MS);
+		}
+	} while (rc == -EAGAIN || rc == -ENODATA);
+	return rc < 0 ? failed(t->cmd, "the members cannot be read: %s", strerror(-rc)) : rc;
+}
+
+/* ---- telling --------------------------------------------------------------------------- */
+
+/* Empty: nothing is under way. */
+static const char *under_way(const struct pbft_members *m)
+{
+	const u64 awaited = pbft_members_asked(m) & ~pbft_members_said(m, clock_ns(CLOCK_REALTIME));
+	char names[PBFT_REPLICAS_TEXT_LEN];
+	static char text[400];
+
+	pbft_replicas_to_text(names, awaited);
+	if (!m->next)
+		text[0] = 0;
+	else if (m->is.next.end)
+		sprintf(text, "enough are ready: epoch %u ends with batch %" PRIu64, m->now->cfg.epoch,
+			m->is.next.end);
+	else if (m->is.next.replaces)
+		sprintf(text, "the replacement of replica %" PRIu64 " waits for %s", m->is.next.replaces - 1, names);
+	else
+		sprintf(text, "change %u waits for %s", m->now->change, names);
+	return text;
+}
+
+static const char *role(const struct pbft_members *m, u32 id)
+{
+	if (id >= m->now->n_replicas)
+		return "standby";
+	return pbft_members_missed(m, clock_ns(CLOCK_REALTIME)) & BIT_ULL(id) ? "missing" : "voter";
+}
+
+static void tell_json(const struct pbft_members *m)
+{
+	struct json_object *o = json_object_new_object(), *list = json_object_new_array();
+	const struct pbft_cluster *c = m->now;
+	char where[PBFT_ENDPOINT_TEXT_LEN];
+
+	put_u64(o, "epoch", c->cfg.epoch);
+	put_u64(o, "change", c->change);
+	put_u64(o, "faults", c->cfg.f);
+	put_u64(o, "clients", pbft_cluster_clients(c));
+	put_u64(o, "admins", c->n_admins);
+	put_u64(o, "approvals", c->approvals);
+	put_string(o, "under_way", under_way(m));
+	put_json(o, "members", list);
+	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
+		struct json_object *member = json_object_new_object();
+
+		pbft_endpoint_to_text(where, &c->replicas[id].endpoint);
+		put_u64(member, "id", id);
+		put_string(member, "role", role(m, id));
+		put_u64(member, "weight", PBFT_VOTERS(&c->cfg)->weight[id]);
+		put_string(member, "endpoint", where);
+		json_object_array_add(list, member);
+	}
+	print_json(o);
+}
+
+static int tell(const struct pbft_members *m)
+{
+	const struct pbft_cluster *c = m->now;
+	char where[PBFT_ENDPOINT_TEXT_LEN];
+
+	if (wants_json) {
+		tell_json(m);
+		return 0;
+	}
+	printf("epoch %u, change %u: %u voters, %s; %u clients; %u of %u administrators sign\n",
+	       c->cfg.epoch, c->change, c->cfg.n, SURVIVED(&c->cfg), pbft_cluster_clients(c), c->approvals,
+	       c->n_admins);
+	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
+		pbft_endpoint_to_text(where, &c->replicas[id].endpoint);
+		printf("%3u  %-8s %s", id, role(m, id), where);
+		if (c->cfg.weight[id])
+			printf("  weight %u", c->cfg.weight[id]);
+		putchar('\n');
+	}
+	if (m->next)
+		puts(under_way(m));
+	return 0;
+}
+
+static int run_members(const struct command *cmd, int argc, char **argv)
+{
+	struct talk t = { .cmd = cmd };
+
+	return end(&t, begin(&t, argc, argv, NULL) ?: fetch(&t) ?: tell(&t.m));
+}
+
+/* ---- submit ---------------------------------------------------------------------------- */
+
+/* Do here what the replicas will do: *@then is what comes of it. */
+static int foresee(struct talk *t, const struct pbft_change *ch, struct pbft_members *then)
+{
+	const struct pbft_log_head head = { .seq = 1, .time = clock_ns(CLOCK_REALTIME) };
+	char why[PBFT_REFUSAL_MAX] = "out of memory";
+	int rc = fetch(t);
+
+	t->waits[0] = 0;
+	if (rc)
+		return rc;
+	if (pbft_members_decode(then, t->m.bytes, t->m.len) ||
+	    pbft_members_change(then, ch, &head, why) ||
+	    lockout_check(ch, &t->proofs, t->m.now, then->now, why))
+		return failed(t->cmd, "refused: %s", why);
+	if (then->now->approvals > max(t->m.now->approvals, lockout_proven(ch, &t->proofs, then->now)))
+		failed(t->cmd, "warning: fewer administrators have signed this change than the next one will need");
+	return 0;
+}
+
+static int hand_in(struct talk *t, const struct pbft_change *ch, struct pbft_members *then)
+{
+	char *text = pbft_change_text(ch);
+	int rc = !text || strlen(text) > sizeof(t->op.body) ?
+		 failed(t->cmd, "the change is too long: make two of it") :
+		 call(t, pbft_members_op(&t->op, PBFT_MEMBERS_CHANGE, text, strlen(text)));
+
+	free(text);
+	if (rc || (pbft_is_members_op(t->result, t->result_len) && !t->result->code))
+		return rc;
+	return foresee(t, ch, then) ?: failed(t->cmd, "refused: the members changed meanwhile; submit it again");
+}
+
+static int await_epoch(struct talk *t, const struct pbft_change *ch, const struct pbft_members *then)
+{
+	const struct pbft_members *m = &t->m;
+	int rc;
+
+	snprintf(t->waits, sizeof(t->waits), "change %" PRIu64 " is accepted", ch->number);
+	while (!(rc = fetch(t)) && then->next && m->now->cfg.epoch == ch->epoch) {
+		if (!m->next || m->is.next.replaces || m->now->change != ch->number)
+			return failed(t->cmd, "change %" PRIu64 " was dropped, or has lapsed", ch->number);
+		if (!wants_json && strcmp(t->waits, under_way(m)))
+			puts(under_way(m));
+		fflush(stdout);
+		snprintf(t->waits, sizeof(t->waits), "%s", under_way(m));
+		poll(NULL, 0, PAUSE_MS);
+	}
+	if (!rc && then->next && (m->now->change != ch->number || pbft_cluster_only(m->now, then->next)))
+		return failed(t->cmd, "the members have changed in another way since: see pbftctl members");
+	return rc;
+}
+
+static int run_submit(const struct command *cmd, int argc, char **argv)
+{
+	struct pbft_members then = { 0 };
+	struct talk t = { .cmd = cmd };
+	struct pbft_change ch = { 0 };
+	const char *file = NULL;
+	int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, &t.proofs, file) ?:
+		 foresee(&t, &ch, &then);
+
+	if (!rc && t.dry_run)
+		rc = tell(&(struct pbft_members){ .now = then.next ?: then.now });
+	else if (!rc)
+		rc = hand_in(&t, &ch, &then) ?: await_epoch(&t, &ch, &then) ?: tell(&t.m);
+	pbft_members_free(&then);
+	pbft_change_free(&ch);
+	return end(&t, rc);
+}
+
+#define CLIENT_HELP \
+	"  -c, --cluster FILE  of this epoch or an earlier one; it is brought up to date\n" \
+	"  -k, --key FILE      the private key of a client that no other program uses\n" \
+	"  --timeout SECONDS   then exit status 3; default " TIMEOUT "\n"
+
+const struct command cmd_members = {
+	.name = "members",
+	.args = "[-c CLUSTERFILE] [-k FILE] [--timeout SECONDS]",
+	.summary = "Ask the cluster who its members are, and what a change waits for.",
+	.help = CLIENT_HELP,
+	.run = run_members,
+};
+
+const struct command cmd_submit = {
+	.name = "submit",
+	.args = "FILE [-c CLUSTERFILE] [-k FILE] [--timeout SECONDS] [--dry-run]",
+	.summary = "Have a signed change ordered, and wait until it holds.",
+	.help = CLIENT_HELP
+	"  --dry-run           only print what would come of it\n"
+	"A change waits for its members for ten minutes, also after a timeout. Their logs\n"
+	"say why they are not ready. The step drop takes it back. When this command has\n"
+	"succeeded, standbys may be switched off.\n",
+	.run = run_submit,
+};

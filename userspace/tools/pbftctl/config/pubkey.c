@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl pubkey: the public key of a private key. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/crypto/sign.h"
+#include "tools/pbftctl/common/pbftctl.h"
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	char text[PBFT_KEY_TEXT_LEN + 1], err[512];
+	u8 key[32], public_key[32];
+	const char *path = NULL;
+	bool sign = false;
+	const struct opt opts[] = { { .name = "sign", .flag = &sign } };
+	int rc;
+
+	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 0, 1))
+		return EXIT_USAGE;
+	/* nothing is trusted on the secrecy of a key that is only looked at */
+	if (path)
+		rc = pbft_key_load(path, true, key, err, sizeof(err));
+	else
+		rc = pbft_key_read(STDIN_FILENO, "standard input", true, key, err,
+				   sizeof(err));
+	if (rc)
+		return failed(cmd, "%s", err);
+	rc = (sign ? pbft_sign_key : pbft_pubkey)(public_key, key);
+	explicit_bzero(key, sizeof(key));
+	if (rc)
+		return failed(cmd, "no public key of it: %s", strerror(-rc));
+	pbft_key_to_text(text, public_key);
+	printf(wants_json ? "{\"public_key\":\"%s\"}\n" : "%s\n", text);
+	return EXIT_OK;
+}
+
+const struct command cmd_pubkey = {
+	.name = "pubkey",
+	.args = "[FILE] [--sign]",
+	.summary = "Print the public key of a private key.",
+	.help =
+	"  --sign  its SignKey instead, for a cluster with administrators\n"
+	"Reads the private key from FILE, or from standard input.\n",
+	.run = run,
+};

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl doctor: what keeps the cluster from working, or will, and what to do. */
+#include <ctype.h>
+#include <inttypes.h>
+
+#include "doctor.h"
+#include "lib/netlink/control_socket.h"
+
+#define TIME_DEFAULT	(5 * NSEC_PER_SEC)	/* what begins with the visit is overdue by then */
+#define PATIENCE	8			/* s; that this replica hangs is an answer, too */
+#define TIME_MAX	3600			/* s */
+
+static const char *const severities[] = { "problem", "warning", "note" };
+
+void finding(struct doctor *d, enum severity level, const char *code, u32 replica,
+	     const char *fmt, ...)
+{
+	struct json_object *o = json_object_new_object();
+	char text[1024], *advice = text;
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	text[0] = toupper(text[0]);
+	put_string(o, "severity", severities[level]);
+	put_string(o, "code", code);
+	if (replica != WHOLE_CLUSTER)
+		put_u64(o, "replica", replica);
+	put_string(o, "what", strsep(&advice, "\n"));
+	put_string(o, "advice", advice ?: "");
+	json_object_array_add(d->found[level], o);
+}
+
+static void whole_cluster(struct doctor *d)
+{
+	const struct pbft_health *h = &d->v->health;
+	const struct pbft_voters *v = PBFT_VOTERS(&d->v->in->cluster.cfg);
+	const u64 views = SAID(d->s, d->s->self, hdr.view) - d->v->in->st.view;
+	u64 missing = 0;
+
+	for (u32 i = 0; i < h->replicas; i++)
+		if (h->member[i].state != PBFT_MEMBER_VOTING && h->member[i].state != PBFT_MEMBER_HEARD)
+			missing |= BIT_ULL(i);
+	if (views > max(1u, pbft_most_within(v, pbft_everybody(v), v->faults)))
+		finding(d, PROBLEM, "views", WHOLE_CLUSTER,
+			"The view has changed %" PRIu64 " times during this look.\nIf nothing else is wrong, Timeout is too short for the load.",
+			views);
+	if (h->works || h->member[d->s->self].state == PBFT_MEMBER_CUT_OFF)
+		return;
+	if (h->weight_taking_part < h->weight_quorum)
+		finding(d, PROBLEM, "quorum", WHOLE_CLUSTER,
+			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s.",
+			REPLICAS(missing), h->weight_quorum - h->weight_taking_part,
+			pbft_weighted(v) ? "their weight" : "them");
+	else
+		finding(d, PROBLEM, "standstill", WHOLE_CLUSTER,
+			"Nothing was committed here for %s.\nIf nothing else is wrong, the replicas replace their primary, replica %u, when its time is over.",
+			span_text(SAID(d->s, d->s->self, still)).s,
+			(u32)(SAID(d->s, d->s->self, hdr.view) % d->s->n));
+}
+
+static void print_finding(enum severity level, struct json_object *o)
+{
+	static const enum colour colours[] = { COLOUR_BAD, COLOUR_WARNING, COLOUR_GOOD };
+
+	print_coloured(colours[level], 9, severities[level]);
+	printf("%s\n%9s%s\n", json_object_get_string(json_object_object_get(o, "what")), "",
+	       json_object_get_string(json_object_object_get(o, "advice")));
+}
+
+static int examine(const struct visit *v)
+{
+	struct doctor d = {
+		.v = v, .s = &v->s, .answered = pbft_survey_answered(&v->s),
+		.others = U64_MAX >> (64 - v->s.n) & ~BIT_ULL(v->s.self),
+	};
+	struct json_object *all = verdict_json(&v->health), *list = json_object_new_array();
+	bool wrong = false;
+
+	put_json(all, "findings", list);
+	for (u32 i = 0; i < SEVERITIES; i++)
+		d.found[i] = json_object_new_array();
+	doctor_paths(&d);
+	doctor_settings(&d);
+	doctor_replicas(&d);
+	whole_cluster(&d);
+	for (u32 i = 0; i < SEVERITIES; i++) {
+		for (size_t j = 0; j < json_object_array_length(d.found[i]); j++) {
+			struct json_object *o = json_object_array_get_idx(d.found[i], j);
+
+			wrong |= i != NOTE;
+			json_object_array_add(list, json_object_get(o));
+			if (!wants_json)
+				print_finding(i, o);
+		}
+		json_object_put(d.found[i]);
+	}
+	if (wants_json) {
+		print_json(all);
+	} else {
+		if (!wrong)
+			puts("Nothing is wrong.");
+		print_verdict(&v->health);
+		json_object_put(all);
+	}
+	return !v->health.works ? EXIT_STANDS_STILL : wrong ? EXIT_FINDINGS : EXIT_OK;
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	const char *name = NULL, *time = NULL;
+	const struct opt opts[] = { { .name = "time", .value = &time } };
+	u64 ns = TIME_DEFAULT;
+	struct visit v;
+	int rc;
+
+	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1))
+		return EXIT_USAGE;
+	if (time && (!pbft_seconds_from_text(&ns, time, TIME_MAX) || ns < NSEC_PER_SEC))
+		return misused(cmd, "--time %s: not a time from 1s to 60min", time);
+	pbft_control_patience = PATIENCE;
+	rc = visit_begin(&v, cmd, name) ?: visit_for(&v, ns, false) ?: examine(&v);
+	visit_end(&v);
+	return rc;
+}
+
+const struct command cmd_doctor = {
+	.name = "doctor",
+	.args = "[NAME] [--time SECONDS] [--json]",
+	.summary = "Say what keeps the cluster from working, or will, and what to do.",
+	.help =
+	"Looks at this replica, and through it at all others.\n"
+	"  --time SECONDS  look for so long; default 5, at least 1\n"
+	"  --json          one JSON object; each finding has a code\n"
+	"Exit status: 0 nothing is wrong; 4 something is, and the cluster works; 5 it\n"
+	"stands still; 1 this replica cannot be asked.\n",
+	.run = run,
+};

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* pbftctl top: what has happened in one interval. top.c measures it, top_print.c shows it. */
+#ifndef PBFTCTL_TOP_H
+#define PBFTCTL_TOP_H
+
+#include "tools/pbftctl/common/probe.h"
+
+#define TOP_RATES	5
+
+struct top_node {
+	u32 id;
+	char address[PBFT_ENDPOINT_TEXT_LEN];
+	double rate;		/* messages from it, a second */
+	u64 total;
+	u64 delay;		/* of a replica */
+};
+
+struct top_frame {
+	const struct pbft_nl_status *st;
+	const struct pbft_health *health;
+	u64 interval;
+	struct {
+		const char *name;
+		double rate;
+	} rates[TOP_RATES];
+	struct pbft_nl_times times[PBFT_PHASES];
+	u32 n_replicas, n_clients;	/* of these only who has ever sent something */
+	struct top_node replicas[PBFT_N_MAX], clients[PBFT_CLUSTER_CLIENTS_MAX];
+};
+
+/* In 80 columns and at most @rows lines, if that is room for a replica and a client. */
+void top_print(const struct top_frame *f, u32 rows);
+void top_print_json(const struct top_frame *f);
+
+#endif /* PBFTCTL_TOP_H */

@@ -1,0 +1,336 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pbftctl trace: an operation's way through one replica, from the tracepoints of kmod/trace.h.
+ *
+ * Only the REPLY names both the operation and its batch. So the last steps of all operations are
+ * kept, and a REPLY picks its own from them.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/number.h"
+#include "lib/cli/output.h"
+#include "tools/pbftctl/common/pbftctl.h"
+#include "tracefs.h"
+
+#define KEPT	32768	/* steps */
+#define LOOK_MS	20	/* a reader that every event wakes would change the times */
+
+enum phase { REQUEST, PRE_PREPARE, PREPARE, COMMIT, TENTATIVE, UNDO, APPLY, EXECUTED, REPLY };
+
+static const struct {
+	const char *name;
+	const char *event;
+	const char *word;	/* the event's first one; NULL: any */
+} phases[] = {
+	[REQUEST] = { "request", "pbft_operation", "from" },
+	[PRE_PREPARE] = { "pre-prepare", "pbft_pre_prepare" },
+	[PREPARE] = { "prepare", "pbft_prepare" },
+	[COMMIT] = { "commit", "pbft_commit" },
+	[TENTATIVE] = { "tentative", "pbft_task", "tentative" },
+	[UNDO] = { "undo", "pbft_task", "undo" },
+	[APPLY] = { "apply", "pbft_task", "apply" },
+	[EXECUTED] = { "executed", "pbft_answer", "executed" },
+	[REPLY] = { "reply", "pbft_operation", "to" },
+};
+
+struct step {
+	enum phase phase;
+	u32 peer;
+	const char *way;	/* "to" or "from" the peer; NULL: no message */
+	u64 ns, view, seq;
+	u64 session, t;		/* of REQUEST and REPLY */
+};
+
+struct trace {
+	const struct command *cmd;
+	const char *name;
+	u64 client, count, deadline;	/* 0: any, no end, none */
+	u32 self;
+	u64 began, shown;
+	struct step steps[KEPT];	/* a ring */
+	u64 n_steps;
+	const struct step *path[KEPT];	/* of one operation; the REPLY is the last */
+	u32 n_path;
+};
+
+static volatile sig_atomic_t interrupted;
+
+/* ---- from lines to operations ---------------------------------------------------- */
+
+static u64 number_after(const char *text, const char *key)
+{
+	const char *at = strstr(text, key);
+
+	return at ? strtoull(at + strlen(key), NULL, 10) : 0;
+}
+
+/* "TASK-PID [CPU] FLAGS SECONDS: EVENT: NAME[SELF] WORD ...", where TASK has 16 columns */
+static bool parse_step(struct step *s, const char *line)
+{
+	const char *at = strstr(line + strnlen(line, 16), ": pbft_");
+	unsigned long long sec, usec;
+	char event[32], word[32];
+	u32 peer = 0;
+
+	at = at ? memrchr(line, ' ', at - line) : NULL;
+	if (!at || sscanf(at, "%llu.%llu: %31[^:]: %*s %31s %u", &sec, &usec, event, word, &peer) < 4)
+		return false;
+	for (enum phase p = REQUEST; p <= REPLY; p++) {
+		if (strcmp(event, phases[p].event) || strcmp(word, phases[p].word ?: word))
+			continue;
+		*s = (struct step){
+			.phase = p,
+			.peer = peer,
+			.way = !strcmp(word, "to") ? "to" : !strcmp(word, "from") ? "from" : NULL,
+			.ns = sec * NSEC_PER_SEC + usec * 1000,
+			.view = number_after(at, " view="),
+			.seq = number_after(at, " seq="),
+			.session = number_after(at, " session="),
+			.t = number_after(at, " t="),
+		};
+		return true;
+	}
+	return false;
+}
+
+static bool belongs(const struct step *s, const struct step *reply)
+{
+	if (s->phase != REQUEST && s->phase != REPLY)
+		return s->seq == reply->seq;
+	return s->peer == reply->peer && s->session == reply->session && s->t == reply->t;
+}
+
+/* False if the operation was answered before, or its beginning was not seen. */
+static bool find_path(struct trace *tr, const struct step *reply)
+{
+	const struct step *first;
+	bool proposed = false;
+
+	tr->n_path = 0;
+	for (u64 i = tr->n_steps - min_t(u64, tr->n_steps, KEPT); i < tr->n_steps; i++) {
+		const struct step *s = &tr->steps[i % KEPT];
+
+		if (!belongs(s, reply))
+			continue;
+		if (s->phase == REPLY && s != reply)
+			return false;
+		proposed |= s->phase == PRE_PREPARE;
+		tr->path[tr->n_path++] = s;
+	}
+	/* A primary's REQUEST came before we began. If that is long ago, it came in a RELAY. */
+	first = tr->path[0];
+	if (first->phase == PRE_PREPARE && first->way && !strcmp(first->way, "to"))
+		return first->ns > tr->began + NSEC_PER_SEC;
+	return proposed;
+}
+
+/* ---- output ------------------------------------------------------------------------ */
+
+static void print_text(const struct trace *tr, const struct step *reply)
+{
+	u64 begin = tr->path[0]->ns, before = begin;
+
+	printf("%sclient %u, operation %llu: batch %llu, view %llu, %.3f ms in replica %u\n",
+	       tr->shown ? "\n" : "", reply->peer, (unsigned long long)reply->t,
+	       (unsigned long long)reply->seq, (unsigned long long)reply->view,
+	       (s64)(reply->ns - begin) / 1e6, tr->self);
+	printf("%10s %10s  %s\n", "ms", "step", "phase");
+	for (u32 i = 0; i < tr->n_path; i++) {
+		const struct step *s = tr->path[i];
+
+		printf("%10.3f %+10.3f  %s", (s64)(s->ns - begin) / 1e6, (s64)(s->ns - before) / 1e6,
+		       phases[s->phase].name);
+		if (s->way)
+			printf(" %s %u", s->way, s->peer);
+		if (s->way && s->phase != REQUEST && s->view != reply->view)
+			printf(" in view %llu", (unsigned long long)s->view);
+		putchar('\n');
+		before = s->ns;
+	}
+}
+
+static void print_steps_json(const struct trace *tr, const struct step *reply)
+{
+	struct json_object *o = json_object_new_object(), *steps = json_object_new_array();
+	u64 begin = tr->path[0]->ns;
+
+	put_string(o, "name", tr->name);
+	put_u64(o, "self", tr->self);
+	put_u64(o, "client", reply->peer);
+	put_u64(o, "session", reply->session);
+	put_u64(o, "t", reply->t);
+	put_u64(o, "seq", reply->seq);
+	put_u64(o, "view", reply->view);
+	put_u64(o, "total_ns", reply->ns - begin);
+	put_json(o, "steps", steps);
+	for (u32 i = 0; steps && i < tr->n_path; i++) {
+		struct json_object *step = json_object_new_object();
+		const struct step *s = tr->path[i];
+
+		put_json(step, "ns", json_object_new_int64(s->ns - begin));
+		put_string(step, "phase", phases[s->phase].name);
+		if (s->way)
+			put_u64(step, s->way, s->peer);
+		if (s->way && s->phase != REQUEST)
+			put_u64(step, "view", s->view);
+		json_object_array_add(steps, step);
+	}
+	print_json_line(o);
+}
+
+/* ---- the command ------------------------------------------------------------------- */
+
+static void take_line(struct trace *tr, const char *line)
+{
+	struct step *s = &tr->steps[tr->n_steps % KEPT];
+
+	if (!parse_step(s, line)) {
+		if (!strncmp(line, "CPU:", 4) && strstr(line, "[LOST ")) {
+			fprintf(stderr, "pbftctl trace: events were lost, some operations are left out\n");
+			tr->n_steps = 0;
+			tr->began = now_ns();
+		}
+		return;
+	}
+	tr->n_steps++;
+	if (s->phase != REPLY || (tr->client && s->peer != tr->client) || !find_path(tr, s))
+		return;
+	if (wants_json)
+		print_steps_json(tr, s);
+	else
+		print_text(tr, s);
+	fflush(stdout);
+	tr->shown++;
+}
+
+static int follow(struct trace *tr, struct tracefs *fs)
+{
+	struct pollfd reader = { .fd = STDOUT_FILENO };	/* tells that a pipe has none left */
+	char *line;
+
+	fprintf(stderr, "pbftctl trace: %s: waiting for an operation\n", tr->name);
+	while (!interrupted && pbft_output_good() && (!tr->count || tr->shown < tr->count)) {
+		int rc = tracefs_line(fs, &line);
+
+		if (rc < 0)
+			return failed(tr->cmd, "%s: %s", fs->dir, strerror(-rc));
+		if (tr->deadline && now_ns() >= tr->deadline) {
+			if (!tr->count)
+				break;
+			failed(tr->cmd, "%s: timeout after %llu of %llu operations", tr->name,
+			       (unsigned long long)tr->shown, (unsigned long long)tr->count);
+			return EXIT_TIMEOUT;
+		}
+		if (rc)
+			take_line(tr, line);
+		else if (poll(&reader, 1, LOOK_MS) > 0)
+			break;
+	}
+	return EXIT_OK;
+}
+
+static int trace(struct trace *tr)
+{
+	struct tracefs fs;
+	int rc = tracefs_open(&fs);
+
+	if (rc)
+		return failed(tr->cmd, TRACEFS ": %s; tracing needs root, and a kernel with tracefs",
+			      strerror(-rc));
+	for (size_t i = 0; !rc && i < ARRAY_SIZE(phases); i++)
+		rc = tracefs_add(&fs, phases[i].event, tr->name);
+	rc = rc ?: tracefs_start(&fs);
+	tr->began = now_ns();
+	if (rc)
+		rc = failed(tr->cmd, "the tracepoints cannot be used: %s; is the module older than pbftctl?",
+			    strerror(-rc));
+	else
+		rc = follow(tr, &fs);
+	tracefs_close(&fs);
+	return rc;
+}
+
+static void on_signal(int number)
+{
+	interrupted = number;
+}
+
+/* A signal ends the program as usual, but only when the trace buffer is removed. */
+static int trace_until_signal(struct trace *tr)
+{
+	static const int signals[] = { SIGHUP, SIGINT, SIGPIPE, SIGTERM };
+	const struct sigaction note = { .sa_handler = on_signal };
+	struct sigaction old[ARRAY_SIZE(signals)];
+	int rc;
+
+	for (size_t i = 0; i < ARRAY_SIZE(signals); i++)
+		if (!sigaction(signals[i], NULL, &old[i]) && old[i].sa_handler != SIG_IGN)
+			sigaction(signals[i], &note, NULL);
+	rc = trace(tr);
+	for (size_t i = 0; i < ARRAY_SIZE(signals); i++)
+		sigaction(signals[i], &old[i], NULL);
+	if (interrupted)
+		raise(interrupted);
+	return rc;
+}
+
+static int find_instance(struct trace *tr)
+{
+	struct pbft_nl_instance *in;
+	struct pbft_nl *nl;
+	char err[256];
+	int rc = 0;
+
+	if (pbft_nl_connect(&nl, NULL, false, err, sizeof(err)))
+		return failed(tr->cmd, "%s; only a replica in the kernel has tracepoints", err);
+	if (get_instance(tr->cmd, nl, tr->name, &in)) {
+		rc = EXIT_FAILED;
+	} else {
+		tr->self = in->st.self;
+		pbft_nl_instance_free(in);
+	}
+	pbft_nl_close(nl);
+	return rc;
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	const char *client = NULL, *count = NULL, *timeout = NULL;
+	static struct trace tr;
+	const struct opt opts[] = {
+		{ .name = "client", .value = &client },
+		{ .name = "count", .value = &count },
+		{ .name = "timeout", .value = &timeout },
+	};
+
+	tr.cmd = cmd;
+	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &tr.name, 1, 1) ||
+	    get_deadline(cmd, timeout, &tr.deadline))
+		return EXIT_USAGE;
+	if (client && (!pbft_number_from_text(&tr.client, client, PBFT_CLIENT_ID_MAX) ||
+		       tr.client < PBFT_CLIENT_ID_MIN))
+		return misused(cmd, "--client %s: a client's id is %u to %u", client,
+			       PBFT_CLIENT_ID_MIN, PBFT_CLIENT_ID_MAX);
+	if (!pbft_number_from_text(&tr.count, count ?: "1", S64_MAX))
+		return misused(cmd, "--count %s: not a whole number", count);
+	return find_instance(&tr) ?: trace_until_signal(&tr);
+}
+
+const struct command cmd_trace = {
+	.name = "trace",
+	.args = "NAME [--client CLIENT] [--count N] [--timeout SECONDS] [--json]",
+	.summary = "Print the next operation's way through the phases, with times.",
+	.help =
+	"  --client CLIENT    only operations of the client with this id\n"
+	"  --count N          so many operations; default 1; 0: all until the timeout\n"
+	"  --timeout SECONDS  end then; the status is 3 if fewer than N have come\n"
+	"  --json             one JSON object a line for each operation\n"
+	"It needs root and a replica in the kernel. It sends no operation itself.\n",
+	.run = run,
+};

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl: controls the replicas in this network namespace's kernel, and those in userspace. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/cli/output.h"
+#include "lib/cli/no_coredump.h"
+#include "lib/cli/version.h"
+#include "tools/pbftctl/common/pbftctl.h"
+
+static const struct command *const commands[] = {
+	&cmd_genkey,
+	&cmd_pubkey,
+	&cmd_genconf,
+	&cmd_check,
+	&cmd_setconf,
+	&cmd_syncconf,
+	&cmd_reload,
+	&cmd_showconf,
+	&cmd_show,
+	&cmd_cluster,
+	&cmd_doctor,
+	&cmd_top,
+	&cmd_up,
+	&cmd_down,
+	&cmd_del,
+	&cmd_rotate_key,
+	&cmd_recover,
+	&cmd_found,
+	&cmd_members,
+	&cmd_change,
+	&cmd_sign,
+	&cmd_submit,
+	&cmd_wait,
+	&cmd_monitor,
+	&cmd_trace,
+	&cmd_journal,
+};
+
+static const struct command *find(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
+		if (!strcmp(commands[i]->name, name))
+			return commands[i];
+	return NULL;
+}
+
+static void usage(FILE *f)
+{
+	fprintf(f, "usage: pbftctl COMMAND [ARGUMENTS]\n\n");
+	for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
+		fprintf(f, "  %-11s %s\n", commands[i]->name,
+			commands[i]->summary);
+	fprintf(f, "\n`pbftctl COMMAND --help` says more, `pbftctl --version` which release this is.\n"
+		   "NAME is an instance in the kernel or a service. With a slash, as in ./db, it is the\n"
+		   "database of a userspace replica. All commands take --json, which holds for errors, too.\n"
+		   "Exit status: 0 done, 1 failed, 2 usage, 3 timeout.\n");
+}
+
+static const struct command *known(const char *name)
+{
+	const struct command *cmd = find(name);
+
+	if (cmd)
+		return cmd;
+	failed(NULL, "unknown command %s", name);
+	if (!wants_json)
+		usage(stderr);
+	exit(EXIT_USAGE);
+}
+
+int finish(const struct command *cmd, int rc)
+{
+	speak_for(cmd);
+	/* What was lost on its way out was not done: half a cluster file is none. */
+	return output_complete() ? rc : rc ?: EXIT_FAILED;
+}
+
+int main(int argc, char **argv)
+{
+	const struct command *cmd;
+
+	pbft_keep_secrets();
+	pbft_output_begin();
+	/* a mistake before it is told in JSON, too */
+	for (int i = 2; i < argc && strcmp(argv[i], "--"); i++)
+		wants_json |= !strcmp(argv[i], "--json");
+	if (argc < 2) {
+		usage(stderr);
+		return EXIT_USAGE;
+	}
+	if (!strcmp(argv[1], "help") || !strcmp(argv[1], "--help") ||
+	    !strcmp(argv[1], "-h")) {
+		char *help[] = { argc > 2 ? argv[2] : NULL, (char *)"--help", NULL };
+
+		if (argc > 2) {
+			cmd = known(argv[2]);
+			return cmd->run(cmd, 2, help);
+		}
+		usage(stdout);
+		return finish(NULL, EXIT_OK);
+	}
+	if (!strcmp(argv[1], "--version") || !strcmp(argv[1], "-V")) {
+		pbft_print_version("pbftctl");
+		return finish(NULL, EXIT_OK);
+	}
+	cmd = known(argv[1]);
+	return finish(cmd, cmd->run(cmd, argc - 1, argv + 1));
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pbftctl syncconf, reload: bring a running instance to what a cluster file says,
+ * without its private key: clients and endpoints may change while it runs.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/cli/default_paths.h"
+#include "tools/pbftctl/common/pbftctl.h"
+
+static bool same_node(const struct pbft_node *a, const struct pbft_node *b)
+{
+	if (memcmp(a->public_key, b->public_key, sizeof(a->public_key)))
+		return false;
+	/* a client's is not configured: it is where it was last heard from */
+	return a->id >= PBFT_CLIENT_ID_MIN ||
+	       (a->endpoint_len == b->endpoint_len &&
+		!memcmp(&a->endpoint, &b->endpoint, a->endpoint_len));
+}
+
+static void print_change(char sign, const char *what, u32 id)
+{
+	if (wants_json)
+		printf("{\"%s\":\"%s\",\"id\":%u}\n",
+		       sign == '+' ? "added" : sign == '-' ? "removed" : "changed", what, id);
+	else
+		printf("%c %s %u\n", sign, what, id);
+}
+
+/* Both lists ascend by id. */
+static u32 diff_nodes(const char *what, const struct pbft_node *old, u32 n_old,
+		      const struct pbft_node *new, u32 n_new)
+{
+	u32 i = 0, j = 0, changes = 0;
+
+	while (i < n_old || j < n_new) {
+		if (j == n_new || (i < n_old && old[i].id < new[j].id)) {
+			print_change('-', what, old[i++].id);
+			changes++;
+		} else if (i == n_old || new[j].id < old[i].id) {
+			print_change('+', what, new[j++].id);
+			changes++;
+		} else {
+			if (!same_node(&old[i], &new[j])) {
+				print_change('~', what, new[j].id);
+				changes++;
+			}
+			i++;
+			j++;
+		}
+	}
+	return changes;
+}
+
+static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
+{
+	/* all but the lists of nodes, compared as they would be printed */
+	struct pbft_cluster a = *old, b = *new;
+	char *x = NULL, *y = NULL;
+	size_t xl = 0, yl = 0;
+	u32 changes = 0;
+	FILE *f;
+
+	a.n_replicas = 0;
+	b.n_replicas = 0;
+	a.n_clients = 0;
+	b.n_clients = 0;
+	f = open_memstream(&x, &xl);
+	if (f) {
+		pbft_cluster_print(f, &a);
+		fclose(f);
+	}
+	f = open_memstream(&y, &yl);
+	if (f) {
+		pbft_cluster_print(f, &b);
+		fclose(f);
+	}
+	if (!x || !y || strcmp(x, y) || memcmp(a.cfg.weight, b.cfg.weight, sizeof(a.cfg.weight))) {
+		puts(wants_json ? "{\"changed\":\"cluster\"}" : "~ cluster");
+		changes++;
+	}
+	free(x);
+	free(y);
+	return changes + diff_nodes("replica", old->replicas, old->n_replicas,
+				    new->replicas, new->n_replicas) +
+	       diff_nodes("client", old->clients, old->n_clients, new->clients,
+			  new->n_clients);
+}
+
+static int sync_to(const struct command *cmd, const char *name,
+		   const struct pbft_cluster *c, bool dry_run)
+{
+	struct pbft_nl_instance *in;
+	struct pbft_nl_setup setup;
+	struct pbft_nl *nl;
+	char err[256];
+	int rc;
+
+	if (open_replica(cmd, name, &nl))
+		return EXIT_FAILED;
+	rc = get_instance(cmd, nl, name, &in);
+	if (rc) {
+		pbft_nl_close(nl);
+		return rc;
+	}
+	setup = (struct pbft_nl_setup){
+		.cluster = c,
+		.self = in->st.self,
+		.service = in->service,
+		.null_reply = in->null_reply,
+	};
+	if (c->n_admins || pbft_cluster_has_speakers(&in->cluster)) {
+		rc = failed(cmd, "%s: " PBFT_LIVE_TEXT, name);
+	} else if (pbft_cluster_still_hides(&in->cluster, c, in->st.self, err, sizeof(err))) {
+		rc = failed(cmd, "%s: %s", name, err);
+	} else if (diff(&in->cluster, c)) {
+		/* the module knows no OpenClients */
+		if ((dry_run || in->cluster.open_clients != c->open_clients) &&
+		    in->st.state != PBFT_STATE_DOWN &&
+		    pbft_cluster_fixed(&in->cluster, c, in->st.self, err, sizeof(err)))
+			rc = failed(cmd, "%s: %s", name, err);
+		else if (!dry_run && pbft_nl_set(nl, name, &setup))
+			rc = set_failed(cmd, nl, name);
+	}
+	pbft_nl_instance_free(in);
+	pbft_nl_close(nl);
+	return rc;
+}
+
+/* @path NULL: the file of that name. */
+static int sync_file(const struct command *cmd, const char *name, const char *path, bool dry_run)
+{
+	struct pbft_cluster c;
+	int rc;
+
+	path = path ?: instance_file(cmd, name, "conf", cmd == &cmd_reload ?
+				     "cluster file in the kernel (syncconf takes any)" : "CLUSTERFILE");
+	if (!path)
+		return EXIT_USAGE;
+	if (load_cluster(cmd, &c, path))
+		return EXIT_FAILED;
+	rc = sync_to(cmd, name, &c, dry_run);
+	pbft_cluster_free(&c);
+	return rc;
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	bool dry_run = false;
+	const struct opt opts[] = { { .name = "dry-run", .flag = &dry_run } };
+	const char *pos[2] = { 0 };
+
+	return parse_args(cmd, argc, argv, opts, 1, pos, 1, 2) ?: sync_file(cmd, pos[0], pos[1], dry_run);
+}
+
+static int run_reload(const struct command *cmd, int argc, char **argv)
+{
+	struct pbft_nl_instance *was = NULL, *is = NULL;
+	struct pbft_nl *nl = NULL;
+	const char *name = NULL;
+	int rc = parse_args(cmd, argc, argv, NULL, 0, &name, 0, 1) ?: the_only_one(cmd, &name);
+
+	if (rc || !control_path(name))
+		return rc ?: sync_file(cmd, name, NULL, false);
+	rc = open_replica(cmd, name, &nl) ?: get_instance(cmd, nl, name, &was);
+	if (!rc)
+		rc = pbft_nl_reload(nl, name) ? set_failed(cmd, nl, name) :
+						get_instance(cmd, nl, name, &is);
+	if (!rc)
+		diff(&was->cluster, &is->cluster);
+	pbft_nl_instance_free(was);
+	pbft_nl_instance_free(is);
+	pbft_nl_close(nl);
+	return rc;
+}
+
+const struct command cmd_reload = {
+	.name = "reload",
+	.args = "[NAME]",
+	.summary = "Have a replica take over its changed cluster file.",
+	.help =
+	"A userspace replica reads the file that it was started with, as after SIGHUP. For\n"
+	"an instance in the kernel the file is " PBFT_CONF_DIR "/NAME.conf. Otherwise as syncconf.\n",
+	.run = run_reload,
+};
+
+const struct command cmd_syncconf = {
+	.name = "syncconf",
+	.args = "NAME [CLUSTERFILE] [--dry-run]",
+	.summary = "Apply changed clients and endpoints to a running instance.",
+	.help =
+	"  CLUSTERFILE  default: " PBFT_CONF_DIR "/NAME.conf\n"
+	"  --dry-run    only print what would change, and fail if it would be refused\n"
+	"Prints a line for each change: + added, - removed, ~ changed. A replica\n"
+	"refuses, wholly, a change that it cannot take while it runs.\n",
+	.run = run,
+};

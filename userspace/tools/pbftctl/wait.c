@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pbftctl wait: until an instance is in a wanted state, with a deadline.
+ *
+ * Events wake it; what has no event of its own (executed batches) is looked at
+ * every POLL_MS besides.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/netlink/control_socket.h"
+#include "tools/pbftctl/common/pbftctl.h"
+#include "lib/cli/default_paths.h"
+
+#define POLL_MS		50
+#define POLL_EVENTS_MS	1000	/* events tell of everything waited for */
+#define PATIENCE	NSEC_PER_SEC	/* after that a terminal is shown how it goes */
+#define START_TIME	(30 * NSEC_PER_SEC)	/* of a userspace replica, without --timeout */
+#define TIMEOUT_MAX	1000000000	/* s; the clock has room for it */
+
+struct wanted {
+	const struct command *cmd;
+	const char *name;
+	bool active, voting, synced, recovered, has_view, has_seq, has_stable;
+	bool released;
+	bool or_down;		/* that is an end, too */
+	bool progress, drawn;	/* a bar is wanted; there is one, on stderr's last line */
+	u64 view, seq, stable;
+	u64 began, ask_at;
+	u64 deadline;		/* CLOCK_MONOTONIC ns; 0: none */
+};
+
+static bool fulfilled(const struct wanted *w, const struct pbft_nl_status *st)
+{
+	if (st->state != PBFT_STATE_UP)
+		return w->or_down && st->state == PBFT_STATE_DOWN;
+	if ((w->active || w->has_view) && st->flags & (PBFT_F_PENDING | PBFT_F_ASKING))
+		return false;
+	if (w->voting && st->flags & (PBFT_F_MUTE | PBFT_F_ASKING))
+		return false;
+	/* who has other settings than the rest follows them for a while only */
+	if (w->synced && (st->flags & PBFT_F_FETCHING || st->differs[0] ||
+			  st->head.seq < st->stable))
+		return false;
+	if (w->recovered && st->recovery.state == PBFT_RECOVERY_RUNNING)
+		return false;
+	return (!w->has_view || st->view >= w->view) &&
+	       (!w->has_seq || st->head.seq >= w->seq) &&
+	       (!w->has_stable || st->stable >= w->stable);
+}
+
+/* How much of the state is here: "r: state after 640 [#####     ]  52% of 1048576 bytes". */
+static void draw(struct wanted *w, const struct pbft_nl_status *st)
+{
+	static const char full[] = "##############################";
+	int width = sizeof(full) - 1, n;
+
+	if (!(st->flags & PBFT_F_FETCHING) || !st->fetch_total) {
+		if (now_ns() - w->began < PATIENCE || !isatty(STDERR_FILENO))
+			return;
+		if (st->recovery.state == PBFT_RECOVERY_RUNNING)
+			fprintf(stderr, "\r%s: %u of %u pages checked\033[K", w->name,
+				st->recovery.checked, st->recovery.total);
+		else
+			fprintf(stderr, "\r%s: view %" PRIu64 ", executed %" PRIu64 ", waiting for %s\033[K",
+				w->name, (u64)st->view, (u64)st->head.seq,
+				span_text(now_ns() - w->began).s);
+		w->drawn = true;
+		return;
+	}
+	n = fetch_percent(st) * width / 100;
+	fprintf(stderr, "\r%s: state after %" PRIu64 " [%.*s%*s] %3u%% of %" PRIu64 " bytes",
+		w->name, (u64)st->fetch_target, n, full, width - n, "",
+		fetch_percent(st), (u64)st->fetch_total);
+	w->drawn = true;
+}
+
+static void end_bar(struct wanted *w)
+{
+	if (w->drawn)
+		fputc('\n', stderr);
+	w->drawn = false;
+}
+
+static void say_timeout(const struct wanted *w, const struct pbft_nl_status *st)
+{
+	char line[2048] = "";
+	FILE *f = fmemopen(line, sizeof(line) - 1, "w");
+	struct pbft_why why;
+
+	if (f) {
+		print_status_line(f, st);
+		find_why(w->name, st, true, &why);
+		print_why(f, "; ", st, &why);
+		fclose(f);
+	}
+	failed(w->cmd, "%s: timeout; it is %s", w->name, line);
+}
+
+/* The status knows some settings. A survey knows the rest, and the members. */
+static bool all_alike(struct wanted *w, const struct pbft_nl_instance *in)
+{
+	const bool ask = now_ns() >= w->ask_at;
+	struct pbft_why why;
+
+	if (ask)
+		w->ask_at = now_ns() + pbft_why_interval(in->cluster.n_replicas);
+	find_why(w->name, &in->st, ask, &why);
+	return !why.differs[0];
+}
+
+/* -1: not yet; else the exit status. */
+static int look(struct wanted *w, struct pbft_nl *nl)
+{
+	struct pbft_nl_instance *in;
+	int rc;
+
+	if (get_instance(w->cmd, nl, w->name, &in))
+		return EXIT_FAILED;
+	rc = fulfilled(w, &in->st) && (!w->synced || all_alike(w, in)) ? EXIT_OK : -1;
+	if (rc < 0 && w->progress)
+		draw(w, &in->st);
+	else
+		end_bar(w);
+	if (in->st.state == PBFT_STATE_STOPPED)
+		rc = failed(w->cmd, "%s has stopped: %s", w->name,
+			    in->st.reason);
+	if (rc < 0 && w->deadline && now_ns() >= w->deadline) {
+		end_bar(w);
+		say_timeout(w, &in->st);
+		rc = EXIT_TIMEOUT;
+	}
+	pbft_nl_instance_free(in);
+	return rc;
+}
+
+static int pause_ms(const struct wanted *w)
+{
+	int ms = w->has_seq || w->synced ? POLL_MS : POLL_EVENTS_MS;
+	u64 now = now_ns(), left;
+
+	if (!w->deadline)
+		return ms;
+	if (now >= w->deadline)
+		return 0;
+	left = (w->deadline - now) / 1000000 + 1;
+	return left < (u64)ms ? (int)left : ms;
+}
+
+/* That something happened is enough: look() asks for the state. */
+static void on_event(void *arg, enum pbft_nl_event event,
+		     const struct pbft_nl_status *st)
+{
+}
+
+static int wait_for(struct wanted *w, struct pbft_nl *nl,
+		    struct pbft_nl *events)
+{
+	struct pollfd p = { .fd = pbft_nl_fd(events), .events = POLLIN };
+	int rc;
+
+	while ((rc = look(w, nl)) < 0) {
+		if (poll(&p, 1, pause_ms(w)) < 0 && errno != EINTR)
+			return failed(w->cmd, "poll: %s", strerror(errno));
+		rc = pbft_nl_events_recv(events, on_event, NULL);
+		/* lost events lose nothing here */
+		if (rc < 0 && rc != -ENOBUFS)
+			return failed(w->cmd, "%s", pbft_nl_error(events));
+	}
+	return rc;
+}
+
+static int get_number(const struct wanted *w, const char *name, const char *text,
+		      bool *has, u64 *value)
+{
+	if (!text)
+		return 0;
+	*has = true;
+	if (pbft_number_from_text(value, text, U64_MAX))
+		return 0;
+	return misused(w->cmd, "--%s %s: not a number", name, text);
+}
+
+int get_deadline(const struct command *cmd, const char *timeout, u64 *deadline)
+{
+	u64 ns = 0;
+
+	*deadline = 0;
+	if (!timeout)
+		return 0;
+	if (!pbft_seconds_from_text(&ns, timeout, TIMEOUT_MAX))
+		return misused(cmd, "--timeout %s: neither a number of seconds up to %u nor a time such as 500ms",
+			       timeout, TIMEOUT_MAX);
+	*deadline = now_ns() + ns;
+	return 0;
+}
+
+static int parse(struct wanted *w, int argc, char **argv)
+{
+	const char *view = NULL, *seq = NULL, *stable = NULL, *timeout = NULL;
+	const struct opt opts[] = {
+		{ .name = "active", .flag = &w->active },
+		{ .name = "voting", .flag = &w->voting },
+		{ .name = "synced", .flag = &w->synced },
+		{ .name = "recovered", .flag = &w->recovered },
+		{ .name = "released", .flag = &w->released },
+		{ .name = "progress", .flag = &w->progress },
+		{ .name = "view", .value = &view },
+		{ .name = "seq", .value = &seq },
+		{ .name = "stable", .value = &stable },
+		{ .name = "timeout", .value = &timeout },
+	};
+
+	if (parse_args(w->cmd, argc, argv, opts, ARRAY_SIZE(opts), &w->name, 1,
+		       1) ||
+	    get_number(w, "view", view, &w->has_view, &w->view) ||
+	    get_number(w, "seq", seq, &w->has_seq, &w->seq) ||
+	    get_number(w, "stable", stable, &w->has_stable, &w->stable) ||
+	    get_deadline(w->cmd, timeout, &w->deadline))
+		return EXIT_USAGE;
+	if (!w->active && !w->voting && !w->synced && !w->recovered &&
+	    !w->has_view && !w->has_seq && !w->has_stable)
+		return w->released ? 0 : misused(w->cmd, "nothing to wait for");
+	return w->released ? misused(w->cmd, "--released goes with no other state: no replica runs then") : 0;
+}
+
+/* A standby has no instance to ask. Its daemon leaves a file beside the database. */
+static int wait_released(const struct wanted *w)
+{
+	char path[PATH_MAX], dir[PATH_MAX];
+
+	if (snprintf(path, sizeof(path), strchr(w->name, '/') ? "%s/%s" : PBFT_STATE_DIR "/%s/db/%s",
+		     w->name, PBFT_RELEASED_FILE) >= (int)sizeof(path))
+		return misused(w->cmd, "the name is too long");
+	snprintf(dir, sizeof(dir), "%.*s", (int)(strrchr(path, '/') - path), path);
+	while (access(path, F_OK)) {
+		if (access(dir, X_OK))
+			return failed(w->cmd, "%s: %s; --released needs the --db of a member, in a cluster with administrators",
+				      dir, strerror(errno));
+		if (w->deadline && now_ns() >= w->deadline) {
+			failed(w->cmd, "%s: timeout; it votes, a change waits, or its daemon has no answer from the voters",
+			       w->name);
+			return EXIT_TIMEOUT;
+		}
+		poll(NULL, 0, POLL_MS);
+	}
+	return EXIT_OK;
+}
+
+static int wait_now(struct wanted *w)
+{
+	struct pbft_nl *nl, *events;
+	int rc;
+
+	w->began = now_ns();
+	w->progress |= isatty(STDERR_FILENO) && !wants_json;
+	/* a userspace replica may have been started a moment ago */
+	while (strchr(w->name, '/') && !runs_at(control_path(w->name))) {
+		if (w->or_down || (!w->deadline && now_ns() - w->began > START_TIME))
+			break;
+		if (w->deadline && now_ns() >= w->deadline) {
+			failed(w->cmd, "%s: timeout; no userspace replica runs there", w->name);
+			return EXIT_TIMEOUT;
+		}
+		poll(NULL, 0, POLL_MS);
+	}
+	if (open_events(w->cmd, w->name, &events))
+		return EXIT_FAILED;
+	rc = open_replica(w->cmd, w->name, &nl);
+	if (!rc) {
+		rc = wait_for(w, nl, events);
+		pbft_nl_close(nl);
+	}
+	pbft_nl_close(events);
+	return rc;
+}
+
+int wait_recovered(const struct command *cmd, const char *name, u64 deadline)
+{
+	struct wanted w = {
+		.cmd = cmd, .name = name, .recovered = true, .or_down = true,
+		.deadline = deadline,
+	};
+
+	return wait_now(&w);
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	struct wanted w = { .cmd = cmd };
+
+	if (parse(&w, argc, argv))
+		return EXIT_USAGE;
+	return w.released ? wait_released(&w) : wait_now(&w);
+}
+
+const struct command cmd_wait = {
+	.name = "wait",
+	.args = "NAME [--active] [--voting] [--synced] [--recovered] [--view V] [--seq N] [--stable N] [--released] [--progress] [--timeout SECONDS]",
+	.summary = "Wait until an instance is up and in all the states named.",
+	.help =
+	"  --active           in a view, no view change pending\n"
+	"  --voting           not mute: has not lost its memory, or has recovered\n"
+	"  --synced           no state transfer under way, executed up to the stable\n"
+	"                     checkpoint, and no replica known to have other settings\n"
+	"  --recovered        no recovery under way\n"
+	"  --view V           active in view V or a later one\n"
+	"  --seq N            batch N is executed\n"
+	"  --stable N         the stable checkpoint is N or later\n"
+	"  --released         instead: the cluster works without this machine, which may be\n"
+	"                     switched off. NAME is that of its unit, or its ./DATABASE\n"
+	"  --progress         show how much of a state being fetched is here; a terminal\n"
+	"                     is shown that in any case\n"
+	"  --timeout SECONDS  or 500ms, 2min; then exit status 3. Default: none\n"
+	"Fails at once when there is no such instance or it has stopped itself. A userspace\n"
+	"replica has until the timeout to start, or else 30 seconds.\n",
+	.run = run,
+};

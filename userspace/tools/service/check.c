@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pbft-service-check: does a service come to the same when it is run again? The second time all
+ * is another that may not matter: the process of each batch, what is in its memory, its
+ * surroundings, and the clock. Operations come one by one.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <getopt.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include "check.h"
+#include "lib/util/clock.h"
+#include "lib/cli/output.h"
+#include "lib/cli/version.h"
+#include "services/exec/command.h"
+#include "services/exec/options.h"
+
+#define LATER	(1100 * NSEC_PER_MSEC)
+
+enum { SAME, DIFFERS, FAILED };
+
+struct check {
+	struct pbft_recorded file;
+	struct side first, second;
+	struct outcome *outcomes;	/* of all operations, the first time */
+	u32 n, room;
+	u32 batches;
+	char what[512];
+	struct batch batch;
+};
+
+static const char usage[] =
+"usage: pbft-service-check [OPTION...] SERVICE FILE\n"
+"\n"
+"Execute the operations that pbftd --record FILE has kept, twice, and tell the first one\n"
+"that comes to something else. SERVICE is exec:COMMAND or ./FILE.so, as for pbftd --service.\n"
+"\n"
+PBFT_SERVICE_OPTIONS_HELP
+"      --json                the verdict and errors in JSON\n"
+"  -h, --help\n"
+"      --version\n"
+"\n"
+"The exit status is 0 if all is the same, 1 if not, 2 if that is not known.\n";
+
+static int fail(const char *why)
+{
+	complain("%s", why);
+	return FAILED;
+}
+
+/* ---- the file --------------------------------------------------------------------------- */
+
+static int open_file(struct check *c, const char *path)
+{
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	int rc = fd < 0 ? -errno : pbft_recorded_open(&c->file, fd);
+
+	if (fd >= 0)
+		close(fd);
+	if (!rc)
+		return SAME;
+	snprintf(c->what, sizeof(c->what), "%s: %s", path,
+		 rc == -EBADMSG ? "this file is no record of operations" : strerror(-rc));
+	return fail(c->what);
+}
+
+/* What was in the state before, and whose operations they are. */
+static int load_state(struct check *c, const char *path)
+{
+	struct pbft_kv_reader r;
+	struct pbft_frame f;
+	const u8 *key;
+	u32 klen;
+
+	while (pbft_recorded_next(&c->file, &f)) {
+		c->batches += f.kind == 'B';
+		if (f.kind == 'R' && (f.len < 4 || f.len - 4 != strlen(c->first.ops->name) ||
+				      memcmp(f.data + 4, c->first.ops->name, f.len - 4))) {
+			snprintf(c->what, sizeof(c->what), "%s has operations of another service than %s", path,
+				 c->first.ops->name);
+			return fail(c->what);
+		}
+		if (f.kind != 'S')
+			continue;
+		pbft_kv_read_init(&r, f.data, f.len);
+		if (pbft_kv_read_string(&r, &key, &klen) || !klen || klen > PBFT_KV_KEY_MAX ||
+		    r.end - r.p > PBFT_KV_VALUE_MAX)
+			return fail("a value in the file is damaged");
+		if (side_put(&c->first, key, klen, r.p, r.end - r.p))
+			return fail(c->first.err);
+		if (side_put(&c->second, key, klen, r.p, r.end - r.p))
+			return fail(c->second.err);
+	}
+	if (c->file.at < c->file.len)
+		complain("%s ends with a part of a batch, which is left out", path);
+	c->file.at = 0;
+	if (c->batches)
+		return SAME;
+	snprintf(c->what, sizeof(c->what), "%s has no operations", path);
+	return fail(c->what);
+}
+
+/* 1: c->batch; 0: there is no more; -1: it is damaged, which was said. */
+static int next_batch(struct check *c)
+{
+	struct pbft_frame f;
+
+	while (pbft_recorded_next(&c->file, &f)) {
+		if (f.kind != 'B')
+			continue;
+		if (batch_parse(&c->batch, &f, c->file))
+			return 1;
+		fail("a batch in the file is damaged");
+		return -1;
+	}
+	c->file.at = 0;
+	return 0;
+}
+
+/* ---- twice -------------------------------------------------------------------------------- */
+
+static int add(struct check *c, const struct outcome *o)
+{
+	if (c->n == c->room) {
+		const u32 more = c->room * 2 + 64;
+		struct outcome *p = realloc(c->outcomes, more * sizeof(*p));
+
+		if (!p)
+			return fail("out of memory");
+		c->outcomes = p;
+		c->room = more;
+	}
+	c->outcomes[c->n++] = *o;
+	return SAME;
+}
+
+/*
+ * Return DIFFERS if the service ends or hangs, as c->first.err says. What comes before that may
+ * tell why.
+ */
+static int run_first(struct check *c)
+{
+	struct outcome o;
+	int more;
+	u32 i;
+
+	while ((more = next_batch(c)) > 0) {
+		if (side_begin(&c->first, &c->batch, 0, c->batch.count))
+			return fail(c->first.err);
+		for (i = 0; i < c->batch.count; i++) {
+			if (side_execute(&c->first, &c->batch, i, &o))
+				return DIFFERS;
+			if (add(c, &o))
+				return FAILED;
+		}
+	}
+	return more ? FAILED : SAME;
+}
+
+static void name_operation(struct check *c, u32 i)
+{
+	const struct pbft_store_req *req = &c->batch.reqs[i];
+
+	snprintf(c->what, sizeof(c->what), "operation %u of batch %llu, client %u, %s", i + 1,
+		 (unsigned long long)c->batch.head.seq, req->client, quoted(req->op, req->op_len, 0, 40));
+}
+
+static int run_second(struct check *c)
+{
+	struct side *s = &c->second;
+	struct outcome o;
+	int more;
+	bool differs;
+	u32 i, n = 0;
+
+	while ((more = next_batch(c)) > 0) {
+		if (n && n < c->n && side_anew(s))
+			return fail(s->err);
+		for (i = 0; i < c->batch.count; i++) {
+			if (n == c->n)
+				return SAME;
+			if (side_begin(s, &c->batch, i, 1))
+				return fail(s->err);
+			if (side_execute(s, &c->batch, i, &o)) {
+				tell_differs("%s", s->err);
+				return DIFFERS;
+			}
+			name_operation(c, i);
+			differs = tell_difference(c->what, &c->outcomes[n++], &o);
+			outcome_free(&o);
+			if (differs)
+				return DIFFERS;
+		}
+	}
+	return more ? FAILED : SAME;
+}
+
+static int check(struct check *c, const char *path)
+{
+	const struct timespec later = { LATER / NSEC_PER_SEC, LATER % NSEC_PER_SEC };
+	int rc = open_file(c, path), first;
+
+	if (rc)
+		return rc;
+	if (side_open(&c->first))
+		return fail(c->first.err);
+	if (side_open(&c->second))
+		return fail(c->second.err);
+	rc = load_state(c, path);
+	if (rc)
+		return rc;
+	first = run_first(c);
+	if (first == FAILED)
+		return first;
+	c->file.at = 0;
+	nanosleep(&later, NULL);
+	rc = run_second(c);
+	if (!rc && first)
+		tell_differs("%s", c->first.err);
+	else if (!rc)
+		tell_same(c->n, c->batches);
+	return rc ?: first;
+}
+
+/* ---- the command line ------------------------------------------------------------------------- */
+
+static int bad_usage(const char *what, const char *value)
+{
+	complain("%s%s%s; try pbft-service-check --help", what, value ? ": " : "", value ?: "");
+	return FAILED;
+}
+
+/* Return -1 to go on, or the exit status. */
+static int parse(struct pbft_run_opts *o, int argc, char **argv)
+{
+	static const struct option options[] = {
+		PBFT_SERVICE_OPTIONS,
+		{ "json", no_argument, NULL, 'J' },
+		{ "help", no_argument, NULL, 'h' },
+		{ "version", no_argument, NULL, 'V' },
+		{ }
+	};
+	const char *wrong;
+	int opt;
+
+	find_json(argc, argv, "h", options, 'J');
+	while ((opt = getopt_long(argc, argv, "h", options, NULL)) != -1) {
+		if (opt == 'J')
+			continue;
+		if (opt == 'h') {
+			fputs(usage, stdout);
+			return SAME;
+		}
+		if (opt == 'V') {
+			pbft_print_version("pbft-service-check");
+			return SAME;
+		}
+		wrong = opt == '?' ? "an option is unknown or lacks its value" :
+				     pbft_service_option(o, opt, optarg);
+		if (wrong)
+			return bad_usage(wrong, opt == '?' ? NULL : optarg);
+	}
+	if (argc - optind != 2)
+		return bad_usage("a service and a file are needed", NULL);
+	if (!pbft_is_command(argv[optind]))
+		return bad_usage("a service is exec:COMMAND or a path such as ./counter.so", argv[optind]);
+	o->service = argv[optind];
+	return -1;
+}
+
+int main(int argc, char **argv)
+{
+	static struct check c;
+	int rc;
+	u32 i;
+
+	speaker = "pbft-service-check";
+	pbft_output_begin();
+	signal(SIGPIPE, SIG_IGN);
+	c.first.opts = PBFT_RUN_DEFAULTS;
+	rc = parse(&c.first.opts, argc, argv);
+	if (rc < 0) {
+		c.second.opts = c.first.opts;
+		c.second.opts.strange = true;
+		progress_begin("executing");
+		rc = check(&c, argv[optind + 1]);
+	}
+	side_close(&c.first);
+	side_close(&c.second);
+	pbft_recorded_close(&c.file);
+	for (i = 0; i < c.n; i++)
+		outcome_free(&c.outcomes[i]);
+	free(c.outcomes);
+	return output_complete() ? rc : FAILED;
+}

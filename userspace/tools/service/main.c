@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbft-service: a service in C, behind the protocol that pbftd speaks with services. */
+#include <dlfcn.h>
+#include <err.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include "frames.h"
+#include "lib/cli/output.h"
+#include "lib/cli/version.h"
+
+#define BATCH_HEAD	17	/* letter, number, time */
+#define REQUEST_HEAD	8	/* client, length */
+#define STACK_FILLED	(1u << 16)
+
+/* What the operation was given: it ends with it. */
+struct given {
+	struct given *next;
+	uint8_t data[];
+};
+
+struct running {
+	struct pbft_op op;
+	uint64_t time;
+	uint32_t client;
+	bool refused;
+	struct given *given;
+	uint8_t *result;	/* keeps its room */
+	size_t len, room;
+};
+
+static const struct pbft_service *service;
+
+/* ---- what an operation may call --------------------------------------------------- */
+
+static struct running *to_running(struct pbft_op *op)
+{
+	return (struct running *)op;	/* its first member */
+}
+
+static struct pbft_bytes give(struct running *r, const void *data, size_t len)
+{
+	struct given *g = need(malloc(sizeof(*g) + len + 1));
+	const struct pbft_bytes b = { g->data, len };
+
+	memcpy(g->data, data, len);
+	g->data[len] = 0;
+	g->next = r->given;
+	r->given = g;
+	return b;
+}
+
+/* Whether there is an answer, and how it goes on after the byte that says so. */
+static int answer(struct running *r, struct pbft_bytes *rest)
+{
+	uint32_t len;
+	uint8_t *frame = frame_take(&len);
+
+	if (!frame)
+		exit(0);
+	if (len < 2 || frame[0] != 'V')
+		errx(1, "pbftd has sent what is no answer");
+	*rest = frame[1] ? give(r, frame + 2, len - 2) : (struct pbft_bytes){ "", 0 };
+	len = frame[1];
+	free(frame);
+	return len;
+}
+
+static int op_get(struct pbft_op *op, struct pbft_bytes key, struct pbft_bytes *value)
+{
+	frame_begin('g', key.len);
+	frame_add(key.data, key.len);
+	return answer(to_running(op), value);
+}
+
+static int op_next(struct pbft_op *op, struct pbft_bytes prefix, struct pbft_bytes *key,
+		   struct pbft_bytes *value)
+{
+	struct running *r = to_running(op);
+	struct pbft_bytes pair;
+	const uint8_t *p;
+	uint32_t klen;
+
+	frame_begin('n', 4 + prefix.len + key->len);
+	frame_string(prefix);
+	frame_add(key->data, key->len);
+	if (!answer(r, &pair)) {
+		*key = *value = pair;
+		return 0;
+	}
+	p = pair.data;
+	klen = pair.len < 4 ? 0 : get_le32(p);
+	if (!klen || klen > pair.len - 4)
+		errx(1, "pbftd has sent what is no answer");
+	*key = give(r, p + 4, klen);
+	*value = (struct pbft_bytes){ p + 4 + klen, pair.len - 4 - klen };
+	return 1;
+}
+
+static void op_put(struct pbft_op *op, struct pbft_bytes key, struct pbft_bytes value)
+{
+	frame_begin('p', 4 + key.len + value.len);
+	frame_string(key);
+	frame_add(value.data, value.len);
+}
+
+static void op_remove(struct pbft_op *op, struct pbft_bytes key)
+{
+	frame_begin('d', key.len);
+	frame_add(key.data, key.len);
+}
+
+static void op_reply(struct pbft_op *op, struct pbft_bytes data)
+{
+	struct running *r = to_running(op);
+
+	if (r->refused)
+		return;
+	if (data.len > r->room - r->len) {
+		r->room = 2 * r->room + data.len;
+		r->result = need(realloc(r->result, r->room));
+	}
+	if (data.len)
+		memcpy(r->result + r->len, data.data, data.len);
+	r->len += data.len;
+}
+
+static int op_refuse(struct pbft_op *op, const char *why)
+{
+	struct running *r = to_running(op);
+
+	if (!r->refused) {
+		r->len = 0;
+		op_reply(op, pbft_text(why));
+		r->refused = true;
+	}
+	return 1;
+}
+
+static uint64_t op_time(struct pbft_op *op)
+{
+	return to_running(op)->time;
+}
+
+static uint32_t op_client(struct pbft_op *op)
+{
+	return to_running(op)->client;
+}
+
+static int op_open_key(struct pbft_op *op, struct pbft_bytes *key)
+{
+	frame_begin('k', 0);
+	return answer(to_running(op), key);
+}
+
+static const struct pbft_service_calls calls = {
+	.size = sizeof(calls),
+	.get = op_get,
+	.next = op_next,
+	.put = op_put,
+	.remove = op_remove,
+	.reply = op_reply,
+	.refuse = op_refuse,
+	.time = op_time,
+	.client = op_client,
+	.open_key = op_open_key,
+};
+
+/* ---- batches ------------------------------------------------------------------------- */
+
+/*
+ * pbft-service-check looks for bytes that were never set. On the heap the C library gives them
+ * other values for it, and here the stack gets them.
+ */
+static __attribute__((noinline)) void fill_stack(void)
+{
+	const char *value = getenv("MALLOC_PERTURB_");
+	char room[STACK_FILLED];
+
+	if (!value)
+		return;
+	memset(room, atoi(value), sizeof(room));
+	asm volatile("" : : "r"(room) : "memory");
+}
+
+static void execute(struct running *r, const uint8_t *request, uint32_t len)
+{
+	const struct pbft_bytes given = give(r, request, len);
+	struct given *g;
+	uint8_t status;
+	int ret;
+
+	r->refused = false;
+	r->len = 0;
+	fill_stack();
+	ret = service->execute(&r->op, given);
+	if (ret != 0 && ret != 1)
+		errx(1, "%s: execute() has returned %d", service->name, ret);
+	status = ret || r->refused;
+	frame_begin('=', 1 + r->len);
+	frame_add(&status, 1);
+	frame_add(r->result, r->len);
+	while ((g = r->given)) {
+		r->given = g->next;
+		free(g);
+	}
+}
+
+static void execute_batch(struct running *r, const uint8_t *frame, uint32_t size)
+{
+	uint32_t at = BATCH_HEAD, len;
+
+	if (size < BATCH_HEAD || frame[0] != 'B')
+		errx(1, "pbftd has sent what is no batch");
+	r->time = get_le64(frame + 9);
+	while (at < size) {
+		len = size - at < REQUEST_HEAD ? size : get_le32(frame + at + 4);
+		if (len > size - at - REQUEST_HEAD)
+			errx(1, "pbftd has sent what is no batch");
+		r->client = get_le32(frame + at);
+		execute(r, frame + at + REQUEST_HEAD, len);
+		at += REQUEST_HEAD + len;
+	}
+}
+
+static void load(const char *path)
+{
+	void *program = dlopen(path, RTLD_NOW | RTLD_LOCAL);
+
+	if (!program)
+		errx(1, "%s", dlerror());
+	service = dlsym(program, "pbft_service");
+	if (!service)
+		errx(1, "%s: it does not define pbft_service (pbft/service.h)", path);
+	if (service->size < sizeof(*service) || !service->name || !service->execute)
+		errx(1, "%s: pbft_service lacks its size, name or function", path);
+}
+
+static void hello(void)
+{
+	const uint8_t version[] = { PROTOCOL, 0, 0, 0 };
+	const size_t len = strlen(service->name);
+	uint8_t *frame;
+	uint32_t size;
+
+	frame = frame_take(&size);
+	if (!frame)
+		exit(0);
+	if (size < 5 || frame[0] != 'H')
+		errx(1, "standard input is not from pbftd");
+	free(frame);
+	frame_begin('h', sizeof(version) + len);
+	frame_add(version, sizeof(version));
+	frame_add(service->name, len);
+}
+
+static int output_status(void)
+{
+	errno = pbft_output_end();
+	if (errno)
+		warn("standard output");
+	return !!pbft_output_end();
+}
+
+int main(int argc, char **argv)
+{
+	struct running r = { .op.calls = &calls };
+	uint8_t *frame;
+	uint32_t len;
+
+	pbft_output_begin();
+	if (argc == 2 && !strcmp(argv[1], "--version")) {
+		pbft_print_version("pbft-service");
+		return output_status();
+	}
+	if (argc == 2 && (!strcmp(argv[1], "--help") || !strcmp(argv[1], "-h"))) {
+		puts("usage: pbft-service FILE.so\n"
+		     "\n"
+		     "Execute operations by a service in C. pbftd starts this program:\n"
+		     "pbftd --service ./FILE.so. See Documentation/services.rst.\n"
+		     "\n"
+		     "  -h, --help\n"
+		     "      --version");
+		return output_status();
+	}
+	if (argc != 2 || argv[1][0] == '-')
+		errx(2, "one argument is needed: a service, FILE.so");
+	if (isatty(STDIN_FILENO))
+		errx(2, "pbftd starts this program: pbftd --service %s", argv[1]);
+	frames_begin();
+	load(argv[1]);
+	hello();
+	while ((frame = frame_take(&len))) {
+		execute_batch(&r, frame, len);
+		free(frame);
+	}
+	free(r.result);
+	return 0;
+}
