@@ -11,6 +11,7 @@
 #   python      flake8 and mypy on Python, but for what is older than this check
 #   lua         luacheck on the dissector
 #   floors      the files of the core call only those above them (kmod/core/internal.h)
+#   layers      each source directory uses only those below it (scripts/layers.txt)
 #   netlink     the module accepts what its netlink specification says
 #   mutants     the bugs for the core can still be planted (selftests/mutants)
 #
@@ -49,7 +50,7 @@ program_ignore=$program_ignore,COMPLEX_MACRO,QUOTED_WHITESPACE_BEFORE_NEWLINE,MI
 
 usage()
 {
-	sed -n '3,18s/^# \{0,1\}//p' "$0"
+	sed -n '3,19s/^# \{0,1\}//p' "$0"
 }
 
 result()	# STATUS NAME LOG
@@ -253,6 +254,12 @@ floors()
 	result $? 'floors: the core calls in one direction' "$out/floors.log"
 }
 
+layers()
+{
+	scripts/layers.py >"$out/layers.log" 2>&1
+	result $? 'layers: each directory uses only those below it' "$out/layers.log"
+}
+
 netlink()
 {
 	scripts/netlink-policy.py --check >"$out/netlink.log" 2>&1
@@ -286,10 +293,10 @@ fi
 linux=$(scripts/kernels/build.sh --source) || exit 1
 linux=$(cd "$linux" && pwd)
 [ "${1-}" != -h ] || { usage; exit 0; }
-for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python lua floors netlink mutants}; do
+for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python lua floors layers netlink mutants}; do
 	case $check in
 	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | python | lua | floors | netlink | mutants | \
-		style_kernel | style_programs | style_tests)
+		layers | style_kernel | style_programs | style_tests)
 		$check ;;
 	*) usage >&2; exit 2 ;;
 	esac

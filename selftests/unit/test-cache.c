@@ -112,7 +112,7 @@ static struct pbft_read question(u32 i)
 
 	if (i < KEYS) {
 		op.len = pbft_kv_get(op.b, PBFT_OP_MAX, &key, 1);
-	} else if (i == KEYS || st->service == &pbft_service_kv) {
+	} else if (i == KEYS || pbft_store_is_kv(st)) {
 		op.len = pbft_kv_list(op.b, PBFT_OP_MAX, "", 0, NULL, 0, KEYS);
 	} else {
 		test_op_begin(&op, 0, NULL, 0);

@@ -11,13 +11,6 @@
 
 /* ---- results ------------------------------------------------------------------ */
 
-void pbft_store_results_free(struct pbft_store_results *res)
-{
-	free(res->buf);
-	free(res->r);
-	memset(res, 0, sizeof(*res));
-}
-
 /* Room for one more result of any size; its bytes go to buf + len. */
 static int results_room(struct pbft_store_results *res)
 {
@@ -57,11 +50,12 @@ static void results_add(struct pbft_store_results *res, u8 status, u32 len)
 /* One operation of a service that may refuse it after it has written. */
 static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
 {
+	const struct pbft_service_ops *s = pbft_service_of(st);
 	struct pbft_op_start start;
 	int err;
 
 	pbft_store_op_begin(st, &start);
-	err = op->open_key ? pbft_store_open_execute(op) : st->service->execute(st->service, op);
+	err = op->open_key ? pbft_store_open_execute(op) : s->execute(s, op);
 	if (err == PBFT_SERVICE_FAILED || (!err && op->status != PBFT_ST_OK))
 		err = pbft_store_op_undo(st, &start) ?: err;
 	pbft_store_op_end(st, &start);
@@ -90,6 +84,8 @@ static const char *const refusals[] = {
 static int execute(struct pbft_store *st, struct pbft_op *op, enum taker taker,
 		   struct pbft_store_results *res)
 {
+	const struct pbft_service_ops *s = pbft_service_of(st);
+
 	op->st = st;
 	op->result = (struct pbft_kv_writer){ res->buf + res->len, PBFT_OP_MAX, 0 };
 	if (taker == MEMBERS)
@@ -100,104 +96,7 @@ static int execute(struct pbft_store *st, struct pbft_op *op, enum taker taker,
 		pbft_op_refuse(op, refusals[taker]);
 		return 0;
 	}
-	return st->service->refuses || op->open_key ? execute_or_undo(st, op) :
-						      st->service->execute(st->service, op);
-}
-
-/* ---- sessions ------------------------------------------------------------------- */
-
-/*
- * What the client's page lacks is found at the next checkpoint, and comes from the others.
- * Until then our answers to this client are those of a faulty replica.
- */
-void pbft_store_session_damaged(struct pbft_store *st, u32 client)
-{
-	u8 key[4];
-
-	pbft_be32(key, client);
-	__set_bit(pbft_tree_page_of(PBFT_SPACE_SESSION, key, sizeof(key)), st->dirty);
-}
-
-int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known)
-{
-	const struct pbft_session_rec *rec;
-	u8 key[4];
-	MDB_val v;
-	int err;
-
-	pbft_be32(key, client);
-	memset(s, 0, sizeof(*s));
-	err = pbft_store_get(st, st->txn, st->session, key, sizeof(key), &v);
-	*known = !err;
-	if (err)
-		return err == -ENOENT ? 0 : err;
-	rec = v.mv_data;
-	if (v.mv_size != sizeof(*rec)) {
-		pbft_store_session_damaged(st, client);
-		return 0;
-	}
-	s->session = le64_to_cpu(rec->session);
-	s->next = le64_to_cpu(rec->next);
-	return 0;
-}
-
-int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft_session *s,
-			    bool known)
-{
-	struct pbft_session_rec rec = {
-		.session = cpu_to_le64(s->session),
-		.next = cpu_to_le64(s->next),
-	};
-	struct pbft_leaf_key lk;
-	u8 key[4];
-	u32 page;
-	int err = 0;
-
-	pbft_be32(key, client);
-	page = pbft_tree_page_of(PBFT_SPACE_SESSION, key, sizeof(key));
-	__set_bit(page, st->dirty);
-	if (!known) {
-		pbft_leaf_key(&lk, page, key, sizeof(key));
-		err = pbft_store_put(st, st->leaf, lk.b, lk.len, "", 0);
-	}
-	return err ?: pbft_store_put(st, st->session, key, sizeof(key), &rec,
-				     sizeof(rec));
-}
-
-/* A new session: what the old one would still have been told is forgotten. */
-int pbft_store_drop_replies(struct pbft_store *st, u32 client)
-{
-	u8 key[5];
-	u64 t;
-	int err = 0;
-
-	for (t = 0; !err && t < PBFT_CLIENT_WINDOW; t++) {
-		pbft_reply_key(key, client, t);
-		err = pbft_store_del(st, st->reply, key, sizeof(key));
-	}
-	return err;
-}
-
-int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
-			  u32 len)
-{
-	MDB_val v = { sizeof(struct pbft_reply_rec) + len, NULL };
-	struct pbft_reply_rec *rec;
-	struct pbft_digest digest;
-	u8 key[5];
-	int err;
-
-	pbft_reply_key(key, client, t);
-	err = pbft_store_reserve(st, st->reply, key, sizeof(key), &v);
-	if (err)
-		return err;
-	rec = v.mv_data;
-	rec->t = cpu_to_le64(t);
-	rec->status = cpu_to_le32(status);
-	pbft_value_digest(&digest, data, len);
-	memcpy(rec->digest, digest.b, sizeof(rec->digest));
-	memcpy(rec->data, data, len);
-	return 0;
+	return s->refuses || op->open_key ? execute_or_undo(st, op) : s->execute(s, op);
 }
 
 /* 1: it is in @res; 0: it is missing; -errno. */
@@ -373,7 +272,7 @@ static void find_fault(struct pbft_store *st, const struct pbft_log_head *head,
 		       const struct pbft_store_req *reqs, u32 count, const struct plan *plan, u32 i,
 		       struct pbft_store_results *res)
 {
-	const struct pbft_service_ops *s = st->service;
+	const struct pbft_service_ops *s = pbft_service_of(st);
 	char first[PBFT_ERR_MAX];
 	int err = s->again(s);
 
@@ -393,7 +292,7 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 			 const struct pbft_store_req *reqs, u32 count,
 			 struct pbft_store_results *res)
 {
-	const struct pbft_service_ops *s = st->service;
+	const struct pbft_service_ops *s = pbft_service_of(st);
 	struct plan plan;
 	int err = 0;
 	u32 i;
@@ -438,6 +337,28 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 	return err;
 }
 
+int pbft_store_try(struct pbft_store *st, const struct pbft_log_head *head,
+		   const struct pbft_store_req *reqs, u32 count,
+		   struct pbft_store_results *res)
+{
+	struct pbft_log_head before;
+	u64 used;
+	int err = pbft_store_keep(st);
+
+	if (err)
+		return err;
+	before = st->head;
+	used = st->used;
+	pbft_undo_hold(st);
+	err = pbft_store_apply(st, head, reqs, count, res);
+	if (err)
+		return err;
+	st->tried.head = before;
+	st->tried.used = used;
+	st->tried.where = PBFT_TRIED_IN;
+	return 0;
+}
+
 /* ---- without an order ------------------------------------------------------------- */
 
 static int stored_result(struct pbft_store *st, const struct pbft_read *read,
@@ -480,7 +401,7 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 	*since = 0;
 	if (read->owed)
 		return stored_result(st, read, res);
-	if (!st->service->reads || !pbft_epoch_reads(pbft_store_end(st), st->head.seq) ||
+	if (!pbft_service_of(st)->reads || !pbft_epoch_reads(pbft_store_end(st), st->head.seq) ||
 	    !may_read(st, read))
 		return 0;
 	err = execute(st, &op, SERVICE, res);

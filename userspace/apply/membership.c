@@ -113,7 +113,7 @@ int pbft_store_for_members(struct pbft_store *st, const void *op, u32 len)
 
 	if (!pbft_is_members_op(op, len))
 		return 0;
-	if (st->members.now || st->service != &pbft_service_kv)
+	if (st->members.now || !pbft_store_is_kv(st))
 		return 1;
 	ret = pbft_members_founds(st->opts.file, op, len);
 	return ret < 0 ? no_memory(st) : ret;

@@ -30,7 +30,7 @@ static u64 mix(u64 sum, const void *data, u32 len)
 
 void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const struct pbft_digest *value)
 {
-	if (!op->st->service->refuses)
+	if (!pbft_service_of(op->st)->refuses)
 		return;
 	op->sum = mix(op->sum, key, klen);
 	op->sum = value ? mix(op->sum, value->b, sizeof(value->b)) : ~op->sum;
@@ -50,7 +50,7 @@ void pbft_trace_operation(struct pbft_store *st, u64 seq, const struct pbft_op *
 	struct pbft_digest digest;
 	struct pbft_traced *e;
 
-	if (!st->service->refuses)
+	if (!pbft_service_of(st)->refuses)
 		return;
 	if (!st->traces)
 		st->traces = calloc(1, sizeof(*st->traces));

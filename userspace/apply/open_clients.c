@@ -186,7 +186,7 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 int pbft_store_open_execute(struct pbft_op *op)
 {
 	struct pbft_store *st = op->st;
-	const struct pbft_service_ops *s = st->service;
+	const struct pbft_service_ops *s = pbft_service_of(st);
 	const bool refused = st->refused;
 	const u64 limit = st->limit;
 	int err;

@@ -20,7 +20,6 @@
 struct pbft_recent {
 	u64 seq;		/* the table is right for the state after this batch */
 	u64 changed[PLACES + 1];
-	struct pbft_store_results result;
 	struct pbft_topics looked_at;	/* by the last read */
 	u16 looked[PBFT_TOPICS_MAX];
 	bool all_changed;	/* this and the next two: since pbft_recent_changes() */
@@ -140,16 +139,16 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 	if (r->seq != st->head.seq)
 		begin(r, st->head.seq);
 	r->looked_at = (struct pbft_topics){ .topic = r->looked };
-	r->result.count = 0;
-	r->result.len = 0;
-	ret = pbft_store_peek(st, read, &r->result, from);
+	st->read_result.count = 0;
+	st->read_result.len = 0;
+	ret = pbft_store_peek(st, read, &st->read_result, from);
 	if (ret <= 0) {
 		r->looked_at.count = 0;
 		return ret;
 	}
-	res->status = r->result.r[0].status;
-	res->len = r->result.r[0].len;
-	res->data = r->result.buf;
+	res->status = st->read_result.r[0].status;
+	res->len = st->read_result.r[0].len;
+	res->data = st->read_result.buf;
 	if (read->op_len + res->len > PBFT_CACHE_ENTRY_MAX)
 		r->looked_at.count = 0;
 	return 1;
@@ -161,13 +160,4 @@ const struct pbft_topics *pbft_recent_topics(const struct pbft_store *st)
 	const struct pbft_topics *topics = &st->recent->looked_at;
 
 	return topics->count && !pbft_store_end(st) ? topics : NULL;
-}
-
-void pbft_recent_free(struct pbft_store *st)
-{
-	if (!st->recent)
-		return;
-	pbft_store_results_free(&st->recent->result);
-	free(st->recent);
-	st->recent = NULL;
 }

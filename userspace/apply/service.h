@@ -12,10 +12,7 @@
 
 #include <errno.h>
 #include "lib/ops/kv.h"
-#include "store/store.h"
-
-#define PBFT_SERVICE_NAME_MAX	15
-#define PBFT_OP_WRITES_MAX	(1u << 20)	/* bytes, with what they replace */
+#include "store/service_ops.h"
 
 /* An operation under way. */
 struct pbft_op {
@@ -42,32 +39,15 @@ static inline void pbft_op_refuse(struct pbft_op *op, const char *why)
 	memcpy(op->result.out, why, op->result.len);
 }
 
-struct pbft_service_ops {
-	const char *name;	/* 1 to 15 of a-z, 0-9 and '-' */
-	bool refuses;		/* after it has written: with APP_ERROR, nothing of that stays */
-	bool reads;		/* it answers operations that were sent as reads, alike for all clients */
-	bool confines;		/* an open client has the key-value store, and only its own keys there */
-	/*
-	 * Optional: these will be executed next, in this order. Functions return 0 or -errno
-	 * with st->err: the replica cannot go on.
-	 */
-	int (*begin)(const struct pbft_service_ops *s, struct pbft_store *st,
-		     const struct pbft_log_head *head, const struct pbft_store_req *const *reqs,
-		     u32 count);
-	int (*execute)(const struct pbft_service_ops *s, struct pbft_op *op);
-	/*
-	 * Optional, for one that may fail by itself: execute() then returns PBFT_SERVICE_FAILED.
-	 * Begin anew, to find out by itself which operation it was. 0 or -errno.
-	 */
-	int (*again)(const struct pbft_service_ops *s);
-	/* Required with again(): is the last failure one that more time or memory would not avoid? */
-	bool (*crashed)(const struct pbft_service_ops *s);
-};
-
 #define PBFT_SERVICE_FAILED	(-EREMOTEIO)
 
 /* The key-value store (service_kv.c). */
 extern const struct pbft_service_ops pbft_service_kv;
+
+static inline const struct pbft_service_ops *pbft_service_of(const struct pbft_store *st)
+{
+	return st->service ?: &pbft_service_kv;
+}
 
 /* One that is part of pbftd, or NULL (service_list.c). */
 const struct pbft_service_ops *pbft_service_named(const char *name);

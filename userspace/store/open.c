@@ -9,7 +9,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "apply/service.h"
+#include "service_ops.h"
 #include "install.h"
 
 #define FORMAT_MAGIC	"PBFTKVDB"
@@ -384,7 +384,7 @@ static int open_dbis(struct pbft_store *st, bool create)
 
 static int write_identity(struct pbft_store *st)
 {
-	const bool kv = st->service == &pbft_service_kv;
+	const bool kv = pbft_store_is_kv(st);
 	struct id_rec rec = {
 		.magic = FORMAT_MAGIC,
 		.version = cpu_to_le32(kv ? FORMAT_KV : FORMAT_SERVICE),
@@ -591,7 +591,8 @@ static void free_store(struct pbft_store *st)
 	pbft_store_abort(st);
 	free(st->undo.buf);
 	free(st->tried.way.buf);
-	pbft_recent_free(st);
+	free(st->recent);
+	pbft_store_results_free(&st->read_result);
 	free(st->skipped);
 	pbft_members_free(&st->members);
 	free(st->traces);
@@ -614,7 +615,7 @@ int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 		return -ENOMEM;
 	}
 	st->opts = *opts;
-	st->service = opts->service ?: &pbft_service_kv;
+	st->service = opts->service;
 	st->lock_fd = -1;
 	if (!st->opts.map_size)
 		st->opts.map_size = PBFT_STORE_MAP_DEFAULT;

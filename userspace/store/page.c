@@ -16,6 +16,21 @@
 #define LABEL_SESSION	"pbft state session v1"
 #define MAX_KEY		511	/* that LMDB has, be it damaged */
 
+void pbft_value_digest(struct pbft_digest *out, const void *data, u32 len)
+{
+	static const char label[] = "pbft state value v1";
+	const struct pbft_iov iov[] = { { label, sizeof(label) - 1 }, { data, len } };
+
+	pbft_hash(out, iov, ARRAY_SIZE(iov));
+}
+
+void pbft_leaf_key(struct pbft_leaf_key *k, u32 page, const void *key, u32 klen)
+{
+	pbft_be16(k->b, page);
+	memcpy(k->b + 2, key, klen);
+	k->len = 2 + klen;
+}
+
 struct reply_head {
 	__le64 t;
 	__le32 status;

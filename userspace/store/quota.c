@@ -6,7 +6,7 @@
  * address space than the limit, and the limit is what is met first.
  */
 #include <errno.h>
-#include "apply/service.h"
+#include "service_ops.h"
 
 static u64 entry_size(u32 klen, u32 vlen)
 {
@@ -55,7 +55,7 @@ int pbft_store_give_room(struct pbft_store *st, const u8 *key, u32 klen)
 /* An entry of the key-value store is shorter than its operation. Other services write freely. */
 u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit)
 {
-	const u64 most = st->service == &pbft_service_kv ?
+	const u64 most = pbft_store_is_kv(st) ?
 			 batch_limit : (u64)PBFT_BATCH_MAX * PBFT_OP_WRITES_MAX;
 
 	if (!batch_limit || st->used > st->limit)

@@ -99,28 +99,6 @@ static int leave(struct pbft_store *st, struct pbft_changes *way)
 
 /* ---- the batch ------------------------------------------------------------------- */
 
-int pbft_store_try(struct pbft_store *st, const struct pbft_log_head *head,
-		   const struct pbft_store_req *reqs, u32 count,
-		   struct pbft_store_results *res)
-{
-	struct pbft_log_head before;
-	u64 used;
-	int err = pbft_store_keep(st);
-
-	if (err)
-		return err;
-	before = st->head;
-	used = st->used;
-	pbft_undo_hold(st);
-	err = pbft_store_apply(st, head, reqs, count, res);
-	if (err)
-		return err;
-	st->tried.head = before;
-	st->tried.used = used;
-	st->tried.where = PBFT_TRIED_IN;
-	return 0;
-}
-
 int pbft_store_set_aside(struct pbft_store *st)
 {
 	int err;

@@ -5,7 +5,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "apply/service.h"
+#include "service_ops.h"
 #include "state_record.h"
 
 #define NAME	"service"	/* the record in the meta data */
@@ -19,10 +19,10 @@
 int pbft_store_name(struct pbft_store *st)
 {
 	const struct pbft_session s = { .session = 1, .next = 2 };
-	const char *name = st->service->name;
+	const char *name = pbft_store_service_name(st);
 	const size_t len = strlen(name);
 
-	if (st->service == &pbft_service_kv)
+	if (pbft_store_is_kv(st))
 		return 0;
 	return pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, name, len) ?:
 	       pbft_store_save_session(st, MARK, &s, false) ?:
@@ -31,8 +31,8 @@ int pbft_store_name(struct pbft_store *st)
 
 static bool ours(const struct pbft_store *st, const MDB_val *name)
 {
-	return name->mv_size == strlen(st->service->name) &&
-	       !memcmp(name->mv_data, st->service->name, name->mv_size);
+	return name->mv_size == strlen(pbft_store_service_name(st)) &&
+	       !memcmp(name->mv_data, pbft_store_service_name(st), name->mv_size);
 }
 
 int pbft_store_check_name(struct pbft_store *st, bool named)
@@ -50,7 +50,7 @@ int pbft_store_check_name(struct pbft_store *st, bool named)
 		return 0;
 	snprintf(st->err, sizeof(st->err),
 		 "%s: the database belongs to the service %.*s, not to %s", st->opts.dir,
-		 (int)name.mv_size, (const char *)name.mv_data, st->service->name);
+		 (int)name.mv_size, (const char *)name.mv_data, pbft_store_service_name(st));
 	return -EINVAL;
 }
 
@@ -74,6 +74,6 @@ int pbft_store_check_state(struct pbft_store *st)
 		return 0;
 	snprintf(st->err, sizeof(st->err),
 		 "%s: the other replicas have the service %.*s, and this one %s", st->opts.dir,
-		 (int)name.mv_size, (const char *)name.mv_data, st->service->name);
+		 (int)name.mv_size, (const char *)name.mv_data, pbft_store_service_name(st));
 	return -EINVAL;
 }

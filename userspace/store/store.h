@@ -128,6 +128,18 @@ struct pbft_tried {
 	struct pbft_changes way;
 };
 
+/* Results of one or more batches, kept until they are committed. */
+struct pbft_store_results {
+	u8 *buf;
+	size_t len, cap;
+	struct pbft_store_result {
+		u8 status;	/* enum pbft_reply_status */
+		u32 len;
+		size_t off;	/* in buf */
+	} *r;
+	u32 count, room;
+};
+
 struct pbft_store {
 	MDB_env *env;
 	MDB_dbi meta, kv, leaf, session, reply, tree_db, stage;
@@ -136,7 +148,7 @@ struct pbft_store {
 	MDB_txn *txn;			/* the open write transaction, or NULL */
 	int lock_fd;
 	struct pbft_store_opts opts;
-	const struct pbft_service_ops *service;
+	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	struct pbft_log_head head;	/* what is in txn included */
 	struct pbft_tree tree;		/* right where not dirty */
 	DECLARE_BITMAP(dirty, PBFT_TREE_PAGES);
@@ -148,6 +160,7 @@ struct pbft_store {
 	u32 n_snapshots;
 	struct pbft_snapshot *snapshots[PBFT_SNAPSHOTS_MAX];	/* by seq, ascending */
 	struct pbft_recent *recent;	/* what changed when; NULL: nobody reads */
+	struct pbft_store_results read_result;	/* of the last read */
 	struct pbft_skipped *skipped;	/* operations to refuse; NULL: not known yet */
 	u32 n_skipped;
 	struct pbft_members members;	/* as of pbft_store_members(), or the last batch */
@@ -206,18 +219,6 @@ struct pbft_store_req {
 	u64 session, t;
 	const void *op;
 	u32 op_len;
-};
-
-/* Results of one or more batches, kept until they are committed. */
-struct pbft_store_results {
-	u8 *buf;
-	size_t len, cap;
-	struct pbft_store_result {
-		u8 status;	/* enum pbft_reply_status */
-		u32 len;
-		size_t off;	/* in buf */
-	} *r;
-	u32 count, room;
 };
 
 void pbft_store_results_free(struct pbft_store_results *res);
@@ -663,7 +664,6 @@ void pbft_recent_batch(struct pbft_store *st);
 /* ... and during a read: the batch that has changed @key last; anything. */
 u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen);
 u64 pbft_recent_any(const struct pbft_store *st);
-void pbft_recent_free(struct pbft_store *st);
 
 /* Say what failed. Return -ENOSPC for a full map, -ENOMEM, else -EIO. */
 int pbft_store_fail(struct pbft_store *st, const char *what, int rc);

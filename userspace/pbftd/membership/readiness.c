@@ -26,7 +26,7 @@ int pbft_requirements_publish(struct pbft_papers *p, const struct pbft_store *st
 {
 	const struct pbft_log_head head = { .seq = st->used, .time = clock_ns(CLOCK_REALTIME) };
 	struct pbft_statement *s = pbft_statement_new(pbft_topic(p->cluster, PBFT_REQUIREMENTS),
-						      &head, &head.chain, st->service->name);
+						      &head, &head.chain, pbft_store_service_name(st));
 	int rc = s ? pbft_statement_sign(s, p->self->id, p->key) : -ENOMEM;
 
 	if (rc)
@@ -139,7 +139,7 @@ static int check_endpoints(const struct pbft_readiness *r, struct pbft_papers *p
 static void take_requirements(struct pbft_readiness *r, const struct pbft_statement *s,
 			      const struct pbft_cluster *c, const struct pbft_store *st)
 {
-	const bool other = strcmp(s->text, st->service->name);
+	const bool other = strcmp(s->text, pbft_store_service_name(st));
 	u64 signers;
 
 	if (pbft_statement_signers(s, c, &signers) || !signers)
@@ -167,7 +167,7 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_papers
 		return not_ready(p, "too few voters have told by TCP which service they run");
 	if (pbft_has_honest(v, r->other_service))
 		return not_ready(p, "the voters run the service %s, and this daemon runs %s: see --service",
-				 r->service, st->service->name);
+				 r->service, pbft_store_service_name(st));
 	if (!statvfs(st->opts.dir, &fs) && fs.f_blocks &&
 	    (u64)fs.f_bavail * fs.f_frsize + st->used < bytes)
 		return not_ready(p, "the state has %llu MB, and the disk of %.200s has %llu MB free",

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The records of client sessions and of the replies that are stored for them. */
+#include "store.h"
+
+void pbft_store_results_free(struct pbft_store_results *res)
+{
+	free(res->buf);
+	free(res->r);
+	memset(res, 0, sizeof(*res));
+}
+
+/*
+ * What the client's page lacks is found at the next checkpoint, and comes from the others.
+ * Until then our answers to this client are those of a faulty replica.
+ */
+void pbft_store_session_damaged(struct pbft_store *st, u32 client)
+{
+	u8 key[4];
+
+	pbft_be32(key, client);
+	__set_bit(pbft_tree_page_of(PBFT_SPACE_SESSION, key, sizeof(key)), st->dirty);
+}
+
+int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known)
+{
+	const struct pbft_session_rec *rec;
+	u8 key[4];
+	MDB_val v;
+	int err;
+
+	pbft_be32(key, client);
+	memset(s, 0, sizeof(*s));
+	err = pbft_store_get(st, st->txn, st->session, key, sizeof(key), &v);
+	*known = !err;
+	if (err)
+		return err == -ENOENT ? 0 : err;
+	rec = v.mv_data;
+	if (v.mv_size != sizeof(*rec)) {
+		pbft_store_session_damaged(st, client);
+		return 0;
+	}
+	s->session = le64_to_cpu(rec->session);
+	s->next = le64_to_cpu(rec->next);
+	return 0;
+}
+
+int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft_session *s,
+			    bool known)
+{
+	struct pbft_session_rec rec = {
+		.session = cpu_to_le64(s->session),
+		.next = cpu_to_le64(s->next),
+	};
+	struct pbft_leaf_key lk;
+	u8 key[4];
+	u32 page;
+	int err = 0;
+
+	pbft_be32(key, client);
+	page = pbft_tree_page_of(PBFT_SPACE_SESSION, key, sizeof(key));
+	__set_bit(page, st->dirty);
+	if (!known) {
+		pbft_leaf_key(&lk, page, key, sizeof(key));
+		err = pbft_store_put(st, st->leaf, lk.b, lk.len, "", 0);
+	}
+	return err ?: pbft_store_put(st, st->session, key, sizeof(key), &rec,
+				     sizeof(rec));
+}
+
+/* A new session: what the old one would still have been told is forgotten. */
+int pbft_store_drop_replies(struct pbft_store *st, u32 client)
+{
+	u8 key[5];
+	u64 t;
+	int err = 0;
+
+	for (t = 0; !err && t < PBFT_CLIENT_WINDOW; t++) {
+		pbft_reply_key(key, client, t);
+		err = pbft_store_del(st, st->reply, key, sizeof(key));
+	}
+	return err;
+}
+
+int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
+			  u32 len)
+{
+	MDB_val v = { sizeof(struct pbft_reply_rec) + len, NULL };
+	struct pbft_reply_rec *rec;
+	struct pbft_digest digest;
+	u8 key[5];
+	int err;
+
+	pbft_reply_key(key, client, t);
+	err = pbft_store_reserve(st, st->reply, key, sizeof(key), &v);
+	if (err)
+		return err;
+	rec = v.mv_data;
+	rec->t = cpu_to_le64(t);
+	rec->status = cpu_to_le32(status);
+	pbft_value_digest(&digest, data, len);
+	memcpy(rec->digest, digest.b, sizeof(rec->digest));
+	memcpy(rec->data, data, len);
+	return 0;
+}
