@@ -49,7 +49,7 @@ static void batch(struct pbft_members *m, struct pbft_log_head *head, const char
 		return;
 	say(m, line, len);
 	exact = memcpy(malloc(said_len), &said, said_len);
-	pbft_members_execute(m, first_file(), SPEAKER(line[1] & 7), head, exact, said_len, &result);
+	pbft_members_execute(m, first_file(), MEMBER_CLIENT(line[1] & 7), head, exact, said_len, &result);
 	fuzz_check(!result.code || !m->changed, "a refusal has changed something");
 	store(m);
 	free(exact);
@@ -57,12 +57,12 @@ static void batch(struct pbft_members *m, struct pbft_log_head *head, const char
 
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
-	const struct pbft_statement *s = pbft_statement_of(data, size, pbft_topic(first_file(), PBFT_CLOSING));
+	const struct pbft_cert *s = pbft_cert_of(data, size, pbft_topic(first_file(), PBFT_CERT_EPOCH));
 	const char *at = (const char *)data, *end = at + size;
 	struct pbft_log_head head = { .time = 1000000 * NSEC_PER_SEC };
 	struct pbft_members m = { .changed = true };
 
-	fuzz_check(!s || pbft_statement_verify(s, first_file()) <= 0, "a closing was forged");
+	fuzz_check(!s || pbft_cert_verify(s, first_file()) <= 0, "a closing was forged");
 	pbft_cluster_copy(&m.now, first_file(), NULL, 0);
 	for (u32 i = 0; i < BATCHES && at < end; i++) {
 		const char *stop = memchr(at, '\n', end - at) ?: end;

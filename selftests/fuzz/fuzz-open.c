@@ -3,7 +3,7 @@
 #include "db.h"
 #include "pbftd/open/frontend.h"
 
-static struct pbft_door door = { .lock = PTHREAD_MUTEX_INITIALIZER };
+static struct pbft_frontend frontend = { .lock = PTHREAD_MUTEX_INITIALIZER };
 static const u8 voter[32] = { 8 }, client[32] = { 16 };
 static struct pbft_voters voters;
 static struct pbft_mac_key secret;
@@ -55,8 +55,8 @@ static void knock(struct fuzz_in *in, struct talk *t, u32 request_len)
 	t->q.request_len = cpu_to_le16(request_len);
 	len = spoil(in, t, sizeof(t->q) + request_len, sizeof(*t));
 	bytes = exactly(t, len);
-	door.hall->share.paid_until = 0;
-	rc = pbft_door_answer(&door, bytes, len, 0, &a);
+	frontend.state->share.paid_until = 0;
+	rc = pbft_frontend_answer(&frontend, bytes, len, 0, &a);
 	free(bytes);
 	fuzz_check(rc <= (int)len, "%d of %u bytes are answered", rc, len);
 	if (rc <= 0 || memcmp(t->q.reply_key, usual.q.reply_key, sizeof(t->q.reply_key)))
@@ -86,21 +86,21 @@ static struct pbft_digest others(void)
 	return sum;
 }
 
-static struct pbft_open_allowances allowances(void)
+static struct pbft_open_relay_quotas relay_quotas(void)
 {
-	struct pbft_open_allowances a;
+	struct pbft_open_relay_quotas a;
 
-	fuzz_check(!pbft_store_allowances(st, &a), "%s", st->err);
+	fuzz_check(!pbft_store_relay_quotas(st, &a), "%s", st->err);
 	return a;
 }
 
 /* The bound begins, and voter 0 uses all but two of its allowance. */
-static void begin_allowances(void)
+static void begin_relay_quotas(void)
 {
-	const struct pbft_open_consent c = pbft_open_consent(0);
+	const struct pbft_open_refill_vote c = pbft_open_refill_vote(0);
 	struct pbft_store_req req = { PBFT_RELAYS + 1, 1, 1, &c, sizeof(c) };
 
-	for (u32 i = 0; i < PBFT_OPEN_ALLOWANCE - 1; i++) {
+	for (u32 i = 0; i < PBFT_OPEN_QUOTA - 1; i++) {
 		fuzz_check(!db_apply(st, &req, 1), "%s", st->err);
 		req = (struct pbft_store_req){ req.client, 1, req.t + 1, &usual.r, PBFT_OPEN_HEAD };
 	}
@@ -110,7 +110,7 @@ static void begin_allowances(void)
 static struct pbft_store_req relayed(struct fuzz_in *in, struct pbft_open_request *r, u64 session)
 {
 	const u8 how = fuzz_u8(in);
-	const struct pbft_open_consent c = pbft_open_consent(how >> 6);
+	const struct pbft_open_refill_vote c = pbft_open_refill_vote(how >> 6);
 	u32 len = sizeof(c);
 
 	if (how & 8)
@@ -121,9 +121,9 @@ static struct pbft_store_req relayed(struct fuzz_in *in, struct pbft_open_reques
 	return (struct pbft_store_req){ PBFT_RELAYS + (how % 8 + 1) % 6, session, 1, exactly(r, len), len };
 }
 
-static void check_allowances(const struct pbft_store_req *reqs, u32 count, u32 looked_at)
+static void check_relay_quotas(const struct pbft_store_req *reqs, u32 count, u32 looked_at)
 {
-	const struct pbft_open_allowances a = allowances();
+	const struct pbft_open_relay_quotas a = relay_quotas();
 	u32 requests[4] = { 0 };
 	u64 rest = 0;
 
@@ -152,14 +152,14 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	opts.voters = pbft_voters_init(&voters, &(struct pbft_config){ .n = 4, .f = 1 });
 	cluster.cfg.cluster = opts.cluster;
 	fuzz_check(!pbft_store_open(&st, &opts, err, sizeof(err)), "%s", err);
-	begin_allowances();
-	fuzz_check(!pbft_door_open(&door, &cluster, 0, voter) &&
-		   !pbft_hall_copy(door.hall, st, 0) && !pbft_pubkey(usual.q.reply_key, client) &&
+	begin_relay_quotas();
+	fuzz_check(!pbft_frontend_open(&frontend, &cluster, 0, voter) &&
+		   !pbft_frontend_copy(frontend.state, st, 0) && !pbft_pubkey(usual.q.reply_key, client) &&
 		   !pbft_open_secret(&secret, voter, usual.q.reply_key), "no door");
 	memcpy(usual.r.magic, PBFT_OPEN_MAGIC, sizeof(usual.r.magic));
 	usual.r.cluster = cpu_to_le64(opts.cluster);
-	usual.r.since = cpu_to_le64(door.hall->book.is.next);
-	usual.r.stamp = cpu_to_le64(door.hall->book.is.stamp[0]);
+	usual.r.since = cpu_to_le64(frontend.state->table.is.next);
+	usual.r.stamp = cpu_to_le64(frontend.state->table.is.stamp[0]);
 	usual.q.cluster = usual.r.cluster;
 	usual.q.since = usual.r.since;
 	return 0;
@@ -182,20 +182,20 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 		reqs[i] = relayed(&in, &talks[i].r, 2 + i);
 	}
 	fuzz_check(!pbft_store_try(st, &head, reqs, count, &res), "%s", st->err);
-	check_allowances(reqs, count, st->open_requests - looked_at);
+	check_relay_quotas(reqs, count, st->open_requests - looked_at);
 	after = others();
 	fuzz_check(pbft_digest_eq(&before, &after), "an open client has changed a key of others");
 	st->tried.where = PBFT_TRIED_NONE;
 	st->installs++;
-	fuzz_check(!pbft_hall_copy(door.hall, st, 0), "%s", st->err);
+	fuzz_check(!pbft_frontend_copy(frontend.state, st, 0), "%s", st->err);
 	st->tried.where = PBFT_TRIED_IN;
 	for (u32 i = 0; i < count; i++) {
 		knock(&in, &talks[i], reqs[i].op_len);
 		free((void *)reqs[i].op);
 	}
-	door.hall->head = door.hall->tail;
-	for (u32 i = 0; i < PBFT_DOOR_QUEUE; i++)
-		door.hall->queue[i].id = (struct pbft_digest){ 0 };
+	frontend.state->head = frontend.state->tail;
+	for (u32 i = 0; i < PBFT_FRONTEND_QUEUE; i++)
+		frontend.state->queue[i].id = (struct pbft_digest){ 0 };
 	fuzz_check(!pbft_store_take_back(st), "%s", st->err);
 	pbft_store_results_free(&res);
 	return 0;

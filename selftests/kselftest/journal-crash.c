@@ -167,8 +167,8 @@ static bool good(const struct crash *c, const struct verdict *v)
 	return !v->rc && (c->durable.rc || v->end >= c->durable.end);
 }
 
-static int complain(const struct crash *c, const struct disklog_entry *e,
-		    const struct verdict *v, const char *which)
+static int report_error(const struct crash *c, const struct disklog_entry *e,
+			const struct verdict *v, const char *which)
 {
 	fprintf(stderr, "journal-crash: power cut after entry %" PRIu64 ", %s: %s\n", e->index,
 		which, v->rc ? v->why : "records are missing that a flush had covered");
@@ -190,13 +190,13 @@ static int judge_all(struct crash *c, const struct disklog_entry *e)
 	v = judge_with(c);
 	c->most = v.end > c->most ? v.end : c->most;
 	if (!good(c, &v))
-		return complain(c, e, &v, "all there");
+		return report_error(c, e, &v, "all there");
 	for (k = 0; c->count && k < c->subsets; k++) {
 		for (i = 0; i < c->count; i++)
 			c->late[i].there = disklog_random(&c->random) & 1;
 		v = judge_with(c);
 		if (!good(c, &v))
-			return complain(c, e, &v, "sectors missing");
+			return report_error(c, e, &v, "sectors missing");
 	}
 	return 0;
 }
@@ -217,7 +217,7 @@ static int settle(struct crash *c, const struct disklog_entry *e)
 	c->count = 0;
 	c->flushes++;
 	if (c->durable.rc && (c->durable.rc != -ENODATA || !before.rc))
-		return complain(c, e, &c->durable, "flushed");
+		return report_error(c, e, &c->durable, "flushed");
 	return 0;
 }
 

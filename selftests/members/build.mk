@@ -14,7 +14,7 @@ unit-no-memory-src = $(addprefix selftests/members/,test-no-memory.c people.c) $
 unit-no-memory-lib = $(libpbft-client-lib)
 
 cut-pbftd-src = selftests/members/cut.c $(pbftd-src)
-cut-pbftd-lib = $(pbftd-lib) -Wl,--wrap=fsync,--wrap=pbft_papers_turn_key
+cut-pbftd-lib = $(pbftd-lib) -Wl,--wrap=fsync,--wrap=pbft_node_rotate_key
 
 .PHONY: check-upgrade
 check-upgrade:

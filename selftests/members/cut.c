@@ -6,7 +6,7 @@
 #include "pbftd/config/node_config.h"
 
 typeof(fsync) __real_fsync, __wrap_fsync;
-typeof(pbft_papers_turn_key) __real_pbft_papers_turn_key, __wrap_pbft_papers_turn_key;
+typeof(pbft_node_rotate_key) __real_pbft_node_rotate_key, __wrap_pbft_node_rotate_key;
 
 static void step(void)
 {
@@ -28,8 +28,8 @@ int __wrap_fsync(int fd)
 }
 
 /* The journal has begun anew. */
-int __wrap_pbft_papers_turn_key(struct pbft_papers *p)
+int __wrap_pbft_node_rotate_key(struct pbft_node_config *p)
 {
 	step();
-	return __real_pbft_papers_turn_key(p);
+	return __real_pbft_node_rotate_key(p);
 }

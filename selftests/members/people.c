@@ -51,15 +51,15 @@ const struct pbft_cluster *first_file(void)
 	return c;
 }
 
-void sign_all(struct pbft_statement *s, u64 voters)
+void sign_all(struct pbft_cert *s, u64 voters)
 {
 	for (; voters; voters &= voters - 1)
-		pbft_statement_sign(s, __ffs64(voters), private_key(__ffs64(voters)));
+		pbft_cert_sign(s, __ffs64(voters), private_key(__ffs64(voters)));
 }
 
 void say_found(const struct pbft_cluster *file, u64 voters)
 {
-	struct pbft_statement *s = pbft_founding(file);
+	struct pbft_cert *s = pbft_bootstrap_cert(file);
 
 	sign_all(s, voters);
 	said_len = pbft_members_op(&said, PBFT_MEMBERS_FOUND, s, le32_to_cpu(s->len));

@@ -9,7 +9,7 @@
 #include "lib/membership/members.h"
 
 #define ADMIN_KEY(id)	(200 + (id))	/* replicas and clients have the key of their id */
-#define SPEAKER(id)	(PBFT_SPEAKERS + 1 + (id))
+#define MEMBER_CLIENT(id)	(PBFT_MEMBER_IDS + 1 + (id))
 
 /* What was said last. */
 extern struct pbft_members_op said;
@@ -19,7 +19,7 @@ const u8 *private_key(u32 number);
 const char *public_text(u32 number);
 const struct pbft_cluster *first_file(void);
 
-void sign_all(struct pbft_statement *s, u64 voters);
+void sign_all(struct pbft_cert *s, u64 voters);
 void say_found(const struct pbft_cluster *file, u64 voters);
 /* The next change of @c. @admins has a digit for each signature. */
 void say_change(const struct pbft_cluster *c, const char *steps, const char *admins);

@@ -93,12 +93,12 @@ static void come_to_know_the_end(void)
 	batch(3, 100, false);
 	for (u32 id = 0; id < 4; id++) {
 		say_ready(&st->members, id, 1000 + id, NULL);
-		batch(4 + id, SPEAKER(id), id == 3);
+		batch(4 + id, MEMBER_CLIENT(id), id == 3);
 	}
 	ok(room == 16, "with the last READY room is promised up to the end, which is beyond what may be LOGGED");
 	pbft_app_undo(app, 7);
 	ok(!pbft_store_members(st) && !pbft_store_end(st), "a READY that is undone takes the end along");
-	batch(7, SPEAKER(3), false);
+	batch(7, MEMBER_CLIENT(3), false);
 }
 
 static void relay_cannot_read(void)
@@ -124,7 +124,7 @@ int main(void)
 	start();
 	come_to_know_the_end();
 	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "b", 1);
-	batch(8, SPEAKER(1), false);
+	batch(8, MEMBER_CLIENT(1), false);
 	ok(status == PBFT_ST_APP_ERROR, "a member cannot write as a client does");
 	for (u64 seq = 9; seq < 16; seq++)
 		batch(seq, 100, false);
@@ -146,7 +146,7 @@ int main(void)
 	batch(17, 100, false);
 	ok(answered == 17 && room > 17 && reads(100) && st->members.now->cfg.epoch == 2, "where all goes on");
 	ok(may_keep, "with the cache");
-	ok(!reads(SPEAKER(0)) && !reads(SPEAKER(4)) && !may_keep,
+	ok(!reads(MEMBER_CLIENT(0)) && !reads(MEMBER_CLIENT(4)) && !may_keep,
 	   "neither a voter nor a standby can read as a client does");
 	pbft_recent_changes(st);	/* the first of a store's life say that all has changed */
 	say_change(st->members.now, "revoke 101", "12");

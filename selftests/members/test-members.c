@@ -70,7 +70,7 @@ static bool ready(const char *ids)
 {
 	for (; *ids; ids++) {
 		say_ready(&m, *ids - '0', 1000 * m.now->cfg.epoch + *ids, NULL);
-		taken(SPEAKER(*ids - '0'));
+		taken(MEMBER_CLIENT(*ids - '0'));
 	}
 	return m.is.next.end;
 }
@@ -80,7 +80,7 @@ static void miss(const char *ids, u64 voters)
 	say_missing(m.now->cfg.epoch, voters);
 	pass(1);
 	for (; *ids; ids++)
-		taken(SPEAKER(*ids - '0'));
+		taken(MEMBER_CLIENT(*ids - '0'));
 }
 
 static bool final_after(u64 seconds)
@@ -95,7 +95,7 @@ static void end_epoch(void)
 		pass(0);
 }
 
-static void founding(void)
+static void bootstrap(void)
 {
 	struct pbft_cluster other = *first_file();
 
@@ -169,7 +169,7 @@ static void readiness(void)
 	ok(!ready("3") && final_after(5), "one of both is, when the others have had their time");
 	ok(!change("drop"), "then there is no way back");
 	say_ready(&m, 0, 1000, NULL);
-	ok(!taken(SPEAKER(0)), "and the next file stays as it is");
+	ok(!taken(MEMBER_CLIENT(0)), "and the next file stays as it is");
 	end_epoch();
 	ok(m.now->cfg.epoch == 2 && m.now->replicas[0].serial == 5, "the epoch begins after its end");
 
@@ -190,18 +190,18 @@ static void false_keys(void)
 
 	begin("add 4");
 	say_ready(&m, 1, 1001, NULL);
-	ok(!taken(100) && !taken(SPEAKER(2)), "nobody is ready in another's name");
+	ok(!taken(100) && !taken(MEMBER_CLIENT(2)), "nobody is ready in another's name");
 	pbft_sign_key(r->sign_key, private_key(1000 + '4'));
-	ok(!taken(SPEAKER(1)), "or with a SignKey that it does not have");
+	ok(!taken(MEMBER_CLIENT(1)), "or with a SignKey that it does not have");
 	say_ready(&m, 1, 1001, low_order);
-	ok(!taken(SPEAKER(1)), "or with a key that the module would refuse");
+	ok(!taken(MEMBER_CLIENT(1)), "or with a key that the module would refuse");
 	say_ready(&m, 1, 1001, m.now->clients[0].public_key);
-	ok(!taken(SPEAKER(1)), "or with a client's");
+	ok(!taken(MEMBER_CLIENT(1)), "or with a client's");
 	say_ready(&(struct pbft_members){ .is.next.since = 1 }, 1, 1001, NULL);
-	ok(!taken(SPEAKER(1)), "or for an earlier change");
+	ok(!taken(MEMBER_CLIENT(1)), "or for an earlier change");
 	pbft_pubkey(victim, private_key(1000 + '4'));
 	say_ready(&m, 1, 1001, victim);
-	ok(taken(SPEAKER(1)) && ready("0234"), "who copies a new voter's key does not keep it out");
+	ok(taken(MEMBER_CLIENT(1)) && ready("0234"), "who copies a new voter's key does not keep it out");
 }
 
 static void missing(void)
@@ -209,7 +209,7 @@ static void missing(void)
 	begin(NULL);
 	miss("012", 0x8);
 	ok(!m.next, "without ReplaceAfter nobody is replaced");
-	ok(!taken(SPEAKER(0)), "a member has one word a second");
+	ok(!taken(MEMBER_CLIENT(0)), "a member has one word a second");
 	begin("set ReplaceAfter=10min");
 	miss("0045", U64_MAX);
 	miss("1", 0x4);
@@ -271,11 +271,11 @@ static void many_clients(void)
 	free(fetch.bytes);
 }
 
-static struct pbft_statement *closing(u64 seq, u64 voters)
+static struct pbft_cert *closing(u64 seq, u64 voters)
 {
 	char *text = pbft_cluster_text(m.next);
-	struct pbft_statement *s = pbft_statement_new(pbft_topic(m.now, PBFT_CLOSING),
-						      &(struct pbft_log_head){ .seq = seq }, &head.chain, text);
+	struct pbft_cert *s = pbft_cert_new(pbft_topic(m.now, PBFT_CERT_EPOCH),
+					    &(struct pbft_log_head){ .seq = seq }, &head.chain, text);
 
 	sign_all(s, voters);
 	free(text);
@@ -284,7 +284,7 @@ static struct pbft_statement *closing(u64 seq, u64 voters)
 
 static void closings(void)
 {
-	struct pbft_statement *ours, *lie, *third;
+	struct pbft_cert *ours, *lie, *third;
 	struct pbft_cluster *next = NULL;
 	char text[PBFT_KEY_TEXT_LEN + 1];
 
@@ -298,13 +298,13 @@ static void closings(void)
 	lie = closing(16, 0x4);
 	third = closing(8, 0x8);
 	sign_all(ours, 0x3);
-	ok(pbft_closing_next(ours, m.now, &next) == -EBADMSG, "f + 1 close no epoch, however often they sign");
-	ok(pbft_statement_merge(ours, lie, m.now) == 0x3, "a signature for another end does not count");
-	ok(pbft_statement_merge(ours, third, m.now) == 0xb && !pbft_closing_next(ours, m.now, &next) &&
+	ok(pbft_cert_next_epoch(ours, m.now, &next) == -EBADMSG, "f + 1 close no epoch, however often they sign");
+	ok(pbft_cert_merge(ours, lie, m.now) == 0x3, "a signature for another end does not count");
+	ok(pbft_cert_merge(ours, third, m.now) == 0xb && !pbft_cert_next_epoch(ours, m.now, &next) &&
 	   next->cfg.l == 64, "a quorum leads to the next file");
-	ok(!pbft_statement_verify(ours, m.next), "the old keys sign nothing there");
+	ok(!pbft_cert_verify(ours, m.next), "the old keys sign nothing there");
 	ours->text[20] ^= 1;
-	ok(!pbft_statement_verify(ours, m.now), "the file cannot be altered");
+	ok(!pbft_cert_verify(ours, m.now), "the file cannot be altered");
 	pbft_cluster_close(next);
 	free(ours);
 	free(lie);
@@ -313,7 +313,7 @@ static void closings(void)
 
 int main(void)
 {
-	founding();
+	bootstrap();
 	wrong_changes();
 	readiness();
 	false_keys();

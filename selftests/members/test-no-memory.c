@@ -133,7 +133,7 @@ int main(void)
 	say_change(m.now, steps, "12");
 	sweep("a valid change", 100, 0);
 	say_ready(&m, 1, 1001, NULL);
-	sweep("a READY", SPEAKER(1), 0);
+	sweep("a READY", MEMBER_CLIENT(1), 0);
 	small_order_keys();
 	return done_testing();
 }

@@ -8,11 +8,11 @@
 
 #include "apply/open_clients.h"
 
-static void print_allowances(struct pbft_store *st)
+static void print_relay_quotas(struct pbft_store *st)
 {
-	struct pbft_open_allowances a;
+	struct pbft_open_relay_quotas a;
 
-	if (pbft_store_allowances(st, &a))
+	if (pbft_store_relay_quotas(st, &a))
 		errx(1, "%s", st->err);
 	printf("refills %llu\n", (unsigned long long)a.refills);
 	for (u32 i = 0; i < PBFT_N_MAX; i++)
@@ -23,12 +23,12 @@ static void print_allowances(struct pbft_store *st)
 
 static void print_requests(struct pbft_store *st)
 {
-	struct pbft_store_book b;
+	struct pbft_store_open_table b;
 
-	if (pbft_store_book(st, &b))
+	if (pbft_store_open_table(st, &b))
 		errx(1, "%s", st->err);
-	for (u64 n = max(b.book.is.first, b.book.is.next - PBFT_OPEN_KEPT); n < b.book.is.next; n++) {
-		const u8 *id = b.book.id_at(&b.book, n % PBFT_OPEN_KEPT);
+	for (u64 n = max(b.table.is.first, b.table.is.next - PBFT_OPEN_KEPT); n < b.table.is.next; n++) {
+		const u8 *id = b.table.id_at(&b.table, n % PBFT_OPEN_KEPT);
 		struct pbft_result res;
 
 		if (pbft_store_open_result(st, n % PBFT_OPEN_KEPT, &res))
@@ -44,15 +44,15 @@ static void print_requests(struct pbft_store *st)
 int main(int argc, char **argv)
 {
 	struct pbft_store_opts opts = { .dir = argv[1], .read_only = true, .no_copies = true };
-	const bool allowances = argc == 3 && !strcmp(argv[2], "--allowances");
+	const bool relay_quotas = argc == 3 && !strcmp(argv[2], "--allowances");
 	char why[PBFT_ERR_MAX];
 	struct pbft_store *st;
 
-	if (argc != 2 + allowances)
+	if (argc != 2 + relay_quotas)
 		errx(2, "usage: open-book DATABASE [--allowances]");
 	if (pbft_store_open(&st, &opts, why, sizeof(why)))
 		errx(1, "%s", why);
-	(allowances ? print_allowances : print_requests)(st);
+	(relay_quotas ? print_relay_quotas : print_requests)(st);
 	pbft_store_close(st);
 	return 0;
 }

@@ -19,7 +19,7 @@
 
 static struct pbft_cluster *cluster;
 static struct pbft_client *client;
-static struct pbft_open_terms terms;
+static struct pbft_open_challenge challenge;
 static volatile sig_atomic_t stopped;
 static u32 executed;
 static u8 key[32];
@@ -30,7 +30,7 @@ static void stop(int signal)
 }
 
 /* Any door's word will do. One that is busy leaves the terms as they are. */
-static void ask_terms(void)
+static void ask_challenge(void)
 {
 	static struct pbft_open_answer a;
 	static u32 turn;
@@ -44,8 +44,8 @@ static void ask_terms(void)
 	memcpy(q.magic, PBFT_OPEN_ASK_MAGIC, sizeof(q.magic));
 	if (!connect(fd, (const void *)&voter->endpoint, voter->endpoint_len) &&
 	    send(fd, &q, sizeof(q), MSG_NOSIGNAL) == sizeof(q) &&
-	    recv(fd, &a, PBFT_OPEN_ANSWER_HEAD, MSG_WAITALL) == PBFT_OPEN_ANSWER_HEAD && a.terms.stamp)
-		terms = a.terms;
+	    recv(fd, &a, PBFT_OPEN_ANSWER_HEAD, MSG_WAITALL) == PBFT_OPEN_ANSWER_HEAD && a.challenge.stamp)
+		challenge = a.challenge;
 	close(fd);
 }
 
@@ -70,7 +70,7 @@ static void submit(const void *op, u32 len, u32 *count)
 
 static void request(void)
 {
-	struct pbft_open_request r = { .cluster = cpu_to_le64(cluster->cfg.cluster), .since = terms.since };
+	struct pbft_open_request r = { .cluster = cpu_to_le64(cluster->cfg.cluster), .since = challenge.since };
 	struct pbft_digest what, id;
 
 	memcpy(r.magic, PBFT_OPEN_MAGIC, sizeof(r.magic));
@@ -80,16 +80,16 @@ static void request(void)
 	if (pbft_sign(r.signature, key, &what))
 		errx(1, "cannot sign");
 	id = pbft_open_id(&r, PBFT_OPEN_HEAD);
-	while (!pbft_open_work(&r, &id, &terms, 1 << 16) && !stopped)
-		ask_terms();
+	while (!pbft_open_work(&r, &id, &challenge, 1 << 16) && !stopped)
+		ask_challenge();
 	submit(&r, PBFT_OPEN_HEAD, &executed);
 }
 
 /* It does not see the book. What has executed tells which refill may be next. */
-static void consent(void)
+static void refill_vote(void)
 {
 	for (u64 i = 1; i <= 3; i++) {
-		const struct pbft_open_consent c = pbft_open_consent(executed / PBFT_OPEN_ALLOWANCE + i);
+		const struct pbft_open_refill_vote c = pbft_open_refill_vote(executed / PBFT_OPEN_QUOTA + i);
 
 		submit(&c, sizeof(c), NULL);
 	}
@@ -115,14 +115,14 @@ int main(int argc, char **argv)
 	if (rc)
 		errx(1, "%s", pbft_client_strerror(rc));
 	signal(SIGTERM, stop);
-	for (ask_terms(); !terms.stamp && !stopped; ask_terms())
+	for (ask_challenge(); !challenge.stamp && !stopped; ask_challenge())
 		pbft_client_poll(client, PAUSE);
 	began = now_ns();
 	for (u32 i = 1; i <= requests && !stopped; i++) {
 		request();
-		if (!(i % PBFT_OPEN_ALLOWANCE)) {
-			consent();
-			ask_terms();
+		if (!(i % PBFT_OPEN_QUOTA)) {
+			refill_vote();
+			ask_challenge();
 		}
 	}
 	while (pbft_client_outstanding(client) && !stopped)

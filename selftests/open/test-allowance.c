@@ -3,13 +3,13 @@
 #include "../unit/tap.h"
 #include "lib/open/open.h"
 
-static struct pbft_open_allowances a;
+static struct pbft_open_relay_quotas a;
 static struct pbft_voters voters;
 
 /* Each of @set consents. Return how many refills that were. */
 static u64 consent_to(u64 set, u64 refill)
 {
-	const struct pbft_open_consent c = pbft_open_consent(refill);
+	const struct pbft_open_refill_vote c = pbft_open_refill_vote(refill);
 	const u64 before = a.refills;
 
 	for (; set; set &= set - 1)
@@ -17,7 +17,7 @@ static u64 consent_to(u64 set, u64 refill)
 	return a.refills - before;
 }
 
-static u64 consent(u64 set)
+static u64 refill_vote(u64 set)
 {
 	return consent_to(set, a.refills);
 }
@@ -37,15 +37,15 @@ static void begin(struct pbft_config cfg)
 {
 	pbft_voters_init(&voters, &cfg);
 	memset(&a, 0, sizeof(a));
-	pbft_open_allowances_in(&a, 1);
-	consent(1);
+	pbft_open_relay_quotas_in(&a, 1);
+	refill_vote(1);
 }
 
 static void test_beginning(void)
 {
 	pbft_voters_init(&voters, &(struct pbft_config){ .n = 4, .f = 1 });
 	ok(brings(3, 100) == 100 && !a.relay[3].taken, "nothing is counted before the first consent");
-	ok(!pbft_open_may_send(&a, 0, 0) && pbft_open_wants_consent(&a, 0), "a correct relay begins with that");
+	ok(!pbft_open_may_send(&a, 0, 0) && pbft_open_wants_refill_vote(&a, 0), "a correct relay begins with that");
 	ok(!consent_to(0xf, 1) && consent_to(0xf, 0) == 1, "it is the one to refill 0, and one is enough");
 	ok(brings(3, 100) == 16 && a.relay[3].taken == 100, "then 16 requests are allowed, and all are counted");
 	ok(brings(2, 100) == 16, "each relay has its own allowance");
@@ -56,56 +56,56 @@ static void test_beginning(void)
 
 static void test_liars(void)
 {
-	struct pbft_open_consent c;
+	struct pbft_open_refill_vote c;
 
 	begin((struct pbft_config){ .n = 7, .f = 2 });
 	brings(6, 100);
 	for (u32 i = 0; i < 10; i++)
-		consent(0x60);
+		refill_vote(0x60);
 	ok(a.refills == 1 && !brings(6, 1), "liars cannot refill, however often they consent");
-	ok(!consent(0x18), "nor with as many correct voters, which may have executed nothing");
-	ok(!consent(0x80), "nor with one that is no voter");
-	c = pbft_open_consent(a.refills);
+	ok(!refill_vote(0x18), "nor with as many correct voters, which may have executed nothing");
+	ok(!refill_vote(0x80), "nor with one that is no voter");
+	c = pbft_open_refill_vote(a.refills);
 	c.magic[1]++;
 	pbft_open_allows(&a, &voters, 0, &c, sizeof(c));
 	ok(a.refills == 1, "a consent has the magic");
-	ok(consent(0x01) == 1 && brings(6, 100) == 16, "a quorum refills");
+	ok(refill_vote(0x01) == 1 && brings(6, 100) == 16, "a quorum refills");
 	ok(brings(0, 100) == 16, "an allowance is not saved up");
 	ok(!consent_to(0x7f, a.refills - 1), "an old consent does not count again");
-	ok(!consent_to(0x7f, a.refills + 1) && !consent(0x02), "nor do those to the last refill, or to a later one");
-	ok(consent(0x1f) == 1 && !consent(0x02), "the correct voters refill without the liars");
-	pbft_open_allowances_in(&a, 1);
-	ok(a.consents == 0x02, "consents stay within an epoch");
+	ok(!consent_to(0x7f, a.refills + 1) && !refill_vote(0x02), "nor do those to the last refill, or to a later one");
+	ok(refill_vote(0x1f) == 1 && !refill_vote(0x02), "the correct voters refill without the liars");
+	pbft_open_relay_quotas_in(&a, 1);
+	ok(a.refill_votes == 0x02, "consents stay within an epoch");
 	brings(6, 100);
-	pbft_open_allowances_in(&a, 2);
-	ok(!a.consents && brings(6, 100) == 16, "another epoch has new consents and allowances");
+	pbft_open_relay_quotas_in(&a, 2);
+	ok(!a.refill_votes && brings(6, 100) == 16, "another epoch has new consents and allowances");
 }
 
 static void test_models(void)
 {
 	begin((struct pbft_config){ .n = 5, .f = 2, .weight = { 2, 2, 1, 1, 1 } });
-	ok(!consent(0x1c), "three light voters of five do not refill");
+	ok(!refill_vote(0x1c), "three light voters of five do not refill");
 	begin((struct pbft_config){ .n = 5, .f = 2, .weight = { 2, 2, 1, 1, 1 } });
-	ok(consent(0x07) == 1, "three with the weight of a quorum do");
+	ok(refill_vote(0x07) == 1, "three with the weight of a quorum do");
 	begin((struct pbft_config){ .n = 5, .f = 2, .crash_only = 1 });
-	ok(!consent(0x03) && consent(0x04) == 1, "in the crash model a majority refills");
+	ok(!refill_vote(0x03) && refill_vote(0x04) == 1, "in the crash model a majority refills");
 	begin((struct pbft_config){ .n = PBFT_N_MAX, .f = 21 });
-	ok(brings(PBFT_N_MAX - 1, 100) == 16 && consent(U64_MAX << 21) == 1, "the largest cluster has room");
+	ok(brings(PBFT_N_MAX - 1, 100) == 16 && refill_vote(U64_MAX << 21) == 1, "the largest cluster has room");
 }
 
 static void test_correct_relay(void)
 {
 	begin((struct pbft_config){ .n = 4, .f = 1 });
 	brings(1, 7);
-	ok(!pbft_open_wants_consent(&a, 0), "no refill is due while all relays have more than half");
+	ok(!pbft_open_wants_refill_vote(&a, 0), "no refill is due while all relays have more than half");
 	brings(1, 1);
-	ok(pbft_open_wants_consent(&a, 0), "then one is");
-	consent(0x1);
-	ok(!pbft_open_wants_consent(&a, 0) && pbft_open_wants_consent(&a, 1), "a voter consents once");
+	ok(pbft_open_wants_refill_vote(&a, 0), "then one is");
+	refill_vote(0x1);
+	ok(!pbft_open_wants_refill_vote(&a, 0) && pbft_open_wants_refill_vote(&a, 1), "a voter consents once");
 	ok(pbft_open_may_send(&a, 1, 15) && !pbft_open_may_send(&a, 1, 16), "a relay counts what is under way");
 	brings(1, 8);
 	ok(!pbft_open_may_send(&a, 1, 0), "and what it has sent before a restart");
-	consent(0x6);
+	refill_vote(0x6);
 	ok(pbft_open_may_send(&a, 1, 31) && !pbft_open_may_send(&a, 1, 32), "after a refill it goes on");
 }
 

@@ -14,7 +14,7 @@ struct made {
 };
 
 static const u8 alice[32] = { 8 }, bob[32] = { 16 }, voter[32] = { 24 };
-static struct pbft_door door = { .lock = PTHREAD_MUTEX_INITIALIZER };
+static struct pbft_frontend frontend = { .lock = PTHREAD_MUTEX_INITIALIZER };
 static u64 agreed = 1700000000 * NSEC_PER_SEC, clock_at;
 static struct pbft_open_answer said;
 static struct pbft_store *st;
@@ -29,19 +29,19 @@ static void must(int err)
 	exit(1);
 }
 
-static struct pbft_open_book book(void)
+static struct pbft_open_table table(void)
 {
-	struct pbft_store_book b;
+	struct pbft_store_open_table b;
 
-	must(pbft_store_book(st, &b));
-	return b.book;
+	must(pbft_store_open_table(st, &b));
+	return b.table;
 }
 
-static struct pbft_open_terms terms(void)
+static struct pbft_open_challenge challenge(void)
 {
-	const struct pbft_open_book b = book();
+	const struct pbft_open_table b = table();
 
-	return pbft_open_terms(&b, agreed);
+	return pbft_open_challenge(&b, agreed);
 }
 
 /* One batch with @count copies. Return how many places it has taken. */
@@ -50,11 +50,11 @@ static u64 apply(u32 client, const void *bytes, u32 len, u32 count)
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = ++agreed };
 	const struct pbft_store_req reqs[] = { { client, head.seq, 1, bytes, len }, { client + 1, head.seq, 1, bytes, len } };
 	struct pbft_store_results res = { 0 };
-	const u64 before = book().is.next;
+	const u64 before = table().is.next;
 
 	must((tentative ? pbft_store_try : pbft_store_apply)(st, &head, reqs, count, &res));
 	pbft_store_results_free(&res);
-	return book().is.next - before;
+	return table().is.next - before;
 }
 
 static u64 relay(const struct made *m)
@@ -64,7 +64,7 @@ static u64 relay(const struct made *m)
 
 static struct made *work(struct made *m)
 {
-	const struct pbft_open_terms t = terms();
+	const struct pbft_open_challenge t = challenge();
 
 	m->id = pbft_open_id(&m->r, m->len);
 	pbft_open_work(&m->r, &m->id, &t, U32_MAX);
@@ -78,7 +78,7 @@ static struct made *make(const u8 *key, int len)
 	static u64 salt;
 	struct pbft_digest what;
 
-	m = (struct made){ .r = { .cluster = cpu_to_le64(TEST_CLUSTER), .since = terms().since } };
+	m = (struct made){ .r = { .cluster = cpu_to_le64(TEST_CLUSTER), .since = challenge().since } };
 	m.len = PBFT_OPEN_HEAD + len;
 	salt++;
 	memcpy(m.r.magic, PBFT_OPEN_MAGIC, sizeof(m.r.magic));
@@ -119,21 +119,21 @@ static int knock(const struct made *m, u32 to)
 	int rc;
 
 	memcpy(in.q.id, &m->id, sizeof(m->id));
-	rc = pbft_door_answer(&door, &in, sizeof(in), clock_at, &said);
-	return rc < 0 ? rc : said.fate;
+	rc = pbft_frontend_answer(&frontend, &in, sizeof(in), clock_at, &said);
+	return rc < 0 ? rc : said.request_status;
 }
 
-static int fate(const struct made *m)
+static int request_status(const struct made *m)
 {
-	door.hall->share.paid_until = 0;
-	must(pbft_hall_copy(door.hall, st, clock_at) < 0);
+	frontend.state->share.paid_until = 0;
+	must(pbft_frontend_copy(frontend.state, st, clock_at) < 0);
 	return knock(m, 0);
 }
 
 static bool gives(const struct made *m, u8 status, const void *result, u32 len)
 {
 	relay(m);
-	return fate(m) == PBFT_OPEN_DONE && said.status == status && le16_to_cpu(said.result_len) == len &&
+	return request_status(m) == PBFT_OPEN_DONE && said.status == status && le16_to_cpu(said.result_len) == len &&
 	       !memcmp(said.result, result, len);
 }
 
@@ -144,10 +144,10 @@ static void reopen(const char *name)
 	if (st)
 		must(pbft_store_commit(st));
 	pbft_store_close(st);
-	pbft_door_shut(&door);
+	pbft_frontend_close(&frontend);
 	st = test_store(name, 0);
 	st->opts.open_clients = true;
-	must(pbft_door_open(&door, &cluster, 0, voter));
+	must(pbft_frontend_open(&frontend, &cluster, 0, voter));
 	apply(RELAY, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, 1);
 }
 
@@ -155,18 +155,18 @@ static void test_once(void)
 {
 	struct made done = *put(alice, "a"), late = *put(alice, "b");
 
-	ok(fate(&done) == PBFT_OPEN_WAITS, "a request waits");
+	ok(request_status(&done) == PBFT_OPEN_WAITS, "a request waits");
 	ok(apply(RELAY, &done.r, done.len, 2) == 1 && !relay(&done), "it executes once, whoever relays it");
 	reopen("first");
-	ok(!relay(&done) && fate(&done) == PBFT_OPEN_DONE, "also after a restart");
+	ok(!relay(&done) && request_status(&done) == PBFT_OPEN_DONE, "also after a restart");
 	fill(PBFT_OPEN_KEPT / 2 - 2, CALM);
-	ok(!relay(&late) && fate(&late) == PBFT_OPEN_WAITS, "work with an old stamp is worth nothing");
+	ok(!relay(&late) && request_status(&late) == PBFT_OPEN_WAITS, "work with an old stamp is worth nothing");
 	fill(1, CALM);
-	ok(!relay(work(&late)) && fate(&late) == PBFT_OPEN_LAPSED, "a request lapses after 2048 others");
+	ok(!relay(work(&late)) && request_status(&late) == PBFT_OPEN_LAPSED, "a request lapses after 2048 others");
 	fill(PBFT_OPEN_KEPT / 2, CALM);
-	ok(fate(&done) == PBFT_OPEN_DONE, "a result is kept for 4096");
+	ok(request_status(&done) == PBFT_OPEN_DONE, "a result is kept for 4096");
 	fill(1, CALM);
-	ok(!relay(work(&done)) && fate(&done) == PBFT_OPEN_FORGOTTEN, "what is forgotten does not execute again");
+	ok(!relay(work(&done)) && request_status(&done) == PBFT_OPEN_FORGOTTEN, "what is forgotten does not execute again");
 	ok(!pbft_store_tidy(st) && !pbft_store_verify(st), "the database is sound");
 	late = *put(alice, "c");
 	agreed += NSEC_PER_SEC;
@@ -206,29 +206,29 @@ static void test_work(void)
 
 	agreed += 100 * NSEC_PER_SEC;
 	fill(99, 0);
-	ok(!terms().bits, "99 requests in a second need no work");
+	ok(!challenge().bits, "99 requests in a second need no work");
 	fill(1, 0);
-	ok(terms().bits == 12, "the next ones need 12 bits");
+	ok(challenge().bits == 12, "the next ones need 12 bits");
 	fill(200, 0);
-	ok(terms().bits == 14, "each further 100 double the work");
+	ok(challenge().bits == 14, "each further 100 double the work");
 	m = *put(alice, "w");
 	while (!pbft_open_has_work(&m.r, &m.id, 13) || pbft_open_has_work(&m.r, &m.id, 14))
 		m.r.nonce = cpu_to_le64(le64_to_cpu(m.r.nonce) + 1);
-	ok(!relay(&m) && !fate(&m) && !pbft_hall_next(door.hall, clock_at), "half of it passes neither log nor door");
+	ok(!relay(&m) && !request_status(&m) && !pbft_frontend_next(frontend.state, clock_at), "half of it passes neither log nor door");
 	ok(relay(work(&m)), "all of it does");
 	for (u32 i = 0; i < 200; i++)
 		relay(&m);
-	ok(terms().bits == 14, "what is played back does not raise it");
+	ok(challenge().bits == 14, "what is played back does not raise it");
 	fill(24, 0);
 	agreed += NSEC_PER_SEC;
-	ok(terms().bits == 14, "25 in a second keep it");
+	ok(challenge().bits == 14, "25 in a second keep it");
 	agreed += 2 * NSEC_PER_SEC;
-	ok(terms().bits == 12, "each quiet second halves it");
+	ok(challenge().bits == 12, "each quiet second halves it");
 	agreed += NSEC_PER_SEC;
-	ok(!terms().bits, "until there is none");
-	fate(&m);
+	ok(!challenge().bits, "until there is none");
+	request_status(&m);
 	clock_at += 4 * NSEC_PER_SEC;
-	ok(said.terms.bits == 14 && fate(&m) && !said.terms.bits, "the door of an idle cluster knows that");
+	ok(said.challenge.bits == 14 && request_status(&m) && !said.challenge.bits, "the door of an idle cluster knows that");
 }
 
 static void test_confined(void)
@@ -255,22 +255,22 @@ static void test_door(void)
 	u32 count = 0;
 
 	tentative = true;
-	ok(relay(&m) && fate(&m) == PBFT_OPEN_WAITS, "a door tells nothing of a tentative batch");
+	ok(relay(&m) && request_status(&m) == PBFT_OPEN_WAITS, "a door tells nothing of a tentative batch");
 	must(pbft_store_take_back(st));
 	ok(relay(&m), "what is undone may execute again");
-	ok(relay(put(bob, "t")) && fate(&m) == PBFT_OPEN_DONE, "the next batch makes it final");
+	ok(relay(put(bob, "t")) && request_status(&m) == PBFT_OPEN_DONE, "the next batch makes it final");
 	tentative = false;
 	ok(knock(&m, 1) == -ENOENT, "a door does not speak for another voter");
-	ok(!pbft_hall_next(door.hall, clock_at), "what is done is not relayed");
-	for (u32 i = 0; i < 2 * PBFT_DOOR_QUEUE; i++)
-		fate(make(NULL, 0));
-	while (pbft_hall_next(door.hall, clock_at))
+	ok(!pbft_frontend_next(frontend.state, clock_at), "what is done is not relayed");
+	for (u32 i = 0; i < 2 * PBFT_FRONTEND_QUEUE; i++)
+		request_status(make(NULL, 0));
+	while (pbft_frontend_next(frontend.state, clock_at))
 		count++;
-	ok(count == PBFT_DOOR_QUEUE, "its queue is bounded");
+	ok(count == PBFT_FRONTEND_QUEUE, "its queue is bounded");
 	for (count = 0; count < 10000000 && knock(&m, 0) != -EBUSY;)
 		count++;
 	ok(knock(&m, 0) == -EBUSY, "so is its time");
-	clock_at = door.hall->share.paid_until;
+	clock_at = frontend.state->share.paid_until;
 	ok(knock(&m, 0) == PBFT_OPEN_DONE, "later it answers again");
 }
 
@@ -280,32 +280,32 @@ static void test_belief(void)
 	struct pbft_open_heard h = { .voters = 3 };
 
 	for (u32 i = 0; i < 4; i++)
-		h.word[i] = (struct pbft_open_word){ .terms = terms(), .fate = PBFT_OPEN_DONE, .outcome = { { !i } } };
-	ok(pbft_open_believe_fate(&cfg, &h, 0) < 0, "two results that differ are not believed");
-	ok(pbft_open_believe_terms(&cfg, &h, 0) < 0, "nor the terms of less than a quorum");
+		h.word[i] = (struct pbft_open_word){ .challenge = challenge(), .request_status = PBFT_OPEN_DONE, .outcome = { { !i } } };
+	ok(pbft_open_accept_status(&cfg, &h, 0) < 0, "two results that differ are not believed");
+	ok(pbft_open_accept_challenge(&cfg, &h, 0) < 0, "nor the terms of less than a quorum");
 	h.voters = 7;
-	ok(pbft_open_believe_fate(&cfg, &h, 0) == 1 && !pbft_open_believe_terms(&cfg, &h, 0), "one more decides both");
-	ok(pbft_open_believe_fate(&cfg, &h, 10) < 0, "words count for TimeoutMax");
+	ok(pbft_open_accept_status(&cfg, &h, 0) == 1 && !pbft_open_accept_challenge(&cfg, &h, 0), "one more decides both");
+	ok(pbft_open_accept_status(&cfg, &h, 10) < 0, "words count for TimeoutMax");
 	cfg.read_only = 1;
-	ok(pbft_open_believe_fate(&cfg, &h, 0) < 0, "with ReadOnly a result needs a quorum");
+	ok(pbft_open_accept_status(&cfg, &h, 0) < 0, "with ReadOnly a result needs a quorum");
 }
 
-static struct pbft_open_allowances allowances(void)
+static struct pbft_open_relay_quotas relay_quotas(void)
 {
-	struct pbft_open_allowances a;
+	struct pbft_open_relay_quotas a;
 
-	must(pbft_store_allowances(st, &a));
+	must(pbft_store_relay_quotas(st, &a));
 	return a;
 }
 
 /* Return true if that was a refill. */
-static bool consents(u32 client, u64 refill)
+static bool refill_votes(u32 client, u64 refill)
 {
-	const struct pbft_open_consent c = pbft_open_consent(refill);
-	const u64 before = allowances().refills;
+	const struct pbft_open_refill_vote c = pbft_open_refill_vote(refill);
+	const u64 before = relay_quotas().refills;
 
 	apply(client, &c, sizeof(c), 1);
-	return allowances().refills != before;
+	return relay_quotas().refills != before;
 }
 
 /* How many of @count requests take a place. */
@@ -323,7 +323,7 @@ static u32 brings(u32 client, u32 count)
 }
 
 /* The rule itself has test-allowance.c. */
-static void test_allowances(void)
+static void test_relay_quotas(void)
 {
 	static struct pbft_cluster file = {
 		.cfg = { .n = 4, .f = 1 }, .n_replicas = 4, .n_standbys = 1,
@@ -337,22 +337,22 @@ static void test_allowances(void)
 	pbft_voters_init(&voters, &file.cfg);
 	reopen("allowances");
 	st->opts.voters = &voters;
-	ok(brings(RELAY, 20) == 20 && !consents(RELAY + 4, 0), "before a voter's first consent there is no bound");
+	ok(brings(RELAY, 20) == 20 && !refill_votes(RELAY + 4, 0), "before a voter's first consent there is no bound");
 	must(pbft_store_load_session(st, PBFT_CLIENT_ID_MAX + 4u, &s, &known));
 	ok(s.next == 2, "and no record of one");
 	st->opts.open_clients = false;
-	ok(consents(RELAY, 0) && brings(RELAY, 20) == 16, "then a relay has 16 requests, also without OpenClients");
+	ok(refill_votes(RELAY, 0) && brings(RELAY, 20) == 16, "then a relay has 16 requests, also without OpenClients");
 	looked = st->open_requests;
 	brings(RELAY, 1);
-	consents(RELAY, 1);
+	refill_votes(RELAY, 1);
 	apply(RELAY, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, 1);
 	ok(st->open_requests == looked, "the share pays neither for further ones, nor for consents and empty operations");
 	ok(brings(RELAY + 1, 1) && st->open_requests == looked + 1, "it does for a request within an allowance");
 	reopen("allowances");
 	st->opts.voters = &voters;
-	ok(!brings(RELAY, 1) && !consents(RELAY + 1, 1), "a restart is no refill");
+	ok(!brings(RELAY, 1) && !refill_votes(RELAY + 1, 1), "a restart is no refill");
 	tentative = true;
-	ok(consents(RELAY + 2, 1), "nor does it forget a consent");
+	ok(refill_votes(RELAY + 2, 1), "nor does it forget a consent");
 	must(pbft_store_take_back(st));
 	tentative = false;
 	ok(!brings(RELAY, 1), "a refill can be undone");
@@ -361,7 +361,7 @@ static void test_allowances(void)
 	ok(brings(RELAY, 20) == 16, "another epoch is a refill");
 	st->opts.epoch--;
 	st->opts.file = &file;
-	ok(brings(PBFT_RELAYS + 9, 1) && allowances().relay[0].taken == 1, "with administrators a Serial names the voter");
+	ok(brings(PBFT_RELAYS + 9, 1) && relay_quotas().relay[0].taken == 1, "with administrators a Serial names the voter");
 	ok(!brings(PBFT_RELAYS + 2, 1) && !brings(PBFT_RELAYS + 3, 1), "and a standby has no allowance");
 	ok(!pbft_store_tidy(st) && !pbft_store_verify(st), "the database is sound with them");
 }
@@ -369,13 +369,13 @@ static void test_allowances(void)
 /* The daemon goes on, so that the next checkpoint finds the damage. */
 static void test_damage(void)
 {
-	struct pbft_store_book b;
+	struct pbft_store_open_table b;
 	struct pbft_result res;
 
 	reopen("damaged");
 	ok(!pbft_store_open_result(st, 100, &res) && res.status == PBFT_ST_APP_ERROR, "a result may be missing");
 	must(pbft_store_keep_reply(st, PBFT_CLIENT_ID_MAX + 4u, 1, PBFT_ST_OK, "short", 5));
-	ok(!pbft_store_book(st, &b) && !b.book.is.next, "a damaged book is read as an empty one");
+	ok(!pbft_store_open_table(st, &b) && !b.table.is.next, "a damaged book is read as an empty one");
 }
 
 int main(void)
@@ -388,9 +388,9 @@ int main(void)
 	test_confined();
 	test_door();
 	test_belief();
-	test_allowances();
+	test_relay_quotas();
 	test_damage();
-	pbft_door_shut(&door);
+	pbft_frontend_close(&frontend);
 	pbft_store_close(st);
 	return done_testing();
 }

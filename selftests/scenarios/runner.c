@@ -72,7 +72,7 @@ static void add(const char *s, size_t len)
 	fresh[fresh_len] = 0;
 }
 
-static void complain(const char *line, const char *want, const char *end)
+static void report_error(const char *line, const char *want, const char *end)
 {
 	const char *next;
 
@@ -119,7 +119,7 @@ static bool play(const char *text, bool quiet)
 			     memcmp(want, scene.out, scene.out_len))) {
 			same = false;
 			if (!quiet)
-				complain(line, want, text);
+				report_error(line, want, text);
 		}
 	}
 	scene_end();

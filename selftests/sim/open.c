@@ -24,8 +24,8 @@ static const struct pbft_open_rule rule = {
 
 /* It never changes once it is made. So the copies of a daemon's state share it. */
 struct ledger {
-	struct pbft_open_book book;
-	struct pbft_open_allowances allowances;
+	struct pbft_open_table table;
+	struct pbft_open_relay_quotas relay_quotas;
 	struct pbft_digest ids[KEPT];
 	u16 results[KEPT], count;
 	u16 result_of[OPS];	/* for the checks, as the next is */
@@ -52,7 +52,7 @@ struct stranger {
 	bool last;
 	struct pbft_open_request request;
 	struct pbft_digest id;
-	struct pbft_open_terms terms;
+	struct pbft_open_challenge challenge;
 	struct pbft_open_heard heard;
 };
 
@@ -61,7 +61,7 @@ static struct {
 	struct ledger empty, *newest;
 	struct stranger strangers[STRANGERS];
 	struct relayed *sent;
-	u64 consented[PBFT_N_MAX], consented_at[PBFT_N_MAX];
+	u64 refill_voted[PBFT_N_MAX], consented_at[PBFT_N_MAX];
 	u32 n_sent, relayed, ops, flood;
 	int believed[OPS];
 } run;
@@ -105,9 +105,9 @@ static struct pbft_digest make(struct pbft_open_request *r, u32 op, __le64 since
 
 /* ---- relays and the service ------------------------------------------------------------ */
 
-static const void *id_at(struct pbft_open_book *b, u32 place)
+static const void *id_at(struct pbft_open_table *b, u32 place)
 {
-	return &container_of(b, struct ledger, book)->ids[place];
+	return &container_of(b, struct ledger, table)->ids[place];
 }
 
 static struct ledger *ledger_of(const struct kv_state *s)
@@ -115,11 +115,11 @@ static struct ledger *ledger_of(const struct kv_state *s)
 	return s->rider ?: &run.empty;
 }
 
-static struct pbft_open_allowances allowances_of(const struct sim *sim, const struct ledger *l)
+static struct pbft_open_relay_quotas relay_quotas_of(const struct sim *sim, const struct ledger *l)
 {
-	struct pbft_open_allowances a = l->allowances;
+	struct pbft_open_relay_quotas a = l->relay_quotas;
 
-	pbft_open_allowances_in(&a, sim->id.epoch);
+	pbft_open_relay_quotas_in(&a, sim->id.epoch);
 	return a;
 }
 
@@ -141,9 +141,9 @@ static bool relay(const struct sim *sim, u32 voter, const void *op, u32 len)
 	return true;
 }
 
-static bool relay_consent(const struct sim *sim, u32 voter, u64 refill)
+static bool relay_refill_vote(const struct sim *sim, u32 voter, u64 refill)
 {
-	const struct pbft_open_consent c = pbft_open_consent(refill);
+	const struct pbft_open_refill_vote c = pbft_open_refill_vote(refill);
 
 	return relay(sim, voter, &c, sizeof(c));
 }
@@ -172,10 +172,10 @@ static u16 serve(struct sim *sim, struct ledger *l, const struct pbft_open_reque
 }
 
 /* @refills: their number before @m. */
-static void check_allowances(struct sim *sim, struct ledger *l, const struct relayed *m, u64 refills, bool placed)
+static void check_relay_quotas(struct sim *sim, struct ledger *l, const struct relayed *m, u64 refills, bool placed)
 {
-	const struct pbft_open_consent due = pbft_open_consent(refills);
-	const bool refilled = l->allowances.refills != refills;
+	const struct pbft_open_refill_vote due = pbft_open_refill_vote(refills);
+	const bool refilled = l->relay_quotas.refills != refills;
 	struct tally *t = &l->tally;
 	bool enough;
 
@@ -183,7 +183,7 @@ static void check_allowances(struct sim *sim, struct ledger *l, const struct rel
 		*t = (struct tally){ .bounded = t->bounded, .epoch = m->epoch };
 	if (m->len == sizeof(due) && !memcmp(m->bytes, &due, sizeof(due)))
 		t->willing |= BIT_ULL(m->voter);
-	if (t->bounded && placed && ++t->places[m->voter] > PBFT_OPEN_ALLOWANCE)
+	if (t->bounded && placed && ++t->places[m->voter] > PBFT_OPEN_QUOTA)
 		sim_violation(sim, "29 beyond: relay %u has more requests than its allowance", m->voter);
 	enough = t->bounded ? pbft_is_quorum(PBFT_VOTERS(&sim->plan.cfg), t->willing) : t->willing != 0;
 	if (refilled != enough)
@@ -202,14 +202,14 @@ static void enter(struct sim *sim, struct ledger *l, const struct relayed *m)
 	u32 place;
 
 	memcpy(&r, m->bytes, LEN);
-	pbft_open_allowances_in(&l->allowances, m->epoch);
-	refills = l->allowances.refills;
-	if (pbft_open_allows(&l->allowances, PBFT_VOTERS(&sim->plan.cfg), m->voter, &r, m->len))
-		entry = pbft_open_enter(&l->book, &r, m->len, l->time, &id, &place);
+	pbft_open_relay_quotas_in(&l->relay_quotas, m->epoch);
+	refills = l->relay_quotas.refills;
+	if (pbft_open_allows(&l->relay_quotas, PBFT_VOTERS(&sim->plan.cfg), m->voter, &r, m->len))
+		entry = pbft_open_enter(&l->table, &r, m->len, l->time, &id, &place);
 	else
 		total.beyond++;
-	total.refills += l->allowances.refills - refills;
-	check_allowances(sim, l, m, refills, entry != PBFT_OPEN_IGNORED);
+	total.refills += l->relay_quotas.refills - refills;
+	check_relay_quotas(sim, l, m, refills, entry != PBFT_OPEN_IGNORED);
 	if (entry != PBFT_OPEN_IGNORED) {
 		l->ids[place] = id;
 		l->results[place] = entry == PBFT_OPEN_ADMITTED ? serve(sim, l, &r) : 0;
@@ -234,8 +234,8 @@ static void execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
 	l->made_at = sim->now;
 	enter(sim, l, &run.sent[le64_to_cpu(op->a)]);
 	s->rider = l;
-	s->rider_sum = sim_hash64(&l->book.is, sizeof(l->book.is)) ^ sim_hash64(l->ids, sizeof(l->ids)) ^
-		       sim_hash64(&l->allowances, sizeof(l->allowances));
+	s->rider_sum = sim_hash64(&l->table.is, sizeof(l->table.is)) ^ sim_hash64(l->ids, sizeof(l->ids)) ^
+		       sim_hash64(&l->relay_quotas, sizeof(l->relay_quotas));
 }
 
 /* ---- doors ----------------------------------------------------------------------------- */
@@ -273,38 +273,38 @@ static void lie(const struct stranger *s, struct pbft_open_word *w)
 {
 	const u64 dice = prng_mix(s->sim->seed + s->sim->now / (200 * MS));
 
-	w->fate = dice % 4;
-	w->outcome = (struct pbft_digest){ { w->fate == PBFT_OPEN_DONE ? 0xff : 0 } };
+	w->request_status = dice % 4;
+	w->outcome = (struct pbft_digest){ { w->request_status == PBFT_OPEN_DONE ? 0xff : 0 } };
 	if (dice & 4)
-		w->terms.bits = 60;
+		w->challenge.bits = 60;
 	if (dice & 8)
-		w->terms.since = 0;
+		w->challenge.since = 0;
 }
 
 static void ask(struct stranger *s, struct sim_node *node)
 {
 	struct pbft_open_word *w = &s->heard.word[node->id];
 	struct ledger *l = ledger_of(final_state(node));
-	const struct pbft_open_allowances a = allowances_of(s->sim, l);
+	const struct pbft_open_relay_quotas a = relay_quotas_of(s->sim, l);
 	const u64 time = time_of(s->sim, l);
 	struct pbft_digest id;
 	u32 place;
 
 	s->heard.voters |= BIT_ULL(node->id);
-	*w = (struct pbft_open_word){ .terms = pbft_open_terms(&l->book, time), .at = s->sim->now };
+	*w = (struct pbft_open_word){ .challenge = pbft_open_challenge(&l->table, time), .at = s->sim->now };
 	if (lies(node)) {
 		lie(s, w);
 		return;
 	}
 	if (s->state != SIGNED)
 		return;
-	w->fate = pbft_open_fate(&l->book, &s->id, le64_to_cpu(s->request.since), &place);
-	if (w->fate == PBFT_OPEN_DONE) {
+	w->request_status = pbft_open_status(&l->table, &s->id, le64_to_cpu(s->request.since), &place);
+	if (w->request_status == PBFT_OPEN_DONE) {
 		check_door(node);
 		memcpy(&w->outcome, &l->results[place], sizeof(u16));
 	}
 	if (prng_chance(&run.rng, 300000 / s->sim->id.n) && pbft_open_may_send(&a, node->id, 0) &&
-	    pbft_open_fits(&l->book, &s->request, LEN, time, &id))
+	    pbft_open_fits(&l->table, &s->request, LEN, time, &id))
 		relay(s->sim, node->id, &s->request, LEN);
 }
 
@@ -314,17 +314,17 @@ static bool runs(const struct sim_node *node)
 }
 
 /* A correct relay. It looks at tentative batches, too. Until all heals its share is in debt at times. */
-static void consent(struct sim_node *node)
+static void refill_vote(struct sim_node *node)
 {
 	const struct sim *sim = node->sim;
-	const struct pbft_open_allowances a = allowances_of(sim, ledger_of(&node->app.state));
+	const struct pbft_open_relay_quotas a = relay_quotas_of(sim, ledger_of(&node->app.state));
 	const bool in_debt = sim->phase == SIM_CHAOS && !(prng_mix(sim->seed + sim->now / SEC + node->id / 2) % 3);
 
-	if ((a.refills && in_debt) || !pbft_open_wants_consent(&a, node->id) ||
-	    (run.consented[node->id] > a.refills && sim->now < run.consented_at[node->id] + SEC) ||
-	    !relay_consent(sim, node->id, a.refills))
+	if ((a.refills && in_debt) || !pbft_open_wants_refill_vote(&a, node->id) ||
+	    (run.refill_voted[node->id] > a.refills && sim->now < run.consented_at[node->id] + SEC) ||
+	    !relay_refill_vote(sim, node->id, a.refills))
 		return;
-	run.consented[node->id] = a.refills + 1;
+	run.refill_voted[node->id] = a.refills + 1;
 	run.consented_at[node->id] = sim->now;
 }
 
@@ -334,37 +334,37 @@ static void conclude(struct stranger *s, const struct pbft_open_word *w)
 {
 	u16 result;
 
-	trace(s->sim, "open operation %u has fate %u", s->op, w->fate);
+	trace(s->sim, "open operation %u has fate %u", s->op, w->request_status);
 	memcpy(&result, &w->outcome, sizeof(result));
-	if (w->fate == PBFT_OPEN_DONE)
+	if (w->request_status == PBFT_OPEN_DONE)
 		run.believed[s->op] = result;
-	total.believed += w->fate == PBFT_OPEN_DONE;
-	total.worked += w->fate == PBFT_OPEN_DONE && s->terms.bits;
-	total.lapsed += w->fate == PBFT_OPEN_LAPSED;
-	total.forgotten += w->fate == PBFT_OPEN_FORGOTTEN;
-	s->state = w->fate == PBFT_OPEN_LAPSED ? UNSIGNED : s->last ? ENDED : IDLE;
+	total.believed += w->request_status == PBFT_OPEN_DONE;
+	total.worked += w->request_status == PBFT_OPEN_DONE && s->challenge.bits;
+	total.lapsed += w->request_status == PBFT_OPEN_LAPSED;
+	total.forgotten += w->request_status == PBFT_OPEN_FORGOTTEN;
+	s->state = w->request_status == PBFT_OPEN_LAPSED ? UNSIGNED : s->last ? ENDED : IDLE;
 	s->heard.voters = 0;
 }
 
 static void believe(struct stranger *s)
 {
 	const struct pbft_config *cfg = &s->sim->plan.cfg;
-	const int fate = pbft_open_believe_fate(cfg, &s->heard, s->sim->now);
-	const int terms = pbft_open_believe_terms(cfg, &s->heard, s->sim->now);
+	const int request_status = pbft_open_accept_status(cfg, &s->heard, s->sim->now);
+	const int challenge = pbft_open_accept_challenge(cfg, &s->heard, s->sim->now);
 
-	if (fate >= 0) {
-		conclude(s, &s->heard.word[fate]);
+	if (request_status >= 0) {
+		conclude(s, &s->heard.word[request_status]);
 		return;
 	}
-	if (terms >= 0)
-		s->terms = s->heard.word[terms].terms;
-	if (terms >= 0 && s->state == UNSIGNED) {
-		s->id = make(&s->request, s->op, s->terms.since);
+	if (challenge >= 0)
+		s->challenge = s->heard.word[challenge].challenge;
+	if (challenge >= 0 && s->state == UNSIGNED) {
+		s->id = make(&s->request, s->op, s->challenge.since);
 		s->state = SIGNED;
 		s->heard.voters = 0;
 	}
 	if (s->state == SIGNED)
-		pbft_open_work(&s->request, &s->id, &s->terms, 1024);
+		pbft_open_work(&s->request, &s->id, &s->challenge, 1024);
 }
 
 /* The later strangers are slow, and lose most of their questions. */
@@ -408,14 +408,14 @@ static void consent_falsely(const struct sim *sim, const struct ledger *l)
 	const u32 voter = attacker(sim);
 
 	if (sim->plan.byz & BIT_ULL(voter) && prng_chance(&run.rng, 50000))
-		relay_consent(sim, voter, allowances_of(sim, l).refills + prng_below(&run.rng, 3) - 1);
+		relay_refill_vote(sim, voter, relay_quotas_of(sim, l).refills + prng_below(&run.rng, 3) - 1);
 }
 
 /* Floods, and what a lying relay can do: requests come again with fresh work, or altered. */
 static void attack(struct sim *sim)
 {
 	const struct ledger *l = run.newest ?: &run.empty;
-	const struct pbft_open_terms terms = pbft_open_terms(&l->book, time_of(sim, l));
+	const struct pbft_open_challenge challenge = pbft_open_challenge(&l->table, time_of(sim, l));
 	const u32 forgery = FORGERY, how = prng_below(&run.rng, 4);
 	struct pbft_open_request r;
 	struct pbft_digest id;
@@ -425,7 +425,7 @@ static void attack(struct sim *sim)
 		run.flood = 2 * KEPT;
 	if (run.flood && run.ops < OPS_CHAOS && run.n_sent - run.relayed < QUEUE) {
 		run.flood--;
-		make(&r, run.ops++, terms.since);
+		make(&r, run.ops++, challenge.since);
 	} else if (run.n_sent && prng_chance(&run.rng, 100000)) {
 		const struct relayed *m = &run.sent[run.n_sent - 1 - prng_below(&run.rng, min(run.n_sent, 4u * KEPT))];
 
@@ -435,14 +435,14 @@ static void attack(struct sim *sim)
 		if (how == 0)
 			memcpy(r.op, &forgery, sizeof(forgery));
 		if (how == 1)
-			r.since = terms.since;
+			r.since = challenge.since;
 		total.forged += how < 2;
 		total.replayed += how >= 2;
 	} else {
 		return;
 	}
 	id = pbft_open_id(&r, LEN);
-	pbft_open_work(&r, &id, &terms, 64);
+	pbft_open_work(&r, &id, &challenge, 64);
 	relay(sim, attacker(sim), &r, LEN);
 }
 
@@ -454,7 +454,7 @@ static bool tick(struct sim *first)
 
 	for (struct sim_node *node = sim->nodes; node < sim->nodes + sim->id.n; node++)
 		if (runs(node) && !node->byz)
-			consent(node);
+			refill_vote(node);
 	if (sim->phase == SIM_CHAOS)
 		attack(sim);
 	for (struct stranger *s = run.strangers; s < run.strangers + STRANGERS; s++) {
@@ -498,7 +498,7 @@ static bool run_seed(u64 seed, bool tracing)
 	memset(&run, 0, sizeof(run));
 	memset(run.believed, -1, sizeof(run.believed));
 	prng_seed(&run.rng, seed, 28);
-	run.empty.book = (struct pbft_open_book){ .rule = &rule, .id_at = id_at };
+	run.empty.table = (struct pbft_open_table){ .rule = &rule, .id_at = id_at };
 	sim_plan(&plan, seed, &opt);
 	sim->rider = &rider;
 	sim->tracing = tracing;

@@ -25,7 +25,7 @@ static struct pbft_backend backend = {
 	.ops = &ops, .self = 0, .schedule = { .n = 4, .f = 1 },
 	.voters = { .n = 4, .total = 4, .faults = 1 },
 };
-static struct pbft_room room;
+static struct pbft_announce room;
 static struct pbft_store *st;
 
 static void says(u32 peer, u64 bytes)
@@ -35,7 +35,7 @@ static void says(u32 peer, u64 bytes)
 		.type = PBFT_XFER_ROOM, .seq = cpu_to_le64(bytes),
 	};
 
-	pbft_room_recv(&room, peer, &h, sizeof(h));
+	pbft_announce_recv(&room, peer, &h, sizeof(h));
 }
 
 /* The limit in second @s, when the others allow so much. */
@@ -44,7 +44,7 @@ static u64 limit(u32 s, u64 one, u64 two, u64 three)
 	says(1, one);
 	says(2, two);
 	says(3, three);
-	pbft_room_batch(&room, s * SECOND);
+	pbft_announce_batch(&room, s * SECOND);
 	return st->limit;
 }
 
@@ -72,7 +72,7 @@ int main(void)
 	test_begin();
 	st = test_store("db", 0);
 	st->opts.map_size = 100;
-	pbft_room_bind(&room, st, &backend);
+	pbft_announce_bind(&room, st, &backend);
 	ok(st->limit == 100 && sent == 3 && asked == 3, "alone it goes by its own, and asks");
 	ok(limit(1, 100, 100, 100) == 100, "all allow the same");
 	ok(limit(2, 1, 100, 100) == 100, "one that allows less does not count");
@@ -82,15 +82,15 @@ int main(void)
 	ok(limit(6, 50, 50, 1000) == 50, "two that allow less do count");
 	says(1, 100);
 	says(2, 100);
-	pbft_room_batch(&room, 6 * SECOND + 999);
+	pbft_announce_batch(&room, 6 * SECOND + 999);
 	ok(st->limit == 50, "within a second nothing changes");
-	pbft_room_batch(&room, 7 * SECOND);
+	pbft_announce_batch(&room, 7 * SECOND);
 	ok(st->limit == 100, "but in the next");
 	ok(limit(8, 100, 50, 0) == 50, "a silent voter counts as the one that allows least");
 	st->used = 5000;
-	pbft_room_installed(&room);
+	pbft_announce_installed(&room);
 	ok(st->limit >= 5000, "a state that is larger came from others: they have more room");
-	ok(!pbft_room_recv(&room, 1, &h, sizeof(h)) && !pbft_room_recv(&room, 1, &h, 3),
+	ok(!pbft_announce_recv(&room, 1, &h, sizeof(h)) && !pbft_announce_recv(&room, 1, &h, 3),
 	   "other messages are not its business");
 	test_promise();
 	pbft_store_close(st);

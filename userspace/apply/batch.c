@@ -144,7 +144,7 @@ struct plan {
 /* The client id under which a member submits membership operations gives no access to the service. */
 static bool is_member(const struct pbft_store *st, u32 client)
 {
-	return st->members.now && pbft_cluster_speaker(st->members.now, client);
+	return st->members.now && pbft_cluster_member_of_client(st->members.now, client);
 }
 
 static int withhold(struct pbft_store *st, const struct pbft_log_head *head, u32 number)

@@ -3,8 +3,8 @@
  * The store's limit as a part of the replicated state (Documentation/store-limit.rst). Each voter
  * submits its --map-size as an operation, and the limit follows from the votes in the log.
  */
-#ifndef PBFTD_STORE_LIMIT_H
-#define PBFTD_STORE_LIMIT_H
+#ifndef PBFT_APPLY_LIMIT_H
+#define PBFT_APPLY_LIMIT_H
 
 #include "service.h"
 
@@ -47,4 +47,4 @@ int pbft_store_limit_execute(struct pbft_op *op);
 
 bool pbft_store_is_limit_client(const struct pbft_store *st, u32 client);
 
-#endif /* PBFTD_STORE_LIMIT_H */
+#endif /* PBFT_APPLY_LIMIT_H */

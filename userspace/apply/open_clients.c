@@ -26,19 +26,19 @@ union facts {
 _Static_assert(sizeof(union facts) == 10 * sizeof(u64), "the state has this layout");
 
 /* Likewise, without the zeroes at its end. */
-union allowances {
-	struct pbft_open_allowances are;
+union relay_quotas {
+	struct pbft_open_relay_quotas are;
 	u64 number[PBFT_STATE_NUMBERS_MAX];
 };
 
-_Static_assert(sizeof(union allowances) == (3 + 2 * PBFT_N_MAX) * sizeof(u64), "and this one");
+_Static_assert(sizeof(union relay_quotas) == (3 + 2 * PBFT_N_MAX) * sizeof(u64), "and this one");
 
 /* ---- records --------------------------------------------------------------------------- */
 
 /* A row that was never written is all zero. */
-static const void *id_at(struct pbft_open_book *book, u32 place)
+static const void *id_at(struct pbft_open_table *table, u32 place)
 {
-	struct pbft_store_book *b = container_of(book, struct pbft_store_book, book);
+	struct pbft_store_open_table *b = container_of(table, struct pbft_store_open_table, table);
 	static const u8 none[ROW * PBFT_DIGEST_LEN];
 
 	if (!b->ids || b->row != place / ROW) {
@@ -54,40 +54,40 @@ static const void *id_at(struct pbft_open_book *book, u32 place)
 	return b->ids + place % ROW * PBFT_DIGEST_LEN;
 }
 
-static int put_id(struct pbft_store_book *b, u32 place, const struct pbft_digest *id)
+static int put_id(struct pbft_store_open_table *b, u32 place, const struct pbft_digest *id)
 {
 	struct pbft_digest row[ROW];
 
-	memcpy(row, id_at(&b->book, place - place % ROW), sizeof(row));
+	memcpy(row, id_at(&b->table, place - place % ROW), sizeof(row));
 	row[place % ROW] = *id;
 	return b->err ?: pbft_state_put(b->st, IDS, place / ROW, PBFT_ST_OK, row, sizeof(row));
 }
 
-int pbft_store_book(struct pbft_store *st, struct pbft_store_book *b)
+int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b)
 {
 	union facts f;
 	const int err = pbft_state_get_numbers(st, FACTS, 0, sizeof(f), f.number,
 						ARRAY_SIZE(f.number));
 
-	*b = (struct pbft_store_book){
-		.book = { &pbft_open_rule, st->opts.cluster, f.is, id_at },
+	*b = (struct pbft_store_open_table){
+		.table = { &pbft_open_rule, st->opts.cluster, f.is, id_at },
 		.seq = f.seq, .time = f.time, .before = f.before, .st = st,
 	};
 	return err;
 }
 
-static int put_facts(struct pbft_store_book *b, const struct pbft_log_head *head, u64 before)
+static int put_facts(struct pbft_store_open_table *b, const struct pbft_log_head *head, u64 before)
 {
 	const union facts f = {
-		{ b->book.is, head->seq, head->time, b->seq == head->seq ? b->before : before }
+		{ b->table.is, head->seq, head->time, b->seq == head->seq ? b->before : before }
 	};
 
 	return pbft_state_put_numbers(b->st, FACTS, 0, f.number, ARRAY_SIZE(f.number));
 }
 
-int pbft_store_allowances(struct pbft_store *st, struct pbft_open_allowances *a)
+int pbft_store_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a)
 {
-	union allowances u;
+	union relay_quotas u;
 	const int err = pbft_state_get_numbers(st, FACTS, 1, sizeof(u64), u.number,
 						ARRAY_SIZE(u.number));
 
@@ -95,9 +95,9 @@ int pbft_store_allowances(struct pbft_store *st, struct pbft_open_allowances *a)
 	return err;
 }
 
-static int put_allowances(struct pbft_store *st, const struct pbft_open_allowances *a)
+static int put_relay_quotas(struct pbft_store *st, const struct pbft_open_relay_quotas *a)
 {
-	const union allowances u = { *a };
+	const union relay_quotas u = { *a };
 	u32 count = ARRAY_SIZE(u.number);
 
 	while (count && !u.number[count - 1])
@@ -140,14 +140,14 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
  * The voters are those of the log, or before the founding those of the file. None of this depends on
  * OpenClients. What is no voter's relay gets an id that no voter has.
  */
-static bool allows(const struct pbft_store *st, struct pbft_open_allowances *a, const struct pbft_store_req *req)
+static bool allows(const struct pbft_store *st, struct pbft_open_relay_quotas *a, const struct pbft_store_req *req)
 {
 	static const struct pbft_voters none;
 	const struct pbft_cluster *c = st->members.now ?: st->opts.file;
 	const u32 serial = req->client - PBFT_RELAYS;
 	const struct pbft_node *member;
 
-	pbft_open_allowances_in(a, st->members.now ? c->cfg.epoch : st->opts.epoch);
+	pbft_open_relay_quotas_in(a, st->members.now ? c->cfg.epoch : st->opts.epoch);
 	if (!c)
 		return pbft_open_allows(a, st->opts.voters ?: &none, serial - 1, req->op, req->op_len);
 	member = pbft_cluster_serial(c, serial);
@@ -158,18 +158,18 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 			  const struct pbft_store_req *req, struct pbft_relayed *r)
 {
 	const struct pbft_open_request *inner = req->op;
-	struct pbft_open_allowances a;
-	struct pbft_store_book b;
+	struct pbft_open_relay_quotas a;
+	struct pbft_store_open_table b;
 	struct pbft_digest id;
-	int err = pbft_store_book(st, &b) ?: pbft_store_allowances(st, &a);
-	const u64 before = b.book.is.next;
+	int err = pbft_store_open_table(st, &b) ?: pbft_store_relay_quotas(st, &a);
+	const u64 before = b.table.is.next;
 
 	if (err)
 		return err;
 	r->entry = PBFT_OPEN_IGNORED;
 	if (allows(st, &a, req)) {
 		st->open_requests += req->op_len >= PBFT_OPEN_HEAD;
-		err = pbft_open_enter(&b.book, inner, req->op_len, head->time, &id, &r->place);
+		err = pbft_open_enter(&b.table, inner, req->op_len, head->time, &id, &r->place);
 		if (err < 0)
 			return pbft_store_fail(st, "verify a signature", -err);
 		r->entry = err;
@@ -179,7 +179,7 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 		r->key = inner->key;
 	}
 	err = r->entry == PBFT_OPEN_IGNORED ? b.err : put_id(&b, r->place, &id);
-	return err ?: put_facts(&b, head, before) ?: put_allowances(st, &a);
+	return err ?: put_facts(&b, head, before) ?: put_relay_quotas(st, &a);
 }
 
 /* The upper half of the room is for registered clients. */

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The book of open clients, as a part of the state. All return 0, or -errno with st->err. */
-#ifndef PBFTD_STORE_OPEN_H
-#define PBFTD_STORE_OPEN_H
+#ifndef PBFT_APPLY_OPEN_CLIENTS_H
+#define PBFT_APPLY_OPEN_CLIENTS_H
 
 #include "lib/open/open.h"
 #include "service.h"
 
 /* It is valid until the next write. */
-struct pbft_store_book {
-	struct pbft_open_book book;
+struct pbft_store_open_table {
+	struct pbft_open_table table;
 	u64 seq, time;		/* of the last batch with an operation of a relay */
 	u64 before;		/* book.is.next before that batch */
 	struct pbft_store *st;
@@ -17,9 +17,9 @@ struct pbft_store_book {
 	int err;		/* of book.id_at() */
 };
 
-int pbft_store_book(struct pbft_store *st, struct pbft_store_book *b);
+int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b);
 /* As they are stored: of any epoch. */
-int pbft_store_allowances(struct pbft_store *st, struct pbft_open_allowances *a);
+int pbft_store_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a);
 int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result *res);
 
 /* An operation of a relay. */
@@ -41,4 +41,4 @@ int pbft_store_open_keep(struct pbft_store *st, u32 place, const struct pbft_op 
 /* service_confine.c: an operation of the key-value store, on the keys of its open client. */
 int pbft_confined_execute(const struct pbft_service_ops *s, struct pbft_op *op);
 
-#endif /* PBFTD_STORE_OPEN_H */
+#endif /* PBFT_APPLY_OPEN_CLIENTS_H */

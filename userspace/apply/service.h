@@ -7,8 +7,8 @@
  * reach the same bytes, on malformed operations too. A service remembers nothing outside the
  * state, for batches are taken back, repeated, and replaced by a state from elsewhere.
  */
-#ifndef PBFTD_SERVICE_H
-#define PBFTD_SERVICE_H
+#ifndef PBFT_APPLY_SERVICE_H
+#define PBFT_APPLY_SERVICE_H
 
 #include <errno.h>
 #include "lib/ops/kv.h"
@@ -88,4 +88,4 @@ int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefi
 int pbft_pairs_next(struct pbft_pairs *p, MDB_val *key, MDB_val *value);
 void pbft_pairs_end(struct pbft_pairs *p);
 
-#endif /* PBFTD_SERVICE_H */
+#endif /* PBFT_APPLY_SERVICE_H */

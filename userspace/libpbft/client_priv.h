@@ -9,8 +9,8 @@
  *
  *	oldest <= first_unsent <= next_t <= oldest + PBFT_CLIENT_WINDOW
  */
-#ifndef PBFT_CLIENT_PRIV_H
-#define PBFT_CLIENT_PRIV_H
+#ifndef PBFT_LIBPBFT_CLIENT_PRIV_H
+#define PBFT_LIBPBFT_CLIENT_PRIV_H
 
 #include <linux/list.h>
 #include <sys/socket.h>
@@ -400,4 +400,4 @@ void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_greeted(struct pbft_client *c, u32 replica, u64 now);
 bool pbft_client_may_send(const struct pbft_client *c, const struct slot *s);
 
-#endif /* PBFT_CLIENT_PRIV_H */
+#endif /* PBFT_LIBPBFT_CLIENT_PRIV_H */

@@ -120,7 +120,7 @@ void pbft_transport_follow(struct pbft_transport *t, u64 now)
 		f->ask_at = now;	/* that epoch may be over, too */
 	}
 	if (now >= f->ask_at) {
-		pbft_ask_some(&f->ask, t->cluster, whom_to_ask(t, now), pbft_topic(t->cluster, PBFT_CLOSING),
+		pbft_ask_some(&f->ask, t->cluster, whom_to_ask(t, now), pbft_topic(t->cluster, PBFT_CERT_EPOCH),
 			      now);
 		f->ask_at = now + max(least, min((now - f->since) / 4, 8 * t_base));
 	}

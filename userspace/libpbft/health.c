@@ -85,7 +85,7 @@ static void survey(struct asker *a, u64 timeout)
 			for (u32 i = 0; i < a->wire.n; i++)
 				ask(a, i);
 			if (next && a->cluster->n_admins)
-				pbft_ask_all(&a->closing, a->cluster, pbft_topic(a->cluster, PBFT_CLOSING), now_ns());
+				pbft_ask_all(&a->closing, a->cluster, pbft_topic(a->cluster, PBFT_CERT_EPOCH), now_ns());
 			next = passed + ASK_EVERY;
 		}
 		if (poll(&p, 1, a->closing.open ? LOOK_MS : (min(next, timeout) - passed) / NSEC_PER_MSEC + 1) > 0)

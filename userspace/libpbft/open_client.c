@@ -42,7 +42,7 @@ struct pbft_open_client {
 	struct pbft_digest id;		/* random until it is signed: no old answer fits */
 	enum { UNSIGNED, WORKS, READY } state;
 	u64 began, ready_at;
-	struct pbft_open_terms terms;
+	struct pbft_open_challenge challenge;
 	struct pbft_open_heard heard;
 	char explained[256];
 };
@@ -216,7 +216,7 @@ static int follow(struct pbft_open_client *c, u64 now)
 	}
 	pbft_cluster_close(next);
 	if (c->cluster->n_admins && now >= c->closing_at) {
-		pbft_ask_all(&c->closing, c->cluster, pbft_topic(c->cluster, PBFT_CLOSING), now);
+		pbft_ask_all(&c->closing, c->cluster, pbft_topic(c->cluster, PBFT_CERT_EPOCH), now);
 		c->closing_at = now + c->cluster->cfg.t_base;
 	}
 	return rc;
@@ -241,7 +241,7 @@ static int sign(struct pbft_open_client *c)
 	struct pbft_open_request *r = &c->request;
 	struct pbft_digest what;
 
-	r->since = c->terms.since;
+	r->since = c->challenge.since;
 	memcpy(r->salt, &c->id, sizeof(r->salt));
 	what = pbft_open_to_sign(r, c->len);
 	if (pbft_sign(r->signature, c->private_key, &what))
@@ -253,17 +253,17 @@ static int sign(struct pbft_open_client *c)
 }
 
 /* Other terms need other work, and no other signature. */
-static int meet_terms(struct pbft_open_client *c, u64 now)
+static int solve_challenge(struct pbft_open_client *c, u64 now)
 {
-	const int voter = pbft_open_believe_terms(&c->cluster->cfg, &c->heard, now);
+	const int voter = pbft_open_accept_challenge(&c->cluster->cfg, &c->heard, now);
 
 	if (voter >= 0)
-		c->terms = c->heard.word[voter].terms;
+		c->challenge = c->heard.word[voter].challenge;
 	else if (c->state == UNSIGNED)
 		return 0;
 	if (c->state == UNSIGNED && sign(c))
 		return -EIO;
-	if (!pbft_open_work(&c->request, &c->id, &c->terms, TRIES)) {
+	if (!pbft_open_work(&c->request, &c->id, &c->challenge, TRIES)) {
 		c->state = WORKS;
 	} else if (c->state == WORKS) {
 		c->state = READY;
@@ -277,7 +277,7 @@ static int meet_terms(struct pbft_open_client *c, u64 now)
 static const struct pbft_open_answer *decided(struct pbft_open_client *c, u64 now)
 {
 	for (u32 i = 0; i < c->cluster->n_replicas; i++)
-		if (converse(c, i, now) && pbft_open_believe_fate(&c->cluster->cfg, &c->heard, now) >= 0)
+		if (converse(c, i, now) && pbft_open_accept_status(&c->cluster->cfg, &c->heard, now) >= 0)
 			return &c->lines[i].answer;
 	return NULL;
 }
@@ -290,11 +290,11 @@ static int run(struct pbft_open_client *c, u64 timeout, const struct pbft_open_a
 
 	for (; !rc; now = now_ns()) {
 		*a = decided(c, now);
-		if (*a && (*a)->fate != PBFT_OPEN_LAPSED)
-			return (*a)->fate == PBFT_OPEN_DONE ? 0 : -ESTALE;
+		if (*a && (*a)->request_status != PBFT_OPEN_LAPSED)
+			return (*a)->request_status == PBFT_OPEN_DONE ? 0 : -ESTALE;
 		if (now >= until)
 			return -ETIMEDOUT;
-		rc = *a ? begin(c, now) : meet_terms(c, now) ?: follow(c, now);
+		rc = *a ? begin(c, now) : solve_challenge(c, now) ?: follow(c, now);
 		if (!rc && c->state != WORKS)
 			rest(c, until);
 	}
@@ -390,7 +390,7 @@ static const char *explain_timeout(struct pbft_open_client *c)
 	else
 		snprintf(c->explained, sizeof(c->explained),
 			 "no result in time: %u of %u voters have answered, and ask for %u bits of work; the operation may still execute",
-			 heard, n, c->terms.bits);
+			 heard, n, c->challenge.bits);
 	return c->explained;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The parts of pbftd: parts.c makes and ends them, and main.c goes round between them. */
-#ifndef PBFTD_DAEMON_H
-#define PBFTD_DAEMON_H
+#ifndef PBFT_PBFTD_DAEMON_H
+#define PBFT_PBFTD_DAEMON_H
 
 #include "pbftd/app/app.h"
 #include "pbftd/backend/control.h"
@@ -14,7 +14,7 @@
 
 struct daemon {
 	struct options o;
-	struct pbft_steward steward;
+	struct pbft_manager manager;
 	struct pbft_relay_client relay;
 	struct pbft_limit_voter limit_voter;
 	struct pbft_store *store;
@@ -37,17 +37,17 @@ struct daemon {
 };
 
 /* Open what is not open, in the epoch that the papers lead to. Return 0, or -errno with d->err. */
-int pbft_parts_open(struct daemon *d);
+int pbft_daemon_open(struct daemon *d);
 /* Can a voter that could not listen on its endpoint do so now? */
-bool pbft_parts_endpoint_is_back(struct daemon *d);
+bool pbft_daemon_endpoint_is_back(struct daemon *d);
 /* After each binding: vote on the store's limit, and serve open clients. Returns likewise. */
-int pbft_parts_bound(struct daemon *d);
+int pbft_daemon_bound(struct daemon *d);
 /* Close the clients by which this daemon submits operations, because nobody will poll them. */
-void pbft_parts_close_clients(struct daemon *d);
+void pbft_daemon_close_clients(struct daemon *d);
 /* Close the replica, and after a failure of the service its state, to be opened anew. */
-void pbft_parts_rest(struct daemon *d);
-void pbft_parts_close(struct daemon *d);
+void pbft_daemon_rest(struct daemon *d);
+void pbft_daemon_close(struct daemon *d);
 /* Return @rc. If it is negative, d->err gets the papers' sentence. */
-int pbft_by_papers(struct daemon *d, int rc);
+int pbft_config_error(struct daemon *d, int rc);
 
-#endif /* PBFTD_DAEMON_H */
+#endif /* PBFT_PBFTD_DAEMON_H */

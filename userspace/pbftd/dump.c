@@ -24,7 +24,7 @@ static struct pbft_store *open_to_read(const struct options *o)
 	     pbft_store_open(&st, &opts, err, sizeof(err));
 	progress_end();
 	if (rc)
-		complain("%s", err);
+		report_error("%s", err);
 	return rc ? NULL : st;
 }
 
@@ -42,7 +42,7 @@ int pbft_dump_head(const struct options *o)
 		return EXIT_FAILED;
 	rc = pbft_store_generation(st, &generation);
 	if ((rc && rc != -ENOENT) || pbft_store_root(st, &root)) {
-		complain("%s", st->err);
+		report_error("%s", st->err);
 		pbft_store_close(st);
 		return EXIT_FAILED;
 	}
@@ -138,7 +138,7 @@ int pbft_dump_records(const struct options *o)
 	rc = print_records(st, &dump);
 	progress_end();
 	if (rc)
-		complain("%s", st->err);
+		report_error("%s", st->err);
 	pbft_store_close(st);
 	whole = !rc && pbft_output_good() && dump_end(&dump);
 	return output_complete() && whole ? EXIT_OK : EXIT_FAILED;

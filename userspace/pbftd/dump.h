@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* What can be read from a database without a replica. */
-#ifndef PBFTD_DUMP_H
-#define PBFTD_DUMP_H
+#ifndef PBFT_PBFTD_DUMP_H
+#define PBFT_PBFTD_DUMP_H
 
 #include "pbftd/config/options.h"
 
@@ -12,4 +12,4 @@
 int pbft_dump_head(const struct options *o);
 int pbft_dump_records(const struct options *o);
 
-#endif /* PBFTD_DUMP_H */
+#endif /* PBFT_PBFTD_DUMP_H */

@@ -143,22 +143,22 @@ static u64 next_deadline(struct daemon *d, u64 now)
 	t = min(t, pbft_relay_deadline(&d->relay));
 	t = min(t, d->files.due);
 	t = min(t, pbft_limit_voter_deadline(&d->limit_voter));
-	return max(min(t, d->steward.due), now);
+	return max(min(t, d->manager.due), now);
 }
 
 /* Wait for @fd, and serve administrators. Return true when told to stop. */
 static bool wait_for(struct daemon *d, int fd, u64 ns)
 {
-	enum { WORK, END, HANGUP, CONTROL, METRICS, SPEAKER, RELAY, BELL, LIMIT };
+	enum { WORK, END, HANGUP, CONTROL, METRICS, MEMBER_CLIENT, RELAY, BELL, LIMIT };
 	struct pollfd p[] = {
 		[WORK] = { .fd = fd, .events = POLLIN },
 		[END] = { .fd = d->sigfd, .events = POLLIN },
 		[HANGUP] = { .fd = d->hupfd, .events = POLLIN },
 		[CONTROL] = { .fd = pbft_control_fd(d->control), .events = POLLIN },
 		[METRICS] = { .fd = pbft_metrics_fd(d->metrics), .events = POLLIN },
-		[SPEAKER] = { .fd = pbft_speaker_fd(&d->steward.speaker), .events = POLLIN },
+		[MEMBER_CLIENT] = { .fd = pbft_member_client_fd(&d->manager.member_client), .events = POLLIN },
 		[RELAY] = { .fd = pbft_relay_fd(&d->relay), .events = POLLIN },
-		[BELL] = { .fd = pbft_relay_bell(&d->relay), .events = POLLIN },
+		[BELL] = { .fd = pbft_relay_eventfd(&d->relay), .events = POLLIN },
 		[LIMIT] = { .fd = pbft_limit_voter_fd(&d->limit_voter), .events = POLLIN },
 	};
 	struct timespec ts = { ns / NSEC_PER_SEC, ns % NSEC_PER_SEC };
@@ -166,8 +166,8 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 	ppoll(p, ARRAY_SIZE(p), ns == U64_MAX ? NULL : &ts, NULL);
 	if (p[HANGUP].revents)
 		reload(d);
-	if (p[SPEAKER].revents)
-		d->steward.due = 0;
+	if (p[MEMBER_CLIENT].revents)
+		d->manager.due = 0;
 	if (p[RELAY].revents || p[BELL].revents)
 		d->relay.due = 0;
 	if (p[LIMIT].revents)
@@ -207,7 +207,7 @@ static int bind_backend(struct daemon *d)
 	bool told = false;
 	int rc;
 
-	pbft_parts_close_clients(d);
+	pbft_daemon_close_clients(d);
 	while ((rc = pbft_app_bind(d->app, d->backend)) == -ENETDOWN) {
 		if (!told)
 			pbft_log(LOG_NOTICE, "%s: waiting for it", d->backend->err);
@@ -220,7 +220,7 @@ static int bind_backend(struct daemon *d)
 		snprintf(d->err, sizeof(d->err), "%s", pbft_app_error(d->app));
 		return rc;
 	}
-	rc = pbft_parts_bound(d);
+	rc = pbft_daemon_bound(d);
 	if (rc)
 		return rc;
 	d->ready = votes(d);
@@ -228,7 +228,7 @@ static int bind_backend(struct daemon *d)
 	return 0;
 }
 
-/* These three return 0: told to stop; PBFT_STEWARD_ANEW; or -errno with d->err. */
+/* These three return 0: told to stop; PBFT_RESTART_REPLICA; or -errno with d->err. */
 static int go_round(struct daemon *d)
 {
 	u64 now, busy_until = 0, waited = 0, t;
@@ -259,7 +259,7 @@ static int go_round(struct daemon *d)
 			now = now_ns();
 			busy_until = now + 1;
 		}
-		rc = pbft_by_papers(d, pbft_relay_tick(&d->relay, now) ?: pbft_steward_tick(&d->steward, now));
+		rc = pbft_config_error(d, pbft_relay_tick(&d->relay, now) ?: pbft_manager_tick(&d->manager, now));
 		if (rc)
 			return rc;
 		rc = pbft_limit_voter_tick(&d->limit_voter, now);
@@ -292,7 +292,7 @@ static int go_round(struct daemon *d)
 
 static int stand_by(struct daemon *d)
 {
-	const struct pbft_papers *p = &d->steward.papers;
+	const struct pbft_node_config *p = &d->manager.config;
 	u64 now;
 	int rc;
 
@@ -308,10 +308,10 @@ static int stand_by(struct daemon *d)
 	do {
 		now = now_ns();
 		pbft_watchdog_tick(&d->watchdog, now);
-		rc = pbft_by_papers(d, pbft_steward_tick(&d->steward, now));
-		if (!rc && pbft_parts_endpoint_is_back(d))
-			rc = PBFT_STEWARD_ANEW;
-	} while (!rc && !wait_for(d, -1, max(d->steward.due, now) - now));
+		rc = pbft_config_error(d, pbft_manager_tick(&d->manager, now));
+		if (!rc && pbft_daemon_endpoint_is_back(d))
+			rc = PBFT_RESTART_REPLICA;
+	} while (!rc && !wait_for(d, -1, max(d->manager.due, now) - now));
 	return rc;
 }
 
@@ -323,9 +323,9 @@ static int stand_by(struct daemon *d)
 static int outlast_failure(struct daemon *d)
 {
 	const struct pbft_failed *at = &d->store->failed;
-	struct pbft_papers *p = &d->steward.papers;
+	struct pbft_node_config *p = &d->manager.config;
 	const u64 until = now_ns() + 2 * d->o.exec.patience + FAILURE_TIMEOUTS * p->cluster->cfg.t_base;
-	struct pbft_gather *closing = &d->steward.closing;
+	struct pbft_signatures *closing = &d->manager.closing;
 	struct pbft_failure_vote vote;
 	bool stop = false;
 	int rc;
@@ -335,14 +335,14 @@ static int outlast_failure(struct daemon *d)
 	d->careful = d->backend->tentative;	/* the batch may never commit */
 	d->executed = max(d->executed, at->head.seq - 1);
 	if (d->careful)
-		return PBFT_STEWARD_ANEW;
-	pbft_parts_close_clients(d);
+		return PBFT_RESTART_REPLICA;
+	pbft_daemon_close_clients(d);
 	rc = pbft_failure_vote_begin(&vote, p, d->backend, at, d->executed);
 	for (u64 now; !rc && !closing->holds && !stop && (now = now_ns()) < until;) {
 		d->backend->ops->poll(d->backend);
 		pbft_watchdog_tick(&d->watchdog, now);
-		rc = pbft_gather_tick(closing, p, pbft_topic(p->cluster, PBFT_CLOSING), NSEC_PER_SEC,
-				      now) ?: pbft_failure_vote_tick(&vote, now);
+		rc = pbft_signatures_tick(closing, p, pbft_topic(p->cluster, PBFT_CERT_EPOCH), NSEC_PER_SEC,
+					  now) ?: pbft_failure_vote_tick(&vote, now);
 		stop = wait_for(d, -1, SIGNAL_INTERVAL);
 	}
 	pbft_failure_vote_end(&vote);
@@ -353,7 +353,7 @@ static int outlast_failure(struct daemon *d)
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation: this one withdraws its vote and tries again");
 	}
-	return stop ? 0 : rc > 0 || closing->holds ? PBFT_STEWARD_ANEW : pbft_by_papers(d, rc) ?: -EIO;
+	return stop ? 0 : rc > 0 || closing->holds ? PBFT_RESTART_REPLICA : pbft_config_error(d, rc) ?: -EIO;
 }
 
 static int take_part(struct daemon *d)
@@ -364,7 +364,7 @@ static int take_part(struct daemon *d)
 		return 0;
 	pbft_file_watch_begin(&d->files, d->store, d->o.user.journal);
 	rc = rc ?: go_round(d);
-	if (rc < 0 && d->steward.desks.first && pbft_papers_live(&d->steward.papers) && d->store->failed.number)
+	if (rc < 0 && d->manager.listeners.first && pbft_has_admins(&d->manager.config) && d->store->failed.number)
 		return outlast_failure(d);
 	return rc;
 }
@@ -372,11 +372,11 @@ static int take_part(struct daemon *d)
 static int live(struct daemon *d)
 {
 	for (;;) {
-		int rc = pbft_parts_open(d) ?: d->backend ? take_part(d) : stand_by(d);
+		int rc = pbft_daemon_open(d) ?: d->backend ? take_part(d) : stand_by(d);
 
-		if (rc != PBFT_STEWARD_ANEW)
+		if (rc != PBFT_RESTART_REPLICA)
 			return rc;
-		pbft_parts_rest(d);
+		pbft_daemon_rest(d);
 	}
 }
 
@@ -398,7 +398,7 @@ static bool is_final(int rc)
 int main(int argc, char **argv)
 {
 	struct daemon d = {
-		.sigfd = -1, .hupfd = -1, .pidfd = -1, .steward.desks.door.lock = PTHREAD_MUTEX_INITIALIZER,
+		.sigfd = -1, .hupfd = -1, .pidfd = -1, .manager.listeners.frontend.lock = PTHREAD_MUTEX_INITIALIZER,
 	};
 	int rc;
 
@@ -421,7 +421,7 @@ int main(int argc, char **argv)
 	else
 		say_stopped(&d);
 	pbft_notify("STOPPING=1");
-	pbft_parts_close(&d);
+	pbft_daemon_close(&d);
 	if (rc >= 0)
 		return EXIT_OK;
 	return d.o.exit_final && is_final(rc) ? EXIT_FINAL : EXIT_FAILED;

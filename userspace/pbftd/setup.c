@@ -10,10 +10,10 @@
 #include "lib/log/log.h"
 #include "services/exec/exec.h"
 
-int pbft_by_papers(struct daemon *d, int rc)
+int pbft_config_error(struct daemon *d, int rc)
 {
 	if (rc < 0)
-		snprintf(d->err, sizeof(d->err), "%s", d->steward.papers.err);
+		snprintf(d->err, sizeof(d->err), "%s", d->manager.config.err);
 	return rc;
 }
 
@@ -102,21 +102,21 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 }
 
 /* The database comes first: its lock keeps a second daemon from the papers. */
-static int enter_epoch(struct daemon *d, struct pbft_papers *p)
+static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 {
 	const u32 epoch = p->cluster->cfg.epoch;
 	struct pbft_user_opts *u = &d->o.user;
 	int rc;
 
 	d->o.store.follows = p->founded;
-	rc = open_state(d, p->cluster->cfg.cluster, epoch, pbft_papers_vote(p) ? p->self->id : PBFT_N_MAX) ?:
-	     pbft_by_papers(d, pbft_handover(p, d->store));
+	rc = open_state(d, p->cluster->cfg.cluster, epoch, pbft_is_voter(p) ? p->self->id : PBFT_N_MAX) ?:
+	     pbft_config_error(d, pbft_epoch_switch(p, d->store));
 	if (!rc)
-		rc = pbft_by_papers(d, pbft_failure_votes_load(p, d->store));
+		rc = pbft_config_error(d, pbft_failure_votes_load(p, d->store));
 	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))
 		d->executed = d->store->head.seq + p->cluster->cfg.k;	/* each checkpoint is durable */
 	if (!rc && p->self)
-		rc = pbft_by_papers(d, pbft_desk_open(&d->steward.desks, p, &p->self->endpoint));
+		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, &p->self->endpoint));
 	/* what the command line says of the first start */
 	u->self = -1;
 	u->genesis &= !p->own;
@@ -125,7 +125,7 @@ static int enter_epoch(struct daemon *d, struct pbft_papers *p)
 	return rc;
 }
 
-static int open_backend(struct daemon *d, struct pbft_papers *p)
+static int open_backend(struct daemon *d, struct pbft_node_config *p)
 {
 	struct options *o = &d->o;
 	int rc;
@@ -135,7 +135,7 @@ static int open_backend(struct daemon *d, struct pbft_papers *p)
 	if (o->userspace)
 		rc = pbft_backend_user(&d->backend, &o->user, p->cluster, p->key, d->err, sizeof(d->err));
 	else
-		rc = pbft_by_papers(d, p->cluster ? pbft_instance_up(p) : 0) ?:
+		rc = pbft_config_error(d, p->cluster ? pbft_instance_up(p) : 0) ?:
 		     pbft_backend_kernel(&d->backend, o->instance, d->err, sizeof(d->err));
 	if (rc)
 		return rc;
@@ -149,7 +149,7 @@ static int open_backend(struct daemon *d, struct pbft_papers *p)
 static int open_replica(struct daemon *d)
 {
 	const struct options *o = &d->o;
-	int rc = open_backend(d, &d->steward.papers) ?:
+	int rc = open_backend(d, &d->manager.config) ?:
 		 open_state(d, d->backend->cluster, d->backend->epoch, d->backend->self);
 
 	if (rc)
@@ -168,12 +168,12 @@ static int open_replica(struct daemon *d)
  * A voter whose address is gone goes on like a standby, because the step move needs its READY. It
  * learns of that change as a client, which needs no particular address.
  */
-static int open_member(struct daemon *d, struct pbft_papers *p)
+static int open_member(struct daemon *d, struct pbft_node_config *p)
 {
-	int rc = enter_epoch(d, p) ?: pbft_papers_vote(p) ? open_replica(d) : write_pidfile(d);
+	int rc = enter_epoch(d, p) ?: pbft_is_voter(p) ? open_replica(d) : write_pidfile(d);
 
 	p->no_endpoint = (rc == -EADDRINUSE || rc == -EADDRNOTAVAIL) && p->own &&
-			 pbft_papers_vote(p) && !d->backend;
+			 pbft_is_voter(p) && !d->backend;
 	if (!p->no_endpoint)
 		return rc;
 	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there, or the step move of pbftctl change gives it another Endpoint",
@@ -181,53 +181,53 @@ static int open_member(struct daemon *d, struct pbft_papers *p)
 	return write_pidfile(d);
 }
 
-bool pbft_parts_endpoint_is_back(struct daemon *d)
+bool pbft_daemon_endpoint_is_back(struct daemon *d)
 {
-	struct pbft_papers *p = &d->steward.papers;
+	struct pbft_node_config *p = &d->manager.config;
 
 	return p->no_endpoint && !pbft_may_listen(p, p->self) &&
-	       !pbft_desk_open(&d->steward.desks, p, &p->self->endpoint);
+	       !pbft_listener_open(&d->manager.listeners, p, &p->self->endpoint);
 }
 
-int pbft_parts_open(struct daemon *d)
+int pbft_daemon_open(struct daemon *d)
 {
-	struct pbft_papers *p = &d->steward.papers;
+	struct pbft_node_config *p = &d->manager.config;
 	int rc = 0;
 
 	if (d->o.user.cluster_path && !p->cluster)
-		rc = pbft_by_papers(d, pbft_papers_open(p, &d->o));
+		rc = pbft_config_error(d, pbft_node_open(p, &d->o));
 	if (rc)
 		return rc;
-	if (p->cluster && pbft_papers_live(p))
+	if (p->cluster && pbft_has_admins(p))
 		rc = open_member(d, p);
 	else
 		rc = open_replica(d);
 	if (!rc)
-		pbft_steward_begin(&d->steward, d->store, d->backend);
+		pbft_manager_begin(&d->manager, d->store, d->backend);
 	return rc;
 }
 
 static int serve_open_clients(struct daemon *d)
 {
-	struct pbft_desks *desks = &d->steward.desks;
-	struct pbft_papers *p = &d->steward.papers;
+	struct pbft_listeners *listeners = &d->manager.listeners;
+	struct pbft_node_config *p = &d->manager.config;
 
 	if (!d->backend->open_clients)
 		return 0;
-	if (!d->store || !pbft_papers_vote(p) || !p->cluster->open_clients) {
+	if (!d->store || !pbft_is_voter(p) || !p->cluster->open_clients) {
 		pbft_log(LOG_WARNING, "the cluster has OpenClients, and this replica will not answer them: start pbftd with -c, -k and --db");
 		return 0;
 	}
-	return pbft_by_papers(d, pbft_desk_open(desks, p, &p->self->endpoint) ?:
-				 pbft_relay_begin(&d->relay, &desks->door, p, d->store,
+	return pbft_config_error(d, pbft_listener_open(listeners, p, &p->self->endpoint) ?:
+				 pbft_relay_begin(&d->relay, &listeners->frontend, p, d->store,
 						  pbft_app_open_share(d->app)));
 }
 
-int pbft_parts_bound(struct daemon *d)
+int pbft_daemon_bound(struct daemon *d)
 {
 	if (d->store && d->backend->can_vote)
 		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
-				       d->steward.papers.key);
+				       d->manager.config.key);
 	return serve_open_clients(d);
 }
 
@@ -239,9 +239,9 @@ static void stop_failed(struct daemon *d, const char *why)
 	snprintf(d->err, sizeof(d->err), "%s", why);
 }
 
-void pbft_parts_close_clients(struct daemon *d)
+void pbft_daemon_close_clients(struct daemon *d)
 {
-	pbft_speaker_end(&d->steward.speaker);
+	pbft_member_client_end(&d->manager.member_client);
 	pbft_relay_end(&d->relay);
 	pbft_limit_voter_end(&d->limit_voter);
 }
@@ -249,7 +249,7 @@ void pbft_parts_close_clients(struct daemon *d)
 static void close_replica(struct daemon *d)
 {
 	d->err[0] = 0;
-	pbft_parts_close_clients(d);
+	pbft_daemon_close_clients(d);
 	pbft_metrics_close(d->metrics);
 	pbft_control_unlink(d->control);
 	if (d->app)
@@ -262,7 +262,7 @@ static void close_replica(struct daemon *d)
 	if (d->backend)
 		d->backend->ops->close(d->backend);
 	pbft_app_destroy(d->app);
-	pbft_steward_end(&d->steward);
+	pbft_manager_end(&d->manager);
 	d->metrics = NULL;
 	d->backend = NULL;
 	d->app = NULL;
@@ -279,7 +279,7 @@ static void close_state(struct daemon *d)
 	d->o.exec.record = NULL;	/* the file has what led to the failure */
 }
 
-void pbft_parts_rest(struct daemon *d)
+void pbft_daemon_rest(struct daemon *d)
 {
 	bool failed;
 
@@ -293,12 +293,12 @@ void pbft_parts_rest(struct daemon *d)
 	d->control = NULL;
 }
 
-void pbft_parts_close(struct daemon *d)
+void pbft_daemon_close(struct daemon *d)
 {
 	close_replica(d);
-	pbft_desks_close(&d->steward.desks);
-	pbft_key_file_check(&d->steward.papers, U64_MAX);
-	pbft_papers_close(&d->steward.papers);
+	pbft_listeners_close(&d->manager.listeners);
+	pbft_key_file_check(&d->manager.config, U64_MAX);
+	pbft_node_close(&d->manager.config);
 	close_state(d);
 	remove_pidfile(d);
 	pbft_control_close(d->control, d->err);

@@ -8,8 +8,8 @@
  * pbft_replica_fd(), pbft_replica_deadline(), pbft_replica_poll(). Times are
  * CLOCK_MONOTONIC nanoseconds.
  */
-#ifndef PBFT_REPLICA_H
-#define PBFT_REPLICA_H
+#ifndef PBFT_REPLICA_REPLICA_H
+#define PBFT_REPLICA_REPLICA_H
 
 #include "core/journal.h"
 #include "lib/config/cluster.h"
@@ -178,4 +178,4 @@ void pbft_replica_journal(const struct pbft_replica *r,
 /* The core itself, for tests that look closer. */
 const struct pbft_core *pbft_replica_core(const struct pbft_replica *r);
 
-#endif /* PBFT_REPLICA_H */
+#endif /* PBFT_REPLICA_REPLICA_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The userspace replica: what its files share. */
-#ifndef PBFT_REPLICA_PRIV_H
-#define PBFT_REPLICA_PRIV_H
+#ifndef PBFT_REPLICA_REPLICA_PRIV_H
+#define PBFT_REPLICA_REPLICA_PRIV_H
 
 #include "core/frag.h"
 #include "core/durable.h"
@@ -159,4 +159,4 @@ static inline bool rep_disk_next(struct pbft_replica *r, struct pbft_out *out)
 /* replica.c: act on the outbox until it is empty. */
 void rep_drain(struct pbft_replica *r);
 
-#endif /* PBFT_REPLICA_PRIV_H */
+#endif /* PBFT_REPLICA_REPLICA_PRIV_H */

@@ -219,9 +219,9 @@ int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root)
 
 void pbft_store_discard_idle(struct pbft_store *st, u64 seq, u64 now)
 {
-	pbft_store_recall(st, now);
+	pbft_store_unpin(st, now);
 	while (st->n_snapshots > 2 && st->snapshots[0]->seq < seq) {
-		if (!pbft_store_lend(st, st->snapshots[0], now))
+		if (!pbft_store_pin(st, st->snapshots[0], now))
 			pbft_snapshot_close(st->snapshots[0]);
 		unlist(st, 0);
 	}

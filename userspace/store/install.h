@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* What the files that install a fetched state share. */
-#ifndef PBFTD_STORE_INSTALL_H
-#define PBFTD_STORE_INSTALL_H
+#ifndef PBFT_STORE_INSTALL_H
+#define PBFT_STORE_INSTALL_H
 
 #include "store.h"
 
@@ -33,4 +33,4 @@ int pbft_store_check_whole(struct pbft_store *st);
 int pbft_store_discard_partial(struct pbft_store *st);
 int pbft_store_empty_tables(struct pbft_store *st);
 
-#endif /* PBFTD_STORE_INSTALL_H */
+#endif /* PBFT_STORE_INSTALL_H */

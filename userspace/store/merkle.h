@@ -14,8 +14,8 @@
  * Everything is a function of the entries alone: Documentation/state-transfer.rst
  * says it byte for byte.
  */
-#ifndef PBFTD_TREE_H
-#define PBFTD_TREE_H
+#ifndef PBFT_STORE_MERKLE_H
+#define PBFT_STORE_MERKLE_H
 
 #include "core/types.h"
 #include "core/hash.h"
@@ -123,4 +123,4 @@ const u8 *pbft_page_sum_index(const struct pbft_page_sum *s, u64 *len);
 bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,
 			const void *index, u64 len);
 
-#endif /* PBFTD_TREE_H */
+#endif /* PBFT_STORE_MERKLE_H */

@@ -586,7 +586,7 @@ static void free_store(struct pbft_store *st)
 {
 	while (st->n_snapshots)
 		pbft_store_drop(st, st->n_snapshots - 1);
-	pbft_store_recall(st, U64_MAX);
+	pbft_store_unpin(st, U64_MAX);
 	pbft_store_forget_staged(st);
 	pbft_store_abort(st);
 	free(st->undo.buf);

@@ -4,8 +4,8 @@
  * again, so a busy cluster can be caught up with. Only pages count that this process has seen to be
  * sound. All of these need an open transaction, and take an error for "no".
  */
-#ifndef PBFTD_STORE_KNOWN_H
-#define PBFTD_STORE_KNOWN_H
+#ifndef PBFT_STORE_PAGE_REUSE_H
+#define PBFT_STORE_PAGE_REUSE_H
 
 #include "store.h"
 
@@ -20,4 +20,4 @@ int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tr
 int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
 			    const u8 *digest);
 
-#endif /* PBFTD_STORE_KNOWN_H */
+#endif /* PBFT_STORE_PAGE_REUSE_H */

@@ -7,8 +7,8 @@
  * The state is not changed by this: what it should be is known, and only what is
  * not so is written. When to look and whom to ask is recovery.c's business.
  */
-#ifndef PBFTD_SCRUB_H
-#define PBFTD_SCRUB_H
+#ifndef PBFT_STORE_SCRUB_H
+#define PBFT_STORE_SCRUB_H
 
 #include "store.h"
 
@@ -93,4 +93,4 @@ int pbft_scrub_repair_node(struct pbft_store *st, u32 page);
 /* Have what is read next come from the disk, as far as the kernel can be asked to. */
 void pbft_scrub_cool(struct pbft_store *st);
 
-#endif /* PBFTD_SCRUB_H */
+#endif /* PBFT_STORE_SCRUB_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The interface of a service. The store records its name; apply/ calls its functions. */
-#ifndef PBFTD_SERVICE_OPS_H
-#define PBFTD_SERVICE_OPS_H
+#ifndef PBFT_STORE_SERVICE_OPS_H
+#define PBFT_STORE_SERVICE_OPS_H
 
 #include "store.h"
 
@@ -43,4 +43,4 @@ static inline bool pbft_store_is_kv(const struct pbft_store *st)
 	return !strcmp(pbft_store_service_name(st), "kv");
 }
 
-#endif /* PBFTD_SERVICE_OPS_H */
+#endif /* PBFT_STORE_SERVICE_OPS_H */

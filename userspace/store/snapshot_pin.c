@@ -8,9 +8,9 @@
 #include "lib/util/clock.h"
 #include "store.h"
 
-#define LEND_IDLE	(3 * NSEC_PER_SEC)
-#define LEND_TIME	(60 * NSEC_PER_SEC)
-#define LEND_BYTES	(64ull << 20)	/* the file may grow to this and three times the state */
+#define PIN_IDLE	(3 * NSEC_PER_SEC)
+#define PIN_TIME	(60 * NSEC_PER_SEC)
+#define PIN_BYTES	(64ull << 20)	/* the file may grow to this and three times the state */
 
 static u64 file_bytes(const struct pbft_store *st)
 {
@@ -24,34 +24,34 @@ static u64 file_bytes(const struct pbft_store *st)
 
 static bool wanted(const struct pbft_snapshot *s, u64 now)
 {
-	return s->asked_at && now < s->asked_at + LEND_IDLE;
+	return s->asked_at && now < s->asked_at + PIN_IDLE;
 }
 
-static bool too_dear(const struct pbft_store *st, const struct pbft_loan *loan, u64 now)
+static bool too_dear(const struct pbft_store *st, const struct pbft_pin *pin, u64 now)
 {
-	const u64 most = min_t(u64, LEND_BYTES + 3 * st->used, st->opts.space / 2);
+	const u64 most = min_t(u64, PIN_BYTES + 3 * st->used, st->opts.space / 2);
 
-	return now > loan->since + LEND_TIME || file_bytes(st) > max(loan->file_bytes, most);
+	return now > pin->since + PIN_TIME || file_bytes(st) > max(pin->file_bytes, most);
 }
 
-bool pbft_store_lend(struct pbft_store *st, struct pbft_snapshot *s, u64 now)
+bool pbft_store_pin(struct pbft_store *st, struct pbft_snapshot *s, u64 now)
 {
-	for (u32 i = 0; i < PBFT_LOANS && wanted(s, now); i++) {
-		if (st->loans[i].copy)
+	for (u32 i = 0; i < PBFT_PINS && wanted(s, now); i++) {
+		if (st->pins[i].copy)
 			continue;
-		st->loans[i] = (struct pbft_loan){ s, now, file_bytes(st) };
+		st->pins[i] = (struct pbft_pin){ s, now, file_bytes(st) };
 		return true;
 	}
 	return false;
 }
 
-void pbft_store_recall(struct pbft_store *st, u64 now)
+void pbft_store_unpin(struct pbft_store *st, u64 now)
 {
-	for (struct pbft_loan *loan = st->loans; loan < st->loans + PBFT_LOANS; loan++) {
-		if (!loan->copy || (wanted(loan->copy, now) && !too_dear(st, loan, now)))
+	for (struct pbft_pin *pin = st->pins; pin < st->pins + PBFT_PINS; pin++) {
+		if (!pin->copy || (wanted(pin->copy, now) && !too_dear(st, pin, now)))
 			continue;
-		pbft_snapshot_close(loan->copy);
-		loan->copy = NULL;
+		pbft_snapshot_close(pin->copy);
+		pin->copy = NULL;
 	}
 }
 
@@ -60,8 +60,8 @@ struct pbft_snapshot *pbft_store_serve(struct pbft_store *st, u64 now, u64 seq,
 {
 	struct pbft_snapshot *s = pbft_store_snapshot(st, seq, root);
 
-	for (u32 i = 0; !s && i < PBFT_LOANS; i++) {
-		struct pbft_snapshot *lent = st->loans[i].copy;
+	for (u32 i = 0; !s && i < PBFT_PINS; i++) {
+		struct pbft_snapshot *lent = st->pins[i].copy;
 
 		if (lent && lent->seq == seq && pbft_digest_eq(&lent->tree.root.digest, root))
 			s = lent;

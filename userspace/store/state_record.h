@@ -4,8 +4,8 @@
  * sessions that no client can have, so that they are digested, undone and transferred like the rest
  * of the state. All functions return 0, or -errno with st->err.
  */
-#ifndef PBFTD_STORE_RECORD_H
-#define PBFTD_STORE_RECORD_H
+#ifndef PBFT_STORE_STATE_RECORD_H
+#define PBFT_STORE_STATE_RECORD_H
 
 #include "store.h"
 
@@ -31,4 +31,4 @@ int pbft_state_get_numbers(struct pbft_store *st, u32 session, u32 index, u32 le
 int pbft_state_put_numbers(struct pbft_store *st, u32 session, u32 index, const u64 *number,
 			   u32 count);
 
-#endif /* PBFTD_STORE_RECORD_H */
+#endif /* PBFT_STORE_STATE_RECORD_H */

@@ -10,8 +10,8 @@
  *
  * Not thread safe; one writer, which a lock file in the directory enforces.
  */
-#ifndef PBFTD_STORE_H
-#define PBFTD_STORE_H
+#ifndef PBFT_STORE_STORE_H
+#define PBFT_STORE_STORE_H
 
 #include <lmdb.h>
 #include "cache.h"
@@ -74,10 +74,10 @@ struct pbft_snapshot {
 	u64 asked_at;		/* by a peer, last; 0: never */
 };
 
-#define PBFT_LOANS	8
+#define PBFT_PINS	8
 
 /* A copy that is kept only for peers, since a time at which the file had a size. */
-struct pbft_loan {
+struct pbft_pin {
 	struct pbft_snapshot *copy;	/* NULL: the place is free */
 	u64 since, file_bytes;
 };
@@ -178,7 +178,7 @@ struct pbft_store {
 	struct pbft_tree_node stage_node[PBFT_TREE_PAGES];
 	u8 *held[PBFT_TREE_PAGES];	/* staged in memory: the page, then its index */
 	u64 held_bytes;
-	struct pbft_loan loans[PBFT_LOANS];
+	struct pbft_pin pins[PBFT_PINS];
 	u64 used, limit;	/* bytes of keys and values, and the most there may be */
 	bool limit_replicated;	/* @limit comes from the state (store_limit.c), not from room.c */
 	u64 limit_falls_at;	/* the first batch with a lower limit; 0: none is pending */
@@ -349,9 +349,9 @@ int pbft_store_root(struct pbft_store *st, struct pbft_digest *root);
 struct pbft_snapshot *pbft_store_serve(struct pbft_store *st, u64 now, u64 seq,
 				       const struct pbft_digest *root);
 /* Return true if @s is taken over. */
-bool pbft_store_lend(struct pbft_store *st, struct pbft_snapshot *s, u64 now);
+bool pbft_store_pin(struct pbft_store *st, struct pbft_snapshot *s, u64 now);
 /* Close those whose time is over. U64_MAX: all. */
-void pbft_store_recall(struct pbft_store *st, u64 now);
+void pbft_store_unpin(struct pbft_store *st, u64 now);
 
 /* ---- pages (store_page.c) ------------------------------------------------ */
 
@@ -700,4 +700,4 @@ struct pbft_run_rec {
 	u8 reserved[6];
 } __packed;
 
-#endif /* PBFTD_STORE_H */
+#endif /* PBFT_STORE_STORE_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Bytes that grow at their end. */
-#ifndef PBFT_REDIS_BUF_H
-#define PBFT_REDIS_BUF_H
+#ifndef PBFT_GATEWAY_COMMON_BUF_H
+#define PBFT_GATEWAY_COMMON_BUF_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,4 +23,4 @@ void buf_cut(struct buf *b, size_t len);	/* off its front */
 void buf_reset(struct buf *b);
 void buf_free(struct buf *b);
 
-#endif /* PBFT_REDIS_BUF_H */
+#endif /* PBFT_GATEWAY_COMMON_BUF_H */

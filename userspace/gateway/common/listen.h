@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Sockets that only this machine can reach. */
-#ifndef PBFT_REDIS_LISTEN_H
-#define PBFT_REDIS_LISTEN_H
+#ifndef PBFT_GATEWAY_COMMON_LISTEN_H
+#define PBFT_GATEWAY_COMMON_LISTEN_H
 
 #include <stddef.h>
 
@@ -13,4 +13,4 @@ int listen_on(const char *where, char *err, size_t errlen);
 /* Remove the Unix socket, if it is one. */
 void listen_end(const char *where);
 
-#endif /* PBFT_REDIS_LISTEN_H */
+#endif /* PBFT_GATEWAY_COMMON_LISTEN_H */

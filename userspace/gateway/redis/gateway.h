@@ -5,8 +5,8 @@
  * A connection has one operation at a time. Commands that have arrived meanwhile go together
  * into the next one. So a connection's commands are executed and answered in their order.
  */
-#ifndef PBFT_REDIS_FRONT_H
-#define PBFT_REDIS_FRONT_H
+#ifndef PBFT_GATEWAY_REDIS_GATEWAY_H
+#define PBFT_GATEWAY_REDIS_GATEWAY_H
 
 #include <pbft/client.h>
 
@@ -163,4 +163,4 @@ void scan_hscan(struct conn *c);
 void scan_keys(struct conn *c);
 void scan_flush(struct conn *c);
 
-#endif /* PBFT_REDIS_FRONT_H */
+#endif /* PBFT_GATEWAY_REDIS_GATEWAY_H */

@@ -83,7 +83,7 @@ static int take_option(int opt, char **argv, struct options *o)
 	switch (opt) {
 	case 'l':
 		if (o->n_listen == LISTEN_MAX) {
-			complain("there are at most %d addresses", LISTEN_MAX);
+			report_error("there are at most %d addresses", LISTEN_MAX);
 			return 1 + EXIT_USAGE;
 		}
 		o->listen[o->n_listen++] = optarg;
@@ -96,7 +96,7 @@ static int take_option(int opt, char **argv, struct options *o)
 		return 0;
 	case 'i':
 		if (!pbft_number_from_text(&id, optarg, 0x7fffffff) || !id) {
-			complain("the client id \"%s\" is not a number from 1 to 2147483647", optarg);
+			report_error("the client id \"%s\" is not a number from 1 to 2147483647", optarg);
 			return 1 + EXIT_USAGE;
 		}
 		o->id = id;
@@ -104,8 +104,8 @@ static int take_option(int opt, char **argv, struct options *o)
 	case 't':
 		if (pbft_seconds_from_text(&o->timeout, optarg, 1000000000) && o->timeout)
 			return 0;
-		complain("the timeout \"%s\" is neither a number of seconds nor a time such as 500ms",
-			 optarg);
+		report_error("the timeout \"%s\" is neither a number of seconds nor a time such as 500ms",
+			     optarg);
 		return 1 + EXIT_USAGE;
 	case 'J':
 		return 0;
@@ -133,7 +133,7 @@ static int take_options(int argc, char **argv, struct options *o)
 			return ret;
 	}
 	if (optind < argc) {
-		complain("there is an argument too many: \"%s\"", argv[optind]);
+		report_error("there is an argument too many: \"%s\"", argv[optind]);
 		return 1 + EXIT_USAGE;
 	}
 	if (!o->n_listen)
@@ -150,16 +150,16 @@ static bool open_client(struct front *f, struct options *o, struct pbft_cluster 
 	int ret;
 
 	if (pbft_cluster_hides(cluster, key, err, sizeof(err))) {
-		complain("%s: %s", o->cluster, err);
+		report_error("%s: %s", o->cluster, err);
 		return false;
 	}
 	if (!o->id && pbft_find_client(cluster, key, &o->id, err, sizeof(err))) {
-		complain("%s and %s: %s", o->key, o->cluster, err);
+		report_error("%s and %s: %s", o->key, o->cluster, err);
 		return false;
 	}
 	ret = pbft_client_open(&f->client, cluster, o->id, key);
 	if (ret)
-		complain("client %u of %s: %s", o->id, o->cluster, pbft_client_strerror(ret));
+		report_error("client %u of %s: %s", o->id, o->cluster, pbft_client_strerror(ret));
 	return !ret;
 }
 
@@ -173,14 +173,14 @@ static bool open_cluster(struct front *f, struct options *o, struct pbft_cluster
 	if (o->cluster)
 		o->key = pbft_find_client_key(o->key, "-k FILE", err, sizeof(err));
 	if (!o->cluster || !o->key || pbft_cluster_open(cluster, o->cluster, err, sizeof(err))) {
-		complain("%s", err);
+		report_error("%s", err);
 		return false;
 	}
 	good = !pbft_key_load(o->key, false, key, err, sizeof(err));
 	if (good)
 		good = open_client(f, o, *cluster, key);
 	else
-		complain("%s", err);
+		report_error("%s", err);
 	explicit_bzero(key, sizeof(key));
 	if (!good)
 		pbft_cluster_close(*cluster);
@@ -221,7 +221,7 @@ static int loop(struct front *f, int *listeners, int count)
 	while (!stopped && !f->failed) {
 		n = epoll_pwait(f->epoll, events, ARRAY_SIZE(events), patience(f), &none);
 		if (n < 0 && errno != EINTR) {
-			complain("cannot wait for connections: %s", strerror(errno));
+			report_error("cannot wait for connections: %s", strerror(errno));
 			return EXIT_CLUSTER;
 		}
 		for (i = 0; i < n; i++)
@@ -233,7 +233,7 @@ static int loop(struct front *f, int *listeners, int count)
 	}
 	if (!f->failed)
 		return EXIT_DONE;
-	complain("%s", f->failed);
+	report_error("%s", f->failed);
 	return EXIT_CLUSTER;
 }
 
@@ -243,7 +243,7 @@ static bool add(struct front *f, int fd, void *what)
 
 	if (!epoll_ctl(f->epoll, EPOLL_CTL_ADD, fd, &ev))
 		return true;
-	complain("cannot wait for connections: %s", strerror(errno));
+	report_error("cannot wait for connections: %s", strerror(errno));
 	return false;
 }
 
@@ -253,7 +253,7 @@ static bool say_listening(const char *where)
 	struct json_object *o;
 
 	if (!wants_json) {
-		complain("listening on %s", where);
+		report_error("listening on %s", where);
 		return true;
 	}
 	o = json_object_new_object();
@@ -270,7 +270,7 @@ static int serve(struct front *f, const struct options *o)
 	for (; count < o->n_listen; count++) {
 		listeners[count] = listen_on(o->listen[count], err, sizeof(err));
 		if (listeners[count] < 0) {
-			complain("%s", err);
+			report_error("%s", err);
 			break;
 		}
 		if (!add(f, listeners[count], &listeners[count])) {
@@ -329,7 +329,7 @@ int main(int argc, char **argv)
 	struct pbft_cluster *cluster;
 	int ret;
 
-	speaker = "pbft-redis";
+	member_client = "pbft-redis";
 	pbft_keep_secrets();
 	pbft_output_begin();
 	take_signals();

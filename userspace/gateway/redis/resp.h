@@ -3,8 +3,8 @@
  * What clients send: arrays of strings, or lines of words. Trusts nothing: memory is bounded
  * whatever is announced.
  */
-#ifndef PBFT_REDIS_RESP_H
-#define PBFT_REDIS_RESP_H
+#ifndef PBFT_GATEWAY_REDIS_RESP_H
+#define PBFT_GATEWAY_REDIS_RESP_H
 
 #include "gateway/common/buf.h"
 
@@ -37,4 +37,4 @@ void resp_free(struct resp *r);
 /* One argument after the other, from the first one: *@at begins as 0. false: no more. */
 bool resp_arg(const struct buf *command, size_t *at, const uint8_t **s, uint32_t *len);
 
-#endif /* PBFT_REDIS_RESP_H */
+#endif /* PBFT_GATEWAY_REDIS_RESP_H */

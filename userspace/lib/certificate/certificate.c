@@ -6,12 +6,12 @@
 
 #define SIGNATURES_MAX	(PBFT_N_MAX * sizeof(struct pbft_signature))
 
-static size_t unsigned_len(const struct pbft_statement *s)
+static size_t unsigned_len(const struct pbft_cert *s)
 {
 	return sizeof(*s) + le32_to_cpu(s->text_len);
 }
 
-static const struct pbft_signature *at(const struct pbft_statement *s, size_t offset)
+static const struct pbft_signature *at(const struct pbft_cert *s, size_t offset)
 {
 	return (const void *)((const char *)s + offset);
 }
@@ -20,7 +20,7 @@ static const struct pbft_signature *at(const struct pbft_statement *s, size_t of
 	for (const struct pbft_signature *sig = at(s, unsigned_len(s)); \
 	     sig < at(s, le32_to_cpu((s)->len)); sig++)
 
-static struct pbft_digest digest_of(const struct pbft_statement *s)
+static struct pbft_digest digest_of(const struct pbft_cert *s)
 {
 	return pbft_labelled("pbft statement v1", at(s, sizeof(s->len)),
 			     unsigned_len(s) - sizeof(s->len));
@@ -37,11 +37,11 @@ struct pbft_topic pbft_topic(const struct pbft_cluster *c, enum pbft_topic_kind 
 	return t;
 }
 
-struct pbft_statement *pbft_statement_new(struct pbft_topic topic, const struct pbft_log_head *head,
-					  const struct pbft_digest *digest, const char *text)
+struct pbft_cert *pbft_cert_new(struct pbft_topic topic, const struct pbft_log_head *head,
+				const struct pbft_digest *digest, const char *text)
 {
 	const size_t len = strlen(text) + 1;
-	struct pbft_statement *s = calloc(1, sizeof(*s) + len + SIGNATURES_MAX);
+	struct pbft_cert *s = calloc(1, sizeof(*s) + len + SIGNATURES_MAX);
 
 	if (!s)
 		return NULL;
@@ -58,13 +58,13 @@ struct pbft_statement *pbft_statement_new(struct pbft_topic topic, const struct 
 	return s;
 }
 
-static void append(struct pbft_statement *s, const struct pbft_signature *sig)
+static void append(struct pbft_cert *s, const struct pbft_signature *sig)
 {
 	memcpy((char *)s + le32_to_cpu(s->len), sig, sizeof(*sig));
 	s->len = cpu_to_le32(le32_to_cpu(s->len) + sizeof(*sig));
 }
 
-int pbft_statement_sign(struct pbft_statement *s, u32 signer, const u8 private_key[32])
+int pbft_cert_sign(struct pbft_cert *s, u32 signer, const u8 private_key[32])
 {
 	const struct pbft_digest d = digest_of(s);
 	struct pbft_signature sig = { .signer = signer };
@@ -75,9 +75,9 @@ int pbft_statement_sign(struct pbft_statement *s, u32 signer, const u8 private_k
 	return rc;
 }
 
-const struct pbft_statement *pbft_statement_of(const void *data, size_t len, struct pbft_topic topic)
+const struct pbft_cert *pbft_cert_of(const void *data, size_t len, struct pbft_topic topic)
 {
-	const struct pbft_statement *s = data;
+	const struct pbft_cert *s = data;
 	size_t text, rest;
 
 	if (len < sizeof(*s) || len != le32_to_cpu(s->len) || memcmp(&s->topic, &topic, sizeof(topic)))
@@ -94,8 +94,8 @@ const struct pbft_statement *pbft_statement_of(const void *data, size_t len, str
  * unless it is NULL. A correct daemon never sends an invalid signature, so the first one ends the
  * search. Return 0 or -ENOMEM.
  */
-static int count(const struct pbft_statement *s, const struct pbft_digest *d,
-		 const struct pbft_cluster *c, u64 *signers, struct pbft_statement *keep)
+static int count(const struct pbft_cert *s, const struct pbft_digest *d,
+		 const struct pbft_cluster *c, u64 *signers, struct pbft_cert *keep)
 {
 	for_each_signature(sig, s) {
 		int ret;
@@ -114,8 +114,8 @@ static int count(const struct pbft_statement *s, const struct pbft_digest *d,
 	return 0;
 }
 
-u64 pbft_statement_merge(struct pbft_statement *s, const struct pbft_statement *other,
-			 const struct pbft_cluster *c)
+u64 pbft_cert_merge(struct pbft_cert *s, const struct pbft_cert *other,
+		    const struct pbft_cluster *c)
 {
 	const struct pbft_digest d = digest_of(s);
 	u64 signers = 0;
@@ -126,8 +126,8 @@ u64 pbft_statement_merge(struct pbft_statement *s, const struct pbft_statement *
 	return signers;
 }
 
-int pbft_statement_signers(const struct pbft_statement *s, const struct pbft_cluster *c,
-			   u64 *signers)
+int pbft_cert_signers(const struct pbft_cert *s, const struct pbft_cluster *c,
+		      u64 *signers)
 {
 	const struct pbft_digest d = digest_of(s);
 
@@ -135,20 +135,20 @@ int pbft_statement_signers(const struct pbft_statement *s, const struct pbft_clu
 	return count(s, &d, c, signers, NULL);
 }
 
-int pbft_statement_verify(const struct pbft_statement *s, const struct pbft_cluster *c)
+int pbft_cert_verify(const struct pbft_cert *s, const struct pbft_cluster *c)
 {
 	u64 signers;
 
 	/* while an epoch ends, all ask again and again, and most answers have one signature */
 	if ((le32_to_cpu(s->len) - unsigned_len(s)) / sizeof(struct pbft_signature) < 2)
 		return 0;
-	return pbft_statement_signers(s, c, &signers) ?: pbft_epoch_closed(&c->cfg, signers);
+	return pbft_cert_signers(s, c, &signers) ?: pbft_epoch_closed(&c->cfg, signers);
 }
 
-int pbft_closing_next(const struct pbft_statement *s, const struct pbft_cluster *c,
-		      struct pbft_cluster **next)
+int pbft_cert_next_epoch(const struct pbft_cert *s, const struct pbft_cluster *c,
+			 struct pbft_cluster **next)
 {
-	int rc = pbft_statement_verify(s, c);
+	int rc = pbft_cert_verify(s, c);
 
 	if (rc <= 0)
 		return rc ?: -EBADMSG;

@@ -3,18 +3,18 @@
  * Statements: what a quorum of an epoch's voters signs, so that it proves itself to anybody who has
  * that epoch's cluster file. Documentation/members.rst has the bytes.
  */
-#ifndef PBFT_STATEMENT_H
-#define PBFT_STATEMENT_H
+#ifndef PBFT_LIB_CERTIFICATE_CERTIFICATE_H
+#define PBFT_LIB_CERTIFICATE_CERTIFICATE_H
 
 #include "lib/config/cluster.h"
 #include "lib/crypto/sign.h"
 
 #define PBFT_TOPIC_MAGIC	"pbftask1"
-#define PBFT_STATEMENT_MAX	(1u << 20)	/* bytes */
+#define PBFT_CERT_MAX	(1u << 20)	/* bytes */
 
 enum pbft_topic_kind {
-	PBFT_FOUNDING,		/* the digest is that of the cluster file */
-	PBFT_CLOSING,		/* the digest is that of the state; the text is the next cluster file */
+	PBFT_CERT_BOOTSTRAP,		/* the digest is that of the cluster file */
+	PBFT_CERT_EPOCH,		/* the digest is that of the state; the text is the next cluster file */
 	/* These four say that the service fails at an operation (pbftd/failure_vote.c). */
 	PBFT_FAILURE,		/* a vote to refuse it; it takes a quorum */
 	PBFT_FAILURE_UNANIMOUS,	/* a vote to refuse it; it takes all voters */
@@ -37,7 +37,7 @@ struct pbft_topic {
 } __packed;
 
 /* Its text follows, with NUL, and then the signatures. */
-struct pbft_statement {
+struct pbft_cert {
 	__le32 len;		/* of all that */
 	__le32 text_len;	/* signed from here to the end of the text */
 	struct pbft_topic topic;
@@ -55,24 +55,24 @@ struct pbft_signature {
 struct pbft_topic pbft_topic(const struct pbft_cluster *c, enum pbft_topic_kind kind);
 
 /* One without signatures and with room for all, for free(). @head may be NULL. NULL: no memory. */
-struct pbft_statement *pbft_statement_new(struct pbft_topic topic, const struct pbft_log_head *head,
-					  const struct pbft_digest *digest, const char *text);
-/* These two take one from pbft_statement_new(). Return 0 or -errno. */
-int pbft_statement_sign(struct pbft_statement *s, u32 signer, const u8 private_key[32]);
+struct pbft_cert *pbft_cert_new(struct pbft_topic topic, const struct pbft_log_head *head,
+				const struct pbft_digest *digest, const char *text);
+/* These two take one from pbft_cert_new(). Return 0 or -errno. */
+int pbft_cert_sign(struct pbft_cert *s, u32 signer, const u8 private_key[32]);
 /* Take over the true signatures of @other if it says the same. Return who has signed @s. */
-u64 pbft_statement_merge(struct pbft_statement *s, const struct pbft_statement *other,
-			 const struct pbft_cluster *c);
+u64 pbft_cert_merge(struct pbft_cert *s, const struct pbft_cert *other,
+		    const struct pbft_cluster *c);
 
 /* Bytes from outside, as a statement on @topic. NULL: they are none. */
-const struct pbft_statement *pbft_statement_of(const void *data, size_t len, struct pbft_topic topic);
+const struct pbft_cert *pbft_cert_of(const void *data, size_t len, struct pbft_topic topic);
 /* Set *@signers to the voters of @c whose signatures in @s are valid. Return 0 or -ENOMEM. */
-int pbft_statement_signers(const struct pbft_statement *s, const struct pbft_cluster *c,
-			   u64 *signers);
+int pbft_cert_signers(const struct pbft_cert *s, const struct pbft_cluster *c,
+		      u64 *signers);
 /* Return 1 if a quorum of the voters in @c has signed @s, 0 if not, or -ENOMEM. */
-int pbft_statement_verify(const struct pbft_statement *s, const struct pbft_cluster *c);
+int pbft_cert_verify(const struct pbft_cert *s, const struct pbft_cluster *c);
 
 /* The epoch after @c, by its closing. Return 0; -EBADMSG: @s does not prove it; -ENOMEM. */
-int pbft_closing_next(const struct pbft_statement *s, const struct pbft_cluster *c,
-		      struct pbft_cluster **next);
+int pbft_cert_next_epoch(const struct pbft_cert *s, const struct pbft_cluster *c,
+			 struct pbft_cluster **next);
 
-#endif /* PBFT_STATEMENT_H */
+#endif /* PBFT_LIB_CERTIFICATE_CERTIFICATE_H */

@@ -84,7 +84,7 @@ static int converse(struct pbft_question *q, const struct pbft_topic *topic)
 	len = le32_to_cpu(q->len);
 	if (rc || !len)
 		return rc;
-	if (len < sizeof(struct pbft_statement) || len > PBFT_STATEMENT_MAX)
+	if (len < sizeof(struct pbft_cert) || len > PBFT_CERT_MAX)
 		return -EBADMSG;
 	q->answer = q->answer ?: malloc(len);
 	if (!q->answer)
@@ -93,7 +93,7 @@ static int converse(struct pbft_question *q, const struct pbft_topic *topic)
 	return fill(q, q->answer, len);
 }
 
-struct pbft_statement *pbft_ask_next(struct pbft_ask *a, u64 now)
+struct pbft_cert *pbft_ask_next(struct pbft_ask *a, u64 now)
 {
 	for_each_replica(id, a->open) {
 		struct pbft_question *q = &a->to[id];
@@ -106,7 +106,7 @@ struct pbft_statement *pbft_ask_next(struct pbft_ask *a, u64 now)
 		if (rc == -EAGAIN && now - q->began < (q->sent ? ANSWER_TIME : CONNECT_TIME))
 			continue;
 		a->reached = (a->reached & ~BIT_ULL(id)) | (u64)!rc << id;
-		if (!rc && q->answer && pbft_statement_of(q->answer, q->got, a->topic)) {
+		if (!rc && q->answer && pbft_cert_of(q->answer, q->got, a->topic)) {
 			s = q->answer;
 			q->answer = NULL;
 		}
@@ -120,10 +120,10 @@ struct pbft_statement *pbft_ask_next(struct pbft_ask *a, u64 now)
 struct pbft_cluster *pbft_ask_epoch(struct pbft_ask *a, const struct pbft_cluster *c, u64 now)
 {
 	struct pbft_cluster *next = NULL;
-	struct pbft_statement *s;
+	struct pbft_cert *s;
 
 	while (!next && (s = pbft_ask_next(a, now))) {
-		pbft_closing_next(s, c, &next);
+		pbft_cert_next_epoch(s, c, &next);
 		free(s);
 	}
 	if (next) {

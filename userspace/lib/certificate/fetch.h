@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Asking members' daemons for a statement, by TCP. Nothing blocks, and nobody is waited for. */
-#ifndef PBFT_ASK_H
-#define PBFT_ASK_H
+#ifndef PBFT_LIB_CERTIFICATE_FETCH_H
+#define PBFT_LIB_CERTIFICATE_FETCH_H
 
 #include "certificate.h"
 
@@ -35,7 +35,7 @@ static inline void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c
 }
 
 /* The next answer, for free(), or NULL. It is well formed; its signatures are not checked. */
-struct pbft_statement *pbft_ask_next(struct pbft_ask *a, u64 now);
+struct pbft_cert *pbft_ask_next(struct pbft_ask *a, u64 now);
 /*
  * The epoch after @c, if an answer proves it; for pbft_cluster_close(). The file of @c is replaced
  * where that is allowed.
@@ -45,4 +45,4 @@ struct pbft_cluster *pbft_ask_epoch(struct pbft_ask *a, const struct pbft_cluste
 u64 pbft_ask_deadline(const struct pbft_ask *a, u64 now);
 void pbft_ask_end(struct pbft_ask *a);
 
-#endif /* PBFT_ASK_H */
+#endif /* PBFT_LIB_CERTIFICATE_FETCH_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* How the tools say things, to people and in JSON. */
-#ifndef PBFT_WORDS_H
-#define PBFT_WORDS_H
+#ifndef PBFT_LIB_CLI_CLI_H
+#define PBFT_LIB_CLI_CLI_H
 
 #include <json-c/json.h>
 #include <linux/types.h>
@@ -55,9 +55,9 @@ void print_error(const char *who, const char *fmt, va_list ap) __attribute__((fo
 
 struct option;
 
-extern const char *speaker;	/* WHO */
+extern const char *member_client;	/* WHO */
 
-void complain(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+void report_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* Before getopt_long(): option @json sets wants_json, also for a mistake in front of it. */
 void find_json(int argc, char **argv, const char *letters, const struct option *options, int json);
 void wrong_option(char **argv);		/* getopt_long() has returned '?' */
@@ -81,4 +81,4 @@ struct json_object *member_json(const struct pbft_health *h, u32 id);
 /* A row for each replica, and the verdict; or both in JSON. */
 void print_health(const struct pbft_health *h);
 
-#endif /* PBFT_WORDS_H */
+#endif /* PBFT_LIB_CLI_CLI_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Where tools look for what no option names: the environment, then PBFT_CONF_DIR. */
-#ifndef PBFT_PLACES_H
-#define PBFT_PLACES_H
+#ifndef PBFT_LIB_CLI_DEFAULT_PATHS_H
+#define PBFT_LIB_CLI_DEFAULT_PATHS_H
 
 #include <pbft/cluster.h>
 #include <pbft/key.h>
@@ -22,4 +22,4 @@ const char *pbft_find_client_key(const char *given, const char *option, char *er
 int pbft_find_client(const struct pbft_cluster *c, const uint8_t private_key[32], uint32_t *id,
 		     char *err, size_t errlen);
 
-#endif /* PBFT_PLACES_H */
+#endif /* PBFT_LIB_CLI_DEFAULT_PATHS_H */

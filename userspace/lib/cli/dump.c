@@ -21,7 +21,7 @@ void backup_sum_add(struct backup_sum *sum, const void *key, u32 klen, const voi
 	end = mempcpy(end, &le_klen, sizeof(le_klen));
 	end = mempcpy(mempcpy(end, key, klen), value, vlen);
 	if (!SHA256(bytes, end - bytes, sum->sha256)) {
-		complain("libcrypto cannot compute SHA-256");
+		report_error("libcrypto cannot compute SHA-256");
 		exit(2);
 	}
 	sum->records++;
@@ -37,7 +37,7 @@ void dump_begin(struct dump *d, enum dump_format format)
 void dump_incomplete(struct dump *d, const void *key, u32 klen, const char *why)
 {
 	if (d->incomplete++ < REPORT_MAX)
-		complain("key \"%s\" %s", pbft_escaped(key, klen), why);
+		report_error("key \"%s\" %s", pbft_escaped(key, klen), why);
 }
 
 static bool begins_with_bom(const u8 *key, u32 klen)
@@ -96,12 +96,12 @@ bool dump_end(struct dump *d)
 	char hex[2 * sizeof(d->sum.sha256) + 1];
 
 	if (d->format == DUMP_LINES && d->written && d->written == d->ending_with_cr) {
-		complain("every value ends with a CR: an empty last line keeps load from taking them for line ends; to avoid it use -0");
+		report_error("every value ends with a CR: an empty last line keeps load from taking them for line ends; to avoid it use -0");
 		putchar('\n');
 	}
 	if (d->incomplete) {
-		complain("the output is incomplete: %llu keys are affected",
-			 (unsigned long long)d->incomplete);
+		report_error("the output is incomplete: %llu keys are affected",
+			     (unsigned long long)d->incomplete);
 		return false;
 	}
 	if (d->format == DUMP_BACKUP) {

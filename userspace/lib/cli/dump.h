@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Writes records to standard output, in the formats that pbft-kv load reads. See pbft-kv(8). */
-#ifndef PBFT_WORDS_DUMP_H
-#define PBFT_WORDS_DUMP_H
+#ifndef PBFT_LIB_CLI_DUMP_H
+#define PBFT_LIB_CLI_DUMP_H
 
 #include <linux/types.h>
 
@@ -44,4 +44,4 @@ bool dump_end(struct dump *d);
 #define DUMP_REDIS_EXPIRY	"loses its expiry time: a dump cannot hold one"
 #define DUMP_REDIS_EMPTY	"is left out: a dump cannot hold the empty key"
 
-#endif /* PBFT_WORDS_DUMP_H */
+#endif /* PBFT_LIB_CLI_DUMP_H */

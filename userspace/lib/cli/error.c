@@ -7,14 +7,14 @@
 #include "output.h"
 #include "cli.h"
 
-const char *speaker;
+const char *member_client;
 
-void complain(const char *fmt, ...)
+void report_error(const char *fmt, ...)
 {
 	va_list ap;
 
 	va_start(ap, fmt);
-	print_error(speaker ?: program_invocation_short_name, fmt, ap);
+	print_error(member_client ?: program_invocation_short_name, fmt, ap);
 	va_end(ap);
 }
 
@@ -34,10 +34,10 @@ void find_json(int argc, char **argv, const char *letters, const struct option *
 void wrong_option(char **argv)
 {
 	if (opterr)
-		complain("try %s --help", speaker);
+		report_error("try %s --help", member_client);
 	else
-		complain("an option is unknown or lacks its value, near %s: try %s --help",
-			 argv[optind - 1], speaker);
+		report_error("an option is unknown or lacks its value, near %s: try %s --help",
+			     argv[optind - 1], member_client);
 }
 
 bool output_complete(void)
@@ -46,6 +46,6 @@ bool output_complete(void)
 
 	progress_end();
 	if (lost && lost != EPIPE)
-		complain("standard output cannot be written: %s", strerror(lost));
+		report_error("standard output cannot be written: %s", strerror(lost));
 	return !lost;
 }

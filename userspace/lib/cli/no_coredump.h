@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-#ifndef PBFT_SECRET_H
-#define PBFT_SECRET_H
+#ifndef PBFT_LIB_CLI_NO_COREDUMP_H
+#define PBFT_LIB_CLI_NO_COREDUMP_H
 
 /*
  * For programs that read a private key, as the first thing they do: this process and its
@@ -8,4 +8,4 @@
  */
 void pbft_keep_secrets(void);
 
-#endif /* PBFT_SECRET_H */
+#endif /* PBFT_LIB_CLI_NO_COREDUMP_H */

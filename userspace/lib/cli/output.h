@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Standard output that may be lost: a full disk, a reader that is gone. */
-#ifndef PBFT_OUTPUT_H
-#define PBFT_OUTPUT_H
+#ifndef PBFT_LIB_CLI_OUTPUT_H
+#define PBFT_LIB_CLI_OUTPUT_H
 
 #include <stdbool.h>
 
@@ -12,4 +12,4 @@ bool pbft_output_good(void);
 /* Write what is left. Return 0, or the errno by which something was lost, now or earlier. */
 int pbft_output_end(void);
 
-#endif /* PBFT_OUTPUT_H */
+#endif /* PBFT_LIB_CLI_OUTPUT_H */

@@ -42,8 +42,8 @@
  * Unknown sections and keys, repeated keys, duplicate ids, keys or endpoints,
  * gaps in the replica ids are errors that name file and line.
  */
-#ifndef PBFT_CLUSTER_H
-#define PBFT_CLUSTER_H
+#ifndef PBFT_LIB_CONFIG_CLUSTER_H
+#define PBFT_LIB_CONFIG_CLUSTER_H
 
 #include <linux/limits.h>
 #include <pbft/cluster.h>
@@ -55,7 +55,7 @@
 
 #define PBFT_ADMINS_MAX	16
 /* A member's daemon speaks in the log as the client with this id plus its serial. */
-#define PBFT_SPEAKERS	0x7fff0000u
+#define PBFT_MEMBER_IDS	0x7fff0000u
 
 /*
  * A voter votes on the store's limit as a client of its own. The id changes with the epoch, so that
@@ -139,11 +139,11 @@ const struct pbft_node *pbft_cluster_admin(const struct pbft_cluster *c, const u
 const struct pbft_node *pbft_cluster_member(const struct pbft_cluster *c, const u8 sign_key[32]);
 const struct pbft_node *pbft_cluster_serial(const struct pbft_cluster *c, u32 serial);
 /* The member that speaks as @client. */
-const struct pbft_node *pbft_cluster_speaker(const struct pbft_cluster *c, u32 client);
+const struct pbft_node *pbft_cluster_member_of_client(const struct pbft_cluster *c, u32 client);
 /* How many clients are served, without speakers and relays. */
 u32 pbft_cluster_clients(const struct pbft_cluster *c);
 /* Of what a replica tells, which knows no [Admin]: is it from a file with one? */
-bool pbft_cluster_has_speakers(const struct pbft_cluster *c);
+bool pbft_cluster_has_member_clients(const struct pbft_cluster *c);
 /* The client as which voter @id relays for open clients. */
 u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id);
 /* Netlink knows no OpenClients. Find it out by the clients. */
@@ -191,4 +191,4 @@ void pbft_endpoint_to_text(char text[PBFT_ENDPOINT_TEXT_LEN],
 #define PBFT_REPLICAS_TEXT_LEN	264
 const char *pbft_replicas_to_text(char text[PBFT_REPLICAS_TEXT_LEN], u64 set);
 
-#endif /* PBFT_CLUSTER_H */
+#endif /* PBFT_LIB_CONFIG_CLUSTER_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* What a cluster survives and what it needs, in words. */
-#ifndef PBFT_FAULTS_TEXT_H
-#define PBFT_FAULTS_TEXT_H
+#ifndef PBFT_LIB_CONFIG_FAULTS_TEXT_H
+#define PBFT_LIB_CONFIG_FAULTS_TEXT_H
 
 #include "core/voters.h"
 
@@ -18,4 +18,4 @@ const char *pbft_needed_text(char *text, const struct pbft_voters *v);
 #define SURVIVED(cfg)	pbft_survived_text((char [PBFT_FAULTS_TEXT_LEN]) { 0 }, PBFT_VOTERS(cfg))
 #define NEEDED(v)	pbft_needed_text((char [PBFT_FAULTS_TEXT_LEN]) { 0 }, v)
 
-#endif /* PBFT_FAULTS_TEXT_H */
+#endif /* PBFT_LIB_CONFIG_FAULTS_TEXT_H */

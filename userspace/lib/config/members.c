@@ -43,13 +43,13 @@ static int check_members(struct pbft_cluster *c, char *err, size_t errlen)
 			return wrong("replica %u has the Serial of another one", i);
 		c->serials = max(c->serials, node->serial);
 	}
-	if (c->serials > PBFT_CLIENT_ID_MAX - PBFT_SPEAKERS)
-		return wrong("a Serial is at most %u", PBFT_CLIENT_ID_MAX - PBFT_SPEAKERS);
+	if (c->serials > PBFT_CLIENT_ID_MAX - PBFT_MEMBER_IDS)
+		return wrong("a Serial is at most %u", PBFT_CLIENT_ID_MAX - PBFT_MEMBER_IDS);
 	for (u32 i = 0; i < c->n_clients; i++) {
 		const u32 id = c->clients[i].id;
 
-		if (id >= PBFT_SPEAKERS)
-			return wrong("client %u: the ids from %u on are those of members", id, PBFT_SPEAKERS);
+		if (id >= PBFT_MEMBER_IDS)
+			return wrong("client %u: the ids from %u on are those of members", id, PBFT_MEMBER_IDS);
 	}
 	return 0;
 }
@@ -61,13 +61,13 @@ int pbft_node_by_id(const void *a, const void *b)
 	return x->id < y->id ? -1 : x->id > y->id;
 }
 
-static void add_speakers(struct pbft_cluster *c)
+static void add_member_clients(struct pbft_cluster *c)
 {
 	for (u32 i = 0; i < pbft_cluster_members(c); i++) {
-		struct pbft_node *speaker = &c->clients[c->n_clients++];
+		struct pbft_node *member_client = &c->clients[c->n_clients++];
 
-		speaker->id = PBFT_SPEAKERS + c->replicas[i].serial;
-		memcpy(speaker->public_key, c->replicas[i].public_key, sizeof(speaker->public_key));
+		member_client->id = PBFT_MEMBER_IDS + c->replicas[i].serial;
+		memcpy(member_client->public_key, c->replicas[i].public_key, sizeof(member_client->public_key));
 	}
 }
 
@@ -86,7 +86,7 @@ static int complete_members(struct pbft_cluster *c, char *err, size_t errlen)
 		return wrong("clients and members together are at most %u", PBFT_CLUSTER_CLIENTS_MAX);
 	rc = check_admins(c, err, errlen) ?: check_members(c, err, errlen);
 	if (!rc)
-		add_speakers(c);
+		add_member_clients(c);
 	return rc;
 }
 
@@ -109,7 +109,7 @@ static int add_relays(struct pbft_cluster *c, char *err, size_t errlen)
 	for (u32 i = 0; i < c->n_clients; i++)
 		if (pbft_is_relay(c->clients[i].id))
 			return wrong("client %u: with OpenClients, the ids from %u to %u are those of voters",
-				     c->clients[i].id, PBFT_RELAYS, PBFT_SPEAKERS - 1);
+				     c->clients[i].id, PBFT_RELAYS, PBFT_MEMBER_IDS - 1);
 	for (u32 i = 0; i < c->n_replicas; i++) {
 		struct pbft_node *relay = &c->clients[c->n_clients++];
 
@@ -164,10 +164,10 @@ const struct pbft_node *pbft_cluster_serial(const struct pbft_cluster *c, u32 se
 	return NULL;
 }
 
-const struct pbft_node *pbft_cluster_speaker(const struct pbft_cluster *c, u32 client)
+const struct pbft_node *pbft_cluster_member_of_client(const struct pbft_cluster *c, u32 client)
 {
-	return c->n_admins && client > PBFT_SPEAKERS ?
-	       pbft_cluster_serial(c, client - PBFT_SPEAKERS) : NULL;
+	return c->n_admins && client > PBFT_MEMBER_IDS ?
+	       pbft_cluster_serial(c, client - PBFT_MEMBER_IDS) : NULL;
 }
 
 u32 pbft_cluster_clients(const struct pbft_cluster *c)
@@ -176,13 +176,13 @@ u32 pbft_cluster_clients(const struct pbft_cluster *c)
 
 	for (u32 i = 0; i < c->n_clients; i++)
 		count += !c->clients[i].removed && !c->clients[i].relay &&
-			 !pbft_cluster_speaker(c, c->clients[i].id);
+			 !pbft_cluster_member_of_client(c, c->clients[i].id);
 	return count;
 }
 
-bool pbft_cluster_has_speakers(const struct pbft_cluster *c)
+bool pbft_cluster_has_member_clients(const struct pbft_cluster *c)
 {
-	for (u32 i = c->n_clients; i-- && c->clients[i].id > PBFT_SPEAKERS;)
+	for (u32 i = c->n_clients; i-- && c->clients[i].id > PBFT_MEMBER_IDS;)
 		if (!memcmp(c->clients[i].public_key, c->replicas[0].public_key, sizeof(no_key)))
 			return memcmp(c->clients[i].public_key, no_key, sizeof(no_key));
 	return false;

@@ -173,7 +173,7 @@ static void print_nodes(FILE *f, const struct pbft_cluster *c)
 		fprintf(f, "Serial = %u\n", c->replicas[i].serial);
 	}
 	for (u32 i = 0; i < c->n_clients; i++) {
-		if (c->clients[i].relay || pbft_cluster_speaker(c, c->clients[i].id))
+		if (c->clients[i].relay || pbft_cluster_member_of_client(c, c->clients[i].id))
 			continue;
 		print_node(f, "Client", &c->clients[i]);
 		if (c->clients[i].removed)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Keys and MACs in userspace, on libcrypto; see kmod/core/kdf.h for the rules. */
-#ifndef PBFT_CRYPTO_H
-#define PBFT_CRYPTO_H
+#ifndef PBFT_LIB_CRYPTO_CRYPTO_H
+#define PBFT_LIB_CRYPTO_CRYPTO_H
 
 #include <pbft/key.h>
 
@@ -80,4 +80,4 @@ int pbft_pair_key(const struct pbft_pair_id *id, const u8 own_private[32],
 		  const u8 own_public[32], const u8 peer_public[32],
 		  u8 key_id, bool tx, struct pbft_mac_key *out);
 
-#endif /* PBFT_CRYPTO_H */
+#endif /* PBFT_LIB_CRYPTO_CRYPTO_H */

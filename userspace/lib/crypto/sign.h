@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Ed25519 signatures of members and administrators. The message path has none. */
-#ifndef PBFT_SIGN_H
-#define PBFT_SIGN_H
+#ifndef PBFT_LIB_CRYPTO_SIGN_H
+#define PBFT_LIB_CRYPTO_SIGN_H
 
 #include "core/hash.h"
 
@@ -21,4 +21,4 @@ int pbft_signature_verify(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_
 /* SHA-256 of @label, its NUL, and @data. The label keeps one signed thing from being another. */
 struct pbft_digest pbft_labelled(const char *label, const void *data, size_t len);
 
-#endif /* PBFT_SIGN_H */
+#endif /* PBFT_LIB_CRYPTO_SIGN_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Why a replica or its cluster stands still: sentences made of a survey, for logs, show and clients. */
-#ifndef PBFT_WHY_H
-#define PBFT_WHY_H
+#ifndef PBFT_LIB_HEALTH_DIAGNOSE_H
+#define PBFT_LIB_HEALTH_DIAGNOSE_H
 
 #include <stdio.h>
 #include "survey.h"
@@ -49,4 +49,4 @@ void pbft_why_cluster(const struct pbft_survey *s, FILE *f);
 /* Likewise, the first setting in which the client's cluster file @c differs from a replica's. */
 void pbft_why_client(const struct pbft_survey *s, const struct pbft_cluster *c, FILE *f);
 
-#endif /* PBFT_WHY_H */
+#endif /* PBFT_LIB_HEALTH_DIAGNOSE_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* A survey: the last REPORT of each replica, as one node has them, and what they come to. */
-#ifndef PBFT_SURVEY_H
-#define PBFT_SURVEY_H
+#ifndef PBFT_LIB_HEALTH_SURVEY_H
+#define PBFT_LIB_HEALTH_SURVEY_H
 
 #include <pbft/health.h>
 #include "core/watch.h"
@@ -83,4 +83,4 @@ const char *pbft_phase_name(enum pbft_nl_phase phase);
 void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *c,
 			struct pbft_health *health);
 
-#endif /* PBFT_SURVEY_H */
+#endif /* PBFT_LIB_HEALTH_SURVEY_H */

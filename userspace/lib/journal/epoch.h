@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* A journal's file or device goes from one epoch to the next. All leave a sentence in @why. */
-#ifndef PBFT_JOURNAL_EPOCH_H
-#define PBFT_JOURNAL_EPOCH_H
+#ifndef PBFT_LIB_JOURNAL_EPOCH_H
+#define PBFT_LIB_JOURNAL_EPOCH_H
 
 #include "file.h"
 
@@ -32,4 +32,4 @@ int pbft_journal_file_epoch(const char *path, u32 *epoch, char *why, size_t why_
 int pbft_journal_file_fits(const char *path, const struct pbft_config *cfg, char *why,
 			   size_t why_len);
 
-#endif /* PBFT_JOURNAL_EPOCH_H */
+#endif /* PBFT_LIB_JOURNAL_EPOCH_H */

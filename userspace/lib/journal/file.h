@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The file or block device that holds a journal (core/journal.h), in userspace. */
-#ifndef PBFT_JOURNAL_FILE_H
-#define PBFT_JOURNAL_FILE_H
+#ifndef PBFT_LIB_JOURNAL_FILE_H
+#define PBFT_LIB_JOURNAL_FILE_H
 
 #include "core/journal.h"
 
@@ -57,4 +57,4 @@ int pbft_journal_mode_from_text(u32 *mode, const char *text);
 /* A number with K, M, or G; -EINVAL: it is none, or less than a journal needs. */
 int pbft_journal_size_from_text(u64 *size, const char *text);
 
-#endif /* PBFT_JOURNAL_FILE_H */
+#endif /* PBFT_LIB_JOURNAL_FILE_H */

@@ -10,8 +10,8 @@
  *
  * Only the words count, so an editor or a mail program cannot spoil a signature.
  */
-#ifndef PBFT_CHANGE_H
-#define PBFT_CHANGE_H
+#ifndef PBFT_LIB_MEMBERSHIP_CHANGE_H
+#define PBFT_LIB_MEMBERSHIP_CHANGE_H
 
 #include <errno.h>
 
@@ -69,4 +69,4 @@ u64 pbft_cluster_only(const struct pbft_cluster *c, const struct pbft_cluster *o
 /* Can a secret be shared with it? The module refuses a whole cluster for one key that fails. */
 bool pbft_key_usable(const u8 public_key[32]);
 
-#endif /* PBFT_CHANGE_H */
+#endif /* PBFT_LIB_MEMBERSHIP_CHANGE_H */

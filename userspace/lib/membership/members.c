@@ -6,7 +6,7 @@
 #include "members.h"
 
 #define GRACE	5	/* times Timeout */
-#define WORD_GAP	NSEC_PER_SEC	/* a liar's words must leave time to read the members */
+#define VOTE_GAP	NSEC_PER_SEC	/* a liar's words must leave time to read the members */
 
 static u64 first(u32 count)
 {
@@ -15,7 +15,7 @@ static u64 first(u32 count)
 
 static bool too_soon(u64 said, u64 time)
 {
-	return said && time < said + WORD_GAP;
+	return said && time < said + VOTE_GAP;
 }
 
 /* @set of members, by their ids in @to. Both epochs have the same members. */
@@ -42,13 +42,13 @@ u64 pbft_members_asked(const struct pbft_members *m)
 
 u64 pbft_members_said(const struct pbft_members *m, u64 time)
 {
-	return pbft_epoch_fresh(m->is.next.ready_at, pbft_cluster_members(m->now), time, PBFT_WORD_LIFE);
+	return pbft_epoch_fresh(m->is.next.ready_at, pbft_cluster_members(m->now), time, PBFT_MEMBER_VOTE_LIFE);
 }
 
 u64 pbft_members_missed(const struct pbft_members *m, u64 time)
 {
 	return pbft_epoch_missed(&m->now->cfg, m->is.misses,
-				 pbft_epoch_fresh(m->is.missed_at, m->now->cfg.n, time, PBFT_WORD_LIFE));
+				 pbft_epoch_fresh(m->is.missed_at, m->now->cfg.n, time, PBFT_MEMBER_VOTE_LIFE));
 }
 
 bool pbft_members_serves(const struct pbft_members *m, u32 client)
@@ -104,7 +104,7 @@ static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 		m->changed = true;
 	}
 	return !(voters_of_both(m) & ~ready & ~pbft_members_missed(m, time)) ||
-	       time - m->is.next.enough_at >= min_t(u64, GRACE * m->now->cfg.t_base, PBFT_WORD_LIFE);
+	       time - m->is.next.enough_at >= min_t(u64, GRACE * m->now->cfg.t_base, PBFT_MEMBER_VOTE_LIFE);
 }
 
 /* Of the standbys that are ready, the one with the lowest id takes the missing voter's place. */
@@ -266,7 +266,7 @@ static int take_keys(struct pbft_members *m, const struct pbft_members_ready *r)
 int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_members_ready *r,
 		       const struct pbft_log_head *head)
 {
-	const struct pbft_node *who = pbft_cluster_speaker(m->now, client);
+	const struct pbft_node *who = pbft_cluster_member_of_client(m->now, client);
 	int rc;
 
 	if (!who || who->serial != le32_to_cpu(r->serial) ||
@@ -284,7 +284,7 @@ int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_mem
 int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_members_missing *w,
 			 const struct pbft_log_head *head)
 {
-	const struct pbft_node *who = pbft_cluster_speaker(m->now, client);
+	const struct pbft_node *who = pbft_cluster_member_of_client(m->now, client);
 
 	if (!who || who->id >= m->now->n_replicas || le32_to_cpu(w->epoch) != m->now->cfg.epoch ||
 	    too_soon(m->is.missed_at[who->id], head->time))

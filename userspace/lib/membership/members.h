@@ -3,14 +3,14 @@
  * The part of the replicated state that says who takes part, and the operations on it
  * (Documentation/members.rst). All follows from the log and its agreed time.
  */
-#ifndef PBFT_MEMBERS_H
-#define PBFT_MEMBERS_H
+#ifndef PBFT_LIB_MEMBERSHIP_MEMBERS_H
+#define PBFT_LIB_MEMBERSHIP_MEMBERS_H
 
 #include "lib/util/clock.h"
 #include "lib/certificate/certificate.h"
 #include "change.h"
 
-#define PBFT_WORD_LIFE		(60 * NSEC_PER_SEC)	/* of READY and MISSING */
+#define PBFT_MEMBER_VOTE_LIFE		(60 * NSEC_PER_SEC)	/* of READY and MISSING */
 #define PBFT_CHANGE_LIFE	(600 * NSEC_PER_SEC)	/* of a change that waits */
 #define PBFT_MEMBERS_MAX	(2u << 20)		/* bytes, encoded */
 
@@ -110,8 +110,8 @@ void pbft_members_free(struct pbft_members *m);
 u32 pbft_members_op(struct pbft_members_op *op, u8 code, const void *body, u32 len);
 bool pbft_is_members_op(const void *op, u32 len);
 struct pbft_digest pbft_ready_digest(const struct pbft_members_ready *r);
-/* What voters sign to found the cluster with @file. As pbft_statement_new(). */
-struct pbft_statement *pbft_founding(const struct pbft_cluster *file);
+/* What voters sign to found the cluster with @file. As pbft_cert_new(). */
+struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file);
 /* Does this operation found it with @file, which may be NULL? 1, 0 or -ENOMEM. */
 int pbft_members_founds(const struct pbft_cluster *file, const struct pbft_members_op *op, u32 len);
 /*
@@ -135,4 +135,4 @@ u32 pbft_members_ask(const struct pbft_members_fetch *f, const struct pbft_membe
 int pbft_members_take(struct pbft_members_fetch *f, struct pbft_members *m,
 		      const struct pbft_members_op *result, u32 len);
 
-#endif /* PBFT_MEMBERS_H */
+#endif /* PBFT_LIB_MEMBERSHIP_MEMBERS_H */

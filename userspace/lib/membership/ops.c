@@ -25,7 +25,7 @@ struct pbft_digest pbft_ready_digest(const struct pbft_members_ready *r)
 
 /* ---- founding ------------------------------------------------------------------------- */
 
-struct pbft_statement *pbft_founding(const struct pbft_cluster *file)
+struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file)
 {
 	char *text = pbft_cluster_text(file);
 	struct pbft_digest d;
@@ -34,23 +34,23 @@ struct pbft_statement *pbft_founding(const struct pbft_cluster *file)
 		return NULL;
 	d = pbft_labelled("pbft file v1", text, strlen(text));
 	free(text);
-	return pbft_statement_new(pbft_topic(file, PBFT_FOUNDING), NULL, &d, "");
+	return pbft_cert_new(pbft_topic(file, PBFT_CERT_BOOTSTRAP), NULL, &d, "");
 }
 
 int pbft_members_founds(const struct pbft_cluster *file, const struct pbft_members_op *op, u32 len)
 {
-	const struct pbft_statement *said;
-	struct pbft_statement *ours;
+	const struct pbft_cert *said;
+	struct pbft_cert *ours;
 	bool same;
 	int ret;
 
 	if (!file || op->code != PBFT_MEMBERS_FOUND)
 		return 0;
-	said = pbft_statement_of(op->body, len - PBFT_MEMBERS_HEAD, pbft_topic(file, PBFT_FOUNDING));
-	ret = said ? pbft_statement_verify(said, file) : 0;
+	said = pbft_cert_of(op->body, len - PBFT_MEMBERS_HEAD, pbft_topic(file, PBFT_CERT_BOOTSTRAP));
+	ret = said ? pbft_cert_verify(said, file) : 0;
 	if (ret <= 0)
 		return ret;
-	ours = pbft_founding(file);
+	ours = pbft_bootstrap_cert(file);
 	if (!ours)
 		return -ENOMEM;
 	same = !memcmp(ours->digest, said->digest, sizeof(ours->digest));

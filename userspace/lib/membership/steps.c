@@ -140,8 +140,8 @@ static int step_client(struct draft *d, const char *const *arg)
 	if (number(d, arg[0], &node.id))
 		return -EINVAL;
 	old = find(c->clients, c->n_clients, node.id);
-	if (node.id >= PBFT_SPEAKERS)
-		return pbft_refusal(d->why, "the ids from %u on are those of members", PBFT_SPEAKERS);
+	if (node.id >= PBFT_MEMBER_IDS)
+		return pbft_refusal(d->why, "the ids from %u on are those of members", PBFT_MEMBER_IDS);
 	if (old)
 		return pbft_refusal(d->why, "client %u %s", node.id, !old->removed ? "is registered already" :
 				    "was revoked lately: its id is free two windows after that");
@@ -163,7 +163,7 @@ static int step_revoke(struct draft *d, const char *const *arg)
 	if (number(d, arg[0], &id))
 		return -EINVAL;
 	node = find(d->c->clients, d->c->n_clients, id);
-	if (!node || node->removed || node->relay || id >= PBFT_SPEAKERS)
+	if (!node || node->removed || node->relay || id >= PBFT_MEMBER_IDS)
 		return pbft_refusal(d->why, "there is no client %u", id);
 	node->removed = d->seq;
 	return 0;
@@ -189,14 +189,14 @@ static int step_standby(struct draft *d, const char *const *arg)
 static int step_forget(struct draft *d, const char *const *arg)
 {
 	struct pbft_cluster *c = d->c;
-	struct pbft_node *speaker;
+	struct pbft_node *member_client;
 	u32 place;
 
 	if (member(d, arg[0], STANDBY, &place))
 		return -EINVAL;
-	speaker = find(c->clients, c->n_clients, PBFT_SPEAKERS + c->replicas[place].serial);
-	if (speaker)
-		*speaker = c->clients[--c->n_clients];
+	member_client = find(c->clients, c->n_clients, PBFT_MEMBER_IDS + c->replicas[place].serial);
+	if (member_client)
+		*member_client = c->clients[--c->n_clients];
 	for (c->n_standbys--; place < pbft_cluster_members(c); place++)
 		pbft_cluster_swap(c, place, place + 1);
 	return 0;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The control socket of a userspace replica: a stream of the netlink family's messages. */
-#ifndef PBFT_CONTROL_H
-#define PBFT_CONTROL_H
+#ifndef PBFT_LIB_NETLINK_CONTROL_SOCKET_H
+#define PBFT_LIB_NETLINK_CONTROL_SOCKET_H
 
 #include <stdbool.h>
 
@@ -15,4 +15,4 @@ extern int pbft_control_patience;
 /* A socket that listens at @path, or is connected to it, however long that is; or -errno. */
 int pbft_control_socket(const char *path, bool listens);
 
-#endif /* PBFT_CONTROL_H */
+#endif /* PBFT_LIB_NETLINK_CONTROL_SOCKET_H */

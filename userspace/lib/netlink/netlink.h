@@ -7,8 +7,8 @@
  * returns 0 or -errno; pbft_nl_error() then has a sentence, in the kernel's
  * own words (extack) where it gave any. Nothing here is thread safe per socket.
  */
-#ifndef PBFT_NL_H
-#define PBFT_NL_H
+#ifndef PBFT_LIB_NETLINK_NETLINK_H
+#define PBFT_LIB_NETLINK_NETLINK_H
 
 #include "cache.h"
 #include "lib/config/cluster.h"
@@ -274,4 +274,4 @@ typedef void (*pbft_nl_event_fn)(void *arg, enum pbft_nl_event event,
  */
 int pbft_nl_events_recv(struct pbft_nl *nl, pbft_nl_event_fn fn, void *arg);
 
-#endif /* PBFT_NL_H */
+#endif /* PBFT_LIB_NETLINK_NETLINK_H */

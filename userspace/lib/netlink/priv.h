@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* What the parts of the netlink wrapper share: nl*.c. */
-#ifndef PBFT_NL_PRIV_H
-#define PBFT_NL_PRIV_H
+#ifndef PBFT_LIB_NETLINK_PRIV_H
+#define PBFT_LIB_NETLINK_PRIV_H
 
 #include <netlink/attr.h>
 #include <netlink/msg.h>
@@ -113,4 +113,4 @@ static inline u8 nl_cmd(const struct nlmsghdr *nlh)
 	return ((const struct genlmsghdr *)nlmsg_data(nlh))->cmd;
 }
 
-#endif /* PBFT_NL_PRIV_H */
+#endif /* PBFT_LIB_NETLINK_PRIV_H */

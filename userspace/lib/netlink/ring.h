@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The daemon's end of the ring (netlink.rst, "The ring"). */
-#ifndef PBFT_NL_RING_H
-#define PBFT_NL_RING_H
+#ifndef PBFT_LIB_NETLINK_RING_H
+#define PBFT_LIB_NETLINK_RING_H
 
 #include <linux/netlink.h>
 
@@ -34,4 +34,4 @@ struct nlmsghdr *pbft_nl_ring_first(const struct nl_ring *ring);
 /* Give its room back. */
 void pbft_nl_ring_pop(struct nl_ring *ring, const struct nlmsghdr *first);
 
-#endif /* PBFT_NL_RING_H */
+#endif /* PBFT_LIB_NETLINK_RING_H */

@@ -3,8 +3,8 @@
  * Open clients (Documentation/open-clients.rst): their requests, which of these execute, and what a
  * client believes. Nothing here has a clock, a socket or a database.
  */
-#ifndef PBFT_OPEN_H
-#define PBFT_OPEN_H
+#ifndef PBFT_LIB_OPEN_OPEN_H
+#define PBFT_LIB_OPEN_OPEN_H
 
 #include <pbft/open.h>
 
@@ -31,7 +31,7 @@ struct pbft_open_request {
 #define PBFT_OPEN_HEAD	offsetof(struct pbft_open_request, op)
 
 /* What a request must have just now. */
-struct pbft_open_terms {
+struct pbft_open_challenge {
 	__le64 since;
 	__le64 stamp;		/* 0: there are no terms yet */
 	u8 bits;
@@ -42,9 +42,9 @@ bool pbft_is_open_op(const void *op, u32 len);
 struct pbft_digest pbft_open_to_sign(const struct pbft_open_request *r, u32 len);
 struct pbft_digest pbft_open_id(const struct pbft_open_request *r, u32 len);
 bool pbft_open_has_work(const struct pbft_open_request *r, const struct pbft_digest *id, u32 bits);
-/* Try at most @tries nonces. Return true if @r meets @terms. */
+/* Try at most @tries nonces. Return true if @r meets @challenge. */
 bool pbft_open_work(struct pbft_open_request *r, const struct pbft_digest *id,
-		    const struct pbft_open_terms *terms, u32 tries);
+		    const struct pbft_open_challenge *challenge, u32 tries);
 
 /* ---- book.c: the replicated state ------------------------------------------------------ */
 
@@ -68,14 +68,14 @@ struct pbft_open_state {
 };
 
 /* Its owner keeps id and result of each request, in the place of its number modulo rule->kept. */
-struct pbft_open_book {
+struct pbft_open_table {
 	const struct pbft_open_rule *rule;
 	u64 cluster;
 	struct pbft_open_state is;
-	const void *(*id_at)(struct pbft_open_book *b, u32 place);
+	const void *(*id_at)(struct pbft_open_table *b, u32 place);
 };
 
-enum pbft_open_fate {
+enum pbft_open_status {
 	PBFT_OPEN_WAITS,	/* it has not executed, and may */
 	PBFT_OPEN_DONE,
 	PBFT_OPEN_LAPSED,	/* it has not, and never will */
@@ -88,51 +88,51 @@ enum pbft_open_entry {
 	PBFT_OPEN_ADMITTED,
 };
 
-struct pbft_open_terms pbft_open_terms(const struct pbft_open_book *b, u64 time);
+struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time);
 /* *@place: of one that is done. */
-enum pbft_open_fate pbft_open_fate(struct pbft_open_book *b, const struct pbft_digest *id, u64 since,
-				   u32 *place);
+enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id, u64 since,
+				       u32 *place);
 /* Would these bytes from outside take a place at @time? No signature is checked. */
-bool pbft_open_fits(struct pbft_open_book *b, const struct pbft_open_request *r, u32 len, u64 time,
+bool pbft_open_fits(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id);
 /*
  * Execute an operation of a relay. Unless it is ignored, the caller puts *@id into *@place.
  * Return enum pbft_open_entry, or -ENOMEM, after which the caller must discard @b.
  */
-int pbft_open_enter(struct pbft_open_book *b, const struct pbft_open_request *r, u32 len, u64 time,
+int pbft_open_enter(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place);
 
 /* ---- allowance.c: replicated, too ------------------------------------------------------ */
 
-#define PBFT_OPEN_ALLOWANCE	16	/* requests of a relay from one refill to the next */
+#define PBFT_OPEN_QUOTA	16	/* requests of a relay from one refill to the next */
 
 /* An operation of a relay. */
-struct pbft_open_consent {
+struct pbft_open_refill_vote {
 	char magic[PBFT_OPEN_EMPTY];
 	__le64 refill;		/* they count from 0 */
 } __packed;
 
 /* All zero: there has been no consent, and nothing is counted or bounded. */
-struct pbft_open_allowances {
+struct pbft_open_relay_quotas {
 	u64 refills;		/* so far */
 	u64 epoch;		/* whose voters the rest is about */
-	u64 consents;		/* voters, to the next refill */
+	u64 refill_votes;		/* voters, to the next refill */
 	struct {
 		u64 taken;	/* its requests in this epoch, whatever became of them */
 		u64 base;	/* ... at the last refill */
 	} relay[PBFT_N_MAX];
 };
 
-struct pbft_open_consent pbft_open_consent(u64 refill);
+struct pbft_open_refill_vote pbft_open_refill_vote(u64 refill);
 /* Before any other use. A new epoch is a refill. */
-void pbft_open_allowances_in(struct pbft_open_allowances *a, u32 epoch);
+void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch);
 /* Count an operation of the relay of @voter, which may be none of @v. false: it is to be ignored. */
-bool pbft_open_allows(struct pbft_open_allowances *a, const struct pbft_voters *v, u32 voter,
+bool pbft_open_allows(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 		      const void *op, u32 len);
 /* Is one more request allowed? @sent: what relay[@self].taken will be after those under way. */
-bool pbft_open_may_send(const struct pbft_open_allowances *a, u32 self, u64 sent);
+bool pbft_open_may_send(const struct pbft_open_relay_quotas *a, u32 self, u64 sent);
 /* Is a refill due that lacks the consent of @self? */
-bool pbft_open_wants_consent(const struct pbft_open_allowances *a, u32 self);
+bool pbft_open_wants_refill_vote(const struct pbft_open_relay_quotas *a, u32 self);
 
 /* ---- believe.c: the client ------------------------------------------------------------- */
 
@@ -140,15 +140,15 @@ bool pbft_open_wants_consent(const struct pbft_open_allowances *a, u32 self);
 struct pbft_open_heard {
 	u64 voters;
 	struct pbft_open_word {
-		struct pbft_open_terms terms;
-		u8 fate;
+		struct pbft_open_challenge challenge;
+		u8 request_status;
 		struct pbft_digest outcome;	/* of status and result */
 		u64 at;			/* it counts for TimeoutMax: a liar may be repaired */
 	} word[PBFT_N_MAX];
 };
 
 /* Both return a voter whose word holds, or -1. That a request waits is never believed. */
-int pbft_open_believe_terms(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now);
-int pbft_open_believe_fate(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now);
+int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now);
+int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now);
 
-#endif /* PBFT_OPEN_H */
+#endif /* PBFT_LIB_OPEN_OPEN_H */

@@ -5,9 +5,9 @@
  */
 #include "open.h"
 
-struct pbft_open_consent pbft_open_consent(u64 refill)
+struct pbft_open_refill_vote pbft_open_refill_vote(u64 refill)
 {
-	struct pbft_open_consent c = { .refill = cpu_to_le64(refill) };
+	struct pbft_open_refill_vote c = { .refill = cpu_to_le64(refill) };
 
 	memcpy(c.magic, PBFT_OPEN_MAGIC, sizeof(c.magic));
 	return c;
@@ -16,10 +16,10 @@ struct pbft_open_consent pbft_open_consent(u64 refill)
 /* ---- all replicas alike ---------------------------------------------------------------- */
 
 /* The voters of another epoch have other ids. */
-void pbft_open_allowances_in(struct pbft_open_allowances *a, u32 epoch)
+void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 {
 	if (a->refills && a->epoch != epoch)
-		*a = (struct pbft_open_allowances){ .refills = a->refills + 1, .epoch = epoch };
+		*a = (struct pbft_open_relay_quotas){ .refills = a->refills + 1, .epoch = epoch };
 	a->epoch = epoch;
 }
 
@@ -28,43 +28,43 @@ void pbft_open_allowances_in(struct pbft_open_allowances *a, u32 epoch)
  * has fetched the state instead of executing knows nothing of the cost. The first refill only
  * restricts, so any voter may bring it about.
  */
-static void consent(struct pbft_open_allowances *a, const struct pbft_voters *v, u32 voter, u64 refill)
+static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter, u64 refill)
 {
 	if (voter >= v->n || refill != a->refills)
 		return;
-	a->consents |= BIT_ULL(voter);
-	if (a->refills && !pbft_is_quorum(v, a->consents))
+	a->refill_votes |= BIT_ULL(voter);
+	if (a->refills && !pbft_is_quorum(v, a->refill_votes))
 		return;
 	a->refills++;
-	a->consents = 0;
+	a->refill_votes = 0;
 	for (u32 i = 0; i < v->n; i++)
 		a->relay[i].base = a->relay[i].taken;
 }
 
-bool pbft_open_allows(struct pbft_open_allowances *a, const struct pbft_voters *v, u32 voter,
+bool pbft_open_allows(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 		      const void *op, u32 len)
 {
-	const struct pbft_open_consent *c = op;
+	const struct pbft_open_refill_vote *c = op;
 
 	if (len == sizeof(*c) && pbft_is_open_op(op, len))
-		consent(a, v, voter, le64_to_cpu(c->refill));
+		refill_vote(a, v, voter, le64_to_cpu(c->refill));
 	if (len < PBFT_OPEN_HEAD || !a->refills)
 		return true;
-	return voter < v->n && a->relay[voter].taken++ - a->relay[voter].base < PBFT_OPEN_ALLOWANCE;
+	return voter < v->n && a->relay[voter].taken++ - a->relay[voter].base < PBFT_OPEN_QUOTA;
 }
 
 /* ---- a correct relay ------------------------------------------------------------------- */
 
-bool pbft_open_may_send(const struct pbft_open_allowances *a, u32 self, u64 sent)
+bool pbft_open_may_send(const struct pbft_open_relay_quotas *a, u32 self, u64 sent)
 {
-	return a->refills && max(sent, a->relay[self].taken) < a->relay[self].base + PBFT_OPEN_ALLOWANCE;
+	return a->refills && max(sent, a->relay[self].taken) < a->relay[self].base + PBFT_OPEN_QUOTA;
 }
 
-bool pbft_open_wants_consent(const struct pbft_open_allowances *a, u32 self)
+bool pbft_open_wants_refill_vote(const struct pbft_open_relay_quotas *a, u32 self)
 {
 	bool due = !a->refills;
 
 	for (u32 i = 0; i < PBFT_N_MAX; i++)
-		due |= a->relay[i].taken - a->relay[i].base >= PBFT_OPEN_ALLOWANCE / 2;
-	return due && !(a->consents & BIT_ULL(self));
+		due |= a->relay[i].taken - a->relay[i].base >= PBFT_OPEN_QUOTA / 2;
+	return due && !(a->refill_votes & BIT_ULL(self));
 }

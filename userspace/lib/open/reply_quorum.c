@@ -24,24 +24,24 @@ static int believe(const struct pbft_config *cfg, const struct pbft_open_heard *
 	return -1;
 }
 
-static bool same_terms(const struct pbft_open_word *a, const struct pbft_open_word *b)
+static bool same_challenge(const struct pbft_open_word *a, const struct pbft_open_word *b)
 {
-	return a->terms.stamp && !memcmp(&a->terms, &b->terms, sizeof(a->terms));
+	return a->challenge.stamp && !memcmp(&a->challenge, &b->challenge, sizeof(a->challenge));
 }
 
 /* Less than a quorum could be the liars and one that lags far behind. */
-int pbft_open_believe_terms(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
+int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
 {
-	return believe(cfg, h, now, true, same_terms);
+	return believe(cfg, h, now, true, same_challenge);
 }
 
-static bool same_fate(const struct pbft_open_word *a, const struct pbft_open_word *b)
+static bool same_status(const struct pbft_open_word *a, const struct pbft_open_word *b)
 {
-	return a->fate != PBFT_OPEN_WAITS && a->fate == b->fate && pbft_digest_eq(&a->outcome, &b->outcome);
+	return a->request_status != PBFT_OPEN_WAITS && a->request_status == b->request_status && pbft_digest_eq(&a->outcome, &b->outcome);
 }
 
 /* With ReadOnly, whoever reads next must meet a correct voter that has executed it. */
-int pbft_open_believe_fate(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
+int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
 {
-	return believe(cfg, h, now, cfg->read_only, same_fate);
+	return believe(cfg, h, now, cfg->read_only, same_status);
 }

@@ -36,11 +36,11 @@ bool pbft_open_has_work(const struct pbft_open_request *r, const struct pbft_dig
 }
 
 bool pbft_open_work(struct pbft_open_request *r, const struct pbft_digest *id,
-		    const struct pbft_open_terms *terms, u32 tries)
+		    const struct pbft_open_challenge *challenge, u32 tries)
 {
-	r->stamp = terms->stamp;
+	r->stamp = challenge->stamp;
 	for (; tries; tries--, r->nonce = cpu_to_le64(le64_to_cpu(r->nonce) + 1))
-		if (pbft_open_has_work(r, id, terms->bits))
+		if (pbft_open_has_work(r, id, challenge->bits))
 			return true;
 	return false;
 }

@@ -8,13 +8,13 @@ const struct pbft_open_rule pbft_open_rule = {
 
 /* ---- the work -------------------------------------------------------------------------- */
 
-static u64 steps_until(const struct pbft_open_book *b, u64 time)
+static u64 steps_until(const struct pbft_open_table *b, u64 time)
 {
 	return time > b->is.step_at ? (time - b->is.step_at) / b->rule->step : 0;
 }
 
 /* Each step with less than a quarter of the load halves the work. */
-static u32 bits_at(const struct pbft_open_book *b, u64 time)
+static u32 bits_at(const struct pbft_open_table *b, u64 time)
 {
 	const u64 steps = steps_until(b, time);
 	const u64 quiet = steps - (steps && b->is.load >= b->rule->load / 4);
@@ -29,7 +29,7 @@ static void begin_step(struct pbft_open_state *is, u64 bits, u64 time)
 	is->step_at = time;
 }
 
-static void count(struct pbft_open_book *b, u64 time)
+static void count(struct pbft_open_table *b, u64 time)
 {
 	struct pbft_open_state *is = &b->is;
 
@@ -44,9 +44,9 @@ static void count(struct pbft_open_book *b, u64 time)
 }
 
 /* @since is coarse, so that voters say the same although they stand at different batches. */
-struct pbft_open_terms pbft_open_terms(const struct pbft_open_book *b, u64 time)
+struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time)
 {
-	return (struct pbft_open_terms){
+	return (struct pbft_open_challenge){
 		.since = cpu_to_le64(b->is.next - b->is.next % (b->rule->kept / 8)),
 		.stamp = cpu_to_le64(b->is.stamp[0]),
 		.bits = bits_at(b, time),
@@ -56,8 +56,8 @@ struct pbft_open_terms pbft_open_terms(const struct pbft_open_book *b, u64 time)
 /* ---- once ------------------------------------------------------------------------------ */
 
 /* A request gets a number from @since on. So it is remembered for longer than it may execute. */
-enum pbft_open_fate pbft_open_fate(struct pbft_open_book *b, const struct pbft_digest *id, u64 since,
-				   u32 *place)
+enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id, u64 since,
+				       u32 *place)
 {
 	const u64 kept = b->rule->kept, next = b->is.next;
 	const u64 oldest = next - min(next - b->is.first, kept);
@@ -74,7 +74,7 @@ enum pbft_open_fate pbft_open_fate(struct pbft_open_book *b, const struct pbft_d
 	return next - since < kept / 2 ? PBFT_OPEN_WAITS : PBFT_OPEN_LAPSED;
 }
 
-bool pbft_open_fits(struct pbft_open_book *b, const struct pbft_open_request *r, u32 len, u64 time,
+bool pbft_open_fits(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id)
 {
 	u64 stamp, since;
@@ -89,11 +89,11 @@ bool pbft_open_fits(struct pbft_open_book *b, const struct pbft_open_request *r,
 		return false;
 	*id = pbft_open_id(r, len);
 	return pbft_open_has_work(r, id, bits_at(b, time)) &&
-	       pbft_open_fate(b, id, since, &place) == PBFT_OPEN_WAITS;
+	       pbft_open_status(b, id, since, &place) == PBFT_OPEN_WAITS;
 }
 
 /* Numbers begin with the time. So a cluster that begins anew takes no request of its former life. */
-static void begin(struct pbft_open_book *b, u64 time)
+static void begin(struct pbft_open_table *b, u64 time)
 {
 	const u64 first = (time / 1000 / b->rule->kept + 1) * b->rule->kept;
 
@@ -103,7 +103,7 @@ static void begin(struct pbft_open_book *b, u64 time)
 }
 
 /* A signature is checked last, and counts as load also if it is false: each check has cost work. */
-int pbft_open_enter(struct pbft_open_book *b, const struct pbft_open_request *r, u32 len, u64 time,
+int pbft_open_enter(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place)
 {
 	struct pbft_digest what;

@@ -48,10 +48,10 @@ int pbft_open_hear(const struct pbft_open_answer *a, u32 len, const struct pbft_
 	if (len < pbft_open_answer_len(a))
 		return -EAGAIN;
 	d = both(a, q);
-	if (!pbft_mac_ok(k, &d, sizeof(d), a->mac) || a->fate > PBFT_OPEN_FORGOTTEN)
+	if (!pbft_mac_ok(k, &d, sizeof(d), a->mac) || a->request_status > PBFT_OPEN_FORGOTTEN)
 		return -EBADMSG;
-	word->terms = a->terms;
-	word->fate = a->fate;
+	word->challenge = a->challenge;
+	word->request_status = a->request_status;
 	pbft_result_digest(&word->outcome, a->status, a->result, le16_to_cpu(a->result_len));
 	return 0;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* What an open client and a voter's door say to each other, by TCP. Each question has one answer. */
-#ifndef PBFT_OPEN_TALK_H
-#define PBFT_OPEN_TALK_H
+#ifndef PBFT_LIB_OPEN_WIRE_H
+#define PBFT_LIB_OPEN_WIRE_H
 
 #include "lib/crypto/crypto.h"
 #include "open.h"
@@ -24,8 +24,8 @@ struct pbft_open_question {
 
 struct pbft_open_answer {
 	u8 mac[PBFT_MAC_LEN];
-	struct pbft_open_terms terms;
-	u8 fate, status;
+	struct pbft_open_challenge challenge;
+	u8 request_status, status;
 	__le16 result_len;
 	u8 result[PBFT_OPEN_RESULT_MAX];
 } __packed;
@@ -45,4 +45,4 @@ void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question 
 int pbft_open_hear(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
 		   const struct pbft_mac_key *k, struct pbft_open_word *word);
 
-#endif /* PBFT_OPEN_TALK_H */
+#endif /* PBFT_LIB_OPEN_WIRE_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The key-value service from its own side: reading operations, writing results. */
-#ifndef PBFT_KV_H
-#define PBFT_KV_H
+#ifndef PBFT_LIB_OPS_KV_H
+#define PBFT_LIB_OPS_KV_H
 
 #include <pbft/kv.h>
 
@@ -29,4 +29,4 @@ struct pbft_kv_writer {
 int pbft_kv_write_u8(struct pbft_kv_writer *w, u8 v);
 int pbft_kv_write_string(struct pbft_kv_writer *w, const void *s, u32 len);
 
-#endif /* PBFT_KV_H */
+#endif /* PBFT_LIB_OPS_KV_H */

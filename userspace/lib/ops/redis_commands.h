@@ -13,8 +13,8 @@
  * number of commands that were executed; and their replies, in RESP. There can be fewer than
  * were sent, if there is no room for more: the rest is for the next operation.
  */
-#ifndef PBFT_REDIS_COMMANDS_H
-#define PBFT_REDIS_COMMANDS_H
+#ifndef PBFT_LIB_OPS_REDIS_COMMANDS_H
+#define PBFT_LIB_OPS_REDIS_COMMANDS_H
 
 #define PBFT_REDIS_OP		7
 #define PBFT_REDIS_RESP3	1
@@ -107,4 +107,4 @@
 	X(unlink,	-2,	0,	1, -1, 1) \
 	X(watch,	-2,	1,	1, -1, 1)
 
-#endif /* PBFT_REDIS_COMMANDS_H */
+#endif /* PBFT_LIB_OPS_REDIS_COMMANDS_H */

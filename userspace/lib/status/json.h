@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* A replica's status in JSON, for pbftctl and for the status file of pbftd. */
-#ifndef PBFT_STATUS_JSON_H
-#define PBFT_STATUS_JSON_H
+#ifndef PBFT_LIB_STATUS_JSON_H
+#define PBFT_LIB_STATUS_JSON_H
 
 #include "lib/netlink/netlink.h"
 #include "lib/health/diagnose.h"
@@ -20,4 +20,4 @@ struct json_object *counters_json(const struct pbft_nl_counters *cs);
 /* The status, why it stands still, its journal and its counters. */
 struct json_object *replica_json(const struct pbft_nl_instance *in, const struct pbft_why *why);
 
-#endif /* PBFT_STATUS_JSON_H */
+#endif /* PBFT_LIB_STATUS_JSON_H */

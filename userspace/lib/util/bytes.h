@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Bytes that are put together, in memory that grows. */
-#ifndef PBFTD_BYTES_H
-#define PBFTD_BYTES_H
+#ifndef PBFT_LIB_UTIL_BYTES_H
+#define PBFT_LIB_UTIL_BYTES_H
 
 #include "core/types.h"
 
@@ -23,4 +23,4 @@ int pbft_bytes_le64(struct pbft_bytes *b, u64 v);
  */
 const char *pbft_show_bytes(char text[PBFT_SHOWN], const void *data, size_t len, size_t from);
 
-#endif /* PBFTD_BYTES_H */
+#endif /* PBFT_LIB_UTIL_BYTES_H */

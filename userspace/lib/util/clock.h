@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Clocks as the core counts time: one number, in nanoseconds. */
-#ifndef PBFT_CLOCK_H
-#define PBFT_CLOCK_H
+#ifndef PBFT_LIB_UTIL_CLOCK_H
+#define PBFT_LIB_UTIL_CLOCK_H
 
 #include <linux/types.h>
 #include <time.h>

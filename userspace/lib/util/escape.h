@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Untrusted bytes as one line of text that is safe to write to a terminal or a log. */
-#ifndef PBFT_ESCAPE_H
-#define PBFT_ESCAPE_H
+#ifndef PBFT_LIB_UTIL_ESCAPE_H
+#define PBFT_LIB_UTIL_ESCAPE_H
 
 #include <stddef.h>
 
@@ -18,4 +18,4 @@ char *pbft_escape(char *out, size_t size, const void *bytes, size_t len);
 /* The start of a key or a value, for "%s" in a message; valid in the enclosing block. */
 #define pbft_escaped(bytes, len)	pbft_escape((char[1028]) { 0 }, 1028, bytes, len)
 
-#endif /* PBFT_ESCAPE_H */
+#endif /* PBFT_LIB_UTIL_ESCAPE_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Small files, read and written whole. All return 0 or -errno. */
-#ifndef PBFT_FILE_H
-#define PBFT_FILE_H
+#ifndef PBFT_LIB_UTIL_FILE_H
+#define PBFT_LIB_UTIL_FILE_H
 
 #include <linux/types.h>
 
@@ -16,4 +16,4 @@ int pbft_file_replace_lightly(const char *path, const void *data, size_t len);
 /* Make the name @path durable in its directory. */
 int pbft_file_sync_name(const char *path);
 
-#endif /* PBFT_FILE_H */
+#endif /* PBFT_LIB_UTIL_FILE_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Files that one process has at a time, and may remove when it is done. */
-#ifndef PBFT_LOCK_H
-#define PBFT_LOCK_H
+#ifndef PBFT_LIB_UTIL_LOCK_H
+#define PBFT_LIB_UTIL_LOCK_H
 
 /*
  * Lock @fd, which @path was opened as, for as long as it is open. Return 0; -EWOULDBLOCK:
@@ -10,4 +10,4 @@
  */
 int pbft_lock(int fd, const char *path);
 
-#endif /* PBFT_LOCK_H */
+#endif /* PBFT_LIB_UTIL_LOCK_H */

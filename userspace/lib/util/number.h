@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Numbers and times as people write them, in the cluster file and on command lines. */
-#ifndef PBFT_NUMBER_H
-#define PBFT_NUMBER_H
+#ifndef PBFT_LIB_UTIL_NUMBER_H
+#define PBFT_LIB_UTIL_NUMBER_H
 
 #include <linux/types.h>
 
@@ -15,4 +15,4 @@ bool pbft_seconds_from_text(u64 *ns, const char *text, u32 max);
 /* In the largest unit that is exact. */
 void pbft_time_to_text(char text[PBFT_TIME_TEXT_LEN], u64 ns);
 
-#endif /* PBFT_NUMBER_H */
+#endif /* PBFT_LIB_UTIL_NUMBER_H */

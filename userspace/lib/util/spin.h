@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* How long a daemon looks out for work before it sleeps. Times are in ns. */
-#ifndef PBFTD_SPIN_H
-#define PBFTD_SPIN_H
+#ifndef PBFT_LIB_UTIL_SPIN_H
+#define PBFT_LIB_UTIL_SPIN_H
 
 #include "core/core.h"
 
@@ -20,4 +20,4 @@ bool pbft_spin_on(struct pbft_spin *s, u64 now);
 /* Work has come at @now. */
 void pbft_spin_end(struct pbft_spin *s, u64 now);
 
-#endif /* PBFTD_SPIN_H */
+#endif /* PBFT_LIB_UTIL_SPIN_H */

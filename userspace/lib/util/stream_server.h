@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Connections to a listening socket. None of them can hold up the daemon, or fill its memory. */
-#ifndef PBFTD_SERVER_H
-#define PBFTD_SERVER_H
+#ifndef PBFT_LIB_UTIL_STREAM_SERVER_H
+#define PBFT_LIB_UTIL_STREAM_SERVER_H
 
 #include <linux/types.h>
 #include <sys/socket.h>
@@ -36,4 +36,4 @@ void pbft_server_poll(struct pbft_server *s);
 void pbft_server_send(struct pbft_server *s, struct pbft_connection *c, const void *data,
 		      size_t len);
 
-#endif /* PBFTD_SERVER_H */
+#endif /* PBFT_LIB_UTIL_STREAM_SERVER_H */

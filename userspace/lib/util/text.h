@@ -3,8 +3,8 @@
  * Text as people save it: with a byte-order mark, in UTF-16, with the line ends of
  * another system, with blanks that only look like blanks.
  */
-#ifndef PBFT_TEXT_H
-#define PBFT_TEXT_H
+#ifndef PBFT_LIB_UTIL_TEXT_H
+#define PBFT_LIB_UTIL_TEXT_H
 
 #include <linux/types.h>
 
@@ -40,4 +40,4 @@ bool pbft_text_is_utf8(const u8 *data, size_t len);
 /* The first character of @len bytes that is not ASCII, or 0. */
 u32 pbft_text_odd(const char *text, size_t len);
 
-#endif /* PBFT_TEXT_H */
+#endif /* PBFT_LIB_UTIL_TEXT_H */

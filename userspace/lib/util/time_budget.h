@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* A share of a thread's time: all that open clients may take of it. */
-#ifndef PBFTD_SHARE_H
-#define PBFTD_SHARE_H
+#ifndef PBFT_LIB_UTIL_TIME_BUDGET_H
+#define PBFT_LIB_UTIL_TIME_BUDGET_H
 
 #include "clock.h"
 
@@ -25,4 +25,4 @@ static inline u64 pbft_share_due(const struct pbft_share *s)
 	return s->paid_until - min_t(u64, s->paid_until, PBFT_SHARE_SPAN);
 }
 
-#endif /* PBFTD_SHARE_H */
+#endif /* PBFT_LIB_UTIL_TIME_BUDGET_H */

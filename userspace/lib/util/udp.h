@@ -7,8 +7,8 @@
  * one packet (UDP_SEGMENT, UDP_GRO), which is cut on the way or by the receiver.
  * On the wire, and for whoever calls this, each is a datagram of its own.
  */
-#ifndef PBFT_UDP_H
-#define PBFT_UDP_H
+#ifndef PBFT_LIB_UTIL_UDP_H
+#define PBFT_LIB_UTIL_UDP_H
 
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -134,4 +134,4 @@ typedef void (*pbft_udp_fn)(void *arg, const void *data, u32 len,
  */
 int pbft_udp_rx(struct pbft_udp_rx *rx, pbft_udp_fn fn, void *arg, bool *more);
 
-#endif /* PBFT_UDP_H */
+#endif /* PBFT_LIB_UTIL_UDP_H */

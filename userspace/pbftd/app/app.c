@@ -53,7 +53,7 @@ struct pbft_app {
 	bool answering;		/* those of the other group are going out */
 	struct app_fetch fetch;	/* to begin when all is answered */
 	u64 progress_at;	/* when we said how far it is */
-	struct pbft_room room;
+	struct pbft_announce room;
 	struct pbft_share open_share;
 	struct pbft_trace trace;
 	struct pbft_wait wait;
@@ -110,7 +110,7 @@ static void xfer_installed(void *arg, u64 seq, const struct pbft_digest *root)
 	if (app->recovery)
 		pbft_recovery_moved(app->recovery);
 	if (app->st)
-		check_store(app, pbft_room_installed(&app->room));
+		check_store(app, pbft_announce_installed(&app->room));
 	check_backend(app, app->backend->ops->state_installed(app->backend, seq,
 							      root));
 }
@@ -283,7 +283,7 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 		app->st->opts.open_clients = b->open_clients;
 		app->st->opts.voters = &b->voters;
 		app->st->opts.uses_limit_ids = b->uses_limit_ids;
-		check_store(app, pbft_room_bind(&app->room, app->st, b));
+		check_store(app, pbft_announce_bind(&app->room, app->st, b));
 		pbft_trace_bind(&app->trace, app->st, b);
 		check_store(app, pbft_generation_bind(&app->generation, app->st, b));
 		pbft_xfer_weigh(app->xfer, &b->voters);
@@ -480,7 +480,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	if (!a)
 		return;
 	app->st->opts.uses_limit_ids = app->backend->uses_limit_ids;
-	check_store(app, pbft_room_batch(&app->room, head->time));
+	check_store(app, pbft_announce_batch(&app->room, head->time));
 	if (failed(app))
 		return;
 	a->room = pbft_store_room_until(app->st, app->backend->batch_limit);
@@ -616,7 +616,7 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 	bool done;
 	u64 now;
 
-	if (failed(app) || !app->xfer || pbft_room_recv(&app->room, peer, data, len) ||
+	if (failed(app) || !app->xfer || pbft_announce_recv(&app->room, peer, data, len) ||
 	    pbft_trace_recv(&app->trace, peer, data, len))
 		return;
 	check_store(app, pbft_generation_recv(&app->generation, peer, data, len, &done));
@@ -645,7 +645,7 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 	recover(app, now);
 	if (failed(app) || app->backend->lost)
 		return;
-	pbft_room_tick(&app->room, now);
+	pbft_announce_tick(&app->room, now);
 	pbft_trace_tick(&app->trace, now);
 	check_store(app, pbft_store_prepare(app->st));
 }
@@ -673,7 +673,7 @@ const struct pbft_store *pbft_app_room(const struct pbft_app *app)
 	return app->st;
 }
 
-struct pbft_room *pbft_app_limit(struct pbft_app *app)
+struct pbft_announce *pbft_app_limit(struct pbft_app *app)
 {
 	return &app->room;
 }

@@ -7,15 +7,15 @@
  * Batches are executed as they come and committed together when the backend has
  * no more at the moment; results go back after the commit, never before.
  */
-#ifndef PBFTD_APP_H
-#define PBFTD_APP_H
+#ifndef PBFT_PBFTD_APP_APP_H
+#define PBFT_PBFTD_APP_APP_H
 
 #include "backend.h"
 #include "lib/util/time_budget.h"
 #include "pbftd/transfer/fetch.h"
 
 struct pbft_app;
-struct pbft_room;
+struct pbft_announce;
 
 /* @st NULL: the null service, with results of @null_reply bytes. */
 struct pbft_app *pbft_app_create(struct pbft_store *st, u32 null_reply);
@@ -59,9 +59,9 @@ const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app)
 /* Its used and limit; NULL: the null service has no state. */
 const struct pbft_store *pbft_app_room(const struct pbft_app *app);
 /* What the daemons have announced about the limit. The application must be bound and have a store. */
-struct pbft_room *pbft_app_limit(struct pbft_app *app);
+struct pbft_announce *pbft_app_limit(struct pbft_app *app);
 /* What the operations of open clients have taken of our time. */
 const struct pbft_share *pbft_app_open_share(const struct pbft_app *app);
 const struct pbft_xfer_stats *pbft_app_xfer_stats(const struct pbft_app *app);
 
-#endif /* PBFTD_APP_H */
+#endif /* PBFT_PBFTD_APP_APP_H */

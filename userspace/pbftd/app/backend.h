@@ -4,8 +4,8 @@
  * process. A backend calls the application's pbft_app_*() functions (app.h) from
  * its bind() and poll(), and is answered by the functions below.
  */
-#ifndef PBFTD_BACKEND_H
-#define PBFTD_BACKEND_H
+#ifndef PBFT_PBFTD_APP_BACKEND_H
+#define PBFT_PBFTD_APP_BACKEND_H
 
 #include "core/core.h"
 #include "lib/netlink/netlink.h"
@@ -137,4 +137,4 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
 			size_t errlen);
 
-#endif /* PBFTD_BACKEND_H */
+#endif /* PBFT_PBFTD_APP_BACKEND_H */

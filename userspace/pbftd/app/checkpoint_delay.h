@@ -3,8 +3,8 @@
  * State transfer: waiting for a peer that installs one state after another, each too late.
  * We keep our checkpoints back for a moment. So none becomes stable, and its target stands still.
  */
-#ifndef PBFTD_XFER_WAIT_H
-#define PBFTD_XFER_WAIT_H
+#ifndef PBFT_PBFTD_APP_CHECKPOINT_DELAY_H
+#define PBFT_PBFTD_APP_CHECKPOINT_DELAY_H
 
 #include "backend.h"
 
@@ -31,4 +31,4 @@ static inline u64 pbft_wait_deadline(const struct pbft_wait *w)
 	return w->until ?: U64_MAX;
 }
 
-#endif /* PBFTD_XFER_WAIT_H */
+#endif /* PBFT_PBFTD_APP_CHECKPOINT_DELAY_H */

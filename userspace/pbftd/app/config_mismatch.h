@@ -4,8 +4,8 @@
  * working: refused clients, unreachable endpoints, and settings that are allowed to differ.
  * Everything comes from the survey, so kernel and userspace replicas are treated alike.
  */
-#ifndef PBFTD_MISMATCH_H
-#define PBFTD_MISMATCH_H
+#ifndef PBFT_PBFTD_APP_CONFIG_MISMATCH_H
+#define PBFT_PBFTD_APP_CONFIG_MISMATCH_H
 
 #include "lib/health/survey.h"
 
@@ -33,4 +33,4 @@ void pbft_mismatch_look(struct pbft_mismatch *m, const struct pbft_survey *s, u6
 bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 			   const struct pbft_survey *s, u64 age);
 
-#endif /* PBFTD_MISMATCH_H */
+#endif /* PBFT_PBFTD_APP_CONFIG_MISMATCH_H */

@@ -3,8 +3,8 @@
  * Our state is another one than on the other replicas. They tell what their operations have come
  * to, and the log names the first one that came to something else here.
  */
-#ifndef PBFTD_TRACE_H
-#define PBFTD_TRACE_H
+#ifndef PBFT_PBFTD_APP_DIVERGENCE_H
+#define PBFT_PBFTD_APP_DIVERGENCE_H
 
 #include "backend.h"
 #include "store/store.h"
@@ -31,4 +31,4 @@ bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len);
 void pbft_trace_tick(struct pbft_trace *t, u64 now);
 u64 pbft_trace_deadline(const struct pbft_trace *t);	/* U64_MAX: none */
 
-#endif /* PBFTD_TRACE_H */
+#endif /* PBFT_PBFTD_APP_DIVERGENCE_H */

@@ -4,8 +4,8 @@
  * lost the database begins with generation 0, and others who know a later one do not hear
  * it. But it hears them, and their daemons tell it.
  */
-#ifndef PBFTD_GENERATION_H
-#define PBFTD_GENERATION_H
+#ifndef PBFT_PBFTD_APP_KEY_ROTATION_H
+#define PBFT_PBFTD_APP_KEY_ROTATION_H
 
 #include "backend.h"
 #include "store/store.h"
@@ -31,4 +31,4 @@ void pbft_generation_tell(struct pbft_generation *g, u32 peer, u8 generation);
 int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
 			 bool *ours);
 
-#endif /* PBFTD_GENERATION_H */
+#endif /* PBFT_PBFTD_APP_KEY_ROTATION_H */

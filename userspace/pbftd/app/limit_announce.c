@@ -18,7 +18,7 @@
 #define CAN_VOTE	1
 #define HAS_KEYS	2
 
-static void tell(const struct pbft_room *r, u32 peer, bool ask)
+static void tell(const struct pbft_announce *r, u32 peer, bool ask)
 {
 	const u64 self = BIT_ULL(r->backend->self);
 	const struct pbft_xfer_hdr h = {
@@ -30,7 +30,7 @@ static void tell(const struct pbft_room *r, u32 peer, bool ask)
 	r->backend->ops->peer_send(r->backend, peer, &h, sizeof(h));
 }
 
-static void tell_all(struct pbft_room *r, bool ask)
+static void tell_all(struct pbft_announce *r, bool ask)
 {
 	u32 i;
 
@@ -43,7 +43,7 @@ static void tell_all(struct pbft_room *r, bool ask)
  * The limit while the state has none: what all but f allow. A silent voter counts as allowing the
  * least that any has announced, so that daemons with different --map-size assume the same of it.
  */
-static u64 announced_limit(const struct pbft_room *r)
+static u64 announced_limit(const struct pbft_announce *r)
 {
 	const struct pbft_voters *v = &r->backend->voters;
 	u64 allowed[PBFT_N_MAX], least = U64_MAX;
@@ -55,15 +55,15 @@ static u64 announced_limit(const struct pbft_room *r)
 	return pbft_limit_allowed(v, allowed, 0) ?: r->allowed[r->backend->self];
 }
 
-static int set_limit(struct pbft_room *r)
+static int set_limit(struct pbft_announce *r)
 {
 	r->st->limit = r->announced;
 	return pbft_store_limit_load(r->st);
 }
 
-int pbft_room_bind(struct pbft_room *r, struct pbft_store *st, struct pbft_backend *b)
+int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b)
 {
-	*r = (struct pbft_room){ .st = st, .backend = b, .can_vote = (u64)b->can_vote << b->self };
+	*r = (struct pbft_announce){ .st = st, .backend = b, .can_vote = (u64)b->can_vote << b->self };
 	r->allowed[b->self] = st->opts.map_size;
 	r->announced = st->opts.map_size;
 	tell_all(r, true);
@@ -75,7 +75,7 @@ static u64 with(u64 set, u32 id, bool in)
 	return (set & ~BIT_ULL(id)) | (u64)in << id;
 }
 
-bool pbft_room_recv(struct pbft_room *r, u32 peer, const void *data, u32 len)
+bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32 len)
 {
 	const struct pbft_xfer_hdr *h = data;
 
@@ -91,7 +91,7 @@ bool pbft_room_recv(struct pbft_room *r, u32 peer, const void *data, u32 len)
 	return true;
 }
 
-void pbft_room_ask(struct pbft_room *r, u64 now)
+void pbft_announce_ask(struct pbft_announce *r, u64 now)
 {
 	if (now < r->ask_at)
 		return;
@@ -99,7 +99,7 @@ void pbft_room_ask(struct pbft_room *r, u64 now)
 	tell_all(r, true);
 }
 
-void pbft_room_set_has_keys(struct pbft_room *r, bool has_keys)
+void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys)
 {
 	const u64 was = r->has_keys;
 
@@ -108,7 +108,7 @@ void pbft_room_set_has_keys(struct pbft_room *r, bool has_keys)
 		tell_all(r, true);
 }
 
-int pbft_room_batch(struct pbft_room *r, u64 time)
+int pbft_announce_batch(struct pbft_announce *r, u64 time)
 {
 	if (time / SLOT != r->slot)
 		r->announced = announced_limit(r);
@@ -116,7 +116,7 @@ int pbft_room_batch(struct pbft_room *r, u64 time)
 	return set_limit(r);
 }
 
-int pbft_room_installed(struct pbft_room *r)
+int pbft_announce_installed(struct pbft_announce *r)
 {
 	u64 *own = &r->allowed[r->backend->self];
 	const int err = set_limit(r);
@@ -129,7 +129,7 @@ int pbft_room_installed(struct pbft_room *r)
 	return set_limit(r);
 }
 
-static void log_limit(struct pbft_room *r)
+static void log_limit(struct pbft_announce *r)
 {
 	const struct pbft_store *st = r->st;
 
@@ -140,7 +140,7 @@ static void log_limit(struct pbft_room *r)
 		 (unsigned long long)st->limit, st->opts.map_size);
 }
 
-static void watch(struct pbft_room *r)
+static void watch(struct pbft_announce *r)
 {
 	const struct pbft_store *st = r->st;
 	const u32 percent = st->used / (st->limit / 100 + 1);
@@ -162,7 +162,7 @@ static void watch(struct pbft_room *r)
 }
 
 /* The disk is not ours alone: nobody else may tell. */
-static void watch_disk(struct pbft_room *r)
+static void watch_disk(struct pbft_announce *r)
 {
 	struct statvfs fs;
 	struct stat sb;
@@ -181,7 +181,7 @@ static void watch_disk(struct pbft_room *r)
 	}
 }
 
-void pbft_room_tick(struct pbft_room *r, u64 now)
+void pbft_announce_tick(struct pbft_announce *r, u64 now)
 {
 	log_limit(r);
 	watch(r);

@@ -6,13 +6,13 @@
  * of agreed time. A replica that allows less follows the others, because its database has address
  * space beyond its own limit (store.c).
  */
-#ifndef PBFTD_ROOM_H
-#define PBFTD_ROOM_H
+#ifndef PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
+#define PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 
 #include "backend.h"
 #include "store/store.h"
 
-struct pbft_room {
+struct pbft_announce {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
 	u64 allowed[PBFT_N_MAX];	/* bytes; 0: not told. Our own is --map-size */
@@ -28,19 +28,19 @@ struct pbft_room {
 };
 
 /* These three set st->limit. They return 0, or -errno with st->err. */
-int pbft_room_bind(struct pbft_room *r, struct pbft_store *st, struct pbft_backend *b);
+int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b);
 /* A batch of agreed time @time is about to be executed. */
-int pbft_room_batch(struct pbft_room *r, u64 time);
+int pbft_announce_batch(struct pbft_announce *r, u64 time);
 /* A state transfer has replaced the state. */
-int pbft_room_installed(struct pbft_room *r);
+int pbft_announce_installed(struct pbft_announce *r);
 
 /* Return false if the message is not an announcement. */
-bool pbft_room_recv(struct pbft_room *r, u32 peer, const void *data, u32 len);
+bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32 len);
 /* Ask the other daemons to repeat their announcements, at most once a second. */
-void pbft_room_ask(struct pbft_room *r, u64 now);
+void pbft_announce_ask(struct pbft_announce *r, u64 now);
 /* Announce whether our replica can authenticate the votes. */
-void pbft_room_set_has_keys(struct pbft_room *r, bool has_keys);
+void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys);
 /* Tell the others, and the log if room is short. */
-void pbft_room_tick(struct pbft_room *r, u64 now);
+void pbft_announce_tick(struct pbft_announce *r, u64 now);
 
-#endif /* PBFTD_ROOM_H */
+#endif /* PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H */

@@ -23,7 +23,7 @@ static void close_client(struct pbft_limit_voter *v)
 	v->failed = false;
 }
 
-void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_room *room, const u8 key[32])
+void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *room, const u8 key[32])
 {
 	*v = (struct pbft_limit_voter){ .room = room, .key = key };
 }
@@ -35,7 +35,7 @@ void pbft_limit_voter_end(struct pbft_limit_voter *v)
 }
 
 /* Voters that all have the default agree without a vote, while the store is far from full. */
-static bool needs_votes(const struct pbft_room *r, const struct pbft_limit *l)
+static bool needs_votes(const struct pbft_announce *r, const struct pbft_limit *l)
 {
 	for (u32 id = 0; id < r->backend->voters.n; id++)
 		if (r->allowed[id] && r->allowed[id] != PBFT_STORE_MAP_DEFAULT)
@@ -45,7 +45,7 @@ static bool needs_votes(const struct pbft_room *r, const struct pbft_limit *l)
 
 static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l, u64 now)
 {
-	const struct pbft_room *r = v->room;
+	const struct pbft_announce *r = v->room;
 	const struct pbft_voters *voters = &r->backend->voters;
 	const u64 others = pbft_everybody(voters) & ~r->can_vote;
 
@@ -65,13 +65,13 @@ static void install_keys(struct pbft_limit_voter *v, u64 now)
 	if (v->installed_at && now - v->installed_at < REINSTALL)
 		return;
 	v->installed_at = now;
-	pbft_room_set_has_keys(v->room, !b->ops->add_limit_clients(b));
+	pbft_announce_set_has_keys(v->room, !b->ops->add_limit_clients(b));
 }
 
 /* A primary without the keys would not order the vote, so the last voters get some time. */
 static bool peers_have_keys(struct pbft_limit_voter *v, u64 now)
 {
-	const struct pbft_room *r = v->room;
+	const struct pbft_announce *r = v->room;
 	const struct pbft_backend *b = r->backend;
 
 	if (!(r->has_keys & BIT_ULL(b->self)) || !pbft_is_quorum(&b->voters, r->has_keys))
@@ -127,7 +127,7 @@ static bool has_to_vote(const struct pbft_limit_voter *v, const struct pbft_limi
 
 int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 {
-	struct pbft_room *r = v->room;
+	struct pbft_announce *r = v->room;
 	struct pbft_limit l;
 	int err;
 
@@ -149,7 +149,7 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 		submit(v);
 		v->due = min(v->due, pbft_client_deadline(v->client));
 	} else {
-		pbft_room_ask(r, now);
+		pbft_announce_ask(r, now);
 		v->due = now + BUSY;
 	}
 	return 0;

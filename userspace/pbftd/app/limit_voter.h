@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Submits this daemon's --map-size to the log, as its vote on the store's limit. */
-#ifndef PBFTD_LIMIT_VOTER_H
-#define PBFTD_LIMIT_VOTER_H
+#ifndef PBFT_PBFTD_APP_LIMIT_VOTER_H
+#define PBFT_PBFTD_APP_LIMIT_VOTER_H
 
 #include <pbft/client.h>
 
@@ -9,7 +9,7 @@
 
 /* All zero: this daemon does not vote. */
 struct pbft_limit_voter {
-	struct pbft_room *room;
+	struct pbft_announce *room;
 	const u8 *key;			/* the replica's private key */
 	struct pbft_nl_instance *instance;	/* holds the cluster of @client */
 	struct pbft_client *client;
@@ -20,7 +20,7 @@ struct pbft_limit_voter {
 	u64 began, due;
 };
 
-void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_room *room, const u8 key[32]);
+void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *room, const u8 key[32]);
 void pbft_limit_voter_end(struct pbft_limit_voter *v);
 /*
  * Call in every iteration of the event loop, and by the deadline. Set v->due to 0 first if the
@@ -38,4 +38,4 @@ static inline u64 pbft_limit_voter_deadline(const struct pbft_limit_voter *v)
 	return v->room ? v->due : U64_MAX;
 }
 
-#endif /* PBFTD_LIMIT_VOTER_H */
+#endif /* PBFT_PBFTD_APP_LIMIT_VOTER_H */

@@ -7,8 +7,8 @@
  *
  * Times are nanoseconds, monotonic, unless they are agreed.
  */
-#ifndef PBFTD_RECOVERY_H
-#define PBFTD_RECOVERY_H
+#ifndef PBFT_PBFTD_APP_RECOVERY_H
+#define PBFT_PBFTD_APP_RECOVERY_H
 
 #include "linux/pbft.h"
 #include "recovery_schedule.h"
@@ -69,4 +69,4 @@ void pbft_recovery_give_up(struct pbft_recovery *r);
 
 const struct pbft_recovery_report *pbft_recovery_report(const struct pbft_recovery *r);
 
-#endif /* PBFTD_RECOVERY_H */
+#endif /* PBFT_PBFTD_APP_RECOVERY_H */

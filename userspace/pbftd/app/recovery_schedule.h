@@ -5,8 +5,8 @@
  * recovers. Every replica works out the same from the same time, which is that of the log
  * as long as it has one (recovery.c), so never more than f of them are at it in one slot.
  */
-#ifndef PBFTD_SCHEDULE_H
-#define PBFTD_SCHEDULE_H
+#ifndef PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H
+#define PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H
 
 #include "core/voters.h"
 
@@ -45,4 +45,4 @@ static inline bool pbft_schedule_turn(const struct pbft_schedule *s, u64 slot)
 	return s->self / s->f == slot % pbft_schedule_groups(s);
 }
 
-#endif /* PBFTD_SCHEDULE_H */
+#endif /* PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H */

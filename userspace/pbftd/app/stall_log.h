@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The log says why a replica of either kind stands still: a line for each change. */
-#ifndef PBFTD_STANDING_H
-#define PBFTD_STANDING_H
+#ifndef PBFT_PBFTD_APP_STALL_LOG_H
+#define PBFT_PBFTD_APP_STALL_LOG_H
 
 #include "lib/health/diagnose.h"
 #include "config_mismatch.h"
@@ -30,4 +30,4 @@ void pbft_standing_synced(struct pbft_standing *t, u64 seq);
 /* Look at how things stand, if it is time to. Return true if it has. */
 bool pbft_standing_tick(struct pbft_standing *t, struct pbft_backend *b, u64 now);
 
-#endif /* PBFTD_STANDING_H */
+#endif /* PBFT_PBFTD_APP_STALL_LOG_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The control socket, by which pbftctl treats a userspace replica like an instance in the kernel. */
-#ifndef PBFTD_CONTROL_H
-#define PBFTD_CONTROL_H
+#ifndef PBFT_PBFTD_BACKEND_CONTROL_H
+#define PBFT_PBFTD_BACKEND_CONTROL_H
 
 #include "pbftd/app/backend.h"
 
@@ -21,4 +21,4 @@ void pbft_control_unlink(struct pbft_control *c);
 /* The replica is down and has let go of all. @trouble: why not in good order, or "". */
 void pbft_control_close(struct pbft_control *c, const char *trouble);
 
-#endif /* PBFTD_CONTROL_H */
+#endif /* PBFT_PBFTD_BACKEND_CONTROL_H */

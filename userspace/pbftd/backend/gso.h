@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Datagrams for one peer that go through the kernel together. All but the last have one size. */
-#ifndef PBFTD_TRAIN_H
-#define PBFTD_TRAIN_H
+#ifndef PBFT_PBFTD_BACKEND_GSO_H
+#define PBFT_PBFTD_BACKEND_GSO_H
 
 #include "core/types.h"
 
@@ -22,4 +22,4 @@ void pbft_trains_add(struct pbft_trains *all, u32 peer, const void *data, u32 le
 /* Send all that waits. No more waits until @all is open again. */
 void pbft_trains_leave(struct pbft_trains *all);
 
-#endif /* PBFTD_TRAIN_H */
+#endif /* PBFT_PBFTD_BACKEND_GSO_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The backend that hosts a replica in this process: what its files share. */
-#ifndef PBFTD_BACKEND_USER_H
-#define PBFTD_BACKEND_USER_H
+#ifndef PBFT_PBFTD_BACKEND_USER_H
+#define PBFT_PBFTD_BACKEND_USER_H
 
 #include "pbftd/app/app.h"
 #include "lib/journal/file.h"
@@ -40,4 +40,4 @@ int pbft_user_follow(struct pbft_backend *b, const struct pbft_cluster *c, char 
 int pbft_user_add_limit_clients(struct pbft_backend *b);
 int pbft_user_reload(struct pbft_backend *b, char *err, size_t errlen);
 
-#endif /* PBFTD_BACKEND_USER_H */
+#endif /* PBFT_PBFTD_BACKEND_USER_H */

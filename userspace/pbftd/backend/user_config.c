@@ -189,7 +189,7 @@ static int take_over(struct user *u, struct pbft_cluster *c, char *err, size_t e
 
 int pbft_user_set(struct user *u, struct pbft_cluster *c, char *err, size_t errlen)
 {
-	if (!u->cluster->n_admins && !pbft_cluster_has_speakers(c))
+	if (!u->cluster->n_admins && !pbft_cluster_has_member_clients(c))
 		return take_over(u, c, err, errlen);
 	pbft_cluster_close(c);
 	snprintf(err, errlen, PBFT_LIVE_TEXT);

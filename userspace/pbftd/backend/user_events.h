@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The events of a userspace replica, in its log. A line is for a change of state, not for each event. */
-#ifndef PBFTD_TELL_H
-#define PBFTD_TELL_H
+#ifndef PBFT_PBFTD_BACKEND_USER_EVENTS_H
+#define PBFT_PBFTD_BACKEND_USER_EVENTS_H
 
 #include "replica/replica.h"
 
@@ -20,4 +20,4 @@ void pbft_tell_tick(struct pbft_tell *t, u64 now, struct pbft_app *app);
 /* Does the replica vote? */
 bool pbft_tell_votes(const struct pbft_tell *t);
 
-#endif /* PBFTD_TELL_H */
+#endif /* PBFT_PBFTD_BACKEND_USER_EVENTS_H */

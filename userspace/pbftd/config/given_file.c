@@ -35,7 +35,7 @@ static char *text_without_revoked(const struct pbft_cluster *c)
 	return text;
 }
 
-static void warn_if_edited(const struct pbft_papers *p, const struct pbft_cluster *given)
+static void warn_if_edited(const struct pbft_node_config *p, const struct pbft_cluster *given)
 {
 	char *text = text_without_revoked(given), *own = text_without_revoked(p->cluster);
 	const char *line = text && own ? first_difference(text, own) : NULL;
@@ -47,7 +47,7 @@ static void warn_if_edited(const struct pbft_papers *p, const struct pbft_cluste
 	free(own);
 }
 
-void pbft_given_file_check(const struct pbft_papers *p)
+void pbft_given_file_check(const struct pbft_node_config *p)
 {
 	const char *path = p->o->user.cluster_path;
 	const struct pbft_cluster *own = p->cluster;

@@ -15,7 +15,7 @@ static bool unchanged(const struct stat *a, const struct stat *b)
 	       !memcmp(&a->st_ctim, &b->st_ctim, sizeof(a->st_ctim));
 }
 
-static bool has_our_key(const struct pbft_papers *p, const struct stat *sb)
+static bool has_our_key(const struct pbft_node_config *p, const struct stat *sb)
 {
 	char err[PBFT_ERR_MAX];
 	u8 key[32];
@@ -28,16 +28,16 @@ static bool has_our_key(const struct pbft_papers *p, const struct stat *sb)
 }
 
 /* The file is left alone, because it may now hold the only copy of another key. */
-static int save_key(struct pbft_papers *p)
+static int save_key(struct pbft_node_config *p)
 {
 	const char *path = p->o->user.key_path;
 	int rc = 0;
 
-	if (pbft_papers_live(p) && p->own)
-		rc = pbft_papers_save_key(p, PBFT_RUNNING_KEY, p->key);
+	if (pbft_has_admins(p) && p->own)
+		rc = pbft_node_save_key(p, PBFT_RUNNING_KEY, p->key);
 	if (p->key_file.differs)
 		return rc;
-	if (!pbft_papers_live(p) || !p->own)
+	if (!pbft_has_admins(p) || !p->own)
 		pbft_log(LOG_WARNING, "the key file %s no longer has the key that this replica uses: its next start will fail unless the cluster file changes too",
 			 path);
 	else if (rc)
@@ -49,7 +49,7 @@ static int save_key(struct pbft_papers *p)
 	return rc;
 }
 
-void pbft_key_file_check(struct pbft_papers *p, u64 now)
+void pbft_key_file_check(struct pbft_node_config *p, u64 now)
 {
 	struct pbft_key_file *f = &p->key_file;
 	struct stat sb = { 0 };
@@ -66,8 +66,8 @@ void pbft_key_file_check(struct pbft_papers *p, u64 now)
 	same = has_our_key(p, &sb);
 	if (!same)
 		rc = save_key(p);
-	else if (f->differs && pbft_papers_live(p))
-		rc = pbft_papers_shred_key(p, PBFT_RUNNING_KEY);
+	else if (f->differs && pbft_has_admins(p))
+		rc = pbft_node_shred_key(p, PBFT_RUNNING_KEY);
 	f->differs = !same;
 	if (!rc)
 		f->seen = sb;

@@ -24,25 +24,25 @@ static struct path in_dir(const char *dir, const char *name)
 	return path;
 }
 
-static int failed(struct pbft_papers *p, const char *path, int rc)
+static int failed(struct pbft_node_config *p, const char *path, int rc)
 {
 	if (rc)
 		snprintf(p->err, sizeof(p->err), "%.300s cannot be written: %s", path, strerror(-rc));
 	return rc;
 }
 
-static int have_dir(const struct pbft_papers *p)
+static int have_dir(const struct pbft_node_config *p)
 {
 	return mkdir(p->dir, 0700) ? 0 : pbft_file_sync_name(p->dir);
 }
 
-static int put(struct pbft_papers *p, const char *path, const void *data, size_t len)
+static int put(struct pbft_node_config *p, const char *path, const void *data, size_t len)
 {
 	return failed(p, path, have_dir(p) ?: pbft_file_replace(path, data, len));
 }
 
 /* Derived once, so that a later failure in libcrypto is not mistaken for a key of no member. */
-static int derive_sign_key(struct pbft_papers *p, u8 sign_key[32], const u8 key[32])
+static int derive_sign_key(struct pbft_node_config *p, u8 sign_key[32], const u8 key[32])
 {
 	const int rc = pbft_sign_key(sign_key, key);
 
@@ -57,7 +57,7 @@ static int derive_sign_key(struct pbft_papers *p, u8 sign_key[32], const u8 key[
 #define refuse(p, rc, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), rc)
 
 /* Is @key that of a member in the later of our two cluster files? Return 1, 0 or -errno. */
-static int is_member_key(struct pbft_papers *p, const u8 key[32])
+static int is_member_key(struct pbft_node_config *p, const u8 key[32])
 {
 	struct pbft_cluster *own;
 	u8 sign_key[32];
@@ -73,7 +73,7 @@ static int is_member_key(struct pbft_papers *p, const u8 key[32])
 }
 
 /* An earlier run has saved its key if the key file lost it. A member's key in the file goes first. */
-static int load_key(struct pbft_papers *p)
+static int load_key(struct pbft_node_config *p)
 {
 	const struct path saved = in_dir(p->dir, PBFT_RUNNING_KEY);
 	const struct pbft_user_opts *u = &p->o->user;
@@ -92,7 +92,7 @@ static int load_key(struct pbft_papers *p)
 	return pbft_key_load(saved.s, true, p->key, p->err, sizeof(p->err));
 }
 
-static int load_next_key(struct pbft_papers *p)
+static int load_next_key(struct pbft_node_config *p)
 {
 	int rc = pbft_key_load(in_dir(p->dir, NEXT_KEY).s, true, p->next_key, p->err, sizeof(p->err));
 
@@ -113,7 +113,7 @@ static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluste
 }
 
 /* An administrator may bring the file of a later epoch. Who has a key for the next one goes there. */
-static int load_own(struct pbft_papers *p)
+static int load_own(struct pbft_node_config *p)
 {
 	const struct path path = in_dir(p->dir, CLUSTER_FILE);
 	struct pbft_cluster *own;
@@ -138,20 +138,20 @@ static int load_own(struct pbft_papers *p)
 	pbft_given_file_check(p);
 	/* it has slept for longer, and others know it by the key that it made before */
 	if (!p->own && p->has_next && pbft_cluster_member(p->cluster, p->next_sign_key))
-		return pbft_papers_turn_key(p);
+		return pbft_node_rotate_key(p);
 	return 0;
 }
 
-static int find_self(struct pbft_papers *p)
+static int find_self(struct pbft_node_config *p)
 {
 	const struct pbft_user_opts *u = &p->o->user;
 	const struct pbft_node *node;
 	u8 public_key[32];
 
 	node = pbft_pubkey(public_key, p->key) ? NULL : pbft_cluster_by_key(p->cluster, public_key);
-	if (!pbft_papers_live(p)) {
+	if (!pbft_has_admins(p)) {
 		p->self = node;
-		return u->self >= 0 || pbft_papers_vote(p) ? 0 :
+		return u->self >= 0 || pbft_is_voter(p) ? 0 :
 		       refuse(p, -EKEYREJECTED, "%s: the key is not one of a replica in %s", u->key_path,
 			      u->cluster_path);
 	}
@@ -166,7 +166,7 @@ static int find_self(struct pbft_papers *p)
 	return 0;
 }
 
-int pbft_papers_open(struct pbft_papers *p, const struct options *o)
+int pbft_node_open(struct pbft_node_config *p, const struct options *o)
 {
 	const struct pbft_user_opts *u = &o->user;
 
@@ -179,7 +179,7 @@ int pbft_papers_open(struct pbft_papers *p, const struct options *o)
 	       load_own(p) ?: find_self(p);
 }
 
-void pbft_papers_close(struct pbft_papers *p)
+void pbft_node_close(struct pbft_node_config *p)
 {
 	pbft_cluster_close(p->cluster);
 	explicit_bzero(p, sizeof(*p));
@@ -187,7 +187,7 @@ void pbft_papers_close(struct pbft_papers *p)
 
 /* ---- the cluster file, statements ---------------------------------------------------- */
 
-int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c)
+int pbft_node_adopt(struct pbft_node_config *p, const struct pbft_cluster *c)
 {
 	const struct path path = in_dir(p->dir, CLUSTER_FILE);
 	char *text = pbft_cluster_text(c);
@@ -207,7 +207,7 @@ int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c)
 	return 0;
 }
 
-int pbft_papers_release(struct pbft_papers *p, bool released)
+int pbft_node_release(struct pbft_node_config *p, bool released)
 {
 	const struct path path = in_dir(p->o->db, PBFT_RELEASED_FILE);
 
@@ -219,8 +219,8 @@ int pbft_papers_release(struct pbft_papers *p, bool released)
 }
 
 static const char *const kind_names[PBFT_TOPIC_KINDS] = {
-	[PBFT_FOUNDING] = "founding",
-	[PBFT_CLOSING] = "closing",
+	[PBFT_CERT_BOOTSTRAP] = "founding",
+	[PBFT_CERT_EPOCH] = "closing",
 	[PBFT_FAILURE] = "failure",
 	[PBFT_FAILURE_UNANIMOUS] = "failure-unanimous",
 	[PBFT_CRASH_REPORT] = "report-crash",
@@ -247,7 +247,7 @@ static struct path path_of(const char *dir, struct pbft_topic t)
 	return in_dir(dir, name);
 }
 
-bool pbft_papers_topic_of(const struct pbft_papers *p, const char *name, struct pbft_topic *topic)
+bool pbft_node_topic_of(const struct pbft_node_config *p, const char *name, struct pbft_topic *topic)
 {
 	unsigned long long batch;
 	unsigned short operation;
@@ -266,7 +266,7 @@ bool pbft_papers_topic_of(const struct pbft_papers *p, const char *name, struct 
 	return false;
 }
 
-int pbft_papers_show(struct pbft_papers *p, const struct pbft_statement *s)
+int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s)
 {
 	const struct path path = path_of(p->dir, s->topic);
 
@@ -274,7 +274,7 @@ int pbft_papers_show(struct pbft_papers *p, const struct pbft_statement *s)
 	return failed(p, path.s, have_dir(p) ?: pbft_file_replace_lightly(path.s, s, le32_to_cpu(s->len)));
 }
 
-int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s)
+int pbft_node_store_cert(struct pbft_node_config *p, const struct pbft_cert *s)
 {
 	const int rc = put(p, path_of(p->dir, s->topic).s, s, le32_to_cpu(s->len));
 
@@ -283,42 +283,42 @@ int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s)
 	return rc;
 }
 
-void pbft_papers_withdraw(struct pbft_papers *p, struct pbft_topic topic)
+void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_topic topic)
 {
 	unlink(path_of(p->dir, topic).s);
 }
 
-static int read_statement(const char *dir, struct pbft_topic topic, struct pbft_statement **s)
+static int read_cert(const char *dir, struct pbft_topic topic, struct pbft_cert **s)
 {
 	size_t len;
 	u8 *data;
-	const int rc = pbft_file_read(path_of(dir, topic).s, PBFT_STATEMENT_MAX, &data, &len);
+	const int rc = pbft_file_read(path_of(dir, topic).s, PBFT_CERT_MAX, &data, &len);
 
-	*s = !rc && pbft_statement_of(data, len, topic) ? (void *)data : NULL;
+	*s = !rc && pbft_cert_of(data, len, topic) ? (void *)data : NULL;
 	if (!*s)
 		free(data);
 	return rc == -ENOENT ? 0 : rc;
 }
 
-int pbft_papers_load(struct pbft_papers *p, struct pbft_topic topic, struct pbft_statement **s)
+int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_topic topic, struct pbft_cert **s)
 {
-	const int rc = read_statement(p->dir, topic, s);
+	const int rc = read_cert(p->dir, topic, s);
 
 	return rc ? refuse(p, rc, "%.300s cannot be read: %s", path_of(p->dir, topic).s,
 			   strerror(-rc)) : 0;
 }
 
-struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic topic)
+struct pbft_cert *pbft_stored_cert(const char *dir, struct pbft_topic topic)
 {
-	struct pbft_statement *s;
+	struct pbft_cert *s;
 
-	read_statement(dir, topic, &s);
+	read_cert(dir, topic, &s);
 	return s;
 }
 
 /* ---- keys ------------------------------------------------------------------------------ */
 
-int pbft_papers_save_key(struct pbft_papers *p, const char *name, const u8 key[32])
+int pbft_node_save_key(struct pbft_node_config *p, const char *name, const u8 key[32])
 {
 	char text[PBFT_KEY_TEXT_LEN + 1];
 	int rc;
@@ -329,7 +329,7 @@ int pbft_papers_save_key(struct pbft_papers *p, const char *name, const u8 key[3
 	return rc;
 }
 
-int pbft_papers_make_key(struct pbft_papers *p)
+int pbft_node_make_key(struct pbft_node_config *p)
 {
 	int rc;
 
@@ -337,7 +337,7 @@ int pbft_papers_make_key(struct pbft_papers *p)
 		return 0;
 	rc = failed(p, in_dir(p->dir, NEXT_KEY).s, pbft_genkey(p->next_key)) ?:
 	     derive_sign_key(p, p->next_sign_key, p->next_key) ?:
-	     pbft_papers_save_key(p, NEXT_KEY, p->next_key);
+	     pbft_node_save_key(p, NEXT_KEY, p->next_key);
 	p->has_next = !rc;
 	return rc;
 }
@@ -376,7 +376,7 @@ static int overwrite_file(const char *path, const u8 *key)
 	return rc;
 }
 
-int pbft_papers_turn_key(struct pbft_papers *p)
+int pbft_node_rotate_key(struct pbft_node_config *p)
 {
 	const char *path = p->o->user.key_path;
 	int rc = failed(p, path, overwrite_file(path, p->next_key));
@@ -385,11 +385,11 @@ int pbft_papers_turn_key(struct pbft_papers *p)
 		return rc;
 	memcpy(p->key, p->next_key, sizeof(p->key));
 	memcpy(p->sign_key, p->next_sign_key, sizeof(p->sign_key));
-	return pbft_papers_shred_key(p, PBFT_RUNNING_KEY) ?: pbft_papers_drop_key(p);
+	return pbft_node_shred_key(p, PBFT_RUNNING_KEY) ?: pbft_node_drop_key(p);
 }
 
 /* What a crash may leave of the file is a key that nobody knows, and so as good as a new one. */
-int pbft_papers_shred_key(struct pbft_papers *p, const char *name)
+int pbft_node_shred_key(struct pbft_node_config *p, const char *name)
 {
 	const struct path path = in_dir(p->dir, name);
 	u8 noise[32];
@@ -399,9 +399,9 @@ int pbft_papers_shred_key(struct pbft_papers *p, const char *name)
 	return failed(p, path.s, rc == -ENOENT ? 0 : rc);
 }
 
-int pbft_papers_drop_key(struct pbft_papers *p)
+int pbft_node_drop_key(struct pbft_node_config *p)
 {
 	p->has_next = false;
 	explicit_bzero(p->next_key, sizeof(p->next_key));
-	return pbft_papers_shred_key(p, NEXT_KEY);
+	return pbft_node_shred_key(p, NEXT_KEY);
 }

@@ -9,15 +9,15 @@
  *	closing.7, ...	statements, with as many signatures as are here
  *	released	an empty file, while the cluster works without this machine
  */
-#ifndef PBFTD_PAPERS_H
-#define PBFTD_PAPERS_H
+#ifndef PBFT_PBFTD_CONFIG_NODE_CONFIG_H
+#define PBFT_PBFTD_CONFIG_NODE_CONFIG_H
 
 #include <sys/stat.h>
 
 #include "lib/certificate/certificate.h"
 #include "options.h"
 
-struct pbft_papers {
+struct pbft_node_config {
 	const struct options *o;
 	char dir[PATH_MAX - 64];
 	struct pbft_cluster *cluster;
@@ -38,70 +38,70 @@ struct pbft_papers {
 };
 
 /* Does the cluster change itself? */
-static inline bool pbft_papers_live(const struct pbft_papers *p)
+static inline bool pbft_has_admins(const struct pbft_node_config *p)
 {
 	return p->cluster->n_admins && p->o->db;
 }
 
-static inline bool pbft_papers_vote(const struct pbft_papers *p)
+static inline bool pbft_is_voter(const struct pbft_node_config *p)
 {
 	return p->self && p->self->id < p->cluster->n_replicas;
 }
 
 /* All that return an int return 0, or -errno with a sentence in p->err. */
-int pbft_papers_open(struct pbft_papers *p, const struct options *o);
-void pbft_papers_close(struct pbft_papers *p);
+int pbft_node_open(struct pbft_node_config *p, const struct options *o);
+void pbft_node_close(struct pbft_node_config *p);
 /* Keep a copy of @c, and go by it. */
-int pbft_papers_adopt(struct pbft_papers *p, const struct pbft_cluster *c);
-int pbft_papers_release(struct pbft_papers *p, bool released);
+int pbft_node_adopt(struct pbft_node_config *p, const struct pbft_cluster *c);
+int pbft_node_release(struct pbft_node_config *p, bool released);
 /* Others may ask for @s, which we have signed. A power cut may take it: we then sign again. */
-int pbft_papers_show(struct pbft_papers *p, const struct pbft_statement *s);
+int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s);
 /* Store @s durably. It is a complete certificate, or a vote that binds this replica. */
-int pbft_papers_keep(struct pbft_papers *p, const struct pbft_statement *s);
-void pbft_papers_withdraw(struct pbft_papers *p, struct pbft_topic topic);
+int pbft_node_store_cert(struct pbft_node_config *p, const struct pbft_cert *s);
+void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_topic topic);
 /* Set *@s to the stored statement, for free(), or to NULL if there is none. */
-int pbft_papers_load(struct pbft_papers *p, struct pbft_topic topic, struct pbft_statement **s);
+int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_topic topic, struct pbft_cert **s);
 /* Is @name that of a file about a service failure? If so, set its topic in the present epoch. */
-bool pbft_papers_topic_of(const struct pbft_papers *p, const char *name, struct pbft_topic *topic);
+bool pbft_node_topic_of(const struct pbft_node_config *p, const char *name, struct pbft_topic *topic);
 /* For free(), or NULL. Any thread may call this. */
-struct pbft_statement *pbft_papers_statement(const char *dir, struct pbft_topic topic);
+struct pbft_cert *pbft_stored_cert(const char *dir, struct pbft_topic topic);
 
-int pbft_papers_make_key(struct pbft_papers *p);
+int pbft_node_make_key(struct pbft_node_config *p);
 /* The next key takes the place of the present one, which is gone for good. */
-int pbft_papers_turn_key(struct pbft_papers *p);
-int pbft_papers_drop_key(struct pbft_papers *p);
+int pbft_node_rotate_key(struct pbft_node_config *p);
+int pbft_node_drop_key(struct pbft_node_config *p);
 /* Store @key in the file @name of the directory, or overwrite and remove that file. */
-int pbft_papers_save_key(struct pbft_papers *p, const char *name, const u8 key[32]);
-int pbft_papers_shred_key(struct pbft_papers *p, const char *name);
+int pbft_node_save_key(struct pbft_node_config *p, const char *name, const u8 key[32]);
+int pbft_node_shred_key(struct pbft_node_config *p, const char *name);
 
 /* ---- key_file.c ---------------------------------------------------------------------- */
 
 #define PBFT_RUNNING_KEY	"running.key"
 
 /* Notice that the key file no longer has the key in use. It is read at most once a second. */
-void pbft_key_file_check(struct pbft_papers *p, u64 now);
+void pbft_key_file_check(struct pbft_node_config *p, u64 now);
 
 /* ---- given_file.c -------------------------------------------------------------------- */
 
 /* Warn if the file of -c differs from the one in the database, which has taken precedence. */
-void pbft_given_file_check(const struct pbft_papers *p);
+void pbft_given_file_check(const struct pbft_node_config *p);
 
 /* ---- handover.c ---------------------------------------------------------------------- */
 
 /* Can the replica listen on the endpoint of @node, or does it already? */
-int pbft_may_listen(struct pbft_papers *p, const struct pbft_node *node);
+int pbft_may_listen(struct pbft_node_config *p, const struct pbft_node *node);
 /* Get all that the epoch of @next will need. A failure says why this member is not ready. */
-int pbft_handover_prepare(struct pbft_papers *p, const struct pbft_cluster *next);
+int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next);
 /* While no replica runs in this process: go as far as the closings here lead, with @st and journal. */
-int pbft_handover(struct pbft_papers *p, struct pbft_store *st);
+int pbft_epoch_switch(struct pbft_node_config *p, struct pbft_store *st);
 
 /* ---- kernel_instance.c ----------------------------------------------------------------- */
 
 /* The instance is configured as the papers say, and up. */
-int pbft_instance_up(struct pbft_papers *p);
+int pbft_instance_up(struct pbft_node_config *p);
 /* Does the module accept the configuration that this member has in @next? Nothing is left of it. */
-int pbft_instance_try(struct pbft_papers *p, const struct pbft_cluster *next);
+int pbft_instance_try(struct pbft_node_config *p, const struct pbft_cluster *next);
 /* It is down; if @gone it is deleted with its keys. There need be none. */
-int pbft_instance_down(struct pbft_papers *p, bool gone);
+int pbft_instance_down(struct pbft_node_config *p, bool gone);
 
-#endif /* PBFTD_PAPERS_H */
+#endif /* PBFT_PBFTD_CONFIG_NODE_CONFIG_H */

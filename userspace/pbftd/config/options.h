@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The command line of pbftd. */
-#ifndef PBFTD_OPTIONS_H
-#define PBFTD_OPTIONS_H
+#ifndef PBFT_PBFTD_CONFIG_OPTIONS_H
+#define PBFT_PBFTD_CONFIG_OPTIONS_H
 
 #include "pbftd/app/backend.h"
 #include "services/exec/process.h"
@@ -38,4 +38,4 @@ struct options {
 /* Return -1 to go on, or the exit status: help was printed, or what is wrong. */
 int pbft_options_parse(struct options *o, int argc, char **argv);
 
-#endif /* PBFTD_OPTIONS_H */
+#endif /* PBFT_PBFTD_CONFIG_OPTIONS_H */

@@ -5,7 +5,7 @@
 #include "lib/log/log.h"
 #include "manager.h"
 
-#define AGAIN		(PBFT_WORD_LIFE / 3)
+#define AGAIN		(PBFT_MEMBER_VOTE_LIFE / 3)
 #define TRY_AGAIN	NSEC_PER_SEC
 #define CHECK_AGAIN	(20 * NSEC_PER_MSEC)
 #define SHOW_WAITING	(200 * NSEC_PER_MSEC)
@@ -13,10 +13,10 @@
 /* ---- words: each returns the length of @op, or 0 if there is nothing to say ------------- */
 
 /* A voter that runs without the file could not execute it as the others do. */
-static u32 say_found(struct pbft_steward *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 say_found(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
-	const struct pbft_gather *g = &s->founding;
-	const u64 others = ~g->signers & (U64_MAX >> (64 - s->papers.cluster->n_replicas));
+	const struct pbft_signatures *g = &s->bootstrap;
+	const u64 others = ~g->signers & (U64_MAX >> (64 - s->config.cluster->n_replicas));
 
 	if (!g->holds || !g->signers)
 		return 0;
@@ -26,30 +26,30 @@ static u32 say_found(struct pbft_steward *s, struct pbft_members_op *op, u64 now
 	return pbft_members_op(op, PBFT_MEMBERS_FOUND, g->have, le32_to_cpu(g->have->len));
 }
 
-static u32 not_ready(struct pbft_steward *s, const char *why)
+static u32 not_ready(struct pbft_manager *s, const char *why)
 {
-	if (strcmp(s->speaker.not_ready, why))
+	if (strcmp(s->member_client.not_ready, why))
 		pbft_log(LOG_WARNING, "not ready for epoch %u: %s", s->members.next->cfg.epoch, why);
-	snprintf(s->speaker.not_ready, sizeof(s->speaker.not_ready), "%s", why);
+	snprintf(s->member_client.not_ready, sizeof(s->member_client.not_ready), "%s", why);
 	return 0;
 }
 
 /* Answers and measurements take a moment, so the reason is logged only when it lasts. */
-static u32 not_ready_yet(struct pbft_steward *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 not_ready_yet(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
-	if (now - s->speaker.asked_at < PBFT_OVERDUE)
+	if (now - s->member_client.asked_at < PBFT_OVERDUE)
 		*due = now + CHECK_AGAIN;
 	else
-		not_ready(s, s->papers.err);
-	if (!pbft_readiness_needs_probe(s->papers.cluster, s->members.next))
+		not_ready(s, s->config.err);
+	if (!pbft_readiness_needs_probe(s->config.cluster, s->members.next))
 		return 0;
 	return pbft_members_op(op, PBFT_MEMBERS_PAD, NULL, 0);
 }
 
-static u32 say_ready(struct pbft_steward *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 say_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	const struct pbft_members *m = &s->members;
-	struct pbft_papers *p = &s->papers;
+	struct pbft_node_config *p = &s->config;
 	struct pbft_members_ready r = {
 		.since = cpu_to_le64(m->is.next.since), .serial = cpu_to_le32(p->self->serial),
 	};
@@ -58,13 +58,13 @@ static u32 say_ready(struct pbft_steward *s, struct pbft_members_op *op, u64 now
 	if (!(pbft_members_asked(m) & BIT_ULL(p->self->id)) || !p->own || m->now->change != p->cluster->change)
 		return 0;
 	if (!pbft_epoch_closed(&m->now->cfg, s->closing.ask.reached))
-		return now - s->speaker.asked_at < PBFT_OVERDUE ? 0 :
+		return now - s->member_client.asked_at < PBFT_OVERDUE ? 0 :
 		       not_ready(s, "too few daemons answer by TCP at their replicas' ports: is there a firewall?");
 	*due = now + TRY_AGAIN;
-	if (pbft_handover_prepare(p, m->next) ||
-	    pbft_desk_open(&s->desks, p, &pbft_cluster_serial(m->next, p->self->serial)->endpoint))
+	if (pbft_epoch_switch_prepare(p, m->next) ||
+	    pbft_listener_open(&s->listeners, p, &pbft_cluster_serial(m->next, p->self->serial)->endpoint))
 		return not_ready(s, p->err);
-	if (pbft_readiness_check(&s->speaker.readiness, p, s->st, m->next, now))
+	if (pbft_readiness_check(&s->member_client.readiness, p, s->st, m->next, now))
 		return not_ready_yet(s, op, now, due);
 	if (pbft_pubkey(r.public_key, p->next_key))
 		return not_ready(s, "out of memory");
@@ -76,33 +76,33 @@ static u32 say_ready(struct pbft_steward *s, struct pbft_members_op *op, u64 now
 	return pbft_members_op(op, PBFT_MEMBERS_READY, &r, sizeof(r));
 }
 
-static u32 say_missing(struct pbft_steward *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 say_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	const struct pbft_members_missing w = {
-		cpu_to_le32(s->papers.cluster->cfg.epoch), cpu_to_le64(s->roll.missing),
+		cpu_to_le32(s->config.cluster->cfg.epoch), cpu_to_le64(s->detector.missing),
 	};
 
-	if (!s->members.now || (!s->roll.missing && !s->members.is.misses[s->papers.self->id]))
+	if (!s->members.now || (!s->detector.missing && !s->members.is.misses[s->config.self->id]))
 		return 0;
-	s->speaker.missing = s->roll.missing;
+	s->member_client.missing = s->detector.missing;
 	*due = now + AGAIN;
 	return pbft_members_op(op, PBFT_MEMBERS_MISSING, &w, sizeof(w));
 }
 
 /* An idle cluster would come to the end of its epoch by heartbeats. */
-static u32 say_pad(struct pbft_steward *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 say_pad(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	return s->backend && s->st->head.seq < s->members.is.next.end ?
 	       pbft_members_op(op, PBFT_MEMBERS_PAD, NULL, 0) : 0;
 }
 
-static u32 say_show(struct pbft_steward *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 say_show(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	*due = now + (s->members.next ? SHOW_WAITING : TRY_AGAIN);
-	return s->backend ? 0 : pbft_members_ask(&s->speaker.fetch, &s->members, op);
+	return s->backend ? 0 : pbft_members_ask(&s->member_client.fetch, &s->members, op);
 }
 
-static u32 (*const words[])(struct pbft_steward *s, struct pbft_members_op *op, u64 now, u64 *due) = {
+static u32 (*const words[])(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due) = {
 	[PBFT_MEMBERS_PAD] = say_pad,
 	[PBFT_MEMBERS_FOUND] = say_found,
 	[PBFT_MEMBERS_READY] = say_ready,
@@ -114,8 +114,8 @@ static u32 (*const words[])(struct pbft_steward *s, struct pbft_members_op *op, 
 
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
-	struct pbft_steward *s = arg;
-	struct pbft_speaker *sp = &s->speaker;
+	struct pbft_manager *s = arg;
+	struct pbft_member_client *sp = &s->member_client;
 	const bool first = !s->members.now;
 
 	sp->busy = false;
@@ -134,22 +134,22 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 		pbft_log(LOG_INFO, "epoch %u works without this machine", s->members.now->cfg.epoch);
 }
 
-static int open_client(struct pbft_speaker *sp, const struct pbft_papers *p)
+static int open_client(struct pbft_member_client *sp, const struct pbft_node_config *p)
 {
 	int rc = sp->cluster ? 0 : pbft_cluster_copy(&sp->cluster, p->cluster, NULL, 0);
 
 	if (rc || sp->client)
 		return rc;
 	sp->cluster->n_admins = 0;	/* it stays in its epoch: the next has another key */
-	return pbft_client_open(&sp->client, sp->cluster, PBFT_SPEAKERS + p->self->serial, p->key);
+	return pbft_client_open(&sp->client, sp->cluster, PBFT_MEMBER_IDS + p->self->serial, p->key);
 }
 
 /* What is new does not wait until the last word is due again. */
-static void notice(struct pbft_steward *s, u64 now)
+static void notice(struct pbft_manager *s, u64 now)
 {
-	struct pbft_speaker *sp = &s->speaker;
+	struct pbft_member_client *sp = &s->member_client;
 
-	if (sp->missing != s->roll.missing)
+	if (sp->missing != s->detector.missing)
 		sp->due[PBFT_MEMBERS_MISSING] = 0;
 	if (sp->change == s->members.is.next.since)
 		return;
@@ -161,9 +161,9 @@ static void notice(struct pbft_steward *s, u64 now)
 	sp->due[PBFT_MEMBERS_SHOW] = 0;
 }
 
-static void speak(struct pbft_steward *s, u64 now)
+static void speak(struct pbft_manager *s, u64 now)
 {
-	struct pbft_speaker *sp = &s->speaker;
+	struct pbft_member_client *sp = &s->member_client;
 	struct pbft_members_op op;
 	u32 len = 0;
 
@@ -171,7 +171,7 @@ static void speak(struct pbft_steward *s, u64 now)
 	for (u32 type = 0; !len && type < ARRAY_SIZE(words); type++)
 		if (words[type] && now >= sp->due[type])
 			len = words[type](s, &op, now, &sp->due[type]);
-	if (!len || open_client(sp, &s->papers))
+	if (!len || open_client(sp, &s->config))
 		return;
 	sp->type = op.code;
 	sp->sent_at = now_ns();
@@ -180,13 +180,13 @@ static void speak(struct pbft_steward *s, u64 now)
 	pbft_client_poll(sp->client, 0);
 }
 
-u64 pbft_speaker_tick(struct pbft_steward *s, u64 now)
+u64 pbft_member_client_tick(struct pbft_manager *s, u64 now)
 {
-	struct pbft_speaker *sp = &s->speaker;
+	struct pbft_member_client *sp = &s->member_client;
 
 	pbft_client_poll(sp->client, 0);
 	if (sp->ended)
-		pbft_speaker_end(sp);
+		pbft_member_client_end(sp);
 	else if (!sp->busy && !s->news)
 		speak(s, now);
 	if (sp->due[PBFT_MEMBERS_READY] > now)
@@ -194,12 +194,12 @@ u64 pbft_speaker_tick(struct pbft_steward *s, u64 now)
 	return pbft_client_deadline(sp->client);
 }
 
-int pbft_speaker_fd(const struct pbft_speaker *sp)
+int pbft_member_client_fd(const struct pbft_member_client *sp)
 {
 	return sp->client ? pbft_client_fd(sp->client) : -1;
 }
 
-void pbft_speaker_end(struct pbft_speaker *sp)
+void pbft_member_client_end(struct pbft_member_client *sp)
 {
 	pbft_readiness_end(&sp->readiness);
 	pbft_client_close(sp->client);

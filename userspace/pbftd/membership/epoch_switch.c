@@ -13,7 +13,7 @@
 
 /* ---- before READY ---------------------------------------------------------------------- */
 
-static int have_journal(struct pbft_papers *p)
+static int have_journal(struct pbft_node_config *p)
 {
 	const struct pbft_user_opts *u = &p->o->user;
 	enum pbft_journal_was was;
@@ -30,7 +30,7 @@ static int have_journal(struct pbft_papers *p)
 	return fd < 0 ? fd : close(fd);
 }
 
-static int may_write_key(struct pbft_papers *p)
+static int may_write_key(struct pbft_node_config *p)
 {
 	const char *path = p->o->user.key_path;
 	struct stat sb;
@@ -42,12 +42,12 @@ static int may_write_key(struct pbft_papers *p)
 	return rc;
 }
 
-int pbft_may_listen(struct pbft_papers *p, const struct pbft_node *then)
+int pbft_may_listen(struct pbft_node_config *p, const struct pbft_node *then)
 {
 	char where[PBFT_ENDPOINT_TEXT_LEN];
 	int fd, rc;
 
-	if (pbft_papers_vote(p) && !p->no_endpoint &&
+	if (pbft_is_voter(p) && !p->no_endpoint &&
 	    !memcmp(&then->endpoint, &p->self->endpoint, then->endpoint_len))
 		return 0;
 	fd = socket(then->endpoint.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -60,17 +60,17 @@ int pbft_may_listen(struct pbft_papers *p, const struct pbft_node *then)
 	return rc;
 }
 
-int pbft_handover_prepare(struct pbft_papers *p, const struct pbft_cluster *next)
+int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next)
 {
 	return may_write_key(p) ?: pbft_may_listen(p, pbft_cluster_serial(next, p->self->serial)) ?:
 	       have_journal(p) ?:
 	       pbft_journal_file_fits(p->o->user.journal, &next->cfg, p->err, sizeof(p->err)) ?:
-	       pbft_papers_make_key(p);
+	       pbft_node_make_key(p);
 }
 
 /* ---- with the closing ------------------------------------------------------------------ */
 
-static int begin_journal(struct pbft_papers *p, struct pbft_store *st, const struct pbft_statement *s,
+static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, const struct pbft_cert *s,
 			 const struct pbft_cluster *next, u32 self)
 {
 	struct pbft_log_head head = { .seq = le64_to_cpu(s->seq), .time = le64_to_cpu(s->time) };
@@ -89,7 +89,7 @@ static int begin_journal(struct pbft_papers *p, struct pbft_store *st, const str
  * A voter knows that it has promised nothing in the next epoch if it still has both keys, or a
  * journal of this epoch that has forgotten nothing.
  */
-static int cross(struct pbft_papers *p, struct pbft_store *st, const struct pbft_statement *s,
+static int cross(struct pbft_node_config *p, struct pbft_store *st, const struct pbft_cert *s,
 		 const struct pbft_cluster *next)
 {
 	const struct pbft_node *then = p->self && p->has_next ?
@@ -101,8 +101,8 @@ static int cross(struct pbft_papers *p, struct pbft_store *st, const struct pbft
 	if (!rc && self && self->id < next->n_replicas &&
 	    (then || (journal && pbft_journal_file_remembers(journal, p->cluster->cfg.epoch))))
 		rc = begin_journal(p, st, s, next, self->id);
-	rc = rc ?: then ? pbft_papers_turn_key(p) : pbft_papers_drop_key(p);
-	rc = rc ?: pbft_papers_adopt(p, next);
+	rc = rc ?: then ? pbft_node_rotate_key(p) : pbft_node_drop_key(p);
+	rc = rc ?: pbft_node_adopt(p, next);
 	if (!rc)
 		pbft_log(LOG_NOTICE, "epoch %u begins after batch %llu: %u replicas, %s%s",
 			 next->cfg.epoch, (unsigned long long)le64_to_cpu(s->seq), next->cfg.n,
@@ -111,15 +111,15 @@ static int cross(struct pbft_papers *p, struct pbft_store *st, const struct pbft
 }
 
 /* 1: one epoch further; 0: there is no closing; or -errno. */
-static int step(struct pbft_papers *p, struct pbft_store *st)
+static int step(struct pbft_node_config *p, struct pbft_store *st)
 {
 	struct pbft_cluster *next = NULL;
-	struct pbft_statement *s;
-	int rc = pbft_papers_load(p, pbft_topic(p->cluster, PBFT_CLOSING), &s);
+	struct pbft_cert *s;
+	int rc = pbft_node_load_cert(p, pbft_topic(p->cluster, PBFT_CERT_EPOCH), &s);
 
 	if (!s)
 		return rc;
-	rc = !memcmp(&s->topic, &p->held, sizeof(p->held)) ? 1 : pbft_statement_verify(s, p->cluster);
+	rc = !memcmp(&s->topic, &p->held, sizeof(p->held)) ? 1 : pbft_cert_verify(s, p->cluster);
 	if (rc < 0)
 		snprintf(p->err, sizeof(p->err), "cannot verify the epoch certificate: %s",
 			 strerror(-rc));
@@ -132,7 +132,7 @@ static int step(struct pbft_papers *p, struct pbft_store *st)
 }
 
 /* A voter whose journal is still of an earlier epoch may have voted in this one, with another journal. */
-static int forget(struct pbft_papers *p)
+static int forget(struct pbft_node_config *p)
 {
 	struct pbft_config cfg = p->cluster->cfg;
 	const char *path = p->o->user.journal;
@@ -147,13 +147,13 @@ static int forget(struct pbft_papers *p)
 	       pbft_journal_file_begin(path, &cfg, NULL, NULL, false, p->err, sizeof(p->err));
 }
 
-int pbft_handover(struct pbft_papers *p, struct pbft_store *st)
+int pbft_epoch_switch(struct pbft_node_config *p, struct pbft_store *st)
 {
 	int rc;
 
 	while ((rc = step(p, st)) > 0)
 		;
-	if (rc || !pbft_papers_vote(p))
+	if (rc || !pbft_is_voter(p))
 		return rc ?: pbft_instance_down(p, true);
 	rc = pbft_store_move(st, p->cluster->cfg.epoch, p->self->id);
 	if (rc)

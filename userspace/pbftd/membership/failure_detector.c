@@ -12,11 +12,11 @@ static u64 mark(const struct pbft_survey *v, u32 id)
 	       SAID(v, id, clock) : SAID(v, id, executed);
 }
 
-void pbft_roll_call(struct pbft_steward *s, u64 now)
+void pbft_detect_failures(struct pbft_manager *s, u64 now)
 {
-	const u64 after = s->papers.cluster->replace_after;
+	const u64 after = s->config.cluster->replace_after;
 	char names[PBFT_REPLICAS_TEXT_LEN];
-	struct pbft_roll *r = &s->roll;
+	struct pbft_failure_detector *r = &s->detector;
 	struct pbft_survey *v;
 	u64 missing = 0;
 
@@ -38,7 +38,7 @@ void pbft_roll_call(struct pbft_steward *s, u64 now)
 	if (missing & ~r->missing)
 		pbft_log(LOG_WARNING, "missing for longer than ReplaceAfter: %s%s",
 			 pbft_replicas_to_text(names, missing),
-			 s->papers.cluster->n_standbys ? "" : "; there is no standby");
+			 s->config.cluster->n_standbys ? "" : "; there is no standby");
 	r->missing = missing;
 	r->called_at = now;
 	r->seq = s->st->head.seq;

@@ -24,7 +24,7 @@ static bool is_vote(enum pbft_topic_kind kind)
 #define for_each_kind(kind) \
 	for (enum pbft_topic_kind kind = PBFT_FAILURE; kind < PBFT_FAILURE + PBFT_FAILURE_KINDS; kind++)
 
-static struct pbft_topic topic_of(const struct pbft_papers *p, enum pbft_topic_kind kind, u64 seq,
+static struct pbft_topic topic_of(const struct pbft_node_config *p, enum pbft_topic_kind kind, u64 seq,
 				  u32 number)
 {
 	struct pbft_topic topic = pbft_topic(p->cluster, kind);
@@ -34,7 +34,7 @@ static struct pbft_topic topic_of(const struct pbft_papers *p, enum pbft_topic_k
 	return topic;
 }
 
-static int no_memory(struct pbft_papers *p)
+static int no_memory(struct pbft_node_config *p)
 {
 	snprintf(p->err, sizeof(p->err), "out of memory for a vote on a service failure");
 	return -ENOMEM;
@@ -43,17 +43,17 @@ static int no_memory(struct pbft_papers *p)
 /* ---- votes of earlier runs ------------------------------------------------------------- */
 
 /* A replica stops at its first undecided vote, so only the latest one can be undecided. */
-static int load_vote(struct pbft_papers *p, struct pbft_store *st, const char *name)
+static int load_vote(struct pbft_node_config *p, struct pbft_store *st, const char *name)
 {
-	struct pbft_statement *s;
+	struct pbft_cert *s;
 	struct pbft_topic topic;
 	u64 seq;
 	int rc;
 
-	if (!pbft_papers_topic_of(p, name, &topic) || !is_vote(le16_to_cpu(topic.kind)))
+	if (!pbft_node_topic_of(p, name, &topic) || !is_vote(le16_to_cpu(topic.kind)))
 		return 0;
 	seq = le64_to_cpu(topic.batch);
-	rc = pbft_papers_load(p, topic, &s);
+	rc = pbft_node_load_cert(p, topic, &s);
 	if (s && (seq > st->withheld.seq ||
 		  (seq == st->withheld.seq && le16_to_cpu(topic.operation) > st->withheld.number)))
 		st->withheld = (struct pbft_withheld){ seq, le16_to_cpu(topic.operation) };
@@ -61,7 +61,7 @@ static int load_vote(struct pbft_papers *p, struct pbft_store *st, const char *n
 	return rc;
 }
 
-int pbft_failure_votes_load(struct pbft_papers *p, struct pbft_store *st)
+int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st)
 {
 	DIR *dir = opendir(p->dir);
 	const struct dirent *e;
@@ -84,10 +84,10 @@ static int sign(struct pbft_failure_vote *v, enum pbft_topic_kind kind)
 	struct pbft_failure_tally *t = tally(v, kind);
 	const u32 self = v->p->self->id;
 
-	if (!(t->signers & BIT_ULL(self)) && pbft_statement_sign(t->statement, self, v->p->key))
+	if (!(t->signers & BIT_ULL(self)) && pbft_cert_sign(t->cert, self, v->p->key))
 		return no_memory(v->p);
 	t->signers |= BIT_ULL(self);
-	return (is_vote(kind) ? pbft_papers_keep : pbft_papers_show)(v->p, t->statement);
+	return (is_vote(kind) ? pbft_node_store_cert : pbft_node_publish)(v->p, t->cert);
 }
 
 static int vote(struct pbft_failure_vote *v, enum pbft_topic_kind kind)
@@ -103,19 +103,19 @@ static int begin_tally(struct pbft_failure_vote *v, enum pbft_topic_kind kind,
 {
 	const struct pbft_topic topic = topic_of(v->p, kind, at->head.seq, at->number);
 	struct pbft_failure_tally *t = tally(v, kind);
-	struct pbft_statement *earlier;
+	struct pbft_cert *earlier;
 	int rc;
 
-	t->statement = pbft_statement_new(topic, NULL, &at->head.chain, "");
-	if (!t->statement)
+	t->cert = pbft_cert_new(topic, NULL, &at->head.chain, "");
+	if (!t->cert)
 		return no_memory(v->p);
 	if (!is_vote(kind)) {
-		pbft_papers_withdraw(v->p, topic);	/* a killed run has left its report */
+		pbft_node_withdraw(v->p, topic);	/* a killed run has left its report */
 		return 0;
 	}
-	rc = pbft_papers_load(v->p, topic, &earlier);
+	rc = pbft_node_load_cert(v->p, topic, &earlier);
 	if (earlier) {
-		t->signers = pbft_statement_merge(t->statement, earlier, v->p->cluster);
+		t->signers = pbft_cert_merge(t->cert, earlier, v->p->cluster);
 		v->bound = true;
 		v->crashed |= kind == PBFT_FAILURE;
 	}
@@ -123,7 +123,7 @@ static int begin_tally(struct pbft_failure_vote *v, enum pbft_topic_kind kind,
 	return rc;
 }
 
-int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_papers *p,
+int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config *p,
 			    struct pbft_backend *b, const struct pbft_failed *at, u64 executed)
 {
 	int rc = 0;
@@ -155,21 +155,21 @@ static void begin_round(struct pbft_failure_vote *v, u64 now)
 
 		if (!is_vote(kind))
 			t->signers &= self;
-		pbft_ask_some(&t->ask, v->p->cluster, ~self, t->statement->topic, now);
+		pbft_ask_some(&t->ask, v->p->cluster, ~self, t->cert->topic, now);
 	}
 }
 
 static void receive(struct pbft_failure_vote *v, enum pbft_topic_kind kind, u64 now)
 {
 	struct pbft_failure_tally *t = tally(v, kind);
-	struct pbft_statement *s;
+	struct pbft_cert *s;
 	u64 signers;
 
 	while ((s = pbft_ask_next(&t->ask, now))) {
 		if (is_vote(kind))
-			t->signers = pbft_statement_merge(t->statement, s, v->p->cluster);
-		else if (!memcmp(s->digest, t->statement->digest, sizeof(s->digest)) &&
-			 !pbft_statement_signers(s, v->p->cluster, &signers))
+			t->signers = pbft_cert_merge(t->cert, s, v->p->cluster);
+		else if (!memcmp(s->digest, t->cert->digest, sizeof(s->digest)) &&
+			 !pbft_cert_signers(s, v->p->cluster, &signers))
 			t->signers |= signers;
 		free(s);
 	}
@@ -178,7 +178,7 @@ static void receive(struct pbft_failure_vote *v, enum pbft_topic_kind kind, u64 
 /* Does a correct peer report a stable checkpoint that includes the batch? */
 static bool peers_have_passed(struct pbft_failure_vote *v)
 {
-	const u64 seq = le64_to_cpu(tally(v, PBFT_FAILURE)->statement->topic.batch);
+	const u64 seq = le64_to_cpu(tally(v, PBFT_FAILURE)->cert->topic.batch);
 	struct pbft_survey *s = pbft_backend_survey(v->backend);
 	u64 past = 0;
 
@@ -205,7 +205,7 @@ static bool others_have_executed(struct pbft_failure_vote *v)
 static int withdraw_votes(struct pbft_failure_vote *v)
 {
 	for_each_kind(kind)
-		pbft_papers_withdraw(v->p, tally(v, kind)->statement->topic);
+		pbft_node_withdraw(v->p, tally(v, kind)->cert->topic);
 	return PBFT_FAILURE_EXECUTE;
 }
 
@@ -220,9 +220,9 @@ static int decide(struct pbft_failure_vote *v)
 	int rc = 0;
 
 	if (pbft_is_quorum(voters, quorum->signers))
-		return pbft_papers_keep(v->p, quorum->statement) ?: PBFT_FAILURE_REFUSE;
+		return pbft_node_store_cert(v->p, quorum->cert) ?: PBFT_FAILURE_REFUSE;
 	if (all->signers == pbft_everybody(voters))
-		return pbft_papers_keep(v->p, all->statement) ?: PBFT_FAILURE_REFUSE;
+		return pbft_node_store_cert(v->p, all->cert) ?: PBFT_FAILURE_REFUSE;
 	if (v->bound && others_have_executed(v))
 		return withdraw_votes(v);
 	if (v->crashed && pbft_is_quorum(voters, crashed))
@@ -252,9 +252,9 @@ void pbft_failure_vote_end(struct pbft_failure_vote *v)
 	for_each_kind(kind) {
 		struct pbft_failure_tally *t = tally(v, kind);
 
-		if (t->statement && !is_vote(kind))
-			pbft_papers_withdraw(v->p, t->statement->topic);
+		if (t->cert && !is_vote(kind))
+			pbft_node_withdraw(v->p, t->cert->topic);
 		pbft_ask_end(&t->ask);
-		free(t->statement);
+		free(t->cert);
 	}
 }

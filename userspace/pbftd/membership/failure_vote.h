@@ -3,8 +3,8 @@
  * Agreement that an operation is refused because the service fails at it. It runs outside the log,
  * whose window may be full behind that batch. Documentation/epochs.rst has the argument.
  */
-#ifndef PBFTD_FAILURE_VOTE_H
-#define PBFTD_FAILURE_VOTE_H
+#ifndef PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H
+#define PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H
 
 #include "lib/certificate/fetch.h"
 #include "pbftd/config/node_config.h"
@@ -16,11 +16,11 @@ enum pbft_failure_outcome {
 };
 
 struct pbft_failure_vote {
-	struct pbft_papers *p;
+	struct pbft_node_config *p;
 	struct pbft_backend *backend;
 	struct pbft_failure_tally {
 		struct pbft_ask ask;
-		struct pbft_statement *statement;
+		struct pbft_cert *cert;
 		u64 signers;
 	} tally[PBFT_FAILURE_KINDS];
 	bool crashed;		/* our service has ended by itself, with enough memory */
@@ -33,13 +33,13 @@ struct pbft_failure_vote {
 /* These return -errno with p->err. */
 
 /* Tell @st of the operation, if any, against which this replica has a vote from an earlier run. */
-int pbft_failure_votes_load(struct pbft_papers *p, struct pbft_store *st);
+int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st);
 /* @executed: the replica may have executed and answered the batches up to this one before. */
-int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_papers *p,
+int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config *p,
 			    struct pbft_backend *b, const struct pbft_failed *at, u64 executed);
 /* Call every few milliseconds. Return enum pbft_failure_outcome. */
 int pbft_failure_vote_tick(struct pbft_failure_vote *v, u64 now);
 /* Withdraw the report, which binds nobody. A vote stays. */
 void pbft_failure_vote_end(struct pbft_failure_vote *v);
 
-#endif /* PBFTD_FAILURE_VOTE_H */
+#endif /* PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H */

@@ -5,7 +5,7 @@
 #include "lib/journal/file.h"
 #include "pbftd/config/node_config.h"
 
-static int refused(struct pbft_papers *p, struct pbft_nl *nl, int rc)
+static int refused(struct pbft_node_config *p, struct pbft_nl *nl, int rc)
 {
 	if (rc)
 		snprintf(p->err, sizeof(p->err), "instance %s: %s", p->o->instance, pbft_nl_error(nl));
@@ -13,7 +13,7 @@ static int refused(struct pbft_papers *p, struct pbft_nl *nl, int rc)
 }
 
 /* *@state: down if there is no such instance. One of another cluster is left alone while it runs. */
-static int look(struct pbft_papers *p, struct pbft_nl *nl, u32 *state)
+static int look(struct pbft_node_config *p, struct pbft_nl *nl, u32 *state)
 {
 	struct pbft_nl_instance *in = NULL;
 	int rc = pbft_nl_get(nl, p->o->instance, &in);
@@ -28,7 +28,7 @@ static int look(struct pbft_papers *p, struct pbft_nl *nl, u32 *state)
 	return rc;
 }
 
-static int up(struct pbft_papers *p, struct pbft_nl *nl)
+static int up(struct pbft_node_config *p, struct pbft_nl *nl)
 {
 	const struct pbft_user_opts *u = &p->o->user;
 	struct pbft_nl_up how = { .genesis = u->genesis, .journal_mode = PBFT_JOURNAL_NONE };
@@ -48,7 +48,7 @@ static int up(struct pbft_papers *p, struct pbft_nl *nl)
 	return rc;
 }
 
-int pbft_instance_up(struct pbft_papers *p)
+int pbft_instance_up(struct pbft_node_config *p)
 {
 	const struct pbft_nl_setup setup = {
 		.cluster = p->cluster, .self = p->o->user.self, .private_key = p->key,
@@ -62,7 +62,7 @@ int pbft_instance_up(struct pbft_papers *p)
 		return rc;
 	rc = look(p, nl, &state) ?: refused(p, nl, pbft_nl_set(nl, p->o->instance, &setup));
 	/* one that is up has room for so many clients only */
-	if (rc == -ENOSPC && state == PBFT_STATE_UP && pbft_papers_live(p)) {
+	if (rc == -ENOSPC && state == PBFT_STATE_UP && pbft_has_admins(p)) {
 		rc = refused(p, nl, pbft_nl_down(nl, p->o->instance) ?: pbft_nl_set(nl, p->o->instance, &setup));
 		state = PBFT_STATE_DOWN;
 	}
@@ -72,7 +72,7 @@ int pbft_instance_up(struct pbft_papers *p)
 	return rc;
 }
 
-int pbft_instance_try(struct pbft_papers *p, const struct pbft_cluster *next)
+int pbft_instance_try(struct pbft_node_config *p, const struct pbft_cluster *next)
 {
 	const struct pbft_node *then = pbft_cluster_serial(next, p->self->serial);
 	const bool rekeyed = memcmp(then->sign_key, p->sign_key, sizeof(p->sign_key));
@@ -95,7 +95,7 @@ int pbft_instance_try(struct pbft_papers *p, const struct pbft_cluster *next)
 	return rc;
 }
 
-int pbft_instance_down(struct pbft_papers *p, bool gone)
+int pbft_instance_down(struct pbft_node_config *p, bool gone)
 {
 	struct pbft_nl *nl;
 	u32 state;

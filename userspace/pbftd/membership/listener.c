@@ -12,21 +12,21 @@
 
 #define NICE	10	/* of a desk that serves open clients: the replica goes first */
 
-struct pbft_desk {
-	struct pbft_desk *next;
+struct pbft_listener {
+	struct pbft_listener *next;
 	struct sockaddr_storage at;
 	const char *dir;
-	struct pbft_door *door;
+	struct pbft_frontend *frontend;
 	struct pbft_server server;
 	pthread_t thread;
 	int stop;
 	bool yields;
 };
 
-static size_t open_client(struct pbft_desk *d, struct pbft_connection *c)
+static size_t open_client(struct pbft_listener *d, struct pbft_connection *c)
 {
 	struct pbft_open_answer a;
-	const int done = pbft_door_answer(d->door, c->in, c->in_len, now_ns(), &a);
+	const int done = pbft_frontend_answer(d->frontend, c->in, c->in_len, now_ns(), &a);
 
 	c->ends = done < 0;
 	if (done <= 0)
@@ -37,15 +37,15 @@ static size_t open_client(struct pbft_desk *d, struct pbft_connection *c)
 
 static size_t request(struct pbft_server *server, struct pbft_connection *c)
 {
-	struct pbft_desk *d = container_of(server, struct pbft_desk, server);
-	struct pbft_statement *s;
+	struct pbft_listener *d = container_of(server, struct pbft_listener, server);
+	struct pbft_cert *s;
 	const __le32 none = 0;
 
 	if (c->in_len < sizeof(struct pbft_topic))
 		return 0;
 	if (!memcmp(c->in, PBFT_OPEN_ASK_MAGIC, strlen(PBFT_OPEN_ASK_MAGIC)))
 		return open_client(d, c);
-	s = pbft_papers_statement(d->dir, *(const struct pbft_topic *)c->in);
+	s = pbft_stored_cert(d->dir, *(const struct pbft_topic *)c->in);
 	if (s)
 		pbft_server_send(server, c, s, le32_to_cpu(s->len));
 	else
@@ -56,9 +56,9 @@ static size_t request(struct pbft_server *server, struct pbft_connection *c)
 }
 
 /* On Linux each thread has a priority of its own. */
-static void give_way(struct pbft_desk *d)
+static void give_way(struct pbft_listener *d)
 {
-	if (d->yields || !pbft_door_is_open(d->door))
+	if (d->yields || !pbft_frontend_is_open(d->frontend))
 		return;
 	setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICE);
 	d->yields = true;
@@ -66,7 +66,7 @@ static void give_way(struct pbft_desk *d)
 
 static void *serve(void *arg)
 {
-	struct pbft_desk *d = arg;
+	struct pbft_listener *d = arg;
 	struct pollfd p[] = { { .fd = d->server.fd, .events = POLLIN }, { .fd = d->stop, .events = POLLIN } };
 
 	while (poll(p, ARRAY_SIZE(p), -1) < 0 || !p[1].revents) {
@@ -76,9 +76,9 @@ static void *serve(void *arg)
 	return NULL;
 }
 
-static int begin(struct pbft_desk *d)
+static int begin(struct pbft_listener *d)
 {
-	const int seconds = 5, bytes = PBFT_STATEMENT_MAX;
+	const int seconds = 5, bytes = PBFT_CERT_MAX;
 	int rc;
 
 	d->server.request = request;
@@ -98,22 +98,22 @@ static int begin(struct pbft_desk *d)
 	return rc;
 }
 
-int pbft_desk_open(struct pbft_desks *desks, struct pbft_papers *p, const struct sockaddr_storage *at)
+int pbft_listener_open(struct pbft_listeners *listeners, struct pbft_node_config *p, const struct sockaddr_storage *at)
 {
 	char where[PBFT_ENDPOINT_TEXT_LEN];
-	struct pbft_desk *d;
+	struct pbft_listener *d;
 	int rc = -ENOMEM;
 
-	for (d = desks->first; d; d = d->next)
+	for (d = listeners->first; d; d = d->next)
 		if (!memcmp(&d->at, at, sizeof(*at)))
 			return 0;
 	d = malloc(sizeof(*d));
 	if (d) {
-		*d = (struct pbft_desk){ .next = desks->first, .at = *at, .dir = p->dir, .door = &desks->door };
+		*d = (struct pbft_listener){ .next = listeners->first, .at = *at, .dir = p->dir, .frontend = &listeners->frontend };
 		rc = begin(d);
 	}
 	if (!rc) {
-		desks->first = d;
+		listeners->first = d;
 		return 0;
 	}
 	free(d);
@@ -122,12 +122,12 @@ int pbft_desk_open(struct pbft_desks *desks, struct pbft_papers *p, const struct
 	return rc;
 }
 
-void pbft_desks_close(struct pbft_desks *desks)
+void pbft_listeners_close(struct pbft_listeners *listeners)
 {
-	while (desks->first) {
-		struct pbft_desk *d = desks->first;
+	while (listeners->first) {
+		struct pbft_listener *d = listeners->first;
 
-		desks->first = d->next;
+		listeners->first = d->next;
 		eventfd_write(d->stop, 1);
 		pthread_join(d->thread, NULL);
 		close(d->stop);

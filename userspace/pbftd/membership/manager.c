@@ -9,46 +9,46 @@
 #define ASK_MOVING	(600 * NSEC_PER_SEC)
 #define SIZE_STEP	(1u << 20)	/* bytes by which the published size of the state may be off */
 
-void pbft_steward_begin(struct pbft_steward *s, struct pbft_store *st, struct pbft_backend *b)
+void pbft_manager_begin(struct pbft_manager *s, struct pbft_store *st, struct pbft_backend *b)
 {
 	s->st = st;
 	s->backend = b;
-	s->due = s->papers.cluster && pbft_papers_live(&s->papers) ? 0 : U64_MAX;
+	s->due = s->config.cluster && pbft_has_admins(&s->config) ? 0 : U64_MAX;
 	if (!s->due)
-		st->opts.file = s->papers.cluster;
+		st->opts.file = s->config.cluster;
 }
 
-void pbft_steward_end(struct pbft_steward *s)
+void pbft_manager_end(struct pbft_manager *s)
 {
-	pbft_speaker_end(&s->speaker);
-	pbft_gather_end(&s->founding);
-	pbft_gather_end(&s->closing);
+	pbft_member_client_end(&s->member_client);
+	pbft_signatures_end(&s->bootstrap);
+	pbft_signatures_end(&s->closing);
 	pbft_members_free(&s->members);
 	if (s->st)
 		s->st->opts.file = NULL;
-	memset((char *)s + offsetof(struct pbft_steward, st), 0,
-	       sizeof(*s) - offsetof(struct pbft_steward, st));
+	memset((char *)s + offsetof(struct pbft_manager, st), 0,
+	       sizeof(*s) - offsetof(struct pbft_manager, st));
 }
 
 /* ---- following the log ----------------------------------------------------------------- */
 
-static int store_failed(struct pbft_steward *s, int rc)
+static int store_failed(struct pbft_manager *s, int rc)
 {
 	if (rc)
-		snprintf(s->papers.err, sizeof(s->papers.err), "%s", rc == -ENOMEM ? "out of memory" : s->st->err);
+		snprintf(s->config.err, sizeof(s->config.err), "%s", rc == -ENOMEM ? "out of memory" : s->st->err);
 	return rc;
 }
 
 /* A state of an earlier epoch says nothing of this one. */
-static bool state_has_news(const struct pbft_steward *s)
+static bool state_has_news(const struct pbft_manager *s)
 {
 	const struct pbft_members *m = &s->st->members;
 
-	return s->backend && m->bytes && m->now->cfg.epoch == s->papers.cluster->cfg.epoch &&
+	return s->backend && m->bytes && m->now->cfg.epoch == s->config.cluster->cfg.epoch &&
 	       !pbft_members_are(&s->members, m->bytes);
 }
 
-static int read_state(struct pbft_steward *s)
+static int read_state(struct pbft_manager *s)
 {
 	struct pbft_store *st = s->st;
 	int rc = pbft_store_members(st);
@@ -64,7 +64,7 @@ static int read_state(struct pbft_steward *s)
 }
 
 /* Between two changes the file only loses clients. */
-static bool is_later(const struct pbft_cluster *c, const struct pbft_papers *p)
+static bool is_later(const struct pbft_cluster *c, const struct pbft_node_config *p)
 {
 	if (c->change != p->cluster->change)
 		return c->change > p->cluster->change;
@@ -72,22 +72,22 @@ static bool is_later(const struct pbft_cluster *c, const struct pbft_papers *p)
 }
 
 /* A replica that is up has room for so many clients only. */
-static int tell_replica(struct pbft_steward *s)
+static int tell_replica(struct pbft_manager *s)
 {
-	struct pbft_papers *p = &s->papers;
+	struct pbft_node_config *p = &s->config;
 	struct pbft_backend *b = s->backend;
 
 	if (!b || !(p->o->instance ? pbft_instance_up(p) : b->ops->set(b, p->cluster, p->err, sizeof(p->err))))
 		return 0;
 	pbft_log(LOG_NOTICE, "%s; the replica starts again", p->err);
-	return pbft_instance_down(p, false) ?: PBFT_STEWARD_ANEW;
+	return pbft_instance_down(p, false) ?: PBFT_RESTART_REPLICA;
 }
 
 /* The state is durable first: the founding could not be executed again with a later file. */
-static int take_news(struct pbft_steward *s)
+static int take_news(struct pbft_manager *s)
 {
 	const struct pbft_cluster *c = s->members.now;
-	struct pbft_papers *p = &s->papers;
+	struct pbft_node_config *p = &s->config;
 	int rc;
 
 	s->news = false;
@@ -95,35 +95,35 @@ static int take_news(struct pbft_steward *s)
 		return 0;
 	if (!p->own || c->change != p->cluster->change)
 		pbft_log(LOG_NOTICE, "the members are in the log: epoch %u, change %u", c->cfg.epoch, c->change);
-	rc = store_failed(s, pbft_store_commit(s->st)) ?: pbft_papers_adopt(p, c);
+	rc = store_failed(s, pbft_store_commit(s->st)) ?: pbft_node_adopt(p, c);
 	s->st->opts.file = p->cluster;
 	if (rc || !p->self)
-		return rc ?: PBFT_STEWARD_ANEW;
+		return rc ?: PBFT_RESTART_REPLICA;
 	if (p->no_endpoint)
 		return 0;
-	return pbft_desk_open(&s->desks, p, &p->self->endpoint) ?: tell_replica(s);
+	return pbft_listener_open(&s->listeners, p, &p->self->endpoint) ?: tell_replica(s);
 }
 
 /* ---- signing --------------------------------------------------------------------------- */
 
-static int found(struct pbft_steward *s, u64 now)
+static int found(struct pbft_manager *s, u64 now)
 {
-	struct pbft_gather *g = &s->founding;
-	struct pbft_papers *p = &s->papers;
+	struct pbft_signatures *g = &s->bootstrap;
+	struct pbft_node_config *p = &s->config;
 	int rc;
 
 	if (p->own || s->st->members.now) {
-		pbft_gather_end(g);
+		pbft_signatures_end(g);
 		return 0;
 	}
-	rc = g->have ? 0 : pbft_gather_sign(g, p, pbft_founding(p->cluster), now);
-	rc = rc ?: pbft_gather_tick(g, p, pbft_topic(p->cluster, PBFT_FOUNDING), ASK_STILL, now);
+	rc = g->have ? 0 : pbft_signatures_sign(g, p, pbft_bootstrap_cert(p->cluster), now);
+	rc = rc ?: pbft_signatures_tick(g, p, pbft_topic(p->cluster, PBFT_CERT_BOOTSTRAP), ASK_STILL, now);
 	s->due = min(s->due, g->look_at);
 	return rc;
 }
 
 /* While a change is pending, the clock reading in them has to be fresh. */
-static int publish_requirements(struct pbft_steward *s, u64 now)
+static int publish_requirements(struct pbft_manager *s, u64 now)
 {
 	const u64 size = s->st->used / SIZE_STEP;
 	const bool outdated = s->members.next || s->published_size != size;
@@ -132,11 +132,11 @@ static int publish_requirements(struct pbft_steward *s, u64 now)
 		return 0;
 	s->published_at = now;
 	s->published_size = size;
-	return pbft_requirements_publish(&s->papers, s->st);
+	return pbft_requirements_publish(&s->config, s->st);
 }
 
 /* A copy of the last state is final and durable. It may turn out wrong, and be replaced. */
-static const struct pbft_digest *to_sign(const struct pbft_steward *s)
+static const struct pbft_digest *to_sign(const struct pbft_manager *s)
 {
 	const struct pbft_store *st = s->st;
 	const struct pbft_snapshot *copy = st->n_snapshots ? st->snapshots[st->n_snapshots - 1] : NULL;
@@ -150,7 +150,7 @@ static const struct pbft_digest *to_sign(const struct pbft_steward *s)
 }
 
 /* Who moves towards the end will sign it, and ask then. */
-static u64 ask_pause(struct pbft_steward *s, u64 now)
+static u64 ask_pause(struct pbft_manager *s, u64 now)
 {
 	if (s->seq != s->st->head.seq) {
 		s->seq = s->st->head.seq;
@@ -161,34 +161,34 @@ static u64 ask_pause(struct pbft_steward *s, u64 now)
 	return now - s->moved_at > ASK_STILL ? ASK_STILL : ASK_MOVING;
 }
 
-static int close_epoch(struct pbft_steward *s, u64 now)
+static int close_epoch(struct pbft_manager *s, u64 now)
 {
-	const struct pbft_topic topic = pbft_topic(s->papers.cluster, PBFT_CLOSING);
+	const struct pbft_topic topic = pbft_topic(s->config.cluster, PBFT_CERT_EPOCH);
 	const struct pbft_digest *state = to_sign(s);
-	struct pbft_gather *g = &s->closing;
+	struct pbft_signatures *g = &s->closing;
 	int rc = 0;
 
 	if (state) {
 		char *text = pbft_cluster_text(s->members.next);
 
-		rc = pbft_gather_sign(g, &s->papers,
-				      text ? pbft_statement_new(topic, &s->st->head, state, text) : NULL, now);
+		rc = pbft_signatures_sign(g, &s->config,
+					  text ? pbft_cert_new(topic, &s->st->head, state, text) : NULL, now);
 		free(text);
 	}
-	rc = rc ?: pbft_gather_tick(g, &s->papers, topic, ask_pause(s, now), now);
+	rc = rc ?: pbft_signatures_tick(g, &s->config, topic, ask_pause(s, now), now);
 	s->due = min(s->due, g->look_at);
-	return rc ?: g->holds ? PBFT_STEWARD_ANEW : 0;
+	return rc ?: g->holds ? PBFT_RESTART_REPLICA : 0;
 }
 
 /* A standby has the members only from an epoch that works. A change that waits may need it. */
-static bool is_released(const struct pbft_steward *s)
+static bool is_released(const struct pbft_manager *s)
 {
-	if (!s->papers.self)
-		return s->papers.own;
-	return !pbft_papers_vote(&s->papers) && s->members.now && !s->members.next;
+	if (!s->config.self)
+		return s->config.own;
+	return !pbft_is_voter(&s->config) && s->members.now && !s->members.next;
 }
 
-static int without_papers(struct pbft_steward *s)
+static int without_config(struct pbft_manager *s)
 {
 	if (!s->st || !s->st->members.now)
 		return 0;
@@ -197,29 +197,29 @@ static int without_papers(struct pbft_steward *s)
 	return 0;
 }
 
-int pbft_steward_tick(struct pbft_steward *s, u64 now)
+int pbft_manager_tick(struct pbft_manager *s, u64 now)
 {
 	int rc;
 
-	if (!s->papers.cluster)
-		return without_papers(s);
-	pbft_key_file_check(&s->papers, now);
+	if (!s->config.cluster)
+		return without_config(s);
+	pbft_key_file_check(&s->config, now);
 	if (s->backend && s->members.next)
-		pbft_readiness_batch(&s->speaker.readiness, &s->st->head);
+		pbft_readiness_batch(&s->member_client.readiness, &s->st->head);
 	if (!s->st || (now < s->due && !state_has_news(s) && !to_sign(s)))
 		return 0;
 	s->due = now + TICK;
 	rc = s->backend ? read_state(s) : 0;
 	if (!rc && s->news)
 		rc = take_news(s);
-	if (rc || !pbft_papers_live(&s->papers))
+	if (rc || !pbft_has_admins(&s->config))
 		return rc;
-	rc = pbft_papers_release(&s->papers, is_released(s)) ?: close_epoch(s, now) ?:
+	rc = pbft_node_release(&s->config, is_released(s)) ?: close_epoch(s, now) ?:
 	     (s->backend ? found(s, now) ?: publish_requirements(s, now) : 0);
-	if (rc || !s->papers.self)
+	if (rc || !s->config.self)
 		return rc;
-	pbft_roll_call(s, now);
-	s->due = min(s->due, pbft_speaker_tick(s, now));
+	pbft_detect_failures(s, now);
+	s->due = min(s->due, pbft_member_client_tick(s, now));
 	if (s->news)
 		s->due = now;
 	return 0;

@@ -3,8 +3,8 @@
  * The steward is the daemon's part in a cluster that changes itself (Documentation/members.rst). It
  * follows what the log says of the members, speaks there, and signs the end of an epoch.
  */
-#ifndef PBFTD_STEWARD_H
-#define PBFTD_STEWARD_H
+#ifndef PBFT_PBFTD_MEMBERSHIP_MANAGER_H
+#define PBFT_PBFTD_MEMBERSHIP_MANAGER_H
 
 #include <pbft/client.h>
 
@@ -13,7 +13,7 @@
 #include "readiness.h"
 
 /* A member's voice in the log: a client with one operation at a time. */
-struct pbft_speaker {
+struct pbft_member_client {
 	struct pbft_cluster *cluster;
 	struct pbft_client *client;
 	bool busy, ended;
@@ -28,7 +28,7 @@ struct pbft_speaker {
 };
 
 /* Who does not get on while we do. */
-struct pbft_roll {
+struct pbft_failure_detector {
 	u64 called_at, seq;
 	u64 missing;
 	struct {
@@ -36,39 +36,39 @@ struct pbft_roll {
 	} voter[PBFT_N_MAX];
 };
 
-struct pbft_steward {
-	struct pbft_papers papers;	/* also where errors are told */
-	struct pbft_desks desks;
+struct pbft_manager {
+	struct pbft_node_config config;	/* also where errors are told */
+	struct pbft_listeners listeners;
 
-	/* the rest lasts from pbft_steward_begin() to pbft_steward_end() */
+	/* the rest lasts from pbft_manager_begin() to pbft_manager_end() */
 	struct pbft_store *st;
 	struct pbft_backend *backend;	/* NULL: we stand by */
 	struct pbft_members members;	/* what is final */
 	bool news;			/* they are others than the papers have seen */
-	struct pbft_gather founding, closing;
-	struct pbft_speaker speaker;
-	struct pbft_roll roll;
+	struct pbft_signatures bootstrap, closing;
+	struct pbft_member_client member_client;
+	struct pbft_failure_detector detector;
 	u64 seq, moved_at;		/* of the state */
 	u64 published_at, published_size;	/* of our requirements */
 	u64 due;
 };
 
-#define PBFT_STEWARD_ANEW	1	/* the replica is to go down, and up again as the papers say */
+#define PBFT_RESTART_REPLICA	1	/* the replica is to go down, and up again as the papers say */
 
-void pbft_steward_begin(struct pbft_steward *s, struct pbft_store *st, struct pbft_backend *b);
-void pbft_steward_end(struct pbft_steward *s);
-/* Call in every turn, and by s->due. Return 0, PBFT_STEWARD_ANEW, or -errno with s->papers.err. */
-int pbft_steward_tick(struct pbft_steward *s, u64 now);
+void pbft_manager_begin(struct pbft_manager *s, struct pbft_store *st, struct pbft_backend *b);
+void pbft_manager_end(struct pbft_manager *s);
+/* Call in every turn, and by s->due. Return 0, PBFT_RESTART_REPLICA, or -errno with s->config.err. */
+int pbft_manager_tick(struct pbft_manager *s, u64 now);
 
 /* ---- speaker.c ------------------------------------------------------------------------ */
 
 /* Take the answer, and say what is due. Return when to call again, unless the descriptor is readable. */
-u64 pbft_speaker_tick(struct pbft_steward *s, u64 now);
-int pbft_speaker_fd(const struct pbft_speaker *sp);
-void pbft_speaker_end(struct pbft_speaker *sp);
+u64 pbft_member_client_tick(struct pbft_manager *s, u64 now);
+int pbft_member_client_fd(const struct pbft_member_client *sp);
+void pbft_member_client_end(struct pbft_member_client *sp);
 
 /* ---- roll.c --------------------------------------------------------------------------- */
 
-void pbft_roll_call(struct pbft_steward *s, u64 now);
+void pbft_detect_failures(struct pbft_manager *s, u64 now);
 
-#endif /* PBFTD_STEWARD_H */
+#endif /* PBFT_PBFTD_MEMBERSHIP_MANAGER_H */

@@ -22,16 +22,16 @@ static u64 distance(u64 a, u64 b)
 	return max(a, b) - min(a, b);
 }
 
-int pbft_requirements_publish(struct pbft_papers *p, const struct pbft_store *st)
+int pbft_requirements_publish(struct pbft_node_config *p, const struct pbft_store *st)
 {
 	const struct pbft_log_head head = { .seq = st->used, .time = clock_ns(CLOCK_REALTIME) };
-	struct pbft_statement *s = pbft_statement_new(pbft_topic(p->cluster, PBFT_REQUIREMENTS),
-						      &head, &head.chain, pbft_store_service_name(st));
-	int rc = s ? pbft_statement_sign(s, p->self->id, p->key) : -ENOMEM;
+	struct pbft_cert *s = pbft_cert_new(pbft_topic(p->cluster, PBFT_REQUIREMENTS),
+					    &head, &head.chain, pbft_store_service_name(st));
+	int rc = s ? pbft_cert_sign(s, p->self->id, p->key) : -ENOMEM;
 
 	if (rc)
 		snprintf(p->err, sizeof(p->err), "out of memory for a signature");
-	rc = rc ?: pbft_papers_show(p, s);
+	rc = rc ?: pbft_node_publish(p, s);
 	free(s);
 	return rc;
 }
@@ -64,7 +64,7 @@ bool pbft_readiness_needs_probe(const struct pbft_cluster *now, const struct pbf
 	       skew_falls(&now->cfg, &next->cfg);
 }
 
-static int check_timers(const struct pbft_readiness *r, struct pbft_papers *p,
+static int check_timers(const struct pbft_readiness *r, struct pbft_node_config *p,
 			const struct pbft_cluster *next)
 {
 	const struct pbft_config *was = &p->cluster->cfg, *cfg = &next->cfg;
@@ -108,7 +108,7 @@ static u32 route_payload(const struct pbft_node *node)
 }
 
 /* Many networks drop IP fragments, and nothing would show that before the epoch begins. */
-static int check_mtu(struct pbft_papers *p, const struct pbft_cluster *next)
+static int check_mtu(struct pbft_node_config *p, const struct pbft_cluster *next)
 {
 	for (u32 id = 0; next->mtu > p->cluster->mtu && id < next->n_replicas; id++) {
 		const u32 payload = route_payload(&next->replicas[id]);
@@ -120,7 +120,7 @@ static int check_mtu(struct pbft_papers *p, const struct pbft_cluster *next)
 	return 0;
 }
 
-static int check_endpoints(const struct pbft_readiness *r, struct pbft_papers *p,
+static int check_endpoints(const struct pbft_readiness *r, struct pbft_node_config *p,
 			   const struct pbft_cluster *next)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&next->cfg);
@@ -136,13 +136,13 @@ static int check_endpoints(const struct pbft_readiness *r, struct pbft_papers *p
 
 /* ---- what a new voter needs --------------------------------------------------------------- */
 
-static void take_requirements(struct pbft_readiness *r, const struct pbft_statement *s,
+static void take_requirements(struct pbft_readiness *r, const struct pbft_cert *s,
 			      const struct pbft_cluster *c, const struct pbft_store *st)
 {
 	const bool other = strcmp(s->text, pbft_store_service_name(st));
 	u64 signers;
 
-	if (pbft_statement_signers(s, c, &signers) || !signers)
+	if (pbft_cert_signers(s, c, &signers) || !signers)
 		return;
 	r->answered |= signers;
 	r->other_service = other ? r->other_service | signers : r->other_service & ~signers;
@@ -155,7 +155,7 @@ static void take_requirements(struct pbft_readiness *r, const struct pbft_statem
 }
 
 /* Daemons of earlier releases publish nothing, and the machine is then taken on trust. */
-static int check_requirements(const struct pbft_readiness *r, struct pbft_papers *p,
+static int check_requirements(const struct pbft_readiness *r, struct pbft_node_config *p,
 			      const struct pbft_store *st, const struct pbft_cluster *next)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&p->cluster->cfg);
@@ -180,12 +180,12 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_papers
 }
 
 /* A running instance has shown that the module works, but not that the kernel has another Mac. */
-static int check_module(struct pbft_readiness *r, struct pbft_papers *p,
+static int check_module(struct pbft_readiness *r, struct pbft_node_config *p,
 			const struct pbft_cluster *next)
 {
 	int rc = 0;
 
-	if (!r->module_tried && (!pbft_papers_vote(p) || strcmp(next->mac, p->cluster->mac)))
+	if (!r->module_tried && (!pbft_is_voter(p) || strcmp(next->mac, p->cluster->mac)))
 		rc = pbft_instance_try(p, next);
 	r->module_tried = !rc;
 	return rc;
@@ -193,16 +193,16 @@ static int check_module(struct pbft_readiness *r, struct pbft_papers *p,
 
 /* ---- all of them ------------------------------------------------------------------------ */
 
-static void ask_peers(struct pbft_readiness *r, const struct pbft_papers *p,
+static void ask_peers(struct pbft_readiness *r, const struct pbft_node_config *p,
 		      const struct pbft_store *st, const struct pbft_cluster *next, u64 now)
 {
 	const struct pbft_topic topic = pbft_topic(p->cluster, PBFT_REQUIREMENTS);
-	struct pbft_statement *s;
+	struct pbft_cert *s;
 
 	if (now - r->asked_at >= ASK_EVERY) {
 		r->asked_at = now;
 		pbft_ask_some(&r->endpoints, next, pbft_everybody(PBFT_VOTERS(&next->cfg)), topic, now);
-		if (!pbft_papers_vote(p))
+		if (!pbft_is_voter(p))
 			pbft_ask_all(&r->requirements, p->cluster, topic, now);
 	}
 	while ((s = pbft_ask_next(&r->endpoints, now)))
@@ -213,12 +213,12 @@ static void ask_peers(struct pbft_readiness *r, const struct pbft_papers *p,
 	}
 }
 
-int pbft_readiness_check(struct pbft_readiness *r, struct pbft_papers *p, struct pbft_store *st,
+int pbft_readiness_check(struct pbft_readiness *r, struct pbft_node_config *p, struct pbft_store *st,
 			 const struct pbft_cluster *next, u64 now)
 {
 	ask_peers(r, p, st, next, now);
 	return check_timers(r, p, next) ?: check_mtu(p, next) ?: check_module(r, p, next) ?:
-	       (pbft_papers_vote(p) ? 0 : check_requirements(r, p, st, next)) ?:
+	       (pbft_is_voter(p) ? 0 : check_requirements(r, p, st, next)) ?:
 	       check_endpoints(r, p, next);
 }
 

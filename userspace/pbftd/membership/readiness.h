@@ -3,8 +3,8 @@
  * What a member measures before it submits READY. An epoch that cannot order requests cannot order
  * the change that would repair it either, so a change waits until its members have seen it can work.
  */
-#ifndef PBFTD_READINESS_H
-#define PBFTD_READINESS_H
+#ifndef PBFT_PBFTD_MEMBERSHIP_READINESS_H
+#define PBFT_PBFTD_MEMBERSHIP_READINESS_H
 
 #include "lib/certificate/fetch.h"
 #include "pbftd/config/node_config.h"
@@ -24,7 +24,7 @@ struct pbft_readiness {
 };
 
 /* Let others fetch what a machine needs to run the state in @st. 0, or -errno with p->err. */
-int pbft_requirements_publish(struct pbft_papers *p, const struct pbft_store *st);
+int pbft_requirements_publish(struct pbft_node_config *p, const struct pbft_store *st);
 
 /* One of our operations was ordered and answered in @ns. */
 void pbft_readiness_round_trip(struct pbft_readiness *r, u64 ns);
@@ -36,8 +36,8 @@ bool pbft_readiness_needs_probe(const struct pbft_cluster *now, const struct pbf
  * Return 0 if this member has found that @next can work. Otherwise return -errno with the reason in
  * p->err. Answers arrive in the background, so the caller tries again.
  */
-int pbft_readiness_check(struct pbft_readiness *r, struct pbft_papers *p, struct pbft_store *st,
+int pbft_readiness_check(struct pbft_readiness *r, struct pbft_node_config *p, struct pbft_store *st,
 			 const struct pbft_cluster *next, u64 now);
 void pbft_readiness_end(struct pbft_readiness *r);
 
-#endif /* PBFTD_READINESS_H */
+#endif /* PBFT_PBFTD_MEMBERSHIP_READINESS_H */

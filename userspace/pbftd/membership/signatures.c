@@ -4,29 +4,29 @@
 
 #define PAUSE_MIN	(10 * NSEC_PER_MSEC)
 
-int pbft_gather_sign(struct pbft_gather *g, struct pbft_papers *p, struct pbft_statement *s, u64 now)
+int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert *s, u64 now)
 {
-	pbft_gather_end(g);
+	pbft_signatures_end(g);
 	g->have = s;
 	g->signed_at = now;
 	g->signers = BIT_ULL(p->self->id);
-	if (s && !pbft_statement_sign(s, p->self->id, p->key))
-		return pbft_papers_show(p, s);
+	if (s && !pbft_cert_sign(s, p->self->id, p->key))
+		return pbft_node_publish(p, s);
 	snprintf(p->err, sizeof(p->err), "out of memory for a signature");
 	return -ENOMEM;
 }
 
 /* Is there one that holds, after @s? That is taken over. */
-static bool hear(struct pbft_gather *g, const struct pbft_cluster *c, struct pbft_statement *s)
+static bool hear(struct pbft_signatures *g, const struct pbft_cluster *c, struct pbft_cert *s)
 {
 	bool holds = g->holds;
 
 	if (g->signers) {
-		g->signers = pbft_statement_merge(g->have, s, c);
+		g->signers = pbft_cert_merge(g->have, s, c);
 		holds = pbft_epoch_closed(&c->cfg, g->signers);
 	}
 	/* it may say something else than we do */
-	if (!holds && pbft_statement_verify(s, c) > 0) {
+	if (!holds && pbft_cert_verify(s, c) > 0) {
 		swap(g->have, s);
 		g->signers = 0;
 		holds = true;
@@ -35,12 +35,12 @@ static bool hear(struct pbft_gather *g, const struct pbft_cluster *c, struct pbf
 	return holds;
 }
 
-int pbft_gather_tick(struct pbft_gather *g, struct pbft_papers *p, struct pbft_topic topic, u64 pause,
-		     u64 now)
+int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_topic topic, u64 pause,
+			 u64 now)
 {
 	/* those who have signed may come by the rest, but hardly sooner than we do */
 	const u64 who = now - g->signed_at < p->cluster->cfg.t_base ? ~g->signers : U64_MAX;
-	struct pbft_statement *s;
+	struct pbft_cert *s;
 	int rc = 0;
 
 	if (g->signed_at)
@@ -51,7 +51,7 @@ int pbft_gather_tick(struct pbft_gather *g, struct pbft_papers *p, struct pbft_t
 	}
 	while ((s = pbft_ask_next(&g->ask, now)))
 		if (hear(g, p->cluster, s) && !g->holds) {
-			rc = pbft_papers_keep(p, g->have);
+			rc = pbft_node_store_cert(p, g->have);
 			g->holds = !rc;
 			break;	/* more signatures can wait */
 		}
@@ -59,7 +59,7 @@ int pbft_gather_tick(struct pbft_gather *g, struct pbft_papers *p, struct pbft_t
 	return rc;
 }
 
-void pbft_gather_end(struct pbft_gather *g)
+void pbft_signatures_end(struct pbft_signatures *g)
 {
 	pbft_ask_end(&g->ask);
 	free(g->have);

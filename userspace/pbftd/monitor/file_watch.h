@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Notices that the database or the journal was deleted, moved or replaced while it is in use. */
-#ifndef PBFTD_FILE_WATCH_H
-#define PBFTD_FILE_WATCH_H
+#ifndef PBFT_PBFTD_MONITOR_FILE_WATCH_H
+#define PBFT_PBFTD_MONITOR_FILE_WATCH_H
 
 #include <limits.h>
 #include <sys/stat.h>
@@ -24,4 +24,4 @@ struct pbft_file_watch {
 void pbft_file_watch_begin(struct pbft_file_watch *w, struct pbft_store *st, const char *journal);
 void pbft_file_watch_tick(struct pbft_file_watch *w, u64 now);
 
-#endif /* PBFTD_FILE_WATCH_H */
+#endif /* PBFT_PBFTD_MONITOR_FILE_WATCH_H */

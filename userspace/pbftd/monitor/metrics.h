@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* pbftd --metrics: Documentation/monitoring.rst. */
-#ifndef PBFTD_METRICS_H
-#define PBFTD_METRICS_H
+#ifndef PBFT_PBFTD_MONITOR_METRICS_H
+#define PBFT_PBFTD_MONITOR_METRICS_H
 
 #include <stdio.h>
 #include <sys/socket.h>
@@ -24,4 +24,4 @@ void pbft_metrics_close(struct pbft_metrics *m);
 /* As OpenMetrics, or in Prometheus' older text. false: the replica cannot be looked at. */
 bool pbft_metrics_print(FILE *f, struct pbft_backend *b, bool open_metrics);
 
-#endif /* PBFTD_METRICS_H */
+#endif /* PBFT_PBFTD_MONITOR_METRICS_H */

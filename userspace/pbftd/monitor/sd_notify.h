@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* What a service manager is told that asked for it: the protocol of sd_notify(3). */
-#ifndef PBFTD_NOTIFY_H
-#define PBFTD_NOTIFY_H
+#ifndef PBFT_PBFTD_MONITOR_SD_NOTIFY_H
+#define PBFT_PBFTD_MONITOR_SD_NOTIFY_H
 
 #include "core/types.h"
 
@@ -20,4 +20,4 @@ void pbft_watchdog_begin(struct pbft_watchdog *w);
 /* Call in every turn. */
 void pbft_watchdog_tick(struct pbft_watchdog *w, u64 now);
 
-#endif /* PBFTD_NOTIFY_H */
+#endif /* PBFT_PBFTD_MONITOR_SD_NOTIFY_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The status file: what pbftctl show --json tells of a kernel instance. */
-#ifndef PBFTD_STATUS_H
-#define PBFTD_STATUS_H
+#ifndef PBFT_PBFTD_MONITOR_STATUS_FILE_H
+#define PBFT_PBFTD_MONITOR_STATUS_FILE_H
 
 #include "pbftd/app/app.h"
 
@@ -9,4 +9,4 @@
 int pbft_status_write(const char *path, struct pbft_backend *b,
 		      const struct pbft_app *app);
 
-#endif /* PBFTD_STATUS_H */
+#endif /* PBFT_PBFTD_MONITOR_STATUS_FILE_H */

@@ -9,20 +9,20 @@
 
 /* ---- the copy -------------------------------------------------------------------------- */
 
-static const void *id_at(struct pbft_open_book *b, u32 place)
+static const void *id_at(struct pbft_open_table *b, u32 place)
 {
-	return &container_of(b, struct pbft_hall, book)->places[place].id;
+	return &container_of(b, struct pbft_frontend_state, table)->places[place].id;
 }
 
 /* The agreed time stands still in an idle cluster. The next batch will have about this one. */
-static u64 time_at(const struct pbft_hall *h, u64 now)
+static u64 time_at(const struct pbft_frontend_state *h, u64 now)
 {
 	return h->time + max(now, h->time_at) - h->time_at;
 }
 
-static int copy_place(struct pbft_hall *h, struct pbft_store_book *b, u32 place)
+static int copy_place(struct pbft_frontend_state *h, struct pbft_store_open_table *b, u32 place)
 {
-	struct pbft_hall_place *p = &h->places[place];
+	struct pbft_frontend_slot *p = &h->places[place];
 	struct pbft_result res;
 	int err = pbft_store_open_result(b->st, place, &res);
 	u8 *bytes;
@@ -37,21 +37,21 @@ static int copy_place(struct pbft_hall *h, struct pbft_store_book *b, u32 place)
 	p->result = memcpy(bytes, res.data, res.len);
 	p->len = res.len;
 	p->status = res.status;
-	memcpy(&p->id, b->book.id_at(&b->book, place), sizeof(p->id));
+	memcpy(&p->id, b->table.id_at(&b->table, place), sizeof(p->id));
 	return b->err;
 }
 
-int pbft_hall_copy(struct pbft_hall *h, struct pbft_store *st, u64 now)
+int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64 now)
 {
-	struct pbft_store_book b;
-	int err = pbft_store_book(st, &b);
-	const struct pbft_open_state *is = &b.book.is;
+	struct pbft_store_open_table b;
+	int err = pbft_store_open_table(st, &b);
+	const struct pbft_open_state *is = &b.table.is;
 	const bool tried = st->tried.where == PBFT_TRIED_IN && b.seq == st->head.seq && b.before != is->next;
 	const u64 final = tried ? b.before : is->next;
 	const u64 oldest = is->next - min_t(u64, is->next - is->first, PBFT_OPEN_KEPT);
-	u64 first = h->book.is.first, next = h->book.is.next;
+	u64 first = h->table.is.first, next = h->table.is.next;
 
-	h->book.is = (struct pbft_open_state){ 0 };
+	h->table.is = (struct pbft_open_state){ 0 };
 	if (err || !final)
 		return err ?: tried;
 	if (h->installs != st->installs || next < oldest || next > final) {
@@ -63,9 +63,9 @@ int pbft_hall_copy(struct pbft_hall *h, struct pbft_store *st, u64 now)
 		err = copy_place(h, &b, next % PBFT_OPEN_KEPT);
 	if (err)
 		return err;
-	h->book.is = *is;
-	h->book.is.first = first;
-	h->book.is.next = next;
+	h->table.is = *is;
+	h->table.is.first = first;
+	h->table.is.next = next;
 	if (h->time != b.time) {
 		h->time = b.time;
 		h->time_at = now;
@@ -76,23 +76,23 @@ int pbft_hall_copy(struct pbft_hall *h, struct pbft_store *st, u64 now)
 /* ---- the queue ------------------------------------------------------------------------- */
 
 /* A client repeats its request with each question. */
-static bool is_queued(const struct pbft_hall *h, const struct pbft_digest *id, u64 now)
+static bool is_queued(const struct pbft_frontend_state *h, const struct pbft_digest *id, u64 now)
 {
 	const u32 recent = now < h->taken_at + RECENT_TIME ? RECENT : 0;
 
 	for (u32 i = h->head - recent; i != h->tail; i++)
-		if (pbft_digest_eq(&h->queue[i % PBFT_DOOR_QUEUE].id, id))
+		if (pbft_digest_eq(&h->queue[i % PBFT_FRONTEND_QUEUE].id, id))
 			return true;
 	return false;
 }
 
-static void take(struct pbft_hall *h, const void *request, u32 len, u64 now)
+static void take(struct pbft_frontend_state *h, const void *request, u32 len, u64 now)
 {
-	struct pbft_queued *q = &h->queue[h->tail % PBFT_DOOR_QUEUE];
+	struct pbft_queued *q = &h->queue[h->tail % PBFT_FRONTEND_QUEUE];
 	struct pbft_digest id;
 
-	if (h->tail - h->head == PBFT_DOOR_QUEUE ||
-	    !pbft_open_fits(&h->book, request, len, time_at(h, now), &id) || is_queued(h, &id, now))
+	if (h->tail - h->head == PBFT_FRONTEND_QUEUE ||
+	    !pbft_open_fits(&h->table, request, len, time_at(h, now), &id) || is_queued(h, &id, now))
 		return;
 	q->id = id;
 	q->len = len;
@@ -101,12 +101,12 @@ static void take(struct pbft_hall *h, const void *request, u32 len, u64 now)
 		eventfd_write(h->bell, 1);
 }
 
-const struct pbft_queued *pbft_hall_next(struct pbft_hall *h, u64 now)
+const struct pbft_queued *pbft_frontend_next(struct pbft_frontend_state *h, u64 now)
 {
 	while (h->head != h->tail) {
-		struct pbft_queued *q = &h->queue[h->head++ % PBFT_DOOR_QUEUE];
+		struct pbft_queued *q = &h->queue[h->head++ % PBFT_FRONTEND_QUEUE];
 
-		if (pbft_open_fits(&h->book, &q->request, q->len, time_at(h, now), &q->id)) {
+		if (pbft_open_fits(&h->table, &q->request, q->len, time_at(h, now), &q->id)) {
 			h->taken_at = now;
 			return q;
 		}
@@ -117,9 +117,9 @@ const struct pbft_queued *pbft_hall_next(struct pbft_hall *h, u64 now)
 
 /* ---- questions ------------------------------------------------------------------------- */
 
-static const struct pbft_mac_key *secret_of(struct pbft_hall *h, const u8 reply_key[32])
+static const struct pbft_mac_key *secret_of(struct pbft_frontend_state *h, const u8 reply_key[32])
 {
-	struct pbft_hall_secret *s = &h->secrets[(reply_key[0] | reply_key[1] << 8) % PBFT_DOOR_SECRETS];
+	struct pbft_frontend_secret *s = &h->secrets[(reply_key[0] | reply_key[1] << 8) % PBFT_FRONTEND_SECRETS];
 
 	if (s->key.valid && !memcmp(s->reply_key, reply_key, sizeof(s->reply_key)))
 		return &s->key;
@@ -129,7 +129,7 @@ static const struct pbft_mac_key *secret_of(struct pbft_hall *h, const u8 reply_
 	return &s->key;
 }
 
-static int answer(struct pbft_hall *h, const struct pbft_open_question *q, u64 now,
+static int answer(struct pbft_frontend_state *h, const struct pbft_open_question *q, u64 now,
 		  struct pbft_open_answer *a)
 {
 	const struct pbft_mac_key *key = secret_of(h, q->reply_key);
@@ -145,9 +145,9 @@ static int answer(struct pbft_hall *h, const struct pbft_open_question *q, u64 n
 	take(h, q + 1, le16_to_cpu(q->request_len), now);
 	memcpy(&id, q->id, sizeof(id));
 	memset(a, 0, PBFT_OPEN_ANSWER_HEAD);
-	a->terms = pbft_open_terms(&h->book, time_at(h, now));
-	a->fate = pbft_open_fate(&h->book, &id, le64_to_cpu(q->since), &place);
-	if (a->fate == PBFT_OPEN_DONE) {
+	a->challenge = pbft_open_challenge(&h->table, time_at(h, now));
+	a->request_status = pbft_open_status(&h->table, &id, le64_to_cpu(q->since), &place);
+	if (a->request_status == PBFT_OPEN_DONE) {
 		a->status = h->places[place].status;
 		a->result_len = cpu_to_le16(h->places[place].len);
 		memcpy(a->result, h->places[place].result, h->places[place].len);
@@ -157,13 +157,13 @@ static int answer(struct pbft_hall *h, const struct pbft_open_question *q, u64 n
 }
 
 /* Beyond its share the door hangs up. To rest instead would hold up the statements of its desk. */
-static int answer_in_share(struct pbft_hall *h, const struct pbft_open_question *q, u64 now,
+static int answer_in_share(struct pbft_frontend_state *h, const struct pbft_open_question *q, u64 now,
 			   struct pbft_open_answer *a)
 {
 	u64 began;
 	int rc;
 
-	if (!h || le64_to_cpu(q->cluster) != h->book.cluster || le32_to_cpu(q->epoch) != h->epoch ||
+	if (!h || le64_to_cpu(q->cluster) != h->table.cluster || le32_to_cpu(q->epoch) != h->epoch ||
 	    le16_to_cpu(q->voter) != h->self)
 		return -ENOENT;
 	if (now < pbft_share_due(&h->share))
@@ -174,7 +174,7 @@ static int answer_in_share(struct pbft_hall *h, const struct pbft_open_question 
 	return rc;
 }
 
-int pbft_door_answer(struct pbft_door *d, const void *in, size_t len, u64 now, struct pbft_open_answer *a)
+int pbft_frontend_answer(struct pbft_frontend *d, const void *in, size_t len, u64 now, struct pbft_open_answer *a)
 {
 	const struct pbft_open_question *q = in;
 	const u32 size = sizeof(*q) + (len < sizeof(*q) ? 0 : le16_to_cpu(q->request_len));
@@ -185,34 +185,34 @@ int pbft_door_answer(struct pbft_door *d, const void *in, size_t len, u64 now, s
 	if (len < size)
 		return 0;
 	pthread_mutex_lock(&d->lock);
-	rc = answer_in_share(d->hall, q, now, a);
+	rc = answer_in_share(d->state, q, now, a);
 	pthread_mutex_unlock(&d->lock);
 	return rc ?: (int)size;
 }
 
 /* ---- life ------------------------------------------------------------------------------ */
 
-static void set_hall(struct pbft_door *d, struct pbft_hall *h)
+static void set_state(struct pbft_frontend *d, struct pbft_frontend_state *h)
 {
 	pthread_mutex_lock(&d->lock);
-	d->hall = h;
+	d->state = h;
 	pthread_mutex_unlock(&d->lock);
 }
 
-bool pbft_door_is_open(struct pbft_door *d)
+bool pbft_frontend_is_open(struct pbft_frontend *d)
 {
 	bool open;
 
 	pthread_mutex_lock(&d->lock);
-	open = d->hall;
+	open = d->state;
 	pthread_mutex_unlock(&d->lock);
 	return open;
 }
 
-int pbft_door_open(struct pbft_door *d, const struct pbft_cluster *c, u32 self, const u8 key[32])
+int pbft_frontend_open(struct pbft_frontend *d, const struct pbft_cluster *c, u32 self, const u8 key[32])
 {
 	const int bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	struct pbft_hall *h;
+	struct pbft_frontend_state *h;
 
 	if (bell < 0)
 		return -errno;
@@ -224,19 +224,19 @@ int pbft_door_open(struct pbft_door *d, const struct pbft_cluster *c, u32 self, 
 	h->bell = bell;
 	h->epoch = c->cfg.epoch;
 	h->self = self;
-	h->book = (struct pbft_open_book){ .rule = &pbft_open_rule, .cluster = c->cfg.cluster, .id_at = id_at };
+	h->table = (struct pbft_open_table){ .rule = &pbft_open_rule, .cluster = c->cfg.cluster, .id_at = id_at };
 	memcpy(h->key, key, sizeof(h->key));
-	set_hall(d, h);
+	set_state(d, h);
 	return 0;
 }
 
-void pbft_door_shut(struct pbft_door *d)
+void pbft_frontend_close(struct pbft_frontend *d)
 {
-	struct pbft_hall *h = d->hall;
+	struct pbft_frontend_state *h = d->state;
 
 	if (!h)
 		return;
-	set_hall(d, NULL);
+	set_state(d, NULL);
 	for (u32 i = 0; i < PBFT_OPEN_KEPT; i++)
 		free(h->places[i].result);
 	close(h->bell);

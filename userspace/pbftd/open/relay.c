@@ -30,13 +30,13 @@ static void end_client(struct pbft_relay_client *r)
 	r->client = NULL;
 	r->ended = false;
 	r->sent = 0;
-	r->consented = 0;
+	r->refill_voted = 0;
 }
 
 /* What is lost here, its client hands over again. */
 static bool submit(struct pbft_relay_client *r, const void *op, u32 len, pbft_done_fn done, u64 now)
 {
-	int rc = r->client ? 0 : pbft_client_open(&r->client, r->cluster, r->id, r->door->hall->key);
+	int rc = r->client ? 0 : pbft_client_open(&r->client, r->cluster, r->id, r->frontend->state->key);
 
 	r->paced = max(r->paced + WINDOW * GAP, now) - (WINDOW - 1) * GAP;
 	rc = rc ?: pbft_client_submit(r->client, op, len, 0, done, r);
@@ -54,8 +54,8 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 }
 
 /* The price of an operation shows only afterwards. So after dear ones the relay begins with one. */
-static void empty_queue(struct pbft_relay_client *r, struct pbft_hall *h,
-			const struct pbft_open_allowances *a, u64 now)
+static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
+			const struct pbft_open_relay_quotas *a, u64 now)
 {
 	const u64 paid = pbft_share_due(r->share);
 	const struct pbft_queued *q;
@@ -63,24 +63,24 @@ static void empty_queue(struct pbft_relay_client *r, struct pbft_hall *h,
 	if (now < paid)
 		r->window = 1;
 	while (h->head != h->tail && pbft_open_may_send(a, h->self, r->sent) &&
-	       may_submit(r, r->window, max(r->paced, paid), now) && (q = pbft_hall_next(h, now))) {
+	       may_submit(r, r->window, max(r->paced, paid), now) && (q = pbft_frontend_next(h, now))) {
 		r->sent += submit(r, &q->request, q->len, request_answered, now);
 		r->spoke_at = now;
 	}
 }
 
 /* The own queue goes first. Else a liar could use up each refill before this relay gets any. */
-static void consent(struct pbft_relay_client *r, struct pbft_hall *h, const struct pbft_open_allowances *a,
-		    u64 now)
+static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state *h, const struct pbft_open_relay_quotas *a,
+			u64 now)
 {
-	const struct pbft_open_consent c = pbft_open_consent(a->refills);
+	const struct pbft_open_refill_vote c = pbft_open_refill_vote(a->refills);
 	const u64 paid = a->refills ? pbft_share_due(r->share) : 0;
 
-	if (r->consented > a->refills || !pbft_open_wants_consent(a, h->self) ||
+	if (r->refill_voted > a->refills || !pbft_open_wants_refill_vote(a, h->self) ||
 	    (h->head != h->tail && pbft_open_may_send(a, h->self, r->sent)))
 		return;
 	if (may_submit(r, WINDOW, max(r->paced, paid), now) && submit(r, &c, sizeof(c), answered, now)) {
-		r->consented = a->refills + 1;
+		r->refill_voted = a->refills + 1;
 		r->spoke_at = now;
 	}
 }
@@ -89,7 +89,7 @@ static void consent(struct pbft_relay_client *r, struct pbft_hall *h, const stru
  * Replicas without OpenClients take no operation of a relay, and one that waits for it leaves its view.
  * So a relay is silent until the log says that the others have the line, or somebody asks.
  */
-static bool may_speak(const struct pbft_relay_client *r, const struct pbft_hall *h, const struct pbft_store_book *b)
+static bool may_speak(const struct pbft_relay_client *r, const struct pbft_frontend_state *h, const struct pbft_store_open_table *b)
 {
 	const struct pbft_cluster *members = r->st->members.now;
 
@@ -97,34 +97,34 @@ static bool may_speak(const struct pbft_relay_client *r, const struct pbft_hall 
 }
 
 /* A consent may rest on a batch that was undone. So a relay that has been idle goes by the book alone. */
-static void follow_book(struct pbft_relay_client *r, u64 taken, u64 now)
+static void follow_table(struct pbft_relay_client *r, u64 taken, u64 now)
 {
 	if (!pbft_client_outstanding(r->client) && now >= r->spoke_at + TICK) {
 		r->sent = 0;
-		r->consented = 0;
+		r->refill_voted = 0;
 	}
 	r->sent = max(r->sent, taken);
 }
 
 /* An empty operation brings the next batch, which makes the last final. */
-static int visit(struct pbft_relay_client *r, struct pbft_hall *h, u64 now)
+static int visit(struct pbft_relay_client *r, struct pbft_frontend_state *h, u64 now)
 {
-	const int tentative = pbft_hall_copy(h, r->st, now);
-	struct pbft_open_allowances a;
-	struct pbft_store_book b;
-	const int err = min(tentative, 0) ?: pbft_store_book(r->st, &b) ?: pbft_store_allowances(r->st, &a);
+	const int tentative = pbft_frontend_copy(h, r->st, now);
+	struct pbft_open_relay_quotas a;
+	struct pbft_store_open_table b;
+	const int err = min(tentative, 0) ?: pbft_store_open_table(r->st, &b) ?: pbft_store_relay_quotas(r->st, &a);
 
 	if (err) {
-		snprintf(r->papers->err, sizeof(r->papers->err), "%s", r->st->err);
+		snprintf(r->config->err, sizeof(r->config->err), "%s", r->st->err);
 		return err;
 	}
 	r->due = now + TICK;
 	if (!may_speak(r, h, &b))
 		return 0;
-	pbft_open_allowances_in(&a, h->epoch);
-	follow_book(r, a.relay[h->self].taken, now);
+	pbft_open_relay_quotas_in(&a, h->epoch);
+	follow_table(r, a.relay[h->self].taken, now);
 	empty_queue(r, h, &a, now);
-	consent(r, h, &a, now);
+	refill_vote(r, h, &a, now);
 	if (tentative && may_submit(r, 1, r->paced, now))
 		submit(r, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, answered, now);
 	return 0;
@@ -135,29 +135,29 @@ int pbft_relay_tick(struct pbft_relay_client *r, u64 now)
 	eventfd_t rings;
 	int rc = 0;
 
-	if (!r->door || (now < r->due && r->seq == r->st->head.seq))
+	if (!r->frontend || (now < r->due && r->seq == r->st->head.seq))
 		return 0;
 	r->seq = r->st->head.seq;
 	if (now >= r->due) {
-		eventfd_read(r->door->hall->bell, &rings);
+		eventfd_read(r->frontend->state->bell, &rings);
 		pbft_client_poll(r->client, 0);
 	}
 	if (r->ended)
 		end_client(r);
 	r->due = now + LOCKED;
-	if (!pthread_mutex_trylock(&r->door->lock)) {
-		rc = visit(r, r->door->hall, now);
-		pthread_mutex_unlock(&r->door->lock);
+	if (!pthread_mutex_trylock(&r->frontend->lock)) {
+		rc = visit(r, r->frontend->state, now);
+		pthread_mutex_unlock(&r->frontend->lock);
 	}
 	r->due = min(r->due, pbft_client_deadline(r->client));
 	return rc;
 }
 
-int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_door *door, struct pbft_papers *p,
+int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend, struct pbft_node_config *p,
 		     struct pbft_store *st, const struct pbft_share *share)
 {
 	int rc = pbft_cluster_copy(&r->cluster, p->cluster, NULL, 0) ?:
-		 pbft_door_open(door, p->cluster, p->self->id, p->key);
+		 pbft_frontend_open(frontend, p->cluster, p->self->id, p->key);
 
 	if (rc) {
 		snprintf(p->err, sizeof(p->err), "cannot serve open clients: %s", strerror(-rc));
@@ -165,12 +165,12 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_door *door, struct
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
 	r->cluster->n_admins = 0;	/* it stays in its epoch, as the speaker does */
-	r->papers = p;
+	r->config = p;
 	r->st = st;
 	r->first_seq = st->head.seq;
 	r->share = share;
 	r->window = 1;
-	r->door = door;
+	r->frontend = frontend;
 	return 0;
 }
 
@@ -178,7 +178,7 @@ void pbft_relay_end(struct pbft_relay_client *r)
 {
 	end_client(r);
 	pbft_cluster_close(r->cluster);
-	if (r->door)
-		pbft_door_shut(r->door);
+	if (r->frontend)
+		pbft_frontend_close(r->frontend);
 	memset(r, 0, sizeof(*r));
 }

@@ -8,8 +8,8 @@
  * from its peer, and a peer may lie. Times are nanoseconds, monotonic. Only what
  * it takes to serve a peer is measured.
  */
-#ifndef PBFTD_XFER_H
-#define PBFTD_XFER_H
+#ifndef PBFT_PBFTD_TRANSFER_FETCH_H
+#define PBFT_PBFTD_TRANSFER_FETCH_H
 
 #include "core/voters.h"
 #include "store/store.h"
@@ -140,4 +140,4 @@ struct pbft_xfer_progress {
 bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p);
 const struct pbft_xfer_stats *pbft_xfer_stats(const struct pbft_xfer *x);
 
-#endif /* PBFTD_XFER_H */
+#endif /* PBFT_PBFTD_TRANSFER_FETCH_H */

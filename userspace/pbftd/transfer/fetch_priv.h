@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* State transfer: what fetching (xfer.c) and serving (xfer_serve.c) share. */
-#ifndef PBFTD_XFER_PRIV_H
-#define PBFTD_XFER_PRIV_H
+#ifndef PBFT_PBFTD_TRANSFER_FETCH_PRIV_H
+#define PBFT_PBFTD_TRANSFER_FETCH_PRIV_H
 
 #include "lib/util/clock.h"
 #include "fetch.h"
@@ -177,4 +177,4 @@ static inline u32 xfer_chunk_max(const struct pbft_xfer *x)
 	return x->mtu - sizeof(struct pbft_xfer_hdr);
 }
 
-#endif /* PBFTD_XFER_PRIV_H */
+#endif /* PBFT_PBFTD_TRANSFER_FETCH_PRIV_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* What --service says: which program is to execute operations, and how it is started. */
-#ifndef PBFTD_SERVICE_COMMAND_H
-#define PBFTD_SERVICE_COMMAND_H
+#ifndef PBFT_SERVICES_EXEC_COMMAND_H
+#define PBFT_SERVICES_EXEC_COMMAND_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,4 +27,4 @@ char *pbft_command_find(char *name);
 /* Return 0; -EINVAL: there is no program; -E2BIG: it is too long. */
 int pbft_command_parse(struct pbft_command *c, const char *service);
 
-#endif /* PBFTD_SERVICE_COMMAND_H */
+#endif /* PBFT_SERVICES_EXEC_COMMAND_H */

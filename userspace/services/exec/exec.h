@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* A service in a process of its own (Documentation/services.rst). */
-#ifndef PBFTD_SERVICE_EXEC_H
-#define PBFTD_SERVICE_EXEC_H
+#ifndef PBFT_SERVICES_EXEC_EXEC_H
+#define PBFT_SERVICES_EXEC_EXEC_H
 
 #include "apply/service.h"
 #include "process.h"
@@ -17,4 +17,4 @@ int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run
 /* End it. NULL is allowed. */
 void pbft_service_exec_stop(const struct pbft_service_ops *ops);
 
-#endif /* PBFTD_SERVICE_EXEC_H */
+#endif /* PBFT_SERVICES_EXEC_EXEC_H */

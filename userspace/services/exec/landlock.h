@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-#ifndef PBFTD_SERVICE_FILES_H
-#define PBFTD_SERVICE_FILES_H
+#ifndef PBFT_SERVICES_EXEC_LANDLOCK_H
+#define PBFT_SERVICES_EXEC_LANDLOCK_H
 
 #include <stdbool.h>
 
@@ -10,4 +10,4 @@
  */
 int pbft_limit_files(char *const *argv, const char *readable, const char *modules, bool *signals);
 
-#endif /* PBFTD_SERVICE_FILES_H */
+#endif /* PBFT_SERVICES_EXEC_LANDLOCK_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Options about a service in a process of its own, of pbftd and pbft-service-check. */
-#ifndef PBFTD_SERVICE_OPTIONS_H
-#define PBFTD_SERVICE_OPTIONS_H
+#ifndef PBFT_SERVICES_EXEC_OPTIONS_H
+#define PBFT_SERVICES_EXEC_OPTIONS_H
 
 #include <getopt.h>
 #include "process.h"
@@ -24,4 +24,4 @@ bool pbft_size_from_text(const char *text, bool suffix, u64 max, u64 *out);
 /* Return NULL, or what is wrong with @text. */
 const char *pbft_service_option(struct pbft_run_opts *o, int opt, const char *text);
 
-#endif /* PBFTD_SERVICE_OPTIONS_H */
+#endif /* PBFT_SERVICES_EXEC_OPTIONS_H */

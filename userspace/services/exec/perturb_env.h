@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-#ifndef PBFTD_SERVICE_STRANGE_H
-#define PBFTD_SERVICE_STRANGE_H
+#ifndef PBFT_SERVICES_EXEC_PERTURB_ENV_H
+#define PBFT_SERVICES_EXEC_PERTURB_ENV_H
 
 /*
  * In the process that will run the program @argv: change what must not matter to it. Files that
@@ -8,4 +8,4 @@
  */
 char *const *pbft_strange_place(char **argv);
 
-#endif /* PBFTD_SERVICE_STRANGE_H */
+#endif /* PBFT_SERVICES_EXEC_PERTURB_ENV_H */

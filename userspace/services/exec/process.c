@@ -25,7 +25,7 @@
 #include "perturb_env.h"
 
 #define NO_FRAME	(256u << 20)	/* four letters are a greater length than this */
-#define LAST_WORDS	100		/* times 10 ms, for a process that ends */
+#define EXIT_POLLS	100		/* times 10 ms, for a process that ends */
 
 static int failed(struct pbft_run *r, int err, const char *what)
 {
@@ -219,7 +219,7 @@ static int ended(struct pbft_run *r)
 	siginfo_t info = { 0 };
 	int status, i;
 
-	for (i = 0; !info.si_pid && i < LAST_WORDS; i++) {
+	for (i = 0; !info.si_pid && i < EXIT_POLLS; i++) {
 		if (i)
 			poll(NULL, 0, 10);
 		waitid(P_PID, r->pid, &info, WEXITED | WNOHANG | WNOWAIT);

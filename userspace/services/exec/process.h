@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* A program that we talk to by frames on its standard input and output. */
-#ifndef PBFTD_SERVICE_RUN_H
-#define PBFTD_SERVICE_RUN_H
+#ifndef PBFT_SERVICES_EXEC_PROCESS_H
+#define PBFT_SERVICES_EXEC_PROCESS_H
 
 #include <sys/types.h>
 #include "core/types.h"
@@ -54,4 +54,4 @@ int pbft_run_frame(struct pbft_run *r, struct pbft_frame *f);
 /* End it, if it runs. */
 void pbft_run_stop(struct pbft_run *r);
 
-#endif /* PBFTD_SERVICE_RUN_H */
+#endif /* PBFT_SERVICES_EXEC_PROCESS_H */

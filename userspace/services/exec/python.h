@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Finds the Python package pbft for a service, which gets no PYTHONPATH from its user. */
-#ifndef PBFTD_SERVICE_PYTHON_H
-#define PBFTD_SERVICE_PYTHON_H
+#ifndef PBFT_SERVICES_EXEC_PYTHON_H
+#define PBFT_SERVICES_EXEC_PYTHON_H
 
 /*
  * The directory for PYTHONPATH if a script in @argv imports the package, and the copy that was
@@ -9,4 +9,4 @@
  */
 const char *pbft_python_path(char *const *argv);
 
-#endif /* PBFTD_SERVICE_PYTHON_H */
+#endif /* PBFT_SERVICES_EXEC_PYTHON_H */

@@ -7,8 +7,8 @@
  *	K	string key		of the next open client in the last batch
  *	S	string key, value	was in the state before all that is recorded
  */
-#ifndef PBFTD_SERVICE_RECORD_H
-#define PBFTD_SERVICE_RECORD_H
+#ifndef PBFT_SERVICES_EXEC_RECORD_H
+#define PBFT_SERVICES_EXEC_RECORD_H
 
 #include "process.h"
 
@@ -44,4 +44,4 @@ void pbft_recorded_close(struct pbft_recorded *r);
 /* 1: the next frame; 0: no more, or a part of one, at r->at. */
 int pbft_recorded_next(struct pbft_recorded *r, struct pbft_frame *f);
 
-#endif /* PBFTD_SERVICE_RECORD_H */
+#endif /* PBFT_SERVICES_EXEC_RECORD_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* What the process of a service may do: little more than compute, and speak with us. */
-#ifndef PBFTD_SERVICE_SANDBOX_H
-#define PBFTD_SERVICE_SANDBOX_H
+#ifndef PBFT_SERVICES_EXEC_SANDBOX_H
+#define PBFT_SERVICES_EXEC_SANDBOX_H
 
 #include <stdbool.h>
 
@@ -18,4 +18,4 @@ void pbft_sandbox(char *const *argv, const char *readable, const char *modules);
  */
 bool pbft_may(void (*try)(void));
 
-#endif /* PBFTD_SERVICE_SANDBOX_H */
+#endif /* PBFT_SERVICES_EXEC_SANDBOX_H */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-#ifndef PBFTD_SERVICE_SYSCALLS_H
-#define PBFTD_SERVICE_SYSCALLS_H
+#ifndef PBFT_SERVICES_EXEC_SECCOMP_H
+#define PBFT_SERVICES_EXEC_SECCOMP_H
 
 #include <stdbool.h>
 
@@ -11,4 +11,4 @@
  */
 int pbft_limit_syscalls(bool signals);
 
-#endif /* PBFTD_SERVICE_SYSCALLS_H */
+#endif /* PBFT_SERVICES_EXEC_SECCOMP_H */

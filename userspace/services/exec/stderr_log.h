@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Copies the standard error of a service to the log. */
-#ifndef PBFTD_SERVICE_LOG_H
-#define PBFTD_SERVICE_LOG_H
+#ifndef PBFT_SERVICES_EXEC_STDERR_LOG_H
+#define PBFT_SERVICES_EXEC_STDERR_LOG_H
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -20,4 +20,4 @@ int pbft_service_log_start(struct pbft_service_log *log, int pipe);
 /* Log what is left in the pipe, and close it. */
 void pbft_service_log_stop(struct pbft_service_log *log);
 
-#endif /* PBFTD_SERVICE_LOG_H */
+#endif /* PBFT_SERVICES_EXEC_STDERR_LOG_H */

@@ -6,8 +6,8 @@
  * and the caller returns STOP too; or -errno with st->err: the replica cannot go on. What a
  * command has written before STOP is taken back.
  */
-#ifndef PBFTD_SERVICE_REDIS_H
-#define PBFTD_SERVICE_REDIS_H
+#ifndef PBFT_SERVICES_REDIS_REDIS_H
+#define PBFT_SERVICES_REDIS_REDIS_H
 
 #include <errno.h>
 #include "lib/ops/redis_commands.h"
@@ -238,4 +238,4 @@ int redis_clean(struct redis *r);
 /* An operation of the key-value store. */
 int redis_kv(struct redis *r);
 
-#endif /* PBFTD_SERVICE_REDIS_H */
+#endif /* PBFT_SERVICES_REDIS_REDIS_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* pbft-bench: what its files share. */
-#ifndef PBFT_BENCH_H
-#define PBFT_BENCH_H
+#ifndef PBFT_TOOLS_BENCH_BENCH_H
+#define PBFT_TOOLS_BENCH_BENCH_H
 
 #include <pbft/client.h>
 #include <pbft/key.h>
@@ -119,4 +119,4 @@ void report_table(const struct bench *b, FILE *out);
 /* false after complaining */
 bool report_json(struct bench *b, const char *path);
 
-#endif /* PBFT_BENCH_H */
+#endif /* PBFT_TOOLS_BENCH_BENCH_H */

@@ -3,8 +3,8 @@
  * A histogram of latencies: 128 linear steps for every power of two, so that a
  * quantile is right to within 1 percent from nanoseconds to centuries.
  */
-#ifndef PBFT_BENCH_HIST_H
-#define PBFT_BENCH_HIST_H
+#ifndef PBFT_TOOLS_BENCH_HIST_H
+#define PBFT_TOOLS_BENCH_HIST_H
 
 #include <linux/kernel.h>
 
@@ -29,4 +29,4 @@ static inline double hist_mean(const struct hist *h)
 	return h->count ? h->sum / h->count : 0;
 }
 
-#endif /* PBFT_BENCH_HIST_H */
+#endif /* PBFT_TOOLS_BENCH_HIST_H */

@@ -34,13 +34,13 @@ static bool load_key(const struct bench *b, const char *path, u8 key[32])
 	char err[512];
 
 	if (pbft_key_load(path, false, key, err, sizeof(err))) {
-		complain("%s", err);
+		report_error("%s", err);
 		return false;
 	}
 	if (!pbft_cluster_hides(b->cluster, key, err, sizeof(err)))
 		return true;
 	explicit_bzero(key, 32);
-	complain("%s: %s", b->cfg.cluster, err);
+	report_error("%s: %s", b->cfg.cluster, err);
 	return false;
 }
 
@@ -54,7 +54,7 @@ static bool key_of(const struct bench *b, u32 id, u8 key[32])
 	}
 	if (snprintf(path, sizeof(path), "%s/client-%u.key", b->cfg.keys, id) < (int)sizeof(path))
 		return load_key(b, path, key);
-	complain("--keys %s: the path is too long", b->cfg.keys);
+	report_error("--keys %s: the path is too long", b->cfg.keys);
 	return false;
 }
 
@@ -70,7 +70,7 @@ static bool find_client(struct bench *b)
 	if (!id)
 		ret = pbft_find_client(b->cluster, b->key, &id, err, sizeof(err));
 	if (ret)
-		complain("%s and %s: %s", b->cfg.key, b->cfg.cluster, err);
+		report_error("%s and %s: %s", b->cfg.key, b->cfg.cluster, err);
 	b->cfg.first = id;
 	b->cfg.last = id;
 	return !ret;
@@ -85,7 +85,7 @@ static bool open_client(struct bench *b, struct bench_client *c, u32 id)
 	c->id = id;
 	c->ops = calloc(b->cfg.depth, sizeof(*c->ops));
 	if (!c->ops || getrandom(&c->rng, sizeof(c->rng), 0) != sizeof(c->rng)) {
-		complain("client %u: out of memory or random numbers", id);
+		report_error("client %u: out of memory or random numbers", id);
 		return false;
 	}
 	if (!key_of(b, id, key))
@@ -95,8 +95,8 @@ static bool open_client(struct bench *b, struct bench_client *c, u32 id)
 		pbft_client_open(&c->client, b->cluster, id, key);
 	explicit_bzero(key, sizeof(key));
 	if (ret)
-		complain("client %u of %s: %s", id, b->cfg.cluster,
-			 pbft_client_strerror(ret));
+		report_error("client %u of %s: %s", id, b->cfg.cluster,
+			     pbft_client_strerror(ret));
 	return !ret;
 }
 
@@ -109,8 +109,8 @@ static bool open_transport(struct bench *b)
 		return true;
 	ret = pbft_transport_open(&b->transport, b->cluster, flags);
 	if (ret)
-		complain("a socket for the clients of %s: %s", b->cfg.cluster,
-			 pbft_client_strerror(ret));
+		report_error("a socket for the clients of %s: %s", b->cfg.cluster,
+			     pbft_client_strerror(ret));
 	return !ret;
 }
 
@@ -121,7 +121,7 @@ static bool open_clients(struct bench *b)
 	b->count = b->cfg.last - b->cfg.first + 1;
 	b->clients = calloc(b->count, sizeof(*b->clients));
 	if (!b->clients) {
-		complain("out of memory for %u clients", b->count);
+		report_error("out of memory for %u clients", b->count);
 		return false;
 	}
 	if (!open_transport(b))
@@ -195,7 +195,7 @@ static int start(int argc, char **argv)
 	if (ret)
 		return ret - 1;
 	if (pbft_cluster_open(&b.cluster, b.cfg.cluster, err, sizeof(err))) {
-		complain("%s", err);
+		report_error("%s", err);
 		return EXIT_USAGE;
 	}
 	b.run = clock_ns(CLOCK_REALTIME);
@@ -209,7 +209,7 @@ int main(int argc, char **argv)
 {
 	int ret;
 
-	speaker = "pbft-bench";
+	member_client = "pbft-bench";
 	pbft_keep_secrets();
 	pbft_output_begin();
 	ret = start(argc, argv);

@@ -96,8 +96,8 @@ static bool number(const char *what, const char *text, u64 min, u64 max, u64 *ou
 	if (*text >= '0' && *text <= '9' && !*end && !errno && *out >= min &&
 	    *out <= max)
 		return true;
-	complain("the %s \"%s\" is not a whole number from %llu to %llu", what,
-		 text, (unsigned long long)min, (unsigned long long)max);
+	report_error("the %s \"%s\" is not a whole number from %llu to %llu", what,
+		     text, (unsigned long long)min, (unsigned long long)max);
 	return false;
 }
 
@@ -119,7 +119,7 @@ static bool real(const char *what, const char *text, double max, double *out)
 	*out = strtod(text, &end);
 	if (end != text && !*end && !errno && *out >= 0 && *out <= max)
 		return true;
-	complain("the %s \"%s\" is not a number from 0 to %.0f", what, text, max);
+	report_error("the %s \"%s\" is not a number from 0 to %.0f", what, text, max);
 	return false;
 }
 
@@ -127,8 +127,8 @@ static bool seconds(const char *what, const char *text, u64 *ns)
 {
 	if (pbft_seconds_from_text(ns, text, 1000000))
 		return true;
-	complain("the %s \"%s\" is neither a number of seconds up to 1000000 nor a time such as 500ms",
-		 what, text);
+	report_error("the %s \"%s\" is neither a number of seconds up to 1000000 nor a time such as 500ms",
+		     what, text);
 	return false;
 }
 
@@ -149,8 +149,8 @@ static bool clients(const char *text, struct config *cfg)
 				PBFT_LAST_CLIENT_ID, &cfg->last);
 	free(copy);
 	if (good && cfg->last - cfg->first >= PBFT_CLUSTER_CLIENTS_MAX) {
-		complain("--clients %s: a cluster has at most %d clients", text,
-			 PBFT_CLUSTER_CLIENTS_MAX);
+		report_error("--clients %s: a cluster has at most %d clients", text,
+			     PBFT_CLUSTER_CLIENTS_MAX);
 		return false;
 	}
 	return good;
@@ -173,7 +173,7 @@ static bool workload(const char *text, struct config *cfg)
 	if (cfg->workload != LOAD_ECHO)
 		return true;
 	if (!strchr(text, '/')) {
-		complain("there is no workload \"%s\": REQUEST/REPLY bytes, put, get or mix", text);
+		report_error("there is no workload \"%s\": REQUEST/REPLY bytes, put, get or mix", text);
 		return false;
 	}
 	copy = strdup(text);
@@ -249,11 +249,11 @@ static bool find_files(struct config *cfg)
 	char err[512];
 
 	if (!cfg->keys != !cfg->first) {
-		complain("--keys and --clients go together: the keys' directory and client ids");
+		report_error("--keys and --clients go together: the keys' directory and client ids");
 		return false;
 	}
 	if (cfg->keys && (cfg->key || cfg->id)) {
-		complain("either --keys and --clients, or -k and -i for one client");
+		report_error("either --keys and --clients, or -k and -i for one client");
 		return false;
 	}
 	cfg->cluster = pbft_find_cluster(cfg->cluster, "-c FILE", err, sizeof(err));
@@ -262,22 +262,22 @@ static bool find_files(struct config *cfg)
 						sizeof(err));
 	if (cfg->cluster && (cfg->keys || cfg->key))
 		return true;
-	complain("%s", err);
+	report_error("%s", err);
 	return false;
 }
 
 static bool complete(struct config *cfg)
 {
 	if (cfg->history && cfg->workload == LOAD_ECHO)
-		complain("--history needs the workload put, get or mix");
+		report_error("--history needs the workload put, get or mix");
 	else if (cfg->logged && cfg->workload == LOAD_GET)
-		complain("--logged does not go with the workload get: it needs its results");
+		report_error("--logged does not go with the workload get: it needs its results");
 	else if (!cfg->ops && !cfg->seconds)
-		complain("nothing to measure: --seconds is 0 and there is no --ops");
+		report_error("nothing to measure: --seconds is 0 and there is no --ops");
 	else if (cfg->interval && cfg->interval < 1000000)
-		complain("--interval must be at least a millisecond");
+		report_error("--interval must be at least a millisecond");
 	else if (cfg->no_offload && !cfg->one_socket)
-		complain("--no-offload needs --one-socket: clients with a socket of their own have none");
+		report_error("--no-offload needs --one-socket: clients with a socket of their own have none");
 	else
 		return find_files(cfg);
 	return false;
@@ -314,7 +314,7 @@ int parse_options(int argc, char **argv, struct config *cfg)
 			return 1 + 2;
 	}
 	if (optind < argc) {
-		complain("\"%s\" is not an option: try pbft-bench --help", argv[optind]);
+		report_error("\"%s\" is not an option: try pbft-bench --help", argv[optind]);
 		return 1 + 2;
 	}
 	return complete(cfg) ? 0 : 1 + 2;

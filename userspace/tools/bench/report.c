@@ -245,7 +245,7 @@ bool report_json(struct bench *b, const char *path)
 			good = false;
 	}
 	if (!good)
-		complain("%s: %s", path, strerror(errno));
+		report_error("%s: %s", path, strerror(errno));
 	b->json_lost = f && !good;
 	json_object_put(o);
 	return good;

@@ -120,7 +120,7 @@ static void op_done(void *arg, int err, u8 status, const void *data, u32 len)
 	if (err == -ECANCELED)
 		return;
 	if (err && !b->told)
-		complain("client %u: %s", c->id, pbft_client_explain(c->client, err));
+		report_error("client %u: %s", c->id, pbft_client_explain(c->client, err));
 	b->told |= err;
 	count_result(b, op, now, good, status, len);
 	if (!b->cfg.rate && may_issue(b))
@@ -319,7 +319,7 @@ bool bench_run(struct bench *b)
 	u64 now = now_ns();
 
 	if (ep < 0) {
-		complain("cannot watch the clients' sockets: %s", strerror(-ep));
+		report_error("cannot watch the clients' sockets: %s", strerror(-ep));
 		return false;
 	}
 	sigaction(SIGINT, &sa, NULL);

@@ -136,7 +136,7 @@ bool history_open(struct bench *b)
 		return true;
 	b->history = fopen(b->cfg.history, "we");
 	if (!b->history) {
-		complain("%s: %s", b->cfg.history, strerror(errno));
+		report_error("%s: %s", b->cfg.history, strerror(errno));
 		return false;
 	}
 	fputs("# client invoked returned op key argument result\n", b->history);
@@ -150,7 +150,7 @@ bool history_close(struct bench *b)
 	if (fclose(b->history) && !b->history_lost)
 		b->history_lost = errno;
 	if (b->history_lost)
-		complain("%s: cannot write the history: %s", b->cfg.history,
-			 strerror(b->history_lost));
+		report_error("%s: cannot write the history: %s", b->cfg.history,
+			     strerror(b->history_lost));
 	return !b->history_lost;
 }

@@ -41,7 +41,7 @@ static bool note_acked(struct pipeline *p, const struct pending *r)
 	if (writev(l->acked_fd, iov, 2) == (ssize_t)r->klen + 1)
 		return true;
 	if (!p->tool->lost)
-		complain("%s: cannot append: %s", p->tool->acked, strerror(errno));
+		report_error("%s: cannot append: %s", p->tool->acked, strerror(errno));
 	p->tool->lost = true;
 	return false;
 }
@@ -51,7 +51,7 @@ static bool load_result(struct pipeline *p, const struct pending *item, u8 code,
 {
 	if (code == PBFT_KV_OK)
 		return note_acked(p, item);
-	complain("the key-value service did not store \"%s\"", pbft_escaped(item->key, item->klen));
+	report_error("the key-value service did not store \"%s\"", pbft_escaped(item->key, item->klen));
 	return false;
 }
 
@@ -68,7 +68,7 @@ static bool open_acked(struct tool *t, struct load *l)
 	/* as an editor may leave it */
 	if (l->acked_fd >= 0 && (!cut || write(l->acked_fd, t->nul ? "" : "\n", 1) == 1))
 		return true;
-	complain("%s: %s", t->acked, strerror(errno));
+	report_error("%s: %s", t->acked, strerror(errno));
 	return false;
 }
 
@@ -95,7 +95,7 @@ static int load(struct tool *t, const char *path, enum records_kind kind)
 		       (unsigned long long)p.done, (unsigned long long)p.total);
 	}
 	if (l.acked_fd >= 0 && close(l.acked_fd) && !t->lost) {
-		complain("%s: cannot append: %s", t->acked, strerror(errno));
+		report_error("%s: cannot append: %s", t->acked, strerror(errno));
 		t->lost = true;
 	}
 	records_close(&l.records);

@@ -15,7 +15,7 @@ int call_cluster(struct tool *t, call_fn call, const void *op, u32 len, u8 *stat
 	waited(shown);
 	if (!ret)
 		return EXIT_DONE;
-	complain("%s", t->open ? pbft_open_client_explain(t->open, ret) : pbft_client_explain(t->client, ret));
+	report_error("%s", t->open ? pbft_open_client_explain(t->open, ret) : pbft_client_explain(t->client, ret));
 	return ret == -EMSGSIZE ? EXIT_USAGE : EXIT_CLUSTER;
 }
 
@@ -29,7 +29,7 @@ int cmd_call(struct tool *t, int argc, char **argv)
 	int ret;
 
 	if (size > PBFT_OP_MAX) {
-		complain("an operation has at most %d bytes", PBFT_OP_MAX);
+		report_error("an operation has at most %d bytes", PBFT_OP_MAX);
 		return EXIT_USAGE;
 	}
 	ret = call_cluster(t, pbft_client_call, argv[0], size, &status, &result, &len);
@@ -38,7 +38,7 @@ int cmd_call(struct tool *t, int argc, char **argv)
 	if (status == PBFT_DONE)
 		print_value(t, "result", result, len);
 	else
-		complain("refused: %s", pbft_escape(text, sizeof(text), result, len));
+		report_error("refused: %s", pbft_escape(text, sizeof(text), result, len));
 	free(result);
 	return status == PBFT_DONE ? EXIT_DONE : EXIT_NO;
 }

@@ -28,8 +28,8 @@ static const char *temporary_dir(void)
 
 void report_temporary_file(void)
 {
-	complain("cannot use a temporary file in %s: %s; TMPDIR names another directory",
-		 temporary_dir(), strerror(errno));
+	report_error("cannot use a temporary file in %s: %s; TMPDIR names another directory",
+		     temporary_dir(), strerror(errno));
 }
 
 int temporary_file(void)
@@ -98,7 +98,7 @@ static bool copy(struct input *in, u8 *chunk, size_t len, FILE *to, const void *
 
 static bool failed(const struct input *in)
 {
-	complain("%s: %s", in->path, strerror(errno));
+	report_error("%s: %s", in->path, strerror(errno));
 	return false;
 }
 
@@ -172,7 +172,7 @@ static bool decode(struct input *in, const u8 *mark, size_t mark_len, const u8 *
 		wrong = pbft_text_utf8(&text, &total);
 	}
 	if (wrong)
-		complain("%s %s; with -0 its bytes are taken as they are", in->path, wrong);
+		report_error("%s %s; with -0 its bytes are taken as they are", in->path, wrong);
 	else if (to)
 		fwrite(text, 1, total, to);
 	free(text);

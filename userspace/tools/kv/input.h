@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* An input file that can be read several times, in constant memory. */
-#ifndef PBFT_KV_INPUT_H
-#define PBFT_KV_INPUT_H
+#ifndef PBFT_TOOLS_KV_INPUT_H
+#define PBFT_TOOLS_KV_INPUT_H
 
 #include <linux/types.h>
 #include <stdio.h>
@@ -42,4 +42,4 @@ int input_peek(struct input *in);
 int temporary_file(void);
 void report_temporary_file(void);	/* by errno */
 
-#endif /* PBFT_KV_INPUT_H */
+#endif /* PBFT_TOOLS_KV_INPUT_H */

@@ -30,7 +30,7 @@ bool key_table_get(const struct key_table *t, const u8 *key, u32 klen, struct ke
 	u64 slot;
 
 	if (!SHA256(key, klen, digest)) {
-		complain("libcrypto cannot compute SHA-256");
+		report_error("libcrypto cannot compute SHA-256");
 		return false;
 	}
 	memcpy(&slot, digest + sizeof(e->digest), sizeof(slot));

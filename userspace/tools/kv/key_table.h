@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Counters for each key of a file, in a temporary file, because the keys may not fit in memory. */
-#ifndef PBFT_KV_KEY_TABLE_H
-#define PBFT_KV_KEY_TABLE_H
+#ifndef PBFT_TOOLS_KV_KEY_TABLE_H
+#define PBFT_TOOLS_KV_KEY_TABLE_H
 
 #include <linux/types.h>
 
@@ -28,4 +28,4 @@ bool key_table_get(const struct key_table *t, const u8 *key, u32 klen, struct ke
 bool key_table_put(const struct key_table *t, const struct key_entry *e);
 void key_table_close(struct key_table *t);
 
-#endif /* PBFT_KV_KEY_TABLE_H */
+#endif /* PBFT_TOOLS_KV_KEY_TABLE_H */

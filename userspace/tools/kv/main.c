@@ -124,8 +124,8 @@ static int take_option(int opt, char **argv, struct tool *t, struct options *o)
 	case 'i':
 		if (!parse_number(optarg, PBFT_LAST_CLIENT_ID, &number) ||
 		    number < PBFT_FIRST_CLIENT_ID || number != (u32)number) {
-			complain("the client id \"%s\" is not a number from %u to %u",
-				 optarg, PBFT_FIRST_CLIENT_ID, PBFT_LAST_CLIENT_ID);
+			report_error("the client id \"%s\" is not a number from %u to %u",
+				     optarg, PBFT_FIRST_CLIENT_ID, PBFT_LAST_CLIENT_ID);
 			return 1 + EXIT_USAGE;
 		}
 		t->id = number;
@@ -133,8 +133,8 @@ static int take_option(int opt, char **argv, struct tool *t, struct options *o)
 	case 't':
 		if (pbft_seconds_from_text(&t->timeout, optarg, 1000000000))
 			return 0;
-		complain("the timeout \"%s\" is neither a number of seconds nor a time such as 500ms",
-			 optarg);
+		report_error("the timeout \"%s\" is neither a number of seconds nor a time such as 500ms",
+			     optarg);
 		return 1 + EXIT_USAGE;
 	case '0':
 		t->nul = true;
@@ -172,7 +172,7 @@ static const struct command *find_command(const char *name, int args)
 	u32 i;
 
 	if (!name) {
-		complain("no command: try pbft-kv --help");
+		report_error("no command: try pbft-kv --help");
 		return NULL;
 	}
 	for (i = 0; i < ARRAY_SIZE(commands); i++) {
@@ -182,10 +182,10 @@ static const struct command *find_command(const char *name, int args)
 			continue;
 		if (args >= cmd->min && args <= cmd->max)
 			return cmd;
-		complain("usage: pbft-kv ... %s %s", cmd->name, cmd->args);
+		report_error("usage: pbft-kv ... %s %s", cmd->name, cmd->args);
 		return NULL;
 	}
-	complain("there is no command \"%s\": try pbft-kv --help", name);
+	report_error("there is no command \"%s\": try pbft-kv --help", name);
 	return NULL;
 }
 
@@ -198,11 +198,11 @@ static bool read_files(struct tool *t, struct options *o)
 		o->key = pbft_find_client_key(o->key, "-k FILE", err, sizeof(err));
 	if (!o->cluster || !o->key || pbft_cluster_open(&t->cluster, o->cluster, err, sizeof(err)) ||
 	    pbft_key_load(o->key, false, t->key, err, sizeof(err)))
-		complain("%s", err);
+		report_error("%s", err);
 	else if (pbft_cluster_hides(t->cluster, t->key, err, sizeof(err)))
-		complain("%s: %s", o->cluster, err);
+		report_error("%s: %s", o->cluster, err);
 	else if (!t->id && pbft_find_client(t->cluster, t->key, &t->id, err, sizeof(err)))
-		complain("%s and %s: %s", o->key, o->cluster, err);
+		report_error("%s and %s: %s", o->key, o->cluster, err);
 	else
 		return true;
 	return false;
@@ -214,7 +214,7 @@ static bool open_client(struct tool *t, const struct options *o)
 
 	explicit_bzero(t->key, sizeof(t->key));
 	if (ret)
-		complain("client %u of %s: %s", t->id, o->cluster, pbft_client_strerror(ret));
+		report_error("client %u of %s: %s", t->id, o->cluster, pbft_client_strerror(ret));
 	return !ret;
 }
 
@@ -227,12 +227,12 @@ static bool be_open_client(struct tool *t, const struct options *o)
 
 	if (!cluster || pbft_cluster_open(&t->cluster, cluster, err, sizeof(err)) ||
 	    (key && pbft_key_load(key, false, t->key, err, sizeof(err)))) {
-		complain("%s", err);
+		report_error("%s", err);
 		return false;
 	}
 	ret = pbft_open_client_new(&t->open, t->cluster, key ? t->key : NULL);
 	if (ret)
-		complain("%s: %s", cluster, pbft_open_client_explain(NULL, ret));
+		report_error("%s: %s", cluster, pbft_open_client_explain(NULL, ret));
 	return !ret;
 }
 
@@ -242,7 +242,7 @@ static bool be_client(struct tool *t, struct options *o, const struct command *c
 		return read_files(t, o) && (cmd->run == cmd_status || open_client(t, o));
 	if (!t->id && !t->logged && cmd->run != cmd_status)
 		return be_open_client(t, o);
-	complain("--id, --logged and status are for registered clients, not for --open");
+	report_error("--id, --logged and status are for registered clients, not for --open");
 	return false;
 }
 
@@ -284,12 +284,12 @@ static int run(int argc, char **argv)
 	argv += optind;
 	cmd = find_command(name, argc);
 	if (cmd && tool.logged && cmd->run != cmd_put) {
-		complain("--logged goes with put only");
+		report_error("--logged goes with put only");
 		return EXIT_USAGE;
 	}
 	if (cmd && tool.backup && cmd->run != cmd_dump && cmd->run != cmd_load &&
 	    cmd->run != cmd_verify) {
-		complain("--backup goes with dump, load and verify only");
+		report_error("--backup goes with dump, load and verify only");
 		return EXIT_USAGE;
 	}
 	ret = EXIT_USAGE;
@@ -306,7 +306,7 @@ int main(int argc, char **argv)
 {
 	int ret;
 
-	speaker = "pbft-kv";
+	member_client = "pbft-kv";
 	pbft_keep_secrets();
 	pbft_output_begin();
 	signal(SIGPIPE, SIG_IGN);

@@ -20,10 +20,10 @@ static bool service_answer(u8 status, const void *data, u32 len,
 	    *code < PBFT_KV_INVALID)
 		return true;
 	if (status == PBFT_REFUSED) {
-		complain("%s", pbft_kv_refusal(data, len));
+		report_error("%s", pbft_kv_refusal(data, len));
 		return false;
 	}
-	complain("the cluster's answer is not one of the key-value service: does it run another?");
+	report_error("the cluster's answer is not one of the key-value service: does it run another?");
 	return false;
 }
 
@@ -36,9 +36,9 @@ static void item_done(void *arg, int err, u8 status, const void *data, u32 len)
 
 	item->busy = false;
 	if (err && !p->status)
-		complain("operation %llu of %llu: %s", (unsigned long long)item->number,
-			 (unsigned long long)p->total,
-			 p->tool->open ? pbft_open_client_explain(p->tool->open, err) :
+		report_error("operation %llu of %llu: %s", (unsigned long long)item->number,
+			     (unsigned long long)p->total,
+			     p->tool->open ? pbft_open_client_explain(p->tool->open, err) :
 					 pbft_client_explain(p->tool->client, err));
 	if (!err && service_answer(status, data, len, &rest, &code) &&
 	    p->result(p, item, code, &rest))
@@ -98,7 +98,7 @@ static bool submit(struct pipeline *p)
 	if (ret == -EAGAIN) {
 		p->encoded = item;
 	} else if (ret) {
-		complain("%s", pbft_client_strerror(ret));
+		report_error("%s", pbft_client_strerror(ret));
 		p->status = EXIT_CLUSTER;
 	} else {
 		item->busy = true;

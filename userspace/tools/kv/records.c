@@ -27,13 +27,13 @@ enum next records_found(struct records *r, struct record *out, const u8 *key, si
 			const u8 *value, size_t vlen)
 {
 	if (!klen || klen > PBFT_KV_KEY_MAX) {
-		complain("%s: the key of record %llu has %zu bytes: 1 to %d are allowed",
-			 r->in.path, (unsigned long long)r->pass.done + 1, klen, PBFT_KV_KEY_MAX);
+		report_error("%s: the key of record %llu has %zu bytes: 1 to %d are allowed",
+			     r->in.path, (unsigned long long)r->pass.done + 1, klen, PBFT_KV_KEY_MAX);
 		return NEXT_FAILED;
 	}
 	if (vlen > PBFT_KV_VALUE_MAX) {
-		complain("%s: the value of key \"%s\" has %zu bytes: at most %d are allowed",
-			 r->in.path, pbft_escaped(key, klen), vlen, PBFT_KV_VALUE_MAX);
+		report_error("%s: the value of key \"%s\" has %zu bytes: at most %d are allowed",
+			     r->in.path, pbft_escaped(key, klen), vlen, PBFT_KV_VALUE_MAX);
 		return NEXT_FAILED;
 	}
 	*out = (struct record){ key, value, klen, vlen };
@@ -64,9 +64,9 @@ static enum next parse_line(struct records *r, struct record *out)
 	tab = memchr(line, '\t', min(len, sizeof(line)));
 	if (tab)
 		return records_found(r, out, line, tab - line, tab + 1, line + len - tab - 1);
-	complain("%s: line %llu has no tab between key and value%s", r->in.path,
-		 (unsigned long long)r->pass.line,
-		 memchr(line, 0, min(len, sizeof(line))) ? "; for a dump made with -0 use -0" : "");
+	report_error("%s: line %llu has no tab between key and value%s", r->in.path,
+		     (unsigned long long)r->pass.line,
+		     memchr(line, 0, min(len, sizeof(line))) ? "; for a dump made with -0 use -0" : "");
 	return NEXT_FAILED;
 }
 
@@ -83,9 +83,9 @@ static enum next parse_pair(struct records *r, struct record *out)
 	if (terminated)
 		return records_found(r, out, line, klen, value, vlen);
 	if (input_good(&r->in))
-		complain("%s is truncated: record %llu %s", r->in.path,
-			 (unsigned long long)r->pass.done + 1,
-			 vlen ? "does not end with a NUL" : "has no value");
+		report_error("%s is truncated: record %llu %s", r->in.path,
+			     (unsigned long long)r->pass.done + 1,
+			     vlen ? "does not end with a NUL" : "has no value");
 	return NEXT_FAILED;
 }
 
@@ -114,7 +114,7 @@ enum next records_next(struct records *r, struct record *out)
 
 	if (next == NEXT_END ? r->pass.done == r->count : r->pass.done <= r->count)
 		return next;
-	complain("%s has changed while it was read", r->in.path);
+	report_error("%s has changed while it was read", r->in.path);
 	return NEXT_FAILED;
 }
 
@@ -162,27 +162,27 @@ static void report_doubts(const struct records *r, const struct doubts *d)
 	const char *path = r->in.path;
 
 	if (d->quotes == r->count)
-		complain("%s: all keys and values are taken with their quotation marks", path);
+		report_error("%s: all keys and values are taken with their quotation marks", path);
 	if (d->blank_keys)
-		complain("%s: %llu keys begin or end with a blank, and are taken with it", path,
-			 d->blank_keys);
+		report_error("%s: %llu keys begin or end with a blank, and are taken with it", path,
+			     d->blank_keys);
 	if (d->blank_values == r->count)
-		complain("%s: all values are taken with the blank at their end", path);
+		report_error("%s: all values are taken with the blank at their end", path);
 	else if (d->tabs == r->count && r->count > 1)
-		complain("%s: all lines have more than two columns: the further ones are taken as a part of the value",
-			 path);
+		report_error("%s: all lines have more than two columns: the further ones are taken as a part of the value",
+			     path);
 	if (d->bare == 1 && r->count > 2 && d->first_bare)
-		complain("%s: the first line has no value, like a title, and is taken as a record",
-			 path);
+		report_error("%s: the first line has no value, like a title, and is taken as a record",
+			     path);
 	if (d->nuls)
-		complain("%s: %llu keys have a NUL, and no command line can name them", path,
-			 d->nuls);
+		report_error("%s: %llu keys have a NUL, and no command line can name them", path,
+			     d->nuls);
 	if (d->foreign)
-		complain("%s: %llu records are not UTF-8, and are taken as they are", path,
-			 d->foreign);
+		report_error("%s: %llu records are not UTF-8, and are taken as they are", path,
+			     d->foreign);
 	if (r->pass.unterminated)
-		complain("%s: the last line has no line end: if this is a dump, it is truncated",
-			 path);
+		report_error("%s: the last line has no line end: if this is a dump, it is truncated",
+			     path);
 }
 
 static bool check_all(struct records *r)
@@ -207,7 +207,7 @@ static bool check_all(struct records *r)
 		return false;
 	r->count = r->pass.done;
 	if (!r->count)
-		complain("%s: there is nothing in it", r->in.path);
+		report_error("%s: there is nothing in it", r->in.path);
 	else if (r->parse == parse_line)
 		report_doubts(r, &doubts);
 	return records_rewind(r);
@@ -240,10 +240,10 @@ static bool unify_lines(struct input *in, bool tabs)
 	if (ends == PBFT_LINES_CR && tabs && !all_have_tabs(in))
 		ends = PBFT_LINES_LF;
 	if (ends == PBFT_LINES_MIXED)
-		complain("%s: some lines end with CR LF, others with LF: the CRs are taken for a part of the text",
-			 in->path);
+		report_error("%s: some lines end with CR LF, others with LF: the CRs are taken for a part of the text",
+			     in->path);
 	if (ends == PBFT_LINES_CR)
-		complain("%s: the lines end with CR", in->path);
+		report_error("%s: the lines end with CR", in->path);
 	return input_rewind(in) &&
 	       (ends == PBFT_LINES_LF || ends == PBFT_LINES_MIXED || input_unify_lines(in, ends));
 }
@@ -301,8 +301,8 @@ bool records_may_append(const char *path, bool nul, bool *cut)
 	       (nul || (input_head(&in, head, sizeof(head)) >= 0 && input_line_ends(&in, &ends)));
 	*cut = good && !fseeko(in.file, -1, SEEK_END) && getc(in.file) != (nul ? '\0' : '\n');
 	if (good && ((head[0] >= 0xfe && (head[0] ^ head[1]) == 1) || ends == PBFT_LINES_CRLF)) {
-		complain("%s: this list is UTF-16, or its lines end with CR LF: begin a new one",
-			 path);
+		report_error("%s: this list is UTF-16, or its lines end with CR LF: begin a new one",
+			     path);
 		good = false;
 	}
 	input_close(&in);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Reads records from a file, one at a time. */
-#ifndef PBFT_KV_RECORDS_H
-#define PBFT_KV_RECORDS_H
+#ifndef PBFT_TOOLS_KV_RECORDS_H
+#define PBFT_TOOLS_KV_RECORDS_H
 
 #include <pbft/kv.h>
 
@@ -66,4 +66,4 @@ enum next records_found(struct records *r, struct record *out, const u8 *key, si
 enum next records_parse_json(struct records *r, struct record *out);
 enum next records_parse_dpkg(struct records *r, struct record *out);
 
-#endif /* PBFT_KV_RECORDS_H */
+#endif /* PBFT_TOOLS_KV_RECORDS_H */

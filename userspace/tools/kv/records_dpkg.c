@@ -69,9 +69,9 @@ enum next records_parse_dpkg(struct records *r, struct record *out)
 	if (!len)
 		return NEXT_END;
 	if (!package || !arch) {
-		complain("%s: record %llu has no %s field", r->in.path,
-			 (unsigned long long)r->pass.done + 1,
-			 package ? "Architecture" : "Package");
+		report_error("%s: record %llu has no %s field", r->in.path,
+			     (unsigned long long)r->pass.done + 1,
+			     package ? "Architecture" : "Package");
 		return NEXT_FAILED;
 	}
 	memcpy(mempcpy(mempcpy(key, package, plen), ":", 1), arch, alen);

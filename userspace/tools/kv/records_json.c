@@ -7,7 +7,7 @@
 
 static enum next malformed(const struct records *r, const char *why)
 {
-	complain("%s: line %llu %s", r->in.path, (unsigned long long)r->pass.line, why);
+	report_error("%s: line %llu %s", r->in.path, (unsigned long long)r->pass.line, why);
 	return NEXT_FAILED;
 }
 
@@ -90,8 +90,8 @@ static enum next take_trailer(struct records *r, struct json_object *o)
 		return malformed(r, "ends a backup whose first line is missing");
 	r->pass.in_backup = false;
 	if (records != r->pass.sum.records) {
-		complain("%s is damaged: it has %llu records, and the backup had %llu", r->in.path,
-			 (unsigned long long)r->pass.sum.records, (unsigned long long)records);
+		report_error("%s is damaged: it has %llu records, and the backup had %llu", r->in.path,
+			     (unsigned long long)r->pass.sum.records, (unsigned long long)records);
 		return NEXT_FAILED;
 	}
 	hex_text(hex, r->pass.sum.sha256, sizeof(r->pass.sum.sha256));
@@ -145,7 +145,7 @@ enum next records_parse_json(struct records *r, struct record *out)
 	if (next != NEXT_END || (!r->pass.in_backup && (r->pass.had_backup || !r->only_backup)))
 		return next;
 	if (input_good(&r->in))
-		complain("%s is truncated, or its dump failed: there is no checksum after %llu records",
-			 r->in.path, (unsigned long long)r->pass.sum.records);
+		report_error("%s is truncated, or its dump failed: there is no checksum after %llu records",
+			     r->in.path, (unsigned long long)r->pass.sum.records);
 	return NEXT_FAILED;
 }

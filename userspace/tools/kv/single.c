@@ -15,14 +15,14 @@ static u8 op[PBFT_OP_MAX];
 static bool encoded(const struct tool *t, int len)
 {
 	if (t->open && len > PBFT_OPEN_OP_MAX) {
-		complain("%s", pbft_open_client_explain(t->open, -EMSGSIZE));
+		report_error("%s", pbft_open_client_explain(t->open, -EMSGSIZE));
 		return false;
 	}
 	if (len == -EINVAL)
-		complain("a key has 1 to %d bytes, a value at most %d",
-			 PBFT_KV_KEY_MAX, PBFT_KV_VALUE_MAX);
+		report_error("a key has 1 to %d bytes, a value at most %d",
+			     PBFT_KV_KEY_MAX, PBFT_KV_VALUE_MAX);
 	else if (len < 0)
-		complain("old and new value together are too large");
+		report_error("old and new value together are too large");
 	return len >= 0;
 }
 
@@ -47,12 +47,12 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 		return true;
 	}
 	if (pbft_kv_read_u8(&a->rest, &a->code) || a->code > PBFT_KV_INVALID) {
-		complain("the cluster's answer is not one of the key-value service: does it run another?");
+		report_error("the cluster's answer is not one of the key-value service: does it run another?");
 		return false;
 	}
 	if (status == PBFT_DONE && a->code != PBFT_KV_INVALID)
 		return true;
-	complain("%s", pbft_kv_refusal(a->data, result_len));
+	report_error("%s", pbft_kv_refusal(a->data, result_len));
 	return false;
 }
 
@@ -65,7 +65,7 @@ static bool take_string(struct answer *a, const u8 **s, u32 *len)
 {
 	if (!pbft_kv_read_string(&a->rest, s, len))
 		return true;
-	complain("the key-value service's answer ends early");
+	report_error("the key-value service's answer ends early");
 	return false;
 }
 
@@ -80,7 +80,7 @@ static int ask_code(struct tool *t, int len, const char *no)
 	if (ask(t, len, &a)) {
 		ret = a.code == PBFT_KV_OK ? EXIT_DONE : EXIT_NO;
 		if (ret == EXIT_NO)
-			complain("%s", no);
+			report_error("%s", no);
 	}
 	free(a.data);
 	return ret;
@@ -124,7 +124,7 @@ int cmd_get(struct tool *t, int argc, char **argv)
 		return EXIT_USAGE;
 	if (ask_by(pbft_client_call_read, t, len, &a)) {
 		if (a.code != PBFT_KV_OK) {
-			complain("no such key");
+			report_error("no such key");
 			ret = EXIT_NO;
 		} else if (take_string(&a, &value, &vlen)) {
 			print_value(t, "value", value, vlen);
@@ -142,16 +142,16 @@ static int report_conflict(struct answer *a)
 	u8 have;
 
 	if (pbft_kv_read_u8(&a->rest, &have)) {
-		complain("the key-value service's answer ends early");
+		report_error("the key-value service's answer ends early");
 		return EXIT_CLUSTER;
 	}
 	if (!have) {
-		complain("conflict: there is no such key");
+		report_error("conflict: there is no such key");
 		return EXIT_NO;
 	}
 	if (!take_string(a, &value, &vlen))
 		return EXIT_CLUSTER;
-	complain("conflict: the value is \"%s\"", pbft_escaped(value, vlen));
+	report_error("conflict: the value is \"%s\"", pbft_escaped(value, vlen));
 	return EXIT_NO;
 }
 
@@ -182,7 +182,7 @@ struct page {
 static bool parse_page(struct answer *a, struct page *page)
 {
 	if (pbft_kv_read_u8(&a->rest, &page->more) || (page->more && pbft_kv_read_end(&a->rest))) {
-		complain("the key-value service's answer ends early");
+		report_error("the key-value service's answer ends early");
 		return false;
 	}
 	for (page->count = 0; !pbft_kv_read_end(&a->rest); page->count++) {
@@ -191,7 +191,7 @@ static bool parse_page(struct answer *a, struct page *page)
 		if (!take_string(a, &r.key, &r.klen) || !take_string(a, &r.value, &r.vlen))
 			return false;
 		if (r.klen > PBFT_KV_KEY_MAX || page->count == PAGE_RECORDS) {
-			complain("the key-value service gave too long a key, or too many");
+			report_error("the key-value service gave too long a key, or too many");
 			return false;
 		}
 		page->records[page->count] = r;

@@ -15,7 +15,7 @@ int cmd_status(struct tool *t, int argc, char **argv)
 
 	waited(shown);
 	if (ret) {
-		complain("client %u: %s", t->id, pbft_client_strerror(ret));
+		report_error("client %u: %s", t->id, pbft_client_strerror(ret));
 		return EXIT_USAGE;
 	}
 	print_health(&health);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* pbft-kv: what its files share. */
-#ifndef PBFT_KV_TOOL_H
-#define PBFT_KV_TOOL_H
+#ifndef PBFT_TOOLS_KV_TOOL_H
+#define PBFT_TOOLS_KV_TOOL_H
 
 #include <errno.h>
 #include <linux/kernel.h>
@@ -128,4 +128,4 @@ int cmd_verify_dpkg(struct tool *t, int argc, char **argv);
 int cmd_call(struct tool *t, int argc, char **argv);
 int cmd_status(struct tool *t, int argc, char **argv);
 
-#endif /* PBFT_KV_TOOL_H */
+#endif /* PBFT_TOOLS_KV_TOOL_H */

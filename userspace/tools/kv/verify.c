@@ -85,8 +85,8 @@ static bool count_candidates(struct verify *v)
 		return false;
 	/* The list may be of several files; but one that has nothing of this file proves nothing. */
 	if (v->unknown)
-		complain("%s: %llu of its keys are in no record of this file, and are not verified",
-			 list, (unsigned long long)v->unknown);
+		report_error("%s: %llu of its keys are in no record of this file, and are not verified",
+			     list, (unsigned long long)v->unknown);
 	return v->candidates || !v->unknown;
 }
 
@@ -110,7 +110,7 @@ static bool next_candidate(struct verify *v, struct record *r)
 			return true;
 	}
 	if (next != NEXT_FAILED)
-		complain("%s has changed while it was read", v->records.in.path);
+		report_error("%s has changed while it was read", v->records.in.path);
 	return false;
 }
 
@@ -134,10 +134,10 @@ static void judge(struct verify *v, const struct pending *item, bool found, bool
 	v->wrong += found;
 	v->missing += !found;
 	if (v->missing + v->wrong <= REPORT_MAX)
-		complain("%s: %s", found ? "differs" : "missing",
-			 pbft_escaped(item->key, item->klen));
+		report_error("%s: %s", found ? "differs" : "missing",
+			     pbft_escaped(item->key, item->klen));
 	else if (v->missing + v->wrong == REPORT_MAX + 1)
-		complain("and more, not shown");
+		report_error("and more, not shown");
 }
 
 static bool verify_result(struct pipeline *p, const struct pending *item, u8 code,
@@ -151,7 +151,7 @@ static bool verify_result(struct pipeline *p, const struct pending *item, u8 cod
 	u32 vlen;
 
 	if (found && pbft_kv_read_string(rest, &value, &vlen)) {
-		complain("the key-value service's answer ends early");
+		report_error("the key-value service's answer ends early");
 		return false;
 	}
 	matched = found && vlen == item->vlen && !memcmp(value, item->value, vlen);

@@ -19,7 +19,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (!rc) {
 		if (wants_json)
 			print_json(cluster_json(&in->cluster));
-		else if (pbft_cluster_has_speakers(&in->cluster))
+		else if (pbft_cluster_has_member_clients(&in->cluster))
 			rc = failed(cmd, "%s has administrators: its file is members/cluster.conf in its database", name);
 		else
 			pbft_cluster_print(stdout, &in->cluster);

@@ -110,7 +110,7 @@ static int sync_to(const struct command *cmd, const char *name,
 		.service = in->service,
 		.null_reply = in->null_reply,
 	};
-	if (c->n_admins || pbft_cluster_has_speakers(&in->cluster)) {
+	if (c->n_admins || pbft_cluster_has_member_clients(&in->cluster)) {
 		rc = failed(cmd, "%s: " PBFT_LIVE_TEXT, name);
 	} else if (pbft_cluster_still_hides(&in->cluster, c, in->st.self, err, sizeof(err))) {
 		rc = failed(cmd, "%s: %s", name, err);

@@ -47,7 +47,7 @@ PBFT_SERVICE_OPTIONS_HELP
 
 static int fail(const char *why)
 {
-	complain("%s", why);
+	report_error("%s", why);
 	return FAILED;
 }
 
@@ -95,7 +95,7 @@ static int load_state(struct check *c, const char *path)
 			return fail(c->second.err);
 	}
 	if (c->file.at < c->file.len)
-		complain("%s ends with a part of a batch, which is left out", path);
+		report_error("%s ends with a part of a batch, which is left out", path);
 	c->file.at = 0;
 	if (c->batches)
 		return SAME;
@@ -229,7 +229,7 @@ static int check(struct check *c, const char *path)
 
 static int bad_usage(const char *what, const char *value)
 {
-	complain("%s%s%s; try pbft-service-check --help", what, value ? ": " : "", value ?: "");
+	report_error("%s%s%s; try pbft-service-check --help", what, value ? ": " : "", value ?: "");
 	return FAILED;
 }
 
@@ -277,7 +277,7 @@ int main(int argc, char **argv)
 	int rc;
 	u32 i;
 
-	speaker = "pbft-service-check";
+	member_client = "pbft-service-check";
 	pbft_output_begin();
 	signal(SIGPIPE, SIG_IGN);
 	c.first.opts = PBFT_RUN_DEFAULTS;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* pbft-service-check: operations executed twice, and what came of each. */
-#ifndef PBFT_SERVICE_CHECK_H
-#define PBFT_SERVICE_CHECK_H
+#ifndef PBFT_TOOLS_SERVICE_CHECK_H
+#define PBFT_TOOLS_SERVICE_CHECK_H
 
 #include "services/exec/exec.h"
 #include "services/exec/record.h"
@@ -65,4 +65,4 @@ bool tell_difference(const char *what, const struct outcome *a, const struct out
 /* At most @max bytes of it, which are 60 or less, in quotes, from @from on. */
 const char *quoted(const void *data, size_t len, size_t from, size_t max);
 
-#endif /* PBFT_SERVICE_CHECK_H */
+#endif /* PBFT_TOOLS_SERVICE_CHECK_H */

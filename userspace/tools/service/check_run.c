@@ -131,7 +131,7 @@ static void *room(size_t size)
 	void *p = malloc(size + 1);
 
 	if (!p) {
-		complain("out of memory");
+		report_error("out of memory");
 		exit(2);
 	}
 	return p;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The protocol of Documentation/services.rst, as a service sees it. */
-#ifndef PBFT_SERVICE_FRAMES_H
-#define PBFT_SERVICE_FRAMES_H
+#ifndef PBFT_TOOLS_SERVICE_FRAMES_H
+#define PBFT_TOOLS_SERVICE_FRAMES_H
 
 #include <stdbool.h>
 #include <pbft/service.h>
@@ -35,4 +35,4 @@ static inline uint64_t get_le64(const uint8_t *p)
 	return get_le32(p) | (uint64_t)get_le32(p + 4) << 32;
 }
 
-#endif /* PBFT_SERVICE_FRAMES_H */
+#endif /* PBFT_TOOLS_SERVICE_FRAMES_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* pbftctl: what its subcommands share. */
-#ifndef PBFTCTL_H
-#define PBFTCTL_H
+#ifndef PBFT_TOOLS_PBFTCTL_COMMON_PBFTCTL_H
+#define PBFT_TOOLS_PBFTCTL_COMMON_PBFTCTL_H
 
 #include "lib/config/cluster.h"
 #include "lib/crypto/crypto.h"
@@ -150,4 +150,4 @@ void find_why(const char *name, const struct pbft_nl_status *st, bool ask, struc
 void print_why(FILE *f, const char *before, const struct pbft_nl_status *st,
 	       const struct pbft_why *why);
 
-#endif /* PBFTCTL_H */
+#endif /* PBFT_TOOLS_PBFTCTL_COMMON_PBFTCTL_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* pbftctl: a look at all replicas through one of them, over some rounds of questions. */
-#ifndef PBFTCTL_VISIT_H
-#define PBFTCTL_VISIT_H
+#ifndef PBFT_TOOLS_PBFTCTL_COMMON_PROBE_H
+#define PBFT_TOOLS_PBFTCTL_COMMON_PROBE_H
 
 #include "pbftctl.h"
 
@@ -31,4 +31,4 @@ int visit_round(struct visit *v);
 int visit_for(struct visit *v, u64 ns, bool until_all);
 void visit_end(struct visit *v);
 
-#endif /* PBFTCTL_VISIT_H */
+#endif /* PBFT_TOOLS_PBFTCTL_COMMON_PROBE_H */

@@ -16,7 +16,7 @@ void speak_for(const struct command *cmd)
 	static char who[32];
 
 	snprintf(who, sizeof(who), "pbftctl%s%s", cmd ? " " : "", cmd ? cmd->name : "");
-	speaker = who;
+	member_client = who;
 }
 
 int failed(const struct command *cmd, const char *fmt, ...)
@@ -25,7 +25,7 @@ int failed(const struct command *cmd, const char *fmt, ...)
 
 	va_start(ap, fmt);
 	speak_for(cmd);
-	print_error(speaker, fmt, ap);
+	print_error(member_client, fmt, ap);
 	va_end(ap);
 	return EXIT_FAILED;
 }
@@ -36,7 +36,7 @@ int misused(const struct command *cmd, const char *fmt, ...)
 
 	va_start(ap, fmt);
 	speak_for(cmd);
-	print_error(speaker, fmt, ap);
+	print_error(member_client, fmt, ap);
 	va_end(ap);
 	if (!wants_json)
 		fprintf(stderr, "usage: pbftctl %s %s\n", cmd->name, cmd->args);

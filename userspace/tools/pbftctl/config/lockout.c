@@ -78,7 +78,7 @@ static bool keeps_a_client(const struct pbft_cluster *before, const struct pbft_
 	for (u32 i = 0; i < after->n_clients; i++) {
 		const struct pbft_node *c = &after->clients[i];
 
-		if (!c->removed && !c->relay && c->id < PBFT_SPEAKERS &&
+		if (!c->removed && !c->relay && c->id < PBFT_MEMBER_IDS &&
 		    pbft_cluster_client(before, c->id))
 			return true;
 	}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* pbftctl doctor: from a visit to findings. Documentation/monitoring.rst lists them. */
-#ifndef PBFTCTL_DOCTOR_H
-#define PBFTCTL_DOCTOR_H
+#ifndef PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
+#define PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
 
 #include "tools/pbftctl/common/probe.h"
 
@@ -31,4 +31,4 @@ void doctor_paths(struct doctor *d);		/* who hears whom */
 void doctor_settings(struct doctor *d);		/* what should be alike: files, clocks */
 void doctor_replicas(struct doctor *d);		/* each by itself: daemon, disk, votes */
 
-#endif /* PBFTCTL_DOCTOR_H */
+#endif /* PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H */

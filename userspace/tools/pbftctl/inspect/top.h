@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* pbftctl top: what has happened in one interval. top.c measures it, top_print.c shows it. */
-#ifndef PBFTCTL_TOP_H
-#define PBFTCTL_TOP_H
+#ifndef PBFT_TOOLS_PBFTCTL_INSPECT_TOP_H
+#define PBFT_TOOLS_PBFTCTL_INSPECT_TOP_H
 
 #include "tools/pbftctl/common/probe.h"
 
@@ -32,4 +32,4 @@ struct top_frame {
 void top_print(const struct top_frame *f, u32 rows);
 void top_print_json(const struct top_frame *f);
 
-#endif /* PBFTCTL_TOP_H */
+#endif /* PBFT_TOOLS_PBFTCTL_INSPECT_TOP_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* A trace buffer of our own for the module's tracepoints. Other tracers notice nothing of it. */
-#ifndef PBFTCTL_TRACEFS_H
-#define PBFTCTL_TRACEFS_H
+#ifndef PBFT_TOOLS_PBFTCTL_INSPECT_TRACEFS_H
+#define PBFT_TOOLS_PBFTCTL_INSPECT_TRACEFS_H
 
 #include <stddef.h>
 
@@ -24,4 +24,4 @@ int tracefs_start(struct tracefs *t);
 int tracefs_line(struct tracefs *t, char **line);
 void tracefs_close(struct tracefs *t);
 
-#endif /* PBFTCTL_TRACEFS_H */
+#endif /* PBFT_TOOLS_PBFTCTL_INSPECT_TRACEFS_H */
