@@ -116,7 +116,7 @@ def local_options(monitor: Monitor, rng: random.Random, impaired: set[Machine]) 
             machine.programs = PROGRAMS
         monitor.log(f"{machine} restarts with {' '.join(machine.options)}")
         machine.start()
-        monitor.progress(5)
+        monitor.progress(4)
 
 
 def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:

@@ -159,13 +159,13 @@ def run(episode: Episode, monitor: Monitor) -> set[str]:
     for name in episode.faults:
         faults.inject(name)
     if cluster.members.tolerates(faults.impaired):
-        monitor.progress(5)
+        monitor.progress(3)
         if "replace-after" in cluster.plan:
             actions.await_replacement(monitor, faults.unreachable, faults.impaired)
         if episode.action:
             getattr(actions, episode.action.replace("-", "_"))(monitor, rng, faults.impaired)
             faults.exercised.add(episode.action)
-        monitor.progress(10)
+        monitor.progress(6)
     else:
         monitor.sleep(rng.uniform(0.1, 1.5))
     faults.await_injections()

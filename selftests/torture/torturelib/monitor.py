@@ -50,11 +50,7 @@ class Monitor:
         waited = 0.0
         while True:
             began = time.monotonic()
-            done = condition()
-            # A long wait would cost much processor time under the full load.
-            for workload in self.workloads:
-                workload.throttled = not done and waited > 2
-            if done:
+            if condition():
                 return
             if waited > self.patience:
                 raise Failure(f"no recovery: waited {waited:.0f} s for {what}")
@@ -63,8 +59,10 @@ class Monitor:
 
     def progress(self, operations: int) -> None:
         """Wait until each client has received this many more answers."""
-        for workload, goal in [(w, w.answered + operations) for w in self.workloads]:
-            self.wait(f"answers to {workload.name}", lambda: workload.answered >= goal)
+        for workload in self.workloads:
+            workload.goal = workload.answered + operations
+        for workload in self.workloads:
+            self.wait(f"answers to {workload.name}", lambda: workload.answered >= workload.goal)
 
     def ask(self, *arguments: str) -> tuple[bool, str]:
         """Run pbftctl as a client. Return whether it succeeded, and its output or its error."""

@@ -12,7 +12,7 @@ from .cluster import ADMIN_CLIENT
 from .common import Failure
 from .plan import Plan
 
-PAUSE = 0.06            # seconds between operations, on average
+PAUSE = 0.05            # seconds between operations, on average
 _tokens = itertools.count()
 
 
@@ -29,7 +29,7 @@ class Workload(threading.Thread):
         self.may_be_full = "full-store" in plan
         self.answered = 0
         self.refused = 0
-        self.throttled = False
+        self.goal = 0
         self.interval = PAUSE
         self.last_error = ""
         self.failure: Optional[Exception] = None
@@ -44,7 +44,8 @@ class Workload(threading.Thread):
         raise NotImplementedError
 
     def pause(self) -> float:
-        return self.rng.uniform(0, 2 * self.interval) * (4 if self.throttled else 1)
+        """A client that has reached its goal slows down, so that a long wait stays cheap."""
+        return self.rng.uniform(0, 2 * self.interval) * (1 if self.answered < self.goal else 4)
 
     def read(self, key: str) -> Optional[bytes]:
         """Read a key, however long that takes."""
