@@ -50,7 +50,7 @@ no_instance() { [ -z "$(in_ns "$1" pbftctl show)" ]; }
 need_module
 KINDS='k k k k k u k k k k k'
 make_net 11
-make_conf 4 CheckpointInterval=8 Window=32 Timeout=2s StatusInterval=300ms
+make_conf 4 CheckpointInterval=8 Window=32 Timeout=2s StatusInterval=300ms Heartbeat=3s
 pbftctl genkey "$T/admin" >/dev/null
 pbftctl found -c "$CONF" --admin "$T/admin" "$KEYS"/replica-?.key >"$T/founded" || bail "no founding"
 mv "$T/founded" "$CONF"

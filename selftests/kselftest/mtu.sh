@@ -49,15 +49,14 @@ oversized()
 	check "oversized: links" set_mtu 9000
 	make_conf 4 Mtu=1400
 	start_cluster n n n n
-	head -c 2000 /dev/zero >"$T/datagram"
-	in_ns c bash -c "cat $T/datagram >/dev/udp/$(address 0)/$PORT"
-	wait_until is_dropped
-	check_is "a datagram above Mtu is dropped for its length" "$(field 0 drop_length)" 1
+	check "a datagram above Mtu is dropped" wait_until is_dropped
+	check_is "for its length, before its header is read" "$(field 0 drop_magic)" 0
 	cleanup
 }
 
 is_dropped()
 {
+	in_ns c bash -c "dd if=/dev/zero bs=2000 count=1 >/dev/udp/$(address 0)/$PORT"
 	[ "$(fields 0 drop_length drop_magic)" != "0 0" ]
 }
 
