@@ -31,9 +31,12 @@ static void change_view(u64 view, const struct peers_batch *b, bool confirmed)
 	peers_batch(&p, PBFT_BATCH, 1, 0, b, true);
 }
 
+/* A primary that has entered its view has chosen the batch, and can choose no other. */
 static bool voted(void)
 {
-	return p.sent[PBFT_PREPARE] || p.sent[PBFT_NEW_VIEW];
+	struct pbft_status st = peers_status(&p);
+
+	return st.primary == p.cfg.self ? !st.pending : p.sent[PBFT_PREPARE];
 }
 
 static bool votes_for(u64 view, u64 time, bool confirmed)
