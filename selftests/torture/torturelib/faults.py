@@ -92,8 +92,8 @@ class Faults:
     def pause(self) -> None:
         victim = self._victim("paused")
         self.unreachable.add(victim)
-        victim.send_signal(signal.SIGSTOP)
-        self._undo.append(lambda: victim.send_signal(signal.SIGCONT))
+        victim.pause(True)
+        self._undo.append(lambda: victim.pause(False))
 
     def partition(self) -> None:
         shape = self.rng.choice(("isolated", "isolated", "inbound", "outbound", "one link", "pair"))

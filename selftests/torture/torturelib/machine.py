@@ -32,6 +32,7 @@ class Machine:
         self.in_kernel = False
         self.options: list[str] = []
         self.byzantine = False      # it has been Byzantine, so its digests are not checked
+        self.paused = False
         self._rng = rng
         self._process: Optional[subprocess.Popen[bytes]] = None
         self._started = 0.0
@@ -67,6 +68,10 @@ class Machine:
     def send_signal(self, number: signal.Signals) -> None:
         if self._process:
             self._process.send_signal(number)
+
+    def pause(self, paused: bool) -> None:
+        self.paused = paused
+        self.send_signal(signal.SIGSTOP if paused else signal.SIGCONT)
 
     def terminate(self) -> None:
         self._terminating = True

@@ -4,7 +4,6 @@ import json
 import subprocess
 import time
 from collections.abc import Callable
-from typing import Any
 
 from .checkers import Digests, check_agreed_time
 from .cluster import ADMIN_CLIENT, CLOCK_SKEW, CONF, Cluster, Members
@@ -21,6 +20,7 @@ class Monitor:
         self.workloads = workloads
         self.digests = Digests()
         self.patience = patience
+        self._checks = 0
 
     def log(self, text: str) -> None:
         with open("events.log", "a", encoding="utf-8") as file:
@@ -33,6 +33,9 @@ class Monitor:
                 self.digests.add(machines[host].name, epoch, seq, digest, state)
         for machine in self.cluster.machines:
             machine.supervise()
+        self._checks += 1
+        if self._checks % 20 == 0:
+            self._restart_failed_journals()
         for workload in self.workloads:
             if workload.failure:
                 raise Failure(f"{workload.name}: {workload.failure}") from workload.failure
@@ -101,8 +104,8 @@ class Monitor:
     def _has_recovered(self, machine: Machine, epoch: int, since: int) -> bool:
         status = machine.status()
         self.check()
-        if status.get("state") == "stopped":
-            self._restart_stopped(machine, status)
+        if status.get("state") == "stopped" and not status["journal"]["failed"]:
+            raise Failure(f"the replica on {machine} has stopped: {status.get('reason')}")
         if status.get("state") != "up" or status["config"]["epoch"] != epoch:
             return False
         if (status["mute"] or status["asking"] or status["fetching"] or status["h"] <= since
@@ -112,10 +115,12 @@ class Monitor:
         check_agreed_time(status["time"], CLOCK_SKEW)
         return True
 
-    def _restart_stopped(self, machine: Machine, status: dict[str, Any]) -> None:
-        """A replica whose journal cannot be written waits for its operator to restart it."""
-        if not (status["journal"]["failed"] and machine.has_received_error()):
-            raise Failure(f"the replica on {machine} has stopped: {status.get('reason')}")
-        self.log(f"{machine} is restarted, because its journal has failed")
-        machine.kill()
-        machine.start()
+    def _restart_failed_journals(self) -> None:
+        """A replica whose journal has failed waits for its operator, who repairs the disk first."""
+        for machine in self.cluster.machines:
+            repaired = machine.injector.disk_errno and not machine.injector.disk_rate
+            if (repaired and machine.running and not machine.paused and machine.has_received_error()
+                    and machine.status().get("journal", {}).get("failed")):
+                self.log(f"{machine} is restarted, because its journal has failed")
+                machine.kill()
+                machine.start()
