@@ -106,6 +106,8 @@ int main(void)
 
 	ours.service = &service;
 	theirs.service = &service;
+	pbft_trace_start(&trace, 0, 50);
+	ok(!asked[1], "a state differs before the daemon is bound: nobody is asked");
 	pbft_trace_bind(&trace, &ours, &backend);
 	pbft_trace_bind(&peer, &theirs, &other);
 	pbft_trace_start(&trace, 0, 50);

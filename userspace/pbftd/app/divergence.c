@@ -51,7 +51,8 @@ void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
 	const struct pbft_traced *e;
 	u32 i;
 
-	if (t->until == seq)
+	/* The replica may ask for a state while it binds, before pbft_trace_bind() has run. */
+	if (!t->st || t->until == seq)
 		return;
 	e = pbft_traced_from(t->st, t->installed + 1, 0, 0);
 	if (!e)
