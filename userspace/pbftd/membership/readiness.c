@@ -154,6 +154,17 @@ static void take_requirements(struct pbft_readiness *r, const struct pbft_cert *
 	}
 }
 
+/* Up to f voters may have a wrong clock, also in the crash model, and must remain replaceable. */
+static bool clock_is_off(const struct pbft_readiness *r, const struct pbft_voters *v, u64 skew)
+{
+	u64 differ = 0;
+
+	for_each_replica(id, r->answered)
+		if (r->clock_error[id] > skew + CLOCK_AGE)
+			differ |= BIT_ULL(id);
+	return skew && pbft_has_survivor(v, differ);
+}
+
 /* Daemons of earlier releases publish nothing, and the machine is then taken on trust. */
 static int check_requirements(const struct pbft_readiness *r, struct pbft_node_config *p,
 			      const struct pbft_store *st, const struct pbft_cluster *next)
@@ -173,7 +184,7 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 		return not_ready(p, "the state has %llu MB, and the disk of %.200s has %llu MB free",
 				 (unsigned long long)bytes >> 20, st->opts.dir,
 				 (unsigned long long)fs.f_bavail * fs.f_frsize >> 20);
-	if (next->cfg.clock_skew && clock_error > next->cfg.clock_skew + CLOCK_AGE)
+	if (clock_is_off(r, v, next->cfg.clock_skew))
 		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew",
 				 (unsigned long long)(clock_error / NSEC_PER_SEC));
 	return 0;
