@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A database without its replica: where it stands, and its records. */
+/* Prints the log position or the records of a database, without running a replica. */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -99,7 +99,7 @@ static int print_redis_record(struct pbft_store *st, struct dump *dump, const MD
 	return 0;
 }
 
-/* What the output cannot hold is reported and left out, because the rest is worth having. */
+/* Records that the output format cannot represent are reported and skipped, to save the rest. */
 static int print_records(struct pbft_store *st, struct dump *dump)
 {
 	int err = pbft_store_begin(st) ?: pbft_store_check_whole(st), rc;

@@ -2,7 +2,7 @@
 /*
  * pbftd: the daemon that owns the application's state.
  *
- * This file goes round between its parts until it is told to stop.
+ * This file has the event loop, which runs until the daemon is told to stop.
  */
 #include <errno.h>
 #include <poll.h>
@@ -24,11 +24,11 @@
 #define STATUS_INTERVAL	(250 * NSEC_PER_MSEC)
 #define BIND_INTERVAL	(200 * NSEC_PER_MSEC)	/* between two attempts */
 #define SIGNAL_INTERVAL	(10 * NSEC_PER_MSEC)
-#define BUSY		16	/* datagrams in one turn: look again at once */
-#define FAILURE_TIMEOUTS 30	/* for the others to come to the batch at which the service fails */
-#define STATUS_MIN	(50 * NSEC_PER_MSEC)	/* between two that events cause */
+#define BUSY		16	/* after this many datagrams, poll again without sleeping */
+#define FAILURE_TIMEOUTS 30	/* Timeouts to wait for the peers to reach the failing batch */
+#define STATUS_MIN	(50 * NSEC_PER_MSEC)	/* between event-driven status updates */
 
-/* ---- the surroundings ------------------------------------------------------------- */
+/* ---- signals ---------------------------------------------------------------------- */
 
 static int signal_fd(const int *signals, u32 count)
 {
@@ -41,13 +41,13 @@ static int signal_fd(const int *signals, u32 count)
 	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* No signal that may be caught ends us without a word, and in mid-work. */
+/* Handle or ignore these signals, so that none kills the daemon silently in mid-operation. */
 static int open_signals(struct daemon *d)
 {
 	static const int ends[] = { SIGTERM, SIGINT, SIGQUIT, SIGXCPU, SIGPWR }, hangup = SIGHUP;
 	static const int nothing[] = {
 		SIGPIPE, SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGSTKFLT,
-		SIGXFSZ,	/* the write fails, and says why */
+		SIGXFSZ,	/* the write then fails with an error that is logged */
 	};
 	u32 i;
 	int sig;
@@ -90,7 +90,7 @@ static void say_stopped(const struct daemon *d)
 		pbft_log(LOG_NOTICE, "stopped by a signal: %s", strsignal(info.ssi_signo));
 }
 
-/* ---- the life of the daemon ----------------------------------------------------- */
+/* ---- the event loop ------------------------------------------------------------- */
 
 static void keep_status(struct daemon *d, u64 now)
 {
@@ -103,14 +103,14 @@ static void keep_status(struct daemon *d, u64 now)
 	d->status_at = now;
 	d->backend->changed = false;
 	rc = pbft_status_write(d->o.status, d->backend, d->app);
-	/* a disk that is full is not to be filled with this */
+	/* Log each error only once, so that the log does not fill a disk that is nearly full. */
 	if (rc && rc != d->status_rc)
 		pbft_log(LOG_WARNING, "%s: cannot write the status: %s",
 			 d->o.status, strerror(-rc));
 	d->status_rc = rc;
 }
 
-/* It also shows that this daemon is not stuck. */
+/* The report also serves as a heartbeat, which shows that this daemon is not stuck. */
 static void tell_usage(struct daemon *d, u64 now)
 {
 	struct pbft_nl_usage usage = { 0 };
@@ -122,7 +122,7 @@ static void tell_usage(struct daemon *d, u64 now)
 	if (d->store && !statvfs(d->o.db, &fs)) {
 		usage.state_bytes = d->store->used;
 		usage.state_limit = d->store->limit;
-		/* a file system without a size has no limit of its own */
+		/* A file system that reports no size imposes no limit. */
 		usage.disk_free = fs.f_blocks ? (u64)fs.f_bavail * fs.f_frsize : usage.state_limit;
 	}
 	d->backend->ops->usage(d->backend, d->store ? d->store->head.seq : 0, &usage);
@@ -177,7 +177,7 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 	return p[END].revents || (p[CONTROL].revents && pbft_control_poll(d->control));
 }
 
-/* Work follows work, as a rule. All else can wait a little, if nothing is due for @ns. */
+/* More work usually follows, so wait on the backend alone if no timer is due within @ns. */
 static bool doze(struct daemon *d, u64 ns)
 {
 	return ns >= SIGNAL_INTERVAL && d->backend->ops->doze &&
@@ -189,7 +189,7 @@ static bool votes(const struct daemon *d)
 	return !d->backend->ops->votes || d->backend->ops->votes(d->backend);
 }
 
-/* Who says that it is ready votes. A service manager is content with less. */
+/* The log reports "ready" only once the replica votes. The service manager is notified earlier. */
 static void say_ready(struct daemon *d)
 {
 	pbft_log(LOG_INFO, "replica %u of cluster 0x%llx: %s at batch %llu%s",
@@ -201,7 +201,7 @@ static void say_ready(struct daemon *d)
 	pbft_notify(d->ready ? "STATUS=Takes part" : "STATUS=Does not vote yet");
 }
 
-/* Bind, for the first time or again. Return 0; 1: told to stop; -errno. */
+/* Bind or rebind the backend. Return 0, 1 if the daemon was told to stop, or -errno. */
 static int bind_backend(struct daemon *d)
 {
 	bool told = false;
@@ -228,7 +228,10 @@ static int bind_backend(struct daemon *d)
 	return 0;
 }
 
-/* These three return 0: told to stop; PBFT_RESTART_REPLICA; or -errno with d->err. */
+/*
+ * go_round(), stand_by() and outlast_failure() return 0 if the daemon was told to stop,
+ * PBFT_RESTART_REPLICA, or -errno with d->err.
+ */
 static int go_round(struct daemon *d)
 {
 	u64 now, busy_until = 0, waited = 0, t;
@@ -253,8 +256,8 @@ static int go_round(struct daemon *d)
 			if (n)
 				return min(n, 0);
 			/*
-			 * Tasks may have come with the answer: no descriptor tells of
-			 * them, so poll before sleeping.
+			 * Tasks may have arrived with the reply to BIND. They do not make the
+			 * descriptor readable, so poll before sleeping.
 			 */
 			now = now_ns();
 			busy_until = now + 1;
@@ -277,7 +280,7 @@ static int go_round(struct daemon *d)
 		pbft_watchdog_tick(&d->watchdog, now);
 		if (n > 0)
 			busy_until = now + d->o.user.busy_poll;
-		/* More is waiting, probably: but a signal must not wait for ever. */
+		/* More work is probably pending, but check for signals every SIGNAL_INTERVAL. */
 		if ((n >= BUSY || now < busy_until) && now - waited < SIGNAL_INTERVAL)
 			continue;
 		t = next_deadline(d, now);
@@ -316,9 +319,10 @@ static int stand_by(struct daemon *d)
 }
 
 /*
- * The voters may agree to refuse the operation at which the service fails. The replica goes on
- * meanwhile, because the others may need it to reach that batch. They may hang twice before they
- * report. A replica that is bound by its vote also follows the others into a later epoch.
+ * The voters may agree to refuse the operation at which the service fails. The replica keeps
+ * running meanwhile, because its peers may need it to reach that batch. Their services may hang
+ * twice before they report. A replica that is bound by its vote also follows the others into a
+ * later epoch.
  */
 static int outlast_failure(struct daemon *d)
 {
@@ -415,7 +419,7 @@ int main(int argc, char **argv)
 	pbft_watchdog_begin(&d.watchdog);
 	rc = open_signals(&d) ?: live(&d);
 	if (rc == -EINTR)
-		rc = 0;		/* told to stop before all was open */
+		rc = 0;		/* told to stop during startup */
 	if (rc < 0)
 		pbft_log(LOG_ERR, "%s", d.err);
 	else

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A store, a service and a backend are made of the options. The backend is a new one in each epoch. */
+/* Creates the store, service and backend from the options. Each epoch gets a new backend. */
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -17,7 +17,7 @@ int pbft_config_error(struct daemon *d, int rc)
 	return rc;
 }
 
-/* Locked as long as we run: a second daemon neither overwrites nor removes it. */
+/* The file stays locked while we run, so that a second daemon cannot overwrite or remove it. */
 static int write_pidfile(struct daemon *d)
 {
 	char text[16];
@@ -31,7 +31,7 @@ again:
 	if (rc)
 		close(fd);
 	if (rc == -ESTALE)
-		goto again;	/* a daemon that ended has removed it */
+		goto again;	/* an exiting daemon has removed it */
 	if (rc) {
 		snprintf(d->err, sizeof(d->err), "%s: %s", d->o.pidfile,
 			 rc == -EWOULDBLOCK ? "a daemon that runs has this pidfile" :
@@ -55,7 +55,7 @@ static void remove_pidfile(struct daemon *d)
 
 /* ---- opening ---------------------------------------------------------------------- */
 
-/* Not every file system has sockets: the replica does without one that nobody has asked for. */
+/* Some file systems do not support sockets, so failing to create the default one is not fatal. */
 static int open_control(struct daemon *d)
 {
 	char path[PATH_MAX];
@@ -101,7 +101,7 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 	return rc ?: skip_operations(d);
 }
 
-/* The database comes first: its lock keeps a second daemon from the papers. */
+/* Open the database first, because its lock also protects the node configuration. */
 static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 {
 	const u32 epoch = p->cluster->cfg.epoch;
@@ -117,7 +117,7 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 		d->executed = d->store->head.seq + p->cluster->cfg.k;	/* each checkpoint is durable */
 	if (!rc && p->self)
 		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, &p->self->endpoint));
-	/* what the command line says of the first start */
+	/* These command-line options apply only to the first start. */
 	u->self = -1;
 	u->genesis &= !p->own;
 	if (epoch != p->cluster->cfg.epoch)
@@ -165,8 +165,8 @@ static int open_replica(struct daemon *d)
 }
 
 /*
- * A voter whose address is gone goes on like a standby, because the step move needs its READY. It
- * learns of that change as a client, which needs no particular address.
+ * A voter that cannot listen on its address runs like a standby, because the "move" step of a
+ * change needs its READY. It learns of that change as a client, which needs no particular address.
  */
 static int open_member(struct daemon *d, struct pbft_node_config *p)
 {
@@ -231,7 +231,7 @@ int pbft_daemon_bound(struct daemon *d)
 	return serve_open_clients(d);
 }
 
-/* ---- closing: d->err is empty afterwards, or says what went wrong ------------------ */
+/* ---- closing: afterwards d->err is empty or has the error message ------------------- */
 
 static void stop_failed(struct daemon *d, const char *why)
 {
@@ -254,7 +254,7 @@ static void close_replica(struct daemon *d)
 	pbft_control_unlink(d->control);
 	if (d->app)
 		pbft_app_settle(d->app);
-	/* What was executed since the checkpoint need not be executed again. */
+	/* Commit, so that the batches since the last checkpoint need not be executed again. */
 	if (d->app && d->store && !pbft_app_error(d->app) && pbft_store_commit(d->store))
 		stop_failed(d, d->store->err);
 	if (d->backend && d->backend->ops->down && d->backend->ops->down(d->backend))
@@ -276,7 +276,7 @@ static void close_state(struct daemon *d)
 		return;
 	pbft_service_exec_stop(d->o.store.service);
 	d->o.store.service = NULL;
-	d->o.exec.record = NULL;	/* the file has what led to the failure */
+	d->o.exec.record = NULL;	/* keep the recording of what led to the failure */
 }
 
 void pbft_daemon_rest(struct daemon *d)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The application: executes, commits, answers.
+ * Executes batches, commits them and returns their results to the backend.
  *
- * The first error stops it: from then on nothing is executed or answered, which
- * to the cluster is a replica that has crashed. The log keeps what it missed.
+ * After the first error the application executes and answers nothing, so the cluster sees a crashed
+ * replica. The log retains the batches that it missed.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -17,16 +17,16 @@
 #include "divergence.h"
 #include "checkpoint_delay.h"
 
-/* Commit no later than after so many answers, or bytes of results. */
+/* Commit at the latest when a group has this many answers, or this many bytes of results. */
 #define GROUP_MAX	512
 #define GROUP_BYTES	(8u << 20)
-#define PROGRESS_EVERY	(100 * NSEC_PER_MSEC)	/* ns: as often as anybody would look */
+#define PROGRESS_EVERY	(100 * NSEC_PER_MSEC)	/* ns between two progress reports */
 
-/* To be told to the backend, in this order: a batch's results, or a digest. */
+/* The results of a batch or a checkpoint digest, queued in order for the backend. */
 struct app_answer {
 	u64 seq;
-	u32 count;		/* of results */
-	u64 room;		/* no batch from this one up to there lacks room */
+	u32 count;		/* number of results */
+	u64 room;		/* no batch from this one up to @room can hit the store's limit */
 	bool checkpoint;
 	struct pbft_digest root;
 };
@@ -50,22 +50,22 @@ struct pbft_app {
 	struct pbft_store *st;
 	struct pbft_xfer *xfer;
 	struct app_group groups[2], *open;
-	bool answering;		/* those of the other group are going out */
-	struct app_fetch fetch;	/* to begin when all is answered */
-	u64 progress_at;	/* when we said how far it is */
+	bool answering;		/* the other group's answers are being sent */
+	struct app_fetch fetch;	/* starts once all answers are sent */
+	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce room;
 	struct pbft_share open_share;
 	struct pbft_trace trace;
 	struct pbft_wait wait;
 	struct pbft_generation generation;
 	struct pbft_recovery *recovery;
-	bool recover;		/* somebody has asked for one */
-	bool rekeyed;		/* ... or has changed our keys */
-	u64 recovery_at;	/* when we said how far it is, and what it was */
+	bool recover;		/* a recovery was requested */
+	bool rekeyed;		/* the key generation was changed externally */
+	u64 recovery_at;	/* time and state of the last recovery report */
 	u32 recovery_state;
 	u8 *null_reply;
-	u64 null_seq;		/* where a state would stand */
-	struct pbft_result *results;	/* PBFT_BATCH_MAX, as the backend takes them */
+	u64 null_seq;		/* last batch executed by the null service */
+	struct pbft_result *results;	/* PBFT_BATCH_MAX entries, in the backend's format */
 	char err[PBFT_ERR_MAX];
 };
 
@@ -187,7 +187,7 @@ void pbft_app_rekeyed(struct pbft_app *app)
 	app->rekeyed = true;
 }
 
-/* ---- life ------------------------------------------------------------------------ */
+/* ---- creation and binding -------------------------------------------------------- */
 
 struct pbft_app *pbft_app_create(struct pbft_store *st, u32 null_reply)
 {
@@ -227,7 +227,7 @@ void pbft_app_destroy(struct pbft_app *app)
 	free(app);
 }
 
-/* What is executed stays so; nobody waits for the answers any more. */
+/* Commit the final batches and drop their answers, which the new binding does not expect. */
 static int begin_anew(struct pbft_app *app)
 {
 	u32 i;
@@ -252,7 +252,7 @@ static int begin_anew(struct pbft_app *app)
 	return 0;
 }
 
-/* The size of datagrams may be another with every binding. */
+/* Each binding may have a different datagram size. */
 static int prepare_transfer(struct pbft_app *app, u32 mtu)
 {
 	if (app->xfer)
@@ -353,13 +353,13 @@ static void tell_progress(struct pbft_app *app, u64 now)
 	check_backend(app, b->ops->progress(b, &p));
 }
 
-/* Checkpoints that are kept back for a peer go out before a fetch of our own. */
+/* Checkpoints that were delayed for a peer must be reported before our own fetch starts. */
 static bool waited_enough(const struct pbft_app *app)
 {
 	return app->wait.until && (app->fetch.wanted || now_ns() >= app->wait.until);
 }
 
-/* Begin a state transfer, now that nothing executed is left unanswered. */
+/* Start the pending state transfer. All executed batches have been answered. */
 static void begin_fetch(struct pbft_app *app)
 {
 	struct app_fetch f = app->fetch;
@@ -374,8 +374,8 @@ static void begin_fetch(struct pbft_app *app)
 }
 
 /*
- * Commit and answer what was executed. The backend may bring more batches while
- * it takes the answers: they make the next group, after this one.
+ * Commit the executed batches and send their answers. The backend may deliver more batches while it
+ * takes the answers; those form the next group.
  */
 void pbft_app_settle(struct pbft_app *app)
 {
@@ -414,7 +414,7 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 	return a;
 }
 
-/* What comes above the end of the epoch is dropped, so no client ever hears of it. */
+/* Batches past the end of the epoch are dropped, so that no client ever gets a result of them. */
 static bool is_over(struct pbft_app *app, u64 seq)
 {
 	if (failed(app) || !app->st)
@@ -440,8 +440,9 @@ static bool has_relayed(const struct pbft_store_req *reqs, u32 count)
 }
 
 /*
- * A service may answer a batch's operations together. So one of an open client pays for them all.
- * What no allowance bounds pays nothing: with that a liar could keep all shares in debt for ever.
+ * A service may execute all operations of a batch together, so a batch with an open client's
+ * operation is charged to the open clients in full. Operations that no relay quota limits are not
+ * charged, because a Byzantine replica could use them to keep every time budget exhausted.
  */
 static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 		   const struct pbft_store_req *reqs, u32 count, bool tentative)
@@ -490,7 +491,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	app->open->count++;
 }
 
-/* Its answer is due all the same. */
+/* The batch is still answered, even though it is rolled back. */
 void pbft_app_undo(struct pbft_app *app, u64 seq)
 {
 	if (is_over(app, seq))
@@ -506,7 +507,7 @@ void pbft_app_undo(struct pbft_app *app, u64 seq)
 
 /* ---- reads ----------------------------------------------------------------------- */
 
-/* From the state as it is, when all that it includes has been answered. */
+/* Read from the current state, after all batches that it includes have been answered. */
 void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 {
 	struct pbft_backend *b = app->backend;
@@ -521,7 +522,7 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 		return;
 	}
 	pbft_app_settle(app);
-	/* while answers go out, or a state comes in, the client may ask elsewhere */
+	/* Drop the read while answers are still being sent; the client can use other replicas. */
 	if (failed(app) || app->answering || app->open->count)
 		return;
 	if (app->xfer)
@@ -533,7 +534,7 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 	}
 	ans.seq = app->st->head.seq;
 	ans.res = rc ? &res : NULL;
-	/* a recovery repairs pages between two batches */
+	/* Do not cache during a recovery, because it repairs pages between batches. */
 	if (b->caches)
 		b->topics = app->recovery_state == PBFT_RECOVERY_RUNNING ? NULL : pbft_recent_topics(app->st);
 	check_backend(app, b->ops->read_done(b, read, &ans));
@@ -543,7 +544,7 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 
 void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 {
-	struct pbft_digest none = { 0 };	/* of no state: all zero */
+	struct pbft_digest none = { 0 };	/* all zero: the null service has no state */
 	struct app_answer *a;
 
 	if (is_over(app, seq))
@@ -622,7 +623,7 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 	check_store(app, pbft_generation_recv(&app->generation, peer, data, len, &done));
 	if (done)
 		return;
-	/* An installation must not overtake results that are still open. */
+	/* Answer executed batches first, because this message may complete an installation. */
 	pbft_app_settle(app);
 	now = now_ns();
 	if (failed(app) || pbft_wait_recv(&app->wait, app->backend, now, data, len))

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The application: between a backend, which says what was agreed, and a
- * service, which does it - the key-value store with its state transfer, or
- * nothing at all, for measuring.
+ * The application layer sits between a backend, which delivers ordered batches, and a service,
+ * which executes them. The service is either a store with state transfer, or the stateless null
+ * service for benchmarks.
  *
- * Batches are executed as they come and committed together when the backend has
- * no more at the moment; results go back after the commit, never before.
+ * Batches are executed on arrival and committed as a group when the backend has no more to deliver.
+ * Results are returned only after the commit.
  */
 #ifndef PBFT_PBFTD_APP_APP_H
 #define PBFT_PBFTD_APP_APP_H
@@ -17,21 +17,21 @@
 struct pbft_app;
 struct pbft_announce;
 
-/* @st NULL: the null service, with results of @null_reply bytes. */
+/* If @st is NULL, run the null service, whose results have @null_reply bytes. */
 struct pbft_app *pbft_app_create(struct pbft_store *st, u32 null_reply);
 void pbft_app_destroy(struct pbft_app *app);
 
 /*
- * Bind to @b where the state stands, also when the binding before was lost: what
- * it brought and was not answered is void. Return 0; -ENETDOWN: try again later;
- * -errno with pbft_app_error().
+ * Bind to @b at the state's current sequence number. This also replaces a lost binding, whose
+ * unanswered work is discarded. Return 0, -ENETDOWN if the caller should retry later, or another
+ * -errno with the message in pbft_app_error().
  */
 int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b);
 
-/* From the backend. */
+/* The backend calls the functions below. */
 void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		    const struct pbft_store_req *reqs, u32 count, bool tentative);
-/* The last batch, @seq, was tentative; apply, snapshot or fetch_state make it final. */
+/* Roll back the tentative batch @seq. An apply, snapshot or fetch_state makes a batch final. */
 void pbft_app_undo(struct pbft_app *app, u64 seq);
 void pbft_app_settle(struct pbft_app *app);
 void pbft_app_read(struct pbft_app *app, const struct pbft_read *read);
@@ -41,26 +41,26 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 			  const struct pbft_digest *root, u64 peers);
 void pbft_app_revalidate(struct pbft_app *app);
 void pbft_app_rekeyed(struct pbft_app *app);
-/* @peer is not heard, for it uses an older generation of its keys than @generation. */
+/* Messages from @peer are dropped because it uses a key generation older than @generation. */
 void pbft_app_outdated(struct pbft_app *app, u32 peer, u8 generation);
 void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 			u32 len);
 
-/* It is @now: state transfer, recovery. */
+/* Run the timers of state transfer and proactive recovery. */
 void pbft_app_tick(struct pbft_app *app, u64 now);
 u64 pbft_app_deadline(const struct pbft_app *app);
 
-/* NULL, or the sentence why the application can not go on. */
+/* Return the message of the fatal error that stopped the application, or NULL. */
 const char *pbft_app_error(const struct pbft_app *app);
 /* As pbft_xfer_progress(). */
 bool pbft_app_progress(const struct pbft_app *app, struct pbft_xfer_progress *p);
-/* NULL: the null service has nothing to recover. */
+/* Return NULL for the null service, which has no state to recover. */
 const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app);
-/* Its used and limit; NULL: the null service has no state. */
+/* Return the store, for reading its usage and limit, or NULL for the null service. */
 const struct pbft_store *pbft_app_room(const struct pbft_app *app);
 /* What the daemons have announced about the limit. The application must be bound and have a store. */
 struct pbft_announce *pbft_app_limit(struct pbft_app *app);
-/* What the operations of open clients have taken of our time. */
+/* Return the account of execution time used by the operations of open clients. */
 const struct pbft_share *pbft_app_open_share(const struct pbft_app *app);
 const struct pbft_xfer_stats *pbft_app_xfer_stats(const struct pbft_app *app);
 

@@ -2,7 +2,7 @@
 #include "checkpoint_delay.h"
 
 #define WAIT_MAX	NSEC_PER_SEC
-#define WAIT_SHARE	5	/* all waiting takes one part in so many of the cluster's time */
+#define WAIT_SHARE	5	/* delays take at most 1/WAIT_SHARE of the cluster's time */
 
 bool pbft_wait_recv(struct pbft_wait *w, struct pbft_backend *b, u64 now, const void *data, u32 len)
 {
@@ -13,11 +13,11 @@ bool pbft_wait_recv(struct pbft_wait *w, struct pbft_backend *b, u64 now, const 
 		return false;
 	if (now < w->rest_until || w->until)
 		return true;
-	/* no backup may take the primary for dead */
+	/* Stay well below Timeout, so that no backup suspects the primary. */
 	ns = min_t(u64, b->timeout / 3, WAIT_MAX);
 	ns = min_t(u64, ns, le64_to_cpu(h->seq));
 	w->until = now + ns;
-	/* a liar may ask one replica after another */
+	/* Scale by n - 1, because a Byzantine replica could ask each replica in turn. */
 	w->rest_until = now + ns * WAIT_SHARE * (b->schedule.n - 1);
 	return true;
 }

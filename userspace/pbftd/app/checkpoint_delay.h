@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * State transfer: waiting for a peer that installs one state after another, each too late.
- * We keep our checkpoints back for a moment. So none becomes stable, and its target stands still.
+ * Helps a peer whose state transfers keep finishing after the cluster has moved on. We delay our
+ * checkpoints briefly, so that no new one becomes stable and the peer's target stays the same.
  */
 #ifndef PBFT_PBFTD_APP_CHECKPOINT_DELAY_H
 #define PBFT_PBFTD_APP_CHECKPOINT_DELAY_H
 
 #include "backend.h"
 
-/* All zero: nobody is waited for. */
+/* All zero: no checkpoint is being delayed. */
 struct pbft_wait {
 	u64 until;
-	u64 rest_until;		/* nobody is waited for again before */
+	u64 rest_until;		/* WAIT requests are ignored until then */
 	u32 count;
 	struct pbft_kept_back {
 		u64 seq;
@@ -21,7 +21,10 @@ struct pbft_wait {
 
 /* Return true if the datagram was a WAIT. */
 bool pbft_wait_recv(struct pbft_wait *w, struct pbft_backend *b, u64 now, const void *data, u32 len);
-/* Tell the backend, now or later. These two return as it does. */
+/*
+ * Report the checkpoint to the backend, now or after the delay. This function and pbft_wait_end()
+ * return the backend's result.
+ */
 int pbft_wait_checkpointed(struct pbft_wait *w, struct pbft_backend *b, u64 seq,
 			   const struct pbft_digest *root);
 int pbft_wait_end(struct pbft_wait *w, struct pbft_backend *b);

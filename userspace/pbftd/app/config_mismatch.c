@@ -90,8 +90,8 @@ void pbft_mismatch_look(struct pbft_mismatch *m, const struct pbft_survey *s, u6
 /* ---- endpoints --------------------------------------------------------------------- */
 
 /*
- * The source address of its datagrams proves nothing, because a machine with several addresses or
- * behind NAT sends from another one than it listens on. That it never answers does.
+ * The source address of a peer's datagrams proves nothing, because a multihomed or NATed machine
+ * sends from an address that it does not listen on. The evidence is that the peer never answers.
  */
 static void log_unreachable(struct pbft_backend *b, u32 id)
 {

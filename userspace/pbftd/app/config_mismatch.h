@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Log the effects of cluster files that differ between nodes, where this replica itself keeps
- * working: refused clients, unreachable endpoints, and settings that are allowed to differ.
- * Everything comes from the survey, so kernel and userspace replicas are treated alike.
+ * working: refused clients, unreachable endpoints, and settings that are allowed to differ. All
+ * data comes from health queries, so kernel and userspace replicas are treated alike.
  */
 #ifndef PBFT_PBFTD_APP_CONFIG_MISMATCH_H
 #define PBFT_PBFTD_APP_CONFIG_MISMATCH_H
@@ -24,7 +24,7 @@ struct pbft_mismatch {
 	u32 settings[PBFT_N_MAX];	/* logged as differing, by enum pbft_setting */
 };
 
-/* Call for each survey. */
+/* Call with the result of each health query. */
 void pbft_mismatch_look(struct pbft_mismatch *m, const struct pbft_survey *s, u64 now);
 /*
  * Call once for each query of the other replicas, @age ns after it was sent.

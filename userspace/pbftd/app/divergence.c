@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Which operation differs. Each of the others is asked for what its operations have come to since
- * the last state that was fetched, for a difference may be noticed some checkpoints late. They
- * answer a datagram at a time, until an operation is not as here.
- * When f + 1 name the same one, a correct replica is among them.
+ * Finds the operation at which this replica diverged. Each peer is asked for the checksums of its
+ * operations since our last state transfer, because a divergence may be noticed several checkpoints
+ * late. A peer answers one datagram at a time until a checksum differs from ours. When f + 1 peers
+ * differ at the same operation, at least one of them is correct.
  */
 #include "lib/util/bytes.h"
 #include "lib/util/clock.h"
@@ -14,7 +14,7 @@
 #define PATIENCE	(200 * NSEC_PER_MSEC)
 #define TRIES		20
 #define ANSWER		1	/* in rid */
-#define ENTRIES		64	/* in a datagram, if it takes as many */
+#define ENTRIES		64	/* per datagram, if the MTU allows */
 
 struct answer_entry {
 	__le64 seq, sum;
@@ -56,7 +56,8 @@ void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
 		return;
 	e = pbft_traced_from(t->st, t->installed + 1, 0, 0);
 	if (!e)
-		return;		/* executed by an earlier process, or by the key-value store */
+		/* An earlier process or the key-value store executed it: no trace. */
+		return;
 	for (i = 0; i < PBFT_N_MAX; i++)
 		t->peers[i] = (struct pbft_trace_peer){ .seq = e->seq, .number = e->number };
 	t->until = seq;
@@ -114,7 +115,7 @@ static void found(struct pbft_trace *t, struct pbft_trace_peer *p)
 		tell(t, p);
 }
 
-/* Compare them with ours, from where the last answer has ended. */
+/* Compare a peer's checksums with ours, starting where its previous answer ended. */
 static void compare(struct pbft_trace *t, u32 peer, const struct answer_entry *entries, u32 n)
 {
 	struct pbft_trace_peer *p = &t->peers[peer];
@@ -125,7 +126,9 @@ static void compare(struct pbft_trace *t, u32 peer, const struct answer_entry *e
 		const u64 seq = le64_to_cpu(entries[i].seq);
 		const u32 number = le32_to_cpu(entries[i].number);
 
-		/* an old answer; what it does not begin with, that replica has forgotten */
+		/*
+		 * Ignore a stale answer. One may start later, if the peer has dropped old entries.
+		 */
 		if (seq < p->seq || (seq == p->seq && number < p->number))
 			return;
 		e = pbft_traced_from(t->st, seq, number, 0);
@@ -167,7 +170,7 @@ void pbft_trace_tick(struct pbft_trace *t, u64 now)
 	if (!t->until || now < t->next)
 		return;
 	if (++t->tries == TRIES)
-		t->until = 0;	/* they have forgotten, or are older programs */
+		t->until = 0;	/* the peers have no such trace, or run an older release */
 	else
 		ask_all(t, now);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Generations of our keys: restored, changed, and learnt from others. */
+/* Restores and rotates our key generation, and learns it from peers. */
 #include <errno.h>
 #include "key_rotation.h"
 #include "lib/log/log.h"
@@ -10,7 +10,7 @@ static int look(struct pbft_backend *b)
 	return b->ops->look_at_keys ? b->ops->look_at_keys(b) : 0;
 }
 
-/* To @generation; where there are no keys of it, those in use go on. */
+/* Switch to @generation. If its keys are unavailable, the current ones stay in use. */
 static void use(struct pbft_backend *b, u8 generation)
 {
 	if (b->ops->set_key(b, generation))
@@ -66,7 +66,7 @@ int pbft_generation_record(struct pbft_generation *g, bool *done)
 
 	*done = !look(g->b);
 	if (!*done)
-		return 0;	/* and try again */
+		return 0;	/* the caller retries */
 	now = g->b->generation;
 	rc = pbft_store_generation(g->st, &last);
 	if (rc && rc != -ENOENT)
@@ -74,7 +74,7 @@ int pbft_generation_record(struct pbft_generation *g, bool *done)
 	return rc || last != now ? pbft_store_set_generation(g->st, now) : 0;
 }
 
-/* ---- from others ------------------------------------------------------------------- */
+/* ---- learning the generation from peers -------------------------------------------- */
 
 void pbft_generation_tell(struct pbft_generation *g, u32 peer, u8 generation)
 {
@@ -85,7 +85,7 @@ void pbft_generation_tell(struct pbft_generation *g, u32 peer, u8 generation)
 	g->b->ops->peer_send(g->b, peer, &h, sizeof(h));
 }
 
-/* The latest that f + 1 know, so that one of them is correct. */
+/* The latest generation that f + 1 peers report, so that a correct one is among them. */
 static u8 known(const struct pbft_generation *g)
 {
 	const struct pbft_voters *v = &g->b->voters;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Which generation of our keys is in use. The database has it on record. A replica that has
- * lost the database begins with generation 0, and others who know a later one do not hear
- * it. But it hears them, and their daemons tell it.
+ * Tracks the generation of our session keys, which the database stores durably. A replica that has
+ * lost its database restarts at generation 0, and peers that know a later generation drop its
+ * messages. It still receives theirs, so their daemons can send it the generation to use.
  */
 #ifndef PBFT_PBFTD_APP_KEY_ROTATION_H
 #define PBFT_PBFTD_APP_KEY_ROTATION_H
@@ -13,21 +13,21 @@
 struct pbft_generation {
 	struct pbft_store *st;
 	struct pbft_backend *b;
-	u8 told[PBFT_N_MAX];	/* by each replica: the one of ours that it knows */
+	u8 told[PBFT_N_MAX];	/* our generation, as each peer reports it */
 };
 
 /* The functions below return 0, or the store's error. */
 
-/* A new binding: the later one of that on record and that in use. */
+/* After a new binding, use the later of the stored generation and the one in use. */
 int pbft_generation_bind(struct pbft_generation *g, struct pbft_store *st,
 			 struct pbft_backend *b);
-/* To the next one. */
+/* Advance to the next generation. */
 int pbft_generation_rotate(struct pbft_generation *g);
-/* Somebody has changed it: it is in use already. *@done: it is on record. */
+/* Store a generation that was changed externally and is in use. *@done is set once it is stored. */
 int pbft_generation_record(struct pbft_generation *g, bool *done);
-/* Replica @peer is not heard, for it has used @generation, a later one, before. */
+/* Notify @peer that its messages are dropped because it has used the later @generation before. */
 void pbft_generation_tell(struct pbft_generation *g, u32 peer, u8 generation);
-/* *@ours: it was a word about generations. */
+/* *@ours is set if the message was a PBFT_XFER_KEYS. */
 int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
 			 bool *ours);
 

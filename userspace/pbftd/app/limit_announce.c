@@ -13,8 +13,8 @@
 #define TELL_EVERY	(10 * NSEC_PER_SEC)
 #define DISK_AMPLE	(1ull << 30)	/* bytes that are enough for any database */
 #define ASK_EVERY	NSEC_PER_SEC
-#define ANSWER		1	/* in rid: the sender wants to know ours */
-/* In level, which earlier releases leave zero and ignore. */
+#define ANSWER		1	/* in rid: the sender asks for our announcement */
+/* Flags in the header's level field, which earlier releases leave zero and ignore. */
 #define CAN_VOTE	1
 #define HAS_KEYS	2
 
@@ -161,7 +161,7 @@ static void watch(struct pbft_announce *r)
 	r->st->refused = false;
 }
 
-/* The disk is not ours alone: nobody else may tell. */
+/* Other programs may fill the disk too, and nothing else may warn the operator. */
 static void watch_disk(struct pbft_announce *r)
 {
 	struct statvfs fs;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Daemons announce their --map-size to each other, and whether they can vote on the store's limit
- * in the log (limit_voter.c). Until the state has a limit they go by the announcements, as earlier
- * releases do: the limit is the most that all but f allow, and changes at the beginning of a second
- * of agreed time. A replica that allows less follows the others, because its database has address
- * space beyond its own limit (store.c).
+ * Daemons announce to each other their --map-size, and whether they can vote on the store's limit
+ * in the log (limit_voter.c). Until the state has a limit they use the announcements, as earlier
+ * releases do: the limit is the largest size that all but f allow, and it changes at the start of a
+ * second of agreed time. A replica that allows less follows the others, because its database maps
+ * address space beyond its own limit (store/open.c).
  */
 #ifndef PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 #define PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
@@ -15,16 +15,16 @@
 struct pbft_announce {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
-	u64 allowed[PBFT_N_MAX];	/* bytes; 0: not told. Our own is --map-size */
+	u64 allowed[PBFT_N_MAX];	/* bytes; 0: not announced. Ours is --map-size */
 	u64 announced;		/* the limit that follows from these */
-	u64 slot;		/* of agreed time: @announced changes between two */
+	u64 slot;		/* second of agreed time; @announced changes only with it */
 	u64 can_vote;		/* voters whose daemons can vote on the limit ... */
 	u64 has_keys;		/* ... and whose replicas can authenticate the votes */
-	u64 logged;		/* the replicated limit that the log has named */
-	u64 ask_at;		/* when the others may be asked again */
-	u64 next;		/* when to tell the others again */
-	u32 told;		/* percent of the limit that the log has named */
-	bool disk_told;		/* ... that the disk is nearly full */
+	u64 logged;		/* the replicated limit that was logged last */
+	u64 ask_at;		/* earliest time to query the peers again */
+	u64 next;		/* when to repeat our announcement */
+	u32 told;		/* usage, in percent of the limit, that was logged last */
+	bool disk_told;		/* a nearly full disk has been logged */
 };
 
 /* These three set st->limit. They return 0, or -errno with st->err. */
@@ -40,7 +40,7 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 void pbft_announce_ask(struct pbft_announce *r, u64 now);
 /* Announce whether our replica can authenticate the votes. */
 void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys);
-/* Tell the others, and the log if room is short. */
+/* Repeat our announcement periodically, and log a warning when space runs low. */
 void pbft_announce_tick(struct pbft_announce *r, u64 now);
 
 #endif /* PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H */

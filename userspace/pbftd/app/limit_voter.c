@@ -68,7 +68,7 @@ static void install_keys(struct pbft_limit_voter *v, u64 now)
 	pbft_announce_set_has_keys(v->room, !b->ops->add_limit_clients(b));
 }
 
-/* A primary without the keys would not order the vote, so the last voters get some time. */
+/* A primary without the keys would not order the vote, so wait briefly for the last voters. */
 static bool peers_have_keys(struct pbft_limit_voter *v, u64 now)
 {
 	const struct pbft_announce *r = v->room;

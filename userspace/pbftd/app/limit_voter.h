@@ -15,7 +15,8 @@ struct pbft_limit_voter {
 	struct pbft_client *client;
 	bool voted, failed;
 	u64 installed_at;		/* when the replica was last given the voters' client keys */
-	u64 silent_since;		/* since when no daemon that cannot vote was heard; 0: one is */
+	/* Since when no daemon that cannot vote is alive; 0: one is. */
+	u64 silent_since;
 	u64 quorum_since;		/* since when a quorum has those keys; 0: it has not */
 	u64 began, due;
 };

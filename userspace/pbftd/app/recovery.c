@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Proactive recovery, step by step.
+ * The steps of proactive recovery.
  *
- * What is compared with must be certified: a copy of the state at a checkpoint that
- * is stable, which a quorum has vouched for. If ours had another digest there, the
- * core would have asked for the state of the others (FETCH_STATE), and all that was
- * found would be void. Which copy it is may change from page to page: each page is
- * checked against the newest one, or an older one that still is kept.
+ * Pages are compared with a certified snapshot, that is, one of a stable checkpoint. If our digest
+ * differed at that checkpoint, the core would have started a state transfer (FETCH_STATE), which
+ * discards all findings. The snapshot may change from page to page: each page is checked against
+ * the newest one, or against an older one that is still retained.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -16,13 +15,14 @@
 #include "recovery.h"
 #include "store/scrub.h"
 
-#define PAUSE		(2 * NSEC_PER_MSEC)	/* between two steps: executing goes first */
+#define PAUSE		(2 * NSEC_PER_MSEC)	/* between steps, so that execution has priority */
 #define STEP_PAGES	16
 #define STEP_BYTES	(256u << 10)
 #define STEP_STRAYS	256
-#define LOOK_AGAIN	(100 * NSEC_PER_MSEC)	/* while there is nothing to be done but to wait */
-#define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* for one page, then of a newer copy */
-#define PATIENCE	(300000 * NSEC_PER_MSEC)	/* without any progress */
+#define LOOK_AGAIN	(100 * NSEC_PER_MSEC)	/* polling interval while waiting */
+#define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* per page; then use a newer snapshot */
+/* Give up after this long without progress. */
+#define PATIENCE	(300000 * NSEC_PER_MSEC)
 
 enum phase {
 	PHASE_IDLE,
@@ -37,24 +37,24 @@ struct pbft_recovery {
 	const struct pbft_recovery_ops *ops;
 	void *arg;
 	struct pbft_schedule schedule;
-	u64 slot;		/* of the state, when it was looked at last */
+	u64 slot;		/* schedule slot at the last check */
 	u64 time, time_at;	/* agreed time, and when we saw it change */
-	u64 clock_at;		/* when to look at the clock again; 0: there is no schedule */
+	u64 clock_at;		/* next check of the schedule; 0: there is no schedule */
 
 	enum phase phase;
 	struct pbft_recovery_report report;
-	u64 next;		/* when to go on */
-	u64 progress;		/* when there was some last */
-	u64 stable, asked;	/* what is known to be, and when we asked */
-	u64 seq;		/* the copy that is compared with, and its root; 0: none */
+	u64 next;		/* time of the next step */
+	u64 progress;		/* time of the last progress */
+	u64 stable, asked;	/* last stable checkpoint, and when we queried it */
+	u64 seq;		/* the reference snapshot, with @root; 0: none */
 	struct pbft_digest root;
-	u32 page;		/* the next one to be checked, or fetched now */
+	u32 page;		/* the next page to check, or the one being fetched */
 	u64 fetch_since;	/* 0: nothing is being fetched */
 	struct pbft_scrub_walk walk;
 	DECLARE_BITMAP(bad, PBFT_TREE_PAGES);	/* found damaged */
-	DECLARE_BITMAP(todo, PBFT_TREE_PAGES);	/* ... and not right again yet */
-	DECLARE_BITMAP(lost, PBFT_TREE_PAGES);	/* ... nor will they be */
-	u64 after[PBFT_TREE_PAGES];	/* look at it in copies after this one */
+	DECLARE_BITMAP(todo, PBFT_TREE_PAGES);	/* ... and not yet repaired */
+	DECLARE_BITMAP(lost, PBFT_TREE_PAGES);	/* ... and beyond repair */
+	u64 after[PBFT_TREE_PAGES];	/* retry the page only with a later snapshot */
 };
 
 struct pbft_recovery *pbft_recovery_create(struct pbft_store *st,
@@ -103,7 +103,7 @@ static void stop_fetching(struct pbft_recovery *r)
 	r->fetch_since = 0;
 }
 
-/* From the first page on, with nothing found. */
+/* Start at the first page, with no findings. */
 static void begin(struct pbft_recovery *r, u64 now)
 {
 	const bool scheduled = r->report.scheduled;
@@ -182,9 +182,9 @@ void pbft_recovery_moved(struct pbft_recovery *r)
 }
 
 /*
- * The time to go by. Null batches have none: where nobody has asked for anything in a
- * quarter of a slot, our own clock goes on in place of agreed time. The others, which
- * saw the same batch last, change over when we do.
+ * Return the time that drives the schedule. Null batches carry no time, so after a quarter of a
+ * slot without requests the local clock replaces the agreed time. The other replicas saw the same
+ * last batch, and therefore switch at about the same moment.
  */
 static u64 schedule_time(struct pbft_recovery *r, u64 now, u64 wall)
 {
@@ -204,20 +204,20 @@ int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall)
 
 	if (!r->schedule.interval)
 		return 0;
-	/* where nothing is asked for nothing else wakes us in time */
+	/* In an idle cluster no other event would wake us in time. */
 	r->clock_at = now + pbft_schedule_slot_length(&r->schedule) / 4;
 	r->slot = pbft_schedule_slot(&r->schedule, schedule_time(r, now, wall));
 	if (r->slot <= slot)
-		return 0;	/* the same, or a clock was wrong and we have been there */
+		return 0;	/* the same slot, or an earlier one because a clock was wrong */
 	if (r->report.scheduled)
 		pbft_recovery_give_up(r);
 	return pbft_schedule_turn(&r->schedule, r->slot) ?
 		       pbft_recovery_start(r, now, true) : 0;
 }
 
-/* ---- copies ------------------------------------------------------------------------------- */
+/* ---- snapshots ---------------------------------------------------------------------------- */
 
-/* Ask for what is stable if there is a copy that this could make certified. */
+/* Query the stable checkpoint if we hold a snapshot that is not yet known to be certified. */
 static void ask_stable(struct pbft_recovery *r, u64 now)
 {
 	const struct pbft_store *st = r->st;
@@ -241,7 +241,7 @@ static const struct pbft_snapshot *newest(struct pbft_recovery *r, u64 now)
 	return NULL;
 }
 
-/* The copy to compare with: @newer, or that of the step before. NULL: wait for one. */
+/* Return the reference snapshot: the newest if @newer, else the previous one. NULL: none yet. */
 static const struct pbft_snapshot *take_copy(struct pbft_recovery *r, u64 now, bool newer)
 {
 	const struct pbft_snapshot *s = NULL;
@@ -260,7 +260,7 @@ static const struct pbft_snapshot *take_copy(struct pbft_recovery *r, u64 now, b
 	return s;
 }
 
-/* ---- looking ------------------------------------------------------------------------------- */
+/* ---- checking ------------------------------------------------------------------------------ */
 
 static void found(struct pbft_recovery *r, u32 page)
 {
@@ -307,7 +307,7 @@ static void found_stray(void *arg, u32 page, bool repaired)
 
 	found(r, page);
 	if (repaired) {
-		/* one that is damaged besides is counted when that is right again */
+		/* A page that has other damage too is counted when that is repaired. */
 		r->report.repaired += !known;
 	} else if (!test_bit(page, r->lost)) {
 		__set_bit(page, r->lost);
@@ -327,7 +327,7 @@ static int step_strays(struct pbft_recovery *r, const struct pbft_snapshot *s)
 
 /* ---- repairing ----------------------------------------------------------------------------- */
 
-/* With the page as it should be. */
+/* Repair @page from its correct contents. */
 static int repair_with(struct pbft_recovery *r, u64 now, const struct pbft_snapshot *s,
 		       u32 page, const void *data, u64 len)
 {
@@ -365,7 +365,7 @@ static int repair_page(struct pbft_recovery *r, u64 now, const struct pbft_snaps
 
 	if (bad < 0)
 		return bad;
-	if (!bad) {		/* written anew since, by executing or by us */
+	if (!bad) {		/* execution or a repair has rewritten it since */
 		right_again(r, page, now);
 		return 0;
 	}
@@ -413,7 +413,7 @@ int pbft_recovery_page(struct pbft_recovery *r, u64 now, u32 page, const void *d
 
 /* ---- time ----------------------------------------------------------------------------------- */
 
-/* A page is on its way, from a copy that others have still, it seems. */
+/* Return true while a page fetch is pending whose snapshot the peers probably still have. */
 static bool wait_for_page(struct pbft_recovery *r, u64 now)
 {
 	if (r->fetch_since && now - r->fetch_since < FETCH_MAX &&

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Proactive recovery: new keys, then the state page by page against the newest copy
- * that is certified, then what is damaged from a peer. All of it a little at a time,
- * between batches, and on its own: nobody waits for it. Documentation/recovery.rst
- * says what it is good for.
+ * Proactive recovery rotates the keys, verifies the state page by page against the newest certified
+ * snapshot, and fetches damaged pages from peers. It runs in small steps between batches, and
+ * nothing waits for it. See Documentation/operate/recovery.rst for its purpose.
  *
- * Times are nanoseconds, monotonic, unless they are agreed.
+ * Times are monotonic nanoseconds, except for the agreed time.
  */
 #ifndef PBFT_PBFTD_APP_RECOVERY_H
 #define PBFT_PBFTD_APP_RECOVERY_H
@@ -17,16 +16,16 @@
 struct pbft_recovery_report {
 	u32 state;		/* enum pbft_recovery_state */
 	bool scheduled;
-	u64 seq;		/* the checkpoint it has come to; 0: none yet */
+	u64 seq;		/* the checkpoint being verified; 0: none yet */
 	u32 total, checked, damaged, repaired;	/* pages */
 };
 
 struct pbft_recovery_ops {
-	/* Up to where checkpoints are stable, as far as is known. */
+	/* Return the sequence number of the last checkpoint known to be stable. */
 	u64 (*stable)(void *arg);
-	/* To the next generation of keys. Return 0, or the store's error. */
+	/* Advance to the next key generation. Return 0, or the store's error. */
 	int (*rotate)(void *arg);
-	/* Something has changed that is worth showing. */
+	/* Publish the progress, which has changed. */
 	void (*report)(void *arg, const struct pbft_recovery_report *r);
 };
 
@@ -37,34 +36,31 @@ struct pbft_recovery *pbft_recovery_create(struct pbft_store *st,
 					   const struct pbft_recovery_ops *ops,
 					   void *arg);
 void pbft_recovery_destroy(struct pbft_recovery *r);
-/* Where pages come from, and the schedule to go by from here on. */
+/* Set the state transfer that fetches pages, and the recovery schedule. */
 void pbft_recovery_bind(struct pbft_recovery *r, struct pbft_xfer *x,
 			const struct pbft_schedule *s);
 
-/*
- * The functions below return 0, or the store's error when it can not go on;
- * pbft_store.err says what it was.
- */
+/* The functions below return 0, or a fatal store error with the message in pbft_store.err. */
 
-/* Begin, unless it has begun already. */
+/* Start a recovery, unless one is running. */
 int pbft_recovery_start(struct pbft_recovery *r, u64 now, bool scheduled);
 /*
- * All that was agreed on is executed, for the moment: does the schedule want anything?
- * @wall: ns since the epoch, by our own clock
+ * Start or abandon a recovery as the schedule requires. Call when all ordered batches are executed.
+ * @wall is the local wall clock in ns since the Unix epoch.
  */
 int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall);
-/* The next little bit of work, if it is time for it. */
+/* Run the next step, if it is due. */
 int pbft_recovery_tick(struct pbft_recovery *r, u64 now);
-/* A page that was asked for has come, verified. */
+/* Deliver a requested page, which has been verified. */
 int pbft_recovery_page(struct pbft_recovery *r, u64 now, u32 page, const void *data,
 		       u64 len);
 u64 pbft_recovery_deadline(const struct pbft_recovery *r);	/* U64_MAX: none */
 
-/* The state is being replaced by another: what was found of it is void. */
+/* A state transfer is replacing the state, so discard the findings and start over. */
 void pbft_recovery_restart(struct pbft_recovery *r, u64 now);
-/* It is a state at another place of the log: no slot has begun by that. */
+/* The state has jumped to another log position. The jump does not count as the start of a slot. */
 void pbft_recovery_moved(struct pbft_recovery *r);
-/* End it, however far it is. */
+/* Abandon the running recovery. */
 void pbft_recovery_give_up(struct pbft_recovery *r);
 
 const struct pbft_recovery_report *pbft_recovery_report(const struct pbft_recovery *r);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Whose turn it is to recover, by time alone. An interval is divided into
- * slots, one for each group of f replicas by their ids; in each slot one group
- * recovers. Every replica works out the same from the same time, which is that of the log
- * as long as it has one (recovery.c), so never more than f of them are at it in one slot.
+ * The recovery schedule depends only on time. The interval is divided into slots, one for each
+ * group of f replicas with consecutive ids, and one group recovers in each slot. All replicas
+ * compute the slot from the agreed time as long as that advances (recovery.c), so at most f of them
+ * recover at once.
  */
 #ifndef PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H
 #define PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H
@@ -11,11 +11,11 @@
 #include "core/voters.h"
 
 struct pbft_schedule {
-	u64 interval;		/* ns in which each recovers once; 0: none does */
+	u64 interval;		/* ns in which each replica recovers once; 0: never */
 	u32 n, f, self;		/* f is not 0 unless the interval is */
 };
 
-/* With weights a group is as many replicas as may fail whichever they are, or one. */
+/* With weights, a group is as large as any set of replicas that may fail, but at least one. */
 static inline struct pbft_schedule pbft_schedule_of(const struct pbft_voters *v, u32 self, u64 interval)
 {
 	return (struct pbft_schedule){

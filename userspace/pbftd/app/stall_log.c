@@ -2,12 +2,13 @@
 #include "backend.h"
 #include "lib/log/log.h"
 
-/* A little less than the time after which an idle daemon wakes. */
+/* Slightly less than the interval at which an idle daemon wakes up. */
 #define LOOK_EVERY	(PBFT_USAGE_INTERVAL * 9 / 10)
 #define FIRST_SURVEYS	3
-#define STEADY		(5 * NSEC_PER_SEC)	/* who has not been behind for so long has caught up */
+/* Time without falling behind that counts as caught up. */
+#define STEADY		(5 * NSEC_PER_SEC)
 
-/* One that is slow is behind again as soon as it has caught up: that is one state. */
+/* A slow replica falls behind again right after each transfer, so log only the first time. */
 void pbft_standing_behind(struct pbft_standing *t, u64 seq)
 {
 	if (!t->behind)
@@ -45,7 +46,7 @@ static void say_differences(struct pbft_standing *t, const struct pbft_survey *s
 	}
 }
 
-/* What is over at the next look is not worth a line. */
+/* Log a reason only if two consecutive checks find it. */
 static void say_reason(struct pbft_standing *t, const struct pbft_why *why)
 {
 	const enum pbft_why_kind said = t->why.kind, seemed = t->seemed;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The log says why a replica of either kind stands still: a line for each change. */
+/*
+ * Logs why a kernel or userspace replica is stalled, with one line for each change of the reason.
+ */
 #ifndef PBFT_PBFTD_APP_STALL_LOG_H
 #define PBFT_PBFTD_APP_STALL_LOG_H
 
@@ -9,25 +11,25 @@
 struct pbft_backend;
 
 struct pbft_standing {
-	struct pbft_start start;	/* from the backend; all else begins as 0 */
+	struct pbft_start start;	/* set by the backend; the rest starts as zero */
 	u64 began, looked_at, asked_at;
-	bool uneasy;			/* something is wrong or not known yet: ask often */
-	bool votes;			/* as of the last look */
-	enum pbft_why_kind seemed;	/* ... likewise */
-	struct pbft_why why;		/* as the log has it */
+	bool uneasy;			/* something is wrong or still unknown: query often */
+	bool votes;			/* at the last check */
+	enum pbft_why_kind seemed;	/* the reason found at the last check */
+	struct pbft_why why;		/* the reason that was logged */
 	char differs[PBFT_N_MAX][PBFT_WHY_LEN];
 	struct pbft_mismatch mismatch;
 	bool ignored;		/* a live replica has not answered the last query */
 	bool judged;		/* the answers to that query have been counted */
-	bool behind;		/* said, and not taken back */
-	u64 synced_at;		/* when it caught up; 0: it has not, or has told */
+	bool behind;		/* "behind" was logged, and "caught up" not yet */
+	u64 synced_at;		/* when it caught up; 0: not yet, or already logged */
 	u64 target;
 };
 
-/* The state after batch @seq is to be fetched; it is installed. */
+/* The transfer of the state after batch @seq has started, or has finished. */
 void pbft_standing_behind(struct pbft_standing *t, u64 seq);
 void pbft_standing_synced(struct pbft_standing *t, u64 seq);
-/* Look at how things stand, if it is time to. Return true if it has. */
+/* Check the replica's health if a check is due. Return true if it was checked. */
 bool pbft_standing_tick(struct pbft_standing *t, struct pbft_backend *b, u64 now);
 
 #endif /* PBFT_PBFTD_APP_STALL_LOG_H */

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The control socket carries the netlink family's messages of administration, so pbftctl needs
- * one way for both kinds of replica. Documentation/netlink.rst, "The control socket".
+ * The control socket carries the administrative messages of the netlink family, so that pbftctl
+ * handles both kinds of replica alike. See "The control socket" in
+ * Documentation/internals/netlink.rst.
  */
 #include <errno.h>
 #include <limits.h>
@@ -17,16 +18,16 @@
 #include "lib/util/stream_server.h"
 
 #define MESSAGE_MAX	PBFT_MSG_MAX	/* an instance with the most clients fits */
-#define SHORT_MAX	4096		/* an event, an error */
+#define SHORT_MAX	4096		/* for an event or an error */
 
 struct pbft_control {
 	struct pbft_server server;
 	struct user *u;
 	char path[PATH_MAX];
 	char name[PBFT_NAME_MAX + 1];
-	struct pbft_connection *from;	/* of the command in hand */
+	struct pbft_connection *from;	/* sender of the current command */
 	struct nlmsghdr request;
-	bool down;			/* it is DOWN, which is answered at the very end */
+	bool down;			/* DOWN was received; it is answered after the shutdown */
 	char err[PBFT_ERR_MAX];
 };
 
@@ -52,7 +53,7 @@ static struct nl_msg *message(u8 cmd, u32 seq, size_t size)
 	return msg;
 }
 
-/* Takes @msg, which is of no use unless it is @whole. */
+/* Send @msg if it was built completely (@whole), and free it in any case. */
 static int tell(struct pbft_control *c, struct pbft_connection *to, struct nl_msg *msg, bool whole)
 {
 	if (whole)
@@ -114,7 +115,7 @@ static int do_survey(struct pbft_control *c, struct nlmsghdr *nlh)
 	return tell(c, c->from, msg, msg && !pbft_nl_survey_put(msg, &s));
 }
 
-/* By way of its text, so that it is checked as a cluster file is. */
+/* Print the configuration and parse it again, so that it is validated like a cluster file. */
 static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
 {
 	struct pbft_cluster *checked;
@@ -156,7 +157,7 @@ static int do_set(struct pbft_control *c, struct nlmsghdr *nlh)
 	return rc;
 }
 
-/* What the application was told is done, or begun, when the command is answered. */
+/* Run the application now, so that the command has taken effect when it is answered. */
 static int at_once(struct pbft_control *c, struct pbft_app *app)
 {
 	pbft_app_tick(app, now_ns());
@@ -239,9 +240,9 @@ static size_t request(struct pbft_server *s, struct pbft_connection *from)
 	return nlh->nlmsg_len;
 }
 
-/* ---- life ------------------------------------------------------------------------ */
+/* ---- opening and closing --------------------------------------------------------- */
 
-/* That of its service, or of its database, or of the socket. */
+/* Name the replica after its systemd service, its database directory or its socket. */
 static void find_name(struct pbft_control *c)
 {
 	char path[PATH_MAX], *name, *slash;
@@ -257,7 +258,7 @@ static void find_name(struct pbft_control *c)
 	pbft_survey_text(c->name, name, min_t(size_t, strcspn(name, "/"), PBFT_NAME_MAX));
 }
 
-/* The socket of a daemon that was killed is removed, and nothing else is. */
+/* Remove the stale socket of a killed daemon, but never any other file. */
 static int listen_at(const char *path)
 {
 	struct stat sb;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Datagrams for one peer that go through the kernel together. All but the last have one size. */
+/*
+ * GSO batches: datagrams for one peer that pass through the network stack as one packet. All but
+ * the last have the same size.
+ */
 #ifndef PBFT_PBFTD_BACKEND_GSO_H
 #define PBFT_PBFTD_BACKEND_GSO_H
 
@@ -10,8 +13,8 @@
 
 struct pbft_trains {
 	void (*send)(struct pbft_trains *all, u32 peer, const void *data, u32 len, u32 each);
-	bool open;		/* datagrams may wait for pbft_trains_leave() */
-	u64 waiting;		/* peers */
+	bool open;		/* datagrams may be queued until pbft_trains_leave() */
+	u64 waiting;		/* bitmap of peers with queued datagrams */
 	struct pbft_train {
 		u32 len, each;
 		u8 data[PBFT_TRAIN_BYTES];
@@ -19,7 +22,7 @@ struct pbft_trains {
 };
 
 void pbft_trains_add(struct pbft_trains *all, u32 peer, const void *data, u32 len);
-/* Send all that waits. No more waits until @all is open again. */
+/* Send all queued datagrams. Later ones are sent at once until @all->open is set again. */
 void pbft_trains_leave(struct pbft_trains *all);
 
 #endif /* PBFT_PBFTD_BACKEND_GSO_H */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The backend that is the application of an instance in the kernel. */
+/* The backend for a replica that runs as an instance in the kernel. */
 #include <errno.h>
 #include <sched.h>
 #include <stdio.h>
@@ -11,16 +11,16 @@
 #include "lib/util/spin.h"
 #include "gso.h"
 
-/* Datagrams taken in one turn before what they brought is committed. */
+/* Most datagrams received in one event-loop iteration before their batches are committed. */
 #define TURN_MAX	64
-/* It holds several batches of the default size, and stays in a cache. */
+/* Large enough for several batches of the default size, and small enough for a CPU cache. */
 #define RING_SIZE	(256 * 1024)
 
 struct kernel {
 	struct pbft_backend b;
 	char name[PBFT_NAME_MAX + 1];
 	struct pbft_nl *nl;
-	struct pbft_nl *admin;	/* for what is answered; NULL: not needed yet */
+	struct pbft_nl *admin;	/* for commands with a reply; opened on demand */
 	struct pbft_nl_bound bound;
 	struct pbft_spin spin;
 	bool told_no_ring;
@@ -43,8 +43,8 @@ static int nl_failed(struct kernel *k, const char *what, int rc)
 }
 
 /*
- * An answer that could not be sent. Only one that is too large is wrong in
- * itself; after anything else the kernel replays from where the state stands.
+ * Handle an answer that could not be sent. Only -EMSGSIZE is fatal. After any other error the
+ * daemon binds again, and the kernel replays the log from the state's sequence number.
  */
 static int post_failed(struct kernel *k, const char *what, int rc)
 {
@@ -94,7 +94,7 @@ static void on_read(void *arg, u32 id, const struct pbft_read *read)
 	pbft_app_read(((struct kernel *)arg)->b.app, read);
 }
 
-/* Results leave before the checkpoint is made, unless they need its commit. */
+/* Send pending results before the checkpoint is computed, unless they must be durable first. */
 static void on_snapshot(void *arg, u32 id, u64 seq)
 {
 	struct kernel *k = arg;
@@ -145,7 +145,7 @@ static void on_refused(void *arg, u32 cmd, int err, const char *text)
 	struct kernel *k = arg;
 
 	k->no_trains |= cmd == PBFT_CMD_PEER_SEND && err == -EINVAL;
-	/* A datagram to a peer may always be lost, and what is only for show. */
+	/* Peer datagrams and purely informational reports may be lost. */
 	if (cmd == PBFT_CMD_PEER_SEND || cmd == PBFT_CMD_USAGE ||
 	    (cmd == PBFT_CMD_FETCH_PROGRESS && err == -ENOMEM))
 		return;
@@ -177,7 +177,7 @@ static const struct pbft_nl_daemon_ops daemon_ops = {
 
 /* ---- to the kernel ---------------------------------------------------------------- */
 
-/* Which cluster's state this instance wants. */
+/* Read the instance's identity and the settings that the application needs. */
 static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 		    size_t errlen)
 {
@@ -204,7 +204,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	return 0;
 }
 
-/* A binding ends with its socket, and so does all that was under way on it. */
+/* Closing the old socket ends its binding and discards all messages in flight on it. */
 static int new_socket(struct kernel *k)
 {
 	struct pbft_backend now;
@@ -240,7 +240,7 @@ static bool kernel_votes(struct pbft_backend *b)
 	return !b->mute;
 }
 
-/* On a single processor nothing can come while we spin. */
+/* On a single processor no work can arrive while we spin. */
 static bool may_spin(void)
 {
 	cpu_set_t cpus;
@@ -255,13 +255,13 @@ static int bind_with(struct kernel *k, const struct pbft_nl_head *head, u32 ring
 	return pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
 }
 
-/* The ring was at fault if the same BIND succeeds without it. */
+/* Bind with the shared ring, or else without. If only the latter works, the ring was the cause. */
 static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
 {
 	int rc = bind_with(k, head, RING_SIZE);
 	char why[PBFT_ERR_MAX];
 
-	/* these two may pass between the attempts */
+	/* These errors are transient, so a second attempt would prove nothing. */
 	if (!rc || rc == -ENETDOWN || rc == -EBUSY)
 		return rc;
 	snprintf(why, sizeof(why), "%s",
@@ -288,7 +288,7 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	b->batch_limit = k->bound.batch_limit;
 	b->caches = k->bound.cache && !b->link.no_cache;
 	b->topics = NULL;
-	/* the first release knows neither */
+	/* A module without batch_limit is of the first release, which has no GSO batches either. */
 	k->no_trains = b->link.no_offload || !b->batch_limit;
 	return nl_failed(k, "cannot bind", rc);
 }
@@ -332,7 +332,7 @@ static int kernel_read_done(struct pbft_backend *b, const struct pbft_read *read
 			   pbft_nl_read_done(k->nl, k->bound.id, read, ans, b->topics));
 }
 
-/* For show only: if it is lost, the next one comes soon. */
+/* Errors are ignored, because the report is informational and is repeated soon. */
 static int kernel_progress(struct pbft_backend *b, const struct pbft_xfer_progress *p)
 {
 	struct kernel *k = to_kernel(b);
@@ -355,13 +355,13 @@ static int kernel_recovery(struct pbft_backend *b, const struct pbft_recovery_re
 			   pbft_nl_recovery(k->nl, k->bound.id, &nl));
 }
 
-/* The bound socket does not wait for answers. */
+/* Commands with a reply need their own socket, because the bound one does not wait for replies. */
 static int open_admin(struct kernel *k)
 {
 	return k->admin ? 0 : pbft_nl_open(&k->admin, k->b.err, sizeof(k->b.err));
 }
 
-/* The instance as it is now, to be freed; NULL: it cannot be told, and need not be. */
+/* Return the instance's current state, which the caller frees, or NULL. Failure is not fatal. */
 static struct pbft_nl_instance *kernel_instance(struct pbft_backend *b)
 {
 	struct kernel *k = to_kernel(b);
@@ -479,7 +479,7 @@ static int take_turn(struct kernel *k)
 	return b->err[0] ? -EPROTO : n;
 }
 
-/* The caller's next wait ends at once for what has come meanwhile, and wakes nobody. */
+/* Busy-poll for more work, so that the caller's next wait returns without needing a wakeup. */
 static void look_out(struct kernel *k, u64 woke)
 {
 	pbft_spin_end(&k->spin, woke);

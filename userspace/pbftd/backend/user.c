@@ -102,7 +102,7 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
 	return rc;
 }
 
-/* The journal, if it is not removed, has the memory of a new replica now. */
+/* The journal existed before and now records a new replica, so the operator must remove it. */
 static bool journal_misleads(const struct user *u)
 {
 	return u->journal_fd >= 0 && u->journal_was == PBFT_JOURNAL_WAS_THERE;

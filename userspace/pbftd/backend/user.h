@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The backend that hosts a replica in this process: what its files share. */
+/* Definitions shared by the files of the userspace backend, which hosts a replica in-process. */
 #ifndef PBFT_PBFTD_BACKEND_USER_H
 #define PBFT_PBFTD_BACKEND_USER_H
 
@@ -19,7 +19,7 @@ struct user {
 	int journal_fd;
 	const char *journal;
 	enum pbft_journal_was journal_was;
-	bool began;		/* it was bound, and may have been heard */
+	bool began;		/* it was bound, so it may have sent messages */
 	struct pbft_nl_recovery recovery;
 	struct pbft_control *control;	/* NULL: there is none */
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
@@ -30,11 +30,14 @@ static inline struct user *to_user(struct pbft_backend *b)
 	return container_of(b, struct user, b);
 }
 
-/* ---- user_instance.c: the replica as an instance in the kernel would be ----------- */
+/* ---- user_config.c: status and configuration, as for a kernel instance ------------ */
 
 void pbft_user_status(struct user *u, struct pbft_nl_status *st);
 struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b);
-/* Go on with @c, which is taken over in any case. Return 0, or -errno with a sentence in @err. */
+/*
+ * Switch to the configuration @c, which is consumed even on failure. Return 0, or -errno with an
+ * error message in @err.
+ */
 int pbft_user_set(struct user *u, struct pbft_cluster *c, char *err, size_t errlen);
 int pbft_user_follow(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
 int pbft_user_add_limit_clients(struct pbft_backend *b);

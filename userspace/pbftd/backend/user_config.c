@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A replica in this process, shown and configured as an instance in the kernel is. */
+/* Reports and configures a userspace replica in the same form as an instance in the kernel. */
 #include <errno.h>
 #include <stdio.h>
 #include "user.h"
@@ -35,7 +35,7 @@ void pbft_user_status(struct user *u, struct pbft_nl_status *out)
 			 d.peer, d.setting, (unsigned long long)d.theirs, (unsigned long long)d.ours);
 }
 
-/* Without memory it is left out. */
+/* The counter is omitted if memory runs out. */
 static void add_counter(struct pbft_nl_counters *counters, const char *name, u64 value)
 {
 	struct pbft_nl_counter *c = pbft_nl_counter_add(counters);
@@ -137,7 +137,7 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b)
 	return in;
 }
 
-/* @c is taken over in any case. */
+/* @c is consumed even on failure. */
 static int set_nodes(struct user *u, struct pbft_cluster *c)
 {
 	const int rc = pbft_replica_set_nodes(u->replica, u->cluster, c);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The events of a userspace replica, in its log. */
+/* Logs the events of a userspace replica. */
 #include "pbftd/app/app.h"
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
@@ -44,7 +44,7 @@ void pbft_tell_event(struct pbft_tell *t, const struct pbft_out *ev)
 		break;
 	case PBFT_EV_BEHIND:
 	case PBFT_EV_SYNCED:
-	case PBFT_EV_DIFFERS:	/* standing.c says so */
+	case PBFT_EV_DIFFERS:	/* logged by app/stall_log.c */
 		break;
 	case PBFT_EV_STOPPED:
 		pbft_replica_status(t->replica, &st);
@@ -53,7 +53,7 @@ void pbft_tell_event(struct pbft_tell *t, const struct pbft_out *ev)
 	}
 }
 
-/* Who has lost its database begins with the first generation of its keys. */
+/* A replica that has lost its database restarts with the first key generation. */
 static void look_at_keys(struct pbft_tell *t, u64 now, struct pbft_app *app,
 			 const struct pbft_replica_signs *signs)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The events of a userspace replica, in its log. A line is for a change of state, not for each event. */
+/* Logs the events of a userspace replica: one line for each change of state, not for each event. */
 #ifndef PBFT_PBFTD_BACKEND_USER_EVENTS_H
 #define PBFT_PBFTD_BACKEND_USER_EVENTS_H
 
@@ -10,12 +10,12 @@ struct pbft_app;
 struct pbft_tell {
 	const struct pbft_replica *replica;
 	u64 looked_at;
-	u64 told_at;		/* when outdated replicas were told */
-	u64 evidence, outdated;	/* replicas that were named */
+	u64 told_at;		/* when peers with outdated keys were last notified */
+	u64 evidence, outdated;	/* replicas that have been logged */
 };
 
 void pbft_tell_event(struct pbft_tell *t, const struct pbft_out *event);
-/* Look at how things stand, if it is time to. @app has words for others. */
+/* Check for peers with outdated keys if a check is due, and notify them through @app. */
 void pbft_tell_tick(struct pbft_tell *t, u64 now, struct pbft_app *app);
 /* Does the replica vote? */
 bool pbft_tell_votes(const struct pbft_tell *t);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Tells the operator when the cluster file of -c is not the one that the daemon goes by. */
+/* Warns the operator when the cluster file given by -c is not the one that the daemon uses. */
 #include "lib/log/log.h"
 #include "node_config.h"
 
-/* The first line of @text that @other does not have in its place; NULL: the texts are equal. */
+/* Return the first line of @text that differs from @other, or NULL if the texts are equal. */
 static const char *first_difference(const char *text, const char *other)
 {
 	const char *line = text;
@@ -17,7 +17,7 @@ static const char *first_difference(const char *text, const char *other)
 	return line;
 }
 
-/* A revoked client leaves the file some time after the change, and not by a change of its own. */
+/* Ignore revoked clients, because they are dropped from the file later, without a new change. */
 static char *text_without_revoked(const struct pbft_cluster *c)
 {
 	struct pbft_cluster *copy;

@@ -41,7 +41,7 @@ static int put(struct pbft_node_config *p, const char *path, const void *data, s
 	return failed(p, path, have_dir(p) ?: pbft_file_replace(path, data, len));
 }
 
-/* Derived once, so that a later failure in libcrypto is not mistaken for a key of no member. */
+/* Derived once, so that a later libcrypto failure is not mistaken for a non-member's key. */
 static int derive_sign_key(struct pbft_node_config *p, u8 sign_key[32], const u8 key[32])
 {
 	const int rc = pbft_sign_key(sign_key, key);
@@ -72,7 +72,10 @@ static int is_member_key(struct pbft_node_config *p, const u8 key[32])
 	return ret;
 }
 
-/* An earlier run has saved its key if the key file lost it. A member's key in the file goes first. */
+/*
+ * Fall back to running.key, which an earlier run saved when the key file lost its key. The key file
+ * takes precedence if it holds a member's key.
+ */
 static int load_key(struct pbft_node_config *p)
 {
 	const struct path saved = in_dir(p->dir, PBFT_RUNNING_KEY);
@@ -96,14 +99,17 @@ static int load_next_key(struct pbft_node_config *p)
 {
 	int rc = pbft_key_load(in_dir(p->dir, NEXT_KEY).s, true, p->next_key, p->err, sizeof(p->err));
 
-	/* the same as the present one: a crash came before it was removed */
+	/* It equals the current key if a crash interrupted the rotation before the removal. */
 	p->has_next = !rc && memcmp(p->next_key, p->key, sizeof(p->key));
 	if (rc)
 		return rc == -ENOENT ? 0 : rc;
 	return derive_sign_key(p, p->next_sign_key, p->next_key);
 }
 
-/* An epoch that the log has made has new keys. To go to any other would cost the journal. */
+/*
+ * Detect an Epoch that was raised by hand: an epoch agreed in the log has new keys. Switching to
+ * any other epoch would destroy the journal.
+ */
 static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluster *own)
 {
 	for (u32 i = 0; i < given->n_replicas; i++)
@@ -112,7 +118,11 @@ static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluste
 	return given->cfg.epoch > own->cfg.epoch;
 }
 
-/* An administrator may bring the file of a later epoch. Who has a key for the next one goes there. */
+/*
+ * Choose between our own cluster file and that of -c, which an administrator may have replaced with
+ * a later epoch's. A member that has a key for the next epoch keeps its own file and reaches that
+ * epoch through the certificate.
+ */
 static int load_own(struct pbft_node_config *p)
 {
 	const struct path path = in_dir(p->dir, CLUSTER_FILE);
@@ -136,7 +146,9 @@ static int load_own(struct pbft_node_config *p)
 		swap(p->cluster, own);
 	pbft_cluster_close(own);
 	pbft_given_file_check(p);
-	/* it has slept for longer, and others know it by the key that it made before */
+	/*
+	 * This member missed several epochs, and the others know it by the key it generated then.
+	 */
 	if (!p->own && p->has_next && pbft_cluster_member(p->cluster, p->next_sign_key))
 		return pbft_node_rotate_key(p);
 	return 0;
@@ -185,7 +197,7 @@ void pbft_node_close(struct pbft_node_config *p)
 	explicit_bzero(p, sizeof(*p));
 }
 
-/* ---- the cluster file, statements ---------------------------------------------------- */
+/* ---- the cluster file, certificates -------------------------------------------------- */
 
 int pbft_node_adopt(struct pbft_node_config *p, const struct pbft_cluster *c)
 {
@@ -233,7 +245,7 @@ static bool is_failure(u32 kind)
 	return kind - PBFT_FAILURE < PBFT_FAILURE_KINDS;
 }
 
-/* @t may come from anybody. No file has the name of an unknown kind. */
+/* @t is untrusted input. An unknown kind maps to a name that no file has. */
 static struct path path_of(const char *dir, struct pbft_topic t)
 {
 	const u32 kind = le16_to_cpu(t.kind);
@@ -270,7 +282,7 @@ int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s)
 {
 	const struct path path = path_of(p->dir, s->topic);
 
-	memset(&p->held, 0, sizeof(p->held));	/* it may take that one's place */
+	memset(&p->held, 0, sizeof(p->held));	/* @s may overwrite the verified certificate */
 	return failed(p, path.s, have_dir(p) ?: pbft_file_replace_lightly(path.s, s, le32_to_cpu(s->len)));
 }
 
@@ -342,7 +354,7 @@ int pbft_node_make_key(struct pbft_node_config *p)
 	return rc;
 }
 
-/* In place and by one write: a new file would leave the old bytes on the disk. */
+/* Overwrite in place with one write, because a new file would leave the old key on the disk. */
 static int overwrite(int fd, const u8 *key)
 {
 	struct stat sb;
@@ -388,7 +400,7 @@ int pbft_node_rotate_key(struct pbft_node_config *p)
 	return pbft_node_shred_key(p, PBFT_RUNNING_KEY) ?: pbft_node_drop_key(p);
 }
 
-/* What a crash may leave of the file is a key that nobody knows, and so as good as a new one. */
+/* Overwrite with a random key, so that a crash leaves an unused key, which is as good as new. */
 int pbft_node_shred_key(struct pbft_node_config *p, const char *name)
 {
 	const struct path path = in_dir(p->dir, name);

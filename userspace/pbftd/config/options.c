@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The command line: what there is, and what goes together. */
+/* Parses the command line and checks that the options are compatible. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -242,7 +242,7 @@ static int set_word(struct options *o, int opt, const char *text)
 	return 0;
 }
 
-/* Where the value of an option of words goes, or NULL. */
+/* Return the field that stores the string option @opt, or NULL. */
 static const char **string_option(struct options *o, int opt)
 {
 	switch (opt) {

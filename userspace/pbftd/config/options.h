@@ -10,7 +10,7 @@ enum {
 	EXIT_OK,
 	EXIT_FAILED,
 	EXIT_USAGE,
-	EXIT_FINAL,		/* --exit-final: another start would end like this one */
+	EXIT_FINAL,		/* --exit-final: a restart would fail in the same way */
 };
 
 #define SKIP_MAX	64
@@ -18,24 +18,24 @@ enum {
 struct options {
 	const char *instance, *db, *status, *pidfile, *control;
 	struct sockaddr_storage metrics;	/* family 0: none */
-	const char *journal_option;	/* given, and about a journal that there must be */
+	const char *journal_option;	/* a given option that requires --journal */
 	struct pbft_user_opts user;
 	struct pbft_link_opts link;
 	struct pbft_store_opts store;
 	bool userspace, dump_head, dump_records, null_service, tentative, verbose;
 	bool backup;		/* the format of --dump-records */
 	bool exit_final;
-	bool foreground;	/* always so; taken for those who say it */
+	bool foreground;	/* accepted, but has no effect */
 	u32 null_reply;
 	struct pbft_skip {
 		u64 seq;
 		u32 number;
 	} skip[SKIP_MAX];	/* operations that --skip names */
 	u32 n_skip;
-	struct pbft_run_opts exec;	/* a service in a process of its own, if it names one */
+	struct pbft_run_opts exec;	/* a service in its own process, if --service names one */
 };
 
-/* Return -1 to go on, or the exit status: help was printed, or what is wrong. */
+/* Return -1 to continue, or the exit status after printing help or a usage error. */
 int pbft_options_parse(struct options *o, int argc, char **argv);
 
 #endif /* PBFT_PBFTD_CONFIG_OPTIONS_H */

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What a member says in the log, and when. A standby executes nothing, so it asks for the members. */
+/*
+ * The member client submits this member's membership operations to the log. A standby executes
+ * nothing, so it also uses the client to query the membership.
+ */
 #include "core/epoch.h"
 #include "lib/crypto/crypto.h"
 #include "lib/log/log.h"
@@ -10,9 +13,12 @@
 #define CHECK_AGAIN	(20 * NSEC_PER_MSEC)
 #define SHOW_WAITING	(200 * NSEC_PER_MSEC)
 
-/* ---- words: each returns the length of @op, or 0 if there is nothing to say ------------- */
+/* ---- operations: each builds @op and returns its length, or 0 if none is needed --------- */
 
-/* A voter that runs without the file could not execute it as the others do. */
+/*
+ * Wait for every running voter to sign the bootstrap certificate, because a voter that runs without
+ * this cluster file would execute FOUND differently.
+ */
 static u32 say_found(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	const struct pbft_signatures *g = &s->bootstrap;
@@ -34,7 +40,7 @@ static u32 not_ready(struct pbft_manager *s, const char *why)
 	return 0;
 }
 
-/* Answers and measurements take a moment, so the reason is logged only when it lasts. */
+/* Replies and measurements take a moment, so the reason is logged only if it persists. */
 static u32 not_ready_yet(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	if (now - s->member_client.asked_at < PBFT_OVERDUE)
@@ -89,7 +95,7 @@ static u32 say_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 n
 	return pbft_members_op(op, PBFT_MEMBERS_MISSING, &w, sizeof(w));
 }
 
-/* An idle cluster would come to the end of its epoch by heartbeats. */
+/* Pad the log, because an idle cluster would reach the end of the epoch only by heartbeats. */
 static u32 say_pad(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	return s->backend && s->st->head.seq < s->members.is.next.end ?
@@ -140,11 +146,12 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
 
 	if (rc || sp->client)
 		return rc;
-	sp->cluster->n_admins = 0;	/* it stays in its epoch: the next has another key */
+	/* Do not follow into the next epoch, which uses another key. */
+	sp->cluster->n_admins = 0;
 	return pbft_client_open(&sp->client, sp->cluster, PBFT_MEMBER_IDS + p->self->serial, p->key);
 }
 
-/* What is new does not wait until the last word is due again. */
+/* When the facts change, submit at once instead of waiting for the next periodic repetition. */
 static void notice(struct pbft_manager *s, u64 now)
 {
 	struct pbft_member_client *sp = &s->member_client;

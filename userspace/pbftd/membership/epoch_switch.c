@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * From one epoch to the next, in this order: the closing is on record, the replica is down, the
- * journal begins anew, the key is replaced, then the cluster file, then the database's epoch.
- * After a crash each step finds those before it done.
+ * Switches from one epoch to the next, in this order: store the epoch certificate durably, bring
+ * the replica down, reinitialize the journal, and replace the key, the cluster file and the
+ * database's epoch. After a crash, each step can rely on the earlier ones being complete.
  */
 #include <sys/stat.h>
 #include <unistd.h>
@@ -68,7 +68,7 @@ int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_clus
 	       pbft_node_make_key(p);
 }
 
-/* ---- with the closing ------------------------------------------------------------------ */
+/* ---- with the epoch certificate -------------------------------------------------------- */
 
 static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, const struct pbft_cert *s,
 			 const struct pbft_cluster *next, u32 self)
@@ -86,8 +86,8 @@ static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, cons
 }
 
 /*
- * A voter knows that it has promised nothing in the next epoch if it still has both keys, or a
- * journal of this epoch that has forgotten nothing.
+ * A voter knows that it has not voted in the next epoch if it still has both keys, or if it has a
+ * journal of the current epoch that has lost no records.
  */
 static int cross(struct pbft_node_config *p, struct pbft_store *st, const struct pbft_cert *s,
 		 const struct pbft_cluster *next)
@@ -110,7 +110,7 @@ static int cross(struct pbft_node_config *p, struct pbft_store *st, const struct
 	return rc;
 }
 
-/* 1: one epoch further; 0: there is no closing; or -errno. */
+/* Return 1 after advancing one epoch, 0 if there is no valid epoch certificate, or -errno. */
 static int step(struct pbft_node_config *p, struct pbft_store *st)
 {
 	struct pbft_cluster *next = NULL;
@@ -131,7 +131,10 @@ static int step(struct pbft_node_config *p, struct pbft_store *st)
 	return rc;
 }
 
-/* A voter whose journal is still of an earlier epoch may have voted in this one, with another journal. */
+/*
+ * If the journal is still from an earlier epoch, this voter may have voted in the current one with
+ * another journal. It therefore starts as a replica that has lost its state.
+ */
 static int forget(struct pbft_node_config *p)
 {
 	struct pbft_config cfg = p->cluster->cfg;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Which voters this one misses. Time counts only while our own state moves on. */
+/* Detects voters that make no progress. Time counts only while our own state advances. */
 #include "lib/log/log.h"
 #include "manager.h"
 
-/* It changes as long as the replica executes, or answers that it fetches a state. */
+/* Return a value that changes as long as the replica executes, or reports that it is fetching. */
 static u64 mark(const struct pbft_survey *v, u32 id)
 {
 	if (!v->seen[id].is.authentic)

@@ -110,7 +110,7 @@ static int begin_tally(struct pbft_failure_vote *v, enum pbft_topic_kind kind,
 	if (!t->cert)
 		return no_memory(v->p);
 	if (!is_vote(kind)) {
-		pbft_node_withdraw(v->p, topic);	/* a killed run has left its report */
+		pbft_node_withdraw(v->p, topic);	/* left behind by a run that was killed */
 		return 0;
 	}
 	rc = pbft_node_load_cert(v->p, topic, &earlier);
@@ -133,7 +133,9 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 		rc = rc ?: begin_tally(v, kind, at);
 	if (rc)
 		return rc;
-	/* A slow service may have been fast enough before, and a client may have its result. */
+	/*
+	 * A service that is too slow now may have finished before, so a client may have the result.
+	 */
 	v->reported = v->crashed || v->bound || at->head.seq > executed;
 	if (v->reported)
 		return sign(v, v->crashed ? PBFT_CRASH_REPORT : PBFT_RESOURCE_REPORT);

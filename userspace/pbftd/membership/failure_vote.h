@@ -23,7 +23,7 @@ struct pbft_failure_vote {
 		struct pbft_cert *cert;
 		u64 signers;
 	} tally[PBFT_FAILURE_KINDS];
-	bool crashed;		/* our service has ended by itself, with enough memory */
+	bool crashed;		/* our service exited on its own, not for lack of memory */
 	bool reported;		/* peers can fetch our report */
 	bool bound;		/* our vote is durable */
 	bool passed;		/* a correct peer had a stable checkpoint past the batch before this round */
@@ -32,14 +32,14 @@ struct pbft_failure_vote {
 
 /* These return -errno with p->err. */
 
-/* Tell @st of the operation, if any, against which this replica has a vote from an earlier run. */
+/* Pass to @st the operation, if any, that this replica voted to refuse in an earlier run. */
 int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st);
-/* @executed: the replica may have executed and answered the batches up to this one before. */
+/* The replica may already have executed and answered the batches up to @executed. */
 int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config *p,
 			    struct pbft_backend *b, const struct pbft_failed *at, u64 executed);
 /* Call every few milliseconds. Return enum pbft_failure_outcome. */
 int pbft_failure_vote_tick(struct pbft_failure_vote *v, u64 now);
-/* Withdraw the report, which binds nobody. A vote stays. */
+/* Withdraw our report, which is not binding. Our vote remains. */
 void pbft_failure_vote_end(struct pbft_failure_vote *v);
 
 #endif /* PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftd -i with -c and -k does for its instance what pbftctl setconf, up and down would. */
+/* With -c and -k, pbftd -i manages its instance as pbftctl setconf, up and down would. */
 #include <unistd.h>
 
 #include "lib/journal/file.h"
@@ -12,7 +12,7 @@ static int refused(struct pbft_node_config *p, struct pbft_nl *nl, int rc)
 	return rc;
 }
 
-/* *@state: down if there is no such instance. One of another cluster is left alone while it runs. */
+/* *@state is down if the instance does not exist. A running one of another cluster is an error. */
 static int look(struct pbft_node_config *p, struct pbft_nl *nl, u32 *state)
 {
 	struct pbft_nl_instance *in = NULL;
@@ -61,7 +61,7 @@ int pbft_instance_up(struct pbft_node_config *p)
 	if (rc)
 		return rc;
 	rc = look(p, nl, &state) ?: refused(p, nl, pbft_nl_set(nl, p->o->instance, &setup));
-	/* one that is up has room for so many clients only */
+	/* A running instance has a fixed number of client slots, so restart it to add more. */
 	if (rc == -ENOSPC && state == PBFT_STATE_UP && pbft_has_admins(p)) {
 		rc = refused(p, nl, pbft_nl_down(nl, p->o->instance) ?: pbft_nl_set(nl, p->o->instance, &setup));
 		state = PBFT_STATE_DOWN;

@@ -10,7 +10,7 @@
 #include "listener.h"
 #include "lib/util/stream_server.h"
 
-#define NICE	10	/* of a desk that serves open clients: the replica goes first */
+#define NICE	10	/* when serving open clients, so that the replica has priority */
 
 struct pbft_listener {
 	struct pbft_listener *next;
@@ -55,7 +55,7 @@ static size_t request(struct pbft_server *server, struct pbft_connection *c)
 	return c->in_len;
 }
 
-/* On Linux each thread has a priority of its own. */
+/* On Linux the nice value is per thread, so this affects only the listener. */
 static void give_way(struct pbft_listener *d)
 {
 	if (d->yields || !pbft_frontend_is_open(d->frontend))
@@ -86,7 +86,9 @@ static int begin(struct pbft_listener *d)
 	rc = pbft_server_listen(&d->server, &d->at);
 	if (rc)
 		return rc;
-	/* A connection is taken with its question and answered at once, so it needs no place for long. */
+	/*
+	 * Accept a connection only with its request and answer at once, so it holds a slot briefly.
+	 */
 	setsockopt(d->server.listener, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof(seconds));
 	setsockopt(d->server.listener, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));
 	d->stop = eventfd(0, EFD_CLOEXEC);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Where anybody gets the statements that are here: TCP, at the address and port of the replica.
- * A desk is a thread that only reads files, and serves the door for open clients. So it answers
- * while the replica goes down and up, and strangers cannot hold that up.
+ * TCP listeners at the replica's address and port, from which anybody can fetch the stored
+ * certificates. Each listener is a thread that only reads files and serves the open-client
+ * frontend. It therefore keeps answering while the replica restarts, and unknown senders cannot
+ * delay that restart.
  */
 #ifndef PBFT_PBFTD_MEMBERSHIP_LISTENER_H
 #define PBFT_PBFTD_MEMBERSHIP_LISTENER_H
@@ -16,8 +17,8 @@ struct pbft_listeners {
 };
 
 /*
- * Have one at @at. Those at earlier endpoints stay, for whoever has an old
- * file. Return 0, or -errno with a sentence in p->err.
+ * Make sure that there is a listener at @at. Listeners at earlier endpoints stay open for nodes
+ * with an old cluster file. Return 0, or -errno with an error message in p->err.
  */
 int pbft_listener_open(struct pbft_listeners *listeners, struct pbft_node_config *p, const struct sockaddr_storage *at);
 void pbft_listeners_close(struct pbft_listeners *listeners);

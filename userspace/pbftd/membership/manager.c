@@ -3,7 +3,7 @@
 #include "manager.h"
 
 #define TICK		(100 * NSEC_PER_MSEC)
-#define ASK_ENDING	(50 * NSEC_PER_MSEC)	/* between two questions for the closing */
+#define ASK_ENDING	(50 * NSEC_PER_MSEC)	/* between requests for the epoch certificate */
 #define ASK_WAITING	(200 * NSEC_PER_MSEC)
 #define ASK_STILL	NSEC_PER_SEC
 #define ASK_MOVING	(600 * NSEC_PER_SEC)
@@ -39,7 +39,7 @@ static int store_failed(struct pbft_manager *s, int rc)
 	return rc;
 }
 
-/* A state of an earlier epoch says nothing of this one. */
+/* Ignore the membership in a state of an earlier epoch. */
 static bool state_has_news(const struct pbft_manager *s)
 {
 	const struct pbft_members *m = &s->st->members;
@@ -53,7 +53,7 @@ static int read_state(struct pbft_manager *s)
 	struct pbft_store *st = s->st;
 	int rc = pbft_store_members(st);
 
-	/* a tentative batch has no say */
+	/* Only committed batches may change the membership, so set a tentative one aside. */
 	if (!rc && state_has_news(s))
 		rc = pbft_store_set_aside(st) ?: pbft_store_members(st);
 	if (!rc && state_has_news(s)) {
@@ -63,7 +63,7 @@ static int read_state(struct pbft_manager *s)
 	return store_failed(s, rc);
 }
 
-/* Between two changes the file only loses clients. */
+/* Without a new change number, the cluster file can only lose (revoked) clients. */
 static bool is_later(const struct pbft_cluster *c, const struct pbft_node_config *p)
 {
 	if (c->change != p->cluster->change)
@@ -71,7 +71,9 @@ static bool is_later(const struct pbft_cluster *c, const struct pbft_node_config
 	return !p->own || c->n_clients < p->cluster->n_clients;
 }
 
-/* A replica that is up has room for so many clients only. */
+/*
+ * Update the replica's client list. Restart it if that fails, because its client slots are fixed.
+ */
 static int tell_replica(struct pbft_manager *s)
 {
 	struct pbft_node_config *p = &s->config;
@@ -83,7 +85,10 @@ static int tell_replica(struct pbft_manager *s)
 	return pbft_instance_down(p, false) ?: PBFT_RESTART_REPLICA;
 }
 
-/* The state is durable first: the founding could not be executed again with a later file. */
+/*
+ * Adopt the agreed cluster file. Commit the state first, because the FOUND operation could not be
+ * replayed with a later file.
+ */
 static int take_news(struct pbft_manager *s)
 {
 	const struct pbft_cluster *c = s->members.now;
@@ -122,7 +127,7 @@ static int found(struct pbft_manager *s, u64 now)
 	return rc;
 }
 
-/* While a change is pending, the clock reading in them has to be fresh. */
+/* While a change is pending, republish every second, because the clock reading must be fresh. */
 static int publish_requirements(struct pbft_manager *s, u64 now)
 {
 	const u64 size = s->st->used / SIZE_STEP;
@@ -135,7 +140,10 @@ static int publish_requirements(struct pbft_manager *s, u64 now)
 	return pbft_requirements_publish(&s->config, s->st);
 }
 
-/* A copy of the last state is final and durable. It may turn out wrong, and be replaced. */
+/*
+ * Return the digest of the epoch's last state if we have not signed it yet. Its snapshot is final
+ * and durable, but a state transfer may replace it if it turns out to be wrong.
+ */
 static const struct pbft_digest *to_sign(const struct pbft_manager *s)
 {
 	const struct pbft_store *st = s->st;
@@ -149,7 +157,10 @@ static const struct pbft_digest *to_sign(const struct pbft_manager *s)
 	return &copy->tree.root.digest;
 }
 
-/* Who moves towards the end will sign it, and ask then. */
+/*
+ * Return the interval between requests for the epoch certificate. A replica that makes progress
+ * asks rarely, because it will reach the end of the epoch, sign, and ask then.
+ */
 static u64 ask_pause(struct pbft_manager *s, u64 now)
 {
 	if (s->seq != s->st->head.seq) {
@@ -180,7 +191,10 @@ static int close_epoch(struct pbft_manager *s, u64 now)
 	return rc ?: g->holds ? PBFT_RESTART_REPLICA : 0;
 }
 
-/* A standby has the members only from an epoch that works. A change that waits may need it. */
+/*
+ * Can the cluster do without this machine? A standby learns the membership only from an epoch that
+ * works, and a pending change may still need it.
+ */
 static bool is_released(const struct pbft_manager *s)
 {
 	if (!s->config.self)

@@ -165,7 +165,7 @@ static bool clock_is_off(const struct pbft_readiness *r, const struct pbft_voter
 	return skew && pbft_has_survivor(v, differ);
 }
 
-/* Daemons of earlier releases publish nothing, and the machine is then taken on trust. */
+/* Daemons of earlier releases publish no requirements, in which case the checks pass. */
 static int check_requirements(const struct pbft_readiness *r, struct pbft_node_config *p,
 			      const struct pbft_store *st, const struct pbft_cluster *next)
 {

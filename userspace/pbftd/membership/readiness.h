@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a member measures before it submits READY. An epoch that cannot order requests cannot order
- * the change that would repair it either, so a change waits until its members have seen it can work.
+ * The checks that a member runs before it submits READY. An epoch that cannot order requests cannot
+ * order the change that would repair it either, so a change waits until its members have verified
+ * that the new epoch can work.
  */
 #ifndef PBFT_PBFTD_MEMBERSHIP_READINESS_H
 #define PBFT_PBFTD_MEMBERSHIP_READINESS_H
@@ -13,7 +14,7 @@
 struct pbft_readiness {
 	struct pbft_ask endpoints;	/* of the next epoch's voters */
 	struct pbft_ask requirements;	/* of the present voters ... */
-	u64 answered, other_service;	/* ... who has sent them, and named another service */
+	u64 answered, other_service;	/* those that replied; those with another service */
 	u64 state_bytes[PBFT_N_MAX], clock_error[PBFT_N_MAX];
 	char service[16];		/* that other service */
 	u64 asked_at;
@@ -23,7 +24,7 @@ struct pbft_readiness {
 	bool module_tried;
 };
 
-/* Let others fetch what a machine needs to run the state in @st. 0, or -errno with p->err. */
+/* Publish what a machine needs to run the state in @st. Return 0, or -errno with p->err. */
 int pbft_requirements_publish(struct pbft_node_config *p, const struct pbft_store *st);
 
 /* One of our operations was ordered and answered in @ns. */

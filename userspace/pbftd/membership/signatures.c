@@ -16,7 +16,7 @@ int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, 
 	return -ENOMEM;
 }
 
-/* Is there one that holds, after @s? That is taken over. */
+/* Merge and consume @s. Return true if we now have a complete certificate. */
 static bool hear(struct pbft_signatures *g, const struct pbft_cluster *c, struct pbft_cert *s)
 {
 	bool holds = g->holds;
@@ -25,7 +25,7 @@ static bool hear(struct pbft_signatures *g, const struct pbft_cluster *c, struct
 		g->signers = pbft_cert_merge(g->have, s, c);
 		holds = pbft_epoch_closed(&c->cfg, g->signers);
 	}
-	/* it may say something else than we do */
+	/* A peer's complete certificate counts even if its content differs from what we signed. */
 	if (!holds && pbft_cert_verify(s, c) > 0) {
 		swap(g->have, s);
 		g->signers = 0;
@@ -38,7 +38,9 @@ static bool hear(struct pbft_signatures *g, const struct pbft_cluster *c, struct
 int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_topic topic, u64 pause,
 			 u64 now)
 {
-	/* those who have signed may come by the rest, but hardly sooner than we do */
+	/*
+	 * At first ask only non-signers: the signers will hardly have the rest sooner than we do.
+	 */
 	const u64 who = now - g->signed_at < p->cluster->cfg.t_base ? ~g->signers : U64_MAX;
 	struct pbft_cert *s;
 	int rc = 0;

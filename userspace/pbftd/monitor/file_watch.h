@@ -12,7 +12,7 @@ struct pbft_watched_file {
 	char path[PATH_MAX];
 	dev_t dev;
 	ino_t ino;
-	u64 reported_at;	/* 0: it is in its place */
+	u64 reported_at;	/* 0: the file is at its path */
 };
 
 struct pbft_file_watch {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A replica's numbers as metrics. Their names are an interface: they are only added to. */
+/* Exports a replica's status as metrics. Their names are a stable interface: only add new ones. */
 #include <inttypes.h>
 
 #include "lib/netlink/netlink.h"
@@ -10,7 +10,7 @@ struct page {
 	bool open_metrics;
 };
 
-/* OpenMetrics names a family of counters without the ending of its samples. */
+/* OpenMetrics names a counter family without the "_total" suffix of its samples. */
 static void family(const struct page *p, const char *name, const char *type, const char *help)
 {
 	const char *ending = !p->open_metrics && !strcmp(type, "counter") ? "_total" : "";
@@ -81,7 +81,7 @@ static void print_counters(const struct page *p, const struct pbft_nl_counters *
 	static const char drop[] = "drop_";
 	const struct pbft_nl_counter *c;
 
-	/* the last two say yes or no */
+	/* "gso" and "gro" are flags, not counters. */
 	for (c = cs->c; c < cs->c + cs->count; c++)
 		if (strncmp(c->name, drop, strlen(drop)) && strcmp(c->name, "gso") &&
 		    strcmp(c->name, "gro"))

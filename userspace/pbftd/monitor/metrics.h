@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbftd --metrics: Documentation/monitoring.rst. */
+/* pbftd --metrics. See Documentation/operate/monitoring.rst. */
 #ifndef PBFT_PBFTD_MONITOR_METRICS_H
 #define PBFT_PBFTD_MONITOR_METRICS_H
 
@@ -11,17 +11,17 @@ struct pbft_metrics;
 
 /* ---- metrics_http.c --------------------------------------------------------------- */
 
-/* Return 0, or -errno with a sentence in @err. */
+/* Return 0, or -errno with an error message in @err. */
 int pbft_metrics_open(struct pbft_metrics **out, const struct sockaddr_storage *at,
 		      struct pbft_backend *b, char *err, size_t errlen);
 void pbft_metrics_poll(struct pbft_metrics *m);
-/* These take NULL, too. */
+/* These accept a NULL @m. */
 int pbft_metrics_fd(const struct pbft_metrics *m);
 void pbft_metrics_close(struct pbft_metrics *m);
 
 /* ---- metrics.c -------------------------------------------------------------------- */
 
-/* As OpenMetrics, or in Prometheus' older text. false: the replica cannot be looked at. */
+/* Print in OpenMetrics or the older Prometheus text format. Return false if the replica is down. */
 bool pbft_metrics_print(FILE *f, struct pbft_backend *b, bool open_metrics);
 
 #endif /* PBFT_PBFTD_MONITOR_METRICS_H */

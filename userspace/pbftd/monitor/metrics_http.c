@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* As much of HTTP as one page needs: a request without a body, an answer, the end. */
+/* A minimal HTTP server for one page: one request without a body per connection. */
 #include <errno.h>
 #include <unistd.h>
 

@@ -11,9 +11,9 @@
 #include "lib/log/log.h"
 #include "sd_notify.h"
 
-#define SIGNS	4	/* in the time that the manager allows: some may be lost */
+#define SIGNS	4	/* keep-alives per watchdog timeout, because some may be lost */
 
-static bool begun;	/* it knows that we are ready */
+static bool begun;	/* READY=1 has been sent */
 
 /* Return 0 or errno; 0 also if there is no manager. */
 static int tell(const char *what, int flags)
@@ -61,7 +61,7 @@ void pbft_watchdog_begin(struct pbft_watchdog *w)
 	const char *time = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
 	u64 v;
 
-	/* the variables may be those of a parent */
+	/* The variables may have been inherited from a parent. */
 	if (pid && (!pbft_number_from_text(&v, pid, U32_MAX) || v != (u64)getpid()))
 		return;
 	if (time && pbft_number_from_text(&v, time, U64_MAX / 1000))

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The status file: what pbftctl show --json tells of a kernel instance. */
+/* The status file has what pbftctl show --json prints for a kernel instance. */
 #ifndef PBFT_PBFTD_MONITOR_STATUS_FILE_H
 #define PBFT_PBFTD_MONITOR_STATUS_FILE_H
 
 #include "pbftd/app/app.h"
 
-/* Replace @path as a whole. Return 0 or -errno. */
+/* Replace @path atomically. Return 0 or -errno. */
 int pbft_status_write(const char *path, struct pbft_backend *b,
 		      const struct pbft_app *app);
 

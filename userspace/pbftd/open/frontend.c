@@ -4,7 +4,8 @@
 
 #include "frontend.h"
 
-#define RECENT		16			/* requests that have left the queue may be on their way ... */
+/* this many dequeued requests count as in flight ... */
+#define RECENT		16
 #define RECENT_TIME	(NSEC_PER_SEC / 4)	/* ... for so long */
 
 /* ---- the copy -------------------------------------------------------------------------- */
@@ -14,7 +15,7 @@ static const void *id_at(struct pbft_open_table *b, u32 place)
 	return &container_of(b, struct pbft_frontend_state, table)->places[place].id;
 }
 
-/* The agreed time stands still in an idle cluster. The next batch will have about this one. */
+/* Estimate the time of the next batch, because the agreed time stops in an idle cluster. */
 static u64 time_at(const struct pbft_frontend_state *h, u64 now)
 {
 	return h->time + max(now, h->time_at) - h->time_at;
@@ -75,7 +76,7 @@ int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64
 
 /* ---- the queue ------------------------------------------------------------------------- */
 
-/* A client repeats its request with each question. */
+/* Detect duplicates, because a client repeats its request with each query. */
 static bool is_queued(const struct pbft_frontend_state *h, const struct pbft_digest *id, u64 now)
 {
 	const u32 recent = now < h->taken_at + RECENT_TIME ? RECENT : 0;
@@ -115,7 +116,7 @@ const struct pbft_queued *pbft_frontend_next(struct pbft_frontend_state *h, u64 
 	return NULL;
 }
 
-/* ---- questions ------------------------------------------------------------------------- */
+/* ---- queries --------------------------------------------------------------------------- */
 
 static const struct pbft_mac_key *secret_of(struct pbft_frontend_state *h, const u8 reply_key[32])
 {
@@ -156,7 +157,10 @@ static int answer(struct pbft_frontend_state *h, const struct pbft_open_question
 	return 0;
 }
 
-/* Beyond its share the door hangs up. To rest instead would hold up the statements of its desk. */
+/*
+ * When the time budget is exhausted, close the connection. Sleeping instead would delay the
+ * certificates that the same listener serves.
+ */
 static int answer_in_share(struct pbft_frontend_state *h, const struct pbft_open_question *q, u64 now,
 			   struct pbft_open_answer *a)
 {
@@ -190,7 +194,7 @@ int pbft_frontend_answer(struct pbft_frontend *d, const void *in, size_t len, u6
 	return rc ?: (int)size;
 }
 
-/* ---- life ------------------------------------------------------------------------------ */
+/* ---- opening and closing --------------------------------------------------------------- */
 
 static void set_state(struct pbft_frontend *d, struct pbft_frontend_state *h)
 {

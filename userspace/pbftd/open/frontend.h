@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Where open clients ask. The thread of a desk answers them from a copy of the book, and queues
- * their requests. The daemon's own thread keeps the copy up to date and empties the queue (relay.c).
- * It never waits for the lock while it takes part.
+ * The frontend for open clients. The listener thread answers their queries from a copy of the
+ * request table and queues new requests. The daemon's main thread updates the copy and drains the
+ * queue (relay.c). While the replica runs, the main thread never blocks on the lock.
  */
 #ifndef PBFT_PBFTD_OPEN_FRONTEND_H
 #define PBFT_PBFTD_OPEN_FRONTEND_H
@@ -19,13 +19,13 @@
 struct pbft_frontend_state {
 	u32 epoch, self;
 	u8 key[32];
-	int bell;		/* an eventfd: there is something to relay */
-	bool asked;		/* ... or the first question has come */
-	struct pbft_share share;	/* of the desk's thread, for answers */
+	int bell;		/* eventfd, signalled when a request is queued */
+	bool asked;		/* a query has arrived; the first also signals @bell */
+	struct pbft_share share;	/* the listener thread's time budget */
 
-	struct pbft_open_table table;	/* what is final */
-	u64 time, time_at;	/* the agreed time was that, then */
-	u32 installs;		/* of the store, when it was copied */
+	struct pbft_open_table table;	/* committed requests only */
+	u64 time, time_at;	/* the last agreed time, and when we saw it */
+	u32 installs;		/* the store's @installs at the last copy */
 	struct pbft_frontend_slot {
 		struct pbft_digest id;
 		u8 status, *result;
@@ -33,7 +33,7 @@ struct pbft_frontend_state {
 	} places[PBFT_OPEN_KEPT];
 
 	u32 head, tail;
-	u64 taken_at;		/* from the queue, last */
+	u64 taken_at;		/* when a request was last dequeued */
 	struct pbft_queued {
 		struct pbft_digest id;
 		u32 len;
@@ -46,22 +46,28 @@ struct pbft_frontend_state {
 	} secrets[PBFT_FRONTEND_SECRETS];
 };
 
-/* It outlives the desks. */
+/* Must outlive the listeners. */
 struct pbft_frontend {
 	pthread_mutex_t lock;
-	struct pbft_frontend_state *state;	/* NULL: it is shut */
+	struct pbft_frontend_state *state;	/* NULL: the frontend is closed */
 };
 
 /* Return 0 or -errno. */
 int pbft_frontend_open(struct pbft_frontend *d, const struct pbft_cluster *c, u32 self, const u8 key[32]);
 void pbft_frontend_close(struct pbft_frontend *d);
 bool pbft_frontend_is_open(struct pbft_frontend *d);
-/* Return how many bytes of @in are answered by *@a; 0: more must come; -errno: hang up. */
+/*
+ * Answer the query at @in in *@a. Return the bytes consumed, 0 if the query is incomplete, or
+ * -errno if the connection must be closed.
+ */
 int pbft_frontend_answer(struct pbft_frontend *d, const void *in, size_t len, u64 now, struct pbft_open_answer *a);
 
-/* With the lock. Return 0; 1: the last batch has more, but is not final; or -errno with st->err. */
+/*
+ * Update the copy of the request table; the caller holds the lock. Return 0, 1 if a tentative batch
+ * has further requests, or -errno with st->err.
+ */
 int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64 now);
-/* With the lock. Take the next request that still fits out of the queue, or NULL. */
+/* Dequeue the next request that is still admissible, or return NULL. The caller holds the lock. */
 const struct pbft_queued *pbft_frontend_next(struct pbft_frontend_state *h, u64 now);
 
 #endif /* PBFT_PBFTD_OPEN_FRONTEND_H */

@@ -3,12 +3,12 @@
 
 #include "relay.h"
 
-#define WINDOW	16			/* operations under way, at most */
-#define GAP	(4 * NSEC_PER_MSEC)	/* between two, on average */
-#define LOCKED	NSEC_PER_MSEC		/* until the door is tried again */
+#define WINDOW	16			/* most operations in flight */
+#define GAP	(4 * NSEC_PER_MSEC)	/* average time between operations */
+#define LOCKED	NSEC_PER_MSEC		/* retry interval for the frontend's lock */
 #define TICK	NSEC_PER_SEC
 
-/* The result says nothing: open clients get theirs from each voter's own state. */
+/* The result is ignored, because open clients get theirs from each voter's own state. */
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct pbft_relay_client *r = arg;
@@ -33,7 +33,7 @@ static void end_client(struct pbft_relay_client *r)
 	r->refill_voted = 0;
 }
 
-/* What is lost here, its client hands over again. */
+/* A request that is lost here needs no retry, because its open client sends it again. */
 static bool submit(struct pbft_relay_client *r, const void *op, u32 len, pbft_done_fn done, u64 now)
 {
 	int rc = r->client ? 0 : pbft_client_open(&r->client, r->cluster, r->id, r->frontend->state->key);
@@ -53,7 +53,10 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 	return now >= at;
 }
 
-/* The price of an operation shows only afterwards. So after dear ones the relay begins with one. */
+/*
+ * An operation's cost is known only after its execution, so the window restarts at one whenever the
+ * time budget was exceeded.
+ */
 static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
 {
@@ -69,7 +72,10 @@ static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state 
 	}
 }
 
-/* The own queue goes first. Else a liar could use up each refill before this relay gets any. */
+/*
+ * Drain our own queue before voting for a refill. Otherwise a Byzantine replica could use up every
+ * refill before this relay gets any of it.
+ */
 static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state *h, const struct pbft_open_relay_quotas *a,
 			u64 now)
 {
@@ -86,8 +92,9 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
 }
 
 /*
- * Replicas without OpenClients take no operation of a relay, and one that waits for it leaves its view.
- * So a relay is silent until the log says that the others have the line, or somebody asks.
+ * Replicas without OpenClients reject a relay's operations, and a replica that waits for such an
+ * operation starts a view change. A relay therefore submits nothing until the log shows that the
+ * others have the setting, or an open client sends a query.
  */
 static bool may_speak(const struct pbft_relay_client *r, const struct pbft_frontend_state *h, const struct pbft_store_open_table *b)
 {
@@ -96,7 +103,10 @@ static bool may_speak(const struct pbft_relay_client *r, const struct pbft_front
 	return h->asked || b->seq > r->first_seq || (members && members->open_clients);
 }
 
-/* A consent may rest on a batch that was undone. So a relay that has been idle goes by the book alone. */
+/*
+ * A refill vote may be based on a batch that was rolled back, so an idle relay discards its own
+ * counts and uses those in the state.
+ */
 static void follow_table(struct pbft_relay_client *r, u64 taken, u64 now)
 {
 	if (!pbft_client_outstanding(r->client) && now >= r->spoke_at + TICK) {
@@ -106,7 +116,7 @@ static void follow_table(struct pbft_relay_client *r, u64 taken, u64 now)
 	r->sent = max(r->sent, taken);
 }
 
-/* An empty operation brings the next batch, which makes the last final. */
+/* After a tentative batch, submit an empty operation, because the next batch makes it final. */
 static int visit(struct pbft_relay_client *r, struct pbft_frontend_state *h, u64 now)
 {
 	const int tentative = pbft_frontend_copy(h, r->st, now);
@@ -164,7 +174,7 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 		return rc;
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
-	r->cluster->n_admins = 0;	/* it stays in its epoch, as the speaker does */
+	r->cluster->n_admins = 0;	/* stay in this epoch, like the member client */
 	r->config = p;
 	r->st = st;
 	r->first_seq = st->head.seq;

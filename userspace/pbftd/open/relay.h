@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A voter's relay: the client that brings what waits at its door into the log. It is another
- * client than the speaker, so no word of a member waits behind open clients.
+ * A voter's relay is the client that submits the requests queued at its frontend to the log. It is
+ * separate from the member client, so that membership operations never wait behind open clients.
  */
 #ifndef PBFT_PBFTD_OPEN_RELAY_H
 #define PBFT_PBFTD_OPEN_RELAY_H
@@ -9,30 +9,33 @@
 #include "frontend.h"
 #include "pbftd/config/node_config.h"
 
-/* All zero: there is none. */
+/* All zero: the relay is not running. */
 struct pbft_relay_client {
 	struct pbft_node_config *config;
 	struct pbft_store *st;
-	const struct pbft_share *share;	/* of the daemon's time, for the operations of all relays */
+	const struct pbft_share *share;	/* time budget for executing the operations of all relays */
 	struct pbft_frontend *frontend;
 	struct pbft_cluster *cluster;
-	struct pbft_client *client;	/* from the first operation on */
+	struct pbft_client *client;	/* opened for the first operation */
 	u32 id;
-	u32 window;		/* operations that may be under way */
+	u32 window;		/* most operations in flight */
 	bool ended;
-	u64 seq;		/* of the state that the door has */
-	u64 first_seq;		/* ... and of the first one */
-	u64 sent;		/* what the book will have counted, after the requests under way */
-	u64 refill_voted;		/* to the refills below this one */
-	u64 spoke_at;		/* of the last request or consent */
-	u64 paced;		/* no operation before */
+	u64 seq;		/* last batch copied to the frontend */
+	u64 first_seq;		/* the state's last batch when the relay started */
+	u64 sent;		/* our quota usage once the requests in flight are executed */
+	u64 refill_voted;		/* we have voted for all refills below this one */
+	u64 spoke_at;		/* time of the last request or refill vote */
+	u64 paced;		/* earliest time of the next operation */
 	u64 due;
 };
 
-/* These two return 0, or -errno with a sentence in the papers. */
+/* These two return 0, or -errno with an error message in the node configuration. */
 int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend, struct pbft_node_config *p,
 		     struct pbft_store *st, const struct pbft_share *share);
-/* Call in every turn, and by the deadline. Set r->due to 0 when a descriptor is readable. */
+/*
+ * Call in every event-loop iteration, and by the deadline. Set r->due to 0 first if a descriptor is
+ * readable.
+ */
 int pbft_relay_tick(struct pbft_relay_client *r, u64 now);
 void pbft_relay_end(struct pbft_relay_client *r);
 

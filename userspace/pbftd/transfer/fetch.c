@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * State transfer, asking: from a certified root down to the pages that differ.
- * What is fetched by xfer_job.c is staged in the store; when nothing is missing
- * it is installed together.
+ * The fetching side of state transfer descends from a certified root to the pages that differ. The
+ * pages that fetch_node.c fetches are staged in the store, and installed together when none is
+ * missing.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -54,7 +54,7 @@ int pbft_xfer_set_mtu(struct pbft_xfer *x, u32 mtu)
 		return -ENOMEM;
 	free(x->packet);
 	x->packet = packet;
-	/* Nodes are being fetched in pieces of the old size: begin them anew at once. */
+	/* Running jobs use the old chunk size, so restart them at once. */
 	stop_jobs(x);
 	x->retry = 0;
 	x->mtu = mtu;
@@ -84,7 +84,7 @@ static bool busy(const struct pbft_xfer *x, u32 level, u32 index)
 	return false;
 }
 
-/* Where a subtree is the one we have, all of it is known. */
+/* If a subtree of the target equals ours, copy its nodes instead of fetching them. */
 void pbft_xfer_adopt(struct pbft_xfer *x, u32 level, u32 index)
 {
 	struct pbft_tree_node *want = pbft_tree_node(&x->target, level, index);
@@ -104,7 +104,7 @@ void pbft_xfer_adopt(struct pbft_xfer *x, u32 level, u32 index)
 	}
 }
 
-/* An empty page needs no peer. 0: it is staged. */
+/* Stage an empty page, which needs no peer. Return 0 or -errno. */
 static int stage_empty(struct pbft_xfer *x, u32 page)
 {
 	const struct pbft_tree_node *want = &x->target.page[page];
@@ -118,7 +118,7 @@ static int stage_empty(struct pbft_xfer *x, u32 page)
 	return pbft_store_stage(x->st, page, want, NULL);
 }
 
-/* Of the pages that plan() has found here, some may be damaged or of another target. */
+/* Forget which pages plan() found locally, because they may be damaged or of another target. */
 static void look_anew(struct pbft_xfer *x)
 {
 	memset(x->here, 0, sizeof(x->here));
@@ -131,7 +131,7 @@ static bool can_start(struct pbft_xfer *x, u64 now)
 
 struct plan {
 	u64 now;
-	bool room;		/* for another job */
+	bool room;		/* another job can be started */
 	u32 missing;
 };
 
@@ -193,7 +193,7 @@ static int plan_pages(struct pbft_xfer *x, struct plan *p)
 	return err;
 }
 
-/* Start jobs for what is missing. *missing is 0 if nothing is, with a job or not. */
+/* Start jobs for missing nodes. *@missing is 0 only if none is missing or still being fetched. */
 static int plan(struct pbft_xfer *x, u64 now, u32 *missing)
 {
 	struct plan p = { .now = now, .room = can_start(x, now) };
@@ -233,7 +233,7 @@ static int finish(struct pbft_xfer *x)
 	return 0;
 }
 
-/* Who had nothing of the last target may have this one; who was silent still may be. */
+/* A peer that lacked the last target may have this one. A silent peer keeps its backoff. */
 static void forget_nones(struct pbft_xfer *x)
 {
 	u32 i;
@@ -247,8 +247,9 @@ static void forget_nones(struct pbft_xfer *x)
 }
 
 /*
- * One short fetch follows another: the cluster moves on by a window in less time than the least
- * fetch takes. This one and the next must end while the peers wait.
+ * If short transfers follow each other, the cluster advances by a log window faster than even the
+ * shortest transfer completes. Ask the peers to delay their checkpoints until this transfer and the
+ * next one have finished.
  */
 static void ask_to_wait(struct pbft_xfer *x, u64 now)
 {
@@ -257,7 +258,7 @@ static void ask_to_wait(struct pbft_xfer *x, u64 now)
 
 	x->begun_at = now;
 	if (x->active)
-		return;		/* given up, not installed */
+		return;		/* the previous target was abandoned, not installed */
 	x->late = took < XFER_STALL ? x->late + 1 : 0;
 	for (u32 i = 0; x->late >= XFER_LATE && i < PBFT_N_MAX; i++)
 		if (x->peers & BIT_ULL(i))
@@ -283,7 +284,7 @@ static int take_newer(struct pbft_xfer *x, u64 now)
 	forget_nones(x);
 	x->target.root.digest = x->newer.root;
 	x->stats.fetches++;
-	/* Ours is a wrong one: something may have rotted since we looked. */
+	/* Our state is wrong, so pages may have been corrupted since they were verified. */
 	if (x->head.seq <= x->st->head.seq)
 		memset(x->st->sound, 0, sizeof(x->st->sound));
 	err = pbft_store_tidy(x->st);
@@ -294,8 +295,9 @@ static int take_newer(struct pbft_xfer *x, u64 now)
 }
 
 /*
- * Who began anew at each checkpoint of a busy cluster would never end. So a target stays while it
- * gets on. A liar cannot keep us at one that the others have dropped, nor drive us from one.
+ * Should the newer target replace the current one? Restarting at every checkpoint of a busy cluster
+ * would never finish, so a target stays while it makes progress. A Byzantine peer can neither hold
+ * us at a target that the others have dropped, nor force us off one.
  */
 static bool gives_way(const struct pbft_xfer *x, u64 now)
 {
@@ -304,7 +306,7 @@ static bool gives_way(const struct pbft_xfer *x, u64 now)
 				pbft_weight(&x->voters, x->peers));
 }
 
-/* Go on: ask for what is missing, install when nothing is. */
+/* Request what is missing, and install the state when nothing is. */
 int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 {
 	u32 missing;
@@ -334,7 +336,7 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 		return pbft_xfer_advance(x, now);
 	if (err != -EAGAIN)
 		return err;
-	/* A staged page has spoilt on the disk, or more than pages have. */
+	/* A staged page was corrupted on the disk, or the damage is not limited to pages. */
 	err = plan(x, now, &missing);
 	if (!err && !missing)
 		x->retry = now + XFER_TIMEOUT;
@@ -353,7 +355,7 @@ int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 	}
 	x->newer = (struct xfer_target){ *head, *root, peers };
 	x->overtaken = true;
-	/* a state that is behind ours, or is not behind the new one, is no step on the way */
+	/* Keep the current target only if it lies between our state and the new target. */
 	if (x->head.seq >= head->seq || x->head.seq <= x->st->head.seq)
 		x->active = false;
 	return pbft_xfer_advance(x, now);
@@ -465,7 +467,7 @@ bool pbft_xfer_active(const struct pbft_xfer *x)
 	return x->active;
 }
 
-/* The pages are known by digest and size once all nodes above them are. */
+/* The digests and sizes of the pages are known only once all interior nodes are. */
 bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 {
 	u32 level, i;
@@ -476,7 +478,7 @@ bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 		for (i = 0; i < pbft_tree_count(level); i++)
 			if (!x->known[level][i])
 				return false;
-	/* an older target is a step on the way to the one that was asked for */
+	/* Report the newest target, because an older one is only an intermediate step. */
 	*p = (struct pbft_xfer_progress){ .seq = x->overtaken ? x->newer.head.seq : x->head.seq };
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
 		p->total += x->target.page[i].size;

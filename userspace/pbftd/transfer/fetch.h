@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * State transfer between daemons: asking for a certified state piece by piece,
- * and answering those who ask. Documentation/state-transfer.rst is the protocol.
+ * State transfer between daemons: fetches a certified state piece by piece, and serves peers that
+ * do so. Documentation/internals/state-transfer.rst describes the protocol.
  *
- * A pure state machine on a store: datagrams and time go in, datagrams come out
- * by a callback. Datagrams may be lost, doubled, reordered; each is authentic
- * from its peer, and a peer may lie. Times are nanoseconds, monotonic. Only what
- * it takes to serve a peer is measured.
+ * This is a state machine on top of a store. Its inputs are datagrams and the time, and it sends
+ * datagrams through a callback. Datagrams may be lost, duplicated or reordered. They are
+ * authenticated, but the sender may be Byzantine. Times are monotonic nanoseconds. The code reads a
+ * clock itself only to measure the cost of serving a peer.
  */
 #ifndef PBFT_PBFTD_TRANSFER_FETCH_H
 #define PBFT_PBFTD_TRANSFER_FETCH_H
@@ -18,13 +18,13 @@
 #define PBFT_XFER_VERSION	1
 
 enum pbft_xfer_type {
-	PBFT_XFER_GET = 1,	/* part of a node's encoding, please */
+	PBFT_XFER_GET = 1,	/* requests part of a tree node's encoding */
 	PBFT_XFER_DATA,
-	PBFT_XFER_NONE,		/* I do not have that state */
-	PBFT_XFER_ROOM,		/* seq: how many bytes I allow the store (room.c) */
-	PBFT_XFER_KEYS,		/* index: the generation of your keys that I know (generation.c) */
-	PBFT_XFER_TRACE,	/* what operations have come to since batch seq (trace.c) */
-	PBFT_XFER_WAIT,		/* seq: for so many ns, for I come too late (xfer_wait.c) */
+	PBFT_XFER_NONE,		/* the sender does not have that state */
+	PBFT_XFER_ROOM,		/* seq: the sender's --map-size (app/limit_announce.c) */
+	PBFT_XFER_KEYS,		/* index: the receiver's key generation (app/key_rotation.c) */
+	PBFT_XFER_TRACE,	/* checksums of operations from batch seq on (app/divergence.c) */
+	PBFT_XFER_WAIT,		/* seq: ns to delay checkpoints (app/checkpoint_delay.c) */
 };
 
 struct pbft_xfer_hdr {
@@ -32,18 +32,18 @@ struct pbft_xfer_hdr {
 	u8 version;
 	u8 type;
 	u8 level;
-	u8 more;		/* GET: so many chunks behind this one are wanted, too */
-	__le32 rid;		/* of the request; DATA and NONE repeat the header */
+	u8 more;		/* GET: number of following chunks that are also wanted */
+	__le32 rid;		/* request id; DATA and NONE echo the header */
 	__le32 index;
 	__le64 seq;		/* the state after this batch */
 	__le64 offset;
 	__le32 len;		/* bytes wanted, or that follow */
-	__le16 more_max;	/* DATA: the most that its sender gives */
-	__le16 rest;		/* DATA: ms for which it would like no new node to be asked for */
+	__le16 more_max;	/* DATA: the largest @more that the sender honours */
+	__le16 rest;		/* DATA: ms that the receiver should pause before a new node */
 	u8 data[];		/* GET: root digest; DATA: bytes */
 } __packed __aligned(8);
 
-/* In the initializer of a header. */
+/* Initializes the fixed fields of a header. */
 #define PBFT_XFER_OF(kind) \
 	.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION, .type = (kind)
 
@@ -54,18 +54,18 @@ static inline bool pbft_xfer_is(const struct pbft_xfer_hdr *h, u32 len, enum pbf
 }
 
 struct pbft_xfer_stats {
-	u64 fetches;		/* targets */
+	u64 fetches;		/* transfers started */
 	u64 installed;
 	u64 nodes;		/* interior nodes fetched */
 	u64 pages;		/* fetched, wholly or in part */
-	u64 indexes;		/* of pages that were mostly here */
-	u64 pages_kept;		/* had already, at the time of installation */
-	u64 pages_damaged;	/* ... or would have had, and replaced */
+	u64 indexes;		/* page indexes fetched, to reuse local entries */
+	u64 pages_kept;		/* already present at installation */
+	u64 pages_damaged;	/* present but damaged, and replaced */
 	u64 bytes;		/* received */
-	u64 bytes_kept;		/* of fetched pages, that were here */
+	u64 bytes_kept;		/* of fetched pages, reused from local data */
 	u64 timeouts;
 	u64 bad;		/* answers that failed verification */
-	u64 unexpected;		/* datagrams malformed, or nobody asked for them */
+	u64 unexpected;		/* malformed or unsolicited datagrams */
 	u64 served;		/* chunks */
 	u64 served_none;
 	u64 throttled;		/* requests above a peer's budget */
@@ -81,44 +81,44 @@ struct pbft_xfer_ops {
 
 struct pbft_xfer;
 
-/* @mtu: most bytes of one datagram, at least 512. NULL when memory is short. */
+/* @mtu is the largest datagram in bytes, at least 512. Return NULL if memory runs out. */
 struct pbft_xfer *pbft_xfer_create(struct pbft_store *st, u32 mtu,
 				   const struct pbft_xfer_ops *ops, void *arg);
-/* Peers count by these weights from here on. */
+/* Set the weights by which peers are counted. */
 void pbft_xfer_weigh(struct pbft_xfer *x, const struct pbft_voters *v);
-/* Another limit from now on. 0 or -ENOMEM. */
+/* Change the largest datagram size. Return 0 or -ENOMEM. */
 int pbft_xfer_set_mtu(struct pbft_xfer *x, u32 mtu);
 void pbft_xfer_destroy(struct pbft_xfer *x);
 
 /*
- * The functions below return 0, or the store's error when it can not go on;
- * pbft_store.err says what it was. No misdeed of a peer is an error.
+ * The functions below return 0, or a fatal store error with the message in pbft_store.err. A
+ * misbehaving peer never causes an error.
  */
 
 /**
- * pbft_xfer_fetch() - get the state with digest @root at @head
- * @peers: replicas that have it, as far as is known
+ * pbft_xfer_fetch() - fetch the state with digest @root at @head
+ * @peers: replicas that are known to have it
  *
- * The target may also be behind the local state, which then is a wrong one.
- * An earlier target is installed first, while peers give it. What was fetched for that one
- * and is the same in this one is not fetched again. No results may be uncommitted.
+ * The target may be older than the local state, which means that the local state is wrong. An
+ * earlier target is completed first, as long as peers serve it. Data that was fetched for it and is
+ * unchanged in the new target is not fetched again. All results must be committed.
  */
 int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 		    const struct pbft_log_head *head,
 		    const struct pbft_digest *root, u64 peers);
 /**
- * pbft_xfer_page() - get one page of a state that is not to be installed
+ * pbft_xfer_page() - fetch one page of a state without installing that state
  * @seq: the state after this batch, with digest @root
- * @want: the page's node in it
- * @peers: replicas that have that state, as far as is known
+ * @want: the page's node in that state's tree
+ * @peers: replicas that are known to have that state
  *
- * Not while a state is fetched; a fetch puts an end to it. It goes on until the page
- * is here or pbft_xfer_page_stop().
+ * This does nothing during a state transfer, and starting one cancels it. Otherwise it continues
+ * until the page has arrived or pbft_xfer_page_stop() is called.
  */
 int pbft_xfer_page(struct pbft_xfer *x, u64 now, u64 seq, const struct pbft_digest *root,
 		   u32 page, const struct pbft_tree_node *want, u64 peers);
 void pbft_xfer_page_stop(struct pbft_xfer *x);
-/* The target is given up: the log goes on from where the state is. */
+/* Abandon the target, because execution continues from the local state. */
 int pbft_xfer_cancel(struct pbft_xfer *x);
 /* Fetch nothing until asked again; keep what has been fetched. */
 void pbft_xfer_stop(struct pbft_xfer *x);
@@ -127,16 +127,16 @@ int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 int pbft_xfer_tick(struct pbft_xfer *x, u64 now);
 u64 pbft_xfer_deadline(const struct pbft_xfer *x);	/* U64_MAX: none */
 bool pbft_xfer_active(const struct pbft_xfer *x);
-/* A client was served: clients go before those who fetch. */
+/* Record work done for a client, because clients have priority over fetching peers. */
 void pbft_xfer_worked(struct pbft_xfer *x);
-/* The core needs no copies of states before @seq. */
+/* The core no longer needs snapshots before @seq. */
 void pbft_xfer_discard(struct pbft_xfer *x, u64 now, u64 seq);
-/* Of the state after batch @seq, which is being fetched: bytes that are here, verified. */
+/* The verified and total bytes of the state after batch @seq, which is being fetched. */
 struct pbft_xfer_progress {
 	u64 seq, done, total;
 };
 
-/* Return: false while they are not known, or nothing is fetched. */
+/* Return false if no transfer is running or the sizes are not known yet. */
 bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p);
 const struct pbft_xfer_stats *pbft_xfer_stats(const struct pbft_xfer *x);
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * State transfer, asking: one node, in chunks, from one peer, verified as a whole
- * against its parent. A wrong one is that peer's fault: it is not asked again
- * while another is left.
+ * Fetches one tree node in chunks from one peer, and verifies the whole node against its parent. A
+ * peer that sends a wrong node is not asked again as long as another peer is left.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -10,16 +9,16 @@
 #include "fetch_priv.h"
 
 #define PATIENCE_MAX	(1600 * NSEC_PER_MSEC)
-#define PEER_PAUSE	(500 * NSEC_PER_MSEC)	/* likewise, for a peer that has no answer */
+#define PEER_PAUSE	(500 * NSEC_PER_MSEC)	/* initial backoff for a peer that gives no data */
 
 enum xfer_chunk {
 	CHUNK_TODO,
 	CHUNK_ASKED,
 	CHUNK_GOT,
-	CHUNK_HERE,	/* never asked for */
+	CHUNK_HERE,	/* available locally, so never requested */
 };
 
-/* @n more chunks of @j are in flight. */
+/* Add @n to the number of chunks in flight for @j. */
 static void fly(struct pbft_xfer *x, struct xfer_job *j, int n)
 {
 	j->inflight += n;
@@ -66,8 +65,8 @@ static void ask(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk, u8 mor
 }
 
 /*
- * May @peer be asked for one more chunk? However many are in flight, each peer has its
- * share: one that is slow, or feigns to be, must not take up what others need.
+ * May we request another chunk from @peer? Each peer keeps its share of the window even when the
+ * window is full, so that a slow or Byzantine peer cannot starve the others.
  */
 static bool has_share(const struct pbft_xfer *x, u32 peer)
 {
@@ -79,7 +78,7 @@ static bool untouched(const struct xfer_job *j, u32 chunk)
 	return chunk < j->chunks && j->state[chunk] == CHUNK_TODO && !j->part[chunk];
 }
 
-/* How many chunks behind the next one can come by the same request? */
+/* Return how many chunks after the next one can be added to the same request. */
 static u8 followers(const struct pbft_xfer *x, const struct xfer_job *j)
 {
 	u8 more = 0;
@@ -91,7 +90,7 @@ static u8 followers(const struct pbft_xfer *x, const struct xfer_job *j)
 	return more;
 }
 
-/* Every node may ask for one chunk, however many are in flight. */
+/* Each job may have one chunk in flight even when the window is full. */
 static void ask_more(struct pbft_xfer *x, struct xfer_job *j)
 {
 	u8 more;
@@ -108,7 +107,7 @@ static void ask_more(struct pbft_xfer *x, struct xfer_job *j)
 	}
 }
 
-/* Ask for what was asked for and did not come, and for all that did not yet. */
+/* Request all chunks that have not arrived, including those that were requested before. */
 static void ask_again(struct pbft_xfer *x, struct xfer_job *j)
 {
 	u32 i;
@@ -121,17 +120,17 @@ static void ask_again(struct pbft_xfer *x, struct xfer_job *j)
 	ask_more(x, j);
 }
 
-/* Is it not known to lie or to be away, and has it had its rest? */
+/* A peer is eligible unless it has sent bad data, is in backoff, or was granted a pause. */
 static bool may_be_asked(const struct pbft_xfer *x, u32 peer, u64 now)
 {
 	if (!(x->peers & ~x->blamed & BIT_ULL(peer)) || x->absent_until[peer] > now ||
 	    x->pace.rest_until[peer] > now)
 		return false;
-	/* one question tells whether it is there again */
+	/* Probe a silent peer with only one request at a time. */
 	return !(x->silent & BIT_ULL(peer)) || !x->asked[peer];
 }
 
-/* Of those who may be asked the next in turn with the fewest nodes to give; -1: none. */
+/* Return the eligible peer with the fewest jobs, round-robin among equals, or -1. */
 static int next_peer(struct pbft_xfer *x, u64 now)
 {
 	u32 load[PBFT_N_MAX] = { 0 }, i, p;
@@ -164,7 +163,7 @@ static int pick_peer(struct pbft_xfer *x, u64 now)
 	return peer;
 }
 
-/* Leave @peer alone for a while, longer each time in a row. */
+/* Back off from @peer, exponentially with each consecutive failure. */
 static void peer_pause(struct pbft_xfer *x, u32 peer, u64 now)
 {
 	if (x->absent_until[peer] > now)
@@ -174,7 +173,7 @@ static void peer_pause(struct pbft_xfer *x, u32 peer, u64 now)
 		x->strikes[peer]++;
 }
 
-/* Ask another peer for the node, from its first byte: one peer, one verdict. */
+/* Fetch the whole node again from another peer, so that a wrong node has a single culprit. */
 void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	int peer;
@@ -205,7 +204,7 @@ void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	ask_again(x, j);
 }
 
-/* Memory for the node that @j is to fetch. */
+/* Allocate the buffers for the node that @j fetches. */
 static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 {
 	const struct pbft_tree_node *page = &x->target.page[j->index];
@@ -220,7 +219,7 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 			  sizeof(struct pbft_tree_child);
 	x->job_bytes += j->size;
 	j->chunks = DIV_ROUND_UP(j->size, xfer_chunk_max(x));
-	/* a page is held together with its index */
+	/* The buffer of a page also has space for its index. */
 	j->buf = malloc(j->size + (j->level == PBFT_TREE_PAGE_LEVEL ? page->index : 0) + 1);
 	j->state = calloc(1, j->chunks + 1);
 	j->part = calloc(j->chunks + 1, sizeof(*j->part));
@@ -234,8 +233,8 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 }
 
 /*
- * Is there anything here that a large page may have in common with the target? Of
- * one that is fetched since it is damaged here, nothing is taken for granted.
+ * Fetch the index first if a large page may share entries with local data. A page that is fetched
+ * to repair local damage reuses nothing.
  */
 static bool worth_an_index(const struct pbft_xfer *x, u32 page)
 {
@@ -282,7 +281,7 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	j->index = index;
 	if (level == PBFT_TREE_PAGE_LEVEL && worth_an_index(x, index))
 		j->level = PBFT_TREE_INDEX_LEVEL;
-	/* what is here counts as known only if it has just been installed */
+	/* Trust the local page without verification only if it has just been installed. */
 	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))
 		__clear_bit(index, x->st->sound);
 	err = job_memory(x, j);
@@ -298,8 +297,8 @@ static bool same_node(const struct xfer_job *a, const struct xfer_job *b)
 }
 
 /*
- * How long a node may take before one more peer is asked: longer each time, for it may be
- * our own link that is slow, and every copy makes it slower.
+ * Return how long a node may take before one more peer is asked for it. The time doubles with each
+ * peer, because our own link may be the bottleneck and every duplicate adds load to it.
  */
 static u64 patience_for(const struct pbft_xfer *x, const struct xfer_job *j)
 {
@@ -312,7 +311,7 @@ static u64 patience_for(const struct pbft_xfer *x, const struct xfer_job *j)
 	return wait;
 }
 
-/* What has taken long since somebody was asked for it, and longest; NULL: nothing has. */
+/* Return the overdue job that has waited longest, or NULL. */
 static struct xfer_job *latest(struct pbft_xfer *x, u64 now)
 {
 	struct xfer_job *late = NULL, *j;
@@ -325,8 +324,8 @@ static struct xfer_job *latest(struct pbft_xfer *x, u64 now)
 }
 
 /*
- * Who has nothing to do is asked as well for what another takes long to give. What that one
- * has given is kept, for all may be as slow: the first answer that is whole will do.
+ * Ask idle peers for nodes that another peer is slow to deliver. The slow job continues, because
+ * all peers may be equally slow. The first complete answer wins.
  */
 int pbft_xfer_job_help(struct pbft_xfer *x, u64 now)
 {
@@ -346,7 +345,7 @@ int pbft_xfer_job_help(struct pbft_xfer *x, u64 now)
 	return err;
 }
 
-/* The node of @j is here. Who was asked for it before and has not given it is slow. */
+/* @j has completed. Cancel its duplicates, and mark peers that were asked earlier as slow. */
 static void stop_others(struct pbft_xfer *x, const struct xfer_job *j, u64 now)
 {
 	struct xfer_job *k;
@@ -395,7 +394,7 @@ static int take_interior(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	return 0;
 }
 
-/* What is done with it may be to ask for another one: nothing is left of this. */
+/* Free the job first, because the callback may request another page. */
 static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
 {
 	u8 *data = j->buf;
@@ -447,7 +446,7 @@ static void mark_missing(void *arg, u64 off, u64 len)
 		m->job->state[i] = CHUNK_TODO;
 }
 
-/* The index is right: go on with those chunks of its page that are not here. */
+/* Verify the index, then fetch those chunks of its page that are not available locally. */
 static int take_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
@@ -475,13 +474,13 @@ static int take_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	for (i = 0; i < j->chunks; i++)
 		if (j->state[i] == CHUNK_HERE)
 			x->stats.bytes_kept += chunk_len(x, j, i);
-	/* a node that is begun waits for no rest: its index would be lost */
+	/* Do not pause in the middle of a node, because its index would be lost. */
 	x->pace.rest_until[j->peer] = 0;
 	pbft_xfer_job_restart(x, j, now);
 	return 0;
 }
 
-/* Whole: verify it. Return 0; 1: it is not what its parent says; -errno. */
+/* Verify a complete node. Return 0, 1 if it does not match its parent's digest, or -errno. */
 static int take_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	int ret;
@@ -491,15 +490,15 @@ static int take_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	if (j->level == PBFT_TREE_PAGE_LEVEL)
 		return take_page(x, j, now);
 	ret = take_index(x, j, now);
-	/* All of it may be here: entries that only went away. */
+	/* The whole page may be available locally, if entries were only deleted. */
 	if (!ret && j->used && j->got == j->chunks)
 		ret = take_page(x, j, now);
 	return ret;
 }
 
 /*
- * Keep what @h brings. Return true when a chunk is whole: the datagrams of the peer may be
- * smaller than ours, then the rest of it is asked for.
+ * Store the data of @h, and return true if it completes a chunk. If the peer's datagrams are
+ * smaller than ours, request the rest of the chunk.
  */
 static bool take_chunk(struct pbft_xfer *x, struct xfer_job *j,
 		       const struct pbft_xfer_hdr *h, u32 len)
@@ -513,7 +512,7 @@ static bool take_chunk(struct pbft_xfer *x, struct xfer_job *j,
 		return false;
 	}
 	if (j->state[chunk] != CHUNK_ASKED || at != j->part[chunk])
-		return false;	/* a double */
+		return false;	/* a duplicate */
 	memcpy(j->buf + off, h->data, len);
 	x->stats.bytes += len;
 	j->part[chunk] += len;
@@ -533,7 +532,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	if (!take_chunk(x, j, h, len))
 		return 0;
 	fly(x, j, -1);
-	/* a short burst holds up few operations of that peer */
+	/* Shrink the window for a busy peer, so that each burst delays few of its operations. */
 	if (pbft_pace_grant(&x->pace, now, j->peer, le16_to_cpu(h->rest)))
 		x->flight_max -= x->flight_max > XFER_FLIGHT_MIN;
 	else if (x->flight_max < XFER_FLIGHT_MAX && j->got % 4 == 0)
@@ -548,7 +547,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	x->silent &= ~BIT_ULL(j->peer);
 	if (j->got < j->chunks) {
 		ask_more(x, j);
-		/* It takes long: others may have time meanwhile. */
+		/* This node is slow, and other peers may have become idle. */
 		return now - j->since >= XFER_TIMEOUT && pbft_xfer_job_room(x, now) ?
 			       pbft_xfer_advance(x, now) : 0;
 	}
@@ -562,7 +561,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		return 0;
 	}
 	x->moved_at = now;
-	/* After its index a page is still to come. */
+	/* If only the index has arrived, the job continues with the page. */
 	if (j->used && j->got == j->chunks)
 		pbft_xfer_job_free(x, j);
 	return pbft_xfer_advance(x, now);

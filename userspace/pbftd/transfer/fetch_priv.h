@@ -1,25 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* State transfer: what fetching (xfer.c) and serving (xfer_serve.c) share. */
+/* Definitions shared by the fetching (fetch*.c) and serving (serve.c) sides of state transfer. */
 #ifndef PBFT_PBFTD_TRANSFER_FETCH_PRIV_H
 #define PBFT_PBFTD_TRANSFER_FETCH_PRIV_H
 
 #include "lib/util/clock.h"
 #include "fetch.h"
 
-#define XFER_TIMEOUT	(200 * NSEC_PER_MSEC)	/* ns: the least patience */
+#define XFER_TIMEOUT	(200 * NSEC_PER_MSEC)	/* ns: the shortest timeout */
 #define XFER_JOBS	64	/* nodes being fetched at a time */
-#define XFER_JOB_BYTES	(16ull << 20)	/* ... unless they are so large together */
-#define XFER_JOBS_MIN	4	/* of any size, so that one slow peer cannot hold all memory */
-#define XFER_FLIGHT_MIN	32	/* chunks asked for and not here: limits of the limit */
+#define XFER_JOB_BYTES	(16ull << 20)	/* above this total size, only XFER_JOBS_MIN */
+#define XFER_JOBS_MIN	4	/* of any size, so that one slow peer cannot block all memory */
+#define XFER_FLIGHT_MIN	32	/* bounds of the window of chunks in flight */
 #define XFER_FLIGHT_MAX	512
-/* Encoded pages kept for the chunks still to come, of several who fetch at a time. */
+/* Encoded pages that are cached for later chunk requests, for several fetching peers at once. */
 #define XFER_CACHE	(4 * XFER_JOBS)
-#define XFER_CACHE_BYTES	(128ull << 20)	/* ... unless they are so large together */
-#define XFER_MORE	15	/* chunks that one request may bring behind its first */
-#define XFER_STALL	(2 * NSEC_PER_SEC)	/* without a node a target gives way to a newer one */
-#define XFER_LATE	2	/* after so many states that came too late, peers are asked to wait */
+#define XFER_CACHE_BYTES	(128ull << 20)	/* most bytes in that cache */
+#define XFER_MORE	15	/* most chunks per request after the first */
+#define XFER_STALL	(2 * NSEC_PER_SEC)	/* without progress, a newer target takes over */
+#define XFER_LATE	2	/* after this many late transfers, ask the peers to wait */
 #define XFER_STAGE_GROUP	64	/* pages staged in one transaction */
-#define XFER_STAGE_BYTES	(16ull << 20)	/* ... unless they are so large together */
+#define XFER_STAGE_BYTES	(16ull << 20)	/* most bytes staged in one transaction */
 
 struct xfer_job {
 	bool used;
@@ -29,39 +29,42 @@ struct xfer_job {
 	u32 peer;
 	u32 timeouts;		/* in a row */
 	u32 inflight;
-	u32 next;		/* the chunks before were asked for */
+	u32 next;		/* all earlier chunks have been requested */
 	u32 chunks, got;
 	u64 size;
 	u64 deadline;
-	u64 begun;		/* when its peer was asked for it */
-	u64 since;		/* when somebody was asked for its node last */
+	u64 begun;		/* when this job's peer was asked */
+	u64 since;		/* when any peer was last asked for this node */
 	u8 *buf;
 	u8 *state;		/* of each chunk: enum xfer_chunk */
-	u16 *part;		/* ... and bytes of it that have come */
+	u16 *part;		/* bytes received of each chunk */
 };
 
 struct xfer_cached {
 	struct pbft_digest root;	/* of the state it belongs to */
-	bool given;		/* up to its end: nobody waits for more, maybe */
+	bool given;		/* its last byte was sent, so it is probably not needed again */
 	u64 used, len;
 	u32 page;
 	u8 level;		/* the page, or its index */
 	u8 *buf;
 };
 
-/* Up to when a peer has used its time: what it asks for takes some, and it has credit. */
+/*
+ * A peer's rate limits, as virtual times: each request advances them by its cost, and they may run
+ * ahead of the clock only by a fixed credit.
+ */
 struct xfer_budget {
 	u64 requests, encoding;
 };
 
 struct xfer_pace {
 	/* serving */
-	u32 worked;		/* batches and reads of clients since ... */
+	u32 worked;		/* client batches and reads since @looked_at */
 	u64 looked_at;
-	bool busy;		/* they were many in the time before */
-	u64 used;		/* up to when serving has used its share */
+	bool busy;		/* the last interval had many of them */
+	u64 used;		/* virtual time up to which serving has used its share */
 	/* fetching */
-	u32 polite;		/* for so many targets, this one included, peers get their rest */
+	u32 polite;		/* pauses are granted for this many targets, including this one */
 	u64 rest_until[PBFT_N_MAX];
 };
 
@@ -83,35 +86,35 @@ struct pbft_xfer {
 
 	/* fetching */
 	bool active;
-	bool single;		/* not a state, only the page @page of one */
+	bool single;		/* fetching only @page, not a whole state */
 	u32 page;
 	struct pbft_log_head head;
-	struct pbft_tree target;	/* nodes below a known one are right */
+	struct pbft_tree target;	/* the children of a known node are verified */
 	bool known[PBFT_TREE_PAGE_LEVEL][PBFT_TREE_MIDS];
 	u64 peers, blamed;
-	bool overtaken;		/* there is a newer target ... */
+	bool overtaken;		/* @newer is a newer target */
 	struct xfer_target newer;
-	u64 lacking;		/* peers that do not have this one */
-	u64 moved_at;		/* when it was begun, or a node of it arrived */
+	u64 lacking;		/* peers that do not have the current target */
+	u64 moved_at;		/* when the target was set, or a node last arrived */
 	u64 begun_at;
-	u64 installed;		/* the last state that was */
-	u32 late;		/* targets in a row that came soon after the one before */
-	u32 here[PBFT_TREE_MIDS];	/* a bit for each page that is known not to be missing */
+	u64 installed;		/* sequence number of the last installed state */
+	u32 late;		/* consecutive targets that closely followed the previous one */
+	u32 here[PBFT_TREE_MIDS];	/* bitmap of pages known to be available locally */
 	u8 more[PBFT_N_MAX];	/* more_max of each peer */
 	u64 silent;		/* peers that did not answer, and have not since */
 	u64 absent_until[PBFT_N_MAX];
-	u8 strikes[PBFT_N_MAX];	/* times in a row that it had no answer */
+	u8 strikes[PBFT_N_MAX];	/* consecutive failures of each peer */
 	u32 last_peer, last_rid;
-	u64 retry;		/* no peer to ask: look again then */
-	u32 inflight, flight_max;	/* chunks; the limit follows the losses */
-	u64 shrunk_at;		/* when it was lowered last */
+	u64 retry;		/* when to retry after no peer was eligible */
+	u32 inflight, flight_max;	/* chunks; the window shrinks on loss */
+	u64 shrunk_at;		/* when the window was last reduced */
 	u32 asked[PBFT_N_MAX];	/* chunks in flight from each peer */
-	u32 choice;		/* so many peers could be asked when one was chosen last */
-	u64 patience;		/* ns for an answer: grows with timeouts, shrinks with answers */
+	u32 choice;		/* number of eligible peers at the last selection */
+	u64 patience;		/* timeout in ns: grows with timeouts, shrinks with answers */
 	u64 job_bytes;
 	u32 staged;		/* pages since the last commit */
 	u64 staged_bytes;
-	u32 damaged;		/* pages found so for this target */
+	u32 damaged;		/* damaged local pages found for this target */
 	struct xfer_job jobs[XFER_JOBS];
 
 	/* serving */
@@ -120,54 +123,54 @@ struct pbft_xfer {
 	struct xfer_budget budget[PBFT_N_MAX];
 };
 
-/* xfer.c */
-/* Where the subtree at a node is the one we have, all of it is known. */
+/* fetch.c */
+/* If the target's subtree at this node equals ours, copy its nodes instead of fetching them. */
 void pbft_xfer_adopt(struct pbft_xfer *x, u32 level, u32 index);
-/* Go on: ask for what is missing, install when nothing is. */
+/* Request what is missing, and install the state when nothing is. */
 int pbft_xfer_advance(struct pbft_xfer *x, u64 now);
 
-/* xfer_job.c */
-/* Is there room for one more job, and a peer that may be asked for more? */
+/* fetch_node.c */
+/* Is there a free job slot, and a peer whose share of the window is not used up? */
 bool pbft_xfer_job_room(struct pbft_xfer *x, u64 now);
-/* The level of its node: an index is asked for on the way to its page. */
+/* Return the tree level of the job's node. An index counts as its page. */
 u32 pbft_xfer_job_level(const struct xfer_job *j);
-/* Fetch a node, in a place that is free. Return 0 or -ENOMEM. */
+/* Start fetching a node. A job slot must be free. Return 0 or -ENOMEM. */
 int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index);
-/* Ask idle peers for what others take long to give. Return 0 or -ENOMEM. */
+/* Ask idle peers for nodes that other peers are slow to deliver. Return 0 or -ENOMEM. */
 int pbft_xfer_job_help(struct pbft_xfer *x, u64 now);
-/* Begin again, with another peer: one peer, one verdict. */
+/* Fetch the whole node again from another peer, so that a wrong node has a single culprit. */
 void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j);
-/* The job that asked @peer for this; NULL: none did. */
+/* Return the job that the answer @h from @peer belongs to, or NULL. */
 struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
 				    const struct pbft_xfer_hdr *h);
-/* @len bytes of @h's data. Return 0 or the store's error. */
+/* Receive @len bytes of @h's data. Return 0 or the store's error. */
 int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		       const struct pbft_xfer_hdr *h, u32 len);
 void pbft_xfer_job_none(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 
-/* xfer_check.c */
+/* verify_local.c */
 /*
- * Look at some of the pages that are here, when nothing else is missing: those that are
- * damaged are missing then. *@done: there are no more. Return 0 or the store's error.
+ * Once nothing else is missing, verify some of the local pages; damaged ones then count as missing.
+ * *@done is set when all are verified. Return 0 or the store's error.
  */
 int pbft_xfer_check(struct pbft_xfer *x, bool *done);
 
-/* xfer_pace.c */
-/* Around the answer to a request. The second takes what the first has returned. */
+/* throttle.c */
+/* Call before and after serving a request. @began is the result of pbft_pace_begin(). */
 u64 pbft_pace_begin(struct xfer_pace *p, u64 now);
 void pbft_pace_end(struct xfer_pace *p, u64 now, u64 began, u32 chunks);
-/* The rest to ask for, in ms. */
+/* Return the pause, in ms, to request from the fetching peer. */
 u16 pbft_pace_rest(const struct xfer_pace *p, u64 now);
-/* A new target comes @idle ns after the last one has moved. */
+/* A new target was set, @idle ns after the previous one last made progress. */
 void pbft_pace_target(struct xfer_pace *p, u64 idle);
-/* @peer asks for a rest of @ms. Return true if it gets one. */
+/* @peer requests a pause of @ms. Return true if it is granted. */
 bool pbft_pace_grant(struct xfer_pace *p, u64 now, u32 peer, u16 ms);
-/* When the next rest ends; U64_MAX: nobody rests. */
+/* Return when the next pause ends, or U64_MAX if there is none. */
 u64 pbft_pace_deadline(const struct xfer_pace *p, u64 now);
 
-/* xfer_serve.c */
+/* serve.c */
 void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
 		     const struct pbft_xfer_hdr *req, u32 len);
 void pbft_xfer_cache_free(struct pbft_xfer *x);

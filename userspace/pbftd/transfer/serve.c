@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * State transfer, answering: pieces of retained snapshots, and of nothing else.
+ * The serving side of state transfer sends pieces of retained snapshots, and nothing else.
  *
- * A peer gets only so many datagrams a second, however it asks for them. But the first
- * request for a page makes us encode all of it, in the thread that executes batches: the time
- * for that is limited, too: to a part of ours, after all of a state once at any speed.
+ * The datagrams per second are limited for each peer. The first request for a page makes the thread
+ * that executes batches encode the whole page, so encoding time is limited as well: a peer may have
+ * one whole state encoded at full speed, and after that gets a fraction of our time.
  */
 #include <errno.h>
 #include <malloc.h>
 #include "fetch_priv.h"
 
-#define REQUEST_COST	(NSEC_PER_SEC / 60000)	/* so many a second: 80 MB, and a quarter of our time */
+/* Limits a peer to 80 MB/s, a quarter of our time. */
+#define REQUEST_COST	(NSEC_PER_SEC / 60000)
 #define REQUEST_CREDIT	(100 * NSEC_PER_MSEC)
-#define ENCODE_COST	4	/* times what it took: a quarter of our time */
+#define ENCODE_COST	4	/* charge 4 times the real cost: a quarter of our time */
 #define ENCODE_CREDIT	(1000 * NSEC_PER_MSEC)
-#define ENCODE_BYTE	10	/* ns that a byte may take, so that a state fits the credit */
+#define ENCODE_BYTE	10	/* ns of credit per byte, so that a whole state fits */
 
-/* Is a peer that has used its time up to @used not too far ahead of ours? */
+/* Is the peer's virtual time @used less than @credit ahead of the clock? */
 static bool has_credit(u64 used, u64 now, u64 credit)
 {
 	return used < now + credit;
@@ -46,8 +47,9 @@ void pbft_xfer_cache_free(struct pbft_xfer *x)
 }
 
 /*
- * Does @a go before @b? What was given goes first. Else a new page would drive out one that is
- * being fetched, whose next chunk would drive out the next, and all would be encoded again.
+ * Should @a be evicted before @b? Pages that were sent completely go first. Otherwise a new page
+ * would evict one that is still being fetched, whose next chunk would evict another, and every page
+ * would be encoded repeatedly.
  */
 static bool goes_before(const struct xfer_cached *a, const struct xfer_cached *b)
 {
@@ -56,7 +58,7 @@ static bool goes_before(const struct xfer_cached *a, const struct xfer_cached *b
 	return a->given != b->given ? a->given : a->used < b->used;
 }
 
-/* The place of what is missed least; more of that if it is too much. */
+/* Evict the least useful entry, and more while the cache is too large. Return a free entry. */
 static struct xfer_cached *make_room(struct pbft_xfer *x)
 {
 	struct xfer_cached *oldest;
@@ -114,7 +116,7 @@ static struct xfer_cached *add_cached(struct pbft_xfer *x, const struct pbft_sna
 	return c;
 }
 
-/* Who fetches a state wants all of it, maybe from us alone. */
+/* A fetching peer may need the whole state from us alone, so the credit covers all of it. */
 static u64 encode_credit(const struct pbft_snapshot *s)
 {
 	u64 bytes = 0;
@@ -126,8 +128,8 @@ static u64 encode_credit(const struct pbft_snapshot *s)
 }
 
 /*
- * A page of a snapshot, encoded, or its index: a large one is asked for in many
- * chunks. NULL: it is damaged, or @peer has had too many.
+ * Return a snapshot's encoded page or page index. It is cached because a large one is requested in
+ * many chunks. Return NULL if it is damaged or @peer has exceeded its encoding budget.
  */
 static struct xfer_cached *cached_page(struct pbft_xfer *x, u64 now, u32 peer,
 				       const struct pbft_snapshot *s, u8 level, u32 page)
@@ -176,7 +178,7 @@ static bool may_answer(struct pbft_xfer *x, u64 now, u32 peer)
 	return true;
 }
 
-/* The chunks that @req wants of @total bytes. Return true if the last byte was among them. */
+/* Send the requested chunks of @bytes. Return true if the last byte was among them. */
 static bool give(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req,
 		 const u8 *bytes, u64 total)
 {

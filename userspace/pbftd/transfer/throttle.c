@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * State transfer, its pace: clients go first. A daemon that has clients gives a share of its time
- * to those who fetch, and asks them for a rest beyond that. Nothing is dropped or queued for it.
+ * Throttles state transfer so that clients have priority. A daemon that is busy with clients spends
+ * a fixed share of its time on fetching peers, and beyond that asks them to pause. It neither drops
+ * nor queues their requests for this purpose.
  *
- * Who fetches grants rests for the bulk of a state. What has changed meanwhile must come faster than
- * it changes, so it comes at full speed. A liar gets a rest for itself alone.
+ * The fetching replica grants pauses only for the bulk of a state. It fetches later changes at full
+ * speed, because it must outpace the writes. A Byzantine peer can pause only the requests to
+ * itself.
  */
 #include "fetch_priv.h"
 
-#define SHARE		16	/* serving takes one part in so many of the time */
-#define CREDIT		(20 * NSEC_PER_MSEC)	/* ... and may be so far ahead of that */
-#define CHUNK_LEAST	2000ull	/* ns: a datagram may be sent after we have looked at the clock */
+#define SHARE		16	/* serving takes at most 1/SHARE of the time */
+#define CREDIT		(20 * NSEC_PER_MSEC)	/* allowed burst beyond that share */
+/* Least ns charged per chunk, because it may be sent after the measurement. */
+#define CHUNK_LEAST	2000ull
 #define LOOK_EVERY	(100 * NSEC_PER_MSEC)
-#define BUSY_GAP	(50 * NSEC_PER_MSEC)	/* clients that come more rarely hardly notice us */
+#define BUSY_GAP	(50 * NSEC_PER_MSEC)	/* less frequent clients are hardly affected */
 #define REST_MAX	(XFER_STALL / 4)
-#define POLITE_TARGETS	2	/* the first may be gone before it is asked for */
+#define POLITE_TARGETS	2	/* the first target may be discarded before we request it */
 #define POLITE_AGAIN	(30 * NSEC_PER_SEC)
 
 /* ---- serving --------------------------------------------------------------------- */
@@ -24,7 +27,7 @@ void pbft_xfer_worked(struct pbft_xfer *x)
 	x->pace.worked++;
 }
 
-/* Work that may be long ago does not count. */
+/* Update @busy. After a long interval the counted work may be old, so it is ignored. */
 static void look(struct xfer_pace *p, u64 now)
 {
 	const u64 span = now - p->looked_at;

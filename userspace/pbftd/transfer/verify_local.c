@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * State transfer, what is not fetched: pages that are here, for the digests stored with
- * them are the target's. But a value that has rotted on the disk keeps its digest. So the
- * bytes are looked at before they become a part of the state that is installed, and a page
- * that is damaged is fetched as if it were another.
+ * Verifies the local pages that a state transfer reuses because their stored digests match the
+ * target's. A value that was corrupted on the disk keeps its stored digest, so the bytes are hashed
+ * before they become part of the installed state. A damaged page is fetched like one that differs.
  */
 #include "lib/log/log.h"
 #include "store/scrub.h"
@@ -12,7 +11,7 @@
 #define STEP_PAGES	256
 #define STEP_BYTES	(1u << 20)
 
-/* Return 0, or the store's error: nothing is known of the page. */
+/* Return 0, or the store's error if the page could not be checked. */
 static int look(struct pbft_xfer *x, u32 page, u64 *bytes)
 {
 	const struct pbft_tree_node *want = &x->target.page[page];
