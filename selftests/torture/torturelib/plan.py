@@ -113,8 +113,9 @@ def make(seed: int) -> Plan:
     rng = random.Random(seed)
     features = _features(rng)
     # No replica weighs more than Faults, so any single one may fail.
+    layouts: list[tuple[int, ...]]
     if "crash" in features:
-        equal = [(1,) * 3] * 4 + [(1,) * 5]
+        equal: list[tuple[int, ...]] = [(1,) * 3] * 4 + [(1,) * 5]
         layouts = [(2, 2, 1), (2, 1, 1, 1)] if "weights" in features else equal
     else:
         layouts = [(3, 3, 2, 2), (2, 2, 1, 1, 1)] if "weights" in features else [(1,) * 4]
