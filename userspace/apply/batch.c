@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Executing batches: sessions first, which say what is to be executed; then each operation,
- * which the service does, and the reply that is kept.
+ * Executes batches in two passes. The first checks the client sessions to decide which requests are
+ * executed. The second runs each operation and stores its reply.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 
 /* ---- results ------------------------------------------------------------------ */
 
-/* Room for one more result of any size; its bytes go to buf + len. */
+/* Reserve space for one more result of the maximum size, at buf + len. */
 static int results_room(struct pbft_store_results *res)
 {
 	if (res->cap - res->len < PBFT_OP_MAX) {
@@ -47,7 +47,7 @@ static void results_add(struct pbft_store_results *res, u8 status, u32 len)
 
 /* ---- operations ------------------------------------------------------------ */
 
-/* One operation of a service that may refuse it after it has written. */
+/* Execute one operation, and roll back its writes if it is refused or the service fails. */
 static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
 {
 	const struct pbft_service_ops *s = pbft_service_of(st);
@@ -62,7 +62,7 @@ static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
 	return err;
 }
 
-/* Who deals with an operation. */
+/* The component that handles an operation, or the reason why it is refused. */
 enum taker {
 	SERVICE,
 	MEMBERS,
@@ -80,7 +80,7 @@ static const char *const refusals[] = {
 	[NOBODY] = "",
 };
 
-/* The result is appended to @res, which has room for it, unless there is no answer to a read. */
+/* Write the result at the end of @res, which has space for it. A read may get no result. */
 static int execute(struct pbft_store *st, struct pbft_op *op, enum taker taker,
 		   struct pbft_store_results *res)
 {
@@ -99,7 +99,7 @@ static int execute(struct pbft_store *st, struct pbft_op *op, enum taker taker,
 	return s->refuses || op->open_key ? execute_or_undo(st, op) : s->execute(s, op);
 }
 
-/* 1: it is in @res; 0: it is missing; -errno. */
+/* Append a stored reply to @res. Return 1, 0 if it is missing, or -errno. */
 static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 			struct pbft_store_results *res)
 {
@@ -127,17 +127,17 @@ static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 
 /* ---- batches -------------------------------------------------------------------- */
 
-/* What becomes of a batch's requests: that follows from sessions, members and the book alone. */
+/* How each request is handled. This depends only on sessions, membership and the request table. */
 struct plan {
 	struct turn {
 		enum pbft_session_verdict verdict;
-		bool anew;		/* the client begins another session */
+		bool anew;		/* the client starts a new session */
 		enum taker taker;
-		u32 number;		/* of the request in the batch, from 1 on */
-		const struct pbft_store_req *req;	/* as the taker gets it */
+		u32 number;		/* position in the batch, counted from 1 */
+		const struct pbft_store_req *req;	/* as passed to the handler */
 		struct pbft_relayed relayed;
 	} turn[PBFT_BATCH_MAX];
-	const struct pbft_store_req *due[PBFT_BATCH_MAX];	/* to be executed */
+	const struct pbft_store_req *due[PBFT_BATCH_MAX];	/* for the service to execute */
 	u32 n_due;
 };
 
@@ -227,7 +227,7 @@ static int execute_req(struct pbft_store *st, const struct pbft_store_req *req,
 	pbft_trace_operation(st, head->seq, &op);
 	if (turn->relayed.entry != PBFT_OPEN_IGNORED) {
 		err = pbft_store_open_keep(st, turn->relayed.place, &op);
-		op.result.len = 0;	/* the relay has no use for it */
+		op.result.len = 0;	/* the relay does not need the result */
 	}
 	if (!err)
 		err = pbft_store_keep_reply(st, req->client, req->t, op.status, op.result.out,
@@ -264,9 +264,9 @@ static int answer_req(struct pbft_store *st, const struct pbft_store_req *req,
 }
 
 /*
- * The service has failed at operation @i. It may have written answers late, and been at a later
- * one. So let it execute one at a time: st->err then names that at which it fails again. Nothing
- * of the batch is kept.
+ * The service has failed at operation @i, but it may have buffered its answers and really failed at
+ * a later one. Restart it and execute one operation at a time, so that st->err names the operation
+ * at which it fails again. Nothing of the batch is kept.
  */
 static void find_fault(struct pbft_store *st, const struct pbft_log_head *head,
 		       const struct pbft_store_req *reqs, u32 count, const struct plan *plan, u32 i,
@@ -359,7 +359,7 @@ int pbft_store_try(struct pbft_store *st, const struct pbft_log_head *head,
 	return 0;
 }
 
-/* ---- without an order ------------------------------------------------------------- */
+/* ---- read-only requests ----------------------------------------------------------- */
 
 static int stored_result(struct pbft_store *st, const struct pbft_read *read,
 			 struct pbft_store_results *res)

@@ -5,7 +5,7 @@
 
 static void put_code(struct pbft_op *op, enum pbft_kv_code code)
 {
-	/* There is always room: an empty result buffer takes PBFT_OP_MAX. */
+	/* This cannot fail, because the empty result buffer holds PBFT_OP_MAX bytes. */
 	pbft_kv_write_u8(&op->result, code);
 }
 
@@ -17,7 +17,9 @@ static int put_value(struct pbft_op *op, const struct pbft_kv_parsed *p)
 		return ret;
 	put_code(op, ret ? PBFT_KV_OK : PBFT_KV_INVALID);
 	if (!ret) {
-		/* Earlier clients know of no other reason, and do not look for one. */
+		/*
+		 * Earlier clients know only PBFT_KV_INVALID, and ignore the reason that follows it.
+		 */
 		pbft_kv_write_u8(&op->result, PBFT_KV_FULL);
 		op->status = PBFT_ST_APP_ERROR;
 	}
@@ -87,7 +89,7 @@ static int list(struct pbft_op *op, const struct pbft_kv_parsed *p)
 	pbft_kv_write_u8(&op->result, 0);
 	while ((ret = pbft_pairs_next(&pairs, &k, &v)) > 0) {
 		if (count == p->limit || !put_pair(&op->result, &k, &v)) {
-			op->result.out[1] = 1;	/* there is more */
+			op->result.out[1] = 1;	/* more pairs follow */
 			break;
 		}
 		count++;

@@ -11,7 +11,7 @@
 #define PBFT_LIMIT_MAGIC	"\0pbftlm\1"
 
 /*
- * A lower limit applies so many batches after the vote that decides it, because replicas may
+ * A lower limit applies this many batches after the vote that decides it, because replicas may
  * already have answered LOGGED for batches up to an eighth of the largest window ahead.
  */
 #define PBFT_LIMIT_DELAY	(1024 / 8 + 2)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The members, as a part of the state. Their encoding lies in the replies of a session that no
- * client can have, so it is digested, undone and transferred like the rest. st->members is a
+ * The membership as part of the replicated state. Its encoding is stored in the replies of a
+ * reserved session, so that it is digested, undone and transferred like the rest. st->members is a
  * decoded copy, which is compared with the state before each use.
  */
 #include "core/epoch.h"
@@ -21,7 +21,7 @@ static int damaged(struct pbft_store *st)
 	return pbft_store_damaged(st, "the list of members cannot be read");
 }
 
-/* Piece @t, from 1 on. */
+/* Get piece @t of the encoding, counted from 1. */
 static int piece(struct pbft_store *st, u64 t, MDB_val *v)
 {
 	const size_t head = sizeof(struct pbft_reply_rec);
@@ -76,7 +76,8 @@ static int save(struct pbft_store *st)
 
 	if (!m->changed)
 		return 0;
-	pbft_recent_all_changed(st);	/* a client may be revoked, or the epoch end */
+	/* Drop cached reads: a client may be revoked, or the epoch end. */
+	pbft_recent_all_changed(st);
 	err = pbft_members_encode(m);
 	if (err)
 		return err == -ENOMEM ? no_memory(st) : damaged(st);
@@ -94,7 +95,7 @@ u64 pbft_store_end(const struct pbft_store *st)
 	return m->now && m->now->cfg.epoch == st->opts.epoch ? m->is.next.end : 0;
 }
 
-/* The core would say it to a revoked client too, as long as it has that key. */
+/* Also stop at a revocation, because the core answers LOGGED to any client whose key it has. */
 u64 pbft_store_members_room(const struct pbft_store *st, u64 room)
 {
 	return pbft_epoch_room(pbft_store_end(st), min(room, st->members.first_removed ?: room));
@@ -106,7 +107,7 @@ int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *
 	       pbft_members_batch(&st->members, head) == -ENOMEM ? no_memory(st) : save(st);
 }
 
-/* Until the founding the key-value store calls these operations invalid, as its older releases do. */
+/* Before the bootstrap, the key-value store rejects these operations as its older releases do. */
 int pbft_store_for_members(struct pbft_store *st, const void *op, u32 len)
 {
 	int ret;

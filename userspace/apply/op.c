@@ -12,7 +12,7 @@ int pbft_op_get(struct pbft_op *op, const void *key, u32 klen, MDB_val *value)
 	return pbft_store_get(op->st, op->st->txn, op->st->kv, key, klen, value);
 }
 
-/* Its page is to be computed anew, and later answers to reads are not as old as they were. */
+/* Mark the key's page dirty, and record the change for read-only requests. */
 static void changed(struct pbft_store *st, struct pbft_leaf_key *lk, const void *key, u32 klen)
 {
 	const u32 page = pbft_tree_page_of(PBFT_SPACE_KV, key, klen);
@@ -33,7 +33,7 @@ int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value
 
 	if (ret <= 0)
 		return ret;
-	/* what the state has grown by is the new entry without the old one */
+	/* Count the new entry and the old one, whose size follows from the change of st->used. */
 	op->written += 2 * size + used - st->used;
 	if (op->written > PBFT_OP_WRITES_MAX)
 		return 0;
@@ -65,7 +65,7 @@ int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen)
 	       pbft_store_del(st, st->leaf, lk.b, lk.len) ?: 1;
 }
 
-/* ---- many --------------------------------------------------------------------------- */
+/* ---- ranges of keys ----------------------------------------------------------------- */
 
 int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefix, u32 plen,
 		     const void *from, u32 flen)
@@ -79,7 +79,7 @@ int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefi
 	return rc ? pbft_store_fail(op->st, "list keys", rc) : 0;
 }
 
-/* To the first key that may be one of them. */
+/* Seek to the first key that may be in the range. */
 static int begin(struct pbft_pairs *p, MDB_val *k, MDB_val *v)
 {
 	const bool from = pbft_key_cmp(p->prefix, p->plen, p->from, p->flen) < 0;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the last operations of a service have come to, as one number each. Where replicas differ,
- * these numbers tell since which operation (trace.c).
+ * Keeps a checksum of the result and the writes of each recent operation. When replicas diverge,
+ * pbftd/app/divergence.c compares these to find the first operation that differs.
  */
 #include <stdlib.h>
 #include "service.h"
 
-#define TRACED	(1u << 14)	/* operations: more than are between two checkpoints, mostly */
+#define TRACED	(1u << 14)	/* operations; usually more than a checkpoint interval has */
 
 struct pbft_traces {
 	u32 first, n;		/* in @ring */
@@ -36,7 +36,7 @@ void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const struc
 	op->sum = value ? mix(op->sum, value->b, sizeof(value->b)) : ~op->sum;
 }
 
-/* What comes after it is executed again. */
+/* Drop the entries from batch @seq on, because those batches are executed again. */
 void pbft_trace_batch(struct pbft_store *st, u64 seq)
 {
 	struct pbft_traces *t = st->traces;
@@ -55,7 +55,7 @@ void pbft_trace_operation(struct pbft_store *st, u64 seq, const struct pbft_op *
 	if (!st->traces)
 		st->traces = calloc(1, sizeof(*st->traces));
 	if (!st->traces)
-		return;		/* nothing depends on it */
+		return;		/* the trace is only a diagnostic aid */
 	if (st->traces->n == TRACED) {
 		st->traces->first++;
 		st->traces->n--;

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The book lies in the replies of sessions that no client can have, as the members do. So it is
- * digested, undone and transferred like the rest. Its places form rows.
+ * Like the membership, the request table is stored in the replies of reserved sessions, so that it
+ * is digested, undone and transferred like the rest. Its slots are grouped in rows.
  */
 #include "open_clients.h"
 #include "store/state_record.h"
 
-#define ROW	PBFT_CLIENT_WINDOW		/* places */
-#define FACTS	PBFT_SESSION_OPEN	/* union facts; from the first consent on, union allowances */
+#define ROW	PBFT_CLIENT_WINDOW		/* slots per row */
+/* Union facts; after the first refill, union relay_quotas. */
+#define FACTS	PBFT_SESSION_OPEN
 #define IDS	(FACTS + 1)			/* a reply for each row */
-#define RESULTS	(FACTS + 2)			/* plus the row: a reply for each place */
+#define RESULTS	(FACTS + 2)			/* plus the row: a reply for each slot */
 
 _Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "one session has the ids");
 _Static_assert(2 * PBFT_BATCH_MAX <= PBFT_OPEN_KEPT, "no batch takes a place twice");
 
-/* Stored as it stands here, little endian. */
+/* Stored in this layout, little endian. */
 union facts {
 	struct {
 		struct pbft_open_state is;
@@ -25,7 +26,7 @@ union facts {
 
 _Static_assert(sizeof(union facts) == 10 * sizeof(u64), "the state has this layout");
 
-/* Likewise, without the zeroes at its end. */
+/* Stored likewise, but without trailing zeros. */
 union relay_quotas {
 	struct pbft_open_relay_quotas are;
 	u64 number[PBFT_STATE_NUMBERS_MAX];
@@ -126,8 +127,8 @@ int pbft_store_open_keep(struct pbft_store *st, u32 place, const struct pbft_op 
 /* ---- executing ------------------------------------------------------------------------- */
 
 /*
- * What a correct relay sends is executed alike with and without OpenClients, so replicas may get the
- * setting one by one. Without it such an id may be that of a registered client.
+ * A correct relay's operations are executed identically with and without OpenClients, so that
+ * replicas can get the setting one by one. Without it, such an id may be a registered client's.
  */
 bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
 {
@@ -137,8 +138,8 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
 }
 
 /*
- * The voters are those of the log, or before the founding those of the file. None of this depends on
- * OpenClients. What is no voter's relay gets an id that no voter has.
+ * Check the relay's quota, regardless of OpenClients. The voters come from the log or, before the
+ * bootstrap, from the cluster file. A client that is no voter's relay maps to an invalid voter id.
  */
 static bool allows(const struct pbft_store *st, struct pbft_open_relay_quotas *a, const struct pbft_store_req *req)
 {
@@ -182,7 +183,7 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 	return err ?: put_facts(&b, head, before) ?: put_relay_quotas(st, &a);
 }
 
-/* The upper half of the room is for registered clients. */
+/* The upper half of the store's limit is reserved for registered clients. */
 int pbft_store_open_execute(struct pbft_op *op)
 {
 	struct pbft_store *st = op->st;

@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The book of open clients, as a part of the state. All return 0, or -errno with st->err. */
+/* The open clients' request table in the replicated state. Functions return 0, or -errno. */
 #ifndef PBFT_APPLY_OPEN_CLIENTS_H
 #define PBFT_APPLY_OPEN_CLIENTS_H
 
 #include "lib/open/open.h"
 #include "service.h"
 
-/* It is valid until the next write. */
+/* A view of the table, valid until the next write. */
 struct pbft_store_open_table {
 	struct pbft_open_table table;
 	u64 seq, time;		/* of the last batch with an operation of a relay */
-	u64 before;		/* book.is.next before that batch */
+	u64 before;		/* table.is.next before that batch */
 	struct pbft_store *st;
 	const u8 *ids;		/* of @row; NULL: none was read */
 	u32 row;
-	int err;		/* of book.id_at() */
+	int err;		/* of table.id_at() */
 };
 
 int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b);
-/* As they are stored: of any epoch. */
+/* Return the quotas as stored, which may be those of an earlier epoch. */
 int pbft_store_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a);
 int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result *res);
 
@@ -33,12 +33,12 @@ struct pbft_relayed {
 bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req);
 int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *head,
 			  const struct pbft_store_req *req, struct pbft_relayed *r);
-/* The service executes it, within the limits of open clients. The caller undoes a refusal. */
+/* Execute @op within the limits for open clients. The caller rolls back a refused operation. */
 int pbft_store_open_execute(struct pbft_op *op);
-/* For each that has taken a place, in their order. */
+/* Store the result of each request that has taken a slot, in execution order. */
 int pbft_store_open_keep(struct pbft_store *st, u32 place, const struct pbft_op *op);
 
-/* service_confine.c: an operation of the key-value store, on the keys of its open client. */
+/* open_namespace.c: execute a key-value operation within its open client's namespace. */
 int pbft_confined_execute(const struct pbft_service_ops *s, struct pbft_op *op);
 
 #endif /* PBFT_APPLY_OPEN_CLIENTS_H */

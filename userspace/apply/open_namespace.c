@@ -23,7 +23,7 @@ static struct name at_home(const u8 *open_key, const u8 *key, u32 len)
 	return n;
 }
 
-/* Return as the encoders do. */
+/* Re-encode @p with its keys in the client's namespace. Return the length, or -errno. */
 static int move_home(const u8 *open_key, const struct pbft_kv_parsed *p, u8 *out, size_t cap)
 {
 	const struct name key = at_home(open_key, p->key, p->klen);
@@ -54,7 +54,9 @@ static int invalid(struct pbft_op *op, u8 why)
 	return 0;
 }
 
-/* The pairs of a list lose their prefix. Those beyond the limit are left for the next page. */
+/*
+ * Strip the prefix from listed keys. Pairs that exceed the size limit are left for the next page.
+ */
 static void shorten_list(struct pbft_kv_writer *result)
 {
 	u8 pairs[PBFT_OPEN_RESULT_MAX - 2];

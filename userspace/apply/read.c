@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads without an order: the answer, and since when it has been the same, which is
- * what lets clients put together answers of replicas that stand at different batches.
+ * Answers read-only requests. Each answer includes the batch since which the result is unchanged,
+ * so that clients can combine the answers of replicas that are at different batches.
  *
- * That is known by a table of the last change of keys, by a hash of them. It is not
- * part of the state and begins with the first read; what it does not know it dates
- * too late, never too early.
+ * That batch comes from a table of the last change, indexed by key hash. The table is not part of
+ * the state and is created by the first read. When in doubt it reports a later batch, never an
+ * earlier one.
  *
- * The places of that table are also the topics by which the module keeps results.
+ * The table's slots are also the invalidation tags of the module's read cache.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -15,12 +15,12 @@
 #include "store/store.h"
 
 #define PLACES	4096
-#define ANY	PLACES		/* one more, which changes with each */
+#define ANY	PLACES		/* an extra slot, which changes with every key */
 
 struct pbft_recent {
-	u64 seq;		/* the table is right for the state after this batch */
+	u64 seq;		/* the table is valid for the state after this batch */
 	u64 changed[PLACES + 1];
-	struct pbft_topics looked_at;	/* by the last read */
+	struct pbft_topics looked_at;	/* tags that the last read depends on */
 	u16 looked[PBFT_TOPICS_MAX];
 	bool all_changed;	/* this and the next two: since pbft_recent_changes() */
 	u32 writes;
@@ -28,7 +28,7 @@ struct pbft_recent {
 	struct pbft_topics changes;
 };
 
-/* FNV-1a. Keys made to collide make their own reads be ordered, nothing worse. */
+/* FNV-1a. Deliberate collisions only cause the affected reads to be ordered. */
 static u16 place(const u8 *key, u32 len)
 {
 	u32 h = 2166136261u, i;
@@ -38,7 +38,7 @@ static u16 place(const u8 *key, u32 len)
 	return (h ^ h >> 16) % PLACES;
 }
 
-/* The state is another than the table knows of: a new one, or one that was fetched. */
+/* Reset the table, because the state is new or was replaced. */
 static void begin(struct pbft_recent *r, u64 seq)
 {
 	u32 i;
@@ -53,14 +53,14 @@ static void write_to(struct pbft_recent *r, u16 topic, u64 seq)
 {
 	r->changed[topic] = seq;
 	if (topic == ANY && r->writes)
-		return;		/* it is the first of them */
+		return;		/* ANY is already the first entry */
 	if (r->writes < PBFT_CHANGED_MAX)
 		r->written[r->writes++] = topic;
 	else
 		r->all_changed = true;
 }
 
-/* By the batch under way. */
+/* Record that the current batch changes @key. */
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen)
 {
 	struct pbft_recent *r = st->recent;
@@ -101,7 +101,7 @@ void pbft_recent_batch(struct pbft_store *st)
 		r->seq = st->head.seq;
 }
 
-/* One topic too many, and the last of them stands for all. */
+/* If a read depends on too many tags, the last one becomes ANY. */
 static u64 look_at(struct pbft_recent *r, u16 topic)
 {
 	if (r->looked_at.count < PBFT_TOPICS_MAX)
@@ -154,7 +154,7 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 	return 1;
 }
 
-/* Reads stop at the end of an epoch, though nothing changes there. */
+/* Do not cache once the epoch's end is known, because reads stop there without any key changing. */
 const struct pbft_topics *pbft_recent_topics(const struct pbft_store *st)
 {
 	const struct pbft_topics *topics = &st->recent->looked_at;

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A service: what operations do to the state, and what their results are.
+ * A service defines how operations change the state and what their results are.
  *
- * The state is an ordered set of keys with values. What an operation does follows from its
- * bytes, the agreed time, its client and the state, and from nothing else: every replica must
- * reach the same bytes, on malformed operations too. A service remembers nothing outside the
- * state, for batches are taken back, repeated, and replaced by a state from elsewhere.
+ * The state is an ordered set of keys with values. An operation's effect must depend only on its
+ * bytes, the agreed time, its client and the state, because every replica must compute the same
+ * bytes, even for malformed operations. A service must keep nothing outside the state, because
+ * batches can be rolled back or repeated, and a state transfer can replace the state.
  */
 #ifndef PBFT_APPLY_SERVICE_H
 #define PBFT_APPLY_SERVICE_H
@@ -14,24 +14,24 @@
 #include "lib/ops/kv.h"
 #include "store/service_ops.h"
 
-/* An operation under way. */
+/* An operation that is being executed. */
 struct pbft_op {
 	struct pbft_store *st;
 	const void *data;
 	u32 len, client;
-	const u8 *open_key;	/* 32 bytes, and @client is 0; NULL: the client is registered */
-	u32 number;		/* in its batch, from 1 on; 0: a read */
+	const u8 *open_key;	/* an open client's 32-byte key, with @client 0; else NULL */
+	u32 number;		/* position in its batch, counted from 1; 0: a read */
 	u64 time;		/* ns since 1970, the same on all replicas */
-	bool read;		/* sent as a read: it may change nothing */
-	bool order;		/* it needs an order, so there is no answer to the read */
+	bool read;		/* a read-only request, which must not change anything */
+	bool order;		/* set if the read must be ordered; it then gets no answer */
 	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */
-	struct pbft_kv_writer result;	/* room for PBFT_OP_MAX bytes */
-	u64 since;		/* of a read: the last change of what it has looked at */
-	u64 written;		/* bytes, with those that were replaced */
-	u64 sum;		/* of its writes (store_trace.c) */
+	struct pbft_kv_writer result;	/* holds PBFT_OP_MAX bytes */
+	u64 since;		/* for a read: the last batch that changed what it accessed */
+	u64 written;		/* bytes, including the replaced ones */
+	u64 sum;		/* checksum of its writes (op_digest.c) */
 };
 
-/* The state has @why, so it is the same in all releases. */
+/* @why is stored in the state, so it must be identical in all releases. */
 static inline void pbft_op_refuse(struct pbft_op *op, const char *why)
 {
 	op->status = PBFT_ST_APP_ERROR;
@@ -41,7 +41,7 @@ static inline void pbft_op_refuse(struct pbft_op *op, const char *why)
 
 #define PBFT_SERVICE_FAILED	(-EREMOTEIO)
 
-/* The key-value store (service_kv.c). */
+/* The key-value store (kv.c). */
 extern const struct pbft_service_ops pbft_service_kv;
 
 static inline const struct pbft_service_ops *pbft_service_of(const struct pbft_store *st)
@@ -49,31 +49,31 @@ static inline const struct pbft_service_ops *pbft_service_of(const struct pbft_s
 	return st->service ?: &pbft_service_kv;
 }
 
-/* One that is part of pbftd, or NULL (service_list.c). */
+/* Return the built-in service of this name, or NULL (services/registry.c). */
 const struct pbft_service_ops *pbft_service_named(const char *name);
 
-/* ---- what operations have come to (store_trace.c) ------------------------------ */
+/* ---- checksums of recent operations (op_digest.c) ------------------------------ */
 
-/* @value: NULL: @key is deleted. */
+/* @value is NULL if @key is deleted. */
 void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const struct pbft_digest *value);
 /* Batch @seq begins. */
 void pbft_trace_batch(struct pbft_store *st, u64 seq);
-/* An operation of it is done. */
+/* An operation of that batch has finished. */
 void pbft_trace_operation(struct pbft_store *st, u64 seq, const struct pbft_op *op);
 
-/* ---- the state, for a service (store_op.c) ------------------------------------ */
+/* ---- access to the state, for services (op.c) --------------------------------- */
 
 /* 0, -ENOENT or an error; *@value is valid until the next write. */
 int pbft_op_get(struct pbft_op *op, const void *key, u32 klen, MDB_val *value);
 /*
- * 1: it is stored; 0: there is no room, or the operation has written more than
- * PBFT_OP_WRITES_MAX, so it must be refused; or an error.
+ * Return 1 if the value is stored, or -errno. Return 0 if the store is full or the operation has
+ * written more than PBFT_OP_WRITES_MAX; the operation must then be refused.
  */
 int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value, u32 vlen);
-/* 1: it is gone; 0: as above; -ENOENT: there is no such key; or an error. */
+/* Return 1 if the key was deleted, 0 as above, -ENOENT if it does not exist, or an error. */
 int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen);
 
-/* Along the keys that begin with @prefix and come after @from. Nothing is written meanwhile. */
+/* Iterates over the keys with @prefix that come after @from. Nothing may be written meanwhile. */
 struct pbft_pairs {
 	struct pbft_store *st;
 	MDB_cursor *cur;
@@ -84,7 +84,7 @@ struct pbft_pairs {
 
 int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefix, u32 plen,
 		     const void *from, u32 flen);
-/* 1: a pair, valid until the next write; 0: no more; or an error */
+/* Return 1 with a pair that is valid until the next write, 0 at the end, or an error. */
 int pbft_pairs_next(struct pbft_pairs *p, MDB_val *key, MDB_val *value);
 void pbft_pairs_end(struct pbft_pairs *p);
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Operations that are refused without asking the service, for they would end it on every replica
- * (pbftd --skip). The refusal is a part of the state. So whoever executes the batch again must
- * refuse it again: after a crash, after going back to a checkpoint, or when the batch was
- * tentative. That is why the database remembers the operation, outside the state, and before
- * the batch is executed. A replica that is given a later state has the refusal in it.
+ * Operations that are refused without calling the service, because they would crash it on every
+ * replica (pbftd --skip). The refusal is part of the state, so a replica must refuse the operation
+ * again whenever it repeats the batch: after a crash, after returning to a checkpoint, or after a
+ * tentative execution. The database therefore records the operation, outside the state, before the
+ * batch is executed. A replica that fetches a later state gets the refusal with it.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -12,8 +12,8 @@
 #include "lib/log/log.h"
 #include "store/store.h"
 
-#define NAME	"skip"		/* the record in the meta data */
-#define MOST	1024		/* of them; more than anybody types for one window of the log */
+#define NAME	"skip"		/* key in the meta table */
+#define MOST	1024		/* entries; far more than one log window needs */
 
 struct pbft_skipped {
 	__le64 seq;
@@ -65,7 +65,7 @@ int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
 		pbft_log(LOG_WARNING,
 			 "batch %llu has been executed here: if its operation %u was, too, the other replicas must not skip it",
 			 (unsigned long long)seq, number);
-	if (st->n_skipped == MOST)	/* the first is the oldest */
+	if (st->n_skipped == MOST)	/* drop the oldest */
 		memmove(st->skipped, st->skipped + 1, --st->n_skipped * sizeof(*st->skipped));
 	st->skipped[st->n_skipped++] = (struct pbft_skipped){ cpu_to_le64(seq), cpu_to_le32(number) };
 	return pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, st->skipped,

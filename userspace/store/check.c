@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Is a database what it should be? Looked at before use, in a child process:
- * LMDB trusts its pages, and a damaged one may kill who reads it.
+ * Verifies a database before use. The check runs in a child process, because LMDB trusts its pages
+ * and a damaged one may crash the reader.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +15,7 @@
 #include "scrub.h"
 #include "store.h"
 
-/* Every key has its leaf, and the leaf its value's digest. */
+/* Check that every key has a leaf, and that the leaf has the digest of the key's value. */
 static int check_values(struct pbft_store *st, u64 *count)
 {
 	struct pbft_digest vhash;
@@ -99,7 +99,7 @@ static int check_pages(struct pbft_store *st)
 	return 0;
 }
 
-/* The pages of a copy that are others than the state's. */
+/* Check the pages of a snapshot that differ from the current state. */
 static int check_copy(struct pbft_store *st, const struct pbft_snapshot *s)
 {
 	struct pbft_tree_node node;
@@ -151,8 +151,8 @@ int pbft_store_verify(struct pbft_store *st)
 }
 
 /*
- * Pages that have changed since the last checkpoint but one. What is older was flushed by
- * several commits since.
+ * Verify the pages that have changed since the second-to-last checkpoint. Older data has been
+ * flushed by several commits since.
  */
 static int verify_recent(struct pbft_store *st)
 {
@@ -180,8 +180,8 @@ static int verify_recent(struct pbft_store *st)
 }
 
 /*
- * LMDB flushes at every commit, but a disk may say that it has when it has not. Then a crash
- * of the machine leaves pages of several ages. One of the daemon alone is harmless.
+ * LMDB flushes at every commit, but a disk may acknowledge a flush that it has not done. A machine
+ * crash then leaves a mix of old and new pages. A crash of only the daemon is harmless.
  */
 static int machine_crashed(struct pbft_store *st, bool *crashed)
 {
@@ -213,7 +213,7 @@ static int look(const struct pbft_store_opts *opts, char *err, size_t errlen)
 	ro.read_only = true;
 	rc = pbft_store_open(&st, &ro, err, errlen);
 	if (rc == -ENODATA)
-		return 0;	/* an empty one, to be made anew */
+		return 0;	/* an empty database, which will be initialized */
 	if (rc)
 		return rc;
 	rc = machine_crashed(st, &crashed);
@@ -226,13 +226,13 @@ static int look(const struct pbft_store_opts *opts, char *err, size_t errlen)
 	return rc;
 }
 
-/* The verdict, and what the child has to say of it. */
+/* The result and error message that the child sends to its parent. */
 struct word {
 	int rc;
 	char err[PBFT_ERR_MAX + 160];
 };
 
-/* Nothing of the parent's is held open by it, and it does not outlive him. */
+/* The child closes the parent's descriptors and is killed when the parent exits. */
 static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
 {
 	struct word w = { 0 };
@@ -249,7 +249,7 @@ static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
 	_exit(n != sizeof(w));
 }
 
-/* Return bytes of the child's word, or -EINTR: told to stop. */
+/* Read the child's result. Return the bytes read, or -EINTR if the daemon was told to stop. */
 static int hear(int fd, int stop_fd, struct word *w)
 {
 	struct pollfd p[2] = {
@@ -269,7 +269,7 @@ static int hear(int fd, int stop_fd, struct word *w)
 	return got;
 }
 
-/* The child has said nothing. What LMDB does with a damaged database are these. */
+/* Did the child die of a signal that LMDB raises on a damaged database? */
 static bool died_of_it(int status)
 {
 	static const int signals[] = { SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL };
@@ -341,7 +341,7 @@ int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
 		snprintf(err, errlen, "cannot make a pipe: %s", strerror(-rc));
 		return rc;
 	}
-	/* who has started us may have told the kernel that nobody waits for children */
+	/* If an ignored SIGCHLD was inherited, waitpid() could not get the child's status. */
 	sigaction(SIGCHLD, &wait, &before);
 	rc = run(opts, fds, err, errlen);
 	sigaction(SIGCHLD, &before, NULL);

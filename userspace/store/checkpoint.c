@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checkpoints: the digest of the state, and copies of the state as it was.
+ * Checkpoints: the state digest, and snapshots of earlier states.
  *
- * A copy costs nothing when it is made: LMDB is copy on write, and a read
- * transaction keeps the pages it can see from being used again. For the next
- * process, which begins without these transactions, there is the undo log.
+ * Taking a snapshot costs nothing, because LMDB is copy-on-write and a read transaction prevents
+ * the reuse of the pages that it sees. Read transactions do not survive a restart, so the next
+ * process restores the snapshots from the undo log.
  */
 #include <errno.h>
 #include <stdio.h>
 #include "lib/log/log.h"
 #include "store.h"
 
-/* Batches before a checkpoint, each of which digests a part of the keys. */
+/* Each of this many batches before a checkpoint hashes a part of the keys in advance. */
 #define AHEAD		8
 #define KV_MIDS		(PBFT_TREE_SPACE_PAGES / PBFT_TREE_FANOUT)
 
 /*
- * A page that cannot be computed is damaged. It gets a digest that no other replica comes to,
- * so ours of the state is not theirs, and we are given the certified state in its place.
+ * A page whose digest cannot be computed is damaged. Give it a digest that no other replica
+ * computes, so that our state digest differs and a state transfer replaces the page.
  */
 static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node *node)
 {
@@ -30,7 +30,7 @@ static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node 
 	node->digest.b[0] = st->opts.self;
 }
 
-/* The pages below @mid that have changed. *@changed: there were some. */
+/* Recompute the dirty pages below @mid. *@changed is set if there were any. */
 static int update_pages(struct pbft_store *st, struct pbft_tree *tree, u32 mid, bool *changed)
 {
 	int err;
@@ -49,7 +49,7 @@ static int update_pages(struct pbft_store *st, struct pbft_tree *tree, u32 mid, 
 	return 0;
 }
 
-/* The digest tree for the state: only pages that changed are computed. */
+/* Update the Merkle tree, recomputing only the dirty pages. */
 static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
 		       bool changed[PBFT_TREE_MIDS])
 {
@@ -63,7 +63,7 @@ static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
 	return 0;
 }
 
-/* How many level 2 nodes should be prepared by now. The last two copies tell the interval. */
+/* Return how many level 2 nodes are due. The last two snapshots give the checkpoint interval. */
 static u32 mids_due(const struct pbft_store *st)
 {
 	u64 last, interval, left;
@@ -91,7 +91,7 @@ static int prepare_mid(struct pbft_store *st, u32 mid)
 	return pbft_store_write_tree(st, mid);
 }
 
-/* Sessions are left out: their clients would change them again. */
+/* Session pages are not prepared, because their clients would change them again. */
 int pbft_store_prepare(struct pbft_store *st)
 {
 	const u32 due = st->txn && st->tried.where == PBFT_TRIED_NONE ? mids_due(st) : 0;
@@ -169,7 +169,7 @@ void pbft_store_drop(struct pbft_store *st, u32 i)
 	unlist(st, i);
 }
 
-/* Copies that the one at st->head takes the place of. */
+/* Drop the snapshots that a new one at st->head replaces. */
 static void make_room(struct pbft_store *st)
 {
 	while (st->n_snapshots &&
@@ -179,7 +179,7 @@ static void make_room(struct pbft_store *st)
 		pbft_store_drop(st, 0);
 }
 
-/* The state at st->head is committed and its tree up to date. */
+/* The state at st->head must be committed and its tree up to date. */
 static int take_snapshot(struct pbft_store *st)
 {
 	struct pbft_snapshot *s = calloc(1, sizeof(*s));
@@ -191,7 +191,7 @@ static int take_snapshot(struct pbft_store *st)
 	}
 	s->seq = st->head.seq;
 	s->tree = st->tree;
-	/* a dump that was killed would keep all pages from being used again */
+	/* Clear stale readers, because one left by a killed dump would prevent all page reuse. */
 	mdb_reader_check(st->env, NULL);
 	rc = mdb_txn_begin(st->env, NULL, MDB_RDONLY, &s->view.txn);
 	if (rc) {

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Pages of which most is here already. A page's index names its entries by key
- * and digest; with it, values that have not changed are taken from the local
- * state, or from what was staged for an earlier target, and only the others need
- * to come from a peer. Without this a replica could never catch up with a state
- * of which a little of every page changes all the time.
+ * Delta transfer of pages. A page's index lists its entries by key and value digest. With it,
+ * unchanged values are taken from the local state or from a page staged for an earlier target, and
+ * only the others are fetched. Otherwise a replica could never catch up with a state in which a
+ * small part of every page changes all the time.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -50,13 +49,13 @@ static int next_index(struct pbft_kv_reader *r, struct index_entry *e)
 	return 1;
 }
 
-/* An encoded page to take values from, walked by ascending key. */
+/* An encoded page from which values are reused, read in ascending key order. */
 struct base {
-	struct pbft_store *st;	/* NULL: it is not of the local state */
+	struct pbft_store *st;	/* NULL: the page is not from the local state */
 	u8 *buf;
 	struct pbft_kv_reader r;
 	struct pbft_page_entry prev, at;
-	bool have;		/* @at is an entry */
+	bool have;		/* @at is valid */
 };
 
 static void base_next(struct base *b, u32 page)
@@ -72,7 +71,7 @@ static void base_start(struct base *b, u32 page, u8 *buf, u64 len)
 	base_next(b, page);
 }
 
-/* The page as it is here; if it is damaged it is no base, and will be replaced. */
+/* Use the local page as a base, unless it is damaged, in which case it will be replaced. */
 static void open_local(struct pbft_store *st, u32 page, struct base *b)
 {
 	u8 *buf = NULL;
@@ -102,13 +101,13 @@ static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
 		return err == -EAGAIN ? 0 : err;
 	buf = malloc(len + 1);
 	if (!buf)
-		return 0;	/* the other base will do */
+		return 0;	/* the local base is enough */
 	memcpy(buf, staged, len);
 	base_start(&b[1], page, buf, len);
 	return 0;
 }
 
-/* The value that @e wants, if @b has it. */
+/* Return the value of @e if @b has it, else NULL. */
 static const u8 *find(struct base *b, u32 page, const struct index_entry *e)
 {
 	struct pbft_digest vhash;

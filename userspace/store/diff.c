@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A state comes from the others, for ours of the same batch is another one. What differs is said
- * while both are here: whoever has written the service wants to know.
+ * When a state transfer replaces a diverged state of the same batch, log the keys that differ while
+ * both states are available, to help the service's author find the cause.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,14 +10,14 @@
 #include "lib/log/log.h"
 #include "store.h"
 
-#define BEFORE	10		/* bytes that are shown of what is the same */
+#define BEFORE	10		/* bytes of context shown before the first difference */
 
 struct difference {
 	u32 keys;
-	char text[400];		/* about the first one */
+	char text[400];		/* describes the first differing key */
 };
 
-/* Our copy at @seq. It is another one, or there would be no need for theirs. */
+/* Return our snapshot at @seq. It must differ, or the peers' state would not be needed. */
 static const struct pbft_snapshot *copy_at(const struct pbft_store *st, u64 seq)
 {
 	u32 i;
@@ -48,7 +48,7 @@ static void note(struct difference *d, const struct pbft_page_entry *here,
 		 pbft_show_bytes(key, any->key, any->klen, 0), mine, theirs);
 }
 
-/* Both have their keys in order. */
+/* Both pages are sorted by key. */
 static void compare(struct difference *d, u32 page, const void *ours, u64 our_len,
 		    const void *theirs, u64 their_len)
 {

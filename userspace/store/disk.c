@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What LMDB leaves to others: full disks, limits, and names that a power cut may take back. */
+/* What LMDB does not handle: full disks, resource limits, and syncing new directory entries. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include "store.h"
 
 #define PROBE		(1 << 20)	/* bytes, more than most transactions write */
-#define LOCK_SIZE	8192		/* of a new lock file, more than LMDB makes it */
+#define LOCK_SIZE	8192		/* of a new lock file; more than LMDB needs */
 
 int pbft_store_reason(const struct pbft_store *st, int rc)
 {
@@ -47,14 +47,14 @@ int pbft_store_lock_room(struct pbft_store *st)
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return refuse(st, errno);
-	/* its size says how many readers there may be: who reads now has gone by it */
+	/* Keep an existing size, because it sets the reader count that current readers rely on. */
 	if (fstat(fd, &sb) || fallocate(fd, 0, 0, sb.st_size ?: LOCK_SIZE))
 		rc = errno == EOPNOTSUPP ? 0 : errno;
 	close(fd);
 	return rc ? refuse(st, rc) : 0;
 }
 
-/* A new name is on the disk when its directory is. */
+/* A new directory entry is durable only after the directory is synced. */
 static int sync_dir(struct pbft_store *st, const char *name)
 {
 	char path[4096];
@@ -63,7 +63,7 @@ static int sync_dir(struct pbft_store *st, const char *name)
 	if (snprintf(path, sizeof(path), "%s%s", st->opts.dir, name) >= (int)sizeof(path))
 		return refuse(st, ENAMETOOLONG);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	/* a directory that may not be read cannot be synced, either: it is as good as can be */
+	/* An unreadable directory cannot be synced, which is not treated as an error. */
 	if (fd < 0)
 		return errno == EACCES ? 0 : refuse(st, errno);
 	rc = fsync(fd) && errno != EINVAL && errno != EROFS ? errno : 0;

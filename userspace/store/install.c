@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A state that came from elsewhere: pages are staged as they arrive, verified,
- * and replace the local ones together with the log head: in one transaction, unless that
- * would be too large (store_partial.c). Until then the state served and executed on is the old one.
+ * Installs a fetched state. Verified pages are staged as they arrive, and then replace the local
+ * pages together with the log head. This takes one transaction, unless that would be too large
+ * (partial.c). Until then the replica serves and executes on the old state.
  */
 #include <errno.h>
 #include <malloc.h>
 #include <stdio.h>
 #include "install.h"
 
-/* Does the state, refreshed, have @page so? */
+/* Does @page of the refreshed state match @want? */
 static bool stands(const struct pbft_store *st, u32 page, const struct pbft_tree_node *want)
 {
 	return !test_bit(page, st->damaged) && pbft_tree_node_eq(&st->tree.page[page], want);
@@ -23,7 +23,7 @@ bool pbft_store_has(const struct pbft_store *st, u32 page,
 	return st->staged[page] && pbft_tree_node_eq(&st->stage_node[page], want);
 }
 
-/* An installation has failed. Return: some staged pages have spoilt, and count as missing. */
+/* After a failed installation, unstage corrupted pages. Return true if there were any. */
 static bool drop_spoilt(struct pbft_store *st)
 {
 	bool found = false;
@@ -78,7 +78,7 @@ static int replace_pages(struct pbft_install *in)
 	return err;
 }
 
-/* Where something is damaged, what no page would replace goes first. */
+/* In a damaged database, first remove the records that no page would replace. */
 static int clean_up(struct pbft_store *st)
 {
 	u32 i;
@@ -112,14 +112,14 @@ static int install_pages(struct pbft_install *in, u64 seq)
 	return err;
 }
 
-/* All pages are there: but nothing else may be, either. */
+/* All pages are installed. Check that no other records remain. */
 static int check_balance(struct pbft_store *st)
 {
 	return pbft_store_balanced(st) ? 0 :
 	       pbft_store_damaged(st, "the index has entries without a key or session");
 }
 
-/* What was installed is sound. */
+/* Mark the installed pages as verified. */
 static void note_installed(struct pbft_store *st, const struct pbft_tree *before)
 {
 	u32 i;
@@ -132,7 +132,7 @@ static void note_installed(struct pbft_store *st, const struct pbft_tree *before
 	st->scrambled = false;
 }
 
-/* The caller's transaction is lost: go back to what is on disk. */
+/* Abort the transaction and return to the committed state. */
 static void back_out(struct pbft_store *st, const struct pbft_tree *tree)
 {
 	pbft_store_abort(st);
@@ -153,7 +153,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		snprintf(st->err, sizeof(st->err), "out of memory");
 		return -ENOMEM;
 	}
-	/* So that backing out of what follows costs nothing else. */
+	/* Commit first, so that aborting the installation loses nothing else. */
 	err = pbft_store_keep(st) ?: pbft_store_tidy(st) ?: pbft_store_begin(st);
 	*before = st->tree;
 	if (!err) {
@@ -185,13 +185,13 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	}
 	free(before);
 	malloc_trim(0);
-	/* There is no old state to go on with: the replica stops, and its next start is empty. */
+	/* The old state is gone, so the replica stops. It will restart with an empty state. */
 	if (err && in.partial)
 		return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;
 	if (err == -EIO && drop_spoilt(st))
 		err = -EAGAIN;
 	if (err == -EIO && !st->scrambled) {
-		/* Keys in a wrong order, maybe: without what is here it will do. */
+		/* LMDB's keys may be out of order. Retry without reusing any local data. */
 		st->scrambled = true;
 		memset(st->damaged, 0xff, sizeof(st->damaged));
 		err = -EAGAIN;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The generation of our keys, on record before it is used: a replica that came back
- * with an older one would be heard by nobody.
+ * The generation of our keys is made durable before it is used, because peers would drop all
+ * messages of a replica that restarted with an older one.
  */
 #include <errno.h>
 #include "store.h"

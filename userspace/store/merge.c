@@ -12,10 +12,10 @@
 #include "install.h"
 #include "page_reuse.h"
 
-/* The old and the new entries of one page. An entry without a key is the end. */
+/* The old and the new entries of one page. An entry without a key marks the end. */
 struct stream {
 	u32 page;
-	struct pbft_leaf_walk walk;	/* cur NULL: the page has been cleared */
+	struct pbft_leaf_walk walk;	/* walk.cur is NULL if the page has been cleared */
 	struct pbft_page_entry old, new, prev;
 	struct pbft_kv_reader reader;
 	const u8 *index;		/* at the entry of @new, if the page is held in memory */
@@ -105,8 +105,8 @@ static int delete_old(struct pbft_install *in, struct stream *s)
 }
 
 /*
- * A disk may have changed a staged page since it was verified. A value from there is hashed as
- * it is written, so that the root digest shows the change.
+ * The disk may have corrupted a staged page since it was verified. Values from the disk are
+ * therefore hashed again as they are written, so that the root digest reveals any change.
  */
 static int write_new(struct pbft_install *in, struct stream *s)
 {

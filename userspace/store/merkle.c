@@ -2,15 +2,14 @@
 /*
  * The Merkle tree over the application's state.
  *
- * Pure arithmetic on nodes: which page an entry belongs to, how nodes are
- * encoded and digested. Where pages come from is not known here.
+ * This file maps entries to pages, and encodes and hashes nodes. It does not access the database.
  */
 #include "merkle.h"
 
 #define LABEL_NODE	"pbft state node v1"
 #define LABEL_PAGE	"pbft state page v1"
 #define LABEL_KEY	"pbft state key v1"
-#define PAGE_PREFIX	(sizeof(LABEL_PAGE) - 1 + 4)	/* and the page's number */
+#define PAGE_PREFIX	(sizeof(LABEL_PAGE) - 1 + 4)	/* the label and the page number */
 
 u32 pbft_tree_count(u32 level)
 {

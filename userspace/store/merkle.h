@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The Merkle tree over the application's state: shape, encoding, digests.
+ * The Merkle tree over the application's state: its shape, encoding and digests.
  *
- *	level 0		root			2 children, one for each space
- *	level 1		2 spaces		32 children each
- *	level 2		64 interior nodes	32 pages each
- *	level 3		2048 pages		entries sorted by key
+ * - level 0: the root, with one child for each of the 2 spaces
+ * - level 1: 2 spaces, with 32 children each
+ * - level 2: 64 interior nodes, with 32 pages each
+ * - level 3: 2048 pages, with entries sorted by key
  *
- * The first space holds the keys of the key-value store, the second the client
- * sessions. An entry's page follows from SHA-256 of its space and key. A node is
- * named in its parent by digest and sizes, so whoever trusts the root knows of
- * every node how many bytes to expect before the first of them arrives.
- * Everything is a function of the entries alone: Documentation/state-transfer.rst
- * says it byte for byte.
+ * The first space holds the keys of the key-value store, the second the client sessions. The
+ * SHA-256 of an entry's space and key determines its page. A parent records each child's digest and
+ * sizes, so a replica that trusts the root knows the size of every node before it receives the
+ * node. The tree depends only on the entries. Documentation/internals/state-transfer.rst specifies
+ * it byte for byte.
  */
 #ifndef PBFT_STORE_MERKLE_H
 #define PBFT_STORE_MERKLE_H
@@ -27,7 +26,7 @@
 #define PBFT_TREE_MIDS		(PBFT_TREE_PAGES / PBFT_TREE_FANOUT)
 #define PBFT_TREE_LEVELS	4
 #define PBFT_TREE_PAGE_LEVEL	3
-/* Not of the tree: the keys and value digests of a page, in state transfer. */
+/* A pseudo-level for state transfer: the index of a page, with its keys and value digests. */
 #define PBFT_TREE_INDEX_LEVEL	4
 
 enum pbft_tree_space {
@@ -48,7 +47,7 @@ static inline bool pbft_tree_node_eq(const struct pbft_tree_node *a,
 	       pbft_digest_eq(&a->digest, &b->digest);
 }
 
-/* As nodes are encoded in their parent. */
+/* The encoding of a node in its parent. */
 struct pbft_tree_child {
 	struct pbft_digest digest;
 	__le64 size;
@@ -65,19 +64,19 @@ struct pbft_tree {
 /* The largest encoding of an interior node, in bytes. */
 #define PBFT_TREE_NODE_MAX	(PBFT_TREE_FANOUT * sizeof(struct pbft_tree_child))
 
-/* Nodes of @level, 0 for a level that is none. */
+/* Return the number of nodes on @level, or 0 if there is no such level. */
 u32 pbft_tree_count(u32 level);
 struct pbft_tree_node *pbft_tree_node(struct pbft_tree *t, u32 level, u32 index);
 
-/* The children of interior node (@level, @index); @first is on level + 1. */
+/* Return how many children node (@level, @index) has. *@first is the first's index on level + 1. */
 u32 pbft_tree_children(u32 level, u32 index, u32 *first);
 
 /* Encode the children of an interior node; return bytes. */
 u32 pbft_tree_encode(struct pbft_tree *t, u32 level, u32 index, void *out);
 
 /*
- * Take the children of an interior node from their encoding, if it has the size
- * and digest that the node itself has in @t. false: it has not, nothing changes.
+ * Decode the children of an interior node into @t. Return false, and change nothing, if the
+ * encoding does not match the node's size and digest in @t.
  */
 bool pbft_tree_decode(struct pbft_tree *t, u32 level, u32 index,
 		      const void *data, u64 len);
@@ -87,7 +86,7 @@ bool pbft_tree_decode(struct pbft_tree *t, u32 level, u32 index,
  * level 2 nodes that are @changed.
  */
 void pbft_tree_build(struct pbft_tree *t, const bool changed[PBFT_TREE_MIDS]);
-/* ... or one alone. */
+/* Recompute a single interior node. */
 void pbft_tree_build_node(struct pbft_tree *t, u32 level, u32 index);
 
 /* A tree of empty pages. */
@@ -105,11 +104,11 @@ static inline enum pbft_tree_space pbft_tree_page_space(u32 page)
 struct pbft_page_sum {
 	u8 *buf;
 	size_t len, cap;
-	u64 size;		/* bytes of the page's encoding so far */
+	u64 size;		/* encoded size of the page so far */
 	bool nomem;
 };
 
-/* Begin a page; keeps the memory of an earlier one. */
+/* Start a page, reusing the buffer of the previous one. */
 void pbft_page_sum_start(struct pbft_page_sum *s, u32 page);
 void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 		       u32 vlen, const struct pbft_digest *vhash);
@@ -117,9 +116,9 @@ void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 int pbft_page_sum_done(struct pbft_page_sum *s, struct pbft_tree_node *out);
 void pbft_page_sum_free(struct pbft_page_sum *s);
 
-/* What was added so far, encoded: the page's index. */
+/* Return the page's index, which is the encoding of the leaves added so far. */
 const u8 *pbft_page_sum_index(const struct pbft_page_sum *s, u64 *len);
-/* Is @index the one of @page with that digest? */
+/* Is @index the index of @page that @want describes? */
 bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,
 			const void *index, u64 len);
 

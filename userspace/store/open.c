@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * The store's life: opening what is ours, refusing what is not, transactions.
- */
+/* Opens, validates and closes the database, and manages its transactions. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -13,10 +11,11 @@
 #include "install.h"
 
 #define FORMAT_MAGIC	"PBFTKVDB"
-#define FORMAT_KV	1	/* earlier programs know this one alone */
-#define FORMAT_SERVICE	2	/* has the name of another service */
+#define FORMAT_KV	1	/* the only format that earlier releases know */
+#define FORMAT_SERVICE	2	/* also records the name of its service */
 #define LOCK_NAME	"pbftd.lock"
-#define SPACE_MORE	((size_t)64 << 30)	/* bytes, beside what --map-size makes */
+/* Bytes of address space in addition to a multiple of --map-size. */
+#define SPACE_MORE	((size_t)64 << 30)
 #define SPACE_MAX	((size_t)1 << 46)
 
 struct id_rec {
@@ -103,7 +102,7 @@ static int end_txn(struct pbft_store *st)
 	return rc ? pbft_store_fail(st, "commit", rc) : 0;
 }
 
-/* Which of the state's tables is it? All that is written passes here. */
+/* Map a record to the state table that it belongs to. Every write passes through here. */
 enum pbft_table pbft_store_table(const struct pbft_store *st, MDB_dbi dbi,
 				 const void *key, size_t klen)
 {
@@ -217,7 +216,7 @@ int pbft_store_settle(struct pbft_store *st)
 	return st->opts.sync == PBFT_SYNC_ALWAYS ? pbft_store_commit(st) : 0;
 }
 
-/* ---- reading what is there ------------------------------------------------ */
+/* ---- loading an existing database ----------------------------------------- */
 
 static int refuse(struct pbft_store *st, int err, const char *why)
 {
@@ -320,7 +319,7 @@ int pbft_store_load_tree(struct pbft_store *st, const struct pbft_view *v,
 	return 0;
 }
 
-/* Pages that an interrupted state transfer left. */
+/* Load the pages that an interrupted state transfer has staged. */
 static int load_stage(struct pbft_store *st)
 {
 	MDB_cursor *cur;
@@ -374,7 +373,7 @@ static int open_dbis(struct pbft_store *st, bool create)
 		if (rc)
 			return pbft_store_fail(st, "open a table", rc);
 	}
-	/* Earlier versions did not have it, and need not find it. */
+	/* Databases of earlier versions lack this table, and those versions ignore it. */
 	rc = mdb_dbi_open(st->txn, "undo", st->opts.read_only ? 0 : MDB_CREATE,
 			  &st->undo.dbi);
 	if (rc == MDB_NOTFOUND && st->opts.read_only)
@@ -434,8 +433,8 @@ static int write_run(struct pbft_store *st, bool clean)
 }
 
 /*
- * Nothing is in it: it has just been made, or whoever made it was stopped before the first
- * commit, which brings all tables.
+ * A database without tables is new, or its creator stopped before the first commit, which creates
+ * all tables.
  */
 static bool is_fresh(struct pbft_store *st)
 {
@@ -463,7 +462,7 @@ static int load(struct pbft_store *st)
 	if (err)
 		goto abort;
 	if (st->opts.read_only) {
-		/* LMDB keeps table handles only of transactions that commit. */
+		/* LMDB keeps table handles only if the transaction that opened them commits. */
 		err = end_txn(st);
 	} else {
 		err = write_run(st, false) ?: pbft_store_commit(st);
@@ -491,7 +490,7 @@ static int try_env(struct pbft_store *st)
 	return rc ? rc : mdb_env_open(st->env, st->opts.dir, flags, 0600);
 }
 
-/* The file has copies of earlier states, what is fetched, and gaps besides the state. */
+/* Map more than --map-size, because the file also has snapshots, staged pages and free pages. */
 static int open_env(struct pbft_store *st)
 {
 	int rc;
@@ -508,7 +507,7 @@ static int open_env(struct pbft_store *st)
 	return rc ? pbft_store_fail(st, "open the database", rc) : 0;
 }
 
-/* One daemon for one database: its tree and log head are in memory too. */
+/* Only one daemon may use a database, because it also keeps the tree and log head in memory. */
 static int take_lock(struct pbft_store *st)
 {
 	char path[4096];
@@ -524,7 +523,7 @@ static int take_lock(struct pbft_store *st)
 	return 0;
 }
 
-/* Return 1: there is a database, 0: an empty or new directory, or -errno. */
+/* Return 1 if the directory has a database, 0 if it is empty or new, or -errno. */
 static int look_at_dir(struct pbft_store *st)
 {
 	const char *dir = st->opts.dir;
@@ -542,7 +541,7 @@ static int look_at_dir(struct pbft_store *st)
 		return refuse(st, -errno, strerror(errno));
 	while ((e = readdir(d))) {
 		if (!strcmp(e->d_name, "data.mdb"))
-			/* an empty file is what a power cut may leave of a new one */
+			/* A power cut may leave a new database as an empty file. */
 			data = fstatat(dirfd(d), e->d_name, &sb, 0) || sb.st_size;
 		else if (strcmp(e->d_name, ".") && strcmp(e->d_name, "..") &&
 			 strcmp(e->d_name, "lock.mdb") && strcmp(e->d_name, PBFT_MEMBERS_DIR) &&
@@ -639,7 +638,7 @@ void pbft_store_close(struct pbft_store *st)
 		end_txn(st);
 	pbft_store_abort(st);
 	if (!st->opts.read_only && !pbft_store_begin(st) && !write_run(st, true)) {
-		/* If it fails this was no clean end. */
+		/* If this fails, the next start sees an unclean shutdown. */
 		end_txn(st);
 	}
 	free_store(st);

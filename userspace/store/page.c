@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Pages: the entries of the database that hash to one place, as bytes for a
- * peer, as a digest, and from a peer's bytes back into the database.
+ * A page is the set of database entries whose keys hash to the same page number. This file computes
+ * a page's digest, encodes it for a peer, and installs a page that a peer has sent.
  *
- * An encoded page is a row of entries by ascending key, each le32 length and
- * bytes of key and value. A session's value is le64 session, le64 next, then
- * every stored reply by ascending t: le64 t, le32 status, le32 length, bytes.
+ * An encoded page is a sequence of entries in ascending key order. Each entry is a key and a value,
+ * both as le32 length and bytes. A session's value is le64 session, le64 next, and then every
+ * stored reply in ascending order of t: le64 t, le32 status, le32 length, bytes.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@
 #include "page_reuse.h"
 
 #define LABEL_SESSION	"pbft state session v1"
-#define MAX_KEY		511	/* that LMDB has, be it damaged */
+#define MAX_KEY		511	/* LMDB's own limit, which even a damaged key obeys */
 
 void pbft_value_digest(struct pbft_digest *out, const void *data, u32 len)
 {
@@ -37,7 +37,7 @@ struct reply_head {
 	__le32 len;
 } __packed;
 
-/* What a session's digest covers of one reply. */
+/* The part of a reply that the session's digest covers. */
 struct reply_sum {
 	struct reply_head head;
 	u8 digest[PBFT_DIGEST_LEN];
@@ -81,7 +81,7 @@ static void session_sum_done(const struct session_sum *s, struct pbft_digest *ou
 
 /* ---- from the database ---------------------------------------------------------- */
 
-/* A client's replies stand side by side: a step finds the next one, but where their ring wraps. */
+/* A client's replies are adjacent, so MDB_NEXT finds the next one unless their ring wraps. */
 static bool step_to(MDB_cursor *cur, u8 key[5], bool first, MDB_val *val)
 {
 	MDB_val k = { 5, key };
@@ -94,7 +94,7 @@ static bool step_to(MDB_cursor *cur, u8 key[5], bool first, MDB_val *val)
 struct replies {
 	const struct pbft_view *view;
 	u32 client, loaded;
-	MDB_cursor *cur;	/* NULL: each is searched for */
+	MDB_cursor *cur;	/* NULL: look up each reply separately */
 };
 
 static int load_reply(struct pbft_store *st, struct replies *r, u64 t,
@@ -301,7 +301,7 @@ int pbft_page_next(struct pbft_kv_reader *r, u32 page,
 	return 1;
 }
 
-/* The replies of a session, one by one: 1, 0 at the end, -EBADMSG. */
+/* Read a session's next reply. Return 1, 0 at the end, or -EBADMSG. */
 static int next_reply(struct pbft_kv_reader *r, u64 t, struct reply_head *head,
 		      const u8 **data)
 {
@@ -322,7 +322,7 @@ static int next_reply(struct pbft_kv_reader *r, u64 t, struct reply_head *head,
 
 typedef int (*reply_fn)(void *arg, const struct reply_head *head, const u8 *data);
 
-/* Walk a session's value; every reply it must have is there, and no other. */
+/* Call @fn for each reply in a session's value. Fail if a reply is missing or surplus. */
 static int walk_session(const struct pbft_page_entry *e, struct pbft_session_rec *rec,
 			reply_fn fn, void *arg)
 {
@@ -379,7 +379,7 @@ int pbft_page_entry_digest(u32 page, const struct pbft_page_entry *e,
 	return 0;
 }
 
-/* @st NULL: every value is hashed. */
+/* If @st is NULL, every value is hashed instead of being looked up locally. */
 static int verify(struct pbft_store *st, struct pbft_page_sum *sum, u32 page,
 		  const struct pbft_tree_node *want, const void *data, u64 len)
 {
@@ -425,7 +425,7 @@ int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tr
 
 	if (mine)
 		pbft_store_abort(st);
-	/* a digest may have rotted here, and no peer is to be blamed for that */
+	/* A reused local digest may be corrupt, so hash everything before blaming the peer. */
 	if (ret == -EBADMSG && test_bit(page, st->sound)) {
 		__clear_bit(page, st->sound);
 		ret = verify(NULL, &st->sum, page, want, data, len);
@@ -435,7 +435,7 @@ int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tr
 
 /* ---- installing ----------------------------------------------------------------- */
 
-/* What a leaf stands for, if it can stand for it: the index may be damaged. */
+/* Remove the records that a leaf refers to. Ignore an invalid leaf: the index may be damaged. */
 static int remove_entry(struct pbft_store *st, u32 page, const u8 *key, u32 klen)
 {
 	const bool session = pbft_tree_page_space(page) == PBFT_SPACE_SESSION;
@@ -456,7 +456,7 @@ static int remove_entry(struct pbft_store *st, u32 page, const u8 *key, u32 klen
 	return err;
 }
 
-/* Remove the first leaf in the index of @page. 1: it was *@key; 0: there is none; -errno. */
+/* Remove the first leaf of @page and copy its key. Return 1, 0 if there is none, or -errno. */
 static int take_leaf(struct pbft_store *st, u32 page, u8 key[MAX_KEY], u32 *klen)
 {
 	u8 prefix[2];

@@ -16,7 +16,7 @@
 #define RECORD_OVERHEAD	96		/* of a record and its leaf in the index */
 #define DB_PAGE		4096
 
-/* A staged page that the disk has changed must be found while there is a state to go back to. */
+/* Detect corrupted staged pages before the first commit, while the old state still exists. */
 static int verify_staged(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;

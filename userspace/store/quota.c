@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * How much the store holds, and whether there is room for more. What counts is the
- * entries themselves, as a peer would be sent them: it follows from the state alone. The
- * file is larger, by how much depends on what was written when, so LMDB is given more
- * address space than the limit, and the limit is what is met first.
+ * Accounts for the size of the state and enforces its limit. The size is that of the encoded
+ * entries, so it depends only on the state. The file is larger by an amount that depends on the
+ * write history. LMDB therefore gets more address space than the limit, so that the limit is
+ * reached first.
  */
 #include <errno.h>
 #include "service_ops.h"
@@ -13,7 +13,7 @@ static u64 entry_size(u32 klen, u32 vlen)
 	return 8 + (u64)klen + vlen;
 }
 
-/* What the entry of @key takes; 0: there is none. */
+/* Set *@size to the accounted size of @key's entry, or to 0 if there is none. */
 static int size_now(struct pbft_store *st, const u8 *key, u32 klen, u64 *size)
 {
 	struct pbft_leaf_key lk;
@@ -52,7 +52,7 @@ int pbft_store_give_room(struct pbft_store *st, const u8 *key, u32 klen)
 	return err;
 }
 
-/* An entry of the key-value store is shorter than its operation. Other services write freely. */
+/* A key-value entry is smaller than its operation. Other services may write much more. */
 u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit)
 {
 	const u64 most = pbft_store_is_kv(st) ?

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A batch that may have to be taken back. It is executed like any other, in the open
- * transaction, and what it changes is collected for the undo log as ever; but until it
- * is known to be final nothing of that is written down, so the way back is at hand.
+ * Savepoints, for tentative batches and for single operations. A tentative batch is executed like
+ * any other in the open transaction, and its undo records are collected as usual. They stay in
+ * memory until the batch is final, so that it can be rolled back.
  *
- * Going it collects, in the same way, what the batch had made of the state. So a batch
- * can be set aside while somebody else needs the state, or makes it durable, and be
- * brought back without being executed again.
+ * The rollback in turn collects redo records. A batch can therefore be set aside while the
+ * committed state is needed or made durable, and be restored without being executed again.
  */
 #include <errno.h>
 #include <stdio.h>
 #include "store.h"
 
-/* ---- there and back ----------------------------------------------------------- */
+/* ---- undo and redo ------------------------------------------------------------ */
 
 static MDB_dbi dbi_of(const struct pbft_store *st, u8 table)
 {
@@ -23,12 +22,12 @@ static MDB_dbi dbi_of(const struct pbft_store *st, u8 table)
 		return st->leaf;
 	case PBFT_TABLE_SESSION:
 		return st->session;
-	default:	/* executing changes nothing else */
+	default:	/* execution changes no other table */
 		return st->reply;
 	}
 }
 
-/* Its page may have been computed since it was changed last. */
+/* Mark the record's page dirty, because its digest may have been computed since the change. */
 static void touch(struct pbft_store *st, const struct pbft_undo_rec *r)
 {
 	const u32 klen = le16_to_cpu(r->klen);
@@ -56,7 +55,7 @@ static int no_memory(struct pbft_store *st)
 	return -ENOMEM;
 }
 
-/* The last change first. */
+/* Apply the undo records in reverse order. */
 static int go_back(struct pbft_store *st, const struct pbft_changes *c)
 {
 	const struct pbft_undo_rec **recs;
@@ -82,7 +81,7 @@ static void forget(struct pbft_changes *c)
 	memset(c, 0, sizeof(*c));
 }
 
-/* The state is that before the batch; @way leads there again. */
+/* Roll back to the state before the batch, and save the redo records in @way. */
 static int leave(struct pbft_store *st, struct pbft_changes *way)
 {
 	struct pbft_changes back = { 0 };
@@ -139,7 +138,7 @@ int pbft_store_take_back(struct pbft_store *st)
 
 /* ---- one operation ----------------------------------------------------------------- */
 
-/* It may be one of a batch that is collected itself. */
+/* Savepoints nest: the operation may belong to a tentative batch. */
 void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_start *start)
 {
 	*start = (struct pbft_op_start){ st->undo.held, st->undo.mark, st->used };
@@ -152,7 +151,7 @@ int pbft_store_op_undo(struct pbft_store *st, const struct pbft_op_start *start)
 	int err = pbft_undo_collected(st, &back) ?: go_back(st, &back);
 
 	forget(&back);
-	/* What going back has changed is as it was, too. */
+	/* Discard the undo records that the rollback itself has produced. */
 	st->undo.len = st->undo.mark;
 	st->used = start->used;
 	return err;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checking pages of a copy. A page is sound if its bytes hash to what the tree
- * says, if the digests stored beside them do, and if its node is stored as it is in
- * memory: three things that rot separately. Nothing that was computed earlier is
- * believed but the tree, and that is recomputed up to its certified root.
+ * Checks the pages of a snapshot. Three things can be corrupted independently, so a page is intact
+ * only if its bytes hash to the tree's digest, its stored value digests do too, and its stored node
+ * equals the one in memory. Of the earlier results only the tree is trusted, after it has been
+ * recomputed up to its certified root.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -55,7 +55,7 @@ static int check_node(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 {
 	u8 want[PBFT_TREE_NODE_MAX] __aligned(8), key[2];
 	u32 mid = page / PBFT_TREE_FANOUT, at = page % PBFT_TREE_FANOUT;
-	struct pbft_tree *tree = (struct pbft_tree *)&s->tree;	/* encoding only reads */
+	struct pbft_tree *tree = (struct pbft_tree *)&s->tree;	/* encoding does not modify it */
 	const size_t one = sizeof(struct pbft_tree_child);
 	MDB_val v;
 	int err;
@@ -71,13 +71,13 @@ static int check_node(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 	return 0;
 }
 
-/* Add @what to *@bad if @err says so. Return 0, or -ENOMEM: nothing is known. */
+/* Add @what to *@bad if @err is an error. Return 0, or -ENOMEM if the check was inconclusive. */
 static int judge(struct pbft_store *st, int err, enum pbft_scrub_bad what, int *bad)
 {
 	if (!err || err == -ENOMEM)
 		return err;
 	*bad |= what;
-	st->err[0] = 0;		/* it was about this page, and is told otherwise */
+	st->err[0] = 0;		/* the damage is reported through *@bad instead */
 	return 0;
 }
 
@@ -101,7 +101,7 @@ int pbft_scrub_page(struct pbft_store *st, const struct pbft_snapshot *s, u32 pa
 	return err ? err : bad;
 }
 
-/* ---- entries that no page knows ------------------------------------------------------ */
+/* ---- strays: entries that no page lists --------------------------------------------- */
 
 static MDB_dbi table_of(const struct pbft_store *st, enum pbft_scrub_table table)
 {
@@ -118,8 +118,8 @@ static u32 home_of(enum pbft_scrub_table table, const u8 *key, u32 klen)
 }
 
 /*
- * Does its page's index have it, as @txn sees both? Of a copy from an earlier run that is
- * a later state than its own, but entry and index are of one. 1, 0 or -errno.
+ * Is the entry in its page's index, as @txn sees both? For a restored snapshot @txn sees a later
+ * state, but the entry and the index are still consistent. Return 1, 0 or -errno.
  */
 static int known(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table table,
 		 const u8 *key, u32 klen)
@@ -138,13 +138,13 @@ static int known(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table tabl
 	return err == -ENOENT ? 0 : err ? err : 1;
 }
 
-/* In a transaction of its own: what was executed must not share its fate. */
+/* Use a separate transaction, so that a failed repair does not abort executed batches. */
 static int own_txn(struct pbft_store *st)
 {
 	return pbft_store_commit(st) ?: pbft_store_begin(st);
 }
 
-/* After own_txn(). Return 1: it is gone, or never was at the head; 0: it stays; -errno. */
+/* After own_txn(). Return 1 if the current state is rid of the stray, 0 if it stays, or -errno. */
 static int drop_stray(struct pbft_store *st, enum pbft_scrub_table table,
 		      const u8 *key, u32 klen)
 {
@@ -153,7 +153,7 @@ static int drop_stray(struct pbft_store *st, enum pbft_scrub_table table,
 	int ret = known(st, st->txn, table, key, klen);
 
 	if (ret)
-		return ret;	/* it has come to be one of the state's since */
+		return ret;	/* it has become a valid entry since */
 	ret = pbft_scrub_del(st, dbi, key, klen) ?:
 	      pbft_store_get(st, st->txn, dbi, key, klen, &v);
 	if (ret == -ENOENT)
@@ -168,7 +168,7 @@ static void next_table(struct pbft_scrub_walk *w)
 	w->klen = 0;
 }
 
-/* Keys may be in no order where they are damaged: a step back would go on for ever. */
+/* Damaged keys may be out of order, and a step backwards would make the scan loop forever. */
 static bool ascends(const struct pbft_scrub_walk *w, const MDB_val *k)
 {
 	return k->mv_size && k->mv_size <= sizeof(w->key) &&
@@ -201,7 +201,7 @@ static int walk_entry(struct pbft_store *st, const struct pbft_snapshot *s,
 	if (ret)
 		return ret;
 	ret = drop_stray(st, w->table, w->key, w->klen);
-	/* -EIO: LMDB cannot find its way, which is no surprise */
+	/* -EIO is expected here, because LMDB's own structures may be damaged. */
 	if (ret < 0 && ret != -EIO)
 		return ret;
 	bad(arg, home_of(w->table, w->key, w->klen), ret > 0);
@@ -223,7 +223,10 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 	rc = walk_seek(cur, w, &k);
 	for (i = 0; !rc && !err && i < max; i++) {
 		if (!ascends(w, &k)) {
-			/* no page can be named for certain, none is repaired by this */
+			/*
+			 * The damaged page cannot be identified for certain, and nothing is
+			 * repaired.
+			 */
 			bad(arg, home_of(w->table, w->key, w->klen), false);
 			rc = MDB_NOTFOUND;
 			break;
@@ -245,7 +248,7 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 
 /* ---- the disk --------------------------------------------------------------------------- */
 
-/* Where the file is mapped, by its inode: LMDB does not say. */
+/* Find the file's mappings by its inode, because LMDB does not expose their addresses. */
 static void unmap_pages(ino_t ino)
 {
 	unsigned long from, to, inode;
@@ -261,9 +264,8 @@ static void unmap_pages(ino_t ino)
 }
 
 /*
- * What the page cache holds would be checked in place of what the disk does. Pages
- * that are mapped stay in it, so they are unmapped first; those that were written
- * and are not on the disk yet stay, too.
+ * Otherwise the scrub would check the page cache instead of the disk. Mapped pages cannot be
+ * evicted, so they are unmapped first. Dirty pages stay in the cache.
  */
 void pbft_scrub_cool(struct pbft_store *st)
 {

@@ -1,25 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Is the state in the database what was agreed on? Checked page by page, from the
- * bytes themselves, against a copy's digest tree whose root is certified; and set
- * right, entry by entry, from the page as a peer has it.
+ * Scrubbing checks the stored bytes, page by page, against the Merkle tree of a certified snapshot,
+ * and repairs damaged entries from a peer's copy of the page.
  *
- * The state is not changed by this: what it should be is known, and only what is
- * not so is written. When to look and whom to ask is recovery.c's business.
+ * It does not change the logical state, because it writes only records that differ from their
+ * certified contents. pbftd/app/recovery.c decides when to scrub and which peers to ask.
  */
 #ifndef PBFT_STORE_SCRUB_H
 #define PBFT_STORE_SCRUB_H
 
 #include "store.h"
 
-/* What is wrong with a page. */
+/* The kinds of damage to a page. */
 enum pbft_scrub_bad {
-	PBFT_SCRUB_BYTES = 1,	/* values, replies, sessions: not what their digests say */
-	PBFT_SCRUB_DIGESTS = 2,	/* the digests that are stored beside them */
-	PBFT_SCRUB_NODE = 4,	/* the page's own digest, as it is stored */
+	PBFT_SCRUB_BYTES = 1,	/* values, replies or sessions do not match their digests */
+	PBFT_SCRUB_DIGESTS = 2,	/* the digests stored with them are wrong */
+	PBFT_SCRUB_NODE = 4,	/* the stored digest of the page is wrong */
 };
 
-/* A record as it is in a copy. As pbft_store_get(). */
+/* As pbft_store_get(), but read from the snapshot @s. */
 static inline int pbft_scrub_get(struct pbft_store *st, const struct pbft_snapshot *s,
 				 MDB_dbi dbi, const void *key, size_t klen, MDB_val *val)
 {
@@ -27,8 +26,8 @@ static inline int pbft_scrub_get(struct pbft_store *st, const struct pbft_snapsh
 }
 
 /*
- * Write and delete records in the open transaction. What is put right is no change of
- * the state: these are not noted as one, wherever changes are.
+ * Write and delete records in the open transaction. A repair is not a change of the state, so these
+ * functions bypass the undo log.
  */
 int pbft_scrub_put(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t klen,
 		   const void *val, size_t vlen);
@@ -38,14 +37,14 @@ int pbft_scrub_del(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t k
 bool pbft_scrub_tree(const struct pbft_snapshot *s);
 
 /*
- * Are the entries of @page, as @v sees it (NULL: the open transaction), those that
- * @want stands for? As pbft_scrub_page(), without the node.
+ * Check the entries of @page in view @v (NULL: the open transaction) against @want. This is
+ * pbft_scrub_page() without the check of the stored node.
  */
 int pbft_scrub_entries(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		       const struct pbft_tree_node *want, u64 *bytes);
 /*
- * Check @page of @s. Return 0, a set of enum pbft_scrub_bad, or -ENOMEM with
- * st->err. *@bytes: how much there was to look at.
+ * Check @page of @s. Return 0, a mask of enum pbft_scrub_bad, or -ENOMEM with st->err. *@bytes is
+ * set to the number of bytes checked.
  */
 int pbft_scrub_page(struct pbft_store *st, const struct pbft_snapshot *s, u32 page,
 		    u64 *bytes);
@@ -57,40 +56,40 @@ enum pbft_scrub_table {
 	PBFT_SCRUB_TABLES,
 };
 
-/* A walk over what is stored, in search of entries that no page knows. */
+/* The position of a scan for strays, which are entries that no page's index lists. */
 struct pbft_scrub_walk {
 	enum pbft_scrub_table table;
 	u8 key[256];
-	u32 klen;		/* 0: at the table's beginning */
+	u32 klen;		/* 0: at the start of the table */
 };
 
 /**
- * pbft_scrub_strays() - look at the next @max entries
- * @bad: told of the page of each stray
+ * pbft_scrub_strays() - scan the next @max entries for strays
+ * @bad: called with the page of each stray
  *
- * A stray is taken out of the state at the head, if it is one there too. Return 1:
- * there is more, 0: the end, or -errno with st->err: the store can not go on.
+ * A stray is also removed from the current state if it is a stray there too. Return 1 if entries
+ * remain, 0 at the end, or a fatal -errno with st->err.
  */
 int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 		      struct pbft_scrub_walk *w, u32 max,
 		      void (*bad)(void *arg, u32 page, bool repaired), void *arg);
 
 /**
- * pbft_scrub_repair() - set right what is damaged of @page
- * @s: the copy in which it was found so
+ * pbft_scrub_repair() - repair the damaged entries of @page
+ * @s: the snapshot in which the damage was found
  * @data: the page's encoding, verified against @s's tree
- * @len: its bytes
+ * @len: its length in bytes
  *
- * Where the page has changed since @s, only entries that have not. Return 1: all
- * of it is right; 0: not all of it could be told, look again at a later copy;
- * -errno with st->err: the store can not go on.
+ * If the page has changed since @s, only its unchanged entries are repaired. Return 1 if the whole
+ * page is correct, 0 if it must be checked again in a later snapshot, or a fatal -errno with
+ * st->err.
  */
 int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 page,
 		      const void *data, u64 len);
-/* Write the stored nodes of @page and its siblings once more. Return 0 or -errno. */
+/* Rewrite the stored nodes of @page and its siblings. Return 0 or -errno. */
 int pbft_scrub_repair_node(struct pbft_store *st, u32 page);
 
-/* Have what is read next come from the disk, as far as the kernel can be asked to. */
+/* Evict the database from the page cache where possible, so that later reads hit the disk. */
 void pbft_scrub_cool(struct pbft_store *st);
 
 #endif /* PBFT_STORE_SCRUB_H */

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Setting a page right from its certified encoding. The copy in which the damage
- * was found is older than the state at the head, which goes on: what is written
- * must be what the head would have if nothing had rotted. So where the page has not
- * changed since, all of it is made what it was; where it has, an entry is touched
- * only if it stands as it did in the copy, damage and all, for executing would have
- * replaced it.
+ * Repairs a page from its certified encoding. The snapshot in which the damage was found is older
+ * than the current state, and the repair must write what the current state would have without the
+ * damage. If the page has not changed since the snapshot, it is restored completely. Otherwise an
+ * entry is repaired only if it is still exactly as in the snapshot, including the damage, because
+ * execution would have replaced it.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -33,7 +32,7 @@ struct repair {
 	struct pbft_store *st;
 	const struct pbft_snapshot *s;
 	u32 page;
-	bool whole;		/* the page has not changed since */
+	bool whole;		/* the page has not changed since the snapshot */
 };
 
 static bool val_eq(const MDB_val *v, const void *data, size_t len)
@@ -41,11 +40,11 @@ static bool val_eq(const MDB_val *v, const void *data, size_t len)
 	return v->mv_size == len && !memcmp(v->mv_data, data, len);
 }
 
-/* One record: as it is in the copy, and at the head. */
+/* Compares one record in the snapshot and in the current state (the head). */
 struct record {
 	bool in_copy, at_head;
-	bool right;		/* at the head it is what it should be */
-	bool same;		/* ... what it is in the copy */
+	bool right;		/* the head has the correct contents */
+	bool same;		/* the head has the same contents as the snapshot */
 };
 
 static int look(const struct repair *r, MDB_dbi dbi, const void *key, size_t klen,
@@ -90,7 +89,9 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 	      look(r, r->st->leaf, lk.b, lk.len, &leaf, sizeof(leaf), &index);
 	if (err)
 		return err;
-	/* A put writes both, a deletion leaves neither. */
+	/*
+	 * Skip an entry that was changed since: a put writes both records, a delete removes both.
+	 */
 	if (!r->whole && (!value.same || !index.same ||
 			  (!value.at_head && !index.at_head)))
 		return 0;
@@ -137,7 +138,7 @@ static int each_reply(void *arg, u64 t, u32 status, const void *data, u32 len)
 	return repair_reply(a->r, a->client, t, status, data, len);
 }
 
-/* Is the session at the head still the one that the replies belong to? */
+/* Is the client's current session still the one that the replies belong to? */
 static int same_session(const struct repair *r, const struct pbft_page_entry *e,
 			const struct record *rec, bool *same)
 {
@@ -175,12 +176,12 @@ static int repair_session(const struct repair *r, const struct pbft_page_entry *
 		return err;
 	if (r->whole || session.same)
 		err = put_wrong(r, &session, r->st->session, e->key, 4, e->value, len);
-	/* A session never goes: its place in the index is its for ever. */
+	/* Sessions are never deleted, so the leaf must exist in any case. */
 	return err ?: put_wrong(r, &index, r->st->leaf, lk.b, lk.len, "", 0) ?:
 	       pbft_page_each_reply(e, each_reply, &arg);
 }
 
-/* ---- what should not be there ------------------------------------------------------------ */
+/* ---- surplus entries --------------------------------------------------------------------- */
 
 static bool in_page(u32 page, const void *data, u64 len, const u8 *key, u32 klen)
 {
@@ -194,7 +195,7 @@ static bool in_page(u32 page, const void *data, u64 len, const u8 *key, u32 klen
 	return false;
 }
 
-/* The leaf after @k in the index of @page; k->len 0: the first. 1, 0 or -errno. */
+/* Advance @k to the next leaf of @page, or to the first if k->len is 0. Return 1, 0 or -errno. */
 static int next_leaf(struct pbft_store *st, u32 page, struct pbft_leaf_key *k)
 {
 	MDB_val key = { k->len, k->b }, val;
@@ -224,8 +225,8 @@ static int next_leaf(struct pbft_store *st, u32 page, struct pbft_leaf_key *k)
 }
 
 /*
- * Entries of the index that the page does not have. One whose key is of another
- * page never can be right; what it names may well be that page's.
+ * Remove leaves that the certified page lacks. A leaf whose key hashes to another page is always
+ * wrong, but the record that it names is kept, because it may belong to that page.
  */
 static int drop_extra(const struct repair *r, const void *data, u64 len)
 {
@@ -275,7 +276,7 @@ static bool unchanged(const struct pbft_store *st, const struct pbft_snapshot *s
 	       pbft_tree_node_eq(&st->tree.page[page], &s->tree.page[page]);
 }
 
-/* Is the page at the head now what @s says? */
+/* Does the page in the current state now match @s? */
 static int verify_head(struct pbft_store *st, const struct pbft_snapshot *s, u32 page)
 {
 	u64 bytes;
@@ -284,7 +285,7 @@ static int verify_head(struct pbft_store *st, const struct pbft_snapshot *s, u32
 	return bad < 0 ? bad : !bad;
 }
 
-/* The stored node of the page and its siblings, as it is in memory. */
+/* Rewrite the stored nodes of the page and its siblings from the tree in memory. */
 static int write_node(struct pbft_store *st, u32 page)
 {
 	u8 key[2], node[PBFT_TREE_NODE_MAX] __aligned(8);
@@ -301,7 +302,7 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 	struct repair r = { st, s, page, unchanged(st, s, page) };
 	int ret;
 
-	/* What was executed must not share the fate of a repair that fails. */
+	/* Commit first, so that a failed repair does not abort executed batches. */
 	ret = pbft_store_commit(st) ?: pbft_store_begin(st);
 	if (ret)
 		return ret;
@@ -311,12 +312,12 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 		ret = r.whole ? verify_head(st, s, page) : 1;
 	if (ret <= 0) {
 		pbft_store_abort(st);
-		/* -EIO: LMDB cannot find its way among damaged pages, which is no surprise */
+		/* -EIO is expected here, because LMDB's own structures may be damaged. */
 		return ret == -EIO ? 0 : ret;
 	}
 	if (r.whole)
 		return pbft_store_commit(st) ?: 1;
-	/* The page is computed anew, from digests that are right now: then look again. */
+	/* Recompute the page from the repaired digests. The caller checks it again later. */
 	__set_bit(page, st->dirty);
 	return pbft_store_commit(st);
 }

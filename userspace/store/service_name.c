@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Whose state it is. The key-value store was the only service once, and its databases do not
- * name it. All others have another format, which earlier programs refuse, and a name.
+ * Records which service a state belongs to. The key-value store was once the only service, so its
+ * databases have no name. Those of all other services have a name, and a format number that earlier
+ * releases reject.
  */
 #include <errno.h>
 #include <stdio.h>
 #include "service_ops.h"
 #include "state_record.h"
 
-#define NAME	"service"	/* the record in the meta data */
+#define NAME	"service"	/* key in the meta table */
 
 /*
- * The state itself says it too, in a session that no client can have. So it has another digest
- * than one that looks the same, and a replica that is given it notices.
+ * The name is also part of the state, in a reserved session. States of different services therefore
+ * have different digests, and a replica notices when it fetches the wrong one.
  */
 #define MARK	PBFT_SESSION_SERVICE
 

@@ -6,26 +6,30 @@
 #include "store.h"
 
 #define PBFT_SERVICE_NAME_MAX	15
-#define PBFT_OP_WRITES_MAX	(1u << 20)	/* bytes, with what they replace */
+/* Bytes per operation, including the replaced ones. */
+#define PBFT_OP_WRITES_MAX	(1u << 20)
 
 struct pbft_op;
 
 struct pbft_service_ops {
 	const char *name;	/* 1 to 15 of a-z, 0-9 and '-' */
-	bool refuses;		/* after it has written: with APP_ERROR, nothing of that stays */
-	bool reads;		/* it answers operations that were sent as reads, alike for all clients */
-	bool confines;		/* an open client has the key-value store, and only its own keys there */
+	/* It may return APP_ERROR after writing; the writes are then undone. */
+	bool refuses;
+	bool reads;		/* it answers read-only requests, identically for all clients */
+	/* Open clients use the key-value operations, on their own keys only. */
+	bool confines;
 	/*
-	 * Optional: these will be executed next, in this order. Functions return 0 or -errno
-	 * with st->err: the replica cannot go on.
+	 * Optional: announce the operations that will be executed next, in this order. All
+	 * functions return 0, or a fatal -errno with st->err.
 	 */
 	int (*begin)(const struct pbft_service_ops *s, struct pbft_store *st,
 		     const struct pbft_log_head *head, const struct pbft_store_req *const *reqs,
 		     u32 count);
 	int (*execute)(const struct pbft_service_ops *s, struct pbft_op *op);
 	/*
-	 * Optional, for one that may fail by itself: execute() then returns PBFT_SERVICE_FAILED.
-	 * Begin anew, to find out by itself which operation it was. 0 or -errno.
+	 * Optional, for a service that can fail, in which case execute() returns
+	 * PBFT_SERVICE_FAILED. Restart the service, so that the failing operation can be
+	 * identified. Return 0 or -errno.
 	 */
 	int (*again)(const struct pbft_service_ops *s);
 	/* Required with again(): is the last failure one that more time or memory would not avoid? */

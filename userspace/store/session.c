@@ -10,8 +10,8 @@ void pbft_store_results_free(struct pbft_store_results *res)
 }
 
 /*
- * What the client's page lacks is found at the next checkpoint, and comes from the others.
- * Until then our answers to this client are those of a faulty replica.
+ * Mark the client's page dirty, so that the next checkpoint detects the damage and the page is
+ * fetched from peers. Until then we may answer this client like a faulty replica.
  */
 void pbft_store_session_damaged(struct pbft_store *st, u32 client)
 {
@@ -67,7 +67,7 @@ int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft
 				     sizeof(rec));
 }
 
-/* A new session: what the old one would still have been told is forgotten. */
+/* A new session discards the stored replies of the old one. */
 int pbft_store_drop_replies(struct pbft_store *st, u32 client)
 {
 	u8 key[5];

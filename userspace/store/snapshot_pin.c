@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Copies that the core needs no more, but a peer is still fetching. They are in no undo log.
+ * Pins snapshots that the core no longer needs but a peer is still fetching. The undo log does not
+ * cover them.
  *
- * While a copy is open LMDB uses no page again, so the file grows with each commit. A peer may only
- * feign to fetch. So both the time and the growth are limited.
+ * While a snapshot is open LMDB reuses no page, so the file grows with each commit. A Byzantine
+ * peer may only pretend to fetch, so both the duration and the growth are limited.
  */
 #include "lib/util/clock.h"
 #include "store.h"
 
 #define PIN_IDLE	(3 * NSEC_PER_SEC)
 #define PIN_TIME	(60 * NSEC_PER_SEC)
-#define PIN_BYTES	(64ull << 20)	/* the file may grow to this and three times the state */
+#define PIN_BYTES	(64ull << 20)	/* the file may grow to this plus three times the state */
 
 static u64 file_bytes(const struct pbft_store *st)
 {

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Copies of states that an earlier process made: the state as it is now, seen
- * through the undo log.
+ * Restores the snapshots of an earlier process as views of the current state through the undo log.
  *
- * Of a record that has changed since a copy, the first change after it tells what
- * the copy has. So nothing is written to get a copy back: changes are sorted by
- * record, and looked up before the state is. They stay where LMDB has them: all
- * copies share one read transaction, which also pins the state they are to be
- * applied to, and what the process changes later is none of their business.
+ * For a record that has changed since a snapshot, the first later undo record has the snapshot's
+ * value. Restoring therefore writes nothing: the undo records are sorted by key and searched before
+ * the state. They stay in LMDB's pages. All restored snapshots share one read transaction, which
+ * also pins the underlying state, so later changes do not affect them.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -15,12 +13,12 @@
 
 struct past_change {
 	const struct pbft_undo_rec *rec;
-	u32 order;		/* of happening */
+	u32 order;		/* chronological position */
 };
 
 struct pbft_past {
 	MDB_txn *txn;
-	u32 users;		/* copies */
+	u32 users;		/* snapshots that share it */
 	u32 n, cap;
 	struct past_change *c;	/* by table, key, order */
 };
@@ -48,7 +46,7 @@ static int change_cmp(const void *a, const void *b)
 	return c ? c : x->order < y->order ? -1 : x->order > y->order;
 }
 
-/* The first change of a record, or of one behind it, that is not before @since. */
+/* Find the first change at or after @since of this record, or else of a later record. */
 static u32 lower_bound(const struct pbft_past *p, u32 since, enum pbft_table table,
 		       const void *key, u32 klen)
 {
@@ -86,7 +84,7 @@ int pbft_view_get(struct pbft_store *st, const struct pbft_view *v, MDB_dbi dbi,
 	return pbft_store_get(st, v ? v->txn : st->txn, dbi, key, klen, val);
 }
 
-/* ---- along a page ---------------------------------------------------------------- */
+/* ---- iterating over a page ------------------------------------------------------- */
 
 int pbft_walk_start(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		    struct pbft_leaf_walk *w)
@@ -112,7 +110,7 @@ void pbft_walk_end(struct pbft_leaf_walk *w)
 	mdb_cursor_close(w->cur);
 }
 
-/* Bring the cursor to a leaf that was not looked at yet, or to the page's end. */
+/* Move the cursor to the next unvisited leaf, or to the end of the page. */
 static int fetch(struct pbft_store *st, struct pbft_leaf_walk *w)
 {
 	const bool first = w->state == PBFT_WALK_FIRST;
@@ -134,7 +132,7 @@ static int fetch(struct pbft_store *st, struct pbft_leaf_walk *w)
 	return 0;
 }
 
-/* The next leaf of the page that has changed since the copy; NULL: no more. */
+/* Return the page's next leaf that has changed since the snapshot, or NULL. */
 static const struct pbft_undo_rec *past_leaf(struct pbft_leaf_walk *w)
 {
 	const struct pbft_past *p = w->view.past;
@@ -152,7 +150,7 @@ static const struct pbft_undo_rec *past_leaf(struct pbft_leaf_walk *w)
 	return NULL;
 }
 
-/* Later changes of the same leaf do not count. */
+/* Skip the later changes of the same leaf. */
 static void past_leaf_done(struct pbft_leaf_walk *w, const struct pbft_undo_rec *r)
 {
 	const struct pbft_past *p = w->view.past;
@@ -209,19 +207,19 @@ int pbft_walk_next(struct pbft_store *st, struct pbft_leaf_walk *w)
 	return 1;
 }
 
-/* ---- from the log ----------------------------------------------------------------- */
+/* ---- reading the undo log --------------------------------------------------------- */
 
 struct restore {
 	struct pbft_store *st;
 	struct pbft_past *past;
-	u32 n;			/* copies, ascending */
+	u32 n;			/* snapshots found, in ascending order */
 	struct found {
 		u64 seq;
 		u32 since;
 		struct pbft_digest root;
 	} found[PBFT_SNAPSHOTS_MAX];
-	u32 part;		/* the last one's, of the last copy */
-	u64 head;		/* the state that the log leads back from */
+	u32 part;		/* last chunk read for the last snapshot */
+	u64 head;		/* the state that the undo log starts from */
 };
 
 static int past_add(struct restore *re, const struct pbft_undo_rec *rec)
@@ -317,7 +315,7 @@ static void tell_lost(struct pbft_store *st, const char *why, bool damaged)
 	st->undo.damaged = damaged;
 }
 
-/* No way leads back beyond what is damaged: only copies after it are left. */
+/* Undo cannot pass a damaged record, so only later snapshots can be restored. */
 static void begin_anew(struct restore *re)
 {
 	tell_lost(re->st, "the undo log is damaged", true);
@@ -359,7 +357,7 @@ void pbft_view_close(struct pbft_view *v)
 	free(p);
 }
 
-/* 0: it is what its checkpoint was; -EBADMSG: it is not. */
+/* Return 0 if the restored snapshot matches its checkpoint, or -EBADMSG. */
 static int check_copy(struct pbft_store *st, struct pbft_snapshot *s,
 		      const struct found *f)
 {
@@ -401,7 +399,7 @@ static int take_copy(struct restore *re, const struct found *f)
 	return 0;
 }
 
-/* From the newest on: each is a longer way back. */
+/* Restore the newest first, because each older snapshot needs more of the undo log. */
 static int take_copies(struct restore *re)
 {
 	struct pbft_store *st = re->st;
@@ -441,7 +439,7 @@ int pbft_past_restore(struct pbft_store *st)
 	int err, rc;
 
 	if (!st->undo.dbi)
-		return 0;	/* an earlier version's, and only read */
+		return 0;	/* a database of an earlier version, opened read-only */
 	past = calloc(1, sizeof(*past));
 	if (!past) {
 		snprintf(st->err, sizeof(st->err), "out of memory for the undo log");
@@ -452,7 +450,7 @@ int pbft_past_restore(struct pbft_store *st)
 		free(past);
 		return pbft_store_fail(st, "begin a transaction", rc);
 	}
-	past->users = 1;	/* we */
+	past->users = 1;	/* this function's reference */
 	v.txn = past->txn;
 	v.past = past;
 	re.past = past;

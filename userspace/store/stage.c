@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Verified pages that wait for the rest of their state. They wait in memory while there is room, and
- * are then hashed and written only once. The others wait in a table of the database.
+ * Stages verified pages until their whole state has arrived. Up to HELD_MAX bytes are held in
+ * memory, so that they are hashed and written only once. The others are kept in a database table.
  */
 #include <errno.h>
 #include <malloc.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Replicated records of pbftd itself: see store_record.h. */
+/* Replicated records of pbftd itself: see state_record.h. */
 #include "state_record.h"
 
 int pbft_state_get(struct pbft_store *st, u32 session, u32 index, u32 least, u32 most,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Before pages of a damaged database are replaced: records whose key is another than it
- * was. No page knows them, so none would take them away, and LMDB, which searches by
- * order, may miss others for them. Cursors only go from one record to the next.
+ * Removes records with corrupted keys before the pages of a damaged database are replaced. No page
+ * lists such records, so replacing pages would not remove them, and they can make LMDB's ordered
+ * search miss other records. The sweep therefore only moves its cursors sequentially.
  */
 #include <errno.h>
 #include "store.h"
@@ -10,7 +10,7 @@
 struct table {
 	MDB_dbi dbi;
 	u32 space;
-	u32 klen;		/* so much of a key names the entry; 0: all */
+	u32 klen;		/* length of the key prefix that identifies the entry; 0: all */
 };
 
 /* Does the index have the entry that @k belongs to? 1, 0 or -errno. */
@@ -28,7 +28,7 @@ static int has_leaf(struct pbft_store *st, const struct table *t, const MDB_val 
 	return err == -ENOENT ? 0 : err ? err : 1;
 }
 
-/* Is a leaf in the page that its key belongs to? If not, that page is to be looked at. */
+/* Is a leaf in the page that its key hashes to? If not, mark the leaf's page dirty. */
 static bool leaf_at_home(struct pbft_store *st, const MDB_val *k)
 {
 	const u8 *b = k->mv_data;
@@ -43,7 +43,7 @@ static bool leaf_at_home(struct pbft_store *st, const MDB_val *k)
 	return false;
 }
 
-/* Keys that stay must ascend: @last is the one before, and becomes @k. */
+/* Check that the remaining keys ascend. @last is the previous key, and is set to @k. */
 static bool ascends(struct pbft_leaf_key *last, const MDB_val *k)
 {
 	if (last->len && pbft_key_cmp(last->b, last->len, k->mv_data, k->mv_size) >= 0)
@@ -53,7 +53,7 @@ static bool ascends(struct pbft_leaf_key *last, const MDB_val *k)
 	return true;
 }
 
-/* @t NULL: the index itself. */
+/* @t is NULL when the index itself is swept. */
 static int sweep(struct pbft_store *st, MDB_dbi dbi, const struct table *t)
 {
 	struct pbft_leaf_key last = { .len = 0 };

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The undo log: what leads back from the state to its copies at checkpoints, for
- * a process that begins without the read transactions that are these copies.
+ * The undo log lets a restarted process restore the checkpoint snapshots, whose read transactions
+ * ended with the previous process.
  *
- * A table has, for each copy, the digest of its root and then, in chunks, what
- * every change of the state since found in its place. It is written in the
- * transactions that make the changes, so it fits the state after any crash.
- * store_past.c reads it.
+ * For each snapshot the table has its root digest, followed by chunks with the previous contents of
+ * every record changed since. It is written in the transactions that make the changes, so it
+ * matches the state after any crash. snapshot_restore.c reads it.
  */
 #include <errno.h>
 #include <stdio.h>
 #include "store.h"
 
-/* LMDB must find so much free space in one piece. */
+/* Chunks are small, because LMDB needs contiguous free space for each. */
 #define CHUNK	(32u << 10)
 
 static void undo_key(u8 key[PBFT_UNDO_KEY], u64 seq, u32 part)
@@ -44,7 +43,7 @@ static int room(struct pbft_store *st, size_t len)
 	return 0;
 }
 
-/* @old NULL: there was nothing. */
+/* @old is NULL if the record did not exist. */
 static int record(struct pbft_store *st, enum pbft_table table, const MDB_val *k,
 		  const MDB_val *old)
 {
@@ -68,8 +67,8 @@ static int record(struct pbft_store *st, enum pbft_table table, const MDB_val *k
 }
 
 /*
- * The transaction's cursor of a table: what is looked for to see what was there
- * is written in the same place, and is not searched for twice.
+ * Return the transaction's cursor for a table. Reading the old value and writing the new one use
+ * the same cursor, so that the key is not searched for twice.
  */
 static int cursor(struct pbft_store *st, enum pbft_table table, MDB_dbi dbi,
 		  MDB_cursor **cur)
@@ -165,7 +164,7 @@ int pbft_undo_flush(struct pbft_store *st)
 	return err;
 }
 
-/* ---- a batch that is not final ----------------------------------------------------- */
+/* ---- savepoints -------------------------------------------------------------------- */
 
 void pbft_undo_hold(struct pbft_store *st)
 {
@@ -194,12 +193,12 @@ void pbft_undo_release(struct pbft_store *st)
 {
 	st->undo.held = false;
 	if (!st->undo.pos.on)
-		st->undo.len = 0;	/* there is no copy that it leads to */
+		st->undo.len = 0;	/* no snapshot needs these records */
 }
 
 /* ---- checkpoints ------------------------------------------------------------------ */
 
-/* Is the newest copy of this very state? */
+/* Is the newest snapshot one of the current state? */
 static int same_copy(struct pbft_store *st, bool *same)
 {
 	const struct pbft_undo_pos *pos = &st->undo.pos;
@@ -219,7 +218,7 @@ static int same_copy(struct pbft_store *st, bool *same)
 	return 0;
 }
 
-/* Copies before @oldest, with all that is only theirs. */
+/* Delete the snapshots before @oldest, with the chunks that only they need. */
 static int prune(struct pbft_store *st, u64 oldest)
 {
 	u8 limit[PBFT_UNDO_KEY];
@@ -241,7 +240,7 @@ static int prune(struct pbft_store *st, u64 oldest)
 		       pbft_store_fail(st, "shorten the undo log", rc) : 0;
 }
 
-/* What is there does not lead to this state. */
+/* Empty the undo log, because it does not match the current state. */
 static int begin_anew(struct pbft_store *st)
 {
 	int rc = mdb_drop(st->txn, st->undo.dbi, 0);
@@ -262,7 +261,7 @@ int pbft_undo_checkpoint(struct pbft_store *st, u64 oldest)
 		return prune(st, oldest);
 	if (pos->seq >= st->head.seq)
 		pbft_undo_stop(st);
-	/* The head is a part of the copy, so this is the last change before it. */
+	/* The head is part of the snapshot, so write it as the last change before the snapshot. */
 	err = pbft_store_write_head(st);
 	if (!err)
 		err = pos->on ? pbft_undo_flush(st) ?: prune(st, oldest) :
