@@ -76,6 +76,7 @@ help:
 	@echo 'make dkms-install      sources for DKMS, below $(PREFIX_SRC)'
 	@echo 'make deb         Debian packages, into $(B)/deb'
 	@echo 'make compile_commands.json   for clangd and other tools'
+	@echo 'make htmldocs    the manual, into $(B)/html'
 	@echo 'make deps        Debian packages that are missing'
 
 deps:
@@ -192,3 +193,8 @@ dkms-install:
 
 clean:
 	rm -rf $(B)
+
+.PHONY: htmldocs
+htmldocs:
+	scripts/deps.sh docs
+	sphinx-build -q -W --keep-going -n -d $(B)/doctrees Documentation $(B)/html

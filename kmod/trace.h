@@ -5,7 +5,7 @@
  * daemon is asked for and has done; what the core reports.
  *
  * Names repeat across network namespaces, so each event has the inode of its own
- * for filters. `pbftctl trace` reads the printed form. See Documentation/tracing.rst.
+ * for filters. `pbftctl trace` reads the printed form. See Documentation/operate/tracing.rst.
  */
 #undef TRACE_SYSTEM
 #define TRACE_SYSTEM pbft

@@ -104,6 +104,7 @@ def cpu_tests() -> dict[str, list[Test]]:
         "static": [Test("static", [STATIC, *CHEAP_STATIC]),
                    *(Test(f"static-{check}".replace("_", "-"), [STATIC, check])
                      for check in LINTERS)],
+        "docs": [Test("docs", ["make", "-s", "htmldocs", f"B={B}"], tap=False)],
         "torture": [Test("torture", ["selftests/torture/torture.py", "--start", "1",
                                      "--seeds", "6"], nice=0)],
         "static-module": [once("static-module", STATIC, "clang", "coccinelle")],

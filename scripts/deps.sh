@@ -16,6 +16,7 @@
 #   peers   etcd and a load for it, for bench-peers
 #   profile perf, for bench-profile
 #   tracing perf and bpftrace, for check-tracing
+#   docs    Sphinx, for htmldocs
 #   editor  bear, for compile_commands.json
 #   check   all but peers, profile, tracing, editor, arm64 and debian13; and what only tests use
 #
@@ -38,13 +39,14 @@ install='dkms openssl lintian mmdebstrap'
 deb="$build debhelper dh-dkms dh-python dpkg-dev python3"
 torture="$build python3 iproute2 util-linux mount git"
 arm64='gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
+docs='python3-sphinx python3-myst-parser'
 bench='valgrind gnuplot-nox python3'
 peers='etcd-server nghttp2-client'
 profile='linux-perf'
 tracing='linux-perf bpftrace'
 # What clang's sanitizers need is for the fuzzers, spin for the model, g++ for libpbft's headers, zsh
 # for its completion, Redis' own clients for pbft-redis, tshark for the dissector, the rest for metrics.
-check="$build $kmod $vm $static $install $deb $bench $torture libclang-rt-dev spin g++ zsh
+check="$build $kmod $vm $static $install $deb $bench $docs $torture libclang-rt-dev spin g++ zsh
 	redis-tools python3-redis libhiredis-dev tshark curl python3-prometheus-client"
 
 usage()
@@ -70,6 +72,7 @@ for group; do
 	peers) wanted="$wanted $peers" ;;
 	profile) wanted="$wanted $profile" ;;
 	tracing) wanted="$wanted $tracing" ;;
+	docs) wanted="$wanted $docs" ;;
 	editor) wanted="$wanted bear" ;;
 	check) wanted="$wanted $check" kernel=yes promtool=yes ;;
 	-h | --help) usage; exit 0 ;;

@@ -4,7 +4,7 @@
 # by the kernel itself when somebody asks for the netlink family. Prints TAP.
 #
 # DKMS works in trees of its own below build/install; nothing of the host changes.
-# What comes out is booted in a VM. Documentation/install.rst has these commands.
+# What comes out is booted in a VM. Documentation/start/install.rst has these commands.
 # shellcheck disable=SC2317 # the functions are called through ok()
 
 set -u
@@ -18,7 +18,7 @@ PATH=$PATH:/usr/sbin:/sbin
 
 # For scripts/once.py: what it depends on.
 if [ "${1-}" = -i ]; then
-	find Makefile kmod uapi userspace Documentation/man Documentation/install.rst scripts/vm \
+	find Makefile kmod uapi userspace Documentation/man Documentation/start/install.rst scripts/vm \
 		scripts/packaging scripts/install-test.sh -type f ! -name '*.pyc'
 	echo "$ver"
 	exec dkms --version

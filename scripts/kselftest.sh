@@ -40,7 +40,7 @@ uml) cpus=1 skips='no KCOV\|no kprobes\|no tracepoints' ;;
 kcsan) skips="$skips\|no kprobes" ;;
 lite) skips='no KCOV' ;;
 esac
-page=Documentation/install.rst:/Documentation/install.rst	# quickstart does what it says
+page=Documentation/start/install.rst:/Documentation/start/install.rst	# quickstart does what it says
 settings="ALLOW_SKIP=\"$skips\""
 if [ -n "${FLAVOUR-}" ]; then
 	KVER=$(scripts/kernels/build.sh --version "$FLAVOUR") || exit 1

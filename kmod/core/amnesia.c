@@ -2,7 +2,7 @@
 /*
  * A replica that has lost its memory. It may have promised anything that a replica in its place
  * could have promised. So it stays mute until nothing that it says can contradict that. Castro
- * and Liskov call this estimation (2002, section 4.3.2). Documentation/protocol.rst derives the
+ * and Liskov call this estimation (2002, section 4.3.2). Documentation/internals/protocol.rst derives the
  * bound on views.
  *
  *	c_M	a checkpoint reported by a peer, such that n - q + f + 1 peers report

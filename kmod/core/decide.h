@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * What a set of VIEW-CHANGEs decides. Pure: messages in, decision out; the new
- * primary uses it to choose, backups to check. Documentation/protocol.rst,
+ * primary uses it to choose, backups to check. Documentation/internals/protocol.rst,
  * "The decision", has the argument why it is safe and live.
  */
 #ifndef PBFT_CORE_DECIDE_H

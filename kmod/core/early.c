@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Votes that leave before they are on record, so that an operation waits for one flush, that of
- * its COMMIT, and not for three. Documentation/protocol.rst, "One flush", has the argument.
+ * its COMMIT, and not for three. Documentation/internals/protocol.rst, "One flush", has the argument.
  *
  * After a crash a replica may not know of such votes. So it says in advance up to which number
  * there can be some (EARLY, a record). If it finds that when it comes back, it votes for nothing

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * With OpenClients each voter is a client, too: its relay (Documentation/open-clients.rst). That
+ * With OpenClients each voter is a client, too: its relay (Documentation/operate/open-clients.rst). That
  * has the voter's key and an id from this range. To the core it is a client like any other.
  */
 #ifndef PBFT_RELAYS_H

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Time. One deadline serves the whole core; every timer is a comparison in
- * tick(). Timeouts and their back-off: Documentation/protocol.rst, "Timers".
+ * tick(). Timeouts and their back-off: Documentation/internals/protocol.rst, "Timers".
  */
 #include "calls.h"
 

@@ -4,7 +4,7 @@
  *
  * With n = 3f + 1 equal replicas a quorum is 2f + 1 of them, and any f + 1 hold an honest one and
  * a survivor. Comments elsewhere speak in these numbers. Weights and the crash model change the
- * answers, not the questions: Documentation/weights.rst and crash-only.rst.
+ * answers, not the questions: Documentation/operate/weights.rst and crash-only.rst.
  */
 #ifndef PBFT_CORE_VOTERS_H
 #define PBFT_CORE_VOTERS_H

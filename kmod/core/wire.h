@@ -8,7 +8,7 @@
  * always who sent the datagram: what is passed on for others travels inside
  * RELAY, PRE-PREPARE or BATCH with its own header and authenticator.
  *
- * Documentation/wire-format.rst says the same in prose.
+ * Documentation/internals/wire-format.rst says the same in prose.
  */
 #ifndef PBFT_CORE_WIRE_H
 #define PBFT_CORE_WIRE_H

@@ -2,7 +2,7 @@
 /*
  * Is that all we ever promised? A journal that is whole may still be an old one: a copy was put
  * back, or a disk went back to a snapshot. Only those who have heard us speak since can tell
- * what is missing (Documentation/protocol.rst, "An old memory").
+ * what is missing (Documentation/internals/protocol.rst, "An old memory").
  *
  * Every promise is a record, and records are counted. A STATUS says how many there are, and in
  * which view. Peers keep the highest of that. It never falls while a memory lasts. It does not

@@ -5,7 +5,7 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-PAGE=$(dirname "$0")/../../Documentation/install.rst
+PAGE=$(dirname "$0")/../../Documentation/start/install.rst
 
 # block N: the Nth block of commands
 block()

@@ -3,7 +3,7 @@
  * pbft-vc.pml: agreement of PBFT over view changes with bounded P and Q.
  *
  * One sequence number, n = 4, f = 1; three correct replicas (0, 1, 2 here) and a
- * faulty one. Documentation/protocol.rst, "View change", is what is modelled,
+ * faulty one. Documentation/internals/protocol.rst, "View change", is what is modelled,
  * kmod/core/decide.c and log.c are the code. README says what is left out and
  * why the simplifications lose no behaviour; in short:
  *
@@ -702,7 +702,7 @@ inline sort()
 
 #define START(i)	view[i] = 1; chosen[i] = FREE
 
-/* ---- an epoch ends: Documentation/epochs.rst ---------------------------------- */
+/* ---- an epoch ends: Documentation/internals/epochs.rst ---------------------------------- */
 
 #ifdef EPOCHS
 

@@ -3,7 +3,7 @@
  * The ghost: a memory of what every correct replica committed, voted for and
  * promised that no crash erases, and the invariants that follow from comparing
  * one with another. Numbers in messages are those of the list of invariants in
- * Documentation/protocol.rst.
+ * Documentation/internals/protocol.rst.
  */
 #include <stdlib.h>
 #include "members.h"

@@ -5,5 +5,5 @@ check-tracing: modules $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench)
 	scripts/deps.sh vm tracing
 	VM_ONE_THREAD=yes scripts/vm/vm run --smp 2 --mem 3000 --timeout 1800 \
 		--file /usr/bin/perf:/usr/bin/perf --file /usr/bin/bpftrace:/usr/bin/bpftrace \
-		--file Documentation/tracing.rst:/Documentation/tracing.rst -- \
+		--file Documentation/operate/tracing.rst:/Documentation/operate/tracing.rst -- \
 		sh /selftests/tracing/examples.sh

@@ -11,7 +11,7 @@ example()
 		/^===/ { inside = title == "perf and bpftrace" }
 		{ title = $0 }
 		inside && /^    / { n += !within; if (n == want) print }
-		{ within = /^    / }' "$(dirname "$0")/../../Documentation/tracing.rst" >"$T/example"
+		{ within = /^    / }' "$(dirname "$0")/../../Documentation/operate/tracing.rst" >"$T/example"
 	(cd "$T" && sh -e example) >"$T/out" 2>&1 && grep -q "$2" "$T/out"
 	ok $? "example $1"
 	diag "$(head -n 25 "$T/out")"

@@ -42,7 +42,7 @@ works()
 }
 
 check "the example in the documentation is right" \
-	python3 -B "$USER_TEST/selftests/user/wire_example.py" "$USER_TEST/Documentation/wire-format.rst"
+	python3 -B "$USER_TEST/selftests/user/wire_example.py" "$USER_TEST/Documentation/internals/wire-format.rst"
 new_cluster
 start_all
 works

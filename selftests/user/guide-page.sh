@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Each command of Documentation/guide.rst, word for word, in one shell.
+# Each command of Documentation/operate/guide.rst, word for word, in one shell.
 # shellcheck source=selftests/user/libpage.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libpage.sh"
 
@@ -21,4 +21,4 @@ obeyed()
 	esac
 }
 
-follow_page guide.rst '700[0-3]|7013|970[0-3]' obeyed
+follow_page operate/guide.rst '700[0-3]|7013|970[0-3]' obeyed

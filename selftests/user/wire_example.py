@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
-"""The example in Documentation/wire-format.rst, calculated again.
+"""The example in Documentation/internals/wire-format.rst, calculated again.
 
 usage: wire_example.py FILE: is that what stands there?
        wire_example.py: print it

@@ -337,7 +337,7 @@ struct pbft_nl_request {
 #define PBFT_RF_STORED		(1U << 0)
 
 struct pbft_nl_result {
-	__u32 status;		/* 0: executed; see Documentation/wire-format.rst */
+	__u32 status;		/* 0: executed; see Documentation/internals/wire-format.rst */
 	__u8 data[];
 };
 
@@ -348,7 +348,7 @@ struct pbft_nl_result {
 #define PBFT_RING_MAX	(1U << 22)
 #define PBFT_RING_ALIGN	16U
 
-/* Documentation/netlink.rst, "The ring" */
+/* Documentation/internals/netlink.rst, "The ring" */
 struct pbft_nl_ring {
 	__u64 address;		/* of a struct pbft_ring_memory, all zero; it begins a page */
 	__u32 size;		/* of its messages: a power of two, PBFT_RING_MIN to _MAX */
@@ -364,7 +364,7 @@ struct pbft_ring_memory {
 	__u8 messages[];
 };
 
-/* What is known of a replica. Its last REPORT follows: Documentation/wire-format.rst. */
+/* What is known of a replica. Its last REPORT follows: Documentation/internals/wire-format.rst. */
 struct pbft_nl_seen {
 	__u64 age;		/* ns since that came; all bits set: none has */
 	__u64 delay;		/* ns from the question to this answer */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The store's limit as a part of the replicated state (Documentation/store-limit.rst). Each voter
+ * The store's limit as a part of the replicated state (Documentation/internals/store-limit.rst). Each voter
  * submits its --map-size as an operation, and the limit follows from the votes in the log.
  */
 #ifndef PBFT_APPLY_LIMIT_H

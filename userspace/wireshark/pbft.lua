@@ -1,5 +1,5 @@
 -- SPDX-License-Identifier: GPL-2.0
--- Wireshark's dissector for kpbft: Documentation/tracing.rst.
+-- Wireshark's dissector for kpbft: Documentation/operate/tracing.rst.
 --
 -- Layouts are those of kmod/core/wire.h, and rules those of kmod/core/wire.c. The dissector has no
 -- keys: it shows MACs and does not verify them.

@@ -8,7 +8,7 @@ doc: >-
   Byzantine fault-tolerant replication: replicas of Castro and Liskov's PBFT as
   instances in network namespaces. An instance is configured and watched by
   commands of administration, and serves one daemon, the application, which
-  binds to it. Documentation/netlink.rst tells how the parts go together.
+  binds to it. Documentation/internals/netlink.rst tells how the parts go together.
 
 c-family-name: pbft-genl-name
 c-version-name: pbft-genl-version
@@ -257,7 +257,7 @@ definitions:
       -
         name: status
         type: u32
-        doc: 0, executed; others in Documentation/wire-format.rst.
+        doc: 0, executed; others in Documentation/internals/wire-format.rst.
 
 attribute-sets:
   -

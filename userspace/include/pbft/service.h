@@ -7,7 +7,7 @@
  *
  * All replicas must come to the same result and writes. So these follow from the operation,
  * its client, pbft_time() and the state, and from nothing else. Memory keeps nothing from one
- * operation to the next. Documentation/services.rst has the rules and the limits.
+ * operation to the next. Documentation/develop/services.rst has the rules and the limits.
  */
 #ifndef PBFT_PUBLIC_SERVICE_H
 #define PBFT_PUBLIC_SERVICE_H

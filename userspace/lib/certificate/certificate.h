@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Statements: what a quorum of an epoch's voters signs, so that it proves itself to anybody who has
- * that epoch's cluster file. Documentation/members.rst has the bytes.
+ * that epoch's cluster file. Documentation/operate/members.rst has the bytes.
  */
 #ifndef PBFT_LIB_CERTIFICATE_CERTIFICATE_H
 #define PBFT_LIB_CERTIFICATE_CERTIFICATE_H

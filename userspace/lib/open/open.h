@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Open clients (Documentation/open-clients.rst): their requests, which of these execute, and what a
+ * Open clients (Documentation/operate/open-clients.rst): their requests, which of these execute, and what a
  * client believes. Nothing here has a clock, a socket or a database.
  */
 #ifndef PBFT_LIB_OPEN_OPEN_H

@@ -56,7 +56,7 @@ static const char usage_text[] =
 "                          committed; it is taken back if it never is\n"
 "      --service kv|redis|null   default kv; redis serves pbft-redis; null needs no database\n"
 "      --service exec:COMMAND\n"
-"                          this program executes operations: Documentation/services.rst\n"
+"                          this program executes operations: Documentation/develop/services.rst\n"
 "      --service ./FILE.so   so does this one, in C\n"
 PBFT_SERVICE_OPTIONS_HELP
 "      --record FILE         keep what it is given, for pbft-service-check\n"

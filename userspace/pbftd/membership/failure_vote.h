@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Agreement that an operation is refused because the service fails at it. It runs outside the log,
- * whose window may be full behind that batch. Documentation/epochs.rst has the argument.
+ * whose window may be full behind that batch. Documentation/internals/epochs.rst has the argument.
  */
 #ifndef PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H
 #define PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a service was given, for pbft-service-check: frames as in Documentation/services.rst.
+ * What a service was given, for pbft-service-check: frames as in Documentation/develop/services.rst.
  *
  *	R	le32 version, name of the service	where a daemon began
  *	B	a batch, as the service got it

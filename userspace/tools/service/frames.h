@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The protocol of Documentation/services.rst, as a service sees it. */
+/* The protocol of Documentation/develop/services.rst, as a service sees it. */
 #ifndef PBFT_TOOLS_SERVICE_FRAMES_H
 #define PBFT_TOOLS_SERVICE_FRAMES_H
 

@@ -278,7 +278,7 @@ int main(int argc, char **argv)
 		puts("usage: pbft-service FILE.so\n"
 		     "\n"
 		     "Execute operations by a service in C. pbftd starts this program:\n"
-		     "pbftd --service ./FILE.so. See Documentation/services.rst.\n"
+		     "pbftd --service ./FILE.so. See Documentation/develop/services.rst.\n"
 		     "\n"
 		     "  -h, --help\n"
 		     "      --version");

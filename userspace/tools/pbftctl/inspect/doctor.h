@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbftctl doctor: from a visit to findings. Documentation/monitoring.rst lists them. */
+/* pbftctl doctor: from a visit to findings. Documentation/operate/monitoring.rst lists them. */
 #ifndef PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
 #define PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
 
