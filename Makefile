@@ -26,7 +26,8 @@ LIBDIR ?= $(PREFIX)/lib
 progs :=
 # Those that `make install` copies. A fragment adds its own: installed-progs += NAME.
 installed-progs := pbftctl pbftd pbft-kv pbft-bench
-core-src := $(wildcard kmod/core/*.c)
+core-src := $(wildcard kmod/core/*.c kmod/core/*/*.c)
+module-src := $(filter-out $(core-src),$(wildcard kmod/*.c kmod/*/*.c))
 include $(wildcard userspace/*/build.mk selftests/*/build.mk scripts/*/build.mk)
 include scripts/packaging/install.mk
 
@@ -145,7 +146,7 @@ modules:
 	find $(B)/kmod/$(KVER) -xtype l -delete
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER) PBFT_TOP=$(CURDIR) $(KFLAGS) modules
 
-VERSION := $(shell sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/release.h)
+VERSION := $(shell sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/shared/release.h)
 PREFIX_SRC ?= /usr/src
 RUNNING ?= $(if $(filter command line,$(origin KVER)),$(KVER),$(shell uname -r))
 srcdir = $(DESTDIR)$(PREFIX_SRC)/pbft-$(VERSION)
@@ -185,9 +186,10 @@ modules_install:
 
 # After it: dkms install pbft/$(VERSION)
 dkms-install:
-	install -d $(srcdir)/core $(srcdir)/uapi/linux
-	install -m 644 kmod/Kbuild kmod/*.c kmod/*.h kmod/*.sh $(srcdir)
-	install -m 644 kmod/core/*.c kmod/core/*.h $(srcdir)/core
+	install -d $(srcdir)/uapi/linux
+	cd kmod && for f in Kbuild $$(find * -name '*.[ch]' -o -name '*.sh'); do \
+		install -D -m 644 $$f $(abspath $(srcdir))/$$f || exit 1; \
+	done
 	install -m 644 uapi/linux/pbft.h $(srcdir)/uapi/linux
 	sed 's/@VERSION@/$(VERSION)/' kmod/dkms.conf.in > $(srcdir)/dkms.conf
 

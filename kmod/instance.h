@@ -25,11 +25,11 @@
 #include <net/netns/generic.h>
 #include <linux/pbft.h>
 #include "core/core.h"
-#include "core/frag.h"
-#include "core/watch.h"
-#include "compat.h"
-#include "counters.h"
-#include "peer.h"
+#include "core/base/frag.h"
+#include "core/health/monitor.h"
+#include "lib/compat.h"
+#include "lib/stats.h"
+#include "peer/peer.h"
 
 struct file;
 struct pbft_cache;
@@ -48,6 +48,9 @@ struct pbft_net {
 
 extern unsigned int pbft_net_id;
 extern struct workqueue_struct *pbft_wq;
+extern bool pbft_offload;	/* a parameter of the module */
+/* The machine is about to hibernate, or does: no input for any core. */
+extern bool pbft_asleep;
 
 static inline struct pbft_net *pbft_pernet(const struct net *net)
 {
@@ -237,6 +240,8 @@ const char *pbft_instance_down(struct pbft_instance *inst);
  */
 struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now);
 void pbft_unlock_and_act(struct pbft_instance *inst);
+/* Queue an event with the present status. The caller does not hold inst->lock. */
+void pbft_event_now(struct pbft_instance *inst, enum pbft_nl_event event);
 
 /* One of these is called by step.c for each thing to do, under inst->lock. */
 void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
@@ -250,8 +255,6 @@ void pbft_null_do(struct pbft_instance *inst, struct pbft_core *core, u64 now,
 /* ---- the timer (timer.c) ----------------------------------------------------- */
 
 void pbft_timer_init(struct pbft_instance *inst);
-/* Under inst->lock: fire when the core next wants it. */
-void pbft_timer_update(struct pbft_instance *inst, u64 now);
 /* The instance is down: wait until it does not run. */
 void pbft_timer_stop(struct pbft_instance *inst);
 

@@ -4,19 +4,16 @@
 #include <linux/netlink.h>
 #include <linux/notifier.h>
 #include <net/net_namespace.h>
-#include "apply.h"
-#include "hash.h"
-#include "disk.h"
-#include "netlink.h"
-#include "release.h"
-#include "reserve.h"
-#include "sleep.h"
+#include "daemon/deliver.h"
+#include "lib/sha256.h"
+#include "journal/journal.h"
+#include "netlink/netlink.h"
+#include "shared/release.h"
+#include "lib/reserve.h"
+#include "input/hibernate.h"
 
 #define CREATE_TRACE_POINTS
-#include "trace.h"
-
-unsigned int pbft_net_id;
-struct workqueue_struct *pbft_wq;
+#include "lib/trace.h"
 
 static int __net_init net_init(struct net *net)
 {

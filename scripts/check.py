@@ -33,7 +33,7 @@ CPUS = os.cpu_count() or 1
 SHOWN = 25              # last lines of a log that are shown when its test fails
 GRACE = 20              # seconds for a test to clean up after its time is over
 STATIC = "scripts/static.sh"
-CHEAP_STATIC = "kerneldoc", "lua", "floors", "layers", "netlink", "mutants"
+CHEAP_STATIC = "kerneldoc", "lua", "layers", "netlink", "mutants"
 LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "python"
 # These take much of a processor, so `quick` does without them.
 DEAR = ("unit-journal-io", "user-released-cluster", "user-upgrade-by-turns", "user-members-cuts",

@@ -12,7 +12,7 @@ cd "$(dirname "$0")/.." || exit 1
 B=${B:-build}
 out=$PWD/$B/install
 ver=${KVER:-$(scripts/vm/kernel-version)} || exit 1
-version=$(sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/release.h)
+version=$(sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/shared/release.h)
 count=0 bad=0
 PATH=$PATH:/usr/sbin:/sbin
 

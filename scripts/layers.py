@@ -4,21 +4,32 @@
 
 usage: layers.py [TREE]     another copy of the source tree
 
-scripts/layers.txt lists the directories from the bottom layer up. The check also limits the number
-of source files in a directory, so that it stays one layer. It prints TAP.
+scripts/layers.txt lists the directories from the bottom layer up. In the module and the core, files
+must not call each other in a cycle either. The check also limits the number of source files in a
+directory, so that it stays one layer. It prints TAP.
 """
+import graphlib
 import re
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-TOP = Path(sys.argv[1]) if len(sys.argv) > 1 else Path(__file__).resolve().parents[1]
+TOP = Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else Path(__file__).resolve().parents[1]
 INCLUDE_PATH = "userspace", "kmod"
 C_FILES_MAX = 25
+# Every layer needs these structures.
+COMMON_HEADERS = "kmod/instance.h", "kmod/core/core.h", "kmod/core/internal.h"
+# Lower layers name the netlink family in their messages, and the core's host supplies the rest.
+COMMON_NAMES = "pbft_genl_family", "pbft_hash", "pbft_alloc", "pbft_free"
 NOT_CODE = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])\'', re.S)
-FUNCTION = re.compile(r"^(?!static\b)\w[\w \t*]*?\b(\w+)\([^;{]*?\)\n\{", re.M)
+FUNCTION = re.compile(r"^(?!static\b)\w[\w \t*]*?\b(\w+)\([^;{]*?\)\n(?:\t__.*\n)?\{", re.M)
 VARIABLE = re.compile(r"^(?!static\b|extern\b|typedef\b)\w[\w \t*]*?\b(\w+)(?:\[\w*\])? = ", re.M)
+INLINE = re.compile(r"^static inline [\w \t*]*?\b(\w+)\([^;{]*?\)\n\{\n(.*?)^\}", re.M | re.S)
+NAME = re.compile(r"(?<![.>\w])(?<!struct )(?<!enum )pbft_\w+")
 STATIC = re.compile(r"^static [\w \t*]*?\b(\w+) ?[(\[=;]", re.M)
+
+# A line, what it does, and the files of which it needs one.
+Use = tuple[int, str, set[Path]]
 
 
 def code(path: Path) -> str:
@@ -33,54 +44,79 @@ def read_layers() -> dict[Path, int]:
     return {TOP / name: rank for rank, row in enumerate(rows) for name in row}
 
 
-def includes(path: Path) -> Iterator[tuple[int, str, Path]]:
+def includes(path: Path) -> Iterator[Use]:
     for number, line in enumerate(path.read_text("utf-8").splitlines(), 1):
         if found := re.match(r'#include "(.*)"', line):
             for base in path.parent, *(TOP / name for name in INCLUDE_PATH):
-                if (base / found[1]).exists():
-                    yield number, f"includes {found[1]}", (base / found[1]).resolve().parent
+                header = (base / found[1]).resolve()
+                if header.exists():
+                    if not any(TOP / name in (header, path) for name in COMMON_HEADERS):
+                        yield number, f"includes {found[1]}", {header}
                     break
 
 
-def references(path: Path, homes: dict[str, set[Path]]) -> Iterator[tuple[int, str, set[Path]]]:
-    text = code(path)
-    own = set(STATIC.findall(text))
-    for number, line in enumerate(text.splitlines(), 1):
-        for name in re.findall(r"(?<![.>\w])pbft_\w+(?=\()|(?<=&)pbft_\w+", line):
-            if name in homes and name not in own:
-                yield number, f"uses {name}", homes[name]
-
-
-def violations(rank: dict[Path, int], sources: list[Path]) -> Iterator[str]:
+def definitions(texts: dict[Path, str]) -> dict[str, set[Path]]:
+    """The C files that define each name. Separate programs may define the same one."""
     homes: dict[str, set[Path]] = {}
-    for path in sources:
+    for path, text in texts.items():
         if path.suffix == ".c":
-            for name in FUNCTION.findall(code(path)) + VARIABLE.findall(code(path)):
-                homes.setdefault(name, set()).add(path.parent)
-    for path in sources:
-        here = path.parent
-        used = [(number, what, {where}) for number, what, where in includes(path)]
-        if path.suffix == ".c":
-            used += references(path, homes)
-        for number, what, places in used:
-            if all(there != here and rank.get(there, -1) >= rank[here] for there in places):
+            for name in FUNCTION.findall(text) + VARIABLE.findall(text):
+                homes.setdefault(name, set()).add(path)
+    return {name: files for name, files in homes.items() if name not in COMMON_NAMES}
+
+
+def calls(texts: dict[Path, str]) -> dict[Path, list[Use]]:
+    """What each C file uses of others, directly or by an inline function of a header."""
+    homes = definitions(texts)
+    inline = {name: NAME.findall(body) for path, text in texts.items() if path.suffix == ".h"
+              for name, body in INLINE.findall(text)}
+    found: dict[Path, list[Use]] = {}
+    for path, text in texts.items():
+        own = set(STATIC.findall(text))
+        found[path] = [(number, f"uses {name}", homes[name])
+                       for number, line in enumerate(text.splitlines(), 1) if path.suffix == ".c"
+                       for used in NAME.findall(line) if used not in own
+                       for name in inline.get(used, [used])
+                       if name in homes and path not in homes[name]]
+    return found
+
+
+def upward(rank: dict[Path, int], uses: dict[Path, list[Use]]) -> Iterator[str]:
+    for path, used in uses.items():
+        for number, what, files in [*includes(path), *used]:
+            places = {file.parent for file in files}
+            if path.parent not in places and all(rank.get(there, -1) >= rank.get(path.parent, 0)
+                                                 for there in places):
                 yield (f"{path.relative_to(TOP)}:{number}: {what} of "
                        f"{min(places).relative_to(TOP)}, which is not a lower layer")
 
 
+def cycle(uses: dict[Path, list[Use]]) -> list[str]:
+    graph = {path: {file for _, _, files in used for file in files} for path, used in uses.items()}
+    try:
+        graphlib.TopologicalSorter(graph).prepare()
+    except graphlib.CycleError as error:
+        return [" is called by ".join(str(path.relative_to(TOP)) for path in error.args[1])]
+    return []
+
+
+def read_tree(name: str) -> dict[Path, str]:
+    return {path: code(path) for path in sorted((TOP / name).rglob("*.[ch]"))
+            if TOP / "userspace/include" not in path.parents}
+
+
 def main() -> int:
     rank = read_layers()
-    sources = sorted(path for path in (TOP / "userspace").rglob("*.[ch]")
-                     if TOP / "userspace/include" not in path.parents)
-    directories = {path.parent for path in sources}
+    module, programs = calls(read_tree("kmod")), calls(read_tree("userspace"))
+    directories = {path.parent for path in (*module, *programs)}
     results = {
         "scripts/layers.txt lists every source directory":
             [str(path.relative_to(TOP)) for path in sorted(directories ^ set(rank))],
         f"no directory has more than {C_FILES_MAX} C files":
             [str(path.relative_to(TOP)) for path in sorted(directories)
              if len(list(path.glob("*.c"))) > C_FILES_MAX],
-        "each layer uses only those below it":
-            list(violations(rank, [path for path in sources if path.parent in rank])),
+        "each layer uses only those below it": list(upward(rank, module | programs)),
+        "the module and the core have no call cycle": cycle(module),
     }
     for number, (name, problems) in enumerate(results.items(), 1):
         print("".join(f"# {problem}\n" for problem in problems), end="")

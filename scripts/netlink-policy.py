@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 """What the module accepts by netlink, from the specification.
 
-Writes kmod/policy.c and kmod/policy.h from Documentation/netlink/specs/pbft.yaml: for each
+Writes kmod/netlink/policy.c and kmod/netlink/policy.h from Documentation/netlink/specs/pbft.yaml: for each
 command that may be sent to the kernel its attributes, their types and their limits.
 
 usage: netlink-policy.py [--check]    only tell whether the files are what they should be
@@ -81,12 +81,14 @@ def make() -> dict[str, str]:
             both.append(spec.policy(name, "main", op["do"]["request"]["attributes"]))
     guard = "PBFT_POLICY_H"
     return {
-        "kmod/policy.h": "/* SPDX-License-Identifier: GPL-2.0 */\n" + HEAD +
-                         f"#ifndef {guard}\n#define {guard}\n\n#include <net/netlink.h>\n"
-                         "#include <linux/pbft.h>\n\n" + "".join(b[0] for b in both) +
-                         f"\n#endif /* {guard} */\n",
-        "kmod/policy.c": "// SPDX-License-Identifier: GPL-2.0\n" + HEAD +
-                         '#include "policy.h"\n' + "".join(b[1] for b in both),
+        "kmod/netlink/policy.h":
+            "/* SPDX-License-Identifier: GPL-2.0 */\n" + HEAD +
+            f"#ifndef {guard}\n#define {guard}\n\n#include <net/netlink.h>\n"
+            "#include <linux/pbft.h>\n\n" + "".join(b[0] for b in both) +
+            f"\n#endif /* {guard} */\n",
+        "kmod/netlink/policy.c":
+            "// SPDX-License-Identifier: GPL-2.0\n" + HEAD +
+            '#include "policy.h"\n' + "".join(b[1] for b in both),
     }
 
 

@@ -10,7 +10,6 @@
 #   shell       shellcheck on all scripts
 #   python      flake8 and mypy on Python, but for what is older than this check
 #   lua         luacheck on the dissector
-#   floors      the files of the core call only those above them (kmod/core/internal.h)
 #   layers      each source directory uses only those below it (scripts/layers.txt)
 #   netlink     the module accepts what its netlink specification says
 #   mutants     the bugs for the core can still be planted (selftests/mutants)
@@ -50,7 +49,7 @@ program_ignore=$program_ignore,COMPLEX_MACRO,QUOTED_WHITESPACE_BEFORE_NEWLINE,MI
 
 usage()
 {
-	sed -n '3,19s/^# \{0,1\}//p' "$0"
+	sed -n '3,18s/^# \{0,1\}//p' "$0"
 }
 
 result()	# STATUS NAME LOG
@@ -200,8 +199,7 @@ coccinelle()
 {
 	local dir=$out/cocci log=$out/coccinelle.log status=0 from=$linux/scripts/coccinelle
 	rm -rf "$dir"
-	mkdir -p "$dir/core"
-	cp kmod/*.[ch] "$dir" && cp kmod/core/*.[ch] "$dir/core"
+	cp -r kmod "$dir"
 	grep -l 'virtual report' "$from"/{api,free,iterators,locks,misc,null,tests}/*.cocci |
 		xargs grep -L 'script:ocaml\|initialize:ocaml' |
 		xargs -r -P "$(nproc)" -I '{}' bash -c 'semantic_patch "$@"' sh '{}' "$dir" >"$log" 2>&1 ||
@@ -248,12 +246,6 @@ mutants()
 	result $? 'mutants: every one can be planted' "$out/mutants.log"
 }
 
-floors()
-{
-	scripts/floors.py >"$out/floors.log" 2>&1
-	result $? 'floors: the core calls in one direction' "$out/floors.log"
-}
-
 layers()
 {
 	scripts/layers.py >"$out/layers.log" 2>&1
@@ -293,9 +285,9 @@ fi
 linux=$(scripts/kernels/build.sh --source) || exit 1
 linux=$(cd "$linux" && pwd)
 [ "${1-}" != -h ] || { usage; exit 0; }
-for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python lua floors layers netlink mutants}; do
+for check in ${*:-w1 clang checkpatch coccinelle kerneldoc shell python lua layers netlink mutants}; do
 	case $check in
-	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | python | lua | floors | netlink | mutants | \
+	w1 | clang | checkpatch | coccinelle | kerneldoc | shell | python | lua | netlink | mutants | \
 		layers | style_kernel | style_programs | style_tests)
 		$check ;;
 	*) usage >&2; exit 2 ;;

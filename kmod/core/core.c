@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* A core's life, and the call for messages. */
-#include "calls.h"
+#include "entry.h"
 
 static bool alloc_tables(struct pbft_core *c)
 {

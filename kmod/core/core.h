@@ -12,9 +12,9 @@
 #ifndef PBFT_CORE_H
 #define PBFT_CORE_H
 
-#include "types.h"
-#include "buf.h"
-#include "wire.h"
+#include "core/base/types.h"
+#include "core/base/buf.h"
+#include "core/base/wire.h"
 
 struct pbft_core;
 struct pbft_out;

@@ -1,92 +1,33 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Inside the core: its state, and the way through its files.
+ * The state of the core.
  *
- * Messages, time and the application come in by a call of core.h. The rule that it concerns
- * stores what is new in a table. settle.c then draws what follows. A file calls only what
- * stands above it in this list; `make static` checks that.
+ * Messages, time and the application's answers enter by the calls in core.h. A handler only stores
+ * what is new and sets trigger bits; triggers.c then runs the protocol steps that those enable.
+ * Each directory calls only those before it in this list, which scripts/layers.py checks:
  *
- * Formats, which know no replica:
- *	wire.c		messages, and whether they are well formed
- *	digest.c	what is hashed how
- *	frag.c		messages that are larger than a datagram
- *	session.c	a client's operations, once each and in order
- *	voters.c	what a set of replicas proves
- *	believe.c	when a client believes that its operation is in the log
- *	config.c	defaults and limits
- *	epoch.c		how an epoch ends, and the next begins
- *	counters.c	what is counted, by name
- *	decide.c	what a set of VIEW-CHANGEs decides
- *
- * Tables, which know no rule:
- *	batch.c		batches
- *	outbox.c	what goes out
- *	answer.c	how much others may have us send
- *	clock.c		wall clocks, ours and those of peers
- *	rota.c		whose turn it is to propose
- *	log.c		slots, with P and Q
- *	client.c	clients, their requests and replies
- *	vouch.c		who could authenticate a request
- *	waiting.c	whom the primary owes an order
- *	front.c		where sessions stand after all that is committed
- *	app.c		the application
- *	views.c		VIEW-CHANGEs, acks, NEW-VIEWs
- *	checkpoint.c	claims, own checkpoints, h
- *
- * Rules:
- *	early.c		votes that leave before they are on record
- *	amnesia.c	a replica that has forgotten its promises
- *	witness.c	one that has its records, and asks others whether they are all
- *	settings.c	have all the same?
- *	guard.c		clients whose authenticators do not hold everywhere
- *	reply.c		answers to clients
- *	logged.c	answers as soon as the order is final
- *	read.c		answers from the state, without an order
- *	request.c	requests as they arrive
- *	hello.c		where clients are
- *	agree.c		PRE-PREPARE, PREPARE, COMMIT
- *	propose.c	the primary's batches
- *	tentative.c	one batch is executed before it is committed
- *	deliver.c	what is committed, in order
- *	viewchange.c	leaving a view
- *	entries.c	what a NEW-VIEW has decided
- *	newview.c	making, checking and entering a NEW-VIEW
- *	behind.c	a state is fetched
- *	fetch.c		batches that are named but not here
- *	status.c	STATUS, and all retransmission
- *	words.c		how long the words of others count
- *	restore.c	an earlier life: its records are told, or said again
- *
- *	settle.c	what follows from what, and in which order
- *
- * What shells call:
- *	timer.c		time passes
- *	application.c	the application comes, answers, goes
- *	core.c		messages; a core's life
- *
- * Around the core, for its shells:
- *	record.c	records of a journal, as bytes
- *	journal.c	the journal on its medium
- *	gate.c		what waits until records are durable
- *	durable.c	the journal in use
- *	watch.c		how long things take, for people
- *	report.c	replicas tell each other how they are, for people
+ *	base/		formats and pure functions; the only part that clients link
+ *	state/		the replica's tables, without protocol logic
+ *	protocol/	one part of the protocol in each file
+ *	./		the entry points that hosts call
+ *	journal/	for hosts: the write-ahead journal, and outputs that wait for it
+ *	health/		for hosts: timings and REPORTs for operators
  */
 #ifndef PBFT_CORE_INTERNAL_H
 #define PBFT_CORE_INTERNAL_H
 
-#include "app.h"
-#include "batch.h"
-#include "checkpoint.h"
-#include "clients.h"
-#include "log.h"
-#include "memory.h"
-#include "outbox.h"
-#include "peers.h"
-#include "rules.h"
-#include "settle.h"
-#include "views.h"
-#include "voters.h"
+#include "core/state/app_state.h"
+#include "core/state/batch.h"
+#include "core/state/checkpoint.h"
+#include "core/state/clients.h"
+#include "core/state/log.h"
+#include "core/state/restart.h"
+#include "core/state/outbox.h"
+#include "core/state/peers.h"
+#include "core/protocol/protocol.h"
+#include "triggers.h"
+#include "core/state/views.h"
+#include "core/base/quorum.h"
 
 #define PBFT_CLIENT_BUCKETS	256
 

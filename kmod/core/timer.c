@@ -3,7 +3,7 @@
  * Time. One deadline serves the whole core; every timer is a comparison in
  * tick(). Timeouts and their back-off: Documentation/internals/protocol.rst, "Timers".
  */
-#include "calls.h"
+#include "entry.h"
 
 /* Everything that the water marks allow is committed: only checkpoints can help. */
 static bool window_full(const struct pbft_core *c)

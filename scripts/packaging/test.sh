@@ -24,7 +24,7 @@ fi
 out=$PWD/$B/packages
 root=$out/root
 base=$out/base-$(echo "$base_packages" | sha256sum | cut -c 1-12).tar
-version=$(sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/release.h)
+version=$(sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/shared/release.h)
 count=0 bad=0
 
 say()		# STATUS NAME

@@ -5,7 +5,7 @@
  * is the C library's and the processor's affair; how often they are asked is ours.
  */
 #include <stdlib.h>
-#include "core/hash.h"
+#include "core/base/hash.h"
 #include "insn.h"
 
 void *__real_malloc(size_t size);

@@ -66,7 +66,7 @@ def build():
     command(["make", "-s", f"-j{os.cpu_count()}", f"B={B}", "COVERAGE=1",
              f"COVERAGE_UNITS={' '.join(units())}", "OPT=-O0 -g", "coverage-build"],
             "the build")
-    for old in glob.glob(os.path.join(TOP, B, "obj", CORE, "*.gcda")):
+    for old in glob.glob(os.path.join(TOP, B, "obj", CORE, "**/*.gcda"), recursive=True):
         os.unlink(old)
 
 
@@ -89,7 +89,7 @@ def run_all(seeds):
 def collect():
     """{file: {line number: Line}}, headers over all objects that include them."""
     found = collections.defaultdict(dict)
-    objects = sorted(glob.glob(os.path.join(TOP, B, "obj", CORE, "*.gcda")))
+    objects = sorted(glob.glob(os.path.join(TOP, B, "obj", CORE, "**/*.gcda"), recursive=True))
     if not objects:
         die(f"no counts below {B}/obj/{CORE}")
     for path in objects:

@@ -16,8 +16,8 @@ fuzz-common := $(addprefix $(fuzz-dir)/,common.c)
 fuzz-world := $(addprefix $(fuzz-dir)/,hash.c touch.c world.c message.c \
 	message-batch.c message-vc.c)
 fuzz-progs := wire frag step client config kv keys db xfer members open
-fuzz-wire-src := $(fuzz-common) $(fuzz-world) $(addprefix kmod/core/,wire.c digest.c decide.c voters.c)
-fuzz-frag-src := $(fuzz-common) $(fuzz-dir)/hash.c $(addprefix kmod/core/,wire.c frag.c)
+fuzz-wire-src := $(fuzz-common) $(fuzz-world) $(addprefix kmod/core/,base/wire.c base/digest.c base/newview_decide.c base/quorum.c)
+fuzz-frag-src := $(fuzz-common) $(fuzz-dir)/hash.c $(addprefix kmod/core/,base/wire.c base/frag.c)
 fuzz-step-src := $(fuzz-common) $(fuzz-world) $(core-src) \
 	$(addprefix $(fuzz-dir)/,step-app.c step-check.c alloc.c)
 fuzz-step-lib := -Wl,--wrap=malloc,--wrap=calloc
@@ -30,9 +30,9 @@ fuzz-config-src := $(fuzz-common) $(libpbft-client-src)
 fuzz-config-lib := $(libpbft-client-lib)
 fuzz-members-src := $(fuzz-config-src) selftests/members/people.c $(members-src)
 fuzz-members-lib := $(libpbft-client-lib)
-fuzz-kv-src := $(fuzz-common) userspace/lib/ops/kv.c kmod/core/session.c
+fuzz-kv-src := $(fuzz-common) userspace/lib/ops/kv.c kmod/core/base/session.c
 fuzz-keys-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,keytext.c crypto.c hash.c) \
-	userspace/lib/util/text.c kmod/siphash.c
+	userspace/lib/util/text.c kmod/shared/siphash.c
 fuzz-keys-lib := -lcrypto
 fuzz-db-src := $(fuzz-common) $(fuzz-dir)/db.c $(pbftd-store-src) $(libpbft-client-src)
 fuzz-db-lib := $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=pbft_store_precheck

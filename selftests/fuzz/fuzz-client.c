@@ -10,7 +10,7 @@
 #include <netinet/in.h>
 #include <stdlib.h>
 #include "client-env.h"
-#include "core/frag.h"
+#include "core/base/frag.h"
 #include "libpbft/client.h"
 #include "lib/crypto/crypto.h"
 

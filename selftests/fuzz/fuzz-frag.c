@@ -6,7 +6,7 @@
  */
 #include <stdlib.h>
 #include "fuzz.h"
-#include "core/frag.h"
+#include "core/base/frag.h"
 
 #define MESSAGES	6
 #define PLACE_MAX	(PBFT_REASM_SLOTS * sizeof(struct pbft_buf))

@@ -8,7 +8,7 @@
  */
 #include <stdlib.h>
 #include "fuzz.h"
-#include "core/session.h"
+#include "core/base/session.h"
 #include "lib/ops/kv.h"
 
 static volatile u64 sink;

@@ -7,8 +7,8 @@
  */
 #include <stdlib.h>
 #include "world.h"
-#include "core/decide.h"
-#include "core/frag.h"
+#include "core/base/newview_decide.h"
+#include "core/base/frag.h"
 
 #define CLUSTER	0x1122334455667788ull
 #define EPOCH	7

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Made-up VIEW-CHANGEs, and NEW-VIEWs, right or wrong, that rest on them. */
 #include "world.h"
-#include "core/decide.h"
+#include "core/base/newview_decide.h"
 
 #define C_MAX	4
 #define PQ_MAX	24	/* sequence numbers; 15 in a VIEW-CHANGE */

@@ -9,8 +9,8 @@
  * TYPE is the message's type, 0 for all that none has. One run a type keeps the
  * formulas small.
  */
-#include "wire.h"
-#include "decide.h"
+#include "core/base/wire.h"
+#include "core/base/newview_decide.h"
 
 #ifndef TYPE
 #define TYPE 0

@@ -27,8 +27,8 @@ quick=
 inputs()
 {
 	cd "$top" && echo selftests/fuzz/prove.sh &&
-		gcc -MM -DTYPE=0 -DLEN_MAX=1 -DN_MAX=4 -DCOUNT_MAX=0 -Ikmod/core -Iuserspace/include \
-			-Iuapi selftests/fuzz/prove-wire.c kmod/core/wire.c | tr -s ' \134' '\n'
+		gcc -MM -DTYPE=0 -DLEN_MAX=1 -DN_MAX=4 -DCOUNT_MAX=0 -Ikmod -Ikmod/core/base -Iuserspace/include \
+			-Iuapi selftests/fuzz/prove-wire.c kmod/core/base/wire.c | tr -s ' \134' '\n'
 }
 
 while getopts hiq opt; do
@@ -222,14 +222,14 @@ model()
 {
 	cd "$top" && nice -n 10 timeout "$LIMIT" "$CBMC" "$here/prove-wire.c" "$1" \
 		-DTYPE="$2" -DLEN_MAX="$3" -DN_MAX="$4" -DCOUNT_MAX="$5" --unwind "$6" \
-		${7:+--unwindset "$7"} -Ikmod/core -Iuserspace/include -Iuapi --unwinding-assertions \
+		${7:+--unwindset "$7"} -Ikmod -Ikmod/core/base -Iuserspace/include -Iuapi --unwinding-assertions \
 		--slice-formula --drop-unused-functions >"$log" 2>&1
 }
 
 # All that is claimed holds, and there is a datagram of this type that is accepted.
 prove()
 {
-	model kmod/core/wire.c "$1" "$3" "$4" "$5" "$6" "$7"
+	model kmod/core/base/wire.c "$1" "$3" "$4" "$5" "$6" "$7"
 	status=$?
 	bounds="length <= $3, n <= $4"
 	[ "$5" -eq 0 ] || bounds="$bounds, at most $5 requests inside"
@@ -250,8 +250,8 @@ prove()
 # must fail, or it proves nothing.
 planted()
 {
-	sed "$6" "$top/kmod/core/wire.c" >"$log.c"
-	if cmp -s "$log.c" "$top/kmod/core/wire.c"; then
+	sed "$6" "$top/kmod/core/base/wire.c" >"$log.c"
+	if cmp -s "$log.c" "$top/kmod/core/base/wire.c"; then
 		ok 1 "planted: wire.c has no check of $1 that could be removed"
 		return
 	fi

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include "step.h"
-#include "core/decide.h"
+#include "core/base/newview_decide.h"
 
 #define fail_unless(cond, fmt, ...) \
 	fuzz_check(cond, "call %" PRIu64 ": " fmt, r->calls, ##__VA_ARGS__)

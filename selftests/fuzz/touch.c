@@ -6,7 +6,7 @@
  * former.
  */
 #include "fuzz.h"
-#include "core/decide.h"
+#include "core/base/newview_decide.h"
 
 static u64 sum_bytes(const void *data, size_t len)
 {

@@ -7,7 +7,7 @@
 #ifndef PBFT_FUZZ_WORLD_H
 #define PBFT_FUZZ_WORLD_H
 
-#include "core/voters.h"
+#include "core/base/quorum.h"
 #include "fuzz.h"
 
 #define WORLD_DIGESTS	16
@@ -70,7 +70,7 @@ void world_keep(struct pbft_buf **at, const void *msg, u32 len);
 
 /* The core enters a view by this NEW-VIEW, which may be within a RELAY. */
 void world_enter(struct fuzz_world *w, const struct pbft_hdr *msg);
-/* A second opinion on kmod/core/rota.c. */
+/* A second opinion on kmod/core/state/proposer.c. */
 u32 world_proposer(const struct fuzz_world *w, u64 view, u64 seq);
 
 u64 world_seq(struct fuzz_world *w);

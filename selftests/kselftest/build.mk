@@ -46,7 +46,7 @@ evil-replica-src = $(kst)/evil-replica.c $(kst)/evil-lies.c $(kst)/mouth.c \
 evil-replica-lib = $(replica-lib) $(libpbft-client-lib)
 
 # The fuzz targets' messages, with the real hash.
-udp-fuzz-src = $(kst)/udp-fuzz.c $(kst)/mouth.c kmod/core/decide.c \
+udp-fuzz-src = $(kst)/udp-fuzz.c $(kst)/mouth.c kmod/core/base/newview_decide.c \
 	$(addprefix selftests/fuzz/,world.c message.c message-batch.c message-vc.c) \
 	$(libpbft-src)
 udp-fuzz-lib = $(libpbft-lib)
@@ -55,8 +55,8 @@ udp-fuzz-lib = $(libpbft-lib)
 $(B)/gen/nl-spec.c: $(kst)/nl-spec.awk Documentation/netlink/specs/pbft.yaml
 	@mkdir -p $(@D)
 	awk -f $^ > $@.tmp && mv $@.tmp $@
-$(B)/gen/extack-texts.c: $(kst)/extack-texts.awk $(wildcard kmod/*.c) \
-		$(addprefix kmod/core/,config.c durable.c voters.c)
+$(B)/gen/extack-texts.c: $(kst)/extack-texts.awk $(module-src) \
+		$(addprefix kmod/core/,base/config.c journal/writer.c base/quorum.c)
 	@mkdir -p $(@D)
 	awk -f $^ > $@.tmp && mv $@.tmp $@
 $(B)/gen/nl-spec-cflags := -I$(kst)

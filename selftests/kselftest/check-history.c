@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/types.h"
+#include "core/base/types.h"
 
 #define WORD	80
 #define NEVER	U64_MAX

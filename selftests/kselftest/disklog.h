@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "core/types.h"
+#include "core/base/types.h"
 
 #define DISK_SECTOR	512	/* what a disk writes whole or not at all */
 

@@ -17,8 +17,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "core/journal.h"
-#include "core/record.h"
+#include "core/journal/journal.h"
+#include "core/journal/record.h"
 #include "disklog.h"
 
 struct sector {

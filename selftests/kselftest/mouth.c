@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "core/frag.h"
+#include "core/base/frag.h"
 #include "mouth.h"
 
 static const struct pbft_node *node_of(const struct pbft_cluster *c, u32 id)

@@ -7,7 +7,7 @@
 #ifndef PBFT_MOUTH_H
 #define PBFT_MOUTH_H
 
-#include "core/buf.h"
+#include "core/base/buf.h"
 #include "lib/config/cluster.h"
 #include "lib/crypto/crypto.h"
 

@@ -15,8 +15,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "core/hash.h"
-#include "core/session.h"
+#include "core/base/hash.h"
+#include "core/base/session.h"
 #include "lib/netlink/netlink.h"
 
 #define CLIENT_FIRST	100

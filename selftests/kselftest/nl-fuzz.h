@@ -6,7 +6,7 @@
 #include <linux/genetlink.h>
 #include <linux/netlink.h>
 
-#include "core/types.h"
+#include "core/base/types.h"
 #include "nl-spec.h"
 #include "../sim/prng.h"
 

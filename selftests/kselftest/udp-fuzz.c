@@ -22,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "core/frag.h"
+#include "core/base/frag.h"
 #include "lib/util/clock.h"
 #include "lib/netlink/netlink.h"
 #include "mouth.h"

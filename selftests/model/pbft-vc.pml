@@ -4,7 +4,7 @@
  *
  * One sequence number, n = 4, f = 1; three correct replicas (0, 1, 2 here) and a
  * faulty one. Documentation/internals/protocol.rst, "View change", is what is modelled,
- * kmod/core/decide.c and log.c are the code. README says what is left out and
+ * kmod/core/base/newview_decide.c and log.c are the code. README says what is left out and
  * why the simplifications lose no behaviour; in short:
  *
  * - The faulty replica has no process. Whatever counts votes or VIEW-CHANGEs
@@ -249,7 +249,7 @@ hidden byte k, n, victim;
 			 (HAS_P(1, v) && ALONE(1, v)) || \
 			 (HAS_P(2, v) && ALONE(2, v)) || B(v, ALT_SECOND(v), 0))
 
-/* ---- P and Q: kmod/core/log.c ---------------------------------------------- */
+/* ---- P and Q: kmod/core/state/log.c ---------------------------------------------- */
 
 #ifdef EVICT_P
 #define PINNED(i, d)	false

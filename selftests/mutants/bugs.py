@@ -27,8 +27,8 @@ def bugs(*lists):
 
 
 def path_of(source):
-    """A name without a directory is that of a file of the core."""
-    return source if "/" in source else "kmod/core/" + source
+    """A name outside of selftests is that of a file of the core."""
+    return source if source.startswith("selftests/") else "kmod/core/" + source
 
 
 def plant(source, hunks):

@@ -129,10 +129,7 @@ def make_mutant(build, where, path, hunks):
     """The programs with this bug; None and a reason if it cannot be made."""
     shutil.rmtree(where, ignore_errors=True)
     core = os.path.join(where, "kmod/core")
-    if path.endswith(".h"):
-        shutil.copytree(os.path.join(TOP, "kmod/core"), core)
-    else:
-        os.makedirs(core)
+    shutil.copytree(os.path.join(TOP, "kmod/core"), core)
     text, why = plant(path, hunks)
     if why:
         return None, why

@@ -8,7 +8,7 @@
  */
 #include "byz.h"
 #include "ghost.h"
-#include "decide.h"
+#include "core/base/newview_decide.h"
 
 #define TRIES 12
 

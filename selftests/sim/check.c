@@ -4,7 +4,7 @@
  * and its state after every event. Looks into the core directly, where going
  * through pbft_status_get() at each event would cost more than the event.
  */
-#include "calls.h"
+#include "core/entry.h"
 #include "members.h"
 
 static struct ghost_node *ghost_of(struct sim_node *node)

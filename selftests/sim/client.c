@@ -6,7 +6,7 @@
  * linearizability check.
  */
 #include <stdlib.h>
-#include "believe.h"
+#include "core/base/logged_cert.h"
 #include "members.h"
 
 static u64 resend_first(const struct sim *sim)

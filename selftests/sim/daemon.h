@@ -4,7 +4,7 @@
 #define SIM_DAEMON_H
 
 #include "base.h"
-#include "session.h"
+#include "core/base/session.h"
 
 #define KV_KEYS		24	/* the last KV_WILD of them are for faulty clients */
 #define KV_WILD		4

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A replica's disk, and the journal on it (kmod/core/journal.c, as every shell
+ * A replica's disk, and the journal on it (kmod/core/journal/journal.c, as every shell
  * uses it). What is written stays in a cache until a sync has had its time; a
  * power cut keeps some of the sectors written since and loses the others. Bit rot
  * takes what was durable, and the replica's memory with it.

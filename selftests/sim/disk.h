@@ -4,7 +4,7 @@
 #define SIM_DISK_H
 
 #include "base.h"
-#include "durable.h"
+#include "core/journal/writer.h"
 
 /* ---- disk.c: the journal --------------------------------------------- */
 

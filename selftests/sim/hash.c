@@ -4,7 +4,7 @@
  * adversary searches for collisions, so mixing well is all it has to do; the
  * result depends on the concatenated bytes only, as SHA-256's does.
  */
-#include "hash.h"
+#include "lib/sha256.h"
 #include "sim.h"
 
 struct mixer {

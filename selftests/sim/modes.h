@@ -3,7 +3,7 @@
 #ifndef SIM_MODES_H
 #define SIM_MODES_H
 
-#include "voters.h"
+#include "core/base/quorum.h"
 #include "prng.h"
 
 struct sim_options;

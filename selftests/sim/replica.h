@@ -5,7 +5,7 @@
 
 #include "daemon.h"
 #include "disk.h"
-#include "frag.h"
+#include "core/base/frag.h"
 
 struct sim_node {
 	struct sim *sim;

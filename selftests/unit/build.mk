@@ -70,7 +70,7 @@ unit-app-src = selftests/unit/test-app.c selftests/unit/kvstore.c userspace/pbft
 unit-app-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += unit-cache
-unit-cache-src = selftests/unit/test-cache.c selftests/unit/kvstore.c userspace/pbftd/app/app.c kmod/cache.c \
+unit-cache-src = selftests/unit/test-cache.c selftests/unit/kvstore.c userspace/pbftd/app/app.c kmod/shared/read_cache.c \
 	selftests/redis/execute.c $(pbftd-store-src) $(libpbft-client-src)
 unit-cache-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
@@ -201,7 +201,7 @@ unit-wire-lib = -lcrypto
 unit-frag-src = selftests/unit/test-frag.c userspace/lib/crypto/hash.c $(libpbft-core-src)
 unit-frag-lib = -lcrypto
 unit-decide-src = selftests/unit/test-decide.c userspace/lib/crypto/hash.c \
-	kmod/core/decide.c $(libpbft-core-src)
+	kmod/core/base/newview_decide.c $(libpbft-core-src)
 unit-decide-lib = -lcrypto
 
 # For who links alloc.c.
@@ -222,7 +222,7 @@ unit-journal-use-src = selftests/unit/test-journal-use.c selftests/unit/core-pee
 unit-journal-use-lib = -lcrypto $(unit-alloc-wrap)
 
 progs += unit-voters
-unit-voters-src = selftests/unit/test-voters.c kmod/core/config.c kmod/core/voters.c
+unit-voters-src = selftests/unit/test-voters.c kmod/core/base/config.c kmod/core/base/quorum.c
 
 progs += unit-epoch
 unit-epoch-src = selftests/unit/test-epoch.c selftests/unit/journals.c selftests/unit/core-peers.c \

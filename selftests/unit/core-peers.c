@@ -2,7 +2,7 @@
 /* Made-up peers of one core: building and delivering their messages. */
 #include <stdio.h>
 #include <stdlib.h>
-#include "core/decide.h"
+#include "core/base/newview_decide.h"
 #include "alloc.h"
 #include "core-peers.h"
 

@@ -6,8 +6,8 @@
 #ifndef PBFT_FAKE_CLUSTER_H
 #define PBFT_FAKE_CLUSTER_H
 
-#include "core/frag.h"
-#include "core/wire.h"
+#include "core/base/frag.h"
+#include "core/base/wire.h"
 #include "lib/config/cluster.h"
 #include "lib/crypto/crypto.h"
 

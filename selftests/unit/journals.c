@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "core/hash.h"
+#include "core/base/hash.h"
 #include "journals.h"
 
 struct medium medium;

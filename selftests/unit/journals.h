@@ -6,7 +6,7 @@
 #ifndef PBFT_TEST_JOURNALS_H
 #define PBFT_TEST_JOURNALS_H
 
-#include "core/journal.h"
+#include "core/journal/journal.h"
 
 #define JOURNALS_SIZE	(2u << 20)
 #define JOURNALS_SELF	1

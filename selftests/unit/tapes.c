@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Records of a core's life, and cores that are told them. */
 #include <stdlib.h>
-#include "core/record.h"
+#include "core/journal/record.h"
 #include "tapes.h"
 
 /* ---- tapes ------------------------------------------------------------------------- */

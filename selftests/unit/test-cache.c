@@ -149,7 +149,7 @@ static void ask_cache(void)
 	}
 }
 
-/* These three do what kmod/daemon.c does. */
+/* These three do what kmod/netlink/daemon.c does. */
 static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 {
 	b->caches = true;

@@ -7,8 +7,8 @@
  */
 #include <errno.h>
 #include <stdlib.h>
-#include "core/frag.h"
-#include "core/hello.h"
+#include "core/base/frag.h"
+#include "core/protocol/hello.h"
 #include "alloc.h"
 #include "core-peers.h"
 #include "tap.h"

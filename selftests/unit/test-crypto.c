@@ -11,7 +11,7 @@
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 
-#include "core/kdf.h"
+#include "core/base/kdf.h"
 #include "lib/crypto/crypto.h"
 #include "tap.h"
 

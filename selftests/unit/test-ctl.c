@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "core/journal.h"
+#include "core/journal/journal.h"
 #include "lib/netlink/netlink.h"
 #include "tap.h"
 

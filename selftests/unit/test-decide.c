@@ -5,8 +5,8 @@
  * tricks. Digests are single letters; views and sequence numbers are small.
  */
 #include <stdlib.h>
-#include "core/decide.h"
-#include "core/voters.h"
+#include "core/base/newview_decide.h"
+#include "core/base/quorum.h"
 #include "tap.h"
 
 #define K 8

@@ -4,7 +4,7 @@
  * what a replica says and does when a crash may have lost some.
  */
 #include <errno.h>
-#include "core/decide.h"
+#include "core/base/newview_decide.h"
 #include "core-peers.h"
 #include "tap.h"
 #include "tapes.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Fragments: every order, repeated, mixed up, and from a peer that means harm. */
 #include <stdlib.h>
-#include "core/frag.h"
+#include "core/base/frag.h"
 #include "tap.h"
 
 #define MTU	1100

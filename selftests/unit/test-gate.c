@@ -6,7 +6,7 @@
  */
 #include <errno.h>
 #include <stdlib.h>
-#include "core/gate.h"
+#include "core/journal/output_commit.h"
 #include "alloc.h"
 #include "core-peers.h"
 #include "tap.h"

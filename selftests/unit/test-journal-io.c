@@ -6,7 +6,7 @@
  */
 #include <errno.h>
 #include <stdlib.h>
-#include "core/journal.h"
+#include "core/journal/journal.h"
 #include "journals.h"
 #include "tap.h"
 

@@ -7,8 +7,8 @@
  */
 #include <errno.h>
 #include <stdlib.h>
-#include "core/gate.h"
-#include "core/journal.h"
+#include "core/journal/output_commit.h"
+#include "core/journal/journal.h"
 #include "core-peers.h"
 #include "tap.h"
 

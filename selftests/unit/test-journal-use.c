@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "core/internal.h"
-#include "core/durable.h"
+#include "core/journal/writer.h"
 #include "alloc.h"
 #include "core-peers.h"
 #include "tap.h"

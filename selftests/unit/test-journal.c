@@ -6,7 +6,7 @@
  */
 #include <errno.h>
 #include <stdlib.h>
-#include "core/record.h"
+#include "core/journal/record.h"
 #include "alloc.h"
 #include "journals.h"
 #include "tap.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The store's limit follows from the votes in the log, whatever --map-size a replica has. */
-#include "core/voters.h"
+#include "core/base/quorum.h"
 #include "kvstore.h"
 #include "apply/limit.h"
 #include "tap.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* LOGGED in the core: what the scenarios logged-* cannot bring about. */
 #include "core-peers.h"
-#include "core/believe.h"
+#include "core/base/logged_cert.h"
 #include "tap.h"
 
 static struct peers p;

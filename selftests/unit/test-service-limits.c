@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "core/types.h"
+#include "core/base/types.h"
 #include "services/exec/seccomp.h"
 #include "tap.h"
 

@@ -72,15 +72,15 @@ corpus pack kv "$(dirname "$dir/one")/none" 2>/dev/null
 corpus add kv "$dir/one"
 check "the same inputs make the same archive" cmp -s "$dir/first" "$dir/fuzz/corpus/kv.tar.xz"
 
-cp -r "$top/kmod/core" "$dir/core"
-floors()
-{
-	"$top/scripts/floors.py" "$dir/core" >"$dir/out"
-}
-check "the core calls in one direction" floors
-echo 'void pbft_new(void) { pbft_settle_news(0); }' >>"$dir/core/log.c"
-check "a call in the other is found" [ "$(floors; grep -c 'log.c:[0-9]*: pbft_settle_news' "$dir/out")" = 1 ]
-: >"$dir/core/new.c"
-check "and a file that the list lacks" [ "$(floors; grep -c 'new.c is not in the list' "$dir/out")" = 1 ]
+mkdir "$dir/tree"
+cp -r "$top/kmod" "$top/userspace" "$top/scripts" "$dir/tree"
+finds() { ! "$top/scripts/layers.py" "$dir/tree" >"$dir/out" && grep -q "$1" "$dir/out"; }
+echo 'void pbft_new(void) { pbft_settle_news(0); }' >>"$dir/tree/kmod/core/state/log.c"
+echo '#include "pbftd/daemon.h"' >>"$dir/tree/userspace/store/page.c"
+mkdir "$dir/tree/kmod/new" && : >"$dir/tree/kmod/new/new.c"
+check "layers.py finds a call of a higher layer" finds 'log.c:[0-9]*: uses pbft_settle_news'
+check "and an include of one" grep -q 'page.c:[0-9]*: includes pbftd/daemon.h' "$dir/out"
+check "and a call cycle" grep -q '^not ok .* no call cycle' "$dir/out"
+check "and a directory that the list lacks" grep -qx '# kmod/new' "$dir/out"
 echo "1..$n"
 exit $bad

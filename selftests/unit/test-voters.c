@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* What sets of replicas prove, with weights and in the crash model: each claim over all sets. */
 #include <string.h>
-#include "core/voters.h"
+#include "core/base/quorum.h"
 #include "tap.h"
 
 #define N	5

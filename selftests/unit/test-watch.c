@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The watch: what a replica's REPORT says, which answers it keeps, and what it times. */
 #include <stdlib.h>
-#include "core/watch.h"
+#include "core/health/monitor.h"
 #include "alloc.h"
 #include "core-peers.h"
 #include "tap.h"

@@ -5,8 +5,8 @@
  * to the byte, so that a sanitizer sees any look beyond them.
  */
 #include <stdlib.h>
-#include "core/report.h"
-#include "core/wire.h"
+#include "core/base/report.h"
+#include "core/base/wire.h"
 #include "tap.h"
 
 #define N 4

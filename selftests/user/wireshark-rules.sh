@@ -6,5 +6,6 @@
 
 command -v tshark >/dev/null || { echo '1..0 # SKIP there is no tshark'; exit 0; }
 "${CC:-cc}" -shared -fPIC -D_GNU_SOURCE -I"$USER_TEST/userspace/include" -I"$USER_TEST/uapi" \
-	-o wire.so "$USER_TEST/kmod/core/wire.c" || bail "wire.c cannot be built"
+	-I"$USER_TEST/kmod" \
+	-o wire.so "$USER_TEST/kmod/core/base/wire.c" || bail "wire.c cannot be built"
 python3 -B "$USER_TEST/selftests/wireshark/made_up.py"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 """The dissector on made-up packets, against wire.h and wire.c. Prints TAP.
 
-The working directory has wire.so, built from kmod/core/wire.c.
+The working directory has wire.so, built from kmod/core/base/wire.c.
 """
 import ctypes
 import re
@@ -38,7 +38,7 @@ def members(struct: str) -> list[int]:
 def layouts() -> None:
     """each type of wire.h has its name, the fields of its struct, and its MACs"""
     structs = dict(re.findall(r'"([A-Z-]+)", PBFT_AUTH_\w+, (\w+)',
-                              (TOP / "kmod/core/wire.c").read_text()))
+                              (TOP / "kmod/core/base/wire.c").read_text()))
     shown = ElementTree.fromstring(tshark.run(capture(GOOD), "-Tpdml")).findall(
         "packet/proto[@name='pbft']")
     assert len(shown) == len(TYPES) == len(structs), len(shown)

@@ -5,7 +5,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "core/epoch.h"
+#include "core/base/epoch.h"
 #include "limit.h"
 #include "open_clients.h"
 

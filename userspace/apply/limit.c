@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* How votes in the log decide the store's limit. */
-#include "core/voters.h"
+#include "core/base/quorum.h"
 #include "limit.h"
 #include "store/state_record.h"
 

@@ -4,7 +4,7 @@
  * reserved session, so that it is digested, undone and transferred like the rest. st->members is a
  * decoded copy, which is compared with the state before each use.
  */
-#include "core/epoch.h"
+#include "core/base/epoch.h"
 #include "service.h"
 #include "store/state_record.h"
 

@@ -6,7 +6,7 @@
 libpbft-client-src = $(wildcard userspace/libpbft/*.c \
 		$(patsubst %,userspace/lib/%/*.c,certificate config crypto health open ops)) \
 	$(addprefix userspace/lib/util/,escape.c file.c lock.c number.c text.c udp.c) \
-	kmod/siphash.c $(libpbft-core-src)
+	kmod/shared/siphash.c $(libpbft-core-src)
 libpbft-client-lib = -lcrypto -linih
 
 # The same with netlink and journal files, for our own tools and daemons. The file epoch.c is left
@@ -16,7 +16,7 @@ libpbft-src = $(libpbft-client-src) \
 libpbft-lib = -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3
 
 # The parts of the core that both sides of the wire share.
-libpbft-core-src = $(addprefix kmod/core/,believe.c config.c digest.c epoch.c frag.c session.c voters.c wire.c)
+libpbft-core-src = $(addprefix kmod/core/,base/logged_cert.c base/config.c base/digest.c base/epoch.c base/frag.c base/session.c base/quorum.c base/wire.c)
 
 # libpbft.map says what it exports. libpbft.a is one object with the same names and no others.
 libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out %/lock.c,$(libpbft-client-src)))

@@ -15,9 +15,9 @@
 #include <linux/list.h>
 #include <sys/socket.h>
 
-#include "core/voters.h"
-#include "core/frag.h"
-#include "core/wire.h"
+#include "core/base/quorum.h"
+#include "core/base/frag.h"
+#include "core/base/wire.h"
 #include "lib/certificate/fetch.h"
 #include "libpbft/client.h"
 #include "lib/util/clock.h"

@@ -5,7 +5,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "core/frag.h"
+#include "core/base/frag.h"
 #include "lib/certificate/fetch.h"
 #include "lib/crypto/crypto.h"
 #include "lib/health/survey.h"

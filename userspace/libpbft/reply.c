@@ -13,7 +13,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "core/believe.h"
+#include "core/base/logged_cert.h"
 #include "client_priv.h"
 
 #define KEY_GRACE	(5 * NSEC_PER_SEC)	/* as among replicas */

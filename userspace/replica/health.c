@@ -2,7 +2,7 @@
 /* The replica's watch (core/watch.h): its life, and the way of REPORTs in and out. */
 #include <errno.h>
 #include <sys/random.h>
-#include "release.h"
+#include "shared/release.h"
 #include "replica_priv.h"
 
 /* Not r->now: a turn may have a flush in it. */

@@ -11,7 +11,7 @@
 #ifndef PBFT_REPLICA_REPLICA_H
 #define PBFT_REPLICA_REPLICA_H
 
-#include "core/journal.h"
+#include "core/journal/journal.h"
 #include "lib/config/cluster.h"
 #include "lib/health/survey.h"
 #include "linux/pbft.h"

@@ -3,9 +3,9 @@
 #ifndef PBFT_REPLICA_REPLICA_PRIV_H
 #define PBFT_REPLICA_REPLICA_PRIV_H
 
-#include "core/frag.h"
-#include "core/durable.h"
-#include "core/hello.h"
+#include "core/base/frag.h"
+#include "core/journal/writer.h"
+#include "core/protocol/hello.h"
 #include "lib/util/clock.h"
 #include "lib/crypto/crypto.h"
 #include "lib/journal/file.h"

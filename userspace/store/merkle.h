@@ -16,8 +16,8 @@
 #ifndef PBFT_STORE_MERKLE_H
 #define PBFT_STORE_MERKLE_H
 
-#include "core/types.h"
-#include "core/hash.h"
+#include "core/base/types.h"
+#include "core/base/hash.h"
 
 #define PBFT_TREE_FANOUT	32
 #define PBFT_TREE_SPACE_PAGES	1024

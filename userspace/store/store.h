@@ -13,9 +13,9 @@
 #define PBFT_STORE_STORE_H
 
 #include <lmdb.h>
-#include "cache.h"
+#include "shared/read_cache.h"
 #include "core/core.h"
-#include "core/session.h"
+#include "core/base/session.h"
 #include "lib/membership/members.h"
 #include "merkle.h"
 

@@ -1,7 +1,7 @@
 -- SPDX-License-Identifier: GPL-2.0
 -- Wireshark's dissector for kpbft: Documentation/operate/tracing.rst.
 --
--- Layouts are those of kmod/core/wire.h, and rules those of kmod/core/wire.c. The dissector has no
+-- Layouts are those of kmod/core/base/wire.h, and rules those of kmod/core/base/wire.c. The dissector has no
 -- keys: it shows MACs and does not verify them.
 -- luacheck: read globals ByteArray DissectorTable NSTime Pref Proto ProtoExpert ProtoField UInt64
 -- luacheck: read globals base expert

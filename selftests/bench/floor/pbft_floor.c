@@ -28,8 +28,8 @@
 #include <net/net_namespace.h>
 #include <net/netns/generic.h>
 #include <net/route.h>
-#include "compat.h"
-#include "siphash.c"	/* the module's own object is part of another module */
+#include "lib/compat.h"
+#include "shared/siphash.c"	/* the module's own object is part of another module */
 
 #define HEADROOM	ALIGN(LL_MAX_HEADER + sizeof(struct iphdr) + \
 			      sizeof(struct udphdr), 8)

@@ -15,7 +15,7 @@ ETH_P_IP = 0x0800
 SO_ATTACH_FILTER = 26
 PAYLOAD = 28            # behind the IPv4 and UDP headers
 PBFT_CHECKPOINT = 6
-# Of struct pbft_checkpoint (kmod/core/wire.h): epoch, seq, digest and app.
+# Of struct pbft_checkpoint (kmod/core/base/wire.h): epoch, seq, digest and app.
 CHECKPOINT = struct.Struct("<24xI12xQ32s32s")
 
 

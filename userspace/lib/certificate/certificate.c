@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <errno.h>
 
-#include "core/epoch.h"
+#include "core/base/epoch.h"
 #include "certificate.h"
 
 #define SIGNATURES_MAX	(PBFT_N_MAX * sizeof(struct pbft_signature))

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "version.h"
-#include "release.h"
+#include "shared/release.h"
 
 void pbft_print_version(const char *tool)
 {

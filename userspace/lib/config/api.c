@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "core/voters.h"
+#include "core/base/quorum.h"
 #include "cluster.h"
 
 /* @ret: of loading *@c, which is the caller's if it is 0. */

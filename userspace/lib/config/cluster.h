@@ -50,7 +50,7 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include "core/core.h"
-#include "core/relays.h"
+#include "core/base/relay_ids.h"
 #include "lib/util/number.h"
 
 #define PBFT_ADMINS_MAX	16

@@ -3,7 +3,7 @@
 #ifndef PBFT_LIB_CONFIG_FAULTS_TEXT_H
 #define PBFT_LIB_CONFIG_FAULTS_TEXT_H
 
-#include "core/voters.h"
+#include "core/base/quorum.h"
 
 #define PBFT_FAULTS_TEXT_LEN	80
 

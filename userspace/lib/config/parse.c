@@ -12,7 +12,7 @@
 #include <linux/pbft.h>
 #include <stdarg.h>
 
-#include "core/frag.h"
+#include "core/base/frag.h"
 #include "cluster.h"
 #include "lib/crypto/crypto.h"
 #include "faults_text.h"

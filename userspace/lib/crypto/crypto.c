@@ -15,7 +15,7 @@
 #include <openssl/evp.h>
 #include <openssl/sha.h>
 
-#include "core/kdf.h"
+#include "core/base/kdf.h"
 #include "crypto.h"
 
 #define HMAC_BLOCK	64

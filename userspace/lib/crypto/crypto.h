@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Keys and MACs in userspace, on libcrypto; see kmod/core/kdf.h for the rules. */
+/* Keys and MACs in userspace, on libcrypto; see kmod/core/base/kdf.h for the rules. */
 #ifndef PBFT_LIB_CRYPTO_CRYPTO_H
 #define PBFT_LIB_CRYPTO_CRYPTO_H
 
 #include <pbft/key.h>
 
-#include "siphash.h"
-#include "core/types.h"
-#include "core/hash.h"
-#include "core/wire.h"
+#include "shared/siphash.h"
+#include "core/base/types.h"
+#include "core/base/hash.h"
+#include "core/base/wire.h"
 
 #define PBFT_CURVE_KEY_LEN	32
 

@@ -3,7 +3,7 @@
 #define OPENSSL_SUPPRESS_DEPRECATED	/* no EVP object, no allocation per hash */
 #include <openssl/sha.h>
 
-#include "core/hash.h"
+#include "core/base/hash.h"
 
 void pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov,
 	       unsigned int cnt)

@@ -3,7 +3,7 @@
 #ifndef PBFT_LIB_CRYPTO_SIGN_H
 #define PBFT_LIB_CRYPTO_SIGN_H
 
-#include "core/hash.h"
+#include "core/base/hash.h"
 
 #define PBFT_SIGNATURE_LEN	64
 

@@ -4,7 +4,7 @@
 #define PBFT_LIB_HEALTH_SURVEY_H
 
 #include <pbft/health.h>
-#include "core/watch.h"
+#include "core/health/monitor.h"
 #include "lib/util/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/faults_text.h"

@@ -3,7 +3,7 @@
 #ifndef PBFT_LIB_JOURNAL_FILE_H
 #define PBFT_LIB_JOURNAL_FILE_H
 
-#include "core/journal.h"
+#include "core/journal/journal.h"
 
 #define PBFT_JOURNAL_SIZE_DEFAULT	(256ull << 20)
 

@@ -2,7 +2,7 @@
 /* The life of a change: it is signed or a voter is missed, members are ready, the epoch ends. */
 #include <inttypes.h>
 
-#include "core/epoch.h"
+#include "core/base/epoch.h"
 #include "members.h"
 
 #define GRACE	5	/* times Timeout */

@@ -5,7 +5,7 @@
  */
 #include <pbft/key.h>
 
-#include "core/epoch.h"
+#include "core/base/epoch.h"
 #include "change.h"
 
 #define PADDING_MAX	4096	/* batches from one checkpoint of both epochs to the next */

@@ -10,7 +10,7 @@
 #ifndef PBFT_LIB_NETLINK_NETLINK_H
 #define PBFT_LIB_NETLINK_NETLINK_H
 
-#include "cache.h"
+#include "shared/read_cache.h"
 #include "lib/config/cluster.h"
 #include "linux/pbft.h"
 #include "lib/health/survey.h"

@@ -9,7 +9,7 @@
 #include <pbft/open.h>
 
 #include "lib/util/clock.h"
-#include "core/voters.h"
+#include "core/base/quorum.h"
 #include "lib/crypto/sign.h"
 
 /* ---- request.c ------------------------------------------------------------------------- */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* What an open client believes of the voters' words. */
-#include "core/voters.h"
+#include "core/base/quorum.h"
 #include "open.h"
 
 static bool enough(const struct pbft_config *cfg, u64 voters, bool quorum)

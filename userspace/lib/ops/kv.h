@@ -5,7 +5,7 @@
 
 #include <pbft/kv.h>
 
-#include "core/types.h"
+#include "core/base/types.h"
 
 /* A bounds-checked decoded operation; pointers into the operation's bytes. */
 struct pbft_kv_parsed {

@@ -3,7 +3,7 @@
 #ifndef PBFT_LIB_UTIL_BYTES_H
 #define PBFT_LIB_UTIL_BYTES_H
 
-#include "core/types.h"
+#include "core/base/types.h"
 
 struct pbft_bytes {
 	u8 *buf;		/* for free() */

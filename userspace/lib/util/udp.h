@@ -14,7 +14,7 @@
 #include <sys/socket.h>
 #include <sys/uio.h>
 
-#include "core/types.h"
+#include "core/base/types.h"
 
 struct pbft_udp_stats {
 	u64 calls;		/* of the system */

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "app.h"
-#include "core/epoch.h"
+#include "core/base/epoch.h"
 #include "key_rotation.h"
 #include "lib/util/clock.h"
 #include "lib/log/log.h"

@@ -8,7 +8,7 @@
 #ifndef PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H
 #define PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H
 
-#include "core/voters.h"
+#include "core/base/quorum.h"
 
 struct pbft_schedule {
 	u64 interval;		/* ns in which each replica recovers once; 0: never */

@@ -6,7 +6,7 @@
 #ifndef PBFT_PBFTD_BACKEND_GSO_H
 #define PBFT_PBFTD_BACKEND_GSO_H
 
-#include "core/types.h"
+#include "core/base/types.h"
 
 #define PBFT_TRAIN_MAX		16
 #define PBFT_TRAIN_BYTES	(28 * 1024)

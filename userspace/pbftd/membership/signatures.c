@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-#include "core/epoch.h"
+#include "core/base/epoch.h"
 #include "signatures.h"
 
 #define PAUSE_MIN	(10 * NSEC_PER_MSEC)

@@ -3,7 +3,7 @@
 #ifndef PBFT_PBFTD_MONITOR_SD_NOTIFY_H
 #define PBFT_PBFTD_MONITOR_SD_NOTIFY_H
 
-#include "core/types.h"
+#include "core/base/types.h"
 
 /* Send READY=1. It is the first notification, is sent once, and blocks rather than being lost. */
 void pbft_notify_ready(void);

@@ -11,7 +11,7 @@
 #ifndef PBFT_PBFTD_TRANSFER_FETCH_H
 #define PBFT_PBFTD_TRANSFER_FETCH_H
 
-#include "core/voters.h"
+#include "core/base/quorum.h"
 #include "store/store.h"
 
 #define PBFT_XFER_MAGIC		0x53464250u	/* "PBFS" */

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-#include "core/types.h"
+#include "core/base/types.h"
 #include "landlock.h"
 #include "sandbox.h"
 

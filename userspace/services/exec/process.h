@@ -4,7 +4,7 @@
 #define PBFT_SERVICES_EXEC_PROCESS_H
 
 #include <sys/types.h>
-#include "core/types.h"
+#include "core/base/types.h"
 #include "stderr_log.h"
 
 /* A frame that is longer is read, and its rest is not kept. */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "core/types.h"
+#include "core/base/types.h"
 #include "python.h"
 
 static bool imports_package(const char *path)

@@ -15,7 +15,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "core/types.h"
+#include "core/base/types.h"
 #include "lib/log/log.h"
 #include "landlock.h"
 #include "sandbox.h"

@@ -16,7 +16,7 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-#include "core/types.h"
+#include "core/base/types.h"
 #include "seccomp.h"
 
 #define REFUSE		SCMP_ACT_ERRNO(EPERM)

@@ -12,7 +12,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 #include "lib/util/escape.h"
-#include "core/types.h"
+#include "core/base/types.h"
 #include "lib/log/log.h"
 #include "stderr_log.h"
 

@@ -13,7 +13,7 @@
  *	00 85			struct counts
  */
 #include <stdio.h>
-#include "core/hash.h"
+#include "core/base/hash.h"
 #include "redis.h"
 
 struct record {

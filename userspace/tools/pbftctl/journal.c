@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "core/record.h"
+#include "core/journal/record.h"
 #include "lib/journal/file.h"
 #include "tools/pbftctl/common/pbftctl.h"
 

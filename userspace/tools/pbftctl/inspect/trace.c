@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl trace: an operation's way through one replica, from the tracepoints of kmod/trace.h.
+ * pbftctl trace: an operation's way through one replica, from the tracepoints of kmod/lib/trace.h.
  *
  * Only the REPLY names both the operation and its batch. So the last steps of all operations are
  * kept, and a REPLY picks its own from them.

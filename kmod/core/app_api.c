@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The calls of the application: it comes, answers, and goes. */
+#include "entry.h"
+
+/* ---- it comes and goes ------------------------------------------------------- */
+
+/* Why the application cannot have its state at @head. Return: 0 if it can. */
+static int refused(struct pbft_core *c, const struct pbft_log_head *head)
+{
+	static const struct pbft_digest zero;
+	const struct pbft_slot *s = pbft_slot(c, head->seq);
+
+	if (c->bound)
+		return -EEXIST;
+	/* a cluster that has never run cannot have an application that has */
+	if (c->cfg.genesis && head->seq > max(c->last_committed, c->fetch.seq))
+		return -ESTALE;
+	if (!head->seq && !pbft_digest_eq(&head->chain, &zero))
+		return -EBADMSG;
+	if (s && s->delivered && !pbft_digest_eq(&s->head.chain, &head->chain))
+		return -EBADMSG;
+	return 0;
+}
+
+int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
+{
+	u64 committed = c->last_committed;
+	int err = refused(c, head);
+
+	pbft_set_now(c, now);
+	if (err)
+		return err;
+	c->bound = true;
+	pbft_reads_moved(c);
+	/* it executed more, and died before it could tell */
+	if (head->seq > c->executed.seq)
+		pbft_fronts_forget(c);
+	c->delivered = *head;
+	c->executed = *head;
+	c->answered = head->seq;
+	pbft_committed_from(c, head->seq);
+	/* batches will be counted as committed a second time */
+	if (c->last_committed < committed)
+		pbft_fronts_forget(c);
+	c->app_progress = c->now;
+	pbft_timers_bound(c);
+	/* whatever we said of this state: its copy may be lost, or it may be another one */
+	if (head->seq && head->seq % c->cfg.k == 0)
+		pbft_ask(c, PBFT_OUT_SNAPSHOT, head->seq);
+	/* the question may have died with the application before */
+	c->fetch_asked = false;
+	/* it has been there; but if that was a wrong state, it brings that back */
+	if (c->fetching && !c->repairing && head->seq >= c->fetch.seq)
+		c->fetching = false;
+	pbft_news(c, PBFT_NEWS_APPLICATION);
+	pbft_settle(c);
+	return 0;
+}
+
+void pbft_allow_tentative(struct pbft_core *c)
+{
+	/* without liars there is no round to be saved */
+	c->ahead.allowed = c->bound && !c->cfg.crash_only;
+	pbft_news(c, PBFT_NEWS_PREPARED);
+	pbft_settle(c);
+}
+
+void pbft_allow_logged(struct pbft_core *c, u64 room)
+{
+	c->logged.room = c->bound ? room : 0;
+}
+
+void pbft_unbind(struct pbft_core *c)
+{
+	pbft_tentative_forget(c);
+	c->ahead.allowed = false;
+	c->bound = false;
+	c->logged.room = 0;
+	c->fetch_asked = false;
+}
+
+/* ---- it answers ---------------------------------------------------------------- */
+
+static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *results, u32 count)
+{
+	struct pbft_slot *s = pbft_slot(c, seq);
+	u32 i;
+
+	if (!c->bound || seq != c->answered + 1)
+		return -EINVAL;
+	if (c->ahead.owed == seq || (c->ahead.seq == seq && !c->ahead.answered))
+		return pbft_tentative_executed(c, results, count);
+	if (seq > c->delivered.seq)
+		return -EINVAL;
+	c->answered = seq;
+	c->app_progress = c->now;
+	/* overtaken by the window, or wrong: a state that is fetched will replace it */
+	if (!s || !s->delivered || seq != c->executed.seq + 1 || c->repairing)
+		return 0;
+	if (!pbft_results_ok(s->cbatch, results, count))
+		return -EINVAL;
+	c->executed = s->head;
+	if (seq <= c->logged.said) {
+		pbft_logged_executed(c, s->cbatch, results);
+		return 0;
+	}
+	for (i = 0; i < count; i++)
+		pbft_reply_to(c, &s->cbatch->items[i], seq, &results[i]);
+	return 0;
+}
+
+static int checkpointed(struct pbft_core *c, u64 seq, const struct pbft_digest *app)
+{
+	struct pbft_slot *s = pbft_slot(c, seq);
+
+	if (!c->bound || !seq || seq % c->cfg.k || seq > c->answered)
+		return -EINVAL;
+	if (seq > c->executed.seq || c->repairing)
+		return 0;	/* overtaken, or wrong: see executed() */
+	if (seq == c->executed.seq)
+		pbft_own_checkpoint(c, seq, app, &c->executed);
+	else if (s && s->delivered)
+		pbft_own_checkpoint(c, seq, app, &s->head);
+	return 0;
+}
+
+static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app)
+{
+	if (!c->bound || !c->fetching || seq > c->fetch.seq)
+		return -EINVAL;
+	if (seq < c->fetch.seq)
+		return 0;	/* an earlier target: the newer one is on its way */
+	if (!pbft_digest_eq(app, &c->fetch.app))
+		return -EINVAL;
+	c->fetching = false;
+	c->repairing = false;
+	c->fetch_asked = false;
+	c->fetch_patience = 0;
+	c->behind_since = 0;
+	c->app_progress = c->now;
+	c->commit_progress = c->now;
+	pbft_timers_bound(c);
+	pbft_reads_moved(c);
+	c->logged.room = 0;
+	c->ahead.owed = 0;
+	c->delivered.seq = seq;
+	c->delivered.time = c->fetch.time;
+	c->delivered.chain = c->fetch.chain;
+	c->executed = c->delivered;
+	c->answered = seq;
+	pbft_committed_from(c, seq);
+	pbft_fronts_forget(c);
+	pbft_clients_forget(c);
+	pbft_event(c, PBFT_EV_SYNCED, seq, 0);
+	pbft_own_checkpoint(c, seq, app, &c->executed);
+	/* it may be beyond the window, and this says how far we are: see read.c */
+	c->window_at = c->persists;
+	pbft_news(c, PBFT_NEWS_APPLICATION);
+	return 0;
+}
+
+int pbft_executed(struct pbft_core *c, u64 now, u64 seq, const struct pbft_result *results,
+		  u32 count)
+{
+	int err;
+
+	pbft_set_now(c, now);
+	err = c->stopped ? 0 : executed(c, seq, results, count);
+	pbft_news_executed(c);
+	pbft_settle(c);
+	return err;
+}
+
+int pbft_checkpointed(struct pbft_core *c, u64 now, u64 seq, const struct pbft_digest *app)
+{
+	int err;
+
+	pbft_set_now(c, now);
+	err = c->stopped ? 0 : checkpointed(c, seq, app);
+	pbft_settle(c);
+	return err;
+}
+
+int pbft_state_installed(struct pbft_core *c, u64 now, u64 seq, const struct pbft_digest *app)
+{
+	int err;
+
+	pbft_set_now(c, now);
+	err = c->stopped ? 0 : installed(c, seq, app);
+	pbft_settle(c);
+	return err;
+}
+
+int pbft_read_done(struct pbft_core *c, u64 now, const struct pbft_read *read,
+		   const struct pbft_read_answer *ans)
+{
+	pbft_set_now(c, now);
+	if (c->stopped)
+		return 0;
+	if (ans->since > ans->seq || (ans->res && ans->res->len > PBFT_OP_MAX))
+		return -EINVAL;
+	pbft_read_answered(c, read, ans);
+	pbft_settle(c);
+	return 0;
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The client's side of LOGGED. See believe.h. */
+#include "logged_cert.h"
+
+/* A refusal does not count: liars could turn "there is no room" into "it is in the log". */
+static bool says_yes(const struct pbft_word *w)
+{
+	return w->status == PBFT_ST_LOGGED || w->status == PBFT_ST_OK;
+}
+
+static u64 final_up_to(const struct pbft_word *words, u32 count, u64 seq)
+{
+	u64 who = 0;
+	u32 i;
+
+	for (i = 0; i < count; i++)
+		if (says_yes(&words[i]) && !words[i].tentative && words[i].seq <= seq)
+			who |= BIT_ULL(words[i].from);
+	return who;
+}
+
+static u64 same_place(const struct pbft_word *words, u32 count, const struct pbft_word *w)
+{
+	u64 who = 0;
+	u32 i;
+
+	for (i = 0; i < count; i++)
+		if (says_yes(&words[i]) && words[i].view == w->view && words[i].seq == w->seq)
+			who |= BIT_ULL(words[i].from);
+	return who;
+}
+
+u64 pbft_believe_logged(const struct pbft_voters *v, bool read_only, const struct pbft_word *words,
+			u32 count)
+{
+	u64 seq = U64_MAX, all = final_up_to(words, count, U64_MAX);
+	u32 i;
+
+	if (read_only ? pbft_is_quorum(v, all) : pbft_has_survivor(v, all)) {
+		/* the (f + 1)-th smallest: a correct replica has named no higher one */
+		for (i = 0; i < count; i++)
+			if (words[i].seq < seq &&
+			    pbft_has_honest(v, final_up_to(words, count, words[i].seq)))
+				seq = words[i].seq;
+		return seq;
+	}
+	for (i = 0; i < count; i++)
+		if (words[i].tentative && pbft_is_quorum(v, same_place(words, count, &words[i])))
+			return words[i].seq;
+	return 0;
+}

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The watch: how long things take, and since when they have been as they are. See watch.h. */
+#include "core/internal.h"
+#include "monitor.h"
+
+struct pbft_watch *pbft_watch_new(u32 n, u32 self, u64 now, u64 (*clock)(void *arg), void *arg)
+{
+	size_t size = sizeof(struct pbft_watch) + n * sizeof(struct pbft_watched);
+	struct pbft_watch *w = kvcalloc(1, size, GFP_KERNEL_ACCOUNT);
+	u32 i;
+
+	if (!w)
+		return NULL;
+	w->clock = clock;
+	w->arg = arg;
+	w->n = n;
+	w->self = self;
+	w->votes_at = now;
+	w->committed_at = now;
+	w->executed_at = now;
+	w->phase = PBFT_PHASE_FLUSH;
+	for (i = 0; i < n; i++) {
+		w->peer[i].heard = now;
+		w->peer[i].question = now;
+	}
+	return w;
+}
+
+static void took(struct pbft_nl_times *t, u64 ns)
+{
+	u32 i = 0;
+
+	while (i < PBFT_TIMES_BUCKETS - 1 && ns > 1000ULL << i)
+		i++;
+	t->count[i]++;
+	t->sum += ns;
+}
+
+/* The newest batch, if it is new and has requests. */
+static void follow(struct pbft_watch *w, struct pbft_core *c)
+{
+	const struct pbft_slot *s = pbft_slot(c, c->max_seen);
+
+	w->seq = c->max_seen;
+	if (!s || !s->batch || s->committed)
+		return;
+	w->view = c->view;
+	w->phase = PBFT_PHASE_PREPARE;
+	w->phase_at = w->clock(w->arg);
+}
+
+static bool phase_over(const struct pbft_watch *w, const struct pbft_core *c)
+{
+	switch (w->phase) {
+	case PBFT_PHASE_PREPARE:
+		return max(c->prepared, c->last_committed) >= w->seq;
+	case PBFT_PHASE_COMMIT:
+		return c->last_committed >= w->seq;
+	case PBFT_PHASE_EXECUTE:
+		return c->executed.seq >= w->seq;
+	}
+	return false;
+}
+
+void pbft_watch_step(struct pbft_watch *w, struct pbft_core *c)
+{
+	u64 now;
+
+	if (w->phase == PBFT_PHASE_FLUSH && c->max_seen != w->seq)
+		follow(w, c);
+	while (phase_over(w, c)) {
+		now = w->clock(w->arg);
+		/* in a later view it may be another batch */
+		if (c->view == w->view)
+			took(&w->times[w->phase], now - w->phase_at);
+		w->phase_at = now;
+		/* what was proposed meanwhile has begun unseen */
+		if (++w->phase == PBFT_PHASE_FLUSH)
+			w->seq = c->max_seen;
+	}
+}
+
+void pbft_watch_look(struct pbft_watch *w, const struct pbft_core *c, u64 now)
+{
+	bool votes = !c->stopped && !c->witnesses.waits && pbft_may_vote(c);
+	bool owes = c->bound && !c->fetching && w->committed > c->executed.seq;
+
+	if (votes != w->votes)
+		w->votes_at = now;
+	if (c->last_committed != w->committed)
+		w->committed_at = now;
+	if (c->executed.seq != w->executed || !owes)
+		w->executed_at = now;
+	if (!c->bound)
+		w->usage_at = 0;
+	w->votes = votes;
+	w->committed = c->last_committed;
+	w->executed = c->executed.seq;
+}
+
+void pbft_watch_event(struct pbft_watch *w, u64 now, const struct pbft_out *event)
+{
+	if (event->code == PBFT_EV_EVIDENCE && event->client < w->n)
+		w->peer[event->client].faulty = now;
+}
+
+void pbft_watch_usage(struct pbft_watch *w, u64 now, const struct pbft_nl_usage *usage)
+{
+	w->usage = *usage;
+	w->usage_at = now;
+}
+
+void pbft_watch_flush_begin(struct pbft_watch *w, u64 now)
+{
+	w->flush_at = now;
+}
+
+void pbft_watch_flush_end(struct pbft_watch *w, u64 now)
+{
+	w->flush[2] = w->flush[1];
+	w->flush[1] = w->flush[0];
+	w->flush[0] = now - w->flush_at;
+	w->flush_at = 0;
+	took(&w->times[PBFT_PHASE_FLUSH], w->flush[0]);
+}
+
+enum pbft_nl_event pbft_event_of_core(u8 code)
+{
+	static const u8 map[] = {
+		[PBFT_EV_VIEW_CHANGE] = PBFT_NL_EV_VIEW_CHANGE,
+		[PBFT_EV_NEW_VIEW] = PBFT_NL_EV_NEW_VIEW,
+		[PBFT_EV_STABLE] = PBFT_NL_EV_STABLE,
+		[PBFT_EV_QUORUM_LOST] = PBFT_NL_EV_QUORUM_LOST,
+		[PBFT_EV_BEHIND] = PBFT_NL_EV_BEHIND,
+		[PBFT_EV_SYNCED] = PBFT_NL_EV_SYNCED,
+		[PBFT_EV_RECOVERED] = PBFT_NL_EV_RECOVERED,
+		[PBFT_EV_EVIDENCE] = PBFT_NL_EV_EVIDENCE,
+		[PBFT_EV_FORGOT] = PBFT_NL_EV_FORGOT,
+		[PBFT_EV_STOPPED] = PBFT_NL_EV_STOPPED,
+	};
+
+	return code < ARRAY_SIZE(map) ? map[code] : PBFT_NL_EV_SNAPSHOT;
+}

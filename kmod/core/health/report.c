@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * REPORTs: ours is written, others' are kept. See watch.h.
+ *
+ * A question is as long as its answer, so nobody gains by playing one back from a false address.
+ */
+#include "core/internal.h"
+#include "core/base/frag.h"
+#include "monitor.h"
+
+#define MS		1000000ULL
+#define ASK_EVERY	(100 * MS)
+#define SURVEY_FOR	(3000 * MS)	/* what questions have shown is old after that */
+#define REFUSED_FOR	(15000 * MS)	/* a client that is not heard greets every 10 s */
+#define MISSES		4		/* so many in a row are not lost by chance */
+
+_Static_assert(sizeof(struct pbft_report) + PBFT_MAC_LEN <= PBFT_MTU_MIN, "it needs no fragments");
+
+/* A shell may have noted @at by a clock that it read after @now. */
+static u64 age(u64 now, u64 at)
+{
+	return at && now > at ? now - at : 0;
+}
+
+static bool within(u64 now, u64 at, u64 ns)
+{
+	return at && age(now, at) < ns;
+}
+
+/* ---- ours -------------------------------------------------------------------- */
+
+static void put_text(char *to, size_t size, const char *text)
+{
+	if (text)
+		memcpy(to, text, strnlen(text, size));
+}
+
+static void put_settings(struct pbft_report *m, const struct pbft_roster *r,
+			 const struct pbft_core *c)
+{
+	const u64 value[PBFT_SETTINGS] = {
+		[PBFT_SET_REPLICAS] = c->n,
+		[PBFT_SET_CLIENTS] = c->client_count,
+		[PBFT_SET_FAULTS] = c->cfg.f,
+		[PBFT_SET_MTU] = r->mtu,
+		[PBFT_SET_CHECKPOINT_INTERVAL] = c->cfg.k,
+		[PBFT_SET_WINDOW] = c->cfg.l,
+		[PBFT_SET_READ_ONLY] = c->cfg.read_only,
+		[PBFT_SET_PIPELINE] = c->cfg.pipeline,
+		[PBFT_SET_BATCH_MAX] = c->cfg.batch_max,
+		[PBFT_SET_BATCH_BYTES] = c->cfg.batch_bytes,
+		[PBFT_SET_INLINE_MAX] = c->cfg.inline_max,
+		[PBFT_SET_TIMEOUT] = c->cfg.t_base,
+		[PBFT_SET_TIMEOUT_MAX] = c->cfg.t_max,
+		[PBFT_SET_STATUS_INTERVAL] = c->cfg.t_status,
+		[PBFT_SET_HEARTBEAT] = c->cfg.t_heartbeat,
+		[PBFT_SET_CLOCK_SKEW] = c->cfg.clock_skew,
+		[PBFT_SET_RECOVERY] = r->recovery,
+	};
+	u64 replicas = r->replica_keys;
+	u32 i;
+
+	for (i = 0; i < c->n; i++)
+		replicas += pbft_weight_mark(i, c->voters.weight[i]);
+	for (i = 0; i < PBFT_SETTINGS; i++)
+		m->setting[i] = cpu_to_le64(value[i]);
+	m->own_key = cpu_to_le64(r->own_key);
+	m->replica_keys = cpu_to_le64(replicas);
+	m->client_keys = cpu_to_le64(r->client_keys);
+	put_text(m->release, sizeof(m->release), r->release);
+	put_text(m->mac, sizeof(m->mac), r->mac);
+}
+
+static void put_peers(struct pbft_report *m, const struct pbft_watch *w,
+		      const struct pbft_core *c, u64 now)
+{
+	bool asking = within(now, max(w->asked[0], w->asked[1]), SURVEY_FOR);
+	u32 i;
+
+	for (i = 0; i < w->n; i++) {
+		const struct pbft_watched *p = &w->peer[i];
+		__le64 bit = cpu_to_le64(BIT_ULL(i));
+
+		if (i == w->self)
+			continue;
+		m->heard[i] = cpu_to_le32(min_t(u64, age(now, p->heard) / MS, U32_MAX));
+		if (asking && p->unanswered >= MISSES)
+			m->unanswered |= bit;
+		if (within(now, p->refused, REFUSED_FOR))
+			m->refused |= bit;
+		if (asking && p->small >= MISSES)
+			m->small_only |= bit;
+		/* REPORT is as old as PREPARE-EARLY */
+		if (c->peers[i].status_at && !c->peers[i].early)
+			m->older |= bit;
+		if (within(now, p->faulty, c->cfg.t_max))
+			m->faulty |= bit;
+	}
+	if (w->client && within(now, w->client_at, REFUSED_FOR)) {
+		m->client = cpu_to_le32(w->client);
+		m->client_drop = w->client_drop;
+	}
+}
+
+static u16 flags_of(const struct pbft_watch *w, const struct pbft_core *c)
+{
+	return w->votes * PBFT_RPF_VOTES | c->pending * PBFT_RPF_PENDING |
+	       c->witnesses.waits * PBFT_RPF_ASKING | c->stopped * PBFT_RPF_STOPPED |
+	       c->bound * PBFT_RPF_BOUND | c->fetching * PBFT_RPF_FETCHING |
+	       c->repairing * PBFT_RPF_REPAIRING | c->cfg.early * PBFT_RPF_DURABLE |
+	       w->roster.kernel * PBFT_RPF_KERNEL | c->cfg.turn << PBFT_RPF_TURN |
+	       c->cfg.crash_only * PBFT_RPF_CRASH_ONLY | w->roster.open * PBFT_RPF_OPEN |
+	       pbft_weighted(&c->voters) * PBFT_RPF_WEIGHTED;
+}
+
+/* An application owes the results of a batch. One that has told its usage owes the next word. */
+static u64 owed_for(const struct pbft_watch *w, u64 now)
+{
+	u64 word = w->usage_at ? age(now, w->usage_at + PBFT_USAGE_INTERVAL) : 0;
+
+	return max(word, age(now, w->executed_at));
+}
+
+/* The middle one of the last three: one slow flush says nothing. */
+static u64 usual_flush(const struct pbft_watch *w)
+{
+	u64 low = min(w->flush[0], w->flush[1]), high = max(w->flush[0], w->flush[1]);
+
+	high = min(high, w->flush[2]);
+	return max(low, high);
+}
+
+static void write_report(struct pbft_report *m, u32 len, struct pbft_watch *w,
+			 const struct pbft_core *c, u64 now)
+{
+	pbft_watch_look(w, c, now);
+	memset(m, 0, len);
+	pbft_wire_header(&m->hdr, &c->wire, PBFT_REPORT, len, c->self, c->view, 0);
+	m->flags = cpu_to_le16(flags_of(w, c));
+	m->clock = cpu_to_le64(now + c->wall_offset);
+	m->since = cpu_to_le64(age(now, w->votes_at));
+	m->still = cpu_to_le64(age(now, w->committed_at));
+	m->waits = cpu_to_le64(owed_for(w, now));
+	m->flush = cpu_to_le64(usual_flush(w));
+	m->flushing = cpu_to_le64(age(now, w->flush_at));
+	m->h = cpu_to_le64(c->h);
+	m->committed = cpu_to_le64(c->last_committed);
+	m->executed = cpu_to_le64(c->executed.seq);
+	m->state_bytes = cpu_to_le64(w->usage.state_bytes);
+	m->state_limit = cpu_to_le64(w->usage.state_limit);
+	m->disk_free = cpu_to_le64(w->usage.disk_free);
+	put_text(m->reason, sizeof(m->reason), c->reason);
+	put_settings(m, &w->roster, c);
+	put_peers(m, w, c, now);
+}
+
+static struct pbft_buf *make(struct pbft_watch *w, const struct pbft_core *c, u64 now, u8 kind,
+			     u64 seq)
+{
+	struct pbft_report *m;
+	u32 len = kind == PBFT_REPORT_LARGE ? w->roster.mtu - PBFT_MAC_LEN : sizeof(*m);
+	struct pbft_buf *buf = pbft_buf_alloc(len);
+
+	if (!buf)
+		return NULL;
+	buf->len = len;
+	m = (void *)buf->data;
+	write_report(m, len, w, c, now);
+	m->hdr.seq = cpu_to_le64(seq);
+	m->kind = kind;
+	return buf;
+}
+
+/* ---- questions ---------------------------------------------------------------- */
+
+/* The seq of a question is its time and this, so an answer to an earlier life fits none. */
+static u64 salt(const struct pbft_watch *w)
+{
+	return w->roster.random >> 2;
+}
+
+static void ask_all(struct pbft_watch *w, const struct pbft_core *c, u64 now, u8 kind,
+		    struct pbft_reports *out)
+{
+	u64 *asked = &w->asked[kind == PBFT_REPORT_SURVEY];
+	u32 i;
+
+	if (within(now, *asked, ASK_EVERY))
+		return;
+	*asked = now;
+	out->all[0] = make(w, c, now, PBFT_REPORT_LARGE, 0);
+	out->all[1] = make(w, c, now, kind, now + salt(w));
+	for (i = 0; i < w->n; i++)
+		w->peer[i].unanswered += w->peer[i].unanswered < MISSES;
+}
+
+void pbft_report_survey(struct pbft_watch *w, const struct pbft_core *c, u64 now,
+			struct pbft_reports *out)
+{
+	ask_all(w, c, now, PBFT_REPORT_SURVEY, out);
+}
+
+/* ---- others' ------------------------------------------------------------------- */
+
+static void keep(struct pbft_watch *w, const struct pbft_core *c, u64 now,
+		 const struct pbft_report *m, bool authentic)
+{
+	struct pbft_watched *p = &w->peer[le32_to_cpu(m->hdr.sender)];
+	u64 asked = le64_to_cpu(m->hdr.seq) - salt(w);
+
+	if (asked <= p->question || asked > max(w->asked[0], w->asked[1]))
+		return;
+	if (authentic) {
+		p->question = asked;
+		p->unanswered = 0;
+	} else if (p->unanswered < MISSES) {
+		return;		/* what anybody can make up does not replace a true answer */
+	}
+	p->report = *m;
+	p->answered = now;
+	p->seen.authentic = authentic;
+	p->seen.delay = age(now, asked);
+	p->seen.clock_ahead = le64_to_cpu(m->clock) - (asked + p->seen.delay / 2 + c->wall_offset);
+}
+
+void pbft_report_recv(struct pbft_watch *w, const struct pbft_core *c, u64 now,
+		      const struct pbft_report *m, struct pbft_reports *out)
+{
+	bool asks = m->kind == PBFT_REPORT_SURVEY || m->kind == PBFT_REPORT_ASK;
+	u32 from = le32_to_cpu(m->hdr.sender);
+
+	pbft_watch_heard(w, now, from);
+	if (asks)
+		out->answer = make(w, c, now, PBFT_REPORT_ANSWER, le64_to_cpu(m->hdr.seq));
+	if (from >= w->n)
+		return;
+	w->peer[from].small += asks && w->peer[from].small < MISSES;
+	if (m->kind == PBFT_REPORT_LARGE)
+		w->peer[from].small = 0;
+	else if (m->kind == PBFT_REPORT_SURVEY)
+		ask_all(w, c, now, PBFT_REPORT_ASK, out);
+	else if (m->kind == PBFT_REPORT_ANSWER)
+		keep(w, c, now, m, true);
+}
+
+/*
+ * Two replicas that refuse each other still exchange REPORTs, between their configured addresses.
+ * Neither can believe the other's, but it shows a person which setting or key differs.
+ */
+void pbft_report_refused(struct pbft_watch *w, const struct pbft_core *c, u64 now,
+			 const struct pbft_hdr *h, u32 len, enum pbft_drop drop,
+			 struct pbft_reports *out)
+{
+	const struct pbft_report *m = (const void *)h;
+	u32 from = le32_to_cpu(h->sender);
+	struct pbft_watched *p;
+
+	if (from >= PBFT_CLIENT_ID_MIN) {
+		w->client = from;
+		w->client_drop = drop;
+		w->client_at = now;
+	}
+	if (from >= w->n || from == w->self)
+		return;
+	p = &w->peer[from];
+	p->refused = now;
+	p->seen.refused = drop;
+	p->seen.epoch = le32_to_cpu(h->epoch);
+	if (h->type != PBFT_REPORT || len < sizeof(*m) + PBFT_MAC_LEN || drop == PBFT_DROP_VERSION)
+		return;
+	if (m->kind == PBFT_REPORT_ANSWER)
+		keep(w, c, now, m, false);
+	if (m->kind != PBFT_REPORT_SURVEY || within(now, p->hinted, ASK_EVERY))
+		return;
+	p->hinted = now;
+	out->answer = make(w, c, now, PBFT_REPORT_ANSWER, le64_to_cpu(h->seq));
+}
+
+void pbft_report_seen(struct pbft_watch *w, const struct pbft_core *c, u64 now, u32 id, void *out)
+{
+	struct pbft_watched *p = &w->peer[id];
+
+	if (id == w->self) {
+		write_report(&p->report, sizeof(p->report), w, c, now);
+		p->answered = now;
+		p->seen.authentic = true;
+	}
+	p->seen.age = p->answered ? age(now, p->answered) : U64_MAX;
+	if (!within(now, p->refused, REFUSED_FOR))
+		p->seen.refused = 0;
+	memcpy(out, &p->seen, sizeof(p->seen));
+	memcpy((u8 *)out + sizeof(p->seen), &p->report, sizeof(p->report));
+}

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The gate: a ring of outputs that wait for the journal. See gate.h. */
+#include "core/internal.h"
+#include "output_commit.h"
+#include "journal.h"
+#include "record.h"
+
+static struct pbft_out *at(const struct pbft_gate *g, u64 i)
+{
+	return &g->ring[i % g->cap];
+}
+
+int pbft_gate_init(struct pbft_gate *g, const struct pbft_core *core)
+{
+	memset(g, 0, sizeof(*g));
+	g->cap = 2 * core->out_cap;
+	g->id = core->wire;
+	g->bytes_max = pbft_journal_backlog(&core->cfg);
+	g->ring = kvcalloc(g->cap, sizeof(*g->ring), GFP_KERNEL_ACCOUNT);
+	return g->ring ? 0 : -ENOMEM;
+}
+
+void pbft_gate_exit(struct pbft_gate *g)
+{
+	for (; g->ring && g->head < g->tail; g->head++)
+		pbft_out_release(at(g, g->head));
+	kvfree(g->ring);
+	g->ring = NULL;
+}
+
+bool pbft_gate_open(const struct pbft_gate *g)
+{
+	return g->cap - (g->tail - g->head) >= g->cap / 2 && g->bytes <= g->bytes_max;
+}
+
+static u32 counted(const struct pbft_gate *g, const struct pbft_out *out)
+{
+	return out->type == PBFT_OUT_PERSIST && !out->again ? pbft_record_size(&g->id, out) : 0;
+}
+
+/* A record of votes that may be lost. Who needs it waits for it by itself. */
+static bool can_wait(const struct pbft_out *out)
+{
+	return out->type == PBFT_OUT_PERSIST && !out->again &&
+	       (out->code == PBFT_REC_PRE_PREPARED || out->code == PBFT_REC_EARLY);
+}
+
+static bool for_application(const struct pbft_out *o)
+{
+	switch (o->type) {
+	case PBFT_OUT_APPLY:
+	case PBFT_OUT_SNAPSHOT:
+	case PBFT_OUT_DISCARD:
+	case PBFT_OUT_FETCH_STATE:
+	case PBFT_OUT_READ:
+	case PBFT_OUT_TENTATIVE:
+	case PBFT_OUT_UNDO:
+		return true;
+	}
+	return false;
+}
+
+/* For an application or a client: it passes records that it does not need. */
+static bool is_told(const struct pbft_out *o)
+{
+	return for_application(o) || (o->type == PBFT_OUT_SEND && o->client && o->buf);
+}
+
+bool pbft_gate_put(struct pbft_gate *g, struct pbft_out *out)
+{
+	u32 room = g->cap - (g->tail - g->head);
+	bool lossy = out->type == PBFT_OUT_SEND;
+
+	/*
+	 * of what must not be lost, one call puts out an eighth at most, and pbft_persist_all()
+	 * a quarter
+	 */
+	if (!room || (lossy && room < g->cap / 8 * 3)) {
+		pbft_out_release(out);
+		return lossy;
+	}
+	g->bytes += counted(g, out);
+	if (out->type == PBFT_OUT_PERSIST)
+		g->put = out->after;
+	/* what keeps its place in the ring needs all records before it */
+	if (!can_wait(out))
+		g->needed = max(g->needed, is_told(out) ? out->after : g->put);
+	*at(g, g->tail++) = *out;
+	out->buf = NULL;
+	out->batch = NULL;
+	return true;
+}
+
+/* A SEND of nothing is left where something was void, or has passed before its turn. */
+static bool is_void(const struct pbft_out *o)
+{
+	return o->type == PBFT_OUT_SEND && !o->buf;
+}
+
+static void make_void(struct pbft_out *o)
+{
+	o->type = PBFT_OUT_SEND;
+	o->buf = NULL;
+	o->batch = NULL;
+}
+
+/* The first that is for an application or a client, or NULL. */
+static struct pbft_out *first_told(struct pbft_gate *g)
+{
+	for (g->told = max(g->told, g->head); g->told < g->tail; g->told++) {
+		struct pbft_out *o = at(g, g->told);
+
+		if (is_told(o))
+			return o;
+	}
+	return NULL;
+}
+
+bool pbft_gate_passes(struct pbft_gate *g, const struct pbft_out *out)
+{
+	if (pbft_gate_empty(g))
+		return out->type != PBFT_OUT_PERSIST;
+	if (out->after > g->durable)
+		return false;
+	if (out->type == PBFT_OUT_SEND)
+		return true;
+	/* one after another: an application gets what follows from what it has */
+	return for_application(out) && !first_told(g);
+}
+
+bool pbft_gate_next(struct pbft_gate *g, struct pbft_out *out)
+{
+	struct pbft_out *o;
+
+	while (g->head < g->tail && is_void(at(g, g->head)))
+		g->head++;
+	if (g->head == g->tail)
+		return false;
+	o = at(g, g->head);
+	if (o->type != PBFT_OUT_PERSIST || o->after <= g->durable) {
+		*out = *o;
+		g->bytes -= counted(g, out);
+		g->head++;
+		return true;
+	}
+	o = first_told(g);
+	if (!o || o->after > g->durable)
+		return false;
+	*out = *o;
+	make_void(o);
+	return true;
+}
+
+void pbft_gate_unbind(struct pbft_gate *g)
+{
+	u64 i;
+
+	for (i = g->head; i < g->tail; i++) {
+		struct pbft_out *o = at(g, i);
+
+		if (!for_application(o))
+			continue;
+		pbft_out_release(o);
+		make_void(o);
+	}
+}
+
+u32 pbft_gate_take(struct pbft_gate *g, struct pbft_out *outs, u32 max, u64 *upto)
+{
+	u32 n = 0;
+
+	for (g->taken = max(g->taken, g->head); g->taken < g->tail && n < max; g->taken++) {
+		struct pbft_out *o = at(g, g->taken);
+
+		if (o->type != PBFT_OUT_PERSIST)
+			continue;
+		outs[n] = *o;
+		if (o->buf)
+			pbft_buf_get(o->buf);
+		if (o->batch)
+			pbft_batch_get(o->batch);
+		g->written = o->after;
+		n++;
+	}
+	*upto = g->written;
+	return n;
+}
+
+void pbft_gate_durable(struct pbft_gate *g, u64 upto)
+{
+	g->durable = max(g->durable, upto);
+}

@@ -1,0 +1,333 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A replica's journal in use. See durable.h. */
+#include <linux/sched.h>
+#include "core/internal.h"
+#include "writer.h"
+
+/* ---- what waits ------------------------------------------------------------------ */
+
+bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out)
+{
+	if (d->failed) {
+		/* whoever listens is still to hear of it */
+		if (out->type == PBFT_OUT_EVENT)
+			return false;
+		pbft_out_release(out);
+		return true;
+	}
+	if (out->type != PBFT_OUT_PERSIST && (d->async || pbft_gate_passes(&d->gate, out)))
+		return false;
+	core->cnt.flush_waits += pbft_is_vote(out);
+	if (!pbft_gate_put(&d->gate, out))
+		pbft_stop(core, "more waits for the journal than the window allows");
+	return true;
+}
+
+bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out)
+{
+	while (pbft_gate_next(&d->gate, out)) {
+		if (!d->failed || out->type == PBFT_OUT_EVENT)
+			return true;
+		pbft_out_release(out);
+	}
+	return false;
+}
+
+/* ---- writing --------------------------------------------------------------------- */
+
+static u32 take(struct pbft_durable *d)
+{
+	u32 n;
+
+	d->shell.enter(d->shell.arg);
+	n = pbft_gate_take(&d->gate, d->outs, PBFT_TAKE_MAX, &d->upto);
+	d->shell.leave(d->shell.arg);
+	return n;
+}
+
+static int append(struct pbft_durable *d, struct pbft_out *out)
+{
+	int err = 0;
+
+	/* what is not waited for cannot be vouched for */
+	if (d->async && out->code == PBFT_REC_REMEMBERS)
+		out->code = PBFT_REC_FORGOT;
+	if (d->again && out->again) {
+		d->again = false;
+		err = pbft_journal_mark(&d->journal);
+	}
+	return err ? err : pbft_journal_append(&d->journal, out);
+}
+
+int pbft_durable_append(struct pbft_durable *d)
+{
+	int err = 0;
+	u32 i, n;
+
+	do {
+		n = take(d);
+		for (i = 0; i < n; i++) {
+			if (!err)
+				err = append(d, &d->outs[i]);
+			pbft_out_release(&d->outs[i]);
+		}
+		cond_resched();
+	} while (!err && n == PBFT_TAKE_MAX);
+	return err ? err : pbft_journal_flush(&d->journal);
+}
+
+int pbft_durable_sync(struct pbft_durable *d)
+{
+	/* what came before the mark has been said again by now */
+	if (d->journal.mark)
+		return pbft_journal_reclaim(&d->journal);
+	return d->async ? 0 : pbft_journal_sync(&d->journal);
+}
+
+void pbft_durable_pass(struct pbft_durable *d)
+{
+	d->shell.enter(d->shell.arg);
+	pbft_gate_durable(&d->gate, d->upto);
+	d->shown = d->journal.stats;
+	d->shown.used = d->journal.end - d->journal.start;
+	d->shown.size = d->journal.size;
+	d->shell.leave(d->shell.arg);
+}
+
+void pbft_durable_compact(struct pbft_durable *d)
+{
+	struct pbft_core *core = d->shell.enter(d->shell.arg);
+
+	if (core) {
+		d->again = true;
+		pbft_persist_all(core);
+	}
+	d->shell.leave(d->shell.arg);
+}
+
+/* ---- failing ---------------------------------------------------------------------- */
+
+const char *pbft_durable_failure(const struct pbft_durable *d, int err)
+{
+	if (!d->io_err)
+		return err == -ENOSPC ?
+		       "the journal failed: it is full, a larger one is needed" :
+		       "the journal failed: a record could not be written";
+	if (d->io_sync)
+		return "the journal failed: what was written could not be made durable";
+	switch (d->io_err) {
+	case -ENOSPC:
+	case -EDQUOT:
+		return "the journal failed: no space left where its file is stored";
+	case -EFBIG:
+		return "the journal failed: a limit on the size of files (ulimit -f) is in its way";
+	case -EIO:
+		return "the journal failed: input/output error";
+	case -ENOMEM:
+		return "the journal failed: there was no memory for it for long";
+	case -EROFS:
+		return "the journal failed: its file system has become read-only";
+	}
+	return "the journal failed: it could not be written";
+}
+
+static void fail(struct pbft_durable *d, const char *why)
+{
+	struct pbft_core *core = d->shell.enter(d->shell.arg);
+
+	d->failed = true;
+	/* not to be acted on, but to be cleared away */
+	pbft_gate_durable(&d->gate, U64_MAX);
+	if (core)
+		pbft_stop(core, why);
+	d->shell.leave(d->shell.arg);
+}
+
+const char *pbft_durable_round(struct pbft_durable *d)
+{
+	const char *why;
+	int err;
+
+	if (d->failed)
+		return NULL;
+	err = pbft_durable_append(d);
+	if (!err)
+		err = pbft_durable_sync(d);
+	if (err) {
+		why = pbft_durable_failure(d, err);
+		fail(d, why);
+		return why;
+	}
+	pbft_durable_pass(d);
+	if (pbft_journal_wants_compaction(&d->journal))
+		pbft_durable_compact(d);
+	return NULL;
+}
+
+/* ---- the medium -------------------------------------------------------------------- */
+
+/* Its first failure tells more than those that follow. */
+static int noted(struct pbft_durable *d, int err, bool sync)
+{
+	if (err && !d->io_err) {
+		d->io_err = err;
+		d->io_sync = sync;
+	}
+	return err;
+}
+
+static int medium_read(void *arg, u64 off, void *buf, u32 len)
+{
+	struct pbft_durable *d = arg;
+
+	return noted(d, d->medium.read(d->medium.arg, off, buf, len), false);
+}
+
+static int medium_write(void *arg, u64 off, const void *buf, u32 len)
+{
+	struct pbft_durable *d = arg;
+
+	return noted(d, d->medium.write(d->medium.arg, off, buf, len), false);
+}
+
+static int medium_sync(void *arg)
+{
+	struct pbft_durable *d = arg;
+
+	return noted(d, d->medium.sync(d->medium.arg), true);
+}
+
+/* ---- life ---------------------------------------------------------------------------- */
+
+/* Durable at once. */
+static int note(struct pbft_durable *d, u8 code)
+{
+	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = code };
+	int err = pbft_journal_append(&d->journal, &out);
+
+	d->notes++;
+	return err ? err : pbft_journal_sync(&d->journal);
+}
+
+/* What was there cannot be trusted. */
+static int begin_anew(struct pbft_durable *d, const u8 *nonce, const char **why)
+{
+	d->damage = *why;
+	d->notes = 1;
+	*why = "the journal cannot be begun anew";
+	return pbft_journal_reset(&d->journal, nonce);
+}
+
+int pbft_durable_open(struct pbft_durable *d, const struct pbft_config *cfg,
+		      const struct pbft_journal_io *io, u64 bytes, const u8 *nonce,
+		      const char **why)
+{
+	struct pbft_wire_id id = { .cluster = cfg->cluster, .epoch = cfg->epoch, .n = cfg->n };
+	struct pbft_journal_io own = {
+		.read = medium_read, .write = medium_write, .sync = medium_sync, .arg = d,
+	};
+	int err;
+
+	d->cfg = *cfg;
+	d->medium = *io;
+	err = pbft_journal_open(&d->journal, &id, cfg->self, &own, bytes, pbft_journal_need(cfg),
+				nonce, why);
+	return err == -EBADMSG ? begin_anew(d, nonce, why) : err;
+}
+
+/* What a record says that no replica with these settings can have written. */
+static const char *misfit(const struct pbft_config *cfg, const struct pbft_record *rec, u64 h)
+{
+	switch (rec->code) {
+	case PBFT_REC_CHECKPOINT:
+	case PBFT_REC_BASE:
+	case PBFT_REC_STABLE:
+	case PBFT_REC_RAISED:
+		if (rec->head.seq % cfg->k)
+			return "the journal was written with another CheckpointInterval: put back the value that it had, or begin a new Epoch";
+		break;
+	case PBFT_REC_PRE_PREPARED:
+	case PBFT_REC_PREPARED:
+		if (rec->head.seq > h + cfg->l)
+			return "the journal was written with another Window: put back the value that it had, or begin a new Epoch";
+		break;
+	}
+	return "the journal was written with another configuration (CheckpointInterval, Window): put back the value that it had, or begin a new Epoch";
+}
+
+struct telling {
+	struct pbft_durable *d;
+	struct pbft_core *core;
+	const char *why;
+};
+
+static int tell(void *arg, const struct pbft_record *rec)
+{
+	struct telling *t = arg;
+	int err;
+
+	if (t->d->shell.told)
+		t->d->shell.told(t->d->shell.arg, rec);
+	err = pbft_restore(t->core, rec);
+	if (err == -EBADMSG)
+		t->why = misfit(&t->d->cfg, rec, t->core->h);
+	return err;
+}
+
+int pbft_durable_replay(struct pbft_durable *d, struct pbft_core *core, u64 now, const u8 *nonce,
+			const char **why)
+{
+	struct telling t = { .d = d, .core = core };
+	int err;
+
+	if (d->damage)
+		return 0;
+	err = pbft_journal_replay(&d->journal, tell, &t, why);
+	if (t.why)
+		*why = t.why;
+	if (err == -EUCLEAN)
+		return begin_anew(d, nonce, why);
+	if (err || !d->journal.replayed)
+		return err;
+	pbft_restored(core, now);
+	return 1;
+}
+
+int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const char **why)
+{
+	int err = 0;
+
+	*why = "no memory for what waits for the journal";
+	if (pbft_gate_init(&d->gate, core))
+		return -ENOMEM;
+	d->shown.size = d->journal.size;
+	/*
+	 * Before anything else, so that no crash finds an empty journal, which a new cluster
+	 * may begin with.
+	 */
+	*why = "the journal cannot be written";
+	if (core->cfg.early)
+		err = pbft_journal_renew(&d->journal);
+	if (!err && (d->damage || d->async))
+		err = note(d, PBFT_REC_FORGOT);
+	/* who reads the journal counts them, and must not know of more than others have heard */
+	core->records += d->notes;
+	return err;
+}
+
+int pbft_durable_down(struct pbft_durable *d, bool remembers)
+{
+	int err = pbft_durable_append(d);
+
+	if (!err && d->async && remembers)
+		err = note(d, PBFT_REC_REMEMBERS);
+	else if (!err && d->journal.version >= PBFT_JOURNAL_EARLY)
+		err = note(d, PBFT_REC_EARLY);	/* up to 0: none is missing */
+	return err ? err : pbft_journal_sync(&d->journal);
+}
+
+void pbft_durable_close(struct pbft_durable *d)
+{
+	pbft_gate_exit(&d->gate);
+	pbft_journal_close(&d->journal);
+}

@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Clients whose authenticators do not hold everywhere.
+ *
+ * A faulty client can give valid MACs to the primary only. Then no backup can accept the batch,
+ * and the honest primary is blamed (the "big MAC attack", Clement et al., NSDI 2009). Or it
+ * gives them to one backup only. Then the primary cannot order what that backup waits for, and
+ * is blamed again. So a backup that must hold a batch names the clients that are the reason
+ * (NACK). A client comes under guard if f + 1 replicas have named it, or if its request has
+ * outlasted two views.
+ *
+ * A request of such a client counts when 2f + 1 replicas say that they could authenticate it
+ * (ENDORSE). Only then the primary proposes it, and backups wait for it. The word of f + 1
+ * stands in for a MAC that does not hold here. After a number of operations, which doubles each
+ * time, the client is trusted again. Honest clients of honest primaries never come under guard.
+ */
+#include "core/internal.h"
+
+#define PROBATION_FIRST	8	/* operations */
+#define PROBATION_MAX	65536
+#define VIEWS_OUTLASTED	2
+#define PATIENCE	60	/* largest timeouts between two of them: mere coincidence */
+
+static void put_under_guard(struct pbft_core *c, struct pbft_client *cl)
+{
+	u32 i;
+
+	if (cl->guarded)
+		return;
+	cl->words = kzalloc(c->n * sizeof(*cl->words), GFP_ATOMIC);
+	if (!cl->words)
+		return;
+	cl->guarded = true;
+	cl->probation = min_t(u32, max_t(u32, 2 * cl->probation, PROBATION_FIRST),
+			      PROBATION_MAX);
+	cl->probation_left = cl->probation;
+	list_del_init(&cl->prop_node);
+	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
+		if (cl->pending[i].buf)
+			pbft_guard_request(c, cl, &cl->pending[i], true);
+	pbft_client_wait(c, cl);
+}
+
+/* The client's request timer expired and ends the view. */
+static void blamed(struct pbft_core *c, struct pbft_client *cl)
+{
+	/* that others of its requests execute says nothing: a faulty client sees to that */
+	if (!pbft_within(c, cl->expired, PATIENCE * c->cfg.t_max))
+		cl->outlasted = 0;
+	cl->expired = c->now;
+	cl->expired_view = c->view;
+	cl->suspect = BIT_ULL(c->proposer) & pbft_others(c);
+	if (++cl->outlasted >= VIEWS_OUTLASTED)
+		put_under_guard(c, cl);
+}
+
+/* The view ends because of these clients' request timers. */
+void pbft_clients_expired(struct pbft_core *c, u64 timeout)
+{
+	struct pbft_client *cl, *next;
+
+	list_for_each_entry_safe(cl, next, &c->waiting, wait_node) {
+		if (cl->wait_since + timeout > c->now)
+			break;
+		blamed(c, cl);
+	}
+}
+
+static void nacked(struct pbft_core *c, u32 client, u32 by)
+{
+	struct pbft_client *cl = pbft_client_find(c, client);
+
+	if (!cl)
+		return;
+	if (!pbft_counts(c, cl->nacked_since)) {
+		cl->nacked_by = 0;
+		cl->nacked_since = c->now;
+	}
+	cl->nacked_by |= BIT_ULL(by);
+	if (pbft_has_honest(&c->voters, cl->nacked_by))
+		put_under_guard(c, cl);
+}
+
+/*
+ * We hold this batch, for we cannot authenticate some of its requests. We say so as often as
+ * the primary repeats it. Who can authenticate them answers with an ENDORSE.
+ */
+void pbft_guard_hold(struct pbft_core *c, struct pbft_slot *s)
+{
+	const struct pbft_batch *b = s->held_batch;
+	u32 i, n = 0, size;
+	struct pbft_nack *m;
+	struct pbft_buf *buf;
+
+	if (pbft_within(c, s->nacked, c->cfg.t_resend) || !pbft_may_vote(c))
+		return;
+	size = sizeof(*m) + ALIGN(b->count * sizeof(__le32), 8);
+	buf = pbft_msg(c, PBFT_NACK, size, c->view, s->seq);
+	if (!buf)
+		return;
+	s->nacked = c->now;
+	m = (void *)buf->data;
+	memset(m->clients, 0, size - sizeof(*m));
+	for (i = 0; i < b->count; i++) {
+		if (b->items[i].authentic)
+			continue;
+		m->clients[n++] = cpu_to_le32(b->items[i].client);
+		nacked(c, b->items[i].client, c->self);
+	}
+	size = sizeof(*m) + ALIGN(n * sizeof(__le32), 8);
+	m->digest = b->digest;
+	m->count = cpu_to_le32(n);
+	m->reserved = 0;
+	m->hdr.length = cpu_to_le32(size);
+	buf->len = size;
+	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
+}
+
+static void send_endorse(struct pbft_core *c, u32 client, u64 session, u64 t,
+			 const struct pbft_digest *d, u64 to, u32 flags)
+{
+	struct pbft_buf *buf = pbft_msg(c, PBFT_ENDORSE, sizeof(struct pbft_endorse),
+					c->view, 0);
+	struct pbft_endorse *m;
+
+	if (buf) {
+		m = (void *)buf->data;
+		m->client = cpu_to_le32(client);
+		m->flags = cpu_to_le32(flags);
+		m->session = cpu_to_le64(session);
+		m->t = cpu_to_le64(t);
+		m->digest = *d;
+	}
+	pbft_send(c, to, PBFT_AUTH_MAC, buf);
+}
+
+/*
+ * Another replica holds a batch because of these clients' requests. It may have lost our word
+ * for them, or taken it for another request of the same number. Say again which of them are
+ * authentic here.
+ */
+static void answer_nack(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_nack *m = pkt->data;
+	const struct pbft_slot *s = pbft_slot(c, pkt->head.seq);
+	const struct pbft_batch *b = s ? pbft_slot_body(s, &m->digest) : NULL;
+	u32 i, n = 0, count = le32_to_cpu(m->count);
+
+	if (!b || !pbft_answer_room(c, pkt->head.sender, count * sizeof(struct pbft_endorse)))
+		return;
+	/* they are named in the batch's order */
+	for (i = 0; i < b->count && n < count; i++) {
+		const struct pbft_batch_item *it = &b->items[i];
+
+		if (it->client != le32_to_cpu(m->clients[n]))
+			continue;
+		n++;
+		if (it->authentic)
+			send_endorse(c, it->client, it->session, it->t, &b->digests[i],
+				     BIT_ULL(pkt->head.sender), 0);
+	}
+}
+
+void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_nack *m = pkt->data;
+	u32 i;
+
+	for (i = 0; i < le32_to_cpu(m->count); i++)
+		nacked(c, le32_to_cpu(m->clients[i]), pkt->head.sender);
+	answer_nack(c, pkt);
+}
+
+/*
+ * Another replica has passed on a request that is authentic here. It was executed and answered,
+ * so it does not wait here. But others may lack the answer, and the primary may need our word
+ * to order it once more for them.
+ */
+void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg)
+{
+	u64 session = le64_to_cpu(msg->session), t = le64_to_cpu(msg->hdr.seq);
+	u32 client = le32_to_cpu(msg->hdr.sender);
+	struct pbft_digest d;
+
+	if (c->pending || pbft_proposes(c))
+		return;
+	pbft_request_digest_of(&d, msg);
+	send_endorse(c, client, session, t, &d, BIT_ULL(c->proposer), 0);
+}
+
+/*
+ * A request of a client under guard is authentic here. Say so to all, and ask what they know.
+ * @pass_on: it did not come from another replica, so the others may not have it. What others
+ * pass on is never passed on again: it would go round for ever.
+ */
+void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl,
+			struct pbft_pending *p, bool pass_on)
+{
+	struct pbft_buf *buf;
+
+	if (!cl->guarded || pbft_within(c, p->endorsed, c->cfg.t_resend))
+		return;
+	p->endorsed = c->now;
+	pbft_vouch(c, cl, cl->pend_session, p->t, &p->digest, c->self);
+	if (pass_on) {
+		p->relayed = c->now;
+		buf = pbft_msg(c, PBFT_RELAY, sizeof(struct pbft_relay) + p->msg_len,
+			       c->view, 0);
+		if (buf)
+			memcpy(((struct pbft_relay *)buf->data)->inner, p->msg,
+			       p->msg_len);
+		pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
+	}
+	send_endorse(c, cl->id, cl->pend_session, p->t, &p->digest, pbft_others(c),
+		     PBFT_ENDORSE_ASK);
+}
+
+/*
+ * What replicas say of the requests in a held batch is kept with the batch, where nothing else
+ * can take its place.
+ */
+static void vouch_held(struct pbft_core *c, const struct pbft_endorse *m, u32 by)
+{
+	u64 seq;
+	u32 i;
+
+	for (seq = c->h + 1; c->held_count && seq <= pbft_high(c); seq++) {
+		struct pbft_slot *s = pbft_slot(c, seq);
+		struct pbft_batch *b = s && s->held ? s->held_batch : NULL;
+
+		for (i = 0; i < pbft_batch_count(b); i++)
+			if (b->items[i].client == le32_to_cpu(m->client) &&
+			    pbft_digest_eq(&b->digests[i], &m->digest))
+				b->items[i].vouched |= BIT_ULL(by);
+	}
+}
+
+void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_endorse *m = pkt->data;
+	struct pbft_client *cl = pbft_client_find(c, le32_to_cpu(m->client));
+	u64 session = le64_to_cpu(m->session), t = le64_to_cpu(m->t);
+	struct pbft_pending *p;
+
+	if (!cl)
+		return;
+	p = pbft_pending_find(cl, session, t);
+	if (p && le32_to_cpu(m->flags) & PBFT_ENDORSE_ASK &&
+	    pbft_digest_eq(&p->digest, &m->digest))
+		send_endorse(c, cl->id, session, t, &p->digest, BIT_ULL(pkt->head.sender), 0);
+	if (cl->guarded) {
+		pbft_vouch(c, cl, session, t, &m->digest, pkt->head.sender);
+		/* it may also be owed nothing any more */
+		if (list_empty(&cl->wait_node) || !pbft_client_owed(c, cl))
+			pbft_client_wait(c, cl);
+		pbft_client_proposable(c, cl);
+	}
+	vouch_held(c, m, pkt->head.sender);
+	pbft_news_request(c);
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Settings that must be the same on all replicas, and travel with each STATUS. Who has other
+ * ones gets on for a while, then stands still, and looks healthy: so both sides tell.
+ * Older versions say nothing of theirs. Those without which nobody is heard at all (cluster,
+ * epoch, MAC, keys) are the shells' matter. Fault model and weights travel in REPORTs.
+ */
+#include "core/internal.h"
+
+struct setting {
+	const char *name;	/* in the cluster file */
+	u8 shift, bits;		/* in the flags of a STATUS */
+};
+
+/* K - 1; L / K, which is never 0 and shows that something is said; the others as they are */
+static const struct setting settings[] = {
+	{ "CheckpointInterval", PBFT_STF_K, 10 },
+	{ "Window", PBFT_STF_WINDOWS, 6 },
+	{ "Faults", PBFT_STF_FAULTS, 5 },
+	{ "ReadOnly", PBFT_STF_READ_ONLY, 1 },
+	{ "Turn", PBFT_STF_TURN, 4 },
+};
+
+static u32 part(u32 flags, const struct setting *s)
+{
+	return flags >> s->shift & (BIT(s->bits) - 1);
+}
+
+u32 pbft_settings_flags(const struct pbft_core *c)
+{
+	u32 faults = c->cfg.f < BIT(settings[2].bits) ? c->cfg.f : 0;
+
+	return (c->cfg.k - 1) << PBFT_STF_K | c->cfg.l / c->cfg.k << PBFT_STF_WINDOWS |
+	       faults << PBFT_STF_FAULTS | c->cfg.read_only << PBFT_STF_READ_ONLY |
+	       c->cfg.turn << PBFT_STF_TURN;
+}
+
+/* As the cluster file has it. */
+static u64 value(u32 flags, const struct setting *s)
+{
+	u64 k = part(flags, &settings[0]) + 1;
+
+	switch (s->shift) {
+	case PBFT_STF_K:
+		return k;
+	case PBFT_STF_WINDOWS:
+		return k * part(flags, s);
+	}
+	return part(flags, s);
+}
+
+/* With weights Faults may be too large for its bits. */
+static bool said(u32 flags, const struct setting *s)
+{
+	return s->shift != PBFT_STF_FAULTS || part(flags, s);
+}
+
+static const struct setting *differs(const struct pbft_core *c, u32 flags)
+{
+	u32 ours = pbft_settings_flags(c), i;
+
+	for (i = 0; part(flags, &settings[1]) && i < ARRAY_SIZE(settings); i++)
+		if (value(flags, &settings[i]) != value(ours, &settings[i]) &&
+		    said(flags, &settings[i]) && said(ours, &settings[i]))
+			return &settings[i];
+	return NULL;
+}
+
+void pbft_settings_note(struct pbft_core *c, u32 from, u32 flags)
+{
+	struct pbft_known_peer *p = &c->peers[from];
+	bool was = differs(c, p->settings);
+
+	p->settings = flags;
+	if (!was && differs(c, flags))
+		pbft_event(c, PBFT_EV_DIFFERS, 0, from);
+}
+
+bool pbft_differs(const struct pbft_core *c, struct pbft_difference *out)
+{
+	const struct setting *s;
+	u32 i;
+
+	for (i = 0; i < c->n; i++) {
+		s = differs(c, c->peers[i].settings);
+		if (!s)
+			continue;
+		out->setting = s->name;
+		out->peer = i;
+		out->theirs = value(c->peers[i].settings, s);
+		out->ours = value(pbft_settings_flags(c), s);
+		return true;
+	}
+	return false;
+}
+
+const struct pbft_config *pbft_config_of(const struct pbft_core *c)
+{
+	return &c->cfg;
+}

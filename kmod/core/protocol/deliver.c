@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What is committed, in order: clients' sessions move on, and the application gets the
+ * batches.
+ */
+#include "core/internal.h"
+
+/*
+ * Does this batch show that the base timeout is long enough again? The view must have ordered
+ * requests before, the batch must have committed within half of the base timeout, and no request
+ * may have waited longer. So a starved client keeps the timeouts growing, however promptly others
+ * are served (protocol.rst, "Timers").
+ */
+static bool prompt(struct pbft_core *c, const struct pbft_slot *s)
+{
+	u64 soon = c->cfg.t_base / 2;
+	struct pbft_client *cl;
+
+	if (!c->view_batches || !s->pp || s->seq <= c->nv_max || !pbft_within(c, s->pp_heard, soon))
+		return false;
+	list_for_each_entry(cl, &c->waiting, wait_node) {
+		const struct pbft_pending *p = pbft_client_owed(c, cl);
+
+		if (p && !pbft_within(c, p->arrived, soon))
+			return false;
+	}
+	return true;
+}
+
+/* Does the commit of @s reset the timeout? An idle view that lasts is as good as K batches. */
+static bool view_works(struct pbft_core *c, const struct pbft_slot *s)
+{
+	if (prompt(c, s))
+		return true;
+	if (s->cbatch)
+		return c->view_batches + 1 == c->cfg.k;
+	return !c->pending && !pbft_within(c, c->entered, c->cfg.t_max);
+}
+
+void pbft_advance_committed(struct pbft_core *c)
+{
+	struct pbft_slot *s;
+
+	while (pbft_slot_done(c, (s = pbft_slot(c, c->last_committed + 1)))) {
+		c->last_committed++;
+		c->committed_after = max(c->committed_after, pbft_slot_after(c, s));
+		c->commit_progress = c->now;
+		c->quorum_lost = false;
+		c->cnt.batches++;
+		if (unlikely(c->v_progress != c->view) && view_works(c, s))
+			c->v_progress = c->view;
+		if (!s->cbatch) {
+			c->cnt.batches_null++;
+			continue;
+		}
+		c->cnt.ops += s->cbatch->count;
+		pbft_front_advance(c, s->cbatch);
+		c->view_batches++;
+	}
+}
+
+void pbft_deliver(struct pbft_core *c)
+{
+	while (c->bound && !c->fetching && !c->stopped &&
+	       c->delivered.seq < c->last_committed) {
+		struct pbft_slot *s = pbft_slot(c, c->delivered.seq + 1);
+
+		if (!s || !s->committed ||
+		    (!s->cbatch && !pbft_digest_eq(&s->cd, &c->null_d)))
+			break;
+		if (c->executed.seq == c->delivered.seq)
+			c->app_progress = c->now;	/* it was idle */
+		pbft_head_next(&c->delivered, &s->cd, s->cbatch);
+		s->head = c->delivered;
+		s->delivered = true;
+		if (!c->ahead.seq || !pbft_tentative_final(c, s))
+			pbft_apply(c, PBFT_OUT_APPLY, &s->head, &s->cd, s->cbatch,
+				   pbft_slot_after(c, s));
+		if (s->seq % c->cfg.k == 0)
+			pbft_ask(c, PBFT_OUT_SNAPSHOT, s->seq);
+	}
+	if (c->ahead.allowed)
+		pbft_tentative_next(c);
+}

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Votes that leave before they are on record, so that an operation waits for one flush, that of
+ * its COMMIT, and not for three. Documentation/internals/protocol.rst, "One flush", has the argument.
+ *
+ * After a crash a replica may not know of such votes. So it says in advance up to which number
+ * there can be some (EARLY, a record). If it finds that when it comes back, it votes for nothing
+ * there in that view, and the view's primary leaves it. Its VIEW-CHANGEs say where votes may be
+ * missing (LOST), until that is stable.
+ *
+ * An early PREPARE counts only where the same copy of the batch is: with the same MACs of its
+ * clients. So who has a certificate can convince the voters again, should they have forgotten.
+ */
+#include "core/internal.h"
+
+#define AHEAD	64		/* numbers that one EARLY allows, at least */
+
+/* ---- before ---------------------------------------------------------------- */
+
+/* Not for what the NEW-VIEW has decided, nor for requests that only others vouch for. */
+bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
+{
+	if (!c->cfg.early || c->early.strangers > c->voters.faults || seq <= c->nv_max)
+		return false;
+	/* without liars there is no PREPARE, and nobody needs to be convinced */
+	if (c->cfg.crash_only ? pbft_proposer(c, seq) != c->self : b && !b->sealed)
+		return false;
+	pbft_lost_prune(c);
+	return c->early.lost_count < PBFT_LOST_MAX;
+}
+
+/* When half of the last EARLY is used the next one is persisted: it goes with others' flush. */
+static u64 allowed_after(struct pbft_core *c, u64 seq)
+{
+	struct pbft_early *e = &c->early;
+
+	if (seq + AHEAD / 2 > e->to) {
+		e->was_to = e->to;
+		e->was_at = e->at;
+		e->to = seq + max_t(u32, AHEAD, 2 * c->cfg.pipeline);
+		pbft_persist(c, PBFT_REC_EARLY, e->to, c->view, NULL, NULL, NULL);
+		e->at = c->persists;
+	}
+	return max(e->ground, seq <= e->was_to ? e->was_at : e->at);
+}
+
+/*
+ * The last interval of our window may not be in others' yet. They may need our CHECKPOINT for
+ * that, which waits for its record, and they would drop a vote that overtakes it.
+ */
+u64 pbft_early_after(struct pbft_core *c, u64 seq)
+{
+	u64 after = allowed_after(c, seq);
+
+	return seq + c->cfg.k > pbft_high(c) ? max(after, c->window_at) : after;
+}
+
+void pbft_early_know(struct pbft_core *c, u32 peer, bool knows)
+{
+	struct pbft_known_peer *p = &c->peers[peer];
+
+	/* it has just come, and may not have heard the same of us */
+	if (c->cfg.early && knows && !p->early)
+		c->status_soon = true;
+	c->early.strangers += (p->early - knows) * c->voters.weight[peer];
+	p->early = knows;
+}
+
+/* ---- after a crash ---------------------------------------------------------- */
+
+bool pbft_vote_lost(const struct pbft_core *c, u64 seq)
+{
+	return seq <= c->early.silent && seq > c->nv_max;
+}
+
+void pbft_lost_prune(struct pbft_core *c)
+{
+	struct pbft_early *e = &c->early;
+	u32 i, kept = 0;
+
+	for (i = 0; i < e->lost_count; i++)
+		if (e->lost[i].to > c->h)
+			e->lost[kept++] = e->lost[i];
+	e->lost_count = kept;
+}
+
+/* It takes the place of those that begin no lower: it says more, for its view is a later one. */
+static void add_lost(struct pbft_core *c, struct pbft_lost lost)
+{
+	struct pbft_early *e = &c->early;
+	u32 i = 0, j;
+
+	pbft_lost_prune(c);
+	while (i < e->lost_count && e->lost[i].from < lost.from && e->lost[i].view < lost.view)
+		i++;
+	for (j = i; j < e->lost_count; j++)
+		lost.to = max(lost.to, e->lost[j].to);
+	/* who has that many votes no longer early */
+	i = min_t(u32, i, PBFT_LOST_MAX - 1);
+	e->lost[i] = lost;
+	e->lost_count = i + 1;
+}
+
+static void persist_lost(struct pbft_core *c, const struct pbft_lost *lost)
+{
+	struct pbft_out *out = pbft_emit(c, PBFT_OUT_PERSIST);
+
+	if (!out)
+		return;
+	if (!c->again)
+		c->early.ground = c->persists;
+	out->code = PBFT_REC_LOST;
+	out->view = lost->view;
+	out->again = c->again;
+	out->head.seq = lost->to;
+	out->head.time = lost->from;
+}
+
+void pbft_early_ended(struct pbft_core *c)
+{
+	struct pbft_lost lost = { .from = c->nv_max + 1, .to = c->early.to, .view = c->view };
+
+	c->early.to = 0;
+	if (!lost.to || c->pending)
+		return;
+	add_lost(c, lost);
+	c->early.silent = max(c->early.silent, lost.to);
+	persist_lost(c, &lost);
+}
+
+/* ---- on record --------------------------------------------------------------- */
+
+int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec)
+{
+	struct pbft_lost lost = { .from = rec->head.time, .to = rec->head.seq, .view = rec->view };
+
+	if (rec->view > c->view || rec->head.seq > S64_MAX)
+		return -EBADMSG;
+	if (rec->code == PBFT_REC_EARLY) {
+		/* 0: brought down in good order */
+		if (!lost.to)
+			c->early.to = 0;
+		else if (lost.view == c->view)
+			c->early.to = max(c->early.to, lost.to);
+		return 0;
+	}
+	if (!lost.from || !lost.to)
+		return -EBADMSG;
+	add_lost(c, lost);
+	if (lost.view == c->view) {
+		c->early.silent = max(c->early.silent, lost.to);
+		c->early.to = 0;
+	}
+	return 0;
+}
+
+void pbft_early_persist(struct pbft_core *c)
+{
+	u32 i;
+
+	pbft_lost_prune(c);
+	for (i = 0; i < c->early.lost_count; i++)
+		persist_lost(c, &c->early.lost[i]);
+	if (c->early.to)
+		pbft_persist(c, PBFT_REC_EARLY, c->early.to, c->view, NULL, NULL, NULL);
+}

@@ -1,0 +1,340 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A replica that has lost its memory. It may have promised anything that a replica in its place
+ * could have promised. So it stays mute until nothing that it says can contradict that. Castro
+ * and Liskov call this estimation (2002, section 4.3.2). Documentation/internals/protocol.rst derives the
+ * bound on views.
+ *
+ *	c_M	a checkpoint reported by a peer, such that n - q + f + 1 peers report
+ *		none higher and f + 1 report having prepared that far
+ *	H_M	= c_M + L: it has voted for nothing above
+ *	V_M	the least view such that n - q + f + 1 peers report none higher: it
+ *		has promised no view above V_M + 1
+ *
+ * It votes above H_M in views above V_M + 1, once H_M is stable. Until then it follows,
+ * executes, answers clients and takes checkpoints: those are facts, not promises. Its peers
+ * help. The primary pads the log to H_M with null batches, and replicas in a lower view go on
+ * to the next one. They do so only so far and so often: a faulty replica can cost them no more.
+ */
+#include "core/internal.h"
+
+/* View changes granted to one peer in each interval: what one recovery takes. */
+#define REJOIN_VIEWS	3
+#define REJOIN_SLOWEST	360
+/* V_M is at most one above the view that q - f correct replicas are in. */
+#define REJOIN_AHEAD	3
+
+/* It could repeat a promise that it has forgotten, with other contents. */
+bool pbft_may_promise(const struct pbft_core *c, u64 view)
+{
+	return !c->witnesses.waits &&
+	       (!c->amnesia.active ||
+		(c->amnesia.estimated && c->h >= c->amnesia.point &&
+		 view >= c->amnesia.min_view));
+}
+
+bool pbft_may_vote(const struct pbft_core *c)
+{
+	return pbft_may_promise(c, c->view);
+}
+
+void pbft_amnesia_unhear(struct pbft_core *c, u64 who)
+{
+	u32 i;
+
+	c->amnesia.heard &= ~who;
+	for (i = 0; i < c->n; i++) {
+		if (!(who & BIT_ULL(i)))
+			continue;
+		c->amnesia.c[i] = U64_MAX;
+		c->amnesia.v[i] = U64_MAX;
+		c->amnesia.p[i] = 0;
+	}
+}
+
+void pbft_amnesia_start(struct pbft_core *c)
+{
+	memset(&c->amnesia, 0, sizeof(c->amnesia));
+	c->amnesia.active = true;
+	c->amnesia.nonce = pbft_nonce(c);
+	pbft_amnesia_unhear(c, ~0ULL);
+}
+
+static void query(struct pbft_core *c)
+{
+	struct pbft_buf *buf = pbft_msg(c, PBFT_QUERY_STABLE,
+					sizeof(struct pbft_query_stable), c->view, 0);
+
+	if (buf)
+		((struct pbft_query_stable *)buf->data)->nonce =
+			cpu_to_le64(c->amnesia.nonce);
+	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
+}
+
+static void ask_to_rejoin(struct pbft_core *c, u64 point, u64 view)
+{
+	struct pbft_buf *buf = pbft_msg(c, PBFT_REJOIN, sizeof(struct pbft_rejoin),
+					view, point);
+
+	if (buf)
+		((struct pbft_rejoin *)buf->data)->h = cpu_to_le64(c->h);
+	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
+}
+
+/*
+ * We are not recovering. So our h lies below that point, and peers do not leave their view for
+ * us.
+ */
+void pbft_ask_checkpoint(struct pbft_core *c)
+{
+	u64 seen = max(c->max_seen, c->h), next;
+
+	seen = max(seen, c->fetch.seq);
+	next = (seen / c->cfg.k + 1) * c->cfg.k;
+	if (c->has_turns)
+		c->pad_until = max(c->pad_until, next);
+	ask_to_rejoin(c, next, c->view);
+}
+
+void pbft_amnesia_tick(struct pbft_core *c)
+{
+	if (!c->amnesia.active || pbft_within(c, c->amnesia.asked, c->cfg.t_status))
+		return;
+	c->amnesia.asked = c->now;
+	if (!c->amnesia.estimated || c->amnesia.heard != pbft_others(c))
+		query(c);
+	if (c->amnesia.estimated)
+		ask_to_rejoin(c, c->amnesia.point, c->amnesia.min_view);
+}
+
+/* Nothing that it says can contradict its earlier promises any more: it votes again. */
+void pbft_amnesia_check(struct pbft_core *c)
+{
+	if (!c->amnesia.active || !c->amnesia.estimated || c->h < c->amnesia.point ||
+	    c->view < c->amnesia.min_view || c->pending)
+		return;
+	c->amnesia.active = false;
+	pbft_persist(c, PBFT_REC_REMEMBERS, 0, 0, NULL, NULL, NULL);
+	pbft_event(c, PBFT_EV_RECOVERED, c->h, 0);
+}
+
+/* ---- estimation ------------------------------------------------------------ */
+
+static bool checkpoint_estimate(const struct pbft_core *c, u64 *out)
+{
+	bool found = false;
+	u32 i, j;
+
+	for (i = 0; i < c->n; i++) {
+		u64 below = 0, prepared = 0;
+
+		if (!(c->amnesia.heard & BIT_ULL(i)))
+			continue;
+		for (j = 0; j < c->n; j++) {
+			if (!(c->amnesia.heard & BIT_ULL(j)))
+				continue;
+			below |= (u64)(c->amnesia.c[j] <= c->amnesia.c[i]) << j;
+			prepared |= (u64)(c->amnesia.p[j] >= c->amnesia.c[i]) << j;
+		}
+		if (pbft_meets_quorums(&c->voters, below) &&
+		    pbft_has_honest(&c->voters, prepared) &&
+		    (!found || c->amnesia.c[i] < *out)) {
+			*out = c->amnesia.c[i];
+			found = true;
+		}
+	}
+	return found;
+}
+
+static bool view_estimate(const struct pbft_core *c, u64 *out)
+{
+	bool found = false;
+	u32 i, j;
+
+	for (i = 0; i < c->n; i++) {
+		u64 below = 0;
+
+		if (!(c->amnesia.heard & BIT_ULL(i)))
+			continue;
+		for (j = 0; j < c->n; j++)
+			below |= (u64)(c->amnesia.v[j] <= c->amnesia.v[i]) << j;
+		if (pbft_meets_quorums(&c->voters, below & c->amnesia.heard) &&
+		    (!found || c->amnesia.v[i] < *out)) {
+			*out = c->amnesia.v[i];
+			found = true;
+		}
+	}
+	return found;
+}
+
+void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_reply_stable *m = pkt->data;
+	u32 i = pkt->head.sender;
+	u64 ck, view;
+
+	if (!c->amnesia.active || le64_to_cpu(m->nonce) != c->amnesia.nonce ||
+	    pkt->head.seq % c->cfg.k || pkt->head.seq > U64_MAX / 2 ||
+	    pkt->head.view > S64_MAX - 2)
+		return;
+	c->amnesia.heard |= BIT_ULL(i);
+	c->amnesia.c[i] = min(c->amnesia.c[i], pkt->head.seq);
+	c->amnesia.v[i] = min(c->amnesia.v[i], pkt->head.view);
+	c->amnesia.p[i] = max(c->amnesia.p[i], le64_to_cpu(m->prepared));
+	if (!checkpoint_estimate(c, &ck) || !view_estimate(c, &view))
+		return;
+	/*
+	 * Each estimate is a bound by itself. The first may rest on a liar's answer. A lower
+	 * one, from more answers, replaces it.
+	 */
+	if (!c->amnesia.estimated) {
+		c->amnesia.estimated = true;
+		c->amnesia.point = ck + c->cfg.l;
+		c->amnesia.min_view = view + 2;
+		c->status_soon = true;
+	}
+	c->amnesia.point = min(c->amnesia.point, ck + c->cfg.l);
+	c->amnesia.min_view = min(c->amnesia.min_view, view + 2);
+	pbft_news(c, PBFT_NEWS_ESTIMATE);
+}
+
+static u64 last_prepared(struct pbft_core *c)
+{
+	u64 seq;
+
+	for (seq = pbft_high(c); seq > c->h; seq--) {
+		struct pbft_slot *s = pbft_slot(c, seq);
+
+		if (s && s->p_set)
+			return seq;
+	}
+	return max(c->h, c->last_committed);
+}
+
+/* Another replica has lost its memory. Who has lost its own too knows nothing worth telling. */
+void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_query_stable *q = pkt->data;
+	struct pbft_reply_stable *m;
+	struct pbft_buf *buf;
+	u64 ck = c->h;
+
+	if (!pbft_may_vote(c))
+		return;
+	if (c->own_count && c->own[c->own_count - 1].held)
+		ck = max(ck, c->own[c->own_count - 1].seq);
+	buf = pbft_msg(c, PBFT_REPLY_STABLE, sizeof(*m), c->view, ck);
+	if (buf) {
+		m = (void *)buf->data;
+		m->nonce = q->nonce;
+		m->prepared = cpu_to_le64(last_prepared(c));
+	}
+	pbft_answer(c, pkt->head.sender, PBFT_AUTH_MAC, buf);
+}
+
+/* ---- helping --------------------------------------------------------------- */
+
+/*
+ * The longest interval. All other replicas may be asked one after another, and views must come
+ * to rest in between.
+ */
+static u64 slowest(const struct pbft_core *c)
+{
+	return max(REJOIN_SLOWEST * c->cfg.t_rejoin,
+		   4ull * REJOIN_VIEWS * c->n * c->cfg.t_max);
+}
+
+/*
+ * Does a new interval begin for this peer, with all that it may have in one? Each interval in
+ * which it asks is twice as long as the one before, up to slowest(). That ends when it has
+ * asked for nothing for twice as long, and for longer than it takes to time out of the views of
+ * f faulty primaries and its own. So a faulty replica disturbs less and less. An honest one has
+ * at once what a recovery takes.
+ */
+static bool renewed(const struct pbft_core *c, struct pbft_quota *q)
+{
+	u64 content = 2 * max(q->interval, (c->most_faulty + 1) * c->cfg.t_max);
+	bool fresh = !q->interval || !pbft_within(c, q->asked, content);
+
+	q->asked = c->now;
+	if (!fresh && pbft_within(c, q->from, q->interval))
+		return false;
+	q->interval = fresh ? c->cfg.t_rejoin : min(2 * q->interval, slowest(c));
+	q->from = c->now;
+	return true;
+}
+
+/*
+ * One recovery takes two windows at most, however long it lasts, and asks for the same point
+ * all the time. So only a peer that wants more than it was granted uses up an interval.
+ */
+static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
+{
+	if (point > p->pad_limit && renewed(c, &p->padding))
+		p->pad_limit = c->h + 2 * c->cfg.l;
+	if (point <= p->pad_limit)
+		c->pad_until = max(c->pad_until, point);
+}
+
+/* A peer asks us to move on. */
+static void asks(struct pbft_core *c, struct pbft_known_peer *p)
+{
+	if (renewed(c, &p->rejoin)) {
+		p->rejoin_views = 0;
+		p->rejoin_view = U64_MAX;
+	}
+	/* a view in which it asks counts, whoever moves on first */
+	if (p->rejoin_view != c->view) {
+		p->rejoin_view = c->view;
+		p->rejoin_views++;
+	}
+}
+
+/*
+ * We leave only a view in which we are active, and only for the next one. So whenever a correct
+ * replica is in view w, q - f replicas are in w - 1 or later. The estimate of V_M rests on
+ * that.
+ */
+static void grant(struct pbft_core *c, struct pbft_known_peer *p)
+{
+	if (p->rejoin_views <= REJOIN_VIEWS)
+		pbft_wish(c, c->view + 1);
+}
+
+void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	struct pbft_known_peer *p = &c->peers[pkt->head.sender];
+	u64 point = pkt->head.seq, view = pkt->head.view;
+
+	if (c->pending || !pbft_may_vote(c))
+		return;
+	if (c->has_turns && point > c->h && point <= c->h + 2 * c->cfg.l)
+		pad(c, p, point);
+	if (le64_to_cpu(((const struct pbft_rejoin *)pkt->data)->h) < point ||
+	    view <= c->view || view > c->view + REJOIN_AHEAD)
+		return;
+	asks(c, p);
+	grant(c, p);
+}
+
+/*
+ * A peer that has left our view alone cannot come back: it promised. It is
+ * correct but lost to us until we follow. So we do, after a while.
+ */
+void pbft_help_ahead(struct pbft_core *c, u32 from, u64 view, bool pending)
+{
+	struct pbft_known_peer *p = &c->peers[from];
+
+	if (!pending || view <= c->view || c->pending || !pbft_may_vote(c)) {
+		p->ahead_view = 0;
+		return;
+	}
+	asks(c, p);
+	if (p->ahead_view != view) {
+		p->ahead_view = view;
+		p->ahead_since = c->now;
+		return;
+	}
+	if (!pbft_within(c, p->ahead_since, c->cfg.t_rejoin))
+		grant(c, p);
+}

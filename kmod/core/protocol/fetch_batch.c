@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Batches whose digest we know and which are not here. Votes, a NEW-VIEW or a proof may have
+ * named them, or a PRE-PREPARE whose requests travelled apart. We ask those who should have
+ * them, one after another. The answer needs no trust: its hash is what we asked for.
+ */
+#include "core/internal.h"
+
+/* Who claims to know the digest we want, or proposes this number. */
+static u64 holders(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	u64 who = BIT_ULL(pbft_proposer(c, s->seq));
+	u32 i;
+
+	for (i = 0; i < c->n; i++) {
+		u64 bit = BIT_ULL(i);
+
+		if ((s->prep_seen & bit && pbft_digest_eq(&s->prep[i], &s->want_d)) ||
+		    (s->commit_seen & bit && pbft_digest_eq(&s->commit[i], &s->want_d)) ||
+		    (s->proof_seen & bit && pbft_digest_eq(&s->proof[i], &s->want_d)))
+			who |= bit;
+	}
+	return who & pbft_others(c);
+}
+
+static void ask(struct pbft_core *c, struct pbft_slot *s)
+{
+	u64 who = holders(c, s);
+	struct pbft_buf *buf = pbft_msg(c, PBFT_FETCH, sizeof(struct pbft_fetch),
+					c->view, s->seq);
+	u32 turn = s->want_turn++ + c->self, i;
+
+	s->want_asked = c->now;
+	c->cnt.fetches++;
+	/* every third time ask all: the holders named may all be lying */
+	if (!who || s->want_turn % 3 == 0) {
+		who = pbft_others(c);
+	} else {
+		for (i = turn % hweight64(who); i; i--)
+			who &= who - 1;
+		who &= -who;
+	}
+	if (buf)
+		((struct pbft_fetch *)buf->data)->digest = s->want_d;
+	pbft_send(c, who, PBFT_AUTH_MAC, buf);
+}
+
+void pbft_fetch_due(struct pbft_core *c)
+{
+	u32 left = c->want_count, i;
+
+	for (i = 0; left && i < c->ring; i++) {
+		struct pbft_slot *s = &c->slots[i];
+
+		if (!s->seq || !s->want)
+			continue;
+		left--;
+		if (!pbft_within(c, s->want_asked, c->cfg.t_resend))
+			ask(c, s);
+	}
+}
+
+/* The copy that we voted for convinces its other voters: see early.c. */
+static struct pbft_batch *remembered(struct pbft_slot *s, const struct pbft_digest *d)
+{
+	const struct pbft_qent *e = pbft_q_find(s, d);
+
+	return e && e->batch ? e->batch : pbft_slot_body(s, d);
+}
+
+void pbft_on_fetch(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_fetch *m = pkt->data;
+	struct pbft_slot *s = pbft_slot(c, pkt->head.seq);
+	struct pbft_batch *b = s ? remembered(s, &m->digest) : NULL;
+
+	if (!b || !pbft_answer_room(c, pkt->head.sender, pbft_batch_wire_size(b)))
+		return;
+	pbft_send(c, BIT_ULL(pkt->head.sender), PBFT_AUTH_MAC,
+		  pbft_batch_message(c, PBFT_BATCH, 0, b));
+}
+
+/* The held PRE-PREPARE gets the requests that it lacked. Those that were authentic stay so. */
+static void complete_held(struct pbft_core *c, struct pbft_slot *s,
+			  struct pbft_batch *b)
+{
+	pbft_batch_inherit(b, s->held_batch);
+	pbft_batch_put(s->held_batch);
+	s->held_batch = pbft_batch_get(b);
+	pbft_news_held(c, s->seq);
+}
+
+void pbft_on_batch(struct pbft_core *c, const struct pbft_packet *pkt,
+		   const struct pbft_verdict *verdict)
+{
+	const struct pbft_pre_prepare *m = pkt->data;
+	struct pbft_slot *s = pbft_slot(c, pkt->head.seq);
+	struct pbft_batch *b;
+
+	if (!s || !s->want || !pbft_digest_eq(&s->want_d, &m->digest))
+		return;
+	b = pbft_batch_parse(c, pkt, verdict);
+	if (!b)
+		return;
+	pbft_batch_fill(c, b);
+	/* what was authentic in another copy stays so */
+	if (s->spare && pbft_digest_eq(&s->spare->digest, &b->digest))
+		pbft_batch_inherit(b, s->spare);
+	pbft_unwant(c, s);
+	pbft_batch_put(s->spare);
+	s->spare = pbft_batch_get(b);
+	if (s->held && pbft_digest_eq(&s->held_d, &b->digest))
+		complete_held(c, s, b);
+	pbft_slot_fill(c, s);
+	pbft_batch_put(b);
+	pbft_news(c, PBFT_NEWS_BATCH);
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Which HELLO counts: for the shells, which know the clients' addresses. The core
+ * answers those that do.
+ */
+#ifndef PBFT_CORE_HELLO_H
+#define PBFT_CORE_HELLO_H
+
+#include "core/base/types.h"
+#include "core/base/wire.h"
+
+/* A client's newest HELLO: replies go where it came from. All 0: none yet. */
+struct pbft_greeting {
+	u64 session, seq;
+};
+
+enum pbft_greeting_verdict {
+	PBFT_GREETING_NEWEST,	/* @last has changed, so may the address; the core answers */
+	PBFT_GREETING_LATE,	/* overtaken, or played back: nothing happens */
+	PBFT_GREETING_REPLACED,	/* of an older session: answer by pbft_greeting_refuse() */
+};
+
+/* What to do with an authentic HELLO. */
+enum pbft_greeting_verdict pbft_greeting_check(struct pbft_greeting *last,
+					       const struct pbft_hello *m);
+
+/*
+ * The HELLO-ACK, without its MAC, that tells an older session that a newer one has
+ * replaced it. It goes to where @m came from, and nothing else does. Whoever plays
+ * back @m gets no more bytes than he sends, and nothing that is not true for good.
+ */
+void pbft_greeting_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
+			  u32 self, const struct pbft_hello *m);
+
+#endif /* PBFT_CORE_HELLO_H */

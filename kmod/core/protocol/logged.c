@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * LOGGED (protocol.rst, "Answered when the order is final"). A client that needs no result is
+ * answered before the application has seen its operation. The front knows that it will execute.
+ *
+ * A replica is always free to say nothing here. It then sends the result, which counts as well.
+ */
+#include "core/internal.h"
+
+/* Batches that may gather before the application: a READ may have to wait for them. */
+#define GATHER_MAX	8u
+
+/* The last batch for which it may be said now. No READ is to wait for more. */
+static u64 reach(const struct pbft_core *c)
+{
+	if (c->fetching || c->answered != c->executed.seq)
+		return 0;
+	return min(c->executed.seq + pbft_logged_lead(c->cfg.l), c->logged.room);
+}
+
+/*
+ * Our own COMMIT may be among those by which this batch, or one before it, is committed here.
+ * A crash would take back one that is not on record.
+ */
+static void say(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq)
+{
+	__le64 number = cpu_to_le64(seq);
+	struct pbft_result res = { .status = PBFT_ST_LOGGED, .len = sizeof(number), .data = &number };
+
+	c->logged.said = max(c->logged.said, seq);
+	c->cnt.logged++;
+	c->cnt.replies++;
+	pbft_send_client_after(c, c->committed_after, it->client,
+			       pbft_reply_build(c, it, seq, &res, NULL));
+}
+
+static u64 told_bit(const struct pbft_batch_item *it)
+{
+	return BIT_ULL(it->t % PBFT_CLIENT_WINDOW);
+}
+
+static void say_batch(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
+{
+	u32 i, told = 0, count = pbft_batch_count(b);
+
+	/* who finds no room in the outbox gets the result */
+	for (i = 0; i < count && pbft_out_roomy(c); i++) {
+		const struct pbft_batch_item *it = &b->items[i];
+		struct pbft_client *cl = pbft_client_find(c, it->client);
+
+		if (!cl || pbft_front_place(cl, it->session, it->t) != seq || cl->told & told_bit(it))
+			continue;
+		cl->told |= told_bit(it);
+		say(c, it, seq);
+		told++;
+	}
+	if (told == count && seq == max(c->logged.all_told, c->executed.seq) + 1)
+		c->logged.all_told = seq;
+}
+
+void pbft_say_logged(struct pbft_core *c)
+{
+	u64 last = min(c->logged.asked, reach(c));
+
+	c->logged.looked = max(c->logged.looked, c->executed.seq);
+	while (c->logged.looked < last) {
+		const struct pbft_slot *s = pbft_slot(c, ++c->logged.looked);
+
+		if (s)
+			say_batch(c, s->cbatch, s->seq);
+	}
+}
+
+bool pbft_app_awaited(const struct pbft_core *c)
+{
+	return c->logged.all_told < c->delivered.seq || !list_empty(&c->held_reads) ||
+	       c->delivered.seq - c->executed.seq >= min(pbft_logged_lead(c->cfg.l) / 2, GATHER_MAX);
+}
+
+/* With the flag its client has missed our word. Without it, it wants the result after all. */
+void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
+		       const struct pbft_request *msg)
+{
+	struct pbft_batch_item it = {
+		.client = cl->id, .session = le64_to_cpu(msg->session), .t = le64_to_cpu(msg->hdr.seq),
+	};
+	u64 seq = pbft_front_place(cl, it.session, it.t);
+
+	if (!seq)
+		return;
+	if (!(msg->flags & PBFT_REQUEST_LOGGED)) {
+		cl->logged_at[it.t % PBFT_CLIENT_WINDOW] = 0;
+		c->logged.all_told = 0;
+	} else if (cl->told & told_bit(&it) && !c->repairing &&
+		   pbft_repeat_room(c, cl, sizeof(struct pbft_reply))) {
+		say(c, &it, seq);
+	}
+}
+
+/* It has our word; or it is so far ahead that it must have had that of others. */
+static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batch_item *it, u64 seq)
+{
+	if (pbft_front_place(cl, it->session, it->t) == seq)
+		return cl->told & told_bit(it);
+	return it->t + PBFT_CLIENT_WINDOW < pbft_front_next(cl, it->session);
+}
+
+/* A refusal is always sent: it does not add up with LOGGED, and the client may lack a word. */
+void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
+			  const struct pbft_result *res)
+{
+	u32 i, count = pbft_batch_count(b);
+
+	for (i = 0; i < count; i++, res++) {
+		const struct pbft_batch_item *it = &b->items[i];
+		const struct pbft_client *cl = pbft_client_find(c, it->client);
+
+		if (cl && res->status == PBFT_ST_OK && needs_no_result(cl, it, b->seq))
+			pbft_replied(c, it, b->seq, res->status,
+				     pbft_reply_build(c, it, b->seq, res, NULL));
+		else
+			pbft_reply_to(c, it, b->seq, res);
+	}
+}

@@ -1,0 +1,450 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * NEW-VIEW: the new primary makes it, backups check it, and all enter the view.
+ *
+ * A backup believes a VIEW-CHANGE that V names if it authenticated it itself, or if f + 1 other
+ * replicas vouch for its digest: the primary by naming it, and f by acks. The primary's own
+ * VIEW-CHANGE it must have authenticated itself. It judges a NEW-VIEW by V alone, when all of V
+ * is here.
+ */
+#include "core/internal.h"
+
+/* ---- entering -------------------------------------------------------------- */
+
+/* The NEW-VIEW proves that these certificates cannot lead to a commit. */
+static void prune(struct pbft_core *c, const struct pbft_new_view *m)
+{
+	u64 base = le64_to_cpu(m->base), seq;
+	u32 nx = le32_to_cpu(m->x_count);
+
+	for (seq = max(base, c->h) + 1; seq <= min(base + c->cfg.l, pbft_high(c)); seq++) {
+		struct pbft_slot *s = pbft_slot(c, seq);
+		const struct pbft_digest *d = seq - base <= nx ?
+					      &pbft_nv_xs(m)[seq - base - 1] : &c->null_d;
+
+		if (s && s->p_set && s->p_view < c->view &&
+		    !pbft_digest_eq(&s->p_d, d))
+			s->p_set = false;
+	}
+}
+
+static void enter(struct pbft_core *c, u64 h)
+{
+	const struct pbft_new_view *m = c->nv.nv;
+	u64 base = le64_to_cpu(m->base);
+
+	pbft_persist(c, PBFT_REC_NEW_VIEW, base, c->view, &m->base_digest, NULL,
+		     c->nv.buf);
+	/* first on record, with its entries: see entries.c */
+	c->nv_unsent = pbft_is_primary(c);
+	pbft_nv_release(&c->nv_in);
+	c->nv_in = c->nv;
+	memset(&c->nv, 0, sizeof(c->nv));
+	c->pending = false;
+	c->low = base;
+	c->nv_done = base;
+	c->nv_max = base + le32_to_cpu(m->x_count);
+	c->max_seen = max(c->max_seen, c->nv_max);
+	if (c->cfg.turn)
+		pbft_rota_enter(c, m);
+	c->entered = c->now;
+	c->primary_life = c->now;
+	c->last_pp = c->now;
+	c->status_soon = true;
+	c->cnt.new_views++;
+	/*
+	 * Only a checkpoint that f + 1 replicas call stable moves h. The base has a weak
+	 * certificate. If it moved h, this replica could be the only one to exclude lower
+	 * bases, while the faulty replica that vouched for the higher one denies it.
+	 *
+	 * In the crash model one VIEW-CHANGE decides which digest is stable at its h. So h
+	 * moves only with the proof, which STATUS brings.
+	 */
+	prune(c, m);
+	pbft_event(c, PBFT_EV_NEW_VIEW, 0, 0);
+	pbft_clients_new_view(c);
+	if (!c->cfg.crash_only)
+		pbft_raise_h(c, h, NULL);
+	pbft_add_base(c, base, &m->base_digest);
+	c->next_seq = max(c->nv_max, c->h) + 1;
+	if (!c->restoring && pbft_vote_early(c, c->next_seq, NULL))
+		pbft_early_after(c, c->next_seq);
+	pbft_news(c, PBFT_NEWS_ENTERED);
+}
+
+/* ---- the new primary ------------------------------------------------------- */
+
+static bool items_authentic(const struct pbft_batch *b)
+{
+	u32 i;
+
+	for (i = 0; i < b->count; i++)
+		if (!b->items[i].authentic)
+			return false;
+	return true;
+}
+
+/* Which batch to ask for, of those that would decide a sequence number. */
+struct lacking {
+	struct pbft_core *c;
+	const struct pbft_digest *d;	/* NULL: none is missing */
+	u32 rank;	/* 3: vouched for; 2: has time left; 1: its turn; 0 */
+	bool next;	/* the claim before is the one asked for so far */
+};
+
+/*
+ * A1 and A2 can hold for several claims, also for a liar's of a batch that does not exist. If f
+ * + 1 members vouch for a claim, a correct replica has the batch. It will come, and no other
+ * claim may take its place. Otherwise we ask for each in turn, for a share of the view's
+ * timeout. There are n - q + 1 claims at most: a quorum supports the lowest, and those who make
+ * the others are not in it.
+ */
+static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft_digest *d,
+		 bool vouched)
+{
+	const struct pbft_core *c = l->c;
+	const struct pbft_voters *v = &c->voters;
+	u32 claims = pbft_most_within(v, pbft_everybody(v), v->total - v->quorum) + 1;
+	u64 share = pbft_timeout(c, c->view) / (claims + 1);
+	bool asked = s->want && pbft_digest_eq(&s->want_d, d);
+	u32 rank = l->next && !asked;
+
+	if (vouched)
+		rank = 3;
+	else if (asked && s->want_turn * c->cfg.t_resend < share)
+		rank = 2;
+	if (!l->d || rank > l->rank) {
+		l->d = d;
+		l->rank = rank;
+	}
+	l->next = asked;
+}
+
+/*
+ * Condition A3. The NEW-VIEW counts as our pre-prepare of every entry. So we must be able to
+ * remember each in Q at once: it is in our window, and its batch is here. Otherwise a backup
+ * could prepare it with the help of f liars while fewer than f + 1 correct replicas can say so
+ * in the next view change, and no view would ever begin again.
+ *
+ * @vouched: f + 1 members have the digest in Q. So a correct one found the batch authentic, and
+ * holds it for all who ask. If not, we must have pre-prepared it, or check its requests and
+ * its time now. The next base covers what is stable here.
+ */
+static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool vouched)
+{
+	struct lacking *l = arg;
+	struct pbft_core *c = l->c;
+	bool null = pbft_digest_eq(d, &c->null_d);
+	struct pbft_slot *s;
+	struct pbft_batch *b;
+
+	if (seq <= c->h && (vouched || null))
+		return true;
+	s = pbft_slot_get(c, seq);
+	if (!s || null)
+		return s;
+	b = pbft_slot_body(s, d);
+	if (!b) {
+		lack(l, s, d, vouched);
+		return false;
+	}
+	if (vouched || pbft_q_find(s, d))
+		return true;
+	if (pbft_time_ahead(c, b))
+		return false;
+	/* others may have a copy whose MACs hold here */
+	if (!items_authentic(b))
+		lack(l, s, d, false);
+	return items_authentic(b) && pbft_batch_fits(c, b);
+}
+
+/* Decide @seq, or ask for the batch that it takes. */
+static enum pbft_decision decide_one(struct pbft_core *c, const struct pbft_vcset *set,
+				     u64 seq, struct pbft_digest *x)
+{
+	struct lacking l = { .c = c };
+	enum pbft_decision what = pbft_decide(set, seq, have_body, &l, x);
+	struct pbft_slot *s = pbft_slot(c, seq);
+
+	if (what == PBFT_UNDECIDED && l.d)
+		pbft_want(c, s, l.d, !pbft_slot_body(s, l.d));
+	else if (s && !s->committed)
+		pbft_unwant(c, s);	/* asked for while S was smaller */
+	return what;
+}
+
+/*
+ * Decide every sequence number above @base. Return: how many entries @x has; -1: it is too
+ * early. What is missing is asked for at all numbers at once, since the view has one timeout
+ * for all.
+ */
+static int decide_all(struct pbft_core *c, const struct pbft_vcset *s, u64 base,
+		      struct pbft_digest *x)
+{
+	bool waits = false;
+	int count = 0;
+	u32 i;
+
+	for (i = 0; i < c->cfg.l; i++) {
+		switch (decide_one(c, s, base + 1 + i, &x[i])) {
+		case PBFT_UNDECIDED:
+			waits = true;
+			break;
+		case PBFT_DECIDE_NULL:
+			x[i] = c->null_d;
+			break;
+		case PBFT_DECIDE_BATCH:
+			count = i + 1;
+			break;
+		}
+	}
+	return waits ? -1 : count;
+}
+
+static struct pbft_buf *build_nv(struct pbft_core *c, const struct pbft_vcset *s,
+				 u64 base, const struct pbft_digest *base_d,
+				 const struct pbft_digest *x, u32 nx)
+{
+	struct pbft_new_view *m;
+	struct pbft_buf *buf;
+	struct pbft_nv_v *v;
+	u32 i;
+
+	buf = pbft_msg(c, PBFT_NEW_VIEW, sizeof(*m) + s->count * sizeof(*v) +
+		       nx * sizeof(*x), c->view, 0);
+	if (!buf)
+		return NULL;
+	m = (void *)buf->data;
+	m->base = cpu_to_le64(base);
+	m->base_digest = *base_d;
+	m->v_count = cpu_to_le32(s->count);
+	m->x_count = cpu_to_le32(nx);
+	v = (void *)m->body;
+	for (i = 0; i < s->count; i++) {
+		u32 origin = le32_to_cpu(s->vc[i]->hdr.sender);
+
+		v[i].origin = cpu_to_le32(origin);
+		v[i].reserved = 0;
+		v[i].digest = pbft_vc_of(c, origin, c->view)->dv;
+	}
+	memcpy(&v[i], x, nx * sizeof(*x));
+	return buf;
+}
+
+/* Can we decide the new view? We are its primary. */
+static void try_make(struct pbft_core *c)
+{
+	struct pbft_digest base_d, *x;
+	struct pbft_vcset s;
+	struct pbft_buf *buf;
+	u64 base, h;
+	int nx;
+	u32 i;
+
+	if (c->vc[c->self].view != c->view || !pbft_may_promise(c, c->view))
+		return;
+	pbft_vcset_init(c, &s);
+	for (i = 0; i < c->n; i++)
+		if (pbft_vc_certified(c, i))
+			s.vc[s.count++] = pbft_vc_of(c, i, c->view)->body.vc;
+	if (!pbft_decide_base(&s, &base, &base_d))
+		return;
+	x = pbft_alloc(c->cfg.l * sizeof(*x));
+	if (!x)
+		return;
+	nx = decide_all(c, &s, base, x);
+	buf = nx < 0 ? NULL : build_nv(c, &s, base, &base_d, x, nx);
+	pbft_free(x);
+	if (!buf)
+		return;
+	h = pbft_decide_h(&s);
+	pbft_nv_release(&c->nv);
+	c->nv.buf = buf;
+	c->nv.nv = (void *)buf->data;
+	c->nv.len = buf->len;
+	c->nv.view = c->view;
+	for (i = 0; i < s.count; i++) {
+		u32 origin = le32_to_cpu(s.vc[i]->hdr.sender);
+
+		pbft_vc_body_set(&c->nv.vc[origin], &pbft_vc_of(c, origin, c->view)->body);
+		c->nv.proven |= BIT_ULL(origin);
+	}
+	enter(c, h);
+}
+
+/* ---- backups --------------------------------------------------------------- */
+
+/* Members of V whose VIEW-CHANGE is missing here, or its proof. */
+static u64 missing_vcs(struct pbft_core *c)
+{
+	const struct pbft_new_view *m = c->nv.nv;
+	u32 primary = pbft_primary(c, c->nv.view), i;
+	u64 missing = 0;
+
+	for (i = 0; i < le32_to_cpu(m->v_count); i++) {
+		u32 origin = le32_to_cpu(pbft_nv_vs(m)[i].origin);
+		const struct pbft_digest *dv = &pbft_nv_vs(m)[i].digest;
+		const struct pbft_vc_rec *rec = pbft_vc_of(c, origin, c->nv.view);
+
+		if (c->nv.proven & BIT_ULL(origin))
+			continue;
+		if (rec && pbft_digest_eq(&rec->dv, dv)) {
+			pbft_vc_body_set(&c->nv.vc[origin], &rec->body);
+			c->nv.proven |= BIT_ULL(origin);
+		} else if (c->nv.vc[origin].buf && origin != primary &&
+			   pbft_has_honest(&c->voters, pbft_ackers(c, origin, c->nv.view, dv))) {
+			c->nv.proven |= BIT_ULL(origin);
+		} else {
+			missing |= BIT_ULL(origin);
+		}
+	}
+	return missing;
+}
+
+static bool well_formed(const struct pbft_core *c, const struct pbft_new_view *m)
+{
+	u32 nv = le32_to_cpu(m->v_count), i;
+	u64 members = 0;
+
+	if (nv > c->n || le32_to_cpu(m->x_count) > c->cfg.l ||
+	    le64_to_cpu(m->base) > U64_MAX / 2)
+		return false;
+	for (i = 0; i < nv; i++) {
+		u32 origin = le32_to_cpu(pbft_nv_vs(m)[i].origin);
+
+		if (origin >= c->n ||
+		    (i && origin <= le32_to_cpu(pbft_nv_vs(m)[i - 1].origin)))
+			return false;
+		members |= BIT_ULL(origin);
+	}
+	return pbft_is_quorum(&c->voters, members);
+}
+
+/* Does all follow from V: the base, every entry, the end, and that nothing was added? */
+static bool justified(const struct pbft_core *c, const struct pbft_vcset *s,
+		      const struct pbft_new_view *m)
+{
+	u64 base = le64_to_cpu(m->base), want;
+	u32 nx = le32_to_cpu(m->x_count), i;
+	struct pbft_digest d;
+
+	if (!pbft_decide_base(s, &want, &d) || want != base ||
+	    !pbft_digest_eq(&d, &m->base_digest))
+		return false;
+	for (i = 0; i < c->cfg.l; i++) {
+		u64 seq = base + 1 + i;
+
+		if (i >= nx) {
+			if (!pbft_decide_null(s, seq))
+				return false;
+			continue;
+		}
+		if (pbft_decide_supports(s, seq, &pbft_nv_xs(m)[i]))
+			continue;
+		if (i == nx - 1 || !pbft_digest_eq(&pbft_nv_xs(m)[i], &c->null_d) ||
+		    !pbft_decide_null(s, seq))
+			return false;
+	}
+	return true;
+}
+
+static void call_bad(struct pbft_core *c)
+{
+	c->nv.bad = true;
+	c->cnt.new_views_bad++;
+	pbft_evidence(c, pbft_primary(c, c->nv.view));
+}
+
+static void reject(struct pbft_core *c)
+{
+	if (!c->nv.bad)
+		call_bad(c);
+	if (c->view == c->nv.view && c->pending && pbft_quorum_has_left(c))
+		pbft_wish(c, c->view + 1);
+}
+
+/* Do we have all that the NEW-VIEW rests on, and is it right? */
+static void try_check(struct pbft_core *c)
+{
+	struct pbft_vcset s;
+
+	if (!c->nv.buf || c->nv.view < c->view)
+		return;
+	if (!c->nv.bad) {
+		if (missing_vcs(c))
+			return;
+		/*
+		 * the VIEW-CHANGEs in V make us leave first, so that our own promise comes
+		 * before
+		 */
+		if (c->nv.view > c->view || !c->pending)
+			return;
+		if (pbft_may_promise(c, c->view) && c->vc[c->self].view != c->view)
+			return;
+	}
+	pbft_vcset_of(c, &c->nv, &s);
+	if (c->nv.bad || !justified(c, &s, c->nv.nv)) {
+		reject(c);
+		return;
+	}
+	enter(c, pbft_decide_h(&s));
+}
+
+void pbft_try_new_view(struct pbft_core *c)
+{
+	if (c->pending && pbft_is_primary(c))
+		try_make(c);
+	try_check(c);
+}
+
+void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
+		      const struct pbft_new_view *m, u32 len)
+{
+	u64 view = le64_to_cpu(m->hdr.view);
+
+	/* nobody can prove to us one of our own that we have forgotten */
+	if (le32_to_cpu(m->hdr.sender) != pbft_primary(c, view) ||
+	    pbft_primary(c, view) == c->self || view > S64_MAX || view < c->view ||
+	    (view == c->view && !c->pending))
+		return;
+	/*
+	 * The first NEW-VIEW for the view that we wait for stays. One for a later view has the
+	 * place only until another comes, so who makes one up gains nothing. It is sent again
+	 * once f + 1 VIEW-CHANGEs have taken us there.
+	 */
+	if (c->nv.buf && (c->nv.view == c->view || c->nv.view == view))
+		return;
+	pbft_nv_release(&c->nv);
+	c->nv.buf = pbft_buf_get(buf);
+	c->nv.nv = m;
+	c->nv.len = len;
+	c->nv.view = view;
+	if (!well_formed(c, m))
+		call_bad(c);
+	c->status_soon = true;
+	pbft_news(c, PBFT_NEWS_NEW_VIEW);
+}
+
+/* ---- an earlier life ------------------------------------------------------- */
+
+/* The NEW-VIEW of an earlier life, as it was persisted. */
+int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf)
+{
+	const struct pbft_new_view *m = (const void *)buf->data;
+	u64 view = le64_to_cpu(m->hdr.view);
+
+	if (le32_to_cpu(m->hdr.sender) != pbft_primary(c, view) || view < c->view ||
+	    !well_formed(c, m))
+		return -EBADMSG;
+	if (view == c->view && !c->pending)
+		return 0;	/* said again */
+	if (view > c->view)
+		pbft_leave_view(c, view);
+	pbft_nv_release(&c->nv);
+	c->nv.buf = pbft_buf_get(buf);
+	c->nv.nv = m;
+	c->nv.len = buf->len;
+	c->nv.view = view;
+	enter(c, 0);	/* what it did to h has a record of its own */
+	return 0;
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A NEW-VIEW decides sequence numbers: its entries. It pre-prepares them, each as soon as the
+ * window has reached it and its batch is here.
+ */
+#include "core/internal.h"
+
+/*
+ * May we pre-prepare an entry? One liar and the second digests of others can make A1 and A2
+ * hold for a batch that no correct replica has seen, with invented requests. So a correct
+ * replica must have found them authentic: one of f + 1 in V that pre-prepared it, we ourselves,
+ * or one of f backups that prepare it now.
+ *
+ * The time of such a batch may be invented too, so we check it unless f + 1 in V have. There is
+ * no lower bound, because a batch that was really proposed may be arbitrarily old by now.
+ */
+static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
+			    struct pbft_batch *b)
+{
+	struct pbft_vcset set;
+
+	pbft_batch_fill(c, b);	/* by requests that came from their clients */
+	if (s->committed || pbft_q_find(s, &b->digest) ||
+	    (pbft_batch_fits(c, b) && !pbft_time_ahead(c, b) && pbft_authentic(c, s, b)))
+		return true;
+	pbft_vcset_of(c, &c->nv_in, &set);
+	return pbft_decide_vouched(&set, s->seq, &b->digest);
+}
+
+/*
+ * The NEW-VIEW has another batch than the one that is committed here. That cannot be after a
+ * quorum of COMMITs in an earlier view. In this view it can: a faulty primary may have two
+ * justified NEW-VIEWs. In a later one it can, if we are late.
+ */
+static void contradicted(struct pbft_core *c, const struct pbft_slot *s)
+{
+	if (s->c_view < c->view)
+		pbft_violated(c, "a view proposes another batch than the one committed: more than f faulty replicas");
+}
+
+/* We vote also for what is executed here, for others may need our vote. */
+static void take(struct pbft_core *c, const struct pbft_new_view *m)
+{
+	u64 base = le64_to_cpu(m->base), seq;
+
+	for (seq = max(c->nv_done, c->h) + 1;
+	     seq <= min(c->nv_max, pbft_high(c)) && !c->stopped && !c->pending; seq++) {
+		const struct pbft_digest *d = &pbft_nv_xs(m)[seq - base - 1];
+		struct pbft_slot *s = pbft_slot_get(c, seq);
+		struct pbft_batch *b;
+
+		if (!s || s->pp)
+			continue;
+		if (!pbft_slot_agrees(s, d)) {
+			contradicted(c, s);
+			continue;
+		}
+		b = pbft_slot_body(s, d);
+		if (!b && !pbft_digest_eq(d, &c->null_d)) {
+			pbft_want(c, s, d, true);
+		} else if (b && !entry_acceptable(c, s, b)) {
+			/* by the next copy, its MACs may hold or our clock may have caught up */
+			pbft_want(c, s, d, false);
+		} else {
+			if (s->want && pbft_digest_eq(&s->want_d, d))
+				pbft_unwant(c, s);
+			pbft_accept(c, s, d, b, NULL);
+		}
+	}
+	while (c->nv_done < c->nv_max) {
+		struct pbft_slot *s = pbft_slot(c, c->nv_done + 1);
+
+		if (c->nv_done + 1 > c->h && (!s || !s->pp))
+			break;
+		c->nv_done++;
+	}
+}
+
+/*
+ * The NEW-VIEW is its primary's vote for the entries. So it leaves when these are on record, too: a
+ * primary that forgets them would be missed among those who can vouch for them.
+ */
+void pbft_take_entries(struct pbft_core *c)
+{
+	const struct pbft_new_view *m = c->nv_in.nv;
+
+	if (c->pending || !m || c->nv_in.view != c->view || c->restoring)
+		return;
+	if (c->nv_done < c->nv_max)
+		take(c, m);
+	if (!c->nv_unsent || c->nv_done < c->nv_max || c->stopped)
+		return;
+	c->nv_unsent = false;
+	pbft_send(c, pbft_others(c), PBFT_AUTH_VECTOR, pbft_buf_get(c->nv_in.buf));
+}

@@ -1,0 +1,497 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The three phases (Castro and Liskov 2002, section 4.3): PRE-PREPARE, PREPARE, COMMIT, in the
+ * current view. Votes count in one view only. What they establish lives on in P, Q and the
+ * committed slots.
+ */
+#include "core/internal.h"
+
+/* ---- votes ----------------------------------------------------------------- */
+
+/* Before it is on record: it is for one copy of the batch, see early.c. */
+static void prepare_early(struct pbft_core *c, struct pbft_slot *s, u64 after)
+{
+	struct pbft_buf *buf = pbft_msg(c, PBFT_PREPARE_EARLY, sizeof(struct pbft_early_vote),
+					c->view, s->seq);
+	struct pbft_early_vote *m;
+
+	if (buf) {
+		m = (void *)buf->data;
+		m->digest = s->d;
+		m->copy = *pbft_slot_copy(s);
+	}
+	pbft_send_after(c, after, pbft_others(c), PBFT_AUTH_MAC, buf);
+}
+
+static void send_vote(struct pbft_core *c, u8 type, struct pbft_slot *s)
+{
+	struct pbft_buf *buf = pbft_msg(c, type, sizeof(struct pbft_vote),
+					c->view, s->seq);
+
+	if (buf)
+		((struct pbft_vote *)buf->data)->digest = s->d;
+	s->active = c->now;
+	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
+}
+
+/* Which of the votes seen are for the slot's digest? */
+static u64 matching(u64 seen, const struct pbft_digest *votes, const struct pbft_digest *d)
+{
+	u64 ok = 0;
+
+	for (; seen; seen &= seen - 1)
+		if (pbft_digest_eq(&votes[__ffs64(seen)], d))
+			ok |= seen & -seen;
+	return ok;
+}
+
+/* Is the early PREPARE of @from for the copy that we have? */
+static bool same_copy(struct pbft_slot *s, u32 from)
+{
+	return !memcmp(&s->prep_copy[from], pbft_slot_copy(s), sizeof(struct pbft_copy));
+}
+
+static void count_prepares(struct pbft_slot *s)
+{
+	u64 early;
+
+	s->prep_ok = matching(s->prep_seen, s->prep, &s->d);
+	for (early = s->prep_ok & s->prep_early; early; early &= early - 1)
+		if (!same_copy(s, __ffs64(early)))
+			s->prep_ok &= ~(early & -early);
+}
+
+static void check_committed(struct pbft_core *c, struct pbft_slot *s)
+{
+	u64 left = s->commit_seen;
+
+	if (s->committed)
+		return;
+	if (s->pp && pbft_is_quorum(&c->voters, s->commit_ok)) {
+		pbft_slot_commit(c, s, &s->d, c->view);
+		return;
+	}
+	/*
+	 * A quorum of COMMITs for one digest is enough without a certificate of our own: f + 1
+	 * correct replicas among them hold theirs.
+	 */
+	while (!s->pp && pbft_is_quorum(&c->voters, left)) {
+		u32 i = __ffs64(left);
+		u64 same = matching(left, s->commit, &s->commit[i]);
+
+		if (pbft_is_quorum(&c->voters, same)) {
+			struct pbft_digest d = s->commit[i];
+
+			pbft_slot_commit(c, s, &d, c->view);
+			return;
+		}
+		left &= ~same;
+	}
+}
+
+static void advance_prepared(struct pbft_core *c)
+{
+	u64 base = max(c->h, c->low);
+	const struct pbft_slot *s;
+
+	c->prepared = max(c->prepared, base);
+	while ((s = pbft_slot(c, c->prepared + 1)) && s->prepared)
+		c->prepared++;
+}
+
+/*
+ * In the crash model no other batch can be prepared at this number, so votes are needed only to
+ * confirm the time: a batch in P may be ordered by any later view without a check. A peer whose
+ * clock is known to allow the time need not vote. The entries of a NEW-VIEW were in P before.
+ */
+static bool time_confirmed(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	u64 who = s->prep_ok | s->commit_ok | BIT_ULL(c->self) | BIT_ULL(pbft_proposer(c, s->seq));
+
+	return s->seq <= c->nv_max || pbft_is_quorum(&c->voters, who) ||
+	       pbft_is_quorum(&c->voters, who | pbft_clocks_allow(c, s->batch));
+}
+
+static inline bool has_certificate(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	return pbft_is_quorum(&c->voters, s->prep_ok | BIT_ULL(pbft_proposer(c, s->seq))) ||
+	       (c->cfg.crash_only && time_confirmed(c, s));
+}
+
+static void check_prepared(struct pbft_core *c, struct pbft_slot *s)
+{
+	if (s->prepared || !s->voted || !has_certificate(c, s) || !pbft_pp_counts(c, s))
+		return;
+	s->prepared = true;
+	advance_prepared(c);
+	s->p_set = true;
+	s->p_view = c->view;
+	s->p_d = s->d;
+	pbft_persist(c, PBFT_REC_PREPARED, s->seq, c->view, &s->d, NULL, NULL);
+	s->p_at = c->persists;
+	send_vote(c, PBFT_COMMIT, s);
+	s->commit[c->self] = s->d;
+	s->commit_seen |= BIT_ULL(c->self);
+	s->commit_ok |= BIT_ULL(c->self);
+	check_committed(c, s);
+	if (c->ahead.allowed)
+		pbft_news(c, PBFT_NEWS_PREPARED);
+}
+
+void pbft_vote_marks_get(const struct pbft_core *c, struct pbft_vote_marks *at)
+{
+	WRITE_ONCE(at->view, c->view);
+	WRITE_ONCE(at->prepared, c->prepared);
+	WRITE_ONCE(at->committed, c->last_committed);
+}
+
+bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *head)
+{
+	u64 view = READ_ONCE(at->view);
+
+	if (head->type != PBFT_COMMIT && head->type != PBFT_PREPARE &&
+	    head->type != PBFT_PREPARE_EARLY)
+		return false;
+	if (head->view != view)
+		return head->view < view;
+	return head->seq <= (head->type == PBFT_COMMIT ? READ_ONCE(at->committed) :
+							 READ_ONCE(at->prepared));
+}
+
+/* The turns of a view are unknown until we are in it. */
+static inline bool from_proposer(const struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	if (likely(!c->cfg.turn) || pkt->head.view != c->view)
+		return pkt->head.sender == pbft_primary(c, pkt->head.view);
+	return !c->pending && pkt->head.sender == pbft_proposer(c, pkt->head.seq);
+}
+
+/* The slot in which this vote counts. NULL: it is for another view, or outside the window. */
+static struct pbft_slot *vote_slot(struct pbft_core *c,
+				   const struct pbft_packet *pkt)
+{
+	if (pkt->head.view != c->view || pkt->head.seq <= c->low ||
+	    !pbft_in_window(c, pkt->head.seq)) {
+		c->cnt.votes_ignored++;
+		if (pkt->head.view > c->view || pkt->head.seq > pbft_high(c))
+			c->dropped_at = c->now;
+		return NULL;
+	}
+	return pbft_slot_get(c, pkt->head.seq);
+}
+
+/*
+ * The first vote of a replica stands as long as it counts. Another one with a different digest
+ * is evidence against it.
+ */
+static inline bool record_vote(struct pbft_core *c, u32 from, u64 *seen, u64 *old,
+			       struct pbft_digest *votes, const struct pbft_digest *d)
+{
+	if (*seen & BIT_ULL(from)) {
+		c->cnt.votes_ignored++;
+		if (pbft_digest_eq(&votes[from], d))
+			*old &= ~BIT_ULL(from);
+		else
+			pbft_evidence(c, from);
+		return false;
+	}
+	*seen |= BIT_ULL(from);
+	votes[from] = *d;
+	return true;
+}
+
+/* Its PREPARE is new, or an early one is on record by now and counts for any copy of the batch. */
+static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
+			   const struct pbft_digest *d)
+{
+	if (s->prep_early & BIT_ULL(from) && pbft_digest_eq(&s->prep[from], d)) {
+		s->prep_early &= ~BIT_ULL(from);
+		s->prep_old &= ~BIT_ULL(from);
+		return true;
+	}
+	return record_vote(c, from, &s->prep_seen, &s->prep_old, s->prep, d);
+}
+
+/* It does not count yet, but it is a replica's word for the requests. */
+static void prepare_waits(struct pbft_core *c, const struct pbft_slot *s)
+{
+	if (s->held)
+		pbft_news_held(c, s->seq);
+	else if (s->seq <= c->nv_max)
+		pbft_news(c, PBFT_NEWS_ENTRY);
+}
+
+void pbft_on_prepare(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_digest *d = &((const struct pbft_vote *)pkt->data)->digest;
+	u32 from = pkt->head.sender;
+	struct pbft_slot *s;
+
+	/* who proposes votes by its PRE-PREPARE, and never twice */
+	if (from_proposer(c, pkt))
+		return;
+	s = vote_slot(c, pkt);
+	if (!s || !record_prepare(c, s, from, d))
+		return;
+	c->cnt.prepares++;
+	if (s->pp && pbft_digest_eq(d, &s->d)) {
+		s->prep_ok |= BIT_ULL(from);
+		check_prepared(c, s);
+	} else {
+		prepare_waits(c, s);
+	}
+}
+
+void pbft_on_prepare_early(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_early_vote *m = pkt->data;
+	u32 from = pkt->head.sender;
+	struct pbft_slot *s;
+
+	if (from_proposer(c, pkt))
+		return;
+	s = vote_slot(c, pkt);
+	if (!s || !record_vote(c, from, &s->prep_seen, &s->prep_old, s->prep, &m->digest))
+		return;
+	c->cnt.prepares++;
+	s->prep_early |= BIT_ULL(from);
+	s->prep_copy[from] = m->copy;
+	if (s->pp && pbft_digest_eq(&m->digest, &s->d) && same_copy(s, from)) {
+		s->prep_ok |= BIT_ULL(from);
+		check_prepared(c, s);
+	} else {
+		prepare_waits(c, s);
+	}
+}
+
+void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_digest *d = &((const struct pbft_vote *)pkt->data)->digest;
+	u32 from = pkt->head.sender;
+	struct pbft_slot *s = vote_slot(c, pkt);
+
+	if (!s || !record_vote(c, from, &s->commit_seen, &s->commit_old, s->commit, d))
+		return;
+	c->cnt.commits++;
+	if (s->pp && pbft_digest_eq(d, &s->d))
+		s->commit_ok |= BIT_ULL(from);
+	/* in the crash model it may confirm the time of a batch that is not prepared yet */
+	if (unlikely(c->cfg.crash_only))
+		check_prepared(c, s);
+	check_committed(c, s);
+}
+
+/* ---- accepting ------------------------------------------------------------- */
+
+/* Our word is given, and is to be on record. Mostly others have it before that: early.c. */
+static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_prepare)
+{
+	bool early = pbft_vote_early(c, s->seq, s->batch);
+	u64 after = early ? pbft_early_after(c, s->seq) : 0;
+
+	c->cnt.early += early;
+	pbft_q_add(s, &s->d, c->view, s->batch);
+	s->voted = true;
+	pbft_persist(c, PBFT_REC_PRE_PREPARED, s->seq, c->view, &s->d, s->batch, NULL);
+	s->active = c->now;
+	if (pre_prepare)
+		pbft_send_after(c, early ? after : c->persists, pbft_others(c), PBFT_AUTH_MAC,
+				pbft_buf_get(pre_prepare));
+	if (pbft_proposer(c, s->seq) == c->self) {
+		pbft_clients_proposed(c, s->batch, s->seq);
+		return;
+	}
+	if (c->cfg.crash_only && time_confirmed(c, s))
+		return;		/* its COMMIT says all */
+	if (early)
+		prepare_early(c, s, after);
+	else
+		send_vote(c, PBFT_PREPARE, s);
+	s->prep[c->self] = s->d;
+	s->prep_seen |= BIT_ULL(c->self);
+	s->prep_ok |= BIT_ULL(c->self);
+}
+
+void pbft_accept(struct pbft_core *c, struct pbft_slot *s,
+		 const struct pbft_digest *d, struct pbft_batch *batch,
+		 struct pbft_buf *pre_prepare)
+{
+	s->d = *d;
+	s->batch = batch ? pbft_batch_get(batch) : NULL;
+	s->pp = true;
+	/* a proposal that nobody can accept is no sign of life */
+	c->primary_life = c->now;
+	pbft_slot_unhold(c, s);
+	c->max_seen = max(c->max_seen, s->seq);
+	s->commit_ok = matching(s->commit_seen, s->commit, d);
+	if (pbft_may_vote(c) && !pbft_vote_lost(c, s->seq))
+		vote(c, s, pre_prepare);
+	count_prepares(s);
+	check_prepared(c, s);
+	check_committed(c, s);
+	pbft_slot_fill(c, s);
+}
+
+static bool time_ok(const struct pbft_core *c, const struct pbft_batch *b)
+{
+	u64 here = pbft_clock(c);
+
+	if (!c->cfg.clock_skew || !b->count)
+		return true;
+	return b->time - here <= c->cfg.clock_skew ||
+	       here - b->time <= c->cfg.clock_skew;
+}
+
+/* Have f other backups prepared it? Then a correct replica found the batch authentic. */
+static bool others_prepared(const struct pbft_core *c, const struct pbft_slot *s,
+			    const struct pbft_digest *d)
+{
+	u64 ok = matching(s->prep_seen, s->prep, d) & pbft_others(c);
+
+	return pbft_has_honest(&c->voters, ok | BIT_ULL(pbft_proposer(c, s->seq)));
+}
+
+bool pbft_authentic(struct pbft_core *c, const struct pbft_slot *s,
+		    const struct pbft_batch *b)
+{
+	u32 i;
+
+	for (i = 0; i < b->count; i++)
+		if (!b->items[i].authentic &&
+		    !pbft_item_vouched(c, &b->items[i], &b->digests[i]))
+			return others_prepared(c, s, &b->digest);
+	return true;
+}
+
+static void try_held(struct pbft_core *c, struct pbft_slot *s)
+{
+	struct pbft_batch *b = s->held_batch;
+
+	if (!s->held || c->pending || c->stopped)
+		return;
+	/* the votes of others have committed something else meanwhile */
+	if (!pbft_slot_agrees(s, &s->held_d)) {
+		pbft_slot_unhold(c, s);
+		return;
+	}
+	pbft_batch_fill(c, b);
+	if (b->missing)
+		return;
+	if (pbft_batch_wire_size(b) > pbft_batch_limit(&c->cfg)) {
+		pbft_slot_unhold(c, s);
+		return;
+	}
+	if (!pbft_authentic(c, s, b)) {
+		pbft_guard_hold(c, s);
+		return;
+	}
+	if (s->want && pbft_digest_eq(&s->want_d, &b->digest))
+		pbft_unwant(c, s);
+	pbft_accept(c, s, &b->digest, b, NULL);
+}
+
+void pbft_try_held(struct pbft_core *c)
+{
+	u64 seq = max(c->held_from, c->h + 1), last = min(c->held_to, pbft_high(c));
+
+	c->held_from = U64_MAX;
+	c->held_to = 0;
+	for (; c->held_count && seq <= last; seq++) {
+		struct pbft_slot *s = pbft_slot(c, seq);
+
+		if (s && s->held)
+			try_held(c, s);
+	}
+}
+
+/*
+ * Keep a PRE-PREPARE that cannot be accepted yet, one for each sequence number. If it comes
+ * again, it may bring requests that the first did not have. What is known of either holds for
+ * both.
+ */
+static void hold(struct pbft_core *c, struct pbft_slot *s, struct pbft_batch *b)
+{
+	struct pbft_batch *old = NULL;
+
+	if (s->held && pbft_digest_eq(&s->held_d, &b->digest)) {
+		old = s->held_batch;
+		pbft_batch_inherit(b, old);
+		pbft_batch_inherit(old, b);
+	}
+	if (old && old->missing <= b->missing) {
+		pbft_batch_put(b);
+	} else {
+		pbft_slot_unhold(c, s);
+		s->held = true;
+		s->held_d = b->digest;
+		s->held_batch = b;
+		c->held_count++;
+		c->cnt.held++;
+	}
+	/* large requests may still be on their way from their clients */
+	if (s->held_batch->missing)
+		pbft_want(c, s, &s->held_d, false);
+}
+
+static void proposed_again(struct pbft_core *c, struct pbft_slot *s,
+			   const struct pbft_digest *d)
+{
+	if (!pbft_digest_eq(d, &s->d)) {
+		pbft_evidence(c, pbft_proposer(c, s->seq));
+		return;
+	}
+	s->pp_heard = c->now;
+	check_prepared(c, s);
+}
+
+void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
+			 const struct pbft_verdict *verdict)
+{
+	const struct pbft_digest *digest =
+		&((const struct pbft_pre_prepare *)pkt->data)->digest;
+	u64 seq = pkt->head.seq;
+	struct pbft_batch *b;
+	struct pbft_slot *s;
+
+	if (c->pending && pkt->head.view >= c->view)
+		c->dropped_at = c->now;
+	if (!from_proposer(c, pkt))
+		return;
+	if (c->pending) {
+		c->cnt.votes_ignored++;
+		return;
+	}
+	s = vote_slot(c, pkt);
+	if (!s)
+		return;
+	/* what the NEW-VIEW has decided needs no PRE-PREPARE */
+	if (s->pp || seq <= c->nv_max) {
+		if (s->pp)
+			proposed_again(c, s, digest);
+		return;
+	}
+	if (!pbft_slot_agrees(s, digest)) {
+		c->cnt.votes_ignored++;
+		return;
+	}
+	b = pbft_batch_parse(c, pkt, verdict);
+	if (!b)
+		return;
+	pbft_batch_fill(c, b);
+	if (!time_ok(c, b))
+		c->cnt.clock_refused++;
+	if (!pbft_batch_sane(b) || !time_ok(c, b)) {
+		pbft_batch_put(b);
+		return;
+	}
+	c->cnt.pre_prepares++;
+	s->pp_heard = c->now;
+	if (!b->count) {
+		pbft_batch_put(b);
+		pbft_accept(c, s, &c->null_d, NULL, NULL);
+		return;
+	}
+	hold(c, s, b);
+	try_held(c, s);
+	pbft_slot_fill(c, s);
+}

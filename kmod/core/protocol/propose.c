@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The primary, or whose turn it is: which requests make the next batch, and when. */
+#include "core/internal.h"
+
+/* A turn ends when all of its numbers are pre-prepared or committed here. */
+static void pass_turn(struct pbft_core *c)
+{
+	const struct pbft_slot *s;
+	u32 was = c->proposer;
+
+	if (c->pending || c->witnesses.waits)
+		return;
+	c->next_seq = max(c->next_seq, c->last_committed + 1);
+	while ((s = pbft_slot(c, c->next_seq)) && (s->pp || s->committed))
+		c->next_seq++;
+	c->proposer = pbft_proposer(c, c->next_seq);
+	if (!pbft_proposes(c))
+		return;
+	if (was != c->self) {
+		c->cnt.turns++;
+		c->last_pp = c->now;
+		pbft_clients_take_over(c);
+	}
+	/* an earlier life may have proposed here */
+	if (pbft_vote_lost(c, c->next_seq) && pbft_may_vote(c))
+		pbft_wish(c, c->view + 1);
+}
+
+static bool may_propose(struct pbft_core *c)
+{
+	struct pbft_slot *s;
+
+	if (c->pending || c->stopped || !pbft_proposes(c) ||
+	    !pbft_may_vote(c) || pbft_vote_lost(c, c->next_seq) || c->next_seq > pbft_high(c))
+		return false;
+	/* committed without us: a later view has begun, and we do not know it yet */
+	s = pbft_slot(c, c->next_seq);
+	return !s || !s->committed;
+}
+
+static u64 in_flight(const struct pbft_core *c)
+{
+	u64 done = max(c->last_committed, c->h);
+
+	return c->next_seq - 1 > done ? c->next_seq - 1 - done : 0;
+}
+
+/* Bytes one request takes in a BATCH, and in a PRE-PREPARE of ours. */
+static u32 whole_size(const struct pbft_pending *p)
+{
+	return sizeof(struct pbft_entry) + ALIGN(p->msg_len, 8);
+}
+
+static bool is_inline(const struct pbft_core *c, const struct pbft_pending *p)
+{
+	return le32_to_cpu(p->msg->op_len) <= c->cfg.inline_max;
+}
+
+static u32 entry_size(const struct pbft_core *c, const struct pbft_pending *p)
+{
+	return is_inline(c, p) ? whole_size(p) : sizeof(struct pbft_entry);
+}
+
+/*
+ * Choose requests round robin among the clients, each client's in its order, as
+ * many as fit. Return: bytes of entries.
+ */
+static u32 pick(struct pbft_core *c)
+{
+	u32 most = pbft_batch_limit(&c->cfg) - sizeof(struct pbft_pre_prepare);
+	u32 bytes = 0, total = 0;
+
+	c->picked = 0;
+	while (c->picked < c->cfg.batch_max && !list_empty(&c->proposable)) {
+		struct pbft_client *cl = list_first_entry(&c->proposable,
+							  struct pbft_client,
+							  prop_node);
+		struct pbft_pending *p = pbft_pending_find(cl, cl->prop_session,
+							   cl->prop_next);
+
+		/* journals must hold all of it, whether the requests are in the message or not */
+		if (bytes && (bytes + entry_size(c, p) > c->cfg.batch_bytes ||
+			      total + whole_size(p) > most))
+			break;
+		bytes += entry_size(c, p);
+		total += whole_size(p);
+		c->pick_client[c->picked] = cl;
+		c->pick_req[c->picked] = p;
+		c->pick_digest[c->picked++] = p->digest;
+		cl->prop_next++;
+		cl->prop_seq = c->next_seq;
+		list_del_init(&cl->prop_node);
+		pbft_client_proposable(c, cl);
+	}
+	return bytes;
+}
+
+/* No batch was made of them: these clients are in the queue again. */
+static void unpick(struct pbft_core *c)
+{
+	u32 i;
+
+	for (i = 0; i < c->picked; i++) {
+		struct pbft_client *cl = c->pick_client[i];
+
+		cl->prop_next = min(cl->prop_next, c->pick_req[i]->t);
+		cl->prop_seq = c->next_seq - 1;
+		pbft_client_proposable(c, cl);
+	}
+}
+
+static void put_entry(struct pbft_entry *e, const struct pbft_client *cl,
+		      const struct pbft_pending *p, bool inl)
+{
+	u32 len = inl ? p->msg_len : 0;
+
+	e->len = cpu_to_le32(len);
+	e->client = cpu_to_le32(cl->id);
+	e->session = p->msg->session;
+	e->t = cpu_to_le64(p->t);
+	e->digest = p->digest;
+	memcpy(e->request, p->msg, len);
+	memset(e->request + len, 0, ALIGN(len, 8) - len);
+}
+
+/*
+ * Our own PRE-PREPARE is taken apart like anybody's, but its digests are not computed again.
+ * Return: false: memory is short, and nothing has happened.
+ */
+static bool pre_prepare(struct pbft_core *c, struct pbft_buf *buf, bool sealed)
+{
+	struct pbft_packet pkt = {
+		.data = buf->data, .len = buf->len, .buf = buf,
+		.head = { .type = PBFT_PRE_PREPARE, .len = buf->len,
+			  .sender = c->self, .view = c->view,
+			  .seq = c->next_seq },
+	};
+	struct pbft_slot *s = pbft_slot_get(c, c->next_seq);
+	struct pbft_batch *b;
+
+	if (!s)
+		return false;
+	b = pbft_batch_own(c, &pkt);
+	if (!b)
+		return false;
+	pbft_batch_fill(c, b);
+	b->sealed = sealed;
+	c->next_seq++;
+	c->last_pp = c->now;
+	s->pp_heard = c->now;
+	pbft_accept(c, s, &b->digest, b->count ? b : NULL, buf);
+	pbft_batch_put(b);
+	if (c->cfg.turn)
+		pass_turn(c);
+	return true;
+}
+
+static struct pbft_buf *begin_pre_prepare(struct pbft_core *c, u32 room)
+{
+	struct pbft_buf *buf = pbft_msg(c, PBFT_PRE_PREPARE,
+					sizeof(struct pbft_pre_prepare) + room,
+					c->view, c->next_seq);
+	struct pbft_pre_prepare *m;
+
+	if (!buf)
+		return NULL;
+	m = (void *)buf->data;
+	m->time = cpu_to_le64(pbft_clock(c));
+	m->count = 0;
+	m->reserved = 0;
+	return buf;
+}
+
+static bool propose_one(struct pbft_core *c)
+{
+	u32 bytes = pick(c), i;
+	struct pbft_buf *buf = begin_pre_prepare(c, bytes);
+	struct pbft_pre_prepare *m;
+	bool done, sealed = true;
+	u8 *p;
+
+	if (!buf) {
+		unpick(c);
+		return false;
+	}
+	m = (void *)buf->data;
+	m->count = cpu_to_le32(c->picked);
+	p = m->entries;
+	for (i = 0; i < c->picked; i++) {
+		put_entry((void *)p, c->pick_client[i], c->pick_req[i],
+			  is_inline(c, c->pick_req[i]));
+		p += entry_size(c, c->pick_req[i]);
+		sealed &= is_inline(c, c->pick_req[i]) && c->pick_req[i]->authentic;
+	}
+	pbft_batch_digest(&m->digest, c->next_seq, le64_to_cpu(m->time),
+			  c->pick_digest, c->picked);
+	done = pre_prepare(c, buf, sealed);
+	pbft_buf_put(buf);
+	if (!done)
+		unpick(c);
+	return done && c->picked > 0;
+}
+
+bool pbft_propose_null(struct pbft_core *c)
+{
+	struct pbft_buf *buf;
+	bool done;
+
+	if (!may_propose(c))
+		return false;
+	buf = begin_pre_prepare(c, 0);
+	if (!buf)
+		return false;
+	((struct pbft_pre_prepare *)buf->data)->digest = c->null_d;
+	done = pre_prepare(c, buf, true);
+	pbft_buf_put(buf);
+	return done;
+}
+
+/*
+ * Propose while fewer batches are in flight than the pipeline holds. Requests that come
+ * meanwhile gather. So batches grow with the load, and no timer is needed.
+ * The requests of a burst share a batch, but for one that finds none in flight.
+ */
+void pbft_propose(struct pbft_core *c)
+{
+	if (c->cfg.turn)
+		pass_turn(c);
+	while (may_propose(c) && in_flight(c) < c->cfg.pipeline) {
+		if (!list_empty(&c->proposable)) {
+			c->burst_waits = c->burst && in_flight(c);
+			if (c->burst_waits || !propose_one(c))
+				break;
+		} else if (c->next_seq <= c->pad_until) {
+			if (!pbft_propose_null(c))
+				break;
+		} else {
+			break;
+		}
+	}
+}

@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The read-only path (protocol.rst, "Reads"). A READ is answered from the state as it is,
+ * without an order. A client believes q replies that agree. While this is on, clients wait for
+ * q replies to ordered operations too. So what a client knows is known to a correct replica
+ * among any q.
+ *
+ * That holds only if no correct replica goes back behind what it has answered. But an
+ * application may: its database is older after a crash, or a state is fetched. Then READs are
+ * refused until it has executed all that its earlier answers may have shown.
+ *
+ * LOGGED tells of batches that the application has yet to execute. A READ is held until it has.
+ */
+#include "core/internal.h"
+
+/* Nobody expects an answer to anything older. */
+static bool given_up(const struct pbft_core *c, const struct pbft_reading *r)
+{
+	return !pbft_within(c, r->since, c->cfg.t_base);
+}
+
+static struct pbft_reading *reading_find(struct pbft_client *cl, u64 session, u64 t,
+					 bool owed)
+{
+	u32 i;
+
+	for (i = 0; cl->readings && i < PBFT_READINGS; i++) {
+		struct pbft_reading *r = &cl->readings[i];
+
+		if (r->since && r->session == session && r->t == t && r->owed == owed)
+			return r;
+	}
+	return NULL;
+}
+
+/* A place for one more, or NULL. What is asked twice has one answer. */
+static struct pbft_reading *reading_add(struct pbft_core *c, struct pbft_client *cl,
+					u64 session, u64 t, bool owed)
+{
+	struct pbft_reading *r = reading_find(cl, session, t, owed);
+	u32 i;
+
+	if (r && !given_up(c, r))
+		return NULL;
+	if (!cl->readings)
+		cl->readings = kzalloc(PBFT_READINGS * sizeof(*cl->readings), GFP_ATOMIC);
+	for (i = 0; !r && cl->readings && i < PBFT_READINGS; i++)
+		if (given_up(c, &cl->readings[i]))
+			r = &cl->readings[i];
+	if (!r)
+		return NULL;
+	pbft_reading_unhold(c, r);
+	r->since = c->now;
+	r->session = session;
+	r->t = t;
+	r->owed = owed;
+	return r;
+}
+
+/* Ask the application. @buf: the READ, or NULL for a result that is owed. */
+static void ask(struct pbft_core *c, struct pbft_client *cl, struct pbft_reading *r,
+		struct pbft_buf *buf)
+{
+	struct pbft_out *out = pbft_out_roomy(c) ? pbft_emit(c, PBFT_OUT_READ) : NULL;
+
+	if (!out) {
+		c->cnt.reads_dropped++;
+		r->since = 0;
+		return;
+	}
+	out->client = cl->id;
+	out->after = 0;
+	out->view = r->session;
+	out->head.seq = r->t;
+	out->buf = buf ? pbft_buf_get(buf) : NULL;
+}
+
+void pbft_out_read(const struct pbft_out *out, struct pbft_read *read)
+{
+	const struct pbft_request *m = out->buf ? (const void *)out->buf->data : NULL;
+
+	read->client = out->client;
+	read->owed = !m;
+	read->session = out->view;
+	read->t = out->head.seq;
+	read->op = m ? m->op : NULL;
+	read->op_len = m ? le32_to_cpu(m->op_len) : 0;
+}
+
+/* ---- may we? --------------------------------------------------------------- */
+
+/*
+ * Our replies may have told what the application had executed. In an earlier life that was
+ * within the window of that time, or a state that was fetched, whose checkpoint is on record.
+ * If that life is forgotten, it was at most the recovery point.
+ */
+void pbft_reads_moved(struct pbft_core *c)
+{
+	u64 last = c->own_count ? c->own[c->own_count - 1].seq : 0;
+
+	if (c->cfg.restore && !c->read_floor)
+		c->read_floor = max(c->h, last) + c->cfg.l;
+	c->read_floor = max(c->read_floor, c->executed.seq);
+}
+
+static bool may_read(const struct pbft_core *c)
+{
+	return c->bound && !c->fetching && !c->amnesia.active &&
+	       c->answered == c->executed.seq &&
+	       c->executed.seq >= max(c->read_floor, c->amnesia.point);
+}
+
+/* With a tentative batch set aside the state would be older than what clients know. */
+bool pbft_reads_from(const struct pbft_core *c, u64 seq)
+{
+	return may_read(c) && seq == c->executed.seq && !c->ahead.answered;
+}
+
+/* ---- reads ----------------------------------------------------------------- */
+
+static void reply(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
+		  u8 replier, const struct pbft_read_answer *ans)
+{
+	const struct pbft_result *res = ans->res;
+	struct pbft_batch_item it = { .client = cl->id, .session = session, .t = t };
+	struct pbft_buf *buf = pbft_reply_build(c, &it, c->executed.seq, res, ans->digest);
+	struct pbft_reply *m;
+
+	if (!buf) {
+		c->cnt.out_dropped++;
+		return;
+	}
+	m = (void *)buf->data;
+	m->hdr.type = PBFT_READ_REPLY;
+	m->same = cpu_to_le16(min_t(u64, c->executed.seq - ans->since, U16_MAX));
+	if (pbft_reply_wanted(c, replier, res->len) < res->len) {
+		m->flags |= PBFT_REPLY_DIGEST_ONLY;
+		m->result_len = 0;
+		buf->len = sizeof(*m);
+		m->hdr.length = cpu_to_le32(buf->len);
+	}
+	pbft_send_client(c, cl->id, buf);
+}
+
+/* So that the client need not wait for a timeout. */
+static void refuse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t)
+{
+	static const struct pbft_result none = { .status = PBFT_ST_ORDER };
+	const struct pbft_read_answer ans = { .since = c->executed.seq, .res = &none };
+
+	c->cnt.reads_refused++;
+	reply(c, cl, session, t, PBFT_REPLIER_ALL, &ans);
+}
+
+/* What is said to be LOGGED later does not keep it waiting. */
+static void hold(struct pbft_core *c, struct pbft_client *cl, struct pbft_reading *r,
+		 struct pbft_buf *buf)
+{
+	r->client = cl->id;
+	r->floor = c->logged.said;
+	r->held = pbft_buf_get(buf);
+	c->client_memory += buf->cap;
+	c->cnt.reads_held++;
+	list_add_tail(&r->node, &c->held_reads);
+}
+
+void pbft_reads_due(struct pbft_core *c)
+{
+	while (!list_empty(&c->held_reads)) {
+		struct pbft_reading *r = list_first_entry(&c->held_reads, struct pbft_reading, node);
+
+		if (r->floor > c->executed.seq)
+			break;
+		if (may_read(c) && !given_up(c, r))
+			ask(c, pbft_client_find(c, r->client), r, r->held);
+		else
+			r->since = 0;
+		pbft_reading_unhold(c, r);
+	}
+}
+
+void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_request *m = pkt->data;
+	struct pbft_client *cl = pbft_client_find(c, pkt->head.sender);
+	u64 session = le64_to_cpu(m->session);
+	struct pbft_reading *r;
+
+	if (!cl)
+		return;
+	if (!c->cfg.read_only || !may_read(c)) {
+		refuse(c, cl, session, pkt->head.seq);
+		return;
+	}
+	r = reading_add(c, cl, session, pkt->head.seq, false);
+	if (!r) {
+		c->cnt.reads_dropped++;
+		return;
+	}
+	r->replier = m->replier;
+	if (c->logged.said > c->executed.seq)
+		hold(c, cl, r, pkt->buf);
+	else
+		ask(c, cl, r, pkt->buf);
+}
+
+/* ---- replies owed ---------------------------------------------------------- */
+
+/*
+ * A client waits for q replies, ours among them, to an operation that we may never
+ * execute: it is in a state that was fetched, or was executed in an earlier life.
+ * The application's record of the session has the result.
+ */
+void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl,
+		    const struct pbft_pending *p)
+{
+	struct pbft_reading *r;
+
+	if (cl->session == cl->pend_session && !cl->unsure && p->t >= cl->next)
+		return;		/* it waits for its order */
+	if (!c->bound || c->fetching)
+		return;
+	r = reading_add(c, cl, cl->pend_session, p->t, true);
+	if (r)
+		ask(c, cl, r, NULL);
+}
+
+static void found(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
+		  const struct pbft_result *res)
+{
+	struct pbft_pending *p = pbft_pending_find(cl, session, t);
+	struct pbft_batch_item it = { .client = cl->id, .session = session, .t = t };
+	bool unsure = cl->unsure || cl->session != session;
+
+	if (!p)
+		return;		/* answered meanwhile */
+	c->cnt.owed++;
+	it.msg = p->msg;
+	pbft_reply_to(c, &it, c->executed.seq, res);
+	/* the state may be further: it says nothing of those after this one */
+	if (cl->session == session)
+		cl->unsure = unsure;
+}
+
+void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
+			const struct pbft_read_answer *ans)
+{
+	struct pbft_client *cl = pbft_client_find(c, read->client);
+	struct pbft_reading *r = cl ? reading_find(cl, read->session, read->t, read->owed) : NULL;
+
+	if (!r || r->held)
+		return;		/* nobody waits for it any more */
+	r->since = 0;
+	if (r->owed) {
+		/* what is executed tentatively is not executed, nor what is to be replaced */
+		if (ans->res && ans->seq <= c->executed.seq && !c->repairing)
+			found(c, cl, r->session, r->t, ans->res);
+	} else if (ans->res && pbft_reads_from(c, ans->seq)) {
+		c->cnt.reads++;
+		reply(c, cl, r->session, r->t, r->replier, ans);
+	} else {
+		refuse(c, cl, r->session, r->t);
+	}
+}

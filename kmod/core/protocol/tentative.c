@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Tentative execution (protocol.rst, "Tentative execution"; section 5.1 of the paper). The
+ * application gets a batch as soon as that is prepared and all before it are committed. Clients
+ * believe a quorum of tentative replies of one view: the batch is then prepared by a quorum, so
+ * every later view orders it again. A replica that leaves the view undoes the batch all the
+ * same, for it cannot know.
+ *
+ * Nothing here counts as executed before it is committed. Sessions, kept replies and the log's
+ * head are as if the application had not been asked.
+ */
+#include "core/internal.h"
+
+/* The batch after those that are committed and handed out, if it may be tried by now. */
+static struct pbft_slot *candidate(struct pbft_core *c)
+{
+	struct pbft_slot *s;
+
+	if (c->ahead.seq || c->ahead.owed || c->fetching || c->stopped || c->pending)
+		return NULL;
+	s = pbft_slot(c, c->delivered.seq + 1);
+	return s && s->prepared && s->batch && !s->committed ? s : NULL;
+}
+
+/* Somebody can undo it, so hand it out. */
+void pbft_tentative_next(struct pbft_core *c)
+{
+	struct pbft_tentative *a = &c->ahead;
+	struct pbft_slot *s = candidate(c);
+
+	if (!s)
+		return;
+	if (c->executed.seq == c->delivered.seq)
+		c->app_progress = c->now;
+	a->seq = s->seq;
+	a->d = s->d;
+	a->batch = pbft_batch_get(s->batch);
+	a->head = c->delivered;
+	a->answered = false;
+	pbft_head_next(&a->head, &a->d, a->batch);
+	c->cnt.tentative++;
+	pbft_apply(c, PBFT_OUT_TENTATIVE, &a->head, &a->d, a->batch, pbft_slot_after(c, s));
+}
+
+/* ---- answers --------------------------------------------------------------- */
+
+/*
+ * A refusal, as out of order for example, is not told before it is committed: it is rare, and
+ * clients act on it.
+ */
+static struct pbft_buf *answer(struct pbft_core *c, const struct pbft_batch_item *it,
+			       u64 seq, const struct pbft_result *res)
+{
+	struct pbft_buf *reply;
+
+	if (!pbft_client_find(c, it->client))
+		return NULL;
+	reply = pbft_reply_build(c, it, seq, res, NULL);
+	c->cnt.replies++;
+	if (!reply) {
+		c->cnt.out_dropped++;
+	} else if (pbft_status_executed(res->status)) {
+		((struct pbft_reply *)reply->data)->flags |= PBFT_REPLY_TENTATIVE;
+		pbft_reply_send(c, it, reply);
+	}
+	return reply;
+}
+
+int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *results,
+			    u32 count)
+{
+	struct pbft_tentative *a = &c->ahead;
+	u32 i;
+
+	c->app_progress = c->now;
+	if (a->owed) {
+		a->owed = 0;
+		pbft_news(c, PBFT_NEWS_PREPARED);
+		return 0;
+	}
+	if (!pbft_results_ok(a->batch, results, count))
+		return -EINVAL;
+	a->answered = true;
+	for (i = 0; i < count; i++) {
+		a->answers[i].status = results[i].status;
+		a->answers[i].reply = answer(c, &a->batch->items[i], a->seq, &results[i]);
+	}
+	return 0;
+}
+
+/* ---- final ----------------------------------------------------------------- */
+
+/* From here on it is as if the answers had come just now, but most of them have been sent. */
+static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
+{
+	u32 i;
+
+	c->answered = a->seq;
+	c->executed = a->head;
+	pbft_news_executed(c);
+	for (i = 0; i < a->batch->count; i++) {
+		const struct pbft_batch_item *it = &a->batch->items[i];
+		struct pbft_buf *reply = a->answers[i].reply;
+		u8 status = a->answers[i].status;
+
+		a->answers[i].reply = NULL;
+		if (reply && !pbft_status_executed(status))
+			pbft_reply_send(c, it, reply);
+		pbft_replied(c, it, a->seq, status, reply);
+	}
+}
+
+/*
+ * @s is committed and next for the application, which has a tentative batch. Return: it is that
+ * batch. Otherwise that batch is undone.
+ */
+bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s)
+{
+	struct pbft_tentative *a = &c->ahead;
+
+	if (!pbft_digest_eq(&a->d, &s->cd)) {
+		pbft_tentative_undo(c);
+		return false;
+	}
+	if (a->answered)
+		answer_final(c, a);
+	pbft_tentative_clear(a);
+	return true;
+}

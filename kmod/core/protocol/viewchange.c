@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Leaving a view (section 4.5 of the paper): when, the VIEW-CHANGE itself, and the acks that
+ * let the new primary prove others' VIEW-CHANGEs without signatures.
+ */
+#include "core/internal.h"
+
+/* T(v) starts with the q-th VIEW-CHANGE, not with our own. */
+static void start_timer(struct pbft_core *c)
+{
+	if (c->pending && !c->vc_timer && pbft_quorum_has_left(c))
+		c->vc_timer = c->now;
+}
+
+/* ---- our own VIEW-CHANGE --------------------------------------------------- */
+
+static void count_pq(struct pbft_core *c, u32 *np, u32 *nq)
+{
+	u64 seq;
+	u32 i;
+
+	*np = 0;
+	*nq = 0;
+	for (seq = c->h + 1; seq <= pbft_high(c); seq++) {
+		struct pbft_slot *s = pbft_slot(c, seq);
+
+		if (!s)
+			continue;
+		*np += s->p_set;
+		for (i = 0; i < PBFT_Q_RING; i++)
+			*nq += s->q[i].used;
+	}
+}
+
+static void put_pq(struct pbft_vc_pq *e, u64 seq, u64 view,
+		   const struct pbft_digest *d)
+{
+	e->seq = cpu_to_le64(seq);
+	e->view = cpu_to_le64(view);
+	e->digest = *d;
+}
+
+/* The ring's entries, latest view first. */
+static struct pbft_vc_pq *put_q(struct pbft_vc_pq *out, const struct pbft_slot *s)
+{
+	const struct pbft_qent *sorted[PBFT_Q_RING];
+	u32 i, j, n = 0;
+
+	for (i = 0; i < PBFT_Q_RING; i++) {
+		if (!s->q[i].used)
+			continue;
+		for (j = n++; j > 0 && sorted[j - 1]->view < s->q[i].view; j--)
+			sorted[j] = sorted[j - 1];
+		sorted[j] = &s->q[i];
+	}
+	for (i = 0; i < n; i++)
+		put_pq(out++, s->seq, sorted[i]->view, &sorted[i]->d);
+	return out;
+}
+
+/*
+ * In the crash model C begins with the stable digest even if we lack that state, so that a
+ * damaged state of another member cannot become the base: see decide.c.
+ */
+static bool lists_proof(const struct pbft_core *c)
+{
+	return c->cfg.crash_only && c->h && c->stable.seq == c->h && c->own_count < c->own_cap &&
+	       (!c->own_count || c->own[0].seq != c->h);
+}
+
+static struct pbft_buf *build_vc(struct pbft_core *c)
+{
+	u32 nc = c->own_count + lists_proof(c);
+	struct pbft_view_change *m;
+	struct pbft_vc_lost *lost;
+	struct pbft_vc_pq *p, *q;
+	struct pbft_vc_c *cs;
+	struct pbft_buf *buf;
+	u32 np, nq, i;
+	u64 seq;
+
+	count_pq(c, &np, &nq);
+	pbft_lost_prune(c);
+	buf = pbft_msg(c, PBFT_VIEW_CHANGE,
+		       sizeof(*m) + nc * sizeof(*cs) +
+		       (np + nq) * sizeof(*p) + c->early.lost_count * sizeof(*lost), c->view, 0);
+	if (!buf)
+		return NULL;
+	m = (void *)buf->data;
+	m->h = cpu_to_le64(c->h);
+	m->c_count = cpu_to_le32(nc);
+	m->p_count = cpu_to_le32(np);
+	m->q_count = cpu_to_le32(nq);
+	m->lost_count = cpu_to_le32(c->early.lost_count);
+	cs = (void *)m->body;
+	if (nc > c->own_count)
+		*cs++ = (struct pbft_vc_c){ .seq = m->h, .digest = c->stable.d };
+	for (i = 0; i < c->own_count; i++) {
+		cs[i].seq = cpu_to_le64(c->own[i].seq);
+		cs[i].digest = c->own[i].d;
+	}
+	p = (void *)&cs[i];
+	q = p + np;
+	for (seq = c->h + 1; seq <= pbft_high(c); seq++) {
+		struct pbft_slot *s = pbft_slot(c, seq);
+
+		if (!s)
+			continue;
+		if (s->p_set)
+			put_pq(p++, seq, s->p_view, &s->p_d);
+		q = put_q(q, s);
+	}
+	lost = (void *)q;
+	for (i = 0; i < c->early.lost_count; i++) {
+		lost[i].from = cpu_to_le64(c->early.lost[i].from);
+		lost[i].view = cpu_to_le64(c->early.lost[i].view);
+	}
+	return buf;
+}
+
+/* Promise: from here on no vote in a lower view. */
+static void promise(struct pbft_core *c)
+{
+	struct pbft_vc_rec *rec = &c->vc[c->self];
+	struct pbft_vc_body body = { .buf = build_vc(c) };
+
+	if (!body.buf)
+		return;	/* tick tries again: pending without a VIEW-CHANGE */
+	body.vc = (void *)body.buf->data;
+	body.len = body.buf->len;
+	pbft_vc_body_set(&rec->body, &body);
+	rec->view = c->view;
+	pbft_vc_digest(&rec->dv, body.vc);
+	pbft_persist(c, PBFT_REC_VIEW_CHANGE, 0, c->view, NULL, NULL, body.buf);
+	pbft_send(c, pbft_others(c), PBFT_AUTH_VECTOR, body.buf);
+	c->vc_resend = c->now;
+}
+
+/* Vouch for what @origin said of our view, or of the one we are changing to. */
+void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
+{
+	const struct pbft_vc_rec *rec = pbft_vc_of(c, origin, c->view);
+	struct pbft_vc_ack *m;
+	struct pbft_buf *buf;
+
+	/* the primary's own needs none, and we do not vouch for ourselves */
+	if (!rec || origin == c->self || origin == pbft_primary(c, rec->view) ||
+	    !pbft_may_promise(c, rec->view) || !(to & pbft_others(c)))
+		return;
+	buf = pbft_msg(c, PBFT_VIEW_CHANGE_ACK, sizeof(*m), rec->view, 0);
+	if (buf) {
+		m = (void *)buf->data;
+		m->origin = cpu_to_le32(origin);
+		m->reserved = 0;
+		m->digest = rec->dv;
+	}
+	pbft_send(c, to, PBFT_AUTH_MAC, buf);
+}
+
+/*
+ * The (f + 1)-th largest view that others want, for one of those replicas is correct. Not the
+ * smallest of f + 1 that are ahead of us: one faulty replica could drag that.
+ */
+static u64 wanted_by_others(const struct pbft_core *c)
+{
+	u64 view[PBFT_N_MAX];
+	u32 i;
+
+	for (i = 0; i < c->n; i++)
+		view[i] = c->vc[i].body.buf ? c->vc[i].view : 0;
+	return pbft_honest_reach(&c->voters, pbft_others(c), view);
+}
+
+void pbft_try_leave(struct pbft_core *c)
+{
+	u64 view = max(c->wish, wanted_by_others(c));
+	u32 i;
+
+	c->wish = 0;
+	if (view > c->view) {
+		pbft_leave_view(c, view);
+		c->cnt.view_changes++;
+		pbft_event(c, PBFT_EV_VIEW_CHANGE, 0, 0);
+	}
+	if (!c->pending)
+		return;
+	/* memory may have been short for it, or we had forgotten too much until now */
+	if (c->vc[c->self].view != c->view && pbft_may_promise(c, c->view)) {
+		promise(c);
+		for (i = 0; i < c->n; i++)
+			pbft_send_ack(c, i, BIT_ULL(pbft_primary(c, c->view)));
+	}
+	start_timer(c);
+}
+
+/* ---- others' VIEW-CHANGEs -------------------------------------------------- */
+
+/* The first one stands, as long as its origin repeats it. */
+static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
+		     const struct pbft_digest *dv, bool by_itself)
+{
+	if (!pbft_digest_eq(dv, &known->dv))
+		pbft_evidence(c, origin);
+	else if (by_itself)
+		known->old = false;
+}
+
+/*
+ * A replica that we hear speaks for itself: it is where its STATUS says. What others pass on
+ * may be what it said while it was faulty.
+ */
+static bool denied(const struct pbft_core *c, u32 origin, u64 view)
+{
+	const struct pbft_known_peer *p = &c->peers[origin];
+
+	return p->view < view && pbft_within(c, p->status_at, 16 * c->cfg.t_status);
+}
+
+/*
+ * @authentic: its authenticator holds here. If not, another replica has passed it on, and it
+ * can still be one that a NEW-VIEW names.
+ */
+void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
+			 bool authentic, u32 from)
+{
+	u32 origin = le32_to_cpu(body->vc->hdr.sender);
+	u64 view = le64_to_cpu(body->vc->hdr.view);
+	struct pbft_vc_rec *known;
+	struct pbft_digest dv;
+
+	if (origin == c->self)
+		return;
+	if (!pbft_vc_valid(body->vc, c->cfg.k, c->cfg.l)) {
+		if (authentic)
+			pbft_evidence(c, origin);
+		return;
+	}
+	pbft_vc_digest(&dv, body->vc);
+	pbft_nv_offer(c, body, &dv);
+	if (!authentic || (from != origin && denied(c, origin, view)))
+		return;
+	known = pbft_vc_of(c, origin, view);
+	if (!known)
+		pbft_vc_store(c, origin, body, &dv);
+	/* the ack before may be lost */
+	if (c->pending && view == c->view)
+		pbft_send_ack(c, origin, BIT_ULL(pbft_primary(c, view)));
+	if (known) {
+		repeated(c, known, origin, &dv, from == origin);
+		return;
+	}
+	/* the one whose turn it is gives up our view */
+	if (!c->pending && view > c->view && from == origin && origin == c->proposer)
+		pbft_wish(c, c->view + 1);
+}
+
+void pbft_on_vc_ack(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_vc_ack *m = pkt->data;
+	u32 origin = le32_to_cpu(m->origin);
+	struct pbft_ack_rec *a = &c->acks[origin * c->n + pkt->head.sender];
+
+	/*
+	 * The first ack stands. Another one is no evidence. An ack says only what its sender
+	 * authenticated, and after a crash that may be something else that a faulty origin has
+	 * sent.
+	 */
+	if (pkt->head.view == a->view && pbft_digest_eq(&a->dv, &m->digest))
+		a->old = false;
+	if (pkt->head.view <= a->view || pkt->head.view < c->view)
+		return;
+	a->view = pkt->head.view;
+	a->old = false;
+	a->dv = m->digest;
+	if (c->pending && pkt->head.view == c->view)
+		pbft_news(c, PBFT_NEWS_NEW_VIEW);
+}

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * How long the words of others count (protocol.rst, "Words have an age").
+ *
+ * At most f replicas are faulty at a time, but not always the same ones. One lies and is
+ * repaired. Later another one is faulty and says the same. If old words stood, f + 1 replicas
+ * would have said it. So a word ends T_max after it was heard, unless its sender says it again.
+ * It also ends with the keys that authenticated it. Correct replicas do say it again, as long
+ * as our STATUS shows that we lack it.
+ *
+ * Words with a time of their own are judged when they are counted: pbft_counts(). The others
+ * are looked through here twice in T_max, and go when they are found a second time.
+ */
+#include "core/internal.h"
+
+/* Ours need no repetition. */
+static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, u64 commit)
+{
+	prep &= pbft_others(c);
+	commit &= pbft_others(c);
+	s->prep_seen &= ~prep;
+	s->prep_ok &= ~prep;
+	s->prep_old &= ~prep;
+	s->prep_early &= ~prep;
+	s->commit_seen &= ~commit;
+	s->commit_ok &= ~commit;
+	s->commit_old &= ~commit;
+}
+
+/* While we hold a batch for a client's sake, our NACK asks for these words again and again. */
+static void end_vouched(struct pbft_slot *s, u64 who)
+{
+	u32 i;
+
+	for (i = 0; s->held && i < s->held_batch->count; i++)
+		s->held_batch->items[i].vouched &= ~who;
+}
+
+/*
+ * We believed in time what our NEW-VIEW rests on, and replicas that come later need our word
+ * for it.
+ */
+static bool stands(const struct pbft_core *c, u32 origin, const struct pbft_vc_rec *rec)
+{
+	return !c->pending && rec->view == c->view && c->nv_in.vc[origin].buf;
+}
+
+static void end_vc(const struct pbft_core *c, u32 origin, struct pbft_vc_rec *rec)
+{
+	if (!rec->body.buf || stands(c, origin, rec))
+		return;
+	pbft_buf_put(rec->body.buf);
+	memset(rec, 0, sizeof(*rec));
+}
+
+/* The one for our view, if it was kept, is the latest again. */
+static void restore_kept(struct pbft_core *c, u32 origin)
+{
+	if (c->vc[origin].body.buf)
+		return;
+	c->vc[origin] = c->vc_kept[origin];
+	memset(&c->vc_kept[origin], 0, sizeof(c->vc_kept[origin]));
+}
+
+static void age_view_changes(struct pbft_core *c, bool all)
+{
+	u32 i, j;
+
+	for (i = 0; i < c->n; i++) {
+		struct pbft_vc_rec *rec[2] = { &c->vc[i], &c->vc_kept[i] };
+
+		for (j = 0; i != c->self && j < 2; j++) {
+			if (all || rec[j]->old)
+				end_vc(c, i, rec[j]);
+			rec[j]->old = true;
+		}
+		restore_kept(c, i);
+		for (j = 0; j < c->n; j++) {
+			struct pbft_ack_rec *a = &c->acks[i * c->n + j];
+
+			if (all || a->old)
+				a->view = 0;
+			a->old = true;
+		}
+	}
+}
+
+/*
+ * A NEW-VIEW that is not proven yet is the word of its primary, and names that of others. It is
+ * sent again, and which of its VIEW-CHANGEs are proven is looked at anew.
+ */
+static void end_new_view(struct pbft_core *c, bool whole)
+{
+	if (whole)
+		pbft_nv_release(&c->nv);
+	c->nv.proven = 0;
+}
+
+void pbft_words_age(struct pbft_core *c)
+{
+	bool all = !pbft_within(c, c->words_at, c->cfg.t_max);
+	u64 seq;
+
+	c->words_at = c->now;
+	for (seq = c->h + 1; seq <= pbft_high(c); seq++) {
+		struct pbft_slot *s = pbft_slot(c, seq);
+
+		if (!s || s->committed)
+			continue;
+		end_votes(c, s, all ? ~0ULL : s->prep_old, all ? ~0ULL : s->commit_old);
+		s->prep_old = s->prep_seen;
+		s->commit_old = s->commit_seen;
+		s->proof_seen = 0;
+		end_vouched(s, ~0ULL);
+	}
+	age_view_changes(c, all);
+	end_new_view(c, all || c->nv.old);
+	c->nv.old = true;
+	/* who asks goes on asking until it has enough answers */
+	pbft_amnesia_unhear(c, ~0ULL);
+	c->witnesses.answered = 0;
+	c->witnesses.denied = 0;
+}
+
+/*
+ * @from has new keys. Somebody else may have the old ones, and may have said what came under
+ * them.
+ */
+void pbft_words_end(struct pbft_core *c, u32 from)
+{
+	u64 bit = BIT_ULL(from), seq;
+	u32 i;
+
+	for (seq = c->h + 1; seq <= pbft_high(c); seq++) {
+		struct pbft_slot *s = pbft_slot(c, seq);
+
+		if (!s || s->committed)
+			continue;
+		end_votes(c, s, bit, bit);
+		s->proof_seen &= ~bit;
+		end_vouched(s, bit);
+		if (from == pbft_proposer(c, seq))
+			s->pp_heard = 0;
+	}
+	pbft_vouch_end(c, from);
+	end_vc(c, from, &c->vc[from]);
+	end_vc(c, from, &c->vc_kept[from]);
+	restore_kept(c, from);
+	end_new_view(c, from == pbft_primary(c, c->nv.view));
+	for (i = 0; i < c->n; i++)
+		c->acks[i * c->n + from].view = 0;
+	pbft_claims_end(c, from);
+	pbft_amnesia_unhear(c, bit);
+	c->witnesses.answered &= ~bit;
+	c->witnesses.denied &= ~bit;
+}

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The application: where it stands, what it is given, and what of that may be undone. */
+#include "core/internal.h"
+
+/*
+ * Agreed time is the time that was proposed, but it always moves forward. Null batches have
+ * none.
+ */
+void pbft_head_next(struct pbft_log_head *head, const struct pbft_digest *d,
+		    const struct pbft_batch *batch)
+{
+	head->seq++;
+	pbft_chain_next(&head->chain, head->seq, d);
+	if (batch)
+		head->time = max(head->time + 1, batch->time);
+}
+
+void pbft_apply(struct pbft_core *c, u8 type, const struct pbft_log_head *head,
+		const struct pbft_digest *d, struct pbft_batch *batch, u64 after)
+{
+	struct pbft_out *out = pbft_emit(c, type);
+
+	if (!out)
+		return;
+	out->head = *head;
+	out->view = c->view;
+	out->after = after;
+	out->digest = *d;
+	if (batch)
+		out->batch = pbft_batch_get(batch);
+}
+
+bool pbft_results_ok(const struct pbft_batch *batch, const struct pbft_result *results,
+		       u32 count)
+{
+	u32 i;
+
+	if (count != pbft_batch_count(batch))
+		return false;
+	for (i = 0; i < count; i++)
+		if (results[i].len > PBFT_OP_MAX)
+			return false;
+	return true;
+}
+
+/* ---- a tentative batch ends ------------------------------------------------ */
+
+void pbft_tentative_clear(struct pbft_tentative *a)
+{
+	u32 i;
+
+	for (i = 0; a->answered && i < a->batch->count; i++) {
+		pbft_buf_put(a->answers[i].reply);
+		a->answers[i].reply = NULL;
+	}
+	pbft_batch_put(a->batch);
+	a->batch = NULL;
+	a->answered = false;
+	a->seq = 0;
+}
+
+void pbft_tentative_undo(struct pbft_core *c)
+{
+	struct pbft_tentative *a = &c->ahead;
+
+	if (!a->seq)
+		return;
+	if (!a->answered)
+		a->owed = a->seq;
+	c->cnt.undone++;
+	/* a client may know of it already: no earlier state answers a READ */
+	c->read_floor = max(c->read_floor, a->seq);
+	pbft_ask(c, PBFT_OUT_UNDO, a->seq);
+	pbft_tentative_clear(a);
+}
+
+void pbft_tentative_forget(struct pbft_core *c)
+{
+	struct pbft_tentative *a = &c->ahead;
+
+	a->owed = 0;
+	if (!a->seq)
+		return;
+	c->read_floor = max(c->read_floor, a->seq);
+	pbft_tentative_clear(a);
+}
+
+/* ---- another state --------------------------------------------------------- */
+
+void pbft_ask_state(struct pbft_core *c)
+{
+	struct pbft_out *out;
+
+	if (!c->bound || c->fetch_asked)
+		return;
+	c->fetch_asked = true;
+	c->fetch_since = c->now;
+	c->fetch_patience = min(2 * max(c->fetch_patience, c->cfg.t_base), c->cfg.t_max);
+	out = pbft_emit(c, PBFT_OUT_FETCH_STATE);
+	if (!out)
+		return;
+	out->digest = c->fetch.app;
+	/* those who vouched for it may have lost it since, and others may have it by now */
+	out->to = pbft_others(c);
+	out->head.seq = c->fetch.seq;
+	out->head.time = c->fetch.time;
+	out->head.chain = c->fetch.chain;
+}
+
+/* A newer target replaces an older one. */
+void pbft_want_state(struct pbft_core *c, const struct pbft_ck_claim *target)
+{
+	if (c->fetching && target->seq <= c->fetch.seq) {
+		pbft_ask_state(c);
+		return;
+	}
+	pbft_tentative_undo(c);
+	c->fetching = true;
+	c->fetch = *target;
+	c->fetch_asked = false;
+	c->cnt.state_fetches++;
+	pbft_event(c, PBFT_EV_BEHIND, target->seq, 0);
+	pbft_ask_state(c);
+}

@@ -1,0 +1,493 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Checkpoints (section 4.3 of the paper): what others claim, what we hold, and h. A checkpoint
+ * (n, D) is stable if q CHECKPOINTs match, or if f + 1 replicas say that they have that proof.
+ * f + 1 matching claims are enough to fetch the state, for one of them is from a correct
+ * replica.
+ *
+ * Within the window there is a place for each sender and checkpoint. Above it each sender has
+ * two: for its highest claim, and for the highest that it calls stable. The latter moves the
+ * window. The former can lie beyond all that becomes stable without us. So nobody can make us
+ * hold more.
+ */
+#include "core/internal.h"
+
+static struct pbft_ck_claim *claim_at(const struct pbft_core *c, u64 seq, u32 from)
+{
+	return &c->claims[seq / c->cfg.k % c->ck_ring * c->n + from];
+}
+
+static struct pbft_ck_claim *claim_high(const struct pbft_core *c, u32 from, bool stable)
+{
+	return &c->claims_high[stable ? c->n + from : from];
+}
+
+/* What @from says about @seq, wherever it is kept, as long as it counts. */
+static struct pbft_ck_claim *claim_of(const struct pbft_core *c, u64 seq, u32 from)
+{
+	struct pbft_ck_claim *cl;
+
+	if (seq <= pbft_high(c)) {
+		cl = claim_at(c, seq, from);
+	} else {
+		cl = claim_high(c, from, true);
+		if (cl->seq != seq)
+			cl = claim_high(c, from, false);
+	}
+	if (cl->seq != seq || !seq)
+		return NULL;
+	return from == c->self || pbft_counts(c, cl->heard) ? cl : NULL;
+}
+
+/* The base of a NEW-VIEW has the word of f + 1 members of V. */
+static bool is_base(const struct pbft_core *c, u64 seq, const struct pbft_digest *d)
+{
+	u32 i;
+
+	for (i = 0; i < c->own_count; i++)
+		if (c->own[i].seq == seq && !c->own[i].held &&
+		    pbft_digest_eq(&c->own[i].d, d))
+			return true;
+	return false;
+}
+
+/* Who claims (@seq, @d). *@stable: who of them has the proof. */
+static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest *d, u64 *stable)
+{
+	u64 who = 0;
+	u32 i;
+
+	*stable = 0;
+	for (i = 0; i < c->n; i++) {
+		const struct pbft_ck_claim *cl = claim_of(c, seq, i);
+
+		if (!cl || !pbft_digest_eq(&cl->d, d))
+			continue;
+		who |= BIT_ULL(i);
+		*stable |= (u64)cl->stable << i;
+	}
+	return who;
+}
+
+/*
+ * Is that state right, and can it be had? So it is if f + 1 replicas say so, or if it is stable.
+ * Of a base one is enough: others that held it may have lost it since, and nobody votes below it
+ * any more.
+ */
+static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
+{
+	u64 stable, who = claimers(c, cl->seq, &cl->d, &stable);
+
+	return pbft_has_survivor(&c->voters, who) || pbft_has_honest(&c->voters, stable) ||
+	       (who && is_base(c, cl->seq, &cl->d));
+}
+
+/* Peers do not claim the stable one again, but we have its proof. */
+bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best)
+{
+	bool found = false;
+	u64 seq;
+	u32 i;
+
+	for (i = 0; i < 2 * c->n; i++) {
+		const struct pbft_ck_claim *cl = &c->claims_high[i];
+
+		if (cl->seq > c->executed.seq && (!found || cl->seq > best->seq) &&
+		    certified(c, cl)) {
+			*best = *cl;
+			found = true;
+		}
+	}
+	for (seq = pbft_high(c); !found && seq >= c->h && seq > c->executed.seq;
+	     seq -= c->cfg.k) {
+		for (i = 0; i < c->n && !found; i++) {
+			const struct pbft_ck_claim *cl = claim_of(c, seq, i);
+
+			found = cl && certified(c, cl);
+			if (found)
+				*best = *cl;
+		}
+	}
+	if (!found && c->stable.seq > c->executed.seq) {
+		*best = c->stable;
+		found = true;
+	}
+	return found;
+}
+
+struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq)
+{
+	u32 i;
+
+	for (i = 0; i < c->own_count; i++)
+		if (c->own[i].seq == seq && c->own[i].held)
+			return &c->own[i];
+	return NULL;
+}
+
+/* They stand in the order of their numbers. One that we hold replaces the word of others. */
+static void own_add(struct pbft_core *c, const struct pbft_ck_own *e)
+{
+	u32 i = 0;
+
+	while (i < c->own_count && c->own[i].seq < e->seq)
+		i++;
+	if (i < c->own_count && c->own[i].seq == e->seq) {
+		if (e->held || !c->own[i].held)
+			c->own[i] = *e;
+		return;
+	}
+	if (c->own_count == c->own_cap) {
+		if (!e->held || c->own[c->own_count - 1].held || i == c->own_count)
+			return;
+		c->own_count--;
+	}
+	memmove(&c->own[i + 1], &c->own[i], (c->own_count - i) * sizeof(*e));
+	c->own[i] = *e;
+	c->own_count++;
+}
+
+static void own_prune(struct pbft_core *c)
+{
+	u32 i = 0;
+
+	while (i < c->own_count && c->own[i].seq < c->h)
+		i++;
+	c->own_count -= i;
+	memmove(&c->own[0], &c->own[i], c->own_count * sizeof(c->own[0]));
+}
+
+void pbft_add_base(struct pbft_core *c, u64 seq, const struct pbft_digest *d)
+{
+	struct pbft_ck_own e = { .seq = seq, .d = *d };
+
+	if (seq >= c->h)
+		own_add(c, &e);
+}
+
+struct pbft_buf *pbft_checkpoint_message(struct pbft_core *c,
+					 const struct pbft_ck_own *own)
+{
+	struct pbft_buf *buf = pbft_msg(c, PBFT_CHECKPOINT,
+					sizeof(struct pbft_checkpoint), c->view,
+					own->seq);
+	struct pbft_checkpoint *m;
+	bool stable = own->seq == c->h && c->stable.seq == c->h &&
+		      pbft_digest_eq(&c->stable.d, &own->d);
+
+	if (!buf)
+		return NULL;
+	m = (void *)buf->data;
+	m->digest = own->d;
+	m->app = own->app;
+	m->chain = own->chain;
+	m->time = cpu_to_le64(own->time);
+	m->flags = cpu_to_le32(stable ? PBFT_CK_STABLE : 0);
+	m->reserved = 0;
+	return buf;
+}
+
+/* ---- on record ------------------------------------------------------------- */
+
+/* A checkpoint whose state has digest @app; it takes no memory and cannot fail. */
+static void persist_claim(struct pbft_core *c, u8 code, u64 seq, u64 time,
+			  const struct pbft_digest *chain, const struct pbft_digest *app)
+{
+	struct pbft_out *out = pbft_emit(c, PBFT_OUT_PERSIST);
+
+	if (!out)
+		return;
+	out->code = code;
+	out->view = c->view;
+	out->again = c->again;
+	out->digest = *app;
+	out->head.seq = seq;
+	out->head.time = time;
+	out->head.chain = *chain;
+}
+
+static void persist_h(struct pbft_core *c)
+{
+	if (c->stable.seq == c->h)
+		persist_claim(c, PBFT_REC_STABLE, c->h, c->stable.time,
+			      &c->stable.chain, &c->stable.app);
+	else
+		pbft_persist(c, PBFT_REC_RAISED, c->h, c->view, NULL, NULL, NULL);
+	if (!c->again)
+		c->window_at = c->persists;
+}
+
+static void persist_own(struct pbft_core *c, const struct pbft_ck_own *own)
+{
+	if (own->held)
+		persist_claim(c, PBFT_REC_CHECKPOINT, own->seq, own->time, &own->chain,
+			      &own->app);
+	else
+		pbft_persist(c, PBFT_REC_BASE, own->seq, c->view, &own->d, NULL, NULL);
+}
+
+/*
+ * Our state and the certified one differ. Both are put on record, so that whoever is told of
+ * them goes on repairing.
+ */
+static void persist_repair(struct pbft_core *c)
+{
+	static const struct pbft_digest wrong;
+
+	persist_claim(c, PBFT_REC_CHECKPOINT, c->stable.seq, c->stable.time, &c->stable.chain,
+		      &wrong);
+	persist_claim(c, PBFT_REC_STABLE, c->stable.seq, c->stable.time, &c->stable.chain,
+		      &c->stable.app);
+}
+
+void pbft_persist_checkpoints(struct pbft_core *c)
+{
+	u32 i;
+
+	if (c->repairing)
+		persist_repair(c);
+	if (c->h)
+		persist_h(c);
+	for (i = 0; i < c->own_count; i++)
+		persist_own(c, &c->own[i]);
+}
+
+void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
+{
+	struct pbft_ck_own e = {
+		.seq = claim->seq, .held = true, .d = claim->d, .app = claim->app,
+		.chain = claim->chain, .time = claim->time,
+	};
+
+	if (e.seq < c->h)
+		return;
+	/* it comes after the wrong state on record, so that had been replaced */
+	if (c->repairing) {
+		c->repairing = false;
+		c->fetching = false;
+	}
+	own_add(c, &e);
+	if (e.seq && e.seq <= pbft_high(c))
+		*claim_at(c, e.seq, c->self) = *claim;
+}
+
+/* ---- stability ------------------------------------------------------------- */
+
+/* Claims above the old window may be inside the new one. */
+static void resettle_high(struct pbft_core *c)
+{
+	u32 i;
+
+	for (i = 0; i < 2 * c->n; i++) {
+		struct pbft_ck_claim *hi = &c->claims_high[i];
+
+		if (!hi->seq || hi->seq > pbft_high(c))
+			continue;
+		if (hi->seq >= c->h)
+			*claim_at(c, hi->seq, i % c->n) = *hi;
+		hi->seq = 0;
+	}
+}
+
+/*
+ * Our state differs from a certified one. It is repaired, not used. We take back what we have
+ * said of it since, checkpoints and replies. It would count like the lies of a faulty replica,
+ * and another one may be faulty by now.
+ */
+static void disown(struct pbft_core *c, const struct pbft_ck_claim *proof)
+{
+	u32 i, kept = 0;
+
+	for (i = 0; i < c->own_count; i++) {
+		struct pbft_ck_own *own = &c->own[i];
+
+		if (own->held && own->seq > proof->seq) {
+			claim_at(c, own->seq, c->self)->seq = 0;
+			continue;
+		}
+		if (own->seq == proof->seq) {
+			own->held = false;
+			own->d = proof->d;
+		}
+		c->own[kept++] = *own;
+	}
+	c->own_count = kept;
+	pbft_replies_drop(c);
+	c->repairing = true;
+	pbft_want_state(c, proof);
+}
+
+static void check_own(struct pbft_core *c, const struct pbft_ck_claim *proof)
+{
+	const struct pbft_ck_own *own = pbft_own_find(c, proof->seq);
+
+	if (own && !pbft_digest_eq(&own->d, &proof->d))
+		disown(c, proof);
+}
+
+void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proof)
+{
+	u64 old = c->h, n;
+
+	if (seq <= old) {
+		if (seq < old || !proof)
+			return;
+		/* h came from a NEW-VIEW, and its proof comes after it */
+		if (c->stable.seq != seq) {
+			c->stable = *proof;
+			persist_h(c);
+		}
+		check_own(c, proof);
+		return;
+	}
+	c->h = seq;
+	if (proof)
+		c->stable = *proof;
+	for (n = old + 1; n <= min(seq, old + c->cfg.l); n++) {
+		struct pbft_slot *s = pbft_slot(c, n);
+
+		if (!s)
+			continue;
+		pbft_slot_leave_view(c, s);
+		pbft_slot_drop_pq(s);
+	}
+	own_prune(c);
+	resettle_high(c);
+	c->next_seq = max(c->next_seq, seq + 1);
+	c->quorum_lost = false;
+	c->cnt.stable++;
+	persist_h(c);
+	/* they are kept a window longer, for peers that fetch one */
+	if (seq > c->cfg.l)
+		pbft_ask(c, PBFT_OUT_DISCARD, seq - c->cfg.l);
+	pbft_event(c, PBFT_EV_STABLE, seq, 0);
+	if (proof)
+		check_own(c, proof);
+	pbft_news(c, PBFT_NEWS_H);
+}
+
+void pbft_claim_count(struct pbft_core *c)
+{
+	const struct pbft_ck_claim *claim = c->claimed;
+	u64 stable, who = claimers(c, claim->seq, &claim->d, &stable);
+
+	if (pbft_is_quorum(&c->voters, who) || pbft_has_honest(&c->voters, stable)) {
+		struct pbft_ck_claim proof = *claim;
+
+		pbft_raise_h(c, proof.seq, &proof);
+	}
+}
+
+/* ---- claims ---------------------------------------------------------------- */
+
+/*
+ * The last claim counts, also if it contradicts an earlier one: the replica may have repaired
+ * its state. A quorum has f + 1 correct replicas at any time. So a liar that changes its mind
+ * gains nothing that it could not say to another replica.
+ */
+static void add_claim(struct pbft_core *c, u32 from, const struct pbft_ck_claim *claim)
+{
+	struct pbft_ck_claim *at;
+
+	if (claim->seq < c->h || !claim->seq)
+		return;
+	if (claim->seq > pbft_high(c)) {
+		at = claim_high(c, from, claim->stable);
+		if (claim->seq < at->seq)
+			return;
+	} else {
+		at = claim_at(c, claim->seq, from);
+	}
+	if (at->seq == claim->seq && pbft_digest_eq(&at->d, &claim->d)) {
+		at->stable = claim->stable || (at->stable && pbft_counts(c, at->heard));
+	} else {
+		if (at->seq == claim->seq)
+			pbft_evidence(c, from);
+		*at = *claim;
+	}
+	at->heard = c->now;
+	c->claimed = at;
+	pbft_news(c, PBFT_NEWS_CLAIM);
+}
+
+void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h)
+{
+	struct pbft_ck_claim *high = claim_high(c, from, false);
+	struct pbft_ck_claim *stable = claim_high(c, from, true);
+	u64 seq;
+
+	if (high->seq > done || !pbft_counts(c, high->heard))
+		high->seq = 0;
+	if (stable->seq > h || !pbft_counts(c, stable->heard))
+		stable->seq = 0;
+	for (seq = c->h; seq <= pbft_high(c); seq += c->cfg.k) {
+		struct pbft_ck_claim *cl = claim_at(c, seq, from);
+
+		if (cl->seq > done)
+			cl->seq = 0;
+		else if (cl->seq > h)
+			cl->stable = false;
+	}
+}
+
+void pbft_claims_end(struct pbft_core *c, u32 from)
+{
+	u64 seq;
+
+	claim_high(c, from, false)->seq = 0;
+	claim_high(c, from, true)->seq = 0;
+	for (seq = c->h + c->cfg.k; seq <= pbft_high(c); seq += c->cfg.k)
+		claim_at(c, seq, from)->seq = 0;
+}
+
+void pbft_own_checkpoint(struct pbft_core *c, u64 seq,
+			 const struct pbft_digest *app,
+			 const struct pbft_log_head *head)
+{
+	struct pbft_ck_own e = {
+		.seq = seq, .held = true, .app = *app, .chain = head->chain,
+		.time = head->time,
+	};
+	struct pbft_ck_claim claim = {
+		.seq = seq, .app = *app, .chain = head->chain, .time = head->time,
+	}, *mine;
+
+	pbft_checkpoint_digest(&e.d, &c->wire, seq, app, &head->chain, head->time);
+	claim.d = e.d;
+	if (seq < c->h)
+		return;
+	if (seq == c->h && c->stable.seq == seq &&
+	    !pbft_digest_eq(&c->stable.d, &e.d)) {
+		disown(c, &c->stable);
+		return;
+	}
+	c->cnt.checkpoints++;
+	own_add(c, &e);
+	persist_own(c, &e);
+	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, pbft_checkpoint_message(c, &e));
+	/* repaired state replaces what we said of it before */
+	mine = claim_of(c, seq, c->self);
+	if (mine)
+		mine->seq = 0;
+	add_claim(c, c->self, &claim);
+}
+
+void pbft_on_checkpoint(struct pbft_core *c, const struct pbft_packet *pkt)
+{
+	const struct pbft_checkpoint *m = pkt->data;
+	struct pbft_ck_claim claim = {
+		.seq = pkt->head.seq,
+		.stable = le32_to_cpu(m->flags) & PBFT_CK_STABLE,
+		.d = m->digest, .app = m->app, .chain = m->chain,
+		.time = le64_to_cpu(m->time),
+	};
+	struct pbft_digest d;
+
+	if (claim.seq % c->cfg.k)
+		return;
+	pbft_checkpoint_digest(&d, &c->wire, claim.seq, &claim.app, &claim.chain,
+			       claim.time);
+	if (!pbft_digest_eq(&d, &m->digest))
+		return;
+	add_claim(c, pkt->head.sender, &claim);
+}

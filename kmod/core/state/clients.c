@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The table of clients: their requests that wait, and the replies that are kept for them.
+ *
+ * The truth about sessions is with the application. Here is what this core saw go by. That
+ * is enough to order a client's requests in their order, to notice a primary that neglects
+ * some, and to answer twice.
+ */
+#include "core/internal.h"
+
+static struct pbft_client **bucket(const struct pbft_core *c, u32 id)
+{
+	return (struct pbft_client **)&c->clients[id % PBFT_CLIENT_BUCKETS];
+}
+
+struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id)
+{
+	struct pbft_client *cl = *bucket(c, id);
+
+	while (cl && cl->id != id)
+		cl = cl->hash_next;
+	return cl;
+}
+
+/*
+ * The front knows a client from the beginning, if the log is new. Otherwise it begins when
+ * the application has executed one of its operations.
+ */
+static void front_born(const struct pbft_core *c, struct pbft_client *cl)
+{
+	cl->front_known = c->cfg.genesis && !c->last_committed && !c->h;
+	cl->front.session = 0;
+	cl->front.next = 1;
+}
+
+int pbft_client_add(struct pbft_core *c, u32 id)
+{
+	struct pbft_client *cl;
+
+	if (pbft_client_find(c, id))
+		return -EEXIST;
+	if (c->client_count >= c->cfg.clients_max)
+		return -ENOSPC;
+	/* also called on a running replica, under the shell's lock */
+	cl = kzalloc(sizeof(*cl), GFP_ATOMIC);
+	if (!cl)
+		return -ENOMEM;
+	cl->id = id;
+	INIT_LIST_HEAD(&cl->wait_node);
+	INIT_LIST_HEAD(&cl->prop_node);
+	front_born(c, cl);
+	cl->hash_next = *bucket(c, id);
+	*bucket(c, id) = cl;
+	c->client_count++;
+	return 0;
+}
+
+void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl,
+			 struct pbft_pending *p)
+{
+	u64 t;
+
+	c->client_memory -= p->buf->cap;
+	pbft_buf_put(p->buf);
+	p->buf = NULL;
+	p->msg = NULL;
+	cl->pend_count--;
+	c->pending_total--;
+	/* who is queued has its next request here */
+	if (cl->prop_session == cl->pend_session && cl->prop_next == p->t)
+		list_del_init(&cl->prop_node);
+	if (!cl->pend_count || p->t != cl->pend_low)
+		return;
+	for (t = cl->pend_low + 1;; t++) {
+		struct pbft_pending *o = &cl->pending[t % PBFT_CLIENT_WINDOW];
+
+		if (o->buf && o->t == t)
+			break;
+	}
+	cl->pend_low = t;
+}
+
+static void pending_drop_all(struct pbft_core *c, struct pbft_client *cl)
+{
+	u32 i;
+
+	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
+		if (cl->pending[i].buf)
+			pbft_pending_remove(c, cl, &cl->pending[i]);
+}
+
+void pbft_client_switch(struct pbft_core *c, struct pbft_client *cl, u64 session)
+{
+	pending_drop_all(c, cl);
+	list_del_init(&cl->prop_node);
+	list_del_init(&cl->wait_node);
+	cl->pend_session = session;
+}
+
+void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 session)
+{
+	if (session > cl->pend_session)
+		pbft_client_switch(c, cl, session);
+}
+
+void pbft_words_forget(const struct pbft_core *c, struct pbft_client *cl)
+{
+	u32 i;
+
+	for (i = 0; cl->words && i < c->n; i++)
+		kfree(cl->words[i]);
+	kfree(cl->words);
+	cl->words = NULL;
+}
+
+static void reply_drop(struct pbft_core *c, struct pbft_client *cl, u32 i)
+{
+	if (!cl->replies[i].buf)
+		return;
+	c->client_memory -= cl->replies[i].buf->cap;
+	pbft_buf_put(cl->replies[i].buf);
+	cl->replies[i].buf = NULL;
+}
+
+void pbft_reading_unhold(struct pbft_core *c, struct pbft_reading *r)
+{
+	if (!r->held)
+		return;
+	list_del_init(&r->node);
+	c->client_memory -= r->held->cap;
+	pbft_buf_put(r->held);
+	r->held = NULL;
+}
+
+void pbft_client_del(struct pbft_core *c, u32 id)
+{
+	struct pbft_client **at = bucket(c, id), *cl;
+	u32 i;
+
+	while (*at && (*at)->id != id)
+		at = &(*at)->hash_next;
+	cl = *at;
+	if (!cl)
+		return;
+	*at = cl->hash_next;
+	pending_drop_all(c, cl);
+	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
+		reply_drop(c, cl, i);
+	list_del_init(&cl->wait_node);
+	list_del_init(&cl->prop_node);
+	pbft_words_forget(c, cl);
+	for (i = 0; cl->readings && i < PBFT_READINGS; i++)
+		pbft_reading_unhold(c, &cl->readings[i]);
+	kfree(cl->readings);
+	kfree(cl);
+	c->client_count--;
+}
+
+static bool pending_at(const struct pbft_client *cl, u64 t)
+{
+	const struct pbft_pending *p = &cl->pending[t % PBFT_CLIENT_WINDOW];
+
+	return p->buf && p->t == t;
+}
+
+struct pbft_pending *pbft_pending_find(struct pbft_client *cl, u64 session, u64 t)
+{
+	return cl->pend_session == session && pending_at(cl, t) ?
+	       &cl->pending[t % PBFT_CLIENT_WINDOW] : NULL;
+}
+
+void pbft_batch_fill(struct pbft_core *c, struct pbft_batch *b)
+{
+	u32 i;
+
+	for (i = 0; i < b->count; i++) {
+		struct pbft_batch_item *it = &b->items[i];
+		struct pbft_client *cl;
+		struct pbft_pending *p;
+
+		if (it->msg && it->authentic)
+			continue;
+		cl = pbft_client_find(c, it->client);
+		p = cl ? pbft_pending_find(cl, it->session, it->t) : NULL;
+		if (!p || !pbft_digest_eq(&p->digest, &b->digests[i]))
+			continue;
+		if (!it->msg) {
+			it->msg = p->msg;
+			it->msg_len = p->msg_len;
+			it->buf = pbft_buf_get(p->buf);
+			b->missing--;
+		}
+		it->authentic = true;
+	}
+}
+
+/* ---- replies --------------------------------------------------------------- */
+
+void pbft_replies_drop(struct pbft_core *c)
+{
+	struct pbft_client *cl;
+	u32 i, j;
+
+	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++)
+		for (cl = c->clients[i]; cl; cl = cl->hash_next)
+			for (j = 0; j < PBFT_CLIENT_WINDOW; j++)
+				reply_drop(c, cl, j);
+}
+
+const struct pbft_buf *pbft_reply_kept(const struct pbft_client *cl, u64 session, u64 t)
+{
+	u32 i = t % PBFT_CLIENT_WINDOW;
+
+	return cl->replies[i].t == t && cl->replies[i].session == session ?
+	       cl->replies[i].buf : NULL;
+}
+
+void pbft_reply_keep(struct pbft_core *c, struct pbft_client *cl, const struct pbft_batch_item *it,
+		     struct pbft_buf *reply)
+{
+	u32 i = it->t % PBFT_CLIENT_WINDOW;
+
+	reply_drop(c, cl, i);
+	cl->replies[i].buf = reply;
+	c->client_memory += reply->cap;
+	cl->replies[i].session = it->session;
+	cl->replies[i].t = it->t;
+}

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Clients: requests that wait, replies that are kept, and whose turn it is. */
+#ifndef PBFT_CORE_CLIENTS_H
+#define PBFT_CORE_CLIENTS_H
+
+#include "batch.h"
+#include "core/base/session.h"
+
+/* Bytes sent to somebody in answer, since @from. */
+struct pbft_budget {
+	u64 from;
+	u64 bytes;
+};
+
+struct pbft_pending {
+	struct pbft_buf *buf;	/* REQUEST; NULL: this place is free */
+	const struct pbft_request *msg;
+	u32 msg_len;
+	u64 t;
+	u64 arrived;
+	u64 relayed;		/* when it was last passed on; 0: never */
+	u64 endorsed;		/* when we last vouched for it, if its client is under guard */
+	bool authentic;		/* its MAC holds here; if not, others vouched for it */
+	struct pbft_digest digest;
+};
+
+/* The last request with this number that a replica could authenticate. */
+struct pbft_endorsement {
+	u64 session, t;
+	u64 heard;
+	struct pbft_digest digest;
+};
+
+/* The application has been asked: a READ, or the stored result of an operation. */
+struct pbft_reading {
+	u64 since;		/* when it was asked; 0: this place is free */
+	u64 session, t;
+	bool owed;		/* it is for a stored result */
+	u8 replier;
+	/* a READ that is held until the application has executed batch @floor */
+	u32 client;
+	u64 floor;
+	struct pbft_buf *held;	/* NULL: it is not */
+	struct list_head node;	/* on core->held_reads */
+};
+
+#define PBFT_READINGS	16	/* places of a client */
+
+struct pbft_client {
+	struct pbft_client *hash_next;
+	u32 id;
+	/* executed, as far as this core saw it; session 0: it saw nothing */
+	u64 session, next;
+	bool unsure;		/* more may have been executed, but not here */
+	/* ordered, whether executed or not: see front.c */
+	bool front_known;
+	struct pbft_session front;
+	struct pbft_session fresh;	/* what the front takes before this may be a repetition */
+	/* of the last W that it took; number t has place and bit t % W */
+	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: the client wants the result */
+	u64 told;		/* LOGGED has been said */
+	/* waiting requests, all of one session; number t has place t % W */
+	u64 pend_session;
+	u32 pend_count;
+	u64 pend_low;		/* lowest number that waits */
+	struct pbft_pending pending[PBFT_CLIENT_WINDOW];
+	/* its request timer runs: on core->waiting, oldest first */
+	struct list_head wait_node;
+	u64 wait_since;
+	u64 reminded;		/* when we last reminded the primary of it */
+	u64 repeated;		/* when an executed request was last ordered again for a backup */
+	struct pbft_budget repeats;	/* replies that it was sent before: see answer.c */
+	/* its next request can be proposed: on core->proposable, in turn */
+	struct list_head prop_node;
+	u64 prop_session, prop_next;
+	u64 prop_seq;		/* last batch that was proposed with a request of this client */
+	/* replies kept; number t has place t % W */
+	struct {
+		u64 session, t;
+		struct pbft_buf *buf;	/* REPLY with its whole result */
+	} replies[PBFT_CLIENT_WINDOW];
+	/* under guard: not all replicas can authenticate its requests. See guard.c. */
+	bool guarded;
+	u64 nacked_by;		/* replicas that hold a batch because of it ... */
+	u64 nacked_since;	/* ... and said so after this */
+	u32 outlasted;		/* views that ended while its request waited ... */
+	u64 expired;		/* ... and when the last of them did */
+	u64 expired_view;	/* that view ... */
+	u64 suspect;		/* ... and its proposer, as a set; 0 once the client is served */
+	u32 probation;		/* operations until it is trusted again */
+	u32 probation_left;
+	struct pbft_endorsement **words;	/* what replica i said: [i][t % W]; NULL: nothing */
+	struct pbft_reading *readings;	/* allocated with the first */
+};
+
+/* ---- client.c: the table ------------------------------------------------- */
+
+struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id);
+struct pbft_pending *pbft_pending_find(struct pbft_client *cl, u64 session, u64 t);
+void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending *p);
+/* Drop all requests that wait, and take those of @session from here on. */
+void pbft_client_switch(struct pbft_core *c, struct pbft_client *cl, u64 session);
+/* The client itself has begun @session: it does not wait for an older one any more. */
+void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 session);
+/* What replicas said of the client's requests. */
+void pbft_words_forget(const struct pbft_core *c, struct pbft_client *cl);
+/* Requests that a batch lacks, or that could not be authenticated, may have come by themselves. */
+void pbft_batch_fill(struct pbft_core *c, struct pbft_batch *b);
+
+/* A READ is not held any more, if it was. */
+void pbft_reading_unhold(struct pbft_core *c, struct pbft_reading *r);
+
+/* The REPLY to this request, if we still have it. */
+const struct pbft_buf *pbft_reply_kept(const struct pbft_client *cl, u64 session, u64 t);
+void pbft_reply_keep(struct pbft_core *c, struct pbft_client *cl, const struct pbft_batch_item *it,
+		     struct pbft_buf *reply);
+void pbft_replies_drop(struct pbft_core *c);	/* of all clients */
+
+/* ---- vouch.c: who could authenticate what --------------------------------- */
+
+/* Replica @by could authenticate this request of a client under guard. */
+void pbft_vouch(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
+		const struct pbft_digest *d, u32 by);
+/* What @by has said of clients ends. */
+void pbft_vouch_end(struct pbft_core *c, u32 by);
+/* The client is under guard, and f + 1 replicas could authenticate its request. */
+bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg);
+/* May it be proposed, and must the primary order it? */
+bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
+			 const struct pbft_pending *p);
+/* Does the word of f + 1 replicas stand in for a MAC that does not hold here? */
+bool pbft_item_vouched(struct pbft_core *c, const struct pbft_batch_item *it,
+		       const struct pbft_digest *d);
+/* May a view end for this client's sake? */
+bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl);
+/* An operation of a client under guard has been executed: it is trusted again after some. */
+void pbft_client_proved(struct pbft_core *c, struct pbft_client *cl);
+void pbft_request_digest_of(struct pbft_digest *d, const struct pbft_request *msg);
+
+/* ---- waiting.c: whom the primary owes an order ------------------------------ */
+
+struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *cl);
+void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl);
+/* The client has had an operation ordered or executed for the first time. */
+void pbft_client_served(struct pbft_core *c, struct pbft_client *cl);
+/* The timers that need an application run from now. */
+void pbft_timers_bound(struct pbft_core *c);
+void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl);
+void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 seq);
+void pbft_clients_new_view(struct pbft_core *c);
+void pbft_clients_take_over(struct pbft_core *c);
+void pbft_clients_forget(struct pbft_core *c);
+void pbft_clients_rescan(struct pbft_core *c);
+
+/* ---- front.c: where sessions stand after all that is committed --------------- */
+
+void pbft_front_advance(struct pbft_core *c, const struct pbft_batch *batch);
+void pbft_front_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq);
+void pbft_fronts_forget(struct pbft_core *c);
+/* The batch in which this operation executes, if its client asks for LOGGED; else 0. */
+u64 pbft_front_place(const struct pbft_client *cl, u64 session, u64 t);
+
+/* Is it news that operation @t of @session has been executed? */
+static inline bool pbft_front_behind(const struct pbft_client *cl, u64 session, u64 t)
+{
+	return !cl->front_known || session > cl->front.session ||
+	       (session == cl->front.session && t >= cl->front.next);
+}
+
+/* The number of the client's next operation in @session, as far as we know; 0: we do not. */
+static inline u64 pbft_front_next(const struct pbft_client *cl, u64 session)
+{
+	u64 next = cl->session == session ? cl->next : 0;
+
+	if (cl->front_known && cl->front.session == session)
+		next = max(next, cl->front.next);
+	return next;
+}
+
+#endif /* PBFT_CORE_CLIENTS_H */

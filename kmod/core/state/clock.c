@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Bounds on the time of a batch. The agreed time never decreases, so a batch that commits with a
+ * time far in the future stops it until that time comes. Documentation/internals/protocol.rst, "Agreed
+ * time", explains where each check applies.
+ */
+#include "core/internal.h"
+
+static bool ahead_of(const struct pbft_core *c, const struct pbft_batch *b, u64 clock)
+{
+	return c->cfg.clock_skew && b->time > clock && b->time - clock > c->cfg.clock_skew;
+}
+
+bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b)
+{
+	return ahead_of(c, b, pbft_clock(c));
+}
+
+/*
+ * The offset ignores the delay of the STATUS, so it underestimates the peer's clock. That is
+ * the safe side: it can only make us wait for the peer's vote.
+ */
+void pbft_clock_note(struct pbft_core *c, u32 from, u64 clock)
+{
+	c->peers[from].wall_offset = clock - c->now;
+	c->peers[from].clock_at = c->now;
+}
+
+u64 pbft_clocks_allow(const struct pbft_core *c, const struct pbft_batch *b)
+{
+	u64 who = 0;
+	u32 i;
+
+	if (!b || !c->cfg.clock_skew)
+		return pbft_everybody(&c->voters);
+	for (i = 0; i < c->n; i++) {
+		const struct pbft_known_peer *p = &c->peers[i];
+
+		if (pbft_counts(c, p->clock_at) && !ahead_of(c, b, c->now + p->wall_offset))
+			who |= BIT_ULL(i);
+	}
+	return who;
+}
+
+void pbft_set_wall_offset(struct pbft_core *c, s64 offset)
+{
+	/* Peers must not rely on our last reading once the clock has been set back. */
+	if (offset < c->wall_offset && (u64)c->wall_offset - offset > c->cfg.t_status)
+		c->status_soon = true;
+	c->wall_offset = offset;
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The front: where each client's session stands after all that is committed. When the
+ * application executes, it decides the same by the same function (session.c).
+ *
+ * A request that is ordered for good needs no place here, and its client has been served. So an
+ * application that lags keeps no client waiting that has its answers from other replicas.
+ *
+ * Clients are told what the front has taken (logged.c). So it must see every batch, and each one
+ * once. It forgets everything when it cannot, or when the state is another one.
+ */
+#include "core/internal.h"
+
+static void ordered(struct pbft_core *c, struct pbft_client *cl, const struct pbft_batch_item *it)
+{
+	struct pbft_pending *p;
+
+	pbft_client_renewed(c, cl, it->session);
+	p = cl->pend_count ? pbft_pending_find(cl, it->session, it->t) : NULL;
+	if (p)
+		pbft_pending_remove(c, cl, p);
+	pbft_client_served(c, cl);
+}
+
+static void note_place(struct pbft_core *c, struct pbft_client *cl,
+		       const struct pbft_batch_item *it, u64 seq)
+{
+	u32 i = it->t % PBFT_CLIENT_WINDOW;
+
+	if (!(it->msg->flags & PBFT_REQUEST_LOGGED)) {
+		cl->logged_at[i] = 0;
+		return;
+	}
+	cl->logged_at[i] = seq;
+	cl->told &= ~BIT_ULL(i);
+	c->logged.asked = max(c->logged.asked, seq);
+	c->logged.looked = min(c->logged.looked, seq - 1);
+	pbft_news(c, PBFT_NEWS_FRONT);
+}
+
+u64 pbft_front_place(const struct pbft_client *cl, u64 session, u64 t)
+{
+	if (!cl->front_known || session != cl->front.session || t >= cl->front.next ||
+	    t + PBFT_CLIENT_WINDOW < cl->front.next)
+		return 0;
+	if (session == cl->fresh.session && t < cl->fresh.next)
+		return 0;
+	return cl->logged_at[t % PBFT_CLIENT_WINDOW];
+}
+
+static void take(struct pbft_core *c, struct pbft_client *cl, const struct pbft_batch_item *it,
+		 u64 seq)
+{
+	bool next = it->session == cl->front.session && it->t == cl->front.next;
+
+	if (!next &&
+	    pbft_session_check(&cl->front, it->session, it->t) != PBFT_SESSION_EXECUTE)
+		return;
+	pbft_session_advance(&cl->front);
+	note_place(c, cl, it, seq);
+	ordered(c, cl, it);
+}
+
+/* @batch is committed, like all before it. */
+void pbft_front_advance(struct pbft_core *c, const struct pbft_batch *batch)
+{
+	u32 i;
+
+	for (i = 0; i < batch->count; i++) {
+		struct pbft_client *cl = pbft_client_find(c, batch->items[i].client);
+
+		if (cl && cl->front_known)
+			take(c, cl, &batch->items[i], batch->seq);
+	}
+}
+
+/*
+ * The application executed it in batch @seq. Later batches are committed already: look at them
+ * once more.
+ *
+ * The answer may have been to a repetition. Then the session is up to W operations further, and
+ * the application may have refused some of these for lack of room.
+ */
+void pbft_front_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq)
+{
+	u32 i;
+
+	cl->front_known = true;
+	cl->front.session = session;
+	cl->front.next = t + 1;
+	cl->fresh.session = session;
+	cl->fresh.next = t + PBFT_CLIENT_WINDOW;
+	while (cl->front_known && seq++ < c->last_committed) {
+		const struct pbft_slot *s = pbft_slot(c, seq);
+
+		cl->front_known = pbft_slot_done(c, s);
+		for (i = 0; s && i < pbft_batch_count(s->cbatch); i++)
+			if (s->cbatch->items[i].client == cl->id)
+				take(c, cl, &s->cbatch->items[i], seq);
+	}
+}
+
+/*
+ * Batches were passed over, or the application's state was wrong. So sessions are where we saw
+ * them, or further.
+ */
+void pbft_fronts_forget(struct pbft_core *c)
+{
+	struct pbft_client *cl;
+	u32 i;
+
+	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++)
+		for (cl = c->clients[i]; cl; cl = cl->hash_next) {
+			cl->front_known = false;
+			cl->unsure = cl->session != 0;
+		}
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Clients under guard: how many replicas could authenticate what such a client asks for. Why
+ * clients come under guard: guard.c.
+ */
+#include "core/internal.h"
+
+/* NULL if @by has said nothing yet. */
+static struct pbft_endorsement *word_of(const struct pbft_client *cl, u64 t, u32 by)
+{
+	return cl->words[by] ? &cl->words[by][t % PBFT_CLIENT_WINDOW] : NULL;
+}
+
+/*
+ * Each replica has a place of its own for each number. So nobody can take back what others have
+ * said, nor can another request that the client gives to some. Without memory the word is lost,
+ * as on a network.
+ */
+void pbft_vouch(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
+		const struct pbft_digest *d, u32 by)
+{
+	struct pbft_endorsement *e;
+
+	if (!cl->words[by])
+		cl->words[by] = kzalloc(PBFT_CLIENT_WINDOW * sizeof(*e), GFP_ATOMIC);
+	if (!cl->words[by])
+		return;
+	e = word_of(cl, t, by);
+	e->session = session;
+	e->t = t;
+	e->digest = *d;
+	e->heard = c->now;
+}
+
+/* Which replicas could authenticate this request of a guarded client? */
+static u64 words(const struct pbft_core *c, const struct pbft_client *cl, u64 session,
+		 u64 t, const struct pbft_digest *d)
+{
+	u64 who = 0;
+	u32 i;
+
+	for (i = 0; i < c->n; i++) {
+		const struct pbft_endorsement *e = word_of(cl, t, i);
+
+		if (e && e->t == t && e->session == session && pbft_digest_eq(&e->digest, d) &&
+		    (i == c->self || pbft_counts(c, e->heard)))
+			who |= BIT_ULL(i);
+	}
+	return who;
+}
+
+void pbft_vouch_end(struct pbft_core *c, u32 by)
+{
+	struct pbft_client *cl;
+	u32 i, t;
+
+	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++) {
+		for (cl = c->clients[i]; cl; cl = cl->hash_next) {
+			cl->nacked_by &= ~BIT_ULL(by);
+			for (t = 0; cl->guarded && cl->words[by] && t < PBFT_CLIENT_WINDOW; t++)
+				cl->words[by][t].heard = 0;
+		}
+	}
+}
+
+void pbft_request_digest_of(struct pbft_digest *d, const struct pbft_request *msg)
+{
+	pbft_request_digest(d, le32_to_cpu(msg->hdr.sender), le64_to_cpu(msg->session),
+			    le64_to_cpu(msg->hdr.seq), msg->op, le32_to_cpu(msg->op_len));
+}
+
+bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg)
+{
+	struct pbft_client *cl = pbft_client_find(c, le32_to_cpu(msg->hdr.sender));
+	struct pbft_digest d;
+
+	if (!cl || !cl->guarded)
+		return false;
+	pbft_request_digest_of(&d, msg);
+	return pbft_has_honest(&c->voters, words(c, cl, le64_to_cpu(msg->session),
+						 le64_to_cpu(msg->hdr.seq), &d));
+}
+
+/* It takes 2f + 1: whoever fails, the rest can still convince all others. */
+bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
+			 const struct pbft_pending *p)
+{
+	return !cl->guarded ||
+	       pbft_weight(&c->voters, words(c, cl, cl->pend_session, p->t, &p->digest)) >
+	       c->voters.faults + c->voters.liars;
+}
+
+bool pbft_item_vouched(struct pbft_core *c, const struct pbft_batch_item *it,
+		       const struct pbft_digest *d)
+{
+	struct pbft_client *cl = pbft_client_find(c, it->client);
+
+	return pbft_has_honest(&c->voters, it->vouched) ||
+	       (cl && cl->guarded &&
+		pbft_has_honest(&c->voters, words(c, cl, it->session, it->t, d)));
+}
+
+/*
+ * A correct client is neglected by faulty primaries only, and at most f of them follow one
+ * another. One that has outlasted more views waits before another ends for its sake: for the
+ * largest timeout, and twice as long each time.
+ */
+bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl)
+{
+	return cl->outlasted <= c->most_faulty ||
+	       !pbft_within(c, cl->expired,
+			    c->cfg.t_max << min(cl->outlasted - c->most_faulty - 1, 4u));
+}
+
+void pbft_client_proved(struct pbft_core *c, struct pbft_client *cl)
+{
+	if (!cl->guarded || --cl->probation_left)
+		return;
+	cl->guarded = false;
+	cl->nacked_by = 0;
+	pbft_words_forget(c, cl);
+}

@@ -1,0 +1,296 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Slots: a ring of 2L, one for each sequence number in (h - L, h + L]. The upper half is the
+ * window in which votes are cast. The lower half is kept for replicas, and for our own
+ * application, that lag by less than a window.
+ *
+ * P and Q (protocol.rst, "What a replica remembers"): P is the digest that was prepared in
+ * the latest view. Q is a ring of pre-prepared digests, each with the latest view in which it
+ * was. A new digest replaces the one with the lowest view, but never P's. So the second
+ * highest view, on which decisions rely, is what it would be if all digests were kept.
+ */
+#include "core/internal.h"
+
+struct pbft_slot *pbft_slot(struct pbft_core *c, u64 seq)
+{
+	struct pbft_slot *s = &c->slots[seq % c->ring];
+
+	return seq && s->seq == seq ? s : NULL;
+}
+
+struct pbft_slot *pbft_slot_get(struct pbft_core *c, u64 seq)
+{
+	struct pbft_slot *s = &c->slots[seq % c->ring];
+
+	if (s->seq == seq)
+		return s;
+	if (!seq || seq < s->seq || seq > pbft_high(c) ||
+	    seq + c->cfg.l <= c->h)
+		return NULL;
+	pbft_slot_clear(c, s);
+	s->seq = seq;
+	return s;
+}
+
+/*
+ * f + 1 replicas stand behind what is committed, one behind a proposal. The proposal is not
+ * always a lie: its primary may have missed the view in which the other batch committed.
+ */
+bool pbft_slot_agrees(const struct pbft_slot *s, const struct pbft_digest *d)
+{
+	return !s->committed || pbft_digest_eq(d, &s->cd);
+}
+
+void pbft_slot_unhold(struct pbft_core *c, struct pbft_slot *s)
+{
+	if (!s->held)
+		return;
+	s->held = false;
+	pbft_batch_put(s->held_batch);
+	s->held_batch = NULL;
+	c->held_count--;
+}
+
+/* Votes count in one view only. P, Q and what is committed stay. */
+void pbft_slot_leave_view(struct pbft_core *c, struct pbft_slot *s)
+{
+	pbft_slot_unhold(c, s);
+	if (s->pp)
+		pbft_batch_put(s->batch);
+	s->batch = NULL;
+	s->pp = false;
+	s->voted = false;
+	s->prepared = false;
+	s->nacked = 0;
+	s->prep_seen = 0;
+	s->prep_ok = 0;
+	s->prep_old = 0;
+	s->prep_early = 0;
+	s->commit_seen = 0;
+	s->commit_ok = 0;
+	s->commit_old = 0;
+	pbft_batch_put(s->spare);
+	s->spare = NULL;
+	if (s->want && !s->committed)
+		pbft_unwant(c, s);
+}
+
+void pbft_slot_drop_pq(struct pbft_slot *s)
+{
+	u32 i;
+
+	s->p_set = false;
+	for (i = 0; i < PBFT_Q_RING; i++) {
+		pbft_batch_put(s->q[i].batch);
+		s->q[i].batch = NULL;
+		s->q[i].used = false;
+	}
+}
+
+/* What else a slot has is valid only with a flag, or with a view's vote. */
+void pbft_slot_clear(struct pbft_core *c, struct pbft_slot *s)
+{
+	pbft_slot_leave_view(c, s);
+	pbft_slot_drop_pq(s);
+	if (s->want)
+		pbft_unwant(c, s);
+	pbft_batch_put(s->cbatch);
+	s->cbatch = NULL;
+	s->seq = 0;
+	s->committed = false;
+	s->delivered = false;
+	s->proof_seen = 0;
+	s->pp_heard = 0;
+	s->active = 0;
+}
+
+/* ---- P and Q --------------------------------------------------------------- */
+
+struct pbft_qent *pbft_q_find(struct pbft_slot *s, const struct pbft_digest *d)
+{
+	u32 i;
+
+	for (i = 0; i < PBFT_Q_RING; i++)
+		if (s->q[i].used && pbft_digest_eq(&s->q[i].d, d))
+			return &s->q[i];
+	return NULL;
+}
+
+static struct pbft_qent *q_victim(struct pbft_slot *s)
+{
+	struct pbft_qent *victim = NULL;
+	u32 i;
+
+	for (i = 0; i < PBFT_Q_RING; i++) {
+		struct pbft_qent *e = &s->q[i];
+
+		if (!e->used)
+			return e;
+		if (s->p_set && pbft_digest_eq(&e->d, &s->p_d))
+			continue;
+		if (!victim || e->view < victim->view)
+			victim = e;
+	}
+	return victim;
+}
+
+void pbft_q_add(struct pbft_slot *s, const struct pbft_digest *d, u64 view,
+		struct pbft_batch *batch)
+{
+	struct pbft_qent *e;
+	u32 i;
+
+	for (i = 0; i < PBFT_Q_RING; i++) {
+		if (s->q[i].used && pbft_digest_eq(&s->q[i].d, d)) {
+			s->q[i].view = view;
+			return;
+		}
+	}
+	e = q_victim(s);
+	pbft_batch_put(e->batch);
+	e->used = true;
+	e->view = view;
+	e->d = *d;
+	e->batch = batch ? pbft_batch_get(batch) : NULL;
+}
+
+const struct pbft_copy *pbft_slot_copy(struct pbft_slot *s)
+{
+	const struct pbft_qent *e = pbft_q_find(s, &s->d);
+
+	return pbft_batch_copy(e ? e->batch : s->batch);
+}
+
+/* ---- batches --------------------------------------------------------------- */
+
+static bool body_is(const struct pbft_batch *b, const struct pbft_digest *d)
+{
+	return b && !b->missing && pbft_digest_eq(&b->digest, d);
+}
+
+struct pbft_batch *pbft_slot_body(const struct pbft_slot *s,
+				  const struct pbft_digest *d)
+{
+	u32 i;
+
+	if (s->pp && body_is(s->batch, d))
+		return s->batch;
+	if (body_is(s->cbatch, d))
+		return s->cbatch;
+	if (body_is(s->spare, d))
+		return s->spare;
+	if (s->held && body_is(s->held_batch, d))
+		return s->held_batch;
+	for (i = 0; i < PBFT_Q_RING; i++)
+		if (s->q[i].used && body_is(s->q[i].batch, d))
+			return s->q[i].batch;
+	return NULL;
+}
+
+void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
+	       bool at_once)
+{
+	if (s->want && pbft_digest_eq(&s->want_d, d))
+		return;
+	/* what is committed goes before what is only proposed */
+	if (s->want && s->committed && pbft_digest_eq(&s->want_d, &s->cd))
+		return;
+	if (!s->want)
+		c->want_count++;
+	/* who had no copy that helps is not asked first again */
+	if (!pbft_digest_eq(&s->want_d, d))
+		s->want_turn = 0;
+	s->want = true;
+	s->want_d = *d;
+	s->want_asked = at_once ? 0 : c->now;
+	if (at_once)
+		pbft_news(c, PBFT_NEWS_WANT);
+}
+
+void pbft_unwant(struct pbft_core *c, struct pbft_slot *s)
+{
+	if (!s->want)
+		return;
+	s->want = false;
+	c->want_count--;
+}
+
+/* ---- committed ------------------------------------------------------------- */
+
+void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s)
+{
+	struct pbft_batch *b;
+
+	if (!s->committed || s->cbatch || pbft_digest_eq(&s->cd, &c->null_d))
+		return;
+	b = pbft_slot_body(s, &s->cd);
+	if (!b)
+		return;
+	s->cbatch = pbft_batch_get(b);
+	if (s->want && pbft_digest_eq(&s->want_d, &s->cd))
+		pbft_unwant(c, s);
+	pbft_news(c, PBFT_NEWS_COMMITTED);
+}
+
+void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
+		      u64 view)
+{
+	struct pbft_batch *b;
+
+	if (s->committed) {
+		if (!pbft_digest_eq(&s->cd, d))
+			pbft_violated(c, "two different batches committed at one sequence number: more than f faulty replicas");
+		return;
+	}
+	s->committed = true;
+	s->c_view = view;
+	s->active = c->now;
+	s->cd = *d;
+	c->max_seen = max(c->max_seen, s->seq);
+	b = pbft_slot_body(s, d);
+	if (b)
+		s->cbatch = pbft_batch_get(b);
+	else if (!pbft_digest_eq(d, &c->null_d))
+		pbft_want(c, s, d, true);
+	pbft_news(c, PBFT_NEWS_COMMITTED);
+}
+
+u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	return s->prepared ? s->p_at : c->persists;
+}
+
+bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	return s && s->committed &&
+	       (s->cbatch || pbft_digest_eq(&s->cd, &c->null_d));
+}
+
+/*
+ * A number may have counted as committed because the application had once been further, though
+ * its batch is not here in this life. It is then asked for like any other. If nobody has it any
+ * more, a state is fetched: behind.c.
+ */
+void pbft_committed_from(struct pbft_core *c, u64 seq)
+{
+	u64 n;
+
+	for (n = seq + 1; n <= c->last_committed; n++) {
+		struct pbft_slot *s = pbft_slot_get(c, n);
+
+		if (!s)
+			break;
+		if (!pbft_slot_done(c, s)) {
+			c->last_committed = n - 1;
+			break;
+		}
+	}
+	c->last_committed = max(c->last_committed, seq);
+}
+
+/* The primary's PRE-PREPARE is its vote. A NEW-VIEW's entries have the word of a quorum. */
+bool pbft_pp_counts(const struct pbft_core *c, const struct pbft_slot *s)
+{
+	return pbft_proposer(c, s->seq) == c->self || s->seq <= c->nv_max ||
+	       pbft_counts(c, s->pp_heard);
+}

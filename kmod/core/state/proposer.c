@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Whose turn it is to propose (protocol.rst, "Turns"). Without cfg.turn it is always the
+ * primary's. With it the primary has the first turn of its view. Then the replicas follow whose
+ * VIEW-CHANGEs made the view, round and round. So one that is dead costs one view change.
+ */
+#include "core/internal.h"
+
+void pbft_rota_set(struct pbft_core *c, u64 members)
+{
+	u32 i;
+
+	c->proposer = c->primary;
+	c->has_turns = c->cfg.turn || pbft_is_primary(c);
+	c->rota[0] = c->primary;
+	c->rota_len = 1;
+	for (i = (c->primary + 1) % c->n; i != c->primary; i = (i + 1) % c->n)
+		if (members & BIT_ULL(i))
+			c->rota[c->rota_len++] = i;
+}
+
+void pbft_rota_enter(struct pbft_core *c, const struct pbft_new_view *m)
+{
+	u64 members = 0;
+	u32 i;
+
+	for (i = 0; i < le32_to_cpu(m->v_count); i++)
+		members |= BIT_ULL(le32_to_cpu(pbft_nv_vs(m)[i].origin));
+	pbft_rota_set(c, members);
+	/* PREPAREs came before we knew who proposes, and nobody votes twice */
+	for (i = 0; i < c->ring; i++) {
+		struct pbft_slot *s = &c->slots[i];
+		u64 others = ~BIT_ULL(pbft_proposer(c, s->seq));
+
+		s->prep_seen &= others;
+		s->prep_early &= others;
+		s->prep_old &= others;
+	}
+}

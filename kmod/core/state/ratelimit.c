@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What others may have us send. A question is short and its answer can be long: a STATUS may
+ * draw a window of batches, a repeated request its whole result. So all answers to one peer
+ * share one budget in each resend interval. What a client repeats has another. Who needs more
+ * asks again.
+ */
+#include "core/internal.h"
+
+/* A peer that lags fetches batches at this rate, at most. */
+#define PEER_BYTES	(2 * PBFT_MSG_MAX)
+/* A client that has lost the results of all its operations asks again in half a timeout. */
+#define CLIENT_BYTES	PBFT_MSG_MAX
+
+static bool spend(struct pbft_core *c, struct pbft_budget *b, u64 interval, u32 most, u32 bytes)
+{
+	if (!pbft_within(c, b->from, interval)) {
+		b->from = c->now;
+		b->bytes = 0;
+	}
+	if (b->bytes > most)
+		return false;
+	b->bytes += bytes;
+	return true;
+}
+
+bool pbft_answer_room(struct pbft_core *c, u32 to, u32 bytes)
+{
+	return spend(c, &c->peers[to].answers, c->cfg.t_resend, PEER_BYTES, bytes);
+}
+
+/* Takes over the reference on @buf; NULL: memory was short. */
+void pbft_answer(struct pbft_core *c, u32 to, u8 auth, struct pbft_buf *buf)
+{
+	if (buf && !pbft_answer_room(c, to, buf->len)) {
+		pbft_buf_put(buf);
+		return;
+	}
+	pbft_send(c, BIT_ULL(to), auth, buf);
+}
+
+bool pbft_repeat_room(struct pbft_core *c, struct pbft_client *cl, u32 bytes)
+{
+	return spend(c, &cl->repeats, c->cfg.t_base / 2, CLIENT_BYTES, bytes);
+}

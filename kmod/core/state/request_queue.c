@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Which clients wait, and whose request is proposed next. A client is on core->waiting while
+ * the primary owes it an order, and on core->proposable when its next request is here.
+ */
+#include "core/internal.h"
+
+/* The first request waiting here from number @t on that counts; NULL: none. */
+static struct pbft_pending *first_counting(struct pbft_core *c,
+					   struct pbft_client *cl, u64 t)
+{
+	for (t = max(t, cl->pend_low); t < cl->pend_low + PBFT_CLIENT_WINDOW; t++) {
+		struct pbft_pending *p = &cl->pending[t % PBFT_CLIENT_WINDOW];
+
+		if (p->buf && p->t == t && pbft_pending_counts(c, cl, p))
+			return p;
+	}
+	return NULL;
+}
+
+/*
+ * What does the primary owe this client? Nothing that is executed and waits only to be
+ * answered, and nothing that only some replicas could authenticate. A gap before the request is
+ * no excuse. After a while the primary orders what there is, and the application answers that
+ * it is out of order.
+ */
+struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *cl)
+{
+	return cl->pend_count ?
+	       first_counting(c, cl, pbft_front_next(cl, cl->pend_session)) : NULL;
+}
+
+/* The request timer runs from now for the client's first request, or not at all. */
+void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl)
+{
+	list_del_init(&cl->wait_node);
+	if (!pbft_client_owed(c, cl) || !pbft_client_may_blame(c, cl))
+		return;
+	cl->wait_since = c->now;
+	list_add_tail(&cl->wait_node, &c->waiting);
+}
+
+/*
+ * The client's timer has ended a view, and the client is served now. If the old proposer has sent
+ * nothing in between, not even its VIEW-CHANGE, it had failed, and that view does not count against
+ * the client. A faulty client cannot silence a correct replica.
+ */
+static void acquit(struct pbft_core *c, struct pbft_client *cl)
+{
+	if (!c->pending && c->view > cl->expired_view &&
+	    c->peers[__ffs64(cl->suspect)].heard < cl->expired)
+		cl->outlasted--;
+	cl->suspect = 0;
+}
+
+void pbft_client_served(struct pbft_core *c, struct pbft_client *cl)
+{
+	if (unlikely(cl->suspect))
+		acquit(c, cl);
+	if (cl->guarded)
+		pbft_client_proved(c, cl);
+	pbft_client_wait(c, cl);
+}
+
+/* An application has come, or its state: the timers that need it run from now. */
+void pbft_timers_bound(struct pbft_core *c)
+{
+	struct pbft_client *cl;
+
+	list_for_each_entry(cl, &c->waiting, wait_node)
+		cl->wait_since = c->now;
+	if (!c->pending && c->vc_timer)
+		c->vc_timer = c->now;
+}
+
+/* ---- proposing ------------------------------------------------------------- */
+
+/* Queue the client for the next batch if its next request is here. */
+void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
+{
+	struct pbft_pending *p;
+
+	if (!list_empty(&cl->prop_node) || !cl->pend_count)
+		return;
+	if (cl->prop_session != cl->pend_session) {
+		u64 next = pbft_front_next(cl, cl->pend_session);
+
+		if (!next && cl->pend_low != 1)
+			return;
+		cl->prop_next = next ? next : 1;
+		cl->prop_session = cl->pend_session;
+	}
+	/* already executed ones come again only if they wait here */
+	while (cl->session == cl->prop_session && cl->prop_next < cl->next &&
+	       !pbft_pending_find(cl, cl->prop_session, cl->prop_next))
+		cl->prop_next++;
+	p = pbft_pending_find(cl, cl->prop_session, cl->prop_next);
+	if (p && pbft_pending_counts(c, cl, p))
+		list_add_tail(&cl->prop_node, &c->proposable);
+}
+
+/* A batch on its way holds these requests: do not propose them again. */
+void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
+{
+	u32 i;
+
+	for (i = 0; i < pbft_batch_count(b); i++) {
+		const struct pbft_batch_item *it = &b->items[i];
+		struct pbft_client *cl = pbft_client_find(c, it->client);
+
+		if (!cl || (cl->prop_session != it->session &&
+			    cl->pend_session > it->session))
+			continue;
+		if (cl->prop_session != it->session) {
+			cl->prop_session = it->session;
+			cl->prop_next = it->t;
+		}
+		if (it->t >= cl->prop_next && it->t < cl->prop_next + PBFT_CLIENT_WINDOW)
+			cl->prop_next = it->t + 1;
+		cl->prop_seq = max(cl->prop_seq, seq);
+		list_del_init(&cl->prop_node);
+		pbft_client_proposable(c, cl);
+	}
+}
+
+/* Begin after what is ordered, as far as we know that: our application may lag. */
+static void propose_from_start(struct pbft_core *c, struct pbft_client *cl)
+{
+	list_del_init(&cl->prop_node);
+	cl->prop_session = cl->front_known ? max(cl->session, cl->front.session) : cl->session;
+	cl->prop_next = pbft_front_next(cl, cl->prop_session);
+	cl->prop_seq = 0;
+	pbft_client_proposable(c, cl);
+}
+
+/* Of what the ring holds, however far the application lags. */
+static u64 first_unexecuted(const struct pbft_core *c)
+{
+	return max(c->executed.seq, c->h > c->cfg.l ? c->h - c->cfg.l : 0) + 1;
+}
+
+/* A view begins. What waits has waited since the view change began. */
+void pbft_clients_new_view(struct pbft_core *c)
+{
+	u64 seq, since = c->vc_timer ? c->vc_timer : c->now;
+	struct pbft_client *cl;
+	u32 i;
+
+	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++) {
+		for (cl = c->clients[i]; cl; cl = cl->hash_next) {
+			propose_from_start(c, cl);
+			pbft_client_wait(c, cl);
+			cl->wait_since = since;
+		}
+	}
+	for (seq = first_unexecuted(c); seq <= min(c->max_seen, pbft_high(c)); seq++) {
+		struct pbft_slot *s = pbft_slot(c, seq);
+
+		if (s && s->committed)
+			pbft_clients_proposed(c, s->cbatch, seq);
+	}
+}
+
+/* The application's state jumped ahead, and pbft_fronts_forget() was told. */
+void pbft_clients_forget(struct pbft_core *c)
+{
+	struct pbft_client *cl;
+	u32 i;
+
+	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++) {
+		for (cl = c->clients[i]; cl; cl = cl->hash_next) {
+			propose_from_start(c, cl);
+			pbft_client_wait(c, cl);
+		}
+	}
+}
+
+/*
+ * Requests can wait although nothing of their client is on its way. We may know nothing of its
+ * session, after our own restart for example, and it may begin anywhere.
+ */
+void pbft_clients_rescan(struct pbft_core *c)
+{
+	struct pbft_client *cl;
+	struct pbft_pending *p;
+	bool gap;
+	u32 i;
+
+	for (i = 0; c->pending_total && i < PBFT_CLIENT_BUCKETS; i++) {
+		for (cl = c->clients[i]; cl; cl = cl->hash_next) {
+			if (!cl->pend_count || !list_empty(&cl->prop_node) ||
+			    cl->prop_seq > c->executed.seq)
+				continue;
+			p = first_counting(c, cl, 0);
+			if (!p)
+				continue;
+			gap = cl->session == cl->pend_session && !cl->unsure &&
+			      p->t > cl->next;
+			if (gap && pbft_within(c, p->arrived, c->cfg.t_base / 2))
+				continue;
+			if (pbft_within(c, p->arrived, c->cfg.t_resend))
+				continue;
+			cl->prop_session = cl->pend_session;
+			cl->prop_next = p->t;
+			pbft_client_proposable(c, cl);
+		}
+	}
+}
+
+/* A faulty replica may have proposed a request out of turn, so that we skip those before it. */
+static void proposed_by_another(struct pbft_core *c, const struct pbft_batch *b)
+{
+	u32 i;
+
+	for (i = 0; i < pbft_batch_count(b); i++) {
+		const struct pbft_batch_item *it = &b->items[i];
+		struct pbft_client *cl = pbft_client_find(c, it->client);
+
+		if (!cl || it->session != cl->prop_session || it->t != cl->prop_next)
+			continue;
+		cl->prop_next++;
+		cl->prop_seq = b->seq;
+		list_del_init(&cl->prop_node);
+		pbft_client_proposable(c, cl);
+	}
+}
+
+/* Our turn begins. We go on after what is on its way, with the client that has waited longest. */
+void pbft_clients_take_over(struct pbft_core *c)
+{
+	struct pbft_client *cl;
+	u64 seq;
+	u32 i;
+
+	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++)
+		for (cl = c->clients[i]; cl; cl = cl->hash_next)
+			propose_from_start(c, cl);
+	for (seq = first_unexecuted(c); seq < min(c->next_seq, pbft_high(c) + 1); seq++) {
+		const struct pbft_slot *s = pbft_slot(c, seq);
+
+		if (s)
+			proposed_by_another(c, s->committed ? s->cbatch : s->batch);
+	}
+	pbft_clients_rescan(c);
+	list_for_each_entry(cl, &c->waiting, wait_node)
+		if (!list_empty(&cl->prop_node))
+			list_move_tail(&cl->prop_node, &c->proposable);
+}

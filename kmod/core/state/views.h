@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Views: VIEW-CHANGEs, the acks that vouch for them, and NEW-VIEWs. */
+#ifndef PBFT_CORE_VIEWS_H
+#define PBFT_CORE_VIEWS_H
+
+#include "core/core.h"
+#include "core/base/newview_decide.h"
+
+/* A VIEW-CHANGE with its authenticator, somewhere inside a buffer. */
+struct pbft_vc_body {
+	struct pbft_buf *buf;	/* NULL: none */
+	const struct pbft_view_change *vc;
+	u32 len;
+};
+
+/* One that we authenticated as this replica's. */
+struct pbft_vc_rec {
+	struct pbft_vc_body body;
+	u64 view;
+	bool old;		/* ends soon: see words.c */
+	struct pbft_digest dv;
+};
+
+struct pbft_ack_rec {
+	u64 view;
+	bool old;
+	struct pbft_digest dv;
+};
+
+struct pbft_nv_rec {
+	struct pbft_buf *buf;	/* holds nv; NULL: none */
+	const struct pbft_new_view *nv;
+	u32 len;		/* authenticator included, if it came from another replica */
+	u64 view;
+	bool bad;		/* provably invalid */
+	bool old;		/* ends soon: see words.c */
+	u64 proven;		/* replicas whose VIEW-CHANGE here is theirs: see newview.c */
+	struct pbft_vc_body vc[PBFT_N_MAX];	/* by origin, with the digests that V names */
+};
+
+u64 pbft_timeout(const struct pbft_core *c, u64 view);	/* T(v) */
+/* We have left our view, and wait for @view to begin. */
+void pbft_leave_view(struct pbft_core *c, u64 view);
+/* We want to leave our view for @view. */
+void pbft_wish(struct pbft_core *c, u64 view);
+
+void pbft_vc_body_set(struct pbft_vc_body *at, const struct pbft_vc_body *body);
+/* What we authenticated from @origin for @view. NULL: nothing, or it is forgotten. */
+struct pbft_vc_rec *pbft_vc_of(const struct pbft_core *c, u32 origin, u64 view);
+/* Is a quorum known to want our view or a later one? */
+bool pbft_quorum_has_left(const struct pbft_core *c);
+void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *body,
+		   const struct pbft_digest *dv);
+/* @from is in @view: it has not left for a later one, nor acknowledged who did. */
+void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view);
+/* Who else vouches for @dv of @origin: the primary of @view, and those whose ack is here. */
+u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pbft_digest *dv);
+/* At the new primary: may this VIEW-CHANGE enter S? */
+bool pbft_vc_certified(const struct pbft_core *c, u32 origin);
+
+/* V and X of a NEW-VIEW. */
+static inline const struct pbft_nv_v *pbft_nv_vs(const struct pbft_new_view *m)
+{
+	return (const void *)m->body;
+}
+
+static inline const struct pbft_digest *pbft_nv_xs(const struct pbft_new_view *m)
+{
+	return (const void *)(pbft_nv_vs(m) + le32_to_cpu(m->v_count));
+}
+
+void pbft_nv_release(struct pbft_nv_rec *nv);
+void pbft_vcset_init(const struct pbft_core *c, struct pbft_vcset *s);
+/* V, as far as its VIEW-CHANGEs are here. */
+void pbft_vcset_of(const struct pbft_core *c, const struct pbft_nv_rec *nv, struct pbft_vcset *s);
+/* A VIEW-CHANGE goes by, authentic or not: is it one that the NEW-VIEW names? */
+void pbft_nv_offer(struct pbft_core *c, const struct pbft_vc_body *body,
+		   const struct pbft_digest *dv);
+/* Replicas whose VIEW-CHANGE, or its proof, the NEW-VIEW still lacks. */
+u64 pbft_nv_need(const struct pbft_core *c);
+
+#endif /* PBFT_CORE_VIEWS_H */

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Lesser goods for the daemon: datagrams of other daemons, and READs that the cache cannot answer.
+ * They are bounded, and dropped when there is no room. apply.c delivers them after the tasks.
+ */
+#include "deliver.h"
+#include "shared/read_cache.h"
+#include "best_effort.h"
+#include "lib/genl.h"
+
+/* Datagrams of one peer that wait for the daemon. A state transfer brings many short ones. */
+#define PEER_RECV_MAX(len)	((len) > 2048 ? 64 : 512)
+/* READs that wait for it: a flood of them delays what is ordered by no more. */
+#define READS_MAX	256
+
+static void enqueue(struct pbft_daemon *d, struct sk_buff *skb, struct pbft_peer *peer)
+{
+	PEER_RECV_CB(skb)->peer = peer;
+	skb_queue_tail(&d->peer_recv, skb);
+	queue_delayed_work(pbft_wq, &d->work, 0);
+}
+
+enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
+				     struct pbft_peer *peer, const void *data,
+				     u32 len)
+{
+	const struct pbft_message m = {
+		.cmd = PBFT_CMD_PEER_RECV, .data = data, .len = len, .peer = peer->id,
+	};
+	struct pbft_daemon *d = &inst->daemon;
+	struct sk_buff *skb;
+	u32 portid = READ_ONCE(d->portid);
+
+	if (!portid || len > U16_MAX - NLA_HDRLEN) {
+		pbft_count(inst, PBFT_STAT_PEER_LOST);
+		return PBFT_OK;
+	}
+	if (pbft_datagram_by_ring(inst, &m))
+		return PBFT_OK;
+	if (atomic_inc_return(&peer->daemon_queued) > PEER_RECV_MAX(len)) {
+		atomic_dec(&peer->daemon_queued);
+		pbft_count(inst, PBFT_STAT_PEER_LOST);
+		return PBFT_DROP_QUOTA;
+	}
+	skb = pbft_message_skb(inst, &m, portid, GFP_ATOMIC);
+	if (!skb) {
+		atomic_dec(&peer->daemon_queued);
+		return PBFT_DROP_NOMEM;
+	}
+	enqueue(d, skb, pbft_peer_get(peer));
+	return PBFT_OK;
+}
+
+/* A tentative batch may be final by the time that the daemon has answered. */
+static bool read_by_cache(struct pbft_instance *inst, struct pbft_core *core,
+			  const struct pbft_read *read)
+{
+	struct pbft_read_answer ans;
+
+	if (!pbft_cache_find(inst->daemon.cache, read, &ans) || !pbft_reads_from(core, ans.seq) ||
+	    pbft_read_done(core, inst->now, read, &ans))
+		return false;
+	pbft_count(inst, PBFT_STAT_READS_CACHED);
+	return true;
+}
+
+/* May be lost: the client has it ordered then. */
+void pbft_daemon_read(struct pbft_instance *inst, struct pbft_core *core,
+		      const struct pbft_out *out)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	struct sk_buff *skb = NULL;
+	struct pbft_read read;
+	const struct pbft_message m = { .cmd = PBFT_CMD_READ, .read = &read };
+
+	if (!d->portid)
+		return;
+	pbft_out_read(out, &read);
+	if (read_by_cache(inst, core, &read) || pbft_read_by_ring(inst, &m))
+		return;
+	if (atomic_inc_return(&d->reads) <= READS_MAX)
+		skb = pbft_message_skb(inst, &m, d->portid, GFP_ATOMIC);
+	if (!skb) {
+		atomic_dec(&d->reads);
+		return;
+	}
+	enqueue(d, skb, NULL);
+}

@@ -1,0 +1,503 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What the core wants of the application, on its way to the daemon.
+ *
+ * Tasks go into a queue under the instance's lock, in order, and leave it by
+ * unicast, one at a time, each removed only when the daemon's socket has it. One
+ * that comes up alone goes out right there, from the softirq that completed its
+ * certificate: nobody but the daemon is woken. Whatever that cannot do is
+ * done by a work item. A full socket or a slow daemon stalls delivery and
+ * loses nothing; the core holds every batch until it is answered, and tells a
+ * daemon that binds anew what is to be repeated. Daemons' datagrams and READs
+ * (lesser.c) are never in the way of tasks. That it should recover, or that our keys
+ * have moved on, is not the core's business: a word to the daemon, at once.
+ *
+ * What is first in the queue is in one hand at a time. The work item has it unless
+ * daemon.in_place is set; that is set and cleared under the instance's lock, only
+ * when there is one task and thus nothing that the work item could have in hand.
+ * Who finds it set leaves the queue alone, and who clears it wakes the work item for
+ * what has gathered meanwhile.
+ *
+ * A daemon with a ring gets tasks, READs and datagrams there, under the lock. Only a task that is
+ * too large for it is the work item's, while daemon.announced is set.
+ */
+#include <net/sock.h>
+#include "deliver.h"
+#include "lib/genl.h"
+#include "ring.h"
+
+/* Batches that may be with the daemon and not answered. */
+#define APPLY_CREDIT	64
+/* Until a full socket is tried again. */
+#define STALL_DELAY	max(1, HZ / 250)
+/* The largest message made in softirq: copying more holds up others, and may lack memory. */
+#define IN_PLACE_MAX	(16 * 1024)
+/* Bytes for the ring after which the lock is given up. */
+#define RING_TURN	(32 * 1024)
+/* A READ goes into a ring that holds fewer bytes: the rest is for tasks. */
+#define RING_READS_MAX	(32 * 1024)
+/* ... and a peer's datagram. */
+#define RING_PEERS_MAX	(128 * 1024)
+
+/* ---- the queue, under inst->lock --------------------------------------------- */
+
+static struct pbft_task *queue_at(struct pbft_daemon *d, u32 i)
+{
+	return &d->task[i & d->mask];
+}
+
+static bool queue_empty(const struct pbft_daemon *d)
+{
+	return d->head == d->tail;
+}
+
+static void queue_pop(struct pbft_daemon *d)
+{
+	pbft_batch_put(queue_at(d, d->head)->batch);
+	d->head++;
+}
+
+void pbft_tasks_purge(struct pbft_daemon *d)
+{
+	while (!queue_empty(d))
+		queue_pop(d);
+}
+
+/* The latest of these makes those right before it pointless. */
+static struct pbft_task *superseded(struct pbft_daemon *d, u8 type)
+{
+	struct pbft_task *last = queue_at(d, d->tail - 1);
+
+	if (type != PBFT_OUT_DISCARD && type != PBFT_OUT_FETCH_STATE)
+		return NULL;
+	/* The first may be on its way already. */
+	if (d->tail - d->head < 2 || last->type != type)
+		return NULL;
+	return last;
+}
+
+void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
+		   struct pbft_out *out)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	struct pbft_task *task;
+
+	if (!d->portid)		/* unbound since: void */
+		return;
+	task = superseded(d, out->type);
+	if (!task) {
+		if (d->tail - d->head > d->mask) {
+			pbft_stop(core, "more tasks for the daemon than the window allows");
+			return;
+		}
+		task = queue_at(d, d->tail++);
+	}
+	task->type = out->type;
+	task->to = out->to;
+	task->head = out->head;
+	task->digest = out->digest;
+	task->batch = out->batch;
+	out->batch = NULL;	/* the reference has passed on */
+	d->added = true;
+}
+
+/* Is the first task to go out now? */
+static bool task_due(struct pbft_daemon *d)
+{
+	return !queue_empty(d) && !d->in_place &&
+	       (!pbft_task_executes(queue_at(d, d->head)) ||
+		d->unanswered < APPLY_CREDIT);
+}
+
+/* Counted first: the answer may be faster than we are. */
+static void task_leaves(struct pbft_daemon *d, const struct pbft_task *task)
+{
+	if (pbft_task_executes(task)) {
+		d->unanswered++;
+		d->sent = task->head.seq;
+	}
+}
+
+/* The daemon has the first task. */
+static void task_arrived(struct pbft_daemon *d)
+{
+	if (queue_at(d, d->head)->type == PBFT_OUT_UNDO) {
+		/* Answers come in order: if any is due, that one is, and it was the last. */
+		d->undone = d->unanswered ? d->sent : 0;
+		d->sent--;
+	}
+	d->announced = false;
+	queue_pop(d);
+}
+
+static void stall(struct pbft_instance *inst)
+{
+	pbft_count(inst, PBFT_STAT_DAEMON_STALLS);
+	queue_delayed_work(pbft_wq, &inst->daemon.work, STALL_DELAY);
+}
+
+/* ---- by the ring, under inst->lock ------------------------------------------------- */
+
+static bool ring_put(struct pbft_instance *inst, const struct pbft_message *m, size_t size)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	void *place = pbft_ring_reserve(d->ring, size);
+
+	if (!place)
+		return false;
+	pbft_ring_publish(d->ring, pbft_message_write(inst, m, d->portid, place));
+	d->urgent |= !m->task || m->task->type != PBFT_OUT_APPLY;
+	pbft_count(inst, PBFT_STAT_DAEMON_MESSAGES);
+	pbft_count(inst, PBFT_STAT_DAEMON_RING);
+	return true;
+}
+
+/* Move the tasks that are due into the ring. The work item sees to those that are left. */
+static void ring_fill(struct pbft_instance *inst)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	size_t size, copied = 0;
+	struct pbft_message m;
+
+	if (d->announced)
+		return;
+	for (; task_due(d) && copied < RING_TURN; copied += size) {
+		m = pbft_task_message(queue_at(d, d->head));
+		size = pbft_message_size(&m);
+		if (!pbft_ring_takes(d->ring, size)) {
+			d->announced = pbft_ring_announce(d->ring);
+			break;
+		}
+		if (!ring_put(inst, &m, size))
+			break;
+		task_leaves(d, m.task);
+		task_arrived(d);
+	}
+	if (!task_due(d))
+		return;
+	d->urgent = true;
+	if (d->announced || copied >= RING_TURN)
+		mod_delayed_work(pbft_wq, &d->work, 0);
+	else
+		stall(inst);
+}
+
+/* Batches that nobody waits for gather, and are answered together. */
+static void ring_deliver(struct pbft_instance *inst, bool at_once)
+{
+	struct pbft_daemon *d = &inst->daemon;
+
+	if (d->added)
+		ring_fill(inst);
+	pbft_ring_wake(d->ring, at_once || d->urgent);
+	d->added = false;
+	d->urgent = false;
+}
+
+/* ---- by the socket ----------------------------------------------------------------- */
+
+/* Sending to a full socket would mark it as having lost messages: look first. */
+static bool sock_full(const struct sock *sk, u32 bytes)
+{
+	u32 used = atomic_read(&sk->sk_rmem_alloc);
+
+	return used && used + bytes > (u32)READ_ONCE(sk->sk_rcvbuf);
+}
+
+/* To whom: that cannot change under who delivers. */
+static void delivery_begin(struct pbft_daemon *d, struct pbft_delivery *dv)
+{
+	memset(dv, 0, sizeof(*dv));
+	dv->portid = d->portid;
+	dv->generation = d->generation;
+	dv->sk = d->sk;
+	sock_hold(dv->sk);
+}
+
+static void task_take(struct pbft_daemon *d, struct pbft_delivery *dv)
+{
+	dv->task = *queue_at(d, d->head);
+	if (dv->task.batch)
+		pbft_batch_get(dv->task.batch);
+	task_leaves(d, &dv->task);
+}
+
+/* The word that the daemon is to hear, which then is said; or 0. */
+static u8 word_take(struct pbft_daemon *d)
+{
+	bool *due = d->revalidate ? &d->revalidate : &d->rekeyed;
+	u8 cmd = d->revalidate ? PBFT_CMD_REVALIDATE : PBFT_CMD_REKEYED;
+
+	if (!d->portid || !*due)
+		return 0;
+	*due = false;
+	return cmd;
+}
+
+/* What is next for the work item, or false: nothing now. Tasks go before datagrams. */
+static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	struct sk_buff *skb = NULL;
+	bool taken = false, task;
+	u8 word;
+
+	spin_lock_bh(&inst->lock);
+	if (d->ring && task_due(d)) {
+		d->added = true;
+		ring_deliver(inst, true);
+	}
+	task = task_due(d) && (!d->ring || d->announced);
+	word = word_take(d);
+	if (d->portid && !word && !task_due(d))
+		skb = skb_dequeue(&d->peer_recv);
+	if (d->portid && (word || task || skb)) {
+		delivery_begin(d, dv);
+		dv->word = word;
+		dv->skb = skb;
+		if (!word && !skb)
+			task_take(d, dv);
+		taken = true;
+	}
+	spin_unlock_bh(&inst->lock);
+	return taken;
+}
+
+/* The task in hand has arrived, or has not and stays first. */
+static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
+			  bool arrived)
+{
+	struct pbft_daemon *d = &inst->daemon;
+
+	spin_lock_bh(&inst->lock);
+	if (d->generation == dv->generation) {
+		if (arrived) {
+			task_arrived(d);
+		} else if (pbft_task_executes(&dv->task) && d->unanswered) {
+			d->unanswered--;
+			d->sent--;
+		}
+	}
+	if (dv->in_place) {
+		d->in_place = false;
+		/* Of whatever binding. Without one the queue is empty, and stays so. */
+		if (!queue_empty(d))
+			queue_delayed_work(pbft_wq, &d->work, 0);
+	}
+	spin_unlock_bh(&inst->lock);
+	pbft_batch_put(dv->task.batch);
+}
+
+/* What can be made once more if it does not go out now. */
+static int deliver(struct pbft_instance *inst, const struct pbft_delivery *dv,
+		   const struct pbft_message *m)
+{
+	struct sk_buff *skb = pbft_message_skb(inst, m, dv->portid,
+					       dv->in_place ? GFP_ATOMIC : GFP_KERNEL);
+
+	if (!skb)
+		return -ENOMEM;
+	if (sock_full(dv->sk, skb->truesize)) {
+		nlmsg_free(skb);
+		return -EAGAIN;
+	}
+	return genlmsg_unicast(inst->net, skb, dv->portid);
+}
+
+static int deliver_task(struct pbft_instance *inst, struct pbft_delivery *dv)
+{
+	struct pbft_message m = pbft_task_message(&dv->task);
+	int err = -EMSGSIZE;
+
+	if (!dv->in_place || pbft_message_size(&m) <= IN_PLACE_MAX)
+		err = deliver(inst, dv, &m);
+	delivery_done(inst, dv, !err);
+	return err;
+}
+
+bool pbft_daemon_take(struct pbft_instance *inst, struct pbft_delivery *dv)
+{
+	struct pbft_daemon *d = &inst->daemon;
+
+	if (d->ring) {
+		ring_deliver(inst, pbft_app_awaited(inst->core));
+		return false;
+	}
+	if (!d->added)
+		return false;
+	d->added = false;
+	if (!d->told || d->tail - d->head != 1 || !task_due(d)) {
+		queue_delayed_work(pbft_wq, &d->work, 0);
+		return false;
+	}
+	delivery_begin(d, dv);
+	task_take(d, dv);
+	dv->in_place = true;
+	d->in_place = true;
+	return true;
+}
+
+void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv)
+{
+	/* If it fails, the work item finds out why, and what to do. */
+	if (!deliver_task(inst, dv)) {
+		pbft_count(inst, PBFT_STAT_DAEMON_MESSAGES);
+		pbft_count(inst, PBFT_STAT_DAEMON_DIRECT);
+	}
+	sock_put(dv->sk);
+}
+
+static int deliver_word(struct pbft_instance *inst, struct pbft_delivery *dv)
+{
+	int err = deliver(inst, dv, &(struct pbft_message){ .cmd = dv->word });
+	struct pbft_daemon *d = &inst->daemon;
+
+	if (!err)
+		return 0;
+	spin_lock_bh(&inst->lock);
+	if (d->generation == dv->generation) {
+		d->revalidate |= dv->word == PBFT_CMD_REVALIDATE;
+		d->rekeyed |= dv->word == PBFT_CMD_REKEYED;
+	}
+	spin_unlock_bh(&inst->lock);
+	return err;
+}
+
+void pbft_daemon_rekeyed(struct pbft_instance *inst)
+{
+	struct pbft_daemon *d = &inst->daemon;
+
+	spin_lock_bh(&inst->lock);
+	if (d->portid) {
+		d->rekeyed = true;
+		queue_delayed_work(pbft_wq, &d->work, 0);
+	}
+	spin_unlock_bh(&inst->lock);
+}
+
+/* Uncharge @skb, which has left daemon.peer_recv. Return true if it is a READ. */
+static bool uncharge(struct pbft_daemon *d, struct sk_buff *skb)
+{
+	struct pbft_peer *peer = PEER_RECV_CB(skb)->peer;
+
+	if (peer) {
+		atomic_dec(&peer->daemon_queued);
+		pbft_peer_put(peer);
+	} else {
+		atomic_dec(&d->reads);
+	}
+	memset(skb->cb, 0, sizeof(skb->cb));	/* netlink's from here */
+	return !peer;
+}
+
+void pbft_lesser_purge(struct pbft_daemon *d)
+{
+	struct sk_buff *skb;
+
+	while ((skb = skb_dequeue(&d->peer_recv))) {
+		uncharge(d, skb);
+		kfree_skb(skb);
+	}
+}
+
+static int deliver_datagram(struct pbft_instance *inst, struct pbft_delivery *dv)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	bool read;
+	int err;
+
+	if (sock_full(dv->sk, dv->skb->truesize)) {
+		/* Back to where it was. */
+		skb_queue_head(&d->peer_recv, dv->skb);
+		return -EAGAIN;
+	}
+	read = uncharge(d, dv->skb);
+	err = genlmsg_unicast(inst->net, dv->skb, dv->portid);
+	if (!read)
+		pbft_count(inst, err ? PBFT_STAT_PEER_LOST : PBFT_STAT_PEER_RECEIVED);
+	return err;
+}
+
+static void deliver_work(struct work_struct *work)
+{
+	struct pbft_instance *inst =
+		container_of(to_delayed_work(work), struct pbft_instance,
+			     daemon.work);
+	struct pbft_delivery dv;
+	int err = 0;
+
+	mutex_lock(&inst->deliver_mutex);
+	while (!err && delivery_take(inst, &dv)) {
+		if (dv.word)
+			err = deliver_word(inst, &dv);
+		else
+			err = dv.skb ? deliver_datagram(inst, &dv) :
+				       deliver_task(inst, &dv);
+		sock_put(dv.sk);
+		if (!err)
+			pbft_count(inst, PBFT_STAT_DAEMON_MESSAGES);
+		cond_resched();
+	}
+	mutex_unlock(&inst->deliver_mutex);
+	/* -ECONNREFUSED: the socket is gone, and the binding in a moment. */
+	if (err == -EAGAIN || err == -ENOMEM || err == -ENOBUFS)
+		stall(inst);
+}
+
+/* Put @m into a ring that holds fewer than @most bytes. It overtakes no task that is due. */
+static bool ring_put_lesser(struct pbft_instance *inst, const struct pbft_message *m, u32 most)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	size_t size = pbft_message_size(m);
+
+	return !task_due(d) && pbft_ring_takes(d->ring, size) &&
+	       pbft_ring_used(d->ring) < most && ring_put(inst, m, size);
+}
+
+bool pbft_datagram_by_ring(struct pbft_instance *inst, const struct pbft_message *m)
+{
+	bool put;
+
+	spin_lock_bh(&inst->lock);
+	put = inst->daemon.ring && ring_put_lesser(inst, m, RING_PEERS_MAX);
+	if (put) {
+		pbft_count(inst, PBFT_STAT_PEER_RECEIVED);
+		ring_deliver(inst, true);
+	}
+	spin_unlock_bh(&inst->lock);
+	return put;
+}
+
+bool pbft_read_by_ring(struct pbft_instance *inst, const struct pbft_message *m)
+{
+	if (!inst->daemon.ring)
+		return false;
+	ring_fill(inst);
+	return ring_put_lesser(inst, m, RING_READS_MAX);
+}
+
+void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)
+{
+	struct pbft_daemon *d = &inst->daemon;
+
+	/*
+	 * It has done with BIND. Until then nothing goes in place: what did would take the
+	 * room of BIND's acknowledgment in a small socket, which then reports ENOBUFS.
+	 */
+	d->told = true;
+	if (d->unanswered)
+		d->unanswered--;
+	if (d->undone == seq)
+		d->undone = 0;
+	if (d->ring && !d->announced)
+		d->added = true;
+	else if (!queue_empty(d) && !d->in_place)
+		mod_delayed_work(pbft_wq, &d->work, 0);
+}
+
+void pbft_daemon_setup(struct pbft_instance *inst)
+{
+	mutex_init(&inst->deliver_mutex);
+	skb_queue_head_init(&inst->daemon.peer_recv);
+	INIT_DELAYED_WORK(&inst->daemon.work, deliver_work);
+}

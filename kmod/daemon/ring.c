@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The ring: pages of a daemon, pinned and mapped, and the eventfd that wakes it.
+ *
+ * The daemon can write all of it at any time. We read one word, its head, and that only decides
+ * whether there is room. Where we write follows from our own tail. So a daemon that scribbles
+ * spoils its own messages, or looks like one that does not read.
+ */
+#include <linux/log2.h>
+#include <linux/mm.h>
+#include <linux/sched/mm.h>
+#include <linux/slab.h>
+#include <linux/vmalloc.h>
+#include <asm/shmparam.h>
+#include "lib/compat.h"
+#include "lib/genl.h"
+#include "ring.h"
+
+/* The largest message: it is copied under the instance's lock. */
+#define MESSAGE_MAX	(64 * 1024)
+/* How long the daemon may sleep on what nobody waits for. */
+#define REST_MS		10
+
+struct pbft_ring {
+	struct pbft_ring_memory *shared;
+	u32 size;		/* of shared->messages */
+	u32 tail;
+	u32 woken;		/* the tail when the daemon was last woken at once */
+	u32 timed;		/* ... when that was last put off */
+	struct eventfd_ctx *bell;
+	struct delayed_work bell_work;
+	struct work_struct free_work;
+	struct mm_struct *mm;	/* it is charged for the pages; a reference */
+	u32 pages, pinned;
+	struct page *page[];
+};
+
+/* ---- writing ------------------------------------------------------------------------ */
+
+bool pbft_ring_takes(const struct pbft_ring *ring, size_t len)
+{
+	return len <= min_t(u32, ring->size / 2, MESSAGE_MAX);
+}
+
+u32 pbft_ring_used(const struct pbft_ring *ring)
+{
+	/* The daemon has read all before its head when it stores that. */
+	return ring->tail - smp_load_acquire(&ring->shared->head);
+}
+
+void pbft_ring_publish(struct pbft_ring *ring, u32 len)
+{
+	ring->tail += ALIGN(len, PBFT_RING_ALIGN);
+	/* The message is complete before the daemon can see it. */
+	smp_store_release(&ring->shared->tail, ring->tail);
+}
+
+static void publish_mark(struct pbft_ring *ring, void *place, u16 type, u32 len)
+{
+	const struct nlmsghdr mark = { .nlmsg_len = len, .nlmsg_type = type };
+
+	BUILD_BUG_ON(sizeof(mark) > PBFT_RING_ALIGN);
+	memcpy(place, &mark, sizeof(mark));
+	pbft_ring_publish(ring, len);
+}
+
+void *pbft_ring_reserve(struct pbft_ring *ring, u32 len)
+{
+	u32 at = ring->tail & (ring->size - 1);
+	u32 skip = len > ring->size - at ? ring->size - at : 0;
+
+	if ((u64)pbft_ring_used(ring) + skip + ALIGN(len, PBFT_RING_ALIGN) > ring->size)
+		return NULL;
+	if (!skip)
+		return ring->shared->messages + at;
+	publish_mark(ring, ring->shared->messages + at, NLMSG_NOOP, skip);
+	return ring->shared->messages;
+}
+
+bool pbft_ring_announce(struct pbft_ring *ring)
+{
+	void *place = pbft_ring_reserve(ring, NLMSG_HDRLEN);
+
+	if (place)
+		publish_mark(ring, place, NLMSG_OVERRUN, NLMSG_HDRLEN);
+	return place;
+}
+
+/* ---- the bell ----------------------------------------------------------------------- */
+
+static void bell_work(struct work_struct *work)
+{
+	struct pbft_ring *ring = container_of(to_delayed_work(work), struct pbft_ring, bell_work);
+
+	pbft_compat_eventfd_signal(ring->bell);
+}
+
+void pbft_ring_wake(struct pbft_ring *ring, bool at_once)
+{
+	if (at_once && ring->woken != ring->tail) {
+		ring->woken = ring->tail;
+		pbft_compat_eventfd_signal(ring->bell);
+		if (delayed_work_pending(&ring->bell_work))
+			cancel_delayed_work(&ring->bell_work);
+	} else if (ring->timed != ring->tail) {
+		queue_delayed_work(pbft_wq, &ring->bell_work, msecs_to_jiffies(REST_MS));
+	}
+	ring->timed = ring->tail;
+}
+
+/* ---- life --------------------------------------------------------------------------- */
+
+static void ring_free(struct pbft_ring *ring)
+{
+	cancel_delayed_work_sync(&ring->bell_work);
+	if (ring->shared)
+		vunmap(ring->shared);
+	unpin_user_pages_dirty_lock(ring->page, ring->pinned, ring->shared);
+	if (ring->mm) {
+		account_locked_vm(ring->mm, ring->pages, false);
+		mmdrop(ring->mm);
+	}
+	if (!IS_ERR(ring->bell))
+		eventfd_ctx_put(ring->bell);
+	kfree(ring);
+}
+
+static void free_work(struct work_struct *work)
+{
+	ring_free(container_of(work, struct pbft_ring, free_work));
+}
+
+void pbft_ring_close(struct pbft_ring *ring)
+{
+	if (ring)
+		queue_work(pbft_wq, &ring->free_work);
+}
+
+/*
+ * No fault is taken: its handler may be the sender's own, and commands wait behind us. No page
+ * of a file will do: its file system would not know of our writes.
+ */
+static bool pin(struct pbft_ring *ring, u64 address)
+{
+	int got = pin_user_pages_fast(address, ring->pages,
+				      FOLL_WRITE | FOLL_LONGTERM | FOLL_NOFAULT, ring->page);
+	u32 i;
+
+	ring->pinned = max(got, 0);
+	for (i = 0; i < ring->pinned; i++)
+		if (!folio_test_anon(page_folio(ring->page[i])))
+			return false;
+	return ring->pinned == ring->pages;
+}
+
+static int no_memory(struct genl_info *info)
+{
+	return pbft_refuse(info->extack, NULL, -ENOMEM, "no memory for the ring");
+}
+
+static int attach(struct pbft_ring *ring, const struct pbft_nl_ring *nl, struct genl_info *info)
+{
+	const struct nlattr *attr = info->attrs[PBFT_A_RING];
+
+	ring->bell = eventfd_ctx_fdget(nl->bell);
+	if (IS_ERR(ring->bell))
+		return pbft_refuse(info->extack, attr, -EBADF,
+				   "the ring's bell is not an eventfd of the caller");
+	if (account_locked_vm(current->mm, ring->pages, true))
+		return pbft_refuse(info->extack, attr, -EDQUOT,
+				   "the ring is more than RLIMIT_MEMLOCK allows (ulimit -l)");
+	ring->mm = current->mm;
+	mmgrab(ring->mm);
+	if (!pin(ring, nl->address))
+		return pbft_refuse(info->extack, attr, -EFAULT,
+				   "the ring must be private, writable memory that is present");
+	ring->shared = vmap(ring->page, ring->pages, VM_MAP, PAGE_KERNEL);
+	return ring->shared ? 0 : no_memory(info);
+}
+
+static int check(const struct pbft_nl_ring *nl, struct sk_buff *skb, struct genl_info *info)
+{
+	const struct nlattr *attr = info->attrs[PBFT_A_RING];
+
+	if (SHMLBA > PAGE_SIZE)
+		return pbft_refuse(info->extack, attr, -EOPNOTSUPP,
+				   "this processor's caches allow no ring");
+	/* A program can be tricked into a write() to our socket, and would give away its memory. */
+	if (!(NETLINK_CB(skb).flags & NETLINK_SKB_DST) || !current->mm)
+		return pbft_refuse(info->extack, attr, -EPERM,
+				   "a BIND with a ring must be sent with the kernel's address");
+	if (!is_power_of_2(nl->size) || nl->size < PBFT_RING_MIN || nl->size > PBFT_RING_MAX)
+		return pbft_refuse(info->extack, attr, -EINVAL,
+				   "the ring's size must be a power of two from %u to %u",
+				   PBFT_RING_MIN, PBFT_RING_MAX);
+	if (!PAGE_ALIGNED(nl->address))
+		return pbft_refuse(info->extack, attr, -EINVAL, "the ring must begin with a page");
+	return 0;
+}
+
+struct pbft_ring *pbft_ring_open(struct sk_buff *skb, struct genl_info *info)
+{
+	struct pbft_ring *ring;
+	struct pbft_nl_ring nl;
+	u32 pages;
+	int err;
+
+	nla_memcpy(&nl, info->attrs[PBFT_A_RING], sizeof(nl));
+	err = check(&nl, skb, info);
+	if (err)
+		return ERR_PTR(err);
+	pages = PFN_UP(sizeof(*ring->shared) + nl.size);
+	ring = kzalloc(struct_size(ring, page, pages), GFP_KERNEL_ACCOUNT);
+	if (!ring)
+		return ERR_PTR(no_memory(info));
+	ring->size = nl.size;
+	ring->pages = pages;
+	INIT_DELAYED_WORK(&ring->bell_work, bell_work);
+	INIT_WORK(&ring->free_work, free_work);
+	err = attach(ring, &nl, info);
+	if (!err)
+		return ring;
+	ring_free(ring);
+	return ERR_PTR(err);
+}

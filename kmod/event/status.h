@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The status attributes that GET and EVENT share. */
+#ifndef PBFT_EVENT_STATUS_H
+#define PBFT_EVENT_STATUS_H
+
+#include "lib/genl.h"
+
+struct pbft_state_now {
+	u32 state;		/* enum pbft_state */
+	u8 key_id;
+	bool genesis;
+	struct pbft_status st;	/* zero when down */
+	struct pbft_difference differs;	/* no setting: none is known */
+	struct pbft_fetch_progress progress;	/* of st.fetch_target; total 0: not told */
+	struct pbft_recovery_told recovery;
+};
+
+/* With @core (not NULL: the instance is up) under inst->lock. */
+void pbft_state_take(const struct pbft_instance *inst,
+		     const struct pbft_core *core, struct pbft_state_now *now);
+int pbft_state_put(struct sk_buff *skb, const struct pbft_instance *inst,
+		   const struct pbft_state_now *now);
+
+#endif /* PBFT_EVENT_STATUS_H */

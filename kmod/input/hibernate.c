@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Hibernation. The memory that comes back is that of the moment when the image was made, so
+ * nothing may be promised after that: from before it until the machine is awake no message is
+ * taken, no timer ticks, and the journal, whose work freezes, has all there was. Whether the
+ * image was the last that this replica knew, the other replicas are asked as after a restart.
+ * That doubt is in the image, too: daemons are awake before we are told.
+ */
+#include <linux/ktime.h>
+#include <linux/suspend.h>
+#include <net/net_namespace.h>
+#include "journal/journal.h"
+#include "hibernate.h"
+
+
+static void doubt(struct pbft_instance *inst)
+{
+	struct pbft_core *core;
+	u64 now;
+
+	core = pbft_lock_core(inst, &now);
+	if (core) {
+		pbft_set_wall_offset(core, ktime_get_real_ns() - now);
+		pbft_doubt(core, now);
+	}
+	pbft_unlock_and_act(inst);
+}
+
+static void settle(struct pbft_instance *inst)
+{
+	doubt(inst);
+	pbft_disk_settle(inst);
+}
+
+/* Its timer runs again. */
+static void wake(struct pbft_instance *inst)
+{
+	u64 now;
+
+	pbft_lock_core(inst, &now);
+	pbft_unlock_and_act(inst);
+}
+
+static void each_up(void (*fn)(struct pbft_instance *inst))
+{
+	struct pbft_instance *inst;
+	unsigned long id;
+	struct net *net;
+
+	down_read(&net_rwsem);
+	for_each_net(net) {
+		struct pbft_net *pn = pbft_pernet(net);
+
+		mutex_lock(&pn->mutex);
+		xa_for_each(&pn->instances, id, inst) {
+			if (inst->up)
+				fn(inst);
+		}
+		mutex_unlock(&pn->mutex);
+	}
+	up_read(&net_rwsem);
+}
+
+static int pm_event(struct notifier_block *nb, unsigned long event, void *ptr)
+{
+	switch (event) {
+	case PM_HIBERNATION_PREPARE:
+		WRITE_ONCE(pbft_asleep, true);
+		synchronize_net();
+		each_up(settle);
+		break;
+	case PM_POST_HIBERNATION:
+		/* with another question: answers to the first may be from before */
+		each_up(doubt);
+		WRITE_ONCE(pbft_asleep, false);
+		each_up(wake);
+		break;
+	}
+	return NOTIFY_DONE;
+}
+
+static struct notifier_block notifier = {
+	.notifier_call = pm_event,
+};
+
+int __init pbft_sleep_init(void)
+{
+	return register_pm_notifier(&notifier);
+}
+
+void pbft_sleep_exit(void)
+{
+	unregister_pm_notifier(&notifier);
+}

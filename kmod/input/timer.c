@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * One timer serves the whole core. Most messages move the core's deadline away;
+ * then the timer is left alone, fires early, and is set anew: cheaper than
+ * setting it with every message.
+ */
+#include <linux/ktime.h>
+#include "lib/compat.h"
+#include "journal/journal.h"
+
+static enum hrtimer_restart timer_fires(struct hrtimer *timer)
+{
+	struct pbft_instance *inst = container_of(timer, struct pbft_instance,
+						  timer);
+	struct pbft_core *core;
+	u64 now;
+
+	core = pbft_lock_core(inst, &now);
+	inst->armed = 0;
+	if (core && pbft_disk_ready(inst) && !READ_ONCE(pbft_asleep)) {
+		/* The wall clock may have been set since. */
+		pbft_set_wall_offset(core, ktime_get_real_ns() - now);
+		pbft_tick(core, now);
+		pbft_watch_look(inst->watch, core, now);
+	}
+	pbft_unlock_and_act(inst);	/* which sets the timer again */
+	return HRTIMER_NORESTART;
+}
+
+void pbft_timer_init(struct pbft_instance *inst)
+{
+	pbft_compat_hrtimer_setup(&inst->timer, timer_fires);
+}
+
+void pbft_timer_stop(struct pbft_instance *inst)
+{
+	/* inst->core is NULL: a timer that fires now does not set itself. */
+	hrtimer_cancel(&inst->timer);
+	inst->armed = 0;
+}

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The file or block device that holds a journal: which ones will do, that each
+ * serves one instance only, and reading, writing and flushing it. Userspace
+ * opens it; the kernel never sees a path.
+ */
+#include <linux/file.h>
+#include <linux/fs.h>
+#include <linux/jiffies.h>
+#include <linux/list.h>
+#include <linux/mutex.h>
+#include <linux/sched/mm.h>
+#include "journal.h"
+
+#define NOMEM_PATIENCE	(30 * HZ)	/* what does not pass, ends */
+
+/* Of all namespaces. The mutex is a leaf. */
+static DEFINE_MUTEX(media_mutex);
+static LIST_HEAD(media);
+
+/* The same for all device nodes of a device, all links of a file. */
+static const struct inode *medium_inode(const struct file *file)
+{
+	return file->f_mapping->host;
+}
+
+u64 pbft_medium_size(const struct file *file)
+{
+	return i_size_read(medium_inode(file));
+}
+
+/* ---- input and output ------------------------------------------------------------ */
+
+/*
+ * Want of memory is no fault of the medium, and passes: nothing is lost but time, as on a
+ * slow one. Return whether @n, of what began at @since, is that. It has been waited then.
+ */
+static bool try_again(ssize_t n, unsigned long since)
+{
+	if (n != -ENOMEM || time_after(jiffies, since + NOMEM_PATIENCE))
+		return false;
+	memalloc_retry_wait(GFP_NOFS);
+	return true;
+}
+
+static int medium_read(void *arg, u64 off, void *buf, u32 len)
+{
+	struct pbft_disk *disk = arg;
+	unsigned long since = jiffies;
+	loff_t pos = off;
+	ssize_t n;
+
+	while (len) {
+		n = kernel_read(disk->file, buf, len, &pos);
+		if (try_again(n, since))
+			continue;
+		if (n <= 0)
+			return n ?: -EIO;
+		buf += n;
+		len -= n;
+	}
+	return 0;
+}
+
+static int medium_write(void *arg, u64 off, const void *buf, u32 len)
+{
+	struct pbft_disk *disk = arg;
+	unsigned long since = jiffies;
+	loff_t pos = off;
+	ssize_t n;
+
+	/* Whoever shares the descriptor can change that at any time. */
+	if (disk->file->f_flags & (O_APPEND | O_DIRECT))
+		return -EINVAL;
+	while (len) {
+		n = kernel_write(disk->file, buf, len, &pos);
+		if (try_again(n, since))
+			continue;
+		if (n <= 0)
+			return n ?: -EIO;
+		buf += n;
+		len -= n;
+	}
+	return 0;
+}
+
+static void note(struct pbft_instance *inst, void (*what)(struct pbft_watch *w, u64 now))
+{
+	spin_lock_bh(&inst->lock);
+	what(inst->watch, ktime_get_ns());
+	spin_unlock_bh(&inst->lock);
+}
+
+static int medium_sync(void *arg)
+{
+	struct pbft_disk *disk = arg;
+	int err;
+
+	note(disk->inst, pbft_watch_flush_begin);
+	err = vfs_fsync(disk->file, 1);
+	note(disk->inst, pbft_watch_flush_end);
+	return err;
+}
+
+/* ---- which ones will do ------------------------------------------------------------- */
+
+static int medium_check(const struct file *file, const char **why)
+{
+	umode_t mode = medium_inode(file)->i_mode;
+
+	*why = "the journal must be a regular file or a block device";
+	if (!S_ISREG(mode) && !S_ISBLK(mode))
+		return -EINVAL;
+	*why = "the journal must be open for reading and writing";
+	if (!(file->f_mode & FMODE_READ) || !(file->f_mode & FMODE_WRITE))
+		return -EBADF;
+	*why = "the journal must not be open with O_APPEND or O_DIRECT";
+	if (file->f_flags & (O_APPEND | O_DIRECT))
+		return -EINVAL;
+	*why = "what holds the journal cannot be read and written by the kernel";
+	if (!(file->f_mode & FMODE_CAN_READ) || !(file->f_mode & FMODE_CAN_WRITE))
+		return -EINVAL;
+	return 0;
+}
+
+static int medium_claim(struct pbft_disk *disk, struct file *file)
+{
+	struct pbft_disk *other;
+	int err = 0;
+
+	mutex_lock(&media_mutex);
+	list_for_each_entry(other, &media, node) {
+		if (medium_inode(other->file) == medium_inode(file))
+			err = -EBUSY;
+	}
+	if (!err) {
+		disk->file = get_file(file);
+		list_add(&disk->node, &media);
+	}
+	mutex_unlock(&media_mutex);
+	return err;
+}
+
+int pbft_medium_open(struct pbft_disk *disk, struct file *file, struct pbft_journal_io *io,
+		     const char **why)
+{
+	int err = medium_check(file, why);
+
+	if (err)
+		return err;
+	*why = "another instance has its journal in this file or device";
+	err = medium_claim(disk, file);
+	if (err)
+		return err;
+	io->read = medium_read;
+	io->write = medium_write;
+	io->sync = medium_sync;
+	io->arg = disk;
+	return 0;
+}
+
+void pbft_medium_close(struct pbft_disk *disk)
+{
+	mutex_lock(&media_mutex);
+	list_del(&disk->node);
+	mutex_unlock(&media_mutex);
+	fput(disk->file);
+}

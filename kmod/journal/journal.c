@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * An instance's journal: core/durable.c says what waits for it and what its modes mean. Here is
+ * when it is written: by a work item, which the lock's last user wakes.
+ *
+ * A medium that is slow makes the gate fill up and the instance deaf until there is room. One
+ * that fails stops the instance for good: what it did not keep must not pass, and what a second
+ * flush says of it cannot be believed.
+ *
+ * The work item is cancelled when nothing enters the core any more; whoever does that has the
+ * journal for itself afterwards.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/fs.h>
+#include <linux/ktime.h>
+#include <linux/mm.h>
+#include <linux/random.h>
+#include "journal.h"
+
+static struct workqueue_struct *disk_wq;
+
+/* ---- under inst->lock ------------------------------------------------------------ */
+
+void pbft_disk_outdated(struct pbft_instance *inst)
+{
+	if (inst->disk)
+		inst->disk->old = true;
+	pr_warn("instance %s: other replicas have heard promises of this one that it does not know of: it goes on as one that has forgotten\n",
+		inst->name);
+}
+
+void pbft_disk_kick(struct pbft_instance *inst)
+{
+	if (inst->disk && pbft_durable_waits(&inst->disk->durable))
+		queue_work(disk_wq, &inst->disk->work);
+}
+
+void pbft_disk_settle(struct pbft_instance *inst)
+{
+	if (inst->disk)
+		flush_work(&inst->disk->work);
+}
+
+/* ---- writing --------------------------------------------------------------------- */
+
+static void tell_failure(const struct pbft_disk *disk, const char *why)
+{
+	pr_err("instance %s: %s (error %d)\n", disk->inst->name, why, -disk->durable.io_err);
+}
+
+/* An unlinked file stays writable, so its loss would otherwise show only at the next start. */
+static void report_unlinked(struct pbft_disk *disk)
+{
+	const struct file *file = disk->file;
+
+	if (disk->unlinked || !S_ISREG(file_inode(file)->i_mode) ||
+	    !d_unlinked(file->f_path.dentry))
+		return;
+	disk->unlinked = true;
+	pr_err("instance %s: the journal was deleted or replaced while in use: the replica goes on, but a restart will not find its votes\n",
+	       disk->inst->name);
+}
+
+static void disk_work(struct work_struct *work)
+{
+	struct pbft_disk *disk = container_of(work, struct pbft_disk, work);
+	const char *why = pbft_durable_round(&disk->durable);
+
+	if (why)
+		tell_failure(disk, why);
+	report_unlinked(disk);
+}
+
+/* ---- life ---------------------------------------------------------------------------- */
+
+int pbft_disk_replay(struct pbft_disk *disk, struct pbft_core *core,
+		     const char **why)
+{
+	u8 nonce[PBFT_JOURNAL_NONCE];
+	int err;
+
+	get_random_bytes(nonce, sizeof(nonce));
+	err = pbft_durable_replay(&disk->durable, core, ktime_get_ns(), nonce, why);
+	disk->replayed = disk->durable.journal.replayed;
+	disk->torn = disk->durable.journal.torn;
+	return err;
+}
+
+int pbft_disk_start(struct pbft_disk *disk, struct pbft_core *core,
+		    const char **why)
+{
+	if (disk->durable.damage)
+		pr_warn("instance %s: %s: it begins anew as one that has forgotten\n",
+			disk->inst->name, disk->durable.damage);
+	return pbft_durable_start(&disk->durable, core, why);
+}
+
+struct finish {
+	struct work_struct work;
+	struct pbft_disk *disk;
+	bool remembers;
+	int err;
+};
+
+/* What a crash would have lost is written, and the promise to keep it kept. */
+static void finish_work(struct work_struct *work)
+{
+	struct finish *f = container_of(work, struct finish, work);
+
+	f->err = pbft_durable_down(&f->disk->durable, f->remembers);
+}
+
+/* Not by the caller itself: it may have been killed, and nothing can be written then. */
+static const char *finish(struct pbft_disk *disk, const struct pbft_core *core)
+{
+	struct finish f = { .disk = disk, .remembers = pbft_remembers(core) };
+	const char *why;
+
+	INIT_WORK_ONSTACK(&f.work, finish_work);
+	queue_work(disk_wq, &f.work);
+	flush_work(&f.work);
+	destroy_work_on_stack(&f.work);
+	if (!f.err)
+		return NULL;
+	why = pbft_durable_failure(&disk->durable, f.err);
+	tell_failure(disk, why);
+	return why;
+}
+
+const char *pbft_disk_close(struct pbft_instance *inst, const struct pbft_core *core,
+			    bool clean)
+{
+	struct pbft_disk *disk = inst->disk;
+	const char *why = NULL;
+
+	if (!disk)
+		return NULL;
+	cancel_work_sync(&disk->work);
+	if (core && clean)
+		why = disk->durable.failed ? "the journal had failed before" : finish(disk, core);
+	inst->disk = NULL;
+	pbft_durable_close(&disk->durable);
+	pbft_medium_close(disk);
+	kvfree(disk);
+	return why;
+}
+
+int pbft_disk_open(struct pbft_instance *inst, struct file *file, u32 mode,
+		   const struct pbft_durable_shell *shell, const char **why)
+{
+	u8 nonce[PBFT_JOURNAL_NONCE];
+	struct pbft_journal_io io;
+	struct pbft_disk *disk;
+	int err;
+
+	*why = "no memory for the journal";
+	disk = kvzalloc(sizeof(*disk), GFP_KERNEL_ACCOUNT);
+	if (!disk)
+		return -ENOMEM;
+	disk->inst = inst;
+	disk->mode = mode;
+	disk->durable.async = mode == PBFT_JOURNAL_ASYNC;
+	disk->durable.shell = *shell;
+	INIT_WORK(&disk->work, disk_work);
+	err = pbft_medium_open(disk, file, &io, why);
+	if (err)
+		goto out_free;
+	get_random_bytes(nonce, sizeof(nonce));
+	err = pbft_durable_open(&disk->durable, &inst->conf.core, &io, pbft_medium_size(file),
+				nonce, why);
+	if (err)
+		goto out_medium;
+	inst->disk = disk;
+	return 0;
+
+out_medium:
+	pbft_durable_close(&disk->durable);
+	pbft_medium_close(disk);
+out_free:
+	kvfree(disk);
+	return err;
+}
+
+int __init pbft_journal_init(void)
+{
+	disk_wq = alloc_workqueue("pbft-journal", WQ_UNBOUND | WQ_FREEZABLE, 0);
+	return disk_wq ? 0 : -ENOMEM;
+}
+
+void pbft_journal_exit(void)
+{
+	destroy_workqueue(disk_wq);
+}

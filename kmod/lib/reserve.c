@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Memory for long messages. They come where nothing may sleep, and a machine whose memory is
+ * fragmented has no piece of their length at once. A worker makes one of single pages then.
+ * The message is lost, as on a network, and finds it there when it is sent again.
+ */
+#include <linux/list.h>
+#include <linux/mm.h>
+#include <linux/slab.h>
+#include <linux/spinlock.h>
+#include <linux/vmalloc.h>
+#include <linux/workqueue.h>
+#include "core/base/mem.h"
+#include "instance.h"
+#include "reserve.h"
+
+/* Up to here the page allocator finds it sooner or later, whatever the machine does. */
+#define SHORT		(PAGE_SIZE << PAGE_ALLOC_COSTLY_ORDER)
+#define KEPT		8	/* pieces that nobody uses */
+
+struct piece {
+	struct list_head list;
+	size_t size;
+	u8 data[] __aligned(16);
+};
+
+static DEFINE_SPINLOCK(lock);
+static LIST_HEAD(unused);
+static unsigned int unused_count;
+static size_t missing;		/* bytes of a piece that is to be made; 0: none is */
+
+static void free_pieces(struct list_head *list)
+{
+	struct piece *piece, *next;
+
+	list_for_each_entry_safe(piece, next, list, list)
+		vfree(piece);
+}
+
+static void put(struct piece *piece)
+{
+	spin_lock_bh(&lock);
+	list_add(&piece->list, &unused);
+	unused_count++;
+	spin_unlock_bh(&lock);
+}
+
+static void tend(struct work_struct *work)
+{
+	struct piece *piece;
+	LIST_HEAD(old);
+	size_t size;
+
+	spin_lock_bh(&lock);
+	size = missing;
+	missing = 0;
+	for (; unused_count > KEPT; unused_count--)
+		list_move(unused.prev, &old);
+	spin_unlock_bh(&lock);
+	free_pieces(&old);
+	piece = size ? vmalloc(sizeof(*piece) + size) : NULL;
+	if (piece) {
+		piece->size = size;
+		put(piece);
+	}
+}
+
+static DECLARE_WORK(work, tend);
+
+static void *take(size_t size)
+{
+	struct piece *piece;
+
+	spin_lock_bh(&lock);
+	list_for_each_entry(piece, &unused, list) {
+		if (piece->size >= size) {
+			list_del(&piece->list);
+			unused_count--;
+			spin_unlock_bh(&lock);
+			return piece->data;
+		}
+	}
+	missing = max(missing, size);
+	spin_unlock_bh(&lock);
+	queue_work(pbft_wq, &work);
+	return NULL;
+}
+
+void *pbft_alloc(size_t size)
+{
+	void *p = kmalloc(size, GFP_ATOMIC | (size > SHORT ? __GFP_NOWARN : 0));
+
+	return p || size <= SHORT ? p : take(size);
+}
+
+void pbft_free(const void *p)
+{
+	if (!is_vmalloc_addr(p)) {
+		kfree(p);
+		return;
+	}
+	put(container_of(p, struct piece, data[0]));
+	if (READ_ONCE(unused_count) > KEPT)
+		queue_work(pbft_wq, &work);
+}
+
+void pbft_reserve_exit(void)
+{
+	free_pieces(&unused);
+}

@@ -1,0 +1,603 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What a daemon says: that it is the application, what it has executed, the
+ * digest of its state, how far it is with another one or with a recovery, and
+ * datagrams for other daemons. A daemon that answers nonsense has lost its way,
+ * and its state cannot be trusted any more: the instance stops, with a reason.
+ */
+#include <linux/slab.h>
+#include "daemon/deliver.h"
+#include "shared/read_cache.h"
+#include "tx/send.h"
+#include "netlink.h"
+#include "daemon/ring.h"
+#include "lib/trace.h"
+
+/* ---- binding ------------------------------------------------------------------- */
+
+static int refuse_bind(struct genl_info *info, int err)
+{
+	struct nlattr *head = info->attrs[PBFT_A_HEAD];
+
+	switch (err) {
+	case -ENETDOWN:
+		return pbft_refuse(info->extack, NULL, err,
+				   "the instance is down: bring it up first");
+	case -EBUSY:
+	case -EEXIST:
+		return pbft_refuse(info->extack, NULL, -EBUSY,
+				   "another daemon is bound to this instance");
+	case -ESTALE:
+		return pbft_refuse(info->extack, head, err,
+				   "the instance came up as a new cluster, but this application has lived before: bring it down, remove its journal, and bring it up without --genesis");
+	case -EBADMSG:
+		return pbft_refuse(info->extack, head, err,
+				   "the application's log is not this cluster's");
+	}
+	return pbft_refuse(info->extack, NULL, err, "the core refuses the application (error %d)",
+			   -err);
+}
+
+static struct sk_buff *bind_reply(struct genl_info *info,
+				  const struct pbft_instance *inst)
+{
+	struct sk_buff *msg = genlmsg_new(GENLMSG_DEFAULT_SIZE, GFP_KERNEL);
+	void *hdr;
+
+	if (!msg)
+		return NULL;
+	hdr = genlmsg_put_reply(msg, info, &pbft_genl_family, 0, PBFT_CMD_BIND);
+	if (!hdr || nla_put_u32(msg, PBFT_A_ID, inst->id) ||
+	    nla_put_u32(msg, PBFT_A_BATCH_LIMIT, pbft_batch_limit(&inst->conf.core)) ||
+	    (inst->daemon.cache && nla_put_u32(msg, PBFT_A_CACHE, PBFT_CACHE_BYTES)) ||
+	    nla_put_u32(msg, PBFT_A_PEER_MTU, pbft_peer_mtu(inst))) {
+		nlmsg_free(msg);
+		return NULL;
+	}
+	genlmsg_end(msg, hdr);
+	return msg;
+}
+
+static int bind(struct sk_buff *skb, struct genl_info *info,
+		struct pbft_instance *inst)
+{
+	struct pbft_ring *ring = NULL;
+	struct pbft_log_head head;
+	struct pbft_nl_head nl;
+	struct sk_buff *reply;
+	int err;
+
+	if (inst->conf.service != PBFT_SERVICE_DAEMON)
+		return pbft_refuse(info->extack, NULL, -EINVAL,
+				   "this instance runs the null service, which needs no daemon");
+	nla_memcpy(&nl, info->attrs[PBFT_A_HEAD], sizeof(nl));
+	head.seq = nl.seq;
+	head.time = nl.time;
+	memcpy(head.chain.b, nl.chain, sizeof(head.chain.b));
+	if (!inst->up)
+		return refuse_bind(info, -ENETDOWN);
+	if (info->attrs[PBFT_A_RING])
+		ring = pbft_ring_open(skb, info);
+	if (IS_ERR(ring))
+		return PTR_ERR(ring);
+	reply = bind_reply(info, inst);
+	if (!reply) {
+		pbft_ring_close(ring);
+		return pbft_refuse(info->extack, NULL, -ENOMEM,
+				   "no memory for the answer");
+	}
+
+	/* The answer comes before anything the binding sets going. */
+	mutex_lock(&inst->deliver_mutex);
+	err = pbft_daemon_bind(inst, info->snd_portid, NETLINK_CB(skb).sk, &head,
+			       nla_get_flag(info->attrs[PBFT_A_TENTATIVE]), ring);
+	if (err) {
+		pbft_ring_close(ring);
+		nlmsg_free(reply);
+	} else {
+		genlmsg_reply(reply, info);
+	}
+	mutex_unlock(&inst->deliver_mutex);
+	/* Closed meanwhile, by another thread: who unbinds it then may have come before us. */
+	smp_mb();
+	if (!err && sock_flag(NETLINK_CB(skb).sk, SOCK_DEAD))
+		pbft_daemon_unbind(inst, info->snd_portid, true);
+	return err ? refuse_bind(info, err) : 0;
+}
+
+int pbft_genl_bind(struct sk_buff *skb, struct genl_info *info)
+{
+	static const struct pbft_command command = { .run = bind };
+
+	if (!info->attrs[PBFT_A_HEAD])
+		return pbft_refuse(info->extack, NULL, -EINVAL,
+				   "PBFT_A_HEAD is missing: where the application stands");
+	return pbft_genl_command(skb, info, &command);
+}
+
+/* ---- answers ---------------------------------------------------------------------- */
+
+/* The instance that PBFT_A_ID names, or NULL. Under RCU. */
+static struct pbft_instance *instance_by_id(struct genl_info *info)
+{
+	struct pbft_net *pn = pbft_pernet(genl_info_net(info));
+
+	return xa_load(&pn->instances, nla_get_u32(info->attrs[PBFT_A_ID]));
+}
+
+struct answer {
+	u8 cmd;
+	u64 seq;
+	struct pbft_digest digest;
+	const struct pbft_result *results;
+	u32 count;
+	u64 room;
+	const struct pbft_fetch_progress *progress;
+	const struct pbft_recovery_told *recovery;
+	const struct pbft_nl_usage *usage;
+	const struct pbft_read *read;
+	u64 since;
+	struct pbft_topics topics;	/* the read's, or the changed ones; all zero: not told */
+};
+
+static int answer_read(struct pbft_cache *cache, struct pbft_core *core, u64 now,
+		       const struct answer *a)
+{
+	const struct pbft_read_answer ans = {
+		.seq = a->seq, .since = a->since, .res = a->results,
+	};
+
+	if (a->topics.topic)
+		pbft_cache_keep(cache, a->read, &ans, &a->topics);
+	return pbft_read_done(core, now, a->read, &ans);
+}
+
+static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
+		       u64 now, const struct answer *a)
+{
+	static const char * const nonsense[] = {
+		[PBFT_CMD_EXECUTED] = "the daemon answered a batch that was not its next, or with a wrong number of results",
+		[PBFT_CMD_CHECKPOINTED] = "the daemon gave a state digest that was not asked for",
+		[PBFT_CMD_STATE_INSTALLED] = "the daemon installed a state that was not asked for",
+		[PBFT_CMD_READ_DONE] = "the daemon answered a read with a result that is younger than its state",
+	};
+	struct pbft_cache *cache = inst->daemon.cache;
+	int err = -EINVAL;
+
+	switch (a->cmd) {
+	case PBFT_CMD_EXECUTED:
+		pbft_cache_moved(cache, a->seq, a->topics.topic ? &a->topics : NULL);
+		pbft_allow_logged(core, a->room);
+		err = pbft_executed(core, now, a->seq, a->results, a->count);
+		pbft_daemon_answered(inst, a->seq);
+		break;
+	case PBFT_CMD_CHECKPOINTED:
+		err = pbft_checkpointed(core, now, a->seq, &a->digest);
+		break;
+	case PBFT_CMD_STATE_INSTALLED:
+		pbft_cache_moved(cache, a->seq, NULL);
+		err = pbft_state_installed(core, now, a->seq, &a->digest);
+		break;
+	case PBFT_CMD_FETCH_PROGRESS:
+		inst->daemon.progress = *a->progress;
+		err = 0;
+		break;
+	case PBFT_CMD_USAGE:
+		pbft_watch_usage(inst->watch, now, a->usage);
+		return 0;
+	case PBFT_CMD_RECOVERY:
+		pbft_cache_forget(cache);	/* pages may be repaired */
+		pbft_recovery_told(inst, core, a->recovery);
+		err = 0;
+		break;
+	case PBFT_CMD_READ_DONE:
+		err = answer_read(cache, core, now, a);
+		break;
+	}
+	trace_pbft_answer(inst, a->cmd, a->seq, err);
+	if (err)
+		pbft_stop(core, nonsense[a->cmd]);
+	return err;
+}
+
+/*
+ * Does this answer follow one that never came? Generic netlink drops a message that it
+ * has no memory for, and the daemon may have sent the next one before it hears of that.
+ * It has executed what it was told to: where its state stands it says when it binds again.
+ * READ_DONE says nothing here: its state may be one with a batch that has been undone since.
+ */
+static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
+{
+	u64 answered = d->sent - (d->unanswered - !!d->undone);
+
+	if (!d->unanswered || a->seq > max(d->sent, d->undone))
+		return false;
+	switch (a->cmd) {
+	case PBFT_CMD_EXECUTED:
+		return a->seq > answered + 1;
+	case PBFT_CMD_CHECKPOINTED:
+		return a->seq > answered;
+	}
+	return false;
+}
+
+/* Only the daemon's own socket may answer for it. */
+static int answer(struct genl_info *info, const struct answer *a)
+{
+	struct pbft_instance *inst;
+	struct pbft_core *core;
+	int err = -ENOENT;
+	u64 now;
+
+	rcu_read_lock();
+	inst = instance_by_id(info);
+	if (inst) {
+		core = pbft_lock_core(inst, &now);
+		if (!core || !pbft_daemon_is(inst, info->snd_portid))
+			err = -ENOTCONN;
+		else if (inst->stopped)
+			err = -ESHUTDOWN;
+		else if (follows_lost(&inst->daemon, a))
+			err = -ECONNRESET;
+		else
+			err = answer_core(inst, core, now, a);
+		pbft_unlock_and_act(inst);
+		if (err == -ECONNRESET)
+			pbft_daemon_unbind(inst, info->snd_portid, false);
+	}
+	rcu_read_unlock();
+
+	switch (err) {
+	case 0:
+		return 0;
+	case -ENOENT:
+		return pbft_refuse(info->extack, info->attrs[PBFT_A_ID], err,
+				   "no instance has this id");
+	case -ENOTCONN:
+		return pbft_refuse(info->extack, info->attrs[PBFT_A_ID], err,
+				   "this socket is not bound to the instance");
+	case -ECONNRESET:
+		return pbft_refuse(info->extack, info->attrs[PBFT_A_SEQ], -ENOTCONN,
+				   "an answer before this one was lost: bind again");
+	case -ESHUTDOWN:
+		return pbft_refuse(info->extack, NULL, err,
+				   "the instance has stopped");
+	}
+	return pbft_refuse(info->extack, info->attrs[PBFT_A_SEQ], err,
+			   "not the answer that was due: the instance stops");
+}
+
+/* Every answer names the instance and a sequence number. */
+static int answer_head(struct genl_info *info, u8 cmd, struct answer *a)
+{
+	if (!info->attrs[PBFT_A_ID])
+		return pbft_refuse(info->extack, NULL, -EINVAL,
+				   "PBFT_A_ID is missing: the instance, from BIND's reply");
+	if (!info->attrs[PBFT_A_SEQ])
+		return pbft_refuse(info->extack, NULL, -EINVAL,
+				   "PBFT_A_SEQ is missing");
+	memset(a, 0, sizeof(*a));
+	a->cmd = cmd;
+	a->seq = nla_get_u64(info->attrs[PBFT_A_SEQ]);
+	return 0;
+}
+
+static int topics_parse(struct genl_info *info, u16 type, struct pbft_topics *topics)
+{
+	const struct nlattr *attr = info->attrs[type];
+
+	if (!attr)
+		return 0;
+	if (nla_len(attr) % sizeof(u16))
+		return pbft_refuse(info->extack, attr, -EINVAL, "a topic has two bytes");
+	*topics = (struct pbft_topics){ nla_data(attr), nla_len(attr) / sizeof(u16) };
+	return 0;
+}
+
+static int result_parse(struct genl_info *info, const struct nlattr *attr,
+			struct pbft_result *res)
+{
+	struct pbft_nl_result nl;
+
+	/* The policy has seen to it that the fixed part is there. */
+	memcpy(&nl, nla_data(attr), sizeof(nl));
+	res->len = nla_len(attr) - sizeof(nl);
+	res->data = nla_data(attr) + sizeof(nl);
+	res->status = nl.status;
+	if (nl.status > PBFT_ST_APP_ERROR)
+		return pbft_refuse(info->extack, attr, -EINVAL,
+				   "%u is no status of a result", nl.status);
+	if (res->len > PBFT_OP_MAX)
+		return pbft_refuse(info->extack, attr, -EMSGSIZE,
+				   "a result of %u bytes; %u is the most",
+				   res->len, PBFT_OP_MAX);
+	return 0;
+}
+
+/* Places for all results there are, if a batch can have so many. */
+static struct pbft_result *results_alloc(struct genl_info *info)
+{
+	struct nlattr *attr;
+	u32 count = 0;
+	int rem;
+
+	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem)
+		count += nla_type(attr) == PBFT_A_RESULT;
+	return kvcalloc(min_t(u32, count, PBFT_BATCH_MAX), sizeof(struct pbft_result),
+			GFP_KERNEL);
+}
+
+static int results_parse(struct genl_info *info, struct pbft_result *results,
+			 u32 *count)
+{
+	struct nlattr *attr;
+	int rem, err;
+
+	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem) {
+		if (nla_type(attr) != PBFT_A_RESULT)
+			continue;
+		if (*count == PBFT_BATCH_MAX)
+			return pbft_refuse(info->extack, attr, -E2BIG,
+					   "more results than a batch has requests");
+		err = result_parse(info, attr, &results[*count]);
+		if (err)
+			return err;
+		(*count)++;
+	}
+	return 0;
+}
+
+/* A daemon that sends malformed results will not send better ones. */
+static void stop_for(struct genl_info *info, const char *reason)
+{
+	struct pbft_instance *inst;
+	struct pbft_core *core;
+	u64 now;
+
+	rcu_read_lock();
+	inst = instance_by_id(info);
+	if (inst) {
+		core = pbft_lock_core(inst, &now);
+		if (core && pbft_daemon_is(inst, info->snd_portid))
+			pbft_stop(core, reason);
+		pbft_unlock_and_act(inst);
+	}
+	rcu_read_unlock();
+}
+
+int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info)
+{
+	struct pbft_result *results;
+	struct answer a;
+	int err;
+
+	err = answer_head(info, PBFT_CMD_EXECUTED, &a) ?:
+	      topics_parse(info, PBFT_A_CHANGED, &a.topics);
+	if (err)
+		return err;
+	if (info->attrs[PBFT_A_ROOM])
+		a.room = nla_get_u64(info->attrs[PBFT_A_ROOM]);
+	results = results_alloc(info);
+	if (!results)
+		return pbft_refuse(info->extack, NULL, -ENOMEM,
+				   "no memory for the results: send them again");
+	err = results_parse(info, results, &a.count);
+	a.results = results;
+	if (err)
+		stop_for(info, "the daemon sent results that no batch can have");
+	else
+		err = answer(info, &a);
+	kvfree(results);
+	return err;
+}
+
+static int answer_digest(struct genl_info *info, u8 cmd)
+{
+	struct answer a;
+	int err;
+
+	err = answer_head(info, cmd, &a);
+	if (err)
+		return err;
+	if (!info->attrs[PBFT_A_DIGEST])
+		return pbft_refuse(info->extack, NULL, -EINVAL,
+				   "PBFT_A_DIGEST is missing");
+	nla_memcpy(a.digest.b, info->attrs[PBFT_A_DIGEST], sizeof(a.digest.b));
+	return answer(info, &a);
+}
+
+int pbft_genl_checkpointed(struct sk_buff *skb, struct genl_info *info)
+{
+	return answer_digest(info, PBFT_CMD_CHECKPOINTED);
+}
+
+int pbft_genl_state_installed(struct sk_buff *skb, struct genl_info *info)
+{
+	return answer_digest(info, PBFT_CMD_STATE_INSTALLED);
+}
+
+/* ---- progress ------------------------------------------------------------------------ */
+
+/* For show only: what a daemon says wrongly here harms nobody, so it may go on. */
+int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info)
+{
+	struct nlattr *done = info->attrs[PBFT_A_FETCH_DONE];
+	struct nlattr *total = info->attrs[PBFT_A_FETCH_TOTAL];
+	struct pbft_fetch_progress p;
+	struct answer a;
+	int err;
+
+	err = answer_head(info, PBFT_CMD_FETCH_PROGRESS, &a);
+	if (err)
+		return err;
+	if (!done || !total)
+		return pbft_refuse(info->extack, NULL, -EINVAL,
+				   "PBFT_A_FETCH_DONE and PBFT_A_FETCH_TOTAL are both needed");
+	p.seq = a.seq;
+	p.done = nla_get_u64(done);
+	p.total = nla_get_u64(total);
+	if (p.done > p.total)
+		return pbft_refuse(info->extack, done, -EINVAL,
+				   "%llu bytes of %llu cannot be here", p.done, p.total);
+	a.progress = &p;
+	return answer(info, &a);
+}
+
+int pbft_genl_usage(struct sk_buff *skb, struct genl_info *info)
+{
+	struct pbft_nl_usage usage;
+	struct answer a;
+	int err;
+
+	err = answer_head(info, PBFT_CMD_USAGE, &a);
+	if (err)
+		return err;
+	if (!info->attrs[PBFT_A_USAGE])
+		return pbft_refuse(info->extack, NULL, -EINVAL, "PBFT_A_USAGE is missing");
+	nla_memcpy(&usage, info->attrs[PBFT_A_USAGE], sizeof(usage));
+	a.usage = &usage;
+	return answer(info, &a);
+}
+
+static u32 number(const struct nlattr *attr)
+{
+	return attr ? nla_get_u32(attr) : 0;
+}
+
+/* The policy has looked at each of them. */
+static int recovery_parse(struct genl_info *info, struct pbft_recovery_told *r)
+{
+	struct nlattr *nest = info->attrs[PBFT_A_RECOVERY];
+	struct nlattr *a[PBFT_RECOVERY_A_MAX + 1];
+	int err = nla_parse_nested(a, PBFT_RECOVERY_A_MAX, nest, NULL, info->extack);
+
+	if (err)
+		return err;
+	r->scheduled = a[PBFT_RECOVERY_A_SCHEDULED];
+	r->state = number(a[PBFT_RECOVERY_A_STATE]);
+	r->total = number(a[PBFT_RECOVERY_A_TOTAL]);
+	r->checked = number(a[PBFT_RECOVERY_A_CHECKED]);
+	r->damaged = number(a[PBFT_RECOVERY_A_DAMAGED]);
+	r->repaired = number(a[PBFT_RECOVERY_A_REPAIRED]);
+	if (!r->state)
+		return pbft_refuse(info->extack, nest, -EINVAL,
+				   "PBFT_RECOVERY_A_STATE is missing");
+	if (r->checked > r->total || r->damaged > r->checked ||
+	    r->repaired > r->damaged)
+		return pbft_refuse(info->extack, nest, -EINVAL,
+				   "%u pages repaired of %u damaged of %u checked of %u cannot be",
+				   r->repaired, r->damaged, r->checked, r->total);
+	return 0;
+}
+
+int pbft_genl_recovery(struct sk_buff *skb, struct genl_info *info)
+{
+	struct pbft_recovery_told r = {};
+	struct answer a;
+	int err;
+
+	err = answer_head(info, PBFT_CMD_RECOVERY, &a);
+	if (err)
+		return err;
+	if (!info->attrs[PBFT_A_RECOVERY])
+		return pbft_refuse(info->extack, NULL, -EINVAL,
+				   "PBFT_A_RECOVERY is missing");
+	err = recovery_parse(info, &r);
+	if (err)
+		return err;
+	r.seq = a.seq;
+	a.recovery = &r;
+	return answer(info, &a);
+}
+
+/* ---- reads ------------------------------------------------------------------------- */
+
+int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info)
+{
+	struct nlattr *req = info->attrs[PBFT_A_REQUEST];
+	struct nlattr *since = info->attrs[PBFT_A_SINCE];
+	struct nlattr *result = info->attrs[PBFT_A_RESULT];
+	struct pbft_nl_request nl;
+	struct pbft_result res;
+	struct pbft_read read;
+	struct answer a;
+	int err;
+
+	err = answer_head(info, PBFT_CMD_READ_DONE, &a) ?:
+	      topics_parse(info, PBFT_A_TOPICS, &a.topics);
+	if (err)
+		return err;
+	if (!req || !since)
+		return pbft_refuse(info->extack, NULL, -EINVAL,
+				   "PBFT_A_REQUEST and PBFT_A_SINCE are both needed");
+	if (result) {
+		err = result_parse(info, result, &res);
+		if (err)
+			return err;
+		a.results = &res;
+	}
+	memcpy(&nl, nla_data(req), sizeof(nl));
+	read = (struct pbft_read){
+		.client = nl.client, .session = nl.session, .t = nl.t,
+		.owed = nl.flags & PBFT_RF_STORED,
+		.op = nla_data(req) + sizeof(nl), .op_len = nla_len(req) - sizeof(nl),
+	};
+	a.read = &read;
+	a.since = nla_get_u64(since);
+	return answer(info, &a);
+}
+
+/* ---- datagrams between daemons ------------------------------------------------------ */
+
+static int peer_send(struct genl_info *info, struct pbft_instance *inst)
+{
+	struct nlattr *data = info->attrs[PBFT_A_DATA];
+	struct nlattr *id = info->attrs[PBFT_A_PEER_ID];
+	struct nlattr *cut = info->attrs[PBFT_A_PEER_MTU];
+	u32 len = nla_len(data), each = cut ? min(len, nla_get_u32(cut)) : len;
+	int err;
+
+	if (READ_ONCE(inst->daemon.portid) != info->snd_portid)
+		return pbft_refuse(info->extack, info->attrs[PBFT_A_ID],
+				   -ENOTCONN,
+				   "this socket is not bound to the instance");
+	if (each > pbft_peer_mtu(inst))
+		return pbft_refuse(info->extack, data, -EMSGSIZE,
+				   "a datagram of %u bytes; %u is the most",
+				   each, pbft_peer_mtu(inst));
+	if (len > each * PBFT_PEER_SEND_MAX)
+		return pbft_refuse(info->extack, cut, -E2BIG,
+				   "%u bytes are more than %u datagrams of %u",
+				   len, PBFT_PEER_SEND_MAX, each);
+	err = pbft_tx_peer_data(inst, nla_get_u32(id), nla_data(data), len, each);
+	switch (err) {
+	case 0:
+		return 0;
+	case -EDESTADDRREQ:
+		return pbft_refuse(info->extack, id, err,
+				   "%u is not another replica of the cluster",
+				   nla_get_u32(id));
+	case -ENETDOWN:
+		return pbft_refuse(info->extack, NULL, err,
+				   "the instance is down");
+	}
+	return pbft_refuse(info->extack, NULL, err, "no memory for the datagram");
+}
+
+int pbft_genl_peer_send(struct sk_buff *skb, struct genl_info *info)
+{
+	struct pbft_instance *inst;
+	int err;
+
+	if (!info->attrs[PBFT_A_ID] || !info->attrs[PBFT_A_PEER_ID] ||
+	    !info->attrs[PBFT_A_DATA])
+		return pbft_refuse(info->extack, NULL, -EINVAL,
+				   "PBFT_A_ID, PBFT_A_PEER_ID and PBFT_A_DATA are all needed");
+	rcu_read_lock();
+	inst = instance_by_id(info);
+	err = inst ? peer_send(info, inst) :
+		     pbft_refuse(info->extack, info->attrs[PBFT_A_ID], -ENOENT,
+				 "no instance has this id");
+	rcu_read_unlock();
+	return err;
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The generic netlink family, and what its files share. */
+#ifndef PBFT_NETLINK_H
+#define PBFT_NETLINK_H
+
+#include "event/status.h"
+#include "lib/extack.h"
+#include "lib/genl.h"
+
+int pbft_netlink_init(void);
+void pbft_netlink_exit(void);
+
+/* PBFT_A_NAME names this instance; NULL when refused. Under pbft_net.mutex. */
+struct pbft_instance *pbft_genl_instance(struct genl_info *info, int *err);
+
+/* One of administration. @inst: the instance of PBFT_A_NAME; pbft_net.mutex is held. */
+struct pbft_command {
+	int (*run)(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst);
+	bool creates;	/* finds the instance itself: it may be new */
+	bool waits;	/* for a disk */
+};
+
+/* From a handler, whose result is what this returns. */
+int pbft_genl_command(struct sk_buff *skb, struct genl_info *info,
+		    const struct pbft_command *command);
+
+/* netlink.c: administration; setup.c: configuration */
+int pbft_genl_set(struct sk_buff *skb, struct genl_info *info);
+
+/* daemon.c: what a daemon says */
+int pbft_genl_bind(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_checkpointed(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_state_installed(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_peer_send(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_recovery(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_usage(struct sk_buff *skb, struct genl_info *info);
+
+/* survey.c */
+int pbft_genl_survey(struct sk_buff *skb, struct genl_info *info);
+
+/* dump.c: GET */
+int pbft_genl_get(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_get_start(struct netlink_callback *cb);
+int pbft_genl_get_dump(struct sk_buff *skb, struct netlink_callback *cb);
+
+#endif /* PBFT_NETLINK_H */

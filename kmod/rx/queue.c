@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Messages for process context: those that are rare and heavy for the core,
+ * those put together of many fragments, those that may prove a new key. One
+ * work item for each instance takes them in order. Each peer has a quota of its
+ * own, so that none can crowd out another.
+ */
+#include <linux/slab.h>
+#include "receive.h"
+
+static bool charge(struct pbft_peer *peer, u32 bytes)
+{
+	if (atomic_inc_return(&peer->queued) > PBFT_PEER_QUEUE_MAX)
+		goto out_count;
+	if (atomic_add_return(bytes, &peer->queued_bytes) > PBFT_PEER_QUEUE_BYTES)
+		goto out_bytes;
+	return true;
+
+out_bytes:
+	atomic_sub(bytes, &peer->queued_bytes);
+out_count:
+	atomic_dec(&peer->queued);
+	return false;
+}
+
+void pbft_queue_item_free(struct pbft_queue_item *item)
+{
+	atomic_sub(item->charge, &item->peer->queued_bytes);
+	atomic_dec(&item->peer->queued);
+	pbft_peer_put(item->peer);
+	pbft_buf_put(item->buf);
+	kfree(item);
+}
+
+enum pbft_drop pbft_queue_add(struct pbft_instance *inst,
+			      const struct pbft_rx *rx, enum pbft_queued how)
+{
+	struct pbft_queue_item *item;
+
+	if (!charge(rx->peer, rx->len))
+		return PBFT_DROP_QUOTA;
+	item = kmalloc(sizeof(*item), GFP_ATOMIC);
+	if (!item) {
+		atomic_sub(rx->len, &rx->peer->queued_bytes);
+		atomic_dec(&rx->peer->queued);
+		return PBFT_DROP_NOMEM;
+	}
+	item->peer = pbft_peer_get(rx->peer);
+	item->charge = rx->len;
+	item->head = rx->head;
+	item->how = how;
+	item->buf = rx->buf ? pbft_buf_get(rx->buf) : pbft_buf_alloc(rx->len);
+	if (!item->buf) {
+		pbft_queue_item_free(item);
+		return PBFT_DROP_NOMEM;
+	}
+	if (!rx->buf) {
+		memcpy(item->buf->data, rx->data, rx->len);
+		item->buf->len = rx->len;
+	}
+	spin_lock_bh(&inst->queue_lock);
+	list_add_tail(&item->list, &inst->queue);
+	spin_unlock_bh(&inst->queue_lock);
+	queue_work(pbft_wq, &inst->queue_work);
+	return PBFT_OK;
+}
+
+struct pbft_queue_item *pbft_queue_take(struct pbft_instance *inst)
+{
+	struct pbft_queue_item *item;
+
+	spin_lock_bh(&inst->queue_lock);
+	item = list_first_entry_or_null(&inst->queue, struct pbft_queue_item, list);
+	if (item)
+		list_del(&item->list);
+	spin_unlock_bh(&inst->queue_lock);
+	return item;
+}
+
+void pbft_queue_stop(struct pbft_instance *inst)
+{
+	struct pbft_queue_item *item;
+
+	/*
+	 * The socket is closed. The work item may still add what it puts
+	 * together itself; it is done with that when it has ended.
+	 */
+	cancel_work_sync(&inst->queue_work);
+	while ((item = pbft_queue_take(inst)))
+		pbft_queue_item_free(item);
+}

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The one way into the core: lock, call, take what it wants done, unlock, do
+ * it. What must keep its order (the daemon's tasks, events) is put into queues
+ * under the lock; messages to send are collected and go out after it, since
+ * MACs and the network stack have no business inside.
+ */
+#include <linux/ktime.h>
+#include <linux/slab.h>
+#include "daemon/deliver.h"
+#include "event/events.h"
+#include "tx/gso.h"
+#include "tx/send.h"
+#include "journal/journal.h"
+#include "lib/trace.h"
+
+#define SENDS_ON_STACK	10
+#define SENDS_PER_CHUNK	64
+#define OUTS_AT_ONCE	4
+/* However short the core's deadline: leave the processor to others as well. */
+#define TIMER_MIN_NS	20000
+
+struct send_chunk {
+	struct send_chunk *next;
+	struct pbft_tx send[SENDS_PER_CHUNK];
+};
+
+/* Messages to send, in order: the first few on the stack, more in chunks. */
+struct send_list {
+	unsigned int count;
+	struct pbft_tx first[SENDS_ON_STACK];
+	struct send_chunk *chunks, **last;
+};
+
+static void sends_init(struct send_list *list)
+{
+	list->count = 0;
+	list->chunks = NULL;
+	list->last = &list->chunks;
+}
+
+/* Return a place for one more, or NULL: out of memory, the message is lost. */
+static struct pbft_tx *sends_add(struct send_list *list)
+{
+	unsigned int i = list->count - SENDS_ON_STACK;
+	struct send_chunk *chunk;
+
+	if (list->count < SENDS_ON_STACK)
+		return &list->first[list->count++];
+	if (i % SENDS_PER_CHUNK == 0) {
+		chunk = kmalloc(sizeof(*chunk), GFP_ATOMIC);
+		if (!chunk)
+			return NULL;
+		chunk->next = NULL;
+		*list->last = chunk;
+		list->last = &chunk->next;
+	} else {
+		chunk = container_of(list->last, struct send_chunk, next);
+	}
+	list->count++;
+	return &chunk->send[i % SENDS_PER_CHUNK];
+}
+
+static void take_send(struct pbft_instance *inst, struct send_list *list,
+		      struct pbft_out *out)
+{
+	struct pbft_tx *send = pbft_train_place(inst, out) ?: sends_add(list);
+
+	if (!send) {
+		pbft_count(inst, PBFT_STAT_TX_NOMEM);
+		return;
+	}
+	send->buf = out->buf;
+	send->to = out->to;
+	send->client = out->client;
+	send->auth = out->auth;
+	out->buf = NULL;	/* the reference has passed on */
+}
+
+/* Who lies could have other settings in each STATUS: one line for each, while we are up. */
+static void tell_difference(struct pbft_instance *inst, const struct pbft_core *core)
+{
+	struct pbft_difference d;
+
+	if (pbft_differs(core, &d) && !test_and_set_bit(d.peer, &inst->told_differs))
+		pr_warn("instance %s: replica %u has %s = %llu, this one %llu: all replicas must have the same\n",
+			inst->name, d.peer, d.setting, d.theirs, d.ours);
+}
+
+static void take_event(struct pbft_instance *inst, struct pbft_core *core,
+		       const struct pbft_out *out)
+{
+	if (out->code == PBFT_EV_STOPPED)
+		inst->stopped = true;
+	if (out->code == PBFT_EV_FORGOT)
+		pbft_disk_outdated(inst);
+	pbft_watch_event(inst->watch, inst->now, out);
+	trace_pbft_event(inst, out->code, out->view, out->head.seq, out->client);
+	if (out->code == PBFT_EV_DIFFERS) {
+		tell_difference(inst, core);
+		return;
+	}
+	pbft_event_add(inst, core, pbft_event_of_core(out->code), out->client);
+}
+
+static void act(struct pbft_instance *inst, struct pbft_core *core, u64 now,
+		struct send_list *sends, struct pbft_out *out)
+{
+	switch (out->type) {
+	case PBFT_OUT_SEND:
+		take_send(inst, sends, out);
+		break;
+	case PBFT_OUT_EVENT:
+		take_event(inst, core, out);
+		break;
+	case PBFT_OUT_PERSIST:	/* it is durable */
+		break;
+	default:
+		trace_pbft_task(inst, out->type, out->head.seq);
+		if (inst->conf.service == PBFT_SERVICE_NULL)
+			pbft_null_do(inst, core, now, out);
+		else if (out->type == PBFT_OUT_READ)
+			pbft_daemon_read(inst, core, out);
+		else
+			pbft_task_add(inst, core, out);
+	}
+	pbft_out_release(out);
+}
+
+/*
+ * Empty the core's outbox, and take what need not wait for the journal any more.
+ * The null service answers at once, which may put more into the outbox: the loop
+ * ends when the core has nothing left to say.
+ */
+static void take_all(struct pbft_instance *inst, struct pbft_core *core,
+		     u64 now, struct send_list *sends)
+{
+	struct pbft_out outs[OUTS_AT_ONCE];
+	unsigned int count, i;
+
+	do {
+		while ((count = pbft_ready(core, outs, ARRAY_SIZE(outs)))) {
+			for (i = 0; i < count; i++) {
+				if (!pbft_disk_holds(inst, core, &outs[i]))
+					act(inst, core, now, sends, &outs[i]);
+			}
+		}
+		for (i = 0; pbft_disk_next(inst, &outs[0]); i++)
+			act(inst, core, now, sends, &outs[0]);
+	} while (i);
+	pbft_disk_kick(inst);
+}
+
+static void send_all(struct pbft_instance *inst, struct send_list *list)
+{
+	struct send_chunk *chunk, *next;
+	const struct pbft_nodes *nodes;
+	struct pbft_tx *send;
+	struct socket *sock;
+	unsigned int i = 0, j;
+
+	rcu_read_lock();
+	sock = rcu_dereference(inst->sock);
+	nodes = rcu_dereference(inst->nodes);
+	for (; i < min_t(unsigned int, list->count, SENDS_ON_STACK); i++) {
+		send = &list->first[i];
+		if (sock)
+			pbft_transmit(inst, sock, nodes, send);
+		pbft_buf_put(send->buf);
+	}
+	for (chunk = list->chunks; chunk; chunk = next) {
+		for (j = 0; j < SENDS_PER_CHUNK && i < list->count; j++, i++) {
+			send = &chunk->send[j];
+			if (sock)
+				pbft_transmit(inst, sock, nodes, send);
+			pbft_buf_put(send->buf);
+		}
+		next = chunk->next;
+		kfree(chunk);
+	}
+	rcu_read_unlock();
+}
+
+/* Set the timer to the core's next deadline. */
+static void update_timer(struct pbft_instance *inst, u64 now)
+{
+	u64 deadline = pbft_next_deadline(inst->core);
+
+	/* With the journal behind there are no ticks; when it has room, we are called. */
+	if (inst->stopped || !pbft_disk_ready(inst) || READ_ONCE(pbft_asleep))
+		return;
+	deadline = max(deadline, now + TIMER_MIN_NS);
+	if (inst->armed && inst->armed <= deadline)
+		return;
+	if (deadline > KTIME_MAX)
+		return;
+	inst->armed = deadline;
+	hrtimer_start(&inst->timer, ns_to_ktime(deadline),
+		      HRTIMER_MODE_ABS_SOFT);
+}
+
+struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now)
+	__acquires(&inst->lock)
+{
+	local_bh_disable();
+	spin_lock(&inst->lock);
+	/* Read inside: time never goes back between two calls. Once: some clocks are slow. */
+	*now = ktime_get_ns();
+	inst->now = *now;
+	return inst->core;
+}
+
+void pbft_unlock_and_act(struct pbft_instance *inst)
+	__releases(&inst->lock)
+{
+	struct pbft_delivery delivery;
+	struct send_list sends;
+	bool deliver = false;
+
+	sends_init(&sends);
+	if (inst->core) {
+		take_all(inst, inst->core, inst->now, &sends);
+		pbft_vote_marks_get(inst->core, &inst->settled);
+		pbft_trains_schedule(inst);
+		pbft_watch_step(inst->watch, inst->core);
+		update_timer(inst, inst->now);
+		deliver = pbft_daemon_take(inst, &delivery);
+	}
+	spin_unlock(&inst->lock);
+	/* First: the daemon can be at it while we send. */
+	if (deliver)
+		pbft_daemon_deliver(inst, &delivery);
+	send_all(inst, &sends);
+	local_bh_enable();
+}
+
+void pbft_event_now(struct pbft_instance *inst, enum pbft_nl_event event)
+{
+	struct pbft_core *core;
+	u64 now;
+
+	core = pbft_lock_core(inst, &now);
+	pbft_event_add(inst, core, event, 0);
+	pbft_unlock_and_act(inst);
+}

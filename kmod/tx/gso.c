@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Trains: messages of one length to the same replicas pass the network stack as one packet.
+ *
+ * Only batches that overlap have such messages. While they do, PRE-PREPAREs and votes wait for a
+ * bottom-half work item. That runs when the softirq has dealt with the datagrams that were there,
+ * or at once outside of one. So nothing waits for a datagram that is yet to come.
+ *
+ * The same work ends the core's burst, so that the requests among those datagrams share a batch.
+ */
+#include "journal/journal.h"
+#include "gso.h"
+
+/* Messages wait for so many batches after the last that overlapped. */
+#define LINGER	4
+
+struct pbft_tx *pbft_train_place(struct pbft_instance *inst, const struct pbft_out *out)
+{
+	const struct pbft_hdr *hdr = (const void *)out->buf->data;
+	struct pbft_trains *t = &inst->trains;
+	u64 seq = le64_to_cpu(hdr->seq);
+
+	if (!pbft_is_vote(out) || out->auth != PBFT_AUTH_MAC || !READ_ONCE(pbft_offload))
+		return NULL;
+	if (seq > inst->settled.committed + 1)
+		t->until = max(t->until, seq + LINGER);
+	if (seq > t->until || t->count == ARRAY_SIZE(t->waiting))
+		return NULL;
+	return &t->waiting[t->count++];
+}
+
+/*
+ * More batches would only queue behind those that the daemon is at. So the burst lasts as long,
+ * and while the journal is behind. Both enter the core when they have caught up.
+ */
+bool pbft_burst_is_over(struct pbft_instance *inst)
+{
+	return inst->core && pbft_burst_waits(inst->core) && pbft_disk_ready(inst) &&
+	       !(inst->daemon.unanswered && pbft_app_awaited(inst->core));
+}
+
+void pbft_trains_schedule(struct pbft_instance *inst)
+{
+	struct pbft_trains *t = &inst->trains;
+
+	if (t->due || (!t->count && !pbft_burst_is_over(inst)))
+		return;
+	t->due = true;
+	pbft_compat_bh_queue(&t->departure);
+}

@@ -1,0 +1,368 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Messages out: copied into an skb (the core's buffers are shared and never
+ * written), our key generation set, authenticated, sent. One MAC for each
+ * destination, or one authenticator for all. What does not fit into a datagram
+ * goes in fragments, each with a MAC of its own.
+ */
+#include <linux/slab.h>
+#include "send.h"
+#include "xmit.h"
+#include "lib/trace.h"
+
+/* Who it goes to, and under which generation of our keys. */
+struct route {
+	struct pbft_instance *inst;
+	struct socket *sock;
+	const struct pbft_nodes *nodes;
+	u8 key_id;
+};
+
+static void set_key_id(void *msg, u8 key_id)
+{
+	((struct pbft_hdr *)msg)->key_id = key_id;
+}
+
+/* Append the one MAC for @peer at @msg + @len. */
+static bool append_mac(const struct route *r, struct pbft_peer *peer, void *msg,
+		       u32 len)
+{
+	struct pbft_key *key = pbft_key_find(peer->tx, r->key_id);
+
+	if (key && !pbft_mac(key, msg, len, (u8 *)msg + len))
+		return true;
+	pbft_count(r->inst, PBFT_STAT_TX_NO_KEY);
+	return false;
+}
+
+/* Append the authenticator: an entry for each replica, our own zero. */
+static void append_vector(const struct route *r, void *msg, u32 len)
+{
+	u8 *entry = (u8 *)msg + len;
+	struct pbft_peer *peer;
+	struct pbft_key *key;
+	u32 i;
+
+	for (i = 0; i < r->nodes->n; i++, entry += PBFT_MAC_LEN) {
+		memset(entry, 0, PBFT_MAC_LEN);
+		peer = r->nodes->replica[i];
+		if (!peer)
+			continue;
+		key = pbft_key_find(peer->tx, r->key_id);
+		if (!key || pbft_mac(key, msg, len, entry))
+			pbft_count(r->inst, PBFT_STAT_TX_NO_KEY);
+	}
+}
+
+static u32 auth_len(const struct pbft_tx *tx, u32 n)
+{
+	switch (tx->auth) {
+	case PBFT_AUTH_MAC:
+		return PBFT_MAC_LEN;
+	case PBFT_AUTH_VECTOR:
+		return n * PBFT_MAC_LEN;
+	}
+	return 0;
+}
+
+/* ---- in one datagram ----------------------------------------------------------- */
+
+/* Append the message to @skb. Return false if there is no key. */
+static bool put_small(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb,
+		      const struct pbft_tx *tx, const void *vector, u32 auth)
+{
+	const struct pbft_buf *buf = tx->buf;
+	void *msg = skb_put(skb, buf->len + auth);
+
+	memcpy(msg, buf->data, buf->len);
+	if (tx->auth != PBFT_AUTH_NONE)
+		set_key_id(msg, r->key_id);
+	if (vector)
+		memcpy((u8 *)msg + buf->len, vector, auth);
+	return tx->auth != PBFT_AUTH_MAC || append_mac(r, peer, msg, buf->len);
+}
+
+static void send_small(const struct route *r, struct pbft_peer *peer,
+		       const struct pbft_tx *tx, const void *vector, u32 auth)
+{
+	struct sk_buff *skb = pbft_skb_alloc(tx->buf->len + auth);
+
+	if (!skb)
+		pbft_count(r->inst, PBFT_STAT_TX_NOMEM);
+	else if (put_small(r, peer, skb, tx, vector, auth))
+		pbft_xmit(r->inst, r->sock, peer, skb);
+	else
+		kfree_skb(skb);
+}
+
+/* ---- in fragments ---------------------------------------------------------------- */
+
+/* Fragments in one packet, if there is memory for it. */
+#define FRAGMENTS_TRAIN	8
+
+static void send_fragments(const struct route *r, struct pbft_peer *peer,
+			   const void *msg, u32 len)
+{
+	struct pbft_instance *inst = r->inst;
+	u32 mtu = inst->conf.mtu, count = pbft_frag_count(mtu, len), i, size;
+	u32 each = sizeof(struct pbft_fragment) + pbft_frag_size(mtu) + PBFT_MAC_LEN;
+	u64 id = pbft_frag_id(msg, len);
+	struct sk_buff *skb = NULL;
+	u32 places = 0;
+	void *frag;
+
+	for (i = 0; i < count; i++) {
+		if (!places) {
+			places = min_t(u32, count - i, FRAGMENTS_TRAIN);
+			skb = pbft_skb_alloc_train(places, each);
+		}
+		if (!skb) {
+			places = 1;
+			skb = pbft_skb_alloc(each);
+		}
+		if (!skb) {
+			pbft_count(inst, PBFT_STAT_TX_NOMEM);
+			return;
+		}
+		frag = skb_tail_pointer(skb);
+		size = pbft_frag_build(frag, mtu, &inst->wire,
+				       inst->conf.self.self, msg, len, id, i);
+		set_key_id(frag, r->key_id);
+		skb_put(skb, size + PBFT_MAC_LEN);
+		if (!append_mac(r, peer, frag, size)) {
+			kfree_skb(skb);
+			return;
+		}
+		if (!--places)
+			pbft_xmit(inst, r->sock, peer, skb);
+	}
+}
+
+/* The whole message as the receiver will put it together; once per MAC. */
+static struct pbft_buf *whole_message(const struct route *r,
+				      const struct pbft_tx *tx, u32 auth)
+{
+	struct pbft_buf *whole = pbft_buf_alloc(tx->buf->len + auth);
+
+	if (!whole) {
+		pbft_count(r->inst, PBFT_STAT_TX_NOMEM);
+		return NULL;
+	}
+	memcpy(whole->data, tx->buf->data, tx->buf->len);
+	whole->len = tx->buf->len + auth;
+	if (tx->auth != PBFT_AUTH_NONE)
+		set_key_id(whole->data, r->key_id);
+	if (tx->auth == PBFT_AUTH_VECTOR)
+		append_vector(r, whole->data, tx->buf->len);
+	return whole;
+}
+
+/* ---- to whom it concerns ------------------------------------------------------- */
+
+static void trace_tx(const struct route *r, const struct pbft_peer *peer,
+		     const struct pbft_tx *tx, u32 auth)
+{
+	const struct pbft_hdr *hdr = (const void *)tx->buf->data;
+
+	trace_pbft_operation(r->inst, true, hdr);
+	pbft_trace_message(r->inst, true, peer->id, hdr->type,
+			   le64_to_cpu(hdr->view), le64_to_cpu(hdr->seq),
+			   tx->buf->len + auth);
+}
+
+static void send_one(const struct route *r, struct pbft_peer *peer,
+		     const struct pbft_tx *tx, struct pbft_buf *whole, u32 auth)
+{
+	u32 len = tx->buf->len;
+
+	trace_tx(r, peer, tx, auth);
+	if (!whole) {
+		send_small(r, peer, tx, NULL, auth);
+		return;
+	}
+	if (whole->len <= r->inst->conf.mtu) {	/* one authenticator for all */
+		send_small(r, peer, tx, whole->data + len, auth);
+		return;
+	}
+	if (tx->auth != PBFT_AUTH_MAC || append_mac(r, peer, whole->data, len))
+		send_fragments(r, peer, whole->data, whole->len);
+}
+
+static void send_to_set(const struct route *r, const struct pbft_tx *tx,
+			struct pbft_buf *whole, u32 auth)
+{
+	struct pbft_peer *peer;
+	u32 i;
+
+	for (i = 0; i < r->nodes->n; i++) {
+		peer = r->nodes->replica[i];
+		if (peer && tx->to & BIT_ULL(i))
+			send_one(r, peer, tx, whole, auth);
+	}
+}
+
+void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
+		   const struct pbft_nodes *nodes, const struct pbft_tx *tx)
+{
+	const struct route r = {
+		.inst = inst,
+		.sock = sock,
+		.nodes = nodes,
+		.key_id = READ_ONCE(inst->key_id),
+	};
+	u32 auth = auth_len(tx, nodes->n), len = tx->buf->len + auth;
+	struct pbft_buf *whole = NULL;
+	struct pbft_peer *peer;
+
+	/* A whole copy first: to cut it up, or to make its authenticator once. */
+	if (len > inst->conf.mtu || tx->auth == PBFT_AUTH_VECTOR) {
+		whole = whole_message(&r, tx, auth);
+		if (!whole)
+			return;
+	}
+	if (tx->client) {
+		peer = pbft_peer_find(nodes, tx->client);
+		if (peer)
+			send_one(&r, peer, tx, whole, auth);
+		else
+			pbft_count(inst, PBFT_STAT_TX_NO_ADDRESS);
+	} else {
+		send_to_set(&r, tx, whole, auth);
+	}
+	pbft_buf_put(whole);
+}
+
+/* ---- in trains -------------------------------------------------------------------- */
+
+static void send_train(const struct route *r, struct pbft_peer *peer, const struct pbft_tx *tx,
+		       u32 count)
+{
+	struct sk_buff *skb = pbft_skb_alloc_train(count, tx->buf->len + PBFT_MAC_LEN);
+	u32 i;
+
+	for (i = 0; i < count; i++) {
+		if (!skb) {
+			send_one(r, peer, &tx[i], NULL, PBFT_MAC_LEN);
+			continue;
+		}
+		trace_tx(r, peer, &tx[i], PBFT_MAC_LEN);
+		if (!put_small(r, peer, skb, &tx[i], NULL, PBFT_MAC_LEN)) {
+			kfree_skb(skb);
+			return;
+		}
+	}
+	if (skb)
+		pbft_xmit(r->inst, r->sock, peer, skb);
+}
+
+void pbft_transmit_train(struct pbft_instance *inst, struct socket *sock,
+			 const struct pbft_nodes *nodes, const struct pbft_tx *tx, u32 count)
+{
+	const struct route r = {
+		.inst = inst, .sock = sock, .nodes = nodes, .key_id = READ_ONCE(inst->key_id),
+	};
+	u32 i;
+
+	if (count == 1 || tx->buf->len + PBFT_MAC_LEN > inst->conf.mtu) {
+		for (i = 0; i < count; i++)
+			pbft_transmit(inst, sock, nodes, &tx[i]);
+		return;
+	}
+	for (i = 0; i < nodes->n; i++)
+		if (nodes->replica[i] && tx->to & BIT_ULL(i))
+			send_train(&r, nodes->replica[i], tx, count);
+}
+
+/* ---- daemons' datagrams ---------------------------------------------------------- */
+
+#define PEER_DATA_AROUND	(sizeof(struct pbft_peer_data) + PBFT_MAC_LEN)
+
+u32 pbft_peer_mtu(const struct pbft_instance *inst)
+{
+	return inst->conf.mtu - PEER_DATA_AROUND;
+}
+
+static bool put_peer_data(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb,
+			  const void *data, u32 len)
+{
+	struct pbft_peer_data *msg = skb_put(skb, PEER_DATA_AROUND + len);
+
+	pbft_wire_header(&msg->hdr, &r->inst->wire, PBFT_PEER_DATA, sizeof(*msg) + len,
+			 r->inst->conf.self.self, 0, 0);
+	memcpy(msg->data, data, len);
+	set_key_id(msg, r->key_id);
+	if (!append_mac(r, peer, msg, sizeof(*msg) + len))
+		return false;
+	pbft_count(r->inst, PBFT_STAT_PEER_SENT);
+	return true;
+}
+
+static int send_peer_data(const struct route *r, struct pbft_peer *peer, const void *data,
+			  u32 len, u32 each)
+{
+	struct sk_buff *train = NULL, *skb;
+	u32 part;
+
+	if (len > each)
+		train = pbft_skb_alloc_train(DIV_ROUND_UP(len, each), PEER_DATA_AROUND + each);
+	do {
+		part = min(len, each);
+		skb = train ?: pbft_skb_alloc(PEER_DATA_AROUND + part);
+		if (!skb)
+			return -ENOMEM;
+		if (!put_peer_data(r, peer, skb, data, part)) {
+			kfree_skb(skb);
+			break;
+		}
+		data += part;
+		len -= part;
+		if (!train || !len)
+			pbft_xmit(r->inst, r->sock, peer, skb);
+	} while (len);
+	return 0;
+}
+
+int pbft_tx_peer_data(struct pbft_instance *inst, u32 id, const void *data,
+		      u32 len, u32 each)
+{
+	struct route r = { .inst = inst, .key_id = READ_ONCE(inst->key_id) };
+	struct pbft_peer *peer;
+	int err = -EDESTADDRREQ;
+
+	local_bh_disable();
+	rcu_read_lock();
+	r.sock = rcu_dereference(inst->sock);
+	r.nodes = rcu_dereference(inst->nodes);
+	peer = id < r.nodes->n ? r.nodes->replica[id] : NULL;
+	if (peer)
+		err = r.sock ? send_peer_data(&r, peer, data, len, each) : -ENETDOWN;
+	rcu_read_unlock();
+	local_bh_enable();
+	return err;
+}
+
+/* ---- to where a question came from -------------------------------------------------- */
+
+void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,
+		const void *data, u32 len)
+{
+	struct route r = { .inst = inst, .key_id = READ_ONCE(inst->key_id) };
+	struct sk_buff *skb;
+	void *msg;
+
+	r.sock = rcu_dereference(inst->sock);
+	if (!r.sock)
+		return;
+	skb = pbft_skb_alloc(len + PBFT_MAC_LEN);
+	if (!skb) {
+		pbft_count(inst, PBFT_STAT_TX_NOMEM);
+		return;
+	}
+	msg = skb_put(skb, len + PBFT_MAC_LEN);
+	memcpy(msg, data, len);
+	set_key_id(msg, r.key_id);
+	if (append_mac(&r, client, msg, len))
+		pbft_xmit_to(inst, r.sock, client, to, skb);
+	else
+		kfree_skb(skb);
+}

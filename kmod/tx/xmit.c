@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Datagrams leave by the UDP tunnel helpers, with the route cached for each peer. */
+#include <linux/udp.h>
+#include <net/ip.h>
+#include <net/ip6_route.h>
+#include <net/route.h>
+#include "lib/compat.h"
+#include "xmit.h"
+
+/* Headers that will be pushed, rounded so that the payload stays aligned. */
+#define HEADROOM	ALIGN(LL_MAX_HEADER + sizeof(struct ipv6hdr) + \
+			      sizeof(struct udphdr), 8)
+/* Bytes of datagrams in one packet: more in one piece is hard to allocate. */
+#define TRAIN_MAX	(30 * 1024)
+
+struct sk_buff *pbft_skb_alloc(u32 len)
+{
+	struct sk_buff *skb = alloc_skb(HEADROOM + len, GFP_ATOMIC);
+
+	if (skb)
+		skb_reserve(skb, HEADROOM);
+	return skb;
+}
+
+/* The stack passes it on as one packet, and cuts it up as late as it can (UDP_SEGMENT). */
+struct sk_buff *pbft_skb_alloc_train(u32 count, u32 each)
+{
+	struct sk_buff *skb;
+
+	/* each header must be aligned */
+	if (count < 2 || count * each > TRAIN_MAX || !IS_ALIGNED(each, 8) ||
+	    !READ_ONCE(pbft_offload))
+		return NULL;
+	skb = alloc_skb(HEADROOM + count * each, GFP_NOWAIT | __GFP_NOWARN);
+	if (!skb)
+		return NULL;
+	skb_reserve(skb, HEADROOM);
+	skb->ip_summed = CHECKSUM_PARTIAL;
+	skb->csum_start = HEADROOM - sizeof(struct udphdr);
+	skb->csum_offset = offsetof(struct udphdr, check);
+	skb_shinfo(skb)->gso_type = SKB_GSO_UDP_L4;
+	skb_shinfo(skb)->gso_size = each;
+	skb_shinfo(skb)->gso_segs = count;
+	return skb;
+}
+
+static bool xmit4(struct pbft_instance *inst, struct sock *sk,
+		  struct dst_cache *cache, const struct sockaddr_in *to,
+		  struct sk_buff *skb)
+{
+	const struct sockaddr_in *from = &inst->conf.listen.in;
+	struct flowi4 fl = {
+		.saddr = from->sin_addr.s_addr,
+		.daddr = to->sin_addr.s_addr,
+		.fl4_sport = from->sin_port,
+		.fl4_dport = to->sin_port,
+		.flowi4_proto = IPPROTO_UDP,
+	};
+	struct rtable *rt;
+
+	rt = dst_cache_get_ip4(cache, &fl.saddr);
+	if (!rt) {
+		security_sk_classify_flow(sk, flowi4_to_flowi_common(&fl));
+		rt = ip_route_output_flow(inst->net, &fl, sk);
+		if (IS_ERR(rt))
+			return false;
+		dst_cache_set_ip4(cache, &rt->dst, fl.saddr);
+	}
+	pbft_compat_xmit4(rt, sk, skb, &fl, ip4_dst_hoplimit(&rt->dst));
+	return true;
+}
+
+static bool xmit6(struct pbft_instance *inst, struct sock *sk,
+		  struct dst_cache *cache, const struct sockaddr_in6 *to,
+		  struct sk_buff *skb)
+{
+#if IS_ENABLED(CONFIG_IPV6)
+	const struct sockaddr_in6 *from = &inst->conf.listen.in6;
+	struct flowi6 fl = {
+		.saddr = from->sin6_addr,
+		.daddr = to->sin6_addr,
+		.fl6_sport = from->sin6_port,
+		.fl6_dport = to->sin6_port,
+		.flowi6_oif = to->sin6_scope_id,
+		.flowi6_proto = IPPROTO_UDP,
+	};
+	struct dst_entry *dst;
+
+	dst = dst_cache_get_ip6(cache, &fl.saddr);
+	if (!dst) {
+		security_sk_classify_flow(sk, flowi6_to_flowi_common(&fl));
+		dst = pbft_compat_route6(inst->net, sk, &fl);
+		if (IS_ERR(dst))
+			return false;
+		dst_cache_set_ip6(cache, dst, &fl.saddr);
+	}
+	pbft_compat_xmit6(dst, sk, skb, &fl, ip6_dst_hoplimit(dst));
+	return true;
+#else
+	return false;
+#endif
+}
+
+static void xmit(struct pbft_instance *inst, struct socket *sock,
+		 struct pbft_peer *peer, const union pbft_addr *to,
+		 struct dst_cache *cache, struct sk_buff *skb)
+{
+	enum pbft_stat stat = PBFT_STAT_TX_NO_ADDRESS;
+	u32 len = skb->len, count = skb_shinfo(skb)->gso_segs ?: 1;
+	bool sent = false;
+
+	/* The path's own limit is dealt with rather than told to nobody. */
+	skb->ignore_df = 1;
+	if (to->family && to->family == inst->conf.listen.family) {
+		stat = PBFT_STAT_TX_NO_ROUTE;
+		if (to->family == AF_INET)
+			sent = xmit4(inst, sock->sk, cache, &to->in, skb);
+		else
+			sent = xmit6(inst, sock->sk, cache, &to->in6, skb);
+	}
+	if (!sent) {
+		kfree_skb(skb);
+		pbft_count(inst, stat);
+		return;
+	}
+	pbft_count_add(inst, PBFT_STAT_TX_PACKETS, count);
+	pbft_count_add(inst, PBFT_STAT_TX_BYTES, len);
+	atomic_long_add(count, &peer->stats.tx);
+}
+
+void pbft_xmit(struct pbft_instance *inst, struct socket *sock,
+	       struct pbft_peer *peer, struct sk_buff *skb)
+{
+	union pbft_addr to = pbft_peer_addr(peer);
+
+	xmit(inst, sock, peer, &to, &peer->dst, skb);
+}
+
+void pbft_xmit_to(struct pbft_instance *inst, struct socket *sock,
+		  struct pbft_peer *peer, const union pbft_addr *to,
+		  struct sk_buff *skb)
+{
+	struct dst_cache none = {};	/* it finds nothing and keeps nothing */
+
+	xmit(inst, sock, peer, to, &none, skb);
+}
