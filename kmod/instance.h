@@ -118,15 +118,15 @@ struct pbft_tx {
 	u8 auth;
 };
 
-#define PBFT_TRAINS_WAITING	24
+#define PBFT_GSO_QUEUE_MAX	24
 
 /* Under inst->lock. */
-struct pbft_trains {
+struct pbft_gso_queue {
 	u64 until;		/* messages of later batches do not wait */
-	bool due;		/* @departure is queued */
+	bool due;		/* @flush_work is queued */
 	u32 count;
-	struct pbft_tx waiting[PBFT_TRAINS_WAITING];
-	struct pbft_compat_bh_work departure;
+	struct pbft_tx waiting[PBFT_GSO_QUEUE_MAX];
+	struct pbft_compat_bh_work flush_work;
 };
 
 struct pbft_instance {
@@ -155,7 +155,7 @@ struct pbft_instance {
 	unsigned long told_stranger;	/* bit 0: the log has a line on one */
 	unsigned long told_differs;	/* ... on this replica's settings: a bit for each */
 	struct ratelimit_state refused[2];	/* what the watch is told of; [1]: REPORTs */
-	struct pbft_watch *watch;	/* what is in it is under lock */
+	struct pbft_monitor *watch;	/* what is in it is under lock */
 
 	spinlock_t lock;
 	struct pbft_core *core;	/* NULL: down */
@@ -164,7 +164,7 @@ struct pbft_instance {
 	u64 now;		/* when pbft_lock_core() was last called */
 	u64 armed;		/* when timer fires, 0: not */
 	struct hrtimer timer;
-	struct pbft_trains trains;
+	struct pbft_gso_queue gso_queue;
 	struct pbft_disk *disk;	/* its journal, NULL: none */
 	struct pbft_result *null_results;	/* the null service's */
 	void *null_reply;

@@ -52,7 +52,7 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	/* it has been there; but if that was a wrong state, it brings that back */
 	if (c->fetching && !c->repairing && head->seq >= c->fetch.seq)
 		c->fetching = false;
-	pbft_news(c, PBFT_NEWS_APPLICATION);
+	pbft_trigger(c, PBFT_TRIGGER_APPLICATION);
 	pbft_settle(c);
 	return 0;
 }
@@ -61,7 +61,7 @@ void pbft_allow_tentative(struct pbft_core *c)
 {
 	/* without liars there is no round to be saved */
 	c->ahead.allowed = c->bound && !c->cfg.crash_only;
-	pbft_news(c, PBFT_NEWS_PREPARED);
+	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 	pbft_settle(c);
 }
 
@@ -155,7 +155,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	pbft_own_checkpoint(c, seq, app, &c->executed);
 	/* it may be beyond the window, and this says how far we are: see read.c */
 	c->window_at = c->persists;
-	pbft_news(c, PBFT_NEWS_APPLICATION);
+	pbft_trigger(c, PBFT_TRIGGER_APPLICATION);
 	return 0;
 }
 
@@ -166,7 +166,7 @@ int pbft_executed(struct pbft_core *c, u64 now, u64 seq, const struct pbft_resul
 
 	pbft_set_now(c, now);
 	err = c->stopped ? 0 : executed(c, seq, results, count);
-	pbft_news_executed(c);
+	pbft_trigger_executed(c);
 	pbft_settle(c);
 	return err;
 }

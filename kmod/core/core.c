@@ -68,7 +68,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 		return NULL;
 	}
 	pbft_null_digest(&c->null_d);
-	pbft_rota_set(c, U64_MAX);
+	pbft_proposers_set(c, U64_MAX);
 	c->next_seq = 1;
 	c->primary_life = now;
 	c->commit_progress = now;
@@ -82,13 +82,13 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->status_at = now + cfg->t_status * cfg->self / cfg->n;
 	if (cfg->restore) {
 		c->restoring = true;
-		c->amnesia.active = true;
+		c->estimation.active = true;
 	} else if (cfg->genesis) {
 		genesis_checkpoint(c);
 		pbft_persist_all(c);
 		c->early.ground = c->persists;
 	} else {
-		pbft_amnesia_start(c);
+		pbft_estimation_start(c);
 		pbft_persist(c, PBFT_REC_FORGOT, 0, 0, NULL, NULL, NULL);
 	}
 	return c;
@@ -259,7 +259,7 @@ static inline void heard(struct pbft_core *c, const struct pbft_head *head)
 	p->heard = c->now;
 	if (unlikely(head->key_id > p->key_id)) {
 		p->key_id = head->key_id;
-		pbft_words_end(c, head->sender);
+		pbft_votes_expire(c, head->sender);
 	}
 }
 
@@ -269,7 +269,7 @@ void pbft_step(struct pbft_core *c, u64 now, const struct pbft_packet *pkt,
 	pbft_set_now(c, now);
 	if (c->stopped || pkt->head.sender == c->self)
 		return;
-	pbft_words_due(c);
+	pbft_votes_due(c);
 	if (pkt->head.sender < c->n)
 		heard(c, &pkt->head);
 	if (c->witnesses.waits && pkt->head.type != PBFT_HEARD &&
@@ -350,8 +350,8 @@ void pbft_status_get(const struct pbft_core *c, struct pbft_status *st)
 		}
 	}
 	st->fetch_target = c->fetching ? c->fetch.seq : 0;
-	st->recover_point = c->amnesia.point;
-	st->recover_view = c->amnesia.min_view;
+	st->recover_point = c->estimation.point;
+	st->recover_view = c->estimation.min_view;
 	st->pending_requests = c->pending_total;
 	st->memory = memory_held(c);
 }

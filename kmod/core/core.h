@@ -9,8 +9,8 @@
  *
  * Times are nanoseconds. @now is monotonic and need not start at zero.
  */
-#ifndef PBFT_CORE_H
-#define PBFT_CORE_H
+#ifndef PBFT_CORE_CORE_H
+#define PBFT_CORE_CORE_H
 
 #include "core/base/types.h"
 #include "core/base/buf.h"
@@ -567,4 +567,4 @@ const char *pbft_counter(const struct pbft_counters *c, u32 i, u64 *value);
 int pbft_committed_digest(const struct pbft_core *core, u64 seq,
 			  struct pbft_digest *out);
 
-#endif /* PBFT_CORE_H */
+#endif /* PBFT_CORE_CORE_H */

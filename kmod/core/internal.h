@@ -53,7 +53,7 @@ struct pbft_core {
 	u64 nonce;		/* of the last question */
 
 	/* settle.c */
-	u32 news;		/* bits of enum pbft_news */
+	u32 news;		/* bits of enum pbft_trigger */
 	u32 due;		/* what follows from it and has yet to be drawn */
 	u64 held_from, held_to;	/* PRE-PREPAREs held here may have become acceptable */
 	u64 wish;		/* we want to leave our view for this one; 0: no */
@@ -82,8 +82,8 @@ struct pbft_core {
 	/* rota.c */
 	u32 proposer;		/* of next_seq */
 	bool has_turns;		/* we may come to propose in this view */
-	u32 rota_len;
-	u8 rota[PBFT_N_MAX];	/* who takes turns in this view, in their order */
+	u32 proposers_len;
+	u8 proposers[PBFT_N_MAX];	/* who takes turns in this view, in their order */
 
 	/* log.c */
 	u64 h;
@@ -164,7 +164,7 @@ struct pbft_core {
 
 	/* early.c, amnesia.c, witness.c, restore.c */
 	struct pbft_early early;
-	struct pbft_amnesia amnesia;
+	struct pbft_estimation estimation;
 	struct pbft_witnesses witnesses;
 	u64 records;		/* that came out, without those said again */
 	u64 persists;		/* ... with those, in this life */
@@ -183,32 +183,32 @@ struct pbft_core {
 	struct pbft_counters cnt;
 };
 
-static inline void pbft_news(struct pbft_core *c, enum pbft_news what)
+static inline void pbft_trigger(struct pbft_core *c, enum pbft_trigger what)
 {
 	c->news |= BIT(what);
 }
 
 /* The PRE-PREPARE that is held at @seq may have become acceptable. */
-static inline void pbft_news_held(struct pbft_core *c, u64 seq)
+static inline void pbft_trigger_held(struct pbft_core *c, u64 seq)
 {
 	c->held_from = min(c->held_from, seq);
 	c->held_to = max(c->held_to, seq);
-	pbft_news(c, PBFT_NEWS_HELD);
+	pbft_trigger(c, PBFT_TRIGGER_HELD);
 }
 
 /* A request has come, or a replica's word for one: each PRE-PREPARE may have waited for it. */
-static inline void pbft_news_request(struct pbft_core *c)
+static inline void pbft_trigger_request(struct pbft_core *c)
 {
 	c->held_from = 0;
 	c->held_to = U64_MAX;
-	pbft_news(c, PBFT_NEWS_REQUEST);
+	pbft_trigger(c, PBFT_TRIGGER_REQUEST);
 }
 
 /* The application has answered a batch. That is news only if somebody waits for it. */
-static inline void pbft_news_executed(struct pbft_core *c)
+static inline void pbft_trigger_executed(struct pbft_core *c)
 {
 	if (c->logged.looked < c->logged.asked || !list_empty(&c->held_reads))
-		pbft_news(c, PBFT_NEWS_EXECUTED);
+		pbft_trigger(c, PBFT_TRIGGER_EXECUTED);
 }
 
 /* The primary of @view. */
@@ -228,7 +228,7 @@ static inline u32 pbft_proposer(const struct pbft_core *c, u64 seq)
 {
 	if (likely(!c->cfg.turn) || c->pending || seq <= c->nv_max)
 		return c->primary;
-	return c->rota[(seq - c->nv_max - 1) / (c->cfg.turn * c->cfg.k) % c->rota_len];
+	return c->proposers[(seq - c->nv_max - 1) / (c->cfg.turn * c->cfg.k) % c->proposers_len];
 }
 
 /* Is it our turn? */

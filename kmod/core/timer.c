@@ -103,7 +103,7 @@ static void repeat_view_change(struct pbft_core *c)
 		c->vc_resend = c->now;
 		pbft_send(c, pbft_others(c), PBFT_AUTH_VECTOR, pbft_buf_get(own->body.buf));
 	}
-	pbft_news(c, PBFT_NEWS_VIEW_CHANGE);
+	pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
 	pbft_settle(c);
 }
 
@@ -146,7 +146,7 @@ static void tick_primary(struct pbft_core *c)
 /* Often while something is missing, seldom while all is well. */
 static u64 status_interval(const struct pbft_core *c)
 {
-	bool quiet = !c->pending && !c->amnesia.active && !c->want_count &&
+	bool quiet = !c->pending && !c->estimation.active && !c->want_count &&
 		     !c->held_count && !c->fetching &&
 		     c->max_seen <= c->last_committed && !c->behind_since;
 
@@ -183,16 +183,16 @@ void pbft_tick(struct pbft_core *c, u64 now)
 	pbft_set_now(c, now);
 	if (c->stopped)
 		return;
-	pbft_words_due(c);
+	pbft_votes_due(c);
 	if (c->witnesses.waits) {
-		pbft_witness_tick(c);
+		pbft_rollback_check_tick(c);
 		return;
 	}
 	tick_view(c);
 	tick_primary(c);
 	tick_status(c);
-	pbft_amnesia_tick(c);
-	pbft_news(c, PBFT_NEWS_TIME);
+	pbft_estimation_tick(c);
+	pbft_trigger(c, PBFT_TRIGGER_TIME);
 	pbft_settle(c);
 }
 

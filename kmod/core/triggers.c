@@ -7,7 +7,7 @@
  * in the order below, until nothing is. Drawing it may bring more news, also for what stands
  * further up.
  *
- * A COMMIT, for example: the quorum's last one commits its slot, which is PBFT_NEWS_COMMITTED.
+ * A COMMIT, for example: the quorum's last one commits its slot, which is PBFT_TRIGGER_COMMITTED.
  * So the log advances over all that is committed without a gap, what that frees is delivered to
  * the application, and the primary has room to propose.
  *
@@ -21,7 +21,7 @@ enum due {
 	DUE_STABLE,	/* a quorum claims a checkpoint: h moves */
 	DUE_LEAVE,	/* our view is left, for we want to or f + 1 others do */
 	DUE_NEW_VIEW,	/* a NEW-VIEW can be made, or checked and entered */
-	DUE_AMNESIA,	/* what we promised before we forgot cannot matter any more */
+	DUE_ESTIMATION,	/* what we promised before we forgot cannot matter any more */
 	DUE_ENTRIES,	/* what the NEW-VIEW has decided is pre-prepared */
 	DUE_HELD,	/* PRE-PREPAREs that were held are accepted */
 	DUE_COMMITTED,	/* the log advances: clients' sessions move on */
@@ -34,25 +34,25 @@ enum due {
 
 #define DUE(_what)	BIT(DUE_##_what)
 
-static const u16 follows[PBFT_NEWS_MAX] = {
-	[PBFT_NEWS_CLAIM]	= DUE(STABLE) | DUE(BEHIND),
-	[PBFT_NEWS_H]		= DUE(LEAVE) | DUE(NEW_VIEW) | DUE(AMNESIA) | DUE(ENTRIES) |
+static const u16 follows[PBFT_TRIGGER_MAX] = {
+	[PBFT_TRIGGER_CLAIM]	= DUE(STABLE) | DUE(BEHIND),
+	[PBFT_TRIGGER_H]		= DUE(LEAVE) | DUE(NEW_VIEW) | DUE(ESTIMATION) | DUE(ENTRIES) |
 				  DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER),
-	[PBFT_NEWS_VIEW_CHANGE]	= DUE(LEAVE) | DUE(NEW_VIEW),
-	[PBFT_NEWS_NEW_VIEW]	= DUE(NEW_VIEW),
-	[PBFT_NEWS_ENTERED]	= DUE(AMNESIA) | DUE(ENTRIES) | DUE(BEHIND),
-	[PBFT_NEWS_ESTIMATE]	= DUE(LEAVE) | DUE(AMNESIA),
-	[PBFT_NEWS_REQUEST]	= DUE(ENTRIES) | DUE(HELD),
-	[PBFT_NEWS_HELD]	= DUE(HELD),
-	[PBFT_NEWS_ENTRY]	= DUE(ENTRIES),
-	[PBFT_NEWS_BATCH]	= DUE(NEW_VIEW) | DUE(ENTRIES),
-	[PBFT_NEWS_WANT]	= DUE(FETCH),
-	[PBFT_NEWS_PREPARED]	= DUE(DELIVER),
-	[PBFT_NEWS_COMMITTED]	= DUE(COMMITTED) | DUE(DELIVER),
-	[PBFT_NEWS_FRONT]	= DUE(LOGGED),
-	[PBFT_NEWS_EXECUTED]	= DUE(LOGGED) | DUE(READS),
-	[PBFT_NEWS_APPLICATION]	= DUE(COMMITTED) | DUE(BEHIND) | DUE(READS) | DUE(DELIVER),
-	[PBFT_NEWS_TIME]	= DUE(BEHIND) | DUE(FETCH),
+	[PBFT_TRIGGER_VIEW_CHANGE]	= DUE(LEAVE) | DUE(NEW_VIEW),
+	[PBFT_TRIGGER_NEW_VIEW]	= DUE(NEW_VIEW),
+	[PBFT_TRIGGER_ENTERED]	= DUE(ESTIMATION) | DUE(ENTRIES) | DUE(BEHIND),
+	[PBFT_TRIGGER_ESTIMATE]	= DUE(LEAVE) | DUE(ESTIMATION),
+	[PBFT_TRIGGER_REQUEST]	= DUE(ENTRIES) | DUE(HELD),
+	[PBFT_TRIGGER_HELD]	= DUE(HELD),
+	[PBFT_TRIGGER_ENTRY]	= DUE(ENTRIES),
+	[PBFT_TRIGGER_BATCH]	= DUE(NEW_VIEW) | DUE(ENTRIES),
+	[PBFT_TRIGGER_WANT]	= DUE(FETCH),
+	[PBFT_TRIGGER_PREPARED]	= DUE(DELIVER),
+	[PBFT_TRIGGER_COMMITTED]	= DUE(COMMITTED) | DUE(DELIVER),
+	[PBFT_TRIGGER_FRONT]	= DUE(LOGGED),
+	[PBFT_TRIGGER_EXECUTED]	= DUE(LOGGED) | DUE(READS),
+	[PBFT_TRIGGER_APPLICATION]	= DUE(COMMITTED) | DUE(BEHIND) | DUE(READS) | DUE(DELIVER),
+	[PBFT_TRIGGER_TIME]	= DUE(BEHIND) | DUE(FETCH),
 };
 
 /*
@@ -73,8 +73,8 @@ static void draw(struct pbft_core *c, enum due what)
 	case DUE_NEW_VIEW:
 		pbft_try_new_view(c);
 		break;
-	case DUE_AMNESIA:
-		pbft_amnesia_check(c);
+	case DUE_ESTIMATION:
+		pbft_estimation_check(c);
 		break;
 	case DUE_ENTRIES:
 		pbft_take_entries(c);
@@ -103,7 +103,7 @@ static void draw(struct pbft_core *c, enum due what)
 	}
 }
 
-void pbft_settle_news(struct pbft_core *c)
+void pbft_run_triggers(struct pbft_core *c)
 {
 	u32 due = c->due, now;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Datagrams and READs that wait for the daemon. */
-#ifndef PBFT_LESSER_H
-#define PBFT_LESSER_H
+#ifndef PBFT_DAEMON_BEST_EFFORT_H
+#define PBFT_DAEMON_BEST_EFFORT_H
 
 #include "message.h"
 
@@ -10,4 +10,4 @@ enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
 				     struct pbft_peer *peer, const void *data,
 				     u32 len);
 
-#endif /* PBFT_LESSER_H */
+#endif /* PBFT_DAEMON_BEST_EFFORT_H */

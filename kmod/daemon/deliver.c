@@ -390,7 +390,7 @@ static bool uncharge(struct pbft_daemon *d, struct sk_buff *skb)
 	return !peer;
 }
 
-void pbft_lesser_purge(struct pbft_daemon *d)
+void pbft_best_effort_purge(struct pbft_daemon *d)
 {
 	struct sk_buff *skb;
 
@@ -445,7 +445,7 @@ static void deliver_work(struct work_struct *work)
 }
 
 /* Put @m into a ring that holds fewer than @most bytes. It overtakes no task that is due. */
-static bool ring_put_lesser(struct pbft_instance *inst, const struct pbft_message *m, u32 most)
+static bool ring_put_best_effort(struct pbft_instance *inst, const struct pbft_message *m, u32 most)
 {
 	struct pbft_daemon *d = &inst->daemon;
 	size_t size = pbft_message_size(m);
@@ -459,7 +459,7 @@ bool pbft_datagram_by_ring(struct pbft_instance *inst, const struct pbft_message
 	bool put;
 
 	spin_lock_bh(&inst->lock);
-	put = inst->daemon.ring && ring_put_lesser(inst, m, RING_PEERS_MAX);
+	put = inst->daemon.ring && ring_put_best_effort(inst, m, RING_PEERS_MAX);
 	if (put) {
 		pbft_count(inst, PBFT_STAT_PEER_RECEIVED);
 		ring_deliver(inst, true);
@@ -473,7 +473,7 @@ bool pbft_read_by_ring(struct pbft_instance *inst, const struct pbft_message *m)
 	if (!inst->daemon.ring)
 		return false;
 	ring_fill(inst);
-	return ring_put_lesser(inst, m, RING_READS_MAX);
+	return ring_put_best_effort(inst, m, RING_READS_MAX);
 }
 
 void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)

@@ -3,8 +3,8 @@
  * The daemon's side: what the core wants of the application goes out in order
  * and none is lost; the binding says to whom.
  */
-#ifndef PBFT_APPLY_H
-#define PBFT_APPLY_H
+#ifndef PBFT_DAEMON_DELIVER_H
+#define PBFT_DAEMON_DELIVER_H
 
 #include "message.h"
 
@@ -42,7 +42,7 @@ struct peer_recv_cb {
 #define PEER_RECV_CB(skb) ((struct peer_recv_cb *)(skb)->cb)
 
 /* Drop the datagrams and READs that wait. */
-void pbft_lesser_purge(struct pbft_daemon *d);
+void pbft_best_effort_purge(struct pbft_daemon *d);
 /* Under inst->lock: the tasks that wait are void. */
 void pbft_tasks_purge(struct pbft_daemon *d);
 
@@ -87,4 +87,4 @@ void pbft_recovery_told(struct pbft_instance *inst, struct pbft_core *core,
 /* Under inst->lock: the binding ends, and with it what the daemon was at. */
 void pbft_recovery_lost(struct pbft_instance *inst, struct pbft_core *core);
 
-#endif /* PBFT_APPLY_H */
+#endif /* PBFT_DAEMON_DELIVER_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* What the core wants of the application, and how netlink says it. */
-#ifndef PBFT_TASK_H
-#define PBFT_TASK_H
+#ifndef PBFT_DAEMON_MESSAGE_H
+#define PBFT_DAEMON_MESSAGE_H
 
 #include "instance.h"
 
@@ -40,4 +40,4 @@ u32 pbft_message_write(const struct pbft_instance *inst, const struct pbft_messa
 struct sk_buff *pbft_message_skb(const struct pbft_instance *inst, const struct pbft_message *m,
 				 u32 portid, gfp_t gfp);
 
-#endif /* PBFT_TASK_H */
+#endif /* PBFT_DAEMON_MESSAGE_H */

@@ -13,6 +13,7 @@
 #include <linux/vmalloc.h>
 #include <asm/shmparam.h>
 #include "lib/compat.h"
+#include "lib/extack.h"
 #include "lib/genl.h"
 #include "ring.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Memory of a daemon into which we write its messages (netlink.rst, "The ring"). */
-#ifndef PBFT_RING_H
-#define PBFT_RING_H
+#ifndef PBFT_DAEMON_RING_H
+#define PBFT_DAEMON_RING_H
 
 #include <linux/types.h>
 
@@ -29,4 +29,4 @@ bool pbft_ring_announce(struct pbft_ring *ring);
 /* Wake the daemon for what was published: at once, or within some milliseconds. */
 void pbft_ring_wake(struct pbft_ring *ring, bool at_once);
 
-#endif /* PBFT_RING_H */
+#endif /* PBFT_DAEMON_RING_H */

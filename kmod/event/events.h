@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Multicast of what happens to instances, in the order in which it happens. */
-#ifndef PBFT_EVENTS_H
-#define PBFT_EVENTS_H
+#ifndef PBFT_EVENT_EVENTS_H
+#define PBFT_EVENT_EVENTS_H
 
 #include "instance.h"
 
@@ -16,4 +16,4 @@ void pbft_events_exit(struct pbft_instance *inst);
 void pbft_event_add(struct pbft_instance *inst, struct pbft_core *core,
 		    enum pbft_nl_event event, u32 peer);
 
-#endif /* PBFT_EVENTS_H */
+#endif /* PBFT_EVENT_EVENTS_H */

@@ -30,7 +30,7 @@ static struct sock *unbind(struct pbft_instance *inst, struct pbft_core *core)
 	memset(&d->progress, 0, sizeof(d->progress));
 	pbft_recovery_lost(inst, core);
 	pbft_tasks_purge(d);
-	pbft_lesser_purge(d);
+	pbft_best_effort_purge(d);
 	pbft_disk_unbind(inst);
 	pbft_unbind(core);
 	return sk;
@@ -159,7 +159,7 @@ void pbft_daemon_exit(struct pbft_instance *inst)
 	struct pbft_daemon *d = &inst->daemon;
 
 	cancel_delayed_work_sync(&d->work);
-	pbft_lesser_purge(d);
+	pbft_best_effort_purge(d);
 	kvfree(d->task);
 	d->task = NULL;
 	pbft_cache_free(d->cache);

@@ -29,10 +29,10 @@ static void end_burst(struct pbft_instance *inst)
 	pbft_unlock_and_act(inst);
 }
 
-static void depart(struct pbft_compat_bh_work *work)
+static void flush_queue(struct pbft_compat_bh_work *work)
 {
-	struct pbft_instance *inst = container_of(work, struct pbft_instance, trains.departure);
-	struct pbft_tx tx[PBFT_TRAINS_WAITING];
+	struct pbft_instance *inst = container_of(work, struct pbft_instance, gso_queue.flush_work);
+	struct pbft_tx tx[PBFT_GSO_QUEUE_MAX];
 	struct socket *sock;
 	u32 count, i, coupled;
 
@@ -42,31 +42,31 @@ static void depart(struct pbft_compat_bh_work *work)
 		end_burst(inst);
 		spin_lock(&inst->lock);
 	}
-	count = inst->trains.count;
-	memcpy(tx, inst->trains.waiting, count * sizeof(*tx));
-	inst->trains.count = 0;
-	inst->trains.due = false;
-	pbft_trains_schedule(inst);	/* another processor may have begun the next burst */
+	count = inst->gso_queue.count;
+	memcpy(tx, inst->gso_queue.waiting, count * sizeof(*tx));
+	inst->gso_queue.count = 0;
+	inst->gso_queue.due = false;
+	pbft_gso_schedule(inst);	/* another processor may have begun the next burst */
 	spin_unlock(&inst->lock);
 
 	rcu_read_lock();
 	sock = rcu_dereference(inst->sock);
 	for (i = 0; sock && i < count; i += coupled) {
 		coupled = couple(tx + i, count - i);
-		pbft_transmit_train(inst, sock, rcu_dereference(inst->nodes), tx + i, coupled);
+		pbft_transmit_gso(inst, sock, rcu_dereference(inst->nodes), tx + i, coupled);
 	}
 	rcu_read_unlock();
 	for (i = 0; i < count; i++)
 		pbft_buf_put(tx[i].buf);
 }
 
-void pbft_trains_init(struct pbft_instance *inst)
+void pbft_burst_init(struct pbft_instance *inst)
 {
-	pbft_compat_bh_init(&inst->trains.departure, depart);
+	pbft_compat_bh_init(&inst->gso_queue.flush_work, flush_queue);
 }
 
-void pbft_trains_stop(struct pbft_instance *inst)
+void pbft_burst_stop(struct pbft_instance *inst)
 {
-	pbft_compat_bh_drain(&inst->trains.departure);
-	inst->trains.until = 0;
+	pbft_compat_bh_drain(&inst->gso_queue.flush_work);
+	inst->gso_queue.until = 0;
 }

@@ -5,8 +5,8 @@
 
 #include "instance.h"
 
-void pbft_trains_init(struct pbft_instance *inst);
+void pbft_burst_init(struct pbft_instance *inst);
 /* The instance is down. When this returns, no message is queued. */
-void pbft_trains_stop(struct pbft_instance *inst);
+void pbft_burst_stop(struct pbft_instance *inst);
 
 #endif /* PBFT_INPUT_BURST_H */

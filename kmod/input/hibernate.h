@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-#ifndef PBFT_SLEEP_H
-#define PBFT_SLEEP_H
+#ifndef PBFT_INPUT_HIBERNATE_H
+#define PBFT_INPUT_HIBERNATE_H
 
 #include "instance.h"
 
 int pbft_sleep_init(void);
 void pbft_sleep_exit(void);
 
-#endif /* PBFT_SLEEP_H */
+#endif /* PBFT_INPUT_HIBERNATE_H */

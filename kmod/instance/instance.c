@@ -44,7 +44,7 @@ static void instance_init(struct pbft_instance *inst, struct net *net,
 	inst->key_id = conf->key_id;
 	spin_lock_init(&inst->lock);
 	pbft_timer_init(inst);
-	pbft_trains_init(inst);
+	pbft_burst_init(inst);
 	pbft_queue_init(inst);
 	pbft_rekey_init(inst);
 	pbft_daemon_setup(inst);
@@ -244,13 +244,13 @@ static void journal_leave(void *arg)
 static int core_remember(struct pbft_instance *inst, const struct pbft_up *up,
 			 struct pbft_core **core, const char **why)
 {
-	const struct pbft_durable_shell shell = {
+	const struct pbft_durable_host host = {
 		.enter = journal_enter, .leave = journal_leave, .arg = inst,
 	};
 	struct pbft_disk *disk;
 	int err;
 
-	err = pbft_disk_open(inst, up->journal, up->mode, &shell, why);
+	err = pbft_disk_open(inst, up->journal, up->mode, &host, why);
 	if (err)
 		return err;
 	disk = inst->disk;
@@ -360,7 +360,7 @@ static const char *instance_stop(struct pbft_instance *inst, bool clean)
 	pbft_daemon_down(inst, core);
 	pbft_socket_close(inst);
 	pbft_timer_stop(inst);
-	pbft_trains_stop(inst);
+	pbft_burst_stop(inst);
 	pbft_queue_stop(inst);
 	pbft_rekey_stop(inst);
 	why = pbft_disk_close(inst, core, clean);

@@ -19,14 +19,14 @@ static DEFINE_MUTEX(media_mutex);
 static LIST_HEAD(media);
 
 /* The same for all device nodes of a device, all links of a file. */
-static const struct inode *medium_inode(const struct file *file)
+static const struct inode *file_io_inode(const struct file *file)
 {
 	return file->f_mapping->host;
 }
 
-u64 pbft_medium_size(const struct file *file)
+u64 pbft_disk_file_size(const struct file *file)
 {
-	return i_size_read(medium_inode(file));
+	return i_size_read(file_io_inode(file));
 }
 
 /* ---- input and output ------------------------------------------------------------ */
@@ -43,7 +43,7 @@ static bool try_again(ssize_t n, unsigned long since)
 	return true;
 }
 
-static int medium_read(void *arg, u64 off, void *buf, u32 len)
+static int file_io_read(void *arg, u64 off, void *buf, u32 len)
 {
 	struct pbft_disk *disk = arg;
 	unsigned long since = jiffies;
@@ -62,7 +62,7 @@ static int medium_read(void *arg, u64 off, void *buf, u32 len)
 	return 0;
 }
 
-static int medium_write(void *arg, u64 off, const void *buf, u32 len)
+static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
 {
 	struct pbft_disk *disk = arg;
 	unsigned long since = jiffies;
@@ -84,29 +84,29 @@ static int medium_write(void *arg, u64 off, const void *buf, u32 len)
 	return 0;
 }
 
-static void note(struct pbft_instance *inst, void (*what)(struct pbft_watch *w, u64 now))
+static void note(struct pbft_instance *inst, void (*what)(struct pbft_monitor *w, u64 now))
 {
 	spin_lock_bh(&inst->lock);
 	what(inst->watch, ktime_get_ns());
 	spin_unlock_bh(&inst->lock);
 }
 
-static int medium_sync(void *arg)
+static int file_io_sync(void *arg)
 {
 	struct pbft_disk *disk = arg;
 	int err;
 
-	note(disk->inst, pbft_watch_flush_begin);
+	note(disk->inst, pbft_monitor_flush_begin);
 	err = vfs_fsync(disk->file, 1);
-	note(disk->inst, pbft_watch_flush_end);
+	note(disk->inst, pbft_monitor_flush_end);
 	return err;
 }
 
 /* ---- which ones will do ------------------------------------------------------------- */
 
-static int medium_check(const struct file *file, const char **why)
+static int file_io_check(const struct file *file, const char **why)
 {
-	umode_t mode = medium_inode(file)->i_mode;
+	umode_t mode = file_io_inode(file)->i_mode;
 
 	*why = "the journal must be a regular file or a block device";
 	if (!S_ISREG(mode) && !S_ISBLK(mode))
@@ -123,14 +123,14 @@ static int medium_check(const struct file *file, const char **why)
 	return 0;
 }
 
-static int medium_claim(struct pbft_disk *disk, struct file *file)
+static int file_io_claim(struct pbft_disk *disk, struct file *file)
 {
 	struct pbft_disk *other;
 	int err = 0;
 
 	mutex_lock(&media_mutex);
 	list_for_each_entry(other, &media, node) {
-		if (medium_inode(other->file) == medium_inode(file))
+		if (file_io_inode(other->file) == file_io_inode(file))
 			err = -EBUSY;
 	}
 	if (!err) {
@@ -141,25 +141,25 @@ static int medium_claim(struct pbft_disk *disk, struct file *file)
 	return err;
 }
 
-int pbft_medium_open(struct pbft_disk *disk, struct file *file, struct pbft_journal_io *io,
-		     const char **why)
+int pbft_disk_file_open(struct pbft_disk *disk, struct file *file, struct pbft_journal_io *io,
+			const char **why)
 {
-	int err = medium_check(file, why);
+	int err = file_io_check(file, why);
 
 	if (err)
 		return err;
 	*why = "another instance has its journal in this file or device";
-	err = medium_claim(disk, file);
+	err = file_io_claim(disk, file);
 	if (err)
 		return err;
-	io->read = medium_read;
-	io->write = medium_write;
-	io->sync = medium_sync;
+	io->read = file_io_read;
+	io->write = file_io_write;
+	io->sync = file_io_sync;
 	io->arg = disk;
 	return 0;
 }
 
-void pbft_medium_close(struct pbft_disk *disk)
+void pbft_disk_file_close(struct pbft_disk *disk)
 {
 	mutex_lock(&media_mutex);
 	list_del(&disk->node);

@@ -141,13 +141,13 @@ const char *pbft_disk_close(struct pbft_instance *inst, const struct pbft_core *
 		why = disk->durable.failed ? "the journal had failed before" : finish(disk, core);
 	inst->disk = NULL;
 	pbft_durable_close(&disk->durable);
-	pbft_medium_close(disk);
+	pbft_disk_file_close(disk);
 	kvfree(disk);
 	return why;
 }
 
 int pbft_disk_open(struct pbft_instance *inst, struct file *file, u32 mode,
-		   const struct pbft_durable_shell *shell, const char **why)
+		   const struct pbft_durable_host *host, const char **why)
 {
 	u8 nonce[PBFT_JOURNAL_NONCE];
 	struct pbft_journal_io io;
@@ -161,13 +161,13 @@ int pbft_disk_open(struct pbft_instance *inst, struct file *file, u32 mode,
 	disk->inst = inst;
 	disk->mode = mode;
 	disk->durable.async = mode == PBFT_JOURNAL_ASYNC;
-	disk->durable.shell = *shell;
+	disk->durable.host = *host;
 	INIT_WORK(&disk->work, disk_work);
-	err = pbft_medium_open(disk, file, &io, why);
+	err = pbft_disk_file_open(disk, file, &io, why);
 	if (err)
 		goto out_free;
 	get_random_bytes(nonce, sizeof(nonce));
-	err = pbft_durable_open(&disk->durable, &inst->conf.core, &io, pbft_medium_size(file),
+	err = pbft_durable_open(&disk->durable, &inst->conf.core, &io, pbft_disk_file_size(file),
 				nonce, why);
 	if (err)
 		goto out_medium;
@@ -176,7 +176,7 @@ int pbft_disk_open(struct pbft_instance *inst, struct file *file, u32 mode,
 
 out_medium:
 	pbft_durable_close(&disk->durable);
-	pbft_medium_close(disk);
+	pbft_disk_file_close(disk);
 out_free:
 	kvfree(disk);
 	return err;

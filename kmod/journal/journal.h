@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* An instance's journal: the file it is on, and what waits for that. */
-#ifndef PBFT_DISK_H
-#define PBFT_DISK_H
+#ifndef PBFT_JOURNAL_JOURNAL_H
+#define PBFT_JOURNAL_JOURNAL_H
 
 #include "instance.h"
 #include "core/journal/writer.h"
@@ -34,7 +34,7 @@ void pbft_journal_exit(void);
  * -errno with a sentence in *@why.
  */
 int pbft_disk_open(struct pbft_instance *inst, struct file *file, u32 mode,
-		   const struct pbft_durable_shell *shell, const char **why);
+		   const struct pbft_durable_host *host, const char **why);
 /*
  * Tell @core what is on record. Return: 1: it has resumed; 0: there is nothing,
  * or it cannot be trusted (disk->durable.damage), @core is of no use; -errno with a
@@ -81,7 +81,7 @@ static inline bool pbft_disk_next(struct pbft_instance *inst, struct pbft_out *o
 static inline void pbft_disk_unbind(struct pbft_instance *inst)
 {
 	if (inst->disk)
-		pbft_gate_unbind(&inst->disk->durable.gate);
+		pbft_output_queue_unbind(&inst->disk->durable.gate);
 }
 
 /* The outbox is empty: let the work item write what waits for it. */
@@ -92,10 +92,10 @@ void pbft_disk_settle(struct pbft_instance *inst);
 /* ---- the file (medium.c) --------------------------------------------------------- */
 
 /* Will @file do? Then it is disk->file, and @io. The same returns as pbft_disk_open(). */
-int pbft_medium_open(struct pbft_disk *disk, struct file *file, struct pbft_journal_io *io,
-		     const char **why);
-void pbft_medium_close(struct pbft_disk *disk);
-u64 pbft_medium_size(const struct file *file);
+int pbft_disk_file_open(struct pbft_disk *disk, struct file *file, struct pbft_journal_io *io,
+			const char **why);
+void pbft_disk_file_close(struct pbft_disk *disk);
+u64 pbft_disk_file_size(const struct file *file);
 
 /* ---- showing (journal-show.c) ---------------------------------------------------- */
 
@@ -110,4 +110,4 @@ struct pbft_disk_now {
 void pbft_disk_show(const struct pbft_instance *inst, struct pbft_disk_now *now);
 int pbft_disk_put(struct sk_buff *skb, const struct pbft_disk_now *now);
 
-#endif /* PBFT_DISK_H */
+#endif /* PBFT_JOURNAL_JOURNAL_H */

@@ -4,8 +4,8 @@
  * newest interface, which older kernels get here. HAVE_* macros come from
  * compat-probe.sh, which tries to compile what it asks for.
  */
-#ifndef PBFT_COMPAT_H
-#define PBFT_COMPAT_H
+#ifndef PBFT_LIB_COMPAT_H
+#define PBFT_LIB_COMPAT_H
 
 #include <linux/eventfd.h>
 #include <linux/hrtimer.h>
@@ -143,4 +143,4 @@ static inline void pbft_compat_xmit6(struct dst_entry *dst, struct sock *sk,
 #define PBFT_COMPAT_MCGRP_FLAGS GENL_UNS_ADMIN_PERM
 #endif
 
-#endif /* PBFT_COMPAT_H */
+#endif /* PBFT_LIB_COMPAT_H */

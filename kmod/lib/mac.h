@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* One direction of one pair of nodes: a MAC key, ready to use. */
-#ifndef PBFT_MAC_H
-#define PBFT_MAC_H
+#ifndef PBFT_LIB_MAC_H
+#define PBFT_LIB_MAC_H
 
 #include <linux/workqueue.h>
 #include "core/base/types.h"
@@ -40,4 +40,4 @@ int pbft_mac(const struct pbft_key *key, const void *data, u32 len,
 bool pbft_mac_ok(const struct pbft_key *key, const void *data, u32 len,
 		 const u8 mac[PBFT_MAC_LEN]);
 
-#endif /* PBFT_MAC_H */
+#endif /* PBFT_LIB_MAC_H */

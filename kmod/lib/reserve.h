@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Memory for long messages; core/mem.h has the rest of it. */
-#ifndef PBFT_RESERVE_H
-#define PBFT_RESERVE_H
+#ifndef PBFT_LIB_RESERVE_H
+#define PBFT_LIB_RESERVE_H
 
 /* Nothing of it is in use any more, and pbft_wq is gone. */
 void pbft_reserve_exit(void);
 
-#endif /* PBFT_RESERVE_H */
+#endif /* PBFT_LIB_RESERVE_H */

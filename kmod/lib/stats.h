@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* What an instance and its peers count, and under which names netlink shows it. */
-#ifndef PBFT_COUNTERS_H
-#define PBFT_COUNTERS_H
+#ifndef PBFT_LIB_STATS_H
+#define PBFT_LIB_STATS_H
 
 #include <linux/atomic.h>
 #include <linux/percpu.h>
@@ -55,4 +55,4 @@ int pbft_core_counters_put(struct sk_buff *skb, int attr,
 int pbft_peer_stats_put(struct sk_buff *skb, int attr,
 			const struct pbft_peer_stats *stats);
 
-#endif /* PBFT_COUNTERS_H */
+#endif /* PBFT_LIB_STATS_H */

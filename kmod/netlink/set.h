@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* A configuration in the making: what PBFT_CMD_SET's two files share. */
-#ifndef PBFT_SETUP_H
-#define PBFT_SETUP_H
+#ifndef PBFT_NETLINK_SET_H
+#define PBFT_NETLINK_SET_H
 
 #include <net/genetlink.h>
 #include "instance.h"
@@ -33,4 +33,4 @@ void pbft_setup_count(const struct pbft_setup *s, u32 *replicas, u32 *clients);
 /* Make the table of them; s->conf is checked. Return 0 or a refusal. */
 int pbft_setup_nodes(struct pbft_setup *s, u32 count);
 
-#endif /* PBFT_SETUP_H */
+#endif /* PBFT_NETLINK_SET_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The scalar part of a configuration: attributes and their places. */
-#ifndef PBFT_CONF_H
-#define PBFT_CONF_H
+#ifndef PBFT_NETLINK_SET_ATTRS_H
+#define PBFT_NETLINK_SET_ATTRS_H
 
 #include <net/genetlink.h>
 #include "instance.h"
@@ -19,4 +19,4 @@ bool pbft_identity_eq(const struct pbft_identity *a,
 		      const struct pbft_identity *b);
 int pbft_conf_put(struct sk_buff *skb, const struct pbft_conf *conf);
 
-#endif /* PBFT_CONF_H */
+#endif /* PBFT_NETLINK_SET_ATTRS_H */

@@ -4,7 +4,7 @@
 #include "rx/health.h"
 
 /* Under inst->lock. */
-static int survey_put(struct sk_buff *msg, struct pbft_watch *w, const struct pbft_core *core,
+static int survey_put(struct sk_buff *msg, struct pbft_monitor *w, const struct pbft_core *core,
 		      u64 now)
 {
 	const struct pbft_config *cfg = pbft_config_of(core);

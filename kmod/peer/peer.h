@@ -4,8 +4,8 @@
  * built whole, then published; what it held before is freed when the last
  * reader is gone. A node whose identity stays is the same object in both.
  */
-#ifndef PBFT_PEER_H
-#define PBFT_PEER_H
+#ifndef PBFT_PEER_PEER_H
+#define PBFT_PEER_PEER_H
 
 #include <linux/in6.h>
 #include <linux/spinlock.h>
@@ -141,4 +141,4 @@ static inline bool pbft_key_newer(u8 a, u8 b)
 	return a > b;
 }
 
-#endif /* PBFT_PEER_H */
+#endif /* PBFT_PEER_PEER_H */

@@ -51,7 +51,7 @@ int pbft_survey_init(struct pbft_instance *inst)
 	const struct pbft_conf *conf = &inst->conf;
 	int i;
 
-	inst->watch = pbft_watch_new(conf->core.n, conf->self.self, ktime_get_ns(), clock_of, inst);
+	inst->watch = pbft_monitor_new(conf->core.n, conf->self.self, ktime_get_ns(), clock_of, inst);
 	if (!inst->watch)
 		return -ENOMEM;
 	inst->watch->roster = (struct pbft_roster){
@@ -126,7 +126,7 @@ void pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, e
 	struct pbft_core *core;
 	u64 now;
 
-	if (!pbft_watch_minds(drop) || !__ratelimit(&inst->refused[h->type == PBFT_REPORT]))
+	if (!pbft_monitor_minds(drop) || !__ratelimit(&inst->refused[h->type == PBFT_REPORT]))
 		return;
 	core = pbft_lock_core(inst, &now);
 	if (core)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* An instance's watch (core/watch.h), and the REPORTs that it exchanges. */
-#ifndef PBFT_SURVEY_H
-#define PBFT_SURVEY_H
+#ifndef PBFT_RX_HEALTH_H
+#define PBFT_RX_HEALTH_H
 
 #include "receive.h"
 
@@ -18,4 +18,4 @@ void pbft_survey_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 /* Any datagram that was dropped for what it is. RCU. */
 void pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop);
 
-#endif /* PBFT_SURVEY_H */
+#endif /* PBFT_RX_HEALTH_H */

@@ -148,7 +148,7 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	trace_rx(inst, rx);
 	core = pbft_lock_core(inst, &now);
 	if (core) {
-		pbft_watch_heard(inst->watch, now, rx->head.sender);
+		pbft_monitor_heard(inst->watch, now, rx->head.sender);
 		pbft_burst_begins(core);	/* train.c ends it */
 	}
 	if (!core || inst->stopped)

@@ -3,8 +3,8 @@
  * Results of READs that the daemon has given, for as long as it would give the same
  * (protocol.rst, "The cache"). The caller serialises all calls. Tests build this in userspace.
  */
-#ifndef PBFT_CACHE_H
-#define PBFT_CACHE_H
+#ifndef PBFT_SHARED_READ_CACHE_H
+#define PBFT_SHARED_READ_CACHE_H
 
 #include <linux/pbft.h>
 #include "core/core.h"
@@ -38,4 +38,4 @@ void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 		     struct pbft_read_answer *ans);
 
-#endif /* PBFT_CACHE_H */
+#endif /* PBFT_SHARED_READ_CACHE_H */

@@ -4,8 +4,8 @@
  * and their reference implementation for this length): one source for kernel
  * and userspace. The kernel's own siphash() gives 64 bits.
  */
-#ifndef PBFT_SIPHASH_H
-#define PBFT_SIPHASH_H
+#ifndef PBFT_SHARED_SIPHASH_H
+#define PBFT_SHARED_SIPHASH_H
 
 #include <linux/types.h>
 
@@ -24,4 +24,4 @@ void pbft_siphash_key_set(struct pbft_siphash_key *key, const u8 *bytes);
 void pbft_siphash(const struct pbft_siphash_key *key, const void *data,
 		  size_t len, u8 out[PBFT_SIPHASH_LEN]);
 
-#endif /* PBFT_SIPHASH_H */
+#endif /* PBFT_SHARED_SIPHASH_H */

@@ -64,7 +64,7 @@ static struct pbft_tx *sends_add(struct send_list *list)
 static void take_send(struct pbft_instance *inst, struct send_list *list,
 		      struct pbft_out *out)
 {
-	struct pbft_tx *send = pbft_train_place(inst, out) ?: sends_add(list);
+	struct pbft_tx *send = pbft_gso_slot(inst, out) ?: sends_add(list);
 
 	if (!send) {
 		pbft_count(inst, PBFT_STAT_TX_NOMEM);
@@ -94,7 +94,7 @@ static void take_event(struct pbft_instance *inst, struct pbft_core *core,
 		inst->stopped = true;
 	if (out->code == PBFT_EV_FORGOT)
 		pbft_disk_outdated(inst);
-	pbft_watch_event(inst->watch, inst->now, out);
+	pbft_monitor_event(inst->watch, inst->now, out);
 	trace_pbft_event(inst, out->code, out->view, out->head.seq, out->client);
 	if (out->code == PBFT_EV_DIFFERS) {
 		tell_difference(inst, core);
@@ -221,8 +221,8 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 	if (inst->core) {
 		take_all(inst, inst->core, inst->now, &sends);
 		pbft_vote_marks_get(inst->core, &inst->settled);
-		pbft_trains_schedule(inst);
-		pbft_watch_step(inst->watch, inst->core);
+		pbft_gso_schedule(inst);
+		pbft_monitor_step(inst->watch, inst->core);
 		update_timer(inst, inst->now);
 		deliver = pbft_daemon_take(inst, &delivery);
 	}

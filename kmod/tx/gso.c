@@ -14,10 +14,10 @@
 /* Messages wait for so many batches after the last that overlapped. */
 #define LINGER	4
 
-struct pbft_tx *pbft_train_place(struct pbft_instance *inst, const struct pbft_out *out)
+struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out)
 {
 	const struct pbft_hdr *hdr = (const void *)out->buf->data;
-	struct pbft_trains *t = &inst->trains;
+	struct pbft_gso_queue *t = &inst->gso_queue;
 	u64 seq = le64_to_cpu(hdr->seq);
 
 	if (!pbft_is_vote(out) || out->auth != PBFT_AUTH_MAC || !READ_ONCE(pbft_offload))
@@ -39,12 +39,12 @@ bool pbft_burst_is_over(struct pbft_instance *inst)
 	       !(inst->daemon.unanswered && pbft_app_awaited(inst->core));
 }
 
-void pbft_trains_schedule(struct pbft_instance *inst)
+void pbft_gso_schedule(struct pbft_instance *inst)
 {
-	struct pbft_trains *t = &inst->trains;
+	struct pbft_gso_queue *t = &inst->gso_queue;
 
 	if (t->due || (!t->count && !pbft_burst_is_over(inst)))
 		return;
 	t->due = true;
-	pbft_compat_bh_queue(&t->departure);
+	pbft_compat_bh_queue(&t->flush_work);
 }

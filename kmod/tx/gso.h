@@ -6,10 +6,10 @@
 #include "instance.h"
 
 /* Under inst->lock: the slot in which this SEND waits for others, or NULL if it goes alone. */
-struct pbft_tx *pbft_train_place(struct pbft_instance *inst, const struct pbft_out *out);
+struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out);
 /* Under inst->lock: may the core propose the requests that it has collected in a burst? */
 bool pbft_burst_is_over(struct pbft_instance *inst);
 /* Under inst->lock, with the core's outbox empty: queue the work that sends what waits. */
-void pbft_trains_schedule(struct pbft_instance *inst);
+void pbft_gso_schedule(struct pbft_instance *inst);
 
 #endif /* PBFT_TX_GSO_H */

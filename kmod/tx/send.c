@@ -98,7 +98,7 @@ static void send_small(const struct route *r, struct pbft_peer *peer,
 /* ---- in fragments ---------------------------------------------------------------- */
 
 /* Fragments in one packet, if there is memory for it. */
-#define FRAGMENTS_TRAIN	8
+#define FRAGMENTS_GSO	8
 
 static void send_fragments(const struct route *r, struct pbft_peer *peer,
 			   const void *msg, u32 len)
@@ -113,8 +113,8 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer,
 
 	for (i = 0; i < count; i++) {
 		if (!places) {
-			places = min_t(u32, count - i, FRAGMENTS_TRAIN);
-			skb = pbft_skb_alloc_train(places, each);
+			places = min_t(u32, count - i, FRAGMENTS_GSO);
+			skb = pbft_skb_alloc_gso(places, each);
 		}
 		if (!skb) {
 			places = 1;
@@ -234,10 +234,10 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 
 /* ---- in trains -------------------------------------------------------------------- */
 
-static void send_train(const struct route *r, struct pbft_peer *peer, const struct pbft_tx *tx,
-		       u32 count)
+static void send_gso(const struct route *r, struct pbft_peer *peer, const struct pbft_tx *tx,
+		     u32 count)
 {
-	struct sk_buff *skb = pbft_skb_alloc_train(count, tx->buf->len + PBFT_MAC_LEN);
+	struct sk_buff *skb = pbft_skb_alloc_gso(count, tx->buf->len + PBFT_MAC_LEN);
 	u32 i;
 
 	for (i = 0; i < count; i++) {
@@ -255,8 +255,8 @@ static void send_train(const struct route *r, struct pbft_peer *peer, const stru
 		pbft_xmit(r->inst, r->sock, peer, skb);
 }
 
-void pbft_transmit_train(struct pbft_instance *inst, struct socket *sock,
-			 const struct pbft_nodes *nodes, const struct pbft_tx *tx, u32 count)
+void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
+		       const struct pbft_nodes *nodes, const struct pbft_tx *tx, u32 count)
 {
 	const struct route r = {
 		.inst = inst, .sock = sock, .nodes = nodes, .key_id = READ_ONCE(inst->key_id),
@@ -270,7 +270,7 @@ void pbft_transmit_train(struct pbft_instance *inst, struct socket *sock,
 	}
 	for (i = 0; i < nodes->n; i++)
 		if (nodes->replica[i] && tx->to & BIT_ULL(i))
-			send_train(&r, nodes->replica[i], tx, count);
+			send_gso(&r, nodes->replica[i], tx, count);
 }
 
 /* ---- daemons' datagrams ---------------------------------------------------------- */
@@ -304,7 +304,7 @@ static int send_peer_data(const struct route *r, struct pbft_peer *peer, const v
 	u32 part;
 
 	if (len > each)
-		train = pbft_skb_alloc_train(DIV_ROUND_UP(len, each), PEER_DATA_AROUND + each);
+		train = pbft_skb_alloc_gso(DIV_ROUND_UP(len, each), PEER_DATA_AROUND + each);
 	do {
 		part = min(len, each);
 		skb = train ?: pbft_skb_alloc(PEER_DATA_AROUND + part);

@@ -9,8 +9,8 @@
 void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 		   const struct pbft_nodes *nodes, const struct pbft_tx *tx);
 /* The same for @count messages of one length to the same replicas, each with one MAC. */
-void pbft_transmit_train(struct pbft_instance *inst, struct socket *sock,
-			 const struct pbft_nodes *nodes, const struct pbft_tx *tx, u32 count);
+void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
+		       const struct pbft_nodes *nodes, const struct pbft_tx *tx, u32 count);
 /* The most datagrams of one PEER_SEND. */
 #define PBFT_PEER_SEND_MAX	16
 /* A daemon's datagrams, all but the last of @each bytes. Return 0 or -errno. Process context. */

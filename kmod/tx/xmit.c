@@ -11,7 +11,7 @@
 #define HEADROOM	ALIGN(LL_MAX_HEADER + sizeof(struct ipv6hdr) + \
 			      sizeof(struct udphdr), 8)
 /* Bytes of datagrams in one packet: more in one piece is hard to allocate. */
-#define TRAIN_MAX	(30 * 1024)
+#define GSO_BYTES_MAX	(30 * 1024)
 
 struct sk_buff *pbft_skb_alloc(u32 len)
 {
@@ -23,12 +23,12 @@ struct sk_buff *pbft_skb_alloc(u32 len)
 }
 
 /* The stack passes it on as one packet, and cuts it up as late as it can (UDP_SEGMENT). */
-struct sk_buff *pbft_skb_alloc_train(u32 count, u32 each)
+struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each)
 {
 	struct sk_buff *skb;
 
 	/* each header must be aligned */
-	if (count < 2 || count * each > TRAIN_MAX || !IS_ALIGNED(each, 8) ||
+	if (count < 2 || count * each > GSO_BYTES_MAX || !IS_ALIGNED(each, 8) ||
 	    !READ_ONCE(pbft_offload))
 		return NULL;
 	skb = alloc_skb(HEADROOM + count * each, GFP_NOWAIT | __GFP_NOWARN);

@@ -8,7 +8,7 @@
 /* An skb with room for headers and @len bytes; the data area is empty. */
 struct sk_buff *pbft_skb_alloc(u32 len);
 /* The same for @count datagrams of @each bytes; the last may have fewer. NULL: send each alone. */
-struct sk_buff *pbft_skb_alloc_train(u32 count, u32 each);
+struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each);
 /* To the peer's address; takes the skb in any case. RCU, BH off. */
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,
 	       struct pbft_peer *peer, struct sk_buff *skb);

@@ -46,7 +46,7 @@ static void knock(struct fuzz_in *in, struct talk *t, u32 request_len)
 {
 	struct pbft_open_answer a = { 0 }, told;
 	const struct pbft_digest id = pbft_open_id(&t->r, max_t(u32, request_len, PBFT_OPEN_HEAD));
-	struct pbft_open_word word;
+	struct pbft_open_response word;
 	u32 len;
 	void *bytes;
 	int rc;

@@ -12,7 +12,7 @@ void world_init(struct fuzz_world *w, const struct pbft_wire_id *id, u32 f,
 	w->k = k;
 	w->l = l;
 	w->self = self;
-	w->rota = U64_MAX;
+	w->proposers = U64_MAX;
 	pbft_null_digest(&w->null_d);
 	pbft_checkpoint_digest(&w->genesis_d, id, 0, &zero, &zero, 0);
 }
@@ -80,22 +80,22 @@ void world_enter(struct fuzz_world *w, const struct pbft_hdr *msg)
 	u32 i;
 
 	w->rota_from = le64_to_cpu(m->base) + le32_to_cpu(m->x_count);
-	w->rota = 0;
+	w->proposers = 0;
 	for (i = 0; i < le32_to_cpu(m->v_count); i++)
-		w->rota |= BIT_ULL(le32_to_cpu(v[i].origin));
+		w->proposers |= BIT_ULL(le32_to_cpu(v[i].origin));
 }
 
 u32 world_proposer(const struct fuzz_world *w, u64 view, u64 seq)
 {
 	u32 who = view % w->id.n, turns;
-	const u64 rota = (w->rota & pbft_everybody(&w->voters)) | BIT_ULL(who);
+	const u64 proposers = (w->proposers & pbft_everybody(&w->voters)) | BIT_ULL(who);
 
 	if (!w->turn || seq <= w->rota_from)
 		return who;
-	turns = (seq - w->rota_from - 1) / (w->turn * w->k) % hweight64(rota);
+	turns = (seq - w->rota_from - 1) / (w->turn * w->k) % hweight64(proposers);
 	while (turns) {
 		who = (who + 1) % w->id.n;
-		turns -= rota >> who & 1;
+		turns -= proposers >> who & 1;
 	}
 	return who;
 }

@@ -104,7 +104,7 @@ void __wrap_pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov, u32 n
 
 /* ---- judging ---------------------------------------------------------------------- */
 
-static int medium_read(void *arg, u64 off, void *buf, u32 len)
+static int file_io_read(void *arg, u64 off, void *buf, u32 len)
 {
 	const struct crash *c = arg;
 
@@ -121,7 +121,7 @@ static int on_record(void *arg, const struct pbft_record *rec)
 
 static struct verdict judge(struct crash *c)
 {
-	struct pbft_journal_io io = { .read = medium_read, .arg = c };
+	struct pbft_journal_io io = { .read = file_io_read, .arg = c };
 	struct pbft_wire_id id = { 0 };
 	struct pbft_journal j = { 0 };
 	struct verdict v = { 0 };

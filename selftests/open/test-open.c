@@ -280,7 +280,7 @@ static void test_belief(void)
 	struct pbft_open_heard h = { .voters = 3 };
 
 	for (u32 i = 0; i < 4; i++)
-		h.word[i] = (struct pbft_open_word){ .challenge = challenge(), .request_status = PBFT_OPEN_DONE, .outcome = { { !i } } };
+		h.word[i] = (struct pbft_open_response){ .challenge = challenge(), .request_status = PBFT_OPEN_DONE, .outcome = { { !i } } };
 	ok(pbft_open_accept_status(&cfg, &h, 0) < 0, "two results that differ are not believed");
 	ok(pbft_open_accept_challenge(&cfg, &h, 0) < 0, "nor the terms of less than a quorum");
 	h.voters = 7;

@@ -293,7 +293,7 @@ static const char *forge_reply_stable(u32 from, u64 to, u64 view, u64 seq, u64 p
 
 	if (!node->up)
 		return "that replica asks nothing";
-	m->nonce = cpu_to_le64(node->core->amnesia.nonce);
+	m->nonce = cpu_to_le64(node->core->estimation.nonce);
 	m->prepared = cpu_to_le64(prepared);
 	return NULL;
 }

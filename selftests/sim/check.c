@@ -63,7 +63,7 @@ static void learn_committed(struct sim_node *node)
 	const struct pbft_counters *cnt = &c->cnt;
 	bool all = gn->proofs != cnt->proofs || gn->touched_count > GHOST_TOUCHED ||
 		   node->sim->stats->events % 256 == 0 ||
-		   (c->amnesia.active && gn->touched_count);
+		   (c->estimation.active && gn->touched_count);
 	u64 seq;
 	u32 i;
 
@@ -615,9 +615,9 @@ void settle_twice(struct sim_node *node)
 
 	if (c->restoring || node->sim->now < node->nomem_until + 10 * SEC)
 		return;
-	c->news = BIT(PBFT_NEWS_MAX) - 1;
+	c->news = BIT(PBFT_TRIGGER_MAX) - 1;
 	if (!c->claimed)
-		c->news &= ~BIT(PBFT_NEWS_CLAIM);
+		c->news &= ~BIT(PBFT_TRIGGER_CLAIM);
 	c->held_from = 0;
 	c->held_to = U64_MAX;
 	pbft_settle(c);
@@ -675,7 +675,7 @@ void ghost_check(struct sim_node *node)
 	struct pbft_core *c = node->core;
 
 	/* what is not on record has not happened yet */
-	if (node->disk.on && !pbft_gate_empty(&node->disk.durable.gate))
+	if (node->disk.on && !pbft_output_queue_empty(&node->disk.durable.gate))
 		return;
 	if (!(node->sim->rolled_back >> node->id & 1) &&
 	    (node->disk.on ? pbft_remembers(c) : pbft_may_vote(c)))

@@ -265,10 +265,10 @@ static void open_journal(struct sim_node *node, const struct pbft_config *cfg, c
 	memset(&d->durable, 0, sizeof(d->durable));
 	memset(&d->reading, 0, sizeof(d->reading));
 	d->durable.cfg = *cfg;
-	d->durable.shell.enter = enter;
-	d->durable.shell.leave = leave;
-	d->durable.shell.told = told;
-	d->durable.shell.arg = node;
+	d->durable.host.enter = enter;
+	d->durable.host.leave = leave;
+	d->durable.host.told = told;
+	d->durable.host.arg = node;
 	err = pbft_journal_open(&d->durable.journal, &node->sim->id, node->id, &io, d->size, 0,
 				nonce, &why);
 	if (err)

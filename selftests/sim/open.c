@@ -269,7 +269,7 @@ static bool lies(const struct sim_node *node)
 }
 
 /* All liars say the same. */
-static void lie(const struct stranger *s, struct pbft_open_word *w)
+static void lie(const struct stranger *s, struct pbft_open_response *w)
 {
 	const u64 dice = prng_mix(s->sim->seed + s->sim->now / (200 * MS));
 
@@ -283,7 +283,7 @@ static void lie(const struct stranger *s, struct pbft_open_word *w)
 
 static void ask(struct stranger *s, struct sim_node *node)
 {
-	struct pbft_open_word *w = &s->heard.word[node->id];
+	struct pbft_open_response *w = &s->heard.word[node->id];
 	struct ledger *l = ledger_of(final_state(node));
 	const struct pbft_open_relay_quotas a = relay_quotas_of(s->sim, l);
 	const u64 time = time_of(s->sim, l);
@@ -291,7 +291,7 @@ static void ask(struct stranger *s, struct sim_node *node)
 	u32 place;
 
 	s->heard.voters |= BIT_ULL(node->id);
-	*w = (struct pbft_open_word){ .challenge = pbft_open_challenge(&l->table, time), .at = s->sim->now };
+	*w = (struct pbft_open_response){ .challenge = pbft_open_challenge(&l->table, time), .at = s->sim->now };
 	if (lies(node)) {
 		lie(s, w);
 		return;
@@ -330,7 +330,7 @@ static void refill_vote(struct sim_node *node)
 
 /* ---- open clients ---------------------------------------------------------------------- */
 
-static void conclude(struct stranger *s, const struct pbft_open_word *w)
+static void conclude(struct stranger *s, const struct pbft_open_response *w)
 {
 	u16 result;
 

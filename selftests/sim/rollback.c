@@ -16,7 +16,7 @@ void rollback_copy(struct sim_node *node)
 
 	if (!(node->sim->plan.faults >> SIM_F_OLD_IMAGE & 1) || d->image ||
 	    !pbft_remembers(node->core) ||
-	    d->dirty_count || !pbft_gate_empty(&d->durable.gate))
+	    d->dirty_count || !pbft_output_queue_empty(&d->durable.gate))
 		return;
 	d->image = malloc(d->top);
 	d->image_size = d->top;

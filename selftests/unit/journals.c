@@ -46,7 +46,7 @@ static void settle(void)
 }
 
 /* No sector is dirty from here on, wherever it has got. */
-static void clean(enum medium_loss how, u64 *seed)
+static void clean(enum file_io_loss how, u64 *seed)
 {
 	u64 at;
 
@@ -69,24 +69,24 @@ static int m_sync(void *arg)
 	return failed ? -EIO : 0;
 }
 
-const struct pbft_journal_io medium_io = { m_read, m_write, m_sync, NULL };
+const struct pbft_journal_io file_io_io = { m_read, m_write, m_sync, NULL };
 
-void medium_begin(void)
+void file_io_begin(void)
 {
 	medium.data = malloc(JOURNALS_SIZE);
 	medium.durable = malloc(JOURNALS_SIZE);
 	if (!medium.data || !medium.durable)
 		abort();
-	medium_blank();
+	file_io_blank();
 }
 
-void medium_end(void)
+void file_io_end(void)
 {
 	free(medium.data);
 	free(medium.durable);
 }
 
-void medium_heal(void)
+void file_io_heal(void)
 {
 	medium.calls = 0;
 	medium.fail_at = 0;
@@ -94,12 +94,12 @@ void medium_heal(void)
 	medium.fail_write_at = 0;
 }
 
-void medium_blank(void)
+void file_io_blank(void)
 {
 	memset(medium.data, 0, JOURNALS_SIZE);
 	memset(medium.durable, 0, JOURNALS_SIZE);
 	clean(LOSE_ALL, NULL);
-	medium_heal();
+	file_io_heal();
 }
 
 u64 journals_random(u64 *seed)
@@ -108,11 +108,11 @@ u64 journals_random(u64 *seed)
 	return *seed >> 33;
 }
 
-void medium_crash(enum medium_loss how, u64 *seed)
+void file_io_crash(enum file_io_loss how, u64 *seed)
 {
 	clean(how, seed);
 	memcpy(medium.data, medium.durable, JOURNALS_SIZE);
-	medium_heal();
+	file_io_heal();
 }
 
 /* ---- records --------------------------------------------------------------------- */
@@ -195,7 +195,7 @@ int journals_open(struct pbft_journal *j, const u8 *nonce)
 {
 	const char *why;
 
-	return pbft_journal_open(j, &journals_id, JOURNALS_SELF, &medium_io, JOURNALS_SIZE, 0,
+	return pbft_journal_open(j, &journals_id, JOURNALS_SELF, &file_io_io, JOURNALS_SIZE, 0,
 				 nonce, &why);
 }
 
@@ -204,7 +204,7 @@ void journals_begin(struct pbft_journal *j)
 	struct told t = { .next = 0 };
 	const char *why;
 
-	medium_blank();
+	file_io_blank();
 	if (journals_open(j, journals_nonce[0]) ||
 	    pbft_journal_replay(j, journals_told, &t, &why))
 		abort();

@@ -23,7 +23,7 @@
 #define JOURNALS_FRAME_RECORDS	104
 
 /* What becomes of sectors that were written and not synced. */
-enum medium_loss { LOSE_ALL, LOSE_NONE, LOSE_SOME };
+enum file_io_loss { LOSE_ALL, LOSE_NONE, LOSE_SOME };
 
 struct medium {
 	u8 *data;		/* as it reads */
@@ -37,19 +37,19 @@ struct medium {
 };
 
 extern struct medium medium;
-extern const struct pbft_journal_io medium_io;
+extern const struct pbft_journal_io file_io_io;
 extern const struct pbft_wire_id journals_id;
 extern const u8 journals_nonce[2][PBFT_JOURNAL_NONCE];
 
-void medium_begin(void);
-void medium_end(void);
-void medium_blank(void);
-void medium_heal(void);		/* no more errors */
+void file_io_begin(void);
+void file_io_end(void);
+void file_io_blank(void);
+void file_io_heal(void);		/* no more errors */
 /*
  * The power fails: of what was written and not synced nothing is there, or all,
  * or what the dice leave, sector by sector; of what a failed sync left, nothing.
  */
-void medium_crash(enum medium_loss how, u64 *seed);
+void file_io_crash(enum file_io_loss how, u64 *seed);
 
 u64 journals_random(u64 *seed);
 

@@ -56,7 +56,7 @@ static void test_quorums(void)
 
 static int begin(const struct pbft_epoch_start *start)
 {
-	return pbft_journal_begin(&next, start, &medium_io, JOURNALS_SIZE, 0, journals_nonce[1],
+	return pbft_journal_begin(&next, start, &file_io_io, JOURNALS_SIZE, 0, journals_nonce[1],
 				  &why);
 }
 
@@ -74,7 +74,7 @@ static bool resume(void)
 	pbft_core_destroy(p.core);
 	p.core = pbft_core_create(&next, p.now);
 	pbft_client_add(p.core, PEERS_CLIENT);
-	err = pbft_journal_open(&j, &p.id, next.self, &medium_io, JOURNALS_SIZE, 0, NULL, &why) ?:
+	err = pbft_journal_open(&j, &p.id, next.self, &file_io_io, JOURNALS_SIZE, 0, NULL, &why) ?:
 	      pbft_journal_replay(&j, tell, NULL, &why);
 	pbft_journal_close(&j);
 	pbft_restored(p.core, p.now);
@@ -106,7 +106,7 @@ static bool is_old(void)
 	return is;
 }
 
-static void test_power_cuts(enum medium_loss how)
+static void test_power_cuts(enum file_io_loss how)
 {
 	u32 at, old = 0, begun = 0, bad = 0;
 	u64 seed = 1;
@@ -116,7 +116,7 @@ static void test_power_cuts(enum medium_loss how)
 		make_old();
 		medium.fail_at = at;
 		err = begin(&with_state);
-		medium_crash(how, &seed);
+		file_io_crash(how, &seed);
 		if (has_begun())
 			begun++;
 		else if (err && is_old())
@@ -133,7 +133,7 @@ static void test_media(void)
 {
 	struct pbft_epoch_start odd = { .head.seq = END + 1 };
 
-	medium_blank();
+	file_io_blank();
 	ok(!begin(&without) && has_begun(), "an epoch begins on a blank medium");
 	ok(!begin(NULL) && has_begun(), "it begins once");
 	next.epoch--;
@@ -142,17 +142,17 @@ static void test_media(void)
 	ok(has_begun(), "and changes nothing");
 	medium.data[JOURNALS_SUPER_DIGEST] ^= 1;
 	medium.data[JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
-	ok(!pbft_journal_begin(&next, &without, &medium_io, JOURNALS_SIZE, 0, journals_nonce[0], &why) &&
+	ok(!pbft_journal_begin(&next, &without, &file_io_io, JOURNALS_SIZE, 0, journals_nonce[0], &why) &&
 	   resume() && !pbft_remembers(p.core), "a journal of an unknown epoch has forgotten");
 	make_old();
 	next.cluster++;
 	ok(begin(&without) == -EXDEV && is_old(), "that of another cluster stays");
 	next.cluster--;
 	ok(begin(&odd) == -EINVAL, "an epoch begins at a checkpoint only");
-	ok(pbft_journal_begin(&next, NULL, &medium_io, JOURNALS_SIZE, JOURNALS_SIZE + 1,
+	ok(pbft_journal_begin(&next, NULL, &file_io_io, JOURNALS_SIZE, JOURNALS_SIZE + 1,
 			      journals_nonce[1], &why) == -ENOSPC, "and with enough room");
 	ok(!begin(NULL) && resume() && !pbft_remembers(p.core), "without a start it has forgotten");
-	medium_blank();
+	file_io_blank();
 	medium.data[0] = 1;
 	ok(begin(&without) == -EMEDIUMTYPE, "what is no journal stays");
 }
@@ -162,7 +162,7 @@ static u32 reads;
 static int count_read(void *arg, u64 off, void *buf, u32 len)
 {
 	reads++;
-	return medium_io.read(arg, off, buf, len);
+	return file_io_io.read(arg, off, buf, len);
 }
 
 static int ignore(void *arg, const struct pbft_record *rec)
@@ -173,7 +173,7 @@ static int ignore(void *arg, const struct pbft_record *rec)
 /* Return: how often the medium is read to begin the epoch, and to open it. */
 static u32 reads_to_open(void)
 {
-	struct pbft_journal_io io = medium_io;
+	struct pbft_journal_io io = file_io_io;
 	struct pbft_journal j;
 
 	io.read = count_read;
@@ -223,7 +223,7 @@ int main(void)
 {
 	test_end();
 	test_quorums();
-	medium_begin();
+	file_io_begin();
 	peers_start(&p, true);
 	p.id.cluster = journals_id.cluster;
 	p.id.epoch = journals_id.epoch + 1;
@@ -239,6 +239,6 @@ int main(void)
 	test_pause();
 	test_first_steps();
 	peers_stop(&p);
-	medium_end();
+	file_io_end();
 	return done_testing();
 }

@@ -12,20 +12,20 @@
 #include "tap.h"
 
 static struct peers p;
-static struct pbft_gate g;
+static struct pbft_output_queue g;
 static u64 persists;	/* that were put */
 
 static void start(void)
 {
 	peers_start(&p, true);
-	if (pbft_gate_init(&g, p.core))
+	if (pbft_output_queue_init(&g, p.core))
 		abort();
 	persists = 0;
 }
 
 static void stop(void)
 {
-	pbft_gate_exit(&g);
+	pbft_output_queue_exit(&g);
 	peers_stop(&p);
 }
 
@@ -41,7 +41,7 @@ static bool put_long(u8 type, u64 view, u32 len, bool again)
 		out.buf->len = len;
 		memset(out.buf->data, 0, len);
 	}
-	return pbft_gate_put(&g, &out);
+	return pbft_output_queue_put(&g, &out);
 }
 
 static bool put(u8 type, u64 view)
@@ -54,7 +54,7 @@ static u64 next(void)
 {
 	struct pbft_out out;
 
-	if (!pbft_gate_next(&g, &out))
+	if (!pbft_output_queue_next(&g, &out))
 		return 0;
 	pbft_out_release(&out);
 	return out.view;
@@ -64,7 +64,7 @@ static u64 next(void)
 static u32 take(u32 max, u64 *upto)
 {
 	struct pbft_out outs[8];
-	u32 n = pbft_gate_take(&g, outs, max, upto), i;
+	u32 n = pbft_output_queue_take(&g, outs, max, upto), i;
 
 	for (i = 0; i < n; i++)
 		pbft_out_release(&outs[i]);
@@ -76,7 +76,7 @@ static void test_order(void)
 	u64 upto;
 
 	start();
-	ok(pbft_gate_empty(&g) && pbft_gate_open(&g) && !pbft_gate_waits(&g) && !next(),
+	ok(pbft_output_queue_empty(&g) && pbft_output_queue_open(&g) && !pbft_output_queue_waits(&g) && !next(),
 	   "a new gate is empty");
 	put(PBFT_OUT_SEND, 1);
 	put(PBFT_OUT_PERSIST, 2);
@@ -85,15 +85,15 @@ static void test_order(void)
 	put(PBFT_OUT_PERSIST, 5);
 	put(PBFT_OUT_EVENT, 6);
 	ok(next() == 1 && !next(), "what came before a PERSIST passes, the PERSIST does not");
-	ok(pbft_gate_waits(&g) && take(2, &upto) == 2, "two of three are with the writer");
+	ok(pbft_output_queue_waits(&g) && take(2, &upto) == 2, "two of three are with the writer");
 	ok(!next(), "... which is not enough");
-	pbft_gate_durable(&g, upto);
+	pbft_output_queue_durable(&g, upto);
 	ok(next() == 2 && next() == 3 && next() == 4 && !next(),
 	   "durable, they pass, with what waited for the first");
-	ok(take(2, &upto) == 1 && !pbft_gate_waits(&g), "the third is with the writer");
-	pbft_gate_durable(&g, upto);
-	pbft_gate_durable(&g, upto - 3);
-	ok(next() == 5 && next() == 6 && !next() && pbft_gate_empty(&g),
+	ok(take(2, &upto) == 1 && !pbft_output_queue_waits(&g), "the third is with the writer");
+	pbft_output_queue_durable(&g, upto);
+	pbft_output_queue_durable(&g, upto - 3);
+	ok(next() == 5 && next() == 6 && !next() && pbft_output_queue_empty(&g),
 	   "durable once, durable for ever: all is through");
 	stop();
 }
@@ -103,11 +103,11 @@ static bool holds(u8 type, u64 view, u32 client, u64 after)
 {
 	struct pbft_out out = { .type = type, .view = view, .client = client, .after = after };
 
-	if (pbft_gate_passes(&g, &out))
+	if (pbft_output_queue_passes(&g, &out))
 		return false;
 	if (type == PBFT_OUT_SEND)
 		out.buf = pbft_buf_alloc(8);
-	pbft_gate_put(&g, &out);
+	pbft_output_queue_put(&g, &out);
 	return true;
 }
 
@@ -129,13 +129,13 @@ static void test_after(void)
 	holds(PBFT_OUT_SEND, 7, 100, 1);
 	holds(PBFT_OUT_APPLY, 8, 0, 2);
 	ok(!next(), "nothing passes before the first is durable");
-	pbft_gate_durable(&g, upto);
+	pbft_output_queue_durable(&g, upto);
 	ok(next() == 1 && next() == 5 && next() == 6 && next() == 7 && !next(),
 	   "then the application and the client get what is theirs, and replicas wait their turn");
 	take(8, &upto);
-	pbft_gate_durable(&g, upto);
+	pbft_output_queue_durable(&g, upto);
 	ok(next() == 2 && next() == 3 && next() == 4 && next() == 8 && !next() &&
-	   pbft_gate_empty(&g), "the rest follows in its order");
+	   pbft_output_queue_empty(&g), "the rest follows in its order");
 	stop();
 }
 
@@ -147,10 +147,10 @@ static void test_room(void)
 
 	start();
 	for (good = true; good && g.cap - (g.tail - g.head) >= g.cap / 8 * 3; ) {
-		open &= pbft_gate_open(&g) == (g.tail - g.head <= g.cap / 2);
+		open &= pbft_output_queue_open(&g) == (g.tail - g.head <= g.cap / 2);
 		good = put(PBFT_OUT_PERSIST, ++view);
 	}
-	ok(good && open && !pbft_gate_open(&g), "a gate that is half full is not open");
+	ok(good && open && !pbft_output_queue_open(&g), "a gate that is half full is not open");
 	lossy = g.tail;
 	ok(put(PBFT_OUT_SEND, 1) && g.tail == lossy, "a SEND is lost when little room is left");
 	while (g.tail - g.head < g.cap)
@@ -160,11 +160,11 @@ static void test_room(void)
 	   "without any, a SEND is lost, and anything else is an error");
 	ok(!next(), "nothing of it is durable");
 	while (take(8, &upto) == 8)
-		pbft_gate_durable(&g, upto);
-	pbft_gate_durable(&g, upto);
+		pbft_output_queue_durable(&g, upto);
+	pbft_output_queue_durable(&g, upto);
 	for (lossy = 1; next() == lossy; )
 		lossy++;
-	ok(lossy == view + 1 && pbft_gate_empty(&g), "all %llu that were taken pass in order",
+	ok(lossy == view + 1 && pbft_output_queue_empty(&g), "all %llu that were taken pass in order",
 	   (unsigned long long)view);
 	put(PBFT_OUT_PERSIST, 7);
 	put(PBFT_OUT_APPLY, 8);
@@ -182,20 +182,20 @@ static void test_bytes(void)
 	for (i = 0; i < 2 * p.cfg.l; i++)
 		put_long(PBFT_OUT_PERSIST, 1, size, true);
 	put_long(PBFT_OUT_SEND, 1, size, false);
-	for (i = 0; pbft_gate_open(&g) && i < p.cfg.l; i++)
+	for (i = 0; pbft_output_queue_open(&g) && i < p.cfg.l; i++)
 		put_long(PBFT_OUT_PERSIST, 1, size, false);
 	ok(i == p.cfg.l / 2 + 1,
 	   "a gate in which half a window waits is not open; what is said again does not count");
 	take(8, &upto);
-	pbft_gate_durable(&g, upto);
+	pbft_output_queue_durable(&g, upto);
 	while (next())
 		;
-	ok(!pbft_gate_open(&g), "the first of it are durable: that was said again");
+	ok(!pbft_output_queue_open(&g), "the first of it are durable: that was said again");
 	take(8, &upto);
-	pbft_gate_durable(&g, upto);
+	pbft_output_queue_durable(&g, upto);
 	while (next())
 		;
-	ok(pbft_gate_open(&g) && pbft_gate_empty(&g), "it is open when all of it is through");
+	ok(pbft_output_queue_open(&g) && pbft_output_queue_empty(&g), "it is open when all of it is through");
 	stop();
 }
 
@@ -231,24 +231,24 @@ static void test_unbind(void)
 	start();
 	apply.batch = some_batch();
 	apply.buf = pbft_buf_get(held);
-	pbft_gate_put(&g, &apply);
+	pbft_output_queue_put(&g, &apply);
 	for (i = 0; i < ARRAY_SIZE(types); i++)
 		put(types[i], 10 + i);
-	pbft_gate_unbind(&g);
+	pbft_output_queue_unbind(&g);
 	ok(refcount_read(&held->refs) == 1, "what waits for an application is let go with it");
 	pbft_buf_put(held);
 	ok(!next(), "a PERSIST that is not durable still bars the way");
 	ok(take(8, &upto) == 1, "the writer gets it, and nothing that is void");
-	pbft_gate_durable(&g, upto);
-	ok(pbft_gate_next(&g, &out) && out.type == PBFT_OUT_PERSIST && out.view == 11,
+	pbft_output_queue_durable(&g, upto);
+	ok(pbft_output_queue_next(&g, &out) && out.type == PBFT_OUT_PERSIST && out.view == 11,
 	   "the PERSIST passes");
 	pbft_out_release(&out);
-	ok(pbft_gate_next(&g, &out) && out.type == PBFT_OUT_SEND && out.view == 13,
+	ok(pbft_output_queue_next(&g, &out) && out.type == PBFT_OUT_SEND && out.view == 13,
 	   "so does the SEND");
 	pbft_out_release(&out);
 	ok(next() == 15, "and the EVENT");
 	put(PBFT_OUT_APPLY, 20);
-	ok(next() == 20 && !next() && pbft_gate_empty(&g),
+	ok(next() == 20 && !next() && pbft_output_queue_empty(&g),
 	   "of the next application's, everything");
 	stop();
 }
@@ -262,11 +262,11 @@ static void test_taken(void)
 	start();
 	persist.batch = some_batch();
 	persist.buf = pbft_buf_alloc(8);
-	pbft_gate_put(&g, &persist);
+	pbft_output_queue_put(&g, &persist);
 	ok(!persist.batch && !persist.buf, "the gate takes references over");
-	ok(pbft_gate_take(&g, &taken, 1, &upto) == 1 && taken.batch && taken.buf,
+	ok(pbft_output_queue_take(&g, &taken, 1, &upto) == 1 && taken.batch && taken.buf,
 	   "the writer has its own");
-	pbft_gate_exit(&g);
+	pbft_output_queue_exit(&g);
 	ok(refcount_read(&taken.buf->refs) == 1 && pbft_batch_count(taken.batch) == 1,
 	   "... which last when the gate is gone");
 	pbft_out_release(&taken);
@@ -277,7 +277,7 @@ static void test_memory(void)
 {
 	peers_start(&p, true);
 	alloc_fail(1);
-	ok(pbft_gate_init(&g, p.core) == -ENOMEM, "no memory: no gate");
+	ok(pbft_output_queue_init(&g, p.core) == -ENOMEM, "no memory: no gate");
 	alloc_fail(0);
 	stop();
 }
@@ -293,12 +293,12 @@ static void test_behind_own_record(void)
 	start();
 	put(PBFT_OUT_PERSIST, 1);
 	take(8, &upto);
-	pbft_gate_put(&g, &own);
-	ok(!pbft_gate_waits(&g) && holds(PBFT_OUT_SEND, 3, 0, 1), "a vote waits for a flush under way");
-	pbft_gate_durable(&g, upto);
-	ok(next() == 1 && pbft_gate_waits(&g), "the record in its way is written next");
+	pbft_output_queue_put(&g, &own);
+	ok(!pbft_output_queue_waits(&g) && holds(PBFT_OUT_SEND, 3, 0, 1), "a vote waits for a flush under way");
+	pbft_output_queue_durable(&g, upto);
+	ok(next() == 1 && pbft_output_queue_waits(&g), "the record in its way is written next");
 	take(8, &upto);
-	pbft_gate_durable(&g, upto);
+	pbft_output_queue_durable(&g, upto);
 	ok(next() == 2 && next() == 3, "and the vote leaves");
 	stop();
 }

@@ -76,7 +76,7 @@ static int open_and_read(struct life *l)
 {
 	struct told t = { .any = true };
 	const char *why = NULL;
-	int err = pbft_journal_open(&l->j, &journals_id, JOURNALS_SELF, &medium_io, JOURNALS_SIZE,
+	int err = pbft_journal_open(&l->j, &journals_id, JOURNALS_SELF, &file_io_io, JOURNALS_SIZE,
 				    0, journals_nonce[0], &why);
 
 	if (!err)
@@ -131,7 +131,7 @@ static bool keeps_promises(struct life *l)
 	return good;
 }
 
-static void test_each_call(enum medium_loss how)
+static void test_each_call(enum file_io_loss how)
 {
 	u32 k, good = 0;
 	int err = -EIO;
@@ -139,7 +139,7 @@ static void test_each_call(enum medium_loss how)
 	for (k = 1; err && k < CALLS_MAX; k++) {
 		struct life l = {};
 
-		medium_blank();
+		file_io_blank();
 		medium.fail_at = k;
 		err = live(&l);
 		if (err && err != -EIO) {
@@ -148,7 +148,7 @@ static void test_each_call(enum medium_loss how)
 			break;
 		}
 		pbft_journal_close(&l.j);
-		medium_crash(how, &seed);
+		file_io_crash(how, &seed);
 		if (keeps_promises(&l))
 			good++;
 		else
@@ -174,15 +174,15 @@ static void test_told_is_durable(void)
 		struct pbft_journal j;
 		const char *why;
 
-		medium_blank();
+		file_io_blank();
 		medium.fail_at = k;
 		err = live(&l);
 		pbft_journal_close(&l.j);
-		medium_heal();
+		file_io_heal();
 		if (!journals_open(&j, NULL) && !pbft_journal_replay(&j, journals_told, &t, &why) &&
 		    t.count) {
 			resumed++;
-			medium_crash(LOSE_ALL, &seed);
+			file_io_crash(LOSE_ALL, &seed);
 			good += journals_holds(&j, t.first, t.next, 0);
 		}
 		pbft_journal_close(&j);
@@ -254,7 +254,7 @@ static bool knows(void)
 	return good;
 }
 
-static void test_reset(enum medium_loss how, bool first)
+static void test_reset(enum file_io_loss how, bool first)
 {
 	u32 k, good = 0;
 	int err = -EIO;
@@ -265,7 +265,7 @@ static void test_reset(enum medium_loss how, bool first)
 		err = begin_anew();
 		if (err && err != -EIO)
 			break;
-		medium_crash(how, &seed);
+		file_io_crash(how, &seed);
 		good += knows();
 	}
 	ok(!err && good == k - 1 && k > 10,
@@ -275,11 +275,11 @@ static void test_reset(enum medium_loss how, bool first)
 
 int main(int argc, char **argv)
 {
-	enum medium_loss how;
+	enum file_io_loss how;
 
 	seed = argc > 1 ? strtoull(argv[1], NULL, 0) : 1;
 	diag("seed %llu: unit-journal-io SEED", (unsigned long long)seed);
-	medium_begin();
+	file_io_begin();
 	for (how = LOSE_ALL; how <= LOSE_SOME; how++)
 		test_each_call(how);
 	/* one throw of the dice misses much */
@@ -290,6 +290,6 @@ int main(int argc, char **argv)
 		test_reset(how, false);
 	for (how = LOSE_ALL; how <= LOSE_SOME; how++)
 		test_reset(how, true);
-	medium_end();
+	file_io_end();
 	return done_testing();
 }

@@ -77,8 +77,8 @@ static int up(bool async, const char **why)
 
 	memset(&d, 0, sizeof(d));
 	d.async = async;
-	d.shell.enter = enter;
-	d.shell.leave = leave;
+	d.host.enter = enter;
+	d.host.leave = leave;
 	rc = pbft_durable_open(&d, &p.cfg, &io, size, nonce, why);
 	if (rc)
 		return rc;
@@ -180,7 +180,7 @@ static void test_failure(int err, bool sync, const char *words)
 	why = pbft_durable_round(&d);
 	ok(why && strstr(why, words), "error %d: %s", err, why ?: "not noticed");
 	ok(p.core->stopped && p.core->reason == why, "the core stops for that reason");
-	ok(pbft_gate_empty(&d.gate) && hold(PBFT_OUT_SEND) && !hold(PBFT_OUT_EVENT),
+	ok(pbft_output_queue_empty(&d.gate) && hold(PBFT_OUT_SEND) && !hold(PBFT_OUT_EVENT),
 	   "nothing passes any more but events");
 	broken = 0;
 	ok(!pbft_durable_round(&d) && !pbft_durable_waits(&d), "nothing is written any more");

@@ -22,7 +22,7 @@ static void refused_for(u32 self, u64 bytes, u64 need, int want, const char *wha
 {
 	const char *why = NULL;
 	struct pbft_journal j;
-	int err = pbft_journal_open(&j, &journals_id, self, &medium_io, bytes,
+	int err = pbft_journal_open(&j, &journals_id, self, &file_io_io, bytes,
 				    need, journals_nonce[0], &why);
 
 	pbft_journal_close(&j);
@@ -38,7 +38,7 @@ static void test_new(void)
 {
 	struct pbft_journal j;
 
-	medium_blank();
+	file_io_blank();
 	ok(journals_open(&j, NULL) == -ENODATA,
 	   "a blank medium is no journal unless one is to be made");
 	pbft_journal_close(&j);
@@ -55,7 +55,7 @@ static void test_new(void)
 	journals_sign_super(0);
 	journals_sign_super(1);
 	refused(JOURNALS_SELF, SIZE, -EMEDIUMTYPE, "one of a later version is refused");
-	medium_blank();
+	file_io_blank();
 	memset(medium.data + 100, 0x77, 50);
 	refused(JOURNALS_SELF, SIZE, -EMEDIUMTYPE, "what is not a journal is not overwritten");
 	ok(medium.data[120] == 0x77 && !medium.data[0], "... indeed");
@@ -86,7 +86,7 @@ static u32 seen_self;
 static void peek(int want, const char *what)
 {
 	const char *why = NULL;
-	int err = pbft_journal_peek(&medium_io, &seen, &seen_self, &why);
+	int err = pbft_journal_peek(&file_io_io, &seen, &seen_self, &why);
 
 	ok(err == want && why, "%s%s%s", what, err ? ": " : "", err ? why : "");
 }
@@ -105,13 +105,13 @@ static void test_peek(void)
 	struct pbft_journal j;
 
 	seen_self = 77;
-	medium_blank();
+	file_io_blank();
 	peek(-ENODATA, "a look at a blank medium");
 	journals_begin(&j);
 	pbft_journal_close(&j);
 	medium.fail_at = 1;
 	peek(-EIO, "at one that cannot be read");
-	medium_heal();
+	file_io_heal();
 	alloc_fail(1);
 	peek(-ENOMEM, "without memory");
 	alloc_fail(0);
@@ -135,7 +135,7 @@ static void test_no_memory(void)
 {
 	struct pbft_journal j;
 
-	medium_blank();
+	file_io_blank();
 	alloc_fail(1);
 	refused(JOURNALS_SELF, SIZE, -ENOMEM, "no memory");
 	journals_begin(&j);
@@ -364,7 +364,7 @@ static void test_full(void)
 	journals_begin(&j);
 	medium.fail_write_at = 4;
 	ok(journals_append_sync(&j, 0, 5) == -EIO, "what the medium says is passed on");
-	medium_heal();
+	file_io_heal();
 	ok(journals_holds(&j, 0, 3, 0), "... and what was before it stands");
 	pbft_journal_close(&j);
 }
@@ -450,7 +450,7 @@ static void test_bytes(void)
 
 int main(void)
 {
-	medium_begin();
+	file_io_begin();
 	test_new();
 	test_superblocks();
 	test_peek();
@@ -466,6 +466,6 @@ int main(void)
 	test_refused_record();
 	test_beyond_end();
 	test_bytes();
-	medium_end();
+	file_io_end();
 	return done_testing();
 }

@@ -111,20 +111,20 @@ static void test_awaited(void)
 static void test_believe(void)
 {
 	struct pbft_config cfg = { .n = 4, .f = 1 };
-	struct pbft_word w[3] = {
+	struct pbft_timed_vote w[3] = {
 		{ .seq = 900, .status = PBFT_ST_LOGGED },
 		{ .from = 1, .seq = 0, .status = PBFT_ST_LOGGED },
 		{ .from = 2, .seq = 7, .status = PBFT_ST_OK },
 	};
 
-	ok(pbft_believe_logged(PBFT_VOTERS(&cfg), true, w, 3) == 7, "the number is the (f + 1)-th smallest");
+	ok(pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3) == 7, "the number is the (f + 1)-th smallest");
 	w[2].tentative = true;
-	ok(!pbft_believe_logged(PBFT_VOTERS(&cfg), true, w, 3), "a tentative result needs the same batch from all");
+	ok(!pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3), "a tentative result needs the same batch from all");
 	w[0].seq = 7;
 	w[1].seq = 7;
-	ok(pbft_believe_logged(PBFT_VOTERS(&cfg), true, w, 3) == 7, "then it counts");
+	ok(pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3) == 7, "then it counts");
 	w[1].view = 1;
-	ok(!pbft_believe_logged(PBFT_VOTERS(&cfg), true, w, 3), "but not across views");
+	ok(!pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3), "but not across views");
 }
 
 int main(void)

@@ -75,10 +75,10 @@ check "the same inputs make the same archive" cmp -s "$dir/first" "$dir/fuzz/cor
 mkdir "$dir/tree"
 cp -r "$top/kmod" "$top/userspace" "$top/scripts" "$dir/tree"
 finds() { ! "$top/scripts/layers.py" "$dir/tree" >"$dir/out" && grep -q "$1" "$dir/out"; }
-echo 'void pbft_new(void) { pbft_settle_news(0); }' >>"$dir/tree/kmod/core/state/log.c"
+echo 'void pbft_new(void) { pbft_run_triggers(0); }' >>"$dir/tree/kmod/core/state/log.c"
 echo '#include "pbftd/daemon.h"' >>"$dir/tree/userspace/store/page.c"
 mkdir "$dir/tree/kmod/new" && : >"$dir/tree/kmod/new/new.c"
-check "layers.py finds a call of a higher layer" finds 'log.c:[0-9]*: uses pbft_settle_news'
+check "layers.py finds a call of a higher layer" finds 'log.c:[0-9]*: uses pbft_run_triggers'
 check "and an include of one" grep -q 'page.c:[0-9]*: includes pbftd/daemon.h' "$dir/out"
 check "and a call cycle" grep -q '^not ok .* no call cycle' "$dir/out"
 check "and a directory that the list lacks" grep -qx '# kmod/new' "$dir/out"

@@ -10,7 +10,7 @@
 #define MTU	1400
 
 static struct peers p;
-static struct pbft_watch *w;
+static struct pbft_monitor *w;
 
 /* What the last call wanted sent. */
 static struct {
@@ -28,7 +28,7 @@ static void begin(void)
 {
 	peers_start(&p, true);
 	p.now += SECOND;
-	w = pbft_watch_new(PEERS_N, 0, p.now, clock_of, NULL);
+	w = pbft_monitor_new(PEERS_N, 0, p.now, clock_of, NULL);
 	w->roster = (struct pbft_roster){ .release = "1.2", .mtu = MTU, .random = 0x1234567890123 };
 	p.now += SECOND;
 }
@@ -76,7 +76,7 @@ static void comes(u32 from, u8 kind, u64 seq, enum pbft_drop drop)
 	struct pbft_reports out = { 0 };
 
 	pbft_wire_header(&m.hdr, &p.id, PBFT_REPORT, sizeof(m), from, 0, seq);
-	if (pbft_watch_minds(drop))
+	if (pbft_monitor_minds(drop))
 		pbft_report_refused(w, p.core, p.now, &m.hdr, sizeof(m) + PBFT_MAC_LEN, drop, &out);
 	else
 		pbft_report_recv(w, p.core, p.now, &m, &out);
@@ -114,7 +114,7 @@ static void test_questions(void)
 	comes(1, PBFT_REPORT_ASK, 81, PBFT_OK);
 	ok(!sent.answer, "without memory there is no answer");
 	alloc_fail(1);
-	ok(!pbft_watch_new(PEERS_N, 0, p.now, clock_of, NULL), "nor a watch");
+	ok(!pbft_monitor_new(PEERS_N, 0, p.now, clock_of, NULL), "nor a watch");
 	end();
 }
 
@@ -162,7 +162,7 @@ static void test_refused(void)
 	   "a refused question is noted and answered, and nobody is asked");
 	comes(2, PBFT_REPORT_SURVEY, 6, PBFT_DROP_EPOCH);
 	ok(!sent.answer, "a flood of them is not answered");
-	pbft_watch_heard(w, p.now, 2);
+	pbft_monitor_heard(w, p.now, 2);
 	ok(!OWN(refused) && !seen(2).is.refused, "who is heard is not refused");
 	comes(0, PBFT_REPORT_SURVEY, 7, PBFT_DROP_SENDER);
 	comes(PEERS_N, PBFT_REPORT_SURVEY, 7, PBFT_DROP_SENDER);
@@ -185,8 +185,8 @@ static void test_state(void)
 	struct pbft_status_msg old = { .nonce = cpu_to_le64(1) };
 
 	begin();
-	pbft_watch_usage(w, p.now, &usage);
-	pbft_watch_event(w, p.now, &lie);
+	pbft_monitor_usage(w, p.now, &usage);
+	pbft_monitor_event(w, p.now, &lie);
 	peers_send(&p, PBFT_STATUS, 1, 0, 0, (u8 *)&old + sizeof(old.hdr), sizeof(old) - sizeof(old.hdr));
 	ok(OWN(faulty) == 0x8 && pbft_event_of_core(lie.code) == PBFT_NL_EV_EVIDENCE, "a liar is named");
 	ok(OWN(older) == 0x2, "so is a replica of an older release");
@@ -203,14 +203,14 @@ static void test_state(void)
 static void step(u64 ms)
 {
 	p.now += ms * PEERS_MS;
-	pbft_watch_step(w, p.core);
+	pbft_monitor_step(w, p.core);
 }
 
 static void flush(u64 ms)
 {
-	pbft_watch_flush_begin(w, p.now);
+	pbft_monitor_flush_begin(w, p.now);
 	p.now += ms * PEERS_MS;
-	pbft_watch_flush_end(w, p.now);
+	pbft_monitor_flush_end(w, p.now);
 }
 
 static void test_times(void)
@@ -227,7 +227,7 @@ static void test_times(void)
 	peers_vote(&p, PBFT_COMMIT, 1, 1, 1, &d);
 	peers_vote(&p, PBFT_COMMIT, 2, 1, 1, &d);
 	step(2);
-	pbft_watch_look(w, p.core, p.now);
+	pbft_monitor_look(w, p.core, p.now);
 	step(3);
 	ok(OWN(waits) == 3 * PEERS_MS && OWN(still) == 3 * PEERS_MS, "a daemon owes the results");
 	peers_execute(&p, 1, 8);

@@ -134,7 +134,7 @@ static int ask(struct pbft_open_client *c, u32 voter, u64 now)
 	return -EAGAIN;
 }
 
-static int listen_to(struct line *l, struct pbft_open_word *word)
+static int listen_to(struct line *l, struct pbft_open_response *word)
 {
 	const ssize_t n = recv(l->fd, (u8 *)&l->answer + l->got, sizeof(l->answer) - l->got, 0);
 
@@ -149,7 +149,7 @@ static bool converse(struct pbft_open_client *c, u32 voter, u64 now)
 {
 	const u64 longest = min_t(u64, PAUSE_MAX, c->cluster->cfg.t_max / 2);
 	struct line *l = &c->lines[voter];
-	struct pbft_open_word word;
+	struct pbft_open_response word;
 	int rc;
 
 	if (l->state == IDLE) {

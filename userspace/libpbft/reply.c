@@ -267,7 +267,7 @@ static void decided(struct pbft_client *c, struct slot *s, const struct vote *v,
 /* Return: it asks for no more than LOGGED, and is decided by that. */
 static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
 {
-	struct pbft_word words[PBFT_N_MAX];
+	struct pbft_timed_vote words[PBFT_N_MAX];
 	u32 i, count = 0;
 	u64 seq;
 
@@ -277,9 +277,9 @@ static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
 		const struct vote *v = &s->votes[i];
 
 		if (v->given)
-			words[count++] = (struct pbft_word){ v->view, v->seq, v->status, v->tentative, i };
+			words[count++] = (struct pbft_timed_vote){ v->view, v->seq, v->status, v->tentative, i };
 	}
-	seq = count ? pbft_believe_logged(&c->voters, c->cluster->cfg.read_only, words, count) : 0;
+	seq = count ? pbft_accept_logged(&c->voters, c->cluster->cfg.read_only, words, count) : 0;
 	if (!seq)
 		return false;
 	c->begun = true;

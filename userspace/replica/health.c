@@ -35,7 +35,7 @@ int rep_survey_init(struct pbft_replica *r, const struct pbft_cluster *c)
 
 	if (getrandom(&roster.random, sizeof(roster.random), 0) < 0)
 		return -errno;
-	r->watch = pbft_watch_new(c->n_replicas, r->self, now_ns(), clock_of, NULL);
+	r->watch = pbft_monitor_new(c->n_replicas, r->self, now_ns(), clock_of, NULL);
 	if (!r->watch)
 		return -ENOMEM;
 	r->watch->roster = roster;
@@ -81,7 +81,7 @@ void rep_survey_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 le
 {
 	struct pbft_reports out = { 0 };
 
-	if (!pbft_watch_minds(drop))
+	if (!pbft_monitor_minds(drop))
 		return;
 	pbft_report_refused(r->watch, r->core, r->now, h, len, drop, &out);
 	if (out.answer)
@@ -106,5 +106,5 @@ void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s, bool ask
 
 void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usage)
 {
-	pbft_watch_usage(r->watch, now_ns(), usage);
+	pbft_monitor_usage(r->watch, now_ns(), usage);
 }

@@ -10,7 +10,7 @@
 void rep_disk_unbind(struct pbft_replica *r)
 {
 	if (r->disk.mode)
-		pbft_gate_unbind(&r->disk.durable.gate);
+		pbft_output_queue_unbind(&r->disk.durable.gate);
 }
 
 void rep_disk_commit(struct pbft_replica *r)
@@ -40,9 +40,9 @@ static int watched_sync(void *fd)
 	struct pbft_replica *r = container_of(fd, struct pbft_replica, disk.fd);
 	int rc;
 
-	pbft_watch_flush_begin(r->watch, now_ns());
+	pbft_monitor_flush_begin(r->watch, now_ns());
 	rc = pbft_journal_file_io(fd).sync(fd);
-	pbft_watch_flush_end(r->watch, now_ns());
+	pbft_monitor_flush_end(r->watch, now_ns());
 	return rc;
 }
 
@@ -65,9 +65,9 @@ int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	d->mode = cfg->journal_mode;
 	d->fd = cfg->journal_fd;
 	d->durable.async = d->mode == PBFT_JOURNAL_ASYNC;
-	d->durable.shell.enter = enter;
-	d->durable.shell.leave = leave;
-	d->durable.shell.arg = r;
+	d->durable.host.enter = enter;
+	d->durable.host.leave = leave;
+	d->durable.host.arg = r;
 	io = pbft_journal_file_io(&d->fd);
 	io.sync = watched_sync;
 	*why = "the journal cannot be looked at";

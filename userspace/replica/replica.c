@@ -75,7 +75,7 @@ static void act(struct pbft_replica *r, struct pbft_out *out)
 	case PBFT_OUT_EVENT:
 		if (out->code == PBFT_EV_FORGOT)
 			r->disk.old = true;
-		pbft_watch_event(r->watch, r->now, out);
+		pbft_monitor_event(r->watch, r->now, out);
 		if (ops->event)
 			ops->event(r->arg, out);
 		break;
@@ -93,7 +93,7 @@ void rep_drain(struct pbft_replica *r)
 	struct pbft_out out[OUT_BATCH];
 	unsigned int n, i;
 
-	pbft_watch_step(r->watch, r->core);
+	pbft_monitor_step(r->watch, r->core);
 	/* A callback that calls back in leaves its outputs to the outer turn. */
 	if (r->draining)
 		return;
@@ -388,7 +388,7 @@ static void tick(struct pbft_replica *r)
 	if (!rep_disk_ready(r))
 		rep_disk_commit(r);
 	pbft_tick(r->core, r->now);
-	pbft_watch_look(r->watch, r->core, r->now);
+	pbft_monitor_look(r->watch, r->core, r->now);
 	rep_drain(r);
 }
 

@@ -73,7 +73,7 @@ struct pbft_replica {
 	u64 now;		/* of this round */
 	u64 tick_at;		/* the core's earliest deadline since its last tick; 0: none */
 	u64 wall_at;		/* when the wall clock was last looked at */
-	struct pbft_watch *watch;
+	struct pbft_monitor *watch;
 	u64 lately;		/* ns within which every replica has said something */
 	bool in_poll;		/* sends wait for the end of the round */
 	bool draining;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Refcounted, immutable once shared, message buffers. */
-#ifndef PBFT_CORE_BUF_H
-#define PBFT_CORE_BUF_H
+#ifndef PBFT_CORE_BASE_BUF_H
+#define PBFT_CORE_BASE_BUF_H
 
 #include "mem.h"
 
@@ -37,4 +37,4 @@ static inline void pbft_buf_put(struct pbft_buf *b)
 		pbft_free(b);
 }
 
-#endif /* PBFT_CORE_BUF_H */
+#endif /* PBFT_CORE_BASE_BUF_H */

@@ -5,8 +5,8 @@
  * A core knows of no end. Its application stops there, and no client hears of a batch above it.
  * The next epoch has new cores. They resume from a journal that promises nothing.
  */
-#ifndef PBFT_CORE_EPOCH_H
-#define PBFT_CORE_EPOCH_H
+#ifndef PBFT_CORE_BASE_EPOCH_H
+#define PBFT_CORE_BASE_EPOCH_H
 
 #include "quorum.h"
 
@@ -65,4 +65,4 @@ struct pbft_epoch_start {
 u32 pbft_epoch_records(const struct pbft_wire_id *id, const struct pbft_epoch_start *start,
 		       struct pbft_out *out);
 
-#endif /* PBFT_CORE_EPOCH_H */
+#endif /* PBFT_CORE_BASE_EPOCH_H */

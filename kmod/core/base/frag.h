@@ -8,8 +8,8 @@
  * places, the oldest is given up for a new message: what a peer can make us
  * hold is bounded by its own quota and costs nobody else.
  */
-#ifndef PBFT_CORE_FRAG_H
-#define PBFT_CORE_FRAG_H
+#ifndef PBFT_CORE_BASE_FRAG_H
+#define PBFT_CORE_BASE_FRAG_H
 
 #include "buf.h"
 #include "wire.h"
@@ -73,4 +73,4 @@ struct pbft_buf *pbft_reasm_add(struct pbft_reasm *r,
 				enum pbft_drop *drop);
 void pbft_reasm_free(struct pbft_reasm *r);
 
-#endif /* PBFT_CORE_FRAG_H */
+#endif /* PBFT_CORE_BASE_FRAG_H */

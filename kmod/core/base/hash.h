@@ -3,8 +3,8 @@
  * SHA-256, provided by each shell (kernel crypto, libcrypto). The one service
  * that the core asks of its surroundings besides memory.
  */
-#ifndef PBFT_CORE_HASH_H
-#define PBFT_CORE_HASH_H
+#ifndef PBFT_CORE_BASE_HASH_H
+#define PBFT_CORE_BASE_HASH_H
 
 #include "types.h"
 
@@ -22,4 +22,4 @@ struct pbft_iov {
 void pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov,
 	       unsigned int cnt);
 
-#endif /* PBFT_CORE_HASH_H */
+#endif /* PBFT_CORE_BASE_HASH_H */

@@ -11,8 +11,8 @@
  * reflected; cluster, epoch and key generation are bound in. An all-zero shared
  * secret (a low order public key) is refused.
  */
-#ifndef PBFT_CORE_KDF_H
-#define PBFT_CORE_KDF_H
+#ifndef PBFT_CORE_BASE_KDF_H
+#define PBFT_CORE_BASE_KDF_H
 
 #include "types.h"
 
@@ -45,4 +45,4 @@ static inline void pbft_kdf_fill(struct pbft_kdf *k, u64 cluster, u32 epoch,
 	memcpy(k->public_to, public_to, 32);
 }
 
-#endif /* PBFT_CORE_KDF_H */
+#endif /* PBFT_CORE_BASE_KDF_H */

@@ -3,12 +3,12 @@
 #include "logged_cert.h"
 
 /* A refusal does not count: liars could turn "there is no room" into "it is in the log". */
-static bool says_yes(const struct pbft_word *w)
+static bool says_yes(const struct pbft_timed_vote *w)
 {
 	return w->status == PBFT_ST_LOGGED || w->status == PBFT_ST_OK;
 }
 
-static u64 final_up_to(const struct pbft_word *words, u32 count, u64 seq)
+static u64 final_up_to(const struct pbft_timed_vote *words, u32 count, u64 seq)
 {
 	u64 who = 0;
 	u32 i;
@@ -19,7 +19,7 @@ static u64 final_up_to(const struct pbft_word *words, u32 count, u64 seq)
 	return who;
 }
 
-static u64 same_place(const struct pbft_word *words, u32 count, const struct pbft_word *w)
+static u64 same_place(const struct pbft_timed_vote *words, u32 count, const struct pbft_timed_vote *w)
 {
 	u64 who = 0;
 	u32 i;
@@ -30,8 +30,8 @@ static u64 same_place(const struct pbft_word *words, u32 count, const struct pbf
 	return who;
 }
 
-u64 pbft_believe_logged(const struct pbft_voters *v, bool read_only, const struct pbft_word *words,
-			u32 count)
+u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct pbft_timed_vote *words,
+		       u32 count)
 {
 	u64 seq = U64_MAX, all = final_up_to(words, count, U64_MAX);
 	u32 i;

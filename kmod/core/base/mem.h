@@ -3,8 +3,8 @@
  * Memory for what may be long, as messages are. The kernel has it in long pieces only by
  * chance where nothing may sleep: see ../reserve.c.
  */
-#ifndef PBFT_CORE_MEM_H
-#define PBFT_CORE_MEM_H
+#ifndef PBFT_CORE_BASE_MEM_H
+#define PBFT_CORE_BASE_MEM_H
 
 #include "types.h"
 
@@ -23,4 +23,4 @@ static inline void pbft_free(const void *p)
 }
 #endif
 
-#endif /* PBFT_CORE_MEM_H */
+#endif /* PBFT_CORE_BASE_MEM_H */

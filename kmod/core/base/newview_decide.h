@@ -4,8 +4,8 @@
  * primary uses it to choose, backups to check. Documentation/internals/protocol.rst,
  * "The decision", has the argument why it is safe and live.
  */
-#ifndef PBFT_CORE_DECIDE_H
-#define PBFT_CORE_DECIDE_H
+#ifndef PBFT_CORE_BASE_NEWVIEW_DECIDE_H
+#define PBFT_CORE_BASE_NEWVIEW_DECIDE_H
 
 #include "wire.h"
 
@@ -92,4 +92,4 @@ static inline const struct pbft_vc_lost *pbft_vc_losts(const struct pbft_view_ch
 	return (const void *)(pbft_vc_qs(vc) + le32_to_cpu(vc->q_count));
 }
 
-#endif /* PBFT_CORE_DECIDE_H */
+#endif /* PBFT_CORE_BASE_NEWVIEW_DECIDE_H */

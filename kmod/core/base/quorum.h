@@ -6,8 +6,8 @@
  * a survivor. Comments elsewhere speak in these numbers. Weights and the crash model change the
  * answers, not the questions: Documentation/operate/weights.rst and crash-only.rst.
  */
-#ifndef PBFT_CORE_VOTERS_H
-#define PBFT_CORE_VOTERS_H
+#ifndef PBFT_CORE_BASE_QUORUM_H
+#define PBFT_CORE_BASE_QUORUM_H
 
 #include "core/core.h"
 
@@ -80,4 +80,4 @@ static inline bool pbft_meets_quorums(const struct pbft_voters *v, u64 set)
 	return pbft_weight(v, set) > v->total - v->quorum + v->liars;
 }
 
-#endif /* PBFT_CORE_VOTERS_H */
+#endif /* PBFT_CORE_BASE_QUORUM_H */

@@ -3,8 +3,8 @@
  * With OpenClients each voter is a client, too: its relay (Documentation/operate/open-clients.rst). That
  * has the voter's key and an id from this range. To the core it is a client like any other.
  */
-#ifndef PBFT_RELAYS_H
-#define PBFT_RELAYS_H
+#ifndef PBFT_CORE_BASE_RELAY_IDS_H
+#define PBFT_CORE_BASE_RELAY_IDS_H
 
 #include "types.h"
 
@@ -15,4 +15,4 @@ static inline bool pbft_is_relay(u32 client)
 	return client - PBFT_RELAYS <= 0xffff;
 }
 
-#endif /* PBFT_RELAYS_H */
+#endif /* PBFT_CORE_BASE_RELAY_IDS_H */

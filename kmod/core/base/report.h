@@ -3,8 +3,8 @@
  * REPORT: how a replica is, in its own words. It is for people and decides nothing. Shells
  * exchange it (watch.h), so a replica answers without a daemon, and after it has stopped.
  */
-#ifndef PBFT_CORE_REPORT_H
-#define PBFT_CORE_REPORT_H
+#ifndef PBFT_CORE_BASE_REPORT_H
+#define PBFT_CORE_BASE_REPORT_H
 
 #include "wire.h"
 
@@ -97,4 +97,4 @@ static inline u64 pbft_weight_mark(u32 id, u32 weight)
 	return (weight - 1ULL) * (place ^ place >> 29);
 }
 
-#endif /* PBFT_CORE_REPORT_H */
+#endif /* PBFT_CORE_BASE_REPORT_H */

@@ -7,8 +7,8 @@
  * that executes the batch. A client numbers its operations 1, 2, 3, ... within
  * a session; a session with a higher number replaces the one before.
  */
-#ifndef PBFT_CORE_SESSION_H
-#define PBFT_CORE_SESSION_H
+#ifndef PBFT_CORE_BASE_SESSION_H
+#define PBFT_CORE_BASE_SESSION_H
 
 #include "types.h"
 #include "wire.h"
@@ -42,4 +42,4 @@ static inline void pbft_session_advance(struct pbft_session *s)
 	s->next++;
 }
 
-#endif /* PBFT_CORE_SESSION_H */
+#endif /* PBFT_CORE_BASE_SESSION_H */

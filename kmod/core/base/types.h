@@ -5,8 +5,8 @@
  * The core is written as kernel code. In userspace the same headers come from
  * userspace/include, a thin set of shims.
  */
-#ifndef PBFT_CORE_TYPES_H
-#define PBFT_CORE_TYPES_H
+#ifndef PBFT_CORE_BASE_TYPES_H
+#define PBFT_CORE_BASE_TYPES_H
 
 #include <linux/types.h>
 #include <asm/byteorder.h>
@@ -70,4 +70,4 @@ static inline unsigned int pbft_max_faults(unsigned int n)
 	return (n - 1) / 3;
 }
 
-#endif /* PBFT_CORE_TYPES_H */
+#endif /* PBFT_CORE_BASE_TYPES_H */

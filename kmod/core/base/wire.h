@@ -10,8 +10,8 @@
  *
  * Documentation/internals/wire-format.rst says the same in prose.
  */
-#ifndef PBFT_CORE_WIRE_H
-#define PBFT_CORE_WIRE_H
+#ifndef PBFT_CORE_BASE_WIRE_H
+#define PBFT_CORE_BASE_WIRE_H
 
 #include "types.h"
 #include "hash.h"
@@ -497,4 +497,4 @@ struct pbft_inner {
 bool pbft_inner_first(const void *data, u32 len, u32 n, struct pbft_inner *it);
 bool pbft_inner_next(const void *data, u32 len, u32 n, struct pbft_inner *it);
 
-#endif /* PBFT_CORE_WIRE_H */
+#endif /* PBFT_CORE_BASE_WIRE_H */

@@ -3,10 +3,10 @@
 #include "core/internal.h"
 #include "monitor.h"
 
-struct pbft_watch *pbft_watch_new(u32 n, u32 self, u64 now, u64 (*clock)(void *arg), void *arg)
+struct pbft_monitor *pbft_monitor_new(u32 n, u32 self, u64 now, u64 (*clock)(void *arg), void *arg)
 {
-	size_t size = sizeof(struct pbft_watch) + n * sizeof(struct pbft_watched);
-	struct pbft_watch *w = kvcalloc(1, size, GFP_KERNEL_ACCOUNT);
+	size_t size = sizeof(struct pbft_monitor) + n * sizeof(struct pbft_watched);
+	struct pbft_monitor *w = kvcalloc(1, size, GFP_KERNEL_ACCOUNT);
 	u32 i;
 
 	if (!w)
@@ -37,7 +37,7 @@ static void took(struct pbft_nl_times *t, u64 ns)
 }
 
 /* The newest batch, if it is new and has requests. */
-static void follow(struct pbft_watch *w, struct pbft_core *c)
+static void follow(struct pbft_monitor *w, struct pbft_core *c)
 {
 	const struct pbft_slot *s = pbft_slot(c, c->max_seen);
 
@@ -49,7 +49,7 @@ static void follow(struct pbft_watch *w, struct pbft_core *c)
 	w->phase_at = w->clock(w->arg);
 }
 
-static bool phase_over(const struct pbft_watch *w, const struct pbft_core *c)
+static bool phase_over(const struct pbft_monitor *w, const struct pbft_core *c)
 {
 	switch (w->phase) {
 	case PBFT_PHASE_PREPARE:
@@ -62,7 +62,7 @@ static bool phase_over(const struct pbft_watch *w, const struct pbft_core *c)
 	return false;
 }
 
-void pbft_watch_step(struct pbft_watch *w, struct pbft_core *c)
+void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)
 {
 	u64 now;
 
@@ -80,7 +80,7 @@ void pbft_watch_step(struct pbft_watch *w, struct pbft_core *c)
 	}
 }
 
-void pbft_watch_look(struct pbft_watch *w, const struct pbft_core *c, u64 now)
+void pbft_monitor_look(struct pbft_monitor *w, const struct pbft_core *c, u64 now)
 {
 	bool votes = !c->stopped && !c->witnesses.waits && pbft_may_vote(c);
 	bool owes = c->bound && !c->fetching && w->committed > c->executed.seq;
@@ -98,24 +98,24 @@ void pbft_watch_look(struct pbft_watch *w, const struct pbft_core *c, u64 now)
 	w->executed = c->executed.seq;
 }
 
-void pbft_watch_event(struct pbft_watch *w, u64 now, const struct pbft_out *event)
+void pbft_monitor_event(struct pbft_monitor *w, u64 now, const struct pbft_out *event)
 {
 	if (event->code == PBFT_EV_EVIDENCE && event->client < w->n)
 		w->peer[event->client].faulty = now;
 }
 
-void pbft_watch_usage(struct pbft_watch *w, u64 now, const struct pbft_nl_usage *usage)
+void pbft_monitor_usage(struct pbft_monitor *w, u64 now, const struct pbft_nl_usage *usage)
 {
 	w->usage = *usage;
 	w->usage_at = now;
 }
 
-void pbft_watch_flush_begin(struct pbft_watch *w, u64 now)
+void pbft_monitor_flush_begin(struct pbft_monitor *w, u64 now)
 {
 	w->flush_at = now;
 }
 
-void pbft_watch_flush_end(struct pbft_watch *w, u64 now)
+void pbft_monitor_flush_end(struct pbft_monitor *w, u64 now)
 {
 	w->flush[2] = w->flush[1];
 	w->flush[1] = w->flush[0];

@@ -6,8 +6,8 @@
  *
  * All calls are under the shell's lock. Times are those of the core.
  */
-#ifndef PBFT_CORE_WATCH_H
-#define PBFT_CORE_WATCH_H
+#ifndef PBFT_CORE_HEALTH_MONITOR_H
+#define PBFT_CORE_HEALTH_MONITOR_H
 
 #include <linux/pbft.h>
 #include "core/core.h"
@@ -37,7 +37,7 @@ struct pbft_watched {
 	struct pbft_report report;
 };
 
-struct pbft_watch {
+struct pbft_monitor {
 	struct pbft_roster roster;
 	u64 (*clock)(void *arg);
 	void *arg;
@@ -70,9 +70,9 @@ struct pbft_watch {
 /* ---- watch.c ---------------------------------------------------------------- */
 
 /* May sleep. NULL: no memory. The shell fills in the roster, and frees it with kvfree(). */
-struct pbft_watch *pbft_watch_new(u32 n, u32 self, u64 now, u64 (*clock)(void *arg), void *arg);
+struct pbft_monitor *pbft_monitor_new(u32 n, u32 self, u64 now, u64 (*clock)(void *arg), void *arg);
 
-static inline void pbft_watch_heard(struct pbft_watch *w, u64 now, u32 sender)
+static inline void pbft_monitor_heard(struct pbft_monitor *w, u64 now, u32 sender)
 {
 	if (sender < w->n) {
 		w->peer[sender].heard = now;
@@ -83,19 +83,19 @@ static inline void pbft_watch_heard(struct pbft_watch *w, u64 now, u32 sender)
 }
 
 /* May a node with another configuration be behind that? The datagram has a header then. */
-static inline bool pbft_watch_minds(enum pbft_drop drop)
+static inline bool pbft_monitor_minds(enum pbft_drop drop)
 {
 	return BIT(drop) & (BIT(PBFT_DROP_VERSION) | BIT(PBFT_DROP_CLUSTER) | BIT(PBFT_DROP_EPOCH) |
 			    BIT(PBFT_DROP_SENDER) | BIT(PBFT_DROP_KEY) | BIT(PBFT_DROP_MAC));
 }
 
 /* After each call into the core; after each tick, too. */
-void pbft_watch_step(struct pbft_watch *w, struct pbft_core *core);
-void pbft_watch_look(struct pbft_watch *w, const struct pbft_core *core, u64 now);
-void pbft_watch_event(struct pbft_watch *w, u64 now, const struct pbft_out *event);
-void pbft_watch_usage(struct pbft_watch *w, u64 now, const struct pbft_nl_usage *usage);
-void pbft_watch_flush_begin(struct pbft_watch *w, u64 now);
-void pbft_watch_flush_end(struct pbft_watch *w, u64 now);
+void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *core);
+void pbft_monitor_look(struct pbft_monitor *w, const struct pbft_core *core, u64 now);
+void pbft_monitor_event(struct pbft_monitor *w, u64 now, const struct pbft_out *event);
+void pbft_monitor_usage(struct pbft_monitor *w, u64 now, const struct pbft_nl_usage *usage);
+void pbft_monitor_flush_begin(struct pbft_monitor *w, u64 now);
+void pbft_monitor_flush_end(struct pbft_monitor *w, u64 now);
 /* How administrators are told of an enum pbft_event. */
 enum pbft_nl_event pbft_event_of_core(u8 code);
 
@@ -108,13 +108,13 @@ struct pbft_reports {
 };
 
 /* Ask all others how they are. Whoever calls, they are asked ten times a second at most. */
-void pbft_report_survey(struct pbft_watch *w, const struct pbft_core *core, u64 now,
+void pbft_report_survey(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
 			struct pbft_reports *out);
 /* An authentic REPORT. */
-void pbft_report_recv(struct pbft_watch *w, const struct pbft_core *core, u64 now,
+void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
 		      const struct pbft_report *m, struct pbft_reports *out);
 /* A datagram of @len bytes was dropped, for a reason that the watch minds. */
-void pbft_report_refused(struct pbft_watch *w, const struct pbft_core *core, u64 now,
+void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
 			 const struct pbft_hdr *h, u32 len, enum pbft_drop drop,
 			 struct pbft_reports *out);
 
@@ -125,7 +125,7 @@ struct pbft_seen {
 };
 
 /* What is known of replica @id, which may be this one. @out: a struct pbft_seen, not aligned. */
-void pbft_report_seen(struct pbft_watch *w, const struct pbft_core *core, u64 now, u32 id,
+void pbft_report_seen(struct pbft_monitor *w, const struct pbft_core *core, u64 now, u32 id,
 		      void *out);
 
-#endif /* PBFT_CORE_WATCH_H */
+#endif /* PBFT_CORE_HEALTH_MONITOR_H */

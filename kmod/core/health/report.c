@@ -71,7 +71,7 @@ static void put_settings(struct pbft_report *m, const struct pbft_roster *r,
 	put_text(m->mac, sizeof(m->mac), r->mac);
 }
 
-static void put_peers(struct pbft_report *m, const struct pbft_watch *w,
+static void put_peers(struct pbft_report *m, const struct pbft_monitor *w,
 		      const struct pbft_core *c, u64 now)
 {
 	bool asking = within(now, max(w->asked[0], w->asked[1]), SURVEY_FOR);
@@ -102,7 +102,7 @@ static void put_peers(struct pbft_report *m, const struct pbft_watch *w,
 	}
 }
 
-static u16 flags_of(const struct pbft_watch *w, const struct pbft_core *c)
+static u16 flags_of(const struct pbft_monitor *w, const struct pbft_core *c)
 {
 	return w->votes * PBFT_RPF_VOTES | c->pending * PBFT_RPF_PENDING |
 	       c->witnesses.waits * PBFT_RPF_ASKING | c->stopped * PBFT_RPF_STOPPED |
@@ -114,7 +114,7 @@ static u16 flags_of(const struct pbft_watch *w, const struct pbft_core *c)
 }
 
 /* An application owes the results of a batch. One that has told its usage owes the next word. */
-static u64 owed_for(const struct pbft_watch *w, u64 now)
+static u64 owed_for(const struct pbft_monitor *w, u64 now)
 {
 	u64 word = w->usage_at ? age(now, w->usage_at + PBFT_USAGE_INTERVAL) : 0;
 
@@ -122,7 +122,7 @@ static u64 owed_for(const struct pbft_watch *w, u64 now)
 }
 
 /* The middle one of the last three: one slow flush says nothing. */
-static u64 usual_flush(const struct pbft_watch *w)
+static u64 usual_flush(const struct pbft_monitor *w)
 {
 	u64 low = min(w->flush[0], w->flush[1]), high = max(w->flush[0], w->flush[1]);
 
@@ -130,10 +130,10 @@ static u64 usual_flush(const struct pbft_watch *w)
 	return max(low, high);
 }
 
-static void write_report(struct pbft_report *m, u32 len, struct pbft_watch *w,
+static void write_report(struct pbft_report *m, u32 len, struct pbft_monitor *w,
 			 const struct pbft_core *c, u64 now)
 {
-	pbft_watch_look(w, c, now);
+	pbft_monitor_look(w, c, now);
 	memset(m, 0, len);
 	pbft_wire_header(&m->hdr, &c->wire, PBFT_REPORT, len, c->self, c->view, 0);
 	m->flags = cpu_to_le16(flags_of(w, c));
@@ -154,7 +154,7 @@ static void write_report(struct pbft_report *m, u32 len, struct pbft_watch *w,
 	put_peers(m, w, c, now);
 }
 
-static struct pbft_buf *make(struct pbft_watch *w, const struct pbft_core *c, u64 now, u8 kind,
+static struct pbft_buf *make(struct pbft_monitor *w, const struct pbft_core *c, u64 now, u8 kind,
 			     u64 seq)
 {
 	struct pbft_report *m;
@@ -174,12 +174,12 @@ static struct pbft_buf *make(struct pbft_watch *w, const struct pbft_core *c, u6
 /* ---- questions ---------------------------------------------------------------- */
 
 /* The seq of a question is its time and this, so an answer to an earlier life fits none. */
-static u64 salt(const struct pbft_watch *w)
+static u64 salt(const struct pbft_monitor *w)
 {
 	return w->roster.random >> 2;
 }
 
-static void ask_all(struct pbft_watch *w, const struct pbft_core *c, u64 now, u8 kind,
+static void ask_all(struct pbft_monitor *w, const struct pbft_core *c, u64 now, u8 kind,
 		    struct pbft_reports *out)
 {
 	u64 *asked = &w->asked[kind == PBFT_REPORT_SURVEY];
@@ -194,7 +194,7 @@ static void ask_all(struct pbft_watch *w, const struct pbft_core *c, u64 now, u8
 		w->peer[i].unanswered += w->peer[i].unanswered < MISSES;
 }
 
-void pbft_report_survey(struct pbft_watch *w, const struct pbft_core *c, u64 now,
+void pbft_report_survey(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 			struct pbft_reports *out)
 {
 	ask_all(w, c, now, PBFT_REPORT_SURVEY, out);
@@ -202,7 +202,7 @@ void pbft_report_survey(struct pbft_watch *w, const struct pbft_core *c, u64 now
 
 /* ---- others' ------------------------------------------------------------------- */
 
-static void keep(struct pbft_watch *w, const struct pbft_core *c, u64 now,
+static void keep(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 		 const struct pbft_report *m, bool authentic)
 {
 	struct pbft_watched *p = &w->peer[le32_to_cpu(m->hdr.sender)];
@@ -223,13 +223,13 @@ static void keep(struct pbft_watch *w, const struct pbft_core *c, u64 now,
 	p->seen.clock_ahead = le64_to_cpu(m->clock) - (asked + p->seen.delay / 2 + c->wall_offset);
 }
 
-void pbft_report_recv(struct pbft_watch *w, const struct pbft_core *c, u64 now,
+void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 		      const struct pbft_report *m, struct pbft_reports *out)
 {
 	bool asks = m->kind == PBFT_REPORT_SURVEY || m->kind == PBFT_REPORT_ASK;
 	u32 from = le32_to_cpu(m->hdr.sender);
 
-	pbft_watch_heard(w, now, from);
+	pbft_monitor_heard(w, now, from);
 	if (asks)
 		out->answer = make(w, c, now, PBFT_REPORT_ANSWER, le64_to_cpu(m->hdr.seq));
 	if (from >= w->n)
@@ -247,7 +247,7 @@ void pbft_report_recv(struct pbft_watch *w, const struct pbft_core *c, u64 now,
  * Two replicas that refuse each other still exchange REPORTs, between their configured addresses.
  * Neither can believe the other's, but it shows a person which setting or key differs.
  */
-void pbft_report_refused(struct pbft_watch *w, const struct pbft_core *c, u64 now,
+void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 			 const struct pbft_hdr *h, u32 len, enum pbft_drop drop,
 			 struct pbft_reports *out)
 {
@@ -276,7 +276,7 @@ void pbft_report_refused(struct pbft_watch *w, const struct pbft_core *c, u64 no
 	out->answer = make(w, c, now, PBFT_REPORT_ANSWER, le64_to_cpu(h->seq));
 }
 
-void pbft_report_seen(struct pbft_watch *w, const struct pbft_core *c, u64 now, u32 id, void *out)
+void pbft_report_seen(struct pbft_monitor *w, const struct pbft_core *c, u64 now, u32 id, void *out)
 {
 	struct pbft_watched *p = &w->peer[id];
 

@@ -22,8 +22,8 @@
  *
  * Process context, may sleep; one caller at a time.
  */
-#ifndef PBFT_CORE_JOURNAL_H
-#define PBFT_CORE_JOURNAL_H
+#ifndef PBFT_CORE_JOURNAL_JOURNAL_H
+#define PBFT_CORE_JOURNAL_JOURNAL_H
 
 #include "core/base/epoch.h"
 
@@ -164,4 +164,4 @@ int pbft_journal_mark(struct pbft_journal *j);
 /* ... and has, and is durable: what came before the mark can go. Without a mark: a sync. */
 int pbft_journal_reclaim(struct pbft_journal *j);
 
-#endif /* PBFT_CORE_JOURNAL_H */
+#endif /* PBFT_CORE_JOURNAL_JOURNAL_H */

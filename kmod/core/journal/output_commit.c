@@ -5,12 +5,12 @@
 #include "journal.h"
 #include "record.h"
 
-static struct pbft_out *at(const struct pbft_gate *g, u64 i)
+static struct pbft_out *at(const struct pbft_output_queue *g, u64 i)
 {
 	return &g->ring[i % g->cap];
 }
 
-int pbft_gate_init(struct pbft_gate *g, const struct pbft_core *core)
+int pbft_output_queue_init(struct pbft_output_queue *g, const struct pbft_core *core)
 {
 	memset(g, 0, sizeof(*g));
 	g->cap = 2 * core->out_cap;
@@ -20,7 +20,7 @@ int pbft_gate_init(struct pbft_gate *g, const struct pbft_core *core)
 	return g->ring ? 0 : -ENOMEM;
 }
 
-void pbft_gate_exit(struct pbft_gate *g)
+void pbft_output_queue_exit(struct pbft_output_queue *g)
 {
 	for (; g->ring && g->head < g->tail; g->head++)
 		pbft_out_release(at(g, g->head));
@@ -28,12 +28,12 @@ void pbft_gate_exit(struct pbft_gate *g)
 	g->ring = NULL;
 }
 
-bool pbft_gate_open(const struct pbft_gate *g)
+bool pbft_output_queue_open(const struct pbft_output_queue *g)
 {
 	return g->cap - (g->tail - g->head) >= g->cap / 2 && g->bytes <= g->bytes_max;
 }
 
-static u32 counted(const struct pbft_gate *g, const struct pbft_out *out)
+static u32 counted(const struct pbft_output_queue *g, const struct pbft_out *out)
 {
 	return out->type == PBFT_OUT_PERSIST && !out->again ? pbft_record_size(&g->id, out) : 0;
 }
@@ -66,7 +66,7 @@ static bool is_told(const struct pbft_out *o)
 	return for_application(o) || (o->type == PBFT_OUT_SEND && o->client && o->buf);
 }
 
-bool pbft_gate_put(struct pbft_gate *g, struct pbft_out *out)
+bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 {
 	u32 room = g->cap - (g->tail - g->head);
 	bool lossy = out->type == PBFT_OUT_SEND;
@@ -105,7 +105,7 @@ static void make_void(struct pbft_out *o)
 }
 
 /* The first that is for an application or a client, or NULL. */
-static struct pbft_out *first_told(struct pbft_gate *g)
+static struct pbft_out *first_told(struct pbft_output_queue *g)
 {
 	for (g->told = max(g->told, g->head); g->told < g->tail; g->told++) {
 		struct pbft_out *o = at(g, g->told);
@@ -116,9 +116,9 @@ static struct pbft_out *first_told(struct pbft_gate *g)
 	return NULL;
 }
 
-bool pbft_gate_passes(struct pbft_gate *g, const struct pbft_out *out)
+bool pbft_output_queue_passes(struct pbft_output_queue *g, const struct pbft_out *out)
 {
-	if (pbft_gate_empty(g))
+	if (pbft_output_queue_empty(g))
 		return out->type != PBFT_OUT_PERSIST;
 	if (out->after > g->durable)
 		return false;
@@ -128,7 +128,7 @@ bool pbft_gate_passes(struct pbft_gate *g, const struct pbft_out *out)
 	return for_application(out) && !first_told(g);
 }
 
-bool pbft_gate_next(struct pbft_gate *g, struct pbft_out *out)
+bool pbft_output_queue_next(struct pbft_output_queue *g, struct pbft_out *out)
 {
 	struct pbft_out *o;
 
@@ -151,7 +151,7 @@ bool pbft_gate_next(struct pbft_gate *g, struct pbft_out *out)
 	return true;
 }
 
-void pbft_gate_unbind(struct pbft_gate *g)
+void pbft_output_queue_unbind(struct pbft_output_queue *g)
 {
 	u64 i;
 
@@ -165,7 +165,7 @@ void pbft_gate_unbind(struct pbft_gate *g)
 	}
 }
 
-u32 pbft_gate_take(struct pbft_gate *g, struct pbft_out *outs, u32 max, u64 *upto)
+u32 pbft_output_queue_take(struct pbft_output_queue *g, struct pbft_out *outs, u32 max, u64 *upto)
 {
 	u32 n = 0;
 
@@ -186,7 +186,7 @@ u32 pbft_gate_take(struct pbft_gate *g, struct pbft_out *outs, u32 max, u64 *upt
 	return n;
 }
 
-void pbft_gate_durable(struct pbft_gate *g, u64 upto)
+void pbft_output_queue_durable(struct pbft_output_queue *g, u64 upto)
 {
 	g->durable = max(g->durable, upto);
 }

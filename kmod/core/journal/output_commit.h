@@ -10,12 +10,12 @@
  *
  * Under the shell's lock, all of it.
  */
-#ifndef PBFT_CORE_GATE_H
-#define PBFT_CORE_GATE_H
+#ifndef PBFT_CORE_JOURNAL_OUTPUT_COMMIT_H
+#define PBFT_CORE_JOURNAL_OUTPUT_COMMIT_H
 
 #include "core/core.h"
 
-struct pbft_gate {
+struct pbft_output_queue {
 	struct pbft_out *ring;
 	u32 cap;
 	struct pbft_wire_id id;
@@ -34,45 +34,45 @@ struct pbft_gate {
 };
 
 /* Room for what two full outboxes hold. Return: 0 or -ENOMEM. May sleep. */
-int pbft_gate_init(struct pbft_gate *g, const struct pbft_core *core);
+int pbft_output_queue_init(struct pbft_output_queue *g, const struct pbft_core *core);
 /* Drops what is in it. */
-void pbft_gate_exit(struct pbft_gate *g);
+void pbft_output_queue_exit(struct pbft_output_queue *g);
 
 /*
  * May the core be called? What it then puts out fits, here and in the journal. If not,
  * that is behind, and input is to be dropped as a network would. pbft_persist_all()
  * always fits.
  */
-bool pbft_gate_open(const struct pbft_gate *g);
+bool pbft_output_queue_open(const struct pbft_output_queue *g);
 
 /* Need @out, which has just come from the core, not wait at all? A PERSIST always does. */
-bool pbft_gate_passes(struct pbft_gate *g, const struct pbft_out *out);
+bool pbft_output_queue_passes(struct pbft_output_queue *g, const struct pbft_out *out);
 /*
  * Takes over the references of @out. A SEND may be lost when there is no room.
  * False: something else was, the instance must stop.
  */
-bool pbft_gate_put(struct pbft_gate *g, struct pbft_out *out);
+bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out);
 /*
  * The next that may pass; its references are the caller's. PERSISTs pass too, when they are
  * durable. False: none may.
  */
-bool pbft_gate_next(struct pbft_gate *g, struct pbft_out *out);
+bool pbft_output_queue_next(struct pbft_output_queue *g, struct pbft_out *out);
 
 /*
  * PERSISTs to be written, in order, with references of the caller's. Return how
- * many. @upto: to be given to pbft_gate_durable() once they are on record.
+ * many. @upto: to be given to pbft_output_queue_durable() once they are on record.
  */
-u32 pbft_gate_take(struct pbft_gate *g, struct pbft_out *outs, u32 max, u64 *upto);
-void pbft_gate_durable(struct pbft_gate *g, u64 upto);
+u32 pbft_output_queue_take(struct pbft_output_queue *g, struct pbft_out *outs, u32 max, u64 *upto);
+void pbft_output_queue_durable(struct pbft_output_queue *g, u64 upto);
 /* The application is gone: what waits for it is void. With pbft_unbind(). */
-void pbft_gate_unbind(struct pbft_gate *g);
-static inline bool pbft_gate_empty(const struct pbft_gate *g)
+void pbft_output_queue_unbind(struct pbft_output_queue *g);
+static inline bool pbft_output_queue_empty(const struct pbft_output_queue *g)
 {
 	return g->head == g->tail;
 }
 
 /* Is there something to write? */
-static inline bool pbft_gate_records(const struct pbft_gate *g)
+static inline bool pbft_output_queue_records(const struct pbft_output_queue *g)
 {
 	return g->written < g->put;
 }
@@ -81,10 +81,10 @@ static inline bool pbft_gate_records(const struct pbft_gate *g)
  * Does somebody wait for that? Nobody does for a vote that has left before it is on record
  * (early.c): the flush that the COMMIT needs is to begin when that comes, and not before.
  */
-static inline bool pbft_gate_waits(const struct pbft_gate *g)
+static inline bool pbft_output_queue_waits(const struct pbft_output_queue *g)
 {
 	return g->written < g->needed ||
-	       (pbft_gate_records(g) && (g->bytes > g->bytes_max / 4 || g->tail - g->head > g->cap / 8));
+	       (pbft_output_queue_records(g) && (g->bytes > g->bytes_max / 4 || g->tail - g->head > g->cap / 8));
 }
 
-#endif /* PBFT_CORE_GATE_H */
+#endif /* PBFT_CORE_JOURNAL_OUTPUT_COMMIT_H */

@@ -3,8 +3,8 @@
  * What PBFT_OUT_PERSIST says, as bytes, and back. The same in every journal,
  * whoever writes it. All integers little endian.
  */
-#ifndef PBFT_CORE_RECORD_H
-#define PBFT_CORE_RECORD_H
+#ifndef PBFT_CORE_JOURNAL_RECORD_H
+#define PBFT_CORE_JOURNAL_RECORD_H
 
 #include "core/core.h"
 
@@ -45,4 +45,4 @@ int pbft_record_get(const struct pbft_wire_id *id, const void *data, u32 len,
 
 const char *pbft_record_name(u8 code);
 
-#endif /* PBFT_CORE_RECORD_H */
+#endif /* PBFT_CORE_JOURNAL_RECORD_H */

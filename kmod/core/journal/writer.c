@@ -15,17 +15,17 @@ bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct p
 		pbft_out_release(out);
 		return true;
 	}
-	if (out->type != PBFT_OUT_PERSIST && (d->async || pbft_gate_passes(&d->gate, out)))
+	if (out->type != PBFT_OUT_PERSIST && (d->async || pbft_output_queue_passes(&d->gate, out)))
 		return false;
 	core->cnt.flush_waits += pbft_is_vote(out);
-	if (!pbft_gate_put(&d->gate, out))
+	if (!pbft_output_queue_put(&d->gate, out))
 		pbft_stop(core, "more waits for the journal than the window allows");
 	return true;
 }
 
 bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out)
 {
-	while (pbft_gate_next(&d->gate, out)) {
+	while (pbft_output_queue_next(&d->gate, out)) {
 		if (!d->failed || out->type == PBFT_OUT_EVENT)
 			return true;
 		pbft_out_release(out);
@@ -39,9 +39,9 @@ static u32 take(struct pbft_durable *d)
 {
 	u32 n;
 
-	d->shell.enter(d->shell.arg);
-	n = pbft_gate_take(&d->gate, d->outs, PBFT_TAKE_MAX, &d->upto);
-	d->shell.leave(d->shell.arg);
+	d->host.enter(d->host.arg);
+	n = pbft_output_queue_take(&d->gate, d->outs, PBFT_TAKE_MAX, &d->upto);
+	d->host.leave(d->host.arg);
 	return n;
 }
 
@@ -86,23 +86,23 @@ int pbft_durable_sync(struct pbft_durable *d)
 
 void pbft_durable_pass(struct pbft_durable *d)
 {
-	d->shell.enter(d->shell.arg);
-	pbft_gate_durable(&d->gate, d->upto);
+	d->host.enter(d->host.arg);
+	pbft_output_queue_durable(&d->gate, d->upto);
 	d->shown = d->journal.stats;
 	d->shown.used = d->journal.end - d->journal.start;
 	d->shown.size = d->journal.size;
-	d->shell.leave(d->shell.arg);
+	d->host.leave(d->host.arg);
 }
 
 void pbft_durable_compact(struct pbft_durable *d)
 {
-	struct pbft_core *core = d->shell.enter(d->shell.arg);
+	struct pbft_core *core = d->host.enter(d->host.arg);
 
 	if (core) {
 		d->again = true;
 		pbft_persist_all(core);
 	}
-	d->shell.leave(d->shell.arg);
+	d->host.leave(d->host.arg);
 }
 
 /* ---- failing ---------------------------------------------------------------------- */
@@ -133,14 +133,14 @@ const char *pbft_durable_failure(const struct pbft_durable *d, int err)
 
 static void fail(struct pbft_durable *d, const char *why)
 {
-	struct pbft_core *core = d->shell.enter(d->shell.arg);
+	struct pbft_core *core = d->host.enter(d->host.arg);
 
 	d->failed = true;
 	/* not to be acted on, but to be cleared away */
-	pbft_gate_durable(&d->gate, U64_MAX);
+	pbft_output_queue_durable(&d->gate, U64_MAX);
 	if (core)
 		pbft_stop(core, why);
-	d->shell.leave(d->shell.arg);
+	d->host.leave(d->host.arg);
 }
 
 const char *pbft_durable_round(struct pbft_durable *d)
@@ -176,21 +176,21 @@ static int noted(struct pbft_durable *d, int err, bool sync)
 	return err;
 }
 
-static int medium_read(void *arg, u64 off, void *buf, u32 len)
+static int file_io_read(void *arg, u64 off, void *buf, u32 len)
 {
 	struct pbft_durable *d = arg;
 
 	return noted(d, d->medium.read(d->medium.arg, off, buf, len), false);
 }
 
-static int medium_write(void *arg, u64 off, const void *buf, u32 len)
+static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
 {
 	struct pbft_durable *d = arg;
 
 	return noted(d, d->medium.write(d->medium.arg, off, buf, len), false);
 }
 
-static int medium_sync(void *arg)
+static int file_io_sync(void *arg)
 {
 	struct pbft_durable *d = arg;
 
@@ -224,7 +224,7 @@ int pbft_durable_open(struct pbft_durable *d, const struct pbft_config *cfg,
 {
 	struct pbft_wire_id id = { .cluster = cfg->cluster, .epoch = cfg->epoch, .n = cfg->n };
 	struct pbft_journal_io own = {
-		.read = medium_read, .write = medium_write, .sync = medium_sync, .arg = d,
+		.read = file_io_read, .write = file_io_write, .sync = file_io_sync, .arg = d,
 	};
 	int err;
 
@@ -266,8 +266,8 @@ static int tell(void *arg, const struct pbft_record *rec)
 	struct telling *t = arg;
 	int err;
 
-	if (t->d->shell.told)
-		t->d->shell.told(t->d->shell.arg, rec);
+	if (t->d->host.told)
+		t->d->host.told(t->d->host.arg, rec);
 	err = pbft_restore(t->core, rec);
 	if (err == -EBADMSG)
 		t->why = misfit(&t->d->cfg, rec, t->core->h);
@@ -298,7 +298,7 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 	int err = 0;
 
 	*why = "no memory for what waits for the journal";
-	if (pbft_gate_init(&d->gate, core))
+	if (pbft_output_queue_init(&d->gate, core))
 		return -ENOMEM;
 	d->shown.size = d->journal.size;
 	/*
@@ -328,6 +328,6 @@ int pbft_durable_down(struct pbft_durable *d, bool remembers)
 
 void pbft_durable_close(struct pbft_durable *d)
 {
-	pbft_gate_exit(&d->gate);
+	pbft_output_queue_exit(&d->gate);
 	pbft_journal_close(&d->journal);
 }

@@ -12,15 +12,15 @@
  * says from the start that something is missing, and only pbft_durable_down() takes that back.
  * Votes that left early (early.c) are the one such thing without @async: it does the same for them.
  */
-#ifndef PBFT_CORE_DURABLE_H
-#define PBFT_CORE_DURABLE_H
+#ifndef PBFT_CORE_JOURNAL_WRITER_H
+#define PBFT_CORE_JOURNAL_WRITER_H
 
 #include "output_commit.h"
 #include "journal.h"
 
 #define PBFT_TAKE_MAX	32	/* records taken at once */
 
-struct pbft_durable_shell {
+struct pbft_durable_host {
 	/* Take the lock. Return: the core; NULL: it is gone. */
 	struct pbft_core *(*enter)(void *arg);
 	/* Do what the core wants done, as far as it may pass, and give the lock back. */
@@ -32,13 +32,13 @@ struct pbft_durable_shell {
 
 struct pbft_durable {
 	/* constant while the replica is up */
-	struct pbft_durable_shell shell;
+	struct pbft_durable_host host;
 	bool async;
 	const char *damage;	/* why the journal was begun anew; NULL: it was not */
 	struct pbft_config cfg;	/* what is on record must fit */
 
 	/* under the shell's lock */
-	struct pbft_gate gate;
+	struct pbft_output_queue gate;
 	bool failed;		/* nothing but events passes any more */
 	struct pbft_journal_stats shown;
 
@@ -83,10 +83,10 @@ void pbft_durable_close(struct pbft_durable *d);
 
 /* ---- under the shell's lock -------------------------------------------------------- */
 
-/* May the core be called? See pbft_gate_open(). */
+/* May the core be called? See pbft_output_queue_open(). */
 static inline bool pbft_durable_ready(const struct pbft_durable *d)
 {
-	return pbft_gate_open(&d->gate);
+	return pbft_output_queue_open(&d->gate);
 }
 
 /* True: @out has to wait, or is never to pass. Its references are taken over. */
@@ -96,7 +96,7 @@ bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out);
 /* Is there something to write? */
 static inline bool pbft_durable_waits(const struct pbft_durable *d)
 {
-	return !d->failed && (d->async ? pbft_gate_records(&d->gate) : pbft_gate_waits(&d->gate));
+	return !d->failed && (d->async ? pbft_output_queue_records(&d->gate) : pbft_output_queue_waits(&d->gate));
 }
 
 /* ---- writing; may sleep, one caller at a time ---------------------------------------- */
@@ -116,4 +116,4 @@ void pbft_durable_compact(struct pbft_durable *d);
 /* Why it failed with @err, for a person. */
 const char *pbft_durable_failure(const struct pbft_durable *d, int err);
 
-#endif /* PBFT_CORE_DURABLE_H */
+#endif /* PBFT_CORE_JOURNAL_WRITER_H */

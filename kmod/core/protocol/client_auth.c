@@ -256,5 +256,5 @@ void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 		pbft_client_proposable(c, cl);
 	}
 	vouch_held(c, m, pkt->head.sender);
-	pbft_news_request(c);
+	pbft_trigger_request(c);
 }

@@ -54,7 +54,7 @@ void pbft_advance_committed(struct pbft_core *c)
 			continue;
 		}
 		c->cnt.ops += s->cbatch->count;
-		pbft_front_advance(c, s->cbatch);
+		pbft_committed_advance(c, s->cbatch);
 		c->view_batches++;
 	}
 }

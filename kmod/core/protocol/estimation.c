@@ -28,9 +28,9 @@
 bool pbft_may_promise(const struct pbft_core *c, u64 view)
 {
 	return !c->witnesses.waits &&
-	       (!c->amnesia.active ||
-		(c->amnesia.estimated && c->h >= c->amnesia.point &&
-		 view >= c->amnesia.min_view));
+	       (!c->estimation.active ||
+		(c->estimation.estimated && c->h >= c->estimation.point &&
+		 view >= c->estimation.min_view));
 }
 
 bool pbft_may_vote(const struct pbft_core *c)
@@ -38,26 +38,26 @@ bool pbft_may_vote(const struct pbft_core *c)
 	return pbft_may_promise(c, c->view);
 }
 
-void pbft_amnesia_unhear(struct pbft_core *c, u64 who)
+void pbft_estimation_unhear(struct pbft_core *c, u64 who)
 {
 	u32 i;
 
-	c->amnesia.heard &= ~who;
+	c->estimation.heard &= ~who;
 	for (i = 0; i < c->n; i++) {
 		if (!(who & BIT_ULL(i)))
 			continue;
-		c->amnesia.c[i] = U64_MAX;
-		c->amnesia.v[i] = U64_MAX;
-		c->amnesia.p[i] = 0;
+		c->estimation.c[i] = U64_MAX;
+		c->estimation.v[i] = U64_MAX;
+		c->estimation.p[i] = 0;
 	}
 }
 
-void pbft_amnesia_start(struct pbft_core *c)
+void pbft_estimation_start(struct pbft_core *c)
 {
-	memset(&c->amnesia, 0, sizeof(c->amnesia));
-	c->amnesia.active = true;
-	c->amnesia.nonce = pbft_nonce(c);
-	pbft_amnesia_unhear(c, ~0ULL);
+	memset(&c->estimation, 0, sizeof(c->estimation));
+	c->estimation.active = true;
+	c->estimation.nonce = pbft_nonce(c);
+	pbft_estimation_unhear(c, ~0ULL);
 }
 
 static void query(struct pbft_core *c)
@@ -67,7 +67,7 @@ static void query(struct pbft_core *c)
 
 	if (buf)
 		((struct pbft_query_stable *)buf->data)->nonce =
-			cpu_to_le64(c->amnesia.nonce);
+			cpu_to_le64(c->estimation.nonce);
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
 }
 
@@ -96,24 +96,24 @@ void pbft_ask_checkpoint(struct pbft_core *c)
 	ask_to_rejoin(c, next, c->view);
 }
 
-void pbft_amnesia_tick(struct pbft_core *c)
+void pbft_estimation_tick(struct pbft_core *c)
 {
-	if (!c->amnesia.active || pbft_within(c, c->amnesia.asked, c->cfg.t_status))
+	if (!c->estimation.active || pbft_within(c, c->estimation.asked, c->cfg.t_status))
 		return;
-	c->amnesia.asked = c->now;
-	if (!c->amnesia.estimated || c->amnesia.heard != pbft_others(c))
+	c->estimation.asked = c->now;
+	if (!c->estimation.estimated || c->estimation.heard != pbft_others(c))
 		query(c);
-	if (c->amnesia.estimated)
-		ask_to_rejoin(c, c->amnesia.point, c->amnesia.min_view);
+	if (c->estimation.estimated)
+		ask_to_rejoin(c, c->estimation.point, c->estimation.min_view);
 }
 
 /* Nothing that it says can contradict its earlier promises any more: it votes again. */
-void pbft_amnesia_check(struct pbft_core *c)
+void pbft_estimation_check(struct pbft_core *c)
 {
-	if (!c->amnesia.active || !c->amnesia.estimated || c->h < c->amnesia.point ||
-	    c->view < c->amnesia.min_view || c->pending)
+	if (!c->estimation.active || !c->estimation.estimated || c->h < c->estimation.point ||
+	    c->view < c->estimation.min_view || c->pending)
 		return;
-	c->amnesia.active = false;
+	c->estimation.active = false;
 	pbft_persist(c, PBFT_REC_REMEMBERS, 0, 0, NULL, NULL, NULL);
 	pbft_event(c, PBFT_EV_RECOVERED, c->h, 0);
 }
@@ -128,18 +128,18 @@ static bool checkpoint_estimate(const struct pbft_core *c, u64 *out)
 	for (i = 0; i < c->n; i++) {
 		u64 below = 0, prepared = 0;
 
-		if (!(c->amnesia.heard & BIT_ULL(i)))
+		if (!(c->estimation.heard & BIT_ULL(i)))
 			continue;
 		for (j = 0; j < c->n; j++) {
-			if (!(c->amnesia.heard & BIT_ULL(j)))
+			if (!(c->estimation.heard & BIT_ULL(j)))
 				continue;
-			below |= (u64)(c->amnesia.c[j] <= c->amnesia.c[i]) << j;
-			prepared |= (u64)(c->amnesia.p[j] >= c->amnesia.c[i]) << j;
+			below |= (u64)(c->estimation.c[j] <= c->estimation.c[i]) << j;
+			prepared |= (u64)(c->estimation.p[j] >= c->estimation.c[i]) << j;
 		}
 		if (pbft_meets_quorums(&c->voters, below) &&
 		    pbft_has_honest(&c->voters, prepared) &&
-		    (!found || c->amnesia.c[i] < *out)) {
-			*out = c->amnesia.c[i];
+		    (!found || c->estimation.c[i] < *out)) {
+			*out = c->estimation.c[i];
 			found = true;
 		}
 	}
@@ -154,13 +154,13 @@ static bool view_estimate(const struct pbft_core *c, u64 *out)
 	for (i = 0; i < c->n; i++) {
 		u64 below = 0;
 
-		if (!(c->amnesia.heard & BIT_ULL(i)))
+		if (!(c->estimation.heard & BIT_ULL(i)))
 			continue;
 		for (j = 0; j < c->n; j++)
-			below |= (u64)(c->amnesia.v[j] <= c->amnesia.v[i]) << j;
-		if (pbft_meets_quorums(&c->voters, below & c->amnesia.heard) &&
-		    (!found || c->amnesia.v[i] < *out)) {
-			*out = c->amnesia.v[i];
+			below |= (u64)(c->estimation.v[j] <= c->estimation.v[i]) << j;
+		if (pbft_meets_quorums(&c->voters, below & c->estimation.heard) &&
+		    (!found || c->estimation.v[i] < *out)) {
+			*out = c->estimation.v[i];
 			found = true;
 		}
 	}
@@ -173,29 +173,29 @@ void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 	u32 i = pkt->head.sender;
 	u64 ck, view;
 
-	if (!c->amnesia.active || le64_to_cpu(m->nonce) != c->amnesia.nonce ||
+	if (!c->estimation.active || le64_to_cpu(m->nonce) != c->estimation.nonce ||
 	    pkt->head.seq % c->cfg.k || pkt->head.seq > U64_MAX / 2 ||
 	    pkt->head.view > S64_MAX - 2)
 		return;
-	c->amnesia.heard |= BIT_ULL(i);
-	c->amnesia.c[i] = min(c->amnesia.c[i], pkt->head.seq);
-	c->amnesia.v[i] = min(c->amnesia.v[i], pkt->head.view);
-	c->amnesia.p[i] = max(c->amnesia.p[i], le64_to_cpu(m->prepared));
+	c->estimation.heard |= BIT_ULL(i);
+	c->estimation.c[i] = min(c->estimation.c[i], pkt->head.seq);
+	c->estimation.v[i] = min(c->estimation.v[i], pkt->head.view);
+	c->estimation.p[i] = max(c->estimation.p[i], le64_to_cpu(m->prepared));
 	if (!checkpoint_estimate(c, &ck) || !view_estimate(c, &view))
 		return;
 	/*
 	 * Each estimate is a bound by itself. The first may rest on a liar's answer. A lower
 	 * one, from more answers, replaces it.
 	 */
-	if (!c->amnesia.estimated) {
-		c->amnesia.estimated = true;
-		c->amnesia.point = ck + c->cfg.l;
-		c->amnesia.min_view = view + 2;
+	if (!c->estimation.estimated) {
+		c->estimation.estimated = true;
+		c->estimation.point = ck + c->cfg.l;
+		c->estimation.min_view = view + 2;
 		c->status_soon = true;
 	}
-	c->amnesia.point = min(c->amnesia.point, ck + c->cfg.l);
-	c->amnesia.min_view = min(c->amnesia.min_view, view + 2);
-	pbft_news(c, PBFT_NEWS_ESTIMATE);
+	c->estimation.point = min(c->estimation.point, ck + c->cfg.l);
+	c->estimation.min_view = min(c->estimation.min_view, view + 2);
+	pbft_trigger(c, PBFT_TRIGGER_ESTIMATE);
 }
 
 static u64 last_prepared(struct pbft_core *c)

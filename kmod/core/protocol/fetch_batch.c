@@ -87,7 +87,7 @@ static void complete_held(struct pbft_core *c, struct pbft_slot *s,
 	pbft_batch_inherit(b, s->held_batch);
 	pbft_batch_put(s->held_batch);
 	s->held_batch = pbft_batch_get(b);
-	pbft_news_held(c, s->seq);
+	pbft_trigger_held(c, s->seq);
 }
 
 void pbft_on_batch(struct pbft_core *c, const struct pbft_packet *pkt,
@@ -113,5 +113,5 @@ void pbft_on_batch(struct pbft_core *c, const struct pbft_packet *pkt,
 		complete_held(c, s, b);
 	pbft_slot_fill(c, s);
 	pbft_batch_put(b);
-	pbft_news(c, PBFT_NEWS_BATCH);
+	pbft_trigger(c, PBFT_TRIGGER_BATCH);
 }

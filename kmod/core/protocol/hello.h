@@ -3,8 +3,8 @@
  * Which HELLO counts: for the shells, which know the clients' addresses. The core
  * answers those that do.
  */
-#ifndef PBFT_CORE_HELLO_H
-#define PBFT_CORE_HELLO_H
+#ifndef PBFT_CORE_PROTOCOL_HELLO_H
+#define PBFT_CORE_PROTOCOL_HELLO_H
 
 #include "core/base/types.h"
 #include "core/base/wire.h"
@@ -32,4 +32,4 @@ enum pbft_greeting_verdict pbft_greeting_check(struct pbft_greeting *last,
 void pbft_greeting_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
 			  u32 self, const struct pbft_hello *m);
 
-#endif /* PBFT_CORE_HELLO_H */
+#endif /* PBFT_CORE_PROTOCOL_HELLO_H */

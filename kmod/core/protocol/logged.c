@@ -48,7 +48,7 @@ static void say_batch(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
 		const struct pbft_batch_item *it = &b->items[i];
 		struct pbft_client *cl = pbft_client_find(c, it->client);
 
-		if (!cl || pbft_front_place(cl, it->session, it->t) != seq || cl->told & told_bit(it))
+		if (!cl || pbft_committed_batch_of(cl, it->session, it->t) != seq || cl->told & told_bit(it))
 			continue;
 		cl->told |= told_bit(it);
 		say(c, it, seq);
@@ -84,7 +84,7 @@ void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 	struct pbft_batch_item it = {
 		.client = cl->id, .session = le64_to_cpu(msg->session), .t = le64_to_cpu(msg->hdr.seq),
 	};
-	u64 seq = pbft_front_place(cl, it.session, it.t);
+	u64 seq = pbft_committed_batch_of(cl, it.session, it.t);
 
 	if (!seq)
 		return;
@@ -100,9 +100,9 @@ void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 /* It has our word; or it is so far ahead that it must have had that of others. */
 static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batch_item *it, u64 seq)
 {
-	if (pbft_front_place(cl, it->session, it->t) == seq)
+	if (pbft_committed_batch_of(cl, it->session, it->t) == seq)
 		return cl->told & told_bit(it);
-	return it->t + PBFT_CLIENT_WINDOW < pbft_front_next(cl, it->session);
+	return it->t + PBFT_CLIENT_WINDOW < pbft_committed_next(cl, it->session);
 }
 
 /* A refusal is always sent: it does not add up with LOGGED, and the client may lack a word. */

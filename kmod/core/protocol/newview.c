@@ -46,7 +46,7 @@ static void enter(struct pbft_core *c, u64 h)
 	c->nv_max = base + le32_to_cpu(m->x_count);
 	c->max_seen = max(c->max_seen, c->nv_max);
 	if (c->cfg.turn)
-		pbft_rota_enter(c, m);
+		pbft_proposers_enter(c, m);
 	c->entered = c->now;
 	c->primary_life = c->now;
 	c->last_pp = c->now;
@@ -69,7 +69,7 @@ static void enter(struct pbft_core *c, u64 h)
 	c->next_seq = max(c->nv_max, c->h) + 1;
 	if (!c->restoring && pbft_vote_early(c, c->next_seq, NULL))
 		pbft_early_after(c, c->next_seq);
-	pbft_news(c, PBFT_NEWS_ENTERED);
+	pbft_trigger(c, PBFT_TRIGGER_ENTERED);
 }
 
 /* ---- the new primary ------------------------------------------------------- */
@@ -422,7 +422,7 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 	if (!well_formed(c, m))
 		call_bad(c);
 	c->status_soon = true;
-	pbft_news(c, PBFT_NEWS_NEW_VIEW);
+	pbft_trigger(c, PBFT_TRIGGER_NEW_VIEW);
 }
 
 /* ---- an earlier life ------------------------------------------------------- */

@@ -135,7 +135,7 @@ static void check_prepared(struct pbft_core *c, struct pbft_slot *s)
 	s->commit_ok |= BIT_ULL(c->self);
 	check_committed(c, s);
 	if (c->ahead.allowed)
-		pbft_news(c, PBFT_NEWS_PREPARED);
+		pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 }
 
 void pbft_vote_marks_get(const struct pbft_core *c, struct pbft_vote_marks *at)
@@ -216,9 +216,9 @@ static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
 static void prepare_waits(struct pbft_core *c, const struct pbft_slot *s)
 {
 	if (s->held)
-		pbft_news_held(c, s->seq);
+		pbft_trigger_held(c, s->seq);
 	else if (s->seq <= c->nv_max)
-		pbft_news(c, PBFT_NEWS_ENTRY);
+		pbft_trigger(c, PBFT_TRIGGER_ENTRY);
 }
 
 void pbft_on_prepare(struct pbft_core *c, const struct pbft_packet *pkt)

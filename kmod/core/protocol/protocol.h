@@ -3,16 +3,16 @@
  * The protocol's rules, one section of it a file. Handlers, pbft_on_...(), store what a message
  * says. What follows from it is drawn by settle.c, which calls the functions named there.
  */
-#ifndef PBFT_CORE_RULES_H
-#define PBFT_CORE_RULES_H
+#ifndef PBFT_CORE_PROTOCOL_PROTOCOL_H
+#define PBFT_CORE_PROTOCOL_PROTOCOL_H
 
 #include "core/state/clients.h"
 #include "core/state/log.h"
 #include "core/state/views.h"
 
 /* rota.c: whose turn it is to propose */
-void pbft_rota_set(struct pbft_core *c, u64 members);
-void pbft_rota_enter(struct pbft_core *c, const struct pbft_new_view *m);
+void pbft_proposers_set(struct pbft_core *c, u64 members);
+void pbft_proposers_enter(struct pbft_core *c, const struct pbft_new_view *m);
 
 /* agree.c: PRE-PREPARE, PREPARE, COMMIT */
 void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
@@ -75,8 +75,8 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_committed(struct pbft_core *c, const struct pbft_packet *pkt);
 
 /* words.c: how long the words of others count */
-void pbft_words_age(struct pbft_core *c);
-void pbft_words_end(struct pbft_core *c, u32 from);
+void pbft_votes_age(struct pbft_core *c);
+void pbft_votes_expire(struct pbft_core *c, u32 from);
 
 /* amnesia.c, witness.c */
 void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt);
@@ -145,4 +145,4 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 /* The application is about to be elsewhere than it was. */
 void pbft_reads_moved(struct pbft_core *c);
 
-#endif /* PBFT_CORE_RULES_H */
+#endif /* PBFT_CORE_PROTOCOL_PROTOCOL_H */

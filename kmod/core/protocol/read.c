@@ -105,9 +105,9 @@ void pbft_reads_moved(struct pbft_core *c)
 
 static bool may_read(const struct pbft_core *c)
 {
-	return c->bound && !c->fetching && !c->amnesia.active &&
+	return c->bound && !c->fetching && !c->estimation.active &&
 	       c->answered == c->executed.seq &&
-	       c->executed.seq >= max(c->read_floor, c->amnesia.point);
+	       c->executed.seq >= max(c->read_floor, c->estimation.point);
 }
 
 /* With a tentative batch set aside the state would be older than what clients know. */

@@ -129,7 +129,7 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 	if (!cl)
 		return;
 	pbft_client_renewed(c, cl, it->session);
-	news = executed && pbft_front_behind(cl, it->session, it->t);
+	news = executed && pbft_committed_behind(cl, it->session, it->t);
 	served = executed && advance(cl, it->session, it->t) && news;
 	/* in most cases it went when it was ordered */
 	p = cl->pend_count ? pbft_pending_find(cl, it->session, it->t) : NULL;
@@ -144,7 +144,7 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 	if (served)
 		pbft_client_served(c, cl);
 	if (news)
-		pbft_front_learn(c, cl, it->session, it->t, seq);
+		pbft_committed_learn(c, cl, it->session, it->t, seq);
 	if (cl->prop_session == cl->session &&
 	    (seq >= cl->prop_seq || cl->prop_next < cl->next)) {
 		cl->prop_next = cl->next;

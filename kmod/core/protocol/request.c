@@ -75,7 +75,7 @@ static bool needs_no_order(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_request *msg, bool relayed)
 {
 	u64 session = le64_to_cpu(msg->session), t = le64_to_cpu(msg->hdr.seq);
-	u64 next = pbft_front_next(cl, session), executed = 1;
+	u64 next = pbft_committed_next(cl, session), executed = 1;
 
 	if (session == cl->session) {
 		const struct pbft_buf *kept = t < cl->next ? pbft_reply_kept(cl, session, t) : NULL;
@@ -126,7 +126,7 @@ static bool has_place(const struct pbft_client *cl, const struct pbft_request *m
 static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_request *msg)
 {
-	u64 done = pbft_front_next(cl, cl->pend_session);
+	u64 done = pbft_committed_next(cl, cl->pend_session);
 	bool known = done;
 
 	/* one under guard may tell that to us alone */
@@ -243,7 +243,7 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 	pbft_client_proposable(c, cl);
 	if (!relayed && msg->replier == PBFT_REPLIER_ALL)
 		asked_again(c, cl, p);
-	pbft_news_request(c);
+	pbft_trigger_request(c);
 }
 
 void pbft_on_request(struct pbft_core *c, const struct pbft_packet *pkt)

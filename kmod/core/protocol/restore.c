@@ -215,19 +215,19 @@ void pbft_restored(struct pbft_core *c, u64 now)
 	c->restoring = false;
 	c->now = max(c->now, now);
 	pbft_wake(c);
-	c->amnesia.active = false;
+	c->estimation.active = false;
 	if (!c->remembers) {
-		pbft_amnesia_start(c);
+		pbft_estimation_start(c);
 		return;
 	}
 	/* first: what others have heard of is compared with what was on record */
-	pbft_witness_start(c);
+	pbft_rollback_check_start(c);
 	pbft_early_ended(c);
 }
 
 bool pbft_remembers(const struct pbft_core *c)
 {
-	return !c->amnesia.active;
+	return !c->estimation.active;
 }
 
 /* ---- all of it, once more -------------------------------------------------- */
@@ -271,7 +271,7 @@ void pbft_persist_all(struct pbft_core *c)
 	u64 seq;
 
 	c->again = true;
-	pbft_persist(c, c->amnesia.active ? PBFT_REC_FORGOT : PBFT_REC_REMEMBERS, c->records, 0,
+	pbft_persist(c, c->estimation.active ? PBFT_REC_FORGOT : PBFT_REC_REMEMBERS, c->records, 0,
 		     NULL, NULL, NULL);
 	pbft_persist_checkpoints(c);
 	for (seq = c->h + 1; seq <= pbft_high(c); seq++) {

@@ -24,7 +24,7 @@
  * 0: our view is not on record, and must not be held against us. Or we have forgotten, and
  * nobody need remind us.
  */
-u64 pbft_witness_records(const struct pbft_core *c)
+u64 pbft_rollback_check_records(const struct pbft_core *c)
 {
 	if (!pbft_may_vote(c) || (c->pending && c->vc[c->self].view != c->view))
 		return 0;
@@ -55,7 +55,7 @@ static void tell(struct pbft_core *c, u32 to, u64 nonce)
  * true as well. If it lied, it votes in views beyond that after its next recovery. Else it would
  * be told for ever that it has forgotten.
  */
-void pbft_witness_note(struct pbft_core *c, u32 from, u64 view, u64 records)
+void pbft_rollback_check_note(struct pbft_core *c, u32 from, u64 view, u64 records)
 {
 	struct pbft_known_peer *p = &c->peers[from];
 
@@ -67,7 +67,7 @@ void pbft_witness_note(struct pbft_core *c, u32 from, u64 view, u64 records)
 }
 
 /* It says less than it did: it may not know that it has forgotten. */
-void pbft_witness_remind(struct pbft_core *c, u32 to, u64 view, u64 records)
+void pbft_rollback_check_remind(struct pbft_core *c, u32 to, u64 view, u64 records)
 {
 	const struct pbft_known_peer *p = &c->peers[to];
 
@@ -120,7 +120,7 @@ static void begin(struct pbft_core *c, bool wait)
 	ask(c);
 }
 
-void pbft_witness_start(struct pbft_core *c)
+void pbft_rollback_check_start(struct pbft_core *c)
 {
 	begin(c, true);
 }
@@ -132,13 +132,13 @@ void pbft_doubt(struct pbft_core *c, u64 now)
 		return;
 	/* if it came back with this memory before, that question had another nonce */
 	c->nonce += c->now + c->wall_offset;
-	if (c->amnesia.active)
-		pbft_amnesia_start(c);
+	if (c->estimation.active)
+		pbft_estimation_start(c);
 	else
 		begin(c, true);
 }
 
-void pbft_witness_tick(struct pbft_core *c)
+void pbft_rollback_check_tick(struct pbft_core *c)
 {
 	if (!pbft_within(c, c->witnesses.asked, c->cfg.t_status))
 		ask(c);
@@ -209,8 +209,8 @@ static void resume(struct pbft_core *c)
 	/* it may have proposed what it does not know of; for turns see propose.c */
 	if (!c->cfg.turn && !c->pending && pbft_is_primary(c) && pbft_vote_lost(c, c->early.silent))
 		pbft_wish(c, c->view + 1);
-	pbft_news(c, PBFT_NEWS_PREPARED);
-	pbft_news(c, PBFT_NEWS_ENTERED);
+	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
+	pbft_trigger(c, PBFT_TRIGGER_ENTERED);
 }
 
 /* ---- answers --------------------------------------------------------------- */
@@ -231,8 +231,8 @@ static void forget(struct pbft_core *c)
 	c->prepared = 0;
 	c->nv_done = c->low;
 	c->status_soon = true;
-	pbft_amnesia_start(c);
-	pbft_news(c, PBFT_NEWS_ENTERED);
+	pbft_estimation_start(c);
+	pbft_trigger(c, PBFT_TRIGGER_ENTERED);
 }
 
 /*
@@ -264,7 +264,7 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 	const struct pbft_heard *m = pkt->data;
 	u64 from = BIT_ULL(pkt->head.sender);
 
-	if (c->amnesia.active)
+	if (c->estimation.active)
 		return;
 	if (!m->nonce || le64_to_cpu(m->nonce) != c->witnesses.nonce ||
 	    (!c->witnesses.waits && !pbft_within(c, c->witnesses.since, c->cfg.t_base))) {

@@ -63,7 +63,7 @@ void pbft_send_status(struct pbft_core *c)
 	m = (void *)buf->data;
 	m->h = cpu_to_le64(c->h);
 	m->nonce = cpu_to_le64(pbft_clock(c));
-	m->records = cpu_to_le64(pbft_witness_records(c));
+	m->records = cpu_to_le64(pbft_rollback_check_records(c));
 	m->vc_have = cpu_to_le64(vcs_held(c));
 	m->vc_need = cpu_to_le64(c->nv.view == c->view ? pbft_nv_need(c) : 0);
 	m->flags = cpu_to_le32(flags);
@@ -346,7 +346,7 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 		.pending = le32_to_cpu(m->flags) & PBFT_STF_PENDING,
 	};
 
-	pbft_witness_note(c, a.id, a.view, le64_to_cpu(m->records));
+	pbft_rollback_check_note(c, a.id, a.view, le64_to_cpu(m->records));
 	pbft_clock_note(c, a.id, le64_to_cpu(m->nonce));
 	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !due(c, a.id, le64_to_cpu(m->nonce)))
 		return;
@@ -354,7 +354,7 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->peers[a.id].view = a.view;
 	pbft_early_know(c, a.id, le32_to_cpu(m->flags) & PBFT_STF_EARLY);
 	pbft_settings_note(c, a.id, le32_to_cpu(m->flags));
-	pbft_witness_remind(c, a.id, a.view, le64_to_cpu(m->records));
+	pbft_rollback_check_remind(c, a.id, a.view, le64_to_cpu(m->records));
 	/*
 	 * Who has been repaired says where it is. Lies from before would stand for ever, and
 	 * add up with those of the next to be faulty.

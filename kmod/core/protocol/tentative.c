@@ -75,7 +75,7 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 	c->app_progress = c->now;
 	if (a->owed) {
 		a->owed = 0;
-		pbft_news(c, PBFT_NEWS_PREPARED);
+		pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 		return 0;
 	}
 	if (!pbft_results_ok(a->batch, results, count))
@@ -97,7 +97,7 @@ static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
 
 	c->answered = a->seq;
 	c->executed = a->head;
-	pbft_news_executed(c);
+	pbft_trigger_executed(c);
 	for (i = 0; i < a->batch->count; i++) {
 		const struct pbft_batch_item *it = &a->batch->items[i];
 		struct pbft_buf *reply = a->answers[i].reply;

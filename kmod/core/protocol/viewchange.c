@@ -273,5 +273,5 @@ void pbft_on_vc_ack(struct pbft_core *c, const struct pbft_packet *pkt)
 	a->old = false;
 	a->dv = m->digest;
 	if (c->pending && pkt->head.view == c->view)
-		pbft_news(c, PBFT_NEWS_NEW_VIEW);
+		pbft_trigger(c, PBFT_TRIGGER_NEW_VIEW);
 }

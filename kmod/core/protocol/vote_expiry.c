@@ -96,7 +96,7 @@ static void end_new_view(struct pbft_core *c, bool whole)
 	c->nv.proven = 0;
 }
 
-void pbft_words_age(struct pbft_core *c)
+void pbft_votes_age(struct pbft_core *c)
 {
 	bool all = !pbft_within(c, c->words_at, c->cfg.t_max);
 	u64 seq;
@@ -117,7 +117,7 @@ void pbft_words_age(struct pbft_core *c)
 	end_new_view(c, all || c->nv.old);
 	c->nv.old = true;
 	/* who asks goes on asking until it has enough answers */
-	pbft_amnesia_unhear(c, ~0ULL);
+	pbft_estimation_unhear(c, ~0ULL);
 	c->witnesses.answered = 0;
 	c->witnesses.denied = 0;
 }
@@ -126,7 +126,7 @@ void pbft_words_age(struct pbft_core *c)
  * @from has new keys. Somebody else may have the old ones, and may have said what came under
  * them.
  */
-void pbft_words_end(struct pbft_core *c, u32 from)
+void pbft_votes_expire(struct pbft_core *c, u32 from)
 {
 	u64 bit = BIT_ULL(from), seq;
 	u32 i;
@@ -150,7 +150,7 @@ void pbft_words_end(struct pbft_core *c, u32 from)
 	for (i = 0; i < c->n; i++)
 		c->acks[i * c->n + from].view = 0;
 	pbft_claims_end(c, from);
-	pbft_amnesia_unhear(c, bit);
+	pbft_estimation_unhear(c, bit);
 	c->witnesses.answered &= ~bit;
 	c->witnesses.denied &= ~bit;
 }

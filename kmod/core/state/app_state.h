@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The application, as the core sees it. */
-#ifndef PBFT_CORE_APP_H
-#define PBFT_CORE_APP_H
+#ifndef PBFT_CORE_STATE_APP_STATE_H
+#define PBFT_CORE_STATE_APP_STATE_H
 
 #include "batch.h"
 #include "checkpoint.h"
@@ -44,4 +44,4 @@ void pbft_want_state(struct pbft_core *c, const struct pbft_ck_claim *target);
 /* Ask the application to fetch it, unless it has been asked. */
 void pbft_ask_state(struct pbft_core *c);
 
-#endif /* PBFT_CORE_APP_H */
+#endif /* PBFT_CORE_STATE_APP_STATE_H */

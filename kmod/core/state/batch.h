@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Batches: what a PRE-PREPARE or BATCH message carries, taken apart. */
-#ifndef PBFT_CORE_BATCH_H
-#define PBFT_CORE_BATCH_H
+#ifndef PBFT_CORE_STATE_BATCH_H
+#define PBFT_CORE_STATE_BATCH_H
 
 #include "core/core.h"
 
@@ -54,4 +54,4 @@ struct pbft_buf *pbft_batch_message(const struct pbft_core *c, u8 type, u64 view
 				    const struct pbft_batch *b);
 u64 pbft_batch_memory(const struct pbft_batch *b);
 
-#endif /* PBFT_CORE_BATCH_H */
+#endif /* PBFT_CORE_STATE_BATCH_H */

@@ -363,7 +363,7 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	pbft_event(c, PBFT_EV_STABLE, seq, 0);
 	if (proof)
 		check_own(c, proof);
-	pbft_news(c, PBFT_NEWS_H);
+	pbft_trigger(c, PBFT_TRIGGER_H);
 }
 
 void pbft_claim_count(struct pbft_core *c)
@@ -407,7 +407,7 @@ static void add_claim(struct pbft_core *c, u32 from, const struct pbft_ck_claim 
 	}
 	at->heard = c->now;
 	c->claimed = at;
-	pbft_news(c, PBFT_NEWS_CLAIM);
+	pbft_trigger(c, PBFT_TRIGGER_CLAIM);
 }
 
 void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Checkpoints: what replicas claim, what we hold, and h. */
-#ifndef PBFT_CORE_CHECKPOINT_H
-#define PBFT_CORE_CHECKPOINT_H
+#ifndef PBFT_CORE_STATE_CHECKPOINT_H
+#define PBFT_CORE_STATE_CHECKPOINT_H
 
 #include "core/core.h"
 
@@ -44,4 +44,4 @@ struct pbft_buf *pbft_checkpoint_message(struct pbft_core *c, const struct pbft_
 void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proof);
 void pbft_persist_checkpoints(struct pbft_core *c);
 
-#endif /* PBFT_CORE_CHECKPOINT_H */
+#endif /* PBFT_CORE_STATE_CHECKPOINT_H */

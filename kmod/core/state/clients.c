@@ -103,7 +103,7 @@ void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 sessio
 		pbft_client_switch(c, cl, session);
 }
 
-void pbft_words_forget(const struct pbft_core *c, struct pbft_client *cl)
+void pbft_votes_forget(const struct pbft_core *c, struct pbft_client *cl)
 {
 	u32 i;
 
@@ -148,7 +148,7 @@ void pbft_client_del(struct pbft_core *c, u32 id)
 		reply_drop(c, cl, i);
 	list_del_init(&cl->wait_node);
 	list_del_init(&cl->prop_node);
-	pbft_words_forget(c, cl);
+	pbft_votes_forget(c, cl);
 	for (i = 0; cl->readings && i < PBFT_READINGS; i++)
 		pbft_reading_unhold(c, &cl->readings[i]);
 	kfree(cl->readings);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Clients: requests that wait, replies that are kept, and whose turn it is. */
-#ifndef PBFT_CORE_CLIENTS_H
-#define PBFT_CORE_CLIENTS_H
+#ifndef PBFT_CORE_STATE_CLIENTS_H
+#define PBFT_CORE_STATE_CLIENTS_H
 
 #include "batch.h"
 #include "core/base/session.h"
@@ -103,7 +103,7 @@ void pbft_client_switch(struct pbft_core *c, struct pbft_client *cl, u64 session
 /* The client itself has begun @session: it does not wait for an older one any more. */
 void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 session);
 /* What replicas said of the client's requests. */
-void pbft_words_forget(const struct pbft_core *c, struct pbft_client *cl);
+void pbft_votes_forget(const struct pbft_core *c, struct pbft_client *cl);
 /* Requests that a batch lacks, or that could not be authenticated, may have come by themselves. */
 void pbft_batch_fill(struct pbft_core *c, struct pbft_batch *b);
 
@@ -154,21 +154,21 @@ void pbft_clients_rescan(struct pbft_core *c);
 
 /* ---- front.c: where sessions stand after all that is committed --------------- */
 
-void pbft_front_advance(struct pbft_core *c, const struct pbft_batch *batch);
-void pbft_front_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq);
+void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch);
+void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq);
 void pbft_fronts_forget(struct pbft_core *c);
 /* The batch in which this operation executes, if its client asks for LOGGED; else 0. */
-u64 pbft_front_place(const struct pbft_client *cl, u64 session, u64 t);
+u64 pbft_committed_batch_of(const struct pbft_client *cl, u64 session, u64 t);
 
 /* Is it news that operation @t of @session has been executed? */
-static inline bool pbft_front_behind(const struct pbft_client *cl, u64 session, u64 t)
+static inline bool pbft_committed_behind(const struct pbft_client *cl, u64 session, u64 t)
 {
 	return !cl->front_known || session > cl->front.session ||
 	       (session == cl->front.session && t >= cl->front.next);
 }
 
 /* The number of the client's next operation in @session, as far as we know; 0: we do not. */
-static inline u64 pbft_front_next(const struct pbft_client *cl, u64 session)
+static inline u64 pbft_committed_next(const struct pbft_client *cl, u64 session)
 {
 	u64 next = cl->session == session ? cl->next : 0;
 
@@ -177,4 +177,4 @@ static inline u64 pbft_front_next(const struct pbft_client *cl, u64 session)
 	return next;
 }
 
-#endif /* PBFT_CORE_CLIENTS_H */
+#endif /* PBFT_CORE_STATE_CLIENTS_H */

@@ -35,10 +35,10 @@ static void note_place(struct pbft_core *c, struct pbft_client *cl,
 	cl->told &= ~BIT_ULL(i);
 	c->logged.asked = max(c->logged.asked, seq);
 	c->logged.looked = min(c->logged.looked, seq - 1);
-	pbft_news(c, PBFT_NEWS_FRONT);
+	pbft_trigger(c, PBFT_TRIGGER_FRONT);
 }
 
-u64 pbft_front_place(const struct pbft_client *cl, u64 session, u64 t)
+u64 pbft_committed_batch_of(const struct pbft_client *cl, u64 session, u64 t)
 {
 	if (!cl->front_known || session != cl->front.session || t >= cl->front.next ||
 	    t + PBFT_CLIENT_WINDOW < cl->front.next)
@@ -62,7 +62,7 @@ static void take(struct pbft_core *c, struct pbft_client *cl, const struct pbft_
 }
 
 /* @batch is committed, like all before it. */
-void pbft_front_advance(struct pbft_core *c, const struct pbft_batch *batch)
+void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
 {
 	u32 i;
 
@@ -81,7 +81,7 @@ void pbft_front_advance(struct pbft_core *c, const struct pbft_batch *batch)
  * The answer may have been to a repetition. Then the session is up to W operations further, and
  * the application may have refused some of these for lack of room.
  */
-void pbft_front_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq)
+void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq)
 {
 	u32 i;
 

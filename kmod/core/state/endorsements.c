@@ -118,5 +118,5 @@ void pbft_client_proved(struct pbft_core *c, struct pbft_client *cl)
 		return;
 	cl->guarded = false;
 	cl->nacked_by = 0;
-	pbft_words_forget(c, cl);
+	pbft_votes_forget(c, cl);
 }

@@ -204,7 +204,7 @@ void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_diges
 	s->want_d = *d;
 	s->want_asked = at_once ? 0 : c->now;
 	if (at_once)
-		pbft_news(c, PBFT_NEWS_WANT);
+		pbft_trigger(c, PBFT_TRIGGER_WANT);
 }
 
 void pbft_unwant(struct pbft_core *c, struct pbft_slot *s)
@@ -229,7 +229,7 @@ void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s)
 	s->cbatch = pbft_batch_get(b);
 	if (s->want && pbft_digest_eq(&s->want_d, &s->cd))
 		pbft_unwant(c, s);
-	pbft_news(c, PBFT_NEWS_COMMITTED);
+	pbft_trigger(c, PBFT_TRIGGER_COMMITTED);
 }
 
 void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
@@ -252,7 +252,7 @@ void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbf
 		s->cbatch = pbft_batch_get(b);
 	else if (!pbft_digest_eq(d, &c->null_d))
 		pbft_want(c, s, d, true);
-	pbft_news(c, PBFT_NEWS_COMMITTED);
+	pbft_trigger(c, PBFT_TRIGGER_COMMITTED);
 }
 
 u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The log: one slot for each sequence number that this replica remembers. */
-#ifndef PBFT_CORE_LOG_H
-#define PBFT_CORE_LOG_H
+#ifndef PBFT_CORE_STATE_LOG_H
+#define PBFT_CORE_STATE_LOG_H
 
 #include "batch.h"
 
@@ -102,4 +102,4 @@ bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s);
 /* The application is at @seq: count anew what is committed after that. */
 void pbft_committed_from(struct pbft_core *c, u64 seq);
 
-#endif /* PBFT_CORE_LOG_H */
+#endif /* PBFT_CORE_STATE_LOG_H */

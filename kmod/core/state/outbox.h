@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The outbox: how the core says what it wants done. Its other end is pbft_ready(). */
-#ifndef PBFT_CORE_OUTBOX_H
-#define PBFT_CORE_OUTBOX_H
+#ifndef PBFT_CORE_STATE_OUTBOX_H
+#define PBFT_CORE_STATE_OUTBOX_H
 
 #include "core/core.h"
 
@@ -43,4 +43,4 @@ void pbft_evidence(struct pbft_core *c, u32 who);
 /* This cannot happen with at most f faulty replicas, or it is a bug: never go on. */
 void pbft_violated(struct pbft_core *c, const char *what);
 
-#endif /* PBFT_CORE_OUTBOX_H */
+#endif /* PBFT_CORE_STATE_OUTBOX_H */

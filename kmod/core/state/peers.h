@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Other replicas: what each said last, and what it may cost us. */
-#ifndef PBFT_CORE_PEERS_H
-#define PBFT_CORE_PEERS_H
+#ifndef PBFT_CORE_STATE_PEERS_H
+#define PBFT_CORE_STATE_PEERS_H
 
 #include "clients.h"
 
@@ -55,4 +55,4 @@ u64 pbft_clocks_allow(const struct pbft_core *c, const struct pbft_batch *b);
 u32 pbft_settings_flags(const struct pbft_core *c);
 void pbft_settings_note(struct pbft_core *c, u32 from, u32 flags);
 
-#endif /* PBFT_CORE_PEERS_H */
+#endif /* PBFT_CORE_STATE_PEERS_H */

@@ -6,27 +6,27 @@
  */
 #include "core/internal.h"
 
-void pbft_rota_set(struct pbft_core *c, u64 members)
+void pbft_proposers_set(struct pbft_core *c, u64 members)
 {
 	u32 i;
 
 	c->proposer = c->primary;
 	c->has_turns = c->cfg.turn || pbft_is_primary(c);
-	c->rota[0] = c->primary;
-	c->rota_len = 1;
+	c->proposers[0] = c->primary;
+	c->proposers_len = 1;
 	for (i = (c->primary + 1) % c->n; i != c->primary; i = (i + 1) % c->n)
 		if (members & BIT_ULL(i))
-			c->rota[c->rota_len++] = i;
+			c->proposers[c->proposers_len++] = i;
 }
 
-void pbft_rota_enter(struct pbft_core *c, const struct pbft_new_view *m)
+void pbft_proposers_enter(struct pbft_core *c, const struct pbft_new_view *m)
 {
 	u64 members = 0;
 	u32 i;
 
 	for (i = 0; i < le32_to_cpu(m->v_count); i++)
 		members |= BIT_ULL(le32_to_cpu(pbft_nv_vs(m)[i].origin));
-	pbft_rota_set(c, members);
+	pbft_proposers_set(c, members);
 	/* PREPAREs came before we knew who proposes, and nobody votes twice */
 	for (i = 0; i < c->ring; i++) {
 		struct pbft_slot *s = &c->slots[i];

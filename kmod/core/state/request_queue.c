@@ -27,7 +27,7 @@ static struct pbft_pending *first_counting(struct pbft_core *c,
 struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *cl)
 {
 	return cl->pend_count ?
-	       first_counting(c, cl, pbft_front_next(cl, cl->pend_session)) : NULL;
+	       first_counting(c, cl, pbft_committed_next(cl, cl->pend_session)) : NULL;
 }
 
 /* The request timer runs from now for the client's first request, or not at all. */
@@ -83,7 +83,7 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 	if (!list_empty(&cl->prop_node) || !cl->pend_count)
 		return;
 	if (cl->prop_session != cl->pend_session) {
-		u64 next = pbft_front_next(cl, cl->pend_session);
+		u64 next = pbft_committed_next(cl, cl->pend_session);
 
 		if (!next && cl->pend_low != 1)
 			return;
@@ -128,7 +128,7 @@ static void propose_from_start(struct pbft_core *c, struct pbft_client *cl)
 {
 	list_del_init(&cl->prop_node);
 	cl->prop_session = cl->front_known ? max(cl->session, cl->front.session) : cl->session;
-	cl->prop_next = pbft_front_next(cl, cl->prop_session);
+	cl->prop_next = pbft_committed_next(cl, cl->prop_session);
 	cl->prop_seq = 0;
 	pbft_client_proposable(c, cl);
 }

@@ -4,12 +4,12 @@
  * nothing it says can contradict what it promised (amnesia.c). Witnesses: it has its records,
  * and asks others whether they are all (witness.c).
  */
-#ifndef PBFT_CORE_MEMORY_H
-#define PBFT_CORE_MEMORY_H
+#ifndef PBFT_CORE_STATE_RESTART_H
+#define PBFT_CORE_STATE_RESTART_H
 
 #include "core/core.h"
 
-struct pbft_amnesia {
+struct pbft_estimation {
 	bool active;		/* it may not vote yet */
 	bool estimated;
 	u64 nonce;
@@ -67,12 +67,12 @@ void pbft_lost_prune(struct pbft_core *c);
 /* One with amnesia follows, executes and answers, but promises nothing. */
 bool pbft_may_promise(const struct pbft_core *c, u64 view);
 bool pbft_may_vote(const struct pbft_core *c);		/* in our view */
-void pbft_amnesia_start(struct pbft_core *c);
-void pbft_amnesia_tick(struct pbft_core *c);
+void pbft_estimation_start(struct pbft_core *c);
+void pbft_estimation_tick(struct pbft_core *c);
 /* Is it over? */
-void pbft_amnesia_check(struct pbft_core *c);
+void pbft_estimation_check(struct pbft_core *c);
 /* What these replicas have answered is asked for again. */
-void pbft_amnesia_unhear(struct pbft_core *c, u64 who);
+void pbft_estimation_unhear(struct pbft_core *c, u64 who);
 /* Ask the primary to pad an idle log up to the next checkpoint. */
 void pbft_ask_checkpoint(struct pbft_core *c);
 /* Peer @from is in @view, ahead of us: help it, after a while. */
@@ -80,15 +80,15 @@ void pbft_help_ahead(struct pbft_core *c, u32 from, u64 view, bool pending);
 
 /* ---- witness.c --------------------------------------------------------------- */
 
-void pbft_witness_start(struct pbft_core *c);
-void pbft_witness_tick(struct pbft_core *c);
+void pbft_rollback_check_start(struct pbft_core *c);
+void pbft_rollback_check_tick(struct pbft_core *c);
 /* Promises on record, for a STATUS. */
-u64 pbft_witness_records(const struct pbft_core *c);
+u64 pbft_rollback_check_records(const struct pbft_core *c);
 /* @from says that it has so many on record in @view. */
-void pbft_witness_note(struct pbft_core *c, u32 from, u64 view, u64 records);
+void pbft_rollback_check_note(struct pbft_core *c, u32 from, u64 view, u64 records);
 /* ... which is less than it said before: tell it. */
-void pbft_witness_remind(struct pbft_core *c, u32 to, u64 view, u64 records);
+void pbft_rollback_check_remind(struct pbft_core *c, u32 to, u64 view, u64 records);
 /* No timer has run while we were away. */
 void pbft_wake(struct pbft_core *c);
 
-#endif /* PBFT_CORE_MEMORY_H */
+#endif /* PBFT_CORE_STATE_RESTART_H */

@@ -18,7 +18,7 @@ u64 pbft_timeout(const struct pbft_core *c, u64 view)
 void pbft_wish(struct pbft_core *c, u64 view)
 {
 	c->wish = max(c->wish, view);
-	pbft_news(c, PBFT_NEWS_VIEW_CHANGE);
+	pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
 }
 
 void pbft_leave_view(struct pbft_core *c, u64 view)
@@ -28,7 +28,7 @@ void pbft_leave_view(struct pbft_core *c, u64 view)
 	pbft_tentative_undo(c);
 	c->view = view;
 	c->primary = view % c->n;
-	pbft_rota_set(c, 0);
+	pbft_proposers_set(c, 0);
 	c->pending = true;
 	c->vc_timer = 0;
 	c->early.to = 0;
@@ -100,7 +100,7 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 	rec->view = view;
 	rec->old = false;
 	rec->dv = *dv;
-	pbft_news(c, PBFT_NEWS_VIEW_CHANGE);
+	pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
 }
 
 /* What belongs to our view, or to the one we are changing to, stands: see pbft_vc_store(). */
@@ -209,7 +209,7 @@ void pbft_nv_offer(struct pbft_core *c, const struct pbft_vc_body *body,
 	if (!v || !pbft_digest_eq(&v->digest, dv))
 		return;
 	pbft_vc_body_set(&c->nv.vc[origin], body);
-	pbft_news(c, PBFT_NEWS_NEW_VIEW);
+	pbft_trigger(c, PBFT_TRIGGER_NEW_VIEW);
 }
 
 u64 pbft_nv_need(const struct pbft_core *c)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* Views: VIEW-CHANGEs, the acks that vouch for them, and NEW-VIEWs. */
-#ifndef PBFT_CORE_VIEWS_H
-#define PBFT_CORE_VIEWS_H
+#ifndef PBFT_CORE_STATE_VIEWS_H
+#define PBFT_CORE_STATE_VIEWS_H
 
 #include "core/core.h"
 #include "core/base/newview_decide.h"
@@ -79,4 +79,4 @@ void pbft_nv_offer(struct pbft_core *c, const struct pbft_vc_body *body,
 /* Replicas whose VIEW-CHANGE, or its proof, the NEW-VIEW still lacks. */
 u64 pbft_nv_need(const struct pbft_core *c);
 
-#endif /* PBFT_CORE_VIEWS_H */
+#endif /* PBFT_CORE_STATE_VIEWS_H */

@@ -253,11 +253,11 @@ int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
 		      const void *data, u32 len)
 {
-	return pbft_nl_peer_send_train(nl, id, peer, data, len, len);
+	return pbft_nl_peer_send_gso(nl, id, peer, data, len, len);
 }
 
-int pbft_nl_peer_send_train(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
-			    u32 each)
+int pbft_nl_peer_send_gso(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
+			  u32 each)
 {
 	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_PEER_SEND, id, len + 64);
 

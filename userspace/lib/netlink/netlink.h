@@ -193,8 +193,8 @@ int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
 		      const void *data, u32 len);
 /* Up to 16 datagrams, all but the last of @each bytes. An older module says -EINVAL to several. */
-int pbft_nl_peer_send_train(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
-			    u32 each);
+int pbft_nl_peer_send_gso(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
+			  u32 each);
 
 /*
  * Between these two, results of batches and reads share datagrams. They keep their order among

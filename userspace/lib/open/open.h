@@ -139,7 +139,7 @@ bool pbft_open_wants_refill_vote(const struct pbft_open_relay_quotas *a, u32 sel
 /* The last words of the voters on one request. */
 struct pbft_open_heard {
 	u64 voters;
-	struct pbft_open_word {
+	struct pbft_open_response {
 		struct pbft_open_challenge challenge;
 		u8 request_status;
 		struct pbft_digest outcome;	/* of status and result */

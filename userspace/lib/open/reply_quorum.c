@@ -9,7 +9,7 @@ static bool enough(const struct pbft_config *cfg, u64 voters, bool quorum)
 }
 
 static int believe(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now, bool quorum,
-		   bool (*same)(const struct pbft_open_word *a, const struct pbft_open_word *b))
+		   bool (*same)(const struct pbft_open_response *a, const struct pbft_open_response *b))
 {
 	for (u64 one = h->voters; one; one &= one - 1) {
 		u64 with = 0;
@@ -24,7 +24,7 @@ static int believe(const struct pbft_config *cfg, const struct pbft_open_heard *
 	return -1;
 }
 
-static bool same_challenge(const struct pbft_open_word *a, const struct pbft_open_word *b)
+static bool same_challenge(const struct pbft_open_response *a, const struct pbft_open_response *b)
 {
 	return a->challenge.stamp && !memcmp(&a->challenge, &b->challenge, sizeof(a->challenge));
 }
@@ -35,7 +35,7 @@ int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_
 	return believe(cfg, h, now, true, same_challenge);
 }
 
-static bool same_status(const struct pbft_open_word *a, const struct pbft_open_word *b)
+static bool same_status(const struct pbft_open_response *a, const struct pbft_open_response *b)
 {
 	return a->request_status != PBFT_OPEN_WAITS && a->request_status == b->request_status && pbft_digest_eq(&a->outcome, &b->outcome);
 }

@@ -37,7 +37,7 @@ void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question 
 }
 
 int pbft_open_hear(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
-		   const struct pbft_mac_key *k, struct pbft_open_word *word)
+		   const struct pbft_mac_key *k, struct pbft_open_response *word)
 {
 	struct pbft_digest d;
 

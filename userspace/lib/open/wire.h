@@ -43,6 +43,6 @@ void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question 
 		    const struct pbft_mac_key *k);
 /* Of @len bytes from outside. Return 0 with *@word; -EAGAIN: more must come; -EBADMSG. */
 int pbft_open_hear(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
-		   const struct pbft_mac_key *k, struct pbft_open_word *word);
+		   const struct pbft_mac_key *k, struct pbft_open_response *word);
 
 #endif /* PBFT_LIB_OPEN_WIRE_H */

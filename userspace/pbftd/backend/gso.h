@@ -8,8 +8,8 @@
 
 #include "core/base/types.h"
 
-#define PBFT_TRAIN_MAX		16
-#define PBFT_TRAIN_BYTES	(28 * 1024)
+#define PBFT_GSO_MAX		16
+#define PBFT_GSO_BYTES	(28 * 1024)
 
 struct pbft_trains {
 	void (*send)(struct pbft_trains *all, u32 peer, const void *data, u32 len, u32 each);
@@ -17,7 +17,7 @@ struct pbft_trains {
 	u64 waiting;		/* bitmap of peers with queued datagrams */
 	struct pbft_train {
 		u32 len, each;
-		u8 data[PBFT_TRAIN_BYTES];
+		u8 data[PBFT_GSO_BYTES];
 	} to[PBFT_N_MAX];
 };
 

@@ -24,9 +24,9 @@ struct kernel {
 	struct pbft_nl_bound bound;
 	struct pbft_spin spin;
 	bool told_no_ring;
-	bool no_trains;
+	bool no_gso;
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
-	struct pbft_trains trains;
+	struct pbft_gso_queue gso_queue;
 };
 
 static struct kernel *to_kernel(struct pbft_backend *b)
@@ -433,18 +433,18 @@ static int kernel_set_key(struct pbft_backend *b, u8 generation)
 	return rc;
 }
 
-static void send_train(struct pbft_trains *all, u32 peer, const void *data, u32 len, u32 each)
+static void send_gso(struct pbft_gso_queue *all, u32 peer, const void *data, u32 len, u32 each)
 {
-	struct kernel *k = container_of(all, struct kernel, trains);
+	struct kernel *k = container_of(all, struct kernel, gso_queue);
 
-	pbft_nl_peer_send_train(k->nl, k->bound.id, peer, data, len, each);
+	pbft_nl_peer_send_gso(k->nl, k->bound.id, peer, data, len, each);
 }
 
 static void kernel_peer_send(struct pbft_backend *b, u32 peer, const void *data,
 			     u32 len)
 {
 	if (peer < PBFT_N_MAX)
-		pbft_trains_add(&to_kernel(b)->trains, peer, data, len);
+		pbft_gso_add(&to_kernel(b)->gso_queue, peer, data, len);
 }
 
 static u32 kernel_peer_mtu(struct pbft_backend *b)
@@ -494,9 +494,9 @@ static int kernel_poll(struct pbft_backend *b)
 	int n, rc;
 
 	pbft_nl_gather(k->nl);
-	k->trains.open = !k->no_trains;
+	k->gso_queue.open = !k->no_gso;
 	n = take_turn(k);
-	pbft_trains_leave(&k->trains);
+	pbft_gso_flush(&k->gso_queue);
 	rc = post_failed(k, "cannot send results", pbft_nl_flush(k->nl));
 	if (n > 0 && k->spin.limit)
 		look_out(k, woke);
@@ -567,7 +567,7 @@ int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
 	}
 	strcpy(k->name, name);
 	k->b.ops = &kernel_ops;
-	k->trains.send = send_train;
+	k->gso_queue.send = send_gso;
 	rc = pbft_nl_open(&k->nl, err, errlen);
 	if (!rc)
 		rc = identify(k, &k->b, err, errlen);
