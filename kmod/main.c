@@ -7,7 +7,7 @@
 #include "daemon/deliver.h"
 #include "lib/sha256.h"
 #include "journal/journal.h"
-#include "netlink/netlink.h"
+#include "netlink/family.h"
 #include "shared/release.h"
 #include "lib/reserve.h"
 #include "input/hibernate.h"

@@ -10,7 +10,7 @@
 #include <linux/netlink.h>
 #include "daemon/deliver.h"
 #include "lib/compat.h"
-#include "netlink.h"
+#include "family.h"
 #include "policy.h"
 
 /* ---- commands of administration ------------------------------------------------ */

@@ -18,7 +18,7 @@
 #include <linux/netlink.h>
 #include <linux/slab.h>
 #include <net/sock.h>
-#include "netlink.h"
+#include "family.h"
 
 struct later {
 	const struct pbft_command *command;

@@ -9,7 +9,7 @@
 #include "daemon/deliver.h"
 #include "shared/read_cache.h"
 #include "tx/send.h"
-#include "netlink.h"
+#include "family.h"
 #include "daemon/ring.h"
 #include "lib/trace.h"
 

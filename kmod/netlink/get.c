@@ -8,7 +8,7 @@
 #include <linux/mm.h>
 #include "set_attrs.h"
 #include "journal/journal.h"
-#include "netlink.h"
+#include "family.h"
 
 /* Of one node with all its counters, of one without, of everything else. */
 #define NODE_SIZE	1024

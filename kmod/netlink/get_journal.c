@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* What GET says of an instance's journal. */
 #include "journal/journal.h"
-#include "netlink.h"
+#include "family.h"
 
 void pbft_disk_show(const struct pbft_instance *inst, struct pbft_disk_now *now)
 {

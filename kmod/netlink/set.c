@@ -13,7 +13,7 @@
 #include "core/base/quorum.h"
 #include "set_attrs.h"
 #include "event/events.h"
-#include "netlink.h"
+#include "family.h"
 #include "set.h"
 
 /* ---- making ----------------------------------------------------------------------- */

@@ -5,7 +5,7 @@
  */
 #include <linux/string.h>
 #include "set_attrs.h"
-#include "netlink.h"
+#include "family.h"
 
 struct field {
 	u8 attr;

@@ -9,7 +9,7 @@
 #include <linux/mm.h>
 #include <linux/slab.h>
 #include <net/ipv6.h>
-#include "netlink.h"
+#include "family.h"
 #include "policy.h"
 #include "set.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* PBFT_CMD_SURVEY: the last REPORT of each replica. */
-#include "netlink.h"
+#include "family.h"
 #include "rx/health.h"
 
 /* Under inst->lock. */

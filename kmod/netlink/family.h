@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The generic netlink family, and what its files share. */
-#ifndef PBFT_NETLINK_NETLINK_H
-#define PBFT_NETLINK_NETLINK_H
+#ifndef PBFT_NETLINK_FAMILY_H
+#define PBFT_NETLINK_FAMILY_H
 
 #include "event/status.h"
 #include "lib/extack.h"
@@ -46,4 +46,4 @@ int pbft_genl_get(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_get_start(struct netlink_callback *cb);
 int pbft_genl_get_dump(struct sk_buff *skb, struct netlink_callback *cb);
 
-#endif /* PBFT_NETLINK_NETLINK_H */
+#endif /* PBFT_NETLINK_FAMILY_H */
