@@ -11,18 +11,18 @@
 #define PBFT_GSO_MAX		16
 #define PBFT_GSO_BYTES	(28 * 1024)
 
-struct pbft_trains {
-	void (*send)(struct pbft_trains *all, u32 peer, const void *data, u32 len, u32 each);
-	bool open;		/* datagrams may be queued until pbft_trains_leave() */
+struct pbft_gso_queue {
+	void (*send)(struct pbft_gso_queue *all, u32 peer, const void *data, u32 len, u32 each);
+	bool open;		/* datagrams may be queued until pbft_gso_flush() */
 	u64 waiting;		/* bitmap of peers with queued datagrams */
-	struct pbft_train {
+	struct pbft_gso_batch {
 		u32 len, each;
 		u8 data[PBFT_GSO_BYTES];
 	} to[PBFT_N_MAX];
 };
 
-void pbft_trains_add(struct pbft_trains *all, u32 peer, const void *data, u32 len);
+void pbft_gso_add(struct pbft_gso_queue *all, u32 peer, const void *data, u32 len);
 /* Send all queued datagrams. Later ones are sent at once until @all->open is set again. */
-void pbft_trains_leave(struct pbft_trains *all);
+void pbft_gso_flush(struct pbft_gso_queue *all);
 
 #endif /* PBFT_PBFTD_BACKEND_GSO_H */

@@ -144,7 +144,7 @@ static void on_refused(void *arg, u32 cmd, int err, const char *text)
 {
 	struct kernel *k = arg;
 
-	k->no_trains |= cmd == PBFT_CMD_PEER_SEND && err == -EINVAL;
+	k->no_gso |= cmd == PBFT_CMD_PEER_SEND && err == -EINVAL;
 	/* Peer datagrams and purely informational reports may be lost. */
 	if (cmd == PBFT_CMD_PEER_SEND || cmd == PBFT_CMD_USAGE ||
 	    (cmd == PBFT_CMD_FETCH_PROGRESS && err == -ENOMEM))
@@ -289,7 +289,7 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	b->caches = k->bound.cache && !b->link.no_cache;
 	b->topics = NULL;
 	/* A module without batch_limit is of the first release, which has no GSO batches either. */
-	k->no_trains = b->link.no_offload || !b->batch_limit;
+	k->no_gso = b->link.no_offload || !b->batch_limit;
 	return nl_failed(k, "cannot bind", rc);
 }
 

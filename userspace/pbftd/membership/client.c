@@ -3,7 +3,7 @@
  * The member client submits this member's membership operations to the log. A standby executes
  * nothing, so it also uses the client to query the membership.
  */
-#include "core/epoch.h"
+#include "core/base/epoch.h"
 #include "lib/crypto/crypto.h"
 #include "lib/log/log.h"
 #include "manager.h"
