@@ -139,7 +139,7 @@ int pbft_cert_verify(const struct pbft_cert *s, const struct pbft_cluster *c)
 {
 	u64 signers;
 
-	/* while an epoch ends, all ask again and again, and most answers have one signature */
+	/* Skip the signature checks for the many answers with one signature while an epoch ends. */
 	if ((le32_to_cpu(s->len) - unsigned_len(s)) / sizeof(struct pbft_signature) < 2)
 		return 0;
 	return pbft_cert_signers(s, c, &signers) ?: pbft_epoch_closed(&c->cfg, signers);

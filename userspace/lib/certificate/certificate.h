@@ -15,33 +15,35 @@
 enum pbft_topic_kind {
 	PBFT_CERT_BOOTSTRAP,		/* the digest is that of the cluster file */
 	PBFT_CERT_EPOCH,		/* the digest is that of the state; the text is the next cluster file */
-	/* These four say that the service fails at an operation (pbftd/failure_vote.c). */
-	PBFT_FAILURE,		/* a vote to refuse it; it takes a quorum */
-	PBFT_FAILURE_UNANIMOUS,	/* a vote to refuse it; it takes all voters */
-	PBFT_CRASH_REPORT,	/* the service ends by itself there */
-	PBFT_RESOURCE_REPORT,	/* it runs out of time or memory there */
+	/*
+	 * These four concern a service failure at one operation (pbftd/membership/failure_vote.c).
+	 */
+	PBFT_FAILURE,		/* a vote to refuse the operation; needs a quorum */
+	PBFT_FAILURE_UNANIMOUS,	/* a vote to refuse the operation; needs all voters */
+	PBFT_CRASH_REPORT,	/* the service exits on its own at the operation */
+	PBFT_RESOURCE_REPORT,	/* the service runs out of time or memory at the operation */
 	PBFT_REQUIREMENTS,	/* the text is the service's name, and seq the size of the state */
 	PBFT_TOPIC_KINDS,
 };
 
 #define PBFT_FAILURE_KINDS	4
 
-/* What a statement is about. It is also the question for one. */
+/* The id of a certificate. It is also the request by which a certificate is fetched. */
 struct pbft_topic {
 	char magic[8];
 	__le64 cluster;
 	__le32 epoch;
 	__le16 kind;
-	__le16 operation;	/* these two: of a failure, else 0 */
+	__le16 operation;	/* this and @batch identify a failure; otherwise 0 */
 	__le64 batch;
 } __packed;
 
-/* Its text follows, with NUL, and then the signatures. */
+/* The header is followed by the NUL-terminated text, and then by the signatures. */
 struct pbft_cert {
-	__le32 len;		/* of all that */
+	__le32 len;		/* total bytes, including the signatures */
 	__le32 text_len;	/* signed from here to the end of the text */
 	struct pbft_topic topic;
-	__le64 seq, time;	/* these three: of a closing, the head of the log; else 0 */
+	__le64 seq, time;	/* with @chain, an epoch certificate's log head; otherwise 0 */
 	u8 chain[PBFT_DIGEST_LEN];
 	u8 digest[PBFT_DIGEST_LEN];
 	char text[];
@@ -54,16 +56,19 @@ struct pbft_signature {
 
 struct pbft_topic pbft_topic(const struct pbft_cluster *c, enum pbft_topic_kind kind);
 
-/* One without signatures and with room for all, for free(). @head may be NULL. NULL: no memory. */
+/*
+ * Allocate an unsigned certificate with space for all signatures, which the caller frees. @head may
+ * be NULL. Return NULL if memory runs out.
+ */
 struct pbft_cert *pbft_cert_new(struct pbft_topic topic, const struct pbft_log_head *head,
 				const struct pbft_digest *digest, const char *text);
-/* These two take one from pbft_cert_new(). Return 0 or -errno. */
+/* Here and in pbft_cert_merge(), @s must come from pbft_cert_new(). Return 0 or -errno. */
 int pbft_cert_sign(struct pbft_cert *s, u32 signer, const u8 private_key[32]);
-/* Take over the true signatures of @other if it says the same. Return who has signed @s. */
+/* Copy the signatures of @other that are valid for the content of @s. Return the signers of @s. */
 u64 pbft_cert_merge(struct pbft_cert *s, const struct pbft_cert *other,
 		    const struct pbft_cluster *c);
 
-/* Bytes from outside, as a statement on @topic. NULL: they are none. */
+/* Return the untrusted @data as a certificate if it is well formed and has @topic, else NULL. */
 const struct pbft_cert *pbft_cert_of(const void *data, size_t len, struct pbft_topic topic);
 /* Set *@signers to the voters of @c whose signatures in @s are valid. Return 0 or -ENOMEM. */
 int pbft_cert_signers(const struct pbft_cert *s, const struct pbft_cluster *c,
@@ -71,7 +76,7 @@ int pbft_cert_signers(const struct pbft_cert *s, const struct pbft_cluster *c,
 /* Return 1 if a quorum of the voters in @c has signed @s, 0 if not, or -ENOMEM. */
 int pbft_cert_verify(const struct pbft_cert *s, const struct pbft_cluster *c);
 
-/* The epoch after @c, by its closing. Return 0; -EBADMSG: @s does not prove it; -ENOMEM. */
+/* Get the epoch after @c from its epoch certificate. Return 0, -EBADMSG or -ENOMEM. */
 int pbft_cert_next_epoch(const struct pbft_cert *s, const struct pbft_cluster *c,
 			 struct pbft_cluster **next);
 

@@ -29,7 +29,7 @@ int pbft_dial(const struct pbft_node *node)
 
 	if (fd < 0)
 		return -1;
-	/* the port that this gets may be one on which a daemon is about to listen */
+	/* The ephemeral port may be one on which a daemon is about to listen. */
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
 	if (!connect(fd, (const void *)&node->endpoint, node->endpoint_len) || errno == EINPROGRESS)
 		return fd;
@@ -59,7 +59,7 @@ void pbft_ask_some(struct pbft_ask *a, const struct pbft_cluster *c, u64 who, st
 	}
 }
 
-/* Until @len bytes are in @buf. Return 0, -EAGAIN, or another -errno. */
+/* Receive until @buf has @len bytes. Return 0, -EAGAIN, or another -errno. */
 static int fill(struct pbft_question *q, void *buf, u32 len)
 {
 	while (q->got < len) {

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Asking members' daemons for a statement, by TCP. Nothing blocks, and nobody is waited for. */
+/* Fetches a certificate from the members' daemons by TCP, without ever blocking. */
 #ifndef PBFT_LIB_CERTIFICATE_FETCH_H
 #define PBFT_LIB_CERTIFICATE_FETCH_H
 
 #include "certificate.h"
 
-/* All zero: nobody is asked. */
+/* All zero: no request is pending. */
 struct pbft_ask {
 	struct pbft_topic topic;
 	u64 open;		/* members that have yet to answer */
-	u64 reached;		/* ... that answered the last time, if only that they have none */
-	u64 stirred;		/* when a question began, or something came */
+	u64 reached;		/* members that answered the last request, even with "none" */
+	u64 stirred;		/* when a request was last started, or data last arrived */
 	struct pbft_question {
 		int fd;
 		bool sent;
@@ -21,10 +21,13 @@ struct pbft_ask {
 	} to[PBFT_N_MAX];
 };
 
-/* A socket that begins to connect to the daemon of @node, and does not block. -1: there is none. */
+/* Start a non-blocking connection to the daemon of @node. Return the socket, or -1. */
 int pbft_dial(const struct pbft_node *node);
 
-/* Ask the members @who of @c, unless they owe an answer already. Questions on another topic end. */
+/*
+ * Send a request to those members in @who that have none pending. Requests for another topic are
+ * cancelled.
+ */
 void pbft_ask_some(struct pbft_ask *a, const struct pbft_cluster *c, u64 who, struct pbft_topic topic,
 		   u64 now);
 
@@ -34,14 +37,14 @@ static inline void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c
 	pbft_ask_some(a, c, U64_MAX, topic, now);
 }
 
-/* The next answer, for free(), or NULL. It is well formed; its signatures are not checked. */
+/* Return the next answer, which the caller frees, or NULL. Its signatures are not verified. */
 struct pbft_cert *pbft_ask_next(struct pbft_ask *a, u64 now);
 /*
- * The epoch after @c, if an answer proves it; for pbft_cluster_close(). The file of @c is replaced
- * where that is allowed.
+ * If an answer proves the epoch after @c, return it, for pbft_cluster_close(). The file that @c was
+ * loaded from is updated if it is writable.
  */
 struct pbft_cluster *pbft_ask_epoch(struct pbft_ask *a, const struct pbft_cluster *c, u64 now);
-/* When to look again; U64_MAX: nobody owes an answer. */
+/* Return when to poll again, or U64_MAX if no request is pending. */
 u64 pbft_ask_deadline(const struct pbft_ask *a, u64 now);
 void pbft_ask_end(struct pbft_ask *a);
 

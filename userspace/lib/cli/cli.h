@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* How the tools say things, to people and in JSON. */
+/* Output helpers for the command-line tools, in text and in JSON. */
 #ifndef PBFT_LIB_CLI_CLI_H
 #define PBFT_LIB_CLI_CLI_H
 
@@ -9,7 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* ---- text.c -------------------------------------------------------------------- */
+/* ---- format.c ------------------------------------------------------------------ */
 
 /* Returned by value: printf("%s", span_text(ns).s). */
 struct word {
@@ -20,7 +20,7 @@ struct word {
 struct word span_text(u64 ns);
 struct word size_text(u64 bytes);
 struct word count_text(double count);
-/* The one way to write a moment, @ns since 1970: ISO 8601, local time with its offset. */
+/* Format a timestamp, in ns since 1970, as ISO 8601 local time with its UTC offset. */
 struct word moment_text(u64 ns);
 
 enum colour {
@@ -29,10 +29,10 @@ enum colour {
 	COLOUR_BAD = 31,
 };
 
-/* @text on standard output, padded to @width. In colour on a terminal, unless NO_COLOR is set. */
+/* Print @text, padded to @width. It is coloured on a terminal, unless NO_COLOR is set. */
 void print_coloured(enum colour colour, int width, const char *text);
 
-/* ---- json.c: without memory the program ends ------------------------------------- */
+/* ---- json.c: these exit if memory runs out --------------------------------------- */
 
 extern bool wants_json;		/* --json */
 
@@ -40,41 +40,44 @@ void put_json(struct json_object *o, const char *key, struct json_object *v);
 void put_u64(struct json_object *o, const char *key, u64 v);
 void put_bool(struct json_object *o, const char *key, bool v);
 void put_string(struct json_object *o, const char *key, const char *v);
-/* Any bytes: as @key if they are UTF-8, else in hexadecimal as KEY_hex. */
+/* Store the bytes under @key if they are UTF-8, or else in hexadecimal under KEY_hex. */
 void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t len);
 void hex_text(char *out, const u8 *bytes, size_t len);	/* 2 * len + 1 chars */
-/* On standard output, in one line or several; @o is freed. */
+/* Print @o to standard output, in one line or in several, and free it. */
 void print_json_line(struct json_object *o);
 void print_json(struct json_object *o);
-/* One line; @value NULL: only the key. */
+/* Print a record in one line. If @value is NULL, print only the key. */
 void print_record_json(const void *key, size_t klen, const void *value, size_t vlen);
-/* On standard error: "WHO: sentence", or {"program": WHO, "error": sentence}. */
+/* Print "WHO: message" or {"program": WHO, "error": message} to standard error. */
 void print_error(const char *who, const char *fmt, va_list ap) __attribute__((format(printf, 2, 0)));
 
-/* ---- complain.c ----------------------------------------------------------------- */
+/* ---- error.c -------------------------------------------------------------------- */
 
 struct option;
 
-extern const char *member_client;	/* WHO */
+extern const char *member_client;	/* the program name, WHO */
 
 void report_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-/* Before getopt_long(): option @json sets wants_json, also for a mistake in front of it. */
+/* Call before getopt_long(), so that option @json also applies to errors in earlier options. */
 void find_json(int argc, char **argv, const char *letters, const struct option *options, int json);
 void wrong_option(char **argv);		/* getopt_long() has returned '?' */
-/* Write what is left. false: something was lost, which was said unless the reader is gone. */
+/* Flush standard output. Return false if output was lost; that is reported, except for EPIPE. */
 bool output_complete(void);
 
 /* ---- progress.c ----------------------------------------------------------------- */
 
-/* After two seconds a terminal is shown "WHAT: 2 s". false: it is not, or sees another already. */
+/*
+ * After two seconds, show "WHAT: 2 s" on the terminal. Return false if there is no terminal, or
+ * progress is being shown already.
+ */
 bool progress_begin(const char *what);
-void progress_record(void);		/* one more is done */
-void progress_end(void);		/* the line goes; print_error() does this, too */
+void progress_record(void);		/* count one more record */
+void progress_end(void);		/* erase the line; print_error() does this too */
 
-/* ---- health.c ------------------------------------------------------------------- */
+/* ---- health_table.c ------------------------------------------------------------- */
 
 const char *member_state_name(u32 state);
-/* One line: does the cluster work, and how many more failures does it stand? */
+/* Print in one line whether the cluster works, and how many more failures it tolerates. */
 void print_verdict(const struct pbft_health *h);
 struct json_object *verdict_json(const struct pbft_health *h);
 struct json_object *member_json(const struct pbft_health *h, u32 id);

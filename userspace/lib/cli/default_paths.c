@@ -20,7 +20,7 @@ static const char *find(const char *what, const char *given, const char *option,
 		snprintf(err, errlen, "%s names %s: %s", variable, named, strerror(errno));
 		return NULL;
 	}
-	/* What is there and cannot be read is said by who reads it. */
+	/* If the file exists but is unreadable, the code that opens it reports the error. */
 	if (!access(path, F_OK) || (errno != ENOENT && errno != ENOTDIR))
 		return path;
 	snprintf(err, errlen, "no %s: there is no %s, %s is not set, and %s does not exist", what,

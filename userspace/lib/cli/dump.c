@@ -11,7 +11,7 @@
 
 #define REPORT_MAX	20	/* keys that are named one by one */
 
-/* The sum so far, the key's length as le32, the key and the value give the next sum. */
+/* The next sum is the SHA-256 of the previous sum, the le32 key length, the key and the value. */
 void backup_sum_add(struct backup_sum *sum, const void *key, u32 klen, const void *value, u32 vlen)
 {
 	static u8 bytes[sizeof(sum->sha256) + sizeof(u32) + PBFT_KV_KEY_MAX + PBFT_KV_VALUE_MAX];
@@ -46,7 +46,7 @@ static bool begins_with_bom(const u8 *key, u32 klen)
 	       (klen >= 3 && !memcmp(key, "\xef\xbb\xbf", 3));
 }
 
-/* Why load would not read this record back as it is, or NULL. */
+/* Return why load would not read this record back unchanged, or NULL. */
 static const char *misfit(const struct dump *d, const u8 *key, u32 klen, const u8 *value, u32 vlen)
 {
 	if (!klen || klen > PBFT_KV_KEY_MAX || vlen > PBFT_KV_VALUE_MAX)

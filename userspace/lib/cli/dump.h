@@ -12,7 +12,7 @@ enum dump_format {
 	DUMP_LINES,	/* KEY tab VALUE newline */
 	DUMP_PAIRS,	/* KEY NUL VALUE NUL */
 	DUMP_JSON,	/* one object on each line */
-	DUMP_BACKUP,	/* the same between a header, and a trailer with a count and a checksum */
+	DUMP_BACKUP,	/* JSON lines between a header and a trailer with count and checksum */
 };
 
 /* Covers the records and not their text, so that a backup survives a change of line ends. */
@@ -26,16 +26,16 @@ void backup_sum_add(struct backup_sum *sum, const void *key, u32 klen, const voi
 struct dump {
 	enum dump_format format;
 	u64 written, ending_with_cr;
-	u64 incomplete;		/* keys of which something is missing */
+	u64 incomplete;		/* keys that were not written completely */
 	struct backup_sum sum;
 };
 
 void dump_begin(struct dump *d, enum dump_format format);
 /* A record that the format cannot hold is reported and left out. @value NULL: the key alone. */
 void dump_record(struct dump *d, const u8 *key, u32 klen, const u8 *value, u32 vlen);
-/* Report that the output lacks something of @key. @why completes "key K ...". */
+/* Report that @key is not written completely. @why completes the message "key K ...". */
 void dump_incomplete(struct dump *d, const void *key, u32 klen, const char *why);
-/* After the last record. false: something is missing, which has been reported. */
+/* Call after the last record. Return false if the dump is incomplete, which has been reported. */
 bool dump_end(struct dump *d);
 
 /* Reasons for dump_incomplete(), for the service redis. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What all programs say alike: errors, wrong options, output that was lost. */
+/* Error reporting shared by all programs: errors, bad options and lost output. */
 #include <errno.h>
 #include <getopt.h>
 #include <string.h>

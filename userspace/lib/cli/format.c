@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Times, sizes and colours, for people. */
+/* Human-readable times, sizes and colours. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,7 +9,7 @@
 
 struct unit {
 	const char *name;
-	double next;		/* so many make the next one; 0: there is none */
+	double next;		/* factor to the next unit; 0: this is the largest */
 };
 
 static struct word scaled(double value, const struct unit *u)

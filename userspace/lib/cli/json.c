@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* JSON, for programs. */
+/* JSON output. */
 #include <errno.h>
 #include <locale.h>
 #include <stdlib.h>
@@ -45,7 +45,7 @@ void hex_text(char *out, const u8 *bytes, size_t len)
 	out[2 * len] = 0;
 }
 
-/* So many bytes are UTF-8. Where the C library lacks that, they are ASCII. */
+/* Return the length of the valid UTF-8 prefix, or of the ASCII one without a UTF-8 locale. */
 static size_t text_length(const char *bytes, size_t len)
 {
 	static locale_t utf8;

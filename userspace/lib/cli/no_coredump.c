@@ -5,6 +5,8 @@
 
 void pbft_keep_secrets(void)
 {
-	/* A limit on core files would not bind a program that the kernel pipes them to. */
+	/*
+	 * RLIMIT_CORE is not enough, because it is ignored when core dumps are piped to a program.
+	 */
 	prctl(PR_SET_DUMPABLE, 0);
 }

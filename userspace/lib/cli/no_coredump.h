@@ -3,8 +3,8 @@
 #define PBFT_LIB_CLI_NO_COREDUMP_H
 
 /*
- * For programs that read a private key, as the first thing they do: this process and its
- * children leave no core file, and only root may look into their memory.
+ * Programs that read a private key call this first. The process and its children then leave no core
+ * file, and only root can inspect their memory.
  */
 void pbft_keep_secrets(void);
 

@@ -6,7 +6,7 @@
 
 #include "output.h"
 
-/* stdio keeps the fact, but not the reason. */
+/* The errno of the first failed write, because stdio keeps only an error flag. */
 static int lost;
 
 void pbft_output_begin(void)
@@ -16,7 +16,7 @@ void pbft_output_begin(void)
 	for (fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
 		if (fcntl(fd, F_GETFD) >= 0)
 			continue;
-		/* who uses it is told, as if it were closed */
+		/* Open it in the wrong direction, so that any use fails as if it were closed. */
 		none = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
 		if (none < 0 || none == fd)
 			continue;

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Standard output that may be lost: a full disk, a reader that is gone. */
+/* Detects lost standard output, for example on a full disk or a closed pipe. */
 #ifndef PBFT_LIB_CLI_OUTPUT_H
 #define PBFT_LIB_CLI_OUTPUT_H
 
 #include <stdbool.h>
 
-/* First of all: no file that is opened may take the place of a standard one that is closed. */
+/* Call first, so that no file that is opened later gets a closed standard descriptor's number. */
 void pbft_output_begin(void);
-/* Has all that was printed gone well so far? Ask soon after printing: errno says why not. */
+/* Has all output succeeded so far? Call soon after printing, while errno still has the reason. */
 bool pbft_output_good(void);
-/* Write what is left. Return 0, or the errno by which something was lost, now or earlier. */
+/* Flush standard output. Return 0, or the errno of the first failed write. */
 int pbft_output_end(void);
 
 #endif /* PBFT_LIB_CLI_OUTPUT_H */

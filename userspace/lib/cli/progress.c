@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A sign of life for who waits at a terminal. A thread gives it, for the work may be one system call. */
+/* Shows progress on a terminal. A thread prints it, because the work may be one system call. */
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The cluster file for programs that know struct pbft_cluster by its address only. */
+/* The public API of the cluster file, for programs to which struct pbft_cluster is opaque. */
 #include <errno.h>
 #include <stdlib.h>
 
 #include "core/base/quorum.h"
 #include "cluster.h"
 
-/* @ret: of loading *@c, which is the caller's if it is 0. */
+/* Pass @c to the caller if @ret, the result of loading it, is 0. Otherwise free it. */
 static int hand_over(struct pbft_cluster **cluster, struct pbft_cluster *c, int ret)
 {
 	if (ret)
@@ -45,7 +45,7 @@ int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, 
 	int rc = text ? pbft_cluster_open_text(copy, "", text, why, sizeof(why)) : -ENOMEM;
 
 	free(text);
-	/* without the number of the line, which is in nobody's file */
+	/* Drop the line number, because it refers to no real file. */
 	if (rc)
 		snprintf(err, errlen, "%s", strchr(why, ' ') + 1);
 	return !rc || rc == -ENOMEM ? rc : -EINVAL;

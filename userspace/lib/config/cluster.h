@@ -54,7 +54,7 @@
 #include "lib/util/number.h"
 
 #define PBFT_ADMINS_MAX	16
-/* A member's daemon speaks in the log as the client with this id plus its serial. */
+/* A member's daemon submits operations as the client with this id plus the member's serial. */
 #define PBFT_MEMBER_IDS	0x7fff0000u
 
 /*
@@ -79,9 +79,10 @@ struct pbft_node {
 	struct sockaddr_storage endpoint;	/* replicas; family 0: none */
 	socklen_t endpoint_len;
 	u8 sign_key[32];	/* members and administrators */
-	u32 serial;		/* members: it stays when the id changes, and no other ever has it */
-	u64 removed;		/* clients: by this batch; its key lingers. 0: it is not */
-	bool relay;		/* clients: it has the key of a voter, and stands in no file */
+	u32 serial;		/* members: unique forever, and unchanged when the id changes */
+	/* clients: the batch that revoked it, or 0; its key stays a while */
+	u64 removed;
+	bool relay;		/* clients: implicit, with a voter's key; not in the file */
 };
 
 struct pbft_cluster {
@@ -93,14 +94,14 @@ struct pbft_cluster {
 	u32 n_replicas;
 	struct pbft_node replicas[PBFT_N_MAX];	/* by id; standbys follow the voters */
 	u32 n_clients;
-	struct pbft_node *clients;	/* by id, ascending; speakers and relays among them */
+	struct pbft_node *clients;	/* by id, ascending; includes member clients and relays */
 	bool limit_clients;	/* the replica has the clients that vote on the limit */
 
-	u32 n_admins;		/* 0: the cluster cannot change itself, and the next six are 0 */
+	u32 n_admins;		/* 0: the membership is static, and the next six are 0 */
 	struct pbft_node admins[PBFT_ADMINS_MAX];
 	u32 approvals;
 	u32 n_standbys;
-	u32 change, serials;	/* the last numbers that were given out */
+	u32 change, serials;	/* the last change number and serial that were assigned */
 	u64 replace_after;	/* ns; 0: never */
 
 	char path[PATH_MAX];	/* of the file; empty: there is none */
@@ -112,21 +113,24 @@ static inline u32 pbft_cluster_members(const struct pbft_cluster *c)
 	return c->n_replicas + c->n_standbys;
 }
 
-/* Return 0, or -errno with a sentence naming file and line in @err. */
+/* Return 0, or -errno with an error message in @err that names the file and line. */
 int pbft_cluster_load(struct pbft_cluster *c, const char *path, char *err,
 		      size_t errlen);
-/* The same from memory, @name standing for the file in errors (also fuzzed). */
+/* The same for text in memory. Error messages use @name as the file name. This is fuzzed. */
 int pbft_cluster_parse(struct pbft_cluster *c, const char *name,
 		       const char *text, char *err, size_t errlen);
 void pbft_cluster_free(struct pbft_cluster *c);
-/* One key of [Cluster]; whether it fits the others is not looked at. Returns likewise. */
+/* Set one key of [Cluster], without checking it against the others. Returns as above. */
 int pbft_cluster_set(struct pbft_cluster *c, const char *key, const char *value, char *err,
 		     size_t errlen);
-/* For the parser: check what goes with [Admin], and add speakers and relays. Returns likewise. */
+/* For the parser: check the rules for [Admin], add member clients and relays. Returns as above. */
 int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen);
-/* A copy by way of its text, so it has passed every check. For pbft_cluster_close(). Likewise. */
+/*
+ * Copy @c by printing and parsing it, so that the copy has passed every check. Free it with
+ * pbft_cluster_close(). Returns as above.
+ */
 int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err, size_t errlen);
-/* Write @c to @path if that is an earlier file of its cluster. Return 1 if so, else 0 or -errno. */
+/* Overwrite @path with @c if it is an older file of this cluster. Return 1 if so, 0 or -errno. */
 int pbft_cluster_update(const struct pbft_cluster *c, const char *path);
 
 const struct pbft_node *pbft_cluster_client(const struct pbft_cluster *c, u32 id);
@@ -134,19 +138,19 @@ const struct pbft_node *pbft_cluster_client(const struct pbft_cluster *c, u32 id
 const struct pbft_node *pbft_cluster_by_key(const struct pbft_cluster *c,
 					    const u8 public_key[32]);
 
-/* Likewise, in a file with [Admin]. */
+/* Lookups by SignKey and by serial, in a file with [Admin]. */
 const struct pbft_node *pbft_cluster_admin(const struct pbft_cluster *c, const u8 sign_key[32]);
 const struct pbft_node *pbft_cluster_member(const struct pbft_cluster *c, const u8 sign_key[32]);
 const struct pbft_node *pbft_cluster_serial(const struct pbft_cluster *c, u32 serial);
-/* The member that speaks as @client. */
+/* Return the member that submits operations as @client, or NULL. */
 const struct pbft_node *pbft_cluster_member_of_client(const struct pbft_cluster *c, u32 client);
-/* How many clients are served, without speakers and relays. */
+/* Count the clients that are served, excluding member clients and relays. */
 u32 pbft_cluster_clients(const struct pbft_cluster *c);
-/* Of what a replica tells, which knows no [Admin]: is it from a file with one? */
+/* Does the configuration that a replica reports, which omits [Admin], come from a file with one? */
 bool pbft_cluster_has_member_clients(const struct pbft_cluster *c);
-/* The client as which voter @id relays for open clients. */
+/* Return the client id under which voter @id relays for open clients. */
 u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id);
-/* Netlink knows no OpenClients. Find it out by the clients. */
+/* Netlink does not carry OpenClients, so infer it from the relays in the client list. */
 void pbft_cluster_find_relays(struct pbft_cluster *c);
 /* Is a client registered with an id for which pbft_is_limit_id() is true? */
 bool pbft_cluster_uses_limit_ids(const struct pbft_cluster *c);
@@ -165,7 +169,7 @@ int pbft_node_by_id(const void *a, const void *b);
 int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_cluster *new,
 			     u32 self, char *err, size_t errlen);
 
-/* May replica @self go from @old to @new while it is up? 0, or -EBUSY with a sentence in @err. */
+/* May the running replica @self switch from @old to @new? Return 0, or -EBUSY with @err. */
 int pbft_cluster_fixed(const struct pbft_cluster *old, const struct pbft_cluster *new, u32 self,
 		       char *err, size_t errlen);
 
@@ -174,20 +178,20 @@ int pbft_cluster_fixed(const struct pbft_cluster *old, const struct pbft_cluster
  * replicated state, so it is the same in all releases: a new key is left out while it has its default.
  */
 void pbft_cluster_print(FILE *f, const struct pbft_cluster *c);
-/* The same in memory, for free(). NULL: there is none. */
+/* The same as a string, which the caller frees. Return NULL if memory runs out. */
 char *pbft_cluster_text(const struct pbft_cluster *c);
 
-/* Room for any numeric endpoint, its link, brackets, port and NUL. */
+/* Enough for any numeric endpoint with its scope, brackets, port and NUL. */
 #define PBFT_ENDPOINT_TEXT_LEN	80
 
-/* "10.0.0.1:7000" or "[fd00::1]:7000", numeric only. Return NULL or what is wrong. */
+/* Parse "10.0.0.1:7000" or "[fd00::1]:7000", numeric only. Return NULL, or an error message. */
 const char *pbft_endpoint_from_text(struct sockaddr_storage *addr,
 				    socklen_t *len, const char *text);
-/* Of what the kernel tells, also "[fe80::1%eth0]:7000". */
+/* An address that the kernel reports may also have a scope: "[fe80::1%eth0]:7000". */
 void pbft_endpoint_to_text(char text[PBFT_ENDPOINT_TEXT_LEN],
 			   const struct sockaddr_storage *addr);
 
-/* "replica 3", "replicas 1, 2 and 3": a bit of @set for each. Return @text. */
+/* Format the bitmap @set as "replica 3" or "replicas 1, 2 and 3". Return @text. */
 #define PBFT_REPLICAS_TEXT_LEN	264
 const char *pbft_replicas_to_text(char text[PBFT_REPLICAS_TEXT_LEN], u64 set);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What a cluster survives and what it needs, in words. */
+/* Describes as text how many faults a cluster tolerates, and how large its quorum is. */
 #ifndef PBFT_LIB_CONFIG_FAULTS_TEXT_H
 #define PBFT_LIB_CONFIG_FAULTS_TEXT_H
 
@@ -14,7 +14,7 @@ extern const char *const pbft_fault_models[2];
 const char *pbft_survived_text(char *text, const struct pbft_voters *v);
 const char *pbft_needed_text(char *text, const struct pbft_voters *v);
 
-/* "1 may be faulty" and "3 of 4 are needed", until the end of the block */
+/* "1 may be faulty" and "3 of 4 are needed"; valid until the end of the enclosing block. */
 #define SURVIVED(cfg)	pbft_survived_text((char [PBFT_FAULTS_TEXT_LEN]) { 0 }, PBFT_VOTERS(cfg))
 #define NEEDED(v)	pbft_needed_text((char [PBFT_FAULTS_TEXT_LEN]) { 0 }, v)
 

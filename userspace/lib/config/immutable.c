@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What cannot change while a replica is up. The module has the same rules, in the same words. */
+/*
+ * The settings that cannot change while a replica is up. The module has the same rules and texts.
+ */
 #include <errno.h>
 
 #include "cluster.h"
 
-/* As the kernel names them, in its order. */
+/* The names and the order are those of the module. */
 static const struct {
 	const char *name;
 	size_t offset, size;
@@ -33,7 +35,7 @@ static const struct {
 	FIXED(n_replicas, "the number of replicas"),
 };
 
-/* The first replica whose keys would be others; they depend on more than its public one. */
+/* Return the first replica whose session keys would change; cluster, epoch and Mac affect all. */
 static u32 new_keys(const struct pbft_cluster *old, const struct pbft_cluster *new)
 {
 	u32 i;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The clients as which voters vote on the store's limit. No cluster file lists them. */
+/* The implicit clients through which voters vote on the store's limit. No file lists them. */
 #include <errno.h>
 
 #include "cluster.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The cluster file from where it is stored, and finding a node in what it says. */
+/* Loads and updates the cluster file, and looks up nodes in it. */
 #include <errno.h>
 #include <pbft/key.h>
 #include <stdio.h>
@@ -45,7 +45,7 @@ int pbft_cluster_update(const struct pbft_cluster *c, const char *path)
 	pbft_cluster_close(old);
 	if (!earlier)
 		return 0;
-	/* root, too, leaves a file alone that nobody is to write */
+	/* Respect a read-only file even when running as root. */
 	if (!(sb.st_mode & 0222) || access(path, W_OK))
 		return -EACCES;
 	text = pbft_cluster_text(c);

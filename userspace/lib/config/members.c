@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A cluster file with [Admin] or OpenClients: what more it must fulfil, and what follows from it. */
+/* Additional checks and implicit clients for a cluster file with [Admin] or OpenClients. */
 #include <errno.h>
 
 #include "cluster.h"

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The cluster file: parsing and every check that a file can fail.
+ * Parses and validates the cluster file.
  *
- * libinih splits lines into keys and values. It does not tell a repeated
- * section from a continued one, nor at which line it is, so the lines are fed
- * to it one by one by next_line(), which watches both. How else it reads depends on how
- * it was built, so a line comes without comment and leading blanks, and with a '='.
+ * libinih splits lines into keys and values, but it reports neither line numbers nor whether a
+ * section is repeated. next_line() therefore feeds it one line at a time and tracks both. Its other
+ * parsing rules depend on its build options, so each line is passed without comment and leading
+ * blanks, and only if it has a separator.
  */
 #include <errno.h>
 #include <ini.h>
@@ -55,7 +55,7 @@ struct parser {
 	size_t errlen;
 	int rc;			/* the first error, -errno */
 
-	const char *text;	/* what is left of it */
+	const char *text;	/* the unparsed rest */
 	u32 line;
 
 	enum section section;
@@ -172,7 +172,7 @@ static const struct {
 	[SEC_ADMIN] = { admin_keys, ARRAY_SIZE(admin_keys) },
 };
 
-/* As the module takes them; whether the kernel has one of that name, only it knows. */
+/* Accept the same families as the module. Only the kernel knows whether it has the algorithm. */
 static bool mac_known(const char *value)
 {
 	static const char *const families[] = { "hmac(", "cmac(", "blake2" };
@@ -286,7 +286,7 @@ static int on_key(void *user, const char *section, const char *name,
 	if (p->rc)
 		return 0;
 	if (p->section == SEC_NONE) {
-		/* not what: the = at the end makes a line of a private key one */
+		/* Do not quote the name: a private key ends with '=', so it parses as one. */
 		fail(p, p->line, -EINVAL, "something stands before the first section");
 		return 0;
 	}
@@ -545,7 +545,7 @@ static int check_keys(struct parser *p)
 	return p->rc;
 }
 
-/* One socket serves a replica, so all of them speak one family. */
+/* A replica has a single socket, so all endpoints must have the same address family. */
 static int check_endpoints(struct parser *p)
 {
 	for (u32 i = 1; i < pbft_cluster_members(p->c); i++) {
@@ -567,7 +567,7 @@ static int check_endpoints(struct parser *p)
 	return 0;
 }
 
-/* They are sorted last, and are entries no more. */
+/* Move the administrators, which are sorted last, out of the entries. */
 static int take_admins(struct parser *p)
 {
 	struct pbft_cluster *c = p->c;
@@ -583,7 +583,7 @@ static int take_admins(struct parser *p)
 	return 0;
 }
 
-/* 1 is kept as 0, so that configurations that mean the same are the same. */
+/* Weight 1 is stored as 0, so that equivalent configurations compare equal. */
 static int take_weights(struct parser *p)
 {
 	for (u32 i = 0; i < pbft_cluster_members(p->c); i++) {
@@ -608,7 +608,7 @@ static int take_nodes(struct parser *p)
 		return fail(p, p->entries[p->n_entries - 1].line, -E2BIG,
 			    "%u clients, more than %u", c->n_clients,
 			    PBFT_CLUSTER_CLIENTS_MAX);
-	/* a replica may bring a speaker and a relay */
+	/* Each replica may add a member client and a relay. */
 	c->clients = calloc(p->n_entries + c->n_replicas, sizeof(*c->clients));
 	if (!c->clients)
 		return fail(p, 0, -ENOMEM, "out of memory");

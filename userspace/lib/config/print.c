@@ -26,7 +26,7 @@ const char *pbft_replicas_to_text(char text[PBFT_REPLICAS_TEXT_LEN], u64 set)
 	return text;
 }
 
-/* The address without its port; @host is cut out of the text already. */
+/* Parse @host, which is the address without its brackets and port. */
 static const char *host_from_text(struct sockaddr_storage *addr, socklen_t *len,
 				  const char *host, bool bracketed, u16 port)
 {
@@ -92,7 +92,7 @@ const char *pbft_endpoint_from_text(struct sockaddr_storage *addr,
 	return host_from_text(addr, len, host, bracketed, port);
 }
 
-/* "%eth0", or its number if it has no name here. */
+/* Format the scope as "%eth0", or as a number if the interface has no name here. */
 static void scope_to_text(char text[IF_NAMESIZE + 1], u32 scope)
 {
 	text[0] = scope ? '%' : 0;
@@ -135,7 +135,7 @@ static void print_node(FILE *f, const char *section, const struct pbft_node *n)
 
 	pbft_key_to_text(key, n->public_key);
 	fprintf(f, "\n[%s]\nId = %u\nPublicKey = %s\n", section, n->id, key);
-	/* a client that the kernel tells of has one too, but not by configuration */
+	/* The kernel also reports endpoints of clients, but those are not configuration. */
 	if (n->id >= PBFT_CLIENT_ID_MIN || !n->endpoint.ss_family)
 		return;
 	pbft_endpoint_to_text(endpoint, &n->endpoint);

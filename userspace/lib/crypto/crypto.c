@@ -139,7 +139,7 @@ static EVP_PKEY *load_private(const u8 private_key[32])
 					    PBFT_CURVE_KEY_LEN);
 }
 
-/* Why a key could not be loaded, by libcrypto's error queue. */
+/* Derive the reason why a key could not be loaded from libcrypto's error queue. */
 static int load_error(void)
 {
 	return ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED ? -ENOPKG : -ENOMEM;

@@ -17,7 +17,7 @@ int pbft_genkey(u8 private_key[32]);
 int pbft_pubkey(u8 public_key[32], const u8 private_key[32]);
 
 #define PBFT_MAC_DEFAULT	PBFT_SIPHASH_NAME
-/* For a person: the names that pbft_mac_by_name() knows. */
+/* The names that pbft_mac_by_name() accepts, for error messages. */
 #define PBFT_MAC_NAMES		PBFT_SIPHASH_NAME " and hmac(sha256)"
 
 enum pbft_mac_kind {
@@ -25,12 +25,12 @@ enum pbft_mac_kind {
 	PBFT_MAC_HMAC_SHA256,
 };
 
-/* By the name in the cluster file. false: userspace has none of that name. */
+/* Look up a Mac name from the cluster file. Return false if userspace does not implement it. */
 bool pbft_mac_by_name(enum pbft_mac_kind *kind, const char *name);
 
 /*
- * One direction of one pair, ready to use: of HMAC-SHA256 inner and outer state
- * are precomputed, so that a MAC costs no key schedule and no allocation.
+ * The key for one direction of one pair of nodes. The inner and outer states of HMAC-SHA256 are
+ * precomputed, so that a MAC needs no key schedule and no allocation.
  */
 struct pbft_mac_key {
 	union {
@@ -41,7 +41,7 @@ struct pbft_mac_key {
 	bool valid;
 };
 
-/* For SipHash @len is PBFT_SIPHASH_KEY_LEN at least, of which no more is taken. */
+/* For SipHash, @len must be at least PBFT_SIPHASH_KEY_LEN, and only that many bytes are used. */
 void pbft_mac_key_set(struct pbft_mac_key *k, enum pbft_mac_kind kind,
 		      const u8 *key, size_t len);
 void pbft_mac(const struct pbft_mac_key *k, const void *data, size_t len,
@@ -66,10 +66,9 @@ int pbft_shared_secret(u8 shared[32], const u8 own_private[32],
 		       const u8 peer_public[32]);
 
 /*
- * The key of one direction between us (id->self) and id->peer: of what we send
- * if @tx, else of what the peer sends. @key_id is the sender's key generation.
- * From the shared secret a key costs two short hashes, so it may be derived
- * for a generation seen in a packet that nobody has authenticated yet.
+ * Derive the key of one direction between id->self and id->peer: for our messages if @tx, else for
+ * the peer's. @key_id is the sender's key generation. Given the shared secret this costs only two
+ * short hashes, so it is safe to do for a generation seen in an unauthenticated packet.
  */
 void pbft_pair_key_shared(const struct pbft_pair_id *id, const u8 shared[32],
 			  const u8 own_public[32], const u8 peer_public[32],

@@ -105,7 +105,7 @@ static char *strip(char *line)
 	return line + strspn(line, " \t");
 }
 
-/* Exactly one line that is not blank, and it is a key. */
+/* A key file has exactly one non-blank line, which is the key. */
 static const char *parse_file(char *text, u8 key[32])
 {
 	char *line, *rest = text;
@@ -142,7 +142,7 @@ static ssize_t read_all(int fd, u8 *buf, size_t cap)
 	return len;
 }
 
-/* @text is malloc'd, and gone afterwards. */
+/* @text must be malloc'd. It is erased and freed. */
 static const char *decode(u8 *text, size_t len, u8 key[32])
 {
 	const char *wrong = pbft_text_utf8(&text, &len);
@@ -195,7 +195,7 @@ static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 	return -EINVAL;
 }
 
-/* If @fd is negative, errno says why. */
+/* If @fd is negative, errno has the reason. */
 static int load(int fd, const char *name, bool lax, u8 private_key[32],
 		char *errbuf, size_t errlen)
 {

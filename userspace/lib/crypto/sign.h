@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Ed25519 signatures of members and administrators. The message path has none. */
+/* Ed25519 signatures of members and administrators. Protocol messages are not signed. */
 #ifndef PBFT_LIB_CRYPTO_SIGN_H
 #define PBFT_LIB_CRYPTO_SIGN_H
 
@@ -7,7 +7,7 @@
 
 #define PBFT_SIGNATURE_LEN	64
 
-/* The SignKey follows from the private key that a node has anyway. These two return 0 or -EIO. */
+/* The SignKey is derived from the node's existing private key. These two return 0 or -EIO. */
 int pbft_sign_key(u8 sign_key[32], const u8 private_key[32]);
 int pbft_sign(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32],
 	      const struct pbft_digest *what);
@@ -18,7 +18,7 @@ int pbft_sign(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32],
 int pbft_signature_verify(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
 			  const struct pbft_digest *what);
 
-/* SHA-256 of @label, its NUL, and @data. The label keeps one signed thing from being another. */
+/* SHA-256 of @label, its NUL, and @data. The label provides domain separation. */
 struct pbft_digest pbft_labelled(const char *label, const void *data, size_t len);
 
 #endif /* PBFT_LIB_CRYPTO_SIGN_H */

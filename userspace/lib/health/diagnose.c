@@ -25,7 +25,7 @@ static bool recent(const struct pbft_survey *s, u32 id)
 	return s->seen[id].is.age < 3 * PBFT_WHY_CALM * pbft_why_interval(s->n);
 }
 
-/* Other replicas that this one hears, and whose REPORTs are not outdated. */
+/* The other replicas whose messages arrive and whose REPORTs are recent. */
 static u64 reporting(const struct pbft_survey *s)
 {
 	u64 set = 0;
@@ -37,7 +37,7 @@ static u64 reporting(const struct pbft_survey *s)
 
 /* ---- another replica --------------------------------------------------------------- */
 
-/* Its REPORT is refused as well, and may show why. */
+/* The peer's REPORT fails authentication too, but its contents may hint at the cause. */
 static void not_authentic(const struct pbft_survey *s, u32 id, char *text)
 {
 	const bool hint = recent(s, id) && !s->seen[id].is.authentic;
@@ -84,7 +84,7 @@ static bool keys_known(const struct pbft_survey *s, u32 a, u32 b)
 	return SAID(s, a, own_key) && SAID(s, b, own_key);
 }
 
-/* What must be alike, and is not. Replica @than is called @name. */
+/* Describe a setting that must be equal but is not. The text calls replica @than @name. */
 static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *name, char *text)
 {
 	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++) {
@@ -127,7 +127,7 @@ bool pbft_why_differs(const struct pbft_survey *s, u32 id, char text[PBFT_WHY_LE
 
 /* ---- clocks -------------------------------------------------------------------------- */
 
-/* Are the clocks of @a and @b further apart than @a allows? Then @text says so. */
+/* Do the clocks of @a and @b differ by more than @a allows? If so, describe it in @text. */
 static bool clocks_apart(const struct pbft_survey *s, u32 a, u32 b, char *text)
 {
 	const struct pbft_nl_seen *x = &s->seen[a].is, *y = &s->seen[b].is;
@@ -142,7 +142,7 @@ static bool clocks_apart(const struct pbft_survey *s, u32 a, u32 b, char *text)
 	return true;
 }
 
-/* The clock of @id is wrong by the word of more than f of @others. */
+/* The clock of @id is wrong if it disagrees with more than f of @others. */
 static bool clock_wrong(const struct pbft_survey *s, u32 id, u64 others, char *text)
 {
 	u64 weight = 0;
@@ -225,7 +225,7 @@ void pbft_why(const struct pbft_survey *s, const struct pbft_start *start, struc
 {
 	memset(why, 0, sizeof(*why));
 	if (pbft_says(s, s->self, PBFT_RPF_STOPPED))
-		return;		/* it has a reason of its own */
+		return;		/* a stopped replica reports its own reason */
 	why->kind = stands(s, start, why->text, sizeof(why->text));
 	if (!why->kind)
 		why->text[0] = 0;

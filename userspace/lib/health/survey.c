@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the REPORTs of a survey come to: who takes part, and whether that is enough. */
+/* Analyzes the REPORTs of a health query: which replicas take part, and whether that is enough. */
 #include "survey.h"
 
 u64 pbft_survey_answered(const struct pbft_survey *s)

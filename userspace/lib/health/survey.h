@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A survey: the last REPORT of each replica, as one node has them, and what they come to. */
+/* The result of a health query: each replica's last REPORT as one node has it, and its analysis. */
 #ifndef PBFT_LIB_HEALTH_SURVEY_H
 #define PBFT_LIB_HEALTH_SURVEY_H
 
@@ -9,7 +9,7 @@
 #include "lib/config/cluster.h"
 #include "lib/config/faults_text.h"
 
-/* Who has not answered for so long is not merely slow: a replica, a daemon, a disk. */
+/* A replica, daemon or disk that has not answered for this long is more than just slow. */
 #define PBFT_OVERDUE	(3 * NSEC_PER_SEC)
 
 struct pbft_survey {
@@ -19,12 +19,12 @@ struct pbft_survey {
 	struct pbft_nl_times times[PBFT_PHASES];
 };
 
-/* A field of 64 bits in the REPORT of replica @id. */
+/* A 64-bit field in the REPORT of replica @id. */
 #define SAID(s, id, field)	le64_to_cpu((s)->seen[id].report.field)
-/* Where it stands. */
+/* The offset of such a field. */
 #define SAID_AT(field)		offsetof(struct pbft_report, field)
 
-/* "replicas 1 and 2", until the end of the block */
+/* "replicas 1 and 2"; valid until the end of the enclosing block. */
 #define REPLICAS(set)	pbft_replicas_to_text((char [PBFT_REPLICAS_TEXT_LEN]) { 0 }, set)
 #define SAID_TEXT(s, id, field) \
 	pbft_survey_text((char [sizeof((s)->seen[0].report.field) + 1]) { 0 }, \
@@ -43,7 +43,7 @@ static inline bool pbft_says(const struct pbft_survey *s, u32 id, u16 flag)
 	return le16_to_cpu(s->seen[id].report.flags) & flag;
 }
 
-/* A setting that must be alike, and travels in the flags of a REPORT. */
+/* A setting that must be equal on all replicas, and is sent in the flags of a REPORT. */
 struct pbft_flagged {
 	const char *name;	/* in the cluster file; NULL ends the list */
 	u16 mask;
@@ -54,29 +54,29 @@ extern const struct pbft_flagged pbft_flagged[];
 
 /* The value that @id has. Equal values are equal pointers. */
 const char *pbft_survey_flagged(const struct pbft_survey *s, u32 id, const struct pbft_flagged *f);
-/* A replica with the value that most have. */
+/* Return a replica that has the most common value. */
 u32 pbft_survey_usual_flagged(const struct pbft_survey *s, const struct pbft_flagged *f);
-/* What it may be due to that two replicas have other marks of their members. */
+/* Name the settings that can make the membership checksums of two replicas differ. */
 const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b);
 
-/* Replicas whose REPORTs are fresh and authentic. The others' count for nothing below. */
+/* Replicas whose REPORTs are fresh and authentic. The functions below ignore all others. */
 u64 pbft_survey_answered(const struct pbft_survey *s);
-/* How long ago has @by heard @id, and is that lately? */
+/* How long ago did @by last receive a message from @id, and is that recent? */
 u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id);
 bool pbft_survey_hears(const struct pbft_survey *s, u32 by, u32 id);
-/* Those that have heard @id lately, @id not among them. */
+/* The other replicas that have recently received a message from @id. */
 u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id);
-/* Those that have @id in their set at @at. */
+/* The other replicas that report @id in the bitmap at offset @at. */
 u64 pbft_survey_naming(const struct pbft_survey *s, size_t at, u32 id);
-/* A replica that says at @at what most say. Somebody must have answered. */
+/* Return a replica that reports the most common value at offset @at. One must have answered. */
 u32 pbft_survey_usual(const struct pbft_survey *s, size_t at);
-/* Has it committed as lately as an idle cluster does? */
+/* Has @id committed a batch at least as recently as an idle cluster would? */
 bool pbft_survey_moves(const struct pbft_survey *s, u32 id);
-/* Can a replica follow others that have another value? */
+/* Can a replica work with others that have a different value? */
 bool pbft_setting_may_differ(enum pbft_setting which);
-/* As the cluster file has it. NULL: it counts sections. */
+/* Return the key in the cluster file, or NULL if the setting is a number of sections. */
 const char *pbft_setting_name(enum pbft_setting which);
-/* A text of a REPORT, fit for a terminal. @out has room for @size bytes and NUL. Return @out. */
+/* Copy a REPORT's text in a form that is safe to print. @out holds @size + 1 bytes. Return @out. */
 const char *pbft_survey_text(char *out, const char *text, size_t size);
 const char *pbft_phase_name(enum pbft_nl_phase phase);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A journal's file or device goes from one epoch to the next. See journal_epoch.h. */
+/* Moves a journal file or device to the next epoch. See epoch.h. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

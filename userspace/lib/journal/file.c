@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * Journal files, once they are open (journal_open.c): read and written, their size, and
- * what options say of them.
- */
+/* I/O on journal files that open.c has opened, and the parsing of journal options. */
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>

@@ -7,7 +7,7 @@
 
 #define PBFT_JOURNAL_SIZE_DEFAULT	(256ull << 20)
 
-/* How pbft_journal_file_open() found it. */
+/* The state of the file before pbft_journal_file_open(). */
 enum pbft_journal_was {
 	PBFT_JOURNAL_WAS_THERE,
 	PBFT_JOURNAL_WAS_EMPTY,
@@ -15,46 +15,46 @@ enum pbft_journal_was {
 };
 
 /**
- * pbft_journal_file_open() - open a journal for its replica, or make room for one
- * @path: of the file, made if it is not there, or of a block device
- * @size: bytes of a new file, which are allocated; an old one keeps its size
+ * pbft_journal_file_open() - open a replica's journal, or create it
+ * @path: a file, which is created if it does not exist, or a block device
+ * @size: bytes to allocate for a new file; an existing one keeps its size
  * @was: for pbft_journal_file_undo()
- * @err: the sentence, when it fails
+ * @err: receives the error message
  * @errlen: bytes at @err
  *
- * No two can have it open at once. That lasts as long as the open file: with a
- * descriptor that was passed to the kernel, as long as the kernel has it.
+ * The journal is locked exclusively as long as the file is open, which includes the time for which
+ * the kernel holds a descriptor that was passed to it.
  *
- * Return: a descriptor, or -errno with a sentence in @err; -EBUSY: in use.
+ * Return: a descriptor, or -errno with a message in @err; -EBUSY if it is in use.
  */
 int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_was *was,
 			   char *err, size_t errlen);
 
 /*
- * No replica began with it: what was made for one, and closed since, is as it was. The
- * next attempt may want another size; and what a refused one has put on record, another
- * would take for its memory. Return: 0 or -errno.
+ * Undo the creation of a journal that no replica has started with; it must be closed. The next
+ * attempt may want another size, and would mistake the records of a failed start for its own
+ * history. Return: 0 or -errno.
  */
 int pbft_journal_file_undo(const char *path, enum pbft_journal_was was);
 
 /*
- * Open one to look at it: never written to, and nobody else does, or it would seem to
- * have lost what is being replaced. Returns as above.
+ * Open a journal read-only. This fails while a replica uses it, because records that are being
+ * replaced would look lost. Returns as above.
  */
 int pbft_journal_file_look(const char *path, char *err, size_t errlen);
 
 /* Bytes of the file or device. Return: 0 or -errno. */
 int pbft_journal_file_size(int fd, u64 *bytes);
 
-/* For pbft_journal_open(); @fd must stay where it is. Looking writes nothing. */
+/* For pbft_journal_open(). The pointer @fd must stay valid. The second variant is read-only. */
 struct pbft_journal_io pbft_journal_file_io(const int *fd);
 struct pbft_journal_io pbft_journal_file_io_look(const int *fd);
 
-/* "none", "async", "sync" and back; -EINVAL. enum pbft_journal_mode */
+/* Convert between enum pbft_journal_mode and "none", "async", "sync". Parsing may give -EINVAL. */
 const char *pbft_journal_mode_name(u32 mode);
 int pbft_journal_mode_from_text(u32 *mode, const char *text);
 
-/* A number with K, M, or G; -EINVAL: it is none, or less than a journal needs. */
+/* Parse a size with an optional K, M or G. Return -EINVAL if it is invalid or too small. */
 int pbft_journal_size_from_text(u64 *size, const char *text);
 
 #endif /* PBFT_LIB_JOURNAL_FILE_H */

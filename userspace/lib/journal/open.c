@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Whose is it? A journal is opened for one replica, and made for it if need be; nothing
- * that has another use is taken, and nothing is left of what nobody began with.
+ * Opens a journal exclusively for one replica, and creates it if necessary. Files and devices that
+ * hold other data are refused, and a new journal that no replica has used is removed again.
  */
 #include <blkid/blkid.h>
 #include <errno.h>
@@ -24,7 +24,7 @@ static int failed(char *err, size_t errlen, const char *path, const char *what)
 	return rc;
 }
 
-/* The name of a new file survives a power cut. */
+/* Make the name of a new file durable. */
 static int sync_dir(const char *path)
 {
 	char *copy = strdup(path);
@@ -39,8 +39,8 @@ static int sync_dir(const char *path)
 }
 
 /*
- * Allocated blocks that were never written are marked so in the file system's metadata. The first
- * write to each would change that, and so make every flush of the first round a metadata flush.
+ * The file system marks allocated blocks as unwritten in its metadata. The first write to each
+ * block clears that mark, so every flush during the first pass would also flush metadata.
  */
 static int write_zeroes(int fd, u64 size)
 {
@@ -70,8 +70,8 @@ static int allocate(int fd, const char *path, u64 size, char *err, size_t errlen
 }
 
 /*
- * The journal's own check sees what is where its superblocks will be. Some file systems and
- * volumes leave that blank.
+ * The journal itself checks only the location of its superblocks. Some file systems and volumes
+ * leave that area blank, so probe for them with libblkid.
  */
 static int use_check(int fd, const char *path, char *err, size_t errlen)
 {
@@ -91,7 +91,7 @@ static int use_check(int fd, const char *path, char *err, size_t errlen)
 		return -EIO;
 	}
 	blkid_probe_enable_partitions(probe, 1);
-	rc = blkid_do_safeprobe(probe);	/* 1: nothing */
+	rc = blkid_do_safeprobe(probe);	/* 1: nothing was found */
 	if (rc != 1) {
 		if (rc || blkid_probe_lookup_value(probe, "TYPE", &what, NULL))
 			what = "of an unknown type";
@@ -103,7 +103,7 @@ static int use_check(int fd, const char *path, char *err, size_t errlen)
 	return rc == 1 ? 0 : -EMEDIUMTYPE;
 }
 
-/* Ours alone, and of some size: a file that was made and not allocated has none. */
+/* Lock the journal, and allocate it if it is empty, as after an interrupted creation. */
 static int prepare(int fd, const char *path, u64 size, bool made,
 		   enum pbft_journal_was *was, char *err, size_t errlen)
 {
@@ -127,7 +127,7 @@ static int prepare(int fd, const char *path, u64 size, bool made,
 	return allocate(fd, path, size, err, errlen);
 }
 
-/* A device that is not there is not to become a file, in memory, of its name. */
+/* A missing device must not be created as a regular file in /dev, which is in memory. */
 static bool among_devices(const char *path)
 {
 	char *copy = strdup(path), *dir = copy ? realpath(dirname(copy), NULL) : NULL;
@@ -139,7 +139,7 @@ static bool among_devices(const char *path)
 	return is;
 }
 
-/* There is nothing at @path: may there be a new file? */
+/* Nothing exists at @path. Check whether a new file may be created there. */
 static int may_make(const char *path, char *err, size_t errlen)
 {
 	struct stat st;
@@ -167,7 +167,7 @@ static int try_open(const char *path, u64 size, enum pbft_journal_was *was, char
 	if (rc)
 		return rc;
 	if (!made && S_ISBLK(st.st_mode))
-		flags = O_EXCL;		/* not while anybody has it so, or has mounted it */
+		flags = O_EXCL;		/* fails if it is mounted or opened exclusively */
 	fd = open(path, O_RDWR | O_CLOEXEC | O_NONBLOCK | flags, 0600);
 	if (fd < 0 && errno == EBUSY) {
 		snprintf(err, errlen,
@@ -196,7 +196,7 @@ int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_was *wa
 			 PBFT_JOURNAL_MIN >> 20);
 		return -EINVAL;
 	}
-	do	/* who is refused another may remove it meanwhile */
+	do	/* another process may remove it after a failed start */
 		rc = try_open(path, size, was, err, errlen);
 	while (rc == -ESTALE);
 	return rc;
@@ -211,7 +211,9 @@ int pbft_journal_file_undo(const char *path, enum pbft_journal_was was)
 	fd = open(path, O_RDWR | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0)
 		return -errno;
-	/* In use after all: only the kernel's answer was lost, or another was faster. */
+	/*
+	 * It may be in use after all, if only the kernel's reply was lost or another process won.
+	 */
 	rc = flock(fd, LOCK_EX | LOCK_NB);
 	if (!rc)
 		rc = was == PBFT_JOURNAL_WAS_NOT ? unlink(path) : ftruncate(fd, 0);
@@ -228,7 +230,7 @@ int pbft_journal_file_look(const char *path, char *err, size_t errlen)
 	if (fd < 0)
 		return failed(err, errlen, path, "cannot open the journal");
 	if (!flock(fd, LOCK_SH | LOCK_NB)) {
-		/* its replica need not wait for us */
+		/* Unlock at once, so that its replica can start while we read. */
 		flock(fd, LOCK_UN);
 	} else if (errno == EWOULDBLOCK) {
 		snprintf(err, errlen, "%s: a replica uses this journal: bring it down first", path);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Lines to stderr. One write for each, so that lines of several processes stay whole. */
+/* Logs to stderr with one write per line, so that lines of several processes do not mix. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +16,7 @@ void pbft_log_verbose(bool on)
 	verbose = on;
 }
 
-/* Is standard error a service manager's journal? The variable may be that of another process. */
+/* Is standard error the systemd journal? The variable may be inherited, so compare the inode. */
 static bool to_journal(void)
 {
 	const char *stream = getenv("JOURNAL_STREAM");

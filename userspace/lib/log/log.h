@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Lines to stderr, with the journal's priorities when it reads them. */
+/* Logs to stderr, with syslog priorities if stderr is the systemd journal. */
 #ifndef PBFT_LIB_LOG_LOG_H
 #define PBFT_LIB_LOG_LOG_H
 
@@ -7,8 +7,8 @@
 #include <stdbool.h>
 
 /*
- * Log one line, with control characters escaped. @level: LOG_ERR ... LOG_DEBUG of syslog.h; debug
- * only when asked for.
+ * Log one line, with control characters escaped. @level is LOG_ERR to LOG_DEBUG from syslog.h.
+ * LOG_DEBUG is printed only in verbose mode.
  */
 __attribute__((format(printf, 2, 3)))
 void pbft_log(int level, const char *fmt, ...);

@@ -5,7 +5,7 @@
 
 #include "change.h"
 
-/* Into @words, each with its NUL, and one more NUL at the end. */
+/* Split @text into NUL-terminated tokens in @words, followed by an empty token. */
 static int split(char *words, const char *text, size_t len, char *why)
 {
 	bool comment = false, within = false;
@@ -27,7 +27,7 @@ static int split(char *words, const char *text, size_t len, char *why)
 	return 0;
 }
 
-/* Empty at the end. */
+/* Return the next token, which is empty at the end. */
 static const char *next(const char **at)
 {
 	const char *word = *at;

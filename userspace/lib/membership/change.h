@@ -2,13 +2,14 @@
 /*
  * A change of the cluster, as administrators write and sign it:
  *
- *	cluster 0x1f2e3d4c5b6a7988
- *	epoch 7
- *	change 17
- *	replace 2 4
- *	signed 1 <base64> <base64>
+ * cluster 0x1f2e3d4c5b6a7988
+ * epoch 7
+ * change 17
+ * replace 2 4
+ * signed 1 <base64> <base64>
  *
- * Only the words count, so an editor or a mail program cannot spoil a signature.
+ * Only the tokens are signed, so that an editor or mail program that changes white space does not
+ * invalidate a signature.
  */
 #ifndef PBFT_LIB_MEMBERSHIP_CHANGE_H
 #define PBFT_LIB_MEMBERSHIP_CHANGE_H
@@ -18,15 +19,15 @@
 #include "lib/config/cluster.h"
 #include "lib/crypto/sign.h"
 
-/* Functions here return 0, -ENOMEM, or -EINVAL with a sentence in @why. */
+/* These functions return 0, -ENOMEM, or -EINVAL with an error message in @why. */
 #define PBFT_REFUSAL_MAX	256
 #define pbft_refusal(why, ...)	(snprintf(why, PBFT_REFUSAL_MAX, __VA_ARGS__), -EINVAL)
 
 struct pbft_step_kind {
 	const char *name;
 	u32 n_args;
-	const char *args;	/* for people */
-	const char *means;	/* likewise; $1 stands for the first argument */
+	const char *args;	/* for messages */
+	const char *means;	/* for messages; $1 stands for the first argument */
 };
 
 struct pbft_step {
@@ -48,25 +49,27 @@ struct pbft_change {
 
 /* ---- change.c: the text ------------------------------------------------------------ */
 
-/* @ch is to be freed in any case. */
+/* The caller must free @ch even on failure. */
 int pbft_change_parse(struct pbft_change *ch, const char *text, size_t len, char *why);
 void pbft_change_free(struct pbft_change *ch);
-/* For free(); NULL: no memory. */
+/* Return the text, which the caller frees, or NULL if memory runs out. */
 char *pbft_change_text(const struct pbft_change *ch);
-/* Is it the next change of @c, and is each of its signatures true? They may be too few. */
+/*
+ * Check that @ch is the next change of @c and that its signatures are valid, but not their number.
+ */
 int pbft_change_fits(const struct pbft_change *ch, const struct pbft_cluster *c, char *why);
 
-/* ---- steps.c: what it does ----------------------------------------------------------- */
+/* ---- steps.c: the effect ------------------------------------------------------------- */
 
 const struct pbft_step_kind *pbft_step_kind(const char *name);
-/* What batch @seq makes of @c: *@now holds at once, *@next in a new epoch. That may be NULL. */
+/* Apply @ch to @c at batch @seq. *@now takes effect at once, *@next (or NULL) in a new epoch. */
 int pbft_change_apply(const struct pbft_change *ch, const struct pbft_cluster *c, u64 seq,
 		      struct pbft_cluster **now, struct pbft_cluster **next, char *why);
-/* Members @a and @b take each other's ids. */
+/* Swap the ids of members @a and @b. */
 void pbft_cluster_swap(struct pbft_cluster *c, u32 a, u32 b);
 /* The voters of @c that do not vote in @other, by their ids in @c. */
 u64 pbft_cluster_only(const struct pbft_cluster *c, const struct pbft_cluster *other);
-/* Can a secret be shared with it? The module refuses a whole cluster for one key that fails. */
+/* Does X25519 yield a secret with this key? The module rejects a cluster if any key does not. */
 bool pbft_key_usable(const u8 public_key[32]);
 
 #endif /* PBFT_LIB_MEMBERSHIP_CHANGE_H */

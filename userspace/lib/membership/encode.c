@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The members as bytes: in the state, and for clients that ask. */
+/* The encoding of the membership, in the state and in replies to clients. */
 #include "members.h"
 
 #define FACTS	(sizeof(struct pbft_members_facts) / sizeof(u64))
@@ -54,7 +54,7 @@ int pbft_members_encode(struct pbft_members *m)
 	return rc;
 }
 
-/* What the rules rely on. */
+/* Check the invariants that members.c relies on. */
 static bool sound(const struct pbft_members *m)
 {
 	const u32 count = pbft_cluster_members(m->now);

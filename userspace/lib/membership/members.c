@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The life of a change: it is signed or a voter is missed, members are ready, the epoch ends. */
+/*
+ * The life cycle of a change: administrators sign it or a voter goes missing, the members report
+ * READY, and the epoch ends.
+ */
 #include <inttypes.h>
 
 #include "core/base/epoch.h"
 #include "members.h"
 
 #define GRACE	5	/* times Timeout */
-#define VOTE_GAP	NSEC_PER_SEC	/* a liar's words must leave time to read the members */
+/* Limits a Byzantine member's votes, so that clients can finish a SHOW. */
+#define VOTE_GAP	NSEC_PER_SEC
 
 static u64 first(u32 count)
 {
@@ -18,7 +22,7 @@ static bool too_soon(u64 said, u64 time)
 	return said && time < said + VOTE_GAP;
 }
 
-/* @set of members, by their ids in @to. Both epochs have the same members. */
+/* Translate the bitmap @set from the ids of @from to those of @to. Both have the same members. */
 static u64 renumber(u64 set, const struct pbft_cluster *from, const struct pbft_cluster *to)
 {
 	u64 there = 0;
@@ -58,7 +62,7 @@ bool pbft_members_serves(const struct pbft_members *m, u32 client)
 	return !m->now || (node && !node->removed);
 }
 
-/* @next NULL: nothing waits. */
+/* Set the pending change, or clear it if @next is NULL. */
 static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time)
 {
 	pbft_cluster_close(m->next);
@@ -70,7 +74,7 @@ static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time
 
 /* ---- a change becomes final ----------------------------------------------------------- */
 
-/* Voters of @next that are new, or at a new endpoint: each has to show that it can be there. */
+/* The voters of @next that are new or have a new endpoint. Each must report READY. */
 static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *now)
 {
 	u64 set = pbft_cluster_only(next, now);
@@ -94,7 +98,7 @@ static bool enough(const struct pbft_members *m, u64 ready)
 	return pbft_epoch_ready(&old, &next);
 }
 
-/* Who is not ready keeps its old key. So the last ones get some time. */
+/* A member that is not ready keeps its old key, so the last ones get a grace period. */
 static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 {
 	if (!enough(m, ready))
@@ -133,7 +137,7 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 	if (!c->replace_after || !c->n_standbys || time - m->is.replaced_at < c->replace_after)
 		return 0;
 	missed = pbft_members_missed(m, time);
-	/* of a heavy one the state might leave with it */
+	/* Skip a voter whose weight is so large that the state might be lost with it. */
 	while (missed && !pbft_epoch_spares(&c->cfg, missed & -missed))
 		missed &= missed - 1;
 	if (!missed || c->cfg.epoch == U32_MAX)
@@ -167,7 +171,7 @@ static int settle(struct pbft_members *m, const struct pbft_log_head *head)
 
 /* ---- batches -------------------------------------------------------------------------- */
 
-/* Until then a batch with its requests may have to convince its voters again. */
+/* Keep a revoked client's key for two windows, in case its requests must be verified again. */
 static bool has_lingered(const struct pbft_cluster *c, u64 removed, u64 seq)
 {
 	return removed && (seq < removed || seq - removed >= 2 * c->cfg.l);
@@ -214,7 +218,7 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 				    m->now->cfg.epoch, m->is.next.end);
 	if (drops && !m->next)
 		return pbft_refusal(why, "no change waits, so there is none to drop");
-	/* administrators go before the replacement of a missing voter, which then begins again */
+	/* A signed change overrides the replacement of a missing voter, which restarts later. */
 	if (!drops && m->next && !m->is.next.replaces)
 		return pbft_refusal(why, "change %u still waits: the step drop takes it back", m->now->change);
 	return 0;
@@ -238,8 +242,8 @@ int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
 }
 
 /*
- * A faulty member may copy the new PublicKey of another before that one's READY is ordered. It must
- * not keep the other out by that, so both may have it. The proof keeps their SignKeys apart.
+ * A faulty member may copy another's new PublicKey before that member's READY is ordered. This must
+ * not lock the other out, so duplicates are allowed. The proof keeps their SignKeys distinct.
  */
 static int take_keys(struct pbft_members *m, const struct pbft_members_ready *r)
 {

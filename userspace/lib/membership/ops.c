@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Operations on the members as bytes: made, told apart, executed; and what SHOW brings. */
+/* Builds, recognizes and executes membership operations, and downloads the membership by SHOW. */
 #include "members.h"
 
 #define PIECE	(PBFT_OP_MAX - PBFT_MEMBERS_HEAD - sizeof(struct pbft_members_show))
@@ -23,7 +23,7 @@ struct pbft_digest pbft_ready_digest(const struct pbft_members_ready *r)
 	return pbft_labelled("pbft ready v1", r, offsetof(struct pbft_members_ready, proof));
 }
 
-/* ---- founding ------------------------------------------------------------------------- */
+/* ---- bootstrap ------------------------------------------------------------------------ */
 
 struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file)
 {
@@ -82,7 +82,7 @@ static int change(struct pbft_members *m, const void *text, u32 len, const struc
 	return rc;
 }
 
-/* Who asks from the start for what it has gets no bytes. Return the length of @out. */
+/* Return the length of @out. It has no data if the client's copy is already current. */
 static int show(const struct pbft_members *m, const struct pbft_members_show *asked,
 		struct pbft_members_show *out)
 {
@@ -121,7 +121,7 @@ int pbft_members_execute(struct pbft_members *m, const struct pbft_cluster *file
 	return rc == -ENOMEM ? rc : (int)pbft_members_op(result, rc < 0, NULL, 0) + max(rc, 0);
 }
 
-/* ---- a client that asks ----------------------------------------------------------------- */
+/* ---- the client side of SHOW ------------------------------------------------------------ */
 
 u32 pbft_members_ask(const struct pbft_members_fetch *f, const struct pbft_members *m,
 		     struct pbft_members_op *op)
@@ -149,7 +149,7 @@ int pbft_members_take(struct pbft_members_fetch *f, struct pbft_members *m,
 	if (pbft_members_are(m, s->digest))
 		return 0;
 	if (had && memcmp(f->bytes, s->digest, sizeof(s->digest)))
-		return -EAGAIN;		/* they have changed meanwhile */
+		return -EAGAIN;		/* the membership has changed during the download */
 	if (!len || total > PBFT_MEMBERS_MAX || had + len > total)
 		return -EBADMSG;
 	f->bytes = f->bytes ?: calloc(1, PBFT_MEMBERS_MAX);

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the steps of a change do to a cluster. Those that touch no quorum are taken first, and hold
- * at once. The others make the next epoch. Ids always mean what they meant before the change.
+ * Applies the steps of a change to a cluster. Steps that affect no quorum are applied first and
+ * take effect at once. The others define the next epoch. Ids always refer to the members as they
+ * were before the change.
  */
 #include <pbft/key.h>
 
 #include "core/base/epoch.h"
 #include "change.h"
 
-#define PADDING_MAX	4096	/* batches from one checkpoint of both epochs to the next */
+#define PADDING_MAX	4096	/* most batches between checkpoints common to both epochs */
 
 struct draft {
 	struct pbft_cluster *c;
 	u64 seq;
-	u32 n_ids, serial[PBFT_N_MAX];	/* whom the ids mean; new standbys get the next ones */
+	u32 n_ids, serial[PBFT_N_MAX];	/* maps the ids in the change; new standbys are appended */
 	bool faults_set;
 	char *why;
 };
@@ -103,7 +104,7 @@ static int endpoint(struct draft *d, const char *word, struct pbft_node *node)
 
 enum role { ANY, VOTER, STANDBY };
 
-/* *@place: where that member is by now. */
+/* Resolve an id in the change, and set *@place to that member's current id. */
 static int member(struct draft *d, const char *word, enum role role, u32 *place)
 {
 	const struct pbft_node *node;
@@ -121,7 +122,7 @@ static int member(struct draft *d, const char *word, enum role role, u32 *place)
 	return 0;
 }
 
-/* The list has no order while steps are taken. */
+/* Search linearly, because the list is unsorted while steps are applied. */
 static struct pbft_node *find(struct pbft_node *nodes, u32 count, u32 id)
 {
 	for (u32 i = 0; i < count; i++)
@@ -185,7 +186,7 @@ static int step_standby(struct draft *d, const char *const *arg)
 	return 0;
 }
 
-/* Its speaker goes at once: a faulty member's key may be that of another, and cannot linger. */
+/* Remove its member client at once, because a faulty member may have another member's key. */
 static int step_forget(struct draft *d, const char *const *arg)
 {
 	struct pbft_cluster *c = d->c;
@@ -311,7 +312,7 @@ static int step_move(struct draft *d, const char *const *arg)
 	return member(d, arg[0], ANY, &place) ?: endpoint(d, arg[1], &d->c->replicas[place]);
 }
 
-/* ---- all of them ---------------------------------------------------------------------- */
+/* ---- the table of steps --------------------------------------------------------------- */
 
 static const struct rule {
 	struct pbft_step_kind kind;
@@ -356,7 +357,7 @@ static bool needs_epoch(const struct pbft_step *step)
 	return rule_of(step)->new_epoch;
 }
 
-/* A cluster that stood as many faults as it could goes on doing so. */
+/* A cluster that tolerated the maximum number of faults keeps doing so. */
 static u32 faults(const struct pbft_config *was, const struct pbft_config *is)
 {
 	const u32 most = pbft_default_faults(is);

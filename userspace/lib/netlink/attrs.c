@@ -72,7 +72,9 @@ static const struct field cluster_fields[] = {
 	CLUSTER(PBFT_A_STATUS_INTERVAL, F_U64, cfg.t_status),
 	CLUSTER(PBFT_A_HEARTBEAT, F_U64, cfg.t_heartbeat),
 	CLUSTER(PBFT_A_CLOCK_SKEW, F_U64, cfg.clock_skew),
-	/* Later ones, in the order they came: 0, the default, is how it was without. */
+	/*
+	 * Later additions, in order. The default of 0 is the behaviour from before each was added.
+	 */
 	CLUSTER(PBFT_A_RECOVERY_INTERVAL, F_U64, recovery),
 	CLUSTER(PBFT_A_READ_ONLY, F_U32, cfg.read_only),
 	CLUSTER(PBFT_A_TURN, F_U32, cfg.turn),
@@ -126,7 +128,7 @@ static int field_put(struct nl_msg *msg, const struct field *f, const void *base
 	return nla_put(msg, f->attr, f->size, v);
 }
 
-/* 1: taken; 0: no such field here; -EBADMSG. */
+/* Return 1 if @a was stored, 0 if the table has no such field, or -EBADMSG. */
 static int field_get(const struct field *f, size_t count, void *base,
 		     const struct nlattr *a)
 {
@@ -203,7 +205,7 @@ static int put_counters(struct nl_msg *msg, int attr, const struct pbft_nl_count
 	return 0;
 }
 
-/* @p: what a replica knows of it; NULL: only what is configured. */
+/* @p is the replica's runtime data about the node, or NULL to put only its configuration. */
 static int put_node(struct nl_msg *msg, int attr, const struct pbft_node *n,
 		    const struct pbft_nl_peer *p)
 {
@@ -263,7 +265,7 @@ int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st)
 	return put_fields(msg, status_fields, ARRAY_SIZE(status_fields), st);
 }
 
-/* Its peers are in the order of its nodes. */
+/* in->peers must be in the same order as the nodes. */
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in)
 {
 	struct nlattr *nest = nla_nest_start(msg, PBFT_A_JOURNAL | NLA_F_NESTED);
@@ -319,7 +321,7 @@ static int add_counter(struct pbft_nl_counters *cs, const struct nlattr *nest)
 	return 0;
 }
 
-/* The peer that the counters of node @id go to. */
+/* Find or add the peer entry for the counters of node @id. */
 static struct pbft_nl_peer *peer_of(struct pbft_nl_instance *in, u32 id)
 {
 	struct pbft_nl_peer *p;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Netlink: the commands of administration. nl_attrs.c has what is in them. */
+/* Netlink: the administrative commands. attrs.c encodes their attributes. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -39,9 +39,9 @@ int pbft_nl_set(struct pbft_nl *nl, const char *name,
 	int rc;
 
 	if (nl->control)
-		s.private_key = NULL;	/* that replica has its key, and keeps it */
+		s.private_key = NULL;	/* a userspace replica keeps its own key */
 	rc = set(nl, name, &s, without);
-	/* An older module has refused the whole, and changed nothing. */
+	/* An older module rejects the whole message, so retry without the newest attributes. */
 	while (rc == -EINVAL && strstr(nl->error, "Unknown attribute type") &&
 	       pbft_nl_dispensable(s.cluster, ++without))
 		rc = set(nl, name, &s, without);
@@ -120,8 +120,8 @@ struct get_arg {
 };
 
 /*
- * An instance with many clients comes in several messages, each beginning with
- * its name; what they repeat is the same.
+ * An instance with many clients is sent in several messages. Each starts with its name, and
+ * repeated attributes have the same values.
  */
 static struct pbft_nl_instance *instance_of(struct get_arg *ga,
 					    const struct nlmsghdr *nlh)
@@ -181,7 +181,7 @@ int pbft_nl_get(struct pbft_nl *nl, const char *name,
 {
 	int rc, tries = 0;
 
-	do {	/* a list that changed underway is asked for again */
+	do {	/* retry if the list changed during the dump */
 		rc = get_once(nl, name, out);
 	} while (rc == -EAGAIN && ++tries < 20);
 	for (struct pbft_nl_instance *in = *out; in; in = in->next) {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Netlink's messages by the control socket of a userspace replica, which is a stream. */
+/* Carries netlink messages over the control socket of a userspace replica, which is a stream. */
 #include <errno.h>
 #include <unistd.h>
 
 #include "control_socket.h"
 #include "priv.h"
 
-/* @n: what send() or recv() has returned. */
+/* @n is the return value of send() or recv(). */
 static int broken(struct pbft_nl *nl, ssize_t n)
 {
 	if (n < 0 && errno == EAGAIN)

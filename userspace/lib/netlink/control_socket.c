@@ -20,7 +20,7 @@ static int attach(const struct sockaddr_un *addr, bool listens)
 
 	if (fd < 0)
 		return -errno;
-	/* the file gets the mode that the socket has */
+	/* The socket file inherits the socket's mode. */
 	if (listens)
 		rc = fchmod(fd, 0600) ?: bind(fd, (const void *)addr, sizeof(*addr)) ?:
 		     listen(fd, SOMAXCONN);
@@ -46,7 +46,7 @@ int pbft_control_socket(const char *path, bool listens)
 		return attach(&addr, listens);
 	if (!slash)
 		return fd;
-	/* an open directory has a short name */
+	/* The path is too long for sun_path, so reach its directory through /proc/self/fd. */
 	dir = open(strndupa(path, slash - path + 1), O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (dir < 0)
 		return -errno;

@@ -6,13 +6,14 @@
 #include <stdbool.h>
 
 #define PBFT_CONTROL_FILE	"control"	/* in the directory of the database */
-#define PBFT_RELEASED_FILE	"members/released"	/* there too: pbftd/papers.h */
+/* likewise: see pbftd/config/node_config.h */
+#define PBFT_RELEASED_FILE	"members/released"
 #define PBFT_CONTROL_FAMILY	0x10		/* nlmsg_type of those messages */
 
 /* Seconds that a replica may take to answer this program. It may be waiting for its disk. */
 extern int pbft_control_patience;
 
-/* A socket that listens at @path, or is connected to it, however long that is; or -errno. */
+/* Return a socket that listens at or is connected to @path, which may be long, or -errno. */
 int pbft_control_socket(const char *path, bool listens);
 
 #endif /* PBFT_LIB_NETLINK_CONTROL_SOCKET_H */

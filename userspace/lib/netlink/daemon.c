@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Netlink: the daemon bound to an instance. Answers go out without waiting for
- * an acknowledgment; what the kernel sends is checked and handed out.
+ * Netlink: the daemon that is bound to an instance. Its answers are sent without waiting for an
+ * acknowledgment. Messages from the kernel are validated and dispatched to callbacks.
  */
 #include <assert.h>
 #include <errno.h>
@@ -15,7 +15,7 @@
 struct bind_arg {
 	struct pbft_nl *nl;
 	struct pbft_nl_bound *out;
-	struct nl_ring *ring;	/* until the binding has it */
+	struct nl_ring *ring;	/* until the binding takes it over */
 	bool id, mtu;
 };
 
@@ -25,7 +25,7 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 	const struct nlattr *a;
 	int rem;
 
-	/* What came before was for a binding that has ended. */
+	/* Earlier messages belong to a binding that has ended. */
 	pbft_nl_forget(ba->nl);
 	pbft_nl_ring_free(ba->nl->ring);
 	ba->nl->ring = ba->ring;
@@ -287,7 +287,7 @@ struct dispatch {
 /* An attribute as a bit; for one beyond 63 the compiler warns. */
 #define HAS(attr) (1ull << (attr))
 
-/* What any message to the daemon may hold; have: attributes seen. */
+/* The attributes of any message to the daemon. @have is the bitmap of those present. */
 struct daemon_attrs {
 	u64 have;
 	u32 id, peer;
@@ -354,7 +354,7 @@ static bool get_attrs(struct daemon_attrs *d, const struct nlmsghdr *nlh)
 	nl_for_each(a, nlh, rem) {
 		if (!get_attr(d, a))
 			return false;
-		if (nla_type(a) < 64)	/* none that is asked for below is higher */
+		if (nla_type(a) < 64)	/* all attributes tested below are lower */
 			d->have |= HAS(nla_type(a));
 	}
 	return true;
@@ -484,7 +484,7 @@ static int ring_damaged(struct pbft_nl *nl)
 	return pbft_nl_fail(nl, -EBADMSG, "the ring holds what the kernel has not written");
 }
 
-/* Up to @max of the messages that are there now; 0: all. It stops where the socket is next. */
+/* Dispatch up to @max queued messages, or all if 0. Stop where the next one is on the socket. */
 static int from_ring(struct dispatch *dp, unsigned int max)
 {
 	struct nl_ring *ring = dp->nl->ring;
@@ -507,7 +507,7 @@ static int from_ring(struct dispatch *dp, unsigned int max)
 	return rc;
 }
 
-/* What comes by the socket overtakes nothing in the ring. */
+/* Drain the ring first, so that a message on the socket never overtakes one in the ring. */
 static int beside_ring(void *arg, struct nlmsghdr *nlh)
 {
 	struct dispatch *dp = arg;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Netlink: what the kernel says when it refuses.
+ * Netlink: the kernel's error messages.
  *
- * The module's own sentences are passed on as they are. Those of netlink's
- * general checks ("integer out of range") do not say what they are about, only
- * where it stands in the message, so the attribute's name is put before them.
+ * The module's own messages are passed on unchanged. Those of netlink's generic validation
+ * ("integer out of range") give only an offset in the request, so they are prefixed with the name
+ * of the attribute.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -85,7 +85,7 @@ static bool is_general(const char *text)
 	return false;
 }
 
-/* The name of what stands @offset bytes into the message; NULL: no idea. */
+/* Return the name of the attribute at @offset in the message, or NULL if it is unknown. */
 static const char *name_at(const struct nlmsghdr *sent, u32 offset)
 {
 	const struct nlattr *a;
@@ -135,7 +135,7 @@ static void read_extack(const struct nlmsghdr *nlh, const struct nlmsghdr *sent,
 	}
 	if (!words[0])
 		return;
-	/* Its length is all that is checked in this way. */
+	/* Generic validation checks only the length of the name. */
 	if (name == attr_names[PBFT_A_NAME] && is_general(words))
 		snprintf(text, len, "the name is longer than %u bytes", PBFT_NAME_MAX);
 	else if (name && is_general(words))

@@ -2,10 +2,10 @@
 /*
  * The generic netlink family "pbft" from userspace: see uapi/linux/pbft.h.
  *
- * Three kinds of socket, never mixed: pbft_nl_open() for administration and
- * for a daemon that binds, pbft_nl_events_open() for events. Every function
- * returns 0 or -errno; pbft_nl_error() then has a sentence, in the kernel's
- * own words (extack) where it gave any. Nothing here is thread safe per socket.
+ * There are three kinds of socket, which must not be mixed: pbft_nl_open() gives one for
+ * administration or for a daemon that binds, and pbft_nl_events_open() one for events. Every
+ * function returns 0 or -errno. pbft_nl_error() then has an error message, which is the kernel's
+ * (extack) if it sent one. A socket must not be shared between threads.
  */
 #ifndef PBFT_LIB_NETLINK_NETLINK_H
 #define PBFT_LIB_NETLINK_NETLINK_H
@@ -17,12 +17,12 @@
 
 struct pbft_nl;
 
-/* Return 0, or -errno with a sentence in @err; -ENOENT: no pbft module here. */
+/* Return 0, or -errno with an error message in @err; -ENOENT if the module is not loaded. */
 int pbft_nl_open(struct pbft_nl **nl, char *err, size_t errlen);
-/* The same for administration, or for @events, at a control socket; @path NULL: the kernel. */
+/* The same for the control socket at @path, or the kernel if NULL. @events subscribes to events. */
 int pbft_nl_connect(struct pbft_nl **nl, const char *path, bool events, char *err, size_t errlen);
 void pbft_nl_close(struct pbft_nl *nl);	/* ends a binding; NULL is allowed */
-/* To be polled. It is another one after a pbft_nl_bind() with a ring. */
+/* Return the descriptor to poll. It changes after a pbft_nl_bind() with a ring. */
 int pbft_nl_fd(const struct pbft_nl *nl);
 /* What went wrong in the last call that failed on @nl. */
 const char *pbft_nl_error(const struct pbft_nl *nl);
@@ -32,7 +32,7 @@ const char *pbft_nl_error(const struct pbft_nl *nl);
 struct pbft_nl_setup {
 	const struct pbft_cluster *cluster;
 	u32 self;
-	const u8 *private_key;		/* 32 bytes; NULL: keep the one there is */
+	const u8 *private_key;		/* 32 bytes; NULL: keep the current key */
 	u32 service;			/* enum pbft_service */
 	u32 null_reply;			/* bytes; PBFT_SERVICE_NULL */
 };
@@ -51,18 +51,18 @@ int pbft_nl_up(struct pbft_nl *nl, const char *name, const struct pbft_nl_up *up
 int pbft_nl_down(struct pbft_nl *nl, const char *name);
 /* MACs made here carry key generation @key_id from now on. */
 int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id);
-/* Have the daemon recover; how that goes is in the status. */
+/* Start a proactive recovery. The status shows its progress. */
 int pbft_nl_recover(struct pbft_nl *nl, const char *name);
 /* Have a userspace replica read its cluster file again. */
 int pbft_nl_reload(struct pbft_nl *nl, const char *name);
-/* What all replicas have said of themselves. With @ask they are asked anew, for a later call. */
+/* Get the last health reports of all replicas. @ask also requests new ones, for a later call. */
 int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s, bool ask);
 
-/* Of the last recovery, or the one under way: pages of the state. */
+/* The progress of the current or last recovery, in pages of the state. */
 struct pbft_nl_recovery {
 	u32 state;			/* enum pbft_recovery_state */
 	bool scheduled;
-	u64 seq;			/* the checkpoint it has come to */
+	u64 seq;			/* the checkpoint being verified */
 	u32 total, checked, damaged, repaired;
 	u64 ended;			/* ns since the epoch */
 };
@@ -88,7 +88,7 @@ struct pbft_nl_status {
 	u8 key_id;
 	struct pbft_nl_recovery recovery;
 	u32 suspect;			/* PBFT_NL_EV_EVIDENCE: the replica proved faulty */
-	char differs[96];		/* who has which setting otherwise; empty: nobody is known */
+	char differs[96];		/* describes a peer's differing setting, or is empty */
 };
 
 struct pbft_nl_counter {
@@ -101,12 +101,12 @@ struct pbft_nl_counters {
 	struct pbft_nl_counter *c;
 };
 
-/* One more, all zero. NULL: no memory. */
+/* Append a zeroed counter. Return NULL if memory runs out. */
 struct pbft_nl_counter *pbft_nl_counter_add(struct pbft_nl_counters *cs);
 
 struct pbft_nl_peer {
 	u32 id;
-	u8 key_id;			/* generation it has proved, if keys are derived */
+	u8 key_id;			/* its last authenticated generation, if keys are derived */
 	struct pbft_nl_counters counters;
 };
 
@@ -118,7 +118,7 @@ struct pbft_nl_journal {
 	u64 replayed;			/* records */
 };
 
-/* What PBFT_CMD_GET tells of one instance. */
+/* The reply to PBFT_CMD_GET for one instance. */
 struct pbft_nl_instance {
 	struct pbft_nl_instance *next;
 	struct pbft_nl_status st;
@@ -131,7 +131,7 @@ struct pbft_nl_instance {
 	struct pbft_nl_peer *peers;	/* nodes that have a generation or counters */
 };
 
-/* @name NULL: all of this network namespace, as a list; none is no error. */
+/* If @name is NULL, list all instances of this network namespace. The list may be empty. */
 int pbft_nl_get(struct pbft_nl *nl, const char *name,
 		struct pbft_nl_instance **out);
 void pbft_nl_instance_free(struct pbft_nl_instance *list);
@@ -145,11 +145,11 @@ const char *pbft_nl_event_name(u32 event);	/* "new-view", ... */
 struct pbft_nl_bound {
 	u32 id;				/* of the instance, in what follows */
 	u32 batch_limit;		/* bytes; 0: the module does not know PBFT_A_ROOM */
-	u32 cache;			/* bytes; 0: the module is not to be told of topics */
+	u32 cache;			/* bytes; 0: do not send invalidation tags */
 	u32 peer_mtu;			/* most bytes of one pbft_nl_peer_send() */
 };
 
-/* The next bindings ask for a ring of @size bytes, and fail without it; 0: for none. */
+/* Later bindings require a ring of @size bytes, or use none if @size is 0. */
 void pbft_nl_use_ring(struct pbft_nl *nl, u32 size);
 /* Does something wait in the ring? This makes no system call. */
 bool pbft_nl_pending(const struct pbft_nl *nl);
@@ -158,22 +158,23 @@ bool pbft_nl_doze(struct pbft_nl *nl, int ms);
 
 /**
  * pbft_nl_bind() - become the application of instance @name
- * @nl: from pbft_nl_open(); the binding ends with it
+ * @nl: from pbft_nl_open(); closing it ends the binding
  * @name: of the instance
- * @head: where the application's state stands
- * @tentative: it can take back a batch; pbft_nl_daemon_ops.undo is not NULL then
+ * @head: the log position of the application's state
+ * @tentative: it can roll back a batch; pbft_nl_daemon_ops.undo must then be set
  * @out: filled in when 0 is returned
  *
- * Waits for the kernel's answer. What the kernel already sent after it is kept
- * for pbft_nl_dispatch(): call that once before polling the descriptor.
+ * This waits for the kernel's reply. Messages that the kernel has already sent after it are kept
+ * for pbft_nl_dispatch(), so call that once before polling the descriptor.
  */
 int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 		 const struct pbft_nl_head *head, bool tentative, struct pbft_nl_bound *out);
 
 /*
- * The daemon's answers. They do not wait: a refusal comes back through
- * pbft_nl_daemon_ops.refused. -EMSGSIZE: larger than the socket takes.
- * @room_until: PBFT_A_ROOM; 0 leaves it out. @changed: PBFT_A_CHANGED; NULL does.
+ * The daemon's answers. They do not wait for a reply; a rejection arrives through
+ * pbft_nl_daemon_ops.refused. They return -EMSGSIZE if the message is too large for the socket.
+ * @room_until is PBFT_A_ROOM and is omitted if 0. @changed is PBFT_A_CHANGED and is omitted if
+ * NULL.
  */
 int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
 		     const struct pbft_result *results, u32 count, u64 room_until,
@@ -182,27 +183,31 @@ int pbft_nl_checkpointed(struct pbft_nl *nl, u32 id, u64 seq,
 			 const u8 digest[PBFT_DIGEST_LEN]);
 int pbft_nl_state_installed(struct pbft_nl *nl, u32 id, u64 seq,
 			    const u8 digest[PBFT_DIGEST_LEN]);
-/* Of the bytes of the state after batch @seq, for others to see. */
+/* Publish the progress, in bytes, of the transfer of the state after batch @seq. */
 int pbft_nl_fetch_progress(struct pbft_nl *nl, u32 id, u64 seq, u64 done, u64 total);
 int pbft_nl_usage(struct pbft_nl *nl, u32 id, u64 seq, const struct pbft_nl_usage *usage);
-/* How far our recovery is; @r's ended is the kernel's to say. */
+/* Publish the progress of our recovery. The kernel sets the end time itself. */
 int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *r);
-/* @topics: PBFT_A_TOPICS; NULL: the answer is not to be kept. */
+/* @topics is PBFT_A_TOPICS, or NULL if the answer must not be cached. */
 int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 		      const struct pbft_read_answer *ans, const struct pbft_topics *topics);
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
 		      const void *data, u32 len);
-/* Up to 16 datagrams, all but the last of @each bytes. An older module says -EINVAL to several. */
+/*
+ * Send up to 16 datagrams, all but the last of @each bytes. An older module refuses more than one
+ * with -EINVAL.
+ */
 int pbft_nl_peer_send_gso(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
 			  u32 each);
 
 /*
- * Between these two, results of batches and reads share datagrams. They keep their order among
- * the other answers, and wait for nothing but READs. The second tells if any could not be sent.
+ * Between these two calls, the results of batches and reads are coalesced into shared datagrams.
+ * They keep their order relative to other answers, and are delayed only while READs are processed.
+ * pbft_nl_flush() returns an error if any could not be sent.
  */
 void pbft_nl_gather(struct pbft_nl *nl);
 int pbft_nl_flush(struct pbft_nl *nl);
-/* Send what has gathered, and go on gathering. */
+/* Send the coalesced results, and continue coalescing. */
 void pbft_nl_send_gathered(struct pbft_nl *nl);
 
 struct pbft_nl_op {			/* one request of a batch */
@@ -215,16 +220,16 @@ struct pbft_nl_op {			/* one request of a batch */
 };
 
 /*
- * Data is valid during the call. NULL members ignore their message. From within
- * only the daemon's answers may be sent on the same socket.
+ * Data is valid only during the call. Messages whose callback is NULL are ignored. A callback may
+ * send only the daemon's answers on the same socket.
  */
 struct pbft_nl_daemon_ops {
 	/* @head includes this batch; @count 0: a null batch; @tentative: see undo */
 	void (*apply)(void *arg, u32 id, const struct pbft_nl_head *head,
 		      const struct pbft_nl_op *ops, u32 count, bool tentative);
 	/*
-	 * The last batch, @seq, was tentative and is taken back; apply, snapshot or
-	 * fetch_state in place of this make it final.
+	 * Roll back the tentative batch @seq. An apply, snapshot or fetch_state instead of this
+	 * call makes the batch final.
 	 */
 	void (*undo)(void *arg, u32 id, u64 seq);
 	void (*read)(void *arg, u32 id, const struct pbft_read *read);
@@ -236,20 +241,20 @@ struct pbft_nl_daemon_ops {
 			  u32 len);
 	void (*revalidate)(void *arg, u32 id);
 	void (*rekeyed)(void *arg, u32 id);
-	/* The kernel refused an answer: @cmd, -errno, its words. */
+	/* The kernel rejected the answer @cmd with -errno @err and the message @text. */
 	void (*refused)(void *arg, u32 cmd, int err, const char *text);
 };
 
 /**
- * pbft_nl_dispatch() - hand out what has arrived, without waiting
- * @nl: a socket that is bound
- * @ops: what to call
- * @arg: for them
- * @max: at most this many datagrams, and as many messages of the ring after them; 0: all
+ * pbft_nl_dispatch() - dispatch the messages that have arrived, without waiting
+ * @nl: a bound socket
+ * @ops: the callbacks
+ * @arg: their argument
+ * @max: at most this many datagrams, and then as many messages from the ring; 0: all
  *
- * Return: messages handed out, or -errno; -EBADMSG names a message that the
- * kernel should not have sent; -ENOBUFS: messages were lost, bind again;
- * -ENETDOWN: the instance went down or was deleted, the binding has ended.
+ * Return: the number of messages, or -errno: -EBADMSG for a message that the kernel should not have
+ * sent; -ENOBUFS if messages were lost, so the caller must bind again; -ENETDOWN if the instance
+ * went down or was deleted, which ends the binding.
  */
 int pbft_nl_dispatch(struct pbft_nl *nl, const struct pbft_nl_daemon_ops *ops,
 		     void *arg, unsigned int max);
@@ -263,14 +268,14 @@ typedef void (*pbft_nl_event_fn)(void *arg, enum pbft_nl_event event,
 				 const struct pbft_nl_status *st);
 
 /**
- * pbft_nl_events_recv() - hand out the events that have arrived
+ * pbft_nl_events_recv() - dispatch the events that have arrived
  * @nl: from pbft_nl_events_open()
- * @fn: called for each
- * @arg: for it
+ * @fn: called for each event
+ * @arg: its argument
  *
- * Subscribe first and ask for a snapshot with pbft_nl_get() on another socket
- * afterwards, then nothing is missed. Return: events handed out, or -errno;
- * -ENOBUFS: some were lost, take a new snapshot and go on.
+ * To miss nothing, subscribe first and then get the current status with pbft_nl_get() on another
+ * socket. Return: the number of events, or -errno. After -ENOBUFS some were lost, so get the status
+ * again and continue.
  */
 int pbft_nl_events_recv(struct pbft_nl *nl, pbft_nl_event_fn fn, void *arg);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What the parts of the netlink wrapper share: nl*.c. */
+/* Definitions shared by the files of the netlink wrapper. */
 #ifndef PBFT_LIB_NETLINK_PRIV_H
 #define PBFT_LIB_NETLINK_PRIV_H
 
@@ -15,22 +15,24 @@ struct nl_stash;
 
 #define NL_POSTED	256
 #define NL_AT_ONCE	4	/* datagrams of one recvmmsg() */
-#define NL_GATHER	3584	/* bytes: the kernel takes a longer datagram by vmalloc() */
+#define NL_GATHER	3584	/* bytes; the kernel uses vmalloc() for longer datagrams */
 
 struct pbft_nl {
 	struct nl_sock *sk;
 	int fd;
 	int family;
 	bool control;			/* fd is a control socket, and not that of sk */
-	u8 *buf;			/* NL_AT_ONCE datagrams: memory only where they are long */
-	size_t cap;			/* of one */
-	struct nl_stash *stash;		/* came while an answer was awaited */
+	/* NL_AT_ONCE datagrams; only the bytes used are ever touched */
+	u8 *buf;
+	size_t cap;			/* bytes per datagram */
+	struct nl_stash *stash;		/* messages that arrived while a reply was awaited */
 	struct nl_stash **stash_tail;
-	u8 posted[NL_POSTED];		/* command by sequence number: errors name only that */
-	struct nl_ring *ring;		/* of the binding; NULL: all comes by the socket */
+	/* Commands by sequence number, which is all that errors name. */
+	u8 posted[NL_POSTED];
+	struct nl_ring *ring;		/* of the binding; NULL: everything uses the socket */
 	u32 ring_size;			/* for the next binding */
 	bool gathers;			/* answers wait for pbft_nl_flush() ... */
-	int gather_rc;			/* ... which tells that some could not be sent */
+	int gather_rc;			/* ... which returns this first send error */
 	u32 gathered;			/* bytes */
 	u8 gather[NL_GATHER];
 	char error[320];
@@ -39,42 +41,42 @@ struct pbft_nl {
 /* Called for one message; negative ends the exchange with that error. */
 typedef int (*nl_message_fn)(void *arg, struct nlmsghdr *nlh);
 
-/* Remember a sentence and return @rc. */
+/* Store an error message and return @rc. */
 int pbft_nl_fail(struct pbft_nl *nl, int rc, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 
-/* A command with room for @room bytes of attributes; NULL: pbft_nl_fail()ed. */
+/* Allocate a command with @room bytes for attributes. On failure, set the error and return NULL. */
 struct nl_msg *pbft_nl_msg(struct pbft_nl *nl, u8 cmd, int flags, size_t room);
-/* One that names an instance, and is to be acknowledged. */
+/* Allocate a command that names an instance and requests an acknowledgment. */
 struct nl_msg *pbft_nl_named(struct pbft_nl *nl, u8 cmd, const char *name);
 
 /* Both consume @msg. The first waits for the answer, the second does not. */
 int pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
 		     void *arg);
 int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg);
-/* As the second, but after pbft_nl_gather() it may wait for others. */
+/* As pbft_nl_post(), but after pbft_nl_gather() the message may be delayed to share a datagram. */
 int pbft_nl_post_soon(struct pbft_nl *nl, struct nl_msg *msg);
 
 /*
- * What has arrived, message by message, without waiting; at most @max
- * datagrams, 0 for all. Return their number or the first error.
+ * Pass each message that has arrived to @fn, without waiting. Receive at most @max datagrams, or
+ * all if @max is 0. Return their number or the first error.
  */
 int pbft_nl_receive(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
 		    void *arg);
 
-/* nl_control.c: the same messages by a control socket. All return -errno, with a sentence. */
+/* control.c: the same messages over a control socket. All return -errno with a message. */
 #define NL_CONTROL_SILENT	"the replica does not answer: its process is stopped, or waits for its disk or service"
 int pbft_nl_control_connect(struct pbft_nl *nl, const char *path);
 int pbft_nl_control_send(struct pbft_nl *nl, const struct nlmsghdr *nlh);
-/* One message into nl->buf. Return its length; -EAGAIN: none has begun; -ENETDOWN: the end. */
+/* Receive a message into nl->buf. Return its length, -EAGAIN if there is none, or -ENETDOWN. */
 int pbft_nl_control_receive(struct pbft_nl *nl);
 
-/* What came while an answer was awaited is not to be handed out. */
+/* Discard the messages that arrived while a reply was awaited. */
 void pbft_nl_forget(struct pbft_nl *nl);
 
 /*
- * The kernel's words in an NLMSG_ERROR or NLMSG_DONE; its error as -errno.
- * @sent, the message it is about, tells which attribute was meant; NULL if gone.
+ * Return the -errno of an NLMSG_ERROR or NLMSG_DONE, with the kernel's message in @text. @sent is
+ * the request, which is used to name the offending attribute, or NULL.
  */
 int pbft_nl_error_of(const struct nlmsghdr *nlh, const struct nlmsghdr *sent,
 		     char *text, size_t len);
@@ -82,17 +84,17 @@ const char *pbft_nl_plain_error(int err);
 
 /* Fill @st from the attributes of a GET or EVENT. false: malformed. */
 bool pbft_nl_status_parse(struct pbft_nl_status *st, const struct nlmsghdr *nlh);
-/* Add what a GET or SET says to @in. Return 0 or -errno. */
+/* Add the attributes of a GET or SET to @in. Return 0 or -errno. */
 int pbft_nl_instance_parse(struct pbft_nl_instance *in, const struct nlmsghdr *nlh);
 
-/* The attributes of SET, @without the cluster's last fields. These four return 0 if all fit. */
+/* Put the attributes of SET, omitting the last @without fields. These four return 0 if all fit. */
 int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
 		      size_t without);
 /* Those of EVENT, GET and SURVEY, for a control socket. */
 int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_survey_put(struct nl_msg *msg, const struct pbft_survey *s);
-/* May SET go @without so many of the cluster's last fields, for a module that lacks them? */
+/* May SET omit the last @without cluster fields, for a module that lacks them? */
 bool pbft_nl_dispensable(const struct pbft_cluster *c, size_t without);
 
 /* The value of an attribute, if its length is right. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The daemon's end of the ring. The kernel rings the bell after it has written, and we silence
- * it before we read. So no message is slept on.
+ * The daemon's end of the ring. The kernel signals the eventfd after it has written, and we consume
+ * the signal before we read, so no wakeup is lost.
  */
 #include <errno.h>
 #include <sys/epoll.h>
@@ -35,7 +35,7 @@ struct nl_ring *pbft_nl_ring_new(u32 size, int sock)
 			    MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
 	ring->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	ring->fd = epoll_create1(EPOLL_CLOEXEC);
-	/* Each stroke of the bell is an edge, so its count need never be read. */
+	/* The eventfd is edge-triggered, so its counter never has to be read. */
 	if (ring->shared != MAP_FAILED && ring->bell >= 0 && ring->fd >= 0 &&
 	    !madvise(ring->shared, mapped(ring), MADV_DONTFORK) &&
 	    !listen_to(ring, ring->bell, EPOLLIN | EPOLLET) && !listen_to(ring, sock, EPOLLIN))

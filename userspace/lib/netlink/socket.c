@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Netlink: sockets, exchanges, errors and events.
+ * Netlink: sockets, request-reply exchanges, errors and events.
  *
- * libnl builds and parses; sending and receiving is done here, since an answer,
- * the kernel's sentence on an error (extack) and a message to the daemon may
- * come in one stream and none of them may be lost.
+ * libnl builds and parses messages, but this file sends and receives them. Replies, error messages
+ * (extack) and messages to the daemon may arrive in one stream, and none may be lost.
  */
 #include <errno.h>
 #include <poll.h>
@@ -88,7 +87,7 @@ static int resolve(struct pbft_nl *nl)
 				    "no generic netlink here: %s",
 				    nl_geterror(rc));
 	nl->family = genl_ctrl_resolve(nl->sk, PBFT_GENL_NAME);
-	/* libnl says the same when the kernel had no memory to answer */
+	/* libnl returns the same error if the kernel had no memory for its reply. */
 	if (nl->family == -NLE_OBJ_NOTFOUND)
 		return pbft_nl_fail(nl, -ENOENT,
 				    "netlink family \"%s\" cannot be found: is the module loaded?",
@@ -137,7 +136,7 @@ static int prepare(struct pbft_nl *nl, const char *path)
 	nl->fd = nl_socket_get_fd(nl->sk);
 	set_buffer(nl->fd, SO_SNDBUFFORCE, SO_SNDBUF);
 	set_buffer(nl->fd, SO_RCVBUFFORCE, SO_RCVBUF);
-	/* Without these the errors merely lack words or carry our own back. */
+	/* Without these options, errors merely lack their message or echo our whole request. */
 	setsockopt(nl->fd, SOL_NETLINK, NETLINK_EXT_ACK, &one, sizeof(one));
 	setsockopt(nl->fd, SOL_NETLINK, NETLINK_CAP_ACK, &one, sizeof(one));
 	return 0;
@@ -161,7 +160,9 @@ int pbft_nl_connect(struct pbft_nl **out, const char *path, bool events, char *e
 		pbft_nl_close(nl);
 		return rc;
 	}
-	/* Who wants an answer says so: one not wanted may overrun a daemon's socket. */
+	/*
+	 * Request acknowledgments explicitly, because unwanted ones may overrun a daemon's socket.
+	 */
 	nl_socket_disable_auto_ack(nl->sk);
 	*out = nl;
 	return 0;
@@ -243,7 +244,7 @@ static int sent_or_not(struct pbft_nl *nl, int rc)
 	return rc ? pbft_nl_fail(nl, rc, "%s", pbft_nl_plain_error(rc)) : 0;
 }
 
-/* Return the sequence number it went out with, or 0 with *@rc set. */
+/* Return the message's sequence number, or 0 with *@rc set. */
 static u32 send_msg(struct pbft_nl *nl, struct nl_msg *msg, int *rc)
 {
 	struct nlmsghdr *nlh = complete(nl, msg);
@@ -297,7 +298,7 @@ int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg)
 	return rc;
 }
 
-/* What a call that receives has returned; errno is its own. */
+/* Translate the return value @n and the errno of a receive call. */
 static int received(struct pbft_nl *nl, ssize_t n)
 {
 	if (n < 0 && errno == ENOBUFS)
@@ -341,7 +342,7 @@ static int wait_readable(struct pbft_nl *nl, const struct nlmsghdr *sent)
 	struct pollfd p = { .fd = nl->fd, .events = POLLIN };
 	int ms = ANSWER_MS, n;
 
-	/* going down takes as long as the disk does */
+	/* A shutdown has no timeout, because it waits for the disk. */
 	if (nl->control)
 		ms = nl_cmd(sent) == PBFT_CMD_DOWN ? -1 : pbft_control_patience * 1000;
 	do {
@@ -389,7 +390,7 @@ static int answer(struct pbft_nl *nl, const struct nlmsghdr *sent,
 	return ANSWER_MORE;
 }
 
-/* After an early error, what is left of the exchange must not be met later. */
+/* After an early error, discard the rest of the exchange so that it is not received later. */
 static void drain(struct pbft_nl *nl, u32 seq)
 {
 	struct nlmsghdr *nlh;
@@ -402,7 +403,7 @@ static void drain(struct pbft_nl *nl, u32 seq)
 				stash(nl, nlh);
 }
 
-/* Until the answer is complete. */
+/* Receive until the reply is complete. */
 static int await(struct pbft_nl *nl, const struct nlmsghdr *sent,
 		 nl_message_fn fn, void *arg)
 {
@@ -419,7 +420,7 @@ static int await(struct pbft_nl *nl, const struct nlmsghdr *sent,
 		if (len < 0)
 			return len;
 		rc = ANSWER_MORE;
-		/* whatever else the datagram holds is looked at to its end */
+		/* Process the rest of the datagram even after the reply is complete. */
 		for (nlh = (struct nlmsghdr *)nl->buf; nlmsg_ok(nlh, len);
 		     nlh = nlmsg_next(nlh, &len)) {
 			int r = answer(nl, sent, nlh, fn, arg);
@@ -490,8 +491,8 @@ static int hand_out_datagram(struct pbft_nl *nl, void *buf, int len,
 }
 
 /*
- * Up to @max datagrams, NL_AT_ONCE at most, by one call. Return how many there were,
- * fewer than @max: now there are none, or the first error.
+ * Receive up to @max datagrams, at most NL_AT_ONCE, with one system call. Return their number or
+ * the first error. Fewer than @max means that the socket is empty.
  */
 static int receive_some(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
 			void *arg)

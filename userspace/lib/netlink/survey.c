@@ -9,7 +9,7 @@ struct survey_arg {
 	struct pbft_survey *s;
 };
 
-/* A later release may say more. */
+/* A later release may append fields. */
 static bool take(void *to, size_t size, const struct nlattr *a)
 {
 	return (size_t)nla_memcpy(to, a, size) == size;

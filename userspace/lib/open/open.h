@@ -14,14 +14,14 @@
 
 /* ---- request.c ------------------------------------------------------------------------- */
 
-#define PBFT_OPEN_MAGIC	"\0pbftoc\1"	/* alone it is the empty operation of a relay */
+#define PBFT_OPEN_MAGIC	"\0pbftoc\1"	/* by itself, a relay's empty operation */
 #define PBFT_OPEN_EMPTY	8
 
 struct pbft_open_request {
 	char magic[PBFT_OPEN_EMPTY];
-	__le64 stamp, nonce;			/* the work */
-	u8 signature[PBFT_SIGNATURE_LEN];	/* its id is the digest from here on */
-	__le64 cluster;				/* it is signed from here on */
+	__le64 stamp, nonce;			/* the proof of work */
+	u8 signature[PBFT_SIGNATURE_LEN];	/* the id is the digest from here on */
+	__le64 cluster;				/* the signature covers everything from here on */
 	__le64 since;
 	u8 key[32];
 	u8 salt[16];
@@ -30,10 +30,10 @@ struct pbft_open_request {
 
 #define PBFT_OPEN_HEAD	offsetof(struct pbft_open_request, op)
 
-/* What a request must have just now. */
+/* The proof-of-work challenge that a request must currently meet. */
 struct pbft_open_challenge {
 	__le64 since;
-	__le64 stamp;		/* 0: there are no terms yet */
+	__le64 stamp;		/* 0: there is no challenge yet */
 	u8 bits;
 } __packed;
 
@@ -46,28 +46,28 @@ bool pbft_open_has_work(const struct pbft_open_request *r, const struct pbft_dig
 bool pbft_open_work(struct pbft_open_request *r, const struct pbft_digest *id,
 		    const struct pbft_open_challenge *challenge, u32 tries);
 
-/* ---- book.c: the replicated state ------------------------------------------------------ */
+/* ---- request_table.c: the replicated state --------------------------------------------- */
 
 #define PBFT_OPEN_KEPT	4096
 
 struct pbft_open_rule {
 	u32 kept;		/* requests that are remembered; a multiple of 8 */
-	u32 load;		/* so many within a step double the work */
-	u32 least;		/* bits, if there is any work */
+	u32 load;		/* this many requests within a step double the work */
+	u32 least;		/* fewest bits, if any work is required */
 	u64 step, round;	/* ns; a stamp lasts for two rounds */
 };
 
-/* That of all clusters. The simulator has smaller ones. */
+/* The parameters of all clusters. The simulator uses smaller ones. */
 extern const struct pbft_open_rule pbft_open_rule;
 
-/* Times are agreed ones. All zero: the book has not begun. */
+/* Times are agreed times. All zero: the table is not initialized yet. */
 struct pbft_open_state {
 	u64 first, next;	/* numbers of requests */
 	u64 stamp[2];		/* when this round began, and the one before */
 	u64 step_at, load, bits;
 };
 
-/* Its owner keeps id and result of each request, in the place of its number modulo rule->kept. */
+/* The table's owner stores each request's id and result in slot (number % rule->kept). */
 struct pbft_open_table {
 	const struct pbft_open_rule *rule;
 	u64 cluster;
@@ -76,78 +76,79 @@ struct pbft_open_table {
 };
 
 enum pbft_open_status {
-	PBFT_OPEN_WAITS,	/* it has not executed, and may */
+	PBFT_OPEN_WAITS,	/* not executed yet, but it still may be */
 	PBFT_OPEN_DONE,
-	PBFT_OPEN_LAPSED,	/* it has not, and never will */
-	PBFT_OPEN_FORGOTTEN,	/* it may have, and will not from here on */
+	PBFT_OPEN_LAPSED,	/* not executed, and it never will be */
+	PBFT_OPEN_FORGOTTEN,	/* possibly executed, but it will not be from now on */
 };
 
 enum pbft_open_entry {
 	PBFT_OPEN_IGNORED,
-	PBFT_OPEN_FORGED,	/* it takes a place, for it has work, but does not execute */
+	PBFT_OPEN_FORGED,	/* valid work but a bad signature: takes a slot, is not executed */
 	PBFT_OPEN_ADMITTED,
 };
 
 struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time);
-/* *@place: of one that is done. */
+/* *@place is set to the request's slot if it is done. */
 enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id, u64 since,
 				       u32 *place);
-/* Would these bytes from outside take a place at @time? No signature is checked. */
+/* Would the untrusted request @r get a slot at @time? Its signature is not verified. */
 bool pbft_open_fits(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id);
 /*
- * Execute an operation of a relay. Unless it is ignored, the caller puts *@id into *@place.
+ * Execute an operation of a relay. Unless it is ignored, the caller stores *@id in slot *@place.
  * Return enum pbft_open_entry, or -ENOMEM, after which the caller must discard @b.
  */
 int pbft_open_enter(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place);
 
-/* ---- allowance.c: replicated, too ------------------------------------------------------ */
+/* ---- relay_quota.c: also replicated ---------------------------------------------------- */
 
 #define PBFT_OPEN_QUOTA	16	/* requests of a relay from one refill to the next */
 
-/* An operation of a relay. */
+/* The operation by which a relay votes for a refill. */
 struct pbft_open_refill_vote {
 	char magic[PBFT_OPEN_EMPTY];
-	__le64 refill;		/* they count from 0 */
+	__le64 refill;		/* its number, counted from 0 */
 } __packed;
 
-/* All zero: there has been no consent, and nothing is counted or bounded. */
+/* All zero: there has been no refill vote, and nothing is counted or limited. */
 struct pbft_open_relay_quotas {
 	u64 refills;		/* so far */
-	u64 epoch;		/* whose voters the rest is about */
-	u64 refill_votes;		/* voters, to the next refill */
+	u64 epoch;		/* the epoch whose voters the fields below refer to */
+	u64 refill_votes;		/* bitmap of the voters for the next refill */
 	struct {
-		u64 taken;	/* its requests in this epoch, whatever became of them */
+		u64 taken;	/* its requests in this epoch, whatever their outcome */
 		u64 base;	/* ... at the last refill */
 	} relay[PBFT_N_MAX];
 };
 
 struct pbft_open_refill_vote pbft_open_refill_vote(u64 refill);
-/* Before any other use. A new epoch is a refill. */
+/* Call before any other use. A new epoch counts as a refill. */
 void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch);
-/* Count an operation of the relay of @voter, which may be none of @v. false: it is to be ignored. */
+/* Count an operation of @voter's relay; @voter may be invalid. Return false to ignore it. */
 bool pbft_open_allows(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 		      const void *op, u32 len);
-/* Is one more request allowed? @sent: what relay[@self].taken will be after those under way. */
+/* May we send another request? @sent is relay[@self].taken including the requests in flight. */
 bool pbft_open_may_send(const struct pbft_open_relay_quotas *a, u32 self, u64 sent);
-/* Is a refill due that lacks the consent of @self? */
+/* Is a refill due for which @self has not voted? */
 bool pbft_open_wants_refill_vote(const struct pbft_open_relay_quotas *a, u32 self);
 
-/* ---- believe.c: the client ------------------------------------------------------------- */
+/* ---- reply_quorum.c: the client -------------------------------------------------------- */
 
-/* The last words of the voters on one request. */
+/* Each voter's latest reply about one request. */
 struct pbft_open_heard {
 	u64 voters;
 	struct pbft_open_response {
 		struct pbft_open_challenge challenge;
 		u8 request_status;
 		struct pbft_digest outcome;	/* of status and result */
-		u64 at;			/* it counts for TimeoutMax: a liar may be repaired */
+		/* It expires after TimeoutMax, because a Byzantine voter may be repaired. */
+		u64 at;
 	} word[PBFT_N_MAX];
 };
 
-/* Both return a voter whose word holds, or -1. That a request waits is never believed. */
+/* Both return a voter whose reply has enough support, or -1. PBFT_OPEN_WAITS is never accepted. */
 int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now);
 int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now);
 

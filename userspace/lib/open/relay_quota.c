@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * How many requests a relay may bring. Replicas cannot agree on what an operation has cost. So they
- * count requests, and each voter's own clock decides when it consents to more.
+ * Limits how many requests a relay may submit. Replicas cannot agree on the cost of an operation,
+ * so they count requests, and each voter's own clock decides when it votes for a refill.
  */
 #include "open.h"
 
@@ -13,9 +13,9 @@ struct pbft_open_refill_vote pbft_open_refill_vote(u64 refill)
 	return c;
 }
 
-/* ---- all replicas alike ---------------------------------------------------------------- */
+/* ---- executed identically by all replicas ---------------------------------------------- */
 
-/* The voters of another epoch have other ids. */
+/* Reset the counts in a new epoch, because its voters have other ids. */
 void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 {
 	if (a->refills && a->epoch != epoch)
@@ -24,9 +24,9 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 }
 
 /*
- * It takes a quorum, for that shares a correct voter with the quorum of each checkpoint. One that
- * has fetched the state instead of executing knows nothing of the cost. The first refill only
- * restricts, so any voter may bring it about.
+ * A refill needs a quorum, because that shares a correct voter with each checkpoint's quorum. A
+ * voter that has fetched the state instead of executing does not know the cost. The first refill
+ * only turns the limit on, so a single vote is enough for it.
  */
 static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter, u64 refill)
 {

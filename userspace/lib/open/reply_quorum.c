@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What an open client believes of the voters' words. */
+/* Decides when an open client accepts the voters' replies. */
 #include "core/base/quorum.h"
 #include "open.h"
 
@@ -29,7 +29,7 @@ static bool same_challenge(const struct pbft_open_response *a, const struct pbft
 	return a->challenge.stamp && !memcmp(&a->challenge, &b->challenge, sizeof(a->challenge));
 }
 
-/* Less than a quorum could be the liars and one that lags far behind. */
+/* This needs a quorum, because fewer could be the Byzantine voters and one that lags far behind. */
 int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
 {
 	return believe(cfg, h, now, true, same_challenge);
@@ -40,7 +40,9 @@ static bool same_status(const struct pbft_open_response *a, const struct pbft_op
 	return a->request_status != PBFT_OPEN_WAITS && a->request_status == b->request_status && pbft_digest_eq(&a->outcome, &b->outcome);
 }
 
-/* With ReadOnly, whoever reads next must meet a correct voter that has executed it. */
+/*
+ * With ReadOnly this needs a quorum, so that a later read meets a correct voter that executed it.
+ */
 int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
 {
 	return believe(cfg, h, now, cfg->read_only, same_status);

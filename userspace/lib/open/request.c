@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The digests of a request: what is signed, its id, its work. */
+/* The digests of a request: for its signature, its id and its proof of work. */
 #include "open.h"
 
 bool pbft_is_open_op(const void *op, u32 len)
@@ -14,7 +14,7 @@ struct pbft_digest pbft_open_to_sign(const struct pbft_open_request *r, u32 len)
 	return pbft_labelled("pbft open request v1", (const u8 *)r + from, len - from);
 }
 
-/* It covers the signature: a copy with a false one must not take the place of the request. */
+/* The id covers the signature, so that a copy with a forged one cannot take the request's slot. */
 struct pbft_digest pbft_open_id(const struct pbft_open_request *r, u32 len)
 {
 	const size_t from = offsetof(struct pbft_open_request, signature);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Which requests of open clients execute. All follows from the log and its agreed time. */
+/* Decides which requests of open clients execute, based only on the log and its agreed time. */
 #include "open.h"
 
 const struct pbft_open_rule pbft_open_rule = {
 	.kept = PBFT_OPEN_KEPT, .load = 100, .least = 12, .step = NSEC_PER_SEC, .round = 10 * NSEC_PER_SEC,
 };
 
-/* ---- the work -------------------------------------------------------------------------- */
+/* ---- proof of work --------------------------------------------------------------------- */
 
 static u64 steps_until(const struct pbft_open_table *b, u64 time)
 {
@@ -43,7 +43,7 @@ static void count(struct pbft_open_table *b, u64 time)
 	}
 }
 
-/* @since is coarse, so that voters say the same although they stand at different batches. */
+/* @since is rounded down, so that voters at different batches issue the same challenge. */
 struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time)
 {
 	return (struct pbft_open_challenge){
@@ -53,9 +53,12 @@ struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, 
 	};
 }
 
-/* ---- once ------------------------------------------------------------------------------ */
+/* ---- deduplication --------------------------------------------------------------------- */
 
-/* A request gets a number from @since on. So it is remembered for longer than it may execute. */
+/*
+ * A request can only get a number shortly after @since, so the table remembers it for longer than
+ * it can be executed.
+ */
 enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id, u64 since,
 				       u32 *place)
 {
@@ -92,7 +95,7 @@ bool pbft_open_fits(struct pbft_open_table *b, const struct pbft_open_request *r
 	       pbft_open_status(b, id, since, &place) == PBFT_OPEN_WAITS;
 }
 
-/* Numbers begin with the time. So a cluster that begins anew takes no request of its former life. */
+/* Numbering starts from the time, so that a recreated cluster rejects requests to the old one. */
 static void begin(struct pbft_open_table *b, u64 time)
 {
 	const u64 first = (time / 1000 / b->rule->kept + 1) * b->rule->kept;
@@ -102,7 +105,10 @@ static void begin(struct pbft_open_table *b, u64 time)
 	};
 }
 
-/* A signature is checked last, and counts as load also if it is false: each check has cost work. */
+/*
+ * The signature is verified last, so that each verification has been paid for by a proof of work. A
+ * request counts as load even if its signature is invalid.
+ */
 int pbft_open_enter(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place)
 {

@@ -16,7 +16,7 @@ int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 
 	return 0;
 }
 
-/* The question names the voter, for a faulty one may have the PublicKey of another. */
+/* The MAC covers the query, which names the voter, because a faulty one may copy a PublicKey. */
 static struct pbft_digest both(const struct pbft_open_answer *a, const struct pbft_open_question *q)
 {
 	const struct pbft_iov iov[] = {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What an open client and a voter's door say to each other, by TCP. Each question has one answer. */
+/* The TCP protocol between an open client and a voter's frontend. Each query has one answer. */
 #ifndef PBFT_LIB_OPEN_WIRE_H
 #define PBFT_LIB_OPEN_WIRE_H
 
@@ -8,7 +8,7 @@
 
 #define PBFT_OPEN_ASK_MAGIC	"pbftopn1"
 
-/* A request may follow. */
+/* A request may follow the query. */
 struct pbft_open_question {
 	char magic[8];
 	__le64 cluster;
@@ -16,7 +16,7 @@ struct pbft_open_question {
 	__le16 voter;
 	__le16 request_len;
 	u8 reply_key[32];	/* X25519 */
-	__le64 since;		/* these two: of the request that is asked about */
+	__le64 since;		/* with @id, identifies the request being queried */
 	u8 id[PBFT_DIGEST_LEN];
 } __packed;
 
@@ -37,11 +37,11 @@ static inline u32 pbft_open_answer_len(const struct pbft_open_answer *a)
 	return PBFT_OPEN_ANSWER_HEAD + le16_to_cpu(a->result_len);
 }
 
-/* The key of answers. Return as pbft_shared_secret(). */
+/* Derive the key that authenticates answers. Return as pbft_shared_secret(). */
 int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 peer_public[32]);
 void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question *q,
 		    const struct pbft_mac_key *k);
-/* Of @len bytes from outside. Return 0 with *@word; -EAGAIN: more must come; -EBADMSG. */
+/* Verify an untrusted answer. Return 0 with *@word, -EAGAIN if it is incomplete, or -EBADMSG. */
 int pbft_open_hear(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
 		   const struct pbft_mac_key *k, struct pbft_open_response *word);
 

@@ -50,7 +50,7 @@ static struct pbft_kv_writer op_writer(void *out, size_t cap)
 	return w;
 }
 
-/* Only nothing may lie at NULL. */
+/* NULL is allowed only for an empty field. */
 static bool field_ok(const void *data, u32 len, u32 most)
 {
 	return (data || !len) && len <= most;

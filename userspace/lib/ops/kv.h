@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The key-value service from its own side: reading operations, writing results. */
+/* The server side of the key-value format: parsing operations and writing results. */
 #ifndef PBFT_LIB_OPS_KV_H
 #define PBFT_LIB_OPS_KV_H
 
@@ -20,7 +20,7 @@ struct pbft_kv_parsed {
 /* Return 0 or -EBADMSG: unknown opcode, field out of range, bytes left over. */
 int pbft_kv_parse(struct pbft_kv_parsed *p, const void *op, u32 len);
 
-/* Results: the one way to write a string, for the service. 0 or -EMSGSIZE. */
+/* Writes the service's results. The functions return 0 or -EMSGSIZE. */
 struct pbft_kv_writer {
 	u8 *out;
 	size_t cap, len;

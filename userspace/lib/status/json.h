@@ -9,7 +9,7 @@
 
 struct flag_name {
 	u32 flag;		/* 0: the end */
-	const char *name;	/* in a sentence */
+	const char *name;	/* in text output */
 	const char *key;	/* in JSON */
 };
 
@@ -17,7 +17,7 @@ extern const struct flag_name status_flags[], journal_flags[];
 
 struct json_object *status_json(const struct pbft_nl_status *st);
 struct json_object *counters_json(const struct pbft_nl_counters *cs);
-/* The status, why it stands still, its journal and its counters. */
+/* The status, the reason for a stall, the journal and the counters. */
 struct json_object *replica_json(const struct pbft_nl_instance *in, const struct pbft_why *why);
 
 #endif /* PBFT_LIB_STATUS_JSON_H */

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Bytes that are put together, in memory that grows. */
+/* A growable byte buffer. */
 #ifndef PBFT_LIB_UTIL_BYTES_H
 #define PBFT_LIB_UTIL_BYTES_H
 
 #include "core/base/types.h"
 
 struct pbft_bytes {
-	u8 *buf;		/* for free() */
+	u8 *buf;		/* the owner frees it */
 	u64 len, cap;
 };
 
@@ -18,8 +18,8 @@ int pbft_bytes_le64(struct pbft_bytes *b, u64 v);
 #define PBFT_SHOWN	112
 
 /*
- * Put the first 40 bytes from @from on into @text, in quotes, as people read them: "abc"... Of
- * others than letters and signs the number is shown. Return @text.
+ * Format up to 40 bytes from offset @from as a quoted string, such as "abc"..., with unprintable
+ * bytes as \xNN. Return @text.
  */
 const char *pbft_show_bytes(char text[PBFT_SHOWN], const void *data, size_t len, size_t from);
 

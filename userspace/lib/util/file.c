@@ -72,7 +72,7 @@ int pbft_file_sync_name(const char *path)
 	return rc;
 }
 
-/* A sandbox may end whoever calls fchown(), so that is called only where it changes something. */
+/* A seccomp filter may kill a caller of fchown(), so call it only if the owner differs. */
 static int inherit(int fd, const char *path)
 {
 	struct stat old, new;

@@ -20,7 +20,7 @@ static int digit_of(char c)
 	return 16;
 }
 
-/* Digits from *@text on, which is left at the first other character. */
+/* Parse the digits at *@text, and advance it past them. */
 static bool digits(u64 *out, const char **text, unsigned int base, u64 max)
 {
 	const char *p = *text;
@@ -62,7 +62,7 @@ static const struct {
 	{ "ns", 1ull },
 };
 
-/* What is behind the point, of @unit ns. false: less than a nanosecond, or no digits. */
+/* Convert a decimal fraction of @unit to ns. Fail without digits, or below a nanosecond. */
 static bool fraction(u64 *ns, const char *text, u64 unit)
 {
 	*ns = 0;

@@ -5,7 +5,7 @@
 
 #include <linux/types.h>
 
-/* A whole number, decimal or 0x..., up to @max. false: it is not. */
+/* Parse a decimal or 0x... integer up to @max. Return false if @text is not one. */
 bool pbft_number_from_text(u64 *out, const char *text, u64 max);
 /* "500ms", "1.5s", "0" to ns: units ns, us, ms, s, min. */
 bool pbft_time_from_text(u64 *ns, const char *text);

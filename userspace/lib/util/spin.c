@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A daemon spins as long as that pays. Work that a longer spin would have caught doubles the
- * span. Work that no spin would have caught halves it.
+ * The spin time adapts to the load. It doubles when work arrives that a longer spin would have
+ * caught, and halves when work arrives too late for any spin.
  */
 #include "spin.h"
 
 #define SPAN_FIRST	10000ull
 #define SPAN_LEAST	5000
-/* A longer gap between two looks was another program's turn. */
+/* A longer gap between two polls means that another program had the CPU. */
 #define GAP_MOST	200000
 #define PAUSE		1000000000
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* How long a daemon looks out for work before it sleeps. Times are in ns. */
+/* Adaptive busy-polling: how long a daemon spins for work before it sleeps. Times are in ns. */
 #ifndef PBFT_LIB_UTIL_SPIN_H
 #define PBFT_LIB_UTIL_SPIN_H
 
@@ -10,12 +10,12 @@
 struct pbft_spin {
 	u64 limit;		/* 0: it never spins */
 	u64 span;		/* of the next spin */
-	u64 idle_since;		/* 0: it is at work */
-	u64 looked;		/* when it last looked out */
-	u64 not_before;		/* others have wanted the processor */
+	u64 idle_since;		/* 0: it is working */
+	u64 looked;		/* time of the last poll */
+	u64 not_before;		/* no spinning before then, because the CPU was contended */
 };
 
-/* There is no work at @now. Is it worth another look? */
+/* No work is pending at @now. Return true to keep spinning. */
 bool pbft_spin_on(struct pbft_spin *s, u64 now);
 /* Work has come at @now. */
 void pbft_spin_end(struct pbft_spin *s, u64 now);

@@ -9,7 +9,7 @@
 #include "clock.h"
 #include "stream_server.h"
 
-#define OUT_MAX		(2u << 20)	/* bytes that may wait for one reader */
+#define OUT_MAX		(2u << 20)	/* most bytes queued for one connection */
 
 static int watch(struct pbft_server *s, int op, int fd, u32 events, struct pbft_connection *c)
 {
@@ -22,7 +22,7 @@ static void end(struct pbft_server *s, struct pbft_connection *c)
 {
 	if (c->fd < 0)
 		return;
-	/* a child may have the descriptor, too */
+	/* Remove it explicitly, because a child may have a copy of the descriptor. */
 	watch(s, EPOLL_CTL_DEL, c->fd, 0, c);
 	close(c->fd);
 	free(c->in);
@@ -30,7 +30,7 @@ static void end(struct pbft_server *s, struct pbft_connection *c)
 	*c = (struct pbft_connection){ .fd = -1 };
 }
 
-/* The next poll ends it: whoever has called may still look at its request. */
+/* Leave the closing to the next poll, because the caller may still use the request. */
 static void give_up(struct pbft_connection *c)
 {
 	shutdown(c->fd, SHUT_RDWR);
@@ -111,10 +111,10 @@ static void admit(struct pbft_server *s)
 	if (!c->in || watch(s, EPOLL_CTL_ADD, fd, EPOLLIN, c))
 		end(s, c);
 	else
-		serve(s, c);	/* what is there already: later ones may take its place */
+		serve(s, c);	/* serve it now, before later connections can evict it */
 }
 
-/* One thing a turn: the replica comes first. */
+/* Handle one event per call, so that the replica has priority. */
 void pbft_server_poll(struct pbft_server *s)
 {
 	struct epoll_event ev;

@@ -1,38 +1,38 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Connections to a listening socket. None of them can hold up the daemon, or fill its memory. */
+/* A non-blocking stream server. No connection can stall the daemon or exhaust its memory. */
 #ifndef PBFT_LIB_UTIL_STREAM_SERVER_H
 #define PBFT_LIB_UTIL_STREAM_SERVER_H
 
 #include <linux/types.h>
 #include <sys/socket.h>
 
-#define PBFT_CONNECTIONS	32	/* one more ends the one that has been quiet longest */
+#define PBFT_CONNECTIONS	32	/* one more evicts the one that has been idle longest */
 
 struct pbft_connection {
-	int fd;			/* -1: the place is free */
+	int fd;			/* -1: the slot is free */
 	u8 *in, *out;
 	size_t in_len, out_len;
 	u64 active;
-	bool listens;		/* it waits for what the owner has to tell, and is the last to be ended */
-	bool ends;		/* when all is sent */
+	bool listens;		/* it subscribes to events, and is evicted last */
+	bool ends;		/* close it once all output is sent */
 };
 
 struct pbft_server {
-	/* Return how many bytes at the start of c->in are dealt with; 0: more must come. */
+	/* Return how many bytes at the start of c->in were consumed, or 0 if more are needed. */
 	size_t (*request)(struct pbft_server *s, struct pbft_connection *c);
 	size_t request_max;
 	int listener;
-	int fd;			/* readable: pbft_server_poll() */
+	int fd;			/* call pbft_server_poll() when it is readable */
 	struct pbft_connection connection[PBFT_CONNECTIONS];
 };
 
-/* The first three members are set. Return 0, or -errno and the listener is closed. */
+/* The caller sets the first three members. Return 0, or -errno after closing the listener. */
 int pbft_server_open(struct pbft_server *s);
 /* The same with a new listener: TCP, at @at. */
 int pbft_server_listen(struct pbft_server *s, const struct sockaddr_storage *at);
 void pbft_server_close(struct pbft_server *s);
 void pbft_server_poll(struct pbft_server *s);
-/* A connection that does not take what it is sent is ended. */
+/* A connection whose peer does not read its output is closed. */
 void pbft_server_send(struct pbft_server *s, struct pbft_connection *c, const void *data,
 		      size_t len);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Text as people save it, made what the tools read. */
+/* Normalizes text files for the tools. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,7 +32,7 @@ static u32 unit(const u8 *p, bool big)
 	return big ? p[0] << 8 | p[1] : p[1] << 8 | p[0];
 }
 
-/* Of UTF-16 from @p on. NULL: it is none; else the end of what was written to @out. */
+/* Convert UTF-16 to UTF-8. Return the end of the output, or NULL if the input is invalid. */
 static u8 *from_utf16(u8 *out, const u8 *p, size_t len, bool big)
 {
 	const u8 *end = p + len;
@@ -57,7 +57,7 @@ static u8 *from_utf16(u8 *out, const u8 *p, size_t len, bool big)
 	return out;
 }
 
-/* Characters of two bytes, one of them mostly 0, in a file that does not say what it is. */
+/* Guess whether a file without a byte-order mark is UTF-16: every other byte is mostly 0. */
 static bool like_utf16(const u8 *p, size_t len)
 {
 	size_t i, zeros[2] = { 0 };
@@ -70,7 +70,9 @@ static bool like_utf16(const u8 *p, size_t len)
 	big = zeros[0] > zeros[1];
 	if (zeros[!big] <= len / 4 || zeros[big] > len / 32)
 		return false;
-	/* values of records may be numbers of two bytes, but not the tabs between them */
+	/*
+	 * Record values may be 16-bit numbers, but then the separators are not 16-bit characters.
+	 */
 	for (i = 0; i < len; i++)
 		if ((p[i] == '\t' || p[i] == '\n') && (i % 2 != big || p[i ^ 1]))
 			return false;
@@ -196,7 +198,7 @@ void pbft_text_plain(char *text)
 			out += len;
 		}
 	}
-	/* nothing of a key stays behind */
+	/* Erase the tail, which may hold part of a key. */
 	explicit_bzero(out, text + (end - (const u8 *)text) - out);
 }
 
@@ -204,7 +206,7 @@ static bool unseen(const u8 *p, size_t left, size_t *len)
 {
 	u32 c = pbft_text_char(p, left, len);
 
-	/* a byte by itself may be a part of anything */
+	/* A lone invalid byte may be part of binary data, so it is not a space. */
 	return c == ' ' || c == '\t' || (*len > 1 && (is_blank(c) || is_nothing(c)));
 }
 

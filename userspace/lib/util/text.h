@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Text as people save it: with a byte-order mark, in UTF-16, with the line ends of
- * another system, with blanks that only look like blanks.
+ * Normalizes text as editors save it: with a byte-order mark, in UTF-16, with another system's line
+ * ends, or with Unicode spaces.
  */
 #ifndef PBFT_LIB_UTIL_TEXT_H
 #define PBFT_LIB_UTIL_TEXT_H
@@ -9,18 +9,18 @@
 #include <linux/types.h>
 
 /*
- * Make UTF-8 without a mark of UTF-8 or UTF-16 that says what it is; anything else stays as
- * it is. *@data is malloc'd, of *@len bytes, and may be replaced. Return NULL, or what is
- * wrong with it: "is ...".
+ * Convert UTF-8 or UTF-16 with a byte-order mark to UTF-8 without one, and leave other data
+ * unchanged. *@data is malloc'd, has *@len bytes, and may be replaced. Return NULL, or an error
+ * message of the form "is ...".
  */
 const char *pbft_text_utf8(u8 **data, size_t *len);
 
-/* How the lines of records end, whose values may end with a CR of their own. */
+/* The line-end convention of a file of records, whose values may themselves end with a CR. */
 enum pbft_line_ends {
 	PBFT_LINES_LF,		/* or there is one line without an end */
-	PBFT_LINES_CRLF,	/* all of them */
-	PBFT_LINES_CR,		/* more than one, and there is no LF */
-	PBFT_LINES_MIXED,	/* LF, some after a CR */
+	PBFT_LINES_CRLF,	/* every line ends with CRLF */
+	PBFT_LINES_CR,		/* several lines end with CR, and there is no LF */
+	PBFT_LINES_MIXED,	/* LF, but only some are preceded by CR */
 };
 
 enum pbft_line_ends pbft_text_line_ends(const u8 *data, size_t len);
@@ -28,13 +28,13 @@ enum pbft_line_ends pbft_text_line_ends(const u8 *data, size_t len);
 void pbft_text_unify_lines(u8 *data, size_t *len, enum pbft_line_ends ends);
 
 /*
- * For settings and keys, which are ASCII: every line ends with LF, no-break and other
- * blanks are spaces, and what has no width is gone. @text ends with NUL and gets no longer.
+ * For settings and keys, which are ASCII: convert line ends to LF and Unicode spaces to ' ', and
+ * remove zero-width characters. This works in place on the NUL-terminated @text.
  */
 void pbft_text_plain(char *text);
-/* Cut blanks of all kinds off both ends. Return: there were some. */
+/* Trim spaces of all kinds from both ends. Return true if there were any. */
 bool pbft_text_trim(const u8 **text, u32 *len);
-/* The character at @p; its length to *@len. A byte that is no UTF-8 is one by itself. */
+/* Decode the character at @p and set *@len to its length. An invalid byte counts as a character. */
 u32 pbft_text_char(const u8 *p, size_t left, size_t *len);
 bool pbft_text_is_utf8(const u8 *data, size_t len);
 /* The first character of @len bytes that is not ASCII, or 0. */

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A share of a thread's time: all that open clients may take of it. */
+/* A time budget that limits open clients to a share of a thread's time. */
 #ifndef PBFT_LIB_UTIL_TIME_BUDGET_H
 #define PBFT_LIB_UTIL_TIME_BUDGET_H
 
 #include "clock.h"
 
-#define PBFT_SHARE		8			/* one part in so many ... */
-#define PBFT_SHARE_SPAN		NSEC_PER_SEC		/* ... over this time */
-/* A daemon that was stopped in mid-work has not worked all that time. */
+#define PBFT_SHARE		8			/* 1/PBFT_SHARE of the time ... */
+#define PBFT_SHARE_SPAN		NSEC_PER_SEC		/* ... averaged over this span */
+/* The debt is capped, because a daemon that was suspended was not working all that time. */
 #define PBFT_SHARE_DEBT_MAX	(600 * NSEC_PER_SEC)
 
 struct pbft_share {
-	u64 paid_until;		/* what was taken is the share of the time up to then */
+	u64 paid_until;		/* the time used so far equals the budget up to then */
 };
 
 static inline void pbft_share_take(struct pbft_share *s, u64 now, u64 ns)
@@ -19,7 +19,7 @@ static inline void pbft_share_take(struct pbft_share *s, u64 now, u64 ns)
 	s->paid_until = min_t(u64, max(s->paid_until, now) + PBFT_SHARE * ns, now + PBFT_SHARE_DEBT_MAX);
 }
 
-/* From when on more may be taken. */
+/* Return the time from which more may be used. */
 static inline u64 pbft_share_due(const struct pbft_share *s)
 {
 	return s->paid_until - min_t(u64, s->paid_until, PBFT_SHARE_SPAN);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Datagrams in bulk; see udp.h.
+ * Batched datagram I/O; see udp.h.
  *
- * Whether the kernel knows the two options is asked of the socket. Knowing them
- * is not all: a route whose device cannot do checksums, or a datagram above its
- * MTU, makes it refuse a packet that it would have sent in pieces. Such a packet
- * goes apart, and for a while all others do, too.
+ * Support for GSO and GRO is probed on the socket, but that is not sufficient. If the route's
+ * device cannot compute checksums, or a datagram exceeds its MTU, the kernel refuses a GSO packet
+ * although it would send the single datagrams. Such a packet is resent as single datagrams, and GSO
+ * is turned off for a while.
  */
 #include <errno.h>
 #include <netinet/udp.h>
@@ -25,7 +25,7 @@
 #define SEGMENTS_MAX	64	/* of one packet: the kernel's UDP_MAX_SEGMENTS */
 #define PACKET_MAX	65000	/* bytes: with headers below 64 KiB */
 #define LOOK_BACK	8	/* packets that a datagram may be added to */
-#define HOLD		65536	/* datagrams after which packets are tried again */
+#define HOLD		65536	/* datagrams after which GSO is tried again */
 
 #define RX_GRO		16	/* packets of several datagrams in one recvmmsg() */
 #define GRO_SIZE	65536	/* bytes of one, at most */
@@ -71,8 +71,8 @@ static bool same_address(const struct pbft_udp_packet *p, const void *to,
 }
 
 /*
- * The packet that a datagram of @len bytes may join. Only the last one to that
- * address: what is to one address keeps its order.
+ * Return the packet that a datagram of @len bytes may join, or NULL. Only the last packet to that
+ * address is eligible, so that datagrams keep their order.
  */
 static struct pbft_udp_packet *find_packet(struct pbft_udp_tx *tx, const void *to,
 					   socklen_t to_len, u32 len)
@@ -130,7 +130,7 @@ static void set_segment(struct msghdr *h, void *control, u16 size)
 	memcpy(CMSG_DATA(c), &size, sizeof(size));
 }
 
-/* The parts of a datagram, from @iov on. Return how many. */
+/* Store the parts of a datagram at @iov, and return their number. */
 static u32 put_parts(const struct pbft_udp_datagram *d, struct iovec *iov)
 {
 	iov[0] = d->part[0];
@@ -162,7 +162,7 @@ static void lay_out(struct pbft_udp_tx *tx)
 	}
 }
 
-/* Return how many were sent; if not all, errno says what is the matter with the next. */
+/* Return how many were sent. If not all were, errno has the error of the next one. */
 static u32 push(struct pbft_udp_tx *tx, struct mmsghdr *msg, u32 count)
 {
 	struct pollfd pfd = { .fd = tx->fd, .events = POLLOUT };
@@ -189,7 +189,7 @@ static u32 push(struct pbft_udp_tx *tx, struct mmsghdr *msg, u32 count)
 	return done;
 }
 
-/* The datagrams of a packet that the kernel would not cut. */
+/* Send one by one the datagrams of a packet that the kernel refused to segment. */
 static void send_apart(struct pbft_udp_tx *tx, const struct pbft_udp_packet *p)
 {
 	struct mmsghdr msg[SEGMENTS_MAX] = { { .msg_len = 0 } };
@@ -242,7 +242,7 @@ void pbft_udp_tx_send(struct pbft_udp_tx *tx)
 		}
 		if (done == tx->packets)
 			break;
-		/* What fails is the first: the others get their chance. */
+		/* Only the first unsent packet has failed, so still try the others. */
 		err = errno;
 		if (tx->packet[done].count > 1 && will_not_cut(err))
 			send_apart(tx, &tx->packet[done]);
@@ -306,7 +306,7 @@ void pbft_udp_rx_free(struct pbft_udp_rx *rx)
 	free(rx->aligned);
 }
 
-/* Bytes of each datagram in this packet; 0: it is one alone. */
+/* Return the size of each datagram in a GRO packet, or 0 for a single datagram. */
 static u32 segment_size(struct msghdr *h)
 {
 	struct cmsghdr *c;

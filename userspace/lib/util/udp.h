@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Datagrams in bulk over one UDP socket, for clients and replicas alike.
+ * Batched datagram I/O over one UDP socket, for both clients and replicas.
  *
- * Many leave by one sendmmsg() and arrive by one recvmmsg(). Where the kernel
- * can, several of one length to one address travel through its network stack as
- * one packet (UDP_SEGMENT, UDP_GRO), which is cut on the way or by the receiver.
- * On the wire, and for whoever calls this, each is a datagram of its own.
+ * Many datagrams are sent by one sendmmsg() and received by one recvmmsg(). If the kernel supports
+ * it, several of the same length to one address pass through the network stack as one packet
+ * (UDP_SEGMENT, UDP_GRO), which is segmented on the way or by the receiver. On the wire, and for
+ * the caller, they remain separate datagrams.
  */
 #ifndef PBFT_LIB_UTIL_UDP_H
 #define PBFT_LIB_UTIL_UDP_H
@@ -17,11 +17,11 @@
 #include "core/base/types.h"
 
 struct pbft_udp_stats {
-	u64 calls;		/* of the system */
-	u64 packets;		/* given to the kernel or got from it */
+	u64 calls;		/* system calls */
+	u64 packets;		/* passed to or from the kernel */
 	u64 datagrams, bytes;
 	u64 errors;		/* datagrams the socket did not take */
-	u64 refused;		/* packets that went apart, one by one */
+	u64 refused;		/* GSO packets that had to be sent as single datagrams */
 };
 
 union pbft_udp_addr {
@@ -37,22 +37,22 @@ struct pbft_udp_datagram {
 	u32 next;		/* the next one of its packet */
 };
 
-/* One or more datagrams to one address: all of @size bytes, the last maybe of less. */
+/* One or more datagrams to one address. All have @size bytes, but the last may be shorter. */
 struct pbft_udp_packet {
 	const struct sockaddr *to;
 	socklen_t to_len;
 	u32 size, bytes, count;
 	u32 first, last;
-	bool closed;		/* nothing may follow the last */
+	bool closed;		/* the last datagram is short, so none may be added */
 };
 
 struct pbft_udp_tx {
 	int fd;
-	int wait_ms;		/* for a full socket */
-	bool gso;		/* the kernel cuts packets into datagrams */
-	u32 hold;		/* datagrams that go one by one, after a refusal */
-	u32 room;		/* datagrams in a batch */
-	u32 count, packets;	/* in this one */
+	int wait_ms;		/* how long to wait if the socket is full */
+	bool gso;		/* the kernel supports segmentation */
+	u32 hold;		/* datagrams to send without GSO after a refusal */
+	u32 room;		/* most datagrams in a batch */
+	u32 count, packets;	/* in the current batch */
 	struct pbft_udp_datagram *datagram;
 	struct pbft_udp_packet *packet;
 	struct mmsghdr *msg;
@@ -62,14 +62,14 @@ struct pbft_udp_tx {
 };
 
 /**
- * pbft_udp_tx_init() - ready to send on @fd
- * @tx: to be made ready
+ * pbft_udp_tx_init() - prepare to send on @fd
+ * @tx: the sender to initialize
  * @fd: a UDP socket
- * @room: datagrams of one batch
- * @wait_ms: how long to wait for a full socket; 0: what it does not take is lost
- * @offload: let the kernel cut packets, if it can
+ * @room: most datagrams in one batch
+ * @wait_ms: how long to wait if the socket is full; 0: drop what does not fit
+ * @offload: use GSO if the kernel supports it
  *
- * Return 0 or -ENOMEM; pbft_udp_tx_free() in either case.
+ * Return 0 or -ENOMEM. Call pbft_udp_tx_free() in either case.
  */
 int pbft_udp_tx_init(struct pbft_udp_tx *tx, int fd, u32 room, int wait_ms,
 		     bool offload);
@@ -81,12 +81,12 @@ static inline u32 pbft_udp_tx_left(const struct pbft_udp_tx *tx)
 }
 
 /*
- * Queue a datagram of one or two parts; there must be room. Address and parts
- * stay as they are until pbft_udp_tx_send(). Those to one address keep their order.
+ * Queue a datagram of one or two parts. The batch must not be full. The address and the parts must
+ * stay valid until pbft_udp_tx_send(). Datagrams to one address keep their order.
  */
 void pbft_udp_tx_add(struct pbft_udp_tx *tx, const void *to, socklen_t to_len,
 		     const struct iovec part[2]);
-/* Send all that is queued. Losses are counted, as on a network. */
+/* Send everything that is queued. Failures are counted and treated as network loss. */
 void pbft_udp_tx_send(struct pbft_udp_tx *tx);
 
 /* ---- receiving ------------------------------------------------------- */
@@ -94,28 +94,27 @@ void pbft_udp_tx_send(struct pbft_udp_tx *tx);
 struct pbft_udp_rx {
 	int fd;
 	bool gro;		/* packets of several datagrams may come */
-	u32 room;		/* packets of one call */
-	u32 used;		/* by the last one */
+	u32 room;		/* most packets per call */
+	u32 used;		/* packets received by the last call */
 	u32 mtu, size;
 	struct mmsghdr *msg;
 	struct iovec *iov;
 	union pbft_udp_addr *from;
 	void *control;
 	u8 *data;		/* room * size bytes */
-	u8 *aligned;		/* a datagram that does not lie at a multiple of 8 */
+	u8 *aligned;		/* bounce buffer for a datagram that is not 8-byte aligned */
 	struct pbft_udp_stats stats;
 };
 
 /**
- * pbft_udp_rx_init() - ready to receive on @fd
- * @rx: to be made ready
+ * pbft_udp_rx_init() - prepare to receive on @fd
+ * @rx: the receiver to initialize
  * @fd: a UDP socket
- * @room: packets of one call, at most
- * @mtu: bytes of the longest datagram that is welcome
- * @offload: let several datagrams come as one packet, if the kernel can: then
- *	every buffer has 64 KiB, of which mostly little is ever touched
+ * @room: most packets per call
+ * @mtu: bytes of the longest acceptable datagram
+ * @offload: use GRO if possible; each buffer then has 64 KiB, mostly untouched
  *
- * Return 0 or -ENOMEM; pbft_udp_rx_free() in either case.
+ * Return 0 or -ENOMEM. Call pbft_udp_rx_free() in either case.
  */
 int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 room, u32 mtu,
 		     bool offload);
@@ -129,8 +128,8 @@ typedef void (*pbft_udp_fn)(void *arg, const void *data, u32 len,
 			    const union pbft_udp_addr *from, socklen_t from_len);
 
 /*
- * What has arrived, as far as one call of the system brings it. Return
- * datagrams, or -errno; *@more: there may be more.
+ * Receive with one system call, and pass each datagram to @fn. Return their number, or -errno.
+ * *@more is set if more may be pending.
  */
 int pbft_udp_rx(struct pbft_udp_rx *rx, pbft_udp_fn fn, void *arg, bool *more);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Which program executes operations. One in C is loaded by pbft-service. */
+/* Determines the program that executes operations. pbft-service loads a service written in C. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,7 +38,7 @@ const char *pbft_command_lacks(const char *service)
 	return is_exec(service) ? "" : ": " LOADER;
 }
 
-/* It is installed beside this program. If it is not there, PATH may know it. */
+/* The loader is installed next to this program. Otherwise it is searched for in PATH. */
 static char *loader(void)
 {
 	static char path[4096];

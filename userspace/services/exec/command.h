@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What --service says: which program is to execute operations, and how it is started. */
+/* Parses --service into the command line of the program that executes operations. */
 #ifndef PBFT_SERVICES_EXEC_COMMAND_H
 #define PBFT_SERVICES_EXEC_COMMAND_H
 
@@ -13,15 +13,15 @@ struct pbft_command {
 	char *argv[PBFT_COMMAND_ARGS + 1];
 };
 
-/* Is it a service in a process of its own: exec:COMMAND, or a path of one in C, ./counter.so? */
+/* Does the service run in its own process, as exec:COMMAND or a C library like ./counter.so? */
 bool pbft_is_command(const char *service);
-/* What stands for such a service in sentences. */
+/* Return the name of such a service for messages. */
 const char *pbft_command_name(const char *service);
-/* It has not begun, for want of a file: of which one? "" if @service names it. */
+/* For the error of a failed exec: the missing program, or "" if @service itself names it. */
 const char *pbft_command_lacks(const char *service);
 /*
- * The program that our PATH has for @name, or @name. The service has another PATH, in which an
- * interpreter would look for itself, and then for its libraries beside another one.
+ * Resolve @name in our PATH, or return @name. The service gets another PATH, in which an
+ * interpreter might find another installation of itself and load that one's libraries.
  */
 char *pbft_command_find(char *name);
 /* Return 0; -EINVAL: there is no program; -E2BIG: it is too long. */

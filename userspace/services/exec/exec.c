@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The conversation with a service. A batch goes to it whole. Then it asks for keys, writes,
- * and says what each operation's result is, in their order.
+ * The protocol with an external service. The service receives a whole batch. For each operation in
+ * order it then reads and writes keys and returns the result.
  *
- * What is too large refuses the operation, on every replica alike. A service that fails in any
- * other way stops the replica: another one may have had more time or memory.
+ * Exceeding a size limit refuses the operation, identically on every replica. Any other failure of
+ * the service stops the replica, because another replica may have had more time or memory.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -20,9 +20,9 @@ struct exec {
 	char name[PBFT_SERVICE_NAME_MAX + 1];
 	struct pbft_run run;
 	u64 seq;		/* of the batch */
-	struct pbft_bytes batch;	/* as it is sent */
-	const char *refused;	/* why the operation under way is */
-	bool again;		/* it has failed, and shows where */
+	struct pbft_bytes batch;	/* in wire format */
+	const char *refused;	/* why the current operation is refused, or NULL */
+	bool again;		/* it was restarted to locate a failure */
 	struct pbft_recording *record;
 };
 
@@ -31,11 +31,11 @@ static struct exec *to_exec(const struct pbft_service_ops *ops)
 	return container_of((struct pbft_service_ops *)ops, struct exec, ops);
 }
 
-/* ---- sentences ---------------------------------------------------------------------- */
+/* ---- error messages ----------------------------------------------------------------- */
 
 /*
- * Say which operation has no answer. If the service writes answers late, it may have been at a
- * later one, the first time.
+ * Report which operation was not answered. On the first attempt a service that buffers its answers
+ * may really have failed at a later one.
  */
 static int failed(const struct exec *x, const struct pbft_op *op)
 {
@@ -88,7 +88,7 @@ static bool key_fits(struct exec *x, u32 klen)
 	return false;
 }
 
-/* To what it has asked: nothing, or a key, if @key, and a value. */
+/* Answer a lookup with @value, preceded by @key if that is given. A NULL @value means not found. */
 static int answer(struct exec *x, const struct pbft_op *op, const MDB_val *key,
 		  const MDB_val *value)
 {
@@ -128,7 +128,7 @@ static int open_key(struct exec *x, struct pbft_op *op)
 	return answer(x, op, NULL, op->open_key ? &key : NULL);
 }
 
-/* The first key after one that begins with a prefix. */
+/* Look up the first key with a given prefix that comes after a given key. */
 static int next(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
 {
 	struct pbft_kv_reader r;
@@ -197,7 +197,7 @@ static int delete(struct exec *x, struct pbft_op *op, const struct pbft_frame *f
 	return ret == -ENOENT ? 0 : written(x, op, ret);
 }
 
-/* Its result is there. */
+/* The service has sent the operation's result. */
 static int done(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
 {
 	if (!f->len || f->data[0] > 1)
@@ -277,12 +277,12 @@ static int begin(const struct pbft_service_ops *ops, struct pbft_store *st,
 	memcpy(b->buf, &len, sizeof(len));
 	pbft_recording_batch(x->record, b->buf, b->len);
 	pbft_run_wait(&x->run);
-	/* Who does not read it gives no answer either, and that is when it is said. */
+	/* A failed write is reported later, when the first answer is missing. */
 	pbft_run_write(&x->run, b->buf, b->len);
 	return 0;
 }
 
-/* ---- life --------------------------------------------------------------------------------- */
+/* ---- starting and stopping ---------------------------------------------------------------- */
 
 static bool name_fits(const u8 *name, u32 len)
 {
@@ -296,7 +296,7 @@ static bool name_fits(const u8 *name, u32 len)
 	       !(len == 2 && !memcmp(name, "kv", 2));
 }
 
-/* Both say which protocol they speak, and it says who it is. */
+/* Exchange protocol versions, and receive the service's name. */
 static int hello(struct exec *x)
 {
 	const u8 ours[] = { 5, 0, 0, 0, 'H', PBFT_SERVICE_PROTOCOL, 0, 0, 0 };
@@ -328,13 +328,13 @@ static int again(const struct pbft_service_ops *ops)
 	struct exec *x = to_exec(ops);
 
 	pbft_run_stop(&x->run);
-	pbft_recording_close(x->record);	/* it has the batch */
+	pbft_recording_close(x->record);	/* the recording already has the batch */
 	x->record = NULL;
 	x->again = true;
 	return pbft_run_start(&x->run, x->run.opts) ?: hello(x);
 }
 
-/* A program that runs out of memory ends like any other, so a low limit may be the cause. */
+/* Running out of memory looks like any other exit, so under a low limit no exit is a crash. */
 static bool crashed(const struct pbft_service_ops *ops)
 {
 	const struct pbft_run *r = &to_exec(ops)->run;

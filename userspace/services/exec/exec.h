@@ -9,12 +9,12 @@
 #define PBFT_SERVICE_PROTOCOL	1
 
 /*
- * Start the service that @opts name, which stay until it has ended. Return 0, or -errno with a
- * sentence in @err.
+ * Start the service that @opts names. @opts must stay valid until it is stopped. Return 0, or
+ * -errno with an error message in @err.
  */
 int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run_opts *opts,
 		      char *err, size_t errlen);
-/* End it. NULL is allowed. */
+/* Stop the service. @ops may be NULL. */
 void pbft_service_exec_stop(const struct pbft_service_ops *ops);
 
 #endif /* PBFT_SERVICES_EXEC_EXEC_H */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Which files a service finds: Landlock, by its numbers, as headers are older than kernels. */
+/* Limits a service's file access by Landlock. The ABI is defined here, as headers may be old. */
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -61,7 +61,7 @@ static void allow_fd(const struct files *f, int fd, u64 access)
 	syscall(SYS_landlock_add_rule, f->fd, PATH_BENEATH, &rule, 0);
 }
 
-/* What is not there need not be allowed. */
+/* A path that does not exist needs no rule. */
 static void allow(const struct files *f, const char *path, u64 access)
 {
 	const int fd = open(path, O_PATH | O_CLOEXEC);
@@ -96,8 +96,8 @@ static void allow_system(const struct files *f)
 }
 
 /*
- * A file, and what is in its folder. An interpreter that is installed elsewhere than usual has its
- * libraries beside the folder.
+ * Allow a file and its directory. An interpreter that is installed under an unusual prefix also
+ * needs the library directories next to its bin directory.
  */
 static void allow_around(const struct files *f, const char *path)
 {
@@ -111,7 +111,7 @@ static void allow_around(const struct files *f, const char *path)
 
 	allow(f, path, READ);
 	if (!len)
-		return;		/* not all that there is */
+		return;		/* never allow the root directory */
 	snprintf(name, sizeof(name), "%.*s", len, path);
 	allow(f, name, READ);
 	if (strcmp(strrchr(name, '/') ?: "", "/bin") && strcmp(strrchr(name, '/') ?: "", "/shims"))
@@ -152,7 +152,7 @@ static bool absolute(const char *path, char out[PATH_MAX])
 	return true;
 }
 
-/* What @path stands for, however many links lead there, and what runs it. */
+/* Allow @path, the target of its symbolic links, and the interpreters that run it. */
 static void allow_program(const struct files *f, const char *path)
 {
 	char real[PATH_MAX], script[PATH_MAX], whole[PATH_MAX];
@@ -169,7 +169,7 @@ static void allow_program(const struct files *f, const char *path)
 	}
 }
 
-/* Each fails, and changes nothing. */
+/* Probe the system calls with arguments that make each fail without effect. */
 static void try_landlock(void)
 {
 	syscall(SYS_landlock_create_ruleset, NULL, 0, 0);

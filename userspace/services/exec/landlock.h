@@ -5,8 +5,8 @@
 #include <stdbool.h>
 
 /*
- * This process may no longer write a file, and read only what pbft_sandbox() says. @signals:
- * it cannot send any to others, either. Return 0, or -errno: there is no Landlock.
+ * Forbid this process to write files, and limit its reads as pbft_sandbox() describes. *@signals is
+ * set if it can no longer signal other processes. Return 0, or -errno without Landlock.
  */
 int pbft_limit_files(char *const *argv, const char *readable, const char *modules, bool *signals);
 

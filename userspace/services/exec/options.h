@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Options about a service in a process of its own, of pbftd and pbft-service-check. */
+/* Options of pbftd and pbft-service-check for a service that runs in its own process. */
 #ifndef PBFT_SERVICES_EXEC_OPTIONS_H
 #define PBFT_SERVICES_EXEC_OPTIONS_H
 
@@ -19,7 +19,7 @@ enum { PBFT_OPT_SERVICE_TIME = 512, PBFT_OPT_SERVICE_MEMORY, PBFT_OPT_SERVICE_RE
 "      --service-read PATH[:PATH...]\n" \
 "                            more folders that it may read than its own\n"
 
-/* A number up to @max, with K, M or G behind it if @suffix. */
+/* Parse a number up to @max. If @suffix is set, it may end with K, M or G. */
 bool pbft_size_from_text(const char *text, bool suffix, u64 max, u64 *out);
 /* Return NULL, or what is wrong with @text. */
 const char *pbft_service_option(struct pbft_run_opts *o, int opt, const char *text);

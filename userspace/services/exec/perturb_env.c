@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Another folder, host name and environment than a service has on a cluster. */
+/* Gives a service another directory, host name and environment than it has on a cluster. */
 #include <limits.h>
 #include <sched.h>
 #include <stdio.h>
@@ -7,7 +7,7 @@
 #include <unistd.h>
 #include "perturb_env.h"
 
-/* Files by their whole paths, for they are looked for from another folder. */
+/* Make file arguments absolute, because the working directory changes. */
 static void keep_files(char **argv)
 {
 	static char text[4 * PATH_MAX];
@@ -40,7 +40,7 @@ char *const *pbft_strange_place(char **argv)
 	keep_files(argv);
 	if (chdir("/"))
 		return env;
-	/* Whoever may not do this keeps the host name. */
+	/* Without the permission to do this, the host name stays unchanged. */
 	if (!unshare(CLONE_NEWUTS) || !unshare(CLONE_NEWUSER | CLONE_NEWUTS))
 		if (sethostname(host, strlen(host)))
 			return env;

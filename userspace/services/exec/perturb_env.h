@@ -3,8 +3,8 @@
 #define PBFT_SERVICES_EXEC_PERTURB_ENV_H
 
 /*
- * In the process that will run the program @argv: change what must not matter to it. Files that
- * are arguments stay the same. Return its environment.
+ * Call in the process that will run @argv, to perturb everything that must not affect its results.
+ * File arguments still name the same files. Return the environment to use.
  */
 char *const *pbft_strange_place(char **argv);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The process of a service: it finds the same surroundings everywhere, has limits, and ends
- * with us. It is not trusted: every length is looked at, and no wait is without an end.
+ * The process of a service gets the same environment on every replica, has resource limits, and
+ * dies with the daemon. It is not trusted: every length is checked, and every wait has a timeout.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -24,8 +24,8 @@
 #include "sandbox.h"
 #include "perturb_env.h"
 
-#define NO_FRAME	(256u << 20)	/* four letters are a greater length than this */
-#define EXIT_POLLS	100		/* times 10 ms, for a process that ends */
+#define NO_FRAME	(256u << 20)	/* four bytes of text read as a larger length */
+#define EXIT_POLLS	100		/* times 10 ms, to wait for an exiting process */
 
 static int failed(struct pbft_run *r, int err, const char *what)
 {
@@ -34,7 +34,7 @@ static int failed(struct pbft_run *r, int err, const char *what)
 	return -(err ?: EPROTO);
 }
 
-/* ---- beginning and end ------------------------------------------------------------ */
+/* ---- starting and stopping -------------------------------------------------------- */
 
 static void limit(int what, rlim_t most)
 {
@@ -71,7 +71,7 @@ static void become(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2]
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent)
 		_exit(1);
-	setpgid(0, 0);		/* a Ctrl-C is for us, not for it */
+	setpgid(0, 0);		/* so that Ctrl-C reaches only the daemon */
 	for (sig = 1; sig <= SIGRTMAX; sig++)
 		signal(sig, SIG_DFL);
 	sigemptyset(&none);
@@ -87,7 +87,7 @@ static void become(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2]
 		env = with_python_path(env, python);
 	pbft_sandbox(argv, o->readable, python);
 	dup2(fds[ERRORS][1], STDERR_FILENO);	/* only now: the sandbox logs as pbftd */
-	limit(RLIMIT_DATA, o->memory);	/* we may have more ourselves */
+	limit(RLIMIT_DATA, o->memory);	/* last, because we may be using more than that */
 	execvpe(argv[0], argv, env);
 }
 
@@ -101,7 +101,7 @@ static void child(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2],
 	_exit(write(fds[START][1], &err, sizeof(err)) != sizeof(err));
 }
 
-/* Wait until the child runs its program. Return 0, or why it does not. */
+/* Wait until the child has called exec. Return 0, or the errno of its failure. */
 static int began(int fd)
 {
 	int err = 0;
@@ -171,19 +171,19 @@ int pbft_run_start(struct pbft_run *r, const struct pbft_run_opts *opts)
 			return failed(r, err, "cannot be started");
 		}
 	}
-	/* who has started us may have told the kernel that nobody waits for children */
+	/* If an ignored SIGCHLD was inherited, waitpid() could not get the child's status. */
 	signal(SIGCHLD, SIG_DFL);
 	r->at = 0;
 	r->len = 0;
 	return run(r, command.argv, fds);
 }
 
-/* Return the status that it has ended with. */
+/* Kill the service and return its wait status. */
 static int stop(struct pbft_run *r)
 {
 	int status = 0;
 
-	/* Its number, and that of its group, stay taken until we have waited for it. */
+	/* Its pid and process group id cannot be reused until we have waited for it. */
 	kill(-r->pid, SIGKILL);
 	kill(r->pid, SIGKILL);
 	while (waitpid(r->pid, &status, 0) < 0 && errno == EINTR)
@@ -213,7 +213,7 @@ static void log_if_jit_denied(void)
 			 "writable executable memory is denied here: if the service uses a JIT compiler (Java, Node.js, .NET), set MemoryDenyWriteExecute=no in the systemd unit");
 }
 
-/* It hears or says nothing more: that is because it has ended, or is about to. */
+/* A pipe to the service was closed, so it has probably exited or is about to. */
 static int ended(struct pbft_run *r)
 {
 	siginfo_t info = { 0 };
@@ -238,14 +238,14 @@ static int ended(struct pbft_run *r)
 	return -EPIPE;
 }
 
-/* ---- to and fro -------------------------------------------------------------------- */
+/* ---- I/O --------------------------------------------------------------------------- */
 
 void pbft_run_wait(struct pbft_run *r)
 {
 	r->deadline = now_ns() + r->opts->patience;
 }
 
-/* Until @fd is ready for @events. */
+/* Wait until @fd is ready for @events, or kill the service at the deadline. */
 static int wait_for(struct pbft_run *r, int fd, short events)
 {
 	struct pollfd p = { .fd = fd, .events = events };
@@ -287,7 +287,7 @@ int pbft_run_write(struct pbft_run *r, const void *data, size_t len)
 	return 0;
 }
 
-/* Have something in the buffer. */
+/* Read until the buffer is not empty. */
 static int fill(struct pbft_run *r)
 {
 	ssize_t n;
@@ -309,7 +309,7 @@ static int fill(struct pbft_run *r)
 	return 0;
 }
 
-/* The next @len bytes, of which @keep go to @out. */
+/* Consume @len bytes, and copy the first @keep of them to @out. */
 static int take(struct pbft_run *r, u8 *out, size_t keep, size_t len)
 {
 	size_t n, k;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftd --record: what the service gets is kept, whole frames only. */
+/* pbftd --record: stores the service's input. The file holds only complete frames. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -17,12 +17,12 @@
 
 struct pbft_recording {
 	const char *path;
-	int fd;			/* -1: it has failed */
+	int fd;			/* -1: recording has failed */
 	off_t len;
 	struct pbft_bytes frame;
 	/*
-	 * Keys by their hash: what was there before is known, or changed. A key that shares its
-	 * hash with another is not in the file, so the state there is not quite the same.
+	 * Hashes of the keys whose initial value is recorded or was overwritten. A key that
+	 * collides with another is not recorded, so the recorded state may be slightly incomplete.
 	 */
 	DECLARE_BITMAP(known, HASHES);
 };
@@ -103,7 +103,7 @@ static void add(struct pbft_recording *r, const void *frame, size_t len)
 	r->fd = -1;
 }
 
-/* A frame that is one string, if @key, and more bytes. */
+/* Write a frame with the string @key, or VERSION if it is NULL, followed by @more. */
 static void add_frame(struct pbft_recording *r, char kind, const void *key, u32 klen,
 		      const void *more, u32 len)
 {
@@ -113,7 +113,7 @@ static void add_frame(struct pbft_recording *r, char kind, const void *key, u32 
 	if (pbft_bytes_le32(b, 1 + 4 + klen + len) || pbft_bytes_add(b, &kind, 1) ||
 	    pbft_bytes_le32(b, key ? klen : VERSION) || pbft_bytes_add(b, key, klen) ||
 	    pbft_bytes_add(b, more, len))
-		return;		/* that pair is not in the file */
+		return;		/* the frame is omitted from the file */
 	add(r, b->buf, b->len);
 }
 
@@ -123,7 +123,7 @@ static int refuse(int err, const char *path, const char *why, char *text, size_t
 	return err;
 }
 
-/* Stand behind its last whole frame. */
+/* Truncate the file after its last complete frame, and seek there. */
 static int find_end(struct pbft_recording *r, const char *name, char *err, size_t errlen)
 {
 	struct pbft_recorded old;
@@ -199,7 +199,7 @@ void pbft_recording_open_key(struct pbft_recording *r, const u8 *key)
 		add_frame(r, 'K', key, 32, "", 0);
 }
 
-/* Return true if it was known. */
+/* Mark the key as known. Return true if it already was. */
 static bool know(struct pbft_recording *r, const u8 *key, u32 klen)
 {
 	u32 hash = 2166136261u, i;	/* FNV-1a */

@@ -15,21 +15,21 @@
 struct pbft_recording;
 
 /*
- * Go on at the end of the file, which is made if there is none. Return 0, or -errno with a
- * sentence in @err.
+ * Open the file for appending, and create it if necessary. Return 0, or -errno with an error
+ * message in @err.
  */
 int pbft_recording_open(struct pbft_recording **out, const char *path, const char *name, char *err,
 			size_t errlen);
 void pbft_recording_close(struct pbft_recording *r);
 
-/* All that follows allows NULL: nothing is recorded. @frame: with its length. */
+/* The functions below record nothing if @r is NULL. @frame includes its length prefix. */
 void pbft_recording_batch(struct pbft_recording *r, const void *frame, size_t len);
-/* An operation of it begins. @key NULL: its client is registered. */
+/* An operation of the batch starts. @key is its open client's key, or NULL. */
 void pbft_recording_open_key(struct pbft_recording *r, const u8 *key);
-/* The state has this value. */
+/* The service has read this value from the state. */
 void pbft_recording_found(struct pbft_recording *r, const void *key, u32 klen, const void *value,
 			  u32 vlen);
-/* It will have another. */
+/* The service is about to change this key. */
 void pbft_recording_changed(struct pbft_recording *r, const void *key, u32 klen);
 
 /* The file, in memory. */
@@ -38,10 +38,10 @@ struct pbft_recorded {
 	size_t len, at;
 };
 
-/* Return 0, or -errno: -EBADMSG: that is no such file. */
+/* Return 0 or -errno; -EBADMSG if the file is not a recording. */
 int pbft_recorded_open(struct pbft_recorded *r, int fd);
 void pbft_recorded_close(struct pbft_recorded *r);
-/* 1: the next frame; 0: no more, or a part of one, at r->at. */
+/* Return 1 with the next frame, or 0 if no complete frame remains at r->at. */
 int pbft_recorded_next(struct pbft_recorded *r, struct pbft_frame *f);
 
 #endif /* PBFT_SERVICES_EXEC_RECORD_H */

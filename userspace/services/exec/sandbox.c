@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The sandbox of a service. Landlock leaves it nothing to write, and to read only what programs
- * need, and the folder that it is in. Seccomp takes away what reaches other processes and
- * machines. Both are inherited, and cannot be undone.
+ * The sandbox of a service. Landlock forbids all writes, and limits reads to the system's files and
+ * the service's own directory. Seccomp blocks access to other processes and machines. Both are
+ * inherited and irreversible.
  *
- * It keeps our user. Its modules may be files that only this user reads, and nobody can say
- * before it runs which files it will open. So root loses its privileges instead, but for that
- * of reading.
+ * The service keeps our uid, because its modules may be readable only by this user, and the files
+ * that it will open are not known in advance. Under root it loses all capabilities instead, except
+ * the one to read files.
  */
 #include <errno.h>
 #include <linux/capability.h>
@@ -44,8 +44,8 @@ static void set_caps(void)
 }
 
 /*
- * A program of root's begins with the privileges in its bounding set, and with those that are
- * inherited. Where these sets stay, it gets no more than this process has.
+ * A program run by root gets the capabilities of the bounding and inheritable sets. If those cannot
+ * be cleared, drop our own, because it gets no more than this process has.
  */
 static void drop_privileges(void)
 {

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What the process of a service may do: little more than compute, and speak with us. */
+/* Confines the process of a service to little more than computing and using its pipes. */
 #ifndef PBFT_SERVICES_EXEC_SANDBOX_H
 #define PBFT_SERVICES_EXEC_SANDBOX_H
 
 #include <stdbool.h>
 
 /*
- * In the process that will run the program @argv. @readable: more files and folders that it may
- * read, with ':' between them, or NULL. @modules: one more folder, or NULL. What the kernel lacks
- * is said in the log.
+ * Call in the process that will run @argv. @readable is a ':'-separated list of further files and
+ * directories that it may read, or NULL. @modules is one more such directory, or NULL. Missing
+ * kernel features are logged.
  */
 void pbft_sandbox(char *const *argv, const char *readable, const char *modules);
 
 /*
- * Does this process survive @try? A service manager may end whoever makes a system call that is
- * not on its list. So another process tries first.
+ * Would this process survive calling @try? A service manager's seccomp filter may kill a process
+ * for an unlisted system call, so a child tries it first.
  */
 bool pbft_may(void (*try)(void));
 

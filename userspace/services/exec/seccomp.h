@@ -5,9 +5,9 @@
 #include <stdbool.h>
 
 /*
- * This process can no longer open a socket, truncate a file or change its metadata, inspect or
- * change other processes; nor send them a signal, if @signals. Return 0, or -errno: there are no
- * seccomp filters.
+ * Forbid this process to open sockets, to truncate files or change their metadata, to inspect or
+ * change other processes and, if @signals, to signal them. Return 0, or -errno if seccomp filters
+ * are unavailable.
  */
 int pbft_limit_syscalls(bool signals);
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The service redis: commands on keys, whatever they hold. */
+/* The redis service: commands on keys of any type. */
 #include <stdio.h>
 #include "redis.h"
 
-/* ---- those without a key: they come here within MULTI ---------------------------- */
+/* ---- commands without a key, which reach the service inside MULTI ---------------- */
 
 int redis_cmd_ping(struct redis *r)
 {
@@ -31,7 +31,7 @@ int redis_cmd_time(struct redis *r)
 	       reply_number(r, us % 1000000);
 }
 
-/* ---- one key, or some ------------------------------------------------------------ */
+/* ---- commands on one or more keys ------------------------------------------------ */
 
 static int delete_all(struct redis *r)
 {
@@ -92,7 +92,7 @@ int redis_cmd_type(struct redis *r)
 static int rename_key(struct redis *r, bool new, bool *done)
 {
 	struct redis_key from, to;
-	/* What @from has found is valid until something is written. */
+	/* Look up @from last, because its value is valid only until the next write. */
 	int ret = redis_find(r, r->argv[2], &to) ?: redis_find(r, r->argv[1], &from);
 
 	if (ret)
@@ -170,7 +170,7 @@ static int conditions(struct redis *r, struct condition *c)
 	return 0;
 }
 
-/* Without an expiry a key lives longer than with any. */
+/* A key without an expiry counts as expiring later than any other. */
 static bool allowed(const struct condition *c, u64 old, s64 new)
 {
 	return !((c->nx && old) || (c->xx && !old) || (c->gt && (!old || new <= (s64)old)) ||

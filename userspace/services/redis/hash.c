@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The service redis: commands on hashes. A field is a record of its own, in order of its name. */
+/* The redis service: commands on hashes. Each field is a separate record, sorted by name. */
 #include <stdio.h>
 #include "redis.h"
 
@@ -40,7 +40,7 @@ static int reply_field(struct redis *r, const struct field *f)
 			   redis_reply_nil(r);
 }
 
-/* Of one of the hash's that redis_begin() has begun. */
+/* @k must have been prepared by redis_begin(). */
 static int store_field(struct redis *r, struct redis_key *k, const struct field *f,
 		       const void *value, u32 len)
 {
@@ -48,7 +48,7 @@ static int store_field(struct redis *r, struct redis_key *k, const struct field 
 	return redis_put(r, f->key, f->len, value, len);
 }
 
-/* ---- to write -------------------------------------------------------------------- */
+/* ---- writing --------------------------------------------------------------------- */
 
 static int set_fields(struct redis *r, s64 *added)
 {
@@ -154,7 +154,7 @@ int redis_cmd_hincrbyfloat(struct redis *r)
 	       redis_save(r, &k) ?: redis_reply_bulk(r, text, strlen(text));
 }
 
-/* ---- to read one or some --------------------------------------------------------- */
+/* ---- reading single fields ------------------------------------------------------- */
 
 static int one_field(struct redis *r, struct field *f)
 {
@@ -203,7 +203,7 @@ int redis_cmd_hlen(struct redis *r)
 	return find_hash(r, &k) ?: redis_reply_int(r, k.exists ? k.size : 0);
 }
 
-/* ---- to read all ----------------------------------------------------------------- */
+/* ---- reading all fields ---------------------------------------------------------- */
 
 static int fields_start(struct redis *r, const struct redis_key *k, struct pbft_pairs *p,
 			u8 prefix[REDIS_ID_KEY], const void *from, u32 flen)
@@ -264,10 +264,7 @@ int redis_cmd_hvals(struct redis *r)
 
 /* ---- HSCAN ----------------------------------------------------------------------- */
 
-/*
- * A place is an 'f' and the name of the last field, which may be empty. No place is the
- * beginning.
- */
+/* A cursor is 'f' and the last field's name, which may be empty. An empty cursor is the start. */
 static int scan_fields(struct redis *r, struct redis_scan *s, struct pbft_pairs *pairs)
 {
 	u8 place[1 + PBFT_REDIS_KEY_MAX] = "f";

@@ -34,7 +34,7 @@ const char *redis_type_name(enum redis_type type)
 	return names[type];
 }
 
-/* ---- names ----------------------------------------------------------------------- */
+/* ---- record names ---------------------------------------------------------------- */
 
 static void name_of(struct redis_str key, struct redis_key *k)
 {
@@ -95,7 +95,7 @@ static u32 expire_key(const struct redis_key *k, u8 out[REDIS_ID_KEY + REDIS_NAM
 	return REDIS_ID_KEY + k->len;
 }
 
-/* The second record, for a key that is in the state already. */
+/* Write or delete the metadata record of a key that already exists. */
 static int save_record(struct redis *r, struct redis_key *k)
 {
 	const struct record rec = {
@@ -177,7 +177,7 @@ int redis_new_id(struct redis *r, u64 *id)
 	return save_counts(r, &c);
 }
 
-/* ---- to find --------------------------------------------------------------------- */
+/* ---- lookup ---------------------------------------------------------------------- */
 
 static int load_record(struct redis *r, struct redis_key *k)
 {
@@ -249,7 +249,7 @@ int redis_find_type(struct redis *r, struct redis_str key, enum redis_type type,
 	return redis_error(r, "WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
-/* ---- to change ------------------------------------------------------------------- */
+/* ---- modification ---------------------------------------------------------------- */
 
 int redis_forget_elements(struct redis *r, const struct redis_key *k)
 {
@@ -261,7 +261,7 @@ int redis_forget_elements(struct redis *r, const struct redis_key *k)
 	return redis_put(r, key, sizeof(key), &type, sizeof(type));
 }
 
-/* All but the first record, which gets another value or is removed. */
+/* Remove all of a key's records but the main one, which the caller overwrites or removes. */
 static int forget(struct redis *r, struct redis_key *k)
 {
 	u8 key[2 + REDIS_NAME_MAX];

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The service redis: operations of the key-value store, on the same records. What they write is
- * a string without an expiry.
+ * The redis service: key-value operations on the same records. They write strings without an
+ * expiry.
  */
 #include "redis.h"
 
-/* The state is as it was, for the caller takes back what was written. */
+/* The caller rolls back what was written, so the state is unchanged. */
 static int refuse(struct redis *r, enum pbft_kv_why why)
 {
 	struct pbft_op *op = r->op;
@@ -26,7 +26,7 @@ static int put(struct redis *r, const struct pbft_kv_parsed *p, struct redis_key
 {
 	const int ret = redis_store(r, k, p->value, p->vlen, 0);
 
-	/* A single value is never more than an operation may write. */
+	/* A single value cannot exceed the write limit, so STOP means that the store is full. */
 	if (ret == STOP)
 		return refuse(r, PBFT_KV_FULL);
 	code(r, PBFT_KV_OK);
@@ -65,9 +65,9 @@ static int cas(struct redis *r, const struct pbft_kv_parsed *p, struct redis_key
 	return 0;
 }
 
-/* ---- many keys ------------------------------------------------------------------- */
+/* ---- listing keys ---------------------------------------------------------------- */
 
-/* As records have it: behind another zero byte if it begins with one. */
+/* Convert a key to its record name, which doubles a leading zero byte. */
 static u32 record_name(const u8 *s, u32 len, u8 out[PBFT_KV_KEY_MAX + 1])
 {
 	const u32 more = len && !s[0];
@@ -78,7 +78,7 @@ static u32 record_name(const u8 *s, u32 len, u8 out[PBFT_KV_KEY_MAX + 1])
 	return len + more;
 }
 
-/* 1: it is in the result; 0: there is no room. */
+/* Append a pair to the result. Return 1, or 0 if it does not fit. */
 static int put_pair(struct redis *r, const MDB_val *name, const MDB_val *value)
 {
 	struct redis_key k = { .len = name->mv_size };
@@ -97,8 +97,8 @@ static int put_pair(struct redis *r, const MDB_val *name, const MDB_val *value)
 }
 
 /*
- * A key that is past its time is left out. If there are too many of those they are not, as
- * one operation cannot look at any number of keys, and clients rely on one at least.
+ * Expired keys are omitted. Once the lookup budget is used up they are listed anyway, because an
+ * operation must do bounded work, and clients rely on getting at least one key.
  */
 static int is_stale(struct redis *r, const MDB_val *name, bool *stale)
 {
@@ -136,7 +136,7 @@ static int list(struct redis *r, const struct pbft_kv_parsed *p)
 		if (stale)
 			continue;
 		if (count == p->limit || !put_pair(r, &k, &v)) {
-			r->op->result.out[1] = 1;	/* there is more */
+			r->op->result.out[1] = 1;	/* more pairs follow */
 			break;
 		}
 		count++;
@@ -145,7 +145,7 @@ static int list(struct redis *r, const struct pbft_kv_parsed *p)
 	return ret;
 }
 
-/* ---- all ------------------------------------------------------------------------- */
+/* ---- dispatch -------------------------------------------------------------------- */
 
 static int with_key(struct redis *r, const struct pbft_kv_parsed *p)
 {
@@ -173,7 +173,10 @@ int redis_kv(struct redis *r)
 {
 	struct pbft_kv_parsed p;
 
-	/* What reads nothing, and what is malformed, is the same there. */
+	/*
+	 * ECHO and malformed operations do not touch the state, so the key-value store handles
+	 * them.
+	 */
 	if (pbft_kv_parse(&p, r->op->data, r->op->len) || p.op == PBFT_KV_ECHO)
 		return pbft_service_kv.execute(&pbft_service_kv, r->op);
 	if (r->op->read && p.op != PBFT_KV_GET && p.op != PBFT_KV_LIST)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The service redis: commands on lists. An element is a record, by its place: the first one is at
- * k->first, which may be any number, so a list grows at both ends.
+ * The redis service: commands on lists. Each element is a record, keyed by its position. The first
+ * is at k->first, which can be any number, so that a list can grow at both ends.
  */
 #include "redis.h"
 
@@ -14,7 +14,7 @@ static int find_list(struct redis *r, u32 arg, struct redis_key *k)
 	return ret;
 }
 
-/* ---- elements, from 0 on --------------------------------------------------------- */
+/* ---- elements, indexed from 0 ---------------------------------------------------- */
 
 /* Valid until the next write. */
 static int get(struct redis *r, const struct redis_key *k, u64 i, struct redis_str *v)
@@ -58,7 +58,7 @@ static int reply_element(struct redis *r, const struct redis_key *k, u64 i)
 	return get(r, k, i, &v) ?: redis_reply_bulk(r, v.s, v.len);
 }
 
-/* Elements at one end; the caller saves @k. */
+/* Remove @count elements from one end. The caller saves @k. */
 static int cut(struct redis *r, struct redis_key *k, bool left, u64 count)
 {
 	u8 key[REDIS_ITEM_KEY];
@@ -80,7 +80,7 @@ static int add(struct redis *r, struct redis_key *k, bool left, struct redis_str
 	return put(r, k, left ? 0 : k->size - 1, v);
 }
 
-/* ---- LPUSH, LPOP and their like -------------------------------------------------- */
+/* ---- LPUSH, LPOP and related commands -------------------------------------------- */
 
 static int push(struct redis *r, bool left, bool always)
 {
@@ -161,7 +161,7 @@ int redis_cmd_rpop(struct redis *r)
 	return pop(r, false);
 }
 
-/* From one end of a list to one of another, or of the same. */
+/* Move an element from one end of a list to one end of the same or another list. */
 static int move(struct redis *r, bool from_left, bool to_left)
 {
 	u8 value[PBFT_KV_VALUE_MAX];
@@ -205,7 +205,7 @@ int redis_cmd_lmove(struct redis *r)
 	return move(r, from_left, to_left);
 }
 
-/* ---- places ---------------------------------------------------------------------- */
+/* ---- access by index ------------------------------------------------------------- */
 
 int redis_cmd_llen(struct redis *r)
 {
@@ -242,7 +242,7 @@ int redis_cmd_lset(struct redis *r)
 	return put(r, &k, i, r->argv[3]) ?: redis_save(r, &k) ?: redis_reply_ok(r);
 }
 
-/* Arguments 2 and 3: elements *@from to *@to, without the latter. */
+/* Parse arguments 2 and 3 into the half-open range [*@from, *@to). */
 static int range(struct redis *r, struct redis_key *k, s64 *from, s64 *to)
 {
 	int ret = redis_integer_arg(r, 2, from) ?: redis_integer_arg(r, 3, to) ?:
@@ -267,7 +267,7 @@ int redis_cmd_lrange(struct redis *r)
 	return ret;
 }
 
-/* If less stays than goes, what stays is made anew: any number of elements may go. */
+/* If fewer elements stay than go, copy them to a new id, so that any number can be removed. */
 static int keep(struct redis *r, struct redis_key *k, u64 from, u64 to)
 {
 	struct redis_key old = *k;
@@ -297,14 +297,14 @@ int redis_cmd_ltrim(struct redis *r)
 	return ret ?: redis_reply_ok(r);
 }
 
-/* ---- values ---------------------------------------------------------------------- */
+/* ---- access by value ------------------------------------------------------------- */
 
 static bool same(struct redis_str a, struct redis_str b)
 {
 	return a.len == b.len && !memcmp(a.s, b.s, a.len);
 }
 
-/* The first element that is @v, from @i on; k->size: there is none. */
+/* Advance *@i to the first element that equals @v, or to k->size if there is none. */
 static int seek(struct redis *r, const struct redis_key *k, struct redis_str v, u64 *i)
 {
 	struct redis_str at;
@@ -336,7 +336,7 @@ int redis_cmd_linsert(struct redis *r)
 	return ret ?: put(r, &k, at, r->argv[4]) ?: redis_save(r, &k) ?: redis_reply_int(r, k.size);
 }
 
-/* Those behind an element that goes move up, from the right end if @count is negative. */
+/* Close the gaps of removed elements. The scan starts from the right if @count is negative. */
 int redis_cmd_lrem(struct redis *r)
 {
 	struct redis_key k;

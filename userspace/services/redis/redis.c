@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The service redis: commands of Redis, and operations of the key-value store, on one state.
- * redis/commands.h has the format of an operation; here its commands are executed one by one.
+ * The redis service executes Redis commands and key-value operations on one state.
+ * lib/ops/redis_commands.h describes an operation's format. This file runs its commands in order.
  */
 #include <stdio.h>
 #include "redis.h"
 
-/* The most arguments that an operation has room for. */
+/* The most arguments that fit in an operation. */
 #define ARGS_MAX	(PBFT_OP_MAX / 4)
 
 struct command {
@@ -57,7 +57,7 @@ static int run(struct redis *r)
 	return c->run(r);
 }
 
-/* What it has written stays if it returns 0. */
+/* Run @fn, and roll back its writes unless it succeeds. */
 static int run_or_undo(struct redis *r, redis_command *fn)
 {
 	struct pbft_store *st = r->op->st;
@@ -74,7 +74,7 @@ static int run_or_undo(struct redis *r, redis_command *fn)
 	return err ?: ret;
 }
 
-/* For a client, not for a person: whatever was in the command is in one line. */
+/* Replace line breaks and NULs, because a RESP error is one line and may quote the command. */
 static int reply_error(struct redis *r, const char *error)
 {
 	char line[sizeof(r->error) + 4];
@@ -99,7 +99,7 @@ static const char *limit_error(enum redis_why why)
 	}
 }
 
-/* 0: it is executed, be it with an error; STOP: not here, r->why says why. */
+/* Return 0 if the command has a reply, even an error, or STOP if this operation cannot run it. */
 static int execute_command(struct redis *r, bool alone)
 {
 	const size_t len = r->op->result.len;
@@ -115,7 +115,7 @@ static int execute_command(struct redis *r, bool alone)
 
 /* ---- an operation ---------------------------------------------------------------- */
 
-/* All of the operation: nothing of it stays. */
+/* Refuse the whole operation, so that all its writes are rolled back. */
 static int refuse(struct redis *r, const char *why)
 {
 	r->op->result.len = 0;
@@ -171,7 +171,7 @@ static int check_marks(struct redis *r, struct redis_str marks, bool *changed, b
 	return 0;
 }
 
-/* One after the other, until there is no room for what comes from the next one. */
+/* Run the commands in order, until one exceeds a limit of the operation. */
 static int run_commands(struct redis *r, struct pbft_kv_reader *p, bool atomic, u32 *done)
 {
 	int ret = 0;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The service redis: what its files share.
+ * Definitions shared by the files of the redis service.
  *
- * Functions that return int return 0; STOP: the command cannot be executed, r->why says why,
- * and the caller returns STOP too; or -errno with st->err: the replica cannot go on. What a
- * command has written before STOP is taken back.
+ * Functions that return int return 0, STOP or -errno. STOP means that the command cannot be
+ * executed; r->why has the reason, the caller returns STOP too, and the command's writes are rolled
+ * back. -errno comes with st->err and is fatal for the replica.
  */
 #ifndef PBFT_SERVICES_REDIS_REDIS_H
 #define PBFT_SERVICES_REDIS_REDIS_H
@@ -18,17 +18,17 @@ extern const struct pbft_service_ops pbft_service_redis;
 #define STOP	1
 
 enum redis_why {
-	REDIS_ERROR,	/* r->error */
-	REDIS_ORDER,	/* it was sent as a read, and needs an order */
-	/* What one operation may do has been done: the next one may do it. */
+	REDIS_ERROR,	/* r->error has the message */
+	REDIS_ORDER,	/* it was sent as a read, but must be ordered */
+	/* A limit of this operation was reached, so the command may succeed in the next one. */
 	REDIS_REPLY,
 	REDIS_WRITES,
 	REDIS_LOOKS,
 };
 
 /*
- * Records that an operation may look at where it does not know how many there are. 1 KiB that it
- * goes through counts as another one.
+ * The budget of records that an operation may visit in scans of unknown length. Each KiB that it
+ * processes counts as another record.
  */
 #define REDIS_LOOKS_MAX	16384
 
@@ -41,15 +41,15 @@ struct redis {
 	struct pbft_op *op;
 	u64 now;		/* ms since 1970; not for reads */
 	bool resp3;
-	u64 looks;		/* left */
+	u64 looks;		/* remaining budget */
 	enum redis_why why;
 	char error[160];
 	const char *name;	/* of the command */
-	u32 argc;		/* with the name as the client has written it */
+	u32 argc;		/* includes the command name, as the client wrote it */
 	struct redis_str *argv;
 };
 
-/* The commands of redis/commands.h, by the files that they are in. */
+/* The commands of lib/ops/redis_commands.h, grouped by the file that implements them. */
 typedef int redis_command(struct redis *r);
 
 redis_command redis_cmd_append, redis_cmd_decr, redis_cmd_decrby, redis_cmd_get,
@@ -73,15 +73,15 @@ redis_command redis_cmd_dbsize, redis_cmd_del, redis_cmd_echo, redis_cmd_exists,
 	redis_cmd_scan, redis_cmd_time, redis_cmd_touch, redis_cmd_ttl, redis_cmd_type,
 	redis_cmd_unlink, redis_cmd_watch;
 
-/* ---- service_redis_reply.c ------------------------------------------------------- */
+/* ---- reply.c --------------------------------------------------------------------- */
 
 int redis_stop(struct redis *r, enum redis_why why);
-/* The reply is this error, without the '-'. */
+/* Stop with this error as the reply. The text has no leading '-'. */
 int redis_error(struct redis *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 int redis_syntax(struct redis *r);
-int redis_look(struct redis *r, u64 bytes);	/* at one more record, and all of these */
+int redis_look(struct redis *r, u64 bytes);	/* charge for one record and @bytes */
 
-int redis_reply(struct redis *r, const void *data, u32 len);	/* as it is */
+int redis_reply(struct redis *r, const void *data, u32 len);	/* append raw bytes */
 int redis_reply_ok(struct redis *r);
 int redis_reply_nil(struct redis *r);
 int redis_reply_no_array(struct redis *r);
@@ -90,26 +90,26 @@ int redis_reply_bulk(struct redis *r, const void *data, u32 len);
 int redis_reply_array(struct redis *r, u32 count);
 int redis_reply_map(struct redis *r, u32 pairs);
 
-/* ---- service_redis_text.c: the same on every machine ----------------------------- */
+/* ---- text.c: deterministic on every machine -------------------------------------- */
 
-bool redis_is(struct redis_str s, const char *word);	/* in any case */
-/* As Redis reads numbers: no blanks, no '+', no zeroes in front. */
+bool redis_is(struct redis_str s, const char *word);	/* ignores case */
+/* Parse an integer as Redis does: no blanks, no '+', no leading zeros. */
 bool redis_integer(struct redis_str s, s64 *v);
-int redis_integer_arg(struct redis *r, u32 arg, s64 *v);	/* or an error */
+int redis_integer_arg(struct redis *r, u32 arg, s64 *v);	/* or stop with an error */
 #define REDIS_DECIMAL_MAX	48	/* bytes of text */
-/* Text of @a + @b, exact to 17 digits after the point. false: one is no number, or too large. */
+/* Format @a + @b, exact to 17 decimal places. Return false if either is invalid or too large. */
 bool redis_decimal_add(struct redis_str a, struct redis_str b, char out[REDIS_DECIMAL_MAX]);
-/* Add argument @arg to @old, or say why not. */
+/* Add argument @arg to @old, or stop with an error. */
 int redis_decimal_arg(struct redis *r, struct redis_str old, u32 arg, char out[REDIS_DECIMAL_MAX]);
 #define REDIS_PATTERN_MAX	256	/* bytes */
 /* *, ?, [a-z], [^a-z] and \x; at most len(pattern) * len(s) steps. */
 bool redis_match(struct redis_str pattern, struct redis_str s);
-/* ... which are paid for. */
+/* The same, but charge the steps to the operation's budget. */
 int redis_match_look(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same);
 
-/* ---- records (service_redis_key.c says what they are) ---------------------------- */
+/* ---- records (key.c describes their layout) -------------------------------------- */
 
-enum redis_record {	/* the byte behind a zero byte */
+enum redis_record {	/* the byte after a leading zero byte */
 	REDIS_RECORD = 0x80,
 	REDIS_EXPIRE,
 	REDIS_GONE,
@@ -142,7 +142,7 @@ static inline u64 redis_id_of(const u8 *id)
 	return (u64)pbft_be32_get(id) << 32 | pbft_be32_get(id + 4);
 }
 
-/* ---- service_redis_key.c: keys and what they hold -------------------------------- */
+/* ---- key.c: keys and their values ------------------------------------------------ */
 
 enum redis_type {
 	REDIS_ANY,
@@ -151,53 +151,54 @@ enum redis_type {
 	REDIS_LIST,
 };
 
-#define REDIS_NAME_MAX	PBFT_KV_KEY_MAX	/* of our keys: one byte more than they have */
+/* Of a record name, which may be a byte longer than its key. */
+#define REDIS_NAME_MAX	PBFT_KV_KEY_MAX
 
 struct redis_key {
 	u8 name[REDIS_NAME_MAX];	/* of its record */
 	u32 len;
 	bool exists;
-	bool stale;		/* it does not exist, as its time is over; its records do */
-	bool more;		/* there is a second record */
+	bool stale;		/* it has expired, but its records still exist */
+	bool more;		/* it has a metadata record */
 	enum redis_type type;
 	u64 expire;		/* ms since 1970; 0: never */
 	u64 id, changes;	/* of a hash or list */
-	u64 first, size;	/* ... its elements */
+	u64 first, size;	/* position of its first element, and their number */
 	MDB_val value;		/* of a string, valid until the next write */
 };
 
 struct redis_str redis_key_name(const struct redis_key *k);	/* as clients know it */
 const char *redis_type_name(enum redis_type type);
 
-/* By its record's name, or its own. Writes nothing. */
+/* Look up a key by its record name, or by its Redis name. Neither writes anything. */
 int redis_peek(struct redis *r, const void *name, u32 len, struct redis_key *k);
 int redis_peek_key(struct redis *r, struct redis_str key, struct redis_key *k);
-/* What is stale is removed. */
+/* Look up a key, and remove it if it has expired. */
 int redis_find(struct redis *r, struct redis_str key, struct redis_key *k);
-/* The key holds @type, or does not exist; else an error. */
+/* The same, but stop with WRONGTYPE if the key exists and is not of @type. */
 int redis_find_type(struct redis *r, struct redis_str key, enum redis_type type,
 		    struct redis_key *k);
 int redis_remove(struct redis *r, struct redis_key *k);
-/* A string in place of whatever @k holds. @value may be what redis_find() has found. */
+/* Replace the value of @k with a string. @value may point into a result of redis_find(). */
 int redis_store(struct redis *r, struct redis_key *k, const void *value, u32 len, u64 expire);
 int redis_set_expire(struct redis *r, struct redis_key *k, u64 expire);
-/* All that @from has, under the name of @to. */
+/* Rename @from, with its value and expiry, to @to. */
 int redis_move(struct redis *r, struct redis_key *from, struct redis_key *to);
 int redis_count(struct redis *r, u64 *keys);
 int redis_mark(struct redis *r, const struct redis_key *k, u8 mark[PBFT_REDIS_MARK]);
 
-/* Of a hash or list: a number of its own, and what has changed. Without elements it goes. */
+/* Allocate the id of a hash or list, and save its metadata. Saving an empty one removes it. */
 int redis_new_id(struct redis *r, u64 *id);
 int redis_save(struct redis *r, struct redis_key *k);
-/* They are removed by later operations, for there may be any number of them. */
+/* Mark the elements for removal by later operations, because there may be any number of them. */
 int redis_forget_elements(struct redis *r, const struct redis_key *k);
-/* If @k does not exist, it will be of @type. */
+/* If @k does not exist, prepare it as a new key of @type. */
 int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type);
-/* One record; deleting what is not there is no error. */
+/* Write or delete one record. Deleting a missing record is not an error. */
 int redis_put(struct redis *r, const void *key, u32 klen, const void *value, u32 vlen);
 int redis_delete(struct redis *r, const void *key, u32 klen);
 
-/* ---- service_redis_walk.c: many keys --------------------------------------------- */
+/* ---- walk.c: iterating over keys ------------------------------------------------- */
 
 struct redis_walk {
 	struct pbft_pairs pairs;
@@ -206,34 +207,34 @@ struct redis_walk {
 	u32 plen;
 };
 
-/* Along the names of keys that begin with @prefix and come after @from. */
+/* Iterate over the record names of keys that begin with @prefix and come after @from. */
 int redis_walk_start(struct redis *r, struct redis_walk *w, const void *prefix, u32 plen,
 		     const void *from, u32 flen);
-/* *@more: there is one. Nothing is written meanwhile. */
+/* *@more is set if a key was returned. Nothing may be written during the iteration. */
 int redis_walk_next(struct redis_walk *w, MDB_val *name, MDB_val *value, bool *more);
 void redis_walk_end(struct redis_walk *w);
-/* Of one SCAN or HSCAN: what it looks at and what it has found (service_redis_scan.c). */
+/* The state of one SCAN or HSCAN (scan.c). */
 struct redis_scan {
 	struct redis_str pattern;
-	u64 left;		/* to look at */
-	u32 found, found_before;	/* strings of the reply; without those of the last look */
-	size_t at, len;		/* where they begin; where the last look began */
-	bool full;		/* there is more than this one may look at, or has room for */
-	u8 place[REDIS_NAME_MAX];	/* the last one */
+	u64 left;		/* entries that may still be visited */
+	u32 found, found_before;	/* strings in the reply, now and before the last entry */
+	size_t at, len;		/* reply offsets of the first string and of the last entry */
+	bool full;		/* stopped early at the count or the reply size */
+	u8 place[REDIS_NAME_MAX];	/* the cursor of the last entry */
 	u32 place_len;
 };
 
-/* Arguments @arg and the next one are the number to look at, and the pattern. */
+/* Argument @arg is the number of entries to visit, and the next argument is the pattern. */
 int redis_scan_begin(struct redis *r, struct redis_scan *s, u32 arg);
-/* There is one more: may it be looked at? */
+/* Another entry exists. Return true if it may be visited. */
 bool redis_scan_more(struct redis *r, struct redis_scan *s);
-/* It was, and has come to @ret; to go on behind it is to begin at @place. */
+/* Finish an entry whose visit returned @ret. @place is the cursor that continues after it. */
 int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *place, u32 len);
 int redis_scan_end(struct redis *r, struct redis_scan *s);
-/* Remove some of what is past its time, or belonged to what is gone. */
+/* Remove some expired keys, and some elements of deleted hashes and lists. */
 int redis_clean(struct redis *r);
 
-/* ---- service_redis_kv.c ---------------------------------------------------------- */
+/* ---- kv.c ------------------------------------------------------------------------ */
 
 /* An operation of the key-value store. */
 int redis_kv(struct redis *r);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The service redis: replies, in RESP2 or RESP3, and why there is none. */
+/* The redis service: replies in RESP2 or RESP3, and the reasons for stopping a command. */
 #include <stdarg.h>
 #include <stdio.h>
 #include "redis.h"

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The service redis: all there is, some at a time. The reply of redis_cmd_scan() and its like is
- * the place after which to go on, or nil, and what was found.
+ * The redis service: incremental scans. The reply of redis_cmd_scan() and similar commands is the
+ * cursor to continue from, or nil, followed by the matches.
  */
 #include "redis.h"
 
-/* What one operation looks at: each name may take as long as the pattern allows. */
+/* Most entries that one operation visits, because matching each name may be expensive. */
 #define SCAN_MAX	1024
 
-/* For the place that stands in front of what was found, and lengths. */
+/* Reply space reserved for the cursor and the lengths that precede the matches. */
 #define HEAD		(REDIS_NAME_MAX + 40)
 
 int redis_scan_begin(struct redis *r, struct redis_scan *s, u32 arg)
@@ -39,7 +39,7 @@ int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *
 	if (!ret && r->op->result.len + HEAD > r->op->result.cap)
 		ret = redis_stop(r, REDIS_REPLY);
 	if (ret == STOP && r->why != REDIS_ORDER && s->place_len) {
-		/* the next operation has room for it */
+		/* Leave this entry for the next operation. */
 		r->op->result.len = s->len;
 		s->found = s->found_before;
 		s->full = true;

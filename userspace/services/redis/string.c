@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The service redis: commands on strings. */
+/* The redis service: commands on strings. */
 #include <stdio.h>
 #include "redis.h"
 
@@ -25,7 +25,7 @@ static int store_arg(struct redis *r, struct redis_key *k, u32 arg, u64 expire)
 	return redis_store(r, k, r->argv[arg].s, r->argv[arg].len, expire);
 }
 
-/* ---- GET, SET and what is between them ------------------------------------------- */
+/* ---- GET, SET and their variants ------------------------------------------------- */
 
 int redis_cmd_get(struct redis *r)
 {
@@ -57,7 +57,7 @@ int redis_cmd_strlen(struct redis *r)
 
 enum { EX, PX, EXAT, PXAT };
 
-/* The time that argument @arg is: @how says in what unit, and whether from now on. */
+/* Parse argument @arg as an expiry time. @how gives its unit and whether it is relative. */
 static int expire_arg(struct redis *r, u32 arg, int how, u64 *expire)
 {
 	const s64 unit = how == EX || how == EXAT ? 1000 : 1;
@@ -78,7 +78,7 @@ struct set {
 	bool timed, keep, nx, xx, get, persist;
 };
 
-/* An option with a time: *@i is moved to it. */
+/* Parse an option that takes a time, and advance *@i to that time. */
 static int time_option(struct redis *r, u32 *i, struct set *o, bool *found)
 {
 	static const char *const names[] = { "ex", "px", "exat", "pxat" };
@@ -237,9 +237,9 @@ int redis_cmd_msetnx(struct redis *r)
 	return ret ?: exists ? redis_reply_int(r, 0) : set_many(r) ?: redis_reply_int(r, 1);
 }
 
-/* ---- parts ----------------------------------------------------------------------- */
+/* ---- substrings ------------------------------------------------------------------ */
 
-/* Negative places count from the end. What is left of them is empty if *@from > *@to. */
+/* Negative offsets count from the end. The resulting range is empty if *@from > *@to. */
 static void range(s64 *from, s64 *to, s64 len)
 {
 	const bool none = *from < 0 && *to < 0 && *from > *to;
@@ -271,7 +271,7 @@ int redis_cmd_substr(struct redis *r)
 	return redis_cmd_getrange(r);
 }
 
-/* Put argument @arg at @at; between the old value and that are zeroes. */
+/* Write argument @arg at offset @at, and pad any gap after the old value with zeros. */
 static int splice(struct redis *r, struct redis_key *k, u32 arg, u64 at)
 {
 	const struct redis_str old = value_of(k), new = r->argv[arg];

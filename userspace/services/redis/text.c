@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The service redis: words, numbers and patterns. No locale and no floating point is in it, so
- * every machine comes to the same.
+ * The redis service: keywords, numbers and patterns. It uses no locale and no floating point, so
+ * that every machine computes the same result.
  */
 #include <stdio.h>
 #include "redis.h"
@@ -50,7 +50,7 @@ int redis_integer_arg(struct redis *r, u32 arg, s64 *v)
 
 #define DIGITS	17	/* after the point */
 
-/* In units of 10^-17. With 38 digits there is room for the sum of two that are allowed. */
+/* In units of 10^-17. Its 38 digits hold the sum of any two valid values. */
 typedef __int128 decimal;
 
 static decimal power(u32 digits)
@@ -81,7 +81,7 @@ static bool read_exponent(const u8 *s, const u8 *end, s32 *exponent)
 	return true;
 }
 
-/* Digits, with the place of the last one as a power of ten; what is too small is cut off. */
+/* Scale *@v, whose last digit has the value 10^@place, to our units. Finer digits are truncated. */
 static bool scale(decimal *v, s32 place)
 {
 	place += DIGITS;
@@ -113,7 +113,7 @@ static bool read_decimal(struct redis_str t, decimal *v)
 			return false;
 		digits = true;
 		if (*v >= DECIMAL_MAX / 10) {
-			/* more digits than count */
+			/* The digit exceeds the precision. */
 			if (!point)
 				return false;
 			continue;
@@ -131,7 +131,7 @@ static bool read_decimal(struct redis_str t, decimal *v)
 static void write_decimal(decimal v, char out[REDIS_DECIMAL_MAX])
 {
 	const decimal one = power(DIGITS), size = v < 0 ? -v : v;
-	/* up to 20 digits and a carry, of which the last 10 are one part */
+	/* Split the integer part, of up to 20 digits and a carry, at its last 10 digits. */
 	const u64 high = size / one / 10000000000ull, low = size / one % 10000000000ull;
 	int len = snprintf(out, REDIS_DECIMAL_MAX, "%s", v < 0 ? "-" : "");
 
@@ -168,7 +168,9 @@ int redis_decimal_arg(struct redis *r, struct redis_str old, u32 arg, char out[R
 
 /* ---- patterns -------------------------------------------------------------------- */
 
-/* [...] at @p, which is moved to its last byte. Without a ']' it goes to the end. */
+/*
+ * Match the set [...] at *@p, and move *@p to its last byte. Without a ']' it extends to the end.
+ */
 static bool match_set(const u8 **p, const u8 *end, u8 c)
 {
 	const u8 *at = *p + 1;
@@ -191,7 +193,7 @@ static bool match_set(const u8 **p, const u8 *end, u8 c)
 	return found != not;
 }
 
-/* One byte of the text against the part of the pattern at *@p, which is moved behind it. */
+/* Match one byte against the pattern element at *@p, and advance *@p past the element. */
 static bool match_one(const u8 **p, const u8 *end, u8 c)
 {
 	bool same = true;
@@ -210,7 +212,7 @@ static bool match_one(const u8 **p, const u8 *end, u8 c)
 bool redis_match(struct redis_str pattern, struct redis_str str)
 {
 	const u8 *p = pattern.s, *pend = p + pattern.len, *s = str.s, *end = s + str.len;
-	const u8 *star = NULL, *mark = NULL;	/* behind the last '*'; what it has not taken */
+	const u8 *star = NULL, *mark = NULL;	/* backtracking point of the last '*' */
 
 	while (s < end) {
 		if (p < pend && *p == '*') {
@@ -232,7 +234,7 @@ bool redis_match(struct redis_str pattern, struct redis_str str)
 
 int redis_match_look(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same)
 {
-	/* A step of this takes less than to go through a byte otherwise. */
+	/* A matching step is cheaper than processing a byte elsewhere. */
 	const int ret = redis_look(r, (u64)pattern.len * s.len / 4);
 
 	*same = !ret && redis_match(pattern, s);

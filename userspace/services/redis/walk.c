@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The service redis: along the keys, and what is removed without being asked for. */
+/* The redis service: iteration over keys, and background removal of expired data. */
 #include "redis.h"
 
 /* ---- keys ------------------------------------------------------------------------ */
 
-/* Between keys that begin with a zero byte and all others stand records that are no keys. */
+/* Internal records sort between the keys that begin with a zero byte and all other keys. */
 static const u8 behind[] = { 0, 0xff };
 
 static int start(struct redis_walk *w, const void *from, u32 flen)
@@ -39,17 +39,17 @@ void redis_walk_end(struct redis_walk *w)
 	pbft_pairs_end(&w->pairs);
 }
 
-/* ---- what is past its time ------------------------------------------------------- */
+/* ---- expired and deleted data ---------------------------------------------------- */
 
 #define AT_ONCE		16	/* keys, or elements, that one operation removes */
 
-/* Names of records, as they cannot be removed while one walks along them. */
+/* Record names are collected first, because records cannot be removed during an iteration. */
 struct names {
 	u8 name[AT_ONCE][PBFT_KV_KEY_MAX];
 	u32 len[AT_ONCE], count;
 };
 
-/* Those that begin with @prefix, and whose time, if they have one, is before @before. */
+/* Collect the names with @prefix. If @before is set, take only those with an earlier time. */
 static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, struct names *n)
 {
 	struct pbft_pairs pairs;
@@ -82,12 +82,12 @@ static int remove_stale(struct redis *r, struct names *n)
 		if (!ret)
 			ret = k.stale ? redis_remove(r, &k) :
 					redis_delete(r, n->name[i], n->len[i]);
-		r->op->written = 0;	/* that was not for the client */
+		r->op->written = 0;	/* cleanup does not count against the client's limit */
 	}
 	return ret;
 }
 
-/* Elements of the first hash or list that is gone. */
+/* Remove some elements of the first deleted hash or list. */
 static int remove_elements(struct redis *r, struct names *n)
 {
 	const u8 prefix[] = { 0, REDIS_GONE };
