@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Statements: what a quorum of an epoch's voters signs, so that it proves itself to anybody who has
- * that epoch's cluster file. Documentation/operate/members.rst has the bytes.
+ * Certificates are signed by a quorum of an epoch's voters, so that anybody who has that epoch's
+ * cluster file can verify them. Documentation/operate/members.rst specifies the format.
  */
 #ifndef PBFT_LIB_CERTIFICATE_CERTIFICATE_H
 #define PBFT_LIB_CERTIFICATE_CERTIFICATE_H

@@ -2,11 +2,11 @@
 /*
  * A change of the cluster, as administrators write and sign it:
  *
- * cluster 0x1f2e3d4c5b6a7988
- * epoch 7
- * change 17
- * replace 2 4
- * signed 1 <base64> <base64>
+ *	cluster 0x1f2e3d4c5b6a7988
+ *	epoch 7
+ *	change 17
+ *	replace 2 4
+ *	signed 1 <base64> <base64>
  *
  * Only the tokens are signed, so that an editor or mail program that changes white space does not
  * invalidate a signature.

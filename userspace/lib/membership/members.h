@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The part of the replicated state that says who takes part, and the operations on it
- * (Documentation/operate/members.rst). All follows from the log and its agreed time.
+ * The membership, which is part of the replicated state, and the operations on it
+ * (Documentation/operate/members.rst). It depends only on the log and its agreed time.
  */
 #ifndef PBFT_LIB_MEMBERSHIP_MEMBERS_H
 #define PBFT_LIB_MEMBERSHIP_MEMBERS_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Open clients (Documentation/operate/open-clients.rst): their requests, which of these execute, and what a
- * client believes. Nothing here has a clock, a socket or a database.
+ * Open clients (Documentation/operate/open-clients.rst): their requests, the rules for executing
+ * them, and when a client accepts a reply. This code uses no clock, socket or database.
  */
 #ifndef PBFT_LIB_OPEN_OPEN_H
 #define PBFT_LIB_OPEN_OPEN_H

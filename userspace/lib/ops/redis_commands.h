@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The commands that the replicas execute, in alphabetical order: name; arguments with the
- * name, negative: at least so many; does it only read; its first key, last key, step.
- * pbft-redis sends them, the service redis has a function redis_cmd_NAME() for each.
+ * The commands that the replicas execute, in alphabetical order. The columns are: the name; the
+ * number of arguments including the name, where -n means at least n; whether the command is
+ * read-only; and the first key, last key and key step. pbft-redis sends these commands, and the
+ * redis service has a function redis_cmd_NAME() for each.
  *
- * An operation is PBFT_REDIS_OP, a byte of PBFT_REDIS_RESP3 and PBFT_REDIS_ATOMIC, and a
- * string of marks: the key, as a string, and its mark, as WATCH has given it, for each key
- * that is watched. Then come commands: le32 number of arguments, and these as strings. A
- * string is le32 length and bytes, as in pbft/kv.h.
+ * An operation is PBFT_REDIS_OP, a byte of flags (PBFT_REDIS_RESP3, PBFT_REDIS_ATOMIC), and a
+ * string of marks. For each watched key that string has the key, as a string, and the mark
+ * (a checksum) that WATCH returned for it. The commands follow, each as le32 number of arguments
+ * and the arguments as strings. A string is le32 length and bytes, as in pbft/kv.h.
  *
- * The result is a byte, 1: a watched key has changed, so nothing atomic was executed; le32
- * number of commands that were executed; and their replies, in RESP. There can be fewer than
- * were sent, if there is no room for more: the rest is for the next operation.
+ * The result is a byte, which is 1 if a watched key has changed and an atomic operation was
+ * therefore not executed; le32 number of executed commands; and their replies in RESP. If a limit
+ * is reached, fewer commands are executed than were sent, and the rest go in the next operation.
  */
 #ifndef PBFT_LIB_OPS_REDIS_COMMANDS_H
 #define PBFT_LIB_OPS_REDIS_COMMANDS_H
@@ -24,10 +25,10 @@
 #define PBFT_REDIS_RESULT_HEAD	5
 
 /*
- * Four are for pbft-redis alone, which makes of them what clients know by these names:
- *	flushall FROM			key to go on from, or nil
- *	hscan KEY FROM COUNT PATTERN	place to go on from, or nil; fields and values
- *	scan FROM COUNT PATTERN TYPE	key to go on from, or nil; keys
+ * Four commands are internal. pbft-redis builds the Redis commands of these names from them:
+ *	flushall FROM			key to continue from, or nil
+ *	hscan KEY FROM COUNT PATTERN	cursor to continue from, or nil; fields and values
+ *	scan FROM COUNT PATTERN TYPE	key to continue from, or nil; keys
  *	watch KEY...			their marks
  */
 #define PBFT_REDIS_COMMANDS(X) \

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A service in a process of its own (Documentation/develop/services.rst). */
+/* A service that runs in its own process (Documentation/develop/services.rst). */
 #ifndef PBFT_SERVICES_EXEC_EXEC_H
 #define PBFT_SERVICES_EXEC_EXEC_H
 

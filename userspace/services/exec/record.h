@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a service was given, for pbft-service-check: frames as in Documentation/develop/services.rst.
+ * Records the input of a service for pbft-service-check. The frames are formed as in
+ * Documentation/develop/services.rst:
  *
- *	R	le32 version, name of the service	where a daemon began
- *	B	a batch, as the service got it
- *	K	string key		of the next open client in the last batch
- *	S	string key, value	was in the state before all that is recorded
+ *	R	le32 version, service name	marks the start of a daemon
+ *	B	a batch				as the service received it
+ *	K	string key			of the next open client in the last batch
+ *	S	string key, value		was in the state before the recording began
  */
 #ifndef PBFT_SERVICES_EXEC_RECORD_H
 #define PBFT_SERVICES_EXEC_RECORD_H

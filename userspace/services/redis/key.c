@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The service redis: what a key holds.
+ * The redis service: the records that store a key.
  *
- * The record of a key has the key's own name, and a string's value. So these are the records
- * that the key-value store would have. A key that begins with a zero byte has another one in
- * front, and the empty key is 00 01. That leaves room for other records:
- *	00 80 name		struct record, for keys that expire, hashes and lists
- *	00 81 be64 time, name	... those that expire, in order
- *	00 82 be64 id		a hash or list that is gone, and has elements left
+ * A key's main record has the key's name and, for a string, its value, as in the key-value store.
+ * A leading zero byte in a key is doubled, and the empty key is 00 01. That frees these names:
+ *	00 80 name		struct record: metadata of an expiring key, a hash or a list
+ *	00 81 be64 time, name	index of the expiring keys, by time
+ *	00 82 be64 id		a deleted hash or list whose elements are not all removed yet
  *	00 83 be64 id, field	an element of a hash
  *	00 84 be64 id, be64 n	an element of a list
  *	00 85			struct counts
