@@ -319,7 +319,7 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 	if (err)
 		return err;
 	if (count > PBFT_BATCH_MAX) {
-		snprintf(st->err, sizeof(st->err), "a batch has more requests than there can be");
+		snprintf(st->err, sizeof(st->err), "a batch exceeds the maximum number of requests");
 		return -EINVAL;
 	}
 	if (head->seq != st->head.seq + 1) {

@@ -33,7 +33,7 @@ static int load(struct pbft_store *st)
 	if (err)
 		v.mv_size = 0;
 	if (v.mv_size % sizeof(*st->skipped) || v.mv_size > MOST * sizeof(*st->skipped))
-		return pbft_store_damaged(st, "the list of operations to skip is none");
+		return pbft_store_damaged(st, "the list of operations to skip is malformed");
 	st->skipped = malloc(MOST * sizeof(*st->skipped));
 	if (!st->skipped) {
 		snprintf(st->err, sizeof(st->err), "out of memory for operations to skip");

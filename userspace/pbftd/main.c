@@ -74,9 +74,9 @@ static void reload(struct daemon *d)
 	if (!d->backend)
 		pbft_log(LOG_NOTICE, "SIGHUP has no effect: " PBFT_LIVE_TEXT);
 	else if (!d->backend->ops->reload)
-		pbft_log(LOG_NOTICE, "SIGHUP has no effect, for the kernel has the configuration: see pbftctl reload");
+		pbft_log(LOG_NOTICE, "SIGHUP has no effect, because the kernel has the configuration: see pbftctl reload");
 	else if (d->backend->ops->reload(d->backend, err, sizeof(err)))
-		pbft_log(LOG_WARNING, "the configuration stays as it was: %s", err);
+		pbft_log(LOG_WARNING, "cannot reload the cluster file, cannot reload the cluster file, cannot reload the cluster file, the configuration stays as it was: %s", err);
 }
 
 static void say_stopped(const struct daemon *d)

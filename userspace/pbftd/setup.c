@@ -34,7 +34,7 @@ again:
 		goto again;	/* an exiting daemon has removed it */
 	if (rc) {
 		snprintf(d->err, sizeof(d->err), "%s: %s", d->o.pidfile,
-			 rc == -EWOULDBLOCK ? "a daemon that runs has this pidfile" :
+			 rc == -EWOULDBLOCK ? "another running daemon has this pidfile" :
 					      strerror(-rc));
 		return -EBUSY;
 	}
@@ -66,7 +66,7 @@ static int open_control(struct daemon *d)
 		return 0;
 	snprintf(path, sizeof(path), "%s/" PBFT_CONTROL_FILE, d->o.db);
 	if (pbft_control_open(&d->control, path, d->backend, d->err, sizeof(d->err)))
-		pbft_log(LOG_WARNING, "%s; --control names another place", d->err);
+		pbft_log(LOG_WARNING, "%s; use --control to choose another path", d->err);
 	return 0;
 }
 

@@ -114,7 +114,7 @@ static int check_copy(struct pbft_store *st, const struct pbft_snapshot *s)
 		if (err)
 			return err;
 		if (!pbft_digest_eq(&node.digest, &s->tree.page[i].digest))
-			return pbft_store_damaged(st, "a copy of an earlier state does not have its digest");
+			return pbft_store_damaged(st, "a snapshot does not have its digest");
 	}
 	return 0;
 }
@@ -125,7 +125,7 @@ static int check_copies(struct pbft_store *st)
 	int err = 0;
 
 	if (st->undo.damaged)
-		return pbft_store_damaged(st, "the way back to copies of earlier states is broken");
+		return pbft_store_damaged(st, "the undo log cannot restore the earlier snapshots");
 	for (i = 0; !err && i < st->n_snapshots; i++)
 		err = check_copy(st, st->snapshots[i]);
 	return err;
@@ -289,7 +289,7 @@ static int judge(const struct pbft_store_opts *opts, int status, char *err, size
 			 opts->dir);
 		return -EIO;
 	}
-	snprintf(err, errlen, "%s: the process that looks at the database was ended%s%s: start again",
+	snprintf(err, errlen, "%s: the process that checks the database was ended%s%s: start again",
 		 opts->dir, WIFSIGNALED(status) ? " by a signal: " : "",
 		 WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "");
 	return -ECHILD;

@@ -179,7 +179,7 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 	free(b[1].buf);
 	if (err == -EBADMSG) {
 		snprintf(st->err, sizeof(st->err),
-			 "the certified state is malformed: page %u and its index do not fit",
+			 "the certified state is malformed: page %u does not match its index",
 			 page);
 		err = -EIO;
 	}

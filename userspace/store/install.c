@@ -162,7 +162,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	}
 	if (!err && !pbft_digest_eq(&st->tree.root.digest, &target->root.digest)) {
 		snprintf(st->err, sizeof(st->err),
-			 "%s: the installed state has another digest than the pages it came from",
+			 "%s: the digest of the installed state does not match the fetched pages",
 			 st->opts.dir);
 		err = -EIO;
 	}

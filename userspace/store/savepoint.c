@@ -51,7 +51,7 @@ static int put_back(struct pbft_store *st, const struct pbft_undo_rec *r)
 
 static int no_memory(struct pbft_store *st)
 {
-	snprintf(st->err, sizeof(st->err), "out of memory for a batch that is not final");
+	snprintf(st->err, sizeof(st->err), "out of memory for a tentative batch");
 	return -ENOMEM;
 }
 

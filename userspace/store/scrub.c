@@ -219,7 +219,7 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 
 	rc = mdb_cursor_open(s->view.txn, table_of(st, w->table), &cur);
 	if (rc)
-		return pbft_store_fail(st, "look for strays", rc);
+		return pbft_store_fail(st, "scan for stray records", rc);
 	rc = walk_seek(cur, w, &k);
 	for (i = 0; !rc && !err && i < max; i++) {
 		if (!ascends(w, &k)) {

@@ -44,7 +44,7 @@ int pbft_store_check_name(struct pbft_store *st, bool named)
 	if (err && err != -ENOENT)
 		return err;
 	if (err || name.mv_size > PBFT_SERVICE_NAME_MAX) {
-		pbft_store_damaged(st, "it does not say which service it is of");
+		pbft_store_damaged(st, "the name of its service is missing");
 		return -EINVAL;
 	}
 	if (ours(st, &name))

@@ -310,7 +310,7 @@ static int add_record(struct restore *re, const MDB_val *k, const MDB_val *v)
 
 static void tell_lost(struct pbft_store *st, const char *why, bool damaged)
 {
-	snprintf(st->lost, sizeof(st->lost), "%s: copies of earlier states are lost: %s",
+	snprintf(st->lost, sizeof(st->lost), "%s: snapshots of earlier states are lost: %s",
 		 st->opts.dir, why);
 	st->undo.damaged = damaged;
 }

@@ -62,18 +62,18 @@ static int sweep(struct pbft_store *st, MDB_dbi dbi, const struct table *t)
 	int ret = 0, rc = mdb_cursor_open(st->txn, dbi, &cur);
 
 	if (rc)
-		return pbft_store_fail(st, "look for strays", rc);
+		return pbft_store_fail(st, "scan for stray records", rc);
 	while (!rc && ret >= 0 && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
 		ret = t ? has_leaf(st, t, &k) : leaf_at_home(st, &k);
 		if (!ret)
 			rc = mdb_cursor_del(cur, 0);
 		else if (ret > 0 && !ascends(&last, &k))
-			ret = pbft_store_damaged(st, "keys are in no order");
+			ret = pbft_store_damaged(st, "keys are out of order");
 	}
 	mdb_cursor_close(cur);
 	if (ret < 0)
 		return ret;
-	return rc == MDB_NOTFOUND ? 0 : pbft_store_fail(st, "look for strays", rc);
+	return rc == MDB_NOTFOUND ? 0 : pbft_store_fail(st, "scan for stray records", rc);
 }
 
 int pbft_store_sweep(struct pbft_store *st)

@@ -44,7 +44,7 @@ void print_verdict(const struct pbft_health *h)
 	if (h->works)
 		print_coloured(h->spare ? COLOUR_GOOD : COLOUR_WARNING, 0, "The cluster works:");
 	else
-		print_coloured(COLOUR_BAD, 0, "The cluster stands still:");
+		print_coloured(COLOUR_BAD, 0, "The cluster is stalled:");
 	printf(" %u of %u replicas take part, ", h->taking_part, h->replicas);
 	if (h->weight_total != h->replicas)
 		printf("with a weight of %u of %u, ", h->weight_taking_part, h->weight_total);

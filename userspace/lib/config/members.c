@@ -104,7 +104,7 @@ static int add_relays(struct pbft_cluster *c, char *err, size_t errlen)
 	if (!pbft_mac_by_name(&mac, c->mac))
 		return wrong("with OpenClients, daemons are clients, and these have " PBFT_MAC_NAMES);
 	if (c->n_clients + c->n_replicas > PBFT_CLUSTER_CLIENTS_MAX)
-		return wrong("with OpenClients, each voter takes one of the %u places for clients",
+		return wrong("with OpenClients, each voter takes one of the %u client slots",
 			     PBFT_CLUSTER_CLIENTS_MAX);
 	for (u32 i = 0; i < c->n_clients; i++)
 		if (pbft_is_relay(c->clients[i].id))

@@ -456,7 +456,7 @@ static char *next_line(char *buf, int size, void *stream)
 	odd = pbft_text_odd(start, strcspn(start, "#;\n"));
 	if (odd) {
 		fail(p, p->line, -EINVAL,
-		     "U+%04X stands in this line: outside of comments a cluster file is ASCII",
+		     "U+%04X appears in this line: outside of comments a cluster file is ASCII",
 		     odd);
 		return NULL;
 	}

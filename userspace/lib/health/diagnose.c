@@ -170,13 +170,13 @@ static enum pbft_why_kind no_vote(const struct pbft_survey *s, const struct pbft
 		return PBFT_WHY_ASKING;
 	}
 	if (!is_new(s, s->self)) {
-		say(text, "does not vote yet: it has forgotten what it promised, and votes again by itself while the others work");
+		say(text, "does not vote yet: it has lost the record of its votes, and resumes automatically as long as the others make progress");
 		return PBFT_WHY_MUTE;
 	}
 	if (start->journal)
 		say(here, " (here %s)", start->journal);
 	if (start->genesis)
-		snprintf(text, size, "does not vote: --genesis has no effect, for the journal has records. If this cluster has never worked, end all replicas, remove their journals%s, and " GENESIS,
+		snprintf(text, size, "does not vote: --genesis has no effect, because the journal has records. If this cluster has never worked, end all replicas, remove their journals%s, and " GENESIS,
 			 here);
 	else
 		snprintf(text, size, "does not vote yet: it has no memory of earlier votes. If this cluster has never run, end all replicas, remove their journals%s, and " GENESIS "; if it has, this ends by itself while the others work",
@@ -260,7 +260,7 @@ void pbft_why_cluster(const struct pbft_survey *s, FILE *f)
 	}
 	blame(f, "a fault has stopped", stopped, "read the log there");
 	blame(f, "no daemon serves", unbound, "start pbftd there");
-	blame(f, "no vote comes from", mute, old ? "a replica that has lost its memory needs the others" :
+	blame(f, "no vote comes from", mute, old ? "a replica that has lost its state needs the others to recover" :
 	      "if this cluster has never run, end all replicas, remove their journals, and " GENESIS);
 	blame(f, "others refuse", shunned, "compare Mac, Epoch and keys in the cluster files");
 	snprintf(name, sizeof(name), "replica %u", first);

@@ -86,7 +86,7 @@ static int use_check(int fd, const char *path, char *err, size_t errlen)
 		return 0;
 	probe = blkid_new_probe();
 	if (!probe || blkid_probe_set_device(probe, fd, 0, 0)) {
-		snprintf(err, errlen, "%s: cannot look at what is stored here", path);
+		snprintf(err, errlen, "%s: cannot probe for existing data", path);
 		blkid_free_probe(probe);
 		return -EIO;
 	}
@@ -96,7 +96,7 @@ static int use_check(int fd, const char *path, char *err, size_t errlen)
 		if (rc || blkid_probe_lookup_value(probe, "TYPE", &what, NULL))
 			what = "of an unknown type";
 		snprintf(err, errlen,
-			 "%s: something else than a journal is stored here (%s): use wipefs if it is to go",
+			 "%s: something else than a journal is stored here (%s): use wipefs to erase it",
 			 path, what);
 	}
 	blkid_free_probe(probe);
@@ -145,7 +145,7 @@ static int may_make(const char *path, char *err, size_t errlen)
 	struct stat st;
 
 	if (!lstat(path, &st)) {
-		snprintf(err, errlen, "%s: a link to what is not there", path);
+		snprintf(err, errlen, "%s: a dangling symbolic link", path);
 		return -ENOENT;
 	}
 	if (among_devices(path)) {

@@ -20,7 +20,7 @@ static int split(char *words, const char *text, size_t len, char *why)
 			continue;
 		}
 		if (c < ' ' || c > '~')
-			return pbft_refusal(why, "byte 0x%02x stands in it: outside of comments a change is ASCII", c);
+			return pbft_refusal(why, "byte 0x%02x is not allowed: outside of comments a change is ASCII", c);
 		*words++ = c;
 		within = true;
 	}
@@ -65,7 +65,7 @@ static int parse_signatures(struct pbft_change *ch, const char *at, char *why)
 			return pbft_refusal(why, "it has more than %u signatures", PBFT_ADMINS_MAX);
 		if (!numbered(&at, "signed", &s->admin) || !pbft_key_from_text(s->b, next(&at)) ||
 		    !pbft_key_from_text(s->b + 32, next(&at)))
-			return pbft_refusal(why, "signature %u is damaged, or a step stands in its place",
+			return pbft_refusal(why, "signature %u is damaged, or a step follows the signatures",
 					    ch->n_signed + 1);
 	}
 	return 0;
@@ -86,7 +86,7 @@ int pbft_change_parse(struct pbft_change *ch, const char *text, size_t len, char
 	at = ch->words;
 	if (!numbered(&at, "cluster", &ch->cluster) || !numbered(&at, "epoch", &ch->epoch) ||
 	    !numbered(&at, "change", &ch->number))
-		return pbft_refusal(why, "this is no change: one begins with the lines cluster, epoch and change");
+		return pbft_refusal(why, "this is not a change, which must begin with the lines cluster, epoch and change");
 	while (!rc && *at && strcmp(at, "signed"))
 		rc = parse_step(&ch->steps[ch->n_steps++], &at, why);
 	if (!ch->n_steps)

@@ -57,7 +57,7 @@ int pbft_nl_control_receive(struct pbft_nl *nl)
 		if (done == sizeof(*nlh))
 			len = nlh->nlmsg_len;
 		if (len < sizeof(*nlh) || len > nl->cap)
-			return pbft_nl_fail(nl, -EBADMSG, "this is no control socket of a replica");
+			return pbft_nl_fail(nl, -EBADMSG, "this is not the control socket of a replica");
 	}
 	return len;
 }

@@ -481,7 +481,7 @@ static int on_message(void *arg, struct nlmsghdr *nlh)
 
 static int ring_damaged(struct pbft_nl *nl)
 {
-	return pbft_nl_fail(nl, -EBADMSG, "the ring holds what the kernel has not written");
+	return pbft_nl_fail(nl, -EBADMSG, "the shared ring is corrupt");
 }
 
 /* Dispatch up to @max queued messages, or all if 0. Stop where the next one is on the socket. */

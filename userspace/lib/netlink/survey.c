@@ -34,7 +34,7 @@ static int on_survey(void *arg, struct nlmsghdr *nlh)
 		else if (nla_type(a) == PBFT_A_TIMES && phases < PBFT_PHASES)
 			good &= take(&s->times[phases++], sizeof(s->times[0]), a);
 	}
-	return good ? 0 : pbft_nl_fail(sa->nl, -EBADMSG, "its survey is malformed");
+	return good ? 0 : pbft_nl_fail(sa->nl, -EBADMSG, "its health report is malformed");
 }
 
 int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s, bool ask)
@@ -50,7 +50,7 @@ int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s, 
 	if (rc == -EOPNOTSUPP)
 		return pbft_nl_fail(nl, rc, "the module is older than this program: load the new one");
 	if (!rc && s->self >= s->n)
-		return pbft_nl_fail(nl, -EBADMSG, "its survey is malformed");
+		return pbft_nl_fail(nl, -EBADMSG, "its health report is malformed");
 	return rc;
 }
 

@@ -405,7 +405,7 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 	    app->open->results.len > GROUP_BYTES)
 		pbft_app_settle(app);
 	if (app->open->count == GROUP_MAX) {
-		fail(app, "more batches came while answering than a window holds");
+		fail(app, "more batches than one window arrived while results were being sent");
 		return NULL;
 	}
 	a = &app->open->answers[app->open->count];
@@ -465,7 +465,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	if (is_over(app, head->seq))
 		return;
 	if (count > PBFT_BATCH_MAX) {
-		fail(app, "a batch has more requests than there can be");
+		fail(app, "a batch exceeds the maximum number of requests");
 		return;
 	}
 	if (!app->st) {
@@ -502,7 +502,7 @@ void pbft_app_undo(struct pbft_app *app, u64 seq)
 	}
 	check_store(app, pbft_store_take_back(app->st));
 	if (app->st->head.seq != seq - 1)
-		fail(app, "a batch was to be undone that cannot be");
+		fail(app, "cannot roll back a batch that is not the last tentative one");
 }
 
 /* ---- reads ----------------------------------------------------------------------- */
@@ -558,7 +558,7 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 	if (failed(app))
 		return;
 	if (app->st->head.seq != seq) {
-		fail(app, "a snapshot was asked for at another sequence number than the state's");
+		fail(app, "a snapshot was requested at a sequence number that differs from the state's");
 		return;
 	}
 	a = next_answer(app, seq);
@@ -592,7 +592,7 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 	}
 	if (pbft_store_differs(app->st, head->seq, root)) {
 		pbft_trace_start(&app->trace, now_ns(), head->seq);
-		pbft_log(LOG_WARNING, "the state at batch %llu is another here than on the other replicas: what was executed, or the database, differs",
+		pbft_log(LOG_WARNING, "state digest mismatch: the state at batch %llu is another here than on the other replicas (nondeterministic service or damaged database); fetching the state from peers",
 			 (unsigned long long)head->seq);
 	} else if (!pbft_epoch_fetches(pbft_store_end(app->st), app->st->head.seq, head->seq)) {
 		return;

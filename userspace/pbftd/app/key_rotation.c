@@ -14,7 +14,7 @@ static int look(struct pbft_backend *b)
 static void use(struct pbft_backend *b, u8 generation)
 {
 	if (b->ops->set_key(b, generation))
-		pbft_log(LOG_WARNING, "the keys stay at generation %u: %s",
+		pbft_log(LOG_WARNING, "key rotation failed, still using generation %u: %s",
 			 b->generation, b->err);
 	else
 		b->generation = generation;
@@ -29,7 +29,7 @@ int pbft_generation_rotate(struct pbft_generation *g)
 	look(g->b);
 	next = g->b->generation + 1;
 	if (!next) {
-		pbft_log(LOG_WARNING, "the last generation of keys is in use, and stays: a new Epoch is due");
+		pbft_log(LOG_WARNING, "cannot rotate the keys, because the last generation is in use: start a new Epoch");
 		return 0;
 	}
 	rc = pbft_store_set_generation(g->st, next);
@@ -110,7 +110,7 @@ int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, 
 	gen = known(g);
 	if (gen <= g->b->generation)
 		return 0;
-	pbft_log(LOG_NOTICE, "the others know generation %u of our keys: it is used again", gen);
+	pbft_log(LOG_NOTICE, "peers report generation %u of our keys; switching to it", gen);
 	rc = pbft_store_set_generation(g->st, gen);
 	if (!rc)
 		use(g->b, gen);

@@ -123,7 +123,7 @@ int pbft_announce_installed(struct pbft_announce *r)
 
 	if (err || r->st->limit_replicated || r->st->used <= r->st->limit)
 		return err;
-	pbft_log(LOG_WARNING, "the other replicas store more than --map-size allows here: this one follows");
+	pbft_log(LOG_WARNING, "the fetched state is larger than --map-size allows here; raising the local limit to follow the other replicas");
 	*own = max(*own, 2 * r->st->used);
 	r->announced = max(r->announced, *own);
 	return set_limit(r);
@@ -175,7 +175,7 @@ static void watch_disk(struct pbft_announce *r)
 	if (left > (u64)sb.st_size || left > DISK_AMPLE)
 		r->disk_told = false;
 	else if (!r->disk_told && left < (u64)sb.st_size / 2) {
-		pbft_log(LOG_WARNING, "%s: the disk is nearly full: %llu MB are left, and the replica ends when it has none",
+		pbft_log(LOG_WARNING, "%s: the disk is nearly full: %llu MB are left, and the replica exits when the disk is full",
 			 r->st->opts.dir, (unsigned long long)left >> 20);
 		r->disk_told = true;
 	}

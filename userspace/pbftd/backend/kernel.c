@@ -157,7 +157,7 @@ static void on_refused(void *arg, u32 cmd, int err, const char *text)
 	}
 	if (!k->b.err[0])
 		snprintf(k->b.err, sizeof(k->b.err),
-			 "instance %s: the kernel refuses an answer: %s (%s)",
+			 "instance %s: the kernel rejected a message from the daemon: %s (%s)",
 			 k->name, text && text[0] ? text : "no reason given",
 			 strerror(-err));
 }
@@ -220,7 +220,7 @@ static int new_socket(struct kernel *k)
 	if (now.cluster != k->b.cluster || now.epoch != k->b.epoch ||
 	    now.self != k->b.self) {
 		snprintf(k->b.err, sizeof(k->b.err),
-			 "instance %s has become another replica, cluster or epoch: its state is another too",
+			 "instance %s now has a different replica id, cluster or epoch, so this database no longer matches it",
 			 k->name);
 		return -ESTALE;
 	}
@@ -318,7 +318,7 @@ static int kernel_state_installed(struct pbft_backend *b, u64 seq,
 	struct kernel *k = to_kernel(b);
 
 	pbft_standing_synced(&b->standing, seq);
-	return post_failed(k, "cannot tell that the state is installed",
+	return post_failed(k, "cannot report that the state is installed",
 			   pbft_nl_state_installed(k->nl, k->bound.id, seq,
 						   root->b));
 }
@@ -351,7 +351,7 @@ static int kernel_recovery(struct pbft_backend *b, const struct pbft_recovery_re
 	const struct pbft_nl_recovery nl = pbft_recovery_shown(r);
 	struct kernel *k = to_kernel(b);
 
-	return post_failed(k, "cannot tell how far the recovery is",
+	return post_failed(k, "cannot report the progress of the recovery",
 			   pbft_nl_recovery(k->nl, k->bound.id, &nl));
 }
 

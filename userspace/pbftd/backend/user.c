@@ -124,7 +124,7 @@ static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 			 journal_misleads(u) ? "remove the journal, or zero its device, and " : "");
 	else if (rc == -EBADMSG)
 		snprintf(b->err, sizeof(b->err),
-			 "the state at batch %llu is not one of this cluster's log",
+			 "the state at batch %llu does not match this cluster's log",
 			 (unsigned long long)head->seq);
 	else
 		refused(u, "the state at", head->seq, rc);
@@ -319,7 +319,7 @@ static void log_journal(const struct user *u)
 	pbft_log(LOG_INFO, "journal in mode %s: %llu records replayed",
 		 pbft_journal_mode_name(j.mode), (unsigned long long)j.replayed);
 	if (j.flags & PBFT_JF_DAMAGED)
-		pbft_log(LOG_WARNING, "the journal had lost records: it begins anew, as a replica that has forgotten");
+		pbft_log(LOG_WARNING, "the journal had lost records and was reset; this replica has lost its state and does not vote until it has recovered");
 }
 
 int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *opts,

@@ -34,8 +34,8 @@ static const char usage_text[] =
 "  -k, --key FILE            our private key\n"
 "  -s, --self ID             our replica id; default: whose key it is\n"
 "      --genesis             this cluster has never run before; a journal with\n"
-"                            records knows better\n"
-"      --journal PATH        keeps what the replica has promised, so that it goes on\n"
+"                            records overrides this\n"
+"      --journal PATH        stores the replica's votes durably, so that it resumes\n"
 "                            after a crash: a file, made if missing, or block device\n"
 "      --journal-mode MODE   sync (default), async or none\n"
 "      --journal-size SIZE   of a new file; default 256M\n"
@@ -44,7 +44,7 @@ static const char usage_text[] =
 "                            datagrams\n"
 "      --status FILE         keep a status file, JSON, four times a second\n"
 "      --control PATH        the socket for pbftctl; default: \"control\" in DIR\n"
-"      --generation N        of our keys, if a database is gone that knew it\n"
+"      --generation N        of our keys, if the database that stored it is lost\n"
 "      --lax-key             accept a key file that others may read\n"
 "\n"
 "  -d, --db DIR            the database; created if there is none\n"
@@ -53,25 +53,25 @@ static const char usage_text[] =
 "      --map-size SIZE     the most that keys and values may take; default 16G\n"
 "      --check             verify the whole database first\n"
 "      --tentative         execute and answer when a batch is prepared, before it is\n"
-"                          committed; it is taken back if it never is\n"
+"                          committed; it is rolled back if it never is\n"
 "      --service kv|redis|null   default kv; redis serves pbft-redis; null needs no database\n"
 "      --service exec:COMMAND\n"
 "                          this program executes operations: Documentation/develop/services.rst\n"
 "      --service ./FILE.so   so does this one, in C\n"
 PBFT_SERVICE_OPTIONS_HELP
-"      --record FILE         keep what it is given, for pbft-service-check\n"
+"      --record FILE         record the service's input, for pbft-service-check\n"
 "      --skip BATCH.OPERATION\n"
-"                            refuse this one, which ends it on all replicas: start each\n"
+"                            refuse an operation that crashes the service; start all replicas\n"
 "                            with it\n"
 "      --null-reply BYTES  size of the null service's results; default 0\n"
 "\n"
 "      --metrics PORT      serve OpenMetrics on 127.0.0.1; or on ADDRESS:PORT\n"
 "      --pidfile FILE\n"
 "      --exit-final        for service managers: after an error that a restart does not\n"
-"                          mend the exit status is 3, not 1\n"
+"                          fix, the exit status is 3, not 1\n"
 "      --foreground        the default, and the only way\n"
 "  -v, --verbose\n"
-"      --dump-head         print where the database stands, and its digest\n"
+"      --dump-head         print the database's log position and digest\n"
 "      --dump-records      print its records, as pbft-kv -0 load reads them\n"
 "      --backup            ... as pbft-kv --backup dump does: any bytes, and a checksum\n"
 "      --json              either of them in JSON\n"
@@ -130,11 +130,11 @@ static const struct option long_options[] = {
 };
 
 static const char skip_text[] =
-	"--skip names an operation by its batch and its place there, such as 4711.3";
+	"--skip names an operation by its batch and its position in it, such as 4711.3";
 
 static int bad_usage(const char *what, const char *value)
 {
-	fprintf(stderr, "pbftd: %s%s%s\npbftd --help tells how it is used\n", what,
+	fprintf(stderr, "pbftd: %s%s%s\nsee pbftd --help for usage\n", what,
 		value ? ": " : "", value ? pbft_escaped(value, strlen(value)) : "");
 	return EXIT_USAGE;
 }
@@ -368,7 +368,7 @@ static int check_options(const struct options *o)
 		return bad_usage("--userspace needs -c FILE and -k FILE", NULL);
 	if (u->key_path && o->journal_option && !u->journal &&
 	    u->journal_mode != PBFT_JOURNAL_NONE)
-		return bad_usage("--journal PATH is missing, which this option is about",
+		return bad_usage("--journal PATH is missing, which this option requires",
 				 o->journal_option);
 	if (u->key_path && u->journal && u->journal_mode == PBFT_JOURNAL_NONE)
 		return bad_usage("--journal-mode none is no journal, but there is --journal",
@@ -421,7 +421,7 @@ int pbft_options_parse(struct options *o, int argc, char **argv)
 			return rc;
 	}
 	if (optind < argc)
-		return bad_usage("this argument means nothing here", argv[optind]);
+		return bad_usage("unexpected argument", argv[optind]);
 	o->store.dir = o->db;
 	return check_options(o);
 }

@@ -81,7 +81,7 @@ static int tell_replica(struct pbft_manager *s)
 
 	if (!b || !(p->o->instance ? pbft_instance_up(p) : b->ops->set(b, p->cluster, p->err, sizeof(p->err))))
 		return 0;
-	pbft_log(LOG_NOTICE, "%s; the replica starts again", p->err);
+	pbft_log(LOG_NOTICE, "%s; restarting the replica", p->err);
 	return pbft_instance_down(p, false) ?: PBFT_RESTART_REPLICA;
 }
 

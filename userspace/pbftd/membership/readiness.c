@@ -175,7 +175,7 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 	struct statvfs fs;
 
 	if (!pbft_is_quorum(v, r->requirements.reached & pbft_everybody(v)))
-		return not_ready(p, "too few voters have told by TCP which service they run");
+		return not_ready(p, "too few voters have reported by TCP which service they run");
 	if (pbft_has_honest(v, r->other_service))
 		return not_ready(p, "the voters run the service %s, and this daemon runs %s: see --service",
 				 r->service, pbft_store_service_name(st));

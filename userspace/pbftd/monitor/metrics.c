@@ -55,14 +55,14 @@ static void print_state(const struct page *p, const struct pbft_nl_instance *in,
 	gauge(p, "last_committed", in->st.committed, "The last batch that is committed.");
 	gauge(p, "last_executed", in->st.head.seq, "The last batch that is executed.");
 	gauge(p, "since_commit_seconds", SAID(s, self, still) / 1e9, "Time since the last commit.");
-	gauge(p, "heartbeat_seconds", cfg->t_heartbeat / 1e9, "An idle cluster commits so often.");
-	gauge(p, "pending_requests", in->st.pending, "Requests that wait for their order.");
+	gauge(p, "heartbeat_seconds", cfg->t_heartbeat / 1e9, "Interval at which an idle cluster commits.");
+	gauge(p, "pending_requests", in->st.pending, "Requests waiting to be ordered.");
 	gauge(p, "memory_bytes", in->st.memory, "Memory of requests and batches.");
 	gauge(p, "key_generation", in->st.key_id, "Generation of its keys; 255 is the last.");
 	if (!SAID(s, self, state_limit))
 		return;
-	gauge(p, "state_bytes", SAID(s, self, state_bytes), "What keys and values take.");
-	gauge(p, "state_limit_bytes", SAID(s, self, state_limit), "The most that they may take.");
+	gauge(p, "state_bytes", SAID(s, self, state_bytes), "Size of the keys and values.");
+	gauge(p, "state_limit_bytes", SAID(s, self, state_limit), "Limit on the size of the keys and values.");
 	gauge(p, "disk_free_bytes", SAID(s, self, disk_free), "Room on the disk of the database.");
 }
 
@@ -71,9 +71,9 @@ static void print_journal(const struct page *p, const struct pbft_nl_journal *j)
 	if (j->mode == PBFT_JOURNAL_NONE)
 		return;
 	gauge(p, "journal_size_bytes", j->size, "Size of the journal.");
-	gauge(p, "journal_used_bytes", j->used, "What is in use of it.");
-	counter(p, "journal_written_bytes", j->bytes, "What was written to it.");
-	counter(p, "journal_compactions", j->compactions, "How often it was written anew.");
+	gauge(p, "journal_used_bytes", j->used, "Bytes of the journal in use.");
+	counter(p, "journal_written_bytes", j->bytes, "Bytes written to the journal.");
+	counter(p, "journal_compactions", j->compactions, "Number of journal compactions.");
 }
 
 static void print_counters(const struct page *p, const struct pbft_nl_counters *cs)
@@ -95,7 +95,7 @@ static void print_counters(const struct page *p, const struct pbft_nl_counters *
 
 static void print_times(const struct page *p, const struct pbft_survey *s)
 {
-	family(p, "phase_seconds", "histogram", "What a phase of a batch takes, or a flush of the journal.");
+	family(p, "phase_seconds", "histogram", "Duration of a batch's phases and of journal flushes.");
 	for (u32 phase = 0; phase < PBFT_PHASES; phase++) {
 		const struct pbft_nl_times *t = &s->times[phase];
 		const char *name = pbft_phase_name(phase);
@@ -120,13 +120,13 @@ static void print_peers(const struct page *p, const struct pbft_survey *s)
 	const u64 others = U64_MAX >> (64 - s->n) & ~BIT_ULL(s->self);
 	u64 answered = 0;
 
-	family(p, "peer_silence_seconds", "gauge", "Time since the peer was heard.");
+	family(p, "peer_silence_seconds", "gauge", "Time since the last message from the peer.");
 	for_each_replica(i, others) {
 		fprintf(p->f, "pbft_peer_silence_seconds{peer=\"%u\"} %.3f\n", i,
 			le32_to_cpu(s->seen[s->self].report.heard[i]) / 1e3);
 		answered |= (u64)!!s->seen[i].is.authentic << i;
 	}
-	family(p, "peer_delay_seconds", "gauge", "Time to the peer and back, when it answered last.");
+	family(p, "peer_delay_seconds", "gauge", "Round-trip time of the peer's last answer.");
 	for_each_replica(i, answered)
 		fprintf(p->f, "pbft_peer_delay_seconds{peer=\"%u\"} %.6f\n", i, s->seen[i].is.delay / 1e9);
 	family(p, "peer_clock_ahead_seconds", "gauge", "How far its clock was ahead of ours then.");

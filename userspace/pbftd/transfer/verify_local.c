@@ -25,7 +25,7 @@ static int look(struct pbft_xfer *x, u32 page, u64 *bytes)
 		return 0;
 	}
 	if (!x->damaged++)
-		pbft_log(LOG_WARNING, "%s: the database is damaged: what is wrong is fetched from other replicas",
+		pbft_log(LOG_WARNING, "%s: the database is damaged: every page that is wrong is fetched from other replicas",
 			 st->opts.dir);
 	__set_bit(page, st->damaged);
 	return 0;
