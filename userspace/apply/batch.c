@@ -141,7 +141,9 @@ struct plan {
 	u32 n_due;
 };
 
-/* The client id under which a member submits membership operations gives no access to the service. */
+/*
+ * The client id under which a member submits membership operations gives no access to the service.
+ */
 static bool is_member(const struct pbft_store *st, u32 client)
 {
 	return st->members.now && pbft_cluster_member_of_client(st->members.now, client);

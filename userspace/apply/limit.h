@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The store's limit as a part of the replicated state (Documentation/internals/store-limit.rst). Each voter
- * submits its --map-size as an operation, and the limit follows from the votes in the log.
+ * The store's limit as a part of the replicated state (Documentation/internals/store-limit.rst).
+ * Each voter submits its --map-size as an operation, and the limit follows from the votes in the
+ * log.
  */
 #ifndef PBFT_APPLY_LIMIT_H
 #define PBFT_APPLY_LIMIT_H
@@ -25,7 +26,8 @@ struct pbft_limit_vote {
 /* Stored in this order, little endian. All zero: nobody has voted. */
 struct pbft_limit {
 	u64 bytes;		/* 0: too few have voted, and the limit is not replicated yet */
-	u64 lower, lower_at;	/* the limit is @lower from batch @lower_at on; 0: none is pending */
+	/* The limit is @lower from batch @lower_at on; 0: none is pending. */
+	u64 lower, lower_at;
 	u64 epoch;		/* of the votes */
 	u64 vote[PBFT_N_MAX];	/* by replica id; 0: none */
 };

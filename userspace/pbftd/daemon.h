@@ -28,7 +28,8 @@ struct daemon {
 	int pidfd;		/* the locked file with our pid; -1: there is none */
 	u64 status_at;		/* when the status file was last written */
 	int status_rc;		/* result of that write */
-	u64 executed;		/* batches up to here may have been executed before the store was opened */
+	/* Batches up to here may have been executed before the store was opened. */
+	u64 executed;
 	bool careful;		/* tentative execution is off, because the service has failed */
 	bool ready;		/* "ready" has been logged */
 	struct pbft_watchdog watchdog;

@@ -114,7 +114,8 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 	if (!rc)
 		rc = pbft_config_error(d, pbft_failure_votes_load(p, d->store));
 	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))
-		d->executed = d->store->head.seq + p->cluster->cfg.k;	/* each checkpoint is durable */
+		/* Each checkpoint is durable. */
+		d->executed = d->store->head.seq + p->cluster->cfg.k;
 	if (!rc && p->self)
 		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, &p->self->endpoint));
 	/* These command-line options apply only to the first start. */

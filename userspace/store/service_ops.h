@@ -32,7 +32,9 @@ struct pbft_service_ops {
 	 * identified. Return 0 or -errno.
 	 */
 	int (*again)(const struct pbft_service_ops *s);
-	/* Required with again(): is the last failure one that more time or memory would not avoid? */
+	/*
+	 * Required with again(): is the last failure one that more time or memory would not avoid?
+	 */
 	bool (*crashed)(const struct pbft_service_ops *s);
 };
 

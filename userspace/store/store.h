@@ -170,7 +170,8 @@ struct pbft_store {
 		u32 number;		/* the failing operation; 0: no failure */
 		bool crashed;		/* it failed on its own, not for lack of time or memory */
 	} failed;
-	struct pbft_withheld {		/* we have voted to refuse this operation, and must not execute it */
+	/* We have voted to refuse this operation, and must not execute it. */
+	struct pbft_withheld {
 		u64 seq;
 		u32 number;
 	} withheld;

@@ -14,7 +14,8 @@
 
 enum pbft_topic_kind {
 	PBFT_CERT_BOOTSTRAP,		/* the digest is that of the cluster file */
-	PBFT_CERT_EPOCH,		/* the digest is that of the state; the text is the next cluster file */
+	/* The digest is that of the state; the text is the next cluster file. */
+	PBFT_CERT_EPOCH,
 	/*
 	 * These four concern a service failure at one operation (pbftd/membership/failure_vote.c).
 	 */

@@ -175,7 +175,8 @@ int pbft_cluster_fixed(const struct pbft_cluster *old, const struct pbft_cluster
 
 /*
  * Write a cluster file that pbft_cluster_parse() reads back to the same. The text is part of the
- * replicated state, so it is the same in all releases: a new key is left out while it has its default.
+ * replicated state, so it is the same in all releases: a new key is left out while it has its
+ * default.
  */
 void pbft_cluster_print(FILE *f, const struct pbft_cluster *c);
 /* The same as a string, which the caller frees. Return NULL if memory runs out. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The file or block device that holds a journal (core/journal.h), in userspace. */
+/* The file or block device that holds a journal (core/journal/journal.h), in userspace. */
 #ifndef PBFT_LIB_JOURNAL_FILE_H
 #define PBFT_LIB_JOURNAL_FILE_H
 

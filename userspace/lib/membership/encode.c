@@ -7,7 +7,8 @@
 struct encoding {
 	u8 digest[PBFT_DIGEST_LEN];
 	__le64 fact[FACTS];
-	char files[];		/* of this epoch and of the next, each with NUL; the next may be empty */
+	/* Of this epoch and of the next, each with NUL; the next may be empty. */
+	char files[];
 } __packed;
 
 static struct pbft_digest digest_of(const void *bytes, u32 len)

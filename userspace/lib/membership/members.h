@@ -21,7 +21,8 @@ struct pbft_members_facts {
 	u64 missed_at[PBFT_N_MAX];	/* ... and when it reported them */
 	struct {			/* all 0 without a next epoch */
 		u64 since;
-		u64 replaces;		/* 1 + the id of a missing voter; 0: the change was signed */
+		/* 1 + the id of a missing voter; 0: the change was signed */
+		u64 replaces;
 		u64 ready_at[PBFT_N_MAX];	/* by the ids of this epoch */
 		u64 enough_at;		/* when enough were ready; the rest get a grace period */
 		/* The last batch of this epoch; 0: the change is not final. */

@@ -11,8 +11,10 @@
 
 #define IDLE		NSEC_PER_SEC
 #define BUSY		(100 * NSEC_PER_MSEC)
-#define REINSTALL	(10 * NSEC_PER_SEC)	/* pbftctl syncconf removes the keys from the module */
-#define SILENT		(30 * NSEC_PER_SEC)	/* a voter that is silent for so long is not waited for */
+/* Pbftctl syncconf removes the keys from the module. */
+#define REINSTALL	(10 * NSEC_PER_SEC)
+/* A voter that is silent for so long is not waited for. */
+#define SILENT		(30 * NSEC_PER_SEC)
 
 static void close_client(struct pbft_limit_voter *v)
 {
@@ -116,7 +118,9 @@ static void submit(struct pbft_limit_voter *v)
 	pbft_client_poll(v->client, 0);
 }
 
-/* While a lower limit is pending, repeated votes bring an idle log to the batch where it applies. */
+/*
+ * While a lower limit is pending, repeated votes bring an idle log to the batch where it applies.
+ */
 static bool has_to_vote(const struct pbft_limit_voter *v, const struct pbft_limit *l)
 {
 	const struct pbft_backend *b = v->room->backend;

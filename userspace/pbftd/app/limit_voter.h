@@ -14,7 +14,8 @@ struct pbft_limit_voter {
 	struct pbft_nl_instance *instance;	/* holds the cluster of @client */
 	struct pbft_client *client;
 	bool voted, failed;
-	u64 installed_at;		/* when the replica was last given the voters' client keys */
+	/* When the replica was last given the voters' client keys. */
+	u64 installed_at;
 	/* Since when no daemon that cannot vote is alive; 0: one is. */
 	u64 silent_since;
 	u64 quorum_since;		/* since when a quorum has those keys; 0: it has not */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The control socket, by which pbftctl treats a userspace replica like an instance in the kernel. */
+/*
+ * The control socket, by which pbftctl treats a userspace replica like an instance in the kernel.
+ */
 #ifndef PBFT_PBFTD_BACKEND_CONTROL_H
 #define PBFT_PBFTD_BACKEND_CONTROL_H
 

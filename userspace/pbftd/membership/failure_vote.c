@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * A replica first reports that its service fails, which binds it to nothing. It votes only when it
- * has seen enough reports for a certificate. A vote is durable, and the replica does not execute the
- * operation as long as that vote can still count.
+ * has seen enough reports for a certificate. A vote is durable, and the replica does not execute
+ * the operation as long as that vote can still count.
  */
 #include <dirent.h>
 

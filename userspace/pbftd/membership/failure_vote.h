@@ -26,7 +26,8 @@ struct pbft_failure_vote {
 	bool crashed;		/* our service exited on its own, not for lack of memory */
 	bool reported;		/* peers can fetch our report */
 	bool bound;		/* our vote is durable */
-	bool passed;		/* a correct peer had a stable checkpoint past the batch before this round */
+	/* A correct peer had a stable checkpoint past the batch before this round. */
+	bool passed;
 	u64 round_at;
 };
 

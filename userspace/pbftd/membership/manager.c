@@ -7,7 +7,8 @@
 #define ASK_WAITING	(200 * NSEC_PER_MSEC)
 #define ASK_STILL	NSEC_PER_SEC
 #define ASK_MOVING	(600 * NSEC_PER_SEC)
-#define SIZE_STEP	(1u << 20)	/* bytes by which the published size of the state may be off */
+/* Bytes by which the published size of the state may be off. */
+#define SIZE_STEP	(1u << 20)
 
 void pbft_manager_begin(struct pbft_manager *s, struct pbft_store *st, struct pbft_backend *b)
 {

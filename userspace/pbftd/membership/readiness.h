@@ -19,7 +19,8 @@ struct pbft_readiness {
 	char service[16];		/* that other service */
 	u64 asked_at;
 	u64 round_trip;			/* ns: the fastest of our own operations; 0: unknown */
-	u64 clock_offset;		/* ns: the least distance of a batch's time from our clock */
+	/* ns: the least distance of a batch's time from our clock */
+	u64 clock_offset;
 	u64 seq;			/* of the last batch that was measured */
 	bool module_tried;
 };
