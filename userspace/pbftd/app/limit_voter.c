@@ -11,7 +11,7 @@
 
 #define IDLE		NSEC_PER_SEC
 #define BUSY		(100 * NSEC_PER_MSEC)
-/* Pbftctl syncconf removes the keys from the module. */
+/* The keys are installed repeatedly, because pbftctl syncconf removes them from the module. */
 #define REINSTALL	(10 * NSEC_PER_SEC)
 /* A voter that is silent for so long is not waited for. */
 #define SILENT		(30 * NSEC_PER_SEC)
