@@ -122,8 +122,8 @@ unit-precheck-lib = $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=getppid
 
 progs += unit-room unit-limit
 unit-limit-src = selftests/unit/test-limit.c selftests/unit/kvstore.c $(pbftd-store-src) \
-	$(libpbft-client-src)
-unit-limit-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+	$(addprefix userspace/pbftd/app/,backend.c limit_voter.c) $(libpbft-src)
+unit-limit-lib = $(pbftd-store-lib) $(libpbft-lib)
 unit-room-src = selftests/unit/test-room.c selftests/unit/kvstore.c $(pbftd-store-src) \
 	$(libpbft-client-src)
 unit-room-lib = $(pbftd-store-lib) $(libpbft-client-lib)

@@ -3,6 +3,7 @@
 #include "core/base/quorum.h"
 #include "kvstore.h"
 #include "apply/limit.h"
+#include "pbftd/app/limit_voter.h"
 #include "tap.h"
 
 #define LOCAL	777777	/* what a replica goes by while the state has no limit */
@@ -134,6 +135,54 @@ static void other_operations(void)
 	ok(stores(client, 1), "a client that is registered with such an id is served");
 }
 
+static bool installed;
+
+static int add_limit_clients(struct pbft_backend *b)
+{
+	installed = true;
+	return 0;
+}
+
+static void peer_send(struct pbft_backend *b, u32 peer, const void *data, u32 len)
+{
+}
+
+/* A failed health query counts as having heard every voter. */
+static bool survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
+{
+	return false;
+}
+
+/* Does the daemon let its replica authenticate votes, if the voters @can_vote have announced so? */
+static bool accepts_votes(u64 can_vote)
+{
+	static const struct pbft_backend_ops ops = {
+		.add_limit_clients = add_limit_clients, .peer_send = peer_send, .survey = survey,
+	};
+	struct pbft_backend b = { .ops = &ops, .epoch = st->opts.epoch, .voters = voters };
+	struct pbft_announce announced = {
+		.st = st, .backend = &b, .allowed = { 1000 }, .can_vote = can_vote,
+	};
+	struct pbft_limit_voter voter;
+
+	installed = false;
+	pbft_limit_voter_begin(&voter, &announced, NULL);
+	if (pbft_limit_voter_tick(&voter, 1))
+		abort();
+	pbft_limit_voter_end(&voter);
+	return installed;
+}
+
+static void earlier_releases(void)
+{
+	open_store("releases");
+	ok(!accepts_votes(0x7) && accepts_votes(0xf), "voting begins when every voter can vote");
+	vote(0, 1000);
+	ok(accepts_votes(0x7), "then no voter can stop it");
+	pbft_store_move(st, 2, 0);
+	ok(!accepts_votes(0x7) && accepts_votes(0xf), "a new epoch waits for every voter again");
+}
+
 int main(void)
 {
 	test_begin();
@@ -141,6 +190,7 @@ int main(void)
 	raising();
 	lowering();
 	other_operations();
+	earlier_releases();
 	pbft_store_close(st);
 	return done_testing();
 }

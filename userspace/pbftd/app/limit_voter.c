@@ -51,7 +51,8 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	const struct pbft_voters *voters = &r->backend->voters;
 	const u64 others = pbft_everybody(voters) & ~r->can_vote;
 
-	if (!others || l->epoch || pbft_has_honest(voters, r->has_keys))
+	/* A new epoch may bring a voter of an earlier release, so only votes of this one count. */
+	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
 	if (pbft_backend_heard(r->backend, others))
 		v->silent_since = 0;
