@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The calls of the application: it comes, answers, and goes. */
+/* Entry points for the application: binding, unbinding, and reporting results. */
 #include "entry.h"
 
-/* ---- it comes and goes ------------------------------------------------------- */
+/* ---- binding -------------------------------------------------------------- */
 
-/* Why the application cannot have its state at @head. Return: 0 if it can. */
+/* Check whether an application may bind with its state at @head. Return: 0 or -errno. */
 static int refused(struct pbft_core *c, const struct pbft_log_head *head)
 {
 	static const struct pbft_digest zero;
@@ -12,7 +12,7 @@ static int refused(struct pbft_core *c, const struct pbft_log_head *head)
 
 	if (c->bound)
 		return -EEXIST;
-	/* a cluster that has never run cannot have an application that has */
+	/* in a new cluster the application cannot be ahead of the log */
 	if (c->cfg.genesis && head->seq > max(c->last_committed, c->fetch.seq))
 		return -ESTALE;
 	if (!head->seq && !pbft_digest_eq(&head->chain, &zero))
@@ -32,7 +32,7 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 		return err;
 	c->bound = true;
 	pbft_reads_moved(c);
-	/* it executed more, and died before it could tell */
+	/* the application executed more batches, and died before it reported them */
 	if (head->seq > c->executed.seq)
 		pbft_fronts_forget(c);
 	c->delivered = *head;
@@ -44,12 +44,18 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 		pbft_fronts_forget(c);
 	c->app_progress = c->now;
 	pbft_timers_bound(c);
-	/* whatever we said of this state: its copy may be lost, or it may be another one */
+	/*
+	 * even if we claimed this checkpoint before, its snapshot may be lost or the state may
+	 * differ
+	 */
 	if (head->seq && head->seq % c->cfg.k == 0)
 		pbft_ask(c, PBFT_OUT_SNAPSHOT, head->seq);
-	/* the question may have died with the application before */
+	/* the previous application may have died with our fetch request */
 	c->fetch_asked = false;
-	/* it has been there; but if that was a wrong state, it brings that back */
+	/*
+	 * the application has reached the target; during a repair its state is still the damaged
+	 * one
+	 */
 	if (c->fetching && !c->repairing && head->seq >= c->fetch.seq)
 		c->fetching = false;
 	pbft_trigger(c, PBFT_TRIGGER_APPLICATION);
@@ -59,7 +65,7 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 
 void pbft_allow_tentative(struct pbft_core *c)
 {
-	/* without liars there is no round to be saved */
+	/* in the crash model tentative execution saves no round */
 	c->ahead.allowed = c->bound && !c->cfg.crash_only;
 	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 	pbft_settle(c);
@@ -79,7 +85,7 @@ void pbft_unbind(struct pbft_core *c)
 	c->fetch_asked = false;
 }
 
-/* ---- it answers ---------------------------------------------------------------- */
+/* ---- results -------------------------------------------------------------- */
 
 static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *results, u32 count)
 {
@@ -94,7 +100,10 @@ static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *resu
 		return -EINVAL;
 	c->answered = seq;
 	c->app_progress = c->now;
-	/* overtaken by the window, or wrong: a state that is fetched will replace it */
+	/*
+	 * the window has passed this batch, or the state is damaged: a fetched state will replace
+	 * it
+	 */
 	if (!s || !s->delivered || seq != c->executed.seq + 1 || c->repairing)
 		return 0;
 	if (!pbft_results_ok(s->cbatch, results, count))
@@ -116,7 +125,7 @@ static int checkpointed(struct pbft_core *c, u64 seq, const struct pbft_digest *
 	if (!c->bound || !seq || seq % c->cfg.k || seq > c->answered)
 		return -EINVAL;
 	if (seq > c->executed.seq || c->repairing)
-		return 0;	/* overtaken, or wrong: see executed() */
+		return 0;	/* stale or damaged: see executed() */
 	if (seq == c->executed.seq)
 		pbft_own_checkpoint(c, seq, app, &c->executed);
 	else if (s && s->delivered)
@@ -153,7 +162,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	pbft_clients_forget(c);
 	pbft_event(c, PBFT_EV_SYNCED, seq, 0);
 	pbft_own_checkpoint(c, seq, app, &c->executed);
-	/* it may be beyond the window, and this says how far we are: see read.c */
+	/* the checkpoint may lie beyond the window, so replies wait for its record: see read.c */
 	c->window_at = c->persists;
 	pbft_trigger(c, PBFT_TRIGGER_APPLICATION);
 	return 0;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A core's life, and the call for messages. */
+/* Creation and destruction of a core, message dispatch, and status queries. */
 #include "entry.h"
 
 static bool alloc_tables(struct pbft_core *c)
@@ -33,7 +33,7 @@ static bool alloc_tables(struct pbft_core *c)
 	return true;
 }
 
-/* The checkpoint that everyone is born with. */
+/* The checkpoint at sequence number 0, which all replicas of a new cluster share. */
 static void genesis_checkpoint(struct pbft_core *c)
 {
 	struct pbft_ck_own *own = &c->own[0];
@@ -77,8 +77,8 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->held_from = U64_MAX;
 	c->cfg.early = cfg->early && cfg->journal;
 	c->early.strangers = pbft_weight(&c->voters, pbft_others(c));
-	c->status_soon = c->cfg.early;	/* it says what we know */
-	/* spread over the interval, the same in every run */
+	c->status_soon = c->cfg.early;	/* announce that we support early votes */
+	/* stagger the replicas' STATUS messages over the interval, deterministically */
 	c->status_at = now + cfg->t_status * cfg->self / cfg->n;
 	if (cfg->restore) {
 		c->restoring = true;
@@ -299,7 +299,7 @@ void pbft_burst_ends(struct pbft_core *c, u64 now)
 	pbft_settle(c);
 }
 
-/* ---- looking in ------------------------------------------------------------ */
+/* ---- status --------------------------------------------------------------- */
 
 static u64 memory_held(const struct pbft_core *c)
 {

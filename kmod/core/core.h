@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The core: PBFT as one pure state machine. Shells need no other header of it.
+ * The core: PBFT as one pure state machine. Hosts need no other header to drive it.
  *
- * Messages, time and the application's answers go in by the functions below. What the core
- * wants done comes out of pbft_ready(). It has no socket, clock, key, lock or thread. A shell
- * makes one call at a time on a core, in the kernel under a spinlock, and every call returns
- * without sleeping. The same inputs give the same outputs, byte for byte.
+ * The host passes in messages, time and the application's results through the functions below, and
+ * collects the core's outputs with pbft_ready(). The core has no socket, clock, key, lock or
+ * thread. A host makes one call at a time on a core, in the kernel under a spinlock, and every call
+ * returns without sleeping. The same inputs give the same outputs, byte for byte.
  *
  * Times are nanoseconds. @now is monotonic and need not start at zero.
  */
@@ -19,11 +19,11 @@
 struct pbft_core;
 struct pbft_out;
 
-/* Defaults and limits stand in config.c, which also checks them. */
+/* base/config.c defines the defaults and checks the limits. */
 struct pbft_config {
 	u64 cluster;		/* the same on every replica and client */
 	u32 epoch;
-	u32 n, f, self;		/* n >= 3f + 1, but see the last two; self < n */
+	u32 n, f, self;		/* n >= 3f + 1, but see crash_only and weight; self < n */
 	u32 k;			/* checkpoint interval, sequence numbers */
 	u32 l;			/* window; a multiple of k, at least 2k */
 	u32 pipeline;		/* batches the primary keeps in flight */
@@ -32,10 +32,11 @@ struct pbft_config {
 	u32 inline_max;		/* larger operations travel apart from the batch, bytes */
 	u32 clients_max;	/* clients that may be registered */
 	bool genesis;		/* this cluster has never run before: no votes to remember */
-	bool restore;		/* what was promised follows by pbft_restore() */
-	bool journal;		/* PBFT_OUT_PERSIST is wanted; by default it is */
-	bool early;		/* ... and votes may leave before they are on record: early.c */
-	u64 random;		/* that nobody could foresee: answers to an earlier life are void */
+	bool restore;		/* journal records follow through pbft_restore() */
+	bool journal;		/* emit PBFT_OUT_PERSIST records; on by default */
+	bool early;		/* votes may be sent before they are durable: early_vote.c */
+	/* unpredictable, so that replies from before a restart are rejected */
+	u64 random;
 	u64 t_base;		/* first request and view-change timeout, ns */
 	u64 t_max;		/* no timeout grows beyond this */
 	u64 t_status;		/* STATUS interval */
@@ -44,8 +45,8 @@ struct pbft_config {
 	u64 t_rejoin;		/* least time between view changes granted to a rejoining peer */
 	u64 clock_skew;		/* accepted |proposed - local| time, ns; 0: any */
 	u32 read_only;		/* 1: READs are answered; then clients wait for q replies */
-	u32 turn;		/* checkpoint intervals until another one proposes; 0: never */
-	u32 crash_only;		/* 1: no replica lies, and n >= 2f + 1 will do */
+	u32 turn;		/* checkpoint intervals until the proposer rotates; 0: never */
+	u32 crash_only;		/* 1: no replica is Byzantine, so n >= 2f + 1 is enough */
 	u32 weight[PBFT_N_MAX];	/* by id, 0 stands for 1; f is a weight as well */
 };
 
@@ -55,15 +56,16 @@ struct pbft_config {
 void pbft_config_default(struct pbft_config *cfg);
 
 /**
- * pbft_config_check() - is this a configuration the core can run?
- * @cfg: wholly filled in
- * Return: NULL, or a sentence that names the field at fault.
+ * pbft_config_check() - validate a configuration
+ * @cfg: with all fields set
+ * Return: NULL, or an error message that names the invalid field.
  */
 const char *pbft_config_check(const struct pbft_config *cfg);
 
 /*
- * Most bytes of a batch with all its requests, however they travel: the batch size, or one
- * request that is longer. A journal may have to hold a window of such batches.
+ * Maximum size in bytes of a batch including all its requests, whether they are inline or not: the
+ * configured batch size, or the largest single request if that is larger. A journal may have to
+ * hold a window of such batches.
  */
 u32 pbft_batch_limit(const struct pbft_config *cfg);
 
@@ -71,44 +73,43 @@ u32 pbft_batch_limit(const struct pbft_config *cfg);
 u64 pbft_config_memory(const struct pbft_config *cfg);
 
 /**
- * pbft_core_create() - a replica at sequence number 0 and view 0
+ * pbft_core_create() - create a replica at sequence number 0 and view 0
  * @now: ns, of the clock that all calls use
  * @cfg: checked by pbft_config_check(); copied
  *
- * With cfg->genesis the replica votes at once. With cfg->restore it is told
- * what it promised in an earlier life, and is of no use before pbft_restored().
- * With neither it has forgotten: it stays mute until the estimation of its
- * peers' checkpoints and views makes voting safe (Castro and Liskov 2002,
- * section 4.3.2), by itself and however long that takes.
+ * With cfg->genesis the replica votes at once. With cfg->restore the host must replay the journal
+ * and call pbft_restored() before it uses the core. With neither, the replica has lost its state:
+ * it does not vote until the estimation of its peers' checkpoints and views makes voting safe
+ * (Castro and Liskov 2002, section 4.3.2). That needs no intervention and has no time limit.
  *
- * Context: process, may sleep. Return: NULL when memory is short.
+ * Context: process, may sleep. Return: NULL if out of memory.
  */
 struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now);
 void pbft_core_destroy(struct pbft_core *core);
 
 /*
- * Clients. The shell refuses unknown ones, for it has the keys. Context: any, under the shell's
- * lock once the core is shared.
+ * Register or remove a client. The host drops messages of unknown clients, because it holds the
+ * keys. Context: any, under the host's lock once the core is shared.
  */
 int pbft_client_add(struct pbft_core *core, u32 id);	/* -EEXIST, -ENOSPC, -ENOMEM */
 void pbft_client_del(struct pbft_core *core, u32 id);
 
-/* Wall clock minus monotonic clock, ns: what the primary proposes as time. */
+/* Set wall clock minus monotonic clock, in ns. The primary derives batch times from it. */
 void pbft_set_wall_offset(struct pbft_core *core, s64 offset);
 
-/* A place in the log; of an application: what its state includes. */
+/* A position in the log. For an application: the last batch that its state includes. */
 struct pbft_log_head {
 	u64 seq;
 	u64 time;			/* agreed time of that batch, ns since the epoch */
 	struct pbft_digest chain;	/* chain_0 is all zero */
 };
 
-/* ---- an earlier life ------------------------------------------------- */
+/* ---- restoring from the journal ------------------------------------------- */
 
-/* What PBFT_OUT_PERSIST once said. */
+/* A journal record, as PBFT_OUT_PERSIST emitted it. */
 struct pbft_record {
 	u8 code;		/* enum pbft_persist */
-	bool again;		/* by pbft_persist_all() */
+	bool again;		/* a copy written by pbft_persist_all() */
 	u64 view;
 	struct pbft_log_head head;
 	struct pbft_digest digest;
@@ -116,59 +117,56 @@ struct pbft_record {
 };
 
 /**
- * pbft_restore() - remember one record, oldest first
+ * pbft_restore() - replay one journal record, oldest first
  * @core: new, created with cfg->restore
- * @rec: what was persisted; not kept
+ * @rec: the record; only read during the call
  *
- * After pbft_core_create() with cfg->restore, before anything else. Nothing
- * comes out of pbft_ready() for it. The core takes its own reference on buf.
+ * Call this after pbft_core_create() with cfg->restore, before anything else. It produces no output
+ * for pbft_ready(). The core takes its own reference on buf.
  *
- * Return: 0; -EBADMSG: no core of this configuration said this; -ENOMEM: some of
- * it is not remembered. The core is then to be destroyed.
+ * Return: 0; -EBADMSG: no core with this configuration can have written the record; -ENOMEM: the
+ * record was not fully restored. After an error the caller must destroy the core.
  */
 int pbft_restore(struct pbft_core *core, const struct pbft_record *rec);
 
 /**
- * pbft_restored() - all there is has been told: resume
- * @core: told by pbft_restore()
+ * pbft_restored() - resume after the last record has been replayed
+ * @core: restored by pbft_restore()
  * @now: ns
  *
- * In the same view, with the same promises, as soon as a quorum, itself included, has
- * confirmed that there were no others: the records may be an old copy. If they do not
- * say that the replica remembered everything when they end, or others say that there is
- * more, it goes on as one that has forgotten.
+ * The journal may be an old copy, so the replica first runs the rollback check. It resumes in the
+ * same view with the same votes once a quorum, itself included, has confirmed that it cast no other
+ * votes. If the journal does not end marked as complete, or peers have seen votes that it lacks,
+ * the replica treats its state as lost and runs the estimation protocol.
  */
 void pbft_restored(struct pbft_core *core, u64 now);
 
 /*
- * The memory of a core that runs may have become an old one, by hibernation for example. The
- * core then asks the others like one that has been restored, and promises nothing until a
- * quorum has confirmed its memory. Tell it the time of day first: pbft_set_wall_offset().
+ * Report that the memory of a running core may have been rolled back, for example by hibernation.
+ * The core then runs the rollback check as after a restore, and does not vote until a quorum has
+ * confirmed its state. Call pbft_set_wall_offset() first.
  */
 void pbft_doubt(struct pbft_core *core, u64 now);
 
-/* Is everything promised on record, if all that was persisted is? */
+/* Will the journal hold all of this replica's votes once every emitted record is durable? */
 bool pbft_remembers(const struct pbft_core *core);
 
 /**
- * pbft_persist_all() - PERSIST everything that must not be forgotten, once more
+ * pbft_persist_all() - emit all live journal records again, for compaction
  * @core: whose outbox then holds the records
  *
- * What was persisted before is not needed once this is durable. The outbox must
- * be empty before, which makes room for it.
+ * Earlier records are not needed once these are durable. The outbox must be empty before the call,
+ * so that the records fit.
  */
 void pbft_persist_all(struct pbft_core *core);
 
-/* What the shell found out about the authentication of one message. */
+/* The results of the host's MAC checks on one message. */
 struct pbft_verdict {
-	/*
-	 * The inner messages (pbft_inner_first()) whose authenticator entry for
-	 * this replica holds, by index.
-	 */
+	/* Bit i is set if inner message i (pbft_inner_first()) has a valid MAC for this replica. */
 	DECLARE_BITMAP(inner_ok, PBFT_BATCH_MAX);
 };
 
-/* One message, authentic from its sender and passed by pbft_wire_check(). */
+/* A message that has passed pbft_wire_check() and whose sender the host has authenticated. */
 struct pbft_packet {
 	const void *data;	/* 8-byte aligned */
 	u32 len;		/* authentication included */
@@ -177,98 +175,101 @@ struct pbft_packet {
 };
 
 /**
- * pbft_step() - one authenticated message
+ * pbft_step() - process one authenticated message
  * @core: the replica
  * @now: ns
  * @pkt: the message; its data is read during the call only
  * @verdict: for messages that carry others; may be NULL otherwise
  *
  * The core takes its own references on pkt->buf where it keeps it.
- * Context: any, under the shell's lock.
+ * Context: any, under the host's lock.
  */
 void pbft_step(struct pbft_core *core, u64 now, const struct pbft_packet *pkt,
 	       const struct pbft_verdict *verdict);
 
-/* What votes are not needed for any more, as far as a shell last looked. */
+/* The host's cached copy of the sequence numbers up to which no more votes are needed. */
 struct pbft_vote_marks {
 	u64 view;
-	u64 prepared;		/* in @view, like all before it */
-	u64 committed;		/* and here, like all before it */
+	u64 prepared;		/* all up to here are prepared in @view */
+	u64 committed;		/* all up to here are committed */
 };
 
-/* Context: under the shell's lock; others may read *@at meanwhile. */
+/* Context: under the host's lock; other CPUs may read *@at concurrently. */
 void pbft_vote_marks_get(const struct pbft_core *core, struct pbft_vote_marks *at);
 
 /**
- * pbft_vote_late() - is this a PREPARE or COMMIT that could change nothing?
- * @at: by pbft_vote_marks_get(), however long ago; may be written meanwhile
+ * pbft_vote_late() - is this a PREPARE or COMMIT that can no longer have an effect?
+ * @at: from pbft_vote_marks_get(); may be stale or concurrently updated
  * @head: of a message that need not be authentic
  *
- * Once a certificate is complete the remaining votes prove nothing more, and a
- * shell may drop them before it looks at their MACs. Safe whatever the answer:
- * a vote taken for late by mistake is lost like any message, and repeated when
- * this replica's STATUS shows that it is missed.
+ * Once a certificate is complete the remaining votes are redundant, so a host may drop them without
+ * verifying their MACs. A wrong answer is safe: the vote is lost like any other message, and its
+ * sender retransmits it when this replica's STATUS shows that it is missing.
  *
  * Context: any, no lock.
  */
 bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *head);
 
 /*
- * A shell may say that input comes in a burst. Requests then gather while a batch is in flight.
- * It must end the burst when it has no more input at hand, unless nothing waits for that.
+ * A host may mark a burst of input. During a burst, the proposer collects requests while a batch is
+ * in flight. The host must end the burst when it has no more input ready, unless pbft_burst_waits()
+ * is false.
  */
 void pbft_burst_begins(struct pbft_core *core);
 bool pbft_burst_waits(const struct pbft_core *core);
 void pbft_burst_ends(struct pbft_core *core, u64 now);
 
-/* Time passes. Calling early or often is harmless. */
+/* Run the timers that have expired. Calling early or often is harmless. */
 void pbft_tick(struct pbft_core *core, u64 now);
 
 /*
- * When the core next wants pbft_tick(). That is always after the last call into the core. So a
- * shell keeps the earliest answer since its last tick: else steady input stops all timers.
+ * The time at which the host should next call pbft_tick(). It always lies after the last call into
+ * the core, so the host must keep the earliest deadline since its last tick. Otherwise steady input
+ * would postpone all timers forever.
  */
 u64 pbft_next_deadline(const struct pbft_core *core);
 
 /* ---- the application side ------------------------------------------- */
 
 /**
- * pbft_bind() - an application takes over, with its state at @head
+ * pbft_bind() - attach an application whose state is at @head
  * @core: the replica
  * @now: ns
- * @head: where that state stands
+ * @head: the last batch that the application's state includes
  *
- * Batches after head->seq follow as PBFT_OUT_APPLY, after a SNAPSHOT if that is a
- * checkpoint. Every APPLY handed out before and not yet answered is void; so are
- * snapshots asked for. Copies of earlier states may be gone: nothing rests on them.
+ * Batches after head->seq follow as PBFT_OUT_APPLY, after a SNAPSHOT if head->seq is a checkpoint.
+ * All earlier APPLY and SNAPSHOT outputs that are still unanswered are cancelled. The core does not
+ * rely on the application still having its earlier snapshots.
  *
- * Return: 0; -EEXIST: bound already; -ESTALE: genesis, but the application has
- * lived before; -EBADMSG: the log's chain at head->seq is another one (state
- * and cluster do not belong together).
+ * Return: 0; -EEXIST: already bound; -ESTALE: the core was started with genesis, but the
+ * application has executed batches before; -EBADMSG: the log has a different hash chain at
+ * head->seq, so the state belongs to another cluster.
  */
 int pbft_bind(struct pbft_core *core, u64 now, const struct pbft_log_head *head);
 void pbft_unbind(struct pbft_core *core);
 
 /**
- * pbft_allow_tentative() - the application that is bound can undo a batch
+ * pbft_allow_tentative() - declare that the bound application can undo a batch
  * @core: the replica
  *
- * From now until it is unbound it gets a batch as soon as that is prepared and all
- * before it are committed, by PBFT_OUT_TENTATIVE, and clients have their results a
- * message earlier. Such a batch is final when APPLY, TENTATIVE, SNAPSHOT or
- * FETCH_STATE follows; UNDO takes it back. Until either it must not outlive the
- * application: who binds anew stands where it stood before.
+ * Until it is unbound, the application receives a batch by PBFT_OUT_TENTATIVE as soon as the batch
+ * is prepared and all earlier ones are committed. Clients then get their results one message delay
+ * earlier. The batch becomes final when APPLY, TENTATIVE, SNAPSHOT or FETCH_STATE follows, and UNDO
+ * rolls it back. Until then the application must not persist it: after a restart it must bind with
+ * the state before that batch.
  */
 void pbft_allow_tentative(struct pbft_core *core);
 
 /**
- * pbft_allow_logged() - the application has room for what the next batches bring
+ * pbft_allow_logged() - guarantee storage space for the next batches
  * @core: the replica
- * @room: it refuses nothing for lack of room up to this batch, whatever the batches hold
+ * @room: the last batch up to which the application will refuse nothing for lack of space, whatever
+ *	the batches contain
  *
- * Call it right before pbft_executed(). The promise covers the batch that is answered there, and
- * must hold even if that batch is undone. Clients hear LOGGED only for batches that it covers.
- * It replaces the one before. It ends with the binding, and when a state is installed.
+ * Call this right before pbft_executed(). The guarantee covers the batch reported there, and must
+ * hold even if that batch is undone. The core sends LOGGED only for batches that it covers. Each
+ * call replaces the previous guarantee, which also ends on unbind and when a fetched state is
+ * installed.
  */
 void pbft_allow_logged(struct pbft_core *core, u64 room);
 
@@ -276,12 +277,13 @@ void pbft_allow_logged(struct pbft_core *core, u64 room);
  * pbft_app_awaited() - should the application execute its batches at once?
  * @core: the replica
  *
- * Return: false if they are few, all their clients have heard LOGGED, and no READ waits. The
- * shell may then let the application rest for some milliseconds. Any input may change this.
+ * Return: false if few batches are outstanding, all their clients have been sent LOGGED, and no
+ * READ is waiting. The host may then delay waking the application by a few milliseconds. Any input
+ * may change the result.
  */
 bool pbft_app_awaited(const struct pbft_core *core);
 
-/* With window @l, LOGGED is said of at most so many batches beyond the last that was answered. */
+/* How many batches LOGGED replies may run ahead of execution, with window @l. */
 static inline u32 pbft_logged_lead(u32 l)
 {
 	return max(l / 8, 1u);
@@ -294,15 +296,15 @@ struct pbft_result {
 };
 
 /**
- * pbft_executed() - the application executed the batch at @seq
+ * pbft_executed() - report that the application executed the batch at @seq
  * @core: the replica
  * @now: ns
  * @seq: of the batch
  * @count: requests in it
  * @results: one for each request of the batch, in order
  *
- * In the order of APPLY and TENTATIVE, each once, also if it is to be undone.
- * Return: 0; -EINVAL for anything else: the shell stops the instance with pbft_stop().
+ * Call this once for each APPLY and TENTATIVE, in their order, even if the batch is to be undone.
+ * Return: 0; -EINVAL for any other call, in which case the host must call pbft_stop().
  */
 int pbft_executed(struct pbft_core *core, u64 now, u64 seq,
 		  const struct pbft_result *results, u32 count);
@@ -316,14 +318,14 @@ int pbft_state_installed(struct pbft_core *core, u64 now, u64 seq,
 			 const struct pbft_digest *app);
 
 /**
- * struct pbft_read - what PBFT_OUT_READ asks of the application
- * @client: whose
- * @owed: not an operation: the result is wanted that is stored for operation @t of
- *	@session, which may have been executed elsewhere
- * @session: the client's
- * @t: number of the read; if @owed of the operation
- * @op: to be answered from the state as it is, which must not change
- * @op_len: bytes
+ * struct pbft_read - the request that PBFT_OUT_READ passes to the application
+ * @client: the requesting client
+ * @owed: look up the stored result of operation @t of @session instead of running @op; this replica
+ *	may never have executed that operation itself
+ * @session: the client's session
+ * @t: number of the read; with @owed, number of the operation
+ * @op: operation to run on the current state, which it must not change
+ * @op_len: length of @op in bytes
  */
 struct pbft_read {
 	u32 client;
@@ -334,10 +336,10 @@ struct pbft_read {
 };
 
 /**
- * struct pbft_read_answer - what the application answers
- * @seq: its state is that after this batch
- * @since: the result has been the same in every state from this one on
- * @res: NULL: there is none, or the operation is not one that only reads
+ * struct pbft_read_answer - the application's answer to a read
+ * @seq: the last batch that the state includes
+ * @since: the result has been the same in every state from this batch on
+ * @res: NULL if there is no result, or if the operation is not read-only
  * @digest: NULL, or pbft_result_digest() of @res
  */
 struct pbft_read_answer {
@@ -351,20 +353,21 @@ void pbft_out_read(const struct pbft_out *out, struct pbft_read *read);
 bool pbft_reads_from(const struct pbft_core *core, u64 seq);
 
 /**
- * pbft_read_done() - answers PBFT_OUT_READ
+ * pbft_read_done() - answer PBFT_OUT_READ
  * @core: the replica
  * @now: ns
- * @read: what was asked; its operation is not looked at
+ * @read: the request; its operation is not used
  * @ans: the answer
  *
- * After the answers to all batches that the state includes. Not answering is
- * allowed: the client will have it ordered. An answer that nobody waits for any
- * more is ignored. Return: 0, or -EINVAL for what no state can answer.
+ * Call this after reporting all batches that the state includes. The application need not answer:
+ * the client then resubmits the read as an ordered request. The core ignores an answer that it no
+ * longer waits for.
+ * Return: 0, or -EINVAL if the answer is impossible.
  */
 int pbft_read_done(struct pbft_core *core, u64 now, const struct pbft_read *read,
 		   const struct pbft_read_answer *ans);
 
-/* Stop for good, for a reason a person can read (kept by pointer). */
+/* Stop the replica permanently. @reason is a message for operators, and is not copied. */
 void pbft_stop(struct pbft_core *core, const char *reason);
 
 /* ---- batches, as the application sees them --------------------------- */
@@ -393,14 +396,14 @@ void pbft_batch_put(struct pbft_batch *batch);
 enum pbft_out_type {
 	PBFT_OUT_SEND,		/* buf to the replicas in @to, or to @client */
 	PBFT_OUT_APPLY,		/* execute batch at head.seq (NULL batch: null) */
-	PBFT_OUT_SNAPSHOT,	/* state digest after head.seq; a copy of that state is to stay */
-	PBFT_OUT_DISCARD,	/* copies of states before head.seq are not needed any more */
+	PBFT_OUT_SNAPSHOT,	/* digest the state after head.seq, and keep a snapshot of it */
+	PBFT_OUT_DISCARD,	/* snapshots before head.seq are no longer needed */
 	PBFT_OUT_FETCH_STATE,	/* get the state @digest at head.seq from the replicas in @to */
-	PBFT_OUT_PERSIST,	/* to be durable before what comes "after" it */
+	PBFT_OUT_PERSIST,	/* a journal record; see pbft_out.after */
 	PBFT_OUT_EVENT,
 	PBFT_OUT_READ,		/* see pbft_out_read(); may be lost */
 	PBFT_OUT_TENTATIVE,	/* as APPLY, but it may have to be undone */
-	PBFT_OUT_UNDO,		/* the batch at head.seq, the last one and tentative */
+	PBFT_OUT_UNDO,		/* roll back the last, tentative batch, at head.seq */
 };
 
 enum pbft_persist {
@@ -409,13 +412,13 @@ enum pbft_persist {
 	PBFT_REC_VIEW_CHANGE,	/* view, pending from here; buf: the VIEW-CHANGE, or NULL */
 	PBFT_REC_NEW_VIEW,	/* view entered; buf: the NEW-VIEW, or a RELAY of it */
 	PBFT_REC_CHECKPOINT,	/* own checkpoint at head, digest of the state */
-	PBFT_REC_BASE,		/* others' word for checkpoint head.seq, digest D_ck */
+	PBFT_REC_BASE,		/* checkpoint head.seq, digest D_ck, attested by others */
 	PBFT_REC_STABLE,	/* h = head.seq, proven for head and the state's digest */
-	PBFT_REC_RAISED,	/* h = head.seq, by the word of others */
-	PBFT_REC_REMEMBERS,	/* all promises up to here are on record */
-	PBFT_REC_FORGOT,	/* there were promises that are not */
-	PBFT_REC_EARLY,		/* votes in view may leave early up to head.seq; 0: none has */
-	PBFT_REC_LOST,		/* a crash may have lost some in view, head.time to head.seq */
+	PBFT_REC_RAISED,	/* h = head.seq, taken from a NEW-VIEW without proof */
+	PBFT_REC_REMEMBERS,	/* the journal holds all votes up to here */
+	PBFT_REC_FORGOT,	/* some earlier votes are missing from the journal */
+	PBFT_REC_EARLY,		/* early votes allowed in view up to head.seq; 0: none is missing */
+	PBFT_REC_LOST,		/* a crash may have lost votes in view, head.time to head.seq */
 	PBFT_REC_MAX
 };
 
@@ -426,9 +429,9 @@ enum pbft_event {
 	PBFT_EV_QUORUM_LOST,	/* primary: its batches do not commit */
 	PBFT_EV_BEHIND,		/* state transfer needed to head.seq */
 	PBFT_EV_SYNCED,		/* state transfer to head.seq done */
-	PBFT_EV_RECOVERED,	/* amnesia over: votes again */
+	PBFT_EV_RECOVERED,	/* the estimation protocol is over: votes again */
 	PBFT_EV_EVIDENCE,	/* replica @client is provably faulty: two votes */
-	PBFT_EV_FORGOT,		/* others heard promises that are not on record */
+	PBFT_EV_FORGOT,		/* rollback: peers saw votes that the journal lacks */
 	PBFT_EV_STOPPED,	/* pbft_status.reason says why */
 	PBFT_EV_DIFFERS,	/* replica @client has other settings: pbft_differs() */
 	PBFT_EV_MAX
@@ -439,17 +442,17 @@ struct pbft_out {
 	u8 auth;		/* SEND: enum pbft_auth to append; SEND gives header and body */
 	u8 code;		/* enum pbft_persist or pbft_event */
 	bool again;		/* PERSIST: by pbft_persist_all() */
-	u32 client;		/* SEND: client id, or 0 for replicas; READ: whose */
-	u64 after;		/* so many PERSISTs, since the core began, are durable first */
+	u32 client;		/* SEND: client id, or 0 for replicas; READ: the client */
+	u64 after;		/* wait until this many of the core's PERSISTs are durable */
 	u64 to;			/* SEND, FETCH_STATE: set of replicas, never self */
 	u64 view;
 	struct pbft_log_head head;	/* APPLY, TENTATIVE: including this batch */
 	struct pbft_digest digest;
-	struct pbft_buf *buf;	/* reference passes to the shell */
-	struct pbft_batch *batch;	/* reference passes to the shell */
+	struct pbft_buf *buf;	/* reference passes to the host */
+	struct pbft_batch *batch;	/* reference passes to the host */
 };
 
-/* A PRE-PREPARE counts as one. */
+/* Does @out send a vote? A PRE-PREPARE counts as the proposer's vote. */
 static inline bool pbft_is_vote(const struct pbft_out *out)
 {
 	u8 type;
@@ -462,15 +465,14 @@ static inline bool pbft_is_vote(const struct pbft_out *out)
 }
 
 /**
- * pbft_ready() - take the things to do, in order
+ * pbft_ready() - take the next outputs from the outbox, in order
  * @core: the replica
- * @out: room for @max entries
- * @max: at most so many now
+ * @out: array of @max entries
+ * @max: maximum number of outputs to take
  *
- * Call until it returns 0 after each input, before giving up the lock; act on
- * them afterwards. SENDs may be lost or overtake one another; APPLY, SNAPSHOT
- * and FETCH_STATE must reach the application in order, or not at all after an
- * unbind.
+ * After each input, call this until it returns 0 before releasing the lock, and act on the outputs
+ * afterwards. SENDs may be lost or reordered. APPLY, SNAPSHOT and FETCH_STATE must reach the
+ * application in order, or not at all after an unbind.
  */
 unsigned int pbft_ready(struct pbft_core *core, struct pbft_out *out,
 			unsigned int max);
@@ -478,7 +480,7 @@ unsigned int pbft_ready(struct pbft_core *core, struct pbft_out *out,
 /* Drop the references an entry holds. */
 void pbft_out_release(struct pbft_out *out);
 
-/* ---- looking in --------------------------------------------------------- */
+/* ---- status and counters -------------------------------------------------- */
 
 struct pbft_counters {
 	u64 requests;		/* authentic, new */
@@ -499,27 +501,27 @@ struct pbft_counters {
 	u64 proofs;		/* sequence numbers committed by COMMITTED-PROOF */
 	u64 state_fetches;
 	u64 evidence;
-	u64 out_dropped;	/* SENDs lost for lack of memory or room */
+	u64 out_dropped;	/* SENDs dropped: no memory, or the outbox was full */
 	u64 held;		/* PRE-PREPAREs held for bodies or authenticity */
 	u64 clock_refused;	/* PRE-PREPAREs refused: their time is too far from ours */
 	u64 reads;		/* answered from the state, unordered */
-	u64 reads_refused;	/* the state was not fit for it, or the application refused */
-	u64 reads_dropped;	/* more than a client may have under way, or no room */
+	u64 reads_refused;	/* the state could not serve it, or the application refused */
+	u64 reads_dropped;	/* over the client's limit, or the outbox was full */
 	u64 owed;		/* replies found in the application's records */
 	u64 tentative;		/* batches executed before they were committed */
 	u64 undone;		/* ... and then undone */
-	u64 early;		/* votes that did not wait for their record: early.c */
-	u64 logged;		/* replies that said LOGGED */
-	u64 reads_held;		/* READs that waited for what was said to be LOGGED */
-	u64 turns;		/* to propose, that passed to this replica within a view */
+	u64 early;		/* votes sent before they were durable: early_vote.c */
+	u64 logged;		/* LOGGED replies sent */
+	u64 reads_held;		/* READs that waited for LOGGED batches to execute */
+	u64 turns;		/* times this replica became the proposer within a view */
 	u64 flush_waits;	/* PRE-PREPAREs, PREPAREs and COMMITs that waited for the journal */
 };
 
 struct pbft_status {
 	u64 view;
 	bool pending;		/* between VIEW-CHANGE and NEW-VIEW */
-	bool mute;		/* recovering from amnesia */
-	bool asking;		/* resumed, and not up before a quorum has confirmed the records */
+	bool mute;		/* non-voting until the estimation protocol ends */
+	bool asking;		/* waiting for a quorum to answer the rollback check */
 	bool bound;
 	bool stopped;
 	bool fetching;		/* state transfer under way */
@@ -533,7 +535,7 @@ struct pbft_status {
 	u64 checkpoint;		/* own latest checkpoint, its state digest below */
 	struct pbft_digest checkpoint_app;
 	u64 fetch_target;	/* when fetching */
-	u64 recover_point;	/* mute: votes once this is stable; 0 while estimating */
+	u64 recover_point;	/* non-voting until this is stable; 0 while estimating */
 	u64 recover_view;	/* ... and in views from here */
 	u32 pending_requests;
 	u64 memory;		/* bytes of requests and batches held now */
@@ -541,28 +543,28 @@ struct pbft_status {
 
 void pbft_status_get(const struct pbft_core *core, struct pbft_status *st);
 
-/* cfg.turn travels in four bits of flags: of a STATUS and of a REPORT, from these bits on. */
+/* cfg.turn is sent in four bits of the STATUS and REPORT flags, at these shifts. */
 #define PBFT_TURN_MAX	15
 #define PBFT_STF_TURN	4
 #define PBFT_RPF_TURN	12
 
-/* A setting that must be the same everywhere, and is not. */
+/* A setting that must be equal on all replicas but differs on a peer. */
 struct pbft_difference {
 	const char *setting;	/* its name in the cluster file */
-	u32 peer;		/* that replica has ... */
-	u64 theirs, ours;	/* ... that value, and this one the other */
+	u32 peer;		/* id of that peer */
+	u64 theirs, ours;	/* its value and this replica's */
 };
 
 const struct pbft_config *pbft_config_of(const struct pbft_core *core);
-/* Return: false: nobody is known to have other settings. */
+/* Return: false if no peer is known to have different settings. */
 bool pbft_differs(const struct pbft_core *core, struct pbft_difference *out);
 const struct pbft_counters *pbft_counters_get(const struct pbft_core *core);
-/* Name and value of the @i-th, from 0; NULL after the last. Names are never changed. */
+/* Name and value of counter @i, from 0; NULL after the last. The names are a stable interface. */
 const char *pbft_counter(const struct pbft_counters *c, u32 i, u64 *value);
 
 /*
- * What a replica has committed at @seq, if it still remembers.
- * For tests and tools. Return: 0, or -ENOENT.
+ * The digest that this replica committed at @seq, if its log still holds it. For tests and tools.
+ * Return: 0, or -ENOENT.
  */
 int pbft_committed_digest(const struct pbft_core *core, u64 seq,
 			  struct pbft_digest *out);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What every call of a shell does first and last. */
+/* The first and last step of every entry point that hosts call. */
 #ifndef PBFT_CORE_ENTRY_H
 #define PBFT_CORE_ENTRY_H
 
 #include "internal.h"
 
-/* Before anything is counted at a new time. */
+/* Expire old votes. Call this after the time has advanced and before any votes are counted. */
 static inline void pbft_votes_due(struct pbft_core *c)
 {
 	if (c->now - c->words_at >= c->cfg.t_max / 2)
@@ -13,8 +13,8 @@ static inline void pbft_votes_due(struct pbft_core *c)
 }
 
 /*
- * Draw all that follows from what is new, and propose if there is room for it. The last thing
- * that every call of a shell does.
+ * Run all pending triggers, and propose if the pipeline allows it. Every entry point ends with this
+ * call.
  */
 static inline void pbft_settle(struct pbft_core *c)
 {

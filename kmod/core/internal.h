@@ -45,53 +45,53 @@ struct pbft_core {
 	struct pbft_wire_id wire;
 	struct pbft_voters voters;
 	u32 n, self;
-	u32 most_faulty;	/* so many replicas can be faulty at a time */
+	u32 most_faulty;	/* maximum number of replicas that can be faulty at a time */
 	u64 now;
 	s64 wall_offset;
 	bool stopped;
 	const char *reason;
-	u64 nonce;		/* of the last question */
+	u64 nonce;		/* of the last query */
 
-	/* settle.c */
+	/* triggers.c */
 	u32 news;		/* bits of enum pbft_trigger */
-	u32 due;		/* what follows from it and has yet to be drawn */
+	u32 due;		/* bits of enum due: steps that have yet to run */
 	u64 held_from, held_to;	/* PRE-PREPAREs held here may have become acceptable */
-	u64 wish;		/* we want to leave our view for this one; 0: no */
-	const struct pbft_ck_claim *claimed;	/* last */
+	u64 wish;		/* the view that we want to change to; 0: none */
+	const struct pbft_ck_claim *claimed;	/* the checkpoint claim received last */
 
 	/* views.c */
 	u64 view;
-	u32 primary;		/* ... of the view */
-	bool pending;		/* we have left, and wait for it to begin */
-	u64 low;		/* its base */
-	struct pbft_vc_rec *vc;		/* [n], the latest of each */
-	struct pbft_vc_rec *vc_kept;	/* [n], for our view, of who wants a later one */
+	u32 primary;		/* of that view */
+	bool pending;		/* we have left the previous view and await the NEW-VIEW */
+	u64 low;		/* base checkpoint of the view */
+	struct pbft_vc_rec *vc;		/* [n], each replica's latest VIEW-CHANGE */
+	struct pbft_vc_rec *vc_kept;	/* [n], for our view, if vc[] has a later one */
 	struct pbft_ack_rec *acks;	/* [origin][acker] */
 	struct pbft_nv_rec nv;		/* NEW-VIEW that is being checked */
-	struct pbft_nv_rec nv_in;	/* the one that we entered last */
-	u64 nv_done;		/* its entries are taken up to here */
-	u64 nv_max;		/* ... and this is its last */
-	bool nv_unsent;		/* we made it, and have yet to take its entries */
+	struct pbft_nv_rec nv_in;	/* NEW-VIEW of the view that we entered last */
+	u64 nv_done;		/* its entries are pre-prepared up to here */
+	u64 nv_max;		/* sequence number of its last entry */
+	bool nv_unsent;		/* we built it, and send it once its entries are pre-prepared */
 	u64 vc_timer;		/* start of T(v); 0: it does not run */
 	u64 vc_resend;
 	u64 v_progress;		/* last view that worked: see deliver.c */
 	u64 entered;		/* when our view began */
-	u32 view_batches;	/* ordered in it, without null batches */
-	u64 primary_life;	/* last sign of it */
+	u32 view_batches;	/* non-null batches committed in this view */
+	u64 primary_life;	/* when the primary last showed that it is alive */
 
-	/* rota.c */
+	/* proposer.c */
 	u32 proposer;		/* of next_seq */
-	bool has_turns;		/* we may come to propose in this view */
+	bool has_turns;		/* we may become the proposer in this view */
 	u32 proposers_len;
-	u8 proposers[PBFT_N_MAX];	/* who takes turns in this view, in their order */
+	u8 proposers[PBFT_N_MAX];	/* the proposer rotation of this view */
 
 	/* log.c */
 	u64 h;
-	bool burst;		/* the shell has more input at hand ... */
-	bool burst_waits;	/* ... and requests wait for its end */
+	bool burst;		/* the host has more input ready */
+	bool burst_waits;	/* requests wait for the end of the burst */
 	u64 next_seq;		/* next to be proposed; without turns only the primary knows */
 	u64 max_seen;		/* highest that was pre-prepared or committed */
-	u64 prepared;		/* all up to here are, in this view, or stable */
+	u64 prepared;		/* all up to here are prepared in this view, or stable */
 	u32 ring;		/* slots: 2 L */
 	struct pbft_slot *slots;
 	struct pbft_digest *votes;	/* memory of prep, commit, proof */
@@ -99,8 +99,8 @@ struct pbft_core {
 	struct pbft_digest null_d;
 	u32 held_count;
 	u32 want_count;
-	u64 last_committed;	/* all up to here are, and their batches are here */
-	u64 committed_after;	/* PERSISTs on which that rests: our own votes */
+	u64 last_committed;	/* all up to here are committed, and we have their batches */
+	u64 committed_after;	/* PERSISTs that hold our own votes for those batches */
 	u64 commit_progress;	/* when last_committed or h last moved */
 
 	/* checkpoint.c */
@@ -111,74 +111,74 @@ struct pbft_core {
 	u32 own_count, own_cap;
 	struct pbft_ck_claim stable;	/* proof of h, if we know its digest */
 
-	/* app.c */
+	/* app_state.c */
 	bool bound;
-	struct pbft_log_head delivered;	/* it was given all up to here */
-	struct pbft_log_head executed;	/* ... and has answered */
+	struct pbft_log_head delivered;	/* last batch passed to the application */
+	struct pbft_log_head executed;	/* last batch that it reported as executed */
 	u64 answered;		/* executed.seq, unless the window has overtaken that */
 	struct pbft_tentative ahead;
-	u64 read_floor;		/* no state before this answers a READ: see read.c */
+	u64 read_floor;		/* READs are refused until this is executed: read.c */
 	u64 app_progress;	/* when it last answered */
-	bool fetching;		/* a state ... */
-	bool repairing;		/* ... for the one we have is wrong */
-	bool fetch_asked;	/* the application knows */
-	u64 fetch_since, fetch_patience;	/* ... since; and a newer state may wait so long */
+	bool fetching;		/* a state transfer is in progress */
+	bool repairing;		/* the transfer replaces a damaged state */
+	bool fetch_asked;	/* the application has been asked to fetch */
+	u64 fetch_since, fetch_patience;	/* when it was asked; timeout to try a newer one */
 	struct pbft_ck_claim fetch;
-	u64 behind_since;	/* a certified checkpoint is ahead of us since; 0: none */
+	u64 behind_since;	/* since when a certified checkpoint is ahead; 0: none is */
 
-	/* client.c, waiting.c, reply.c */
+	/* clients.c, request_queue.c, reply.c */
 	struct pbft_client *clients[PBFT_CLIENT_BUCKETS];
 	u32 client_count;
 	u32 pending_total;
-	u64 client_memory;	/* bytes of requests that wait and replies that are kept */
+	u64 client_memory;	/* bytes of pending requests and cached replies */
 	struct pbft_known_result last_result;
 	struct list_head waiting;
 	struct list_head proposable;
 
-	/* logged.c, read.c; numbers of batches */
+	/* logged.c, read.c; all fields are sequence numbers */
 	struct {
-		u64 room;	/* the application has promised room up to here */
-		u64 asked;	/* the last one in which a client asks for LOGGED */
-		u64 looked;	/* nothing is left to say up to here */
-		u64 all_told;	/* nobody waits for a result up to here; only a hint */
-		u64 said;	/* the highest for which we said it; it never falls */
+		u64 room;	/* the application guarantees space up to here */
+		u64 asked;	/* last batch in which a client asks for LOGGED */
+		u64 looked;	/* no LOGGED reply remains to be sent up to here */
+		u64 all_told;	/* no client waits for a result up to here; only a hint */
+		u64 said;	/* highest that we sent LOGGED for; never decreases */
 	} logged;
 	struct list_head held_reads;	/* struct pbft_reading, by floor */
 
 	/* propose.c */
-	u64 last_pp;		/* when it proposed last */
+	u64 last_pp;		/* when we last proposed */
 	bool quorum_lost;
-	u64 pad_until;		/* null batches, up to here */
-	/* what the batch in the making takes */
+	u64 pad_until;		/* pad the log with null batches up to here */
+	/* the requests picked for the batch that is being built */
 	u32 picked;
 	struct pbft_client *pick_client[PBFT_BATCH_MAX];
 	struct pbft_pending *pick_req[PBFT_BATCH_MAX];
 	struct pbft_digest pick_digest[PBFT_BATCH_MAX];
 
-	/* peers.h, status.c, words.c */
+	/* peers.h, status.c, vote_expiry.c */
 	struct pbft_known_peer *peers;	/* [n] */
-	u64 words_at;		/* when others' words were looked through last */
+	u64 words_at;		/* when old votes were last expired */
 	u64 status_at;		/* when STATUS was sent last */
 	u64 dropped_at;		/* when a vote last came too early to be kept */
 	bool status_soon;
 
-	/* early.c, amnesia.c, witness.c, restore.c */
+	/* early_vote.c, estimation.c, rollback_check.c, restore.c */
 	struct pbft_early early;
 	struct pbft_estimation estimation;
 	struct pbft_witnesses witnesses;
-	u64 records;		/* that came out, without those said again */
-	u64 persists;		/* ... with those, in this life */
-	u64 window_at;		/* the one that tells where our window is */
-	bool restoring;		/* nothing comes out: it was said before */
-	bool again;		/* what is persisted was persisted before */
-	bool remembers;		/* restoring: no promise is missing so far */
+	u64 records;		/* journal records emitted, without compaction copies */
+	u64 persists;		/* PERSISTs since this core was created, copies included */
+	u64 window_at;		/* the PERSIST that records our current window */
+	bool restoring;		/* replaying the journal: outputs are suppressed */
+	bool again;		/* inside pbft_persist_all(): records are copies */
+	bool remembers;		/* restoring: no vote is missing so far */
 	bool restored_state;	/* restoring: a record has changed the protocol state */
 	bool skip_copy;		/* restoring: the current copy repeats that state */
 
 	/* outbox.c */
 	struct pbft_out *outbox;	/* a ring */
 	u32 out_cap, out_head, out_len;
-	u32 out_reserve;	/* places kept free of SENDs, for what must not be lost */
+	u32 out_reserve;	/* entries reserved for outputs that must not be lost */
 
 	struct pbft_counters cnt;
 };
@@ -196,7 +196,7 @@ static inline void pbft_trigger_held(struct pbft_core *c, u64 seq)
 	pbft_trigger(c, PBFT_TRIGGER_HELD);
 }
 
-/* A request has come, or a replica's word for one: each PRE-PREPARE may have waited for it. */
+/* A request or an endorsement has arrived. Any held PRE-PREPARE may have waited for it. */
 static inline void pbft_trigger_request(struct pbft_core *c)
 {
 	c->held_from = 0;
@@ -204,7 +204,7 @@ static inline void pbft_trigger_request(struct pbft_core *c)
 	pbft_trigger(c, PBFT_TRIGGER_REQUEST);
 }
 
-/* The application has answered a batch. That is news only if somebody waits for it. */
+/* The application has executed a batch. Only LOGGED replies and held READs wait for that. */
 static inline void pbft_trigger_executed(struct pbft_core *c)
 {
 	if (c->logged.looked < c->logged.asked || !list_empty(&c->held_reads))
@@ -214,7 +214,7 @@ static inline void pbft_trigger_executed(struct pbft_core *c)
 /* The primary of @view. */
 static inline u32 pbft_primary(const struct pbft_core *c, u64 view)
 {
-	/* nearly always asked of the current one: a division saved */
+	/* most callers ask about the current view, which needs no division */
 	return view == c->view ? c->primary : view % c->n;
 }
 
@@ -223,7 +223,7 @@ static inline bool pbft_is_primary(const struct pbft_core *c)
 	return c->primary == c->self;
 }
 
-/* Who proposes @seq in our view. Its PRE-PREPARE is its vote. */
+/* The replica that proposes @seq in our view. Its PRE-PREPARE counts as its vote. */
 static inline u32 pbft_proposer(const struct pbft_core *c, u64 seq)
 {
 	if (likely(!c->cfg.turn) || c->pending || seq <= c->nv_max)
@@ -231,7 +231,7 @@ static inline u32 pbft_proposer(const struct pbft_core *c, u64 seq)
 	return c->proposers[(seq - c->nv_max - 1) / (c->cfg.turn * c->cfg.k) % c->proposers_len];
 }
 
-/* Is it our turn? */
+/* Is this replica the current proposer? */
 static inline bool pbft_proposes(const struct pbft_core *c)
 {
 	return c->proposer == c->self;
@@ -252,7 +252,7 @@ static inline bool pbft_in_window(const struct pbft_core *c, u64 seq)
 	return seq > c->h && seq <= pbft_high(c);
 }
 
-/* Time never runs backwards for the core, whatever the shells' CPUs say. */
+/* The core's time never runs backwards, even if the host reads it on different CPUs. */
 static inline void pbft_set_now(struct pbft_core *c, u64 now)
 {
 	if (now > c->now)
@@ -265,22 +265,23 @@ static inline u64 pbft_clock(const struct pbft_core *c)
 	return c->now + c->wall_offset;
 }
 
-/* For a question: who has not heard it cannot answer. Never 0. */
+/* A fresh nonce, so that only a replica that received the query can answer it. Never 0. */
 static inline u64 pbft_nonce(struct pbft_core *c)
 {
 	c->nonce += c->nonce == U64_MAX ? 2 : 1;
 	return c->nonce;
 }
 
-/* Has less than @t passed since @since? 0: it never was. */
+/* Has less than @t passed since @since? False if @since is 0, which means never. */
 static inline bool pbft_within(const struct pbft_core *c, u64 since, u64 t)
 {
 	return since && c->now - since < t;
 }
 
 /*
- * What one replica says does not count for ever. It may have been faulty when it said so. If
- * another one is faulty by now, f + 1 would have said the same. True words are said again.
+ * Does a vote received at time @heard still count? Votes expire, because otherwise the votes of
+ * replicas that were faulty at different times could add up to f + 1. Correct replicas retransmit
+ * theirs.
  */
 static inline bool pbft_counts(const struct pbft_core *c, u64 heard)
 {

@@ -12,8 +12,8 @@ static bool window_full(const struct pbft_core *c)
 }
 
 /*
- * Have we heard from enough others lately for a view change to make sense? A replica that is
- * cut off, or up before the others, would leave the view alone and could not come back.
+ * Have we recently received messages from a quorum, so that a view change can succeed? A replica
+ * that is cut off, or up before the others, would leave the view alone and could not return.
  */
 static bool in_company(const struct pbft_core *c)
 {
@@ -35,8 +35,8 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
 }
 
 /*
- * Is it our own application that is slow? That excuses the primary for a while only, and never
- * at the cost of a client that it neglects meanwhile.
+ * Is our own application the cause of the delay? Then we do not suspect the primary, but only for a
+ * limited time, and not once a client has waited for T_max.
  */
 static bool busy_here(const struct pbft_core *c)
 {
@@ -47,29 +47,33 @@ static bool busy_here(const struct pbft_core *c)
 	       (!cl || c->now - cl->wait_since < c->cfg.t_max);
 }
 
-/* When the current view is given up, if nothing happens: U64_MAX for never. */
+/* The time at which we leave the current view unless it makes progress; U64_MAX: never. */
 static u64 view_deadline(const struct pbft_core *c)
 {
 	u64 t = pbft_timeout(c, c->view), at = U64_MAX;
 	struct pbft_client *cl = oldest_waiting(c);
 
 	if (c->pending) {
-		/* we may be here to help it, and it cannot lead yet */
+		/*
+		 * the new primary is non-voting and cannot lead; this view change may exist only to
+		 * help it
+		 */
 		if (c->peers[c->primary].mute)
 			t = c->cfg.t_base;
 		return c->vc_timer ? c->vc_timer + t : U64_MAX;
 	}
 	/*
-	 * While we fetch a state we cannot tell whether clients are being served, and the
-	 * primary may wait for nothing but our next checkpoint. Who has that state may suspect
-	 * the primary, and we follow. With a full window nobody can order anything, but that
-	 * excuses nobody for ever.
+	 * During a state transfer we cannot tell whether clients are being served, and the primary
+	 * may be waiting only for our next checkpoint. Replicas that have the state may suspect the
+	 * primary, and we follow them. With a full window no primary can order anything, but we
+	 * wait at most T_max for that.
 	 */
 	if (c->fetching || window_full(c))
 		return c->fetching || !cl || !c->bound ? U64_MAX : cl->wait_since + c->cfg.t_max;
 	/*
-	 * Without an application nothing executes here, whoever leads, and after a restart the
-	 * log does not advance. Who has one may suspect the primary, and we follow f + 1.
+	 * Without an application nothing executes here under any primary, and after a restart the
+	 * log does not advance. Replicas that have one may suspect the primary, and we follow f + 1
+	 * of them.
 	 */
 	if (cl && c->bound)
 		at = min(at, cl->wait_since + t);
@@ -83,8 +87,8 @@ static u64 view_deadline(const struct pbft_core *c)
 }
 
 /*
- * Does the new view work? Then it has ordered something new, or there is nothing to order. What
- * is stable has been ordered, even if it is not here yet.
+ * Stop the view-change timer once the new view has ordered a new batch or has nothing to order.
+ * Stable batches count as ordered, even if we do not have them yet.
  */
 static void look_at_rest(struct pbft_core *c)
 {
@@ -154,9 +158,9 @@ static u64 status_interval(const struct pbft_core *c)
 }
 
 /*
- * When the next STATUS is due: soon if something showed that we lag. One is not enough for a vote
- * that we dropped. Its sender repeats nothing at once, and we may have to drop it again. So we go
- * on asking, with pauses that double.
+ * The time of the next STATUS, which is soon if we know that we lag. After we dropped a vote, one
+ * STATUS is not enough: its sender does not retransmit at once, and we may have to drop the vote
+ * again. So we repeat the STATUS with intervals that double.
  */
 static u64 status_due(const struct pbft_core *c)
 {
@@ -208,13 +212,13 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 		at = min(at, c->now + c->cfg.t_resend);
 	if (!c->pending && pbft_proposes(c)) {
 		at = min(at, c->last_pp + c->cfg.t_heartbeat);
-		/* pbft_clients_rescan() goes by the time */
+		/* pbft_clients_rescan() has time-based conditions */
 		if (c->pending_total)
 			at = min(at, c->now + c->cfg.t_resend);
 	}
 	at = min(at, view_deadline(c));
 	if (!c->pending && oldest_waiting(c))
 		at = min(at, oldest_waiting(c)->wait_since + c->cfg.t_base / 2);
-	/* what is due already has been looked at: no busy loop */
+	/* deadlines in the past have been handled, so avoid a busy loop */
 	return max(at, c->now + c->cfg.t_resend / 4);
 }

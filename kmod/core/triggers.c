@@ -1,35 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The one place where something follows from something else.
+ * Message handlers only store data and set trigger bits. This file runs the protocol steps that
+ * those bits enable, until none is set.
  *
- * A message, the clock or the application brings news: what has been stored. follows[] says
- * what can follow from each kind of it. pbft_settle() draws that: always the first that is due,
- * in the order below, until nothing is. Drawing it may bring more news, also for what stands
- * further up.
+ * follows[] maps each trigger to the steps that it makes due. pbft_run_triggers() always runs the
+ * first due step, in the order of enum due. A step may set more triggers, including ones for steps
+ * earlier in that order.
  *
- * A COMMIT, for example: the quorum's last one commits its slot, which is PBFT_TRIGGER_COMMITTED.
- * So the log advances over all that is committed without a gap, what that frees is delivered to
- * the application, and the primary has room to propose.
+ * For example, the COMMIT that completes a quorum commits its slot and sets PBFT_TRIGGER_COMMITTED.
+ * The log then advances over all contiguous committed slots, their batches are delivered to the
+ * application, and the primary can propose again.
  *
- * Proposing needs no news. pbft_settle() in calls.h tries it whenever nothing else is due.
+ * Proposing needs no trigger: pbft_settle() in entry.h tries it whenever no step is due.
  *
- * The order is for readers. No rule may be right only because another one came before it.
+ * The order only helps readers. No step may depend on it for correctness.
  */
 #include "internal.h"
 
 enum due {
-	DUE_STABLE,	/* a quorum claims a checkpoint: h moves */
-	DUE_LEAVE,	/* our view is left, for we want to or f + 1 others do */
-	DUE_NEW_VIEW,	/* a NEW-VIEW can be made, or checked and entered */
-	DUE_ESTIMATION,	/* what we promised before we forgot cannot matter any more */
-	DUE_ENTRIES,	/* what the NEW-VIEW has decided is pre-prepared */
-	DUE_HELD,	/* PRE-PREPAREs that were held are accepted */
-	DUE_COMMITTED,	/* the log advances: clients' sessions move on */
-	DUE_BEHIND,	/* the log cannot bring us to where others are: a state is fetched */
-	DUE_LOGGED,	/* clients hear that their order is final */
-	DUE_READS,	/* READs that were held go to the application */
-	DUE_DELIVER,	/* the application gets what is committed, or one batch that is prepared */
-	DUE_FETCH,	/* batches that are missing are asked for */
+	DUE_STABLE,	/* advance h if a checkpoint has become stable */
+	DUE_LEAVE,	/* leave the view if we or f + 1 others want to */
+	DUE_NEW_VIEW,	/* build a NEW-VIEW, or check and enter one */
+	DUE_ESTIMATION,	/* vote again if lost votes can no longer matter */
+	DUE_ENTRIES,	/* pre-prepare the entries of the NEW-VIEW */
+	DUE_HELD,	/* accept held PRE-PREPAREs */
+	DUE_COMMITTED,	/* advance last_committed and the committed-session table */
+	DUE_BEHIND,	/* start a state transfer if the log cannot catch up */
+	DUE_LOGGED,	/* send LOGGED replies */
+	DUE_READS,	/* pass held READs to the application */
+	DUE_DELIVER,	/* deliver committed batches, or one tentative batch */
+	DUE_FETCH,	/* fetch missing batches */
 };
 
 #define DUE(_what)	BIT(DUE_##_what)
@@ -56,8 +56,8 @@ static const u16 follows[PBFT_TRIGGER_MAX] = {
 };
 
 /*
- * While a replica asks what it had promised it is as if it were not up yet. Only its
- * application goes on; the rest stays due.
+ * During the rollback check the replica behaves as if it were not up yet. Only the steps that serve
+ * its application run; the others stay due.
  */
 #define ASLEEP	(DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER))
 

@@ -8,7 +8,7 @@
 struct pbft_buf {
 	refcount_t refs;
 	u32 len;	/* bytes used */
-	u32 cap;	/* bytes there are */
+	u32 cap;	/* bytes allocated */
 	u8 data[] __aligned(8);
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The core's counters by name, for shells that show them. */
+/* The core's counters by name, for hosts that export them. */
 #include "core/core.h"
 
 #define COUNTER(_field)	{ #_field, offsetof(struct pbft_counters, _field) }

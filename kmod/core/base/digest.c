@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Digests of wire objects. Each begins with a label of its own, so that bytes
- * hashed for one purpose can never stand for another. What is hashed for every
- * operation has as few bytes as it can: SHA-256 takes 64 at a time, of which 9 are its
- * own, and a batch of one request now fits.
+ * Digests of wire objects. Each input begins with its own label, so that bytes hashed for one
+ * purpose can never stand for another. Inputs that are hashed for every operation are as short as
+ * possible: SHA-256 processes blocks of 64 bytes and adds 9 bytes of padding, and a batch of one
+ * request fits in one block.
  */
 #include "wire.h"
 

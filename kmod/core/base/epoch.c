@@ -55,7 +55,7 @@ bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch
 	return !(next->only & ~next->ready) && is_quorum(next->cfg, next->ready);
 }
 
-/* A core whose application has not answered @c yet may have said LOGGED of later batches. */
+/* A core whose application has not executed @c yet may have sent LOGGED for later batches. */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k)
 {
 	u64 end = DIV_ROUND_UP(c + pbft_logged_lead(old_l), old_k) * old_k;
@@ -75,7 +75,7 @@ bool pbft_epoch_executes(u64 end, u64 seq)
 	return !end || seq <= end;
 }
 
-/* At the end the next epoch may have written already. */
+/* The state at @end may be stale, because the next epoch may already have executed writes. */
 bool pbft_epoch_reads(u64 end, u64 seq)
 {
 	return !end || seq < end;
@@ -105,7 +105,10 @@ u32 pbft_epoch_records(const struct pbft_wire_id *id, const struct pbft_epoch_st
 	out[1].digest = start->app;
 	out[2] = out[1];
 	out[2].code = PBFT_REC_CHECKPOINT;
-	/* a view change needs f + 1 who name this checkpoint, and only one may have its state */
+	/*
+	 * a view change needs f + 1 replicas to list this checkpoint, but only one may have its
+	 * state
+	 */
 	if (!start->has_state) {
 		out[2].code = PBFT_REC_BASE;
 		pbft_checkpoint_digest(&out[2].digest, id, start->head.seq, &start->app,

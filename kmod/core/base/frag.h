@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Fragments: messages above one datagram, cut and put together.
+ * Fragmentation and reassembly of messages that exceed one datagram.
  *
- * Every fragment is a message of its own with one MAC, checked before it comes
- * here. The id is derived from the message's bytes, so that fragments of a
- * retransmission complete an earlier attempt. Each peer has PBFT_REASM_SLOTS
- * places, the oldest is given up for a new message: what a peer can make us
- * hold is bounded by its own quota and costs nobody else.
+ * Every fragment is a message of its own with one MAC, which the host verifies first. The id is
+ * derived from the message's bytes, so that fragments of a retransmission complete an earlier
+ * attempt. Each peer has PBFT_REASM_SLOTS reassembly slots, and a new message evicts the oldest. So
+ * the memory that a peer can tie up is bounded, and does not affect other peers.
  */
 #ifndef PBFT_CORE_BASE_FRAG_H
 #define PBFT_CORE_BASE_FRAG_H
@@ -43,10 +42,10 @@ u32 pbft_frag_size(u32 mtu);
 u32 pbft_frag_count(u32 mtu, u32 len);
 
 /*
- * The id of a complete message, authentication included: the same whenever it is
- * sent again, so that fragments of both make one. Costs nothing, since a message
- * ends in MACs of all of it, and nobody but its sender can make two of them alike.
- * Two, as a sender's own entry in an authenticator is empty.
+ * The id of a complete message, authentication included. A retransmission has the same id, so that
+ * fragments of both can be combined. The id needs no hashing, because a message ends in MACs over
+ * all of it, and only the sender can make those collide. It uses the last two MACs, because the
+ * sender's own entry in an authenticator is empty.
  */
 #define PBFT_FRAG_ID_FROM	(2u * PBFT_MAC_LEN)
 u64 pbft_frag_id(const void *msg, u32 len);

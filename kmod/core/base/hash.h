@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * SHA-256, provided by each shell (kernel crypto, libcrypto). The one service
- * that the core asks of its surroundings besides memory.
+ * SHA-256, provided by each host (kernel crypto, libcrypto). Besides memory, it is the only service
+ * that the core needs from its host.
  */
 #ifndef PBFT_CORE_BASE_HASH_H
 #define PBFT_CORE_BASE_HASH_H
@@ -14,10 +14,9 @@ struct pbft_iov {
 };
 
 /**
- * pbft_hash() - SHA-256 over the concatenation of @cnt pieces, one at least
+ * pbft_hash() - SHA-256 over the concatenation of @cnt pieces, at least one
  *
- * Context: any in which the shell calls the core, softirq included; does not
- * sleep and cannot fail.
+ * Context: any in which the host calls the core, softirq included; does not sleep and cannot fail.
  */
 void pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov,
 	       unsigned int cnt);

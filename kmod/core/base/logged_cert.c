@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The client's side of LOGGED. See believe.h. */
+/* The client's side of LOGGED. See logged_cert.h. */
 #include "logged_cert.h"
 
-/* A refusal does not count: liars could turn "there is no room" into "it is in the log". */
+/*
+ * A refusal does not count, because Byzantine replicas could otherwise turn one correct replica's
+ * "out of space" into an acknowledgement.
+ */
 static bool says_yes(const struct pbft_timed_vote *w)
 {
 	return w->status == PBFT_ST_LOGGED || w->status == PBFT_ST_OK;

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* When a client believes that its operation is in the log. For libpbft and the simulator. */
+/* The rule by which a client accepts LOGGED replies. Shared by libpbft and the simulator. */
 #ifndef PBFT_CORE_BASE_LOGGED_CERT_H
 #define PBFT_CORE_BASE_LOGGED_CERT_H
 
 #include "quorum.h"
 
-/* What one replica's REPLY says of an operation. */
+/* The fields of one replica's REPLY that the rule uses. */
 struct pbft_timed_vote {
 	u64 view, seq;
 	u8 status;		/* enum pbft_reply_status */
@@ -14,13 +14,13 @@ struct pbft_timed_vote {
 };
 
 /**
- * pbft_accept_logged() - is the operation in the log for good?
- * @v: of the cluster
- * @read_only: its read-only path is on
- * @words: each of another replica
- * @count: how many
+ * pbft_accept_logged() - do these replies prove that the operation's order is final?
+ * @v: the cluster's voters
+ * @read_only: the cluster has the read-only path enabled
+ * @words: the replies, each from a different replica
+ * @count: number of replies
  *
- * Return: 0 if these words do not prove it. Else a batch: it executes there or before.
+ * Return: 0 if they do not. Otherwise a batch at or before which the operation executes.
  */
 u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct pbft_timed_vote *words,
 		       u32 count);

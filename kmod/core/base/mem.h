@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Memory for what may be long, as messages are. The kernel has it in long pieces only by
- * chance where nothing may sleep: see ../reserve.c.
+ * Allocator for objects that may be large, such as messages. Large atomic allocations often fail in
+ * the kernel, so the module keeps a reserve: see kmod/lib/reserve.c.
  */
 #ifndef PBFT_CORE_BASE_MEM_H
 #define PBFT_CORE_BASE_MEM_H

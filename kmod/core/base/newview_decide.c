@@ -41,8 +41,8 @@ static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
 }
 
 /*
- * Nothing can have committed at @seq in a view below this one, or -1: there is a second digest
- * that was pre-prepared in it, or what was may be lost.
+ * The view below which this VIEW-CHANGE shows that nothing committed at @seq, or -1. The evidence
+ * is a second digest pre-prepared in that view, or a LOST entry for it.
  */
 static s64 alt_view(const struct pbft_view_change *vc, u64 seq)
 {
@@ -188,7 +188,10 @@ static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
 	return pbft_has_honest(s->voters, named ? named & hold : stable);
 }
 
-/* Nobody votes below the base again, so its state must outlive any faults. A stable one does. */
+/*
+ * No replica votes below the base again, so its state must survive any f faults. That holds for a
+ * stable checkpoint.
+ */
 static bool base_ok(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d)
 {
@@ -198,7 +201,7 @@ static bool base_ok(const struct pbft_vcset *s, u64 seq,
 	for (i = 0; i < s->count; i++) {
 		const struct pbft_vc_c *cs = pbft_vc_cs(s->vc[i]);
 
-		/* over all of the set, not only those that hold it */
+		/* count all members, not only those that hold this checkpoint */
 		if (le64_to_cpu(s->vc[i]->h) <= seq)
 			reach |= member(s, i);
 		for (j = 0; j < le32_to_cpu(s->vc[i]->c_count); j++)
@@ -234,13 +237,13 @@ bool pbft_decide_base(const struct pbft_vcset *s, u64 *seq,
 
 /* ---- one sequence number ----------------------------------------------- */
 
-/* Sn: the members that still answer for @seq. */
+/* Sn: the members whose VIEW-CHANGE still covers @seq, because their h is below it. */
 static bool in_sn(const struct pbft_view_change *vc, u64 seq)
 {
 	return le64_to_cpu(vc->h) < seq;
 }
 
-/* A1: a quorum prepared nothing later, nor anything else as late. */
+/* A1: a quorum prepared nothing in a later view, and no other digest in @view. */
 static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)
 {
@@ -346,8 +349,9 @@ static bool same_claim(const struct pbft_vc_pq *a, const struct pbft_vc_pq *b)
 }
 
 /*
- * What P of the members has for @seq, highest view first. Mostly all claim the same, and it is
- * judged once: with many replicas it takes long. Return: how many.
+ * The distinct P entries of the members at @seq, highest view first. Most members claim the same,
+ * and evaluating a claim is slow with many replicas, so duplicates are dropped. Return: the number
+ * of entries.
  */
 static u32 claims_of(const struct pbft_vcset *s, u64 seq, const struct pbft_vc_pq **out)
 {

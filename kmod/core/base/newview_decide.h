@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a set of VIEW-CHANGEs decides. Pure: messages in, decision out; the new
- * primary uses it to choose, backups to check. Documentation/internals/protocol.rst,
- * "The decision", has the argument why it is safe and live.
+ * The view-change decision procedure, as pure functions of a set of VIEW-CHANGEs. The new primary
+ * uses it to build the NEW-VIEW, and backups use it to check one.
+ * Documentation/internals/protocol.rst, "The decision", shows why it is safe and live.
  */
 #ifndef PBFT_CORE_BASE_NEWVIEW_DECIDE_H
 #define PBFT_CORE_BASE_NEWVIEW_DECIDE_H
@@ -59,8 +59,8 @@ bool pbft_decide_supports(const struct pbft_vcset *s, u64 seq,
 			  const struct pbft_digest *d);
 
 /*
- * Do f + 1 members list @d in Q at @seq, so that at least one correct replica found
- * its requests authentic? Unlike A2 this takes no second digest instead.
+ * Do f + 1 members list @d in Q at @seq, so that at least one correct replica found its requests
+ * authentic? Unlike in A2, a member's second digest is no substitute.
  */
 bool pbft_decide_vouched(const struct pbft_vcset *s, u64 seq,
 			 const struct pbft_digest *d);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The arithmetic of sets of replicas. See voters.h. */
+/* The arithmetic of sets of replicas. See quorum.h. */
 #include "quorum.h"
 
 const struct pbft_voters *pbft_voters_init(struct pbft_voters *v, const struct pbft_config *cfg)
@@ -18,7 +18,7 @@ const struct pbft_voters *pbft_voters_init(struct pbft_voters *v, const struct p
 	return v;
 }
 
-/* It is counted in the weights' greatest common divisor. So equal weights are as good as none. */
+/* Round down to the weights' greatest common divisor, so that equal weights act like none. */
 u32 pbft_default_faults(const struct pbft_config *cfg)
 {
 	u32 total = 0, unit = 0, i;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a set of replicas proves. Replicas, daemons and clients all ask here.
+ * Predicates on sets of replicas. Replicas, daemons and clients all use these.
  *
- * With n = 3f + 1 equal replicas a quorum is 2f + 1 of them, and any f + 1 hold an honest one and
- * a survivor. Comments elsewhere speak in these numbers. Weights and the crash model change the
- * answers, not the questions: Documentation/operate/weights.rst and crash-only.rst.
+ * With n = 3f + 1 replicas of equal weight a quorum is 2f + 1 of them, and any f + 1 include one
+ * that is not Byzantine and one that does not fail. Comments elsewhere use these numbers. Weights
+ * and the crash model change the thresholds but not the predicates: see
+ * Documentation/operate/weights.rst and crash-only.rst.
  */
 #ifndef PBFT_CORE_BASE_QUORUM_H
 #define PBFT_CORE_BASE_QUORUM_H
@@ -15,24 +16,27 @@
 struct pbft_voters {
 	u32 n;
 	u32 total;
-	u32 faults;		/* so much may fail at a time ... */
-	u32 liars;		/* ... and so much of that may lie */
+	u32 faults;		/* weight that may fail at a time */
+	u32 liars;		/* part of that weight that may be Byzantine */
 	u32 quorum;
 	u32 weight[PBFT_N_MAX];
 };
 
 /* @cfg has at most PBFT_N_MAX replicas. Return: @v. */
 const struct pbft_voters *pbft_voters_init(struct pbft_voters *v, const struct pbft_config *cfg);
-/* For who asks seldom. It lasts until the end of the block. */
+/* A temporary struct pbft_voters for infrequent callers, valid until the end of the block. */
 #define PBFT_VOTERS(cfg)	pbft_voters_init(&(struct pbft_voters){ }, cfg)
 
-/* The default of cfg->f: as much as may fail under its model and weights. */
+/* The default of cfg->f: the most weight that may fail under its fault model and weights. */
 u32 pbft_default_faults(const struct pbft_config *cfg);
-/* The most members of @set that together weigh no more than @weight ... */
+/* The largest number of members of @set whose total weight is at most @weight. */
 u32 pbft_most_within(const struct pbft_voters *v, u64 set, u32 weight);
-/* ... and how many do so whichever they are. */
+/* The largest k such that any k members of @set weigh at most @weight. */
 u32 pbft_any_within(const struct pbft_voters *v, u64 set, u32 weight);
-/* The (f + 1)-th largest of @value[id] in @set: an honest one has it or more. 0: there is none. */
+/*
+ * The (f + 1)-th largest @value[id] in @set, so that a correct replica has at least that value. 0
+ * if there is none.
+ */
 u64 pbft_honest_reach(const struct pbft_voters *v, u64 set, const u64 *value);
 
 static inline u64 pbft_everybody(const struct pbft_voters *v)
@@ -56,19 +60,19 @@ static inline u32 pbft_weight(const struct pbft_voters *v, u64 set)
 	return sum;
 }
 
-/* Two quorums share an honest replica. Those that do not fail are a quorum. */
+/* Any two quorums share an honest replica, and the replicas that do not fail form a quorum. */
 static inline bool pbft_is_quorum(const struct pbft_voters *v, u64 set)
 {
 	return pbft_weight(v, set) >= v->quorum;
 }
 
-/* One of them does not lie: what all of them say is true. */
+/* At least one member is not Byzantine, so a claim that all members make is true. */
 static inline bool pbft_has_honest(const struct pbft_voters *v, u64 set)
 {
 	return pbft_weight(v, set) > v->liars;
 }
 
-/* One of them does not fail: what all of them hold can be had. */
+/* At least one member does not fail, so data that all members hold stays available. */
 static inline bool pbft_has_survivor(const struct pbft_voters *v, u64 set)
 {
 	return pbft_weight(v, set) > v->faults;

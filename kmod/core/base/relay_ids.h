@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * With OpenClients each voter is a client, too: its relay (Documentation/operate/open-clients.rst). That
- * has the voter's key and an id from this range. To the core it is a client like any other.
+ * With OpenClients each voter also runs a client, its relay
+ * (Documentation/operate/open-clients.rst). The relay uses the voter's key and an id from this
+ * range. The core treats it like any other client.
  */
 #ifndef PBFT_CORE_BASE_RELAY_IDS_H
 #define PBFT_CORE_BASE_RELAY_IDS_H

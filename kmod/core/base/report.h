@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * REPORT: how a replica is, in its own words. It is for people and decides nothing. Shells
- * exchange it (watch.h), so a replica answers without a daemon, and after it has stopped.
+ * REPORT: a replica's own account of its health. It is for operators and has no effect on the
+ * protocol. Hosts exchange it (health/monitor.h), so a replica answers even without a daemon, and
+ * after it has stopped.
  */
 #ifndef PBFT_CORE_BASE_REPORT_H
 #define PBFT_CORE_BASE_REPORT_H
@@ -9,10 +10,10 @@
 #include "wire.h"
 
 enum pbft_report_kind {
-	PBFT_REPORT_SURVEY = 1,	/* answer, and try your own paths to all replicas */
-	PBFT_REPORT_ASK,	/* answer */
-	PBFT_REPORT_ANSWER,	/* seq is that of the question */
-	PBFT_REPORT_LARGE,	/* padded to the Mtu; one goes before each question of a replica */
+	PBFT_REPORT_SURVEY = 1,	/* asks for an ANSWER, and for probes to all replicas */
+	PBFT_REPORT_ASK,	/* asks for an ANSWER */
+	PBFT_REPORT_ANSWER,	/* seq echoes that of the query */
+	PBFT_REPORT_LARGE,	/* padded to the Mtu; precedes each query of a replica */
 };
 
 #define PBFT_RPF_VOTES		0x001
@@ -21,14 +22,14 @@ enum pbft_report_kind {
 #define PBFT_RPF_STOPPED	0x008
 #define PBFT_RPF_BOUND		0x010	/* it has an application */
 #define PBFT_RPF_FETCHING	0x020
-#define PBFT_RPF_REPAIRING	0x040	/* ... because its own state is wrong */
+#define PBFT_RPF_REPAIRING	0x040	/* fetching because its own state is damaged */
 #define PBFT_RPF_DURABLE	0x080	/* its journal is in mode sync */
 #define PBFT_RPF_KERNEL		0x100
 #define PBFT_RPF_CRASH_ONLY	0x200
 #define PBFT_RPF_WEIGHTED	0x400	/* replica_keys includes pbft_weight_mark() */
 #define PBFT_RPF_OPEN		0x800	/* OpenClients */
 
-/* What the cluster file says. The first two count its sections. */
+/* Settings from the cluster file. The first two are the numbers of its sections. */
 enum pbft_setting {
 	PBFT_SET_REPLICAS,
 	PBFT_SET_CLIENTS,
@@ -50,37 +51,43 @@ enum pbft_setting {
 	PBFT_SETTINGS
 };
 
-/* Times are nanoseconds. Texts are padded with NUL, and need not end with one. More may follow. */
+/*
+ * Times are nanoseconds. Strings are padded with NUL but need not be terminated. More bytes may
+ * follow the struct.
+ */
 struct pbft_report {
 	struct pbft_hdr hdr;
 	u8 kind;		/* enum pbft_report_kind */
-	u8 client_drop;		/* enum pbft_drop: why ... */
+	u8 client_drop;		/* enum pbft_drop: why @client was rejected */
 	__le16 flags;		/* PBFT_RPF_* */
-	__le32 client;		/* ... this client was refused lately; 0: none was */
+	__le32 client;		/* a recently rejected client; 0: none */
 	__le64 clock;		/* since 1970 */
-	__le64 since;		/* it has voted for so long, or has not */
-	__le64 still;		/* nothing was committed for so long */
-	__le64 waits;		/* its application has owed an answer for so long */
-	__le64 flush;		/* a flush of its journal takes so long ... */
-	__le64 flushing;	/* ... and one has been under way for so long */
+	__le64 since;		/* time since PBFT_RPF_VOTES last changed */
+	__le64 still;		/* time since the last commit */
+	__le64 waits;		/* how long the application's answer has been outstanding */
+	__le64 flush;		/* typical duration of a journal flush */
+	__le64 flushing;	/* duration of the flush in progress so far */
 	__le64 h, committed, executed;
 	__le64 state_bytes, state_limit, disk_free;	/* limit 0: none of them is known */
 	/* sets of replicas */
-	__le64 unanswered;	/* they leave its questions without an answer */
-	__le64 refused;		/* what comes in their names is refused */
-	__le64 small_only;	/* their questions arrive, their LARGE ones do not */
+	__le64 unanswered;	/* do not answer its queries */
+	__le64 refused;		/* messages with their id are rejected */
+	__le64 small_only;	/* their queries arrive, but their LARGE reports do not */
 	__le64 older;		/* they run a release without REPORT */
-	__le64 faulty;		/* they have contradicted themselves lately */
+	__le64 faulty;		/* they have equivocated recently */
 	/* by pbft_key_mark(); 0: keys are raw */
 	__le64 own_key, replica_keys, client_keys;
 	__le64 setting[PBFT_SETTINGS];
 	char release[16];
 	char mac[32];
 	char reason[160];	/* why it has stopped */
-	__le32 heard[PBFT_N_MAX];	/* ms since each was, at most since it came up itself */
+	__le32 heard[PBFT_N_MAX];	/* ms since each one's last message, or since startup */
 } __packed __aligned(8);
 
-/* It tells a mistake, not a forgery. The marks of several nodes are added. */
+/*
+ * A checksum of a node's key. It detects misconfiguration, not forgery. The checksums of several
+ * nodes are combined by addition.
+ */
 static inline u64 pbft_key_mark(u32 id, const u8 *public_key)
 {
 	__le64 word[4];
@@ -89,7 +96,7 @@ static inline u64 pbft_key_mark(u32 id, const u8 *public_key)
 	return le64_to_cpu(word[0] ^ word[1] ^ word[2] ^ word[3]) * (2ULL * id + 1);
 }
 
-/* Likewise. It is 0 for the weight 1. */
+/* The same for a replica's weight. It is 0 for the weight 1. */
 static inline u64 pbft_weight_mark(u32 id, u32 weight)
 {
 	u64 place = (id + 1ULL) * 0x9e3779b97f4a7c15ULL;

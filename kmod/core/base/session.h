@@ -28,10 +28,9 @@ enum pbft_session_verdict {
 /**
  * pbft_session_check() - what to do with request (@session, @t)
  *
- * A newer session with t = 1 opens it: @s changes, and results stored for the
- * old session are to be dropped. The results of the last PBFT_CLIENT_WINDOW
- * operations of the session, result t in place t % PBFT_CLIENT_WINDOW, are what
- * the caller stores.
+ * A newer session with t = 1 replaces the old one: @s changes, and the caller must drop the results
+ * stored for the old session. The caller stores the results of the session's last
+ * PBFT_CLIENT_WINDOW operations, result t in slot t % PBFT_CLIENT_WINDOW.
  */
 enum pbft_session_verdict pbft_session_check(struct pbft_session *s,
 					     u64 session, u64 t);

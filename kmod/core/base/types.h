@@ -21,7 +21,7 @@
 #endif
 #include <linux/refcount.h>
 
-#define PBFT_N_MIN		3	/* if they only crash */
+#define PBFT_N_MIN		3	/* in the crash model */
 #define PBFT_N_MIN_BYZANTINE	4
 #define PBFT_N_MAX		64	/* replica sets are one u64 */
 #define PBFT_DIGEST_LEN		32	/* SHA-256 */
@@ -55,10 +55,11 @@ static inline bool pbft_digest_eq(const struct pbft_digest *a,
 
 /**
  * pbft_quorum() - size of a quorum certificate
- * @n: replicas, or their weight; @f: how much of that may lie
+ * @n: replicas, or their weight
+ * @f: how much of that may be Byzantine
  *
- * ceil((n + f + 1) / 2): any two quorums share f + 1 replicas. 2f + 1 is only
- * right for n = 3f + 1 and is unsafe for larger n.
+ * ceil((n + f + 1) / 2): any two quorums share f + 1 replicas. 2f + 1 is only right for n = 3f + 1
+ * and is unsafe for larger n.
  */
 static inline unsigned int pbft_quorum(unsigned int n, unsigned int f)
 {

@@ -16,7 +16,7 @@ struct type_info {
 	u32 min, max;		/* bytes of header and body */
 };
 
-/* One whose length is that of its struct, and one that goes on after that. */
+/* FIXED: the message has the size of its struct. OPEN: a variable-length part follows. */
 #define FIXED(_type, _name, _auth, _struct, ...) \
 	[_type] = { .name = _name, .auth = _auth, .min = sizeof(struct _struct), \
 		    .max = sizeof(struct _struct), __VA_ARGS__ }
@@ -80,7 +80,7 @@ static const char * const drop_names[PBFT_DROP_MAX] = {
 	[PBFT_DROP_LATE] = "late",
 };
 
-/* NULL: there is no such type. All from 1 on have a name. */
+/* NULL for an unknown type. Every type from 1 to PBFT_TYPE_MAX has an entry. */
 static inline const struct type_info *type_info(u8 type)
 {
 	return type - 1u < PBFT_TYPE_MAX ? &types[type] : NULL;
@@ -147,7 +147,7 @@ static bool sender_in_range(const struct type_info *info, u32 sender, u32 n)
 	       sender >= PBFT_CLIENT_ID_MIN && sender <= PBFT_CLIENT_ID_MAX;
 }
 
-/* Why this is no message for us, as far as its first fields tell. */
+/* The drop reason for a header whose magic, version, type, cluster or epoch is wrong. */
 static enum pbft_drop misfit(const struct pbft_wire_id *id, const struct pbft_hdr *h)
 {
 	if (le32_to_cpu(h->magic) != PBFT_MAGIC)
@@ -227,7 +227,9 @@ static bool check_batch(const struct pbft_wire_id *id,
 	u32 count = le32_to_cpu(m->count), left = head->len - sizeof(*m), i;
 	const u8 *p = m->entries;
 
-	/* agreed time moves on from this one by adding to it, and must stay one that can be */
+	/*
+	 * bound the time, because the agreed time is advanced by adding to it and must not overflow
+	 */
 	if (count > PBFT_BATCH_MAX || m->reserved || le64_to_cpu(m->time) > S64_MAX / 2)
 		return false;
 	for (i = 0; i < count; i++) {

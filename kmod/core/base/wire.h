@@ -45,9 +45,9 @@ enum pbft_type {
 	PBFT_HELLO_ACK,
 	PBFT_READ,		/* client -> replica: answer from your state, unordered */
 	PBFT_READ_REPLY,
-	PBFT_HEARD,		/* this is what you said you had on record */
-	PBFT_PREPARE_EARLY,	/* a PREPARE that is not on record yet */
-	PBFT_REPORT,		/* how a replica is, for people: report.h */
+	PBFT_HEARD,		/* the record count last seen in your STATUS */
+	PBFT_PREPARE_EARLY,	/* a PREPARE that is not durable yet */
+	PBFT_REPORT,		/* replica health, for operators: report.h */
 	PBFT_TYPE_MAX = PBFT_REPORT,
 };
 
@@ -62,7 +62,7 @@ struct pbft_hdr {
 	__le32 magic;
 	u8 version;
 	u8 type;
-	u8 key_id;		/* generation of the sender's keys; set by the shell */
+	u8 key_id;		/* generation of the sender's keys; set by the host */
 	u8 flags;		/* 0 */
 	__le32 length;		/* header and body */
 	__le32 sender;
@@ -88,19 +88,19 @@ struct pbft_request {
 } __packed __aligned(8);
 
 #define PBFT_REPLIER_ALL	0xff
-/* The client needs no result, only word that the order is final. Other flags are ignored. */
+/* The client needs no result, only a reply that the order is final. Other flags are ignored. */
 #define PBFT_REQUEST_LOGGED	0x02
 
 /*
- * seq = sequence number of the batch, view = replier's view. READ-REPLY: seq = where
- * the replier's state stood, t = the number of the read.
+ * seq = sequence number of the batch, view = replier's view. READ-REPLY: seq = last batch in the
+ * replier's state, t = the number of the read.
  */
 struct pbft_reply {
 	struct pbft_hdr hdr;
 	__le32 client;
 	u8 status;		/* enum pbft_reply_status */
 	u8 flags;		/* PBFT_REPLY_* */
-	__le16 same;		/* READ-REPLY: as many batches before it changed nothing; else 0 */
+	__le16 same;		/* READ-REPLY: batches before seq with the same result; else 0 */
 	__le64 session;
 	__le64 t;
 	struct pbft_digest result_digest;	/* pbft_result_digest() */
@@ -119,7 +119,7 @@ enum pbft_reply_status {
 	PBFT_ST_STALE = 1,	/* older than the replies that are kept, or a closed session */
 	PBFT_ST_OUT_OF_ORDER = 2,	/* t above the next: not executed, send again */
 	PBFT_ST_APP_ERROR = 3,	/* executed; the application refused the operation */
-	PBFT_ST_ORDER = 4,	/* READ-REPLY only: no answer from here, have it ordered */
+	PBFT_ST_ORDER = 4,	/* READ-REPLY only: resubmit as an ordered request */
 	PBFT_ST_LOGGED = 5,	/* REPLY only: it will execute; the result is seq, as __le64 */
 };
 
@@ -138,7 +138,7 @@ struct pbft_entry {
 	__le32 client;
 	__le64 session;
 	__le64 t;
-	struct pbft_digest digest;	/* D(request); trusted for nothing when inline */
+	struct pbft_digest digest;	/* D(request); not trusted when the request is inline */
 	u8 request[];
 } __packed __aligned(8);
 
@@ -149,8 +149,8 @@ struct pbft_vote {
 } __packed __aligned(8);
 
 /*
- * One copy of a batch, by its requests' authenticators: pbft_copy_next(). The same requests may
- * come with other MACs, which hold elsewhere.
+ * Identifies one copy of a batch by its requests' authenticators: see pbft_copy_next(). The same
+ * requests may also arrive with different MACs, which may be valid at different replicas.
  */
 struct pbft_copy {
 	u8 b[16];
@@ -188,8 +188,8 @@ struct pbft_vc_pq {		/* prepared, or pre-prepared, last in this view */
 } __packed __aligned(8);
 
 /*
- * A crash may have lost votes of the sender in this view, from this number on. Nothing there had
- * committed in an earlier view.
+ * A crash may have lost the sender's votes in this view, from this sequence number on. None of
+ * these sequence numbers had committed in an earlier view.
  */
 struct pbft_vc_lost {
 	__le64 from;
@@ -238,7 +238,7 @@ struct pbft_status_msg {
 	struct pbft_hdr hdr;
 	__le64 h;		/* stable checkpoint */
 	__le64 nonce;		/* the sender's wall clock, ns since the epoch */
-	__le64 records;		/* promises on record by now; 0: says nothing */
+	__le64 records;		/* number of its durable journal records; 0: not reported */
 	__le64 vc_have;		/* pending: VIEW-CHANGEs of this view held */
 	__le64 vc_need;		/* pending: bodies or acks the NEW-VIEW held still needs */
 	__le32 flags;		/* PBFT_STF_* */
@@ -253,7 +253,7 @@ struct pbft_status_msg {
 #define PBFT_STF_MUTE		0x04	/* recovering: does not vote */
 #define PBFT_STF_EARLY		0x08	/* knows PREPARE-EARLY and LOST */
 #define PBFT_STF_PROVEN		0x40000000	/* holds the proof that h is stable */
-/* From these bits on settings that all must have alike, see settings.c; 0: not said */
+/* Shifts of the settings that all replicas must share, see config_check.c; 0: not reported */
 #define PBFT_STF_K		8
 #define PBFT_STF_WINDOWS	18
 #define PBFT_STF_FAULTS		24
@@ -290,8 +290,8 @@ struct pbft_query_stable {
 	__le64 nonce;
 } __packed __aligned(8);
 
-#define PBFT_QUERY_ESTIMATE	0	/* REPLY-STABLE: where are you? */
-#define PBFT_QUERY_HEARD	1	/* HEARD: what do you know of me? */
+#define PBFT_QUERY_ESTIMATE	0	/* answered by REPLY-STABLE: checkpoint and view */
+#define PBFT_QUERY_HEARD	1	/* answered by HEARD: the rollback check */
 
 /* view = the replier's, seq = its last checkpoint */
 struct pbft_reply_stable {
@@ -300,17 +300,17 @@ struct pbft_reply_stable {
 	__le64 prepared;	/* highest sequence number prepared */
 } __packed __aligned(8);
 
-/* view, records: the highest of the asker's STATUSes; both 0: there was none */
+/* view, records: the highest pair seen in the asker's STATUS messages; both 0: none seen */
 struct pbft_heard {
 	struct pbft_hdr hdr;
-	__le64 nonce;		/* of the question; 0: there was none */
+	__le64 nonce;		/* of the query; 0: unsolicited */
 	__le64 records;
 } __packed __aligned(8);
 
 /* view = lowest the sender may vote in, seq = its recovery point, or what the log is to reach */
 struct pbft_rejoin {
 	struct pbft_hdr hdr;
-	__le64 h;		/* where it is */
+	__le64 h;		/* the sender's stable checkpoint */
 } __packed __aligned(8);
 
 /* view, seq: a batch held because of these clients' requests */
@@ -363,10 +363,10 @@ struct pbft_hello_ack {
 	__le64 session;		/* echoed */
 } __packed __aligned(8);
 
-/* A newer session of this client is known: nobody answers this one any more. */
+/* A newer session of this client exists, so replicas no longer reply to this one. */
 #define PBFT_HELLO_REPLACED	0
 
-/* What a well-formed header says, in host order. */
+/* The fields of a well-formed header, in host byte order. */
 struct pbft_head {
 	u8 type;
 	u8 key_id;
@@ -376,7 +376,7 @@ struct pbft_head {
 	u64 seq;
 };
 
-/* Why a packet was dropped before the core saw it; the shells count these. */
+/* Why a packet was dropped before the core saw it; the hosts count these. */
 enum pbft_drop {
 	PBFT_OK = 0,
 	PBFT_DROP_SHORT,
@@ -394,7 +394,7 @@ enum pbft_drop {
 	PBFT_DROP_NOMEM,
 	PBFT_DROP_STOPPED,	/* the instance does not run */
 	PBFT_DROP_JOURNAL,	/* the journal is behind */
-	PBFT_DROP_LATE,		/* a vote for what needs none any more */
+	PBFT_DROP_LATE,		/* a vote that is no longer needed */
 	PBFT_DROP_MAX
 };
 
@@ -434,7 +434,7 @@ bool pbft_wire_retained(u8 type);
 const char *pbft_type_name(u8 type);
 const char *pbft_drop_name(enum pbft_drop drop);
 
-/* Fill a header; key_id is left 0 for the shell to set when it authenticates. */
+/* Fill a header; key_id is left 0 for the host to set when it authenticates. */
 void pbft_wire_header(struct pbft_hdr *hdr, const struct pbft_wire_id *id,
 		      u8 type, u32 len, u32 sender, u64 view, u64 seq);
 
@@ -448,8 +448,9 @@ void pbft_result_digest(struct pbft_digest *out, u8 status, const void *result,
 #define PBFT_COPY_STEP	16
 
 /*
- * Which copy of a batch is this? It takes the authenticators of its requests in their order, at
- * most PBFT_COPY_STEP at a time, @first and then more. The first bytes are a struct pbft_copy.
+ * Compute the digest that identifies a copy of a batch. Pass the authenticators of its requests in
+ * order, at most PBFT_COPY_STEP in each call, with @first set in the first call. The leading bytes
+ * of the result are the struct pbft_copy.
  */
 void pbft_copy_next(struct pbft_digest *copy, bool first, const struct pbft_iov *macs, u32 count);
 
@@ -473,9 +474,9 @@ void pbft_chain_next(struct pbft_digest *chain, u64 seq,
 		     const struct pbft_digest *d);
 
 /*
- * Requests carried inside a message, in order: the one in a RELAY, those inline
- * in a PRE-PREPARE or BATCH. The shell walks them to check the authenticator
- * entry meant for it, and reports the ones that hold in the verdict.
+ * Iterator over the requests carried inside a message: the one in a RELAY, or those inline in a
+ * PRE-PREPARE or BATCH. The host uses it to verify its own entry in each authenticator, and reports
+ * the valid ones in struct pbft_verdict.
  */
 struct pbft_inner {
 	const u8 *data;		/* header, body, authenticator; NULL: by reference */

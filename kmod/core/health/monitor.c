@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The watch: how long things take, and since when they have been as they are. See watch.h. */
+/* The health monitor: phase timings, and when each value last changed. See monitor.h. */
 #include "core/internal.h"
 #include "monitor.h"
 
@@ -36,7 +36,7 @@ static void took(struct pbft_nl_times *t, u64 ns)
 	t->sum += ns;
 }
 
-/* The newest batch, if it is new and has requests. */
+/* Start timing the newest batch, if it is uncommitted and has requests. */
 static void follow(struct pbft_monitor *w, struct pbft_core *c)
 {
 	const struct pbft_slot *s = pbft_slot(c, c->max_seen);
@@ -70,11 +70,11 @@ void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)
 		follow(w, c);
 	while (phase_over(w, c)) {
 		now = w->clock(w->arg);
-		/* in a later view it may be another batch */
+		/* after a view change the slot may hold a different batch */
 		if (c->view == w->view)
 			took(&w->times[w->phase], now - w->phase_at);
 		w->phase_at = now;
-		/* what was proposed meanwhile has begun unseen */
+		/* skip batches proposed meanwhile, because we missed their start */
 		if (++w->phase == PBFT_PHASE_FLUSH)
 			w->seq = c->max_seen;
 	}

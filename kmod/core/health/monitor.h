@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The watch: what a shell notes for people. It knows who is heard, who is refused and how long
- * things take, and exchanges REPORTs with other replicas. It looks at the core and changes nothing
- * there. No REPORT is sent unless somebody asks.
+ * The health monitor collects a host's diagnostics for operators. It tracks which nodes' messages
+ * are received or rejected and how long each phase takes, and exchanges REPORTs with other
+ * replicas. It only reads the core's state. No REPORT is sent unless a query asks for it.
  *
- * All calls are under the shell's lock. Times are those of the core.
+ * All calls are made under the host's lock, and use the core's clock.
  */
 #ifndef PBFT_CORE_HEALTH_MONITOR_H
 #define PBFT_CORE_HEALTH_MONITOR_H
@@ -13,26 +13,26 @@
 #include "core/core.h"
 #include "core/base/report.h"
 
-/* What the shell knows of the configuration, and the core does not. */
+/* The part of the configuration that the host knows and the core does not. */
 struct pbft_roster {
 	const char *release, *mac;
 	bool kernel;
-	bool open;		/* one of the clients is our relay: relays.h */
+	bool open;		/* one of the clients is our relay: relay_ids.h */
 	u32 mtu;
 	u64 recovery;
-	u64 random;		/* another one in each life */
+	u64 random;		/* differs after each restart */
 	u64 own_key, replica_keys, client_keys;	/* as in a REPORT */
 };
 
 struct pbft_watched {
-	u64 heard;		/* its last authentic message */
-	u64 refused;		/* the last in its name that was not; 0: it was heard since */
-	u64 hinted;		/* when such a question was answered */
-	u64 faulty;		/* when it contradicted itself */
+	u64 heard;		/* time of its last authentic message */
+	u64 refused;		/* time of the last rejected one; 0: an authentic one followed */
+	u64 hinted;		/* when we last answered a rejected query of it */
+	u64 faulty;		/* when it last equivocated */
 	u64 answered;		/* when the report below came; 0: none has */
-	u64 question;		/* when the last one that it answered was asked */
-	u32 unanswered;		/* questions since then */
-	u32 small;		/* its questions since its last LARGE */
+	u64 question;		/* send time of the last query that it answered */
+	u32 unanswered;		/* queries since then */
+	u32 small;		/* its queries since its last LARGE */
 	struct pbft_nl_seen seen;
 	struct pbft_report report;
 };
@@ -42,34 +42,34 @@ struct pbft_monitor {
 	u64 (*clock)(void *arg);
 	void *arg;
 	u32 n, self;
-	u64 asked[2];		/* when all were asked last: for another replica, for this one */
+	u64 asked[2];		/* when we last queried all peers: [0] for a peer, [1] for us */
 
-	/* as of the last look, and since when */
+	/* values at the last pbft_monitor_look(), and when each changed */
 	bool votes;
 	u64 committed, executed;
 	u64 votes_at, committed_at, executed_at;
 
-	u32 client;		/* the last that was refused; 0: it was heard since */
+	u32 client;		/* last rejected client; 0: an authentic message followed */
 	u8 client_drop;
 	u64 client_at;
 
 	struct pbft_nl_usage usage;
-	u64 usage_at;		/* 0: this application has not told */
+	u64 usage_at;		/* 0: this application has not reported its usage */
 
-	/* One batch at a time is followed through its phases. */
+	/* The monitor samples one batch at a time and times its phases. */
 	u64 seq, view;
-	u32 phase;		/* enum pbft_nl_phase; PBFT_PHASE_FLUSH: none is */
+	u32 phase;		/* enum pbft_nl_phase; PBFT_PHASE_FLUSH: no batch is sampled */
 	u64 phase_at;
-	u64 flush_at;		/* 0: none is under way */
-	u64 flush[3];		/* what the last ones took */
+	u64 flush_at;		/* start of the flush in progress; 0: none */
+	u64 flush[3];		/* durations of the last flushes */
 	struct pbft_nl_times times[PBFT_PHASES];
 
 	struct pbft_watched peer[];
 };
 
-/* ---- watch.c ---------------------------------------------------------------- */
+/* ---- monitor.c ------------------------------------------------------------ */
 
-/* May sleep. NULL: no memory. The shell fills in the roster, and frees it with kvfree(). */
+/* May sleep. NULL: no memory. The host fills in the roster, and frees the monitor with kvfree(). */
 struct pbft_monitor *pbft_monitor_new(u32 n, u32 self, u64 now, u64 (*clock)(void *arg), void *arg);
 
 static inline void pbft_monitor_heard(struct pbft_monitor *w, u64 now, u32 sender)
@@ -82,38 +82,42 @@ static inline void pbft_monitor_heard(struct pbft_monitor *w, u64 now, u32 sende
 	}
 }
 
-/* May a node with another configuration be behind that? The datagram has a header then. */
+/* Can a misconfigured node cause this drop? If so, the datagram has a complete header. */
 static inline bool pbft_monitor_minds(enum pbft_drop drop)
 {
 	return BIT(drop) & (BIT(PBFT_DROP_VERSION) | BIT(PBFT_DROP_CLUSTER) | BIT(PBFT_DROP_EPOCH) |
 			    BIT(PBFT_DROP_SENDER) | BIT(PBFT_DROP_KEY) | BIT(PBFT_DROP_MAC));
 }
 
-/* After each call into the core; after each tick, too. */
+/* Call _step() after each call into the core, and _look() after each tick. */
 void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *core);
 void pbft_monitor_look(struct pbft_monitor *w, const struct pbft_core *core, u64 now);
 void pbft_monitor_event(struct pbft_monitor *w, u64 now, const struct pbft_out *event);
 void pbft_monitor_usage(struct pbft_monitor *w, u64 now, const struct pbft_nl_usage *usage);
 void pbft_monitor_flush_begin(struct pbft_monitor *w, u64 now);
 void pbft_monitor_flush_end(struct pbft_monitor *w, u64 now);
-/* How administrators are told of an enum pbft_event. */
+/* Map an enum pbft_event to the netlink event that administrators see. */
 enum pbft_nl_event pbft_event_of_core(u8 code);
 
 /* ---- report.c --------------------------------------------------------------- */
 
-/* For the shell to send, with one MAC each, and to put. It comes empty, and may stay so. */
+/*
+ * REPORTs that the host must send, with one MAC each, and then release. The caller passes the
+ * struct in empty, and it may stay empty.
+ */
 struct pbft_reports {
-	struct pbft_buf *answer;	/* to who has asked; to a client where it asked from */
+	/* to the asker; for a client, to the query's source address */
+	struct pbft_buf *answer;
 	struct pbft_buf *all[2];	/* to all other replicas, in this order */
 };
 
-/* Ask all others how they are. Whoever calls, they are asked ten times a second at most. */
+/* Send a health query to all other replicas, at most ten times a second over all callers. */
 void pbft_report_survey(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
 			struct pbft_reports *out);
 /* An authentic REPORT. */
 void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
 		      const struct pbft_report *m, struct pbft_reports *out);
-/* A datagram of @len bytes was dropped, for a reason that the watch minds. */
+/* Note a dropped datagram of @len bytes, if pbft_monitor_minds() is true for @drop. */
 void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
 			 const struct pbft_hdr *h, u32 len, enum pbft_drop drop,
 			 struct pbft_reports *out);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * REPORTs: ours is written, others' are kept. See watch.h.
+ * Builds this replica's REPORT and stores those of its peers. See monitor.h.
  *
- * A question is as long as its answer, so nobody gains by playing one back from a false address.
+ * A query is as long as its answer, so replaying one from a spoofed address amplifies nothing.
  */
 #include "core/internal.h"
 #include "core/base/frag.h"
@@ -10,13 +10,13 @@
 
 #define MS		1000000ULL
 #define ASK_EVERY	(100 * MS)
-#define SURVEY_FOR	(3000 * MS)	/* what questions have shown is old after that */
-#define REFUSED_FOR	(15000 * MS)	/* a client that is not heard greets every 10 s */
-#define MISSES		4		/* so many in a row are not lost by chance */
+#define SURVEY_FOR	(3000 * MS)	/* results of queries are stale after this */
+#define REFUSED_FOR	(15000 * MS)	/* a client without replies sends HELLO every 10 s */
+#define MISSES		4		/* this many consecutive losses are not by chance */
 
 _Static_assert(sizeof(struct pbft_report) + PBFT_MAC_LEN <= PBFT_MTU_MIN, "it needs no fragments");
 
-/* A shell may have noted @at by a clock that it read after @now. */
+/* @at may be later than @now, because the host may have read its clock again in between. */
 static u64 age(u64 now, u64 at)
 {
 	return at && now > at ? now - at : 0;
@@ -27,7 +27,7 @@ static bool within(u64 now, u64 at, u64 ns)
 	return at && age(now, at) < ns;
 }
 
-/* ---- ours -------------------------------------------------------------------- */
+/* ---- our REPORT ----------------------------------------------------------- */
 
 static void put_text(char *to, size_t size, const char *text)
 {
@@ -90,7 +90,7 @@ static void put_peers(struct pbft_report *m, const struct pbft_monitor *w,
 			m->refused |= bit;
 		if (asking && p->small >= MISSES)
 			m->small_only |= bit;
-		/* REPORT is as old as PREPARE-EARLY */
+		/* a release without PREPARE-EARLY also lacks REPORT */
 		if (c->peers[i].status_at && !c->peers[i].early)
 			m->older |= bit;
 		if (within(now, p->faulty, c->cfg.t_max))
@@ -113,7 +113,10 @@ static u16 flags_of(const struct pbft_monitor *w, const struct pbft_core *c)
 	       pbft_weighted(&c->voters) * PBFT_RPF_WEIGHTED;
 }
 
-/* An application owes the results of a batch. One that has told its usage owes the next word. */
+/*
+ * How long the application has been overdue: with the results of a batch, or, once it has reported
+ * its usage, with the next usage report.
+ */
 static u64 owed_for(const struct pbft_monitor *w, u64 now)
 {
 	u64 word = w->usage_at ? age(now, w->usage_at + PBFT_USAGE_INTERVAL) : 0;
@@ -121,7 +124,7 @@ static u64 owed_for(const struct pbft_monitor *w, u64 now)
 	return max(word, age(now, w->executed_at));
 }
 
-/* The middle one of the last three: one slow flush says nothing. */
+/* The median of the last three, so that a single slow flush is ignored. */
 static u64 usual_flush(const struct pbft_monitor *w)
 {
 	u64 low = min(w->flush[0], w->flush[1]), high = max(w->flush[0], w->flush[1]);
@@ -171,9 +174,9 @@ static struct pbft_buf *make(struct pbft_monitor *w, const struct pbft_core *c, 
 	return buf;
 }
 
-/* ---- questions ---------------------------------------------------------------- */
+/* ---- queries -------------------------------------------------------------- */
 
-/* The seq of a question is its time and this, so an answer to an earlier life fits none. */
+/* A query's seq is its time plus this salt, so that answers from before a restart do not match. */
 static u64 salt(const struct pbft_monitor *w)
 {
 	return w->roster.random >> 2;
@@ -200,7 +203,7 @@ void pbft_report_survey(struct pbft_monitor *w, const struct pbft_core *c, u64 n
 	ask_all(w, c, now, PBFT_REPORT_SURVEY, out);
 }
 
-/* ---- others' ------------------------------------------------------------------- */
+/* ---- peers' REPORTs ------------------------------------------------------- */
 
 static void keep(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 		 const struct pbft_report *m, bool authentic)
@@ -214,7 +217,7 @@ static void keep(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 		p->question = asked;
 		p->unanswered = 0;
 	} else if (p->unanswered < MISSES) {
-		return;		/* what anybody can make up does not replace a true answer */
+		return;		/* a forgeable report must not replace an authentic one */
 	}
 	p->report = *m;
 	p->answered = now;
@@ -244,8 +247,9 @@ void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *c, u64 now
 }
 
 /*
- * Two replicas that refuse each other still exchange REPORTs, between their configured addresses.
- * Neither can believe the other's, but it shows a person which setting or key differs.
+ * Two replicas that reject each other's messages still exchange REPORTs between their configured
+ * addresses. Neither can authenticate the other's, but it shows an operator which setting or key
+ * differs.
  */
 void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 			 const struct pbft_hdr *h, u32 len, enum pbft_drop drop,

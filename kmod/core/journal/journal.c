@@ -7,7 +7,7 @@
 #define SUPER_MAGIC	0x4c4e524a54464250ull	/* "PBFTJRNL" */
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
 #define VERSION_FIRST	2
-#define UNOPENED	BIT_ULL(32)	/* divides the generation with which an epoch begins */
+#define UNOPENED	BIT_ULL(32)	/* divides the generation of a new epoch's unused journal */
 #define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)
 
 struct super_disk {
@@ -30,7 +30,7 @@ struct frame_disk {
 	__le32 len;		/* header and records */
 	__le64 pos;
 	__le64 synced;		/* durable when this was written */
-	u8 nonce[PBFT_JOURNAL_NONCE];	/* an older journal's frames may lie about here */
+	u8 nonce[PBFT_JOURNAL_NONCE];	/* tells our frames from those of an older journal */
 	struct pbft_digest prev;
 	struct pbft_digest digest;	/* of all but itself, records included */
 	u8 records[];
@@ -43,7 +43,7 @@ static u64 place(const struct pbft_journal *j, u64 pos)
 	return RING_AT + pos % j->size;
 }
 
-/* ---- how large ------------------------------------------------------------- */
+/* ---- sizing --------------------------------------------------------------- */
 
 static u64 ring_size(u64 bytes)
 {
@@ -51,8 +51,8 @@ static u64 ring_size(u64 bytes)
 }
 
 /*
- * The largest batch as a record in a frame of its own. What is padding there is more than
- * all else that is on record of a sequence number: P, its lines in VIEW-CHANGE and NEW-VIEW.
+ * The size of the largest batch as a record in its own frame. The allowance for padding exceeds all
+ * other records of a sequence number: P, and its entries in VIEW-CHANGE and NEW-VIEW.
  */
 static u64 batch_size(const struct pbft_config *cfg)
 {
@@ -65,12 +65,13 @@ u64 pbft_journal_backlog(const struct pbft_config *cfg)
 }
 
 /*
- * Half of the ring is used, and more waits. While that is written, as much comes in; then
- * all of Q is said again, by now with another batch of each view, for each sequence number.
+ * The worst case: half of the ring is used and a full backlog waits. While that is written, another
+ * backlog arrives. Then compaction copies all of Q, which may by now hold a different batch for
+ * each view at each sequence number.
  */
 u64 pbft_journal_need(const struct pbft_config *cfg)
 {
-	u64 window = cfg->l * batch_size(cfg);	/* one call may bring that */
+	u64 window = cfg->l * batch_size(cfg);	/* one call into the core may emit this much */
 	u64 waits = pbft_journal_backlog(cfg) + window;
 	u64 again = PBFT_Q_RING * window;
 
@@ -87,7 +88,7 @@ static void super_digest(const struct super_disk *s, struct pbft_digest *out)
 	pbft_hash(out, &iov, 1);
 }
 
-/* In the buffer of the next frame, of which there must be nothing yet. */
+/* This uses the frame buffer, which must hold no records. */
 static int super_write(struct pbft_journal *j)
 {
 	struct super_disk *s = (void *)j->frame;
@@ -113,7 +114,7 @@ static int super_write(struct pbft_journal *j)
 	return err ?: j->io.sync(j->io.arg);
 }
 
-/* What the first frame has for the one before it: this journal, and no other. */
+/* Seed the hash chain with the nonce, so that frames of another journal never link to it. */
 static void birth(struct pbft_journal *j, const u8 *nonce)
 {
 	struct pbft_iov iov = { nonce, PBFT_JOURNAL_NONCE };
@@ -123,7 +124,7 @@ static void birth(struct pbft_journal *j, const u8 *nonce)
 	j->chain = j->start_chain;
 }
 
-/* Both superblocks: the older one must not be what is found some day. */
+/* Write both superblocks, so that a later open cannot fall back to the old one. */
 static int begin(struct pbft_journal *j)
 {
 	return super_write(j) ?: super_write(j);
@@ -137,7 +138,7 @@ int pbft_journal_renew(struct pbft_journal *j)
 	return begin(j);
 }
 
-/* Neither superblock is one any more, and nor is the medium blank: see super_find(). */
+/* Invalidate both superblocks without making the journal look blank: see super_find(). */
 static int super_spoil(struct pbft_journal *j)
 {
 	struct super_disk *s = (void *)j->frame;
@@ -160,9 +161,9 @@ int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce)
 	j->mark = 0;
 	j->used = sizeof(struct frame_disk);
 	/*
-	 * What shows the loss may lie where the new journal begins: until that is
-	 * there, this is a damaged one. FORGOT is in place before the journal is: no
-	 * crash may leave one that looks new.
+	 * The new journal may overwrite the evidence of the loss, so first mark the journal as
+	 * damaged. Then write FORGOT before the new superblocks, so that no crash leaves a journal
+	 * that looks new.
 	 */
 	err = super_spoil(j) ?: pbft_journal_append(j, &forgot) ?: pbft_journal_sync(j);
 	return err ?: begin(j);
@@ -206,7 +207,7 @@ static int super_check(struct pbft_journal *j, const struct super_disk *s, u64 b
 	return 0;
 }
 
-/* The newer of the two that is whole. NULL: none is. */
+/* The newer of the valid superblocks, or NULL if neither is valid. */
 static const struct super_disk *super_choose(const u8 *blocks)
 {
 	const struct super_disk *best = NULL;
@@ -268,7 +269,7 @@ int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32
 	*why = too_small;
 	if (bytes < max_t(u64, need, RING_AT + 2 * PBFT_JOURNAL_BLOCK))
 		return -ENOSPC;
-	/* of a new one, and of one made anew over damaged superblocks */
+	/* used for a new journal, and for one that is reset because its superblocks are damaged */
 	j->size = ring_size(bytes);
 	*why = "no memory for the journal";
 	j->frame = kvzalloc(FRAME_MAX, GFP_KERNEL_ACCOUNT);
@@ -375,9 +376,9 @@ int pbft_journal_flush(struct pbft_journal *j)
 }
 
 /*
- * Everything has been said again, and this is new. If the copy is the second one, because the
- * power failed while the first was made, there may be no room for what came in meanwhile:
- * then the old records go first.
+ * Handle the first new record after a compaction copy. If a power cut interrupted an earlier copy,
+ * the ring may have no space for the records that arrived meanwhile. In that case free the old
+ * records first.
  */
 static int end_copy(struct pbft_journal *j, const struct pbft_out *out)
 {
@@ -419,7 +420,7 @@ int pbft_journal_sync(struct pbft_journal *j)
 	return 0;
 }
 
-/* ---- room ------------------------------------------------------------------------ */
+/* ---- compaction ----------------------------------------------------------- */
 
 bool pbft_journal_wants_compaction(const struct pbft_journal *j)
 {
@@ -453,10 +454,7 @@ int pbft_journal_reclaim(struct pbft_journal *j)
 
 /* ---- reading --------------------------------------------------------------------- */
 
-/*
- * The frame at @pos, if there is one, into j->frame. Return: its length on the
- * medium; 0: none, or not whole.
- */
+/* Read the frame at @pos into j->frame. Return: its size on disk; 0: there is no valid frame. */
 static int frame_read(struct pbft_journal *j, u64 pos)
 {
 	struct frame_disk *f = (void *)j->frame;
@@ -507,14 +505,14 @@ static int frame_next(struct pbft_journal *j)
 }
 
 /*
- * The power may have failed while everything was said again, once or several times. What was
- * said behind the old records is left where the first copy begins, and the last of them.
+ * Power cuts may have interrupted compaction once or several times. This tracks where the first and
+ * the last copy after the old records begin.
  */
 struct copies {
-	bool open;		/* all records since the first copy have been said before */
+	bool open;		/* only copied records have followed the first copy */
 	u64 first, last;
 	struct pbft_digest first_chain, last_chain;
-	u64 whole;		/* a copy that something new follows; 0: none */
+	u64 whole;		/* a copy that new records follow; 0: none */
 	struct pbft_digest whole_chain;
 };
 
@@ -529,7 +527,7 @@ static void look_for_copy(const struct pbft_journal *j, struct copies *c,
 		c->open = false;
 		return;
 	}
-	/* that with which reading begins is no copy of anything */
+	/* the records at the start of replay are not redundant, even if compaction wrote them */
 	if (!begins_frame || j->end == j->start ||
 	    (rec->code != PBFT_REC_REMEMBERS && rec->code != PBFT_REC_FORGOT))
 		return;
@@ -543,8 +541,8 @@ static void look_for_copy(const struct pbft_journal *j, struct copies *c,
 }
 
 /*
- * Room for the next copy. A whole one is what reading begins with from now on. One that may
- * be there in part has nothing that is not before it: it is written over.
+ * Free space for the next compaction. Replay begins at a complete copy from now on. A copy that may
+ * be partial only repeats earlier records, so it is overwritten.
  */
 static void make_room(struct pbft_journal *j, const struct copies *c)
 {
@@ -583,9 +581,8 @@ static int frame_records(struct pbft_journal *j,
 }
 
 /*
- * The chain has ended. Is there a frame further on which was written when more
- * had been durable than we can read? Older frames lie there too: theirs are
- * lower positions.
+ * After the end of the chain, look for a frame that was written when more was durable than we can
+ * read. Frames from earlier passes over the ring lie there too, but have lower positions.
  */
 static int lost_records(struct pbft_journal *j)
 {
@@ -607,9 +604,9 @@ static int lost_records(struct pbft_journal *j)
 }
 
 /*
- * Follow the chain to its end. Without @fn only to learn how far later frames vouch for
- * earlier ones. With it, the others are written again: they may be here and nowhere else,
- * for a kernel that failed to write a page takes it for clean, and a sync for done.
+ * Follow the chain to its end. Without @fn, only find out how far later frames record earlier ones
+ * as durable. With @fn, also rewrite the frames beyond that point. They may exist only in the page
+ * cache, because after a failed writeback the kernel marks a page clean, and a later sync succeeds.
  */
 static int follow(struct pbft_journal *j, int (*fn)(void *arg, const struct pbft_record *rec),
 		  void *arg, struct copies *copies, const char **why)
@@ -644,7 +641,10 @@ int pbft_journal_replay(struct pbft_journal *j,
 			int (*fn)(void *arg, const struct pbft_record *rec), void *arg,
 			const char **why)
 {
-	/* nothing lies further on then, and clients wait while the whole medium is read */
+	/*
+	 * An unused journal has no later frames. Skip the scan, because clients would wait while
+	 * the whole device is read.
+	 */
 	const bool unopened = !(j->generation % UNOPENED);
 	struct copies copies = { .open = false };
 	int err = follow(j, NULL, NULL, NULL, why) ?: follow(j, fn, arg, &copies, why);
@@ -664,10 +664,11 @@ int pbft_journal_replay(struct pbft_journal *j,
 	make_room(j, &copies);
 	j->synced = j->end;
 	*why = "the journal cannot be written";
-	return unopened ? begin(j) : super_write(j);	/* it, too, may be here only */
+	/* the superblock may be only in the page cache too */
+	return unopened ? begin(j) : super_write(j);
 }
 
-/* ---- another epoch --------------------------------------------------------------- */
+/* ---- starting a new epoch ------------------------------------------------- */
 
 /*
  * Open the journal of an earlier epoch. Return: as pbft_journal_open();
@@ -689,8 +690,8 @@ static int open_earlier(struct pbft_journal *j, const struct pbft_wire_id *next,
 }
 
 /*
- * The first frame takes the block before the old ones. Compaction keeps that free, so the old
- * journal is whole until a superblock changes.
+ * Write the first frame to the block before the old frames. Compaction keeps that block free, so
+ * the old journal stays intact until a superblock changes.
  */
 static int write_first(struct pbft_journal *j, const struct pbft_epoch_start *start, u64 bytes,
 		       const u8 *nonce)
@@ -732,7 +733,7 @@ int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_st
 	j.id = id;
 	j.self = cfg->self;
 	if (err == -EALREADY)
-		err = io->sync(io->arg);	/* who began it may have died before its flush */
+		err = io->sync(io->arg);	/* its creator may have died before syncing it */
 	else if (err == -EBADMSG)
 		err = pbft_journal_reset(&j, nonce);
 	else

@@ -1,24 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The journal on its medium, a file or a block device: the same for the kernel
- * module, the userspace replica, the simulator and the tool that reads one.
+ * The on-disk journal, in a file or on a block device. The kernel module, the userspace replica,
+ * the simulator and the tool that reads journals share this code.
  *
  *	0	superblock		PBFT_JOURNAL_BLOCK bytes
  *	1	superblock		the newer of the two counts
  *	2...	a ring of frames
  *
- * A frame is what one write brings: records, and the digest of all of it and of
- * the frame before, so that frames form a chain. Positions count the bytes ever
- * written and never wrap; a frame does not cross the end of the ring but begins
- * it anew. The superblock says where to begin reading.
+ * A frame is the unit of writing. It holds records and a digest over itself and the previous frame,
+ * so that frames form a hash chain. Positions count all bytes ever written and never wrap. A frame
+ * that would cross the end of the ring is written at its start instead. The superblock gives the
+ * position at which replay begins.
  *
- * The end of the chain is where writing stopped. A frame beyond it which says
- * that more had been durable shows that the medium has lost what it had
- * acknowledged: what was promised is not all on record then.
+ * The chain ends where writing stopped. Each frame records how much was durable when it was
+ * written. If a frame beyond the end records a later position, the device has lost acknowledged
+ * writes, and some votes are missing from the journal.
  *
- * Old records are not picked out one by one. When half of the ring is used,
- * everything that must be remembered is written once more (pbft_persist_all()),
- * and reading begins there from then on.
+ * Old records are not removed individually. When half of the ring is used, compaction writes all
+ * live records again (pbft_persist_all()), and replay begins there from then on.
  *
  * Process context, may sleep; one caller at a time.
  */
@@ -32,12 +31,12 @@
 #define PBFT_JOURNAL_NONCE	16
 #define PBFT_JOURNAL_EARLY	3	/* since this version votes may be missing: EARLY, LOST */
 
-/* The medium. All return 0 or -errno, and do all or nothing that can be told. */
+/* I/O on the journal's file or device. Each call returns 0 if it completed in full, or -errno. */
 struct pbft_journal_io {
 	int (*read)(void *arg, u64 off, void *buf, u32 len);
-	/* NULL: the journal is only looked at */
+	/* NULL: the journal is read-only */
 	int (*write)(void *arg, u64 off, const void *buf, u32 len);
-	int (*sync)(void *arg);		/* what was written is durable */
+	int (*sync)(void *arg);		/* make all earlier writes durable */
 	void *arg;
 };
 
@@ -62,39 +61,41 @@ struct pbft_journal {
 	u64 end;		/* where the next frame goes */
 	u64 synced;		/* everything before is durable */
 	struct pbft_digest chain;	/* of the last frame */
-	u64 mark;		/* a compaction began here, 0: none does */
+	u64 mark;		/* start of the compaction in progress; 0: none */
 	struct pbft_digest mark_chain;
-	bool repeats;		/* ... and what comes since has been said before */
-	u8 *frame;		/* being made */
+	bool repeats;		/* compaction copies have been appended since the mark */
+	u8 *frame;		/* the frame that is being filled */
 	u32 used;		/* bytes of it */
-	u64 replayed;		/* records, by pbft_journal_replay() */
-	bool torn;		/* ... and a frame at the end was not whole */
+	u64 replayed;		/* records read by pbft_journal_replay() */
+	bool torn;		/* replay found an incomplete write at the end */
 	struct pbft_journal_stats stats;
 };
 
-/* Records that may wait, in bytes: beyond that the core gets no input (gate.h). */
+/*
+ * Limit in bytes on the records that wait to be written. Above it the core gets no input
+ * (output_commit.h).
+ */
 u64 pbft_journal_backlog(const struct pbft_config *cfg);
 
 /*
- * Bytes of a medium on which the journal is never full, whatever f faulty replicas and a
- * slow disk do: PBFT_JOURNAL_MIN, or about 14 windows of the largest batches.
+ * The size in bytes at which the journal can never fill up, whatever f faulty replicas and a slow
+ * disk do: PBFT_JOURNAL_MIN, or about 14 windows of the largest batches.
  */
 u64 pbft_journal_need(const struct pbft_config *cfg);
 
 /**
- * pbft_journal_open() - find the journal on a medium, or make one
- * @j: not initialised; pbft_journal_close() it in any case
- * @bytes: of the medium
- * @need: pbft_journal_need(); 0 for who does not write
- * @nonce: random bytes for a new one; NULL: do not make one
- * @why: set to a sentence on failure
+ * pbft_journal_open() - open the journal in a file or device, or create it
+ * @j: uninitialised; call pbft_journal_close() on it even after a failure
+ * @bytes: size of the file or device
+ * @need: pbft_journal_need(); 0 for a caller that only reads
+ * @nonce: random bytes for a new journal; NULL: do not create one
+ * @why: set to an error message on failure
  *
- * A blank medium (two superblocks of zeroes, or none yet) becomes a new journal.
+ * A blank file or device (both superblocks zero, or not yet written) becomes a new journal.
  *
- * Return: 0; -ENOSPC: less than @need; -ENODATA: blank, and no @nonce;
- * -EXDEV: the journal of another replica or cluster; -EMEDIUMTYPE: something
- * else is stored here; -EBADMSG: both superblocks are damaged; -ENOMEM; or
- * what the medium says.
+ * Return: 0; -ENOSPC: smaller than @need; -ENODATA: blank, and no @nonce; -EXDEV: the journal of
+ * another replica or cluster; -EMEDIUMTYPE: something else is stored here; -EBADMSG: both
+ * superblocks are damaged; -ENOMEM; or an I/O error.
  */
 int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32 self,
 		      const struct pbft_journal_io *io, u64 bytes, u64 need, const u8 *nonce,
@@ -102,56 +103,57 @@ int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32
 void pbft_journal_close(struct pbft_journal *j);
 
 /*
- * Whose journal is this? For who looks at one offline. Return: 0, or as above
- * with a sentence in *@why.
+ * Read which cluster and replica a journal belongs to, for offline tools. Return: 0, or an error as
+ * above with a message in *@why.
  */
 int pbft_journal_peek(const struct pbft_journal_io *io, struct pbft_wire_id *id, u32 *self,
 		      const char **why);
 
 /**
- * pbft_journal_replay() - read all records, oldest first; once, after open
- * @fn: called for each; what it returns, if not 0, ends it
+ * pbft_journal_replay() - read all records, oldest first; call it once, after open
+ * @fn: called for each record; a non-zero result ends the replay
  *
- * Afterwards the journal is ready to be written. Return: 0; -EUCLEAN: records
- * that were durable are missing, the journal must be made anew and the replica
- * has forgotten; -ENOMEM; or what @fn or the medium says.
+ * Afterwards the journal is ready for writing. Return: 0; -EUCLEAN: durable records are missing, so
+ * the journal must be reset and the replica has lost its state; -ENOMEM; the result of @fn; or an
+ * I/O error.
  */
 int pbft_journal_replay(struct pbft_journal *j,
 			int (*fn)(void *arg, const struct pbft_record *rec), void *arg,
 			const char **why);
 
 /*
- * From here on it is of the latest version, which programs refuse that do not know it. Before the
- * first append. Return: 0 or -errno.
+ * Upgrade the journal to the latest format version, which older programs refuse to open. Call it
+ * before the first append. Return: 0 or -errno.
  */
 int pbft_journal_renew(struct pbft_journal *j);
 
-/* Begin anew; all it says is that there was more: FORGOT. Return: 0 or -errno. */
+/* Replace the journal with a new one that holds only a FORGOT record. Return: 0 or -errno. */
 int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce);
 
 /**
- * pbft_journal_begin() - make the journal on a medium one of the epoch of @cfg
+ * pbft_journal_begin() - replace a journal with a new one for the epoch of @cfg
  * @cfg: of the replica in that epoch
  * @start: as for pbft_epoch_records()
- * @io: the medium; it is blank, or has a journal of this cluster that is not open
- * @bytes: of the medium; the new journal uses all of it
+ * @io: the file or device; it is blank, or holds a journal of this cluster that is not open
+ * @bytes: its size; the new journal uses all of it
  * @need: pbft_journal_need()
  * @nonce: random bytes
- * @why: set to a sentence on failure
+ * @why: set to an error message on failure
  *
- * A power cut leaves the old journal or the new one. A journal of this epoch or a later one stays
- * as it is. One with damaged superblocks may have been such a one: it says FORGOT afterwards.
+ * A power cut leaves either the old journal or the new one. A journal of this epoch or a later one
+ * is left unchanged. A journal with damaged superblocks may have been of such an epoch, so its
+ * replacement records FORGOT.
  *
- * Return: 0; -EINVAL: @start is no checkpoint; or as pbft_journal_open().
+ * Return: 0; -EINVAL: @start is not a checkpoint; or as pbft_journal_open().
  */
 int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_start *start,
 		       const struct pbft_journal_io *io, u64 bytes, u64 need, const u8 *nonce,
 		       const char **why);
 
 /*
- * Append a PERSIST. Written when a frame is full or by pbft_journal_flush(),
- * durable after pbft_journal_sync(). Return: 0; -ENOSPC: the ring is full; or what the
- * medium says: nothing more may be written to it after that.
+ * Append a PERSIST. It is written when its frame is full or by pbft_journal_flush(), and is durable
+ * after pbft_journal_sync(). Return: 0; -ENOSPC: the ring is full; or an I/O error, after which
+ * nothing more may be written.
  */
 int pbft_journal_append(struct pbft_journal *j, const struct pbft_out *out);
 int pbft_journal_flush(struct pbft_journal *j);
@@ -159,9 +161,9 @@ int pbft_journal_sync(struct pbft_journal *j);	/* flushes first */
 
 /* Half of the ring is used: time for pbft_journal_mark() and pbft_persist_all(). */
 bool pbft_journal_wants_compaction(const struct pbft_journal *j);
-/* What is appended from here on says everything again. Flushes. */
+/* Flush, and mark the start of a compaction: the caller appends all live records next. */
 int pbft_journal_mark(struct pbft_journal *j);
-/* ... and has, and is durable: what came before the mark can go. Without a mark: a sync. */
+/* Finish a compaction: sync, then free the records before the mark. Without a mark, only sync. */
 int pbft_journal_reclaim(struct pbft_journal *j);
 
 #endif /* PBFT_CORE_JOURNAL_JOURNAL_H */

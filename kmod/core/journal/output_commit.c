@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The gate: a ring of outputs that wait for the journal. See gate.h. */
+/* The output-commit queue: a ring of outputs that wait for the journal. See output_commit.h. */
 #include "core/internal.h"
 #include "output_commit.h"
 #include "journal.h"
@@ -38,7 +38,7 @@ static u32 counted(const struct pbft_output_queue *g, const struct pbft_out *out
 	return out->type == PBFT_OUT_PERSIST && !out->again ? pbft_record_size(&g->id, out) : 0;
 }
 
-/* A record of votes that may be lost. Who needs it waits for it by itself. */
+/* Records of early votes need no flush of their own. An output that needs one requests it. */
 static bool can_wait(const struct pbft_out *out)
 {
 	return out->type == PBFT_OUT_PERSIST && !out->again &&
@@ -60,7 +60,7 @@ static bool for_application(const struct pbft_out *o)
 	return false;
 }
 
-/* For an application or a client: it passes records that it does not need. */
+/* An output for the application or a client may overtake records that it does not depend on. */
 static bool is_told(const struct pbft_out *o)
 {
 	return for_application(o) || (o->type == PBFT_OUT_SEND && o->client && o->buf);
@@ -72,8 +72,8 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 	bool lossy = out->type == PBFT_OUT_SEND;
 
 	/*
-	 * of what must not be lost, one call puts out an eighth at most, and pbft_persist_all()
-	 * a quarter
+	 * Reserve space for outputs that must not be lost: one call emits at most an eighth of the
+	 * ring, and pbft_persist_all() a quarter.
 	 */
 	if (!room || (lossy && room < g->cap / 8 * 3)) {
 		pbft_out_release(out);
@@ -82,7 +82,7 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 	g->bytes += counted(g, out);
 	if (out->type == PBFT_OUT_PERSIST)
 		g->put = out->after;
-	/* what keeps its place in the ring needs all records before it */
+	/* an output that is released in ring order waits for all records before it */
 	if (!can_wait(out))
 		g->needed = max(g->needed, is_told(out) ? out->after : g->put);
 	*at(g, g->tail++) = *out;
@@ -91,7 +91,7 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 	return true;
 }
 
-/* A SEND of nothing is left where something was void, or has passed before its turn. */
+/* A SEND without a buffer marks an entry that was cancelled or released out of order. */
 static bool is_void(const struct pbft_out *o)
 {
 	return o->type == PBFT_OUT_SEND && !o->buf;
@@ -124,7 +124,7 @@ bool pbft_output_queue_passes(struct pbft_output_queue *g, const struct pbft_out
 		return false;
 	if (out->type == PBFT_OUT_SEND)
 		return true;
-	/* one after another: an application gets what follows from what it has */
+	/* the application must receive its outputs in order */
 	return for_application(out) && !first_told(g);
 }
 

@@ -99,7 +99,7 @@ int pbft_record_get(const struct pbft_wire_id *id, const void *data, u32 len,
 	rec->digest = d->digest;
 	if (!msg_len)
 		return size;
-	/* room for the authenticator that an own message was never given */
+	/* leave space for an authenticator, because our own messages are stored without one */
 	rec->buf = pbft_buf_alloc(msg_len + room);
 	if (!rec->buf)
 		return -ENOMEM;

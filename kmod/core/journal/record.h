@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What PBFT_OUT_PERSIST says, as bytes, and back. The same in every journal,
- * whoever writes it. All integers little endian.
+ * Serialization of PBFT_OUT_PERSIST records. All hosts use the same format. All integers are little
+ * endian.
  */
 #ifndef PBFT_CORE_JOURNAL_RECORD_H
 #define PBFT_CORE_JOURNAL_RECORD_H
@@ -9,10 +9,10 @@
 #include "core/core.h"
 
 struct pbft_record_disk {
-	__le32 len;		/* of all, padded to 8 bytes */
+	__le32 len;		/* of the whole record, padded to 8 bytes */
 	__le32 msg_len;		/* bytes of the message */
 	u8 code;		/* enum pbft_persist */
-	u8 again;		/* said before, said once more */
+	u8 again;		/* a compaction copy */
 	u8 reserved[6];		/* 0 */
 	__le64 seq;
 	__le64 view;
@@ -33,12 +33,12 @@ void pbft_record_put(void *dst, const struct pbft_wire_id *id, u32 self,
 		     const struct pbft_out *out);
 
 /**
- * pbft_record_get() - the record at @data
- * @len: bytes there are
- * @rec: filled; rec->buf, if there is one, is the caller's to put
+ * pbft_record_get() - decode the record at @data
+ * @len: bytes available
+ * @rec: filled in; the caller must put rec->buf if it is set
  *
- * Checks lengths only: what the message says is for pbft_restore() to check.
- * Return: bytes of it; -EBADMSG: this is none; -ENOMEM.
+ * This only checks lengths; pbft_restore() validates the message.
+ * Return: the size of the record; -EBADMSG: not a valid record; -ENOMEM.
  */
 int pbft_record_get(const struct pbft_wire_id *id, const void *data, u32 len,
 		    struct pbft_record *rec);

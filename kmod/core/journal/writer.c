@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A replica's journal in use. See durable.h. */
+/* The journal writer. See writer.h. */
 #include <linux/sched.h>
 #include "core/internal.h"
 #include "writer.h"
 
-/* ---- what waits ------------------------------------------------------------------ */
+/* ---- queued outputs ------------------------------------------------------- */
 
 bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out)
 {
 	if (d->failed) {
-		/* whoever listens is still to hear of it */
+		/* listeners must still receive events */
 		if (out->type == PBFT_OUT_EVENT)
 			return false;
 		pbft_out_release(out);
@@ -49,7 +49,7 @@ static int append(struct pbft_durable *d, struct pbft_out *out)
 {
 	int err = 0;
 
-	/* what is not waited for cannot be vouched for */
+	/* in async mode outputs do not wait, so the journal can never claim to be complete */
 	if (d->async && out->code == PBFT_REC_REMEMBERS)
 		out->code = PBFT_REC_FORGOT;
 	if (d->again && out->again) {
@@ -78,7 +78,7 @@ int pbft_durable_append(struct pbft_durable *d)
 
 int pbft_durable_sync(struct pbft_durable *d)
 {
-	/* what came before the mark has been said again by now */
+	/* all live records from before the mark have been copied by now */
 	if (d->journal.mark)
 		return pbft_journal_reclaim(&d->journal);
 	return d->async ? 0 : pbft_journal_sync(&d->journal);
@@ -136,7 +136,7 @@ static void fail(struct pbft_durable *d, const char *why)
 	struct pbft_core *core = d->host.enter(d->host.arg);
 
 	d->failed = true;
-	/* not to be acted on, but to be cleared away */
+	/* unblock the queue, so that its outputs are discarded */
 	pbft_output_queue_durable(&d->gate, U64_MAX);
 	if (core)
 		pbft_stop(core, why);
@@ -164,9 +164,9 @@ const char *pbft_durable_round(struct pbft_durable *d)
 	return NULL;
 }
 
-/* ---- the medium -------------------------------------------------------------------- */
+/* ---- I/O ------------------------------------------------------------------ */
 
-/* Its first failure tells more than those that follow. */
+/* Keep the first I/O error, because it is more informative than those that follow. */
 static int noted(struct pbft_durable *d, int err, bool sync)
 {
 	if (err && !d->io_err) {
@@ -197,9 +197,9 @@ static int file_io_sync(void *arg)
 	return noted(d, d->medium.sync(d->medium.arg), true);
 }
 
-/* ---- life ---------------------------------------------------------------------------- */
+/* ---- setup and teardown --------------------------------------------------- */
 
-/* Durable at once. */
+/* Append a record that has only a code, and sync it. */
 static int note(struct pbft_durable *d, u8 code)
 {
 	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = code };
@@ -209,7 +209,7 @@ static int note(struct pbft_durable *d, u8 code)
 	return err ? err : pbft_journal_sync(&d->journal);
 }
 
-/* What was there cannot be trusted. */
+/* Reset the journal, because its contents cannot be trusted. */
 static int begin_anew(struct pbft_durable *d, const u8 *nonce, const char **why)
 {
 	d->damage = *why;
@@ -235,7 +235,7 @@ int pbft_durable_open(struct pbft_durable *d, const struct pbft_config *cfg,
 	return err == -EBADMSG ? begin_anew(d, nonce, why) : err;
 }
 
-/* What a record says that no replica with these settings can have written. */
+/* The error message for a record that no replica with these settings can have written. */
 static const char *misfit(const struct pbft_config *cfg, const struct pbft_record *rec, u64 h)
 {
 	switch (rec->code) {
@@ -302,15 +302,17 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 		return -ENOMEM;
 	d->shown.size = d->journal.size;
 	/*
-	 * Before anything else, so that no crash finds an empty journal, which a new cluster
-	 * may begin with.
+	 * Write FORGOT before anything else, so that a crash cannot leave an empty journal, which
+	 * would pass for that of a new cluster.
 	 */
 	*why = "the journal cannot be written";
 	if (core->cfg.early)
 		err = pbft_journal_renew(&d->journal);
 	if (!err && (d->damage || d->async))
 		err = note(d, PBFT_REC_FORGOT);
-	/* who reads the journal counts them, and must not know of more than others have heard */
+	/*
+	 * replay counts these records too, so the count that we report to peers must include them
+	 */
 	core->records += d->notes;
 	return err;
 }
@@ -322,7 +324,7 @@ int pbft_durable_down(struct pbft_durable *d, bool remembers)
 	if (!err && d->async && remembers)
 		err = note(d, PBFT_REC_REMEMBERS);
 	else if (!err && d->journal.version >= PBFT_JOURNAL_EARLY)
-		err = note(d, PBFT_REC_EARLY);	/* up to 0: none is missing */
+		err = note(d, PBFT_REC_EARLY);	/* EARLY up to 0: no early vote is missing */
 	return err ? err : pbft_journal_sync(&d->journal);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The protocol's rules, one section of it a file. Handlers, pbft_on_...(), store what a message
- * says. What follows from it is drawn by settle.c, which calls the functions named there.
+ * The protocol, one part in each file. The pbft_on_...() handlers store the contents of a message
+ * and set triggers. triggers.c then calls the protocol steps that are declared here.
  */
 #ifndef PBFT_CORE_PROTOCOL_PROTOCOL_H
 #define PBFT_CORE_PROTOCOL_PROTOCOL_H
@@ -10,23 +10,23 @@
 #include "core/state/log.h"
 #include "core/state/views.h"
 
-/* rota.c: whose turn it is to propose */
+/* state/proposer.c: proposer rotation */
 void pbft_proposers_set(struct pbft_core *c, u64 members);
 void pbft_proposers_enter(struct pbft_core *c, const struct pbft_new_view *m);
 
-/* agree.c: PRE-PREPARE, PREPARE, COMMIT */
+/* normal_case.c: PRE-PREPARE, PREPARE, COMMIT */
 void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 			 const struct pbft_verdict *verdict);
 void pbft_on_prepare(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_prepare_early(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt);
 /*
- * Batch @d is pre-prepared in our view, by PRE-PREPARE or by NEW-VIEW. From here on our word is
- * given. @pre_prepare: the primary's own, which is sent once that is on record; or NULL.
+ * Pre-prepare batch @d in our view, from a PRE-PREPARE or a NEW-VIEW, and vote for it. @pre_prepare
+ * is the proposer's own message, to be sent once the journal allows it, or NULL.
  */
 void pbft_accept(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
 		 struct pbft_batch *batch, struct pbft_buf *pre_prepare);
-/* Is every request of @b its client's, as far as we, or one correct replica, can tell? */
+/* Has each request of @b been authenticated, by us or by at least one correct replica? */
 bool pbft_authentic(struct pbft_core *c, const struct pbft_slot *s, const struct pbft_batch *b);
 void pbft_try_held(struct pbft_core *c);
 
@@ -56,14 +56,14 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf, const struct pb
 void pbft_try_new_view(struct pbft_core *c);
 int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf);
 
-/* entries.c: what a NEW-VIEW has decided */
+/* newview_entries.c: pre-preparing the entries of a NEW-VIEW */
 void pbft_take_entries(struct pbft_core *c);
 
-/* checkpoint.c, behind.c */
+/* state/checkpoint.c, fetch_state.c */
 void pbft_on_checkpoint(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_check_behind(struct pbft_core *c);
 
-/* fetch.c: batches that are named but not here */
+/* fetch_batch.c: fetching batches of which we only know the digest */
 void pbft_on_fetch(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_batch(struct pbft_core *c, const struct pbft_packet *pkt,
 		   const struct pbft_verdict *verdict);
@@ -74,26 +74,26 @@ void pbft_send_status(struct pbft_core *c);
 void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_committed(struct pbft_core *c, const struct pbft_packet *pkt);
 
-/* words.c: how long the words of others count */
+/* vote_expiry.c: expiry of other replicas' votes */
 void pbft_votes_age(struct pbft_core *c);
 void pbft_votes_expire(struct pbft_core *c, u32 from);
 
-/* amnesia.c, witness.c */
+/* estimation.c, rollback_check.c */
 void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt);
 
-/* request.c, hello.c: clients speak */
+/* request.c, hello.c: messages from clients */
 void pbft_on_request(struct pbft_core *c, const struct pbft_packet *pkt);
-/* @authentic: its MAC holds here. If not, others vouch for it. */
+/* @authentic: its MAC is valid here. If not, other replicas have endorsed it. */
 void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf, const struct pbft_request *msg,
 		      u32 msg_len, bool relayed, bool authentic);
 void pbft_clients_remind(struct pbft_core *c);
 void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt);
 
-/* guard.c: clients whose authenticators do not hold everywhere */
+/* client_auth.c: clients whose MACs are invalid at some replicas */
 void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_guard_hold(struct pbft_core *c, struct pbft_slot *s);
@@ -105,23 +105,29 @@ void pbft_clients_expired(struct pbft_core *c, u64 timeout);
 /* reply.c: answers to clients */
 /* Bytes of the result to send: everyone sends small ones, the replier large ones. */
 u32 pbft_reply_wanted(const struct pbft_core *c, u8 replier, u32 len);
-/* A REPLY with the whole result; of @it only who asked and what number. @digest may be NULL. */
+/*
+ * Build a REPLY with the full result. Only the client, session and number of @it are used. @digest
+ * may be NULL.
+ */
 struct pbft_buf *pbft_reply_build(struct pbft_core *c, const struct pbft_batch_item *it,
 				  u64 seq, const struct pbft_result *res,
 				  const struct pbft_digest *digest);
 /* Our REPLY to @it goes out: whole, or its digest if another replica sends the result. */
 void pbft_reply_send(struct pbft_core *c, const struct pbft_batch_item *it,
 		     struct pbft_buf *reply);
-/* One that was kept, to a client that asks again. */
+/* Resend a cached reply to a client that has retransmitted its request. */
 void pbft_reply_again(struct pbft_core *c, u32 client, const struct pbft_buf *kept, u8 replier);
 /* @it is committed and executed: its client gets the result. */
 void pbft_reply_to(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq,
 		   const struct pbft_result *res);
-/* The same, if @reply has answered it before. Its reference passes; NULL: it was lost. */
+/*
+ * The bookkeeping of pbft_reply_to(), for a @reply that needs no sending. Takes over its reference;
+ * NULL: it could not be allocated.
+ */
 void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq, u8 status,
 		  struct pbft_buf *reply);
 
-/* Has the application seen the operation? With any other status we refused it ourselves. */
+/* Has the application run the operation? Any other status means that the replica rejected it. */
 static inline bool pbft_status_executed(u8 status)
 {
 	return status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR;
@@ -129,20 +135,20 @@ static inline bool pbft_status_executed(u8 status)
 
 /* logged.c: answers as soon as the order is final */
 void pbft_say_logged(struct pbft_core *c);
-/* A request has come again that is ordered here, and not yet executed. */
+/* Handle a retransmitted request that is committed here but not yet executed. */
 void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 		       const struct pbft_request *msg);
-/* As pbft_reply_to(), for all of a batch for which LOGGED may have been said. */
+/* As pbft_reply_to(), for a whole batch for which LOGGED may have been sent. */
 void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 			  const struct pbft_result *res);
 
-/* read.c: answers from the state, without an order */
+/* read.c: the read-only path */
 void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_reads_due(struct pbft_core *c);
 void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl, const struct pbft_pending *p);
 void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 			const struct pbft_read_answer *ans);
-/* The application is about to be elsewhere than it was. */
+/* Call this before the application's state is replaced, by a new binding or a fetched state. */
 void pbft_reads_moved(struct pbft_core *c);
 
 #endif /* PBFT_CORE_PROTOCOL_PROTOCOL_H */

@@ -18,16 +18,16 @@ struct pbft_tentative {
 		u8 status;
 		struct pbft_buf *reply;	/* NULL: memory was short */
 	} answers[PBFT_BATCH_MAX];
-	u64 owed;		/* one that was undone and has yet to be answered; 0: none */
+	u64 owed;		/* an undone batch whose results are still due; 0: none */
 };
 
 /*
- * APPLY or TENTATIVE: the batch that leads to @head. @after: what it waits for, see
- * pbft_slot_after().
+ * Emit APPLY or TENTATIVE for the batch that leads to @head. @after is the number of PERSISTs that
+ * it waits for: see pbft_slot_after().
  */
 void pbft_apply(struct pbft_core *c, u8 type, const struct pbft_log_head *head,
 		const struct pbft_digest *d, struct pbft_batch *batch, u64 after);
-/* @head after one more batch. NULL: the null batch. */
+/* Advance @head by one batch. @batch is NULL for the null batch. */
 void pbft_head_next(struct pbft_log_head *head, const struct pbft_digest *d,
 		    const struct pbft_batch *batch);
 /* Are there as many results as requests in the batch, and none too long? */
@@ -36,10 +36,10 @@ bool pbft_results_ok(const struct pbft_batch *batch, const struct pbft_result *r
 
 void pbft_tentative_clear(struct pbft_tentative *a);
 void pbft_tentative_undo(struct pbft_core *c);
-/* The application is gone, and with it what it had not been told to keep. */
+/* The application has unbound, so its tentative batch is gone. */
 void pbft_tentative_forget(struct pbft_core *c);
 
-/* The certified state @target is to replace ours. */
+/* Start a state transfer to the certified checkpoint @target. */
 void pbft_want_state(struct pbft_core *c, const struct pbft_ck_claim *target);
 /* Ask the application to fetch it, unless it has been asked. */
 void pbft_ask_state(struct pbft_core *c);

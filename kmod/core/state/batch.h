@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Batches: what a PRE-PREPARE or BATCH message carries, taken apart. */
+/* The parsed form of the batch in a PRE-PREPARE or BATCH message. */
 #ifndef PBFT_CORE_STATE_BATCH_H
 #define PBFT_CORE_STATE_BATCH_H
 
@@ -22,7 +22,7 @@ struct pbft_batch {
 	u64 time;		/* as proposed */
 	u32 count;
 	u32 missing;		/* items whose request is not here */
-	bool sealed;		/* all requests are in its message, with MACs that hold here */
+	bool sealed;		/* all requests are inline, with MACs that are valid here */
 	bool copied;		/* @copy is known */
 	struct pbft_copy copy;
 	struct pbft_digest digest;
@@ -32,18 +32,18 @@ struct pbft_batch {
 };
 
 /*
- * The batch in @pkt. Its digest is computed from what the message carries, and must be the one
- * that it states. NULL: it is not, or memory is short.
+ * Parse the batch in @pkt, and verify the stated digest against the message's contents. Return NULL
+ * on a mismatch or if out of memory.
  */
 struct pbft_batch *pbft_batch_parse(const struct pbft_core *c, const struct pbft_packet *pkt,
 				    const struct pbft_verdict *verdict);
-/* The same for a PRE-PREPARE that we have just made: what it states is so. */
+/* The same for a PRE-PREPARE that we have just built, whose digests need no verification. */
 struct pbft_batch *pbft_batch_own(const struct pbft_core *c, const struct pbft_packet *pkt);
-/* @b and @from are one batch: what was known of @from's requests holds for @b. */
+/* Merge the authentication results and endorsements of @from into @b, the same batch. */
 void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from);
-/* Which copy this is. NULL, for the null batch: there is only one. */
+/* The identifier of this copy of the batch. @b is NULL for the null batch, which has one copy. */
 const struct pbft_copy *pbft_batch_copy(struct pbft_batch *b);
-/* Could this be, as far as its time and its requests' numbers go? */
+/* Are the batch's time and request numbers in range, with no request repeated? */
 bool pbft_batch_sane(const struct pbft_batch *b);
 /* Complete, sane, and no larger than journals were made for: may a primary propose it? */
 bool pbft_batch_fits(const struct pbft_core *c, const struct pbft_batch *b);

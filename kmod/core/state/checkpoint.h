@@ -10,37 +10,37 @@ struct pbft_ck_claim {
 	bool stable;
 	struct pbft_digest d, app, chain;
 	u64 time;
-	u64 heard;		/* when another replica said so last */
+	u64 heard;		/* when the peer last sent this claim */
 };
 
 /* A checkpoint of our own, or the base of a NEW-VIEW that we accepted (C in the paper). */
 struct pbft_ck_own {
 	u64 seq;
 	struct pbft_digest d;
-	bool held;		/* we have the state, not only the word of others */
+	bool held;		/* we have the state, not only its digest from others */
 	struct pbft_digest app, chain;	/* if held */
 	u64 time;
 };
 
-/* @from has committed up to @done, which is stable up to @h: it can claim no more. */
+/* Drop the claims of @from that go beyond its STATUS: committed up to @done, stable up to @h. */
 void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h);
-/* All that @from claims beyond what is stable here ends. */
+/* Drop all claims of @from above our stable checkpoint. */
 void pbft_claims_end(struct pbft_core *c, u32 from);
 /* The last claim that came may have made a checkpoint stable. */
 void pbft_claim_count(struct pbft_core *c);
-/* The highest checkpoint above what is executed that f + 1 replicas vouch for. */
+/* The highest certified checkpoint above the last executed batch. */
 bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best);
 
 void pbft_own_checkpoint(struct pbft_core *c, u64 seq, const struct pbft_digest *app,
 			 const struct pbft_log_head *head);
 struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq);
-/* A checkpoint of an earlier life: the claim stands, the copy of the state is gone. */
+/* Restore our own checkpoint from the journal. The claim is valid, but its snapshot is gone. */
 void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim);
 /* The base of a NEW-VIEW that we accepted joins our C: see newview.c. */
 void pbft_add_base(struct pbft_core *c, u64 seq, const struct pbft_digest *d);
 struct pbft_buf *pbft_checkpoint_message(struct pbft_core *c, const struct pbft_ck_own *own);
 
-/* h is @seq. @proof: the stable checkpoint there; NULL: a NEW-VIEW proves it. */
+/* Raise h to @seq. @proof is the stable checkpoint, or NULL if h comes from a NEW-VIEW. */
 void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proof);
 void pbft_persist_checkpoints(struct pbft_core *c);
 

@@ -1,26 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Clients: requests that wait, replies that are kept, and whose turn it is. */
+/* Per-client state: pending requests, cached replies, and the queue for proposals. */
 #ifndef PBFT_CORE_STATE_CLIENTS_H
 #define PBFT_CORE_STATE_CLIENTS_H
 
 #include "batch.h"
 #include "core/base/session.h"
 
-/* Bytes sent to somebody in answer, since @from. */
+/* Bytes of responses sent to one node since time @from. */
 struct pbft_budget {
 	u64 from;
 	u64 bytes;
 };
 
 struct pbft_pending {
-	struct pbft_buf *buf;	/* REQUEST; NULL: this place is free */
+	struct pbft_buf *buf;	/* REQUEST; NULL: this slot is free */
 	const struct pbft_request *msg;
 	u32 msg_len;
 	u64 t;
 	u64 arrived;
 	u64 relayed;		/* when it was last passed on; 0: never */
-	u64 endorsed;		/* when we last vouched for it, if its client is under guard */
-	bool authentic;		/* its MAC holds here; if not, others vouched for it */
+	u64 endorsed;		/* when we last endorsed it, if its client is suspected */
+	bool authentic;		/* its MAC is valid here; if not, others endorsed it */
 	struct pbft_digest digest;
 };
 
@@ -31,35 +31,35 @@ struct pbft_endorsement {
 	struct pbft_digest digest;
 };
 
-/* The application has been asked: a READ, or the stored result of an operation. */
+/* An outstanding query to the application: a READ, or the stored result of an operation. */
 struct pbft_reading {
-	u64 since;		/* when it was asked; 0: this place is free */
+	u64 since;		/* when it was asked; 0: this slot is free */
 	u64 session, t;
 	bool owed;		/* it is for a stored result */
 	u8 replier;
 	/* a READ that is held until the application has executed batch @floor */
 	u32 client;
 	u64 floor;
-	struct pbft_buf *held;	/* NULL: it is not */
+	struct pbft_buf *held;	/* the READ; NULL: not held */
 	struct list_head node;	/* on core->held_reads */
 };
 
-#define PBFT_READINGS	16	/* places of a client */
+#define PBFT_READINGS	16	/* slots for each client */
 
 struct pbft_client {
 	struct pbft_client *hash_next;
 	u32 id;
-	/* executed, as far as this core saw it; session 0: it saw nothing */
+	/* the session position executed by this core; session 0: none */
 	u64 session, next;
 	bool unsure;		/* more may have been executed, but not here */
-	/* ordered, whether executed or not: see front.c */
+	/* the session position after all committed batches: see committed_sessions.c */
 	bool front_known;
 	struct pbft_session front;
-	struct pbft_session fresh;	/* what the front takes before this may be a repetition */
-	/* of the last W that it took; number t has place and bit t % W */
+	struct pbft_session fresh;	/* operations before this may be repetitions */
+	/* for the last W committed operations; number t has slot and bit t % W */
 	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: the client wants the result */
-	u64 told;		/* LOGGED has been said */
-	/* waiting requests, all of one session; number t has place t % W */
+	u64 told;		/* LOGGED has been sent */
+	/* pending requests, all of one session; number t has slot t % W */
 	u64 pend_session;
 	u32 pend_count;
 	u64 pend_low;		/* lowest number that waits */
@@ -69,45 +69,48 @@ struct pbft_client {
 	u64 wait_since;
 	u64 reminded;		/* when we last reminded the primary of it */
 	u64 repeated;		/* when an executed request was last ordered again for a backup */
-	struct pbft_budget repeats;	/* replies that it was sent before: see answer.c */
+	struct pbft_budget repeats;	/* rate limit on resent replies: ratelimit.c */
 	/* its next request can be proposed: on core->proposable, in turn */
 	struct list_head prop_node;
 	u64 prop_session, prop_next;
 	u64 prop_seq;		/* last batch that was proposed with a request of this client */
-	/* replies kept; number t has place t % W */
+	/* cached replies; number t has slot t % W */
 	struct {
 		u64 session, t;
 		struct pbft_buf *buf;	/* REPLY with its whole result */
 	} replies[PBFT_CLIENT_WINDOW];
-	/* under guard: not all replicas can authenticate its requests. See guard.c. */
+	/* suspected: not all replicas can authenticate its requests. See client_auth.c. */
 	bool guarded;
-	u64 nacked_by;		/* replicas that hold a batch because of it ... */
-	u64 nacked_since;	/* ... and said so after this */
-	u32 outlasted;		/* views that ended while its request waited ... */
-	u64 expired;		/* ... and when the last of them did */
-	u64 expired_view;	/* that view ... */
-	u64 suspect;		/* ... and its proposer, as a set; 0 once the client is served */
+	u64 nacked_by;		/* replicas that sent a NACK that names it */
+	u64 nacked_since;	/* start of the period in which those NACKs count */
+	u32 outlasted;		/* views that ended while its request waited */
+	u64 expired;		/* when the last of them ended */
+	u64 expired_view;	/* that view */
+	u64 suspect;		/* its proposer, as a set; 0 once the client is served */
 	u32 probation;		/* operations until it is trusted again */
 	u32 probation_left;
-	struct pbft_endorsement **words;	/* what replica i said: [i][t % W]; NULL: nothing */
-	struct pbft_reading *readings;	/* allocated with the first */
+	struct pbft_endorsement **words;	/* endorsements by replica i: [i][t % W], or NULL */
+	struct pbft_reading *readings;	/* allocated on first use */
 };
 
-/* ---- client.c: the table ------------------------------------------------- */
+/* ---- clients.c: the table ------------------------------------------------- */
 
 struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id);
 struct pbft_pending *pbft_pending_find(struct pbft_client *cl, u64 session, u64 t);
 void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending *p);
 /* Drop all requests that wait, and take those of @session from here on. */
 void pbft_client_switch(struct pbft_core *c, struct pbft_client *cl, u64 session);
-/* The client itself has begun @session: it does not wait for an older one any more. */
+/* The client has begun @session, so drop its pending requests of older sessions. */
 void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 session);
-/* What replicas said of the client's requests. */
+/* Free the endorsements of the client's requests. */
 void pbft_votes_forget(const struct pbft_core *c, struct pbft_client *cl);
-/* Requests that a batch lacks, or that could not be authenticated, may have come by themselves. */
+/*
+ * Complete @b from the pending requests: supply those that it lacks, and mark as authentic those
+ * that arrived separately.
+ */
 void pbft_batch_fill(struct pbft_core *c, struct pbft_batch *b);
 
-/* A READ is not held any more, if it was. */
+/* Take @r off the list of held READs, if it is on it. */
 void pbft_reading_unhold(struct pbft_core *c, struct pbft_reading *r);
 
 /* The REPLY to this request, if we still have it. */
@@ -116,34 +119,34 @@ void pbft_reply_keep(struct pbft_core *c, struct pbft_client *cl, const struct p
 		     struct pbft_buf *reply);
 void pbft_replies_drop(struct pbft_core *c);	/* of all clients */
 
-/* ---- vouch.c: who could authenticate what --------------------------------- */
+/* ---- endorsements.c ------------------------------------------------------- */
 
-/* Replica @by could authenticate this request of a client under guard. */
+/* Record that replica @by could authenticate this request of a suspected client. */
 void pbft_vouch(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 		const struct pbft_digest *d, u32 by);
-/* What @by has said of clients ends. */
+/* Expire all endorsements and NACKs of replica @by. */
 void pbft_vouch_end(struct pbft_core *c, u32 by);
-/* The client is under guard, and f + 1 replicas could authenticate its request. */
+/* Is the client suspected, and have f + 1 replicas endorsed this request? */
 bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg);
 /* May it be proposed, and must the primary order it? */
 bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
 			 const struct pbft_pending *p);
-/* Does the word of f + 1 replicas stand in for a MAC that does not hold here? */
+/* Have f + 1 replicas endorsed this request? That substitutes for a valid MAC here. */
 bool pbft_item_vouched(struct pbft_core *c, const struct pbft_batch_item *it,
 		       const struct pbft_digest *d);
-/* May a view end for this client's sake? */
+/* May this client's request timer cause a view change? */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl);
-/* An operation of a client under guard has been executed: it is trusted again after some. */
+/* Count a served operation of a suspected client, which is trusted again after its probation. */
 void pbft_client_proved(struct pbft_core *c, struct pbft_client *cl);
 void pbft_request_digest_of(struct pbft_digest *d, const struct pbft_request *msg);
 
-/* ---- waiting.c: whom the primary owes an order ------------------------------ */
+/* ---- request_queue.c: requests that the primary must order ---------------- */
 
 struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *cl);
 void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl);
 /* The client has had an operation ordered or executed for the first time. */
 void pbft_client_served(struct pbft_core *c, struct pbft_client *cl);
-/* The timers that need an application run from now. */
+/* Restart the timers that run only while an application is bound. */
 void pbft_timers_bound(struct pbft_core *c);
 void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl);
 void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 seq);
@@ -152,7 +155,7 @@ void pbft_clients_take_over(struct pbft_core *c);
 void pbft_clients_forget(struct pbft_core *c);
 void pbft_clients_rescan(struct pbft_core *c);
 
-/* ---- front.c: where sessions stand after all that is committed --------------- */
+/* ---- committed_sessions.c: the committed-session table -------------------- */
 
 void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch);
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq);
@@ -160,7 +163,7 @@ void pbft_fronts_forget(struct pbft_core *c);
 /* The batch in which this operation executes, if its client asks for LOGGED; else 0. */
 u64 pbft_committed_batch_of(const struct pbft_client *cl, u64 session, u64 t);
 
-/* Is it news that operation @t of @session has been executed? */
+/* Is operation @t of @session beyond what the committed-session table knows? */
 static inline bool pbft_committed_behind(const struct pbft_client *cl, u64 session, u64 t)
 {
 	return !cl->front_known || session > cl->front.session ||

@@ -22,24 +22,24 @@ struct pbft_slot {
 	bool voted;		/* our PREPARE, or the primary's PRE-PREPARE, is out */
 	bool prepared;		/* q - 1 PREPAREs match */
 	bool held;		/* a PRE-PREPARE that cannot be accepted yet: held_* */
-	/* Of the parts below. Together these flags take no room. */
+	/* Flags of the sections below, grouped here to avoid padding. */
 	bool p_set, committed, delivered, want;
-	u64 nacked;		/* when we last said that we hold it */
+	u64 nacked;		/* when we last sent a NACK for the held batch */
 	struct pbft_digest d;
 	struct pbft_batch *batch;
 	u64 pp_heard;		/* when the primary last sent its PRE-PREPARE */
 	u64 prep_seen, prep_ok;	/* who sent a PREPARE; who of them for d */
 	u64 commit_seen, commit_ok;
-	u64 prep_old, commit_old;	/* whose vote ends soon: see words.c */
-	u64 prep_early;		/* whose PREPARE is not on record yet ... */
-	struct pbft_copy *prep_copy;	/* [n]: ... and for which copy of the batch it is */
+	u64 prep_old, commit_old;	/* votes that expire next: see vote_expiry.c */
+	u64 prep_early;		/* senders of a PREPARE that is not durable yet */
+	struct pbft_copy *prep_copy;	/* [n]: the batch copy that each of those names */
 	struct pbft_digest *prep, *commit;	/* [n] */
 	struct pbft_digest held_d;
 	struct pbft_batch *held_batch;
 
-	/* over views */
+	/* state that survives view changes */
 	u64 p_view;		/* if p_set */
-	u64 p_at;		/* its PERSIST in this life; 0: it is on record */
+	u64 p_at;		/* the PERSIST that records P; 0: restored, so durable */
 	struct pbft_digest p_d;
 	struct pbft_qent q[PBFT_Q_RING];
 
@@ -53,7 +53,7 @@ struct pbft_slot {
 	struct pbft_digest *proof;	/* [n] */
 	struct pbft_log_head head;	/* after this batch, if delivered */
 
-	/* a batch that we look for, if want */
+	/* the batch that is being fetched, if want */
 	struct pbft_digest want_d;
 	u64 want_asked;		/* 0: never */
 	u32 want_turn;
@@ -61,7 +61,7 @@ struct pbft_slot {
 };
 
 struct pbft_slot *pbft_slot(struct pbft_core *c, u64 seq);	/* NULL: not remembered */
-struct pbft_slot *pbft_slot_get(struct pbft_core *c, u64 seq);	/* made if it is in reach */
+struct pbft_slot *pbft_slot_get(struct pbft_core *c, u64 seq);	/* create it if in range */
 void pbft_slot_clear(struct pbft_core *c, struct pbft_slot *s);
 void pbft_slot_leave_view(struct pbft_core *c, struct pbft_slot *s);
 void pbft_slot_drop_pq(struct pbft_slot *s);
@@ -87,19 +87,19 @@ void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_diges
 	       bool at_once);
 void pbft_unwant(struct pbft_core *c, struct pbft_slot *s);
 
-/* @view: in which a quorum's COMMITs were seen; PBFT_VIEW_UNKNOWN: others say so. */
+/* @view: in which a quorum's COMMITs were seen; PBFT_VIEW_UNKNOWN: proven by COMMITTED. */
 void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
 		      u64 view);
-/* A batch has come to this slot: is it the one that is committed? */
+/* Attach the committed batch to the slot if it has arrived by now. */
 void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s);
 /*
- * What follows from the votes for this batch waits until our own is on record: with P, or, if we
- * cast none in this view, with all records so far.
+ * The number of PERSISTs that outputs for this batch wait for, so that our own vote is durable: up
+ * to the record of P or, if the batch is not prepared here in this view, all records so far.
  */
 u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s);
 /* Is it committed, and its batch here? */
 bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s);
-/* The application is at @seq: count anew what is committed after that. */
+/* The application is at @seq: recompute last_committed from there. */
 void pbft_committed_from(struct pbft_core *c, u64 seq);
 
 #endif /* PBFT_CORE_STATE_LOG_H */

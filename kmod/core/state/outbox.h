@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The outbox: how the core says what it wants done. Its other end is pbft_ready(). */
+/* The outbox: the queue of the core's outputs, which the host drains with pbft_ready(). */
 #ifndef PBFT_CORE_STATE_OUTBOX_H
 #define PBFT_CORE_STATE_OUTBOX_H
 
@@ -9,18 +9,19 @@ int pbft_outbox_init(struct pbft_core *c);	/* 0 or -ENOMEM */
 void pbft_outbox_exit(struct pbft_core *c);
 
 /*
- * A place in the outbox, all zero but for its type, and after: it waits for all that has been
- * persisted so far. Who promises less may say so. Fill it in before anything else is emitted.
- * NULL: there is no room, or nobody wants it.
+ * Append a zeroed output of @type. It waits for all records persisted so far, unless the caller
+ * lowers its after field. Fill it in before emitting anything else. Return NULL if the outbox is
+ * full or the output is suppressed.
  */
 struct pbft_out *pbft_emit(struct pbft_core *c, u8 type);
-bool pbft_out_roomy(const struct pbft_core *c);	/* for what may be lost */
+bool pbft_out_roomy(const struct pbft_core *c);	/* space for a droppable output? */
 
 /* A message of ours with its header, @len bytes. NULL: memory is short. */
 struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 seq);
 /*
- * Both take over the reference on @buf. NULL counts as a message that was lost. What a client is
- * told has passed the journal with its batch. It waits only for the window: see read.c.
+ * Both take over the reference on @buf. NULL counts as a lost message. A reply to a client waits
+ * only for the record of the window (see read.c), because its batch has already waited for the
+ * journal.
  */
 void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf);
 /* As soon as the first @after PERSISTs are durable. */
@@ -38,9 +39,9 @@ void pbft_persist(struct pbft_core *c, u8 code, u64 seq, u64 view,
 		  const struct pbft_digest *d, struct pbft_batch *batch,
 		  struct pbft_buf *buf);
 
-/* Replica @who has said two things that contradict each other. */
+/* Report that replica @who has sent two contradictory messages. */
 void pbft_evidence(struct pbft_core *c, u32 who);
-/* This cannot happen with at most f faulty replicas, or it is a bug: never go on. */
+/* Stop the replica after an invariant violation, which takes a bug or more than f faults. */
 void pbft_violated(struct pbft_core *c, const char *what);
 
 #endif /* PBFT_CORE_STATE_OUTBOX_H */

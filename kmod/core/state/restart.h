@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a replica may have forgotten. Amnesia: its memory is lost, and it does not vote until
- * nothing it says can contradict what it promised (amnesia.c). Witnesses: it has its records,
- * and asks others whether they are all (witness.c).
+ * State for recovery after a restart. A replica that has lost its state runs the estimation
+ * protocol, and does not vote until it can no longer contradict its earlier votes (estimation.c). A
+ * replica that has its journal runs the rollback check, which asks its peers whether records are
+ * missing (rollback_check.c).
  */
 #ifndef PBFT_CORE_STATE_RESTART_H
 #define PBFT_CORE_STATE_RESTART_H
@@ -19,76 +20,76 @@ struct pbft_estimation {
 	u64 c[PBFT_N_MAX];	/* least checkpoint reported */
 	u64 p[PBFT_N_MAX];	/* highest number reported as prepared */
 	u64 v[PBFT_N_MAX];	/* least view reported */
-	u64 asked;		/* when last */
+	u64 asked;		/* time of the last query */
 };
 
 struct pbft_witnesses {
-	bool waits;		/* this replica is not up before a quorum has answered */
-	u64 nonce;		/* of the last question */
-	u64 since;		/* when it was asked first ... */
-	u64 asked;		/* ... and last */
-	u64 records;		/* how many there were then */
-	u64 answered;		/* peers that did */
-	u64 greeted;		/* peers that were asked once more since we asked all */
-	u64 denied;		/* peers that heard more than is on record */
+	bool waits;		/* the replica is inactive until a quorum has answered */
+	u64 nonce;		/* of the last query */
+	u64 since;		/* when that query was first sent */
+	u64 asked;		/* when it was last sent */
+	u64 records;		/* our record count when it was first sent */
+	u64 answered;		/* peers that answered */
+	u64 greeted;		/* peers queried individually since the last broadcast */
+	u64 denied;		/* peers that have seen more records than we have */
 };
 
-/* Votes that leave before they are on record, and what a crash may have lost of them: early.c. */
+/* Votes sent before they are durable, and those that a crash may have lost: early_vote.c. */
 struct pbft_early {
-	u64 to, at;		/* up to number @to they may, in our view, after PERSIST @at */
-	u64 was_to, was_at;	/* ... and up to here after this one */
-	u64 ground;		/* PERSIST that each of them waits for */
-	u64 silent;		/* an earlier life may have voted up to here, in our view */
-	u32 strangers;		/* the weight of peers that do not know of all this */
+	u64 to, at;		/* allowed up to @to in our view, once PERSIST @at is durable */
+	u64 was_to, was_at;	/* the same for the previous EARLY record */
+	u64 ground;		/* PERSIST that every early vote waits for */
+	u64 silent;		/* we may have voted up to here in our view before a crash */
+	u32 strangers;		/* weight of the peers that do not support early votes */
 	u32 lost_count;
 	struct pbft_lost {
 		u64 from, to, view;
-	} lost[PBFT_LOST_MAX];	/* as VIEW-CHANGEs say it: from and view rise */
+	} lost[PBFT_LOST_MAX];	/* as listed in VIEW-CHANGEs: from and view ascend */
 };
 
-/* ---- early.c ------------------------------------------------------------------ */
+/* ---- early_vote.c --------------------------------------------------------- */
 
-/* May we have voted at @seq in our view, and not know it? */
+/* May a crash have lost a vote of ours at @seq in our view? */
 bool pbft_vote_lost(const struct pbft_core *c, u64 seq);
-/* May our vote for this batch at @seq leave before it is on record? */
+/* May our vote for this batch at @seq be sent before it is durable? */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b);
-/* PERSISTs that such a vote waits for. Asks for room ahead. */
+/* The number of PERSISTs that such a vote waits for. Extends the EARLY range in advance. */
 u64 pbft_early_after(struct pbft_core *c, u64 seq);
 void pbft_early_know(struct pbft_core *c, u32 peer, bool knows);
-/* The last life has ended, and it may have been a crash. */
+/* After a restart: turn the open EARLY range, which a crash leaves behind, into a LOST entry. */
 void pbft_early_ended(struct pbft_core *c);
 int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec);
 void pbft_early_persist(struct pbft_core *c);
-/* What is stable by now need not be said any more. */
+/* Drop the LOST entries that a stable checkpoint covers. */
 void pbft_lost_prune(struct pbft_core *c);
 
-/* ---- amnesia.c --------------------------------------------------------------- */
+/* ---- estimation.c --------------------------------------------------------- */
 
-/* One with amnesia follows, executes and answers, but promises nothing. */
+/* During estimation a replica follows the log, executes and replies, but does not vote. */
 bool pbft_may_promise(const struct pbft_core *c, u64 view);
 bool pbft_may_vote(const struct pbft_core *c);		/* in our view */
 void pbft_estimation_start(struct pbft_core *c);
 void pbft_estimation_tick(struct pbft_core *c);
-/* Is it over? */
+/* End the estimation protocol if voting is safe again. */
 void pbft_estimation_check(struct pbft_core *c);
-/* What these replicas have answered is asked for again. */
+/* Discard the answers of the replicas in @who, so that they are queried again. */
 void pbft_estimation_unhear(struct pbft_core *c, u64 who);
 /* Ask the primary to pad an idle log up to the next checkpoint. */
 void pbft_ask_checkpoint(struct pbft_core *c);
-/* Peer @from is in @view, ahead of us: help it, after a while. */
+/* If peer @from waits in a @view ahead of ours, follow it after a while. */
 void pbft_help_ahead(struct pbft_core *c, u32 from, u64 view, bool pending);
 
-/* ---- witness.c --------------------------------------------------------------- */
+/* ---- rollback_check.c ----------------------------------------------------- */
 
 void pbft_rollback_check_start(struct pbft_core *c);
 void pbft_rollback_check_tick(struct pbft_core *c);
-/* Promises on record, for a STATUS. */
+/* The record count to report in a STATUS. */
 u64 pbft_rollback_check_records(const struct pbft_core *c);
-/* @from says that it has so many on record in @view. */
+/* Note that @from has reported @records journal records in @view. */
 void pbft_rollback_check_note(struct pbft_core *c, u32 from, u64 view, u64 records);
-/* ... which is less than it said before: tell it. */
+/* Send HEARD to @to if that is less than it reported before. */
 void pbft_rollback_check_remind(struct pbft_core *c, u32 to, u64 view, u64 records);
-/* No timer has run while we were away. */
+/* Restart the timers after a period in which the replica was inactive. */
 void pbft_wake(struct pbft_core *c);
 
 #endif /* PBFT_CORE_STATE_RESTART_H */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Views: VIEW-CHANGEs, the acks that vouch for them, and NEW-VIEWs. */
+/* View-change state: VIEW-CHANGEs, their acknowledgements, and NEW-VIEWs. */
 #ifndef PBFT_CORE_STATE_VIEWS_H
 #define PBFT_CORE_STATE_VIEWS_H
 
@@ -13,11 +13,11 @@ struct pbft_vc_body {
 	u32 len;
 };
 
-/* One that we authenticated as this replica's. */
+/* A VIEW-CHANGE whose origin we have authenticated. */
 struct pbft_vc_rec {
 	struct pbft_vc_body body;
 	u64 view;
-	bool old;		/* ends soon: see words.c */
+	bool old;		/* expires next: see vote_expiry.c */
 	struct pbft_digest dv;
 };
 
@@ -33,27 +33,27 @@ struct pbft_nv_rec {
 	u32 len;		/* authenticator included, if it came from another replica */
 	u64 view;
 	bool bad;		/* provably invalid */
-	bool old;		/* ends soon: see words.c */
-	u64 proven;		/* replicas whose VIEW-CHANGE here is theirs: see newview.c */
+	bool old;		/* expires next: see vote_expiry.c */
+	u64 proven;		/* origins whose VIEW-CHANGE is verified: see newview.c */
 	struct pbft_vc_body vc[PBFT_N_MAX];	/* by origin, with the digests that V names */
 };
 
 u64 pbft_timeout(const struct pbft_core *c, u64 view);	/* T(v) */
-/* We have left our view, and wait for @view to begin. */
+/* Leave the current view, and wait for @view to begin. */
 void pbft_leave_view(struct pbft_core *c, u64 view);
-/* We want to leave our view for @view. */
+/* Request a view change to @view. */
 void pbft_wish(struct pbft_core *c, u64 view);
 
 void pbft_vc_body_set(struct pbft_vc_body *at, const struct pbft_vc_body *body);
-/* What we authenticated from @origin for @view. NULL: nothing, or it is forgotten. */
+/* The authenticated VIEW-CHANGE of @origin for @view, or NULL if we hold none. */
 struct pbft_vc_rec *pbft_vc_of(const struct pbft_core *c, u32 origin, u64 view);
 /* Is a quorum known to want our view or a later one? */
 bool pbft_quorum_has_left(const struct pbft_core *c);
 void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv);
-/* @from is in @view: it has not left for a later one, nor acknowledged who did. */
+/* @from reports @view, so drop its VIEW-CHANGE and its acks for later views. */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view);
-/* Who else vouches for @dv of @origin: the primary of @view, and those whose ack is here. */
+/* The replicas that attest @dv of @origin: the primary of @view, and the senders of acks. */
 u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pbft_digest *dv);
 /* At the new primary: may this VIEW-CHANGE enter S? */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin);
@@ -73,7 +73,7 @@ void pbft_nv_release(struct pbft_nv_rec *nv);
 void pbft_vcset_init(const struct pbft_core *c, struct pbft_vcset *s);
 /* V, as far as its VIEW-CHANGEs are here. */
 void pbft_vcset_of(const struct pbft_core *c, const struct pbft_nv_rec *nv, struct pbft_vcset *s);
-/* A VIEW-CHANGE goes by, authentic or not: is it one that the NEW-VIEW names? */
+/* Store this VIEW-CHANGE, authenticated or not, if the pending NEW-VIEW names it. */
 void pbft_nv_offer(struct pbft_core *c, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv);
 /* Replicas whose VIEW-CHANGE, or its proof, the NEW-VIEW still lacks. */
