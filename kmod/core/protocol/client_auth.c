@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Clients whose authenticators do not hold everywhere.
+ * Defence against clients whose MACs are valid at some replicas only.
  *
- * A faulty client can give valid MACs to the primary only. Then no backup can accept the batch,
- * and the honest primary is blamed (the "big MAC attack", Clement et al., NSDI 2009). Or it
- * gives them to one backup only. Then the primary cannot order what that backup waits for, and
- * is blamed again. So a backup that must hold a batch names the clients that are the reason
- * (NACK). A client comes under guard if f + 1 replicas have named it, or if its request has
- * outlasted two views.
+ * A faulty client can give valid MACs to the primary only. Then no backup can accept the batch, and
+ * the correct primary is blamed (the "big MAC attack", Clement et al., NSDI 2009). Or it gives them
+ * to one backup only. Then the primary cannot order the request that this backup waits for, and is
+ * blamed again. So a backup that must hold a batch names the responsible clients in a NACK. A
+ * client becomes suspected if f + 1 replicas have named it, or if its request has outlasted two
+ * views.
  *
- * A request of such a client counts when 2f + 1 replicas say that they could authenticate it
- * (ENDORSE). Only then the primary proposes it, and backups wait for it. The word of f + 1
- * stands in for a MAC that does not hold here. After a number of operations, which doubles each
- * time, the client is trusted again. Honest clients of honest primaries never come under guard.
+ * A request of a suspected client counts only when 2f + 1 replicas report that they could
+ * authenticate it (ENDORSE). Only then does the primary propose it, and do backups wait for it.
+ * Endorsements from f + 1 replicas substitute for a MAC that is invalid here. The client is trusted
+ * again after a number of operations that doubles each time. A correct client of correct primaries
+ * is never suspected.
  */
 #include "core/internal.h"
 
 #define PROBATION_FIRST	8	/* operations */
 #define PROBATION_MAX	65536
 #define VIEWS_OUTLASTED	2
-#define PATIENCE	60	/* largest timeouts between two of them: mere coincidence */
+#define PATIENCE	60	/* in units of T_max: expiries further apart are unrelated */
 
 static void put_under_guard(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -44,7 +45,9 @@ static void put_under_guard(struct pbft_core *c, struct pbft_client *cl)
 /* The client's request timer expired and ends the view. */
 static void blamed(struct pbft_core *c, struct pbft_client *cl)
 {
-	/* that others of its requests execute says nothing: a faulty client sees to that */
+	/*
+	 * only time resets the count, because a faulty client can make its other requests execute
+	 */
 	if (!pbft_within(c, cl->expired, PATIENCE * c->cfg.t_max))
 		cl->outlasted = 0;
 	cl->expired = c->now;
@@ -82,8 +85,9 @@ static void nacked(struct pbft_core *c, u32 client, u32 by)
 }
 
 /*
- * We hold this batch, for we cannot authenticate some of its requests. We say so as often as
- * the primary repeats it. Who can authenticate them answers with an ENDORSE.
+ * Send a NACK for a held batch, because we cannot authenticate some of its requests. We repeat it
+ * whenever the primary retransmits the batch. Replicas that can authenticate the requests answer
+ * with an ENDORSE.
  */
 void pbft_guard_hold(struct pbft_core *c, struct pbft_slot *s)
 {
@@ -135,9 +139,9 @@ static void send_endorse(struct pbft_core *c, u32 client, u64 session, u64 t,
 }
 
 /*
- * Another replica holds a batch because of these clients' requests. It may have lost our word
- * for them, or taken it for another request of the same number. Say again which of them are
- * authentic here.
+ * Another replica holds a batch because of these clients' requests. It may have lost our
+ * endorsements, or attributed them to another request with the same number. So endorse again those
+ * that are authentic here.
  */
 static void answer_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 {
@@ -172,9 +176,9 @@ void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * Another replica has passed on a request that is authentic here. It was executed and answered,
- * so it does not wait here. But others may lack the answer, and the primary may need our word
- * to order it once more for them.
+ * Another replica has relayed a request that is authentic here. We have executed and answered it,
+ * so it is not pending here. But other replicas may lack the result, and the primary may need our
+ * endorsement to order it again for them.
  */
 void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg)
 {
@@ -189,9 +193,9 @@ void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg)
 }
 
 /*
- * A request of a client under guard is authentic here. Say so to all, and ask what they know.
- * @pass_on: it did not come from another replica, so the others may not have it. What others
- * pass on is never passed on again: it would go round for ever.
+ * Endorse an authentic request of a suspected client to all replicas, and ask for their
+ * endorsements. With @pass_on also relay it: it came from the client, so the others may not have
+ * it. A relayed request is never relayed again, because it would circulate forever.
  */
 void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl,
 			struct pbft_pending *p, bool pass_on)
@@ -216,8 +220,8 @@ void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * What replicas say of the requests in a held batch is kept with the batch, where nothing else
- * can take its place.
+ * Store an endorsement with each held batch that contains the request, where no other request can
+ * displace it.
  */
 static void vouch_held(struct pbft_core *c, const struct pbft_endorse *m, u32 by)
 {
@@ -250,7 +254,7 @@ void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 		send_endorse(c, cl->id, session, t, &p->digest, BIT_ULL(pkt->head.sender), 0);
 	if (cl->guarded) {
 		pbft_vouch(c, cl, session, t, &m->digest, pkt->head.sender);
-		/* it may also be owed nothing any more */
+		/* the client may also have no request left that counts */
 		if (list_empty(&cl->wait_node) || !pbft_client_owed(c, cl))
 			pbft_client_wait(c, cl);
 		pbft_client_proposable(c, cl);

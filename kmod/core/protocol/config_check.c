@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Settings that must be the same on all replicas, and travel with each STATUS. Who has other
- * ones gets on for a while, then stands still, and looks healthy: so both sides tell.
- * Older versions say nothing of theirs. Those without which nobody is heard at all (cluster,
- * epoch, MAC, keys) are the shells' matter. Fault model and weights travel in REPORTs.
+ * Detects peers that differ in a setting that all replicas must share. Each STATUS carries these
+ * settings. A misconfigured replica works for a while and then stalls while looking healthy, so
+ * both sides report the mismatch. Older releases do not send their settings. The hosts handle
+ * mismatches that prevent all communication (cluster, epoch, MAC, keys). The fault model and the
+ * weights are sent in REPORTs.
  */
 #include "core/internal.h"
 
@@ -12,7 +13,7 @@ struct setting {
 	u8 shift, bits;		/* in the flags of a STATUS */
 };
 
-/* K - 1; L / K, which is never 0 and shows that something is said; the others as they are */
+/* Encoding: K - 1; L / K, which is never 0 and so marks the settings as present; the rest as is */
 static const struct setting settings[] = {
 	{ "CheckpointInterval", PBFT_STF_K, 10 },
 	{ "Window", PBFT_STF_WINDOWS, 6 },
@@ -35,7 +36,7 @@ u32 pbft_settings_flags(const struct pbft_core *c)
 	       c->cfg.turn << PBFT_STF_TURN;
 }
 
-/* As the cluster file has it. */
+/* Decode a setting to its value in the cluster file. */
 static u64 value(u32 flags, const struct setting *s)
 {
 	u64 k = part(flags, &settings[0]) + 1;
@@ -49,7 +50,7 @@ static u64 value(u32 flags, const struct setting *s)
 	return part(flags, s);
 }
 
-/* With weights Faults may be too large for its bits. */
+/* Is the setting present? With weights, Faults may not fit its bits and is then sent as 0. */
 static bool said(u32 flags, const struct setting *s)
 {
 	return s->shift != PBFT_STF_FAULTS || part(flags, s);

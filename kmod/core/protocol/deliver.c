@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What is committed, in order: clients' sessions move on, and the application gets the
- * batches.
+ * Processes committed batches in order: advances client sessions and feeds the application.
  */
 #include "core/internal.h"
 

@@ -1,35 +1,39 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Votes that leave before they are on record, so that an operation waits for one flush, that of
- * its COMMIT, and not for three. Documentation/internals/protocol.rst, "One flush", has the argument.
+ * Early votes are sent before they are durable, so that an operation waits for one flush, that of
+ * its COMMIT, instead of three. Documentation/internals/protocol.rst, "One flush", shows why this
+ * is safe and live.
  *
- * After a crash a replica may not know of such votes. So it says in advance up to which number
- * there can be some (EARLY, a record). If it finds that when it comes back, it votes for nothing
- * there in that view, and the view's primary leaves it. Its VIEW-CHANGEs say where votes may be
- * missing (LOST), until that is stable.
+ * A crash may lose the records of such votes. So a replica first records up to which sequence
+ * number it may vote early (EARLY). If it finds that record after a restart, it does not vote in
+ * that range in that view, and if it is the primary it leaves the view. Its VIEW-CHANGEs list the
+ * range (LOST) until a stable checkpoint covers it.
  *
- * An early PREPARE counts only where the same copy of the batch is: with the same MACs of its
- * clients. So who has a certificate can convince the voters again, should they have forgotten.
+ * An early PREPARE counts only at replicas that have the same copy of the batch, with the same
+ * client MACs. So a replica that has a certificate holds a copy that its voters can authenticate
+ * again if they have lost their votes.
  */
 #include "core/internal.h"
 
-#define AHEAD	64		/* numbers that one EARLY allows, at least */
+#define AHEAD	64		/* minimum range of one EARLY record */
 
-/* ---- before ---------------------------------------------------------------- */
+/* ---- voting early --------------------------------------------------------- */
 
-/* Not for what the NEW-VIEW has decided, nor for requests that only others vouch for. */
+/* Never for the entries of the NEW-VIEW, nor for requests that we accept on endorsements only. */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 {
 	if (!c->cfg.early || c->early.strangers > c->voters.faults || seq <= c->nv_max)
 		return false;
-	/* without liars there is no PREPARE, and nobody needs to be convinced */
+	/* the crash model has no PREPARE, and its voters need not authenticate the batch again */
 	if (c->cfg.crash_only ? pbft_proposer(c, seq) != c->self : b && !b->sealed)
 		return false;
 	pbft_lost_prune(c);
 	return c->early.lost_count < PBFT_LOST_MAX;
 }
 
-/* When half of the last EARLY is used the next one is persisted: it goes with others' flush. */
+/*
+ * Persist the next EARLY when half of the range is used, so that it shares another record's flush.
+ */
 static u64 allowed_after(struct pbft_core *c, u64 seq)
 {
 	struct pbft_early *e = &c->early;
@@ -45,8 +49,9 @@ static u64 allowed_after(struct pbft_core *c, u64 seq)
 }
 
 /*
- * The last interval of our window may not be in others' yet. They may need our CHECKPOINT for
- * that, which waits for its record, and they would drop a vote that overtakes it.
+ * The last checkpoint interval of our window may not be in our peers' windows yet. They may need
+ * our CHECKPOINT to advance, which waits for its record, and they would drop a vote that overtakes
+ * it.
  */
 u64 pbft_early_after(struct pbft_core *c, u64 seq)
 {
@@ -59,7 +64,7 @@ void pbft_early_know(struct pbft_core *c, u32 peer, bool knows)
 {
 	struct pbft_known_peer *p = &c->peers[peer];
 
-	/* it has just come, and may not have heard the same of us */
+	/* the peer has just appeared, and may not know yet that we support early votes too */
 	if (c->cfg.early && knows && !p->early)
 		c->status_soon = true;
 	c->early.strangers += (p->early - knows) * c->voters.weight[peer];
@@ -84,7 +89,7 @@ void pbft_lost_prune(struct pbft_core *c)
 	e->lost_count = kept;
 }
 
-/* It takes the place of those that begin no lower: it says more, for its view is a later one. */
+/* The new entry replaces those that begin no lower, because its view is later and covers them. */
 static void add_lost(struct pbft_core *c, struct pbft_lost lost)
 {
 	struct pbft_early *e = &c->early;
@@ -95,7 +100,7 @@ static void add_lost(struct pbft_core *c, struct pbft_lost lost)
 		i++;
 	for (j = i; j < e->lost_count; j++)
 		lost.to = max(lost.to, e->lost[j].to);
-	/* who has that many votes no longer early */
+	/* a replica with PBFT_LOST_MAX entries no longer votes early */
 	i = min_t(u32, i, PBFT_LOST_MAX - 1);
 	e->lost[i] = lost;
 	e->lost_count = i + 1;
@@ -128,7 +133,7 @@ void pbft_early_ended(struct pbft_core *c)
 	persist_lost(c, &lost);
 }
 
-/* ---- on record --------------------------------------------------------------- */
+/* ---- journal records ------------------------------------------------------ */
 
 int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec)
 {
@@ -137,7 +142,7 @@ int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec)
 	if (rec->view > c->view || rec->head.seq > S64_MAX)
 		return -EBADMSG;
 	if (rec->code == PBFT_REC_EARLY) {
-		/* 0: brought down in good order */
+		/* 0 marks a clean shutdown */
 		if (!lost.to)
 			c->early.to = 0;
 		else if (lost.view == c->view)

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A replica that has lost its memory. It may have promised anything that a replica in its place
- * could have promised. So it stays mute until nothing that it says can contradict that. Castro
- * and Liskov call this estimation (2002, section 4.3.2). Documentation/internals/protocol.rst derives the
- * bound on views.
+ * The estimation protocol (Castro and Liskov 2002, section 4.3.2). A replica that has lost its
+ * state may have cast any vote that was possible for it. So it does not vote until it can no longer
+ * contradict such a vote. Documentation/internals/protocol.rst derives the bound on views.
  *
  *	c_M	a checkpoint reported by a peer, such that n - q + f + 1 peers report
  *		none higher and f + 1 report having prepared that far
- *	H_M	= c_M + L: it has voted for nothing above
- *	V_M	the least view such that n - q + f + 1 peers report none higher: it
- *		has promised no view above V_M + 1
+ *	H_M	= c_M + L: the replica has voted for nothing above
+ *	V_M	the least view such that n - q + f + 1 peers report none higher: the
+ *		replica has sent no VIEW-CHANGE for a view above V_M + 1
  *
- * It votes above H_M in views above V_M + 1, once H_M is stable. Until then it follows,
- * executes, answers clients and takes checkpoints: those are facts, not promises. Its peers
- * help. The primary pads the log to H_M with null batches, and replicas in a lower view go on
- * to the next one. They do so only so far and so often: a faulty replica can cost them no more.
+ * The replica votes above H_M in views above V_M + 1, once H_M is stable. Until then it follows the
+ * log, executes, replies to clients and takes checkpoints, because those state facts and are not
+ * votes. Its peers help: the primary pads the log to H_M with null batches, and replicas in a lower
+ * view change to the next one. This help is limited in extent and rate, which bounds the harm that
+ * a faulty replica can do by asking for it.
  */
 #include "core/internal.h"
 
@@ -24,7 +24,7 @@
 /* V_M is at most one above the view that q - f correct replicas are in. */
 #define REJOIN_AHEAD	3
 
-/* It could repeat a promise that it has forgotten, with other contents. */
+/* Until estimation is over, a new vote could contradict one that the replica has lost. */
 bool pbft_may_promise(const struct pbft_core *c, u64 view)
 {
 	return !c->witnesses.waits &&
@@ -82,8 +82,8 @@ static void ask_to_rejoin(struct pbft_core *c, u64 point, u64 view)
 }
 
 /*
- * We are not recovering. So our h lies below that point, and peers do not leave their view for
- * us.
+ * This replica is not recovering. Its h lies below the requested point, so peers only pad the log
+ * and do not change views for it.
  */
 void pbft_ask_checkpoint(struct pbft_core *c)
 {
@@ -107,7 +107,7 @@ void pbft_estimation_tick(struct pbft_core *c)
 		ask_to_rejoin(c, c->estimation.point, c->estimation.min_view);
 }
 
-/* Nothing that it says can contradict its earlier promises any more: it votes again. */
+/* Resume voting once no new vote can contradict a lost one. */
 void pbft_estimation_check(struct pbft_core *c)
 {
 	if (!c->estimation.active || !c->estimation.estimated || c->h < c->estimation.point ||
@@ -184,8 +184,8 @@ void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (!checkpoint_estimate(c, &ck) || !view_estimate(c, &view))
 		return;
 	/*
-	 * Each estimate is a bound by itself. The first may rest on a liar's answer. A lower
-	 * one, from more answers, replaces it.
+	 * Each estimate is a safe bound by itself. The first may be inflated by a Byzantine
+	 * replica's answer, so a lower one from more answers replaces it.
 	 */
 	if (!c->estimation.estimated) {
 		c->estimation.estimated = true;
@@ -211,7 +211,7 @@ static u64 last_prepared(struct pbft_core *c)
 	return max(c->h, c->last_committed);
 }
 
-/* Another replica has lost its memory. Who has lost its own too knows nothing worth telling. */
+/* Answer a replica that has lost its state, unless we have lost ours and have nothing to report. */
 void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_query_stable *q = pkt->data;
@@ -232,11 +232,11 @@ void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 	pbft_answer(c, pkt->head.sender, PBFT_AUTH_MAC, buf);
 }
 
-/* ---- helping --------------------------------------------------------------- */
+/* ---- helping a recovering peer -------------------------------------------- */
 
 /*
- * The longest interval. All other replicas may be asked one after another, and views must come
- * to rest in between.
+ * The longest quota interval. All other replicas may ask one after another, and the view must be
+ * able to settle in between.
  */
 static u64 slowest(const struct pbft_core *c)
 {
@@ -245,11 +245,11 @@ static u64 slowest(const struct pbft_core *c)
 }
 
 /*
- * Does a new interval begin for this peer, with all that it may have in one? Each interval in
- * which it asks is twice as long as the one before, up to slowest(). That ends when it has
- * asked for nothing for twice as long, and for longer than it takes to time out of the views of
- * f faulty primaries and its own. So a faulty replica disturbs less and less. An honest one has
- * at once what a recovery takes.
+ * Does a new interval, with a fresh quota, begin for this peer? Each interval in which the peer
+ * asks is twice as long as the one before, up to slowest(). The length is reset when the peer has
+ * been quiet for twice the interval, and for longer than it takes to time out the views of f faulty
+ * primaries and its own. So a faulty replica causes less and less disruption, while a correct one
+ * gets at once what a recovery needs.
  */
 static bool renewed(const struct pbft_core *c, struct pbft_quota *q)
 {
@@ -276,14 +276,14 @@ static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 		c->pad_until = max(c->pad_until, point);
 }
 
-/* A peer asks us to move on. */
+/* Charge a peer's request for a view change to its quota. */
 static void asks(struct pbft_core *c, struct pbft_known_peer *p)
 {
 	if (renewed(c, &p->rejoin)) {
 		p->rejoin_views = 0;
 		p->rejoin_view = U64_MAX;
 	}
-	/* a view in which it asks counts, whoever moves on first */
+	/* each view in which it asks counts, whichever replica leaves first */
 	if (p->rejoin_view != c->view) {
 		p->rejoin_view = c->view;
 		p->rejoin_views++;
@@ -318,8 +318,8 @@ void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * A peer that has left our view alone cannot come back: it promised. It is
- * correct but lost to us until we follow. So we do, after a while.
+ * A peer that has left our view alone cannot return, because it has sent its VIEW-CHANGE. It is
+ * correct but cannot take part until we follow it, so we do that after a while.
  */
 void pbft_help_ahead(struct pbft_core *c, u32 from, u64 view, bool pending)
 {

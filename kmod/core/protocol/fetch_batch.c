@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Batches whose digest we know and which are not here. Votes, a NEW-VIEW or a proof may have
- * named them, or a PRE-PREPARE whose requests travelled apart. We ask those who should have
- * them, one after another. The answer needs no trust: its hash is what we asked for.
+ * Fetches batches of which we know only the digest: from votes, a NEW-VIEW, a COMMITTED proof, or a
+ * PRE-PREPARE whose requests were sent separately. We ask the replicas that should have the batch
+ * one after another. The sender need not be trusted, because the batch must match the digest.
  */
 #include "core/internal.h"
 
-/* Who claims to know the digest we want, or proposes this number. */
+/* The peers that voted for the wanted digest or reported it as committed, and the proposer. */
 static u64 holders(const struct pbft_core *c, const struct pbft_slot *s)
 {
 	u64 who = BIT_ULL(pbft_proposer(c, s->seq));
@@ -32,7 +32,7 @@ static void ask(struct pbft_core *c, struct pbft_slot *s)
 
 	s->want_asked = c->now;
 	c->cnt.fetches++;
-	/* every third time ask all: the holders named may all be lying */
+	/* every third time ask all peers, because all claimed holders may be Byzantine */
 	if (!who || s->want_turn % 3 == 0) {
 		who = pbft_others(c);
 	} else {
@@ -60,7 +60,7 @@ void pbft_fetch_due(struct pbft_core *c)
 	}
 }
 
-/* The copy that we voted for convinces its other voters: see early.c. */
+/* Prefer the copy that we voted for, which its other voters can authenticate: see early_vote.c. */
 static struct pbft_batch *remembered(struct pbft_slot *s, const struct pbft_digest *d)
 {
 	const struct pbft_qent *e = pbft_q_find(s, d);

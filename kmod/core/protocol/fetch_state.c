@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Are we so far behind that the log cannot bring us there? Then a state is fetched. */
+/* Starts a state transfer when the replica is too far behind to catch up from the log. */
 #include "core/internal.h"
 
 /*
- * The state that we wait for may be one that nobody has any more. Peers drop states a window
- * below their stable checkpoint, which we may not have heard of, and they may have lost what
- * they vouched for. So after a while we fetch a newer one. Where nothing is ordered there is
- * none unless we ask for it.
+ * The state that we are fetching may no longer exist. Peers drop snapshots a window below their
+ * stable checkpoint, which we may not know of, and they may have lost a state that they claimed. So
+ * after a while we switch to a newer checkpoint. An idle cluster has none, so we ask for one.
  */
 static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 {
@@ -22,15 +21,15 @@ static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 	}
 }
 
-/* In view 0 only the beginning of the epoch is a base. Nobody has the batches before it. */
+/* In view 0 the only base is the start of the epoch, and no replica has the batches before it. */
 static bool before_epoch(const struct pbft_core *c)
 {
 	return !c->view && c->own_count && !c->own[0].held && c->last_committed < c->own[0].seq;
 }
 
 /*
- * Either the checkpoint is a window ahead of what we have executed, and peers no longer keep
- * the batches in between. Or it is ahead, and nothing has committed here for a while.
+ * Fetch a certified checkpoint if it is a window ahead of us, because peers no longer keep the
+ * batches in between, or if it is ahead and nothing has committed here for a while.
  */
 void pbft_check_behind(struct pbft_core *c)
 {

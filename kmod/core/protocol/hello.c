@@ -34,7 +34,7 @@ void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	if (!cl)
 		return;
-	/* the shell may have forgotten the newer session's HELLO, or never had it */
+	/* the host may have lost the newer session's HELLO, or never received it */
 	seq = le64_to_cpu(m->session) < cl->session ? PBFT_HELLO_REPLACED : pkt->head.seq;
 	buf = pbft_msg(c, PBFT_HELLO_ACK, sizeof(struct pbft_hello_ack), c->view, seq);
 	if (buf)

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * LOGGED (protocol.rst, "Answered when the order is final"). A client that needs no result is
- * answered before the application has seen its operation. The front knows that it will execute.
+ * LOGGED replies (protocol.rst, "Answered when the order is final"). A client that needs no result
+ * is answered before the application has seen its operation, because the committed-session table
+ * shows that the operation will execute.
  *
- * A replica is always free to say nothing here. It then sends the result, which counts as well.
+ * A replica may always omit LOGGED. It then sends the result, which the client counts as well.
  */
 #include "core/internal.h"
 
-/* Batches that may gather before the application: a READ may have to wait for them. */
+/* Limit on the batches that collect before the application runs, since a READ may wait for them. */
 #define GATHER_MAX	8u
 
-/* The last batch for which it may be said now. No READ is to wait for more. */
+/* The last batch for which LOGGED may be sent now. This bounds how long a READ has to wait. */
 static u64 reach(const struct pbft_core *c)
 {
 	if (c->fetching || c->answered != c->executed.seq)
@@ -19,8 +20,8 @@ static u64 reach(const struct pbft_core *c)
 }
 
 /*
- * Our own COMMIT may be among those by which this batch, or one before it, is committed here.
- * A crash would take back one that is not on record.
+ * Our own COMMIT may be part of the quorum that committed this batch or an earlier one. The reply
+ * waits until that COMMIT is durable, because a crash would otherwise revoke it.
  */
 static void say(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq)
 {
@@ -43,7 +44,7 @@ static void say_batch(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
 {
 	u32 i, told = 0, count = pbft_batch_count(b);
 
-	/* who finds no room in the outbox gets the result */
+	/* if the outbox is full, the remaining clients get their results instead */
 	for (i = 0; i < count && pbft_out_roomy(c); i++) {
 		const struct pbft_batch_item *it = &b->items[i];
 		struct pbft_client *cl = pbft_client_find(c, it->client);
@@ -77,7 +78,7 @@ bool pbft_app_awaited(const struct pbft_core *c)
 	       c->delivered.seq - c->executed.seq >= min(pbft_logged_lead(c->cfg.l) / 2, GATHER_MAX);
 }
 
-/* With the flag its client has missed our word. Without it, it wants the result after all. */
+/* With the flag, the client has missed our LOGGED reply. Without it, it now wants the result. */
 void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 		       const struct pbft_request *msg)
 {
@@ -97,7 +98,7 @@ void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 	}
 }
 
-/* It has our word; or it is so far ahead that it must have had that of others. */
+/* The client has our LOGGED reply, or is so far ahead that it must have had those of others. */
 static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batch_item *it, u64 seq)
 {
 	if (pbft_committed_batch_of(cl, it->session, it->t) == seq)
@@ -105,7 +106,7 @@ static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batc
 	return it->t + PBFT_CLIENT_WINDOW < pbft_committed_next(cl, it->session);
 }
 
-/* A refusal is always sent: it does not add up with LOGGED, and the client may lack a word. */
+/* A refusal is always sent, because it does not count as LOGGED and the client may lack a reply. */
 void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 			  const struct pbft_result *res)
 {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * NEW-VIEW: the new primary makes it, backups check it, and all enter the view.
+ * NEW-VIEW: the new primary builds it, backups check it, and all enter the view.
  *
- * A backup believes a VIEW-CHANGE that V names if it authenticated it itself, or if f + 1 other
- * replicas vouch for its digest: the primary by naming it, and f by acks. The primary's own
- * VIEW-CHANGE it must have authenticated itself. It judges a NEW-VIEW by V alone, when all of V
- * is here.
+ * A backup accepts a VIEW-CHANGE that V names if it has authenticated it itself, or if f + 1 other
+ * replicas attest its digest: the primary by naming it, and f by acks. It must authenticate the
+ * primary's own VIEW-CHANGE itself. It validates a NEW-VIEW against V alone, once it has all of V.
  */
 #include "core/internal.h"
 
@@ -35,7 +34,7 @@ static void enter(struct pbft_core *c, u64 h)
 
 	pbft_persist(c, PBFT_REC_NEW_VIEW, base, c->view, &m->base_digest, NULL,
 		     c->nv.buf);
-	/* first on record, with its entries: see entries.c */
+	/* the primary sends it only after its entries are durable: see newview_entries.c */
 	c->nv_unsent = pbft_is_primary(c);
 	pbft_nv_release(&c->nv_in);
 	c->nv_in = c->nv;
@@ -53,12 +52,12 @@ static void enter(struct pbft_core *c, u64 h)
 	c->status_soon = true;
 	c->cnt.new_views++;
 	/*
-	 * Only a checkpoint that f + 1 replicas call stable moves h. The base has a weak
-	 * certificate. If it moved h, this replica could be the only one to exclude lower
-	 * bases, while the faulty replica that vouched for the higher one denies it.
+	 * Only a checkpoint that f + 1 replicas report as stable moves h. The base has only a weak
+	 * certificate. If it moved h, this replica could be the only one to exclude lower bases,
+	 * while the faulty replica that claimed the higher one denies it.
 	 *
-	 * In the crash model one VIEW-CHANGE decides which digest is stable at its h. So h
-	 * moves only with the proof, which STATUS brings.
+	 * In the crash model one VIEW-CHANGE decides which digest is stable at its h. So h moves
+	 * only with the proof, which peers send in response to our STATUS.
 	 */
 	prune(c, m);
 	pbft_event(c, PBFT_EV_NEW_VIEW, 0, 0);
@@ -88,16 +87,16 @@ static bool items_authentic(const struct pbft_batch *b)
 struct lacking {
 	struct pbft_core *c;
 	const struct pbft_digest *d;	/* NULL: none is missing */
-	u32 rank;	/* 3: vouched for; 2: has time left; 1: its turn; 0 */
-	bool next;	/* the claim before is the one asked for so far */
+	u32 rank;	/* 3: in Q of f + 1; 2: has time left; 1: is next; 0: other */
+	bool next;	/* the previous claim is the one being fetched */
 };
 
 /*
- * A1 and A2 can hold for several claims, also for a liar's of a batch that does not exist. If f
- * + 1 members vouch for a claim, a correct replica has the batch. It will come, and no other
- * claim may take its place. Otherwise we ask for each in turn, for a share of the view's
- * timeout. There are n - q + 1 claims at most: a quorum supports the lowest, and those who make
- * the others are not in it.
+ * A1 and A2 can hold for several claims, including a Byzantine replica's claim of a batch that does
+ * not exist. If f + 1 members list a claim in Q, a correct replica has the batch, so it will arrive
+ * and no other claim may displace it. Otherwise we fetch each claim in turn, for a share of the
+ * view's timeout. There are at most n - q + 1 claims, because a quorum supports the lowest, and the
+ * members that make the other claims are not in that quorum.
  */
 static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft_digest *d,
 		 bool vouched)
@@ -121,14 +120,14 @@ static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft
 }
 
 /*
- * Condition A3. The NEW-VIEW counts as our pre-prepare of every entry. So we must be able to
- * remember each in Q at once: it is in our window, and its batch is here. Otherwise a backup
- * could prepare it with the help of f liars while fewer than f + 1 correct replicas can say so
+ * Condition A3. The NEW-VIEW counts as our pre-prepare of every entry. So we must be able to record
+ * each in Q at once: it is in our window, and we have its batch. Otherwise a backup could prepare
+ * it with the help of f Byzantine replicas, while fewer than f + 1 correct replicas could list it
  * in the next view change, and no view would ever begin again.
  *
- * @vouched: f + 1 members have the digest in Q. So a correct one found the batch authentic, and
- * holds it for all who ask. If not, we must have pre-prepared it, or check its requests and
- * its time now. The next base covers what is stable here.
+ * @vouched: f + 1 members have the digest in Q, so a correct one has authenticated the batch and
+ * serves it on request. If not, we must have pre-prepared it, or check its requests and its time
+ * now. The next base covers what is stable here.
  */
 static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool vouched)
 {
@@ -152,13 +151,13 @@ static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool vouc
 		return true;
 	if (pbft_time_ahead(c, b))
 		return false;
-	/* others may have a copy whose MACs hold here */
+	/* other replicas may have a copy whose MACs are valid here */
 	if (!items_authentic(b))
 		lack(l, s, d, false);
 	return items_authentic(b) && pbft_batch_fits(c, b);
 }
 
-/* Decide @seq, or ask for the batch that it takes. */
+/* Decide @seq, or fetch the batch that the decision needs. */
 static enum pbft_decision decide_one(struct pbft_core *c, const struct pbft_vcset *set,
 				     u64 seq, struct pbft_digest *x)
 {
@@ -174,9 +173,9 @@ static enum pbft_decision decide_one(struct pbft_core *c, const struct pbft_vcse
 }
 
 /*
- * Decide every sequence number above @base. Return: how many entries @x has; -1: it is too
- * early. What is missing is asked for at all numbers at once, since the view has one timeout
- * for all.
+ * Decide every sequence number above @base. Return: the number of entries in @x, or -1 if some are
+ * still undecided. All missing batches are requested at once, because they share the view's
+ * timeout.
  */
 static int decide_all(struct pbft_core *c, const struct pbft_vcset *s, u64 base,
 		      struct pbft_digest *x)
@@ -231,7 +230,7 @@ static struct pbft_buf *build_nv(struct pbft_core *c, const struct pbft_vcset *s
 	return buf;
 }
 
-/* Can we decide the new view? We are its primary. */
+/* As the new primary, build the NEW-VIEW and enter the view if everything can be decided. */
 static void try_make(struct pbft_core *c)
 {
 	struct pbft_digest base_d, *x;
@@ -320,7 +319,7 @@ static bool well_formed(const struct pbft_core *c, const struct pbft_new_view *m
 	return pbft_is_quorum(&c->voters, members);
 }
 
-/* Does all follow from V: the base, every entry, the end, and that nothing was added? */
+/* Do the base, every entry and the number of entries all follow from V? */
 static bool justified(const struct pbft_core *c, const struct pbft_vcset *s,
 		      const struct pbft_new_view *m)
 {
@@ -363,7 +362,7 @@ static void reject(struct pbft_core *c)
 		pbft_wish(c, c->view + 1);
 }
 
-/* Do we have all that the NEW-VIEW rests on, and is it right? */
+/* As a backup, validate the NEW-VIEW once all its VIEW-CHANGEs are proven, and enter the view. */
 static void try_check(struct pbft_core *c)
 {
 	struct pbft_vcset s;
@@ -374,8 +373,8 @@ static void try_check(struct pbft_core *c)
 		if (missing_vcs(c))
 			return;
 		/*
-		 * the VIEW-CHANGEs in V make us leave first, so that our own promise comes
-		 * before
+		 * the VIEW-CHANGEs in V make us leave first, so that we send our own before
+		 * entering
 		 */
 		if (c->nv.view > c->view || !c->pending)
 			return;
@@ -402,15 +401,15 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 {
 	u64 view = le64_to_cpu(m->hdr.view);
 
-	/* nobody can prove to us one of our own that we have forgotten */
+	/* ignore our own NEW-VIEW too: if we have lost it, no peer can prove it to us */
 	if (le32_to_cpu(m->hdr.sender) != pbft_primary(c, view) ||
 	    pbft_primary(c, view) == c->self || view > S64_MAX || view < c->view ||
 	    (view == c->view && !c->pending))
 		return;
 	/*
-	 * The first NEW-VIEW for the view that we wait for stays. One for a later view has the
-	 * place only until another comes, so who makes one up gains nothing. It is sent again
-	 * once f + 1 VIEW-CHANGEs have taken us there.
+	 * Keep the first NEW-VIEW for the view that we wait for. One for a later view is kept only
+	 * until another arrives, so a faulty replica cannot block the slot with an invented one.
+	 * Peers retransmit it once f + 1 VIEW-CHANGEs have taken us to that view.
 	 */
 	if (c->nv.buf && (c->nv.view == c->view || c->nv.view == view))
 		return;
@@ -425,9 +424,9 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 	pbft_trigger(c, PBFT_TRIGGER_NEW_VIEW);
 }
 
-/* ---- an earlier life ------------------------------------------------------- */
+/* ---- restoring from the journal ------------------------------------------- */
 
-/* The NEW-VIEW of an earlier life, as it was persisted. */
+/* Enter the view of a NEW-VIEW record. */
 int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf)
 {
 	const struct pbft_new_view *m = (const void *)buf->data;
@@ -437,7 +436,7 @@ int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf)
 	    !well_formed(c, m))
 		return -EBADMSG;
 	if (view == c->view && !c->pending)
-		return 0;	/* said again */
+		return 0;	/* a compaction copy */
 	if (view > c->view)
 		pbft_leave_view(c, view);
 	pbft_nv_release(&c->nv);
@@ -445,6 +444,6 @@ int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf)
 	c->nv.nv = m;
 	c->nv.len = buf->len;
 	c->nv.view = view;
-	enter(c, 0);	/* what it did to h has a record of its own */
+	enter(c, 0);	/* the change of h has its own record */
 	return 0;
 }

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A NEW-VIEW decides sequence numbers: its entries. It pre-prepares them, each as soon as the
- * window has reached it and its batch is here.
+ * The entries of a NEW-VIEW are the sequence numbers that it decides. This file pre-prepares each
+ * entry as soon as it is within the window and its batch has arrived.
  */
 #include "core/internal.h"
 
 /*
- * May we pre-prepare an entry? One liar and the second digests of others can make A1 and A2
- * hold for a batch that no correct replica has seen, with invented requests. So a correct
- * replica must have found them authentic: one of f + 1 in V that pre-prepared it, we ourselves,
- * or one of f backups that prepare it now.
+ * May we pre-prepare an entry? One Byzantine replica and the second digests of others can make A1
+ * and A2 hold for a batch with forged requests that no correct replica has seen. So a correct
+ * replica must have authenticated the requests: one of f + 1 in V that pre-prepared the batch, this
+ * replica, or one of f backups that prepare it now.
  *
- * The time of such a batch may be invented too, so we check it unless f + 1 in V have. There is
- * no lower bound, because a batch that was really proposed may be arbitrarily old by now.
+ * The time of such a batch may be forged too, so we check it unless f + 1 in V have. There is no
+ * lower bound, because a batch that was really proposed may be arbitrarily old by now.
  */
 static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 			    struct pbft_batch *b)
@@ -28,9 +28,9 @@ static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 }
 
 /*
- * The NEW-VIEW has another batch than the one that is committed here. That cannot be after a
- * quorum of COMMITs in an earlier view. In this view it can: a faulty primary may have two
- * justified NEW-VIEWs. In a later one it can, if we are late.
+ * The NEW-VIEW names a different batch than the one committed here. That is impossible after a
+ * quorum of COMMITs in an earlier view. It is possible if the batch committed in this view, because
+ * a faulty primary may have two justified NEW-VIEWs, or in a later view, if we lag.
  */
 static void contradicted(struct pbft_core *c, const struct pbft_slot *s)
 {
@@ -59,7 +59,10 @@ static void take(struct pbft_core *c, const struct pbft_new_view *m)
 		if (!b && !pbft_digest_eq(d, &c->null_d)) {
 			pbft_want(c, s, d, true);
 		} else if (b && !entry_acceptable(c, s, b)) {
-			/* by the next copy, its MACs may hold or our clock may have caught up */
+			/*
+			 * when the next copy arrives, its MACs may be valid or our clock may have
+			 * caught up
+			 */
 			pbft_want(c, s, d, false);
 		} else {
 			if (s->want && pbft_digest_eq(&s->want_d, d))
@@ -77,8 +80,9 @@ static void take(struct pbft_core *c, const struct pbft_new_view *m)
 }
 
 /*
- * The NEW-VIEW is its primary's vote for the entries. So it leaves when these are on record, too: a
- * primary that forgets them would be missed among those who can vouch for them.
+ * The NEW-VIEW is the primary's vote for its entries, so it is sent only when they are durable too.
+ * A primary that lost them could not list them in Q in the next view change, where it may be
+ * needed.
  */
 void pbft_take_entries(struct pbft_core *c)
 {

@@ -8,7 +8,7 @@
 
 /* ---- votes ----------------------------------------------------------------- */
 
-/* Before it is on record: it is for one copy of the batch, see early.c. */
+/* Send a PREPARE before it is durable. It names one copy of the batch: see early_vote.c. */
 static void prepare_early(struct pbft_core *c, struct pbft_slot *s, u64 after)
 {
 	struct pbft_buf *buf = pbft_msg(c, PBFT_PREPARE_EARLY, sizeof(struct pbft_early_vote),
@@ -158,7 +158,7 @@ bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *he
 							 READ_ONCE(at->prepared));
 }
 
-/* The turns of a view are unknown until we are in it. */
+/* With proposer rotation, the proposers of a view are unknown until we have entered it. */
 static inline bool from_proposer(const struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	if (likely(!c->cfg.turn) || pkt->head.view != c->view)
@@ -181,8 +181,8 @@ static struct pbft_slot *vote_slot(struct pbft_core *c,
 }
 
 /*
- * The first vote of a replica stands as long as it counts. Another one with a different digest
- * is evidence against it.
+ * A replica's first vote counts until it expires. A second one with a different digest is evidence
+ * that the replica is faulty.
  */
 static inline bool record_vote(struct pbft_core *c, u32 from, u64 *seen, u64 *old,
 			       struct pbft_digest *votes, const struct pbft_digest *d)
@@ -200,7 +200,7 @@ static inline bool record_vote(struct pbft_core *c, u32 from, u64 *seen, u64 *ol
 	return true;
 }
 
-/* Its PREPARE is new, or an early one is on record by now and counts for any copy of the batch. */
+/* Return true if the PREPARE is new, or replaces an early one and so counts for any batch copy. */
 static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
 			   const struct pbft_digest *d)
 {
@@ -212,7 +212,7 @@ static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
 	return record_vote(c, from, &s->prep_seen, &s->prep_old, s->prep, d);
 }
 
-/* It does not count yet, but it is a replica's word for the requests. */
+/* The PREPARE does not count yet, but it is evidence that the batch's requests are authentic. */
 static void prepare_waits(struct pbft_core *c, const struct pbft_slot *s)
 {
 	if (s->held)
@@ -227,7 +227,7 @@ void pbft_on_prepare(struct pbft_core *c, const struct pbft_packet *pkt)
 	u32 from = pkt->head.sender;
 	struct pbft_slot *s;
 
-	/* who proposes votes by its PRE-PREPARE, and never twice */
+	/* the proposer's PRE-PREPARE is its vote, so its PREPARE would count twice */
 	if (from_proposer(c, pkt))
 		return;
 	s = vote_slot(c, pkt);
@@ -283,7 +283,7 @@ void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt)
 
 /* ---- accepting ------------------------------------------------------------- */
 
-/* Our word is given, and is to be on record. Mostly others have it before that: early.c. */
+/* Vote for the batch and persist the vote. It is usually sent early: see early_vote.c. */
 static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_prepare)
 {
 	bool early = pbft_vote_early(c, s->seq, s->batch);
@@ -302,7 +302,7 @@ static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_
 		return;
 	}
 	if (c->cfg.crash_only && time_confirmed(c, s))
-		return;		/* its COMMIT says all */
+		return;		/* our COMMIT makes a PREPARE redundant */
 	if (early)
 		prepare_early(c, s, after);
 	else
@@ -319,7 +319,7 @@ void pbft_accept(struct pbft_core *c, struct pbft_slot *s,
 	s->d = *d;
 	s->batch = batch ? pbft_batch_get(batch) : NULL;
 	s->pp = true;
-	/* a proposal that nobody can accept is no sign of life */
+	/* only an acceptable proposal shows that the primary is alive */
 	c->primary_life = c->now;
 	pbft_slot_unhold(c, s);
 	c->max_seen = max(c->max_seen, s->seq);
@@ -405,9 +405,9 @@ void pbft_try_held(struct pbft_core *c)
 }
 
 /*
- * Keep a PRE-PREPARE that cannot be accepted yet, one for each sequence number. If it comes
- * again, it may bring requests that the first did not have. What is known of either holds for
- * both.
+ * Hold a PRE-PREPARE that cannot be accepted yet, one for each sequence number. A retransmission
+ * may carry requests that the first message lacked. Authentication results are shared between the
+ * two.
  */
 static void hold(struct pbft_core *c, struct pbft_slot *s, struct pbft_batch *b)
 {

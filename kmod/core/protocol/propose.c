@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The primary, or whose turn it is: which requests make the next batch, and when. */
+/* The proposer's side: which requests form the next batch, and when it is proposed. */
 #include "core/internal.h"
 
 /* A turn ends when all of its numbers are pre-prepared or committed here. */
@@ -21,7 +21,7 @@ static void pass_turn(struct pbft_core *c)
 		c->last_pp = c->now;
 		pbft_clients_take_over(c);
 	}
-	/* an earlier life may have proposed here */
+	/* we may have proposed at this number before a crash */
 	if (pbft_vote_lost(c, c->next_seq) && pbft_may_vote(c))
 		pbft_wish(c, c->view + 1);
 }
@@ -78,7 +78,7 @@ static u32 pick(struct pbft_core *c)
 		struct pbft_pending *p = pbft_pending_find(cl, cl->prop_session,
 							   cl->prop_next);
 
-		/* journals must hold all of it, whether the requests are in the message or not */
+		/* the journal must hold the whole batch, including requests that are not inline */
 		if (bytes && (bytes + entry_size(c, p) > c->cfg.batch_bytes ||
 			      total + whole_size(p) > most))
 			break;
@@ -95,7 +95,7 @@ static u32 pick(struct pbft_core *c)
 	return bytes;
 }
 
-/* No batch was made of them: these clients are in the queue again. */
+/* Building the batch failed, so queue the picked clients again. */
 static void unpick(struct pbft_core *c)
 {
 	u32 i;
@@ -124,8 +124,8 @@ static void put_entry(struct pbft_entry *e, const struct pbft_client *cl,
 }
 
 /*
- * Our own PRE-PREPARE is taken apart like anybody's, but its digests are not computed again.
- * Return: false: memory is short, and nothing has happened.
+ * Parse and accept our own PRE-PREPARE like any other, but without recomputing its digests. Return:
+ * false if out of memory, in which case nothing has changed.
  */
 static bool pre_prepare(struct pbft_core *c, struct pbft_buf *buf, bool sealed)
 {
@@ -218,9 +218,9 @@ bool pbft_propose_null(struct pbft_core *c)
 }
 
 /*
- * Propose while fewer batches are in flight than the pipeline holds. Requests that come
- * meanwhile gather. So batches grow with the load, and no timer is needed.
- * The requests of a burst share a batch, but for one that finds none in flight.
+ * Propose while fewer batches are in flight than the pipeline allows. Requests that arrive
+ * meanwhile accumulate, so batches grow with the load and no timer is needed. The requests of a
+ * burst share a batch, except that a request is proposed at once if no batch is in flight.
  */
 void pbft_propose(struct pbft_core *c)
 {

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The read-only path (protocol.rst, "Reads"). A READ is answered from the state as it is,
- * without an order. A client believes q replies that agree. While this is on, clients wait for
- * q replies to ordered operations too. So what a client knows is known to a correct replica
- * among any q.
+ * The read-only path (protocol.rst, "Reads"). A READ is answered from the current state, without
+ * being ordered. A client accepts q matching replies. While this path is enabled, clients wait for
+ * q replies to ordered operations too, so that any q replicas include a correct one that knows
+ * everything a client has seen.
  *
- * That holds only if no correct replica goes back behind what it has answered. But an
- * application may: its database is older after a crash, or a state is fetched. Then READs are
- * refused until it has executed all that its earlier answers may have shown.
+ * That holds only if no correct replica answers from a state older than one it has replied from.
+ * But an application's state can regress: its database may be older after a crash, or be replaced
+ * by a fetched state. READs are then refused until it has executed everything that earlier replies
+ * may have revealed.
  *
- * LOGGED tells of batches that the application has yet to execute. A READ is held until it has.
+ * A LOGGED reply reveals a batch before it executes, so READs are held until it has executed.
  */
 #include "core/internal.h"
 
-/* Nobody expects an answer to anything older. */
+/* After the base timeout the client no longer waits for an answer. */
 static bool given_up(const struct pbft_core *c, const struct pbft_reading *r)
 {
 	return !pbft_within(c, r->since, c->cfg.t_base);
@@ -33,7 +34,7 @@ static struct pbft_reading *reading_find(struct pbft_client *cl, u64 session, u6
 	return NULL;
 }
 
-/* A place for one more, or NULL. What is asked twice has one answer. */
+/* Allocate a slot for a read. NULL if none is free, or if the same read is outstanding. */
 static struct pbft_reading *reading_add(struct pbft_core *c, struct pbft_client *cl,
 					u64 session, u64 t, bool owed)
 {
@@ -87,12 +88,12 @@ void pbft_out_read(const struct pbft_out *out, struct pbft_read *read)
 	read->op_len = m ? le32_to_cpu(m->op_len) : 0;
 }
 
-/* ---- may we? --------------------------------------------------------------- */
+/* ---- when READs may be answered ------------------------------------------- */
 
 /*
- * Our replies may have told what the application had executed. In an earlier life that was
- * within the window of that time, or a state that was fetched, whose checkpoint is on record.
- * If that life is forgotten, it was at most the recovery point.
+ * Raise read_floor to the last batch that our replies may have revealed. Before a restart that was
+ * within the window of that time, or in a fetched state, whose checkpoint is in the journal. If the
+ * replica has lost its state, it was at most the recovery point.
  */
 void pbft_reads_moved(struct pbft_core *c)
 {
@@ -110,7 +111,7 @@ static bool may_read(const struct pbft_core *c)
 	       c->executed.seq >= max(c->read_floor, c->estimation.point);
 }
 
-/* With a tentative batch set aside the state would be older than what clients know. */
+/* Refuse while a tentative batch is answered: the state without it is older than clients know. */
 bool pbft_reads_from(const struct pbft_core *c, u64 seq)
 {
 	return may_read(c) && seq == c->executed.seq && !c->ahead.answered;
@@ -142,7 +143,7 @@ static void reply(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 
 	pbft_send_client(c, cl->id, buf);
 }
 
-/* So that the client need not wait for a timeout. */
+/* Refuse explicitly, so that the client need not wait for a timeout. */
 static void refuse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t)
 {
 	static const struct pbft_result none = { .status = PBFT_ST_ORDER };
@@ -152,7 +153,7 @@ static void refuse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64
 	reply(c, cl, session, t, PBFT_REPLIER_ALL, &ans);
 }
 
-/* What is said to be LOGGED later does not keep it waiting. */
+/* The READ waits only for the batches for which LOGGED has been sent so far. */
 static void hold(struct pbft_core *c, struct pbft_client *cl, struct pbft_reading *r,
 		 struct pbft_buf *buf)
 {
@@ -207,9 +208,9 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- replies owed ---------------------------------------------------------- */
 
 /*
- * A client waits for q replies, ours among them, to an operation that we may never
- * execute: it is in a state that was fetched, or was executed in an earlier life.
- * The application's record of the session has the result.
+ * A client waits for q replies, ours among them, to an operation that we may never execute, because
+ * it is part of a fetched state or was executed before a restart. The application's session record
+ * has the result.
  */
 void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl,
 		    const struct pbft_pending *p)
@@ -217,7 +218,7 @@ void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl,
 	struct pbft_reading *r;
 
 	if (cl->session == cl->pend_session && !cl->unsure && p->t >= cl->next)
-		return;		/* it waits for its order */
+		return;		/* it has yet to be ordered */
 	if (!c->bound || c->fetching)
 		return;
 	r = reading_add(c, cl, cl->pend_session, p->t, true);
@@ -237,7 +238,7 @@ static void found(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 
 	c->cnt.owed++;
 	it.msg = p->msg;
 	pbft_reply_to(c, &it, c->executed.seq, res);
-	/* the state may be further: it says nothing of those after this one */
+	/* the state may be further ahead: this result reveals nothing about later operations */
 	if (cl->session == session)
 		cl->unsure = unsure;
 }
@@ -252,7 +253,7 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 		return;		/* nobody waits for it any more */
 	r->since = 0;
 	if (r->owed) {
-		/* what is executed tentatively is not executed, nor what is to be replaced */
+		/* ignore results from a tentative batch or from a damaged state */
 		if (ans->res && ans->seq <= c->executed.seq && !c->repairing)
 			found(c, cl, r->session, r->t, ans->res);
 	} else if (ans->res && pbft_reads_from(c, ans->seq)) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* REPLYs: made once, kept by the client's record, sent as often as they are asked for. */
+/* REPLYs are built once, cached in the client's record, and resent on request. */
 #include "core/internal.h"
 
-/* Writes are mostly answered alike: one digest, then, is for all of them. */
+/* Most writes return the same result, so cache the digest of the last small one. */
 static void result_digest(struct pbft_core *c, struct pbft_digest *out,
 			  const struct pbft_result *res)
 {
@@ -58,7 +58,7 @@ u32 pbft_reply_wanted(const struct pbft_core *c, u8 replier, u32 len)
 	       replier == PBFT_REPLIER_ALL ? len : 0;
 }
 
-/* A copy of a kept reply as it is due now, with @len bytes of the result. */
+/* Copy a cached reply with the current view and @len bytes of the result. */
 static struct pbft_buf *reply_copy(struct pbft_core *c, const struct pbft_buf *kept,
 				   u32 len)
 {
@@ -89,7 +89,7 @@ void pbft_reply_send(struct pbft_core *c, const struct pbft_batch_item *it,
 		pbft_send_client(c, it->client, reply_copy(c, reply, 0));
 }
 
-/* Final, also if it was tentative when it was first sent. */
+/* The resent reply is final, even if the original was tentative. */
 void pbft_reply_again(struct pbft_core *c, u32 client, const struct pbft_buf *kept,
 		      u8 replier)
 {
@@ -102,9 +102,9 @@ void pbft_reply_again(struct pbft_core *c, u32 client, const struct pbft_buf *ke
 	c->cnt.replies++;
 }
 
-/* ---- an operation's end ---------------------------------------------------- */
+/* ---- completing an operation ---------------------------------------------- */
 
-/* Executed. Return: for the first time, as far as we know. */
+/* Record an execution. Return: true if it is the operation's first, as far as we know. */
 static bool advance(struct pbft_client *cl, u64 session, u64 t)
 {
 	if (session < cl->session || (session == cl->session && t < cl->next))
@@ -131,15 +131,15 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 	pbft_client_renewed(c, cl, it->session);
 	news = executed && pbft_committed_behind(cl, it->session, it->t);
 	served = executed && advance(cl, it->session, it->t) && news;
-	/* in most cases it went when it was ordered */
+	/* the pending request was usually removed when it committed */
 	p = cl->pend_count ? pbft_pending_find(cl, it->session, it->t) : NULL;
 	if (p) {
 		served = served || p == pbft_client_owed(c, cl);
 		pbft_pending_remove(c, cl, p);
 	}
 	/*
-	 * What was executed before, or comes out of turn, is no service: a faulty
-	 * primary could order such requests for ever, and never the one that waits.
+	 * A repeated or out-of-order request does not restart the client's timer, because a faulty
+	 * primary could order such requests forever and never the one that is waiting.
 	 */
 	if (served)
 		pbft_client_served(c, cl);

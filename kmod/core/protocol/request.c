@@ -35,7 +35,7 @@ void pbft_clients_remind(struct pbft_core *c)
 	}
 }
 
-/* The client asks everybody: the primary may not know of it, nor we its result. */
+/* The client has broadcast its request: the primary may lack it, or we may lack its result. */
 static void asked_again(struct pbft_core *c, struct pbft_client *cl,
 			struct pbft_pending *p)
 {
@@ -46,8 +46,8 @@ static void asked_again(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * A backup asks for an order that was executed: it missed that, and learns it
- * only from the log. Now and then the primary repeats one for it.
+ * A backup relays a request that has been executed: it missed that, and can learn it only from the
+ * log. So the primary orders such a request again, at a limited rate.
  */
 static bool repeat_for(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -58,9 +58,9 @@ static bool repeat_for(struct pbft_core *c, struct pbft_client *cl)
 	return true;
 }
 
-/* ---- does it wait here? ----------------------------------------------------- */
+/* ---- admission to the pending table --------------------------------------- */
 
-/* So old that nobody keeps an answer to it. */
+/* Is the request so old that no replica keeps its result? */
 static bool outdated(const struct pbft_client *cl, u64 session, u64 t)
 {
 	return session < cl->session ||
@@ -68,8 +68,8 @@ static bool outdated(const struct pbft_client *cl, u64 session, u64 t)
 }
 
 /*
- * Does nobody wait for its order? It has been executed and is answered once more; or it has
- * been ordered, and will be; or the client may not have sent it yet.
+ * Can the request be dropped without ordering it? That is so if it has been executed (its reply is
+ * then resent), if it is committed and will execute, or if it is beyond the client's window.
  */
 static bool needs_no_order(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_request *msg, bool relayed)
@@ -97,14 +97,14 @@ static bool needs_no_order(struct pbft_core *c, struct pbft_client *cl,
 	return true;
 }
 
-/* Is there room for number @t beside those that wait? */
+/* Does number @t fit into one client window with the pending requests? */
 static bool in_reach(const struct pbft_client *cl, u64 t)
 {
 	return !cl->pend_count || (t < cl->pend_low + PBFT_CLIENT_WINDOW &&
 				   t + PBFT_CLIENT_WINDOW > cl->pend_low);
 }
 
-/* Do we have this very request, or room for it beside those of its session that wait? */
+/* Is this exact request pending, or does it fit beside the pending ones of its session? */
 static bool has_place(const struct pbft_client *cl, const struct pbft_request *msg)
 {
 	u64 t = le64_to_cpu(msg->hdr.seq);
@@ -119,9 +119,9 @@ static bool has_place(const struct pbft_client *cl, const struct pbft_request *m
 }
 
 /*
- * The oldest requests go that are executed, and wait only to be answered once more. If we do not
- * know the session, those go that can only have been played back: a client has all answers
- * but those to its last requests.
+ * Drop the oldest pending requests that are executed and wait only for a repeated reply. If we do
+ * not know the session, drop those that can only be replays, because a client has the results of
+ * all but its last window of requests.
  */
 static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_request *msg)
@@ -129,7 +129,7 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 	u64 done = pbft_committed_next(cl, cl->pend_session);
 	bool known = done;
 
-	/* one under guard may tell that to us alone */
+	/* a suspected client may have sent this request to us alone */
 	if (!known && cl->guarded && !pbft_vouched(c, msg))
 		return;
 	if (!known)
@@ -143,12 +143,12 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * What is in the way of @msg goes, if it is worth less. Return: is there a place for @msg?
+ * Evict pending requests that @msg supersedes. Return: true if there is a slot for @msg.
  *
- * A client that begins a new session waits for nothing of an older one. But one under guard may
- * have told us alone of what waits here: of a newer session, or of another request with the same
- * number. Then the word of f + 1 replicas for @msg is worth more than the client's; and what the
- * primary owes the client stays.
+ * A client that begins a new session no longer waits for requests of an older one. But a suspected
+ * client may have sent the pending requests to us alone: ones of a newer session, or a different
+ * request with the same number. So a request that f + 1 replicas endorse supersedes them, unless
+ * the primary already owes the client an order.
  */
 static bool make_place(struct pbft_core *c, struct pbft_client *cl,
 		       const struct pbft_request *msg)
@@ -168,8 +168,8 @@ static bool make_place(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * Who waits for something that old has lost its memory. Ordered once more, it is answered as
- * old. Return: does it wait here for that?
+ * A node that waits for such an old request has lost its state. If the request is ordered again, it
+ * is answered as STALE. Return: true if it becomes pending for that purpose.
  */
 static bool take_outdated(struct pbft_core *c, struct pbft_client *cl,
 			  const struct pbft_request *msg, bool relayed)
@@ -191,7 +191,7 @@ static bool waits(struct pbft_core *c, struct pbft_client *cl, const struct pbft
 	return !needs_no_order(c, cl, msg, relayed) && make_place(c, cl, msg);
 }
 
-/* ---- taken ----------------------------------------------------------------- */
+/* ---- adding a request ----------------------------------------------------- */
 
 void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 		      const struct pbft_request *msg, u32 msg_len, bool relayed, bool authentic)
@@ -210,9 +210,9 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 	}
 	p = &cl->pending[t % PBFT_CLIENT_WINDOW];
 	if (p->buf) {
-		/* the first one stays, whatever else the client says */
+		/* keep the first request with this number, even if the client sends another */
 		c->cnt.requests_dup++;
-		/* it may have had to wait for its timer */
+		/* its timer may have been suspended by pbft_client_may_blame() */
 		if (list_empty(&cl->wait_node))
 			pbft_client_wait(c, cl);
 		if (relayed)

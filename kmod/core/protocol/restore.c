@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Remembering: the records of an earlier life, told in order, leave the core
- * with the promises it had given (journal.rst, "What must be on record"). What
- * is not a promise, it learns again from its peers: votes, bodies of others'
- * VIEW-CHANGEs, what is committed. And the reverse: everything that must not be
- * forgotten, said once more, so that older records can go.
+ * Journal replay and compaction. Replaying the records in order restores the replica's votes (see
+ * Documentation/internals/journal.rst). It learns everything else again from its peers: their
+ * votes, the bodies of their VIEW-CHANGEs, and what is committed. Compaction does the reverse: it
+ * emits all live records again, so that older ones can be freed.
  *
- * Records may come twice: a journal that was being written anew when the power
- * failed is read from where it began before. The copy is skipped then.
+ * Records may occur twice, because a journal whose compaction was interrupted by a power cut is
+ * replayed from its previous start. The copy is skipped in that case.
  */
 #include "core/internal.h"
 
@@ -103,7 +102,7 @@ static int restore_view_change(struct pbft_core *c, const struct pbft_record *re
 
 	if (rec->view < c->view || rec->view > S64_MAX)
 		return -EBADMSG;
-	/* said again, when we had entered that view already: stay in it */
+	/* a compaction copy may name the view that we have already entered: stay in it */
 	if (rec->view > c->view)
 		pbft_leave_view(c, rec->view);
 	if (!rec->buf)
@@ -208,7 +207,7 @@ int pbft_restore(struct pbft_core *c, const struct pbft_record *rec)
 	return -EBADMSG;
 }
 
-/* ---- the end --------------------------------------------------------------- */
+/* ---- the end of replay ---------------------------------------------------- */
 
 void pbft_restored(struct pbft_core *c, u64 now)
 {
@@ -220,7 +219,7 @@ void pbft_restored(struct pbft_core *c, u64 now)
 		pbft_estimation_start(c);
 		return;
 	}
-	/* first: what others have heard of is compared with what was on record */
+	/* start the check first, so that it counts only the records that were replayed */
 	pbft_rollback_check_start(c);
 	pbft_early_ended(c);
 }
@@ -230,7 +229,7 @@ bool pbft_remembers(const struct pbft_core *c)
 	return !c->estimation.active;
 }
 
-/* ---- all of it, once more -------------------------------------------------- */
+/* ---- compaction ----------------------------------------------------------- */
 
 static void persist_q(struct pbft_core *c, const struct pbft_slot *s)
 {

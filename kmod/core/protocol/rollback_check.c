@@ -1,28 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Is that all we ever promised? A journal that is whole may still be an old one: a copy was put
- * back, or a disk went back to a snapshot. Only those who have heard us speak since can tell
- * what is missing (Documentation/internals/protocol.rst, "An old memory").
+ * The rollback check. An intact journal may still be outdated, because an old copy was restored or
+ * the disk was reverted to a snapshot. Only peers that have received this replica's messages since
+ * then can detect that (Documentation/internals/protocol.rst).
  *
- * Every promise is a record, and records are counted. A STATUS says how many there are, and in
- * which view. Peers keep the highest of that. It never falls while a memory lasts. It does not
- * fall when one is lost either: who has forgotten votes again in higher views than before. So
- * if a peer has heard of more than is on record here, it lies or we have forgotten. If f + 1
- * have, they do not all lie.
+ * Every vote is a journal record, and records are counted. Each STATUS carries the sender's view
+ * and record count, and peers keep the highest such pair. The pair never decreases while a replica
+ * keeps its state. Nor does it decrease when the state is lost, because the replica then votes
+ * again only in higher views. So if a peer has seen a higher pair than ours, either it is Byzantine
+ * or we have lost records. If f + 1 peers have, at least one of them is correct.
  *
- * A replica that resumes asks first. Until a quorum, itself included, has answered it is as if
- * it were not up yet. It misses nothing by that which others would not send again. All answer,
- * also those that wait for answers themselves. So replicas that come up together do not wait
- * for one another. If a peer hears of more later, the replica asks all again, but is not silent
- * meanwhile: f liars could silence it for ever.
+ * A restarted replica queries its peers first. Until a quorum, itself included, has answered, it
+ * behaves as if it were not up yet. Peers retransmit everything that it misses meanwhile. All
+ * replicas answer, even during their own check, so that replicas that start together do not wait
+ * for one another. If a peer reports a higher pair later, the replica queries all peers again but
+ * keeps voting, because f Byzantine replicas could otherwise silence it forever.
  */
 #include "core/internal.h"
 
-/* ---- what we say, and what others said ------------------------------------- */
+/* ---- record counts in STATUS ---------------------------------------------- */
 
 /*
- * 0: our view is not on record, and must not be held against us. Or we have forgotten, and
- * nobody need remind us.
+ * Report 0 if our view is not in the journal, because peers would later take it for a rollback.
+ * Also report 0 if we know that we have lost our state, because we need no reminder.
  */
 u64 pbft_rollback_check_records(const struct pbft_core *c)
 {
@@ -51,9 +51,9 @@ static void tell(struct pbft_core *c, u32 to, u64 nonce)
 }
 
 /*
- * Old STATUSes are as true as new ones. Of a sender ahead of us we remember our own view: that is
- * true as well. If it lied, it votes in views beyond that after its next recovery. Else it would
- * be told for ever that it has forgotten.
+ * An old STATUS is as valid as a new one. If the sender is in a later view, store our own view,
+ * which is still a true lower bound. If the sender lied about its view, it votes in views beyond
+ * ours after its next recovery. With the claimed view it would be reported as rolled back forever.
  */
 void pbft_rollback_check_note(struct pbft_core *c, u32 from, u64 view, u64 records)
 {
@@ -66,7 +66,7 @@ void pbft_rollback_check_note(struct pbft_core *c, u32 from, u64 view, u64 recor
 	}
 }
 
-/* It says less than it did: it may not know that it has forgotten. */
+/* A peer that reports less than before may not know that it was rolled back. */
 void pbft_rollback_check_remind(struct pbft_core *c, u32 to, u64 view, u64 records)
 {
 	const struct pbft_known_peer *p = &c->peers[to];
@@ -75,7 +75,7 @@ void pbft_rollback_check_remind(struct pbft_core *c, u32 to, u64 view, u64 recor
 		tell(c, to, 0);
 }
 
-/* ---- asking ---------------------------------------------------------------- */
+/* ---- querying ------------------------------------------------------------- */
 
 static void question(struct pbft_core *c, u64 to)
 {
@@ -102,7 +102,7 @@ void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 	u64 from = BIT_ULL(pkt->head.sender);
 
 	tell(c, pkt->head.sender, le64_to_cpu(q->nonce));
-	/* it has come up after us, and has missed our question */
+	/* the peer started after us and has missed our query */
 	if (c->witnesses.waits && !((c->witnesses.answered | c->witnesses.greeted) & from)) {
 		c->witnesses.greeted |= from;
 		question(c, from);
@@ -130,7 +130,7 @@ void pbft_doubt(struct pbft_core *c, u64 now)
 	c->now = max(c->now, now);
 	if (c->stopped)
 		return;
-	/* if it came back with this memory before, that question had another nonce */
+	/* the same memory image may have been resumed before, so make the nonce differ */
 	c->nonce += c->now + c->wall_offset;
 	if (c->estimation.active)
 		pbft_estimation_start(c);
@@ -146,14 +146,14 @@ void pbft_rollback_check_tick(struct pbft_core *c)
 
 /* ---- resuming -------------------------------------------------------------- */
 
-/* Our votes in this view stand as we cast them. */
+/* Reinstate the votes that we cast for this slot in the current view. */
 static void resume_slot(struct pbft_core *c, struct pbft_slot *s)
 {
 	struct pbft_qent *e = NULL;
 	u32 i;
 
 	if (s->pp)
-		return;		/* it has only slept */
+		return;		/* the slot is intact: the replica was only suspended */
 	for (i = 0; i < PBFT_Q_RING; i++)
 		if (s->q[i].used && s->q[i].view == c->view)
 			e = &s->q[i];
@@ -179,7 +179,7 @@ static void resume_slot(struct pbft_core *c, struct pbft_slot *s)
 	}
 }
 
-/* No timer has run while we were away. */
+/* Restart the timers, so that the time of inactivity causes no timeout. */
 void pbft_wake(struct pbft_core *c)
 {
 	c->primary_life = c->now;
@@ -192,7 +192,7 @@ void pbft_wake(struct pbft_core *c)
 		c->vc_timer = c->now;
 }
 
-/* The records are complete. */
+/* The check has passed: the journal is complete. */
 static void resume(struct pbft_core *c)
 {
 	u64 seq;
@@ -206,7 +206,7 @@ static void resume(struct pbft_core *c)
 	}
 	c->next_seq = max(c->next_seq, c->nv_max + 1);
 	c->next_seq = max(c->next_seq, c->h + 1);
-	/* it may have proposed what it does not know of; for turns see propose.c */
+	/* a crash may have lost our own proposals; for proposer rotation see propose.c */
 	if (!c->cfg.turn && !c->pending && pbft_is_primary(c) && pbft_vote_lost(c, c->early.silent))
 		pbft_wish(c, c->view + 1);
 	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
@@ -215,16 +215,16 @@ static void resume(struct pbft_core *c)
 
 /* ---- answers --------------------------------------------------------------- */
 
-/* From here on as after the loss of all memory: see amnesia.c. */
+/* A rollback was detected. Continue as a replica that has lost its state: see estimation.c. */
 static void forget(struct pbft_core *c)
 {
 	u32 i;
 
-	/* the question is answered; more answers may come, also when we vote again */
+	/* end the check, because late answers may arrive even after we vote again */
 	memset(&c->witnesses, 0, sizeof(c->witnesses));
 	pbft_persist(c, PBFT_REC_FORGOT, 0, 0, NULL, NULL, NULL);
 	pbft_event(c, PBFT_EV_FORGOT, c->h, 0);
-	/* votes of this view, which others may have seen us leave */
+	/* drop the votes of this view, because peers may have seen us leave it */
 	for (i = 0; i < c->ring; i++)
 		if (c->slots[i].seq)
 			pbft_slot_leave_view(c, &c->slots[i]);
@@ -236,8 +236,8 @@ static void forget(struct pbft_core *c)
 }
 
 /*
- * Has a peer heard of more than we know? While we wait we promise nothing, but we may take a
- * checkpoint. That is a record too, and none of those that we ask for.
+ * Has the peer seen more records than we have? While we wait we do not vote, but we may take a
+ * checkpoint. That adds a record, so compare with the count at the start of the check.
  */
 static bool more(const struct pbft_core *c, const struct pbft_packet *pkt)
 {
@@ -248,9 +248,9 @@ static bool more(const struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * A quorum, itself included, has answered, and not f + 1 of them say that we have forgotten.
- * Those who say so may lie, or be the few that still know. So we hear the rest too, for a
- * while.
+ * The check passes when a quorum, this replica included, has answered and fewer than f + 1 report a
+ * rollback. Those that do may be Byzantine, or the only ones that still know. So if there are any,
+ * wait for the remaining peers for up to the base timeout.
  */
 static bool confirmed(const struct pbft_core *c)
 {
@@ -274,7 +274,7 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	}
 	c->witnesses.answered |= from;
-	/* the last answer counts, if we wait long */
+	/* only a peer's latest answer counts */
 	c->witnesses.denied &= ~from;
 	if (more(c, pkt))
 		c->witnesses.denied |= from;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * STATUS: every replica says now and then where it is, and peers send what it
- * lacks. There is no other retransmission and no acknowledgement (section 5.2
- * of Castro's thesis). Answers are bounded by count, and a peer gets one set of
- * them per resend interval.
+ * STATUS: every replica periodically reports its progress, and peers respond with the messages that
+ * it lacks. There is no other retransmission and no acknowledgement (section 5.2 of Castro's
+ * thesis). Responses are limited in number, and a peer gets one set of them per resend interval.
  */
 #include "core/internal.h"
 
@@ -25,7 +24,7 @@ static u8 slot_state(struct pbft_core *c, u64 seq)
 
 static u64 status_seq(const struct pbft_core *c)
 {
-	/* what we fetch as state we do not want as batches */
+	/* do not ask for batches that the state transfer covers */
 	return c->fetching ? max(c->last_committed, c->fetch.seq) : c->last_committed;
 }
 
@@ -95,7 +94,7 @@ static u8 asker_state(const struct asker *a, u64 seq)
 	return a->m->map[i / 4] >> (i % 4 * 2) & 3;
 }
 
-/* A message of another, authenticator and all, or of our own. */
+/* Send @msg, with its authenticator, inside a RELAY. */
 static void pass_on(struct pbft_core *c, u32 to, const void *msg, u32 len)
 {
 	struct pbft_buf *buf = pbft_msg(c, PBFT_RELAY,
@@ -133,7 +132,7 @@ static void send_vcs(struct pbft_core *c, const struct asker *a, u64 set)
 	}
 }
 
-/* The NEW-VIEW that made our view, and what it takes to believe it. */
+/* Resend the NEW-VIEW of our view, with the VIEW-CHANGEs and acks that prove it. */
 static void send_new_view(struct pbft_core *c, const struct asker *a, u64 vcs)
 {
 	struct pbft_known_peer *p = &c->peers[a->id];
@@ -201,7 +200,7 @@ static void resend_pre_prepare(struct pbft_core *c, u32 to, const struct pbft_sl
 		return;
 	}
 	hdr = (const void *)s->batch->buf->data;
-	/* what we remember from an earlier life came in another message */
+	/* a batch restored from the journal is stored in a different message */
 	if (hdr->type == PBFT_PRE_PREPARE && le32_to_cpu(hdr->sender) == c->self &&
 	    le64_to_cpu(hdr->view) == c->view)
 		buf = pbft_buf_get(s->batch->buf);
@@ -312,7 +311,7 @@ static bool due(struct pbft_core *c, u32 from, u64 nonce)
 
 	if (pbft_within(c, p->status_at, c->cfg.t_resend))
 		return false;
-	/* its clock may have been set back: not for ever */
+	/* the peer's clock may have been set back, so reject old nonces for a limited time only */
 	if (nonce <= p->status_nonce &&
 	    pbft_within(c, p->status_at, 8 * c->cfg.t_status))
 		return false;
@@ -321,13 +320,13 @@ static bool due(struct pbft_core *c, u32 from, u64 nonce)
 	return true;
 }
 
-/* What @from told us to have committed it tells again, when it has our next STATUS. */
+/* Drop the COMMITTED claims of @from. It sends them again in response to our next STATUS. */
 static void proofs_end(struct pbft_core *c, u32 from)
 {
 	struct pbft_slot *s;
 	u64 seq = c->last_committed;
 
-	/* who fetches a state may be far behind the first slot */
+	/* during a state transfer last_committed may be far below the first slot */
 	if (seq + c->cfg.l < c->h)
 		seq = c->h - c->cfg.l;
 	while (++seq <= pbft_high(c)) {
@@ -356,8 +355,9 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	pbft_settings_note(c, a.id, le32_to_cpu(m->flags));
 	pbft_rollback_check_remind(c, a.id, a.view, le64_to_cpu(m->records));
 	/*
-	 * Who has been repaired says where it is. Lies from before would stand for ever, and
-	 * add up with those of the next to be faulty.
+	 * Drop the sender's earlier claims that go beyond this STATUS. Otherwise the false claims
+	 * of a replica that has since been repaired would add up with those of the next faulty
+	 * replica.
 	 */
 	pbft_claims_limit(c, a.id, max(a.seq, a.h), a.h);
 	pbft_vc_limit(c, a.id, a.view);
@@ -376,9 +376,9 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- COMMITTED-PROOF ------------------------------------------------------- */
 
 /*
- * f + 1 replicas say that a digest committed: one of them is correct. This is
- * how a replica left out of the votes catches up without waiting for the next
- * checkpoint (Berger, Reiser and Bessani, SRDS 2021).
+ * If f + 1 replicas report a digest as committed, one of them is correct. This is how a replica
+ * left out of the votes catches up without waiting for the next checkpoint (Berger, Reiser and
+ * Bessani, SRDS 2021).
  */
 static void committed_proof(struct pbft_core *c, u64 seq, u32 from,
 			    const struct pbft_digest *d)

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Tentative execution (protocol.rst, "Tentative execution"; section 5.1 of the paper). The
- * application gets a batch as soon as that is prepared and all before it are committed. Clients
- * believe a quorum of tentative replies of one view: the batch is then prepared by a quorum, so
- * every later view orders it again. A replica that leaves the view undoes the batch all the
- * same, for it cannot know.
+ * application gets a batch as soon as it is prepared and all earlier ones are committed. Clients
+ * accept a quorum of tentative replies from one view, because the batch is then prepared by a
+ * quorum and every later view orders it again. A replica that leaves the view undoes the batch
+ * anyway, because it cannot know whether such a quorum exists.
  *
- * Nothing here counts as executed before it is committed. Sessions, kept replies and the log's
- * head are as if the application had not been asked.
+ * A tentative batch does not count as executed until it is committed. Until then sessions, cached
+ * replies and the log head do not change.
  */
 #include "core/internal.h"
 
-/* The batch after those that are committed and handed out, if it may be tried by now. */
+/* The slot after the last delivered batch, if it may be executed tentatively now. */
 static struct pbft_slot *candidate(struct pbft_core *c)
 {
 	struct pbft_slot *s;
@@ -22,7 +22,7 @@ static struct pbft_slot *candidate(struct pbft_core *c)
 	return s && s->prepared && s->batch && !s->committed ? s : NULL;
 }
 
-/* Somebody can undo it, so hand it out. */
+/* Pass the next prepared batch to the application, which can undo it. */
 void pbft_tentative_next(struct pbft_core *c)
 {
 	struct pbft_tentative *a = &c->ahead;
@@ -45,7 +45,7 @@ void pbft_tentative_next(struct pbft_core *c)
 /* ---- answers --------------------------------------------------------------- */
 
 /*
- * A refusal, as out of order for example, is not told before it is committed: it is rare, and
+ * A rejection, such as OUT_OF_ORDER, is not sent before its batch commits, because it is rare and
  * clients act on it.
  */
 static struct pbft_buf *answer(struct pbft_core *c, const struct pbft_batch_item *it,
@@ -90,7 +90,7 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 
 /* ---- final ----------------------------------------------------------------- */
 
-/* From here on it is as if the answers had come just now, but most of them have been sent. */
+/* The batch has committed: process its results as usual, except that most are already sent. */
 static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
 {
 	u32 i;
@@ -111,8 +111,8 @@ static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
 }
 
 /*
- * @s is committed and next for the application, which has a tentative batch. Return: it is that
- * batch. Otherwise that batch is undone.
+ * @s is committed and is the next batch for the application, which has a tentative batch. Return:
+ * true if they are the same. Otherwise the tentative batch is undone.
  */
 bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s)
 {

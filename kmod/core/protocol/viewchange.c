@@ -59,8 +59,8 @@ static struct pbft_vc_pq *put_q(struct pbft_vc_pq *out, const struct pbft_slot *
 }
 
 /*
- * In the crash model C begins with the stable digest even if we lack that state, so that a
- * damaged state of another member cannot become the base: see decide.c.
+ * In the crash model C begins with the stable digest even if we lack that state, so that a damaged
+ * state of another member cannot become the base: see newview_decide.c.
  */
 static bool lists_proof(const struct pbft_core *c)
 {
@@ -118,7 +118,7 @@ static struct pbft_buf *build_vc(struct pbft_core *c)
 	return buf;
 }
 
-/* Promise: from here on no vote in a lower view. */
+/* Persist and send our VIEW-CHANGE. After this we never vote in a lower view. */
 static void promise(struct pbft_core *c)
 {
 	struct pbft_vc_rec *rec = &c->vc[c->self];
@@ -136,14 +136,14 @@ static void promise(struct pbft_core *c)
 	c->vc_resend = c->now;
 }
 
-/* Vouch for what @origin said of our view, or of the one we are changing to. */
+/* Acknowledge the VIEW-CHANGE of @origin for our view, or for the one we are changing to. */
 void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 {
 	const struct pbft_vc_rec *rec = pbft_vc_of(c, origin, c->view);
 	struct pbft_vc_ack *m;
 	struct pbft_buf *buf;
 
-	/* the primary's own needs none, and we do not vouch for ourselves */
+	/* the primary's own VIEW-CHANGE needs no ack, and we do not acknowledge ours */
 	if (!rec || origin == c->self || origin == pbft_primary(c, rec->view) ||
 	    !pbft_may_promise(c, rec->view) || !(to & pbft_others(c)))
 		return;
@@ -158,8 +158,9 @@ void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 }
 
 /*
- * The (f + 1)-th largest view that others want, for one of those replicas is correct. Not the
- * smallest of f + 1 that are ahead of us: one faulty replica could drag that.
+ * The (f + 1)-th largest view that others want, because a correct replica wants at least that view.
+ * The smallest of f + 1 views ahead of ours would not do, because one faulty replica could
+ * influence it.
  */
 static u64 wanted_by_others(const struct pbft_core *c)
 {
@@ -184,7 +185,7 @@ void pbft_try_leave(struct pbft_core *c)
 	}
 	if (!c->pending)
 		return;
-	/* memory may have been short for it, or we had forgotten too much until now */
+	/* an earlier attempt may have run out of memory, or we were non-voting until now */
 	if (c->vc[c->self].view != c->view && pbft_may_promise(c, c->view)) {
 		promise(c);
 		for (i = 0; i < c->n; i++)
@@ -195,7 +196,7 @@ void pbft_try_leave(struct pbft_core *c)
 
 /* ---- others' VIEW-CHANGEs -------------------------------------------------- */
 
-/* The first one stands, as long as its origin repeats it. */
+/* The first VIEW-CHANGE for a view counts, for as long as its origin retransmits it. */
 static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
 		     const struct pbft_digest *dv, bool by_itself)
 {
@@ -206,8 +207,8 @@ static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
 }
 
 /*
- * A replica that we hear speaks for itself: it is where its STATUS says. What others pass on
- * may be what it said while it was faulty.
+ * Does a recent STATUS of @origin show an earlier view? Then ignore the relayed VIEW-CHANGE,
+ * because the origin may have sent it while it was faulty.
  */
 static bool denied(const struct pbft_core *c, u32 origin, u64 view)
 {
@@ -217,8 +218,8 @@ static bool denied(const struct pbft_core *c, u32 origin, u64 view)
 }
 
 /*
- * @authentic: its authenticator holds here. If not, another replica has passed it on, and it
- * can still be one that a NEW-VIEW names.
+ * @authentic: the origin's MAC is valid here. If not, another replica has relayed the message, and
+ * it can still be one that a NEW-VIEW names.
  */
 void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 			 bool authentic, u32 from)
@@ -242,14 +243,14 @@ void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 	known = pbft_vc_of(c, origin, view);
 	if (!known)
 		pbft_vc_store(c, origin, body, &dv);
-	/* the ack before may be lost */
+	/* our previous ack may have been lost */
 	if (c->pending && view == c->view)
 		pbft_send_ack(c, origin, BIT_ULL(pbft_primary(c, view)));
 	if (known) {
 		repeated(c, known, origin, &dv, from == origin);
 		return;
 	}
-	/* the one whose turn it is gives up our view */
+	/* the current proposer has left our view, so follow it */
 	if (!c->pending && view > c->view && from == origin && origin == c->proposer)
 		pbft_wish(c, c->view + 1);
 }
@@ -261,9 +262,9 @@ void pbft_on_vc_ack(struct pbft_core *c, const struct pbft_packet *pkt)
 	struct pbft_ack_rec *a = &c->acks[origin * c->n + pkt->head.sender];
 
 	/*
-	 * The first ack stands. Another one is no evidence. An ack says only what its sender
-	 * authenticated, and after a crash that may be something else that a faulty origin has
-	 * sent.
+	 * The first ack counts. A different one is no evidence of a fault: an ack only states what
+	 * its sender authenticated, and after a crash that may be another message from a faulty
+	 * origin.
 	 */
 	if (pkt->head.view == a->view && pbft_digest_eq(&a->dv, &m->digest))
 		a->old = false;

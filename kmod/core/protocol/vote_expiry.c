@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * How long the words of others count (protocol.rst, "Words have an age").
+ * Expiry of other replicas' votes (see Documentation/internals/protocol.rst).
  *
- * At most f replicas are faulty at a time, but not always the same ones. One lies and is
- * repaired. Later another one is faulty and says the same. If old words stood, f + 1 replicas
- * would have said it. So a word ends T_max after it was heard, unless its sender says it again.
- * It also ends with the keys that authenticated it. Correct replicas do say it again, as long
- * as our STATUS shows that we lack it.
+ * At most f replicas are faulty at a time, but not always the same ones. A vote expires T_max after
+ * receipt unless it is retransmitted, so that votes from replicas that were faulty at different
+ * times cannot add up to f + 1. It also expires with the keys that authenticated it. Correct
+ * replicas retransmit a vote for as long as our STATUS shows that we lack it.
  *
- * Words with a time of their own are judged when they are counted: pbft_counts(). The others
- * are looked through here twice in T_max, and go when they are found a second time.
+ * Votes that have their own timestamp are checked when they are counted, by pbft_counts(). This
+ * file scans the others twice in T_max, and drops those that it finds a second time.
  */
 #include "core/internal.h"
 
-/* Ours need no repetition. */
+/* Drop the votes of the replicas in @prep and @commit. Our own votes never expire. */
 static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, u64 commit)
 {
 	prep &= pbft_others(c);
@@ -27,7 +26,7 @@ static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, 
 	s->commit_old &= ~commit;
 }
 
-/* While we hold a batch for a client's sake, our NACK asks for these words again and again. */
+/* Drop endorsements of a held batch. Our NACKs request them again while we hold it. */
 static void end_vouched(struct pbft_slot *s, u64 who)
 {
 	u32 i;
@@ -37,8 +36,8 @@ static void end_vouched(struct pbft_slot *s, u64 who)
 }
 
 /*
- * We believed in time what our NEW-VIEW rests on, and replicas that come later need our word
- * for it.
+ * The VIEW-CHANGEs of our current NEW-VIEW do not expire. We accepted them while they were fresh,
+ * and replicas that enter the view later need our acks for them.
  */
 static bool stands(const struct pbft_core *c, u32 origin, const struct pbft_vc_rec *rec)
 {
@@ -53,7 +52,7 @@ static void end_vc(const struct pbft_core *c, u32 origin, struct pbft_vc_rec *re
 	memset(rec, 0, sizeof(*rec));
 }
 
-/* The one for our view, if it was kept, is the latest again. */
+/* If the latest VIEW-CHANGE has expired, fall back to the one kept for our view. */
 static void restore_kept(struct pbft_core *c, u32 origin)
 {
 	if (c->vc[origin].body.buf)
@@ -86,8 +85,8 @@ static void age_view_changes(struct pbft_core *c, bool all)
 }
 
 /*
- * A NEW-VIEW that is not proven yet is the word of its primary, and names that of others. It is
- * sent again, and which of its VIEW-CHANGEs are proven is looked at anew.
+ * An unproven NEW-VIEW is a vote of its primary, and names the votes of others, so it expires too.
+ * Peers retransmit it, and its VIEW-CHANGEs are then proven again.
  */
 static void end_new_view(struct pbft_core *c, bool whole)
 {
@@ -116,16 +115,13 @@ void pbft_votes_age(struct pbft_core *c)
 	age_view_changes(c, all);
 	end_new_view(c, all || c->nv.old);
 	c->nv.old = true;
-	/* who asks goes on asking until it has enough answers */
+	/* estimation and the rollback check repeat their queries until they have enough answers */
 	pbft_estimation_unhear(c, ~0ULL);
 	c->witnesses.answered = 0;
 	c->witnesses.denied = 0;
 }
 
-/*
- * @from has new keys. Somebody else may have the old ones, and may have said what came under
- * them.
- */
+/* @from has new keys. Drop its votes, because an attacker may have had the old keys. */
 void pbft_votes_expire(struct pbft_core *c, u32 from)
 {
 	u64 bit = BIT_ULL(from), seq;

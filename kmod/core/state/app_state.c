@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The application: where it stands, what it is given, and what of that may be undone. */
+/* The application's position in the log: delivery, undoing a tentative batch, state transfer. */
 #include "core/internal.h"
 
 /*
@@ -68,7 +68,7 @@ void pbft_tentative_undo(struct pbft_core *c)
 	if (!a->answered)
 		a->owed = a->seq;
 	c->cnt.undone++;
-	/* a client may know of it already: no earlier state answers a READ */
+	/* a client may have seen this batch's result, so no earlier state may answer a READ */
 	c->read_floor = max(c->read_floor, a->seq);
 	pbft_ask(c, PBFT_OUT_UNDO, a->seq);
 	pbft_tentative_clear(a);
@@ -85,7 +85,7 @@ void pbft_tentative_forget(struct pbft_core *c)
 	pbft_tentative_clear(a);
 }
 
-/* ---- another state --------------------------------------------------------- */
+/* ---- state transfer ------------------------------------------------------- */
 
 void pbft_ask_state(struct pbft_core *c)
 {
@@ -100,7 +100,9 @@ void pbft_ask_state(struct pbft_core *c)
 	if (!out)
 		return;
 	out->digest = c->fetch.app;
-	/* those who vouched for it may have lost it since, and others may have it by now */
+	/*
+	 * ask all peers: those that claimed the state may have lost it, and others may have it now
+	 */
 	out->to = pbft_others(c);
 	out->head.seq = c->fetch.seq;
 	out->head.time = c->fetch.time;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Batches: what a PRE-PREPARE or BATCH message carries, taken apart once. Its requests stay
- * where they are, in the message. Those that travel apart come from their clients' queues:
- * client.c.
+ * Parses the batch in a PRE-PREPARE or BATCH message, once. Inline requests stay in the message's
+ * buffer. Requests that are sent separately come from the pending table: see clients.c.
  */
 #include "core/internal.h"
 
@@ -37,7 +36,7 @@ void pbft_batch_req(const struct pbft_batch *batch, u32 i,
 	out->client = it->client;
 	out->session = it->session;
 	out->t = it->t;
-	out->flags = 0;		/* those of the message are in no digest */
+	out->flags = 0;		/* the message's flags are not covered by any digest */
 	out->op = it->msg->op;
 	out->op_len = le32_to_cpu(it->msg->op_len);
 	out->digest = batch->digests[i];
@@ -175,15 +174,15 @@ static bool repeats(const struct pbft_batch *b, u32 i)
 #define MARKS	(4 * PBFT_BATCH_MAX)
 
 /*
- * Its time must be possible, its requests different, and their numbers above 0. Equal requests
- * have equal marks, so a request with a new mark need not be compared.
+ * The time must be in range, the requests distinct, and their numbers above 0. A bitmap of hashes
+ * finds possible duplicates, so a request with a new hash needs no comparison.
  */
 bool pbft_batch_sane(const struct pbft_batch *b)
 {
 	DECLARE_BITMAP(marks, MARKS) = {};
 	u32 i;
 
-	/* agreed time goes on from here: leave it room */
+	/* the agreed time advances from here, and must not overflow */
 	if (b->time > S64_MAX / 2)
 		return false;
 	for (i = 0; i < b->count; i++) {
@@ -191,7 +190,10 @@ bool pbft_batch_sane(const struct pbft_batch *b)
 
 		if (!it->session || !it->t)
 			return false;
-		/* neighbours in number or in t, as clients are, get different marks */
+		/*
+		 * consecutive client ids and request numbers, the usual case, hash to different
+		 * bits
+		 */
 		if (__test_and_set_bit((it->client + 97 * it->t) % MARKS, marks) &&
 		    repeats(b, i))
 			return false;

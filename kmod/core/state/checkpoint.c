@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checkpoints (section 4.3 of the paper): what others claim, what we hold, and h. A checkpoint
- * (n, D) is stable if q CHECKPOINTs match, or if f + 1 replicas say that they have that proof.
- * f + 1 matching claims are enough to fetch the state, for one of them is from a correct
- * replica.
+ * Checkpoints (section 4.3 of the paper): the claims of other replicas, our own checkpoints, and h.
+ * A checkpoint (n, D) is stable if q CHECKPOINTs match, or if f + 1 replicas report that they have
+ * that proof. f + 1 matching claims are enough to fetch the state, because one of them is from a
+ * correct replica.
  *
- * Within the window there is a place for each sender and checkpoint. Above it each sender has
- * two: for its highest claim, and for the highest that it calls stable. The latter moves the
- * window. The former can lie beyond all that becomes stable without us. So nobody can make us
- * hold more.
+ * Within the window there is one slot for each sender and checkpoint. Above it each sender has two:
+ * for its highest claim, and for the highest that it reports as stable. The latter moves the
+ * window. The former can lie beyond anything that becomes stable without us. So no sender can make
+ * us store more.
  */
 #include "core/internal.h"
 
@@ -22,7 +22,7 @@ static struct pbft_ck_claim *claim_high(const struct pbft_core *c, u32 from, boo
 	return &c->claims_high[stable ? c->n + from : from];
 }
 
-/* What @from says about @seq, wherever it is kept, as long as it counts. */
+/* The unexpired claim of @from at @seq, within or above the window, or NULL. */
 static struct pbft_ck_claim *claim_of(const struct pbft_core *c, u64 seq, u32 from)
 {
 	struct pbft_ck_claim *cl;
@@ -39,7 +39,7 @@ static struct pbft_ck_claim *claim_of(const struct pbft_core *c, u64 seq, u32 fr
 	return from == c->self || pbft_counts(c, cl->heard) ? cl : NULL;
 }
 
-/* The base of a NEW-VIEW has the word of f + 1 members of V. */
+/* Is this the base of a NEW-VIEW? Then f + 1 members of V have claimed it. */
 static bool is_base(const struct pbft_core *c, u64 seq, const struct pbft_digest *d)
 {
 	u32 i;
@@ -51,7 +51,7 @@ static bool is_base(const struct pbft_core *c, u64 seq, const struct pbft_digest
 	return false;
 }
 
-/* Who claims (@seq, @d). *@stable: who of them has the proof. */
+/* The replicas that claim (@seq, @d). *@stable: those of them that have the proof. */
 static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest *d, u64 *stable)
 {
 	u64 who = 0;
@@ -70,9 +70,9 @@ static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest
 }
 
 /*
- * Is that state right, and can it be had? So it is if f + 1 replicas say so, or if it is stable.
- * Of a base one is enough: others that held it may have lost it since, and nobody votes below it
- * any more.
+ * Is this state correct and available? It is if f + 1 replicas claim it, or if it is stable. For
+ * the base of a view one claim is enough, because the other holders may have lost it since, and no
+ * replica votes below it any more.
  */
 static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 {
@@ -82,7 +82,7 @@ static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 	       (who && is_base(c, cl->seq, &cl->d));
 }
 
-/* Peers do not claim the stable one again, but we have its proof. */
+/* Fall back to our proof of the stable checkpoint, because peers do not claim that one again. */
 bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best)
 {
 	bool found = false;
@@ -125,7 +125,7 @@ struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq)
 	return NULL;
 }
 
-/* They stand in the order of their numbers. One that we hold replaces the word of others. */
+/* Insert in sequence order. A checkpoint that we hold replaces one known only from others. */
 static void own_add(struct pbft_core *c, const struct pbft_ck_own *e)
 {
 	u32 i = 0;
@@ -187,7 +187,7 @@ struct pbft_buf *pbft_checkpoint_message(struct pbft_core *c,
 	return buf;
 }
 
-/* ---- on record ------------------------------------------------------------- */
+/* ---- journal records ------------------------------------------------------ */
 
 /* A checkpoint whose state has digest @app; it takes no memory and cannot fail. */
 static void persist_claim(struct pbft_core *c, u8 code, u64 seq, u64 time,
@@ -227,8 +227,8 @@ static void persist_own(struct pbft_core *c, const struct pbft_ck_own *own)
 }
 
 /*
- * Our state and the certified one differ. Both are put on record, so that whoever is told of
- * them goes on repairing.
+ * Our state differs from the certified one. Persist both, so that the replica continues the repair
+ * after a restart.
  */
 static void persist_repair(struct pbft_core *c)
 {
@@ -261,7 +261,7 @@ void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 
 	if (e.seq < c->h)
 		return;
-	/* it comes after the wrong state on record, so that had been replaced */
+	/* this record follows that of the damaged state, so the repair had finished */
 	if (c->repairing) {
 		c->repairing = false;
 		c->fetching = false;
@@ -290,9 +290,9 @@ static void resettle_high(struct pbft_core *c)
 }
 
 /*
- * Our state differs from a certified one. It is repaired, not used. We take back what we have
- * said of it since, checkpoints and replies. It would count like the lies of a faulty replica,
- * and another one may be faulty by now.
+ * Our state differs from a certified one, so stop using it and fetch a replacement. Retract the
+ * later checkpoints and the cached replies, because they would count like the claims of a faulty
+ * replica, and another replica may be faulty by now.
  */
 static void disown(struct pbft_core *c, const struct pbft_ck_claim *proof)
 {
@@ -357,7 +357,7 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	c->quorum_lost = false;
 	c->cnt.stable++;
 	persist_h(c);
-	/* they are kept a window longer, for peers that fetch one */
+	/* snapshots are kept one window longer, for peers that fetch one */
 	if (seq > c->cfg.l)
 		pbft_ask(c, PBFT_OUT_DISCARD, seq - c->cfg.l);
 	pbft_event(c, PBFT_EV_STABLE, seq, 0);
@@ -381,9 +381,9 @@ void pbft_claim_count(struct pbft_core *c)
 /* ---- claims ---------------------------------------------------------------- */
 
 /*
- * The last claim counts, also if it contradicts an earlier one: the replica may have repaired
- * its state. A quorum has f + 1 correct replicas at any time. So a liar that changes its mind
- * gains nothing that it could not say to another replica.
+ * The last claim counts, even if it contradicts an earlier one, because the replica may have
+ * repaired its state. A quorum has f + 1 correct replicas at any time. So a Byzantine replica gains
+ * no more by changing its claim than by sending different claims to different replicas.
  */
 static void add_claim(struct pbft_core *c, u32 from, const struct pbft_ck_claim *claim)
 {
@@ -465,7 +465,7 @@ void pbft_own_checkpoint(struct pbft_core *c, u64 seq,
 	own_add(c, &e);
 	persist_own(c, &e);
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, pbft_checkpoint_message(c, &e));
-	/* repaired state replaces what we said of it before */
+	/* the claim for a repaired state replaces our earlier one */
 	mine = claim_of(c, seq, c->self);
 	if (mine)
 		mine->seq = 0;

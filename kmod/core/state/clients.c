@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The table of clients: their requests that wait, and the replies that are kept for them.
+ * The client table: pending requests and cached replies.
  *
- * The truth about sessions is with the application. Here is what this core saw go by. That
- * is enough to order a client's requests in their order, to notice a primary that neglects
- * some, and to answer twice.
+ * The application holds the authoritative session state. This table holds only what the core has
+ * observed. That is enough to order each client's requests in sequence, to detect a primary that
+ * neglects some, and to resend replies.
  */
 #include "core/internal.h"
 
@@ -23,8 +23,8 @@ struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id)
 }
 
 /*
- * The front knows a client from the beginning, if the log is new. Otherwise it begins when
- * the application has executed one of its operations.
+ * In a new log, the committed-session table knows a client from the start. Otherwise it learns the
+ * client's position when the application executes one of its operations.
  */
 static void front_born(const struct pbft_core *c, struct pbft_client *cl)
 {
@@ -41,7 +41,7 @@ int pbft_client_add(struct pbft_core *c, u32 id)
 		return -EEXIST;
 	if (c->client_count >= c->cfg.clients_max)
 		return -ENOSPC;
-	/* also called on a running replica, under the shell's lock */
+	/* also called on a running replica, under the host's lock */
 	cl = kzalloc(sizeof(*cl), GFP_ATOMIC);
 	if (!cl)
 		return -ENOMEM;
@@ -66,7 +66,7 @@ void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl,
 	p->msg = NULL;
 	cl->pend_count--;
 	c->pending_total--;
-	/* who is queued has its next request here */
+	/* a client on the proposable list must have its next request pending */
 	if (cl->prop_session == cl->pend_session && cl->prop_next == p->t)
 		list_del_init(&cl->prop_node);
 	if (!cl->pend_count || p->t != cl->pend_low)

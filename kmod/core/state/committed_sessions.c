@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The front: where each client's session stands after all that is committed. When the
- * application executes, it decides the same by the same function (session.c).
+ * The committed-session table: the position of each client's session after all committed batches.
+ * The application reaches the same decisions when it executes, by the same function
+ * (base/session.c).
  *
- * A request that is ordered for good needs no place here, and its client has been served. So an
- * application that lags keeps no client waiting that has its answers from other replicas.
+ * A committed request is removed from the pending table, and its client counts as served. So a slow
+ * application does not block a client that has its replies from other replicas.
  *
- * Clients are told what the front has taken (logged.c). So it must see every batch, and each one
- * once. It forgets everything when it cannot, or when the state is another one.
+ * LOGGED replies are based on this table (logged.c), so it must see every batch exactly once. It is
+ * invalidated when that is impossible, or when the application's state is replaced.
  */
 #include "core/internal.h"
 
@@ -75,11 +76,11 @@ void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
 }
 
 /*
- * The application executed it in batch @seq. Later batches are committed already: look at them
- * once more.
+ * Set the client's position from an operation that the application executed in batch @seq, then
+ * rescan the later batches that are already committed.
  *
- * The answer may have been to a repetition. Then the session is up to W operations further, and
- * the application may have refused some of these for lack of room.
+ * The result may have been for a repeated request. Then the session is up to W operations further,
+ * and the application may have refused some of these for lack of space.
  */
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq)
 {
@@ -101,8 +102,8 @@ void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 sessi
 }
 
 /*
- * Batches were passed over, or the application's state was wrong. So sessions are where we saw
- * them, or further.
+ * Invalidate the table, because batches were skipped or the application's state was damaged. Each
+ * session is at the position that we last saw, or further.
  */
 void pbft_fronts_forget(struct pbft_core *c)
 {

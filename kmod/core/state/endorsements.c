@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Clients under guard: how many replicas could authenticate what such a client asks for. Why
- * clients come under guard: guard.c.
+ * Counts the replicas that could authenticate each request of a suspected client. client_auth.c
+ * explains when a client is suspected.
  */
 #include "core/internal.h"
 
-/* NULL if @by has said nothing yet. */
+/* NULL if @by has endorsed nothing yet. */
 static struct pbft_endorsement *word_of(const struct pbft_client *cl, u64 t, u32 by)
 {
 	return cl->words[by] ? &cl->words[by][t % PBFT_CLIENT_WINDOW] : NULL;
 }
 
 /*
- * Each replica has a place of its own for each number. So nobody can take back what others have
- * said, nor can another request that the client gives to some. Without memory the word is lost,
- * as on a network.
+ * Each replica has its own slot for each request number. So neither a replica, nor a different
+ * request that the client sends to some replicas, can displace the endorsements of others. If out
+ * of memory, the endorsement is dropped like a lost message.
  */
 void pbft_vouch(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 		const struct pbft_digest *d, u32 by)
@@ -32,7 +32,7 @@ void pbft_vouch(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 	e->heard = c->now;
 }
 
-/* Which replicas could authenticate this request of a guarded client? */
+/* Which replicas could authenticate this request of a suspected client? */
 static u64 words(const struct pbft_core *c, const struct pbft_client *cl, u64 session,
 		 u64 t, const struct pbft_digest *d)
 {
@@ -81,7 +81,7 @@ bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg)
 						 le64_to_cpu(msg->hdr.seq), &d));
 }
 
-/* It takes 2f + 1: whoever fails, the rest can still convince all others. */
+/* It takes 2f + 1 endorsements, so that f + 1 remain for the others whichever replicas fail. */
 bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
 			 const struct pbft_pending *p)
 {
@@ -101,9 +101,9 @@ bool pbft_item_vouched(struct pbft_core *c, const struct pbft_batch_item *it,
 }
 
 /*
- * A correct client is neglected by faulty primaries only, and at most f of them follow one
- * another. One that has outlasted more views waits before another ends for its sake: for the
- * largest timeout, and twice as long each time.
+ * Only faulty primaries neglect a correct client, and at most f of them follow one another. So a
+ * client that has outlasted more views must wait before it can cause another view change: first for
+ * the largest timeout, then twice as long each time.
  */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl)
 {

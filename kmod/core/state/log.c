@@ -33,8 +33,9 @@ struct pbft_slot *pbft_slot_get(struct pbft_core *c, u64 seq)
 }
 
 /*
- * f + 1 replicas stand behind what is committed, one behind a proposal. The proposal is not
- * always a lie: its primary may have missed the view in which the other batch committed.
+ * A committed digest is backed by f + 1 replicas, and a proposal by one. A conflicting proposal
+ * does not prove a fault, because its primary may have missed the view in which the other batch
+ * committed.
  */
 bool pbft_slot_agrees(const struct pbft_slot *s, const struct pbft_digest *d)
 {
@@ -87,7 +88,7 @@ void pbft_slot_drop_pq(struct pbft_slot *s)
 	}
 }
 
-/* What else a slot has is valid only with a flag, or with a view's vote. */
+/* The remaining fields need no reset, because a flag or a vote bit guards each of them. */
 void pbft_slot_clear(struct pbft_core *c, struct pbft_slot *s)
 {
 	pbft_slot_leave_view(c, s);
@@ -192,12 +193,14 @@ void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_diges
 {
 	if (s->want && pbft_digest_eq(&s->want_d, d))
 		return;
-	/* what is committed goes before what is only proposed */
+	/* fetching the committed batch takes priority over one that is only proposed */
 	if (s->want && s->committed && pbft_digest_eq(&s->want_d, &s->cd))
 		return;
 	if (!s->want)
 		c->want_count++;
-	/* who had no copy that helps is not asked first again */
+	/*
+	 * for the same digest keep the rotation, so that we do not ask the same replica first again
+	 */
 	if (!pbft_digest_eq(&s->want_d, d))
 		s->want_turn = 0;
 	s->want = true;
@@ -267,9 +270,9 @@ bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s)
 }
 
 /*
- * A number may have counted as committed because the application had once been further, though
- * its batch is not here in this life. It is then asked for like any other. If nobody has it any
- * more, a state is fetched: behind.c.
+ * A sequence number may have counted as committed only because the application had been further,
+ * although we have not had its batch since the restart. The batch is then fetched like any other.
+ * If no replica has it any more, a state is fetched: see fetch_state.c.
  */
 void pbft_committed_from(struct pbft_core *c, u64 seq)
 {
@@ -288,7 +291,7 @@ void pbft_committed_from(struct pbft_core *c, u64 seq)
 	c->last_committed = max(c->last_committed, seq);
 }
 
-/* The primary's PRE-PREPARE is its vote. A NEW-VIEW's entries have the word of a quorum. */
+/* The PRE-PREPARE is a vote and expires like one. A NEW-VIEW's entries are backed by a quorum. */
 bool pbft_pp_counts(const struct pbft_core *c, const struct pbft_slot *s)
 {
 	return pbft_proposer(c, s->seq) == c->self || s->seq <= c->nv_max ||

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The outbox: what the core wants done. Messages, records for the journal, events, and work
- * for the application leave in the order in which they were put here.
+ * The outbox: the queue of the core's outputs. Messages, journal records, events and work for the
+ * application leave in the order in which they were emitted.
  */
 #include "core/internal.h"
 
@@ -45,7 +45,7 @@ struct pbft_out *pbft_emit(struct pbft_core *c, u8 type)
 		return NULL;
 	}
 	out = &c->outbox[out_index(c, c->out_len++)];
-	/* a SEND has neither head nor digest, and most are SENDs */
+	/* most outputs are SENDs, which use neither head nor digest, so skip zeroing those */
 	if (type != PBFT_OUT_SEND) {
 		memset(out, 0, sizeof(*out));
 		out->type = type;
@@ -131,7 +131,7 @@ void pbft_ask(struct pbft_core *c, u8 type, u64 seq)
 	out->after = 0;
 }
 
-/* They say that we may vote, and where. Each vote waits for them: see early.c. */
+/* The records that determine whether and where we may vote. Early votes wait for them too. */
 #define GROUND	(BIT(PBFT_REC_VIEW_CHANGE) | BIT(PBFT_REC_NEW_VIEW) | BIT(PBFT_REC_BASE) | \
 		 BIT(PBFT_REC_REMEMBERS) | BIT(PBFT_REC_FORGOT) | BIT(PBFT_REC_LOST))
 

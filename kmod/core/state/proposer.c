@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Whose turn it is to propose (protocol.rst, "Turns"). Without cfg.turn it is always the
- * primary's. With it the primary has the first turn of its view. Then the replicas follow whose
- * VIEW-CHANGEs made the view, round and round. So one that is dead costs one view change.
+ * Proposer rotation (see Documentation/internals/protocol.rst). Without cfg.turn the primary always
+ * proposes. With it the primary has the first turn of its view, followed in round-robin order by
+ * the replicas whose VIEW-CHANGEs the NEW-VIEW names. So a dead replica costs only one view change.
  */
 #include "core/internal.h"
 
@@ -27,7 +27,10 @@ void pbft_proposers_enter(struct pbft_core *c, const struct pbft_new_view *m)
 	for (i = 0; i < le32_to_cpu(m->v_count); i++)
 		members |= BIT_ULL(le32_to_cpu(pbft_nv_vs(m)[i].origin));
 	pbft_proposers_set(c, members);
-	/* PREPAREs came before we knew who proposes, and nobody votes twice */
+	/*
+	 * drop PREPAREs from a slot's proposer, received before we knew it, so that none votes
+	 * twice
+	 */
 	for (i = 0; i < c->ring; i++) {
 		struct pbft_slot *s = &c->slots[i];
 		u64 others = ~BIT_ULL(pbft_proposer(c, s->seq));

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What others may have us send. A question is short and its answer can be long: a STATUS may
- * draw a window of batches, a repeated request its whole result. So all answers to one peer
- * share one budget in each resend interval. What a client repeats has another. Who needs more
+ * Rate limits on responses. A short message can cause a long response: a STATUS a window of
+ * batches, and a repeated request its whole result. So all responses to one peer share one budget
+ * in each resend interval, and each client has a budget for resent replies. A node that needs more
  * asks again.
  */
 #include "core/internal.h"

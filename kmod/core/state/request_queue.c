@@ -5,7 +5,7 @@
  */
 #include "core/internal.h"
 
-/* The first request waiting here from number @t on that counts; NULL: none. */
+/* The first pending request from number @t on for which pbft_pending_counts() holds, or NULL. */
 static struct pbft_pending *first_counting(struct pbft_core *c,
 					   struct pbft_client *cl, u64 t)
 {
@@ -19,10 +19,10 @@ static struct pbft_pending *first_counting(struct pbft_core *c,
 }
 
 /*
- * What does the primary owe this client? Nothing that is executed and waits only to be
- * answered, and nothing that only some replicas could authenticate. A gap before the request is
- * no excuse. After a while the primary orders what there is, and the application answers that
- * it is out of order.
+ * The first request that the primary must order for this client, or NULL. That excludes requests
+ * that are executed and wait only for a reply, and those that only some replicas could
+ * authenticate. It includes a request after a gap: the primary orders it after a while, and the
+ * application answers that it is out of order.
  */
 struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -30,7 +30,7 @@ struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *c
 	       first_counting(c, cl, pbft_committed_next(cl, cl->pend_session)) : NULL;
 }
 
-/* The request timer runs from now for the client's first request, or not at all. */
+/* Restart the client's request timer, or stop it if no request of the client counts. */
 void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl)
 {
 	list_del_init(&cl->wait_node);
@@ -62,7 +62,7 @@ void pbft_client_served(struct pbft_core *c, struct pbft_client *cl)
 	pbft_client_wait(c, cl);
 }
 
-/* An application has come, or its state: the timers that need it run from now. */
+/* An application has bound or installed a state, so restart the timers that depend on it. */
 void pbft_timers_bound(struct pbft_core *c)
 {
 	struct pbft_client *cl;
@@ -123,7 +123,7 @@ void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 
 	}
 }
 
-/* Begin after what is ordered, as far as we know that: our application may lag. */
+/* Resume after the last committed request that we know of, because our application may lag. */
 static void propose_from_start(struct pbft_core *c, struct pbft_client *cl)
 {
 	list_del_init(&cl->prop_node);
@@ -133,13 +133,13 @@ static void propose_from_start(struct pbft_core *c, struct pbft_client *cl)
 	pbft_client_proposable(c, cl);
 }
 
-/* Of what the ring holds, however far the application lags. */
+/* The first unexecuted sequence number that the ring can still hold. */
 static u64 first_unexecuted(const struct pbft_core *c)
 {
 	return max(c->executed.seq, c->h > c->cfg.l ? c->h - c->cfg.l : 0) + 1;
 }
 
-/* A view begins. What waits has waited since the view change began. */
+/* Reset the queues for a new view. Request timers run from the start of the view change. */
 void pbft_clients_new_view(struct pbft_core *c)
 {
 	u64 seq, since = c->vc_timer ? c->vc_timer : c->now;
@@ -161,7 +161,7 @@ void pbft_clients_new_view(struct pbft_core *c)
 	}
 }
 
-/* The application's state jumped ahead, and pbft_fronts_forget() was told. */
+/* Reset the queues after a state transfer. Call pbft_fronts_forget() first. */
 void pbft_clients_forget(struct pbft_core *c)
 {
 	struct pbft_client *cl;
@@ -176,8 +176,8 @@ void pbft_clients_forget(struct pbft_core *c)
 }
 
 /*
- * Requests can wait although nothing of their client is on its way. We may know nothing of its
- * session, after our own restart for example, and it may begin anywhere.
+ * Requeue clients that have pending requests but none in flight. We may not know a client's
+ * session, for example after a restart, so its requests may begin at any number.
  */
 void pbft_clients_rescan(struct pbft_core *c)
 {
@@ -207,7 +207,10 @@ void pbft_clients_rescan(struct pbft_core *c)
 	}
 }
 
-/* A faulty replica may have proposed a request out of turn, so that we skip those before it. */
+/*
+ * Advance only over requests that are next in their session. A faulty replica may have proposed a
+ * later one, to make us skip those before it.
+ */
 static void proposed_by_another(struct pbft_core *c, const struct pbft_batch *b)
 {
 	u32 i;
@@ -225,7 +228,7 @@ static void proposed_by_another(struct pbft_core *c, const struct pbft_batch *b)
 	}
 }
 
-/* Our turn begins. We go on after what is on its way, with the client that has waited longest. */
+/* Our turn begins. Continue after the requests in flight, with the longest-waiting client. */
 void pbft_clients_take_over(struct pbft_core *c)
 {
 	struct pbft_client *cl;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Views: the one we are in, and what replicas said of others. VIEW-CHANGEs, the acks that
- * vouch for them, and NEW-VIEWs.
+ * View-change state: the current view, and the stored VIEW-CHANGEs, their acknowledgements, and
+ * NEW-VIEWs.
  */
 #include "core/internal.h"
 
@@ -78,9 +78,9 @@ bool pbft_quorum_has_left(const struct pbft_core *c)
 }
 
 /*
- * The latest VIEW-CHANGE counts. The one for our view stays beside it: the NEW-VIEW may name
- * it, and replicas that cannot authenticate it need our word for it. Otherwise one faulty
- * replica could replace it by a later one, and keep every view from beginning.
+ * A replica's latest VIEW-CHANGE counts. The one for our view is kept as well, because the NEW-VIEW
+ * may name it, and replicas that cannot authenticate it need our ack. Otherwise one faulty replica
+ * could replace it with a later one, and keep every view from beginning.
  */
 void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv)
@@ -103,7 +103,7 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 	pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
 }
 
-/* What belongs to our view, or to the one we are changing to, stands: see pbft_vc_store(). */
+/* Messages for our view, or for the one we are changing to, are kept: see pbft_vc_store(). */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
 {
 	struct pbft_vc_rec *rec = &c->vc[from];
@@ -144,7 +144,7 @@ u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pb
 	return who;
 }
 
-/* With 2f + 1 behind it, the honest ones alone can convince a backup. */
+/* With 2f + 1 replicas attesting it, the correct ones alone are enough to prove it to a backup. */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin)
 {
 	const struct pbft_vc_rec *rec = pbft_vc_of(c, origin, c->view);
