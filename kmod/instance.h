@@ -3,10 +3,10 @@
  * An instance: one replica of one cluster in one network namespace.
  *
  * Locks, outermost first:
- *	pbft_net.mutex	administration: who exists, configuration, up and down
- *	deliver_mutex	the work item's messages to the daemon, and who the daemon is
+ *	pbft_net.mutex	administration: the set of instances, configuration, up and down
+ *	deliver_mutex	the work item's messages to the daemon, and the binding
  *	key_mutex	key slots of the peers
- *	lock		the core and everything said to belong to it; BH
+ *	lock		the core and all fields marked as under this lock; BH
  *	pbft_peer.lock	a peer's address and fragments; BH
  * The data path takes the last two only and finds everything else by RCU.
  */
@@ -42,14 +42,14 @@ struct pbft_net {
 	struct mutex mutex;
 	struct xarray instances;	/* by id; read under RCU too */
 	u32 next_id;
-	u32 generation;		/* rises when what a dump shows is another set */
-	struct pbft_instance *hidden;	/* when the namespace goes: see main.c */
+	u32 generation;		/* incremented when instances or nodes change, for dumps */
+	struct pbft_instance *hidden;	/* instances to free at namespace exit: see main.c */
 };
 
 extern unsigned int pbft_net_id;
 extern struct workqueue_struct *pbft_wq;
 extern bool pbft_offload;	/* a parameter of the module */
-/* The machine is about to hibernate, or does: no input for any core. */
+/* Set from just before hibernation until after resume. No core gets input meanwhile. */
 extern bool pbft_asleep;
 
 static inline struct pbft_net *pbft_pernet(const struct net *net)
@@ -68,45 +68,46 @@ struct pbft_conf {
 	u8 key_id;		/* generation at the time of configuration */
 };
 
-/* How much of the state after batch @seq the daemon says it has. */
+/* The daemon's reported progress in fetching the state after batch @seq. */
 struct pbft_fetch_progress {
 	u64 seq, done, total;	/* bytes */
 };
 
-/* What the daemon says of its last recovery. */
+/* The daemon's report on its last proactive recovery. */
 struct pbft_recovery_told {
 	u32 state;		/* enum pbft_recovery_state */
 	bool scheduled;
-	u64 seq;		/* the checkpoint it has come to */
+	u64 seq;		/* the checkpoint that it has reached */
 	u32 total, checked, damaged, repaired;	/* pages */
 	u64 ended;		/* ns since the epoch */
 };
 
-/* The daemon's side: who is bound and what it has still to hear. */
+/* The binding to the daemon, and the messages that wait for it. */
 struct pbft_daemon {
 	/* Under inst->lock. */
 	u32 portid;		/* 0: nobody bound */
 	struct sock *sk;	/* its socket, a reference */
-	u32 generation;		/* of the binding: tasks of an older one are void */
+	u32 generation;		/* of the binding; tasks of an older one are dropped */
 	struct pbft_ring *ring;	/* NULL: all goes by the socket */
 	struct pbft_cache *cache;	/* of its answers to READs; NULL: there are none */
-	bool announced;		/* the ring says that the first task comes by the socket */
-	bool urgent;		/* the ring has got what is no committed batch */
-	struct pbft_task *task;	/* queue, places a power of two */
+	/* a ring marker sends the daemon to the socket for the first task */
+	bool announced;
+	bool urgent;		/* the ring holds something other than committed batches */
+	struct pbft_task *task;	/* queue; its size is a power of two */
 	u32 mask, head, tail;	/* free-running */
-	bool told;		/* that it is bound: it has answered a batch */
-	bool added;		/* a task or room for one, since the lock was taken */
+	bool told;		/* the daemon has answered a batch, so its BIND is complete */
+	bool added;		/* a task or credit was added since the lock was taken */
 	bool in_place;		/* the first task is on its way without the work item */
 	u32 unanswered;		/* APPLYs sent, results not here yet */
-	u64 sent;		/* the last of them that is not undone */
-	u64 undone;		/* one whose answer is due and void; 0: none */
+	u64 sent;		/* seq of the last APPLY sent and not undone */
+	u64 undone;		/* an undone batch whose answer is still due; 0: none */
 	u32 room;		/* bytes its socket takes */
-	struct pbft_fetch_progress progress;	/* total 0: not told */
-	bool revalidate;	/* to be told that it should recover ... */
-	bool rekeyed;		/* ... that our keys are of another generation */
+	struct pbft_fetch_progress progress;	/* total 0: not reported */
+	bool revalidate;	/* a REVALIDATE is to be sent */
+	bool rekeyed;		/* a REKEYED is to be sent */
 	struct pbft_recovery_told recovery;
-	struct sk_buff_head peer_recv;	/* has a lock of its own, a leaf; READs, too */
-	atomic_t reads;		/* ... so many of them */
+	struct sk_buff_head peer_recv;	/* datagrams and READs; has its own leaf lock */
+	atomic_t reads;		/* number of READs in peer_recv */
 	struct delayed_work work;
 };
 
@@ -122,7 +123,7 @@ struct pbft_tx {
 
 /* Under inst->lock. */
 struct pbft_gso_queue {
-	u64 until;		/* messages of later batches do not wait */
+	u64 until;		/* votes for later batches are sent without queueing */
 	bool due;		/* @flush_work is queued */
 	u32 count;
 	struct pbft_tx waiting[PBFT_GSO_QUEUE_MAX];
@@ -149,17 +150,18 @@ struct pbft_instance {
 
 	/* Exist while up. */
 	struct socket __rcu *sock;
-	struct socket *closing;	/* it was, and a grace period has yet to pass */
+	struct socket *closing;	/* unpublished socket that awaits a grace period */
 	void * __percpu *scratch;	/* a datagram each */
 	u32 scratch_size;
-	unsigned long told_stranger;	/* bit 0: the log has a line on one */
-	unsigned long told_differs;	/* ... on this replica's settings: a bit for each */
-	struct ratelimit_state refused[2];	/* what the watch is told of; [1]: REPORTs */
-	struct pbft_monitor *watch;	/* what is in it is under lock */
+	unsigned long told_stranger;	/* bit 0: a cluster or epoch mismatch was logged */
+	unsigned long told_differs;	/* a bit for each peer whose settings mismatch was logged */
+	/* limits drops passed to the monitor; [1]: REPORTs */
+	struct ratelimit_state refused[2];
+	struct pbft_monitor *watch;	/* the health monitor; its contents are under lock */
 
 	spinlock_t lock;
 	struct pbft_core *core;	/* NULL: down */
-	bool stopped;		/* by itself; core says why */
+	bool stopped;		/* the core has stopped; it holds the reason */
 	struct pbft_vote_marks settled;	/* written under lock, read by anybody */
 	u64 now;		/* when pbft_lock_core() was last called */
 	u64 armed;		/* when timer fires, 0: not */
@@ -168,7 +170,7 @@ struct pbft_instance {
 	struct pbft_disk *disk;	/* its journal, NULL: none */
 	struct pbft_result *null_results;	/* the null service's */
 	void *null_reply;
-	u64 null_seq;		/* where a state would stand */
+	u64 null_seq;		/* last batch that the null service executed */
 
 	spinlock_t queue_lock;	/* a leaf */
 	struct list_head queue;
@@ -180,27 +182,27 @@ struct pbft_instance {
 	spinlock_t event_lock;	/* a leaf */
 	struct pbft_event_rec *event;	/* ring */
 	u32 event_head, event_tail;
-	bool event_lost;	/* some, and listeners do not know yet */
+	bool event_lost;	/* events were lost, and listeners are not notified yet */
 	struct work_struct event_work;
 };
 
 /* ---- lifetime (instance.c); all under pbft_net.mutex, may sleep ----------- */
 
-/* Takes over @nodes on success. ERR_PTR. */
+/* Takes over @nodes on success. Returns an ERR_PTR on failure. */
 struct pbft_instance *pbft_instance_new(struct net *net, const char *name,
 					const struct pbft_conf *conf,
 					struct pbft_nodes *nodes);
-/* Nobody finds it any more; a grace period later it can be brought down and freed. */
+/* Unpublish the instance. After a grace period it can be brought down and freed. */
 void pbft_instance_hide(struct pbft_instance *inst);
 void pbft_instance_free(struct pbft_instance *inst);
-/* Under RCU, too. */
+/* May also be called under RCU alone. */
 struct pbft_instance *pbft_instance_find(struct net *net, const char *name);
 /* Publish @nodes; return the table before, which no reader sees any more. */
 struct pbft_nodes *pbft_instance_swap_nodes(struct pbft_instance *inst,
 					    struct pbft_nodes *nodes);
 /*
- * While up: let the core know which clients @nodes has that were not there, and
- * which are gone. Return 0, or -errno and nothing has changed.
+ * While up: add the clients that are new in @nodes to the core, and remove those that are gone.
+ * Return 0, or -errno with nothing changed.
  */
 int pbft_instance_change_clients(struct pbft_instance *inst,
 				 struct pbft_nodes *nodes);
@@ -217,14 +219,14 @@ struct pbft_up {
 };
 
 /*
- * Start taking part; from where the journal says, if there is one and it says
- * anything. Return 0, or -errno with a sentence in *@why.
+ * Start the replica, and resume from its journal if it has one that is not empty. Return 0, or
+ * -errno with an error message in *@why.
  */
 int pbft_instance_up(struct pbft_instance *inst, const struct pbft_up *up,
 		     const char **why);
 /*
- * In good order: a journal is complete afterwards. Return NULL, or a sentence: why it
- * is not. The instance is down all the same.
+ * Shut down cleanly, so that the journal is complete. Return NULL, or a message that explains why
+ * it is not. The instance is down in either case.
  */
 const char *pbft_instance_down(struct pbft_instance *inst);
 
@@ -243,10 +245,10 @@ void pbft_unlock_and_act(struct pbft_instance *inst);
 /* Queue an event with the present status. The caller does not hold inst->lock. */
 void pbft_event_now(struct pbft_instance *inst, enum pbft_nl_event event);
 
-/* One of these is called by step.c for each thing to do, under inst->lock. */
+/* step.c calls one of these three for each output to the application, under inst->lock. */
 void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 		   struct pbft_out *out);
-/* Under inst->lock: a READ for it; may be dropped. */
+/* Under inst->lock: pass a READ to the daemon, or drop it. */
 void pbft_daemon_read(struct pbft_instance *inst, struct pbft_core *core,
 		      const struct pbft_out *out);
 void pbft_null_do(struct pbft_instance *inst, struct pbft_core *core, u64 now,
@@ -255,10 +257,10 @@ void pbft_null_do(struct pbft_instance *inst, struct pbft_core *core, u64 now,
 /* ---- the timer (timer.c) ----------------------------------------------------- */
 
 void pbft_timer_init(struct pbft_instance *inst);
-/* The instance is down: wait until it does not run. */
+/* The instance is down: cancel the timer and wait for its callback. */
 void pbft_timer_stop(struct pbft_instance *inst);
 
-/* ---- the null service (null.c) ---------------------------------------------- */
+/* ---- the null service (daemon/null_service.c) ----------------------------- */
 
 int pbft_null_init(struct pbft_instance *inst);
 void pbft_null_exit(struct pbft_instance *inst);
@@ -274,10 +276,10 @@ void pbft_key_proved(struct pbft_instance *inst, struct pbft_peer *peer, u8 id);
  * more often than a few times a second for each peer. RCU.
  */
 bool pbft_key_worth_learning(struct pbft_peer *peer, u8 id);
-/* Does @msg prove generation @id of @peer? Then it is known from now on. */
+/* Does @msg verify under generation @id of @peer's keys? If so, install that key. */
 bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 		    const void *msg, u32 len, const u8 *mac);
-/* Send under generation @id. Return 0 or -errno; *@peer_id: who has no key. */
+/* Send under generation @id from now on. Return 0, or -errno with the failing node in *@peer_id. */
 int pbft_rekey(struct pbft_instance *inst, u8 id, u32 *peer_id);
 
 /* ---- counting ------------------------------------------------------------------ */
@@ -293,7 +295,7 @@ static inline void pbft_count_add(struct pbft_instance *inst,
 	this_cpu_add(inst->stats->stat[stat], n);
 }
 
-/* @peer may be NULL: the sender is nobody we know. */
+/* @peer is NULL if the sender is unknown. */
 void pbft_drop(struct pbft_instance *inst, struct pbft_peer *peer, u32 sender,
 	       u8 type, enum pbft_drop reason);
 

@@ -26,8 +26,9 @@ static int __net_init net_init(struct net *net)
 }
 
 /*
- * No process is in the namespace any more: nothing new can come. What has found an instance,
- * or its socket, is waited for once between this and net_exit(), for all namespaces that go.
+ * No process is in the namespace any more, so no new instance can appear. Between this and
+ * net_exit() the kernel waits for one RCU grace period for all dying namespaces, which ends all
+ * uses of the instances and their sockets.
  */
 static void __net_exit net_pre_exit(struct net *net)
 {
@@ -45,8 +46,8 @@ static void __net_exit net_pre_exit(struct net *net)
 }
 
 /*
- * We are registered as a device is: the devices of the namespace are still there, and go
- * when no socket and no route of ours is left.
+ * These are pernet device operations, so the namespace's devices still exist here. They are removed
+ * after our sockets and routes are gone.
  */
 static void __net_exit net_exit(struct net *net)
 {
@@ -136,12 +137,12 @@ out_hash:
 
 static void __exit pbft_exit(void)
 {
-	/* First whoever could make something new, then what there is. */
+	/* First unregister everything that can create instances, then destroy the instances. */
 	pbft_netlink_exit();
 	pbft_sleep_exit();
 	netlink_unregister_notifier(&netlink_notifier);
 	unregister_pernet_device(&net_ops);
-	/* Keys on their way out: wait for the grace period, then for the work. */
+	/* Keys are freed by RCU work: wait for the grace period, then for the work. */
 	rcu_barrier();
 	pbft_journal_exit();
 	destroy_workqueue(pbft_wq);

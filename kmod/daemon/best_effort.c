@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Lesser goods for the daemon: datagrams of other daemons, and READs that the cache cannot answer.
- * They are bounded, and dropped when there is no room. apply.c delivers them after the tasks.
+ * Best-effort messages for the daemon: datagrams from other daemons, and READs that the cache
+ * cannot answer. Their queue is bounded, and they are dropped when it is full. deliver.c delivers
+ * them after the tasks.
  */
 #include "deliver.h"
 #include "shared/read_cache.h"
@@ -10,7 +11,7 @@
 
 /* Datagrams of one peer that wait for the daemon. A state transfer brings many short ones. */
 #define PEER_RECV_MAX(len)	((len) > 2048 ? 64 : 512)
-/* READs that wait for it: a flood of them delays what is ordered by no more. */
+/* Limit on queued READs, which bounds how much a flood of them can delay ordered requests. */
 #define READS_MAX	256
 
 static void enqueue(struct pbft_daemon *d, struct sk_buff *skb, struct pbft_peer *peer)
@@ -51,7 +52,10 @@ enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
 	return PBFT_OK;
 }
 
-/* A tentative batch may be final by the time that the daemon has answered. */
+/*
+ * If the core cannot use the cached answer, ask the daemon: a tentative batch may be final by the
+ * time that it answers.
+ */
 static bool read_by_cache(struct pbft_instance *inst, struct pbft_core *core,
 			  const struct pbft_read *read)
 {
@@ -64,7 +68,7 @@ static bool read_by_cache(struct pbft_instance *inst, struct pbft_core *core,
 	return true;
 }
 
-/* May be lost: the client has it ordered then. */
+/* The READ may be dropped. The client then resubmits it as an ordered request. */
 void pbft_daemon_read(struct pbft_instance *inst, struct pbft_core *core,
 		      const struct pbft_out *out)
 {

@@ -1,25 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the core wants of the application, on its way to the daemon.
+ * Delivers the core's tasks to the daemon.
  *
- * Tasks go into a queue under the instance's lock, in order, and leave it by
- * unicast, one at a time, each removed only when the daemon's socket has it. One
- * that comes up alone goes out right there, from the softirq that completed its
- * certificate: nobody but the daemon is woken. Whatever that cannot do is
- * done by a work item. A full socket or a slow daemon stalls delivery and
- * loses nothing; the core holds every batch until it is answered, and tells a
- * daemon that binds anew what is to be repeated. Daemons' datagrams and READs
- * (lesser.c) are never in the way of tasks. That it should recover, or that our keys
- * have moved on, is not the core's business: a word to the daemon, at once.
+ * Tasks are queued in order under the instance's lock and sent by unicast, one at a time. A task is
+ * removed only when the daemon's socket has accepted it. If it is the only task, it is sent
+ * directly from the softirq that completed its certificate, so that only the daemon has to be
+ * woken. A work item handles all other cases. A full socket or a slow daemon stalls delivery but
+ * loses nothing: the core holds every batch until it is answered, and repeats the missing ones to a
+ * daemon that binds again. Datagrams and READs (best_effort.c) never delay tasks. The notifications
+ * REVALIDATE and REKEYED do not come from the core, and are sent at once.
  *
- * What is first in the queue is in one hand at a time. The work item has it unless
- * daemon.in_place is set; that is set and cleared under the instance's lock, only
- * when there is one task and thus nothing that the work item could have in hand.
- * Who finds it set leaves the queue alone, and who clears it wakes the work item for
- * what has gathered meanwhile.
+ * The head of the queue has one owner at a time: the work item, unless daemon.in_place is set. That
+ * flag changes under the instance's lock, and is set only when there is a single task, so that the
+ * work item cannot be holding one. Code that finds it set leaves the queue alone, and the code that
+ * clears it wakes the work item for the tasks queued meanwhile.
  *
- * A daemon with a ring gets tasks, READs and datagrams there, under the lock. Only a task that is
- * too large for it is the work item's, while daemon.announced is set.
+ * A daemon with a ring receives tasks, READs and datagrams through it, written under the lock. Only
+ * a task that is too large for the ring is left to the work item, while daemon.announced is set.
  */
 #include <net/sock.h>
 #include "deliver.h"
@@ -30,13 +27,15 @@
 #define APPLY_CREDIT	64
 /* Until a full socket is tried again. */
 #define STALL_DELAY	max(1, HZ / 250)
-/* The largest message made in softirq: copying more holds up others, and may lack memory. */
+/*
+ * The largest message built in softirq: a larger one delays other work, and may fail to allocate.
+ */
 #define IN_PLACE_MAX	(16 * 1024)
-/* Bytes for the ring after which the lock is given up. */
+/* Bytes copied into the ring before the lock is released. */
 #define RING_TURN	(32 * 1024)
-/* A READ goes into a ring that holds fewer bytes: the rest is for tasks. */
+/* A READ enters the ring only while it holds fewer bytes than this. The rest is for tasks. */
 #define RING_READS_MAX	(32 * 1024)
-/* ... and a peer's datagram. */
+/* The same limit for a peer's datagram. */
 #define RING_PEERS_MAX	(128 * 1024)
 
 /* ---- the queue, under inst->lock --------------------------------------------- */
@@ -63,7 +62,7 @@ void pbft_tasks_purge(struct pbft_daemon *d)
 		queue_pop(d);
 }
 
-/* The latest of these makes those right before it pointless. */
+/* A DISCARD or FETCH_STATE replaces one of the same type at the tail of the queue. */
 static struct pbft_task *superseded(struct pbft_daemon *d, u8 type)
 {
 	struct pbft_task *last = queue_at(d, d->tail - 1);
@@ -82,7 +81,7 @@ void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 	struct pbft_daemon *d = &inst->daemon;
 	struct pbft_task *task;
 
-	if (!d->portid)		/* unbound since: void */
+	if (!d->portid)		/* the daemon has unbound since: drop the task */
 		return;
 	task = superseded(d, out->type);
 	if (!task) {
@@ -109,7 +108,7 @@ static bool task_due(struct pbft_daemon *d)
 		d->unanswered < APPLY_CREDIT);
 }
 
-/* Counted first: the answer may be faster than we are. */
+/* Count the task before sending it, because the answer may arrive before the send returns. */
 static void task_leaves(struct pbft_daemon *d, const struct pbft_task *task)
 {
 	if (pbft_task_executes(task)) {
@@ -118,11 +117,13 @@ static void task_leaves(struct pbft_daemon *d, const struct pbft_task *task)
 	}
 }
 
-/* The daemon has the first task. */
+/* The first task has been delivered, so remove it. */
 static void task_arrived(struct pbft_daemon *d)
 {
 	if (queue_at(d, d->head)->type == PBFT_OUT_UNDO) {
-		/* Answers come in order: if any is due, that one is, and it was the last. */
+		/*
+		 * Answers come in order, so if any is outstanding, that of the undone batch is too.
+		 */
 		d->undone = d->unanswered ? d->sent : 0;
 		d->sent--;
 	}
@@ -182,7 +183,7 @@ static void ring_fill(struct pbft_instance *inst)
 		stall(inst);
 }
 
-/* Batches that nobody waits for gather, and are answered together. */
+/* The wakeup is delayed for batches that no client waits for, so that they execute together. */
 static void ring_deliver(struct pbft_instance *inst, bool at_once)
 {
 	struct pbft_daemon *d = &inst->daemon;
@@ -196,7 +197,7 @@ static void ring_deliver(struct pbft_instance *inst, bool at_once)
 
 /* ---- by the socket ----------------------------------------------------------------- */
 
-/* Sending to a full socket would mark it as having lost messages: look first. */
+/* Check before sending, because a send to a full socket would mark it as having lost messages. */
 static bool sock_full(const struct sock *sk, u32 bytes)
 {
 	u32 used = atomic_read(&sk->sk_rmem_alloc);
@@ -204,7 +205,7 @@ static bool sock_full(const struct sock *sk, u32 bytes)
 	return used && used + bytes > (u32)READ_ONCE(sk->sk_rcvbuf);
 }
 
-/* To whom: that cannot change under who delivers. */
+/* Copy the destination, so that a change of the binding cannot affect this delivery. */
 static void delivery_begin(struct pbft_daemon *d, struct pbft_delivery *dv)
 {
 	memset(dv, 0, sizeof(*dv));
@@ -222,7 +223,7 @@ static void task_take(struct pbft_daemon *d, struct pbft_delivery *dv)
 	task_leaves(d, &dv->task);
 }
 
-/* The word that the daemon is to hear, which then is said; or 0. */
+/* Take the next pending notification. Return its command, or 0 if there is none. */
 static u8 word_take(struct pbft_daemon *d)
 {
 	bool *due = d->revalidate ? &d->revalidate : &d->rekeyed;
@@ -263,7 +264,7 @@ static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 	return taken;
 }
 
-/* The task in hand has arrived, or has not and stays first. */
+/* Finish a delivery. A task that did not arrive stays at the head of the queue. */
 static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 			  bool arrived)
 {
@@ -280,7 +281,7 @@ static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 	}
 	if (dv->in_place) {
 		d->in_place = false;
-		/* Of whatever binding. Without one the queue is empty, and stays so. */
+		/* The tasks may be of a newer binding. Without a binding the queue stays empty. */
 		if (!queue_empty(d))
 			queue_delayed_work(pbft_wq, &d->work, 0);
 	}
@@ -288,7 +289,7 @@ static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 	pbft_batch_put(dv->task.batch);
 }
 
-/* What can be made once more if it does not go out now. */
+/* Build and send a message. If that fails, the caller can build it again later. */
 static int deliver(struct pbft_instance *inst, const struct pbft_delivery *dv,
 		   const struct pbft_message *m)
 {
@@ -339,7 +340,7 @@ bool pbft_daemon_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 
 void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
-	/* If it fails, the work item finds out why, and what to do. */
+	/* On failure the work item retries, and handles the error. */
 	if (!deliver_task(inst, dv)) {
 		pbft_count(inst, PBFT_STAT_DAEMON_MESSAGES);
 		pbft_count(inst, PBFT_STAT_DAEMON_DIRECT);
@@ -386,7 +387,7 @@ static bool uncharge(struct pbft_daemon *d, struct sk_buff *skb)
 	} else {
 		atomic_dec(&d->reads);
 	}
-	memset(skb->cb, 0, sizeof(skb->cb));	/* netlink's from here */
+	memset(skb->cb, 0, sizeof(skb->cb));	/* netlink owns cb from here */
 	return !peer;
 }
 
@@ -439,7 +440,7 @@ static void deliver_work(struct work_struct *work)
 		cond_resched();
 	}
 	mutex_unlock(&inst->deliver_mutex);
-	/* -ECONNREFUSED: the socket is gone, and the binding in a moment. */
+	/* -ECONNREFUSED needs no retry: the socket is closed, and the binding is about to end. */
 	if (err == -EAGAIN || err == -ENOMEM || err == -ENOBUFS)
 		stall(inst);
 }
@@ -481,8 +482,9 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)
 	struct pbft_daemon *d = &inst->daemon;
 
 	/*
-	 * It has done with BIND. Until then nothing goes in place: what did would take the
-	 * room of BIND's acknowledgment in a small socket, which then reports ENOBUFS.
+	 * An answer shows that the daemon has completed BIND. Until then no task is sent directly,
+	 * because in a small socket it could take the space of BIND's acknowledgment, and the
+	 * socket would report ENOBUFS.
 	 */
 	d->told = true;
 	if (d->unanswered)

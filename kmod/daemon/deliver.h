@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The daemon's side: what the core wants of the application goes out in order
- * and none is lost; the binding says to whom.
+ * Delivery to the daemon. The core's tasks for the application reach the bound daemon in order, and
+ * none is lost.
  */
 #ifndef PBFT_DAEMON_DELIVER_H
 #define PBFT_DAEMON_DELIVER_H
@@ -10,28 +10,28 @@
 
 void pbft_daemon_setup(struct pbft_instance *inst);	/* once */
 
-/* What is on its way to the daemon, and to which. */
+/* One message that is being delivered, and the daemon that it goes to. */
 struct pbft_delivery {
 	u32 portid;
 	u32 generation;		/* of the binding */
 	struct sock *sk;	/* a reference */
-	bool in_place;		/* not by the work item */
-	u8 word;		/* that it is to hear instead of a task: its command */
+	bool in_place;		/* sent directly, not by the work item */
+	u8 word;		/* command of a notification to send instead of a task */
 	struct pbft_task task;
 	struct sk_buff *skb;	/* a datagram instead */
 };
 
 /*
- * Under inst->lock, when the core has said all: is there a task that can go out
- * without the work item? pbft_daemon_deliver() must follow, without the lock, and with bottom
- * halves off all the time.
+ * Under inst->lock, after the outbox is drained: take a task that can be sent without the work
+ * item, if there is one. The caller must then call pbft_daemon_deliver() without the lock, and keep
+ * bottom halves disabled in between.
  */
 bool pbft_daemon_take(struct pbft_instance *inst, struct pbft_delivery *dv);
 void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv);
 
 /* Under inst->lock: the APPLY of batch @seq has been answered. */
 void pbft_daemon_answered(struct pbft_instance *inst, u64 seq);
-/* Our keys are of another generation: the daemon, if any, has to hear that. */
+/* Notify the daemon, if one is bound, that our key generation has changed. */
 void pbft_daemon_rekeyed(struct pbft_instance *inst);
 
 /* Of an skb in peer_recv: the peer it is charged to; NULL: a READ. */
@@ -43,14 +43,14 @@ struct peer_recv_cb {
 
 /* Drop the datagrams and READs that wait. */
 void pbft_best_effort_purge(struct pbft_daemon *d);
-/* Under inst->lock: the tasks that wait are void. */
+/* Under inst->lock: drop all queued tasks. */
 void pbft_tasks_purge(struct pbft_daemon *d);
 
-/* Return false if there is no ring, or no room in it. The first takes inst->lock itself. */
+/* Return false if there is no ring, or no space in it. The first takes inst->lock itself. */
 bool pbft_datagram_by_ring(struct pbft_instance *inst, const struct pbft_message *m);
 bool pbft_read_by_ring(struct pbft_instance *inst, const struct pbft_message *m);
 
-/* ---- binding.c ------------------------------------------------------------- */
+/* ---- input/binding.c ------------------------------------------------------ */
 
 int pbft_daemon_init(struct pbft_instance *inst);	/* at up */
 /* Going down: end the binding. @core still exists, but nobody else enters it. */
@@ -59,14 +59,14 @@ void pbft_daemon_down(struct pbft_instance *inst, struct pbft_core *core);
 void pbft_daemon_exit(struct pbft_instance *inst);
 
 /*
- * Make @sk, which is @portid, the application; @tentative: it can undo a batch. Under
- * deliver_mutex, which the caller keeps until its answer is on the way. Return what
- * pbft_bind() does, or -ENETDOWN, -EBUSY: another one is bound. With 0 the binding takes
- * over @ring, which may be NULL.
+ * Bind @sk, with netlink port @portid, as the application. @tentative: it can undo a batch. The
+ * caller holds deliver_mutex until it has sent its reply. Return the result of pbft_bind(),
+ * -ENETDOWN, or -EBUSY if another daemon is bound. On success the binding takes over @ring, which
+ * may be NULL.
  */
 int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 		     const struct pbft_log_head *head, bool tentative, struct pbft_ring *ring);
-/* The daemon is @portid no more; @closed: only if its socket has been closed. RCU. */
+/* Unbind the daemon if it is @portid; with @closed, only if its socket has been closed. RCU. */
 void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed);
 /* Under inst->lock: is @portid the daemon? */
 static inline bool pbft_daemon_is(const struct pbft_instance *inst, u32 portid)
@@ -74,17 +74,17 @@ static inline bool pbft_daemon_is(const struct pbft_instance *inst, u32 portid)
 	return portid && inst->daemon.portid == portid;
 }
 
-/* ---- recovery.c ------------------------------------------------------------ */
+/* ---- input/recovery.c ----------------------------------------------------- */
 
 /*
- * Have the daemon recover. Return 0, -ENETDOWN, -ESHUTDOWN: it has stopped,
- * -ENOTCONN: nobody is bound, or -EALREADY: it does so.
+ * Ask the daemon for a proactive recovery. Return 0, -ENETDOWN, -ESHUTDOWN if the instance has
+ * stopped, -ENOTCONN if no daemon is bound, or -EALREADY if a recovery is running.
  */
 int pbft_recovery_ask(struct pbft_instance *inst);
-/* Under inst->lock: that is how far the daemon's recovery is. */
+/* Under inst->lock: record the progress that the daemon reports for its recovery. */
 void pbft_recovery_told(struct pbft_instance *inst, struct pbft_core *core,
 			const struct pbft_recovery_told *r);
-/* Under inst->lock: the binding ends, and with it what the daemon was at. */
+/* Under inst->lock: the binding ends, so mark a running recovery as given up. */
 void pbft_recovery_lost(struct pbft_instance *inst, struct pbft_core *core);
 
 #endif /* PBFT_DAEMON_DELIVER_H */

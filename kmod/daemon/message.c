@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A task for the daemon as a netlink message. The kernel's helpers need an skb, and read back
- * what they have written. These also write into memory that the daemon shares.
+ * Encodes messages for the daemon. The kernel's netlink helpers need an skb and read back what they
+ * have written. The functions here do neither, so they can also write into memory that the daemon
+ * shares.
  */
 #include "lib/genl.h"
 #include "message.h"
@@ -19,7 +20,7 @@ static size_t requests_size(const struct pbft_batch *batch)
 	return size;
 }
 
-/* Return the place for the @len bytes of an attribute at *@at, which moves behind it. */
+/* Start an attribute of @len bytes at *@at, advance *@at past it, and return its payload. */
 static void *attr_reserve(void **at, u16 type, u32 len)
 {
 	struct nlattr *attr = *at;
@@ -116,7 +117,7 @@ struct pbft_message pbft_task_message(const struct pbft_task *task)
 	return (struct pbft_message){ .cmd = task_cmd(task), .task = task };
 }
 
-/* Room for every attribute of a task but its requests. */
+/* Space for every attribute of a task except its requests. */
 #define TASK_ROOM (nla_total_size(0) + nla_total_size(sizeof(struct pbft_nl_head)) + \
 		   nla_total_size(PBFT_DIGEST_LEN) + nla_total_size(sizeof(u64)))
 

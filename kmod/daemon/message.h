@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What the core wants of the application, and how netlink says it. */
+/* The core's tasks for the application, and their encoding as netlink messages. */
 #ifndef PBFT_DAEMON_MESSAGE_H
 #define PBFT_DAEMON_MESSAGE_H
 
@@ -21,7 +21,7 @@ static inline bool pbft_task_executes(const struct pbft_task *task)
 	return task->type == PBFT_OUT_APPLY || task->type == PBFT_OUT_TENTATIVE;
 }
 
-/* What a daemon is told. */
+/* A message to the daemon. */
 struct pbft_message {
 	u8 cmd;
 	const struct pbft_task *task;	/* one of these three, or none */

@@ -41,7 +41,7 @@ void pbft_null_exit(struct pbft_instance *inst)
 void pbft_null_do(struct pbft_instance *inst, struct pbft_core *core, u64 now,
 		  const struct pbft_out *out)
 {
-	static const struct pbft_digest state;	/* of no state: all zero */
+	static const struct pbft_digest state;	/* the digest of the empty state: all zero */
 	struct pbft_read_answer ans = { .res = inst->null_results };
 	struct pbft_read read;
 	u32 count;

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The ring: pages of a daemon, pinned and mapped, and the eventfd that wakes it.
+ * The ring: pinned and mapped pages of the daemon, and the eventfd that wakes it.
  *
- * The daemon can write all of it at any time. We read one word, its head, and that only decides
- * whether there is room. Where we write follows from our own tail. So a daemon that scribbles
- * spoils its own messages, or looks like one that does not read.
+ * The daemon can write to all of it at any time. The module reads only the head, and uses it only
+ * to decide whether there is space. The write position follows from the module's private tail. So a
+ * daemon that corrupts the ring only damages its own messages, or looks like one that does not
+ * read.
  */
 #include <linux/log2.h>
 #include <linux/mm.h>
@@ -19,7 +20,7 @@
 
 /* The largest message: it is copied under the instance's lock. */
 #define MESSAGE_MAX	(64 * 1024)
-/* How long the daemon may sleep on what nobody waits for. */
+/* Maximum delay of the wakeup for messages that no client waits for. */
 #define REST_MS		10
 
 struct pbft_ring {
@@ -27,7 +28,7 @@ struct pbft_ring {
 	u32 size;		/* of shared->messages */
 	u32 tail;
 	u32 woken;		/* the tail when the daemon was last woken at once */
-	u32 timed;		/* ... when that was last put off */
+	u32 timed;		/* the tail when a wakeup was last deferred */
 	struct eventfd_ctx *bell;
 	struct delayed_work bell_work;
 	struct work_struct free_work;
@@ -45,7 +46,9 @@ bool pbft_ring_takes(const struct pbft_ring *ring, size_t len)
 
 u32 pbft_ring_used(const struct pbft_ring *ring)
 {
-	/* The daemon has read all before its head when it stores that. */
+	/*
+	 * Pairs with the daemon's release: it has read everything before the head that it stores.
+	 */
 	return ring->tail - smp_load_acquire(&ring->shared->head);
 }
 
@@ -87,7 +90,7 @@ bool pbft_ring_announce(struct pbft_ring *ring)
 	return place;
 }
 
-/* ---- the bell ----------------------------------------------------------------------- */
+/* ---- wakeups -------------------------------------------------------------- */
 
 static void bell_work(struct work_struct *work)
 {
@@ -109,7 +112,7 @@ void pbft_ring_wake(struct pbft_ring *ring, bool at_once)
 	ring->timed = ring->tail;
 }
 
-/* ---- life --------------------------------------------------------------------------- */
+/* ---- setup and teardown --------------------------------------------------- */
 
 static void ring_free(struct pbft_ring *ring)
 {
@@ -138,8 +141,8 @@ void pbft_ring_close(struct pbft_ring *ring)
 }
 
 /*
- * No fault is taken: its handler may be the sender's own, and commands wait behind us. No page
- * of a file will do: its file system would not know of our writes.
+ * Pin without taking faults, because the sender may control the fault handler and block other
+ * commands. Reject file-backed pages, because their file system would not know of our writes.
  */
 static bool pin(struct pbft_ring *ring, u64 address)
 {
@@ -186,7 +189,10 @@ static int check(const struct pbft_nl_ring *nl, struct sk_buff *skb, struct genl
 	if (SHMLBA > PAGE_SIZE)
 		return pbft_refuse(info->extack, attr, -EOPNOTSUPP,
 				   "this processor's caches allow no ring");
-	/* A program can be tricked into a write() to our socket, and would give away its memory. */
+	/*
+	 * Require an explicit destination address, because a program can be tricked into a plain
+	 * write() to this socket, and would then expose its memory.
+	 */
 	if (!(NETLINK_CB(skb).flags & NETLINK_SKB_DST) || !current->mm)
 		return pbft_refuse(info->extack, attr, -EPERM,
 				   "a BIND with a ring must be sent with the kernel's address");

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Events: queued where they happen, with the status of that moment, and
- * multicast by a work item in the same order. Listeners watch for an overrun of their
- * own socket, and ask for the status when there was one; when the queue overflows here,
- * or there is no memory for an event, that is what they are told.
+ * Events are queued where they happen, with the status of that moment, and a work item multicasts
+ * them in the same order. A listener whose socket overruns asks for the status. So if the queue
+ * here overflows, or an event cannot be allocated, listeners are sent the same overrun error.
  */
 #include <linux/slab.h>
 #include "events.h"
@@ -71,7 +70,10 @@ static void event_work(struct work_struct *work)
 		spin_lock_bh(&inst->event_lock);
 		rec = inst->event_head == inst->event_tail ? NULL :
 			&inst->event[inst->event_head % EVENTS_MAX];
-		/* after the others: what listeners look at then is later than all of them */
+		/*
+		 * report the loss last, so that the status that listeners fetch is newer than all
+		 * events
+		 */
 		lost = !rec && inst->event_lost;
 		if (lost)
 			inst->event_lost = false;
@@ -80,7 +82,7 @@ static void event_work(struct work_struct *work)
 			genl_set_err(&pbft_genl_family, inst->net, 0, 0, -ENOBUFS);
 		if (!rec)
 			break;
-		/* The place is ours until head moves on. */
+		/* The entry cannot be overwritten until event_head advances. */
 		lost = event_send(inst, rec);
 		if (lost)
 			pbft_count(inst, PBFT_STAT_EVENTS_LOST);

@@ -10,8 +10,8 @@ int pbft_events_init(struct pbft_instance *inst);
 void pbft_events_exit(struct pbft_instance *inst);
 
 /*
- * Queue one, with the status as it is now. @core NULL: the instance is down.
- * With @core under inst->lock. @peer: the replica it is about, if any.
+ * Queue an event with the current status. Call it under inst->lock, or with @core NULL if the
+ * instance is down. @peer: the replica that the event concerns, if any.
  */
 void pbft_event_add(struct pbft_instance *inst, struct pbft_core *core,
 		    enum pbft_nl_event event, u32 peer);

@@ -15,7 +15,7 @@ void pbft_state_take(const struct pbft_instance *inst,
 	pbft_differs(core, &now->differs);
 	now->state = now->st.stopped ? PBFT_STATE_STOPPED : PBFT_STATE_UP;
 	now->genesis = inst->conf.core.genesis;
-	/* the daemon may not have heard yet that it is another state by now */
+	/* the daemon's progress may still refer to an earlier target */
 	if (now->st.fetching && inst->daemon.progress.seq == now->st.fetch_target)
 		now->progress = inst->daemon.progress;
 }

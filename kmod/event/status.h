@@ -10,8 +10,8 @@ struct pbft_state_now {
 	u8 key_id;
 	bool genesis;
 	struct pbft_status st;	/* zero when down */
-	struct pbft_difference differs;	/* no setting: none is known */
-	struct pbft_fetch_progress progress;	/* of st.fetch_target; total 0: not told */
+	struct pbft_difference differs;	/* setting is NULL if no mismatch is known */
+	struct pbft_fetch_progress progress;	/* of st.fetch_target; total 0: not reported */
 	struct pbft_recovery_told recovery;
 };
 

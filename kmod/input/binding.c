@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Which daemon is an instance's application: how that begins and ends. */
+/* Binds and unbinds the daemon that is an instance's application. */
 #include <linux/log2.h>
 #include <linux/mm.h>
 #include <linux/random.h>
@@ -52,7 +52,7 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 	err = -EBUSY;
 	if (d->portid && d->portid != portid)
 		goto out;
-	if (d->portid)		/* the same one begins anew */
+	if (d->portid)		/* the same daemon binds again */
 		old = unbind(inst, core);
 	err = pbft_bind(core, now, head);
 	if (err) {
@@ -73,9 +73,9 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 out:
 	pbft_unlock_and_act(inst);
 	/*
-	 * A task of the last binding may be on its way in place, and a new socket may
-	 * have the old one's number. Bottom halves are off around that: it is over
-	 * after a grace period, and no other begins until the daemon has answered a batch.
+	 * A direct delivery for the previous binding may be in progress, and a new socket may have
+	 * the old one's port id. Such a delivery runs with bottom halves off, so it is over after a
+	 * grace period. No other begins until the daemon has answered a batch.
 	 */
 	if (in_place)
 		synchronize_rcu();
@@ -132,7 +132,7 @@ int pbft_daemon_init(struct pbft_instance *inst)
 	return 0;
 }
 
-/* Down under the daemon's feet: its next receive says so. */
+/* Notify the daemon that the instance went down: its next receive fails with ENETDOWN. */
 static void tell_down(struct sock *sk)
 {
 	WRITE_ONCE(sk->sk_err, ENETDOWN);

@@ -4,7 +4,7 @@
 #include "tx/gso.h"
 #include "tx/send.h"
 
-/* Move those that can go with the first of @tx behind it. Return how many that makes. */
+/* Move the messages that can share a GSO batch with @tx[0] right behind it. Return the total. */
 static u32 couple(struct pbft_tx *tx, u32 count)
 {
 	u32 i, j, coupled = 1;

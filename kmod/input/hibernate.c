@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Hibernation. The memory that comes back is that of the moment when the image was made, so
- * nothing may be promised after that: from before it until the machine is awake no message is
- * taken, no timer ticks, and the journal, whose work freezes, has all there was. Whether the
- * image was the last that this replica knew, the other replicas are asked as after a restart.
- * That doubt is in the image, too: daemons are awake before we are told.
+ * Hibernation. Resuming restores the memory as it was when the image was made, so the replica must
+ * not vote after that point. From before the image until after resume it takes no messages and no
+ * ticks, and its journal is flushed before the journal's work item freezes. The image may not be
+ * the replica's latest state, so it runs the rollback check as after a restart. The check already
+ * starts before the image is made, because daemons wake up before the module is notified.
  */
 #include <linux/ktime.h>
 #include <linux/suspend.h>
@@ -32,7 +32,7 @@ static void settle(struct pbft_instance *inst)
 	pbft_disk_settle(inst);
 }
 
-/* Its timer runs again. */
+/* Rearm the instance's timer. */
 static void wake(struct pbft_instance *inst)
 {
 	u64 now;
@@ -70,7 +70,9 @@ static int pm_event(struct notifier_block *nb, unsigned long event, void *ptr)
 		each_up(settle);
 		break;
 	case PM_POST_HIBERNATION:
-		/* with another question: answers to the first may be from before */
+		/*
+		 * restart the check with a new nonce, because earlier answers may predate the image
+		 */
 		each_up(doubt);
 		WRITE_ONCE(pbft_asleep, false);
 		each_up(wake);

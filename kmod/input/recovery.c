@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Recovery, as far as it is the kernel's: that the daemon is asked for one, what it
- * says of it, and that there is one at a time. The daemon does the rest: it moves
- * the keys on by SET_KEY when the new generation is on record, and checks its
- * state. The core knows nothing of it.
+ * The kernel's part of proactive recovery: it asks the daemon for one, records its progress, and
+ * allows only one at a time. The daemon does the rest: it rotates the keys with SET_KEY once the
+ * new generation is durable, and verifies its state. The core is not involved.
  */
 #include <linux/ktime.h>
 #include "daemon/deliver.h"
@@ -57,7 +56,10 @@ int pbft_recovery_ask(struct pbft_instance *inst)
 	else if (d->recovery.state == PBFT_RECOVERY_RUNNING)
 		err = -EALREADY;
 	if (!err) {
-		/* from now on, not from the daemon's word on: who waits may look at once */
+		/*
+		 * mark it running before the daemon reports, because the caller may poll the status
+		 * at once
+		 */
 		pbft_recovery_told(inst, core, &begun);
 		d->revalidate = true;
 		queue_delayed_work(pbft_wq, &d->work, 0);

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * One timer serves the whole core. Most messages move the core's deadline away;
- * then the timer is left alone, fires early, and is set anew: cheaper than
- * setting it with every message.
+ * One timer serves the whole core. Most messages postpone the core's deadline. The timer is then
+ * left to fire early and is rearmed, which is cheaper than rearming it for every message.
  */
 #include <linux/ktime.h>
 #include "lib/compat.h"

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The life of instances. Up: everything is made, the socket last. Down and
- * delete go the other way round, and each step ends who could still use what
- * the next one frees: the core is taken away under the lock, so that nothing
- * enters it any more; the socket is closed, after which no packet arrives; then
- * timer and work items are waited for, the journal's last, which is then brought
- * to an end; then memory is freed.
+ * The lifecycle of instances. Bringing one up creates its resources, the socket last. Bringing it
+ * down or deleting it goes the other way, and each step stops the users of what the next one frees.
+ * First the core is detached under the lock, so that nothing calls it any more. Then the socket is
+ * closed, so that no packet arrives. Then the timer and the work items are waited for, the
+ * journal's last, and the journal is closed. Finally the memory is freed.
  */
 #include <linux/ktime.h>
 #include <linux/random.h>
@@ -69,7 +68,7 @@ struct pbft_instance *pbft_instance_new(struct net *net, const char *name,
 	if (err)
 		goto out_stats;
 	RCU_INIT_POINTER(inst->nodes, nodes);
-	/* Ids do not come back soon: a daemon may still hold an old one. */
+	/* Allocate ids cyclically, because a daemon may still hold an old one. */
 	err = xa_alloc_cyclic(&pn->instances, &inst->id, inst,
 			      XA_LIMIT(1, INT_MAX), &pn->next_id, GFP_KERNEL_ACCOUNT);
 	if (err < 0)
@@ -190,7 +189,7 @@ static int scratch_init(struct pbft_instance *inst)
 	return 0;
 }
 
-/* A core that knows its clients; nobody else sees it yet. */
+/* Create a core and register its clients. It is not published yet. */
 static struct pbft_core *core_make(struct pbft_instance *inst, bool genesis,
 				   bool restore)
 {
@@ -237,9 +236,8 @@ static void journal_leave(void *arg)
 }
 
 /*
- * A core that takes up what the journal says. One that says nothing is new, and
- * the replica begins as it is told to; one that has lost records makes it one
- * that has forgotten.
+ * Create a core from the journal. If the journal is empty, the replica starts as @up requests. If
+ * it has lost records, the replica starts as one that has lost its state.
  */
 static int core_remember(struct pbft_instance *inst, const struct pbft_up *up,
 			 struct pbft_core **core, const char **why)
@@ -340,7 +338,7 @@ static int core_start(struct pbft_instance *inst, struct pbft_core *fresh)
 	return err;
 }
 
-/* Nothing enters the core after this; return it for what still refers to it. */
+/* Detach the core, so that nothing calls it any more. Return it for the rest of the teardown. */
 static struct pbft_core *core_take(struct pbft_instance *inst)
 {
 	struct pbft_core *core;
@@ -387,7 +385,10 @@ int pbft_instance_up(struct pbft_instance *inst, const struct pbft_up *up,
 		*why = "the core refuses the null service";
 		goto out_stop;
 	}
-	/* a crash from here on finds on record that the replica exists */
+	/*
+	 * make the first records durable, so that a restart after a crash finds that the replica
+	 * ran
+	 */
 	pbft_disk_settle(inst);
 	pbft_nodes_forget_routes(pbft_instance_nodes(inst));
 	err = pbft_socket_open(inst, why);

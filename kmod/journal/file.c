@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The file or block device that holds a journal: which ones will do, that each
- * serves one instance only, and reading, writing and flushing it. Userspace
- * opens it; the kernel never sees a path.
+ * The file or block device that holds a journal: validation, exclusive use by one instance, and
+ * I/O. Userspace opens it; the kernel never sees a path.
  */
 #include <linux/file.h>
 #include <linux/fs.h>
@@ -12,9 +11,9 @@
 #include <linux/sched/mm.h>
 #include "journal.h"
 
-#define NOMEM_PATIENCE	(30 * HZ)	/* what does not pass, ends */
+#define NOMEM_PATIENCE	(30 * HZ)	/* give up retrying -ENOMEM after this */
 
-/* Of all namespaces. The mutex is a leaf. */
+/* The journal files in use, in all namespaces. The mutex is a leaf. */
 static DEFINE_MUTEX(media_mutex);
 static LIST_HEAD(media);
 
@@ -32,8 +31,8 @@ u64 pbft_disk_file_size(const struct file *file)
 /* ---- input and output ------------------------------------------------------------ */
 
 /*
- * Want of memory is no fault of the medium, and passes: nothing is lost but time, as on a
- * slow one. Return whether @n, of what began at @since, is that. It has been waited then.
+ * -ENOMEM is transient and not a fault of the device, so treat it like slow I/O. If result @n of
+ * the I/O that began at @since should be retried, wait for memory and return true.
  */
 static bool try_again(ssize_t n, unsigned long since)
 {
@@ -69,7 +68,7 @@ static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
 	loff_t pos = off;
 	ssize_t n;
 
-	/* Whoever shares the descriptor can change that at any time. */
+	/* A process that shares the descriptor can change these flags at any time. */
 	if (disk->file->f_flags & (O_APPEND | O_DIRECT))
 		return -EINVAL;
 	while (len) {
@@ -102,7 +101,7 @@ static int file_io_sync(void *arg)
 	return err;
 }
 
-/* ---- which ones will do ------------------------------------------------------------- */
+/* ---- validation and exclusive use ----------------------------------------- */
 
 static int file_io_check(const struct file *file, const char **why)
 {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * An instance's journal: core/durable.c says what waits for it and what its modes mean. Here is
- * when it is written: by a work item, which the lock's last user wakes.
+ * An instance's journal. core/journal/writer.h defines what waits for it and what its modes mean.
+ * This file runs the writer from a work item, which is queued when inst->lock is released.
  *
- * A medium that is slow makes the gate fill up and the instance deaf until there is room. One
- * that fails stops the instance for good: what it did not keep must not pass, and what a second
- * flush says of it cannot be believed.
+ * With a slow device the output-commit queue fills up, and the instance drops input until there is
+ * space again. An I/O failure stops the instance permanently, because outputs that depend on the
+ * lost records must not be released, and the success of a second flush cannot be trusted.
  *
- * The work item is cancelled when nothing enters the core any more; whoever does that has the
- * journal for itself afterwards.
+ * The work item is cancelled after the last call into the core. The caller then has exclusive use
+ * of the journal.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -72,7 +72,7 @@ static void disk_work(struct work_struct *work)
 	report_unlinked(disk);
 }
 
-/* ---- life ---------------------------------------------------------------------------- */
+/* ---- setup and teardown --------------------------------------------------- */
 
 int pbft_disk_replay(struct pbft_disk *disk, struct pbft_core *core,
 		     const char **why)
@@ -103,7 +103,7 @@ struct finish {
 	int err;
 };
 
-/* What a crash would have lost is written, and the promise to keep it kept. */
+/* Write the remaining records, and mark the journal as complete. */
 static void finish_work(struct work_struct *work)
 {
 	struct finish *f = container_of(work, struct finish, work);
@@ -111,7 +111,7 @@ static void finish_work(struct work_struct *work)
 	f->err = pbft_durable_down(&f->disk->durable, f->remembers);
 }
 
-/* Not by the caller itself: it may have been killed, and nothing can be written then. */
+/* Use a work item, because the calling task may have been killed and then cannot write. */
 static const char *finish(struct pbft_disk *disk, const struct pbft_core *core)
 {
 	struct finish f = { .disk = disk, .remembers = pbft_remembers(core) };

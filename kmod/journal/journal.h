@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* An instance's journal: the file it is on, and what waits for that. */
+/* An instance's journal: its file, and the outputs that wait for it. */
 #ifndef PBFT_JOURNAL_JOURNAL_H
 #define PBFT_JOURNAL_JOURNAL_H
 
@@ -12,14 +12,14 @@ struct sk_buff;
 struct pbft_disk {
 	/* Constant while the instance is up. */
 	struct pbft_instance *inst;
-	struct list_head node;		/* of the files in use */
+	struct list_head node;		/* in the list of journal files in use */
 	struct file *file;		/* a reference */
 	u32 mode;			/* PBFT_JOURNAL_ASYNC or _SYNC */
 	u64 replayed;
 	bool torn;
 
-	bool old;			/* others heard of more than it held; under inst->lock */
-	bool unlinked;			/* that has been logged; for the work item only */
+	bool old;			/* the rollback check found it outdated; under inst->lock */
+	bool unlinked;			/* its deletion has been logged; for the work item only */
 	struct work_struct work;
 	struct pbft_durable durable;
 };
@@ -27,77 +27,77 @@ struct pbft_disk {
 int pbft_journal_init(void);
 void pbft_journal_exit(void);
 
-/* ---- life; under pbft_net.mutex, may sleep ------------------------------------ */
+/* ---- setup and teardown; under pbft_net.mutex, may sleep ------------------ */
 
 /*
- * Open the journal in @file as inst->disk; takes a reference. Return 0, or
- * -errno with a sentence in *@why.
+ * Open the journal in @file as inst->disk; takes a reference. Return 0, or -errno with an error
+ * message in *@why.
  */
 int pbft_disk_open(struct pbft_instance *inst, struct file *file, u32 mode,
 		   const struct pbft_durable_host *host, const char **why);
 /*
- * Tell @core what is on record. Return: 1: it has resumed; 0: there is nothing,
- * or it cannot be trusted (disk->durable.damage), @core is of no use; -errno with a
- * sentence in *@why.
+ * Replay the journal into @core. Return: 1: the core has resumed; 0: the journal is empty or cannot
+ * be trusted (disk->durable.damage), and @core must be discarded; -errno with an error message in
+ * *@why.
  */
 int pbft_disk_replay(struct pbft_disk *disk, struct pbft_core *core,
 		     const char **why);
-/* Ready for the outputs of @core. The same returns as pbft_disk_open(). */
+/* Prepare to accept the outputs of @core. Returns as pbft_disk_open(). */
 int pbft_disk_start(struct pbft_disk *disk, struct pbft_core *core,
 		    const char **why);
 /*
- * Nothing enters @core any more. @clean: put on record that nothing is missing;
- * otherwise the file is left as a crash would leave it. @core may be NULL. Return
- * NULL, or a sentence: why that could not be put on record.
+ * Close the journal after the last call into @core, which may be NULL. With @clean, record that no
+ * vote is missing; otherwise leave the file as a crash would. Return NULL, or a message that
+ * explains why that could not be recorded.
  */
 const char *pbft_disk_close(struct pbft_instance *inst, const struct pbft_core *core,
 			    bool clean);
 
 /* ---- under inst->lock ---------------------------------------------------------- */
 
-/* The core has learnt that its memory is an old one. */
+/* The rollback check has found that the replica's state is outdated. */
 void pbft_disk_outdated(struct pbft_instance *inst);
 
-/* May the core be given a message, or time? */
+/* May the core be given a message or a tick? False while the journal is behind. */
 static inline bool pbft_disk_ready(const struct pbft_instance *inst)
 {
 	return !inst->disk || pbft_durable_ready(&inst->disk->durable);
 }
 
-/* True: @out has to wait, or is never to pass; its references are taken over. */
+/* Return true if @out was queued or dropped; its references are then taken over. */
 static inline bool pbft_disk_holds(struct pbft_instance *inst, struct pbft_core *core,
 				   struct pbft_out *out)
 {
 	return inst->disk && pbft_durable_holds(&inst->disk->durable, core, out);
 }
 
-/* The next that may pass now. */
+/* Dequeue the next output that may be released. */
 static inline bool pbft_disk_next(struct pbft_instance *inst, struct pbft_out *out)
 {
 	return inst->disk && pbft_durable_next(&inst->disk->durable, out);
 }
 
-/* The daemon is gone: what waits for it is void. */
+/* The daemon has unbound, so drop the outputs that are queued for it. */
 static inline void pbft_disk_unbind(struct pbft_instance *inst)
 {
 	if (inst->disk)
 		pbft_output_queue_unbind(&inst->disk->durable.gate);
 }
 
-/* The outbox is empty: let the work item write what waits for it. */
+/* After the outbox is drained: schedule the work item if records need writing. */
 void pbft_disk_kick(struct pbft_instance *inst);
 /* Wait until what was put out so far is durable, or has failed. May sleep. */
 void pbft_disk_settle(struct pbft_instance *inst);
 
-/* ---- the file (medium.c) --------------------------------------------------------- */
+/* ---- the file (file.c) ---------------------------------------------------- */
 
-/* Will @file do? Then it is disk->file, and @io. The same returns as pbft_disk_open(). */
+/* Validate @file, claim it as disk->file and fill in @io. Returns as pbft_disk_open(). */
 int pbft_disk_file_open(struct pbft_disk *disk, struct file *file, struct pbft_journal_io *io,
 			const char **why);
 void pbft_disk_file_close(struct pbft_disk *disk);
 u64 pbft_disk_file_size(const struct file *file);
 
-/* ---- showing (journal-show.c) ---------------------------------------------------- */
+/* ---- status (netlink/get_journal.c) --------------------------------------- */
 
 struct pbft_disk_now {
 	u32 mode;		/* enum pbft_journal_mode */

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Refusals in words. Where the kernel keeps a buffer for the text with each
- * request it is used. Where not (before 6.2), the text has to outlive the
- * handler and nobody tells when it has been sent: a pool of texts then, each
- * used again after a while at the earliest. Should the pool run out, which takes
- * hundreds of refusals in a second, the sentence goes out with its place
- * holders.
+ * Formats netlink error messages. Since 6.2 the kernel has a buffer for the text in each request.
+ * On older kernels the text must outlive the handler, and there is no notice of when it has been
+ * sent. So texts come from a pool, and each is reused only after a delay. If the pool runs out,
+ * which takes hundreds of errors in a second, the format string is sent unexpanded.
  */
 #include <linux/jiffies.h>
 #include <linux/spinlock.h>

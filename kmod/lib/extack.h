@@ -6,14 +6,14 @@
 #include <linux/netlink.h>
 
 /*
- * Refuse, in a sentence for a person. @attr: what it is about, or NULL. Returns
- * @err, so that a refusal is one statement.
+ * Reject a request with an error message. @attr: the offending attribute, or NULL. Returns @err, so
+ * that the caller can return the result.
  */
 __printf(4, 5)
 int pbft_refuse(struct netlink_ext_ack *extack, const struct nlattr *attr,
 		int err, const char *fmt, ...);
 
-/* The same with a sentence as it is, of any length, which lives for ever. */
+/* The same with an unformatted message of any length, which must have static lifetime. */
 int pbft_refuse_text(struct netlink_ext_ack *extack, const struct nlattr *attr,
 		     int err, const char *text);
 

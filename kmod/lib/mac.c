@@ -116,7 +116,7 @@ void pbft_key_free_rcu(struct pbft_key *key)
 	queue_rcu_work(pbft_wq, &key->free_work);
 }
 
-/* With its large stack frame apart: SipHash does not pay for it. */
+/* Not inlined, so that the SipHash path does not pay for this large stack frame. */
 static noinline int mac_by_tfm(const struct pbft_key *key, const void *data,
 			       u32 len, u8 mac[PBFT_MAC_LEN])
 {

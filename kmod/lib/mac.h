@@ -20,9 +20,9 @@ struct pbft_key {
 };
 
 /**
- * pbft_mac_check() - can MACs be made by the algorithm of this name?
+ * pbft_mac_check() - is this MAC algorithm acceptable and available?
  * @name: PBFT_SIPHASH_NAME, or one that the crypto API knows
- * @why: set to a sentence that says why not
+ * @why: set to an error message if not
  * Return: 0, -EINVAL, or -ENOMEM if it was not possible to find out. May sleep.
  */
 int pbft_mac_check(const char *name, const char **why);

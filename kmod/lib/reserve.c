@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Memory for long messages. They come where nothing may sleep, and a machine whose memory is
- * fragmented has no piece of their length at once. A worker makes one of single pages then.
- * The message is lost, as on a network, and finds it there when it is sent again.
+ * A reserve for large messages. They arrive in atomic context, where a machine with fragmented
+ * memory cannot supply a contiguous block of their size. In that case the message is dropped, as on
+ * a network, and a worker vmallocs a block, which is ready when the message is retransmitted.
  */
 #include <linux/list.h>
 #include <linux/mm.h>
@@ -14,9 +14,9 @@
 #include "instance.h"
 #include "reserve.h"
 
-/* Up to here the page allocator finds it sooner or later, whatever the machine does. */
+/* Up to this size the page allocator eventually succeeds, however fragmented memory is. */
 #define SHORT		(PAGE_SIZE << PAGE_ALLOC_COSTLY_ORDER)
-#define KEPT		8	/* pieces that nobody uses */
+#define KEPT		8	/* unused blocks to keep */
 
 struct piece {
 	struct list_head list;
@@ -27,7 +27,7 @@ struct piece {
 static DEFINE_SPINLOCK(lock);
 static LIST_HEAD(unused);
 static unsigned int unused_count;
-static size_t missing;		/* bytes of a piece that is to be made; 0: none is */
+static size_t missing;		/* size of the block to allocate next; 0: none */
 
 static void free_pieces(struct list_head *list)
 {

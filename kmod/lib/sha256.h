@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* SHA-256 for the core: core/hash.h is what it offers, this is its life. */
+/* Setup and teardown of the SHA-256 transform behind pbft_hash() (core/base/hash.h). */
 #ifndef PBFT_LIB_SHA256_H
 #define PBFT_LIB_SHA256_H
 

@@ -15,7 +15,7 @@ enum pbft_stat {
 	PBFT_STAT_TX_PACKETS,
 	PBFT_STAT_TX_BYTES,
 	PBFT_STAT_TX_NO_ROUTE,
-	PBFT_STAT_TX_NO_ADDRESS,	/* a client that has not said HELLO, or is gone */
+	PBFT_STAT_TX_NO_ADDRESS,	/* a client that has not sent HELLO, or is gone */
 	PBFT_STAT_TX_NO_KEY,
 	PBFT_STAT_TX_NOMEM,
 	PBFT_STAT_HELLO_STALE,	/* HELLO not newer than the last */

@@ -18,7 +18,7 @@
 
 #define PBFT_TRACE_NAME_LEN (PBFT_NAME_MAX + 1)
 
-/* perf reads the formats, and knows no enum of ours. */
+/* Export the enum values, because perf parses the print formats and cannot resolve the names. */
 TRACE_DEFINE_ENUM(PBFT_DROP_SHORT);
 TRACE_DEFINE_ENUM(PBFT_DROP_MAGIC);
 TRACE_DEFINE_ENUM(PBFT_DROP_VERSION);
@@ -211,7 +211,7 @@ TRACE_EVENT(pbft_task,
 		  __entry->seq)
 );
 
-/* The daemon's answer: @cmd of enum pbft_cmd, @err what the core said. */
+/* The daemon's answer: @cmd is an enum pbft_cmd, @err the core's result. */
 TRACE_EVENT(pbft_answer,
 	TP_PROTO(const struct pbft_instance *inst, u8 cmd, u64 seq, int err),
 	TP_ARGS(inst, cmd, seq, err),

@@ -23,7 +23,7 @@ static int do_del(struct sk_buff *skb, struct genl_info *info, struct pbft_insta
 	return 0;
 }
 
-/* The descriptor is the caller's: we are in its context. up->journal is to be put. */
+/* Look up the journal's descriptor in the caller's context. The caller must fput up->journal. */
 static int journal_get(struct genl_info *info, struct pbft_up *up)
 {
 	struct nlattr *mode = info->attrs[PBFT_A_JOURNAL_MODE];
@@ -48,9 +48,9 @@ static int journal_get(struct genl_info *info, struct pbft_up *up)
 }
 
 /*
- * What clients send is kept in memory that no control group is charged for; and going down
- * waits for the journal, which may be a file that its owner stalls, as with FUSE, while others
- * wait for a namespace to go.
+ * UP is restricted to the initial user namespace for two reasons. Clients' messages are kept in
+ * memory that is not charged to any control group. And going down waits for the journal, whose
+ * owner can stall it, as with FUSE, while others wait for the namespace to be destroyed.
  */
 static int may_not_up(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
@@ -155,7 +155,7 @@ static int nl_up(struct sk_buff *skb, struct genl_info *info)
 	static const struct pbft_command up = { .run = do_up, .waits = true };
 	static const struct pbft_command refuse = { .run = may_not_up };
 
-	/* of whoever opened the socket, too: it may have been passed on */
+	/* this also checks the socket's opener, because the socket may have been passed on */
 	return pbft_genl_command(skb, info, netlink_capable(skb, CAP_NET_ADMIN) ? &up : &refuse);
 }
 
@@ -182,7 +182,7 @@ static int nl_recover(struct sk_buff *skb, struct genl_info *info)
 
 /* ---- the family -------------------------------------------------------------------- */
 
-/* What each accepts stands in policy.c. */
+/* policy.c defines the attributes that each command accepts. */
 #define ACCEPTS(_name) \
 	.flags = GENL_UNS_ADMIN_PERM, \
 	.policy = pbft_##_name##_policy, \

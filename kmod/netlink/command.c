@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Commands that wait: for a disk, or for another command that waits for one.
+ * Runs commands that may block on a disk, or on another command that does.
  *
- * Generic netlink holds a lock of the whole machine while it calls a handler. A handler that
- * waited for a frozen disk would hold up everybody's generic netlink. So such a command runs
- * when its sender is about to leave the kernel, with no lock held. The kernel does the same
- * with a file that is given up for the last time, and keeps the file's module meanwhile. So
- * each of these commands is the end of a file.
+ * Generic netlink holds a system-wide lock while it calls a handler, so a handler that waited for a
+ * frozen disk would block generic netlink for everyone. Such a command is therefore deferred until
+ * its sender is about to return to userspace, with no lock held. The kernel defers the final fput()
+ * of a file to that same point, and pins the file's module meanwhile. So each deferred command runs
+ * as the release method of an anonymous file.
  *
  * The sender sees no difference: its system call returns when the command has been answered.
  */
@@ -79,7 +79,7 @@ static void answer(struct later *l, int err)
 {
 	if (!err && !(l->info.nlhdr->nlmsg_flags & NLM_F_ACK))
 		return;
-	/* netlink_ack() sends from there; the message is not charged to it */
+	/* netlink_ack() sends from skb->sk; the message is not charged to that socket */
 	l->skb->sk = l->kernel;
 	netlink_ack(l->skb, (struct nlmsghdr *)l->info.nlhdr, err, &l->extack);
 	l->skb->sk = NULL;
@@ -136,13 +136,13 @@ static bool run_later(struct sk_buff *skb, struct genl_info *info,
 	struct file *file;
 	struct later *l;
 
-	/* those behind it in the same datagram must not overtake it */
+	/* later messages in the same datagram must not overtake this command */
 	if (skb->len > NLMSG_ALIGN(info->nlhdr->nlmsg_len))
 		return false;
 	l = later_make(skb, info, command);
 	if (!l)
 		return false;
-	/* generic netlink has checked them, and frees its table */
+	/* parse again: generic netlink has validated the attributes, but frees its table */
 	if (nlmsg_parse_deprecated(info->nlhdr, GENL_HDRLEN, l->attrs, PBFT_A_MAX, NULL, NULL))
 		goto out;
 	file = anon_inode_getfile("[pbft]", &later_ops, l, O_RDWR);
@@ -162,13 +162,13 @@ int pbft_genl_command(struct sk_buff *skb, struct genl_info *info,
 	struct pbft_net *pn = pbft_pernet(genl_info_net(info));
 	int err;
 
-	/* whoever has the mutex may wait for a disk */
+	/* do not block on the mutex, because its holder may be waiting for a disk */
 	if (!command->waits && mutex_trylock(&pn->mutex)) {
 		err = command_run(skb, info, command);
 		mutex_unlock(&pn->mutex);
 		return err;
 	}
 	if (run_later(skb, info, command))
-		return -EINTR;	/* to netlink: the answer comes from elsewhere */
+		return -EINTR;	/* makes netlink skip its ack: later_run() sends it */
 	return run_waiting(skb, info, command);
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a daemon says: that it is the application, what it has executed, the
- * digest of its state, how far it is with another one or with a recovery, and
- * datagrams for other daemons. A daemon that answers nonsense has lost its way,
- * and its state cannot be trusted any more: the instance stops, with a reason.
+ * Handles messages from the daemon: BIND, execution results, state digests, the progress of a state
+ * transfer or recovery, and datagrams for other daemons. If the daemon sends an invalid answer, its
+ * state can no longer be trusted, so the instance stops and reports the reason.
  */
 #include <linux/slab.h>
 #include "daemon/deliver.h"
@@ -87,7 +86,7 @@ static int bind(struct sk_buff *skb, struct genl_info *info,
 				   "no memory for the answer");
 	}
 
-	/* The answer comes before anything the binding sets going. */
+	/* Hold deliver_mutex, so that the reply precedes the first task of the new binding. */
 	mutex_lock(&inst->deliver_mutex);
 	err = pbft_daemon_bind(inst, info->snd_portid, NETLINK_CB(skb).sk, &head,
 			       nla_get_flag(info->attrs[PBFT_A_TENTATIVE]), ring);
@@ -98,7 +97,9 @@ static int bind(struct sk_buff *skb, struct genl_info *info,
 		genlmsg_reply(reply, info);
 	}
 	mutex_unlock(&inst->deliver_mutex);
-	/* Closed meanwhile, by another thread: who unbinds it then may have come before us. */
+	/*
+	 * Another thread may have closed the socket, and its notifier may have run before we bound.
+	 */
 	smp_mb();
 	if (!err && sock_flag(NETLINK_CB(skb).sk, SOCK_DEAD))
 		pbft_daemon_unbind(inst, info->snd_portid, true);
@@ -137,7 +138,7 @@ struct answer {
 	const struct pbft_nl_usage *usage;
 	const struct pbft_read *read;
 	u64 since;
-	struct pbft_topics topics;	/* the read's, or the changed ones; all zero: not told */
+	struct pbft_topics topics;	/* the read's, or the changed ones; all zero: none given */
 };
 
 static int answer_read(struct pbft_cache *cache, struct pbft_core *core, u64 now,
@@ -201,10 +202,10 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 }
 
 /*
- * Does this answer follow one that never came? Generic netlink drops a message that it
- * has no memory for, and the daemon may have sent the next one before it hears of that.
- * It has executed what it was told to: where its state stands it says when it binds again.
- * READ_DONE says nothing here: its state may be one with a batch that has been undone since.
+ * Does this answer follow one that was lost? Generic netlink drops a message that it has no memory
+ * for, and the daemon may send the next one before it sees the error. It has executed its batches
+ * correctly, and reports its position when it binds again. READ_DONE is not checked, because its
+ * state may include a batch that has been undone since.
  */
 static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 {
@@ -299,7 +300,7 @@ static int result_parse(struct genl_info *info, const struct nlattr *attr,
 {
 	struct pbft_nl_result nl;
 
-	/* The policy has seen to it that the fixed part is there. */
+	/* The policy guarantees that the fixed part is present. */
 	memcpy(&nl, nla_data(attr), sizeof(nl));
 	res->len = nla_len(attr) - sizeof(nl);
 	res->data = nla_data(attr) + sizeof(nl);
@@ -314,7 +315,7 @@ static int result_parse(struct genl_info *info, const struct nlattr *attr,
 	return 0;
 }
 
-/* Places for all results there are, if a batch can have so many. */
+/* Allocate an array for the results in the message, up to the maximum of a batch. */
 static struct pbft_result *results_alloc(struct genl_info *info)
 {
 	struct nlattr *attr;
@@ -418,7 +419,7 @@ int pbft_genl_state_installed(struct sk_buff *skb, struct genl_info *info)
 
 /* ---- progress ------------------------------------------------------------------------ */
 
-/* For show only: what a daemon says wrongly here harms nobody, so it may go on. */
+/* This is only displayed, so an invalid report is rejected without stopping the instance. */
 int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info)
 {
 	struct nlattr *done = info->attrs[PBFT_A_FETCH_DONE];
@@ -464,7 +465,7 @@ static u32 number(const struct nlattr *attr)
 	return attr ? nla_get_u32(attr) : 0;
 }
 
-/* The policy has looked at each of them. */
+/* The policy has validated each nested attribute. */
 static int recovery_parse(struct genl_info *info, struct pbft_recovery_told *r)
 {
 	struct nlattr *nest = info->attrs[PBFT_A_RECOVERY];

@@ -10,24 +10,24 @@
 int pbft_netlink_init(void);
 void pbft_netlink_exit(void);
 
-/* PBFT_A_NAME names this instance; NULL when refused. Under pbft_net.mutex. */
+/* The instance that PBFT_A_NAME names, or NULL with *@err set. Under pbft_net.mutex. */
 struct pbft_instance *pbft_genl_instance(struct genl_info *info, int *err);
 
-/* One of administration. @inst: the instance of PBFT_A_NAME; pbft_net.mutex is held. */
+/* An administrative command. @inst: the instance of PBFT_A_NAME; pbft_net.mutex is held. */
 struct pbft_command {
 	int (*run)(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst);
 	bool creates;	/* finds the instance itself: it may be new */
-	bool waits;	/* for a disk */
+	bool waits;	/* may wait for disk I/O */
 };
 
-/* From a handler, whose result is what this returns. */
+/* Run @command from a generic netlink handler, which must return the result. */
 int pbft_genl_command(struct sk_buff *skb, struct genl_info *info,
 		    const struct pbft_command *command);
 
-/* netlink.c: administration; setup.c: configuration */
+/* set.c: configuration */
 int pbft_genl_set(struct sk_buff *skb, struct genl_info *info);
 
-/* daemon.c: what a daemon says */
+/* daemon.c: messages from the daemon */
 int pbft_genl_bind(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_checkpointed(struct sk_buff *skb, struct genl_info *info);
@@ -41,7 +41,7 @@ int pbft_genl_usage(struct sk_buff *skb, struct genl_info *info);
 /* survey.c */
 int pbft_genl_survey(struct sk_buff *skb, struct genl_info *info);
 
-/* dump.c: GET */
+/* get.c: GET */
 int pbft_genl_get(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_get_start(struct netlink_callback *cb);
 int pbft_genl_get_dump(struct sk_buff *skb, struct netlink_callback *cb);

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * PBFT_CMD_GET. One instance in one message, its clients without their
- * counters; or, as a dump, in as many messages as it takes: first what the
- * instance is and does, then its nodes, each message naming the instance. Keys
- * are never among it, save the public ones.
+ * PBFT_CMD_GET. A plain request returns one instance in one message, without its clients' counters.
+ * A dump uses as many messages as needed: first an instance's status and configuration, then its
+ * nodes, and each message names the instance. Only public keys are ever returned.
  */
 #include <linux/mm.h>
 #include "set_attrs.h"
 #include "journal/journal.h"
 #include "family.h"
 
-/* Of one node with all its counters, of one without, of everything else. */
+/* Size estimates: a node with all its counters, a node without them, and everything else. */
 #define NODE_SIZE	1024
 #define CLIENT_SIZE	88
 #define REST_SIZE	8192
@@ -61,7 +60,9 @@ static int peer_put(struct sk_buff *skb, struct pbft_peer *peer, bool counters)
 	if (peer->derived && nla_put(skb, PBFT_NODE_A_PUBLIC_KEY, PBFT_KEY_LEN,
 				     peer->public_key))
 		return -EMSGSIZE;
-	/* The generation it has proved: without derived keys SET says which it is. */
+	/*
+	 * The newest generation that the peer has used. With raw keys, SET determines it instead.
+	 */
 	if (peer->derived &&
 	    nla_put_u8(skb, PBFT_NODE_A_KEY_ID, READ_ONCE(peer->rx_gen)))
 		return -EMSGSIZE;
@@ -165,12 +166,12 @@ int pbft_genl_get(struct sk_buff *skb, struct genl_info *info)
 
 /* ---- many ------------------------------------------------------------------------- */
 
-/* Where a dump goes on; cb->ctx. */
+/* The position at which a dump resumes, kept in cb->ctx. */
 struct dump_at {
 	unsigned long id;	/* of the instance */
 	unsigned long next;	/* its node */
 	bool only;		/* this one instance */
-	bool nodes;		/* what comes before its nodes is out */
+	bool nodes;		/* its status and configuration have been sent */
 	bool begun;		/* from here on no lock of generic netlink is held */
 };
 
@@ -267,8 +268,9 @@ static int dump_one(struct sk_buff *skb, struct netlink_callback *cb,
 }
 
 /*
- * Whoever has the mutex may wait for a disk. The first part of a dump is made within generic
- * netlink (later.c), the others while their receiver reads. So it is an empty one then.
+ * The holder of the mutex may be waiting for a disk. The first part of a dump is built under the
+ * generic netlink lock (see command.c), and later parts while the receiver reads. So the first part
+ * only tries the mutex, and is empty if that fails.
  */
 static bool dump_lock(struct pbft_net *pn, struct dump_at *at)
 {
@@ -316,6 +318,6 @@ int pbft_genl_get_dump(struct sk_buff *skb, struct netlink_callback *cb)
 		}
 	}
 	mutex_unlock(&pn->mutex);
-	/* Nothing fitted: an error. Something did: it goes on later. */
+	/* Fail only if nothing fitted. Otherwise the dump resumes in the next call. */
 	return skb->len ?: err;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What GET says of an instance's journal. */
+/* The journal attributes in the reply to GET. */
 #include "journal/journal.h"
 #include "family.h"
 

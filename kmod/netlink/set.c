@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * PBFT_CMD_SET: a whole new configuration is made beside the one there is,
- * checked to the end, and only then takes its place; a refusal has changed
- * nothing. Attributes that are absent keep their value. The nodes, if any is
- * given, are the complete list. While an instance is up only that list may
- * change: clients that come and go, replicas' endpoints, raw keys.
+ * PBFT_CMD_SET builds and validates a complete new configuration, and only then replaces the old
+ * one, so a rejected request changes nothing. Attributes that are absent keep their value. The
+ * nodes, if any is given, are the complete list. While an instance is up only that list may change:
+ * the set of clients, replicas' endpoints, and raw keys.
  */
 #include <linux/ctype.h>
 #include <linux/err.h>
@@ -16,7 +15,7 @@
 #include "family.h"
 #include "set.h"
 
-/* ---- making ----------------------------------------------------------------------- */
+/* ---- building ------------------------------------------------------------- */
 
 static int private_key_check(struct pbft_setup *s)
 {
@@ -89,7 +88,7 @@ static int setup_parse(struct pbft_setup *s)
 	return err;
 }
 
-/* ---- taking its place ------------------------------------------------------------- */
+/* ---- committing ----------------------------------------------------------- */
 
 static int setup_check_up(struct pbft_setup *s)
 {
@@ -226,7 +225,7 @@ static void wipe(struct nlattr *attr)
 	memzero_explicit(nla_data(attr), nla_len(attr));
 }
 
-/* The message is freed as it is, and a refusal may send it back before. */
+/* Wipe the keys, because netlink frees the message uncleared, and may echo it in an error. */
 static void wipe_keys(struct genl_info *info)
 {
 	struct nlattr *attr, *in;

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A configuration in the making: what PBFT_CMD_SET's two files share. */
+/* A configuration under construction, shared by set.c and set_nodes.c. */
 #ifndef PBFT_NETLINK_SET_H
 #define PBFT_NETLINK_SET_H
 
 #include <net/genetlink.h>
 #include "instance.h"
 
-/* What changes in a peer that stays. New peers are made complete. */
+/* The pending changes to an existing peer. New peers are built complete and need none. */
 struct pbft_change {
 	struct pbft_peer *peer;
 	union pbft_addr addr;
@@ -30,7 +30,7 @@ static inline bool pbft_is_node(const struct nlattr *attr)
 
 /* How many nodes of each kind the message has. */
 void pbft_setup_count(const struct pbft_setup *s, u32 *replicas, u32 *clients);
-/* Make the table of them; s->conf is checked. Return 0 or a refusal. */
+/* Build the node table; s->conf is already validated. Return 0, or -errno with the extack set. */
 int pbft_setup_nodes(struct pbft_setup *s, u32 count);
 
 #endif /* PBFT_NETLINK_SET_H */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The scalar part of a configuration: attributes and their places. */
+/* The scalar part of a configuration: conversion between attributes and struct pbft_conf. */
 #ifndef PBFT_NETLINK_SET_ATTRS_H
 #define PBFT_NETLINK_SET_ATTRS_H
 
@@ -7,14 +7,14 @@
 #include "instance.h"
 
 void pbft_conf_default(struct pbft_conf *conf);
-/* Take over what @info gives, check nothing. Return what keys depend on. */
+/* Copy the attributes that @info has into @conf, without validating them. */
 void pbft_conf_parse(struct pbft_conf *conf, struct genl_info *info);
-/* Limits, and does it fit together? Return 0 or a refusal. */
+/* Validate limits and consistency. Return 0, or -errno with the extack set. */
 int pbft_conf_check(const struct pbft_conf *conf, struct genl_info *info);
-/* The first thing in which they differ and must not while up, or NULL. */
+/* The name of the first setting that differs and must not change while up, or NULL. */
 const char *pbft_conf_differs(const struct pbft_conf *a,
 			      const struct pbft_conf *b);
-/* Do the keys of one serve the other? */
+/* Do both identities derive the same keys? */
 bool pbft_identity_eq(const struct pbft_identity *a,
 		      const struct pbft_identity *b);
 int pbft_conf_put(struct sk_buff *skb, const struct pbft_conf *conf);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The nodes of a new configuration: endpoints, keys, and the table of peers. A
- * peer whose keys stay is the same object in the old table and the new one;
- * what changes in it is only noted here, and done when nothing can fail.
+ * The nodes of a new configuration: endpoints, keys, and the table of peers. A peer whose keys stay
+ * is the same object in the old table and the new one. Changes to it are only recorded here, and
+ * are applied once nothing can fail any more.
  */
 #include <linux/err.h>
 #include <linux/in.h>
@@ -22,7 +22,7 @@ struct node_spec {
 	union pbft_addr addr;
 };
 
-/* "replica" or "client", for sentences. */
+/* "replica" or "client", for error messages. */
 static const char *kind(const struct node_spec *node)
 {
 	return node->replica ? "replica" : "client";
@@ -151,7 +151,7 @@ static int keys_check(struct pbft_setup *s, const struct node_spec *node)
 
 /* ---- peers ------------------------------------------------------------------------------- */
 
-/* The peer of before, if its keys serve this node too. */
+/* The existing peer, if its keys are still valid for this node. */
 static struct pbft_peer *peer_that_stays(struct pbft_setup *s,
 					 const struct node_spec *node)
 {
@@ -310,7 +310,7 @@ void pbft_setup_count(const struct pbft_setup *s, u32 *replicas, u32 *clients)
 	}
 }
 
-/* The table is full of distinct ids in range; what is left to compare. */
+/* Check that the replicas' endpoints are distinct and of one family. The ids are already valid. */
 static int endpoints_check(struct pbft_setup *s)
 {
 	struct netlink_ext_ack *extack = s->info->extack;

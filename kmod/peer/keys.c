@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Pairwise keys from Curve25519 key pairs, as core/kdf.h defines them, and the
- * slots that hold them. A peer's generations advance by its own messages alone:
- * slots hold the newest generation it has proved and the one after, so that a
- * change of keys loses nothing; receive.c handles longer jumps. Old generations
- * never come back.
+ * Pairwise keys from Curve25519 key pairs, as core/base/kdf.h defines them, and the slots that hold
+ * them. Only a peer's own messages advance its generation. The slots hold the newest generation
+ * that it has used and the next one, so that a key rotation loses no message; rx/receive.c handles
+ * longer jumps. An old generation is never accepted again.
  */
 #include <linux/err.h>
 #include <linux/slab.h>

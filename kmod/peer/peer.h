@@ -16,7 +16,7 @@
 #include "lib/stats.h"
 #include "lib/mac.h"
 
-/* One message a peer can make us keep for later is charged to it. */
+/* Limits on the messages that one peer may have queued for the work item. */
 #define PBFT_PEER_QUEUE_MAX	32
 #define PBFT_PEER_QUEUE_BYTES	(2 * PBFT_MSG_MAX)
 
@@ -49,18 +49,18 @@ struct pbft_peer {
 	 */
 	struct pbft_key __rcu *rx[2];
 	struct pbft_key __rcu *tx[2];
-	u8 rx_gen;		/* the newest its messages have proved */
-	bool rx_known;		/* ... and they have proved one */
-	bool rx_moved;		/* rx_gen has changed: the next key is due */
-	unsigned long learn_after;	/* jiffies: no earlier another attempt */
+	u8 rx_gen;		/* the newest generation seen in an authentic message */
+	bool rx_known;		/* at least one authentic message has been seen */
+	bool rx_moved;		/* rx_gen has changed: derive the next key */
+	unsigned long learn_after;	/* jiffies: earliest next try of an unknown generation */
 
 	bool derived;		/* keys come from shared; else they are raw */
 	u8 public_key[PBFT_KEY_LEN];	/* of a derived one */
 	u8 shared[PBFT_KEY_LEN];
 
-	spinlock_t lock;	/* what follows, up to dst */
+	spinlock_t lock;	/* protects the fields up to dst */
 	union pbft_addr addr;
-	struct pbft_greeting greeting;	/* a client's, which set addr */
+	struct pbft_greeting greeting;	/* a client's newest HELLO, which set addr */
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	struct dst_cache dst;	/* per CPU; bottom halves off */
 
@@ -91,7 +91,7 @@ struct pbft_nodes *pbft_nodes_new(u32 n);
 /* Takes over the caller's reference on success. -EEXIST: that id is there. */
 int pbft_nodes_add(struct pbft_nodes *nodes, struct pbft_peer *peer);
 void pbft_nodes_free(struct pbft_nodes *nodes);
-/* Our own address may be another now: no route is known. */
+/* Reset the cached routes, because our own address may have changed. */
 void pbft_nodes_forget_routes(struct pbft_nodes *nodes);
 /* The node of that id or NULL. RCU, or whatever keeps @nodes alive. */
 struct pbft_peer *pbft_peer_find(const struct pbft_nodes *nodes, u32 id);
@@ -133,8 +133,8 @@ struct pbft_key *pbft_key_install(struct pbft_key __rcu *slots[2],
 struct pbft_key *pbft_key_retire(struct pbft_key __rcu *slots[2], u8 keep);
 
 /*
- * Generations only rise, or a packet from long ago would be the latest: those after 255 take
- * another epoch.
+ * Generations only rise and never wrap, because a replayed old packet would otherwise count as the
+ * newest. After 255 a new epoch is needed.
  */
 static inline bool pbft_key_newer(u8 a, u8 b)
 {

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Generations of keys. A node that rotates its keys sends under the next
- * generation from one message to the other; receivers have that key already.
- * They follow by authentic messages only, forwards only, and give up the old
- * generation after a grace period for what is still under way. One who has not
- * heard from a node yet takes the first generation it hears, whichever it is.
+ * Key generations. A node that rotates its keys switches to the next generation between two
+ * messages, and receivers already have that key. They follow only on authentic messages and only
+ * forwards, and drop the old generation after a grace period for messages in flight. A receiver
+ * that has had no message from a node yet accepts any generation in the first one.
  */
 #include <linux/err.h>
 #include "instance.h"
@@ -73,12 +72,12 @@ bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 		pbft_key_free(key);
 		return false;
 	}
-	/* Keeps the generation in use, gives up the one thought to be next. */
+	/* Keep the generation in use, and replace the one that was expected next. */
 	replace(inst, peer->rx, key, READ_ONCE(peer->rx_gen));
 	return true;
 }
 
-/* None follows the last generation, and the one before ends like any other. */
+/* The last generation has no successor to displace the previous key, so remove that explicitly. */
 static void end_others(struct pbft_instance *inst, struct pbft_peer *peer, u8 keep)
 {
 	struct pbft_key *old;
@@ -196,7 +195,7 @@ int pbft_rekey(struct pbft_instance *inst, u8 id, u32 *peer_id)
 			return err;
 		cond_resched();
 	}
-	/* From here on; who could follow has been made sure of above. */
+	/* Switch now, since every peer has a key of this generation. */
 	WRITE_ONCE(inst->key_id, id);
 	return 0;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* An instance's watch: its life, and the way of REPORTs in and out. */
+/* Sets up an instance's health monitor, and receives and sends its REPORTs. */
 #include <linux/ktime.h>
 #include <linux/random.h>
 #include "core/base/relay_ids.h"
@@ -7,7 +7,7 @@
 #include "shared/release.h"
 #include "health.h"
 
-#define REFUSED_BURST	256	/* so many a second are noted: a flood stays away from the lock */
+#define REFUSED_BURST	256	/* drops noted per second, so that a flood cannot hog the lock */
 
 static u64 clock_of(void *arg)
 {

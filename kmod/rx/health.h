@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* An instance's watch (core/watch.h), and the REPORTs that it exchanges. */
+/* An instance's health monitor (core/health/monitor.h), and the REPORTs that it exchanges. */
 #ifndef PBFT_RX_HEALTH_H
 #define PBFT_RX_HEALTH_H
 
@@ -10,12 +10,12 @@ int pbft_survey_init(struct pbft_instance *inst);
 void pbft_survey_exit(struct pbft_instance *inst);
 void pbft_survey_nodes_changed(struct pbft_instance *inst);
 
-/* Send the questions in @out to all replicas, and drop their references. */
+/* Send the queries in @out to all replicas, and drop their references. */
 void pbft_survey_ask_all(struct pbft_instance *inst, const struct pbft_reports *out);
 /* An authentic REPORT, which came from @from. RCU; BH off, or @from is NULL. */
 void pbft_survey_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 		      const union pbft_addr *from);
-/* Any datagram that was dropped for what it is. RCU. */
+/* Report a datagram that failed validation or authentication to the monitor. RCU. */
 void pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop);
 
 #endif /* PBFT_RX_HEALTH_H */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Messages for process context: those that are rare and heavy for the core,
- * those put together of many fragments, those that may prove a new key. One
- * work item for each instance takes them in order. Each peer has a quota of its
- * own, so that none can crowd out another.
+ * The queue of messages for process context: those that are rare and expensive for the core, those
+ * reassembled from fragments, and those under an unknown key generation. One work item for each
+ * instance processes them in order. Each peer has its own quota, so that none can crowd out
+ * another.
  */
 #include <linux/slab.h>
 #include "receive.h"
@@ -82,8 +82,8 @@ void pbft_queue_stop(struct pbft_instance *inst)
 	struct pbft_queue_item *item;
 
 	/*
-	 * The socket is closed. The work item may still add what it puts
-	 * together itself; it is done with that when it has ended.
+	 * The socket is closed, but the work item may still queue messages that it reassembles. So
+	 * cancel it before emptying the queue.
 	 */
 	cancel_work_sync(&inst->queue_work);
 	while ((item = pbft_queue_take(inst)))

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The way of a datagram to the core: format, sender, MAC, all outside of any
- * lock on the processor it came in on, and before anything is allocated. Then
- * by type: what agreement needs goes to the core at once, what is rare and
- * heavy to the work item, daemons' datagrams to the daemon, fragments to the
- * sender's own places.
+ * The receive path. A datagram's format, sender and MAC are verified on the CPU that received it,
+ * without a lock and before anything is allocated. It is then dispatched by type: normal-case
+ * messages go to the core at once, rare and expensive ones to the work item, daemons' datagrams to
+ * the daemon, and fragments to the sender's reassembly slots.
  */
 #include <linux/ip.h>
 #include <linux/ipv6.h>
@@ -70,7 +69,7 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 
 /* ---- to the core ---------------------------------------------------------- */
 
-/* Is a message inside another one authentic for us, from who it says? */
+/* Does an inner message carry a valid MAC for us from its claimed sender? */
 static bool inner_ok(struct pbft_instance *inst, const struct pbft_inner *it)
 {
 	struct pbft_peer *peer;
@@ -111,7 +110,7 @@ static void trace_rx(const struct pbft_instance *inst, const struct pbft_rx *rx)
 			   rx->head.view, rx->head.seq, rx->len);
 }
 
-/* What the core keeps it keeps in a buffer; the datagram's skb goes its way. */
+/* Copy a message that the core retains into a buffer, so that the skb can be freed. */
 static struct pbft_buf *copy_to_buf(const struct pbft_rx *rx)
 {
 	struct pbft_buf *buf = pbft_buf_alloc(rx->len);
@@ -149,7 +148,7 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	core = pbft_lock_core(inst, &now);
 	if (core) {
 		pbft_monitor_heard(inst->watch, now, rx->head.sender);
-		pbft_burst_begins(core);	/* train.c ends it */
+		pbft_burst_begins(core);	/* input/burst.c ends it */
 	}
 	if (!core || inst->stopped)
 		drop = PBFT_DROP_STOPPED;
@@ -186,8 +185,8 @@ static bool source_addr(const struct sk_buff *skb, union pbft_addr *addr)
 }
 
 /*
- * The one message that moves an address, and only that of the client it comes
- * from. Strictly newer than the last: an old one played back moves nothing.
+ * HELLO is the only message that changes an address, and only that of the client that sent it. It
+ * must be strictly newer than the last one, so that a replay changes nothing.
  */
 static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 {
@@ -225,7 +224,7 @@ static enum pbft_drop rx_report(struct pbft_instance *inst, const struct pbft_rx
 	return PBFT_OK;
 }
 
-/* Does it wait for the work item? Agreement itself never does. */
+/* Is the message deferred to the work item? Normal-case messages never are. */
 static bool heavy(const struct pbft_rx *rx)
 {
 	switch (rx->head.type) {
@@ -276,7 +275,7 @@ static enum pbft_drop rx_deliver(struct pbft_instance *inst, struct pbft_rx *rx,
 	return pbft_rx_step(inst, rx);
 }
 
-/* A message made of @sender's fragments: nothing about it is known yet. */
+/* Verify and dispatch a message that was reassembled from @sender's fragments. */
 static enum pbft_drop rx_whole(struct pbft_instance *inst, struct pbft_rx *rx,
 			       u32 sender, bool queued)
 {
@@ -332,11 +331,11 @@ static enum pbft_drop rx_fragment(struct pbft_instance *inst, struct pbft_rx *rx
 	return drop;
 }
 
-/* ---- ways in -------------------------------------------------------------------- */
+/* ---- entry points --------------------------------------------------------- */
 
 /*
- * Where to copy a datagram. A receiver has its processor's scratch buffer for itself but
- * under PREEMPT_RT, where another one may run before it has done.
+ * The buffer to copy a datagram into. That is the CPU's scratch buffer, except under PREEMPT_RT,
+ * where another receiver may preempt this one.
  */
 static u8 *room(struct pbft_instance *inst, struct pbft_rx *rx)
 {
@@ -349,7 +348,7 @@ static u8 *room(struct pbft_instance *inst, struct pbft_rx *rx)
 	return rx->buf->data;
 }
 
-/* The payload in one piece and aligned: as it lies, or copied. */
+/* Make the payload linear and aligned, by copying it if necessary. */
 static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx)
 {
 	const struct sk_buff *skb = rx->skb;
@@ -369,8 +368,8 @@ static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx)
 }
 
 /*
- * Somebody speaks to us and is not heard, maybe for a mistake in its configuration or ours.
- * Anybody could make that up: one line while the instance is up, and no more.
+ * Report a rejected sender, which may be due to a mistake in its configuration or ours. Such
+ * datagrams can be forged, so log only one line while the instance is up.
  */
 static void tell_stranger(struct pbft_instance *inst, const struct pbft_rx *rx,
 			  enum pbft_drop drop)

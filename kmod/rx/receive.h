@@ -7,9 +7,9 @@
 
 /* ---- socket.c ----------------------------------------------------------------- */
 
-/* Bind and receive from now on. Return 0, or -errno with a sentence in *@why. */
+/* Bind the socket and start receiving. Return 0, or -errno with an error message in *@why. */
 int pbft_socket_open(struct pbft_instance *inst, const char **why);
-/* Nobody finds it any more. Return: there is one, to be closed a grace period later. */
+/* Unpublish the socket. Return true if there was one; close it after a grace period. */
 bool pbft_socket_hide(struct pbft_instance *inst);
 /* When it returns, no receiver and no sender uses the socket. May sleep. */
 void pbft_socket_close(struct pbft_instance *inst);
@@ -30,21 +30,21 @@ struct pbft_rx {
 };
 
 /*
- * Is this a well-formed authentic message of our cluster? Fills head and peer;
- * peer may be set, and is then worth counting for, on failure too. RCU.
+ * Is this a well-formed authentic message of our cluster? Fills in head and peer. peer may be set
+ * even on failure, so that the drop can be counted for it. RCU.
  */
 enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx);
 /* Where the MAC meant for us stands in a well-formed message. */
 const u8 *pbft_rx_mac(const struct pbft_instance *inst, const u8 *data,
 		      const struct pbft_head *head);
-/* To the core. RCU. */
+/* Pass an authentic message to the core. RCU. */
 enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx);
 
-/* ---- queue.c: what is rare and heavy, in one work item ------------------------ */
+/* ---- queue.c: rare or expensive messages, for one work item --------------- */
 
 enum pbft_queued {
 	PBFT_QUEUED_CHECKED,	/* authentic */
-	PBFT_QUEUED_WHOLE,	/* put together of authentic fragments */
+	PBFT_QUEUED_WHOLE,	/* reassembled from authentic fragments */
 	PBFT_QUEUED_UNKNOWN_KEY,	/* may prove a new key */
 };
 

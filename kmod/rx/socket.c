@@ -88,7 +88,7 @@ bool pbft_socket_hide(struct pbft_instance *inst)
 	if (!sock)
 		return false;
 	inst->closing = sock;
-	/* Senders have the pointer, receivers found the instance by the socket. */
+	/* Clear both pointers: senders use inst->sock, and receivers use sk_user_data. */
 	RCU_INIT_POINTER(inst->sock, NULL);
 	rcu_assign_sk_user_data(sock->sk, NULL);
 	return true;

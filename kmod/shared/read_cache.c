@@ -1,29 +1,31 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The cache of READs. It stands where the daemon's answers have said that the state stands.
+ * Cache of read-only results, valid as of the last batch that the daemon reported as executed.
  *
- * A change frees nothing. It notes a tick of the cache's own clock beside the topic, and older
- * entries with that topic are void. They go when they are met, or when their room is needed.
+ * Invalidation frees nothing. It stores the current tick of a logical clock for the tag, which
+ * makes older entries with that tag stale. They are freed when a lookup finds them, or when their
+ * space is needed.
  *
- * The daemon may refuse a client that the core still knows. So a client is answered here only if
- * it has an entry of its own, a pass. That comes with an answer which the daemon lets us keep.
+ * The daemon may refuse a client that the core still knows. So the cache serves a client only if it
+ * has an entry of its own, called a pass. A client gets its pass when the daemon gives it a
+ * cacheable answer.
  */
 #include "read_cache.h"
 
 #define BUCKETS		16384
-#define TOPICS		8192	/* higher ones share a place with these */
+#define TOPICS		8192	/* higher tags are folded onto these */
 
 struct entry {
 	struct entry *next, **link;	/* in its bucket */
 	struct list_head by_use;
-	u64 made;			/* a tick */
+	u64 made;			/* tick at which it was added */
 	u64 since;
 	struct pbft_result res;
 	struct pbft_digest digest;
-	u32 pass;			/* of this client; 0: it is a result */
+	u32 pass;			/* the client whose pass this is; 0: it is a result */
 	u32 op_len;
 	u8 topics;
-	bool digested;			/* when it was first found: many never are */
+	bool digested;			/* computed on the first hit, since many entries get none */
 	u16 topic[PBFT_TOPICS_MAX];
 	u8 bytes[];			/* operation and result */
 };
@@ -33,7 +35,7 @@ struct pbft_cache {
 	u64 tick;
 	u64 all_changed, changed[TOPICS];	/* ticks */
 	u32 bytes;
-	struct list_head by_use;	/* the last used last */
+	struct list_head by_use;	/* least recently used first */
 	struct pbft_siphash_key secret;
 	struct entry *bucket[BUCKETS];
 };
@@ -42,7 +44,7 @@ struct pbft_cache {
 
 _Static_assert(sizeof(struct entry) + PBFT_CACHE_ENTRY_MAX <= 4096, "an entry needs one page at most");
 
-/* The allocator rounds up, at most so far. */
+/* The size to charge for an entry: an upper bound of what the allocator rounds it up to. */
 static u32 size_of(u32 op_len, u32 result_len)
 {
 	u32 size = 128;
@@ -95,7 +97,7 @@ static bool holds(const struct pbft_cache *c, const struct entry *e)
 	return c->all_changed <= e->made;
 }
 
-/* @e or NULL, if it is void. */
+/* Mark @e as recently used and return it, or drop it and return NULL if it is stale. */
 static struct entry *use(struct pbft_cache *c, struct entry *e)
 {
 	if (!holds(c, e)) {
@@ -135,7 +137,7 @@ static struct entry *result_in(struct pbft_cache *c, struct entry *e, const stru
 	return e ? use(c, e) : NULL;
 }
 
-/* ---- what the daemon says ---------------------------------------------------------------- */
+/* ---- updates from the daemon ---------------------------------------------- */
 
 void pbft_cache_forget(struct pbft_cache *c)
 {
@@ -143,7 +145,10 @@ void pbft_cache_forget(struct pbft_cache *c)
 		c->all_changed = ++c->tick;
 }
 
-/* A batch that was undone is answered a second time, and names nothing of the first. */
+/*
+ * After an undo the same number is reported again, without the tags of the undone batch. So
+ * invalidate everything unless @seq is the next batch.
+ */
 void pbft_cache_moved(struct pbft_cache *c, u64 seq, const struct pbft_topics *changed)
 {
 	u32 i;
@@ -190,7 +195,7 @@ void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
 	memcpy(e->bytes + e->op_len, ans->res->data, e->res.len);
 }
 
-/* ---- what clients ask -------------------------------------------------------------------- */
+/* ---- lookup --------------------------------------------------------------- */
 
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 		     struct pbft_read_answer *ans)
@@ -211,7 +216,7 @@ bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 	return true;
 }
 
-/* ---- life -------------------------------------------------------------------------------- */
+/* ---- setup and teardown --------------------------------------------------- */
 
 struct pbft_cache *pbft_cache_new(const u8 secret[PBFT_SIPHASH_KEY_LEN])
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Results of READs that the daemon has given, for as long as it would give the same
- * (protocol.rst, "The cache"). The caller serialises all calls. Tests build this in userspace.
+ * Cache of the daemon's results for READs. An entry is valid for as long as the daemon would give
+ * the same result (protocol.rst, "The cache"). The caller serialises all calls. Tests build this in
+ * userspace.
  */
 #ifndef PBFT_SHARED_READ_CACHE_H
 #define PBFT_SHARED_READ_CACHE_H
@@ -13,7 +14,7 @@
 #define PBFT_CACHE_BYTES	(8u << 20)
 #define PBFT_CACHE_ENTRY_MAX	3900	/* bytes of an operation and its result */
 
-/* Parts of the state, by numbers that the daemon chooses. */
+/* Invalidation tags: numbers, chosen by the daemon, that stand for parts of the state. */
 struct pbft_topics {
 	const u16 *topic;
 	u32 count;
@@ -25,16 +26,18 @@ struct pbft_cache;
 struct pbft_cache *pbft_cache_new(const u8 secret[PBFT_SIPHASH_KEY_LEN]);
 void pbft_cache_free(struct pbft_cache *c);
 
-/* These take a cache that is NULL for one that keeps nothing. */
+/* The following functions accept a NULL cache, which caches nothing. */
 
-/* The daemon's state is that after batch @seq. @changed NULL: anything may differ. */
+/* The daemon has reached batch @seq. Invalidate the tags in @changed, or everything if NULL. */
 void pbft_cache_moved(struct pbft_cache *c, u64 seq, const struct pbft_topics *changed);
-/* It stands where it stood, but anything may differ. */
+/* Invalidate all entries, without changing the batch number. */
 void pbft_cache_forget(struct pbft_cache *c);
-/* @ans holds until one of @topics changes, for every client that has had such an answer. */
+/*
+ * Cache @ans until one of @topics changes. It serves every client that has had a cacheable answer.
+ */
 void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
 		     const struct pbft_read_answer *ans, const struct pbft_topics *topics);
-/* What would the daemon answer? *@ans is valid until the next call. */
+/* Look up the cached answer to @read. *@ans is valid until the next call. */
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 		     struct pbft_read_answer *ans);
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The one way into the core: lock, call, take what it wants done, unlock, do
- * it. What must keep its order (the daemon's tasks, events) is put into queues
- * under the lock; messages to send are collected and go out after it, since
- * MACs and the network stack have no business inside.
+ * The only way into the core: take the lock, call the core, collect its outputs, unlock, and carry
+ * them out. Outputs that must stay in order (the daemon's tasks, events) are queued under the lock.
+ * Messages are collected and sent after it is released, so that computing MACs and running the
+ * network stack do not hold the lock.
  */
 #include <linux/ktime.h>
 #include <linux/slab.h>
@@ -17,7 +17,7 @@
 #define SENDS_ON_STACK	10
 #define SENDS_PER_CHUNK	64
 #define OUTS_AT_ONCE	4
-/* However short the core's deadline: leave the processor to others as well. */
+/* Minimum timer delay, so that short deadlines cannot monopolize the CPU. */
 #define TIMER_MIN_NS	20000
 
 struct send_chunk {
@@ -39,7 +39,7 @@ static void sends_init(struct send_list *list)
 	list->last = &list->chunks;
 }
 
-/* Return a place for one more, or NULL: out of memory, the message is lost. */
+/* Return a slot for one more message, or NULL if out of memory; the message is then lost. */
 static struct pbft_tx *sends_add(struct send_list *list)
 {
 	unsigned int i = list->count - SENDS_ON_STACK;
@@ -77,7 +77,10 @@ static void take_send(struct pbft_instance *inst, struct send_list *list,
 	out->buf = NULL;	/* the reference has passed on */
 }
 
-/* Who lies could have other settings in each STATUS: one line for each, while we are up. */
+/*
+ * Log a mismatch only once per peer, because a Byzantine peer could flood the log by changing its
+ * settings in every STATUS.
+ */
 static void tell_difference(struct pbft_instance *inst, const struct pbft_core *core)
 {
 	struct pbft_difference d;
@@ -128,9 +131,8 @@ static void act(struct pbft_instance *inst, struct pbft_core *core, u64 now,
 }
 
 /*
- * Empty the core's outbox, and take what need not wait for the journal any more.
- * The null service answers at once, which may put more into the outbox: the loop
- * ends when the core has nothing left to say.
+ * Drain the core's outbox, and the outputs that no longer wait for the journal. The null service
+ * answers at once, which may produce more outputs, so loop until there are none.
  */
 static void take_all(struct pbft_instance *inst, struct pbft_core *core,
 		     u64 now, struct send_list *sends)
@@ -186,7 +188,10 @@ static void update_timer(struct pbft_instance *inst, u64 now)
 {
 	u64 deadline = pbft_next_deadline(inst->core);
 
-	/* With the journal behind there are no ticks; when it has room, we are called. */
+	/*
+	 * There are no ticks while the journal is behind. Its work item calls us when it catches
+	 * up.
+	 */
 	if (inst->stopped || !pbft_disk_ready(inst) || READ_ONCE(pbft_asleep))
 		return;
 	deadline = max(deadline, now + TIMER_MIN_NS);
@@ -204,7 +209,9 @@ struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now)
 {
 	local_bh_disable();
 	spin_lock(&inst->lock);
-	/* Read inside: time never goes back between two calls. Once: some clocks are slow. */
+	/*
+	 * Read the clock under the lock so that it is monotonic, and once because it may be slow.
+	 */
 	*now = ktime_get_ns();
 	inst->now = *now;
 	return inst->core;
@@ -227,7 +234,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 		deliver = pbft_daemon_take(inst, &delivery);
 	}
 	spin_unlock(&inst->lock);
-	/* First: the daemon can be at it while we send. */
+	/* Deliver first, so that the daemon executes while we send. */
 	if (deliver)
 		pbft_daemon_deliver(inst, &delivery);
 	send_all(inst, &sends);

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Trains: messages of one length to the same replicas pass the network stack as one packet.
+ * GSO batches: messages of one length to the same replicas pass the network stack as one packet.
  *
- * Only batches that overlap have such messages. While they do, PRE-PREPAREs and votes wait for a
- * bottom-half work item. That runs when the softirq has dealt with the datagrams that were there,
- * or at once outside of one. So nothing waits for a datagram that is yet to come.
+ * Such messages occur only while several batches are in flight. During that time, PRE-PREPAREs and
+ * votes are queued for a bottom-half work item. It runs when the softirq has processed the
+ * datagrams that had already arrived, or at once outside of a softirq. So nothing waits for a
+ * future datagram.
  *
  * The same work ends the core's burst, so that the requests among those datagrams share a batch.
  */
 #include "journal/journal.h"
 #include "gso.h"
 
-/* Messages wait for so many batches after the last that overlapped. */
+/* Keep queueing votes for this many batches after the last one that overlapped with another. */
 #define LINGER	4
 
 struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out)
@@ -30,8 +31,9 @@ struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out 
 }
 
 /*
- * More batches would only queue behind those that the daemon is at. So the burst lasts as long,
- * and while the journal is behind. Both enter the core when they have caught up.
+ * The burst continues while the daemon executes batches that clients wait for, because more batches
+ * would only queue behind them, and while the journal is behind. Both call into the core when they
+ * have caught up.
  */
 bool pbft_burst_is_over(struct pbft_instance *inst)
 {

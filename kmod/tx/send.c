@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Messages out: copied into an skb (the core's buffers are shared and never
- * written), our key generation set, authenticated, sent. One MAC for each
- * destination, or one authenticator for all. What does not fit into a datagram
- * goes in fragments, each with a MAC of its own.
+ * The send path. Each message is copied into an skb, because the core's buffers are shared and
+ * read-only. It then gets our key generation, and either one MAC for each destination or one
+ * authenticator for all. A message that exceeds a datagram is sent in fragments, each with its own
+ * MAC.
  */
 #include <linux/slab.h>
 #include "send.h"
@@ -157,7 +157,7 @@ static struct pbft_buf *whole_message(const struct route *r,
 	return whole;
 }
 
-/* ---- to whom it concerns ------------------------------------------------------- */
+/* ---- to each destination -------------------------------------------------- */
 
 static void trace_tx(const struct route *r, const struct pbft_peer *peer,
 		     const struct pbft_tx *tx, u32 auth)
@@ -232,7 +232,7 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 	pbft_buf_put(whole);
 }
 
-/* ---- in trains -------------------------------------------------------------------- */
+/* ---- in GSO batches ------------------------------------------------------- */
 
 static void send_gso(const struct route *r, struct pbft_peer *peer, const struct pbft_tx *tx,
 		     u32 count)
@@ -341,7 +341,7 @@ int pbft_tx_peer_data(struct pbft_instance *inst, u32 id, const void *data,
 	return err;
 }
 
-/* ---- to where a question came from -------------------------------------------------- */
+/* ---- to the source address of a query ------------------------------------- */
 
 void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,
 		const void *data, u32 len)

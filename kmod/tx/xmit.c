@@ -109,7 +109,7 @@ static void xmit(struct pbft_instance *inst, struct socket *sock,
 	u32 len = skb->len, count = skb_shinfo(skb)->gso_segs ?: 1;
 	bool sent = false;
 
-	/* The path's own limit is dealt with rather than told to nobody. */
+	/* Allow IP fragmentation, because nothing would handle a path MTU error. */
 	skb->ignore_df = 1;
 	if (to->family && to->family == inst->conf.listen.family) {
 		stat = PBFT_STAT_TX_NO_ROUTE;
@@ -140,7 +140,7 @@ void pbft_xmit_to(struct pbft_instance *inst, struct socket *sock,
 		  struct pbft_peer *peer, const union pbft_addr *to,
 		  struct sk_buff *skb)
 {
-	struct dst_cache none = {};	/* it finds nothing and keeps nothing */
+	struct dst_cache none = {};	/* an empty cache, which never hits and stores nothing */
 
 	xmit(inst, sock, peer, to, &none, skb);
 }

@@ -2,19 +2,17 @@
 /*
  * Generic netlink family "pbft": Byzantine fault-tolerant replication.
  *
- * An instance is one replica of one cluster in one network namespace. All
- * commands need CAP_NET_ADMIN in the user namespace of the network namespace.
- * Keys go in and never come out. Every refusal carries an extack sentence.
- * Documentation/netlink/specs/pbft.yaml is the specification.
+ * An instance is one replica of one cluster in one network namespace. All commands need
+ * CAP_NET_ADMIN in the user namespace of the network namespace. Secret keys are write-only. Every
+ * error carries an extack message. Documentation/netlink/specs/pbft.yaml is the specification.
  *
- * A daemon binds to an instance with PBFT_CMD_BIND and from then on receives,
- * by unicast on the socket that bound, PBFT_CMD_APPLY, PBFT_CMD_SNAPSHOT,
- * PBFT_CMD_DISCARD, PBFT_CMD_FETCH_STATE, PBFT_CMD_UNDO, PBFT_CMD_READ,
- * PBFT_CMD_PEER_RECV, PBFT_CMD_REVALIDATE and PBFT_CMD_REKEYED; it answers with
- * PBFT_CMD_EXECUTED, PBFT_CMD_CHECKPOINTED, PBFT_CMD_STATE_INSTALLED and
- * PBFT_CMD_READ_DONE, and may tell with PBFT_CMD_FETCH_PROGRESS and PBFT_CMD_RECOVERY
- * how far it is. The binding ends with the socket, or when the instance goes down; the
- * socket's next receive then reports ENETDOWN.
+ * A daemon binds to an instance with PBFT_CMD_BIND and from then on receives, by unicast on the
+ * socket that bound, PBFT_CMD_APPLY, PBFT_CMD_SNAPSHOT, PBFT_CMD_DISCARD, PBFT_CMD_FETCH_STATE,
+ * PBFT_CMD_UNDO, PBFT_CMD_READ, PBFT_CMD_PEER_RECV, PBFT_CMD_REVALIDATE and PBFT_CMD_REKEYED. It
+ * answers with PBFT_CMD_EXECUTED, PBFT_CMD_CHECKPOINTED, PBFT_CMD_STATE_INSTALLED and
+ * PBFT_CMD_READ_DONE, and may report progress with PBFT_CMD_FETCH_PROGRESS and PBFT_CMD_RECOVERY.
+ * The binding ends with the socket, or when the instance goes down; the socket's next receive then
+ * reports ENETDOWN.
  */
 #ifndef _UAPI_LINUX_PBFT_H
 #define _UAPI_LINUX_PBFT_H
@@ -35,18 +33,18 @@
 enum pbft_cmd {
 	PBFT_CMD_UNSPEC,
 	/* administration */
-	PBFT_CMD_SET,		/* create or reconfigure, wholly or not at all */
+	PBFT_CMD_SET,		/* create or reconfigure, atomically */
 	PBFT_CMD_GET,		/* one, or dump all */
 	PBFT_CMD_DEL,
 	PBFT_CMD_UP,		/* take part; PBFT_A_GENESIS: in a new cluster; PBFT_A_JOURNAL_FD */
 	PBFT_CMD_DOWN,
 	PBFT_CMD_SET_KEY,	/* PBFT_A_KEY_ID: our MACs use this key generation from now */
 	/* daemon to kernel */
-	PBFT_CMD_BIND,		/* PBFT_A_HEAD: where the application stands; PBFT_A_TENTATIVE */
+	PBFT_CMD_BIND,		/* PBFT_A_HEAD: the application's last batch; PBFT_A_TENTATIVE */
 	PBFT_CMD_EXECUTED,	/* PBFT_A_SEQ, PBFT_A_RESULT..., PBFT_A_ROOM */
 	PBFT_CMD_CHECKPOINTED,	/* PBFT_A_SEQ, PBFT_A_DIGEST */
 	PBFT_CMD_STATE_INSTALLED,	/* PBFT_A_SEQ, PBFT_A_DIGEST */
-	PBFT_CMD_PEER_SEND,	/* PBFT_A_PEER_ID, PBFT_A_DATA; PBFT_A_PEER_MTU cuts that up */
+	PBFT_CMD_PEER_SEND,	/* PBFT_A_PEER_ID, PBFT_A_DATA, split by PBFT_A_PEER_MTU */
 	/* kernel to daemon */
 	PBFT_CMD_APPLY,		/* PBFT_A_HEAD (including this batch), PBFT_A_REQUEST... */
 	PBFT_CMD_SNAPSHOT,	/* PBFT_A_SEQ */
@@ -54,25 +52,28 @@ enum pbft_cmd {
 	PBFT_CMD_FETCH_STATE,	/* PBFT_A_HEAD, PBFT_A_DIGEST, PBFT_A_PEERS */
 	PBFT_CMD_PEER_RECV,	/* PBFT_A_PEER_ID, PBFT_A_DATA */
 	/* multicast */
-	/* PBFT_A_EVENT and the instance's status; PBFT_A_PEER_ID: who is faulty, of EVIDENCE */
+	/*
+	 * PBFT_A_EVENT and the instance's status; for EVIDENCE, PBFT_A_PEER_ID is the faulty
+	 * replica
+	 */
 	PBFT_CMD_EVENT,
 	/* daemon to kernel; GET shows it: PBFT_A_SEQ, PBFT_A_FETCH_DONE, PBFT_A_FETCH_TOTAL */
 	PBFT_CMD_FETCH_PROGRESS,
-	/* administration: the daemon is to take new keys and to check its state */
+	/* administration: ask the daemon to rotate its keys and verify its state */
 	PBFT_CMD_RECOVER,
-	/* kernel to daemon: what RECOVER says */
+	/* kernel to daemon: forwards a RECOVER */
 	PBFT_CMD_REVALIDATE,
 	/* daemon to kernel; GET shows it: PBFT_A_SEQ, PBFT_A_RECOVERY */
 	PBFT_CMD_RECOVERY,
-	/* kernel to daemon: answer PBFT_A_REQUEST from the state, without an order */
+	/* kernel to daemon: answer PBFT_A_REQUEST from the current state, without ordering it */
 	PBFT_CMD_READ,
 	/* daemon to kernel: PBFT_A_REQUEST, PBFT_A_SEQ, PBFT_A_SINCE, and PBFT_A_RESULT if any */
 	PBFT_CMD_READ_DONE,
-	/* kernel to daemon: take back the last batch, PBFT_A_SEQ, which was tentative */
+	/* kernel to daemon: roll back the last batch, PBFT_A_SEQ, which was tentative */
 	PBFT_CMD_UNDO,
-	/* kernel to daemon: our keys are of another generation, which GET tells */
+	/* kernel to daemon: our key generation has changed; GET reports the new one */
 	PBFT_CMD_REKEYED,
-	/* administration: what all replicas have said of themselves; they are asked anew */
+	/* administration: return each replica's last REPORT, and send a new health query */
 	PBFT_CMD_SURVEY,
 	/* daemon to kernel: PBFT_A_SEQ, PBFT_A_USAGE; never, or each PBFT_USAGE_INTERVAL */
 	PBFT_CMD_USAGE,
@@ -107,7 +108,7 @@ enum pbft_attr {
 	PBFT_A_STATUS_INTERVAL,	/* u64 ns */
 	PBFT_A_HEARTBEAT,	/* u64 ns */
 	PBFT_A_CLOCK_SKEW,	/* u64 ns; 0: any */
-	/* The whole list of these two; without any it stays as it is. */
+	/* If either is present, they replace the whole node list. Otherwise it is unchanged. */
 	PBFT_A_REPLICA,		/* nested, repeated: PBFT_NODE_A_*; ids 0..n-1, each once */
 	PBFT_A_CLIENT,		/* nested, repeated: PBFT_NODE_A_* */
 	PBFT_A_SERVICE,		/* u32: enum pbft_service_kind */
@@ -145,48 +146,48 @@ enum pbft_attr {
 	PBFT_A_PEER_MTU,	/* u32: most bytes of a datagram in PBFT_A_DATA; in BIND's reply */
 
 	/* journal */
-	PBFT_A_JOURNAL_FD,	/* u32, UP: a descriptor of the caller's, O_RDWR */
-	PBFT_A_JOURNAL_MODE,	/* u32, UP: enum pbft_journal_mode; with a descriptor sync */
-	PBFT_A_JOURNAL,		/* nested, GET of what is up: PBFT_JOURNAL_A_* */
+	PBFT_A_JOURNAL_FD,	/* u32, UP: the caller's file descriptor, O_RDWR */
+	PBFT_A_JOURNAL_MODE,	/* u32, UP: enum pbft_journal_mode; default with an fd: sync */
+	PBFT_A_JOURNAL,		/* nested, GET while up: PBFT_JOURNAL_A_* */
 
-	/* status while fetching, if the daemon has told: bytes of PBFT_A_FETCH_TARGET's state */
-	PBFT_A_FETCH_DONE,	/* u64: ... that are here */
+	/* status while fetching, if the daemon reports it: bytes of PBFT_A_FETCH_TARGET's state */
+	PBFT_A_FETCH_DONE,	/* u64: fetched so far */
 	PBFT_A_FETCH_TOTAL,	/* u64 */
 
 	/* recovery */
-	PBFT_A_RECOVERY_INTERVAL,	/* u64 ns, configuration: each replica once; 0: none */
+	PBFT_A_RECOVERY_INTERVAL,	/* u64 ns, configuration: recovery period; 0: never */
 	PBFT_A_RECOVERY,	/* nested, status of the last one: PBFT_RECOVERY_A_* */
 
 	/* reads */
 	PBFT_A_READ_ONLY,	/* u32, configuration: 1: answered; the same on all nodes */
-	PBFT_A_SINCE,		/* u64: the result has been this one from that batch on */
+	PBFT_A_SINCE,		/* u64: the result is unchanged since that batch */
 
 	/* flag; BIND: the daemon can undo a batch; APPLY: this one may have to be undone */
 	PBFT_A_TENTATIVE,
 
-	/* string, status: which setting a replica has otherwise, though all must have the same */
+	/* string, status: a setting that all replicas must share and in which a peer differs */
 	PBFT_A_DIFFERS,
 
-	/* survey */
+	/* health query */
 	PBFT_A_SEEN,		/* struct pbft_nl_seen and a REPORT; one for each replica, by id */
 	PBFT_A_TIMES,		/* struct pbft_nl_times; one for each of enum pbft_nl_phase */
 	PBFT_A_USAGE,		/* struct pbft_nl_usage */
 
 	/* answers before execution */
-	PBFT_A_BATCH_LIMIT,	/* u32, BIND's reply: most bytes of a batch; PBFT_A_ROOM is known */
-	PBFT_A_ROOM,		/* u64, EXECUTED: nothing up to this batch will lack room */
+	PBFT_A_BATCH_LIMIT,	/* u32, BIND's reply: max bytes of a batch; ROOM is supported */
+	PBFT_A_ROOM,		/* u64, EXECUTED: space is guaranteed up to this batch */
 
 	PBFT_A_RING,		/* struct pbft_nl_ring, BIND: tasks come by shared memory */
-	PBFT_A_PASSIVE,		/* flag, SURVEY: nobody is asked anew */
+	PBFT_A_PASSIVE,		/* flag, SURVEY: do not send a new health query */
 
-	PBFT_A_TURN,		/* u32, configuration: checkpoint intervals of a proposer; 0: all */
-	PBFT_A_CRASH_ONLY,	/* u32, configuration: 1: replicas may crash, but none lies */
+	PBFT_A_TURN,		/* u32, configuration: checkpoint intervals per proposer; 0: off */
+	PBFT_A_CRASH_ONLY,	/* u32, configuration: 1: crash faults only, not Byzantine */
 	PBFT_A_WEIGHTS,		/* 64 u32 by id, configuration and SURVEY: 0 stands for 1 */
 
 	/* the cache of READs */
-	PBFT_A_CACHE,		/* u32, BIND's reply: its bytes; the next two are known */
-	PBFT_A_TOPICS,		/* u16 each, READ_DONE: the result holds until one changes */
-	PBFT_A_CHANGED,		/* u16 each, EXECUTED: no other topic has changed */
+	PBFT_A_CACHE,		/* u32, BIND's reply: size in bytes; the next two are supported */
+	PBFT_A_TOPICS,		/* u16 each, READ_DONE: the result's invalidation tags */
+	PBFT_A_CHANGED,		/* u16 each, EXECUTED: all tags that the batch changed */
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1
@@ -221,12 +222,12 @@ enum pbft_counter_attr {
 enum pbft_journal_attr {
 	PBFT_JOURNAL_A_UNSPEC,
 	PBFT_JOURNAL_A_PAD,
-	PBFT_JOURNAL_A_MODE,	/* u32: enum pbft_journal_mode; alone if none */
+	PBFT_JOURNAL_A_MODE,	/* u32: enum pbft_journal_mode; the only attribute if none */
 	PBFT_JOURNAL_A_FLAGS,	/* u32: PBFT_JF_* */
 	PBFT_JOURNAL_A_SIZE,	/* u64: bytes of the ring */
-	PBFT_JOURNAL_A_USED,	/* u64: ... that are needed still */
+	PBFT_JOURNAL_A_USED,	/* u64: bytes of it that are in use */
 	PBFT_JOURNAL_A_RECORDS,	/* u64: written since up */
-	PBFT_JOURNAL_A_FRAMES,	/* u64: writes that brought them */
+	PBFT_JOURNAL_A_FRAMES,	/* u64: frames written */
 	PBFT_JOURNAL_A_SYNCS,	/* u64 */
 	PBFT_JOURNAL_A_BYTES,	/* u64 */
 	PBFT_JOURNAL_A_COMPACTIONS,	/* u64 */
@@ -240,12 +241,12 @@ enum pbft_recovery_attr {
 	PBFT_RECOVERY_A_UNSPEC,
 	PBFT_RECOVERY_A_PAD,
 	PBFT_RECOVERY_A_STATE,	/* u32: enum pbft_recovery_state */
-	PBFT_RECOVERY_A_SCHEDULED,	/* flag: nobody asked for it but the schedule */
-	PBFT_RECOVERY_A_SEQ,	/* u64: the checkpoint it has come to; status only */
+	PBFT_RECOVERY_A_SCHEDULED,	/* flag: started by the schedule, not on request */
+	PBFT_RECOVERY_A_SEQ,	/* u64: the checkpoint it has reached; status only */
 	PBFT_RECOVERY_A_TOTAL,	/* u32: pages of the state */
-	PBFT_RECOVERY_A_CHECKED,	/* u32: ... that were checked */
-	PBFT_RECOVERY_A_DAMAGED,	/* u32: ... of these, that were not as they should be */
-	PBFT_RECOVERY_A_REPAIRED,	/* u32: ... of these, that are again */
+	PBFT_RECOVERY_A_CHECKED,	/* u32: pages checked */
+	PBFT_RECOVERY_A_DAMAGED,	/* u32: checked pages that were damaged */
+	PBFT_RECOVERY_A_REPAIRED,	/* u32: damaged pages that were repaired */
 	PBFT_RECOVERY_A_ENDED,	/* u64: ns since the epoch; status only */
 
 	__PBFT_RECOVERY_A_MAX,
@@ -253,22 +254,22 @@ enum pbft_recovery_attr {
 };
 
 enum pbft_recovery_state {
-	PBFT_RECOVERY_NONE,	/* there was none since the instance exists */
+	PBFT_RECOVERY_NONE,	/* none has run since the instance was created */
 	PBFT_RECOVERY_RUNNING,
-	PBFT_RECOVERY_DONE,	/* to the end, whatever it found */
-	PBFT_RECOVERY_GIVEN_UP,	/* its time was over, or the daemon went */
+	PBFT_RECOVERY_DONE,	/* ran to completion, whatever it found */
+	PBFT_RECOVERY_GIVEN_UP,	/* timed out, or the daemon unbound */
 };
 
 enum pbft_journal_mode {
-	PBFT_JOURNAL_NONE,	/* who restarts has forgotten what it promised */
-	PBFT_JOURNAL_ASYNC,	/* who crashes has; who was brought down has not */
-	PBFT_JOURNAL_SYNC,	/* nobody has */
+	PBFT_JOURNAL_NONE,	/* any restart loses the replica's votes */
+	PBFT_JOURNAL_ASYNC,	/* a crash loses the votes; a clean shutdown does not */
+	PBFT_JOURNAL_SYNC,	/* the votes survive a crash */
 };
 
-#define PBFT_JF_TORN	(1U << 0)	/* had an unfinished end when it came up */
-#define PBFT_JF_DAMAGED	(1U << 1)	/* had lost records when it came up, and began anew */
+#define PBFT_JF_TORN	(1U << 0)	/* ended in an incomplete write when it came up */
+#define PBFT_JF_DAMAGED	(1U << 1)	/* had lost records when it came up, and was reset */
 #define PBFT_JF_FAILED	(1U << 2)	/* could not be written: the instance has stopped */
-#define PBFT_JF_OLD	(1U << 3)	/* was an old copy: others had heard of more */
+#define PBFT_JF_OLD	(1U << 3)	/* was an old copy: peers had seen more records */
 
 enum pbft_service_kind {
 	PBFT_SERVICE_DAEMON,	/* an application binds by netlink */
@@ -294,7 +295,7 @@ enum pbft_state {
 #define PBFT_F_BOUND		(1U << 2)	/* a daemon is bound */
 #define PBFT_F_FETCHING		(1U << 3)	/* state transfer under way */
 #define PBFT_F_GENESIS		(1U << 4)
-#define PBFT_F_ASKING		(1U << 5)	/* resumed, and not yet confirmed by others */
+#define PBFT_F_ASKING		(1U << 5)	/* resumed; waits for the rollback check */
 
 enum pbft_nl_event {
 	PBFT_NL_EV_SNAPSHOT,	/* the state now, sent by whoever subscribes: see GET */
@@ -333,7 +334,7 @@ struct pbft_nl_request {
 	__u8 op[];
 };
 
-/* READ: no operation; what is stored as the result of operation t of that session? */
+/* READ without an operation: return the stored result of operation t of that session */
 #define PBFT_RF_STORED		(1U << 0)
 
 struct pbft_nl_result {
@@ -350,7 +351,7 @@ struct pbft_nl_result {
 
 /* Documentation/internals/netlink.rst, "The ring" */
 struct pbft_nl_ring {
-	__u64 address;		/* of a struct pbft_ring_memory, all zero; it begins a page */
+	__u64 address;		/* of a zeroed, page-aligned struct pbft_ring_memory */
 	__u32 size;		/* of its messages: a power of two, PBFT_RING_MIN to _MAX */
 	__u32 bell;		/* an eventfd of the caller's */
 };
@@ -359,19 +360,19 @@ struct pbft_nl_ring {
 struct pbft_ring_memory {
 	__u32 tail;		/* by the kernel: messages end here */
 	__u32 reserved1[31];
-	__u32 head;		/* by the daemon: it is done with all before */
+	__u32 head;		/* by the daemon: it has consumed everything before */
 	__u32 reserved2[31];
 	__u8 messages[];
 };
 
 /* What is known of a replica. Its last REPORT follows: Documentation/internals/wire-format.rst. */
 struct pbft_nl_seen {
-	__u64 age;		/* ns since that came; all bits set: none has */
-	__u64 delay;		/* ns from the question to this answer */
+	__u64 age;		/* ns since the REPORT arrived; all bits set: none has */
+	__u64 delay;		/* ns from the query to this answer */
 	__s64 clock_ahead;	/* ns by which its clock is ahead of ours */
-	__u32 epoch;		/* of the last datagram in its name that was refused ... */
-	__u8 refused;		/* ... for this reason; 0: none was, since it was heard */
-	__u8 authentic;		/* 0: the REPORT was refused, too, and may be made up */
+	__u32 epoch;		/* of the last rejected datagram with its id */
+	__u8 refused;		/* the reason; 0: none since its last authentic message */
+	__u8 authentic;		/* 0: the REPORT was rejected too, and may be forged */
 	__u16 reserved;
 };
 
@@ -387,7 +388,10 @@ enum pbft_nl_phase {
 
 struct pbft_nl_times {
 	__u64 sum;		/* ns */
-	/* each counts in the first that fits: up to 2^i microseconds; the last has no limit */
+	/*
+	 * a sample counts in the first bucket i with at most 2^i microseconds; the last is
+	 * unbounded
+	 */
 	__u64 count[PBFT_TIMES_BUCKETS];
 };
 
