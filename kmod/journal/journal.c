@@ -26,7 +26,7 @@ void pbft_disk_outdated(struct pbft_instance *inst)
 {
 	if (inst->disk)
 		inst->disk->old = true;
-	pr_warn("instance %s: other replicas have heard promises of this one that it does not know of: it goes on as one that has forgotten\n",
+	pr_warn("instance %s: rollback detected: other replicas have heard promises (votes) that this replica has no record of; it goes on as one that has forgotten, and does not vote until it has recovered\n",
 		inst->name);
 }
 
@@ -91,7 +91,7 @@ int pbft_disk_start(struct pbft_disk *disk, struct pbft_core *core,
 		    const char **why)
 {
 	if (disk->durable.damage)
-		pr_warn("instance %s: %s: it begins anew as one that has forgotten\n",
+		pr_warn("instance %s: %s: the journal was reset; this replica has lost its votes and does not vote until it has recovered\n",
 			disk->inst->name, disk->durable.damage);
 	return pbft_durable_start(&disk->durable, core, why);
 }
