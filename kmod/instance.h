@@ -131,7 +131,7 @@ struct pbft_gso_queue {
 };
 
 struct pbft_instance {
-	/* Constant in the instance's life. */
+	/* Constant for the instance's lifetime. */
 	struct net *net;
 	char name[PBFT_NAME_MAX + 1];
 	u32 id;

@@ -536,7 +536,7 @@ struct pbft_status {
 	struct pbft_digest checkpoint_app;
 	u64 fetch_target;	/* when fetching */
 	u64 recover_point;	/* non-voting until this is stable; 0 while estimating */
-	u64 recover_view;	/* ... and in views from here */
+	u64 recover_view;	/* non-voting in views below this */
 	u32 pending_requests;
 	u64 memory;		/* bytes of requests and batches held now */
 };

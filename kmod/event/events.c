@@ -53,7 +53,7 @@ static int event_send(struct pbft_instance *inst,
 		return -EMSGSIZE;
 	}
 	genlmsg_end(skb, hdr);
-	/* That nobody listens is no error. */
+	/* It is not an error if there is no listener. */
 	genlmsg_multicast_netns(&pbft_genl_family, inst->net, skb, 0, 0,
 				GFP_KERNEL);
 	return 0;

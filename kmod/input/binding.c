@@ -107,8 +107,9 @@ void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed)
 int pbft_daemon_init(struct pbft_instance *inst)
 {
 	/*
-	 * The core hands out no batch beyond its window, which state transfer
-	 * may move once while a daemon is slow; checkpoints come in between.
+	 * Size the queue for the worst case. The core emits no batch beyond its window, but a state
+	 * transfer may move the window once while the daemon is slow, and checkpoint tasks lie
+	 * between the batches.
 	 */
 	u32 places = roundup_pow_of_two(4 * inst->conf.core.l + 64);
 	struct pbft_daemon *d = &inst->daemon;

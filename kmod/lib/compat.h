@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Where kernels differ, and nowhere else: the code is written against the
- * newest interface, which older kernels get here. HAVE_* macros come from
- * compat-probe.sh, which tries to compile what it asks for.
+ * All differences between kernel versions are handled here. The code is written against the newest
+ * interface, which this file emulates on older kernels. The HAVE_* macros come from
+ * compat-probe.sh, which detects each feature by compiling a test.
  */
 #ifndef PBFT_LIB_COMPAT_H
 #define PBFT_LIB_COMPAT_H

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Tracepoints: each phase's messages as they come in, authentic, before the
- * core sees them, and as they go out; what was dropped and why; what the
- * daemon is asked for and has done; what the core reports.
+ * Tracepoints: each phase's messages, when received (after authentication, before the core) and
+ * when sent; dropped datagrams with the reason; the daemon's tasks and answers; the core's events.
  *
- * Names repeat across network namespaces, so each event has the inode of its own
- * for filters. `pbftctl trace` reads the printed form. See Documentation/operate/tracing.rst.
+ * Instance names repeat across network namespaces, so each event carries its namespace's inode
+ * number for filtering. `pbftctl trace` parses the printed form. See
+ * Documentation/operate/tracing.rst.
  */
 #undef TRACE_SYSTEM
 #define TRACE_SYSTEM pbft

@@ -84,7 +84,7 @@ static inline struct pbft_peer *pbft_peer_get(struct pbft_peer *peer)
 	return peer;
 }
 
-/* The last reference goes in process context, after readers are gone. */
+/* The last reference must be dropped in process context, after RCU readers are done. */
 void pbft_peer_put(struct pbft_peer *peer);
 
 struct pbft_nodes *pbft_nodes_new(u32 n);

@@ -34,7 +34,7 @@ struct pbft_rx {
  * even on failure, so that the drop can be counted for it. RCU.
  */
 enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx);
-/* Where the MAC meant for us stands in a well-formed message. */
+/* The location of the MAC for this replica in a well-formed message. */
 const u8 *pbft_rx_mac(const struct pbft_instance *inst, const u8 *data,
 		      const struct pbft_head *head);
 /* Pass an authentic message to the core. RCU. */

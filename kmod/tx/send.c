@@ -10,7 +10,7 @@
 #include "xmit.h"
 #include "lib/trace.h"
 
-/* Who it goes to, and under which generation of our keys. */
+/* The context of one transmission: socket, node table and our key generation. */
 struct route {
 	struct pbft_instance *inst;
 	struct socket *sock;

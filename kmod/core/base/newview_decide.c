@@ -266,8 +266,8 @@ static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 }
 
 /*
- * A2: f + 1 messages (messages, not entries) say that @d was pre-prepared at
- * @view or later, or, by two digests since @view, that nothing committed below.
+ * A2: f + 1 members (members, not entries) report that @d was pre-prepared in @view or later, or
+ * show by their alt_view() that nothing committed below @view.
  */
 static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)

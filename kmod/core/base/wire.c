@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Decoding: is a datagram a well-formed message? Everything that later code may
- * take for granted about lengths, counts and indexes is checked here, and only
- * here. Digests of wire objects stand in digest.c.
+ * Validates the format of datagrams. All lengths, counts and indexes that later code relies on are
+ * checked here, and only here. digest.c computes the digests of wire objects.
  */
 #include "report.h"
 #include "wire.h"

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The wire format: every message, byte for byte. All integers little endian.
+ * The wire format: every message, byte for byte. All integers are little endian.
  *
- * A message is header, body, authentication. The header's length counts header
- * and body; what follows is, by type, nothing, one MAC, or an authenticator of
- * n MACs. A MAC covers every byte of header and body. The header's sender is
- * always who sent the datagram: what is passed on for others travels inside
- * RELAY, PRE-PREPARE or BATCH with its own header and authenticator.
+ * A message consists of header, body and authentication. The header's length counts header and
+ * body. Depending on the type, they are followed by nothing, one MAC, or an authenticator of n
+ * MACs. A MAC covers every byte of header and body. The header's sender is always the node that
+ * sent the datagram: a relayed message travels inside a RELAY, PRE-PREPARE or BATCH with its own
+ * header and authenticator.
  *
- * Documentation/internals/wire-format.rst says the same in prose.
+ * Documentation/internals/wire-format.rst describes the same format.
  */
 #ifndef PBFT_CORE_BASE_WIRE_H
 #define PBFT_CORE_BASE_WIRE_H

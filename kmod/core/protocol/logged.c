@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * LOGGED replies (protocol.rst, "Answered when the order is final"). A client that needs no result
+ * LOGGED replies (see Documentation/internals/protocol.rst). A client that needs no result
  * is answered before the application has seen its operation, because the committed-session table
  * shows that the operation will execute.
  *

@@ -243,7 +243,9 @@ static void answer_votes(struct pbft_core *c, const struct asker *a)
 	}
 }
 
-/* What is committed here and not there, as far back as we remember. */
+/*
+ * Send the digests of batches that we have committed and the peer has not, if we still have them.
+ */
 static void answer_committed(struct pbft_core *c, const struct asker *a)
 {
 	const struct pbft_slot *first = pbft_slot(c, a->seq + 1);

@@ -28,7 +28,7 @@ struct pbft_slot {
 	struct pbft_digest d;
 	struct pbft_batch *batch;
 	u64 pp_heard;		/* when the primary last sent its PRE-PREPARE */
-	u64 prep_seen, prep_ok;	/* who sent a PREPARE; who of them for d */
+	u64 prep_seen, prep_ok;	/* senders of a PREPARE; those that match d */
 	u64 commit_seen, commit_ok;
 	u64 prep_old, commit_old;	/* votes that expire next: see vote_expiry.c */
 	u64 prep_early;		/* senders of a PREPARE that is not durable yet */

@@ -90,7 +90,7 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 		cl->prop_next = next ? next : 1;
 		cl->prop_session = cl->pend_session;
 	}
-	/* already executed ones come again only if they wait here */
+	/* skip executed requests, unless they are pending again */
 	while (cl->session == cl->prop_session && cl->prop_next < cl->next &&
 	       !pbft_pending_find(cl, cl->prop_session, cl->prop_next))
 		cl->prop_next++;
