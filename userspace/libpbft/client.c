@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * The client's public face: opening and closing a session, submitting, and what
- * comes of it.
- */
+/* The public client API: opening and closing a session, submitting and completing operations. */
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -76,7 +73,7 @@ int pbft_client_room(struct pbft_client *c, u32 n)
 	return 0;
 }
 
-/* Is this a client of @cluster, and one that this library can be? */
+/* Check that @cluster has this client, and that this library supports the cluster's MAC. */
 static int belongs(struct pbft_client *c, const struct pbft_cluster *cluster)
 {
 	const struct pbft_node *self = pbft_cluster_client(cluster, c->id);
@@ -160,7 +157,7 @@ int pbft_client_open(struct pbft_client **client,
 	if (ret)
 		return ret;
 	ret = pbft_client_open_on(client, t, id, private_key);
-	/* from here on it ends with the client, or at once if there is none */
+	/* The transport is now freed with the client, or at once if there is no client. */
 	pbft_transport_close(t);
 	return ret;
 }
@@ -203,7 +200,7 @@ void pbft_client_free(struct pbft_client *c)
 	free(c);
 }
 
-/* Callbacks may close: what the turn around them still looks at is freed behind it. */
+/* A callback may close a client that the loop still uses, so the loop frees it afterwards. */
 void pbft_client_close(struct pbft_client *c)
 {
 	struct pbft_transport *t;
@@ -259,7 +256,7 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 	if (c->next_t >= c->oldest + PBFT_CLIENT_WINDOW)
 		return -EAGAIN;
 	s = slot_of(c, c->next_t);
-	/* from a callback: what is collected may point into this very slot */
+	/* When called from a callback, the send batch may still point into this slot. */
 	pbft_client_settle(c, s);
 	if (!bytes_reserve(&s->msg, sizeof(struct pbft_request) + len +
 				    c->n * PBFT_MAC_LEN))
@@ -285,7 +282,10 @@ int pbft_client_append(struct pbft_client *c, const void *op, u32 len, u64 timeo
 	return 0;
 }
 
-/* The same REQUEST without the flag, to all. Its slot has it until a newer one takes that. */
+/*
+ * Send the same REQUEST without the LOGGED flag to all replicas. It stays in its slot until a
+ * newer request reuses the slot.
+ */
 int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done_fn done,
 		       void *arg)
 {
@@ -330,8 +330,8 @@ void pbft_client_call_back(struct pbft_client *c, struct slot *s, int err, u8 st
 }
 
 /*
- * The operation is decided: its place in the window is free before the callback
- * runs, which may submit the next one. A timeout is no decision.
+ * Complete a decided operation. Its slot is freed before the callback runs, so that the
+ * callback can submit the next operation. An operation that has timed out is not decided.
  */
 void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		      const void *result, u32 len)

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The inside of a client and of its transport, shared by client*.c.
+ * Internal structures of a client and its transport.
  *
- * Operation t of the session lives in slot t % PBFT_CLIENT_WINDOW from submit
- * until it is decided, together with its REQUEST and the replies to it. Buffers
- * stay with their slot and only grow: in steady state nothing is allocated.
- * pbft_client_result() opens a slot again; oldest and first_unsent then go back to it.
+ * Operation t of the session occupies slot t % PBFT_CLIENT_WINDOW from its submission until it
+ * is decided. The slot holds the REQUEST and the replies. Its buffers are kept and only grow,
+ * so that nothing is allocated in steady state. pbft_client_result() reopens a slot, and moves
+ * oldest and first_unsent back to it.
  *
  *	oldest <= first_unsent <= next_t <= oldest + PBFT_CLIENT_WINDOW
  */
@@ -25,9 +25,9 @@
 #include "lib/util/udp.h"
 
 #define TX_FRAGS	16	/* different fragments in one batch of datagrams */
-#define AVOID_NS	(5 * NSEC_PER_SEC)	/* a replier that failed us */
+#define AVOID_NS	(5 * NSEC_PER_SEC)	/* how long a failed replier is avoided */
 #define PBFT_TRANSPORT_ALONE	(1u << 31)	/* for one client, without offload */
-#define PBFT_CLIENT_READS	16	/* without an order, at a time */
+#define PBFT_CLIENT_READS	16	/* outstanding unordered reads */
 #define BODIES		2	/* contradicting results kept for one operation */
 
 struct bytes {
@@ -35,15 +35,15 @@ struct bytes {
 	u32 cap, len;
 };
 
-/* What one replica says about one operation. */
+/* One replica's reply to one operation. */
 struct vote {
 	bool given;
 	bool tentative;
-	u64 said;		/* when it was heard last */
+	u64 said;		/* when it was last received */
 	u8 status;
 	u64 view;
 	u64 seq;
-	u64 since;		/* READ-REPLY: it has been so from here to seq */
+	u64 since;		/* READ-REPLY: unchanged from here to seq */
 	struct pbft_digest digest;
 };
 
@@ -65,10 +65,10 @@ enum slot_state {
 struct slot {
 	u64 t;
 	u8 state;		/* enum slot_state */
-	bool owed;		/* the callback */
+	bool owed;		/* the callback has not run yet */
 	bool to_all;		/* retransmitted: every replica gets it and answers in full */
-	bool sealed;		/* authenticated as it stands */
-	u64 batch;		/* of datagrams, that may hold this message */
+	bool sealed;		/* its authenticator is up to date */
+	u64 batch;		/* the send batch that may refer to this message */
 	u8 replier;		/* asked for the result, or PBFT_REPLIER_ALL */
 	struct bytes msg;	/* the REQUEST; len counts header and body */
 	u64 first_sent, last_sent;
@@ -92,11 +92,11 @@ struct peer {
 	u64 rx_old_until;
 	u8 shared[32];
 	u8 public_key[32];
-	u64 view;		/* last it said it is in */
+	u64 view;		/* the view that it last reported */
 	u64 view_said;		/* ... and when; 0: never */
-	u64 avoid_until;	/* did not send a result it was asked for; 0: did */
+	u64 avoid_until;	/* set when it fails to send a result; else 0 */
 	bool heard;
-	u64 asked;		/* the first HELLO since it was heard last; 0: none */
+	u64 asked;		/* time of the first unanswered HELLO; 0: none */
 	struct pbft_reasm reasm;
 };
 
@@ -105,22 +105,22 @@ struct address {
 	socklen_t len;
 };
 
-/* Whose message a fragment of a replica belongs to, by the message's id. */
+/* Maps the id of a replica's fragmented message to the client that it is for. */
 struct fragment_owner {
 	u64 id;
 	u32 client;		/* 0: none */
 };
 
-/* How a transport keeps up with a cluster that can change itself. */
+/* State with which a transport follows membership changes from epoch to epoch. */
 struct follow {
 	struct pbft_cluster *cluster;	/* of a later epoch than the program's; NULL: none yet */
-	u64 since;		/* answers have stayed away; 0: they have not */
+	u64 since;		/* since when replies are overdue; 0: they are not */
 	u64 ask_at, look_at;
-	u32 turn;		/* counts the voters that were asked alone */
+	u32 turn;		/* rotates through the voters that are queried */
 	struct pbft_ask ask;
 };
 
-/* See client_fork.c. */
+/* See fork.c. */
 struct fork_guard {
 	unsigned long uses, *shared_uses;
 	bool lost;		/* another process has used the transport */
@@ -133,21 +133,21 @@ struct pbft_transport {
 	int fd;
 	struct fork_guard guard;
 	bool shared;		/* made for several clients */
-	bool closing;		/* ends with the last client */
-	bool calling;		/* a callback runs */
-	struct list_head closed;	/* clients that wait for the end of the turn */
+	bool closing;		/* freed with the last client */
+	bool calling;		/* a callback is running */
+	struct list_head closed;	/* clients to free at the end of this iteration */
 	struct address *replicas;
-	struct follow *follow;	/* NULL: it does not */
+	struct follow *follow;	/* NULL: the membership is fixed */
 
 	u32 count;		/* clients */
 	struct list_head clients;
-	struct list_head active;	/* those that something happened to */
-	bool heard_all;		/* what had arrived is read, in this turn */
-	u64 look_at;		/* no client's deadline is earlier, of those not active */
+	struct list_head active;	/* clients with pending work */
+	bool heard_all;		/* this iteration has drained the socket */
+	u64 look_at;		/* earliest deadline of the inactive clients */
 	u64 last_session;
 	u32 hash_mask;
 	struct pbft_client **by_id, **by_greeting;
-	struct fragment_owner *owners;	/* OWNERS for each replica; from the first on */
+	struct fragment_owner *owners;	/* OWNERS per replica; allocated on first use */
 	int called;		/* callbacks made during pbft_transport_poll() */
 
 	u64 batch;		/* number of the batch of datagrams */
@@ -159,7 +159,7 @@ struct pbft_transport {
 	struct pbft_udp_rx rx;
 	u64 strangers;		/* datagrams for none of the clients */
 	struct inquiry *inquiry;	/* NULL: nothing has been overdue yet */
-	u32 inquirer;		/* the client that has asked last */
+	u32 inquirer;		/* the client that sent the last query */
 };
 
 struct pbft_client {
@@ -167,59 +167,59 @@ struct pbft_client {
 	struct list_head entry;		/* in transport->clients */
 	struct list_head active;	/* in transport->active, or alone */
 	struct list_head closed;	/* in transport->closed */
-	struct pbft_client *next_id, *next_greeting;	/* of the same hash */
+	struct pbft_client *next_id, *next_greeting;	/* hash chains */
 	const struct pbft_cluster *cluster;
 	struct pbft_wire_id wire;
 	u32 id, n;
 	struct pbft_voters voters;
 	enum pbft_mac_kind mac;
-	u32 room;		/* for so many replicas, in peers and votes */
+	u32 room;		/* number of replicas that peers and votes hold */
 	u8 public_key[32];
-	u8 private_key[32];	/* kept only by one that follows */
-	int left_behind;	/* -errno: it is no client of the next epoch */
+	u8 private_key[32];	/* kept only to follow membership changes */
+	int left_behind;	/* -errno: the next epoch does not have this client */
 	u64 session;
-	u32 rung;		/* how often another session was tried before this one */
-	bool begun;		/* the cluster may have executed something of this session */
-	bool resent;		/* ... if another program is this client, too */
-	bool doubt;		/* is there such a program? the answers to a HELLO will tell */
+	u32 rung;		/* number of session numbers tried before this one */
+	bool begun;		/* the cluster may have executed part of this session */
+	bool resent;		/* ... if another program uses the same client id */
+	bool doubt;		/* waiting for HELLO-ACKs to reveal such a program */
 	bool stale;		/* the session has been replaced */
-	bool closing;		/* by pbft_client_close() */
+	bool closing;		/* set by pbft_client_close() */
 
-	u64 oldest;		/* lowest t not decided */
+	u64 oldest;		/* lowest undecided t */
 	u64 first_unsent;
 	u64 next_t;
-	u32 owed;		/* callbacks */
+	u32 owed;		/* callbacks that have not run yet */
 	int called;		/* callbacks made by this poll */
 	struct slot slots[PBFT_CLIENT_WINDOW];
 	struct slot reads[PBFT_CLIENT_READS];	/* t: the number of the read */
-	u32 reading;		/* ... of them not free */
+	u32 reading;		/* ... of which so many are in use */
 	u64 last_read;
-	u64 order_until;	/* reads are ordered: the last ones had to be */
+	u64 order_until;	/* order reads until then, as recent ones failed */
 	struct peer *peers;
 	struct vote *votes;
 
-	u64 view;		/* believed */
+	u64 view;		/* reported by f + 1 replicas */
 
-	/* how fast the cluster is, and how much to have on the way */
+	/* Round-trip time estimation and congestion control. */
 	u64 srtt, rttvar;
 	u32 backoff;		/* the timeout is doubled this often */
-	u64 backoff_at;		/* no further step before */
+	u64 backoff_at;		/* earliest time of the next back-off step */
 	u64 resent_at;		/* last retransmission of any operation */
 	u32 flight, window, threshold;	/* bytes of requests sent and not decided */
 	u64 rng;
 
 	u64 hello_seq;
-	u64 greeting;		/* the session that the last HELLO named: no other did */
-	u64 greeted_at;		/* when it was sent first */
-	u64 replaced;		/* replicas that answered it by "there is a newer one" */
-	u64 newest;		/* the greeting by which f + 1 had taken this session for the newest */
+	u64 greeting;		/* unique session number in the last HELLO */
+	u64 greeted_at;		/* when that HELLO was first sent */
+	u64 replaced;		/* replicas that answered with a newer session */
+	u64 newest;		/* the HELLO for which f + 1 confirmed this session */
 	u64 newest_at;		/* ... and when */
 	u64 hello_wait;		/* replicas that have not answered */
 	u64 hello_sent;		/* the last HELLO */
-	u64 hello_at;		/* next HELLO, once it is not held */
+	u64 hello_at;		/* time of the next HELLO, unless held */
 	u64 hello_interval;
-	bool listened;		/* what had arrived before the first turn is read */
-	bool held;		/* requests wait until we know the view, but not for ever */
+	bool listened;		/* the socket has been drained at least once */
+	bool held;		/* requests wait, for a bounded time, for the view */
 	u64 held_since;
 
 	struct pbft_client_stats stats;
@@ -258,22 +258,22 @@ static inline u64 all_replicas(const struct pbft_client *c)
 	return c->n == 64 ? U64_MAX : (1ull << c->n) - 1;
 }
 
-/* What this request puts on the wire to each replica. */
+/* The number of bytes that this request sends to each replica. */
 static inline u32 slot_bytes(const struct pbft_client *c, const struct slot *s)
 {
 	return s->msg.len + c->n * PBFT_MAC_LEN;
 }
 
-/* When an operation expires; 0: never, as after more time than the clock has. */
+/* Return when an operation expires, or 0 for never, which includes an overflow of the clock. */
 static inline u64 expires_at(u64 now, u64 timeout)
 {
 	return timeout && timeout < U64_MAX - now ? now + timeout : 0;
 }
 
 /*
- * What one replica has said counts for TimeoutMax unless it says it again. It may have
- * been faulty and be repaired since, and another one be faulty now and say the same: never
- * more than f at a time, and yet f + 1 words.
+ * A replica's reply counts for TimeoutMax unless the replica repeats it. Otherwise a faulty
+ * replica could be repaired, another one could fail and send the same wrong reply, and so on
+ * until f + 1 replies match, although at most f replicas were faulty at any time.
  */
 static inline bool still_counts(const struct pbft_client *c, u64 said, u64 now)
 {
@@ -285,7 +285,7 @@ static inline bool client_waits(const struct pbft_client *c)
 	return c->oldest != c->next_t || c->reading;
 }
 
-/* Something happened to it: it gets its part of this turn, or of the next. */
+/* Schedule the client for this iteration of the transport's loop, or for the next one. */
 static inline void client_activate(struct pbft_client *c)
 {
 	if (list_empty(&c->active))
@@ -293,103 +293,112 @@ static inline void client_activate(struct pbft_client *c)
 }
 
 /* client.c */
-/* Have room for @n replicas. Votes may be forgotten by it. Return 0 or -ENOMEM. */
+/* Size the per-replica arrays for @n replicas, which may discard votes. Return 0 or -ENOMEM. */
 int pbft_client_room(struct pbft_client *c, u32 n);
-/* Take the replicas of the transport's cluster. Returns as pbft_client_open(). */
+/* Derive the keys for the replicas of the transport's cluster. Returns as pbft_client_open(). */
 int pbft_client_meet(struct pbft_client *c, const u8 private_key[32]);
 void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		      const void *result, u32 len);
-/* Once for each operation. */
+/* Run the operation's callback, unless it has run already. */
 void pbft_client_call_back(struct pbft_client *c, struct slot *s, int err, u8 status,
 			   const void *result, u32 len);
-/* Whatever is outstanding ends with @err, and nothing follows. */
+/* Fail all outstanding operations with @err, and refuse further ones. */
 void pbft_client_end(struct pbft_client *c, int err);
 void pbft_client_free(struct pbft_client *c);
 
-/* client_follow.c: at the end of each turn */
+/* epoch.c: called at the end of each iteration */
 void pbft_transport_follow(struct pbft_transport *t, u64 now);
 
-/* client_session.c */
-/* The first number for a session, and where the clock is no use, the next one to try. */
+/* session.c */
+/* Choose the first session number, or the next one to try if the previous one was too low. */
 bool pbft_client_next_session(struct pbft_client *c);
-/* Greet all replicas, and send all that is outstanding as if for the first time. */
+/* Send HELLO to all replicas, and send all outstanding requests as if for the first time. */
 void pbft_client_begin_again(struct pbft_client *c, u64 now);
-/* The cluster knows a newer session. Begin another one, or end all with -ESTALE. */
+/* The cluster knows a newer session. Start another one, or fail everything with -ESTALE. */
 void pbft_client_replaced(struct pbft_client *c, u64 now);
-/* As many as are needed say that no other program has greeted them since. */
+/* Enough replicas have confirmed that no other program has opened a session as this client. */
 void pbft_client_alone(struct pbft_client *c, u64 now);
 
-/* client_fork.c */
+/* fork.c */
 int pbft_fork_guard_init(struct fork_guard *g);
 void pbft_fork_guard_free(struct fork_guard *g);
-/* Before anything is numbered, sent or received. false: the transport is another process's. */
+/*
+ * Call this before numbering, sending or receiving. It returns false if another process owns
+ * the transport.
+ */
 bool pbft_fork_guard_claim(struct fork_guard *g);
 
-/* client_transport.c */
+/* transport.c */
 /* As pbft_transport_open(), also with PBFT_TRANSPORT_ALONE. */
 int pbft_transport_make(struct pbft_transport **transport, const struct pbft_cluster *cluster,
 			u32 flags);
-/* Speak to @next from here on. -ENOMEM: nothing has changed. */
+/* Switch the transport to the cluster @next. On -ENOMEM nothing has changed. */
 int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *next);
-/* -EEXIST: it has a client of this id. */
+/* Return -EEXIST if the transport already has a client with this id. */
 int pbft_transport_attach(struct pbft_transport *t, struct pbft_client *c);
-/* A number for the next HELLO, from the session's on, that no other client uses. */
+/*
+ * Choose the session number of the next HELLO: at least the session's, and unique in the
+ * transport.
+ */
 void pbft_transport_greeting(struct pbft_client *c);
-/* The transport may end by it. */
+/* This may free the transport. */
 void pbft_transport_detach(struct pbft_client *c);
-/* Free the clients that are closed. true: there were some, and the transport may be gone. */
+/* Free the closed clients. If this returns true there were some, and the transport may be freed. */
 bool pbft_transport_sweep(struct pbft_transport *t);
-/* Turns, until one makes a callback that counts in *@called, or @wait ns are over. */
+/* Run the loop until a callback increments *@called, or until @wait ns have passed. */
 int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called);
-/* An authentic fragment says whose message it belongs to. */
+/* Record that the fragmented message @frag_id, whose fragment was verified, is for @c. */
 void pbft_transport_owner(struct pbft_client *c, u32 sender, u64 frag_id);
 
-/* A place that has its number: nobody has answered yet, and its message is made. */
+/* Initialize a slot that has been given its number: clear its votes and build its message. */
 void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u32 len);
 
-/* client_send.c */
+/* send.c */
 void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u32 len);
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 now);
-/* With a MAC for each. @data stays as it is until pbft_transport_flush(). */
+/*
+ * Send to all replicas, with a MAC for each. @data must not change before
+ * pbft_transport_flush().
+ */
 void pbft_client_to_all(struct pbft_client *c, const void *data, u32 len);
 void pbft_client_hello(struct pbft_client *c, u64 to);
-/* The same one once more: answers to either count. */
+/* Retransmit the last HELLO unchanged, so that answers to either copy count. */
 void pbft_client_hello_again(struct pbft_client *c, u64 to);
-/* It was never heard, or not since it was greeted half of Timeout ago or earlier. */
+/* The replica has never answered, or not a HELLO that is at least half of Timeout old. */
 bool pbft_client_is_silent(const struct pbft_client *c, u32 replica, u64 now);
 void pbft_transport_flush(struct pbft_transport *t);
-/* Before a message changes: an earlier copy of it may wait to be sent. */
+/* Call this before changing a slot's message, because the send batch may still refer to it. */
 void pbft_client_settle(struct pbft_client *c, const struct slot *s);
 
-/* client_reply.c */
-/* A well-formed message; true: authentic, as far as that was of interest. */
+/* reply.c */
+/* Handle a well-formed message. Return false if its MAC was checked and is wrong. */
 bool pbft_client_handle(struct pbft_client *c, const void *data,
 			const struct pbft_head *head, u64 now);
 bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s);
-/* Votes that count no more are as if never given. */
+/* Discard the votes that have expired. */
 void pbft_client_forget(const struct pbft_client *c, struct slot *s, u64 now);
 struct body *pbft_client_find_body(struct slot *s, const struct pbft_digest *digest);
 
-/* client_read.c */
+/* read.c */
 void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_read_pump(struct pbft_client *c, u64 now);
 void pbft_client_read_expire(struct pbft_client *c, u64 now);
 u64 pbft_client_read_deadline(const struct pbft_client *c);
 void pbft_client_read_end(struct pbft_client *c, int err);
 
-/* client_why.c */
+/* diagnose.c */
 struct pbft_report;
-/* @s is sent again. */
+/* @s is being retransmitted: ask the replicas why, if it is long overdue. */
 void pbft_client_inquire(struct pbft_client *c, const struct slot *s, u64 now);
-/* An authentic REPORT of a replica. */
+/* Record a replica's verified REPORT. */
 void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
 			  const struct pbft_head *head, u64 now);
 void pbft_client_why(const struct pbft_client *c, FILE *f);
 
-/* client_timer.c */
+/* timer.c */
 void pbft_client_timer_init(struct pbft_client *c, u64 now);
-/* All replicas are to be greeted; requests wait for their answers. */
+/* Schedule a HELLO to all replicas, and hold back requests until they answer. */
 void pbft_client_hold(struct pbft_client *c, u64 now);
 u64 pbft_client_held_until(const struct pbft_client *c);
 u64 pbft_client_hello_due(const struct pbft_client *c);

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A client whose operation is long overdue asks the replicas why. The answers only explain a timeout. */
+/*
+ * When an operation is long overdue, the client sends a health query to the replicas. Their
+ * reports are used only to explain a timeout.
+ */
 #include <stdlib.h>
 
 #include "client_priv.h"
@@ -7,10 +10,10 @@
 
 #define ASK_EVERY	(500 * NSEC_PER_MSEC)
 
-/* One for all clients of a transport. */
+/* All clients of a transport share one query. */
 struct inquiry {
-	u64 asked, seq;		/* the last question */
-	u64 until;		/* the answers are of no use after that */
+	u64 asked, seq;		/* time and number of the last query */
+	u64 until;		/* when the reports expire */
 	struct pbft_report question;
 	struct pbft_survey survey;
 };
@@ -45,7 +48,7 @@ void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
 
 	if (!q || m->kind != PBFT_REPORT_ANSWER || head->seq != q->seq)
 		return;
-	/* only the differences between the clocks count */
+	/* Only the differences between the clocks matter. */
 	q->survey.seen[head->sender] = (struct pbft_seen){
 		.is = { .authentic = true, .delay = now - q->asked,
 			.clock_ahead = le64_to_cpu(m->clock) - now },

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Clients follow their cluster from epoch to epoch (members.rst). When answers stay away, the
- * transport asks for the closing of its epoch. With one, all its clients take the new members and
- * send again what is outstanding. Sessions and numbers stay, so nothing executes twice.
+ * Clients follow their cluster from epoch to epoch (members.rst). When replies are overdue, the
+ * transport asks the voters for the certificate that ends its epoch. If it gets one, all its
+ * clients switch to the new members and retransmit their outstanding requests. They keep their
+ * sessions and request numbers, so nothing executes twice.
  */
 #include <errno.h>
 
@@ -10,7 +11,7 @@
 
 static bool grow_messages(struct pbft_client *c, u32 n)
 {
-	/* a slot that is free may be opened again by pbft_client_result() */
+	/* Free slots count too, because pbft_client_result() may reopen them. */
 	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++) {
 		struct bytes *msg = &c->slots[i].msg;
 
@@ -33,7 +34,7 @@ static void move_slots(const struct pbft_client *c, struct slot *s, u32 count)
 
 static void move_client(struct pbft_client *c, u64 now)
 {
-	/* whatever was sent may have been executed in the old epoch */
+	/* Any request that was sent may have been executed in the old epoch. */
 	const bool resent = c->resent || c->flight;
 	const int rc = pbft_client_meet(c, c->private_key);
 
@@ -47,7 +48,7 @@ static void move_client(struct pbft_client *c, u64 now)
 	client_activate(c);
 }
 
-/* All that may fail comes first, and callbacks come last. */
+/* Switch to the next epoch. The steps that can fail come first, and callbacks run last. */
 static bool move(struct pbft_transport *t, struct pbft_cluster *next, u64 now)
 {
 	struct pbft_client *c;
@@ -89,8 +90,9 @@ static bool anybody_waits(const struct pbft_transport *t)
 }
 
 /*
- * Any one daemon's closing will do, and a cluster that is slow gets no faster by questions. So at
- * first a quarter of the voters is asked, in turns. Each client begins with others.
+ * One voter's certificate suffices, and queries add load to a cluster that is merely slow. So
+ * the transport first asks a quarter of the voters at a time, in rotation. Each client starts
+ * at a different voter.
  */
 static u64 whom_to_ask(struct pbft_transport *t, u64 now)
 {
@@ -117,7 +119,7 @@ void pbft_transport_follow(struct pbft_transport *t, u64 now)
 		f->ask_at = waits ? now + least : U64_MAX;
 	} else if (hear(t, now)) {
 		f->since = now;
-		f->ask_at = now;	/* that epoch may be over, too */
+		f->ask_at = now;	/* that epoch may have ended as well */
 	}
 	if (now >= f->ask_at) {
 		pbft_ask_some(&f->ask, t->cluster, whom_to_ask(t, now), pbft_topic(t->cluster, PBFT_CERT_EPOCH),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What a client says when it has no result. */
+/* Error messages for operations that end without a result. */
 #include <errno.h>
 #include <stdio.h>
 

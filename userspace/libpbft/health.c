@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A client's survey. It has a socket of its own and sends no HELLO, so it ends no session. */
+/*
+ * A client's health query. It uses its own socket and sends no HELLO, so it does not replace
+ * the client's session.
+ */
 #include <errno.h>
 #include <poll.h>
 #include <sys/random.h>
@@ -19,10 +22,10 @@ struct asker {
 	struct pbft_pair_id pair;
 	u8 public_key[32], shared[PBFT_N_MAX][32];
 	int fd;
-	u64 began, salt;	/* the seq of a question is its time and the salt */
+	u64 began, salt;	/* a query's seq is its time plus the salt */
 	struct pbft_survey survey;
 	struct pbft_ask closing;
-	struct pbft_cluster *next;	/* the epoch is over, and this one follows */
+	struct pbft_cluster *next;	/* the next epoch, if the current one has ended */
 };
 
 static void key_of(struct asker *a, u32 id, u8 generation, bool tx, struct pbft_mac_key *key)
@@ -73,7 +76,10 @@ static void receive(struct asker *a)
 	explicit_bzero(&key, sizeof(key));
 }
 
-/* All are asked again while one is missing: the others then tell how long they have missed it. */
+/*
+ * While any report is missing, query all replicas again, because the others then report how
+ * long they have not heard from the missing one.
+ */
 static void survey(struct asker *a, u64 timeout)
 {
 	struct pollfd p = { .fd = a->fd, .events = POLLIN };

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * An open client asks all voters again and again, at growing intervals: first for the terms, then
- * for the fate of its request. A door keeps nothing for it, and may hang up at any time.
+ * An open client polls all voters at growing intervals: first for the challenge, and then for
+ * the status of its request. A voter's frontend keeps no state for the client, and may close
+ * the connection at any time.
  */
 #include <errno.h>
 #include <poll.h>
@@ -11,17 +12,17 @@
 #include "lib/certificate/fetch.h"
 #include "lib/open/wire.h"
 
-#define PAUSE_MIN	NSEC_PER_MSEC		/* between an answer and the next question */
+#define PAUSE_MIN	NSEC_PER_MSEC		/* between an answer and the next query */
 #define PAUSE_MAX	(250 * NSEC_PER_MSEC)
-#define REDIAL		(10 * NSEC_PER_MSEC)	/* more, after a failure */
+#define REDIAL		(10 * NSEC_PER_MSEC)	/* extra delay after a failure */
 #define ANSWER_TIME	(5 * NSEC_PER_SEC)
-#define TRIES		16384			/* nonces between two looks at the doors */
+#define TRIES		16384			/* nonces tried between two polls of the sockets */
 
-/* To one voter. */
+/* The connection to one voter. */
 struct line {
 	int fd;
 	enum { IDLE, ASKS, LISTENS } state;
-	u64 at;			/* when to ask; or when to give up */
+	u64 at;			/* time of the next query, or its timeout */
 	struct pbft_mac_key secret;
 	struct pbft_open_question question;
 	struct pbft_open_answer answer;
@@ -30,7 +31,7 @@ struct line {
 
 struct pbft_open_client {
 	const struct pbft_cluster *cluster;
-	struct pbft_cluster *later;	/* the same, if it is not the one that we were given */
+	struct pbft_cluster *later;	/* owns @cluster after an epoch change */
 	struct pbft_ask closing;
 	u64 closing_at;
 	u8 private_key[32], reply_key[32];
@@ -39,7 +40,7 @@ struct pbft_open_client {
 
 	struct pbft_open_request request;
 	u32 len;
-	struct pbft_digest id;		/* random until it is signed: no old answer fits */
+	struct pbft_digest id;		/* random until signed, so no old answer matches */
 	enum { UNSIGNED, WORKS, READY } state;
 	u64 began, ready_at;
 	struct pbft_open_challenge challenge;
@@ -76,7 +77,7 @@ static void close_inherited(struct pbft_open_client *c)
 		hang_up(&c->lines[i]);
 }
 
-/* Nothing changes if it fails. */
+/* Set up the connections for @cluster. On failure nothing changes. */
 static int meet(struct pbft_open_client *c, const struct pbft_cluster *cluster)
 {
 	struct line *lines;
@@ -100,7 +101,10 @@ static int meet(struct pbft_open_client *c, const struct pbft_cluster *cluster)
 	return rc;
 }
 
-/* One voter gets the request. All get it when that one stays silent, or does not get it done. */
+/*
+ * Decide whether to send the request itself to @voter. One voter gets it first. All voters get
+ * it if that one does not answer or does not get it executed.
+ */
 static bool hands_over(const struct pbft_open_client *c, u32 voter, u64 now)
 {
 	const u32 chosen = c->id.b[0] % c->cluster->n_replicas;
@@ -109,7 +113,7 @@ static bool hands_over(const struct pbft_open_client *c, u32 voter, u64 now)
 				     now - c->ready_at > c->cluster->cfg.t_base / 8);
 }
 
-/* These two return 0, -EAGAIN, or another -errno: the line is lost. */
+/* ask() and listen_to() return 0, -EAGAIN, or another -errno if the connection is lost. */
 static int ask(struct pbft_open_client *c, u32 voter, u64 now)
 {
 	const u32 len = hands_over(c, voter, now) ? c->len : 0;
@@ -144,7 +148,7 @@ static int listen_to(struct line *l, struct pbft_open_response *word)
 	return pbft_open_hear(&l->answer, l->got, &l->question, &l->secret, word);
 }
 
-/* Return true if @voter has just said a word on our request. Its line then has the answer. */
+/* Return true if @voter has just answered about our request. Its connection holds the answer. */
 static bool converse(struct pbft_open_client *c, u32 voter, u64 now)
 {
 	const u64 longest = min_t(u64, PAUSE_MAX, c->cluster->cfg.t_max / 2);
@@ -204,7 +208,7 @@ static void rest(const struct pbft_open_client *c, u64 until)
 		ppoll(p, i, &(struct timespec){ 0, min_t(u64, until - now, PAUSE_MAX) }, NULL);
 }
 
-/* A request is good in any epoch. */
+/* Switch to a later epoch. A signed request stays valid in every epoch. */
 static int follow(struct pbft_open_client *c, u64 now)
 {
 	struct pbft_cluster *next = pbft_ask_epoch(&c->closing, c->cluster, now);
@@ -212,7 +216,7 @@ static int follow(struct pbft_open_client *c, u64 now)
 
 	if (next && !rc) {
 		swap(c->later, next);
-		c->closing_at = now;	/* that epoch may be over, too */
+		c->closing_at = now;	/* that epoch may have ended as well */
 	}
 	pbft_cluster_close(next);
 	if (c->cluster->n_admins && now >= c->closing_at) {
@@ -252,7 +256,7 @@ static int sign(struct pbft_open_client *c)
 	return 0;
 }
 
-/* Other terms need other work, and no other signature. */
+/* A new challenge needs a new proof of work, but not a new signature. */
 static int solve_challenge(struct pbft_open_client *c, u64 now)
 {
 	const int voter = pbft_open_accept_challenge(&c->cluster->cfg, &c->heard, now);
@@ -273,7 +277,10 @@ static int solve_challenge(struct pbft_open_client *c, u64 now)
 	return 0;
 }
 
-/* The word that makes a fate believed is one of those that say it. */
+/*
+ * Return the answer that enough voters agree on. The answer that completes that set is one of
+ * the matching ones.
+ */
 static const struct pbft_open_answer *decided(struct pbft_open_client *c, u64 now)
 {
 	for (u32 i = 0; i < c->cluster->n_replicas; i++)

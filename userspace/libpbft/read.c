@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads without an order (protocol.rst, "Reads"): every replica answers from its
- * own state, and a quorum that agrees is believed. One that cannot agree, or does
- * not in time, is an operation like others and is ordered.
+ * Read-only operations (protocol.rst, "Reads"). Every replica answers from its own state, and
+ * the client accepts the result on which a quorum agrees. If no quorum can agree, or none does
+ * in time, the client submits the read as an ordered operation.
  */
 #include <errno.h>
 #include <stdlib.h>
 
 #include "client_priv.h"
 
-/* After a read that some replica did not answer, or was not fit to. */
+/* How long reads are ordered after a replica has not answered one, or has refused one. */
 #define SILENT_NS	(5 * NSEC_PER_SEC)
 #define REFUSED_NS	NSEC_PER_SEC
 
@@ -54,7 +54,7 @@ int pbft_client_read(struct pbft_client *c, const void *op, u32 len, u64 timeout
 	return 0;
 }
 
-/* The place is free before the callback runs, which may read again. */
+/* The slot is freed before the callback runs, so that the callback can submit another read. */
 static void finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		   const struct body *body)
 {
@@ -69,7 +69,7 @@ static void finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 			      body ? body->bytes.len : 0);
 }
 
-/* Have it ordered, if there is room; it counts as one operation all the same. */
+/* Submit the read for ordering if the window has a free slot. It still counts as one operation. */
 static void order(struct pbft_client *c, struct slot *s, u64 now)
 {
 	const struct pbft_request *m = (const void *)s->msg.data;
@@ -93,9 +93,9 @@ static void order(struct pbft_client *c, struct slot *s, u64 now)
 /* ---- believing ------------------------------------------------------------ */
 
 /*
- * How much weight says the same as @v, and that it was so in the state of @at? Results that
- * are equal are not enough: a value may have gone and come back between them, and
- * another client may have seen what was there meanwhile.
+ * Return the weight of the replicas that gave the same result as @v, and for which that result
+ * was valid in the state of @at. Equal results are not enough, because a value may have changed
+ * and changed back between them, and another client may have seen the value in between.
  */
 static u32 agreeing(const struct pbft_client *c, const struct slot *s,
 		    const struct vote *v, const struct vote *at)
@@ -112,7 +112,7 @@ static u32 agreeing(const struct pbft_client *c, const struct slot *s,
 	return count;
 }
 
-/* The most weight that agrees; *@which: with whom. */
+/* Return the largest weight that agrees on a result, and set *@which to one of its votes. */
 static u32 most(const struct pbft_client *c, const struct slot *s,
 		const struct vote **which, u32 *silent, u32 *refused)
 {
@@ -128,7 +128,10 @@ static u32 most(const struct pbft_client *c, const struct slot *s,
 		*refused += v->given && v->status == PBFT_ST_ORDER;
 		if (!v->given || v->status == PBFT_ST_ORDER)
 			continue;
-		/* what all have in common includes where the last of them stands */
+		/*
+		 * If the votes' ranges intersect, the intersection contains the seq of one of
+		 * them.
+		 */
 		count = agreeing(c, s, v, v);
 		if (count > best) {
 			best = count;
@@ -138,7 +141,7 @@ static u32 most(const struct pbft_client *c, const struct slot *s,
 	return best;
 }
 
-/* If only the result is missing, that is the replier's failure and nobody else's. */
+/* Fall back to ordering. If only the result body is missing, only the replier is blamed. */
 static void give_up(struct pbft_client *c, struct slot *s, u64 now)
 {
 	u32 silent, refused;
@@ -161,7 +164,7 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 	best = most(c, s, &v, &silent, &refused);
 	if (best >= c->voters.quorum) {
 		body = pbft_client_find_body(s, &v->digest);
-		/* a replier that stands elsewhere than the others will not answer again */
+		/* A replier whose state differs from the quorum's will not answer again. */
 		if (!body && s->votes[s->replier].given)
 			give_up(c, s, now);
 		if (!body)

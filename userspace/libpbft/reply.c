@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a client receives, and when it believes it.
+ * Receives replies and decides when to accept a result.
  *
- * An operation is decided by f + 1 replicas that agree on status and result
- * digest, all committed, or by a quorum of them if reads are to find it without an
- * order; or, when some replied tentatively, by a quorum that
- * replied in one view (Castro and Liskov 2002, section 4.1). Only one replica
- * need send the result itself: anybody's that has the digest will do.
+ * An operation is decided by f + 1 committed replies that agree on status and result digest. If
+ * the cluster serves unordered reads, it takes a quorum, so that later reads see the operation.
+ * If some replies are tentative, it takes a quorum of replies from one view (Castro and Liskov
+ * 2002, section 4.1). Only one replica has to send the result itself, because any result that
+ * matches the digest will do.
  *
- * An operation that asks for LOGGED is also decided by the rule of core/believe.c.
+ * An operation that asks for LOGGED is also decided by the rule of pbft_accept_logged().
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -16,16 +16,16 @@
 #include "core/base/logged_cert.h"
 #include "client_priv.h"
 
-#define KEY_GRACE	(5 * NSEC_PER_SEC)	/* as among replicas */
+#define KEY_GRACE	(5 * NSEC_PER_SEC)	/* the same as between replicas */
 #define REPLY_MAX	(sizeof(struct pbft_reply) + PBFT_OP_MAX + PBFT_MAC_LEN)
 
 /* ---- authentication ------------------------------------------------- */
 
 /*
- * A replica changes its key generation at will, and says which one in the
- * header. The key of a later one is derived on trial and kept only if the
- * MAC holds, together with the one before for packets still on their way. What was
- * said under older ones was said by the replica before it was repaired, or by a thief.
+ * A replica may change its key generation at any time, and names the generation in the header.
+ * The client derives the key of a later generation and keeps it only if the MAC verifies. It
+ * also keeps the previous key, for packets in flight. Messages under older keys are rejected,
+ * because they come from before the replica's recovery or from someone who stole its keys.
  */
 static bool mac_holds(struct pbft_client *c, const void *data,
 		      const struct pbft_head *head, u64 now)
@@ -64,9 +64,9 @@ static bool authentic(struct pbft_client *c, const void *data,
 }
 
 /*
- * The view that f + 1 replicas say they have reached, so that a correct one
- * has. Unlike the median of a certificate's f + 1 views, f liars move it in
- * neither direction.
+ * Adopt the highest view that f + 1 replicas report having reached, because then a correct
+ * replica has reached it. Unlike the median of the f + 1 views in a reply certificate, f
+ * Byzantine replicas can neither raise nor lower it.
  */
 static void heard_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 {
@@ -121,7 +121,7 @@ static bool body_ok(struct slot *s, const struct pbft_reply *m)
 
 	memcpy(&claimed, &m->result_digest, sizeof(claimed));
 	known = pbft_client_find_body(s, &claimed);
-	/* comparing is cheaper than hashing, and mostly they are equal */
+	/* Comparing is cheaper than hashing, and the results are usually equal. */
 	if (known && known->bytes.len == len &&
 	    (!len || !memcmp(known->bytes.data, m->result, len)))
 		return true;
@@ -130,8 +130,8 @@ static bool body_ok(struct slot *s, const struct pbft_reply *m)
 }
 
 /*
- * Keep a result until its digest is decided. Liars may send false ones: when
- * places run out, the result with the least weight makes room.
+ * Keep a result until its digest is decided. Byzantine replicas may send wrong results, so when
+ * all entries are in use, the result with the least weight is evicted.
  */
 static void keep_body(struct pbft_client *c, struct slot *s,
 		      const struct pbft_reply *m, u32 sender)
@@ -187,7 +187,10 @@ static bool enough(const struct pbft_client *c, u64 who, u8 status)
 
 	if (!executed)
 		return pbft_has_honest(&c->voters, who);
-	/* also where nobody lies: one application may have more room than the others, or be damaged */
+	/*
+	 * One reply does not suffice in the crash model either, because one replica's
+	 * application may have more free space than the others, or be damaged.
+	 */
 	return c->cluster->cfg.read_only ? pbft_is_quorum(&c->voters, who) : pbft_has_survivor(&c->voters, who);
 }
 
@@ -208,7 +211,7 @@ static bool certified(const struct pbft_client *c, const struct slot *s,
 	return enough(c, committed, v->status) || pbft_is_quorum(&c->voters, same_view);
 }
 
-/* Is all known about it but the result itself? */
+/* Return true if the digest is decided and only the result itself is missing. */
 bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s)
 {
 	u32 i;
@@ -224,9 +227,9 @@ bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s)
 }
 
 /*
- * f + 1 replicas skipped it because one before it was missing: send again what
- * was sent no later than this one, in order. Whatever is newer has been sent
- * again for the same reason already.
+ * f + 1 replicas skipped this request because an earlier one was missing. Retransmit, in order,
+ * the requests that were sent no later than this one. Those sent later have already been
+ * retransmitted for the same reason.
  */
 static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now)
 {
@@ -264,7 +267,7 @@ static void decided(struct pbft_client *c, struct slot *s, const struct vote *v,
 			 body->bytes.len ? body->bytes.data : NULL, body->bytes.len);
 }
 
-/* Return: it asks for no more than LOGGED, and is decided by that. */
+/* Return true if the request asks only for LOGGED and the LOGGED replies decide it. */
 static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
 {
 	struct pbft_timed_vote words[PBFT_N_MAX];
@@ -310,7 +313,7 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 		if (body)
 			decided(c, s, v, body, now);
 		else if (!try_logged(c, s, now) && !s->to_all && s->resend_at > soon)
-			s->resend_at = soon;	/* the replier should be here by now */
+			s->resend_at = soon;	/* the replier's result is due by now */
 	}
 }
 
@@ -348,10 +351,10 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	struct vote *v = &s->votes[head->sender];
 
 	pbft_client_forget(c, s, now);
-	/* a replica that has executed it never takes that back: this one comes late */
+	/* A committed reply is final, so this tentative one was merely delayed. */
 	if (v->given && !v->tentative && m->flags & PBFT_REPLY_TENTATIVE)
 		return;
-	/* nobody asks for it, or its result has overtaken it */
+	/* Ignore a LOGGED that was not requested, or that the result has overtaken. */
 	if (m->status == PBFT_ST_LOGGED &&
 	    (!(request_of(s)->flags & PBFT_REQUEST_LOGGED) ||
 	     (v->given && !v->tentative &&
@@ -373,7 +376,7 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	try_decide(c, s, v, now);
 }
 
-/* Most replies are late, the operation decided: they cost no MAC. */
+/* Most replies arrive after the operation is decided. They are dropped without a MAC check. */
 static bool handle_reply(struct pbft_client *c, const struct pbft_reply *m,
 			 const struct pbft_head *head, u64 now)
 {
@@ -425,8 +428,8 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
 }
 
 /*
- * A replica knows a newer session of this client, and sends nothing here any more
- * but this. Of f + 1 that say so in answer to one HELLO one is correct.
+ * A replica reports a newer session of this client, and sends no more replies to this one. If f
+ * + 1 replicas report that in answer to one HELLO, at least one of them is correct.
  */
 static void heard_replaced(struct pbft_client *c, u32 sender, u64 now)
 {
@@ -436,8 +439,8 @@ static void heard_replaced(struct pbft_client *c, u32 sender, u64 now)
 	if (!pbft_has_honest(&c->voters, c->replaced))
 		return;
 	/*
-	 * What was sent may have been executed before the other session began; and if ours
-	 * was the newest once, another program has become this client since.
+	 * Requests already sent may have executed before the other session began. And if this
+	 * session was once the newest, another program has since taken over the client id.
 	 */
 	c->begun |= c->first_unsent > 1 || (c->newest && c->newest < c->greeting);
 	pbft_client_replaced(c, now);
@@ -449,7 +452,7 @@ static bool handle_hello_ack(struct pbft_client *c,
 {
 	if (!authentic(c, m, head, now))
 		return false;
-	/* to an earlier HELLO, or played back */
+	/* It answers an earlier HELLO, or it is a replay. */
 	if (le64_to_cpu(m->session) != c->greeting)
 		return true;
 	if (head->seq == PBFT_HELLO_REPLACED) {
@@ -500,7 +503,7 @@ bool pbft_client_handle(struct pbft_client *c, const void *data,
 		pbft_client_reported(c, data, head, now);
 		return true;
 	case PBFT_FRAGMENT:
-		/* clients may send fragments too, but not to us */
+		/* Clients may send fragments too, but only to replicas. */
 		return head->sender < c->n && handle_fragment(c, data, head, now);
 	default:
 		return false;

@@ -12,8 +12,8 @@
 #include "client_priv.h"
 
 /*
- * Send what was collected. What a full socket does not take in time is lost, as
- * on a network, and sent again by the timer.
+ * Send the collected datagrams. Those that a full socket does not accept in time are dropped,
+ * and the retransmission timer sends them again.
  */
 void pbft_transport_flush(struct pbft_transport *t)
 {
@@ -44,7 +44,7 @@ static void tx_add(struct pbft_client *c, u32 replica, const void *data, u32 len
 	pbft_udp_tx_add(&t->tx, &to->addr, to->len, part);
 }
 
-/* To every replica in @to; @data stays as it is until pbft_transport_flush(). */
+/* Send to every replica in @to. @data must not change before pbft_transport_flush(). */
 static void tx_add_set(struct pbft_client *c, u64 to, const void *data, u32 len,
 		       bool mac)
 {
@@ -78,8 +78,8 @@ void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u3
 }
 
 /*
- * Repliers take turns, so that large results load all replicas alike. One that
- * failed is passed over, but for one request now and then to see if it is back.
+ * The designated replier rotates, so that large results load all replicas equally. A replier
+ * that has failed is skipped, except for an occasional request that tests whether it is back.
  */
 static u8 choose_replier(struct pbft_client *c, const struct slot *s, u64 now)
 {
@@ -99,7 +99,7 @@ static u8 choose_replier(struct pbft_client *c, const struct slot *s, u64 now)
 	return first;
 }
 
-/* Name the replier and authenticate. */
+/* Set the designated replier and compute the authenticator. */
 static void seal(struct pbft_client *c, struct slot *s, u64 now)
 {
 	struct pbft_request *m = (void *)s->msg.data;
@@ -117,13 +117,13 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 {
 	u32 op_len = s->msg.len - sizeof(struct pbft_request), primary = c->view % c->n;
 
-	/* large operations travel apart from the batch: every replica needs them */
+	/* Large operations are not inlined in the batch, so every replica needs the request. */
 	if (s->to_all || op_len > c->cluster->cfg.inline_max)
 		return all_replicas(c);
-	/* any of them may be the next to propose */
+	/* With Turn, any replica may be the next to propose. */
 	if (c->cluster->cfg.turn)
 		return all_replicas(c);
-	/* the others remind it of what waits, or replace it */
+	/* The backups forward the request to a silent primary, or replace the primary. */
 	if (pbft_client_is_silent(c, primary, now))
 		return all_replicas(c);
 	return 1ull << primary;
@@ -171,7 +171,7 @@ void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 	s->resend_at = now + pbft_client_timeout(c);
 }
 
-/* A READ is nobody's to pass on: each replica has a MAC of its own. */
+/* Replicas never forward a READ, so each copy carries one MAC instead of an authenticator. */
 void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 now)
 {
 	struct pbft_request *m = (void *)s->msg.data;
@@ -187,8 +187,8 @@ void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 now)
 /* ---- HELLO ---------------------------------------------------------- */
 
 /*
- * Replicas learn our address from this message alone. Its number rises, so that
- * nobody can move us back to an old address by replaying one.
+ * Replicas learn the client's address only from HELLO. Its number increases, so that a replayed
+ * HELLO cannot redirect replies to an old address.
  */
 static void send_hello(struct pbft_client *c, u64 to)
 {
@@ -209,13 +209,13 @@ static void send_hello(struct pbft_client *c, u64 to)
 }
 
 /*
- * The session in it rises, too, from the requests' session on: an answer repeats it, and
- * tells by that what it answers.
+ * The session number in a HELLO also increases, starting at that of the requests. The HELLO-ACK
+ * repeats the number, which identifies the HELLO that it answers.
  */
 void pbft_client_hello(struct pbft_client *c, u64 to)
 {
 	pbft_transport_greeting(c);
-	/* they will say it again: who lied once may be another than who lies now */
+	/* Count anew, because the faulty replicas may be different ones by now. */
 	c->replaced = 0;
 	send_hello(c, to);
 	c->greeted_at = c->hello_sent;

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The number of a client's session.
+ * Chooses the number of a client's session.
  *
- * It has to be higher than that of any earlier session, and the client remembers none:
- * its clock says it. A clock that was ahead once, or is back in 1970, would shut the client
- * out until it is later than it was then. So a client that finds a newer session before
- * it has begun its own takes a number further ahead, by steps that grow.
+ * The number must exceed that of every earlier session. The client stores nothing, so it uses
+ * the wall clock. A clock that once ran ahead, or that was reset to 1970, would then lock the
+ * client out until it passed the earlier value. So a client that finds a newer session before
+ * its own has begun tries higher numbers, in growing steps.
  */
 #include <errno.h>
 
 #include "client_priv.h"
 
-/* All clocks count below this; there is room above for whatever one of them once said. */
+/* Clock values stay below this, which leaves numbers above any value that a clock has given. */
 #define CLOCK_END	(1ull << 62)
 
-/* First the clock again: another machine's may be ahead by less than an answer takes. */
+/* Retry the clock first, because another machine's may be ahead by less than a round trip. */
 static const u64 ahead[] = {
 	0, 0, 1ull << 36, 1ull << 40, 1ull << 44, 1ull << 48, 1ull << 52, 1ull << 56,
 	1ull << 60, 1ull << 62, 1ull << 63, 3ull << 62,
@@ -28,7 +28,7 @@ bool pbft_client_next_session(struct pbft_client *c)
 	if (c->rung == ARRAY_SIZE(ahead))
 		return false;
 	if (!ahead[c->rung]) {
-		/* a client may come and go faster than the clock */
+		/* Clients may be opened faster than the clock ticks. */
 		clock = max(clock, t->last_session + 1);
 		t->last_session = clock;
 	}
@@ -36,7 +36,7 @@ bool pbft_client_next_session(struct pbft_client *c)
 	return true;
 }
 
-/* As if it had never been sent. */
+/* Reset the slot as if its request had never been sent. */
 static void take_back(struct pbft_client *c, struct slot *s)
 {
 	if (s->state == SLOT_FREE)
@@ -52,7 +52,7 @@ void pbft_client_begin_again(struct pbft_client *c, u64 now)
 {
 	u32 i;
 
-	/* what is queued lies in the slots */
+	/* The send batch points into the slots. */
 	pbft_transport_flush(c->transport);
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		take_back(c, &c->slots[i]);
@@ -81,9 +81,9 @@ void pbft_client_alone(struct pbft_client *c, u64 now)
 }
 
 /*
- * What was sent once and is stale was never executed. What was sent twice may have been, the
- * first time, and another program have become this client before the second. Then
- * replicas know it by its HELLO.
+ * A request that was sent once and is stale was never executed. One that was sent twice may
+ * have executed the first time, before another program took over the client id. In that case
+ * the replicas know that program from its HELLO.
  */
 void pbft_client_replaced(struct pbft_client *c, u64 now)
 {

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The client's sense of time: when to send, when to send again, how much to
- * have on the way.
+ * The client's retransmission timer and congestion control.
  *
- * The timeout follows the measured latency as in RFC 6298, doubles while
- * nothing helps and comes back step by step with success. What is on the way is
- * bounded by a window of bytes, that grows with what is decided and halves on
- * loss: a burst of large operations must not overrun the replicas' sockets.
+ * The timeout follows the measured latency as in RFC 6298. It doubles while retransmissions
+ * fail, and decreases step by step with successes. A congestion window bounds the bytes in
+ * flight, so that a burst of large operations does not overrun the replicas' sockets. The
+ * window grows as operations are decided, and halves on loss.
  */
 #include "client_priv.h"
 
@@ -36,7 +35,7 @@ static u64 random_below(struct pbft_client *c, u64 limit)
 	return limit ? z % limit : 0;
 }
 
-/* What replicas answer to one transmission still counts when they hear the next. */
+/* Bound the timeout so that replies to one transmission have not expired at the next. */
 static u64 timeout_max(const struct pbft_client *c)
 {
 	u64 t_max = c->cluster->cfg.t_max;
@@ -57,7 +56,7 @@ static u64 timeout_now(const struct pbft_client *c)
 	return t << c->backoff;
 }
 
-/* With up to an eighth more, so that clients do not stay in step. */
+/* Add up to an eighth of jitter, so that clients do not synchronize. */
 u64 pbft_client_timeout(struct pbft_client *c)
 {
 	u64 t = timeout_now(c);
@@ -86,8 +85,9 @@ void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now)
 	u32 bytes = slot_bytes(c, s);
 
 	/*
-	 * Of one sent twice nobody knows which copy was answered; and one that
-	 * waited for the retransmission of another measures our timeout only.
+	 * Karn's rule: the reply to a retransmitted request may be for either copy. And a
+	 * request that waited for the retransmission of another one would only measure the
+	 * timeout.
 	 */
 	if (!s->to_all && s->first_sent > c->resent_at)
 		measured(c, now - s->first_sent);
@@ -98,7 +98,7 @@ void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now)
 	c->window = min(c->window + bytes, (u32)WINDOW_MAX);
 }
 
-/* Time ran out: once per timeout, however many operations it concerns. */
+/* Back off once per timeout, however many operations have timed out. */
 static void step_back(struct pbft_client *c, u64 now)
 {
 	if (now < c->backoff_at)
@@ -108,13 +108,13 @@ static void step_back(struct pbft_client *c, u64 now)
 		c->backoff++;
 	c->threshold = max(c->window / 2, (u32)WINDOW_MIN);
 	c->window = c->threshold;
-	/* they may have lost our address, or us theirs */
+	/* The replicas may have lost this client's address. */
 	pbft_client_hello(c, all_replicas(c));
 }
 
 /*
- * To everybody, for a full answer. When only the result is missing, that is the
- * replier's failure and nobody else's: no reason to go slower.
+ * Retransmit to all replicas and ask each for the full result. If only the result body is
+ * missing, only the replier has failed, so the client does not back off.
  */
 static void send_again(struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -135,7 +135,7 @@ static void send_again(struct pbft_client *c, struct slot *s, u64 now)
 	pbft_client_transmit(c, s, now);
 }
 
-/* Everything whose time has come. Callbacks may submit meanwhile. */
+/* Handle all expired timers. Callbacks may submit operations meanwhile. */
 void pbft_client_expire(struct pbft_client *c, u64 now)
 {
 	u64 t, end = c->next_t;
@@ -174,9 +174,8 @@ void pbft_client_greeted(struct pbft_client *c, u32 replica, u64 now)
 }
 
 /*
- * Replicas that have just started are deaf for a moment. So while requests wait for its
- * answers, the first HELLO is repeated soon, and then after a third of the time that it has
- * taken already.
+ * A replica that has just started drops messages for a moment. So while requests wait for the
+ * answers, the first HELLO is repeated soon, and then after a third of the time elapsed so far.
  */
 u64 pbft_client_hello_due(const struct pbft_client *c)
 {
@@ -186,15 +185,16 @@ u64 pbft_client_hello_due(const struct pbft_client *c)
 }
 
 /*
- * While there is work: replicas that never answered a HELLO hear it again, and
- * all of them now and then, since one that restarted has forgotten us.
+ * While operations are outstanding, repeat HELLO to the replicas that have not answered it.
+ * Also repeat it to all replicas periodically, because a restarted replica has lost the
+ * client's address.
  */
 static void greet(struct pbft_client *c, u64 now)
 {
 	if (!client_waits(c) || now < pbft_client_hello_due(c))
 		return;
 	if (c->held && still_counts(c, c->greeted_at, now)) {
-		/* answers may take longer than we wait: they are to count all the same */
+		/* Repeat the same HELLO, so that answers slower than the timeout still count. */
 		if (c->transport->heard_all)
 			pbft_client_hello_again(c, c->hello_wait);
 		return;
@@ -214,9 +214,9 @@ bool pbft_client_may_send(const struct pbft_client *c, const struct slot *s)
 }
 
 /*
- * The answers to HELLO say which replica is primary, and whether there is a newer
- * session. Without them the first request would go to the primary of view 0, and be late
- * by a timeout if that is gone.
+ * The answers to HELLO tell the client which replica is the primary, and whether there is a
+ * newer session. Without them the first request would go to the primary of view 0, and would be
+ * delayed by a timeout if that replica is down.
  */
 void pbft_client_hold(struct pbft_client *c, u64 now)
 {
@@ -229,8 +229,9 @@ void pbft_client_hold(struct pbft_client *c, u64 now)
 }
 
 /*
- * When f + 1 have answered, the others may be gone, the primary among them. If not, there is
- * no result to be had yet, and some may be about to say that there is a newer session.
+ * Once f + 1 replicas have answered, the client waits only briefly, because the others may be
+ * down. With fewer it could not get a result anyway, and a replica may still report a newer
+ * session.
  */
 u64 pbft_client_held_until(const struct pbft_client *c)
 {
@@ -253,7 +254,10 @@ void pbft_client_pump(struct pbft_client *c, u64 now)
 {
 	bool held;
 
-	/* the program may have done other things since it opened the client */
+	/*
+	 * Drain the socket first, because the program may not have polled since it opened the
+	 * client.
+	 */
 	if (!c->listened)
 		return;
 	held = still_held(c, now);

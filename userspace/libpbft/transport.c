@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The socket of one client or of many, and their turns at it.
+ * The socket that one or many clients share, and its event loop.
  *
- * A reply names its client and a HELLO-ACK its session: that says whose it is, and
- * nothing more, until that client has found it authentic. A fragment names nobody.
- * The first of a message shows the reply's own header, and when it proves authentic,
- * the others of this message are of the same client.
+ * A reply names its client and a HELLO-ACK names its session. The transport uses that only to
+ * dispatch the message, which the client then verifies. A fragment names no client. The first
+ * fragment of a message contains the reply's header, and once it is verified, the other
+ * fragments of that message go to the same client.
  *
- * Only clients that something happened to have a part in a turn. The others are
- * looked at when the earliest of their deadlines may have come.
+ * An iteration of the loop visits only the clients with pending work. It scans the others when
+ * the earliest of their deadlines may have passed.
  */
 #include <errno.h>
 #include <poll.h>
@@ -17,10 +17,10 @@
 
 #include "client_priv.h"
 
-#define RX_ROUNDS	16	/* then give timers and other sockets a turn */
+#define RX_ROUNDS	16	/* then yield to timers and other sockets */
 #define WAIT_MS		10	/* for a full socket */
 
-/* Of a socket's buffer, and of one batch of datagrams. */
+/* Sizes of the socket buffer and of a receive batch. */
 #define ALONE_BYTES	(1024 * 1024)
 #define ALONE_RX	16
 #define ALONE_TX	64
@@ -28,7 +28,7 @@
 #define SHARED_RX	64
 #define SHARED_TX	256
 
-#define OWNERS		256	/* messages in fragments, of one replica at a time */
+#define OWNERS		256	/* concurrent fragmented messages per replica */
 
 /* ---- opening and closing --------------------------------------------- */
 
@@ -47,7 +47,7 @@ static void map_to_ipv6(struct address *a)
 	a->len = sizeof(in6);
 }
 
-/* The system may grant less: then more is lost and sent again. */
+/* The system may grant a smaller buffer, which only causes more loss and retransmission. */
 static void set_buffer(const struct pbft_transport *t, int force, int option)
 {
 	int size = t->shared ? SHARED_BYTES : ALONE_BYTES;
@@ -171,7 +171,10 @@ int pbft_transport_make(struct pbft_transport **transport,
 	return 0;
 }
 
-/* The socket stays, for programs wait on it. No change gives a cluster another address family. */
+/*
+ * The socket is kept, because programs poll its descriptor. A membership change never changes
+ * the cluster's address family.
+ */
 int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *next)
 {
 	struct pbft_udp_rx rx = { 0 };
@@ -285,7 +288,7 @@ void pbft_transport_detach(struct pbft_client *c)
 	struct pbft_transport *t = c->transport;
 	struct pbft_client **at;
 
-	/* what is queued lies in the client's memory */
+	/* The send batch points into the client's memory. */
 	pbft_transport_flush(t);
 	for (at = &t->by_id[hash(t, c->id)]; *at != c; at = &(*at)->next_id)
 		;
@@ -320,7 +323,7 @@ static struct fragment_owner *owner_of(struct pbft_transport *t, u32 sender, u64
 	return &t->owners[sender * OWNERS + id % OWNERS];
 }
 
-/* A replica can push out only what it sent itself. */
+/* Each replica has its own entries, so it cannot evict those of another replica. */
 void pbft_transport_owner(struct pbft_client *c, u32 sender, u64 frag_id)
 {
 	struct pbft_transport *t = c->transport;
@@ -384,12 +387,12 @@ static void arrived(void *arg, const void *data, u32 len,
 	bool good;
 
 	good = data && pbft_wire_check(&t->wire, data, len, &head) == PBFT_OK;
-	/* the only one decides on its own what is for it */
+	/* A single client filters the messages itself. */
 	if (t->count == 1)
 		c = list_first_entry(&t->clients, struct pbft_client, entry);
 	else if (good)
 		c = addressee(t, data, &head);
-	/* an answer to a HELLO before the last one finds nobody, and tells nothing new */
+	/* An answer to an earlier HELLO matches no client. It is not counted as stray. */
 	if (!c)
 		t->strangers += !good || head.type != PBFT_HELLO_ACK;
 	else if (!good || !pbft_client_handle(c, data, &head, a->now))
@@ -428,7 +431,7 @@ static void rest(struct pbft_transport *t)
 	}
 }
 
-/* Send, receive, retransmit, call back, and send what came of it. */
+/* One iteration: send, receive, retransmit, run callbacks, and send what they submitted. */
 static void turn(struct pbft_transport *t, u64 now)
 {
 	struct pbft_client *c;
@@ -503,7 +506,7 @@ int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 			return fail_after_fork(t, called);
 		turn(t, now);
 		count = *called;
-		/* whoever counts may be gone */
+		/* After a sweep, the client that owns *called may be freed. */
 		if (pbft_transport_sweep(t) || count || now >= end)
 			return count;
 		wait_for(t, end, now);

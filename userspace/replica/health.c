@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The replica's watch (core/watch.h): its life, and the way of REPORTs in and out. */
+/* Hosts the health monitor: creates it, and sends and receives its REPORT messages. */
 #include <errno.h>
 #include <sys/random.h>
 #include "shared/release.h"
 #include "replica_priv.h"
 
-/* Not r->now: a turn may have a flush in it. */
+/* Read the clock instead of r->now, because an iteration may include a journal flush. */
 static u64 clock_of(void *arg)
 {
 	return now_ns();
@@ -43,7 +43,10 @@ int rep_survey_init(struct pbft_replica *r, const struct pbft_cluster *c)
 	return 0;
 }
 
-/* Takes the reference. Each leaves in a packet of its own: a large one may not get through. */
+/*
+ * Consumes the reference to @buf. Each copy is sent in its own packet, without GSO, because a
+ * large packet may be dropped on the path.
+ */
 static void to_replicas(struct pbft_replica *r, u64 to, struct pbft_buf *buf)
 {
 	for (u32 i = 0; buf && i < r->wire.n; i++) {

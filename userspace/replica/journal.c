@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The replica's journal: core/durable.c says what waits for it and what its modes mean. It is
- * written at the end of a turn: the more arrives in one turn, the fewer flushes each of it costs.
+ * The userspace replica's journal. The core's output-commit queue determines which messages
+ * wait for it in each mode. It is written at the end of each iteration of the loop, so that all
+ * records of one iteration share a flush.
  */
 #include <errno.h>
 #include <sys/random.h>
@@ -15,9 +16,9 @@ void rep_disk_unbind(struct pbft_replica *r)
 
 void rep_disk_commit(struct pbft_replica *r)
 {
-	/* What passes may have an answer at once, which is to be on record too. */
+	/* Releasing an output may produce further records at once, which must be written too. */
 	while (r->disk.mode && pbft_durable_waits(&r->disk.durable)) {
-		rep_flush(r);	/* others need not wait for our disk */
+		rep_flush(r);	/* send what need not wait for the disk */
 		pbft_durable_round(&r->disk.durable);
 	}
 }
@@ -106,7 +107,7 @@ int pbft_replica_down(struct pbft_replica *r)
 	if (d->durable.failed)
 		return -EIO;
 	rc = pbft_durable_down(&d->durable, pbft_remembers(r->core));
-	d->durable.failed = true;	/* nothing passes after this */
+	d->durable.failed = true;	/* nothing is released after this */
 	return rc;
 }
 

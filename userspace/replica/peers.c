@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The other nodes of the cluster: finding them, and the keys shared with them.
+ * The other nodes of the cluster: lookup by id, and the keys shared with them.
  *
- * A node may go to its next key generation from one message to the other. It is
- * followed by authentic messages only, and forwards only; the generation before
- * holds a little longer for what is still under way.
+ * A node may advance its key generation between any two messages. The replica follows only on a
+ * verified message, and only forwards. The previous generation stays valid briefly, for
+ * messages in flight.
  */
 #include <errno.h>
 #include "replica_priv.h"
@@ -61,7 +61,7 @@ static void clients_free(struct pbft_replica *r)
 	free(r->map);
 }
 
-/* The nodes of @c. A client that stays, with its key, keeps all that is known of it. */
+/* Build the node table for @c. A client whose id and key are unchanged keeps its state. */
 int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 {
 	struct rep_peer *clients = calloc(c->n_clients + 1, sizeof(*clients)), *p;
@@ -102,7 +102,7 @@ int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 	return 0;
 }
 
-/* The core forgets the clients of @c that @but has not. */
+/* Remove from the core the clients that are in @c but not in @but. */
 static void clients_del(struct pbft_replica *r, const struct pbft_cluster *c,
 			const struct pbft_cluster *but)
 {
@@ -124,7 +124,7 @@ int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *wa
 	for (u32 i = 0; !rc && i < c->n_clients; i++)
 		if (!pbft_cluster_client(was, c->clients[i].id))
 			rc = pbft_client_add(r->core, c->clients[i].id);
-	rep_flush(r);	/* what is queued refers to addresses where they lie */
+	rep_flush(r);	/* queued datagrams point at the old addresses */
 	rc = rc ?: rep_peers_init(r, c);
 	if (rc) {
 		clients_del(r, c, was);
@@ -191,8 +191,8 @@ const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p
 }
 
 /*
- * Is it @p itself that uses an old generation, as one does that has lost its database? Looked
- * at once a second, for anybody may send what looks like it.
+ * Check whether @p itself uses an old key generation, as a replica does after losing its
+ * database. The check runs at most once a second, because anybody can send such a header.
  */
 static void note_outdated(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 			  const void *data, u32 len, const u8 *mac)
@@ -209,7 +209,7 @@ static void note_outdated(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 	p->old_generation = key_id;
 }
 
-/* A generation not met before: its key is kept only if the MAC holds. */
+/* Derive the key of a new generation, and keep it only if the MAC verifies. */
 static enum pbft_drop learn(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 			    const void *data, u32 len, const u8 *mac)
 {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Receiving: format, sender, MAC, and only then the message's own business.
+ * The receive path checks the format, the sender and the MAC, and only then dispatches the
+ * message.
  *
- * Datagrams lie in buffers for whatever may come, many in one. What the core keeps
- * of a message is therefore a copy of the right size.
+ * Datagrams arrive in large buffers that hold many of them, so a message that the core keeps is
+ * copied into a buffer of its own size.
  */
 #include <errno.h>
 #include "replica_priv.h"
@@ -13,7 +14,7 @@ struct arrival {
 	struct rep_peer *from;
 	const u8 *data;
 	u32 len;
-	struct pbft_buf *buf;	/* that it fills; NULL: it has none of its own */
+	struct pbft_buf *buf;	/* the message's own buffer, or NULL */
 	struct pbft_head head;
 	const union pbft_udp_addr *addr;
 	socklen_t addr_len;
@@ -21,7 +22,7 @@ struct arrival {
 
 /* ---- authenticity -------------------------------------------------------- */
 
-/* Our MAC of a message: the only one, or the authenticator's entry for us. */
+/* Return this replica's MAC in a message: the only MAC, or its entry in the authenticator. */
 static const u8 *our_mac(const struct pbft_replica *r, const u8 *data,
 			 const struct pbft_head *head)
 {
@@ -31,7 +32,7 @@ static const u8 *our_mac(const struct pbft_replica *r, const u8 *data,
 	return data;
 }
 
-/* @m knows data and length; then who sent it and what it is. */
+/* Verify the message at @m's data and length, and fill in its sender and header. */
 static enum pbft_drop check(struct pbft_replica *r, struct arrival *m)
 {
 	enum pbft_drop drop = pbft_wire_check(&r->wire, m->data, m->len, &m->head);
@@ -129,7 +130,7 @@ static void refuse_greeting(struct pbft_replica *r, const struct arrival *m)
 	rep_send_alone(r, m->from, m->addr, m->addr_len, &ack, sizeof(ack));
 }
 
-/* Where a client's replies go is what its newest HELLO says, nothing else. */
+/* Only a client's newest HELLO sets the address to which its replies are sent. */
 static enum pbft_drop hello(struct pbft_replica *r, const struct arrival *m)
 {
 	struct rep_peer *from = m->from;
@@ -144,7 +145,7 @@ static enum pbft_drop hello(struct pbft_replica *r, const struct arrival *m)
 		r->stats.hellos_old++;
 		return PBFT_OK;
 	}
-	/* what is queued for it, or shares a packet with that, goes where it was */
+	/* Queued datagrams refer to the old address, so send them first. */
 	if (from->addr_len && memcmp(&from->addr, m->addr, m->addr_len))
 		rep_flush(r);
 	from->addr = *m->addr;
@@ -176,7 +177,7 @@ static enum pbft_drop fragment(struct pbft_replica *r, const struct arrival *m)
 	whole.data = whole.buf->data;
 	whole.len = whole.buf->len;
 	drop = check(r, &whole);
-	/* Only what it may send in one piece may it send in several. */
+	/* A node may send in fragments only what it may send unfragmented. */
 	if (drop == PBFT_OK && (whole.from != from || whole.head.type == PBFT_FRAGMENT))
 		drop = PBFT_DROP_MALFORMED;
 	if (drop == PBFT_OK)

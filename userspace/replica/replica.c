@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A replica in userspace: its life, its turns, and what becomes of the core's
- * outbox. Without a journal the core asks for nothing to be kept, and a replica that
- * starts again is one that has forgotten, as the core assumes of it.
+ * The userspace replica: creation, the event loop, and dispatch of the core's outbox. Without a
+ * journal the core persists nothing, and a restarted replica counts as one that has lost its
+ * state.
  */
 #include <errno.h>
 #include <poll.h>
@@ -15,7 +15,7 @@
 #define OUT_BATCH	64
 #define SOCKET_BUFFER	(4 << 20)
 #define WALL_INTERVAL	(1000000000ull)
-/* Datagrams taken in one poll before the deadline is looked at again. */
+/* Maximum number of datagrams that one poll receives before it checks the deadline again. */
 #define ROUND_MAX	(16 * RX_BATCH)
 
 /* ---- the outbox -------------------------------------------------------------- */
@@ -47,7 +47,10 @@ static void act(struct pbft_replica *r, struct pbft_out *out)
 		break;
 	case PBFT_OUT_TENTATIVE:
 	case PBFT_OUT_APPLY:
-		/* others wait for the COMMIT, or the LOGGED, that goes with it */
+		/*
+		 * Flush first, because others wait for the COMMIT or LOGGED that was queued
+		 * with it.
+		 */
 		if (out->type == PBFT_OUT_TENTATIVE || r->said_logged)
 			rep_flush(r);
 		r->said_logged = false;
@@ -94,7 +97,7 @@ void rep_drain(struct pbft_replica *r)
 	unsigned int n, i;
 
 	pbft_monitor_step(r->watch, r->core);
-	/* A callback that calls back in leaves its outputs to the outer turn. */
+	/* When a callback re-enters, the outer loop dispatches the new outputs. */
 	if (r->draining)
 		return;
 	r->draining = true;
@@ -110,7 +113,7 @@ void rep_drain(struct pbft_replica *r)
 	r->draining = false;
 }
 
-/* Let the application commit what was applied, as often as there is something. */
+/* Let the application commit what it has applied, and repeat while that produces more work. */
 static void finish(struct pbft_replica *r)
 {
 	rep_disk_commit(r);
@@ -124,7 +127,7 @@ static void finish(struct pbft_replica *r)
 	}
 }
 
-/* After a call into the core; from outside of poll this is a turn of its own. */
+/* Call this after every call into the core. Outside of poll it runs an iteration of its own. */
 static void settle(struct pbft_replica *r)
 {
 	rep_drain(r);
@@ -135,7 +138,7 @@ static void settle(struct pbft_replica *r)
 	r->in_poll = false;
 }
 
-/* The core proposes wall-clock time; the clock may be set while we run. */
+/* The core proposes wall-clock time, and the clock may be stepped while the replica runs. */
 static void look_at_wall(struct pbft_replica *r)
 {
 	if (r->wall_at && r->now - r->wall_at < WALL_INTERVAL)
@@ -164,7 +167,10 @@ static int open_socket(struct pbft_replica *r, const struct pbft_node *self,
 			 strerror(errno));
 		return -errno;
 	}
-	/* With the privilege beyond the limit, without it as far as allowed. */
+	/*
+	 * SO_RCVBUFFORCE exceeds the system limit but needs privilege, so fall back to
+	 * SO_RCVBUF.
+	 */
 	if (setsockopt(r->fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size)))
 		setsockopt(r->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
 	if (setsockopt(r->fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size)))
@@ -216,7 +222,7 @@ static int make_core(struct pbft_replica *r, const struct pbft_replica_config *c
 		snprintf(err, errlen, "out of memory for the replica");
 		return -ENOMEM;
 	}
-	r->wall_at = 0;		/* it is told to every core */
+	r->wall_at = 0;		/* a new core needs the wall clock */
 	look_at_wall(r);
 	for (i = 0; i < cfg->cluster->n_clients; i++) {
 		rc = pbft_client_add(r->core, cfg->cluster->clients[i].id);
@@ -230,9 +236,8 @@ static int make_core(struct pbft_replica *r, const struct pbft_replica_config *c
 }
 
 /*
- * A core that takes up what the journal says. One that says nothing is new, and
- * the replica begins as it is told to; one that has lost records makes it one
- * that has forgotten.
+ * Create the core and replay the journal into it. If the journal is empty, the replica starts
+ * as @cfg specifies. If records are missing, it starts as a replica that has lost its state.
  */
 static int remember(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 		    char *err, size_t errlen)
@@ -260,7 +265,7 @@ static int remember(struct pbft_replica *r, const struct pbft_replica_config *cf
 		return 0;
 out_why:
 	if (rc == -EBADMSG)
-		snprintf(err, errlen, "%s", why);	/* that is all of it */
+		snprintf(err, errlen, "%s", why);	/* the reason is complete */
 	else
 		snprintf(err, errlen, "%s (%s)", why, strerror(-rc));
 	return rc;
@@ -307,7 +312,7 @@ static int create(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	rc = check_key(r, &c->replicas[cfg->self], err, errlen);
 	if (rc)
 		return rc;
-	/* First the address, which nobody else has, then what the journal says. */
+	/* Bind first, which excludes a second process, and only then replay the journal. */
 	rc = open_socket(r, &c->replicas[cfg->self], cfg->socket_buffer, err, errlen);
 	if (rc)
 		return rc;
@@ -349,7 +354,7 @@ int pbft_replica_create(struct pbft_replica **out,
 		return rc;
 	}
 	*out = r;
-	/* a crash from here on finds on record that the replica exists */
+	/* Flush, so that the journal shows after a crash that this replica has run. */
 	settle(r);
 	return 0;
 }
@@ -435,7 +440,7 @@ int pbft_replica_poll(struct pbft_replica *r, u64 wait)
 	if (n || !wait)
 		return n;
 	start = r->now;
-	/* Spin first, if asked to: a wake-up costs more than a few empty looks. */
+	/* Busy-poll first if configured, because a wake-up costs more than a few empty polls. */
 	while (now_ns() - start < min(wait, r->busy_poll)) {
 		n = round_of_datagrams(r);
 		if (n)
@@ -574,7 +579,7 @@ int pbft_replica_peer_send(struct pbft_replica *r, u32 peer, const void *data,
 
 int pbft_replica_set_key(struct pbft_replica *r, u8 key_id)
 {
-	/* What is queued is authenticated already, under the generation before. */
+	/* Queued datagrams are already authenticated under the previous generation. */
 	rep_flush(r);
 	r->key_id = key_id;
 	return 0;

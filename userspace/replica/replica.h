@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A replica in userspace: the core (kmod/core) between a UDP socket and an
+ * A replica in userspace. It connects the core (kmod/core) to a UDP socket and to an
  * application's callbacks.
  *
- * One thread per struct pbft_replica, no hidden threads, no signals, nothing
- * global: a process may hold as many as it likes. Embed it in an event loop by
- * pbft_replica_fd(), pbft_replica_deadline(), pbft_replica_poll(). Times are
- * CLOCK_MONOTONIC nanoseconds.
+ * Only one thread at a time may use a struct pbft_replica. The code starts no threads, uses no
+ * signals and has no global state, so a process may run any number of replicas. To embed one in
+ * an event loop, use pbft_replica_fd(), pbft_replica_deadline() and pbft_replica_poll(). Times
+ * are CLOCK_MONOTONIC nanoseconds.
  */
 #ifndef PBFT_REPLICA_REPLICA_H
 #define PBFT_REPLICA_REPLICA_H
@@ -19,13 +19,12 @@
 struct pbft_replica;
 
 /*
- * Callbacks come from pbft_replica_poll() and pbft_replica_bind(), and may call
- * pbft_replica_executed(), _checkpointed(), _state_installed() and _peer_send()
- * on the spot, or later. NULL members ignore what they would be told, and the
- * first four are needed by who binds.
+ * pbft_replica_poll() and pbft_replica_bind() run these callbacks. A callback may call
+ * pbft_replica_executed(), _checkpointed(), _state_installed() and _peer_send() at once or
+ * later. A NULL member is skipped, but an application that binds needs the first four.
  */
 struct pbft_replica_ops {
-	/* @batch NULL: a null batch. Keep it with pbft_batch_get(). @tentative: see undo. */
+	/* @batch is NULL for a null batch; pbft_batch_get() keeps it. For @tentative, see undo. */
 	void (*apply)(void *arg, const struct pbft_log_head *head,
 		      struct pbft_batch *batch, bool tentative);
 	void (*snapshot)(void *arg, u64 seq);
@@ -33,22 +32,21 @@ struct pbft_replica_ops {
 	void (*fetch_state)(void *arg, const struct pbft_log_head *head,
 			    const struct pbft_digest *app, u64 peers);
 	/*
-	 * Take back the last batch, @seq, which was tentative. If NULL no batch is; see
-	 * pbft_allow_tentative().
+	 * Roll back the tentative batch @seq, which is the last one applied. If this member is
+	 * NULL, no batch is tentative; see pbft_allow_tentative().
 	 */
 	void (*undo)(void *arg, u64 seq);
-	/* See pbft_out_read(); answer by pbft_replica_read_done(), or not at all. */
+	/* See pbft_out_read(). Answer with pbft_replica_read_done(), or drop the read. */
 	void (*read)(void *arg, const struct pbft_read *read);
-	/* Everything received so far was applied: a good moment to commit. */
+	/* All batches received so far have been applied, so the application should commit now. */
 	void (*settle)(void *arg);
 	/* A datagram of the daemon of replica @peer; @data is 8-byte aligned. */
 	void (*peer_recv)(void *arg, u32 peer, const void *data, u32 len);
 	void (*event)(void *arg, const struct pbft_out *event);
 	/*
-	 * For tests: what goes out to replica or client @to, before it is
-	 * authenticated. Return @msg to send it, NULL to drop it, or another
-	 * message (a reference that the callee gives away) instead. Makes
-	 * sending slower.
+	 * For tests: intercepts each message to the replica or client @to before it is
+	 * authenticated. Return @msg to send it, NULL to drop it, or a reference to another
+	 * message to send that instead. A filter slows down sending.
 	 */
 	struct pbft_buf *(*filter)(void *arg, u32 to, struct pbft_buf *msg);
 };
@@ -62,7 +60,7 @@ struct pbft_replica_config {
 	int journal_fd;			/* of pbft_journal_file_open(); outlives the replica */
 	u64 busy_poll;			/* ns to spin before sleeping; 0: never */
 	int socket_buffer;		/* bytes; 0: 4 MB */
-	bool no_offload;		/* one packet for each datagram; see libpbft/udp.h */
+	bool no_offload;		/* disable GSO and GRO; see lib/util/udp.h */
 	const struct pbft_replica_ops *ops;
 	void *arg;
 };
@@ -72,12 +70,12 @@ struct pbft_replica_stats {
 	u64 drops[PBFT_DROP_MAX];	/* by reason; [PBFT_OK]: accepted */
 	u64 inner_bad;		/* requests in others' messages with a bad MAC for us */
 	u64 tx_errors;		/* datagrams the socket did not take */
-	u64 tx_no_address;	/* to clients that never said HELLO */
+	u64 tx_no_address;	/* to clients that never sent HELLO */
 	u64 hellos, hellos_old;
 	u64 polls, rx_calls, tx_calls;
-	u64 rx_joined, tx_joined;	/* datagrams in the packet of another */
-	u64 tx_apart;		/* packets that the kernel did not cut after all */
-	bool gso, gro;		/* the kernel cuts packets of several, and brings such */
+	u64 rx_joined, tx_joined;	/* datagrams coalesced by GRO and GSO */
+	u64 tx_apart;		/* GSO batches that were sent one by one */
+	bool gso, gro;		/* UDP offloads in use */
 };
 
 /**
@@ -92,24 +90,24 @@ struct pbft_replica_stats {
 int pbft_replica_create(struct pbft_replica **out,
 			const struct pbft_replica_config *cfg, char *err,
 			size_t errlen);
-/* For a journal this is a crash, unless pbft_replica_down() came before. */
+/* Unless pbft_replica_down() was called first, the journal records this as a crash. */
 void pbft_replica_destroy(struct pbft_replica *r);	/* NULL is allowed */
 /*
- * Take part no more, and make the journal complete: before destroying it in good
- * order. Return 0, or -errno: the journal could not be written.
+ * Stop taking part in agreement and complete the journal, for a clean shutdown. Return 0, or
+ * -errno if the journal could not be written.
  */
 int pbft_replica_down(struct pbft_replica *r);
 
 int pbft_replica_fd(const struct pbft_replica *r);	/* readable: poll */
 u64 pbft_replica_deadline(const struct pbft_replica *r);
 /*
- * Receive, let time pass, call back, send. @wait ns: at most so long for the
- * first datagram or the deadline; 0 does not block. Return datagrams received,
- * or -errno of a socket that fails for good.
+ * Receive datagrams, run timers and callbacks, and send. Waits at most @wait ns for the first
+ * datagram or the deadline; 0 does not block. Return the number of datagrams received, or
+ * -errno on a permanent socket error.
  */
 int pbft_replica_poll(struct pbft_replica *r, u64 wait);
 
-/* The application's side: see core.h for what they mean and return. */
+/* The application's calls. core.h describes their meaning and return values. */
 int pbft_replica_bind(struct pbft_replica *r, const struct pbft_log_head *head);
 void pbft_replica_unbind(struct pbft_replica *r);
 void pbft_replica_allow_logged(struct pbft_replica *r, u64 room);
@@ -122,27 +120,27 @@ int pbft_replica_state_installed(struct pbft_replica *r, u64 seq,
 int pbft_replica_read_done(struct pbft_replica *r, const struct pbft_read *read,
 			   const struct pbft_read_answer *ans);
 
-/* Most bytes of one daemon datagram. */
+/* Return the maximum size of a datagram between daemons. */
 u32 pbft_replica_peer_mtu(const struct pbft_replica *r);
-/* 0; -EMSGSIZE; -EINVAL: no such peer. May be lost like any datagram. */
+/* Return 0, -EMSGSIZE, or -EINVAL if there is no such peer. The datagram may be lost. */
 int pbft_replica_peer_send(struct pbft_replica *r, u32 peer, const void *data,
 			   u32 len);
 
 /*
- * Go on with the clients and endpoints of @c, for which pbft_cluster_fixed() has nothing to say.
- * @was, the cluster so far, may be freed then. Return 0, or -errno and nothing has changed.
+ * Switch to the clients and endpoints of @c, which must have passed pbft_cluster_fixed(). The
+ * caller may then free @was, the previous cluster. Return 0, or -errno with nothing changed.
  */
 int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *was,
 			   const struct pbft_cluster *c);
 
 struct pbft_replica_node {
-	u8 generation;		/* of its keys */
+	u8 generation;		/* key generation */
 	u64 received;		/* authentic messages */
 	const struct sockaddr *addr;
 	socklen_t addr_len;	/* 0: not known */
 };
 
-/* false: there is no other node of this id. */
+/* Return false if no other node has this id. */
 bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node *out);
 /* As PBFT_CMD_SURVEY and PBFT_CMD_USAGE. */
 void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s, bool ask);
@@ -150,18 +148,18 @@ void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usag
 
 /* Authenticate what we send under key generation @key_id from now on. */
 int pbft_replica_set_key(struct pbft_replica *r, u8 key_id);
-/* Stop for good, for a reason a person can read (kept by pointer). */
+/* Stop permanently. @reason is a message for the operator; it is not copied. */
 void pbft_replica_stop(struct pbft_replica *r, const char *reason);
 
 void pbft_replica_status(const struct pbft_replica *r, struct pbft_status *st);
 const struct pbft_counters *pbft_replica_counters(const struct pbft_replica *r);
 void pbft_replica_stats(const struct pbft_replica *r, struct pbft_replica_stats *st);
 
-/* What may keep a replica or its cluster from working, and is none of the core's business. */
+/* Conditions outside the core that may keep a replica or its cluster from working. */
 struct pbft_replica_signs {
 	u64 outdated;		/* replicas whose last message used an old generation of their keys */
 	u8 generation[PBFT_N_MAX];	/* the newest that each has used; 0 also if unknown */
-	u8 old_generation[PBFT_N_MAX];	/* of the outdated ones, that which they use */
+	u8 old_generation[PBFT_N_MAX];	/* the generation that an outdated one uses */
 };
 
 void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs *out);
@@ -175,7 +173,7 @@ struct pbft_replica_journal {
 
 void pbft_replica_journal(const struct pbft_replica *r,
 			  struct pbft_replica_journal *out);
-/* The core itself, for tests that look closer. */
+/* Return the core, for tests that inspect its state. */
 const struct pbft_core *pbft_replica_core(const struct pbft_replica *r);
 
 #endif /* PBFT_REPLICA_REPLICA_H */

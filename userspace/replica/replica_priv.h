@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The userspace replica: what its files share. */
+/* Internal structures of the userspace replica. */
 #ifndef PBFT_REPLICA_REPLICA_PRIV_H
 #define PBFT_REPLICA_REPLICA_PRIV_H
 
@@ -25,15 +25,15 @@ struct rep_key {
 struct rep_peer {
 	u32 id;
 	const u8 *public_key;
-	bool have_shared;	/* derived at first use: an X25519 for each */
+	bool have_shared;	/* derived on first use: it costs an X25519 */
 	bool bad_key;		/* ... which failed */
 	u8 shared[32];
 	struct rep_key tx;
-	struct rep_key rx[2];	/* in use, and the one before for a while */
+	struct rep_key rx[2];	/* the current and the previous generation */
 	u64 rx_old_until;
 	u64 received;		/* authentic messages */
-	u64 outdated;		/* when one of an old generation came, which is not heard */
-	u64 old_looked;		/* when we looked whether it is one */
+	u64 outdated;		/* when a message of an old generation was dropped */
+	u64 old_looked;		/* when that was last checked */
 	u8 old_generation;
 	union pbft_udp_addr addr;	/* of replicas from the cluster file */
 	socklen_t addr_len;	/* 0: unknown */
@@ -52,7 +52,7 @@ struct rep_tx {
 struct rep_disk {
 	u32 mode;		/* enum pbft_journal_mode; 0: there is no journal */
 	int fd;
-	bool old;		/* others had heard of more than it held */
+	bool old;		/* the rollback check found it outdated */
 	struct pbft_durable durable;
 };
 
@@ -69,15 +69,15 @@ struct pbft_replica {
 	void *arg;
 	int fd;
 	u64 busy_poll;
-	bool offload;		/* let the kernel cut and join packets */
+	bool offload;		/* use GSO and GRO */
 	u64 now;		/* of this round */
 	u64 tick_at;		/* the core's earliest deadline since its last tick; 0: none */
-	u64 wall_at;		/* when the wall clock was last looked at */
+	u64 wall_at;		/* when the wall clock was last read */
 	struct pbft_monitor *watch;
-	u64 lately;		/* ns within which every replica has said something */
+	u64 lately;		/* ns within which every live replica sends */
 	bool in_poll;		/* sends wait for the end of the round */
 	bool draining;
-	bool said_logged;	/* since the last batch went to the application */
+	bool said_logged;	/* LOGGED was queued since the last batch */
 	bool applied;		/* since the last settle() */
 	struct rep_peer replicas[PBFT_N_MAX];
 	u32 n_clients;
@@ -94,20 +94,23 @@ struct pbft_replica {
 int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c);
 void rep_peers_free(struct pbft_replica *r);
 struct rep_peer *rep_peer(struct pbft_replica *r, u32 id);	/* NULL: unknown, or self */
-/* The key for what we send to @p; NULL when its public key is none. */
+/* Return the key for messages to @p, or NULL if its public key is invalid. */
 const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p);
-/* Does @mac hold for a message of @p under its generation @key_id? */
+/* Verify @mac for a message from @p under its key generation @key_id. */
 enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 			     const void *data, u32 len, const u8 *mac);
 
 /* send.c */
 int rep_tx_init(struct pbft_replica *r);
 void rep_tx_free(struct pbft_replica *r);
-/* An entry of the outbox; its references stay with the caller. */
+/* Send an entry of the outbox. The caller keeps its references. */
 void rep_send(struct pbft_replica *r, const struct pbft_out *out);
-/* A message of one MAC to one node. */
+/* Send a message with a single MAC to one node. */
 void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *msg);
-/* One datagram at once, to an address that need not be @p's. If it is lost, the next is not. */
+/*
+ * Send one datagram at once, to an address that may differ from @p's. A failure does not affect
+ * other datagrams.
+ */
 void rep_send_alone(struct pbft_replica *r, struct rep_peer *p, const union pbft_udp_addr *addr,
 		    socklen_t addr_len, void *msg, u32 len);
 void rep_flush(struct pbft_replica *r);
@@ -128,29 +131,29 @@ int rep_receive(struct pbft_replica *r, bool *more);
 /* journal.c; @why is a sentence on failure */
 int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 		  const char **why);
-/* 1: the core has resumed; 0: it is of no use; -errno */
+/* Return 1 if the core has resumed, 0 if the journal is unusable, or -errno. */
 int rep_disk_replay(struct pbft_replica *r, const char **why);
-/* Ready for the outputs of the core. */
+/* Prepare the journal for the core's outputs. */
 int rep_disk_start(struct pbft_replica *r, const char **why);
 void rep_disk_close(struct pbft_replica *r);
-/* Write what is to be on record, and act on what waited for it. */
+/* Write the pending records, and release the outputs that waited for them. */
 void rep_disk_commit(struct pbft_replica *r);
-/* The application is gone: what waits for it is void. */
+/* The application has unbound, so discard the queued outputs for it. */
 void rep_disk_unbind(struct pbft_replica *r);
 
-/* May the core be given a message, or time? If not, commit first. */
+/* Return true if the core may be given a message or a tick. Otherwise commit first. */
 static inline bool rep_disk_ready(const struct pbft_replica *r)
 {
 	return !r->disk.mode || pbft_durable_ready(&r->disk.durable);
 }
 
-/* True: @out has to wait, or is never to pass; its references are taken over. */
+/* Return true, and take over its references, if @out has to wait or is discarded. */
 static inline bool rep_disk_holds(struct pbft_replica *r, struct pbft_out *out)
 {
 	return r->disk.mode && pbft_durable_holds(&r->disk.durable, r->core, out);
 }
 
-/* The next that may pass now. */
+/* Dequeue the next output that may be released. */
 static inline bool rep_disk_next(struct pbft_replica *r, struct pbft_out *out)
 {
 	return r->disk.mode && pbft_durable_next(&r->disk.durable, out);

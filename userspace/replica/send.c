@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Sending: datagrams are put together from a message and its authentication,
- * which lie where they are, and go out in batches; see libpbft/udp.h.
+ * The send path. A datagram is gathered from a message and its authenticator without a copy,
+ * and datagrams are sent in batches; see lib/util/udp.h.
  *
- * A message above the MTU is copied once, to be cut into fragments that have
- * each a MAC of their own. Datagrams that the socket does not take are lost, as
- * on a network: every message of the protocol is repeated until it is answered.
+ * A message that exceeds the MTU is copied once and split into fragments, each with its own
+ * MAC. Datagrams that the socket does not accept are dropped, because the protocol retransmits
+ * every message until it is answered.
  */
 #include <errno.h>
 #include "replica_priv.h"
@@ -48,7 +48,7 @@ void rep_flush(struct pbft_replica *r)
 	release(&r->tx, count);
 }
 
-/* Room for one more datagram and @bytes of its own. */
+/* Reserve a slot for one more datagram, and @bytes in the arena. */
 static void *reserve(struct pbft_replica *r, u32 bytes)
 {
 	struct rep_tx *tx = &r->tx;
@@ -62,7 +62,7 @@ static void *reserve(struct pbft_replica *r, u32 bytes)
 	return p;
 }
 
-/* What was reserved last becomes, behind @head, a datagram to @p. */
+/* Queue a datagram to @p that consists of @head and the bytes that were reserved last. */
 static void queue(struct pbft_replica *r, struct rep_peer *p, const void *head,
 		  u32 head_len, const void *tail, u32 tail_len,
 		  struct pbft_buf *held)
@@ -103,7 +103,7 @@ static void set_key_id(struct pbft_replica *r, struct pbft_buf *msg)
 {
 	struct pbft_hdr *h = (void *)msg->data;
 
-	/* Ours alone until now, and the core does not look at this byte. */
+	/* The buffer is not shared yet, and the core does not read this byte. */
 	if (unlikely(h->key_id != r->key_id))
 		h->key_id = r->key_id;
 }
@@ -148,7 +148,7 @@ void rep_send_alone(struct pbft_replica *r, struct rep_peer *p, const union pbft
 	sendmsg(r->fd, &out, 0);
 }
 
-/* The authenticator: one entry for each replica, ours stays zero. */
+/* Build the authenticator: one MAC for each replica, with this replica's entry left zero. */
 static void build_vector(struct pbft_replica *r, const struct pbft_buf *msg, u8 *out)
 {
 	const struct pbft_mac_key *key;
@@ -162,7 +162,7 @@ static void build_vector(struct pbft_replica *r, const struct pbft_buf *msg, u8 
 	}
 }
 
-/* A message complete with @auth, the same to all of @to. */
+/* Send a message and its authenticator @auth, unchanged, to every replica in @to. */
 static void send_same(struct pbft_replica *r, u64 to, struct pbft_buf *msg,
 		      const u8 *auth, u32 auth_len)
 {
@@ -189,7 +189,7 @@ static void send_same(struct pbft_replica *r, u64 to, struct pbft_buf *msg,
 			fragments_to(r, &r->replicas[i], total, frag_id);
 			continue;
 		}
-		/* A flush in between gives up the arena: each has its copy. */
+		/* Each datagram gets a copy, because a flush in between resets the arena. */
 		own = reserve(r, auth_len);
 		if (auth_len)
 			memcpy(own, auth, auth_len);

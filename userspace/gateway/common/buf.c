@@ -6,7 +6,7 @@
 
 #include "buf.h"
 
-#define KEPT	4096	/* bytes of memory that an empty one may have */
+#define KEPT	4096	/* bytes that an empty buffer may keep allocated */
 
 void buf_add(struct buf *b, const void *data, size_t len)
 {

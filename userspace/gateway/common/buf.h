@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Bytes that grow at their end. */
+/* A growable byte buffer. */
 #ifndef PBFT_GATEWAY_COMMON_BUF_H
 #define PBFT_GATEWAY_COMMON_BUF_H
 
@@ -10,7 +10,7 @@
 struct buf {
 	uint8_t *b;
 	size_t len, cap;
-	bool lost;	/* there was no memory for something */
+	bool lost;	/* an allocation has failed */
 };
 
 void buf_add(struct buf *b, const void *data, size_t len);
@@ -18,8 +18,8 @@ void buf_add_u32(struct buf *b, uint32_t v);	/* little endian */
 void buf_set_u32(struct buf *b, size_t at, uint32_t v);
 void buf_add_string(struct buf *b, const void *s, uint32_t len);	/* as in pbft/kv.h */
 void buf_printf(struct buf *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-void buf_cut(struct buf *b, size_t len);	/* off its front */
-/* Empty it; a large one gives its memory back. */
+void buf_cut(struct buf *b, size_t len);	/* from the front */
+/* Empty the buffer, and free its memory if it is large. */
 void buf_reset(struct buf *b);
 void buf_free(struct buf *b);
 

@@ -67,7 +67,7 @@ static socklen_t parse(const char *where, union address *out, char *err, size_t 
 	return 0;
 }
 
-/* Nobody listens there any more: its file was left behind. */
+/* Return true if the socket file is stale: no process listens on it. */
 static bool is_left(const union address *a, socklen_t len)
 {
 	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);

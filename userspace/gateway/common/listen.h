@@ -6,8 +6,8 @@
 #include <stddef.h>
 
 /*
- * @where: PORT, ADDRESS:PORT with a loopback address, or the path of a Unix socket, which has
- * a '/'. Return a descriptor, or -1 with a sentence in @err.
+ * @where is PORT, ADDRESS:PORT with a loopback address, or the path of a Unix socket, which
+ * contains a '/'. Return a descriptor, or -1 with an error message in @err.
  */
 int listen_on(const char *where, char *err, size_t errlen);
 /* Remove the Unix socket, if it is one. */

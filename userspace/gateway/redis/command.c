@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Which command it is, and who executes it: the replicas, or the front itself. */
+/* The command table, and dispatch to the replicas or to the gateway's own handlers. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -28,11 +28,11 @@ bool command_is(struct conn *c, uint32_t i, const char *word)
 
 struct command {
 	const char *name;
-	int arity;		/* with the name; negative: at least */
+	int arity;		/* including the name; negative: a minimum */
 	void (*run)(struct conn *c);
 	enum within_multi {
 		REFUSED,
-		QUEUED,		/* the replicas know it, too */
+		QUEUED,		/* the replicas implement it too */
 		AT_ONCE,
 	} within;
 };
@@ -106,7 +106,10 @@ static bool arity_ok(const struct conn *c, int arity)
 	return arity < 0 ? c->resp.argc >= (uint32_t)-arity : c->resp.argc == (uint32_t)arity;
 }
 
-/* An error is the reply, if it is this command's turn: nor will its transaction be executed. */
+/*
+ * Return true if an error may be sent now, because no earlier reply is pending. The error also
+ * aborts the open transaction.
+ */
 static bool may_refuse(struct conn *c)
 {
 	if (c->n)
@@ -144,7 +147,10 @@ static bool too_large(struct conn *c)
 	return true;
 }
 
-/* A page of a web site can send lines here, but not without a line that gives it away. */
+/*
+ * Detect cross-protocol requests: a web page can make a browser send lines here, but only with
+ * an HTTP header.
+ */
 static bool is_browser(struct conn *c)
 {
 	return command_is(c, 0, "post") || command_is(c, 0, "host:");
@@ -193,7 +199,7 @@ bool command_take(struct conn *c)
 	if (op_add(c, &c->resp.command, !r->reads))
 		return true;
 	if (c->n)
-		return false;	/* the next operation has room for it */
+		return false;	/* it goes into the next operation */
 	reply_error(c, "ERR a command has at most 60 KiB, with what is watched");
 	return true;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Connections: bytes in and out. */
+/* Reading from and writing to client connections. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,9 +12,9 @@
 #include "lib/util/escape.h"
 #include "gateway.h"
 
-#define TURN		16		/* reads of one connection, before others have theirs */
-#define OUT_MAX		(256 * 1024)	/* bytes that a client has not read yet, before we wait */
-#define BACKLOG_MIB	512		/* of commands that may wait for that */
+#define TURN		16		/* reads of one connection per iteration */
+#define OUT_MAX		(256 * 1024)	/* unread reply bytes before commands are paused */
+#define BACKLOG_MIB	512		/* of commands that are buffered meanwhile */
 
 /* ---- replies --------------------------------------------------------------------- */
 
@@ -102,7 +102,7 @@ void conn_accept(struct front *f, int listener)
 			continue;
 		}
 		if (send(fd, full, sizeof(full) - 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-			errno = 0;	/* it will see that we close */
+			errno = 0;	/* the client sees the close anyway */
 		close(fd);
 	}
 }
@@ -193,7 +193,7 @@ static bool take_turn(struct conn *c)
 	return false;
 }
 
-/* Return the number of bytes; 0: none now; -1: none ever again. */
+/* Return the number of bytes received, 0 if none are available, or -1 at the end of the input. */
 static ssize_t receive(struct conn *c, void *to, size_t room)
 {
 	ssize_t n;
@@ -247,7 +247,7 @@ static size_t take_backlog(struct conn *c, void *to, size_t room)
 	return n;
 }
 
-/* true: there is more in c->in than before. */
+/* Return true if input was added to c->in. */
 static bool read_in(struct conn *c)
 {
 	const size_t room = sizeof(c->in) - c->in_len;
@@ -260,7 +260,7 @@ static bool read_in(struct conn *c)
 	return n > 0;
 }
 
-/* true: a command is there. */
+/* Return true if a complete command has been parsed. */
 static bool next_command(struct conn *c)
 {
 	enum resp_state state = RESP_MORE;
@@ -315,7 +315,7 @@ void conn_run(struct conn *c)
 	}
 	if (c->fd >= 0 && c->out.len && (c->out.len >= OUT_MAX || c->quit))
 		fill_backlog(c);
-	/* Nobody reads any more: what was sent is answered all the same. */
+	/* After the end of the input, close only when all commands have been answered. */
 	if (c->fd >= 0 && c->ended && !c->busy && !c->out.len)
 		drop(c);
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * pbft-redis: connections of Redis clients, and one client of the cluster for all of them.
+ * pbft-redis multiplexes the connections of Redis clients over one client of the cluster.
  *
- * A connection has one operation at a time. Commands that have arrived meanwhile go together
- * into the next one. So a connection's commands are executed and answered in their order.
+ * A connection has one outstanding operation. The commands that arrive meanwhile are batched
+ * into its next operation, so its commands are executed and answered in order.
  */
 #ifndef PBFT_GATEWAY_REDIS_GATEWAY_H
 #define PBFT_GATEWAY_REDIS_GATEWAY_H
@@ -20,9 +20,9 @@ struct conn;
 struct cursors;
 struct front;
 
-/* What the replicas have answered to an operation that a connection has sent. */
+/* The replicas' result for a connection's operation. */
 struct answer {
-	uint32_t done;		/* commands */
+	uint32_t done;		/* number of commands executed */
 	const uint8_t *data;	/* their replies */
 	uint32_t len;
 };
@@ -32,15 +32,15 @@ typedef void (*answer_fn)(struct conn *c, const struct answer *a);
 struct conn {
 	struct front *front;
 	struct conn *next, *prev;
-	struct conn *waiting;	/* the next one that waits for a place in the client's window */
+	struct conn *waiting;	/* next in the queue for a slot in the window */
 	int fd;			/* -1: closed */
 	uint64_t id;
 	char name[64];
-	int proto;		/* 2 or 3 */
-	bool readable, ended;	/* there may be something to read; there will be nothing more */
+	int proto;		/* RESP version: 2 or 3 */
+	bool readable, ended;	/* input may be available; input has ended */
 	bool quit;		/* close it when the output is written */
-	uint32_t turns;		/* reads left */
-	bool again;		/* it has had its turn, and has more to do */
+	uint32_t turns;		/* reads left in this iteration */
+	bool again;		/* continue it in the next iteration */
 
 	uint8_t in[RESP_LINE_MAX];
 	size_t in_len;
@@ -48,14 +48,14 @@ struct conn {
 	size_t backlog_at;	/* how much of it has been moved to @in */
 	bool overflow;		/* the backlog was too large, and has been discarded */
 	struct resp resp;
-	bool have;		/* a command that is complete, and not taken yet */
+	bool have;		/* a complete command waits for dispatch */
 	struct buf out;
 
-	/* The operation: commands for the replicas, and who takes their answer. */
+	/* The operation being built: commands for the replicas, and the handler of their result. */
 	struct buf op;
 	uint32_t n;		/* commands in it */
 	bool writes, atomic;
-	bool busy;		/* it is under way, or waits for a place */
+	bool busy;		/* it is outstanding, or waits for a slot */
 	uint64_t since;
 	answer_fn answer;
 
@@ -64,9 +64,9 @@ struct conn {
 	struct buf queue;
 	uint32_t queued;
 	struct buf marks;
-	bool changed;		/* a watched key, since */
+	bool changed;		/* a watched key has changed */
 
-	/* What several operations find together (scan.c) */
+	/* Keys collected over several operations (scan.c) */
 	struct buf found;
 	uint32_t count;
 	uint8_t pattern[256];
@@ -83,17 +83,17 @@ struct front {
 	struct conn *waiting, **waiting_end;
 	struct cursors *cursors;	/* scan.c */
 	bool sweep;		/* conn_sweep() has something to do */
-	const char *failed;	/* why there is no use in going on */
+	const char *failed;	/* a fatal error, or NULL */
 };
 
 /* ---- conn.c ---------------------------------------------------------------------- */
 
 void conn_accept(struct front *f, int listener);
-/* By what epoll says. */
+/* Handle the epoll @events of a connection. */
 void conn_event(struct conn *c, uint32_t events);
-/* Execute what has arrived, write what there is to say. */
+/* Execute the commands that have arrived, and write the pending replies. */
 void conn_run(struct conn *c);
-/* Free those that are closed, and go on with those that have had their turn. */
+/* Free the closed connections, and continue those that were interrupted for fairness. */
 void conn_sweep(struct front *f);
 void conn_close_all(struct front *f);
 
@@ -105,9 +105,9 @@ void reply_nil(struct conn *c);
 
 /* ---- op.c ------------------------------------------------------------------------ */
 
-/* A command as resp.h has it; false: there is no room for it in this operation. */
+/* Add a command in the format of resp.h. Return false if it does not fit in this operation. */
 bool op_add(struct conn *c, const struct buf *command, bool writes);
-/* The same from words: a NULL ends them. For commands of pbft-redis's own. */
+/* Like op_add(), from a NULL-terminated list of tokens, for the gateway's own commands. */
 struct token {
 	const void *s;
 	uint32_t len;
@@ -115,18 +115,18 @@ struct token {
 
 void op_add_words(struct conn *c, const struct token *words, uint32_t count, bool writes);
 void op_send(struct conn *c, answer_fn answer);
-/* Those that wait for a place. Who has waited too long gets an error. */
+/* Submit the operations that wait for a slot, and fail those that have waited too long. */
 void op_send_waiting(struct front *f);
-/* ns, of the clock that libpbft's deadlines have */
+/* The time in ns, on the clock of libpbft's deadlines. */
 uint64_t op_now(void);
-/* The answer of commands that clients have sent as they are. */
+/* Handle the result of commands that were forwarded unchanged. */
 void op_answered(struct conn *c, const struct answer *a);
 
 /* ---- command.c ------------------------------------------------------------------- */
 
-/* The one that has arrived. false: it has to wait for the operation of those before it. */
+/* Dispatch the parsed command. Return false if it must wait for the outstanding operation. */
 bool command_take(struct conn *c);
-/* Is argument @i of it this word, in any case? */
+/* Return true if argument @i equals @word, ignoring case. */
 bool command_is(struct conn *c, uint32_t i, const char *word);
 bool command_arg(struct conn *c, uint32_t i, const uint8_t **s, uint32_t *len);
 
@@ -151,9 +151,9 @@ void multi_exec(struct conn *c);
 void multi_discard(struct conn *c);
 void multi_watch(struct conn *c);
 void multi_unwatch(struct conn *c);
-/* Neither a transaction nor a watched key is left. */
+/* Discard the transaction and the watched keys. */
 void multi_end(struct conn *c);
-/* The command that has arrived is for the transaction. */
+/* Queue the parsed command in the transaction. */
 void multi_queue(struct conn *c);
 
 /* ---- scan.c ---------------------------------------------------------------------- */

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the front answers itself: mostly what client libraries send before anything else. */
+/* Commands that the gateway answers itself, mostly the handshakes of client libraries. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "gateway.h"
 
-/* Client libraries ask which Redis it is: commands are as in this one. */
+/* The Redis version whose command behaviour the gateway follows and reports. */
 #define REDIS_VERSION	"7.0.0"
 
 static void reply_ok(struct conn *c)
@@ -85,7 +85,7 @@ static bool set_name(struct conn *c, uint32_t i)
 	return true;
 }
 
-/* false: there is a reply, an error. */
+/* Return false after replying with an error. */
 static bool hello_options(struct conn *c)
 {
 	uint32_t i;
@@ -215,7 +215,7 @@ void local_command(struct conn *c)
 	} else if (command_is(c, 1, "info")) {
 		command_info(c);
 	} else if (command_is(c, 1, "docs")) {
-		reply_map(c, 0);	/* redis-cli then knows the names that it was built with */
+		reply_map(c, 0);	/* redis-cli then uses its built-in command list */
 	} else {
 		reply_error(c, "ERR of COMMAND there are COUNT, INFO and DOCS");
 	}
@@ -223,7 +223,7 @@ void local_command(struct conn *c)
 
 /* ---- CONFIG, INFO ---------------------------------------------------------------- */
 
-/* What benchmarks and libraries look at. */
+/* The settings that benchmarks and client libraries query. */
 static const char *const settings[][2] = {
 	{ "appendonly", "yes" },
 	{ "databases", "1" },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbft-redis: a front for Redis clients. Options, and the loop. */
+/* pbft-redis: a gateway for Redis clients. This file has the options and the event loop. */
 #include <errno.h>
 #include <getopt.h>
 #include <pbft/key.h>
@@ -26,7 +26,7 @@
 enum exit_code {
 	EXIT_DONE = 0,
 	EXIT_USAGE = 2,		/* wrong arguments, files or keys */
-	EXIT_CLUSTER = 3,	/* there is no use in going on */
+	EXIT_CLUSTER = 3,	/* a fatal error of the cluster client */
 };
 
 struct options {
@@ -189,7 +189,7 @@ static bool open_cluster(struct front *f, struct options *o, struct pbft_cluster
 
 /* ---- the loop -------------------------------------------------------------------- */
 
-/* ms until there is something to do without an event; -1: never */
+/* Return the epoll timeout in ms, or -1 for none. */
 static int patience(const struct front *f)
 {
 	const uint64_t deadline = pbft_client_deadline(f->client), t = op_now();
@@ -200,7 +200,7 @@ static int patience(const struct front *f)
 	       deadline - t > 1000000000 ? 1000 : (int)((deadline - t + 999999) / 1000000);
 }
 
-/* Listeners are those pointers that are within @listeners; the client has NULL. */
+/* An event's pointer is within @listeners for a listener, and NULL for the cluster client. */
 static void handle(struct front *f, const struct epoll_event *ev, int *listeners, int count)
 {
 	int *listener = ev->data.ptr;
@@ -293,7 +293,7 @@ static int serve(struct front *f, const struct options *o)
 
 /* ---- all ------------------------------------------------------------------------- */
 
-/* Signals come while we wait for events, and at no other time. */
+/* Block signals except while waiting for events. */
 static void take_signals(void)
 {
 	struct sigaction sa = { .sa_handler = stop };
@@ -308,7 +308,7 @@ static void take_signals(void)
 	signal(SIGPIPE, SIG_IGN);
 }
 
-/* As many connections as there are descriptors, less those for other things. */
+/* The connection limit is the descriptor limit minus a reserve for other uses. */
 static uint32_t conns_max(void)
 {
 	struct rlimit lim;
@@ -342,7 +342,7 @@ int main(int argc, char **argv)
 	f.waiting_end = &f.waiting;
 	f.epoll = epoll_create1(EPOLL_CLOEXEC);
 	ret = serve(&f, &o);
-	pbft_client_close(f.client);	/* connections are told of what was under way */
+	pbft_client_close(f.client);	/* fails the connections' outstanding operations */
 	conn_close_all(&f);
 	free(f.cursors);
 	close(f.epoll);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Transactions: commands are kept until EXEC, and are one atomic operation then. */
+/* Transactions: commands are queued until EXEC, and then form one atomic operation. */
 #include <pbft/kv.h>
 #include <string.h>
 
@@ -119,7 +119,7 @@ static void watched(struct conn *c, const struct answer *a)
 		buf_add(&c->out, a->data, a->len);
 		return;
 	}
-	/* The command is there still: c->op has it behind its head. */
+	/* The WATCH command is still in c->op, after the header. */
 	at = 2 + 4 + c->marks.len;
 	at += 4 + 4 + 5;	/* number of arguments, "watch" */
 	for (p = p ? p + 1 : end; next_mark(&p, end, &mark); ) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Operations for the cluster: commands.h has their format. */
+/* Builds and submits operations. lib/ops/redis_commands.h defines their format. */
 #include <errno.h>
 #include <pbft/kv.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@ uint64_t op_now(void)
 	return ts.tv_sec * 1000000000ull + ts.tv_nsec;
 }
 
-/* In front of the commands: two bytes, and the marks of watched keys as a string. */
+/* The header precedes the commands: two bytes, and a string with the marks of watched keys. */
 static size_t head_len(const struct conn *c)
 {
 	return 2 + 4 + c->marks.len;
@@ -62,7 +62,7 @@ void op_add_words(struct conn *c, const struct token *words, uint32_t count, boo
 
 /* ---- answers --------------------------------------------------------------------- */
 
-/* One for each command, whatever had become of it. */
+/* Send one error for each command, whether or not it was executed. */
 static void failed(struct conn *c, const char *why)
 {
 	uint32_t n = c->n;
@@ -99,7 +99,7 @@ void op_answered(struct conn *c, const struct answer *a)
 {
 	buf_add(&c->out, a->data, a->len);
 	if (a->done < c->n && a->done && drop_commands(c, a->done))
-		op_send(c, op_answered);	/* there was no room for the other replies */
+		op_send(c, op_answered);	/* the remaining replies did not fit */
 	else
 		c->n = 0;
 }
@@ -109,7 +109,7 @@ static void not_redis(struct conn *c)
 	failed(c, "ERR the cluster's answer is not one of the service redis: does it run another?");
 }
 
-/* All of it: it was atomic, or made no sense to the replicas. */
+/* The whole operation was refused, because it was atomic or malformed. */
 static void refused(struct conn *c, const char *why, int len)
 {
 	char text[256];
@@ -152,7 +152,7 @@ static void done(void *arg, int err, uint8_t status, const void *result, uint32_
 	c->busy = false;
 	if (err == -ESTALE)
 		f->failed = same_client;
-	if (err == -ECANCELED)	/* we end */
+	if (err == -ECANCELED)	/* the gateway is exiting */
 		return;
 	if (c->fd < 0) {
 		f->sweep = true;
@@ -186,7 +186,7 @@ static void wait_for_place(struct conn *c)
 	f->waiting_end = &c->waiting;
 }
 
-/* There is a place, or something is wrong. */
+/* If the submission has failed with @err, fail the commands of the operation. */
 static void sent(struct conn *c, int err)
 {
 	if (!err)
@@ -219,8 +219,8 @@ void op_send(struct conn *c, answer_fn answer)
 }
 
 /*
- * An operation that has timed out keeps its place until it is decided, and nobody is told then.
- * So this is called again and again.
+ * An operation that has timed out keeps its slot until it is decided, and no callback reports
+ * that. So the loop calls this function repeatedly.
  */
 void op_send_waiting(struct front *f)
 {

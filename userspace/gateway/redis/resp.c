@@ -8,7 +8,7 @@
 #include "resp.h"
 
 #define ARGS_MAX	(1024 * 1024)
-#define BULK_MAX	(512 * 1024 * 1024)	/* what Redis itself takes */
+#define BULK_MAX	(512 * 1024 * 1024)	/* the limit of Redis itself */
 
 static enum resp_state fail(struct resp *r, const char *error)
 {
@@ -40,7 +40,7 @@ static enum resp_state complete(struct resp *r)
 	return RESP_COMMAND;
 }
 
-/* A number between the first byte and the end of the line. */
+/* Parse the number between the type byte and the end of the line. */
 static bool number(const uint8_t *line, size_t len, int64_t *v)
 {
 	char text[16], *end;
@@ -72,7 +72,7 @@ static uint8_t escaped(const uint8_t **p, const uint8_t *end)
 	return c ? to[c - from] : *s;
 }
 
-/* Behind the quote at *@p up to the next one, to @out. false: there is none. */
+/* Copy the quoted string at *@p to @out. Return false if the closing quote is missing. */
 static bool quoted(const uint8_t **p, const uint8_t *end, uint8_t *out, uint32_t *len)
 {
 	const uint8_t quote = *(*p)++;
@@ -145,7 +145,7 @@ static enum resp_state begin_bulk(struct resp *r, const uint8_t *line, size_t le
 	return RESP_MORE;
 }
 
-/* What there is of a string and the end of line behind it. */
+/* Consume the available part of a bulk string and of its line end. */
 static enum resp_state take_bulk(struct resp *r, const uint8_t *data, size_t len, size_t *used)
 {
 	const size_t part = r->bulk_left - 2 < (int64_t)len ? r->bulk_left - 2 : (int64_t)len;

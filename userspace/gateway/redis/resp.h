@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What clients send: arrays of strings, or lines of words. Trusts nothing: memory is bounded
- * whatever is announced.
+ * The parser for RESP requests: arrays of strings, and inline commands. Its memory is bounded
+ * whatever lengths the client announces.
  */
 #ifndef PBFT_GATEWAY_REDIS_RESP_H
 #define PBFT_GATEWAY_REDIS_RESP_H
@@ -14,27 +14,28 @@
 enum resp_state {
 	RESP_MORE,	/* the command is not complete */
 	RESP_COMMAND,
-	RESP_ERROR,	/* resp->error: nothing that follows makes sense */
+	RESP_ERROR,	/* see resp->error; the stream cannot continue */
 };
 
 struct resp {
 	struct buf command;	/* le32 number of arguments, and these as strings */
 	uint32_t argc;
-	bool too_large;		/* it was dropped */
-	char error[48];		/* from then on there are no commands */
-	/* inside */
+	bool too_large;		/* the command was discarded */
+	char error[48];		/* once set, no more commands are parsed */
+	/* Private to the parser. */
 	uint32_t args_left;
-	int64_t bulk_left;	/* with the end of line; -1: it has not begun */
+	int64_t bulk_left;	/* including the line end; -1: not started */
 };
 
 /*
- * Take some of @data: *@used bytes. With RESP_MORE and a line that is not complete, they come
- * again with more behind them. After RESP_COMMAND the next one begins.
+ * Consume *@used bytes of @data. After RESP_MORE the caller passes the unconsumed bytes of an
+ * incomplete line again, followed by new input. After RESP_COMMAND the next call starts a new
+ * command.
  */
 enum resp_state resp_take(struct resp *r, const uint8_t *data, size_t len, size_t *used);
 void resp_free(struct resp *r);
 
-/* One argument after the other, from the first one: *@at begins as 0. false: no more. */
+/* Iterate over the arguments, starting with *@at = 0. Return false after the last one. */
 bool resp_arg(const struct buf *command, size_t *at, const uint8_t **s, uint32_t *len);
 
 #endif /* PBFT_GATEWAY_REDIS_RESP_H */

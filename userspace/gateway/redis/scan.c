@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Commands that take several operations: all keys may be more than one result has room for.
- * The replicas name the key after which to go on; clients know it by a number.
+ * SCAN and KEYS take several operations, because the keys may not fit in one result. The
+ * replicas return the key after which to continue, and the gateway maps it to a numeric cursor
+ * for the client.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 #include "gateway.h"
 
 #define FOUND_MAX	(16 * 1024 * 1024)	/* bytes of the reply to one KEYS */
-#define CURSORS		1024			/* that are remembered */
+#define CURSORS		1024			/* cursors that are remembered */
 
 struct cursor {
 	uint64_t number;
@@ -26,7 +27,7 @@ struct cursors {
 
 /* ---- cursors --------------------------------------------------------------------- */
 
-/* Numbers of an earlier run are not among ours. */
+/* Cursor numbers differ from run to run, so that a stale cursor is not accepted. */
 static struct cursors *cursors_of(struct front *f)
 {
 	if (!f->cursors) {
@@ -37,7 +38,7 @@ static struct cursors *cursors_of(struct front *f)
 	return f->cursors;
 }
 
-/* 0: out of memory, so the client begins anew. */
+/* Return the new cursor, or 0 if there is no memory for it. */
 static uint64_t remember(struct front *f, struct token name)
 {
 	struct cursors *all = cursors_of(f);
@@ -84,7 +85,7 @@ static bool take_number(const uint8_t **p, const uint8_t *end, char kind, long l
 	return true;
 }
 
-/* A string, or len -1: there is none. */
+/* Parse a bulk string; len is -1 for a null string. */
 static bool take_string(const uint8_t **p, const uint8_t *end, struct token *s, bool *nil)
 {
 	long long len;
@@ -106,7 +107,7 @@ static bool take_string(const uint8_t **p, const uint8_t *end, struct token *s, 
 	return true;
 }
 
-/* An error of the replicas is the reply; anything else but what is expected is one, too. */
+/* Forward an error from the replicas, and report any other unexpected result as an error. */
 static void strange(struct conn *c, const struct answer *a)
 {
 	if (a->len && *a->data == '-')
@@ -153,7 +154,7 @@ static bool cursor_arg(struct conn *c, uint32_t i, struct token *from)
 	return recall(c->front, number, from);
 }
 
-/* What follows the cursor. */
+/* Parse the options that follow the cursor. */
 static bool options(struct conn *c, uint32_t i, struct token *count, struct token *pattern,
 		    struct token *type)
 {

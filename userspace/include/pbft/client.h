@@ -2,19 +2,19 @@
 /*
  * libpbft: a client of a PBFT cluster. See pbft_client(3).
  *
- * Sends authenticated requests, several outstanding, accepts a result when enough
- * replies match, retransmits with back-off and follows the view. Enough are f + 1; a
- * quorum where the cluster has ReadOnly, and of replicas that answer tentatively,
- * before the operation is committed (pbftd --tentative). What a replica has said counts
- * for TimeoutMax, unless it says it again. One thread at a time per struct
- * pbft_client, or per struct pbft_transport with all its clients; no hidden threads,
- * no signals. Embed it in an event loop by pbft_client_fd(), pbft_client_deadline(),
- * pbft_client_poll(): poll when the descriptor is readable or the deadline has
- * passed. All sending is done by pbft_client_poll(), so that requests submitted
- * together leave in one system call.
+ * The client pipelines authenticated requests, retransmits them with back-off and follows view
+ * changes. It accepts a result when f + 1 replies match. It needs a quorum instead if the
+ * cluster has ReadOnly, or if the replicas reply tentatively, before the operation is committed
+ * (pbftd --tentative). A reply counts for TimeoutMax unless the replica repeats it.
  *
- * Times are in ns. What returns an int returns -EINVAL for arguments that make no sense,
- * NULL where something has to be among them.
+ * Only one thread at a time may use a struct pbft_client, or a struct pbft_transport and all
+ * its clients. The library starts no threads and uses no signals. To embed it in an event loop,
+ * call pbft_client_poll() when pbft_client_fd() is readable or pbft_client_deadline() has
+ * passed. Only pbft_client_poll() sends, so that requests submitted together leave in one
+ * system call.
+ *
+ * Times are in ns. Functions that return an int return -EINVAL for invalid arguments, which
+ * includes NULL for a required pointer.
  */
 #ifndef PBFT_PUBLIC_CLIENT_H
 #define PBFT_PUBLIC_CLIENT_H
@@ -32,7 +32,7 @@ extern "C" {
 #define PBFT_OP_MAX		(60 * 1024)	/* bytes of one operation or result */
 #define PBFT_CLIENT_WINDOW	64	/* operations of one client that may be outstanding */
 
-/* What became of an operation that has an answer. */
+/* The status of an operation that has a result. */
 enum pbft_outcome {
 	PBFT_DONE = 0,		/* executed */
 	PBFT_REFUSED = 3,	/* the service refused it */
@@ -63,21 +63,21 @@ int pbft_client_open(struct pbft_client **client, const struct pbft_cluster *clu
 		     uint32_t id, const uint8_t private_key[32]);
 
 /*
- * Operations outstanding end with -ECANCELED, before this returns. It may be called from
- * within a callback, of this client or another one. NULL is allowed.
+ * Outstanding operations end with -ECANCELED before this function returns. It may be called
+ * from a callback of this client or of another one. NULL is allowed.
  */
 void pbft_client_close(struct pbft_client *client);
 
 /*
- * Many clients over one socket: a service that acts for many users needs no
- * socket for each, and what they send and receive at a time shares calls of the
- * system and, where the kernel can (UDP_SEGMENT, UDP_GRO), packets. Each client
- * keeps its own keys, session, window and timers, and believes only what is
- * authentic for itself. All of them belong to one thread at a time.
+ * A transport multiplexes many clients over one socket, so that a service that acts for many
+ * users needs no socket for each. The clients share system calls and, where the kernel supports
+ * UDP_SEGMENT and UDP_GRO, packets. Each client keeps its own keys, session, window and timers,
+ * and accepts only messages that are authenticated for it. Only one thread at a time may use a
+ * transport and its clients.
  */
 struct pbft_transport;
 
-/* Have the kernel neither cut nor join packets. */
+/* Disable UDP segmentation and receive offload (GSO and GRO). */
 #define PBFT_TRANSPORT_PLAIN	(1u << 0)
 
 /**
@@ -94,43 +94,45 @@ struct pbft_transport;
 int pbft_transport_open(struct pbft_transport **transport, const struct pbft_cluster *cluster,
 			uint32_t flags);
 
-/* With clients left, it ends with the last of them. NULL is allowed. */
+/* If clients are still open, the transport is freed with the last of them. NULL is allowed. */
 void pbft_transport_close(struct pbft_transport *transport);
 
 /*
- * A new session of client @id over @transport; as pbft_client_open() otherwise.
- * -EEXIST: @transport has a client @id already.
+ * Like pbft_client_open(), but the new session of client @id uses @transport. Returns -EEXIST
+ * if @transport already has a client @id.
  */
 int pbft_client_open_on(struct pbft_client **client, struct pbft_transport *transport,
 			uint32_t id, const uint8_t private_key[32]);
 
 /*
- * As of a client, for all clients of @transport at once. Polling one of them
- * does the work of all, but waits for a callback of that one.
+ * Like the pbft_client_*() functions of the same names, for all clients of @transport at once.
+ * pbft_client_poll() on one of these clients also does the work of all, but waits for a
+ * callback of that client.
  */
 int pbft_transport_fd(const struct pbft_transport *transport);
 uint64_t pbft_transport_deadline(const struct pbft_transport *transport);
 int pbft_transport_poll(struct pbft_transport *transport, uint64_t wait);
 
-/* A sentence for an error of pbft_client_open() or of an operation. */
+/* Return the error message for an error of pbft_client_open() or of an operation. */
 const char *pbft_client_strerror(int err);
 /*
- * The same for an operation of @client, and for one that timed out, which replicas are
- * silent, and which reasons the others give.
- * Ask at once. Valid until the next call for this client.
+ * Like pbft_client_strerror(), for an operation of @client. After a timeout the message also
+ * names the replicas that did not answer and the reasons that the others report, so call it
+ * right after the error. The string is valid until the next call for this client.
  */
 const char *pbft_client_explain(struct pbft_client *client, int err);
 /*
- * A bit for each replica that has given no sign of life yet, or none since it was asked for
- * one, half of Timeout ago or earlier.
+ * Return a bitmap of the replicas that have never answered, or that have not answered a HELLO
+ * that was sent at least half of Timeout ago.
  */
 uint64_t pbft_client_silent(const struct pbft_client *client);
 
 /*
- * May submit, open and close. It may not wait: pbft_client_call() returns -EBUSY here, and
- * pbft_client_poll() does nothing. @status, if @err is 0, is an enum pbft_outcome; what else
- * the service has to say is in the result, which for the key-value service pbft/kv.h
- * describes. @result is valid during the call, 8-byte aligned or NULL when @len is 0.
+ * A completion callback may submit operations and open and close clients. It must not block:
+ * inside it, pbft_client_call() returns -EBUSY and pbft_client_poll() does nothing. If @err is
+ * 0, @status is an enum pbft_outcome and @result is the service's result; pbft/kv.h describes
+ * those of the key-value service. @result is valid during the call. It is 8-byte aligned, or
+ * NULL when @len is 0.
  */
 typedef void (*pbft_done_fn)(void *arg, int err, uint8_t status,
 			     const void *result, uint32_t len);
@@ -158,11 +160,10 @@ int pbft_client_submit(struct pbft_client *client, const void *op, uint32_t len,
 		       uint64_t timeout, pbft_done_fn done, void *arg);
 
 /*
- * One operation that changes nothing: as pbft_client_submit(), but where the cluster
- * has ReadOnly it is answered by the replicas' states as they are, unless they do not
- * agree: then it is ordered. It sees whatever was answered before this call, to
- * whomever. Of operations submitted before and not answered yet it may see some or
- * none.
+ * Like pbft_client_submit(), for an operation that changes nothing. If the cluster has
+ * ReadOnly, the replicas answer from their current states without ordering the operation; it is
+ * ordered only if their answers differ. The read sees every operation that completed, for any
+ * client, before this call. It may or may not see operations that are still outstanding.
  */
 int pbft_client_read(struct pbft_client *client, const void *op, uint32_t len,
 		     uint64_t timeout, pbft_done_fn done, void *arg);
@@ -189,37 +190,41 @@ int pbft_client_append(struct pbft_client *client, const void *op, uint32_t len,
 		       uint64_t timeout, pbft_done_fn done, void *arg, uint64_t *ticket);
 
 /*
- * The result of an operation that was appended; it does not execute again. It is outstanding
- * once more, and has its old place in the window.
+ * Fetch the result of an appended operation, without executing it again. The operation becomes
+ * outstanding again and occupies its former slot in the window.
  *
- * Return 0; -ENOENT: @ticket is not of one of the last PBFT_CLIENT_WINDOW operations that
- * were ordered; -EBUSY: it is not decided yet; -ESTALE.
+ * Return 0; -ENOENT if @ticket is not one of the last PBFT_CLIENT_WINDOW ordered operations;
+ * -EBUSY if the operation is not decided yet; or -ESTALE.
  */
 int pbft_client_result(struct pbft_client *client, uint64_t ticket, uint64_t timeout,
 		       pbft_done_fn done, void *arg);
 
 int pbft_client_fd(const struct pbft_client *client);
-/* CLOCK_MONOTONIC ns; 0: there is something to send now; UINT64_MAX: nothing to do. */
+/*
+ * Return when to poll, in CLOCK_MONOTONIC ns: 0 if there is something to send now, and
+ * UINT64_MAX if there is nothing to do.
+ */
 uint64_t pbft_client_deadline(const struct pbft_client *client);
 /*
- * Receive, retransmit, call back. @wait ns: 0 waits for nothing but a full socket, and for
- * that 10 ms at a time. Return the callbacks made, after at least one or when @wait has passed.
+ * Receive replies, retransmit requests and run callbacks. Returns the number of callbacks,
+ * after at least one has run or @wait ns have passed. With @wait 0 it blocks only on a full
+ * socket buffer, for 10 ms at a time.
  */
 int pbft_client_poll(struct pbft_client *client, uint64_t wait);
-/* Operations whose callback has not been made yet. */
+/* Return the number of operations whose callback has not run yet. */
 uint32_t pbft_client_outstanding(const struct pbft_client *client);
 
 /*
- * Submit and wait; callbacks of other operations are made meanwhile. *@result
- * is malloc'd (NULL if empty) and the caller's. Return 0 or -errno; -EBUSY: not from
- * within a callback.
+ * Submit an operation and wait for its result. The callbacks of other operations run meanwhile.
+ * The caller frees *@result, which is NULL if the result is empty. Return 0 or -errno; -EBUSY
+ * if called from a callback.
  */
 int pbft_client_call(struct pbft_client *client, const void *op, uint32_t len, uint64_t timeout,
 		     uint8_t *status, void **result, uint32_t *result_len);
-/* The same by pbft_client_read(). */
+/* Like pbft_client_call(), through pbft_client_read(). */
 int pbft_client_call_read(struct pbft_client *client, const void *op, uint32_t len,
 			  uint64_t timeout, uint8_t *status, void **result, uint32_t *result_len);
-/* The same by pbft_client_append(). */
+/* Like pbft_client_call(), through pbft_client_append(). */
 int pbft_client_call_append(struct pbft_client *client, const void *op, uint32_t len,
 			    uint64_t timeout, uint8_t *status, void **result, uint32_t *result_len);
 
@@ -227,14 +232,14 @@ int pbft_client_call_append(struct pbft_client *client, const void *op, uint32_t
 
 struct pbft_client_stats {
 	uint64_t submitted, completed, retransmits, stale, out_of_order;
-	uint64_t reads;			/* of the completed: without an order */
+	uint64_t reads;			/* completed without being ordered */
 	uint64_t replies, replies_bad;	/* bad: MAC, format, or contradicting f + 1 */
-	uint64_t view;			/* believed */
+	uint64_t view;			/* reported by f + 1 replicas */
 	uint64_t rtt;			/* smoothed, ns; 0: not measured yet */
 };
 
 struct pbft_transport_stats {
-	bool gso, gro;			/* the kernel cuts and joins packets */
+	bool gso, gro;			/* UDP offloads in use */
 	uint64_t tx_calls, tx_packets, tx_datagrams;
 	uint64_t rx_calls, rx_packets, rx_datagrams;
 	uint64_t strangers;		/* datagrams for none of the clients */

@@ -28,23 +28,23 @@ struct pbft_cluster;
  * Return 0 or -errno.
  */
 int pbft_cluster_open(struct pbft_cluster **cluster, const char *path, char *err, size_t errlen);
-/* The same from memory: @text ends with NUL, and @name stands for the file in @err. */
+/* Like pbft_cluster_open(), from the string @text. @name replaces the file name in @err. */
 int pbft_cluster_open_text(struct pbft_cluster **cluster, const char *name, const char *text,
 			   char *err, size_t errlen);
-/* Not before its clients and transports are closed. NULL is allowed. */
+/* Close the cluster's clients and transports first. NULL is allowed. */
 void pbft_cluster_close(struct pbft_cluster *cluster);
 
-/* How many replicas there are, and how many of them may be faulty at a time, whichever they are. */
+/* The number of replicas, and how many of them, in any combination, may be faulty at a time. */
 uint32_t pbft_cluster_replicas(const struct pbft_cluster *cluster);
 uint32_t pbft_cluster_faults(const struct pbft_cluster *cluster);
 
-/* Which client has this public key? Return 0, or -ENOENT: none has. */
+/* Look up the client that has @public_key. Return 0, or -ENOENT if there is none. */
 int pbft_cluster_client_id(const struct pbft_cluster *cluster, const uint8_t public_key[32],
 			   uint32_t *id);
 
 /*
- * Does the file show @private_key, where a PublicKey belongs? Whoever holds a private key
- * and the file asks. Return 0, or -EKEYREJECTED with a sentence in @err.
+ * Check that the cluster file does not expose @private_key as a PublicKey by mistake. Return 0,
+ * or -EKEYREJECTED with an error message in @err.
  */
 int pbft_cluster_hides(const struct pbft_cluster *cluster, const uint8_t private_key[32],
 		       char *err, size_t errlen);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* How a cluster's replicas are, by their own words. See pbft_cluster(3). */
+/* The health of a cluster, as its replicas report it. See pbft_cluster(3). */
 #ifndef PBFT_PUBLIC_HEALTH_H
 #define PBFT_PUBLIC_HEALTH_H
 
@@ -10,16 +10,16 @@ extern "C" {
 #endif
 
 enum pbft_member_state {
-	PBFT_MEMBER_VOTING,	/* it takes part */
-	PBFT_MEMBER_HEARD,	/* it does not answer here, but others work with it */
+	PBFT_MEMBER_VOTING,	/* it takes part in agreement */
+	PBFT_MEMBER_HEARD,	/* it does not answer us, but its peers reach it */
 	PBFT_MEMBER_SILENT,
-	PBFT_MEMBER_STOPPED,	/* by itself */
+	PBFT_MEMBER_STOPPED,	/* it has stopped itself */
 	PBFT_MEMBER_CUT_OFF,	/* it reaches no other replica */
-	PBFT_MEMBER_DIFFERS,	/* it has settings with which it cannot follow the others */
+	PBFT_MEMBER_DIFFERS,	/* its settings conflict with those of its peers */
 	PBFT_MEMBER_MUTE,	/* it does not vote yet */
 	PBFT_MEMBER_NO_DAEMON,
 	PBFT_MEMBER_STUCK,	/* its daemon or its disk does not answer */
-	PBFT_MEMBER_FETCHING,	/* a state */
+	PBFT_MEMBER_FETCHING,	/* state transfer is in progress */
 	PBFT_MEMBER_VIEW_CHANGE,
 };
 
@@ -27,24 +27,24 @@ enum pbft_member_state {
 struct pbft_member {
 	char address[80];
 	uint32_t state;		/* enum pbft_member_state */
-	uint32_t answered;	/* 0: all after @heard is 0 */
-	uint64_t heard;		/* so long ago, by anybody; UINT64_MAX: not known */
-	uint64_t delay;		/* there and back */
-	uint64_t since;		/* it has voted for so long, or has not */
+	uint32_t answered;	/* if 0, the fields after @heard are 0 */
+	uint64_t heard;		/* since any node heard it; UINT64_MAX: unknown */
+	uint64_t delay;		/* round-trip time */
+	uint64_t since;		/* how long it has been voting, or not voting */
 	uint64_t view, committed, executed;
-	uint64_t state_bytes, state_limit, disk_free;	/* limit 0: none of them is known */
-	uint64_t flush;		/* of its journal; 0: there was none */
+	uint64_t state_bytes, state_limit, disk_free;	/* all unknown if the limit is 0 */
+	uint64_t flush;		/* journal flush time; 0: no flush yet */
 	uint32_t kernel;	/* 0: a replica in userspace */
 	char release[20];
 	uint64_t reserved[8];
 };
 
 struct pbft_health {
-	uint32_t replicas, quorum;	/* quorum: the fewest replicas that can be one */
+	uint32_t replicas, quorum;	/* quorum: size of the smallest quorum */
 	uint32_t taking_part;	/* replicas that are VOTING or HEARD */
 	uint32_t works;		/* a quorum takes part, and batches are committed */
-	uint32_t spare;		/* so many more may fail, whichever they are */
-	/* The first three by Weight. These decide. */
+	uint32_t spare;		/* number of further failures that are tolerated */
+	/* The first three fields by Weight. Quorums are determined by weight. */
 	uint32_t weight_total, weight_quorum, weight_taking_part;
 	uint32_t reserved[4];
 	struct pbft_member member[64];	/* by id */

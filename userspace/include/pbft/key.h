@@ -13,24 +13,24 @@ extern "C" {
 
 #define PBFT_KEY_TEXT_LEN	44	/* base64 of a key, without NUL */
 
-/* A fresh private key. Return 0 or -errno. */
+/* Generate a private key. Return 0 or -errno. */
 int pbft_key_generate(uint8_t private_key[32]);
-/* The public key that belongs to it. Return 0 or -errno. */
+/* Derive the public key of @private_key. Return 0 or -errno. */
 int pbft_key_public(uint8_t public_key[32], const uint8_t private_key[32]);
 
 /*
- * Read a private key file: one line of base64, '#' comments allowed. Refuses a
- * regular file that others may read (mode & 077) unless @lax. On failure
- * @err holds a sentence that names the file; it may be NULL. Return 0 or -errno.
+ * Read a private key file: one line of base64, with optional '#' comments. Unless @lax is set,
+ * a regular file that others may access (mode & 077) is refused. On failure @err, which may be
+ * NULL, holds an error message that names the file. Return 0 or -errno.
  */
 int pbft_key_load(const char *path, bool lax, uint8_t private_key[32],
 		  char *err, size_t errlen);
-/* The same from a descriptor, @name standing for the file in errors. */
+/* Like pbft_key_load(), from a descriptor. @name replaces the file name in @err. */
 int pbft_key_read(int fd, const char *name, bool lax, uint8_t private_key[32],
 		  char *err, size_t errlen);
 
 void pbft_key_to_text(char text[PBFT_KEY_TEXT_LEN + 1], const uint8_t key[32]);
-/* false: not the base64 of 32 bytes, in canonical form */
+/* Return false unless @text is the canonical base64 encoding of 32 bytes. */
 bool pbft_key_from_text(uint8_t key[32], const char *text);
 
 #ifdef __cplusplus

@@ -47,21 +47,21 @@ enum pbft_kv_code {
 	PBFT_KV_OK = 0,
 	PBFT_KV_NOT_FOUND = 1,
 	PBFT_KV_CONFLICT = 2,	/* CAS: the current value differs */
-	PBFT_KV_INVALID = 3,	/* refused: malformed, or a byte follows that says why */
+	PBFT_KV_INVALID = 3,	/* malformed, or the next byte gives the reason */
 };
 
 enum pbft_kv_why {
-	PBFT_KV_FULL = 1,	/* there is no room for the value */
+	PBFT_KV_FULL = 1,	/* the store has no space for the value */
 	PBFT_KV_TYPE = 2,	/* the key holds a hash or list of Redis clients */
-	PBFT_KV_LONG = 3,	/* the key is longer than this service takes */
-	PBFT_KV_LARGE = 4,	/* the result is longer than an open client may get */
+	PBFT_KV_LONG = 3,	/* the key exceeds this service's limit */
+	PBFT_KV_LARGE = 4,	/* the result exceeds an open client's limit */
 };
 
 /*
- * Encoders: return bytes written into @out (cap @cap), or -EINVAL for a field
- * out of range (empty or long key, long value), -EMSGSIZE for lack of room.
- * PBFT_OP_MAX bytes are room enough. A CAS whose old and new value together
- * exceed that is -EMSGSIZE too.
+ * The encoders return the number of bytes written to @out, whose size is @cap. They return
+ * -EINVAL if a field is out of range (an empty or long key, a long value), and -EMSGSIZE if
+ * @out is too small. PBFT_OP_MAX bytes always suffice, except for a CAS whose old and new
+ * values together exceed that.
  */
 int pbft_kv_put(void *out, size_t cap, const void *key, uint32_t klen,
 		const void *value, uint32_t vlen);
@@ -74,10 +74,10 @@ int pbft_kv_list(void *out, size_t cap, const void *prefix, uint32_t plen,
 		 const void *from, uint32_t flen, uint32_t limit);
 int pbft_kv_echo(void *out, size_t cap, uint32_t payload_len, uint32_t reply_len);
 
-/* Why an operation was refused, of a result whose code is PBFT_KV_INVALID. */
+/* Return the reason for a result whose code is PBFT_KV_INVALID, as an error message. */
 const char *pbft_kv_refusal(const void *result, uint32_t len);
 
-/* To read a result field by field; pointers into the result's bytes. */
+/* A cursor that decodes a result field by field. It returns pointers into the result. */
 struct pbft_kv_reader {
 	const uint8_t *p, *end;
 };
@@ -85,7 +85,7 @@ struct pbft_kv_reader {
 static inline void pbft_kv_read_init(struct pbft_kv_reader *r, const void *data, uint32_t len)
 {
 	r->p = (const uint8_t *)data;
-	r->end = len ? r->p + len : r->p;	/* nothing may be at NULL */
+	r->end = len ? r->p + len : r->p;	/* avoid arithmetic on NULL */
 }
 
 /* 0 or -EBADMSG when the result ends before the field does */

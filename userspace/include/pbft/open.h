@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * An open client: one that nobody has registered, of a cluster with OpenClients = yes. See
- * pbft_open_client(3). It has one operation at a time, and belongs to one thread at a time.
- * Any number of them may have the same key.
+ * An open client is a client whose key is not registered in the cluster file. The cluster needs
+ * OpenClients = yes. See pbft_open_client(3). An open client has one outstanding operation, and
+ * only one thread at a time may use it. Any number of open clients may share a key.
  */
 #ifndef PBFT_PUBLIC_OPEN_H
 #define PBFT_PUBLIC_OPEN_H
@@ -19,8 +19,9 @@ extern "C" {
 struct pbft_open_client;
 
 /*
- * @cluster must outlive the client. @private_key NULL: a fresh one. Nothing is sent yet.
- * Return 0 or -errno; -EACCES: the cluster file lacks OpenClients = yes.
+ * Create a client, without sending anything. @cluster must outlive it. If @private_key is NULL,
+ * a new key is generated. Return 0 or -errno; -EACCES if the cluster file lacks OpenClients =
+ * yes.
  */
 int pbft_open_client_new(struct pbft_open_client **client, const struct pbft_cluster *cluster,
 			 const uint8_t *private_key);
@@ -31,14 +32,15 @@ void pbft_open_client_free(struct pbft_open_client *client);
 int pbft_open_client_key(const struct pbft_open_client *client, uint8_t public_key[32]);
 
 /*
- * As pbft_client_call(). It computes the proof of work, if the cluster asks for one. The operation
- * executes once at most. Return 0 or -errno. After -ETIMEDOUT it may have executed, or may still,
- * also behind later ones. After -ESTALE it may have executed, and the cluster has forgotten that.
+ * Like pbft_client_call(). It computes the proof of work if the cluster requires one. The
+ * operation executes at most once. Return 0 or -errno. After -ETIMEDOUT the operation may have
+ * executed or may still execute, even after later ones. After -ESTALE it may have executed, but
+ * the cluster no longer has a record of it.
  */
 int pbft_open_client_call(struct pbft_open_client *client, const void *op, uint32_t len,
 			  uint64_t timeout, uint8_t *status, void **result, uint32_t *result_len);
 
-/* A sentence for an error of these, valid until the next call. @client may be NULL. */
+/* Return the error message for @err, valid until the next call. @client may be NULL. */
 const char *pbft_open_client_explain(struct pbft_open_client *client, int err);
 
 #ifdef __cplusplus

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A service in C: a function that executes operations. It needs no library:
+ * A service in C is a function that executes operations. It links with no library:
  *
  *	cc -shared -fPIC -o counter.so counter.c
  *	pbftd --service ./counter.so ...
  *
- * All replicas must come to the same result and writes. So these follow from the operation,
- * its client, pbft_time() and the state, and from nothing else. Memory keeps nothing from one
- * operation to the next. Documentation/develop/services.rst has the rules and the limits.
+ * All replicas must compute the same result and the same writes, so both may depend only on the
+ * operation, its client, pbft_time() and the state. The service must keep nothing in memory
+ * between operations. Documentation/develop/services.rst has the rules and the limits.
  */
 #ifndef PBFT_PUBLIC_SERVICE_H
 #define PBFT_PUBLIC_SERVICE_H
@@ -24,15 +24,15 @@ extern "C" {
 #endif
 
 /*
- * What you are given is valid until the operation ends. It has no alignment. A zero byte
- * follows it, which @len does not count.
+ * Bytes that the host passes to the service are valid until the operation ends, and are not
+ * aligned. A zero byte, which @len does not count, follows them.
  */
 struct pbft_bytes {
 	const void *data;
 	size_t len;
 };
 
-/* An operation under way. */
+/* The operation that is being executed. */
 struct pbft_op {
 	const struct pbft_service_calls *calls;
 };
@@ -42,8 +42,8 @@ struct pbft_service {
 	size_t size;		/* sizeof(struct pbft_service), which grows at its end */
 	const char *name;	/* 1 to 15 letters a to z, digits and hyphens */
 	/*
-	 * Return 0 when it is done; pbft_refuse() if it cannot be. Any other value says that
-	 * you cannot go on, and stops the replica.
+	 * Return 0 on success, or pbft_refuse() to refuse the operation. Any other value
+	 * reports a fatal error and stops the replica.
 	 */
 	int (*execute)(struct pbft_op *op, struct pbft_bytes request);
 };
@@ -53,7 +53,7 @@ __attribute__((visibility("default")))
 #endif
 extern const struct pbft_service pbft_service;
 
-/* For the functions below. It grows at its end. */
+/* The host functions behind the wrappers below. New members are added at the end. */
 struct pbft_service_calls {
 	size_t size;
 	int (*get)(struct pbft_op *op, struct pbft_bytes key, struct pbft_bytes *value);
@@ -75,15 +75,15 @@ static inline struct pbft_bytes pbft_text(const char *text)
 	return b;
 }
 
-/* Return 1 with the value of @key, or 0 with no bytes: there is none. */
+/* Return 1 and the value of @key, or 0 and an empty value if @key does not exist. */
 static inline int pbft_get(struct pbft_op *op, struct pbft_bytes key, struct pbft_bytes *value)
 {
 	return op->calls->get(op, key, value);
 }
 
 /*
- * Find the first key that begins with @prefix and comes after *@key. Begin with an empty one.
- * Return 1 with the key and its value, or 0: there is none.
+ * Find the first key that begins with @prefix and sorts after *@key; an empty *@key starts the
+ * iteration. Return 1 with the key and its value, or 0 if there is no such key.
  */
 static inline int pbft_next(struct pbft_op *op, struct pbft_bytes prefix, struct pbft_bytes *key,
 			    struct pbft_bytes *value)
@@ -91,13 +91,13 @@ static inline int pbft_next(struct pbft_op *op, struct pbft_bytes prefix, struct
 	return op->calls->next(op, prefix, key, value);
 }
 
-/* What is too large for these has the operation refused, whatever execute() returns. */
+/* If a key, value or result is too large, the operation is refused whatever execute() returns. */
 static inline void pbft_put(struct pbft_op *op, struct pbft_bytes key, struct pbft_bytes value)
 {
 	op->calls->put(op, key, value);
 }
 
-/* It need not be there. */
+/* Deleting a key that does not exist is not an error. */
 static inline void pbft_delete(struct pbft_op *op, struct pbft_bytes key)
 {
 	op->calls->remove(op, key);
@@ -110,31 +110,31 @@ static inline void pbft_reply(struct pbft_op *op, struct pbft_bytes data)
 }
 
 /*
- * return pbft_refuse(op, "there is not enough"): the client gets this sentence, and nothing
- * that the operation has written stays.
+ * Refuse the operation, as in: return pbft_refuse(op, "insufficient funds"). The client
+ * receives the message, and the operation's writes are discarded.
  */
 static inline int pbft_refuse(struct pbft_op *op, const char *why)
 {
 	return op->calls->refuse(op, why);
 }
 
-/* In ns since 1970: the same on all replicas, and for all operations of a batch. */
+/* The agreed time in ns since 1970. It is the same on all replicas, and within a batch. */
 static inline uint64_t pbft_time(struct pbft_op *op)
 {
 	return op->calls->time(op);
 }
 
-/* Who has sent the operation. 0: an open client, which may be anybody. */
+/* The id of the client that sent the operation; 0 for an open client, which may be anybody. */
 static inline uint32_t pbft_client(struct pbft_op *op)
 {
 	return op->calls->client(op);
 }
 
-/* Return 1 with the 32 bytes of an open client's public key, or 0 with none: it is registered. */
+/* Return 1 and the 32-byte public key of an open client, or 0 for a registered client. */
 static inline int pbft_open_key(struct pbft_op *op, struct pbft_bytes *key)
 {
 	*key = pbft_text("");
-	/* a release without this call has no client 0 */
+	/* A host that lacks open_key() never passes client 0. */
 	return pbft_client(op) ? 0 : op->calls->open_key(op, key);
 }
 

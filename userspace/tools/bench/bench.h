@@ -33,12 +33,12 @@ struct config {
 	u32 key_space, value_len, read_percent;
 	u64 ops;		/* measured operations; 0: as the time allows */
 	u64 seconds, warmup;	/* ns */
-	u64 interval;		/* ns; 0: no lines in between */
+	u64 interval;		/* ns; 0: no periodic output */
 	double rate;		/* arrivals a second, open loop; 0: closed loop */
 	u64 timeout;		/* ns, for one operation */
-	bool logged;		/* what is no read asks for LOGGED */
+	bool logged;		/* writes ask for LOGGED */
 	bool one_socket;	/* for all clients */
-	bool no_offload;	/* the kernel neither cuts nor joins its packets */
+	bool no_offload;	/* disable GSO and GRO */
 };
 
 struct bench;
@@ -84,7 +84,7 @@ struct bench {
 	u64 issued, completed;	/* measured operations */
 	u64 logged;		/* of the completed: by LOGGED, not by their result */
 	u64 errors, errors_warmup;
-	bool told;		/* ... why the first of them had no answer */
+	bool told;		/* the first failure has been explained */
 	u64 result_bytes;
 	u64 arrivals_start, arrivals;	/* open loop */
 	u32 next_client;
@@ -104,7 +104,7 @@ int parse_options(int argc, char **argv, struct config *cfg);
 
 /* workload.c */
 int workload_encode(struct bench *b, struct bench_op *op, void *out, size_t cap);
-/* Is this a sane answer to @op? Also writes the history; err as in pbft_done_fn. */
+/* Check the result of @op and append it to the history. @err is as in pbft_done_fn. */
 bool workload_result(struct bench *b, const struct bench_op *op, u64 now, int err,
 		     u8 status, const void *data, u32 len);
 bool history_open(struct bench *b);
@@ -116,7 +116,7 @@ u64 cpu_ns(void);
 
 /* report.c */
 void report_table(const struct bench *b, FILE *out);
-/* false after complaining */
+/* Return false after reporting an error. */
 bool report_json(struct bench *b, const char *path);
 
 #endif /* PBFT_TOOLS_BENCH_BENCH_H */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbft-bench: load on a cluster, and how it bears it. Setting up and tearing down. */
+/* pbft-bench generates load on a cluster and measures it. This file has setup and teardown. */
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -18,7 +18,7 @@ enum exit_code {
 	EXIT_OUTPUT = 4,	/* what was measured cannot be written */
 };
 
-/* A socket for every client. */
+/* Raise the descriptor limit, because every client has a socket. */
 static void raise_file_limit(u32 clients)
 {
 	struct rlimit rl;
@@ -177,7 +177,7 @@ static int run(struct bench *b)
 
 	if (open_clients(b) && history_open(b))
 		ret = measure(b);
-	/* what is canceled by closing belongs to the history, too */
+	/* Close the clients first, so that the history includes the canceled operations. */
 	close_clients(b);
 	if (!history_close(b))
 		ret = EXIT_OUTPUT;

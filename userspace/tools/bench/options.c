@@ -243,7 +243,7 @@ static bool take(int opt, const char *arg, struct config *cfg)
 	}
 }
 
-/* Who we are: several clients, or one. */
+/* Find the cluster file and the keys of one or several clients. */
 static bool find_files(struct config *cfg)
 {
 	char err[512];

@@ -22,7 +22,7 @@ static volatile sig_atomic_t stop;
 
 static void on_signal(int sig)
 {
-	stop++;		/* the second time, do not wait for what is outstanding */
+	stop++;		/* a second signal skips the wait for results */
 }
 
 u64 cpu_ns(void)
@@ -93,7 +93,7 @@ static void count_result(struct bench *b, const struct bench_op *op, u64 now,
 			b->errors_warmup++;
 		return;
 	}
-	/* throughput is what completes while we measure, whenever it began */
+	/* Throughput counts what completes during the measurement, whenever it began. */
 	if (b->cfg.ops ? !op->measured : b->phase != PHASE_MEASURE)
 		return;
 	b->completed++;
@@ -134,7 +134,7 @@ static void fill_client(struct bench_client *c, u64 now)
 			break;
 }
 
-/* Open loop: everything due by now, to whoever has room. */
+/* Open loop: issue every operation that is due, to any client with a free slot. */
 static void arrive(struct bench *b, u64 now)
 {
 	double ns_each = NSEC_PER_SEC / b->cfg.rate;
@@ -251,7 +251,7 @@ static void take_turn(struct bench *b, u32 i)
 		pbft_client_poll(b->clients[i].client, 0);
 }
 
-/* Let every client whose time has come act. */
+/* Poll every client whose deadline has passed. */
 static void scan(struct bench *b, u64 now)
 {
 	u32 i;
@@ -273,7 +273,7 @@ static void submit_all(struct bench *b, u64 now)
 		take_turn(b, 0);
 }
 
-/* Until the next look at the timers, or the next arrival. */
+/* Return the time until the next timer scan or the next arrival. */
 static struct timespec pause_for(const struct bench *b, u64 now, u64 scan_at)
 {
 	u64 until = scan_at, due;
@@ -281,7 +281,7 @@ static struct timespec pause_for(const struct bench *b, u64 now, u64 scan_at)
 	if (b->cfg.rate && b->phase != PHASE_DRAIN) {
 		due = b->arrivals_start +
 		      (u64)(b->arrivals * (NSEC_PER_SEC / b->cfg.rate));
-		/* one that is overdue waits for a client, not for time */
+		/* An overdue arrival waits for a free client, not for a timer. */
 		if (due > now && due < until)
 			until = due;
 	}

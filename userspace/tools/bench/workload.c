@@ -95,7 +95,7 @@ static const char *answer(struct bench *b, const struct bench_op *op, int err,
 	if (status != PBFT_DONE)
 		return NULL;
 	if (b->cfg.workload == LOAD_ECHO)
-		return "ok";	/* the null service answers what it likes */
+		return "ok";	/* the null service's result is arbitrary */
 	if (op->read)
 		return read_tag(data, len, tag);
 	return len == 1 && *(const u8 *)data == PBFT_KV_OK ? "ok" : NULL;

@@ -28,7 +28,7 @@ static int load_encode(struct pipeline *p, struct pending *item, void *out, size
 	return pbft_kv_put(out, cap, r.key, r.klen, r.value, r.vlen);
 }
 
-/* One write() for each: what was acknowledged stands there even if we die. */
+/* Use one write() per key, so that the list is complete even if the process is killed. */
 static bool note_acked(struct pipeline *p, const struct pending *r)
 {
 	struct load *l = p->arg;
@@ -37,7 +37,7 @@ static bool note_acked(struct pipeline *p, const struct pending *r)
 
 	if (l->acked_fd < 0)
 		return true;
-	errno = ENOSPC;		/* if not all of it is written */
+	errno = ENOSPC;		/* for a short write */
 	if (writev(l->acked_fd, iov, 2) == (ssize_t)r->klen + 1)
 		return true;
 	if (!p->tool->lost)
@@ -65,7 +65,7 @@ static bool open_acked(struct tool *t, struct load *l)
 	if (!records_may_append(t->acked, t->nul, &cut))
 		return false;
 	l->acked_fd = open(t->acked, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
-	/* as an editor may leave it */
+	/* An editor may have left the last line unterminated. */
 	if (l->acked_fd >= 0 && (!cut || write(l->acked_fd, t->nul ? "" : "\n", 1) == 1))
 		return true;
 	report_error("%s: %s", t->acked, strerror(errno));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* One operation, whatever the service makes of it. */
+/* call: submits one raw operation to any service. */
 #include <stdlib.h>
 
 #include "lib/util/escape.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Many operations through one client: the window is kept full, results are
- * handed on as they come, progress is shown to a person who watches.
+ * Pipelines many operations through one client: keeps the window full, passes on results as
+ * they arrive, and shows the progress on a terminal.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -70,7 +70,7 @@ static void call_open(struct pending *item, const void *op, u32 len)
 	free(result);
 }
 
-/* Return true if an operation was handed over, and there may be room for another. */
+/* Return true if an operation was submitted, so that the caller may try another. */
 static bool submit(struct pipeline *p)
 {
 	static u8 op[PBFT_OP_MAX];
@@ -123,7 +123,7 @@ int pipeline_run(struct pipeline *p)
 	bool watched = !p->tool->quiet && !wants_json && isatty(STDERR_FILENO);
 	u64 start = now_ns(), shown = 0;
 
-	/* after a failure, what is on its way may still be acknowledged */
+	/* After a failure, still collect the results of outstanding operations. */
 	while ((p->next < p->total && !p->status) ||
 	       pbft_client_outstanding(p->tool->client)) {
 		while (submit(p))

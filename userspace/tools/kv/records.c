@@ -42,7 +42,7 @@ enum next records_found(struct records *r, struct record *out, const u8 *key, si
 
 /* ---- formats -------------------------------------------------------- */
 
-/* Blanks alone, as a spreadsheet leaves them; but " " is a key, if a tab follows it. */
+/* A line of blanks, as a spreadsheet leaves them, is empty. But " " before a tab is a key. */
 static bool empty(const u8 *p, size_t len)
 {
 	size_t i;
@@ -139,7 +139,7 @@ static bool has_blank_end(const u8 *s, u32 len, bool or_beginning)
 	return pbft_text_trim(&p, &left) && (or_beginning || !left || p + left != s + len);
 }
 
-/* Whatever bytes a line has, they are stored. These count records where that may be unintended. */
+/* A line's bytes are stored unchanged. These count the records where that may be unintended. */
 struct doubts {
 	unsigned long long quotes, blank_keys, blank_values, foreign, nuls, bare, tabs;
 	bool first_bare;
@@ -215,7 +215,7 @@ static bool check_all(struct records *r)
 
 /* ---- opening -------------------------------------------------------- */
 
-/* Of lines that end with CR. */
+/* Return true if every CR-terminated line contains a tab. */
 static bool all_have_tabs(struct input *in)
 {
 	bool terminated;
@@ -236,7 +236,7 @@ static bool unify_lines(struct input *in, bool tabs)
 
 	if (!input_line_ends(in, &ends))
 		return false;
-	/* or there is one record, with CRs in its value */
+	/* Otherwise it is one record with CRs in its value. */
 	if (ends == PBFT_LINES_CR && tabs && !all_have_tabs(in))
 		ends = PBFT_LINES_LF;
 	if (ends == PBFT_LINES_MIXED)

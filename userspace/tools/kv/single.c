@@ -32,7 +32,7 @@ struct answer {
 	struct pbft_kv_reader rest;
 };
 
-/* Run one operation; false after complaining. free(a->data) afterwards. */
+/* Run one operation, or report an error and return false. The caller frees a->data. */
 static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 {
 	u32 result_len;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
-/* How the replicas are, as a client sees them. */
+/* status: the health of the replicas, as a client sees it. */
 #include "lib/util/clock.h"
 #include "tool.h"
 
-/* After so long the others, too, miss a replica that has just ended. */
+/* After this time the other replicas have also noticed that a replica has stopped. */
 #define PATIENCE	(3500 * NSEC_PER_MSEC)
 
 int cmd_status(struct tool *t, int argc, char **argv)

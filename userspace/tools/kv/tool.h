@@ -22,7 +22,7 @@ enum exit_code {
 	EXIT_NO = 1,		/* the answer is no: not found, conflict, differs */
 	EXIT_USAGE = 2,		/* wrong arguments, files or keys */
 	EXIT_CLUSTER = 3,	/* no answer, or none that can be used */
-	EXIT_OUTPUT = 4,	/* what there is to say cannot be written */
+	EXIT_OUTPUT = 4,	/* the output cannot be written */
 };
 
 struct tool {
@@ -30,7 +30,7 @@ struct tool {
 	u32 id;
 	u8 key[32];		/* wiped when the client has it */
 	struct pbft_client *client;	/* NULL for status, which begins no session */
-	struct pbft_open_client *open;	/* in its place, with --open */
+	struct pbft_open_client *open;	/* used instead of @client with --open */
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
 	bool nul;		/* records end with NUL, not newline */
 	bool backup;		/* the format that shows whether it is complete */
@@ -55,7 +55,7 @@ static inline void waited(bool shown)
 typedef int (*call_fn)(struct pbft_client *client, const void *op, u32 len, u64 timeout,
 		       u8 *status, void **result, u32 *result_len);
 
-/* One operation: by @call, or as an open client. Return an exit status, after complaining. */
+/* Run one operation through @call or the open client. Report errors, and return an exit status. */
 int call_cluster(struct tool *t, call_fn call, const void *op, u32 len, u8 *status, void **result,
 		 u32 *result_len);
 

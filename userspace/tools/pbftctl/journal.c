@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl journal: what a journal says, read from its file or device and never
- * written to. It needs neither the cluster file nor the kernel.
+ * pbftctl journal: prints a journal, which it opens read-only. It needs neither the cluster
+ * file nor the kernel module.
  */
 #include <inttypes.h>
 #include <stdio.h>

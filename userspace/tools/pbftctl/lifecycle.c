@@ -66,7 +66,7 @@ static int run_up(const struct command *cmd, int argc, char **argv)
 	rc = open_journal(cmd, &journal, &up);
 	if (!rc && pbft_nl_up(nl, name, &up))
 		rc = set_failed(cmd, nl, name);
-	/* The kernel has its own hold on the file, and on the lock. */
+	/* The kernel holds its own reference to the file, and so keeps the lock. */
 	if (up.journal_fd >= 0) {
 		close(up.journal_fd);
 		if (rc)

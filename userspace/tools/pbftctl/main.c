@@ -73,7 +73,7 @@ static const struct command *known(const char *name)
 int finish(const struct command *cmd, int rc)
 {
 	speak_for(cmd);
-	/* What was lost on its way out was not done: half a cluster file is none. */
+	/* Lost output is a failure, because a truncated cluster file is unusable. */
 	return output_complete() ? rc : rc ?: EXIT_FAILED;
 }
 
@@ -83,7 +83,10 @@ int main(int argc, char **argv)
 
 	pbft_keep_secrets();
 	pbft_output_begin();
-	/* a mistake before it is told in JSON, too */
+	/*
+	 * Look for --json first, so that an error in an earlier argument is also reported in
+	 * JSON.
+	 */
 	for (int i = 2; i < argc && strcmp(argv[i], "--"); i++)
 		wants_json |= !strcmp(argv[i], "--json");
 	if (argc < 2) {

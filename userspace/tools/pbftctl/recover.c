@@ -7,7 +7,7 @@
 
 #include "tools/pbftctl/common/pbftctl.h"
 
-/* What the last recovery came to, as a sentence and an exit status. */
+/* Print the outcome of the last recovery, and return it as an exit status. */
 static int report(const struct command *cmd, struct pbft_nl *nl, const char *name)
 {
 	struct pbft_nl_instance *in;

@@ -13,7 +13,7 @@ static bool same_node(const struct pbft_node *a, const struct pbft_node *b)
 {
 	if (memcmp(a->public_key, b->public_key, sizeof(a->public_key)))
 		return false;
-	/* a client's is not configured: it is where it was last heard from */
+	/* A client's endpoint is not configured, but learned from its HELLO. */
 	return a->id >= PBFT_CLIENT_ID_MIN ||
 	       (a->endpoint_len == b->endpoint_len &&
 		!memcmp(&a->endpoint, &b->endpoint, a->endpoint_len));
@@ -55,7 +55,7 @@ static u32 diff_nodes(const char *what, const struct pbft_node *old, u32 n_old,
 
 static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 {
-	/* all but the lists of nodes, compared as they would be printed */
+	/* Compare everything except the node lists, in printed form. */
 	struct pbft_cluster a = *old, b = *new;
 	char *x = NULL, *y = NULL;
 	size_t xl = 0, yl = 0;
@@ -115,7 +115,7 @@ static int sync_to(const struct command *cmd, const char *name,
 	} else if (pbft_cluster_still_hides(&in->cluster, c, in->st.self, err, sizeof(err))) {
 		rc = failed(cmd, "%s: %s", name, err);
 	} else if (diff(&in->cluster, c)) {
-		/* the module knows no OpenClients */
+		/* The module does not know about OpenClients. */
 		if ((dry_run || in->cluster.open_clients != c->open_clients) &&
 		    in->st.state != PBFT_STATE_DOWN &&
 		    pbft_cluster_fixed(&in->cluster, c, in->st.self, err, sizeof(err)))
@@ -128,7 +128,7 @@ static int sync_to(const struct command *cmd, const char *name,
 	return rc;
 }
 
-/* @path NULL: the file of that name. */
+/* With a NULL @path, use the instance's default cluster file. */
 static int sync_file(const struct command *cmd, const char *name, const char *path, bool dry_run)
 {
 	struct pbft_cluster c;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl wait: until an instance is in a wanted state, with a deadline.
+ * pbftctl wait: waits, with a deadline, until an instance reaches a state.
  *
- * Events wake it; what has no event of its own (executed batches) is looked at
- * every POLL_MS besides.
+ * Events wake it up. It also polls every POLL_MS for what has no event, such as executed
+ * batches.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -19,17 +19,17 @@
 #include "lib/cli/default_paths.h"
 
 #define POLL_MS		50
-#define POLL_EVENTS_MS	1000	/* events tell of everything waited for */
-#define PATIENCE	NSEC_PER_SEC	/* after that a terminal is shown how it goes */
+#define POLL_EVENTS_MS	1000	/* if every awaited condition has an event */
+#define PATIENCE	NSEC_PER_SEC	/* then a terminal shows the progress */
 #define START_TIME	(30 * NSEC_PER_SEC)	/* of a userspace replica, without --timeout */
-#define TIMEOUT_MAX	1000000000	/* s; the clock has room for it */
+#define TIMEOUT_MAX	1000000000	/* s; the deadline cannot overflow */
 
 struct wanted {
 	const struct command *cmd;
 	const char *name;
 	bool active, voting, synced, recovered, has_view, has_seq, has_stable;
 	bool released;
-	bool or_down;		/* that is an end, too */
+	bool or_down;		/* also stop waiting if the instance goes down */
 	bool progress, drawn;	/* a bar is wanted; there is one, on stderr's last line */
 	u64 view, seq, stable;
 	u64 began, ask_at;
@@ -44,7 +44,7 @@ static bool fulfilled(const struct wanted *w, const struct pbft_nl_status *st)
 		return false;
 	if (w->voting && st->flags & (PBFT_F_MUTE | PBFT_F_ASKING))
 		return false;
-	/* who has other settings than the rest follows them for a while only */
+	/* A replica whose settings differ from the others' stays in sync only temporarily. */
 	if (w->synced && (st->flags & PBFT_F_FETCHING || st->differs[0] ||
 			  st->head.seq < st->stable))
 		return false;
@@ -55,7 +55,7 @@ static bool fulfilled(const struct wanted *w, const struct pbft_nl_status *st)
 	       (!w->has_stable || st->stable >= w->stable);
 }
 
-/* How much of the state is here: "r: state after 640 [#####     ]  52% of 1048576 bytes". */
+/* Draw the transfer's progress: "r: state after 640 [#####     ]  52% of 1048576 bytes". */
 static void draw(struct wanted *w, const struct pbft_nl_status *st)
 {
 	static const char full[] = "##############################";
@@ -103,7 +103,7 @@ static void say_timeout(const struct wanted *w, const struct pbft_nl_status *st)
 	failed(w->cmd, "%s: timeout; it is %s", w->name, line);
 }
 
-/* The status knows some settings. A survey knows the rest, and the members. */
+/* The status covers only some settings. A health query compares the rest, and the members. */
 static bool all_alike(struct wanted *w, const struct pbft_nl_instance *in)
 {
 	const bool ask = now_ns() >= w->ask_at;
@@ -115,7 +115,7 @@ static bool all_alike(struct wanted *w, const struct pbft_nl_instance *in)
 	return !why.differs[0];
 }
 
-/* -1: not yet; else the exit status. */
+/* Return -1 to keep waiting, or else the exit status. */
 static int look(struct wanted *w, struct pbft_nl *nl)
 {
 	struct pbft_nl_instance *in;
@@ -153,7 +153,7 @@ static int pause_ms(const struct wanted *w)
 	return left < (u64)ms ? (int)left : ms;
 }
 
-/* That something happened is enough: look() asks for the state. */
+/* The event is only a wake-up, because look() reads the state. */
 static void on_event(void *arg, enum pbft_nl_event event,
 		     const struct pbft_nl_status *st)
 {
@@ -169,7 +169,7 @@ static int wait_for(struct wanted *w, struct pbft_nl *nl,
 		if (poll(&p, 1, pause_ms(w)) < 0 && errno != EINTR)
 			return failed(w->cmd, "poll: %s", strerror(errno));
 		rc = pbft_nl_events_recv(events, on_event, NULL);
-		/* lost events lose nothing here */
+		/* Lost events are harmless, because the state is read again. */
 		if (rc < 0 && rc != -ENOBUFS)
 			return failed(w->cmd, "%s", pbft_nl_error(events));
 	}
@@ -230,7 +230,7 @@ static int parse(struct wanted *w, int argc, char **argv)
 	return w->released ? misused(w->cmd, "--released goes with no other state: no replica runs then") : 0;
 }
 
-/* A standby has no instance to ask. Its daemon leaves a file beside the database. */
+/* A standby has no instance to query, so its daemon writes a file beside the database. */
 static int wait_released(const struct wanted *w)
 {
 	char path[PATH_MAX], dir[PATH_MAX];

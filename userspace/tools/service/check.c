@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbft-service-check: does a service come to the same when it is run again? The second time all
- * is another that may not matter: the process of each batch, what is in its memory, its
- * surroundings, and the clock. Operations come one by one.
+ * pbft-service-check tests whether a service is deterministic by running the same operations
+ * twice. The second run varies everything on which a result must not depend: the process that
+ * runs each batch, its memory contents, its environment and the clock. It also passes the
+ * operations one by one.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +26,7 @@ enum { SAME, DIFFERS, FAILED };
 struct check {
 	struct pbft_recorded file;
 	struct side first, second;
-	struct outcome *outcomes;	/* of all operations, the first time */
+	struct outcome *outcomes;	/* of all operations in the first run */
 	u32 n, room;
 	u32 batches;
 	char what[512];
@@ -67,7 +68,7 @@ static int open_file(struct check *c, const char *path)
 	return fail(c->what);
 }
 
-/* What was in the state before, and whose operations they are. */
+/* Load the initial state, and the clients of the recorded operations. */
 static int load_state(struct check *c, const char *path)
 {
 	struct pbft_kv_reader r;
@@ -103,7 +104,7 @@ static int load_state(struct check *c, const char *path)
 	return fail(c->what);
 }
 
-/* 1: c->batch; 0: there is no more; -1: it is damaged, which was said. */
+/* Return 1 with c->batch set, 0 at the end, or -1 after reporting that the file is damaged. */
 static int next_batch(struct check *c)
 {
 	struct pbft_frame f;
@@ -138,8 +139,8 @@ static int add(struct check *c, const struct outcome *o)
 }
 
 /*
- * Return DIFFERS if the service ends or hangs, as c->first.err says. What comes before that may
- * tell why.
+ * Return DIFFERS, with c->first.err set, if the service exits or hangs. Earlier outcomes may
+ * show why.
  */
 static int run_first(struct check *c)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbft-service-check: operations executed twice, and what came of each. */
+/* pbft-service-check: executes operations twice and compares their outcomes. */
 #ifndef PBFT_TOOLS_SERVICE_CHECK_H
 #define PBFT_TOOLS_SERVICE_CHECK_H
 
@@ -12,7 +12,7 @@ struct piece {
 	size_t len;
 };
 
-/* What an operation has come to. */
+/* The outcome of an operation: its status, its result and its writes. */
 struct outcome {
 	u8 status;
 	struct piece result;
@@ -23,7 +23,7 @@ struct outcome {
 };
 
 void outcome_free(struct outcome *o);
-/* The order of changes. */
+/* Compare two changes by key, for sorting. */
 int by_key(const void *a, const void *b);
 
 struct batch {
@@ -34,10 +34,10 @@ struct batch {
 	u32 count;
 };
 
-/* Return false if it is none. @rest: the file behind @f. */
+/* Return false if @f is not a valid batch. @rest is the part of the file after @f. */
 bool batch_parse(struct batch *b, const struct pbft_frame *f, struct pbft_recorded rest);
 
-/* A service, and a state of its own. */
+/* One of the two runs: a service with its own state. */
 struct side {
 	struct pbft_run_opts opts;
 	const struct pbft_service_ops *ops;
@@ -49,20 +49,20 @@ struct side {
 
 /* These return 0, or -errno with s->err. */
 int side_open(struct side *s);
-/* Another process of the service goes on. */
+/* Replace the service's process by a new one. */
 int side_anew(struct side *s);
 int side_put(struct side *s, const void *key, u32 klen, const void *value, u32 vlen);
-/* The service is to execute @count operations of @b, from @first on; then each of them. */
+/* Pass @count operations of @b, starting at @first, to the service, and then run each. */
 int side_begin(struct side *s, const struct batch *b, u32 first, u32 count);
 int side_execute(struct side *s, const struct batch *b, u32 i, struct outcome *out);
 void side_close(struct side *s);
 
-/* The verdict, as a sentence or in JSON. */
+/* Print the verdict as text or in JSON. */
 void tell_same(u32 operations, u32 batches);
 void tell_differs(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-/* Print how they differ, in a sentence that begins with @what. Return false if they do not. */
+/* Print how two outcomes differ, after the prefix @what. Return false if they are equal. */
 bool tell_difference(const char *what, const struct outcome *a, const struct outcome *b);
-/* At most @max bytes of it, which are 60 or less, in quotes, from @from on. */
+/* Quote at most @max bytes of @data, starting at @from. @max must not exceed 60. */
 const char *quoted(const void *data, size_t len, size_t from, size_t max);
 
 #endif /* PBFT_TOOLS_SERVICE_CHECK_H */

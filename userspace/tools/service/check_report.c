@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the check says: its verdict, and how two outcomes of one operation differ. */
+/* Prints the verdict, and how two outcomes of one operation differ. */
 #include <ctype.h>
 #include <stdio.h>
 #include "check.h"
 #include "lib/log/log.h"
 
 #define SHOWN	60	/* bytes of a value */
-#define BEFORE	20	/* ... of which so many are the same */
+#define BEFORE	20	/* ... of which so many precede the difference */
 
-/* The store and the sandbox speak in our name here. */
+/* The store and the sandbox log through this function, under this program's name. */
 void pbft_log(int level, const char *fmt, ...)
 {
 	va_list ap;
@@ -78,7 +78,7 @@ static bool same(const struct piece *a, const struct piece *b)
 	return !a->data == !b->data && a->len == b->len && (!a->len || !memcmp(a->data, b->data, a->len));
 }
 
-/* Both from shortly before the first byte that differs. */
+/* Print both values, starting shortly before the first byte that differs. */
 static bool tell_values(const char *what, const char *name, const struct piece *a,
 			const struct piece *b)
 {
@@ -93,7 +93,7 @@ static bool tell_values(const char *what, const char *name, const struct piece *
 	return true;
 }
 
-/* The first key that only one has changed, or that has another value. */
+/* Print the first key that only one run has written, or whose values differ. */
 static bool tell_keys(const char *what, const struct outcome *a, const struct outcome *b)
 {
 	char name[8 * SHOWN];

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Executing recorded operations, as pbftd does, in a database that goes with us. */
+/* Executes recorded operations as pbftd does, in a temporary database. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include "check.h"
 
-#define COMMIT_EVERY	4096	/* batches: what is not committed is in memory */
+#define COMMIT_EVERY	4096	/* batches; uncommitted writes use memory */
 
 /* ---- batches ---------------------------------------------------------------------------- */
 
-/* The file has none for an operation that was never begun. */
+/* The file has no key for an operation that never started. */
 static const u8 *next_open_key(struct pbft_recorded *rest)
 {
 	static const u8 unknown[32];
@@ -166,7 +166,7 @@ int by_key(const void *a, const void *b)
 	return pbft_key_cmp(x->key.data, x->key.len, y->key.data, y->key.len);
 }
 
-/* Add the key of a change, with the value that it has come to. */
+/* Add the key of a change, with its final value. */
 static int add_change(struct side *s, struct outcome *out, const struct pbft_undo_rec *rec)
 {
 	const u32 klen = le16_to_cpu(rec->klen);
@@ -182,7 +182,7 @@ static int add_change(struct side *s, struct outcome *out, const struct pbft_und
 	return 0;
 }
 
-/* A key that was changed more than once is there as often. */
+/* A key that was written several times appears several times, so remove the duplicates. */
 static void drop_repeated(struct outcome *out)
 {
 	u32 i, n = 0;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Frames, from and to pbftd. What is written is kept until something is to be read. */
+/* Reads and writes the frames exchanged with pbftd. Output is buffered until the next read. */
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -8,9 +8,9 @@
 #include <unistd.h>
 #include "frames.h"
 
-#define OUT_MAX	(1u << 16)	/* bytes that are kept */
+#define OUT_MAX	(1u << 16)	/* size of the output buffer */
 
-static int from, to;		/* pbftd */
+static int from, to;		/* the pipes from and to pbftd */
 static uint8_t out[OUT_MAX];
 static size_t out_len;
 
@@ -107,7 +107,10 @@ static void add_le32(uint32_t v)
 
 void frame_begin(char letter, size_t len)
 {
-	/* pbftd refuses what is so long; it is not to see the start of another frame */
+	/*
+	 * Fail here, because pbftd would refuse this length and misread the rest as another
+	 * frame.
+	 */
 	if (len >= 1u << 27)
 		errx(1, "%zu bytes are too many for a key, a value or a result", len);
 	add_le32(1 + len);

@@ -9,18 +9,18 @@
 #define PROTOCOL	1
 
 /*
- * From here on standard input and output are no longer pbftd's: what the service prints is in
- * the log. All that fails in this file ends the program, with a sentence.
+ * Move the pipes to pbftd away from standard input and output, so that the service's own output
+ * goes to the log. Every failure in this file exits with an error message.
  */
 void frames_begin(void);
 
-/* Memory that is never NULL. */
+/* Return @memory, or exit if it is NULL. */
 void *need(void *memory);
 
-/* The next frame, for free(), or NULL: there is none, for pbftd has ended. */
+/* Return the next frame, which the caller frees, or NULL if pbftd has exited. */
 uint8_t *frame_take(uint32_t *len);
 
-/* A frame that goes out at the next frame_take(): its letter, its fields. */
+/* Build a frame from its type letter and its fields. The next frame_take() sends it. */
 void frame_begin(char letter, size_t len);
 void frame_add(const void *data, size_t len);
 void frame_string(struct pbft_bytes b);

@@ -14,7 +14,7 @@
 #define REQUEST_HEAD	8	/* client, length */
 #define STACK_FILLED	(1u << 16)
 
-/* What the operation was given: it ends with it. */
+/* Memory that was passed to the operation, and is freed when it ends. */
 struct given {
 	struct given *next;
 	uint8_t data[];
@@ -26,7 +26,7 @@ struct running {
 	uint32_t client;
 	bool refused;
 	struct given *given;
-	uint8_t *result;	/* keeps its room */
+	uint8_t *result;	/* its allocation is reused */
 	size_t len, room;
 };
 
@@ -51,7 +51,7 @@ static struct pbft_bytes give(struct running *r, const void *data, size_t len)
 	return b;
 }
 
-/* Whether there is an answer, and how it goes on after the byte that says so. */
+/* Read pbftd's answer. Return whether it found something, and the remaining bytes in @rest. */
 static int answer(struct running *r, struct pbft_bytes *rest)
 {
 	uint32_t len;
@@ -170,8 +170,8 @@ static const struct pbft_service_calls calls = {
 /* ---- batches ------------------------------------------------------------------------- */
 
 /*
- * pbft-service-check looks for bytes that were never set. On the heap the C library gives them
- * other values for it, and here the stack gets them.
+ * pbft-service-check looks for uninitialized bytes. The C library fills the heap with a
+ * different pattern for it, and this function does the same for the stack.
  */
 static __attribute__((noinline)) void fill_stack(void)
 {

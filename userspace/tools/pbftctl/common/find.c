@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl: which replica a NAME means. With a slash it is the control socket of a userspace replica,
- * or the directory that has it. Without one it is the service of that name if that runs in
- * userspace, and else an instance in the kernel.
+ * pbftctl: resolves a NAME to a replica. A NAME with a slash is the control socket of a
+ * userspace replica, or its directory. Any other NAME is the service of that name if it runs in
+ * userspace, and otherwise a kernel instance.
  */
 #include <errno.h>
 #include <glob.h>

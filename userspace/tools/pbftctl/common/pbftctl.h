@@ -30,17 +30,17 @@ extern const struct command cmd_check, cmd_cluster, cmd_del, cmd_doctor, cmd_dow
 	cmd_setconf, cmd_show, cmd_showconf, cmd_syncconf, cmd_top, cmd_trace, cmd_up, cmd_wait;
 extern const struct command cmd_change, cmd_found, cmd_members, cmd_sign, cmd_submit;
 
-/* The exit status: @rc, unless what @cmd has printed is lost. That is said, too. */
+/* Return the exit status: @rc, or a failure, which is reported, if output was lost. */
 int finish(const struct command *cmd, int rc);
-/* Errors are those of @cmd, which may be NULL. */
+/* Attribute error messages to @cmd, which may be NULL. */
 void speak_for(const struct command *cmd);
 
 /* ---- util.c ------------------------------------------------------------ */
 
-/* "pbftctl CMD: " and a sentence on stderr. Return EXIT_FAILED. */
+/* Print "pbftctl CMD: " and the message on stderr. Return EXIT_FAILED. */
 int failed(const struct command *cmd, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
-/* The same with the usage line. Return EXIT_USAGE. */
+/* Like failed(), followed by the usage line. Return EXIT_USAGE. */
 int misused(const struct command *cmd, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 
@@ -50,7 +50,7 @@ struct opt {
 	char letter;			/* -o besides --output; 0: none */
 	const char **value;
 	bool *flag;
-	struct values *values;		/* may stand several times */
+	struct values *values;		/* may be given several times */
 };
 
 #define VALUES_MAX	32
@@ -63,25 +63,25 @@ struct values {
 #define OPTS_MAX	12
 
 /*
- * Options anywhere, @min to @max other words into @pos (the rest stays NULL).
- * Return 0 or EXIT_USAGE; --help prints and exits; --json sets wants_json.
+ * Parse options at any position, and @min to @max positional arguments into @pos, whose rest
+ * stays NULL. Return 0 or EXIT_USAGE. --help prints and exits, and --json sets wants_json.
  */
 int parse_args(const struct command *cmd, int argc, char **argv,
 	       const struct opt *opts, int n_opts, const char **pos, int min,
 	       int max);
 
-/* What nearly every command begins with: a cluster file, a key. */
+/* Load a cluster file or a key, and report errors. */
 int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 		 const char *path);
-/* The same by -c; @path NULL: where the tools look by themselves. */
+/* Load the cluster file of -c, or search the default locations if @path is NULL. */
 int find_cluster(const struct command *cmd, struct pbft_cluster *c, const char *path);
 /*
- * Where a file of instance @name is if nobody says otherwise: NAME.conf or NAME.key, by @ending,
- * in PBFT_CONF_DIR. NULL after complaining that there is no @what.
+ * Return the default path of a file of instance @name: NAME.conf or NAME.key, by @ending, in
+ * PBFT_CONF_DIR. Return NULL after reporting that there is no @what.
  */
 const char *instance_file(const struct command *cmd, const char *name, const char *ending,
 			  const char *what);
-/* Warn of a MAC that clients do not have. */
+/* Warn if the client library does not support the cluster's MAC. */
 void look_at_mac(const struct command *cmd, const struct pbft_cluster *c);
 int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
 	     const char *path);
@@ -90,12 +90,12 @@ int get_instance(const struct command *cmd, struct pbft_nl *nl,
 		 const char *name, struct pbft_nl_instance **in);
 int set_failed(const struct command *cmd, struct pbft_nl *nl, const char *name);
 
-/* Print @text and free it; in JSON it is the field @name. NULL stands for a lack of memory. */
+/* Print @text and free it; in JSON it is the field @name. NULL means that allocation failed. */
 int print_file(const struct command *cmd, const char *name, char *text);
 /* Write @key as text to a new file that only we can read. */
 int write_key_file(const struct command *cmd, const char *path,
 		   const u8 key[32]);
-/* Whatever was written where @path is survives a power cut. */
+/* Make the files in the directory of @path durable. */
 int sync_keys(const struct command *cmd, const char *path);
 
 /* ---- find.c: kernel or userspace; these return 0, or an exit status after complaining ---- */
@@ -104,9 +104,9 @@ int open_replica(const struct command *cmd, const char *name, struct pbft_nl **n
 int open_events(const struct command *cmd, const char *name, struct pbft_nl **nl);
 /* The kernel's instances, and the services that run in userspace. */
 int get_all(const struct command *cmd, struct pbft_nl_instance **list);
-/* Set *@name if it is NULL. */
+/* If *@name is NULL, set it to the only replica on this machine. */
 int the_only_one(const struct command *cmd, const char **name);
-/* The socket that @name means, until the next call; NULL: it means an instance in the kernel. */
+/* Return the control socket for @name, valid until the next call, or NULL for a kernel instance. */
 const char *control_path(const char *name);
 bool runs_at(const char *path);
 
@@ -122,9 +122,9 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
 
 /* ---- wait.c --------------------------------------------------------------- */
 
-/* Of what --timeout says, or NULL: CLOCK_MONOTONIC ns, 0: none. Return 0 or EXIT_USAGE. */
+/* Convert --timeout, which may be NULL, to CLOCK_MONOTONIC ns or 0. Return 0 or EXIT_USAGE. */
 int get_deadline(const struct command *cmd, const char *timeout, u64 *deadline);
-/* Until no recovery is under way, if only since the instance is down. */
+/* Wait until no recovery is in progress, which includes that the instance has gone down. */
 int wait_recovered(const struct command *cmd, const char *name, u64 deadline);
 
 /* ---- show.c --------------------------------------------------------------- */
@@ -134,19 +134,19 @@ struct json_object *cluster_json(const struct pbft_cluster *c);
 /* ---- status.c: an instance for people and for programs ------------------- */
 
 void print_status_line(FILE *f, const struct pbft_nl_status *st);
-/* Of the state being fetched; st->fetch_total is not 0. */
+/* The progress of the state transfer. st->fetch_total must not be 0. */
 unsigned int fetch_percent(const struct pbft_nl_status *st);
-/* Of st->recovery, which is not none. */
+/* Print the recovery phase. A recovery must be in progress. */
 void print_recovery(FILE *f, const struct pbft_nl_status *st);
 void print_flags(FILE *f, const struct flag_name *names, u32 flags);
-/* NULL: ourselves, or nothing is known of it. */
+/* Return NULL for the replica itself and for an unknown peer. */
 const struct pbft_nl_peer *peer_of(const struct pbft_nl_instance *in, u32 id);
 
 /* ---- why.c ---------------------------------------------------------------- */
 
-/* With @ask the others have a moment to answer. What cannot be told is empty. */
+/* Diagnose a stall. With @ask, query the peers and wait briefly. Unknown causes stay empty. */
 void find_why(const char *name, const struct pbft_nl_status *st, bool ask, struct pbft_why *why);
-/* Each sentence that the status line does not have, behind @before. */
+/* Print each diagnosis that the status line lacks, prefixed with @before. */
 void print_why(FILE *f, const char *before, const struct pbft_nl_status *st,
 	       const struct pbft_why *why);
 

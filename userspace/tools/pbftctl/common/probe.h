@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbftctl: a look at all replicas through one of them, over some rounds of questions. */
+/* pbftctl: probes all replicas through one of them, with several rounds of health queries. */
 #ifndef PBFT_TOOLS_PBFTCTL_COMMON_PROBE_H
 #define PBFT_TOOLS_PBFTCTL_COMMON_PROBE_H
 
@@ -11,23 +11,26 @@ struct visit {
 	const struct command *cmd;
 	const char *name;
 	struct pbft_nl *nl;
-	struct pbft_nl_instance *in;	/* as of the beginning */
+	struct pbft_nl_instance *in;	/* at the start of the probe */
 	u64 began;
-	struct pbft_survey s;		/* the last; it has no answer from before the visit */
-	struct pbft_health health;	/* ... and what it comes to */
+	struct pbft_survey s;		/* the latest, without reports older than the probe */
+	struct pbft_health health;	/* ... and the health derived from it */
 	u32 rounds;
 	struct {
-		u32 answers;		/* rounds that brought a new one */
-		u64 question;		/* of the last */
-		u64 delay;		/* the least */
+		u32 answers;		/* rounds that brought a new report */
+		u64 question;		/* number of the last query answered */
+		u64 delay;		/* the minimum */
 	} of[PBFT_N_MAX];
 };
 
-/* @name NULL: the only replica here. Both return 0, or an exit status after complaining. */
+/* A NULL @name means the only local replica. Both return 0, or report and return an exit status. */
 int visit_begin(struct visit *v, const struct command *cmd, const char *name);
-/* Take the answers that have come, and ask again. */
+/* Collect the reports that have arrived, and query again. */
 int visit_round(struct visit *v);
-/* Rounds for @ns, or @until_all have answered. A terminal is shown the progress. */
+/*
+ * Run rounds for @ns or, with @until_all, until all have answered. A terminal shows the
+ * progress.
+ */
 int visit_for(struct visit *v, u64 ns, bool until_all);
 void visit_end(struct visit *v);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl: words, arguments, and the files and sockets every command opens. */
+/* pbftctl: error messages, argument parsing, and the files and sockets that all commands open. */
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
@@ -221,7 +221,7 @@ int get_instance(const struct command *cmd, struct pbft_nl *nl,
 	return 0;
 }
 
-/* And close it. */
+/* Write @text and close @fd. */
 static bool write_all(int fd, const char *text, size_t len)
 {
 	ssize_t n = write(fd, text, len);

@@ -8,7 +8,7 @@
 #include "lib/membership/members.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
-/* What an operation has room for, beside the signatures of all administrators. */
+/* The space that an operation has for steps, after the signatures of all administrators. */
 #define STEPS_BYTES	(PBFT_OP_MAX - 128 * PBFT_ADMINS_MAX)
 
 int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path)
@@ -32,7 +32,10 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
 	return rc ? failed(cmd, "%s: %s", path, err) : 0;
 }
 
-/* *@after, for pbft_cluster_close(), has the steps that hold at once. */
+/*
+ * Apply the change locally. *@after, for pbft_cluster_close(), has the steps that take effect
+ * at once.
+ */
 static int try_change(const struct command *cmd, const struct pbft_change *ch,
 		      const struct pbft_cluster *c, struct pbft_cluster **after)
 {

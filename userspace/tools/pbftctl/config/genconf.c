@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl genconf: keys and a cluster file for a new cluster, made on one
- * machine. Whoever does not trust one machine with all private keys makes them
- * with genkey, each on its own, and writes the file by hand.
+ * pbftctl genconf: generates the keys and the cluster file of a new cluster on one machine. An
+ * operator who does not trust one machine with all private keys runs genkey on each machine
+ * instead, and writes the file by hand.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -54,7 +54,7 @@ static struct node_key *add_node(struct genconf *g, bool replica, u32 id)
 	return n;
 }
 
-/* ID=ADDRESS:PORT,... ; what the parser of the file checks is left to it. */
+/* Parse ID=ADDRESS:PORT,... and leave further validation to the cluster file's parser. */
 static int parse_replicas(struct genconf *g)
 {
 	const char *p = g->replicas;
@@ -153,7 +153,7 @@ static int print_nodes(struct genconf *g, FILE *f)
 	return 0;
 }
 
-/* The file as text; whether it is right, its own parser says. */
+/* Generate the file's text, and validate it with the cluster file's parser. */
 static int make_text(struct genconf *g)
 {
 	struct pbft_cluster c;
@@ -230,7 +230,7 @@ static void remove_keys(const struct genconf *g)
 /* Return 0 or errno. */
 static int fill_and_name(const struct genconf *g, int fd, const char *path)
 {
-	errno = ENOSPC;		/* if not all of it is written */
+	errno = ENOSPC;		/* for a short write */
 	if (write(fd, g->text, g->len) != (ssize_t)g->len || fchmod(fd, 0644) || fsync(fd))
 		return errno;
 	if (g->force)
@@ -243,7 +243,7 @@ static int fill_and_name(const struct genconf *g, int fd, const char *path)
 	return renameat2(AT_FDCWD, path, AT_FDCWD, g->output, RENAME_NOREPLACE) ? errno : 0;
 }
 
-/* Whole or not at all, and in place of another only by force. */
+/* Write the file atomically. An existing file is replaced only with --force. */
 static int write_file(const struct genconf *g)
 {
 	char path[4096];
@@ -265,7 +265,7 @@ static int write_text(const struct genconf *g)
 	progress_end();
 	if (g->output)
 		return write_file(g);
-	/* a reader that is gone must not end us before the keys are removed */
+	/* A closed pipe must not kill the process before it has removed the keys. */
 	signal(SIGPIPE, SIG_IGN);
 	if (wants_json) {
 		struct json_object *o = json_object_new_object();
@@ -288,7 +288,10 @@ static int generate(struct genconf *g)
 	progress_begin("making keys");
 	if (make_keys(g) || make_text(g))
 		return EXIT_FAILED;
-	/* All or nothing: keys without the file that names them only stand in the way. */
+	/*
+	 * All or nothing, because keys without their cluster file would obstruct the next
+	 * attempt.
+	 */
 	if (!write_keys(g) && !write_text(g))
 		return EXIT_OK;
 	remove_keys(g);

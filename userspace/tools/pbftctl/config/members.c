@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl members and submit: as a client of the cluster, which has its members in the log. */
+/* pbftctl members and submit act as clients, because the membership is replicated state. */
 #include <inttypes.h>
 #include <pbft/client.h>
 #include <poll.h>
@@ -24,7 +24,7 @@ struct talk {
 	struct key_proofs proofs;
 	struct pbft_members_op op, *result;
 	u32 result_len;
-	char waits[400];		/* as it was told last */
+	char waits[400];		/* the last reason for waiting that was printed */
 };
 
 static int open_client(struct talk *t)
@@ -72,7 +72,7 @@ static int end(struct talk *t, int rc)
 	return rc;
 }
 
-/* A timeout is told by t->waits if there is something in it. */
+/* After a timeout, report t->waits as the reason if it is set. */
 static int call(struct talk *t, u32 len)
 {
 	const u64 now = now_ns();
@@ -113,7 +113,7 @@ static int fetch(struct talk *t)
 
 /* ---- telling --------------------------------------------------------------------------- */
 
-/* Empty: nothing is under way. */
+/* Describe the change in progress, or return an empty string. */
 static const char *under_way(const struct pbft_members *m)
 {
 	const u64 awaited = pbft_members_asked(m) & ~pbft_members_said(m, clock_ns(CLOCK_REALTIME));
@@ -200,7 +200,7 @@ static int run_members(const struct command *cmd, int argc, char **argv)
 
 /* ---- submit ---------------------------------------------------------------------------- */
 
-/* Do here what the replicas will do: *@then is what comes of it. */
+/* Apply the change locally, as the replicas will, and return the outcome in *@then. */
 static int foresee(struct talk *t, const struct pbft_change *ch, struct pbft_members *then)
 {
 	const struct pbft_log_head head = { .seq = 1, .time = clock_ns(CLOCK_REALTIME) };

@@ -18,7 +18,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 0, 1))
 		return EXIT_USAGE;
-	/* nothing is trusted on the secrecy of a key that is only looked at */
+	/* The file's mode is not checked, because the key is only read to derive its public key. */
 	if (path)
 		rc = pbft_key_load(path, true, key, err, sizeof(err));
 	else

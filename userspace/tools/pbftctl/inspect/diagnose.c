@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl: why a replica stands still, for show and wait. */
+/* pbftctl: diagnoses why a replica is stalled, for show and wait. */
 #include <unistd.h>
 
 #include "tools/pbftctl/common/pbftctl.h"

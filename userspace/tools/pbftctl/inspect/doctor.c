@@ -6,8 +6,8 @@
 #include "doctor.h"
 #include "lib/netlink/control_socket.h"
 
-#define TIME_DEFAULT	(5 * NSEC_PER_SEC)	/* what begins with the visit is overdue by then */
-#define PATIENCE	8			/* s; that this replica hangs is an answer, too */
+#define TIME_DEFAULT	(5 * NSEC_PER_SEC)	/* long enough for a stall to become overdue */
+#define PATIENCE	8			/* s; a replica that hangs is a finding too */
 #define TIME_MAX	3600			/* s */
 
 static const char *const severities[] = { "problem", "warning", "note" };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbftctl doctor: from a visit to findings. Documentation/operate/monitoring.rst lists them. */
+/* pbftctl doctor derives findings from a probe. Documentation/operate/monitoring.rst lists them. */
 #ifndef PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
 #define PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
 
@@ -7,7 +7,7 @@
 
 enum severity {
 	PROBLEM,		/* it keeps a replica or the cluster from working */
-	WARNING,		/* it will, or it costs */
+	WARNING,		/* it will become a problem, or costs performance */
 	NOTE,			/* nothing is wrong */
 	SEVERITIES
 };
@@ -21,14 +21,14 @@ struct doctor {
 	struct json_object *found[SEVERITIES];	/* arrays */
 };
 
-/* @code is for programs, and never changes. The text is what is wrong, a newline, what to do. */
+/* @code is a stable identifier for programs. The text is the problem, a newline and the remedy. */
 void finding(struct doctor *d, enum severity level, const char *code, u32 replica,
 	     const char *fmt, ...) __attribute__((format(printf, 5, 6)));
 
 #define SAME_FILE	"Give all replicas the same cluster file, and restart the one that had another."
 
-void doctor_paths(struct doctor *d);		/* who hears whom */
-void doctor_settings(struct doctor *d);		/* what should be alike: files, clocks */
-void doctor_replicas(struct doctor *d);		/* each by itself: daemon, disk, votes */
+void doctor_paths(struct doctor *d);		/* connectivity */
+void doctor_settings(struct doctor *d);		/* settings and clocks that must agree */
+void doctor_replicas(struct doctor *d);		/* each replica's daemon, disk and voting state */
 
 #endif /* PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H */

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl doctor: who hears whom, and why not. */
+/* pbftctl doctor: checks the connectivity between replicas. */
 #include <inttypes.h>
 
 #include "doctor.h"
 
-#define ROUNDS_FOR_LOSS	20	/* fewer say nothing of it */
+#define ROUNDS_FOR_LOSS	20	/* fewer rounds cannot measure loss */
 
 static const char *address(const struct doctor *d, u32 id)
 {
 	return d->v->health.member[id].address;
 }
 
-/* Its MACs do not hold here. Its REPORT, refused as well, may show why. */
+/* The MACs of @id fail verification here. Its rejected REPORT may still show the cause. */
 static void not_authentic(struct doctor *d, u32 id)
 {
 	const struct pbft_survey *s = d->s;
@@ -72,7 +72,7 @@ static void cut(struct doctor *d, u32 blamed, u64 from, u64 to)
 		REPLICAS(from), REPLICAS(to));
 }
 
-/* What @id sends. Return true if all is well with it. */
+/* Check that the others receive what @id sends. Return true if they do. */
 static bool way_out(struct doctor *d, u32 id)
 {
 	const u64 hearers = pbft_survey_hearers(d->s, id), self = BIT_ULL(d->s->self);
@@ -96,7 +96,7 @@ static bool way_out(struct doctor *d, u32 id)
 	return !deaf;
 }
 
-/* All hear @id, and it does not answer us. */
+/* All replicas receive from @id, but it does not answer this one. */
 static void way_in(struct doctor *d, u32 id)
 {
 	const u64 in_vain = pbft_survey_naming(d->s, SAID_AT(unanswered), id);
@@ -117,7 +117,7 @@ static void large_ones(struct doctor *d, u32 id)
 	const u64 mtu = SAID(d->s, id, setting[PBFT_SET_MTU]);
 	u64 from = 0;
 
-	/* another Mtu is a finding of its own */
+	/* A different Mtu is reported separately. */
 	for_each_replica(i, SAID(d->s, id, small_only) & d->answered)
 		from |= (u64)(SAID(d->s, i, setting[PBFT_SET_MTU]) == mtu) << i;
 	if (from)
@@ -141,7 +141,7 @@ static void quality(struct doctor *d, u32 id)
 			id, d->v->of[id].answers, asked);
 }
 
-/* Clients that are refused, each once. */
+/* Report each client whose messages are rejected, once. */
 static void clients(struct doctor *d)
 {
 	u64 left = d->answered;
@@ -169,7 +169,10 @@ static void clients(struct doctor *d)
 	}
 }
 
-/* Nobody answers, and nobody is refused: one finding, for the fault may well be here. */
+/*
+ * If no replica answers and none is rejected, report one finding, because the fault may be
+ * local.
+ */
 static bool alone(struct doctor *d)
 {
 	const u32 self = d->s->self;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl doctor: what each replica says of itself. */
+/* pbftctl doctor: checks what each replica reports about itself. */
 #include <inttypes.h>
 
 #include "doctor.h"
 
 #define FLUSH_SLOW	(100 * NSEC_PER_MSEC)	/* ten times that of a spinning disk */
-#define DISK_SCARCE	(64ull << 20)		/* bytes that are too few for any database */
+#define DISK_SCARCE	(64ull << 20)		/* free bytes that are too few for any database */
 #define DISK_AMPLE	(1ull << 30)		/* ... and that are enough for any */
 #define GENERATION_LATE	240
 
@@ -28,14 +28,14 @@ static void disk(struct doctor *d, u32 id)
 		finding(d, WARNING, "disk-full", id,
 			"The disk of replica %u is nearly full: %s are left.\nMake room there: its daemon ends when it has none.",
 			id, size_text(left).s);
-	/* it is the same state everywhere */
+	/* All replicas have the same state, so report this once. */
 	if (id == pbft_survey_usual(d->s, SAID_AT(state_limit)) && used >= limit / 5 * 4)
 		finding(d, WARNING, "database-full", WHOLE_CLUSTER,
 			"The database is nearly full: %s of %s are used.\nDelete records, or restart one replica after the other with a larger pbftd --map-size.",
 			size_text(used).s, size_text(limit).s);
 }
 
-/* Return true if all is well with it. */
+/* Check the daemon of @id. Return true if it is healthy. */
 static bool daemon_of(struct doctor *d, u32 id)
 {
 	const struct pbft_survey *s = d->s;

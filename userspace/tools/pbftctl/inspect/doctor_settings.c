@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl doctor: what all replicas should have alike. Who differs from most is named. */
+/* pbftctl doctor: checks what must be equal on all replicas, and names those in the minority. */
 #include <inttypes.h>
 
 #include "doctor.h"
 
-#define CLOCKS_APART	(5 * NSEC_PER_SEC)	/* more than any that are kept in time */
+#define CLOCKS_APART	(5 * NSEC_PER_SEC)	/* more than synchronized clocks ever differ */
 
-/* As the cluster file has it. */
+/* Format a setting as in the cluster file. */
 static struct word value_of(const struct doctor *d, u32 id, enum pbft_setting which)
 {
 	const u64 value = SAID(d->s, id, setting[which]);
@@ -106,7 +106,7 @@ static void limit(struct doctor *d)
 				i, size_text(SAID(d->s, i, state_limit)).s, usual, size_text(bytes).s);
 }
 
-/* A cluster without any journal is meant to be so. */
+/* If no replica has a journal, that is taken to be intentional. */
 static void journals(struct doctor *d)
 {
 	u64 durable = 0;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl monitor: events as they happen, after a snapshot of what is.
+ * pbftctl monitor: prints the current status, and then events as they happen.
  *
- * The subscription precedes the snapshot, so that nothing falls between them;
- * an event may therefore tell what the snapshot told already.
+ * It subscribes before it reads the status, so that no event is missed. An event may therefore
+ * repeat what the status showed.
  */
 #include <errno.h>
 #include <poll.h>
@@ -57,7 +57,7 @@ static int snapshot(const struct monitor *m, struct pbft_nl *nl)
 {
 	struct pbft_nl_instance *list, *in;
 
-	/* all of them: an instance that is not there yet is no error */
+	/* List all instances, because one that does not exist yet is not an error. */
 	if (pbft_nl_get(nl, NULL, &list))
 		return set_failed(m->cmd, nl, "snapshot");
 	for (in = list; in; in = in->next)
@@ -66,10 +66,10 @@ static int snapshot(const struct monitor *m, struct pbft_nl *nl)
 	return 0;
 }
 
-/* Until the reader of our output is gone, or something breaks. */
+/* Print events until the reader of the output exits or an error occurs. */
 static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 {
-	/* of a pipe, that it has no reader left */
+	/* Poll standard output to notice when a pipe has lost its reader. */
 	struct pollfd p[2] = {
 		{ .fd = pbft_nl_fd(events), .events = POLLIN }, { .fd = STDOUT_FILENO },
 	};
@@ -80,7 +80,7 @@ static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 		if (fflush(stdout))
 			return errno == EPIPE ? EXIT_OK :
 			       failed(m->cmd, "standard output: %s", strerror(errno));
-		/* the snapshot comes after what is older */
+		/* Drain the older events before printing the status again. */
 		ready = poll(p, 2, lost ? 0 : -1);
 		if (ready < 0 && errno != EINTR)
 			return failed(m->cmd, "poll: %s", strerror(errno));
@@ -94,7 +94,7 @@ static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 			return EXIT_OK;
 		rc = pbft_nl_events_recv(events, on_event, m);
 		if (rc == -ENETDOWN && m->down)
-			return EXIT_OK;		/* a userspace replica has no more to say */
+			return EXIT_OK;		/* the userspace replica has exited */
 		if (rc < 0 && rc != -ENOBUFS)
 			return failed(m->cmd, "%s", pbft_nl_error(events));
 		lost |= rc == -ENOBUFS;

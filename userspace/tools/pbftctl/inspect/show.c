@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl show: what replicas on this machine say of themselves. */
+/* pbftctl show: prints the status of the replicas on this machine. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -194,14 +194,14 @@ static struct json_object *instance_json(const struct pbft_nl_instance *in, cons
 	return put_nodes(o, in);
 }
 
-/* @name NULL: each has its own. */
+/* With a NULL @name, each instance is printed under its own name. */
 static void print_list(const struct pbft_nl_instance *in, const char *name)
 {
 	struct json_object *all = wants_json ? json_object_new_array() : NULL;
 	struct pbft_why why;
 
 	for (; in; in = in->next) {
-		/* a daemon asks the others by itself */
+		/* A bound daemon already queries the peers. */
 		find_why(name ?: in->st.name, &in->st, !(in->st.flags & PBFT_F_BOUND), &why);
 		if (wants_json)
 			json_object_array_add(all, instance_json(in, &why));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl top: rates from two looks at a replica, again and again, and the terminal's keys. */
+/* pbftctl top: samples a replica repeatedly, computes rates, and handles the keyboard. */
 #include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
@@ -45,7 +45,7 @@ static u64 received(const struct pbft_nl_instance *in, u32 id)
 	return p ? counter(&p->counters, "rx") : 0;
 }
 
-/* Counters begin anew with their replica. */
+/* Counters restart from zero when the replica restarts. */
 static u64 grown(u64 from, u64 to)
 {
 	return to < from ? to : to - from;
@@ -134,7 +134,7 @@ static void draw(struct top *t)
 
 	if (!f->st)
 		return;
-	/* replicas send much alike, and would change places all the time */
+	/* Replicas send at similar rates, so sorting them by rate would reorder them constantly. */
 	qsort_r(f->replicas, f->n_replicas, sizeof(f->replicas[0]), by_order,
 		(void *)(*t->order == 'd' ? t->order : "id"));
 	qsort_r(f->clients, f->n_clients, sizeof(f->clients[0]), by_order, (void *)t->order);
@@ -153,7 +153,7 @@ static void draw(struct top *t)
 	t->quit |= fflush(stdout) || t->once;
 }
 
-/* Keys come at once and unseen, and signals that would end us come by a descriptor. */
+/* Read keys unbuffered and without echo, and receive terminating signals through a descriptor. */
 static void take_terminal(struct top *t)
 {
 	static const int taken[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
@@ -192,7 +192,7 @@ static int go_round(struct top *t)
 {
 	int rc = look(t);
 
-	/* however long the interval, the others' answers must be fresh */
+	/* Keep querying during a long interval, so that the peers' reports stay current. */
 	while (!rc && !t->quit) {
 		pause_until(t, min_t(u64, t->at + t->interval, now_ns() + VISIT_ROUND));
 		rc = visit_round(&t->v);

@@ -10,7 +10,7 @@
 struct top_node {
 	u32 id;
 	char address[PBFT_ENDPOINT_TEXT_LEN];
-	double rate;		/* messages from it, a second */
+	double rate;		/* messages per second from it */
 	u64 total;
 	u64 delay;		/* of a replica */
 };
@@ -24,7 +24,7 @@ struct top_frame {
 		double rate;
 	} rates[TOP_RATES];
 	struct pbft_nl_times times[PBFT_PHASES];
-	u32 n_replicas, n_clients;	/* of these only who has ever sent something */
+	u32 n_replicas, n_clients;	/* only nodes that have ever sent a message */
 	struct top_node replicas[PBFT_N_MAX], clients[PBFT_CLUSTER_CLIENTS_MAX];
 };
 

@@ -4,7 +4,7 @@
 
 #include "top.h"
 
-#define FIXED_ROWS	(9 + PBFT_PHASES)	/* all but those of nodes */
+#define FIXED_ROWS	(9 + PBFT_PHASES)	/* all rows except those of nodes */
 
 static u64 samples(const struct pbft_nl_times *t)
 {
@@ -15,7 +15,7 @@ static u64 samples(const struct pbft_nl_times *t)
 	return count;
 }
 
-/* The limit of the bucket in which it lies, ns. */
+/* Return the upper bound, in ns, of the bucket that contains the percentile. */
 static u64 percentile(const struct pbft_nl_times *t, u32 percent)
 {
 	const u64 all = samples(t);

@@ -19,14 +19,14 @@
 #include "tracefs.h"
 
 #define KEPT	32768	/* steps */
-#define LOOK_MS	20	/* a reader that every event wakes would change the times */
+#define LOOK_MS	20	/* waking on every event would distort the times */
 
 enum phase { REQUEST, PRE_PREPARE, PREPARE, COMMIT, TENTATIVE, UNDO, APPLY, EXECUTED, REPLY };
 
 static const struct {
 	const char *name;
 	const char *event;
-	const char *word;	/* the event's first one; NULL: any */
+	const char *word;	/* the event's first word; NULL: any */
 } phases[] = {
 	[REQUEST] = { "request", "pbft_operation", "from" },
 	[PRE_PREPARE] = { "pre-prepare", "pbft_pre_prepare" },
@@ -106,7 +106,7 @@ static bool belongs(const struct step *s, const struct step *reply)
 	return s->peer == reply->peer && s->session == reply->session && s->t == reply->t;
 }
 
-/* False if the operation was answered before, or its beginning was not seen. */
+/* Return false if the operation was already answered, or if its first step was not traced. */
 static bool find_path(struct trace *tr, const struct step *reply)
 {
 	const struct step *first;
@@ -123,7 +123,7 @@ static bool find_path(struct trace *tr, const struct step *reply)
 		proposed |= s->phase == PRE_PREPARE;
 		tr->path[tr->n_path++] = s;
 	}
-	/* A primary's REQUEST came before we began. If that is long ago, it came in a RELAY. */
+	/* The primary's REQUEST predates the trace. If that began long ago, it came in a RELAY. */
 	first = tr->path[0];
 	if (first->phase == PRE_PREPARE && first->way && !strcmp(first->way, "to"))
 		return first->ns > tr->began + NSEC_PER_SEC;

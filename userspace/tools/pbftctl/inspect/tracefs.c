@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A trace buffer of our own: a directory below tracefs' "instances". */
+/* A private trace buffer: a directory below "instances" in tracefs. */
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -14,7 +14,7 @@
 
 #include "tracefs.h"
 
-#define OURS	TRACEFS "/instances/pbftctl-"	/* and a process id */
+#define OURS	TRACEFS "/instances/pbftctl-"	/* followed by a process id */
 
 static int open_file(const struct tracefs *t, const char *file, int flags)
 {
@@ -47,7 +47,7 @@ static int reach(void)
 	return 0;
 }
 
-/* Remove what killed processes have left. The kernel keeps a buffer that somebody reads. */
+/* Remove the buffers of killed processes. The kernel refuses to remove a buffer that is in use. */
 static void sweep(void)
 {
 	glob_t found;

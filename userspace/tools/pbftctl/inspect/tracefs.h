@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A trace buffer of our own for the module's tracepoints. Other tracers notice nothing of it. */
+/* A private trace buffer for the module's tracepoints, which does not affect other tracers. */
 #ifndef PBFT_TOOLS_PBFTCTL_INSPECT_TRACEFS_H
 #define PBFT_TOOLS_PBFTCTL_INSPECT_TRACEFS_H
 
@@ -12,7 +12,7 @@ struct tracefs {
 	int pipe;
 	int guard;		/* tracing stops when this is closed, also by SIGKILL */
 	char text[8192];
-	size_t at, len;		/* of text: handed out, and read */
+	size_t at, len;		/* offsets in text: consumed, and read */
 };
 
 /* Make the buffer. Its clock is CLOCK_MONOTONIC. These three return 0 or -errno. */
