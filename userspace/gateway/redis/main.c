@@ -329,7 +329,7 @@ int main(int argc, char **argv)
 	struct pbft_cluster *cluster;
 	int ret;
 
-	member_client = "pbft-redis";
+	program_name = "pbft-redis";
 	pbft_keep_secrets();
 	pbft_output_begin();
 	take_signals();

@@ -55,7 +55,7 @@ void print_error(const char *who, const char *fmt, va_list ap) __attribute__((fo
 
 struct option;
 
-extern const char *member_client;	/* the program name, WHO */
+extern const char *program_name;	/* the prefix of error messages */
 
 void report_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* Call before getopt_long(), so that option @json also applies to errors in earlier options. */

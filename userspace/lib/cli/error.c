@@ -7,14 +7,14 @@
 #include "output.h"
 #include "cli.h"
 
-const char *member_client;
+const char *program_name;
 
 void report_error(const char *fmt, ...)
 {
 	va_list ap;
 
 	va_start(ap, fmt);
-	print_error(member_client ?: program_invocation_short_name, fmt, ap);
+	print_error(program_name ?: program_invocation_short_name, fmt, ap);
 	va_end(ap);
 }
 
@@ -34,10 +34,10 @@ void find_json(int argc, char **argv, const char *letters, const struct option *
 void wrong_option(char **argv)
 {
 	if (opterr)
-		report_error("try %s --help", member_client);
+		report_error("try %s --help", program_name);
 	else
 		report_error("an option is unknown or lacks its value, near %s: try %s --help",
-			     argv[optind - 1], member_client);
+			     argv[optind - 1], program_name);
 }
 
 bool output_complete(void)

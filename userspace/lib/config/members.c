@@ -64,10 +64,10 @@ int pbft_node_by_id(const void *a, const void *b)
 static void add_member_clients(struct pbft_cluster *c)
 {
 	for (u32 i = 0; i < pbft_cluster_members(c); i++) {
-		struct pbft_node *member_client = &c->clients[c->n_clients++];
+		struct pbft_node *client = &c->clients[c->n_clients++];
 
-		member_client->id = PBFT_MEMBER_IDS + c->replicas[i].serial;
-		memcpy(member_client->public_key, c->replicas[i].public_key, sizeof(member_client->public_key));
+		client->id = PBFT_MEMBER_IDS + c->replicas[i].serial;
+		memcpy(client->public_key, c->replicas[i].public_key, sizeof(client->public_key));
 	}
 }
 

@@ -190,14 +190,14 @@ static int step_standby(struct draft *d, const char *const *arg)
 static int step_forget(struct draft *d, const char *const *arg)
 {
 	struct pbft_cluster *c = d->c;
-	struct pbft_node *member_client;
+	struct pbft_node *client;
 	u32 place;
 
 	if (member(d, arg[0], STANDBY, &place))
 		return -EINVAL;
-	member_client = find(c->clients, c->n_clients, PBFT_MEMBER_IDS + c->replicas[place].serial);
-	if (member_client)
-		*member_client = c->clients[--c->n_clients];
+	client = find(c->clients, c->n_clients, PBFT_MEMBER_IDS + c->replicas[place].serial);
+	if (client)
+		*client = c->clients[--c->n_clients];
 	for (c->n_standbys--; place < pbft_cluster_members(c); place++)
 		pbft_cluster_swap(c, place, place + 1);
 	return 0;

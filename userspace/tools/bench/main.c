@@ -209,7 +209,7 @@ int main(int argc, char **argv)
 {
 	int ret;
 
-	member_client = "pbft-bench";
+	program_name = "pbft-bench";
 	pbft_keep_secrets();
 	pbft_output_begin();
 	ret = start(argc, argv);

@@ -306,7 +306,7 @@ int main(int argc, char **argv)
 {
 	int ret;
 
-	member_client = "pbft-kv";
+	program_name = "pbft-kv";
 	pbft_keep_secrets();
 	pbft_output_begin();
 	signal(SIGPIPE, SIG_IGN);

@@ -72,7 +72,7 @@ static const struct command *known(const char *name)
 
 int finish(const struct command *cmd, int rc)
 {
-	speak_for(cmd);
+	set_error_command(cmd);
 	/* Lost output is a failure, because a truncated cluster file is unusable. */
 	return output_complete() ? rc : rc ?: EXIT_FAILED;
 }

@@ -278,7 +278,7 @@ int main(int argc, char **argv)
 	int rc;
 	u32 i;
 
-	member_client = "pbft-service-check";
+	program_name = "pbft-service-check";
 	pbft_output_begin();
 	signal(SIGPIPE, SIG_IGN);
 	c.first.opts = PBFT_RUN_DEFAULTS;

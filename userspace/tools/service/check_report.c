@@ -15,7 +15,7 @@ void pbft_log(int level, const char *fmt, ...)
 
 	va_start(ap, fmt);
 	if (level < LOG_DEBUG)
-		print_error(member_client, fmt, ap);
+		print_error(program_name, fmt, ap);
 	va_end(ap);
 }
 

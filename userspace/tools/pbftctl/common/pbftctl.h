@@ -33,7 +33,7 @@ extern const struct command cmd_change, cmd_found, cmd_members, cmd_sign, cmd_su
 /* Return the exit status: @rc, or a failure, which is reported, if output was lost. */
 int finish(const struct command *cmd, int rc);
 /* Attribute error messages to @cmd, which may be NULL. */
-void speak_for(const struct command *cmd);
+void set_error_command(const struct command *cmd);
 
 /* ---- util.c ------------------------------------------------------------ */
 

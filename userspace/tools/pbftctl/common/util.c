@@ -11,12 +11,12 @@
 #include "lib/cli/default_paths.h"
 #include "pbftctl.h"
 
-void speak_for(const struct command *cmd)
+void set_error_command(const struct command *cmd)
 {
 	static char who[32];
 
 	snprintf(who, sizeof(who), "pbftctl%s%s", cmd ? " " : "", cmd ? cmd->name : "");
-	member_client = who;
+	program_name = who;
 }
 
 int failed(const struct command *cmd, const char *fmt, ...)
@@ -24,8 +24,8 @@ int failed(const struct command *cmd, const char *fmt, ...)
 	va_list ap;
 
 	va_start(ap, fmt);
-	speak_for(cmd);
-	print_error(member_client, fmt, ap);
+	set_error_command(cmd);
+	print_error(program_name, fmt, ap);
 	va_end(ap);
 	return EXIT_FAILED;
 }
@@ -35,8 +35,8 @@ int misused(const struct command *cmd, const char *fmt, ...)
 	va_list ap;
 
 	va_start(ap, fmt);
-	speak_for(cmd);
-	print_error(member_client, fmt, ap);
+	set_error_command(cmd);
+	print_error(program_name, fmt, ap);
 	va_end(ap);
 	if (!wants_json)
 		fprintf(stderr, "usage: pbftctl %s %s\n", cmd->name, cmd->args);
