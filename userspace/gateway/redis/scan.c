@@ -124,6 +124,7 @@ static void scanned(struct conn *c, const struct answer *a)
 	struct token next;
 	long long parts;
 	char number[24];
+	uint64_t cursor;
 	bool last;
 
 	c->n = 0;
@@ -131,8 +132,13 @@ static void scanned(struct conn *c, const struct answer *a)
 		strange(c, a);
 		return;
 	}
-	snprintf(number, sizeof(number), "%llu",
-		 last ? 0 : (unsigned long long)remember(c->front, next));
+	cursor = last ? 0 : remember(c->front, next);
+	/* Cursor 0 would tell the client that it has seen all keys. */
+	if (!last && !cursor) {
+		reply_error(c, "ERR out of memory");
+		return;
+	}
+	snprintf(number, sizeof(number), "%llu", (unsigned long long)cursor);
 	buf_printf(&c->out, "*2\r\n");
 	reply_text(c, number);
 	buf_add(&c->out, p, end - p);
