@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Invariant 26: LOGGED keeps its promise (protocol.rst, "Answered when the order is final"). */
+/* Invariant 26: LOGGED keeps its promise (protocol.rst, "LOGGED replies"). */
 #include "ghost.h"
 
 static void judge(struct sim *sim, const struct sim_op *op)
