@@ -153,11 +153,11 @@ struct pbft_instance {
 	struct socket *closing;	/* unpublished socket that awaits a grace period */
 	void * __percpu *scratch;	/* a datagram each */
 	u32 scratch_size;
-	unsigned long told_stranger;	/* bit 0: a cluster or epoch mismatch was logged */
+	unsigned long warned_unknown;	/* bit 0: a cluster or epoch mismatch was logged */
 	unsigned long told_differs;	/* a bit for each peer whose settings mismatch was logged */
 	/* limits drops passed to the monitor; [1]: REPORTs */
 	struct ratelimit_state refused[2];
-	struct pbft_monitor *watch;	/* the health monitor; its contents are under lock */
+	struct pbft_monitor *monitor;	/* the health monitor; its contents are under lock */
 
 	spinlock_t lock;
 	struct pbft_core *core;	/* NULL: down */

@@ -73,7 +73,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->primary_life = now;
 	c->commit_progress = now;
 	c->last_pp = now;
-	c->words_at = now;
+	c->expired_at = now;
 	c->held_from = U64_MAX;
 	c->cfg.early = cfg->early && cfg->journal;
 	c->early.strangers = pbft_weight(&c->voters, pbft_others(c));
@@ -155,7 +155,7 @@ static void on_relay(struct pbft_core *c, const struct pbft_packet *pkt,
 		return;
 	switch (in.head.type) {
 	case PBFT_REQUEST:
-		if (authentic || pbft_vouched(c, (const void *)in.data))
+		if (authentic || pbft_endorsed(c, (const void *)in.data))
 			pbft_request_add(c, pkt->buf, (const void *)in.data, in.len, true,
 					 authentic);
 		break;

@@ -8,7 +8,7 @@
 /* Expire old votes. Call this after the time has advanced and before any votes are counted. */
 static inline void pbft_votes_due(struct pbft_core *c)
 {
-	if (c->now - c->words_at >= c->cfg.t_max / 2)
+	if (c->now - c->expired_at >= c->cfg.t_max / 2)
 		pbft_votes_age(c);
 }
 
@@ -19,11 +19,11 @@ static inline void pbft_votes_due(struct pbft_core *c)
 static inline void pbft_settle(struct pbft_core *c)
 {
 	do {
-		if (c->news)
+		if (c->triggers)
 			pbft_run_triggers(c);
 		if (c->has_turns)
 			pbft_propose(c);
-	} while (c->news && !c->stopped);
+	} while (c->triggers && !c->stopped);
 }
 
 #endif /* PBFT_CORE_ENTRY_H */

@@ -53,7 +53,7 @@ struct pbft_core {
 	u64 nonce;		/* of the last query */
 
 	/* triggers.c */
-	u32 news;		/* bits of enum pbft_trigger */
+	u32 triggers;		/* bits of enum pbft_trigger */
 	u32 due;		/* bits of enum due: steps that have yet to run */
 	u64 held_from, held_to;	/* PRE-PREPAREs held here may have become acceptable */
 	u64 wish;		/* the view that we want to change to; 0: none */
@@ -140,7 +140,7 @@ struct pbft_core {
 		u64 room;	/* the application guarantees space up to here */
 		u64 asked;	/* last batch in which a client asks for LOGGED */
 		u64 looked;	/* no LOGGED reply remains to be sent up to here */
-		u64 all_told;	/* no client waits for a result up to here; only a hint */
+		u64 all_replied;	/* no client waits for a result up to here; only a hint */
 		u64 said;	/* highest that we sent LOGGED for; never decreases */
 	} logged;
 	struct list_head held_reads;	/* struct pbft_reading, by floor */
@@ -157,7 +157,7 @@ struct pbft_core {
 
 	/* peers.h, status.c, vote_expiry.c */
 	struct pbft_known_peer *peers;	/* [n] */
-	u64 words_at;		/* when old votes were last expired */
+	u64 expired_at;		/* when old votes were last expired */
 	u64 status_at;		/* when STATUS was sent last */
 	u64 dropped_at;		/* when a vote last came too early to be kept */
 	bool status_soon;
@@ -165,7 +165,7 @@ struct pbft_core {
 	/* early_vote.c, estimation.c, rollback_check.c, restore.c */
 	struct pbft_early early;
 	struct pbft_estimation estimation;
-	struct pbft_witnesses witnesses;
+	struct pbft_rollback_state witnesses;
 	u64 records;		/* journal records emitted, without compaction copies */
 	u64 persists;		/* PERSISTs since this core was created, copies included */
 	u64 window_at;		/* the PERSIST that records our current window */
@@ -185,7 +185,7 @@ struct pbft_core {
 
 static inline void pbft_trigger(struct pbft_core *c, enum pbft_trigger what)
 {
-	c->news |= BIT(what);
+	c->triggers |= BIT(what);
 }
 
 /* The PRE-PREPARE that is held at @seq may have become acceptable. */

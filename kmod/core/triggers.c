@@ -49,7 +49,7 @@ static const u16 follows[PBFT_TRIGGER_MAX] = {
 	[PBFT_TRIGGER_WANT]	= DUE(FETCH),
 	[PBFT_TRIGGER_PREPARED]	= DUE(DELIVER),
 	[PBFT_TRIGGER_COMMITTED]	= DUE(COMMITTED) | DUE(DELIVER),
-	[PBFT_TRIGGER_FRONT]	= DUE(LOGGED),
+	[PBFT_TRIGGER_LOGGED_OP]	= DUE(LOGGED),
 	[PBFT_TRIGGER_EXECUTED]	= DUE(LOGGED) | DUE(READS),
 	[PBFT_TRIGGER_APPLICATION]	= DUE(COMMITTED) | DUE(BEHIND) | DUE(READS) | DUE(DELIVER),
 	[PBFT_TRIGGER_TIME]	= DUE(BEHIND) | DUE(FETCH),
@@ -89,7 +89,7 @@ static void draw(struct pbft_core *c, enum due what)
 		pbft_check_behind(c);
 		break;
 	case DUE_LOGGED:
-		pbft_say_logged(c);
+		pbft_send_logged(c);
 		break;
 	case DUE_READS:
 		pbft_reads_due(c);
@@ -108,8 +108,8 @@ void pbft_run_triggers(struct pbft_core *c)
 	u32 due = c->due, now;
 
 	while (!c->stopped) {
-		for (; c->news; c->news &= c->news - 1)
-			due |= follows[__ffs64(c->news)];
+		for (; c->triggers; c->triggers &= c->triggers - 1)
+			due |= follows[__ffs64(c->triggers)];
 		now = c->witnesses.waits ? due & ASLEEP : due;
 		if (!now)
 			break;

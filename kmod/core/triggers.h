@@ -24,7 +24,7 @@ enum pbft_trigger {
 	PBFT_TRIGGER_WANT,		/* a batch is missing */
 	PBFT_TRIGGER_PREPARED,	/* a batch is prepared, and the application can undo one */
 	PBFT_TRIGGER_COMMITTED,	/* a digest is committed, or its batch arrived */
-	PBFT_TRIGGER_FRONT,	/* an operation that asks for LOGGED is committed */
+	PBFT_TRIGGER_LOGGED_OP,	/* an operation that asks for LOGGED is committed */
 	PBFT_TRIGGER_EXECUTED,	/* the application executed a batch */
 	PBFT_TRIGGER_APPLICATION,	/* an application bound, or installed a state */
 	PBFT_TRIGGER_TIME,		/* the clock has moved */

@@ -395,7 +395,7 @@ int pbft_instance_up(struct pbft_instance *inst, const struct pbft_up *up,
 	if (err)
 		goto out_stop;
 	inst->up = true;
-	inst->told_stranger = 0;
+	inst->warned_unknown = 0;
 	inst->told_differs = 0;
 	pbft_event_now(inst, PBFT_NL_EV_UP);
 	return 0;

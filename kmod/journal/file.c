@@ -86,7 +86,7 @@ static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
 static void note(struct pbft_instance *inst, void (*what)(struct pbft_monitor *w, u64 now))
 {
 	spin_lock_bh(&inst->lock);
-	what(inst->watch, ktime_get_ns());
+	what(inst->monitor, ktime_get_ns());
 	spin_unlock_bh(&inst->lock);
 }
 

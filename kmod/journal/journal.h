@@ -81,7 +81,7 @@ static inline bool pbft_disk_next(struct pbft_instance *inst, struct pbft_out *o
 static inline void pbft_disk_unbind(struct pbft_instance *inst)
 {
 	if (inst->disk)
-		pbft_output_queue_unbind(&inst->disk->durable.gate);
+		pbft_output_queue_unbind(&inst->disk->durable.outq);
 }
 
 /* After the outbox is drained: schedule the work item if records need writing. */

@@ -184,7 +184,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		err = 0;
 		break;
 	case PBFT_CMD_USAGE:
-		pbft_monitor_usage(inst->watch, now, a->usage);
+		pbft_monitor_usage(inst->monitor, now, a->usage);
 		return 0;
 	case PBFT_CMD_RECOVERY:
 		pbft_cache_forget(cache);	/* pages may be repaired */

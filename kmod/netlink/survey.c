@@ -44,9 +44,9 @@ static int survey(struct sk_buff *skb, struct genl_info *info, struct pbft_insta
 		return pbft_refuse(info->extack, NULL, -ENOMEM, "no memory for the answer");
 	hdr = genlmsg_put_reply(msg, info, &pbft_genl_family, 0, PBFT_CMD_SURVEY);
 	core = pbft_lock_core(inst, &now);
-	err = hdr ? survey_put(msg, inst->watch, core, now) : -EMSGSIZE;
+	err = hdr ? survey_put(msg, inst->monitor, core, now) : -EMSGSIZE;
 	if (!info->attrs[PBFT_A_PASSIVE])
-		pbft_report_survey(inst->watch, core, now, &out);
+		pbft_report_survey(inst->monitor, core, now, &out);
 	pbft_unlock_and_act(inst);
 	pbft_survey_ask_all(inst, &out);
 	if (err) {

@@ -23,7 +23,7 @@ void pbft_survey_nodes_changed(struct pbft_instance *inst)
 	struct pbft_peer *peer;
 	unsigned long id;
 
-	if (!inst->watch)
+	if (!inst->monitor)
 		return;
 	for (id = 0; id < nodes->n; id++) {
 		peer = nodes->replica[id];
@@ -39,10 +39,10 @@ void pbft_survey_nodes_changed(struct pbft_instance *inst)
 			!memcmp(peer->public_key, self->public_key, sizeof(self->public_key));
 	}
 	spin_lock_bh(&inst->lock);
-	inst->watch->roster.open = open;
-	inst->watch->roster.own_key = derived ? own : 0;
-	inst->watch->roster.replica_keys = derived ? replicas : 0;
-	inst->watch->roster.client_keys = derived ? clients : 0;
+	inst->monitor->roster.open = open;
+	inst->monitor->roster.own_key = derived ? own : 0;
+	inst->monitor->roster.replica_keys = derived ? replicas : 0;
+	inst->monitor->roster.client_keys = derived ? clients : 0;
 	spin_unlock_bh(&inst->lock);
 }
 
@@ -51,10 +51,10 @@ int pbft_survey_init(struct pbft_instance *inst)
 	const struct pbft_conf *conf = &inst->conf;
 	int i;
 
-	inst->watch = pbft_monitor_new(conf->core.n, conf->self.self, ktime_get_ns(), clock_of, inst);
-	if (!inst->watch)
+	inst->monitor = pbft_monitor_new(conf->core.n, conf->self.self, ktime_get_ns(), clock_of, inst);
+	if (!inst->monitor)
 		return -ENOMEM;
-	inst->watch->roster = (struct pbft_roster){
+	inst->monitor->roster = (struct pbft_roster){
 		.release = PBFT_RELEASE, .mac = conf->self.mac, .kernel = true, .mtu = conf->mtu,
 		.recovery = conf->recovery, .random = get_random_u64(),
 	};
@@ -68,8 +68,8 @@ int pbft_survey_init(struct pbft_instance *inst)
 
 void pbft_survey_exit(struct pbft_instance *inst)
 {
-	kvfree(inst->watch);
-	inst->watch = NULL;
+	kvfree(inst->monitor);
+	inst->monitor = NULL;
 }
 
 /* ---- REPORTs ------------------------------------------------------------------ */
@@ -107,7 +107,7 @@ void pbft_survey_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 
 	core = pbft_lock_core(inst, &now);
 	if (core)
-		pbft_report_recv(inst->watch, core, now, (const void *)rx->data, &out);
+		pbft_report_recv(inst->monitor, core, now, (const void *)rx->data, &out);
 	pbft_unlock_and_act(inst);
 	if (rx->head.sender < PBFT_N_MAX) {
 		to_replicas(inst, BIT_ULL(rx->head.sender), out.answer);
@@ -130,7 +130,7 @@ void pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, e
 		return;
 	core = pbft_lock_core(inst, &now);
 	if (core)
-		pbft_report_refused(inst->watch, core, now, h, rx->len, drop, &out);
+		pbft_report_refused(inst->monitor, core, now, h, rx->len, drop, &out);
 	pbft_unlock_and_act(inst);
 	if (out.answer)
 		to_replicas(inst, BIT_ULL(le32_to_cpu(h->sender)), out.answer);

@@ -147,7 +147,7 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	trace_rx(inst, rx);
 	core = pbft_lock_core(inst, &now);
 	if (core) {
-		pbft_monitor_heard(inst->watch, now, rx->head.sender);
+		pbft_monitor_heard(inst->monitor, now, rx->head.sender);
 		pbft_burst_begins(core);	/* input/burst.c ends it */
 	}
 	if (!core || inst->stopped)
@@ -371,14 +371,14 @@ static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx)
  * Report a rejected sender, which may be due to a mistake in its configuration or ours. Such
  * datagrams can be forged, so log only one line while the instance is up.
  */
-static void tell_stranger(struct pbft_instance *inst, const struct pbft_rx *rx,
-			  enum pbft_drop drop)
+static void log_unknown(struct pbft_instance *inst, const struct pbft_rx *rx,
+			enum pbft_drop drop)
 {
 	const struct pbft_hdr *h = (const void *)rx->data;
 
 	pbft_survey_refused(inst, rx, drop);
 	if ((drop != PBFT_DROP_EPOCH && drop != PBFT_DROP_CLUSTER) ||
-	    test_and_set_bit(0, &inst->told_stranger))
+	    test_and_set_bit(0, &inst->warned_unknown))
 		return;
 	if (drop == PBFT_DROP_EPOCH)
 		pr_warn("instance %s: node %u has epoch %u, this one %u, and is not heard: its messages are dropped, because all nodes must have the same epoch\n",
@@ -414,7 +414,7 @@ void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb)
 		 pbft_key_worth_learning(rx.peer, rx.head.key_id))
 		drop = pbft_queue_add(inst, &rx, PBFT_QUEUED_UNKNOWN_KEY);
 	else
-		tell_stranger(inst, &rx, drop);
+		log_unknown(inst, &rx, drop);
 out:
 	if (drop != PBFT_OK)
 		count_drop(inst, &rx, drop);

@@ -97,7 +97,7 @@ static void take_event(struct pbft_instance *inst, struct pbft_core *core,
 		inst->stopped = true;
 	if (out->code == PBFT_EV_FORGOT)
 		pbft_disk_outdated(inst);
-	pbft_monitor_event(inst->watch, inst->now, out);
+	pbft_monitor_event(inst->monitor, inst->now, out);
 	trace_pbft_event(inst, out->code, out->view, out->head.seq, out->client);
 	if (out->code == PBFT_EV_DIFFERS) {
 		tell_difference(inst, core);
@@ -229,7 +229,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 		take_all(inst, inst->core, inst->now, &sends);
 		pbft_vote_marks_get(inst->core, &inst->settled);
 		pbft_gso_schedule(inst);
-		pbft_monitor_step(inst->watch, inst->core);
+		pbft_monitor_step(inst->monitor, inst->core);
 		update_timer(inst, inst->now);
 		deliver = pbft_daemon_take(inst, &delivery);
 	}

@@ -37,7 +37,7 @@ struct run {
 	u32 n, f, submitted, again;
 	struct op op[OPS_MAX];
 	u32 stale_by;
-	u32 liars;	/* whose messages were altered: they may say anything */
+	u32 byzantine;	/* whose messages were altered: they may say anything */
 };
 
 static struct run run;
@@ -58,7 +58,7 @@ static u32 voices(const struct op *op, u32 bit)
 	u32 i, count = 0;
 
 	for (i = 0; i < run.n; i++)
-		count += (run.liars >> i | op->said[i] >> bit) & 1;
+		count += (run.byzantine >> i | op->said[i] >> bit) & 1;
 	return count;
 }
 
@@ -78,12 +78,12 @@ static void done(void *arg, int err, u8 status, const void *data, u32 len)
 	if (err) {
 		fuzz_check(err == -ETIMEDOUT || err == -ECANCELED || err == -ESTALE,
 			   "operation %td ends with %d", op - run.op + 1, err);
-		fuzz_check(err != -ESTALE || hweight64(run.stale_by | run.liars) > run.f,
+		fuzz_check(err != -ESTALE || hweight64(run.stale_by | run.byzantine) > run.f,
 			   "stale by the word of replicas 0x%x", run.stale_by);
 		return;
 	}
 	if (status == PBFT_LOGGED) {
-		fuzz_check(op->appended && len == 8 && hweight64(op->yes | run.liars) > run.f,
+		fuzz_check(op->appended && len == 8 && hweight64(op->yes | run.byzantine) > run.f,
 			   "LOGGED by the word of replicas 0x%x", op->yes);
 		return;
 	}
@@ -146,7 +146,7 @@ static void deliver(u32 from, u8 *msg, u32 len, u8 how)
 		memset(frag + part, ENV_MAC_GOOD, PBFT_MAC_LEN);
 		if (how & 4) {
 			damage(frag, part + PBFT_MAC_LEN);
-			run.liars |= 1u << from;
+			run.byzantine |= 1u << from;
 		}
 		env_deliver(frag, part + PBFT_MAC_LEN);
 	}
@@ -201,7 +201,7 @@ static void reply(u32 from, const struct said *s)
 	memset(buf + size, s->how & 0x40 ? 0 : ENV_MAC_GOOD, PBFT_MAC_LEN);
 	if ((s->how & 0x18) == 0x18) {
 		damage(buf, size + PBFT_MAC_LEN);
-		run.liars |= 1u << from;
+		run.byzantine |= 1u << from;
 	} else if (!(s->how & 0x40) && s->op < OPS_MAX) {
 		run.op[s->op].yes |= (u32)(logged || s->status == PBFT_ST_OK) << from;
 		if (!logged)
@@ -239,7 +239,7 @@ static void noise(void)
 		pbft_wire_header(h, &id, h->type, len - PBFT_MAC_LEN,
 				 from, le64_to_cpu(h->view), le64_to_cpu(h->seq));
 		buf[len - PBFT_MAC_LEN] = ENV_MAC_GOOD;
-		run.liars |= 1u << from;
+		run.byzantine |= 1u << from;
 	} else if (b == 0xfe) {
 		len = sizeof(buf);
 	}

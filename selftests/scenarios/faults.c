@@ -31,7 +31,7 @@ static void go_down(struct sim_node *node)
 static void tear(struct sim_node *node, u32 count)
 {
 	struct pbft_durable *d = &node->disk.durable;
-	u32 i, n = pbft_output_queue_take(&d->gate, d->outs, min_t(u32, count, PBFT_TAKE_MAX), &d->upto);
+	u32 i, n = pbft_output_queue_take(&d->outq, d->outs, min_t(u32, count, PBFT_TAKE_MAX), &d->upto);
 	int err = 0;
 
 	for (i = 0; i < n; i++) {

@@ -190,7 +190,7 @@ void app_unbind(struct sim_node *node, bool lose_tail)
 			replica_enter(node);
 			pbft_unbind(node->core);
 			if (node->disk.on)
-				pbft_output_queue_unbind(&node->disk.durable.gate);
+				pbft_output_queue_unbind(&node->disk.durable.outq);
 			replica_leave(node);
 		}
 	}

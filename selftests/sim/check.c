@@ -615,9 +615,9 @@ void settle_twice(struct sim_node *node)
 
 	if (c->restoring || node->sim->now < node->nomem_until + 10 * SEC)
 		return;
-	c->news = BIT(PBFT_TRIGGER_MAX) - 1;
+	c->triggers = BIT(PBFT_TRIGGER_MAX) - 1;
 	if (!c->claimed)
-		c->news &= ~BIT(PBFT_TRIGGER_CLAIM);
+		c->triggers &= ~BIT(PBFT_TRIGGER_CLAIM);
 	c->held_from = 0;
 	c->held_to = U64_MAX;
 	pbft_settle(c);
@@ -675,7 +675,7 @@ void ghost_check(struct sim_node *node)
 	struct pbft_core *c = node->core;
 
 	/* what is not on record has not happened yet */
-	if (node->disk.on && !pbft_output_queue_empty(&node->disk.durable.gate))
+	if (node->disk.on && !pbft_output_queue_empty(&node->disk.durable.outq))
 		return;
 	if (!(node->sim->rolled_back >> node->id & 1) &&
 	    (node->disk.on ? pbft_remembers(c) : pbft_may_vote(c)))

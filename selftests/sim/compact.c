@@ -21,7 +21,7 @@ static int write_prefix(struct pbft_durable *d, u64 count)
 	struct pbft_out out;
 	int err = 0;
 
-	while (!err && count && pbft_output_queue_take(&d->gate, &out, 1, &d->upto)) {
+	while (!err && count && pbft_output_queue_take(&d->outq, &out, 1, &d->upto)) {
 		if (out.again && !d->journal.mark)
 			err = pbft_journal_mark(&d->journal);
 		count -= out.again;

@@ -17,7 +17,7 @@ static void seat(struct members_draft *d, struct prng *r, u32 old_n, u64 leave)
 }
 
 /* Not those that were repaired, and still count as faulty. */
-static u64 liars(const struct sim *sim)
+static u64 byzantine(const struct sim *sim)
 {
 	u64 set = 0;
 	u32 i;
@@ -33,7 +33,7 @@ static bool draw_death(struct members_draft *d, const struct sim *old, u64 frail
 	u32 i;
 
 	*d = (struct members_draft){ .plan = old->plan, .frail = frail, .dead = frail & -frail };
-	d->plan.byz = liars(old);
+	d->plan.byz = byzantine(old);
 	d->plan.cfg.epoch++;
 	for (i = 0; i < old->id.n; i++)
 		d->party[i] = d->dead >> i & 1 ? old->id.n : i;
@@ -137,7 +137,7 @@ static void plan_change(struct sim *old, struct prng *r)
 	ch->pace = prng_range(r, 2 * MS, prng_chance(r, 500000) ? 20 * MS : cfg->t_base / 4);
 	ch->cut_ppm = old->plan.journal ? prng_below(r, 300000) : 0;
 	ch->sleepy = prng_u64(r) & prng_u64(r) & ~1ull;
-	ch->slanderers = mode_fill(cfg, r, liars(old), PBFT_VOTERS(cfg)->quorum - 1);
+	ch->slanderers = mode_fill(cfg, r, byzantine(old), PBFT_VOTERS(cfg)->quorum - 1);
 	ch->word_life = cfg->t_base << prng_below(r, 6) >> 2;
 	ch->say_ppm = prng_range(r, 300000, 1000000);
 	sim_event_add(old, ch->due, SIM_EV_MEMBERS, 0);
@@ -151,7 +151,7 @@ void members_plan(struct sim *first)
 	u32 i;
 
 	prng_seed(&r, first->seed, 20);
-	first->sturdy = ~mode_fill(&plan->cfg, &r, plan->byz, mode_liars(&plan->cfg)) | liars(first);
+	first->sturdy = ~mode_fill(&plan->cfg, &r, plan->byz, mode_liars(&plan->cfg)) | byzantine(first);
 	for (i = 0; i < plan->changes; i++, sim = sim->next)
 		plan_change(sim, &r);
 	sim->began->desert = prng_chance(&r, 400000);

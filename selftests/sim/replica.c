@@ -52,7 +52,7 @@ static void set_burst_end(struct sim_node *node)
 /* Nothing enters the core while too much waits for the journal. */
 static bool journal_behind(struct sim_node *node)
 {
-	return node->disk.on && !pbft_output_queue_open(&node->disk.durable.gate);
+	return node->disk.on && !pbft_output_queue_open(&node->disk.durable.outq);
 }
 
 static void send_fragments(struct sim_node *node, u32 to, const struct pbft_buf *whole)

@@ -16,7 +16,7 @@ void rollback_copy(struct sim_node *node)
 
 	if (!(node->sim->plan.faults >> SIM_F_OLD_IMAGE & 1) || d->image ||
 	    !pbft_remembers(node->core) ||
-	    d->dirty_count || !pbft_output_queue_empty(&d->durable.gate))
+	    d->dirty_count || !pbft_output_queue_empty(&d->durable.outq))
 		return;
 	d->image = malloc(d->top);
 	d->image_size = d->top;
@@ -40,8 +40,8 @@ static bool shows(const struct sim_node *node)
 		if (!other || !other->up || i == node->id)
 			continue;
 		p = &other->core->peers[node->id];
-		if (p->said_view > d->image_view ||
-		    (p->said_view == d->image_view && p->said_records > d->image_records))
+		if (p->max_view > d->image_view ||
+		    (p->max_view == d->image_view && p->max_records > d->image_records))
 			know |= BIT_ULL(i);
 	}
 	return pbft_meets_quorums(PBFT_VOTERS(&sim->plan.cfg), know);

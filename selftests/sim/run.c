@@ -339,7 +339,7 @@ static void stuck_client(struct sim *sim, const struct sim_node *node,
 	      cl->unsure ? "?" : "", cl->pend_count, llu(cl->pend_session),
 	      llu(cl->pend_low), llu(cl->prop_next), llu(cl->prop_session),
 	      llu(cl->prop_seq), !list_empty(&cl->prop_node), !list_empty(&cl->wait_node),
-	      cl->guarded);
+	      cl->suspected);
 }
 
 /* The first slot that keeps a replica from going on. */

@@ -75,12 +75,12 @@ static void look_at_slots(struct sim_node *node)
 static void look_at_clients(struct sim_node *node)
 {
 	struct pbft_core *c = node->core;
-	u32 i, j, replies = 0, guarded = 0, pending = 0;
+	u32 i, j, replies = 0, suspected = 0, pending = 0;
 
 	for (i = 0; i < node->sim->client_count; i++) {
 		const struct pbft_client *cl = pbft_client_find(c, PBFT_CLIENT_ID_MIN + i);
 
-		guarded += cl->guarded;
+		suspected += cl->suspected;
 		for (j = 0; j < PBFT_CLIENT_WINDOW; j++) {
 			replies += cl->replies[j].buf ? 1 : 0;
 			pending += cl->pending[j].buf ? 1 : 0;
@@ -88,7 +88,7 @@ static void look_at_clients(struct sim_node *node)
 	}
 	note(node, SIM_T_CLIENTS, c->client_count, c->cfg.clients_max);
 	note(node, SIM_T_REPLIES, replies, c->client_count * PBFT_CLIENT_WINDOW);
-	note(node, SIM_T_GUARDED, guarded, c->client_count);
+	note(node, SIM_T_GUARDED, suspected, c->client_count);
 	if (pending != c->pending_total)
 		sim_violation(node->sim, "15 bounds: replica %u has %u requests pending, it counts %u",
 			      node->id, pending, c->pending_total);

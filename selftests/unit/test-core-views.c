@@ -58,15 +58,15 @@ static void test_a3(void)
 
 /*
  * A1 and A2 hold for two claims: of d, in view 1, and a liar's, of x, which does not exist.
- * @vouched: f + 1 have d in Q.
+ * @endorsed: f + 1 have d in Q.
  */
-static void two_claims(u64 x_view, bool vouched)
+static void two_claims(u64 x_view, bool endorsed)
 {
 	struct pbft_digest d, x = peers_digest('x'), y = peers_digest('y'), z = peers_digest('z');
 	struct peers_batch b = peers_one(1, 1);
 	struct peers_vc all[3] = {
 		{ .seq = 1, .p = &x, .p_view = x_view, .q = { &x }, .q_view = { x_view } },
-		{ .seq = 1, .q = { vouched ? &d : &z, &y }, .q_view = { 3, 2 } },
+		{ .seq = 1, .q = { endorsed ? &d : &z, &y }, .q_view = { 3, 2 } },
 		{ .seq = 1, .p = &d, .p_view = 1, .q = { &d }, .q_view = { 1 } },
 	};
 	u32 i;
@@ -75,9 +75,9 @@ static void two_claims(u64 x_view, bool vouched)
 	peers_start(&p, true);
 	peers_view_changes(&p, 4, all);
 	peers_view_changes(&p, 4, all);	/* as they are repeated */
-	ok(!p.sent[PBFT_NEW_VIEW] && p.sent[PBFT_FETCH] == (vouched ? 2 : 1),
-	   "two batches are claimed: %s is asked for", vouched ? "then the other" : "one");
-	for (i = 0; !vouched && i < 120; i++) {
+	ok(!p.sent[PBFT_NEW_VIEW] && p.sent[PBFT_FETCH] == (endorsed ? 2 : 1),
+	   "two batches are claimed: %s is asked for", endorsed ? "then the other" : "one");
+	for (i = 0; !endorsed && i < 120; i++) {
 		p.now += p.cfg.t_resend;
 		pbft_tick(p.core, p.now);
 		peers_drain(&p);

@@ -353,7 +353,7 @@ static bool plain_supports(const struct pbft_vcset *s, u64 n, const struct pbft_
 			      ((s64)le64_to_cpu(p->view) == v && pbft_digest_eq(&p->digest, d));
 			a2 += q_has(s->vc[j], n, d, v) || nth_view(s->vc[j], n, 1) >= v;
 		}
-		if (a1 >= s->voters->quorum && a2 >= s->voters->liars + 1)
+		if (a1 >= s->voters->quorum && a2 >= s->voters->byzantine + 1)
 			return true;
 	}
 	return false;
@@ -370,7 +370,7 @@ static bool plain_null(const struct pbft_vcset *s, u64 n)
 
 		for (j = 0; j < s->count; j++)
 			reach += le64_to_cpu(s->vc[j]->h) < n && nth_view(s->vc[j], n, 1) >= u;
-		if (reach > s->voters->liars)
+		if (reach > s->voters->byzantine)
 			break;
 	}
 	for (j = 0; j < s->count; j++) {
@@ -474,7 +474,7 @@ static void test_h(void)
 	   "f claims prove nothing, one more the lowest of them");
 }
 
-static bool not_here(void *arg, u64 seq, const struct pbft_digest *d, bool vouched)
+static bool not_here(void *arg, u64 seq, const struct pbft_digest *d, bool endorsed)
 {
 	++*(u32 *)arg;
 	return false;

@@ -16,7 +16,7 @@
 #define CRASH	-EINTR	/* the power fails: not a failure of the journal */
 
 static struct peers p;
-static struct pbft_output_queue gate;
+static struct pbft_output_queue outq;
 static struct pbft_journal journal;
 static u8 *medium;
 static u64 need;
@@ -50,9 +50,9 @@ static void drain(void)
 	struct pbft_out out;
 
 	while (pbft_ready(p.core, &out, 1))
-		if (!pbft_output_queue_put(&gate, &out))
+		if (!pbft_output_queue_put(&outq, &out))
 			failed = -ENOBUFS;
-	while (pbft_output_queue_next(&gate, &out))
+	while (pbft_output_queue_next(&outq, &out))
 		pbft_out_release(&out);
 }
 
@@ -79,13 +79,13 @@ static void write_all(void)
 	struct pbft_out out;
 	u64 upto;
 
-	while (!failed && pbft_output_queue_take(&gate, &out, 1, &upto))
+	while (!failed && pbft_output_queue_take(&outq, &out, 1, &upto))
 		failed = append(&out);
 	if (!failed && journal.mark && crash_in && !--crash_in)
 		failed = pbft_journal_sync(&journal) ?: CRASH;
 	if (!failed)
 		failed = journal.mark ? pbft_journal_reclaim(&journal) : pbft_journal_sync(&journal);
-	pbft_output_queue_durable(&gate, upto);
+	pbft_output_queue_durable(&outq, upto);
 	drain();
 }
 
@@ -100,7 +100,7 @@ static void say_again(void)
 static void input_fits(void)
 {
 	drain();
-	while (!failed && !pbft_output_queue_open(&gate)) {
+	while (!failed && !pbft_output_queue_open(&outq)) {
 		write_all();
 		if (pbft_journal_wants_compaction(&journal))
 			say_again();
@@ -125,7 +125,7 @@ static void begin(void)
 	pbft_bind(p.core, p.now, &zero);
 	need = pbft_journal_need(&p.cfg);
 	medium = calloc(1, need);
-	if (!medium || pbft_output_queue_init(&gate, p.core) ||
+	if (!medium || pbft_output_queue_init(&outq, p.core) ||
 	    pbft_journal_open(&journal, &p.id, 0, &io, need, need, nonce, &why))
 		abort();
 }
@@ -170,9 +170,9 @@ static int goes_on(void)
 {
 	bool back;
 
-	pbft_output_queue_exit(&gate);
+	pbft_output_queue_exit(&outq);
 	back = comes_back();
-	if (!back || pbft_output_queue_init(&gate, p.core))
+	if (!back || pbft_output_queue_init(&outq, p.core))
 		return -EBADMSG;
 	pbft_restored(p.core, p.now);
 	failed = 0;
@@ -211,7 +211,7 @@ static void test_crashes(u32 records)
 	ok(!err, "again and again, %s: in the end there is room for it: %d",
 	   records ? "half way" : "at the end", err);
 	ok(!goes_on(), "and so there is the next time");
-	pbft_output_queue_exit(&gate);
+	pbft_output_queue_exit(&outq);
 	pbft_journal_close(&journal);
 	peers_stop(&p);
 	free(medium);
@@ -269,7 +269,7 @@ int main(void)
 	   "it was compacted %llu times, and holds a batch of each of %u views",
 	   (unsigned long long)journal.stats.compactions, PBFT_Q_RING);
 	ok(comes_back(), "all is there when the replica comes back");
-	pbft_output_queue_exit(&gate);
+	pbft_output_queue_exit(&outq);
 	pbft_journal_close(&journal);
 	peers_stop(&p);
 	free(medium);

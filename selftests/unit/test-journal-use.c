@@ -162,7 +162,7 @@ static void test_end(bool good)
 static bool hold(u8 type)
 {
 	struct pbft_out out = { .type = type, .code = PBFT_REC_REMEMBERS,
-				.after = d.gate.durable + 1 };
+				.after = d.outq.durable + 1 };
 
 	return pbft_durable_holds(&d, p.core, &out);
 }
@@ -180,7 +180,7 @@ static void test_failure(int err, bool sync, const char *words)
 	why = pbft_durable_round(&d);
 	ok(why && strstr(why, words), "error %d: %s", err, why ?: "not noticed");
 	ok(p.core->stopped && p.core->reason == why, "the core stops for that reason");
-	ok(pbft_output_queue_empty(&d.gate) && hold(PBFT_OUT_SEND) && !hold(PBFT_OUT_EVENT),
+	ok(pbft_output_queue_empty(&d.outq) && hold(PBFT_OUT_SEND) && !hold(PBFT_OUT_EVENT),
 	   "nothing passes any more but events");
 	broken = 0;
 	ok(!pbft_durable_round(&d) && !pbft_durable_waits(&d), "nothing is written any more");

@@ -36,7 +36,7 @@ static u32 queued;
 static struct peer peers[4];
 static struct pbft_store *me, *src;
 static struct pbft_recovery *rec;
-static u64 now = 1, stable, rotations, silent, liars;
+static u64 now = 1, stable, rotations, silent, byzantine;
 static u32 turn;		/* so many pairs of stores */
 
 #define bail(...) do { \
@@ -60,7 +60,7 @@ static void net_send(void *arg, u32 to, const void *data, u32 len)
 	d->to = to;
 	d->len = len;
 	memcpy(d->data, data, len);
-	if (liars & BIT_ULL(p->id))
+	if (byzantine & BIT_ULL(p->id))
 		d->data[len - 1] ^= 1;
 }
 
@@ -160,7 +160,7 @@ static void begin(const char *name)
 	checkpoint();
 	stable = SEQ;
 	silent = 0;
-	liars = 0;
+	byzantine = 0;
 	link_up();
 }
 
@@ -527,7 +527,7 @@ static void test_peers(void)
 {
 	begin("a liar");
 	flip_value(me->kv, 5, 0);
-	liars = BIT_ULL(1) | BIT_ULL(2);
+	byzantine = BIT_ULL(1) | BIT_ULL(2);
 	ok(run() && came_to(1, 1) && alike(), "two of three others lie about a page");
 
 	begin("nobody");

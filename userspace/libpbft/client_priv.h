@@ -93,7 +93,7 @@ struct peer {
 	u8 shared[32];
 	u8 public_key[32];
 	u64 view;		/* the view that it last reported */
-	u64 view_said;		/* ... and when; 0: never */
+	u64 view_at;		/* ... and when; 0: never */
 	u64 avoid_until;	/* set when it fails to send a result; else 0 */
 	bool heard;
 	u64 asked;		/* time of the first unanswered HELLO; 0: none */

@@ -33,7 +33,7 @@ struct pbft_open_client {
 	const struct pbft_cluster *cluster;
 	struct pbft_cluster *later;	/* owns @cluster after an epoch change */
 	struct pbft_ask closing;
-	u64 closing_at;
+	u64 cert_at;
 	u8 private_key[32], reply_key[32];
 	struct line *lines;
 	pid_t pid;			/* the process that opened the connections */
@@ -216,12 +216,12 @@ static int follow(struct pbft_open_client *c, u64 now)
 
 	if (next && !rc) {
 		swap(c->later, next);
-		c->closing_at = now;	/* that epoch may have ended as well */
+		c->cert_at = now;	/* that epoch may have ended as well */
 	}
 	pbft_cluster_close(next);
-	if (c->cluster->n_admins && now >= c->closing_at) {
+	if (c->cluster->n_admins && now >= c->cert_at) {
 		pbft_ask_all(&c->closing, c->cluster, pbft_topic(c->cluster, PBFT_CERT_EPOCH), now);
-		c->closing_at = now + c->cluster->cfg.t_base;
+		c->cert_at = now + c->cluster->cfg.t_base;
 	}
 	return rc;
 }
@@ -235,7 +235,7 @@ static int begin(struct pbft_open_client *c, u64 now)
 	c->ready_at = 0;
 	c->heard.voters = 0;
 	c->request.since = cpu_to_le64(U64_MAX);
-	c->closing_at = now + c->cluster->cfg.t_base / 4;
+	c->cert_at = now + c->cluster->cfg.t_base / 4;
 	ask_at_once(c);
 	return getrandom(&c->id, sizeof(c->id), 0) == sizeof(c->id) ? 0 : -EIO;
 }

@@ -71,18 +71,18 @@ static bool authentic(struct pbft_client *c, const void *data,
 static void heard_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 {
 	struct peer *from = &c->peers[sender];
-	bool same = from->view == view && from->view_said &&
-		    still_counts(c, from->view_said, now);
+	bool same = from->view == view && from->view_at &&
+		    still_counts(c, from->view_at, now);
 	u64 views[PBFT_N_MAX], known = 0;
 	u32 i;
 
 	from->view = view;
-	from->view_said = now;
+	from->view_at = now;
 	if (same)
 		return;
 	for (i = 0; i < c->n; i++) {
 		views[i] = c->peers[i].view;
-		if (c->peers[i].view_said && still_counts(c, c->peers[i].view_said, now))
+		if (c->peers[i].view_at && still_counts(c, c->peers[i].view_at, now))
 			known |= BIT_ULL(i);
 	}
 	if (pbft_has_honest(&c->voters, known))

@@ -13,7 +13,7 @@ static u64 clock_of(void *arg)
 
 void rep_survey_nodes(struct pbft_replica *r, const struct pbft_cluster *c)
 {
-	struct pbft_roster *roster = &r->watch->roster;
+	struct pbft_roster *roster = &r->monitor->roster;
 	u32 i;
 
 	roster->mac = c->mac;
@@ -35,10 +35,10 @@ int rep_survey_init(struct pbft_replica *r, const struct pbft_cluster *c)
 
 	if (getrandom(&roster.random, sizeof(roster.random), 0) < 0)
 		return -errno;
-	r->watch = pbft_monitor_new(c->n_replicas, r->self, now_ns(), clock_of, NULL);
-	if (!r->watch)
+	r->monitor = pbft_monitor_new(c->n_replicas, r->self, now_ns(), clock_of, NULL);
+	if (!r->monitor)
 		return -ENOMEM;
-	r->watch->roster = roster;
+	r->monitor->roster = roster;
 	rep_survey_nodes(r, c);
 	return 0;
 }
@@ -69,7 +69,7 @@ void rep_survey_recv(struct pbft_replica *r, struct rep_peer *from, const struct
 {
 	struct pbft_reports out = { 0 };
 
-	pbft_report_recv(r->watch, r->core, r->now, m, &out);
+	pbft_report_recv(r->monitor, r->core, r->now, m, &out);
 	if (from->id < PBFT_N_MAX) {
 		to_replicas(r, BIT_ULL(from->id), out.answer);
 		ask_all(r, &out);
@@ -86,7 +86,7 @@ void rep_survey_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 le
 
 	if (!pbft_monitor_minds(drop))
 		return;
-	pbft_report_refused(r->watch, r->core, r->now, h, len, drop, &out);
+	pbft_report_refused(r->monitor, r->core, r->now, h, len, drop, &out);
 	if (out.answer)
 		to_replicas(r, BIT_ULL(le32_to_cpu(h->sender)), out.answer);
 }
@@ -99,15 +99,15 @@ void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s, bool ask
 	s->n = r->wire.n;
 	s->self = r->self;
 	for (u32 i = 0; i < s->n; i++)
-		pbft_report_seen(r->watch, r->core, now, i, &s->seen[i]);
+		pbft_report_seen(r->monitor, r->core, now, i, &s->seen[i]);
 	memcpy(s->weight, pbft_config_of(r->core)->weight, sizeof(s->weight));
-	memcpy(s->times, r->watch->times, sizeof(s->times));
+	memcpy(s->times, r->monitor->times, sizeof(s->times));
 	if (ask)
-		pbft_report_survey(r->watch, r->core, now, &out);
+		pbft_report_survey(r->monitor, r->core, now, &out);
 	ask_all(r, &out);
 }
 
 void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usage)
 {
-	pbft_monitor_usage(r->watch, now_ns(), usage);
+	pbft_monitor_usage(r->monitor, now_ns(), usage);
 }

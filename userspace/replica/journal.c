@@ -11,7 +11,7 @@
 void rep_disk_unbind(struct pbft_replica *r)
 {
 	if (r->disk.mode)
-		pbft_output_queue_unbind(&r->disk.durable.gate);
+		pbft_output_queue_unbind(&r->disk.durable.outq);
 }
 
 void rep_disk_commit(struct pbft_replica *r)
@@ -41,9 +41,9 @@ static int watched_sync(void *fd)
 	struct pbft_replica *r = container_of(fd, struct pbft_replica, disk.fd);
 	int rc;
 
-	pbft_monitor_flush_begin(r->watch, now_ns());
+	pbft_monitor_flush_begin(r->monitor, now_ns());
 	rc = pbft_journal_file_io(fd).sync(fd);
-	pbft_monitor_flush_end(r->watch, now_ns());
+	pbft_monitor_flush_end(r->monitor, now_ns());
 	return rc;
 }
 

@@ -226,7 +226,7 @@ static void arrived(void *arg, const void *data, u32 len,
 		drop = check(r, &m);
 	if (drop == PBFT_OK) {
 		m.from->received++;
-		pbft_monitor_heard(r->watch, r->now, m.from->id);
+		pbft_monitor_heard(r->monitor, r->now, m.from->id);
 		drop = dispatch(r, &m);
 	} else {
 		rep_survey_refused(r, data, len, drop);

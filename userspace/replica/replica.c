@@ -29,7 +29,7 @@ static void act_read(struct pbft_replica *r, const struct pbft_out *out)
 		r->ops->read(r->arg, &read);
 }
 
-static bool says_logged(const struct pbft_out *out)
+static bool is_logged(const struct pbft_out *out)
 {
 	const struct pbft_reply *m = (const void *)out->buf->data;
 
@@ -42,7 +42,7 @@ static void act(struct pbft_replica *r, struct pbft_out *out)
 
 	switch (out->type) {
 	case PBFT_OUT_SEND:
-		r->said_logged |= says_logged(out);
+		r->sent_logged |= is_logged(out);
 		rep_send(r, out);
 		break;
 	case PBFT_OUT_TENTATIVE:
@@ -51,9 +51,9 @@ static void act(struct pbft_replica *r, struct pbft_out *out)
 		 * Flush first, because others wait for the COMMIT or LOGGED that was queued
 		 * with it.
 		 */
-		if (out->type == PBFT_OUT_TENTATIVE || r->said_logged)
+		if (out->type == PBFT_OUT_TENTATIVE || r->sent_logged)
 			rep_flush(r);
-		r->said_logged = false;
+		r->sent_logged = false;
 		r->applied = true;
 		if (ops->apply)
 			ops->apply(r->arg, &out->head, out->batch,
@@ -78,7 +78,7 @@ static void act(struct pbft_replica *r, struct pbft_out *out)
 	case PBFT_OUT_EVENT:
 		if (out->code == PBFT_EV_FORGOT)
 			r->disk.old = true;
-		pbft_monitor_event(r->watch, r->now, out);
+		pbft_monitor_event(r->monitor, r->now, out);
 		if (ops->event)
 			ops->event(r->arg, out);
 		break;
@@ -96,7 +96,7 @@ void rep_drain(struct pbft_replica *r)
 	struct pbft_out out[OUT_BATCH];
 	unsigned int n, i;
 
-	pbft_monitor_step(r->watch, r->core);
+	pbft_monitor_step(r->monitor, r->core);
 	/* When a callback re-enters, the outer loop dispatches the new outputs. */
 	if (r->draining)
 		return;
@@ -374,7 +374,7 @@ void pbft_replica_destroy(struct pbft_replica *r)
 	rep_tx_free(r);
 	pbft_udp_rx_free(&r->rx);
 	rep_peers_free(r);
-	kvfree(r->watch);
+	kvfree(r->monitor);
 	if (r->fd >= 0)
 		close(r->fd);
 	explicit_bzero(r->private_key, sizeof(r->private_key));
@@ -393,7 +393,7 @@ static void tick(struct pbft_replica *r)
 	if (!rep_disk_ready(r))
 		rep_disk_commit(r);
 	pbft_tick(r->core, r->now);
-	pbft_monitor_look(r->watch, r->core, r->now);
+	pbft_monitor_look(r->monitor, r->core, r->now);
 	rep_drain(r);
 }
 

@@ -73,11 +73,11 @@ struct pbft_replica {
 	u64 now;		/* of this round */
 	u64 tick_at;		/* the core's earliest deadline since its last tick; 0: none */
 	u64 wall_at;		/* when the wall clock was last read */
-	struct pbft_monitor *watch;
+	struct pbft_monitor *monitor;
 	u64 lately;		/* ns within which every live replica sends */
 	bool in_poll;		/* sends wait for the end of the round */
 	bool draining;
-	bool said_logged;	/* LOGGED was queued since the last batch */
+	bool sent_logged;	/* LOGGED was queued since the last batch */
 	bool applied;		/* since the last settle() */
 	struct rep_peer replicas[PBFT_N_MAX];
 	u32 n_clients;

@@ -34,7 +34,7 @@ u32 pbft_batch_limit(const struct pbft_config *cfg)
 
 static const char *check_faults(const struct pbft_voters *v, bool crash_only)
 {
-	if (v->faults && v->total > 2ULL * v->faults + v->liars)
+	if (v->faults && v->total > 2ULL * v->faults + v->byzantine)
 		return NULL;
 	if (pbft_weighted(v))
 		return crash_only ? "faults must be at least 1, and less than half of the weight" :

@@ -13,7 +13,7 @@ u32 pbft_epoch_may_leave(const struct pbft_config *cfg)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(cfg);
 
-	return v->quorum - v->liars - 1;
+	return v->quorum - v->byzantine - 1;
 }
 
 bool pbft_epoch_spares(const struct pbft_config *cfg, u64 leavers)

@@ -6,49 +6,49 @@
  * A refusal does not count, because Byzantine replicas could otherwise turn one correct replica's
  * "out of space" into an acknowledgement.
  */
-static bool says_yes(const struct pbft_timed_vote *w)
+static bool is_accepted(const struct pbft_timed_vote *w)
 {
 	return w->status == PBFT_ST_LOGGED || w->status == PBFT_ST_OK;
 }
 
-static u64 final_up_to(const struct pbft_timed_vote *words, u32 count, u64 seq)
+static u64 final_up_to(const struct pbft_timed_vote *votes, u32 count, u64 seq)
 {
 	u64 who = 0;
 	u32 i;
 
 	for (i = 0; i < count; i++)
-		if (says_yes(&words[i]) && !words[i].tentative && words[i].seq <= seq)
-			who |= BIT_ULL(words[i].from);
+		if (is_accepted(&votes[i]) && !votes[i].tentative && votes[i].seq <= seq)
+			who |= BIT_ULL(votes[i].from);
 	return who;
 }
 
-static u64 same_place(const struct pbft_timed_vote *words, u32 count, const struct pbft_timed_vote *w)
+static u64 same_place(const struct pbft_timed_vote *votes, u32 count, const struct pbft_timed_vote *w)
 {
 	u64 who = 0;
 	u32 i;
 
 	for (i = 0; i < count; i++)
-		if (says_yes(&words[i]) && words[i].view == w->view && words[i].seq == w->seq)
-			who |= BIT_ULL(words[i].from);
+		if (is_accepted(&votes[i]) && votes[i].view == w->view && votes[i].seq == w->seq)
+			who |= BIT_ULL(votes[i].from);
 	return who;
 }
 
-u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct pbft_timed_vote *words,
+u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct pbft_timed_vote *votes,
 		       u32 count)
 {
-	u64 seq = U64_MAX, all = final_up_to(words, count, U64_MAX);
+	u64 seq = U64_MAX, all = final_up_to(votes, count, U64_MAX);
 	u32 i;
 
 	if (read_only ? pbft_is_quorum(v, all) : pbft_has_survivor(v, all)) {
 		/* the (f + 1)-th smallest: a correct replica has named no higher one */
 		for (i = 0; i < count; i++)
-			if (words[i].seq < seq &&
-			    pbft_has_honest(v, final_up_to(words, count, words[i].seq)))
-				seq = words[i].seq;
+			if (votes[i].seq < seq &&
+			    pbft_has_honest(v, final_up_to(votes, count, votes[i].seq)))
+				seq = votes[i].seq;
 		return seq;
 	}
 	for (i = 0; i < count; i++)
-		if (words[i].tentative && pbft_is_quorum(v, same_place(words, count, &words[i])))
-			return words[i].seq;
+		if (votes[i].tentative && pbft_is_quorum(v, same_place(votes, count, &votes[i])))
+			return votes[i].seq;
 	return 0;
 }

@@ -17,12 +17,12 @@ struct pbft_timed_vote {
  * pbft_accept_logged() - do these replies prove that the operation's order is final?
  * @v: the cluster's voters
  * @read_only: the cluster has the read-only path enabled
- * @words: the replies, each from a different replica
+ * @votes: the replies, each from a different replica
  * @count: number of replies
  *
  * Return: 0 if they do not. Otherwise a batch at or before which the operation executes.
  */
-u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct pbft_timed_vote *words,
+u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct pbft_timed_vote *votes,
 		       u32 count);
 
 #endif /* PBFT_CORE_BASE_LOGGED_CERT_H */

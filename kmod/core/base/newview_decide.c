@@ -324,8 +324,8 @@ bool pbft_decide_null(const struct pbft_vcset *s, u64 seq)
 	return pbft_is_quorum(s->voters, who);
 }
 
-bool pbft_decide_vouched(const struct pbft_vcset *s, u64 seq,
-			 const struct pbft_digest *d)
+bool pbft_decide_endorsed(const struct pbft_vcset *s, u64 seq,
+			  const struct pbft_digest *d)
 {
 	u64 who = 0;
 	u32 i, j, n;
@@ -391,7 +391,7 @@ bool pbft_decide_supports(const struct pbft_vcset *s, u64 seq,
 enum pbft_decision pbft_decide(const struct pbft_vcset *s, u64 seq,
 			       bool (*body)(void *arg, u64 seq,
 					    const struct pbft_digest *d,
-					    bool vouched),
+					    bool endorsed),
 			       void *arg, struct pbft_digest *out)
 {
 	const struct pbft_vc_pq *claims[PBFT_N_MAX];
@@ -405,7 +405,7 @@ enum pbft_decision pbft_decide(const struct pbft_vcset *s, u64 seq,
 		    !cond_a2(s, seq, &p->digest, view))
 			continue;
 		if (body && !body(arg, seq, &p->digest,
-				  pbft_decide_vouched(s, seq, &p->digest)))
+				  pbft_decide_endorsed(s, seq, &p->digest)))
 			continue;
 		*out = p->digest;
 		return PBFT_DECIDE_BATCH;

@@ -51,7 +51,7 @@ enum pbft_decision {
 enum pbft_decision pbft_decide(const struct pbft_vcset *s, u64 seq,
 			       bool (*body)(void *arg, u64 seq,
 					    const struct pbft_digest *d,
-					    bool vouched),
+					    bool endorsed),
 			       void *arg, struct pbft_digest *out);
 
 /* Is some (@d, v) claimed at @seq that satisfies A1 and A2? */
@@ -62,8 +62,8 @@ bool pbft_decide_supports(const struct pbft_vcset *s, u64 seq,
  * Do f + 1 members list @d in Q at @seq, so that at least one correct replica found its requests
  * authentic? Unlike in A2, a member's second digest is no substitute.
  */
-bool pbft_decide_vouched(const struct pbft_vcset *s, u64 seq,
-			 const struct pbft_digest *d);
+bool pbft_decide_endorsed(const struct pbft_vcset *s, u64 seq,
+			  const struct pbft_digest *d);
 
 /* Condition B at @seq. */
 bool pbft_decide_null(const struct pbft_vcset *s, u64 seq);

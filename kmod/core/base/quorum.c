@@ -13,8 +13,8 @@ const struct pbft_voters *pbft_voters_init(struct pbft_voters *v, const struct p
 		v->total += v->weight[i];
 	}
 	v->faults = cfg->f;
-	v->liars = cfg->crash_only ? 0 : cfg->f;
-	v->quorum = pbft_quorum(v->total, v->liars);
+	v->byzantine = cfg->crash_only ? 0 : cfg->f;
+	v->quorum = pbft_quorum(v->total, v->byzantine);
 	return v;
 }
 

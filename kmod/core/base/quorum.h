@@ -17,7 +17,7 @@ struct pbft_voters {
 	u32 n;
 	u32 total;
 	u32 faults;		/* weight that may fail at a time */
-	u32 liars;		/* part of that weight that may be Byzantine */
+	u32 byzantine;		/* part of that weight that may be Byzantine */
 	u32 quorum;
 	u32 weight[PBFT_N_MAX];
 };
@@ -69,7 +69,7 @@ static inline bool pbft_is_quorum(const struct pbft_voters *v, u64 set)
 /* At least one member is not Byzantine, so a claim that all members make is true. */
 static inline bool pbft_has_honest(const struct pbft_voters *v, u64 set)
 {
-	return pbft_weight(v, set) > v->liars;
+	return pbft_weight(v, set) > v->byzantine;
 }
 
 /* At least one member does not fail, so data that all members hold stays available. */
@@ -81,7 +81,7 @@ static inline bool pbft_has_survivor(const struct pbft_voters *v, u64 set)
 /* They share an honest replica with every quorum: n - q + f + 1 of them. */
 static inline bool pbft_meets_quorums(const struct pbft_voters *v, u64 set)
 {
-	return pbft_weight(v, set) > v->total - v->quorum + v->liars;
+	return pbft_weight(v, set) > v->total - v->quorum + v->byzantine;
 }
 
 #endif /* PBFT_CORE_BASE_QUORUM_H */

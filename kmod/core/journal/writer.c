@@ -15,17 +15,17 @@ bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct p
 		pbft_out_release(out);
 		return true;
 	}
-	if (out->type != PBFT_OUT_PERSIST && (d->async || pbft_output_queue_passes(&d->gate, out)))
+	if (out->type != PBFT_OUT_PERSIST && (d->async || pbft_output_queue_passes(&d->outq, out)))
 		return false;
 	core->cnt.flush_waits += pbft_is_vote(out);
-	if (!pbft_output_queue_put(&d->gate, out))
+	if (!pbft_output_queue_put(&d->outq, out))
 		pbft_stop(core, "more waits for the journal than the window allows");
 	return true;
 }
 
 bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out)
 {
-	while (pbft_output_queue_next(&d->gate, out)) {
+	while (pbft_output_queue_next(&d->outq, out)) {
 		if (!d->failed || out->type == PBFT_OUT_EVENT)
 			return true;
 		pbft_out_release(out);
@@ -40,7 +40,7 @@ static u32 take(struct pbft_durable *d)
 	u32 n;
 
 	d->host.enter(d->host.arg);
-	n = pbft_output_queue_take(&d->gate, d->outs, PBFT_TAKE_MAX, &d->upto);
+	n = pbft_output_queue_take(&d->outq, d->outs, PBFT_TAKE_MAX, &d->upto);
 	d->host.leave(d->host.arg);
 	return n;
 }
@@ -87,7 +87,7 @@ int pbft_durable_sync(struct pbft_durable *d)
 void pbft_durable_pass(struct pbft_durable *d)
 {
 	d->host.enter(d->host.arg);
-	pbft_output_queue_durable(&d->gate, d->upto);
+	pbft_output_queue_durable(&d->outq, d->upto);
 	d->shown = d->journal.stats;
 	d->shown.used = d->journal.end - d->journal.start;
 	d->shown.size = d->journal.size;
@@ -137,7 +137,7 @@ static void fail(struct pbft_durable *d, const char *why)
 
 	d->failed = true;
 	/* unblock the queue, so that its outputs are discarded */
-	pbft_output_queue_durable(&d->gate, U64_MAX);
+	pbft_output_queue_durable(&d->outq, U64_MAX);
 	if (core)
 		pbft_stop(core, why);
 	d->host.leave(d->host.arg);
@@ -298,7 +298,7 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 	int err = 0;
 
 	*why = "no memory for what waits for the journal";
-	if (pbft_output_queue_init(&d->gate, core))
+	if (pbft_output_queue_init(&d->outq, core))
 		return -ENOMEM;
 	d->shown.size = d->journal.size;
 	/*
@@ -330,6 +330,6 @@ int pbft_durable_down(struct pbft_durable *d, bool remembers)
 
 void pbft_durable_close(struct pbft_durable *d)
 {
-	pbft_output_queue_exit(&d->gate);
+	pbft_output_queue_exit(&d->outq);
 	pbft_journal_close(&d->journal);
 }

@@ -39,7 +39,7 @@ struct pbft_durable {
 	struct pbft_config cfg;	/* the journal's records must match this */
 
 	/* under the host's lock */
-	struct pbft_output_queue gate;
+	struct pbft_output_queue outq;
 	bool failed;		/* only events are released from now on */
 	struct pbft_journal_stats shown;
 
@@ -88,7 +88,7 @@ void pbft_durable_close(struct pbft_durable *d);
 /* May the core be called? See pbft_output_queue_open(). */
 static inline bool pbft_durable_ready(const struct pbft_durable *d)
 {
-	return pbft_output_queue_open(&d->gate);
+	return pbft_output_queue_open(&d->outq);
 }
 
 /* Return true if @out was queued or dropped; its references are then taken over. */
@@ -98,7 +98,7 @@ bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out);
 /* Is there something to write? */
 static inline bool pbft_durable_waits(const struct pbft_durable *d)
 {
-	return !d->failed && (d->async ? pbft_output_queue_records(&d->gate) : pbft_output_queue_waits(&d->gate));
+	return !d->failed && (d->async ? pbft_output_queue_records(&d->outq) : pbft_output_queue_waits(&d->outq));
 }
 
 /* ---- writing; may sleep, one caller at a time ---------------------------------------- */

@@ -26,12 +26,12 @@ static void put_under_guard(struct pbft_core *c, struct pbft_client *cl)
 {
 	u32 i;
 
-	if (cl->guarded)
+	if (cl->suspected)
 		return;
-	cl->words = kzalloc(c->n * sizeof(*cl->words), GFP_ATOMIC);
-	if (!cl->words)
+	cl->endorsements = kzalloc(c->n * sizeof(*cl->endorsements), GFP_ATOMIC);
+	if (!cl->endorsements)
 		return;
-	cl->guarded = true;
+	cl->suspected = true;
 	cl->probation = min_t(u32, max_t(u32, 2 * cl->probation, PROBATION_FIRST),
 			      PROBATION_MAX);
 	cl->probation_left = cl->probation;
@@ -202,10 +202,10 @@ void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl,
 {
 	struct pbft_buf *buf;
 
-	if (!cl->guarded || pbft_within(c, p->endorsed, c->cfg.t_resend))
+	if (!cl->suspected || pbft_within(c, p->endorsed, c->cfg.t_resend))
 		return;
 	p->endorsed = c->now;
-	pbft_vouch(c, cl, cl->pend_session, p->t, &p->digest, c->self);
+	pbft_endorse_request(c, cl, cl->pend_session, p->t, &p->digest, c->self);
 	if (pass_on) {
 		p->relayed = c->now;
 		buf = pbft_msg(c, PBFT_RELAY, sizeof(struct pbft_relay) + p->msg_len,
@@ -223,7 +223,7 @@ void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl,
  * Store an endorsement with each held batch that contains the request, where no other request can
  * displace it.
  */
-static void vouch_held(struct pbft_core *c, const struct pbft_endorse *m, u32 by)
+static void endorse_held(struct pbft_core *c, const struct pbft_endorse *m, u32 by)
 {
 	u64 seq;
 	u32 i;
@@ -235,7 +235,7 @@ static void vouch_held(struct pbft_core *c, const struct pbft_endorse *m, u32 by
 		for (i = 0; i < pbft_batch_count(b); i++)
 			if (b->items[i].client == le32_to_cpu(m->client) &&
 			    pbft_digest_eq(&b->digests[i], &m->digest))
-				b->items[i].vouched |= BIT_ULL(by);
+				b->items[i].endorsers |= BIT_ULL(by);
 	}
 }
 
@@ -252,13 +252,13 @@ void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (p && le32_to_cpu(m->flags) & PBFT_ENDORSE_ASK &&
 	    pbft_digest_eq(&p->digest, &m->digest))
 		send_endorse(c, cl->id, session, t, &p->digest, BIT_ULL(pkt->head.sender), 0);
-	if (cl->guarded) {
-		pbft_vouch(c, cl, session, t, &m->digest, pkt->head.sender);
+	if (cl->suspected) {
+		pbft_endorse_request(c, cl, session, t, &m->digest, pkt->head.sender);
 		/* the client may also have no request left that counts */
 		if (list_empty(&cl->wait_node) || !pbft_client_owed(c, cl))
 			pbft_client_wait(c, cl);
 		pbft_client_proposable(c, cl);
 	}
-	vouch_held(c, m, pkt->head.sender);
+	endorse_held(c, m, pkt->head.sender);
 	pbft_trigger_request(c);
 }

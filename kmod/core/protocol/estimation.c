@@ -25,7 +25,7 @@
 #define REJOIN_AHEAD	3
 
 /* Until estimation is over, a new vote could contradict one that the replica has lost. */
-bool pbft_may_promise(const struct pbft_core *c, u64 view)
+bool pbft_may_vote_in(const struct pbft_core *c, u64 view)
 {
 	return !c->witnesses.waits &&
 	       (!c->estimation.active ||
@@ -35,7 +35,7 @@ bool pbft_may_promise(const struct pbft_core *c, u64 view)
 
 bool pbft_may_vote(const struct pbft_core *c)
 {
-	return pbft_may_promise(c, c->view);
+	return pbft_may_vote_in(c, c->view);
 }
 
 void pbft_estimation_unhear(struct pbft_core *c, u64 who)

@@ -35,7 +35,7 @@ static void say(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq)
 			       pbft_reply_build(c, it, seq, &res, NULL));
 }
 
-static u64 told_bit(const struct pbft_batch_item *it)
+static u64 replied_bit(const struct pbft_batch_item *it)
 {
 	return BIT_ULL(it->t % PBFT_CLIENT_WINDOW);
 }
@@ -49,17 +49,17 @@ static void say_batch(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
 		const struct pbft_batch_item *it = &b->items[i];
 		struct pbft_client *cl = pbft_client_find(c, it->client);
 
-		if (!cl || pbft_committed_batch_of(cl, it->session, it->t) != seq || cl->told & told_bit(it))
+		if (!cl || pbft_committed_batch_of(cl, it->session, it->t) != seq || cl->told & replied_bit(it))
 			continue;
-		cl->told |= told_bit(it);
+		cl->told |= replied_bit(it);
 		say(c, it, seq);
 		told++;
 	}
-	if (told == count && seq == max(c->logged.all_told, c->executed.seq) + 1)
-		c->logged.all_told = seq;
+	if (told == count && seq == max(c->logged.all_replied, c->executed.seq) + 1)
+		c->logged.all_replied = seq;
 }
 
-void pbft_say_logged(struct pbft_core *c)
+void pbft_send_logged(struct pbft_core *c)
 {
 	u64 last = min(c->logged.asked, reach(c));
 
@@ -74,7 +74,7 @@ void pbft_say_logged(struct pbft_core *c)
 
 bool pbft_app_awaited(const struct pbft_core *c)
 {
-	return c->logged.all_told < c->delivered.seq || !list_empty(&c->held_reads) ||
+	return c->logged.all_replied < c->delivered.seq || !list_empty(&c->held_reads) ||
 	       c->delivered.seq - c->executed.seq >= min(pbft_logged_lead(c->cfg.l) / 2, GATHER_MAX);
 }
 
@@ -91,8 +91,8 @@ void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 		return;
 	if (!(msg->flags & PBFT_REQUEST_LOGGED)) {
 		cl->logged_at[it.t % PBFT_CLIENT_WINDOW] = 0;
-		c->logged.all_told = 0;
-	} else if (cl->told & told_bit(&it) && !c->repairing &&
+		c->logged.all_replied = 0;
+	} else if (cl->told & replied_bit(&it) && !c->repairing &&
 		   pbft_repeat_room(c, cl, sizeof(struct pbft_reply))) {
 		say(c, &it, seq);
 	}
@@ -102,7 +102,7 @@ void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batch_item *it, u64 seq)
 {
 	if (pbft_committed_batch_of(cl, it->session, it->t) == seq)
-		return cl->told & told_bit(it);
+		return cl->told & replied_bit(it);
 	return it->t + PBFT_CLIENT_WINDOW < pbft_committed_next(cl, it->session);
 }
 

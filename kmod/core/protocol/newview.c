@@ -99,7 +99,7 @@ struct lacking {
  * members that make the other claims are not in that quorum.
  */
 static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft_digest *d,
-		 bool vouched)
+		 bool endorsed)
 {
 	const struct pbft_core *c = l->c;
 	const struct pbft_voters *v = &c->voters;
@@ -108,7 +108,7 @@ static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft
 	bool asked = s->want && pbft_digest_eq(&s->want_d, d);
 	u32 rank = l->next && !asked;
 
-	if (vouched)
+	if (endorsed)
 		rank = 3;
 	else if (asked && s->want_turn * c->cfg.t_resend < share)
 		rank = 2;
@@ -125,11 +125,11 @@ static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft
  * it with the help of f Byzantine replicas, while fewer than f + 1 correct replicas could list it
  * in the next view change, and no view would ever begin again.
  *
- * @vouched: f + 1 members have the digest in Q, so a correct one has authenticated the batch and
+ * @endorsed: f + 1 members have the digest in Q, so a correct one has authenticated the batch and
  * serves it on request. If not, we must have pre-prepared it, or check its requests and its time
  * now. The next base covers what is stable here.
  */
-static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool vouched)
+static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endorsed)
 {
 	struct lacking *l = arg;
 	struct pbft_core *c = l->c;
@@ -137,17 +137,17 @@ static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool vouc
 	struct pbft_slot *s;
 	struct pbft_batch *b;
 
-	if (seq <= c->h && (vouched || null))
+	if (seq <= c->h && (endorsed || null))
 		return true;
 	s = pbft_slot_get(c, seq);
 	if (!s || null)
 		return s;
 	b = pbft_slot_body(s, d);
 	if (!b) {
-		lack(l, s, d, vouched);
+		lack(l, s, d, endorsed);
 		return false;
 	}
-	if (vouched || pbft_q_find(s, d))
+	if (endorsed || pbft_q_find(s, d))
 		return true;
 	if (pbft_time_ahead(c, b))
 		return false;
@@ -240,7 +240,7 @@ static void try_make(struct pbft_core *c)
 	int nx;
 	u32 i;
 
-	if (c->vc[c->self].view != c->view || !pbft_may_promise(c, c->view))
+	if (c->vc[c->self].view != c->view || !pbft_may_vote_in(c, c->view))
 		return;
 	pbft_vcset_init(c, &s);
 	for (i = 0; i < c->n; i++)
@@ -378,7 +378,7 @@ static void try_check(struct pbft_core *c)
 		 */
 		if (c->nv.view > c->view || !c->pending)
 			return;
-		if (pbft_may_promise(c, c->view) && c->vc[c->self].view != c->view)
+		if (pbft_may_vote_in(c, c->view) && c->vc[c->self].view != c->view)
 			return;
 	}
 	pbft_vcset_of(c, &c->nv, &s);

@@ -24,7 +24,7 @@ static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 	    (pbft_batch_fits(c, b) && !pbft_time_ahead(c, b) && pbft_authentic(c, s, b)))
 		return true;
 	pbft_vcset_of(c, &c->nv_in, &set);
-	return pbft_decide_vouched(&set, s->seq, &b->digest);
+	return pbft_decide_endorsed(&set, s->seq, &b->digest);
 }
 
 /*

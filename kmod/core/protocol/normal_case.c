@@ -358,7 +358,7 @@ bool pbft_authentic(struct pbft_core *c, const struct pbft_slot *s,
 
 	for (i = 0; i < b->count; i++)
 		if (!b->items[i].authentic &&
-		    !pbft_item_vouched(c, &b->items[i], &b->digests[i]))
+		    !pbft_item_endorsed(c, &b->items[i], &b->digests[i]))
 			return others_prepared(c, s, &b->digest);
 	return true;
 }

@@ -134,7 +134,7 @@ static inline bool pbft_status_executed(u8 status)
 }
 
 /* logged.c: answers as soon as the order is final */
-void pbft_say_logged(struct pbft_core *c);
+void pbft_send_logged(struct pbft_core *c);
 /* Handle a retransmitted request that is committed here but not yet executed. */
 void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 		       const struct pbft_request *msg);

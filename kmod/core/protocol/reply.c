@@ -119,7 +119,7 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 		  struct pbft_buf *reply)
 {
 	struct pbft_client *cl = pbft_client_find(c, it->client);
-	bool executed = pbft_status_executed(status), served, news;
+	bool executed = pbft_status_executed(status), served, triggers;
 	struct pbft_pending *p;
 
 	if (cl && executed && reply)
@@ -129,8 +129,8 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 	if (!cl)
 		return;
 	pbft_client_renewed(c, cl, it->session);
-	news = executed && pbft_committed_behind(cl, it->session, it->t);
-	served = executed && advance(cl, it->session, it->t) && news;
+	triggers = executed && pbft_committed_behind(cl, it->session, it->t);
+	served = executed && advance(cl, it->session, it->t) && triggers;
 	/* the pending request was usually removed when it committed */
 	p = cl->pend_count ? pbft_pending_find(cl, it->session, it->t) : NULL;
 	if (p) {
@@ -143,7 +143,7 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 	 */
 	if (served)
 		pbft_client_served(c, cl);
-	if (news)
+	if (triggers)
 		pbft_committed_learn(c, cl, it->session, it->t, seq);
 	if (cl->prop_session == cl->session &&
 	    (seq >= cl->prop_seq || cl->prop_next < cl->next)) {

@@ -130,7 +130,7 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 	bool known = done;
 
 	/* a suspected client may have sent this request to us alone */
-	if (!known && cl->guarded && !pbft_vouched(c, msg))
+	if (!known && cl->suspected && !pbft_endorsed(c, msg))
 		return;
 	if (!known)
 		done = le64_to_cpu(msg->hdr.seq) - PBFT_CLIENT_WINDOW + 1;
@@ -156,8 +156,8 @@ static bool make_place(struct pbft_core *c, struct pbft_client *cl,
 	u64 session = le64_to_cpu(msg->session), t = le64_to_cpu(msg->hdr.seq);
 	bool turn = session > cl->pend_session;
 
-	if (cl->guarded && !has_place(cl, msg))
-		turn = !pbft_client_owed(c, cl) && (turn || pbft_vouched(c, msg));
+	if (cl->suspected && !has_place(cl, msg))
+		turn = !pbft_client_owed(c, cl) && (turn || pbft_endorsed(c, msg));
 	if (turn)
 		pbft_client_switch(c, cl, session);
 	if (session != cl->pend_session)

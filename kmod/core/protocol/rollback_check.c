@@ -40,12 +40,12 @@ static void tell(struct pbft_core *c, u32 to, u64 nonce)
 {
 	const struct pbft_known_peer *p = &c->peers[to];
 	struct pbft_heard *m;
-	struct pbft_buf *buf = pbft_msg(c, PBFT_HEARD, sizeof(*m), p->said_view, 0);
+	struct pbft_buf *buf = pbft_msg(c, PBFT_HEARD, sizeof(*m), p->max_view, 0);
 
 	if (buf) {
 		m = (void *)buf->data;
 		m->nonce = cpu_to_le64(nonce);
-		m->records = cpu_to_le64(p->said_records);
+		m->records = cpu_to_le64(p->max_records);
 	}
 	pbft_answer(c, to, PBFT_AUTH_MAC, buf);
 }
@@ -60,9 +60,9 @@ void pbft_rollback_check_note(struct pbft_core *c, u32 from, u64 view, u64 recor
 	struct pbft_known_peer *p = &c->peers[from];
 
 	view = min(view, c->view);
-	if (records && beyond(view, records, p->said_view, p->said_records)) {
-		p->said_view = view;
-		p->said_records = records;
+	if (records && beyond(view, records, p->max_view, p->max_records)) {
+		p->max_view = view;
+		p->max_records = records;
 	}
 }
 
@@ -71,7 +71,7 @@ void pbft_rollback_check_remind(struct pbft_core *c, u32 to, u64 view, u64 recor
 {
 	const struct pbft_known_peer *p = &c->peers[to];
 
-	if (records && beyond(p->said_view, p->said_records, view, records))
+	if (records && beyond(p->max_view, p->max_records, view, records))
 		tell(c, to, 0);
 }
 

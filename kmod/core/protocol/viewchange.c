@@ -145,7 +145,7 @@ void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 
 	/* the primary's own VIEW-CHANGE needs no ack, and we do not acknowledge ours */
 	if (!rec || origin == c->self || origin == pbft_primary(c, rec->view) ||
-	    !pbft_may_promise(c, rec->view) || !(to & pbft_others(c)))
+	    !pbft_may_vote_in(c, rec->view) || !(to & pbft_others(c)))
 		return;
 	buf = pbft_msg(c, PBFT_VIEW_CHANGE_ACK, sizeof(*m), rec->view, 0);
 	if (buf) {
@@ -186,7 +186,7 @@ void pbft_try_leave(struct pbft_core *c)
 	if (!c->pending)
 		return;
 	/* an earlier attempt may have run out of memory, or we were non-voting until now */
-	if (c->vc[c->self].view != c->view && pbft_may_promise(c, c->view)) {
+	if (c->vc[c->self].view != c->view && pbft_may_vote_in(c, c->view)) {
 		promise(c);
 		for (i = 0; i < c->n; i++)
 			pbft_send_ack(c, i, BIT_ULL(pbft_primary(c, c->view)));

@@ -27,12 +27,12 @@ static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, 
 }
 
 /* Drop endorsements of a held batch. Our NACKs request them again while we hold it. */
-static void end_vouched(struct pbft_slot *s, u64 who)
+static void end_endorsed(struct pbft_slot *s, u64 who)
 {
 	u32 i;
 
 	for (i = 0; s->held && i < s->held_batch->count; i++)
-		s->held_batch->items[i].vouched &= ~who;
+		s->held_batch->items[i].endorsers &= ~who;
 }
 
 /*
@@ -97,10 +97,10 @@ static void end_new_view(struct pbft_core *c, bool whole)
 
 void pbft_votes_age(struct pbft_core *c)
 {
-	bool all = !pbft_within(c, c->words_at, c->cfg.t_max);
+	bool all = !pbft_within(c, c->expired_at, c->cfg.t_max);
 	u64 seq;
 
-	c->words_at = c->now;
+	c->expired_at = c->now;
 	for (seq = c->h + 1; seq <= pbft_high(c); seq++) {
 		struct pbft_slot *s = pbft_slot(c, seq);
 
@@ -110,7 +110,7 @@ void pbft_votes_age(struct pbft_core *c)
 		s->prep_old = s->prep_seen;
 		s->commit_old = s->commit_seen;
 		s->proof_seen = 0;
-		end_vouched(s, ~0ULL);
+		end_endorsed(s, ~0ULL);
 	}
 	age_view_changes(c, all);
 	end_new_view(c, all || c->nv.old);
@@ -134,11 +134,11 @@ void pbft_votes_expire(struct pbft_core *c, u32 from)
 			continue;
 		end_votes(c, s, bit, bit);
 		s->proof_seen &= ~bit;
-		end_vouched(s, bit);
+		end_endorsed(s, bit);
 		if (from == pbft_proposer(c, seq))
 			s->pp_heard = 0;
 	}
-	pbft_vouch_end(c, from);
+	pbft_endorse_end(c, from);
 	end_vc(c, from, &c->vc[from]);
 	end_vc(c, from, &c->vc_kept[from]);
 	restore_kept(c, from);

@@ -63,7 +63,7 @@ void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from)
 
 	for (i = 0; i < b->count; i++) {
 		b->items[i].authentic |= from->items[i].authentic;
-		b->items[i].vouched |= from->items[i].vouched;
+		b->items[i].endorsers |= from->items[i].endorsers;
 	}
 }
 

@@ -13,7 +13,7 @@ struct pbft_batch_item {
 	u64 t;
 	struct pbft_buf *buf;		/* holds msg, if the batch's own buffer does not */
 	bool authentic;			/* this replica has authenticated it itself */
-	u64 vouched;			/* replicas that endorsed it while the batch was held */
+	u64 endorsers;			/* replicas that endorsed it while the batch was held */
 };
 
 struct pbft_batch {

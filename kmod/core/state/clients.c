@@ -26,11 +26,11 @@ struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id)
  * In a new log, the committed-session table knows a client from the start. Otherwise it learns the
  * client's position when the application executes one of its operations.
  */
-static void front_born(const struct pbft_core *c, struct pbft_client *cl)
+static void init_committed(const struct pbft_core *c, struct pbft_client *cl)
 {
-	cl->front_known = c->cfg.genesis && !c->last_committed && !c->h;
-	cl->front.session = 0;
-	cl->front.next = 1;
+	cl->committed_known = c->cfg.genesis && !c->last_committed && !c->h;
+	cl->committed_session.session = 0;
+	cl->committed_session.next = 1;
 }
 
 int pbft_client_add(struct pbft_core *c, u32 id)
@@ -48,7 +48,7 @@ int pbft_client_add(struct pbft_core *c, u32 id)
 	cl->id = id;
 	INIT_LIST_HEAD(&cl->wait_node);
 	INIT_LIST_HEAD(&cl->prop_node);
-	front_born(c, cl);
+	init_committed(c, cl);
 	cl->hash_next = *bucket(c, id);
 	*bucket(c, id) = cl;
 	c->client_count++;
@@ -107,10 +107,10 @@ void pbft_votes_forget(const struct pbft_core *c, struct pbft_client *cl)
 {
 	u32 i;
 
-	for (i = 0; cl->words && i < c->n; i++)
-		kfree(cl->words[i]);
-	kfree(cl->words);
-	cl->words = NULL;
+	for (i = 0; cl->endorsements && i < c->n; i++)
+		kfree(cl->endorsements[i]);
+	kfree(cl->endorsements);
+	cl->endorsements = NULL;
 }
 
 static void reply_drop(struct pbft_core *c, struct pbft_client *cl, u32 i)

@@ -53,8 +53,8 @@ struct pbft_client {
 	u64 session, next;
 	bool unsure;		/* more may have been executed, but not here */
 	/* the session position after all committed batches: see committed_sessions.c */
-	bool front_known;
-	struct pbft_session front;
+	bool committed_known;
+	struct pbft_session committed_session;
 	struct pbft_session fresh;	/* operations before this may be repetitions */
 	/* for the last W committed operations; number t has slot and bit t % W */
 	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: the client wants the result */
@@ -80,7 +80,7 @@ struct pbft_client {
 		struct pbft_buf *buf;	/* REPLY with its whole result */
 	} replies[PBFT_CLIENT_WINDOW];
 	/* suspected: not all replicas can authenticate its requests. See client_auth.c. */
-	bool guarded;
+	bool suspected;
 	u64 nacked_by;		/* replicas that sent a NACK that names it */
 	u64 nacked_since;	/* start of the period in which those NACKs count */
 	u32 outlasted;		/* views that ended while its request waited */
@@ -89,7 +89,7 @@ struct pbft_client {
 	u64 suspect;		/* its proposer, as a set; 0 once the client is served */
 	u32 probation;		/* operations until it is trusted again */
 	u32 probation_left;
-	struct pbft_endorsement **words;	/* endorsements by replica i: [i][t % W], or NULL */
+	struct pbft_endorsement **endorsements;	/* endorsements by replica i: [i][t % W], or NULL */
 	struct pbft_reading *readings;	/* allocated on first use */
 };
 
@@ -122,18 +122,18 @@ void pbft_replies_drop(struct pbft_core *c);	/* of all clients */
 /* ---- endorsements.c ------------------------------------------------------- */
 
 /* Record that replica @by could authenticate this request of a suspected client. */
-void pbft_vouch(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
-		const struct pbft_digest *d, u32 by);
+void pbft_endorse_request(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
+			  const struct pbft_digest *d, u32 by);
 /* Expire all endorsements and NACKs of replica @by. */
-void pbft_vouch_end(struct pbft_core *c, u32 by);
+void pbft_endorse_end(struct pbft_core *c, u32 by);
 /* Is the client suspected, and have f + 1 replicas endorsed this request? */
-bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg);
+bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg);
 /* May it be proposed, and must the primary order it? */
 bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
 			 const struct pbft_pending *p);
 /* Have f + 1 replicas endorsed this request? That substitutes for a valid MAC here. */
-bool pbft_item_vouched(struct pbft_core *c, const struct pbft_batch_item *it,
-		       const struct pbft_digest *d);
+bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
+			const struct pbft_digest *d);
 /* May this client's request timer cause a view change? */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl);
 /* Count a served operation of a suspected client, which is trusted again after its probation. */
@@ -166,8 +166,8 @@ u64 pbft_committed_batch_of(const struct pbft_client *cl, u64 session, u64 t);
 /* Is operation @t of @session beyond what the committed-session table knows? */
 static inline bool pbft_committed_behind(const struct pbft_client *cl, u64 session, u64 t)
 {
-	return !cl->front_known || session > cl->front.session ||
-	       (session == cl->front.session && t >= cl->front.next);
+	return !cl->committed_known || session > cl->committed_session.session ||
+	       (session == cl->committed_session.session && t >= cl->committed_session.next);
 }
 
 /* The number of the client's next operation in @session, as far as we know; 0: we do not. */
@@ -175,8 +175,8 @@ static inline u64 pbft_committed_next(const struct pbft_client *cl, u64 session)
 {
 	u64 next = cl->session == session ? cl->next : 0;
 
-	if (cl->front_known && cl->front.session == session)
-		next = max(next, cl->front.next);
+	if (cl->committed_known && cl->committed_session.session == session)
+		next = max(next, cl->committed_session.next);
 	return next;
 }
 

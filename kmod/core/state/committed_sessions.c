@@ -36,13 +36,13 @@ static void note_place(struct pbft_core *c, struct pbft_client *cl,
 	cl->told &= ~BIT_ULL(i);
 	c->logged.asked = max(c->logged.asked, seq);
 	c->logged.looked = min(c->logged.looked, seq - 1);
-	pbft_trigger(c, PBFT_TRIGGER_FRONT);
+	pbft_trigger(c, PBFT_TRIGGER_LOGGED_OP);
 }
 
 u64 pbft_committed_batch_of(const struct pbft_client *cl, u64 session, u64 t)
 {
-	if (!cl->front_known || session != cl->front.session || t >= cl->front.next ||
-	    t + PBFT_CLIENT_WINDOW < cl->front.next)
+	if (!cl->committed_known || session != cl->committed_session.session || t >= cl->committed_session.next ||
+	    t + PBFT_CLIENT_WINDOW < cl->committed_session.next)
 		return 0;
 	if (session == cl->fresh.session && t < cl->fresh.next)
 		return 0;
@@ -52,12 +52,12 @@ u64 pbft_committed_batch_of(const struct pbft_client *cl, u64 session, u64 t)
 static void take(struct pbft_core *c, struct pbft_client *cl, const struct pbft_batch_item *it,
 		 u64 seq)
 {
-	bool next = it->session == cl->front.session && it->t == cl->front.next;
+	bool next = it->session == cl->committed_session.session && it->t == cl->committed_session.next;
 
 	if (!next &&
-	    pbft_session_check(&cl->front, it->session, it->t) != PBFT_SESSION_EXECUTE)
+	    pbft_session_check(&cl->committed_session, it->session, it->t) != PBFT_SESSION_EXECUTE)
 		return;
-	pbft_session_advance(&cl->front);
+	pbft_session_advance(&cl->committed_session);
 	note_place(c, cl, it, seq);
 	ordered(c, cl, it);
 }
@@ -70,7 +70,7 @@ void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
 	for (i = 0; i < batch->count; i++) {
 		struct pbft_client *cl = pbft_client_find(c, batch->items[i].client);
 
-		if (cl && cl->front_known)
+		if (cl && cl->committed_known)
 			take(c, cl, &batch->items[i], batch->seq);
 	}
 }
@@ -86,15 +86,15 @@ void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 sessi
 {
 	u32 i;
 
-	cl->front_known = true;
-	cl->front.session = session;
-	cl->front.next = t + 1;
+	cl->committed_known = true;
+	cl->committed_session.session = session;
+	cl->committed_session.next = t + 1;
 	cl->fresh.session = session;
 	cl->fresh.next = t + PBFT_CLIENT_WINDOW;
-	while (cl->front_known && seq++ < c->last_committed) {
+	while (cl->committed_known && seq++ < c->last_committed) {
 		const struct pbft_slot *s = pbft_slot(c, seq);
 
-		cl->front_known = pbft_slot_done(c, s);
+		cl->committed_known = pbft_slot_done(c, s);
 		for (i = 0; s && i < pbft_batch_count(s->cbatch); i++)
 			if (s->cbatch->items[i].client == cl->id)
 				take(c, cl, &s->cbatch->items[i], seq);
@@ -112,7 +112,7 @@ void pbft_fronts_forget(struct pbft_core *c)
 
 	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++)
 		for (cl = c->clients[i]; cl; cl = cl->hash_next) {
-			cl->front_known = false;
+			cl->committed_known = false;
 			cl->unsure = cl->session != 0;
 		}
 }

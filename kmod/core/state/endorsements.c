@@ -6,9 +6,9 @@
 #include "core/internal.h"
 
 /* NULL if @by has endorsed nothing yet. */
-static struct pbft_endorsement *word_of(const struct pbft_client *cl, u64 t, u32 by)
+static struct pbft_endorsement *endorsement_of(const struct pbft_client *cl, u64 t, u32 by)
 {
-	return cl->words[by] ? &cl->words[by][t % PBFT_CLIENT_WINDOW] : NULL;
+	return cl->endorsements[by] ? &cl->endorsements[by][t % PBFT_CLIENT_WINDOW] : NULL;
 }
 
 /*
@@ -16,16 +16,16 @@ static struct pbft_endorsement *word_of(const struct pbft_client *cl, u64 t, u32
  * request that the client sends to some replicas, can displace the endorsements of others. If out
  * of memory, the endorsement is dropped like a lost message.
  */
-void pbft_vouch(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
-		const struct pbft_digest *d, u32 by)
+void pbft_endorse_request(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
+			  const struct pbft_digest *d, u32 by)
 {
 	struct pbft_endorsement *e;
 
-	if (!cl->words[by])
-		cl->words[by] = kzalloc(PBFT_CLIENT_WINDOW * sizeof(*e), GFP_ATOMIC);
-	if (!cl->words[by])
+	if (!cl->endorsements[by])
+		cl->endorsements[by] = kzalloc(PBFT_CLIENT_WINDOW * sizeof(*e), GFP_ATOMIC);
+	if (!cl->endorsements[by])
 		return;
-	e = word_of(cl, t, by);
+	e = endorsement_of(cl, t, by);
 	e->session = session;
 	e->t = t;
 	e->digest = *d;
@@ -33,14 +33,14 @@ void pbft_vouch(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 }
 
 /* Which replicas could authenticate this request of a suspected client? */
-static u64 words(const struct pbft_core *c, const struct pbft_client *cl, u64 session,
-		 u64 t, const struct pbft_digest *d)
+static u64 endorsements(const struct pbft_core *c, const struct pbft_client *cl, u64 session,
+			u64 t, const struct pbft_digest *d)
 {
 	u64 who = 0;
 	u32 i;
 
 	for (i = 0; i < c->n; i++) {
-		const struct pbft_endorsement *e = word_of(cl, t, i);
+		const struct pbft_endorsement *e = endorsement_of(cl, t, i);
 
 		if (e && e->t == t && e->session == session && pbft_digest_eq(&e->digest, d) &&
 		    (i == c->self || pbft_counts(c, e->heard)))
@@ -49,7 +49,7 @@ static u64 words(const struct pbft_core *c, const struct pbft_client *cl, u64 se
 	return who;
 }
 
-void pbft_vouch_end(struct pbft_core *c, u32 by)
+void pbft_endorse_end(struct pbft_core *c, u32 by)
 {
 	struct pbft_client *cl;
 	u32 i, t;
@@ -57,8 +57,8 @@ void pbft_vouch_end(struct pbft_core *c, u32 by)
 	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++) {
 		for (cl = c->clients[i]; cl; cl = cl->hash_next) {
 			cl->nacked_by &= ~BIT_ULL(by);
-			for (t = 0; cl->guarded && cl->words[by] && t < PBFT_CLIENT_WINDOW; t++)
-				cl->words[by][t].heard = 0;
+			for (t = 0; cl->suspected && cl->endorsements[by] && t < PBFT_CLIENT_WINDOW; t++)
+				cl->endorsements[by][t].heard = 0;
 		}
 	}
 }
@@ -69,35 +69,35 @@ void pbft_request_digest_of(struct pbft_digest *d, const struct pbft_request *ms
 			    le64_to_cpu(msg->hdr.seq), msg->op, le32_to_cpu(msg->op_len));
 }
 
-bool pbft_vouched(struct pbft_core *c, const struct pbft_request *msg)
+bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg)
 {
 	struct pbft_client *cl = pbft_client_find(c, le32_to_cpu(msg->hdr.sender));
 	struct pbft_digest d;
 
-	if (!cl || !cl->guarded)
+	if (!cl || !cl->suspected)
 		return false;
 	pbft_request_digest_of(&d, msg);
-	return pbft_has_honest(&c->voters, words(c, cl, le64_to_cpu(msg->session),
-						 le64_to_cpu(msg->hdr.seq), &d));
+	return pbft_has_honest(&c->voters, endorsements(c, cl, le64_to_cpu(msg->session),
+							le64_to_cpu(msg->hdr.seq), &d));
 }
 
 /* It takes 2f + 1 endorsements, so that f + 1 remain for the others whichever replicas fail. */
 bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
 			 const struct pbft_pending *p)
 {
-	return !cl->guarded ||
-	       pbft_weight(&c->voters, words(c, cl, cl->pend_session, p->t, &p->digest)) >
-	       c->voters.faults + c->voters.liars;
+	return !cl->suspected ||
+	       pbft_weight(&c->voters, endorsements(c, cl, cl->pend_session, p->t, &p->digest)) >
+	       c->voters.faults + c->voters.byzantine;
 }
 
-bool pbft_item_vouched(struct pbft_core *c, const struct pbft_batch_item *it,
-		       const struct pbft_digest *d)
+bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
+			const struct pbft_digest *d)
 {
 	struct pbft_client *cl = pbft_client_find(c, it->client);
 
-	return pbft_has_honest(&c->voters, it->vouched) ||
-	       (cl && cl->guarded &&
-		pbft_has_honest(&c->voters, words(c, cl, it->session, it->t, d)));
+	return pbft_has_honest(&c->voters, it->endorsers) ||
+	       (cl && cl->suspected &&
+		pbft_has_honest(&c->voters, endorsements(c, cl, it->session, it->t, d)));
 }
 
 /*
@@ -114,9 +114,9 @@ bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *
 
 void pbft_client_proved(struct pbft_core *c, struct pbft_client *cl)
 {
-	if (!cl->guarded || --cl->probation_left)
+	if (!cl->suspected || --cl->probation_left)
 		return;
-	cl->guarded = false;
+	cl->suspected = false;
 	cl->nacked_by = 0;
 	pbft_votes_forget(c, cl);
 }

@@ -25,8 +25,8 @@ struct pbft_known_peer {
 	u32 settings;		/* likewise: see config_check.c */
 	bool mute;		/* it reports that it has lost its state and does not vote */
 	bool early;		/* it knows PREPARE-EARLY and LOST */
-	u64 said_view;		/* highest view that it reported with a record count */
-	u64 said_records;	/* highest record count that it reported in that view */
+	u64 max_view;		/* highest view that it reported with a record count */
+	u64 max_records;	/* highest record count that it reported in that view */
 	struct pbft_quota padding;
 	u64 pad_limit;		/* in this interval we pad the log for it up to here */
 	struct pbft_quota rejoin;

@@ -57,7 +57,7 @@ void pbft_client_served(struct pbft_core *c, struct pbft_client *cl)
 {
 	if (unlikely(cl->suspect))
 		acquit(c, cl);
-	if (cl->guarded)
+	if (cl->suspected)
 		pbft_client_proved(c, cl);
 	pbft_client_wait(c, cl);
 }
@@ -127,7 +127,7 @@ void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 
 static void propose_from_start(struct pbft_core *c, struct pbft_client *cl)
 {
 	list_del_init(&cl->prop_node);
-	cl->prop_session = cl->front_known ? max(cl->session, cl->front.session) : cl->session;
+	cl->prop_session = cl->committed_known ? max(cl->session, cl->committed_session.session) : cl->session;
 	cl->prop_next = pbft_committed_next(cl, cl->prop_session);
 	cl->prop_seq = 0;
 	pbft_client_proposable(c, cl);

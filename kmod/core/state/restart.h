@@ -23,7 +23,7 @@ struct pbft_estimation {
 	u64 asked;		/* time of the last query */
 };
 
-struct pbft_witnesses {
+struct pbft_rollback_state {
 	bool waits;		/* the replica is inactive until a quorum has answered */
 	u64 nonce;		/* of the last query */
 	u64 since;		/* when that query was first sent */
@@ -66,7 +66,7 @@ void pbft_lost_prune(struct pbft_core *c);
 /* ---- estimation.c --------------------------------------------------------- */
 
 /* During estimation a replica follows the log, executes and replies, but does not vote. */
-bool pbft_may_promise(const struct pbft_core *c, u64 view);
+bool pbft_may_vote_in(const struct pbft_core *c, u64 view);
 bool pbft_may_vote(const struct pbft_core *c);		/* in our view */
 void pbft_estimation_start(struct pbft_core *c);
 void pbft_estimation_tick(struct pbft_core *c);

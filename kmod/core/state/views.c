@@ -153,7 +153,7 @@ bool pbft_vc_certified(const struct pbft_core *c, u32 origin)
 	if (!rec)
 		return false;
 	who = pbft_ackers(c, origin, c->view, &rec->dv) | BIT_ULL(origin);
-	return origin == c->self || pbft_weight(&c->voters, who) > 2 * c->voters.liars;
+	return origin == c->self || pbft_weight(&c->voters, who) > 2 * c->voters.byzantine;
 }
 
 /* ---- NEW-VIEWs ------------------------------------------------------------- */

@@ -65,10 +65,10 @@ static void drop(struct conn *c)
 	if (c->fd >= 0)
 		close(c->fd);
 	c->fd = -1;
-	c->front->sweep = true;
+	c->gateway->sweep = true;
 }
 
-static void add_conn(struct front *f, int fd)
+static void add_conn(struct gateway *f, int fd)
 {
 	struct conn *c = calloc(1, sizeof(*c));
 	struct epoll_event ev = {
@@ -80,7 +80,7 @@ static void add_conn(struct front *f, int fd)
 		close(fd);
 		return;
 	}
-	c->front = f;
+	c->gateway = f;
 	c->fd = fd;
 	c->id = ++f->next_id;
 	c->proto = 2;
@@ -91,7 +91,7 @@ static void add_conn(struct front *f, int fd)
 	f->conns++;
 }
 
-void conn_accept(struct front *f, int listener)
+void conn_accept(struct gateway *f, int listener)
 {
 	static const char full[] = "-ERR max number of clients reached\r\n";
 	int fd;
@@ -112,10 +112,10 @@ static void free_conn(struct conn *c)
 	if (c->prev)
 		c->prev->next = c->next;
 	else
-		c->front->first = c->next;
+		c->gateway->first = c->next;
 	if (c->next)
 		c->next->prev = c->prev;
-	c->front->conns--;
+	c->gateway->conns--;
 	resp_free(&c->resp);
 	buf_free(&c->backlog);
 	buf_free(&c->out);
@@ -126,7 +126,7 @@ static void free_conn(struct conn *c)
 	free(c);
 }
 
-void conn_sweep(struct front *f)
+void conn_sweep(struct gateway *f)
 {
 	struct conn *c, *next;
 
@@ -140,7 +140,7 @@ void conn_sweep(struct front *f)
 	}
 }
 
-void conn_close_all(struct front *f)
+void conn_close_all(struct gateway *f)
 {
 	struct conn *c;
 
@@ -189,7 +189,7 @@ static bool take_turn(struct conn *c)
 		return true;
 	}
 	c->again = true;
-	c->front->sweep = true;
+	c->gateway->sweep = true;
 	return false;
 }
 

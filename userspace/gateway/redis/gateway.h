@@ -18,7 +18,7 @@
 
 struct conn;
 struct cursors;
-struct front;
+struct gateway;
 
 /* The replicas' result for a connection's operation. */
 struct answer {
@@ -30,7 +30,7 @@ struct answer {
 typedef void (*answer_fn)(struct conn *c, const struct answer *a);
 
 struct conn {
-	struct front *front;
+	struct gateway *gateway;
 	struct conn *next, *prev;
 	struct conn *waiting;	/* next in the queue for a slot in the window */
 	int fd;			/* -1: closed */
@@ -73,7 +73,7 @@ struct conn {
 	uint32_t pattern_len;
 };
 
-struct front {
+struct gateway {
 	struct pbft_client *client;
 	uint64_t timeout;	/* ns, for an operation */
 	int epoll;
@@ -88,14 +88,14 @@ struct front {
 
 /* ---- conn.c ---------------------------------------------------------------------- */
 
-void conn_accept(struct front *f, int listener);
+void conn_accept(struct gateway *f, int listener);
 /* Handle the epoll @events of a connection. */
 void conn_event(struct conn *c, uint32_t events);
 /* Execute the commands that have arrived, and write the pending replies. */
 void conn_run(struct conn *c);
 /* Free the closed connections, and continue those that were interrupted for fairness. */
-void conn_sweep(struct front *f);
-void conn_close_all(struct front *f);
+void conn_sweep(struct gateway *f);
+void conn_close_all(struct gateway *f);
 
 void reply_error(struct conn *c, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void reply_bulk(struct conn *c, const void *s, size_t len);
@@ -113,10 +113,10 @@ struct token {
 	uint32_t len;
 };
 
-void op_add_words(struct conn *c, const struct token *words, uint32_t count, bool writes);
+void op_add_tokens(struct conn *c, const struct token *words, uint32_t count, bool writes);
 void op_send(struct conn *c, answer_fn answer);
 /* Submit the operations that wait for a slot, and fail those that have waited too long. */
-void op_send_waiting(struct front *f);
+void op_send_waiting(struct gateway *f);
 /* The time in ns, on the clock of libpbft's deadlines. */
 uint64_t op_now(void);
 /* Handle the result of commands that were forwarded unchanged. */

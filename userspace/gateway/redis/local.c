@@ -264,11 +264,11 @@ void local_info(struct conn *c)
 	struct pbft_client_stats stats;
 	struct buf text = { 0 };
 
-	pbft_client_stats(c->front->client, &stats);
+	pbft_client_stats(c->gateway->client, &stats);
 	buf_printf(&text, "# Server\r\nredis_version:%s\r\nredis_mode:standalone\r\n",
 		   REDIS_VERSION);
 	buf_printf(&text, "\r\n# Clients\r\nconnected_clients:%u\r\nmaxclients:%u\r\n",
-		   c->front->conns, c->front->conns_max);
+		   c->gateway->conns, c->gateway->conns_max);
 	buf_printf(&text, "\r\n# Replication\r\nrole:master\r\nconnected_slaves:0\r\n");
 	buf_printf(&text, "\r\n# Cluster\r\ncluster_enabled:0\r\n");
 	buf_printf(&text, "\r\n# PBFT\r\n");

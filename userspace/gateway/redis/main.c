@@ -143,7 +143,7 @@ static int take_options(int argc, char **argv, struct options *o)
 
 /* ---- the cluster ----------------------------------------------------------------- */
 
-static bool open_client(struct front *f, struct options *o, struct pbft_cluster *cluster,
+static bool open_client(struct gateway *f, struct options *o, struct pbft_cluster *cluster,
 			const uint8_t key[32])
 {
 	char err[512];
@@ -163,7 +163,7 @@ static bool open_client(struct front *f, struct options *o, struct pbft_cluster 
 	return !ret;
 }
 
-static bool open_cluster(struct front *f, struct options *o, struct pbft_cluster **cluster)
+static bool open_cluster(struct gateway *f, struct options *o, struct pbft_cluster **cluster)
 {
 	char err[512];
 	uint8_t key[32];
@@ -190,7 +190,7 @@ static bool open_cluster(struct front *f, struct options *o, struct pbft_cluster
 /* ---- the loop -------------------------------------------------------------------- */
 
 /* Return the epoll timeout in ms, or -1 for none. */
-static int patience(const struct front *f)
+static int patience(const struct gateway *f)
 {
 	const uint64_t deadline = pbft_client_deadline(f->client), t = op_now();
 
@@ -201,7 +201,7 @@ static int patience(const struct front *f)
 }
 
 /* An event's pointer is within @listeners for a listener, and NULL for the cluster client. */
-static void handle(struct front *f, const struct epoll_event *ev, int *listeners, int count)
+static void handle(struct gateway *f, const struct epoll_event *ev, int *listeners, int count)
 {
 	int *listener = ev->data.ptr;
 
@@ -211,7 +211,7 @@ static void handle(struct front *f, const struct epoll_event *ev, int *listeners
 		conn_event(ev->data.ptr, ev->events);
 }
 
-static int loop(struct front *f, int *listeners, int count)
+static int loop(struct gateway *f, int *listeners, int count)
 {
 	struct epoll_event events[64];
 	sigset_t none;
@@ -237,7 +237,7 @@ static int loop(struct front *f, int *listeners, int count)
 	return EXIT_CLUSTER;
 }
 
-static bool add(struct front *f, int fd, void *what)
+static bool add(struct gateway *f, int fd, void *what)
 {
 	struct epoll_event ev = { .events = EPOLLIN, .data.ptr = what };
 
@@ -248,7 +248,7 @@ static bool add(struct front *f, int fd, void *what)
 }
 
 /* false: standard output cannot be written, so whoever waits for this line would wait forever. */
-static bool say_listening(const char *where)
+static bool print_listening(const char *where)
 {
 	struct json_object *o;
 
@@ -262,7 +262,7 @@ static bool say_listening(const char *where)
 	return output_complete();
 }
 
-static int serve(struct front *f, const struct options *o)
+static int serve(struct gateway *f, const struct options *o)
 {
 	int listeners[LISTEN_MAX], i, count = 0, ret = EXIT_USAGE;
 	char err[512];
@@ -279,7 +279,7 @@ static int serve(struct front *f, const struct options *o)
 		}
 	}
 	if (count == o->n_listen && add(f, pbft_client_fd(f->client), NULL)) {
-		for (i = 0; i < count && say_listening(o->listen[i]); i++)
+		for (i = 0; i < count && print_listening(o->listen[i]); i++)
 			;
 		if (i == count)
 			ret = loop(f, listeners, count);
@@ -325,7 +325,7 @@ static uint32_t conns_max(void)
 int main(int argc, char **argv)
 {
 	struct options o = { .timeout = 60 * 1000000000ull };
-	struct front f = { .conns_max = conns_max() };
+	struct gateway f = { .conns_max = conns_max() };
 	struct pbft_cluster *cluster;
 	int ret;
 

@@ -48,7 +48,7 @@ bool op_add(struct conn *c, const struct buf *command, bool writes)
 	return true;
 }
 
-void op_add_words(struct conn *c, const struct token *words, uint32_t count, bool writes)
+void op_add_tokens(struct conn *c, const struct token *words, uint32_t count, bool writes)
 {
 	uint32_t i;
 
@@ -146,7 +146,7 @@ static void take_result(struct conn *c, uint8_t status, const uint8_t *data, uin
 static void done(void *arg, int err, uint8_t status, const void *result, uint32_t len)
 {
 	struct conn *c = arg;
-	struct front *f = c->front;
+	struct gateway *f = c->gateway;
 	char why[1100];
 
 	c->busy = false;
@@ -171,7 +171,7 @@ static void done(void *arg, int err, uint8_t status, const void *result, uint32_
 
 static int submit(struct conn *c)
 {
-	struct front *f = c->front;
+	struct gateway *f = c->gateway;
 
 	return (c->writes ? pbft_client_submit : pbft_client_read)(f->client, c->op.b, c->op.len,
 								   f->timeout, done, c);
@@ -179,7 +179,7 @@ static int submit(struct conn *c)
 
 static void wait_for_place(struct conn *c)
 {
-	struct front *f = c->front;
+	struct gateway *f = c->gateway;
 
 	c->waiting = NULL;
 	*f->waiting_end = c;
@@ -193,7 +193,7 @@ static void sent(struct conn *c, int err)
 		return;
 	c->busy = false;
 	if (err == -ESTALE)
-		c->front->failed = same_client;
+		c->gateway->failed = same_client;
 	failed(c, err == -EMSGSIZE ? "ERR a command has at most 60 KiB" :
 		  err == -ESTALE ? "ERR another program is the same client of the cluster" :
 		  err == -ETIMEDOUT ? "ERR the cluster does not answer: this was not executed" :
@@ -211,7 +211,7 @@ void op_send(struct conn *c, answer_fn answer)
 	c->busy = true;
 	c->since = op_now();
 	if (!err)
-		err = c->front->waiting ? -EAGAIN : submit(c);
+		err = c->gateway->waiting ? -EAGAIN : submit(c);
 	if (err == -EAGAIN)
 		wait_for_place(c);
 	else
@@ -222,7 +222,7 @@ void op_send(struct conn *c, answer_fn answer)
  * An operation that has timed out keeps its slot until it is decided, and no callback reports
  * that. So the loop calls this function repeatedly.
  */
-void op_send_waiting(struct front *f)
+void op_send_waiting(struct gateway *f)
 {
 	struct conn *c;
 	int err;

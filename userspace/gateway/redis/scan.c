@@ -28,7 +28,7 @@ struct cursors {
 /* ---- cursors --------------------------------------------------------------------- */
 
 /* Cursor numbers differ from run to run, so that a stale cursor is not accepted. */
-static struct cursors *cursors_of(struct front *f)
+static struct cursors *cursors_of(struct gateway *f)
 {
 	if (!f->cursors) {
 		f->cursors = calloc(1, sizeof(*f->cursors));
@@ -39,7 +39,7 @@ static struct cursors *cursors_of(struct front *f)
 }
 
 /* Return the new cursor, or 0 if there is no memory for it. */
-static uint64_t remember(struct front *f, struct token name)
+static uint64_t remember(struct gateway *f, struct token name)
 {
 	struct cursors *all = cursors_of(f);
 	struct cursor *c;
@@ -53,7 +53,7 @@ static uint64_t remember(struct front *f, struct token name)
 	return c->number;
 }
 
-static bool recall(struct front *f, uint64_t number, struct token *name)
+static bool recall(struct gateway *f, uint64_t number, struct token *name)
 {
 	struct cursors *all = cursors_of(f);
 	struct cursor *c;
@@ -132,7 +132,7 @@ static void scanned(struct conn *c, const struct answer *a)
 		strange(c, a);
 		return;
 	}
-	cursor = last ? 0 : remember(c->front, next);
+	cursor = last ? 0 : remember(c->gateway, next);
 	/* Cursor 0 would tell the client that it has seen all keys. */
 	if (!last && !cursor) {
 		reply_error(c, "ERR out of memory");
@@ -157,7 +157,7 @@ static bool cursor_arg(struct conn *c, uint32_t i, struct token *from)
 			return false;
 		number = number * 10 + s[at] - '0';
 	}
-	return recall(c->front, number, from);
+	return recall(c->gateway, number, from);
 }
 
 /* Parse the options that follow the cursor. */
@@ -192,7 +192,7 @@ void scan_scan(struct conn *c)
 	} else if (!options(c, 2, &words[2], &words[3], &words[4])) {
 		reply_error(c, "ERR syntax error");
 	} else {
-		op_add_words(c, words, ARRAY_SIZE(words), false);
+		op_add_tokens(c, words, ARRAY_SIZE(words), false);
 		op_send(c, scanned);
 	}
 }
@@ -207,7 +207,7 @@ void scan_hscan(struct conn *c)
 	} else if (!options(c, 3, &words[3], &words[4], NULL)) {
 		reply_error(c, "ERR syntax error");
 	} else {
-		op_add_words(c, words, ARRAY_SIZE(words), false);
+		op_add_tokens(c, words, ARRAY_SIZE(words), false);
 		op_send(c, scanned);
 	}
 }
@@ -222,7 +222,7 @@ static void ask_for_keys(struct conn *c, struct token from)
 		{ "scan", 4 }, from, { "1000", 4 }, { c->pattern, c->pattern_len }, { "", 0 },
 	};
 
-	op_add_words(c, words, ARRAY_SIZE(words), false);
+	op_add_tokens(c, words, ARRAY_SIZE(words), false);
 	op_send(c, more_keys);
 }
 
@@ -277,7 +277,7 @@ static void flush_from(struct conn *c, struct token from)
 {
 	const struct token words[] = { { "flushall", 8 }, from };
 
-	op_add_words(c, words, ARRAY_SIZE(words), true);
+	op_add_tokens(c, words, ARRAY_SIZE(words), true);
 	op_send(c, flushed);
 }
 

@@ -6,7 +6,7 @@
 #define ALL_ALIKE	": all replicas must have the same"
 #define GENESIS		"start them with --genesis"
 
-#define OURS(s, field)	SAID(s, (s)->self, field)
+#define OURS(s, field)	REPORTED(s, (s)->self, field)
 #define say(text, ...)	snprintf(text, PBFT_WHY_LEN, __VA_ARGS__)
 
 static u64 silent(const struct pbft_survey *s)
@@ -42,10 +42,10 @@ static void not_authentic(const struct pbft_survey *s, u32 id, char *text)
 {
 	const bool hint = recent(s, id) && !s->seen[id].is.authentic;
 
-	if (hint && strcmp(SAID_TEXT(s, id, mac), SAID_TEXT(s, s->self, mac)))
+	if (hint && strcmp(REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac)))
 		say(text, "replica %u is not heard: it has Mac = %s, this one %s" ALL_ALIKE, id,
-		    SAID_TEXT(s, id, mac), SAID_TEXT(s, s->self, mac));
-	else if (hint && SAID(s, id, replica_keys) != OURS(s, replica_keys))
+		    REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac));
+	else if (hint && REPORTED(s, id, replica_keys) != OURS(s, replica_keys))
 		say(text, "replica %u is not heard: it has other members, with another PublicKey for itself or for this one" ALL_ALIKE,
 		    id);
 	else
@@ -81,7 +81,7 @@ static void refused(const struct pbft_survey *s, u32 id, char *text)
 /* Raw keys cannot be compared. */
 static bool keys_known(const struct pbft_survey *s, u32 a, u32 b)
 {
-	return SAID(s, a, own_key) && SAID(s, b, own_key);
+	return REPORTED(s, a, own_key) && REPORTED(s, b, own_key);
 }
 
 /* Describe a setting that must be equal but is not. The text calls replica @than @name. */
@@ -96,7 +96,7 @@ static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *n
 		return true;
 	}
 	for (u32 i = 0; i < PBFT_SETTINGS; i++) {
-		const u64 theirs = SAID(s, id, setting[i]), ours = SAID(s, than, setting[i]);
+		const u64 theirs = REPORTED(s, id, setting[i]), ours = REPORTED(s, than, setting[i]);
 
 		if (theirs == ours || pbft_setting_may_differ(i))
 			continue;
@@ -108,7 +108,7 @@ static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *n
 			    pbft_setting_name(i), theirs, name, ours);
 		return true;
 	}
-	if (!keys_known(s, id, than) || SAID(s, id, replica_keys) == SAID(s, than, replica_keys))
+	if (!keys_known(s, id, than) || REPORTED(s, id, replica_keys) == REPORTED(s, than, replica_keys))
 		return false;
 	say(text, "replica %u has other members: a replica's %s is not as %s has it" ALL_ALIKE, id,
 	    pbft_survey_marked(s, id, than), name);
@@ -133,7 +133,7 @@ static bool clocks_apart(const struct pbft_survey *s, u32 a, u32 b, char *text)
 	const struct pbft_nl_seen *x = &s->seen[a].is, *y = &s->seen[b].is;
 	const bool ahead = x->clock_ahead > y->clock_ahead;
 	const u64 gap = (u64)x->clock_ahead - y->clock_ahead, apart = ahead ? gap : -gap;
-	const u64 skew = SAID(s, a, setting[PBFT_SET_CLOCK_SKEW]);
+	const u64 skew = REPORTED(s, a, setting[PBFT_SET_CLOCK_SKEW]);
 
 	if (!skew || apart <= skew || apart - skew <= x->delay + y->delay)
 		return false;
@@ -150,14 +150,14 @@ static bool clock_wrong(const struct pbft_survey *s, u32 id, u64 others, char *t
 	for_each_replica(i, others)
 		if (clocks_apart(s, id, i, text))
 			weight += s->weight[i] ?: 1;
-	return weight > SAID(s, id, setting[PBFT_SET_FAULTS]);
+	return weight > REPORTED(s, id, setting[PBFT_SET_FAULTS]);
 }
 
 /* ---- this replica ------------------------------------------------------------------- */
 
 static bool is_new(const struct pbft_survey *s, u32 id)
 {
-	return !SAID(s, id, h) && !SAID(s, id, executed);
+	return !REPORTED(s, id, h) && !REPORTED(s, id, executed);
 }
 
 static enum pbft_why_kind no_vote(const struct pbft_survey *s, const struct pbft_start *start,
@@ -165,7 +165,7 @@ static enum pbft_why_kind no_vote(const struct pbft_survey *s, const struct pbft
 {
 	char here[PBFT_WHY_LEN] = "";
 
-	if (pbft_says(s, s->self, PBFT_RPF_ASKING)) {
+	if (pbft_reports_flag(s, s->self, PBFT_RPF_ASKING)) {
 		say(text, "does not vote yet: it asks the others whether its journal is complete");
 		return PBFT_WHY_ASKING;
 	}
@@ -188,7 +188,7 @@ static void voters_of(const struct pbft_survey *s, struct pbft_voters *v)
 {
 	struct pbft_config cfg = {
 		.n = s->n, .f = OURS(s, setting[PBFT_SET_FAULTS]),
-		.crash_only = pbft_says(s, s->self, PBFT_RPF_CRASH_ONLY),
+		.crash_only = pbft_reports_flag(s, s->self, PBFT_RPF_CRASH_ONLY),
 	};
 
 	memcpy(cfg.weight, s->weight, sizeof(cfg.weight));
@@ -210,13 +210,13 @@ static enum pbft_why_kind stands(const struct pbft_survey *s, const struct pbft_
 		return PBFT_WHY_SILENT;
 	}
 	for_each_replica(i, known)
-		refusing |= (SAID(s, i, refused) >> s->self & 1) << i;
+		refusing |= (REPORTED(s, i, refused) >> s->self & 1) << i;
 	if (pbft_has_honest(&v, refusing)) {
 		snprintf(text, size, "is shut out by %s: it uses an old generation of its keys, as after the loss of its database. Run pbftctl rotate-key here, with the one that pbftctl show has for it there",
 			 REPLICAS(refusing));
 		return PBFT_WHY_SHUT_OUT;
 	}
-	if (!pbft_says(s, s->self, PBFT_RPF_VOTES))
+	if (!pbft_reports_flag(s, s->self, PBFT_RPF_VOTES))
 		return no_vote(s, start, text, size);
 	return clock_wrong(s, s->self, known, text) ? PBFT_WHY_CLOCK : PBFT_WHY_NOT;
 }
@@ -224,7 +224,7 @@ static enum pbft_why_kind stands(const struct pbft_survey *s, const struct pbft_
 void pbft_why(const struct pbft_survey *s, const struct pbft_start *start, struct pbft_why *why)
 {
 	memset(why, 0, sizeof(*why));
-	if (pbft_says(s, s->self, PBFT_RPF_STOPPED))
+	if (pbft_reports_flag(s, s->self, PBFT_RPF_STOPPED))
 		return;		/* a stopped replica reports its own reason */
 	why->kind = stands(s, start, why->text, sizeof(why->text));
 	if (!why->kind)
@@ -249,14 +249,14 @@ void pbft_why_cluster(const struct pbft_survey *s, FILE *f)
 	const u32 first = pbft_next_replica(answered, 0);
 
 	for_each_replica(i, answered) {
-		if (pbft_says(s, i, PBFT_RPF_STOPPED))
+		if (pbft_reports_flag(s, i, PBFT_RPF_STOPPED))
 			stopped |= BIT_ULL(i);
-		else if (!pbft_says(s, i, PBFT_RPF_BOUND))
+		else if (!pbft_reports_flag(s, i, PBFT_RPF_BOUND))
 			unbound |= BIT_ULL(i);
-		else if (!pbft_says(s, i, PBFT_RPF_VOTES))
+		else if (!pbft_reports_flag(s, i, PBFT_RPF_VOTES))
 			mute |= BIT_ULL(i);
 		old |= !is_new(s, i);
-		shunned |= SAID(s, i, refused) & (U64_MAX >> (64 - s->n));
+		shunned |= REPORTED(s, i, refused) & (U64_MAX >> (64 - s->n));
 	}
 	blame(f, "a fault has stopped", stopped, "read the log there");
 	blame(f, "no daemon serves", unbound, "start pbftd there");
@@ -278,7 +278,7 @@ void pbft_why_cluster(const struct pbft_survey *s, FILE *f)
 static bool client_differs(const struct pbft_survey *s, u32 id, enum pbft_setting which, u64 ours,
 			   FILE *f)
 {
-	const u64 theirs = SAID(s, id, setting[which]);
+	const u64 theirs = REPORTED(s, id, setting[which]);
 
 	if (theirs == ours)
 		return false;
@@ -298,9 +298,9 @@ static bool client_members_differ(const struct pbft_survey *s, u32 id,
 	for (u32 i = 0; i < c->n_replicas; i++)
 		marks += pbft_key_mark(i, c->replicas[i].public_key) +
 			 pbft_weight_mark(i, c->cfg.weight[i] ?: 1);
-	if (pbft_says(s, id, PBFT_RPF_CRASH_ONLY) != c->cfg.crash_only)
+	if (pbft_reports_flag(s, id, PBFT_RPF_CRASH_ONLY) != c->cfg.crash_only)
 		fprintf(f, "; this client has another FaultModel than replica %u", id);
-	else if (SAID(s, id, own_key) && SAID(s, id, replica_keys) != marks)
+	else if (REPORTED(s, id, own_key) && REPORTED(s, id, replica_keys) != marks)
 		fprintf(f, "; this client has another PublicKey or Weight for a replica than replica %u",
 			id);
 	else

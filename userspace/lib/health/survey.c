@@ -25,7 +25,7 @@ u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id)
 /* An idle replica sends a STATUS in every eighth interval. */
 bool pbft_survey_hears(const struct pbft_survey *s, u32 by, u32 id)
 {
-	const u64 idle = 20 * SAID(s, by, setting[PBFT_SET_STATUS_INTERVAL]);
+	const u64 idle = 20 * REPORTED(s, by, setting[PBFT_SET_STATUS_INTERVAL]);
 
 	return pbft_survey_ago(s, by, id) < max_t(u64, PBFT_OVERDUE, idle);
 }
@@ -70,7 +70,7 @@ u32 pbft_survey_usual(const struct pbft_survey *s, size_t at)
 
 bool pbft_survey_moves(const struct pbft_survey *s, u32 id)
 {
-	return SAID(s, id, still) < SAID(s, id, setting[PBFT_SET_HEARTBEAT]) + PBFT_OVERDUE;
+	return REPORTED(s, id, still) < REPORTED(s, id, setting[PBFT_SET_HEARTBEAT]) + PBFT_OVERDUE;
 }
 
 bool pbft_setting_may_differ(enum pbft_setting which)
@@ -156,7 +156,7 @@ u32 pbft_survey_usual_flagged(const struct pbft_survey *s, const struct pbft_fla
 
 const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b)
 {
-	return pbft_says(s, a, PBFT_RPF_WEIGHTED) || pbft_says(s, b, PBFT_RPF_WEIGHTED) ?
+	return pbft_reports_flag(s, a, PBFT_RPF_WEIGHTED) || pbft_reports_flag(s, b, PBFT_RPF_WEIGHTED) ?
 	       "Weight or PublicKey" : "PublicKey";
 }
 
@@ -165,8 +165,8 @@ const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b)
 static bool differs(const struct pbft_survey *s, u32 id)
 {
 	for (u32 i = 0; i < PBFT_SETTINGS; i++)
-		if (!pbft_setting_may_differ(i) && SAID(s, id, setting[i]) !=
-		    SAID(s, pbft_survey_usual(s, SAID_AT(setting[i])), setting[i]))
+		if (!pbft_setting_may_differ(i) && REPORTED(s, id, setting[i]) !=
+		    REPORTED(s, pbft_survey_usual(s, REPORTED_AT(setting[i])), setting[i]))
 			return true;
 	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++)
 		if (pbft_survey_flagged(s, id, f) != pbft_survey_flagged(s, pbft_survey_usual_flagged(s, f), f))
@@ -178,7 +178,7 @@ static bool differs(const struct pbft_survey *s, u32 id)
 static bool reaches(const struct pbft_survey *s, u32 by, u32 id)
 {
 	return by != id && pbft_survey_hears(s, by, id) &&
-	       !(SAID(s, by, unanswered) & ~SAID(s, by, older) & BIT_ULL(id));
+	       !(REPORTED(s, by, unanswered) & ~REPORTED(s, by, older) & BIT_ULL(id));
 }
 
 static enum pbft_member_state state_by_others(const struct pbft_survey *s, u32 id)
@@ -197,21 +197,21 @@ static enum pbft_member_state state_by_itself(const struct pbft_survey *s, u32 i
 
 	for (u32 i = 0; i < s->n; i++)
 		alone &= !reaches(s, id, i);
-	if (pbft_says(s, id, PBFT_RPF_STOPPED))
+	if (pbft_reports_flag(s, id, PBFT_RPF_STOPPED))
 		return PBFT_MEMBER_STOPPED;
 	if (alone)
 		return PBFT_MEMBER_CUT_OFF;
 	if (differs(s, id))
 		return PBFT_MEMBER_DIFFERS;
-	if (!pbft_says(s, id, PBFT_RPF_VOTES))
+	if (!pbft_reports_flag(s, id, PBFT_RPF_VOTES))
 		return PBFT_MEMBER_MUTE;
-	if (!pbft_says(s, id, PBFT_RPF_BOUND))
+	if (!pbft_reports_flag(s, id, PBFT_RPF_BOUND))
 		return PBFT_MEMBER_NO_DAEMON;
-	if (SAID(s, id, waits) > PBFT_OVERDUE || SAID(s, id, flushing) > PBFT_OVERDUE)
+	if (REPORTED(s, id, waits) > PBFT_OVERDUE || REPORTED(s, id, flushing) > PBFT_OVERDUE)
 		return PBFT_MEMBER_STUCK;
-	if (pbft_says(s, id, PBFT_RPF_FETCHING))
+	if (pbft_reports_flag(s, id, PBFT_RPF_FETCHING))
 		return PBFT_MEMBER_FETCHING;
-	return pbft_says(s, id, PBFT_RPF_PENDING) ? PBFT_MEMBER_VIEW_CHANGE : PBFT_MEMBER_VOTING;
+	return pbft_reports_flag(s, id, PBFT_RPF_PENDING) ? PBFT_MEMBER_VIEW_CHANGE : PBFT_MEMBER_VOTING;
 }
 
 static void member_of(const struct pbft_survey *s, u32 id, struct pbft_member *m)
@@ -230,15 +230,15 @@ static void member_of(const struct pbft_survey *s, u32 id, struct pbft_member *m
 	m->state = state_by_itself(s, id);
 	m->heard = seen->is.age;
 	m->delay = seen->is.delay;
-	m->since = SAID(s, id, since);
-	m->view = SAID(s, id, hdr.view);
-	m->committed = SAID(s, id, committed);
-	m->executed = SAID(s, id, executed);
-	m->state_bytes = SAID(s, id, state_bytes);
-	m->state_limit = SAID(s, id, state_limit);
-	m->disk_free = SAID(s, id, disk_free);
-	m->flush = SAID(s, id, flush);
-	m->kernel = pbft_says(s, id, PBFT_RPF_KERNEL);
+	m->since = REPORTED(s, id, since);
+	m->view = REPORTED(s, id, hdr.view);
+	m->committed = REPORTED(s, id, committed);
+	m->executed = REPORTED(s, id, executed);
+	m->state_bytes = REPORTED(s, id, state_bytes);
+	m->state_limit = REPORTED(s, id, state_limit);
+	m->disk_free = REPORTED(s, id, disk_free);
+	m->flush = REPORTED(s, id, flush);
+	m->kernel = pbft_reports_flag(s, id, PBFT_RPF_KERNEL);
 	pbft_survey_text(m->release, seen->report.release, sizeof(seen->report.release));
 }
 

@@ -20,13 +20,13 @@ struct pbft_survey {
 };
 
 /* A 64-bit field in the REPORT of replica @id. */
-#define SAID(s, id, field)	le64_to_cpu((s)->seen[id].report.field)
+#define REPORTED(s, id, field)	le64_to_cpu((s)->seen[id].report.field)
 /* The offset of such a field. */
-#define SAID_AT(field)		offsetof(struct pbft_report, field)
+#define REPORTED_AT(field)		offsetof(struct pbft_report, field)
 
 /* "replicas 1 and 2"; valid until the end of the enclosing block. */
 #define REPLICAS(set)	pbft_replicas_to_text((char [PBFT_REPLICAS_TEXT_LEN]) { 0 }, set)
-#define SAID_TEXT(s, id, field) \
+#define REPORTED_TEXT(s, id, field) \
 	pbft_survey_text((char [sizeof((s)->seen[0].report.field) + 1]) { 0 }, \
 			 (s)->seen[id].report.field, sizeof((s)->seen[0].report.field))
 
@@ -38,7 +38,7 @@ static inline u32 pbft_next_replica(u64 set, u32 from)
 	return from < PBFT_N_MAX && set >> from ? from + __ffs64(set >> from) : PBFT_N_MAX;
 }
 
-static inline bool pbft_says(const struct pbft_survey *s, u32 id, u16 flag)
+static inline bool pbft_reports_flag(const struct pbft_survey *s, u32 id, u16 flag)
 {
 	return le16_to_cpu(s->seen[id].report.flags) & flag;
 }

@@ -340,7 +340,7 @@ bool pbft_app_progress(const struct pbft_app *app, struct pbft_xfer_progress *p)
 	return app->xfer && pbft_xfer_progress(app->xfer, p);
 }
 
-static void tell_progress(struct pbft_app *app, u64 now)
+static void log_progress(struct pbft_app *app, u64 now)
 {
 	struct pbft_backend *b = app->backend;
 	struct pbft_xfer_progress p;
@@ -370,7 +370,7 @@ static void begin_fetch(struct pbft_app *app)
 	pbft_recovery_restart(app->recovery, now_ns());
 	check_store(app, pbft_xfer_fetch(app->xfer, now_ns(), &f.head, &f.root,
 					 f.peers));
-	tell_progress(app, now_ns());
+	log_progress(app, now_ns());
 }
 
 /*
@@ -629,7 +629,7 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 	if (failed(app) || pbft_wait_recv(&app->wait, app->backend, now, data, len))
 		return;
 	check_store(app, pbft_xfer_recv(app->xfer, now, peer, data, len));
-	tell_progress(app, now);
+	log_progress(app, now);
 }
 
 void pbft_app_tick(struct pbft_app *app, u64 now)

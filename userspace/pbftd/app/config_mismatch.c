@@ -51,7 +51,7 @@ static void log_client(struct pbft_mismatch *m, const struct pbft_report *own, u
 static const char *value_text(char text[PBFT_TIME_TEXT_LEN], const struct pbft_survey *s, u32 id,
 			      enum pbft_setting which)
 {
-	const u64 value = SAID(s, id, setting[which]);
+	const u64 value = REPORTED(s, id, setting[which]);
 
 	if (which >= PBFT_SET_TIMEOUT)
 		pbft_time_to_text(text, value);
@@ -68,7 +68,7 @@ static void log_settings(struct pbft_mismatch *m, const struct pbft_survey *s, u
 	for (u32 i = 0; i < PBFT_SETTINGS; i++) {
 		if (!pbft_setting_may_differ(i) || !pbft_setting_name(i) ||
 		    m->settings[id] & BIT(i) ||
-		    SAID(s, id, setting[i]) == SAID(s, s->self, setting[i]))
+		    REPORTED(s, id, setting[i]) == REPORTED(s, s->self, setting[i]))
 			continue;
 		m->settings[id] |= BIT(i);
 		pbft_log(LOG_NOTICE,
@@ -118,7 +118,7 @@ bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 			pbft_log(LOG_NOTICE, "replica %u answers again", i);
 		/* an older release does not know the query */
 		if (answered || i == s->self || !pbft_survey_hears(s, s->self, i) ||
-		    SAID(s, s->self, older) & BIT_ULL(i)) {
+		    REPORTED(s, s->self, older) & BIT_ULL(i)) {
 			m->ignored[i] = 0;
 			continue;
 		}

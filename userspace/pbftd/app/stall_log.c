@@ -25,7 +25,7 @@ void pbft_standing_synced(struct pbft_standing *t, u64 seq)
 		t->synced_at = now_ns();
 }
 
-static void say_caught_up(struct pbft_standing *t, u64 now)
+static void log_caught_up(struct pbft_standing *t, u64 now)
 {
 	if (t->behind && t->synced_at && now - t->synced_at > STEADY) {
 		pbft_log(LOG_NOTICE, "caught up: the state at %llu is installed",
@@ -35,7 +35,7 @@ static void say_caught_up(struct pbft_standing *t, u64 now)
 	}
 }
 
-static void say_differences(struct pbft_standing *t, const struct pbft_survey *s)
+static void log_differences(struct pbft_standing *t, const struct pbft_survey *s)
 {
 	char text[PBFT_WHY_LEN];
 
@@ -75,7 +75,7 @@ bool pbft_standing_tick(struct pbft_standing *t, struct pbft_backend *b, u64 now
 	if (now - t->looked_at < LOOK_EVERY)
 		return false;
 	t->looked_at = now;
-	say_caught_up(t, now);
+	log_caught_up(t, now);
 	t->began = t->began ?: now;
 	ask = now - (t->asked_at ?: t->began) + LOOK_EVERY > interval * (t->uneasy ? 1 : PBFT_WHY_CALM);
 	if (!b->ops->survey(b, &s, ask))
@@ -86,14 +86,14 @@ bool pbft_standing_tick(struct pbft_standing *t, struct pbft_backend *b, u64 now
 	if (ask)
 		t->asked_at = now;
 	pbft_why(&s, &t->start, &why);
-	t->votes = pbft_says(&s, s.self, PBFT_RPF_VOTES);
-	t->uneasy = why.kind || why.differs[0] || SAID(&s, s.self, refused) || t->ignored ||
+	t->votes = pbft_reports_flag(&s, s.self, PBFT_RPF_VOTES);
+	t->uneasy = why.kind || why.differs[0] || REPORTED(&s, s.self, refused) || t->ignored ||
 		    now - t->began < FIRST_SURVEYS * interval;
-	if (pbft_says(&s, s.self, PBFT_RPF_STOPPED)) {
+	if (pbft_reports_flag(&s, s.self, PBFT_RPF_STOPPED)) {
 		t->why = why;
 		return true;
 	}
-	say_differences(t, &s);
+	log_differences(t, &s);
 	pbft_mismatch_look(&t->mismatch, &s, now);
 	say_reason(t, &why);
 	return true;

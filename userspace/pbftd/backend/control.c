@@ -54,7 +54,7 @@ static struct nl_msg *message(u8 cmd, u32 seq, size_t size)
 }
 
 /* Send @msg if it was built completely (@whole), and free it in any case. */
-static int tell(struct pbft_control *c, struct pbft_connection *to, struct nl_msg *msg, bool whole)
+static int notify(struct pbft_control *c, struct pbft_connection *to, struct nl_msg *msg, bool whole)
 {
 	if (whole)
 		pbft_server_send(&c->server, to, nlmsg_hdr(msg), nlmsg_hdr(msg)->nlmsg_len);
@@ -67,10 +67,10 @@ static void acknowledge(struct pbft_control *c, int rc)
 	struct nlmsgerr e = { .error = rc, .msg = c->request };
 	struct nl_msg *msg = nlmsg_alloc_size(SHORT_MAX);
 
-	tell(c, c->from, msg, msg &&
-	     nlmsg_put(msg, 0, e.msg.nlmsg_seq, NLMSG_ERROR, 0, NLM_F_CAPPED | NLM_F_ACK_TLVS) &&
-	     !nlmsg_append(msg, &e, sizeof(e), NLMSG_ALIGNTO) &&
-	     (!rc || !nla_put_string(msg, NLMSGERR_ATTR_MSG, c->err)));
+	notify(c, c->from, msg, msg &&
+	       nlmsg_put(msg, 0, e.msg.nlmsg_seq, NLMSG_ERROR, 0, NLM_F_CAPPED | NLM_F_ACK_TLVS) &&
+	       !nlmsg_append(msg, &e, sizeof(e), NLMSG_ALIGNTO) &&
+	       (!rc || !nla_put_string(msg, NLMSGERR_ATTR_MSG, c->err)));
 }
 
 void pbft_control_event(struct pbft_control *c, enum pbft_nl_event event, u32 suspect)
@@ -86,8 +86,8 @@ void pbft_control_event(struct pbft_control *c, enum pbft_nl_event event, u32 su
 		strcpy(st.name, c->name);
 		st.suspect = suspect;
 		msg = message(PBFT_CMD_EVENT, 0, SHORT_MAX);
-		tell(c, &c->server.connection[i], msg,
-		     msg && !nla_put_u32(msg, PBFT_A_EVENT, event) && !pbft_nl_status_put(msg, &st));
+		notify(c, &c->server.connection[i], msg,
+		       msg && !nla_put_u32(msg, PBFT_A_EVENT, event) && !pbft_nl_status_put(msg, &st));
 	}
 }
 
@@ -101,7 +101,7 @@ static int do_get(struct pbft_control *c)
 
 	if (in)
 		strcpy(in->st.name, c->name);
-	rc = tell(c, c->from, msg, msg && in && !pbft_nl_instance_put(msg, in));
+	rc = notify(c, c->from, msg, msg && in && !pbft_nl_instance_put(msg, in));
 	pbft_nl_instance_free(in);
 	return rc;
 }
@@ -112,7 +112,7 @@ static int do_survey(struct pbft_control *c, struct nlmsghdr *nlh)
 	struct nl_msg *msg = message(PBFT_CMD_SURVEY, c->request.nlmsg_seq, sizeof(s) + SHORT_MAX);
 
 	pbft_replica_survey(c->u->replica, &s, !nlmsg_find_attr(nlh, GENL_HDRLEN, PBFT_A_PASSIVE));
-	return tell(c, c->from, msg, msg && !pbft_nl_survey_put(msg, &s));
+	return notify(c, c->from, msg, msg && !pbft_nl_survey_put(msg, &s));
 }
 
 /* Print the configuration and parse it again, so that it is validated like a cluster file. */

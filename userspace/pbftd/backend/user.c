@@ -71,7 +71,7 @@ static void on_event(void *arg, const struct pbft_out *event)
 	struct user *u = arg;
 
 	u->b.changed = true;
-	pbft_tell_event(&u->tell, event);
+	pbft_notify_event(&u->notify, event);
 	if (event->code == PBFT_EV_BEHIND)
 		pbft_standing_behind(&u->b.standing, event->head.seq);
 	if (event->code == PBFT_EV_SYNCED)
@@ -234,13 +234,13 @@ static int user_poll(struct pbft_backend *b)
 
 static void user_tick(struct pbft_backend *b, u64 now)
 {
-	pbft_tell_tick(&to_user(b)->tell, now, b->app);
+	pbft_notify_tick(&to_user(b)->notify, now, b->app);
 	pbft_standing_tick(&b->standing, b, now);
 }
 
 static bool user_votes(struct pbft_backend *b)
 {
-	return pbft_tell_votes(&to_user(b)->tell);
+	return pbft_notify_votes(&to_user(b)->notify);
 }
 
 static int user_down(struct pbft_backend *b)
@@ -355,7 +355,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 		user_close(&u->b);
 		return rc;
 	}
-	u->tell.replica = u->replica;
+	u->notify.replica = u->replica;
 	log_journal(u);
 	u->b.standing.start = (struct pbft_start){ opts->genesis, u->journal };
 	u->b.ops = &user_ops;

@@ -15,7 +15,7 @@ struct user {
 	struct pbft_replica_ops ops;
 	struct pbft_replica *replica;
 	struct pbft_replica_stats stats;
-	struct pbft_tell tell;
+	struct pbft_notify notify;
 	int journal_fd;
 	const char *journal;
 	enum pbft_journal_was journal_was;

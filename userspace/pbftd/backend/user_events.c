@@ -8,14 +8,14 @@
 #define TELL_EVERY	NSEC_PER_SEC
 #define LOOK_EVERY	(250 * NSEC_PER_MSEC)
 
-static void evidence(struct pbft_tell *t, u32 who)
+static void evidence(struct pbft_notify *t, u32 who)
 {
 	if (who < 64 && !(t->evidence & BIT_ULL(who)))
 		pbft_log(LOG_WARNING, "replica %u is provably faulty", who);
 	t->evidence |= who < 64 ? BIT_ULL(who) : 0;
 }
 
-void pbft_tell_event(struct pbft_tell *t, const struct pbft_out *ev)
+void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 {
 	unsigned long long view = ev->view, seq = ev->head.seq;
 	struct pbft_status st;
@@ -54,7 +54,7 @@ void pbft_tell_event(struct pbft_tell *t, const struct pbft_out *ev)
 }
 
 /* A replica that has lost its database restarts with the first key generation. */
-static void look_at_keys(struct pbft_tell *t, u64 now, struct pbft_app *app,
+static void look_at_keys(struct pbft_notify *t, u64 now, struct pbft_app *app,
 			 const struct pbft_replica_signs *signs)
 {
 	const u64 fresh = signs->outdated & ~t->outdated;
@@ -73,7 +73,7 @@ static void look_at_keys(struct pbft_tell *t, u64 now, struct pbft_app *app,
 		t->told_at = now;
 }
 
-bool pbft_tell_votes(const struct pbft_tell *t)
+bool pbft_notify_votes(const struct pbft_notify *t)
 {
 	struct pbft_status st;
 
@@ -81,7 +81,7 @@ bool pbft_tell_votes(const struct pbft_tell *t)
 	return !st.mute && !st.asking && !st.stopped;
 }
 
-void pbft_tell_tick(struct pbft_tell *t, u64 now, struct pbft_app *app)
+void pbft_notify_tick(struct pbft_notify *t, u64 now, struct pbft_app *app)
 {
 	struct pbft_replica_signs signs;
 

@@ -7,17 +7,17 @@
 
 struct pbft_app;
 
-struct pbft_tell {
+struct pbft_notify {
 	const struct pbft_replica *replica;
 	u64 looked_at;
 	u64 told_at;		/* when peers with outdated keys were last notified */
 	u64 evidence, outdated;	/* replicas that have been logged */
 };
 
-void pbft_tell_event(struct pbft_tell *t, const struct pbft_out *event);
+void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *event);
 /* Check for peers with outdated keys if a check is due, and notify them through @app. */
-void pbft_tell_tick(struct pbft_tell *t, u64 now, struct pbft_app *app);
+void pbft_notify_tick(struct pbft_notify *t, u64 now, struct pbft_app *app);
 /* Does the replica vote? */
-bool pbft_tell_votes(const struct pbft_tell *t);
+bool pbft_notify_votes(const struct pbft_notify *t);
 
 #endif /* PBFT_PBFTD_BACKEND_USER_EVENTS_H */

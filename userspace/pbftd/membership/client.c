@@ -133,7 +133,7 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	if (err || sp->type != PBFT_MEMBERS_SHOW)
 		return;
 	err = pbft_members_take(&sp->fetch, &s->members, result, len);
-	s->news |= !err;
+	s->changed |= !err;
 	if (err == -EAGAIN)
 		sp->due[PBFT_MEMBERS_SHOW] = 0;
 	if (!err && first)
@@ -194,7 +194,7 @@ u64 pbft_member_client_tick(struct pbft_manager *s, u64 now)
 	pbft_client_poll(sp->client, 0);
 	if (sp->ended)
 		pbft_member_client_end(sp);
-	else if (!sp->busy && !s->news)
+	else if (!sp->busy && !s->changed)
 		speak(s, now);
 	if (sp->due[PBFT_MEMBERS_READY] > now)
 		return min(pbft_client_deadline(sp->client), sp->due[PBFT_MEMBERS_READY]);

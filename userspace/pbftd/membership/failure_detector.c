@@ -8,8 +8,8 @@ static u64 mark(const struct pbft_survey *v, u32 id)
 {
 	if (!v->seen[id].is.authentic)
 		return 0;
-	return pbft_says(v, id, PBFT_RPF_FETCHING) && pbft_says(v, id, PBFT_RPF_BOUND) ?
-	       SAID(v, id, clock) : SAID(v, id, executed);
+	return pbft_reports_flag(v, id, PBFT_RPF_FETCHING) && pbft_reports_flag(v, id, PBFT_RPF_BOUND) ?
+	       REPORTED(v, id, clock) : REPORTED(v, id, executed);
 }
 
 void pbft_detect_failures(struct pbft_manager *s, u64 now)

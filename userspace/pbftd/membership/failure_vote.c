@@ -185,7 +185,7 @@ static bool peers_have_passed(struct pbft_failure_vote *v)
 	u64 past = 0;
 
 	for_each_replica(id, s ? pbft_survey_answered(s) : 0)
-		past |= (u64)(SAID(s, id, h) >= seq) << id;
+		past |= (u64)(REPORTED(s, id, h) >= seq) << id;
 	free(s);
 	return pbft_has_honest(&v->backend->voters, past);
 }

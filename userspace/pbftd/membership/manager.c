@@ -41,7 +41,7 @@ static int store_failed(struct pbft_manager *s, int rc)
 }
 
 /* Ignore the membership in a state of an earlier epoch. */
-static bool state_has_news(const struct pbft_manager *s)
+static bool state_changed(const struct pbft_manager *s)
 {
 	const struct pbft_members *m = &s->st->members;
 
@@ -55,11 +55,11 @@ static int read_state(struct pbft_manager *s)
 	int rc = pbft_store_members(st);
 
 	/* Only committed batches may change the membership, so set a tentative one aside. */
-	if (!rc && state_has_news(s))
+	if (!rc && state_changed(s))
 		rc = pbft_store_set_aside(st) ?: pbft_store_members(st);
-	if (!rc && state_has_news(s)) {
+	if (!rc && state_changed(s)) {
 		rc = pbft_members_decode(&s->members, st->members.bytes, st->members.len);
-		s->news = !rc;
+		s->changed = !rc;
 	}
 	return store_failed(s, rc);
 }
@@ -90,13 +90,13 @@ static int tell_replica(struct pbft_manager *s)
  * Adopt the agreed cluster file. Commit the state first, because the FOUND operation could not be
  * replayed with a later file.
  */
-static int take_news(struct pbft_manager *s)
+static int apply_changes(struct pbft_manager *s)
 {
 	const struct pbft_cluster *c = s->members.now;
 	struct pbft_node_config *p = &s->config;
 	int rc;
 
-	s->news = false;
+	s->changed = false;
 	if (!is_later(c, p))
 		return 0;
 	if (!p->own || c->change != p->cluster->change)
@@ -221,12 +221,12 @@ int pbft_manager_tick(struct pbft_manager *s, u64 now)
 	pbft_key_file_check(&s->config, now);
 	if (s->backend && s->members.next)
 		pbft_readiness_batch(&s->member_client.readiness, &s->st->head);
-	if (!s->st || (now < s->due && !state_has_news(s) && !to_sign(s)))
+	if (!s->st || (now < s->due && !state_changed(s) && !to_sign(s)))
 		return 0;
 	s->due = now + TICK;
 	rc = s->backend ? read_state(s) : 0;
-	if (!rc && s->news)
-		rc = take_news(s);
+	if (!rc && s->changed)
+		rc = apply_changes(s);
 	if (rc || !pbft_has_admins(&s->config))
 		return rc;
 	rc = pbft_node_release(&s->config, is_released(s)) ?: close_epoch(s, now) ?:
@@ -235,7 +235,7 @@ int pbft_manager_tick(struct pbft_manager *s, u64 now)
 		return rc;
 	pbft_detect_failures(s, now);
 	s->due = min(s->due, pbft_member_client_tick(s, now));
-	if (s->news)
+	if (s->changed)
 		s->due = now;
 	return 0;
 }

@@ -45,7 +45,7 @@ struct pbft_manager {
 	struct pbft_store *st;
 	struct pbft_backend *backend;	/* NULL on a standby */
 	struct pbft_members members;	/* the committed membership */
-	bool news;			/* @members has not been applied to @config yet */
+	bool changed;			/* @members has not been applied to @config yet */
 	struct pbft_signatures bootstrap, closing;
 	struct pbft_member_client member_client;
 	struct pbft_failure_detector detector;

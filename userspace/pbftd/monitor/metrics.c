@@ -41,29 +41,29 @@ static void print_state(const struct page *p, const struct pbft_nl_instance *in,
 
 	family(p, "replica_info", "gauge", "Which replica this is.");
 	fprintf(p->f, "pbft_replica_info{cluster=\"0x%016" PRIx64 "\",epoch=\"%u\",replica=\"%u\",kind=\"%s\",version=\"%s\"} 1\n",
-		cfg->cluster, cfg->epoch, self, pbft_says(s, self, PBFT_RPF_KERNEL) ? "kernel" : "user",
+		cfg->cluster, cfg->epoch, self, pbft_reports_flag(s, self, PBFT_RPF_KERNEL) ? "kernel" : "user",
 		pbft_survey_text(release, own->release, sizeof(own->release)));
 	gauge(p, "replicas", s->n, "Replicas in the cluster.");
 	gauge(p, "quorum", PBFT_VOTERS(cfg)->quorum, "The weight that must take part.");
 	gauge(p, "weight", PBFT_VOTERS(cfg)->weight[self], "The weight of this replica; 1 unless Weight is set.");
-	gauge(p, "voting", pbft_says(s, self, PBFT_RPF_VOTES), "1 if the replica votes.");
-	gauge(p, "stopped", pbft_says(s, self, PBFT_RPF_STOPPED), "1 if it has stopped itself.");
-	gauge(p, "fetching", pbft_says(s, self, PBFT_RPF_FETCHING), "1 while it fetches a state.");
+	gauge(p, "voting", pbft_reports_flag(s, self, PBFT_RPF_VOTES), "1 if the replica votes.");
+	gauge(p, "stopped", pbft_reports_flag(s, self, PBFT_RPF_STOPPED), "1 if it has stopped itself.");
+	gauge(p, "fetching", pbft_reports_flag(s, self, PBFT_RPF_FETCHING), "1 while it fetches a state.");
 	gauge(p, "settings_differ", !!in->st.differs[0], "1 if a peer has other settings.");
 	gauge(p, "view", in->st.view, "The view that it is in, or waits for.");
 	gauge(p, "last_stable", in->st.stable, "The stable checkpoint.");
 	gauge(p, "last_committed", in->st.committed, "The last batch that is committed.");
 	gauge(p, "last_executed", in->st.head.seq, "The last batch that is executed.");
-	gauge(p, "since_commit_seconds", SAID(s, self, still) / 1e9, "Time since the last commit.");
+	gauge(p, "since_commit_seconds", REPORTED(s, self, still) / 1e9, "Time since the last commit.");
 	gauge(p, "heartbeat_seconds", cfg->t_heartbeat / 1e9, "Interval at which an idle cluster commits.");
 	gauge(p, "pending_requests", in->st.pending, "Requests waiting to be ordered.");
 	gauge(p, "memory_bytes", in->st.memory, "Memory of requests and batches.");
 	gauge(p, "key_generation", in->st.key_id, "Generation of its keys; 255 is the last.");
-	if (!SAID(s, self, state_limit))
+	if (!REPORTED(s, self, state_limit))
 		return;
-	gauge(p, "state_bytes", SAID(s, self, state_bytes), "Size of the keys and values.");
-	gauge(p, "state_limit_bytes", SAID(s, self, state_limit), "Limit on the size of the keys and values.");
-	gauge(p, "disk_free_bytes", SAID(s, self, disk_free), "Room on the disk of the database.");
+	gauge(p, "state_bytes", REPORTED(s, self, state_bytes), "Size of the keys and values.");
+	gauge(p, "state_limit_bytes", REPORTED(s, self, state_limit), "Limit on the size of the keys and values.");
+	gauge(p, "disk_free_bytes", REPORTED(s, self, disk_free), "Room on the disk of the database.");
 }
 
 static void print_journal(const struct page *p, const struct pbft_nl_journal *j)

@@ -186,7 +186,7 @@ static int run_second(struct check *c)
 			if (side_begin(s, &c->batch, i, 1))
 				return fail(s->err);
 			if (side_execute(s, &c->batch, i, &o)) {
-				tell_differs("%s", s->err);
+				print_differs("%s", s->err);
 				return DIFFERS;
 			}
 			name_operation(c, i);
@@ -220,9 +220,9 @@ static int check(struct check *c, const char *path)
 	nanosleep(&later, NULL);
 	rc = run_second(c);
 	if (!rc && first)
-		tell_differs("%s", c->first.err);
+		print_differs("%s", c->first.err);
 	else if (!rc)
-		tell_same(c->n, c->batches);
+		print_same(c->n, c->batches);
 	return rc ?: first;
 }
 

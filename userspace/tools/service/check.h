@@ -58,8 +58,8 @@ int side_execute(struct side *s, const struct batch *b, u32 i, struct outcome *o
 void side_close(struct side *s);
 
 /* Print the verdict as text or in JSON. */
-void tell_same(u32 operations, u32 batches);
-void tell_differs(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+void print_same(u32 operations, u32 batches);
+void print_differs(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* Print how two outcomes differ, after the prefix @what. Return false if they are equal. */
 bool tell_difference(const char *what, const struct outcome *a, const struct outcome *b);
 /* Quote at most @max bytes of @data, starting at @from. @max must not exceed 60. */

@@ -19,7 +19,7 @@ void pbft_log(int level, const char *fmt, ...)
 	va_end(ap);
 }
 
-void tell_same(u32 operations, u32 batches)
+void print_same(u32 operations, u32 batches)
 {
 	struct json_object *o;
 
@@ -36,7 +36,7 @@ void tell_same(u32 operations, u32 batches)
 	print_json_line(o);
 }
 
-void tell_differs(const char *fmt, ...)
+void print_differs(const char *fmt, ...)
 {
 	struct json_object *o;
 	char text[2048];
@@ -79,22 +79,22 @@ static bool same(const struct piece *a, const struct piece *b)
 }
 
 /* Print both values, starting shortly before the first byte that differs. */
-static bool tell_values(const char *what, const char *name, const struct piece *a,
-			const struct piece *b)
+static bool print_values(const char *what, const char *name, const struct piece *a,
+			 const struct piece *b)
 {
 	size_t at = 0;
 
 	while (at < a->len && at < b->len && a->data[at] == b->data[at])
 		at++;
 	at = at > SHOWN / 2 ? at - BEFORE : 0;
-	tell_differs("%s: %s is %s in one process and %s in another", what, name,
-		     a->data ? quoted(a->data, a->len, at, SHOWN) : "deleted",
-		     b->data ? quoted(b->data, b->len, at, SHOWN) : "deleted");
+	print_differs("%s: %s is %s in one process and %s in another", what, name,
+		      a->data ? quoted(a->data, a->len, at, SHOWN) : "deleted",
+		      b->data ? quoted(b->data, b->len, at, SHOWN) : "deleted");
 	return true;
 }
 
 /* Print the first key that only one run has written, or whose values differ. */
-static bool tell_keys(const char *what, const struct outcome *a, const struct outcome *b)
+static bool print_keys(const char *what, const struct outcome *a, const struct outcome *b)
 {
 	char name[8 * SHOWN];
 	int order = 0;
@@ -113,9 +113,9 @@ static bool tell_keys(const char *what, const struct outcome *a, const struct ou
 	snprintf(name, sizeof(name), "key %s",
 		 quoted(a->changes[i].key.data, a->changes[i].key.len, 0, SHOWN));
 	if (!order)
-		return tell_values(what, name, &a->changes[i].value, &b->changes[i].value);
-	tell_differs("%s: %s is %s in one process, and left as it was in another", what, name,
-		     a->changes[i].value.data ? quoted(a->changes[i].value.data, a->changes[i].value.len, 0, SHOWN) :
+		return print_values(what, name, &a->changes[i].value, &b->changes[i].value);
+	print_differs("%s: %s is %s in one process, and left as it was in another", what, name,
+		      a->changes[i].value.data ? quoted(a->changes[i].value.data, a->changes[i].value.len, 0, SHOWN) :
 						"deleted");
 	return true;
 }
@@ -125,10 +125,10 @@ bool tell_difference(const char *what, const struct outcome *a, const struct out
 	const struct outcome *refused = a->status == PBFT_ST_OK ? b : a;
 
 	if (a->status != b->status) {
-		tell_differs("%s: it is refused in one process only: %s", what,
-			     quoted(refused->result.data, refused->result.len, 0, SHOWN));
+		print_differs("%s: it is refused in one process only: %s", what,
+			      quoted(refused->result.data, refused->result.len, 0, SHOWN));
 		return true;
 	}
-	return tell_keys(what, a, b) ||
-		     (!same(&a->result, &b->result) && tell_values(what, "the result", &a->result, &b->result));
+	return print_keys(what, a, b) ||
+		     (!same(&a->result, &b->result) && print_values(what, "the result", &a->result, &b->result));
 }

@@ -5,17 +5,17 @@
 static int run(const struct command *cmd, int argc, char **argv)
 {
 	const char *name = NULL;
-	struct visit v;
+	struct probe v;
 	int rc;
 
 	if (parse_args(cmd, argc, argv, NULL, 0, &name, 0, 1))
 		return EXIT_USAGE;
-	rc = visit_begin(&v, cmd, name) ?: visit_for(&v, 8 * VISIT_ROUND, true);
+	rc = probe_begin(&v, cmd, name) ?: probe_for(&v, 8 * PROBE_ROUND, true);
 	if (!rc) {
 		print_health(&v.health);
 		rc = v.health.works ? EXIT_OK : EXIT_STANDS_STILL;
 	}
-	visit_end(&v);
+	probe_end(&v);
 	return rc;
 }
 

@@ -3,7 +3,7 @@
 
 #include "probe.h"
 
-int visit_begin(struct visit *v, const struct command *cmd, const char *name)
+int probe_begin(struct probe *v, const struct command *cmd, const char *name)
 {
 	int rc = the_only_one(cmd, &name);
 
@@ -12,10 +12,10 @@ int visit_begin(struct visit *v, const struct command *cmd, const char *name)
 	v->name = name;
 	v->began = now_ns();
 	rc = rc ?: open_replica(cmd, name, &v->nl) ?: get_instance(cmd, v->nl, name, &v->in);
-	return rc ?: visit_round(v);
+	return rc ?: probe_round(v);
 }
 
-int visit_round(struct visit *v)
+int probe_round(struct probe *v)
 {
 	if (pbft_nl_survey(v->nl, v->name, &v->s, true))
 		return set_failed(v->cmd, v->nl, v->name);
@@ -26,9 +26,9 @@ int visit_round(struct visit *v)
 
 		if (is->age > now_ns() - v->began)
 			is->age = U64_MAX;
-		if (is->age == U64_MAX || !is->authentic || SAID(&v->s, i, hdr.seq) == v->of[i].question)
+		if (is->age == U64_MAX || !is->authentic || REPORTED(&v->s, i, hdr.seq) == v->of[i].question)
 			continue;
-		v->of[i].question = SAID(&v->s, i, hdr.seq);
+		v->of[i].question = REPORTED(&v->s, i, hdr.seq);
 		if (!v->of[i].answers++ || is->delay < v->of[i].delay)
 			v->of[i].delay = is->delay;
 	}
@@ -37,12 +37,12 @@ int visit_round(struct visit *v)
 	return 0;
 }
 
-int visit_for(struct visit *v, u64 ns, bool until_all)
+int probe_for(struct probe *v, u64 ns, bool until_all)
 {
 	const bool shown = isatty(STDERR_FILENO) && !wants_json;
 	int rc = 0;
 
-	for (u64 left = ns; !rc && left; left -= min_t(u64, left, VISIT_ROUND)) {
+	for (u64 left = ns; !rc && left; left -= min_t(u64, left, PROBE_ROUND)) {
 		const u32 answered = hweight64(pbft_survey_answered(&v->s));
 		int len = 0;
 
@@ -51,15 +51,15 @@ int visit_for(struct visit *v, u64 ns, bool until_all)
 		if (shown)
 			len = fprintf(stderr, "%u of %u replicas answer; %s left", answered, v->s.n,
 				      span_text(left).s);
-		usleep(VISIT_ROUND / 1000);
+		usleep(PROBE_ROUND / 1000);
 		if (shown)
 			fprintf(stderr, "\r%*s\r", len, "");
-		rc = visit_round(v);
+		rc = probe_round(v);
 	}
 	return rc;
 }
 
-void visit_end(struct visit *v)
+void probe_end(struct probe *v)
 {
 	pbft_nl_instance_free(v->in);
 	pbft_nl_close(v->nl);

@@ -5,9 +5,9 @@
 
 #include "pbftctl.h"
 
-#define VISIT_ROUND	(200 * NSEC_PER_MSEC)
+#define PROBE_ROUND	(200 * NSEC_PER_MSEC)
 
-struct visit {
+struct probe {
 	const struct command *cmd;
 	const char *name;
 	struct pbft_nl *nl;
@@ -24,14 +24,14 @@ struct visit {
 };
 
 /* A NULL @name means the only local replica. Both return 0, or report and return an exit status. */
-int visit_begin(struct visit *v, const struct command *cmd, const char *name);
+int probe_begin(struct probe *v, const struct command *cmd, const char *name);
 /* Collect the reports that have arrived, and query again. */
-int visit_round(struct visit *v);
+int probe_round(struct probe *v);
 /*
  * Run rounds for @ns or, with @until_all, until all have answered. A terminal shows the
  * progress.
  */
-int visit_for(struct visit *v, u64 ns, bool until_all);
-void visit_end(struct visit *v);
+int probe_for(struct probe *v, u64 ns, bool until_all);
+void probe_end(struct probe *v);
 
 #endif /* PBFT_TOOLS_PBFTCTL_COMMON_PROBE_H */

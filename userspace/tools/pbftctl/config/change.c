@@ -150,7 +150,7 @@ static const char *meaning(const struct pbft_step *step)
 	return text;
 }
 
-static void tell_json(const struct pbft_change *ch, u32 needed, const char *lockout)
+static void print_as_json(const struct pbft_change *ch, u32 needed, const char *lockout)
 {
 	struct json_object *o = json_object_new_object();
 	struct json_object *steps = json_object_new_array(), *admins = json_object_new_array();
@@ -204,7 +204,7 @@ static int run_sign(const struct command *cmd, int argc, char **argv)
 
 		if (!needed)
 			lockout_check(&s.ch, &s.proofs, &s.before, s.after, lockout);
-		(wants_json ? tell_json : tell)(&s.ch, needed, lockout);
+		(wants_json ? print_as_json : tell)(&s.ch, needed, lockout);
 	}
 	pbft_change_free(&s.ch);
 	pbft_cluster_close(s.after);

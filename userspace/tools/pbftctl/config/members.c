@@ -140,7 +140,7 @@ static const char *role(const struct pbft_members *m, u32 id)
 	return pbft_members_missed(m, clock_ns(CLOCK_REALTIME)) & BIT_ULL(id) ? "missing" : "voter";
 }
 
-static void tell_json(const struct pbft_members *m)
+static void print_as_json(const struct pbft_members *m)
 {
 	struct json_object *o = json_object_new_object(), *list = json_object_new_array();
 	const struct pbft_cluster *c = m->now;
@@ -173,7 +173,7 @@ static int tell(const struct pbft_members *m)
 	char where[PBFT_ENDPOINT_TEXT_LEN];
 
 	if (wants_json) {
-		tell_json(m);
+		print_as_json(m);
 		return 0;
 	}
 	printf("epoch %u, change %u: %u voters, %s; %u clients; %u of %u administrators sign\n",

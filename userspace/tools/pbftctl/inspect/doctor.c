@@ -36,7 +36,7 @@ static void whole_cluster(struct doctor *d)
 {
 	const struct pbft_health *h = &d->v->health;
 	const struct pbft_voters *v = PBFT_VOTERS(&d->v->in->cluster.cfg);
-	const u64 views = SAID(d->s, d->s->self, hdr.view) - d->v->in->st.view;
+	const u64 views = REPORTED(d->s, d->s->self, hdr.view) - d->v->in->st.view;
 	u64 missing = 0;
 
 	for (u32 i = 0; i < h->replicas; i++)
@@ -56,8 +56,8 @@ static void whole_cluster(struct doctor *d)
 	else
 		finding(d, PROBLEM, "standstill", WHOLE_CLUSTER,
 			"Nothing was committed here for %s.\nIf nothing else is wrong, the replicas replace their primary, replica %u, when its time is over.",
-			span_text(SAID(d->s, d->s->self, still)).s,
-			(u32)(SAID(d->s, d->s->self, hdr.view) % d->s->n));
+			span_text(REPORTED(d->s, d->s->self, still)).s,
+			(u32)(REPORTED(d->s, d->s->self, hdr.view) % d->s->n));
 }
 
 static void print_finding(enum severity level, struct json_object *o)
@@ -69,7 +69,7 @@ static void print_finding(enum severity level, struct json_object *o)
 	       json_object_get_string(json_object_object_get(o, "advice")));
 }
 
-static int examine(const struct visit *v)
+static int examine(const struct probe *v)
 {
 	struct doctor d = {
 		.v = v, .s = &v->s, .answered = pbft_survey_answered(&v->s),
@@ -112,7 +112,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	const char *name = NULL, *time = NULL;
 	const struct opt opts[] = { { .name = "time", .value = &time } };
 	u64 ns = TIME_DEFAULT;
-	struct visit v;
+	struct probe v;
 	int rc;
 
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1))
@@ -120,8 +120,8 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (time && (!pbft_seconds_from_text(&ns, time, TIME_MAX) || ns < NSEC_PER_SEC))
 		return misused(cmd, "--time %s: not a time from 1s to 60min", time);
 	pbft_control_patience = PATIENCE;
-	rc = visit_begin(&v, cmd, name) ?: visit_for(&v, ns, false) ?: examine(&v);
-	visit_end(&v);
+	rc = probe_begin(&v, cmd, name) ?: probe_for(&v, ns, false) ?: examine(&v);
+	probe_end(&v);
 	return rc;
 }
 

@@ -15,7 +15,7 @@ enum severity {
 #define WHOLE_CLUSTER	PBFT_N_MAX	/* in place of a replica */
 
 struct doctor {
-	const struct visit *v;
+	const struct probe *v;
 	const struct pbft_survey *s;
 	u64 answered, others;		/* sets of replicas */
 	struct json_object *found[SEVERITIES];	/* arrays */

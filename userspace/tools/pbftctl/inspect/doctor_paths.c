@@ -17,16 +17,16 @@ static void not_authentic(struct doctor *d, u32 id)
 	const struct pbft_survey *s = d->s;
 	const u64 listed = pbft_key_mark(id, d->v->in->cluster.replicas[id].public_key);
 	const bool hint = s->seen[id].is.age < PBFT_OVERDUE;
-	const bool keys = hint && SAID(s, id, own_key) && SAID(s, s->self, own_key);
+	const bool keys = hint && REPORTED(s, id, own_key) && REPORTED(s, s->self, own_key);
 
-	if (hint && strcmp(SAID_TEXT(d->s, id, mac), SAID_TEXT(d->s, s->self, mac)))
+	if (hint && strcmp(REPORTED_TEXT(d->s, id, mac), REPORTED_TEXT(d->s, s->self, mac)))
 		finding(d, PROBLEM, "setting", id, "Replica %u has Mac = %s, replica %u has %s.\n" SAME_FILE,
-			id, SAID_TEXT(d->s, id, mac), s->self, SAID_TEXT(d->s, s->self, mac));
-	else if (keys && SAID(s, id, own_key) != listed)
+			id, REPORTED_TEXT(d->s, id, mac), s->self, REPORTED_TEXT(d->s, s->self, mac));
+	else if (keys && REPORTED(s, id, own_key) != listed)
 		finding(d, PROBLEM, "key", id,
 			"The key of replica %u does not match its PublicKey in the cluster file of replica %u.\nCompare that with what pbftctl pubkey says of its private key.",
 			id, s->self);
-	else if (keys && SAID(s, id, replica_keys) != SAID(s, s->self, replica_keys))
+	else if (keys && REPORTED(s, id, replica_keys) != REPORTED(s, s->self, replica_keys))
 		finding(d, PROBLEM, "key", id,
 			"The key of replica %u does not match its PublicKey in the cluster file of replica %u.\n" SAME_FILE,
 			s->self, id);
@@ -77,7 +77,7 @@ static bool way_out(struct doctor *d, u32 id)
 {
 	const u64 hearers = pbft_survey_hearers(d->s, id), self = BIT_ULL(d->s->self);
 	const u64 deaf = d->answered & ~BIT_ULL(id) & ~hearers;
-	const u64 refusing = deaf & pbft_survey_naming(d->s, SAID_AT(refused), id);
+	const u64 refusing = deaf & pbft_survey_naming(d->s, REPORTED_AT(refused), id);
 	const u64 ago = d->v->health.member[id].heard;
 
 	if (refusing & self)
@@ -99,9 +99,9 @@ static bool way_out(struct doctor *d, u32 id)
 /* All replicas receive from @id, but it does not answer this one. */
 static void way_in(struct doctor *d, u32 id)
 {
-	const u64 in_vain = pbft_survey_naming(d->s, SAID_AT(unanswered), id);
+	const u64 in_vain = pbft_survey_naming(d->s, REPORTED_AT(unanswered), id);
 
-	if (SAID(d->s, d->s->self, older) & BIT_ULL(id))
+	if (REPORTED(d->s, d->s->self, older) & BIT_ULL(id))
 		finding(d, NOTE, "older", id,
 			"Replica %u is heard, but its release is too old to say how it is.\nUpgrade it.", id);
 	else if (d->v->health.member[id].heard < min_t(u64, now_ns() - d->v->began, 2 * NSEC_PER_SEC))
@@ -114,12 +114,12 @@ static void way_in(struct doctor *d, u32 id)
 
 static void large_ones(struct doctor *d, u32 id)
 {
-	const u64 mtu = SAID(d->s, id, setting[PBFT_SET_MTU]);
+	const u64 mtu = REPORTED(d->s, id, setting[PBFT_SET_MTU]);
 	u64 from = 0;
 
 	/* A different Mtu is reported separately. */
-	for_each_replica(i, SAID(d->s, id, small_only) & d->answered)
-		from |= (u64)(SAID(d->s, i, setting[PBFT_SET_MTU]) == mtu) << i;
+	for_each_replica(i, REPORTED(d->s, id, small_only) & d->answered)
+		from |= (u64)(REPORTED(d->s, i, setting[PBFT_SET_MTU]) == mtu) << i;
 	if (from)
 		finding(d, PROBLEM, "large", id,
 			"Large datagrams from %s do not reach replica %u, though small ones do.\nThe path must carry %" PRIu64 " bytes of UDP: check its MTU and firewalls, or lower Mtu on all nodes.",
@@ -129,7 +129,7 @@ static void large_ones(struct doctor *d, u32 id)
 static void quality(struct doctor *d, u32 id)
 {
 	const u64 delay = d->v->of[id].delay, timeout = d->v->in->cluster.cfg.t_base;
-	const u32 asked = d->v->rounds - 1 - min_t(u64, delay / VISIT_ROUND, d->v->rounds - 1);
+	const u32 asked = d->v->rounds - 1 - min_t(u64, delay / PROBE_ROUND, d->v->rounds - 1);
 
 	if (delay > timeout / 4)
 		finding(d, WARNING, "delay", id,
@@ -178,7 +178,7 @@ static bool alone(struct doctor *d)
 	const u32 self = d->s->self;
 	u64 heard = 0, ago = U64_MAX;
 
-	if (d->answered & d->others || SAID(d->s, self, refused) || SAID(d->s, self, older))
+	if (d->answered & d->others || REPORTED(d->s, self, refused) || REPORTED(d->s, self, older))
 		return false;
 	for_each_replica(i, d->others) {
 		heard |= (u64)!!pbft_survey_hearers(d->s, i) << i;

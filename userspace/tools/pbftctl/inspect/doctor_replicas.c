@@ -11,17 +11,17 @@
 
 static void disk(struct doctor *d, u32 id)
 {
-	const u64 used = SAID(d->s, id, state_bytes), limit = SAID(d->s, id, state_limit);
-	const u64 left = SAID(d->s, id, disk_free);
+	const u64 used = REPORTED(d->s, id, state_bytes), limit = REPORTED(d->s, id, state_limit);
+	const u64 left = REPORTED(d->s, id, disk_free);
 
-	if (SAID(d->s, id, flushing) > PBFT_OVERDUE)
+	if (REPORTED(d->s, id, flushing) > PBFT_OVERDUE)
 		finding(d, PROBLEM, "disk-hangs", id,
 			"The disk of replica %u hangs: a flush of its journal has lasted %s.\nRead the kernel's log there.",
-			id, span_text(SAID(d->s, id, flushing)).s);
-	else if (SAID(d->s, id, flush) > FLUSH_SLOW)
+			id, span_text(REPORTED(d->s, id, flushing)).s);
+	else if (REPORTED(d->s, id, flush) > FLUSH_SLOW)
 		finding(d, WARNING, "disk-slow", id,
 			"The disk of replica %u is slow: a flush of its journal takes %s.\nGive the journal a faster disk, or one of its own.",
-			id, span_text(SAID(d->s, id, flush)).s);
+			id, span_text(REPORTED(d->s, id, flush)).s);
 	if (!limit)
 		return;
 	if (left < DISK_SCARCE || left < min_t(u64, DISK_AMPLE, used / 2))
@@ -29,7 +29,7 @@ static void disk(struct doctor *d, u32 id)
 			"The disk of replica %u is nearly full: %s are left.\nMake room there: its daemon ends when it has none.",
 			id, size_text(left).s);
 	/* All replicas have the same state, so report this once. */
-	if (id == pbft_survey_usual(d->s, SAID_AT(state_limit)) && used >= limit / 5 * 4)
+	if (id == pbft_survey_usual(d->s, REPORTED_AT(state_limit)) && used >= limit / 5 * 4)
 		finding(d, WARNING, "database-full", WHOLE_CLUSTER,
 			"The database is nearly full: %s of %s are used.\nDelete records, or restart one replica after the other with a larger pbftd --map-size.",
 			size_text(used).s, size_text(limit).s);
@@ -39,27 +39,27 @@ static void disk(struct doctor *d, u32 id)
 static bool daemon_of(struct doctor *d, u32 id)
 {
 	const struct pbft_survey *s = d->s;
-	const u64 done = SAID(s, id, executed), lag = max_t(u64, SAID(s, id, committed), done) - done;
+	const u64 done = REPORTED(s, id, executed), lag = max_t(u64, REPORTED(s, id, committed), done) - done;
 
-	if (!pbft_says(s, id, PBFT_RPF_BOUND))
+	if (!pbft_reports_flag(s, id, PBFT_RPF_BOUND))
 		finding(d, PROBLEM, "daemon-absent", id,
 			"Replica %u has no daemon, and executes nothing.\nStart pbftd there; its log says why it has ended.",
 			id);
-	else if (SAID(s, id, flushing) > NSEC_PER_SEC)
+	else if (REPORTED(s, id, flushing) > NSEC_PER_SEC)
 		return false;		/* batches wait for the disk, not for the daemon */
-	else if (SAID(s, id, waits) > PBFT_OVERDUE)
+	else if (REPORTED(s, id, waits) > PBFT_OVERDUE)
 		finding(d, PROBLEM, "daemon-stuck", id,
 			"The daemon of replica %u is stuck: it has not answered for %s.\nSee whether pbftd is stopped, or waits for its service or its disk; restart it.",
-			id, span_text(SAID(s, id, waits)).s);
-	else if (pbft_says(s, id, PBFT_RPF_REPAIRING))
+			id, span_text(REPORTED(s, id, waits)).s);
+	else if (pbft_reports_flag(s, id, PBFT_RPF_REPAIRING))
 		finding(d, PROBLEM, "state-differs", id,
 			"The state of replica %u differs from the others', and is being replaced.\nIts disk is damaged, or its service is another or not deterministic: read its log.",
 			id);
-	else if (pbft_says(s, id, PBFT_RPF_FETCHING))
+	else if (pbft_reports_flag(s, id, PBFT_RPF_FETCHING))
 		finding(d, WARNING, "behind", id,
 			"Replica %u is behind, and fetches the state.\npbftctl wait --synced shows there how far it is.",
 			id);
-	else if (lag > SAID(s, id, setting[PBFT_SET_WINDOW]) / 2)
+	else if (lag > REPORTED(s, id, setting[PBFT_SET_WINDOW]) / 2)
 		finding(d, WARNING, "behind", id,
 			"The daemon of replica %u is behind by %" PRIu64 " batches.\nIts machine, disk or service is slower than the others'.",
 			id, lag);
@@ -70,14 +70,14 @@ static bool daemon_of(struct doctor *d, u32 id)
 
 static void view(struct doctor *d, u32 id)
 {
-	if (pbft_says(d->s, id, PBFT_RPF_PENDING))
+	if (pbft_reports_flag(d->s, id, PBFT_RPF_PENDING))
 		finding(d, WARNING, "view-change", id,
 			"Replica %u has left its view, and waits for view %" PRIu64 ".\nThis ends by itself while a quorum is there.",
-			id, (u64)SAID(d->s, id, hdr.view));
+			id, (u64)REPORTED(d->s, id, hdr.view));
 	else if (d->v->health.works && !pbft_survey_moves(d->s, id))
 		finding(d, WARNING, "behind", id,
 			"Replica %u has committed nothing for %s, while the others go on.\nIf nothing else is wrong, it catches up by itself.",
-			id, span_text(SAID(d->s, id, still)).s);
+			id, span_text(REPORTED(d->s, id, still)).s);
 }
 
 static void memories(struct doctor *d)
@@ -85,19 +85,19 @@ static void memories(struct doctor *d)
 	u64 mute = 0, furthest = 0;
 
 	for_each_replica(i, d->answered) {
-		furthest = max_t(u64, furthest, SAID(d->s, i, executed));
-		if (pbft_says(d->s, i, PBFT_RPF_ASKING))
+		furthest = max_t(u64, furthest, REPORTED(d->s, i, executed));
+		if (pbft_reports_flag(d->s, i, PBFT_RPF_ASKING))
 			finding(d, WARNING, "asking", i,
 				"Replica %u does not vote yet: it asks the others whether its journal is complete.\nThis ends when a quorum is up.",
 				i);
-		else if (!pbft_says(d->s, i, PBFT_RPF_VOTES | PBFT_RPF_STOPPED))
+		else if (!pbft_reports_flag(d->s, i, PBFT_RPF_VOTES | PBFT_RPF_STOPPED))
 			mute |= BIT_ULL(i);
 	}
 	if (!pbft_has_survivor(PBFT_VOTERS(&d->v->in->cluster.cfg), mute) || d->v->health.works)
 		for_each_replica(i, mute)
 			finding(d, WARNING, "mute", i,
 				"Replica %u has forgotten what it promised, and has not voted for %s.\nIt votes again by itself while the others work: restart no other until then.",
-				i, span_text(SAID(d->s, i, since)).s);
+				i, span_text(REPORTED(d->s, i, since)).s);
 	else if (furthest)
 		finding(d, PROBLEM, "forgotten", WHOLE_CLUSTER,
 			"%s have forgotten what they promised, and are too many to vote again.\nStart them with their journals, or see \"Disaster\" in the guide.",
@@ -110,7 +110,7 @@ static void memories(struct doctor *d)
 
 static void conduct(struct doctor *d, u32 id)
 {
-	const u64 witnesses = pbft_survey_naming(d->s, SAID_AT(faulty), id);
+	const u64 witnesses = pbft_survey_naming(d->s, REPORTED_AT(faulty), id);
 	const struct pbft_nl_peer *p = peer_of(d->v->in, id);
 	const u32 generation = p ? p->key_id : id == d->s->self ? d->v->in->st.key_id : 0;
 
@@ -127,10 +127,10 @@ static void conduct(struct doctor *d, u32 id)
 void doctor_replicas(struct doctor *d)
 {
 	for_each_replica(i, d->answered) {
-		if (pbft_says(d->s, i, PBFT_RPF_STOPPED)) {
+		if (pbft_reports_flag(d->s, i, PBFT_RPF_STOPPED)) {
 			finding(d, PROBLEM, "stopped", i,
 				"Replica %u has stopped: %s.\nKeep its log, mend the disk or whatever this names, and restart it.",
-				i, SAID_TEXT(d->s, i, reason));
+				i, REPORTED_TEXT(d->s, i, reason));
 			continue;
 		}
 		disk(d, i);

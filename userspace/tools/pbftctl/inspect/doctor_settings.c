@@ -9,7 +9,7 @@
 /* Format a setting as in the cluster file. */
 static struct word value_of(const struct doctor *d, u32 id, enum pbft_setting which)
 {
-	const u64 value = SAID(d->s, id, setting[which]);
+	const u64 value = REPORTED(d->s, id, setting[which]);
 	struct word w;
 
 	if (which >= PBFT_SET_TIMEOUT)
@@ -23,10 +23,10 @@ static struct word value_of(const struct doctor *d, u32 id, enum pbft_setting wh
 
 static void setting(struct doctor *d, enum pbft_setting which)
 {
-	const u32 usual = pbft_survey_usual(d->s, SAID_AT(setting[which]));
+	const u32 usual = pbft_survey_usual(d->s, REPORTED_AT(setting[which]));
 
 	for_each_replica(i, d->answered)
-		if (SAID(d->s, i, setting[which]) != SAID(d->s, usual, setting[which]))
+		if (REPORTED(d->s, i, setting[which]) != REPORTED(d->s, usual, setting[which]))
 			finding(d, pbft_setting_may_differ(which) ? WARNING : PROBLEM, "setting", i,
 				"Replica %u has %s = %s, replica %u has %s.\n" SAME_FILE, i,
 				pbft_setting_name(which), value_of(d, i, which).s, usual,
@@ -36,9 +36,9 @@ static void setting(struct doctor *d, enum pbft_setting which)
 static void members(struct doctor *d, u32 id)
 {
 	const struct pbft_survey *s = d->s;
-	u32 usual = pbft_survey_usual(s, SAID_AT(setting[PBFT_SET_REPLICAS]));
+	u32 usual = pbft_survey_usual(s, REPORTED_AT(setting[PBFT_SET_REPLICAS]));
 
-	if (SAID(s, id, setting[PBFT_SET_REPLICAS]) != SAID(s, usual, setting[PBFT_SET_REPLICAS])) {
+	if (REPORTED(s, id, setting[PBFT_SET_REPLICAS]) != REPORTED(s, usual, setting[PBFT_SET_REPLICAS])) {
 		finding(d, PROBLEM, "members", id,
 			"Replica %u has other members: %s replicas, where replica %u has %s.\n" SAME_FILE,
 			id, value_of(d, id, PBFT_SET_REPLICAS).s, usual,
@@ -46,15 +46,15 @@ static void members(struct doctor *d, u32 id)
 		return;
 	}
 	/* raw keys cannot be compared */
-	if (!SAID(s, id, own_key))
+	if (!REPORTED(s, id, own_key))
 		return;
-	usual = pbft_survey_usual(s, SAID_AT(replica_keys));
-	if (SAID(s, usual, own_key) && SAID(s, id, replica_keys) != SAID(s, usual, replica_keys))
+	usual = pbft_survey_usual(s, REPORTED_AT(replica_keys));
+	if (REPORTED(s, usual, own_key) && REPORTED(s, id, replica_keys) != REPORTED(s, usual, replica_keys))
 		finding(d, PROBLEM, "members", id,
 			"Replica %u has other members: a replica's %s is not as replica %u has it.\n" SAME_FILE,
 			id, pbft_survey_marked(s, id, usual), usual);
-	usual = pbft_survey_usual(s, SAID_AT(client_keys));
-	if (SAID(s, usual, own_key) && SAID(s, id, client_keys) != SAID(s, usual, client_keys))
+	usual = pbft_survey_usual(s, REPORTED_AT(client_keys));
+	if (REPORTED(s, usual, own_key) && REPORTED(s, id, client_keys) != REPORTED(s, usual, client_keys))
 		finding(d, WARNING, "clients", id,
 			"Replica %u has other clients or keys of clients than replica %u: it has %s, that one %s.\nGive all replicas the same cluster file, and run pbftctl reload.",
 			id, usual, value_of(d, id, PBFT_SET_CLIENTS).s,
@@ -96,14 +96,14 @@ static void clocks(struct doctor *d)
 
 static void limit(struct doctor *d)
 {
-	const u32 usual = pbft_survey_usual(d->s, SAID_AT(state_limit));
-	const u64 bytes = SAID(d->s, usual, state_limit);
+	const u32 usual = pbft_survey_usual(d->s, REPORTED_AT(state_limit));
+	const u64 bytes = REPORTED(d->s, usual, state_limit);
 
 	for_each_replica(i, d->answered)
-		if (bytes && SAID(d->s, i, state_limit) && SAID(d->s, i, state_limit) != bytes)
+		if (bytes && REPORTED(d->s, i, state_limit) && REPORTED(d->s, i, state_limit) != bytes)
 			finding(d, WARNING, "map-size", i,
 				"Replica %u lets the database take %s, replica %u %s.\nStart all with the same pbftd --map-size.",
-				i, size_text(SAID(d->s, i, state_limit)).s, usual, size_text(bytes).s);
+				i, size_text(REPORTED(d->s, i, state_limit)).s, usual, size_text(bytes).s);
 }
 
 /* If no replica has a journal, that is taken to be intentional. */
@@ -112,7 +112,7 @@ static void journals(struct doctor *d)
 	u64 durable = 0;
 
 	for_each_replica(i, d->answered)
-		durable |= (u64)pbft_says(d->s, i, PBFT_RPF_DURABLE) << i;
+		durable |= (u64)pbft_reports_flag(d->s, i, PBFT_RPF_DURABLE) << i;
 	for_each_replica(i, durable ? d->answered & ~durable : 0)
 		finding(d, WARNING, "journal", i,
 			"Replica %u has no journal in mode sync, as others have: a crash makes it forget.\nStart it with --journal.",

@@ -16,7 +16,7 @@
 static const char *const orders[] = { "rate", "total", "id", "delay" };
 
 struct top {
-	struct visit v;
+	struct probe v;
 	struct top_frame frame;
 	struct pbft_nl_instance *list;		/* the last look: only a list has clients' counters */
 	const struct pbft_nl_instance *in;
@@ -194,8 +194,8 @@ static int go_round(struct top *t)
 
 	/* Keep querying during a long interval, so that the peers' reports stay current. */
 	while (!rc && !t->quit) {
-		pause_until(t, min_t(u64, t->at + t->interval, now_ns() + VISIT_ROUND));
-		rc = visit_round(&t->v);
+		pause_until(t, min_t(u64, t->at + t->interval, now_ns() + PROBE_ROUND));
+		rc = probe_round(&t->v);
 		if (rc || now_ns() < t->at + t->interval)
 			continue;
 		rc = look(t);
@@ -219,14 +219,14 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1))
 		return EXIT_USAGE;
 	if (!pbft_seconds_from_text(&t.interval, interval ?: "1", INTERVAL_MAX) ||
-	    t.interval < VISIT_ROUND)
+	    t.interval < PROBE_ROUND)
 		return misused(cmd, "--interval %s: not a time from 200ms to 60min", interval);
 	for (size_t i = 0; i < ARRAY_SIZE(orders); i++)
 		if (!strcmp(order ?: orders[0], orders[i]))
 			t.order = orders[i];
 	if (!t.order)
 		return misused(cmd, "--sort %s: neither rate, total, id nor delay", order);
-	rc = visit_begin(&t.v, cmd, name);
+	rc = probe_begin(&t.v, cmd, name);
 	t.live = !rc && !t.once && !wants_json && isatty(STDOUT_FILENO) &&
 		 !tcgetattr(STDIN_FILENO, &t.terminal);
 	if (t.live)
@@ -237,7 +237,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		putchar('\n');
 	}
 	pbft_nl_instance_free(t.list);
-	visit_end(&t.v);
+	probe_end(&t.v);
 	return rc;
 }
 
