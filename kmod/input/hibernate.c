@@ -12,7 +12,6 @@
 #include "journal/journal.h"
 #include "hibernate.h"
 
-
 static void doubt(struct pbft_instance *inst)
 {
 	struct pbft_core *core;

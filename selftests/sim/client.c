@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Clients written for the simulator: several operations outstanding, a result
- * accepted on f + 1 matching replies (a quorum where the read-only path is on), retransmission to all with back-off, the
- * view followed. What a correct client did and saw becomes history for the
- * linearizability check.
+ * Clients written for the simulator: several operations outstanding, a result accepted on f + 1
+ * matching replies (a quorum where the read-only path is on), retransmission to all with back-off,
+ * the view followed. What a correct client did and saw becomes history for the linearizability
+ * check.
  */
 #include <stdlib.h>
 #include "core/base/logged_cert.h"

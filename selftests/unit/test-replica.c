@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Userspace replicas in one process, on loopback, with a service that hashes
- * what it executes, and with odd replicas before it is committed: agreement, large operations, a primary that dies, one that
- * equivocates, datagrams between daemons, key generations, hostile datagrams.
+ * Userspace replicas in one process, on loopback, with a service that hashes what it executes, and
+ * with odd replicas before it is committed: agreement, large operations, a primary that dies, one
+ * that equivocates, datagrams between daemons, key generations, hostile datagrams.
  */
 #include <errno.h>
 #include <stdio.h>
