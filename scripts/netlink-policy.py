@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0
 """What the module accepts by netlink, from the specification.
 
-Writes kmod/netlink/policy.c and kmod/netlink/policy.h from Documentation/netlink/specs/pbft.yaml: for each
-command that may be sent to the kernel its attributes, their types and their limits.
+Writes kmod/netlink/policy.c and kmod/netlink/policy.h from
+Documentation/netlink/specs/pbft.yaml: for each command that may be sent to the kernel its
+attributes, their types and their limits.
 
 usage: netlink-policy.py [--check]    only tell whether the files are what they should be
 """

@@ -74,6 +74,7 @@ check "the same inputs make the same archive" cmp -s "$dir/first" "$dir/fuzz/cor
 
 mkdir "$dir/tree"
 cp -r "$top/kmod" "$top/userspace" "$top/scripts" "$dir/tree"
+# shellcheck disable=SC2317 # called by check()
 finds() { ! "$top/scripts/layers.py" "$dir/tree" >"$dir/out" && grep -q "$1" "$dir/out"; }
 echo 'void pbft_new(void) { pbft_run_triggers(0); }' >>"$dir/tree/kmod/core/state/log.c"
 echo '#include "pbftd/daemon.h"' >>"$dir/tree/userspace/store/page.c"

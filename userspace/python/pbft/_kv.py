@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Operations of the key-value store, and what their results mean. Documentation/develop/store.rst."""
+"""Operations of the key-value store and their results. See Documentation/develop/store.rst."""
 from __future__ import annotations
 
 from dataclasses import dataclass
