@@ -76,7 +76,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->expired_at = now;
 	c->held_from = U64_MAX;
 	c->cfg.early = cfg->early && cfg->journal;
-	c->early.strangers = pbft_weight(&c->voters, pbft_others(c));
+	c->early.unsupported = pbft_weight(&c->voters, pbft_others(c));
 	c->status_soon = c->cfg.early;	/* announce that we support early votes */
 	/* stagger the replicas' STATUS messages over the interval, deterministically */
 	c->status_at = now + cfg->t_status * cfg->self / cfg->n;

@@ -300,14 +300,14 @@ static bool put_peer_data(const struct route *r, struct pbft_peer *peer, struct 
 static int send_peer_data(const struct route *r, struct pbft_peer *peer, const void *data,
 			  u32 len, u32 each)
 {
-	struct sk_buff *train = NULL, *skb;
+	struct sk_buff *gso = NULL, *skb;
 	u32 part;
 
 	if (len > each)
-		train = pbft_skb_alloc_gso(DIV_ROUND_UP(len, each), PEER_DATA_AROUND + each);
+		gso = pbft_skb_alloc_gso(DIV_ROUND_UP(len, each), PEER_DATA_AROUND + each);
 	do {
 		part = min(len, each);
-		skb = train ?: pbft_skb_alloc(PEER_DATA_AROUND + part);
+		skb = gso ?: pbft_skb_alloc(PEER_DATA_AROUND + part);
 		if (!skb)
 			return -ENOMEM;
 		if (!put_peer_data(r, peer, skb, data, part)) {
@@ -316,7 +316,7 @@ static int send_peer_data(const struct route *r, struct pbft_peer *peer, const v
 		}
 		data += part;
 		len -= part;
-		if (!train || !len)
+		if (!gso || !len)
 			pbft_xmit(r->inst, r->sock, peer, skb);
 	} while (len);
 	return 0;

@@ -22,7 +22,7 @@
 /* Never for the entries of the NEW-VIEW, nor for requests that we accept on endorsements only. */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 {
-	if (!c->cfg.early || c->early.strangers > c->voters.faults || seq <= c->nv_max)
+	if (!c->cfg.early || c->early.unsupported > c->voters.faults || seq <= c->nv_max)
 		return false;
 	/* the crash model has no PREPARE, and its voters need not authenticate the batch again */
 	if (c->cfg.crash_only ? pbft_proposer(c, seq) != c->self : b && !b->sealed)
@@ -67,7 +67,7 @@ void pbft_early_know(struct pbft_core *c, u32 peer, bool knows)
 	/* the peer has just appeared, and may not know yet that we support early votes too */
 	if (c->cfg.early && knows && !p->early)
 		c->status_soon = true;
-	c->early.strangers += (p->early - knows) * c->voters.weight[peer];
+	c->early.unsupported += (p->early - knows) * c->voters.weight[peer];
 	p->early = knows;
 }
 

@@ -40,7 +40,7 @@ struct pbft_early {
 	u64 was_to, was_at;	/* the same for the previous EARLY record */
 	u64 ground;		/* PERSIST that every early vote waits for */
 	u64 silent;		/* we may have voted up to here in our view before a crash */
-	u32 strangers;		/* weight of the peers that do not support early votes */
+	u32 unsupported;	/* weight of the peers that do not support early votes */
 	u32 lost_count;
 	struct pbft_lost {
 		u64 from, to, view;
