@@ -4,18 +4,17 @@
 # out by compiling a few lines each. Distributions carry later names back, so a
 # version number would not tell.
 #
-# usage: compat-probe.sh "COMPILER FLAGS" HEADER
+# usage: PROBE_CC="COMPILER FLAGS" compat-probe.sh HEADER
 
-compiler=$1
-header=$2
+header=$1
 work=$(mktemp -d) || exit 1
 trap 'rm -rf "$work"' EXIT
 
 # compile FILE: as Kbuild would
 compile()
 {
-	# shellcheck disable=SC2086 # the compiler's flags are many words
-	$compiler '-DKBUILD_MODNAME="probe"' '-DKBUILD_BASENAME="probe"' -D__KBUILD_MODNAME=probe \
+	sh -c "$PROBE_CC \"\$@\"" cc '-DKBUILD_MODNAME="probe"' '-DKBUILD_BASENAME="probe"' \
+		-D__KBUILD_MODNAME=probe \
 		-Werror=implicit-function-declaration -Werror=incompatible-pointer-types \
 		-Werror=int-conversion -c -o "$work/probe.o" "$1"
 }
