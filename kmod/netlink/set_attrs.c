@@ -46,14 +46,14 @@ static const struct field fields[] = {
 	FIELD(PBFT_A_CRASH_ONLY, core.crash_only, "the fault model"),
 };
 
-static u64 field_get(const struct pbft_conf *conf, const struct field *f)
+static u64 conf_field_get(const struct pbft_conf *conf, const struct field *f)
 {
 	const void *p = (const char *)conf + f->offset;
 
 	return f->size == sizeof(u64) ? *(const u64 *)p : *(const u32 *)p;
 }
 
-static void field_set(struct pbft_conf *conf, const struct field *f,
+static void conf_field_set(struct pbft_conf *conf, const struct field *f,
 		      const struct nlattr *attr)
 {
 	void *p = (char *)conf + f->offset;
@@ -91,7 +91,7 @@ void pbft_conf_parse(struct pbft_conf *conf, struct genl_info *info)
 	for (i = 0; i < ARRAY_SIZE(fields); i++) {
 		attr = info->attrs[fields[i].attr];
 		if (attr)
-			field_set(conf, &fields[i], attr);
+			conf_field_set(conf, &fields[i], attr);
 	}
 	attr = info->attrs[PBFT_A_WEIGHTS];
 	if (attr)
@@ -142,7 +142,7 @@ const char *pbft_conf_differs(const struct pbft_conf *a,
 	unsigned int i;
 
 	for (i = 0; i < ARRAY_SIZE(fields); i++) {
-		if (field_get(a, &fields[i]) != field_get(b, &fields[i]))
+		if (conf_field_get(a, &fields[i]) != conf_field_get(b, &fields[i]))
 			return fields[i].name;
 	}
 	if (memcmp(a->core.weight, b->core.weight, sizeof(a->core.weight)))
@@ -179,7 +179,7 @@ int pbft_conf_put(struct sk_buff *skb, const struct pbft_conf *conf)
 	for (f = fields; f < fields + ARRAY_SIZE(fields); f++) {
 		if (f->attr == PBFT_A_SELF)	/* part of the status */
 			continue;
-		value = field_get(conf, f);
+		value = conf_field_get(conf, f);
 		err = f->size == sizeof(u64) ?
 			nla_put_u64_64bit(skb, f->attr, value, PBFT_A_PAD) :
 			nla_put_u32(skb, f->attr, value);
