@@ -234,9 +234,19 @@ static bool is_due(const struct module *mod, const struct kprobe *p, unsigned lo
 	return fails;
 }
 
+/* The return address, on entry to a function. */
+static unsigned long call_site(struct pt_regs *regs)
+{
+#ifdef CONFIG_ARM64
+	return procedure_link_pointer(regs);
+#else
+	return regs_get_kernel_stack_nth(regs, 0);
+#endif
+}
+
 static int probed(struct kprobe *p, struct pt_regs *regs)
 {
-	unsigned long site = regs_get_kernel_stack_nth(regs, 0);
+	unsigned long site = call_site(regs);
 	struct module *mod = READ_ONCE(target);
 
 	if (!mod || !within_module(site, mod) || (!too_long(p, regs) && !is_due(mod, p, site)))
