@@ -113,6 +113,7 @@ def command(kernel, *, initrd, console, accel, smp=1, mem=256, append="", extra=
     if kernel.is_arm64():
         words = [APPEND.replace("ttyS0", "ttyAMA0"), APPEND_TCG, append]
         argv = [tool(ARM64_QEMU), *ARM64_MACHINE]
+        mem = int(mem) + 256    # or the kernel has no room to unpack a cluster's initramfs
     else:
         if accel == "tcg":
             words[1:1] = [APPEND_TCG, CLOCK_ICOUNT if icount else CLOCK_TCG]
