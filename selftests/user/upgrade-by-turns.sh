@@ -53,6 +53,7 @@ put()
 # All four have executed what replica $1 has, at least.
 together()
 {
+	within 60 at_least "$1" last_exec 1 || return 1
 	last=$(field "$1" last_exec)
 	for i in 0 1 2 3; do within 60 at_least "$i" last_exec "$last" || return 1; done
 }
