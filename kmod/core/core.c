@@ -299,6 +299,17 @@ void pbft_burst_ends(struct pbft_core *c, u64 now)
 	pbft_settle(c);
 }
 
+int pbft_step_down(struct pbft_core *c, u64 now, bool leaving)
+{
+	int err;
+
+	pbft_set_now(c, now);
+	pbft_votes_due(c);
+	err = pbft_hand_over(c, leaving);
+	pbft_settle(c);
+	return err;
+}
+
 /* ---- status --------------------------------------------------------------- */
 
 static u64 memory_held(const struct pbft_core *c)

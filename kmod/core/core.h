@@ -219,6 +219,19 @@ void pbft_burst_begins(struct pbft_core *core);
 bool pbft_burst_waits(const struct pbft_core *core);
 void pbft_burst_ends(struct pbft_core *core, u64 now);
 
+/**
+ * pbft_step_down() - let another replica propose, without waiting for a timeout
+ * @core: the replica
+ * @now: ns
+ * @leaving: the host will stop this replica within the base timeout, so peers should not wait for
+ *	it when it is next to propose. This is announced even if there is nothing to hand over.
+ *
+ * Return: 0: a view change has begun, and the host should keep the replica running until the next
+ * view is active; -EALREADY: this replica is not the proposer; -EBUSY: it does not vote, or a view
+ * change is under way; -EHOSTDOWN: the next primary or a quorum is absent.
+ */
+int pbft_step_down(struct pbft_core *core, u64 now, bool leaving);
+
 /* Run the timers that have expired. Calling early or often is harmless. */
 void pbft_tick(struct pbft_core *core, u64 now);
 

@@ -175,6 +175,10 @@ struct pbft_core {
 	bool restored_state;	/* restoring: a record has changed the protocol state */
 	bool skip_copy;		/* restoring: the current copy repeats that state */
 
+	/* handover.c */
+	u64 stepped_down;	/* when we last left a view as its proposer, on request */
+	u64 leaving_at;		/* when we announced that we are stopping */
+
 	/* outbox.c */
 	struct pbft_out *outbox;	/* a ring */
 	u32 out_cap, out_head, out_len;

@@ -17,14 +17,7 @@ static bool window_full(const struct pbft_core *c)
  */
 static bool in_company(const struct pbft_core *c)
 {
-	u64 lately = max(2 * c->cfg.t_base, 16 * c->cfg.t_status);
-	u64 here = BIT_ULL(c->self);
-	u32 i;
-
-	for (i = 0; i < c->n; i++)
-		if (i != c->self && pbft_within(c, c->peers[i].heard, lately))
-			here |= BIT_ULL(i);
-	return pbft_is_quorum(&c->voters, here);
+	return pbft_is_quorum(&c->voters, pbft_peers_present(c) | BIT_ULL(c->self));
 }
 
 static struct pbft_client *oldest_waiting(const struct pbft_core *c)
@@ -53,6 +46,8 @@ static u64 view_deadline(const struct pbft_core *c)
 	u64 t = pbft_timeout(c, c->view), at = U64_MAX;
 	struct pbft_client *cl = oldest_waiting(c);
 
+	if (pbft_proposer_left(c))
+		return c->now;
 	if (c->pending) {
 		/*
 		 * the new primary is non-voting and cannot lead; this view change may exist only to

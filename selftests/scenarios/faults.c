@@ -89,6 +89,26 @@ const char *cmd_restart(char **args, u32 count)
 	return NULL;
 }
 
+const char *cmd_step_down(char **args, u32 count)
+{
+	struct sim_node *node;
+	u64 set;
+	int err;
+
+	if (!count || !parse_replicas(args[0], &set) || hweight64(set) != 1)
+		return "step-down takes one replica, as in r0";
+	node = &scene.sim->nodes[__ffs64(set)];
+	if (!node->up)
+		return "that replica is down";
+	err = pbft_step_down(node->core, replica_enter(node), arg_flag(args, count, "leaving"));
+	if (err)
+		trace(scene.sim, "%s stays in its view: %s", trace_end(node->id),
+		      err == -EALREADY ? "not the proposer" :
+		      err == -EBUSY ? "busy" : "no successor");
+	replica_leave(node);
+	return NULL;
+}
+
 const char *cmd_reboot(char **args, u32 count)
 {
 	u32 i;

@@ -342,6 +342,7 @@ void chaos_begin(struct sim *sim)
 	if (sim->plan.corrupt_every)
 		sim_event_add(sim, sim->now + prng_below(&sim->rng_corrupt, sim->plan.corrupt_every),
 			      SIM_EV_CORRUPT, 0);
+	handover_plan(sim);
 }
 
 /* From here on nothing goes wrong any more, except by intent. */

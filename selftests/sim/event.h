@@ -21,6 +21,8 @@ enum sim_event_type {
 	SIM_EV_BYZ,		/* a faulty replica or client acts unprovoked */
 	SIM_EV_TURN,		/* a liar is repaired, or another one takes its place */
 	SIM_EV_MEMBERS,		/* a change of members goes on */
+	SIM_EV_HANDOVER,	/* a replica steps down, or announces that it will stop */
+	SIM_EV_HANDOVER_STOP,	/* ... and stops */
 	SIM_EV_PHASE,		/* the run's own clock */
 };
 

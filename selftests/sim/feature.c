@@ -12,7 +12,7 @@ enum {
 	X_LOSS, X_DUP, X_REORDER, X_REPLAY, X_CORRUPT, X_MTU, X_BIG, X_BYZ_CLIENTS,
 	X_LIARS, X_SLOW_APP, X_JOURNAL, X_CORRUPT_STATE, X_READS, X_TENTATIVE, X_TURNS,
 	X_EARLY, X_LOGGED, X_MEMBERS, X_ROTA, X_EARLY_CHANGES, X_AT_FLUSH, X_BURSTS,
-	X_AT_COMPACTION, X_SLOW_NETWORK,
+	X_AT_COMPACTION, X_SLOW_NETWORK, X_HANDOVER,
 	X_MAX
 };
 
@@ -45,7 +45,7 @@ static const char * const names[FEATURES] = {
 	[X_FIRST + X_MEMBERS] = "members", [X_FIRST + X_ROTA] = "rota",
 	[X_FIRST + X_EARLY_CHANGES] = "early-changes", [X_FIRST + X_AT_FLUSH] = "at-flush",
 	[X_FIRST + X_BURSTS] = "bursts", [X_FIRST + X_AT_COMPACTION] = "at-compaction",
-	[X_FIRST + X_SLOW_NETWORK] = "slow-network",
+	[X_FIRST + X_SLOW_NETWORK] = "slow-network", [X_FIRST + X_HANDOVER] = "hand-over",
 };
 
 u32 feature_count(void)
@@ -126,6 +126,7 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 	p->burst = has(out, X_BURSTS) ? 0 : p->burst;
 	p->compaction_cuts &= !has(out, X_AT_COMPACTION);
 	p->slow_network &= !has(out, X_SLOW_NETWORK);
+	p->handover_every = has(out, X_HANDOVER) ? 0 : p->handover_every;
 	if (has(out, X_CORRUPT_STATE))
 		p->corrupt_every = 0;
 	if (has(out, X_READS)) {

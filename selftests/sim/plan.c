@@ -162,6 +162,9 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	prng_seed(&r, seed, 44);
 	p->compaction_cuts = prng_chance(&r, 500000);
 	p->slow_network = prng_chance(&r, 50000);
+	prng_seed(&r, seed, 50);
+	if (prng_chance(&r, 300000) && p->faults)
+		p->handover_every = prng_range(&r, c->t_base / 4, 6 * c->t_base);
 	feature_apply(p, opt);
 	if (p->slow_network)
 		p->delay_max = c->t_base / prng_range(&r, 2, 4);
@@ -209,6 +212,8 @@ void sim_plan_print(const struct sim_plan *p, u64 seed)
 	mode_print(p);
 	if (c->turn)
 		printf("  turn %u\n", c->turn);
+	if (p->handover_every)
+		printf("  hand-overs every %llums\n", (unsigned long long)(p->handover_every / MS));
 	if (p->burst)
 		printf("  bursts %lluus\n", (unsigned long long)(p->burst / 1000));
 	if (p->changes)

@@ -74,6 +74,7 @@ struct sim_plan {
 	u32 durable_ppm;	/* executions after which the daemon's database is synced */
 	u32 faults;		/* kinds that occur */
 	u64 corrupt_every;	/* ns between corruptions of a daemon's state; 0: none */
+	u64 handover_every;	/* ns between planned hand-overs; 0: none */
 	u64 chaos, chaos_every;	/* ns */
 	u64 settle;		/* ns after which, healed, all must be done */
 	bool rest;		/* wait until views rest, then serve once more */

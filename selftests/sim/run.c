@@ -53,6 +53,7 @@ void sim_world(struct sim *sim, struct sim *first, u64 seed, const struct sim_pl
 	prng_seed(&sim->rng_aim, seed, 6);
 	prng_seed(&sim->rng_disk, seed, 9);
 	prng_seed(&sim->rng_corrupt, seed, 10);
+	prng_seed(&sim->rng_handover, seed, 51);
 	prng_seed(&sim->rng_flush, seed, 41);
 	prng_seed(&sim->rng_compact, seed, 43);
 	prng_seed(&sim->rng_read, seed, 11);
@@ -227,6 +228,12 @@ void sim_dispatch(struct sim *sim, struct sim_event *ev)
 		break;
 	case SIM_EV_CHAOS:
 		chaos_act(sim);
+		break;
+	case SIM_EV_HANDOVER:
+		handover_act(sim);
+		break;
+	case SIM_EV_HANDOVER_STOP:
+		handover_stop(&sim->nodes[ev->end]);
 		break;
 	case SIM_EV_CORRUPT:
 		chaos_corrupt(sim);

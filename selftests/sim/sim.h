@@ -137,7 +137,7 @@ struct sim {
 	u64 now;
 	struct sim_events events;
 	struct prng rng_net, rng_app, rng_client, rng_chaos, rng_byz, rng_aim, rng_disk,
-		rng_corrupt, rng_read, rng_turn, rng_logged, rng_flush, rng_compact;
+		rng_corrupt, rng_read, rng_turn, rng_logged, rng_flush, rng_compact, rng_handover;
 	struct sim_node *nodes;
 	struct sim_client *clients;
 	u32 client_count;
@@ -209,5 +209,10 @@ static inline struct sim_node *sim_correct(struct sim *sim, u32 i)
 {
 	return sim->plan.byz >> i & 1 ? NULL : &sim->nodes[i];
 }
+
+/* handover.c */
+void handover_plan(struct sim *sim);
+void handover_act(struct sim *sim);
+void handover_stop(struct sim_node *node);
 
 #endif /* SIM_H */

@@ -167,6 +167,7 @@ flags("status", 4, {
 	{ "windows", 0xfc0000, "Window / CheckpointInterval", number = true },
 	{ "faults", 0x1f000000, "Faults", number = true },
 	{ "read_only", 0x20000000, "ReadOnly" },
+	{ "leaving", 0x80000000, "Is about to stop" },
 })
 
 integer("report.kind", 1, "Kind", base.DEC, { "survey", "ask", "answer", "large" })

@@ -253,6 +253,7 @@ struct pbft_status_msg {
 #define PBFT_STF_MUTE		0x04	/* recovering: does not vote */
 #define PBFT_STF_EARLY		0x08	/* knows PREPARE-EARLY and LOST */
 #define PBFT_STF_PROVEN		0x40000000	/* holds the proof that h is stable */
+#define PBFT_STF_LEAVING	0x80000000	/* is about to stop: see handover.c */
 /* Shifts of the settings that all replicas must share, see config_check.c; 0: not reported */
 #define PBFT_STF_K		8
 #define PBFT_STF_WINDOWS	18

@@ -62,6 +62,8 @@ static void enter(struct pbft_core *c, u64 h)
 	prune(c, m);
 	pbft_event(c, PBFT_EV_NEW_VIEW, 0, 0);
 	pbft_clients_new_view(c);
+	if (c->stepped_down)
+		pbft_clients_hand_over(c);
 	if (!c->cfg.crash_only)
 		pbft_raise_h(c, h, NULL);
 	pbft_add_base(c, base, &m->base_digest);

@@ -43,6 +43,13 @@ void pbft_tentative_next(struct pbft_core *c);		/* if c->ahead.allowed */
 bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s); /* if c->ahead.seq */
 int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *results, u32 count);
 
+/* handover.c: planned changes of the proposer */
+/* The peers from which we have received a message recently. */
+u64 pbft_peers_present(const struct pbft_core *c);
+bool pbft_is_leaving(const struct pbft_core *c, u32 id);
+bool pbft_proposer_left(const struct pbft_core *c);
+int pbft_hand_over(struct pbft_core *c, bool leaving);
+
 /* viewchange.c: leaving a view */
 void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body, bool authentic,
 			 u32 from);
@@ -91,6 +98,7 @@ void pbft_on_request(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf, const struct pbft_request *msg,
 		      u32 msg_len, bool relayed, bool authentic);
 void pbft_clients_remind(struct pbft_core *c);
+void pbft_clients_hand_over(struct pbft_core *c);
 void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt);
 
 /* client_auth.c: clients whose MACs are invalid at some replicas */

@@ -35,6 +35,33 @@ void pbft_clients_remind(struct pbft_core *c)
 	}
 }
 
+/*
+ * After a planned hand-over, clients keep sending to us alone until a reply shows them the new
+ * view. We pass such requests on, so that the clients need not wait for their retransmission.
+ */
+static void pass_to_successor(struct pbft_core *c, struct pbft_pending *p)
+{
+	if (pbft_within(c, c->stepped_down, c->cfg.t_base))
+		relay_to_primary(c, p);
+}
+
+/* A view has begun. Pass on the requests that we did not order before we stepped down. */
+void pbft_clients_hand_over(struct pbft_core *c)
+{
+	struct pbft_client *cl;
+	struct pbft_pending *p;
+	u64 t;
+
+	list_for_each_entry(cl, &c->waiting, wait_node) {
+		t = max(cl->pend_low, pbft_committed_next(cl, cl->pend_session));
+		for (; t < cl->pend_low + PBFT_CLIENT_WINDOW; t++) {
+			p = pbft_pending_find(cl, cl->pend_session, t);
+			if (p)
+				pass_to_successor(c, p);
+		}
+	}
+}
+
 /* The client has broadcast its request: the primary may lack it, or we may lack its result. */
 static void asked_again(struct pbft_core *c, struct pbft_client *cl,
 			struct pbft_pending *p)
@@ -243,6 +270,8 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 	pbft_client_proposable(c, cl);
 	if (!relayed && msg->replier == PBFT_REPLIER_ALL)
 		asked_again(c, cl, p);
+	else if (unlikely(c->stepped_down) && !relayed)
+		pass_to_successor(c, p);
 	pbft_trigger_request(c);
 }
 

@@ -59,6 +59,8 @@ void pbft_send_status(struct pbft_core *c)
 		flags |= PBFT_STF_MUTE;
 	if (c->stable.seq == c->h)
 		flags |= PBFT_STF_PROVEN;
+	if (pbft_is_leaving(c, c->self))
+		flags |= PBFT_STF_LEAVING;
 	m = (void *)buf->data;
 	m->h = cpu_to_le64(c->h);
 	m->nonce = cpu_to_le64(pbft_clock(c));
@@ -346,13 +348,18 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 		.h = le64_to_cpu(m->h), .m = m,
 		.pending = le32_to_cpu(m->flags) & PBFT_STF_PENDING,
 	};
+	bool leaving = le32_to_cpu(m->flags) & PBFT_STF_LEAVING;
 
 	pbft_rollback_check_note(c, a.id, a.view, le64_to_cpu(m->records));
 	pbft_clock_note(c, a.id, le64_to_cpu(m->nonce));
+	/* LEAVING may be the sender's last message, so the rate limit does not apply to it */
+	if (le64_to_cpu(m->nonce) > c->peers[a.id].status_nonce)
+		c->peers[a.id].leaving = leaving;
 	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !due(c, a.id, le64_to_cpu(m->nonce)))
 		return;
 	c->peers[a.id].mute = le32_to_cpu(m->flags) & PBFT_STF_MUTE;
 	c->peers[a.id].view = a.view;
+	c->peers[a.id].leaving &= leaving;	/* its clock may have been set back */
 	pbft_early_know(c, a.id, le32_to_cpu(m->flags) & PBFT_STF_EARLY);
 	pbft_settings_note(c, a.id, le32_to_cpu(m->flags));
 	pbft_rollback_check_remind(c, a.id, a.view, le64_to_cpu(m->records));

@@ -24,6 +24,7 @@ struct pbft_known_peer {
 	u64 view;		/* by its last STATUS */
 	u32 settings;		/* likewise: see config_check.c */
 	bool mute;		/* it reports that it has lost its state and does not vote */
+	bool leaving;		/* it has announced that it is stopping */
 	bool early;		/* it knows PREPARE-EARLY and LOST */
 	u64 max_view;		/* highest view that it reported with a record count */
 	u64 max_records;	/* highest record count that it reported in that view */

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Planned hand-over (Documentation/internals/protocol.rst). A proposer steps down by leaving its
+ * view, and the others follow it at once. A replica that is about to stop also sets LEAVING in its
+ * STATUS, so that nobody waits for it when it would next have to propose.
+ *
+ * Either way a replica gives up only its own right to propose. A Byzantine replica can do that
+ * anyway, by staying silent, and delays the cluster for longer if it does.
+ */
+#include "core/internal.h"
+
+u64 pbft_peers_present(const struct pbft_core *c)
+{
+	u64 lately = max(2 * c->cfg.t_base, 16 * c->cfg.t_status), here = 0;
+	u32 i;
+
+	for (i = 0; i < c->n; i++)
+		if (i != c->self && pbft_within(c, c->peers[i].heard, lately))
+			here |= BIT_ULL(i);
+	return here;
+}
+
+/* Our own announcement expires, in case the host does not stop the replica after all. */
+bool pbft_is_leaving(const struct pbft_core *c, u32 id)
+{
+	return id == c->self ? pbft_within(c, c->leaving_at, c->cfg.t_base) : c->peers[id].leaving;
+}
+
+/* The replicas that can be expected to vote in the next view. */
+static u64 staying(const struct pbft_core *c)
+{
+	u64 set = pbft_peers_present(c) | BIT_ULL(c->self);
+	u32 i;
+
+	for (i = 0; i < c->n; i++)
+		if (c->peers[i].mute || pbft_is_leaving(c, i))
+			set &= ~BIT_ULL(i);
+	return set;
+}
+
+/*
+ * Should we leave the view now, because its proposer is stopping? A pending view is skipped only
+ * after a quorum has reached it, as with a timeout: the estimation protocol relies on that. Without
+ * a quorum that stays, no later view can work either.
+ */
+bool pbft_proposer_left(const struct pbft_core *c)
+{
+	if (likely(!pbft_is_leaving(c, c->proposer)))
+		return false;
+	if (c->pending ? !c->vc_timer : c->fetching)
+		return false;
+	return pbft_is_quorum(&c->voters, staying(c));
+}
+
+int pbft_hand_over(struct pbft_core *c, bool leaving)
+{
+	u64 stay;
+
+	if (c->stopped || !pbft_may_vote(c))
+		return -EBUSY;
+	if (leaving) {
+		c->leaving_at = c->now;
+		pbft_send_status(c);
+	}
+	if (c->pending)
+		return -EBUSY;
+	if (!pbft_proposes(c))
+		return -EALREADY;
+	stay = staying(c);
+	if (!pbft_is_quorum(&c->voters, stay))
+		return -EHOSTDOWN;
+	/* An absent successor costs a timeout, which is worth it only if we stop anyway. */
+	if (!leaving && !(stay & BIT_ULL(pbft_primary(c, c->view + 1))))
+		return -EHOSTDOWN;
+	c->stepped_down = c->now;
+	pbft_wish(c, c->view + 1);
+	return 0;
+}
