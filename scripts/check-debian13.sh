@@ -14,7 +14,7 @@ set -u
 cd "$(dirname "$0")/.." || exit 1
 root=$(realpath -m "${B:-build}/debian13")
 logs=${B:-build}/check/debian13
-tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key trains}
+tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key gso}
 . scripts/lib-tap.sh
 
 # The mounts belong to a private namespace, so they disappear with the command.

@@ -36,7 +36,7 @@ STATIC = "scripts/static.sh"
 CHEAP_STATIC = "kerneldoc", "lua", "layers", "netlink", "mutants"
 LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "python"
 # These take much of a processor, so `quick` does without them.
-DEAR = ("unit-journal-io", "user-released-cluster", "user-upgrade-by-turns", "user-members-cuts",
+DEAR = ("unit-journal-io", "user-released-cluster", "user-rolling-upgrade", "user-members-cuts",
         "user-members-epochs", "user-members-slow")
 # Only `all` runs these steps. Each has the changes after which it should be run.
 SLOW = {
@@ -83,7 +83,7 @@ def sim() -> list[Test]:
             Test("sim-twice", [*run, str(seeds // 4), "--twice"], tap=False),
             Test("sim-modes", ["selftests/sim/modes.sh", run[0], str(seeds // 4 + 1)]),
             Test("sim-open", [f"{B}/bin/pbft-sim-open", "1", str(seeds // 6 + 1)], tap=False),
-            Test("sim-open-liars", [f"{B}/bin/pbft-sim-open", "1", "8", "--too-many"], tap=False),
+            Test("sim-open-byzantine", [f"{B}/bin/pbft-sim-open", "1", "8", "--too-many"], tap=False),
             Test("sim-fresh", [*run, str(seeds // 2), "--start", start], tap=False)]
 
 

@@ -28,7 +28,7 @@ fuzz-client-lib := $(libpbft-client-lib) $(addprefix -Wl$(fuzz-comma)--wrap=,rec
 
 fuzz-config-src := $(fuzz-common) $(libpbft-client-src)
 fuzz-config-lib := $(libpbft-client-lib)
-fuzz-members-src := $(fuzz-config-src) selftests/members/people.c $(members-src)
+fuzz-members-src := $(fuzz-config-src) selftests/members/fixture.c $(members-src)
 fuzz-members-lib := $(libpbft-client-lib)
 fuzz-kv-src := $(fuzz-common) userspace/lib/ops/kv.c kmod/core/base/session.c
 fuzz-keys-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,keytext.c crypto.c hash.c) \

@@ -3,7 +3,7 @@
  * Operations on the members, and statements as strangers send them. Each line of the input is one
  * batch. A refusal changes nothing, and whatever is taken can be stored and read back.
  */
-#include "../members/people.h"
+#include "../members/fixture.h"
 #include "fuzz.h"
 
 #define BATCHES	12

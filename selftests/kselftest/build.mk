@@ -41,12 +41,12 @@ journal-crash-src = $(kst)/journal-crash.c $(kst)/disklog.c userspace/lib/crypto
 kst-comma := ,
 journal-crash-lib = -lcrypto -Wl$(kst-comma)--wrap=pbft_hash
 
-evil-replica-src = $(kst)/evil-replica.c $(kst)/evil-lies.c $(kst)/mouth.c \
+evil-replica-src = $(kst)/evil-replica.c $(kst)/evil-falsify.c $(kst)/sender.c \
 	$(sort $(replica-src) $(libpbft-client-src))
 evil-replica-lib = $(replica-lib) $(libpbft-client-lib)
 
 # The fuzz targets' messages, with the real hash.
-udp-fuzz-src = $(kst)/udp-fuzz.c $(kst)/mouth.c kmod/core/base/newview_decide.c \
+udp-fuzz-src = $(kst)/udp-fuzz.c $(kst)/sender.c kmod/core/base/newview_decide.c \
 	$(addprefix selftests/fuzz/,world.c message.c message-batch.c message-vc.c) \
 	$(libpbft-src)
 udp-fuzz-lib = $(libpbft-lib)

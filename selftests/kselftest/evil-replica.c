@@ -2,7 +2,7 @@
 /*
  * evil-replica: a member of the cluster that is not to be trusted. An honest
  * core, so that it is in the midst of everything, behind a mouth that lies
- * (evil-lies.c) and an application that makes its results up.
+ * (evil-falsify.c) and an application that makes its results up.
  *
  * Runs until it is told to stop, then prints how often it lied, by trait.
  */

@@ -4,7 +4,7 @@
 #define PBFT_EVIL_H
 
 #include "core/core.h"
-#include "mouth.h"
+#include "sender.h"
 #include "../sim/prng.h"
 
 enum evil_trait {

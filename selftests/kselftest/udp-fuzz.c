@@ -25,7 +25,7 @@
 #include "core/base/frag.h"
 #include "lib/util/clock.h"
 #include "lib/netlink/netlink.h"
-#include "mouth.h"
+#include "sender.h"
 #include "../fuzz/world.h"
 #include "../sim/prng.h"
 

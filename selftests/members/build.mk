@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0
 progs += unit-members unit-epoch-end unit-no-memory cut-pbftd
 
-unit-members-src = $(addprefix selftests/members/,test-members.c people.c) $(members-src) \
+unit-members-src = $(addprefix selftests/members/,test-members.c fixture.c) $(members-src) \
 	$(libpbft-client-src)
 unit-members-lib = $(libpbft-client-lib)
 
-unit-epoch-end-src = $(addprefix selftests/members/,test-epoch-end.c people.c) \
+unit-epoch-end-src = $(addprefix selftests/members/,test-epoch-end.c fixture.c) \
 	selftests/unit/kvstore.c userspace/pbftd/app/app.c $(pbftd-store-src) $(libpbft-client-src)
 unit-epoch-end-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
-unit-no-memory-src = $(addprefix selftests/members/,test-no-memory.c people.c) $(members-src) \
+unit-no-memory-src = $(addprefix selftests/members/,test-no-memory.c fixture.c) $(members-src) \
 	$(libpbft-client-src)
 unit-no-memory-lib = $(libpbft-client-lib)
 

@@ -5,7 +5,7 @@
 #include "../unit/kvstore.h"
 #include "../unit/tap.h"
 #include "pbftd/app/app.h"
-#include "people.h"
+#include "fixture.h"
 
 static struct pbft_app *app;
 static struct pbft_store *st;

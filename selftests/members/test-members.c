@@ -2,7 +2,7 @@
 /* The rules by which members change, batch by batch, with liars among members and clients. */
 #include "../unit/tap.h"
 #include "lib/crypto/crypto.h"
-#include "people.h"
+#include "fixture.h"
 
 static struct pbft_members m;
 static struct pbft_log_head head;

@@ -6,7 +6,7 @@
  */
 #include "../unit/tap.h"
 #include "lib/crypto/crypto.h"
-#include "people.h"
+#include "fixture.h"
 
 void *__libc_malloc(size_t size);
 void *__libc_calloc(size_t n, size_t size);

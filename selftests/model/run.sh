@@ -47,7 +47,7 @@ tests()
 	no-alt|stuck|VIEWS=4 RING=2 NO_ALT LIVE|a ring of 2, without alt: no decision possible
 	evict-p|invalid|VIEWS=4 RING=2 EVICT_P|a ring that evicts P's digest
 	losing|holds|VIEWS=3 LOSING LIVE|votes that leave early, and crashes that lose them: agreement, and a decision
-	lost-unsaid|stuck|LOSING LOST_UNSAID LIVE|VIEW-CHANGEs that do not say so: no decision possible
+	lost-unreported|stuck|LOSING LOST_UNSAID LIVE|VIEW-CHANGEs that do not say so: no decision possible
 	lost-wild|agreement|VIEWS=4 LOSING LOST_WILD|lost votes that support claims of any view
 	lost-entries|agreement|VIEWS=4 LOSING LOSE_ENTRIES|early votes for what the NEW-VIEW has decided
 	end|holds|UP_TO_END LIVE|a number up to an epoch's end, while replicas leave: agreement, and a decision

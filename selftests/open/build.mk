@@ -17,14 +17,14 @@ open-slow.so-src = selftests/open/slow.c
 open-slow.so-lib = -shared
 selftests/open/slow-cflags = -fPIC
 
-progs += unit-open-allowance
-unit-open-allowance-src = selftests/open/test-allowance.c $(libpbft-client-src)
-unit-open-allowance-lib = $(libpbft-client-lib)
+progs += unit-open-relay-quota
+unit-open-relay-quota-src = selftests/open/test-relay-quota.c $(libpbft-client-src)
+unit-open-relay-quota-lib = $(libpbft-client-lib)
 
-progs += open-liar
-open-liar-src = selftests/open/liar.c $(libpbft-client-src)
-open-liar-lib = $(libpbft-client-lib)
+progs += open-byzantine
+open-byzantine-src = selftests/open/byzantine-relay.c $(libpbft-client-src)
+open-byzantine-lib = $(libpbft-client-lib)
 
-progs += open-book
-open-book-src = selftests/open/book.c $(pbftd-store-src) $(libpbft-client-src)
-open-book-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+progs += open-request-table
+open-request-table-src = selftests/open/request-table.c $(pbftd-store-src) $(libpbft-client-src)
+open-request-table-lib = $(pbftd-store-lib) $(libpbft-client-lib)

@@ -3,7 +3,7 @@
 # share.sh [ROUNDS]: what a flood of open clients costs registered ones. Four userspace replicas and
 # four registered clients share the first processor. 64 open clients have the second. Rounds with and
 # without them alternate. With SLOW=yes the service takes 20 ms for each operation of an open client.
-# With LIAR=yes three replicas run, and in the flood the fourth voter's relay never rests.
+# With BYZANTINE=yes three replicas run, and in the flood the fourth voter's relay never rests.
 # It measures, and judges nothing.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
@@ -24,18 +24,18 @@ measure()
 }
 
 # It ends by itself if this script does not get that far.
-begin_lying()
+start_byzantine()
 {
-	setsid -w taskset -c 1 timeout 600 "$bin/open-liar" cluster.conf keys/replica-3.key 3 1000000000 >/dev/null &
+	setsid -w taskset -c 1 timeout 600 "$bin/open-byzantine" cluster.conf keys/replica-3.key 3 1000000000 >/dev/null &
 	liar=$!
 }
 
-end_lying() { kill "$liar" && wait "$liar"; }
+stop_byzantine() { kill "$liar" && wait "$liar"; }
 
 taskset -pc 0 $$ >/dev/null
 new_cluster OpenClients=yes
 voters='0 1 2 3'
-[ -z "${LIAR-}" ] || voters='0 1 2'
+[ -z "${BYZANTINE-}" ] || voters='0 1 2'
 for i in $voters; do start "$i" --genesis --service "$service"; done
 for i in $voters; do within 120 grep -qw ready "log.$i" || bail "replica $i is not ready"; done
 echo 'op/s alone  in a flood  ratio  ratio for each second of the daemons  open op/s'
@@ -43,9 +43,9 @@ for _ in $(seq "${1:-5}"); do
 	measure >alone
 	setsid -w taskset -c 1 "$bin/open-flood" cluster.conf 64 $SECONDS_EACH >served &
 	flood=$!
-	[ -z "${LIAR-}" ] || begin_lying
+	[ -z "${BYZANTINE-}" ] || start_byzantine
 	measure >flooded
-	[ -z "${LIAR-}" ] || end_lying
+	[ -z "${BYZANTINE-}" ] || stop_byzantine
 	wait $flood
 	# it waits behind what the flood has left in the queues
 	"$bin/pbft-kv" -c cluster.conf -t 300 -q --open call x >/dev/null 2>&1

@@ -322,7 +322,7 @@ static u32 brings(u32 client, u32 count)
 	return places;
 }
 
-/* The rule itself has test-allowance.c. */
+/* The rule itself has test-relay-quota.c. */
 static void test_relay_quotas(void)
 {
 	static struct pbft_cluster file = {

@@ -92,8 +92,8 @@ if [ "${2-}" = open ]; then
 	"$bin/pbftctl" wait ./db1 --seq "$("$bin/pbftctl" show ./db0 --json | sed -n 's/.*"last_exec": *\([0-9]*\).*/\1/p')"
 	end TERM 1 2
 	end KILL 0 3
-	"$bin/open-book" db1 >book.expected
-	"$bin/open-book" db1 --allowances >allowances.expected
+	"$bin/open-request-table" db1 >book.expected
+	"$bin/open-request-table" db1 --quotas >allowances.expected
 	rm -f log? db?/control
 	exit
 fi

@@ -7,7 +7,7 @@
  * takes the VIEW-CHANGEs for true must enter.
  */
 #include "byz.h"
-#include "ghost.h"
+#include "checker.h"
 #include "core/base/newview_decide.h"
 
 #define TRIES 12

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What the liars' files share: byz.c decides when and to whom, byz-lies.c how. */
+/* What the liars' files share: byz.c decides when and to whom, byz-falsify.c how. */
 #ifndef SIM_BYZ_H
 #define SIM_BYZ_H
 

@@ -6,7 +6,7 @@
  * Invariant 31: no such prefix changes the state that the old records have restored. It is
  * checked at each record that is read, so one cut tests all earlier cuts as well.
  */
-#include "ghost.h"
+#include "checker.h"
 #include "internal.h"
 
 /* Some records of the copy depend on later ones only in these states, which are rare. */

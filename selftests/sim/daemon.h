@@ -118,7 +118,7 @@ void app_judge_corrupt(struct sim_node *node);
 /* app-read.c */
 void app_answer_read(struct sim_node *node, const struct app_item *it);
 
-/* app-copies.c */
+/* app-snapshots.c */
 void app_digest(struct kv_state *state, struct pbft_digest *out);
 void app_snapshot(struct sim_node *node, const struct app_item *it);
 void app_drop_copies(struct sim_app *app, u64 below, u64 above);

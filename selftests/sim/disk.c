@@ -6,7 +6,7 @@
  * takes what was durable, and the replica's memory with it.
  */
 #include <stdlib.h>
-#include "ghost.h"
+#include "checker.h"
 #include "sim.h"
 
 #define SECTOR		512

@@ -6,7 +6,7 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include "ghost.h"
+#include "checker.h"
 
 #define BATCHES	4096		/* whole rounds of turns */
 #define STEP	(50 * MS)

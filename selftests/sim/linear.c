@@ -14,7 +14,7 @@
  * order that putting them in would.
  */
 #include <stdlib.h>
-#include "ghost.h"
+#include "checker.h"
 
 struct group {			/* a value: who wrote it, and all that saw it */
 	u64 value;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Invariant 26: LOGGED keeps its promise (protocol.rst, "LOGGED replies"). */
-#include "ghost.h"
+#include "checker.h"
 
 static void judge(struct sim *sim, const struct sim_op *op)
 {

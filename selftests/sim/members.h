@@ -7,7 +7,7 @@
 #ifndef SIM_MEMBERS_H
 #define SIM_MEMBERS_H
 
-#include "ghost.h"
+#include "checker.h"
 
 #define MEMBERS_MAX	10		/* no cluster grows beyond this */
 

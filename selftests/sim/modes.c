@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Clusters with weights, or that only crash. The arithmetic is a second opinion on voters.c. */
 #include <stdio.h>
-#include "ghost.h"
+#include "checker.h"
 
 u32 mode_weight(const struct pbft_config *cfg, u64 set)
 {

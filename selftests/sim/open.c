@@ -6,7 +6,7 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include "ghost.h"
+#include "checker.h"
 #include "lib/open/open.h"
 
 #define KEPT		32

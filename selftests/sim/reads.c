@@ -7,7 +7,7 @@
  * those of whole registers never do here.
  */
 #include <stdlib.h>
-#include "ghost.h"
+#include "checker.h"
 
 #define GIVE_UP (500 * MS)
 

@@ -6,7 +6,7 @@
  * of the faulty ones for ever: that is not what is to be found here.
  */
 #include <stdlib.h>
-#include "ghost.h"
+#include "checker.h"
 #include "internal.h"
 
 /* Now and then; one that is old already stays until it is needed. */

@@ -56,7 +56,7 @@ void byz_serve_invented(struct sim_node *node, const struct pbft_fetch *asked);
 bool byz_ignores(const struct sim_node *node, u32 from, const struct pbft_head *head,
 		 const struct pbft_buf *buf);
 
-/* ---- ghost.c, check.c --------------------------------------------------- */
+/* ---- checker.c, check.c --------------------------------------------------- */
 
 struct ghost;
 struct ghost_view;

@@ -3,7 +3,7 @@
  * How full the bounded tables of a core become, against what bounds them. More
  * than the bound is a violation; how near a run came is printed at the end.
  */
-#include "ghost.h"
+#include "checker.h"
 #include "internal.h"
 
 static const char * const names[SIM_TABLES] = {

@@ -110,17 +110,17 @@ counted() { awk '$1 == "relay" { sum += $4 } END { print sum + 0 }' "$1"; }
 for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
 	unpack "$archive"
 	[ -f allowances.expected ] || echo 'refills 0' >allowances.expected
-	"$bin/open-book" db1 --allowances >allowances.now
+	"$bin/open-request-table" db1 --quotas >allowances.now
 	check "$version: the allowances are read as they were stored" cmp allowances.expected allowances.now
 	start_stored
 	check "$version: an open client goes on with its keys" \
 		"$bin/pbft-kv" -q -c here.conf -t 300 --open -k open.key cas count 70 71
 	caught_up
 	stop_stored
-	"$bin/open-book" db0 >book.now
+	"$bin/open-request-table" db0 >book.now
 	check "$version: the book has all its requests, and that one" \
 		[ "$(sed '$d' book.now)" = "$(cat book.expected)" ]
-	"$bin/open-book" db0 --allowances >allowances.now
+	"$bin/open-request-table" db0 --quotas >allowances.now
 	check "$version: the allowances have counted it" \
 		[ "$(counted allowances.now)" -gt "$(counted allowances.expected)" ]
 done

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Clients that are closed from within callbacks: their own, and those of others. */
+#include <errno.h>
+#include <fcntl.h>
+#include <malloc.h>
+#include <stdlib.h>
+
+#include "../fake-cluster.h"
+#include "libpbft/client.h"
+#include "lib/util/clock.h"
+#include "../tap.h"
+
+#define PATIENCE	(20 * NSEC_PER_SEC)	/* nothing here takes a second */
+#define OTHER		(FAKE_CLIENT + 1)	/* nobody answers this one */
+
+static struct fake fk;
+static struct pbft_cluster cluster;	/* that of @fk, and client OTHER */
+static u8 other_private[32];
+static struct pbft_client *client, *other;
+static struct pbft_transport *transport;
+static u32 answered, canceled, canceled_in_time;
+
+static void start(void)
+{
+	struct pbft_node *nodes = calloc(2, sizeof(*nodes));
+
+	fake_init(&fk, false, PBFT_MAC_DEFAULT);
+	nodes[0] = fk.client_node;
+	nodes[1].id = OTHER;
+	cluster = fk.cluster;
+	cluster.clients = nodes;
+	cluster.n_clients = 2;
+	if (pbft_genkey(other_private) || pbft_pubkey(nodes[1].public_key, other_private) ||
+	    pbft_transport_open(&transport, &cluster, 0) ||
+	    pbft_client_open_on(&client, transport, FAKE_CLIENT, fk.client_private) ||
+	    pbft_client_open_on(&other, transport, OTHER, other_private))
+		abort();
+	answered = 0;
+	canceled = 0;
+	canceled_in_time = 0;
+}
+
+static void finish(void)
+{
+	free(cluster.clients);
+	fake_exit(&fk);
+}
+
+static void on_answer(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	void (*then)(void) = arg;
+
+	answered += !err;
+	canceled += err == -ECANCELED;
+	if (then)
+		then();
+}
+
+static void submit(struct pbft_client *c, void (*then)(void))
+{
+	if (pbft_client_submit(c, "x", 1, 0, on_answer, then))
+		abort();
+}
+
+static void serve_until_answered(void)
+{
+	u64 end = now_ns() + PATIENCE;
+
+	while (!answered && now_ns() < end) {
+		pbft_transport_poll(transport, NSEC_PER_MSEC);
+		fake_serve(&fk);
+	}
+}
+
+static void close_client(void)
+{
+	pbft_client_close(client);
+	canceled_in_time = canceled;
+}
+
+static void close_all(void)
+{
+	pbft_client_close(other);
+	pbft_client_close(client);
+	pbft_transport_close(transport);
+	canceled_in_time = canceled;
+}
+
+static void test_own(void)
+{
+	start();
+	submit(client, close_client);
+	submit(client, close_client);	/* it is canceled, and closes once more */
+	submit(other, NULL);
+	serve_until_answered();
+	ok(answered == 1 && canceled_in_time == 1,
+	   "a client is closed by its callback: what it had outstanding ends before that returns");
+	ok(pbft_client_outstanding(other) == 1, "another one on the same transport stays");
+	pbft_client_close(other);
+	ok(canceled == 2, "closing it outside of callbacks cancels as well");
+	pbft_transport_close(transport);
+	finish();
+}
+
+static void test_everything(void)
+{
+	int fd;
+
+	start();
+	fd = pbft_transport_fd(transport);
+	submit(client, close_all);
+	submit(client, NULL);
+	submit(other, NULL);
+	serve_until_answered();
+	ok(answered == 1 && canceled_in_time == 2, "a callback closes all clients and the transport");
+	ok(fcntl(fd, F_GETFD) < 0 && errno == EBADF, "the socket is closed when the poll returns");
+	finish();
+}
+
+static void reopen(void)
+{
+	pbft_client_close(client);
+	if (pbft_client_open_on(&client, transport, FAKE_CLIENT, fk.client_private))
+		abort();
+	answered = 0;
+	submit(client, NULL);
+}
+
+static void test_again(void)
+{
+	start();
+	submit(client, reopen);
+	serve_until_answered();
+	ok(answered == 1, "a callback closes its client and opens it again, which gets an answer");
+	ok(pbft_client_outstanding(client) == 0, "the new one has nothing else outstanding");
+	close_all();
+	finish();
+}
+
+/* Closing one cancels its operation, whose callback closes the other one. */
+static void test_chain(void)
+{
+	int fd;
+
+	start();
+	fd = pbft_transport_fd(transport);
+	submit(other, close_client);
+	submit(client, NULL);
+	pbft_transport_close(transport);
+	pbft_client_close(other);
+	ok(canceled == 2, "a client is closed by the callback of another one that is closed");
+	ok(fcntl(fd, F_GETFD) < 0 && errno == EBADF, "the socket is closed with the last client");
+	finish();
+}
+
+int main(void)
+{
+	mallopt(M_PERTURB, 0xa5);	/* what is freed is no more as it was */
+	test_own();
+	test_everything();
+	test_again();
+	test_chain();
+	return done_testing();
+}

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The client's first answer: how long it waits for it, and what it says if none comes.
+ * Time passes only as the client asks for it, so a busy machine changes nothing.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "../fake-cluster.h"
+#include "libpbft/client.h"
+#include "lib/util/clock.h"
+#include "lib/cli/output.h"
+#include "../tap.h"
+
+#define MS	1000000ull
+#define SEC	(1000 * MS)
+#define T_BASE	SEC
+
+int __real_clock_gettime(clockid_t clock, struct timespec *ts);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
+
+static struct fake fk;
+static struct pbft_client *client;
+static u64 clock_now = 1000 * SEC, opened;
+
+static struct {
+	u32 calls;
+	int err;
+	char said[512];
+} op;
+
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
+{
+	if (clock != CLOCK_MONOTONIC)
+		return __real_clock_gettime(clock, ts);
+	ts->tv_sec = clock_now / SEC;
+	ts->tv_nsec = clock_now % SEC;
+	return 0;
+}
+
+static void op_done(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	op.calls++;
+	op.err = err;
+	snprintf(op.said, sizeof(op.said), "%s", pbft_client_explain(client, err));
+}
+
+static void start(void)
+{
+	memset(&op, 0, sizeof(op));
+	fake_init(&fk, false, PBFT_MAC_DEFAULT);
+	fk.cluster.cfg.t_base = T_BASE;
+	fk.cluster.cfg.t_max = 60 * T_BASE;
+	opened = clock_now;
+	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
+		abort();
+}
+
+static void finish(void)
+{
+	pbft_client_close(client);
+	fake_exit(&fk);
+}
+
+/* Datagrams on loopback are there as soon as they are sent. */
+static void settle(void)
+{
+	u32 i;
+
+	for (i = 0; i < 8; i++) {
+		pbft_client_poll(client, 0);
+		fake_serve(&fk);
+	}
+}
+
+/* The clock moves on to whatever the client waits for. Return how long it took, in ms. */
+static u64 wait_for_it(void)
+{
+	u32 i;
+
+	for (i = 0; i < 1000 && !op.calls; i++) {
+		settle();
+		if (!op.calls && pbft_client_deadline(client) != U64_MAX)
+			clock_now = max(clock_now, pbft_client_deadline(client));
+	}
+	return (clock_now - opened) / MS;
+}
+
+static u64 answer(u64 timeout)
+{
+	if (pbft_client_submit(client, "a", 1, timeout, op_done, NULL))
+		abort();
+	return wait_for_it();
+}
+
+static u64 retransmits(void)
+{
+	struct pbft_client_stats st;
+
+	pbft_client_stats(client, &st);
+	return st.retransmits;
+}
+
+static void deaf(u32 hellos)
+{
+	u32 i;
+
+	for (i = 0; i < FAKE_N; i++)
+		fk.r[i].lose_hellos = hellos;
+}
+
+/* ---- how soon ------------------------------------------------------------- */
+
+static void test_soon(void)
+{
+	u64 ms;
+
+	start();
+	ok(!answer(0) && !op.err && fk.r[0].hellos == 1, "a cluster that runs answers at once");
+	finish();
+
+	start();
+	deaf(1);
+	ms = answer(0);
+	ok(!op.err && !retransmits() && ms <= 50,
+	   "all are deaf to the first HELLO: the answer comes after %llu ms", (unsigned long long)ms);
+	finish();
+
+	start();
+	deaf(6);
+	ms = answer(0);
+	ok(!op.err && !retransmits() && ms <= 250, "to six of them: %llu ms",
+	   (unsigned long long)ms);
+	finish();
+
+	start();
+	fk.r[0].lose_hellos = 2;
+	ms = answer(0);
+	ok(!op.err && fk.r[0].requests == 1 && !retransmits() && ms <= 100,
+	   "the primary alone: nothing is sent before it hears, for %llu ms",
+	   (unsigned long long)ms);
+	finish();
+
+	start();
+	fk.r[0].way = FAKE_SILENT;
+	ms = answer(0);
+	ok(!op.err && !retransmits() && ms <= 150 && fk.r[1].requests,
+	   "the primary is gone: the others have the request after %llu ms",
+	   (unsigned long long)ms);
+	finish();
+}
+
+static void test_one_greeting(void)
+{
+	u64 named;
+	u32 i;
+
+	start();
+	for (i = 0; i < FAKE_N; i++)
+		fk.r[i].way = FAKE_SILENT;
+	pbft_client_submit(client, "a", 1, 0, op_done, NULL);
+	settle();
+	named = fk.r[1].greeted;
+	while (fk.r[1].hellos < 5) {
+		clock_now = max(clock_now, pbft_client_deadline(client));
+		settle();
+	}
+	ok(fk.r[1].greeted == named && fk.r[1].hello_seq == 5,
+	   "a HELLO that is repeated soon is the same: late answers to it count");
+	clock_now += 3 * T_BASE;
+	settle();
+	ok(fk.r[1].greeted > named, "later ones are others: old answers to it do not");
+	finish();
+}
+
+/* ---- if none comes ---------------------------------------------------------- */
+
+static void silence(u32 from)
+{
+	u32 i;
+
+	for (i = from; i < FAKE_N; i++)
+		fk.r[i].way = FAKE_SILENT;
+}
+
+static void test_in_time(void)
+{
+	u64 ms;
+
+	start();
+	silence(0);
+	ms = answer(200 * MS);
+	ok(op.err == -ETIMEDOUT && ms == 200, "nobody answers: it ends in its time, not after %llu ms",
+	   (unsigned long long)ms);
+	memset(&op, 0, sizeof(op));
+	if (pbft_client_read(client, "a", 1, 200 * MS, op_done, NULL))
+		abort();
+	ms = wait_for_it();
+	ok(op.err == -ETIMEDOUT && ms == 400, "so does a read");
+	finish();
+}
+
+static void test_who(void)
+{
+	u32 i;
+
+	start();
+	silence(2);
+	fk.r[0].way = FAKE_LIE;
+	answer(10 * SEC);
+	ok(strstr(op.said, "nothing is heard of replicas 2 and 3; 3 of 4 are needed"),
+	   "two are silent: \"%s\"", op.said);
+	ok(pbft_client_silent(client) == 0xc, "the library names them");
+	finish();
+
+	start();
+	silence(1);
+	answer(10 * SEC);
+	ok(strstr(op.said, "replicas 1, 2 and 3;"), "three are");
+	finish();
+
+	start();
+	silence(0);
+	answer(100 * MS);
+	ok(strstr(op.said, "any of the 4 replicas"), "all are, also if there is little time");
+	finish();
+
+	start();
+	for (i = 0; i < FAKE_N; i++)
+		fk.r[i].lose_datagrams = 1000000;
+	answer(10 * SEC);
+	ok(strstr(op.said, "though 4 of 4 replicas are heard of"),
+	   "none is, and yet there is no result: \"%s\"", op.said);
+	finish();
+
+	start();
+	answer(0);
+	silence(3);
+	fk.r[1].way = FAKE_SILENT;
+	memset(&op, 0, sizeof(op));
+	answer(10 * SEC);
+	ok(!op.err, "two answer, which is enough for a client");
+	fk.r[2].way = FAKE_SILENT;
+	memset(&op, 0, sizeof(op));
+	answer(10 * SEC);
+	ok(strstr(op.said, "replicas 1, 2 and 3;"), "who was heard once and is silent since is named");
+	ok(!strcmp(pbft_client_explain(client, -ESTALE), pbft_client_strerror(-ESTALE)),
+	   "other errors have the same words as ever");
+	finish();
+}
+
+/* ---- standard files that are closed ------------------------------------------- */
+
+static int first_file(void)
+{
+	char c;
+	int fd;
+
+	for (fd = 0; fd < 3; fd++)
+		close(fd);
+	pbft_output_begin();
+	fd = open("/dev/zero", O_RDWR);
+	return fd > STDERR_FILENO && read(0, &c, 1) < 0 && write(1, "a", 1) < 0 && write(2, "a", 1) < 0;
+}
+
+static void test_closed(void)
+{
+	int status = 0;
+	pid_t pid;
+
+	fflush(stdout);
+	pid = fork();
+	if (!pid)
+		_exit(first_file());
+	waitpid(pid, &status, 0);
+	ok(WIFEXITED(status) && WEXITSTATUS(status) == 1,
+	   "no file takes the place of a standard one, and who uses that is told");
+}
+
+int main(void)
+{
+	test_soon();
+	test_one_greeting();
+	test_in_time();
+	test_who();
+	test_closed();
+	return done_testing();
+}

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbft_client_append() and pbft_client_result(), against scripted replicas. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "../fake-cluster.h"
+#include "libpbft/client.h"
+#include "lib/util/clock.h"
+#include "../tap.h"
+
+#define PATIENCE	(120 * NSEC_PER_SEC)
+#define UNDECIDED	(-1)
+#define LOGGED		FAKE_LOGGED
+#define OLD		0
+#define SILENT		FAKE_SILENT
+
+struct op {
+	u32 calls, len;
+	int err;
+	u8 status;
+	union {
+		char text[8];
+		u64 seq;
+	};
+};
+
+static struct fake fk;
+static struct pbft_client *client;
+
+static void op_done(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	struct op *op = arg;
+
+	op->calls++;
+	op->err = err;
+	op->status = status;
+	op->len = len;
+	memcpy(op->text, result ?: "", min(len, (u32)sizeof(op->text)));
+}
+
+static void start(bool read_only, u32 a, u32 b, u32 c, u32 d)
+{
+	fake_init(&fk, false, PBFT_MAC_DEFAULT);
+	fk.cluster.cfg.read_only = read_only;
+	fk.r[0].way = a;
+	fk.r[1].way = b;
+	fk.r[2].way = c;
+	fk.r[3].way = d;
+	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
+		abort();
+}
+
+static void finish(void)
+{
+	pbft_client_close(client);
+	fake_exit(&fk);
+}
+
+/* Until it is called back, or the client has looked at so many replies. */
+static void turns(const struct op *op, u64 replies)
+{
+	struct pbft_client_stats st = { 0 };
+	u64 end = now_ns() + PATIENCE;
+
+	while (!op->calls && st.replies < replies) {
+		if (now_ns() > end)
+			abort();
+		pbft_client_poll(client, NSEC_PER_MSEC);
+		fake_serve(&fk);
+		pbft_client_stats(client, &st);
+	}
+}
+
+/* What comes of one operation. Undecided: although all that speak have done so twice. */
+static int outcome(bool append, bool decides)
+{
+	struct op op = { 0 };
+	u32 i, speak = 0;
+	int status;
+
+	for (i = 0; i < FAKE_N; i++)
+		speak += fk.r[i].way != SILENT;
+	if (append ? pbft_client_append(client, "a", 1, 0, op_done, &op, NULL) :
+		     pbft_client_submit(client, "a", 1, 0, op_done, &op))
+		abort();
+	turns(&op, decides ? U64_MAX : 2 * speak);
+	status = op.calls ? op.err ?: op.status : UNDECIDED;
+	finish();
+	return status;
+}
+
+static void expect(int status, const char *what)
+{
+	ok(outcome(true, status != UNDECIDED) == status, "%s", what);
+}
+
+static void test_believing(void)
+{
+	start(false, LOGGED, LOGGED, SILENT, SILENT);
+	expect(PBFT_LOGGED, "f + 1 are believed");
+	start(false, LOGGED, SILENT, SILENT, SILENT);
+	expect(UNDECIDED, "one is not");
+	start(true, LOGGED, LOGGED, SILENT, SILENT);
+	expect(UNDECIDED, "with ReadOnly f + 1 are too few");
+	start(true, LOGGED, OLD, LOGGED, SILENT);
+	expect(PBFT_LOGGED, "a result makes them a quorum");
+	start(false, OLD, OLD, OLD, OLD);
+	expect(PBFT_DONE, "old replicas give the result");
+	start(false, LOGGED, OLD, OLD, SILENT);
+	fk.status = PBFT_ST_APP_ERROR;
+	expect(PBFT_REFUSED, "one liar does not hide a refusal");
+	start(false, LOGGED, FAKE_TENTATIVE, SILENT, SILENT);
+	expect(UNDECIDED, "a tentative result is no second word");
+	start(false, LOGGED, FAKE_TENTATIVE, FAKE_TENTATIVE, SILENT);
+	expect(PBFT_LOGGED, "but it counts in a quorum");
+	start(false, LOGGED, LOGGED | FAKE_LIE, LOGGED | FAKE_TENTATIVE, LOGGED | FAKE_BAD_MAC);
+	expect(UNDECIDED, "malformed ones count for nothing");
+	start(false, FAKE_UNASKED, FAKE_UNASKED, FAKE_UNASKED, FAKE_UNASKED);
+	ok(outcome(false, false) == UNDECIDED, "who wants a result takes no LOGGED");
+}
+
+static u64 append(struct op *op, const char *text)
+{
+	u64 ticket;
+
+	memset(op, 0, sizeof(*op));
+	if (pbft_client_append(client, text, strlen(text), 0, op_done, op, &ticket))
+		abort();
+	return ticket;
+}
+
+static void test_result(void)
+{
+	struct op op, res = { 0 };
+	u64 first, last;
+	u32 i;
+
+	start(false, LOGGED, LOGGED, LOGGED, LOGGED);
+	first = append(&op, "one");
+	ok(pbft_client_result(client, first, 0, op_done, &res) == -EBUSY, "no result while it is open");
+	turns(&op, U64_MAX);
+	ok(op.status == PBFT_LOGGED && op.len == 8 && op.seq == 1, "the callback gets the batch");
+	ok(pbft_client_result(client, 0, 0, op_done, &res) == -ENOENT &&
+	   pbft_client_result(client, first + 1, 0, op_done, &res) == -ENOENT &&
+	   pbft_client_result(client, first, 0, NULL, NULL) == -EINVAL, "wrong arguments");
+	for (i = 2; i < PBFT_CLIENT_WINDOW; i++) {
+		append(&op, "more");
+		turns(&op, U64_MAX);
+	}
+	append(&op, "64th");
+	ok(!pbft_client_result(client, first, 0, op_done, &res) && !pbft_client_deadline(client),
+	   "the result of the oldest of 64 can be asked for");
+	ok(pbft_client_append(client, "x", 1, 0, op_done, &op, NULL) == -EAGAIN,
+	   "no newer one pushes it out meanwhile");
+	turns(&res, U64_MAX);
+	turns(&op, U64_MAX);
+	ok(res.calls == 1 && res.status == PBFT_DONE && !strcmp(res.text, "r:one"), "it comes");
+	ok(fk.executed == PBFT_CLIENT_WINDOW && pbft_client_deadline(client) == U64_MAX,
+	   "nothing has executed twice, and nothing is left open");
+	last = append(&op, "65th");
+	turns(&op, U64_MAX);
+	ok(pbft_client_result(client, first, 0, op_done, &res) == -ENOENT, "after one more it is gone");
+	pbft_client_result(client, last, 0, op_done, &res);
+	finish();
+	ok(res.calls == 2 && res.err == -ECANCELED, "closing ends the question");
+}
+
+int main(void)
+{
+	test_believing();
+	test_result();
+	return done_testing();
+}

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Reads without an order, against scripted replicas: when they are believed. */
+#include <errno.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "../fake-cluster.h"
+#include "libpbft/client.h"
+#include "lib/util/clock.h"
+#include "../tap.h"
+
+#define SEC		1000000000ull
+#define PATIENCE	(20 * SEC)
+
+struct op {
+	u32 calls, len;
+	int err;
+	char result[8];
+};
+
+static struct fake fk;
+static struct pbft_client *client;
+
+static void op_done(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	struct op *op = arg;
+
+	op->calls++;
+	op->err = err;
+	op->len = len;
+	memcpy(op->result, result ? result : "", min(len, (u32)sizeof(op->result)));
+}
+
+static void start(bool on)
+{
+	u32 i;
+
+	fake_init(&fk, false, PBFT_MAC_DEFAULT);
+	fk.cluster.cfg.read_only = on;
+	for (i = 0; i < FAKE_N; i++) {
+		fk.r[i].found = 'a';
+		fk.r[i].stands = 10;
+		fk.r[i].same = 3;
+	}
+	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
+		abort();
+}
+
+static void finish(void)
+{
+	pbft_client_close(client);
+	fake_exit(&fk);
+}
+
+static void turns(const struct op *op)
+{
+	static const struct timespec pause = { .tv_nsec = 100000 };
+	u64 end = now_ns() + PATIENCE;
+
+	while (!op->calls && now_ns() < end) {
+		if (!pbft_client_poll(client, 0))
+			nanosleep(&pause, NULL);
+		fake_serve(&fk);
+	}
+}
+
+/* Read "k" and say what came: the replicas' letter, or 'o' from the order. */
+static char do_read(void)
+{
+	struct op op = { 0 };
+
+	if (pbft_client_read(client, "k", 1, 0, op_done, &op))
+		return '!';
+	turns(&op);
+	if (op.calls != 1 || op.err)
+		return '?';
+	return op.len == 1 ? op.result[0] : !memcmp(op.result, "r:k", 3) ? 'o' : '?';
+}
+
+static u64 reads(void)
+{
+	struct pbft_client_stats st;
+
+	pbft_client_stats(client, &st);
+	return st.reads;
+}
+
+static void says(u32 i, char found, u64 stands, u16 same)
+{
+	fk.r[i].found = found;
+	fk.r[i].stands = stands;
+	fk.r[i].same = same;
+}
+
+static void test_off(void)
+{
+	start(false);
+	ok(do_read() == 'o' && !fk.r[0].reads, "off: a read is ordered");
+	finish();
+}
+
+static void test_on(void)
+{
+	u32 i, good = 0;
+
+	start(true);
+	ok(do_read() == 'a' && !fk.executed && reads() == 1, "on: it is not");
+	for (i = 0; i < 100; i++)
+		good += do_read() == 'a';
+	ok(good == 100 && !fk.executed, "a hundred more, past the places there are");
+	ok(!pbft_client_outstanding(client) && pbft_client_deadline(client) == U64_MAX,
+	   "nothing is left of them");
+	says(3, 'b', 10, 3);
+	ok(do_read() == 'a', "one that differs is not believed");
+	fk.r[3].way = FAKE_SILENT;
+	ok(do_read() == 'a' && !fk.executed, "nor waited for");
+	finish();
+}
+
+/* The one that is asked for the result does not answer, the others agree. */
+static void test_replier(void)
+{
+	u32 i, good = 0;
+
+	start(true);
+	fk.long_reads = true;
+	fk.r[2].way = FAKE_SILENT;
+	for (i = 0; i < FAKE_N && !fk.executed; i++)
+		do_read();
+	ok(fk.executed == 1, "no result from the replier: ordered after a while");
+	for (i = 0; i < 20; i++)
+		good += do_read() == 'a';
+	ok(good == 20 && fk.executed == 1, "the next are not, and ask others for it");
+	finish();
+}
+
+/* It has answered, so nothing more will come. No timer expires within this test. */
+static void test_replier_differs(char found, const char *what)
+{
+	u32 i, good = 0;
+
+	start(true);
+	fk.cluster.cfg.t_base = 1000 * PATIENCE;
+	fk.cluster.cfg.t_max = fk.cluster.cfg.t_base;
+	fk.long_reads = true;
+	says(2, found, 11, 0);
+	for (i = 0; i < FAKE_N && !fk.executed && do_read() != '?'; i++)
+		;
+	if (ok(fk.executed == 1, "the replier %s: ordered at once", what))
+		for (i = 0; i < 20; i++)
+			good += do_read() == 'a';
+	ok(good == 20 && fk.executed == 1, "the next are not");
+	finish();
+}
+
+static void test_disagree(void)
+{
+	u64 end = now_ns() + PATIENCE;
+	struct op op = { 0 };
+
+	start(true);
+	says(2, 'b', 10, 3);
+	says(3, 'b', 10, 3);
+	ok(do_read() == 'o' && fk.executed == 1, "two against two: ordered");
+	finish();
+
+	start(true);
+	fk.r[2].way = FAKE_SILENT;
+	fk.r[3].way = FAKE_SILENT;
+	pbft_client_read(client, "k", 1, 0, op_done, &op);
+	while (!fk.executed && now_ns() < end) {
+		pbft_client_poll(client, 0);
+		fake_serve(&fk);
+	}
+	ok(fk.executed && !op.calls, "two are silent: ordered after a while");
+	finish();
+
+	start(true);
+	says(1, 0, 10, 0);
+	says(2, 0, 10, 0);
+	ok(do_read() == 'o', "two cannot tell: ordered");
+	finish();
+}
+
+/* a, then b, then a again: who has seen the first cannot vouch for the second. */
+static void test_back_again(void)
+{
+	start(true);
+	says(0, 'a', 10, 5);
+	says(1, 'a', 10, 5);
+	says(2, 'a', 12, 0);
+	says(3, 'b', 11, 0);
+	ok(do_read() == 'o', "a value that came back is not the one that went");
+	finish();
+
+	start(true);
+	says(0, 'a', 10, 5);
+	says(1, 'a', 12, 2);
+	says(2, 'a', 14, 4);
+	says(3, 'b', 11, 0);
+	ok(do_read() == 'a', "one that stayed is the same wherever the replicas stand");
+	finish();
+
+	start(true);
+	says(0, 'a', 10, 10);
+	says(1, 'a', 12, 3);
+	says(2, 'a', 14, 3);
+	says(3, 'b', 11, 0);
+	ok(do_read() == 'o', "... if all of them were right in one state");
+	finish();
+}
+
+/* What reads are to find, a quorum must have executed. */
+static void test_writes(void)
+{
+	struct op op = { 0 };
+	u32 i;
+
+	start(true);
+	fk.r[2].way = FAKE_SILENT;
+	fk.r[3].way = FAKE_SILENT;
+	pbft_client_submit(client, "x", 1, SEC / 2, op_done, &op);
+	turns(&op);
+	ok(op.err == -ETIMEDOUT, "an operation with f + 1 replies is not done");
+	fk.r[2].way = 0;
+	memset(&op, 0, sizeof(op));
+	pbft_client_submit(client, "y", 1, 0, op_done, &op);
+	turns(&op);
+	ok(op.calls == 1 && !op.err, "with a quorum's it is");
+	finish();
+
+	start(true);
+	for (i = 0; i < FAKE_N; i++)
+		fk.r[i].way = FAKE_SILENT;
+	memset(&op, 0, sizeof(op));
+	pbft_client_read(client, "k", 1, SEC / 4, op_done, &op);
+	turns(&op);
+	ok(op.calls == 1 && op.err == -ETIMEDOUT, "a read ends in time, too");
+	memset(&op, 0, sizeof(op));
+	pbft_client_read(client, "k", 1, 0, op_done, &op);
+	pbft_client_close(client);
+	client = NULL;
+	ok(op.calls == 1 && op.err == -ECANCELED, "and when its client does");
+	finish();
+}
+
+int main(void)
+{
+	test_off();
+	test_on();
+	test_replier();
+	test_replier_differs('b', "has another result");
+	test_replier_differs(0, "cannot tell");
+	test_disagree();
+	test_back_again();
+	test_writes();
+	return done_testing();
+}

@@ -1,0 +1,313 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What the client makes of the past: of what a replica said before it was repaired, and
+ * of sessions that a clock which was ahead once has left behind.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "../fake-cluster.h"
+#include "libpbft/client.h"
+#include "lib/util/clock.h"
+#include "../tap.h"
+
+#define MS	1000000ull
+#define SEC	(1000 * MS)
+/* Nothing here takes a second; the machine may be busy with something else. */
+#define PATIENCE	(20 * SEC)
+
+int __real_clock_gettime(clockid_t clock, struct timespec *ts);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
+
+static struct fake fk;
+static struct pbft_client *client;
+static u64 passed_ms;		/* that nobody had to wait for */
+static int year;		/* so many later, by the client's clock */
+
+static struct {
+	u32 calls;
+	int err;
+	char result[64];
+} op;
+
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
+{
+	int rc = __real_clock_gettime(clock, ts);
+
+	ts->tv_sec += passed_ms / 1000;
+	if (clock == CLOCK_REALTIME)
+		ts->tv_sec += year * 365 * 86400ll;
+	return rc;
+}
+
+static void op_done(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	op.calls++;
+	op.err = err;
+	memset(op.result, 0, sizeof(op.result));
+	if (len)
+		memcpy(op.result, result, min_t(u32, len, sizeof(op.result) - 1));
+}
+
+static void open_client(void)
+{
+	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
+		abort();
+}
+
+static void start(void)
+{
+	fake_init(&fk, false, PBFT_MAC_DEFAULT);
+	fk.cluster.cfg.t_max = 10 * SEC;
+	open_client();
+}
+
+static void finish(void)
+{
+	pbft_client_close(client);
+	fake_exit(&fk);
+}
+
+static void turn(void)
+{
+	static const struct timespec pause = { .tv_nsec = 100000 };
+
+	if (!pbft_client_poll(client, 0))
+		nanosleep(&pause, NULL);
+	fake_serve(&fk);
+}
+
+static void begin(const char *text)
+{
+	memset(&op, 0, sizeof(op));
+	if (pbft_client_submit(client, text, strlen(text), 0, op_done, NULL))
+		abort();
+}
+
+static bool done(void)
+{
+	u64 end = now_ns() + PATIENCE;
+
+	while (!op.calls && now_ns() < end)
+		turn();
+	return op.calls == 1;
+}
+
+static bool do_op(const char *text)
+{
+	begin(text);
+	return done() && !op.err && !strncmp(op.result, "r:", 2) &&
+	       !strcmp(op.result + 2, text);
+}
+
+static struct pbft_client_stats stats(void)
+{
+	struct pbft_client_stats st;
+
+	pbft_client_stats(client, &st);
+	return st;
+}
+
+static void only(u32 replica, unsigned int way)
+{
+	u32 i;
+
+	for (i = 0; i < FAKE_N; i++)
+		fk.r[i].way = i == replica ? way : FAKE_SILENT;
+}
+
+/* Until the client has taken in so many more replies, or has its result. */
+static bool heard(u32 replies)
+{
+	u64 want = stats().replies + replies, end = now_ns() + PATIENCE;
+
+	while (!op.calls && stats().replies < want && now_ns() < end)
+		turn();
+	return stats().replies >= want;
+}
+
+/* ---- liars, one after the other ----------------------------------------- */
+
+static void test_old_votes(void)
+{
+	start();
+	only(1, FAKE_LIE);
+	begin("truth");
+	ok(heard(2) && !op.calls, "r1 lies: one vote is not enough");
+	only(2, FAKE_LIE);
+	passed_ms += 11000;
+	ok(heard(2) && !op.calls,
+	   "r1 is repaired and silent for TimeoutMax; r2 tells the same lie, and is not believed");
+	only(2, 0);
+	fk.r[0].way = 0;
+	fk.r[1].way = 0;
+	ok(done() && !strcmp(op.result, "r:truth"), "the truth is");
+	finish();
+
+	start();
+	only(1, FAKE_STALE);
+	begin("truth");
+	ok(heard(2) && !op.calls, "r1 calls the session stale");
+	only(2, FAKE_STALE);
+	passed_ms += 11000;
+	ok(heard(2) && !op.calls, "r2 does so after r1 has been repaired: nobody is believed");
+	finish();
+}
+
+static void test_old_views(void)
+{
+	start();
+	fk.r[1].view = 6;
+	ok(do_op("a") && !stats().view, "r1 alone cannot say which view it is");
+	fk.r[1].view = 0;
+	fk.r[1].way = FAKE_SILENT;
+	passed_ms += 11000;
+	fk.r[2].view = 6;
+	ok(do_op("b") && do_op("c") && !stats().view, "nor r2 with what r1 said once");
+	fk.r[3].view = 5;
+	fk.r[0].way = FAKE_SILENT;
+	ok(do_op("d") && stats().view == 5, "two at a time can");
+	finish();
+}
+
+static void test_old_keys(void)
+{
+	u64 bad;
+
+	start();
+	fk.r[1].key_id = 1;
+	fk.r[3].way = FAKE_SILENT;
+	ok(do_op("a") && do_op("b") && !stats().replies_bad, "r1 has taken new keys");
+	fk.r[1].key_id = 0;
+	ok(do_op("c") && !stats().replies_bad, "what it said before may come late");
+	passed_ms += 11000;
+	bad = stats().replies_bad;
+	fk.r[2].way = FAKE_SILENT;
+	begin("d");
+	while (!op.calls && stats().replies_bad < bad + 2)
+		turn();
+	ok(!op.calls, "but not for ever");
+	fk.r[1].key_id = 1;
+	ok(done() && !strcmp(op.result, "r:d"), "under its new keys it is believed");
+	finish();
+}
+
+/* What r1 said, when it was faulty, to the HELLO that named @session. */
+static void play_back(u64 session)
+{
+	struct {
+		struct pbft_hello_ack ack;
+		u8 mac[PBFT_MAC_LEN];
+	} m = { .ack.session = cpu_to_le64(session) };
+
+	pbft_wire_header(&m.ack.hdr, &fk.wire, PBFT_HELLO_ACK, sizeof(m.ack), 1, 0,
+			 PBFT_HELLO_REPLACED);
+	pbft_mac(&fk.r[1].tx, &m.ack, sizeof(m.ack), m.mac);
+	sendto(fk.r[1].fd, &m, sizeof(m), 0, (void *)&fk.r[1].client, fk.r[1].client_len);
+}
+
+static void test_old_refusals(void)
+{
+	u64 first;
+	u32 hellos;
+
+	start();
+	ok(do_op("a"), "a session has begun");
+	first = fk.r[1].greeted;
+	fk.r[2].way = FAKE_REPLACED;
+	fk.r[0].lose_datagrams = 1;	/* so that all hear a HELLO again */
+	hellos = fk.r[2].hellos;
+	ok(do_op("b") && fk.r[2].hellos > hellos, "r2 alone cannot say that it is replaced");
+	play_back(first);
+	ok(do_op("c") && do_op("d"), "nor with what r1 said to an earlier HELLO");
+	play_back(fk.r[1].greeted);
+	begin("e");
+	ok(done() && op.err == -ESTALE, "both can in answer to the same one");
+	finish();
+}
+
+/* ---- sessions of a clock that was ahead --------------------------------------- */
+
+static void test_ahead(void)
+{
+	static const struct {
+		int first, then;
+	} years[] = { { 1, 0 }, { 10, 0 }, { 100, 0 }, { 400, 0 }, { 0, -56 } };
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(years); i++) {
+		start();
+		year = years[i].first;
+		pbft_client_close(client);
+		open_client();
+		fk.refuse_older = true;
+		ok(do_op("a"), "a clock that is off by %d years", year);
+		pbft_client_close(client);
+		year = years[i].then;
+		open_client();
+		ok(do_op("b") && do_op("c"), "by %d years later on, and the client works", year);
+		pbft_client_close(client);
+		open_client();
+		/* as after a restart of all replicas: only the service knows the session */
+		fk.refuse_older = false;
+		fk.stale_older = true;
+		ok(do_op("d") && do_op("e"), "also if only the service knows the session");
+		pbft_client_close(client);
+		open_client();
+		only(0, FAKE_SILENT);
+		begin("f");
+		while (stats().retransmits < 3)
+			turn();
+		only(0, 0);
+		fk.r[1].way = 0;
+		fk.r[2].way = 0;
+		fk.r[3].way = 0;
+		ok(done() && !op.err && !strcmp(op.result, "r:f"), "and if the first answers come late");
+		ok(fk.executed == 6, "each operation is executed once");
+		finish();
+	}
+	year = 0;
+}
+
+/* Whoever has sent an operation does not send it again in another session. */
+static void test_begun(void)
+{
+	u32 i;
+
+	start();
+	only(0, FAKE_SILENT);
+	begin("a");
+	while (!fk.r[0].requests)
+		turn();
+	for (i = 0; i < FAKE_N; i++)
+		fk.r[i].way = FAKE_REPLACED;
+	ok(done() && op.err == -ESTALE, "an operation was sent before the session was replaced");
+	finish();
+}
+
+/* Nor does one that was the newest once, and did nothing while another program began. */
+static void test_idle(void)
+{
+	start();
+	fake_serve(&fk);	/* the answers wait until the client looks */
+	fk.session = fk.r[1].greeted + SEC;
+	fk.refuse_older = true;
+	passed_ms += 5000;
+	begin("a");
+	ok(done() && op.err == -ESTALE && !fk.executed, "a newer session of another program stays");
+	finish();
+}
+
+int main(void)
+{
+	test_old_votes();
+	test_old_views();
+	test_old_keys();
+	test_old_refusals();
+	test_ahead();
+	test_begun();
+	test_idle();
+	return done_testing();
+}

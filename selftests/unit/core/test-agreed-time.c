@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The time of a NEW-VIEW's entry. One Byzantine claim and the LOST of one correct replica satisfy
+ * A2 for a batch that was never proposed, so its time is checked unless f + 1 list it in Q.
+ */
+#include "../core-peers.h"
+#include "../tap.h"
+
+#define DAY	(86400 * 1000 * PEERS_MS)
+#define TODAY	(20000 * DAY)
+
+static struct peers p;
+
+/* The replica is in view 1. Replica 1 claims @b; replica 2 confirms it or has lost its votes. */
+static void change_view(u64 view, const struct peers_batch *b, bool confirmed)
+{
+	struct pbft_digest d = peers_batch_digest(b);
+	struct peers_vc all[3] = { { .seq = 1, .p = &d, .q = { &d } }, { .lost_from = 1 } };
+
+	if (confirmed)
+		all[1] = (struct peers_vc){ .seq = 1, .q = { &d } };
+	/* an invalid VIEW-CHANGE keeps a primary from deciding null without replica 1 */
+	all[2].h = view % PEERS_N == 0;
+	peers_start(&p, true);
+	pbft_set_wall_offset(p.core, TODAY - p.now);
+	peers_enter(&p, 1, 0, 0);
+	peers_view_changes(&p, view, all);
+	if (view % PEERS_N)
+		peers_new_view(&p, view, 0, 0, &d);
+	peers_forget(&p);
+	peers_batch(&p, PBFT_BATCH, 1, 0, b, true);
+}
+
+/* A primary that has entered its view has chosen the batch, and can choose no other. */
+static bool voted(void)
+{
+	struct pbft_status st = peers_status(&p);
+
+	return st.primary == p.cfg.self ? !st.pending : p.sent[PBFT_PREPARE];
+}
+
+static bool votes_for(u64 view, u64 time, bool confirmed)
+{
+	struct peers_batch b = peers_one(1, 1);
+	bool did;
+
+	b.time = time;
+	change_view(view, &b, confirmed);
+	did = voted();
+	peers_stop(&p);
+	return did;
+}
+
+static void test_bounds(u64 view, const char *role)
+{
+	u64 skew = p.cfg.clock_skew;
+
+	ok(!votes_for(view, TODAY + skew + 1, false), "%s refuses a time beyond ClockSkew", role);
+	ok(votes_for(view, TODAY + skew, false), "%s accepts a time at ClockSkew", role);
+	ok(votes_for(view, TODAY - DAY, false), "%s accepts an old batch", role);
+	ok(votes_for(view, TODAY + DAY, true), "%s accepts a time that f + 1 have checked", role);
+}
+
+static void test_catches_up(u64 view, const char *role)
+{
+	struct peers_batch b = peers_one(1, 1);
+	bool early;
+
+	b.time = TODAY + p.cfg.clock_skew + p.cfg.t_resend;
+	change_view(view, &b, false);
+	early = voted();
+	p.now += p.cfg.t_resend;
+	pbft_tick(p.core, p.now);
+	peers_batch(&p, PBFT_BATCH, 1, 0, &b, true);
+	ok(!early && voted(), "%s votes once its clock has caught up", role);
+	peers_stop(&p);
+}
+
+int main(void)
+{
+	pbft_config_default(&p.cfg);
+	test_bounds(5, "a backup");
+	test_bounds(4, "a new primary");
+	test_catches_up(5, "a backup");
+	test_catches_up(4, "a new primary");
+	return done_testing();
+}

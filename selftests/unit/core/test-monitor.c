@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The watch: what a replica's REPORT says, which answers it keeps, and what it times. */
+#include <stdlib.h>
+#include "core/health/monitor.h"
+#include "../alloc.h"
+#include "../core-peers.h"
+#include "../tap.h"
+
+#define SECOND	(1000 * PEERS_MS)
+#define MTU	1400
+
+static struct peers p;
+static struct pbft_monitor *w;
+
+/* What the last call wanted sent. */
+static struct {
+	u32 answer, large;	/* bytes */
+	u8 question;		/* its kind */
+	u64 seq, answer_seq;
+} sent;
+
+static u64 clock_of(void *arg)
+{
+	return p.now;
+}
+
+static void begin(void)
+{
+	peers_start(&p, true);
+	p.now += SECOND;
+	w = pbft_monitor_new(PEERS_N, 0, p.now, clock_of, NULL);
+	w->roster = (struct pbft_roster){ .release = "1.2", .mtu = MTU, .random = 0x1234567890123 };
+	p.now += SECOND;
+}
+
+static void end(void)
+{
+	kvfree(w);
+	peers_stop(&p);
+}
+
+static void take(struct pbft_reports *out)
+{
+	memset(&sent, 0, sizeof(sent));
+	if (out->answer) {
+		sent.answer = out->answer->len;
+		sent.answer_seq = le64_to_cpu(((struct pbft_hdr *)out->answer->data)->seq);
+	}
+	if (out->all[0])
+		sent.large = out->all[0]->len;
+	if (out->all[1]) {
+		sent.question = ((struct pbft_report *)out->all[1]->data)->kind;
+		sent.seq = le64_to_cpu(((struct pbft_hdr *)out->all[1]->data)->seq);
+	}
+	pbft_buf_put(out->answer);
+	pbft_buf_put(out->all[0]);
+	pbft_buf_put(out->all[1]);
+}
+
+static u64 survey(u32 rounds)
+{
+	while (rounds--) {
+		struct pbft_reports out = { 0 };
+
+		p.now += SECOND / 5;
+		pbft_report_survey(w, p.core, p.now, &out);
+		take(&out);
+	}
+	return sent.seq;
+}
+
+/* A REPORT comes whose clock is a minute ahead; @drop: it is refused. */
+static void comes(u32 from, u8 kind, u64 seq, enum pbft_drop drop)
+{
+	struct pbft_report m = { .kind = kind, .clock = cpu_to_le64(p.now + 60 * SECOND) };
+	struct pbft_reports out = { 0 };
+
+	pbft_wire_header(&m.hdr, &p.id, PBFT_REPORT, sizeof(m), from, 0, seq);
+	if (pbft_monitor_minds(drop))
+		pbft_report_refused(w, p.core, p.now, &m.hdr, sizeof(m) + PBFT_MAC_LEN, drop, &out);
+	else
+		pbft_report_recv(w, p.core, p.now, &m, &out);
+	take(&out);
+}
+
+static struct pbft_seen seen(u32 id)
+{
+	struct pbft_seen s;
+
+	pbft_report_seen(w, p.core, p.now, id, &s);
+	return s;
+}
+
+#define OWN(field)	le64_to_cpu(seen(0).report.field)
+
+static void test_questions(void)
+{
+	begin();
+	survey(1);
+	ok(sent.large + PBFT_MAC_LEN == MTU && sent.question == PBFT_REPORT_SURVEY,
+	   "a survey is a datagram of the Mtu, and a question");
+	comes(1, PBFT_REPORT_SURVEY, 77, PBFT_OK);
+	ok(sent.answer_seq == 77 && sent.question == PBFT_REPORT_ASK,
+	   "another's is answered, and all are asked, but not to ask in turn");
+	comes(2, PBFT_REPORT_SURVEY, 78, PBFT_OK);
+	ok(sent.answer && !sent.question && !sent.large, "that is not repeated at once");
+	p.now += SECOND;
+	comes(PEERS_CLIENT, PBFT_REPORT_SURVEY, 79, PBFT_OK);
+	ok(sent.answer == sizeof(struct pbft_report) && !sent.question,
+	   "a client gets as many bytes as it has sent, and nobody else any");
+	comes(1, PBFT_REPORT_ANSWER, 80, PBFT_OK);
+	ok(!sent.answer && !sent.question, "an answer has none");
+	alloc_fail(1);
+	comes(1, PBFT_REPORT_ASK, 81, PBFT_OK);
+	ok(!sent.answer, "without memory there is no answer");
+	alloc_fail(1);
+	ok(!pbft_monitor_new(PEERS_N, 0, p.now, clock_of, NULL), "nor a watch");
+	end();
+}
+
+static void test_answers(void)
+{
+	u64 seq;
+
+	begin();
+	pbft_set_wall_offset(p.core, 0);
+	seq = survey(1);
+	comes(1, PBFT_REPORT_ANSWER, seq + 1, PBFT_OK);
+	ok(seen(1).is.age == U64_MAX, "an answer to no question is not kept");
+	p.now += 2 * PEERS_MS;
+	comes(1, PBFT_REPORT_ANSWER, seq, PBFT_OK);
+	ok(seen(1).is.authentic && seen(1).is.delay == 2 * PEERS_MS &&
+	   seen(1).is.clock_ahead == 60 * SECOND + PEERS_MS, "an answer tells delay and clock");
+	p.now += SECOND;
+	comes(1, PBFT_REPORT_ANSWER, seq, PBFT_OK);
+	ok(seen(1).is.age == SECOND, "played back, it is no younger");
+	comes(1, PBFT_REPORT_ANSWER, survey(1), PBFT_DROP_MAC);
+	ok(seen(1).is.authentic, "a forged one does not replace it");
+	ok(!OWN(unanswered), "two questions may be lost by chance");
+	seq = survey(2);
+	ok(OWN(unanswered) == 0xc, "four are not");
+	comes(2, PBFT_REPORT_ANSWER, seq, PBFT_DROP_MAC);
+	ok(!seen(2).is.age && !seen(2).is.authentic, "then a refused answer is kept as a hint");
+	for (u32 i = 0; i < 4; i++)
+		comes(3, PBFT_REPORT_ASK, i, PBFT_OK);
+	ok(OWN(small_only) == 0x8, "questions come without their large datagrams");
+	comes(3, PBFT_REPORT_LARGE, 0, PBFT_OK);
+	ok(!OWN(small_only), "until one comes");
+	p.now += 10 * SECOND;
+	ok(!OWN(unanswered), "what a survey has shown ends soon after it");
+	end();
+}
+
+static void test_refused(void)
+{
+	struct pbft_hdr *h = calloc(1, sizeof(*h));
+	struct pbft_reports out = { 0 };
+
+	begin();
+	comes(2, PBFT_REPORT_SURVEY, 5, PBFT_DROP_EPOCH);
+	ok(OWN(refused) == 0x4 && seen(2).is.refused == PBFT_DROP_EPOCH && sent.answer && !sent.question,
+	   "a refused question is noted and answered, and nobody is asked");
+	comes(2, PBFT_REPORT_SURVEY, 6, PBFT_DROP_EPOCH);
+	ok(!sent.answer, "a flood of them is not answered");
+	pbft_monitor_heard(w, p.now, 2);
+	ok(!OWN(refused) && !seen(2).is.refused, "who is heard is not refused");
+	comes(0, PBFT_REPORT_SURVEY, 7, PBFT_DROP_SENDER);
+	comes(PEERS_N, PBFT_REPORT_SURVEY, 7, PBFT_DROP_SENDER);
+	ok(!OWN(refused) && !sent.answer, "our own name, and one that nobody has, count for nothing");
+	pbft_wire_header(h, &p.id, PBFT_REPORT, sizeof(struct pbft_report), 3, 0, 0);
+	pbft_report_refused(w, p.core, p.now, h, sizeof(*h), PBFT_DROP_CLUSTER, &out);
+	ok(OWN(refused) == 0x8 && !out.answer, "a header alone is no question");
+	comes(4711, PBFT_REPORT_ASK, 8, PBFT_DROP_MAC);
+	ok(le32_to_cpu(seen(0).report.client) == 4711 && !sent.answer, "a refused client is named");
+	comes(4711, PBFT_REPORT_ASK, 9, PBFT_OK);
+	ok(!seen(0).report.client, "until it is heard");
+	free(h);
+	end();
+}
+
+static void test_state(void)
+{
+	const struct pbft_out lie = { .code = PBFT_EV_EVIDENCE, .client = 3 };
+	const struct pbft_nl_usage usage = { .state_bytes = 5 };
+	struct pbft_status_msg old = { .nonce = cpu_to_le64(1) };
+
+	begin();
+	pbft_monitor_usage(w, p.now, &usage);
+	pbft_monitor_event(w, p.now, &lie);
+	peers_send(&p, PBFT_STATUS, 1, 0, 0, (u8 *)&old + sizeof(old.hdr), sizeof(old) - sizeof(old.hdr));
+	ok(OWN(faulty) == 0x8 && pbft_event_of_core(lie.code) == PBFT_NL_EV_EVIDENCE, "a liar is named");
+	ok(OWN(older) == 0x2, "so is a replica of an older release");
+	p.now += 5 * SECOND;
+	ok(OWN(state_bytes) == 5 && OWN(waits) == 4 * SECOND, "a daemon owes its next word");
+	pbft_unbind(p.core);
+	ok(!OWN(waits), "one that is gone owes none");
+	pbft_stop(p.core, "why");
+	ok(le16_to_cpu(seen(0).report.flags) == PBFT_RPF_STOPPED && !OWN(since) &&
+	   !strcmp(seen(0).report.reason, "why"), "a replica that has stopped says why");
+	end();
+}
+
+static void step(u64 ms)
+{
+	p.now += ms * PEERS_MS;
+	pbft_monitor_step(w, p.core);
+}
+
+static void flush(u64 ms)
+{
+	pbft_monitor_flush_begin(w, p.now);
+	p.now += ms * PEERS_MS;
+	pbft_monitor_flush_end(w, p.now);
+}
+
+static void test_times(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+	const struct pbft_digest d = peers_batch_digest(&b);
+
+	begin();
+	peers_enter(&p, 1, 0, 0);
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	step(100);
+	peers_vote(&p, PBFT_PREPARE, 2, 1, 1, &d);
+	step(1);
+	peers_vote(&p, PBFT_COMMIT, 1, 1, 1, &d);
+	peers_vote(&p, PBFT_COMMIT, 2, 1, 1, &d);
+	step(2);
+	pbft_monitor_look(w, p.core, p.now);
+	step(3);
+	ok(OWN(waits) == 3 * PEERS_MS && OWN(still) == 3 * PEERS_MS, "a daemon owes the results");
+	peers_execute(&p, 1, 8);
+	step(1);
+	for (u32 i = 0; i < PBFT_PHASE_FLUSH; i++)
+		ok(w->times[i].sum == PEERS_MS << i && w->times[i].count[10 + i] == 1,
+		   "phase %u has its time", i);
+	b = peers_one(2, 2);
+	peers_commit(&p, 1, &b);
+	step(1);
+	ok(!w->times[PBFT_PHASE_PREPARE].count[0], "a batch whose beginning was missed is not timed");
+	flush(2);
+	flush(3);
+	flush(100000);
+	ok(OWN(flush) == 3 * PEERS_MS && w->times[PBFT_PHASE_FLUSH].count[PBFT_TIMES_BUCKETS - 1],
+	   "one slow flush is counted, and is not the usual one");
+	end();
+}
+
+int main(void)
+{
+	const u8 key[32] = { 1 };
+
+	test_questions();
+	test_answers();
+	test_refused();
+	test_state();
+	test_times();
+	ok(pbft_key_mark(1, key) != pbft_key_mark(2, key), "the mark of a key depends on whose it is");
+	return done_testing();
+}

@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The read-only path in the core: who is answered, from which state, and how often. */
+#include "../alloc.h"
+#include "../core-peers.h"
+#include "../tap.h"
+
+static struct peers p;
+static const u8 found[4] = "abc";
+
+static void start(bool on)
+{
+	peers_read_only = on;
+	peers_start(&p, true);
+}
+
+/* The application's answer to the last question. */
+static int answer(u64 seq, u64 since, bool have)
+{
+	struct pbft_result res = { .len = sizeof(found), .data = found };
+	struct pbft_read_answer ans = {
+		.seq = seq, .since = since, .res = have ? &res : NULL,
+	};
+	int err = pbft_read_done(p.core, p.now, &p.read, &ans);
+
+	peers_drain(&p);
+	return err;
+}
+
+/* Refused with the advice to have it ordered, and not asked of the application? */
+static bool refused(u64 number)
+{
+	peers_forget(&p);
+	peers_read(&p, PEERS_CLIENT, number);
+	return !p.out[PBFT_OUT_READ] && p.sent[PBFT_READ_REPLY] == 1 &&
+	       p.reply.status == PBFT_ST_ORDER && le64_to_cpu(p.reply.t) == number;
+}
+
+static bool asked(u64 number)
+{
+	peers_forget(&p);
+	peers_read(&p, PEERS_CLIENT, number);
+	return p.out[PBFT_OUT_READ] == 1 && p.read.t == number && !p.read.owed &&
+	       !p.sent[PBFT_READ_REPLY];
+}
+
+static void test_off(void)
+{
+	start(false);
+	peers_read(&p, PEERS_CLIENT, 1);
+	ok(!p.out[PBFT_OUT_READ] && p.sent[PBFT_READ_REPLY] == 1 && p.reply.status == PBFT_ST_ORDER,
+	   "off: a READ is to be ordered");
+	peers_stop(&p);
+}
+
+static void test_answer(void)
+{
+	start(true);
+	peers_run_to(&p, 3);
+	ok(asked(1), "a READ goes to the application");
+	ok(p.read.client == PEERS_CLIENT && p.read.session == 1 && p.read.op_len == 8,
+	   "as it came");
+	ok(!answer(3, 1, true) && p.sent[PBFT_READ_REPLY] == 1 &&
+	   p.reply.status == PBFT_ST_OK && le64_to_cpu(p.reply.hdr.seq) == 3 &&
+	   le16_to_cpu(p.reply.same) == 2, "and its answer says where, and since when");
+	ok(!answer(3, 1, true) && p.sent[PBFT_READ_REPLY] == 1, "once");
+	ok(asked(2) && !answer(3, 0, false) && p.reply.status == PBFT_ST_ORDER,
+	   "what does not only read is to be ordered");
+	ok(asked(3) && answer(3, 4, true) == -EINVAL, "no answer is true since tomorrow");
+	ok(!answer(2, 0, true) && p.reply.status == PBFT_ST_ORDER,
+	   "one from another state than we have told of is none");
+	peers_stop(&p);
+}
+
+static void test_bounds(void)
+{
+	u32 i, count = 0;
+
+	start(true);
+	ok(asked(1), "a READ");
+	peers_read(&p, PEERS_CLIENT, 1);
+	ok(p.out[PBFT_OUT_READ] == 1, "twice is asked once");
+	for (i = 2; i < 100; i++)
+		peers_read(&p, PEERS_CLIENT, i);
+	count = p.out[PBFT_OUT_READ];
+	ok(count == 16, "a flood of them: %u", count);
+	ok(pbft_counters_get(p.core)->reads_dropped == 100 - 16, "the rest is counted");
+	p.now += p.cfg.t_base;
+	ok(asked(100), "when they are not answered, there is room again");
+	peers_read(&p, PEERS_CLIENT + 1, 1);
+	ok(p.out[PBFT_OUT_READ] == 1, "a stranger's");
+	peers_stop(&p);
+
+	start(true);
+	p.fail_type = PBFT_READ;
+	peers_read(&p, PEERS_CLIENT, 1);
+	ok(!p.out[PBFT_OUT_READ], "no memory: no question");
+	p.fail_type = 0;
+	ok(asked(1), "with memory");
+	alloc_fail(1);
+	ok(!answer(0, 0, true) && !p.sent[PBFT_READ_REPLY], "no memory: no answer");
+	alloc_fail(0);
+	peers_stop(&p);
+}
+
+/* READs are lesser goods: the last places of the outbox are not for them. */
+static void test_no_room(void)
+{
+	static const struct pbft_log_head zero;
+	u32 i;
+
+	start(true);
+	pbft_unbind(p.core);
+	p.keep = true;
+	for (i = 1; i < 1000; i++)
+		peers_read(&p, PEERS_CLIENT, i);
+	pbft_bind(p.core, p.now, &zero);
+	peers_read(&p, PEERS_CLIENT, i);
+	p.keep = false;
+	peers_drain(&p);
+	ok(!p.out[PBFT_OUT_READ] && pbft_counters_get(p.core)->reads_dropped == 1,
+	   "no room for a question");
+	ok(asked(i), "with room, the same one is asked");
+	peers_stop(&p);
+}
+
+/* A daemon that comes back with an older state may have answered from a newer one. */
+static void test_back(void)
+{
+	static const struct pbft_log_head zero;
+
+	start(true);
+	peers_run_to(&p, 2);
+	pbft_unbind(p.core);
+	ok(refused(1), "nobody is bound: to be ordered");
+	pbft_bind(p.core, p.now, &zero);
+	peers_drain(&p);
+	ok(refused(2), "an older state than before does not answer");
+	peers_execute(&p, 1, 8);
+	ok(refused(3), "nor a later one that is still older");
+	peers_execute(&p, 2, 8);
+	ok(asked(4), "the same does");
+	peers_stop(&p);
+}
+
+/* After a restart what was answered may be anything that the window allowed. */
+static void test_restart(void)
+{
+	static const struct pbft_log_head zero;
+	struct pbft_record rec = { .code = PBFT_REC_REMEMBERS };
+
+	start(true);
+	pbft_core_destroy(p.core);
+	p.cfg.genesis = false;
+	p.cfg.restore = true;
+	p.core = pbft_core_create(&p.cfg, p.now);
+	pbft_client_add(p.core, PEERS_CLIENT);
+	ok(!pbft_restore(p.core, &rec), "a replica that remembers");
+	pbft_restored(p.core, p.now);
+	pbft_bind(p.core, p.now, &zero);
+	peers_drain(&p);
+	peers_heard(&p, 1, 0, 0);
+	peers_heard(&p, 2, 0, 0);
+	ok(refused(1), "does not know what it had executed");
+	peers_stop(&p);
+
+	peers_start(&p, false);
+	pbft_bind(p.core, p.now, &zero);
+	peers_drain(&p);
+	ok(refused(1), "nor does one that has forgotten");
+	peers_stop(&p);
+}
+
+static void behind(u64 seq)
+{
+	peers_checkpoint(&p, 1, seq, 'x');
+	peers_checkpoint(&p, 2, seq, 'x');
+	peers_checkpoint(&p, 3, seq, 'x');
+	p.now += 10 * p.cfg.t_base;
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
+}
+
+/* The client asks all for operation @t: is the application asked for its result? */
+static bool looked_up(u64 t)
+{
+	peers_forget(&p);
+	peers_request_again(&p, PEERS_CLIENT, t, 8);
+	return p.out[PBFT_OUT_READ] == 1 && p.read.owed && p.read.t == t && !p.read.op_len &&
+	       !p.sent[PBFT_REPLY];
+}
+
+static void test_owed(void)
+{
+	struct peers_batch b = peers_one(21, 2);
+	struct pbft_log_head head;
+
+	start(true);
+	peers_run_to(&p, 1);
+	ok(!looked_up(2), "a request that waits for its order is not looked up");
+	ok(asked(1) && !answer(1, 0, true), "a read before a state is fetched");
+	behind(20);
+	ok(p.fetch == 20 && refused(2) && !looked_up(2), "none while it is");
+	ok(!pbft_state_installed(p.core, p.now, 20, &p.fetch_app) && asked(3), "and after that");
+	peers_drain(&p);
+
+	head = peers_status(&p).head;
+	pbft_unbind(p.core);
+	ok(!looked_up(3), "nobody is there to look anything up");
+	pbft_bind(p.core, p.now, &head);
+	peers_drain(&p);
+	ok(looked_up(3), "the state may have the result that a client waits for");
+	ok(!answer(20, 0, false) && !p.sent[PBFT_REPLY], "what it has not is no answer");
+	ok(looked_up(3) && !answer(20, 0, true) && p.sent[PBFT_REPLY] == 1 &&
+	   p.reply.status == PBFT_ST_OK && le64_to_cpu(p.reply.t) == 3, "what it has, we owe");
+	peers_forget(&p);
+	peers_request_again(&p, PEERS_CLIENT, 3, 8);
+	ok(!p.out[PBFT_OUT_READ] && p.sent[PBFT_REPLY] == 1, "and keep");
+	ok(looked_up(4), "it may have more of the session");
+
+	ok(looked_up(2), "one before it");
+	peers_commit(&p, 1, &b);
+	peers_execute(&p, 21, 8);
+	peers_drain(&p);
+	ok(p.sent[PBFT_REPLY] == 1, "is ordered again meanwhile, and answered");
+	ok(!answer(21, 0, true) && p.sent[PBFT_REPLY] == 1, "that is enough");
+	peers_stop(&p);
+}
+
+/* The daemon has executed a batch, and dies before it says so. */
+static void test_untold(void)
+{
+	struct peers_batch b = peers_one(2, 2);
+
+	start(true);
+	peers_run_to(&p, 1);
+	peers_commit(&p, 1, &b);
+	pbft_unbind(p.core);
+	pbft_bind(p.core, p.now, &p.applied);
+	peers_drain(&p);
+	ok(looked_up(2), "what was executed and never answered is looked up");
+	ok(!answer(2, 0, true) && p.sent[PBFT_REPLY] == 1, "and answered");
+	peers_stop(&p);
+}
+
+/* Long results come from one replica, from the others their digest. */
+static void test_long(void)
+{
+	static const u8 data[PBFT_REPLY_INLINE + 1];
+	struct pbft_result res = { .len = sizeof(data), .data = data };
+	struct pbft_read_answer ans = { .res = &res };
+
+	start(true);
+	peers_read_from(&p, PEERS_CLIENT, 1, 0);
+	pbft_read_done(p.core, p.now, &p.read, &ans);
+	peers_drain(&p);
+	ok(le32_to_cpu(p.reply.result_len) == sizeof(data) && !p.reply.flags,
+	   "a long result, asked of us");
+	peers_read_from(&p, PEERS_CLIENT, 2, 1);
+	pbft_read_done(p.core, ++p.now, &p.read, &ans);
+	peers_drain(&p);
+	ok(!p.reply.result_len && p.reply.flags == PBFT_REPLY_DIGEST_ONLY &&
+	   le32_to_cpu(p.reply.full_len) == sizeof(data) &&
+	   le32_to_cpu(p.reply.hdr.length) == sizeof(p.reply), "asked of another: its digest");
+	peers_read(&p, PEERS_CLIENT, 3);
+	pbft_stop(p.core, "stopped");
+	peers_forget(&p);
+	ok(!answer(0, 0, true) && !p.sent[PBFT_READ_REPLY], "who has stopped says nothing");
+	peers_stop(&p);
+}
+
+/* No result has this digest, so it was not computed again. */
+static void test_known_digest(void)
+{
+	const struct pbft_result res = { .len = sizeof(found), .data = found };
+	const struct pbft_digest d = peers_digest('d');
+	const struct pbft_read_answer ans = { .seq = 3, .res = &res, .digest = &d };
+
+	start(true);
+	peers_run_to(&p, 3);
+	ok(pbft_reads_from(p.core, 3) && !pbft_reads_from(p.core, 2), "only the last state answers");
+	ok(asked(1) && !pbft_read_done(p.core, p.now, &p.read, &ans), "an answer comes with its digest");
+	peers_drain(&p);
+	ok(p.sent[PBFT_READ_REPLY] == 1 && pbft_digest_eq(&p.reply.result_digest, &d), "which the reply has");
+	peers_stop(&p);
+}
+
+int main(void)
+{
+	test_off();
+	test_answer();
+	test_bounds();
+	test_no_room();
+	test_back();
+	test_restart();
+	test_owed();
+	test_untold();
+	test_long();
+	test_known_digest();
+	return done_testing();
+}

@@ -1,0 +1,358 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * An old memory: what a replica that resumes is told by others, which of that makes it
+ * forget, and what it tells them.
+ */
+#include "../core-peers.h"
+#include "../tap.h"
+#include "../tapes.h"
+
+static struct peers p;
+
+/* Told @count records, and what the others heard: does it vote? */
+static void recall(const struct tape *t, u32 count)
+{
+	tape_reborn(&p);
+	tape_tell(&p, t, count);
+	pbft_restored(p.core, p.now);
+	p.keep = false;
+	peers_drain(&p);
+	peers_forget(&p);
+}
+
+/* Promises, those said again not counted. */
+static u32 records(const struct tape *t)
+{
+	u32 i, n = 0;
+
+	for (i = 0; i < t->count; i++)
+		n += !t->rec[i].again;
+	return n;
+}
+
+/* The others are at 4 in view 1; they go on to 8 and to view 3. */
+static void recover(void)
+{
+	struct pbft_reply_stable m = { .prepared = cpu_to_le64(4) };
+	u32 i;
+
+	p.now += 1000 * PEERS_MS;
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
+	m.nonce = cpu_to_le64(p.asked);
+	for (i = 1; i < PEERS_N; i++)
+		peers_send(&p, PBFT_REPLY_STABLE, i, 1, 4, (u8 *)&m + sizeof(m.hdr),
+			   sizeof(m) - sizeof(m.hdr));
+	for (i = 1; i < PEERS_N; i++)
+		peers_checkpoint(&p, i, 8, 'd');
+	peers_enter(&p, 3, 8, 'd');
+	p.now += 1000 * PEERS_MS;
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
+}
+
+/* The last record is not there: an old copy, and nothing that says so. */
+static void test_old_copy(void)
+{
+	struct tape t = tape_live(&p, false);
+	u32 all = records(&t);
+	struct pbft_log_head head = { .seq = 6 };
+	struct pbft_out out;
+	u64 old;
+
+	recall(&t, t.count);
+	peers_heard(&p, 1, 1, all);
+	peers_heard(&p, 2, 1, all);
+	ok(!peers_status(&p).asking, "all that the others heard of is on record");
+	recall(&t, t.count - 1);
+	peers_heard(&p, 3, 1, all);
+	peers_heard(&p, 1, 0, all);
+	ok(peers_status(&p).asking, "one has heard more: the third is waited for");
+	peers_heard(&p, 2, 0, 0);
+	ok(!peers_status(&p).asking && !p.event[PBFT_EV_FORGOT],
+	   "it is the only one, and may lie; so many records of an earlier view are no more");
+	recall(&t, t.count - 1);
+	peers_heard(&p, 3, 1, all);
+	p.now += 1000 * PEERS_MS;
+	peers_heard(&p, 1, 0, all);
+	ok(!peers_status(&p).asking, "but the third is not waited for endlessly");
+	p.cfg.t_base = 5000 * PEERS_MS;	/* it recovers while such answers still come */
+	recall(&t, t.count - 1);
+	peers_heard(&p, 3, 1, all);
+	ok(!pbft_bind(p.core, p.now, &head) && !pbft_checkpointed(p.core, p.now, 6, &head.chain),
+	   "while it asks it takes a checkpoint, which is another record");
+	peers_drain(&p);
+	p.keep = true;
+	peers_heard(&p, 2, 1, all);
+	ok(pbft_ready(p.core, &out, 1) && out.type == PBFT_OUT_PERSIST &&
+	   out.code == PBFT_REC_FORGOT, "two that heard more do not: it has forgotten");
+	p.keep = false;
+	peers_drain(&p);
+	ok(!pbft_remembers(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
+	   "it is mute, and says why");
+	old = p.asked;
+	recover();
+	ok(pbft_remembers(p.core) && peers_status(&p).view == 3, "it recovers");
+	p.asked = old;
+	peers_heard(&p, 1, 3, 1);
+	ok(pbft_remembers(p.core), "an answer that comes so late is no news");
+	tape_stop(&p, &t);
+}
+
+/* A machine goes back to a snapshot, memory and all: only others can notice. */
+static void test_old_memory(void)
+{
+	struct tape t = tape_live(&p, false);
+	u32 all = records(&t);
+	u64 old;
+
+	recall(&t, t.count);
+	old = p.asked;
+	peers_heard(&p, 1, 0, 0);
+	peers_heard(&p, 2, 0, 0);
+	p.asked = 0;
+	p.now += 2000 * PEERS_MS;
+	peers_forget(&p);
+	peers_heard(&p, 3, 1, all);
+	ok(!p.sent[PBFT_QUERY_STABLE], "nothing new from another is no reason to ask");
+	peers_heard(&p, 3, 1, all + 1);
+	ok(p.sent[PBFT_QUERY_STABLE] == 1 && p.asked > old && !peers_status(&p).mute,
+	   "one that has heard more is, but not to be silent");
+	peers_heard(&p, 3, 1, all + 1);
+	swap(old, p.asked);
+	peers_heard(&p, 1, 1, all + 1);
+	ok(pbft_remembers(p.core) && p.sent[PBFT_QUERY_STABLE] == 1,
+	   "the answer to an older question counts for nothing");
+	p.asked = old;
+	p.now += 3600 * 1000 * PEERS_MS;
+	peers_heard(&p, 1, 1, all + 1);
+	ok(pbft_remembers(p.core) && p.sent[PBFT_QUERY_STABLE] == 2,
+	   "one that comes an hour later is reason to ask again: who lied may be another now");
+	peers_heard(&p, 3, 1, all + 1);
+	peers_heard(&p, 1, 1, all + 1);
+	ok(!pbft_remembers(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
+	   "two answers do");
+	tape_stop(&p, &t);
+}
+
+static void recover_ask(void)
+{
+	p.now += 1000 * PEERS_MS;
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
+}
+
+/* A machine is back from hibernation, with the memory of when it began. */
+static void test_doubt(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+	u64 asked;
+
+	peers_start(&p, true);
+	peers_enter(&p, 1, 0, 0);
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	peers_forget(&p);
+	pbft_doubt(p.core, p.now);
+	peers_drain(&p);
+	ok(peers_status(&p).asking && p.sent[PBFT_QUERY_STABLE] == 1,
+	   "a memory in doubt: the others are asked");
+	b = peers_one(2, 2);
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	ok(!p.sent[PBFT_PREPARE], "nothing is promised meanwhile");
+	asked = p.asked;
+	pbft_doubt(p.core, p.now);
+	peers_drain(&p);
+	swap(asked, p.asked);
+	peers_heard(&p, 1, 0, 0);
+	peers_heard(&p, 2, 0, 0);
+	ok(peers_status(&p).asking, "in doubt once more, it wants other answers");
+	p.asked = asked;
+	peers_heard(&p, 1, 0, 0);
+	peers_heard(&p, 2, 0, 0);
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	ok(!peers_status(&p).asking && p.sent[PBFT_PREPARE] == 1,
+	   "and it goes on as it was when a quorum has heard no more");
+	peers_stop(&p);
+}
+
+static void test_doubt_is_not_for_the_stopped(void)
+{
+	peers_start(&p, true);
+	pbft_stop(p.core, "for good");
+	peers_forget(&p);
+	pbft_doubt(p.core, p.now);
+	peers_drain(&p);
+	ok(peers_status(&p).stopped && !p.sent[PBFT_QUERY_STABLE],
+	   "who has stopped asks nobody whether that was all");
+	peers_stop(&p);
+}
+
+/* The others take long to answer, the network is not up yet. Nobody has been idle meanwhile. */
+static void test_doubt_is_patient(void)
+{
+	peers_start(&p, true);
+	peers_enter(&p, 1, 0, 0);
+	peers_request(&p, PEERS_CLIENT, 1, 8);
+	peers_forget(&p);
+	pbft_doubt(p.core, p.now);
+	peers_drain(&p);
+	p.now += 2 * p.cfg.t_base;
+	peers_heard(&p, 1, 0, 0);
+	peers_heard(&p, 2, 0, 0);
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
+	ok(!peers_status(&p).asking && !peers_status(&p).pending,
+	   "who was in doubt does not blame the primary for the time that took");
+	p.now += p.cfg.t_base;
+	peers_heard(&p, 1, 0, 0);
+	peers_heard(&p, 2, 0, 0);
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
+	ok(peers_status(&p).pending, "but for what a client waits after that");
+	peers_stop(&p);
+}
+
+static void answer_stable(u64 nonce, u64 seq)
+{
+	struct pbft_reply_stable m = {
+		.nonce = cpu_to_le64(nonce), .prepared = cpu_to_le64(seq),
+	};
+	u32 i;
+
+	for (i = 1; i < PEERS_N; i++)
+		peers_send(&p, PBFT_REPLY_STABLE, i, 1, seq, (u8 *)&m + sizeof(m.hdr),
+			   sizeof(m) - sizeof(m.hdr));
+}
+
+/*
+ * One that has forgotten may have recovered since the memory that it has, and promised again:
+ * how far it may have, it asks anew.
+ */
+static void test_doubt_of_an_estimate(void)
+{
+	u64 asked[2], i;
+
+	for (i = 0; i < 2; i++) {
+		peers_start(&p, false);
+		recover_ask();
+		answer_stable(p.asked, 40);
+		asked[i] = p.asked;
+		ok(peers_status(&p).recover_point == 44, "how far it may have voted is known");
+		pbft_set_wall_offset(p.core, i * PEERS_MS);
+		pbft_doubt(p.core, p.now);
+		recover_ask();
+		answer_stable(asked[i], 40);
+		ok(!peers_status(&p).recover_point && p.asked != asked[i],
+		   "with that memory in doubt, it is asked anew");
+		answer_stable(p.asked, 80);
+		ok(peers_status(&p).recover_point == 84, "and is what is answered then");
+		asked[i] = p.asked;
+		peers_stop(&p);
+	}
+	ok(asked[0] != asked[1], "whoever comes back with one memory twice asks another question");
+}
+
+/* Replica 1 has @records promises on record in @view, it says. */
+static void states(u64 view, u64 records)
+{
+	static u64 nonce;
+	struct pbft_status_msg m = {
+		.nonce = cpu_to_le64(++nonce), .records = cpu_to_le64(records),
+	};
+
+	p.now += 1000 * PEERS_MS;
+	peers_forget(&p);
+	peers_send(&p, PBFT_STATUS, 1, view, 0, (u8 *)&m + sizeof(m.hdr),
+		   sizeof(m) - sizeof(m.hdr));
+}
+
+/* The first HEARD that comes out says so, in answer to @nonce. */
+static bool told(u64 nonce, u64 view, u64 records)
+{
+	struct pbft_out out;
+	bool good = false;
+
+	while (!good && pbft_ready(p.core, &out, 1)) {
+		const struct pbft_heard *m = out.buf ? (const void *)out.buf->data : NULL;
+
+		good = out.type == PBFT_OUT_SEND && m->hdr.type == PBFT_HEARD &&
+		       le64_to_cpu(m->nonce) == nonce && le64_to_cpu(m->hdr.view) == view &&
+		       le64_to_cpu(m->records) == records;
+		pbft_out_release(&out);
+	}
+	tape_hush(&p);
+	return good;
+}
+
+/* What others had on record is remembered, and told. */
+static void test_others(void)
+{
+	__le64 nonce = cpu_to_le64(77);
+
+	peers_start(&p, true);
+	peers_drain(&p);
+	states(0, 5);
+	states(1, 2);
+	ok(!p.sent[PBFT_HEARD], "fewer records of a later view are more");
+	states(0, 0);
+	ok(!p.sent[PBFT_HEARD], "who says nothing of them is not reminded");
+	p.keep = true;
+	states(1, 9);
+	states(0, 8);
+	ok(told(0, 0, 9), "who says less than it did is told");
+	peers_send(&p, PBFT_QUERY_STABLE, 1, 0, PBFT_QUERY_HEARD, &nonce, sizeof(nonce));
+	ok(told(77, 0, 9), "and so is who asks");
+	peers_send(&p, PBFT_QUERY_STABLE, 2, 0, PBFT_QUERY_HEARD, &nonce, sizeof(nonce));
+	ok(told(77, 0, 0), "of whom nothing was heard that as well");
+	peers_stop(&p);
+}
+
+/* Once repaired it would be told for ever that it has forgotten. */
+static void test_liar(void)
+{
+	peers_start(&p, true);
+	peers_drain(&p);
+	states(1000000, 1000000);
+	p.keep = true;
+	states(0, 9);
+	ok(told(0, 0, 1000000), "a view beyond ours is not believed");
+	p.keep = false;
+	states(1, 1);
+	ok(!p.sent[PBFT_HEARD], "and who has lied is honest again in the next view");
+	peers_stop(&p);
+}
+
+/* The machine has no memory, and its clock begins at the same time again. */
+static u64 question(u64 random)
+{
+	peers_start(&p, false);
+	pbft_core_destroy(p.core);
+	p.cfg.random = random;
+	p.core = pbft_core_create(&p.cfg, p.now);
+	p.now += 1000 * PEERS_MS;
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
+	peers_stop(&p);
+	return p.asked;
+}
+
+static void test_nonce(void)
+{
+	ok(question(77) && question(77) != question(1234567),
+	   "what others answered an earlier life is no answer");
+	ok(question(U64_MAX), "a question has a nonce, whatever the random bits are");
+}
+
+int main(void)
+{
+	test_doubt();
+	test_doubt_is_not_for_the_stopped();
+	test_doubt_is_patient();
+	test_doubt_of_an_estimate();
+	test_old_copy();
+	test_old_memory();
+	test_others();
+	test_liar();
+	test_nonce();
+	return done_testing();
+}

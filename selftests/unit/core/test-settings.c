@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Settings that must be the same on all replicas travel with each STATUS, and whoever has
+ * another one is named: its setting, its value and ours.
+ */
+#include <string.h>
+#include "../core-peers.h"
+#include "../tap.h"
+
+static struct peers p;
+static u64 nonce;
+
+static void status(u32 from, u32 flags)
+{
+	struct pbft_status_msg m = { .nonce = cpu_to_le64(++nonce), .flags = cpu_to_le32(flags) };
+
+	p.now += p.cfg.t_resend + 1;
+	peers_send(&p, PBFT_STATUS, from, 0, 0, (u8 *)&m + sizeof(m.hdr), sizeof(m) - sizeof(m.hdr));
+}
+
+static u32 said(u32 k, u32 l, u32 f, u32 read_only)
+{
+	return (k - 1) << PBFT_STF_K | l / k << PBFT_STF_WINDOWS | f << PBFT_STF_FAULTS |
+	       read_only << PBFT_STF_READ_ONLY;
+}
+
+static void test(u32 flags, const char *setting, u64 theirs, u64 ours)
+{
+	struct pbft_difference d = { .setting = NULL };
+
+	peers_forget(&p);
+	status(2, flags);
+	status(2, flags);
+	ok(pbft_differs(p.core, &d) && !strcmp(d.setting, setting) && d.peer == 2 &&
+	   d.theirs == theirs && d.ours == ours && p.event[PBFT_EV_DIFFERS] == 1,
+	   "another %s is told, once", setting);
+	status(2, said(2, 4, 1, 0));
+	ok(!pbft_differs(p.core, &d), "until it is the same");
+}
+
+int main(void)
+{
+	struct pbft_difference d;
+
+	peers_start(&p, true);		/* K = 2, L = 4, f = 1 */
+	status(2, 0);
+	ok(!pbft_differs(p.core, &d) && !p.event[PBFT_EV_DIFFERS] && pbft_config_of(p.core)->epoch == p.id.epoch,
+	   "an older version says nothing of its settings");
+	test(said(4, 4 * 2, 1, 0), "CheckpointInterval", 4, 2);
+	test(said(2, 8, 1, 0), "Window", 8, 4);
+	test(said(1024, 1024, 1, 0), "CheckpointInterval", 1024, 2);
+	test(said(2, 4, 2, 0), "Faults", 2, 1);
+	test(said(2, 4, 1, 1), "ReadOnly", 1, 0);
+	status(2, said(2, 4, 0, 0));
+	ok(!pbft_differs(p.core, &d), "Faults that are too many to be said are no difference");
+	peers_stop(&p);
+	return done_testing();
+}

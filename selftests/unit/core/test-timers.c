@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Whom a replica suspects, and whom not: time passes in a view whose primary says
+ * nothing new, and others are there.
+ */
+#include <stdlib.h>
+#include "../alloc.h"
+#include "../core-peers.h"
+#include "../tap.h"
+
+static struct peers p;
+
+/* Time passes, and all others are heard. */
+static void pass(u64 time)
+{
+	u64 end = p.now + time;
+
+	while (p.now < end) {
+		u32 i;
+
+		p.now = min(end, p.now + p.cfg.t_status);
+		for (i = 1; i < PEERS_N; i++)
+			peers_heard(&p, i, 0, 0);
+		pbft_tick(p.core, p.now);
+		peers_drain(&p);
+	}
+}
+
+/*
+ * A client can begin a newer session at the primary while backups wait for a request of
+ * the older one. A primary orders no such request, so nobody owes it.
+ */
+static void test_renewed(u64 t, u8 status)
+{
+	struct peers_batch b = peers_one(1, t);
+	struct pbft_result r = { .status = status };
+
+	peers_start(&p, true);
+	peers_enter(&p, 1, 0, 0);
+	peers_request(&p, PEERS_CLIENT, 1, 8);
+	b.session = 2;
+	peers_commit(&p, 1, &b);
+	/* number 1 is known to begin the session, as soon as it is ordered */
+	ok(peers_status(&p).pending_requests == (t != 1) && !pbft_executed(p.core, p.now, 1, &r, 1),
+	   "a request waits, and number %llu of its client's next session comes: status %u",
+	   (unsigned long long)t, status);
+	peers_drain(&p);
+	peers_forget(&p);
+	pass(2 * p.cfg.t_base + p.cfg.t_base / 2);
+	ok(!p.event[PBFT_EV_VIEW_CHANGE], "the primary is not blamed for it");
+	peers_stop(&p);
+}
+
+/* ---- without an application, or with one that is behind -------------------------------- */
+
+/* Only what is owed makes a primary suspect here, not that it is silent. */
+static void start(bool bound)
+{
+	static const struct pbft_log_head zero;
+
+	peers_start(&p, false);
+	pbft_core_destroy(p.core);
+	p.cfg.genesis = true;
+	p.cfg.t_heartbeat = 600 * p.cfg.t_base;
+	p.cfg.t_max = 4 * p.cfg.t_base;
+	p.core = pbft_core_create(&p.cfg, p.now);
+	pbft_client_add(p.core, PEERS_CLIENT);
+	if (bound)
+		pbft_bind(p.core, p.now, &zero);
+}
+
+/* The view's base is stable, and there is nothing to order: what we lack is our affair. */
+static void test_behind(bool bound)
+{
+	struct peers_vc all[3] = { { .h = 4, .c = 4, .c_app = 'c' },
+				   { .h = 4, .c = 4, .c_app = 'c' },
+				   { .h = 4, .c = 4, .c_app = 'c' } };
+	struct pbft_status st;
+	u32 i;
+
+	start(bound);
+	for (i = 1; i < PEERS_N; i++)
+		peers_checkpoint(&p, i, 4, 'c');
+	peers_enter(&p, 1, 4, 'c');
+	st = peers_status(&p);
+	ok(st.view == 1 && st.h == 4 && !st.last_committed,
+	   "a view that begins beyond us: %s",
+	   bound ? "a state is fetched" : "no application");
+	peers_forget(&p);
+	pass(2 * p.cfg.t_max);
+	ok(!p.event[PBFT_EV_VIEW_CHANGE], "is not left for that");
+	peers_view_changes(&p, 2, all);
+	ok(p.sent[PBFT_VIEW_CHANGE], "but when others leave it");
+	peers_stop(&p);
+}
+
+/* Without an application nobody can tell whether a view works; with one, from then on. */
+static void test_bound_late(bool entry)
+{
+	static const struct pbft_log_head zero;
+	struct pbft_digest null;
+	struct peers_vc vc = { .seq = 1, .p = &null, .q = { &null } };
+	struct peers_vc all[3] = { vc, vc, vc };
+
+	pbft_null_digest(&null);
+	start(false);
+	if (entry) {
+		peers_view_changes(&p, 1, all);
+		peers_new_view(&p, 1, 0, 0, &null);
+	} else {
+		peers_enter(&p, 1, 0, 0);
+		peers_request(&p, PEERS_CLIENT, 1, 8);
+	}
+	peers_forget(&p);
+	pass(2 * p.cfg.t_max);
+	ok(peers_status(&p).view == 1 && !p.event[PBFT_EV_VIEW_CHANGE],
+	   "%s waits, and there is no application",
+	   entry ? "an entry of a NEW-VIEW" : "a request");
+	pbft_bind(p.core, p.now, &zero);
+	pass(p.cfg.t_base);
+	ok(!p.event[PBFT_EV_VIEW_CHANGE], "when there is, the primary has time");
+	pass(2 * p.cfg.t_base);
+	ok(p.event[PBFT_EV_VIEW_CHANGE], "but not for ever");
+	peers_stop(&p);
+}
+
+/* ---- a client that all primaries neglect ------------------------------------------------- */
+
+/* It asks all the time, and others can authenticate that. Return: how long @view lasts. */
+static u64 lasts(u64 view)
+{
+	struct peers_batch b = peers_one(1, 1);
+	u64 from = p.now;
+
+	peers_enter(&p, view, 0, 0);
+	peers_forget(&p);
+	while (!p.event[PBFT_EV_VIEW_CHANGE] && p.now - from < 100 * p.cfg.t_max) {
+		peers_request_again(&p, PEERS_CLIENT, 1, 8);
+		peers_endorse(&p, 2, &b);
+		peers_endorse(&p, 3, &b);
+		pass(p.cfg.t_status);
+	}
+	return p.now - from;
+}
+
+static void test_neglected(void)
+{
+	u64 max, first, second, third;
+
+	start(true);
+	max = p.cfg.t_max + 2 * p.cfg.t_status;
+	first = lasts(1);
+	second = lasts(2);
+	ok(first <= max && second <= max, "a view ends for a client, and another");
+	third = lasts(3);
+	ok(third > max && third <= 2 * max, "more than f primaries cannot all be faulty: %llu ms",
+	   (unsigned long long)third / PEERS_MS);
+	ok(lasts(5) > third && lasts(6) > 2 * third, "so it waits longer for each more");
+	pass(100 * p.cfg.t_max);
+	ok(lasts(7) <= max, "until that is long ago");
+	peers_stop(&p);
+}
+
+/* ---- helping one that has forgotten ---------------------------------------------------- */
+
+/* What the primary proposes, others commit, and what it may vouch for they have stable. */
+static u64 committed_by_others(u64 done)
+{
+	struct pbft_digest null;
+	u32 i;
+
+	pbft_null_digest(&null);
+	while (p.sent[PBFT_PRE_PREPARE]) {
+		peers_forget(&p);
+		done++;
+		for (i = 1; i < PEERS_N; i++)
+			peers_vote(&p, PBFT_PREPARE, i, 0, done, &null);
+		for (i = 1; i < PEERS_N; i++)
+			peers_vote(&p, PBFT_COMMIT, i, 0, done, &null);
+		for (i = 1; i < PEERS_N && done % p.cfg.k == 0; i++)
+			peers_checkpoint(&p, i, done, 'c');
+	}
+	return done;
+}
+
+/* Replica 1 asks for all that it may, all the time. Return: how far the log is then. */
+static u64 greedy(u64 done, u64 time)
+{
+	u64 end = p.now + time;
+
+	while (p.now < end) {
+		const __le64 h = 0;
+		u64 point;
+
+		pass(p.cfg.t_status);
+		point = peers_status(&p).h + 2 * p.cfg.l;
+		peers_send(&p, PBFT_REJOIN, 1, 0, point, &h, sizeof(h));
+		done = committed_by_others(done);
+	}
+	return done;
+}
+
+/* The others go on to view 9, which is replica 1's, and nothing comes of it. */
+static bool given_up(bool mute, u64 time)
+{
+	struct peers_vc all[3] = { 0 };
+	struct pbft_status_msg m = {
+		.nonce = cpu_to_le64(1), .flags = cpu_to_le32(mute ? PBFT_STF_MUTE : 0),
+	};
+	bool left;
+
+	start(true);
+	peers_view_changes(&p, 9, all);
+	peers_send(&p, PBFT_STATUS, 1, 9, 0, (u8 *)&m + sizeof(m.hdr),
+		   sizeof(m) - sizeof(m.hdr));
+	pass(time);
+	left = peers_status(&p).view == 10;
+	peers_stop(&p);
+	return left;
+}
+
+static void test_mute_primary(void)
+{
+	u64 t_base = p.cfg.t_base;
+
+	ok(!given_up(false, 3 * t_base), "a new primary has its time, long after the last progress");
+	ok(given_up(true, 3 * t_base), "one that has forgotten, and cannot lead, is not waited for");
+	ok(!given_up(true, t_base / 2), "but it may remember at once");
+}
+
+static void test_padding(void)
+{
+	u32 l, twice;
+	u64 done;
+
+	start(false);
+	l = p.cfg.l;
+	done = greedy(0, p.cfg.t_rejoin / 2);
+	ok(done == 2 * l, "an idle log is padded by two windows at once: %llu",
+	   (unsigned long long)done);
+	done = greedy(done, 16 * p.cfg.t_rejoin);
+	twice = done / (2 * l);
+	ok(twice > 2 && twice < 6,
+	   "whoever goes on asking gets less and less: %u times as much", twice);
+	pass(100 * p.cfg.t_rejoin);
+	ok(greedy(done, p.cfg.t_rejoin / 2) == done + 2 * l,
+	   "after a rest as much as at first");
+	peers_stop(&p);
+}
+
+/*
+ * A client that joined late: only the application knows where its session stands, so what is
+ * ordered for it waits here until that has executed it, and the application is slow.
+ */
+static void test_slow_application(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+
+	start(true);
+	peers_enter(&p, 1, 0, 0);
+	peers_commit(&p, 1, &b);
+	pbft_client_del(p.core, PEERS_CLIENT);
+	pbft_client_add(p.core, PEERS_CLIENT);
+	peers_request(&p, PEERS_CLIENT, 2, 8);
+	b = peers_one(2, 2);
+	peers_commit(&p, 1, &b);
+	peers_forget(&p);
+	pass(2 * p.cfg.t_base);
+	ok(peers_status(&p).pending_requests == 1 && !p.event[PBFT_EV_VIEW_CHANGE],
+	   "who is busy executing does not blame the primary");
+	pass(p.cfg.t_max);
+	ok(p.event[PBFT_EV_VIEW_CHANGE] == 1, "but not for ever");
+	peers_stop(&p);
+}
+
+int main(void)
+{
+	test_slow_application();
+	test_padding();
+	test_mute_primary();
+	test_behind(false);
+	test_behind(true);
+	test_bound_late(false);
+	test_bound_late(true);
+	test_neglected();
+	test_renewed(1, PBFT_ST_OK);
+	test_renewed(2, PBFT_ST_OUT_OF_ORDER);
+	return done_testing();
+}

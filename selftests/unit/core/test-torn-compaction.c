@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A crash may cut a compaction after any record. The old records, followed by any prefix of the
+ * copy, must restore what the old records restore alone.
+ */
+#include "../core-peers.h"
+#include "../tap.h"
+#include "../tapes.h"
+
+static struct peers p;
+
+static bool same_record(const struct pbft_record *a, const struct pbft_record *b)
+{
+	return a->code == b->code && a->view == b->view &&
+	       !memcmp(&a->head, &b->head, sizeof(a->head)) &&
+	       pbft_digest_eq(&a->digest, &b->digest);
+}
+
+/* Restart from @old and @count records of @copy. Return: all that the replica then remembers. */
+static struct tape restart(const struct tape *old, const struct tape *copy, u32 count)
+{
+	tape_reborn(&p);
+	if (tape_tell(&p, old, old->count) || tape_tell(&p, copy, count))
+		return (struct tape){};
+	pbft_restored(p.core, p.now);
+	tape_hush(&p);
+	return tape_promises(&p);
+}
+
+/*
+ * The copy that a replica with the records @old writes. A restart turns EARLY into LOST, so the
+ * EARLY that it has written since is @early, which is added to both.
+ */
+static struct tape compact(struct tape *old, const struct pbft_record *early)
+{
+	struct tape copy = restart(old, old, 0);
+
+	if (!early)
+		return copy;
+	old->rec[old->count++] = *early;
+	copy.rec[copy.count] = *early;
+	copy.rec[copy.count++].again = true;
+	return copy;
+}
+
+static void test_prefixes(struct tape *old, const struct pbft_record *early, const char *what)
+{
+	struct tape copy = compact(old, early), want = restart(old, &copy, 0);
+	u32 cut, i, wrong = 0;
+
+	for (cut = 1; cut <= copy.count; cut++) {
+		struct tape got = restart(old, &copy, cut);
+
+		for (i = 0; i < got.count && same_record(&got.rec[i], &want.rec[i]); i++)
+			;
+		wrong += i != want.count || got.count != want.count;
+		tape_end(&got);
+	}
+	ok(want.count > 2 && !wrong, "%s: %u of %u prefixes change the state", what, wrong,
+	   copy.count);
+	tape_end(&want);
+	tape_end(&copy);
+	tape_stop(&p, old);
+}
+
+static void add(struct tape *t, u8 code, u64 view, u64 seq, u64 time, char digest)
+{
+	t->rec[t->count++] = (struct pbft_record){
+		.code = code, .view = view, .head = { .seq = seq, .time = time },
+		.digest = peers_digest(digest),
+	};
+}
+
+int main(void)
+{
+	const struct pbft_record early = { .code = PBFT_REC_EARLY, .view = 1, .head.seq = 72 };
+	struct tape t;
+
+	t = tape_live(&p, false);
+	test_prefixes(&t, NULL, "votes in a view");
+
+	t = tape_live(&p, true);
+	test_prefixes(&t, NULL, "a view change");
+
+	t = tape_live(&p, false);
+	add(&t, PBFT_REC_LOST, 1, 7, 5, 0);
+	test_prefixes(&t, &early, "a LOST and a later EARLY in one view");
+
+	t = tape_live(&p, true);
+	add(&t, PBFT_REC_LOST, 0, 70, 1, 0);
+	add(&t, PBFT_REC_LOST, 1, 80, 5, 0);
+	test_prefixes(&t, NULL, "LOSTs of two views");
+
+	t = tape_live(&p, false);
+	add(&t, PBFT_REC_CHECKPOINT, 1, 6, 0, 'm');
+	add(&t, PBFT_REC_STABLE, 1, 6, 0, 't');
+	test_prefixes(&t, NULL, "a repair of the state");
+	return done_testing();
+}

@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Words have an age: what one replica said while it was faulty does not add up with what
+ * another one says when it is faulty later. A word ends after the largest timeout, or with
+ * its sender's keys; said again, it counts again.
+ */
+#include "../core-peers.h"
+#include "../tap.h"
+
+static struct peers p;
+
+/* In view 1, as a backup. */
+static void start(void)
+{
+	peers_start(&p, true);
+	peers_enter(&p, 1, 0, 0);
+	peers_forget(&p);
+}
+
+/* Longer than any word counts. */
+static void time_passes(void)
+{
+	p.now += p.cfg.t_max + p.cfg.t_status;
+}
+
+static void end(void)
+{
+	p.key_id = 0;
+	peers_stop(&p);
+}
+
+/* r1 and r2 commit a batch, then something happens, then r3 commits it. */
+static void commits(void (*between)(void), const char *what)
+{
+	struct peers_batch b = peers_one(1, 1);
+	struct pbft_digest d = peers_batch_digest(&b);
+
+	start();
+	peers_vote(&p, PBFT_COMMIT, 2, 1, 1, &d);
+	peers_vote(&p, PBFT_COMMIT, 1, 1, 1, &d);
+	between();
+	peers_vote(&p, PBFT_COMMIT, 3, 1, 1, &d);
+	peers_batch(&p, PBFT_BATCH, 3, 0, &b, true);
+	ok(!p.out[PBFT_OUT_APPLY], "old COMMITs complete no certificate: %s", what);
+	peers_vote(&p, PBFT_COMMIT, 2, 1, 1, &d);
+	peers_vote(&p, PBFT_COMMIT, 1, 1, 1, &d);
+	peers_batch(&p, PBFT_BATCH, 3, 0, &b, true);
+	ok(p.out[PBFT_OUT_APPLY] == 1, "said again, they do");
+	end();
+}
+
+/* All three have new keys; r1 and r2 say so. */
+static void new_keys(void)
+{
+	struct pbft_digest d = peers_digest('x');
+
+	p.key_id = 1;
+	peers_vote(&p, PBFT_COMMIT, 2, 1, 4, &d);
+	peers_vote(&p, PBFT_COMMIT, 1, 1, 4, &d);
+}
+
+static void test_endorsed(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+
+	start();
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
+	peers_endorse(&p, 2, &b);
+	time_passes();
+	peers_endorse(&p, 3, &b);
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
+	ok(!p.sent[PBFT_PREPARE], "who vouched for a request long ago vouches for it no more");
+	peers_endorse(&p, 2, &b);
+	ok(p.sent[PBFT_PREPARE] == 1, "unless it does so again");
+	end();
+}
+
+static void test_nacked(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+
+	start();
+	peers_nack(&p, 2, 1, &b);
+	time_passes();
+	peers_nack(&p, 3, 1, &b);
+	peers_request(&p, PEERS_CLIENT, 1, 8);
+	ok(!p.sent[PBFT_ENDORSE], "two that accuse a client, one after the other, are not f + 1");
+	peers_nack(&p, 2, 1, &b);
+	ok(p.sent[PBFT_ENDORSE] == 1, "together they are");
+	end();
+}
+
+/* @who says something under new keys. */
+static void new_key(u32 who)
+{
+	struct pbft_digest d = peers_digest('x');
+
+	p.key_id++;
+	peers_vote(&p, PBFT_COMMIT, who, 1, 4, &d);
+}
+
+static void test_proposed(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+	struct pbft_digest d = peers_batch_digest(&b);
+
+	start();
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	new_key(1);
+	peers_vote(&p, PBFT_PREPARE, 2, 1, 1, &d);
+	ok(p.sent[PBFT_PREPARE] == 1 && !p.sent[PBFT_COMMIT],
+	   "what the primary proposed under old keys is no vote");
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
+	ok(p.sent[PBFT_COMMIT] == 1, "proposed again, it is");
+	end();
+}
+
+static void test_accused(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+
+	start();
+	peers_nack(&p, 2, 1, &b);
+	new_key(2);
+	peers_nack(&p, 3, 1, &b);
+	peers_request(&p, PEERS_CLIENT, 1, 8);
+	ok(!p.sent[PBFT_ENDORSE], "who accused a client under old keys accuses it no more");
+	peers_nack(&p, 2, 1, &b);
+	ok(p.sent[PBFT_ENDORSE] == 1, "unless it does so again");
+	end();
+}
+
+/* The client is under guard, so words are kept by number too. */
+static void test_vouched(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+
+	start();
+	peers_nack(&p, 2, 1, &b);
+	peers_nack(&p, 3, 1, &b);
+	peers_endorse(&p, 2, &b);
+	new_key(2);
+	peers_endorse(&p, 3, &b);
+	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
+	ok(!p.sent[PBFT_PREPARE], "who vouched for a request under old keys vouches for it no more");
+	peers_endorse(&p, 2, &b);
+	ok(p.sent[PBFT_PREPARE] == 1, "unless it does so again");
+	end();
+}
+
+/* A vote that ended with its sender's keys is said again, and is as young as any other. */
+static void test_said_again(void)
+{
+	struct peers_batch b = peers_one(1, 1);
+	struct pbft_digest d = peers_batch_digest(&b);
+
+	start();
+	peers_vote(&p, PBFT_COMMIT, 2, 1, 1, &d);
+	p.now += p.cfg.t_max / 2;
+	new_key(2);
+	peers_vote(&p, PBFT_COMMIT, 2, 1, 1, &d);
+	p.now += p.cfg.t_max / 2;
+	peers_vote(&p, PBFT_COMMIT, 1, 1, 1, &d);
+	peers_vote(&p, PBFT_COMMIT, 3, 1, 1, &d);
+	peers_batch(&p, PBFT_BATCH, 3, 0, &b, true);
+	ok(p.out[PBFT_OUT_APPLY] == 1, "a vote under new keys does not end with the old one");
+	end();
+}
+
+static void answer(u32 from, u64 seq)
+{
+	struct pbft_reply_stable m = {
+		.nonce = cpu_to_le64(p.asked), .prepared = cpu_to_le64(seq),
+	};
+
+	peers_send(&p, PBFT_REPLY_STABLE, from, 1, seq, (u8 *)&m + sizeof(m.hdr),
+		   sizeof(m) - sizeof(m.hdr));
+}
+
+static void ask(void)
+{
+	pbft_tick(p.core, p.now);
+	peers_drain(&p);
+}
+
+/*
+ * A replica without memory asks how far it may have voted. r2 lags. r1 lies that it is no
+ * further than r2, and is repaired; then r3 says so.
+ */
+static void test_estimate(void)
+{
+	peers_start(&p, false);
+	p.now += p.cfg.t_status;
+	ask();
+	answer(1, 0);
+	answer(2, 0);
+	time_passes();
+	ask();
+	answer(1, 40);
+	answer(2, 0);
+	answer(3, 0);
+	ok(!peers_status(&p).recover_point, "what was answered long ago is no part of an estimate");
+	answer(2, 40);
+	ok(peers_status(&p).recover_point == 40 + p.cfg.l, "what is answered today is");
+	end();
+}
+
+int main(void)
+{
+	commits(time_passes, "time has passed");
+	commits(new_keys, "their senders have new keys");
+	test_endorsed();
+	test_nacked();
+	test_proposed();
+	test_accused();
+	test_vouched();
+	test_said_again();
+	test_estimate();
+	return done_testing();
+}

@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The module's cache of READs, alone and behind pbftd's application: what it answers is what the
+ * store answers in the state that it names.
+ */
+#include <time.h>
+
+#include "../../redis/execute.h"
+#include "pbftd/app/app.h"
+#include "apply/service.h"
+#include "../tap.h"
+
+static const u8 secret[PBFT_SIPHASH_KEY_LEN] = "a secret";
+static struct pbft_cache *cache;
+
+static void new_cache(void)
+{
+	pbft_cache_free(cache);
+	cache = pbft_cache_new(secret);
+}
+
+/* ---- alone ------------------------------------------------------------------------------ */
+
+static const struct pbft_topics nothing;
+
+static void keep(u32 client, u32 op, u64 seq, u16 topic, u32 len)
+{
+	static const u8 zero[PBFT_CACHE_ENTRY_MAX];
+	const struct pbft_result res = { .data = zero, .len = len };
+
+	pbft_cache_keep(cache, &(struct pbft_read){ .client = client, .op = &op, .op_len = sizeof(op) },
+			&(struct pbft_read_answer){ .seq = seq, .res = &res },
+			&(struct pbft_topics){ &topic, 1 });
+}
+
+static bool has(u32 client, u32 op)
+{
+	const struct pbft_read read = { .client = client, .op = &op, .op_len = sizeof(op) };
+
+	return pbft_cache_find(cache, &read, &(struct pbft_read_answer){ 0 });
+}
+
+static void test_rules(void)
+{
+	const u32 op = 1;
+
+	new_cache();
+	keep(100, 1, 0, 7, 10);
+	keep(100, 2, 0, U16_MAX, 10);
+	ok(has(100, 1) && has(100, 2) && !has(100, 3), "what was kept is found, and nothing else");
+	ok(!pbft_cache_find(cache, &(struct pbft_read){ .client = 100, .owed = true, .op = &op, .op_len = 4 },
+			    &(struct pbft_read_answer){ 0 }), "a result that is owed is the daemon's to give");
+	ok(!has(101, 1) && !has(0, 1), "so is the first answer to a client");
+	keep(101, 3, 0, 8, 10);
+	ok(has(101, 1), "then it gets what others have read");
+	pbft_cache_moved(cache, 1, &(struct pbft_topics){ &(u16){ U16_MAX }, 1 });
+	ok(has(100, 1) && !has(100, 2), "a batch ends the results of its topics, and no others");
+	keep(100, 4, 0, 9, 10);
+	keep(100, 5, 2, 9, 10);
+	ok(!has(100, 4) && !has(100, 5), "an answer from another state is not kept");
+	pbft_cache_moved(cache, 1, &nothing);
+	keep(100, 6, 1, 9, 10);
+	ok(!has(100, 1), "a batch that is answered a second time ends all results");
+	ok(has(100, 6) && !has(101, 6), "and each client asks the daemon anew");
+	pbft_cache_moved(cache, 2, NULL);
+	keep(100, 7, 2, 9, 10);
+	ok(!has(100, 6), "so does a batch that names no topics");
+	pbft_cache_forget(cache);
+	keep(100, 8, 2, 9, 10);
+	ok(!has(100, 7) && has(100, 8), "and a recovery, after which the cache fills again");
+}
+
+static void test_room(void)
+{
+	const u32 most = PBFT_CACHE_ENTRY_MAX - sizeof(u32), count = 2 * PBFT_CACHE_BYTES / most;
+	u32 kept = 0;
+
+	new_cache();
+	keep(100, 0, 0, 0, most + 1);
+	ok(!has(100, 0), "a long result is not kept");
+	for (u32 op = 0; op < count; op++) {
+		keep(100, op, 0, 0, most);
+		has(100, 0);
+	}
+	ok(has(100, 0) && !has(100, 1) && has(100, count - 1), "what was not used for longest makes room");
+	for (u32 op = 0; op < count; op++)
+		kept += has(100, op);
+	ok(kept * most <= PBFT_CACHE_BYTES && kept * most > PBFT_CACHE_BYTES / 10 * 9,
+	   "it takes its room, and no more");
+}
+
+/* ---- behind the application ------------------------------------------------------------- */
+
+#define KEYS		12
+#define QUESTIONS	(KEYS + 2)	/* the last two are about them all */
+#define AHEAD		4		/* batches that are executed and not answered */
+
+struct truth {
+	struct pbft_digest result[QUESTIONS];
+	u64 since[QUESTIONS];
+};
+
+static struct pbft_app *app;
+static struct pbft_store *st;
+static struct truth due[AHEAD], told;	/* of the batches to be answered; of the last one */
+static u32 executed, answered, hits, false_hits;
+
+static struct pbft_read question(u32 i)
+{
+	static struct test_op op;
+	const char key = 'a' + i;
+
+	if (i < KEYS) {
+		op.len = pbft_kv_get(op.b, PBFT_OP_MAX, &key, 1);
+	} else if (i == KEYS || pbft_store_is_kv(st)) {
+		op.len = pbft_kv_list(op.b, PBFT_OP_MAX, "", 0, NULL, 0, KEYS);
+	} else {
+		test_op_begin(&op, 0, NULL, 0);
+		test_op_add(&op, "mget a b c d e f g h i j k l");
+	}
+	return (struct pbft_read){ .client = 100 + lrand48() % 3, .op = op.b, .op_len = op.len };
+}
+
+static void find_out(struct truth *t)
+{
+	for (u32 i = 0; i < QUESTIONS; i++) {
+		const struct pbft_read read = question(i);
+		struct pbft_result res;
+
+		if (pbft_store_read(st, &read, &res, &t->since[i]) != 1)
+			abort();
+		pbft_result_digest(&t->result[i], res.status, res.data, res.len);
+	}
+}
+
+static void ask_cache(void)
+{
+	for (u32 i = 0; i < QUESTIONS; i++) {
+		const struct pbft_read read = question(i);
+		struct pbft_read_answer ans;
+		struct pbft_digest d;
+
+		if (!pbft_cache_find(cache, &read, &ans))
+			continue;
+		pbft_result_digest(&d, ans.res->status, ans.res->data, ans.res->len);
+		hits++;
+		false_hits += !pbft_digest_eq(&d, &told.result[i]) || !pbft_digest_eq(&d, ans.digest) ||
+			      ans.since != told.since[i];
+	}
+}
+
+/* These three do what kmod/netlink/daemon.c does. */
+static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
+{
+	b->caches = true;
+	answered = executed;
+	find_out(&told);
+	pbft_cache_moved(cache, head->seq, NULL);
+	return 0;
+}
+
+static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result *results, u32 count)
+{
+	pbft_cache_moved(cache, seq, b->topics);
+	told = due[answered++ % AHEAD];
+	ask_cache();
+	return 0;
+}
+
+static int on_read(struct pbft_backend *b, const struct pbft_read *read, const struct pbft_read_answer *ans)
+{
+	if (b->topics)
+		pbft_cache_keep(cache, read, ans, b->topics);
+	ask_cache();
+	return 0;
+}
+
+static u32 mtu(struct pbft_backend *b)
+{
+	return 1400;
+}
+
+static void batch(bool tentative, u32 count)
+{
+	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = st->head.seq + 1 };
+	static struct test_batch b;
+
+	for (u32 i = 0; i < count; i++) {
+		const char key = 'a' + lrand48() % KEYS, value = lrand48();
+		const int len = lrand48() % 4 || count == PBFT_BATCH_MAX ?
+				pbft_kv_put(b.ops[i], sizeof(b.ops[i]), &key, 1, &value, 1) :
+				pbft_kv_delete(b.ops[i], sizeof(b.ops[i]), &key, 1);
+
+		b.reqs[i] = (struct pbft_store_req){ 100 + i, executed + 1, 1, b.ops[i], len };
+	}
+	if (executed - answered == AHEAD)
+		pbft_app_settle(app);
+	pbft_app_apply(app, &head, b.reqs, count, tentative);
+	find_out(&due[executed++ % AHEAD]);
+}
+
+static void read_some(void)
+{
+	for (long n = lrand48() % 6; n; n--) {
+		const struct pbft_read read = question(lrand48() % QUESTIONS);
+
+		pbft_app_read(app, &read);
+	}
+}
+
+static void step(struct pbft_backend *backend)
+{
+	const long dice = lrand48() % 100;
+
+	if (dice < 1) {
+		pbft_app_bind(app, backend);
+	} else if (dice < 15) {
+		batch(true, lrand48() % 3);
+		read_some();
+		if (dice < 5)
+			pbft_app_undo(app, st->head.seq);
+	} else if (dice < 60) {
+		batch(false, lrand48() % 3);
+	} else {
+		read_some();
+	}
+}
+
+static void test_many_writes(void)
+{
+	read_some();
+	pbft_app_settle(app);
+	for (u32 i = 0; i < AHEAD; i++)
+		batch(false, PBFT_BATCH_MAX);
+	ok(!pbft_recent_changes(st), "more writes than can be named change all");
+}
+
+static void test_service(const char *name)
+{
+	static const struct pbft_backend_ops ops = {
+		.bind = on_bind, .executed = on_executed, .read_done = on_read, .peer_mtu = mtu,
+	};
+	struct pbft_backend backend = { .ops = &ops };
+
+	new_cache();
+	hits = 0;
+	false_hits = 0;
+	st = test_store(name, 0);
+	st->service = pbft_service_named(name);
+	app = pbft_app_create(st, 0);
+	pbft_app_bind(app, &backend);
+	for (u32 i = 0; i < 5000; i++)
+		step(&backend);
+	ok(!pbft_app_error(app) && hits > 10000, "%s: the cache answers among writes, undoing and binding", name);
+	ok(!false_hits, "%s: and always as the store does", name);
+	diag("%u answers, %u false", hits, false_hits);
+	test_many_writes();
+	pbft_app_destroy(app);
+	pbft_store_close(st);
+}
+
+int main(void)
+{
+	const long seed = getenv("SEED") ? atol(getenv("SEED")) : time(NULL);
+
+	diag("SEED=%ld", seed);
+	srand48(seed);
+	test_begin();
+	test_rules();
+	test_room();
+	test_service("kv");
+	test_service("redis");
+	pbft_cache_free(cache);
+	return done_testing();
+}

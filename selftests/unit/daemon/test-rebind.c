@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pbftd with a kernel that is made up here and ends the first binding. What comes with
+ * the answer to the next BIND waits in no descriptor, and is to be taken up at once.
+ */
+#include <signal.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "pbftd/app/backend.h"
+#include "../tap.h"
+
+#define PATIENCE	(10 * NSEC_PER_SEC)
+
+int __real_main(int argc, char **argv);
+int __wrap_main(int argc, char **argv);
+
+static int silent[2];		/* a pipe into which nobody writes */
+static u32 binds;
+static u64 bound_at, polled_at;
+
+static int made_up_bind(struct pbft_backend *b, const struct pbft_log_head *head)
+{
+	binds++;
+	bound_at = now_ns();
+	return 0;
+}
+
+static int made_up_poll(struct pbft_backend *b)
+{
+	if (binds == 1) {
+		b->lost = true;
+		return 0;
+	}
+	polled_at = now_ns();
+	raise(SIGTERM);
+	return 0;
+}
+
+static int made_up_fd(struct pbft_backend *b)
+{
+	return silent[0];
+}
+
+static u64 made_up_deadline(struct pbft_backend *b)
+{
+	return bound_at + PATIENCE;
+}
+
+static void made_up_tick(struct pbft_backend *b, u64 now)
+{
+}
+
+static void made_up_close(struct pbft_backend *b)
+{
+}
+
+int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
+			size_t errlen)
+{
+	static const struct pbft_backend_ops ops = {
+		.bind = made_up_bind,
+		.poll = made_up_poll,
+		.fd = made_up_fd,
+		.deadline = made_up_deadline,
+		.tick = made_up_tick,
+		.close = made_up_close,
+	};
+	static struct pbft_backend b = { .ops = &ops };
+
+	*out = &b;
+	return pipe(silent);
+}
+
+int __wrap_main(int argc, char **argv)
+{
+	char *args[] = { "pbftd", "-i", "made-up", "--service", "null", NULL };
+
+	ok(!__real_main(ARRAY_SIZE(args) - 1, args) && binds == 2,
+	   "a daemon whose binding ends binds again");
+	ok(polled_at < bound_at + PATIENCE, "and looks for work before it sleeps");
+	return done_testing();
+}

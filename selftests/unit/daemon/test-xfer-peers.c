@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * State transfer over a network that loses and doubles, from peers that are away, slow or
+ * lie.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "../kvstore.h"
+#include "lib/ops/kv.h"
+#include "../tap.h"
+#include "../xfer-net.h"
+
+static void test_network(struct pbft_store *src)
+{
+	struct pbft_store *st = test_store("p-lossy", 1);
+
+	network(src, st);
+	loss = 20;
+	doubling = 20;
+	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
+	   "with a fifth of all datagrams lost and a fifth doubled");
+	tell("lossy");
+	pbft_store_close(st);
+
+	st = test_store("p-away", 1);
+	network(src, st);
+	mischief[1] = SILENT;
+	mischief[2] = SILENT;
+	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
+	   "with two of three peers away");
+	tell("away");
+	pbft_store_close(st);
+}
+
+static void test_liars(struct pbft_store *src)
+{
+	static const struct {
+		u32 kind;
+		const char *what;
+	} lies[] = {
+		{ LIES_PAGE, "two peers lie about pages" },
+		{ LIES_NODE, "two peers lie about the tree" },
+		{ LIES_SHORT, "two peers answer with too few bytes" },
+	};
+	char name[16];
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(lies); i++) {
+		struct pbft_store *st;
+		const struct pbft_xfer_stats *s;
+
+		snprintf(name, sizeof(name), "p-liar%u", i);
+		st = test_store(name, 1);
+		network(src, st);
+		mischief[2] = lies[i].kind;
+		mischief[3] = lies[i].kind;
+		ok(fetch(src, st, 600000 * MS) && same_state(src, st), "%s",
+		   lies[i].what);
+		s = pbft_xfer_stats(peers[0].x);
+		ok(s->bad + s->unexpected > 0, "... which is noticed and counted");
+		tell(name);
+		pbft_store_close(st);
+	}
+
+	{
+		struct pbft_store *st = test_store("p-all", 1);
+
+		network(src, st);
+		mischief[1] = mischief[2] = mischief[3] = LIES_PAGE;
+		ok(!fetch(src, st, 20000 * MS) && st->head.seq == 0 &&
+		   installed_seq == 0,
+		   "nothing is installed while every peer lies");
+		mischief[3] = 0;
+		while (step())
+			;
+		ok(same_state(src, st), "and all of it once one of them does not");
+		pbft_store_close(st);
+	}
+}
+
+/* Another state of the source, whose fetch is looked at. */
+static bool next_state(struct pbft_store *src, struct pbft_store *st)
+{
+	struct pbft_digest root;
+
+	test_fill(src, src->head.seq + 6, 2);
+	pbft_store_checkpoint(src, &root);
+	memset(asked, 0, sizeof(asked));
+	return fetch(src, st, 60000 * MS);
+}
+
+/* What is known of a silent peer outlives the target. */
+static void test_silent(struct pbft_store *src)
+{
+	struct pbft_store *st = test_store("p-silent", 1), *none = test_store("p-none", 1);
+	u32 i;
+
+	network(src, st);
+	mischief[1] = SILENT;
+	ok(fetch(src, st, 60000 * MS), "a state, with one peer silent");
+	for (i = 0; i < 3; i++) {
+		u64 began = now;
+
+		if (!next_state(src, st) || now - began > 400 * MS || asked[1] > 2)
+			break;
+	}
+	ok(i == 3, "others come without waiting for it: %u questions", asked[1]);
+	mischief[1] = 0;
+	serves(1, none);
+	now += 60000 * MS;
+	next_state(src, st);
+	serves(1, src);
+	next_state(src, st);
+	ok(asked[1] > 10 && same_state(src, st),
+	   "when it has answered, if only that it has none, it is asked like others");
+	pbft_store_close(st);
+	serves(1, src);
+	pbft_store_close(none);
+}
+
+/* Does a newer target take the place of one that the peers @lacking do not have? Peer 3 is heavy. */
+static bool gives_way(struct pbft_store *src, const char *name, u64 lacking)
+{
+	const struct pbft_config cfg = { .n = 4, .f = 1, .weight = { 2, 1, 1, 3 } };
+	const struct pbft_log_head newer = { .seq = src->head.seq + 64 };
+	struct pbft_store *st = test_store(name, 1), *none = test_store("p-none", 1);
+	bool taken;
+
+	network(src, st);
+	pbft_xfer_weigh(peers[0].x, PBFT_VOTERS(&cfg));
+	for (u32 i = 1; i < 4; i++)
+		serves(i, lacking & BIT_ULL(i) ? none : src);
+	ok(!fetch(src, st, 100 * MS) && pbft_xfer_active(peers[0].x), "%s: a fetch is under way", name);
+	pbft_xfer_fetch(peers[0].x, now, &newer, &(struct pbft_digest){ { 1 } }, 0xe);
+	taken = pbft_xfer_stats(peers[0].x)->fetches == 2;
+	network_end();
+	pbft_store_close(st);
+	pbft_store_close(none);
+	return taken;
+}
+
+static void test_weights(struct pbft_store *src)
+{
+	ok(!gives_way(src, "p-light", 0x6), "a target stays that two light peers lack, and a heavy one has");
+	ok(gives_way(src, "p-heavy", 0x8), "it gives way when the heavy one lacks it");
+}
+
+static void test_noise(struct pbft_store *src)
+{
+	struct pbft_store *st = test_store("p-noise", 1);
+	u8 junk[MTU];
+	u32 i, k;
+
+	network(src, st);
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
+	for (i = 0; i < 20000; i++) {
+		u32 len = percent() * 9;
+		struct pbft_xfer_hdr *h = (void *)junk;
+
+		for (k = 0; k < len; k++)
+			junk[k] = percent();
+		if (percent() < 80 && len >= sizeof(*h)) {
+			h->magic = cpu_to_le32(PBFT_XFER_MAGIC);
+			h->version = PBFT_XFER_VERSION;
+			h->type = 1 + percent() % 3;
+			h->level = percent() % 6;
+			h->index = cpu_to_le32(percent());
+			h->rid = cpu_to_le32(percent() % 10);
+			h->seq = cpu_to_le64(src->head.seq);
+			h->offset = cpu_to_le64(percent() % 2 ? 0 : (u64)percent() << 57);
+		}
+		pbft_xfer_recv(peers[percent() % 2].x, now, percent(), junk, len);
+		if (i % 100 == 0)
+			step();
+	}
+	ok(true, "noise is survived");
+	while (step())
+		;
+	ok(same_state(src, st), "and the state arrives all the same");
+	tell("noise");
+	pbft_store_close(st);
+}
+
+/* Return the milliseconds it takes to fetch all of @src when the first @n peers do @kind. */
+static u64 takes(struct pbft_store *src, u32 n, u32 kind)
+{
+	static u32 turn;
+	struct pbft_store *st;
+	char name[16];
+	u64 began = now;
+	u32 i;
+
+	snprintf(name, sizeof(name), "p-takes%u", turn++);
+	st = test_store(name, 1);
+	network(src, st);
+	for (i = 1; i <= n; i++)
+		mischief[i] = kind;
+	ok(fetch(src, st, 600000 * MS) && same_state(src, st), "%s: it is fetched", name);
+	tell(name);
+	pbft_store_close(st);
+	return (now - began) / MS;
+}
+
+/* A peer that is slow does not keep others from being asked. */
+static void test_slow(void)
+{
+	struct pbft_store *src = test_store("p-slow", 0);
+	u64 silent, slow, all;
+	struct pbft_digest root;
+
+	test_fill_large(src, 0, 200, 50000, 1);
+	pbft_store_checkpoint(src, &root);
+	silent = takes(src, 1, SILENT);
+	slow = takes(src, 1, SLOW);
+	ok(slow < silent + 1000,
+	   "a slow peer costs little more than a silent one: %llu and %llu ms",
+	   (unsigned long long)slow, (unsigned long long)silent);
+	all = takes(src, 3, SLOW);
+	ok(all < 100000, "a state is fetched from slow ones, too: %llu ms",
+	   (unsigned long long)all);
+	pbft_store_close(src);
+}
+
+int main(void)
+{
+	struct pbft_store *src;
+	struct pbft_digest root;
+
+	test_begin();
+	src = test_store("p-src", 0);
+	test_fill(src, 640, 16);
+	pbft_store_checkpoint(src, &root);
+	test_network(src);
+	test_liars(src);
+	test_silent(src);
+	test_weights(src);
+	test_noise(src);
+	test_slow();
+	network_end();
+	pbft_store_close(src);
+	return done_testing();
+}

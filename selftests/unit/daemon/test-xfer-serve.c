@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What a peer answers to those who fetch its state, and how much of its time that takes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "../kvstore.h"
+#include "../tap.h"
+#include "../xfer-net.h"
+
+/* What @to answers @from that wants the beginning of a node; NULL: nothing. */
+static const struct datagram *ask(u32 from, u32 to, const struct pbft_digest *root, u64 seq,
+				  u8 level, u32 index)
+{
+	u8 get[sizeof(struct pbft_xfer_hdr) + PBFT_DIGEST_LEN] __aligned(8) = { 0 };
+	struct pbft_xfer_hdr *h = (void *)get;
+
+	h->magic = cpu_to_le32(PBFT_XFER_MAGIC);
+	h->version = PBFT_XFER_VERSION;
+	h->type = PBFT_XFER_GET;
+	h->level = level;
+	h->index = cpu_to_le32(index);
+	h->seq = cpu_to_le64(seq);
+	h->len = cpu_to_le32(MTU);
+	memcpy(h->data, root, PBFT_DIGEST_LEN);
+	return answer(from, to, get, sizeof(get));
+}
+
+/* A wrong state has been asked for before the right one took its place. */
+static void test_replaced(void)
+{
+	struct pbft_store *right = test_store("x-right", 0);
+	struct pbft_store *wrong = test_store("x-wrong", 1);
+	u32 page = pbft_tree_page_of(PBFT_SPACE_KV, "large-0", 7);
+	struct pbft_digest root;
+	struct datagram before;
+	const struct datagram *d;
+
+	test_fill_large(right, 0, 1, 1500, 1);
+	test_fill_large(wrong, 0, 1, 1500, 2);
+	pbft_store_checkpoint(right, &root);
+	pbft_store_checkpoint(wrong, &root);
+	network(right, wrong);
+	d = ask(1, 0, &root, 1, PBFT_TREE_PAGE_LEVEL, page);
+	ok(d, "a page of a state that is wrong");
+	before = d ? *d : (struct datagram){ 0 };
+	ok(fetch(right, wrong, 60000 * MS), "which is replaced by the right one");
+	d = ask(1, 0, &right->tree.root.digest, 1, PBFT_TREE_PAGE_LEVEL, page);
+	ok(d && d->len == before.len && memcmp(d->data, before.data, d->len),
+	   "is not taken for a page of that");
+	pbft_store_close(right);
+	pbft_store_close(wrong);
+}
+
+struct flood {
+	u32 answers, encoded;
+};
+
+/*
+ * In one second @from asks for 10000 pieces of @n pages of @src, in turn, each of which takes
+ * a millisecond to encode.
+ */
+static struct flood flood(struct pbft_store *src, u32 from, u32 n)
+{
+	struct flood f = { 0 };
+	u32 pages[900], page = 0, i;
+	u64 began = clock_now;
+
+	for (i = 0; i < n; page++)
+		if (src->tree.page[page].size)
+			pages[i++] = page;
+	clock_step = MS;
+	for (i = 0; i < 10000; i++) {
+		now += MS / 10;
+		f.answers += !!ask(from, 0, &src->tree.root.digest, src->head.seq,
+				   PBFT_TREE_PAGE_LEVEL, pages[i % n]);
+	}
+	f.encoded = (clock_now - began) / (2 * MS);
+	clock_step = 0;
+	return f;
+}
+
+static void test_flood(struct pbft_store *src)
+{
+	struct flood f;
+
+	network(src, src);
+	f = flood(src, 1, 900);
+	ok(f.encoded > 200 && f.encoded <= 510,
+	   "who always wants another page does not get all of our time: %u ms", f.encoded);
+	f = flood(src, 1, 1);
+	ok(f.answers > 9900, "but many pieces of one: %u", f.answers);
+	f = flood(src, 2, 20);
+	ok(f.answers == 10000, "and others get what they want: %u", f.answers);
+}
+
+/* All of a large state is wanted from one peer. */
+static void test_large(void)
+{
+	struct pbft_store *src = test_store("x-large", 0), *st = test_store("x-sink", 1);
+	struct pbft_digest root;
+	u64 began, took;
+
+	test_fill_large(src, 0, 1000, 50000, 1);
+	pbft_store_checkpoint(src, &root);
+	network(src, st);
+	mischief[2] = SILENT;
+	mischief[3] = SILENT;
+	clock_step = MS / 2;
+	began = clock_now;
+	ok(fetch(src, st, 600000 * MS), "50 MB come from one peer");
+	took = (clock_now - began) / MS;
+	clock_step = 0;
+	ok(took < 1000, "which encodes each page once: %llu ms", (unsigned long long)took);
+	ok(!pbft_xfer_stats(peers[1].x)->throttled, "and drops no request: %llu",
+	   (unsigned long long)pbft_xfer_stats(peers[1].x)->throttled);
+	pbft_store_close(src);
+	pbft_store_close(st);
+}
+
+/* Through how many checkpoints is a copy served? They are @pause and @values changes apart. */
+static u32 lent_for(const char *name, u64 pause, u32 values)
+{
+	struct pbft_store *src = test_store(name, 0);
+	struct pbft_digest first, root;
+	u32 count;
+
+	test_fill_large(src, 0, 1, 50000, 1);
+	pbft_store_checkpoint(src, &first);
+	network(src, src);
+	for (count = 0; count < 50; count++) {
+		if (ask(1, 0, &first, 1, 0, 0)->len == sizeof(struct pbft_xfer_hdr))
+			break;
+		now += pause;
+		test_fill_large(src, 0, values, 50000, 2 + count);
+		pbft_store_checkpoint(src, &root);
+		pbft_xfer_discard(peers[0].x, now, src->head.seq);
+	}
+	pbft_store_close(src);
+	return count;
+}
+
+static void test_loans(void)
+{
+	ok(lent_for("x-wanted", MS, 1) == 50, "a copy stays while a peer fetches it");
+	ok(lent_for("x-idle", 4000 * MS, 1) == 2, "but not when that has stopped");
+	ok(lent_for("x-long", 2000 * MS, 1) == 33, "nor beyond a minute");
+	ok(lent_for("x-dear", MS, 100) < 20, "nor while the file grows too much");
+}
+
+/* How many ms a fetch takes. The peers in @busy have clients, and an answer takes them @cost. */
+static u64 fetch_beside(struct pbft_store *src, u32 busy, u64 cost)
+{
+	const u64 began = now;
+	struct pbft_digest root;
+
+	pbft_store_checkpoint(src, &root);
+	clock_step = cost;
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &root, 0xe);
+	while (now < began + 60000 * MS && step())
+		for (u32 i = 1; i < 4; i++)
+			if (busy & 1 << i)
+				pbft_xfer_worked(peers[i].x);
+	clock_step = 0;
+	ok(installed_seq == src->head.seq && !pbft_xfer_stats(peers[0].x)->timeouts,
+	   "fetched in %llu ms, and nothing was lost", (now - began) / MS);
+	return (now - began) / MS;
+}
+
+static void test_pace(void)
+{
+	struct pbft_store *src = test_store("x-paced", 0);
+	struct pbft_store *st[] = {
+		test_store("x-calm", 1), test_store("x-one", 1), test_store("x-all", 1),
+	};
+	u64 calm;
+
+	test_fill_large(src, 0, 1000, 20000, 1);
+	network(src, st[0]);
+	calm = fetch_beside(src, 0, MS / 10);
+	network(src, st[1]);
+	ok(fetch_beside(src, 2, MS / 10) < 2 * calm, "one peer that rests holds up no other");
+	network(src, st[2]);
+	ok(fetch_beside(src, 0xe, MS / 10) > 2 * calm, "peers with clients get their rest");
+	test_fill_large(src, 0, 1000, 20000, 2);
+	ok(fetch_beside(src, 0xe, MS / 10) < 2 * calm, "but not for what has changed meanwhile");
+	for (u32 i = 0; i < ARRAY_SIZE(st); i++)
+		pbft_store_close(st[i]);
+	pbft_store_close(src);
+}
+
+int main(void)
+{
+	struct pbft_store *src;
+	struct pbft_digest root;
+
+	test_begin();
+	src = test_store("x-src", 0);
+	test_fill(src, 640, 16);
+	pbft_store_checkpoint(src, &root);
+	test_flood(src);
+	test_replaced();
+	test_large();
+	test_loans();
+	test_pace();
+	network_end();
+	pbft_store_close(src);
+	return done_testing();
+}

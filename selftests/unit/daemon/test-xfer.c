@@ -1,0 +1,328 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * State transfer between stores: peers 1..3 serve one state, peer 0 fetches it, whole or
+ * what it lacks, also while the target moves.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "../kvstore.h"
+#include "lib/ops/kv.h"
+#include "../tap.h"
+#include "../xfer-net.h"
+
+#define LARGE	1500	/* bytes of a value: pages of several chunks */
+
+/* After a transfer both must go on alike, from the sessions too. */
+static bool go_on_alike(struct pbft_store *a, struct pbft_store *b)
+{
+	struct pbft_store_results ra = { 0 }, rb = { 0 };
+	u64 seq = a->head.seq;
+	bool same;
+	u32 i;
+
+	for (i = 1; i <= 10; i++)
+		if (test_apply(a, seq + i, &ra) || test_apply(b, seq + i, &rb))
+			return false;
+	same = ra.count == rb.count && ra.len == rb.len &&
+	       !memcmp(ra.buf, rb.buf, ra.len);
+	for (i = 0; same && i < ra.count; i++)
+		same = ra.r[i].status == rb.r[i].status;
+	pbft_store_results_free(&ra);
+	pbft_store_results_free(&rb);
+	return same && !pbft_store_commit(a) && !pbft_store_commit(b) &&
+	       same_state(a, b);
+}
+
+static void test_honest(struct pbft_store *src)
+{
+	struct pbft_store *empty = test_store("x-empty", 1);
+	struct pbft_store *old = test_store("x-old", 1);
+
+	network(src, empty);
+	ok(fetch(src, empty, 60000 * MS) && same_state(src, empty),
+	   "an empty store gets the state: %s", empty->err);
+	tell("empty");
+	pbft_store_close(empty);
+	empty = test_store("x-empty", 1);
+	ok(same_state(src, empty), "and still has it after a restart");
+	pbft_store_close(empty);
+
+	test_fill(old, src->head.seq - 12, 5);
+	network(src, old);
+	ok(fetch(src, old, 60000 * MS) && same_state(src, old),
+	   "a store that is a little behind gets the state: %s", old->err);
+	tell("behind");
+	ok(pbft_xfer_stats(peers[0].x)->pages < 400 &&
+	   pbft_xfer_stats(peers[0].x)->pages_kept > 1600,
+	   "and fetches only what differs");
+	pbft_store_close(old);
+}
+
+/* Watch a fetch. @first: when its numbers are first known. */
+static bool progresses(struct pbft_store *src, struct pbft_xfer_progress *first)
+{
+	struct pbft_xfer_progress p, last = { 0 };
+	u64 end = now + 60000 * MS;
+	bool known = false, partly = false;
+
+	memset(first, 0, sizeof(*first));
+	if (pbft_xfer_progress(peers[0].x, &p) ||
+	    pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe))
+		return false;
+	while (now < end && step()) {
+		if (!pbft_xfer_progress(peers[0].x, &p)) {
+			if (known)
+				return false;
+			continue;
+		}
+		if (!known)
+			*first = p;
+		known = true;
+		if (p.seq != src->head.seq || p.total != first->total || p.done < last.done ||
+		    p.done > p.total)
+			return false;
+		partly |= p.done > first->done && p.done < p.total;
+		last = p;
+	}
+	return known && partly && !pbft_xfer_progress(peers[0].x, &p);
+}
+
+static void test_progress(struct pbft_store *src)
+{
+	struct pbft_store *empty = test_store("x-progress-empty", 1);
+	struct pbft_store *old = test_store("x-progress-old", 1);
+	struct pbft_xfer_progress first;
+	u64 whole;
+
+	network(src, empty);
+	ok(progresses(src, &first) && same_state(src, empty),
+	   "how much is here is known, and grows");
+	ok(first.done < first.total / 2, "from little in an empty store: %llu of %llu",
+	   (unsigned long long)first.done, (unsigned long long)first.total);
+	whole = first.total;
+	pbft_store_close(empty);
+
+	test_fill(old, src->head.seq - 12, 5);
+	network(src, old);
+	ok(progresses(src, &first) && same_state(src, old),
+	   "and in one that is a little behind");
+	ok(first.total == whole && first.done > whole / 2,
+	   "where most of the same bytes were here: %llu of %llu",
+	   (unsigned long long)first.done, (unsigned long long)whole);
+	pbft_store_close(old);
+}
+
+/* An Mtu that is being changed is another at each replica for a while. */
+static void test_mtus(struct pbft_store *src)
+{
+	struct pbft_store *st = test_store("x-mtus", 1);
+
+	network(src, st);
+	loss = 5;
+	doubling = 5;
+	pbft_xfer_set_mtu(peers[1].x, 512);
+	pbft_xfer_set_mtu(peers[2].x, 700);
+	pbft_xfer_set_mtu(peers[3].x, 512);
+	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
+	   "from peers with smaller datagrams");
+	tell("smaller");
+	pbft_store_close(st);
+
+	st = test_store("x-mtu", 1);
+	network(src, st);
+	pbft_xfer_set_mtu(peers[0].x, 600);
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
+	while (pbft_xfer_stats(peers[0].x)->pages < 150 && step())
+		;
+	pbft_xfer_set_mtu(peers[0].x, 800);
+	while (step())
+		;
+	ok(same_state(src, st), "from peers with larger ones, while our own change");
+	pbft_store_close(st);
+}
+
+static void test_retarget(struct pbft_store *src)
+{
+	struct pbft_store *st = test_store("x-moving", 1);
+	struct pbft_digest root, first = src->tree.root.digest;
+	u64 pages;
+
+	network(src, st);
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &first, 0xe);
+	while (pbft_xfer_stats(peers[0].x)->pages < 150 && step())
+		;
+	ok(st->head.seq == 0 && !st->n_snapshots &&
+	   pbft_xfer_stats(peers[0].x)->pages > 100,
+	   "half a state is neither the state nor served");
+	pages = pbft_xfer_stats(peers[0].x)->pages;
+	pbft_store_commit(st);
+	pbft_store_close(st);
+	st = test_store("x-moving", 1);
+
+	test_fill(src, src->head.seq + 8, 3);
+	pbft_store_checkpoint(src, &root);
+	network(src, st);
+	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
+	   "a newer target, after a restart: the state at the newer one");
+	ok(pbft_xfer_stats(peers[0].x)->pages < 2048 - pages / 2,
+	   "and what was fetched for the first is used");
+	tell("retarget");
+	ok(go_on_alike(src, st), "both go on alike");
+	pbft_store_checkpoint(src, &root);
+	pbft_store_close(st);
+}
+
+static void test_overtaken(struct pbft_store *src)
+{
+	struct pbft_store *st = test_store("x-log", 1);
+	struct pbft_digest root;
+	u32 i;
+
+	network(src, st);
+	test_fill(st, src->head.seq - 3, 9);
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
+	for (i = 0; i < 5; i++)
+		step();
+	ok(!pbft_xfer_cancel(peers[0].x), "a fetch is given up");
+	test_fill(st, src->head.seq, 1);
+	for (i = 0; i < 100; i++)
+		step();
+	ok(!pbft_xfer_active(peers[0].x) && installed_seq == 0 &&
+	   same_state(src, st), "and the log goes on from where the state was");
+	test_fill(st, src->head.seq + 5, 1);
+	network(src, st);
+	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
+	   "a target behind a wrong state replaces it");
+
+	mischief[1] = mischief[2] = mischief[3] = SILENT;
+	test_fill(src, src->head.seq + 3, 1);
+	pbft_store_checkpoint(src, &root);
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
+	ok(pbft_xfer_deadline(peers[0].x) != U64_MAX, "without peers it waits");
+	pbft_store_close(st);
+}
+
+/* Values go, and leave their keys in the index: what a bit that turned over may do. */
+static bool lose_values(struct pbft_store *st, u32 from, u32 to)
+{
+	char key[16];
+	MDB_val k = { .mv_data = key };
+	u32 i, lost = 0;
+
+	if (pbft_store_begin(st))
+		return false;
+	for (i = from; i < to; i++) {
+		k.mv_size = snprintf(key, sizeof(key), "large-%u", i);
+		lost += !mdb_del(st->txn, st->kv, &k, NULL);
+	}
+	return lost == to - from && !pbft_store_commit(st);
+}
+
+static void test_delta(void)
+{
+	struct pbft_store *src = test_store("x-large", 0);
+	struct pbft_store *st = test_store("x-delta", 1);
+	const struct pbft_xfer_stats *s;
+	struct pbft_digest root;
+
+	test_fill_large(src, 0, 5000, LARGE, 1);
+	pbft_store_checkpoint(src, &root);
+	network(src, st);
+	ok(fetch(src, st, 600000 * MS) && same_state(src, st), "a larger state");
+	tell("large");
+
+	test_fill_large(src, 100, 200, LARGE, 2);	/* changed */
+	test_fill_large(src, 300, 400, LARGE, 0);	/* gone */
+	test_fill_large(src, 6000, 6100, LARGE, 1);	/* new */
+	pbft_store_checkpoint(src, &root);
+	ok(lose_values(st, 100, 103), "some of the pages that change are damaged here");
+	network(src, st);
+	mischief[2] = LIES_PAGE;
+	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
+	   "300 of its values change: the state arrives, liar or not");
+	tell("delta");
+	s = pbft_xfer_stats(peers[0].x);
+	ok(s->indexes > 200 && s->bytes < 200 * 1500 * 2 &&
+	   s->bytes_kept > 2 * s->bytes,
+	   "and little more than what changed was fetched");
+	pbft_store_close(st);
+
+	st = test_store("x-delta2", 1);
+	network(src, st);
+	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
+	while (pbft_xfer_stats(peers[0].x)->pages < 150 && step())
+		;
+	test_fill_large(src, 0, 5000, LARGE, 3);
+	test_fill_large(src, 0, 4900, LARGE, 2);
+	test_fill_large(src, 0, 4800, LARGE, 1);
+	pbft_store_checkpoint(src, &root);
+	loss = 10;
+	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
+	   "a target that moves while the state is fetched");
+	tell("moved");
+	s = pbft_xfer_stats(peers[0].x);
+	ok(s->indexes > 20 && s->bytes_kept > 20 * 1500, "and what was staged for the first is used");
+	pbft_store_close(st);
+	pbft_store_close(src);
+}
+
+/* Checkpoints come faster than a way down the tree takes, and peers need only the last two. */
+static void test_busy(void)
+{
+	struct pbft_store *src = test_store("x-busy", 0), *st = test_store("x-late", 1);
+	struct pbft_digest root;
+	struct pbft_xfer_progress p;
+	u32 round, i, shown = 0;
+
+	test_fill_large(src, 0, 300, 8000, 1);
+	network(src, st);
+	for (round = 0; round < 300 && !waits; round++) {
+		test_fill_large(src, round, round + 1, 8000, round % 3 ? 2 : 0);
+		test_fill_large(src, 1000 + round, 1001 + round, 8000, 1);
+		pbft_store_checkpoint(src, &root);
+		pbft_xfer_discard(peers[1].x, now, src->head.seq);
+		pbft_xfer_fetch(peers[0].x, now, &src->head, &root, 0xe);
+		for (i = 0; i < 8; i++)
+			step();
+		shown += !installed_seq && pbft_xfer_progress(peers[0].x, &p) && p.seq == src->head.seq;
+	}
+	ok(installed_seq && round > 10, "states arrive though the target moves %u times", round);
+	ok(shown, "the progress is told as that towards the newest target");
+	ok(waits == 3, "they keep coming too late, so the peers are asked to wait");
+	for (i = 0; i < 60000 && step(); i++)
+		;
+	ok(same_state(src, st), "and the newest one follows by itself");
+	pbft_store_close(st);
+
+	st = test_store("x-few", 1);
+	network(src, st);
+	asked[1] = 0;
+	ok(fetch(src, st, 60000 * MS) && 4 * asked[1] < pbft_xfer_stats(peers[1].x)->served,
+	   "one request brings many chunks");
+	pbft_store_close(st);
+	pbft_store_close(src);
+}
+
+int main(void)
+{
+	struct pbft_store *src;
+	struct pbft_digest root;
+
+	test_begin();
+	src = test_store("x-src", 0);
+	test_fill(src, 640, 16);
+	pbft_store_checkpoint(src, &root);
+	test_honest(src);
+	test_progress(src);
+	test_mtus(src);
+	test_retarget(src);
+	test_overtaken(src);
+	pbft_store_checkpoint(src, &root);
+	test_delta();
+	test_busy();
+	network_end();
+	pbft_store_close(src);
+	return done_testing();
+}

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The smallest journal that is allowed, at its worst: one faulty primary after the other
+ * fills the window with the largest batches there are, no two alike, and the disk is so
+ * slow that it is only written to when nothing else will do. It is never full, not even if
+ * the power fails whenever everything is said again.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include "core/journal/output_commit.h"
+#include "core/journal/journal.h"
+#include "../core-peers.h"
+#include "../tap.h"
+
+#define VIEWS	60
+#define CRASH	-EINTR	/* the power fails: not a failure of the journal */
+
+static struct peers p;
+static struct pbft_output_queue outq;
+static struct pbft_journal journal;
+static u8 *medium;
+static u64 need;
+static int failed;
+static u64 last_view;
+
+static int m_read(void *arg, u64 off, void *buf, u32 len)
+{
+	memcpy(buf, medium + off, len);
+	return 0;
+}
+
+static int m_write(void *arg, u64 off, const void *buf, u32 len)
+{
+	memcpy(medium + off, buf, len);
+	return 0;
+}
+
+static int m_sync(void *arg)
+{
+	return 0;
+}
+
+static const struct pbft_journal_io io = { m_read, m_write, m_sync, NULL };
+
+/* ---- a shell ------------------------------------------------------------------- */
+
+/* What the core says goes to the gate; what may pass is forgotten. */
+static void drain(void)
+{
+	struct pbft_out out;
+
+	while (pbft_ready(p.core, &out, 1))
+		if (!pbft_output_queue_put(&outq, &out))
+			failed = -ENOBUFS;
+	while (pbft_output_queue_next(&outq, &out))
+		pbft_out_release(&out);
+}
+
+static bool again;
+/* The power fails in this compaction, after so many of its records, or when all are there. */
+static u32 crash_in, crash_after;
+
+static int append(struct pbft_out *out)
+{
+	if (journal.mark && crash_in == 1 && crash_after && !--crash_after) {
+		pbft_out_release(out);
+		return pbft_journal_sync(&journal) ?: CRASH;
+	}
+	int err = again && out->again ? pbft_journal_mark(&journal) : 0;
+
+	again &= !out->again;
+	err = err ?: pbft_journal_append(&journal, out);
+	pbft_out_release(out);
+	return err;
+}
+
+static void write_all(void)
+{
+	struct pbft_out out;
+	u64 upto;
+
+	while (!failed && pbft_output_queue_take(&outq, &out, 1, &upto))
+		failed = append(&out);
+	if (!failed && journal.mark && crash_in && !--crash_in)
+		failed = pbft_journal_sync(&journal) ?: CRASH;
+	if (!failed)
+		failed = journal.mark ? pbft_journal_reclaim(&journal) : pbft_journal_sync(&journal);
+	pbft_output_queue_durable(&outq, upto);
+	drain();
+}
+
+static void say_again(void)
+{
+	again = true;
+	pbft_persist_all(p.core);
+	drain();
+}
+
+/* The disk does nothing before it must. */
+static void input_fits(void)
+{
+	drain();
+	while (!failed && !pbft_output_queue_open(&outq)) {
+		write_all();
+		if (pbft_journal_wants_compaction(&journal))
+			say_again();
+	}
+}
+
+/* ---- its worst day --------------------------------------------------------------- */
+
+static void begin(void)
+{
+	static const u8 nonce[PBFT_JOURNAL_NONCE] = { 1 };
+	static const struct pbft_log_head zero;
+	const char *why;
+
+	peers_start(&p, true);
+	pbft_core_destroy(p.core);
+	p.keep = true;
+	p.cfg.k = 8;
+	p.cfg.l = 32;
+	p.core = pbft_core_create(&p.cfg, p.now);
+	pbft_client_add(p.core, PEERS_CLIENT);
+	pbft_bind(p.core, p.now, &zero);
+	need = pbft_journal_need(&p.cfg);
+	medium = calloc(1, need);
+	if (!medium || pbft_output_queue_init(&outq, p.core) ||
+	    pbft_journal_open(&journal, &p.id, 0, &io, need, need, nonce, &why))
+		abort();
+}
+
+/* Replica @view % 4 is primary, and proposes what nobody has heard of. */
+static void fill_window(u64 view)
+{
+	struct peers_batch b = peers_one(0, 0);
+
+	b.op_len = PBFT_OP_MAX;
+	peers_enter(&p, view, 0, 0);
+	for (b.seq = 1; !failed && b.seq <= p.cfg.l; b.seq++) {
+		b.t = view;
+		input_fits();
+		peers_batch(&p, PBFT_PRE_PREPARE, view % PEERS_N, view, &b, true);
+	}
+}
+
+static int tell(void *core, const struct pbft_record *rec)
+{
+	return pbft_restore(core, rec);
+}
+
+static bool comes_back(void)
+{
+	const char *why = NULL;
+	int err;
+
+	pbft_journal_close(&journal);
+	pbft_core_destroy(p.core);
+	p.cfg.restore = true;
+	p.core = pbft_core_create(&p.cfg, p.now);
+	err = pbft_journal_open(&journal, &p.id, 0, &io, need, need, NULL, &why) ?:
+	      pbft_journal_replay(&journal, tell, p.core, &why);
+	if (err)
+		diag("%d: %s", err, why);
+	return !err && peers_status(&p).view == last_view;
+}
+
+/* As every shell begins: read the journal, go on, and compact it when it is half full. */
+static int goes_on(void)
+{
+	bool back;
+
+	pbft_output_queue_exit(&outq);
+	back = comes_back();
+	if (!back || pbft_output_queue_init(&outq, p.core))
+		return -EBADMSG;
+	pbft_restored(p.core, p.now);
+	failed = 0;
+	again = false;
+	drain();
+	if (pbft_journal_wants_compaction(&journal)) {
+		say_again();
+		write_all();
+	}
+	return failed;
+}
+
+/* @records: 0: the power fails when the copy is whole, and before the superblock says so. */
+static void test_crashes(u32 records)
+{
+	int err, times;
+	u64 view;
+
+	begin();
+	crash_in = 3;
+	for (view = 1; !failed; view++) {
+		if (crash_in == 1)
+			crash_after = records;
+		if (view % PEERS_N)
+			fill_window(view);
+		last_view = view;
+	}
+	ok(failed == CRASH, "the power fails while everything is said again");
+	for (times = 0, err = CRASH; err == CRASH && times < 5; times++) {
+		crash_in = 1;
+		crash_after = records;
+		err = goes_on();
+	}
+	crash_in = 0;
+	err = goes_on();
+	ok(!err, "again and again, %s: in the end there is room for it: %d",
+	   records ? "half way" : "at the end", err);
+	ok(!goes_on(), "and so there is the next time");
+	pbft_output_queue_exit(&outq);
+	pbft_journal_close(&journal);
+	peers_stop(&p);
+	free(medium);
+}
+
+/* So many records, each in a frame of its own. Return: the first error. */
+static int say(struct pbft_journal *j, u32 count, bool before)
+{
+	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = PBFT_REC_REMEMBERS,
+				.again = before };
+	int err = 0;
+
+	while (!err && count--)
+		err = pbft_journal_append(j, &out) ?: pbft_journal_flush(j);
+	return err;
+}
+
+/* The second copy has filled the ring: what is new finds room, for the old records go first. */
+static void test_old_go_first(void)
+{
+	static const u8 nonce[PBFT_JOURNAL_NONCE] = { 2 };
+	const u32 blocks = 64;
+	struct pbft_journal j;
+	const char *why;
+	u64 size = (blocks + 2) * PBFT_JOURNAL_BLOCK;
+	int err;
+
+	medium = calloc(1, size);
+	if (!medium || pbft_journal_open(&j, &p.id, 0, &io, size, 0, nonce, &why))
+		abort();
+	err = say(&j, 40, false) ?: pbft_journal_mark(&j) ?: say(&j, 20, true);
+	ok(!err && j.end - j.start == 60ull * PBFT_JOURNAL_BLOCK && !j.stats.compactions,
+	   "everything is said again, and the ring is nearly full");
+	err = say(&j, 20, false);
+	ok(!err && j.stats.compactions == 1, "what is new has room: %d", err);
+	pbft_journal_close(&j);
+	free(medium);
+}
+
+int main(void)
+{
+	const u64 window = 32 * PBFT_OP_MAX;
+	u64 view;
+
+	begin();
+	for (view = 1; !failed && view < VIEWS; view++)
+		if (view % PEERS_N)
+			fill_window(view);
+	last_view = VIEWS - 1;
+	write_all();
+	ok(!failed, "%llu windows of the largest batches go through a journal of %llu bytes: %d",
+	   (unsigned long long)(journal.stats.bytes / window), (unsigned long long)need, failed);
+	ok(journal.stats.compactions > 1 &&
+	   journal.end - journal.start > PBFT_Q_RING * window,
+	   "it was compacted %llu times, and holds a batch of each of %u views",
+	   (unsigned long long)journal.stats.compactions, PBFT_Q_RING);
+	ok(comes_back(), "all is there when the replica comes back");
+	pbft_output_queue_exit(&outq);
+	pbft_journal_close(&journal);
+	peers_stop(&p);
+	free(medium);
+	test_crashes(0);
+	test_crashes(60);
+	test_old_go_first();
+	return done_testing();
+}

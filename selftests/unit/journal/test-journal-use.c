@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The journal in use (core/durable.c): what it counts, what it says of one that was written with
+ * other settings, and what happens when its medium fails.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include "core/internal.h"
+#include "core/journal/writer.h"
+#include "../alloc.h"
+#include "../core-peers.h"
+#include "../tap.h"
+
+#define SUPER_DIGEST	104	/* where it is in a superblock */
+
+static const u8 nonce[PBFT_JOURNAL_NONCE] = { 1 };
+static struct peers p;
+static struct pbft_durable d;
+static u8 *medium;
+static u64 size;
+static int broken;	/* what the medium answers, if not 0, ... */
+static bool at_sync;	/* ... when data is to be durable, not when it is written */
+
+static int m_read(void *arg, u64 off, void *buf, u32 len)
+{
+	memcpy(buf, medium + off, len);
+	return 0;
+}
+
+static int m_write(void *arg, u64 off, const void *buf, u32 len)
+{
+	if (broken && !at_sync)
+		return broken;
+	memcpy(medium + off, buf, len);
+	return 0;
+}
+
+static int m_sync(void *arg)
+{
+	return at_sync ? broken : 0;
+}
+
+static const struct pbft_journal_io io = { m_read, m_write, m_sync, NULL };
+
+static struct pbft_core *enter(void *arg)
+{
+	return p.core;
+}
+
+static void leave(void *arg)
+{
+	struct pbft_out out;
+
+	while (pbft_ready(p.core, &out, 1))
+		if (!pbft_durable_holds(&d, p.core, &out))
+			pbft_out_release(&out);
+	while (pbft_durable_next(&d, &out))
+		pbft_out_release(&out);
+}
+
+static void make_core(bool restore)
+{
+	struct pbft_config cfg = p.cfg;
+
+	pbft_core_destroy(p.core);
+	cfg.genesis = false;
+	cfg.restore = restore;
+	p.core = pbft_core_create(&cfg, p.now);
+	if (!p.core)
+		abort();
+}
+
+/* As shells do it. Return: as pbft_durable_replay(). */
+static int up(bool async, const char **why)
+{
+	int rc;
+
+	memset(&d, 0, sizeof(d));
+	d.async = async;
+	d.host.enter = enter;
+	d.host.leave = leave;
+	rc = pbft_durable_open(&d, &p.cfg, &io, size, nonce, why);
+	if (rc)
+		return rc;
+	make_core(true);
+	rc = pbft_durable_replay(&d, p.core, p.now, nonce, why);
+	if (rc < 0)
+		return rc;
+	if (!rc)
+		make_core(false);
+	if (pbft_durable_start(&d, p.core, why))
+		abort();
+	while (leave(NULL), pbft_durable_waits(&d))
+		if (pbft_durable_round(&d))
+			abort();
+	return rc;
+}
+
+/* It comes back with as many records as others have heard of. */
+static void test_count(bool async)
+{
+	const char *why;
+	u64 said;
+	int rc;
+
+	memset(medium, 0, size);
+	up(async, &why);
+	pbft_durable_close(&d);
+	medium[SUPER_DIGEST]++;
+	medium[PBFT_JOURNAL_BLOCK + SUPER_DIGEST]++;
+	rc = up(async, &why);
+	ok(!rc && d.damage, "a damaged journal is begun anew: %s", d.damage);
+	said = p.core->records;
+	pbft_durable_close(&d);
+	up(async, &why);
+	/* in mode async it has noted once more that something may be missing */
+	ok(p.core->records == said + async, "%llu records were told, %llu come back",
+	   (unsigned long long)said, (unsigned long long)p.core->records);
+	pbft_durable_close(&d);
+}
+
+/* A number at which the cluster's setting allows no such record. */
+static void test_settings(u8 code, u64 seq, const char *setting)
+{
+	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = code, .head.seq = seq };
+	const char *why;
+	int rc;
+
+	memset(medium, 0, size);
+	up(false, &why);
+	if (pbft_journal_append(&d.journal, &out) || pbft_journal_sync(&d.journal))
+		abort();
+	pbft_durable_close(&d);
+	rc = up(false, &why);
+	ok(rc == -EBADMSG && strstr(why, setting), "another %s: %s", setting, why);
+	pbft_durable_close(&d);
+}
+
+/* Votes up to 5 have left before they were on record. Then an end, in good order or not. */
+static void test_end(bool good)
+{
+	struct pbft_out begun = { .type = PBFT_OUT_PERSIST, .code = PBFT_REC_REMEMBERS };
+	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = PBFT_REC_EARLY, .head.seq = 5 };
+	const char *why;
+
+	memset(medium, 0, size);
+	p.cfg.early = true;
+	up(false, &why);
+	if (pbft_journal_append(&d.journal, &begun) || pbft_journal_append(&d.journal, &out) ||
+	    pbft_journal_sync(&d.journal) ||
+	    (good && pbft_durable_down(&d, true)))
+		abort();
+	pbft_durable_close(&d);
+	up(false, &why);
+	ok(p.core->early.silent == (good ? 0 : 5), "after %s votes up to %llu may be lost",
+	   good ? "an end in good order" : "a crash", (unsigned long long)p.core->early.silent);
+	pbft_durable_close(&d);
+	p.cfg.early = false;
+}
+
+/* Wait for the journal with what the core cannot have put out: @type, no message. */
+static bool hold(u8 type)
+{
+	struct pbft_out out = { .type = type, .code = PBFT_REC_REMEMBERS,
+				.after = d.outq.durable + 1 };
+
+	return pbft_durable_holds(&d, p.core, &out);
+}
+
+static void test_failure(int err, bool sync, const char *words)
+{
+	const char *why;
+
+	memset(medium, 0, size);
+	up(false, &why);
+	hold(PBFT_OUT_PERSIST);
+	hold(PBFT_OUT_SEND);
+	broken = err;
+	at_sync = sync;
+	why = pbft_durable_round(&d);
+	ok(why && strstr(why, words), "error %d: %s", err, why ?: "not noticed");
+	ok(p.core->stopped && p.core->reason == why, "the core stops for that reason");
+	ok(pbft_output_queue_empty(&d.outq) && hold(PBFT_OUT_SEND) && !hold(PBFT_OUT_EVENT),
+	   "nothing passes any more but events");
+	broken = 0;
+	ok(!pbft_durable_round(&d) && !pbft_durable_waits(&d), "nothing is written any more");
+	pbft_durable_close(&d);
+}
+
+static void test_failures(void)
+{
+	static const struct pbft_durable well;
+
+	test_failure(-ENOSPC, false, "no space left");
+	test_failure(-EFBIG, false, "ulimit -f");
+	test_failure(-EIO, false, "input/output error");
+	test_failure(-ENOMEM, false, "no memory");
+	test_failure(-EROFS, false, "read-only");
+	test_failure(-EPERM, false, "could not be written");
+	test_failure(-EIO, true, "could not be made durable");
+	ok(strstr(pbft_durable_failure(&well, -ENOSPC), "a larger one is needed"),
+	   "the medium is well, and the journal full");
+	ok(strstr(pbft_durable_failure(&well, -EINVAL), "a record could not be written"),
+	   "the medium is well, and the record is not");
+}
+
+/* More than the core may put out until a round has passed. */
+static void test_too_much(void)
+{
+	const char *why;
+	u32 i;
+
+	memset(medium, 0, size);
+	up(false, &why);
+	hold(PBFT_OUT_PERSIST);
+	for (i = 0; i < 1000000 && !p.core->stopped; i++)
+		hold(PBFT_OUT_EVENT);
+	ok(p.core->stopped && strstr(p.core->reason, "more waits"), "too much waits: %s",
+	   p.core->reason);
+	pbft_durable_close(&d);
+}
+
+static void test_no_memory(void)
+{
+	const char *why;
+	int rc;
+
+	memset(medium, 0, size);
+	if (pbft_durable_open(&d, &p.cfg, &io, size, nonce, &why))
+		abort();
+	make_core(false);
+	alloc_fail(1);
+	rc = pbft_durable_start(&d, p.core, &why);
+	alloc_fail(0);
+	ok(rc == -ENOMEM && strstr(why, "no memory"), "no room for what waits: %s", why);
+	pbft_durable_close(&d);
+}
+
+int main(void)
+{
+	peers_start(&p, true);
+	size = pbft_journal_need(&p.cfg);
+	medium = calloc(1, size);
+	if (!medium)
+		abort();
+	test_count(false);
+	test_count(true);
+	test_settings(PBFT_REC_CHECKPOINT, p.cfg.k + 1, "CheckpointInterval");
+	test_settings(PBFT_REC_PRE_PREPARED, p.cfg.l + 1, "Window");
+	test_settings(PBFT_REC_PREPARED, 1, "configuration");
+	test_settings(PBFT_REC_CHECKPOINT, (S64_MAX / p.cfg.k + 1) * p.cfg.k, "configuration");
+	test_end(false);
+	test_end(true);
+	test_failures();
+	test_too_much();
+	test_no_memory();
+	free(medium);
+	peers_stop(&p);
+	return done_testing();
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The sentences for a standstill, of surveys that are made up: what one liar says is no reason. */
+#include "lib/health/diagnose.h"
+#include "../tap.h"
+
+static struct pbft_survey s;
+
+static void all_well(void)
+{
+	s = (struct pbft_survey){ .n = 4 };
+	for (u32 i = 0; i < s.n; i++) {
+		struct pbft_report *m = &s.seen[i].report;
+
+		s.seen[i].is.authentic = true;
+		m->flags = cpu_to_le16(PBFT_RPF_VOTES | PBFT_RPF_BOUND);
+		m->setting[PBFT_SET_FAULTS] = cpu_to_le64(1);
+		m->setting[PBFT_SET_CLOCK_SKEW] = cpu_to_le64(NSEC_PER_SEC);
+	}
+}
+
+static bool has(const char *text, const char *words)
+{
+	return words ? !!strstr(text, words) : !text[0];
+}
+
+/* NULL: nothing is said. */
+static bool replica_says(const char *reason, const char *differs)
+{
+	struct pbft_why why;
+
+	pbft_why(&s, &(struct pbft_start){ 0 }, &why);
+	return has(why.text, reason) && has(why.differs, differs);
+}
+
+static bool client_says(const char *words)
+{
+	char text[1024] = "";
+	FILE *f = fmemopen(text, sizeof(text), "w");
+
+	pbft_why_cluster(&s, f);
+	fclose(f);
+	return has(text, words);
+}
+
+static bool own_file_differs(const struct pbft_cluster *c, const char *words)
+{
+	char text[1024] = "";
+	FILE *f = fmemopen(text, sizeof(text), "w");
+
+	pbft_why_client(&s, c, f);
+	fclose(f);
+	return has(text, words);
+}
+
+static void test_own_file(void)
+{
+	static struct pbft_cluster c = { .n_replicas = 4, .cfg.f = 1 };
+
+	all_well();
+	for (u32 i = 0; i < s.n; i++) {
+		s.seen[i].report.setting[PBFT_SET_REPLICAS] = cpu_to_le64(4);
+		s.seen[i].report.own_key = cpu_to_le64(1);
+	}
+	ok(own_file_differs(&c, NULL), "a client with the same cluster file reports nothing");
+	c.mtu = 9000;
+	ok(own_file_differs(&c, "this client has Mtu = 9000, replica 0 has 0"), "it names its Mtu");
+	c.replicas[2].public_key[0] = 1;
+	ok(own_file_differs(&c, "another PublicKey"), "it names a replica's key");
+	c.cfg.crash_only = 1;
+	ok(own_file_differs(&c, "another FaultModel"), "it names its fault model");
+}
+
+int main(void)
+{
+	test_own_file();
+	all_well();
+	ok(replica_says(NULL, NULL) && client_says(NULL), "nothing is said of a healthy cluster");
+	s.seen[1].report.refused = cpu_to_le64(1);
+	s.seen[1].is.clock_ahead = INT64_MIN;
+	ok(replica_says(NULL, NULL), "one replica cannot call our keys or our clock wrong");
+	s.weight[1] = 2;
+	s.seen[1].report.refused = 0;
+	ok(replica_says("its clock", NULL), "unless it outweighs Faults");
+	s.weight[1] = 0;
+	s.seen[1].report.refused = cpu_to_le64(1);
+	s.seen[2].report.refused = cpu_to_le64(1);
+	ok(replica_says("shut out by replicas 1 and 2", NULL) && client_says("others refuse replica 0"),
+	   "two that refuse us shut us out");
+
+	all_well();
+	s.seen[3].is.refused = PBFT_DROP_KEY;
+	ok(replica_says(NULL, NULL), "a forgery in the name of one that is heard is no reason");
+	s.seen[0].report.heard[3] = cpu_to_le32(60000);
+	ok(replica_says(NULL, "old generation"), "one that is not heard for its old keys is named");
+
+	all_well();
+	s.seen[2].report.setting[PBFT_SET_WINDOW] = cpu_to_le64(32);
+	ok(client_says("replica 2 has Window = 32"), "a client names a setting");
+	s.seen[2].is.age = 60 * NSEC_PER_SEC;
+	ok(replica_says(NULL, NULL), "an outdated report is no reason");
+
+	all_well();
+	s.seen[1].report.flags = cpu_to_le16(PBFT_RPF_STOPPED);
+	s.seen[2].report.flags = cpu_to_le16(PBFT_RPF_VOTES);
+	ok(client_says("stopped replica 1") && client_says("no daemon serves replica 2"),
+	   "a client names who has stopped, and who has no daemon");
+	return done_testing();
+}

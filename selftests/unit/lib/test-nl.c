@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What libpbft says to the kernel and makes of its refusals. The kernel is made up here, as
+ * a module that knows attributes up to some number only.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/netlink/priv.h"
+#include "../tap.h"
+
+int __wrap_pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
+			    void *arg);
+
+static struct pbft_nl nl;
+static struct pbft_cluster cluster;
+static const struct pbft_nl_setup setup = { .cluster = &cluster };
+static int known;		/* the last attribute that the module has */
+static u32 asked, taken;	/* messages; attributes of the one that was not refused */
+
+/* What netlink's general checks answer to @attr in @sent. */
+static int refuse(const struct nlmsghdr *sent, const struct nlattr *attr, const char *words)
+{
+	struct nlmsgerr e = { .error = -EINVAL, .msg = *sent };
+	struct nl_msg *msg = nlmsg_alloc();
+	struct nlmsghdr *nlh;
+	int rc;
+
+	nlh = nlmsg_put(msg, 0, 0, NLMSG_ERROR, 0, NLM_F_CAPPED | NLM_F_ACK_TLVS);
+	nlmsg_append(msg, &e, sizeof(e), NLMSG_ALIGNTO);
+	nla_put_string(msg, NLMSGERR_ATTR_MSG, words);
+	nla_put_u32(msg, NLMSGERR_ATTR_OFFS, (const char *)attr - (const char *)sent);
+	rc = pbft_nl_error_of(nlh, sent, nl.error, sizeof(nl.error));
+	nlmsg_free(msg);
+	return rc;
+}
+
+int __wrap_pbft_nl_transact(struct pbft_nl *to, struct nl_msg *msg, nl_message_fn fn,
+			    void *arg)
+{
+	const struct nlmsghdr *nlh = nlmsg_hdr(msg);
+	const struct nlattr *a;
+	int rem, rc = 0;
+
+	asked++;
+	taken = 0;
+	nl_for_each(a, nlh, rem) {
+		taken++;
+		if (nla_type(a) > known)
+			rc = rc ?: refuse(nlh, a, "Unknown attribute type");
+		else if (nla_type(a) == PBFT_A_NAME && nla_len(a) > PBFT_NAME_MAX + 1)
+			rc = rc ?: refuse(nlh, a, "Attribute failed policy validation");
+		else if (nla_type(a) == PBFT_A_MTU && nla_get_u32(a) == 1)
+			rc = rc ?: refuse(nlh, a, "integer out of range");
+	}
+	nlmsg_free(msg);
+	return rc;
+}
+
+static bool says(const char *want)
+{
+	diag("%s", pbft_nl_error(&nl));
+	return !strcmp(pbft_nl_error(&nl), want);
+}
+
+/* SET, to a module whose last attribute is @last. */
+static int set(int last)
+{
+	known = last;
+	asked = 0;
+	return pbft_nl_set(&nl, "x", &setup);
+}
+
+static void test_older(void)
+{
+	u32 all;
+
+	ok(!set(PBFT_A_MAX) && asked == 1, "a module that knows everything is told everything");
+	all = taken - 3;
+	ok(!set(PBFT_A_TURN) && taken == all + 1, "one without fault models and weights, but for them");
+	cluster.cfg.weight[3] = 2;
+	ok(set(PBFT_A_TURN) == -EINVAL, "unless there is a weight");
+	cluster.cfg.weight[3] = 0;
+	ok(!set(PBFT_A_ROOM) && taken == all, "one without turns, but for them");
+	cluster.cfg.turn = 1;
+	ok(set(PBFT_A_ROOM) == -EINVAL && says("Turn: Unknown attribute type"), "unless they are on");
+	cluster.cfg.turn = 0;
+	ok(!set(PBFT_A_RECOVERY) && taken == all - 1, "one without reads, but for them");
+	ok(!set(PBFT_A_FETCH_TOTAL) && taken == all - 2, "one without recoveries, too");
+	cluster.recovery = PBFT_RECOVERY_MIN;
+	ok(!set(PBFT_A_RECOVERY) && taken == all - 1, "recoveries are what it has");
+	ok(set(PBFT_A_FETCH_TOTAL) == -EINVAL && says("Recovery: Unknown attribute type"),
+	   "they are not kept from one that has none");
+	cluster.recovery = 0;
+	cluster.mtu = 1;
+	ok(set(PBFT_A_MAX) == -EINVAL && asked == 1 && says("Mtu: integer out of range"),
+	   "another refusal is one");
+	cluster.mtu = 0;
+}
+
+static void test_name(void)
+{
+	ok(pbft_nl_down(&nl, "abcdefghijklmnopqrstuvwxyzabcdef") == -EINVAL &&
+	   says("the name is longer than 31 bytes"), "a name of 32 bytes");
+	ok(!pbft_nl_down(&nl, "abcdefghijklmnopqrstuvwxyzabcde"), "one of 31");
+}
+
+int main(void)
+{
+	test_older();
+	test_name();
+	return done_testing();
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The process that looks at a database before it is used: how it ends, and what follows. */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "../kvstore.h"
+#include "../tap.h"
+
+static int child_signal;	/* that ends it as soon as it begins */
+static bool child_waits;	/* ... or it never ends by itself */
+
+pid_t __real_getppid(void);
+pid_t __wrap_getppid(void);
+pid_t __wrap_getppid(void)
+{
+	if (child_signal)
+		kill(getpid(), child_signal);
+	while (child_waits)
+		pause();
+	return __real_getppid();
+}
+
+static int check(const char *name, int stop_fd, char *err)
+{
+	const struct pbft_store_opts opts = {
+		.dir = test_path(name), .cluster = TEST_CLUSTER, .epoch = 1, .check = true,
+		.stop_fd = stop_fd,
+	};
+
+	err[0] = 0;
+	return pbft_store_precheck(&opts, err, PBFT_ERR_MAX);
+}
+
+static void damage(const char *name, const char *key)
+{
+	struct pbft_store *st = test_store(name, 0);
+	MDB_val k = { strlen(key), (void *)key }, v = { 5, "other" };
+
+	if (pbft_store_begin(st) || mdb_put(st->txn, st->kv, &k, &v, 0) || pbft_store_commit(st))
+		diag("not damaged");
+	pbft_store_close(st);
+}
+
+/* Three checkpoints, ten keys each; then the machine stops. */
+static void power_cut(const char *name, const char *key)
+{
+	struct pbft_run_rec run = { .boot_id = "another boot" };
+	struct pbft_store *st = test_store(name, 0);
+	struct pbft_digest root;
+	u32 i;
+
+	for (i = 0; i < 3; i++) {
+		test_fill_large(st, 10 * i, 10 * (i + 1), 100, 1);
+		pbft_store_checkpoint(st, &root);
+	}
+	pbft_store_close(st);
+	damage(name, key);
+	st = test_store(name, 0);
+	pbft_store_begin(st);
+	pbft_store_put(st, st->meta, "run", 3, &run, sizeof(run));
+	pbft_store_commit(st);
+	st->opts.read_only = true;	/* so that closing leaves the record */
+	pbft_store_close(st);
+}
+
+static int look(const char *name, char *err)
+{
+	const struct pbft_store_opts opts = {
+		.dir = test_path(name), .cluster = TEST_CLUSTER, .epoch = 1,
+	};
+
+	err[0] = 0;
+	return pbft_store_precheck(&opts, err, PBFT_ERR_MAX);
+}
+
+int main(void)
+{
+	struct pbft_store *st;
+	char err[PBFT_ERR_MAX];
+	int fds[2];
+
+	test_begin();
+	st = test_store("good", 0);
+	test_fill(st, 50, 5);
+	pbft_store_close(st);
+	st = test_store("bad", 0);
+	test_fill(st, 50, 5);
+	pbft_store_close(st);
+	damage("bad", "key/0001");
+
+	ok(!check("good", 0, err), "a good database: %s", err);
+	ok(check("bad", 0, err) == -EIO && strstr(err, "damaged"), "a damaged one: %s", err);
+	signal(SIGCHLD, SIG_IGN);
+	ok(!check("good", 0, err) && check("bad", 0, err) == -EIO,
+	   "the same where whoever started us ignores the end of children");
+	signal(SIGCHLD, SIG_DFL);
+
+	child_signal = SIGKILL;
+	ok(check("good", 0, err) == -ECHILD && !strstr(err, "damaged"),
+	   "who looks is killed: nothing is said of the database: %s", err);
+	child_signal = SIGBUS;
+	ok(check("good", 0, err) == -EIO && strstr(err, "damaged"),
+	   "who looks dies of what it reads: %s", err);
+	child_signal = 0;
+
+	child_waits = true;
+	if (pipe(fds) || write(fds[1], "", 1) != 1)
+		diag("no pipe");
+	ok(check("good", fds[0], err) == -EINTR, "told to stop: it does not wait for the end");
+	ok(waitpid(-1, NULL, WNOHANG) < 0 && errno == ECHILD, "and leaves no process behind");
+	child_waits = false;
+
+	power_cut("last", "large-25");
+	ok(look("last", err) == -EIO, "after a power cut what was written last is read: %s", err);
+	power_cut("first", "large-3");
+	ok(!look("first", err), "and not what was on the disk long before: %s", err);
+	ok(check("first", 0, err) == -EIO, "unless all is to be checked: %s", err);
+	return done_testing();
+}

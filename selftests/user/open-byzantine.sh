@@ -1,0 +1,73 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# A voter's relay that never rests gets no more of a slow service than open clients' share.
+# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
+. "${0%/*}/libmembers.sh"
+
+quiet() { "$@" >/dev/null; }
+open() { quiet "$bin/pbft-kv" -c cluster.conf -t 300 -q --open call x; }
+boot_slow() { for m; do boot "$m" --genesis --service "$bin/open-slow.so"; done; }
+
+# The database has what was executed up to the last checkpoint.
+bounded() { "$bin/open-request-table" db.0 --quotas | grep -q '^refills [1-9]'; }
+unbounded() { "$bin/open-request-table" db.0 --quotas | grep -qx 'refills 0'; }
+
+# lie REQUESTS: as voter 3. Sets $executed, and $ms to the time that it took.
+lie()
+{
+	"$bin/open-byzantine" cluster.conf keys/replica-3.key 3 "$1" >lied || bail "the liar fails"
+	read -r executed ms <lied
+}
+
+# An operation takes 20 ms or more, so an eighth of the time has room for one in 160 ms. On top
+# come a second that the share saves up, and two allowances.
+within_share()
+{
+	lie 400
+	echo "# $executed of 400 requests executed in $ms ms"
+	[ "$executed" -le $(((ms + 1000) / 160 + 2 * 16)) ]
+}
+
+executes() { lie 1 && [ "$executed" = 1 ]; }
+
+# The liar consents after each 16 requests, so here it never does. It may have for the first refill.
+refilled_twice()
+{
+	lie 15
+	sum=$((${sum-0} + executed))
+	[ "$sum" -gt 16 ]
+}
+
+seconds=300
+new_cluster Window=16 CheckpointInterval=8 OpenClients=yes
+boot_slow 0 1 2
+for _ in $(seq 16); do quiet kv 100 call x; done
+within 300 at_least 0 last_exec 16 || bail "replica 0 does not follow"
+check "relays are silent while other daemons may lack OpenClients" unbounded
+check "three voters serve an open client" open
+check "the requests of the fourth one's relay are valid" executes
+check "without rest it gets no more than the share" within_share
+check "the others refill without its consent" within 300 refilled_twice
+
+"$bin/open-byzantine" cluster.conf keys/replica-3.key 3 1000000000 >/dev/null &
+pids="$pids $!"
+check "a registered client is served beside it" quiet kv 100 call x
+check "and so is an open client" open
+stop_all
+rm -rf db.? journal.? conf.?
+
+# Serials that are not the ids, and an epoch in which the liar has a new key.
+found
+sed -i 's/^Serial = \([1-4]\)$/Serial = 1\1/; /^Serials = /d' cluster.conf
+grep -q '^Serial = 14$' cluster.conf || bail "the file has no Serial"
+boot_slow 0 1 2 3
+all_ready
+check "with administrators the bound begins before anybody asks" within 300 bounded
+check "an open client is served" open
+check "another epoch begins" change rekey
+votes 0 1 2 3 || bail "not all vote"
+halt TERM 3
+check "the relay's requests are valid there" executes
+check "and it gets no more than the share" within_share
+check "allowances are refilled in that epoch" within 300 executes
+done_testing
