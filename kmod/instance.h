@@ -74,7 +74,7 @@ struct pbft_fetch_progress {
 };
 
 /* The daemon's report on its last proactive recovery. */
-struct pbft_recovery_told {
+struct pbft_recovery_report {
 	u32 state;		/* enum pbft_recovery_state */
 	bool scheduled;
 	u64 seq;		/* the checkpoint that it has reached */
@@ -95,7 +95,7 @@ struct pbft_daemon {
 	bool urgent;		/* the ring holds something other than committed batches */
 	struct pbft_task *task;	/* queue; its size is a power of two */
 	u32 mask, head, tail;	/* free-running */
-	bool told;		/* the daemon has answered a batch, so its BIND is complete */
+	bool answered;		/* the daemon has answered a batch, so its BIND is complete */
 	bool added;		/* a task or credit was added since the lock was taken */
 	bool in_place;		/* the first task is on its way without the work item */
 	u32 unanswered;		/* APPLYs sent, results not here yet */
@@ -105,7 +105,7 @@ struct pbft_daemon {
 	struct pbft_fetch_progress progress;	/* total 0: not reported */
 	bool revalidate;	/* a REVALIDATE is to be sent */
 	bool rekeyed;		/* a REKEYED is to be sent */
-	struct pbft_recovery_told recovery;
+	struct pbft_recovery_report recovery;
 	struct sk_buff_head peer_recv;	/* datagrams and READs; has its own leaf lock */
 	atomic_t reads;		/* number of READs in peer_recv */
 	struct delayed_work work;
@@ -154,7 +154,7 @@ struct pbft_instance {
 	void * __percpu *scratch;	/* a datagram each */
 	u32 scratch_size;
 	unsigned long warned_unknown;	/* bit 0: a cluster or epoch mismatch was logged */
-	unsigned long told_differs;	/* a bit for each peer whose settings mismatch was logged */
+	unsigned long mismatch_logged;	/* a bit for each peer whose settings mismatch was logged */
 	/* limits drops passed to the monitor; [1]: REPORTs */
 	struct ratelimit_state refused[2];
 	struct pbft_monitor *monitor;	/* the health monitor; its contents are under lock */
@@ -162,7 +162,7 @@ struct pbft_instance {
 	spinlock_t lock;
 	struct pbft_core *core;	/* NULL: down */
 	bool stopped;		/* the core has stopped; it holds the reason */
-	struct pbft_vote_marks settled;	/* written under lock, read by anybody */
+	struct pbft_vote_marks vote_marks;	/* written under lock, read by anybody */
 	u64 now;		/* when pbft_lock_core() was last called */
 	u64 armed;		/* when timer fires, 0: not */
 	struct hrtimer timer;

@@ -34,14 +34,14 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	pbft_reads_moved(c);
 	/* the application executed more batches, and died before it reported them */
 	if (head->seq > c->executed.seq)
-		pbft_fronts_forget(c);
+		pbft_committed_reset(c);
 	c->delivered = *head;
 	c->executed = *head;
 	c->answered = head->seq;
 	pbft_committed_from(c, head->seq);
 	/* batches will be counted as committed a second time */
 	if (c->last_committed < committed)
-		pbft_fronts_forget(c);
+		pbft_committed_reset(c);
 	c->app_progress = c->now;
 	pbft_timers_bound(c);
 	/*
@@ -59,7 +59,7 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	if (c->fetching && !c->repairing && head->seq >= c->fetch.seq)
 		c->fetching = false;
 	pbft_trigger(c, PBFT_TRIGGER_APPLICATION);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 	return 0;
 }
 
@@ -68,7 +68,7 @@ void pbft_allow_tentative(struct pbft_core *c)
 	/* in the crash model tentative execution saves no round */
 	c->ahead.allowed = c->bound && !c->cfg.crash_only;
 	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 }
 
 void pbft_allow_logged(struct pbft_core *c, u64 room)
@@ -109,7 +109,7 @@ static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *resu
 	if (!pbft_results_ok(s->cbatch, results, count))
 		return -EINVAL;
 	c->executed = s->head;
-	if (seq <= c->logged.said) {
+	if (seq <= c->logged.highest_sent) {
 		pbft_logged_executed(c, s->cbatch, results);
 		return 0;
 	}
@@ -158,7 +158,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	c->executed = c->delivered;
 	c->answered = seq;
 	pbft_committed_from(c, seq);
-	pbft_fronts_forget(c);
+	pbft_committed_reset(c);
 	pbft_clients_forget(c);
 	pbft_event(c, PBFT_EV_SYNCED, seq, 0);
 	pbft_own_checkpoint(c, seq, app, &c->executed);
@@ -176,7 +176,7 @@ int pbft_executed(struct pbft_core *c, u64 now, u64 seq, const struct pbft_resul
 	pbft_set_now(c, now);
 	err = c->stopped ? 0 : executed(c, seq, results, count);
 	pbft_trigger_executed(c);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 	return err;
 }
 
@@ -186,7 +186,7 @@ int pbft_checkpointed(struct pbft_core *c, u64 now, u64 seq, const struct pbft_d
 
 	pbft_set_now(c, now);
 	err = c->stopped ? 0 : checkpointed(c, seq, app);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 	return err;
 }
 
@@ -196,7 +196,7 @@ int pbft_state_installed(struct pbft_core *c, u64 now, u64 seq, const struct pbf
 
 	pbft_set_now(c, now);
 	err = c->stopped ? 0 : installed(c, seq, app);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 	return err;
 }
 
@@ -209,6 +209,6 @@ int pbft_read_done(struct pbft_core *c, u64 now, const struct pbft_read *read,
 	if (ans->since > ans->seq || (ans->res && ans->res->len > PBFT_OP_MAX))
 		return -EINVAL;
 	pbft_read_answered(c, read, ans);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 	return 0;
 }

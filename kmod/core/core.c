@@ -272,11 +272,11 @@ void pbft_step(struct pbft_core *c, u64 now, const struct pbft_packet *pkt,
 	pbft_votes_due(c);
 	if (pkt->head.sender < c->n)
 		heard(c, &pkt->head);
-	if (c->witnesses.waits && pkt->head.type != PBFT_HEARD &&
+	if (c->rollback.waits && pkt->head.type != PBFT_HEARD &&
 	    pkt->head.type != PBFT_QUERY_STABLE)
 		return;
 	dispatch(c, pkt, verdict);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 }
 
 void pbft_burst_begins(struct pbft_core *c)
@@ -296,7 +296,7 @@ void pbft_burst_ends(struct pbft_core *c, u64 now)
 		return;
 	c->burst_waits = false;
 	pbft_set_now(c, now);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 }
 
 int pbft_step_down(struct pbft_core *c, u64 now, bool leaving)
@@ -306,7 +306,7 @@ int pbft_step_down(struct pbft_core *c, u64 now, bool leaving)
 	pbft_set_now(c, now);
 	pbft_votes_due(c);
 	err = pbft_hand_over(c, leaving);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 	return err;
 }
 
@@ -338,7 +338,7 @@ void pbft_status_get(const struct pbft_core *c, struct pbft_status *st)
 	memset(st, 0, sizeof(*st));
 	st->view = c->view;
 	st->pending = c->pending;
-	st->asking = c->witnesses.waits;
+	st->asking = c->rollback.waits;
 	st->mute = !st->asking && !pbft_may_vote(c);
 	st->bound = c->bound;
 	st->stopped = c->stopped;

@@ -16,7 +16,7 @@ static inline void pbft_votes_due(struct pbft_core *c)
  * Run all pending triggers, and propose if the pipeline allows it. Every entry point ends with this
  * call.
  */
-static inline void pbft_settle(struct pbft_core *c)
+static inline void pbft_finish_entry(struct pbft_core *c)
 {
 	do {
 		if (c->triggers)

@@ -141,7 +141,7 @@ struct pbft_core {
 		u64 asked;	/* last batch in which a client asks for LOGGED */
 		u64 looked;	/* no LOGGED reply remains to be sent up to here */
 		u64 all_replied;	/* no client waits for a result up to here; only a hint */
-		u64 said;	/* highest that we sent LOGGED for; never decreases */
+		u64 highest_sent;	/* highest that we sent LOGGED for; never decreases */
 	} logged;
 	struct list_head held_reads;	/* struct pbft_reading, by floor */
 
@@ -165,7 +165,7 @@ struct pbft_core {
 	/* early_vote.c, estimation.c, rollback_check.c, restore.c */
 	struct pbft_early early;
 	struct pbft_estimation estimation;
-	struct pbft_rollback_state witnesses;
+	struct pbft_rollback_state rollback;
 	u64 records;		/* journal records emitted, without compaction copies */
 	u64 persists;		/* PERSISTs since this core was created, copies included */
 	u64 window_at;		/* the PERSIST that records our current window */

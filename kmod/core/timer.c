@@ -103,7 +103,7 @@ static void repeat_view_change(struct pbft_core *c)
 		pbft_send(c, pbft_others(c), PBFT_AUTH_VECTOR, pbft_buf_get(own->body.buf));
 	}
 	pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 }
 
 static void tick_view(struct pbft_core *c)
@@ -120,7 +120,7 @@ static void tick_view(struct pbft_core *c)
 	if (!c->pending)
 		pbft_clients_expired(c, pbft_timeout(c, c->view));
 	pbft_wish(c, c->view + 1);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 }
 
 static void tick_primary(struct pbft_core *c)
@@ -183,7 +183,7 @@ void pbft_tick(struct pbft_core *c, u64 now)
 	if (c->stopped)
 		return;
 	pbft_votes_due(c);
-	if (c->witnesses.waits) {
+	if (c->rollback.waits) {
 		pbft_rollback_check_tick(c);
 		return;
 	}
@@ -192,7 +192,7 @@ void pbft_tick(struct pbft_core *c, u64 now)
 	tick_status(c);
 	pbft_estimation_tick(c);
 	pbft_trigger(c, PBFT_TRIGGER_TIME);
-	pbft_settle(c);
+	pbft_finish_entry(c);
 }
 
 u64 pbft_next_deadline(const struct pbft_core *c)
@@ -201,8 +201,8 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 
 	if (c->stopped)
 		return U64_MAX;
-	if (c->witnesses.waits)
-		return max(c->witnesses.asked + c->cfg.t_status, c->now + c->cfg.t_resend / 4);
+	if (c->rollback.waits)
+		return max(c->rollback.asked + c->cfg.t_status, c->now + c->cfg.t_resend / 4);
 	if (c->want_count)
 		at = min(at, c->now + c->cfg.t_resend);
 	if (!c->pending && pbft_proposes(c)) {

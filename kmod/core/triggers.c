@@ -11,7 +11,7 @@
  * The log then advances over all contiguous committed slots, their batches are delivered to the
  * application, and the primary can propose again.
  *
- * Proposing needs no trigger: pbft_settle() in entry.h tries it whenever no step is due.
+ * Proposing needs no trigger: pbft_finish_entry() in entry.h tries it whenever no step is due.
  *
  * The order only helps readers. No step may depend on it for correctness.
  */
@@ -110,7 +110,7 @@ void pbft_run_triggers(struct pbft_core *c)
 	while (!c->stopped) {
 		for (; c->triggers; c->triggers &= c->triggers - 1)
 			due |= follows[__ffs64(c->triggers)];
-		now = c->witnesses.waits ? due & ASLEEP : due;
+		now = c->rollback.waits ? due & ASLEEP : due;
 		if (!now)
 			break;
 		due &= ~(now & -now);

@@ -224,7 +224,7 @@ static void task_take(struct pbft_daemon *d, struct pbft_delivery *dv)
 }
 
 /* Take the next pending notification. Return its command, or 0 if there is none. */
-static u8 word_take(struct pbft_daemon *d)
+static u8 take_notification(struct pbft_daemon *d)
 {
 	bool *due = d->revalidate ? &d->revalidate : &d->rekeyed;
 	u8 cmd = d->revalidate ? PBFT_CMD_REVALIDATE : PBFT_CMD_REKEYED;
@@ -249,7 +249,7 @@ static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 		ring_deliver(inst, true);
 	}
 	task = task_due(d) && (!d->ring || d->announced);
-	word = word_take(d);
+	word = take_notification(d);
 	if (d->portid && !word && !task_due(d))
 		skb = skb_dequeue(&d->peer_recv);
 	if (d->portid && (word || task || skb)) {
@@ -327,7 +327,7 @@ bool pbft_daemon_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 	if (!d->added)
 		return false;
 	d->added = false;
-	if (!d->told || d->tail - d->head != 1 || !task_due(d)) {
+	if (!d->answered || d->tail - d->head != 1 || !task_due(d)) {
 		queue_delayed_work(pbft_wq, &d->work, 0);
 		return false;
 	}
@@ -348,7 +348,7 @@ void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv)
 	sock_put(dv->sk);
 }
 
-static int deliver_word(struct pbft_instance *inst, struct pbft_delivery *dv)
+static int deliver_notification(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
 	int err = deliver(inst, dv, &(struct pbft_message){ .cmd = dv->word });
 	struct pbft_daemon *d = &inst->daemon;
@@ -430,7 +430,7 @@ static void deliver_work(struct work_struct *work)
 	mutex_lock(&inst->deliver_mutex);
 	while (!err && delivery_take(inst, &dv)) {
 		if (dv.word)
-			err = deliver_word(inst, &dv);
+			err = deliver_notification(inst, &dv);
 		else
 			err = dv.skb ? deliver_datagram(inst, &dv) :
 				       deliver_task(inst, &dv);
@@ -486,7 +486,7 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)
 	 * because in a small socket it could take the space of BIND's acknowledgment, and the
 	 * socket would report ENOBUFS.
 	 */
-	d->told = true;
+	d->answered = true;
 	if (d->unanswered)
 		d->unanswered--;
 	if (d->undone == seq)

@@ -82,8 +82,8 @@ static inline bool pbft_daemon_is(const struct pbft_instance *inst, u32 portid)
  */
 int pbft_recovery_ask(struct pbft_instance *inst);
 /* Under inst->lock: record the progress that the daemon reports for its recovery. */
-void pbft_recovery_told(struct pbft_instance *inst, struct pbft_core *core,
-			const struct pbft_recovery_told *r);
+void pbft_recovery_report(struct pbft_instance *inst, struct pbft_core *core,
+			  const struct pbft_recovery_report *r);
 /* Under inst->lock: the binding ends, so mark a running recovery as given up. */
 void pbft_recovery_lost(struct pbft_instance *inst, struct pbft_core *core);
 

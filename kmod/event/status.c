@@ -74,7 +74,7 @@ static int running_put(struct sk_buff *skb, const struct pbft_state_now *now)
 	return 0;
 }
 
-static int recovery_put(struct sk_buff *skb, const struct pbft_recovery_told *r)
+static int recovery_put(struct sk_buff *skb, const struct pbft_recovery_report *r)
 {
 	struct nlattr *nest;
 

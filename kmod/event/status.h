@@ -12,7 +12,7 @@ struct pbft_state_now {
 	struct pbft_status st;	/* zero when down */
 	struct pbft_difference differs;	/* setting is NULL if no mismatch is known */
 	struct pbft_fetch_progress progress;	/* of st.fetch_target; total 0: not reported */
-	struct pbft_recovery_told recovery;
+	struct pbft_recovery_report recovery;
 };
 
 /* With @core (not NULL: the instance is up) under inst->lock. */

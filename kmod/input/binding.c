@@ -22,7 +22,7 @@ static struct sock *unbind(struct pbft_instance *inst, struct pbft_core *core)
 	pbft_ring_close(d->ring);
 	d->ring = NULL;
 	d->announced = false;
-	d->told = false;
+	d->answered = false;
 	d->generation++;
 	d->unanswered = 0;
 	d->undone = 0;
@@ -134,7 +134,7 @@ int pbft_daemon_init(struct pbft_instance *inst)
 }
 
 /* Notify the daemon that the instance went down: its next receive fails with ENETDOWN. */
-static void tell_down(struct sock *sk)
+static void notify_down(struct sock *sk)
 {
 	WRITE_ONCE(sk->sk_err, ENETDOWN);
 	sk_error_report(sk);
@@ -150,7 +150,7 @@ void pbft_daemon_down(struct pbft_instance *inst, struct pbft_core *core)
 		sk = unbind(inst, core);
 	spin_unlock_bh(&inst->lock);
 	if (sk) {
-		tell_down(sk);
+		notify_down(sk);
 		pbft_event_now(inst, PBFT_NL_EV_UNBOUND);
 	}
 }

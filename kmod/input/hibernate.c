@@ -25,10 +25,10 @@ static void doubt(struct pbft_instance *inst)
 	pbft_unlock_and_act(inst);
 }
 
-static void settle(struct pbft_instance *inst)
+static void flush_journal(struct pbft_instance *inst)
 {
 	doubt(inst);
-	pbft_disk_settle(inst);
+	pbft_disk_flush(inst);
 }
 
 /* Rearm the instance's timer. */
@@ -66,7 +66,7 @@ static int pm_event(struct notifier_block *nb, unsigned long event, void *ptr)
 	case PM_HIBERNATION_PREPARE:
 		WRITE_ONCE(pbft_asleep, true);
 		synchronize_net();
-		each_up(settle);
+		each_up(flush_journal);
 		break;
 	case PM_POST_HIBERNATION:
 		/*

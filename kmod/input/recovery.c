@@ -25,10 +25,10 @@ void pbft_recovery_lost(struct pbft_instance *inst, struct pbft_core *core)
 	ended(inst, core);
 }
 
-void pbft_recovery_told(struct pbft_instance *inst, struct pbft_core *core,
-			const struct pbft_recovery_told *r)
+void pbft_recovery_report(struct pbft_instance *inst, struct pbft_core *core,
+			  const struct pbft_recovery_report *r)
 {
-	struct pbft_recovery_told *was = &inst->daemon.recovery;
+	struct pbft_recovery_report *was = &inst->daemon.recovery;
 	bool ran = was->state == PBFT_RECOVERY_RUNNING;
 
 	*was = *r;
@@ -40,7 +40,7 @@ void pbft_recovery_told(struct pbft_instance *inst, struct pbft_core *core,
 
 int pbft_recovery_ask(struct pbft_instance *inst)
 {
-	static const struct pbft_recovery_told begun = { .state = PBFT_RECOVERY_RUNNING };
+	static const struct pbft_recovery_report begun = { .state = PBFT_RECOVERY_RUNNING };
 	struct pbft_daemon *d = &inst->daemon;
 	struct pbft_core *core;
 	int err = 0;
@@ -60,7 +60,7 @@ int pbft_recovery_ask(struct pbft_instance *inst)
 		 * mark it running before the daemon reports, because the caller may poll the status
 		 * at once
 		 */
-		pbft_recovery_told(inst, core, &begun);
+		pbft_recovery_report(inst, core, &begun);
 		d->revalidate = true;
 		queue_delayed_work(pbft_wq, &d->work, 0);
 	}

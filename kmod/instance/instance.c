@@ -324,7 +324,7 @@ static int core_start(struct pbft_instance *inst, struct pbft_core *fresh)
 
 	spin_lock_bh(&inst->lock);
 	inst->core = fresh;
-	pbft_vote_marks_get(fresh, &inst->settled);
+	pbft_vote_marks_get(fresh, &inst->vote_marks);
 	inst->stopped = false;
 	inst->armed = 0;
 	spin_unlock_bh(&inst->lock);
@@ -389,14 +389,14 @@ int pbft_instance_up(struct pbft_instance *inst, const struct pbft_up *up,
 	 * make the first records durable, so that a restart after a crash finds that the replica
 	 * ran
 	 */
-	pbft_disk_settle(inst);
+	pbft_disk_flush(inst);
 	pbft_nodes_forget_routes(pbft_instance_nodes(inst));
 	err = pbft_socket_open(inst, why);
 	if (err)
 		goto out_stop;
 	inst->up = true;
 	inst->warned_unknown = 0;
-	inst->told_differs = 0;
+	inst->mismatch_logged = 0;
 	pbft_event_now(inst, PBFT_NL_EV_UP);
 	return 0;
 

@@ -36,7 +36,7 @@ void pbft_disk_kick(struct pbft_instance *inst)
 		queue_work(disk_wq, &inst->disk->work);
 }
 
-void pbft_disk_settle(struct pbft_instance *inst)
+void pbft_disk_flush(struct pbft_instance *inst)
 {
 	if (inst->disk)
 		flush_work(&inst->disk->work);
@@ -44,7 +44,7 @@ void pbft_disk_settle(struct pbft_instance *inst)
 
 /* ---- writing --------------------------------------------------------------------- */
 
-static void tell_failure(const struct pbft_disk *disk, const char *why)
+static void log_failure(const struct pbft_disk *disk, const char *why)
 {
 	pr_err("instance %s: %s (error %d)\n", disk->inst->name, why, -disk->durable.io_err);
 }
@@ -68,7 +68,7 @@ static void disk_work(struct work_struct *work)
 	const char *why = pbft_durable_round(&disk->durable);
 
 	if (why)
-		tell_failure(disk, why);
+		log_failure(disk, why);
 	report_unlinked(disk);
 }
 
@@ -124,7 +124,7 @@ static const char *finish(struct pbft_disk *disk, const struct pbft_core *core)
 	if (!f.err)
 		return NULL;
 	why = pbft_durable_failure(&disk->durable, f.err);
-	tell_failure(disk, why);
+	log_failure(disk, why);
 	return why;
 }
 
@@ -170,11 +170,11 @@ int pbft_disk_open(struct pbft_instance *inst, struct file *file, u32 mode,
 	err = pbft_durable_open(&disk->durable, &inst->conf.core, &io, pbft_disk_file_size(file),
 				nonce, why);
 	if (err)
-		goto out_medium;
+		goto out_file;
 	inst->disk = disk;
 	return 0;
 
-out_medium:
+out_file:
 	pbft_durable_close(&disk->durable);
 	pbft_disk_file_close(disk);
 out_free:

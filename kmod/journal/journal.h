@@ -87,7 +87,7 @@ static inline void pbft_disk_unbind(struct pbft_instance *inst)
 /* After the outbox is drained: schedule the work item if records need writing. */
 void pbft_disk_kick(struct pbft_instance *inst);
 /* Wait until what was put out so far is durable, or has failed. May sleep. */
-void pbft_disk_settle(struct pbft_instance *inst);
+void pbft_disk_flush(struct pbft_instance *inst);
 
 /* ---- the file (file.c) ---------------------------------------------------- */
 

@@ -216,7 +216,7 @@ static const struct genl_ops ops[] = {
 		ACCEPTS(fetch_progress),
 	},
 	{ .cmd = PBFT_CMD_RECOVER, .doit = nl_recover, ACCEPTS(recover) },
-	{ .cmd = PBFT_CMD_RECOVERY, .doit = pbft_genl_recovery, ACCEPTS(recovery_told) },
+	{ .cmd = PBFT_CMD_RECOVERY, .doit = pbft_genl_recovery, ACCEPTS(recovery_report) },
 	{ .cmd = PBFT_CMD_READ_DONE, .doit = pbft_genl_read_done, ACCEPTS(read_done) },
 	{ .cmd = PBFT_CMD_SURVEY, .doit = pbft_genl_survey, ACCEPTS(survey) },
 	{ .cmd = PBFT_CMD_USAGE, .doit = pbft_genl_usage, ACCEPTS(usage) },

@@ -134,7 +134,7 @@ struct answer {
 	u32 count;
 	u64 room;
 	const struct pbft_fetch_progress *progress;
-	const struct pbft_recovery_told *recovery;
+	const struct pbft_recovery_report *recovery;
 	const struct pbft_nl_usage *usage;
 	const struct pbft_read *read;
 	u64 since;
@@ -188,7 +188,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		return 0;
 	case PBFT_CMD_RECOVERY:
 		pbft_cache_forget(cache);	/* pages may be repaired */
-		pbft_recovery_told(inst, core, a->recovery);
+		pbft_recovery_report(inst, core, a->recovery);
 		err = 0;
 		break;
 	case PBFT_CMD_READ_DONE:
@@ -466,7 +466,7 @@ static u32 number(const struct nlattr *attr)
 }
 
 /* The policy has validated each nested attribute. */
-static int recovery_parse(struct genl_info *info, struct pbft_recovery_told *r)
+static int recovery_parse(struct genl_info *info, struct pbft_recovery_report *r)
 {
 	struct nlattr *nest = info->attrs[PBFT_A_RECOVERY];
 	struct nlattr *a[PBFT_RECOVERY_A_MAX + 1];
@@ -493,7 +493,7 @@ static int recovery_parse(struct genl_info *info, struct pbft_recovery_told *r)
 
 int pbft_genl_recovery(struct sk_buff *skb, struct genl_info *info)
 {
-	struct pbft_recovery_told r = {};
+	struct pbft_recovery_report r = {};
 	struct answer a;
 	int err;
 

@@ -51,7 +51,7 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 	drop = pbft_wire_check(&inst->wire, rx->data, rx->len, &rx->head);
 	if (drop != PBFT_OK)
 		return drop;
-	if (pbft_vote_late(&inst->settled, &rx->head))
+	if (pbft_vote_late(&inst->vote_marks, &rx->head))
 		return PBFT_DROP_LATE;
 	rx->peer = pbft_peer_find(rcu_dereference(inst->nodes), rx->head.sender);
 	if (!rx->peer)

@@ -81,11 +81,11 @@ static void take_send(struct pbft_instance *inst, struct send_list *list,
  * Log a mismatch only once per peer, because a Byzantine peer could flood the log by changing its
  * settings in every STATUS.
  */
-static void tell_difference(struct pbft_instance *inst, const struct pbft_core *core)
+static void log_mismatch(struct pbft_instance *inst, const struct pbft_core *core)
 {
 	struct pbft_difference d;
 
-	if (pbft_differs(core, &d) && !test_and_set_bit(d.peer, &inst->told_differs))
+	if (pbft_differs(core, &d) && !test_and_set_bit(d.peer, &inst->mismatch_logged))
 		pr_warn("instance %s: replica %u has %s = %llu, this one %llu: all replicas must have the same\n",
 			inst->name, d.peer, d.setting, d.theirs, d.ours);
 }
@@ -100,7 +100,7 @@ static void take_event(struct pbft_instance *inst, struct pbft_core *core,
 	pbft_monitor_event(inst->monitor, inst->now, out);
 	trace_pbft_event(inst, out->code, out->view, out->head.seq, out->client);
 	if (out->code == PBFT_EV_DIFFERS) {
-		tell_difference(inst, core);
+		log_mismatch(inst, core);
 		return;
 	}
 	pbft_event_add(inst, core, pbft_event_of_core(out->code), out->client);
@@ -227,7 +227,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 	sends_init(&sends);
 	if (inst->core) {
 		take_all(inst, inst->core, inst->now, &sends);
-		pbft_vote_marks_get(inst->core, &inst->settled);
+		pbft_vote_marks_get(inst->core, &inst->vote_marks);
 		pbft_gso_schedule(inst);
 		pbft_monitor_step(inst->monitor, inst->core);
 		update_timer(inst, inst->now);

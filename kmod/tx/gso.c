@@ -23,7 +23,7 @@ struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out 
 
 	if (!pbft_is_vote(out) || out->auth != PBFT_AUTH_MAC || !READ_ONCE(pbft_offload))
 		return NULL;
-	if (seq > inst->settled.committed + 1)
+	if (seq > inst->vote_marks.committed + 1)
 		t->until = max(t->until, seq + LINGER);
 	if (seq > t->until || t->count == ARRAY_SIZE(t->waiting))
 		return NULL;

@@ -26,11 +26,11 @@ static void say(const struct pbft_members *m, const char *line, u32 len)
 	char *rest = strndup(line + 2, len - 2);
 
 	if (line[0] == 'c')
-		say_change(m->now, rest, "12");
+		make_change(m->now, rest, "12");
 	else if (line[0] == 'r')
-		say_ready(m, line[1] & 7, rest[0], len >= 34 ? (const u8 *)line + 2 : NULL);
+		make_ready(m, line[1] & 7, rest[0], len >= 34 ? (const u8 *)line + 2 : NULL);
 	else if (line[0] == 'm')
-		say_missing(m->now->cfg.epoch, rest[0]);
+		make_missing(m->now->cfg.epoch, rest[0]);
 	else
 		said_len = pbft_members_op(&said, line[0] & 7, line + 2, len - 2);
 	free(rest);

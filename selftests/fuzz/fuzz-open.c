@@ -64,7 +64,7 @@ static void knock(struct fuzz_in *in, struct talk *t, u32 request_len)
 	told = a;
 	len = spoil(in, &told, pbft_open_answer_len(&a), sizeof(told));
 	bytes = exactly(&told, len);
-	rc = pbft_open_hear(bytes, len, &t->q, &secret, &word);
+	rc = pbft_open_receive(bytes, len, &t->q, &secret, &word);
 	free(bytes);
 	fuzz_check(!rc == (len == pbft_open_answer_len(&a) && !memcmp(&a, &told, len)), "an answer gives %d", rc);
 }

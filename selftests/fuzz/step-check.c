@@ -63,7 +63,7 @@ static void need_durable(struct step_run *r, u8 kind, u64 view, u64 seq,
 
 /* ---- SEND ---------------------------------------------------------------------- */
 
-static void check_promise(struct step_run *r, const struct pbft_head *head)
+static void check_view(struct step_run *r, const struct pbft_head *head)
 {
 	struct pbft_status st;
 
@@ -87,7 +87,7 @@ static void check_vote(struct step_run *r, const struct pbft_head *head, const v
 {
 	const struct pbft_digest *d = &((const struct pbft_vote *)msg)->digest;
 
-	check_promise(r, head);
+	check_view(r, head);
 	switch (head->type) {
 	case PBFT_PRE_PREPARE:
 		fail_unless(world_proposer(&r->w, head->view, head->seq) == r->cfg.self,
@@ -114,7 +114,7 @@ static void check_view_change(struct step_run *r, const struct pbft_head *head,
 	fail_unless(pbft_vc_valid(vc, r->cfg.k, r->cfg.l),
 		    "our own VIEW-CHANGE for view %" PRIu64 " is not valid", head->view);
 	pbft_vc_digest(&d, vc);
-	check_promise(r, head);
+	check_view(r, head);
 	claim_once(r, CLAIM_VIEW_CHANGE, head->view, 0, &d, "VIEW-CHANGE");
 	need_durable(r, CLAIM_DURABLE_VC, head->view, 0, &d, "a VIEW-CHANGE");
 	r->promised = head->view;

@@ -79,7 +79,7 @@ void world_enter(struct fuzz_world *w, const struct pbft_hdr *msg)
 	const struct pbft_nv_v *v = (const void *)m->body;
 	u32 i;
 
-	w->rota_from = le64_to_cpu(m->base) + le32_to_cpu(m->x_count);
+	w->rotation_from = le64_to_cpu(m->base) + le32_to_cpu(m->x_count);
 	w->proposers = 0;
 	for (i = 0; i < le32_to_cpu(m->v_count); i++)
 		w->proposers |= BIT_ULL(le32_to_cpu(v[i].origin));
@@ -90,9 +90,9 @@ u32 world_proposer(const struct fuzz_world *w, u64 view, u64 seq)
 	u32 who = view % w->id.n, turns;
 	const u64 proposers = (w->proposers & pbft_everybody(&w->voters)) | BIT_ULL(who);
 
-	if (!w->turn || seq <= w->rota_from)
+	if (!w->turn || seq <= w->rotation_from)
 		return who;
-	turns = (seq - w->rota_from - 1) / (w->turn * w->k) % hweight64(proposers);
+	turns = (seq - w->rotation_from - 1) / (w->turn * w->k) % hweight64(proposers);
 	while (turns) {
 		who = (who + 1) % w->id.n;
 		turns -= proposers >> who & 1;

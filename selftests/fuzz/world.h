@@ -39,7 +39,7 @@ struct fuzz_world {
 	/* where the core stands */
 	u64 view, h, committed, executed, wall;
 	u64 nonce;			/* of its last QUERY-STABLE */
-	u64 proposers, rota_from;		/* who has turns in its last view, and above which number */
+	u64 proposers, rotation_from;		/* who has turns in its last view, and above which number */
 
 	/* digests seen or made, latest first from next_digest - 1 */
 	struct pbft_digest digest[WORLD_DIGESTS];

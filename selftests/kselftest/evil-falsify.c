@@ -80,7 +80,7 @@ static struct evil_variant *variant_of(struct evil *ev, const struct pbft_hdr *h
 	return &ev->variant[le64_to_cpu(h->seq) % EVIL_VARIANTS];
 }
 
-static bool lie_pre_prepare(struct evil *ev, struct pbft_buf *buf)
+static bool falsify_pre_prepare(struct evil *ev, struct pbft_buf *buf)
 {
 	struct pbft_pre_prepare *m = (void *)buf->data;
 	struct evil_variant *v = variant_of(ev, &m->hdr);
@@ -94,7 +94,7 @@ static bool lie_pre_prepare(struct evil *ev, struct pbft_buf *buf)
 }
 
 /* To the second face a vote for the other batch, or for none that there is. */
-static bool lie_vote(struct evil *ev, struct pbft_buf *buf)
+static bool falsify_vote(struct evil *ev, struct pbft_buf *buf)
 {
 	struct pbft_vote *m = (void *)buf->data;
 	struct evil_variant *v = variant_of(ev, &m->hdr);
@@ -110,10 +110,10 @@ static bool equivocate(struct evil *ev, struct pbft_buf *buf)
 {
 	switch (hdr(buf->data)->type) {
 	case PBFT_PRE_PREPARE:
-		return lie_pre_prepare(ev, buf);
+		return falsify_pre_prepare(ev, buf);
 	case PBFT_PREPARE:
 	case PBFT_COMMIT:
-		return lie_vote(ev, buf);
+		return falsify_vote(ev, buf);
 	}
 	return false;
 }
@@ -121,7 +121,7 @@ static bool equivocate(struct evil *ev, struct pbft_buf *buf)
 /* ---- two faces about views and checkpoints --------------------------------------- */
 
 /* Forget what was prepared, so that a NEW-VIEW might leave it out. */
-static bool lie_view_change(struct pbft_buf *buf)
+static bool falsify_view_change(struct pbft_buf *buf)
 {
 	struct pbft_view_change *m = (void *)buf->data;
 
@@ -132,7 +132,7 @@ static bool lie_view_change(struct pbft_buf *buf)
 	return true;
 }
 
-static bool lie_new_view(struct pbft_buf *buf)
+static bool falsify_new_view(struct pbft_buf *buf)
 {
 	struct pbft_new_view *m = (void *)buf->data;
 	u32 x = le32_to_cpu(m->x_count);
@@ -145,18 +145,18 @@ static bool lie_new_view(struct pbft_buf *buf)
 	return true;
 }
 
-static bool lie_checkpoint(struct evil *ev, struct pbft_buf *buf)
+static bool falsify_checkpoint(struct evil *ev, struct pbft_buf *buf)
 {
 	struct pbft_checkpoint *m = (void *)buf->data;
 
 	m->app.b[0] ^= 1;
 	m->flags |= cpu_to_le32(PBFT_CK_STABLE);
-	pbft_checkpoint_digest(&m->digest, &ev->mouth.wire, le64_to_cpu(m->hdr.seq),
+	pbft_checkpoint_digest(&m->digest, &ev->sender.wire, le64_to_cpu(m->hdr.seq),
 			       &m->app, &m->chain, le64_to_cpu(m->time));
 	return true;
 }
 
-static bool lie_status(struct evil *ev, struct pbft_buf *buf)
+static bool falsify_status(struct evil *ev, struct pbft_buf *buf)
 {
 	struct pbft_status_msg *m = (void *)buf->data;
 
@@ -170,13 +170,13 @@ static bool two_faced(struct evil *ev, struct pbft_buf *buf)
 {
 	switch (hdr(buf->data)->type) {
 	case PBFT_VIEW_CHANGE:
-		return lie_view_change(buf);
+		return falsify_view_change(buf);
 	case PBFT_NEW_VIEW:
-		return lie_new_view(buf);
+		return falsify_new_view(buf);
 	case PBFT_CHECKPOINT:
-		return lie_checkpoint(ev, buf);
+		return falsify_checkpoint(ev, buf);
 	case PBFT_STATUS:
-		return lie_status(ev, buf);
+		return falsify_status(ev, buf);
 	}
 	return false;
 }
@@ -191,8 +191,8 @@ static bool spoil(struct evil *ev, u32 to, const struct pbft_buf *msg)
 	if (!prng_chance(&ev->rng, 400000) || msg->len > PBFT_MSG_MAX)
 		return false;
 	memcpy(ev->scratch, msg->data, msg->len);
-	len = mouth_seal(&ev->mouth, ev->scratch, to, prng_u64(&ev->rng) | 1ull << to);
-	mouth_send(&ev->mouth, to, ev->scratch, len, ev->mouth.cluster->mtu);
+	len = sender_seal(&ev->sender, ev->scratch, to, prng_u64(&ev->rng) | 1ull << to);
+	sender_send(&ev->sender, to, ev->scratch, len, ev->sender.cluster->mtu);
 	return true;
 }
 
@@ -203,7 +203,7 @@ static void archive(struct evil *ev, u32 to, const struct pbft_buf *msg)
 	if (msg->len + PBFT_N_MAX * PBFT_MAC_LEN > sizeof(old->data))
 		return;
 	memcpy(old->data, msg->data, msg->len);
-	old->len = mouth_seal(&ev->mouth, old->data, to, 0);
+	old->len = sender_seal(&ev->sender, old->data, to, 0);
 	old->to = to;
 	ev->archived++;
 }
@@ -215,8 +215,8 @@ static void replay(struct evil *ev)
 
 	for (int i = 0; have && i < 3; i++) {
 		old = &ev->old[prng_below(&ev->rng, have)];
-		mouth_send(&ev->mouth, old->to, old->data, old->len,
-			   ev->mouth.cluster->mtu);
+		sender_send(&ev->sender, old->to, old->data, old->len,
+			    ev->sender.cluster->mtu);
 		ev->lies[EVIL_REPLAY]++;
 	}
 }
@@ -226,8 +226,8 @@ static void replay(struct evil *ev)
 static void *begin(struct evil *ev, u8 type, u32 len, u64 view, u64 seq)
 {
 	memset(ev->scratch, 0, len);
-	pbft_wire_header((void *)ev->scratch, &ev->mouth.wire, type, len,
-			 ev->mouth.self, view, seq);
+	pbft_wire_header((void *)ev->scratch, &ev->sender.wire, type, len,
+			 ev->sender.self, view, seq);
 	return ev->scratch;
 }
 
@@ -272,14 +272,14 @@ static void make_one(struct evil *ev, u64 view, u64 seq)
 
 void evil_burst(struct evil *ev, u64 view, u64 seq)
 {
-	u32 to = prng_below(&ev->rng, ev->mouth.wire.n), len;
+	u32 to = prng_below(&ev->rng, ev->sender.wire.n), len;
 
-	if (to == ev->mouth.self)
+	if (to == ev->sender.self)
 		return;
 	for (int i = 0; i < 16; i++) {
 		make_one(ev, view, seq);
-		len = mouth_seal(&ev->mouth, ev->scratch, to, 0);
-		mouth_datagram(&ev->mouth, to, ev->scratch, len);
+		len = sender_seal(&ev->sender, ev->scratch, to, 0);
+		sender_datagram(&ev->sender, to, ev->scratch, len);
 		ev->lies[EVIL_FLOOD]++;
 	}
 }
@@ -314,7 +314,7 @@ struct pbft_buf *evil_filter(void *arg, u32 to, struct pbft_buf *msg)
 	struct pbft_buf *out;
 
 	/* its results are lies already, and its mouth has replicas' keys only */
-	if (to >= ev->mouth.wire.n)
+	if (to >= ev->sender.wire.n)
 		return msg;
 	out = lie(ev, to, msg);
 	if (evil_is(ev, EVIL_REPLAY)) {

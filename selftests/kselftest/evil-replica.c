@@ -104,11 +104,11 @@ static int start(const struct pbft_cluster *cluster, u32 self, const char *key_p
 	};
 	static const struct pbft_log_head head;
 	u8 key[32];
-	int rc = mouth_open_file(&evil.mouth, cluster, self, key_path, err, errlen);
+	int rc = sender_open_file(&evil.sender, cluster, self, key_path, err, errlen);
 
 	if (rc)
 		return rc;
-	evil.scratch = malloc(MOUTH_MAX);
+	evil.scratch = malloc(SENDER_MAX);
 	rc = pbft_key_load(key_path, false, key, err, errlen);
 	cfg.private_key = key;
 	if (!rc)
@@ -188,7 +188,7 @@ int main(int argc, char **argv)
 	for (u32 i = 0; i < EVIL_TRAITS; i++)
 		printf("lies %s %llu\n", trait_names[i], (unsigned long long)evil.lies[i]);
 	pbft_replica_destroy(replica);
-	mouth_close(&evil.mouth);
+	sender_close(&evil.sender);
 	pbft_cluster_free(&cluster);
 	return 0;
 }

@@ -32,7 +32,7 @@ struct evil_old {
 };
 
 struct evil {
-	struct mouth mouth;
+	struct sender sender;
 	u32 traits;
 	u64 seed;
 	struct prng rng;

@@ -44,7 +44,7 @@ struct crash {
 	u64 random, subsets;
 	u64 all, every;		/* the first writes, and of the others one in so many */
 	u64 *supers, supers_count;	/* entries that write to a superblock */
-	bool liar;		/* flushes cover nothing */
+	bool ignores_flush;		/* flushes cover nothing */
 	u64 writes, flushes, judged, shorter, most;
 };
 
@@ -212,7 +212,7 @@ static int settle(struct crash *c, const struct disklog_entry *e)
 		c->late[i].there = true;
 	c->durable = judge_with(c);
 	for (i = 0; i < c->count; i++)
-		if (!c->liar || disklog_random(&c->random) & 1)
+		if (!c->ignores_flush || disklog_random(&c->random) & 1)
 			memcpy(c->medium + c->late[i].at, c->late[i].new, DISK_SECTOR);
 	c->count = 0;
 	c->flushes++;
@@ -355,7 +355,7 @@ int main(int argc, char **argv)
 		else if (opt == 'r')
 			c.subsets = strtoull(optarg, NULL, 10);
 		else if (opt == 'l')
-			c.liar = true;
+			c.ignores_flush = true;
 		else if (opt == 'a')
 			c.all = strtoull(optarg, NULL, 10);
 		else if (opt == 'e')

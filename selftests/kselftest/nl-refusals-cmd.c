@@ -96,7 +96,7 @@ static const struct pbft_nl_usage a_usage;
 static const u8 odd_topics[3];
 static const struct pbft_nl_request a_read = { .client = 100, .session = 1, .t = 1 };
 
-const struct refusal stranger_commands[] = {
+const struct refusal unprivileged_commands[] = {
 	C("a second BIND", BIND, -EBUSY,
 	  "another daemon is bound to this instance", RAW(TOP, PBFT_A_HEAD, head)),
 	ANSWER(EXECUTED),

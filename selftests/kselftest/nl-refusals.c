@@ -261,7 +261,7 @@ static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 	fx->id = bound.id;
 	fx->nl = second;
 	must(fx, pbft_nl_recover(fx->nl, fx->name), "RECOVER");
-	run(fx, stranger_commands);
+	run(fx, unprivileged_commands);
 	fx->nl = first;
 	run(fx, daemon_commands);
 	/* by the other one: the daemon's socket is told of the end */

@@ -13,7 +13,7 @@ static const struct pbft_node *node_of(const struct pbft_cluster *c, u32 id)
 	return id < c->n_replicas ? &c->replicas[id] : pbft_cluster_client(c, id);
 }
 
-static int derive_keys(struct mouth *m, enum pbft_mac_kind mac,
+static int derive_keys(struct sender *m, enum pbft_mac_kind mac,
 		       const u8 private_key[32])
 {
 	const struct pbft_pair_id base = {
@@ -36,8 +36,8 @@ static int derive_keys(struct mouth *m, enum pbft_mac_kind mac,
 	return rc;
 }
 
-int mouth_open(struct mouth *m, const struct pbft_cluster *cluster, u32 self,
-	       const u8 private_key[32])
+int sender_open(struct sender *m, const struct pbft_cluster *cluster, u32 self,
+		const u8 private_key[32])
 {
 	enum pbft_mac_kind mac;
 	int rc;
@@ -61,15 +61,15 @@ int mouth_open(struct mouth *m, const struct pbft_cluster *cluster, u32 self,
 	return m->fd < 0 ? -errno : 0;
 }
 
-int mouth_open_file(struct mouth *m, const struct pbft_cluster *cluster, u32 self,
-		    const char *path, char *err, size_t errlen)
+int sender_open_file(struct sender *m, const struct pbft_cluster *cluster, u32 self,
+		     const char *path, char *err, size_t errlen)
 {
 	u8 key[32];
 	int rc = pbft_key_load(path, false, key, err, errlen);
 
 	if (rc)
 		return rc;
-	rc = mouth_open(m, cluster, self, key);
+	rc = sender_open(m, cluster, self, key);
 	explicit_bzero(key, sizeof(key));
 	if (rc)
 		snprintf(err, errlen, "node %u: cannot speak for it: %s", self,
@@ -77,7 +77,7 @@ int mouth_open_file(struct mouth *m, const struct pbft_cluster *cluster, u32 sel
 	return rc;
 }
 
-void mouth_close(struct mouth *m)
+void sender_close(struct sender *m)
 {
 	if (m->fd >= 0)
 		close(m->fd);
@@ -85,7 +85,7 @@ void mouth_close(struct mouth *m)
 	m->fd = -1;
 }
 
-static void put_mac(struct mouth *m, u8 *msg, u32 len, u8 *at, u32 to, bool spoil)
+static void put_mac(struct sender *m, u8 *msg, u32 len, u8 *at, u32 to, bool spoil)
 {
 	if (!m->key[to].valid) {
 		memset(at, 0, PBFT_MAC_LEN);
@@ -95,7 +95,7 @@ static void put_mac(struct mouth *m, u8 *msg, u32 len, u8 *at, u32 to, bool spoi
 	at[0] ^= spoil;
 }
 
-u32 mouth_seal(struct mouth *m, void *msg, u32 to, u64 spoil)
+u32 sender_seal(struct sender *m, void *msg, u32 to, u64 spoil)
 {
 	struct pbft_hdr *h = msg;
 	u32 len = le32_to_cpu(h->length);
@@ -114,7 +114,7 @@ u32 mouth_seal(struct mouth *m, void *msg, u32 to, u64 spoil)
 	return len + m->wire.n * PBFT_MAC_LEN;
 }
 
-void mouth_datagram(struct mouth *m, u32 to, const void *data, u32 len)
+void sender_datagram(struct sender *m, u32 to, const void *data, u32 len)
 {
 	const struct pbft_node *node = &m->cluster->replicas[to];
 
@@ -124,23 +124,23 @@ void mouth_datagram(struct mouth *m, u32 to, const void *data, u32 len)
 		m->lost++;
 }
 
-void mouth_fragment(struct mouth *m, u32 to, struct pbft_fragment *frag)
+void sender_fragment(struct sender *m, u32 to, struct pbft_fragment *frag)
 {
-	mouth_datagram(m, to, frag, mouth_seal(m, frag, to, 0));
+	sender_datagram(m, to, frag, sender_seal(m, frag, to, 0));
 }
 
-void mouth_send(struct mouth *m, u32 to, const void *msg, u32 len, u32 mtu)
+void sender_send(struct sender *m, u32 to, const void *msg, u32 len, u32 mtu)
 {
 	static u8 frag[PBFT_MTU_MAX] __aligned(8);
 	u32 count = pbft_frag_count(mtu, len);
 	u64 id = count > 1 ? pbft_frag_id(msg, len) : 0;
 
 	if (count == 1) {
-		mouth_datagram(m, to, msg, len);
+		sender_datagram(m, to, msg, len);
 		return;
 	}
 	for (u32 i = 0; i < count; i++) {
 		pbft_frag_build(frag, mtu, &m->wire, m->self, msg, len, id, i);
-		mouth_fragment(m, to, (void *)frag);
+		sender_fragment(m, to, (void *)frag);
 	}
 }

@@ -41,12 +41,12 @@ static struct {
 } opt = { .seed = 1, .count = 2000, .client = PBFT_CLIENT_ID_MIN };
 
 static struct pbft_cluster cluster;
-static struct mouth replica, client;
+static struct sender replica, client;
 static struct fuzz_world world;
 static struct pbft_nl *watch;
 static struct prng rng;
 static u64 sent[PBFT_TYPE_MAX + 1];
-static u8 msg[2 * MOUTH_MAX] __aligned(8);
+static u8 msg[2 * SENDER_MAX] __aligned(8);
 static volatile sig_atomic_t stop;
 
 static void on_signal(int sig)
@@ -179,8 +179,8 @@ static void seal_inner(void)
 	     more = pbft_inner_next(msg, whole, world.id.n, &it))
 		if (it.data && it.head.type == PBFT_REQUEST &&
 		    it.head.sender == opt.client)
-			mouth_seal(&client, (u8 *)it.data, 0,
-				   pick(6) ? 0 : prng_u64(&rng));
+			sender_seal(&client, (u8 *)it.data, 0,
+				    pick(6) ? 0 : prng_u64(&rng));
 }
 
 static void bend_fragment(struct pbft_fragment *f)
@@ -208,7 +208,7 @@ static void bend_fragment(struct pbft_fragment *f)
 }
 
 /* In fragments that do not fit together, or not all of them. */
-static void send_bent_fragments(struct mouth *m, u32 to, u32 len)
+static void send_bent_fragments(struct sender *m, u32 to, u32 len)
 {
 	static u8 frag[PBFT_MTU_MAX] __aligned(8);
 	u32 mtu = PBFT_MTU_MIN + 64 * pick(6), count = pbft_frag_count(mtu, len);
@@ -221,7 +221,7 @@ static void send_bent_fragments(struct mouth *m, u32 to, u32 len)
 		if (!pick(3))
 			bend_fragment((void *)frag);
 		if (pick(8))
-			mouth_fragment(m, to, (void *)frag);
+			sender_fragment(m, to, (void *)frag);
 	}
 }
 
@@ -246,28 +246,28 @@ static void make(u8 type)
 {
 	struct pbft_buf *buf = world_message(&world, type, opt.replica);
 
-	if (buf && buf->len < MOUTH_MAX)
+	if (buf && buf->len < SENDER_MAX)
 		memcpy(msg, buf->data, buf->len);
 	else
 		make_other(type);
 	pbft_buf_put(buf);
 }
 
-static void say(struct mouth *m, u32 to)
+static void say(struct sender *m, u32 to)
 {
-	u32 len = mouth_seal(m, msg, to, 0);
+	u32 len = sender_seal(m, msg, to, 0);
 
 	if (len > PBFT_MTU_MIN && !pick(4))
 		send_bent_fragments(m, to, len);
 	else
-		mouth_send(m, to, msg, len,
-			   pick(4) ? cluster.mtu : PBFT_MTU_MIN + 64 * pick(5));
+		sender_send(m, to, msg, len,
+			    pick(4) ? cluster.mtu : PBFT_MTU_MIN + 64 * pick(5));
 }
 
 static void one_message(void)
 {
 	u8 type = 1 + pick(PBFT_TYPE_MAX);
-	struct mouth *m = clients(type) ? &client : &replica;
+	struct sender *m = clients(type) ? &client : &replica;
 	u32 to = pick(2 * world.id.n);
 
 	make(type);
@@ -294,7 +294,7 @@ static void one_garbage(void)
 		hdr()->sender = cpu_to_le32(pick(world.id.n));
 		len = le32_to_cpu(hdr()->length) + 16;
 	}
-	mouth_datagram(&replica, to, msg, min_t(u32, len, cluster.mtu));
+	sender_datagram(&replica, to, msg, min_t(u32, len, cluster.mtu));
 }
 
 /* ---- the run ------------------------------------------------------------------------------ */
@@ -338,14 +338,14 @@ static int start(char *err, size_t errlen)
 	if (rc)
 		return rc;
 	if (opt.garbage) {
-		rc = mouth_open(&replica, &cluster, opt.replica, nobody);
+		rc = sender_open(&replica, &cluster, opt.replica, nobody);
 		if (rc)
 			snprintf(err, errlen, "%s", strerror(-rc));
 	} else {
-		rc = mouth_open_file(&replica, &cluster, opt.replica, opt.replica_key,
-				     err, errlen) ?:
-		     mouth_open_file(&client, &cluster, opt.client, opt.client_key,
-				     err, errlen) ?: open_watch(err, errlen);
+		rc = sender_open_file(&replica, &cluster, opt.replica, opt.replica_key,
+				      err, errlen) ?:
+		     sender_open_file(&client, &cluster, opt.client, opt.client_key,
+				      err, errlen) ?: open_watch(err, errlen);
 	}
 	world_init(&world, &replica.wire, cluster.cfg.f, cluster.cfg.k, cluster.cfg.l,
 		   opt.replica ? 0 : 1);
@@ -428,9 +428,9 @@ int main(int argc, char **argv)
 	run();
 	report();
 	world_free(&world);
-	mouth_close(&replica);
+	sender_close(&replica);
 	if (!opt.garbage) {
-		mouth_close(&client);
+		sender_close(&client);
 		pbft_nl_close(watch);
 	}
 	pbft_cluster_free(&cluster);

@@ -57,7 +57,7 @@ void sign_all(struct pbft_cert *s, u64 voters)
 		pbft_cert_sign(s, __ffs64(voters), private_key(__ffs64(voters)));
 }
 
-void say_found(const struct pbft_cluster *file, u64 voters)
+void make_found(const struct pbft_cluster *file, u64 voters)
 {
 	struct pbft_cert *s = pbft_bootstrap_cert(file);
 
@@ -66,7 +66,7 @@ void say_found(const struct pbft_cluster *file, u64 voters)
 	free(s);
 }
 
-void say_change(const struct pbft_cluster *c, const char *steps, const char *admins)
+void make_change(const struct pbft_cluster *c, const char *steps, const char *admins)
 {
 	char why[PBFT_REFUSAL_MAX], *text;
 	struct pbft_change ch;
@@ -87,7 +87,7 @@ void say_change(const struct pbft_cluster *c, const char *steps, const char *adm
 	free(text);
 }
 
-void say_ready(const struct pbft_members *m, u32 id, u32 number, const u8 *public_key)
+void make_ready(const struct pbft_members *m, u32 id, u32 number, const u8 *public_key)
 {
 	struct pbft_members_ready r = { .since = cpu_to_le64(m->is.next.since), .serial = cpu_to_le32(id + 1) };
 	struct pbft_digest d;
@@ -101,7 +101,7 @@ void say_ready(const struct pbft_members *m, u32 id, u32 number, const u8 *publi
 	said_len = pbft_members_op(&said, PBFT_MEMBERS_READY, &r, sizeof(r));
 }
 
-void say_missing(u32 epoch, u64 voters)
+void make_missing(u32 epoch, u64 voters)
 {
 	const struct pbft_members_missing w = { cpu_to_le32(epoch), cpu_to_le64(voters) };
 

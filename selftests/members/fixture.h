@@ -3,8 +3,8 @@
  * A made-up cluster and what its people say: voters 0 to 3, standbys 4 and 5, clients 100 and 101,
  * administrators 1 to 3 of whom two sign. Each private key follows from a number.
  */
-#ifndef PBFT_TEST_PEOPLE_H
-#define PBFT_TEST_PEOPLE_H
+#ifndef PBFT_TEST_FIXTURE_H
+#define PBFT_TEST_FIXTURE_H
 
 #include "lib/membership/members.h"
 
@@ -20,11 +20,11 @@ const char *public_text(u32 number);
 const struct pbft_cluster *first_file(void);
 
 void sign_all(struct pbft_cert *s, u64 voters);
-void say_found(const struct pbft_cluster *file, u64 voters);
+void make_found(const struct pbft_cluster *file, u64 voters);
 /* The next change of @c. @admins has a digit for each signature. */
-void say_change(const struct pbft_cluster *c, const char *steps, const char *admins);
+void make_change(const struct pbft_cluster *c, const char *steps, const char *admins);
 /* With the keys of @number, or with another @public_key. */
-void say_ready(const struct pbft_members *m, u32 id, u32 number, const u8 *public_key);
-void say_missing(u32 epoch, u64 voters);
+void make_ready(const struct pbft_members *m, u32 id, u32 number, const u8 *public_key);
+void make_missing(u32 epoch, u64 voters);
 
-#endif /* PBFT_TEST_PEOPLE_H */
+#endif /* PBFT_TEST_FIXTURE_H */

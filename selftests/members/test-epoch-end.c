@@ -70,7 +70,7 @@ static void batch(u64 seq, u32 client, bool tentative)
 	const struct pbft_store_req req = { client, seq, 1, &said, said_len };
 
 	pbft_app_apply(app, &(struct pbft_log_head){ .seq = seq, .time = seq }, &req, 1, tentative);
-	pbft_app_settle(app);
+	pbft_app_flush(app);
 }
 
 static bool reads(u32 client)
@@ -84,15 +84,15 @@ static bool reads(u32 client)
 
 static void come_to_know_the_end(void)
 {
-	say_found(first_file(), 0x3);
+	make_found(first_file(), 0x3);
 	batch(1, 100, false);
 	ok(status == PBFT_ST_APP_ERROR && !st->members.now, "a false founding is an invalid operation, as ever");
-	say_found(first_file(), 0xf);
+	make_found(first_file(), 0xf);
 	batch(2, 100, false);
-	say_change(st->members.now, "rekey", "12");
+	make_change(st->members.now, "rekey", "12");
 	batch(3, 100, false);
 	for (u32 id = 0; id < 4; id++) {
-		say_ready(&st->members, id, 1000 + id, NULL);
+		make_ready(&st->members, id, 1000 + id, NULL);
 		batch(4 + id, MEMBER_CLIENT(id), id == 3);
 	}
 	ok(room == 16, "with the last READY room is promised up to the end, which is beyond what may be LOGGED");
@@ -149,7 +149,7 @@ int main(void)
 	ok(!reads(MEMBER_CLIENT(0)) && !reads(MEMBER_CLIENT(4)) && !may_keep,
 	   "neither a voter nor a standby can read as a client does");
 	pbft_recent_changes(st);	/* the first of a store's life say that all has changed */
-	say_change(st->members.now, "revoke 101", "12");
+	make_change(st->members.now, "revoke 101", "12");
 	batch(18, 100, false);
 	ok(all_changed, "which a change of the members empties");
 	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "c", 1);

@@ -52,7 +52,7 @@ static bool taken(u32 client)
 
 static bool change(const char *steps)
 {
-	say_change(m.now, steps, "13");
+	make_change(m.now, steps, "13");
 	return taken(100);
 }
 
@@ -60,7 +60,7 @@ static void begin(const char *steps)
 {
 	pbft_members_free(&m);
 	head = (struct pbft_log_head){ .time = 1000000 * NSEC_PER_SEC };
-	say_found(first_file(), 0xf);
+	make_found(first_file(), 0xf);
 	if (!taken(100) || (steps && !change(steps)))
 		abort();
 }
@@ -69,7 +69,7 @@ static void begin(const char *steps)
 static bool ready(const char *ids)
 {
 	for (; *ids; ids++) {
-		say_ready(&m, *ids - '0', 1000 * m.now->cfg.epoch + *ids, NULL);
+		make_ready(&m, *ids - '0', 1000 * m.now->cfg.epoch + *ids, NULL);
 		taken(MEMBER_CLIENT(*ids - '0'));
 	}
 	return m.is.next.end;
@@ -77,7 +77,7 @@ static bool ready(const char *ids)
 
 static void miss(const char *ids, u64 voters)
 {
-	say_missing(m.now->cfg.epoch, voters);
+	make_missing(m.now->cfg.epoch, voters);
 	pass(1);
 	for (; *ids; ids++)
 		taken(MEMBER_CLIENT(*ids - '0'));
@@ -99,25 +99,25 @@ static void bootstrap(void)
 {
 	struct pbft_cluster other = *first_file();
 
-	say_found(first_file(), 0x3);
+	make_found(first_file(), 0x3);
 	ok(!taken(100), "f + 1 voters found nothing");
-	say_found(first_file(), 0x33);
+	make_found(first_file(), 0x33);
 	ok(!taken(100), "nor with standbys");
 	other.approvals = 1;
-	say_found(&other, 0xf);
+	make_found(&other, 0xf);
 	ok(!taken(100), "nor all of them with another file");
-	say_found(first_file(), 0xb);
+	make_found(first_file(), 0xb);
 	ok(taken(100) && !taken(100), "a quorum does, once");
 }
 
-static void refused(const char *sentence)
+static void refused(const char *message)
 {
 	char why[PBFT_REFUSAL_MAX] = "";
 	struct pbft_change ch;
 
 	if (!pbft_change_parse(&ch, (char *)said.body, said_len - PBFT_MEMBERS_HEAD, why))
 		pbft_members_change(&m, &ch, &head, why);
-	if (!ok(strstr(why, sentence) && !taken(100), "refused: %s", sentence))
+	if (!ok(strstr(why, message) && !taken(100), "refused: %s", message))
 		diag("%s", why);
 	pbft_change_free(&ch);
 }
@@ -144,15 +144,15 @@ static void wrong_changes(void)
 
 	begin(NULL);
 	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
-		say_change(m.now, wrong[i][0], wrong[i][1]);
+		make_change(m.now, wrong[i][0], wrong[i][1]);
 		refused(wrong[i][2]);
 	}
 	other = *m.now;
 	other.cfg.epoch++;
-	say_change(&other, "rekey", "12");
+	make_change(&other, "rekey", "12");
 	refused("is for epoch 2");
 	other.cfg.cluster++;
-	say_change(&other, "rekey", "12");
+	make_change(&other, "rekey", "12");
 	refused("another cluster");
 	ok(change("dismiss 3"), "an administrator is dismissed");
 	refused("number 1 is taken");
@@ -168,7 +168,7 @@ static void readiness(void)
 	ok(!ready("12") && !final_after(10), "a quorum of the new epoch is not enough");
 	ok(!ready("3") && final_after(5), "one of both is, when the others have had their time");
 	ok(!change("drop"), "then there is no way back");
-	say_ready(&m, 0, 1000, NULL);
+	make_ready(&m, 0, 1000, NULL);
 	ok(!taken(MEMBER_CLIENT(0)), "and the next file stays as it is");
 	end_epoch();
 	ok(m.now->cfg.epoch == 2 && m.now->replicas[0].serial == 5, "the epoch begins after its end");
@@ -189,18 +189,18 @@ static void false_keys(void)
 	u8 victim[32];
 
 	begin("add 4");
-	say_ready(&m, 1, 1001, NULL);
+	make_ready(&m, 1, 1001, NULL);
 	ok(!taken(100) && !taken(MEMBER_CLIENT(2)), "nobody is ready in another's name");
 	pbft_sign_key(r->sign_key, private_key(1000 + '4'));
 	ok(!taken(MEMBER_CLIENT(1)), "or with a SignKey that it does not have");
-	say_ready(&m, 1, 1001, low_order);
+	make_ready(&m, 1, 1001, low_order);
 	ok(!taken(MEMBER_CLIENT(1)), "or with a key that the module would refuse");
-	say_ready(&m, 1, 1001, m.now->clients[0].public_key);
+	make_ready(&m, 1, 1001, m.now->clients[0].public_key);
 	ok(!taken(MEMBER_CLIENT(1)), "or with a client's");
-	say_ready(&(struct pbft_members){ .is.next.since = 1 }, 1, 1001, NULL);
+	make_ready(&(struct pbft_members){ .is.next.since = 1 }, 1, 1001, NULL);
 	ok(!taken(MEMBER_CLIENT(1)), "or for an earlier change");
 	pbft_pubkey(victim, private_key(1000 + '4'));
-	say_ready(&m, 1, 1001, victim);
+	make_ready(&m, 1, 1001, victim);
 	ok(taken(MEMBER_CLIENT(1)) && ready("0234"), "who copies a new voter's key does not keep it out");
 }
 
@@ -271,7 +271,7 @@ static void many_clients(void)
 	free(fetch.bytes);
 }
 
-static struct pbft_cert *closing(u64 seq, u64 voters)
+static struct pbft_cert *epoch_cert(u64 seq, u64 voters)
 {
 	char *text = pbft_cluster_text(m.next);
 	struct pbft_cert *s = pbft_cert_new(pbft_topic(m.now, PBFT_CERT_EPOCH),
@@ -282,7 +282,7 @@ static struct pbft_cert *closing(u64 seq, u64 voters)
 	return s;
 }
 
-static void closings(void)
+static void epoch_certs(void)
 {
 	struct pbft_cert *ours, *lie, *third;
 	struct pbft_cluster *next = NULL;
@@ -294,9 +294,9 @@ static void closings(void)
 	if (!ok(!strcmp(text, "0rEmYBp1mJN62qFsTXvEottQ0THBg7D7G/PKozRn8cI="),
 		"the bytes of the state are those of all releases"))
 		diag("%s", text);
-	ours = closing(8, 0x3);
-	lie = closing(16, 0x4);
-	third = closing(8, 0x8);
+	ours = epoch_cert(8, 0x3);
+	lie = epoch_cert(16, 0x4);
+	third = epoch_cert(8, 0x8);
 	sign_all(ours, 0x3);
 	ok(pbft_cert_next_epoch(ours, m.now, &next) == -EBADMSG, "f + 1 close no epoch, however often they sign");
 	ok(pbft_cert_merge(ours, lie, m.now) == 0x3, "a signature for another end does not count");
@@ -320,6 +320,6 @@ int main(void)
 	missing();
 	relays_after_replacement();
 	many_clients();
-	closings();
+	epoch_certs();
 	return done_testing();
 }

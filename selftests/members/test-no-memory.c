@@ -123,16 +123,16 @@ int main(void)
 {
 	char steps[128];
 
-	say_found(first_file(), 0xf);
+	make_found(first_file(), 0xf);
 	sweep("the bootstrap certificate", 100, 0);
 	snprintf(steps, sizeof(steps), "client 110 %s set Window=64", public_text(110));
-	say_change(m.now, steps, "12");
+	make_change(m.now, steps, "12");
 	said.body[said_len - PBFT_MEMBERS_HEAD - 60] = 'A';
 	said.body[said_len - PBFT_MEMBERS_HEAD - 61] = 'A';
 	sweep("a change with an invalid signature", 100, 1);
-	say_change(m.now, steps, "12");
+	make_change(m.now, steps, "12");
 	sweep("a valid change", 100, 0);
-	say_ready(&m, 1, 1001, NULL);
+	make_ready(&m, 1, 1001, NULL);
 	sweep("a READY", MEMBER_CLIENT(1), 0);
 	small_order_keys();
 	return done_testing();

@@ -174,7 +174,7 @@ static void test_once(void)
 	ok(!relay(work(&late)), "a cluster that begins anew takes no old request");
 }
 
-static void test_liars(void)
+static void test_byzantine(void)
 {
 	const struct made good = *put(alice, "a");
 	struct made m;
@@ -249,7 +249,7 @@ static void test_confined(void)
 	st->limit = limit;
 }
 
-static void test_door(void)
+static void test_frontend(void)
 {
 	const struct made m = *put(alice, "t");
 	u32 count = 0;
@@ -383,10 +383,10 @@ int main(void)
 	test_begin();
 	reopen("first");
 	test_once();
-	test_liars();
+	test_byzantine();
 	test_work();
 	test_confined();
-	test_door();
+	test_frontend();
 	test_belief();
 	test_relay_quotas();
 	test_damage();

@@ -7,7 +7,7 @@ static struct pbft_open_relay_quotas a;
 static struct pbft_voters voters;
 
 /* Each of @set consents. Return how many refills that were. */
-static u64 consent_to(u64 set, u64 refill)
+static u64 vote_for(u64 set, u64 refill)
 {
 	const struct pbft_open_refill_vote c = pbft_open_refill_vote(refill);
 	const u64 before = a.refills;
@@ -19,7 +19,7 @@ static u64 consent_to(u64 set, u64 refill)
 
 static u64 refill_vote(u64 set)
 {
-	return consent_to(set, a.refills);
+	return vote_for(set, a.refills);
 }
 
 /* How many of @count requests are allowed. */
@@ -46,7 +46,7 @@ static void test_beginning(void)
 	pbft_voters_init(&voters, &(struct pbft_config){ .n = 4, .f = 1 });
 	ok(brings(3, 100) == 100 && !a.relay[3].taken, "nothing is counted before the first consent");
 	ok(!pbft_open_may_send(&a, 0, 0) && pbft_open_wants_refill_vote(&a, 0), "a correct relay begins with that");
-	ok(!consent_to(0xf, 1) && consent_to(0xf, 0) == 1, "it is the one to refill 0, and one is enough");
+	ok(!vote_for(0xf, 1) && vote_for(0xf, 0) == 1, "it is the one to refill 0, and one is enough");
 	ok(brings(3, 100) == 16 && a.relay[3].taken == 100, "then 16 requests are allowed, and all are counted");
 	ok(brings(2, 100) == 16, "each relay has its own allowance");
 	ok(!brings(4, 1) && !brings(PBFT_N_MAX, 1), "others have none");
@@ -54,7 +54,7 @@ static void test_beginning(void)
 	   "an empty operation needs none");
 }
 
-static void test_liars(void)
+static void test_byzantine(void)
 {
 	struct pbft_open_refill_vote c;
 
@@ -71,8 +71,8 @@ static void test_liars(void)
 	ok(a.refills == 1, "a consent has the magic");
 	ok(refill_vote(0x01) == 1 && brings(6, 100) == 16, "a quorum refills");
 	ok(brings(0, 100) == 16, "an allowance is not saved up");
-	ok(!consent_to(0x7f, a.refills - 1), "an old consent does not count again");
-	ok(!consent_to(0x7f, a.refills + 1) && !refill_vote(0x02), "nor do those to the last refill, or to a later one");
+	ok(!vote_for(0x7f, a.refills - 1), "an old consent does not count again");
+	ok(!vote_for(0x7f, a.refills + 1) && !refill_vote(0x02), "nor do those to the last refill, or to a later one");
 	ok(refill_vote(0x1f) == 1 && !refill_vote(0x02), "the correct voters refill without the liars");
 	pbft_open_relay_quotas_in(&a, 1);
 	ok(a.refill_votes == 0x02, "consents stay within an epoch");
@@ -112,7 +112,7 @@ static void test_correct_relay(void)
 int main(void)
 {
 	test_beginning();
-	test_liars();
+	test_byzantine();
 	test_models();
 	test_correct_relay();
 	return done_testing();

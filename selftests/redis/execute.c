@@ -154,7 +154,7 @@ static bool same(const struct test_result *r, const char *want)
 	return i + 2 == r->len;
 }
 
-bool redis_says(const char *command, const char *want)
+bool redis_returns(const char *command, const char *want)
 {
 	static struct test_op op;
 	struct test_result r;

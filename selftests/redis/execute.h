@@ -37,6 +37,6 @@ struct test_result test_run(const void *op, u32 len);
 bool test_read(const void *op, u32 len, struct test_result *out);
 
 /* Is @want the reply to @command, or to commands that are separated by ';'? */
-bool redis_says(const char *command, const char *want);
+bool redis_returns(const char *command, const char *want);
 
 #endif /* PBFT_TEST_REDIS_EXECUTE_H */

@@ -63,7 +63,7 @@ static void test_watch(void)
 	u8 marks[128];
 	u32 i, len;
 
-	redis_says("SET a 1", "+OK");
+	redis_returns("SET a 1", "+OK");
 	for (i = 0; i < ARRAY_SIZE(changes); i++) {
 		len = add_mark(marks, "c");
 		len += add_mark(marks + len, "a");
@@ -72,7 +72,7 @@ static void test_watch(void)
 			break;
 		run(0, NULL, 0, (const char *const[]){ changes[i], NULL });
 		r = run_atomic(marks, len, "SET d 2");
-		if (!head_is(&r, 1, 0) || !redis_says("GET d", "$1 1"))
+		if (!head_is(&r, 1, 0) || !redis_returns("GET d", "$1 1"))
 			break;
 	}
 	ok(i == ARRAY_SIZE(changes),
@@ -80,7 +80,7 @@ static void test_watch(void)
 	   i < ARRAY_SIZE(changes) ? changes[i] : "");
 	r = run(0, marks, len, (const char *const[]){ "GET d", NULL });
 	ok(head_is(&r, 1, 1), "other commands are executed, and say it");
-	redis_says("SET a 1 PX 10", "+OK");
+	redis_returns("SET a 1 PX 10", "+OK");
 	len = add_mark(marks, "a");
 	test_now += 11;
 	r = run_atomic(marks, len, "SET d 2");
@@ -94,16 +94,16 @@ static void test_atomic(void)
 {
 	struct test_result r = run_atomic(NULL, 0, "SET a 1", "HGET a b", "INCR a");
 
-	ok(head_is(&r, 0, 3) && redis_says("GET a", "$1 2"), "an error does not end a transaction");
-	redis_says("SET big ~60000", "+OK");
+	ok(head_is(&r, 0, 3) && redis_returns("GET a", "$1 2"), "an error does not end a transaction");
+	redis_returns("SET big ~60000", "+OK");
 	r = run_atomic(NULL, 0, "INCR a", "GET big", "GET big");
 	ok(text_is(&r, "ERR the reply has more than 60 KiB: ask for a part of it") &&
-	   redis_says("GET a", "$1 2"), "a reply that is too large does, and nothing of it stays");
+	   redis_returns("GET a", "$1 2"), "a reply that is too large does, and nothing of it stays");
 	r = run(0, NULL, 0,
 		(const char *const[]){ "INCR a", "GET big", "GET big", "INCR a", NULL });
-	ok(head_is(&r, 0, 2) && redis_says("GET a", "$1 3"),
+	ok(head_is(&r, 0, 2) && redis_returns("GET a", "$1 3"),
 	   "a pipeline is executed as far as there is room");
-	redis_says("DEL a b c d big", ":3");
+	redis_returns("DEL a b c d big", ":3");
 }
 
 /* ---- what one operation may do --------------------------------------------------- */
@@ -126,37 +126,37 @@ static void test_limits(void)
 
 	fill_list(20000, 1000, "RPUSH l x");
 	fill_list(200, 5, "RPUSH m ~10000");
-	ok(redis_says("LLEN l", ":20000") &&
-		   redis_says("LREM l 0 y", "-ERR the command looks at too many elements") &&
-		   redis_says("LRANGE l 0 -1",
-			      "-ERR the reply has more than 60 KiB: ask for a part of it") &&
-		   redis_says("LINSERT m BEFORE ~10000 y",
-			      "-ERR the command writes more than 1 MiB") &&
-		   redis_says("LINDEX l 0", "$1 x"),
+	ok(redis_returns("LLEN l", ":20000") &&
+		   redis_returns("LREM l 0 y", "-ERR the command looks at too many elements") &&
+		   redis_returns("LRANGE l 0 -1",
+				 "-ERR the reply has more than 60 KiB: ask for a part of it") &&
+		   redis_returns("LINSERT m BEFORE ~10000 y",
+				 "-ERR the command writes more than 1 MiB") &&
+		   redis_returns("LINDEX l 0", "$1 x"),
 	   "a large list is not looked through, sent or moved at once");
-	ok(redis_says("LTRIM l 19990 -1", "+OK") && redis_says("LLEN l", ":10") &&
-		   redis_says("DEL l m", ":2"),
+	ok(redis_returns("LTRIM l 19990 -1", "+OK") && redis_returns("LLEN l", ":10") &&
+		   redis_returns("DEL l m", ":2"),
 	   "but it is cut");
 	for (i = 0; i < 2000 && test_db->used > 100; i++)
-		redis_says("PING", "+PONG");
+		redis_returns("PING", "+PONG");
 	ok(test_db->used < 100, "later operations remove what is left of it, %u here", i);
-	ok(redis_says("SET ~241 1", "-ERR a key has at most 240 bytes") &&
-		   redis_says("SET ~240 1", "+OK") &&
-		   redis_says("HSET h ~241 1", "-ERR a field has at most 240 bytes") &&
-		   redis_says("HSET h ~240 1", ":1") &&
-		   redis_says("SET s ~60417",
-			      "-ERR string exceeds maximum allowed size (60416 bytes)") &&
-		   redis_says("HSET h a ~60417",
-			      "-ERR string exceeds maximum allowed size (60416 bytes)") &&
-		   redis_says("RPUSH m ~60417",
-			      "-ERR string exceeds maximum allowed size (60416 bytes)") &&
-		   redis_says("EXISTS m s", ":0") && redis_says("SET s ~60416", "+OK") &&
-		   redis_says("HSET h a ~60416", ":1"),
+	ok(redis_returns("SET ~241 1", "-ERR a key has at most 240 bytes") &&
+		   redis_returns("SET ~240 1", "+OK") &&
+		   redis_returns("HSET h ~241 1", "-ERR a field has at most 240 bytes") &&
+		   redis_returns("HSET h ~240 1", ":1") &&
+		   redis_returns("SET s ~60417",
+				 "-ERR string exceeds maximum allowed size (60416 bytes)") &&
+		   redis_returns("HSET h a ~60417",
+				 "-ERR string exceeds maximum allowed size (60416 bytes)") &&
+		   redis_returns("RPUSH m ~60417",
+				 "-ERR string exceeds maximum allowed size (60416 bytes)") &&
+		   redis_returns("EXISTS m s", ":0") && redis_returns("SET s ~60416", "+OK") &&
+		   redis_returns("HSET h a ~60416", ":1"),
 	   "keys, fields and values have their sizes");
 	test_db->limit = test_db->used;
-	ok(redis_says("MSET s 1 t ~60416 u 2",
-		      "-OOM the store is full: there is no room for this value") &&
-		   redis_says("STRLEN s", ":60416") && redis_says("DEL s h ~240", ":3"),
+	ok(redis_returns("MSET s 1 t ~60416 u 2",
+			 "-OOM the store is full: there is no room for this value") &&
+		   redis_returns("STRLEN s", ":60416") && redis_returns("DEL s h ~240", ":3"),
 	   "a full store refuses, and deletes");
 	test_db->limit = 1u << 26;
 }
@@ -168,8 +168,8 @@ static void test_work(void)
 	char line[600];
 	u32 i;
 
-	redis_says("SET big ~60000", "+OK");
-	redis_says("SET big2 ~60000", "+OK");
+	redis_returns("SET big ~60000", "+OK");
+	redis_returns("SET big2 ~60000", "+OK");
 	test_op_begin(&op, 0, NULL, 0);
 	for (i = 0; i < 1000; i++)
 		test_op_add(&op, "WATCH big big2 big big2");
@@ -178,7 +178,7 @@ static void test_work(void)
 	   "1000 times WATCH with a large value is more than one operation");
 	for (i = 0; i < 2000; i++) {
 		snprintf(line, sizeof(line), "SET %0200u 1", i);
-		if (!redis_says(line, "+OK"))
+		if (!redis_returns(line, "+OK"))
 			return;
 	}
 	memset(line, 0, sizeof(line));
@@ -195,7 +195,7 @@ static void test_work(void)
 	ok(head_is(&r, 0, 1) && r.len > 200, "FLUSHALL names the key after which to go on");
 	for (i = 0; i < 40; i++)
 		run(0, NULL, 0, (const char *const[]){ "FLUSHALL \"\"", NULL });
-	ok(redis_says("DBSIZE", ":0"), "until nothing is left");
+	ok(redis_returns("DBSIZE", ":0"), "until nothing is left");
 }
 
 /* ---- what nobody should send ----------------------------------------------------- */
@@ -218,16 +218,16 @@ static void test_malformed(void)
 	test_op_begin(&op, 0, NULL, 0);
 	test_op_add(&op, "SET a 1");
 	op.b[op.len++] = 0;
-	ok(malformed((char *)op.b, op.len) && redis_says("EXISTS a", ":0"),
+	ok(malformed((char *)op.b, op.len) && redis_returns("EXISTS a", ":0"),
 	   "nothing of them stays");
-	ok(redis_says("SCAN \"\" 0 * \"\"", "-ERR syntax error") &&
-		   redis_says("SCAN \"\" 1 ~257 \"\"", "-ERR a pattern has at most 256 bytes"),
+	ok(redis_returns("SCAN \"\" 0 * \"\"", "-ERR syntax error") &&
+		   redis_returns("SCAN \"\" 1 ~257 \"\"", "-ERR a pattern has at most 256 bytes"),
 	   "SCAN with bad arguments");
 }
 
 /* ---- the key-value store --------------------------------------------------------- */
 
-static bool kv_says(int len, u8 status, const char *want, u32 want_len)
+static bool kv_returns(int len, u8 status, const char *want, u32 want_len)
 {
 	const struct test_result r = test_run(op.b, len);
 
@@ -239,22 +239,22 @@ static void test_kv(void)
 	static const char long_key[241] = "k";
 	u8 *b = op.b;
 
-	redis_says("SET a 1 EX 100;HSET h f v", "+OK :1");
-	ok(kv_says(pbft_kv_get(b, sizeof(op.b), "a", 1), 0, "\0\1\0\0\0001", 6) &&
-	   kv_says(pbft_kv_cas(b, sizeof(op.b), "a", 1, "1", 1, true, "2", 1), 0, "\0", 1) &&
-	   redis_says("GET a;TTL a", "$1 2 :-1"), "the key-value store has the same strings");
-	ok(kv_says(pbft_kv_get(b, sizeof(op.b), "h", 1), 3, "\3\2", 2) &&
-		   kv_says(pbft_kv_cas(b, sizeof(op.b), "h", 1, "", 0, false, "2", 1), 3, "\3\2",
-			   2) &&
-		   kv_says(pbft_kv_get(b, sizeof(op.b), long_key, 241), 3, "\3\3", 2),
+	redis_returns("SET a 1 EX 100;HSET h f v", "+OK :1");
+	ok(kv_returns(pbft_kv_get(b, sizeof(op.b), "a", 1), 0, "\0\1\0\0\0001", 6) &&
+	   kv_returns(pbft_kv_cas(b, sizeof(op.b), "a", 1, "1", 1, true, "2", 1), 0, "\0", 1) &&
+	   redis_returns("GET a;TTL a", "$1 2 :-1"), "the key-value store has the same strings");
+	ok(kv_returns(pbft_kv_get(b, sizeof(op.b), "h", 1), 3, "\3\2", 2) &&
+		   kv_returns(pbft_kv_cas(b, sizeof(op.b), "h", 1, "", 0, false, "2", 1), 3, "\3\2",
+			      2) &&
+		   kv_returns(pbft_kv_get(b, sizeof(op.b), long_key, 241), 3, "\3\3", 2),
 	   "what it cannot have says why");
-	ok(kv_says(pbft_kv_list(b, sizeof(op.b), "", 0, "", 0, 9), 0,
-		   "\0\0\1\0\0\0a\1\0\0\0002\1\0\0\0h\6\0\0\0(hash)", 27), "it lists all keys");
-	ok(kv_says(pbft_kv_put(b, sizeof(op.b), "h", 1, "1", 1), 0, "\0", 1) &&
-		   redis_says("TYPE h", "+string") &&
-		   kv_says(pbft_kv_delete(b, sizeof(op.b), "h", 1), 0, "\0", 1) &&
-		   kv_says(pbft_kv_delete(b, sizeof(op.b), "h", 1), 0, "\1", 1) &&
-		   redis_says("DBSIZE", ":1"),
+	ok(kv_returns(pbft_kv_list(b, sizeof(op.b), "", 0, "", 0, 9), 0,
+		      "\0\0\1\0\0\0a\1\0\0\0002\1\0\0\0h\6\0\0\0(hash)", 27), "it lists all keys");
+	ok(kv_returns(pbft_kv_put(b, sizeof(op.b), "h", 1, "1", 1), 0, "\0", 1) &&
+		   redis_returns("TYPE h", "+string") &&
+		   kv_returns(pbft_kv_delete(b, sizeof(op.b), "h", 1), 0, "\0", 1) &&
+		   kv_returns(pbft_kv_delete(b, sizeof(op.b), "h", 1), 0, "\1", 1) &&
+		   redis_returns("DBSIZE", ":1"),
 	   "it replaces and deletes them");
 }
 
@@ -262,7 +262,7 @@ static void test_reads(void)
 {
 	struct test_result r;
 
-	redis_says("SET r 1;SET e 1 EX 100", "+OK +OK");
+	redis_returns("SET r 1;SET e 1 EX 100", "+OK +OK");
 	test_op_begin(&op, 0, NULL, 0);
 	test_op_add(&op, "GET r");
 	ok(test_read(op.b, op.len, &r) && r.len == 12, "a read without an order");
@@ -270,7 +270,7 @@ static void test_reads(void)
 	ok(!test_read(op.b, op.len, &r), "a key that expires needs the time, and so an order");
 	test_op_begin(&op, 0, NULL, 0);
 	test_op_add(&op, "INCR r");
-	ok(!test_read(op.b, op.len, &r) && redis_says("GET r", "$1 1"), "so does a write");
+	ok(!test_read(op.b, op.len, &r) && redis_returns("GET r", "$1 1"), "so does a write");
 }
 
 int main(void)

@@ -150,7 +150,7 @@ static void test_nothing_left(void)
 	}
 	if (test_db->used != 8 + 2 + 16)
 		print_left();
-	ok(test_db->used == 8 + 2 + 16 && redis_says("DBSIZE", ":0"),
+	ok(test_db->used == 8 + 2 + 16 && redis_returns("DBSIZE", ":0"),
 	   "when all keys are gone, nothing is left");
 }
 

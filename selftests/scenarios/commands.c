@@ -95,7 +95,7 @@ bool parse_time(const char *s, u64 *ns)
  */
 bool parse_digest(const char *s, struct pbft_digest *d)
 {
-	struct ghost *g = scene.sim->ghost;
+	struct checker *g = scene.sim->checker;
 	u64 i;
 	u32 k;
 

@@ -156,9 +156,9 @@ static const char *forge_view_change(u32 from, u64 view, char **args, u32 count)
 /* ---- NEW-VIEW: base=0:genesis v=r1,r2,r3:C x=A,null ------------------------------------------ */
 
 /* The latest VIEW-CHANGE that @origin sent for @view. */
-static const struct ghost_vc *vc_of(u32 origin, u64 view)
+static const struct checker_vc *vc_of(u32 origin, u64 view)
 {
-	struct ghost *g = scene.sim->ghost;
+	struct checker *g = scene.sim->checker;
 	u32 i;
 
 	for (i = g->vc_count; i--; )
@@ -174,7 +174,7 @@ static const struct ghost_vc *vc_of(u32 origin, u64 view)
 static const char *put_v(u8 **p, const char *v, u64 view, __le32 *count)
 {
 	while (*v) {
-		const struct ghost_vc *vc;
+		const struct checker_vc *vc;
 		struct pbft_nv_v e = { 0 };
 		char name[32] = "";
 		u32 origin;
@@ -246,7 +246,7 @@ static const char *forge_ack(u32 from, u64 view, char **args, u32 count)
 	struct pbft_vc_ack *m = begin(from, PBFT_VIEW_CHANGE_ACK, sizeof(*m), view, 0);
 	u32 origin = arg_number(args, count, "origin", 0);
 	const char *d = arg_value(args, count, "d");
-	const struct ghost_vc *vc = vc_of(origin, view);
+	const struct checker_vc *vc = vc_of(origin, view);
 
 	m->origin = cpu_to_le32(origin);
 	if (!d && vc)

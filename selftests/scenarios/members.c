@@ -46,20 +46,20 @@ const char *cmd_change(char **args, u32 count)
 	if (pbft_config_check(cfg))
 		return pbft_config_check(cfg);
 	scene.sim->sturdy = ~d.dead;
-	members_add(scene.sim, &d, 1)->word_life = 60 * SEC;
+	members_add(scene.sim, &d, 1)->vote_life = 60 * SEC;
 	return NULL;
 }
 
 /* MACHINES ready|missing|slander: in one operation of c0 */
 const char *cmd_say(char **args, u32 count)
 {
-	const enum members_word word = arg_flag(args, count, "ready") ? WORD_READY :
-				       arg_flag(args, count, "missing") ? WORD_MISSING :
-				       arg_flag(args, count, "slander") ? WORD_SLANDER : WORDS;
+	const enum members_vote word = arg_flag(args, count, "ready") ? VOTE_READY :
+				       arg_flag(args, count, "missing") ? VOTE_MISSING :
+				       arg_flag(args, count, "slander") ? VOTE_SLANDER : VOTE_KINDS;
 	struct kv_op op;
 	u64 set;
 
-	if (!parse_machines(args, count, &set) || word == WORDS)
+	if (!parse_machines(args, count, &set) || word == VOTE_KINDS)
 		return "say takes machines of a change and one of: ready, missing, slander";
 	op = members_op(scene.sim->first, word, set);
 	scene.sim->first->plan.logged_ppm = 0;
@@ -128,7 +128,7 @@ const char *cmd_follow(char **args, u32 count)
 	const struct change *ch = scene.sim->first->ends;
 	u32 i;
 
-	if (!ch || !ch->closing.head.seq || !count || !parse_client(args[0], &i) ||
+	if (!ch || !ch->epoch_cert.head.seq || !count || !parse_client(args[0], &i) ||
 	    scene.sim->clients[i].sim != ch->old)
 		return "follow takes a client of an epoch that is closed, as in c0";
 	client_follow(&scene.sim->clients[i]);

@@ -80,7 +80,7 @@ static void one_request(struct sim_node *node, struct kv_state *s, u64 seq, u32 
 		break;
 	}
 	if (final && !node->byz && !s->corrupt)
-		ghost_request(node, seq, i, req, a, run);
+		checker_request(node, seq, i, req, a, run);
 }
 
 /* Of a state that differs from what it should be, the faults are its own. */
@@ -89,7 +89,7 @@ void app_judge_corrupt(struct sim_node *node)
 	if (node->app.state.corrupt) {
 		node->sim->corrupt |= 1ull << node->id;
 		if (!node->byz)
-			ghost_corrupted(node, node->app.state.head.seq);
+			checker_corrupted(node, node->app.state.head.seq);
 	} else {
 		node->sim->corrupt &= ~(1ull << node->id);
 	}
@@ -136,7 +136,7 @@ static const struct kv_answer *execute_batch(struct sim_node *node, const struct
 	s->head = it->head;
 	app_judge_corrupt(node);
 	if (final && !node->byz)
-		ghost_executed(node, &s->head, count, answers);
+		checker_executed(node, &s->head, count, answers);
 	return answers;
 }
 

@@ -89,7 +89,7 @@ void app_snapshot(struct sim_node *node, const struct app_item *it)
 	snapshot_keep(node);
 	app_digest(&node->app.state, &d);
 	/* what was damaged has been overwritten since */
-	if (node->app.state.corrupt && ghost_same_state(node->sim, &node->app.state.head, &d)) {
+	if (node->app.state.corrupt && checker_same_state(node->sim, &node->app.state.head, &d)) {
 		node->app.state.corrupt = false;
 		node->app.durable = node->app.state;
 		app_judge_corrupt(node);
@@ -195,7 +195,7 @@ void app_state_resp(struct sim_node *node, struct kv_state *state)
 	sim->stats->state_transfers++;
 	app_judge_corrupt(node);
 	if (!node->byz)
-		ghost_installed(node, &app->state.head, &d);
+		checker_installed(node, &app->state.head, &d);
 	now = replica_enter(node);
 	err = pbft_state_installed(node->core, now, app->state.head.seq, &d);
 	replica_leave(node);

@@ -160,7 +160,7 @@ void app_bind(struct sim_node *node)
 	      (unsigned long long)app->state.head.seq);
 	app->bound = true;
 	if (!node->byz)
-		ghost_bound(node, &app->state.head);
+		checker_bound(node, &app->state.head);
 	now = replica_enter(node);
 	err = pbft_bind(node->core, now, &app->state.head);
 	if (node->sim->plan.tentative >> node->id & 1)

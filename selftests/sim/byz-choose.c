@@ -12,7 +12,7 @@
 
 #define TRIES 12
 
-static u8 forged[BYZ_LIE_MAX] __aligned(8);
+static u8 forged[BYZ_BEHAVIOR_MAX] __aligned(8);
 
 struct choice {
 	struct pbft_voters voters;
@@ -25,10 +25,10 @@ struct choice {
 };
 
 /* One of the VIEW-CHANGEs that @origin sent for @view: liars sent several. */
-static const struct ghost_vc *one_of(struct byz_lie *l, u32 origin, u64 view)
+static const struct checker_vc *one_of(struct byz_behavior *l, u32 origin, u64 view)
 {
-	const struct ghost *g = l->sim->ghost;
-	const struct ghost_vc *found = NULL;
+	const struct checker *g = l->sim->checker;
+	const struct checker_vc *found = NULL;
 	u32 i, n = 0;
 
 	for (i = 0; i < g->vc_count; i++)
@@ -38,18 +38,18 @@ static const struct ghost_vc *one_of(struct byz_lie *l, u32 origin, u64 view)
 	return found;
 }
 
-static const struct pbft_view_change *forge(struct byz_lie *l, const struct pbft_view_change *m)
+static const struct pbft_view_change *forge(struct byz_behavior *l, const struct pbft_view_change *m)
 {
-	struct byz_lie other = { .sim = l->sim, .node = l->node, .rng = l->rng, .face = 1,
+	struct byz_behavior other = { .sim = l->sim, .node = l->node, .rng = l->rng, .face = 1,
 				 .msg = forged };
 
 	memcpy(forged, m, le32_to_cpu(m->hdr.length));
-	lie_view_change(&other);
+	falsify_view_change(&other);
 	l->rng = other.rng;
 	return (const void *)forged;
 }
 
-static void choose(struct byz_lie *l, u64 view, struct choice *c)
+static void choose(struct byz_behavior *l, u64 view, struct choice *c)
 {
 	const struct sim *sim = l->sim;
 	u32 i, n = sim->id.n, skip = prng_below(&l->rng, n);
@@ -61,7 +61,7 @@ static void choose(struct byz_lie *l, u64 view, struct choice *c)
 	};
 	c->fake = NULL;
 	for (i = 0; i < n; i++) {
-		const struct ghost_vc *vc = one_of(l, i, view);
+		const struct checker_vc *vc = one_of(l, i, view);
 		struct pbft_nv_v *v = &c->v[c->set.count];
 		const struct pbft_view_change *m;
 
@@ -129,7 +129,7 @@ static void rewrite(const struct choice *c, struct pbft_new_view *m)
 }
 
 /* The forged VIEW-CHANGE with an authenticator that nobody can verify. */
-static void pass_on(struct byz_lie *l, const struct pbft_view_change *vc, u32 to)
+static void pass_on(struct byz_behavior *l, const struct pbft_view_change *vc, u32 to)
 {
 	u32 len = le32_to_cpu(vc->hdr.length), n = l->sim->id.n;
 	u32 inner = len + pbft_wire_auth_len(PBFT_VIEW_CHANGE, n);
@@ -139,11 +139,11 @@ static void pass_on(struct byz_lie *l, const struct pbft_view_change *vc, u32 to
 	memset(m, 0, buf->len);
 	pbft_wire_header(&m->hdr, &l->sim->id, PBFT_RELAY, buf->len, l->node->id, 0, 0);
 	memcpy(m->inner, vc, len);
-	byz_say(l->node, m, to);
+	byz_emit(l->node, m, to);
 	pbft_buf_put(buf);
 }
 
-bool lie_choose_new_view(struct byz_lie *l, u32 to)
+bool falsify_choose_new_view(struct byz_behavior *l, u32 to)
 {
 	struct pbft_new_view *m = (void *)l->msg;
 	static struct choice c;

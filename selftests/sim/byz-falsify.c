@@ -3,17 +3,17 @@
 #include "byz.h"
 #include "checker.h"
 
-static bool flip(struct byz_lie *l, u32 ppm)
+static bool flip(struct byz_behavior *l, u32 ppm)
 {
 	return prng_chance(&l->rng, ppm);
 }
 
-static u64 pick(struct byz_lie *l, u64 n)
+static u64 pick(struct byz_behavior *l, u64 n)
 {
 	return prng_below(&l->rng, n);
 }
 
-static void set_len(struct byz_lie *l, u32 len)
+static void set_len(struct byz_behavior *l, u32 len)
 {
 	byz_hdr(l)->length = cpu_to_le32(len);
 }
@@ -26,7 +26,7 @@ static u32 entry_len(const struct pbft_entry *e)
 }
 
 /* A request in the name of an honest client, with MACs that are nobody's. */
-static u32 forge_entry(struct byz_lie *l, struct pbft_entry *e)
+static u32 forge_entry(struct byz_behavior *l, struct pbft_entry *e)
 {
 	struct sim *sim = l->sim;
 	u32 client = PBFT_CLIENT_ID_MIN + pick(l, sim->client_count);
@@ -60,7 +60,7 @@ static void batch_digest(struct pbft_pre_prepare *m)
 			  reqs, count);
 }
 
-static void remember_variant(struct byz_lie *l, const struct pbft_digest *d)
+static void remember_variant(struct byz_behavior *l, const struct pbft_digest *d)
 {
 	struct pbft_pre_prepare *m = (void *)l->msg;
 	u64 seq = le64_to_cpu(m->hdr.seq);
@@ -73,7 +73,7 @@ static void remember_variant(struct byz_lie *l, const struct pbft_digest *d)
 	byz_learn(l->sim, seq, &m->digest);
 }
 
-void lie_pre_prepare(struct byz_lie *l)
+void falsify_pre_prepare(struct byz_behavior *l)
 {
 	struct pbft_pre_prepare *m = (void *)l->msg;
 	struct pbft_entry *first = (void *)m->entries, *end;
@@ -97,7 +97,7 @@ void lie_pre_prepare(struct byz_lie *l)
 		m->time = cpu_to_le64(le64_to_cpu(m->time) + 1 - pick(l, 3) * SEC);
 		break;
 	case 3:			/* the first request twice */
-		if (!count || len + entry_len(first) > BYZ_LIE_MAX / 2)
+		if (!count || len + entry_len(first) > BYZ_BEHAVIOR_MAX / 2)
 			break;
 		memcpy(l->msg + len, first, entry_len(first));
 		m->count = cpu_to_le32(count + 1);
@@ -120,7 +120,7 @@ void lie_pre_prepare(struct byz_lie *l)
 }
 
 /* The requests' MACs hold at @to, and at few others: nobody else can be convinced by this copy. */
-void lie_copy(struct byz_lie *l, u32 to)
+void falsify_copy(struct byz_behavior *l, u32 to)
 {
 	struct pbft_pre_prepare *m = (void *)l->msg;
 	struct pbft_entry *e = (void *)m->entries;
@@ -171,7 +171,7 @@ static void vc_parse(const struct pbft_view_change *m)
 	memcpy(vc.lost, p, vc.losts * sizeof(vc.lost[0]));
 }
 
-static void vc_build(struct byz_lie *l)
+static void vc_build(struct byz_behavior *l)
 {
 	struct pbft_view_change *m = (void *)l->msg;
 	u8 *p = m->body;
@@ -208,7 +208,7 @@ static u32 replace(struct pbft_vc_pq *list, u32 count, u64 seq,
 }
 
 /* Claim to have prepared something convenient, as late as possible. */
-static void forge_p(struct byz_lie *l, u64 h, u64 view)
+static void forge_p(struct byz_behavior *l, u64 h, u64 view)
 {
 	const struct sim_byz *b = &l->sim->byz;
 	u32 known = min_t(u32, b->digest_count, BYZ_DIGESTS), i = known ? pick(l, known) : 0;
@@ -232,7 +232,7 @@ static void forge_p(struct byz_lie *l, u64 h, u64 view)
 	vc.qs = replace(vc.q, vc.qs, seq, twice, flip(l, 800000) ? 1 : 3);
 }
 
-static void deny(struct byz_lie *l)
+static void deny(struct byz_behavior *l)
 {
 	u64 seq;
 
@@ -244,7 +244,7 @@ static void deny(struct byz_lie *l)
 		vc.qs = replace(vc.q, vc.qs, seq, NULL, 0);
 }
 
-static void forge_c(struct byz_lie *l, u64 h)
+static void forge_c(struct byz_behavior *l, u64 h)
 {
 	u32 i;
 
@@ -264,7 +264,7 @@ static void forge_c(struct byz_lie *l, u64 h)
 }
 
 /* It may have voted for anything; or for nothing. */
-static void forge_lost(struct byz_lie *l, u64 h, u64 view)
+static void forge_lost(struct byz_behavior *l, u64 h, u64 view)
 {
 	vc.losts = flip(l, 700000);
 	vc.lost[0].from = cpu_to_le64(flip(l, 500000) ? 1 : h + 1 + pick(l, l->sim->plan.cfg.l));
@@ -272,16 +272,16 @@ static void forge_lost(struct byz_lie *l, u64 h, u64 view)
 }
 
 /* Nothing happened, and a base below is as good as any. */
-static u64 deny_all(struct byz_lie *l, u64 h)
+static u64 deny_all(struct byz_behavior *l, u64 h)
 {
 	u64 k = l->sim->plan.cfg.k;
-	struct ghost_slot *s;
+	struct checker_slot *s;
 
 	vc.ps = 0;
 	vc.qs = 0;
-	if (h < k || h - k >= l->sim->ghost->slot_count || vc.cs >= 60 || flip(l, 500000))
+	if (h < k || h - k >= l->sim->checker->slot_count || vc.cs >= 60 || flip(l, 500000))
 		return h;
-	s = ghost_slot(l->sim->ghost, h - k);
+	s = checker_slot(l->sim->checker, h - k);
 	if (h > k && !s->checkpointed)
 		return h;
 	memmove(&vc.c[1], &vc.c[0], vc.cs++ * sizeof(vc.c[0]));
@@ -293,7 +293,7 @@ static u64 deny_all(struct byz_lie *l, u64 h)
 	return h - k;
 }
 
-void lie_view_change(struct byz_lie *l)
+void falsify_view_change(struct byz_behavior *l)
 {
 	struct pbft_view_change *m = (void *)l->msg;
 	u64 h = le64_to_cpu(m->h), view = le64_to_cpu(m->hdr.view);
@@ -340,7 +340,7 @@ void lie_view_change(struct byz_lie *l)
 }
 
 /* Prepared in view 0, so that a LOST or a second digest of any view supports the claim. */
-void lie_invented(struct byz_lie *l)
+void falsify_invented(struct byz_behavior *l)
 {
 	const struct pbft_pre_prepare *b = byz_invent(l->node, le64_to_cpu(byz_hdr(l)->view));
 	struct pbft_view_change *m = (void *)l->msg;
@@ -358,7 +358,7 @@ void lie_invented(struct byz_lie *l)
 
 /* ---- NEW-VIEW ------------------------------------------------------------------ */
 
-void lie_new_view(struct byz_lie *l)
+void falsify_new_view(struct byz_behavior *l)
 {
 	struct pbft_new_view *m = (void *)l->msg;
 	u32 vs = le32_to_cpu(m->v_count), xs = le32_to_cpu(m->x_count);
@@ -408,7 +408,7 @@ void lie_new_view(struct byz_lie *l)
 
 /* ---- the rest --------------------------------------------------------------------- */
 
-void lie_checkpoint(struct byz_lie *l)
+void falsify_checkpoint(struct byz_behavior *l)
 {
 	struct pbft_checkpoint *m = (void *)l->msg;
 	u64 seq = le64_to_cpu(m->hdr.seq);
@@ -432,7 +432,7 @@ void lie_checkpoint(struct byz_lie *l)
 			       le64_to_cpu(m->time));
 }
 
-void lie_committed(struct byz_lie *l)
+void falsify_committed(struct byz_behavior *l)
 {
 	struct pbft_committed *m = (void *)l->msg;
 
@@ -441,7 +441,7 @@ void lie_committed(struct byz_lie *l)
 			*byz_known_digest(l->sim, &l->rng);
 }
 
-void lie_reply(struct byz_lie *l)
+void falsify_reply(struct byz_behavior *l)
 {
 	struct pbft_reply *m = (void *)l->msg;
 	u32 len = le32_to_cpu(m->result_len);
@@ -472,7 +472,7 @@ void lie_reply(struct byz_lie *l)
 }
 
 /* Another bit for the few who wait for one more like it, true since ever and for ever. */
-void lie_read_reply(struct byz_lie *l)
+void falsify_read_reply(struct byz_behavior *l)
 {
 	struct pbft_reply *m = (void *)l->msg;
 	u64 seq = le64_to_cpu(m->hdr.seq);
@@ -486,7 +486,7 @@ void lie_read_reply(struct byz_lie *l)
 			   le32_to_cpu(m->result_len));
 }
 
-void lie_status(struct byz_lie *l)
+void falsify_status(struct byz_behavior *l)
 {
 	struct pbft_status_msg *m = (void *)l->msg;
 
@@ -517,7 +517,7 @@ void lie_status(struct byz_lie *l)
 	}
 }
 
-void lie_ack(struct byz_lie *l)
+void falsify_ack(struct byz_behavior *l)
 {
 	struct pbft_vc_ack *m = (void *)l->msg;
 
@@ -527,7 +527,7 @@ void lie_ack(struct byz_lie *l)
 		m->origin = cpu_to_le32(pick(l, l->sim->id.n));
 }
 
-void lie_reply_stable(struct byz_lie *l)
+void falsify_reply_stable(struct byz_behavior *l)
 {
 	struct pbft_reply_stable *m = (void *)l->msg;
 	u64 k = l->sim->plan.cfg.k;
@@ -551,7 +551,7 @@ void lie_reply_stable(struct byz_lie *l)
 	}
 }
 
-void lie_heard(struct byz_lie *l)
+void falsify_heard(struct byz_behavior *l)
 {
 	struct pbft_heard *m = (void *)l->msg;
 	bool more = pick(l, 2);
@@ -561,7 +561,7 @@ void lie_heard(struct byz_lie *l)
 }
 
 /* The client has told somebody of another one. */
-void lie_endorse(struct byz_lie *l)
+void falsify_endorse(struct byz_behavior *l)
 {
 	struct pbft_endorse *m = (void *)l->msg;
 	u32 i;
@@ -576,7 +576,7 @@ void lie_endorse(struct byz_lie *l)
 }
 
 /* What it passes on, a bit of it turned over. */
-void lie_body(struct byz_lie *l)
+void falsify_body(struct byz_behavior *l)
 {
 	u32 len = le32_to_cpu(byz_hdr(l)->length);
 
@@ -586,7 +586,7 @@ void lie_body(struct byz_lie *l)
 }
 
 /* One small step off, in the manner of ByzzFuzz. */
-void lie_fields(struct byz_lie *l)
+void falsify_fields(struct byz_behavior *l)
 {
 	struct pbft_hdr *h = byz_hdr(l);
 	struct prng *r = &l->sim->rng_byz;

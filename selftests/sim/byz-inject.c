@@ -3,7 +3,7 @@
 #include "byz.h"
 #include "internal.h"
 
-static u8 scratch[BYZ_LIE_MAX] __aligned(8);
+static u8 scratch[BYZ_BEHAVIOR_MAX] __aligned(8);
 
 static u32 someone(struct sim_node *node)
 {
@@ -19,7 +19,7 @@ static void *begin(struct sim_node *node, u8 type, u32 len, u64 view, u64 seq)
 	return scratch;
 }
 
-static void say_vote(struct sim_node *node, const struct pbft_status *st)
+static void inject_vote(struct sim_node *node, const struct pbft_status *st)
 {
 	struct sim *sim = node->sim;
 	struct prng *r = &sim->rng_byz;
@@ -31,26 +31,26 @@ static void say_vote(struct sim_node *node, const struct pbft_status *st)
 	m = begin(node, prng_chance(r, 500000) ? PBFT_PREPARE : PBFT_COMMIT, sizeof(*m),
 		  view, seq);
 	m->digest = v && prng_chance(r, 700000) ? v->d2 : *byz_known_digest(sim, r);
-	byz_say(node, m, someone(node));
+	byz_emit(node, m, someone(node));
 }
 
-static void say_view_change(struct sim_node *node, const struct pbft_status *st)
+static void inject_view_change(struct sim_node *node, const struct pbft_status *st)
 {
 	struct prng *r = &node->sim->rng_byz;
 	static const u32 jump[] = { 1, 1, 2, 10, 1000000 };
 	struct pbft_view_change *m;
-	struct byz_lie l = { .sim = node->sim, .node = node, .msg = scratch, .face = 1 };
+	struct byz_behavior l = { .sim = node->sim, .node = node, .msg = scratch, .face = 1 };
 	u32 to = someone(node);
 
 	m = begin(node, PBFT_VIEW_CHANGE, sizeof(*m),
 		  st->view + jump[prng_below(r, ARRAY_SIZE(jump))], 0);
 	m->h = cpu_to_le64(st->h);
 	prng_seed(&l.rng, prng_u64(r), 0);
-	lie_view_change(&l);
-	byz_say(node, m, to);
+	falsify_view_change(&l);
+	byz_emit(node, m, to);
 }
 
-static void say_checkpoint(struct sim_node *node, const struct pbft_status *st)
+static void inject_checkpoint(struct sim_node *node, const struct pbft_status *st)
 {
 	struct prng *r = &node->sim->rng_byz;
 	u32 k = node->sim->plan.cfg.k;
@@ -61,10 +61,10 @@ static void say_checkpoint(struct sim_node *node, const struct pbft_status *st)
 	m->app.b[0] = prng_below(r, 3);
 	m->flags = cpu_to_le32(prng_chance(r, 500000) ? PBFT_CK_STABLE : 0);
 	pbft_checkpoint_digest(&m->digest, &node->sim->id, seq, &m->app, &m->chain, 0);
-	byz_say(node, m, someone(node));
+	byz_emit(node, m, someone(node));
 }
 
-static void say_committed(struct sim_node *node, const struct pbft_status *st)
+static void inject_committed(struct sim_node *node, const struct pbft_status *st)
 {
 	struct prng *r = &node->sim->rng_byz;
 	u32 i, count = 1 + prng_below(r, 4);
@@ -75,10 +75,10 @@ static void say_committed(struct sim_node *node, const struct pbft_status *st)
 	m->count = cpu_to_le32(count);
 	for (i = 0; i < count; i++)
 		m->digests[i] = *byz_known_digest(node->sim, r);
-	byz_say(node, m, someone(node));
+	byz_emit(node, m, someone(node));
 }
 
-static void say_guard(struct sim_node *node, const struct pbft_status *st)
+static void inject_suspicion(struct sim_node *node, const struct pbft_status *st)
 {
 	struct sim *sim = node->sim;
 	struct prng *r = &sim->rng_byz;
@@ -100,10 +100,10 @@ static void say_guard(struct sim_node *node, const struct pbft_status *st)
 		m->t = cpu_to_le64(told->t);
 		m->digest = told->d[prng_below(r, 2)];
 	}
-	byz_say(node, scratch, someone(node));
+	byz_emit(node, scratch, someone(node));
 }
 
-static void say_recovery(struct sim_node *node, const struct pbft_status *st)
+static void inject_recovery(struct sim_node *node, const struct pbft_status *st)
 {
 	struct prng *r = &node->sim->rng_byz;
 	u64 wild = prng_chance(r, 300000) ? 1ull << prng_below(r, 63) : prng_below(r, 100);
@@ -129,11 +129,11 @@ static void say_recovery(struct sim_node *node, const struct pbft_status *st)
 
 		m->h = cpu_to_le64(prng_below(r, st->h + 2));
 	}
-	byz_say(node, scratch, someone(node));
+	byz_emit(node, scratch, someone(node));
 }
 
 /* Something old: its own under a fresh MAC, or others' passed on. */
-static void say_again(struct sim_node *node)
+static void inject_replay(struct sim_node *node)
 {
 	struct sim *sim = node->sim;
 	struct sim_old *old = &sim->net.archive[prng_below(&sim->rng_byz, SIM_ARCHIVE)];
@@ -146,19 +146,19 @@ static void say_again(struct sim_node *node)
 	if (old->from == node->id && le32_to_cpu(h->sender) == node->id &&
 	    le32_to_cpu(h->length) < old->buf->len) {
 		memcpy(scratch, h, le32_to_cpu(h->length));
-		byz_say(node, scratch, someone(node));
+		byz_emit(node, scratch, someone(node));
 		return;
 	}
 	if ((h->type != PBFT_REQUEST && h->type != PBFT_VIEW_CHANGE) ||
-	    old->buf->len > BYZ_LIE_MAX / 2)
+	    old->buf->len > BYZ_BEHAVIOR_MAX / 2)
 		return;
 	m = begin(node, PBFT_RELAY, sizeof(*m) + old->buf->len, 0, 0);
 	memcpy(m->inner, old->buf->data, old->buf->len);
-	byz_say(node, m, someone(node));
+	byz_emit(node, m, someone(node));
 }
 
 /* As primary: another batch where the NEW-VIEW has decided. */
-static void say_reopened(struct sim_node *node)
+static void inject_reopened(struct sim_node *node)
 {
 	const struct pbft_core *c = node->core;
 	struct prng *r = &node->sim->rng_byz;
@@ -169,7 +169,7 @@ static void say_reopened(struct sim_node *node)
 	m = begin(node, PBFT_PRE_PREPARE, sizeof(*m), c->view,
 		  prng_range(r, c->low + 1, c->nv_max));
 	pbft_null_digest(&m->digest);
-	byz_say(node, m, someone(node));
+	byz_emit(node, m, someone(node));
 }
 
 void byz_act(struct sim_node *node)
@@ -183,32 +183,32 @@ void byz_act(struct sim_node *node)
 	if (byz_has(sim, BYZ_DEAF) && prng_chance(r, 50000))
 		node->silent = prng_chance(r, 500000) ? prng_u64(r) & prng_u64(r) : 0;
 	if (byz_has(sim, BYZ_REOPEN) && node->up)
-		say_reopened(node);
+		inject_reopened(node);
 	if (!byz_has(sim, BYZ_INJECT) || !node->up)
 		return;
 	pbft_status_get(node->core, &st);
 	switch (prng_below(r, 8)) {
 	case 0:
 	case 1:
-		say_vote(node, &st);
+		inject_vote(node, &st);
 		break;
 	case 2:
-		say_view_change(node, &st);
+		inject_view_change(node, &st);
 		break;
 	case 3:
-		say_checkpoint(node, &st);
+		inject_checkpoint(node, &st);
 		break;
 	case 4:
-		say_committed(node, &st);
+		inject_committed(node, &st);
 		break;
 	case 5:
-		say_guard(node, &st);
+		inject_suspicion(node, &st);
 		break;
 	case 6:
-		say_recovery(node, &st);
+		inject_recovery(node, &st);
 		break;
 	case 7:
-		say_again(node);
+		inject_replay(node);
 		break;
 	}
 }

@@ -47,5 +47,5 @@ void byz_serve_invented(struct sim_node *node, const struct pbft_fetch *asked)
 	if (!m->count || byz_dead(node->sim) || !pbft_digest_eq(&asked->digest, &m->digest))
 		return;
 	m->hdr.sender = cpu_to_le32(node->id);
-	byz_say(node, m, le32_to_cpu(asked->hdr.sender));
+	byz_emit(node, m, le32_to_cpu(asked->hdr.sender));
 }

@@ -7,7 +7,7 @@
  */
 #include "byz.h"
 
-static u8 scratch[BYZ_LIE_MAX] __aligned(8);
+static u8 scratch[BYZ_BEHAVIOR_MAX] __aligned(8);
 
 const char * const byz_trait_names[BYZ_TRAITS] = {
 	[BYZ_EQUIVOCATE] = "equivocate", [BYZ_FIELDS] = "fields", [BYZ_SILENT] = "silent",
@@ -79,7 +79,7 @@ static u32 face(struct sim *sim, u64 view, u32 to)
 }
 
 /* Votes follow the variant shown to the receiver, whatever the core thinks. */
-static void lie_vote(struct byz_lie *l)
+static void falsify_vote(struct byz_behavior *l)
 {
 	struct pbft_vote *m = (void *)l->msg;
 	struct byz_variant *v = byz_variant(l->sim, le64_to_cpu(m->hdr.view),
@@ -92,83 +92,83 @@ static void lie_vote(struct byz_lie *l)
 }
 
 /* Without ClockSkew nothing bounds the time. */
-static bool invents(const struct byz_lie *l)
+static bool invents(const struct byz_behavior *l)
 {
 	return byz_has(l->sim, BYZ_INVENT) && l->sim->plan.cfg.clock_skew;
 }
 
-static void lie(struct byz_lie *l, u32 to)
+static void lie(struct byz_behavior *l, u32 to)
 {
 	struct sim *sim = l->sim;
 
 	switch (byz_hdr(l)->type) {
 	case PBFT_PRE_PREPARE:
 		if (byz_has(sim, BYZ_EQUIVOCATE) && l->face)
-			lie_pre_prepare(l);
+			falsify_pre_prepare(l);
 		if (byz_has(sim, BYZ_MAC))
-			lie_copy(l, to);
+			falsify_copy(l, to);
 		break;
 	case PBFT_PREPARE:
 	case PBFT_PREPARE_EARLY:
 	case PBFT_COMMIT:
-		lie_vote(l);
+		falsify_vote(l);
 		break;
 	case PBFT_VIEW_CHANGE:
 		if ((byz_has(sim, BYZ_VIEW_CHANGE) && l->face) || byz_has(sim, BYZ_DENY))
-			lie_view_change(l);
+			falsify_view_change(l);
 		if (invents(l))
-			lie_invented(l);
+			falsify_invented(l);
 		break;
 	case PBFT_NEW_VIEW:
-		if ((byz_has(sim, BYZ_CHOOSE) || invents(l)) && lie_choose_new_view(l, to))
+		if ((byz_has(sim, BYZ_CHOOSE) || invents(l)) && falsify_choose_new_view(l, to))
 			break;
 		if (byz_has(sim, BYZ_NEW_VIEW) && l->face)
-			lie_new_view(l);
+			falsify_new_view(l);
 		break;
 	case PBFT_CHECKPOINT:
 		if (byz_has(sim, BYZ_CHECKPOINT) && l->face)
-			lie_checkpoint(l);
+			falsify_checkpoint(l);
 		break;
 	case PBFT_COMMITTED:
 		if (byz_has(sim, BYZ_PROOF))
-			lie_committed(l);
+			falsify_committed(l);
 		break;
 	case PBFT_REPLY:
 		if (byz_has(sim, BYZ_REPLY))
-			lie_reply(l);
+			falsify_reply(l);
 		break;
 	case PBFT_READ_REPLY:
 		if (byz_has(sim, BYZ_REPLY))
-			lie_read_reply(l);
+			falsify_read_reply(l);
 		break;
 	case PBFT_STATUS:
 		if (byz_has(sim, BYZ_STATUS))
-			lie_status(l);
+			falsify_status(l);
 		break;
 	case PBFT_VIEW_CHANGE_ACK:
 		if (byz_has(sim, BYZ_PROOF))
-			lie_ack(l);
+			falsify_ack(l);
 		break;
 	case PBFT_REPLY_STABLE:
 		if (byz_has(sim, BYZ_RECOVERY))
-			lie_reply_stable(l);
+			falsify_reply_stable(l);
 		break;
 	case PBFT_HEARD:
 		if (byz_has(sim, BYZ_RECOVERY))
-			lie_heard(l);
+			falsify_heard(l);
 		break;
 	case PBFT_BATCH:
 	case PBFT_RELAY:
 		if (byz_has(sim, BYZ_BODY))
-			lie_body(l);
+			falsify_body(l);
 		break;
 	case PBFT_ENDORSE:
 		if (byz_has(sim, BYZ_WORD) && l->face)
-			lie_endorse(l);
+			falsify_endorse(l);
 		break;
 	}
 	if (byz_has(sim, BYZ_FIELDS) && prng_chance(&sim->rng_byz, sim->byz.rate))
-		lie_fields(l);
+		falsify_fields(l);
 }
 
 static void spoil_macs(struct sim *sim, struct pbft_buf *buf)
@@ -182,7 +182,7 @@ static void spoil_macs(struct sim *sim, struct pbft_buf *buf)
 			buf->data[body + i * PBFT_MAC_LEN] ^= 1;
 }
 
-void byz_say(struct sim_node *node, const void *msg, u32 to)
+void byz_emit(struct sim_node *node, const void *msg, u32 to)
 {
 	struct sim *sim = node->sim;
 	struct pbft_buf *buf = auth_seal(sim, msg, node->id, to);
@@ -197,7 +197,7 @@ void byz_say(struct sim_node *node, const void *msg, u32 to)
  * shows, and the next view's primary has a VIEW-CHANGE before others have one, or
  * all have one that takes back the last.
  */
-static void go_ahead(struct byz_lie *l, u32 to)
+static void go_ahead(struct byz_behavior *l, u32 to)
 {
 	struct pbft_hdr *h = byz_hdr(l);
 	u32 len = le32_to_cpu(h->length) + pbft_wire_auth_len(h->type, l->sim->id.n);
@@ -211,15 +211,15 @@ static void go_ahead(struct byz_lie *l, u32 to)
 		pbft_wire_header(&m.hdr, &l->sim->id, PBFT_PREPARE, sizeof(m), l->node->id,
 				 view, le64_to_cpu(h->seq));
 		m.digest = ((struct pbft_pre_prepare *)h)->digest;
-		byz_say(l->node, &m, to);
+		byz_emit(l->node, &m, to);
 		pbft_wire_header(&m.hdr, &l->sim->id, PBFT_COMMIT, sizeof(m), l->node->id,
 				 view, le64_to_cpu(h->seq));
-		byz_say(l->node, &m, to);
+		byz_emit(l->node, &m, to);
 	} else if (h->type == PBFT_VIEW_CHANGE &&
 		   (byz_has(l->sim, BYZ_MOVE_ON) || (view + 1) % l->sim->id.n == to)) {
 		h->view = cpu_to_le64(view + 1);
-		lie_view_change(l);
-		byz_say(l->node, h, to);
+		falsify_view_change(l);
+		byz_emit(l->node, h, to);
 	}
 }
 
@@ -235,7 +235,7 @@ static void send_to(struct sim_node *node, const struct pbft_out *out, u32 to)
 	struct sim *sim = node->sim;
 	const struct pbft_hdr *h = (const void *)out->buf->data;
 	u64 view = le64_to_cpu(h->view), seq = le64_to_cpu(h->seq);
-	struct byz_lie l = { .sim = sim, .node = node, .msg = scratch };
+	struct byz_behavior l = { .sim = sim, .node = node, .msg = scratch };
 
 	if (byz_has(sim, BYZ_SILENT) &&
 	    prng_mix(sim->seed ^ prng_mix((seq / 8) << 16 | h->type << 8 | to)) % 5 == 0)
@@ -251,7 +251,7 @@ static void send_to(struct sim_node *node, const struct pbft_out *out, u32 to)
 	prng_seed(&l.rng, sim->seed ^ prng_mix(view) ^ prng_mix(seq << 8 | h->type),
 		  node->id << 1 | l.face);
 	lie(&l, to);
-	byz_say(node, scratch, to);
+	byz_emit(node, scratch, to);
 	if (byz_has(sim, BYZ_EAGER) || byz_has(sim, BYZ_MOVE_ON))
 		go_ahead(&l, to);
 }

@@ -37,20 +37,20 @@ enum byz_trait {
 
 #define BYZ_TERSE	(1u << BYZ_DENY | 1u << BYZ_VANISH | 1u << BYZ_DEAD)
 
-#define BYZ_LIE_MAX (256 * 1024)
+#define BYZ_BEHAVIOR_MAX (256 * 1024)
 
 /* Words for the command line, to go without one of them. */
 extern const char * const byz_trait_names[BYZ_TRAITS];
 
-struct byz_lie {
+struct byz_behavior {
 	struct sim *sim;
 	struct sim_node *node;
 	struct prng rng;	/* the same for the same message and face */
 	u32 face;		/* 0: the plausible one, 1: the other */
-	u8 *msg;		/* BYZ_LIE_MAX bytes, header and body */
+	u8 *msg;		/* BYZ_BEHAVIOR_MAX bytes, header and body */
 };
 
-static inline struct pbft_hdr *byz_hdr(struct byz_lie *l)
+static inline struct pbft_hdr *byz_hdr(struct byz_behavior *l)
 {
 	return (void *)l->msg;
 }
@@ -69,27 +69,27 @@ struct byz_variant *byz_variant(struct sim *sim, u64 view, u64 seq);
 const struct pbft_digest *byz_known_digest(struct sim *sim, struct prng *r);
 void byz_learn(struct sim *sim, u64 seq, const struct pbft_digest *d);
 /* Seal it in @node's name, perhaps badly, and send it. */
-void byz_say(struct sim_node *node, const void *msg, u32 to);
+void byz_emit(struct sim_node *node, const void *msg, u32 to);
 
-void lie_pre_prepare(struct byz_lie *l);
-void lie_copy(struct byz_lie *l, u32 to);
-void lie_view_change(struct byz_lie *l);
+void falsify_pre_prepare(struct byz_behavior *l);
+void falsify_copy(struct byz_behavior *l, u32 to);
+void falsify_view_change(struct byz_behavior *l);
 /* byz-invent.c: the same batch for all VIEW-CHANGEs of @view, or NULL. */
 const struct pbft_pre_prepare *byz_invent(struct sim_node *node, u64 view);
-void lie_invented(struct byz_lie *l);
-void lie_new_view(struct byz_lie *l);
+void falsify_invented(struct byz_behavior *l);
+void falsify_new_view(struct byz_behavior *l);
 /* byz-choose.c. Return: false if there was no other choice. */
-bool lie_choose_new_view(struct byz_lie *l, u32 to);
-void lie_checkpoint(struct byz_lie *l);
-void lie_committed(struct byz_lie *l);
-void lie_reply(struct byz_lie *l);
-void lie_read_reply(struct byz_lie *l);
-void lie_status(struct byz_lie *l);
-void lie_ack(struct byz_lie *l);
-void lie_reply_stable(struct byz_lie *l);
-void lie_heard(struct byz_lie *l);
-void lie_endorse(struct byz_lie *l);
-void lie_body(struct byz_lie *l);
-void lie_fields(struct byz_lie *l);
+bool falsify_choose_new_view(struct byz_behavior *l, u32 to);
+void falsify_checkpoint(struct byz_behavior *l);
+void falsify_committed(struct byz_behavior *l);
+void falsify_reply(struct byz_behavior *l);
+void falsify_read_reply(struct byz_behavior *l);
+void falsify_status(struct byz_behavior *l);
+void falsify_ack(struct byz_behavior *l);
+void falsify_reply_stable(struct byz_behavior *l);
+void falsify_heard(struct byz_behavior *l);
+void falsify_endorse(struct byz_behavior *l);
+void falsify_body(struct byz_behavior *l);
+void falsify_fields(struct byz_behavior *l);
 
 #endif /* SIM_BYZ_H */

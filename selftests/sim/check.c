@@ -7,9 +7,9 @@
 #include "core/entry.h"
 #include "members.h"
 
-static struct ghost_node *ghost_of(struct sim_node *node)
+static struct checker_node *checker_of(struct sim_node *node)
 {
-	return &node->sim->ghost->nodes[node->id];
+	return &node->sim->checker->nodes[node->id];
 }
 
 /* ---- what it committed ------------------------------------------------------ */
@@ -17,13 +17,13 @@ static struct ghost_node *ghost_of(struct sim_node *node)
 /* What the core holds as committed at @seq, if anything. */
 void check_committed(struct sim_node *node, u64 seq)
 {
-	struct ghost *g = node->sim->ghost;
-	struct ghost_slot *s;
+	struct checker *g = node->sim->checker;
+	struct checker_slot *s;
 	struct pbft_digest d;
 
 	if (pbft_committed_digest(node->core, seq, &d))
 		return;
-	s = ghost_slot(g, seq);
+	s = checker_slot(g, seq);
 	if (!s->committed) {
 		s->committed = true;
 		s->d = d;
@@ -38,16 +38,16 @@ void check_committed(struct sim_node *node, u64 seq)
 			      short_digest(&d), node->id);
 	}
 	if (!s->locked)
-		ghost_certificate(g, seq, &d);
+		checker_certificate(g, seq, &d);
 	if (!s->locked || !pbft_digest_eq(&s->lock_d, &d))
 		sim_violation(g->sim, "1 agreement: replica %u commits %08x at %llu, which no quorum did",
 			      node->id, short_digest(&d), llu(seq));
 }
 
 /* Something may have committed at @seq: it is looked at when the event is over. */
-static void touched(struct ghost_node *gn, u64 seq)
+static void touched(struct checker_node *gn, u64 seq)
 {
-	if (gn->touched_count < GHOST_TOUCHED)
+	if (gn->touched_count < CHECKER_TOUCHED)
 		gn->touched[gn->touched_count] = seq;
 	gn->touched_count++;
 }
@@ -58,10 +58,10 @@ static void touched(struct ghost_node *gn, u64 seq)
  */
 static void learn_committed(struct sim_node *node)
 {
-	struct ghost_node *gn = ghost_of(node);
+	struct checker_node *gn = checker_of(node);
 	const struct pbft_core *c = node->core;
 	const struct pbft_counters *cnt = &c->cnt;
-	bool all = gn->proofs != cnt->proofs || gn->touched_count > GHOST_TOUCHED ||
+	bool all = gn->proofs != cnt->proofs || gn->touched_count > CHECKER_TOUCHED ||
 		   node->sim->stats->events % 256 == 0 ||
 		   (c->estimation.active && gn->touched_count);
 	u64 seq;
@@ -78,11 +78,11 @@ static void learn_committed(struct sim_node *node)
 		check_committed(node, seq);
 }
 
-void ghost_hears(struct sim_node *node, const struct pbft_head *head)
+void checker_receives(struct sim_node *node, const struct pbft_head *head)
 {
 	if (head->type == PBFT_COMMIT || head->type == PBFT_PRE_PREPARE ||
 	    head->type == PBFT_BATCH)
-		touched(ghost_of(node), head->seq);
+		touched(checker_of(node), head->seq);
 }
 
 /* ---- what it sends -------------------------------------------------------- */
@@ -90,7 +90,7 @@ void ghost_hears(struct sim_node *node, const struct pbft_head *head)
 static void check_window(struct sim_node *node, u64 seq, const char *what)
 {
 	const struct pbft_core *c = node->core;
-	struct ghost_node *gn = ghost_of(node);
+	struct checker_node *gn = checker_of(node);
 
 	/* h may have risen in the same step, after the message was made */
 	if (seq <= gn->h || seq > pbft_high(c))
@@ -102,44 +102,44 @@ static void check_window(struct sim_node *node, u64 seq, const char *what)
 static void sent_early(struct sim_node *node, const struct pbft_hdr *h,
 		       const struct pbft_digest *d)
 {
-	const struct ghost_node *gn = ghost_of(node);
+	const struct checker_node *gn = checker_of(node);
 	u64 view = le64_to_cpu(h->view), seq = le64_to_cpu(h->seq);
 
-	if (!node->sim->plan.cfg.early || ghost_on_record(node, view, seq, d))
+	if (!node->sim->plan.cfg.early || checker_durable(node, view, seq, d))
 		return;
 	if (gn->early_view != view || seq > gn->early_to)
 		sim_violation(node->sim, "7 journal: replica %u votes early for %llu in view %llu; on record it does so up to %llu in view %llu",
 			      node->id, llu(seq), llu(view), llu(gn->early_to),
 			      llu(gn->early_view));
-	ghost_voted(node, view, seq, d);
+	checker_voted(node, view, seq, d);
 	node->sim->stats->early++;
 }
 
 static void sent_vote(struct sim_node *node, const struct pbft_hdr *h,
 		      const struct pbft_digest *d, u8 kind, const char *what)
 {
-	struct ghost *g = node->sim->ghost;
+	struct checker *g = node->sim->checker;
 	u64 view = le64_to_cpu(h->view), seq = le64_to_cpu(h->seq);
-	struct ghost_vote *v;
+	struct checker_vote *v;
 
 	if (h->type == PBFT_PRE_PREPARE || h->type == PBFT_PREPARE_EARLY)
 		sent_early(node, h, d);
-	v = ghost_vote(g, node->id, kind, view, seq);
+	v = checker_vote(g, node->id, kind, view, seq);
 	if (!v->node || !pbft_digest_eq(&v->d, d))
 		sim_violation(g->sim, "7 journal: replica %u sends %s %08x for %llu in view %llu that it did not record",
 			      node->id, what, short_digest(d), llu(seq), llu(view));
-	if (view < ghost_of(node)->vc_sent)
+	if (view < checker_of(node)->vc_sent)
 		sim_violation(g->sim, "8 promise: replica %u sends %s for view %llu after VIEW-CHANGE for %llu",
-			      node->id, what, llu(view), llu(ghost_of(node)->vc_sent));
+			      node->id, what, llu(view), llu(checker_of(node)->vc_sent));
 	check_window(node, seq, what);
 }
 
 static void checkpoint_taken(struct sim_node *node, u64 seq, const struct pbft_digest *d)
 {
-	struct ghost *g = node->sim->ghost;
-	struct ghost_slot *s = ghost_slot(g, seq);
+	struct checker *g = node->sim->checker;
+	struct checker_slot *s = checker_slot(g, seq);
 
-	if (ghost_maybe_corrupt(g, node->id, seq) &&
+	if (checker_maybe_corrupt(g, node->id, seq) &&
 	    (!s->checkpointed || !pbft_digest_eq(&s->ck, d)))
 		return;
 	if (!s->checkpointed) {
@@ -163,9 +163,9 @@ static void sent_checkpoint(struct sim_node *node, const struct pbft_checkpoint 
 	if (!pbft_digest_eq(&d, &m->digest))
 		sim_violation(sim, "13 checkpoint: replica %u sends one for %llu whose digest is not of its parts",
 			      node->id, llu(seq));
-	if (!seq || ghost_maybe_corrupt(sim->ghost, node->id, seq))
+	if (!seq || checker_maybe_corrupt(sim->checker, node->id, seq))
 		return;
-	if (!(ghost_slot(sim->ghost, seq)->ck_by >> node->id & 1))
+	if (!(checker_slot(sim->checker, seq)->ck_by >> node->id & 1))
 		sim_violation(sim, "7 journal: replica %u sends a CHECKPOINT for %llu it did not record",
 			      node->id, llu(seq));
 	checkpoint_taken(node, seq, &d);
@@ -177,7 +177,7 @@ static void sent_checkpoint(struct sim_node *node, const struct pbft_checkpoint 
  */
 static void check_told(struct sim_node *node, const struct pbft_reply *m)
 {
-	const struct ghost_node *gn = ghost_of(node);
+	const struct checker_node *gn = checker_of(node);
 	u64 seq = le64_to_cpu(m->hdr.seq);
 
 	members_told(node, m);
@@ -201,7 +201,7 @@ static void sent_reply(struct sim_node *node, const struct pbft_reply *m)
 	    m->flags & PBFT_REPLY_TENTATIVE)
 		return;
 	op = client_op(sim, client, le64_to_cpu(m->session), le64_to_cpu(m->t));
-	if (op && ghost_maybe_corrupt(sim->ghost, node->id, op->exec_seq))
+	if (op && checker_maybe_corrupt(sim->checker, node->id, op->exec_seq))
 		return;
 	if (!op || !op->exec_seq) {
 		sim_violation(sim, "4 reply: replica %u answers request %u %llu.%llu that did not execute",
@@ -218,15 +218,15 @@ static void sent_reply(struct sim_node *node, const struct pbft_reply *m)
 
 static void sent_committed(struct sim_node *node, const struct pbft_committed *m)
 {
-	struct ghost *g = node->sim->ghost;
+	struct checker *g = node->sim->checker;
 	u64 seq = le64_to_cpu(m->hdr.seq);
 	u32 i;
 
 	for (i = 0; i < le32_to_cpu(m->count); i++) {
-		struct ghost_slot *s;
+		struct checker_slot *s;
 
 		check_committed(node, seq + i);
-		s = ghost_slot(g, seq + i);
+		s = checker_slot(g, seq + i);
 
 		if (!s->committed || !pbft_digest_eq(&s->d, &m->digests[i]))
 			sim_violation(g->sim, "1 agreement: replica %u vouches for %08x at %llu",
@@ -237,7 +237,7 @@ static void sent_committed(struct sim_node *node, const struct pbft_committed *m
 void check_send(struct sim_node *node, const struct pbft_out *out)
 {
 	const struct pbft_hdr *h = (const void *)out->buf->data;
-	struct ghost_node *gn = ghost_of(node);
+	struct checker_node *gn = checker_of(node);
 	const struct pbft_vote *vote = (const void *)h;
 	struct pbft_head head;
 	u32 len = le32_to_cpu(h->length);
@@ -256,14 +256,14 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 	switch (h->type) {
 	case PBFT_PRE_PREPARE:
 		sent_vote(node, h, &((const struct pbft_pre_prepare *)h)->digest,
-			  GHOST_Q, "PRE-PREPARE");
+			  CHECKER_Q, "PRE-PREPARE");
 		break;
 	case PBFT_PREPARE:
 	case PBFT_PREPARE_EARLY:
-		sent_vote(node, h, &vote->digest, GHOST_Q, "PREPARE");
+		sent_vote(node, h, &vote->digest, CHECKER_Q, "PREPARE");
 		break;
 	case PBFT_COMMIT:
-		sent_vote(node, h, &vote->digest, GHOST_P, "COMMIT");
+		sent_vote(node, h, &vote->digest, CHECKER_P, "COMMIT");
 		break;
 	case PBFT_CHECKPOINT:
 		sent_checkpoint(node, (const void *)h);
@@ -281,7 +281,7 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 	case PBFT_REPLY:
 		check_told(node, (const void *)h);
 		if (((const struct pbft_reply *)h)->status == PBFT_ST_LOGGED)
-			logged_said(node, (const void *)h);
+			logged_sent(node, (const void *)h);
 		else
 			sent_reply(node, (const void *)h);
 		break;
@@ -311,12 +311,12 @@ static void check_time(struct sim *sim, const struct pbft_log_head *head)
 			      llu(head->seq), (long long)(ahead / (s64)SEC));
 }
 
-void check_apply(struct sim_node *node, const struct ghost_apply *a)
+void check_apply(struct sim_node *node, const struct checker_apply *a)
 {
-	struct ghost *g = node->sim->ghost;
-	struct ghost_node *gn = ghost_of(node);
+	struct checker *g = node->sim->checker;
+	struct checker_node *gn = checker_of(node);
 	u64 seq = a->head.seq;
-	struct ghost_slot *s;
+	struct checker_slot *s;
 
 	if (seq != gn->apply_next) {
 		sim_violation(g->sim, "2 execution: replica %u applies %llu, next is %llu",
@@ -324,7 +324,7 @@ void check_apply(struct sim_node *node, const struct ghost_apply *a)
 		return;
 	}
 	check_committed(node, seq);
-	s = ghost_slot(g, seq);
+	s = checker_slot(g, seq);
 	if (!s->committed) {
 		sim_violation(g->sim, "2 execution: replica %u applies %llu, which it did not commit",
 			      node->id, llu(seq));
@@ -354,7 +354,7 @@ void check_apply(struct sim_node *node, const struct ghost_apply *a)
 /* What the application has tentatively, it keeps. */
 static void ahead_final(struct sim_node *node)
 {
-	struct ghost_apply *a = &ghost_of(node)->ahead;
+	struct checker_apply *a = &checker_of(node)->ahead;
 
 	if (a->head.seq)
 		check_apply(node, a);
@@ -363,9 +363,9 @@ static void ahead_final(struct sim_node *node)
 
 static void handed_out(struct sim_node *node, const struct pbft_out *out)
 {
-	struct ghost_apply a = {
+	struct checker_apply a = {
 		.head = out->head, .count = pbft_batch_count(out->batch),
-	}, *ahead = &ghost_of(node)->ahead;
+	}, *ahead = &checker_of(node)->ahead;
 
 	switch (out->type) {
 	case PBFT_OUT_APPLY:
@@ -378,10 +378,10 @@ static void handed_out(struct sim_node *node, const struct pbft_out *out)
 		break;
 	case PBFT_OUT_TENTATIVE:
 		ahead_final(node);
-		if (out->head.seq != ghost_of(node)->apply_next)
+		if (out->head.seq != checker_of(node)->apply_next)
 			sim_violation(node->sim, "2 execution: replica %u tries %llu, next is %llu",
 				      node->id, llu(out->head.seq),
-				      llu(ghost_of(node)->apply_next));
+				      llu(checker_of(node)->apply_next));
 		*ahead = a;
 		node->sim->stats->tentative++;
 		break;
@@ -420,29 +420,29 @@ static bool prepares(const struct sim_node *node, const struct pbft_out *out, u6
 static void check_certificate(struct sim_node *node, const struct pbft_out *out)
 {
 	struct sim *sim = node->sim;
-	u64 seq = out->head.seq, said = 0;
+	u64 seq = out->head.seq, highest_sent = 0;
 	struct pbft_core *c = node->core;
 	const struct pbft_slot *s = pbft_slot(c, seq);
 	u64 counted = s && c->view == out->view ? s->prep_ok : 0;
 	u32 primary = out->view % sim->id.n, i;
 
 	for (i = 0; i < sim->id.n; i++) {
-		struct ghost_vote *v = ghost_vote(sim->ghost, i, GHOST_Q, out->view, seq);
+		struct checker_vote *v = checker_vote(sim->checker, i, CHECKER_Q, out->view, seq);
 
 		if (sim_correct(sim, i) && v->node && pbft_digest_eq(&v->d, &out->digest))
-			said |= 1ull << i;
+			highest_sent |= 1ull << i;
 	}
 	/* the NEW-VIEW is its primary's word */
 	if (c->nv_in.view == out->view && seq <= c->nv_max && sim_correct(sim, primary))
-		said |= 1ull << primary;
-	if (!prepares(node, out, said | sim->plan.byz))
+		highest_sent |= 1ull << primary;
+	if (!prepares(node, out, highest_sent | sim->plan.byz))
 		sim_violation(sim, "16 certificate: replica %u prepares %08x at %llu in view %llu by the word of %u correct replicas",
 			      node->id, short_digest(&out->digest), llu(seq), llu(out->view),
-			      hweight64(said));
-	if (counted & ~said & ~sim->plan.byz || counted >> pbft_proposer(c, seq) & 1)
+			      hweight64(highest_sent));
+	if (counted & ~highest_sent & ~sim->plan.byz || counted >> pbft_proposer(c, seq) & 1)
 		sim_violation(sim, "16 certificate: replica %u prepares %08x at %llu in view %llu by %llx, who said so are %llx",
 			      node->id, short_digest(&out->digest), llu(seq), llu(out->view),
-			      llu(counted), llu(said));
+			      llu(counted), llu(highest_sent));
 }
 
 /* Where the NEW-VIEW has decided, nothing else is pre-prepared in its view. */
@@ -469,7 +469,7 @@ static void check_decided(struct sim_node *node, const struct pbft_out *out)
 
 static void recorded(struct sim_node *node, const struct pbft_out *out)
 {
-	struct ghost_node *gn = ghost_of(node);
+	struct checker_node *gn = checker_of(node);
 	struct pbft_digest d;
 
 	if (out->again)
@@ -478,14 +478,14 @@ static void recorded(struct sim_node *node, const struct pbft_out *out)
 	case PBFT_REC_PRE_PREPARED:
 		if (out->head.seq > pbft_high(node->core))
 			check_window(node, out->head.seq, "(Q)");
-		ghost_preprepared(node, out->view, out->head.seq, &out->digest);
+		checker_preprepared(node, out->view, out->head.seq, &out->digest);
 		check_decided(node, out);
 		touched(gn, out->head.seq);
 		break;
 	case PBFT_REC_PREPARED:
 		/* from here on its COMMIT counts, whether memory sufficed to send it or not */
-		ghost_prepared(node, out->view, out->head.seq, &out->digest);
-		ghost_commit(node, out->view, out->head.seq, &out->digest);
+		checker_prepared(node, out->view, out->head.seq, &out->digest);
+		checker_commit(node, out->view, out->head.seq, &out->digest);
 		check_certificate(node, out);
 		aim_at(node, SIM_AT_PREPARED);
 		touched(gn, out->head.seq);
@@ -537,7 +537,7 @@ static void happened(struct sim_node *node, const struct pbft_out *out)
 		/* who says something else of its state when that is repaired lied before */
 		if (out->client >= sim->id.n ||
 		    (!((sim->byz_ever | sim->plan.byz) >> out->client & 1) &&
-		     !sim->ghost->nodes[out->client].corrupt_seq))
+		     !sim->checker->nodes[out->client].corrupt_seq))
 			sim_violation(sim, "replica %u accuses correct replica %u",
 				      node->id, out->client);
 		break;
@@ -554,7 +554,7 @@ static void happened(struct sim_node *node, const struct pbft_out *out)
 	}
 }
 
-void ghost_survived(struct sim_node *node, const struct pbft_record *rec)
+void checker_survived(struct sim_node *node, const struct pbft_record *rec)
 {
 	struct pbft_out out = {
 		.type = PBFT_OUT_PERSIST, .code = rec->code, .again = rec->again,
@@ -565,7 +565,7 @@ void ghost_survived(struct sim_node *node, const struct pbft_record *rec)
 	recorded(node, &out);
 }
 
-void ghost_out(struct sim_node *node, const struct pbft_out *out)
+void checker_out(struct sim_node *node, const struct pbft_out *out)
 {
 	switch (out->type) {
 	case PBFT_OUT_SEND:
@@ -608,7 +608,7 @@ static bool is_rejoin(const struct pbft_out *out)
  * everything is news once more, nothing comes of it; or somebody has forgotten to say what had
  * moved, and a timer would have had to help.
  */
-void settle_twice(struct sim_node *node)
+void rerun_triggers(struct sim_node *node)
 {
 	struct pbft_core *c = node->core;
 	u32 i, done = c->out_len;
@@ -620,7 +620,7 @@ void settle_twice(struct sim_node *node)
 		c->triggers &= ~BIT(PBFT_TRIGGER_CLAIM);
 	c->held_from = 0;
 	c->held_to = U64_MAX;
-	pbft_settle(c);
+	pbft_finish_entry(c);
 	for (i = done; i < c->out_len; i++) {
 		const struct pbft_out *out = &c->outbox[(c->out_head + i) % c->out_cap];
 		char text[200] = "";
@@ -650,15 +650,15 @@ static void check_stable(struct sim_node *node, u64 h)
 	u64 seq, by;
 	u32 i;
 
-	for (seq = h; seq && !there && seq <= sim->ghost->highest; seq += sim->plan.cfg.k) {
-		by = ghost_slot(sim->ghost, seq)->ck_by | sim->byz_ever | sim->plan.byz;
+	for (seq = h; seq && !there && seq <= sim->checker->highest; seq += sim->plan.cfg.k) {
+		by = checker_slot(sim->checker, seq)->ck_by | sim->byz_ever | sim->plan.byz;
 		for (i = 0; i < sim->id.n; i++)
-			by |= (u64)ghost_maybe_corrupt(sim->ghost, i, seq) << i;
+			by |= (u64)checker_maybe_corrupt(sim->checker, i, seq) << i;
 		there = mode_quorum(&sim->plan.cfg, by);
 	}
 	if (h && !there)
 		sim_violation(sim, "10 stable: replica %u has h = %llu, only %u correct replicas were there",
-			      node->id, llu(h), hweight64(ghost_slot(sim->ghost, h)->ck_by));
+			      node->id, llu(h), hweight64(checker_slot(sim->checker, h)->ck_by));
 }
 
 static void grows(struct sim_node *node, u64 *was, u64 is, const char *what)
@@ -669,9 +669,9 @@ static void grows(struct sim_node *node, u64 *was, u64 is, const char *what)
 	*was = is;
 }
 
-void ghost_check(struct sim_node *node)
+void checker_check(struct sim_node *node)
 {
-	struct ghost_node *gn = ghost_of(node);
+	struct checker_node *gn = checker_of(node);
 	struct pbft_core *c = node->core;
 
 	/* what is not on record has not happened yet */
@@ -681,7 +681,7 @@ void ghost_check(struct sim_node *node)
 	    (node->disk.on ? pbft_remembers(c) : pbft_may_vote(c)))
 		node->sim->forgetful &= ~(1ull << node->id);
 	for (; gn->left_to < c->view; gn->left_to++)
-		gn->left[gn->left_to % GHOST_VIEWS] = node->sim->now;
+		gn->left[gn->left_to % CHECKER_VIEWS] = node->sim->now;
 	grows(node, &gn->view, c->view, "view");
 	if (c->h != gn->h) {
 		grows(node, &gn->h, c->h, "h");

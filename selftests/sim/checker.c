@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include "members.h"
 
-struct ghost *ghost_new(struct sim *sim)
+struct checker *checker_new(struct sim *sim)
 {
-	struct ghost *g = calloc(1, sizeof(*g));
+	struct checker *g = calloc(1, sizeof(*g));
 
 	g->sim = sim;
 	g->nodes = calloc(sim->id.n, sizeof(*g->nodes));
@@ -19,7 +19,7 @@ struct ghost *ghost_new(struct sim *sim)
 	return g;
 }
 
-void ghost_free(struct ghost *g)
+void checker_free(struct checker *g)
 {
 	u32 i;
 
@@ -27,8 +27,8 @@ void ghost_free(struct ghost *g)
 		return;
 	for (i = 0; i < g->vc_count; i++)
 		free(g->vcs[i].m);
-	for (i = 0; i < g->sim->id.n * GHOST_RING; i++)
-		free(g->nodes[i / GHOST_RING].pq[i % GHOST_RING]);
+	for (i = 0; i < g->sim->id.n * CHECKER_RING; i++)
+		free(g->nodes[i / CHECKER_RING].pq[i % CHECKER_RING]);
 	free(g->vcs);
 	free(g->slots);
 	free(g->votes);
@@ -36,12 +36,12 @@ void ghost_free(struct ghost *g)
 	free(g);
 }
 
-u64 ghost_committed(const struct sim *sim)
+u64 checker_committed(const struct sim *sim)
 {
-	return sim->ghost->highest;
+	return sim->checker->highest;
 }
 
-struct ghost_slot *ghost_slot(struct ghost *g, u64 seq)
+struct checker_slot *checker_slot(struct checker *g, u64 seq)
 {
 	u64 count = g->slot_count;
 
@@ -60,11 +60,11 @@ struct ghost_slot *ghost_slot(struct ghost *g, u64 seq)
 	return &g->slots[seq];
 }
 
-static struct ghost_vote *vote_place(struct ghost_vote *t, u32 cap, u32 node,
-				     u8 kind, u64 view, u64 seq)
+static struct checker_vote *vote_place(struct checker_vote *t, u32 cap, u32 node,
+				       u8 kind, u64 view, u64 seq)
 {
 	u64 at = prng_mix(view * 0x9e3779b97f4a7c15ull ^ (seq << 16 | kind << 8 | node));
-	struct ghost_vote *v;
+	struct checker_vote *v;
 
 	for (;; at++) {
 		v = &t[at & (cap - 1)];
@@ -74,9 +74,9 @@ static struct ghost_vote *vote_place(struct ghost_vote *t, u32 cap, u32 node,
 	}
 }
 
-static void votes_grow(struct ghost *g)
+static void votes_grow(struct checker *g)
 {
-	struct ghost_vote *old = g->votes, *v;
+	struct checker_vote *old = g->votes, *v;
 	u32 i, cap = g->vote_cap;
 
 	g->vote_cap *= 2;
@@ -91,14 +91,14 @@ static void votes_grow(struct ghost *g)
 }
 
 /* Found, or free with node == 0: the caller fills it in. Valid until the next call. */
-struct ghost_vote *ghost_vote(struct ghost *g, u32 node, u8 kind, u64 view, u64 seq)
+struct checker_vote *checker_vote(struct checker *g, u32 node, u8 kind, u64 view, u64 seq)
 {
 	if (2 * g->vote_count > g->vote_cap)
 		votes_grow(g);
 	return vote_place(g->votes, g->vote_cap, node, kind, view, seq);
 }
 
-static void vote_set(struct ghost *g, struct ghost_vote *v, u32 node, u8 kind,
+static void vote_set(struct checker *g, struct checker_vote *v, u32 node, u8 kind,
 		     u64 view, u64 seq, const struct pbft_digest *d)
 {
 	v->node = node + 1;
@@ -109,9 +109,9 @@ static void vote_set(struct ghost *g, struct ghost_vote *v, u32 node, u8 kind,
 	g->vote_count++;
 }
 
-struct ghost_pq *ghost_pq(struct ghost *g, struct sim_node *node, u64 seq)
+struct checker_pq *checker_pq(struct checker *g, struct sim_node *node, u64 seq)
 {
-	struct ghost_pq **at = &g->nodes[node->id].pq[seq % GHOST_RING], *pq;
+	struct checker_pq **at = &g->nodes[node->id].pq[seq % CHECKER_RING], *pq;
 
 	*at = *at ?: calloc(1, sizeof(**at));
 	pq = *at;
@@ -126,7 +126,7 @@ struct ghost_pq *ghost_pq(struct ghost *g, struct sim_node *node, u64 seq)
 /* ---- votes ------------------------------------------------------------- */
 
 /* After a commit in lock_view no correct replica may pre-prepare anything else. */
-static void check_lock(struct ghost *g, const struct ghost_slot *s, u64 seq)
+static void check_lock(struct checker *g, const struct checker_slot *s, u64 seq)
 {
 	u32 i;
 
@@ -141,7 +141,7 @@ static void check_lock(struct ghost *g, const struct ghost_slot *s, u64 seq)
 				      llu(s->pp[i].view));
 }
 
-static void note_pp(struct ghost_pp *pp, u32 *count, u64 view,
+static void note_pp(struct checker_pp *pp, u32 *count, u64 view,
 		    const struct pbft_digest *d)
 {
 	u32 i, low = 0;
@@ -154,7 +154,7 @@ static void note_pp(struct ghost_pp *pp, u32 *count, u64 view,
 		if (pp[i].view < pp[low].view)
 			low = i;
 	}
-	i = *count < GHOST_DIGESTS ? (*count)++ : low;
+	i = *count < CHECKER_DIGESTS ? (*count)++ : low;
 	pp[i].d = *d;
 	pp[i].view = view;
 }
@@ -162,7 +162,7 @@ static void note_pp(struct ghost_pp *pp, u32 *count, u64 view,
 /* A vote is cast: is this replica allowed to vote there at all? */
 static void check_may_vote(struct sim_node *node, u64 view, u64 seq, const char *what)
 {
-	struct ghost_node *gn = &node->sim->ghost->nodes[node->id];
+	struct checker_node *gn = &node->sim->checker->nodes[node->id];
 
 	if (view < gn->vc_sent)
 		sim_violation(node->sim, "8 promise: replica %u %s in view %llu after VIEW-CHANGE for %llu",
@@ -174,12 +174,12 @@ static void check_may_vote(struct sim_node *node, u64 view, u64 seq, const char 
 	gn->voted_max = max(gn->voted_max, seq);
 }
 
-void ghost_voted(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d)
+void checker_voted(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d)
 {
-	struct ghost *g = node->sim->ghost;
-	struct ghost_vote *v = ghost_vote(g, node->id, GHOST_Q, view, seq);
-	struct ghost_slot *s;
-	struct ghost_pq *pq;
+	struct checker *g = node->sim->checker;
+	struct checker_vote *v = checker_vote(g, node->id, CHECKER_Q, view, seq);
+	struct checker_slot *s;
+	struct checker_pq *pq;
 
 	if (v->node) {
 		if (!pbft_digest_eq(&v->d, d))
@@ -188,29 +188,29 @@ void ghost_voted(struct sim_node *node, u64 view, u64 seq, const struct pbft_dig
 				      llu(seq), llu(view));
 		return;
 	}
-	vote_set(g, v, node->id, GHOST_Q, view, seq, d);
+	vote_set(g, v, node->id, CHECKER_Q, view, seq, d);
 	check_may_vote(node, view, seq, "pre-prepares");
-	pq = ghost_pq(g, node, seq);
+	pq = checker_pq(g, node, seq);
 	pq->voted_view = pq->voted ? max(pq->voted_view, view) : view;
 	pq->voted = true;
-	s = ghost_slot(g, seq);
+	s = checker_slot(g, seq);
 	note_pp(s->pp, &s->pp_count, view, d);
 	check_lock(g, s, seq);
 }
 
-void ghost_preprepared(struct sim_node *node, u64 view, u64 seq,
-		       const struct pbft_digest *d)
+void checker_preprepared(struct sim_node *node, u64 view, u64 seq,
+			 const struct pbft_digest *d)
 {
-	struct ghost_pq *pq;
+	struct checker_pq *pq;
 
-	ghost_voted(node, view, seq, d);
-	pq = ghost_pq(node->sim->ghost, node, seq);
+	checker_voted(node, view, seq, d);
+	pq = checker_pq(node->sim->checker, node, seq);
 	note_pp(pq->q, &pq->q_count, view, d);
 }
 
-bool ghost_on_record(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d)
+bool checker_durable(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d)
 {
-	const struct ghost_pq *pq = ghost_pq(node->sim->ghost, node, seq);
+	const struct checker_pq *pq = checker_pq(node->sim->checker, node, seq);
 	u32 i;
 
 	for (i = 0; i < pq->q_count; i++)
@@ -219,13 +219,13 @@ bool ghost_on_record(struct sim_node *node, u64 view, u64 seq, const struct pbft
 	return false;
 }
 
-void ghost_prepared(struct sim_node *node, u64 view, u64 seq,
-		    const struct pbft_digest *d)
+void checker_prepared(struct sim_node *node, u64 view, u64 seq,
+		      const struct pbft_digest *d)
 {
-	struct ghost *g = node->sim->ghost;
-	struct ghost_vote *v = ghost_vote(g, node->id, GHOST_P, view, seq);
-	struct ghost_vote *all;
-	struct ghost_pq *pq;
+	struct checker *g = node->sim->checker;
+	struct checker_vote *v = checker_vote(g, node->id, CHECKER_P, view, seq);
+	struct checker_vote *all;
+	struct checker_pq *pq;
 
 	if (v->node) {
 		if (!pbft_digest_eq(&v->d, d))
@@ -234,19 +234,19 @@ void ghost_prepared(struct sim_node *node, u64 view, u64 seq,
 				      llu(seq), llu(view));
 		return;
 	}
-	vote_set(g, v, node->id, GHOST_P, view, seq, d);
+	vote_set(g, v, node->id, CHECKER_P, view, seq, d);
 	check_may_vote(node, view, seq, "prepares");
-	v = ghost_vote(g, node->id, GHOST_Q, view, seq);
+	v = checker_vote(g, node->id, CHECKER_Q, view, seq);
 	if (!v->node || !pbft_digest_eq(&v->d, d))
 		sim_violation(g->sim, "14 P in Q: replica %u prepared %08x at %llu in view %llu without having pre-prepared it",
 			      node->id, short_digest(d), llu(seq), llu(view));
-	all = ghost_vote(g, 0, GHOST_PREPARED, view, seq);
+	all = checker_vote(g, 0, CHECKER_PREPARED, view, seq);
 	if (!all->node)
-		vote_set(g, all, 0, GHOST_PREPARED, view, seq, d);
+		vote_set(g, all, 0, CHECKER_PREPARED, view, seq, d);
 	else if (!pbft_digest_eq(&all->d, d))
 		sim_violation(g->sim, "6 prepared: %08x and %08x are both prepared at %llu in view %llu",
 			      short_digest(&all->d), short_digest(d), llu(seq), llu(view));
-	pq = ghost_pq(g, node, seq);
+	pq = checker_pq(g, node, seq);
 	if (!pq->has_p || view >= pq->p.view) {
 		pq->has_p = true;
 		pq->p_pruned = false;
@@ -255,9 +255,9 @@ void ghost_prepared(struct sim_node *node, u64 view, u64 seq,
 	}
 }
 
-static void lock(struct ghost *g, const struct ghost_vote *v)
+static void lock(struct checker *g, const struct checker_vote *v)
 {
-	struct ghost_slot *s = ghost_slot(g, v->seq);
+	struct checker_slot *s = checker_slot(g, v->seq);
 
 	if (s->locked && !pbft_digest_eq(&s->lock_d, &v->d))
 		sim_violation(g->sim, "1 agreement: %llu could commit as %08x in view %llu and as %08x in view %llu",
@@ -273,9 +273,9 @@ static void lock(struct ghost *g, const struct ghost_vote *v)
 
 /*
  * With the liars' help q COMMITs make a certificate. A replica that has been repaired helps no
- * more, but what it had said before may still count somewhere: see ghost_certificate().
+ * more, but what it had said before may still count somewhere: see checker_certificate().
  */
-static void consider(struct ghost *g, struct ghost_vote *v)
+static void consider(struct checker *g, struct checker_vote *v)
 {
 	u64 by = v->by;
 	u32 i;
@@ -287,53 +287,53 @@ static void consider(struct ghost *g, struct ghost_vote *v)
 		lock(g, v);
 }
 
-void ghost_certificate(struct ghost *g, u64 seq, const struct pbft_digest *d)
+void checker_certificate(struct checker *g, u64 seq, const struct pbft_digest *d)
 {
 	u32 i;
 
 	for (i = 0; i < g->vote_cap; i++) {
-		const struct ghost_vote *v = &g->votes[i];
+		const struct checker_vote *v = &g->votes[i];
 
-		if (v->node && v->kind == GHOST_COMMITS && v->could && v->seq == seq &&
+		if (v->node && v->kind == CHECKER_COMMITS && v->could && v->seq == seq &&
 		    pbft_digest_eq(&v->d, d))
 			lock(g, v);
 	}
 }
 
 /* A COMMIT leaves. */
-void ghost_commit(struct sim_node *node, u64 view, u64 seq,
-		  const struct pbft_digest *d)
+void checker_commit(struct sim_node *node, u64 view, u64 seq,
+		    const struct pbft_digest *d)
 {
-	struct ghost *g = node->sim->ghost;
-	struct ghost_vote *v = ghost_vote(g, 0, GHOST_COMMITS, view, seq);
+	struct checker *g = node->sim->checker;
+	struct checker_vote *v = checker_vote(g, 0, CHECKER_COMMITS, view, seq);
 
 	if (!v->node)
-		vote_set(g, v, 0, GHOST_COMMITS, view, seq, d);
+		vote_set(g, v, 0, CHECKER_COMMITS, view, seq, d);
 	v->by |= 1ull << node->id;
 	consider(g, v);
 }
 
 /* Its words of @view count a while longer. */
-static bool left_long_ago(const struct ghost *g, const struct ghost_node *gn, u64 view)
+static bool left_long_ago(const struct checker *g, const struct checker_node *gn, u64 view)
 {
 	const struct pbft_config *cfg = &g->sim->plan.cfg;
 
 	if (gn->left_to <= view)
 		return false;
-	return gn->left_to - view > GHOST_VIEWS ||
-	       g->sim->now > gn->left[view % GHOST_VIEWS] + cfg->t_max + 4 * cfg->t_base;
+	return gn->left_to - view > CHECKER_VIEWS ||
+	       g->sim->now > gn->left[view % CHECKER_VIEWS] + cfg->t_max + 4 * cfg->t_base;
 }
 
 /* Another replica lies from now on: it may add its COMMIT to any others' that still count. */
-void ghost_turned(struct sim *sim)
+void checker_turned(struct sim *sim)
 {
-	struct ghost *g = sim->ghost;
+	struct checker *g = sim->checker;
 	u32 i, j;
 
 	for (i = 0; i < g->vote_cap; i++) {
-		struct ghost_vote v = g->votes[i];
+		struct checker_vote v = g->votes[i];
 
-		if (!v.node || v.kind != GHOST_COMMITS)
+		if (!v.node || v.kind != CHECKER_COMMITS)
 			continue;
 		for (j = 0; j < sim->id.n; j++)
 			if (left_long_ago(g, &g->nodes[j], v.view))
@@ -343,10 +343,10 @@ void ghost_turned(struct sim *sim)
 	}
 }
 
-void ghost_vc_seen(struct ghost *g, u32 from, const struct pbft_view_change *m)
+void checker_vc_seen(struct checker *g, u32 from, const struct pbft_view_change *m)
 {
 	u32 len = le32_to_cpu(m->hdr.length), i;
-	struct ghost_vc *vc;
+	struct checker_vc *vc;
 	struct pbft_digest dv;
 
 	pbft_vc_digest(&dv, m);
@@ -364,21 +364,21 @@ void ghost_vc_seen(struct ghost *g, u32 from, const struct pbft_view_change *m)
 	memcpy(vc->m, m, len);
 }
 
-void ghost_sent(struct sim *sim, u32 from, u32 to, const void *msg, u32 len)
+void checker_sent(struct sim *sim, u32 from, u32 to, const void *msg, u32 len)
 {
 	const struct pbft_hdr *h = msg;
 	struct pbft_head head;
 
 	if (h->type == PBFT_VIEW_CHANGE &&
 	    pbft_wire_check(&sim->id, msg, len, &head) == PBFT_OK)
-		ghost_vc_seen(sim->ghost, from, msg);
+		checker_vc_seen(sim->checker, from, msg);
 }
 
 /* ---- execution ------------------------------------------------------------ */
 
-void ghost_request(struct sim_node *node, u64 seq, u32 index,
-		   const struct pbft_batch_req *req, const struct kv_answer *a,
-		   bool executed)
+void checker_request(struct sim_node *node, u64 seq, u32 index,
+		     const struct pbft_batch_req *req, const struct kv_answer *a,
+		     bool executed)
 {
 	struct sim *sim = node->sim;
 	struct sim_op *op;
@@ -409,10 +409,10 @@ void ghost_request(struct sim_node *node, u64 seq, u32 index,
 			      node->id, req->client, llu(req->session), llu(req->t));
 }
 
-void ghost_executed(struct sim_node *node, const struct pbft_log_head *head,
-		    u32 count, const struct kv_answer *answers)
+void checker_executed(struct sim_node *node, const struct pbft_log_head *head,
+		      u32 count, const struct kv_answer *answers)
 {
-	struct ghost_slot *s = ghost_slot(node->sim->ghost, head->seq);
+	struct checker_slot *s = checker_slot(node->sim->checker, head->seq);
 	u64 results = count ? sim_hash64(answers, count * sizeof(*answers)) : 0;
 
 	if (node->app.state.corrupt)
@@ -429,30 +429,30 @@ void ghost_executed(struct sim_node *node, const struct pbft_log_head *head,
 	}
 }
 
-void ghost_corrupted(struct sim_node *node, u64 seq)
+void checker_corrupted(struct sim_node *node, u64 seq)
 {
-	struct ghost_node *gn = &node->sim->ghost->nodes[node->id];
+	struct checker_node *gn = &node->sim->checker->nodes[node->id];
 
 	gn->corrupt_seq = max(gn->corrupt_seq, seq);
-	node->sim->ghost->corrupt_ever = true;
+	node->sim->checker->corrupt_ever = true;
 }
 
-bool ghost_same_state(struct sim *sim, const struct pbft_log_head *head,
-		      const struct pbft_digest *app)
+bool checker_same_state(struct sim *sim, const struct pbft_log_head *head,
+			const struct pbft_digest *app)
 {
-	struct ghost_slot *s = ghost_slot(sim->ghost, head->seq);
+	struct checker_slot *s = checker_slot(sim->checker, head->seq);
 	struct pbft_digest d;
 
 	pbft_checkpoint_digest(&d, &sim->id, head->seq, app, &head->chain, head->time);
 	return s->checkpointed && pbft_digest_eq(&d, &s->ck);
 }
 
-void ghost_installed(struct sim_node *node, const struct pbft_log_head *head,
-		     const struct pbft_digest *app)
+void checker_installed(struct sim_node *node, const struct pbft_log_head *head,
+		       const struct pbft_digest *app)
 {
-	struct ghost *g = node->sim->ghost;
-	struct ghost_node *gn = &g->nodes[node->id];
-	struct ghost_slot *s = ghost_slot(g, head->seq);
+	struct checker *g = node->sim->checker;
+	struct checker_node *gn = &g->nodes[node->id];
+	struct checker_slot *s = checker_slot(g, head->seq);
 	struct pbft_digest d;
 
 	pbft_checkpoint_digest(&d, &node->sim->id, head->seq, app, &head->chain,
@@ -465,13 +465,13 @@ void ghost_installed(struct sim_node *node, const struct pbft_log_head *head,
 	gn->apply_time = head->time;
 	/* what is not here any more is committed anew; repaired, it executes again */
 	gn->committed = min(gn->committed, head->seq);
-	if (ghost_maybe_corrupt(g, node->id, head->seq))
+	if (checker_maybe_corrupt(g, node->id, head->seq))
 		gn->exec = min(gn->exec, head->seq);
 }
 
-void ghost_born(struct sim_node *node, bool remembers)
+void checker_born(struct sim_node *node, bool remembers)
 {
-	struct ghost_node *gn = &node->sim->ghost->nodes[node->id];
+	struct checker_node *gn = &node->sim->checker->nodes[node->id];
 	struct pbft_status st;
 
 	gn->remembers = remembers;
@@ -499,9 +499,9 @@ void ghost_born(struct sim_node *node, bool remembers)
 	gn->h_persisted = 0;
 }
 
-void ghost_bound(struct sim_node *node, const struct pbft_log_head *head)
+void checker_bound(struct sim_node *node, const struct pbft_log_head *head)
 {
-	struct ghost_node *gn = &node->sim->ghost->nodes[node->id];
+	struct checker_node *gn = &node->sim->checker->nodes[node->id];
 
 	gn->ahead.head.seq = 0;
 	gn->apply_next = head->seq + 1;

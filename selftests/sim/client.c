@@ -350,7 +350,7 @@ static bool enough(const struct sim *sim, u64 who, u8 status)
 	const struct pbft_config *cfg = &sim->plan.cfg;
 
 	if (status == PBFT_ST_OUT_OF_ORDER)
-		return mode_weight(cfg, who) > mode_liars(cfg);
+		return mode_weight(cfg, who) > mode_byzantine(cfg);
 	return cfg->read_only ? mode_quorum(cfg, who) : mode_weight(cfg, who) > cfg->f;
 }
 
@@ -416,7 +416,7 @@ static void count_logged(struct sim_client *c, struct client_slot *s)
 	sim->stats->logged++;
 	trace(sim, "%s completes %llu.%llu logged at %llu", trace_end(c->id),
 	      (unsigned long long)op->session, (unsigned long long)op->t, (unsigned long long)seq);
-	logged_promised(sim, op, seq);
+	logged_certified(sim, op, seq);
 	if (prng_chance(r, sim->plan.result_ppm))
 		client_result(c, op->t - (prng_chance(r, 500000) ? 0 : prng_below(r, op->t)));
 }

@@ -123,9 +123,9 @@ void reads_check(struct sim *sim);
 /* ---- logged.c: does LOGGED keep its promise? ----------------------------- */
 
 /* A correct replica says it. */
-void logged_said(struct sim_node *node, const struct pbft_reply *m);
+void logged_sent(struct sim_node *node, const struct pbft_reply *m);
 /* A correct node holds that @op executes in batch @seq or before. */
-void logged_promised(struct sim *sim, struct sim_op *op, u64 seq);
+void logged_certified(struct sim *sim, struct sim_op *op, u64 seq);
 /* Batch @seq has been executed for the first time. */
 void logged_executed(struct sim *sim, u64 seq);
 /* At the end: operations whose clients saw no result get the one that they had. */

@@ -46,7 +46,7 @@ struct kv_state {
 	struct kv_change {
 		u64 epoch, end;
 		u64 sum;	/* the digest has this in place of the words */
-		struct kv_words {
+		struct kv_votes {
 			u64 time;	/* of the last one */
 			u64 ready_at[PBFT_N_MAX];	/* by party */
 			u64 misses[PBFT_N_MAX], missed_at[PBFT_N_MAX];

@@ -250,7 +250,7 @@ static void told(void *arg, const struct pbft_record *rec)
 	compact_check(node, rec);
 	/* what survived without having been waited for was promised to nobody yet */
 	if (d->durable.journal.end >= d->synced)
-		ghost_survived(node, rec);
+		checker_survived(node, rec);
 }
 
 /* A disk may be smaller than a journal should have: it is to become full often. */
@@ -267,7 +267,7 @@ static void open_journal(struct sim_node *node, const struct pbft_config *cfg, c
 	d->durable.cfg = *cfg;
 	d->durable.host.enter = enter;
 	d->durable.host.leave = leave;
-	d->durable.host.told = told;
+	d->durable.host.replayed = told;
 	d->durable.host.arg = node;
 	err = pbft_journal_open(&d->durable.journal, &node->sim->id, node->id, &io, d->size, 0,
 				nonce, &why);

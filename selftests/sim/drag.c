@@ -56,7 +56,7 @@ static void print(const struct sim *sim)
 		all += sim->clients[i].completed;
 	printf("%-30s %4u %8llu %8.1f %12.3f %5llu\n", fault->name, sim->plan.cfg.turn, llu(delay / MS),
 	       (double)all * SEC / sim->now, (double)victim * (i - 1) / (all - victim),
-	       llu(sim->ghost->nodes[1].view));
+	       llu(sim->checker->nodes[1].view));
 }
 
 /* Return: false: the delay was too long. */
@@ -78,7 +78,7 @@ static bool run(u32 turn)
 	sim_init(sim, 1, &plan);
 	for (i = 0; i < plan.clients; i++)
 		sim->clients[i].told = &get;
-	while (dared && ghost_committed(sim) < BATCHES && sim_event_next(sim, &ev)) {
+	while (dared && checker_committed(sim) < BATCHES && sim_event_next(sim, &ev)) {
 		sim_dispatch(sim, &ev);
 		if (sim_failed(sim)) {
 			fprintf(stderr, "pbft-sim-drag: %s\n", sim->violation);

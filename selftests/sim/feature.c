@@ -10,8 +10,8 @@
 
 enum {
 	X_LOSS, X_DUP, X_REORDER, X_REPLAY, X_CORRUPT, X_MTU, X_BIG, X_BYZ_CLIENTS,
-	X_LIARS, X_SLOW_APP, X_JOURNAL, X_CORRUPT_STATE, X_READS, X_TENTATIVE, X_TURNS,
-	X_EARLY, X_LOGGED, X_MEMBERS, X_ROTA, X_EARLY_CHANGES, X_AT_FLUSH, X_BURSTS,
+	X_BYZANTINE, X_SLOW_APP, X_JOURNAL, X_CORRUPT_STATE, X_READS, X_TENTATIVE, X_TURNS,
+	X_EARLY, X_LOGGED, X_MEMBERS, X_ROTATION, X_EARLY_CHANGES, X_AT_FLUSH, X_BURSTS,
 	X_AT_COMPACTION, X_SLOW_NETWORK, X_HANDOVER,
 	X_MAX
 };
@@ -37,12 +37,12 @@ static const char * const names[FEATURES] = {
 	[X_FIRST + X_REORDER] = "reorder", [X_FIRST + X_REPLAY] = "replay",
 	[X_FIRST + X_CORRUPT] = "corrupt", [X_FIRST + X_MTU] = "mtu",
 	[X_FIRST + X_BIG] = "big-ops", [X_FIRST + X_BYZ_CLIENTS] = "faulty-clients",
-	[X_FIRST + X_LIARS] = "liars", [X_FIRST + X_SLOW_APP] = "slow-app",
+	[X_FIRST + X_BYZANTINE] = "liars", [X_FIRST + X_SLOW_APP] = "slow-app",
 	[X_FIRST + X_JOURNAL] = "journal",
 	[X_FIRST + X_CORRUPT_STATE] = "corrupt-state", [X_FIRST + X_READS] = "reads",
 	[X_FIRST + X_TENTATIVE] = "tentative", [X_FIRST + X_TURNS] = "turns",
 	[X_FIRST + X_EARLY] = "early-votes", [X_FIRST + X_LOGGED] = "logged",
-	[X_FIRST + X_MEMBERS] = "members", [X_FIRST + X_ROTA] = "rota",
+	[X_FIRST + X_MEMBERS] = "members", [X_FIRST + X_ROTATION] = "rota",
 	[X_FIRST + X_EARLY_CHANGES] = "early-changes", [X_FIRST + X_AT_FLUSH] = "at-flush",
 	[X_FIRST + X_BURSTS] = "bursts", [X_FIRST + X_AT_COMPACTION] = "at-compaction",
 	[X_FIRST + X_SLOW_NETWORK] = "slow-network", [X_FIRST + X_HANDOVER] = "hand-over",
@@ -112,7 +112,7 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 		p->clients -= p->byz_clients;
 		p->byz_clients = 0;
 	}
-	p->byz = has(out, X_LIARS) ? 0 : p->byz;
+	p->byz = has(out, X_BYZANTINE) ? 0 : p->byz;
 	if (has(out, X_SLOW_APP)) {
 		p->app_delay = 20000;
 		p->durable_ppm = 1000000;
@@ -146,7 +146,7 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 		p->changes = 1;
 	if (has(out, X_MEMBERS))
 		p->changes = 0;
-	if (has(out, X_ROTA))
+	if (has(out, X_ROTATION))
 		p->cfg.turn = 0;
 	if (opt->until)
 		p->chaos = min(p->chaos, opt->until * MS);

@@ -9,13 +9,13 @@ static void judge(struct sim *sim, const struct sim_op *op)
 			      op->client, llu(op->session), llu(op->t), llu(op->logged_at));
 }
 
-void logged_promised(struct sim *sim, struct sim_op *op, u64 seq)
+void logged_certified(struct sim *sim, struct sim_op *op, u64 seq)
 {
 	if (op->logged_at && op->logged_at <= seq)
 		return;
 	op->logged_at = seq;
 	/* with a liar's help a client may believe a number that is far too high */
-	if (seq <= ghost_committed(sim) && ghost_slot(sim->ghost, seq)->executed)
+	if (seq <= checker_committed(sim) && checker_slot(sim->checker, seq)->executed)
 		judge(sim, op);
 }
 
@@ -31,18 +31,18 @@ void logged_executed(struct sim *sim, u64 seq)
 /* A quorum has the batch on record, and each one before it that nobody has executed yet. */
 static void check_final(struct sim_node *node, u64 seq)
 {
-	struct ghost *g = node->sim->ghost;
+	struct checker *g = node->sim->checker;
 	u64 n;
 
-	for (n = seq; n && !ghost_slot(g, n)->applied; n--) {
+	for (n = seq; n && !checker_slot(g, n)->applied; n--) {
 		check_committed(node, n);
-		if (!ghost_slot(g, n)->committed)
+		if (!checker_slot(g, n)->committed)
 			sim_violation(g->sim, "26 logged: replica %u says it of batch %llu, and %llu is not committed",
 				      node->id, llu(seq), llu(n));
 	}
 }
 
-void logged_said(struct sim_node *node, const struct pbft_reply *m)
+void logged_sent(struct sim_node *node, const struct pbft_reply *m)
 {
 	u64 seq = le64_to_cpu(m->hdr.seq);
 	u32 client = le32_to_cpu(m->client);
@@ -58,7 +58,7 @@ void logged_said(struct sim_node *node, const struct pbft_reply *m)
 		return;
 	op = client_op(sim, client, le64_to_cpu(m->session), le64_to_cpu(m->t));
 	if (op)
-		logged_promised(sim, op, seq);
+		logged_certified(sim, op, seq);
 	else
 		sim_violation(sim, "26 logged: replica %u says it of a request that client %u never made",
 			      node->id, client);

@@ -5,29 +5,29 @@
  */
 #include "members.h"
 
-struct kv_op members_op(const struct sim *sim, enum members_word word, u64 parties)
+struct kv_op members_op(const struct sim *sim, enum members_vote word, u64 parties)
 {
 	return (struct kv_op){
-		.kind = KV_GET, .a = cpu_to_le64(parties), .b = cpu_to_le64(sim->id.epoch * WORDS + word),
+		.kind = KV_GET, .a = cpu_to_le64(parties), .b = cpu_to_le64(sim->id.epoch * VOTE_KINDS + word),
 	};
 }
 
 /* Liars never miss the dead one. Correct voters are mistaken only until all heals. */
-static bool says(const struct change *ch, const struct party *p, enum members_word word)
+static bool says(const struct change *ch, const struct party *p, enum members_vote word)
 {
-	if (word == WORD_READY)
+	if (word == VOTE_READY)
 		return p->ready;
-	if (word == WORD_MISSING)
+	if (word == VOTE_MISSING)
 		return p->old && !p->byz && ch->parties[__ffs64(ch->dead)].off;
-	if (word == WORD_BOTH)
-		return ch->old->healed && p->ready && (!p->old || says(ch, p, WORD_MISSING));
+	if (word == VOTE_BOTH)
+		return ch->old->healed && p->ready && (!p->old || says(ch, p, VOTE_MISSING));
 	return ch->slanderers >> (p - ch->parties) & 1 && (p->byz || !ch->old->healed);
 }
 
 void members_speak(struct sim_client *c, struct sim_op *op)
 {
 	struct change *ch = c->sim->ends;
-	enum members_word word;
+	enum members_vote word;
 	struct kv_op said;
 	u64 parties = 0;
 	u32 i;
@@ -35,10 +35,10 @@ void members_speak(struct sim_client *c, struct sim_op *op)
 	if (!ch || c->sim->plan.scripted || c->sim->now < ch->due ||
 	    (op->kind != KV_GET && (ch->end || prng_chance(&ch->rng, 500000))))
 		return;
-	word = ch->dead ? prng_below(&ch->rng, WORDS) : WORD_READY;
+	word = ch->dead ? prng_below(&ch->rng, VOTE_KINDS) : VOTE_READY;
 	for (i = 0; i < ch->count; i++)
 		if (party_runs(ch, &ch->parties[i]) && says(ch, &ch->parties[i], word) &&
-		    (ch->old->healed || prng_chance(&ch->rng, ch->say_ppm)))
+		    (ch->old->healed || prng_chance(&ch->rng, ch->vote_ppm)))
 			parties |= BIT_ULL(i);
 	said = members_op(c->sim, word, parties);
 	op->kind = said.kind;
@@ -46,13 +46,13 @@ void members_speak(struct sim_client *c, struct sim_op *op)
 	op->b = le64_to_cpu(said.b);
 }
 
-static void hear(const struct change *ch, struct kv_words *w, enum members_word word, u32 party)
+static void hear(const struct change *ch, struct kv_votes *w, enum members_vote word, u32 party)
 {
-	if (word == WORD_READY || word == WORD_BOTH)
+	if (word == VOTE_READY || word == VOTE_BOTH)
 		w->ready_at[party] = w->time;
-	if (word == WORD_READY)
+	if (word == VOTE_READY)
 		return;
-	w->misses[party] = word == WORD_SLANDER ? ~ch->dead : ch->dead;
+	w->misses[party] = word == VOTE_SLANDER ? ~ch->dead : ch->dead;
 	w->missed_at[party] = w->time;
 }
 
@@ -65,10 +65,10 @@ static void count(struct pbft_epoch_side *side, const struct sim_node *node, boo
 	side->only |= (u64)!both << node->id;
 }
 
-static bool is_final(const struct change *ch, const struct kv_words *w)
+static bool is_final(const struct change *ch, const struct kv_votes *w)
 {
-	const u64 ready = pbft_epoch_fresh(w->ready_at, ch->count, w->time, ch->word_life);
-	const u64 fresh = pbft_epoch_fresh(w->missed_at, ch->count, w->time, ch->word_life);
+	const u64 ready = pbft_epoch_fresh(w->ready_at, ch->count, w->time, ch->vote_life);
+	const u64 fresh = pbft_epoch_fresh(w->missed_at, ch->count, w->time, ch->vote_life);
 	struct pbft_epoch_side old = { 0 }, next = { 0 };
 	u32 i;
 
@@ -89,7 +89,7 @@ void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op
 	struct kv_change *k = &s->change;
 	u64 parties;
 
-	if (!ch || op->kind != KV_GET || le64_to_cpu(op->b) / WORDS != sim->id.epoch)
+	if (!ch || op->kind != KV_GET || le64_to_cpu(op->b) / VOTE_KINDS != sim->id.epoch)
 		return;
 	if (k->epoch != sim->id.epoch)
 		*k = (struct kv_change){ .epoch = sim->id.epoch };
@@ -97,7 +97,7 @@ void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op
 		return;
 	k->words.time = s->head.time;
 	for (parties = le64_to_cpu(op->a); parties; parties &= parties - 1)
-		hear(ch, &k->words, le64_to_cpu(op->b) % WORDS, __ffs64(parties));
+		hear(ch, &k->words, le64_to_cpu(op->b) % VOTE_KINDS, __ffs64(parties));
 	k->sum = sim_hash64(&k->words, sizeof(k->words));
 	if (is_final(ch, &k->words))
 		k->end = pbft_epoch_end(s->head.seq + 1, sim->plan.cfg.l, sim->plan.cfg.k,

@@ -29,12 +29,12 @@ void members_told(struct sim_node *node, const struct pbft_reply *m)
 	check_told(ch);
 }
 
-static bool counts(const struct change *ch, const struct kv_words *w, u64 said)
+static bool counts(const struct change *ch, const struct kv_votes *w, u64 said)
 {
-	return said && w->time - said < ch->word_life;
+	return said && w->time - said < ch->vote_life;
 }
 
-static void check_missed(const struct change *ch, const struct kv_words *w)
+static void check_missed(const struct change *ch, const struct kv_votes *w)
 {
 	u64 by = 0;
 	u32 i;
@@ -48,7 +48,7 @@ static void check_missed(const struct change *ch, const struct kv_words *w)
 }
 
 /* There is no way back from here: those on whom the change rests must have been there. */
-static void check_ready(struct change *ch, const struct kv_words *w)
+static void check_ready(struct change *ch, const struct kv_votes *w)
 {
 	u64 old = 0, next = 0;
 	u32 i, missing = 0;
@@ -105,12 +105,12 @@ static void check_signers(const struct change *ch, u64 signers)
 /* The next ghost knows nothing but this checkpoint. */
 static void hand_over(const struct change *ch)
 {
-	const struct pbft_log_head *head = &ch->closing.head;
-	struct ghost *g = ch->next->ghost;
-	struct ghost_slot *s = ghost_slot(g, head->seq);
+	const struct pbft_log_head *head = &ch->epoch_cert.head;
+	struct checker *g = ch->next->checker;
+	struct checker_slot *s = checker_slot(g, head->seq);
 	u32 i;
 
-	pbft_checkpoint_digest(&s->ck, &ch->next->id, head->seq, &ch->closing.app, &head->chain,
+	pbft_checkpoint_digest(&s->ck, &ch->next->id, head->seq, &ch->epoch_cert.app, &head->chain,
 			       head->time);
 	s->checkpointed = true;
 	s->applied = true;
@@ -120,13 +120,13 @@ static void hand_over(const struct change *ch)
 		g->nodes[i].ck_persisted = head->seq;
 }
 
-void members_closed(struct change *ch, const struct pbft_epoch_start *closing, u64 signers)
+void members_closed(struct change *ch, const struct pbft_epoch_start *epoch_cert, u64 signers)
 {
-	if (!ch->closing.head.seq) {
-		ch->closing = *closing;
+	if (!ch->epoch_cert.head.seq) {
+		ch->epoch_cert = *epoch_cert;
 		check_signers(ch, signers);
 		hand_over(ch);
 	}
-	if (closing->head.seq != ch->end || !closing_eq(closing, &ch->closing))
+	if (epoch_cert->head.seq != ch->end || !epoch_cert_eq(epoch_cert, &ch->epoch_cert))
 		sim_violation(ch->old, "27 differ: the epoch has two closings");
 }

@@ -41,9 +41,9 @@ static enum face face(const struct change *ch, const struct party *p, u32 asker)
 	return p->byz && !ch->desert ? prng_mix(ch->next->seed + asker) % FACES : FACE_TRUE;
 }
 
-bool party_shows_closing(struct change *ch, const struct party *p, u32 asker)
+bool party_shows_cert(struct change *ch, const struct party *p, u32 asker)
 {
-	return p->closing.head.seq && face(ch, p, asker) == FACE_TRUE && answers(ch, p, asker);
+	return p->epoch_cert.head.seq && face(ch, p, asker) == FACE_TRUE && answers(ch, p, asker);
 }
 
 static void sign(struct party *p)
@@ -62,8 +62,8 @@ static void ask(struct change *ch, struct party *p, u32 i)
 	u32 self = address(ch, p), j;
 	u64 signers = 0;
 
-	if (party_shows_closing(ch, peer, self)) {
-		p->closing = peer->closing;
+	if (party_shows_cert(ch, peer, self)) {
+		p->epoch_cert = peer->epoch_cert;
 		return;
 	}
 	if (!peer->signature.head.seq || face(ch, peer, self) == FACE_NONE ||
@@ -72,11 +72,11 @@ static void ask(struct change *ch, struct party *p, u32 i)
 	p->heard[i] = peer->signature;
 	p->heard[i].app.b[0] ^= face(ch, peer, self) == FACE_FALSE;
 	for (j = 0; j < ch->old->id.n; j++)
-		signers |= (u64)closing_eq(&p->heard[j], &p->heard[i]) << j;
+		signers |= (u64)epoch_cert_eq(&p->heard[j], &p->heard[i]) << j;
 	if (!pbft_epoch_closed(&ch->old->plan.cfg, signers))
 		return;
-	p->closing = p->heard[i];
-	members_closed(ch, &p->closing, signers);
+	p->epoch_cert = p->heard[i];
+	members_closed(ch, &p->epoch_cert, signers);
 }
 
 /* Return: it has the closing. */
@@ -89,10 +89,10 @@ static bool collect(struct change *ch, struct party *p)
 		p->ready |= prng_chance(&ch->rng, 200000);
 	if (p->old)
 		sign(p);
-	for (i = 0; i < ch->count && !p->closing.head.seq; i++)
+	for (i = 0; i < ch->count && !p->epoch_cert.head.seq; i++)
 		if (ch->old->plan.scripted || prng_chance(&ch->rng, 500000))
 			ask(ch, p, i);
-	return p->closing.head.seq;
+	return p->epoch_cert.head.seq;
 }
 
 /* ---- the power fails -------------------------------------------------------------- */
@@ -101,7 +101,7 @@ static void lose_memory(struct party *p)
 {
 	memset(p->heard, 0, sizeof(p->heard));
 	memset(&p->signature, 0, sizeof(p->signature));
-	p->closing = p->recorded;
+	p->epoch_cert = p->recorded;
 	p->step = STEP_COLLECT;
 }
 
@@ -140,19 +140,19 @@ static void go_down(struct party *p)
 	app_unbind(next, true);
 }
 
-static struct pbft_epoch_start start_of(struct sim_node *node, struct pbft_epoch_start closing)
+static struct pbft_epoch_start start_of(struct sim_node *node, struct pbft_epoch_start epoch_cert)
 {
 	struct pbft_epoch_start own = { .head = node->app.durable.head };
 
 	app_digest(&node->app.durable, &own.app);
-	closing.has_state = closing_eq(&own, &closing);
-	return closing;
+	epoch_cert.has_state = epoch_cert_eq(&own, &epoch_cert);
+	return epoch_cert;
 }
 
 /* Return: false: the power has failed. */
 static bool begin_journal(struct change *ch, struct party *p)
 {
-	struct pbft_epoch_start start = start_of(p->next, p->closing);
+	struct pbft_epoch_start start = start_of(p->next, p->epoch_cert);
 	/* who keeps its key, and may have lost a journal, cannot know that it has not voted there */
 	bool forgot = p->frail && !(ch->ready >> (p - ch->parties) & 1);
 
@@ -166,7 +166,7 @@ static bool begin_journal(struct change *ch, struct party *p)
 /* A daemon does not know how far it came, and begins the epoch at each start. */
 void members_restart(struct sim_node *node)
 {
-	struct pbft_epoch_start start = start_of(node, node->sim->began->closing);
+	struct pbft_epoch_start start = start_of(node, node->sim->began->epoch_cert);
 
 	disk_begin(node, node->disk.top ? &start : NULL, 0);
 }
@@ -174,7 +174,7 @@ void members_restart(struct sim_node *node)
 /* As with a journal in mode async: it has its first records, and a crash takes them. */
 bool members_make(struct sim_node *node, struct pbft_config *cfg)
 {
-	const struct pbft_epoch_start start = start_of(node, node->sim->began->closing);
+	const struct pbft_epoch_start start = start_of(node, node->sim->began->epoch_cert);
 	struct pbft_out first[PBFT_EPOCH_RECORDS];
 	u32 i, count = pbft_epoch_records(&node->sim->id, &start, first);
 
@@ -191,7 +191,7 @@ bool members_make(struct sim_node *node, struct pbft_config *cfg)
 	if (!node->byz)
 		return true;
 	/* a liar asks nobody what it has promised */
-	node->core->witnesses.waits = false;
+	node->core->rollback.waits = false;
 	sim_event_add(node->sim, node->sim->now + 1, SIM_EV_BYZ, node->id);
 	return false;
 }
@@ -200,7 +200,7 @@ static void come_up(struct party *p)
 {
 	struct sim_node *node = p->next;
 
-	node->sim->stats->stateless += !p->byz && !start_of(node, p->closing).has_state;
+	node->sim->stats->stateless += !p->byz && !start_of(node, p->epoch_cert).has_state;
 	node->absent = false;
 	replica_start(node, false);
 }
@@ -213,7 +213,7 @@ static void step(struct change *ch, struct party *p)
 			return;
 		break;
 	case STEP_RECORD:
-		p->recorded = p->closing;
+		p->recorded = p->epoch_cert;
 		break;
 	case STEP_DOWN:
 		go_down(p);
@@ -260,7 +260,7 @@ void party_act(struct change *ch, struct party *p)
 		go_down(p);
 		p->off = true;
 		p->step = STEP_DONE;
-	} else if ((p->signature.head.seq || p->closing.head.seq) && power_fails(ch, p)) {
+	} else if ((p->signature.head.seq || p->epoch_cert.head.seq) && power_fails(ch, p)) {
 		party_cut(ch, p);
 	} else {
 		step(ch, p);

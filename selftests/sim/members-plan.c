@@ -77,7 +77,7 @@ static bool draw(struct members_draft *d, struct prng *r, const struct sim *old,
 		else if (p < n ? frail >> p & 1 : prng_chance(r, 200000))
 			d->frail |= BIT_ULL(i);
 	}
-	return mode_weight(cfg, d->plan.byz | d->frail) <= mode_liars(cfg);
+	return mode_weight(cfg, d->plan.byz | d->frail) <= mode_byzantine(cfg);
 }
 
 static void cast(struct change *ch, const struct members_draft *d)
@@ -138,8 +138,8 @@ static void plan_change(struct sim *old, struct prng *r)
 	ch->cut_ppm = old->plan.journal ? prng_below(r, 300000) : 0;
 	ch->sleepy = prng_u64(r) & prng_u64(r) & ~1ull;
 	ch->slanderers = mode_fill(cfg, r, byzantine(old), PBFT_VOTERS(cfg)->quorum - 1);
-	ch->word_life = cfg->t_base << prng_below(r, 6) >> 2;
-	ch->say_ppm = prng_range(r, 300000, 1000000);
+	ch->vote_life = cfg->t_base << prng_below(r, 6) >> 2;
+	ch->vote_ppm = prng_range(r, 300000, 1000000);
 	sim_event_add(old, ch->due, SIM_EV_MEMBERS, 0);
 }
 
@@ -151,7 +151,7 @@ void members_plan(struct sim *first)
 	u32 i;
 
 	prng_seed(&r, first->seed, 20);
-	first->sturdy = ~mode_fill(&plan->cfg, &r, plan->byz, mode_liars(&plan->cfg)) | byzantine(first);
+	first->sturdy = ~mode_fill(&plan->cfg, &r, plan->byz, mode_byzantine(&plan->cfg)) | byzantine(first);
 	for (i = 0; i < plan->changes; i++, sim = sim->next)
 		plan_change(sim, &r);
 	sim->began->desert = prng_chance(&r, 400000);

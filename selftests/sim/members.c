@@ -10,9 +10,9 @@ static bool released(const struct change *ch)
 	u32 i;
 
 	for (i = 0; i < next->id.n; i++)
-		if (next->ghost->nodes[i].h > ch->closing.head.seq)
+		if (next->checker->nodes[i].h > ch->epoch_cert.head.seq)
 			return true;
-	return next->ends && next->ends->closing.head.seq;
+	return next->ends && next->ends->epoch_cert.head.seq;
 }
 
 /* With the old key of @place, a thief tells the client that all is done. */
@@ -50,7 +50,7 @@ static bool client_act(struct change *ch, struct sim_client *c)
 		client_busy(c);
 	if (released(ch) && prng_chance(&ch->rng, 50000))
 		members_steal(ch, c);
-	if (!sleeps && party_shows_closing(ch, &ch->parties[prng_below(&ch->rng, ch->count)], c->id))
+	if (!sleeps && party_shows_cert(ch, &ch->parties[prng_below(&ch->rng, ch->count)], c->id))
 		client_follow(c);
 	return true;
 }
@@ -78,7 +78,7 @@ static void finish(struct change *ch)
 	ch->old->stats->replaced += !!ch->dead;
 	ch->old->stats->grown += ch->next->id.n > ch->old->id.n;
 	ch->old->stats->shrunk += ch->next->id.n < ch->old->id.n;
-	ch->old->stats->dropped += ghost_committed(ch->old) - ch->end;
+	ch->old->stats->dropped += checker_committed(ch->old) - ch->end;
 	for (i = 0; i < ch->old->id.n; i++) {
 		replica_stop(&ch->old->nodes[i]);
 		ch->old->nodes[i].absent = true;

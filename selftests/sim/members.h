@@ -12,12 +12,12 @@
 #define MEMBERS_MAX	10		/* no cluster grows beyond this */
 
 /* What machines say in the log. */
-enum members_word {
-	WORD_READY,
-	WORD_MISSING,		/* of the voter that is dead */
-	WORD_BOTH,		/* in one batch, so that neither lapses before the other */
-	WORD_SLANDER,		/* MISSING of all but the dead one */
-	WORDS
+enum members_vote {
+	VOTE_READY,
+	VOTE_MISSING,		/* of the voter that is dead */
+	VOTE_BOTH,		/* in one batch, so that neither lapses before the other */
+	VOTE_SLANDER,		/* MISSING of all but the dead one */
+	VOTE_KINDS
 };
 
 /* What a machine does next. */
@@ -40,7 +40,7 @@ struct party {
 	/* in memory */
 	u32 life;
 	enum party_step step;
-	struct pbft_epoch_start signature, heard[PBFT_N_MAX], closing;
+	struct pbft_epoch_start signature, heard[PBFT_N_MAX], epoch_cert;
 };
 
 /* From one epoch to the next. */
@@ -49,8 +49,8 @@ struct change {
 	struct prng rng;
 	u64 dead;		/* the voter that a standby replaces; 0: administrators ask */
 	u64 slanderers;		/* liars and mistaken voters, just short of a quorum */
-	u64 word_life;		/* ns of agreed time */
-	u32 say_ppm;		/* operations in which a machine repeats its word */
+	u64 vote_life;		/* ns of agreed time */
+	u32 vote_ppm;		/* operations in which a machine repeats its word */
 	u64 due;		/* when the administrators ask for it */
 	u64 pace;		/* ns between two steps of a machine, at most */
 	u32 cut_ppm;		/* steps at which the power fails */
@@ -63,7 +63,7 @@ struct change {
 	u64 end;
 	u64 ready;		/* parties whose READY is in the log: they have new keys */
 	u64 told, read;		/* highest batch of which a correct replica told, or read */
-	struct pbft_epoch_start closing;
+	struct pbft_epoch_start epoch_cert;
 	u32 count;
 	struct party parties[];	/* the old voters come first, by place */
 };
@@ -75,7 +75,7 @@ struct members_draft {
 	u64 frail, dead;	/* by new place, and by old one */
 };
 
-static inline bool closing_eq(const struct pbft_epoch_start *a, const struct pbft_epoch_start *b)
+static inline bool epoch_cert_eq(const struct pbft_epoch_start *a, const struct pbft_epoch_start *b)
 {
 	return !memcmp(&a->head, &b->head, sizeof(a->head)) && pbft_digest_eq(&a->app, &b->app);
 }
@@ -85,7 +85,7 @@ void members_plan(struct sim *first);
 struct change *members_add(struct sim *old, const struct members_draft *d, u64 seed);
 
 /* members-app.c: what the service knows of a change */
-struct kv_op members_op(const struct sim *sim, enum members_word word, u64 parties);
+struct kv_op members_op(const struct sim *sim, enum members_vote word, u64 parties);
 void members_speak(struct sim_client *c, struct sim_op *op);
 void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op);
 u64 members_end(const struct sim_node *node);
@@ -96,7 +96,7 @@ bool members_drops(const struct sim_node *node, const struct app_item *it);
 bool party_runs(const struct change *ch, const struct party *p);
 void party_cut(struct change *ch, struct party *p);	/* its power fails */
 void party_act(struct change *ch, struct party *p);
-bool party_shows_closing(struct change *ch, const struct party *p, u32 asker);
+bool party_shows_cert(struct change *ch, const struct party *p, u32 asker);
 /* Before a replica starts in an epoch that is not the first. */
 void members_restart(struct sim_node *node);
 /* Without a journal. Return: it is correct, and knows that it has promised nothing. */
@@ -112,6 +112,6 @@ bool members_done(const struct sim *sim);
 /* members-check.c: invariant 27 */
 void members_executed(struct sim_node *node);
 void members_told(struct sim_node *node, const struct pbft_reply *m);
-void members_closed(struct change *ch, const struct pbft_epoch_start *closing, u64 signers);
+void members_closed(struct change *ch, const struct pbft_epoch_start *epoch_cert, u64 signers);
 
 #endif /* SIM_MEMBERS_H */

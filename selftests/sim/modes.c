@@ -13,14 +13,14 @@ u32 mode_weight(const struct pbft_config *cfg, u64 set)
 	return sum;
 }
 
-u32 mode_liars(const struct pbft_config *cfg)
+u32 mode_byzantine(const struct pbft_config *cfg)
 {
 	return cfg->crash_only ? 0 : cfg->f;
 }
 
 bool mode_quorum(const struct pbft_config *cfg, u64 set)
 {
-	return mode_weight(cfg, set) > mode_weight(cfg, ~set) + mode_liars(cfg);
+	return mode_weight(cfg, set) > mode_weight(cfg, ~set) + mode_byzantine(cfg);
 }
 
 bool mode_survives(const struct sim_plan *p, u64 faulty)
@@ -75,7 +75,7 @@ static void plan_too_many(struct sim_plan *p, struct prng *r)
 {
 	const struct pbft_config *cfg = &p->cfg;
 
-	for (p->byz = 1; mode_weight(cfg, p->byz) <= mode_liars(cfg);)
+	for (p->byz = 1; mode_weight(cfg, p->byz) <= mode_byzantine(cfg);)
 		p->byz |= BIT_ULL(prng_below(r, cfg->n));
 	p->turns = false;
 	p->changes = 0;

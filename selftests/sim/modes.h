@@ -10,7 +10,7 @@ struct sim_options;
 struct sim_plan;
 
 u32 mode_weight(const struct pbft_config *cfg, u64 set);
-u32 mode_liars(const struct pbft_config *cfg);		/* the weight that may lie */
+u32 mode_byzantine(const struct pbft_config *cfg);		/* the weight that may lie */
 bool mode_quorum(const struct pbft_config *cfg, u64 set);
 /* Does the cluster claim to survive these, beside those that die for good? */
 bool mode_survives(const struct sim_plan *p, u64 faulty);

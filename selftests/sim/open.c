@@ -10,9 +10,9 @@
 #include "lib/open/open.h"
 
 #define KEPT		32
-#define STRANGERS	3
+#define OPEN_CLIENTS	3
 #define OPS		256	/* those from OPS_CHAOS on are for the time when all has healed */
-#define OPS_CHAOS	(OPS - 2 * STRANGERS)	/* ... which may come twice */
+#define OPS_CHAOS	(OPS - 2 * OPEN_CLIENTS)	/* ... which may come twice */
 #define FORGERY		OPS	/* the operation that nobody has signed */
 #define QUEUE		16
 #define RELAYED		U64_MAX	/* second argument of the GET */
@@ -45,7 +45,7 @@ struct relayed {
 	u8 bytes[LEN];
 };
 
-struct stranger {
+struct open_client {
 	struct sim *sim;
 	enum { IDLE, UNSIGNED, SIGNED, ENDED } state;
 	u32 op;
@@ -59,15 +59,15 @@ struct stranger {
 static struct {
 	struct prng rng;
 	struct ledger empty, *newest;
-	struct stranger strangers[STRANGERS];
+	struct open_client open_clients[OPEN_CLIENTS];
 	struct relayed *sent;
 	u64 refill_voted[PBFT_N_MAX], consented_at[PBFT_N_MAX];
 	u32 n_sent, relayed, ops, flood;
-	int believed[OPS];
+	int accepted[OPS];
 } run;
 
 static struct {
-	u64 believed, lapsed, forgotten, worked, replayed, forged, refills, beyond;
+	u64 accepted, lapsed, forgotten, worked, replayed, forged, refills, beyond;
 } total;
 
 static bool too_many;	/* the doors of more voters lie than the cluster stands */
@@ -251,9 +251,9 @@ static u64 time_of(const struct sim *sim, const struct ledger *l)
 }
 
 /* A restart must not take a replica's READs back behind it: see check_told(). */
-static void check_door(struct sim_node *node)
+static void check_frontend(struct sim_node *node)
 {
-	const struct ghost_node *gn = &node->sim->ghost->nodes[node->id];
+	const struct checker_node *gn = &node->sim->checker->nodes[node->id];
 
 	if (node->disk.on &&
 	    final_state(node)->head.seq > max(gn->h_persisted, gn->ck_persisted) + node->sim->plan.cfg.l)
@@ -269,7 +269,7 @@ static bool lies(const struct sim_node *node)
 }
 
 /* All liars say the same. */
-static void lie(const struct stranger *s, struct pbft_open_response *w)
+static void lie(const struct open_client *s, struct pbft_open_response *w)
 {
 	const u64 dice = prng_mix(s->sim->seed + s->sim->now / (200 * MS));
 
@@ -281,7 +281,7 @@ static void lie(const struct stranger *s, struct pbft_open_response *w)
 		w->challenge.since = 0;
 }
 
-static void ask(struct stranger *s, struct sim_node *node)
+static void ask(struct open_client *s, struct sim_node *node)
 {
 	struct pbft_open_response *w = &s->heard.word[node->id];
 	struct ledger *l = ledger_of(final_state(node));
@@ -300,7 +300,7 @@ static void ask(struct stranger *s, struct sim_node *node)
 		return;
 	w->request_status = pbft_open_status(&l->table, &s->id, le64_to_cpu(s->request.since), &place);
 	if (w->request_status == PBFT_OPEN_DONE) {
-		check_door(node);
+		check_frontend(node);
 		memcpy(&w->outcome, &l->results[place], sizeof(u16));
 	}
 	if (prng_chance(&run.rng, 300000 / s->sim->id.n) && pbft_open_may_send(&a, node->id, 0) &&
@@ -330,15 +330,15 @@ static void refill_vote(struct sim_node *node)
 
 /* ---- open clients ---------------------------------------------------------------------- */
 
-static void conclude(struct stranger *s, const struct pbft_open_response *w)
+static void conclude(struct open_client *s, const struct pbft_open_response *w)
 {
 	u16 result;
 
 	trace(s->sim, "open operation %u has fate %u", s->op, w->request_status);
 	memcpy(&result, &w->outcome, sizeof(result));
 	if (w->request_status == PBFT_OPEN_DONE)
-		run.believed[s->op] = result;
-	total.believed += w->request_status == PBFT_OPEN_DONE;
+		run.accepted[s->op] = result;
+	total.accepted += w->request_status == PBFT_OPEN_DONE;
 	total.worked += w->request_status == PBFT_OPEN_DONE && s->challenge.bits;
 	total.lapsed += w->request_status == PBFT_OPEN_LAPSED;
 	total.forgotten += w->request_status == PBFT_OPEN_FORGOTTEN;
@@ -346,7 +346,7 @@ static void conclude(struct stranger *s, const struct pbft_open_response *w)
 	s->heard.voters = 0;
 }
 
-static void believe(struct stranger *s)
+static void accept_value(struct open_client *s)
 {
 	const struct pbft_config *cfg = &s->sim->plan.cfg;
 	const int request_status = pbft_open_accept_status(cfg, &s->heard, s->sim->now);
@@ -368,7 +368,7 @@ static void believe(struct stranger *s)
 }
 
 /* The later strangers are slow, and lose most of their questions. */
-static void act(struct stranger *s, struct sim *sim)
+static void act(struct open_client *s, struct sim *sim)
 {
 	const bool chaos = sim->phase == SIM_CHAOS;
 
@@ -385,9 +385,9 @@ static void act(struct stranger *s, struct sim *sim)
 	if (s->state == IDLE || s->state == ENDED)
 		return;
 	for (struct sim_node *node = sim->nodes; node < sim->nodes + sim->id.n; node++)
-		if (runs(node) && (!chaos || prng_chance(&run.rng, 900000 >> 2 * (s - run.strangers))))
+		if (runs(node) && (!chaos || prng_chance(&run.rng, 900000 >> 2 * (s - run.open_clients))))
 			ask(s, node);
-	believe(s);
+	accept_value(s);
 }
 
 /* A liar's relay if there is one, mostly. No allowance holds it back. */
@@ -403,7 +403,7 @@ static u32 attacker(const struct sim *sim)
 }
 
 /* Liars consent too early, too late and again. When all has healed they never do. */
-static void consent_falsely(const struct sim *sim, const struct ledger *l)
+static void vote_falsely(const struct sim *sim, const struct ledger *l)
 {
 	const u32 voter = attacker(sim);
 
@@ -420,7 +420,7 @@ static void attack(struct sim *sim)
 	struct pbft_open_request r;
 	struct pbft_digest id;
 
-	consent_falsely(sim, l);
+	vote_falsely(sim, l);
 	if (prng_chance(&run.rng, 10000))
 		run.flood = 2 * KEPT;
 	if (run.flood && run.ops < OPS_CHAOS && run.n_sent - run.relayed < QUEUE) {
@@ -457,7 +457,7 @@ static bool tick(struct sim *first)
 			refill_vote(node);
 	if (sim->phase == SIM_CHAOS)
 		attack(sim);
-	for (struct stranger *s = run.strangers; s < run.strangers + STRANGERS; s++) {
+	for (struct open_client *s = run.open_clients; s < run.open_clients + OPEN_CLIENTS; s++) {
 		act(s, sim);
 		done &= s->state == ENDED;
 	}
@@ -477,9 +477,9 @@ static void check_beliefs(struct sim *sim)
 		const struct ledger *l = ledger_of(&sim->nodes[i].app.state);
 
 		for (u32 op = 0; !((sim->plan.byz | sim->plan.dead) & BIT_ULL(i)) && op < OPS; op++)
-			if (run.believed[op] >= 0 && run.believed[op] != l->result_of[op])
+			if (run.accepted[op] >= 0 && run.accepted[op] != l->result_of[op])
 				sim_violation(sim, "28 deceived: an open client believes %d of operation %u, replica %u has %u",
-					      run.believed[op], op, i, l->result_of[op]);
+					      run.accepted[op], op, i, l->result_of[op]);
 	}
 }
 
@@ -496,7 +496,7 @@ static bool run_seed(u64 seed, bool tracing)
 	bool failed;
 
 	memset(&run, 0, sizeof(run));
-	memset(run.believed, -1, sizeof(run.believed));
+	memset(run.accepted, -1, sizeof(run.accepted));
 	prng_seed(&run.rng, seed, 28);
 	run.empty.table = (struct pbft_open_table){ .rule = &rule, .id_at = id_at };
 	sim_plan(&plan, seed, &opt);
@@ -533,7 +533,7 @@ int main(int argc, char **argv)
 	for (u64 i = 0; i < seeds; i++)
 		violations += run_seed(start + i, tracing);
 	printf("%llu results believed (%llu with work), %llu requests lapsed, %llu forgotten; %llu played back, %llu altered\n",
-	       llu(total.believed), llu(total.worked), llu(total.lapsed), llu(total.forgotten),
+	       llu(total.accepted), llu(total.worked), llu(total.lapsed), llu(total.forgotten),
 	       llu(total.replayed), llu(total.forged));
 	printf("in all replicas together: %llu refills, %llu requests beyond an allowance\n", llu(total.refills),
 	       llu(total.beyond));

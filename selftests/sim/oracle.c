@@ -28,7 +28,7 @@ static void take_apart(const struct pbft_view_change *m, struct said *s)
 	s->lost = (const void *)(s->q + s->qs);
 }
 
-static const struct pbft_vc_pq *said_p(const struct said *s, u64 n)
+static const struct pbft_vc_pq *claims_p(const struct said *s, u64 n)
 {
 	u32 i;
 
@@ -39,7 +39,7 @@ static const struct pbft_vc_pq *said_p(const struct said *s, u64 n)
 }
 
 /* Latest view in which @d is said to be pre-prepared at @n, or -1. */
-static s64 said_q(const struct said *s, u64 n, const struct pbft_digest *d)
+static s64 claims_q(const struct said *s, u64 n, const struct pbft_digest *d)
 {
 	s64 view = -1;
 	u32 i;
@@ -51,7 +51,7 @@ static s64 said_q(const struct said *s, u64 n, const struct pbft_digest *d)
 }
 
 /* Second highest view among the digests at @n; @top: the highest. */
-static s64 said_alt(const struct said *s, u64 n, s64 *top)
+static s64 claims_alt(const struct said *s, u64 n, s64 *top)
 {
 	s64 first = -1, second = -1, v;
 	u32 i;
@@ -72,7 +72,7 @@ static s64 said_alt(const struct said *s, u64 n, s64 *top)
 }
 
 /* Latest view in which votes at @n may be lost, or -1. */
-static s64 said_lost(const struct said *s, u64 n)
+static s64 claims_lost(const struct said *s, u64 n)
 {
 	s64 view = -1;
 	u32 i;
@@ -84,18 +84,18 @@ static s64 said_lost(const struct said *s, u64 n)
 }
 
 /* Nothing committed at @n below this view, says this one. */
-static s64 said_free(const struct said *s, u64 n)
+static s64 claims_free(const struct said *s, u64 n)
 {
 	s64 top;
 
-	return max(said_alt(s, n, &top), said_lost(s, n));
+	return max(claims_alt(s, n, &top), claims_lost(s, n));
 }
 
 /* ---- is it true what a correct replica says? ------------------------------ */
 
-static void true_p(struct sim_node *node, const struct said *s, const struct ghost_pq *pq)
+static void true_p(struct sim_node *node, const struct said *s, const struct checker_pq *pq)
 {
-	const struct pbft_vc_pq *p = said_p(s, pq->seq);
+	const struct pbft_vc_pq *p = claims_p(s, pq->seq);
 
 	if (!p) {
 		if (pq->has_p && !pq->p_pruned)
@@ -109,14 +109,14 @@ static void true_p(struct sim_node *node, const struct said *s, const struct gho
 		sim_violation(node->sim, "14 P: VIEW-CHANGE of replica %u claims %08x prepared at %llu in view %llu",
 			      node->id, short_digest(&p->digest), llu(pq->seq),
 			      llu(le64_to_cpu(p->view)));
-	if (said_q(s, pq->seq, &p->digest) < (s64)le64_to_cpu(p->view))
+	if (claims_q(s, pq->seq, &p->digest) < (s64)le64_to_cpu(p->view))
 		sim_violation(node->sim, "14 P in Q: VIEW-CHANGE of replica %u at %llu",
 			      node->id, llu(pq->seq));
 }
 
-static void true_q(struct sim_node *node, const struct said *s, const struct ghost_pq *pq)
+static void true_q(struct sim_node *node, const struct said *s, const struct checker_pq *pq)
 {
-	s64 top, first = -1, second = -1, alt = said_alt(s, pq->seq, &top);
+	s64 top, first = -1, second = -1, alt = claims_alt(s, pq->seq, &top);
 	u32 i;
 
 	for (i = 0; i < pq->q_count; i++) {
@@ -150,41 +150,41 @@ static void true_q(struct sim_node *node, const struct said *s, const struct gho
 }
 
 /* A vote that it does not know of it must call lost. */
-static void true_votes(struct sim_node *node, const struct said *s, const struct ghost_pq *pq)
+static void true_votes(struct sim_node *node, const struct said *s, const struct checker_pq *pq)
 {
 	u32 i;
 
 	for (i = 0; i < pq->q_count; i++)
 		if (pq->q[i].view >= pq->voted_view)
 			return;
-	if (pq->voted && said_lost(s, pq->seq) < (s64)pq->voted_view)
+	if (pq->voted && claims_lost(s, pq->seq) < (s64)pq->voted_view)
 		sim_violation(node->sim, "14 LOST: VIEW-CHANGE of replica %u hides that it voted at %llu in view %llu",
 			      node->id, llu(pq->seq), llu(pq->voted_view));
 }
 
 static void true_lost(struct sim_node *node, const struct pbft_vc_lost *lost)
 {
-	struct ghost *g = node->sim->ghost;
+	struct checker *g = node->sim->checker;
 	u64 n;
 
 	for (n = le64_to_cpu(lost->from); n <= g->highest; n++)
-		if (ghost_slot(g, n)->locked && ghost_slot(g, n)->lock_view < le64_to_cpu(lost->view))
+		if (checker_slot(g, n)->locked && checker_slot(g, n)->lock_view < le64_to_cpu(lost->view))
 			sim_violation(g->sim, "14 LOST: replica %u says that nothing committed at %llu below view %llu, but something could in view %llu",
 				      node->id, llu(n), llu(le64_to_cpu(lost->view)),
-				      llu(ghost_slot(g, n)->lock_view));
+				      llu(checker_slot(g, n)->lock_view));
 }
 
 void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 {
-	struct ghost *g = node->sim->ghost;
+	struct checker *g = node->sim->checker;
 	struct said s;
 	u64 n;
 	u32 i;
 
-	ghost_vc_seen(g, node->id, m);
+	checker_vc_seen(g, node->id, m);
 	take_apart(m, &s);
 	for (n = s.h + 1; n <= s.h + g->sim->plan.cfg.l; n++) {
-		const struct ghost_pq *pq = ghost_pq(g, node, n);
+		const struct checker_pq *pq = checker_pq(g, node, n);
 
 		true_p(node, &s, pq);
 		true_q(node, &s, pq);
@@ -197,10 +197,10 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 	for (i = 0; i < s.losts; i++)
 		true_lost(node, &s.lost[i]);
 	for (i = 0; i < s.cs; i++) {
-		struct ghost_slot *slot = ghost_slot(g, le64_to_cpu(s.c[i].seq));
+		struct checker_slot *slot = checker_slot(g, le64_to_cpu(s.c[i].seq));
 		bool zero = !le64_to_cpu(s.c[i].seq);
 
-		if (ghost_maybe_corrupt(g, node->id, le64_to_cpu(s.c[i].seq)))
+		if (checker_maybe_corrupt(g, node->id, le64_to_cpu(s.c[i].seq)))
 			continue;
 		if (!zero && (!slot->checkpointed || !pbft_digest_eq(&slot->ck, &s.c[i].digest)))
 			sim_violation(g->sim, "13 C: VIEW-CHANGE of replica %u names a checkpoint at %llu that no correct replica had",
@@ -219,7 +219,7 @@ struct opinion {
 
 static bool true_of(const struct opinion *o, u64 who)
 {
-	return mode_weight(o->cfg, who) > mode_liars(o->cfg);
+	return mode_weight(o->cfg, who) > mode_byzantine(o->cfg);
 }
 
 static bool a1(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 v)
@@ -228,7 +228,7 @@ static bool a1(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 
 	u32 i;
 
 	for (i = 0; i < o->count; i++) {
-		const struct pbft_vc_pq *p = said_p(&o->s[i], n);
+		const struct pbft_vc_pq *p = claims_p(&o->s[i], n);
 		s64 pv = p ? (s64)le64_to_cpu(p->view) : -1;
 
 		if (o->s[i].h < n &&
@@ -244,8 +244,8 @@ static bool a2(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 
 	u32 i;
 
 	for (i = 0; i < o->count; i++)
-		if (o->s[i].h < n && (said_q(&o->s[i], n, d) >= v ||
-				      said_free(&o->s[i], n) >= v))
+		if (o->s[i].h < n && (claims_q(&o->s[i], n, d) >= v ||
+				      claims_free(&o->s[i], n) >= v))
 			ok |= o->s[i].who;
 	return true_of(o, ok);
 }
@@ -255,7 +255,7 @@ static bool supported(const struct opinion *o, u64 n, const struct pbft_digest *
 	u32 i;
 
 	for (i = 0; i < o->count; i++) {
-		const struct pbft_vc_pq *p = said_p(&o->s[i], n);
+		const struct pbft_vc_pq *p = claims_p(&o->s[i], n);
 		s64 v;
 
 		if (!p || o->s[i].h >= n || !pbft_digest_eq(&p->digest, d))
@@ -275,16 +275,16 @@ static bool may_be_null(const struct opinion *o, u64 n)
 
 	/* u: the highest view that f + 1 members' alt reach */
 	for (i = 0; i < o->count; i++) {
-		s64 a = said_free(&o->s[i], n);
+		s64 a = claims_free(&o->s[i], n);
 
 		for (j = above = 0; j < o->count; j++)
-			if (o->s[j].h < n && said_free(&o->s[j], n) >= a)
+			if (o->s[j].h < n && claims_free(&o->s[j], n) >= a)
 				above |= o->s[j].who;
 		if (o->s[i].h < n && true_of(o, above))
 			u = max(u, a);
 	}
 	for (i = 0; i < o->count; i++) {
-		const struct pbft_vc_pq *p = said_p(&o->s[i], n);
+		const struct pbft_vc_pq *p = claims_p(&o->s[i], n);
 
 		if (o->s[i].h < n && (!p || (s64)le64_to_cpu(p->view) < u))
 			ok |= o->s[i].who;
@@ -314,7 +314,7 @@ static bool base_follows(const struct opinion *o, u64 k, const struct pbft_diges
 
 static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct opinion *o)
 {
-	struct ghost *g = node->sim->ghost;
+	struct checker *g = node->sim->checker;
 	const struct pbft_nv_v *v = (const void *)m->body;
 	u64 seen = 0;
 	u32 i, k;
@@ -348,14 +348,14 @@ static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct 
 static void keeps_committed(struct sim_node *node, u64 view, u64 base,
 			    const struct pbft_digest *x, u32 count)
 {
-	struct ghost *g = node->sim->ghost;
+	struct checker *g = node->sim->checker;
 	struct pbft_digest null_d;
 	u64 n;
 
 	pbft_null_digest(&null_d);
 	for (n = base + 1; n <= base + g->sim->plan.cfg.l && n < g->slot_count; n++) {
 		const struct pbft_digest *d = n - base <= count ? &x[n - base - 1] : &null_d;
-		struct ghost_slot *s = ghost_slot(g, n);
+		struct checker_slot *s = checker_slot(g, n);
 
 		if (s->locked && s->lock_view < view && !pbft_digest_eq(d, &s->lock_d))
 			sim_violation(g->sim, "11 post-commit: NEW-VIEW %llu, entered by replica %u, has %08x at %llu, where %08x may have committed in view %llu",
@@ -367,14 +367,14 @@ static void keeps_committed(struct sim_node *node, u64 view, u64 base,
 static void prune(struct sim_node *node, u64 view, u64 base,
 		  const struct pbft_digest *x, u32 count)
 {
-	struct ghost *g = node->sim->ghost;
+	struct checker *g = node->sim->checker;
 	struct pbft_digest null_d;
 	u64 n;
 
 	pbft_null_digest(&null_d);
 	for (n = base + 1; n <= base + g->sim->plan.cfg.l; n++) {
 		const struct pbft_digest *d = n - base <= count ? &x[n - base - 1] : &null_d;
-		struct ghost_pq *pq = ghost_pq(g, node, n);
+		struct checker_pq *pq = checker_pq(g, node, n);
 
 		if (pq->has_p && pq->p.view < view && !pbft_digest_eq(d, &pq->p.d))
 			pq->p_pruned = true;
@@ -400,8 +400,8 @@ void oracle_new_view(struct sim_node *node, const struct pbft_new_view *m)
 			      llu(base), llu(view), node->id);
 		return;
 	}
-	if (base && ghost_slot(sim->ghost, base)->checkpointed &&
-	    !pbft_digest_eq(&ghost_slot(sim->ghost, base)->ck, &m->base_digest))
+	if (base && checker_slot(sim->checker, base)->checkpointed &&
+	    !pbft_digest_eq(&checker_slot(sim->checker, base)->ck, &m->base_digest))
 		sim_violation(sim,
 			      "13 base: view %llu, entered by replica %u, begins from a damaged state at %llu",
 			      llu(view), node->id, llu(base));

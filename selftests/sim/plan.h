@@ -33,7 +33,7 @@ struct sim_options {		/* from the command line */
 	bool short_run;
 	bool crash_only, weights;
 	bool too_many;		/* more liars than the cluster claims to survive */
-	bool twice;		/* see settle_twice() */
+	bool twice;		/* see rerun_triggers() */
 	feature_set without;	/* features left out: feature.c */
 	u64 until;		/* ms after which all heals; 0: by seed */
 	u32 ops, clients;	/* at most; 0: by seed */

@@ -78,7 +78,7 @@ void replica_send(struct sim_node *node, u32 to, struct pbft_buf *sealed)
 
 	sim->hash = prng_mix(sim->hash ^ sim_hash64(sealed->data + sealed->len - PBFT_MAC_LEN,
 						    PBFT_MAC_LEN) ^ to);
-	ghost_sent(sim, node->id, to, sealed->data, sealed->len);
+	checker_sent(sim, node->id, to, sealed->data, sealed->len);
 	if (sim->tracing) {
 		char text[200];
 
@@ -148,7 +148,7 @@ static void do_event(struct sim_node *node, const struct pbft_out *out)
 static void do_out(struct sim_node *node, struct pbft_out *out)
 {
 	if (!node->byz)
-		ghost_out(node, out);
+		checker_out(node, out);
 	switch (out->type) {
 	case PBFT_OUT_SEND:
 		do_send(node, out);
@@ -188,7 +188,7 @@ void replica_leave(struct sim_node *node)
 	if (!node->byz)
 		tables_look(node);
 	if (node->sim->plan.twice && !node->byz)
-		settle_twice(node);
+		rerun_triggers(node);
 	while ((count = pbft_ready(node->core, outs, OUT_MAX))) {
 		for (i = 0; i < count; i++) {
 			sim_alloc.owner = 0;
@@ -204,7 +204,7 @@ void replica_leave(struct sim_node *node)
 	set_timer(node);
 	set_burst_end(node);
 	if (!node->byz)
-		ghost_check(node);
+		checker_check(node);
 }
 
 /* Which of the requests inside are authentic for us? */
@@ -262,7 +262,7 @@ static void step(struct sim_node *node, const struct pbft_head *head, struct pbf
 		return;
 	check_inner(node, buf, &verdict);
 	if (!node->byz)
-		ghost_hears(node, head);
+		checker_receives(node, head);
 	now = replica_enter(node);
 	if (node->sim->plan.burst)
 		pbft_burst_begins(node->core);
@@ -341,7 +341,7 @@ void replica_burst_ends(struct sim_node *node)
 	replica_leave(node);
 }
 
-static void tell_clock(struct sim_node *node)
+static void report_clock(struct sim_node *node)
 {
 	node->most_ahead = max(node->most_ahead, node->wall_skew);
 	pbft_set_wall_offset(node->core, (s64)(SIM_EPOCH - node->mono) + node->wall_skew);
@@ -353,7 +353,7 @@ void replica_set_clock(struct sim_node *node, s64 skew)
 	if (!node->up)
 		return;
 	replica_enter(node);
-	tell_clock(node);
+	report_clock(node);
 	replica_leave(node);
 }
 
@@ -374,7 +374,7 @@ void replica_make(struct sim_node *node, const struct pbft_config *cfg)
 	for (i = 0; i < sim->client_count; i++)
 		if (pbft_client_add(node->core, PBFT_CLIENT_ID_MIN + i))
 			sim_violation(sim, "replica %u refuses client %u", node->id, i);
-	tell_clock(node);
+	report_clock(node);
 	sim_alloc.owner = 0;
 }
 
@@ -410,7 +410,7 @@ void replica_start(struct sim_node *node, bool genesis)
 		abort();
 	node->memory += !remembers;
 	if (!node->byz)
-		ghost_born(node, remembers);
+		checker_born(node, remembers);
 	trace(sim, "%s starts%s, life %u", trace_end(node->id),
 	      genesis ? ", genesis" : remembers ? " and remembers" : " without memory",
 	      node->life);

@@ -60,7 +60,7 @@ void sim_world(struct sim *sim, struct sim *first, u64 seed, const struct sim_pl
 	prng_seed(&sim->rng_turn, seed, 13);
 	prng_seed(&sim->rng_logged, seed, 17);
 	sim->nodes = calloc(sim->id.n, sizeof(*sim->nodes));
-	sim->ghost = ghost_new(sim);
+	sim->checker = checker_new(sim);
 	sim->net.delay_min = plan->delay_min;
 	sim->net.delay_max = plan->delay_max;
 	for (i = 0; i < sim->id.n; i++) {
@@ -108,7 +108,7 @@ static void free_worlds(struct sim *sim)
 			memory->high = max(memory->high, sim_alloc.high[i + 1]);
 	}
 	net_free(sim);
-	ghost_free(sim->ghost);
+	checker_free(sim->checker);
 	free(sim->nodes);
 	free(sim->ends);
 	free(sim->next);
@@ -432,7 +432,7 @@ static void settle(struct sim *sim)
 			stuck(sim, "open clients are not served", 0);
 	} else if (all_done(sim)) {
 		took(sim, SIM_T_SERVED);
-		sim->quiet_view = ghost_committed(sim);
+		sim->quiet_view = checker_committed(sim);
 		enter(sim, SIM_CONVERGE, sim->plan.settle);
 	} else if (sim->now > sim->phase_end) {
 		for (i = 0; client_done(&sim->clients[i]); i++)
@@ -567,7 +567,7 @@ static void count_up(struct sim *sim)
 	count_replicas(sim);
 	for (i = 0; i < sim->client_count; i++)
 		sim->stats->ops += sim->clients[i].completed;
-	sim->stats->batches = ghost_committed(sim);
+	sim->stats->batches = checker_committed(sim);
 	sim->stats->virtual_ns = sim->now;
 }
 

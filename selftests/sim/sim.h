@@ -58,39 +58,39 @@ bool byz_ignores(const struct sim_node *node, u32 from, const struct pbft_head *
 
 /* ---- checker.c, check.c --------------------------------------------------- */
 
-struct ghost;
-struct ghost_view;
+struct checker;
+struct checker_view;
 
-struct ghost *ghost_new(struct sim *sim);
-void ghost_free(struct ghost *g);
+struct checker *checker_new(struct sim *sim);
+void checker_free(struct checker *g);
 /* A correct replica's outbox entry, in order, before it is acted on. */
-void ghost_out(struct sim_node *node, const struct pbft_out *out);
+void checker_out(struct sim_node *node, const struct pbft_out *out);
 /* What any replica sends, as it really leaves it (liars included). */
-void ghost_sent(struct sim *sim, u32 from, u32 to, const void *msg, u32 len);
+void checker_sent(struct sim *sim, u32 from, u32 to, const void *msg, u32 len);
 /* Another one of plan.byz is faulty. */
-void ghost_turned(struct sim *sim);
+void checker_turned(struct sim *sim);
 /* A message goes into a correct replica's core. */
-void ghost_hears(struct sim_node *node, const struct pbft_head *head);
+void checker_receives(struct sim_node *node, const struct pbft_head *head);
 /* After every event on a correct replica. */
-void ghost_check(struct sim_node *node);
-void settle_twice(struct sim_node *node);
-void ghost_born(struct sim_node *node, bool remembers);
+void checker_check(struct sim_node *node);
+void rerun_triggers(struct sim_node *node);
+void checker_born(struct sim_node *node, bool remembers);
 /* A record is on disk which nobody had waited for. */
-void ghost_survived(struct sim_node *node, const struct pbft_record *rec);
-void ghost_bound(struct sim_node *node, const struct pbft_log_head *head);
-void ghost_executed(struct sim_node *node, const struct pbft_log_head *head,
-		    u32 count, const struct kv_answer *answers);
+void checker_survived(struct sim_node *node, const struct pbft_record *rec);
+void checker_bound(struct sim_node *node, const struct pbft_log_head *head);
+void checker_executed(struct sim_node *node, const struct pbft_log_head *head,
+		      u32 count, const struct kv_answer *answers);
 /* The daemon's state at @seq and before is not what it should be. */
-void ghost_corrupted(struct sim_node *node, u64 seq);
+void checker_corrupted(struct sim_node *node, u64 seq);
 /* Is this what correct replicas have there, as far as that is known? */
-bool ghost_same_state(struct sim *sim, const struct pbft_log_head *head,
-		      const struct pbft_digest *app);
-void ghost_request(struct sim_node *node, u64 seq, u32 index,
-		   const struct pbft_batch_req *req, const struct kv_answer *a,
-		   bool executed);
-void ghost_installed(struct sim_node *node, const struct pbft_log_head *head,
-		     const struct pbft_digest *app);
-u64 ghost_committed(const struct sim *sim);	/* highest sequence number */
+bool checker_same_state(struct sim *sim, const struct pbft_log_head *head,
+			const struct pbft_digest *app);
+void checker_request(struct sim_node *node, u64 seq, u32 index,
+		     const struct pbft_batch_req *req, const struct kv_answer *a,
+		     bool executed);
+void checker_installed(struct sim_node *node, const struct pbft_log_head *head,
+		       const struct pbft_digest *app);
+u64 checker_committed(const struct sim *sim);	/* highest sequence number */
 
 /* ---- linear.c ------------------------------------------------------------ */
 
@@ -143,7 +143,7 @@ struct sim {
 	u32 client_count;
 	struct sim_net net;
 	struct sim_byz byz;
-	struct ghost *ghost;
+	struct checker *checker;
 	struct sim_history *history, first_history;
 	enum sim_phase phase;
 	u64 phase_end;

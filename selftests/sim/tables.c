@@ -19,7 +19,7 @@ static const char * const names[SIM_TABLES] = {
 	[SIM_T_OWN] = "own checkpoints",
 	[SIM_T_CLIENTS] = "clients",
 	[SIM_T_REPLIES] = "replies kept",
-	[SIM_T_GUARDED] = "clients guarded",
+	[SIM_T_SUSPECTED] = "clients guarded",
 	[SIM_T_SERVED] = "ms until clients are served",
 	[SIM_T_CAUGHT_UP] = "ms until replicas catch up",
 };
@@ -88,7 +88,7 @@ static void look_at_clients(struct sim_node *node)
 	}
 	note(node, SIM_T_CLIENTS, c->client_count, c->cfg.clients_max);
 	note(node, SIM_T_REPLIES, replies, c->client_count * PBFT_CLIENT_WINDOW);
-	note(node, SIM_T_GUARDED, suspected, c->client_count);
+	note(node, SIM_T_SUSPECTED, suspected, c->client_count);
 	if (pending != c->pending_total)
 		sim_violation(node->sim, "15 bounds: replica %u has %u requests pending, it counts %u",
 			      node->id, pending, c->pending_total);

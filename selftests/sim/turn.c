@@ -54,7 +54,7 @@ static void repair(struct sim *sim, struct sim_node *node)
 }
 
 /* A machine that stood still hears the old words when it goes on. */
-static bool words_count(const struct sim *sim)
+static bool votes_count(const struct sim *sim)
 {
 	u64 last = sim->turn_at;
 	u32 i;
@@ -83,7 +83,7 @@ static void turn(struct sim *sim, struct sim_node *node)
 	node->byz = true;
 	sim->plan.byz |= 1ull << node->id;
 	sim->byz_ever |= sim->plan.byz;
-	ghost_turned(sim);
+	checker_turned(sim);
 	sim_event_add(sim, sim->now + 1, SIM_EV_BYZ, node->id);
 }
 
@@ -97,7 +97,7 @@ void turn_act(struct sim *sim)
 	if (sim->turn_from) {
 		u64 was = 1ull << (sim->turn_from - 1);
 
-		if (words_count(sim) || sim->forgetful & was)
+		if (votes_count(sim) || sim->forgetful & was)
 			return;
 		sim->plan.byz &= ~was;
 		sim->turn_from = 0;

@@ -204,9 +204,9 @@ static void send_reply(struct fake *fk, u32 replica,
 	}
 	if (status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR)
 		len = fake_result(fk, req->op, le32_to_cpu(req->op_len), m->result);
-	if (r->way & FAKE_LIE)
+	if (r->way & FAKE_WRONG)
 		memcpy(m->result, "LIES", min(len, 4u));
-	if (r->way & FAKE_OWN_LIE)
+	if (r->way & FAKE_OWN_WRONG)
 		m->result[0] = '0' + replica;
 	if (r->way & FAKE_ONCE)
 		r->way |= FAKE_SILENT;

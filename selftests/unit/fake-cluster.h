@@ -17,7 +17,7 @@
 
 enum fake_way {
 	FAKE_SILENT = 1 << 0,
-	FAKE_LIE = 1 << 1,		/* another result, consistent in itself */
+	FAKE_WRONG = 1 << 1,		/* another result, consistent in itself */
 	FAKE_BAD_MAC = 1 << 2,
 	FAKE_BAD_BODY = 1 << 3,		/* result and digest do not belong together */
 	FAKE_TENTATIVE = 1 << 4,
@@ -27,7 +27,7 @@ enum fake_way {
 	FAKE_REPLACED = 1 << 8,		/* knows a newer session: answers HELLOs only */
 	FAKE_LOGGED = 1 << 9,		/* says LOGGED to who asks for it */
 	FAKE_UNASKED = 1 << 10,		/* ... and to who does not */
-	FAKE_OWN_LIE = 1 << 11,		/* another result than any other replica's */
+	FAKE_OWN_WRONG = 1 << 11,		/* another result than any other replica's */
 	FAKE_DIGEST_ONLY = 1 << 12,	/* also when it is asked for the result */
 	FAKE_ONCE = 1 << 13,		/* silent after one reply */
 };

@@ -170,7 +170,7 @@ static bool same(const struct pbft_record *rec, const struct pbft_out *out)
 			      !memcmp(rec->buf->data, out->buf->data, out->buf->len)));
 }
 
-int journals_told(void *arg, const struct pbft_record *rec)
+int journals_replayed(void *arg, const struct pbft_record *rec)
 {
 	struct told *t = arg;
 	struct pbft_out out;
@@ -206,7 +206,7 @@ void journals_begin(struct pbft_journal *j)
 
 	file_io_blank();
 	if (journals_open(j, journals_nonce[0]) ||
-	    pbft_journal_replay(j, journals_told, &t, &why))
+	    pbft_journal_replay(j, journals_replayed, &t, &why))
 		abort();
 }
 
@@ -219,7 +219,7 @@ bool journals_holds(struct pbft_journal *j, u64 from, u64 to, int want)
 	pbft_journal_close(j);
 	err = journals_open(j, NULL);
 	if (!err)
-		err = pbft_journal_replay(j, journals_told, &t, &why);
+		err = pbft_journal_replay(j, journals_replayed, &t, &why);
 	if (err != want || t.wrong || t.next != to)
 		printf("# returns %d (%s), next %llu%s\n", err, why, (unsigned long long)t.next,
 		       t.wrong ? ", wrong records" : "");

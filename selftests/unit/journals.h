@@ -69,7 +69,7 @@ struct told {
 	bool wrong;	/* a record that was not written, or not in this order */
 };
 
-int journals_told(void *arg, const struct pbft_record *rec);
+int journals_replayed(void *arg, const struct pbft_record *rec);
 
 /* @nonce: for a new one; NULL: none is to be made */
 int journals_open(struct pbft_journal *j, const u8 *nonce);

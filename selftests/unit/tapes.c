@@ -44,7 +44,7 @@ void tape_end(struct tape *t)
 		pbft_buf_put(t->rec[--t->count].buf);
 }
 
-struct tape tape_promises(struct peers *p)
+struct tape tape_votes(struct peers *p)
 {
 	struct tape t = {};
 
@@ -67,7 +67,7 @@ void tape_reborn(struct peers *p)
 	peers_forget(p);
 }
 
-int tape_tell(struct peers *p, const struct tape *t, u32 count)
+int tape_replay(struct peers *p, const struct tape *t, u32 count)
 {
 	int err = 0;
 	u32 i;

@@ -19,7 +19,7 @@ void tape_run(struct peers *p, struct tape *t);
 void tape_hush(struct peers *p);
 void tape_end(struct tape *t);
 /* Everything the core must not forget: equal promises, equal tapes. */
-struct tape tape_promises(struct peers *p);
+struct tape tape_votes(struct peers *p);
 
 /*
  * Views 0 and 1 with a batch prepared in each, a checkpoint of our own and one
@@ -29,7 +29,7 @@ struct tape tape_live(struct peers *p, bool leave);
 /* A core that has been told nothing yet in the place of the one there is. */
 void tape_reborn(struct peers *p);
 /* The first @count records. As pbft_restore(). */
-int tape_tell(struct peers *p, const struct tape *t, u32 count);
+int tape_replay(struct peers *p, const struct tape *t, u32 count);
 void tape_stop(struct peers *p, struct tape *t);
 
 #endif /* PBFT_TEST_TAPES_H */

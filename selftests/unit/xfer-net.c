@@ -54,10 +54,10 @@ static void misbehave(struct datagram *d)
 		return;
 	if (mischief[d->from] & SLOW)
 		d->at = delayed(le32_to_cpu(h->rid));
-	if ((mischief[d->from] & LIES_PAGE && h->level >= PBFT_TREE_PAGE_LEVEL) ||
-	    (mischief[d->from] & LIES_NODE && h->level < PBFT_TREE_PAGE_LEVEL))
+	if ((mischief[d->from] & FALSE_PAGE && h->level >= PBFT_TREE_PAGE_LEVEL) ||
+	    (mischief[d->from] & FALSE_NODE && h->level < PBFT_TREE_PAGE_LEVEL))
 		d->data[d->len - 1] ^= 1;
-	if (mischief[d->from] & LIES_SHORT) {
+	if (mischief[d->from] & FALSE_SHORT) {
 		d->len--;
 		h->len = cpu_to_le32(le32_to_cpu(h->len) - 1);
 	}

@@ -12,9 +12,9 @@
 #define MS	1000000ull
 
 enum mischief {
-	LIES_PAGE = 1,		/* a byte of every page is another */
-	LIES_NODE = 2,		/* ... of every interior node */
-	LIES_SHORT = 4,		/* chunks of the wrong length */
+	FALSE_PAGE = 1,		/* a byte of every page is another */
+	FALSE_NODE = 2,		/* ... of every interior node */
+	FALSE_SHORT = 4,		/* chunks of the wrong length */
 	SILENT = 8,
 	SLOW = 16,		/* of every node one chunk at a time, 150 ms after another */
 };

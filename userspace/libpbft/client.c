@@ -257,7 +257,7 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 		return -EAGAIN;
 	s = slot_of(c, c->next_t);
 	/* When called from a callback, the send batch may still point into this slot. */
-	pbft_client_settle(c, s);
+	pbft_client_flush_slot(c, s);
 	if (!bytes_reserve(&s->msg, sizeof(struct pbft_request) + len +
 				    c->n * PBFT_MAC_LEN))
 		return -ENOMEM;
@@ -300,7 +300,7 @@ int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done
 		return -ENOENT;
 	if (s->state != SLOT_FREE)
 		return -EBUSY;
-	pbft_client_settle(c, s);
+	pbft_client_flush_slot(c, s);
 	request_of(s)->flags = 0;
 	s->sealed = false;
 	s->to_all = true;

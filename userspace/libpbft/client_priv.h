@@ -39,7 +39,7 @@ struct bytes {
 struct vote {
 	bool given;
 	bool tentative;
-	u64 said;		/* when it was last received */
+	u64 received_at;		/* when it was last received */
 	u8 status;
 	u64 view;
 	u64 seq;
@@ -178,7 +178,7 @@ struct pbft_client {
 	u8 private_key[32];	/* kept only to follow membership changes */
 	int left_behind;	/* -errno: the next epoch does not have this client */
 	u64 session;
-	u32 rung;		/* number of session numbers tried before this one */
+	u32 attempt;		/* number of session numbers tried before this one */
 	bool begun;		/* the cluster may have executed part of this session */
 	bool resent;		/* ... if another program uses the same client id */
 	bool doubt;		/* waiting for HELLO-ACKs to reveal such a program */
@@ -275,9 +275,9 @@ static inline u64 expires_at(u64 now, u64 timeout)
  * replica could be repaired, another one could fail and send the same wrong reply, and so on
  * until f + 1 replies match, although at most f replicas were faulty at any time.
  */
-static inline bool still_counts(const struct pbft_client *c, u64 said, u64 now)
+static inline bool still_counts(const struct pbft_client *c, u64 received_at, u64 now)
 {
-	return now <= said + c->cluster->cfg.t_max;
+	return now <= received_at + c->cluster->cfg.t_max;
 }
 
 static inline bool client_waits(const struct pbft_client *c)
@@ -369,7 +369,7 @@ void pbft_client_hello_again(struct pbft_client *c, u64 to);
 bool pbft_client_is_silent(const struct pbft_client *c, u32 replica, u64 now);
 void pbft_transport_flush(struct pbft_transport *t);
 /* Call this before changing a slot's message, because the send batch may still refer to it. */
-void pbft_client_settle(struct pbft_client *c, const struct slot *s);
+void pbft_client_flush_slot(struct pbft_client *c, const struct slot *s);
 
 /* reply.c */
 /* Handle a well-formed message. Return false if its MAC was checked and is wrong. */

@@ -69,7 +69,7 @@ static bool move(struct pbft_transport *t, struct pbft_cluster *next, u64 now)
 	return true;
 }
 
-static bool hear(struct pbft_transport *t, u64 now)
+static bool receive_cert(struct pbft_transport *t, u64 now)
 {
 	struct pbft_cluster *next = pbft_ask_epoch(&t->follow->ask, t->cluster, now);
 
@@ -117,7 +117,7 @@ void pbft_transport_follow(struct pbft_transport *t, u64 now)
 		pbft_ask_end(&f->ask);
 		f->since = waits ? now : 0;
 		f->ask_at = waits ? now + least : U64_MAX;
-	} else if (hear(t, now)) {
+	} else if (receive_cert(t, now)) {
 		f->since = now;
 		f->ask_at = now;	/* that epoch may have ended as well */
 	}

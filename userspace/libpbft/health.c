@@ -24,7 +24,7 @@ struct asker {
 	int fd;
 	u64 began, salt;	/* a query's seq is its time plus the salt */
 	struct pbft_survey survey;
-	struct pbft_ask closing;
+	struct pbft_ask epoch_cert;
 	struct pbft_cluster *next;	/* the next epoch, if the current one has ended */
 };
 
@@ -91,13 +91,13 @@ static void survey(struct asker *a, u64 timeout)
 			for (u32 i = 0; i < a->wire.n; i++)
 				ask(a, i);
 			if (next && a->cluster->n_admins)
-				pbft_ask_all(&a->closing, a->cluster, pbft_topic(a->cluster, PBFT_CERT_EPOCH), now_ns());
+				pbft_ask_all(&a->epoch_cert, a->cluster, pbft_topic(a->cluster, PBFT_CERT_EPOCH), now_ns());
 			next = passed + ASK_EVERY;
 		}
-		if (poll(&p, 1, a->closing.open ? LOOK_MS : (min(next, timeout) - passed) / NSEC_PER_MSEC + 1) > 0)
+		if (poll(&p, 1, a->epoch_cert.open ? LOOK_MS : (min(next, timeout) - passed) / NSEC_PER_MSEC + 1) > 0)
 			receive(a);
 		passed = now_ns() - a->began;
-		a->next = pbft_ask_epoch(&a->closing, a->cluster, now_ns());
+		a->next = pbft_ask_epoch(&a->epoch_cert, a->cluster, now_ns());
 	} while (!a->next && passed < timeout &&
 		 (u32)hweight64(pbft_survey_answered(&a->survey)) < a->wire.n);
 }
@@ -147,7 +147,7 @@ int pbft_cluster_health(const struct pbft_cluster *cluster, u32 id, const u8 pri
 		if (!rc) {
 			survey(a, timeout);
 			close(a->fd);
-			pbft_ask_end(&a->closing);
+			pbft_ask_end(&a->epoch_cert);
 			pbft_survey_health(&a->survey, a->cluster, health);
 		}
 		pbft_cluster_close(later);

@@ -32,7 +32,7 @@ struct line {
 struct pbft_open_client {
 	const struct pbft_cluster *cluster;
 	struct pbft_cluster *later;	/* owns @cluster after an epoch change */
-	struct pbft_ask closing;
+	struct pbft_ask epoch_cert;
 	u64 cert_at;
 	u8 private_key[32], reply_key[32];
 	struct line *lines;
@@ -145,7 +145,7 @@ static int listen_to(struct line *l, struct pbft_open_response *word)
 	if (n <= 0)
 		return n ? -errno : -EPIPE;
 	l->got += n;
-	return pbft_open_hear(&l->answer, l->got, &l->question, &l->secret, word);
+	return pbft_open_receive(&l->answer, l->got, &l->question, &l->secret, word);
 }
 
 /* Return true if @voter has just answered about our request. Its connection holds the answer. */
@@ -203,7 +203,7 @@ static void rest(const struct pbft_open_client *c, u64 until)
 		p[i] = (struct pollfd){ l->state == IDLE ? -1 : l->fd, l->state == ASKS ? POLLOUT : POLLIN, 0 };
 		until = min(until, l->at);
 	}
-	until = min(until, pbft_ask_deadline(&c->closing, now));
+	until = min(until, pbft_ask_deadline(&c->epoch_cert, now));
 	if (until > now)
 		ppoll(p, i, &(struct timespec){ 0, min_t(u64, until - now, PAUSE_MAX) }, NULL);
 }
@@ -211,7 +211,7 @@ static void rest(const struct pbft_open_client *c, u64 until)
 /* Switch to a later epoch. A signed request stays valid in every epoch. */
 static int follow(struct pbft_open_client *c, u64 now)
 {
-	struct pbft_cluster *next = pbft_ask_epoch(&c->closing, c->cluster, now);
+	struct pbft_cluster *next = pbft_ask_epoch(&c->epoch_cert, c->cluster, now);
 	const int rc = next ? meet(c, next) : 0;
 
 	if (next && !rc) {
@@ -220,7 +220,7 @@ static int follow(struct pbft_open_client *c, u64 now)
 	}
 	pbft_cluster_close(next);
 	if (c->cluster->n_admins && now >= c->cert_at) {
-		pbft_ask_all(&c->closing, c->cluster, pbft_topic(c->cluster, PBFT_CERT_EPOCH), now);
+		pbft_ask_all(&c->epoch_cert, c->cluster, pbft_topic(c->cluster, PBFT_CERT_EPOCH), now);
 		c->cert_at = now + c->cluster->cfg.t_base;
 	}
 	return rc;
@@ -324,7 +324,7 @@ int pbft_open_client_call(struct pbft_open_client *c, const void *op, u32 len, u
 	c->len = PBFT_OPEN_HEAD + len;
 	close_inherited(c);
 	rc = run(c, timeout, &a);
-	pbft_ask_end(&c->closing);
+	pbft_ask_end(&c->epoch_cert);
 	if (rc)
 		return rc;
 	*status = a->status;

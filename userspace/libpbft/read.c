@@ -38,7 +38,7 @@ int pbft_client_read(struct pbft_client *c, const void *op, u32 len, u64 timeout
 	if (!c->cluster->cfg.read_only || c->stale || !s || len > PBFT_OP_MAX ||
 	    size > c->cluster->mtu || now < c->order_until)
 		return pbft_client_submit(c, op, len, timeout, done, arg);
-	pbft_client_settle(c, s);
+	pbft_client_flush_slot(c, s);
 	if (!bytes_reserve(&s->msg, size))
 		return -ENOMEM;
 	s->t = ++c->last_read;

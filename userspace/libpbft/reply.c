@@ -170,7 +170,7 @@ void pbft_client_forget(const struct pbft_client *c, struct slot *s, u64 now)
 	u32 i;
 
 	for (i = 0; i < c->n; i++)
-		if (!still_counts(c, s->votes[i].said, now))
+		if (!still_counts(c, s->votes[i].received_at, now))
 			s->votes[i].given = false;
 }
 
@@ -270,7 +270,7 @@ static void decided(struct pbft_client *c, struct slot *s, const struct vote *v,
 /* Return true if the request asks only for LOGGED and the LOGGED replies decide it. */
 static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
 {
-	struct pbft_timed_vote words[PBFT_N_MAX];
+	struct pbft_timed_vote timed[PBFT_N_MAX];
 	u32 i, count = 0;
 	u64 seq;
 
@@ -280,9 +280,9 @@ static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
 		const struct vote *v = &s->votes[i];
 
 		if (v->given)
-			words[count++] = (struct pbft_timed_vote){ v->view, v->seq, v->status, v->tentative, i };
+			timed[count++] = (struct pbft_timed_vote){ v->view, v->seq, v->status, v->tentative, i };
 	}
-	seq = count ? pbft_accept_logged(&c->voters, c->cluster->cfg.read_only, words, count) : 0;
+	seq = count ? pbft_accept_logged(&c->voters, c->cluster->cfg.read_only, timed, count) : 0;
 	if (!seq)
 		return false;
 	c->begun = true;
@@ -365,7 +365,7 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	     (v->given && v->status != PBFT_ST_OUT_OF_ORDER)))
 		return;
 	v->given = true;
-	v->said = now;
+	v->received_at = now;
 	v->tentative = m->flags & PBFT_REPLY_TENTATIVE;
 	v->status = m->status;
 	v->view = head->view;
@@ -416,7 +416,7 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
 	v = &s->votes[head->sender];
 	pbft_client_forget(c, s, now);
 	v->given = true;
-	v->said = now;
+	v->received_at = now;
 	v->status = m->status;
 	v->seq = head->seq;
 	v->since = head->seq - min(head->seq, (u64)le16_to_cpu(m->same));

@@ -22,7 +22,7 @@ void pbft_transport_flush(struct pbft_transport *t)
 	t->batch++;
 }
 
-void pbft_client_settle(struct pbft_client *c, const struct slot *s)
+void pbft_client_flush_slot(struct pbft_client *c, const struct slot *s)
 {
 	if (s->batch == c->transport->batch)
 		pbft_transport_flush(c->transport);
@@ -158,7 +158,7 @@ void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 	u32 len = slot_bytes(c, s);
 
 	if (!s->sealed) {
-		pbft_client_settle(c, s);
+		pbft_client_flush_slot(c, s);
 		seal(c, s, now);
 	}
 	if (len <= c->cluster->mtu) {

@@ -25,14 +25,14 @@ bool pbft_client_next_session(struct pbft_client *c)
 	u64 clock = clock_ns(CLOCK_REALTIME) % CLOCK_END;
 	struct pbft_transport *t = c->transport;
 
-	if (c->rung == ARRAY_SIZE(ahead))
+	if (c->attempt == ARRAY_SIZE(ahead))
 		return false;
-	if (!ahead[c->rung]) {
+	if (!ahead[c->attempt]) {
 		/* Clients may be opened faster than the clock ticks. */
 		clock = max(clock, t->last_session + 1);
 		t->last_session = clock;
 	}
-	c->session = max(clock + ahead[c->rung++], c->greeting + 1);
+	c->session = max(clock + ahead[c->attempt++], c->greeting + 1);
 	return true;
 }
 

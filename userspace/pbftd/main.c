@@ -79,7 +79,7 @@ static void reload(struct daemon *d)
 		pbft_log(LOG_WARNING, "cannot reload the cluster file, cannot reload the cluster file, cannot reload the cluster file, the configuration stays as it was: %s", err);
 }
 
-static void say_stopped(const struct daemon *d)
+static void log_stopped(const struct daemon *d)
 {
 	struct signalfd_siginfo info;
 
@@ -111,7 +111,7 @@ static void keep_status(struct daemon *d, u64 now)
 }
 
 /* The report also serves as a heartbeat, which shows that this daemon is not stuck. */
-static void tell_usage(struct daemon *d, u64 now)
+static void report_usage(struct daemon *d, u64 now)
 {
 	struct pbft_nl_usage usage = { 0 };
 	struct statvfs fs;
@@ -190,7 +190,7 @@ static bool votes(const struct daemon *d)
 }
 
 /* The log reports "ready" only once the replica votes. The service manager is notified earlier. */
-static void say_ready(struct daemon *d)
+static void report_ready(struct daemon *d)
 {
 	pbft_log(LOG_INFO, "replica %u of cluster 0x%llx: %s at batch %llu%s",
 		 d->backend->self, (unsigned long long)d->backend->cluster,
@@ -204,14 +204,14 @@ static void say_ready(struct daemon *d)
 /* Bind or rebind the backend. Return 0, 1 if the daemon was told to stop, or -errno. */
 static int bind_backend(struct daemon *d)
 {
-	bool told = false;
+	bool logged = false;
 	int rc;
 
 	pbft_daemon_close_clients(d);
 	while ((rc = pbft_app_bind(d->app, d->backend)) == -ENETDOWN) {
-		if (!told)
+		if (!logged)
 			pbft_log(LOG_NOTICE, "%s: waiting for it", d->backend->err);
-		told = true;
+		logged = true;
 		if (wait_for(d, -1, BIND_INTERVAL))
 			return 1;
 		pbft_watchdog_tick(&d->watchdog, now_ns());
@@ -224,7 +224,7 @@ static int bind_backend(struct daemon *d)
 	if (rc)
 		return rc;
 	d->ready = votes(d);
-	say_ready(d);
+	report_ready(d);
 	return 0;
 }
 
@@ -272,9 +272,9 @@ static int go_round(struct daemon *d)
 		}
 		if (!d->ready && votes(d)) {
 			d->ready = true;
-			say_ready(d);
+			report_ready(d);
 		}
-		tell_usage(d, now);
+		report_usage(d, now);
 		keep_status(d, now);
 		pbft_file_watch_tick(&d->files, now);
 		pbft_watchdog_tick(&d->watchdog, now);
@@ -329,7 +329,7 @@ static int outlast_failure(struct daemon *d)
 	const struct pbft_failed *at = &d->store->failed;
 	struct pbft_node_config *p = &d->manager.config;
 	const u64 until = now_ns() + 2 * d->o.exec.patience + FAILURE_TIMEOUTS * p->cluster->cfg.t_base;
-	struct pbft_signatures *closing = &d->manager.closing;
+	struct pbft_signatures *epoch_cert = &d->manager.epoch_cert;
 	struct pbft_failure_vote vote;
 	bool stop = false;
 	int rc;
@@ -342,10 +342,10 @@ static int outlast_failure(struct daemon *d)
 		return PBFT_RESTART_REPLICA;
 	pbft_daemon_close_clients(d);
 	rc = pbft_failure_vote_begin(&vote, p, d->backend, at, d->executed);
-	for (u64 now; !rc && !closing->holds && !stop && (now = now_ns()) < until;) {
+	for (u64 now; !rc && !epoch_cert->holds && !stop && (now = now_ns()) < until;) {
 		d->backend->ops->poll(d->backend);
 		pbft_watchdog_tick(&d->watchdog, now);
-		rc = pbft_signatures_tick(closing, p, pbft_topic(p->cluster, PBFT_CERT_EPOCH), NSEC_PER_SEC,
+		rc = pbft_signatures_tick(epoch_cert, p, pbft_topic(p->cluster, PBFT_CERT_EPOCH), NSEC_PER_SEC,
 					  now) ?: pbft_failure_vote_tick(&vote, now);
 		stop = wait_for(d, -1, SIGNAL_INTERVAL);
 	}
@@ -357,7 +357,7 @@ static int outlast_failure(struct daemon *d)
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation: this one withdraws its vote and tries again");
 	}
-	return stop ? 0 : rc > 0 || closing->holds ? PBFT_RESTART_REPLICA : pbft_config_error(d, rc) ?: -EIO;
+	return stop ? 0 : rc > 0 || epoch_cert->holds ? PBFT_RESTART_REPLICA : pbft_config_error(d, rc) ?: -EIO;
 }
 
 static int take_part(struct daemon *d)
@@ -423,7 +423,7 @@ int main(int argc, char **argv)
 	if (rc < 0)
 		pbft_log(LOG_ERR, "%s", d.err);
 	else
-		say_stopped(&d);
+		log_stopped(&d);
 	pbft_notify("STOPPING=1");
 	pbft_daemon_close(&d);
 	if (rc >= 0)

@@ -258,7 +258,7 @@ void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs 
 	memset(out, 0, sizeof(*out));
 	for (i = 0; i < r->wire.n; i++) {
 		const struct rep_peer *p = &r->replicas[i];
-		const struct pbft_watched *w = &r->monitor->peer[i];
+		const struct pbft_monitor_peer *w = &r->monitor->peer[i];
 
 		if (i == r->self)
 			continue;

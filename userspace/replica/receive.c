@@ -39,7 +39,7 @@ static enum pbft_drop check(struct pbft_replica *r, struct arrival *m)
 
 	if (drop != PBFT_OK)
 		return drop;
-	if (pbft_vote_late(&r->settled, &m->head))
+	if (pbft_vote_late(&r->vote_marks, &m->head))
 		return PBFT_DROP_LATE;
 	m->from = rep_peer(r, m->head.sender);
 	if (!m->from)

@@ -109,7 +109,7 @@ void rep_drain(struct pbft_replica *r)
 		for (i = 0; rep_disk_next(r, &out[0]); i++)
 			act(r, &out[0]);
 	} while (i);
-	pbft_vote_marks_get(r->core, &r->settled);
+	pbft_vote_marks_get(r->core, &r->vote_marks);
 	r->draining = false;
 }
 
@@ -118,9 +118,9 @@ static void finish(struct pbft_replica *r)
 {
 	rep_disk_commit(r);
 	rep_flush(r);
-	while (r->applied && r->ops->settle) {
+	while (r->applied && r->ops->flush) {
 		r->applied = false;
-		r->ops->settle(r->arg);
+		r->ops->flush(r->arg);
 		rep_drain(r);
 		rep_disk_commit(r);
 		rep_flush(r);
@@ -128,7 +128,7 @@ static void finish(struct pbft_replica *r)
 }
 
 /* Call this after every call into the core. Outside of poll it runs an iteration of its own. */
-static void settle(struct pbft_replica *r)
+static void flush(struct pbft_replica *r)
 {
 	rep_drain(r);
 	if (r->in_poll || r->draining)
@@ -355,7 +355,7 @@ int pbft_replica_create(struct pbft_replica **out,
 	}
 	*out = r;
 	/* Flush, so that the journal shows after a crash that this replica has run. */
-	settle(r);
+	flush(r);
 	return 0;
 }
 
@@ -486,7 +486,7 @@ int pbft_replica_bind(struct pbft_replica *r, const struct pbft_log_head *head)
 	rc = pbft_bind(r->core, r->now, head);
 	if (!rc && r->ops->undo)
 		pbft_allow_tentative(r->core);
-	settle(r);
+	flush(r);
 	return rc;
 }
 
@@ -495,7 +495,7 @@ void pbft_replica_unbind(struct pbft_replica *r)
 	enter(r);
 	rep_disk_unbind(r);
 	pbft_unbind(r->core);
-	settle(r);
+	flush(r);
 }
 
 void pbft_replica_allow_logged(struct pbft_replica *r, u64 room)
@@ -510,7 +510,7 @@ int pbft_replica_executed(struct pbft_replica *r, u64 seq,
 
 	enter(r);
 	rc = pbft_executed(r->core, r->now, seq, results, count);
-	settle(r);
+	flush(r);
 	return rc;
 }
 
@@ -521,7 +521,7 @@ int pbft_replica_checkpointed(struct pbft_replica *r, u64 seq,
 
 	enter(r);
 	rc = pbft_checkpointed(r->core, r->now, seq, app);
-	settle(r);
+	flush(r);
 	return rc;
 }
 
@@ -532,7 +532,7 @@ int pbft_replica_state_installed(struct pbft_replica *r, u64 seq,
 
 	enter(r);
 	rc = pbft_state_installed(r->core, r->now, seq, app);
-	settle(r);
+	flush(r);
 	return rc;
 }
 
@@ -543,7 +543,7 @@ int pbft_replica_read_done(struct pbft_replica *r, const struct pbft_read *read,
 
 	enter(r);
 	rc = pbft_read_done(r->core, r->now, read, ans);
-	settle(r);
+	flush(r);
 	return rc;
 }
 
@@ -588,7 +588,7 @@ int pbft_replica_set_key(struct pbft_replica *r, u8 key_id)
 void pbft_replica_stop(struct pbft_replica *r, const char *reason)
 {
 	pbft_stop(r->core, reason);
-	settle(r);
+	flush(r);
 }
 
 void pbft_replica_status(const struct pbft_replica *r, struct pbft_status *st)

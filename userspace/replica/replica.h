@@ -39,7 +39,7 @@ struct pbft_replica_ops {
 	/* See pbft_out_read(). Answer with pbft_replica_read_done(), or drop the read. */
 	void (*read)(void *arg, const struct pbft_read *read);
 	/* All batches received so far have been applied, so the application should commit now. */
-	void (*settle)(void *arg);
+	void (*flush)(void *arg);
 	/* A datagram of the daemon of replica @peer; @data is 8-byte aligned. */
 	void (*peer_recv)(void *arg, u32 peer, const void *data, u32 len);
 	void (*event)(void *arg, const struct pbft_out *event);

@@ -64,7 +64,7 @@ struct pbft_replica {
 	enum pbft_mac_kind mac;
 	u8 private_key[32], public_key[32];
 	u8 key_id;		/* generation of what we send */
-	struct pbft_vote_marks settled;
+	struct pbft_vote_marks vote_marks;
 	const struct pbft_replica_ops *ops;
 	void *arg;
 	int fd;

@@ -227,7 +227,7 @@ static int look(const struct pbft_store_opts *opts, char *err, size_t errlen)
 }
 
 /* The result and error message that the child sends to its parent. */
-struct word {
+struct child_report {
 	int rc;
 	char err[PBFT_ERR_MAX + 160];
 };
@@ -235,7 +235,7 @@ struct word {
 /* The child closes the parent's descriptors and is killed when the parent exits. */
 static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
 {
-	struct word w = { 0 };
+	struct child_report w = { 0 };
 	ssize_t n;
 
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -250,7 +250,7 @@ static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
 }
 
 /* Read the child's result. Return the bytes read, or -EINTR if the daemon was told to stop. */
-static int hear(int fd, int stop_fd, struct word *w)
+static int read_report(int fd, int stop_fd, struct child_report *w)
 {
 	struct pollfd p[2] = {
 		{ .fd = fd, .events = POLLIN }, { .fd = stop_fd ?: -1, .events = POLLIN },
@@ -298,7 +298,7 @@ static int judge(const struct pbft_store_opts *opts, int status, char *err, size
 static int run(const struct pbft_store_opts *opts, const int fds[2], char *err, size_t errlen)
 {
 	const pid_t parent = getpid();
-	struct word w;
+	struct child_report w;
 	int n, status = 0;
 	pid_t pid;
 
@@ -313,7 +313,7 @@ static int run(const struct pbft_store_opts *opts, const int fds[2], char *err, 
 	if (!pid)
 		child(opts, fds[1], parent);
 	close(fds[1]);
-	n = hear(fds[0], opts->stop_fd, &w);
+	n = read_report(fds[0], opts->stop_fd, &w);
 	if (n == -EINTR)
 		kill(pid, SIGKILL);
 	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)

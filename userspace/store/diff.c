@@ -71,7 +71,7 @@ static void compare(struct difference *d, u32 page, const void *ours, u64 our_le
 	}
 }
 
-void pbft_store_tell_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq)
+void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq)
 {
 	const struct pbft_snapshot *s = copy_at(st, seq);
 	struct difference d = { 0 };

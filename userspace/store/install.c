@@ -101,7 +101,7 @@ static int install_pages(struct pbft_install *in, u64 seq)
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
 		if (!pbft_store_has(st, i, &target->page[i]))
 			return -EAGAIN;
-	pbft_store_tell_difference(st, target, seq);
+	pbft_store_log_difference(st, target, seq);
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
 		if (!stands(st, i, &target->page[i]))
 			__set_bit(i, in->pages);

@@ -211,7 +211,7 @@ int pbft_store_commit(struct pbft_store *st)
 	       pbft_undo_flush(st) ?: end_txn(st);
 }
 
-int pbft_store_settle(struct pbft_store *st)
+int pbft_store_flush(struct pbft_store *st)
 {
 	return st->opts.sync == PBFT_SYNC_ALWAYS ? pbft_store_commit(st) : 0;
 }

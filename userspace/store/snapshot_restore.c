@@ -308,7 +308,7 @@ static int add_record(struct restore *re, const MDB_val *k, const MDB_val *v)
 	return add_chunk(re, v);
 }
 
-static void tell_lost(struct pbft_store *st, const char *why, bool damaged)
+static void log_lost(struct pbft_store *st, const char *why, bool damaged)
 {
 	snprintf(st->lost, sizeof(st->lost), "%s: snapshots of earlier states are lost: %s",
 		 st->opts.dir, why);
@@ -318,7 +318,7 @@ static void tell_lost(struct pbft_store *st, const char *why, bool damaged)
 /* Undo cannot pass a damaged record, so only later snapshots can be restored. */
 static void begin_anew(struct restore *re)
 {
-	tell_lost(re->st, "the undo log is damaged", true);
+	log_lost(re->st, "the undo log is damaged", true);
 	re->n = 0;
 	re->past->n = 0;
 }
@@ -409,8 +409,8 @@ static int take_copies(struct restore *re)
 	if (!re->n)
 		return 0;
 	if (re->head != st->head.seq) {
-		tell_lost(st, "an earlier version of pbftd has changed the state since",
-			  false);
+		log_lost(st, "an earlier version of pbftd has changed the state since",
+			 false);
 		return 0;
 	}
 	if (re->past->n)
@@ -419,7 +419,7 @@ static int take_copies(struct restore *re)
 		err = take_copy(re, &re->found[i]);
 	if (err == -EBADMSG) {
 		st->err[0] = 0;
-		tell_lost(st, "the undo log does not lead there", true);
+		log_lost(st, "the undo log does not lead there", true);
 		err = 0;
 	}
 	if (!st->n_snapshots)

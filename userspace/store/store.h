@@ -276,7 +276,7 @@ int pbft_store_commit(struct pbft_store *st);
  * stays open until the next checkpoint. A crash then leaves the database at the last checkpoint,
  * and the later batches are applied again.
  */
-int pbft_store_settle(struct pbft_store *st);
+int pbft_store_flush(struct pbft_store *st);
 
 /*
  * Refuse operation @number of batch @seq whenever it is executed. All replicas must do the same.
@@ -651,7 +651,7 @@ int pbft_store_for_members(struct pbft_store *st, const void *op, u32 len);
 int pbft_store_members_execute(struct pbft_op *op);
 
 /* diff.c: log how the staged pages of @target differ from our snapshot at @seq. */
-void pbft_store_tell_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
+void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
 
 /* session.c: *@known is set if @client has a session. Return 0 or -errno. */
 int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known);

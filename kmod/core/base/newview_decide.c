@@ -277,15 +277,15 @@ static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 
 	for (i = 0; i < s->count; i++) {
 		const struct pbft_vc_pq *q;
-		bool says = false;
+		bool claimed = false;
 
 		if (!in_sn(s->vc[i], seq))
 			continue;
 		q = find_q(s->vc[i], seq, &n);
-		for (j = 0; j < n && !says; j++)
-			says = le64_to_cpu(q[j].view) >= view &&
+		for (j = 0; j < n && !claimed; j++)
+			claimed = le64_to_cpu(q[j].view) >= view &&
 			       pbft_digest_eq(&q[j].digest, d);
-		if (says || alt_view(s->vc[i], seq) >= (s64)view)
+		if (claimed || alt_view(s->vc[i], seq) >= (s64)view)
 			who |= member(s, i);
 	}
 	return pbft_has_honest(s->voters, who);

@@ -63,7 +63,7 @@ struct pbft_report {
 	__le32 client;		/* a recently rejected client; 0: none */
 	__le64 clock;		/* since 1970 */
 	__le64 since;		/* time since PBFT_RPF_VOTES last changed */
-	__le64 still;		/* time since the last commit */
+	__le64 since_commit;		/* time since the last commit */
 	__le64 waits;		/* how long the application's answer has been outstanding */
 	__le64 flush;		/* typical duration of a journal flush */
 	__le64 flushing;	/* duration of the flush in progress so far */

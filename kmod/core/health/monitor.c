@@ -5,7 +5,7 @@
 
 struct pbft_monitor *pbft_monitor_new(u32 n, u32 self, u64 now, u64 (*clock)(void *arg), void *arg)
 {
-	size_t size = sizeof(struct pbft_monitor) + n * sizeof(struct pbft_watched);
+	size_t size = sizeof(struct pbft_monitor) + n * sizeof(struct pbft_monitor_peer);
 	struct pbft_monitor *w = kvcalloc(1, size, GFP_KERNEL_ACCOUNT);
 	u32 i;
 
@@ -82,7 +82,7 @@ void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)
 
 void pbft_monitor_look(struct pbft_monitor *w, const struct pbft_core *c, u64 now)
 {
-	bool votes = !c->stopped && !c->witnesses.waits && pbft_may_vote(c);
+	bool votes = !c->stopped && !c->rollback.waits && pbft_may_vote(c);
 	bool owes = c->bound && !c->fetching && w->committed > c->executed.seq;
 
 	if (votes != w->votes)

@@ -24,7 +24,7 @@ struct pbft_roster {
 	u64 own_key, replica_keys, client_keys;	/* as in a REPORT */
 };
 
-struct pbft_watched {
+struct pbft_monitor_peer {
 	u64 heard;		/* time of its last authentic message */
 	u64 refused;		/* time of the last rejected one; 0: an authentic one followed */
 	u64 hinted;		/* when we last answered a rejected query of it */
@@ -64,7 +64,7 @@ struct pbft_monitor {
 	u64 flush[3];		/* durations of the last flushes */
 	struct pbft_nl_times times[PBFT_PHASES];
 
-	struct pbft_watched peer[];
+	struct pbft_monitor_peer peer[];
 };
 
 /* ---- monitor.c ------------------------------------------------------------ */

@@ -78,7 +78,7 @@ static void put_peers(struct pbft_report *m, const struct pbft_monitor *w,
 	u32 i;
 
 	for (i = 0; i < w->n; i++) {
-		const struct pbft_watched *p = &w->peer[i];
+		const struct pbft_monitor_peer *p = &w->peer[i];
 		__le64 bit = cpu_to_le64(BIT_ULL(i));
 
 		if (i == w->self)
@@ -105,7 +105,7 @@ static void put_peers(struct pbft_report *m, const struct pbft_monitor *w,
 static u16 flags_of(const struct pbft_monitor *w, const struct pbft_core *c)
 {
 	return w->votes * PBFT_RPF_VOTES | c->pending * PBFT_RPF_PENDING |
-	       c->witnesses.waits * PBFT_RPF_ASKING | c->stopped * PBFT_RPF_STOPPED |
+	       c->rollback.waits * PBFT_RPF_ASKING | c->stopped * PBFT_RPF_STOPPED |
 	       c->bound * PBFT_RPF_BOUND | c->fetching * PBFT_RPF_FETCHING |
 	       c->repairing * PBFT_RPF_REPAIRING | c->cfg.early * PBFT_RPF_DURABLE |
 	       w->roster.kernel * PBFT_RPF_KERNEL | c->cfg.turn << PBFT_RPF_TURN |
@@ -142,7 +142,7 @@ static void write_report(struct pbft_report *m, u32 len, struct pbft_monitor *w,
 	m->flags = cpu_to_le16(flags_of(w, c));
 	m->clock = cpu_to_le64(now + c->wall_offset);
 	m->since = cpu_to_le64(age(now, w->votes_at));
-	m->still = cpu_to_le64(age(now, w->committed_at));
+	m->since_commit = cpu_to_le64(age(now, w->committed_at));
 	m->waits = cpu_to_le64(owed_for(w, now));
 	m->flush = cpu_to_le64(usual_flush(w));
 	m->flushing = cpu_to_le64(age(now, w->flush_at));
@@ -208,7 +208,7 @@ void pbft_report_survey(struct pbft_monitor *w, const struct pbft_core *c, u64 n
 static void keep(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 		 const struct pbft_report *m, bool authentic)
 {
-	struct pbft_watched *p = &w->peer[le32_to_cpu(m->hdr.sender)];
+	struct pbft_monitor_peer *p = &w->peer[le32_to_cpu(m->hdr.sender)];
 	u64 asked = le64_to_cpu(m->hdr.seq) - salt(w);
 
 	if (asked <= p->question || asked > max(w->asked[0], w->asked[1]))
@@ -257,7 +257,7 @@ void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *c, u64 
 {
 	const struct pbft_report *m = (const void *)h;
 	u32 from = le32_to_cpu(h->sender);
-	struct pbft_watched *p;
+	struct pbft_monitor_peer *p;
 
 	if (from >= PBFT_CLIENT_ID_MIN) {
 		w->client = from;
@@ -282,7 +282,7 @@ void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *c, u64 
 
 void pbft_report_seen(struct pbft_monitor *w, const struct pbft_core *c, u64 now, u32 id, void *out)
 {
-	struct pbft_watched *p = &w->peer[id];
+	struct pbft_monitor_peer *p = &w->peer[id];
 
 	if (id == w->self) {
 		write_report(&p->report, sizeof(p->report), w, c, now);

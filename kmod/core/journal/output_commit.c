@@ -61,7 +61,7 @@ static bool for_application(const struct pbft_out *o)
 }
 
 /* An output for the application or a client may overtake records that it does not depend on. */
-static bool is_told(const struct pbft_out *o)
+static bool is_external(const struct pbft_out *o)
 {
 	return for_application(o) || (o->type == PBFT_OUT_SEND && o->client && o->buf);
 }
@@ -84,7 +84,7 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 		g->put = out->after;
 	/* an output that is released in ring order waits for all records before it */
 	if (!can_wait(out))
-		g->needed = max(g->needed, is_told(out) ? out->after : g->put);
+		g->needed = max(g->needed, is_external(out) ? out->after : g->put);
 	*at(g, g->tail++) = *out;
 	out->buf = NULL;
 	out->batch = NULL;
@@ -105,12 +105,12 @@ static void make_void(struct pbft_out *o)
 }
 
 /* The first that is for an application or a client, or NULL. */
-static struct pbft_out *first_told(struct pbft_output_queue *g)
+static struct pbft_out *first_external(struct pbft_output_queue *g)
 {
-	for (g->told = max(g->told, g->head); g->told < g->tail; g->told++) {
-		struct pbft_out *o = at(g, g->told);
+	for (g->external = max(g->external, g->head); g->external < g->tail; g->external++) {
+		struct pbft_out *o = at(g, g->external);
 
-		if (is_told(o))
+		if (is_external(o))
 			return o;
 	}
 	return NULL;
@@ -125,7 +125,7 @@ bool pbft_output_queue_passes(struct pbft_output_queue *g, const struct pbft_out
 	if (out->type == PBFT_OUT_SEND)
 		return true;
 	/* the application must receive its outputs in order */
-	return for_application(out) && !first_told(g);
+	return for_application(out) && !first_external(g);
 }
 
 bool pbft_output_queue_next(struct pbft_output_queue *g, struct pbft_out *out)
@@ -143,7 +143,7 @@ bool pbft_output_queue_next(struct pbft_output_queue *g, struct pbft_out *out)
 		g->head++;
 		return true;
 	}
-	o = first_told(g);
+	o = first_external(g);
 	if (!o || o->after > g->durable)
 		return false;
 	*out = *o;

@@ -25,7 +25,7 @@ struct pbft_output_queue {
 	/* Free-running ring indices; head <= taken, told <= tail. */
 	u64 head;		/* oldest output not yet released */
 	u64 taken;		/* the writer has taken all PERSISTs before this */
-	u64 told;		/* no output for the application or a client is before this */
+	u64 external;		/* no output for the application or a client is before this */
 	u64 tail;
 	/* Numbers of PERSISTs, counted like pbft_out.after; written <= put. */
 	u64 durable;		/* synced to disk */

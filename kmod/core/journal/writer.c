@@ -261,13 +261,13 @@ struct telling {
 	const char *why;
 };
 
-static int tell(void *arg, const struct pbft_record *rec)
+static int replay_record(void *arg, const struct pbft_record *rec)
 {
 	struct telling *t = arg;
 	int err;
 
-	if (t->d->host.told)
-		t->d->host.told(t->d->host.arg, rec);
+	if (t->d->host.replayed)
+		t->d->host.replayed(t->d->host.arg, rec);
 	err = pbft_restore(t->core, rec);
 	if (err == -EBADMSG)
 		t->why = misfit(&t->d->cfg, rec, t->core->h);
@@ -282,7 +282,7 @@ int pbft_durable_replay(struct pbft_durable *d, struct pbft_core *core, u64 now,
 
 	if (d->damage)
 		return 0;
-	err = pbft_journal_replay(&d->journal, tell, &t, why);
+	err = pbft_journal_replay(&d->journal, replay_record, &t, why);
 	if (t.why)
 		*why = t.why;
 	if (err == -EUCLEAN)

@@ -27,7 +27,7 @@ struct pbft_durable_host {
 	/* Carry out the core's outputs that may be released, and drop the lock. */
 	void (*leave)(void *arg);
 	/* For tests: sees each record before the core does. May be NULL. */
-	void (*told)(void *arg, const struct pbft_record *rec);
+	void (*replayed)(void *arg, const struct pbft_record *rec);
 	void *arg;
 };
 

@@ -51,7 +51,7 @@ static u64 value(u32 flags, const struct setting *s)
 }
 
 /* Is the setting present? With weights, Faults may not fit its bits and is then sent as 0. */
-static bool said(u32 flags, const struct setting *s)
+static bool is_reported(u32 flags, const struct setting *s)
 {
 	return s->shift != PBFT_STF_FAULTS || part(flags, s);
 }
@@ -62,7 +62,7 @@ static const struct setting *differs(const struct pbft_core *c, u32 flags)
 
 	for (i = 0; part(flags, &settings[1]) && i < ARRAY_SIZE(settings); i++)
 		if (value(flags, &settings[i]) != value(ours, &settings[i]) &&
-		    said(flags, &settings[i]) && said(ours, &settings[i]))
+		    is_reported(flags, &settings[i]) && is_reported(ours, &settings[i]))
 			return &settings[i];
 	return NULL;
 }

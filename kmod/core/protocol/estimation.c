@@ -27,7 +27,7 @@
 /* Until estimation is over, a new vote could contradict one that the replica has lost. */
 bool pbft_may_vote_in(const struct pbft_core *c, u64 view)
 {
-	return !c->witnesses.waits &&
+	return !c->rollback.waits &&
 	       (!c->estimation.active ||
 		(c->estimation.estimated && c->h >= c->estimation.point &&
 		 view >= c->estimation.min_view));

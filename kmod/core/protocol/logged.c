@@ -23,12 +23,12 @@ static u64 reach(const struct pbft_core *c)
  * Our own COMMIT may be part of the quorum that committed this batch or an earlier one. The reply
  * waits until that COMMIT is durable, because a crash would otherwise revoke it.
  */
-static void say(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq)
+static void send_logged(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq)
 {
 	__le64 number = cpu_to_le64(seq);
 	struct pbft_result res = { .status = PBFT_ST_LOGGED, .len = sizeof(number), .data = &number };
 
-	c->logged.said = max(c->logged.said, seq);
+	c->logged.highest_sent = max(c->logged.highest_sent, seq);
 	c->cnt.logged++;
 	c->cnt.replies++;
 	pbft_send_client_after(c, c->committed_after, it->client,
@@ -40,22 +40,22 @@ static u64 replied_bit(const struct pbft_batch_item *it)
 	return BIT_ULL(it->t % PBFT_CLIENT_WINDOW);
 }
 
-static void say_batch(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
+static void send_for_batch(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
 {
-	u32 i, told = 0, count = pbft_batch_count(b);
+	u32 i, sent = 0, count = pbft_batch_count(b);
 
 	/* if the outbox is full, the remaining clients get their results instead */
 	for (i = 0; i < count && pbft_out_roomy(c); i++) {
 		const struct pbft_batch_item *it = &b->items[i];
 		struct pbft_client *cl = pbft_client_find(c, it->client);
 
-		if (!cl || pbft_committed_batch_of(cl, it->session, it->t) != seq || cl->told & replied_bit(it))
+		if (!cl || pbft_committed_batch_of(cl, it->session, it->t) != seq || cl->sent & replied_bit(it))
 			continue;
-		cl->told |= replied_bit(it);
-		say(c, it, seq);
-		told++;
+		cl->sent |= replied_bit(it);
+		send_logged(c, it, seq);
+		sent++;
 	}
-	if (told == count && seq == max(c->logged.all_replied, c->executed.seq) + 1)
+	if (sent == count && seq == max(c->logged.all_replied, c->executed.seq) + 1)
 		c->logged.all_replied = seq;
 }
 
@@ -68,7 +68,7 @@ void pbft_send_logged(struct pbft_core *c)
 		const struct pbft_slot *s = pbft_slot(c, ++c->logged.looked);
 
 		if (s)
-			say_batch(c, s->cbatch, s->seq);
+			send_for_batch(c, s->cbatch, s->seq);
 	}
 }
 
@@ -92,9 +92,9 @@ void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 	if (!(msg->flags & PBFT_REQUEST_LOGGED)) {
 		cl->logged_at[it.t % PBFT_CLIENT_WINDOW] = 0;
 		c->logged.all_replied = 0;
-	} else if (cl->told & replied_bit(&it) && !c->repairing &&
+	} else if (cl->sent & replied_bit(&it) && !c->repairing &&
 		   pbft_repeat_room(c, cl, sizeof(struct pbft_reply))) {
-		say(c, &it, seq);
+		send_logged(c, &it, seq);
 	}
 }
 
@@ -102,7 +102,7 @@ void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batch_item *it, u64 seq)
 {
 	if (pbft_committed_batch_of(cl, it->session, it->t) == seq)
-		return cl->told & replied_bit(it);
+		return cl->sent & replied_bit(it);
 	return it->t + PBFT_CLIENT_WINDOW < pbft_committed_next(cl, it->session);
 }
 

@@ -8,7 +8,7 @@ static void pass_turn(struct pbft_core *c)
 	const struct pbft_slot *s;
 	u32 was = c->proposer;
 
-	if (c->pending || c->witnesses.waits)
+	if (c->pending || c->rollback.waits)
 		return;
 	c->next_seq = max(c->next_seq, c->last_committed + 1);
 	while ((s = pbft_slot(c, c->next_seq)) && (s->pp || s->committed))

@@ -158,7 +158,7 @@ static void hold(struct pbft_core *c, struct pbft_client *cl, struct pbft_readin
 		 struct pbft_buf *buf)
 {
 	r->client = cl->id;
-	r->floor = c->logged.said;
+	r->floor = c->logged.highest_sent;
 	r->held = pbft_buf_get(buf);
 	c->client_memory += buf->cap;
 	c->cnt.reads_held++;
@@ -199,7 +199,7 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	}
 	r->replier = m->replier;
-	if (c->logged.said > c->executed.seq)
+	if (c->logged.highest_sent > c->executed.seq)
 		hold(c, cl, r, pkt->buf);
 	else
 		ask(c, cl, r, pkt->buf);

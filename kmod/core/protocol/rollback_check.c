@@ -36,7 +36,7 @@ static bool beyond(u64 view, u64 records, u64 than_view, u64 than_records)
 	return view > than_view || (view == than_view && records > than_records);
 }
 
-static void tell(struct pbft_core *c, u32 to, u64 nonce)
+static void send_heard(struct pbft_core *c, u32 to, u64 nonce)
 {
 	const struct pbft_known_peer *p = &c->peers[to];
 	struct pbft_heard *m;
@@ -72,7 +72,7 @@ void pbft_rollback_check_remind(struct pbft_core *c, u32 to, u64 view, u64 recor
 	const struct pbft_known_peer *p = &c->peers[to];
 
 	if (records && beyond(p->max_view, p->max_records, view, records))
-		tell(c, to, 0);
+		send_heard(c, to, 0);
 }
 
 /* ---- querying ------------------------------------------------------------- */
@@ -85,14 +85,14 @@ static void question(struct pbft_core *c, u64 to)
 
 	if (buf)
 		((struct pbft_query_stable *)buf->data)->nonce =
-			cpu_to_le64(c->witnesses.nonce);
+			cpu_to_le64(c->rollback.nonce);
 	pbft_send(c, to, PBFT_AUTH_MAC, buf);
 }
 
 static void ask(struct pbft_core *c)
 {
-	c->witnesses.asked = c->now;
-	c->witnesses.greeted = 0;
+	c->rollback.asked = c->now;
+	c->rollback.greeted = 0;
 	question(c, pbft_others(c));
 }
 
@@ -101,22 +101,22 @@ void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 	const struct pbft_query_stable *q = pkt->data;
 	u64 from = BIT_ULL(pkt->head.sender);
 
-	tell(c, pkt->head.sender, le64_to_cpu(q->nonce));
+	send_heard(c, pkt->head.sender, le64_to_cpu(q->nonce));
 	/* the peer started after us and has missed our query */
-	if (c->witnesses.waits && !((c->witnesses.answered | c->witnesses.greeted) & from)) {
-		c->witnesses.greeted |= from;
+	if (c->rollback.waits && !((c->rollback.answered | c->rollback.greeted) & from)) {
+		c->rollback.greeted |= from;
 		question(c, from);
 	}
 }
 
 static void begin(struct pbft_core *c, bool wait)
 {
-	c->witnesses.waits = wait;
-	c->witnesses.nonce = pbft_nonce(c);
-	c->witnesses.answered = 0;
-	c->witnesses.denied = 0;
-	c->witnesses.since = c->now;
-	c->witnesses.records = c->records;
+	c->rollback.waits = wait;
+	c->rollback.nonce = pbft_nonce(c);
+	c->rollback.answered = 0;
+	c->rollback.denied = 0;
+	c->rollback.since = c->now;
+	c->rollback.records = c->records;
 	ask(c);
 }
 
@@ -140,7 +140,7 @@ void pbft_doubt(struct pbft_core *c, u64 now)
 
 void pbft_rollback_check_tick(struct pbft_core *c)
 {
-	if (!pbft_within(c, c->witnesses.asked, c->cfg.t_status))
+	if (!pbft_within(c, c->rollback.asked, c->cfg.t_status))
 		ask(c);
 }
 
@@ -221,7 +221,7 @@ static void forget(struct pbft_core *c)
 	u32 i;
 
 	/* end the check, because late answers may arrive even after we vote again */
-	memset(&c->witnesses, 0, sizeof(c->witnesses));
+	memset(&c->rollback, 0, sizeof(c->rollback));
 	pbft_persist(c, PBFT_REC_FORGOT, 0, 0, NULL, NULL, NULL);
 	pbft_event(c, PBFT_EV_FORGOT, c->h, 0);
 	/* drop the votes of this view, because peers may have seen us leave it */
@@ -244,7 +244,7 @@ static bool more(const struct pbft_core *c, const struct pbft_packet *pkt)
 	const struct pbft_heard *m = pkt->data;
 
 	return beyond(pkt->head.view, le64_to_cpu(m->records), c->view,
-		      c->witnesses.waits ? c->witnesses.records : c->records);
+		      c->rollback.waits ? c->rollback.records : c->records);
 }
 
 /*
@@ -254,9 +254,9 @@ static bool more(const struct pbft_core *c, const struct pbft_packet *pkt)
  */
 static bool confirmed(const struct pbft_core *c)
 {
-	return pbft_is_quorum(&c->voters, c->witnesses.answered | BIT_ULL(c->self)) &&
-	       (!c->witnesses.denied || c->witnesses.answered == pbft_others(c) ||
-		!pbft_within(c, c->witnesses.since, c->cfg.t_base));
+	return pbft_is_quorum(&c->voters, c->rollback.answered | BIT_ULL(c->self)) &&
+	       (!c->rollback.denied || c->rollback.answered == pbft_others(c) ||
+		!pbft_within(c, c->rollback.since, c->cfg.t_base));
 }
 
 void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt)
@@ -266,22 +266,22 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	if (c->estimation.active)
 		return;
-	if (!m->nonce || le64_to_cpu(m->nonce) != c->witnesses.nonce ||
-	    (!c->witnesses.waits && !pbft_within(c, c->witnesses.since, c->cfg.t_base))) {
-		if (more(c, pkt) && !c->witnesses.waits &&
-		    !pbft_within(c, c->witnesses.asked, c->cfg.t_base))
+	if (!m->nonce || le64_to_cpu(m->nonce) != c->rollback.nonce ||
+	    (!c->rollback.waits && !pbft_within(c, c->rollback.since, c->cfg.t_base))) {
+		if (more(c, pkt) && !c->rollback.waits &&
+		    !pbft_within(c, c->rollback.asked, c->cfg.t_base))
 			begin(c, false);
 		return;
 	}
-	c->witnesses.answered |= from;
+	c->rollback.answered |= from;
 	/* only a peer's latest answer counts */
-	c->witnesses.denied &= ~from;
+	c->rollback.denied &= ~from;
 	if (more(c, pkt))
-		c->witnesses.denied |= from;
-	if (pbft_has_honest(&c->voters, c->witnesses.denied)) {
+		c->rollback.denied |= from;
+	if (pbft_has_honest(&c->voters, c->rollback.denied)) {
 		forget(c);
-	} else if (c->witnesses.waits && confirmed(c)) {
-		c->witnesses.waits = false;
+	} else if (c->rollback.waits && confirmed(c)) {
+		c->rollback.waits = false;
 		resume(c);
 	}
 }

@@ -119,7 +119,7 @@ static struct pbft_buf *build_vc(struct pbft_core *c)
 }
 
 /* Persist and send our VIEW-CHANGE. After this we never vote in a lower view. */
-static void promise(struct pbft_core *c)
+static void send_view_change(struct pbft_core *c)
 {
 	struct pbft_vc_rec *rec = &c->vc[c->self];
 	struct pbft_vc_body body = { .buf = build_vc(c) };
@@ -187,7 +187,7 @@ void pbft_try_leave(struct pbft_core *c)
 		return;
 	/* an earlier attempt may have run out of memory, or we were non-voting until now */
 	if (c->vc[c->self].view != c->view && pbft_may_vote_in(c, c->view)) {
-		promise(c);
+		send_view_change(c);
 		for (i = 0; i < c->n; i++)
 			pbft_send_ack(c, i, BIT_ULL(pbft_primary(c, c->view)));
 	}

@@ -117,8 +117,8 @@ void pbft_votes_age(struct pbft_core *c)
 	c->nv.old = true;
 	/* estimation and the rollback check repeat their queries until they have enough answers */
 	pbft_estimation_unhear(c, ~0ULL);
-	c->witnesses.answered = 0;
-	c->witnesses.denied = 0;
+	c->rollback.answered = 0;
+	c->rollback.denied = 0;
 }
 
 /* @from has new keys. Drop its votes, because an attacker may have had the old keys. */
@@ -147,6 +147,6 @@ void pbft_votes_expire(struct pbft_core *c, u32 from)
 		c->acks[i * c->n + from].view = 0;
 	pbft_claims_end(c, from);
 	pbft_estimation_unhear(c, bit);
-	c->witnesses.answered &= ~bit;
-	c->witnesses.denied &= ~bit;
+	c->rollback.answered &= ~bit;
+	c->rollback.denied &= ~bit;
 }

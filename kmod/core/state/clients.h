@@ -58,7 +58,7 @@ struct pbft_client {
 	struct pbft_session fresh;	/* operations before this may be repetitions */
 	/* for the last W committed operations; number t has slot and bit t % W */
 	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: the client wants the result */
-	u64 told;		/* LOGGED has been sent */
+	u64 sent;		/* LOGGED has been sent */
 	/* pending requests, all of one session; number t has slot t % W */
 	u64 pend_session;
 	u32 pend_count;
@@ -159,7 +159,7 @@ void pbft_clients_rescan(struct pbft_core *c);
 
 void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch);
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq);
-void pbft_fronts_forget(struct pbft_core *c);
+void pbft_committed_reset(struct pbft_core *c);
 /* The batch in which this operation executes, if its client asks for LOGGED; else 0. */
 u64 pbft_committed_batch_of(const struct pbft_client *cl, u64 session, u64 t);
 

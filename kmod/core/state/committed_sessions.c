@@ -33,7 +33,7 @@ static void note_place(struct pbft_core *c, struct pbft_client *cl,
 		return;
 	}
 	cl->logged_at[i] = seq;
-	cl->told &= ~BIT_ULL(i);
+	cl->sent &= ~BIT_ULL(i);
 	c->logged.asked = max(c->logged.asked, seq);
 	c->logged.looked = min(c->logged.looked, seq - 1);
 	pbft_trigger(c, PBFT_TRIGGER_LOGGED_OP);
@@ -105,7 +105,7 @@ void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 sessi
  * Invalidate the table, because batches were skipped or the application's state was damaged. Each
  * session is at the position that we last saw, or further.
  */
-void pbft_fronts_forget(struct pbft_core *c)
+void pbft_committed_reset(struct pbft_core *c)
 {
 	struct pbft_client *cl;
 	u32 i;

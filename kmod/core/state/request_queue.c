@@ -161,7 +161,7 @@ void pbft_clients_new_view(struct pbft_core *c)
 	}
 }
 
-/* Reset the queues after a state transfer. Call pbft_fronts_forget() first. */
+/* Reset the queues after a state transfer. Call pbft_committed_reset() first. */
 void pbft_clients_forget(struct pbft_core *c)
 {
 	struct pbft_client *cl;

@@ -211,7 +211,7 @@ static void test_who(void)
 
 	start();
 	silence(2);
-	fk.r[0].way = FAKE_LIE;
+	fk.r[0].way = FAKE_WRONG;
 	answer(10 * SEC);
 	ok(strstr(op.said, "nothing is heard of replicas 2 and 3; 3 of 4 are needed"),
 	   "two are silent: \"%s\"", op.said);

@@ -113,7 +113,7 @@ static void test_believing(void)
 	expect(UNDECIDED, "a tentative result is no second word");
 	start(false, LOGGED, FAKE_TENTATIVE, FAKE_TENTATIVE, SILENT);
 	expect(PBFT_LOGGED, "but it counts in a quorum");
-	start(false, LOGGED, LOGGED | FAKE_LIE, LOGGED | FAKE_TENTATIVE, LOGGED | FAKE_BAD_MAC);
+	start(false, LOGGED, LOGGED | FAKE_WRONG, LOGGED | FAKE_TENTATIVE, LOGGED | FAKE_BAD_MAC);
 	expect(UNDECIDED, "malformed ones count for nothing");
 	start(false, FAKE_UNASKED, FAKE_UNASKED, FAKE_UNASKED, FAKE_UNASKED);
 	ok(outcome(false, false) == UNDECIDED, "who wants a result takes no LOGGED");

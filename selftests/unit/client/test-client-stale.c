@@ -133,10 +133,10 @@ static bool heard(u32 replies)
 static void test_old_votes(void)
 {
 	start();
-	only(1, FAKE_LIE);
+	only(1, FAKE_WRONG);
 	begin("truth");
 	ok(heard(2) && !op.calls, "r1 lies: one vote is not enough");
-	only(2, FAKE_LIE);
+	only(2, FAKE_WRONG);
 	passed_ms += 11000;
 	ok(heard(2) && !op.calls,
 	   "r1 is repaired and silent for TimeoutMax; r2 tells the same lie, and is not believed");

@@ -174,7 +174,7 @@ static void test_ipv6(void)
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
 		abort();
 	fk.r[0].way = FAKE_SILENT;
-	fk.r[1].way = FAKE_LIE;
+	fk.r[1].way = FAKE_WRONG;
 	ok(do_op("mixed") && fk.r[3].hellos, "both address families in one cluster");
 	finish();
 }
@@ -198,14 +198,14 @@ static void test_hmac(void)
 
 /* ---- whom to believe ------------------------------------------------ */
 
-static void test_liars(void)
+static void test_byzantine(void)
 {
 	u32 i, good;
 
 	for (i = 0; i < 2 * FAKE_N; i++) {
 		crash_only = i < FAKE_N;
 		start();
-		fk.r[i % FAKE_N].way = FAKE_LIE;
+		fk.r[i % FAKE_N].way = FAKE_WRONG;
 		fk.reverse = i & 1;
 		good = do_op("a") + do_op("b") + do_op("c") + do_op("d");
 		ok(good == 4, "replica %u %s, nobody believes it", i % FAKE_N,
@@ -217,7 +217,7 @@ static void test_liars(void)
 	ok(do_op("a") && do_op("b"), "a result that does not match its digest");
 	finish();
 	start();
-	fk.r[0].way = FAKE_LIE;
+	fk.r[0].way = FAKE_WRONG;
 	fk.r[1].way = FAKE_SILENT;
 	ok(do_op("a"), "one liar, one silent: two honest ones are enough");
 	finish();
@@ -236,8 +236,8 @@ static void test_weights(void)
 		abort();
 	ok(do_op("a"), "replicas with weights answer");
 	fk.r[0].way = FAKE_ONCE;
-	fk.r[1].way = FAKE_OWN_LIE;
-	fk.r[2].way = FAKE_OWN_LIE;
+	fk.r[1].way = FAKE_OWN_WRONG;
+	fk.r[2].way = FAKE_OWN_WRONG;
 	fk.r[3].way = FAKE_DIGEST_ONLY;
 	ok(do_op("b"), "two light liars do not push out the result of a heavier replica");
 	finish();
@@ -250,7 +250,7 @@ static void test_too_few(void)
 	start();
 	fk.r[1].way = FAKE_SILENT;
 	fk.r[2].way = FAKE_SILENT;
-	fk.r[3].way = FAKE_LIE;
+	fk.r[3].way = FAKE_WRONG;
 	pbft_client_submit(client, "x", 1, 300 * MS, op_done, &op);
 	turns(&op, 1, PATIENCE);
 	ok(op.calls == 1 && op.err == -ETIMEDOUT,
@@ -342,7 +342,7 @@ static void test_replier(void)
 
 	start();
 	fk.result_len = 1000;
-	fk.r[1].way = FAKE_LIE;
+	fk.r[1].way = FAKE_WRONG;
 	for (i = 0, good = 0; i < 4; i++)
 		good += do_op("large");
 	ok(good == 4, "a lying replier: the same");
@@ -551,7 +551,7 @@ static void test_out_of_order(void)
 	ok(run_window(20) == 20, "the first of twenty is lost");
 	ok(stats().out_of_order > 0 && !fk.r[3].to_all,
 	   "OUT_OF_ORDER brings it back before any timeout");
-	fk.r[3].way = FAKE_LIE;
+	fk.r[3].way = FAKE_WRONG;
 	fk.reverse = true;
 	fk.r[0].lose_datagrams = 2;
 	ok(run_window(20) == 20, "again, with a liar and reversed replies");
@@ -655,7 +655,7 @@ int main(void)
 	test_plain();
 	test_ipv6();
 	test_hmac();
-	test_liars();
+	test_byzantine();
 	test_weights();
 	test_too_few();
 	test_wrong_mac();

@@ -289,7 +289,7 @@ static void test_bases(void)
 }
 
 /* No NEW-VIEW is entered without our own VIEW-CHANGE, memory or not. */
-static void test_no_promise(void)
+static void test_no_vote(void)
 {
 	struct peers_vc all[3] = { { .h = 0 } };
 
@@ -358,6 +358,6 @@ int main(void)
 	test_unvouched();
 	test_base_fetched();
 	test_bases();
-	test_no_promise();
+	test_no_vote();
 	return done_testing();
 }

@@ -106,7 +106,7 @@ static void test_clients(void)
 	peers_stop(&p);
 }
 
-static void say_hello(u32 client, u64 session, u64 seq)
+static void send_hello(u32 client, u64 session, u64 seq)
 {
 	const __le64 body = cpu_to_le64(session);
 
@@ -118,17 +118,17 @@ static void test_hello(void)
 	struct peers_batch b = peers_one(1, 1);
 
 	peers_start(&p, true);
-	say_hello(PEERS_CLIENT + 1, 1, 1);
+	send_hello(PEERS_CLIENT + 1, 1, 1);
 	ok(!p.sent[PBFT_HELLO_ACK], "a HELLO of a stranger");
-	say_hello(PEERS_CLIENT, 1, 7);
+	send_hello(PEERS_CLIENT, 1, 7);
 	ok(p.sent[PBFT_HELLO_ACK] == 1 && p.hello_ack == 7, "a HELLO is acknowledged");
 	peers_enter(&p, 1, 0, 0);
 	b.session = 5;
 	peers_commit(&p, 1, &b);
 	peers_execute(&p, 1, 8);
-	say_hello(PEERS_CLIENT, 5, 8);
+	send_hello(PEERS_CLIENT, 5, 8);
 	ok(p.hello_ack == 8, "so is that of the session that had something executed");
-	say_hello(PEERS_CLIENT, 4, 9);
+	send_hello(PEERS_CLIENT, 4, 9);
 	ok(p.sent[PBFT_HELLO_ACK] == 3 && p.hello_ack == PBFT_HELLO_REPLACED,
 	   "the session before is told that it is over");
 	peers_stop(&p);
@@ -625,7 +625,7 @@ static void test_outbox(void)
 	fill_outbox();
 	lost = pbft_counters_get(p.core)->out_dropped;
 	ok(!peers_status(&p).stopped && lost, "events that nobody takes are lost");
-	say_hello(PEERS_CLIENT, 1, 1);
+	send_hello(PEERS_CLIENT, 1, 1);
 	ok(pbft_counters_get(p.core)->out_dropped == lost + 1, "so is an answer to a client");
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &batch1, true);
 	ok(stopped_by_outbox(), "a record that nobody takes stops us");

@@ -25,7 +25,7 @@ static struct {
 
 static struct pbft_copy copy;	/* of the last batch that we voted for early */
 
-static void hear_vc(const struct pbft_view_change *vc)
+static void receive_vc(const struct pbft_view_change *vc)
 {
 	said.losts = le32_to_cpu(vc->lost_count);
 	memcpy(said.lost, pbft_vc_losts(vc), said.losts * sizeof(said.lost[0]));
@@ -50,7 +50,7 @@ static void listen(void)
 			if (h->type == PBFT_PREPARE_EARLY)
 				copy = ((const struct pbft_early_vote *)h)->copy;
 			if (h->type == PBFT_VIEW_CHANGE)
-				hear_vc((const void *)h);
+				receive_vc((const void *)h);
 		}
 		pbft_out_release(&out);
 	}
@@ -139,7 +139,7 @@ static void test_which(void)
 	end();
 }
 
-static void test_strangers(void)
+static void test_unknown_senders(void)
 {
 	peers_early = true;
 	peers_start(&p, true);
@@ -250,7 +250,7 @@ static void crash(void)
 	memset(&tape, 0, sizeof(tape));
 	tape_reborn(&p);
 	p.keep = true;
-	ok(!tape_tell(&p, &old, old.count), "%u records are told", old.count);
+	ok(!tape_replay(&p, &old, old.count), "%u records are told", old.count);
 	pbft_restored(p.core, p.now);
 	for (i = 0; i < old.count; i++)
 		tape.rec[i] = old.rec[i];
@@ -345,7 +345,7 @@ static void test_good_order(void)
 }
 
 /* What is said once more, when the journal is written anew, is the same. */
-static void test_said_again(void)
+static void test_retransmitted(void)
 {
 	struct tape all;
 
@@ -354,7 +354,7 @@ static void test_said_again(void)
 	listen();
 	crash();
 	confirm(1);
-	all = tape_promises(&p);
+	all = tape_votes(&p);
 	tape_end(&tape);
 	tape = all;
 	crash();
@@ -576,7 +576,7 @@ static void test_window(void)
 int main(void)
 {
 	test_which();
-	test_strangers();
+	test_unknown_senders();
 	test_entries();
 	test_ahead();
 	test_window();
@@ -584,7 +584,7 @@ int main(void)
 	test_silence();
 	test_primary();
 	test_good_order();
-	test_said_again();
+	test_retransmitted();
 	test_many();
 	test_stable();
 	test_refused();

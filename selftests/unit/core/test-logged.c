@@ -108,7 +108,7 @@ static void test_awaited(void)
 	peers_stop(&p);
 }
 
-static void test_believe(void)
+static void test_certificate(void)
 {
 	struct pbft_config cfg = { .n = 4, .f = 1 };
 	struct pbft_timed_vote w[3] = {
@@ -132,6 +132,6 @@ int main(void)
 	test_flags();
 	test_held();
 	test_awaited();
-	test_believe();
+	test_certificate();
 	return done_testing();
 }

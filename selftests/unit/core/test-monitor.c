@@ -229,7 +229,7 @@ static void test_times(void)
 	step(2);
 	pbft_monitor_look(w, p.core, p.now);
 	step(3);
-	ok(OWN(waits) == 3 * PEERS_MS && OWN(still) == 3 * PEERS_MS, "a daemon owes the results");
+	ok(OWN(waits) == 3 * PEERS_MS && OWN(since_commit) == 3 * PEERS_MS, "a daemon owes the results");
 	peers_execute(&p, 1, 8);
 	step(1);
 	for (u32 i = 0; i < PBFT_PHASE_FLUSH; i++)

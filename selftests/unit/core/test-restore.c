@@ -56,22 +56,22 @@ static bool resumes(const struct tape *t, const struct tape *again, const struct
 	bool good;
 
 	tape_reborn(&p);
-	good = !tape_tell(&p, t, t->count) && (!again || !tape_tell(&p, again, again->count));
+	good = !tape_replay(&p, t, t->count) && (!again || !tape_replay(&p, again, again->count));
 	now = peers_status(&p);
 	good &= now.view == st->view && now.pending == st->pending && now.h == st->h;
 	pbft_restored(p.core, p.now);
 	good &= pbft_remembers(p.core);
 	tape_hush(&p);
-	got = tape_promises(&p);
+	got = tape_votes(&p);
 	good &= tapes_equal(&got, want);
 	tape_end(&got);
 	return good;
 }
 
-static void test_promises(bool leave)
+static void test_restored_votes(bool leave)
 {
 	const char *where = leave ? "between views" : "in a view";
-	struct tape t = tape_live(&p, leave), want = tape_promises(&p);
+	struct tape t = tape_live(&p, leave), want = tape_votes(&p);
 	struct pbft_status st = peers_status(&p);
 
 	ok(st.view == 1u + leave && st.pending == leave && st.h == 4 &&
@@ -100,7 +100,7 @@ static void test_order(void)
 		peers_enter(&p, i, 0, 0);
 		peers_batch(&p, PBFT_PRE_PREPARE, i, i, i == 2 ? &b : &a, true);
 	}
-	t = tape_promises(&p);
+	t = tape_votes(&p);
 	while (at < t.count && t.rec[at].code != PBFT_REC_PRE_PREPARED)
 		at++;
 	ok(count_of(&t, PBFT_REC_PRE_PREPARED) == 2 && t.rec[at].view == 2 &&
@@ -108,10 +108,10 @@ static void test_order(void)
 	   pbft_digest_eq(&t.rec[at + 1].digest, &da),
 	   "of two batches at one number the one that came last is told last");
 	tape_reborn(&p);
-	ok(!tape_tell(&p, &t, t.count), "told so");
+	ok(!tape_replay(&p, &t, t.count), "told so");
 	pbft_restored(p.core, p.now);
 	tape_hush(&p);
-	again = tape_promises(&p);
+	again = tape_votes(&p);
 	ok(tapes_equal(&t, &again), "a core says the same again");
 	tape_end(&again);
 	tape_stop(&p, &t);
@@ -124,7 +124,7 @@ static void test_votes(void)
 	struct tape t = tape_live(&p, false);
 
 	tape_reborn(&p);
-	tape_tell(&p, &t, t.count);
+	tape_replay(&p, &t, t.count);
 	pbft_restored(p.core, p.now);
 	p.keep = false;
 	peers_drain(&p);
@@ -151,7 +151,7 @@ static void test_forgot(void)
 	struct tape t = tape_live(&p, false);
 
 	tape_reborn(&p);
-	ok(!tape_tell(&p, &t, t.count) && !pbft_restore(p.core, &forgot), "a last record: FORGOT");
+	ok(!tape_replay(&p, &t, t.count) && !pbft_restore(p.core, &forgot), "a last record: FORGOT");
 	pbft_restored(p.core, p.now);
 	ok(!pbft_remembers(p.core) && peers_status(&p).mute, "who has forgotten is mute");
 	ok(pbft_restore(p.core, &remembers) == -EBADMSG, "and is told nothing any more");
@@ -215,12 +215,12 @@ static void test_repair_compacted(bool raised)
 			pbft_restore(p.core, &r[i]);
 		pbft_restored(p.core, p.now);
 		tape_hush(&p);
-		compacted = tape_promises(&p);
+		compacted = tape_votes(&p);
 		tape_reborn(&p);
 		/* the power fails again before the old records are gone */
 		for (i = 0; i < 2u + raised && times == 2; i++)
 			pbft_restore(p.core, &r[i]);
-		tape_tell(&p, &compacted, compacted.count);
+		tape_replay(&p, &compacted, compacted.count);
 		pbft_restored(p.core, p.now);
 		tape_hush(&p);
 		ok(!pbft_bind(p.core, p.now, &head) && peers_status(&p).fetching,
@@ -241,7 +241,7 @@ static void view_change(u32 from, u64 view)
  * Between views we restart, and what we had acknowledged is told us again. A NEW-VIEW may name
  * r3's VIEW-CHANGE for view 2 whether or not r3 wants view 3 meanwhile.
  */
-static void test_vouches(void)
+static void test_endorses(void)
 {
 	struct tape t = {};
 
@@ -251,7 +251,7 @@ static void test_vouches(void)
 	view_change(3, 2);
 	tape_run(&p, &t);
 	tape_reborn(&p);
-	tape_tell(&p, &t, t.count);
+	tape_replay(&p, &t, t.count);
 	pbft_restored(p.core, p.now);
 	p.keep = false;
 	peers_drain(&p);
@@ -272,11 +272,11 @@ static void test_behind(void)
 	static const u8 codes[] = { PBFT_REC_PRE_PREPARED, PBFT_REC_PREPARED,
 				    PBFT_REC_CHECKPOINT, PBFT_REC_BASE, PBFT_REC_STABLE,
 				    PBFT_REC_RAISED };
-	struct tape t = tape_live(&p, false), want = tape_promises(&p), got;
+	struct tape t = tape_live(&p, false), want = tape_votes(&p), got;
 	u32 i, taken = 0;
 
 	tape_reborn(&p);
-	tape_tell(&p, &t, t.count);
+	tape_replay(&p, &t, t.count);
 	for (i = 0; i < ARRAY_SIZE(codes); i++) {
 		struct pbft_record r = claim(codes[i], 2, 'x');
 
@@ -284,7 +284,7 @@ static void test_behind(void)
 	}
 	pbft_restored(p.core, p.now);
 	tape_hush(&p);
-	got = tape_promises(&p);
+	got = tape_votes(&p);
 	ok(taken == i && tapes_equal(&got, &want),
 	   "records of what is below h are taken and change nothing");
 	tape_end(&got);
@@ -460,7 +460,7 @@ static bool refused(const struct tape *t, const struct bad *b)
 
 	b->change(&r);
 	tape_reborn(&p);
-	err = tape_tell(&p, t, at);
+	err = tape_replay(&p, t, at);
 	if (err) {
 		diag("%s: %d of what comes before it", b->what, err);
 	} else {
@@ -493,7 +493,7 @@ static void test_twice(void)
 	int at = last_of(&t, PBFT_REC_NEW_VIEW);
 
 	tape_reborn(&p);
-	ok(!tape_tell(&p, &t, at) && peers_status(&p).view == 1 && peers_status(&p).pending,
+	ok(!tape_replay(&p, &t, at) && peers_status(&p).view == 1 && peers_status(&p).pending,
 	   "a promise, and no NEW-VIEW yet");
 	ok(!pbft_restore(p.core, &t.rec[at]) && !peers_status(&p).pending, "a NEW-VIEW");
 	ok(!pbft_restore(p.core, &t.rec[at]) && peers_status(&p).view == 1 &&
@@ -516,7 +516,7 @@ static void test_memory(void)
 	for (nth = 1; nth < 100; nth++) {
 		tape_reborn(&p);
 		alloc_fail(nth);
-		err = tape_tell(&p, &t, t.count);
+		err = tape_replay(&p, &t, t.count);
 		if (!alloc_failed())
 			break;
 		failed += err == -ENOMEM;
@@ -563,7 +563,7 @@ static void test_garbled(u64 seed)
 		if (!garble(&r, &seed))
 			continue;
 		tape_reborn(&p);
-		tape_tell(&p, &t, at);
+		tape_replay(&p, &t, at);
 		err = pbft_restore(p.core, &r);
 		pbft_buf_put(r.buf);
 		taken += !err;
@@ -571,7 +571,7 @@ static void test_garbled(u64 seed)
 		refusals += err == -EBADMSG || err == -ENOMEM;
 		strange += err && err != -EBADMSG && err != -ENOMEM;
 		if (!err)
-			tape_tell(&p, &t, t.count);	/* whatever it makes of the rest */
+			tape_replay(&p, &t, t.count);	/* whatever it makes of the rest */
 		pbft_restored(p.core, p.now);
 		pbft_tick(p.core, p.now + PEERS_MS);
 		tape_hush(&p);
@@ -585,8 +585,8 @@ int main(int argc, char **argv)
 	u64 seed = argc > 1 ? strtoull(argv[1], NULL, 0) : 1;
 
 	diag("seed %llu: unit-restore SEED", (unsigned long long)seed);
-	test_promises(false);
-	test_promises(true);
+	test_restored_votes(false);
+	test_restored_votes(true);
 	test_order();
 	test_votes();
 	test_forgot();
@@ -594,7 +594,7 @@ int main(int argc, char **argv)
 	test_repair(true);
 	test_repair_compacted(false);
 	test_repair_compacted(true);
-	test_vouches();
+	test_endorses();
 	test_behind();
 	test_refusals();
 	test_twice();

@@ -13,7 +13,7 @@ static struct peers p;
 static void recall(const struct tape *t, u32 count)
 {
 	tape_reborn(&p);
-	tape_tell(&p, t, count);
+	tape_replay(&p, t, count);
 	pbft_restored(p.core, p.now);
 	p.keep = false;
 	peers_drain(&p);
@@ -308,7 +308,7 @@ static void test_others(void)
 }
 
 /* Once repaired it would be told for ever that it has forgotten. */
-static void test_liar(void)
+static void test_byzantine(void)
 {
 	peers_start(&p, true);
 	peers_drain(&p);
@@ -352,7 +352,7 @@ int main(void)
 	test_old_copy();
 	test_old_memory();
 	test_others();
-	test_liar();
+	test_byzantine();
 	test_nonce();
 	return done_testing();
 }

@@ -20,11 +20,11 @@ static bool same_record(const struct pbft_record *a, const struct pbft_record *b
 static struct tape restart(const struct tape *old, const struct tape *copy, u32 count)
 {
 	tape_reborn(&p);
-	if (tape_tell(&p, old, old->count) || tape_tell(&p, copy, count))
+	if (tape_replay(&p, old, old->count) || tape_replay(&p, copy, count))
 		return (struct tape){};
 	pbft_restored(p.core, p.now);
 	tape_hush(&p);
-	return tape_promises(&p);
+	return tape_votes(&p);
 }
 
 /*

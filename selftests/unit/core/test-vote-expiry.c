@@ -131,7 +131,7 @@ static void test_accused(void)
 }
 
 /* The client is under guard, so words are kept by number too. */
-static void test_vouched(void)
+static void test_endorsers(void)
 {
 	struct peers_batch b = peers_one(1, 1);
 
@@ -149,7 +149,7 @@ static void test_vouched(void)
 }
 
 /* A vote that ended with its sender's keys is said again, and is as young as any other. */
-static void test_said_again(void)
+static void test_retransmitted(void)
 {
 	struct peers_batch b = peers_one(1, 1);
 	struct pbft_digest d = peers_batch_digest(&b);
@@ -213,8 +213,8 @@ int main(void)
 	test_nacked();
 	test_proposed();
 	test_accused();
-	test_vouched();
-	test_said_again();
+	test_endorsers();
+	test_retransmitted();
 	test_estimate();
 	return done_testing();
 }

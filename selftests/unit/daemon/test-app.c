@@ -136,7 +136,7 @@ static bool value_is(const char *value, u64 seq)
 
 static bool answered(u64 seq, u64 count)
 {
-	pbft_app_settle(app);
+	pbft_app_flush(app);
 	return told.executed == seq && told.count == count;
 }
 

@@ -194,7 +194,7 @@ static void batch(bool tentative, u32 count)
 		b.reqs[i] = (struct pbft_store_req){ 100 + i, executed + 1, 1, b.ops[i], len };
 	}
 	if (executed - answered == AHEAD)
-		pbft_app_settle(app);
+		pbft_app_flush(app);
 	pbft_app_apply(app, &head, b.reqs, count, tentative);
 	find_out(&due[executed++ % AHEAD]);
 }
@@ -229,7 +229,7 @@ static void step(struct pbft_backend *backend)
 static void test_many_writes(void)
 {
 	read_some();
-	pbft_app_settle(app);
+	pbft_app_flush(app);
 	for (u32 i = 0; i < AHEAD; i++)
 		batch(false, PBFT_BATCH_MAX);
 	ok(!pbft_recent_changes(st), "more writes than can be named change all");

@@ -344,13 +344,13 @@ static void test_end(void)
 			diag("%s", text[i]);
 }
 
-static void refused(const char *what, const char *sentence, int code,
+static void refused(const char *what, const char *message, int code,
 		    const char *const argv[])
 {
 	char text[1024];
 	int rc = run_to_end(argv, text, sizeof(text));
 
-	ok(rc == code && strstr(text, sentence), "%s", what);
+	ok(rc == code && strstr(text, message), "%s", what);
 	diag("%.*s", (int)strcspn(text, "\n"), text);
 }
 

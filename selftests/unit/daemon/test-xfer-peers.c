@@ -34,15 +34,15 @@ static void test_network(struct pbft_store *src)
 	pbft_store_close(st);
 }
 
-static void test_liars(struct pbft_store *src)
+static void test_byzantine(struct pbft_store *src)
 {
 	static const struct {
 		u32 kind;
 		const char *what;
 	} lies[] = {
-		{ LIES_PAGE, "two peers lie about pages" },
-		{ LIES_NODE, "two peers lie about the tree" },
-		{ LIES_SHORT, "two peers answer with too few bytes" },
+		{ FALSE_PAGE, "two peers lie about pages" },
+		{ FALSE_NODE, "two peers lie about the tree" },
+		{ FALSE_SHORT, "two peers answer with too few bytes" },
 	};
 	char name[16];
 	u32 i;
@@ -68,7 +68,7 @@ static void test_liars(struct pbft_store *src)
 		struct pbft_store *st = test_store("p-all", 1);
 
 		network(src, st);
-		mischief[1] = mischief[2] = mischief[3] = LIES_PAGE;
+		mischief[1] = mischief[2] = mischief[3] = FALSE_PAGE;
 		ok(!fetch(src, st, 20000 * MS) && st->head.seq == 0 &&
 		   installed_seq == 0,
 		   "nothing is installed while every peer lies");
@@ -233,7 +233,7 @@ int main(void)
 	test_fill(src, 640, 16);
 	pbft_store_checkpoint(src, &root);
 	test_network(src);
-	test_liars(src);
+	test_byzantine(src);
 	test_silent(src);
 	test_weights(src);
 	test_noise(src);

@@ -239,7 +239,7 @@ static void test_delta(void)
 	pbft_store_checkpoint(src, &root);
 	ok(lose_values(st, 100, 103), "some of the pages that change are damaged here");
 	network(src, st);
-	mischief[2] = LIES_PAGE;
+	mischief[2] = FALSE_PAGE;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
 	   "300 of its values change: the state arrives, liar or not");
 	tell("delta");

@@ -80,7 +80,7 @@ static int open_and_read(struct life *l)
 				    0, journals_nonce[0], &why);
 
 	if (!err)
-		err = pbft_journal_replay(&l->j, journals_told, &t, &why);
+		err = pbft_journal_replay(&l->j, journals_replayed, &t, &why);
 	if (err && !why)
 		diag("error %d without a sentence", err);
 	return err && !why ? -ENOMSG : err;
@@ -100,7 +100,7 @@ static int live(struct life *l)
 
 /* ---- the next one -------------------------------------------------------------------- */
 
-static bool keeps_promises(struct life *l)
+static bool keeps_votes(struct life *l)
 {
 	const u8 *nonce = journals_nonce[1];
 	struct told t = { .any = true };
@@ -111,7 +111,7 @@ static bool keeps_promises(struct life *l)
 
 	err = journals_open(&j, nonce);
 	if (!err)
-		err = pbft_journal_replay(&j, journals_told, &t, &why);
+		err = pbft_journal_replay(&j, journals_replayed, &t, &why);
 	good = !err && !t.wrong && !t.forgot;
 	if (t.count)
 		good &= t.first >= l->oldest && t.first <= l->first && t.next >= l->durable &&
@@ -149,7 +149,7 @@ static void test_each_call(enum file_io_loss how)
 		}
 		pbft_journal_close(&l.j);
 		file_io_crash(how, &seed);
-		if (keeps_promises(&l))
+		if (keeps_votes(&l))
 			good++;
 		else
 			diag("... when call %u fails", k);
@@ -163,7 +163,7 @@ static void test_each_call(enum file_io_loss how)
  * The journal fails, and its replica comes back on the same machine: what it is told then
  * is durable from there on, though it may have been read from memory only.
  */
-static void test_told_is_durable(void)
+static void test_replayed_is_durable(void)
 {
 	u32 k, good = 0, resumed = 0;
 	int err = -EIO;
@@ -179,7 +179,7 @@ static void test_told_is_durable(void)
 		err = live(&l);
 		pbft_journal_close(&l.j);
 		file_io_heal();
-		if (!journals_open(&j, NULL) && !pbft_journal_replay(&j, journals_told, &t, &why) &&
+		if (!journals_open(&j, NULL) && !pbft_journal_replay(&j, journals_replayed, &t, &why) &&
 		    t.count) {
 			resumed++;
 			file_io_crash(LOSE_ALL, &seed);
@@ -229,7 +229,7 @@ static int begin_anew(void)
 	int err = journals_open(&j, NULL);
 
 	if (!err)
-		err = pbft_journal_replay(&j, journals_told, &t, &why);
+		err = pbft_journal_replay(&j, journals_replayed, &t, &why);
 	if (err == -EUCLEAN)
 		err = pbft_journal_reset(&j, journals_nonce[1]);
 	pbft_journal_close(&j);
@@ -246,7 +246,7 @@ static bool knows(void)
 	int err = journals_open(&j, NULL);
 
 	if (!err)
-		err = pbft_journal_replay(&j, journals_told, &t, &why);
+		err = pbft_journal_replay(&j, journals_replayed, &t, &why);
 	good = err == -EUCLEAN || err == -EBADMSG || (!err && t.forgot == 1 && !t.count);
 	if (!good)
 		diag("%d, %u forgot, %u others", err, t.forgot, t.count);
@@ -285,7 +285,7 @@ int main(int argc, char **argv)
 	/* one throw of the dice misses much */
 	test_each_call(LOSE_SOME);
 	test_each_call(LOSE_SOME);
-	test_told_is_durable();
+	test_replayed_is_durable();
 	for (how = LOSE_ALL; how <= LOSE_SOME; how++)
 		test_reset(how, false);
 	for (how = LOSE_ALL; how <= LOSE_SOME; how++)

@@ -292,7 +292,7 @@ static void test_left_over(void)
 	pbft_journal_close(&j);
 	if (journals_open(&j, NULL))
 		abort();
-	pbft_journal_replay(&j, journals_told, &t, &why);
+	pbft_journal_replay(&j, journals_replayed, &t, &why);
 	ok(j.replayed == 3, "... and does not come back behind what was written in its stead: %llu records",
 	   (unsigned long long)j.replayed);
 	pbft_journal_close(&j);
@@ -441,7 +441,7 @@ static void test_bytes(void)
 		at = (seed >> 33) % (14 * BLOCK);
 		medium.data[at] ^= 1 + (seed >> 20 & 0x7f);
 		if (!journals_open(&j, NULL))
-			pbft_journal_replay(&j, journals_told, &t, &why);
+			pbft_journal_replay(&j, journals_replayed, &t, &why);
 		wrong += t.wrong;
 		pbft_journal_close(&j);
 	}

@@ -24,7 +24,7 @@ static bool has(const char *text, const char *words)
 }
 
 /* NULL: nothing is said. */
-static bool replica_says(const char *reason, const char *differs)
+static bool replica_reports(const char *reason, const char *differs)
 {
 	struct pbft_why why;
 
@@ -32,7 +32,7 @@ static bool replica_says(const char *reason, const char *differs)
 	return has(why.text, reason) && has(why.differs, differs);
 }
 
-static bool client_says(const char *words)
+static bool client_reports(const char *words)
 {
 	char text[1024] = "";
 	FILE *f = fmemopen(text, sizeof(text), "w");
@@ -74,35 +74,35 @@ int main(void)
 {
 	test_own_file();
 	all_well();
-	ok(replica_says(NULL, NULL) && client_says(NULL), "nothing is said of a healthy cluster");
+	ok(replica_reports(NULL, NULL) && client_reports(NULL), "nothing is said of a healthy cluster");
 	s.seen[1].report.refused = cpu_to_le64(1);
 	s.seen[1].is.clock_ahead = INT64_MIN;
-	ok(replica_says(NULL, NULL), "one replica cannot call our keys or our clock wrong");
+	ok(replica_reports(NULL, NULL), "one replica cannot call our keys or our clock wrong");
 	s.weight[1] = 2;
 	s.seen[1].report.refused = 0;
-	ok(replica_says("its clock", NULL), "unless it outweighs Faults");
+	ok(replica_reports("its clock", NULL), "unless it outweighs Faults");
 	s.weight[1] = 0;
 	s.seen[1].report.refused = cpu_to_le64(1);
 	s.seen[2].report.refused = cpu_to_le64(1);
-	ok(replica_says("shut out by replicas 1 and 2", NULL) && client_says("others refuse replica 0"),
+	ok(replica_reports("shut out by replicas 1 and 2", NULL) && client_reports("others refuse replica 0"),
 	   "two that refuse us shut us out");
 
 	all_well();
 	s.seen[3].is.refused = PBFT_DROP_KEY;
-	ok(replica_says(NULL, NULL), "a forgery in the name of one that is heard is no reason");
+	ok(replica_reports(NULL, NULL), "a forgery in the name of one that is heard is no reason");
 	s.seen[0].report.heard[3] = cpu_to_le32(60000);
-	ok(replica_says(NULL, "old generation"), "one that is not heard for its old keys is named");
+	ok(replica_reports(NULL, "old generation"), "one that is not heard for its old keys is named");
 
 	all_well();
 	s.seen[2].report.setting[PBFT_SET_WINDOW] = cpu_to_le64(32);
-	ok(client_says("replica 2 has Window = 32"), "a client names a setting");
+	ok(client_reports("replica 2 has Window = 32"), "a client names a setting");
 	s.seen[2].is.age = 60 * NSEC_PER_SEC;
-	ok(replica_says(NULL, NULL), "an outdated report is no reason");
+	ok(replica_reports(NULL, NULL), "an outdated report is no reason");
 
 	all_well();
 	s.seen[1].report.flags = cpu_to_le16(PBFT_RPF_STOPPED);
 	s.seen[2].report.flags = cpu_to_le16(PBFT_RPF_VOTES);
-	ok(client_says("stopped replica 1") && client_says("no daemon serves replica 2"),
+	ok(client_reports("stopped replica 1") && client_reports("no daemon serves replica 2"),
 	   "a client names who has stopped, and who has no daemon");
 	return done_testing();
 }

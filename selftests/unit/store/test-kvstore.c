@@ -297,13 +297,13 @@ static void test_one_by_one(void)
 /* ---- refusals -------------------------------------------------------------------- */
 
 static void refused(const char *name, u64 cluster, u32 epoch, u32 self, bool check,
-		    const char *sentence, const char *what)
+		    const char *message, const char *what)
 {
 	char err[PBFT_ERR_MAX];
 	struct pbft_store *st;
 	int rc = test_open(&st, name, cluster, epoch, self, check, err);
 
-	ok(rc < 0 && strstr(err, sentence), "%s", what);
+	ok(rc < 0 && strstr(err, message), "%s", what);
 	diag("%s", rc ? err : "it was opened");
 	if (!rc)
 		pbft_store_close(st);

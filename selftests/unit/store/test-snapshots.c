@@ -84,7 +84,7 @@ static int live(const struct life *l)
 		diag("%s", st->lost);
 		return 1;
 	}
-	if (!all_right(st) || !go(st, l->until, l->often) || pbft_store_settle(st) ||
+	if (!all_right(st) || !go(st, l->until, l->often) || pbft_store_flush(st) ||
 	    !all_right(st)) {
 		diag("at %llu: %s", (unsigned long long)st->head.seq, st->err);
 		return 1;

@@ -113,7 +113,7 @@ struct token {
 	uint32_t len;
 };
 
-void op_add_tokens(struct conn *c, const struct token *words, uint32_t count, bool writes);
+void op_add_tokens(struct conn *c, const struct token *tokens, uint32_t count, bool writes);
 void op_send(struct conn *c, answer_fn answer);
 /* Submit the operations that wait for a slot, and fail those that have waited too long. */
 void op_send_waiting(struct gateway *f);

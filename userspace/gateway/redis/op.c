@@ -48,14 +48,14 @@ bool op_add(struct conn *c, const struct buf *command, bool writes)
 	return true;
 }
 
-void op_add_tokens(struct conn *c, const struct token *words, uint32_t count, bool writes)
+void op_add_tokens(struct conn *c, const struct token *tokens, uint32_t count, bool writes)
 {
 	uint32_t i;
 
 	begin(c);
 	buf_add_u32(&c->op, count);
 	for (i = 0; i < count; i++)
-		buf_add_string(&c->op, words[i].s, words[i].len);
+		buf_add_string(&c->op, tokens[i].s, tokens[i].len);
 	c->writes = writes;
 	c->n = 1;
 }

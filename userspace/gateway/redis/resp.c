@@ -91,7 +91,7 @@ static bool quoted(const uint8_t **p, const uint8_t *end, uint8_t *out, uint32_t
 	return *p == end || isspace(**p);
 }
 
-static enum resp_state words(struct resp *r, const uint8_t *p, size_t size)
+static enum resp_state parse_inline(struct resp *r, const uint8_t *p, size_t size)
 {
 	const uint8_t *end = p + size;
 	uint8_t word[RESP_LINE_MAX];
@@ -183,7 +183,7 @@ static enum resp_state take_line(struct resp *r, const uint8_t *data, size_t len
 	size -= size && data[size - 1] == '\r';
 	if (r->args_left)
 		return begin_bulk(r, data, size);
-	return size && *data == '*' ? begin_array(r, data, size) : words(r, data, size);
+	return size && *data == '*' ? begin_array(r, data, size) : parse_inline(r, data, size);
 }
 
 enum resp_state resp_take(struct resp *r, const uint8_t *data, size_t len, size_t *used)

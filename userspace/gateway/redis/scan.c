@@ -185,29 +185,29 @@ static bool options(struct conn *c, uint32_t i, struct token *count, struct toke
 
 void scan_scan(struct conn *c)
 {
-	struct token words[] = { { "scan", 4 }, { "", 0 }, { "10", 2 }, { "*", 1 }, { "", 0 } };
+	struct token tokens[] = { { "scan", 4 }, { "", 0 }, { "10", 2 }, { "*", 1 }, { "", 0 } };
 
-	if (!cursor_arg(c, 1, &words[1])) {
+	if (!cursor_arg(c, 1, &tokens[1])) {
 		reply_error(c, "ERR invalid cursor: begin again with 0");
-	} else if (!options(c, 2, &words[2], &words[3], &words[4])) {
+	} else if (!options(c, 2, &tokens[2], &tokens[3], &tokens[4])) {
 		reply_error(c, "ERR syntax error");
 	} else {
-		op_add_tokens(c, words, ARRAY_SIZE(words), false);
+		op_add_tokens(c, tokens, ARRAY_SIZE(tokens), false);
 		op_send(c, scanned);
 	}
 }
 
 void scan_hscan(struct conn *c)
 {
-	struct token words[] = { { "hscan", 5 }, { "", 0 }, { "", 0 }, { "10", 2 }, { "*", 1 } };
+	struct token tokens[] = { { "hscan", 5 }, { "", 0 }, { "", 0 }, { "10", 2 }, { "*", 1 } };
 
-	if (!command_arg(c, 1, (const uint8_t **)&words[1].s, &words[1].len) ||
-	    !cursor_arg(c, 2, &words[2])) {
+	if (!command_arg(c, 1, (const uint8_t **)&tokens[1].s, &tokens[1].len) ||
+	    !cursor_arg(c, 2, &tokens[2])) {
 		reply_error(c, "ERR invalid cursor: begin again with 0");
-	} else if (!options(c, 3, &words[3], &words[4], NULL)) {
+	} else if (!options(c, 3, &tokens[3], &tokens[4], NULL)) {
 		reply_error(c, "ERR syntax error");
 	} else {
-		op_add_tokens(c, words, ARRAY_SIZE(words), false);
+		op_add_tokens(c, tokens, ARRAY_SIZE(tokens), false);
 		op_send(c, scanned);
 	}
 }
@@ -218,11 +218,11 @@ static void more_keys(struct conn *c, const struct answer *a);
 
 static void ask_for_keys(struct conn *c, struct token from)
 {
-	const struct token words[] = {
+	const struct token tokens[] = {
 		{ "scan", 4 }, from, { "1000", 4 }, { c->pattern, c->pattern_len }, { "", 0 },
 	};
 
-	op_add_tokens(c, words, ARRAY_SIZE(words), false);
+	op_add_tokens(c, tokens, ARRAY_SIZE(tokens), false);
 	op_send(c, more_keys);
 }
 
@@ -275,9 +275,9 @@ static void flushed(struct conn *c, const struct answer *a);
 
 static void flush_from(struct conn *c, struct token from)
 {
-	const struct token words[] = { { "flushall", 8 }, from };
+	const struct token tokens[] = { { "flushall", 8 }, from };
 
-	op_add_tokens(c, words, ARRAY_SIZE(words), true);
+	op_add_tokens(c, tokens, ARRAY_SIZE(tokens), true);
 	op_send(c, flushed);
 }
 

@@ -7,7 +7,7 @@
 #define GENESIS		"start them with --genesis"
 
 #define OURS(s, field)	REPORTED(s, (s)->self, field)
-#define say(text, ...)	snprintf(text, PBFT_WHY_LEN, __VA_ARGS__)
+#define put_text(text, ...)	snprintf(text, PBFT_WHY_LEN, __VA_ARGS__)
 
 static u64 silent(const struct pbft_survey *s)
 {
@@ -15,7 +15,7 @@ static u64 silent(const struct pbft_survey *s)
 	u64 set = 0;
 
 	for (u32 i = 0; i < s->n; i++)
-		if (!pbft_survey_hears(s, s->self, i) && pbft_survey_ago(s, s->self, i) > 2 * timeout)
+		if (!pbft_survey_receives(s, s->self, i) && pbft_survey_ago(s, s->self, i) > 2 * timeout)
 			set |= BIT_ULL(i);
 	return set;
 }
@@ -43,14 +43,14 @@ static void not_authentic(const struct pbft_survey *s, u32 id, char *text)
 	const bool hint = recent(s, id) && !s->seen[id].is.authentic;
 
 	if (hint && strcmp(REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac)))
-		say(text, "replica %u is not heard: it has Mac = %s, this one %s" ALL_ALIKE, id,
-		    REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac));
+		put_text(text, "replica %u is not heard: it has Mac = %s, this one %s" ALL_ALIKE, id,
+			 REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac));
 	else if (hint && REPORTED(s, id, replica_keys) != OURS(s, replica_keys))
-		say(text, "replica %u is not heard: it has other members, with another PublicKey for itself or for this one" ALL_ALIKE,
-		    id);
+		put_text(text, "replica %u is not heard: it has other members, with another PublicKey for itself or for this one" ALL_ALIKE,
+			 id);
 	else
-		say(text, "replica %u is not heard: its messages are not authentic; its Mac is another one, or a key of its or of this replica is not that of the cluster file, or it has this Endpoint for another replica",
-		    id);
+		put_text(text, "replica %u is not heard: its messages are not authentic; its Mac is another one, or a key of its or of this replica is not that of the cluster file, or it has this Endpoint for another replica",
+			 id);
 }
 
 static void refused(const struct pbft_survey *s, u32 id, char *text)
@@ -59,19 +59,19 @@ static void refused(const struct pbft_survey *s, u32 id, char *text)
 	case 0:
 		break;
 	case PBFT_DROP_EPOCH:
-		say(text, "replica %u is not heard: it has Epoch = %u, this one %u" ALL_ALIKE, id,
-		    s->seen[id].is.epoch, le32_to_cpu(s->seen[s->self].report.hdr.epoch));
+		put_text(text, "replica %u is not heard: it has Epoch = %u, this one %u" ALL_ALIKE, id,
+			 s->seen[id].is.epoch, le32_to_cpu(s->seen[s->self].report.hdr.epoch));
 		break;
 	case PBFT_DROP_CLUSTER:
-		say(text, "replica %u is not heard: the Id of its cluster is another one" ALL_ALIKE, id);
+		put_text(text, "replica %u is not heard: the Id of its cluster is another one" ALL_ALIKE, id);
 		break;
 	case PBFT_DROP_VERSION:
-		say(text, "replica %u is not heard: it speaks another version of the protocol; install the same release there",
-		    id);
+		put_text(text, "replica %u is not heard: it speaks another version of the protocol; install the same release there",
+			 id);
 		break;
 	case PBFT_DROP_KEY:
-		say(text, "replica %u is not heard: it uses an old generation of its keys; run pbftctl rotate-key there, with the one that pbftctl show has for it here",
-		    id);
+		put_text(text, "replica %u is not heard: it uses an old generation of its keys; run pbftctl rotate-key there, with the one that pbftctl show has for it here",
+			 id);
 		break;
 	default:
 		not_authentic(s, id, text);
@@ -92,7 +92,7 @@ static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *n
 
 		if (theirs == ours)
 			continue;
-		say(text, "replica %u has %s = %s, %s %s" ALL_ALIKE, id, f->name, theirs, name, ours);
+		put_text(text, "replica %u has %s = %s, %s %s" ALL_ALIKE, id, f->name, theirs, name, ours);
 		return true;
 	}
 	for (u32 i = 0; i < PBFT_SETTINGS; i++) {
@@ -101,17 +101,17 @@ static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *n
 		if (theirs == ours || pbft_setting_may_differ(i))
 			continue;
 		if (i == PBFT_SET_REPLICAS)
-			say(text, "replica %u has other members: %" PRIu64 " replicas, %s %" PRIu64 ALL_ALIKE,
-			    id, theirs, name, ours);
+			put_text(text, "replica %u has other members: %" PRIu64 " replicas, %s %" PRIu64 ALL_ALIKE,
+				 id, theirs, name, ours);
 		else
-			say(text, "replica %u has %s = %" PRIu64 ", %s %" PRIu64 ALL_ALIKE, id,
-			    pbft_setting_name(i), theirs, name, ours);
+			put_text(text, "replica %u has %s = %" PRIu64 ", %s %" PRIu64 ALL_ALIKE, id,
+				 pbft_setting_name(i), theirs, name, ours);
 		return true;
 	}
 	if (!keys_known(s, id, than) || REPORTED(s, id, replica_keys) == REPORTED(s, than, replica_keys))
 		return false;
-	say(text, "replica %u has other members: a replica's %s is not as %s has it" ALL_ALIKE, id,
-	    pbft_survey_marked(s, id, than), name);
+	put_text(text, "replica %u has other members: a replica's %s is not as %s has it" ALL_ALIKE, id,
+		 pbft_survey_marked(s, id, than), name);
 	return true;
 }
 
@@ -137,8 +137,8 @@ static bool clocks_apart(const struct pbft_survey *s, u32 a, u32 b, char *text)
 
 	if (!skew || apart <= skew || apart - skew <= x->delay + y->delay)
 		return false;
-	say(text, "refuses to vote for batches, for its clock is %llu s %s that of replica %u: set the one that is wrong",
-	    (apart + NSEC_PER_SEC / 2) / NSEC_PER_SEC, ahead ? "ahead of" : "behind", b);
+	put_text(text, "refuses to vote for batches, for its clock is %llu s %s that of replica %u: set the one that is wrong",
+		 (apart + NSEC_PER_SEC / 2) / NSEC_PER_SEC, ahead ? "ahead of" : "behind", b);
 	return true;
 }
 
@@ -166,15 +166,15 @@ static enum pbft_why_kind no_vote(const struct pbft_survey *s, const struct pbft
 	char here[PBFT_WHY_LEN] = "";
 
 	if (pbft_reports_flag(s, s->self, PBFT_RPF_ASKING)) {
-		say(text, "does not vote yet: it asks the others whether its journal is complete");
+		put_text(text, "does not vote yet: it asks the others whether its journal is complete");
 		return PBFT_WHY_ASKING;
 	}
 	if (!is_new(s, s->self)) {
-		say(text, "does not vote yet: it has lost the record of its votes, and resumes automatically as long as the others make progress");
+		put_text(text, "does not vote yet: it has lost the record of its votes, and resumes automatically as long as the others make progress");
 		return PBFT_WHY_MUTE;
 	}
 	if (start->journal)
-		say(here, " (here %s)", start->journal);
+		put_text(here, " (here %s)", start->journal);
 	if (start->genesis)
 		snprintf(text, size, "does not vote: --genesis has no effect, because the journal has records. If this cluster has never worked, end all replicas, remove their journals%s, and " GENESIS,
 			 here);

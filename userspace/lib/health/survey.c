@@ -12,7 +12,7 @@ u64 pbft_survey_answered(const struct pbft_survey *s)
 	return set;
 }
 
-static u64 said_at(const struct pbft_survey *s, u32 id, size_t at)
+static u64 reported_at(const struct pbft_survey *s, u32 id, size_t at)
 {
 	return le64_to_cpu(*(const __le64 *)((const char *)&s->seen[id].report + at));
 }
@@ -23,7 +23,7 @@ u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id)
 }
 
 /* An idle replica sends a STATUS in every eighth interval. */
-bool pbft_survey_hears(const struct pbft_survey *s, u32 by, u32 id)
+bool pbft_survey_receives(const struct pbft_survey *s, u32 by, u32 id)
 {
 	const u64 idle = 20 * REPORTED(s, by, setting[PBFT_SET_STATUS_INTERVAL]);
 
@@ -36,7 +36,7 @@ u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id)
 	u64 set = 0;
 
 	for_each_replica(i, others)
-		set |= (u64)pbft_survey_hears(s, i, id) << i;
+		set |= (u64)pbft_survey_receives(s, i, id) << i;
 	return set;
 }
 
@@ -46,7 +46,7 @@ u64 pbft_survey_naming(const struct pbft_survey *s, size_t at, u32 id)
 	u64 set = 0;
 
 	for_each_replica(i, others)
-		set |= (said_at(s, i, at) >> id & 1) << i;
+		set |= (reported_at(s, i, at) >> id & 1) << i;
 	return set;
 }
 
@@ -59,7 +59,7 @@ u32 pbft_survey_usual(const struct pbft_survey *s, size_t at)
 		u32 same = 0;
 
 		for_each_replica(j, answered)
-			same += said_at(s, i, at) == said_at(s, j, at);
+			same += reported_at(s, i, at) == reported_at(s, j, at);
 		if (same > most) {
 			most = same;
 			best = i;
@@ -70,7 +70,7 @@ u32 pbft_survey_usual(const struct pbft_survey *s, size_t at)
 
 bool pbft_survey_moves(const struct pbft_survey *s, u32 id)
 {
-	return REPORTED(s, id, still) < REPORTED(s, id, setting[PBFT_SET_HEARTBEAT]) + PBFT_OVERDUE;
+	return REPORTED(s, id, since_commit) < REPORTED(s, id, setting[PBFT_SET_HEARTBEAT]) + PBFT_OVERDUE;
 }
 
 bool pbft_setting_may_differ(enum pbft_setting which)
@@ -177,7 +177,7 @@ static bool differs(const struct pbft_survey *s, u32 id)
 /* Do messages get from @by to @id and back, as far as @by can tell? */
 static bool reaches(const struct pbft_survey *s, u32 by, u32 id)
 {
-	return by != id && pbft_survey_hears(s, by, id) &&
+	return by != id && pbft_survey_receives(s, by, id) &&
 	       !(REPORTED(s, by, unanswered) & ~REPORTED(s, by, older) & BIT_ULL(id));
 }
 

@@ -63,7 +63,7 @@ const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b);
 u64 pbft_survey_answered(const struct pbft_survey *s);
 /* How long ago did @by last receive a message from @id, and is that recent? */
 u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id);
-bool pbft_survey_hears(const struct pbft_survey *s, u32 by, u32 id);
+bool pbft_survey_receives(const struct pbft_survey *s, u32 by, u32 id);
 /* The other replicas that have recently received a message from @id. */
 u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id);
 /* The other replicas that report @id in the bitmap at offset @at. */

@@ -17,9 +17,9 @@ static u64 first(u32 count)
 	return count < 64 ? BIT_ULL(count) - 1 : U64_MAX;
 }
 
-static bool too_soon(u64 said, u64 time)
+static bool too_soon(u64 reported, u64 time)
 {
-	return said && time < said + VOTE_GAP;
+	return reported && time < reported + VOTE_GAP;
 }
 
 /* Translate the bitmap @set from the ids of @from to those of @to. Both have the same members. */
@@ -44,7 +44,7 @@ u64 pbft_members_asked(const struct pbft_members *m)
 	return m->is.next.replaces ? first(pbft_cluster_members(m->now)) : voters_of_both(m);
 }
 
-u64 pbft_members_said(const struct pbft_members *m, u64 time)
+u64 pbft_members_reported(const struct pbft_members *m, u64 time)
 {
 	return pbft_epoch_fresh(m->is.next.ready_at, pbft_cluster_members(m->now), time, PBFT_MEMBER_VOTE_LIFE);
 }
@@ -151,7 +151,7 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 	return 0;
 }
 
-static int settle(struct pbft_members *m, const struct pbft_log_head *head)
+static int advance(struct pbft_members *m, const struct pbft_log_head *head)
 {
 	const u64 replaces = m->is.next.replaces, time = head->time;
 
@@ -162,7 +162,7 @@ static int settle(struct pbft_members *m, const struct pbft_log_head *head)
 	if (time - m->is.next.since > PBFT_CHANGE_LIFE ||
 	    (replaces && !(pbft_members_missed(m, time) & BIT_ULL(replaces - 1)))) {
 		set_next(m, NULL, time);
-	} else if ((replaces ? is_replaced : is_final)(m, pbft_members_said(m, time), time)) {
+	} else if ((replaces ? is_replaced : is_final)(m, pbft_members_reported(m, time), time)) {
 		m->is.next.end = pbft_epoch_end(head->seq, m->now->cfg.l, m->now->cfg.k, m->next->cfg.k);
 		m->changed = true;
 	}
@@ -199,7 +199,7 @@ int pbft_members_batch(struct pbft_members *m, const struct pbft_log_head *head)
 		drop_removed(m->now, head->seq);
 		m->changed = true;
 	}
-	return settle(m, head);
+	return advance(m, head);
 }
 
 /* ---- operations ----------------------------------------------------------------------- */
@@ -282,7 +282,7 @@ int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_mem
 		return rc;
 	m->is.next.ready_at[who->id] = head->time;
 	m->changed = true;
-	return settle(m, head);
+	return advance(m, head);
 }
 
 int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_members_missing *w,
@@ -296,5 +296,5 @@ int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_m
 	m->is.misses[who->id] = le64_to_cpu(w->voters) & first(m->now->n_replicas);
 	m->is.missed_at[who->id] = head->time;
 	m->changed = true;
-	return settle(m, head);
+	return advance(m, head);
 }

@@ -102,7 +102,7 @@ int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_m
  * @time, and the voters that a quorum reports as missing.
  */
 u64 pbft_members_asked(const struct pbft_members *m);
-u64 pbft_members_said(const struct pbft_members *m, u64 time);
+u64 pbft_members_reported(const struct pbft_members *m, u64 time);
 u64 pbft_members_missed(const struct pbft_members *m, u64 time);
 bool pbft_members_serves(const struct pbft_members *m, u32 client);
 

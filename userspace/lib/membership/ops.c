@@ -39,21 +39,21 @@ struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file)
 
 int pbft_members_founds(const struct pbft_cluster *file, const struct pbft_members_op *op, u32 len)
 {
-	const struct pbft_cert *said;
+	const struct pbft_cert *cert;
 	struct pbft_cert *ours;
 	bool same;
 	int ret;
 
 	if (!file || op->code != PBFT_MEMBERS_FOUND)
 		return 0;
-	said = pbft_cert_of(op->body, len - PBFT_MEMBERS_HEAD, pbft_topic(file, PBFT_CERT_BOOTSTRAP));
-	ret = said ? pbft_cert_verify(said, file) : 0;
+	cert = pbft_cert_of(op->body, len - PBFT_MEMBERS_HEAD, pbft_topic(file, PBFT_CERT_BOOTSTRAP));
+	ret = cert ? pbft_cert_verify(cert, file) : 0;
 	if (ret <= 0)
 		return ret;
 	ours = pbft_bootstrap_cert(file);
 	if (!ours)
 		return -ENOMEM;
-	same = !memcmp(ours->digest, said->digest, sizeof(ours->digest));
+	same = !memcmp(ours->digest, cert->digest, sizeof(ours->digest));
 	free(ours);
 	return same;
 }

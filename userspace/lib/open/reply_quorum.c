@@ -8,8 +8,8 @@ static bool enough(const struct pbft_config *cfg, u64 voters, bool quorum)
 	return (quorum ? pbft_is_quorum : pbft_has_survivor)(PBFT_VOTERS(cfg), voters);
 }
 
-static int believe(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now, bool quorum,
-		   bool (*same)(const struct pbft_open_response *a, const struct pbft_open_response *b))
+static int accept_value(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now, bool quorum,
+			bool (*same)(const struct pbft_open_response *a, const struct pbft_open_response *b))
 {
 	for (u64 one = h->voters; one; one &= one - 1) {
 		u64 with = 0;
@@ -32,7 +32,7 @@ static bool same_challenge(const struct pbft_open_response *a, const struct pbft
 /* This needs a quorum, because fewer could be the Byzantine voters and one that lags far behind. */
 int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
 {
-	return believe(cfg, h, now, true, same_challenge);
+	return accept_value(cfg, h, now, true, same_challenge);
 }
 
 static bool same_status(const struct pbft_open_response *a, const struct pbft_open_response *b)
@@ -45,5 +45,5 @@ static bool same_status(const struct pbft_open_response *a, const struct pbft_op
  */
 int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
 {
-	return believe(cfg, h, now, cfg->read_only, same_status);
+	return accept_value(cfg, h, now, cfg->read_only, same_status);
 }

@@ -36,8 +36,8 @@ void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question 
 	pbft_mac(k, &d, sizeof(d), a->mac);
 }
 
-int pbft_open_hear(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
-		   const struct pbft_mac_key *k, struct pbft_open_response *word)
+int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
+		      const struct pbft_mac_key *k, struct pbft_open_response *word)
 {
 	struct pbft_digest d;
 

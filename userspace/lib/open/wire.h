@@ -42,7 +42,7 @@ int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 
 void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question *q,
 		    const struct pbft_mac_key *k);
 /* Verify an untrusted answer. Return 0 with *@word, -EAGAIN if it is incomplete, or -EBADMSG. */
-int pbft_open_hear(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
-		   const struct pbft_mac_key *k, struct pbft_open_response *word);
+int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
+		      const struct pbft_mac_key *k, struct pbft_open_response *word);
 
 #endif /* PBFT_LIB_OPEN_WIRE_H */

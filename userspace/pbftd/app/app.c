@@ -138,7 +138,7 @@ static int recovery_rotate(void *arg)
 	return pbft_generation_rotate(&((struct pbft_app *)arg)->generation);
 }
 
-static void recovery_told(void *arg, const struct pbft_recovery_report *r)
+static void recovery_report(void *arg, const struct pbft_recovery_report *r)
 {
 	struct pbft_app *app = arg;
 	struct pbft_backend *b = app->backend;
@@ -154,7 +154,7 @@ static void recovery_told(void *arg, const struct pbft_recovery_report *r)
 }
 
 static const struct pbft_recovery_ops recovery_ops = {
-	recovery_stable, recovery_rotate, recovery_told,
+	recovery_stable, recovery_rotate, recovery_report,
 };
 
 static void recover(struct pbft_app *app, u64 now)
@@ -291,7 +291,7 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 	}
 	if (failed(app))
 		return rc ? rc : -ENOMEM;
-	pbft_app_settle(app);
+	pbft_app_flush(app);
 	return 0;
 }
 
@@ -377,7 +377,7 @@ static void begin_fetch(struct pbft_app *app)
  * Commit the executed batches and send their answers. The backend may deliver more batches while it
  * takes the answers; those form the next group.
  */
-void pbft_app_settle(struct pbft_app *app)
+void pbft_app_flush(struct pbft_app *app)
 {
 	struct app_group *g;
 
@@ -388,7 +388,7 @@ void pbft_app_settle(struct pbft_app *app)
 		if (waited_enough(app))
 			check_backend(app, pbft_wait_end(&app->wait, app->backend));
 		g = app->open;
-		check_store(app, pbft_store_settle(app->st));
+		check_store(app, pbft_store_flush(app->st));
 		app->open = g == &app->groups[0] ? &app->groups[1] :
 						   &app->groups[0];
 		answer_group(app, g);
@@ -403,7 +403,7 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 
 	if (app->open->count >= GROUP_MAX - 1 ||
 	    app->open->results.len > GROUP_BYTES)
-		pbft_app_settle(app);
+		pbft_app_flush(app);
 	if (app->open->count == GROUP_MAX) {
 		fail(app, "more batches than one window arrived while results were being sent");
 		return NULL;
@@ -521,7 +521,7 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 		check_backend(app, b->ops->read_done(b, read, &ans));
 		return;
 	}
-	pbft_app_settle(app);
+	pbft_app_flush(app);
 	/* Drop the read while answers are still being sent; the client can use other replicas. */
 	if (failed(app) || app->answering || app->open->count)
 		return;
@@ -567,7 +567,7 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 	check_store(app, pbft_store_checkpoint(app->st, &a->root));
 	a->checkpoint = true;
 	app->open->count++;
-	pbft_app_settle(app);
+	pbft_app_flush(app);
 }
 
 void pbft_app_discard(struct pbft_app *app, u64 seq)
@@ -602,13 +602,13 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 	app->fetch.head = *head;
 	app->fetch.root = *root;
 	app->fetch.peers = peers;
-	pbft_app_settle(app);
+	pbft_app_flush(app);
 }
 
 void pbft_app_outdated(struct pbft_app *app, u32 peer, u8 generation)
 {
 	if (app->xfer && !app->backend->lost)
-		pbft_generation_tell(&app->generation, peer, generation);
+		pbft_generation_notify(&app->generation, peer, generation);
 }
 
 void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
@@ -624,7 +624,7 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 	if (done)
 		return;
 	/* Answer executed batches first, because this message may complete an installation. */
-	pbft_app_settle(app);
+	pbft_app_flush(app);
 	now = now_ns();
 	if (failed(app) || pbft_wait_recv(&app->wait, app->backend, now, data, len))
 		return;
@@ -637,9 +637,9 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 	if (failed(app) || !app->xfer)
 		return;
 	if (waited_enough(app))
-		pbft_app_settle(app);
+		pbft_app_flush(app);
 	if (pbft_xfer_deadline(app->xfer) <= now) {
-		pbft_app_settle(app);
+		pbft_app_flush(app);
 		if (!failed(app))
 			check_store(app, pbft_xfer_tick(app->xfer, now));
 	}

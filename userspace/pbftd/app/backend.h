@@ -110,7 +110,7 @@ struct pbft_backend {
 	struct pbft_link_opts link;	/* set before bind() */
 	bool changed;		/* an event occurred, so the status file should be updated */
 	bool mute;		/* kernel backend: the replica does not vote yet */
-	struct pbft_standing standing;
+	struct pbft_stall_log stall_log;
 	bool lost;		/* the binding was lost: call bind() again */
 	char err[PBFT_ERR_MAX];
 };

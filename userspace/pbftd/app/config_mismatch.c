@@ -117,7 +117,7 @@ bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 		if (answered && m->ignored[i] == IGNORED_MAX)
 			pbft_log(LOG_NOTICE, "replica %u answers again", i);
 		/* an older release does not know the query */
-		if (answered || i == s->self || !pbft_survey_hears(s, s->self, i) ||
+		if (answered || i == s->self || !pbft_survey_receives(s, s->self, i) ||
 		    REPORTED(s, s->self, older) & BIT_ULL(i)) {
 			m->ignored[i] = 0;
 			continue;

@@ -90,7 +90,7 @@ static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *q
 	t->backend->ops->peer_send(t->backend, peer, packet, sizeof(*head) + n * sizeof(*entries));
 }
 
-static void tell(struct pbft_trace *t, const struct pbft_trace_peer *p)
+static void log_divergence(struct pbft_trace *t, const struct pbft_trace_peer *p)
 {
 	const struct pbft_traced *e = pbft_traced_from(t->st, p->seq, p->number, 0);
 	char text[PBFT_SHOWN];
@@ -112,7 +112,7 @@ static void found(struct pbft_trace *t, struct pbft_trace_peer *p)
 		if (t->peers[i].found && t->peers[i].seq == p->seq && t->peers[i].number == p->number)
 			same |= BIT_ULL(i);
 	if (pbft_has_survivor(&t->backend->voters, same))
-		tell(t, p);
+		log_divergence(t, p);
 }
 
 /* Compare a peer's checksums with ours, starting where its previous answer ended. */

@@ -76,7 +76,7 @@ int pbft_generation_record(struct pbft_generation *g, bool *done)
 
 /* ---- learning the generation from peers -------------------------------------------- */
 
-void pbft_generation_tell(struct pbft_generation *g, u32 peer, u8 generation)
+void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation)
 {
 	const struct pbft_xfer_hdr h = {
 		PBFT_XFER_OF(PBFT_XFER_KEYS), .index = cpu_to_le32(generation),
@@ -89,11 +89,11 @@ void pbft_generation_tell(struct pbft_generation *g, u32 peer, u8 generation)
 static u8 known(const struct pbft_generation *g)
 {
 	const struct pbft_voters *v = &g->b->voters;
-	u64 told[PBFT_N_MAX];
+	u64 reported[PBFT_N_MAX];
 
 	for (u32 i = 0; i < v->n; i++)
-		told[i] = g->told[i];
-	return pbft_honest_reach(v, pbft_everybody(v), told);
+		reported[i] = g->reported[i];
+	return pbft_honest_reach(v, pbft_everybody(v), reported);
 }
 
 int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
@@ -106,7 +106,7 @@ int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, 
 	*ours = len == sizeof(*h) && pbft_xfer_is(h, len, PBFT_XFER_KEYS);
 	if (!*ours || peer >= PBFT_N_MAX || le32_to_cpu(h->index) > 255)
 		return 0;
-	g->told[peer] = le32_to_cpu(h->index);
+	g->reported[peer] = le32_to_cpu(h->index);
 	gen = known(g);
 	if (gen <= g->b->generation)
 		return 0;

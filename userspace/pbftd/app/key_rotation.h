@@ -13,7 +13,7 @@
 struct pbft_generation {
 	struct pbft_store *st;
 	struct pbft_backend *b;
-	u8 told[PBFT_N_MAX];	/* our generation, as each peer reports it */
+	u8 reported[PBFT_N_MAX];	/* our generation, as each peer reports it */
 };
 
 /* The functions below return 0, or the store's error. */
@@ -26,7 +26,7 @@ int pbft_generation_rotate(struct pbft_generation *g);
 /* Store a generation that was changed externally and is in use. *@done is set once it is stored. */
 int pbft_generation_record(struct pbft_generation *g, bool *done);
 /* Notify @peer that its messages are dropped because it has used the later @generation before. */
-void pbft_generation_tell(struct pbft_generation *g, u32 peer, u8 generation);
+void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation);
 /* *@ours is set if the message was a PBFT_XFER_KEYS. */
 int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
 			 bool *ours);

@@ -10,7 +10,7 @@
 #include "pbftd/transfer/fetch.h"
 
 #define SLOT		NSEC_PER_SEC
-#define TELL_EVERY	(10 * NSEC_PER_SEC)
+#define ANNOUNCE_EVERY	(10 * NSEC_PER_SEC)
 #define DISK_AMPLE	(1ull << 30)	/* bytes that are enough for any database */
 #define ASK_EVERY	NSEC_PER_SEC
 #define ANSWER		1	/* in rid: the sender asks for our announcement */
@@ -18,7 +18,7 @@
 #define CAN_VOTE	1
 #define HAS_KEYS	2
 
-static void tell(const struct pbft_announce *r, u32 peer, bool ask)
+static void announce(const struct pbft_announce *r, u32 peer, bool ask)
 {
 	const u64 self = BIT_ULL(r->backend->self);
 	const struct pbft_xfer_hdr h = {
@@ -30,13 +30,13 @@ static void tell(const struct pbft_announce *r, u32 peer, bool ask)
 	r->backend->ops->peer_send(r->backend, peer, &h, sizeof(h));
 }
 
-static void tell_all(struct pbft_announce *r, bool ask)
+static void announce_all(struct pbft_announce *r, bool ask)
 {
 	u32 i;
 
 	for (i = 0; i < r->backend->schedule.n; i++)
 		if (i != r->backend->self)
-			tell(r, i, ask);
+			announce(r, i, ask);
 }
 
 /*
@@ -66,7 +66,7 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 	*r = (struct pbft_announce){ .st = st, .backend = b, .can_vote = (u64)b->can_vote << b->self };
 	r->allowed[b->self] = st->opts.map_size;
 	r->announced = st->opts.map_size;
-	tell_all(r, true);
+	announce_all(r, true);
 	return set_limit(r);
 }
 
@@ -87,7 +87,7 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 	r->can_vote = with(r->can_vote, peer, h->level & CAN_VOTE);
 	r->has_keys = with(r->has_keys, peer, h->level & HAS_KEYS);
 	if (le32_to_cpu(h->rid) & ANSWER)
-		tell(r, peer, false);
+		announce(r, peer, false);
 	return true;
 }
 
@@ -96,7 +96,7 @@ void pbft_announce_ask(struct pbft_announce *r, u64 now)
 	if (now < r->ask_at)
 		return;
 	r->ask_at = now + ASK_EVERY;
-	tell_all(r, true);
+	announce_all(r, true);
 }
 
 void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys)
@@ -105,7 +105,7 @@ void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys)
 
 	r->has_keys = with(was, r->backend->self, has_keys);
 	if (r->has_keys != was)
-		tell_all(r, true);
+		announce_all(r, true);
 }
 
 int pbft_announce_batch(struct pbft_announce *r, u64 time)
@@ -140,13 +140,13 @@ static void log_limit(struct pbft_announce *r)
 		 (unsigned long long)st->limit, st->opts.map_size);
 }
 
-static void watch(struct pbft_announce *r)
+static void check_usage(struct pbft_announce *r)
 {
 	const struct pbft_store *st = r->st;
 	const u32 percent = st->used / (st->limit / 100 + 1);
 	const u32 level = st->refused ? 100 : percent >= 95 ? 95 : percent >= 80 ? 80 : 0;
 
-	if (level > r->told) {
+	if (level > r->warned) {
 		pbft_log(LOG_WARNING, "%s: %llu of %llu bytes are used: %s; restart one replica after the other with a larger --map-size",
 			 st->opts.dir, (unsigned long long)st->used,
 			 (unsigned long long)st->limit,
@@ -154,15 +154,15 @@ static void watch(struct pbft_announce *r)
 					"room is short");
 		if (!st->limit_replicated && !r->backend->can_vote)
 			pbft_log(LOG_WARNING, "this daemon cannot vote on the store limit: it needs -c and -k, and a Mac that clients have");
-		r->told = level;
+		r->warned = level;
 	} else if (percent < 75) {
-		r->told = 0;
+		r->warned = 0;
 	}
 	r->st->refused = false;
 }
 
 /* Other programs may fill the disk too, and nothing else may warn the operator. */
-static void watch_disk(struct pbft_announce *r)
+static void check_disk(struct pbft_announce *r)
 {
 	struct statvfs fs;
 	struct stat sb;
@@ -173,22 +173,22 @@ static void watch_disk(struct pbft_announce *r)
 		return;
 	left = (u64)fs.f_bavail * fs.f_frsize;
 	if (left > (u64)sb.st_size || left > DISK_AMPLE)
-		r->disk_told = false;
-	else if (!r->disk_told && left < (u64)sb.st_size / 2) {
+		r->disk_warned = false;
+	else if (!r->disk_warned && left < (u64)sb.st_size / 2) {
 		pbft_log(LOG_WARNING, "%s: the disk is nearly full: %llu MB are left, and the replica exits when the disk is full",
 			 r->st->opts.dir, (unsigned long long)left >> 20);
-		r->disk_told = true;
+		r->disk_warned = true;
 	}
 }
 
 void pbft_announce_tick(struct pbft_announce *r, u64 now)
 {
 	log_limit(r);
-	watch(r);
+	check_usage(r);
 	if (now < r->next)
 		return;
-	watch_disk(r);
+	check_disk(r);
 	if (r->next)
-		tell_all(r, false);
-	r->next = now + TELL_EVERY;
+		announce_all(r, false);
+	r->next = now + ANNOUNCE_EVERY;
 }

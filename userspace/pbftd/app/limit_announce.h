@@ -23,8 +23,8 @@ struct pbft_announce {
 	u64 logged;		/* the replicated limit that was logged last */
 	u64 ask_at;		/* earliest time to query the peers again */
 	u64 next;		/* when to repeat our announcement */
-	u32 told;		/* usage, in percent of the limit, that was logged last */
-	bool disk_told;		/* a nearly full disk has been logged */
+	u32 warned;		/* usage, in percent of the limit, that was logged last */
+	bool disk_warned;		/* a nearly full disk has been logged */
 };
 
 /* These three set st->limit. They return 0, or -errno with st->err. */

@@ -9,7 +9,7 @@
 #define STEADY		(5 * NSEC_PER_SEC)
 
 /* A slow replica falls behind again right after each transfer, so log only the first time. */
-void pbft_standing_behind(struct pbft_standing *t, u64 seq)
+void pbft_stall_log_behind(struct pbft_stall_log *t, u64 seq)
 {
 	if (!t->behind)
 		pbft_log(LOG_NOTICE, "behind: fetching the state at %llu",
@@ -19,13 +19,13 @@ void pbft_standing_behind(struct pbft_standing *t, u64 seq)
 	t->target = seq;
 }
 
-void pbft_standing_synced(struct pbft_standing *t, u64 seq)
+void pbft_stall_log_synced(struct pbft_stall_log *t, u64 seq)
 {
 	if (seq >= t->target)
 		t->synced_at = now_ns();
 }
 
-static void log_caught_up(struct pbft_standing *t, u64 now)
+static void log_caught_up(struct pbft_stall_log *t, u64 now)
 {
 	if (t->behind && t->synced_at && now - t->synced_at > STEADY) {
 		pbft_log(LOG_NOTICE, "caught up: the state at %llu is installed",
@@ -35,7 +35,7 @@ static void log_caught_up(struct pbft_standing *t, u64 now)
 	}
 }
 
-static void log_differences(struct pbft_standing *t, const struct pbft_survey *s)
+static void log_differences(struct pbft_stall_log *t, const struct pbft_survey *s)
 {
 	char text[PBFT_WHY_LEN];
 
@@ -47,25 +47,25 @@ static void log_differences(struct pbft_standing *t, const struct pbft_survey *s
 }
 
 /* Log a reason only if two consecutive checks find it. */
-static void say_reason(struct pbft_standing *t, const struct pbft_why *why)
+static void log_reason(struct pbft_stall_log *t, const struct pbft_why *why)
 {
-	const enum pbft_why_kind said = t->why.kind, seemed = t->seemed;
+	const enum pbft_why_kind logged = t->why.kind, seemed = t->seemed;
 
 	t->seemed = why->kind;
 	if (why->kind != seemed)
 		return;
 	t->why = *why;
-	if (why->kind == said)
+	if (why->kind == logged)
 		return;
-	if (said == PBFT_WHY_SILENT)
+	if (logged == PBFT_WHY_SILENT)
 		pbft_log(LOG_NOTICE, "enough replicas are there for a quorum");
-	if (said == PBFT_WHY_CLOCK && !why->kind)
+	if (logged == PBFT_WHY_CLOCK && !why->kind)
 		pbft_log(LOG_NOTICE, "the clocks agree again");
 	if (why->kind)
 		pbft_log(LOG_WARNING, "%s", why->text);
 }
 
-bool pbft_standing_tick(struct pbft_standing *t, struct pbft_backend *b, u64 now)
+bool pbft_stall_log_tick(struct pbft_stall_log *t, struct pbft_backend *b, u64 now)
 {
 	const u64 interval = pbft_why_interval(b->schedule.n);
 	static struct pbft_survey s;
@@ -95,6 +95,6 @@ bool pbft_standing_tick(struct pbft_standing *t, struct pbft_backend *b, u64 now
 	}
 	log_differences(t, &s);
 	pbft_mismatch_look(&t->mismatch, &s, now);
-	say_reason(t, &why);
+	log_reason(t, &why);
 	return true;
 }

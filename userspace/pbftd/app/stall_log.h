@@ -10,7 +10,7 @@
 
 struct pbft_backend;
 
-struct pbft_standing {
+struct pbft_stall_log {
 	struct pbft_start start;	/* set by the backend; the rest starts as zero */
 	u64 began, looked_at, asked_at;
 	bool uneasy;			/* something is wrong or still unknown: query often */
@@ -27,9 +27,9 @@ struct pbft_standing {
 };
 
 /* The transfer of the state after batch @seq has started, or has finished. */
-void pbft_standing_behind(struct pbft_standing *t, u64 seq);
-void pbft_standing_synced(struct pbft_standing *t, u64 seq);
+void pbft_stall_log_behind(struct pbft_stall_log *t, u64 seq);
+void pbft_stall_log_synced(struct pbft_stall_log *t, u64 seq);
 /* Check the replica's health if a check is due. Return true if it was checked. */
-bool pbft_standing_tick(struct pbft_standing *t, struct pbft_backend *b, u64 now);
+bool pbft_stall_log_tick(struct pbft_stall_log *t, struct pbft_backend *b, u64 now);
 
 #endif /* PBFT_PBFTD_APP_STALL_LOG_H */

@@ -23,7 +23,7 @@ struct kernel {
 	struct pbft_nl *admin;	/* for commands with a reply; opened on demand */
 	struct pbft_nl_bound bound;
 	struct pbft_spin spin;
-	bool told_no_ring;
+	bool no_ring_logged;
 	bool no_gso;
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
 	struct pbft_gso_queue gso_queue;
@@ -101,7 +101,7 @@ static void on_snapshot(void *arg, u32 id, u64 seq)
 	const struct pbft_store *st = pbft_app_room(k->b.app);
 
 	if (st && st->opts.sync != PBFT_SYNC_ALWAYS) {
-		pbft_app_settle(k->b.app);
+		pbft_app_flush(k->b.app);
 		pbft_nl_send_gathered(k->nl);
 	}
 	pbft_app_snapshot(k->b.app, seq);
@@ -121,7 +121,7 @@ static void on_fetch_state(void *arg, u32 id, const struct pbft_nl_head *nl_head
 
 	head_from_nl(&head, nl_head);
 	memcpy(root.b, digest, sizeof(root.b));
-	pbft_standing_behind(&k->b.standing, head.seq);
+	pbft_stall_log_behind(&k->b.stall_log, head.seq);
 	pbft_app_fetch_state(k->b.app, &head, &root, peers);
 }
 
@@ -194,7 +194,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	who->self = inst->st.self;
 	who->generation = inst->st.key_id;
 	who->mute = inst->st.flags & (PBFT_F_MUTE | PBFT_F_ASKING);
-	who->standing.start.genesis = inst->st.flags & PBFT_F_GENESIS;
+	who->stall_log.start.genesis = inst->st.flags & PBFT_F_GENESIS;
 	who->open_clients = inst->cluster.open_clients;
 	who->uses_limit_ids = pbft_cluster_uses_limit_ids(&inst->cluster);
 	who->timeout = inst->cluster.cfg.t_base;
@@ -230,7 +230,7 @@ static int new_socket(struct kernel *k)
 	k->b.timeout = now.timeout;
 	k->b.schedule = now.schedule;
 	k->b.voters = now.voters;
-	k->b.standing.start.genesis = now.standing.start.genesis;
+	k->b.stall_log.start.genesis = now.stall_log.start.genesis;
 	k->b.mute = now.mute;
 	return 0;
 }
@@ -267,9 +267,9 @@ static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
 	snprintf(why, sizeof(why), "%s",
 		 rc == -EINVAL ? "this module knows no ring" : pbft_nl_error(k->nl));
 	rc = bind_with(k, head, 0);
-	if (!rc && !k->told_no_ring) {
+	if (!rc && !k->no_ring_logged) {
 		pbft_log(LOG_NOTICE, "instance %s: batches come by netlink: %s", k->name, why);
-		k->told_no_ring = true;
+		k->no_ring_logged = true;
 	}
 	return rc;
 }
@@ -317,7 +317,7 @@ static int kernel_state_installed(struct pbft_backend *b, u64 seq,
 {
 	struct kernel *k = to_kernel(b);
 
-	pbft_standing_synced(&b->standing, seq);
+	pbft_stall_log_synced(&b->stall_log, seq);
 	return post_failed(k, "cannot report that the state is installed",
 			   pbft_nl_state_installed(k->nl, k->bound.id, seq,
 						   root->b));
@@ -394,10 +394,10 @@ static int kernel_add_limit_clients(struct pbft_backend *b)
 static bool kernel_survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
 {
 	struct kernel *k = to_kernel(b);
-	bool told = !open_admin(k) && !pbft_nl_survey(k->admin, k->name, s, ask);
+	bool answered = !open_admin(k) && !pbft_nl_survey(k->admin, k->name, s, ask);
 
 	b->err[0] = 0;
-	return told;
+	return answered;
 }
 
 static u64 kernel_stable(struct pbft_backend *b)
@@ -475,7 +475,7 @@ static int take_turn(struct kernel *k)
 	}
 	if (n < 0)
 		return nl_failed(k, "the binding is lost", n);
-	pbft_app_settle(b->app);
+	pbft_app_flush(b->app);
 	return b->err[0] ? -EPROTO : n;
 }
 
@@ -510,8 +510,8 @@ static bool kernel_doze(struct pbft_backend *b, int ms)
 
 static void kernel_tick(struct pbft_backend *b, u64 now)
 {
-	if (pbft_standing_tick(&b->standing, b, now))
-		b->mute = !b->standing.votes;
+	if (pbft_stall_log_tick(&b->stall_log, b, now))
+		b->mute = !b->stall_log.votes;
 }
 
 static void kernel_close(struct pbft_backend *b)

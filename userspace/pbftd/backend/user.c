@@ -56,9 +56,9 @@ static void on_read(void *arg, const struct pbft_read *read)
 	pbft_app_read(((struct user *)arg)->b.app, read);
 }
 
-static void on_settle(void *arg)
+static void on_flush(void *arg)
 {
-	pbft_app_settle(((struct user *)arg)->b.app);
+	pbft_app_flush(((struct user *)arg)->b.app);
 }
 
 static void on_peer_recv(void *arg, u32 peer, const void *data, u32 len)
@@ -73,9 +73,9 @@ static void on_event(void *arg, const struct pbft_out *event)
 	u->b.changed = true;
 	pbft_notify_event(&u->notify, event);
 	if (event->code == PBFT_EV_BEHIND)
-		pbft_standing_behind(&u->b.standing, event->head.seq);
+		pbft_stall_log_behind(&u->b.stall_log, event->head.seq);
 	if (event->code == PBFT_EV_SYNCED)
-		pbft_standing_synced(&u->b.standing, event->head.seq);
+		pbft_stall_log_synced(&u->b.stall_log, event->head.seq);
 	if (event->code != PBFT_EV_DIFFERS)
 		pbft_control_event(u->control, pbft_event_of_core(event->code), event->client);
 }
@@ -86,7 +86,7 @@ static const struct pbft_replica_ops replica_ops = {
 	.discard = on_discard,
 	.fetch_state = on_fetch_state,
 	.read = on_read,
-	.settle = on_settle,
+	.flush = on_flush,
 	.peer_recv = on_peer_recv,
 	.event = on_event,
 };
@@ -235,7 +235,7 @@ static int user_poll(struct pbft_backend *b)
 static void user_tick(struct pbft_backend *b, u64 now)
 {
 	pbft_notify_tick(&to_user(b)->notify, now, b->app);
-	pbft_standing_tick(&b->standing, b, now);
+	pbft_stall_log_tick(&b->stall_log, b, now);
 }
 
 static bool user_votes(struct pbft_backend *b)
@@ -357,7 +357,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	}
 	u->notify.replica = u->replica;
 	log_journal(u);
-	u->b.standing.start = (struct pbft_start){ opts->genesis, u->journal };
+	u->b.stall_log.start = (struct pbft_start){ opts->genesis, u->journal };
 	u->b.ops = &user_ops;
 	u->b.cluster = u->cluster->cfg.cluster;
 	u->b.epoch = u->cluster->cfg.epoch;

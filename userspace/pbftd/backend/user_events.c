@@ -5,7 +5,7 @@
 #include "lib/log/log.h"
 #include "user_events.h"
 
-#define TELL_EVERY	NSEC_PER_SEC
+#define LOG_EVERY	NSEC_PER_SEC
 #define LOOK_EVERY	(250 * NSEC_PER_MSEC)
 
 static void evidence(struct pbft_notify *t, u32 who)
@@ -66,11 +66,11 @@ static void look_at_keys(struct pbft_notify *t, u64 now, struct pbft_app *app,
 				 i, signs->old_generation[i], signs->generation[i],
 				 signs->generation[i]);
 	t->outdated = signs->outdated;
-	for (i = 0; i < PBFT_N_MAX && now - t->told_at > TELL_EVERY; i++)
+	for (i = 0; i < PBFT_N_MAX && now - t->logged_at > LOG_EVERY; i++)
 		if (t->outdated & BIT_ULL(i))
 			pbft_app_outdated(app, i, signs->generation[i]);
-	if (now - t->told_at > TELL_EVERY)
-		t->told_at = now;
+	if (now - t->logged_at > LOG_EVERY)
+		t->logged_at = now;
 }
 
 bool pbft_notify_votes(const struct pbft_notify *t)

@@ -19,7 +19,7 @@
  * Wait for every running voter to sign the bootstrap certificate, because a voter that runs without
  * this cluster file would execute FOUND differently.
  */
-static u32 say_found(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 make_found(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	const struct pbft_signatures *g = &s->bootstrap;
 	const u64 others = ~g->signers & (U64_MAX >> (64 - s->config.cluster->n_replicas));
@@ -52,7 +52,7 @@ static u32 not_ready_yet(struct pbft_manager *s, struct pbft_members_op *op, u64
 	return pbft_members_op(op, PBFT_MEMBERS_PAD, NULL, 0);
 }
 
-static u32 say_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 make_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	const struct pbft_members *m = &s->members;
 	struct pbft_node_config *p = &s->config;
@@ -63,7 +63,7 @@ static u32 say_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 now
 
 	if (!(pbft_members_asked(m) & BIT_ULL(p->self->id)) || !p->own || m->now->change != p->cluster->change)
 		return 0;
-	if (!pbft_epoch_closed(&m->now->cfg, s->closing.ask.reached))
+	if (!pbft_epoch_closed(&m->now->cfg, s->epoch_cert.ask.reached))
 		return now - s->member_client.asked_at < PBFT_OVERDUE ? 0 :
 		       not_ready(s, "too few daemons answer by TCP at their replicas' ports: is there a firewall?");
 	*due = now + TRY_AGAIN;
@@ -82,7 +82,7 @@ static u32 say_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 now
 	return pbft_members_op(op, PBFT_MEMBERS_READY, &r, sizeof(r));
 }
 
-static u32 say_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 make_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	const struct pbft_members_missing w = {
 		cpu_to_le32(s->config.cluster->cfg.epoch), cpu_to_le64(s->detector.missing),
@@ -96,24 +96,24 @@ static u32 say_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 n
 }
 
 /* Pad the log, because an idle cluster would reach the end of the epoch only by heartbeats. */
-static u32 say_pad(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 make_pad(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	return s->backend && s->st->head.seq < s->members.is.next.end ?
 	       pbft_members_op(op, PBFT_MEMBERS_PAD, NULL, 0) : 0;
 }
 
-static u32 say_show(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 make_show(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	*due = now + (s->members.next ? SHOW_WAITING : TRY_AGAIN);
 	return s->backend ? 0 : pbft_members_ask(&s->member_client.fetch, &s->members, op);
 }
 
-static u32 (*const words[])(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due) = {
-	[PBFT_MEMBERS_PAD] = say_pad,
-	[PBFT_MEMBERS_FOUND] = say_found,
-	[PBFT_MEMBERS_READY] = say_ready,
-	[PBFT_MEMBERS_MISSING] = say_missing,
-	[PBFT_MEMBERS_SHOW] = say_show,
+static u32 (*const makers[])(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due) = {
+	[PBFT_MEMBERS_PAD] = make_pad,
+	[PBFT_MEMBERS_FOUND] = make_found,
+	[PBFT_MEMBERS_READY] = make_ready,
+	[PBFT_MEMBERS_MISSING] = make_missing,
+	[PBFT_MEMBERS_SHOW] = make_show,
 };
 
 /* ---- the client ------------------------------------------------------------------------ */
@@ -175,9 +175,9 @@ static void speak(struct pbft_manager *s, u64 now)
 	u32 len = 0;
 
 	notice(s, now);
-	for (u32 type = 0; !len && type < ARRAY_SIZE(words); type++)
-		if (words[type] && now >= sp->due[type])
-			len = words[type](s, &op, now, &sp->due[type]);
+	for (u32 type = 0; !len && type < ARRAY_SIZE(makers); type++)
+		if (makers[type] && now >= sp->due[type])
+			len = makers[type](s, &op, now, &sp->due[type]);
 	if (!len || open_client(sp, &s->config))
 		return;
 	sp->type = op.code;

@@ -29,11 +29,11 @@ void pbft_detect_failures(struct pbft_manager *s, u64 now)
 		return;
 	for (u32 id = 0; id < v->n; id++) {
 		if (id == v->self || !r->called_at || r->voter[id].mark != mark(v, id))
-			r->voter[id].still = 0;
+			r->voter[id].stalled = 0;
 		else
-			r->voter[id].still += min(now - r->called_at, after / 4);
+			r->voter[id].stalled += min(now - r->called_at, after / 4);
 		r->voter[id].mark = mark(v, id);
-		missing |= (u64)(r->voter[id].still >= after) << id;
+		missing |= (u64)(r->voter[id].stalled >= after) << id;
 	}
 	if (missing & ~r->missing)
 		pbft_log(LOG_WARNING, "missing for longer than ReplaceAfter: %s%s",

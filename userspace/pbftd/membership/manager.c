@@ -5,7 +5,7 @@
 #define TICK		(100 * NSEC_PER_MSEC)
 #define ASK_ENDING	(50 * NSEC_PER_MSEC)	/* between requests for the epoch certificate */
 #define ASK_WAITING	(200 * NSEC_PER_MSEC)
-#define ASK_STILL	NSEC_PER_SEC
+#define ASK_AGAIN	NSEC_PER_SEC
 #define ASK_MOVING	(600 * NSEC_PER_SEC)
 /* Bytes by which the published size of the state may be off. */
 #define SIZE_STEP	(1u << 20)
@@ -23,7 +23,7 @@ void pbft_manager_end(struct pbft_manager *s)
 {
 	pbft_member_client_end(&s->member_client);
 	pbft_signatures_end(&s->bootstrap);
-	pbft_signatures_end(&s->closing);
+	pbft_signatures_end(&s->epoch_cert);
 	pbft_members_free(&s->members);
 	if (s->st)
 		s->st->opts.file = NULL;
@@ -75,7 +75,7 @@ static bool is_later(const struct pbft_cluster *c, const struct pbft_node_config
 /*
  * Update the replica's client list. Restart it if that fails, because its client slots are fixed.
  */
-static int tell_replica(struct pbft_manager *s)
+static int update_replica(struct pbft_manager *s)
 {
 	struct pbft_node_config *p = &s->config;
 	struct pbft_backend *b = s->backend;
@@ -107,7 +107,7 @@ static int apply_changes(struct pbft_manager *s)
 		return rc ?: PBFT_RESTART_REPLICA;
 	if (p->no_endpoint)
 		return 0;
-	return pbft_listener_open(&s->listeners, p, &p->self->endpoint) ?: tell_replica(s);
+	return pbft_listener_open(&s->listeners, p, &p->self->endpoint) ?: update_replica(s);
 }
 
 /* ---- signing --------------------------------------------------------------------------- */
@@ -123,7 +123,7 @@ static int found(struct pbft_manager *s, u64 now)
 		return 0;
 	}
 	rc = g->have ? 0 : pbft_signatures_sign(g, p, pbft_bootstrap_cert(p->cluster), now);
-	rc = rc ?: pbft_signatures_tick(g, p, pbft_topic(p->cluster, PBFT_CERT_BOOTSTRAP), ASK_STILL, now);
+	rc = rc ?: pbft_signatures_tick(g, p, pbft_topic(p->cluster, PBFT_CERT_BOOTSTRAP), ASK_AGAIN, now);
 	s->due = min(s->due, g->look_at);
 	return rc;
 }
@@ -153,7 +153,7 @@ static const struct pbft_digest *to_sign(const struct pbft_manager *s)
 
 	if (!s->backend || !end || st->head.seq != end || !copy || copy->seq != end)
 		return NULL;
-	if (s->closing.have && !memcmp(s->closing.have->digest, &copy->tree.root.digest, PBFT_DIGEST_LEN))
+	if (s->epoch_cert.have && !memcmp(s->epoch_cert.have->digest, &copy->tree.root.digest, PBFT_DIGEST_LEN))
 		return NULL;
 	return &copy->tree.root.digest;
 }
@@ -170,14 +170,14 @@ static u64 ask_pause(struct pbft_manager *s, u64 now)
 	}
 	if (s->members.next)
 		return s->members.is.next.end && now - s->moved_at > ASK_WAITING ? ASK_ENDING : ASK_WAITING;
-	return now - s->moved_at > ASK_STILL ? ASK_STILL : ASK_MOVING;
+	return now - s->moved_at > ASK_AGAIN ? ASK_AGAIN : ASK_MOVING;
 }
 
 static int close_epoch(struct pbft_manager *s, u64 now)
 {
 	const struct pbft_topic topic = pbft_topic(s->config.cluster, PBFT_CERT_EPOCH);
 	const struct pbft_digest *state = to_sign(s);
-	struct pbft_signatures *g = &s->closing;
+	struct pbft_signatures *g = &s->epoch_cert;
 	int rc = 0;
 
 	if (state) {

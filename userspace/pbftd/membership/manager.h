@@ -33,7 +33,7 @@ struct pbft_failure_detector {
 	u64 called_at, seq;
 	u64 missing;
 	struct {
-		u64 mark, still;
+		u64 mark, stalled;
 	} voter[PBFT_N_MAX];
 };
 
@@ -46,7 +46,7 @@ struct pbft_manager {
 	struct pbft_backend *backend;	/* NULL on a standby */
 	struct pbft_members members;	/* the committed membership */
 	bool changed;			/* @members has not been applied to @config yet */
-	struct pbft_signatures bootstrap, closing;
+	struct pbft_signatures bootstrap, epoch_cert;
 	struct pbft_member_client member_client;
 	struct pbft_failure_detector detector;
 	u64 seq, moved_at;		/* the state's last batch, and when it last changed */

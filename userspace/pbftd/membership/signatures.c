@@ -17,7 +17,7 @@ int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, 
 }
 
 /* Merge and consume @s. Return true if we now have a complete certificate. */
-static bool hear(struct pbft_signatures *g, const struct pbft_cluster *c, struct pbft_cert *s)
+static bool receive_cert(struct pbft_signatures *g, const struct pbft_cluster *c, struct pbft_cert *s)
 {
 	bool holds = g->holds;
 
@@ -52,7 +52,7 @@ int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, 
 		g->asked_at = now;
 	}
 	while ((s = pbft_ask_next(&g->ask, now)))
-		if (hear(g, p->cluster, s) && !g->holds) {
+		if (receive_cert(g, p->cluster, s) && !g->holds) {
 			rc = pbft_node_store_cert(p, g->have);
 			g->holds = !rc;
 			break;	/* more signatures can wait */

@@ -54,7 +54,7 @@ static void print_state(const struct page *p, const struct pbft_nl_instance *in,
 	gauge(p, "last_stable", in->st.stable, "The stable checkpoint.");
 	gauge(p, "last_committed", in->st.committed, "The last batch that is committed.");
 	gauge(p, "last_executed", in->st.head.seq, "The last batch that is executed.");
-	gauge(p, "since_commit_seconds", REPORTED(s, self, still) / 1e9, "Time since the last commit.");
+	gauge(p, "since_commit_seconds", REPORTED(s, self, since_commit) / 1e9, "Time since the last commit.");
 	gauge(p, "heartbeat_seconds", cfg->t_heartbeat / 1e9, "Interval at which an idle cluster commits.");
 	gauge(p, "pending_requests", in->st.pending, "Requests waiting to be ordered.");
 	gauge(p, "memory_bytes", in->st.memory, "Memory of requests and batches.");

@@ -16,7 +16,7 @@
 static bool begun;	/* READY=1 has been sent */
 
 /* Return 0 or errno; 0 also if there is no manager. */
-static int tell(const char *what, int flags)
+static int send_state(const char *what, int flags)
 {
 	const char *path = getenv("NOTIFY_SOCKET");
 	struct sockaddr_un addr = { .sun_family = AF_UNIX };
@@ -40,7 +40,7 @@ static int tell(const char *what, int flags)
 
 void pbft_notify_ready(void)
 {
-	int rc = begun ? 0 : tell("READY=1", 0);
+	int rc = begun ? 0 : send_state("READY=1", 0);
 
 	if (rc)
 		pbft_log(LOG_WARNING, "cannot notify %s: %s", getenv("NOTIFY_SOCKET"),
@@ -51,7 +51,7 @@ void pbft_notify_ready(void)
 void pbft_notify(const char *what)
 {
 	if (begun)
-		tell(what, MSG_DONTWAIT);
+		send_state(what, MSG_DONTWAIT);
 }
 
 /* ---- the watchdog ------------------------------------------------------------- */

@@ -40,7 +40,7 @@ static struct json_object *file_json(struct pbft_backend *b, const struct pbft_a
 
 	if (!in)
 		return NULL;
-	o = replica_json(in, &b->standing.why);
+	o = replica_json(in, &b->stall_log.why);
 	pbft_nl_instance_free(in);
 	json_object_object_del(o, "name");
 	if (pbft_app_room(app)) {

@@ -84,7 +84,7 @@ struct bench {
 	u64 issued, completed;	/* measured operations */
 	u64 logged;		/* of the completed: by LOGGED, not by their result */
 	u64 errors, errors_warmup;
-	bool told;		/* the first failure has been explained */
+	bool explained;		/* the first failure has been explained */
 	u64 result_bytes;
 	u64 arrivals_start, arrivals;	/* open loop */
 	u32 next_client;

@@ -119,9 +119,9 @@ static void op_done(void *arg, int err, u8 status, const void *data, u32 len)
 	good = workload_result(b, op, now, err, status, data, len);
 	if (err == -ECANCELED)
 		return;
-	if (err && !b->told)
+	if (err && !b->explained)
 		report_error("client %u: %s", c->id, pbft_client_explain(c->client, err));
-	b->told |= err;
+	b->explained |= err;
 	count_result(b, op, now, good, status, len);
 	if (!b->cfg.rate && may_issue(b))
 		issue(c, now, now);

@@ -88,7 +88,7 @@ static void end_bar(struct wanted *w)
 	w->drawn = false;
 }
 
-static void say_timeout(const struct wanted *w, const struct pbft_nl_status *st)
+static void print_timeout(const struct wanted *w, const struct pbft_nl_status *st)
 {
 	char line[2048] = "";
 	FILE *f = fmemopen(line, sizeof(line) - 1, "w");
@@ -133,7 +133,7 @@ static int look(struct wanted *w, struct pbft_nl *nl)
 			    in->st.reason);
 	if (rc < 0 && w->deadline && now_ns() >= w->deadline) {
 		end_bar(w);
-		say_timeout(w, &in->st);
+		print_timeout(w, &in->st);
 		rc = EXIT_TIMEOUT;
 	}
 	pbft_nl_instance_free(in);

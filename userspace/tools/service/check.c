@@ -190,7 +190,7 @@ static int run_second(struct check *c)
 				return DIFFERS;
 			}
 			name_operation(c, i);
-			differs = tell_difference(c->what, &c->outcomes[n++], &o);
+			differs = print_difference(c->what, &c->outcomes[n++], &o);
 			outcome_free(&o);
 			if (differs)
 				return DIFFERS;

@@ -61,7 +61,7 @@ void side_close(struct side *s);
 void print_same(u32 operations, u32 batches);
 void print_differs(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* Print how two outcomes differ, after the prefix @what. Return false if they are equal. */
-bool tell_difference(const char *what, const struct outcome *a, const struct outcome *b);
+bool print_difference(const char *what, const struct outcome *a, const struct outcome *b);
 /* Quote at most @max bytes of @data, starting at @from. @max must not exceed 60. */
 const char *quoted(const void *data, size_t len, size_t from, size_t max);
 

@@ -120,7 +120,7 @@ static bool print_keys(const char *what, const struct outcome *a, const struct o
 	return true;
 }
 
-bool tell_difference(const char *what, const struct outcome *a, const struct outcome *b)
+bool print_difference(const char *what, const struct outcome *a, const struct outcome *b)
 {
 	const struct outcome *refused = a->status == PBFT_ST_OK ? b : a;
 

@@ -13,7 +13,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	rc = probe_begin(&v, cmd, name) ?: probe_for(&v, 8 * PROBE_ROUND, true);
 	if (!rc) {
 		print_health(&v.health);
-		rc = v.health.works ? EXIT_OK : EXIT_STANDS_STILL;
+		rc = v.health.works ? EXIT_OK : EXIT_STALLED;
 	}
 	probe_end(&v);
 	return rc;

@@ -14,7 +14,7 @@ enum exit_status {
 	EXIT_USAGE = 2,
 	EXIT_TIMEOUT = 3,
 	EXIT_FINDINGS = 4,		/* the cluster works, but something is wrong */
-	EXIT_STANDS_STILL = 5,
+	EXIT_STALLED = 5,
 };
 
 struct command {

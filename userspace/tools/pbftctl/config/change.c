@@ -168,7 +168,7 @@ static void print_as_json(const struct pbft_change *ch, u32 needed, const char *
 	print_json(o);
 }
 
-static void tell(const struct pbft_change *ch, u32 needed, const char *lockout)
+static void print_change(const struct pbft_change *ch, u32 needed, const char *lockout)
 {
 	printf("change %" PRIu64 " in epoch %" PRIu64 ":\n", ch->number, ch->epoch);
 	for (u32 i = 0; i < ch->n_steps; i++)
@@ -204,7 +204,7 @@ static int run_sign(const struct command *cmd, int argc, char **argv)
 
 		if (!needed)
 			lockout_check(&s.ch, &s.proofs, &s.before, s.after, lockout);
-		(wants_json ? print_as_json : tell)(&s.ch, needed, lockout);
+		(wants_json ? print_as_json : print_change)(&s.ch, needed, lockout);
 	}
 	pbft_change_free(&s.ch);
 	pbft_cluster_close(s.after);

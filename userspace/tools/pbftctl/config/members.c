@@ -12,7 +12,7 @@
 #define PAUSE_MS	100
 #define TIMEOUT		"180"
 
-struct talk {
+struct connection {
 	const struct command *cmd;
 	const char *cluster_path, *key_path, *timeout;
 	bool dry_run;
@@ -27,7 +27,7 @@ struct talk {
 	char waits[400];		/* the last reason for waiting that was printed */
 };
 
-static int open_client(struct talk *t)
+static int open_client(struct connection *t)
 {
 	u8 key[32], public_key[32];
 	char err[512];
@@ -43,7 +43,7 @@ static int open_client(struct talk *t)
 }
 
 /* @file: where the one argument goes, if there is one. */
-static int begin(struct talk *t, int argc, char **argv, const char **file)
+static int begin(struct connection *t, int argc, char **argv, const char **file)
 {
 	const struct opt opts[] = {
 		{ .name = "cluster", .letter = 'c', .value = &t->cluster_path },
@@ -57,7 +57,7 @@ static int begin(struct talk *t, int argc, char **argv, const char **file)
 	       find_founded(t->cmd, &t->file, t->cluster_path) ?: open_client(t);
 }
 
-static int end(struct talk *t, int rc)
+static int end(struct connection *t, int rc)
 {
 	const int kept = t->m.now && !t->dry_run ? pbft_cluster_update(t->m.now, t->file.path) : 0;
 
@@ -73,7 +73,7 @@ static int end(struct talk *t, int rc)
 }
 
 /* After a timeout, report t->waits as the reason if it is set. */
-static int call(struct talk *t, u32 len)
+static int call(struct connection *t, u32 len)
 {
 	const u64 now = now_ns();
 	void *result = NULL;
@@ -95,7 +95,7 @@ static int call(struct talk *t, u32 len)
 	return rc == -ETIMEDOUT ? EXIT_TIMEOUT : rc ? EXIT_FAILED : 0;
 }
 
-static int fetch(struct talk *t)
+static int fetch(struct connection *t)
 {
 	int rc;
 
@@ -116,7 +116,7 @@ static int fetch(struct talk *t)
 /* Describe the change in progress, or return an empty string. */
 static const char *under_way(const struct pbft_members *m)
 {
-	const u64 awaited = pbft_members_asked(m) & ~pbft_members_said(m, clock_ns(CLOCK_REALTIME));
+	const u64 awaited = pbft_members_asked(m) & ~pbft_members_reported(m, clock_ns(CLOCK_REALTIME));
 	char names[PBFT_REPLICAS_TEXT_LEN];
 	static char text[400];
 
@@ -167,7 +167,7 @@ static void print_as_json(const struct pbft_members *m)
 	print_json(o);
 }
 
-static int tell(const struct pbft_members *m)
+static int print_members(const struct pbft_members *m)
 {
 	const struct pbft_cluster *c = m->now;
 	char where[PBFT_ENDPOINT_TEXT_LEN];
@@ -193,15 +193,15 @@ static int tell(const struct pbft_members *m)
 
 static int run_members(const struct command *cmd, int argc, char **argv)
 {
-	struct talk t = { .cmd = cmd };
+	struct connection t = { .cmd = cmd };
 
-	return end(&t, begin(&t, argc, argv, NULL) ?: fetch(&t) ?: tell(&t.m));
+	return end(&t, begin(&t, argc, argv, NULL) ?: fetch(&t) ?: print_members(&t.m));
 }
 
 /* ---- submit ---------------------------------------------------------------------------- */
 
 /* Apply the change locally, as the replicas will, and return the outcome in *@then. */
-static int foresee(struct talk *t, const struct pbft_change *ch, struct pbft_members *then)
+static int foresee(struct connection *t, const struct pbft_change *ch, struct pbft_members *then)
 {
 	const struct pbft_log_head head = { .seq = 1, .time = clock_ns(CLOCK_REALTIME) };
 	char why[PBFT_REFUSAL_MAX] = "out of memory";
@@ -219,7 +219,7 @@ static int foresee(struct talk *t, const struct pbft_change *ch, struct pbft_mem
 	return 0;
 }
 
-static int hand_in(struct talk *t, const struct pbft_change *ch, struct pbft_members *then)
+static int hand_in(struct connection *t, const struct pbft_change *ch, struct pbft_members *then)
 {
 	char *text = pbft_change_text(ch);
 	int rc = !text || strlen(text) > sizeof(t->op.body) ?
@@ -232,7 +232,7 @@ static int hand_in(struct talk *t, const struct pbft_change *ch, struct pbft_mem
 	return foresee(t, ch, then) ?: failed(t->cmd, "refused: the members changed meanwhile; submit it again");
 }
 
-static int await_epoch(struct talk *t, const struct pbft_change *ch, const struct pbft_members *then)
+static int await_epoch(struct connection *t, const struct pbft_change *ch, const struct pbft_members *then)
 {
 	const struct pbft_members *m = &t->m;
 	int rc;
@@ -255,16 +255,16 @@ static int await_epoch(struct talk *t, const struct pbft_change *ch, const struc
 static int run_submit(const struct command *cmd, int argc, char **argv)
 {
 	struct pbft_members then = { 0 };
-	struct talk t = { .cmd = cmd };
+	struct connection t = { .cmd = cmd };
 	struct pbft_change ch = { 0 };
 	const char *file = NULL;
 	int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, &t.proofs, file) ?:
 		 foresee(&t, &ch, &then);
 
 	if (!rc && t.dry_run)
-		rc = tell(&(struct pbft_members){ .now = then.next ?: then.now });
+		rc = print_members(&(struct pbft_members){ .now = then.next ?: then.now });
 	else if (!rc)
-		rc = hand_in(&t, &ch, &then) ?: await_epoch(&t, &ch, &then) ?: tell(&t.m);
+		rc = hand_in(&t, &ch, &then) ?: await_epoch(&t, &ch, &then) ?: print_members(&t.m);
 	pbft_members_free(&then);
 	pbft_change_free(&ch);
 	return end(&t, rc);

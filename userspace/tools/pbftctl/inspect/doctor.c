@@ -56,7 +56,7 @@ static void whole_cluster(struct doctor *d)
 	else
 		finding(d, PROBLEM, "standstill", WHOLE_CLUSTER,
 			"Nothing was committed here for %s.\nIf nothing else is wrong, the replicas replace their primary, replica %u, when its time is over.",
-			span_text(REPORTED(d->s, d->s->self, still)).s,
+			span_text(REPORTED(d->s, d->s->self, since_commit)).s,
 			(u32)(REPORTED(d->s, d->s->self, hdr.view) % d->s->n));
 }
 
@@ -104,7 +104,7 @@ static int examine(const struct probe *v)
 		print_verdict(&v->health);
 		json_object_put(all);
 	}
-	return !v->health.works ? EXIT_STANDS_STILL : wrong ? EXIT_FINDINGS : EXIT_OK;
+	return !v->health.works ? EXIT_STALLED : wrong ? EXIT_FINDINGS : EXIT_OK;
 }
 
 static int run(const struct command *cmd, int argc, char **argv)

@@ -77,7 +77,7 @@ static void view(struct doctor *d, u32 id)
 	else if (d->v->health.works && !pbft_survey_moves(d->s, id))
 		finding(d, WARNING, "behind", id,
 			"Replica %u has committed nothing for %s, while the others go on.\nIf nothing else is wrong, it catches up by itself.",
-			id, span_text(REPORTED(d->s, id, still)).s);
+			id, span_text(REPORTED(d->s, id, since_commit)).s);
 }
 
 static void memories(struct doctor *d)
@@ -110,14 +110,14 @@ static void memories(struct doctor *d)
 
 static void conduct(struct doctor *d, u32 id)
 {
-	const u64 witnesses = pbft_survey_naming(d->s, REPORTED_AT(faulty), id);
+	const u64 accusers = pbft_survey_naming(d->s, REPORTED_AT(faulty), id);
 	const struct pbft_nl_peer *p = peer_of(d->v->in, id);
 	const u32 generation = p ? p->key_id : id == d->s->self ? d->v->in->st.key_id : 0;
 
-	if (witnesses)
+	if (accusers)
 		finding(d, PROBLEM, "faulty", id,
 			"Replica %u has contradicted itself, by the word of %s.\nIt may be broken into, or run twice: take it down, and keep its journal.",
-			id, REPLICAS(witnesses));
+			id, REPLICAS(accusers));
 	if (generation >= GENERATION_LATE)
 		finding(d, WARNING, "generations", id,
 			"Replica %u uses generation %u of its keys, and 255 is the last.\nPlan a new Epoch.",
