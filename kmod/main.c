@@ -151,7 +151,7 @@ static void __exit pbft_exit(void)
 }
 
 #if BITS_PER_LONG < 64
-#error "pbft divides 64-bit numbers all the time: it is for 64-bit kernels"
+#error "pbft needs a 64-bit kernel, because it divides 64-bit numbers"
 #endif
 
 module_init(pbft_init);

@@ -31,6 +31,6 @@ enum pbft_trigger {
 	PBFT_TRIGGER_MAX
 };
 
-void pbft_finish_entry(struct pbft_core *c);	/* by pbft_finish_entry() only */
+void pbft_run_triggers(struct pbft_core *c);	/* by pbft_finish_entry() only */
 
 #endif /* PBFT_CORE_TRIGGERS_H */

@@ -172,7 +172,7 @@ static int attach(struct pbft_ring *ring, const struct pbft_nl_ring *nl, struct 
 				   "the ring's bell is not an eventfd of the caller");
 	if (account_locked_vm(current->mm, ring->pages, true))
 		return pbft_refuse(info->extack, attr, -EDQUOT,
-				   "the ring is more than RLIMIT_MEMLOCK allows (ulimit -l)");
+				   "the ring is larger than RLIMIT_MEMLOCK allows (ulimit -l)");
 	ring->mm = current->mm;
 	mmgrab(ring->mm);
 	if (!pin(ring, nl->address))
@@ -188,7 +188,7 @@ static int check(const struct pbft_nl_ring *nl, struct sk_buff *skb, struct genl
 
 	if (SHMLBA > PAGE_SIZE)
 		return pbft_refuse(info->extack, attr, -EOPNOTSUPP,
-				   "this processor's caches allow no ring");
+				   "this processor's aliasing caches do not allow a ring");
 	/*
 	 * Require an explicit destination address, because a program can be tricked into a plain
 	 * write() to this socket, and would then expose its memory.
@@ -201,7 +201,7 @@ static int check(const struct pbft_nl_ring *nl, struct sk_buff *skb, struct genl
 				   "the ring's size must be a power of two from %u to %u",
 				   PBFT_RING_MIN, PBFT_RING_MAX);
 	if (!PAGE_ALIGNED(nl->address))
-		return pbft_refuse(info->extack, attr, -EINVAL, "the ring must begin with a page");
+		return pbft_refuse(info->extack, attr, -EINVAL, "the ring must be page-aligned");
 	return 0;
 }
 

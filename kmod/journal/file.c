@@ -116,7 +116,7 @@ static int file_io_check(const struct file *file, const char **why)
 	*why = "the journal must not be open with O_APPEND or O_DIRECT";
 	if (file->f_flags & (O_APPEND | O_DIRECT))
 		return -EINVAL;
-	*why = "what holds the journal cannot be read and written by the kernel";
+	*why = "the kernel cannot read and write the journal's file or device";
 	if (!(file->f_mode & FMODE_CAN_READ) || !(file->f_mode & FMODE_CAN_WRITE))
 		return -EINVAL;
 	return 0;

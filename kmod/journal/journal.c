@@ -26,7 +26,7 @@ void pbft_disk_outdated(struct pbft_instance *inst)
 {
 	if (inst->disk)
 		inst->disk->old = true;
-	pr_warn("instance %s: rollback detected: other replicas have heard promises (votes) that this replica has no record of; it goes on as one that has forgotten, and does not vote until it has recovered\n",
+	pr_warn("instance %s: rollback detected: peers have seen votes that this replica has no record of; not voting until it has recovered\n",
 		inst->name);
 }
 

@@ -9,4 +9,4 @@ bool pbft_asleep __read_mostly;
 
 bool pbft_offload = true;
 module_param_named(offload, pbft_offload, bool, 0644);
-MODULE_PARM_DESC(offload, "several datagrams pass the network stack as one packet (default: on)");
+MODULE_PARM_DESC(offload, "send several datagrams through the network stack as one GSO packet (default: on)");

@@ -50,7 +50,7 @@ int pbft_mac_check(const char *name, const char **why)
 			*why = "no memory for a MAC key";
 			return -ENOMEM;
 		}
-		*why = "this kernel cannot make MACs by the algorithm of that name";
+		*why = "this kernel does not provide that MAC algorithm";
 		return -EINVAL;
 	}
 	pbft_key_free(key);

@@ -36,10 +36,10 @@ static int journal_get(struct genl_info *info, struct pbft_up *up)
 		return 0;
 	if (!fd)
 		return pbft_refuse(info->extack, NULL, -EINVAL,
-				   "PBFT_A_JOURNAL_FD is missing: where the journal is");
+				   "PBFT_A_JOURNAL_FD is missing: the journal's file descriptor");
 	if (up->mode == PBFT_JOURNAL_NONE)
 		return pbft_refuse(info->extack, mode, -EINVAL,
-				   "a journal in mode none is none: leave it away");
+				   "journal mode none takes no journal: omit the descriptor");
 	up->journal = fget(nla_get_u32(fd));
 	if (!up->journal)
 		return pbft_refuse(info->extack, fd, -EBADF,
@@ -135,7 +135,7 @@ static int do_recover(struct sk_buff *skb, struct genl_info *info, struct pbft_i
 				   "the instance has stopped");
 	case -ENOTCONN:
 		return pbft_refuse(info->extack, NULL, err,
-				   "no daemon is bound to this instance: there is nobody to check the state");
+				   "no daemon is bound to this instance, so the state cannot be checked");
 	case -EALREADY:
 		return pbft_refuse(info->extack, NULL, err,
 				   "a recovery is under way already");

@@ -36,7 +36,7 @@ struct pbft_instance *pbft_genl_instance(struct genl_info *info, int *err)
 
 	if (!name) {
 		*err = pbft_refuse(info->extack, NULL, -EINVAL,
-				   "PBFT_A_NAME is missing: which instance");
+				   "PBFT_A_NAME is missing: the name of the instance");
 		return NULL;
 	}
 	inst = pbft_instance_find(genl_info_net(info), nla_data(name));

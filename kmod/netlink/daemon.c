@@ -28,7 +28,7 @@ static int refuse_bind(struct genl_info *info, int err)
 				   "another daemon is bound to this instance");
 	case -ESTALE:
 		return pbft_refuse(info->extack, head, err,
-				   "the instance came up as a new cluster, but this application has lived before: bring it down, remove its journal, and bring it up without --genesis");
+				   "the instance came up as a new cluster, but this application already has state: bring it down, remove its journal, and bring it up without --genesis");
 	case -EBADMSG:
 		return pbft_refuse(info->extack, head, err,
 				   "the application's log is not this cluster's");
@@ -112,7 +112,7 @@ int pbft_genl_bind(struct sk_buff *skb, struct genl_info *info)
 
 	if (!info->attrs[PBFT_A_HEAD])
 		return pbft_refuse(info->extack, NULL, -EINVAL,
-				   "PBFT_A_HEAD is missing: where the application stands");
+				   "PBFT_A_HEAD is missing: the application's log position");
 	return pbft_genl_command(skb, info, &command);
 }
 
@@ -160,7 +160,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		[PBFT_CMD_EXECUTED] = "the daemon answered a batch that was not its next, or with a wrong number of results",
 		[PBFT_CMD_CHECKPOINTED] = "the daemon gave a state digest that was not asked for",
 		[PBFT_CMD_STATE_INSTALLED] = "the daemon installed a state that was not asked for",
-		[PBFT_CMD_READ_DONE] = "the daemon answered a read with a result that is younger than its state",
+		[PBFT_CMD_READ_DONE] = "the daemon answered a read with a result that is newer than its state",
 	};
 	struct pbft_cache *cache = inst->daemon.cache;
 	int err = -EINVAL;
@@ -259,13 +259,13 @@ static int answer(struct genl_info *info, const struct answer *a)
 				   "this socket is not bound to the instance");
 	case -ECONNRESET:
 		return pbft_refuse(info->extack, info->attrs[PBFT_A_SEQ], -ENOTCONN,
-				   "an answer before this one was lost: bind again");
+				   "an earlier answer was lost: bind again");
 	case -ESHUTDOWN:
 		return pbft_refuse(info->extack, NULL, err,
 				   "the instance has stopped");
 	}
 	return pbft_refuse(info->extack, info->attrs[PBFT_A_SEQ], err,
-			   "not the answer that was due: the instance stops");
+			   "unexpected answer from the daemon: the instance stops");
 }
 
 /* Every answer names the instance and a sequence number. */
@@ -290,7 +290,7 @@ static int topics_parse(struct genl_info *info, u16 type, struct pbft_topics *to
 	if (!attr)
 		return 0;
 	if (nla_len(attr) % sizeof(u16))
-		return pbft_refuse(info->extack, attr, -EINVAL, "a topic has two bytes");
+		return pbft_refuse(info->extack, attr, -EINVAL, "each topic must have two bytes");
 	*topics = (struct pbft_topics){ nla_data(attr), nla_len(attr) / sizeof(u16) };
 	return 0;
 }
@@ -307,10 +307,10 @@ static int result_parse(struct genl_info *info, const struct nlattr *attr,
 	res->status = nl.status;
 	if (nl.status > PBFT_ST_APP_ERROR)
 		return pbft_refuse(info->extack, attr, -EINVAL,
-				   "%u is no status of a result", nl.status);
+				   "%u is not a valid result status", nl.status);
 	if (res->len > PBFT_OP_MAX)
 		return pbft_refuse(info->extack, attr, -EMSGSIZE,
-				   "a result of %u bytes; %u is the most",
+				   "a result of %u bytes exceeds the maximum of %u",
 				   res->len, PBFT_OP_MAX);
 	return 0;
 }
@@ -385,7 +385,7 @@ int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info)
 	err = results_parse(info, results, &a.count);
 	a.results = results;
 	if (err)
-		stop_for(info, "the daemon sent results that no batch can have");
+		stop_for(info, "the daemon sent more results than fit into a batch");
 	else
 		err = answer(info, &a);
 	kvfree(results);
@@ -439,7 +439,7 @@ int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info)
 	p.total = nla_get_u64(total);
 	if (p.done > p.total)
 		return pbft_refuse(info->extack, done, -EINVAL,
-				   "%llu bytes of %llu cannot be here", p.done, p.total);
+				   "invalid fetch progress: %llu bytes of %llu", p.done, p.total);
 	a.progress = &p;
 	return answer(info, &a);
 }
@@ -486,7 +486,7 @@ static int recovery_parse(struct genl_info *info, struct pbft_recovery_report *r
 	if (r->checked > r->total || r->damaged > r->checked ||
 	    r->repaired > r->damaged)
 		return pbft_refuse(info->extack, nest, -EINVAL,
-				   "%u pages repaired of %u damaged of %u checked of %u cannot be",
+				   "invalid page counts: %u repaired, %u damaged, %u checked, %u in all",
 				   r->repaired, r->damaged, r->checked, r->total);
 	return 0;
 }
@@ -564,7 +564,7 @@ static int peer_send(struct genl_info *info, struct pbft_instance *inst)
 				   "this socket is not bound to the instance");
 	if (each > pbft_peer_mtu(inst))
 		return pbft_refuse(info->extack, data, -EMSGSIZE,
-				   "a datagram of %u bytes; %u is the most",
+				   "a datagram of %u bytes exceeds the maximum of %u",
 				   each, pbft_peer_mtu(inst));
 	if (len > each * PBFT_PEER_SEND_MAX)
 		return pbft_refuse(info->extack, cut, -E2BIG,

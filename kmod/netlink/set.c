@@ -56,7 +56,7 @@ static int setup_identity(struct pbft_setup *s, bool nodes_given)
 		s->inst->conf.key_id == s->conf.key_id;
 	if (!nodes_given && s->inst && !s->same_identity)
 		return pbft_refuse(s->info->extack, NULL, -EINVAL,
-				   "what keys depend on changes: give all nodes again");
+				   "a setting that keys are derived from has changed: give all nodes again");
 	return 0;
 }
 
@@ -74,7 +74,7 @@ static int setup_parse(struct pbft_setup *s)
 	pbft_setup_count(s, &replicas, &clients);
 	if (!s->inst && !replicas)
 		return pbft_refuse(s->info->extack, NULL, -EINVAL,
-				   "a new instance needs its replicas");
+				   "a new instance needs a list of replicas");
 	if (replicas || clients) {
 		conf->core.n = replicas;
 		if (!s->inst && !s->info->attrs[PBFT_A_FAULTS])
@@ -149,7 +149,7 @@ static int setup_commit(struct pbft_setup *s)
 		if (err)
 			return pbft_refuse_text(s->info->extack, NULL, err,
 						err == -ENOSPC ?
-						"more clients than there is room for while up: bring it down first" :
+						"the client table cannot grow while up: bring it down first" :
 						"no memory for the clients");
 	}
 	if (!inst->up) {

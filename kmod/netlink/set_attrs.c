@@ -122,7 +122,7 @@ int pbft_conf_check(const struct pbft_conf *conf, struct genl_info *info)
 				   PBFT_MTU_MIN, PBFT_MTU_MAX);
 	if (conf->service > PBFT_SERVICE_NULL)
 		return pbft_refuse(info->extack, info->attrs[PBFT_A_SERVICE],
-				   -EINVAL, "%u is no service", conf->service);
+				   -EINVAL, "%u is not a known service", conf->service);
 	if (conf->null_reply > PBFT_OP_MAX)
 		return pbft_refuse(info->extack, info->attrs[PBFT_A_NULL_REPLY],
 				   -EINVAL,

@@ -74,11 +74,11 @@ static int endpoint_parse(struct pbft_setup *s, struct node_spec *node)
 				   "replica %u has no endpoint", node->id);
 	if (!addr_parse(attr, &node->addr))
 		return pbft_refuse(extack, attr, -EINVAL,
-				   "replica %u: the endpoint is no IPv4 or IPv6 address with a port",
+				   "replica %u: the endpoint is not an IPv4 or IPv6 address with a port",
 				   node->id);
 	if (!addr_unicast(&node->addr, node->id == s->conf.core.self))
 		return pbft_refuse(extack, attr, -EINVAL,
-				   "replica %u: the endpoint is no unicast address",
+				   "replica %u: the endpoint is not a unicast address",
 				   node->id);
 	return 0;
 }
@@ -97,7 +97,7 @@ static int key_error(struct pbft_setup *s, const struct node_spec *node, int err
 				   "no memory for the keys of %s %u",
 				   kind(node), node->id);
 	return pbft_refuse(s->info->extack, node->attr, err,
-			   "%s %u: its keys cannot be made (error %d)",
+			   "%s %u: its keys cannot be derived (error %d)",
 			   kind(node), node->id, -err);
 }
 
@@ -243,7 +243,7 @@ static int peer_add(struct pbft_setup *s, const struct node_spec *node)
 	pbft_peer_put(peer);
 	if (err == -EEXIST)
 		return pbft_refuse(s->info->extack, node->attr, err,
-				   "%s %u is there twice", kind(node), node->id);
+				   "%s %u is listed twice", kind(node), node->id);
 	return pbft_refuse(s->info->extack, NULL, err, "no memory for the nodes");
 }
 
@@ -285,7 +285,7 @@ static int self_take(struct pbft_setup *s, const struct node_spec *node)
 
 	if (s->conf.listen.family)
 		return pbft_refuse(s->info->extack, node->attr, -EEXIST,
-				   "replica %u is there twice", node->id);
+				   "replica %u is listed twice", node->id);
 	if (pub && s->conf.self.has_key &&
 	    memcmp(nla_data(pub), s->conf.self.public_key, PBFT_KEY_LEN))
 		return pbft_refuse(s->info->extack, pub, -EKEYREJECTED,
@@ -349,7 +349,7 @@ static int nodes_complete(struct pbft_setup *s)
 
 	if (!s->conf.listen.family)
 		return pbft_refuse(s->info->extack, NULL, -EINVAL,
-				   "replica %u, which we are, is missing", self);
+				   "replica %u, the local one, is missing", self);
 	/* As many entries as ids, all in range and none twice: none is missing. */
 	for (i = 0; i < s->nodes->n; i++) {
 		if (i != self && !s->nodes->replica[i])

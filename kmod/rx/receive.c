@@ -381,7 +381,7 @@ static void log_unknown(struct pbft_instance *inst, const struct pbft_rx *rx,
 	    test_and_set_bit(0, &inst->warned_unknown))
 		return;
 	if (drop == PBFT_DROP_EPOCH)
-		pr_warn("instance %s: node %u has epoch %u, this one %u, and is not heard: its messages are dropped, because all nodes must have the same epoch\n",
+		pr_warn("instance %s: node %u has epoch %u, this one %u: its messages are dropped, because all nodes must have the same epoch\n",
 			inst->name, le32_to_cpu(h->sender), le32_to_cpu(h->epoch), inst->wire.epoch);
 	else
 		pr_warn("instance %s: node %u belongs to cluster %#llx, this one to %#llx: its messages are dropped\n",

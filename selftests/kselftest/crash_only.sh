@@ -11,7 +11,7 @@ make_net 3
 make_conf 3 FaultModel=crash CheckpointInterval=8 Window=32
 start_cluster k k u
 check_is "show says what it does not survive" \
-	"$(in_ns 0 pbftctl show "$NAME" | grep -c '1 may crash and none may lie')" 1
+	"$(in_ns 0 pbftctl show "$NAME" | grep -c '1 may crash and none may be Byzantine')" 1
 start_bench calm 100-103 -n 150
 history_suite calm
 

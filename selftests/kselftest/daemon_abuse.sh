@@ -67,4 +67,4 @@ agree_suite 0 1 2 3
 check "batches have come by the ring" field_is 0 daemon_ring -gt 0
 check "not with --no-ring" field_is 2 daemon_ring -eq 0
 check "nor beyond the limit" field_is 3 daemon_ring -eq 0
-check "which the daemon names" grep "batches come by netlink: .*RLIMIT_MEMLOCK" "$T/pbftd-3.log"
+check "which the daemon names" grep "receiving batches by netlink instead of the ring: .*RLIMIT_MEMLOCK" "$T/pbftd-3.log"

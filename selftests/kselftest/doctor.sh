@@ -103,7 +103,7 @@ healthy
 all_vote()
 {
 	"$@" >"$T/table" && [ "$(grep -c ' voting .* kernel$' "$T/table")" = 3 ] &&
-		grep -q ' voting .* user$' "$T/table" && grep -q 'stands 1 more failure' "$T/table"
+		grep -q ' voting .* user$' "$T/table" && grep -q 'tolerates 1 more failure' "$T/table"
 }
 
 check "cluster shows all" wait_until all_vote in_ns 1 pbftctl cluster
@@ -206,7 +206,7 @@ healthy
 # ---- replicas that are missing ---------------------------------------------------------
 
 stop_3
-names "a replica is down" "Replica 3 at $(endpoint 3) has not been heard since 2"
+names "a replica is down" "Replica 3 at $(endpoint 3) has been silent since 2"
 pbftctl down "$T/$NAME-db2"
 names "too few are left" "Too few replicas .*: replicas 2 and 3"
 doctor 1

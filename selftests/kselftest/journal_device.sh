@@ -58,7 +58,7 @@ check "a small device" extra small $((8 * SECTORS_MB))
 would_not small "a device of 8 MB" "the journal is too small"
 check "a device with a file system" extra fs $((20 * SECTORS_MB))
 mkfs.ext4 -q -F "/dev/mapper/${NS}fs" 2>"$T/check"
-would_not fs "a device with a file system" "something else than a journal is stored here"
+would_not fs "a device with a file system" "holds data other than a journal"
 check "which is as it was" sh -c "mkdir $T/fs && mount -t ext4 /dev/mapper/${NS}fs $T/fs"
 would_not fs "one that is mounted" "in use: mounted"
 check "and stays so" umount "$T/fs"
@@ -155,4 +155,4 @@ wait_active 3
 crash 3
 check "a device that lost its end" dmsetup remove "${NS}j3"
 dmsetup create "${NS}j3" --table "0 $((JOURNAL_MB * SECTORS_MB - 8)) linear /dev/mapper/${NS}d3 0"
-check "is recognised" refused "it has been cut off" pbftctl journal verify "$(journal_of 3)"
+check "is recognised" refused "the journal is truncated" pbftctl journal verify "$(journal_of 3)"

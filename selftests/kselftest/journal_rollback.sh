@@ -80,6 +80,6 @@ check "a put" kv put before one
 background monitor ip netns exec "${NS}2" pbftctl monitor "$NAME"
 goes_back 2 100
 check "an event says so" grep -q "^forgot $NAME: " "$T/monitor.log"
-check "and the kernel's log" sh -c "dmesg | grep -q 'other replicas have heard promises'"
+check "and the kernel's log" sh -c "dmesg | grep -q 'rollback detected: peers have seen votes'"
 goes_back 3 101
 check_is "nothing is lost" "$(kv get before)" one

@@ -163,7 +163,7 @@ for at in $(places straight-needle "$T/$NAME-db3/data.mdb"); do
 done
 # First: a replica that runs finds out by itself, and repairs the value.
 check "a damaged value: a daemon that checks finds it" \
-	refused "a value does not have its digest" refuses_db --check
+	refused "a value does not match its digest" refuses_db --check
 start_daemon 3
 check "one that does not check starts" wait_field 3 bound = true
 in_ns 1 ip link set eth0 down

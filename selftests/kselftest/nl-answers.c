@@ -334,7 +334,7 @@ static void check_missed(const char *what, const struct due *lost, const struct 
 	int err = answer(d);
 
 	ok(err == -ENOTCONN &&
-	   !strcmp(refusal_text, "an answer before this one was lost: bind again"),
+	   !strcmp(refusal_text, "an earlier answer was lost: bind again"),
 	   "%s is refused, an answer before it was lost", what);
 	if (err != -ENOTCONN) {
 		printf("# %d, \"%s\"\n", err, refusal_text);

@@ -34,7 +34,7 @@ static const struct number too_many[] = {
 	  "no instance has the name 'nobody'", \
 	  STR(TOP, PBFT_A_NAME, "nobody"), ##__VA_ARGS__), \
 	C(#_cmd " without a name", _cmd, -EINVAL, \
-	  "PBFT_A_NAME is missing: which instance", \
+	  "PBFT_A_NAME is missing: the name of the instance", \
 	  NO(TOP, PBFT_A_NAME), ##__VA_ARGS__)
 
 const struct refusal commands[] = {
@@ -51,7 +51,7 @@ const struct refusal commands[] = {
 	  "the key generation: Unknown attribute type",
 	  U8(TOP, PBFT_A_KEY_ID, 1)),
 	C("BIND without a position", BIND, -EINVAL,
-	  "PBFT_A_HEAD is missing: where the application stands"),
+	  "PBFT_A_HEAD is missing: the application's log position"),
 	C("BIND with a position of the wrong size", BIND, -ERANGE,
 	  "the application's log position: binary attribute size out of range",
 	  RAW(TOP, PBFT_A_HEAD, digest)),
@@ -71,10 +71,10 @@ const struct refusal commands_down[] = {
 const struct refusal commands_up[] = {
 	C("UP while up", UP, -EALREADY, "the instance is up already"),
 	C("BIND of an application that has lived, to a new cluster", BIND, -ESTALE,
-	  "the instance came up as a new cluster, but this application has lived before: bring it down, remove its journal, and bring it up without --genesis",
+	  "the instance came up as a new cluster, but this application already has state: bring it down, remove its journal, and bring it up without --genesis",
 	  RAW(TOP, PBFT_A_HEAD, lived)),
 	C("RECOVER without a daemon", RECOVER, -ENOTCONN,
-	  "no daemon is bound to this instance: there is nobody to check the state"),
+	  "no daemon is bound to this instance, so the state cannot be checked"),
 	C("BIND with a past at the beginning of the log", BIND, -EBADMSG,
 	  "the application's log is not this cluster's", RAW(TOP, PBFT_A_HEAD, odd)),
 	{ 0 }
@@ -114,27 +114,27 @@ const struct refusal unprivileged_commands[] = {
 	  "PBFT_RECOVERY_A_STATE is missing", U64(TOP, PBFT_A_SEQ, 1),
 	  RAW(TOP, NESTED_RECOVERY, stateless)),
 	C("RECOVERY of more than was damaged", RECOVERY, -EINVAL,
-	  "3 pages repaired of 2 damaged of 3 checked of 4 cannot be",
+	  "invalid page counts: 3 repaired, 2 damaged, 3 checked, 4 in all",
 	  U64(TOP, PBFT_A_SEQ, 1), RAW(TOP, NESTED_RECOVERY, too_many)),
 	ANSWER(READ_DONE, RAW(TOP, PBFT_A_REQUEST, a_read), U64(TOP, PBFT_A_SINCE, 1)),
 	C("READ_DONE without what was asked", READ_DONE, -EINVAL,
 	  "PBFT_A_REQUEST and PBFT_A_SINCE are both needed", U64(TOP, PBFT_A_SEQ, 1),
 	  U64(TOP, PBFT_A_SINCE, 1)),
-	C("READ_DONE with half a topic", READ_DONE, -EINVAL, "a topic has two bytes",
+	C("READ_DONE with half a topic", READ_DONE, -EINVAL, "each topic must have two bytes",
 	  U64(TOP, PBFT_A_SEQ, 1), RAW(TOP, PBFT_A_TOPICS, odd_topics)),
-	C("EXECUTED with half a topic", EXECUTED, -EINVAL, "a topic has two bytes",
+	C("EXECUTED with half a topic", EXECUTED, -EINVAL, "each topic must have two bytes",
 	  U64(TOP, PBFT_A_SEQ, 1), RAW(TOP, PBFT_A_CHANGED, odd_topics)),
 	C("FETCH_PROGRESS without a total", FETCH_PROGRESS, -EINVAL,
 	  "PBFT_A_FETCH_DONE and PBFT_A_FETCH_TOTAL are both needed",
 	  U64(TOP, PBFT_A_SEQ, 1), U64(TOP, PBFT_A_FETCH_DONE, 1)),
 	C("FETCH_PROGRESS of more than there is", FETCH_PROGRESS, -EINVAL,
-	  "3 bytes of 2 cannot be here", U64(TOP, PBFT_A_SEQ, 1),
+	  "invalid fetch progress: 3 bytes of 2", U64(TOP, PBFT_A_SEQ, 1),
 	  U64(TOP, PBFT_A_FETCH_DONE, 3), U64(TOP, PBFT_A_FETCH_TOTAL, 2)),
 	C("EXECUTED with a result of a status that is none", EXECUTED, -EINVAL,
-	  "9 is no status of a result", U64(TOP, PBFT_A_SEQ, 1),
+	  "9 is not a valid result status", U64(TOP, PBFT_A_SEQ, 1),
 	  RAW(TOP, PBFT_A_RESULT, bad_status)),
 	C("EXECUTED with a huge result", EXECUTED, -EMSGSIZE,
-	  "a result of 61441 bytes; 61440 is the most", U64(TOP, PBFT_A_SEQ, 1),
+	  "a result of 61441 bytes exceeds the maximum of 61440", U64(TOP, PBFT_A_SEQ, 1),
 	  RAW(TOP, PBFT_A_RESULT, huge_result)),
 	C("CHECKPOINTED without a digest", CHECKPOINTED, -EINVAL,
 	  "PBFT_A_DIGEST is missing", U64(TOP, PBFT_A_SEQ, 1)),
@@ -154,7 +154,7 @@ static const u8 datagram[1400];
 
 const struct refusal daemon_commands[] = {
 	C("PEER_SEND of more than a datagram", PEER_SEND, -EMSGSIZE,
-	  "a datagram of 1400 bytes; 1336 is the most",
+	  "a datagram of 1400 bytes exceeds the maximum of 1336",
 	  U32(TOP, PBFT_A_PEER_ID, 1), RAW(TOP, PBFT_A_DATA, datagram)),
 	C("PEER_SEND of too many datagrams", PEER_SEND, -E2BIG,
 	  "1400 bytes are more than 16 datagrams of 0", U32(TOP, PBFT_A_PEER_MTU, 0),
@@ -167,7 +167,7 @@ const struct refusal daemon_commands[] = {
 	  U32(TOP, PBFT_A_PEER_ID, 100), RAW(TOP, PBFT_A_DATA, data)),
 	/* after this one the instance is stopped */
 	C("EXECUTED of a batch that was never sent", EXECUTED, -EINVAL,
-	  "not the answer that was due: the instance stops",
+	  "unexpected answer from the daemon: the instance stops",
 	  U64(TOP, PBFT_A_SEQ, 1000)),
 	C("anything to an instance that has stopped", CHECKPOINTED, -ESHUTDOWN,
 	  "the instance has stopped", U64(TOP, PBFT_A_SEQ, 1),

@@ -81,7 +81,7 @@ void test_many(struct fixture *fx)
 	was_refused(fx, many_results(fx), -E2BIG, "more results than a batch has requests",
 		    "EXECUTED with 257 results");
 	was_refused(fx, set_raw(fx, CLIENTS), -ENOSPC,
-		    "more clients than there is room for while up: bring it down first",
+		    "the client table cannot grow while up: bring it down first",
 		    "1030 clients, while up");
 }
 

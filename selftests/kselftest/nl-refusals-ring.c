@@ -71,7 +71,7 @@ static void test_bad_rings(struct fixture *fx, int bell)
 		{ "a tiny one", { good, PBFT_RING_MIN / 2, bell }, -EINVAL, SIZES },
 		{ "a huge one", { good, PBFT_RING_MAX * 2, bell }, -EINVAL, SIZES },
 		{ "an odd size", { good, SIZE - 16, bell }, -EINVAL, SIZES },
-		{ "an odd place", { good + 16, SIZE, bell }, -EINVAL, "the ring must begin with a page" },
+		{ "an odd place", { good + 16, SIZE, bell }, -EINVAL, "the ring must be page-aligned" },
 		{ "no bell", { good, SIZE, -1 }, -EBADF, BELL },
 		{ "a socket as bell", { good, SIZE, fx->nl->fd }, -EBADF, BELL },
 		{ "no memory", { 0, SIZE, bell }, -EFAULT, MEMORY },

@@ -73,7 +73,7 @@ check_is "it waits for a checkpoint that is stable" "$(field 0 recovery)" runnin
 end "$(daemon_pid 1)"
 wait_field 1 bound = false
 check "who has no daemon has nobody to ask" refused \
-	"no daemon is bound to this instance: there is nobody to check the state" recover 1
+	"no daemon is bound to this instance, so the state cannot be checked" recover 1
 start_daemon 1
 check "a daemon again" wait_field 1 bound = true
 

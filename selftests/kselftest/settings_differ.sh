@@ -61,10 +61,10 @@ in_ns 3 pbftctl wait "$NAME" --synced --timeout 1 2>"$T/err"
 check_is "it is not called synced" $? 3
 check "and wait says why" grep -q 'CheckpointInterval' "$T/err"
 check "the fourth has another epoch" next_one Epoch 9
-check "the kernel's log says that it is not heard" \
-	wait_until logged 'node 3 has epoch 9, this one 1, and is not heard'
+check "the kernel's log reports that its messages are dropped" \
+	wait_until logged 'node 3 has epoch 9, this one 1: its messages are dropped'
 check "the fourth has another MAC" next_one Mac 'hmac(sha256)'
-check "log, show and wait of the others name it" names 0 '3 is not heard: it has Mac = hmac(sha256)'
+check "log, show and wait of the others name it" names 0 '3 is rejected: it has Mac = hmac(sha256)'
 check "and those of the replica itself" names 3 'Mac = siphash128, this one hmac(sha256)'
 pbftctl genkey "$T/new.key"
 check "the fourth has other members" next_one Epoch 1 \

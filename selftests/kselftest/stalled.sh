@@ -26,7 +26,7 @@ KINDS='k u u u'
 start_replica 0 --genesis
 check "alone: the log names the others" wait_until daemon_says 0 'too few .* replicas 1, 2 and 3;'
 check "and show" shows 0 'too few replicas'
-check "and the client" wait_until client_says 'nothing is heard of replicas 1, 2 and 3'
+check "and the client" wait_until client_says 'no messages from replicas 1, 2 and 3'
 check_is "the log has said it once" "$(grep -c 'too few' "$T/pbftd-$NAME-0.log")" 1
 
 LD_PRELOAD=$(command -v wrong-clock.so)
@@ -34,8 +34,8 @@ export CLOCK_AHEAD=3600 LD_PRELOAD
 start_user 1 --genesis
 start_user 2 --genesis
 unset LD_PRELOAD
-check "others come: the log says so" wait_until daemon_says 0 'enough replicas are there'
+check "others come: the log says so" wait_until daemon_says 0 'enough replicas are reachable'
 wrong='its clock is 3[56].. s behind'
 check "its clock is wrong: the log says by how much" wait_until daemon_says 0 "$wrong"
 check "and show" wait_until shows 0 "$wrong"
-check "and the client" wait_until client_says "replica 0 refuses to vote for batches, for $wrong"
+check "and the client" wait_until client_says "replica 0 refuses to vote for batches, because $wrong"

@@ -127,18 +127,18 @@ static void wrong_changes(void)
 	static const char *const wrong[][3] = {
 		{ "rekey", "", "0 of the 2" }, { "rekey", "2", "1 of the 2" },
 		{ "rekey", "22", "signed twice" }, { "rekey", "14", "no such administrator" },
-		{ "", "12", "no step" }, { "dance", "12", "dance is no step" },
-		{ "replace 1", "12", "takes VOTER STANDBY" }, { "replace 1 2", "12", "2 is no standby" },
-		{ "remove 4", "12", "4 is no voter" }, { "add 6", "12", "no replica 6" },
-		{ "remove 3", "12", "at least 4 voters" }, { "forget 0", "12", "0 is no standby" },
+		{ "", "12", "no step" }, { "dance", "12", "dance is not a step" },
+		{ "replace 1", "12", "takes VOTER STANDBY" }, { "replace 1 2", "12", "2 is not a standby" },
+		{ "remove 4", "12", "4 is not a voter" }, { "add 6", "12", "no replica 6" },
+		{ "remove 3", "12", "at least 4 voters" }, { "forget 0", "12", "0 is not a standby" },
 		{ "replace 0 4 replace 1 5", "12", "at most 1 of 4" }, { "set Faults=2", "12", "3 * faults + 1" },
 		{ "set Epoch=9", "12", "cannot be set" }, { "set Colour=red", "12", "unknown key" },
-		{ "set Mac=cmac(aes)", "12", "daemons are clients" }, { "dismiss 1 dismiss 2", "12", "Approvals" },
+		{ "set Mac=cmac(aes)", "12", "daemons act as clients" }, { "dismiss 1 dismiss 2", "12", "Approvals" },
 		{ "move 1 127.0.0.1:7005", "12", "same Endpoint" }, { "move 1 [::1]:7", "12", "address family" },
 		{ "revoke 102", "12", "no client 102" }, { "drop", "12", "none to drop" },
 		{ "revoke 2147418113", "12", "no client 2147418113" }, { "set ReplaceAfter=1s", "12", "four times" },
 		{ "revoke 100 revoke 101", "12", "no client would be left" },
-		{ "client 102 AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=", "12", "no usable PublicKey" },
+		{ "client 102 AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=", "12", "not a usable PublicKey" },
 	};
 	struct pbft_cluster other;
 

@@ -53,7 +53,7 @@ within 20 grep -q 'listening on' front.log || bail "pbft-redis does not listen: 
 # Of a test that has failed: its lines are in a single one, after the name.
 explained()
 {
-	grep -Ei "pbft-redis has strings|the cluster file has the settings|of (CLIENT|COMMAND) there are|not possible within MULTI|have at most|has at most|maximum allowed size|there is only database 0"
+	grep -Ei "pbft-redis has strings|the cluster file has the settings|(CLIENT|COMMAND) supports only|not possible within MULTI|have at most|has at most|maximum allowed size|there is only database 0"
 }
 
 for file; do

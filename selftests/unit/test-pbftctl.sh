@@ -132,7 +132,7 @@ run 1 check twice.conf && says err "pbftctl check: twice.conf:15: a second repli
 ok "check names file and line" $?
 run 1 check missing.conf && says err "pbftctl check: missing.conf: No such file or directory"
 ok "check names a missing file" $?
-run 1 check a.key && says err "pbftctl check: a.key:1: something stands before the first section" &&
+run 1 check a.key && says err "pbftctl check: a.key:1: there is text before the first section" &&
 	run 1 setconf x a.key --key c.conf && ! grep -q -F "$(head -c 20 a.key)" err
 ok "a private key in place of a cluster file is not printed" $?
 
@@ -175,7 +175,7 @@ run 1 journal dump j && says err "pbftctl journal: j: there is no journal here"
 ok "a file in which none was begun" $?
 echo something else | dd of=j conv=notrunc 2>/dev/null
 run 1 journal verify j &&
-	says err "pbftctl journal: j: this is no journal, or both its superblocks are damaged"
+	says err "pbftctl journal: j: this is not a journal, or both its superblocks are damaged"
 ok "a file with something else in it" $?
 truncate -s 100 j
 run 1 journal verify j && says err "pbftctl journal: j: this is too short to be a journal"

@@ -15,7 +15,7 @@ obeyed()
 {
 	case $line in
 	'pbftctl cluster'* | 'pbft-kv status') within 120 typed ;;	# a view may just be changing
-	'pbftctl doctor'*) typed; grep -q 'Replica 3 .* has not been heard' said ;;
+	'pbftctl doctor'*) typed; grep -q 'Replica 3 .* has been silent' said ;;
 	'pbft-kv get'*) typed && [ "$(cat said)" = hello ] && within 120 all_follow ;;
 	*) typed ;;
 	esac

@@ -33,13 +33,13 @@ ctl change -c cluster.conf client 110 "$(ctl pubkey keys/client-110.key)" revoke
 signed rival rekey
 check "an unsigned change is refused" says 'it has 0 of the 2 signatures' submit one
 sign one 2 && sign one 2
-check "who signs is told what" grep -q 'client 101 is served no more' out
+check "who signs is told what" grep -q 'client 101 is revoked' out
 check "a half-signed one is refused" says 'it has 1 of the 2 signatures' submit one
 check "a client cannot sign" says 'belongs to no administrator' \
 	ctl sign one -c cluster.conf -k keys/client-100.key
 sign one 3
 sed 's/revoke 101/revoke 102/' one >forged
-check "other words are refused" says 'is not for these words' submit forged
+check "a changed text is refused" says 'does not match the text of this change' submit forged
 submit one --dry-run && members >out
 check "a dry run changes nothing" grep -q 'change 0' out
 { echo '# geprüft'; cat one; } | sed 's/$/\r/' | iconv -f utf-8 -t utf-16 >mailed
@@ -57,7 +57,7 @@ waiting() { wait_s=1 submit absent; members | grep -q 'change 2 waits for replic
 check "a change that cannot begin says for whom it waits" within 120 waiting
 check "and their logs say why" logs 0 'not ready for epoch 2: '
 signed other rekey
-check "no other comes before it" says 'change 2 still waits' submit other
+check "no other comes before it" says 'change 2 is still pending' submit other
 check "it is taken back" change drop
 check "and the epoch is the same" grep -q 'epoch 1, change 3: 4 voters' out
 

@@ -75,7 +75,7 @@ check "its vote counts" change rekey
 rm -r db.2 journal.2
 boot 2
 check "one that has lost its disk meanwhile finds itself by its key" votes 2
-check "and was mute at first" logs 2 'cannot know what it has promised'
+check "and was mute at first" logs 2 'has no record of its votes in epoch'
 cp first.conf fixed.conf
 chmod a-w fixed.conf
 sees() { client_conf=fixed.conf kv 101 status >out && cmp first.conf fixed.conf; }

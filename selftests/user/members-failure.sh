@@ -30,7 +30,7 @@ members >out
 counts visits 1 || bail "no answer: $(tail -n 1 log.0)"
 halt TERM 3
 check "an operation that ends the service everywhere is refused" says 'the operation was skipped' kv 101 call bomb
-check "the logs say why" logs 1 'fails there on a quorum'
+check "the logs say why" logs 1 'fails on a quorum'
 check "the cluster goes on, and nothing is lost" counts visits 2
 run 3 mine
 check "a replica that comes later follows" within 300 follows

@@ -88,7 +88,7 @@ check "a replica that counts otherwise is told so" within 120 counted
 check "and which key differs" within 60 grep -qE \
 	'after batch [0-9]+ key "(visits|other)" is "[0-9]+" here and "[0-9]+" there; keys that differ: [12]' log.1
 check "and which operation came to that" within 60 grep -qE \
-	'operation 1 of batch [0-9]+, client 100, "(visits|other)" came to something else here' log.1
+	'operation 1 of batch [0-9]+, client 100, "(visits|other)" returned or wrote something else here' log.1
 check "and is given their state" within 120 alike "$(field 0 checkpoint)"
 
 end 3

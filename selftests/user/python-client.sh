@@ -220,7 +220,7 @@ def silence():
     """without a quorum operations end in time, and say who is silent"""
     began = time.monotonic()
     with pbft.Client(timeout=0.3) as client:
-        err = fails(pbft.Timeout, "nothing is heard of", client.put, "late", "x")
+        err = fails(pbft.Timeout, "no messages from", client.put, "late", "x")
         assert isinstance(err, TimeoutError)
         for _ in range(63):
             client.timeout = 0.001

@@ -44,9 +44,9 @@ new_cluster
 check "an address that others can reach" says 2 'only a loopback address' -l 0.0.0.0:6379
 check "a port that is none" says 2 'neither ADDRESS:PORT nor' -l 127.0.0.1:http
 check "a directory that is not there" says 2 'none/redis.sock: No such file' -l none/redis.sock
-check "a socket's path that is too long" says 2 'has less than 108 bytes' -l "./$(printf %0200d 0)"
+check "a socket's path that is too long" says 2 'must be shorter than 108 bytes' -l "./$(printf %0200d 0)"
 check "another program's key" says 2 'belongs to no client' -k keys/replica-0.key
-check "an argument too many" says 2 'too many: "put"' put
+check "an argument too many" says 2 'unexpected argument: "put"' put
 
 start_all --service redis
 begin 101
@@ -62,7 +62,7 @@ ok "a socket that was left behind is used again" $?
 ask SET a 0 >out	# a session that has not begun would go ahead of the other one
 kv 101 put a 1
 ask GET a >out
-within 60 gone "$pid" && grep -q 'another program is the same client' front.log
+within 60 gone "$pid" && grep -q 'another program uses the same client id' front.log
 ok "it says that another program has its client id, and ends" $?
 
 # Two of four replicas stand still: more clients wait than the cluster takes at a time.
@@ -88,6 +88,6 @@ rm -rf db.* status.*
 start_all
 begin 102
 ask GET a >out
-grep -q 'not one of the service redis' out
+grep -q 'not from the service redis' out
 ok "a cluster with another service: $(cat out)" $?
 done_testing

@@ -137,13 +137,13 @@ stop_all
 head -c -3 record >part
 file=part check "a file that was cut short is good up to there" verdict "exec:$counter" 0 'a part of a batch'
 echo text >text
-file=text check "what is no record is refused" verdict "exec:$counter" 2 'text: this file is no record of operations'
+file=text check "what is no record is refused" verdict "exec:$counter" 2 'text: this file is not a record of operations'
 file=none check "so is what is not there" verdict "exec:$counter" 2 'none: No such file'
-file=/dev/null check "and a device" verdict "exec:$counter" 2 'this file is no record'
+file=/dev/null check "and a device" verdict "exec:$counter" 2 'this file is not a record'
 ! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 --service "exec:$counter" --record text 2>out &&
-	grep -q 'text: this file is no record of operations' out && [ "$(cat text)" = text ]
+	grep -q 'text: this file is not a record of operations' out && [ "$(cat text)" = text ]
 ok "pbftd does not write to another file" $?
-! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 --record new 2>out && grep -q 'record keeps what a service of your own' out
+! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 --record new 2>out && grep -q 'record needs a service of your own' out
 ok "nor record the key-value store" $?
 set -- pbft-check-*
 [ ! -e "$1" ]

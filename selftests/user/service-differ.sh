@@ -47,11 +47,11 @@ for wrong in value answer; do
 	done
 	caught_up
 	check "the first operation with another $wrong is named" within 120 told \
-		'operation 1 of batch [0-9]*, client 101, "odd" came to something else here than on the other replicas'
+		'operation 1 of batch [0-9]*, client 101, "odd" returned or wrote something else here than on the other replicas'
 	if [ $wrong = value ]; then
 		check "and the key" within 60 grep -q 'key "odd" is "[34]" here and "[12]" there; keys that differ: 1$' log.3
 	fi
-	! grep -q 'came to something else' log.0 log.1 log.2
+	! grep -q 'returned or wrote something else' log.0 log.1 log.2
 	ok "the others have nothing to say" $?
 	stop_all
 done

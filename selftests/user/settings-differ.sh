@@ -67,11 +67,11 @@ odd_one "another fault model" 'replica 3 has FaultModel = crash, this one byzant
 sed '/^Id = 2$/a Weight = 2' cluster.conf >other.conf
 odd_one "another weight" "replica 3 has other members: a replica's Weight" "a replica's Weight"
 with Epoch 7
-odd_one "another epoch" 'replica 3 is not heard: it has Epoch = 7, this one 1' 'Epoch = 1, this one 7'
+odd_one "another epoch" 'replica 3 is rejected: it has Epoch = 7, this one 1' 'Epoch = 1, this one 7'
 with Mac 'hmac(sha256)'
-odd_one "another MAC" 'replica 3 is not heard: it has Mac = hmac(sha256)' 'this one hmac(sha256)'
+odd_one "another MAC" 'replica 3 is rejected: it has Mac = hmac(sha256)' 'this one hmac(sha256)'
 with Id 77
-odd_one "another cluster" 'replica 3 is not heard: the Id' 'not heard: the Id'
+odd_one "another cluster" 'replica 3 is rejected: it has a different cluster Id' 'different cluster Id'
 check "the others work all the while" kv 100 put second 2
 rm -rf db.3
 start 3

@@ -35,7 +35,7 @@ check "until it is stopped" good_end
 
 begin
 kill -HUP "$pid"
-check "SIGHUP: it reads its cluster file again" within 20 says 'configuration is taken over'
+check "SIGHUP: it reads its cluster file again" within 20 says 'configuration is reloaded'
 kill "$pid"
 good_end
 

@@ -58,7 +58,7 @@ closed_output()
 says 1 'cannot be written: Bad file' closed_output "$bin/pbftd" --dump-records --db db.3
 ok "pbftd says that records are lost" $?
 
-silent='no answer in time: nothing is heard of replicas 2 and 3; 3 of 4 are needed'
+silent='no answer in time: no messages from replicas 2 and 3; 3 of 4 are needed'
 # A busy machine may not hear the others in a second; then it is asked again.
 within 60 says 3 "$silent" kv 100 -t 1 put colour blue
 ok "two replicas are silent: pbft-kv names them" $?

@@ -37,7 +37,7 @@ done
 check "two of four are down: the others name them" within 60 says 0 'replicas 2 and 3;'
 check "so does the status" within 60 waits_for 0 'too few replicas'
 for i in 2 3; do start $i --journal j.$i --journal-size 16M; done
-check "they are back: so says the log" within 60 says 0 'enough replicas are there'
+check "they are back: so says the log" within 60 says 0 'enough replicas are reachable'
 check "and it works" works
 check "in a few lines" [ $(($(wc -l <log.0) - mark)) -lt 40 ]
 n=0

@@ -9,7 +9,7 @@ union record {
 	u64 number[sizeof(struct pbft_limit) / sizeof(u64)];
 };
 
-_Static_assert(sizeof(union record) <= PBFT_STATE_NUMBERS_MAX * sizeof(u64), "it is one record");
+_Static_assert(sizeof(union record) <= PBFT_STATE_NUMBERS_MAX * sizeof(u64), "the limit is stored as one record");
 
 static u32 epoch_of(const struct pbft_store *st)
 {

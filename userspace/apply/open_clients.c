@@ -12,8 +12,8 @@
 #define IDS	(FACTS + 1)			/* a reply for each row */
 #define RESULTS	(FACTS + 2)			/* plus the row: a reply for each slot */
 
-_Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "one session has the ids");
-_Static_assert(2 * PBFT_BATCH_MAX <= PBFT_OPEN_KEPT, "no batch takes a place twice");
+_Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "the ids must fit into one session");
+_Static_assert(2 * PBFT_BATCH_MAX <= PBFT_OPEN_KEPT, "a batch must not use a slot twice");
 
 /* Stored in this layout, little endian. */
 union facts {
@@ -24,7 +24,7 @@ union facts {
 	u64 number[10];
 };
 
-_Static_assert(sizeof(union facts) == 10 * sizeof(u64), "the state has this layout");
+_Static_assert(sizeof(union facts) == 10 * sizeof(u64), "this layout is part of the stored state");
 
 /* Stored likewise, but without trailing zeros. */
 union relay_quotas {
@@ -32,7 +32,7 @@ union relay_quotas {
 	u64 number[PBFT_STATE_NUMBERS_MAX];
 };
 
-_Static_assert(sizeof(union relay_quotas) == (3 + 2 * PBFT_N_MAX) * sizeof(u64), "and this one");
+_Static_assert(sizeof(union relay_quotas) == (3 + 2 * PBFT_N_MAX) * sizeof(u64), "this layout is part of the stored state");
 
 /* ---- records --------------------------------------------------------------------------- */
 

@@ -7,10 +7,10 @@
 #include "libpbft/client_priv.h"
 
 _Static_assert((int)PBFT_DONE == PBFT_ST_OK && (int)PBFT_REFUSED == PBFT_ST_APP_ERROR,
-	       "what a replica says of an operation reaches the callback as it is");
-_Static_assert((int)PBFT_LOGGED == PBFT_ST_LOGGED, "and so does LOGGED");
+	       "a replica's status is passed to the callback unchanged");
+_Static_assert((int)PBFT_LOGGED == PBFT_ST_LOGGED, "LOGGED is passed to the callback unchanged");
 _Static_assert(PBFT_FIRST_CLIENT_ID == PBFT_CLIENT_ID_MIN && PBFT_LAST_CLIENT_ID == PBFT_CLIENT_ID_MAX,
-	       "programs know the ids that clients may have");
+	       "the public range of client ids must match the core's");
 
 /* ---- opening -------------------------------------------------------- */
 

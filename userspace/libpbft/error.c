@@ -14,9 +14,9 @@ const char *pbft_client_strerror(int err)
 	case -EEXIST:
 		return "this transport has a client of this id already";
 	case -EKEYREJECTED:
-		return "the private key is not this client's, or a replica's public key is no Curve25519 key";
+		return "the private key is not this client's, or a replica's public key is not a Curve25519 key";
 	case -EPROTONOSUPPORT:
-		return "the cluster's MAC is none of those that this library has: " PBFT_MAC_NAMES;
+		return "this library does not support the cluster's MAC, only " PBFT_MAC_NAMES;
 	case -ENOPKG:
 		return PBFT_NO_X25519_TEXT;
 	case -EDESTADDRREQ:
@@ -54,9 +54,9 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 
 	fputs("no answer in time", f);
 	if (pbft_is_quorum(&c->voters, pbft_everybody(&c->voters) & ~silent)) {
-		fprintf(f, ", though %u of %u replicas are heard of", heard, c->n);
+		fprintf(f, ", though %u of %u replicas are reachable", heard, c->n);
 	} else {
-		fputs(": nothing is heard of ", f);
+		fputs(": no messages from ", f);
 		if (heard)
 			fputs(pbft_replicas_to_text(names, silent), f);
 		else

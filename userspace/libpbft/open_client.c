@@ -391,7 +391,7 @@ static const char *explain_timeout(struct pbft_open_client *c)
 
 	if (c->state == UNSIGNED)
 		snprintf(c->explained, sizeof(c->explained),
-			 "no quorum names its terms in time, so nothing was executed: %u of %u voters answer open clients%s",
+			 "no quorum sent its proof-of-work challenge in time, so nothing was executed: %u of %u voters answer open clients%s",
 			 heard, n, heard == n ? "" :
 			 "; each needs OpenClients = yes, pbftd with -c and -k, and its port open for TCP");
 	else
@@ -409,7 +409,7 @@ const char *pbft_open_client_explain(struct pbft_open_client *c, int err)
 	case -EMSGSIZE:
 		return "an operation of an open client has at most 4096 bytes";
 	case -ESTALE:
-		return "the cluster has forgotten whether the operation was executed";
+		return "the cluster no longer has a record of whether the operation was executed";
 	default:
 		return c && err == -ETIMEDOUT ? explain_timeout(c) : pbft_client_strerror(err);
 	}

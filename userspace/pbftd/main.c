@@ -76,7 +76,7 @@ static void reload(struct daemon *d)
 	else if (!d->backend->ops->reload)
 		pbft_log(LOG_NOTICE, "SIGHUP has no effect, because the kernel has the configuration: see pbftctl reload");
 	else if (d->backend->ops->reload(d->backend, err, sizeof(err)))
-		pbft_log(LOG_WARNING, "cannot reload the cluster file, cannot reload the cluster file, cannot reload the cluster file, the configuration stays as it was: %s", err);
+		pbft_log(LOG_WARNING, "cannot reload the cluster file, the configuration stays as it was: %s", err);
 }
 
 static void log_stopped(const struct daemon *d)
@@ -302,7 +302,7 @@ static int stand_by(struct daemon *d)
 	if (p->self && !p->no_endpoint)
 		pbft_log(LOG_INFO, "replica %u stands by in epoch %u", p->self->id, p->cluster->cfg.epoch);
 	else if (!p->self)
-		pbft_log(LOG_WARNING, "%s is the key of no member in epoch %u: waiting for a later one; a new machine needs a cluster file that names it",
+		pbft_log(LOG_WARNING, "%s is not the key of any member in epoch %u: waiting for a later epoch; a new machine needs a cluster file that names it",
 			 d->o.user.key_path, p->cluster->cfg.epoch);
 	pbft_notify_ready();
 	pbft_notify(p->no_endpoint ? "STATUS=Cannot listen on its endpoint" : "STATUS=Stands by");
@@ -334,7 +334,7 @@ static int outlast_failure(struct daemon *d)
 	bool stop = false;
 	int rc;
 
-	pbft_log(LOG_WARNING, "this replica will end, unless a quorum reports the same (for lack of time or memory, every voter must): %s",
+	pbft_log(LOG_WARNING, "this replica will exit unless a quorum reports the same failure (every voter must, if it is a lack of time or memory): %s",
 		 d->err);
 	d->careful = d->backend->tentative;	/* the batch may never commit */
 	d->executed = max(d->executed, at->head.seq - 1);
@@ -351,7 +351,7 @@ static int outlast_failure(struct daemon *d)
 	}
 	pbft_failure_vote_end(&vote);
 	if (rc == PBFT_FAILURE_REFUSE) {
-		pbft_log(LOG_NOTICE, "the service fails there on a quorum: the operation is refused");
+		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas: the operation is refused");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
 		d->o.n_skip = 1;	/* the database has the earlier ones */
 	} else if (rc == PBFT_FAILURE_EXECUTE) {

@@ -71,7 +71,7 @@ int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	d->durable.host.arg = r;
 	io = pbft_journal_file_io(&d->fd);
 	io.sync = watched_sync;
-	*why = "the journal cannot be looked at";
+	*why = "cannot stat the journal";
 	rc = pbft_journal_file_size(d->fd, &bytes);
 	if (rc)
 		return rc;

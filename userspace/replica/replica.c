@@ -189,7 +189,7 @@ static int check_key(struct pbft_replica *r, const struct pbft_node *self,
 	int rc = pbft_pubkey(r->public_key, r->private_key);
 
 	if (rc) {
-		snprintf(err, errlen, "the private key can not be used");
+		snprintf(err, errlen, "the private key cannot be used");
 		return rc;
 	}
 	if (memcmp(r->public_key, self->public_key, sizeof(r->public_key))) {

@@ -37,7 +37,7 @@ static int check_values(struct pbft_store *st, u64 *count)
 			      k.mv_data, k.mv_size);
 		err = pbft_store_get(st, st->txn, st->leaf, lk.b, lk.len, &l);
 		if (err) {
-			err = pbft_store_damaged(st, "a key is missing in the index");
+			err = pbft_store_damaged(st, "a key is missing from the index");
 			break;
 		}
 		leaf = l.mv_data;
@@ -45,7 +45,7 @@ static int check_values(struct pbft_store *st, u64 *count)
 		if (l.mv_size != sizeof(*leaf) ||
 		    le32_to_cpu(leaf->vlen) != v.mv_size ||
 		    memcmp(leaf->vhash, &vhash, sizeof(vhash)))
-			err = pbft_store_damaged(st, "a value does not have its digest");
+			err = pbft_store_damaged(st, "a value does not match its digest");
 		(*count)++;
 	}
 	mdb_cursor_close(cur);
@@ -73,7 +73,7 @@ static int check_replies(struct pbft_store *st)
 		}
 		pbft_value_digest(&d, rec->data, v.mv_size - sizeof(*rec));
 		if (memcmp(&d, rec->digest, sizeof(d)))
-			err = pbft_store_damaged(st, "a reply does not have its digest");
+			err = pbft_store_damaged(st, "a reply does not match its digest");
 	}
 	mdb_cursor_close(cur);
 	if (!err && rc != MDB_NOTFOUND)
@@ -94,7 +94,7 @@ static int check_pages(struct pbft_store *st)
 		if (test_bit(i, st->dirty))
 			continue;
 		if (!pbft_tree_node_eq(&node, &st->tree.page[i]))
-			return pbft_store_damaged(st, "a page does not have its digest");
+			return pbft_store_damaged(st, "a page does not match its digest");
 	}
 	return 0;
 }
@@ -114,7 +114,7 @@ static int check_copy(struct pbft_store *st, const struct pbft_snapshot *s)
 		if (err)
 			return err;
 		if (!pbft_digest_eq(&node.digest, &s->tree.page[i].digest))
-			return pbft_store_damaged(st, "a snapshot does not have its digest");
+			return pbft_store_damaged(st, "a snapshot does not match its digest");
 	}
 	return 0;
 }
@@ -174,7 +174,7 @@ static int verify_recent(struct pbft_store *st)
 		if (!err)
 			err = pbft_scrub_entries(st, NULL, i, &node, &bytes);
 		if (err > 0)
-			err = pbft_store_damaged(st, "what was written last does not have its digest");
+			err = pbft_store_damaged(st, "the latest writes do not match their digest");
 	}
 	return err;
 }
@@ -319,7 +319,7 @@ static int run(const struct pbft_store_opts *opts, const int fds[2], char *err, 
 	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		;
 	if (n == -EINTR) {
-		snprintf(err, errlen, "%s: told to stop", opts->dir);
+		snprintf(err, errlen, "%s: the check was interrupted", opts->dir);
 		return n;
 	}
 	if (n != sizeof(w))

@@ -39,7 +39,7 @@ int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
 	rc = pbft_store_reason(st, rc);
 	if (rc == MDB_MAP_FULL) {
 		snprintf(st->err, sizeof(st->err),
-			 "%s: the database has no room in %zu bytes of address space: is there a limit (ulimit -v)?",
+			 "%s: cannot map %zu bytes of address space for the database: is there a limit (ulimit -v)?",
 			 st->opts.dir, st->opts.space);
 		return -ENOSPC;
 	}

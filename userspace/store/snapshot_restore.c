@@ -419,7 +419,7 @@ static int take_copies(struct restore *re)
 		err = take_copy(re, &re->found[i]);
 	if (err == -EBADMSG) {
 		st->err[0] = 0;
-		log_lost(st, "the undo log does not lead there", true);
+		log_lost(st, "the undo log does not restore the expected state", true);
 		err = 0;
 	}
 	if (!st->n_snapshots)

@@ -50,7 +50,7 @@ static const char *check_voters(const struct pbft_config *cfg)
 	u32 i;
 
 	if (cfg->crash_only > 1)
-		return "the fault model is byzantine (0) or crash (1)";
+		return "the fault model must be byzantine (0) or crash (1)";
 	if (cfg->n < (cfg->crash_only ? PBFT_N_MIN : PBFT_N_MIN_BYZANTINE) || cfg->n > PBFT_N_MAX)
 		return cfg->crash_only ? "the number of replicas must be from 3 to 64" :
 					 "the number of replicas must be from 4 to 64";
@@ -60,7 +60,7 @@ static const char *check_voters(const struct pbft_config *cfg)
 	wrong = check_faults(pbft_voters_init(&v, cfg), cfg->crash_only);
 	for (i = 0; i < cfg->n && !wrong; i++)
 		if (pbft_is_quorum(&v, BIT_ULL(i)))
-			return "one replica has the weight of a quorum: it would need no other";
+			return "one replica alone has the weight of a quorum";
 	return wrong;
 }
 
@@ -104,7 +104,7 @@ const char *pbft_config_check(const struct pbft_config *cfg)
 	if (cfg->clock_skew > 365 * 24 * 3600 * SEC)
 		return "the clock skew must be at most a year";
 	if (cfg->read_only > 1)
-		return "the read-only path is on (1) or off (0)";
+		return "the read-only path must be on (1) or off (0)";
 	if (cfg->turn > PBFT_TURN_MAX)
 		return "a turn must be at most 15 checkpoint intervals";
 	return NULL;

@@ -14,7 +14,7 @@
 #define REFUSED_FOR	(15000 * MS)	/* a client without replies sends HELLO every 10 s */
 #define MISSES		4		/* this many consecutive losses are not by chance */
 
-_Static_assert(sizeof(struct pbft_report) + PBFT_MAC_LEN <= PBFT_MTU_MIN, "it needs no fragments");
+_Static_assert(sizeof(struct pbft_report) + PBFT_MAC_LEN <= PBFT_MTU_MIN, "a report must fit into one datagram");
 
 /* @at may be later than @now, because the host may have read its clock again in between. */
 static u64 age(u64 now, u64 at)

@@ -179,7 +179,7 @@ static bool blank(const u8 *block)
 	return true;
 }
 
-static const char too_small[] = "the journal is too small: it takes 16 MB, and 14 times the window in the largest batches; remove the file and give a larger --journal-size";
+static const char too_small[] = "the journal is too small: it needs at least 16 MB, and 14 windows of the largest batches; remove the file and give a larger --journal-size";
 
 static int super_check(struct pbft_journal *j, const struct super_disk *s, u64 bytes,
 		       u64 need, const char **why)
@@ -192,7 +192,7 @@ static int super_check(struct pbft_journal *j, const struct super_disk *s, u64 b
 	j->version = le32_to_cpu(s->version);
 	if (j->version < VERSION_FIRST || j->version > PBFT_JOURNAL_EARLY)
 		return -EMEDIUMTYPE;
-	*why = "the journal is larger than its medium: it has been cut off";
+	*why = "the journal is truncated: it is larger than its file or device";
 	if (!le64_to_cpu(s->size) || le64_to_cpu(s->size) % PBFT_JOURNAL_BLOCK ||
 	    le64_to_cpu(s->size) > bytes - RING_AT)
 		return -EBADMSG;
@@ -243,7 +243,7 @@ static int super_find(struct pbft_journal *j, u64 bytes, u64 need, const u8 *non
 		return super_check(j, s, bytes, need, why);
 	if (!blank(j->frame) || !blank(j->frame + PBFT_JOURNAL_BLOCK)) {
 		s = (const void *)j->frame;
-		*why = "something else than a journal is stored here: zero it to use it";
+		*why = "this holds data other than a journal: zero it to use it";
 		if (le64_to_cpu(s->magic) != SUPER_MAGIC)
 			return -EMEDIUMTYPE;
 		*why = "both superblocks of the journal are damaged";
@@ -291,11 +291,11 @@ static int peek(const struct pbft_journal_io *io, u8 *blocks, struct pbft_wire_i
 	*why = "there is no journal here";
 	if (blank(blocks) && blank(blocks + PBFT_JOURNAL_BLOCK))
 		return -ENODATA;
-	*why = "this is no journal, or both its superblocks are damaged";
+	*why = "this is not a journal, or both its superblocks are damaged";
 	s = super_choose(blocks);
 	if (!s)
 		return -EBADMSG;
-	*why = "the journal's cluster is none";
+	*why = "the journal's cluster configuration is invalid";
 	if (le32_to_cpu(s->n) > PBFT_N_MAX || le32_to_cpu(s->self) >= le32_to_cpu(s->n))
 		return -EBADMSG;
 	id->cluster = le64_to_cpu(s->cluster);

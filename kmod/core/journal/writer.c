@@ -19,7 +19,7 @@ bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct p
 		return false;
 	core->cnt.flush_waits += pbft_is_vote(out);
 	if (!pbft_output_queue_put(&d->outq, out))
-		pbft_stop(core, "more waits for the journal than the window allows");
+		pbft_stop(core, "more output is queued for the journal than the window allows");
 	return true;
 }
 
@@ -120,11 +120,11 @@ const char *pbft_durable_failure(const struct pbft_durable *d, int err)
 	case -EDQUOT:
 		return "the journal failed: no space left where its file is stored";
 	case -EFBIG:
-		return "the journal failed: a limit on the size of files (ulimit -f) is in its way";
+		return "the journal failed: it exceeds the limit on the size of files (ulimit -f)";
 	case -EIO:
 		return "the journal failed: input/output error";
 	case -ENOMEM:
-		return "the journal failed: there was no memory for it for long";
+		return "the journal failed: memory allocation kept failing";
 	case -EROFS:
 		return "the journal failed: its file system has become read-only";
 	}
@@ -214,7 +214,7 @@ static int begin_anew(struct pbft_durable *d, const u8 *nonce, const char **why)
 {
 	d->damage = *why;
 	d->notes = 1;
-	*why = "the journal cannot be begun anew";
+	*why = "the journal cannot be reset";
 	return pbft_journal_reset(&d->journal, nonce);
 }
 
@@ -297,7 +297,7 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 {
 	int err = 0;
 
-	*why = "no memory for what waits for the journal";
+	*why = "no memory for the output-commit queue";
 	if (pbft_output_queue_init(&d->outq, core))
 		return -ENOMEM;
 	d->shown.size = d->journal.size;

@@ -35,7 +35,7 @@ static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 static void contradicted(struct pbft_core *c, const struct pbft_slot *s)
 {
 	if (s->c_view < c->view)
-		pbft_violated(c, "a view proposes another batch than the one committed: more than f faulty replicas");
+		pbft_violated(c, "a new view contradicts a committed batch: more than f faulty replicas");
 }
 
 /* We vote also for what is executed here, for others may need our vote. */

@@ -213,7 +213,7 @@ static void test_who(void)
 	silence(2);
 	fk.r[0].way = FAKE_WRONG;
 	answer(10 * SEC);
-	ok(strstr(op.said, "nothing is heard of replicas 2 and 3; 3 of 4 are needed"),
+	ok(strstr(op.said, "no messages from replicas 2 and 3; 3 of 4 are needed"),
 	   "two are silent: \"%s\"", op.said);
 	ok(pbft_client_silent(client) == 0xc, "the library names them");
 	finish();
@@ -234,7 +234,7 @@ static void test_who(void)
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].lose_datagrams = 1000000;
 	answer(10 * SEC);
-	ok(strstr(op.said, "though 4 of 4 replicas are heard of"),
+	ok(strstr(op.said, "though 4 of 4 replicas are reachable"),
 	   "none is, and yet there is no result: \"%s\"", op.said);
 	finish();
 

@@ -110,7 +110,7 @@ static void test_two_batches(void)
 	peers_run_to(&p, 1);
 	peers_view_changes(&p, 2, all);
 	peers_new_view(&p, 2, 0, 0, &null);
-	ok(peers_status(&p).stopped && strstr(peers_status(&p).reason, "another batch"),
+	ok(peers_status(&p).stopped && strstr(peers_status(&p).reason, "contradicts a committed"),
 	   "a NEW-VIEW that proposes another batch than the one committed stops us");
 	ok(p.event[PBFT_EV_STOPPED] == 1, "and says so");
 	peers_stop(&p);

@@ -116,7 +116,7 @@ static void test_limits(void)
 	refused(config(3, true, (u32 []){ 3, 1, 1 }), 2, "the weight of a quorum");
 	refused(config(3, true, (u32 []){ U32_MAX, 1, 1 }), 1, "a weight must be at most");
 	three.crash_only = 2;
-	refused(three, 1, "the fault model is");
+	refused(three, 1, "the fault model must be");
 }
 
 int main(void)

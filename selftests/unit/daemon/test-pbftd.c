@@ -388,7 +388,7 @@ static void test_damage(void)
 	ok(!run_to_end(RUN("--dump-head", "--check", "--db", db), text, sizeof(text)) &&
 	   strstr(text, "root "), "a sound database is found so");
 	ok(spoil(db, "key-7", filler(7)), "a bit of a value turns over");
-	refused("which is found", "a value does not have its digest", 1,
+	refused("which is found", "a value does not match its digest", 1,
 		RUN("--dump-head", "--check", "--db", db));
 }
 
@@ -458,7 +458,7 @@ static void test_refusals(void)
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--journal-mode", "sync"));
 	refused("how large it is, but not where", "--journal-size", 2,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--journal-size", "64M"));
-	refused("a journal in mode none", "--journal-mode none is no journal", 2,
+	refused("a journal in mode none", "--journal-mode none contradicts", 2,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--journal",
 		    journal, "--journal-mode", "none"));
 	refused("the journal of an instance in the kernel", "see pbftctl", 2,

@@ -194,7 +194,7 @@ static void test_failures(void)
 	test_failure(-ENOSPC, false, "no space left");
 	test_failure(-EFBIG, false, "ulimit -f");
 	test_failure(-EIO, false, "input/output error");
-	test_failure(-ENOMEM, false, "no memory");
+	test_failure(-ENOMEM, false, "memory allocation");
 	test_failure(-EROFS, false, "read-only");
 	test_failure(-EPERM, false, "could not be written");
 	test_failure(-EIO, true, "could not be made durable");
@@ -215,7 +215,7 @@ static void test_too_much(void)
 	hold(PBFT_OUT_PERSIST);
 	for (i = 0; i < 1000000 && !p.core->stopped; i++)
 		hold(PBFT_OUT_EVENT);
-	ok(p.core->stopped && strstr(p.core->reason, "more waits"), "too much waits: %s",
+	ok(p.core->stopped && strstr(p.core->reason, "more output is queued"), "too much waits: %s",
 	   p.core->reason);
 	pbft_durable_close(&d);
 }

@@ -59,10 +59,10 @@ static const struct {
 } refusals[] = {
 	/* lines */
 	{ "", "f: there is no [Cluster]" },
-	{ "Id = 1\n", "f:1: something stands before the first section" },
+	{ "Id = 1\n", "f:1: there is text before the first section" },
 	{ "[Cluster]\nwhat\n", "f:2: not a section, comment, or Key = Value" },
 	{ "\n[Cluster\n", "f:2: this section has no ]" },
-	{ "[Cluster] Id = 7\n", "f:1: a section stands on a line of its own" },
+	{ "[Cluster] Id = 7\n", "f:1: a section header must be on a line of its own" },
 	{ "[Kluster]\n", "f:1: unknown section [Kluster]" },
 	{ "[cluster]\n", "f:1: unknown section [cluster]" },
 	{ "[Cluster \n]\n", "f:1: this section has no ]" },
@@ -74,7 +74,7 @@ static const struct {
 	{ HEAD "id = 8\n", "f:3: unknown key id in [Cluster]" },
 	{ HEAD "Endpoint = 10.0.0.1:1\n", "f:3: unknown key Endpoint in [Cluster]" },
 	{ C100 "Endpoint = 10.0.0.1:1\n", "f:4: unknown key Endpoint in [Client]" },
-	{ HEAD "Id = 8\n", "f:3: Id stands twice in this [Cluster]" },
+	{ HEAD "Id = 8\n", "f:3: Id appears twice in this [Cluster]" },
 	{ HEAD "Mac =\n", "f:3: Mac has no value" },
 	{ HEAD "Mac = # none\n", "f:3: Mac has no value" },
 	/* values */
@@ -86,7 +86,7 @@ static const struct {
 	{ HEAD "Epoch = 4294967296\n",
 	  "f:3: Epoch = 4294967296: not a number of at most 32 bits" },
 	{ HEAD "Window = 256 # slots\nWindow = 1 2\n",
-	  "f:4: Window stands twice in this [Cluster]" },
+	  "f:4: Window appears twice in this [Cluster]" },
 	{ HEAD "Window = 1 2\n", "f:3: Window = 1 2: not a number of at most 32 bits" },
 	{ HEAD "Timeout = 500\n",
 	  "f:3: Timeout = 500: not a time such as 500ms (ns, us, ms, s, min)" },
@@ -125,9 +125,9 @@ static const struct {
 	{ "[Replica]\nEndpoint = [::ffff:10.0.0.1]:7000\n",
 	  "f:2: Endpoint [::ffff:10.0.0.1]:7000: an IPv4 address is written without brackets" },
 	{ "[Replica]\nEndpoint = [fe80::1]:7000\n",
-	  "f:2: Endpoint [fe80::1]:7000: a link-local address means another host on every machine" },
+	  "f:2: Endpoint [fe80::1]:7000: a link-local address refers to a different host on every machine" },
 	{ "[Replica]\nEndpoint = [fe80::1%eth0]:7000\n",
-	  "f:2: Endpoint [fe80::1%eth0]:7000: an address with a link, %..., is good on one machine only" },
+	  "f:2: Endpoint [fe80::1%eth0]:7000: an address with a zone, %..., is valid on one machine only" },
 	/* sections */
 	{ "[Cluster]\nEpoch = 1\n[Client]\n", "f:1: this [Cluster] has no Id" },
 	{ HEAD "[Replica]\nId = 0\n", "f:3: this [Replica] has no PublicKey" },

@@ -132,7 +132,7 @@ int main(void)
 	for (i = 0; i < 4; i++)
 		answers(3, 0);
 	log = logged();
-	ok(strstr(log, "operation 1 of batch 40, client 100, \"op 0\" came to something else here"),
+	ok(strstr(log, "operation 1 of batch 40, client 100, \"op 0\" returned or wrote something else here"),
 	   "two that agree do: %s", log);
 	ok(pbft_trace_deadline(&trace) == U64_MAX, "that is all");
 	trace.installed = 45;

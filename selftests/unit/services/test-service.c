@@ -186,7 +186,7 @@ static void test_failures(void)
 		{ "hang", "has not answered for" },
 		{ "ask", "has not answered for" },
 		{ "close", "has closed its standard input or output" },
-		{ "print", "has written what is no frame" },
+		{ "print", "has written data that is not a frame" },
 		{ "7a", "malformed frame of kind 0x7a" },
 		{ "3d", "malformed frame of kind 0x3d" },
 		{ "3d02", "malformed frame of kind 0x3d" },

@@ -319,7 +319,7 @@ static void test_damage(void)
 		st = reopen(st, "bad");
 		said = "damaged";
 		if (cases[i].what == ROOT)
-			said = "lead there";
+			said = "expected state";
 		ok(strstr(st->lost, said) && st->n_snapshots == 2 && st->snapshots[0]->seq == cases[i].left &&
 		   copies_right(st, 4 * K, 5 * K), "%s costs the copies before it: %s",
 		   cases[i].text, st->lost);
@@ -487,12 +487,12 @@ static void test_full(void)
 		opts.dir = test_path("full");
 		opts.space += 256 << 10;
 		if (pbft_store_open(&st, &opts, err, sizeof(err))) {
-			right = strstr(err, "no room in");
+			right = strstr(err, "cannot map");
 			continue;
 		}
 		right = !st->lost[0] && all_right(st);
 		if (right && !go(st, 10 * K, 1)) {
-			right = strstr(st->err, "no room in");
+			right = strstr(st->err, "cannot map");
 			full++;
 		}
 		at = st->head.seq;

@@ -62,7 +62,7 @@ static socklen_t parse(const char *where, union address *out, char *err, size_t 
 	if (is_loopback(out))
 		return len;
 	snprintf(err, errlen,
-		 "%s is not on this machine alone: there is no password, so only a loopback address will do",
+		 "%s is reachable from other machines: there is no password, so only a loopback address is allowed",
 		 where);
 	return 0;
 }
@@ -111,7 +111,7 @@ int listen_on(const char *where, char *err, size_t errlen)
 		return len ? bind_to(&a, len, err, errlen, where) : -1;
 	}
 	if (strlen(where) >= sizeof(a.un.sun_path)) {
-		snprintf(err, errlen, "%s: the path of a socket has less than %zu bytes", where,
+		snprintf(err, errlen, "%s: the path of a socket must be shorter than %zu bytes", where,
 			 sizeof(a.un.sun_path));
 		return -1;
 	}

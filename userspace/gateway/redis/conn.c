@@ -267,7 +267,7 @@ static bool next_command(struct conn *c)
 	size_t used;
 
 	if (c->overflow && !c->have && !c->quit && !c->n) {
-		reply_error(c, "ERR more than %d MiB of commands, or all memory, wait for their replies to be read: the rest of the pipeline was not executed",
+		reply_error(c, "ERR the client does not read its replies, and more than %d MiB of commands are queued or memory is exhausted: the rest of the pipeline was not executed",
 			    BACKLOG_MIB);
 		c->quit = true;
 	}

@@ -155,7 +155,7 @@ void local_client(struct conn *c)
 	} else if (command_is(c, 1, "setinfo") && c->resp.argc == 4) {
 		reply_ok(c);
 	} else {
-		reply_error(c, "ERR of CLIENT there are ID, GETNAME, SETNAME and SETINFO");
+		reply_error(c, "ERR CLIENT supports only ID, GETNAME, SETNAME and SETINFO");
 	}
 }
 
@@ -188,7 +188,7 @@ static void command_info(struct conn *c)
 	size_t at;
 
 	if (c->resp.argc > 2 + ARRAY_SIZE(infos)) {
-		reply_error(c, "ERR there are not so many commands");
+		reply_error(c, "ERR too many command names");
 		return;
 	}
 	buf_printf(&c->out, "*%u\r\n", c->resp.argc - 2);
@@ -217,7 +217,7 @@ void local_command(struct conn *c)
 	} else if (command_is(c, 1, "docs")) {
 		reply_map(c, 0);	/* redis-cli then uses its built-in command list */
 	} else {
-		reply_error(c, "ERR of COMMAND there are COUNT, INFO and DOCS");
+		reply_error(c, "ERR COMMAND supports only COUNT, INFO and DOCS");
 	}
 }
 
@@ -240,7 +240,7 @@ void local_config(struct conn *c)
 	size_t i;
 
 	if (!command_is(c, 1, "get") || c->resp.argc != 3) {
-		reply_error(c, "ERR of CONFIG there is GET, with one name or *: the cluster file has the settings");
+		reply_error(c, "ERR CONFIG supports only GET, with one name or *: the cluster file has the settings");
 		return;
 	}
 	for (i = 0; i < ARRAY_SIZE(settings); i++)

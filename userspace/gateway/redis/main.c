@@ -83,7 +83,7 @@ static int take_option(int opt, char **argv, struct options *o)
 	switch (opt) {
 	case 'l':
 		if (o->n_listen == LISTEN_MAX) {
-			report_error("there are at most %d addresses", LISTEN_MAX);
+			report_error("at most %d addresses may be given", LISTEN_MAX);
 			return 1 + EXIT_USAGE;
 		}
 		o->listen[o->n_listen++] = optarg;
@@ -133,7 +133,7 @@ static int take_options(int argc, char **argv, struct options *o)
 			return ret;
 	}
 	if (optind < argc) {
-		report_error("there is an argument too many: \"%s\"", argv[optind]);
+		report_error("unexpected argument: \"%s\"", argv[optind]);
 		return 1 + EXIT_USAGE;
 	}
 	if (!o->n_listen)

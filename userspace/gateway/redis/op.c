@@ -9,7 +9,7 @@
 #include "gateway.h"
 
 static const char same_client[] =
-	"another program is the same client of the cluster: each needs its own";
+	"another program uses the same client id: each needs its own";
 
 uint64_t op_now(void)
 {
@@ -106,7 +106,7 @@ void op_answered(struct conn *c, const struct answer *a)
 
 static void not_redis(struct conn *c)
 {
-	failed(c, "ERR the cluster's answer is not one of the service redis: does it run another?");
+	failed(c, "ERR the cluster's answer is not from the service redis: does it run another service?");
 }
 
 /* The whole operation was refused, because it was atomic or malformed. */
@@ -195,7 +195,7 @@ static void sent(struct conn *c, int err)
 	if (err == -ESTALE)
 		c->gateway->failed = same_client;
 	failed(c, err == -EMSGSIZE ? "ERR a command has at most 60 KiB" :
-		  err == -ESTALE ? "ERR another program is the same client of the cluster" :
+		  err == -ESTALE ? "ERR another program uses the same client id" :
 		  err == -ETIMEDOUT ? "ERR the cluster does not answer: this was not executed" :
 				      "ERR out of memory");
 }

@@ -47,7 +47,7 @@ int pbft_find_client(const struct pbft_cluster *c, const uint8_t private_key[32]
 	int rc = pbft_key_public(public_key, private_key);
 
 	if (rc) {
-		snprintf(err, errlen, "no public key of it: %s", strerror(-rc));
+		snprintf(err, errlen, "cannot derive its public key: %s", strerror(-rc));
 		return rc;
 	}
 	rc = pbft_cluster_client_id(c, public_key, id);

@@ -49,9 +49,9 @@ void print_verdict(const struct pbft_health *h)
 	if (h->weight_total != h->replicas)
 		printf("with a weight of %u of %u, ", h->weight_taking_part, h->weight_total);
 	if (h->spare)
-		printf("and it stands %u more failure%s.\n", h->spare, h->spare > 1 ? "s" : "");
+		printf("and it tolerates %u more failure%s.\n", h->spare, h->spare > 1 ? "s" : "");
 	else if (h->works)
-		printf("and it stands no more failure.\n");
+		printf("and it tolerates no more failure.\n");
 	else if (h->weight_taking_part < h->weight_quorum)
 		printf("and it needs %u.\n", h->weight_quorum);
 	else

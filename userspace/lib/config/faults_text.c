@@ -7,7 +7,7 @@ const char *const pbft_fault_models[2] = { "byzantine", "crash" };
 
 const char *pbft_survived_text(char *text, const struct pbft_voters *v)
 {
-	const char *how = v->byzantine ? "may be faulty" : "may crash and none may lie";
+	const char *how = v->byzantine ? "may be faulty" : "may crash and none may be Byzantine";
 
 	if (pbft_weighted(v))
 		snprintf(text, PBFT_FAULTS_TEXT_LEN, "a weight of %u of %u %s", v->faults, v->total, how);

@@ -79,7 +79,7 @@ static int complete_members(struct pbft_cluster *c, char *err, size_t errlen)
 	if (!c->n_admins)
 		return check_fixed(c, err, errlen);
 	if (!pbft_mac_by_name(&mac, c->mac))
-		return wrong("with an [Admin], daemons are clients, and these have " PBFT_MAC_NAMES);
+		return wrong("with an [Admin], daemons act as clients, which support only " PBFT_MAC_NAMES);
 	if (c->replace_after && c->replace_after / 4 < max(c->cfg.t_base, c->cfg.t_heartbeat))
 		return wrong("ReplaceAfter must be 0, or at least four times Timeout and Heartbeat");
 	if (c->n_clients + pbft_cluster_members(c) > PBFT_CLUSTER_CLIENTS_MAX)
@@ -102,7 +102,7 @@ static int add_relays(struct pbft_cluster *c, char *err, size_t errlen)
 	if (!c->open_clients)
 		return 0;
 	if (!pbft_mac_by_name(&mac, c->mac))
-		return wrong("with OpenClients, daemons are clients, and these have " PBFT_MAC_NAMES);
+		return wrong("with OpenClients, daemons act as clients, which support only " PBFT_MAC_NAMES);
 	if (c->n_clients + c->n_replicas > PBFT_CLUSTER_CLIENTS_MAX)
 		return wrong("with OpenClients, each voter takes one of the %u client slots",
 			     PBFT_CLUSTER_CLIENTS_MAX);

@@ -287,7 +287,7 @@ static int on_key(void *user, const char *section, const char *name,
 		return 0;
 	if (p->section == SEC_NONE) {
 		/* Do not quote the name: a private key ends with '=', so it parses as one. */
-		fail(p, p->line, -EINVAL, "something stands before the first section");
+		fail(p, p->line, -EINVAL, "there is text before the first section");
 		return 0;
 	}
 	for (i = 0; i < tables[p->section].count; i++)
@@ -300,7 +300,7 @@ static int on_key(void *user, const char *section, const char *name,
 	}
 	k = &tables[p->section].keys[i];
 	if (p->seen & (1u << i)) {
-		fail(p, p->line, -EINVAL, "%s stands twice in this [%s]", name,
+		fail(p, p->line, -EINVAL, "%s appears twice in this [%s]", name,
 		     section_names[p->section]);
 		return 0;
 	}
@@ -398,7 +398,7 @@ static int section_begin(struct parser *p, const char *line, size_t len)
 			break;
 		if (!strchr(" \t\r\n", *rest))
 			return fail(p, p->line, -EINVAL,
-				    "a section stands on a line of its own");
+				    "a section header must be on a line of its own");
 	}
 	for (s = SEC_CLUSTER; s <= SEC_ADMIN; s++)
 		if (strlen(section_names[s]) == (size_t)(end - line - 1) &&
@@ -591,7 +591,7 @@ static int take_weights(struct parser *p)
 
 		if (e->weight > 1 && i >= p->c->n_replicas)
 			return fail(p, e->line, -EINVAL,
-				    "replica %u stands by and has no Weight: it gets that of the voter that it replaces", i);
+				    "replica %u is a standby and cannot have a Weight: it gets that of the voter that it replaces", i);
 		p->c->cfg.weight[i] = e->weight > 1 ? e->weight : 0;
 	}
 	return 0;

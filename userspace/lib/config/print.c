@@ -36,7 +36,7 @@ static const char *host_from_text(struct sockaddr_storage *addr, socklen_t *len,
 	memset(addr, 0, sizeof(*addr));
 	if (bracketed) {
 		if (strchr(host, '%'))
-			return "an address with a link, %..., is good on one machine only";
+			return "an address with a zone, %..., is valid on one machine only";
 		if (inet_pton(AF_INET6, host, &in6->sin6_addr) != 1)
 			return "not a numeric IPv6 address";
 		if (IN6_IS_ADDR_UNSPECIFIED(&in6->sin6_addr) ||
@@ -45,7 +45,7 @@ static const char *host_from_text(struct sockaddr_storage *addr, socklen_t *len,
 		if (IN6_IS_ADDR_V4MAPPED(&in6->sin6_addr))
 			return "an IPv4 address is written without brackets";
 		if (IN6_IS_ADDR_LINKLOCAL(&in6->sin6_addr))
-			return "a link-local address means another host on every machine";
+			return "a link-local address refers to a different host on every machine";
 		in6->sin6_family = AF_INET6;
 		in6->sin6_port = htons(port);
 		*len = sizeof(*in6);

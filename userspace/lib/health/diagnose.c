@@ -43,13 +43,13 @@ static void not_authentic(const struct pbft_survey *s, u32 id, char *text)
 	const bool hint = recent(s, id) && !s->seen[id].is.authentic;
 
 	if (hint && strcmp(REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac)))
-		put_text(text, "replica %u is not heard: it has Mac = %s, this one %s" ALL_ALIKE, id,
+		put_text(text, "replica %u is rejected: it has Mac = %s, this one %s" ALL_ALIKE, id,
 			 REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac));
 	else if (hint && REPORTED(s, id, replica_keys) != OURS(s, replica_keys))
-		put_text(text, "replica %u is not heard: it has other members, with another PublicKey for itself or for this one" ALL_ALIKE,
+		put_text(text, "replica %u is rejected: it has other members, with another PublicKey for itself or for this one" ALL_ALIKE,
 			 id);
 	else
-		put_text(text, "replica %u is not heard: its messages are not authentic; its Mac is another one, or a key of its or of this replica is not that of the cluster file, or it has this Endpoint for another replica",
+		put_text(text, "replica %u is rejected: its messages are not authentic; it uses a different Mac, its key or ours does not match the cluster file, or it has this Endpoint for another replica",
 			 id);
 }
 
@@ -59,18 +59,18 @@ static void refused(const struct pbft_survey *s, u32 id, char *text)
 	case 0:
 		break;
 	case PBFT_DROP_EPOCH:
-		put_text(text, "replica %u is not heard: it has Epoch = %u, this one %u" ALL_ALIKE, id,
+		put_text(text, "replica %u is rejected: it has Epoch = %u, this one %u" ALL_ALIKE, id,
 			 s->seen[id].is.epoch, le32_to_cpu(s->seen[s->self].report.hdr.epoch));
 		break;
 	case PBFT_DROP_CLUSTER:
-		put_text(text, "replica %u is not heard: the Id of its cluster is another one" ALL_ALIKE, id);
+		put_text(text, "replica %u is rejected: it has a different cluster Id" ALL_ALIKE, id);
 		break;
 	case PBFT_DROP_VERSION:
-		put_text(text, "replica %u is not heard: it speaks another version of the protocol; install the same release there",
+		put_text(text, "replica %u is rejected: it uses another version of the protocol; install the same release there",
 			 id);
 		break;
 	case PBFT_DROP_KEY:
-		put_text(text, "replica %u is not heard: it uses an old generation of its keys; run pbftctl rotate-key there, with the one that pbftctl show has for it here",
+		put_text(text, "replica %u is rejected: it uses an old generation of its keys; run pbftctl rotate-key there, with the generation that pbftctl show prints for it here",
 			 id);
 		break;
 	default:
@@ -137,7 +137,7 @@ static bool clocks_apart(const struct pbft_survey *s, u32 a, u32 b, char *text)
 
 	if (!skew || apart <= skew || apart - skew <= x->delay + y->delay)
 		return false;
-	put_text(text, "refuses to vote for batches, for its clock is %llu s %s that of replica %u: set the one that is wrong",
+	put_text(text, "refuses to vote for batches, because its clock is %llu s %s that of replica %u: set the one that is wrong",
 		 (apart + NSEC_PER_SEC / 2) / NSEC_PER_SEC, ahead ? "ahead of" : "behind", b);
 	return true;
 }
@@ -179,7 +179,7 @@ static enum pbft_why_kind no_vote(const struct pbft_survey *s, const struct pbft
 		snprintf(text, size, "does not vote: --genesis has no effect, because the journal has records. If this cluster has never worked, end all replicas, remove their journals%s, and " GENESIS,
 			 here);
 	else
-		snprintf(text, size, "does not vote yet: it has no memory of earlier votes. If this cluster has never run, end all replicas, remove their journals%s, and " GENESIS "; if it has, this ends by itself while the others work",
+		snprintf(text, size, "does not vote yet: it has no memory of earlier votes. If this cluster has never run, end all replicas, remove their journals%s, and " GENESIS "; if it has, the replica recovers automatically while the others work",
 			 here);
 	return PBFT_WHY_NEW;
 }
@@ -204,7 +204,7 @@ static enum pbft_why_kind stands(const struct pbft_survey *s, const struct pbft_
 
 	voters_of(s, &v);
 	if (!pbft_is_quorum(&v, pbft_everybody(&v) & ~silent(s))) {
-		snprintf(text, size, "too few replicas are there for a quorum: nothing is heard of %s; are they down, or unreachable%s? %s",
+		snprintf(text, size, "too few replicas are reachable for a quorum: no messages from %s; are they down, or unreachable%s? %s",
 			 REPLICAS(silent(s)), hweight64(silent(s)) + 1u < s->n ? "" :
 			 ", or do they have another Endpoint for this replica", NEEDED(&v));
 		return PBFT_WHY_SILENT;
@@ -212,7 +212,7 @@ static enum pbft_why_kind stands(const struct pbft_survey *s, const struct pbft_
 	for_each_replica(i, known)
 		refusing |= (REPORTED(s, i, refused) >> s->self & 1) << i;
 	if (pbft_has_honest(&v, refusing)) {
-		snprintf(text, size, "is shut out by %s: it uses an old generation of its keys, as after the loss of its database. Run pbftctl rotate-key here, with the one that pbftctl show has for it there",
+		snprintf(text, size, "is rejected by %s: it uses an old generation of its keys, as after the loss of its database. Run pbftctl rotate-key here, with the generation that pbftctl show prints for it there",
 			 REPLICAS(refusing));
 		return PBFT_WHY_SHUT_OUT;
 	}

@@ -81,7 +81,7 @@ int pbft_journal_file_fits(const char *path, const struct pbft_config *cfg, char
 	close(fd);
 	if (bytes >= need)
 		return 0;
-	snprintf(why, why_len, "%s: the journal has %llu MB, and epoch %u takes %llu MB: enlarge it by fallocate -l",
+	snprintf(why, why_len, "%s: the journal has %llu MB, and epoch %u needs %llu MB: enlarge it with fallocate -l",
 		 path, (unsigned long long)bytes >> 20, cfg->epoch,
 		 (unsigned long long)DIV_ROUND_UP(need, 1 << 20));
 	return -ENOSPC;
@@ -97,7 +97,7 @@ static int begin(int fd, const struct pbft_config *cfg, const struct pbft_epoch_
 	*what = "there are no random bytes for the journal";
 	if (getentropy(nonce, sizeof(nonce)))
 		return -errno;
-	*what = "the journal cannot be looked at";
+	*what = "cannot stat the journal";
 	return pbft_journal_file_size(fd, &bytes) ?:
 	       pbft_journal_begin(cfg, start, &io, bytes, pbft_journal_need(cfg), nonce, what);
 }

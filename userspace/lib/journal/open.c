@@ -96,7 +96,7 @@ static int use_check(int fd, const char *path, char *err, size_t errlen)
 		if (rc || blkid_probe_lookup_value(probe, "TYPE", &what, NULL))
 			what = "of an unknown type";
 		snprintf(err, errlen,
-			 "%s: something else than a journal is stored here (%s): use wipefs to erase it",
+			 "%s: this holds data other than a journal (%s): use wipefs to erase it",
 			 path, what);
 	}
 	blkid_free_probe(probe);

@@ -47,7 +47,7 @@ static int parse_step(struct pbft_step *step, const char **at, char *why)
 
 	step->kind = pbft_step_kind(name);
 	if (!step->kind)
-		return pbft_refusal(why, "%.50s is no step of a change", name);
+		return pbft_refusal(why, "%.50s is not a step of a change", name);
 	for (u32 i = 0; i < step->kind->n_args; i++) {
 		step->arg[i] = next(at);
 		if (!*step->arg[i])
@@ -141,14 +141,14 @@ static int check_signatures(const struct pbft_change *ch, const struct pbft_clus
 		while (a < c->n_admins && c->admins[a].id != id)
 			a++;
 		if (a == c->n_admins)
-			return pbft_refusal(why, "admin %" PRIu64 " has signed, and there is no such administrator", id);
+			return pbft_refusal(why, "admin %" PRIu64 " has signed, but there is no such administrator", id);
 		if (seen & BIT_ULL(a))
 			return pbft_refusal(why, "admin %" PRIu64 " has signed twice", id);
 		valid = pbft_signature_verify(ch->signature[i].b, c->admins[a].sign_key, &ch->digest);
 		if (valid < 0)
 			return valid;
 		if (!valid)
-			return pbft_refusal(why, "the signature of admin %" PRIu64 " is not for these words", id);
+			return pbft_refusal(why, "the signature of admin %" PRIu64 " is invalid: it does not match the text of this change", id);
 		seen |= BIT_ULL(a);
 	}
 	return 0;

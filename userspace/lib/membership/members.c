@@ -217,10 +217,10 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 		return pbft_refusal(why, "epoch %u is ending with batch %" PRIu64 ", and that is final",
 				    m->now->cfg.epoch, m->is.next.end);
 	if (drops && !m->next)
-		return pbft_refusal(why, "no change waits, so there is none to drop");
+		return pbft_refusal(why, "no change is pending, so there is none to drop");
 	/* A signed change overrides the replacement of a missing voter, which restarts later. */
 	if (!drops && m->next && !m->is.next.replaces)
-		return pbft_refusal(why, "change %u still waits: the step drop takes it back", m->now->change);
+		return pbft_refusal(why, "change %u is still pending: the step drop cancels it", m->now->change);
 	return 0;
 }
 

@@ -72,7 +72,7 @@ static int number(struct draft *d, const char *word, u32 *id)
 
 	*id = 0;
 	if (!pbft_number_from_text(&v, word, U32_MAX))
-		return pbft_refusal(d->why, "%.50s is no id", word);
+		return pbft_refusal(d->why, "%.50s is not an id", word);
 	*id = v;
 	return 0;
 }
@@ -89,7 +89,7 @@ static int new_public_key(struct draft *d, const char *word, u8 out[32])
 		return -EINVAL;
 	if (pbft_cluster_by_key(d->c, out))
 		return pbft_refusal(d->why, "%s is the PublicKey of another replica or client", word);
-	return pbft_key_usable(out) ? 0 : pbft_refusal(d->why, "%s is no usable PublicKey", word);
+	return pbft_key_usable(out) ? 0 : pbft_refusal(d->why, "%s is not a usable PublicKey", word);
 }
 
 static int endpoint(struct draft *d, const char *word, struct pbft_node *node)
@@ -98,7 +98,7 @@ static int endpoint(struct draft *d, const char *word, struct pbft_node *node)
 	const char *wrong = pbft_endpoint_from_text(&node->endpoint, &node->endpoint_len, word);
 
 	if (!wrong && node->endpoint.ss_family != family)
-		wrong = "a cluster keeps its address family";
+		wrong = "the address family of a cluster cannot change";
 	return wrong ? pbft_refusal(d->why, "%.80s: %s", word, wrong) : 0;
 }
 
@@ -117,7 +117,7 @@ static int member(struct draft *d, const char *word, enum role role, u32 *place)
 	if (!node)
 		return pbft_refusal(d->why, "there is no replica %u", id);
 	if (role != ANY && (node->id < d->c->n_replicas) != (role == VOTER))
-		return pbft_refusal(d->why, "replica %u is no %s", id, role == VOTER ? "voter" : "standby");
+		return pbft_refusal(d->why, "replica %u is not a %s", id, role == VOTER ? "voter" : "standby");
 	*place = node->id;
 	return 0;
 }
@@ -145,7 +145,7 @@ static int step_client(struct draft *d, const char *const *arg)
 		return pbft_refusal(d->why, "the ids from %u on are those of members", PBFT_MEMBER_IDS);
 	if (old)
 		return pbft_refusal(d->why, "client %u %s", node.id, !old->removed ? "is registered already" :
-				    "was revoked lately: its id is free two windows after that");
+				    "was revoked recently: its id can be reused two windows after that");
 	if (new_public_key(d, arg[1], node.public_key))
 		return -EINVAL;
 	all = reallocarray(c->clients, c->n_clients + 1, sizeof(*all));
@@ -300,7 +300,7 @@ static int step_weigh(struct draft *d, const char *const *arg)
 	if (member(d, arg[0], VOTER, &voter))
 		return -EINVAL;
 	if (!pbft_number_from_text(&weight, arg[1], PBFT_WEIGHT_MAX) || !weight)
-		return pbft_refusal(d->why, "%.50s is no weight from 1 to %u", arg[1], PBFT_WEIGHT_MAX);
+		return pbft_refusal(d->why, "%.50s is not a weight from 1 to %u", arg[1], PBFT_WEIGHT_MAX);
 	d->c->cfg.weight[voter] = weight;
 	return 0;
 }
@@ -320,18 +320,18 @@ static const struct rule {
 	bool new_epoch;
 } rules[] = {
 	{ { "client", 2, "ID PUBLICKEY", "client $1 is registered with the key $2" }, step_client, false },
-	{ { "revoke", 1, "ID", "client $1 is served no more" }, step_revoke, false },
-	{ { "standby", 3, "ENDPOINT PUBLICKEY SIGNKEY", "the machine at $1 with the keys $2 and $3 stands by" },
+	{ { "revoke", 1, "ID", "client $1 is revoked" }, step_revoke, false },
+	{ { "standby", 3, "ENDPOINT PUBLICKEY SIGNKEY", "the machine at $1 with the keys $2 and $3 becomes a standby" },
 	  step_standby, false },
-	{ { "forget", 1, "STANDBY", "replica $1 is a member no more" }, step_forget, false },
+	{ { "forget", 1, "STANDBY", "replica $1 is no longer a member" }, step_forget, false },
 	{ { "admin", 2, "ID SIGNKEY", "admin $1 signs with the key $2" }, step_admin, false },
-	{ { "dismiss", 1, "ID", "admin $1 signs no more" }, step_dismiss, false },
-	{ { "drop", 0, "", "the change that waits is taken back" }, NULL, false },
+	{ { "dismiss", 1, "ID", "admin $1 is removed" }, step_dismiss, false },
+	{ { "drop", 0, "", "the pending change is canceled" }, NULL, false },
 	{ { "set", 1, "KEY=VALUE", "the cluster has $1" }, step_set, true },
-	{ { "replace", 2, "VOTER STANDBY", "replica $2 takes the place of replica $1, which stands by" },
+	{ { "replace", 2, "VOTER STANDBY", "replica $2 replaces replica $1, which becomes a standby" },
 	  step_replace, true },
 	{ { "add", 1, "STANDBY", "replica $1 votes" }, step_add, true },
-	{ { "remove", 1, "VOTER", "replica $1 stands by" }, step_remove, true },
+	{ { "remove", 1, "VOTER", "replica $1 becomes a standby" }, step_remove, true },
 	{ { "weigh", 2, "VOTER WEIGHT", "replica $1 has the weight $2" }, step_weigh, true },
 	{ { "move", 2, "ID ENDPOINT", "replica $1 is at $2" }, step_move, true },
 	{ { "rekey", 0, "", "all voters make new keys" }, NULL, true },
@@ -390,9 +390,9 @@ static int may_follow(const struct pbft_cluster *now, const struct pbft_cluster 
 	const struct pbft_voters *v = PBFT_VOTERS(&now->cfg);
 
 	if (!next->cfg.epoch)
-		return pbft_refusal(why, "this is the last epoch that there is");
+		return pbft_refusal(why, "the epoch number is at its maximum");
 	if (!pbft_epoch_spares(&now->cfg, pbft_cluster_only(now, next)))
-		return pbft_refusal(why, "at most %u of %u %s may leave at once, or the state might leave with them",
+		return pbft_refusal(why, "at most %u of %u %s may leave at once, or the state might be lost",
 				    pbft_epoch_may_leave(&now->cfg), v->total, pbft_weighted(v) ? "in weight" : "voters");
 	if (pbft_epoch_end(0, 1, now->cfg.k, next->cfg.k) > PADDING_MAX)
 		return pbft_refusal(why, "the checkpoint intervals %u and %u have no common multiple up to %u",

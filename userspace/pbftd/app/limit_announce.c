@@ -150,8 +150,8 @@ static void check_usage(struct pbft_announce *r)
 		pbft_log(LOG_WARNING, "%s: %llu of %llu bytes are used: %s; restart one replica after the other with a larger --map-size",
 			 st->opts.dir, (unsigned long long)st->used,
 			 (unsigned long long)st->limit,
-			 level == 100 ? "there is no room for what clients want to store" :
-					"room is short");
+			 level == 100 ? "the store is full, and writes are refused" :
+					"the store is nearly full");
 		if (!st->limit_replicated && !r->backend->can_vote)
 			pbft_log(LOG_WARNING, "this daemon cannot vote on the store limit: it needs -c and -k, and a Mac that clients have");
 		r->warned = level;

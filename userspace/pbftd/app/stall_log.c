@@ -58,7 +58,7 @@ static void log_reason(struct pbft_stall_log *t, const struct pbft_why *why)
 	if (why->kind == logged)
 		return;
 	if (logged == PBFT_WHY_SILENT)
-		pbft_log(LOG_NOTICE, "enough replicas are there for a quorum");
+		pbft_log(LOG_NOTICE, "enough replicas are reachable for a quorum");
 	if (logged == PBFT_WHY_CLOCK && !why->kind)
 		pbft_log(LOG_NOTICE, "the clocks agree again");
 	if (why->kind)

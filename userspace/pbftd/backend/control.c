@@ -215,7 +215,7 @@ static int command(struct pbft_control *c, struct nlmsghdr *nlh)
 	case PBFT_CMD_UP:
 		return refuse(c, -EALREADY, "the instance is up already");
 	case PBFT_CMD_DEL:
-		return refuse(c, -EINVAL, "a userspace replica leaves nothing to delete: bring it down");
+		return refuse(c, -EINVAL, "a userspace replica has no instance to delete: bring it down");
 	}
 	return refuse(c, -EINVAL, "a userspace replica has no command %u", nl_cmd(nlh));
 }

@@ -186,7 +186,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 
 	if (rc || !inst) {
 		snprintf(err, errlen, "instance %s: %s", k->name,
-			 rc ? pbft_nl_error(k->nl) : "there is none");
+			 rc ? pbft_nl_error(k->nl) : "it does not exist");
 		return rc ? rc : -ENOENT;
 	}
 	who->cluster = inst->cluster.cfg.cluster;
@@ -265,10 +265,10 @@ static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
 	if (!rc || rc == -ENETDOWN || rc == -EBUSY)
 		return rc;
 	snprintf(why, sizeof(why), "%s",
-		 rc == -EINVAL ? "this module knows no ring" : pbft_nl_error(k->nl));
+		 rc == -EINVAL ? "this module does not support a ring" : pbft_nl_error(k->nl));
 	rc = bind_with(k, head, 0);
 	if (!rc && !k->no_ring_logged) {
-		pbft_log(LOG_NOTICE, "instance %s: batches come by netlink: %s", k->name, why);
+		pbft_log(LOG_NOTICE, "instance %s: receiving batches by netlink instead of the ring: %s", k->name, why);
 		k->no_ring_logged = true;
 	}
 	return rc;

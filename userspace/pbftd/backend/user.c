@@ -119,7 +119,7 @@ static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	u->began |= !rc;
 	if (rc == -ESTALE)
 		snprintf(b->err, sizeof(b->err),
-			 "--genesis begins a new cluster, but the database stands at batch %llu: %sstart without --genesis",
+			 "--genesis begins a new cluster, but the database is at batch %llu: %sstart without --genesis",
 			 (unsigned long long)head->seq,
 			 journal_misleads(u) ? "remove the journal, or zero its device, and " : "");
 	else if (rc == -EBADMSG)

@@ -178,12 +178,12 @@ static int take_over(struct user *u, struct pbft_cluster *c, char *err, size_t e
 	rc = set_nodes(u, c);
 	if (rc) {
 		snprintf(err, errlen, "%s", rc == -ENOSPC ?
-			 "more clients than there is room for while up: bring it down first" :
+			 "the client table cannot grow while up: bring it down first" :
 			 "no memory for the clients");
 		return rc;
 	}
 	u->b.uses_limit_ids = pbft_cluster_uses_limit_ids(c);
-	pbft_log(LOG_INFO, "the configuration is taken over: %u clients", pbft_cluster_clients(c));
+	pbft_log(LOG_INFO, "the configuration is reloaded: %u clients", pbft_cluster_clients(c));
 	return 0;
 }
 

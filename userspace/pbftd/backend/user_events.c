@@ -37,7 +37,7 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 		pbft_log(LOG_NOTICE, "recovered: taking part in votes again");
 		break;
 	case PBFT_EV_FORGOT:
-		pbft_log(LOG_WARNING, "rollback detected: other replicas have heard promises (votes) that this one has no record of, as from an old copy of its journal or memory. It goes on as one that has forgotten its votes, and does not vote until it has recovered");
+		pbft_log(LOG_WARNING, "rollback detected: peers have seen votes that this replica has no record of, as after restoring an old copy of its journal or memory; not voting until it has recovered");
 		break;
 	case PBFT_EV_EVIDENCE:
 		evidence(t, ev->client);
@@ -62,7 +62,7 @@ static void look_at_keys(struct pbft_notify *t, u64 now, struct pbft_app *app,
 
 	for (i = 0; i < PBFT_N_MAX; i++)
 		if (fresh & BIT_ULL(i))
-			pbft_log(LOG_WARNING, "replica %u is not heard: it uses generation %u of its keys, and has used %u before, as after the loss of its database. It is being notified; if it does not rejoin, start it with --generation %u",
+			pbft_log(LOG_WARNING, "replica %u is rejected: it uses generation %u of its keys, and has used %u before, as after the loss of its database. It is being notified; if it does not rejoin, start it with --generation %u",
 				 i, signs->old_generation[i], signs->generation[i],
 				 signs->generation[i]);
 	t->outdated = signs->outdated;

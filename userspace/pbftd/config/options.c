@@ -371,7 +371,7 @@ static int check_options(const struct options *o)
 		return bad_usage("--journal PATH is missing, which this option requires",
 				 o->journal_option);
 	if (u->key_path && u->journal && u->journal_mode == PBFT_JOURNAL_NONE)
-		return bad_usage("--journal-mode none is no journal, but there is --journal",
+		return bad_usage("--journal-mode none contradicts --journal",
 				 u->journal);
 	if (o->instance && (!u->cluster_path || !u->key_path) &&
 	    (u->cluster_path || u->key_path || u->self >= 0 || u->genesis || u->journal ||
@@ -388,10 +388,10 @@ static int check_options(const struct options *o)
 		return bad_usage("--no-cache is for an instance in the kernel: a userspace replica has no cache",
 				 NULL);
 	if (o->tentative && o->store.sync == PBFT_SYNC_ALWAYS)
-		return bad_usage("--tentative answers before a batch may become durable, --sync always after that: not both",
+		return bad_usage("--tentative replies before a batch is durable, --sync always after it: give one, not both",
 				 NULL);
 	if (o->exec.record && !o->exec.service)
-		return bad_usage("--record keeps what a service of your own is given: see --service",
+		return bad_usage("--record needs a service of your own, whose input it records: see --service",
 				 o->exec.record);
 	if (o->n_skip && !o->exec.service)
 		return bad_usage("--skip is for a service of your own: see --service", NULL);

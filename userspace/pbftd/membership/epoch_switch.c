@@ -144,7 +144,7 @@ static int forget(struct pbft_node_config *p)
 	if (!path || pbft_journal_file_epoch(path, &epoch, p->err, sizeof(p->err)) || epoch >= cfg.epoch)
 		return 0;
 	cfg.self = p->self->id;
-	pbft_log(LOG_WARNING, "this replica cannot know what it has promised in epoch %u, because its journal is of an earlier one; not voting until it has recovered",
+	pbft_log(LOG_WARNING, "this replica has no record of its votes in epoch %u, because its journal is of an earlier one; not voting until it has recovered",
 		 cfg.epoch);
 	return pbft_instance_down(p, false) ?:
 	       pbft_journal_file_begin(path, &cfg, NULL, NULL, false, p->err, sizeof(p->err));

@@ -63,7 +63,7 @@ static void print_state(const struct page *p, const struct pbft_nl_instance *in,
 		return;
 	gauge(p, "state_bytes", REPORTED(s, self, state_bytes), "Size of the keys and values.");
 	gauge(p, "state_limit_bytes", REPORTED(s, self, state_limit), "Limit on the size of the keys and values.");
-	gauge(p, "disk_free_bytes", REPORTED(s, self, disk_free), "Room on the disk of the database.");
+	gauge(p, "disk_free_bytes", REPORTED(s, self, disk_free), "Free space on the disk of the database.");
 }
 
 static void print_journal(const struct page *p, const struct pbft_nl_journal *j)

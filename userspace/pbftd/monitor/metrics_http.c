@@ -53,7 +53,7 @@ static size_t request(struct pbft_server *s, struct pbft_connection *c)
 		return 0;
 	*end = 0;
 	if (sscanf(text, "%7[A-Z] %15[^ ?\r\n]", method, path) != 2)
-		answer(s, c, "400 Bad Request", TEXT, "This is HTTP.\n");
+		answer(s, c, "400 Bad Request", TEXT, "Malformed HTTP request.\n");
 	else if (strcmp(method, "GET") && strcmp(method, "HEAD"))
 		answer(s, c, "405 Method Not Allowed", TEXT, "Metrics can only be read.\n");
 	else if (strcmp(path, "/metrics"))

@@ -46,7 +46,7 @@ class Operation(Generic[T]):
 
 
 def _unexpected() -> UnexpectedAnswer:
-    return UnexpectedAnswer("the cluster's answer is not one of the key-value store: does it run "
+    return UnexpectedAnswer("the cluster's answer is not from the key-value store: does it run "
                             "another service?")
 
 

@@ -317,7 +317,7 @@ static int hello(struct exec *x)
 			 le32_to_cpu(version), PBFT_SERVICE_PROTOCOL);
 	else if (!name_fits(f.data + 4, f.len - 4))
 		snprintf(x->run.why, sizeof(x->run.why),
-			 "has no name of 1 to 15 letters a to z, digits and hyphens, or that of another");
+			 "has no name of 1 to 15 letters a to z, digits and hyphens, or a reserved one");
 	else
 		memcpy(x->name, f.data + 4, f.len - 4);
 	return x->name[0] ? 0 : -EPROTO;

@@ -344,7 +344,7 @@ int pbft_run_frame(struct pbft_run *r, struct pbft_frame *f)
 	len = le32_to_cpu(le);
 	if (!len || len >= NO_FRAME) {
 		pbft_run_stop(r);
-		return failed(r, 0, "has written what is no frame: standard output is for frames only");
+		return failed(r, 0, "has written data that is not a frame: standard output is for frames only");
 	}
 	err = take(r, r->frame, min((size_t)len, sizeof(r->frame)), len);
 	if (err)

@@ -95,7 +95,7 @@ static void add(struct pbft_recording *r, const void *frame, size_t len)
 		r->len += len;
 		return;
 	}
-	pbft_log(LOG_WARNING, "%s: nothing more is recorded: %s", r->path,
+	pbft_log(LOG_WARNING, "%s: recording has stopped: %s", r->path,
 		 n < 0 ? strerror(errno) : "there is no room");
 	if (ftruncate(r->fd, r->len))
 		pbft_log(LOG_WARNING, "%s: its last frame is cut short", r->path);
@@ -131,7 +131,7 @@ static int find_end(struct pbft_recording *r, const char *name, char *err, size_
 	int rc = pbft_recorded_open(&old, r->fd);
 
 	if (rc)
-		return refuse(rc, r->path, rc == -EBADMSG ? "this file is no record of operations" :
+		return refuse(rc, r->path, rc == -EBADMSG ? "this file is not a record of operations" :
 							    strerror(-rc), err, errlen);
 	while (pbft_recorded_next(&old, &f))
 		if (f.kind == 'R' && f.len >= 4 &&
@@ -163,7 +163,7 @@ int pbft_recording_open(struct pbft_recording **out, const char *path, const cha
 	} while (rc == -ESTALE);
 	if (rc) {
 		r->fd = -1;
-		refuse(rc, path, rc == -EWOULDBLOCK ? "another daemon records there" : strerror(-rc),
+		refuse(rc, path, rc == -EWOULDBLOCK ? "another daemon is recording to it" : strerror(-rc),
 		       err, errlen);
 	} else {
 		rc = find_end(r, name, err, errlen);

@@ -62,10 +62,10 @@ static const char *sockets(const struct bench *b)
 		return b->count == 1 ? "one socket" : "a socket for each client";
 	pbft_transport_stats(b->transport, &st);
 	if (st.gso && st.gro)
-		return "one socket, the kernel cuts and joins packets";
+		return "one socket, with GSO and GRO";
 	if (st.gso || st.gro)
-		return st.gso ? "one socket, the kernel cuts packets" :
-				"one socket, the kernel joins packets";
+		return st.gso ? "one socket, with GSO" :
+				"one socket, with GRO";
 	return "one socket, a packet for each datagram";
 }
 

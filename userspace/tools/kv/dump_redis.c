@@ -118,7 +118,7 @@ static u32 write_some(struct dump_redis *r, const struct record *records, u32 co
 		    type[0] == '+' && expiry[0] == ':'; i++)
 		write_record(r->dump, &records[i], type, expiry);
 	if (!i)
-		report_error("the service redis does not tell the type and the expiry time of a key");
+		report_error("the service redis did not return the type and the expiry time of a key");
 	free(replies.result);
 	return i;
 }

@@ -23,7 +23,7 @@ static bool service_answer(u8 status, const void *data, u32 len,
 		report_error("%s", pbft_kv_refusal(data, len));
 		return false;
 	}
-	report_error("the cluster's answer is not one of the key-value service: does it run another?");
+	report_error("the cluster's answer is not from the key-value service: does it run another service?");
 	return false;
 }
 

@@ -47,7 +47,7 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 		return true;
 	}
 	if (pbft_kv_read_u8(&a->rest, &a->code) || a->code > PBFT_KV_INVALID) {
-		report_error("the cluster's answer is not one of the key-value service: does it run another?");
+		report_error("the cluster's answer is not from the key-value service: does it run another service?");
 		return false;
 	}
 	if (status == PBFT_DONE && a->code != PBFT_KV_INVALID)

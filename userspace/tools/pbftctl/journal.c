@@ -102,7 +102,7 @@ static int read_all(struct look *l, const char **why)
 	u64 bytes;
 	int rc;
 
-	*why = "the file's size cannot be told";
+	*why = "cannot determine the file's size";
 	rc = pbft_journal_file_size(l->fd, &bytes);
 	if (rc)
 		return rc;
@@ -189,7 +189,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	l.path = pos[1];
 	l.dump = !strcmp(pos[0], "dump");
 	if (!l.dump && strcmp(pos[0], "verify"))
-		return misused(cmd, "%s: a journal can be dumped and verified", pos[0]);
+		return misused(cmd, "%s: the journal commands are dump and verify", pos[0]);
 	return look_at(cmd, &l);
 }
 
@@ -198,11 +198,10 @@ const struct command cmd_journal = {
 	.args = "dump|verify PATH",
 	.summary = "Read a journal that no replica uses now.",
 	.help =
-	"  dump    one line for each record: the position of its frame, what it is,\n"
+	"  dump    one line for each record: the position of its frame, its type,\n"
 	"          sequence number, view, digest, bytes of the message in it\n"
-	"  verify  only the summary\n"
-	"\n"
+	"  verify  only the summary\n\n"
 	"Fails if the journal cannot be read or records are missing that were durable.\n"
-	"An unfinished end is no failure: nothing that was promised stood there.\n",
+	"An incomplete last record is not a failure, because it was never durable.\n",
 	.run = run,
 };

@@ -24,9 +24,9 @@ static int check_journal(const struct command *cmd, struct journal_args *a,
 		return misused(cmd, "--journal-size %s: not a size such as 64M or 1G, and 16M at least",
 			       a->size);
 	if (!a->path && (up->journal_mode != PBFT_JOURNAL_NONE || a->size))
-		return misused(cmd, "--journal is missing: where it is");
+		return misused(cmd, "--journal is missing: give the path of the journal");
 	if (a->path && up->journal_mode == PBFT_JOURNAL_NONE)
-		return misused(cmd, "--journal %s and --journal-mode none: either there is a journal or there is none",
+		return misused(cmd, "--journal %s contradicts --journal-mode none",
 			       a->path);
 	return 0;
 }
@@ -157,7 +157,7 @@ const struct command cmd_del = {
 	.args = "NAME",
 	.summary = "Delete an instance and its keys.",
 	.help =
-	"To one that is up this is what a crash would be: its journal is left as it is.\n",
+	"For an instance that is up this is like a crash: its journal is left as it is.\n",
 	.run = run_del,
 };
 

@@ -178,7 +178,7 @@ static int run_reload(const struct command *cmd, int argc, char **argv)
 const struct command cmd_reload = {
 	.name = "reload",
 	.args = "[NAME]",
-	.summary = "Have a replica take over its changed cluster file.",
+	.summary = "Make a replica reload its changed cluster file.",
 	.help =
 	"A userspace replica reads the file that it was started with, as after SIGHUP. For\n"
 	"an instance in the kernel the file is " PBFT_CONF_DIR "/NAME.conf. Otherwise as syncconf.\n",

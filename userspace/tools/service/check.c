@@ -34,11 +34,9 @@ struct check {
 };
 
 static const char usage[] =
-"usage: pbft-service-check [OPTION...] SERVICE FILE\n"
-"\n"
-"Execute the operations that pbftd --record FILE has kept, twice, and tell the first one\n"
-"that comes to something else. SERVICE is exec:COMMAND or ./FILE.so, as for pbftd --service.\n"
-"\n"
+"usage: pbft-service-check [OPTION...] SERVICE FILE\n\n"
+"Execute the operations that pbftd --record FILE has kept, twice, and report the first one\n"
+"whose outcomes differ. SERVICE is exec:COMMAND or ./FILE.so, as for pbftd --service.\n\n"
 PBFT_SERVICE_OPTIONS_HELP
 "      --json                the verdict and errors in JSON\n"
 "  -h, --help\n"
@@ -64,7 +62,7 @@ static int open_file(struct check *c, const char *path)
 	if (!rc)
 		return SAME;
 	snprintf(c->what, sizeof(c->what), "%s: %s", path,
-		 rc == -EBADMSG ? "this file is no record of operations" : strerror(-rc));
+		 rc == -EBADMSG ? "this file is not a record of operations" : strerror(-rc));
 	return fail(c->what);
 }
 

@@ -60,7 +60,7 @@ static int answer(struct running *r, struct pbft_bytes *rest)
 	if (!frame)
 		exit(0);
 	if (len < 2 || frame[0] != 'V')
-		errx(1, "pbftd has sent what is no answer");
+		errx(1, "pbftd has sent a malformed answer");
 	*rest = frame[1] ? give(r, frame + 2, len - 2) : (struct pbft_bytes){ "", 0 };
 	len = frame[1];
 	free(frame);
@@ -92,7 +92,7 @@ static int op_next(struct pbft_op *op, struct pbft_bytes prefix, struct pbft_byt
 	p = pair.data;
 	klen = pair.len < 4 ? 0 : get_le32(p);
 	if (!klen || klen > pair.len - 4)
-		errx(1, "pbftd has sent what is no answer");
+		errx(1, "pbftd has sent a malformed answer");
 	*key = give(r, p + 4, klen);
 	*value = (struct pbft_bytes){ p + 4 + klen, pair.len - 4 - klen };
 	return 1;
@@ -212,12 +212,12 @@ static void execute_batch(struct running *r, const uint8_t *frame, uint32_t size
 	uint32_t at = BATCH_HEAD, len;
 
 	if (size < BATCH_HEAD || frame[0] != 'B')
-		errx(1, "pbftd has sent what is no batch");
+		errx(1, "pbftd has sent a malformed batch");
 	r->time = get_le64(frame + 9);
 	while (at < size) {
 		len = size - at < REQUEST_HEAD ? size : get_le32(frame + at + 4);
 		if (len > size - at - REQUEST_HEAD)
-			errx(1, "pbftd has sent what is no batch");
+			errx(1, "pbftd has sent a malformed batch");
 		r->client = get_le32(frame + at);
 		execute(r, frame + at + REQUEST_HEAD, len);
 		at += REQUEST_HEAD + len;

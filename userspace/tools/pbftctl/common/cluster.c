@@ -22,9 +22,9 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_cluster = {
 	.name = "cluster",
 	.args = "[NAME] [--json]",
-	.summary = "Show all replicas, and how many more failures the cluster stands.",
+	.summary = "Show all replicas, and how many more failures the cluster tolerates.",
 	.help =
-	"  --json  one JSON object; spans in nanoseconds, sizes in bytes\n"
-	"A star marks the primary. The exit status is 5 if the cluster stands still.\n",
+	"  --json  one JSON object; durations in nanoseconds, sizes in bytes\n"
+	"A star marks the primary. The exit status is 5 if the cluster is stalled.\n",
 	.run = run,
 };

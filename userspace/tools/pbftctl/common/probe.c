@@ -20,7 +20,7 @@ int probe_round(struct probe *v)
 	if (pbft_nl_survey(v->nl, v->name, &v->s, true))
 		return set_failed(v->cmd, v->nl, v->name);
 	if (v->s.n != v->in->cluster.n_replicas)
-		return failed(v->cmd, "%s has got another configuration meanwhile: try again", v->name);
+		return failed(v->cmd, "%s was reconfigured meanwhile: try again", v->name);
 	for (u32 i = 0; i < v->s.n; i++) {
 		struct pbft_nl_seen *is = &v->s.seen[i].is;
 

@@ -64,7 +64,7 @@ static int take_opt(const struct command *cmd, const struct opt *o,
 	}
 	if (o->values) {
 		if (o->values->count == VALUES_MAX)
-			return misused(cmd, "--%s stands more than %d times",
+			return misused(cmd, "--%s is given more than %d times",
 				       o->name, VALUES_MAX);
 		o->values->v[o->values->count++] = arg;
 		return 0;
@@ -201,7 +201,7 @@ int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
 		return failed(cmd, "%s", err);
 	rc = pbft_pubkey(public_key, private_key);
 	if (rc)
-		return failed(cmd, "%s: no public key of it: %s", path,
+		return failed(cmd, "%s: cannot derive its public key: %s", path,
 			      strerror(-rc));
 	return 0;
 }
@@ -217,7 +217,7 @@ int get_instance(const struct command *cmd, struct pbft_nl *nl,
 	if (pbft_nl_get(nl, name, in))
 		return set_failed(cmd, nl, name);
 	if (!*in)
-		return failed(cmd, "%s: the kernel told nothing of it", name);
+		return failed(cmd, "%s: the kernel returned no information about it", name);
 	return 0;
 }
 

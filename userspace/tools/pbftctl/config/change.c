@@ -67,7 +67,7 @@ static int compose(const struct command *cmd, struct pbft_change *ch, const stru
 	for (; *words && len < sizeof(text); words++)
 		len += snprintf(text + len, sizeof(text) - len, "\n%s", *words);
 	if (len >= sizeof(text))
-		return failed(cmd, "a change has at most %zu bytes: make two of it", sizeof(text) - 1);
+		return failed(cmd, "a change has at most %zu bytes: split it in two", sizeof(text) - 1);
 	return pbft_change_parse(ch, text, len, why) ? misused(cmd, "%s", why) : 0;
 }
 
@@ -244,7 +244,7 @@ const struct command cmd_change = {
 const struct command cmd_sign = {
 	.name = "sign",
 	.args = "FILE [-c CLUSTERFILE] [--key FILE]",
-	.summary = "Say what a change does, and add an administrator's signature to it.",
+	.summary = "Print what a change does, and add an administrator's signature to it.",
 	.help =
 	"  -c, --cluster FILE  the present one\n"
 	"  -k, --key FILE      the administrator's private key; without it nothing is signed\n",

@@ -44,7 +44,7 @@ const struct command cmd_check = {
 	.args = "[CLUSTERFILE]",
 	.summary = "Check a cluster file; needs no kernel module.",
 	.help =
-	"Names file and line of the first mistake. By default the file is what PBFT_CLUSTER\n"
-	"says, else " PBFT_CONF_DIR "/cluster.conf.\n",
+	"Prints the file and line of the first error. The default file is $PBFT_CLUSTER,\n"
+	"else " PBFT_CONF_DIR "/cluster.conf.\n",
 	.run = run,
 };

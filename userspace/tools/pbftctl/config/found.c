@@ -28,7 +28,7 @@ static int take_keys(const struct command *cmd, struct pbft_cluster *c, const st
 	if (c->n_admins)
 		return failed(cmd, "the cluster has administrators already: see pbftctl change");
 	if (!admins->count || admins->count > PBFT_ADMINS_MAX)
-		return misused(cmd, "--admin stands 1 to %u times", PBFT_ADMINS_MAX);
+		return misused(cmd, "--admin must be given 1 to %u times", PBFT_ADMINS_MAX);
 	if (!replicas[c->n_replicas - 1] || replicas[c->n_replicas])
 		return misused(cmd, "the cluster has %u replicas: give a KEY for each", c->n_replicas);
 	for (; !rc && c->n_admins < (u32)admins->count; c->n_admins++) {

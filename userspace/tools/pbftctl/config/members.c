@@ -223,7 +223,7 @@ static int hand_in(struct connection *t, const struct pbft_change *ch, struct pb
 {
 	char *text = pbft_change_text(ch);
 	int rc = !text || strlen(text) > sizeof(t->op.body) ?
-		 failed(t->cmd, "the change is too long: make two of it") :
+		 failed(t->cmd, "the change is too long: split it in two") :
 		 call(t, pbft_members_op(&t->op, PBFT_MEMBERS_CHANGE, text, strlen(text)));
 
 	free(text);
@@ -278,7 +278,7 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 const struct command cmd_members = {
 	.name = "members",
 	.args = "[-c CLUSTERFILE] [-k FILE] [--timeout SECONDS]",
-	.summary = "Ask the cluster who its members are, and what a change waits for.",
+	.summary = "Print the cluster's members, and what a pending change waits for.",
 	.help = CLIENT_HELP,
 	.run = run_members,
 };
@@ -286,7 +286,7 @@ const struct command cmd_members = {
 const struct command cmd_submit = {
 	.name = "submit",
 	.args = "FILE [-c CLUSTERFILE] [-k FILE] [--timeout SECONDS] [--dry-run]",
-	.summary = "Have a signed change ordered, and wait until it holds.",
+	.summary = "Submit a signed change, and wait until it takes effect.",
 	.help = CLIENT_HELP
 	"  --dry-run           only print what would come of it\n"
 	"A change waits for its members for ten minutes, also after a timeout. Their logs\n"

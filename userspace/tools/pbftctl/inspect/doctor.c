@@ -44,7 +44,7 @@ static void whole_cluster(struct doctor *d)
 			missing |= BIT_ULL(i);
 	if (views > max(1u, pbft_most_within(v, pbft_everybody(v), v->faults)))
 		finding(d, PROBLEM, "views", WHOLE_CLUSTER,
-			"The view has changed %" PRIu64 " times during this look.\nIf nothing else is wrong, Timeout is too short for the load.",
+			"The view has changed %" PRIu64 " times during this check.\nIf nothing else is wrong, Timeout is too short for the load.",
 			views);
 	if (h->works || h->member[d->s->self].state == PBFT_MEMBER_CUT_OFF)
 		return;
@@ -55,7 +55,7 @@ static void whole_cluster(struct doctor *d)
 			pbft_weighted(v) ? "their weight" : "them");
 	else
 		finding(d, PROBLEM, "standstill", WHOLE_CLUSTER,
-			"Nothing was committed here for %s.\nIf nothing else is wrong, the replicas replace their primary, replica %u, when its time is over.",
+			"Nothing was committed here for %s.\nIf nothing else is wrong, the replicas replace their primary, replica %u, after the timeout.",
 			span_text(REPORTED(d->s, d->s->self, since_commit)).s,
 			(u32)(REPORTED(d->s, d->s->self, hdr.view) % d->s->n));
 }
@@ -128,12 +128,12 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_doctor = {
 	.name = "doctor",
 	.args = "[NAME] [--time SECONDS] [--json]",
-	.summary = "Say what keeps the cluster from working, or will, and what to do.",
+	.summary = "Diagnose present and impending problems of the cluster, and suggest fixes.",
 	.help =
-	"Looks at this replica, and through it at all others.\n"
-	"  --time SECONDS  look for so long; default 5, at least 1\n"
+	"Examines this replica, and through it all others.\n"
+	"  --time SECONDS  how long to observe; default 5, at least 1\n"
 	"  --json          one JSON object; each finding has a code\n"
-	"Exit status: 0 nothing is wrong; 4 something is, and the cluster works; 5 it\n"
-	"stands still; 1 this replica cannot be asked.\n",
+	"Exit status: 0 nothing is wrong; 4 something is, but the cluster works; 5 it\n"
+	"is stalled; 1 this replica cannot be queried.\n",
 	.run = run,
 };

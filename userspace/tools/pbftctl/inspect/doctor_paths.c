@@ -24,7 +24,7 @@ static void not_authentic(struct doctor *d, u32 id)
 			id, REPORTED_TEXT(d->s, id, mac), s->self, REPORTED_TEXT(d->s, s->self, mac));
 	else if (keys && REPORTED(s, id, own_key) != listed)
 		finding(d, PROBLEM, "key", id,
-			"The key of replica %u does not match its PublicKey in the cluster file of replica %u.\nCompare that with what pbftctl pubkey says of its private key.",
+			"The key of replica %u does not match its PublicKey in the cluster file of replica %u.\nCompare that with what pbftctl pubkey prints for its private key.",
 			id, s->self);
 	else if (keys && REPORTED(s, id, replica_keys) != REPORTED(s, s->self, replica_keys))
 		finding(d, PROBLEM, "key", id,
@@ -52,7 +52,7 @@ static void refused_here(struct doctor *d, u32 id)
 		break;
 	case PBFT_DROP_VERSION:
 		finding(d, PROBLEM, "version", id,
-			"Replica %u speaks another version of the protocol.\nInstall the same release there.",
+			"Replica %u uses another version of the protocol.\nInstall the same release there.",
 			id);
 		break;
 	case PBFT_DROP_KEY:
@@ -84,11 +84,11 @@ static bool way_out(struct doctor *d, u32 id)
 		refused_here(d, id);
 	else if (refusing)
 		finding(d, PROBLEM, "key", id,
-			"The messages of replica %u are refused by %s: a key does not match.\nRun pbftctl doctor on replica %u, which tells whose.",
+			"The messages of replica %u are refused by %s: a key does not match.\nRun pbftctl doctor on replica %u to find out whose.",
 			id, REPLICAS(refusing), pbft_next_replica(refusing, 0));
 	else if (!hearers && !(d->answered & BIT_ULL(id)))
 		finding(d, PROBLEM, "silent", id,
-			"Replica %u at %s has not been heard since %s, for %s.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
+			"Replica %u at %s has been silent since %s, for %s.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
 			id, address(d, id), moment_text(clock_ns(CLOCK_REALTIME) - ago).s,
 			span_text(ago).s);
 	else if (deaf)
@@ -103,12 +103,12 @@ static void way_in(struct doctor *d, u32 id)
 
 	if (REPORTED(d->s, d->s->self, older) & BIT_ULL(id))
 		finding(d, NOTE, "older", id,
-			"Replica %u is heard, but its release is too old to say how it is.\nUpgrade it.", id);
+			"Replica %u is reachable, but its release is too old to report its health.\nUpgrade it.", id);
 	else if (d->v->health.member[id].heard < min_t(u64, now_ns() - d->v->began, 2 * NSEC_PER_SEC))
 		cut(d, id, in_vain | BIT_ULL(d->s->self), BIT_ULL(id));
 	else
 		finding(d, PROBLEM, "silent", id,
-			"Replica %u at %s does not answer, and was last heard %s ago.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
+			"Replica %u at %s does not answer, and its last message came %s ago.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
 			id, address(d, id), span_text(d->v->health.member[id].heard).s);
 }
 
@@ -137,7 +137,7 @@ static void quality(struct doctor *d, u32 id)
 			span_text(delay).s, id, span_text(timeout).s);
 	if (asked >= ROUNDS_FOR_LOSS && d->v->of[id].answers < asked * 4 / 5)
 		finding(d, WARNING, "loss", id,
-			"Replica %u has answered only %u of %u questions.\nThe network loses datagrams, or that machine is overloaded or has just started.",
+			"Replica %u has answered only %u of %u health queries.\nThe network loses datagrams, or that machine is overloaded or has just started.",
 			id, d->v->of[id].answers, asked);
 }
 
@@ -148,7 +148,7 @@ static void clients(struct doctor *d)
 
 	for_each_replica(i, left) {
 		const struct pbft_report *m = &d->s->seen[i].report;
-		const char *why = "its key does not match its PublicKey there, or its Mac is another";
+		const char *why = "its key does not match its PublicKey there, or it uses a different Mac";
 		u64 by = 0;
 
 		for_each_replica(j, left)
@@ -161,7 +161,7 @@ static void clients(struct doctor *d)
 		else if (m->client_drop == PBFT_DROP_CLUSTER)
 			why = "it has another cluster Id";
 		else if (m->client_drop == PBFT_DROP_VERSION)
-			why = "it speaks another version of the protocol";
+			why = "it uses another version of the protocol";
 		if (m->client)
 			finding(d, WARNING, "client", WHOLE_CLUSTER,
 				"Client %u is refused by %s: %s.\nGive it and the replicas the same cluster file; pbftctl reload makes a replica read it.",
@@ -188,7 +188,7 @@ static bool alone(struct doctor *d)
 		cut(d, self, BIT_ULL(self), heard);
 	else if (!heard)
 		finding(d, PROBLEM, "alone", self,
-			"This replica has heard nothing of %s for %s.\nThey are all down, or UDP to %s does not arrive: check the firewall here.",
+			"This replica has received nothing from %s for %s.\nThey are all down, or UDP to %s does not arrive: check the firewall here.",
 			REPLICAS(d->others), span_text(ago).s, address(d, self));
 	return heard == d->others || !heard;
 }

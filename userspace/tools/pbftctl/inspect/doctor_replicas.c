@@ -26,7 +26,7 @@ static void disk(struct doctor *d, u32 id)
 		return;
 	if (left < DISK_SCARCE || left < min_t(u64, DISK_AMPLE, used / 2))
 		finding(d, WARNING, "disk-full", id,
-			"The disk of replica %u is nearly full: %s are left.\nMake room there: its daemon ends when it has none.",
+			"The disk of replica %u is nearly full: %s are left.\nFree some space there: its daemon exits when the disk is full.",
 			id, size_text(left).s);
 	/* All replicas have the same state, so report this once. */
 	if (id == pbft_survey_usual(d->s, REPORTED_AT(state_limit)) && used >= limit / 5 * 4)
@@ -53,7 +53,7 @@ static bool daemon_of(struct doctor *d, u32 id)
 			id, span_text(REPORTED(s, id, waits)).s);
 	else if (pbft_reports_flag(s, id, PBFT_RPF_REPAIRING))
 		finding(d, PROBLEM, "state-differs", id,
-			"The state of replica %u differs from the others', and is being replaced.\nIts disk is damaged, or its service is another or not deterministic: read its log.",
+			"The state of replica %u differs from the others', and is being replaced.\nIts disk is damaged, or its service is different or not deterministic: read its log.",
 			id);
 	else if (pbft_reports_flag(s, id, PBFT_RPF_FETCHING))
 		finding(d, WARNING, "behind", id,
@@ -96,11 +96,11 @@ static void memories(struct doctor *d)
 	if (!pbft_has_survivor(PBFT_VOTERS(&d->v->in->cluster.cfg), mute) || d->v->health.works)
 		for_each_replica(i, mute)
 			finding(d, WARNING, "mute", i,
-				"Replica %u has forgotten what it promised, and has not voted for %s.\nIt votes again by itself while the others work: restart no other until then.",
+				"Replica %u has lost the record of its votes, and has not voted for %s.\nIt votes again by itself while the others work: restart no other until then.",
 				i, span_text(REPORTED(d->s, i, since)).s);
 	else if (furthest)
 		finding(d, PROBLEM, "forgotten", WHOLE_CLUSTER,
-			"%s have forgotten what they promised, and are too many to vote again.\nStart them with their journals, or see \"Disaster\" in the guide.",
+			"%s have lost the record of their votes, and are too many to recover.\nStart them with their journals, or see \"Disaster\" in the guide.",
 			REPLICAS(mute));
 	else
 		finding(d, PROBLEM, "genesis", WHOLE_CLUSTER,
@@ -116,7 +116,7 @@ static void conduct(struct doctor *d, u32 id)
 
 	if (accusers)
 		finding(d, PROBLEM, "faulty", id,
-			"Replica %u has contradicted itself, by the word of %s.\nIt may be broken into, or run twice: take it down, and keep its journal.",
+			"Replica %u has sent contradictory messages, according to %s.\nIt may have been broken into, or run twice: take it down, and keep its journal.",
 			id, REPLICAS(accusers));
 	if (generation >= GENERATION_LATE)
 		finding(d, WARNING, "generations", id,
@@ -129,7 +129,7 @@ void doctor_replicas(struct doctor *d)
 	for_each_replica(i, d->answered) {
 		if (pbft_reports_flag(d->s, i, PBFT_RPF_STOPPED)) {
 			finding(d, PROBLEM, "stopped", i,
-				"Replica %u has stopped: %s.\nKeep its log, mend the disk or whatever this names, and restart it.",
+				"Replica %u has stopped: %s.\nKeep its log, repair the cause named here, and restart it.",
 				i, REPORTED_TEXT(d->s, i, reason));
 			continue;
 		}

@@ -102,7 +102,7 @@ static void limit(struct doctor *d)
 	for_each_replica(i, d->answered)
 		if (bytes && REPORTED(d->s, i, state_limit) && REPORTED(d->s, i, state_limit) != bytes)
 			finding(d, WARNING, "map-size", i,
-				"Replica %u lets the database take %s, replica %u %s.\nStart all with the same pbftd --map-size.",
+				"Replica %u limits the database to %s, replica %u to %s.\nStart all with the same pbftd --map-size.",
 				i, size_text(REPORTED(d->s, i, state_limit)).s, usual, size_text(bytes).s);
 }
 
@@ -115,7 +115,7 @@ static void journals(struct doctor *d)
 		durable |= (u64)pbft_reports_flag(d->s, i, PBFT_RPF_DURABLE) << i;
 	for_each_replica(i, durable ? d->answered & ~durable : 0)
 		finding(d, WARNING, "journal", i,
-			"Replica %u has no journal in mode sync, as others have: a crash makes it forget.\nStart it with --journal.",
+			"Replica %u has no journal in mode sync, as others have: a crash loses its votes.\nStart it with --journal.",
 			i);
 }
 
