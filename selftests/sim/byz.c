@@ -17,7 +17,7 @@ const char * const byz_trait_names[BYZ_TRAITS] = {
 	[BYZ_INJECT] = "inject", [BYZ_FORGE] = "forge", [BYZ_EAGER] = "eager",
 	[BYZ_CHOOSE] = "choose", [BYZ_FORGE_VC] = "forge-vc", [BYZ_REOPEN] = "reopen",
 	[BYZ_DENY] = "deny", [BYZ_VANISH] = "vanish", [BYZ_STARVE] = "starve",
-	[BYZ_MOVE_ON] = "move-on", [BYZ_BODY] = "body", [BYZ_WORD] = "word",
+	[BYZ_MOVE_ON] = "move-on", [BYZ_BODY] = "body", [BYZ_ENDORSE] = "endorse",
 	[BYZ_DEAD] = "dead", [BYZ_INVENT] = "invent",
 };
 
@@ -163,7 +163,7 @@ static void lie(struct byz_behavior *l, u32 to)
 			falsify_body(l);
 		break;
 	case PBFT_ENDORSE:
-		if (byz_has(sim, BYZ_WORD) && l->face)
+		if (byz_has(sim, BYZ_ENDORSE) && l->face)
 			falsify_endorse(l);
 		break;
 	}

@@ -29,7 +29,7 @@ enum byz_trait {
 	BYZ_STARVE,		/* does not know one of the clients */
 	BYZ_MOVE_ON,		/* a VIEW-CHANGE for the next view follows each */
 	BYZ_BODY,		/* batches and what is passed on are not what was asked for */
-	BYZ_WORD,		/* vouches for what a faulty client told others */
+	BYZ_ENDORSE,		/* vouches for what a faulty client told others */
 	BYZ_DEAD,		/* falls silent for good when all heals */
 	BYZ_INVENT,		/* claims a batch with a time far ahead that nobody proposed */
 	BYZ_TRAITS
