@@ -3,7 +3,7 @@
 
 MAKEFLAGS += --no-builtin-rules
 B ?= build
-# make has a default of its own, which `?=` would leave.
+# make has a built-in default for CC, which `?=` would not override.
 ifeq ($(origin CC),default)
 CC := gcc
 endif
@@ -12,7 +12,7 @@ KVER ?= $(shell scripts/vm/kernel-version 2>/dev/null || uname -r)
 KDIR ?= $(firstword $(wildcard $(B)/vm/kernels/$(KVER)/lib/modules/$(KVER)/build) \
 	/lib/modules/$(KVER)/build)
 
-# WERROR=1, for the tests: a warning is an error. Compilers that we do not know have new ones.
+# The tests build with WERROR=1. It is off by default because newer compilers add warnings.
 WARN := -Wall -Wextra -Wshadow -Wmissing-prototypes -Wstrict-prototypes \
 	-Wno-unused-parameter -Wno-address-of-packed-member $(if $(WERROR),-Werror)
 OPT ?= -O2 -g
@@ -24,7 +24,7 @@ CFLAGS_ALL = -std=gnu11 $(OPT) $(WARN) -D_GNU_SOURCE -fno-strict-aliasing \
 PREFIX ?= /usr/local
 LIBDIR ?= $(PREFIX)/lib
 progs :=
-# Those that `make install` copies. A fragment adds its own: installed-progs += NAME.
+# The programs that `make install` copies. A fragment adds its own: installed-progs += NAME.
 installed-progs := pbftctl pbftd pbft-kv pbft-bench
 core-src := $(wildcard kmod/core/*.c kmod/core/*/*.c)
 module-src := $(filter-out $(core-src),$(wildcard kmod/*.c kmod/*/*.c))
@@ -96,7 +96,7 @@ compile_commands.json:
 	rm -rf $(B)/bear
 	bear --output $@ -- $(MAKE) -s -j$(shell nproc) B=$(B)/bear KDIR=$(abspath $(KDIR)) userspace modules
 
-# In under three minutes: what to run before each commit.
+# The tests to run before each commit. They take under three minutes.
 quick:
 	scripts/check.py quick
 
@@ -124,7 +124,7 @@ $(B)/obj/%.o: %.c
 	$(CC) $(CFLAGS_ALL) $($*-cflags) -MMD -MP -MT $@ -c -o $@ $<
 	$(if $(WERROR),,@echo $@ >>$(B)/lenient)
 
-# With WERROR, first: what was compiled without it is compiled again.
+# Build with WERROR, recompiling whatever was built without it.
 .PHONY: strict
 strict:
 	@mkdir -p $(B) && touch $(B)/lenient && xargs rm -f <$(B)/lenient && rm $(B)/lenient
@@ -133,13 +133,13 @@ userspace:
 
 SEEDS ?= 1000
 START ?= 1
-# 0: the seed chooses
+# With 0, the seed determines the number.
 REPLICAS ?= 0
 sim: $(B)/bin/pbft-sim
 	$< --seeds $(SEEDS) --start $(START) --replicas $(REPLICAS) --jobs $(shell nproc)
 
-# The module is built in a copy made of links, so that sources stay clean and
-# several kernels can be built for side by side. Links to what is gone, go.
+# The module is built in a tree of symbolic links, so that the sources stay clean and builds for
+# several kernels can coexist. Dangling links are removed first.
 modules:
 	@mkdir -p $(B)/kmod/$(KVER)
 	cp -asuf $(CURDIR)/kmod/. $(B)/kmod/$(KVER)/
@@ -151,7 +151,7 @@ PREFIX_SRC ?= /usr/src
 RUNNING ?= $(if $(filter command line,$(origin KVER)),$(KVER),$(shell uname -r))
 srcdir = $(DESTDIR)$(PREFIX_SRC)/pbft-$(VERSION)
 
-# FILE:DIRECTORY, for all that `make install` copies.
+# A FILE:DIRECTORY pair for each file that `make install` copies.
 installed = $(patsubst %,$(B)/bin/%:$(PREFIX)/bin,$(installed-progs)) \
 	$(foreach s,1 3 5 8,$(patsubst %,%:$(PREFIX)/share/man/man$(s),$(wildcard Documentation/man/*.$(s)))) \
 	uapi/linux/pbft.h:$(PREFIX)/include/linux $(libpbft-installed) $(wireshark-installed)
@@ -184,7 +184,7 @@ modules_install:
 	$(MAKE) -C /lib/modules/$(RUNNING)/build M=$(CURDIR)/$(B)/kmod/$(RUNNING) \
 		PBFT_TOP=$(CURDIR) INSTALL_MOD_DIR=updates modules_install
 
-# After it: dkms install pbft/$(VERSION)
+# Follow this with: dkms install pbft/$(VERSION)
 dkms-install:
 	install -d $(srcdir)/uapi/linux
 	cd kmod && for f in Kbuild $$(find * -name '*.[ch]' -o -name '*.sh'); do \

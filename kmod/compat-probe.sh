@@ -1,8 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Write a header of HAVE_* macros: what the kernel we build for offers, found
-# out by compiling a few lines each. Distributions carry later names back, so a
-# version number would not tell.
+# Write a header of HAVE_* macros for the target kernel, by compiling a short test program for
+# each feature. The version number is not enough, because distributions backport features.
 #
 # usage: PROBE_CC="COMPILER FLAGS" compat-probe.sh HEADER
 
@@ -10,7 +9,7 @@ header=$1
 work=$(mktemp -d) || exit 1
 trap 'rm -rf "$work"' EXIT
 
-# compile FILE: as Kbuild would
+# compile FILE: compile it with Kbuild's flags
 compile()
 {
 	sh -c "$PROBE_CC \"\$@\"" cc '-DKBUILD_MODNAME="probe"' '-DKBUILD_BASENAME="probe"' \
@@ -19,7 +18,7 @@ compile()
 		-Werror=int-conversion -c -o "$work/probe.o" "$1"
 }
 
-# probe NAME: the program stands on standard input
+# probe NAME: try to compile the program on standard input
 probe()
 {
 	cat > "$work/probe.c"
@@ -33,7 +32,7 @@ probe()
 {
 echo '/* Written by compat-probe.sh. */'
 
-# The base line: if this fails, the answers below mean nothing.
+# Sanity check: if even this fails to compile, the probes below are meaningless.
 printf '#include <net/udp_tunnel.h>\n#include <net/genetlink.h>\n' > "$work/base.c"
 compile "$work/base.c" || exit 1
 

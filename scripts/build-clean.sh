@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# Build everything; any warning is a failure. What sparse has to say, static.sh asks.
+# Build everything, and fail on any warning. static.sh runs sparse.
 set -eu
 cd "$(dirname "$0")/.."
 B=${B:-build}
@@ -9,7 +9,7 @@ mkdir -p "$B/check"
 export WERROR=1
 make -s strict B="$B"
 make -j"$(nproc)" all B="$B" >"$log" 2>&1 || { tail -n 40 "$log"; exit 1; }
-# pahole is only needed for BTF, which a module does without
+# Ignore the warning about pahole: only BTF needs it, and the module works without BTF.
 if grep -E 'warning:|\.(c|h):[0-9]+:[0-9]+: error' "$log"; then
 	echo "the build has warnings"
 	exit 1

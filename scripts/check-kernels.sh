@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# check-kernels.sh [TEST...]: the module on other kernels than the usual one.
-# check-kernels.sh -i: what the result depends on (scripts/once.py).
+# check-kernels.sh [TEST...]: test the module on kernels other than the default one. With -i,
+# print the inputs that the result depends on (scripts/once.py).
 #
 # Builds pbft.ko for the newest kernel series of the distribution's archive, with
 # W=1 and without a warning, and runs a short set of the functional tests in a VM
@@ -34,7 +34,7 @@ result()	# STATUS NAME [LOG]
 	return "$1"
 }
 
-# What the newest linux-headers-X.Y-cloud-amd64 stands for. 6.1 is the usual one.
+# Print the version behind the newest linux-headers-X.Y-cloud-amd64, other than the default 6.1.
 newest()
 {
 	local meta
@@ -54,7 +54,7 @@ have_image()	# VERSION
 	[ -r "${VM_DIR:-$B/vm}/kernels/$1/boot/vmlinuz-$1" ]
 }
 
-# Which kernels. What apt knows may be old or nothing: asked anew before a download.
+# Select the kernels. The package lists may be stale, so they are updated before a download.
 choose()
 {
 	kernels=${KERNELS:-$(newest)}
@@ -86,18 +86,18 @@ build()		# VERSION
 
 clean()		# LOG
 {
-	# pahole is only needed for BTF, which a module does without
+	# Ignore the warning about pahole: only BTF needs it, and the module works without BTF.
 	! grep -E 'warning:|WARNING:|:[0-9]+: error' "$1" | grep -v 'BTF'
 }
 
-# The tests print TAP of their own, which counts as one test here.
+# The tests print their own TAP, and count as one test here.
 run()		# VERSION
 {
 	# shellcheck disable=SC2086 # one word a test
 	KVER=$1 HEARTBEAT=${HEARTBEAT-30s} scripts/kselftest.sh $tests
 }
 
-# The tools and the kernel's side, the tests and what runs them.
+# The result depends on the tools, the module, the tests and their runner.
 inputs()
 {
 	echo "$kernels"

@@ -35,10 +35,10 @@ GRACE = 20              # seconds for a test to clean up after its time is over
 STATIC = "scripts/static.sh"
 CHEAP_STATIC = "kerneldoc", "lua", "layers", "netlink", "mutants"
 LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "python"
-# These take much of a processor, so `quick` does without them.
+# `quick` omits these tests because they use much processor time.
 DEAR = ("unit-journal-io", "user-released-cluster", "user-rolling-upgrade", "user-members-cuts",
         "user-members-epochs", "user-members-slow")
-# Only `all` runs these steps. Each has the changes after which it should be run.
+# Only `all` runs these steps. The value names the changes after which a step should be run.
 SLOW = {
     "static-module": "the module",
     "coverage": "the core",
@@ -64,7 +64,7 @@ class Test:
 
 
 def units() -> list[Test]:
-    """Programs and scripts that each take a few seconds."""
+    """Return the unit and integration tests, which take a few seconds each."""
     found = {os.path.basename(path): [path] for path in sorted(glob.glob(f"{B}/bin/unit-*"))}
     for where, kind in ("unit/*.sh", "unit"), ("user/*-*.sh", "user"):
         for path in sorted(glob.glob("selftests/" + where)):
@@ -75,7 +75,7 @@ def units() -> list[Test]:
 
 
 def sim() -> list[Test]:
-    """The same seeds each time, and some that nobody has seen."""
+    """Return the simulator runs: some with fixed seeds, and one with fresh seeds."""
     seeds = int(os.environ.get("SIM_SEEDS", "600"))
     start = os.environ.get("SIM_START", str(int(time.time())))
     run = [f"{B}/bin/pbft-sim", "--jobs", str(CPUS), "--seeds"]
@@ -108,7 +108,7 @@ def cpu_tests() -> dict[str, list[Test]]:
         "torture": [Test("torture", ["selftests/torture/torture.py", "--start", "1",
                                      "--seeds", "6"], nice=0)],
         "static-module": [once("static-module", STATIC, "clang", "coccinelle")],
-        # it runs unit tests that go by the clock
+        # This step includes unit tests that depend on real time.
         "coverage": [once("coverage", "selftests/coverage/check.sh", nice=0)],
         "fuzz": [make("fuzz", f"FUZZ_TIME={seconds}")],
         "sim": sim(),
@@ -136,8 +136,9 @@ def vm_tests() -> dict[str, list[Test]]:
 
 
 def give_way(pid: int, nice: int) -> None:
-    """Where the scheduler shares processors between sessions, a process's nice counts only within
-    its own. So the session gets it, too. The kernel takes ten such changes a second."""
+    """With autogroup scheduling, a nice value only counts within its session, so set it for the
+    session too. The kernel accepts ten such changes a second.
+    """
     for _ in range(20 if nice else 0):
         try:
             with open(f"/proc/{pid}/autogroup", "wb", buffering=0) as group:
@@ -150,7 +151,7 @@ def give_way(pid: int, nice: int) -> None:
 
 
 class Check:
-    """What runs, and the sums of what has ended."""
+    """The running tests, and the totals of the finished ones."""
 
     def __init__(self) -> None:
         self.passed = self.failed = self.skipped = 0
@@ -160,12 +161,12 @@ class Check:
         self.ended = False
 
     def stop(self, pid: int, sig: int = signal.SIGTERM) -> None:
-        """A test and all that it has started."""
+        """Signal a test and all processes that it has started."""
         if pid in self.running:
             os.killpg(pid, sig)
 
     def end(self, *_: object) -> None:
-        """On a signal: what runs is stopped, what waits does not begin."""
+        """Handle a signal: stop the running tests and start no more."""
         self.ended = True
         for pid in list(self.running):
             self.stop(pid)
@@ -185,7 +186,7 @@ class Check:
                   threading.Timer(test.limit + GRACE, self.stop, (proc.pid, signal.SIGKILL))]
         for guard in guards:
             guard.start()
-        # with the time that it and its children had of the processors
+        # wait4() also returns the processor time of the test and its children.
         _, status, usage = os.wait4(proc.pid, 0)
         self.running.discard(proc.pid)
         for guard in guards:
@@ -201,7 +202,7 @@ class Check:
             return self.judge(test, proc.returncode, lines, times)
 
     def judge(self, test: Test, status: int, lines: list[str], times: str) -> bool:
-        """Count, and say what became of a test."""
+        """Count and print the outcome of a test."""
         wrong = []
         good = bad = skipped = 0
         if test.tap:
@@ -238,17 +239,17 @@ class Check:
 
 
 def quick_tests() -> list[Test]:
-    """The short ones; of the static checks those that look at single files, at changed ones."""
+    """Run the short tests. Static checks of single files look only at changed files."""
     os.environ.update(SIM_SEEDS="80", CHANGED="1")
     tests = cpu_tests()
-    # those of the tools first: they wait for timers while the others compute
+    # Start the tools' tests first, because they mostly wait for timers while others compute.
     short = [test for test in reversed(tests["units"]) if test.name not in DEAR]
     return [Test("static", [STATIC, "checkpatch", "shell", "python", *CHEAP_STATIC], nice=0),
             *short, *tests["scenarios"], *tests["bench-insn"], *tests["sim"]]
 
 
 def build(check: Check, *packages: str) -> bool:
-    """Nothing else means anything without it."""
+    """Build first, because all tests depend on it."""
     return (check.run(Test("deps", ["scripts/deps.sh", *packages], tap=False)) and
             check.run(Test("build", ["scripts/build-clean.sh"], tap=False, nice=0)))
 
@@ -278,7 +279,7 @@ def main() -> int:
     elif "build" not in wanted or build(check, "check"):
         with concurrent.futures.ThreadPoolExecutor(CPUS) as cpus, \
                 concurrent.futures.ThreadPoolExecutor(1) as vms:
-            # the programs to run are known after the build
+            # The list of test programs is only known after the build.
             for pool, tests in (vms, vm_tests()), (cpus, cpu_tests()):
                 for name in tests:
                     for test in tests[name] if name in wanted else []:

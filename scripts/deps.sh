@@ -20,8 +20,8 @@
 #   editor  bear, for compile_commands.json
 #   check   all but peers, profile, tracing, editor, arm64 and debian13; and what only tests use
 #
-# Without a group: build, kmod and vm. Quiet, and quick when nothing is missing.
-# Not root: prints the command to run, and fails.
+# The default groups are build, kmod and vm. The script is quiet, and quick if nothing is
+# missing. Without root it prints the command to run, and fails.
 
 set -e
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
@@ -44,8 +44,9 @@ bench='valgrind gnuplot-nox python3'
 peers='etcd-server nghttp2-client'
 profile='linux-perf'
 tracing='linux-perf bpftrace'
-# What clang's sanitizers need is for the fuzzers, spin for the model, g++ for libpbft's headers, zsh
-# for its completion, Redis' own clients for pbft-redis, tshark for the dissector, the rest for metrics.
+# The fuzzers need clang's sanitizers and the model needs spin. g++ checks libpbft's headers,
+# zsh the completion, Redis clients pbft-redis, and tshark the dissector. The rest tests the
+# metrics.
 check="$build $kmod $vm $static $install $deb $bench $docs $torture libclang-rt-dev spin g++ zsh
 	redis-tools python3-redis libhiredis-dev tshark curl python3-prometheus-client"
 

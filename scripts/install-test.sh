@@ -1,10 +1,10 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# install-test.sh: the module installed as people do it: by DKMS, signed, and loaded
-# by the kernel itself when somebody asks for the netlink family. Prints TAP.
+# install-test.sh: install the module as users do: built by DKMS, signed, and autoloaded when a
+# program requests its netlink family. Prints TAP.
 #
-# DKMS works in trees of its own below build/install; nothing of the host changes.
-# What comes out is booted in a VM. Documentation/start/install.rst has these commands.
+# DKMS uses private trees below build/install, so the host is not changed. The result is booted
+# in a VM. Documentation/start/install.rst describes the same commands.
 # shellcheck disable=SC2317 # the functions are called through ok()
 
 set -u
@@ -16,7 +16,7 @@ version=$(sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/shared/release.h)
 count=0 bad=0
 PATH=$PATH:/usr/sbin:/sbin
 
-# For scripts/once.py: what it depends on.
+# Print the inputs of this test for scripts/once.py.
 if [ "${1-}" = -i ]; then
 	find Makefile kmod uapi userspace Documentation/man Documentation/start/install.rst scripts/vm \
 		scripts/packaging scripts/install-test.sh -type f ! -name '*.pyc'
@@ -39,7 +39,7 @@ ok()		# NAME COMMAND...
 	fi
 }
 
-# As root would, on a system whose files are below $out/root.
+# Run dkms on a system whose files are below $out/root.
 dkms_()
 {
 	dkms "$@" -k "$ver" --dkmstree "$out/root/var/lib/dkms" --sourcetree "$out/root/usr/src" \
@@ -67,7 +67,7 @@ modinfo_is_complete()
 	return "$missing"
 }
 
-# The key would be the machine's owner's; any will do to see that it is taken.
+# Users sign with their machine owner key. Any key is enough to test signing.
 sign()
 {
 	local headers
@@ -79,7 +79,7 @@ sign()
 	modinfo -F signer "$out/signed.ko" | grep -x 'pbft test key'
 }
 
-# pbftctl asks for the family, and nobody has loaded anything.
+# pbftctl requests the netlink family while the module is not loaded.
 autoload()
 {
 	scripts/vm/vm run --kernel "$ver" --file "$1:/lib/modules/$ver/extra/pbft.ko" -- sh -c '

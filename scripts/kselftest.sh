@@ -1,14 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The functional tests, in a VM with two CPUs; prints their TAP.
+# Run the functional tests in a VM with two CPUs, and print their TAP.
 #
 # usage: scripts/kselftest.sh [-j] [TEST...]
 #
-# -j: several VMs, which take the tests one by one: scripts/vm/share.py. Their emulated CPUs take
-# turns, but for the tests that look for races.
-# HEARTBEAT is how long idle replicas stand still, to be looked at.
-# KVER chooses the kernel, or FLAVOUR one of scripts/kernels; the module must have
-# been built for it. With LEAKS=yes, for FLAVOUR=debug, a last test looks for leaks.
+# -j distributes the tests over several VMs (scripts/vm/share.py). Their emulated CPUs share one
+# thread, except in the tests that look for races. HEARTBEAT is the interval at which idle
+# replicas commit. KVER selects the kernel, or FLAVOUR one from scripts/kernels; the module must
+# have been built for it. With LEAKS=yes and FLAVOUR=debug, a final test checks for leaks.
 
 cd "$(dirname "$0")/.." || exit 1
 several=
@@ -18,14 +17,14 @@ if [ "${1-}" = -j ]; then
 fi
 limit=${KSELFTEST_TIMEOUT:-7000}
 cpus=2 mem=3000 leaks=true each=1800
-# What no test looks at is dear under emulation. Memory that is not cleared also hides fewer bugs.
+# Disable features that no test needs, because they are slow under emulation. Uncleared memory
+# also hides fewer bugs.
 append='init_on_alloc=0 audit=0 lsm=capability transparent_hugepage=never'
-# Debian's kernels have no fault injection, nor do they tell where they have been; of those
-# of scripts/kernels some have and do.
+# Debian's kernels have neither fault injection nor KCOV. Some of those in scripts/kernels do.
 skips='no fault injection\|no KCOV'
 case ${FLAVOUR-} in
-# kmemleak keeps a record of each allocation, which costs more than all the rest together.
-# And that is too much for 31 replicas where the CPU is emulated.
+# kmemleak records each allocation, which costs more than all other detectors together, and is
+# too slow for 31 replicas on an emulated CPU.
 debug)
 	mem=4096 skips='replicas take hours'
 	if [ -n "${LEAKS-}" ]; then

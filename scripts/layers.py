@@ -28,12 +28,12 @@ INLINE = re.compile(r"^static inline [\w \t*]*?\b(\w+)\([^;{]*?\)\n\{\n(.*?)^\}"
 NAME = re.compile(r"(?<![.>\w])(?<!struct )(?<!enum )pbft_\w+")
 STATIC = re.compile(r"^static [\w \t*]*?\b(\w+) ?[(\[=;]", re.M)
 
-# A line, what it does, and the files of which it needs one.
+# A line number, a description of the use, and the files that could satisfy it.
 Use = tuple[int, str, set[Path]]
 
 
 def code(path: Path) -> str:
-    """The file with its comments and literals blanked out, so that line numbers stay."""
+    """Return the file with comments and literals blanked out, preserving line numbers."""
     return NOT_CODE.sub(lambda found: re.sub(r"[^\n]", " ", found[0]), path.read_text("utf-8"))
 
 
@@ -66,7 +66,7 @@ def definitions(texts: dict[Path, str]) -> dict[str, set[Path]]:
 
 
 def calls(texts: dict[Path, str]) -> dict[Path, list[Use]]:
-    """What each C file uses of others, directly or by an inline function of a header."""
+    """Find what each C file uses from others, directly or through an inline function."""
     homes = definitions(texts)
     inline = {name: NAME.findall(body) for path, text in texts.items() if path.suffix == ".h"
               for name, body in INLINE.findall(text)}

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""What the module accepts by netlink, from the specification.
+"""Generate the module's netlink policies from the specification.
 
 Writes kmod/netlink/policy.c and kmod/netlink/policy.h from
 Documentation/netlink/specs/pbft.yaml: for each command that may be sent to the kernel its
@@ -17,7 +17,7 @@ import yaml  # type: ignore[import]
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 SPEC = "Documentation/netlink/specs/pbft.yaml"
 HEAD = f"/* Made by scripts/netlink-policy.py from {SPEC}. */\n"
-# The kernel tells them, nobody tells it. The specification's format has no word for that.
+# Attributes that only the kernel sends. The specification's format cannot express this.
 TOLD = {"node": {"counter"}, "recovery": {"seq", "ended"}}
 PLAIN = {"u8": "NLA_U8", "u32": "NLA_U32", "u64": "NLA_U64", "flag": "NLA_FLAG"}
 
@@ -36,7 +36,7 @@ class Spec:
         return str(self.sets[of]["name-prefix"] + name).replace("-", "_").upper()
 
     def entry(self, of: str, attr: dict[str, Any]) -> str:
-        """An attribute's line in a policy."""
+        """Return an attribute's line in a policy."""
         kind = attr["type"]
         checks = {k: self.consts.get(v, v) for k, v in attr.get("checks", {}).items()}
         if kind == "string":
@@ -60,7 +60,7 @@ class Spec:
         return f"\t[{self.constant(of, attr['name'])}] = {value},\n"
 
     def policy(self, name: str, of: str, names: list[str]) -> tuple[str, str]:
-        """(its declaration, its definition)"""
+        """Return the declaration and the definition of a policy."""
         chosen = [a for a in self.sets[of]["attributes"] if a["name"] in names]
         head = (f"const struct nla_policy pbft_{name.replace('-', '_')}_policy"
                 f"[{self.constant(of, chosen[-1]['name'])} + 1]")
@@ -69,7 +69,7 @@ class Spec:
 
 
 def make() -> dict[str, str]:
-    """The files' texts."""
+    """Return the text of each generated file."""
     spec = Spec()
     both = []
     for of, told in TOLD.items():
@@ -77,7 +77,7 @@ def make() -> dict[str, str]:
         both.append(spec.policy(of, of, [n for n in names if n not in told]))
     for op in spec.operations:
         if "request" in op.get("do", {}):
-            # a nest has the name already that its command would give it
+            # A nested attribute set already uses the name that the command's policy would get.
             name = op["name"] if op["name"] not in TOLD else op["name"] + "-told"
             both.append(spec.policy(name, "main", op["do"]["request"]["attributes"]))
     guard = "PBFT_POLICY_H"

@@ -21,7 +21,7 @@ HEAD = "# Written by scripts/once.py, when a test has passed: its name, a digest
 
 
 def digest(command: list[str]) -> str:
-    """Of the command and all its inputs."""
+    """Return the digest of the command and all its inputs."""
     said = subprocess.run([command[0], "-i", *command[1:]], cwd=TOP, stdout=subprocess.PIPE,
                           text=True, check=True).stdout
     total = hashlib.sha256(repr(command).encode())
@@ -35,7 +35,7 @@ def digest(command: list[str]) -> str:
 
 
 def record(name: str, value: str) -> None:
-    """Several may do so at a time."""
+    """Record a pass. Several processes may do so concurrently."""
     os.makedirs(os.path.dirname(PASSED), exist_ok=True)
     with open(PASSED, "a+", encoding="ascii") as text:
         fcntl.flock(text, fcntl.LOCK_EX)

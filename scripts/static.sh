@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# static.sh [CHECK...]: what can be found without running anything. Prints TAP.
+# static.sh [CHECK...]: run the static checks. Prints TAP.
 #
 #   w1          the module with W=1 and sparse
 #   clang       the module with clang, in a tree that clang configured
@@ -14,8 +14,8 @@
 #   netlink     the module accepts what its netlink specification says
 #   mutants     the bugs for the core can still be planted (selftests/mutants)
 #
-# With CHANGED=1 only files that differ from the last commit are looked at, where the check is one
-# of single files. The tools of the kernel come from Debian's linux-source.
+# With CHANGED=1, the checks of single files only examine files that differ from the last
+# commit. The kernel's tools come from Debian's linux-source.
 
 # shellcheck disable=SC2317,SC2086,SC2048 # called by name; lists of words
 set -u
@@ -25,7 +25,7 @@ out=$B/static
 count=0 bad=0
 mkdir -p "$out"
 
-# Left out for all C, and why:
+# checkpatch rules that are disabled for all C code, and why:
 #   FILE_PATH_CHANGES, SPDX_LICENSE_TAG	about patches, not files
 #   CAMELCASE				names of libraries and of QEMU's
 #   MACRO_ARG_REUSE			tables of attributes are made with such
@@ -41,15 +41,15 @@ kernel_ignore=FILE_PATH_CHANGES,SPDX_LICENSE_TAG,CAMELCASE,MACRO_ARG_REUSE,LONG_
 kernel_ignore=$kernel_ignore,OPEN_ENDED_LINE,PARENTHESIS_ALIGNMENT,BIT_MACRO
 kernel_ignore=$kernel_ignore,UNCOMMENTED_DEFINITION,EMBEDDED_FUNCTION_NAME,TYPO_SPELLING
 kernel_ignore=$kernel_ignore,ALLOC_WITH_MULTIPLY
-# For programs, which have libc in place of the kernel's headers: types,
-# attributes, volatile sig_atomic_t, declarations of what a shim stands for.
+# Programs use libc instead of the kernel's headers, so also disable the rules about types,
+# attributes, volatile sig_atomic_t and the declarations in the compatibility headers.
 program_ignore=$kernel_ignore,PREFER_KERNEL_TYPES,PREFER_DEFINED_ATTRIBUTE_MACRO,VOLATILE
 program_ignore=$program_ignore,AVOID_EXTERNS,NEW_TYPEDEFS,MINMAX,STATIC_CONST_CHAR_ARRAY
 program_ignore=$program_ignore,COMPLEX_MACRO,QUOTED_WHITESPACE_BEFORE_NEWLINE,MISSING_SPACE
 
 usage()
 {
-	sed -n '3,18s/^# \{0,1\}//p' "$0"
+	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
 
 result()	# STATUS NAME LOG
@@ -65,7 +65,7 @@ result()	# STATUS NAME LOG
 	fi
 }
 
-# What git knows or would take. Of a tree that it will not look at, what was not built.
+# List the tracked and unignored files. Outside of a usable git tree, list all but build output.
 listed()
 {
 	local pattern
@@ -94,7 +94,8 @@ scripts_of()
 	sources | xargs -r awk -v first="$1" '$0 ~ first { print FILENAME } { nextfile }'
 }
 
-# These have no types, or lines that flake8 would break. One that is rewritten leaves the list.
+# These files lack type annotations or fail flake8. Remove a file from the list once it is
+# rewritten.
 old_python='scripts/(blackouts|demo)
 scripts/vm/(vm|vmlib/.*)
 selftests/bench/(insn|run|benchlib/.*).py
@@ -102,7 +103,7 @@ selftests/(coverage|mutants)/run.py
 selftests/mutants/bugs.py
 selftests/scenarios/mutate.py'
 
-# What a check looks at.
+# List the files that a check examines.
 files_of()
 {
 	case $1 in
@@ -114,7 +115,7 @@ files_of()
 	esac
 }
 
-# no_warnings LOG: fails if a compiler, sparse or modpost had something to say
+# no_warnings LOG: fail if the compiler, sparse or modpost printed a warning
 no_warnings()
 {
 	! grep -E 'warning:|WARNING:|:[0-9]+: error|\.[ch]:[0-9]+:[0-9]+: ' "$1" |
@@ -157,7 +158,8 @@ clang()
 	local ver
 	ver=$(scripts/vm/kernel-version) || exit 1
 	prepare tree-clang LLVM=1 || { result 1 'a tree for clang' "$out/tree-clang.prepare"; return; }
-	# Only a whole kernel knows what it exports: Debian's, of the same series.
+	# Only a full build yields Module.symvers, so use that of Debian's kernel of the same
+	# series.
 	cp "/lib/modules/$ver/build/Module.symvers" "$out/tree-clang/" || exit 1
 	module 'the module, clang: no warning' clang KDIR="$PWD/$out/tree-clang" \
 		KFLAGS='LLVM=1 W=1'
@@ -182,7 +184,7 @@ checkpatch()
 	style_tests
 }
 
-# Reports are lines on standard output; spatch itself speaks on the other.
+# Findings go to standard output, and spatch's own messages to standard error.
 semantic_patch()	# FILE DIR
 {
 	local said
@@ -194,7 +196,7 @@ semantic_patch()	# FILE DIR
 }
 export -f semantic_patch
 
-# Left out are those few that need a compiler for OCaml, and are about patches to drivers.
+# Skip the few semantic patches that need an OCaml compiler; they concern drivers.
 coccinelle()
 {
 	local dir=$out/cocci log=$out/coccinelle.log status=0 from=$linux/scripts/coccinelle
@@ -228,7 +230,7 @@ python()
 	files_of python >"$out/python"
 	xargs -r flake8 <"$out/python" >"$out/flake8.log" 2>&1
 	result $? 'flake8: Python' "$out/flake8.log"
-	# one by one, since names of scripts need not differ
+	# Check one file at a time, because mypy rejects scripts with the same name.
 	xargs -r -P "$(nproc)" -n 1 mypy --strict --ignore-missing-imports --follow-imports=silent \
 		--cache-dir="$out/mypy" <"$out/python" >"$out/mypy.log" 2>&1
 	result $? 'mypy: Python' "$out/mypy.log"
@@ -258,7 +260,7 @@ netlink()
 	result $? 'netlink: policies are as the specification says' "$out/netlink.log"
 }
 
-# For scripts/once.py: what a check depends on.
+# Print the inputs of a check for scripts/once.py.
 inputs()
 {
 	files_of "$1"

@@ -7,8 +7,8 @@
 #	make -C selftests list
 #	make -C selftests long				the same at length: hours under TCG
 #
-# TAP goes to standard output; the exit status is that of the worst test. Below
-# kselftest/ are the tests, what a kernel must have (config) and their time (settings).
+# TAP goes to standard output, and the exit status is that of the worst test. kselftest/ holds
+# the tests, the kernel options that they need (config) and their timeout (settings).
 
 TESTS ?=
 timeout := $(shell sed -n 's/^timeout=//p' kselftest/settings)
@@ -25,7 +25,7 @@ run_tests: all
 list:
 	@./run.sh -l
 
-# The guest's environment is its own: what is long is said on the command line.
+# The guest does not inherit the environment, so the test sizes are passed on the command line.
 long: all
 	../scripts/vm/vm run --smp 2 --mem 1024 --timeout 14400 -- \
 		env ALLOW_SKIP="no KCOV" TEARDOWNS=1000 FUZZ_COUNT=60000 ROUNDS=60 OPS=1500 \

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0
 # shellcheck shell=dash disable=SC2034,SC2153,SC2154 # a part of lib.sh
-# lib-clients.sh: the clients of the tests' clusters, and what clients and replicas
-# must agree on afterwards. Sourced by lib.sh.
+# lib-clients.sh: client workloads for the test clusters, and checks that clients and replicas
+# agree afterwards. Sourced by lib.sh.
 
 # ---- clients ------------------------------------------------------------------------
 
-# kv ARGUMENT...: as client 100
+# kv ARGUMENT...: run pbft-kv as client 100
 kv()
 {
 	in_ns c pbft-kv -c "$CONF" -i 100 -k "$KEYS/client-100.key" -q -t "$PATIENCE" "$@"
@@ -20,15 +20,15 @@ kv_as()
 		-t "$PATIENCE" "$@"
 }
 
-# records FILE FIRST LAST [BYTES]: as pbft-kv load reads them, and how long values are
+# records FILE FIRST LAST [BYTES]: write records for pbft-kv load, with values of BYTES bytes
 records()
 {
 	filling=$(head -c "${4:-40}" /dev/zero | tr '\0' .)
 	seq "$2" "$3" | sed "s/.*/key-&\tvalue of & $filling/" >"$1"
 }
 
-# null_with_answers [fail]: three replicas of the null service, and nl-answers for one that
-# answers as it does. A batch comes soon, also when no client asks for any.
+# null_with_answers [fail]: start three null-service replicas, and a fourth with nl-answers as
+# its daemon. The heartbeat is short, so batches are ordered even without clients.
 null_with_answers()
 {
 	make_net 4
@@ -71,8 +71,8 @@ load_rounds()
 	done
 }
 
-# start_long_load NAME CLIENT COUNT: as start_load, but COUNT new records follow again and again.
-# So the load outlasts a test that is slow to make its fault.
+# start_long_load NAME CLIENT COUNT: like start_load, but load COUNT new records repeatedly, so
+# that the load outlasts a test that is slow to inject its fault
 start_long_load()
 {
 	: >"$T/$1.acked"
@@ -80,15 +80,15 @@ start_long_load()
 	LOAD=$PID
 }
 
-# end_long_load NAME: its status
+# end_long_load NAME: stop the load and return its status
 end_long_load()
 {
 	: >"$T/$1.enough"
 	wait_load
 }
 
-# compacted I: its journal has begun anew, or gets more to do. A replica that lags fetches states,
-# and writes less than the others.
+# compacted I: succeed if the replica's journal was compacted, and otherwise add load. A lagging
+# replica fetches states, and so writes less than the others.
 compacted()
 {
 	field_is "$1" compactions -gt 0 && return
@@ -97,7 +97,7 @@ compacted()
 	return 1
 }
 
-# acked NAME: how many
+# acked NAME: print the number of acknowledged records
 acked()
 {
 	wc -l <"$T/$1.acked"
@@ -108,7 +108,7 @@ acked_reach()
 	[ "$(acked "$1")" -ge "$2" ]
 }
 
-# wait_load: until it is done; its status
+# wait_load: wait for the load to finish, and return its status
 wait_load()
 {
 	wait_until gone "$LOAD" || return 1
@@ -128,15 +128,15 @@ start_bench()
 	BENCH=$PID
 }
 
-# wait_bench: until it is done; its status
+# wait_bench: wait for pbft-bench to finish, and return its status
 wait_bench()
 {
 	wait_until gone "$BENCH" || return 1
 	wait "$BENCH"
 }
 
-# history_suite NAME: every operation of start_bench was answered, and rightly, also
-# with what was seen of this cluster before
+# history_suite NAME: check that every operation of start_bench was answered, and that the
+# history is consistent, including this cluster's earlier histories
 history_suite()
 {
 	check "$1: all operations of the clients are answered" wait_bench
@@ -144,7 +144,7 @@ history_suite()
 	check "$1: what they saw is linearizable" check-history "$T/$NAME.histories"
 }
 
-# client_suite RECORDS: what any cluster must do, whatever its replicas run on.
+# client_suite RECORDS: basic client checks that every kind of cluster must pass
 client_suite()
 {
 	check "put" kv put alpha one
@@ -164,14 +164,14 @@ client_suite()
 	check "read back and compared" kv_as 101 verify "$T/many.rec"
 }
 
-# replaced_client: when another program becomes the same client, the one before is told
+# replaced_client: a client gets an error when another program takes over its id
 replaced_client()
 {
 	mkfifo "$T/late"
 	records "$T/late.rec" 1 1
 	background late ip netns exec "${NS}c" pbft-kv -c "$CONF" -i 100 \
 		-k "$KEYS/client-100.key" -q -t "$PATIENCE" load "$T/late"
-	# it has begun its session when it opens the file
+	# The client has started its session by the time it opens the file.
 	{
 		kv put newer session >/dev/null
 		cat "$T/late.rec"
@@ -179,7 +179,7 @@ replaced_client()
 	wait_until gone "$PID" && grep "newer session of this client" "$T/late.log"
 }
 
-# agree NAME ID...: wait until same_NAME, else tell where each of them is
+# agree NAME ID...: wait until same_NAME succeeds; on timeout print each replica's position
 agree()
 {
 	aspect=$1
@@ -203,8 +203,8 @@ running()
 	done
 }
 
-# same_checkpoint_soon ID...: an idle cluster comes to its next checkpoint at one batch
-# a heartbeat; the last of the clients takes it there
+# same_checkpoint_soon ID...: like same_checkpoint, but the last client sends operations to
+# reach the next checkpoint, because an idle cluster commits only one batch per heartbeat
 same_checkpoint_soon()
 {
 	same_checkpoint "$@" && return
@@ -212,7 +212,7 @@ same_checkpoint_soon()
 	return 1
 }
 
-# agree_suite ID...: these replicas have executed the same
+# agree_suite ID...: check that these replicas have executed the same batches
 agree_suite()
 {
 	check "the replicas' logs are the same" agree head "$@"

@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0
 # shellcheck shell=dash disable=SC2034,SC2153,SC2154 # beside lib.sh
-# lib-disk.sh: disks of the tests' replicas, with their faults. Sourced after lib.sh by
-# tests that need them.
+# lib-disk.sh: disks for the tests' replicas, with fault injection. Source it after lib.sh.
 #
 # The disk of replica i is a file in memory behind a loop device. On it are, in order,
 #	${NS}l$i	dm-log-writes, if DISK_LOG is set: each write and flush is logged
 #	${NS}d$i	linear: what is faulty is faulty here
 #	${NS}j$i	linear: its first JOURNAL_MB megabytes, for a journal
 #	${NS}f$i	linear: the rest; ext4, mounted at $DISKS/m$i, if DISK_FS is set
-# Without DISK_FS the journal has all of it.
+# Without DISK_FS the journal uses the whole disk.
 
 JOURNAL_MB=16
 FS_MB=48
@@ -20,10 +19,10 @@ TEST_LOOPS=
 TEST_MOUNTS=
 SECTORS_MB=2048			# sectors of a megabyte
 
-# dmsetup makes the nodes: nobody else does in a bare guest.
+# A bare guest has no udev, so dmsetup must create the device nodes.
 export DM_DISABLE_UDEV=1
 
-# need_disks MB: memory for them. A test without device-mapper is skipped, and says so.
+# need_disks MB: reserve memory for the disks. Skip the test if there is no device-mapper.
 need_disks()
 {
 	modprobe -a loop dm-mod dm-flakey dm-log-writes >"$T/check" 2>&1
@@ -35,13 +34,13 @@ need_disks()
 	need losetup mkfs.ext4 disk-log
 	mkdir -p "$DISKS"
 	mount -t tmpfs -o size="$1M" none "$DISKS" || bail "no tmpfs for disks"
-	# ip netns exec copies all mounts: what is unmounted here must go there, too
+	# ip netns exec copies all mounts, so unmounts here must propagate to those copies.
 	mount --make-shared "$DISKS" || bail "mounts cannot be shared"
 	trap 'end_all; exit 130' INT TERM HUP
 	trap end_all EXIT
 }
 
-# The replicas end first: they hold the disks.
+# Stop the replicas first, because they hold the disks open.
 end_all()
 {
 	code=$?
@@ -73,7 +72,7 @@ disk_sectors()
 	echo $(((JOURNAL_MB + ${DISK_FS:+$FS_MB} + 0) * SECTORS_MB))
 }
 
-# disk_new I: blank, or with an empty file system in its second part
+# disk_new I: create a blank disk, or one with an empty file system in its second partition
 disk_new()
 {
 	rm -f "$DISKS/d$1"
@@ -96,7 +95,7 @@ dm()
 	TEST_DM="$NS$1 $TEST_DM"
 }
 
-# disk_on I: the machine has its disk
+# disk_on I: attach the disk
 disk_on()
 {
 	sectors=$(disk_sectors)
@@ -153,8 +152,8 @@ start_on_disk()
 	wait_all wait_active
 }
 
-# disk_fault I TABLE...: from now on; % stands for what is below. What was on its
-# way arrives, nothing is flushed for it.
+# disk_fault I TABLE...: load this device-mapper table, where % is the underlying device. I/O in
+# flight completes, but nothing is flushed.
 disk_fault()
 {
 	id=$1
@@ -164,12 +163,12 @@ disk_fault()
 		dmsetup resume --noflush --nolockfs "${NS}d$id"
 }
 
-# All fails; writes only; nothing.
+# Fail all I/O, fail only writes, or remove the fault.
 disk_dead()	{ disk_fault "$1" error; }
 disk_unwritable() { disk_fault "$1" flakey % 0 0 1 1 error_writes; }
 disk_well()	{ disk_fault "$1" linear % 0; }
 
-# disk_off I: no replica uses it any more. Its log is complete then.
+# disk_off I: detach a disk that no replica uses any more, which completes its write log
 disk_off()
 {
 	if [ -n "$DISK_FS" ]; then
@@ -189,7 +188,7 @@ disk_off()
 		done
 }
 
-# disk_rebuild I OPTION...: of the disk's log, as disk-log rebuild
+# disk_rebuild I OPTION...: rebuild the disk from its write log; see disk-log rebuild
 disk_rebuild()
 {
 	id=$1
@@ -200,7 +199,7 @@ disk_rebuild()
 
 # ---- bits that turn over --------------------------------------------------------------
 
-# flip FILE OFFSET: its lowest bit
+# flip FILE OFFSET: flip the lowest bit of that byte
 flip()
 {
 	byte=$(od -An -tu1 -j "$2" -N 1 "$1" | tr -d ' ')
@@ -209,7 +208,7 @@ flip()
 		dd of="$1" bs=1 seek="$2" conv=notrunc 2>/dev/null
 }
 
-# places WORD FILE: all of them; a database keeps old copies of its pages for a while
+# places WORD FILE: print every offset of WORD, because a database keeps old copies of its pages
 places()
 {
 	strings -t d "$2" | awk -v word="$1" '{

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0
 # shellcheck shell=dash disable=SC2154 # beside lib.sh
-# lib-fail.sh: allocations that fail when told to. Sourced after lib.sh by tests that
-# need them: by fault injection, on kernels that have it (see scripts/kernels), or by
-# kprobes, in each place of the module once (see kselftest/failsites).
+# lib-fail.sh: allocation failures on demand. Source it after lib.sh. It uses either the
+# kernel's fault injection, where available (see scripts/kernels), or kprobes that fail each of
+# the module's allocation sites once (see kselftest/failsites).
 
 debug=/sys/kernel/debug
 
-# control ATTRIBUTE VALUE: of both injectors
+# control ATTRIBUTE VALUE: set an attribute of both fault injectors
 control()
 {
 	for injector in failslab fail_page_alloc; do
@@ -14,8 +14,8 @@ control()
 	done
 }
 
-# need_injection: nothing fails yet but what says so by fail-nth, and that in allocations
-# that may sleep, too
+# need_injection: configure the injectors so that only allocations selected by fail-nth fail,
+# including those that may sleep
 need_injection()
 {
 	if [ ! -d $debug/failslab ] || [ ! -d $debug/fail_page_alloc ] ||
@@ -42,7 +42,7 @@ end_failsites()
 	finish
 }
 
-# It must be there before pbft is loaded.
+# The module failsites must be loaded before pbft.
 need_failsites()
 {
 	if [ ! -d $debug/kprobes ]; then
@@ -54,19 +54,20 @@ need_failsites()
 	[ ! -d /sys/module/pbft ] || wait_until rmmod pbft || bail "pbft cannot be unloaded"
 }
 
-# fail_next [WHO...]: the next new place
+# fail_next [WHO...]: fail the next allocation site that has not failed yet
 fail_next()
 {
 	echo "$*" >$FAIL/fail
 }
 
-# fail_all N [WHO...]: every new place from now on, but for N allocations after each
+# fail_all N [WHO...]: fail every new site from now on, skipping N allocations after each
+# failure
 fail_all()
 {
 	echo "$*" >$FAIL/fail
 }
 
-# places: where one has failed
+# places: print the allocation sites that have failed
 places()
 {
 	wc -l <$FAIL/failed
@@ -77,8 +78,8 @@ has_failed()
 	! read -r _ <$FAIL/fail
 }
 
-# each_fails WHO UNDO COMMAND...: run it until it meets no place any more where none of WHO's
-# has failed. It must say that there was no memory, or do its work without.
+# each_fails WHO UNDO COMMAND...: repeat the command until every allocation site that WHO
+# reaches has failed once. Each run must either report a lack of memory or succeed.
 each_fails()
 {
 	who=$1

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0
 # shellcheck shell=dash
-# lib.sh: what the functional tests share. A test sources it, makes a cluster of
-# network namespaces on one bridge, and prints TAP. Everything it makes has the
-# test's own prefix and goes when the test ends, by process id and by name.
+# lib.sh: the library of the functional tests. A test sources it, creates a cluster of network
+# namespaces on one bridge, and prints TAP. Everything that it creates has the test's prefix,
+# and is removed by process id or by name when the test ends.
 #
-# Replica i listens in namespace $NS$i, clients live in ${NS}c, the bridge in
-# ${NS}b. A replica of kind k is an instance "r" of the kernel with a pbftd bound
-# to it, u is pbftd --userspace, n an instance with the null service, e a malicious
-# replica (evil-replica) with the traits in $TRAITS, x one that is not started.
+# Replica i listens in namespace $NS$i, clients run in ${NS}c, and the bridge is in ${NS}b. The
+# kinds of replica are: k, a kernel instance "r" with a pbftd bound to it; u, pbftd --userspace;
+# n, an instance with the null service; e, a Byzantine replica (evil-replica) with the
+# behaviours in $TRAITS; and x, a replica that is not started.
 
 set -u
 NS=pb$$-
@@ -71,7 +71,7 @@ check_is()
 	}
 }
 
-# refused SENTENCE COMMAND...: it fails and says so
+# refused MESSAGE COMMAND...: succeed if the command fails with this error message
 refused()
 {
 	sentence=$1
@@ -84,7 +84,7 @@ refused()
 	grep -q -F "$sentence" "$T/refused"
 }
 
-# run_tap COMMAND...: a program that prints TAP; its tests become this one's
+# run_tap COMMAND...: run a program that prints TAP, and count its tests as ours
 run_tap()
 {
 	"$@" >"$T/tap" 2>&1
@@ -103,7 +103,7 @@ run_tap()
 	grep -q '^not ok ' "$T/tap" || check_is "its exit status" "$code" 0
 }
 
-# What is left cannot be tested.
+# Abort the test, because the remaining checks cannot run.
 bail()
 {
 	ok 1 "$1"
@@ -143,7 +143,7 @@ need()
 	done
 }
 
-# The kernel module, loaded if it can be.
+# Load the kernel module if necessary and possible.
 need_module()
 {
 	[ -d /sys/module/pbft ] && return
@@ -163,8 +163,8 @@ now()
 	echo "${up%.*}${up#*.}0"
 }
 
-# wait_until COMMAND...: until it succeeds or the deadline has passed. Each look starts programs,
-# which is dear on an emulated processor, so the pause grows from 0.1 to 0.7 seconds.
+# wait_until COMMAND...: repeat it until it succeeds or the deadline passes. Each attempt starts
+# programs, which is slow under emulation, so the pause grows from 0.1 to 0.7 seconds.
 wait_until()
 {
 	local up wait_end wait_looks=0
@@ -178,7 +178,7 @@ wait_until()
 	done
 }
 
-# background LOG COMMAND...: PID is set; ended when the test ends
+# background LOG COMMAND...: start it and set PID; it is killed when the test ends
 background()
 {
 	log=$1
@@ -198,7 +198,7 @@ gone()
 	! alive "$1"
 }
 
-# end PID [SIGNAL]: and wait for it
+# end PID [SIGNAL]: signal the process and wait for it
 end()
 {
 	kill -"${2:-TERM}" "$1" 2>/dev/null
@@ -237,7 +237,7 @@ in_ns()
 	shift
 	case "$1 ${2-}" in
 	'pbftctl trace') ip netns exec "$ns" "$@" ;;
-	# they need no /sys of their own, and mounting one takes longer than they do
+	# Use nsenter, because these tools need no private /sys and mounting one is slow.
 	'pbftctl '* | 'pbft-kv '*) nsenter -n"/var/run/netns/$ns" "$@" ;;
 	*) ip netns exec "$ns" "$@" ;;
 	esac
@@ -252,7 +252,7 @@ add_netns()
 	done
 }
 
-# address I: of replica I; c is the client, s a stranger
+# address I: print the address of replica I; c is the client host, and s an unknown host
 address()
 {
 	host=$1
@@ -294,7 +294,7 @@ add_host()
 	END
 }
 
-# link I up|down: while it is down nobody can help a replica over what it has forgotten
+# link I up|down: set the replica's link; while it is down, peers cannot resend what it has lost
 link()
 {
 	ip -n "$NS$1" link set eth0 "$2"
@@ -316,10 +316,10 @@ make_net()
 
 # ---- clusters ----------------------------------------------------------------------
 
-# make_conf N [Key=Value...]: $CONF and $KEYS for replicas 0..N-1, clients $CLIENTS.
-# Idle clusters move slowly, so that replicas can be seen to agree. All replicas share this
-# machine, so together they send at most 1000 STATUS messages a second: a busy emulator that loses
-# some would be asked for more, and never catch up.
+# make_conf N [Key=Value...]: create $CONF and $KEYS for replicas 0..N-1 and the clients
+# $CLIENTS. Idle clusters commit slowly, so that their replicas can be compared. The replicas
+# together send at most 1000 STATUS messages a second, because an overloaded emulator that drops
+# some would trigger retransmissions and never catch up.
 make_conf()
 {
 	count=$1
@@ -375,7 +375,7 @@ start_daemon()
 	eval "DAEMON_$1=$PID"
 }
 
-# crash I [SIGNAL]: instance and daemon are gone, without a word to anybody
+# crash I [SIGNAL]: kill the daemon and destroy the instance, without an orderly shutdown
 crash()
 {
 	in_ns "$1" pbftctl del "$NAME"
@@ -394,7 +394,7 @@ start_user()
 	eval "DAEMON_$id=$PID"
 }
 
-# start_null I [OPTION...]: an instance that is its own application
+# start_null I [OPTION...]: start an instance with the built-in null service
 start_null()
 {
 	id=$1
@@ -450,9 +450,9 @@ for_kind()
 	done
 }
 
-# start_cluster KIND... : one of k, u, n, e, x for each replica, all new. The slow parts
-# come first: a replica that waits long for the others starts a view change, and
-# is then not active in the view that they work in.
+# start_cluster KIND...: start a new cluster, with one of k, u, n, e, x for each replica. The
+# slow steps come first, because a replica that waits long for the others starts a view change,
+# and is then not active in their view.
 start_cluster()
 {
 	KINDS="$*"
@@ -485,7 +485,7 @@ wait_all()
 
 # ---- looking at replicas -------------------------------------------------------------
 
-# in_kernel I: is this replica an instance?
+# in_kernel I: succeed if this replica is a kernel instance
 in_kernel()
 {
 	case $(kind "$1") in
@@ -510,13 +510,13 @@ shows()
 	in_ns "$1" pbftctl show "$NAME" | grep -q -e "$2"
 }
 
-# daemon_says I PATTERN: in its log
+# daemon_says I PATTERN: succeed if the daemon's log matches
 daemon_says()
 {
 	grep -q -e "$2" "$T/pbftd-$NAME-$1.log"
 }
 
-# wait_says I CONDITION PATTERN: pbftctl wait gives up, with these words
+# wait_says I CONDITION PATTERN: pbftctl wait must time out with a matching message
 wait_says()
 {
 	in_ns "$1" pbftctl wait "$NAME" "$2" --timeout 1ms 2>&1 | grep -q -e "timeout.*$3"
@@ -546,7 +546,7 @@ values()
 		}' "$shown"
 }
 
-# fields I KEY...: of one moment
+# fields I KEY...: print these fields from a single status query
 fields()
 {
 	status "$1" >"$T/status" 2>/dev/null || return 1
@@ -620,23 +620,23 @@ in_a_view()
 	[ "${3-}" = false ]
 }
 
-# find_primary I: sets VIEW, in which replica I is active, and its PRIMARY. A busy machine changes
-# views by itself, so both are of one moment.
+# find_primary I: set VIEW to replica I's active view, and PRIMARY to its primary. Both come
+# from one query, because a busy machine may change views at any time.
 find_primary()
 {
 	wait_until in_a_view "$1"
 }
 
-# counter I NAME: of the instance
+# counter I NAME: print a counter of the instance
 counter()
 {
 	field "$1" "$2"
 }
 
-# same KEY KEY ID...: do these replicas have the same value beside the same number? They
-# are looked at together, but move on meanwhile. So what each had since agree() began
-# to look is remembered: those that had a number in common are of one mind, so are
-# those who are so with the same third, and no two may differ.
+# same KEY KEY ID...: succeed if these replicas have the same value at the same sequence number.
+# The replicas advance between queries, so all samples since agree() began are kept. Two
+# replicas agree if they share a sample, agreement is transitive, and no two samples may
+# conflict.
 same()
 {
 	keys="$1 $2"
@@ -671,7 +671,7 @@ same()
 		}' "$T/had"
 }
 
-# Have these replicas executed the same? Compared where they have come equally far.
+# Succeed if these replicas have the same log head at equal sequence numbers.
 same_head()
 {
 	same last_exec chain "$@"

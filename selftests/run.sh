@@ -4,10 +4,9 @@
 #
 # Run it as root where the module may be loaded, best in a VM:
 #	scripts/vm/vm run --mem 512 -- /selftests/run.sh
-# A test fails on "not ok", a plan that is missing or not kept, a skip that
-# ALLOW_SKIP (a basic regular expression on the test's lines) does not allow, an
-# exit status, a complaint of the kernel, or when it takes longer than -t allows.
-# The last line of a good run is "# PASS".
+# A test fails on "not ok", a missing or unfulfilled plan, a skip that ALLOW_SKIP (a basic
+# regular expression on the test's lines) does not allow, a nonzero exit status, a kernel
+# warning, or a timeout (-t). The last line of a successful run is "# PASS".
 
 here=$(cd "$(dirname "$0")" && pwd)
 tests=$here/kselftest
@@ -16,10 +15,10 @@ ALLOW_SKIP=${ALLOW_SKIP:-}
 
 usage()
 {
-	sed -n '3,10s/^# \{0,1\}//p' "$0"
+	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
 
-# The longest first, for those who share them out.
+# List the longest tests first, so that they are distributed evenly over several VMs.
 longest=' blackout doctor sizes journal journal_crash teardown_load journal_fault recover_schedule'
 longest="$longest fail_sites malicious recover journal_rot nl_fuzz partition tentative "
 list()
@@ -51,7 +50,7 @@ out=$(mktemp) || exit 1
 trap 'rm -f "$out" "$out.status"' EXIT
 
 splat='WARNING:|BUG:|Oops|KASAN|KFENCE|UBSAN|Kernel panic|general protection|nable to handle|INFO: |detected .*stall|possible .*deadlock|suspicious RCU|refcount_t:|list_(add|del) corruption|scheduling while atomic|sleeping function|unregister_netdevice: waiting|memory leak|unreferenced object|ODEBUG:|leaked reference|Call Trace'
-# Races that KCSAN sees in the kernel itself or in its bridges, and in no other module.
+# Ignore KCSAN reports that involve only the kernel itself or the bridge module.
 not_ours='KCSAN: \([^[]\|\[bridge]\)*$'
 
 seconds()
@@ -59,14 +58,14 @@ seconds()
 	cut -d . -f 1 /proc/uptime
 }
 
-# What the kernel said since this test's mark.
+# Print the kernel's warnings since this test's marker in the log.
 complaints()
 {
 	dmesg | sed -n "/selftest $$ $1 begins/,\$p" | grep -E "$splat" | grep -v "$not_ours" |
 		head -n 20
 }
 
-# judge TEST STATUS: why it failed, or nothing
+# judge TEST STATUS: print why the test failed, or nothing if it passed
 judge()
 {
 	good=$(grep -c '^ok ' "$out")

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0
-# Kernels that complain; see build.sh.
+# Debug kernels; see build.sh.
 
 FLAVOUR ?= debug
 karch = $(if $(filter uml,$(FLAVOUR)),um,x86)
 debug-version = $(shell scripts/kernels/build.sh --version $(FLAVOUR))
 
-# Kernels differ in what they instrument unasked: UML nothing with UBSAN, and none of
-# these anything with KCOV, by which the netlink fuzzer is guided.
+# Request instrumentation explicitly: by default UML does not apply UBSAN, and none of these
+# kernels applies KCOV, which guides the netlink fuzzer.
 instrumented := UBSAN_SANITIZE=y KCOV_INSTRUMENT=y
 
 .PHONY: debug-kernel debug-modules check-debug
@@ -14,7 +14,7 @@ instrumented := UBSAN_SANITIZE=y KCOV_INSTRUMENT=y
 debug-kernel:
 	scripts/kernels/build.sh $(FLAVOUR)
 
-# pbft.ko for it, what its tests load beside it, and the module that plants bugs.
+# Build pbft.ko, the tests' helper modules and the module that plants bugs for a debug kernel.
 debug-modules:
 	$(MAKE) modules test-modules KVER=$(debug-version) ARCH=$(karch) KFLAGS='$(instrumented)'
 	@mkdir -p $(B)/kmod/$(debug-version)/plant

@@ -1,18 +1,18 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# build.sh [FLAVOUR]: build a kernel that complains, from Debian's linux-source.
+# build.sh [FLAVOUR]: build a debug kernel from Debian's linux-source.
 #
 #   debug   KASAN, lockdep, kmemleak, UBSAN, debug objects, failing allocations (x86)
 #   lite    the cheaper half of these (x86)
 #   kcsan   data races (x86)
 #   uml     debug without kmemleak and SMP, as a process of the host
 #
-# The build tree is build/kernels/FLAVOUR, for modules to be built against; the
-# kernel itself goes to where scripts/vm finds it. Does nothing when both are there
-# and made from this source, compiler and configuration.
+# The build tree, against which modules are built, is build/kernels/FLAVOUR. The kernel is
+# installed where scripts/vm looks for it. Nothing is done if both exist and match the current
+# source, compiler and configuration.
 #
-# build.sh --version FLAVOUR prints the version of a kernel that was built,
-# build.sh --source where the source is, unpacked now if need be.
+# build.sh --version FLAVOUR prints the version of a built kernel. build.sh --source prints the
+# path of the source, and unpacks it if necessary.
 
 set -e
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
@@ -28,7 +28,7 @@ die()
 
 usage()
 {
-	sed -n '3,15s/^# \{0,1\}//p' "$0"
+	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
 
 mode=build
@@ -55,7 +55,7 @@ if [ $mode = version ]; then
 fi
 
 "$top/scripts/deps.sh" kernels >&2
-# The series that the distribution's linux-source stands for: 6.1 on Debian 12, 6.12 on 13.
+# The series of the distribution's linux-source: 6.1 on Debian 12, 6.12 on 13.
 series=${LINUX_SOURCE:-$(dpkg-query -W -f '${Depends}' linux-source |
 	sed 's/^linux-source-\([0-9.]*\).*/\1/')}
 tarball=/usr/src/linux-source-$series.tar.xz
@@ -63,20 +63,19 @@ tarball=/usr/src/linux-source-$series.tar.xz
 package=$(dpkg-query -W -f '${Version}' "linux-source-$series")
 source=$trees/source-$package
 
-# Only the network's code, which holds pbft.ko's sockets and packets, checks its own
-# accesses, as the modules do that are built against the tree: the rest of the kernel is not
-# what is tested. Its allocators know what is free all the same. Make expands this for
-# each directory.
+# Instrument only the network code, which handles pbft.ko's sockets and packets, and the modules
+# built against this tree, because the rest of the kernel is not under test. The allocators
+# still track freed memory. Make expands this for each directory.
 # shellcheck disable=SC2016 # for make
 checked='$(if $(filter net/% drivers/net/%,$(obj)/),y,n)'
 
-# They are written for Linux 6.1, and do not apply to other series.
+# The patches are written for Linux 6.1, and do not apply to other series.
 patches()
 {
 	[ "$series" != 6.1 ] || cat "$here"/*.patch
 }
 
-# Everything that decides what comes out.
+# Print all inputs that determine the resulting kernel.
 recipe()
 {
 	echo "$package $flavour $checked"
@@ -94,8 +93,8 @@ up_to_date()
 	[ -r "$kernels/$ver/boot/vmlinuz-$ver" ]
 }
 
-# The tarball holds one directory. Unpacked and patched beside its place, then
-# moved there. Build trees of other flavours go on using it, so it never differs.
+# The tarball holds one directory, which is unpacked and patched under a temporary name and then
+# renamed. The build trees of all flavours share it, so it must not differ between them.
 unpack()
 {
 	patches >"$trees/patches"
@@ -126,7 +125,7 @@ kmake()
 configure()
 {
 	kmake -s tinyconfig >"$log" 2>&1
-	# A tiny configuration, in which the fragments' lines come last and win.
+	# Start from a minimal configuration. The fragments come last, so they override it.
 	for f in $fragments; do
 		cat "$here/$f.config"
 	done >"$tree/wanted"
@@ -135,7 +134,7 @@ configure()
 	kmake -s olddefconfig >>"$log" 2>&1
 }
 
-# A symbol whose dependencies are not met vanishes without a word.
+# Kconfig silently drops a symbol whose dependencies are not met, so check each one.
 check_config()
 {
 	missing=$(while IFS= read -r line; do
@@ -147,7 +146,7 @@ check_config()
 	[ -z "$missing" ] || die "this kernel cannot be configured with" "$missing"
 }
 
-# Where scripts/vm looks for kernels. Debug symbols of modules stay behind.
+# Install the kernel where scripts/vm looks for it, without the modules' debug symbols.
 provide()
 {
 	ver=$(kmake -s kernelrelease)
@@ -159,7 +158,7 @@ provide()
 	[ $arch = x86 ] || image=$tree/linux
 	cp "$image" "$new/boot/vmlinuz-$ver"
 	cp "$tree/.config" "$new/boot/config-$ver"
-	# Of this flavour, the one before.
+	# Remove the previous kernel of this flavour.
 	rm -rf "${kernels:?}"/*-"$flavour"
 	mv "$new" "$kernels/$ver"
 	echo "$ver" >"$tree/pbft-version"

@@ -1,12 +1,12 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# check.sh FLAVOUR [TEST...]: the tests on a kernel that complains (see build.sh).
+# check.sh FLAVOUR [TEST...]: run the tests on a debug kernel (see build.sh).
 #
-# First that it complains: each detector is shown a bug of its own, one per boot.
-# Then the functional tests in it, all or those named; nothing may be reported. On debug
-# those named, else some that together allocate in every place of the module, also show
-# that nothing of that is left when it is gone. Prints TAP. PLANT=only stops after the
-# first part, PLANT=no leaves it out.
+# The first part proves that each detector works, by planting one bug per boot. The second runs
+# the functional tests, all or those named, and the kernel must report nothing. The flavour
+# debug also checks for leaks after the module is unloaded; by default it runs a set of tests
+# that reaches every allocation site. Prints TAP. PLANT=only runs only the first part, and
+# PLANT=no omits it.
 
 set -u
 cd "$(dirname "$0")/../.." || exit 1
@@ -25,7 +25,7 @@ bail()
 	exit 1
 }
 
-# What each flavour must find: bug, and a regular expression for the report.
+# Print the bugs that a flavour must detect, each with a regular expression for its report.
 bugs()
 {
 	local kasan='use-after-free	BUG: KASAN: (slab-)?use-after-free in use_after_free
@@ -50,11 +50,11 @@ build()
 	make -s debug-kernel FLAVOUR="$flavour" && make -s debug-modules FLAVOUR="$flavour"
 } >"$tmp/build" 2>&1
 
-# The bug must be reported, and the VM's status must say so.
+# The bug must be reported, and the VM must exit with a failure status.
 complains()	# BUG REPORT
 {
 	local cmd="insmod /plant.ko bug=$1" want=120 status
-	# Leaks are looked for by us, and the kernel is silent.
+	# The kernel does not report leaks by itself, so scan for them.
 	[ "$1" != leak ] || { want=1; cmd="$cmd && rmmod plant && leak-check"; }
 	scripts/vm/vm run --kernel "$version" --smp "$cpus" --mem 1024 --timeout 400 \
 		--file "$B/kmod/$version/plant/plant.ko:/plant.ko" -- sh -c "$cmd" \

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-# What belongs to a system besides the programs: services, their user, completion, a directory
-# for cluster files and keys. DESTDIR stands before all of it.
+# Install the system files: systemd units, their user, shell completion, and a directory for
+# cluster files and keys. All paths are prefixed with DESTDIR.
 
 SYSCONFDIR ?= /etc
 UNITDIR ?= $(PREFIX)/lib/systemd/system
@@ -30,7 +30,7 @@ install-system:
 	{ echo '#compdef $(system-tools)' && cat scripts/packaging/completion/words.sh \
 		scripts/packaging/completion/zsh.sh; } | install -m 644 /dev/stdin $(DESTDIR)$(ZSHCOMPDIR)/_pbft
 
-# The configuration, the state and the user stay.
+# The configuration, the state and the user are not removed.
 uninstall-system:
 	rm -f $(DESTDIR)$(UNITDIR)/pbft@.service $(DESTDIR)$(GENERATORDIR)/pbft-generator \
 		$(DESTDIR)$(SYSUSERSDIR)/pbft.conf \

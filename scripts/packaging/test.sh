@@ -1,11 +1,11 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# test.sh: Debian packages, as people use them: built, installed, used, upgraded, removed, purged.
-# test.sh -i: what the result depends on (scripts/once.py).
+# test.sh: build, install, use, upgrade, remove and purge the Debian packages. With -i, print
+# the inputs that the result depends on (scripts/once.py).
 #
-# A clean Debian is made in a directory, the packages are installed there, and a VM boots it, with
-# systemd: see guest/. DKMS builds the module before, outside of the VM, where emulation would
-# take minutes for it. Prints TAP.
+# The packages are installed into a freshly bootstrapped Debian, which a VM boots with systemd:
+# see guest/. DKMS builds the module outside the VM, because that would take minutes under
+# emulation. Prints TAP.
 # shellcheck disable=SC2317 # the functions are called through ok()
 
 set -u
@@ -94,7 +94,7 @@ example_built()
 		$(pkg-config --cflags --libs libpbft) -o put-get'
 }
 
-# The same packages as another revision
+# Build the same packages with a higher revision.
 next_revision()
 {
 	local deb
@@ -145,7 +145,7 @@ rm -rf "$root"
 trap finish EXIT
 trap 'exit 1' HUP INT TERM
 ok 'make deb' make -s deb B="$B" || exit
-# This is no upload to Debian, which would close a bug there.
+# Ignore the tag about closing a bug, which only applies to uploads to Debian.
 ok 'lintian: neither errors nor warnings' lintian --allow-root --fail-on error,warning \
 	--suppress-tags initial-upload-closes-no-bugs "$B"/deb/*.changes
 ok 'a clean Debian' clean_debian || exit

@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""Tests shared out over several VMs.
+"""Distribute tests over several VMs.
 
 usage: share.py [OPTION...] TEST... -- CMD...
 
-Each VM takes the next test from one queue and runs CMD TEST. What a test says is printed when
-it has ended. A VM that dies fails its test and starts again for the next one.
+Each VM takes the next test from a shared queue and runs CMD TEST. A test's output is printed
+when it finishes. If a VM dies, its test fails and the VM is restarted for the next one.
 
-The default is one VM more than there are processors, if memory allows: tests spend much of
-their time waiting for timeouts. The emulated CPUs of a VM take turns on one thread. With more
-threads than processors each would spin while it waits for another that is not running.
+The default is one VM more than there are processors, if memory allows, because tests spend
+much time waiting for timeouts. The emulated CPUs of a VM share one thread: with more threads
+than processors, each would spin waiting for another that is not running.
 """
 import argparse
 import glob
@@ -44,7 +44,7 @@ def vm(*args: str, **env: str) -> subprocess.CompletedProcess[str]:
 
 
 class Share:
-    """One queue, and what became of its tests."""
+    """The queue of tests, and their results."""
 
     def __init__(self, args: argparse.Namespace) -> None:
         self.cmd, self.timeout, self.apart = args.cmd, args.timeout, args.apart.split()
@@ -137,7 +137,7 @@ def main() -> int:
     print(f"# {len(args.tests)} tests on {args.vms} VMs;"
           f" failed: {' '.join(share.failed) or 'none'}")
     bad = bool(share.failed or splats.returncode)
-    # of a bad run the consoles stay
+    # The console logs of a failed run are kept.
     where = os.path.join(VM_DIR, "cluster", cluster)
     for path in [*glob.glob(where + "/*.initrd"), where + ".lock"] + [where] * (not bad):
         if os.path.isdir(path):

@@ -41,7 +41,7 @@
 #define VMS_MAX		64
 #define FRAME_MAX	65550	/* QEMU may hand over a whole GSO frame */
 #define QUEUE_MAX	4096	/* frames on their way to one VM */
-#define RETRY_NS	500000	/* a receiver that is full is asked again */
+#define RETRY_NS	500000	/* retry interval for a full receiver */
 #define CTL_MAX		65536
 #define NSEC_PER_SEC	1000000000ull
 
@@ -64,7 +64,7 @@ struct frame {
 struct vm {
 	const char *name;
 	uint8_t id;
-	int fd;			/* what it sends arrives here */
+	int fd;			/* receives the frames that this VM sends */
 	struct sockaddr_un addr;
 	struct frame *heap;	/* earliest first, then in order of arrival */
 	int queued;
@@ -131,7 +131,7 @@ static void heap_pop(struct vm *vm)
 	vm->heap[i] = last;
 }
 
-/* Hand over what is due. Returns when to try again, 0 for never. */
+/* Deliver the frames that are due. Returns the time of the next attempt, or 0 for none. */
 static uint64_t deliver(struct vm *vm, uint64_t now)
 {
 	while (vm->queued) {
@@ -258,7 +258,7 @@ static int is(const struct vm *vm, const char *name)
 	return !strcmp(name, "all") || !strcmp(name, vm->name);
 }
 
-/* With apply 0 only check. Returns 0 if the line makes sense. */
+/* Apply a control line, or only validate it if apply is 0. Returns 0 if the line is valid. */
 static int ctl_line(const char *line, int apply)
 {
 	char src[32], dst[32], key[16];
@@ -335,7 +335,10 @@ answer:
 	free(copy);
 }
 
-/* One client, one message, one answer; a client that is slow is left waiting. */
+/*
+ * Serve one control client: read one message and send one answer, without waiting for a slow
+ * one.
+ */
 static void ctl_accept(int listener)
 {
 	static char msg[CTL_MAX];

@@ -3,13 +3,13 @@
 # Tests of the VM runner itself. Prints TAP. Takes about a minute with TCG.
 
 here=$(cd "$(dirname "$0")" && pwd)
-# For scripts/once.py: what they depend on.
+# Print the inputs of these tests for scripts/once.py.
 if [ "${1-}" = -i ]; then
 	find scripts/vm -type f ! -name '*.pyc'
 	qemu-system-x86_64 --version
 	exec "$here/kernel-version"
 fi
-# Our own cluster, and a mark by which to know our processes among others.
+# Use a private cluster name, and an environment variable that identifies our processes.
 export VM_CLUSTER=test-$$ VM_TEST_MARK=mark-$$
 tmp=$(mktemp -d)
 clusters=${VM_DIR:-$here/../../build/vm}/cluster
@@ -94,7 +94,7 @@ killed_runner()
 {
 	"$here/vm" run --timeout 60 -- sleep 60 &
 	local pid=$!
-	# not just any second process: the runner has short-lived ones, too
+	# Wait for QEMU by name, because the runner also has short-lived child processes.
 	until ours | sed 's|.*|/proc/&/comm|' | xargs grep -qs ^qemu /dev/null; do
 		kill -0 $pid || return 1
 		sleep 0.1
@@ -107,7 +107,7 @@ killed_runner()
 repeats()
 {
 	local i before=none
-	# A build that ends in between changes the guest's file system: start over.
+	# Start over if a concurrent build has changed the guest's file system.
 	while [ "$before" != "$(stat -c %Y:%s "${clusters%/*}"/initramfs/*.cpio)" ]; do
 		before=$(stat -c %Y:%s "${clusters%/*}"/initramfs/*.cpio)
 		for i in 1 2; do
@@ -143,7 +143,7 @@ piped()
 	echo word | vm exec r1 -- tr a-z A-Z
 }
 
-# Its status has come, and its connection is closed, before we have said that there is no input.
+# The command exits and the connection closes before the host has sent the end of input.
 ended_early()
 {
 	PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$here python3 - <<-'END'
@@ -185,7 +185,7 @@ lifetime_ends()
 	return $left
 }
 
-# The first test of three ends the VM; the others run on it, started again.
+# The first of three tests kills the VM. The other two must run after it has restarted.
 shared()
 {
 	# shellcheck disable=SC2016 # the guest's shell expands it

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-# What of kmod/core the tests reach: `make coverage`. With COVERAGE set the core
-# is compiled for gcov, without optimisation; run.py does that in $(B)/coverage, with
+# `make coverage` measures which lines of kmod/core the tests reach. With COVERAGE set, the core
+# is compiled for gcov without optimisation; run.py does that in $(B)/coverage, with
 # COVERAGE_UNITS.
 
 COVERAGE_SEEDS ?= 80

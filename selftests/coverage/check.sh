@@ -1,7 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# make coverage, as a test that prints TAP.
-# check.sh -i: what the result depends on (scripts/once.py).
+# Run make coverage as a test that prints TAP. With -i, print its inputs (scripts/once.py).
 cd "$(dirname "$0")/../.." || exit 1
 if [ "${1-}" = -i ]; then
 	find Makefile kmod/core uapi userspace selftests/coverage selftests/fuzz selftests/scenarios \

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* malloc and calloc that fail when told to (linked with --wrap). */
+/* malloc() and calloc() with failures on demand (linked with --wrap). */
 #include <stdlib.h>
 #include "step.h"
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-# Fuzz targets: `make fuzz`. They have objects of their own, since all of the
-# code they test is compiled for the fuzzer and the sanitizers too.
+# Fuzz targets: `make fuzz`. They have their own objects, because the code under test is also
+# compiled with the fuzzer's and the sanitizers' instrumentation.
 
 FUZZ_CC ?= clang
 FUZZ_TIME ?= 60
@@ -40,7 +40,7 @@ fuzz-xfer-src := $(fuzz-db-src)
 fuzz-xfer-lib := $(fuzz-db-lib)
 fuzz-open-src := $(fuzz-db-src) userspace/pbftd/open/frontend.c
 fuzz-open-lib := $(fuzz-db-lib) -Wl,--wrap=pbft_signature_verify
-# LMDB aligns what it hands out to two bytes.
+# LMDB aligns the data that it returns to two bytes only.
 $(foreach f,$(pbftd-store-src),$(eval $(FUZZ_B)/$(f:.c=)-cflags := -fno-sanitize=alignment))
 
 define fuzz-rules

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A client's surroundings (linked with --wrap): datagrams wait here until the
- * client receives them, time stands still unless the target moves it, and whether
- * a MAC holds is what its first byte says. The true ones have tests of their own;
- * here they would only keep the fuzzer from the code behind them.
+ * A mock environment for the client (linked with --wrap). Datagrams are queued until the client
+ * receives them, time advances only when the target moves it, and a MAC's first byte decides
+ * whether it is valid. Real MACs are tested elsewhere, and would only keep the fuzzer from the
+ * code behind them.
  */
 #include <errno.h>
 #include <sys/random.h>
@@ -81,7 +81,7 @@ int __wrap_sendmmsg(int fd, struct mmsghdr *msg, unsigned int n, int flags)
 	unsigned int i;
 	size_t j, k;
 
-	/* read it all: the sanitizer sees what is not there any more */
+	/* Read every byte, so that the sanitizer detects freed memory. */
 	for (i = 0; i < n; i++)
 		for (j = 0; j < msg[i].msg_hdr.msg_iovlen; j++)
 			for (k = 0; k < msg[i].msg_hdr.msg_iov[j].iov_len; k++)

@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What fuzz-client gives a client instead of a network, a clock and secret keys. */
+/* fuzz-client's replacements for the network, the clock and the secret keys. */
 #ifndef PBFT_FUZZ_CLIENT_ENV_H
 #define PBFT_FUZZ_CLIENT_ENV_H
 
 #include "fuzz.h"
 
 #define ENV_MTU		1400
-#define ENV_SESSION	1000000000ull	/* what the wall clock says, ns */
-#define ENV_MAC_GOOD	0xa5		/* first byte of a MAC that holds */
+#define ENV_SESSION	1000000000ull	/* wall-clock time, ns */
+#define ENV_MAC_GOOD	0xa5		/* first byte of a valid MAC */
 
 struct client_env {
-	bool active;		/* else the real ones are called */
+	bool active;		/* if false, the real functions are called */
 	u64 now;
-	u64 sent;		/* datagrams that left */
+	u64 sent;		/* datagrams sent */
 };
 
 extern struct client_env client_env;
 
-/* A datagram for the client; the oldest give way when there are too many. */
+/* Queue a datagram for the client, dropping the oldest if the queue is full. */
 void env_deliver(const void *data, u32 len);
 void env_reset(void);
 

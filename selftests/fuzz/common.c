@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Decisions from bytes, failing, and the hash of the targets that use the core. */
+/* Input consumption, failure reporting, and the hash of the targets that use the core. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include "fuzz.h"
 
-/* Of the address sanitizer; gcc has it without the header. */
+/* Provided by AddressSanitizer; gcc does not ship the header. */
 size_t __sanitizer_get_current_allocated_bytes(void);
 
 void fuzz_fail(const char *file, int line, const char *fmt, ...)

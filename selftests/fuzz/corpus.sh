@@ -1,10 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # corpus.sh add TARGET FILE...: add inputs to a target's corpus, corpus/TARGET.tar.xz.
-# corpus.sh dir TARGET: print a directory that holds the corpus; unpacked now if need be.
-# corpus.sh pack TARGET DIRECTORY: all that is in there becomes the corpus.
+# corpus.sh dir TARGET: print a directory that holds the corpus, unpacking it if necessary.
+# corpus.sh pack TARGET DIRECTORY: replace the corpus with the files in the directory.
 #
-# An input is named by what is in it. The same inputs make the same archive.
+# Inputs are named by their hash, so the same inputs produce the same archive.
 
 set -e
 here=$(cd "$(dirname "$0")" && pwd)
@@ -16,7 +16,7 @@ usage()
 	exit 2
 }
 
-# The directory is named after the archive, so it is never an old one.
+# The directory is named after the archive's hash, so it is never stale.
 unpacked()
 {
 	[ -f "$archive" ] || return 0
@@ -26,7 +26,7 @@ unpacked()
 		mkdir -p "$B/fuzz/corpus"
 		tmp=$(mktemp -d "$B/fuzz/corpus/.XXXXXX")
 		tar -xJf "$archive" -C "$tmp"
-		# another may have been faster
+		# A concurrent process may have unpacked it first.
 		mv -T "$tmp" "$dir" 2>/dev/null || rm -rf "$tmp"
 	fi
 	echo "$dir"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Databases that are sound, to begin with. The look at a database in a child
- * process, before it is opened, is left out (linked with --wrap): what the child
- * would do the targets do themselves, where the fuzzer sees it.
+ * Creates intact databases as starting points. The check that pbftd runs in a child process
+ * before opening a database is disabled (linked with --wrap). The targets perform it themselves,
+ * so that the fuzzer sees its coverage.
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -97,7 +97,7 @@ int db_apply(struct pbft_store *st, const struct pbft_store_req *req, u32 count)
 	return err;
 }
 
-/* Two clients in turn, few keys, now and then a value of several datagrams. */
+/* Alternate between two clients, use few keys, and sometimes store a large value. */
 int db_apply_usual(struct pbft_store *st, u64 seq)
 {
 	static const u8 value[6000] = { 1, 2, 3 };

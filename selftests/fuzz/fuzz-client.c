@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a client believes. Replies, greetings and fragments of replies, true,
- * false, damaged or made of any bytes, come from any set of replicas while
- * operations are outstanding and time passes. A result that is handed out must
- * have the authentic word of f + 1 replicas; every operation is called back once;
- * a client that has nothing to do now never asks to be woken now.
+ * Fuzzes which replies the client accepts. While operations are outstanding and time passes, any
+ * replica may send replies, HELLO-ACKs and fragments that are correct, false, damaged or random.
+ * A returned result must have authentic replies from f + 1 replicas, every operation must
+ * complete exactly once, and an idle client must never request an immediate wakeup.
  */
 #include <errno.h>
 #include <netinet/in.h>
@@ -24,8 +23,8 @@
 struct op {
 	u32 called;
 	bool appended;
-	u32 yes;	/* replicas that said LOGGED or status 0, with a good MAC */
-	/* what each replica said of it with a good MAC: status * RESULTS + result */
+	u32 yes;	/* replicas that sent LOGGED or status 0, with a valid MAC */
+	/* each replica's replies with a valid MAC, as bits status * RESULTS + result */
 	u32 said[REPLICAS_MAX];
 };
 
@@ -37,7 +36,7 @@ struct run {
 	u32 n, f, submitted, again;
 	struct op op[OPS_MAX];
 	u32 stale_by;
-	u32 byzantine;	/* whose messages were altered: they may say anything */
+	u32 byzantine;	/* replicas whose messages were altered */
 };
 
 static struct run run;
@@ -126,7 +125,7 @@ static void damage(u8 *msg, u32 len)
 	msg[at] ^= 1 + fuzz_u8(&run.in) % 255;
 }
 
-/* A datagram, or the fragments of what is too long for one; some may be missing. */
+/* Deliver a message as one datagram or as fragments, some of which may be missing. */
 static void deliver(u32 from, u8 *msg, u32 len, u8 how)
 {
 	struct pbft_wire_id id = { run.cluster.cfg.cluster, run.cluster.cfg.epoch, run.n };
@@ -226,7 +225,7 @@ static void hello_ack(u32 from, u8 b)
 	env_deliver(buf, sizeof(buf));
 }
 
-/* Anything; with a header that passes, if the bytes say so. */
+/* Deliver random bytes, optionally with a valid header. */
 static void noise(void)
 {
 	u8 buf[2 * ENV_MTU] __aligned(8) = {}, b = fuzz_u8(&run.in);
@@ -308,7 +307,7 @@ static void call(void)
 		run.again = b >> 6;
 	}
 	if (b & 8)
-		return;		/* several wait when it is polled */
+		return;		/* let several queue up before the next poll */
 	pbft_client_poll(run.c, 0);
 	at = pbft_client_deadline(run.c);
 	fuzz_check(at > client_env.now, "polled, and again wants to be at %llu, now is %llu",

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The cluster file, and the values in it. What is refused is refused with a
- * sentence that names the file; what is taken can be printed and read back to
- * the same, and is a configuration that the core accepts.
+ * Fuzzes the cluster file parser. A rejected file must produce an error that names the file. An
+ * accepted one must survive printing and parsing again unchanged, and the core must accept its
+ * configuration.
  */
 #include <linux/pbft.h>
 #include <netinet/in.h>

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftd's database with arbitrary records in it: opening must refuse it with a
- * sentence or work, and what a full verification calls sound must go on working.
+ * Fuzzes pbftd's database with arbitrary records. Opening it must either fail with an error
+ * message or succeed, and a database that passes a full verification must keep working.
  *
- * The records are written through LMDB, so its pages are always right. Arbitrary
- * bytes as the file itself are not for this target: LMDB trusts its pages, and
- * eight changed bytes in a file of 100 KiB make it fail an assertion or fault in
- * every second case while it only reads. pbftd knows: pbft_store_precheck() reads
- * a database in a child process first.
+ * The records are written through LMDB, so its pages are always valid. The file's raw bytes are
+ * not fuzzed, because LMDB trusts its pages: eight changed bytes in 100 KiB make a reader assert
+ * or fault in half of the cases. For that reason pbft_store_precheck() first reads a database in
+ * a child process.
  */
 #include <stdlib.h>
 #include "db.h"
@@ -22,7 +21,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 
 /* ---- altering records ------------------------------------------------------------ */
 
-/* A key that is there, or one by the bytes. */
+/* Pick an existing key, or take one from the input. */
 static size_t pick_key(struct fuzz_in *in, MDB_txn *txn, MDB_dbi dbi, u8 *key)
 {
 	u32 skip = fuzz_u8(in), len = 0;
@@ -116,7 +115,7 @@ static void alter_records(struct fuzz_in *in)
 
 /* ---- using it -------------------------------------------------------------------- */
 
-/* Any operations of clients that are known or not. */
+/* Apply arbitrary operations of known and unknown clients. */
 static int use(struct fuzz_in *in, struct pbft_store *st)
 {
 	struct pbft_store_req req[4];
@@ -133,7 +132,7 @@ static int use(struct fuzz_in *in, struct pbft_store *st)
 
 			req[i].client = DB_CLIENT + b % 3;
 			req[i].session = 1 + (b >> 2) % 2;
-			/* 0 does not come this far: no batch with it is sane */
+			/* The core rejects batches with t == 0, so the store never sees one. */
 			req[i].t = b & 0x80 ? 1 + fuzz_u8(in) : 36;
 			req[i].op = ops[i];
 			req[i].op_len = fuzz_bytes(in, ops[i], fuzz_u8(in));

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reassembly: fragments of a few messages, genuine or altered, in any order, to
- * one peer's places. What comes out of genuine ones only is what went in; what a
- * peer can make us hold is its quota.
+ * Fuzzes reassembly with genuine and altered fragments of a few messages from one peer, in any
+ * order. Genuine fragments must yield the original message, and the memory held for the peer
+ * must stay within its quota.
  */
 #include <stdlib.h>
 #include "fuzz.h"
@@ -27,7 +27,7 @@ struct run {
 	struct msg msg[MESSAGES];
 	struct pbft_reasm reasm;
 	u32 max;
-	bool lied;		/* an altered fragment was taken */
+	bool lied;		/* an altered fragment was accepted */
 };
 
 static void make_messages(struct run *r)
@@ -43,7 +43,7 @@ static void make_messages(struct run *r)
 		if (i == MESSAGES - 1 && b & 1)
 			m->len = BYTES_MAX;
 		m->data = pattern + i * 41;
-		m->id = m->len * 64 + i;	/* they end in no MACs */
+		m->id = m->len * 64 + i;	/* these messages have no MACs */
 	}
 }
 
@@ -56,7 +56,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	return 0;
 }
 
-/* A field of the fragment, by bytes. */
+/* Alter one field of the fragment, as the input directs. */
 static void alter(struct run *r, struct pbft_fragment *f)
 {
 	u8 kind = fuzz_u8(&r->in);
@@ -78,7 +78,7 @@ static void alter(struct run *r, struct pbft_fragment *f)
 	case 4:
 		f->data[0] ^= kind | 1;
 		break;
-	case 5:		/* one that is whole: any size there is room for */
+	case 5:		/* a single-fragment message of any size that fits */
 		f->size = cpu_to_le32(ALIGN(v, PBFT_FRAG_ALIGN));
 		f->offset = 0;
 		f->total = cpu_to_le32(le32_to_cpu(f->hdr.length) - sizeof(*f));
@@ -131,7 +131,7 @@ static void one(struct run *r, u8 op)
 	const struct msg *m = &r->msg[op % MESSAGES];
 	u8 *frag = malloc(m->mtu);
 	u32 count = DIV_ROUND_UP(m->len, pbft_frag_size(m->mtu)), i, len;
-	/* all of it, all but one, or one */
+	/* Send all fragments, all but one, or only one. */
 	u32 from = op & 0x40 ? 0 : fuzz_u16(&r->in) % count;
 	u32 to = op & 0x40 ? count - (op >> 5 & 1) : from + 1;
 

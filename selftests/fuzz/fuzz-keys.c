@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Keys as text, and the file that holds a private key: one spelling a key, and
- * nothing of a refused one is left in the caller's memory.
+ * Fuzzes the text form of keys and the private key file. Each key must have exactly one
+ * encoding, and a rejected key must leave nothing in the caller's memory.
  */
 #include <errno.h>
 #include <stdio.h>

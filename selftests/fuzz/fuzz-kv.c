@@ -2,9 +2,9 @@
 /*
  * The key-value service's operations and results, and client sessions.
  *
- * The decoder of operations takes what the encoders produce and nothing else:
- * every operation that is taken is encoded again and compared. Sessions are
- * compared with a model that remembers all it has executed.
+ * The decoder must accept exactly what the encoders produce, so every accepted operation is
+ * encoded again and compared. Sessions are compared with a model that remembers every executed
+ * operation.
  */
 #include <stdlib.h>
 #include "fuzz.h"
@@ -68,7 +68,7 @@ static void check_op(const u8 *data, u32 size)
 	}
 }
 
-/* A result, read by arbitrary directions. */
+/* Read a result with an arbitrary sequence of accessors. */
 static void check_result(const u8 *data, u32 size)
 {
 	struct pbft_kv_reader r;
@@ -106,7 +106,7 @@ static void check_writer(struct fuzz_in *in)
 
 /* ---- sessions ------------------------------------------------------------ */
 
-/* Any number, but near those that decide. */
+/* Pick any number, but prefer those near the boundaries. */
 static u64 pick(struct fuzz_in *in, u64 near)
 {
 	u8 b = fuzz_u8(in);
@@ -131,7 +131,7 @@ static enum pbft_session_verdict model(const struct pbft_session *s, u64 session
 
 static void check_sessions(struct fuzz_in *in)
 {
-	/* numbers on the wire are below 2^63, so is what follows from them */
+	/* Numbers on the wire are below 2^63, so the session's fields are too. */
 	struct pbft_session s = { .session = pick(in, 96), .next = pick(in, 97) & S64_MAX };
 	u32 i;
 

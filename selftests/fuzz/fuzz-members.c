@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Operations on the members, and statements as strangers send them. Each line of the input is one
- * batch. A refusal changes nothing, and whatever is taken can be stored and read back.
+ * Fuzzes membership operations, and certificates from unauthenticated senders. Each line of the
+ * input is one batch. A refused operation must change nothing, and the state after an accepted
+ * one must survive encoding and decoding.
  */
 #include "../members/fixture.h"
 #include "fuzz.h"
@@ -20,7 +21,7 @@ static void store(struct pbft_members *m)
 	pbft_members_free(&back);
 }
 
-/* @line has a letter, the digit of who says it, and the rest. */
+/* @line consists of a letter for the operation, a digit for its sender, and the arguments. */
 static void say(const struct pbft_members *m, const char *line, u32 len)
 {
 	char *rest = strndup(line + 2, len - 2);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Open clients: what a relay brings into the store, what comes to a door, and what comes back. */
+/* Fuzzes open clients: relayed requests in the store, and the frontend's queries and answers. */
 #include "db.h"
 #include "pbftd/open/frontend.h"
 
@@ -23,13 +23,13 @@ int __wrap_pbft_signature_verify(const u8 *signature, const u8 *key,
 	return !signature[0];
 }
 
-/* On the heap and no longer, so that the sanitizer sees each byte too far. */
+/* Copy to a heap buffer of the exact size, so that the sanitizer detects any overrun. */
 static void *exactly(const void *data, size_t len)
 {
 	return memcpy(malloc(len), data, len);
 }
 
-/* Some bytes change, and the length may. Return it. */
+/* Change some bytes and possibly the length. Return the new length. */
 static u32 spoil(struct fuzz_in *in, void *data, u32 len, u32 room)
 {
 	const u8 how = fuzz_u8(in);
@@ -69,7 +69,7 @@ static void knock(struct fuzz_in *in, struct talk *t, u32 request_len)
 	fuzz_check(!rc == (len == pbft_open_answer_len(&a) && !memcmp(&a, &told, len)), "an answer gives %d", rc);
 }
 
-/* The registered clients' keys: one digest of them and their values. */
+/* Return one digest over the registered clients' keys and values. */
 static struct pbft_digest others(void)
 {
 	struct pbft_op op = { .st = st };
@@ -94,7 +94,7 @@ static struct pbft_open_relay_quotas relay_quotas(void)
 	return a;
 }
 
-/* The bound begins, and voter 0 uses all but two of its allowance. */
+/* Enable the relay quotas, and let voter 0 use all but two slots of its quota. */
 static void begin_relay_quotas(void)
 {
 	const struct pbft_open_refill_vote c = pbft_open_refill_vote(0);
@@ -106,7 +106,7 @@ static void begin_relay_quotas(void)
 	}
 }
 
-/* A request, or a consent. Mostly it is of a voter's relay. */
+/* Build a request or a refill vote, usually from a voter's relay. */
 static struct pbft_store_req relayed(struct fuzz_in *in, struct pbft_open_request *r, u64 session)
 {
 	const u8 how = fuzz_u8(in);
@@ -165,7 +165,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	return 0;
 }
 
-/* One batch, which is taken back afterwards. The door takes it for final. */
+/* Execute one batch and then undo it. The frontend treats it as final. */
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = st->head.time + 1 };

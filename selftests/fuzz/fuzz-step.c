@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * One core under a stream of authenticated but hostile messages, answers of its
- * application, time, and failing allocations. The bytes choose all of it: first
- * the configuration, then call after call. Each stream runs twice, in two cores,
- * and must give the same outputs byte for byte. With FUZZ_TRACE set a replay
- * says what goes in and what comes out.
+ * Fuzzes one core with authenticated but hostile messages, application answers, the passage of
+ * time, and allocation failures. The input selects the configuration and then each call. Every
+ * input runs twice, in two cores, and must give identical outputs. With FUZZ_TRACE set, a replay
+ * prints all inputs and outputs.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -14,7 +13,7 @@
 #define MS 1000000ull
 #define CALLS_MAX	400
 
-/* What a call is, by the first of its bytes; the frequent ones more than once. */
+/* The first byte of a call selects its type. Frequent types are listed more than once. */
 static const u8 types[] = {
 	PBFT_REQUEST, PBFT_REQUEST, PBFT_REQUEST, PBFT_PRE_PREPARE,
 	PBFT_PRE_PREPARE, PBFT_PRE_PREPARE, PBFT_PREPARE, PBFT_PREPARE,
@@ -31,7 +30,7 @@ enum call {
 	CALL_DEADLINE,
 	CALL_RUN,
 	CALL_SNAPSHOT,
-	CALL_ALL,		/* the whole application side, right */
+	CALL_ALL,		/* answer all of the application's work correctly */
 	CALL_INSTALL,
 	CALL_BIND,
 	CALL_UNBIND,
@@ -44,7 +43,7 @@ enum call {
 	CALLS
 };
 
-/* Bytes from here on are rounds: many messages for one byte, to get far. */
+/* Higher bytes select a whole protocol round, so that short inputs reach deep states. */
 #define ROUNDS_FROM	0xf0
 
 static bool tracing;
@@ -75,7 +74,7 @@ static void drain(struct step_run *r)
 	fuzz_alloc_resume(failing);
 }
 
-/* Once in a while a byte that the message's own rules did not foresee. */
+/* Occasionally corrupt a byte regardless of the message's structure. */
 static void damage(struct step_run *r, struct pbft_buf *buf)
 {
 	u32 off = fuzz_u16(&r->w.in) % buf->len;
@@ -106,7 +105,7 @@ static void deliver(struct step_run *r, struct pbft_buf *buf, const struct pbft_
 	pbft_step(r->core, r->now, &pkt, v);
 }
 
-/* One message, the same from each replica of a set. */
+/* Send the same message from each replica of a set. */
 static void call_message(struct step_run *r, u8 type)
 {
 	u8 who = fuzz_u8(&r->w.in);
@@ -129,7 +128,7 @@ static void call_message(struct step_run *r, u8 type)
 		deliver(r, buf, &v);
 		pbft_buf_put(buf);
 		drain(r);
-		/* requests come from a client, whoever the bytes name here */
+		/* These types always come from a client, whichever sender the input selects. */
 		if (type == PBFT_REQUEST || type == PBFT_HELLO || type == PBFT_READ)
 			return;
 	}
@@ -186,7 +185,7 @@ static void call_look(struct step_run *r)
 #define NEXT_VIEW	10	/* to world_view() */
 #define ABOVE_H		0x16	/* to world_seq(); 0: the next to be committed */
 
-/* The message that these bytes describe; then the run's own go on. */
+/* Send the message that these bytes describe, and then resume the fuzzer's input. */
 static void scripted(struct step_run *r, u8 type, const u8 *bytes, size_t len)
 {
 	struct fuzz_in own = r->w.in;
@@ -200,11 +199,11 @@ static void scripted(struct step_run *r, u8 type, const u8 *bytes, size_t len)
 	scripted(r, type, (const u8[]){ __VA_ARGS__ },			\
 		 sizeof((const u8[]){ __VA_ARGS__ }))
 
-/* One more batch, of a request or null, up to its execution. */
+/* Commit and execute one more batch, with one request or none. */
 static void round_commit(struct step_run *r)
 {
 	u8 b = fuzz_u8(&r->w.in);
-	/* clients take turns, each in its order */
+	/* Rotate through the clients, keeping each one's requests in order. */
 	u8 client = r->rounds % WORLD_CLIENTS, t = r->rounds / WORLD_CLIENTS;
 	u8 seq = r->w.committed < r->w.h ? ABOVE_H : 0;
 
@@ -226,7 +225,7 @@ static void round_stable(struct step_run *r)
 	script(r, PBFT_CHECKPOINT, EVERYONE, 0, 0);
 }
 
-/* Into the next view; nobody has prepared anything, or so they say. */
+/* Change to the next view, with VIEW-CHANGEs that claim nothing prepared. */
 static void round_view(struct step_run *r)
 {
 	u8 i;
@@ -318,7 +317,7 @@ static void call(struct step_run *r, u8 op)
 	}
 }
 
-/* An input may begin with one of these bytes, and goes on as any other. */
+/* An optional first byte sets Turn. The rest of the input is read as usual. */
 static u32 take_turn(struct fuzz_in *in)
 {
 	static const u8 turns[] = { 1, 2, 3, PBFT_TURN_MAX };
@@ -378,7 +377,7 @@ static void start(struct step_run *r)
 	step_state(r);
 }
 
-/* What the made-up peers and the log hold is not the core's. */
+/* Memory of the mock peers and the output log, which is not charged to the core. */
 static u64 world_bytes(const struct step_run *r)
 {
 	u64 sum = 0;

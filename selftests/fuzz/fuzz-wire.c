@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The decoder of datagrams. The first byte chooses the size of the cluster, the
- * second whether the rest is a datagram as it stands, one whose header is put
- * right first, or directions by which a well-formed one is built and then
- * damaged. Whatever passes is read to its last byte, in a buffer of its length.
+ * Fuzzes the datagram decoder. The first byte selects the cluster size. The second selects
+ * whether the rest is a raw datagram, a datagram whose header is corrected first, or
+ * instructions for building a valid one and damaging it. An accepted datagram is read to its
+ * last byte, in a buffer of its exact length.
  */
 #include <stdlib.h>
 #include "world.h"
@@ -35,7 +35,7 @@ static void check_inner_vcs(const struct pbft_wire_id *id, const void *data, u32
 
 static void check(const struct pbft_wire_id *id, const void *data, u32 len)
 {
-	void *copy = malloc(len);	/* exactly: the sanitizer sees one byte more */
+	void *copy = malloc(len);	/* exact size, so that the sanitizer detects overruns */
 	struct pbft_head head;
 	enum pbft_drop drop;
 
@@ -85,7 +85,7 @@ static void put_le32(struct pbft_buf *buf, u32 off, u32 value)
 	memcpy(buf->data + off, &v, min_t(u32, sizeof(v), buf->len - off));
 }
 
-/* The body ends earlier, and its length says so. */
+/* Truncate the body, and adjust its length field to match. */
 static void cut(struct pbft_buf *buf, u32 by)
 {
 	struct pbft_hdr *h = (void *)buf->data;
@@ -115,7 +115,7 @@ static void damage_once(struct fuzz_in *in, struct pbft_buf *buf)
 		put_le32(buf, off & ~3u, b);
 		break;
 	case 4 ... 6:
-		/* a count or length of the fixed part, a little more or less */
+		/* Change a count or length in the fixed part by a small amount. */
 		off = sizeof(struct pbft_hdr) + off % 20 * 4;
 		if (off + sizeof(old) > buf->len)
 			break;
@@ -146,7 +146,7 @@ static void build(const struct pbft_wire_id *id, u8 type, const u8 *data, size_t
 	world_init(&w, id, pbft_max_faults(id->n), 2, 8, 0);
 	w.in.p = data;
 	w.in.left = size;
-	/* a NEW-VIEW, or what passes one on, needs something to rest on */
+	/* A NEW-VIEW, or a RELAY of one, needs VIEW-CHANGEs to refer to. */
 	if (type == PBFT_NEW_VIEW || type == PBFT_RELAY) {
 		u32 i, n = fuzz_below(&w.in, id->n);
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * State transfer among lying peers. One store is behind another; its requests go
- * to the other, and come back right, altered, or not at all; datagrams that
- * nobody asked for come between. Nothing a peer says may be an error here, what
- * is installed must be the state that was asked for, and a peer that answers
- * right in the end brings it about.
+ * Fuzzes state transfer from Byzantine peers. One store is behind another. Its requests are
+ * answered correctly, with altered data, or not at all, and unsolicited datagrams arrive in
+ * between. No peer message may cause an error, the installed state must be the requested one,
+ * and the transfer must complete once a peer answers correctly.
  */
 #include <stdlib.h>
 #include "db.h"
@@ -25,7 +24,7 @@ struct datagram {
 struct side {
 	struct pbft_store *st;
 	struct pbft_xfer *x;
-	/* what it sent and nobody has received yet; the oldest give way */
+	/* Datagrams sent but not yet received. The oldest are dropped when the queue is full. */
 	struct datagram *queue;
 	u32 first, count;
 };
@@ -41,7 +40,7 @@ struct run {
 
 static struct fuzz_db behind, ahead;
 static struct datagram fetcher_queue[QUEUE], server_queue[QUEUE];
-static struct pbft_store *source;	/* open all the time: serving changes nothing */
+static struct pbft_store *source;	/* stays open, because serving changes nothing */
 static struct pbft_digest source_root;
 
 static struct pbft_store *open_store(const struct fuzz_db *db)
@@ -113,7 +112,7 @@ static const struct pbft_xfer_ops ops = { .send = on_send, .installed = on_insta
 
 static void recv_at(struct run *r, struct side *s, u32 peer, const u8 *data, u32 len)
 {
-	/* in a buffer of its length, aligned as a socket's is */
+	/* Use a buffer of the datagram's length, aligned like a receive buffer. */
 	u8 *copy = aligned_alloc(8, ALIGN(len, 8) + 8);
 	int err;
 
@@ -123,7 +122,7 @@ static void recv_at(struct run *r, struct side *s, u32 peer, const u8 *data, u32
 	free(copy);
 }
 
-/* The request that was sent longest ago reaches its peer. */
+/* Deliver the oldest request to its peer. */
 static void serve(struct run *r)
 {
 	struct datagram *d = take(&r->fetcher);
@@ -132,7 +131,7 @@ static void serve(struct run *r)
 		recv_at(r, &r->server, d->peer, d->data, d->len);
 }
 
-/* The answer given longest ago comes back, as it is or with other bytes. */
+/* Deliver the oldest answer, either intact or altered. */
 static void answer(struct run *r, bool lie)
 {
 	struct datagram *d = take(&r->server);
@@ -152,7 +151,7 @@ static void answer(struct run *r, bool lie)
 	recv_at(r, &r->fetcher, d->peer, d->data, d->len);
 }
 
-/* From nothing, but for the first bytes of the header. */
+/* Send an unsolicited datagram of random bytes, with a valid start of the header. */
 static void stray(struct run *r, struct side *s)
 {
 	struct datagram d = { .peer = fuzz_below(&r->in, 5) };
@@ -231,7 +230,7 @@ static void call(struct run *r, u8 op)
 	}
 }
 
-/* From here on everybody is honest: it must come to an end. */
+/* From here on all peers are correct, so the transfer must complete. */
 static void finish(struct run *r)
 {
 	u32 round = 0;

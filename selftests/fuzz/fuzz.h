@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What the fuzz targets share: bytes as a source of decisions, a way to fail,
- * a fast hash, and the reading of every byte that a checked message promises.
+ * Shared by the fuzz targets: input consumption, failure reporting, a fast hash, and a function
+ * that reads every byte of a validated message.
  *
- * A target is one function, called with arbitrary bytes. It must behave the
- * same each time it is given the same ones, and leave nothing behind.
+ * A target is one function that is called with arbitrary bytes. It must be deterministic, and
+ * must not leak anything.
  */
 #ifndef PBFT_FUZZ_H
 #define PBFT_FUZZ_H
@@ -14,7 +14,7 @@
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size);
 int LLVMFuzzerInitialize(int *argc, char ***argv);	/* optional */
 
-/* Say what is wrong and abort: the fuzzer then keeps the input. */
+/* Print the failure and abort, so that the fuzzer saves the input. */
 __attribute__((noreturn, format(printf, 3, 4)))
 void fuzz_fail(const char *file, int line, const char *fmt, ...);
 
@@ -24,7 +24,7 @@ void fuzz_fail(const char *file, int line, const char *fmt, ...);
 			fuzz_fail(__FILE__, __LINE__, __VA_ARGS__);	\
 	} while (0)
 
-/* The bytes of a run, used up from the front; zeros when there are no more. */
+/* The input of a run. It is consumed from the front, and yields zeros once it is exhausted. */
 struct fuzz_in {
 	const u8 *p;
 	size_t left;
@@ -46,8 +46,8 @@ static inline u32 fuzz_below(struct fuzz_in *in, u32 n)
 size_t fuzz_heap(void);
 
 /*
- * @once runs the input and returns by how much the heap has grown. The fuzzer's own threads
- * allocate now and then, too: what leaks does so each time.
+ * @once runs the input and returns the heap's growth. The fuzzer's own threads also allocate
+ * occasionally, so only growth that repeats counts as a leak.
  */
 void fuzz_leaks(long (*once)(const u8 *data, size_t size), const u8 *data, size_t size);
 
@@ -55,14 +55,14 @@ void fuzz_leaks(long (*once)(const u8 *data, size_t size), const u8 *data, size_
 u64 fuzz_hash(u64 seed, const void *data, size_t len);
 
 /*
- * Read, by the accessors that the core and the shells use, every byte that they
- * may read of a message for which pbft_wire_check() returned PBFT_OK. @len:
- * authentication included. Return: a sum over what was read.
+ * Read every byte that the core and its hosts may access in a message for which
+ * pbft_wire_check() returned PBFT_OK, using their accessors. @len includes the authentication.
+ * Return: a checksum of the bytes read.
  */
 u64 fuzz_touch(const struct pbft_wire_id *id, const void *data, u32 len,
 	       const struct pbft_head *head);
 
-/* Is this a VIEW-CHANGE's C, P and Q within the message? Aborts if not. */
+/* Abort unless the VIEW-CHANGE's C, P and Q lie within the message. */
 u64 fuzz_touch_vc(const struct pbft_view_change *vc, u32 len);
 
 #endif /* PBFT_FUZZ_H */

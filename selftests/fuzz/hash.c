@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbft_hash() for the targets that run the core: fast, and of the concatenated
- * bytes only. A fuzzer that found a collision of it would find no bug.
+ * A fast pbft_hash() for the targets that run the core. It depends only on the concatenated
+ * bytes. A collision that the fuzzer finds would not be a bug in the core.
  */
 #include "fuzz.h"
 

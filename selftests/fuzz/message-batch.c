@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Made-up requests, and the PRE-PREPAREs and BATCHes that carry them. */
+/* Generates requests, and the PRE-PREPAREs and BATCHes that carry them. */
 #include "world.h"
 
 #define OP_BIG	2000	/* above batch_bytes of the cores that are fuzzed */
@@ -61,7 +61,7 @@ struct pbft_buf *world_request(struct fuzz_world *w)
 	struct pbft_buf *buf;
 	struct world_req r;
 
-	/* half of them are requests that some batch has */
+	/* Half of the requests are ones that some batch contains. */
 	if (fuzz_u8(&w->in) & 1) {
 		struct world_recipe *rec = &w->recipe[fuzz_below(&w->in, WORLD_RECIPES)];
 
@@ -80,7 +80,7 @@ struct pbft_buf *world_request(struct fuzz_world *w)
 	return buf;
 }
 
-/* As a REQUEST, but for one replica only, and it cannot be passed on. */
+/* A READ is like a REQUEST, but is addressed to one replica and cannot be relayed. */
 struct pbft_buf *world_read(struct fuzz_world *w)
 {
 	struct pbft_buf *buf = world_request(w);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Made-up VIEW-CHANGEs, and NEW-VIEWs, right or wrong, that rest on them. */
+/* Generates VIEW-CHANGEs, and valid or invalid NEW-VIEWs based on them. */
 #include "world.h"
 #include "core/base/newview_decide.h"
 
@@ -142,7 +142,7 @@ static void vc_set(struct fuzz_world *w, u64 view, u64 leave_out, struct pbft_vc
 	}
 }
 
-/* As a correct primary decides; what is undecided, the bytes do. */
+/* Decide as a correct primary would, and let the input fill in undecided slots. */
 static u32 decide_x(struct fuzz_world *w, const struct pbft_vcset *s, u64 base,
 		    struct pbft_digest *x)
 {

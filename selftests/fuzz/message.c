@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Made-up messages of the small types, and the way to those of all. */
+/* Generates the small message types, and dispatches to the generators of the others. */
 #include "world.h"
 
 static struct pbft_buf *vote(struct fuzz_world *w, u8 type, u32 sender)
@@ -11,7 +11,7 @@ static struct pbft_buf *vote(struct fuzz_world *w, u8 type, u32 sender)
 
 	if (!buf)
 		return NULL;
-	/* the same place in both */
+	/* The digest has the same offset in both types. */
 	((struct pbft_vote *)buf->data)->digest = *world_digest(w);
 	if (type == PBFT_PREPARE_EARLY)
 		((struct pbft_early_vote *)buf->data)->copy.b[0] = fuzz_u8(&w->in) & 1;
@@ -47,7 +47,10 @@ static struct pbft_buf *checkpoint(struct fuzz_world *w, u32 sender)
 static struct pbft_buf *vc_ack(struct fuzz_world *w, u32 sender)
 {
 	u8 b = fuzz_u8(&w->in);
-	/* from all, each for another: a round of them certifies every VIEW-CHANGE */
+	/*
+	 * Each sender acknowledges a different origin, so that one round covers every
+	 * VIEW-CHANGE.
+	 */
 	u32 origin = (b + sender) % w->id.n;
 	u64 view = world_view(w);
 	struct pbft_vc_ack *m;
@@ -108,7 +111,7 @@ static struct pbft_buf *committed(struct fuzz_world *w, u32 sender)
 	return buf;
 }
 
-/* What others pass on: what they have from third parties, or made up. */
+/* Generate a RELAY of an earlier message from another replica, or of an invented one. */
 static struct pbft_buf *relay(struct fuzz_world *w, u32 sender)
 {
 	u8 b = fuzz_u8(&w->in);
@@ -195,7 +198,7 @@ static struct pbft_buf *nack(struct fuzz_world *w, u32 sender)
 	return buf;
 }
 
-/* Of a request that some batch has, as a rule. */
+/* Generate an endorsement, usually of a request that some batch contains. */
 static struct pbft_buf *endorse(struct fuzz_world *w, u32 sender)
 {
 	struct pbft_buf *req = world_request(w), *buf;

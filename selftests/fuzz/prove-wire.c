@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What prove.sh proves of pbft_wire_check(), by bounded model checking: for any
- * bytes in a buffer of any length up to LEN_MAX, in a cluster of any size up to
- * N_MAX, it reads nothing outside the buffer, overflows nothing and ends; and
- * for what it accepts the same holds of the walk over inner messages and of the
- * first and last byte that each count and length leads to.
+ * The harness with which prove.sh verifies pbft_wire_check() by bounded model checking. For any
+ * bytes of any length up to LEN_MAX, in a cluster of any size up to N_MAX, the function stays
+ * within the buffer, does not overflow, and terminates. For an accepted message the same holds
+ * for the walk over its inner messages, and for the first and last byte that each count and
+ * length refers to.
  *
- * TYPE is the message's type, 0 for all that none has. One run a type keeps the
- * formulas small.
+ * TYPE is the message type, or 0 for all invalid types. One run per type keeps the formulas
+ * small.
  */
 #include "core/base/wire.h"
 #include "core/base/newview_decide.h"
@@ -191,7 +191,10 @@ int main(void)
 				 (head.sender >= PBFT_CLIENT_ID_MIN &&
 				  head.sender <= PBFT_CLIENT_ID_MAX), "the sender is a node");
 		touch_accepted(&id, data, len, &head);
-		/* must fail, or what is said above of what is accepted is said of nothing */
+		/*
+		 * This assertion must fail. Otherwise no message is accepted, and the proof is
+		 * vacuous.
+		 */
 		__CPROVER_assert(0, "witness: none is accepted");
 	}
 	return 0;

@@ -1,18 +1,17 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# prove.sh [-q] [TYPE...]: prove, with CBMC, that the decoder of datagrams stays within
-# them. All message types, or those named (as in RELAY or 14).
+# prove.sh [-q] [TYPE...]: prove with CBMC that the decoder never reads outside a datagram. It
+# covers all message types, or those named (such as RELAY or 14).
 #
 #   -i   what the result depends on (scripts/once.py); any CBMC will do
 #   -q   without the three longest: PRE-PREPARE (decoded as BATCH is), RELAY (what it
 #        carries is decoded as on its own) and the NEW-VIEW with a check removed
 #
-# For each type: pbft_wire_check() on any bytes of any length up to LEN_MAX reads
-# nothing outside the buffer, overflows no signed number and ends; what it accepts
-# can be walked by pbft_inner_first()/next() and read to the end of every count and
-# length. prove-wire.c says it exactly. The bounds of each proof stand in its line:
-# loops are unwound with assertions that no more rounds are possible, and each proof
-# finds a datagram that is accepted.
+# For each type, pbft_wire_check() on any bytes of any length up to LEN_MAX stays within the
+# buffer, overflows no signed number, and terminates. An accepted message can be walked by
+# pbft_inner_first()/next() and read to the end of every count and length. prove-wire.c states
+# this exactly. Each proof's bounds are listed below. Loops are unwound with unwinding
+# assertions, and each proof must find an accepted datagram.
 #
 # CBMC is not in Debian 12. If there is no cbmc in PATH (or in $CBMC), the one of a
 # later suite is unpacked below $B/prove, from the mirror that this system uses;
@@ -33,10 +32,10 @@ inputs()
 
 while getopts hiq opt; do
 	case $opt in
-	h) sed -n '3,20s/^# \{0,1\}//p' "$0"; exit 0 ;;
+	h) sed -n '3,/^$/s/^# \{0,1\}//p' "$0"; exit 0 ;;
 	i) inputs; exit ;;
 	q) quick=yes ;;
-	*) sed -n '3,20s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+	*) sed -n '3,/^$/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 	esac
 done
 shift $((OPTIND - 1))
@@ -84,8 +83,7 @@ proofs()
 
 # ---- CBMC --------------------------------------------------------------------
 
-# Of /etc/apt, one-line or deb822: "URI KEYRING" of the source of this system's
-# own suite.
+# Print "URI KEYRING" for this system's suite, from one-line or deb822 sources in /etc/apt.
 mirror()
 {
 	# shellcheck disable=SC1091
@@ -134,7 +132,7 @@ private_apt()
 		-o Dir::Cache="$dir/apt/cache" -o APT::Sandbox::User=root "$@"
 }
 
-# Say why not, and fail, or leave the program in $dir/cbmc.
+# Unpack CBMC to $dir/cbmc, or print the reason and fail.
 fetch_cbmc()
 {
 	for program in apt-get dpkg-deb; do
@@ -157,7 +155,7 @@ fetch_cbmc()
 		echo "the package lists of $SUITE cannot be had: $(grep -m 1 '^[EW]:' "$dir/apt/log")"
 		return 1
 	}
-	# what it needs to run; the gcc that it calls is the system's
+	# Download its run-time dependencies. It uses the system's gcc.
 	(cd "$dir/apt/debs" &&
 	 private_apt download cbmc minisat libc6 libgcc-s1 libstdc++6 zlib1g) \
 		>"$dir/apt/log" 2>&1 || {
@@ -226,7 +224,7 @@ model()
 		--slice-formula --drop-unused-functions >"$log" 2>&1
 }
 
-# All that is claimed holds, and there is a datagram of this type that is accepted.
+# Prove all assertions, and that some datagram of this type is accepted.
 prove()
 {
 	model kmod/core/base/wire.c "$1" "$3" "$4" "$5" "$6" "$7"
@@ -246,8 +244,8 @@ prove()
 	[ "$accepted" -eq 1 ] || [ "$2" = unknown ] || echo "# no datagram is accepted"
 }
 
-# planted WHAT TYPE LEN_MAX N_MAX UNWIND SED: without a check of wire.c's the proof
-# must fail, or it proves nothing.
+# planted WHAT TYPE LEN_MAX N_MAX UNWIND SED: remove a check from wire.c. The proof must then
+# fail, or it would prove nothing.
 planted()
 {
 	sed "$6" "$top/kmod/core/base/wire.c" >"$log.c"

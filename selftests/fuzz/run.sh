@@ -23,7 +23,7 @@ HANGS=300		# seconds after which a run has no end, also where the machine is bus
 
 usage()
 {
-	sed -n '3,14s/^# \{0,1\}//p' "$0"
+	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
 
 list()
@@ -70,7 +70,7 @@ export TMPDIR="$tmp"
 export ASAN_OPTIONS="quarantine_size_mb=16:allocator_may_return_null=1${ASAN_OPTIONS:+:$ASAN_OPTIONS}"
 export UBSAN_OPTIONS="print_stacktrace=1${UBSAN_OPTIONS:+:$UBSAN_OPTIONS}"
 
-# ok STATUS DESCRIPTION: the numbers come at the end
+# ok STATUS DESCRIPTION: print a result; the results are numbered at the end
 ok()
 {
 	if [ "$1" -eq 0 ]; then
@@ -80,7 +80,7 @@ ok()
 	fi
 }
 
-# What the target said when it failed, and how to see it again.
+# Print the failed target's output, and the command that reproduces the failure.
 explain()
 {
 	grep -E -m 12 ': runtime error: |fuzz-.*: |\.c:[0-9]+: |ERROR: |SUMMARY: |^    #[0-9]+ .*(selftests|kmod|userspace)/' \
@@ -89,7 +89,7 @@ explain()
 		sed "s,^,# replay: FUZZ_TRACE=1 $prog ,"
 }
 
-# Each input alone, so that one that fails names itself: replay TARGET DIR WHAT
+# replay TARGET DIR WHAT: run each input separately, to identify the one that fails
 replay()
 {
 	count=0
@@ -107,7 +107,7 @@ replay()
 	ok "$failed" "$1: $count $3"
 }
 
-# All of a directory in one process: much the faster way when nothing fails.
+# Replay a whole directory in one process, which is much faster if nothing fails.
 replay_all()
 {
 	[ -d "$2" ] || return 0
@@ -122,7 +122,7 @@ replay_all()
 search()
 {
 	: >"$tmp/began-$1"
-	# where a run is long, inputs would stay short for hours
+	# For slow targets, the fuzzer would otherwise keep inputs short for hours.
 	case $1 in
 	db | xfer | step) long=-len_control=0 ;;
 	*) long= ;;
@@ -138,7 +138,7 @@ search()
 	[ $status -eq 0 ] || explain "$1"
 }
 
-# A minimal set by coverage, the smallest of them if that is still too many.
+# Reduce the corpus to a minimal set by coverage, and further if that is still too large.
 distil()
 {
 	rm -rf "$tmp/min-$1"
@@ -157,7 +157,7 @@ distil()
 	ok $? "$1: $(find "$tmp/keep-$1" -type f | wc -l) inputs kept as corpus"
 }
 
-# Of "SIZE NAME" lines those of N names, evenly over the sizes.
+# From "SIZE NAME" lines, select N names that are spread evenly over the sizes.
 spread()
 {
 	sort -n | awk -v n="$1" '

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The application beside the core: answers what it is asked, in order and right,
- * or as wrong as the bytes say.
+ * The mock application. It answers the core correctly and in order, or wrongly if the input says
+ * so.
  */
 #include "step.h"
 
@@ -59,7 +59,7 @@ void app_output(struct step_run *r, const struct pbft_out *out)
 	}
 }
 
-/* From the state as it is: that before the first batch which is not executed yet. */
+/* Answer from the current state, which precedes the first unexecuted batch. */
 static void answer_read(struct step_run *r)
 {
 	static const u8 zeros[128];
@@ -118,7 +118,7 @@ void app_snapshot(struct step_run *r, bool right)
 	u64 seq = r->snapshot;
 	int err;
 
-	/* it is taken when all before it is executed */
+	/* A snapshot is taken once all earlier batches are executed. */
 	if (!seq || (right && r->apply_count && r->apply[r->apply_first].seq <= seq))
 		return;
 	world_head(&r->w, seq, &head);
@@ -150,7 +150,7 @@ void app_install(struct step_run *r, bool right)
 		   (unsigned long long)seq, err);
 	if (err || r->st.stopped || seq != r->fetch_seq)
 		return;
-	/* what was handed out before is of a past that did not happen */
+	/* The batches delivered before the new state are obsolete. */
 	drop_all(r);
 	r->head = r->fetch_head;
 	world_learn_head(&r->w, &r->head);
@@ -168,7 +168,10 @@ void app_bind(struct step_run *r)
 		memset(&head, 0, sizeof(head));
 		break;
 	case 1:
-		/* its own database is where a daemon has this from: no peer can say it */
+		/*
+		 * A daemon reads this position from its own database, so a peer cannot choose
+		 * it.
+		 */
 		world_head(&r->w, world_seq(&r->w) & S64_MAX / 2, &head);
 		break;
 	default:
@@ -201,7 +204,7 @@ void app_unbind(struct step_run *r)
 	drop_all(r);
 }
 
-/* Results for another batch, or too many: the shell stops the core for those. */
+/* Return results for the wrong batch, or too many. The host stops the core in that case. */
 static void wrong_results(struct step_run *r, u64 seq, const struct pbft_result *res,
 			  u32 count)
 {
@@ -218,7 +221,7 @@ static void wrong_results(struct step_run *r, u64 seq, const struct pbft_result 
 		drop_first(r);
 }
 
-/* Answers that nobody asked for: refused, or without effect. */
+/* Send unsolicited answers, which must be refused or have no effect. */
 void app_nonsense(struct step_run *r)
 {
 	u8 b = fuzz_u8(&r->w.in);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What must hold of one core however many of its peers lie: its outputs are
- * well-formed, it never says two things where it may say one, nothing leaves
- * before it is durable, and its memory is bounded. And a second run is the same.
+ * Invariants of one core that hold however many peers are Byzantine: its outputs are
+ * well-formed, it never equivocates, nothing is sent before it is durable, its memory is
+ * bounded, and a second run is identical.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -25,7 +25,7 @@ static struct claim *claim_find(struct step_run *r, u8 kind, u64 view, u64 seq)
 	return &r->claim[i];
 }
 
-/* Set, over an earlier one too. When the table is full, later ones go unchecked. */
+/* Record a claim, replacing an earlier one. Once the table is full, new claims go unchecked. */
 static void claim_set(struct step_run *r, u8 kind, u64 view, u64 seq,
 		      const struct pbft_digest *d)
 {
@@ -37,7 +37,7 @@ static void claim_set(struct step_run *r, u8 kind, u64 view, u64 seq,
 	*c = (struct claim){ kind, view, seq, *d };
 }
 
-/* @kind is said of (@view, @seq): the same as before, if it was before. */
+/* Check that a claim of @kind for (@view, @seq) matches any earlier one. */
 static void claim_once(struct step_run *r, u8 kind, u64 view, u64 seq,
 		       const struct pbft_digest *d, const char *what)
 {
@@ -72,7 +72,10 @@ static void check_view(struct step_run *r, const struct pbft_head *head)
 		    pbft_type_name(head->type), head->view, r->promised);
 	if (r->cfg.genesis)
 		return;
-	/* an amnesiac: only what it cannot have contradicted in its past */
+	/*
+	 * A replica that has lost its state may only vote where it cannot contradict an earlier
+	 * vote.
+	 */
 	pbft_status_get(r->core, &st);
 	fail_unless(st.recover_view && head->view >= st.recover_view,
 		    "a %s of view %" PRIu64 " while mute below view %" PRIu64,
@@ -239,7 +242,7 @@ static void check_apply(struct step_run *r, const struct pbft_out *out)
 	if (!count)
 		fail_unless(pbft_digest_eq(&out->digest, &r->w.null_d),
 			    "a null batch without the null digest");
-	/* what is tentative may be another one the next time */
+	/* A tentative batch may be replaced by a different one. */
 	if (out->type == PBFT_OUT_APPLY)
 		claim_once(r, CLAIM_APPLY, 0, out->head.seq, &out->digest, "APPLY");
 }
@@ -373,7 +376,7 @@ void step_state(struct step_run *r)
 	fail_unless(st.view >= r->st.view, "the view goes from %" PRIu64 " to %" PRIu64,
 		    r->st.view, st.view);
 	fail_unless(st.h >= r->st.h, "h goes from %" PRIu64 " to %" PRIu64, r->st.h, st.h);
-	/* further down is what an application needs that came back from further down */
+	/* The position may decrease only if the application has restarted from an earlier state. */
 	fail_unless(st.last_committed >= (r->moved ? st.last_exec : r->st.last_committed),
 		    "last_committed goes from %" PRIu64 " to %" PRIu64,
 		    r->st.last_committed, st.last_committed);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * One core among made-up peers: the run, its application, and what is demanded
- * of every output. fuzz-step.c turns bytes into calls.
+ * One core among mock peers: the run, its application, and the checks of every output.
+ * fuzz-step.c turns the input into calls.
  */
 #ifndef PBFT_FUZZ_STEP_H
 #define PBFT_FUZZ_STEP_H
@@ -12,13 +12,12 @@
 #define STEP_CLAIMS	4096	/* power of two */
 
 /*
- * Views and sequence numbers end at 2^63 - 1 on the wire. More than f faulty
- * replicas can drag a core to where its own next one would be refused: there a
- * run is over.
+ * Views and sequence numbers end at 2^63 - 1 on the wire. More than f faulty replicas can push a
+ * core so far that its next number would be rejected, so a run ends before that.
  */
 #define STEP_EDGE	(S64_MAX - (1ull << 32))
 
-/* What the core has said, or made durable, once and for all. */
+/* Statements that the core has sent or persisted, and must never contradict. */
 enum claim_kind {
 	CLAIM_NONE,
 	CLAIM_PROPOSED,		/* (view, seq): PRE-PREPARE or PREPARE */
@@ -53,18 +52,18 @@ struct step_run {
 	struct pbft_core *core;
 	struct pbft_config cfg;
 	u64 now;
-	u64 calls;		/* into the core, for messages about failures */
-	u32 rounds;		/* of agreement, with the help of correct peers */
+	u64 calls;		/* calls into the core, for failure messages */
+	u32 rounds;		/* protocol rounds with correct peers */
 
 	/* the application */
 	bool bound;
-	bool moved;			/* since the last look at the state: bound, or replaced */
+	bool moved;			/* the state was bound or replaced since the last check */
 	struct step_apply apply[STEP_APPLIES];
 	u32 apply_first, apply_count;
 	struct pbft_log_head head;	/* of the last APPLY, or where it was bound */
 	struct pbft_log_head before;	/* ... and of the one before that ... */
 	u64 tentative;			/* ... if it may have to be undone; 0 */
-	u64 snapshot;			/* asked for, not answered; 0 none */
+	u64 snapshot;			/* requested and not yet answered; 0: none */
 	u64 fetch_seq;			/* likewise */
 	struct pbft_digest fetch_d;
 	struct pbft_log_head fetch_head;
@@ -76,16 +75,16 @@ struct step_run {
 	struct pbft_status st;	/* before the last call */
 	bool stopped;
 
-	struct step_log *log;	/* written, or compared with */
+	struct step_log *log;	/* recorded in the first run, compared in the second */
 	bool compare;
 	size_t at;
 };
 
-/* With FUZZ_TRACE set in the environment: what happens, for a person to read. */
+/* Print a trace line if FUZZ_TRACE is set in the environment. */
 __attribute__((format(printf, 1, 2)))
 void step_trace(const char *fmt, ...);
 
-/* step-check.c: one output, before it is released; the state after a call. */
+/* step-check.c: check one output before it is released, and the state after a call. */
 void step_output(struct step_run *r, const struct pbft_out *out);
 void step_state(struct step_run *r);
 bool step_at_edge(const struct step_run *r);
@@ -102,7 +101,7 @@ void app_nonsense(struct step_run *r);
 
 /* alloc.c: the @nth allocation from now fails, if not 0. */
 void fuzz_alloc_fail(u32 nth);
-/* Nothing fails between these two: what @state says goes on later. */
+/* Suspend allocation failures between these two calls. @state restores the countdown. */
 u32 fuzz_alloc_pause(void);
 #define fuzz_alloc_resume(state) fuzz_alloc_fail(state)
 

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reading all of a checked message, field by field and count by count, the way
- * the core, the shells and the client library read it. What pbft_wire_check()
- * lets through and this cannot read without leaving the buffer is a bug of the
- * former.
+ * Reads every field of a validated message in the way that the core, its hosts and the client
+ * library do. If this leaves the buffer, pbft_wire_check() has accepted a message that it should
+ * have rejected.
  */
 #include "fuzz.h"
 #include "core/base/newview_decide.h"
@@ -74,7 +73,7 @@ static u64 touch_new_view(const struct pbft_new_view *m, u32 n)
 	return sum;
 }
 
-/* What is inside: the header again, the request or whole message, its MACs. */
+/* Read an inner message: its header, its body and its MACs. */
 static u64 touch_inner(const struct pbft_wire_id *id, const void *data, u32 len)
 {
 	u64 sum = 0;
@@ -212,6 +211,6 @@ u64 fuzz_touch(const struct pbft_wire_id *id, const void *data, u32 len,
 		fuzz_check(le32_to_cpu(((const struct pbft_vc_ack *)data)->origin) < id->n,
 			   "an ack for nobody's VIEW-CHANGE");
 	}
-	/* the others are their struct, no more */
+	/* The other types consist only of their fixed structure. */
 	return sum + sum_bytes(data, head->len);
 }

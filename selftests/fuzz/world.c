@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the made-up peers know, and how bytes choose values near it. */
+/* The state of the mock peers, and how input bytes select values near it. */
 #include "world.h"
 
 void world_init(struct fuzz_world *w, const struct pbft_wire_id *id, u32 f,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The peers of one core, as arbitrary bytes make them: well-formed messages
- * whose fields lie near the values that matter where the core stands. The bytes
- * decide everything; what they say is right often enough to get far.
+ * The mock peers of one core. They turn input bytes into well-formed messages whose fields lie
+ * near the core's current view and sequence numbers, so that they are valid often enough to
+ * reach deep states.
  */
 #ifndef PBFT_FUZZ_WORLD_H
 #define PBFT_FUZZ_WORLD_H
@@ -16,7 +16,7 @@
 #define WORLD_REQS	6
 #define WORLD_CLIENTS	4	/* ids from PBFT_CLIENT_ID_MIN; the last is not registered */
 
-/* A request by what it is made of: the same recipe is the same bytes. */
+/* The parameters of a request. Equal parameters produce identical bytes. */
 struct world_req {
 	u32 client;
 	u64 session, t;
@@ -36,10 +36,11 @@ struct fuzz_world {
 	struct pbft_voters voters;
 	u32 k, l, self, turn;
 
-	/* where the core stands */
+	/* The core's current position. */
 	u64 view, h, committed, executed, wall;
 	u64 nonce;			/* of its last QUERY-STABLE */
-	u64 proposers, rotation_from;		/* who has turns in its last view, and above which number */
+	/* the proposers of its last view, and the base of their rotation */
+	u64 proposers, rotation_from;
 
 	/* digests seen or made, latest first from next_digest - 1 */
 	struct pbft_digest digest[WORLD_DIGESTS];
@@ -49,7 +50,7 @@ struct fuzz_world {
 	struct world_recipe recipe[WORLD_RECIPES];
 	u32 next_recipe;
 
-	/* log heads that the core told of, by seq % WORLD_HEADS */
+	/* Log heads that the core has reported, indexed by seq % WORLD_HEADS. */
 	struct pbft_log_head head[WORLD_HEADS];
 
 	struct pbft_buf *vc[PBFT_N_MAX];	/* last VIEW-CHANGE of each replica */
@@ -70,7 +71,7 @@ void world_keep(struct pbft_buf **at, const void *msg, u32 len);
 
 /* The core enters a view by this NEW-VIEW, which may be within a RELAY. */
 void world_enter(struct fuzz_world *w, const struct pbft_hdr *msg);
-/* A second opinion on kmod/core/state/proposer.c. */
+/* An independent implementation of kmod/core/state/proposer.c. */
 u32 world_proposer(const struct fuzz_world *w, u64 view, u64 seq);
 
 u64 world_seq(struct fuzz_world *w);

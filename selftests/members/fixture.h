@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A made-up cluster and what its people say: voters 0 to 3, standbys 4 and 5, clients 100 and 101,
- * administrators 1 to 3 of whom two sign. Each private key follows from a number.
+ * A test cluster and its membership operations: voters 0 to 3, standbys 4 and 5, clients 100 and
+ * 101, and administrators 1 to 3, of whom two must sign. Each private key is derived from a
+ * number.
  */
 #ifndef PBFT_TEST_FIXTURE_H
 #define PBFT_TEST_FIXTURE_H
@@ -11,7 +12,7 @@
 #define ADMIN_KEY(id)	(200 + (id))	/* replicas and clients have the key of their id */
 #define MEMBER_CLIENT(id)	(PBFT_MEMBER_IDS + 1 + (id))
 
-/* What was said last. */
+/* The operation that was built last. */
 extern struct pbft_members_op said;
 extern u32 said_len;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftd's application at the end of an epoch: no client hears of anything above it. */
+/* At the end of an epoch, pbftd must not send clients any result of a later batch. */
 #include <pbft/kv.h>
 
 #include "../unit/kvstore.h"
@@ -64,7 +64,7 @@ static void start(void)
 		abort();
 }
 
-/* What was said last, as batch @seq. */
+/* Execute the operation that was built last as batch @seq. */
 static void batch(u64 seq, u32 client, bool tentative)
 {
 	const struct pbft_store_req req = { client, seq, 1, &said, said_len };
@@ -148,7 +148,7 @@ int main(void)
 	ok(may_keep, "with the cache");
 	ok(!reads(MEMBER_CLIENT(0)) && !reads(MEMBER_CLIENT(4)) && !may_keep,
 	   "neither a voter nor a standby can read as a client does");
-	pbft_recent_changes(st);	/* the first of a store's life say that all has changed */
+	pbft_recent_changes(st);	/* a new store first reports that everything has changed */
 	make_change(st->members.now, "revoke 101", "12");
 	batch(18, 100, false);
 	ok(all_changed, "which a change of the members empties");

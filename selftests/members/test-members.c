@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The rules by which members change, batch by batch, with liars among members and clients. */
+/* The rules of membership changes, batch by batch, with Byzantine members and clients. */
 #include "../unit/tap.h"
 #include "lib/crypto/crypto.h"
 #include "fixture.h"
@@ -39,7 +39,7 @@ static void pass(u64 seconds)
 	store();
 }
 
-/* Is what was said last taken from @client? */
+/* Is the operation that was built last accepted from @client? */
 static bool taken(u32 client)
 {
 	pass(0);
@@ -65,7 +65,7 @@ static void begin(const char *steps)
 		abort();
 }
 
-/* Each digit of @ids says so. Return: the change is final. */
+/* Submit READY for each digit in @ids. Return: true if the change is final. */
 static bool ready(const char *ids)
 {
 	for (; *ids; ids++) {

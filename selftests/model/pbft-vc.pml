@@ -2,10 +2,10 @@
 /*
  * pbft-vc.pml: agreement of PBFT over view changes with bounded P and Q.
  *
- * One sequence number, n = 4, f = 1; three correct replicas (0, 1, 2 here) and a
- * faulty one. Documentation/internals/protocol.rst, "View change", is what is modelled,
- * kmod/core/base/newview_decide.c and log.c are the code. README says what is left out and
- * why the simplifications lose no behaviour; in short:
+ * The model has one sequence number, n = 4 and f = 1: three correct replicas (0, 1 and 2) and a
+ * faulty one. It follows "View change" in Documentation/internals/protocol.rst; the code is
+ * kmod/core/base/newview_decide.c and kmod/core/state/log.c. README explains what is omitted and
+ * why the simplifications lose no behaviour. In short:
  *
  * - The faulty replica has no process. Whatever counts votes or VIEW-CHANGEs
  *   counts those of correct replicas and adds what the faulty one can add.
@@ -21,7 +21,8 @@
  * replica's VIEW-CHANGEs instead of reasoning about them. run.sh has the list of
  * conditions that can be removed.
  *
- * With -DUP_TO_END or -DABOVE_END the epoch ends, and the number lies there.
+ * With -DUP_TO_END or -DABOVE_END the epoch ends, and the sequence number is at or below its
+ * end, or above it.
  */
 
 #ifndef VIEWS
@@ -60,7 +61,7 @@
 
 /* ---- state ----------------------------------------------------------------- */
 
-typedef Memory {		/* of a replica, over views: "What a replica remembers" */
+typedef Memory {		/* state of a replica that survives views */
 	byte pd, pv;		/* P: digest and view, 0 if nothing prepared */
 #ifdef LOSING
 	byte lost;		/* last view in which a crash may have lost its vote */
@@ -98,20 +99,20 @@ byte commit_ever[CORRECT];
 #endif
 
 #ifdef EXPLICIT
-ViewChange forged;		/* what the faulty replica says */
-byte left_out = CORRECT;	/* a correct replica that V does without */
+ViewChange forged;		/* the faulty replica's VIEW-CHANGE */
+byte left_out = CORRECT;	/* a correct replica that V omits */
 #endif
 
 #ifdef EPOCHS
-bit epoch;			/* whose views are followed: 0 ends, 1 is the next */
+bit epoch;			/* 0: the ending epoch, 1: the next one */
 bit epoch_of[CORRECT];
-ViewChange old[ALL];		/* of epoch 0: the network keeps them */
+ViewChange old[ALL];		/* from epoch 0, available for replay */
 #define HERE(i)	(epoch_of[i] == epoch)
 #else
 #define HERE(i)	true
 #endif
 
-/* Used within one d_step only, hence no part of the state */
+/* Used only within one d_step, and so not part of the state. */
 hidden byte k, n, victim;
 
 /* ---- the three phases: "Ordering" ---------------------------------------- */
@@ -241,7 +242,7 @@ hidden byte k, n, victim;
 
 #endif /* EXPLICIT */
 
-/* Can be decided by the VIEW-CHANGEs of the correct replicas, without another */
+/* Decidable from the VIEW-CHANGEs of the correct replicas alone. */
 #define ALONE(i, v)	(A1(v, vc[AT(v, i)].pd, vc[AT(v, i)].pv, 0) && \
 			 A2(v, vc[AT(v, i)].pd, vc[AT(v, i)].pv, 0))
 #define HAS_P(i, v)	(vc[AT(v, i)].pd != NONE)
@@ -257,7 +258,7 @@ hidden byte k, n, victim;
 #define PINNED(i, d)	(mem[i].pd == (d))
 #endif
 
-/* The ring is full: the lowest view goes, but not P's digest. */
+/* The ring is full: evict the lowest view, but not P's digest. */
 inline q_evict(i)
 {
 	n = 0;
@@ -313,8 +314,8 @@ inline vc_alt(m)
 #define PENDING(i)	(chosen[i] == NONE)
 
 /*
- * "One flush": what the NEW-VIEW has not decided may be voted for before that is on record, and a
- * crash may lose it. Then the replica is silent in this view.
+ * "One flush": a vote for a slot that the NEW-VIEW left free may be sent before it is durable,
+ * and a crash may lose it. The replica then stays silent in this view.
  */
 #ifdef LOSING
 #define SILENT(i)	(mem[i].lost == view[i])
@@ -333,7 +334,7 @@ inline vc_alt(m)
 
 #define MAY_ENTER(i)	(HERE(i) && PENDING(i) && MEMBERS(view[i]) + F >= QUORUM)
 
-/* Batches are alike: it does not matter which of those never seen comes next. */
+/* Batches are symmetric, so it does not matter which unused digest comes next. */
 #define KNOWN(d)	((d) <= DIGESTS && (d) <= used + 1)
 
 inline vote(i, d)
@@ -369,7 +370,7 @@ inline vote_any(i)
 
 #ifdef LOSING
 
-/* Its vote for @d, if that is not NONE, is out, and it does not know. */
+/* The replica crashes, and loses the record of the vote for @d that it has sent, if any. */
 inline crash(i, d)
 {
 	d_step {
@@ -381,7 +382,7 @@ inline crash(i, d)
 	}
 }
 
-#ifdef LOSE_ENTRIES		/* the mistake of voting early for those, too */
+#ifdef LOSE_ENTRIES		/* a planted bug: early votes for decided slots too */
 #define MAY_LOSE(i)	MAY_VOTE(i)
 #else
 #define MAY_LOSE(i)	(MAY_VOTE(i) && chosen[i] == FREE)
@@ -401,7 +402,7 @@ inline crash_any(i)
 
 #endif
 
-/* COMMIT, and with it whoever collects a quorum of them; the property. */
+/* Send COMMIT, commit on a quorum of them, and assert agreement. */
 inline prepared(i)
 {
 	d_step {
@@ -451,7 +452,7 @@ inline promise(i, v)
 	vc[AT(v, i)].alt = MAX(vc[AT(v, i)].alt, mem[i].lost);
 #endif
 #endif
-	/* what others would refuse: pbft_vc_valid(), P with its Q */
+	/* Assert what pbft_vc_valid() checks: each P has its Q. */
 	assert(mem[i].pd == NONE || mem[i].qv[mem[i].pd] >= mem[i].pv)
 }
 
@@ -565,7 +566,7 @@ inline unforge() { skip }
 
 /* ---- drivers ------------------------------------------------------------------ */
 
-/* Votes of view v can count no more: states that differ in them are one. */
+/* Votes of view v can no longer count, so clear them to merge equivalent states. */
 inline forget_votes(v)
 {
 	for (k : 0 .. CORRECT - 1) {
@@ -597,7 +598,7 @@ inline forget_vcs(v)
 	}
 }
 
-/* The mistake of sending a VIEW-CHANGE and voting on in the view before */
+/* A planted bug: send a VIEW-CHANGE, and keep voting in the previous view. */
 inline maybe_promise_early(i)
 {
 #ifdef VOTE_AFTER_VC
@@ -616,9 +617,8 @@ inline maybe_promise_early(i)
 }
 
 /*
- * Replicas are alike, and so are batches: states that differ in their names only
- * are one. Not where more than mem tells them apart, nor where a person is to
- * read the trail.
+ * Symmetry reduction: merge states that differ only in the names of replicas or batches. It is
+ * disabled if more than mem distinguishes them, or if a person is to read the trail.
  */
 #if defined(MIXED_PREPARES) || defined(MIXED_COMMITS) || defined(VOTE_AFTER_VC) || \
     defined(NO_SORT) || defined(EPOCHS)
@@ -655,7 +655,7 @@ inline sort_replicas(i, j)
 	fi
 }
 
-/* How much is remembered of a batch, by whichever replicas */
+/* A rank for how much the replicas remember of a batch. */
 #define NOTED(i, d)	(2 * mem[i].qv[d] + (mem[i].pd == d))
 #define WEIGHT(d)	(NOTED(0, d) * NOTED(0, d) + NOTED(1, d) * NOTED(1, d) + \
 			 NOTED(2, d) * NOTED(2, d) + 1000 * (committed == d))
@@ -688,7 +688,7 @@ inline sort()
 	sort_batches(3, 4);
 	sort_batches(2, 3);
 #endif
-	/* one that all have forgotten is as good as new */
+	/* A digest that all replicas have forgotten is equivalent to an unused one. */
 	do
 	:: used > NULL_D && WEIGHT(used) == 0 -> used--
 	:: else -> break
@@ -706,7 +706,7 @@ inline sort()
 
 #ifdef EPOCHS
 
-/* Its journal begins anew, or a new machine has its place. */
+/* The replica starts a new journal, or a new machine replaces it. */
 inline begin_epoch(i)
 {
 	epoch_of[i] = 1;
@@ -720,7 +720,7 @@ inline begin_epoch(i)
 	printf("view %d: replica %d begins the next epoch\n", view[i], i)
 }
 
-/* There is a closing only if the number is executed. */
+/* An epoch certificate exists only if the sequence number is executed. */
 #ifdef LEAVE_EARLY
 #define MAY_BEGIN(i)	HERE(i)
 #elif defined(UP_TO_END)
@@ -731,7 +731,7 @@ inline begin_epoch(i)
 #define MAY_BEGIN(i)	false
 #endif
 
-/* Its new core sends VIEW-CHANGEs for any view. They know nothing of the number. */
+/* The new core sends VIEW-CHANGEs for any view, without claims for the sequence number. */
 inline maybe_begin(i)
 {
 	if
@@ -766,7 +766,7 @@ inline keep_or_replay(i)
 	fi
 }
 
-/* Views count anew. What has committed above the end is dropped. */
+/* Views restart. Whatever has committed above the end is dropped. */
 inline end_epoch()
 {
 	d_step {
@@ -829,10 +829,9 @@ init
 #else
 
 /*
- * What is voted in a view depends on the VIEW-CHANGEs for it, on votes in it and
- * on nothing later: every run can be put in an order in which all replicas do one
- * thing after the other, each does it or leaves it out, and all send a
- * VIEW-CHANGE for every view.
+ * The votes in a view depend only on its VIEW-CHANGEs and on other votes in it. So every run can
+ * be reordered into phases, in which each replica performs or skips the same step, and all send
+ * a VIEW-CHANGE for every view.
  */
 #ifdef FINE			/* other replicas' choices in states of their own */
 #define PHASE
@@ -841,9 +840,9 @@ init
 #else
 #define PHASE	atomic
 #define EACH
-#define MORE	(view[0] < VIEWS)	/* in the last, who can act does */
+#define MORE	(view[0] < VIEWS)	/* in the last view, every enabled step is taken */
 #endif
-#ifdef LAST_VC			/* look at the VIEW-CHANGEs for the last only */
+#ifdef LAST_VC			/* consider only the last view's VIEW-CHANGEs */
 #define STOP	(view[0] == VIEWS)
 #else
 #define STOP	false
@@ -874,13 +873,13 @@ inline step_prepare(i)
 	fi
 }
 
-/* Liveness, as far as it is one: all correct VIEW-CHANGEs allow a decision. */
+/* A limited form of liveness: the VIEW-CHANGEs of all correct replicas allow a decision. */
 inline check_decidable()
 {
 #ifdef LIVE
 	if
 	:: DECIDABLE(view[0])
-#ifdef UP_TO_END		/* who has left shows the closing */
+#ifdef UP_TO_END		/* replicas that have left show the epoch certificate */
 	:: committed != NONE && !(HERE(0) && HERE(1) && HERE(2))
 #endif
 	:: else ->

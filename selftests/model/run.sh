@@ -1,9 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # run.sh [-l] [NAME...]: check the model of the view change with spin; prints TAP.
-# run.sh -x NAME [FLAG...]: tell the counterexample of that test as a story.
-# run.sh -t: the tests' names and what they show.
-# run.sh -i: what the result depends on (scripts/once.py).
+# run.sh -x NAME [FLAG...]: print that test's counterexample step by step.
+# run.sh -t: list the tests.
+# run.sh -i: print the inputs that the result depends on (scripts/once.py).
 #
 # -l adds the searches that take many minutes. SPIN and CC name the tools;
 # LIMIT is seconds for one search (1800), MEM its megabytes (3500).
@@ -18,9 +18,9 @@ MEM=${MEM:-3500}
 
 # name | what must come out | flags | what it shows
 #
-# holds: searched completely, no error. agreement, stuck, invalid: spin must find
-# two batches committed, no decision possible, or a VIEW-CHANGE that others refuse.
-# same: as many states as the search before, hence the same behaviours.
+# The expected result is one of: holds, a complete search without errors; agreement, two batches
+# commit; stuck, no decision is possible; invalid, a VIEW-CHANGE is invalid; same, the number of
+# states equals that of the previous search, and so do the behaviours.
 tests()
 {
 	cat <<-'END'
@@ -81,7 +81,7 @@ need()
 	done
 }
 
-# search FLAG...: into $T/out. Always in $T: spin and pan leave files about.
+# search FLAG...: write the output to $T/out. It runs in $T, because spin and pan leave files.
 search()
 {
 	defs=
@@ -110,7 +110,7 @@ finished()
 		! grep -qi 'not completed\|too small\|reached the limit\|out of memory' "$T/out"
 }
 
-# The counterexample is the one meant, not some other error.
+# Check that the counterexample is the expected one, and not some other error.
 violated()
 {
 	grep 'errors: 1$' "$T/out" >/dev/null &&
@@ -139,7 +139,7 @@ test_one()
 	if [ "$2" = same ] && [ -z "$before" ]; then
 		before=$(of_fine "$1")
 	fi
-	# a counterexample is found sooner than pan is optimised
+	# Finding a counterexample takes less time than optimising pan.
 	case $2 in agreement | invalid) opt=-O0 ;; *) opt=-O2 ;; esac
 	# shellcheck disable=SC2086 # a list of flags
 	search $3
@@ -155,7 +155,7 @@ test_one()
 	finished && before=$(states)
 }
 
-# What "same" is compared with, if it did not run just before.
+# Run the search that "same" compares with, unless it has just run.
 of_fine()
 {
 	# shellcheck disable=SC2046 # a list of flags
@@ -187,12 +187,12 @@ opt=-O2
 show=
 while getopts hiltx: opt; do
 	case $opt in
-	h) sed -n '3,9s/^# \{0,1\}//p' "$0"; exit 0 ;;
+	h) sed -n '3,/^$/s/^# \{0,1\}//p' "$0"; exit 0 ;;
 	i) printf '%s\n' selftests/model/run.sh "selftests/model/$model" "$($SPIN -V)"; exit 0 ;;
 	l) long=1 ;;
 	t) long=1; tests | awk -F '|' '{ printf "%-22s %s\n", $1, $4 }'; exit 0 ;;
 	x) show=$OPTARG ;;
-	*) sed -n '3,9s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+	*) sed -n '3,/^$/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 	esac
 done
 shift $((OPTIND - 1))

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * open-byzantine: a voter's relay that never rests. It makes valid requests of open clients by itself, and
- * consents to refills in advance. It ends after so many requests, or at SIGTERM. Then it prints how
- * many have executed, and the milliseconds since its first.
+ * open-byzantine: a voter's relay that floods the cluster. It generates valid requests of open
+ * clients, and votes for refills in advance. It exits after the given number of requests or on
+ * SIGTERM, and prints how many have executed and the milliseconds since its first.
  */
 #include <err.h>
 #include <pbft/client.h>
@@ -29,7 +29,7 @@ static void stop(int signal)
 	stopped = 1;
 }
 
-/* Any door's word will do. One that is busy leaves the terms as they are. */
+/* Accept the challenge of any frontend. If that one is busy, keep the previous challenge. */
 static void ask_challenge(void)
 {
 	static struct pbft_open_answer a;
@@ -85,7 +85,7 @@ static void request(void)
 	submit(&r, PBFT_OPEN_HEAD, &executed);
 }
 
-/* It does not see the book. What has executed tells which refill may be next. */
+/* This program cannot see the request table, so it infers the next refill from its results. */
 static void refill_vote(void)
 {
 	for (u64 i = 1; i <= 3; i++) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * open-request-table DATABASE: a line for each request in its book, with status and result in hex. With
- * --quotas: the number of refills, and a line for each relay that has brought a request.
+ * open-request-table DATABASE: print each entry of the request table, with its status and result
+ * in hex. With --quotas, print the number of refills and each relay's use of its quota.
  */
 #include <err.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Open clients in a real store, and at a door before it. The test chooses the agreed time. */
+/* Open clients with a real store and frontend. The test chooses the agreed time. */
 #include "../unit/kvstore.h"
 #include "../unit/tap.h"
 #include "pbftd/open/frontend.h"
 
 #define RELAY	(PBFT_RELAYS + 1)
-#define CALM	(50 * NSEC_PER_MSEC)	/* between two requests that never need work */
+#define CALM	(50 * NSEC_PER_MSEC)	/* request interval that needs no proof of work */
 
 struct made {
 	struct pbft_open_request r;
@@ -44,7 +44,7 @@ static struct pbft_open_challenge challenge(void)
 	return pbft_open_challenge(&b, agreed);
 }
 
-/* One batch with @count copies. Return how many places it has taken. */
+/* Apply one batch with @count copies. Return how many table slots it has used. */
 static u64 apply(u32 client, const void *bytes, u32 len, u32 count)
 {
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = ++agreed };
@@ -71,7 +71,7 @@ static struct made *work(struct made *m)
 	return m;
 }
 
-/* Of op[]. It is valid until the next one. @key NULL: it has no signature. */
+/* Make a request for op[], valid until the next call. With a NULL @key it is unsigned. */
 static struct made *make(const u8 *key, int len)
 {
 	static struct made m;
@@ -106,7 +106,7 @@ static void fill(u32 count, u64 gap)
 	}
 }
 
-/* Hand @m over at the door, in the name of voter @to. Return its fate, or -errno. */
+/* Submit @m to the frontend, addressed to voter @to. Return its status, or -errno. */
 static int knock(const struct made *m, u32 to)
 {
 	struct {
@@ -298,7 +298,7 @@ static struct pbft_open_relay_quotas relay_quotas(void)
 	return a;
 }
 
-/* Return true if that was a refill. */
+/* Return true if the vote caused a refill. */
 static bool refill_votes(u32 client, u64 refill)
 {
 	const struct pbft_open_refill_vote c = pbft_open_refill_vote(refill);
@@ -308,7 +308,7 @@ static bool refill_votes(u32 client, u64 refill)
 	return relay_quotas().refills != before;
 }
 
-/* How many of @count requests take a place. */
+/* Return how many of @count requests get a slot. */
 static u32 brings(u32 client, u32 count)
 {
 	u32 places = 0;
@@ -322,7 +322,7 @@ static u32 brings(u32 client, u32 count)
 	return places;
 }
 
-/* The rule itself has test-relay-quota.c. */
+/* The quota rule itself is tested in test-relay-quota.c. */
 static void test_relay_quotas(void)
 {
 	static struct pbft_cluster file = {
@@ -366,7 +366,7 @@ static void test_relay_quotas(void)
 	ok(!pbft_store_tidy(st) && !pbft_store_verify(st), "the database is sound with them");
 }
 
-/* The daemon goes on, so that the next checkpoint finds the damage. */
+/* The daemon continues, so that the next checkpoint detects the damage. */
 static void test_damage(void)
 {
 	struct pbft_store_open_table b;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The allowances of relays, and who can refill them. */
+/* The quotas of relays, and who can refill them. */
 #include "../unit/tap.h"
 #include "lib/open/open.h"
 
 static struct pbft_open_relay_quotas a;
 static struct pbft_voters voters;
 
-/* Each of @set consents. Return how many refills that were. */
+/* Each voter in @set votes for a refill. Return the number of refills. */
 static u64 vote_for(u64 set, u64 refill)
 {
 	const struct pbft_open_refill_vote c = pbft_open_refill_vote(refill);

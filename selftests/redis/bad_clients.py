@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Clients that send what is no command, or never read, beside one that notices nothing."""
+"""Clients that send garbage or never read must not disturb a well-behaved client."""
 import os
 import random
 import socket
@@ -40,7 +40,7 @@ def gigabyte() -> bool:
 
 
 def large() -> bool:
-    """More than the cluster takes, less than Redis does: an error, and the next command."""
+    """A command above our limit but below Redis' gets an error, and the next one works."""
     with connect() as s:
         s.sendall(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$10000000\r\n" + bytes(10000000))
         s.sendall(b"\r\nPING\r\nQUIT\r\n")
@@ -64,7 +64,7 @@ def garbage() -> bool:
 
 
 def cut() -> bool:
-    """What comes before the end is executed, also if nobody waits for the answer."""
+    """Commands sent before the connection closes are executed, even if nobody reads the reply."""
     with connect() as s:
         s.sendall(b"SET cut 1\r\nGET cut\r\nGET cu")
         s.shutdown(socket.SHUT_WR)
@@ -72,7 +72,7 @@ def cut() -> bool:
 
 
 def deaf(held: list[socket.socket]) -> bool:
-    """Ask for much and read nothing."""
+    """Request much data and read none of it."""
     for _ in range(20):
         s = connect()
         s.setblocking(False)

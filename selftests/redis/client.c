@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* hiredis as programs use it: client SOCKET. Exits with the number of the line that fails. */
+/* A typical hiredis program: client SOCKET. The exit status is the number of the failing line. */
 #include <hiredis/hiredis.h>
 #include <stdio.h>
 #include <string.h>

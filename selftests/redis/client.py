@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Python's redis as programs use it, over the socket that is the argument."""
+"""A typical use of Python's redis package. The argument is the socket."""
 import sys
 from concurrent.futures import ThreadPoolExecutor
 

@@ -138,7 +138,7 @@ bool test_read(const void *op, u32 len, struct test_result *out)
 	return true;
 }
 
-/* As one reads it: the end of a line is one character. */
+/* Compare replies, with a newline in the expected text standing for CR LF. */
 static bool same(const struct test_result *r, const char *want)
 {
 	u32 i = PBFT_REDIS_RESULT_HEAD;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Commands as text, executed by the service redis on a database of the test's own. */
+/* Executes commands, given as text, with the service redis on a private database. */
 #ifndef PBFT_TEST_REDIS_EXECUTE_H
 #define PBFT_TEST_REDIS_EXECUTE_H
 
@@ -7,11 +7,11 @@
 #include "../unit/kvstore.h"
 
 extern struct pbft_store *test_db;
-extern u64 test_now;		/* ms since 1970, for what is executed */
-/* Batches are taken back and executed again (1), or set aside and kept (2). */
+extern u64 test_now;		/* agreed time of the next batch, ms since 1970 */
+/* 1: undo each batch and execute it again. 2: set each batch aside, and then keep it. */
 extern int test_detour;
 
-/* First of all, and after test_begin(). */
+/* Call this first, after test_begin(). */
 void test_redis_open(const char *name);
 
 struct test_op {
@@ -33,7 +33,7 @@ struct test_result {
 };
 
 struct test_result test_run(const void *op, u32 len);
-/* Without an order. false: it needs one. */
+/* Execute an unordered read. Returns false if the operation must be ordered. */
 bool test_read(const void *op, u32 len, struct test_result *out);
 
 /* Is @want the reply to @command, or to commands that are separated by ';'? */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The service redis: transactions and watched keys, what one operation may do, and operations that
- * pbft-redis would not send. What is refused leaves nothing behind.
+ * The service redis: transactions, watched keys, the limits of one operation, and operations
+ * that pbft-redis would not send. A refused operation must change nothing.
  */
 #include <stdio.h>
 

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Random operations, malformed ones among them, on two databases. One of them takes detours.
- * Both must come to the same replies and the same state, and leave nothing behind when all keys
- * are gone.
- * SEED=N repeats a run, STEPS=N makes it longer.
+ * Executes random operations, some malformed, on two databases, one of which also undoes and
+ * repeats batches. Both must reach the same replies and state, and be empty once all keys are
+ * deleted. SEED=N repeats a run, and STEPS=N sets its length.
  */
 #include <stdio.h>
 #include <time.h>
@@ -21,7 +20,7 @@ static const char *const args[] = {
 	"COUNT", "99999999999",
 };
 
-/* Most of the time with as many arguments as it wants, and a key in front. */
+/* Usually generate the right number of arguments, with a key first. */
 static void random_command(struct test_op *op)
 {
 	static const struct {
@@ -42,7 +41,7 @@ static void random_command(struct test_op *op)
 	for (i = 1; i < n; i++)
 		len += snprintf(line + len, sizeof(line) - len, " %s",
 				args[rand() % (i == 1 ? 6 : ARRAY_SIZE(args))]);
-	if (op->len < 1000)		/* more may have no room */
+	if (op->len < 1000)		/* longer ones might not fit */
 		test_op_add(op, line);
 }
 
@@ -134,7 +133,7 @@ static void print_left(void)
 	mdb_cursor_close(cur);
 }
 
-/* What is left is the record of counts: 8 bytes, its key and two numbers. */
+/* Only the record of counts may remain: 8 bytes, its key and two numbers. */
 static void test_nothing_left(void)
 {
 	static struct test_op op;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What clients send, cut anywhere, and what is none of it. */
+/* The RESP parser, with input split at any position, and with invalid input. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "../unit/tap.h"
 #include "gateway/redis/resp.h"
 
-/* One line of text for all commands in @data, which comes in pieces of at most @piece bytes. */
+/* Parse @data in pieces of at most @piece bytes, and return its commands as one line of text. */
 static void parse(const char *data, size_t len, size_t piece, struct buf *out)
 {
 	struct resp r = { 0 };
@@ -73,7 +73,7 @@ static void test_large(void)
 	ok(says(data, 20000, "too big count string"), "a number without an end");
 }
 
-/* Whatever comes: no crash, and no more memory than for one command. */
+/* Random input must not crash the parser or use more memory than one command needs. */
 static void test_random(uint32_t seed)
 {
 	static const char *const parts[] = {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the service redis makes of commands, of operations of the key-value store, and of others. */
+/* How the service redis executes Redis commands, key-value operations and other operations. */
 #include <stdio.h>
 
 #include "lib/ops/kv.h"

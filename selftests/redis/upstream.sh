@@ -1,9 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# upstream.sh [FILE...]: Redis' own tests of the commands that we have, against pbft-redis and four
-# replicas. Fetches the source package of Debian's redis into a temporary directory; SOURCE names one
-# that is there. Prints what fails for another reason than that we lack a command, a setting, or
-# Redis' sizes. Takes some minutes.
+# upstream.sh [FILE...]: run Redis' own tests of the supported commands against pbft-redis and
+# four replicas. Debian's redis source package is fetched into a temporary directory, unless
+# SOURCE names an existing one. Prints the failures that are not due to a missing command or
+# setting, or to our size limits. Takes some minutes.
 # shellcheck disable=SC2016,SC2317 # $ of Tcl; functions are called by name
 
 if [ -z "${SOURCE-}" ]; then
@@ -34,8 +34,8 @@ command -v tclsh >/dev/null || { echo '1..0 # SKIP there is no tclsh'; exit 0; }
 	expire scan multi protocol quit
 
 cp -r "$SOURCE"/redis-*/tests . || bail "there is no source of Redis in $SOURCE"
-# What sets up a test may ask for settings and functions that we do not have: only tests may fail for
-# that. A test that fails leaves nothing behind in its connection.
+# Patch the harness so that setup code tolerates missing settings and functions, and so that a
+# failed test leaves its connection clean.
 sed -i 's/^    r function flush$/    catch {&}/' tests/support/server.tcl
 sed -i 's/^    \[srv \$level "client"\] {\*}\$args$/    if {[string match -nocase "config set*" $args]} {return OK}\n&/' \
 	tests/test_helper.tcl
@@ -50,7 +50,7 @@ start_all --service redis
 pids="$pids $!"
 within 20 grep -q 'listening on' front.log || bail "pbft-redis does not listen: $(cat front.log)"
 
-# Of a test that has failed: its lines are in a single one, after the name.
+# Filter the failures with a known cause. Each failed test is one line, starting with its name.
 explained()
 {
 	grep -Ei "pbft-redis has strings|the cluster file has the settings|(CLIENT|COMMAND) supports only|not possible within MULTI|have at most|has at most|maximum allowed size|there is only database 0"

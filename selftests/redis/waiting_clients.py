@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-"""
-A hundred clients at a time. All get an answer that begins with the second argument. If that is
-"leave", they do not wait for it, and have not read what they were sent before.
+"""Run a hundred concurrent clients. Each must get a reply that begins with the second argument.
+If that is "leave", they disconnect without reading any reply.
 """
 import socket
 import sys

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# Make a cluster to be kept, with the programs in $1, in the current directory, which is empty:
+# Create a cluster for the archive, with the programs in $1, in the empty current directory:
 #
 #	make.sh BIN && tar -cSJf cluster-NAME.tar.xz *
 #	make.sh BIN .../counter.py && tar -cSJf service-NAME.tar.xz *
@@ -81,7 +81,8 @@ if [ "${2-}" = limit ]; then
 	exit
 fi
 
-# More requests than one row of the book has, and than the relays' first allowances.
+# Send more requests than fit into one row of the request table, or into the relays' first
+# quotas.
 if [ "${2-}" = open ]; then
 	"$bin/pbftctl" genkey open.key
 	open=("$bin/pbft-kv" -q -c cluster.conf --open -k open.key)
@@ -127,7 +128,7 @@ if [ "${2-}" = redis ]; then
 	exit
 fi
 
-# Counts, the last ones after the first primary was killed.
+# Increment counters, the last ones after killing the first primary.
 if [ $# -gt 1 ]; then
 	for ((i = 1; i <= 150; i++)); do
 		[ $i != 120 ] || end KILL 0
@@ -150,7 +151,7 @@ kv 101 load records
 kv 102 cas first 1 2
 for i in 3 33 333; do kv 102 del "item/$(printf %05d $i)"; done
 
-# One replica lags: the others go on without it, beyond its window, and leave their view once.
+# Make one replica lag: the others continue beyond its window, and change their view once.
 end KILL 3
 for ((i = 0; i < 400; i++)); do printf 'later/%s\t%s\n' $i $i; done >later
 kv 103 load later

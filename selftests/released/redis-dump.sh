@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# redis-dump.sh SOCKET: all that pbft-redis finds, sorted by keys.
+# redis-dump.sh SOCKET: print all data that pbft-redis serves, sorted by key.
 set -e
 ask() { redis-cli -s "$socket" "$@"; }
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Faults aimed at moments: when a replica has prepared, committed, made a
- * checkpoint stable or entered a view, the network around it is cut at that very
- * instant, now and then. Chance alone seldom hits the few microseconds between
- * two messages on which a view change turns. Likewise the power fails at each step of a flush.
+ * Faults timed to protocol events. When a replica has just prepared, committed, made a
+ * checkpoint stable or entered a view, the network around it is sometimes cut at that instant,
+ * because random timing rarely hits the few microseconds that decide a view change. Power cuts
+ * are likewise timed to each step of a journal flush.
  */
 #include "internal.h"
 #include "sim.h"
 
-static const u32 odds[] = {		/* ppm of such moments, while nothing is cut */
+static const u32 odds[] = {		/* ppm per event, while no link is cut */
 	[SIM_AT_PREPARED] = 8000,
 	[SIM_AT_COMMITTED] = 8000,
 	[SIM_AT_STABLE] = 20000,
@@ -27,13 +27,13 @@ static bool anything_cut(const struct sim *sim)
 	return false;
 }
 
-/* What @who sends reaches nobody. */
+/* Drop everything that @who sends. */
 static void mute(struct sim *sim, u32 who)
 {
 	sim->net.cut[who] = ~0ull;
 }
 
-/* Nothing sent reaches @who. */
+/* Drop everything that is sent to @who. */
 static void deafen(struct sim *sim, u32 who)
 {
 	u32 i;
@@ -42,7 +42,7 @@ static void deafen(struct sim *sim, u32 who)
 		sim->net.cut[i] |= 1ull << who;
 }
 
-/* Only @who hears the others; they hear one another no more. */
+/* Only @who receives from the other replicas; they no longer reach one another. */
 static void confide(struct sim *sim, u32 who)
 {
 	u32 i;
@@ -78,7 +78,7 @@ void aim_at(struct sim_node *node, enum sim_moment what)
 		mute(sim, primary);
 		deafen(sim, primary);
 		break;
-	case 5:			/* and another, so that others must do without both */
+	case 5:			/* also a second replica, so that the rest must do without both */
 		mute(sim, node->id);
 		deafen(sim, prng_below(r, sim->id.n));
 		break;
@@ -92,7 +92,7 @@ bool aim_flush(struct sim_node *node, const char *when)
 {
 	struct sim *sim = node->sim;
 
-	/* a real shell opens its socket when its first record is durable */
+	/* A real host opens its socket only after its first record is durable. */
 	if (node->byz || !node->disk.durable.journal.synced || !chaos_may_cut(sim) ||
 	    !prng_chance(&sim->rng_flush, sim->plan.flush_cut_ppm))
 		return false;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The allocator under everything in the simulator (the linker sends malloc and
- * its family here): counts the bytes that each replica's core holds, and fails
- * on request. With that the core's own kmalloc() can be made to fail anywhere
- * and its memory is measured, not estimated.
+ * The simulator's allocator; the linker redirects malloc() and its relatives here. It counts the
+ * bytes that each replica's core holds and fails on request, so that any kmalloc() in the core
+ * can be made to fail and the core's memory use is measured exactly.
  */
 #include <stdlib.h>
 #include "sim.h"
@@ -22,8 +21,8 @@ struct chunk {
 #define CHUNK_MAGIC 0x5ca1ab1eu
 
 /*
- * Small chunks are kept by size when they are freed, and serve again. Not under
- * a sanitizer, which is to see every use after a free.
+ * Freed small chunks are reused from per-size lists, except under a sanitizer, which must be
+ * able to detect every use after free.
  */
 #ifdef __SANITIZE_ADDRESS__
 #define CLASSES		0

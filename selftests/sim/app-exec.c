@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The service executes: registers with compare-and-swap, and sessions. A batch may be undone. */
+/* The simulated service: registers with compare-and-swap, and sessions. A batch may be undone. */
 #include "internal.h"
 #include "members.h"
 
@@ -83,7 +83,7 @@ static void one_request(struct sim_node *node, struct kv_state *s, u64 seq, u32 
 		checker_request(node, seq, i, req, a, run);
 }
 
-/* Of a state that differs from what it should be, the faults are its own. */
+/* Mark the state as corrupt if it differs from the expected one, so that its errors are excused. */
 void app_judge_corrupt(struct sim_node *node)
 {
 	if (node->app.state.corrupt) {
@@ -95,7 +95,7 @@ void app_judge_corrupt(struct sim_node *node)
 	}
 }
 
-/* One bit of a register; in the database, too, or only in what is in memory. */
+/* Flip one bit of a register, either in memory only or in the database too. */
 void app_corrupt(struct sim_node *node)
 {
 	struct prng *r = &node->sim->rng_corrupt;
@@ -114,7 +114,10 @@ void app_corrupt(struct sim_node *node)
 	app_judge_corrupt(node);
 }
 
-/* Only what is @final has happened. Return: the answers, valid until the next call. */
+/*
+ * Only a @final execution is reported to the checker. Return: results, valid until the next
+ * call.
+ */
 static const struct kv_answer *execute_batch(struct sim_node *node, const struct app_item *it,
 					     bool final)
 {
@@ -146,7 +149,7 @@ static void write_through(struct sim_node *node)
 		node->app.durable = node->app.state;
 }
 
-/* With the answer to batch @seq. */
+/* Report the free capacity along with the results of batch @seq. */
 static u64 promise_room(struct sim_node *node, u64 seq)
 {
 	struct sim *sim = node->sim;
@@ -214,7 +217,7 @@ void app_undo(struct sim_node *node)
 	end_tentative(&node->app);
 }
 
-/* The core counts it as executed: so it is, although the application is yet to be told. */
+/* Treat a tentative batch as final once the core does, even before the application is notified. */
 void app_settled(struct sim_node *node)
 {
 	struct sim_app *app = &node->app;
@@ -227,7 +230,7 @@ void app_settled(struct sim_node *node)
 	execute_batch(node, &app->tentative, true);
 }
 
-/* Whatever follows a batch says that it stays. */
+/* Any work item that follows a tentative batch makes it final. */
 void app_keep(struct sim_node *node)
 {
 	struct sim_app *app = &node->app;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The service answers without an order: READs, and results from the records of sessions. */
+/* Unordered requests: READs, and results that are fetched from session records. */
 #include "members.h"
 
-/* What the session's record has for an operation that was executed, or nothing. */
+/* Return the stored result of an executed operation, if the session record still has it. */
 static bool stored(struct kv_state *s, const struct pbft_read *read, struct kv_answer *a)
 {
 	struct kv_client *c = &s->clients[read->client - PBFT_CLIENT_ID_MIN];

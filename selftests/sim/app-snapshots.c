@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Copies of the state at checkpoints, and their transfer between daemons. */
+/* Snapshots at checkpoints, and their transfer between daemons. */
 #include <stdlib.h>
 #include "members.h"
 
@@ -63,7 +63,10 @@ static void snapshot_keep(struct sim_node *node)
 	struct kv_state *copy = snapshot_find(app, app->state.head.seq);
 
 	if (!copy) {
-		/* as pbftd does: only one that fetches state after state gets there */
+		/*
+		 * Like pbftd, bound the snapshots. Only repeated state transfers reach the
+		 * limit.
+		 */
 		if (app->snapshot_count == APP_SNAPSHOTS)
 			snapshot_drop(app, snapshot_oldest(app));
 		copy = malloc(sizeof(*copy));
@@ -79,7 +82,10 @@ void app_snapshot(struct sim_node *node, const struct app_item *it)
 	u64 now;
 	int err;
 
-	/* before it is said to be there; what lies below may be forgotten then */
+	/*
+	 * Make it durable before reporting it, because the core may then discard the log below
+	 * it.
+	 */
 	if (node->disk.on || sim->ends || sim->plan.dead)
 		node->app.durable = node->app.state;
 	if (it->head.seq != node->app.state.head.seq)
@@ -88,7 +94,7 @@ void app_snapshot(struct sim_node *node, const struct app_item *it)
 			      (unsigned long long)node->app.state.head.seq);
 	snapshot_keep(node);
 	app_digest(&node->app.state, &d);
-	/* what was damaged has been overwritten since */
+	/* The corrupted value may have been overwritten since. */
 	if (node->app.state.corrupt && checker_same_state(node->sim, &node->app.state.head, &d)) {
 		node->app.state.corrupt = false;
 		node->app.durable = node->app.state;
@@ -177,7 +183,7 @@ void app_state_resp(struct sim_node *node, struct kv_state *state)
 	if (!node->up || !app->bound || !app->fetching ||
 	    state->head.seq != app->fetch.head.seq)
 		return;
-	/* another's word for its parts is not taken */
+	/* Recompute the hashes of the parts instead of trusting the sender's. */
 	for (i = 0; i < SIM_CLIENTS_MAX; i++)
 		state->clients[i].hashed = false;
 	app_digest(state, &d);

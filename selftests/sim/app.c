@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The daemon behind a replica. It works off what the core hands it one item at a time, as slowly
- * as the plan says. It may die, and come back with an older database.
+ * The simulated daemon of a replica. It processes the core's outputs one at a time, at the speed
+ * that the plan sets. It may die, and restart with an older database.
  */
 #include "members.h"
 
@@ -32,7 +32,7 @@ void app_schedule(struct sim_node *node)
 	ev->gen = app->gen;
 }
 
-/* A paused daemon is behind with its reading: of such items only the last matters. */
+/* A paused daemon has a backlog, in which only the last item of this type matters. */
 static void supersede(struct sim_app *app, u8 type)
 {
 	u32 i, to = app->q_head;
@@ -51,7 +51,7 @@ void app_take(struct sim_node *node, struct pbft_out *out)
 	struct sim_app *app = &node->app;
 	struct app_item *it;
 
-	/* A shell loses READs that a slow daemon leaves waiting, as the module does. */
+	/* Like the module, drop READs that a slow daemon leaves waiting. */
 	if (!app->bound ||
 	    (out->type == PBFT_OUT_READ && app->q_tail - app->q_head >= APP_QUEUE / 2))
 		return;
@@ -73,12 +73,12 @@ void app_take(struct sim_node *node, struct pbft_out *out)
 		memset(&it->op, 0, sizeof(it->op));
 		if (it->read.op_len >= sizeof(it->op))
 			memcpy(&it->op, it->read.op, sizeof(it->op));
-		it->read.op = NULL;	/* the message goes */
+		it->read.op = NULL;	/* the message is about to be freed */
 	}
 	app_schedule(node);
 }
 
-/* READs pass the batches that wait, as they may in the module. */
+/* Let READs overtake queued batches, as they may in the module. */
 void app_reads_first(struct sim_node *node)
 {
 	struct sim_app *app = &node->app;
@@ -111,7 +111,7 @@ void app_work(struct sim_node *node)
 	if (!it || app->stands)
 		return;
 	if (app->fetching && it->type != PBFT_OUT_FETCH_STATE && it->type != PBFT_OUT_DISCARD)
-		return;		/* goes on when the state is there */
+		return;		/* resumes when the state has arrived */
 	item = *it;
 	it->batch = NULL;
 	queue_pop(app);
@@ -177,7 +177,7 @@ void app_unbind(struct sim_node *node, bool lose_tail)
 
 	if (app->bound) {
 		trace(node->sim, "%s daemon dies", trace_end(node->id));
-		/* of pbftd's copies, those from before a fetched state live no longer */
+		/* Like pbftd, drop the snapshots from before the last fetched state. */
 		app_drop_copies(app, app->installed, U64_MAX);
 		app->bound = false;
 		app->gen++;
@@ -201,7 +201,7 @@ void app_unbind(struct sim_node *node, bool lose_tail)
 	}
 }
 
-/* As a daemon does whose copies live as long as its process. */
+/* Drop all snapshots, like a daemon that keeps them only in memory. */
 void app_forget_copies(struct sim_node *node)
 {
 	app_drop_copies(&node->app, 1, 0);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Message authentication without cryptography. A MAC is a function of sender,
- * receiver, key generation and every byte of header and body; nobody but this
- * file's callers can compute one, and liars call it in their own name only.
+ * Message authentication without cryptography. A MAC is a function of the sender, the receiver,
+ * the key generation and every byte of the message. Only this file computes MACs, and Byzantine
+ * replicas call it only in their own name.
  */
 #include <stdlib.h>
 #include "sim.h"
@@ -47,7 +47,7 @@ struct pbft_buf *auth_seal(struct sim *sim, const void *msg, u32 from, u32 to)
 	return buf;
 }
 
-/* Who has heard a newer generation of the sender's keys refuses this one. */
+/* A receiver that has seen a newer generation of the sender's keys rejects older ones. */
 static bool outdated(struct sim *sim, const struct pbft_hdr *h, u32 to)
 {
 	u32 from = le32_to_cpu(h->sender);

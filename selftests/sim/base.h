@@ -20,7 +20,7 @@ struct change;
 /* ---- alloc.c --------------------------------------------------------- */
 
 struct sim_alloc {
-	u32 owner;		/* whose core runs: replica + 1, or 0 */
+	u32 owner;		/* id + 1 of the replica whose core is running, or 0 */
 	u32 fail_ppm;
 	u64 failed;
 	struct prng rng;

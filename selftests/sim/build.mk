@@ -7,7 +7,7 @@ sim-world := $(addprefix selftests/sim/,aim.c alloc.c app.c app-snapshots.c app-
 	event.c feature.c checker.c hash.c linear.c logged.c members.c members-app.c members-check.c \
 	members-move.c members-plan.c modes.c net.c oracle.c plan.c reads.c replica.c rollback.c \
 	run.c tables.c trace.c turn.c)
-# malloc and its family go through alloc.c, which counts and fails
+# malloc() and its relatives go through alloc.c, which counts bytes and injects failures.
 sim-wrap := -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free
 
 progs += pbft-sim
@@ -22,8 +22,8 @@ pbft-sim-drag-src := $(core-src) $(sim-world) selftests/sim/drag.c
 pbft-sim-drag-lib := $(sim-wrap)
 selftests/sim/drag-cflags := -Ikmod/core
 
-# The same simulator for long runs, by gcc: it is compiled as a whole and for this processor, once
-# to see where the time goes and once more by that.
+# The same simulator for long runs, built by gcc with whole-program, native and profile-guided
+# optimization.
 sim-fast = $(MAKE) B=$(B)/fast OPT="-O2 -w -march=native -flto=auto -fprofile-$(1)" $(B)/fast/bin/pbft-sim
 
 $(B)/bin/pbft-sim-fast: $(B)/bin/pbft-sim

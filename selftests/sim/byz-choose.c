@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A lying primary that knows the rules: of the VIEW-CHANGEs there are it takes
- * those that decide otherwise than all of them do, if need be with one in a
- * correct replica's name that this never sent, and makes the NEW-VIEW that
- * follows from them. With the core's own decision procedure, so that whoever
- * takes the VIEW-CHANGEs for true must enter.
+ * A Byzantine primary that follows the decision procedure, but picks a subset of VIEW-CHANGEs
+ * that decides differently from the full set. If necessary it forges one in a correct replica's
+ * name. It uses the core's own procedure, so a backup that accepts those VIEW-CHANGEs must enter
+ * the view.
  */
 #include "byz.h"
 #include "checker.h"
@@ -24,7 +23,7 @@ struct choice {
 	const struct pbft_view_change *fake;
 };
 
-/* One of the VIEW-CHANGEs that @origin sent for @view: liars sent several. */
+/* Pick one of the VIEW-CHANGEs that @origin sent for @view. Byzantine replicas send several. */
 static const struct checker_vc *one_of(struct byz_behavior *l, u32 origin, u64 view)
 {
 	const struct checker *g = l->sim->checker;
@@ -128,7 +127,7 @@ static void rewrite(const struct choice *c, struct pbft_new_view *m)
 	m->hdr.length = cpu_to_le32(sizeof(*m) + vs + xs);
 }
 
-/* The forged VIEW-CHANGE with an authenticator that nobody can verify. */
+/* Relay the forged VIEW-CHANGE with an authenticator that no replica can verify. */
 static void pass_on(struct byz_behavior *l, const struct pbft_view_change *vc, u32 to)
 {
 	u32 len = le32_to_cpu(vc->hdr.length), n = l->sim->id.n;

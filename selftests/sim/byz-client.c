@@ -3,8 +3,8 @@
 #include "sim.h"
 
 /*
- * Different operations under one number for different replicas, entries of the
- * authenticator that only some can verify, gaps, and sessions that jump about.
+ * Misbehave as a client: send different operations with one number to different replicas, make
+ * authenticators that only some can verify, skip numbers, and switch sessions at random.
  */
 void client_byz_act(struct sim_client *c)
 {

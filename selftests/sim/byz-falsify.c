@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* How each type of message is falsified. Digests over the parts are made anew. */
+/* How each message type is falsified. Digests over the altered parts are recomputed. */
 #include "byz.h"
 #include "checker.h"
 
@@ -25,7 +25,7 @@ static u32 entry_len(const struct pbft_entry *e)
 	return sizeof(*e) + ALIGN(le32_to_cpu(e->len), 8);
 }
 
-/* A request in the name of an honest client, with MACs that are nobody's. */
+/* Forge a request in the name of a correct client, with invalid MACs. */
 static u32 forge_entry(struct byz_behavior *l, struct pbft_entry *e)
 {
 	struct sim *sim = l->sim;
@@ -81,7 +81,7 @@ void falsify_pre_prepare(struct byz_behavior *l)
 	struct pbft_digest was = m->digest;
 
 	switch (pick(l, 6)) {
-	case 0:			/* nothing at all */
+	case 0:			/* an empty batch */
 		m->count = 0;
 		set_len(l, sizeof(*m));
 		break;
@@ -103,7 +103,7 @@ void falsify_pre_prepare(struct byz_behavior *l)
 		m->count = cpu_to_le32(count + 1);
 		set_len(l, len + entry_len(first));
 		break;
-	case 4:			/* a digest that is nobody's */
+	case 4:			/* the digest of no request */
 		m->digest.b[0] ^= 1;
 		return;
 	case 5:
@@ -119,7 +119,7 @@ void falsify_pre_prepare(struct byz_behavior *l)
 		remember_variant(l, &was);
 }
 
-/* The requests' MACs hold at @to, and at few others: nobody else can be convinced by this copy. */
+/* Make the requests' MACs valid at @to and few others, so that the batch cannot be forwarded. */
 void falsify_copy(struct byz_behavior *l, u32 to)
 {
 	struct pbft_pre_prepare *m = (void *)l->msg;
@@ -191,7 +191,7 @@ static void vc_build(struct byz_behavior *l)
 	set_len(l, p - l->msg);
 }
 
-/* Replace what is said about @seq in a list; count 0 just removes. */
+/* Replace the entries for @seq in a list. A count of 0 removes them. */
 static u32 replace(struct pbft_vc_pq *list, u32 count, u64 seq,
 		   const struct pbft_vc_pq *with, u32 with_count)
 {
@@ -207,7 +207,7 @@ static u32 replace(struct pbft_vc_pq *list, u32 count, u64 seq,
 	return count - (hi - lo) + with_count;
 }
 
-/* Claim to have prepared something convenient, as late as possible. */
+/* Claim to have prepared a chosen batch, in the latest possible view. */
 static void forge_p(struct byz_behavior *l, u64 h, u64 view)
 {
 	const struct sim_byz *b = &l->sim->byz;
@@ -228,7 +228,10 @@ static void forge_p(struct byz_behavior *l, u64 h, u64 view)
 	if (vc.ps > 1000 || vc.qs > 4000)
 		return;
 	vc.ps = replace(vc.p, vc.ps, seq, &e, 1);
-	/* with its Q; or the same digest several times, to be counted as many */
+	/*
+	 * Add the matching Q entry, or repeat the digest in an attempt to be counted several
+	 * times.
+	 */
 	vc.qs = replace(vc.q, vc.qs, seq, twice, flip(l, 800000) ? 1 : 3);
 }
 
@@ -263,7 +266,7 @@ static void forge_c(struct byz_behavior *l, u64 h)
 	vc.cs++;
 }
 
-/* It may have voted for anything; or for nothing. */
+/* Forge a LOST entry, which claims either that any vote is possible or that none is. */
 static void forge_lost(struct byz_behavior *l, u64 h, u64 view)
 {
 	vc.losts = flip(l, 700000);
@@ -271,7 +274,7 @@ static void forge_lost(struct byz_behavior *l, u64 h, u64 view)
 	vc.lost[0].view = cpu_to_le64(view - 1 - pick(l, min_t(u64, view, 3)));
 }
 
-/* Nothing happened, and a base below is as good as any. */
+/* Deny all votes, and possibly claim a lower base. */
 static u64 deny_all(struct byz_behavior *l, u64 h)
 {
 	u64 k = l->sim->plan.cfg.k;
@@ -325,7 +328,7 @@ void falsify_view_change(struct byz_behavior *l)
 		case 5:
 			forge_c(l, h);
 			break;
-		case 6:		/* stable where it is not */
+		case 6:		/* claim an unstable checkpoint as stable */
 			h += l->sim->plan.cfg.k * (1 + pick(l, 3));
 			if (flip(l, 200000))
 				h = 1ull << 62;
@@ -368,21 +371,21 @@ void falsify_new_view(struct byz_behavior *l)
 	u64 k = l->sim->plan.cfg.k, base = le64_to_cpu(m->base);
 
 	switch (pick(l, 7)) {
-	case 0:			/* nothing happened here */
+	case 0:			/* replace a batch with the null batch */
 		if (xs)
 			pbft_null_digest(&x[pick(l, xs)]);
 		break;
-	case 1:			/* something else did */
+	case 1:			/* replace a batch with another */
 		if (xs)
 			x[pick(l, xs)] = *byz_known_digest(l->sim, &l->rng);
 		break;
-	case 2:			/* the tail cut off */
+	case 2:			/* truncate the batch list */
 		if (xs) {
 			m->x_count = cpu_to_le32(xs - 1);
 			set_len(l, len - sizeof(*x));
 		}
 		break;
-	case 3:			/* the tail longer */
+	case 3:			/* extend the batch list */
 		x[xs] = *byz_known_digest(l->sim, &l->rng);
 		m->x_count = cpu_to_le32(xs + 1);
 		set_len(l, len + sizeof(*x));
@@ -390,7 +393,7 @@ void falsify_new_view(struct byz_behavior *l)
 	case 4:
 		m->base = cpu_to_le64(flip(l, 500000) ? base + k : base >= k ? base - k : 0);
 		break;
-	case 5:			/* too few, or one of them twice */
+	case 5:			/* too few VIEW-CHANGEs, or one twice */
 		if (flip(l, 500000) && vs > 1) {
 			v[vs - 1] = v[0];
 		} else if (vs) {
@@ -462,7 +465,7 @@ void falsify_reply(struct byz_behavior *l)
 	case 3:
 		m->t = cpu_to_le64(le64_to_cpu(m->t) + 1);
 		break;
-	default:	/* too early, of another operation, with too low a number */
+	default:	/* premature, for another operation, or with too low a number */
 		m->status = PBFT_ST_LOGGED;
 		m->flags = 0;
 		m->t = cpu_to_le64(le64_to_cpu(m->t) + pick(l, 2));
@@ -471,7 +474,7 @@ void falsify_reply(struct byz_behavior *l)
 	}
 }
 
-/* Another bit for the few who wait for one more like it, true since ever and for ever. */
+/* Flip the result's bit and claim that it is valid in all states, to complete a wrong quorum. */
 void falsify_read_reply(struct byz_behavior *l)
 {
 	struct pbft_reply *m = (void *)l->msg;
@@ -490,7 +493,7 @@ void falsify_status(struct byz_behavior *l)
 {
 	struct pbft_status_msg *m = (void *)l->msg;
 
-	/* not the same lie each time: a STATUS is never sent twice */
+	/* Vary the falsification, because a STATUS is never retransmitted unchanged. */
 	prng_seed(&l->rng, prng_u64(&l->sim->rng_byz), 0);
 	switch (pick(l, 6)) {
 	case 0:
@@ -560,7 +563,7 @@ void falsify_heard(struct byz_behavior *l)
 	m->records = cpu_to_le64(more ? 1ull << pick(l, 40) : 0);
 }
 
-/* The client has told somebody of another one. */
+/* Endorse a different request that the faulty client has sent to another replica. */
 void falsify_endorse(struct byz_behavior *l)
 {
 	struct pbft_endorse *m = (void *)l->msg;
@@ -575,7 +578,7 @@ void falsify_endorse(struct byz_behavior *l)
 	}
 }
 
-/* What it passes on, a bit of it turned over. */
+/* Flip one bit of a relayed message. */
 void falsify_body(struct byz_behavior *l)
 {
 	u32 len = le32_to_cpu(byz_hdr(l)->length);
@@ -585,7 +588,7 @@ void falsify_body(struct byz_behavior *l)
 			1u << pick(l, 8);
 }
 
-/* One small step off, in the manner of ByzzFuzz. */
+/* Change a header field by a small amount, in the manner of ByzzFuzz. */
 void falsify_fields(struct byz_behavior *l)
 {
 	struct pbft_hdr *h = byz_hdr(l);

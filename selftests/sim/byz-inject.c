@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What liars say unasked, and what they ignore. */
+/* Unsolicited messages of Byzantine replicas, and the messages that they ignore. */
 #include "byz.h"
 #include "internal.h"
 
@@ -132,7 +132,7 @@ static void inject_recovery(struct sim_node *node, const struct pbft_status *st)
 	byz_emit(node, scratch, someone(node));
 }
 
-/* Something old: its own under a fresh MAC, or others' passed on. */
+/* Replay an old message: its own with a fresh MAC, or another replica's in a relay. */
 static void inject_replay(struct sim_node *node)
 {
 	struct sim *sim = node->sim;
@@ -157,7 +157,7 @@ static void inject_replay(struct sim_node *node)
 	byz_emit(node, m, someone(node));
 }
 
-/* As primary: another batch where the NEW-VIEW has decided. */
+/* As primary, propose a different batch for a slot that the NEW-VIEW has decided. */
 static void inject_reopened(struct sim_node *node)
 {
 	const struct pbft_core *c = node->core;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Byzantine replicas: the real core behind a lying mouth. What the core wants
- * sent is changed on its way out, differently for the two halves into which
- * each view's receivers are split, and the same again when it is sent again.
- * All liars of a run conspire.
+ * Byzantine replicas: the real core, with its outgoing messages falsified. Each view's receivers
+ * are split into two groups that get different versions, and a retransmission is falsified in
+ * the same way. All Byzantine replicas of a run collude.
  */
 #include "byz.h"
 
@@ -28,7 +27,7 @@ void byz_init(struct sim *sim)
 	memset(&sim->byz, 0, sizeof(sim->byz));
 	if (!prng_chance(r, 250000))
 		sim->byz.traits = prng_u64(r) & prng_u64(r) & ((1u << BYZ_TRAITS) - 1);
-	else	/* all of them; but who says little has no room for other lies */
+	else	/* all traits but silence, which would mask the others */
 		sim->byz.traits = ((1u << BYZ_TRAITS) - 1) &
 				  ~(prng_chance(r, 800000) ? BYZ_TERSE : 0);
 	if (!sim->byz.traits)
@@ -72,13 +71,13 @@ static void learn(struct sim *sim, const struct pbft_hdr *h)
 		byz_learn(sim, le64_to_cpu(h->seq), &((const struct pbft_vote *)h)->digest);
 }
 
-/* Which face does this receiver see in this view? */
+/* Return the version of the messages (the face) that this receiver gets in this view. */
 static u32 face(struct sim *sim, u64 view, u32 to)
 {
 	return prng_mix(sim->seed ^ prng_mix(view << 8 | to)) & 1;
 }
 
-/* Votes follow the variant shown to the receiver, whatever the core thinks. */
+/* Vote for the variant that the receiver was shown, regardless of the core's state. */
 static void falsify_vote(struct byz_behavior *l)
 {
 	struct pbft_vote *m = (void *)l->msg;
@@ -193,9 +192,8 @@ void byz_emit(struct sim_node *node, const void *msg, u32 to)
 }
 
 /*
- * What was just said, taken further at once: the primary votes for the batch it
- * shows, and the next view's primary has a VIEW-CHANGE before others have one, or
- * all have one that takes back the last.
+ * Follow up a message immediately. The primary votes for the batch that it has shown. A
+ * VIEW-CHANGE reaches the next primary ahead of the others, or is superseded by a second one.
  */
 static void go_ahead(struct byz_behavior *l, u32 to)
 {
@@ -271,7 +269,7 @@ void byz_send(struct sim_node *node, struct pbft_out *out)
 		send_to(node, out, __ffs64(to));
 }
 
-/* What it does not want to know. */
+/* Return true if the Byzantine replica ignores this message. */
 bool byz_ignores(const struct sim_node *node, u32 from, const struct pbft_head *head,
 		 const struct pbft_buf *buf)
 {
@@ -281,7 +279,7 @@ bool byz_ignores(const struct sim_node *node, u32 from, const struct pbft_head *
 
 	if (from < PBFT_N_MAX && node->silent >> from & 1)
 		return true;
-	/* what its own lies have others believe would have it recover for ever */
+	/* The answers to its own false claims would keep it in recovery for ever. */
 	if (head->type == PBFT_HEARD)
 		return true;
 	if (!byz_has(sim, BYZ_STARVE))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What the liars' files share: byz.c decides when and to whom, byz-falsify.c how. */
+/* Shared by the Byzantine replicas' files: byz.c decides when and to whom, byz-falsify.c how. */
 #ifndef SIM_BYZ_H
 #define SIM_BYZ_H
 
@@ -7,30 +7,30 @@
 
 enum byz_trait {
 	BYZ_EQUIVOCATE,		/* two PRE-PREPAREs for one number */
-	BYZ_FIELDS,		/* header fields and digests a little off */
+	BYZ_FIELDS,		/* slightly altered header fields and digests */
 	BYZ_SILENT,		/* some messages never reach some peers */
 	BYZ_DEAF,		/* ignores some peers for a while */
-	BYZ_VIEW_CHANGE,	/* two-faced VIEW-CHANGEs with invented P and Q */
+	BYZ_VIEW_CHANGE,	/* equivocating VIEW-CHANGEs with invented P and Q */
 	BYZ_NEW_VIEW,
 	BYZ_MAC,		/* MACs that only some receivers can verify */
 	BYZ_CHECKPOINT,
 	BYZ_PROOF,		/* COMMITTED, BATCH, acks */
 	BYZ_REPLY,
 	BYZ_STATUS,
-	BYZ_RECOVERY,		/* answers to replicas that have forgotten */
-	BYZ_INJECT,		/* messages out of the blue */
+	BYZ_RECOVERY,		/* false answers to replicas that have lost their state */
+	BYZ_INJECT,		/* unsolicited messages */
 	BYZ_FORGE,		/* requests that no client made */
 	BYZ_EAGER,		/* votes with its PRE-PREPARE; VIEW-CHANGEs ahead of time */
 	BYZ_CHOOSE,		/* NEW-VIEWs on VIEW-CHANGEs chosen to decide otherwise ... */
 	BYZ_FORGE_VC,		/* ... one of which nobody sent */
 	BYZ_REOPEN,		/* PRE-PREPAREs against its own NEW-VIEW */
-	BYZ_DENY,		/* VIEW-CHANGEs that know of nothing */
-	BYZ_VANISH,		/* votes, but is gone when a view changes */
-	BYZ_STARVE,		/* does not know one of the clients */
+	BYZ_DENY,		/* VIEW-CHANGEs that deny all votes */
+	BYZ_VANISH,		/* votes, but is silent during view changes */
+	BYZ_STARVE,		/* ignores one of the clients */
 	BYZ_MOVE_ON,		/* a VIEW-CHANGE for the next view follows each */
-	BYZ_BODY,		/* batches and what is passed on are not what was asked for */
-	BYZ_ENDORSE,		/* vouches for what a faulty client told others */
-	BYZ_DEAD,		/* falls silent for good when all heals */
+	BYZ_BODY,		/* corrupts the batches and messages that it relays */
+	BYZ_ENDORSE,		/* endorses what a faulty client sent to others */
+	BYZ_DEAD,		/* falls silent for good when the faults end */
 	BYZ_INVENT,		/* claims a batch with a time far ahead that nobody proposed */
 	BYZ_TRAITS
 };
@@ -39,7 +39,7 @@ enum byz_trait {
 
 #define BYZ_BEHAVIOR_MAX (256 * 1024)
 
-/* Words for the command line, to go without one of them. */
+/* The names of the traits, for --without. */
 extern const char * const byz_trait_names[BYZ_TRAITS];
 
 struct byz_behavior {
@@ -47,7 +47,7 @@ struct byz_behavior {
 	struct sim_node *node;
 	struct prng rng;	/* the same for the same message and face */
 	u32 face;		/* 0: the plausible one, 1: the other */
-	u8 *msg;		/* BYZ_BEHAVIOR_MAX bytes, header and body */
+	u8 *msg;		/* header and body, BYZ_BEHAVIOR_MAX bytes */
 };
 
 static inline struct pbft_hdr *byz_hdr(struct byz_behavior *l)
@@ -68,7 +68,7 @@ static inline bool byz_dead(const struct sim *sim)
 struct byz_variant *byz_variant(struct sim *sim, u64 view, u64 seq);
 const struct pbft_digest *byz_known_digest(struct sim *sim, struct prng *r);
 void byz_learn(struct sim *sim, u64 seq, const struct pbft_digest *d);
-/* Seal it in @node's name, perhaps badly, and send it. */
+/* Authenticate a message as @node, perhaps with invalid MACs, and send it. */
 void byz_emit(struct sim_node *node, const void *msg, u32 to);
 
 void falsify_pre_prepare(struct byz_behavior *l);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Faults that come and go: the network's, the machines', the daemons'. Replicas
- * that lose their memory count against f, together with the liars, until they
- * have recovered. While one has an old memory, those who can tell it so stay up.
+ * Transient faults of the network, machines and daemons. A replica that loses its state counts
+ * against f, together with the Byzantine ones, until it has recovered. While a replica has a
+ * rolled-back journal, the peers that can detect this stay up.
  */
 #include "sim.h"
 
@@ -23,7 +23,7 @@ static void repair_later(struct sim *sim, u32 end, u32 fault, u64 most)
 	sim_event_add(sim, at, SIM_EV_REPAIR, end)->arg = fault;
 }
 
-/* Two sides; clients fall to one of them each. */
+/* Split the replicas into two sides, and put each client on one of them. */
 static void partition(struct sim *sim)
 {
 	u64 side = prng_u64(rng(sim)) & everyone(sim);
@@ -55,7 +55,7 @@ static void one_way(struct sim *sim)
 	trace(sim, "chaos: one way cuts");
 }
 
-/* Everybody sees the hub only. */
+/* Every replica can reach only the hub. */
 static void star(struct sim *sim)
 {
 	u32 i, hub = prng_below(rng(sim), sim->id.n);
@@ -134,7 +134,7 @@ void chaos_cut(struct sim_node *node)
 		      SIM_EV_REPAIR, node->id)->arg = SIM_F_CRASH;
 }
 
-/* The power fails everywhere at once, but for the liars. */
+/* Cut the power of all correct replicas at once. */
 void chaos_blackout(struct sim *sim)
 {
 	u32 i;
@@ -194,7 +194,7 @@ static void daemon_fault(struct sim *sim, u32 fault)
 	repair_later(sim, node->id, fault, 8 * sim->plan.cfg.t_base);
 }
 
-/* Counts against f until it is repaired: it answers, and certifies, what is wrong. */
+/* A corrupt replica counts against f until it is repaired, because it certifies wrong results. */
 void chaos_corrupt(struct sim *sim)
 {
 	u32 who = prng_below(&sim->rng_corrupt, sim->id.n);
@@ -210,7 +210,7 @@ void chaos_corrupt(struct sim *sim)
 		app_corrupt(node);
 }
 
-/* Faults of disks only happen to those that have them. */
+/* Disk faults apply only to replicas that have a disk. */
 static u32 draw(struct sim *sim)
 {
 	u32 disk = sim->plan.journal ? SIM_F_MAX - SIM_F_BLACKOUT : 0;
@@ -345,7 +345,7 @@ void chaos_begin(struct sim *sim)
 	handover_plan(sim);
 }
 
-/* From here on nothing goes wrong any more, except by intent. */
+/* End all random faults. Only Byzantine behaviour continues. */
 void chaos_heal(struct sim *sim)
 {
 	u32 i;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Judging one correct replica: everything it puts into its outbox, in order,
- * and its state after every event. Looks into the core directly, where going
- * through pbft_status_get() at each event would cost more than the event.
+ * Checks one correct replica: each of its outputs in order, and its state after every event.
+ * This file reads the core's structures directly, because calling pbft_status_get() for each
+ * event would cost more than the event.
  */
 #include "core/entry.h"
 #include "members.h"
@@ -14,7 +14,7 @@ static struct checker_node *checker_of(struct sim_node *node)
 
 /* ---- what it committed ------------------------------------------------------ */
 
-/* What the core holds as committed at @seq, if anything. */
+/* Check the batch that the core holds as committed at @seq, if any. */
 void check_committed(struct sim_node *node, u64 seq)
 {
 	struct checker *g = node->sim->checker;
@@ -44,7 +44,7 @@ void check_committed(struct sim_node *node, u64 seq)
 			      node->id, short_digest(&d), llu(seq));
 }
 
-/* Something may have committed at @seq: it is looked at when the event is over. */
+/* Note that @seq may have committed, to be checked after the event. */
 static void touched(struct checker_node *gn, u64 seq)
 {
 	if (gn->touched_count < CHECKER_TOUCHED)
@@ -53,8 +53,8 @@ static void touched(struct checker_node *gn, u64 seq)
 }
 
 /*
- * A number commits by a COMMIT for it, by a vote of the replica's own for it, or
- * by a proof, which is counted. A replica that may not vote records no votes.
+ * A slot can commit through a received COMMIT, the replica's own vote, or a proof, which has a
+ * counter. A non-voting replica records no votes.
  */
 static void learn_committed(struct sim_node *node)
 {
@@ -92,13 +92,13 @@ static void check_window(struct sim_node *node, u64 seq, const char *what)
 	const struct pbft_core *c = node->core;
 	struct checker_node *gn = checker_of(node);
 
-	/* h may have risen in the same step, after the message was made */
+	/* h may have risen in the same step, after the message was built. */
 	if (seq <= gn->h || seq > pbft_high(c))
 		sim_violation(node->sim, "10 window: replica %u sends %s for %llu, window (%llu, %llu]",
 			      node->id, what, llu(seq), llu(gn->h), llu(pbft_high(c)));
 }
 
-/* Is it one that may be missing after a crash? Then that must be known. */
+/* An early vote may be lost in a crash, so a durable record must cover it. */
 static void sent_early(struct sim_node *node, const struct pbft_hdr *h,
 		       const struct pbft_digest *d)
 {
@@ -172,8 +172,8 @@ static void sent_checkpoint(struct sim_node *node, const struct pbft_checkpoint 
 }
 
 /*
- * After a crash a replica must know how far its answers went: no state before that may answer a
- * READ.
+ * After a crash a replica must know the highest batch that it has replied for, because no
+ * earlier state may answer a READ.
  */
 static void check_told(struct sim_node *node, const struct pbft_reply *m)
 {
@@ -243,7 +243,10 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 	u32 len = le32_to_cpu(h->length);
 	enum pbft_drop drop;
 
-	/* it must be well-formed once authenticated: check it with room for that */
+	/*
+	 * The message must be well-formed once authenticated, so check it with space for the
+	 * MACs.
+	 */
 	if (out->auth != PBFT_AUTH_NONE &&
 	    (out->buf->len != len || pbft_wire_auth(h->type) != out->auth))
 		sim_violation(node->sim, "wire: replica %u sends %s of %u bytes, header says %u",
@@ -296,7 +299,7 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 
 /* ---- what it hands to its application ----------------------------------------- */
 
-/* It takes more than f replicas that are Byzantine, or whose clocks have allowed this time. */
+/* A bad time takes more than f replicas that are Byzantine, or whose clocks allowed it. */
 static void check_time(struct sim *sim, const struct pbft_log_head *head)
 {
 	s64 ahead = head->time - (SIM_EPOCH + sim->now);
@@ -351,7 +354,7 @@ void check_apply(struct sim_node *node, const struct checker_apply *a)
 	gn->apply_time = a->head.time;
 }
 
-/* What the application has tentatively, it keeps. */
+/* The application's tentative batch becomes final. */
 static void ahead_final(struct sim_node *node)
 {
 	struct checker_apply *a = &checker_of(node)->ahead;
@@ -405,7 +408,7 @@ static const void *unwrap(const u8 *msg)
 	return h->type == PBFT_RELAY ? ((const struct pbft_relay *)msg)->inner : msg;
 }
 
-/* Without liars the proposer's word is enough. Who that was is known while the view lasts. */
+/* In the crash model the proposer's vote is enough. The proposer is known while the view lasts. */
 static bool prepares(const struct sim_node *node, const struct pbft_out *out, u64 who)
 {
 	if (!node->sim->plan.cfg.crash_only)
@@ -414,8 +417,8 @@ static bool prepares(const struct sim_node *node, const struct pbft_out *out, u6
 }
 
 /*
- * What a replica has prepared, q replicas have pre-prepared, each for itself and
- * in this view: whom it counted must have said so, and never the proposer again.
+ * A prepared batch must have been pre-prepared by q distinct replicas in this view. Each counted
+ * replica must really have voted, and the proposer must not be counted twice.
  */
 static void check_certificate(struct sim_node *node, const struct pbft_out *out)
 {
@@ -432,7 +435,7 @@ static void check_certificate(struct sim_node *node, const struct pbft_out *out)
 		if (sim_correct(sim, i) && v->node && pbft_digest_eq(&v->d, &out->digest))
 			highest_sent |= 1ull << i;
 	}
-	/* the NEW-VIEW is its primary's word */
+	/* The NEW-VIEW counts as its primary's vote. */
 	if (c->nv_in.view == out->view && seq <= c->nv_max && sim_correct(sim, primary))
 		highest_sent |= 1ull << primary;
 	if (!prepares(node, out, highest_sent | sim->plan.byz))
@@ -483,7 +486,7 @@ static void recorded(struct sim_node *node, const struct pbft_out *out)
 		touched(gn, out->head.seq);
 		break;
 	case PBFT_REC_PREPARED:
-		/* from here on its COMMIT counts, whether memory sufficed to send it or not */
+		/* From now on its COMMIT counts, even if there was no memory to send it. */
 		checker_prepared(node, out->view, out->head.seq, &out->digest);
 		checker_commit(node, out->view, out->head.seq, &out->digest);
 		check_certificate(node, out);
@@ -534,7 +537,10 @@ static void happened(struct sim_node *node, const struct pbft_out *out)
 		sim_violation(sim, "replica %u stops: %s", node->id, node->core->reason);
 		break;
 	case PBFT_EV_EVIDENCE:
-		/* who says something else of its state when that is repaired lied before */
+		/*
+		 * A replica that reports a different state after its repair has contradicted
+		 * itself.
+		 */
 		if (out->client >= sim->id.n ||
 		    (!((sim->byz_ever | sim->plan.byz) >> out->client & 1) &&
 		     !sim->checker->nodes[out->client].corrupt_seq))
@@ -585,7 +591,10 @@ void checker_out(struct sim_node *node, const struct pbft_out *out)
 
 /* ---- what follows from news ---------------------------------------------------------- */
 
-/* By the clock; or with a NACK, which goes on as long as a batch is held. */
+/*
+ * Outputs that may recur: those driven by the clock, and those sent with a NACK for a held
+ * batch.
+ */
 static bool may_come_again(const struct pbft_out *out)
 {
 	const struct pbft_hdr *h = out->buf ? (const void *)out->buf->data : NULL;
@@ -604,9 +613,9 @@ static bool is_rejoin(const struct pbft_out *out)
 }
 
 /*
- * All that follows from what a replica knows has been drawn when a call returns. So if
- * everything is news once more, nothing comes of it; or somebody has forgotten to say what had
- * moved, and a timer would have had to help.
+ * When a call returns, the core must have run every step that its state enables. So setting all
+ * triggers again must produce no output. If it does, some code has failed to set a trigger, and
+ * only a timer would have made progress.
  */
 void rerun_triggers(struct sim_node *node)
 {
@@ -625,7 +634,10 @@ void rerun_triggers(struct sim_node *node)
 		const struct pbft_out *out = &c->outbox[(c->out_head + i) % c->out_cap];
 		char text[200] = "";
 
-		/* where nothing is ordered, who waits long for a state asks for a checkpoint */
+		/*
+		 * In an idle cluster, a replica that waits long for a state requests a
+		 * checkpoint.
+		 */
 		if (is_rejoin(out))
 			return;
 		if (may_come_again(out))
@@ -640,8 +652,8 @@ void rerun_triggers(struct sim_node *node)
 /* ---- state after an event ---------------------------------------------------------- */
 
 /*
- * A checkpoint is stable if q replicas, liars among them, can prove it, and with
- * it all that is below: h may be learnt from a VIEW-CHANGE without the proof.
+ * A checkpoint is stable if q replicas, Byzantine ones included, can prove it or a later one. A
+ * replica may learn h from a VIEW-CHANGE without the proof.
  */
 static void check_stable(struct sim_node *node, u64 h)
 {
@@ -674,7 +686,7 @@ void checker_check(struct sim_node *node)
 	struct checker_node *gn = checker_of(node);
 	struct pbft_core *c = node->core;
 
-	/* what is not on record has not happened yet */
+	/* Skip the check while outputs are still waiting for the journal. */
 	if (node->disk.on && !pbft_output_queue_empty(&node->disk.durable.outq))
 		return;
 	if (!(node->sim->rolled_back >> node->id & 1) &&

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The ghost: a memory of what every correct replica committed, voted for and
- * promised that no crash erases, and the invariants that follow from comparing
- * one with another. Numbers in messages are those of the list of invariants in
- * Documentation/internals/protocol.rst.
+ * The invariant checker. It records what every correct replica has committed and voted for,
+ * across crashes, and checks the invariants that compare replicas. The numbers in its messages
+ * refer to the list of invariants in Documentation/internals/protocol.rst.
  */
 #include <stdlib.h>
 #include "members.h"
@@ -90,7 +89,7 @@ static void votes_grow(struct checker *g)
 	free(old);
 }
 
-/* Found, or free with node == 0: the caller fills it in. Valid until the next call. */
+/* Find a vote, or a free entry (node == 0) for the caller to fill in. Valid until the next call. */
 struct checker_vote *checker_vote(struct checker *g, u32 node, u8 kind, u64 view, u64 seq)
 {
 	if (2 * g->vote_count > g->vote_cap)
@@ -159,7 +158,7 @@ static void note_pp(struct checker_pp *pp, u32 *count, u64 view,
 	pp[i].view = view;
 }
 
-/* A vote is cast: is this replica allowed to vote there at all? */
+/* Check that this replica is allowed to vote in this view and slot. */
 static void check_may_vote(struct sim_node *node, u64 view, u64 seq, const char *what)
 {
 	struct checker_node *gn = &node->sim->checker->nodes[node->id];
@@ -272,8 +271,8 @@ static void lock(struct checker *g, const struct checker_vote *v)
 }
 
 /*
- * With the liars' help q COMMITs make a certificate. A replica that has been repaired helps no
- * more, but what it had said before may still count somewhere: see checker_certificate().
+ * q COMMITs, including those of Byzantine replicas, make a certificate. A repaired replica sends
+ * no more false ones, but its earlier votes may still count: see checker_certificate().
  */
 static void consider(struct checker *g, struct checker_vote *v)
 {
@@ -300,7 +299,7 @@ void checker_certificate(struct checker *g, u64 seq, const struct pbft_digest *d
 	}
 }
 
-/* A COMMIT leaves. */
+/* Record that a COMMIT is sent. */
 void checker_commit(struct sim_node *node, u64 view, u64 seq,
 		    const struct pbft_digest *d)
 {
@@ -313,7 +312,7 @@ void checker_commit(struct sim_node *node, u64 view, u64 seq,
 	consider(g, v);
 }
 
-/* Its words of @view count a while longer. */
+/* A replica's votes in @view still count for a while after it has left that view. */
 static bool left_long_ago(const struct checker *g, const struct checker_node *gn, u64 view)
 {
 	const struct pbft_config *cfg = &g->sim->plan.cfg;
@@ -324,7 +323,7 @@ static bool left_long_ago(const struct checker *g, const struct checker_node *gn
 	       g->sim->now > gn->left[view % CHECKER_VIEWS] + cfg->t_max + 4 * cfg->t_base;
 }
 
-/* Another replica lies from now on: it may add its COMMIT to any others' that still count. */
+/* Another replica has turned Byzantine, and may add its COMMIT to any that still count. */
 void checker_turned(struct sim *sim)
 {
 	struct checker *g = sim->checker;
@@ -463,7 +462,7 @@ void checker_installed(struct sim_node *node, const struct pbft_log_head *head,
 	gn->apply_next = head->seq + 1;
 	gn->apply_chain = head->chain;
 	gn->apply_time = head->time;
-	/* what is not here any more is committed anew; repaired, it executes again */
+	/* Lost batches are committed again, and a repaired replica executes them again. */
 	gn->committed = min(gn->committed, head->seq);
 	if (checker_maybe_corrupt(g, node->id, head->seq))
 		gn->exec = min(gn->exec, head->seq);
@@ -491,7 +490,7 @@ void checker_born(struct sim_node *node, bool remembers)
 	gn->checkpoint = 0;
 	gn->pending = false;
 	gn->proofs = 0;
-	/* what a journal says it still repeats, even if it is not all */
+	/* A replica still retransmits the votes in its journal, even if that is incomplete. */
 	if (remembers || node->disk.on)
 		return;
 	gn->vc_persisted = 0;
@@ -508,5 +507,5 @@ void checker_bound(struct sim_node *node, const struct pbft_log_head *head)
 	gn->apply_chain = head->chain;
 	gn->apply_time = head->time;
 	gn->exec = head->seq;
-	gn->committed = 0;	/* what is not here any more is committed anew */
+	gn->committed = 0;	/* lost batches are committed again */
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What the ghost remembers: everything that correct replicas committed, voted
- * and promised, over crashes and restarts. checker.c keeps it, check.c judges
- * messages and state by it, oracle.c judges NEW-VIEWs.
+ * The invariant checker's record of everything that correct replicas have committed and voted
+ * for, across crashes and restarts. checker.c maintains it, check.c checks messages and state
+ * against it, and oracle.c checks NEW-VIEWs.
  */
 #ifndef SIM_CHECKER_H
 #define SIM_CHECKER_H
@@ -15,7 +15,7 @@
 
 struct checker_pp {
 	struct pbft_digest d;
-	u64 view;		/* highest in which a correct replica pre-prepared d */
+	u64 view;		/* highest view in which a correct replica pre-prepared d */
 };
 
 struct checker_slot {		/* one sequence number */
@@ -25,7 +25,7 @@ struct checker_slot {		/* one sequence number */
 	struct pbft_digest chain;
 	u64 time;
 	u32 count;
-	u64 results;		/* hash of what executing it answered */
+	u64 results;		/* hash of its results */
 	/* q - byz correct replicas sent COMMIT for lock_d in lock_view */
 	u64 lock_view;
 	struct pbft_digest lock_d;
@@ -43,7 +43,7 @@ struct checker_vote {
 	u8 kind;
 	u64 by;			/* CHECKER_COMMITS: correct senders */
 	struct pbft_digest d;
-	bool could;		/* ... who, with all that lie or did lately, were a quorum */
+	bool could;		/* ... who form a quorum with the recently Byzantine */
 };
 
 struct checker_pq {		/* one replica's P and Q at one number, as far as it remembers */
@@ -53,7 +53,7 @@ struct checker_pq {		/* one replica's P and Q at one number, as far as it rememb
 	struct checker_pp p;
 	struct checker_pp q[CHECKER_DIGESTS];
 	u32 q_count;
-	bool voted;		/* ... on record or not, last in this view: */
+	bool voted;		/* ... last sent in this view, durable or not */
 	u64 voted_view;
 };
 
@@ -65,26 +65,26 @@ struct checker_apply {		/* a batch that is handed to an application */
 #define CHECKER_VIEWS	64
 
 struct checker_node {
-	u64 vc_sent;		/* highest view promised, over all lives */
-	u64 voted_max;		/* highest number voted on, over all lives */
-	u64 life_view, life_voted;	/* ... when this life began */
-	bool remembers;		/* this life began with genesis */
+	u64 vc_sent;		/* highest VIEW-CHANGE sent, over all restarts */
+	u64 voted_max;		/* highest slot voted on, over all restarts */
+	u64 life_view, life_voted;	/* ... at the last restart */
+	bool remembers;		/* this incarnation began with genesis */
 	u64 vc_persisted, nv_persisted, h_persisted, ck_persisted, nv_entered;
-	u64 early_view, early_to;	/* by its last EARLY on record */
+	u64 early_view, early_to;	/* from its last durable EARLY record */
 	u64 left[CHECKER_VIEWS];	/* when it first left each of the last views below left_to */
 	u64 left_to;
-	/* of this life, for monotony */
+	/* Values of this incarnation, which must never decrease. */
 	u64 view, h, exec, committed, checkpoint;
 	bool pending;
-	u64 proofs;		/* COMMITTED-PROOFs at the last look */
+	u64 proofs;		/* COMMITTED-PROOFs at the last check */
 	u64 touched[CHECKER_TOUCHED];	/* numbers that may have committed since */
 	u32 touched_count;
 	u64 apply_next;		/* the next APPLY, since bind or install */
 	struct pbft_digest apply_chain;
 	u64 apply_time;
 	struct checker_apply ahead;	/* TENTATIVE, and not final yet; head.seq 0: none */
-	u64 corrupt_seq;	/* what it answered and certified up to here may be wrong */
-	struct checker_pq *pq[CHECKER_RING];	/* made when they are needed */
+	u64 corrupt_seq;	/* its results and digests up to here may be wrong */
+	struct checker_pq *pq[CHECKER_RING];	/* allocated on demand */
 };
 
 struct checker_vc {		/* a VIEW-CHANGE that somebody sent */
@@ -112,9 +112,9 @@ struct checker_pq *checker_pq(struct checker *g, struct sim_node *node, u64 seq)
 /* checker.c, for check.c */
 void checker_preprepared(struct sim_node *node, u64 view, u64 seq,
 			 const struct pbft_digest *d);
-/* Its vote leaves, on record or not. */
+/* Record that a vote is sent, whether it is durable or not. */
 void checker_voted(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d);
-/* Is this vote on record? */
+/* Is this vote durable? */
 bool checker_durable(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d);
 void checker_prepared(struct sim_node *node, u64 view, u64 seq,
 		      const struct pbft_digest *d);
@@ -133,7 +133,7 @@ void check_apply(struct sim_node *node, const struct checker_apply *a);
 void oracle_new_view(struct sim_node *node, const struct pbft_new_view *m);
 void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m);
 
-/* What it says of its state at @seq it may have said when that was corrupt. */
+/* Could the replica's state have been corrupt when it reported on @seq? */
 static inline bool checker_maybe_corrupt(const struct checker *g, u32 node, u64 seq)
 {
 	return seq <= g->nodes[node].corrupt_seq && g->nodes[node].corrupt_seq;

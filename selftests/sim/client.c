@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Clients written for the simulator: several operations outstanding, a result accepted on f + 1
- * matching replies (a quorum where the read-only path is on), retransmission to all with back-off,
- * the view followed. What a correct client did and saw becomes history for the linearizability
- * check.
+ * Simulated clients. Each keeps several operations outstanding, accepts a result on f + 1
+ * matching replies (a quorum if the read-only path is on), retransmits to all replicas with
+ * back-off, and follows the view. The operations of correct clients form the history for the
+ * linearizability check.
  */
 #include <stdlib.h>
 #include "core/base/logged_cert.h"
@@ -57,7 +57,7 @@ struct sim_op *client_op(struct sim *sim, u32 client, u64 session, u64 t)
 
 /* ---- requests ----------------------------------------------------------- */
 
-/* All of it: a liar who turns over bits of what it repeats would find a single one. */
+/* Spoil the whole MAC, because a Byzantine replica that flips bits could repair a single one. */
 static void spoil_mac(u8 *mac)
 {
 	u32 i;
@@ -121,7 +121,7 @@ static void transmit(struct sim_client *c, struct client_slot *s, bool to_all)
 	pbft_buf_put(buf);
 }
 
-/* Values are never written twice, so that a history has few explanations. */
+/* No value is written twice, which keeps the linearizability check cheap. */
 static void choose_op(struct sim_client *c, struct sim_op *op)
 {
 	struct sim *sim = c->sim;
@@ -213,7 +213,7 @@ static void issue(struct sim_client *c)
 	transmit(c, s, false);
 }
 
-/* Room for one more: in number, and in the distance from the oldest open one. */
+/* Can another operation be issued, given the window and the oldest outstanding one? */
 static bool may_issue(const struct sim_client *c)
 {
 	return c->issued < c->quota && hweight64(c->outstanding) < c->sim->plan.window &&
@@ -250,7 +250,7 @@ void client_timer(struct sim_client *c)
 		client_wake_at(c, max(next, sim->now + 1));
 }
 
-/* Whatever it has done so far, it asks for @count more. */
+/* Make the client issue @count more operations. */
 void client_more(struct sim_client *c, u32 count)
 {
 	c->quota = c->issued + count;
@@ -264,7 +264,7 @@ void client_busy(struct sim_client *c)
 	c->reads_extra += 4;
 }
 
-/* Places and views begin anew: no reply of the old epoch adds up with one of the new. */
+/* Replica ids and views restart, so replies of different epochs must not be counted together. */
 void client_follow(struct sim_client *c)
 {
 	u32 i;
@@ -283,7 +283,7 @@ void client_follow(struct sim_client *c)
 	client_wake_at(c, c->sim->now + 1);
 }
 
-/* A rebooted client has forgotten its session and opens the next. */
+/* A rebooted client has lost its session and opens the next. */
 void client_reboot(struct sim_client *c)
 {
 	if (c->byz)
@@ -344,7 +344,7 @@ static int cmp_u64(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-/* An operation must be known to whoever reads: to a correct one of any quorum. */
+/* Enough replies that every read quorum contains a correct replica that knows the operation. */
 static bool enough(const struct sim *sim, u64 who, u8 status)
 {
 	const struct pbft_config *cfg = &sim->plan.cfg;
@@ -354,7 +354,7 @@ static bool enough(const struct sim *sim, u64 who, u8 status)
 	return cfg->read_only ? mode_quorum(cfg, who) : mode_weight(cfg, who) > cfg->f;
 }
 
-/* Enough equal replies? Then this is the result, once somebody sent all of it. */
+/* Accept a result once enough replies match and some replica has sent it in full. */
 static void count_votes(struct sim_client *c, struct client_slot *s,
 			const struct client_vote *v)
 {
@@ -372,7 +372,7 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 		final |= (u64)!w->tentative << i;
 		in_view |= (u64)(w->view == v->view) << i;
 	}
-	/* tentative ones prove something only together, by a quorum in one view */
+	/* Tentative replies count only as a quorum within one view. */
 	if (!enough(sim, final, v->status) && !mode_quorum(&sim->plan.cfg, in_view))
 		return;
 	qsort(views, same, sizeof(views[0]), cmp_u64);
@@ -387,7 +387,7 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 		complete(c, s, v->status);
 }
 
-/* By the rule that libpbft goes by. Now and then it wants a result after all, also an old one. */
+/* Count LOGGED replies by libpbft's rule. Sometimes fetch the result too, even an old one. */
 static void count_logged(struct sim_client *c, struct client_slot *s)
 {
 	struct pbft_timed_vote words[PBFT_N_MAX];
@@ -452,7 +452,7 @@ static void take_reply(struct sim_client *c, const struct pbft_head *head,
 	if (le32_to_cpu(m->client) != c->id || le64_to_cpu(m->session) != c->session ||
 	    !s->busy || s->t != le64_to_cpu(m->t))
 		return;
-	/* an old one, that came late */
+	/* A late tentative reply must not replace a final one. */
 	if (v->have && !v->tentative && m->flags & PBFT_REPLY_TENTATIVE)
 		return;
 	if (v->have && v->status != PBFT_ST_OUT_OF_ORDER &&

@@ -17,10 +17,10 @@ struct sim_op {			/* history: one operation of a correct client */
 	u16 want;
 	u32 len;		/* of the operation */
 	struct pbft_digest digest;
-	u8 flags;		/* of its REQUEST at first */
-	bool blind;		/* done by LOGGED: its client has seen no result */
-	u64 logged_at;		/* least batch that a correct node said or believed; 0: none */
-	/* as executed, by the ghost */
+	u8 flags;		/* of its first REQUEST */
+	bool blind;		/* completed by LOGGED, without a result */
+	u64 logged_at;		/* lowest batch that a correct node certified; 0: none */
+	/* Recorded by the checker at execution. */
 	u64 exec_seq;
 	u32 exec_index;
 	struct kv_answer exec;
@@ -50,8 +50,8 @@ struct sim_read {		/* history: one READ */
 	u32 client;
 	u8 key;
 	u64 mask, value;
-	u64 invoke, done;	/* done 0: no answer to believe */
-	u64 at;			/* the state that explains it, by its last batch */
+	u64 invoke, done;	/* done == 0: no accepted answer */
+	u64 at;			/* last batch of the state that explains it */
 };
 
 struct read_vote {
@@ -59,7 +59,7 @@ struct read_vote {
 	u64 value, from, to;
 };
 
-#define SIM_READS	3	/* of a client at a time */
+#define SIM_READS	3	/* outstanding per client */
 
 struct client_read {
 	bool busy;
@@ -74,7 +74,7 @@ struct sim_client {
 	bool byz;
 	u64 session, next_t;
 	u32 session_op;		/* first operation of the session */
-	u32 quota;		/* operations to issue, all in all */
+	u32 quota;		/* total operations to issue */
 	u32 issued, completed, abandoned;
 	u64 view;
 	u64 next_issue;
@@ -83,23 +83,23 @@ struct sim_client {
 	struct client_slot slots[PBFT_CLIENT_WINDOW];
 	u32 *ops;		/* every operation, in order of (session, t) */
 	u32 op_count;
-	struct kv_op *told;	/* its next operation, not its own choice */
+	struct kv_op *told;	/* next operation, if dictated by a scenario */
 	u64 next_read;
 	u32 reads_issued, reads_extra;
 	struct client_read reads[SIM_READS];
 };
 
-#define SIM_OPS_HEALED	5	/* each client asks for after the last fault, and then one more */
+#define SIM_OPS_HEALED	5	/* per client after the last fault, plus one later */
 
 void client_init(struct sim_client *c, u32 id, bool byz);
 void client_wake_at(struct sim_client *c, u64 at);
 void client_timer(struct sim_client *c);
 void client_receive(struct sim_client *c, struct pbft_buf *buf);
 void client_more(struct sim_client *c, u32 count);
-/* Ask for the result of operation @t, which is done. False: it is not among the last ones. */
+/* Request the result of the completed operation @t. Return false if it is too old. */
 bool client_result(struct sim_client *c, u64 t);
-void client_busy(struct sim_client *c);		/* some more operations and READs */
-void client_follow(struct sim_client *c);	/* into the next epoch */
+void client_busy(struct sim_client *c);		/* issue some more operations and READs */
+void client_follow(struct sim_client *c);	/* move to the next epoch */
 void client_reboot(struct sim_client *c);
 bool client_done(const struct sim_client *c);
 /* The REQUEST with its authenticator. @bad: replicas whose entry is wrong */
@@ -122,13 +122,13 @@ void reads_check(struct sim *sim);
 
 /* ---- logged.c: does LOGGED keep its promise? ----------------------------- */
 
-/* A correct replica says it. */
+/* A correct replica has sent LOGGED. */
 void logged_sent(struct sim_node *node, const struct pbft_reply *m);
-/* A correct node holds that @op executes in batch @seq or before. */
+/* A correct node has concluded that @op executes in batch @seq or earlier. */
 void logged_certified(struct sim *sim, struct sim_op *op, u64 seq);
 /* Batch @seq has been executed for the first time. */
 void logged_executed(struct sim *sim, u64 seq);
-/* At the end: operations whose clients saw no result get the one that they had. */
+/* At the end, fill in the actual results of operations that completed by LOGGED. */
 void logged_results(struct sim *sim);
 
 #endif /* SIM_CLIENT_H */

@@ -15,7 +15,7 @@ static bool delicate(const struct pbft_core *c)
 	return c->repairing || c->early.lost_count + !!c->early.to > 1;
 }
 
-/* Write what waits in the gate, but only the first @count records of the copy. */
+/* Write the queued records, but only the first @count records of the copy. */
 static int write_prefix(struct pbft_durable *d, u64 count)
 {
 	struct pbft_out out;
@@ -52,7 +52,7 @@ bool compact_cut(struct sim_node *node)
 	err = write_prefix(&d->durable, records);
 	if (err)
 		sim_violation(sim, "journal: compaction of replica %u fails with %d", node->id, err);
-	d->dirty_count = 0;	/* all of these frames have reached the medium */
+	d->dirty_count = 0;	/* all of these frames have reached the disk */
 	sim->stats->flush_cuts++;
 	chaos_cut(node);
 	return true;

@@ -34,18 +34,18 @@ struct kv_answer {		/* a result, kept small: the rest is filler */
 struct kv_client {
 	struct pbft_session s;
 	struct kv_answer answers[PBFT_CLIENT_WINDOW];
-	bool hashed;		/* not part of the digest: is that below up to date? */
+	bool hashed;		/* not in the digest: the hashes below are current */
 	struct pbft_digest digest;
 };
 
 struct kv_state {
 	struct pbft_log_head head;	/* not part of the digest: the core adds it */
-	bool corrupt;		/* nor is this: it is what nobody knows */
-	u64 changed[KV_KEYS];	/* nor when: the batch, or one after it */
+	bool corrupt;		/* not in the digest: undetected corruption */
+	u64 changed[KV_KEYS];	/* not in the digest: batch of the last change, or later */
 	u64 values[KV_KEYS];
 	struct kv_change {
 		u64 epoch, end;
-		u64 sum;	/* the digest has this in place of the words */
+		u64 sum;	/* represents the votes in the digest */
 		struct kv_votes {
 			u64 time;	/* of the last one */
 			u64 ready_at[PBFT_N_MAX];	/* by party */
@@ -53,7 +53,7 @@ struct kv_state {
 		} words;
 	} change;		/* members-app.c */
 	void *rider;		/* see struct sim_rider ... */
-	u64 rider_sum;		/* ... and what the digest has of it */
+	u64 rider_sum;		/* ... and its contribution to the digest */
 	struct kv_client clients[SIM_CLIENTS_MAX];
 };
 
@@ -72,22 +72,22 @@ struct app_item {
 
 struct sim_app {
 	bool bound;
-	u32 gen;		/* of events on the way */
+	u32 gen;		/* generation of pending events */
 	u64 slow_until;
-	bool stands;		/* it does nothing at all */
-	bool full;		/* it promises no room */
-	u64 room;		/* the most that it has ever promised */
-	u64 furthest;		/* ... and executed */
+	bool stands;		/* the daemon is stalled */
+	bool full;		/* it reports no free capacity */
+	u64 room;		/* highest capacity that it has reported */
+	u64 furthest;		/* highest batch that it has executed */
 	struct kv_state state, durable;
-	struct kv_state before;	/* the last batch, if ... */
-	struct app_item tentative;	/* ... it may have to be undone; else no type */
-	bool settled;		/* ... which it need not any more */
+	struct kv_state before;	/* state before the tentative batch */
+	struct app_item tentative;	/* batch that may be undone; type 0 if none */
+	bool settled;		/* the tentative batch has become final */
 	struct kv_state *snapshots[APP_SNAPSHOTS];	/* by seq */
 	u32 snapshot_count;
 	u64 installed;		/* the state that was fetched last */
 	struct app_item queue[APP_QUEUE];
 	u32 q_head, q_tail;
-	bool working;		/* an SIM_EV_APP is on its way */
+	bool working;		/* an SIM_EV_APP is scheduled */
 	bool fetching;		/* queue's head is a FETCH_STATE under way */
 	struct app_item fetch;
 	u32 fetch_try;

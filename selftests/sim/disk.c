@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A replica's disk, and the journal on it (kmod/core/journal/journal.c, as every shell
- * uses it). What is written stays in a cache until a sync has had its time; a
- * power cut keeps some of the sectors written since and loses the others. Bit rot
- * takes what was durable, and the replica's memory with it.
+ * A replica's disk, holding the real journal (kmod/core/journal/journal.c). Writes stay in a
+ * cache until a sync completes. A power cut keeps some of the unsynced sectors and loses the
+ * others. Bit rot destroys durable data, and so makes the replica lose its state.
  */
 #include <stdlib.h>
 #include "checker.h"
@@ -16,7 +15,7 @@
 struct disk_sector {
 	u64 off;
 	bool blank;
-	u8 durable[SECTOR];	/* what a power cut may bring back, unless that is blank */
+	u8 durable[SECTOR];	/* content that a power cut may restore, unless blank */
 };
 
 static int disk_read(void *arg, u64 off, void *buf, u32 len)
@@ -56,7 +55,7 @@ static int disk_write(void *arg, u64 off, const void *buf, u32 len)
 
 	if (off + len > d->size || off % SECTOR || len % SECTOR)
 		return -EIO;
-	/* a superblock says that what it leads to is durable */
+	/* A superblock must not be written before the frames that it refers to are durable. */
 	if (off < 2 * PBFT_JOURNAL_BLOCK && d->dirty_count)
 		d->early = true;
 	for (i = 0; i < len; i += SECTOR)
@@ -82,7 +81,7 @@ static const struct pbft_journal_io disk_io = {
 	.read = disk_read, .write = disk_write, .sync = disk_sync,
 };
 
-/* Of what was not synced, each sector is there or not; or nothing is; or all. */
+/* Keep a random subset of the unsynced sectors, or none, or all. */
 static void power_cut(struct sim_disk *d, struct prng *r)
 {
 	u32 i, keep = prng_below(r, 3) * 500000;
@@ -130,8 +129,8 @@ void disk_wipe(struct sim_node *node)
 }
 
 /*
- * A durable frame becomes unreadable, but none of the last group written: what
- * is missing there could as well have been lost by a power cut.
+ * Make a durable frame unreadable. The last group written is spared, because damage there cannot
+ * be told from a power cut.
  */
 void disk_rot(struct sim_node *node)
 {
@@ -143,7 +142,7 @@ void disk_rot(struct sim_node *node)
 		return;
 	at = d->durable.journal.start + prng_below(r, d->group - d->durable.journal.start);
 	at = 2 * PBFT_JOURNAL_BLOCK + at % d->durable.journal.size;
-	/* every sector of a block: one of them holds something */
+	/* Damage every sector of the block, because only one of them may hold data. */
 	at -= at % PBFT_JOURNAL_BLOCK;
 	memset(d->bytes + at, 0x5a, PBFT_JOURNAL_BLOCK);
 	trace(node->sim, "%s bit rot at %llu", trace_end(node->id), llu(at));
@@ -156,7 +155,7 @@ static void journal_failed(struct sim_node *node, const char *what, int err)
 	sim_violation(node->sim, "journal: %s of replica %u fails with %d", what, node->id, err);
 }
 
-/* Write all that waits; when the sync is through, disk_synced() goes on. */
+/* Write all queued records. disk_synced() continues when the sync completes. */
 void disk_kick(struct sim_node *node)
 {
 	struct sim_disk *d = &node->disk;
@@ -189,7 +188,7 @@ static void leave(void *arg)
 {
 	struct sim_node *node = arg;
 
-	/* who appends has not asked the core for anything */
+	/* An append has not called the core, so there are no outputs. */
 	if (!node->disk.appending)
 		replica_leave(node);
 }
@@ -212,7 +211,7 @@ void disk_synced(struct sim_node *node)
 	if (d->early)
 		sim_violation(node->sim, "7 journal: replica %u writes a superblock before the frames it leads to are durable",
 			      node->id);
-	/* the ghost hears of these records when they are read: not of those that were reclaimed */
+	/* The checker learns of these records at replay, and so not of reclaimed ones. */
 	if (!reclaim && aim_flush(node, "before what waited is sent")) {
 		d->synced = was;
 		return;
@@ -220,7 +219,10 @@ void disk_synced(struct sim_node *node)
 	pbft_durable_pass(&d->durable);
 	if (aim_flush(node, "when what waited is sent"))
 		return;
-	/* what is said again is what comes back, if the power fails soon after */
+	/*
+	 * Cut the power soon after a compaction, so that the restart reads the compacted
+	 * records.
+	 */
 	if (reclaim && prng_chance(&node->sim->rng_disk, 100000) && !node->byz &&
 	    chaos_may_cut(node->sim)) {
 		chaos_cut(node);
@@ -228,7 +230,7 @@ void disk_synced(struct sim_node *node)
 	}
 	if (!d->busy && !d->durable.again && !d->durable.journal.mark && compact_cut(node))
 		return;
-	/* it is not wanted as often as it would find something to forget */
+	/* Force extra compactions, because the journal rarely needs one by itself. */
 	if (!d->durable.again && !d->durable.journal.mark &&
 	    (pbft_journal_wants_compaction(&d->durable.journal) ||
 	     prng_chance(&node->sim->rng_disk, 10000))) {
@@ -248,12 +250,12 @@ static void told(void *arg, const struct pbft_record *rec)
 	struct sim_disk *d = &node->disk;
 
 	compact_check(node, rec);
-	/* what survived without having been waited for was promised to nobody yet */
+	/* Unsynced records that survived had not released any output yet. */
 	if (d->durable.journal.end >= d->synced)
 		checker_survived(node, rec);
 }
 
-/* A disk may be smaller than a journal should have: it is to become full often. */
+/* The disk may be smaller than the minimum journal size, so that it fills up often. */
 static void open_journal(struct sim_node *node, const struct pbft_config *cfg, const u8 *nonce)
 {
 	struct sim_disk *d = &node->disk;
@@ -287,10 +289,7 @@ static int replay(struct sim_node *node, const u8 *nonce)
 	return err;
 }
 
-/*
- * Make node->core, as it was if the disk remembers. Return: false: it has no
- * memory, or it is lost.
- */
+/* Create node->core, restored from the journal. Return: false if the journal is empty or lost. */
 bool disk_start(struct sim_node *node, struct pbft_config *cfg)
 {
 	struct sim_disk *d = &node->disk;
@@ -318,7 +317,7 @@ bool disk_start(struct sim_node *node, struct pbft_config *cfg)
 	return false;
 }
 
-/* The first life begins with an empty journal. */
+/* A new replica begins with an empty journal. */
 void disk_born(struct sim_node *node)
 {
 	u8 nonce[PBFT_JOURNAL_NONCE] = { node->id };
@@ -363,7 +362,7 @@ bool disk_begin(struct sim_node *node, const struct pbft_epoch_start *start, u32
 	io.arg = d;
 	cfg.self = node->id;
 	if (!node->life)
-		d->synced = 0;		/* the ghost hears of the first records */
+		d->synced = 0;		/* so that the checker learns of the first records */
 	d->cut_in = cut_in;
 	err = pbft_journal_begin(&cfg, start, &io, d->size, 0, (const u8 *)nonce, &why);
 	d->cut_in = 0;

@@ -20,7 +20,7 @@ struct compact_reading {	/* while a journal is replayed: compact.c */
 
 struct sim_disk {
 	bool on;
-	u8 *bytes;		/* as they are read, up to @top */
+	u8 *bytes;		/* current content, up to @top */
 	struct disk_sector *dirty;	/* written since the last sync, by rising number */
 	u32 dirty_count, dirty_cap;
 	u32 size;
@@ -28,14 +28,14 @@ struct sim_disk {
 	bool early;		/* a superblock was written before its frames were durable */
 	bool busy;		/* a sync is under way */
 	bool appending;
-	u32 cut_in;		/* the power fails at this sync from now; 0: at none */
+	u32 cut_in;		/* syncs until the power fails; 0: never */
 	bool stands;		/* none begins */
-	u64 synced;		/* the journal, when the power failed */
+	u64 synced;		/* end of the durable journal at the power cut */
 	u64 top;		/* nothing was ever written from here on */
-	u64 group;		/* where the frames begin that were synced last */
+	u64 group;		/* start of the last group of synced frames */
 	struct compact_reading reading;
-	u8 *image;		/* a copy taken once, of ... */
-	u64 image_size;		/* ... so much, when this was on record: */
+	u8 *image;		/* a saved image of the disk, for rollbacks */
+	u64 image_size;		/* its size; the journal's position then follows */
 	u64 image_view, image_records;
 };
 
@@ -49,7 +49,7 @@ void disk_born(struct sim_node *node);
 bool disk_start(struct sim_node *node, struct pbft_config *cfg);
 void disk_stop(struct sim_node *node);
 void disk_move(struct sim_node *to, struct sim_node *from);
-/* pbft_journal_begin(). Return: false: the power has failed, at sync number @cut_in. */
+/* Run pbft_journal_begin(). Return: false if the power failed, at sync number @cut_in. */
 bool disk_begin(struct sim_node *node, const struct pbft_epoch_start *start, u32 cut_in);
 
 /* ---- compact.c: power cuts during a compaction -------------------------- */
@@ -61,11 +61,11 @@ void compact_check(struct sim_node *node, const struct pbft_record *rec);
 
 /* ---- rollback.c: old images of disks ----------------------------------- */
 
-/* Copy the medium, if there is no copy yet and nothing on its way to it. */
+/* Save an image of the disk, if there is none yet and no write is in flight. */
 void rollback_copy(struct sim_node *node);
-/* A replica of whose copy enough others would know that it is old, or NULL. */
+/* Return a replica whose rollback enough peers would detect, or NULL. */
 struct sim_node *rollback_choose(struct sim *sim);
-/* The copy takes the place of what the disk of a stopped replica holds. */
+/* Restore the saved image to the disk of a stopped replica. */
 void rollback_put_back(struct sim_node *node);
 
 #endif /* SIM_DISK_H */

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbft-sim-drag: what one faulty replica costs, with turns and without, in simulated time. Four
- * replicas have the default settings. Eight clients have one operation each under way. A message
- * takes 1 to 1.2 ms. A delay is the longest, in steps of 50 ms, that brings no view change.
+ * pbft-sim-drag: measures in simulated time what one faulty replica costs, with and without
+ * proposer rotation. Four replicas have the default settings, eight clients have one operation
+ * outstanding each, and a message takes 1 to 1.2 ms. The delay used is the longest, in steps of
+ * 50 ms, that causes no view change.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include "checker.h"
 
-#define BATCHES	4096		/* whole rounds of turns */
+#define BATCHES	4096		/* whole proposer rotations */
 #define STEP	(50 * MS)
 #define VICTIM	PBFT_CLIENT_ID_MIN
 
@@ -59,7 +60,7 @@ static void print(const struct sim *sim)
 	       llu(sim->checker->nodes[1].view));
 }
 
-/* Return: false: the delay was too long. */
+/* Return: false if the delay was too long. */
 static bool run(u32 turn)
 {
 	struct sim_plan plan = {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The virtual clock's agenda: a heap with four children each over a pool. Events at the same
- * time happen in the order they were added.
+ * The event queue of the virtual clock: a 4-ary heap over a pool. Events with the same time run
+ * in the order in which they were added.
  */
 #include <stdlib.h>
 #include "sim.h"
@@ -35,7 +35,7 @@ void sim_events_free(struct sim_events *e)
 
 static bool before(const struct sim_heap_item *a, const struct sim_heap_item *b)
 {
-	/* without a jump: it could not be predicted */
+	/* Compare without a branch, because it would be unpredictable. */
 	return ((__uint128_t)a->at << 64 | a->rank) < ((__uint128_t)b->at << 64 | b->rank);
 }
 
@@ -48,7 +48,10 @@ static void grow(struct sim_events *e)
 	e->free_list = realloc(e->free_list, cap * sizeof(*e->free_list));
 	if (!e->pool || !e->heap || !e->free_list)
 		abort();
-	/* free places come after all events, so that each parent has four children to compare */
+	/*
+	 * Unused entries sort after all events, so that each parent has four children to
+	 * compare.
+	 */
 	memset(e->heap + e->cap, 0xff, (cap + WAYS - e->cap) * sizeof(*e->heap));
 	for (i = cap; i > e->cap; i--)
 		e->free_list[e->free_count++] = i - 1;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What happens when: event.c. */
+/* The event queue: event.c. */
 #ifndef SIM_EVENT_H
 #define SIM_EVENT_H
 
@@ -7,23 +7,23 @@
 
 enum sim_event_type {
 	SIM_EV_PACKET,		/* buf arrives at @end from @from */
-	SIM_EV_TIMER,		/* replica's core */
-	SIM_EV_BURST,		/* ... and the end of its burst */
-	SIM_EV_APP,		/* replica's daemon goes on */
+	SIM_EV_TIMER,		/* a replica's timer expires */
+	SIM_EV_BURST,		/* a replica's burst ends */
+	SIM_EV_APP,		/* a replica's daemon continues */
 	SIM_EV_STATE_REQ,	/* daemon @from asks daemon @end for state @arg */
 	SIM_EV_STATE_RESP,	/* ... and is answered: @ptr */
 	SIM_EV_STATE_RETRY,
-	SIM_EV_DISK,		/* a sync is through */
+	SIM_EV_DISK,		/* a sync completes */
 	SIM_EV_CLIENT,		/* client's timer */
 	SIM_EV_CHAOS,		/* a fault begins */
-	SIM_EV_CORRUPT,		/* a daemon's state changes by itself */
+	SIM_EV_CORRUPT,		/* a daemon's state is silently corrupted */
 	SIM_EV_REPAIR,		/* fault @arg of @end ends */
 	SIM_EV_BYZ,		/* a faulty replica or client acts unprovoked */
-	SIM_EV_TURN,		/* a liar is repaired, or another one takes its place */
-	SIM_EV_MEMBERS,		/* a change of members goes on */
+	SIM_EV_TURN,		/* a Byzantine replica is repaired, or another turns */
+	SIM_EV_MEMBERS,		/* next step of a membership change */
 	SIM_EV_HANDOVER,	/* a replica steps down, or announces that it will stop */
 	SIM_EV_HANDOVER_STOP,	/* ... and stops */
-	SIM_EV_PHASE,		/* the run's own clock */
+	SIM_EV_PHASE,		/* check whether the run's phase is over */
 };
 
 struct sim_event {
@@ -45,7 +45,7 @@ struct sim_heap_item {
 		struct {
 			u64 index : 24, order : 40;
 		};
-		u64 rank;	/* by order; no two have the same */
+		u64 rank;	/* unique; orders events of the same time */
 	};
 };
 

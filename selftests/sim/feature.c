@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Everything that may go wrong in a run has a name and can be left out of it:
- * `--without loss,star,equivocate`. What is left out is drawn all the same, so
- * that as much as possible of the rest stays as it was.
+ * Every kind of fault has a name, and can be disabled: `--without loss,star,equivocate`. Random
+ * numbers are still drawn for disabled faults, so that the rest of the run changes as little as
+ * possible.
  */
 #include <stdio.h>
 #include <string.h>
@@ -58,7 +58,7 @@ const char *feature_name(u32 i)
 	return i < TRAIT_FIRST ? names[i] : byz_trait_names[i - TRAIT_FIRST];
 }
 
-/* Return: the first word that names nothing, or NULL. */
+/* Return: the first unknown name, or NULL. */
 const char *feature_parse(const char *list, feature_set *set)
 {
 	static char word[32];

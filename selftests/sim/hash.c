@@ -85,7 +85,7 @@ u64 sim_hash64(const void *data, u32 len)
 	const u8 *p = data;
 	u64 a = len ^ 0x589965cc75374cc3ull, b = 0x8ebc6af09c88c6e3ull, w[4];
 
-	/* two at a time, neither waits for the other */
+	/* Process two independent lanes, which the CPU can overlap. */
 	for (; len >= 32; len -= 32, p += 32) {
 		memcpy(w, p, 32);
 		a = mum(a ^ w[0], w[1] ^ 0xe7037ed1a0b428dbull) + w[0];
@@ -100,7 +100,7 @@ u64 sim_hash64(const void *data, u32 len)
 	}
 	w[0] = 0;
 	w[1] = 0;
-	/* most lengths are multiples of 8, and a copy of any length is slow */
+	/* Most lengths are multiples of 8, and a variable-length copy is slow. */
 	if (len == 8)
 		memcpy(w, p, 8);
 	else if (len)

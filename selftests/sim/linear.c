@@ -3,24 +3,22 @@
  * Was what the clients saw linearizable? Each key is a register with get, put
  * and compare-and-swap, checked on its own; linearizability is local.
  *
- * No value is written twice and every answer tells the value before, so nothing
- * has to be searched for. All that saw one value, its write first, are one
- * group; a write that was answered names the group it follows at once. The
- * groups form chains: one from the initial value, and one from each put without
- * an answer whose value was seen. A chain is right if no group in it was
- * answered wholly or partly before one ahead of it was asked; what remains is an
- * order of the chains, of which there are few. Operations without an answer
- * whose value nobody saw need not have happened: leaving them out permits every
- * order that putting them in would.
+ * No search is needed, because no value is written twice and every result contains the previous
+ * value. The write of a value and the operations that saw it form a group, and an answered write
+ * names its predecessor group. The groups form chains: one from the initial value, and one from
+ * each unanswered put whose value was seen. A chain is valid if no operation in it returned
+ * before one in an earlier group was invoked. It then remains to order the few chains.
+ * Unanswered operations whose value nobody saw are omitted, which permits every order that
+ * including them would.
  */
 #include <stdlib.h>
 #include "checker.h"
 
-struct group {			/* a value: who wrote it, and all that saw it */
+struct group {			/* a value's write, and all operations that saw it */
 	u64 value;
 	const struct sim_op *by;	/* NULL: the initial value */
 	struct group *next;
-	bool follows;		/* some group's next */
+	bool follows;		/* it is the successor of some group */
 	bool needed;		/* the write happened */
 	u64 asked;		/* latest call in it */
 	u64 answered;		/* earliest return in it */
@@ -36,7 +34,7 @@ struct history {
 	u8 key;
 	struct group *groups;	/* by value */
 	u32 count;
-	struct chain *chains;	/* the initial value's first */
+	struct chain *chains;	/* the initial value's chain comes first */
 	u32 chain_count;
 };
 
@@ -70,7 +68,7 @@ static struct group *find(struct history *h, u64 value)
 	return bsearch(&want, h->groups, h->count, sizeof(want), cmp_group);
 }
 
-/* Every value that may have been written, whether it was or not. */
+/* Collect every value that may have been written. */
 static void collect(struct history *h)
 {
 	struct sim *sim = h->sim;
@@ -94,7 +92,7 @@ static void collect(struct history *h)
 			not_linear(h, h->groups[i].by, "writes a value a second time");
 }
 
-/* @op, which wrote, came at once after the value @before. */
+/* Record that the write @op directly followed the value @before. */
 static bool follow(struct history *h, u64 before, const struct sim_op *op)
 {
 	struct group *g = find(h, before), *mine = find(h, written(op));
@@ -148,7 +146,10 @@ static void link_groups(struct history *h)
 	for (i = 0; i < sim->history->op_count; i++)
 		if (sim->history->ops[i].key == h->key && sim->history->ops[i].done)
 			answered(h, &sim->history->ops[i]);
-	/* a CAS without answer whose value was seen took place, and found what it wanted */
+	/*
+	 * An unanswered CAS whose value was seen must have executed and found its expected
+	 * value.
+	 */
 	while (more && !sim_failed(sim)) {
 		more = false;
 		for (i = 0; i < h->count; i++) {
@@ -178,7 +179,7 @@ static u32 walk(struct history *h, const struct group *g)
 	return length;
 }
 
-/* May @c come before all that are not placed yet? */
+/* Can @c precede all chains that are not placed yet? */
 static bool may_be_next(const struct history *h, const struct chain *c)
 {
 	u32 i;
@@ -256,7 +257,7 @@ static int cmp_exec(const void *a, const void *b)
 	return x->exec_index < y->exec_index ? -1 : x->exec_index > y->exec_index;
 }
 
-/* The order of execution itself must agree with real time, and the answers with it. */
+/* The actual execution order must agree with real time, and the results with that order. */
 static void check_witness(struct sim *sim)
 {
 	const struct sim_op **order = calloc(sim->history->op_count + 1, sizeof(*order));

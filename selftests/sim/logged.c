@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Invariant 26: LOGGED keeps its promise (protocol.rst, "LOGGED replies"). */
+/* Invariant 26: the guarantee of LOGGED holds (protocol.rst, "LOGGED replies"). */
 #include "checker.h"
 
 static void judge(struct sim *sim, const struct sim_op *op)
@@ -14,7 +14,7 @@ void logged_certified(struct sim *sim, struct sim_op *op, u64 seq)
 	if (op->logged_at && op->logged_at <= seq)
 		return;
 	op->logged_at = seq;
-	/* with a liar's help a client may believe a number that is far too high */
+	/* A Byzantine reply can make a client accept a sequence number that is far too high. */
 	if (seq <= checker_committed(sim) && checker_slot(sim->checker, seq)->executed)
 		judge(sim, op);
 }
@@ -28,7 +28,7 @@ void logged_executed(struct sim *sim, u64 seq)
 			judge(sim, &sim->history->ops[i]);
 }
 
-/* A quorum has the batch on record, and each one before it that nobody has executed yet. */
+/* The batch, and each unexecuted batch before it, must be durable at a quorum. */
 static void check_final(struct sim_node *node, u64 seq)
 {
 	struct checker *g = node->sim->checker;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbft-sim: the command line; many seeds over several processes, or one in full. */
+/* pbft-sim's command line: run many seeds in several processes, or one with its transcript. */
 #include <getopt.h>
 #include <malloc.h>
 #include <stdio.h>
@@ -64,7 +64,7 @@ struct totals {
 	u64 most_views, most_views_seed;
 };
 
-/* Of each table the run that came nearest to its bound. */
+/* For each table, keep the run that came nearest to its bound. */
 static void add_tables(struct totals *t, const struct result *r)
 {
 	u32 i;
@@ -187,7 +187,7 @@ static void print_totals(const struct totals *t, double seconds, double cpu)
 	       (unsigned long long)t->violations);
 }
 
-/* The least that still does it, with the end of its transcript. */
+/* Show the smallest run that still fails, with the end of its transcript. */
 static void show_small(const struct args *a, const struct result *r)
 {
 	struct args less = *a;
@@ -227,13 +227,13 @@ static void show(const struct args *a, const struct result *r)
 
 /* ---- many seeds -------------------------------------------------------------- */
 
-/* What the processes share: which seed comes next, which one each is at. */
+/* Shared between the worker processes: the next seed, and the one that each is running. */
 struct shared {
 	u64 next;
 	u64 at[64];
 };
 
-/* Would its plan be another one without the features that are asked for? */
+/* Does this seed use the requested features, so that its plan would differ without them? */
 static bool wanted(const struct args *a, u64 seed)
 {
 	struct sim_options less = a->opt;
@@ -275,7 +275,7 @@ static double now_s(void)
 	return (double)ts.tv_sec + (double)ts.tv_nsec / 1e9;
 }
 
-/* Of this process and the children it has waited for. */
+/* CPU time of this process and the children that it has waited for. */
 static double cpu_s(void)
 {
 	struct rusage own, all;
@@ -290,7 +290,7 @@ static double cpu_s(void)
 
 #define PROGRESS_S 10
 
-/* Said now and then, beside the results: what runs for an hour shows that it runs. */
+/* Print progress periodically, so that a long run shows that it is alive. */
 static void progress(const struct args *a, const struct totals *t, double begin, double *said)
 {
 	double now = now_s();
@@ -304,7 +304,7 @@ static void progress(const struct args *a, const struct totals *t, double begin,
 		(now - begin) / (double)t->seeds * (double)(a->seeds - t->seeds));
 }
 
-/* Results are smaller than PIPE_BUF: whole records arrive. */
+/* A result is smaller than PIPE_BUF, so writes to the pipe are atomic. */
 static int run_many(const struct args *a)
 {
 	struct totals t = { .seeds = 0 };
@@ -461,7 +461,7 @@ static void features(const char *list, feature_set *set)
 	}
 }
 
-/* The memory of one seed serves the next: no page faults but the first, and large pages. */
+/* Reuse memory between seeds, to avoid page faults and to get huge pages. */
 static void keep_memory(void)
 {
 	const size_t page = 2 << 20, size = 256 * page;

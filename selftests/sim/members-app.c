@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the service knows of a change: who is ready, who is missed, and where the epoch ends. That
- * is part of its state. The words travel in GETs of correct clients, whose arguments are free.
+ * The service's replicated state of a membership change: who is ready, who is missing, and where
+ * the epoch ends. The votes travel in the unused arguments of correct clients' GETs.
  */
 #include "members.h"
 
@@ -12,7 +12,7 @@ struct kv_op members_op(const struct sim *sim, enum members_vote word, u64 parti
 	};
 }
 
-/* Liars never miss the dead one. Correct voters are mistaken only until all heals. */
+/* Byzantine voters never report the dead one. Correct voters err only until the faults end. */
 static bool says(const struct change *ch, const struct party *p, enum members_vote word)
 {
 	if (word == VOTE_READY)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Invariant 27: an epoch has one end, and the next one has all that clients were told. */
+/* Invariant 27: an epoch has one end, and the next one includes all acknowledged operations. */
 #include "members.h"
 
 static bool quorum(const struct sim *sim, u64 set)
@@ -47,7 +47,7 @@ static void check_missed(const struct change *ch, const struct kv_votes *w)
 			      hweight64(by));
 }
 
-/* There is no way back from here: those on whom the change rests must have been there. */
+/* The change is now irreversible, so the machines that it depends on must have been ready. */
 static void check_ready(struct change *ch, const struct kv_votes *w)
 {
 	u64 old = 0, next = 0;
@@ -102,7 +102,7 @@ static void check_signers(const struct change *ch, u64 signers)
 		sim_violation(ch->old, "27 state: no correct signer stays that has the state on record");
 }
 
-/* The next ghost knows nothing but this checkpoint. */
+/* The next epoch's checker starts from this checkpoint alone. */
 static void hand_over(const struct change *ch)
 {
 	const struct pbft_log_head *head = &ch->epoch_cert.head;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * One machine goes from an epoch to the next, as its daemon would take it there. The power may
- * fail before each step, and while the journal is written. Liars go on in both epochs.
+ * Moves one machine to the next epoch, as its daemon would. The power may fail before each step,
+ * and while the journal is written. Byzantine replicas run in both epochs.
  */
 #include "internal.h"
 #include "members.h"
@@ -19,7 +19,7 @@ bool party_runs(const struct change *ch, const struct party *p)
 	return old->app.bound && ch->old->now >= old->paused_until;
 }
 
-/* A machine without a place in the old epoch shares the cable of one that has. */
+/* A machine that is not in the old epoch shares the network link of one that is. */
 static u32 address(const struct change *ch, const struct party *p)
 {
 	return (p - ch->parties) % ch->old->id.n;
@@ -35,7 +35,7 @@ static bool answers(struct change *ch, const struct party *p, u32 asker)
 
 enum face { FACE_TRUE, FACE_FALSE, FACE_NONE, FACES };
 
-/* All liars show one asker the same face, for ever. */
+/* All Byzantine replicas always give one requester the same answer. */
 static enum face face(const struct change *ch, const struct party *p, u32 asker)
 {
 	return p->byz && !ch->desert ? prng_mix(ch->next->seed + asker) % FACES : FACE_TRUE;
@@ -79,12 +79,12 @@ static void ask(struct change *ch, struct party *p, u32 i)
 	members_closed(ch, &p->epoch_cert, signers);
 }
 
-/* Return: it has the closing. */
+/* Return: true if the machine has the epoch certificate. */
 static bool collect(struct change *ch, struct party *p)
 {
 	u32 i;
 
-	/* a liar that is new and is not ready would only keep the change from beginning */
+	/* A new Byzantine machine that is not ready would merely prevent the change. */
 	if (!p->old || face(ch, p, PBFT_N_MAX) == FACE_TRUE)
 		p->ready |= prng_chance(&ch->rng, 200000);
 	if (p->old)
@@ -149,11 +149,14 @@ static struct pbft_epoch_start start_of(struct sim_node *node, struct pbft_epoch
 	return epoch_cert;
 }
 
-/* Return: false: the power has failed. */
+/* Return: false if the power has failed. */
 static bool begin_journal(struct change *ch, struct party *p)
 {
 	struct pbft_epoch_start start = start_of(p->next, p->epoch_cert);
-	/* who keeps its key, and may have lost a journal, cannot know that it has not voted there */
+	/*
+	 * A machine that keeps its key and may have lost a journal cannot know that it has not
+	 * voted.
+	 */
 	bool forgot = p->frail && !(ch->ready >> (p - ch->parties) & 1);
 
 	ch->next->forgetful |= (u64)forgot << p->next->id;
@@ -163,7 +166,7 @@ static bool begin_journal(struct change *ch, struct party *p)
 			  power_fails(ch, p) ? prng_range(&ch->rng, 1, 3) : ch->cut_in);
 }
 
-/* A daemon does not know how far it came, and begins the epoch at each start. */
+/* A daemon does not remember its progress, and so begins the epoch again at each start. */
 void members_restart(struct sim_node *node)
 {
 	struct pbft_epoch_start start = start_of(node, node->sim->began->epoch_cert);
@@ -171,7 +174,7 @@ void members_restart(struct sim_node *node)
 	disk_begin(node, node->disk.top ? &start : NULL, 0);
 }
 
-/* As with a journal in mode async: it has its first records, and a crash takes them. */
+/* Behave like a journal in mode async, which has its first records but loses them in a crash. */
 bool members_make(struct sim_node *node, struct pbft_config *cfg)
 {
 	const struct pbft_epoch_start start = start_of(node, node->sim->began->epoch_cert);
@@ -190,7 +193,7 @@ bool members_make(struct sim_node *node, struct pbft_config *cfg)
 	pbft_restored(node->core, replica_now(node));
 	if (!node->byz)
 		return true;
-	/* a liar asks nobody what it has promised */
+	/* A Byzantine replica skips the rollback check. */
 	node->core->rollback.waits = false;
 	sim_event_add(node->sim, node->sim->now + 1, SIM_EV_BYZ, node->id);
 	return false;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What a seed decides of changes: who leaves, who comes, who gets which place, and when. */
+/* Plans membership changes from the seed: who leaves, who joins, with which id, and when. */
 #include <stdlib.h>
 #include "members.h"
 
@@ -16,7 +16,7 @@ static void seat(struct members_draft *d, struct prng *r, u32 old_n, u64 leave)
 	}
 }
 
-/* Not those that were repaired, and still count as faulty. */
+/* The Byzantine replicas, without those that were repaired but still count as faulty. */
 static u64 byzantine(const struct sim *sim)
 {
 	u64 set = 0;
@@ -27,7 +27,7 @@ static u64 byzantine(const struct sim *sim)
 	return set;
 }
 
-/* A frail voter dies, and a standby gets its place. Return: false: there is none to spare. */
+/* A frail voter dies, and a standby replaces it. Return: false if no voter can be spared. */
 static bool draw_death(struct members_draft *d, const struct sim *old, u64 frail)
 {
 	u32 i;
@@ -40,7 +40,7 @@ static bool draw_death(struct members_draft *d, const struct sim *old, u64 frail
 	return frail && pbft_epoch_spares(&old->plan.cfg, d->dead);
 }
 
-/* Liars and frail machines stay what they are. Return: are they at most f? */
+/* Byzantine and frail machines keep their role. Return: true if they are at most f. */
 static bool draw(struct members_draft *d, struct prng *r, const struct sim *old, u64 frail)
 {
 	const struct pbft_config *was = &old->plan.cfg;

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A change as a whole: machines take their steps, clients follow, and old keys are stolen. */
+/*
+ * Drives a membership change: machines take their steps, clients follow, and old keys are
+ * stolen.
+ */
 #include "internal.h"
 #include "members.h"
 
-/* Has the next epoch a stable checkpoint of its own? From then on nothing rests on the old one. */
+/* Once the next epoch has its own stable checkpoint, nothing depends on the old epoch. */
 static bool released(const struct change *ch)
 {
 	const struct sim *next = ch->next;
@@ -15,7 +18,7 @@ static bool released(const struct change *ch)
 	return next->ends && next->ends->epoch_cert.head.seq;
 }
 
-/* With the old key of @place, a thief tells the client that all is done. */
+/* Forge replies to all of the client's operations with the stolen old key of @place. */
 static void forge(struct sim_client *c, u32 place)
 {
 	struct pbft_reply m = { .client = cpu_to_le32(c->id), .session = cpu_to_le64(c->session) };
@@ -26,7 +29,7 @@ static void forge(struct sim_client *c, u32 place)
 	net_send(c->sim, place, c->id, auth_seal(c->sim, &m, place, c->id));
 }
 
-/* All old machines may be taken. The keys of frail ones were copied in time. */
+/* All old machines may be compromised. The keys of frail ones were stolen before their erasure. */
 void members_steal(struct change *ch, struct sim_client *c)
 {
 	u32 i;
@@ -39,7 +42,7 @@ void members_steal(struct change *ch, struct sim_client *c)
 	}
 }
 
-/* Return: it is still in the old epoch, or before it. */
+/* Return: true if the client has not reached the new epoch yet. */
 static bool client_act(struct change *ch, struct sim_client *c)
 {
 	bool sleeps = ch->old->phase == SIM_CHAOS && ch->sleepy >> (c->id - PBFT_CLIENT_ID_MIN) & 1;
@@ -55,7 +58,7 @@ static bool client_act(struct change *ch, struct sim_client *c)
 	return true;
 }
 
-/* Some daemons dawdle. They will have the closing before its state. */
+/* Delay some daemons, so that they get the epoch certificate before they reach its state. */
 void members_aim(struct change *ch)
 {
 	struct sim *sim = ch->old;
@@ -83,7 +86,7 @@ static void finish(struct change *ch)
 		replica_stop(&ch->old->nodes[i]);
 		ch->old->nodes[i].absent = true;
 	}
-	/* from here on any f may fail, and other ones at other times */
+	/* From now on any f replicas may fail, and different ones at different times. */
 	if (!ch->next->next) {
 		ch->next->sturdy = 0;
 		turn_begin(ch->next);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Clusters with weights, or that only crash. The arithmetic is a second opinion on voters.c. */
+/* Clusters with weights or the crash model. The quorum arithmetic is independent of the core's. */
 #include <stdio.h>
 #include "checker.h"
 
@@ -59,7 +59,7 @@ void mode_weigh(struct pbft_config *cfg, struct prng *r)
 	} while (alone);
 }
 
-/* Silent liars stay away in other runs. Here replicas die, and do not come back when all heals. */
+/* In the crash model replicas die for good, as silent Byzantine replicas do in other runs. */
 static void plan_crashes(struct sim_plan *p, struct prng *r)
 {
 	p->byz = 0;
@@ -70,7 +70,10 @@ static void plan_crashes(struct sim_plan *p, struct prng *r)
 	p->changes = 0;
 }
 
-/* So many that two quorums can share liars alone. The first primary is one of them. */
+/*
+ * Choose so many Byzantine replicas, the first primary among them, that two quorums may share no
+ * correct one.
+ */
 static void plan_too_many(struct sim_plan *p, struct prng *r)
 {
 	const struct pbft_config *cfg = &p->cfg;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Clusters with weights, or that only crash: modes.c. */
+/* Clusters with weights or the crash model: modes.c. */
 #ifndef SIM_MODES_H
 #define SIM_MODES_H
 
@@ -10,11 +10,12 @@ struct sim_options;
 struct sim_plan;
 
 u32 mode_weight(const struct pbft_config *cfg, u64 set);
-u32 mode_byzantine(const struct pbft_config *cfg);		/* the weight that may lie */
+/* the weight that may be Byzantine */
+u32 mode_byzantine(const struct pbft_config *cfg);
 bool mode_quorum(const struct pbft_config *cfg, u64 set);
-/* Does the cluster claim to survive these, beside those that die for good? */
+/* Is the cluster meant to tolerate these faults, in addition to the replicas that die for good? */
 bool mode_survives(const struct sim_plan *p, u64 faulty);
-/* @set and random others, until none more fits into the weight @most. */
+/* Extend @set with random replicas until no more fit into the weight @most. */
 u64 mode_fill(const struct pbft_config *cfg, struct prng *r, u64 set, u32 most);
 /* Random weights, and the faults that they allow. */
 void mode_weigh(struct pbft_config *cfg, struct prng *r);

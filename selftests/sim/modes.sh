@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The crash model and weights survive all that they claim to. With more liars replicas disagree,
-# and the simulator finds that.
+# The crash model and weighted clusters must tolerate the faults that they claim to. With more
+# Byzantine replicas than that, the simulator must detect a disagreement.
 #
 # usage: modes.sh SIMULATOR SEEDS		TAP
 

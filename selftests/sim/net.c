@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The virtual network: every packet is a copy of bytes that may be delayed,
- * lost, repeated, corrupted, or come back much later from the archive.
- * Links are directed; what is cut is cut one way.
+ * The virtual network. Every packet is a copy that may be delayed, lost, duplicated, corrupted,
+ * or replayed much later from an archive. Links are directed, so a cut affects one direction.
  */
 #include "sim.h"
 
@@ -16,7 +15,7 @@ static bool connected(struct sim_net *net, u32 from, u32 to)
 {
 	if (to < PBFT_CLIENT_ID_MIN)
 		return !(net->cut[net_index(from)] >> to & 1);
-	/* towards clients: a client cut off from a replica does not hear it either */
+	/* For clients a cut affects both directions. */
 	return !(net->cut[net_index(to)] >> from & 1);
 }
 
@@ -82,7 +81,7 @@ static struct pbft_buf *corrupted(struct sim *sim, const struct pbft_buf *buf)
 	return bad;
 }
 
-/* Keep a sample of everything, old and new alike. */
+/* Keep a uniform sample of all packets, for later replay. */
 static void archive(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf)
 {
 	struct sim_net *net = &sim->net;

@@ -9,7 +9,7 @@
 
 /* Never NULL; the length is the capacity. */
 struct pbft_buf *sim_buf(u32 len);
-/* Authentication appended for @to (the wire's way for the type); len grows. */
+/* Return a copy with the authentication for @to that the message type requires. */
 struct pbft_buf *auth_seal(struct sim *sim, const void *msg, u32 from, u32 to);
 bool auth_check(struct sim *sim, const void *msg, u32 len, u32 to);
 
@@ -23,7 +23,7 @@ struct sim_old {
 };
 
 struct sim_net {
-	u64 cut[SIM_ENDS_MAX];		/* replicas that what this one sends cannot reach */
+	u64 cut[SIM_ENDS_MAX];		/* replicas that this endpoint cannot reach */
 	u64 lossy[SIM_ENDS_MAX], slow[SIM_ENDS_MAX];
 	u32 loss, dup, reorder, replay, corrupt, large_loss;
 	u64 delay_min, delay_max;
@@ -35,7 +35,7 @@ struct sim_net {
 void net_send(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf);
 bool net_pass(struct sim *sim, u32 from, u32 to, u32 len, u64 *delay);
 void net_heal(struct sim *sim);
-/* Nothing that @from has sent comes back from the archive. */
+/* Remove the packets of @from from the archive, so that they are not replayed. */
 void net_forget(struct sim *sim, u32 from);
 void net_free(struct sim *sim);
 u32 net_index(u32 end);

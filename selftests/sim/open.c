@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * pbft-sim-open: the clusters and faults of pbft-sim, with open clients. The rules are those of
- * userspace/lib/open, with smaller numbers. Correct clients stand for the relays: a GET names an
- * operation of one. The service counts, and each operation's result is its count.
+ * userspace/lib/open, with smaller limits. Correct clients act as the relays: a GET identifies a
+ * relay's operation. The service is a counter, and each operation returns its count.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,9 +11,9 @@
 
 #define KEPT		32
 #define OPEN_CLIENTS	3
-#define OPS		256	/* those from OPS_CHAOS on are for the time when all has healed */
-#define OPS_CHAOS	(OPS - 2 * OPEN_CLIENTS)	/* ... which may come twice */
-#define FORGERY		OPS	/* the operation that nobody has signed */
+#define OPS		256	/* those from OPS_CHAOS on run after the faults end */
+#define OPS_CHAOS	(OPS - 2 * OPEN_CLIENTS)	/* which can happen twice */
+#define FORGERY		OPS	/* an operation without a valid signature */
 #define QUEUE		16
 #define RELAYED		U64_MAX	/* second argument of the GET */
 #define LEN		(PBFT_OPEN_HEAD + sizeof(u32))
@@ -22,24 +22,24 @@ static const struct pbft_open_rule rule = {
 	.kept = KEPT, .load = 8, .least = 2, .step = 300 * MS, .round = SEC,
 };
 
-/* It never changes once it is made. So the copies of a daemon's state share it. */
+/* Immutable once created, so that snapshots of a daemon's state can share it. */
 struct ledger {
 	struct pbft_open_table table;
 	struct pbft_open_relay_quotas relay_quotas;
 	struct pbft_digest ids[KEPT];
 	u16 results[KEPT], count;
-	u16 result_of[OPS];	/* for the checks, as the next is */
+	u16 result_of[OPS];	/* this and the next are only for the checks */
 	struct tally {
 		bool bounded;
 		u32 epoch;
-		u64 willing;		/* voters that have consented to the next refill */
-		u8 places[PBFT_N_MAX];	/* that each relay has taken since the last one */
+		u64 willing;		/* voters that have voted for the next refill */
+		u8 places[PBFT_N_MAX];	/* slots that each relay has used since the last refill */
 	} tally;
 	u64 time, made_at;
 	struct ledger *older;
 };
 
-/* An operation of a relay. It ends with its epoch. */
+/* An operation of a relay. It is valid only in its epoch. */
 struct relayed {
 	u32 epoch, voter, len;
 	u8 bytes[LEN];
@@ -70,7 +70,7 @@ static struct {
 	u64 accepted, lapsed, forgotten, worked, replayed, forged, refills, beyond;
 } total;
 
-static bool too_many;	/* the doors of more voters lie than the cluster stands */
+static bool too_many;	/* more frontends are Byzantine than the cluster tolerates */
 
 /* ---- signatures: who signs for a key is its owner, or a liar that gets it wrong ---------- */
 
@@ -123,7 +123,7 @@ static struct pbft_open_relay_quotas relay_quotas_of(const struct sim *sim, cons
 	return a;
 }
 
-/* Return false if there is no room. */
+/* Return false if the relay's queue is full. */
 static bool relay(const struct sim *sim, u32 voter, const void *op, u32 len)
 {
 	struct relayed *m;
@@ -224,7 +224,7 @@ static void execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
 	if (op->kind != KV_GET || op->key >= KV_KEYS - KV_WILD || le64_to_cpu(op->b) != RELAYED ||
 	    run.sent[le64_to_cpu(op->a)].epoch != sim->id.epoch)
 		return;
-	sim_alloc.owner = 0;	/* a core may be running, and this is not its memory */
+	sim_alloc.owner = 0;	/* do not charge this memory to a running core */
 	l = malloc(sizeof(*l));
 	sim_alloc.owner = owner;
 	*l = *ledger_of(s);
@@ -250,7 +250,7 @@ static u64 time_of(const struct sim *sim, const struct ledger *l)
 	return l->time + sim->now - l->made_at;
 }
 
-/* A restart must not take a replica's READs back behind it: see check_told(). */
+/* A restart must not move a replica's READs to an earlier state: see check_told(). */
 static void check_frontend(struct sim_node *node)
 {
 	const struct checker_node *gn = &node->sim->checker->nodes[node->id];
@@ -268,7 +268,7 @@ static bool lies(const struct sim_node *node)
 	       (too_many && !pbft_has_honest(PBFT_VOTERS(&p->cfg), p->byz | (BIT_ULL(node->id) - 1)));
 }
 
-/* All liars say the same. */
+/* All Byzantine frontends give the same false answer. */
 static void lie(const struct open_client *s, struct pbft_open_response *w)
 {
 	const u64 dice = prng_mix(s->sim->seed + s->sim->now / (200 * MS));
@@ -313,7 +313,10 @@ static bool runs(const struct sim_node *node)
 	return node->up && node->app.bound && node->sim->now >= node->paused_until;
 }
 
-/* A correct relay. It looks at tentative batches, too. Until all heals its share is in debt at times. */
+/*
+ * A correct relay's refill vote. It also sees tentative batches. Until the faults end, its time
+ * budget is sometimes exhausted.
+ */
 static void refill_vote(struct sim_node *node)
 {
 	const struct sim *sim = node->sim;
@@ -367,7 +370,7 @@ static void accept_value(struct open_client *s)
 		pbft_open_work(&s->request, &s->id, &s->challenge, 1024);
 }
 
-/* The later strangers are slow, and lose most of their questions. */
+/* The later open clients are slow, and lose most of their queries. */
 static void act(struct open_client *s, struct sim *sim)
 {
 	const bool chaos = sim->phase == SIM_CHAOS;
@@ -390,7 +393,7 @@ static void act(struct open_client *s, struct sim *sim)
 	accept_value(s);
 }
 
-/* A liar's relay if there is one, mostly. No allowance holds it back. */
+/* Usually pick a Byzantine relay, if there is one. It ignores its quota. */
 static u32 attacker(const struct sim *sim)
 {
 	u32 voter = prng_below(&run.rng, sim->id.n);
@@ -402,7 +405,7 @@ static u32 attacker(const struct sim *sim)
 	return voter;
 }
 
-/* Liars consent too early, too late and again. When all has healed they never do. */
+/* Byzantine relays send early, late and repeated refill votes, and none after the faults end. */
 static void vote_falsely(const struct sim *sim, const struct ledger *l)
 {
 	const u32 voter = attacker(sim);
@@ -411,7 +414,7 @@ static void vote_falsely(const struct sim *sim, const struct ledger *l)
 		relay_refill_vote(sim, voter, relay_quotas_of(sim, l).refills + prng_below(&run.rng, 3) - 1);
 }
 
-/* Floods, and what a lying relay can do: requests come again with fresh work, or altered. */
+/* Flood the cluster, or act as a Byzantine relay that repeats or alters requests. */
 static void attack(struct sim *sim)
 {
 	const struct ledger *l = run.newest ?: &run.empty;
@@ -446,7 +449,7 @@ static void attack(struct sim *sim)
 	relay(sim, attacker(sim), &r, LEN);
 }
 
-/* A tentative batch needs no help here: heartbeats follow it. */
+/* Heartbeats follow a tentative batch, so nothing else is needed to make it final. */
 static bool tick(struct sim *first)
 {
 	struct sim *sim = first->clients[0].sim;

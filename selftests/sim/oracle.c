@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A second opinion on view changes, written apart from the core's decision
- * procedure and without its tricks: is what a correct replica says in its
- * VIEW-CHANGE true, and does a NEW-VIEW it enters follow from the VIEW-CHANGEs
- * that were really sent?
+ * An independent, unoptimized implementation of the view-change rules. It checks that a correct
+ * replica's VIEW-CHANGE is truthful, and that each NEW-VIEW that it enters follows from the
+ * VIEW-CHANGEs that were really sent.
  */
 #include "members.h"
 
-struct said {			/* one VIEW-CHANGE, taken apart */
+struct said {			/* a parsed VIEW-CHANGE */
 	u64 who, h;		/* who: the bit of its origin, within an opinion */
 	u32 cs, ps, qs, losts;
 	const struct pbft_vc_c *c;
@@ -38,7 +37,7 @@ static const struct pbft_vc_pq *claims_p(const struct said *s, u64 n)
 	return NULL;
 }
 
-/* Latest view in which @d is said to be pre-prepared at @n, or -1. */
+/* Latest view in which @d is claimed to be pre-prepared at @n, or -1. */
 static s64 claims_q(const struct said *s, u64 n, const struct pbft_digest *d)
 {
 	s64 view = -1;
@@ -83,7 +82,7 @@ static s64 claims_lost(const struct said *s, u64 n)
 	return view;
 }
 
-/* Nothing committed at @n below this view, says this one. */
+/* This VIEW-CHANGE claims that nothing committed at @n below the returned view. */
 static s64 claims_free(const struct said *s, u64 n)
 {
 	s64 top;
@@ -149,7 +148,7 @@ static void true_q(struct sim_node *node, const struct said *s, const struct che
 	}
 }
 
-/* A vote that it does not know of it must call lost. */
+/* A vote that the replica no longer knows must be reported as lost. */
 static void true_votes(struct sim_node *node, const struct said *s, const struct checker_pq *pq)
 {
 	u32 i;
@@ -190,7 +189,7 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 		true_q(node, &s, pq);
 		true_votes(node, &s, pq);
 	}
-	/* where an epoch begins, a new view can have no other base */
+	/* At the start of an epoch, a new view can have no other base. */
 	if (g->sim->began && s.h == g->sim->began->end && (!s.cs || le64_to_cpu(s.c[0].seq) != s.h))
 		sim_violation(g->sim, "14 C: VIEW-CHANGE of replica %u does not name the beginning of its epoch",
 			      node->id);
@@ -344,7 +343,7 @@ static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct 
 	return true;
 }
 
-/* 11: whatever may have committed in an earlier view is in it, or below. */
+/* Invariant 11: whatever may have committed earlier is in the new view, or below its base. */
 static void keeps_committed(struct sim_node *node, u64 view, u64 base,
 			    const struct pbft_digest *x, u32 count)
 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What one seed decides before anything happens. */
+/* Derives the plan of a run from its seed. */
 #include <stdio.h>
 #include "members.h"
 
@@ -118,7 +118,7 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->byz_clients = 0;
 	p->clients += p->byz_clients;
 	p->faults &= opt->faults;
-	/* its own stream: what the seed decides else stays what it is */
+	/* Use a separate random stream, so that the rest of the plan does not change. */
 	prng_seed(&r, seed, 8);
 	if (prng_chance(&r, 400000)) {
 		p->journal = prng_range(&r, 1, 3) * (SIM_DISK_MAX / 3);
@@ -132,17 +132,17 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	c->read_only = prng_chance(&r, 400000);
 	p->read_every = prng_chance(&r, 500000) ? 2 * MS : p->think / 2 + 10 * MS;
 	if (c->read_only && prng_chance(&r, 500000))
-		p->keys = 1;	/* whose values come and go while others look */
+		p->keys = 1;	/* one key, so that reads race with writes */
 	prng_seed(&r, seed, 12);
 	if (prng_chance(&r, 400000))
 		p->tentative = prng_chance(&r, 700000) ? ~0ull : prng_u64(&r);
 	prng_seed(&r, seed, 14);
 	p->turns = p->byz;
-	if (p->turns)	/* long enough for one, at least */
+	if (p->turns)	/* long enough for at least one replica to turn */
 		p->chaos += prng_range(&r, 1, 3) * c->t_max;
 	prng_seed(&r, seed, 15);
 	c->early = p->journal && prng_chance(&r, 800000);
-	/* most of a run's time goes by while views rest */
+	/* Only some runs wait for the views to stabilize, because that takes most of the time. */
 	p->rest = prng_chance(&r, 250000) && !opt->twice;
 	p->twice = opt->twice;
 	prng_seed(&r, seed, 16);
@@ -168,7 +168,7 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	feature_apply(p, opt);
 	if (p->slow_network)
 		p->delay_max = c->t_base / prng_range(&r, 2, 4);
-	/* a liar can end a view whenever its turn comes */
+	/* A Byzantine replica can end a view whenever it is the proposer. */
 	if (c->turn && p->byz)
 		p->rest = false;
 	if (opt->short_run || c->n > 13) {
@@ -176,7 +176,7 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->chaos /= 3;
 	}
 	mode_plan(p, seed, opt);
-	/* too many liars can end one view after another */
+	/* Too many Byzantine replicas can end one view after another. */
 	p->settle = opt->too_many ? c->t_max : 60 * c->t_max + 100 * c->t_base;
 	c->self = 0;
 	wrong = pbft_config_check(c);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What a seed decides: plan.c. */
+/* The plan of a run: plan.c. */
 #ifndef SIM_PLAN_H
 #define SIM_PLAN_H
 
@@ -11,10 +11,10 @@ enum sim_fault {
 	SIM_F_LOSSY, SIM_F_SLOW_LINK, SIM_F_LARGE_LOSS,
 	SIM_F_CRASH, SIM_F_WIPE, SIM_F_PAUSE, SIM_F_CLOCK,
 	SIM_F_DAEMON_DIES, SIM_F_DAEMON_SLOW, SIM_F_NOMEM, SIM_F_CLIENT_REBOOT,
-	SIM_F_DRAWN,		/* those above come by the clock, those below at moments */
+	SIM_F_DRAWN,		/* those above are periodic, those below event-timed */
 	SIM_F_AT_PREPARED = SIM_F_DRAWN, SIM_F_AT_COMMITTED, SIM_F_AT_STABLE,
 	SIM_F_AT_NEW_VIEW,
-	/* by the clock, to replicas with journals */
+	/* Periodic faults of replicas with journals. */
 	SIM_F_BLACKOUT, SIM_F_ROT, SIM_F_OLD_IMAGE,
 	SIM_F_MAX
 };
@@ -32,21 +32,21 @@ struct sim_options {		/* from the command line */
 	bool byz_clients;
 	bool short_run;
 	bool crash_only, weights;
-	bool too_many;		/* more liars than the cluster claims to survive */
+	bool too_many;		/* more Byzantine replicas than the cluster tolerates */
 	bool twice;		/* see rerun_triggers() */
 	feature_set without;	/* features left out: feature.c */
-	u64 until;		/* ms after which all heals; 0: by seed */
+	u64 until;		/* ms after which the faults end; 0: by seed */
 	u32 ops, clients;	/* at most; 0: by seed */
 };
 
 struct sim_plan {
 	struct pbft_config cfg;
-	u64 byz;		/* replicas that lie, or did lately; never more than f */
-	bool turns;		/* ... not always the same */
+	u64 byz;		/* replicas that are or lately were Byzantine; at most f */
+	bool turns;		/* that set changes over time */
 	u32 changes;		/* of members */
-	bool late;		/* ... one, when all else is over */
-	u64 dead, dead_at;	/* replicas that nobody hears from that time on */
-	u32 no_traits;		/* ways of lying that are switched off */
+	bool late;		/* one replica turns after all other faults */
+	u64 dead, dead_at;	/* replicas that are silent from that time on */
+	u32 no_traits;		/* Byzantine traits that are disabled */
 	u32 clients, byz_clients;
 	u32 window;		/* operations a client keeps outstanding */
 	u32 ops;		/* per client, at most */
@@ -55,8 +55,8 @@ struct sim_plan {
 	u64 tentative;		/* replicas whose daemons can undo a batch */
 	u32 logged_ppm;		/* operations that ask for LOGGED */
 	u32 result_ppm;		/* ... and for their result after that */
-	u32 full_ppm;		/* answers with which a daemon promises little room, or none */
-	u64 old;		/* replicas that never say LOGGED, like those of an older release */
+	u32 full_ppm;		/* answers that report little or no free capacity */
+	u64 old;		/* replicas that never send LOGGED, like an older release */
 	bool reads_first;	/* daemons answer READs before the batches that wait */
 	u32 big_ppm;		/* operations above the inline limit */
 	u32 keys;
@@ -66,7 +66,7 @@ struct sim_plan {
 	u32 large;		/* bytes from which a message is large */
 	u64 app_delay;
 	u64 burst;		/* ns for which a burst holds requests back at most; 0: no bursts */
-	u32 journal;		/* bytes of each replica's; 0: none has one */
+	u32 journal;		/* journal size of each replica; 0: no journals */
 	u64 sync_delay;		/* ns a sync takes at most */
 	u32 flush_cut_ppm;	/* steps of a flush at which the power fails */
 	bool compaction_cuts;	/* the power fails after any record of a compaction */
@@ -76,14 +76,14 @@ struct sim_plan {
 	u64 corrupt_every;	/* ns between corruptions of a daemon's state; 0: none */
 	u64 handover_every;	/* ns between planned hand-overs; 0: none */
 	u64 chaos, chaos_every;	/* ns */
-	u64 settle;		/* ns after which, healed, all must be done */
-	bool rest;		/* wait until views rest, then serve once more */
+	u64 settle;		/* ns allowed for each phase after the faults end */
+	bool rest;		/* wait until the views are stable, then serve again */
 	bool twice;
-	bool scripted;		/* a scenario: messages that it delivers may put a tick off */
+	bool scripted;		/* a scenario, whose deliveries may postpone a tick */
 };
 
 void sim_plan(struct sim_plan *plan, u64 seed, const struct sim_options *opt);
-/* Other ones, for another epoch. */
+/* Draw new parameters for another epoch. */
 void sim_plan_parameters(struct sim_plan *plan, struct prng *r);
 void sim_plan_print(const struct sim_plan *plan, u64 seed);
 

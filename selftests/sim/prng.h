@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The simulator's one source of chance: xoshiro256** seeded by splitmix64.
- * Streams for different purposes are derived from the seed, so that drawing
- * more in one place does not change what another place sees.
+ * The simulator's only source of randomness: xoshiro256** seeded by splitmix64. Each purpose has
+ * its own stream, so that drawing more numbers in one place does not affect another.
  */
 #ifndef SIM_PRNG_H
 #define SIM_PRNG_H

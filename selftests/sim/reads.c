@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Clients on the read-only path (protocol.rst, "Reads"), and whether what they saw
- * agrees with the order of everything that was ordered.
+ * Clients of the read-only path (protocol.rst, "Reads"), and the check that their results are
+ * consistent with the order of all writes.
  *
- * Half of them read a register's lowest bit only: values of that come back, which
- * those of whole registers never do here.
+ * Half of the reads return only a register's lowest bit, because its values recur, whereas those
+ * of whole registers never do here.
  */
 #include <stdlib.h>
 #include "checker.h"
@@ -93,7 +93,7 @@ u64 client_read_timer(struct sim_client *c)
 
 /* ---- believing ---------------------------------------------------------------------- */
 
-/* q equal results that have one state in common, in which each of them was right. */
+/* Accept q equal results whose validity intervals share a state. */
 static bool agreed(const struct sim *sim, const struct client_read *r,
 		   const struct read_vote *v)
 {
@@ -178,9 +178,9 @@ static u64 value_at(const struct sim *sim, u8 key, u64 seq, u64 *next)
 }
 
 /*
- * A read happened after some batch: no earlier than what was answered before it was
- * asked, and before all that was asked after its answer. The earliest one that fits
- * leaves the most to those after it.
+ * Place each read after some batch: after everything that returned before the read began, and
+ * before everything that began after it returned. Choosing the earliest batch that fits leaves
+ * the most choices for later reads.
  */
 static void place(struct sim *sim, struct sim_read *read, u64 least)
 {
@@ -212,7 +212,7 @@ static void place(struct sim *sim, struct sim_read *read, u64 least)
 	read->at = least;
 }
 
-/* They are in the order in which they were asked. */
+/* The reads are sorted by their invocation time. */
 void reads_check(struct sim *sim)
 {
 	u32 i, j;

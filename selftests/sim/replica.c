@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The shell around one core, as the kernel module and the userspace replica are
- * shells: checks what arrives, feeds the core, does what comes out. A liar has
- * the same shell, except that its SENDs go through byz.c.
+ * The simulated host of one core, in the role of the kernel module or the userspace replica: it
+ * verifies incoming messages, passes them to the core, and executes its outputs. A Byzantine
+ * replica has the same host, but its SENDs go through byz.c.
  */
 #include <stdlib.h>
 #include "members.h"
@@ -36,7 +36,7 @@ static void set_timer(struct sim_node *node)
 	sim_event_add(sim, at, SIM_EV_TIMER, node->id)->gen = node->life;
 }
 
-/* As in the module, a burst ends only if it has held something back. */
+/* As in the module, the end of a burst is scheduled only if it has held something back. */
 static void set_burst_end(struct sim_node *node)
 {
 	struct sim *sim = node->sim;
@@ -49,7 +49,7 @@ static void set_burst_end(struct sim_node *node)
 	sim_event_add(sim, at, SIM_EV_BURST, node->id)->gen = node->life;
 }
 
-/* Nothing enters the core while too much waits for the journal. */
+/* No input enters the core while too much output waits for the journal. */
 static bool journal_behind(struct sim_node *node)
 {
 	return node->disk.on && !pbft_output_queue_open(&node->disk.durable.outq);
@@ -322,7 +322,7 @@ void replica_timer(struct sim_node *node)
 			sim_violation(sim, "timer: replica %u wants 200 ticks in a millisecond",
 				      node->id);
 		if (journal_behind(node))
-			return;	/* the journal's next sync asks again */
+			return;	/* retried after the journal's next sync */
 		now = replica_enter(node);
 		pbft_tick(node->core, now);
 		replica_leave(node);
@@ -335,7 +335,7 @@ void replica_burst_ends(struct sim_node *node)
 {
 	node->burst_due = false;
 	if (journal_behind(node))
-		return;		/* its next sync asks again */
+		return;		/* retried after the journal's next sync */
 	node->sim->stats->bursts += pbft_burst_waits(node->core);
 	pbft_burst_ends(node->core, replica_enter(node));
 	replica_leave(node);
@@ -357,14 +357,14 @@ void replica_set_clock(struct sim_node *node, s64 skew)
 	replica_leave(node);
 }
 
-/* A core that knows the clients, but not yet what it may remember. */
+/* Create a core that knows the clients, but has not replayed its journal yet. */
 void replica_make(struct sim_node *node, const struct pbft_config *cfg)
 {
 	struct pbft_config own = *cfg;
 	struct sim *sim = node->sim;
 	u32 i;
 
-	own.random = sim->now;	/* in another life another one: that will do */
+	own.random = sim->now;	/* only needs to differ between restarts */
 	node->core = NULL;
 	sim_alloc.owner = node->id + 1;
 	sim_alloc.fail_ppm = 0;
@@ -415,7 +415,7 @@ void replica_start(struct sim_node *node, bool genesis)
 	      genesis ? ", genesis" : remembers ? " and remembers" : " without memory",
 	      node->life);
 	replica_leave(node);
-	/* a new replica is up when that is on record; before, it has said nothing */
+	/* A new replica is up, and may send, only once its first record is durable. */
 	if (node->disk.on && genesis)
 		disk_synced(node);
 	app_bind(node);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The shell around one core: replica.c. */
+/* The simulated host of one core: replica.c. */
 #ifndef SIM_REPLICA_H
 #define SIM_REPLICA_H
 
@@ -12,7 +12,7 @@ struct sim_node {
 	u32 id;
 	bool byz, up, wiped;
 	bool absent;		/* its machine is in another epoch */
-	u32 life;		/* how often created */
+	u32 life;		/* number of starts */
 	struct pbft_core *core;
 	u64 mono;		/* local clock minus virtual time */
 	s64 wall_skew;
@@ -20,14 +20,14 @@ struct sim_node {
 	u64 paused_until;
 	u64 nomem_until;
 	u64 timer_at;
-	bool burst_due;		/* the end of its burst is among the events */
+	bool burst_due;		/* the end of its burst is scheduled */
 	u64 storm_at;
-	u32 storm;		/* ticks at this very time */
+	u32 storm;		/* timer ticks at the current instant */
 	struct pbft_reasm *reasm;	/* by sender */
 	struct sim_app app;
 	struct sim_disk disk;
-	u32 memory;		/* how often it began without */
-	u64 silent;		/* byz: replicas it ignores just now */
+	u32 memory;		/* number of starts without its state */
+	u64 silent;		/* if Byzantine: replicas that it currently ignores */
 	u8 key_id;		/* generation of its keys */
 };
 
@@ -38,10 +38,10 @@ void replica_receive(struct sim_node *node, u32 from, struct pbft_buf *buf);
 void replica_send(struct sim_node *node, u32 to, struct pbft_buf *sealed);
 void replica_timer(struct sim_node *node);
 void replica_burst_ends(struct sim_node *node);
-/* Around every call into the core; replica_leave() does what comes out. */
+/* Bracket every call into the core. replica_leave() executes the outputs. */
 u64 replica_enter(struct sim_node *node);
 void replica_leave(struct sim_node *node);
-/* Do what the journal allows by now. */
+/* Execute the outputs whose journal records are durable. */
 void replica_pass(struct sim_node *node);
 void replica_make(struct sim_node *node, const struct pbft_config *cfg);
 /* Set its wall clock to the true time plus @skew. */

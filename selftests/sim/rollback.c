@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Old images of disks. A replica whose disk goes back to one is to notice before it
- * votes, if enough of the others have heard from it since: of the quorum that it asks,
- * itself included, f + 1 do then. Fewer may not, and such a replica would count as one
- * of the faulty ones for ever: that is not what is to be found here.
+ * Disk rollbacks. A replica whose disk is restored from an old image must detect that before it
+ * votes, provided that f + 1 replicas of the quorum that it queries have seen later messages
+ * from it. With fewer the rollback may go undetected, and the replica would count as faulty for
+ * ever, so that case is not generated.
  */
 #include <stdlib.h>
 #include "checker.h"
 #include "internal.h"
 
-/* Now and then; one that is old already stays until it is needed. */
+/* Save an image occasionally. One that is already out of date is kept until it is used. */
 void rollback_copy(struct sim_node *node)
 {
 	struct sim_disk *d = &node->disk;
@@ -67,7 +67,7 @@ void rollback_put_back(struct sim_node *node)
 	disk_wipe(node);
 	memcpy(d->bytes, d->image, d->image_size);
 	d->top = d->image_size;
-	/* nothing on it is news to anybody */
+	/* the checker already knows all records on it */
 	d->synced = U64_MAX;
 	free(d->image);
 	d->image = NULL;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * One seed from birth to verdict: chaos, then healing, then proof that every
- * operation completes, that all replicas converge, and that views come to rest.
+ * Runs one seed: inject faults, end them, and then check that every operation completes, that
+ * all replicas converge, and that the views stabilize.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -138,7 +138,7 @@ void sim_free(struct sim *sim)
 
 /* ---- events ---------------------------------------------------------------- */
 
-/* A paused machine hears, and does, everything later. */
+/* Postpone the events of a paused machine. */
 static bool postponed(struct sim *sim, struct sim_event *ev)
 {
 	struct sim_node *node = &sim->nodes[ev->end];
@@ -296,9 +296,9 @@ static bool must_work(const struct sim *sim, u32 id)
 }
 
 /*
- * Enough correct replicas are active in one view to go on, and all of them have
- * executed what was committed a while ago. One that left a view alone may wait
- * for the others as long as it keeps up.
+ * Check that enough correct replicas are active in one view, and that all have executed what was
+ * committed a while ago. A replica that left a view alone may stay pending as long as it keeps
+ * up.
  */
 static const char *not_converged(struct sim *sim, u64 *who)
 {
@@ -335,7 +335,7 @@ static const char *not_converged(struct sim *sim, u64 *who)
 	return NULL;
 }
 
-/* What a core knows of a client whose operations hang. */
+/* Print a core's state for a client whose operations are stuck. */
 static void stuck_client(struct sim *sim, const struct sim_node *node,
 			 const struct sim_client *c)
 {
@@ -349,7 +349,7 @@ static void stuck_client(struct sim *sim, const struct sim_node *node,
 	      cl->suspected);
 }
 
-/* The first slot that keeps a replica from going on. */
+/* Print the first slot that blocks a replica's progress. */
 static void stuck_slot(struct sim *sim, struct sim_node *node)
 {
 	u64 seq = node->core->last_committed + 1;
@@ -392,7 +392,7 @@ static void stuck(struct sim *sim, const char *what, u64 who)
 	struct sim *each;
 
 	if (sim->plan.twice) {
-		/* more is sent than in life */
+		/* this mode sends more than a real replica would */
 		enter(sim, SIM_DONE, 0);
 		return;
 	}
@@ -411,7 +411,7 @@ static void demand(struct sim *sim, u32 ops)
 	enter(sim, SIM_SETTLE, sim->plan.settle);
 }
 
-/* How much of its time did this phase need? */
+/* Record which share of its time limit this phase needed. */
 static void took(struct sim *sim, enum sim_table t)
 {
 	struct sim_full *f = &sim->stats->full[t];
@@ -458,7 +458,7 @@ static void count_replicas(struct sim *sim)
 	}
 }
 
-/* The first epoch has had all its faults and verdicts. It ends amid some more. */
+/* The first epoch has passed all phases. End it by a membership change amid new faults. */
 static void change_late(struct sim *sim)
 {
 	struct sim_plan *p = &sim->plan;
@@ -499,7 +499,7 @@ static void converge(struct sim *sim)
 	}
 }
 
-/* No timer of a replica runs longer than this. */
+/* The longest time for which a replica's timer can run. */
 static bool rests(const struct sim *sim)
 {
 	const struct pbft_config *c = &sim->plan.cfg;
@@ -523,7 +523,7 @@ static void quiet(struct sim *sim)
 		sim->quiet_since = sim->now;
 	}
 	if (rests(sim)) {
-		/* the view they rest in must work, too */
+		/* The final view must serve requests too. */
 		sim->rested = true;
 		sim->stats->rests++;
 		demand(sim, 1);

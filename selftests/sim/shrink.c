@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Makes a violation small: the same seed with whatever it does not need left
- * out, the fewest clients and operations, and the shortest time of faults that
- * still violates the same invariant.
+ * Minimizes a failing run: finds the fewest faults, clients and operations, and the shortest
+ * fault period, with which the same seed still violates the same invariant.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,10 +12,10 @@ struct shrink {
 	u64 seed;
 	char what[24];		/* the invariant */
 	u32 runs;
-	u64 hash;		/* of all that happened in the last run */
+	u64 hash;		/* hash of the last run's transcript */
 };
 
-/* "at 12.5s: 11 post-commit: NEW-VIEW ...": the words after the time. */
+/* Extract the invariant's name from "at 12.5s: 11 post-commit: NEW-VIEW ...". */
 static void invariant(const char *violation, char *out, size_t size)
 {
 	const char *p = strstr(violation, "s: ");
@@ -58,7 +57,7 @@ static bool leave_out(struct shrink *s, struct sim_options *opt)
 			continue;
 		less = *opt;
 		less.without |= (feature_set)1 << i;
-		/* what makes no difference was not there */
+		/* If the transcript is unchanged, the feature never occurred, so do not list it. */
 		if (!still(s, &less) || s->hash == was)
 			continue;
 		*opt = less;
@@ -68,7 +67,7 @@ static bool leave_out(struct shrink *s, struct sim_options *opt)
 	return any;
 }
 
-/* The least value of *@field, up to @most, that still does it. */
+/* Find the least value of *@field, up to @most, that still fails. */
 static void least(struct shrink *s, struct sim_options *opt, u64 most,
 		  void (*set)(struct sim_options *opt, u64 value))
 {

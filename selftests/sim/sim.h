@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The simulated world: replicas of the real core on a virtual network and
- * clock, a small service behind each, clients, and a ghost that remembers what
- * correct replicas did and judges it. One seed decides everything.
+ * The simulated world: replicas of the real core on a virtual network and clock, each with a
+ * small service, clients, and an invariant checker that records what correct replicas do. One
+ * seed determines everything.
  *
  * Endpoints are numbered as on the wire: replicas 0..n-1, clients from
  * PBFT_CLIENT_ID_MIN.
@@ -19,7 +19,7 @@
 
 /* ---- byz.c: the lying mouth ------------------------------------------- */
 
-struct byz_variant {		/* a PRE-PREPARE with two faces, known to all liars */
+struct byz_variant {		/* an equivocating PRE-PREPARE, known to all Byzantine replicas */
 	u64 view, seq;
 	struct pbft_digest d, d2;
 	u64 group;		/* who is shown d2 */
@@ -28,7 +28,7 @@ struct byz_variant {		/* a PRE-PREPARE with two faces, known to all liars */
 #define BYZ_VARIANTS	64
 #define BYZ_DIGESTS	64
 
-/* Two requests of one number, by a faulty client; they may be the same. */
+/* Two requests with the same number from a faulty client. They may be equal. */
 struct byz_told {
 	u32 client;
 	u64 session, t;
@@ -39,7 +39,7 @@ struct byz_told {
 
 struct sim_byz {
 	u32 traits;
-	u32 rate;		/* ppm of messages meddled with at random */
+	u32 rate;		/* ppm of messages that are altered at random */
 	struct byz_variant variants[BYZ_VARIANTS];
 	struct pbft_digest digests[BYZ_DIGESTS];	/* seen in this run ... */
 	u64 digest_seqs[BYZ_DIGESTS];			/* ... at these numbers */
@@ -65,9 +65,9 @@ struct checker *checker_new(struct sim *sim);
 void checker_free(struct checker *g);
 /* A correct replica's outbox entry, in order, before it is acted on. */
 void checker_out(struct sim_node *node, const struct pbft_out *out);
-/* What any replica sends, as it really leaves it (liars included). */
+/* A message as it really leaves any replica, Byzantine ones included. */
 void checker_sent(struct sim *sim, u32 from, u32 to, const void *msg, u32 len);
-/* Another one of plan.byz is faulty. */
+/* A different replica has become Byzantine. */
 void checker_turned(struct sim *sim);
 /* A message goes into a correct replica's core. */
 void checker_receives(struct sim_node *node, const struct pbft_head *head);
@@ -75,14 +75,14 @@ void checker_receives(struct sim_node *node, const struct pbft_head *head);
 void checker_check(struct sim_node *node);
 void rerun_triggers(struct sim_node *node);
 void checker_born(struct sim_node *node, bool remembers);
-/* A record is on disk which nobody had waited for. */
+/* A record survived a crash although its sync had not completed. */
 void checker_survived(struct sim_node *node, const struct pbft_record *rec);
 void checker_bound(struct sim_node *node, const struct pbft_log_head *head);
 void checker_executed(struct sim_node *node, const struct pbft_log_head *head,
 		      u32 count, const struct kv_answer *answers);
-/* The daemon's state at @seq and before is not what it should be. */
+/* The daemon's state at @seq and before is corrupt. */
 void checker_corrupted(struct sim_node *node, u64 seq);
-/* Is this what correct replicas have there, as far as that is known? */
+/* Does this match the state of correct replicas, as far as that is known? */
 bool checker_same_state(struct sim *sim, const struct pbft_log_head *head,
 			const struct pbft_digest *app);
 void checker_request(struct sim_node *node, u64 seq, u32 index,
@@ -124,7 +124,7 @@ struct sim_rider {
 	bool (*tick)(struct sim *first);	/* true: its clients are served */
 };
 
-/* One epoch: members.h. The first has events, transcript and verdict of all. */
+/* One epoch: see members.h. The first epoch holds the events, transcript and result of all. */
 struct sim {
 	struct sim *first, *next;
 	struct change *began, *ends;	/* NULL: it is the first, or the last */
@@ -149,16 +149,16 @@ struct sim {
 	u64 phase_end;
 	u64 quiet_view, quiet_since;	/* CONVERGE: the number all must reach */
 	u64 forgetful;		/* replicas down, or up and not safe to vote yet */
-	u64 rolled_back;	/* replicas whose disk went back, until they know */
-	u64 corrupt;		/* replicas whose daemon's state is not what it should be */
+	u64 rolled_back;	/* replicas with a rollback that is not detected yet */
+	u64 corrupt;		/* replicas whose daemon's state is corrupt */
 	u64 crashed_ever;
-	u64 byz_ever;		/* replicas that lied at any time */
-	u32 turn_from;		/* was repaired, and its words may still count: id + 1; 0: none */
-	u64 turn_at;		/* ... since then */
-	bool turn_wanted;	/* another one is to be faulty */
+	u64 byz_ever;		/* replicas that were Byzantine at any time */
+	u32 turn_from;		/* id + 1 of a repaired replica whose votes may still count */
+	u64 turn_at;		/* time of that repair */
+	bool turn_wanted;	/* another replica is due to turn Byzantine */
 	u8 heard_keys[SIM_ENDS_MAX][PBFT_N_MAX];	/* newest generation of each sender */
 	bool healed;
-	bool rested;		/* views came to rest, and clients ask once more */
+	bool rested;		/* the views are stable, and clients run once more */
 	u64 hash;		/* of everything that happened */
 	struct sim_stats *stats, first_stats;
 	bool tracing;
@@ -166,7 +166,7 @@ struct sim {
 	char (*ring)[256];
 	u32 ring_pos;
 	char violation[512];
-	/* the scenario runner takes packets out of the network's hands */
+	/* Lets the scenario runner intercept packets before they enter the network. */
 	bool (*intercept)(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf);
 	void (*on_line)(struct sim *sim, const char *line);
 };
@@ -176,7 +176,7 @@ void sim_world(struct sim *sim, struct sim *first, u64 seed, const struct sim_pl
 void sim_free(struct sim *sim);
 void sim_run(struct sim *sim);
 void sim_dispatch(struct sim *sim, struct sim_event *ev);
-/* Keeps the first. */
+/* Report a violation. Only the first one is kept. */
 void sim_violation(struct sim *sim, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 static inline bool sim_failed(const struct sim *sim)
@@ -190,7 +190,7 @@ void chaos_act(struct sim *sim);
 void chaos_corrupt(struct sim *sim);
 void chaos_repair(struct sim *sim, u32 end, u32 fault);
 bool chaos_may_cut(const struct sim *sim);
-void chaos_cut(struct sim_node *node);	/* its power fails, for a moment */
+void chaos_cut(struct sim_node *node);	/* cut its power briefly */
 void chaos_blackout(struct sim *sim);
 void chaos_heal(struct sim *sim);
 

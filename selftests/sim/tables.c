@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * How full the bounded tables of a core become, against what bounds them. More
- * than the bound is a violation; how near a run came is printed at the end.
+ * Measures how full the core's bounded tables become. Exceeding a bound is a violation, and the
+ * highest use is printed at the end.
  */
 #include "checker.h"
 #include "internal.h"
@@ -94,7 +94,7 @@ static void look_at_clients(struct sim_node *node)
 			      node->id, pending, c->pending_total);
 }
 
-/* The slow ones, now and then. */
+/* Check the tables that are slow to measure. This is called only occasionally. */
 void tables_audit(struct sim_node *node)
 {
 	const struct pbft_core *c = node->core;

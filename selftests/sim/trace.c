@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The transcript, as a person reads it: printed as it goes, or the tail kept. */
+/* The human-readable transcript, either printed live or kept as a tail. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,7 +43,7 @@ void trace_ring_each(struct sim *sim, u32 lines, void (*fn)(const char *line))
 		fn(sim->ring[i % RING]);
 }
 
-/* Alternates between a few buffers, for several in one line. */
+/* Rotates through a few buffers, so that one line can use several results. */
 const char *trace_end(u32 end)
 {
 	static char names[4][16];

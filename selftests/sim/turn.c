@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Liars take turns. One is repaired: it begins anew, without memory and without a state, and
- * is correct from then on. When nothing that it said counts any more, another replica is
- * faulty in its place, or the same one once more. At no time are there more than f, and what
- * those of different times have said must never add up.
+ * Moves the Byzantine role between replicas. One is repaired: it restarts without journal or
+ * state, and is correct from then on. Once its votes have expired, another replica turns
+ * Byzantine, or the same one again. There are never more than f at a time, and false votes from
+ * different periods must never add up.
  *
- * A repaired replica has new keys, so nobody plays its old messages back; or it has the old
- * ones, and nobody does.
+ * A repaired replica either has new keys, which reject replays of its old messages, or keeps its
+ * keys, and then none are replayed.
  */
 #include "sim.h"
 
-/* Until the words of one that was repaired have ended everywhere. */
+/* The time until the votes of a repaired replica have expired everywhere. */
 static u64 grace(const struct sim *sim)
 {
 	return sim->plan.cfg.t_max + 4 * sim->plan.cfg.t_base;
@@ -53,7 +53,7 @@ static void repair(struct sim *sim, struct sim_node *node)
 	sim->turn_at = sim->now;
 }
 
-/* A machine that stood still hears the old words when it goes on. */
+/* A paused machine receives the old votes only when it resumes. */
 static bool votes_count(const struct sim *sim)
 {
 	u64 last = sim->turn_at;
@@ -64,7 +64,7 @@ static bool votes_count(const struct sim *sim)
 	return sim->now < last + grace(sim);
 }
 
-/* Somebody who remembers, with a good state: nobody else is missing then. */
+/* Candidates have their journal and a correct state, so that no other replica is missing. */
 static u64 candidates(const struct sim *sim)
 {
 	u64 bad = sim->plan.byz | sim->forgetful | sim->corrupt | sim->rolled_back, set = 0;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# No part of `make check`: bpftrace brings a compiler along, which is slow in an emulated machine.
+# This is not part of `make check`, because bpftrace's compiler is slow in an emulated machine.
 .PHONY: check-tracing
 check-tracing: modules $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench)
 	scripts/deps.sh vm tracing

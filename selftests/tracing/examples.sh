@@ -1,10 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The examples for perf and bpftrace in tracing.rst, word for word, on a cluster under load.
+# Run the perf and bpftrace examples of tracing.rst verbatim, on a cluster under load.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-# example N PATTERN: the Nth block of commands in that section prints this
+# example N PATTERN: the output of that section's Nth block of commands must match
 example()
 {
 	awk -v want="$1" '

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Allocations that fail when a test wants them to: link with --wrap=malloc,calloc. */
+/* Allocation failures on demand. Link with --wrap=malloc,calloc. */
 #ifndef PBFT_TEST_ALLOC_H
 #define PBFT_TEST_ALLOC_H
 
@@ -7,7 +7,7 @@
 
 /* The @nth allocation from now fails; 0: none. */
 void alloc_fail(u32 nth);
-/* Every @nth one does, @times in all. */
+/* Fail every @nth allocation, @times in all. */
 void alloc_fail_often(u32 nth, u32 times);
 /* How many have failed? */
 u32 alloc_failed(void);

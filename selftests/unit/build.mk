@@ -27,7 +27,7 @@ unit-client-close-src = selftests/unit/client/test-client-close.c selftests/unit
 	$(libpbft-client-src)
 unit-client-close-lib = $(libpbft-client-lib)
 
-# With the library, as programs elsewhere are.
+# Linked against the library, like an external program.
 progs += unit-library
 unit-library-src = selftests/unit/client/test-library.c
 unit-library-lib = $(libpbft-client-lib)
@@ -204,7 +204,7 @@ unit-decide-src = selftests/unit/core/test-decide.c userspace/lib/crypto/hash.c 
 	kmod/core/base/newview_decide.c $(libpbft-core-src)
 unit-decide-lib = -lcrypto
 
-# For who links alloc.c.
+# Linker flags for the programs that use alloc.c.
 unit-alloc-wrap := -Wl,--wrap=malloc,--wrap=calloc
 
 progs += unit-journal unit-journal-io unit-journal-capacity unit-journal-use
@@ -234,7 +234,7 @@ unit-monitor-src = selftests/unit/core/test-monitor.c selftests/unit/core-peers.
 	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
 unit-monitor-lib = -lcrypto $(unit-alloc-wrap)
 
-# All that test the core alone: for mutants and coverage, which ask for them by name.
+# The tests of the core alone. The mutant and coverage runners query this list.
 .PHONY: core-units
 core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \

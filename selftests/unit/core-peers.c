@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Made-up peers of one core: building and delivering their messages. */
+/* Mock peers of one core: building and delivering their messages. */
 #include <stdio.h>
 #include <stdlib.h>
 #include "core/base/newview_decide.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * One core, and messages made up for it: what its peers would need f + 1 liars,
- * or much patience, to bring about. Everything is authentic here.
+ * One core with mock peers, for situations that would otherwise need f + 1 Byzantine replicas or
+ * a very long run. All messages count as authentic.
  */
 #ifndef PBFT_TEST_CORE_PEERS_H
 #define PBFT_TEST_CORE_PEERS_H
@@ -22,12 +22,12 @@ struct peers {
 	u64 session;		/* of the clients' requests; 0: 1 */
 	u8 key_id;		/* generation of all senders' keys */
 	u8 flags;		/* of REQUESTs */
-	bool foreign;		/* RELAYs carry what is not authentic here */
-	u8 fail_type;		/* such messages find no memory ... */
-	u32 fail_nth;		/* ... at this allocation; 1 if nothing is said */
+	bool foreign;		/* RELAYs carry messages whose MAC is invalid here */
+	u8 fail_type;		/* allocations fail for this message type ... */
+	u32 fail_nth;		/* ... at this allocation; the default is 1 */
 	bool fail_all;		/* ... and at those that follow */
 
-	/* what came out, since peers_forget() */
+	/* The core's outputs since peers_forget(). */
 	u32 out[PBFT_OUT_UNDO + 1];	/* by type */
 	u32 sent[PBFT_TYPE_MAX + 1];
 	u32 event[PBFT_EV_MAX];
@@ -36,7 +36,7 @@ struct peers {
 	u8 applied_flags;		/* of its first request */
 	u64 snapshot, fetch;
 	u32 vc_q;			/* entries of Q in our last VIEW-CHANGE */
-	bool vc_valid;			/* ... and would others take it? */
+	bool vc_valid;			/* ... and whether others would accept it */
 	struct pbft_digest fetch_app;
 	struct pbft_read read;		/* the last one; without its operation */
 	struct pbft_reply reply;	/* the last REPLY or READ-REPLY, without its result */
@@ -49,11 +49,11 @@ struct pbft_digest peers_digest(char name);
 
 /* Have the next core answer READs. */
 extern bool peers_read_only;
-/* Have its votes leave before they are on record. */
+/* Enable early votes, which are sent before they are durable. */
 extern bool peers_early;
-/* Its l, if that is not to be 4. */
+/* Its window l, if not 4. */
 extern u32 peers_window;
-/* Its pipeline, if that is not to be 1. */
+/* Its pipeline, if not 1. */
 extern u32 peers_pipeline;
 
 /* n = 4, k = 2, l = 4, replica 0; a client, an application bound if @genesis. */
@@ -69,15 +69,15 @@ void peers_send(struct peers *p, u8 type, u32 from, u64 view, u64 seq, const voi
 void peers_vote(struct peers *p, u8 type, u32 from, u64 view, u64 seq,
 		const struct pbft_digest *d);
 void peers_request(struct peers *p, u32 client, u64 t, u32 op_len);
-/* The client asks everybody. */
+/* The client retransmits to all replicas. */
 void peers_request_again(struct peers *p, u32 client, u64 t, u32 op_len);
 void peers_read(struct peers *p, u32 client, u64 number);
 /* With the whole result from one replica. */
 void peers_read_from(struct peers *p, u32 client, u64 number, u8 replier);
-/* The same, passed on by a replica. */
+/* A client's request, relayed by a replica. */
 void peers_relay(struct peers *p, u32 from, u32 client, u64 t, u32 op_len);
 void peers_checkpoint(struct peers *p, u32 from, u64 seq, char app);
-/* What @from heard the core say, in answer to its last question. */
+/* Answer the core's last rollback query with what @from has seen from it. */
 void peers_heard(struct peers *p, u32 from, u64 view, u64 records);
 void peers_committed(struct peers *p, u32 from, u64 seq, const struct pbft_digest *d);
 
@@ -86,19 +86,19 @@ struct peers_batch {
 	u64 seq, time, session, t;
 	u64 skip;		/* -1: the same request over and over */
 	u32 count, op_len;
-	bool ref;		/* the requests are not in it */
+	bool ref;		/* the batch has only references to the requests */
 };
 
 /* One request of 8 bytes. */
 struct peers_batch peers_one(u64 seq, u64 t);
 struct pbft_digest peers_batch_digest(const struct peers_batch *b);
-/* @authentic: this replica can tell that the request is the client's. */
+/* @authentic: this replica can verify the client's MAC on the request. */
 void peers_batch(struct peers *p, u8 type, u32 from, u64 view, const struct peers_batch *b,
 		 bool authentic);
 /* @from can, or cannot, authenticate the batch's first request. */
 void peers_endorse(struct peers *p, u32 from, const struct peers_batch *b);
 void peers_nack(struct peers *p, u32 from, u64 view, const struct peers_batch *b);
-/* Pre-prepared, prepared and committed by all others. Primary: another one. */
+/* All other replicas pre-prepare, prepare and commit @b. The primary must be one of them. */
 void peers_commit(struct peers *p, u64 view, const struct peers_batch *b);
 
 /* The application's answer to a batch of one request: @len bytes. As pbft_executed(). */
@@ -106,7 +106,7 @@ int peers_execute(struct peers *p, u64 seq, u32 len);
 /* In view 1: replica 1 is primary, we are a backup; batches 1 to @last are done. */
 void peers_run_to(struct peers *p, u64 last);
 
-/* What one VIEW-CHANGE claims: one checkpoint, one P, up to two Q at a number. */
+/* The claims of one VIEW-CHANGE: a checkpoint, and one P and up to two Q entries for a slot. */
 struct peers_vc {
 	u64 h, c;
 	char c_app;		/* digest of the checkpoint; 0: genesis */
@@ -118,12 +118,12 @@ struct peers_vc {
 	u64 lost_from, lost_view;	/* 0: no vote is lost */
 };
 
-/* From the others 1 to 3, all authentic, each acknowledged by the rest. */
+/* Deliver VIEW-CHANGEs from replicas 1 to 3, each acknowledged by the rest. */
 void peers_view_changes(struct peers *p, u64 view, const struct peers_vc vc[3]);
 /* A NEW-VIEW of the VIEW-CHANGEs sent last: @x at base + 1, if not NULL. */
 void peers_new_view(struct peers *p, u64 view, u64 base, char base_app,
 		    const struct pbft_digest *x);
-/* Into @view with nothing prepared and the checkpoint at @base. */
+/* Enter @view with nothing prepared and the checkpoint at @base. */
 void peers_enter(struct peers *p, u64 view, u64 base, char app);
 
 #endif /* PBFT_TEST_CORE_PEERS_H */

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/*
- * A cluster that only pretends: scripted replicas on loopback, in the thread of
- * the test, that behave towards one client as told.
- */
+/* A mock cluster: scripted replicas on loopback that serve one client, in the test's own thread. */
 #ifndef PBFT_FAKE_CLUSTER_H
 #define PBFT_FAKE_CLUSTER_H
 
@@ -17,18 +14,18 @@
 
 enum fake_way {
 	FAKE_SILENT = 1 << 0,
-	FAKE_WRONG = 1 << 1,		/* another result, consistent in itself */
+	FAKE_WRONG = 1 << 1,		/* a wrong result with a matching digest */
 	FAKE_BAD_MAC = 1 << 2,
-	FAKE_BAD_BODY = 1 << 3,		/* result and digest do not belong together */
+	FAKE_BAD_BODY = 1 << 3,		/* the digest does not match the result */
 	FAKE_TENTATIVE = 1 << 4,
 	FAKE_STALE = 1 << 5,
 	FAKE_LATE = 1 << 7,		/* a tentative reply comes after the final one */
 	FAKE_GARBAGE = 1 << 6,		/* noise before every reply */
 	FAKE_REPLACED = 1 << 8,		/* knows a newer session: answers HELLOs only */
-	FAKE_LOGGED = 1 << 9,		/* says LOGGED to who asks for it */
-	FAKE_UNASKED = 1 << 10,		/* ... and to who does not */
+	FAKE_LOGGED = 1 << 9,		/* sends LOGGED when it is requested */
+	FAKE_UNASKED = 1 << 10,		/* ... and also when it is not */
 	FAKE_OWN_WRONG = 1 << 11,		/* another result than any other replica's */
-	FAKE_DIGEST_ONLY = 1 << 12,	/* also when it is asked for the result */
+	FAKE_DIGEST_ONLY = 1 << 12,	/* even as the designated replier */
 	FAKE_ONCE = 1 << 13,		/* silent after one reply */
 };
 
@@ -45,10 +42,10 @@ struct fake_replica {
 	unsigned int way;	/* enum fake_way */
 	u64 view;
 	u8 key_id;
-	u32 lose_hellos, lose_datagrams;	/* so many of the next */
+	u32 lose_hellos, lose_datagrams;	/* drop this many */
 
-	/* what it says to a READ: the letter that it found, and where */
-	char found;		/* 0: have it ordered */
+	/* Its answer to a READ: the letter that it found, and in which states. */
+	char found;		/* 0: ask the client to order it */
 	u64 stands;
 	u16 same;
 
@@ -75,9 +72,9 @@ struct fake {
 	bool say_out_of_order;	/* instead of waiting for what is missing */
 	bool reverse;		/* replies leave in reverse order */
 	bool only_primary;	/* backups ignore requests */
-	bool refuse_older;	/* HELLOs of a session older than the newest */
+	bool refuse_older;	/* reject HELLOs of an older session */
 	bool stale_older;	/* ... and its REQUESTs */
-	bool long_reads;	/* what a READ finds comes from its replier only */
+	bool long_reads;	/* only the designated replier sends a READ's result */
 	u32 result_len;		/* of results; 0: "r:" and the operation */
 	u8 status;
 

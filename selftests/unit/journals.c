@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A medium in memory that fails on demand; records made of their number. */
+/* A disk in memory that fails on demand, and records that are generated from their number. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,7 +31,7 @@ static int m_write(void *arg, u64 off, const void *buf, u32 len)
 	if (off + len > JOURNALS_SIZE ||
 	    (medium.fail_write_at && ++medium.writes >= medium.fail_write_at))
 		return -EIO;
-	/* one that fails may have got anywhere */
+	/* A failed write may still have changed any of its bytes. */
 	memcpy(medium.data + off, buf, len);
 	memset(medium.dirty + off / 512, 1, len / 512);
 	medium.low = min(medium.low, off);
@@ -45,7 +45,7 @@ static void settle(void)
 	medium.high = 0;
 }
 
-/* No sector is dirty from here on, wherever it has got. */
+/* Mark all sectors clean, whether or not they have reached the disk. */
 static void clean(enum file_io_loss how, u64 *seed)
 {
 	u64 at;
@@ -64,7 +64,7 @@ static int m_sync(void *arg)
 {
 	bool failed = fails();
 
-	/* as Linux does: what could not be written is clean, too */
+	/* Like Linux, mark pages clean even if writing them failed. */
 	clean(failed ? LOSE_ALL : LOSE_NONE, NULL);
 	return failed ? -EIO : 0;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Journals on a medium in memory, and records that can be told apart by their
- * number. The medium can fail at any call, and lose what was not synced.
+ * Journals on a disk in memory, and records that are identified by their number. The disk can
+ * fail at any call, and lose unsynced data.
  */
 #ifndef PBFT_TEST_JOURNALS_H
 #define PBFT_TEST_JOURNALS_H
@@ -27,9 +27,9 @@ enum file_io_loss { LOSE_ALL, LOSE_NONE, LOSE_SOME };
 
 struct medium {
 	u8 *data;		/* as it reads */
-	u8 *durable;		/* as it is when the power fails at its worst */
+	u8 *durable;		/* content after a worst-case power cut */
 	u8 dirty[JOURNALS_SIZE / 512];	/* sectors that a sync would write */
-	u64 low, high;		/* where they are */
+	u64 low, high;		/* range of the dirty sectors */
 	u32 calls;
 	u32 fail_at;		/* this call, and all after it, are errors; 0: none */
 	u32 fail_write_at;	/* ... this write */
@@ -46,22 +46,22 @@ void file_io_end(void);
 void file_io_blank(void);
 void file_io_heal(void);		/* no more errors */
 /*
- * The power fails: of what was written and not synced nothing is there, or all,
- * or what the dice leave, sector by sector; of what a failed sync left, nothing.
+ * Cut the power. Unsynced sectors are all lost, all kept, or kept at random. Those of a failed
+ * sync are always lost.
  */
 void file_io_crash(enum file_io_loss how, u64 *seed);
 
 u64 journals_random(u64 *seed);
 
-/* The @i-th record as it goes in; pbft_out_release() it. */
+/* Build the @i-th record. Free it with pbft_out_release(). */
 struct pbft_out journals_record(u64 i);
 int journals_append(struct pbft_journal *j, u64 i);
-/* Those from @from to before @to, each durable when the next is made. */
+/* Append the records from @from to before @to, syncing after each. */
 int journals_append_sync(struct pbft_journal *j, u64 from, u64 to);
 
-/* What comes back. */
+/* The result of a replay. */
 struct told {
-	bool any;	/* ... record may be the first; else it is @next */
+	bool any;	/* any record may come first, instead of @next */
 	u64 first;	/* number of the first, if any came */
 	u64 next;	/* number of the one after the last */
 	u32 count;	/* FORGOT is not counted */
@@ -71,14 +71,14 @@ struct told {
 
 int journals_replayed(void *arg, const struct pbft_record *rec);
 
-/* @nonce: for a new one; NULL: none is to be made */
+/* @nonce is for a new journal. If it is NULL, none is created. */
 int journals_open(struct pbft_journal *j, const u8 *nonce);
-/* A new and empty one on a blank medium. */
+/* Create an empty journal on a blank disk. */
 void journals_begin(struct pbft_journal *j);
-/* Close, open and read: @want, and are they the records from @from to before @to? */
+/* Reopen and replay. Expect the result @want, and the records from @from to before @to. */
 bool journals_holds(struct pbft_journal *j, u64 from, u64 to, int want);
 
-/* Make the digest right of what was changed by hand. */
+/* Recompute the digest after a manual change. */
 void journals_sign_super(u32 which);
 void journals_sign_frame(u64 at);
 

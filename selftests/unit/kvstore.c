@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Databases in a directory of their own, and batches that follow from a number. */
+/* Temporary databases, and batches that are generated from a number. */
 #include <ftw.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What the tests of the store share: databases in a directory of their own. */
+/* Shared by the store's tests: databases in a temporary directory. */
 #ifndef PBFT_TEST_KVSTORE_H
 #define PBFT_TEST_KVSTORE_H
 
@@ -27,7 +27,7 @@ struct test_batch {
 
 void test_batch(struct test_batch *b, u64 seed, u32 count);
 
-/* Apply the batch of @seq that follows from its number alone. */
+/* Apply the batch that is generated from @seq. */
 int test_apply(struct pbft_store *st, u64 seq, struct pbft_store_results *res);
 
 /* ... up to and including @seq, with a commit after every @group batches. */

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""A service for unit-service: an operation is a row of commands. Some are what none should do."""
+"""A service for unit-service. An operation is a list of commands, some of which misbehave."""
 import os
 import sys
 import time
@@ -30,7 +30,7 @@ def put(key: bytes, value: bytes) -> None:
 
 
 def step(what: str, args: list[str]) -> bytes:
-    """Do a command that is allowed, whatever comes of it; return what it adds to the result."""
+    """Run an allowed command, and return what it adds to the result."""
     arg = [a.encode() for a in args] + [b"", b""]
     if what == "put":
         put(arg[0], arg[1])
@@ -57,7 +57,7 @@ def step(what: str, args: list[str]) -> bytes:
 
 
 def odd(what: str) -> None:
-    """Do what no service should."""
+    """Violate the service protocol."""
     if what == "exit":
         sys.exit(3)
     elif what == "abort":

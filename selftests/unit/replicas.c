@@ -7,7 +7,7 @@
 
 #include "replicas.h"
 
-/* Ports that were free just now; all held until the last is known. */
+/* Find free ports, keeping all of them bound until the last is found. */
 static bool free_ports(u16 *ports, u32 n)
 {
 	struct sockaddr_in addr;

@@ -19,7 +19,7 @@ struct test_cluster {
 	char text[32 * 1024];
 };
 
-/* @options: more lines of [Cluster]. false: err on stdout as a diagnostic. */
+/* @options holds more lines for [Cluster]. On failure, print a diagnostic and return false. */
 bool test_cluster_make(struct test_cluster *tc, u32 n, const char *options);
 
 #endif /* PBFT_TEST_REPLICAS_H */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Records of a core's life, and cores that are told them. */
+/* Recording a core's journal records, and replaying them into another core. */
 #include <stdlib.h>
 #include "core/journal/record.h"
 #include "tapes.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Records of a core's life, as a journal holds them, and cores that are told them. */
+/* A tape holds the records of a core, as a journal would, for replay into another core. */
 #ifndef PBFT_TEST_TAPES_H
 #define PBFT_TEST_TAPES_H
 
@@ -13,22 +13,22 @@ struct tape {
 };
 
 void tape_add(struct peers *p, struct tape *t, const struct pbft_out *out);	/* a PERSIST */
-/* What the core has said by now. */
+/* Append the core's pending records to the tape. */
 void tape_run(struct peers *p, struct tape *t);
-/* ... is not looked at. */
+/* Discard the core's pending outputs. */
 void tape_hush(struct peers *p);
 void tape_end(struct tape *t);
-/* Everything the core must not forget: equal promises, equal tapes. */
+/* Return the core's durable state. Cores with equal votes have equal tapes. */
 struct tape tape_votes(struct peers *p);
 
 /*
- * Views 0 and 1 with a batch prepared in each, a checkpoint of our own and one
- * of others that is stable, a NEW-VIEW with its base, and, to @leave, a promise of view 2.
+ * Record views 0 and 1 with a prepared batch in each, a checkpoint of our own, a stable one of
+ * the others, a NEW-VIEW with its base and, if @leave is set, a VIEW-CHANGE for view 2.
  */
 struct tape tape_live(struct peers *p, bool leave);
-/* A core that has been told nothing yet in the place of the one there is. */
+/* Replace the core with a new one that has replayed nothing. */
 void tape_reborn(struct peers *p);
-/* The first @count records. As pbft_restore(). */
+/* Replay the first @count records. Returns as pbft_restore(). */
 int tape_replay(struct peers *p, const struct tape *t, u32 count);
 void tape_stop(struct peers *p, struct tape *t);
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A test of scripts/check.py that is to give way does so as a session, too.
+# scripts/check.py must also lower the autogroup priority of a low-priority test.
 if [ ! -w /proc/self/autogroup ]; then
 	echo '1..0 # SKIP the scheduler knows no sessions'
 	exit

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The cluster reader needs nothing of libinih that only some distributions' builds have. Prints TAP.
+# The cluster file parser must not use libinih features that only some distributions enable.
+# Prints TAP.
 
 cd "$(dirname "$0")/../.." || exit 1
 used=$(nm -u "${B:-build}/obj/userspace/lib/config/parse.o" | sed -n 's/^ *U \(ini_.*\)/\1/p')

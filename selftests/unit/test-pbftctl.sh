@@ -23,7 +23,7 @@ ok()
 	fi
 }
 
-# run WANTED-STATUS ARGS...: output in ./out, words in ./err
+# run WANTED-STATUS ARGS...: standard output goes to ./out, and standard error to ./err
 run()
 {
 	want=$1

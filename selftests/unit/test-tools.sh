@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The tools of the tests: once.py repeats a test when its inputs have changed, corpus.sh adds an
-# input to an archive, floors.py finds what the core calls in the wrong direction.
+# Tests of the test tools: once.py repeats a test when its inputs have changed, corpus.sh adds
+# an input to an archive, and layers.py finds calls to a higher layer.
 top=$(cd "$(dirname "$0")/../.." && pwd)
 dir=$(mktemp -d) || exit 1
 trap 'rm -rf "$dir"' EXIT
@@ -22,7 +22,7 @@ check()
 	fi
 }
 
-# ran NUMBER: after another call the test has run so often
+# ran NUMBER: call once.py again, and check the total number of runs
 ran()
 {
 	"$top/scripts/once.py" name "$dir/test" >"$dir/out"

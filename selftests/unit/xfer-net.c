@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The made-up network: what is lost, doubled and delayed on it, and how peers lie. */
+/* The mock network, which loses, duplicates and delays datagrams, and its Byzantine peers. */
 #include <stdio.h>
 #include <string.h>
 
@@ -37,7 +37,7 @@ u32 percent(void)
 
 static u64 released[8192];	/* when the last chunk of a request comes from a slow peer */
 
-/* Just before whoever waits for it loses his patience. */
+/* Delay an answer until just before the requester's timeout. */
 static u64 delayed(u32 rid)
 {
 	u64 *at = &released[rid % ARRAY_SIZE(released)];

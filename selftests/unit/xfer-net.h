@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Four stores that exchange their states over a network made up by the test: peer 0
- * fetches, 1..3 serve. Its clock moves a millisecond with each step.
+ * Four stores that transfer state over a mock network: peer 0 fetches, and 1..3 serve. The clock
+ * advances by a millisecond with each step.
  */
 #ifndef PBFT_TEST_XFER_NET_H
 #define PBFT_TEST_XFER_NET_H
@@ -12,11 +12,11 @@
 #define MS	1000000ull
 
 enum mischief {
-	FALSE_PAGE = 1,		/* a byte of every page is another */
+	FALSE_PAGE = 1,		/* one byte of every page is wrong */
 	FALSE_NODE = 2,		/* ... of every interior node */
 	FALSE_SHORT = 4,		/* chunks of the wrong length */
 	SILENT = 8,
-	SLOW = 16,		/* of every node one chunk at a time, 150 ms after another */
+	SLOW = 16,		/* sends each node's chunks 150 ms apart */
 };
 
 struct datagram {
@@ -37,12 +37,12 @@ extern u32 waits;		/* ... that were a WAIT */
 extern u32 loss, doubling;	/* percent */
 extern u64 now, installed_seq;	/* 0: none yet */
 
-/* What clock_gettime() says, and how far it moves each time. */
+/* The time that clock_gettime() returns, and its increment per call. */
 extern u64 clock_now, clock_step;
 
 /* A new network without faults, between new peers: 0 has @sink, all others @source. */
 void network(struct pbft_store *source, struct pbft_store *sink);
-/* Peer @id begins anew, and serves @source. */
+/* Restart peer @id with the store @source. */
 void serves(u32 id, struct pbft_store *source);
 void network_end(void);
 
@@ -50,15 +50,15 @@ void network_end(void);
 bool step(void);
 /* Fetch the last checkpoint of @source in at most @limit ns. */
 bool fetch(struct pbft_store *source, struct pbft_store *sink, u64 limit);
-/* What is said to @to alone: the first answer, or NULL. Valid until the next step. */
+/* Send a datagram to @to alone. Return its first answer, valid until the next step, or NULL. */
 const struct datagram *answer(u32 from, u32 to, const void *data, u32 len);
 
 /* 0..99 */
 u32 percent(void);
 
-/* Both are whole, and have one head and one content. */
+/* Check that both stores are intact, and have the same head and content. */
 bool same_state(struct pbft_store *a, struct pbft_store *b);
-/* What the fetch of peer 0 has cost, as a line of the test. */
+/* Print the cost of peer 0's fetch as a diagnostic. */
 void tell(const char *what);
 
 #endif /* PBFT_TEST_XFER_NET_H */

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""The dissector on made-up packets, against wire.h and wire.c. Prints TAP.
+"""Test the dissector with generated packets, against wire.h and wire.c. Prints TAP.
 
 The working directory has wire.so, built from kmod/core/base/wire.c.
 """

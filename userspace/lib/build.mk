@@ -3,7 +3,7 @@
 
 lib-src = $(foreach dir,$(1),$(wildcard userspace/lib/$(dir)/*.c))
 
-# What the programs that link libpbft.a may use beside it.
+# Helpers for the programs that link libpbft.a.
 base-src = $(addprefix userspace/lib/util/,escape.c number.c text.c)
 cli-src = $(call lib-src,cli)
 members-src = $(call lib-src,membership)

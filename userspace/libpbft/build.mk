@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
-# The library that is installed, for clients, and the same sources for programs of this tree,
-# which may use what the library keeps to itself.
+# The installed client library. Programs of this tree link the same sources directly, so that
+# they can use functions that the library does not export.
 
-# What a client needs.
+# The sources that a client needs.
 libpbft-client-src = $(wildcard userspace/libpbft/*.c \
 		$(patsubst %,userspace/lib/%/*.c,certificate config crypto health open ops)) \
 	$(addprefix userspace/lib/util/,escape.c file.c lock.c number.c text.c udp.c) \
@@ -15,10 +15,10 @@ libpbft-src = $(libpbft-client-src) \
 	$(filter-out %/epoch.c,$(call lib-src,netlink journal))
 libpbft-lib = -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3
 
-# The parts of the core that both sides of the wire share.
+# The parts of the core that clients and replicas share.
 libpbft-core-src = $(addprefix kmod/core/,base/logged_cert.c base/config.c base/digest.c base/epoch.c base/frag.c base/session.c base/quorum.c base/wire.c)
 
-# libpbft.map says what it exports. libpbft.a is one object with the same names and no others.
+# libpbft.map lists the exported symbols. libpbft.a is one object that exports the same ones.
 libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out %/lock.c,$(libpbft-client-src)))
 libpbft-map := userspace/libpbft/libpbft.map
 OBJCOPY ?= objcopy

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-# The package pbft goes where the system's Python looks for packages below PREFIX. If it looks
-# nowhere there, PYTHONPATH has to name lib/python3/dist-packages.
+# Install the package pbft where the system's Python searches below PREFIX. If it searches
+# nowhere there, PYTHONPATH must include lib/python3/dist-packages.
 PYTHON ?= $(firstword $(wildcard /usr/bin/python3) python3)
 python-looks = $(shell $(PYTHON) -c 'import site; print(*[p for p in site.getsitepackages() \
 	if p.startswith("$(PREFIX)/lib")][:1])' 2>/dev/null)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
 
-# The replica as a library: sources, with the whole core, beside libpbft's for clients.
+# The sources of the userspace replica, including the whole core. Link them with libpbft's.
 replica-src = $(wildcard userspace/replica/*.c) $(call lib-src,journal) $(core-src)
 replica-lib = -lblkid

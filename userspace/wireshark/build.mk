@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# The dissector and its colours go where a Wireshark with the same PREFIX and LIBDIR finds them.
+# Install the dissector and its colouring rules for a Wireshark with the same PREFIX and LIBDIR.
 WIRESHARKDIR ?= $(LIBDIR)/wireshark/plugins
 wireshark-installed = userspace/wireshark/pbft.lua:$(WIRESHARKDIR) \
 	userspace/wireshark/colorfilters:$(PREFIX)/share/wireshark/profiles/PBFT

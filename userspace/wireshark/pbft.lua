@@ -22,8 +22,9 @@ local COLOURS = 6	-- the file colorfilters has a rule for each
 
 -- ---- types ---------------------------------------------------------------------------
 
--- fixed: the fields behind the header. from: who sends it, if not a replica. vector: it ends with
--- an authenticator. view: its header names one. seq: what the header's seq is called.
+-- fixed lists the fields after the header. from is the sender, if it is not a replica. vector
+-- means that the message ends with an authenticator. view means that the header's view is used.
+-- seq is the label of the header's seq.
 local REQUEST = "session request.flags replier zero16 op_len"
 local REPLY = "client reply.status reply.flags same session t digest result_len full_len"
 local BATCH = "digest time count zero32"
@@ -84,7 +85,7 @@ local function bytes(name, size, label)
 	sizes[name] = size
 end
 
--- Each part is { name, mask, label }, and a truth value unless it says "number".
+-- Each entry is { name, mask, label }. It is a boolean unless it is marked "number".
 local function flags(owner, size, list)
 	integer(owner .. ".flags", size, "Flags", base.HEX)
 	local made = {}
@@ -201,7 +202,7 @@ pbft.experts = { malformed, truncated }
 
 -- A message m is read from m.at to m.stop of m.tvb. m.value has the last value of each field.
 
--- Ends the message as a malformed one unless the condition holds.
+-- Abort the message as malformed unless the condition holds.
 local function need(condition, why)
 	if not condition then
 		error({ why = why })
@@ -477,8 +478,8 @@ end
 
 -- ---- fragments -----------------------------------------------------------------------
 
--- Wireshark visits frames once in their order, and then in any. So the first visit collects, and
--- notes for each place (frame and offset) the set of fragments that it belongs to.
+-- Wireshark visits frames once in order, and then in any order. The first pass therefore
+-- collects the fragments, and records the set that each position (frame and offset) belongs to.
 local incomplete, set_at
 
 function pbft.init()
@@ -529,7 +530,8 @@ local function begins(tvb, at)
 	return at + #MAGIC <= tvb:len() and tvb:raw(at, #MAGIC) == MAGIC
 end
 
--- With UDP offload a captured packet holds several datagrams. The next one begins behind a MAC.
+-- With UDP offload a captured packet holds several datagrams. Each begins after the previous
+-- MAC.
 local function datagram_end(tvb, at)
 	if at + HEADER <= tvb:len() then
 		local body_end = at + math.max(HEADER, tvb(at + 8, 4):le_uint())
@@ -567,8 +569,8 @@ local function packet(tvb, pinfo, tree)
 	return true
 end
 
--- Wireshark asks the owner of a port before any heuristic, and 7000 belongs to AFS. So the
--- dissector takes its ports, and hands back what is not PBFT.
+-- Wireshark tries a port's registered dissector before any heuristic, and port 7000 belongs to
+-- AFS. So register for the ports, and pass packets that are not PBFT to the previous dissector.
 local udp = DissectorTable.get("udp.port")
 local owners = {}
 
@@ -580,7 +582,7 @@ function pbft.dissector(tvb, pinfo, tree)
 	if not owner then
 		return 0
 	end
-	-- What the owner finds malformed is no error of this script.
+	-- Catch errors of the previous dissector, so that they are not reported as ours.
 	local good, taken = pcall(owner.call, owner, tvb, pinfo, tree)
 	return good and taken or tvb:len()
 end

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * plant.ko bug=NAME: do one thing wrong when loaded, that the tests may see the
- * kernel complain. A detector that was left out, or has gone quiet, would let
- * every other test pass. Never load this outside of a test VM.
+ * plant.ko bug=NAME: commit one deliberate error at load time, so that the tests can verify that
+ * the kernel reports it. A missing or silent detector would let every other test pass. Never
+ * load this outside of a test VM.
  */
 #include <linux/delay.h>
 #include <linux/kthread.h>
@@ -52,7 +52,7 @@ static noinline int leak(void)
 {
 	int i;
 
-	/* Some may be found by chance, in a register or on an old stack. */
+	/* Leak several, because a stale pointer in a register or on a stack may hide some. */
 	for (i = 0; i < 16; i++)
 		if (!kmalloc(200, GFP_KERNEL))
 			return -ENOMEM;
@@ -64,7 +64,7 @@ static noinline int sleep_in_atomic(void)
 	static DEFINE_SPINLOCK(lock);
 
 	spin_lock(&lock);
-	/* Long enough: on a slow machine a shorter one is over before it begins. */
+	/* On a slow machine a shorter sleep would expire before the task is descheduled. */
 	msleep(20);
 	spin_unlock(&lock);
 	return 0;

@@ -3,7 +3,7 @@
 _pbft()
 {
 	local word words=() current=${COMP_WORDS[COMP_CWORD]}
-	# --option=value comes as three words
+	# Bash splits --option=value into three words.
 	[ "$current" != = ] || current=''
 	for word in "${COMP_WORDS[@]:0:COMP_CWORD}"; do
 		[ "$word" = = ] || words+=("$word")
@@ -11,5 +11,5 @@ _pbft()
 	COMPREPLY=($(compgen -W "$(_pbft_next "$current" "${words[@]}")" -- "$current"))
 }
 
-# `make install-system` adds the line with `complete`, which names the tools. Where this knows
-# nothing, bash offers file names.
+# `make install-system` appends the `complete` line that names the tools. If there are no
+# candidates, bash offers file names.

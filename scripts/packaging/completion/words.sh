@@ -1,15 +1,15 @@
 # shellcheck shell=bash
 # SPDX-License-Identifier: GPL-2.0
-# What may come next on a command line of kpbft's tools, for bash and zsh: options, commands and
-# arguments as the tools' own help has them, instances of the kernel, nodes of the cluster file.
+# Completion of kpbft's tools for bash and zsh. Options, commands and arguments come from the
+# tools' help output, instance names from the kernel, and node ids from the cluster file.
 
-# TOOL: instances in the kernel
+# TOOL: print the instances in the kernel
 _pbft_instances()
 {
 	"${1%"${1##*/}"}pbftctl" show --json 2>/dev/null | sed -n 's/^ *"name": *"\([^"]*\)".*/\1/p' | sort
 }
 
-# SECTION WORD...: ids of [Replica] or [Client] in the cluster file that the words mean
+# SECTION WORD...: print the [Replica] or [Client] ids of the command line's cluster file
 _pbft_nodes()
 {
 	local section=$1 file=${PBFT_CLUSTER:-/etc/pbft/cluster.conf} word
@@ -23,14 +23,14 @@ _pbft_nodes()
 		here && $1 == "Id" { print $2 + 0 }' "$file"
 }
 
-# HELP OPTION: the names of its value, if it has one; not of words in a description
+# HELP OPTION: print the placeholder of the option's value, if it takes one
 _pbft_value()
 {
 	grep -E '^usage|^ {2,6}-' <<<"$1" | grep -oE -- "(^|[ [])$2(, --[a-z-]+)? [^] []+" |
 		sed 's/.* //' | sort -u
 }
 
-# HELP: the arguments in a usage line of pbftctl, a line each
+# HELP: print the arguments of a pbftctl usage line, one per line
 _pbft_arguments()
 {
 	awk '
@@ -48,7 +48,7 @@ _pbft_arguments()
 	}' <<<"$1"
 }
 
-# VALUE WORD...: what stands for a value of this name. Nothing: a file, or anybody's guess
+# VALUE WORD...: print the candidates for this placeholder; nothing for a file or free text
 _pbft_meant()
 {
 	local value=$1
@@ -70,7 +70,7 @@ _pbft_meant()
 	esac
 }
 
-# CURRENT TOOL [WORD...]: what may stand in place of the word CURRENT, behind the others
+# CURRENT TOOL [WORD...]: print the completions of CURRENT after the preceding words
 _pbft_next()
 {
 	local current=$1 tool=$2 help value word last='' skip='' n=0

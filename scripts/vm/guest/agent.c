@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * vm-agent: the host's hand inside a test VM.
+ * vm-agent: executes the host's commands inside a test VM.
  *
  *   vm-agent serve PORT   run commands the host asks for, many at a time
  *   vm-agent run PORT     run the one command in /vm/argv, then end the VM
  *   vm-agent probe        say a line on the console and end the VM
  *
- * It is PID 1 once the init script has set the guest up, so it reaps whatever
- * is orphaned and never exits. PORT is a virtio port or a serial line; on it
- * frames go both ways (see frames.py for the other end):
+ * It becomes PID 1 after the init script has set up the guest, so it reaps orphans and never
+ * exits. PORT is a virtio port or a serial line, which carries frames in both directions (see
+ * frames.py for the host's end):
  *
  *   u32 length of the payload, u16 channel, u8 type, u8 zero   (little endian)
  *
@@ -221,7 +221,7 @@ static void pump_in(struct chan *c)
 		if (n < 0 && !c->tty)
 			close_fd(&c->in);
 	}
-	if (c->in < 0 || n < 0)	/* nobody reads: swallow it, the host must not stall */
+	if (c->in < 0 || n < 0)	/* no reader: discard it so that the host does not stall */
 		n = c->inlen;
 	if (n) {
 		memmove(c->inbuf, c->inbuf + n, c->inlen - n);
@@ -351,7 +351,7 @@ static void on_frame(struct frame_hdr *h, uint8_t *data)
 	if (h->type == F_EXEC && !c)
 		do_exec(h->chan, (char *)data, h->len);
 	if (!c)
-		return;		/* it ended while the frame was on its way */
+		return;		/* the command exited while the frame was in flight */
 	switch (h->type) {
 	case F_STDIN:
 		if (!h->len) {
@@ -383,7 +383,7 @@ static void read_port(void)
 
 	n = read(port, buf + have, sizeof(buf) - have);
 	if (n <= 0) {
-		if (!n)		/* the host is away; it comes back or kills us */
+		if (!n)		/* the host disconnected; it reconnects or kills the VM */
 			usleep(50000);
 		return;
 	}
@@ -419,8 +419,9 @@ static void reap(int sigfd)
 
 			if (!c->used || c->pid != pid)
 				continue;
-			/* What it wrote is in the pipes by now. Children it left
-			 * behind may hold them open, so do not wait for the end.
+			/*
+			 * All output of the command is in the pipes by now. Do not wait for end
+			 * of file, because its surviving children may hold them open.
 			 */
 			while (pump_out(c, &c->out, F_STDOUT))
 				;

@@ -10,7 +10,7 @@
 #include "lib/util/clock.h"
 #include "../tap.h"
 
-#define PATIENCE	(20 * NSEC_PER_SEC)	/* nothing here takes a second */
+#define PATIENCE	(20 * NSEC_PER_SEC)	/* generous: no step takes a second */
 #define OTHER		(FAKE_CLIENT + 1)	/* nobody answers this one */
 
 static struct fake fk;
@@ -90,7 +90,7 @@ static void test_own(void)
 {
 	start();
 	submit(client, close_client);
-	submit(client, close_client);	/* it is canceled, and closes once more */
+	submit(client, close_client);	/* when canceled, it closes the client again */
 	submit(other, NULL);
 	serve_until_answered();
 	ok(answered == 1 && canceled_in_time == 1,
@@ -155,7 +155,7 @@ static void test_chain(void)
 
 int main(void)
 {
-	mallopt(M_PERTURB, 0xa5);	/* what is freed is no more as it was */
+	mallopt(M_PERTURB, 0xa5);	/* overwrite freed memory to expose later uses */
 	test_own();
 	test_everything();
 	test_again();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The client's first answer: how long it waits for it, and what it says if none comes.
- * Time passes only as the client asks for it, so a busy machine changes nothing.
+ * How long the client waits for its first answer, and which error it reports if none comes. The
+ * clock is simulated, so the machine's load has no effect.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -67,7 +67,7 @@ static void finish(void)
 	fake_exit(&fk);
 }
 
-/* Datagrams on loopback are there as soon as they are sent. */
+/* Datagrams on loopback arrive as soon as they are sent. */
 static void settle(void)
 {
 	u32 i;
@@ -78,7 +78,7 @@ static void settle(void)
 	}
 }
 
-/* The clock moves on to whatever the client waits for. Return how long it took, in ms. */
+/* Advance the clock to each of the client's deadlines. Return the elapsed time in ms. */
 static u64 wait_for_it(void)
 {
 	u32 i;

@@ -56,7 +56,7 @@ static void finish(void)
 	fake_exit(&fk);
 }
 
-/* Until it is called back, or the client has looked at so many replies. */
+/* Run until the operation completes, or the client has processed this many replies. */
 static void turns(const struct op *op, u64 replies)
 {
 	struct pbft_client_stats st = { 0 };
@@ -71,7 +71,7 @@ static void turns(const struct op *op, u64 replies)
 	}
 }
 
-/* What comes of one operation. Undecided: although all that speak have done so twice. */
+/* Run one operation. It is undecided if it is still pending after two rounds of replies. */
 static int outcome(bool append, bool decides)
 {
 	struct op op = { 0 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Reads without an order, against scripted replicas: when they are believed. */
+/* Which replies to unordered reads the client accepts, tested against scripted replicas. */
 #include <errno.h>
 #include <stdlib.h>
 #include <time.h>
@@ -64,7 +64,7 @@ static void turns(const struct op *op)
 	}
 }
 
-/* Read "k" and say what came: the replicas' letter, or 'o' from the order. */
+/* Read "k". Return the replicas' letter, or 'o' if the read fell back to ordering. */
 static char do_read(void)
 {
 	struct op op = { 0 };
@@ -117,7 +117,7 @@ static void test_on(void)
 	finish();
 }
 
-/* The one that is asked for the result does not answer, the others agree. */
+/* The designated replier does not answer, and the others agree. */
 static void test_replier(void)
 {
 	u32 i, good = 0;
@@ -134,7 +134,7 @@ static void test_replier(void)
 	finish();
 }
 
-/* It has answered, so nothing more will come. No timer expires within this test. */
+/* The designated replier has answered, so no other result will come. No timer expires here. */
 static void test_replier_differs(char found, const char *what)
 {
 	u32 i, good = 0;
@@ -182,7 +182,7 @@ static void test_disagree(void)
 	finish();
 }
 
-/* a, then b, then a again: who has seen the first cannot vouch for the second. */
+/* The value goes from a to b and back. A reply for the first a must not count for the second. */
 static void test_back_again(void)
 {
 	start(true);
@@ -210,7 +210,7 @@ static void test_back_again(void)
 	finish();
 }
 
-/* What reads are to find, a quorum must have executed. */
+/* A write completes only once a quorum has executed it, so that reads will find it. */
 static void test_writes(void)
 {
 	struct op op = { 0 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the client makes of the past: of what a replica said before it was repaired, and
- * of sessions that a clock which was ahead once has left behind.
+ * How the client handles stale input: replies that a replica sent before it was repaired, and
+ * sessions left behind by a clock that once ran ahead.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 
 #define MS	1000000ull
 #define SEC	(1000 * MS)
-/* Nothing here takes a second; the machine may be busy with something else. */
+/* No step takes a second, but the machine may be busy. */
 #define PATIENCE	(20 * SEC)
 
 int __real_clock_gettime(clockid_t clock, struct timespec *ts);
@@ -23,8 +23,8 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
 
 static struct fake fk;
 static struct pbft_client *client;
-static u64 passed_ms;		/* that nobody had to wait for */
-static int year;		/* so many later, by the client's clock */
+static u64 passed_ms;		/* simulated time added to the clock */
+static int year;		/* years added to the client's clock */
 
 static struct {
 	u32 calls;
@@ -118,7 +118,7 @@ static void only(u32 replica, unsigned int way)
 		fk.r[i].way = i == replica ? way : FAKE_SILENT;
 }
 
-/* Until the client has taken in so many more replies, or has its result. */
+/* Run until the client has processed this many more replies, or has its result. */
 static bool heard(u32 replies)
 {
 	u64 want = stats().replies + replies, end = now_ns() + PATIENCE;
@@ -194,7 +194,7 @@ static void test_old_keys(void)
 	finish();
 }
 
-/* What r1 said, when it was faulty, to the HELLO that named @session. */
+/* Replay the answer that r1 gave, while it was faulty, to the HELLO for @session. */
 static void play_back(u64 session)
 {
 	struct {
@@ -217,7 +217,7 @@ static void test_old_refusals(void)
 	ok(do_op("a"), "a session has begun");
 	first = fk.r[1].greeted;
 	fk.r[2].way = FAKE_REPLACED;
-	fk.r[0].lose_datagrams = 1;	/* so that all hear a HELLO again */
+	fk.r[0].lose_datagrams = 1;	/* so that all receive another HELLO */
 	hellos = fk.r[2].hellos;
 	ok(do_op("b") && fk.r[2].hellos > hellos, "r2 alone cannot say that it is replaced");
 	play_back(first);
@@ -250,7 +250,7 @@ static void test_ahead(void)
 		ok(do_op("b") && do_op("c"), "by %d years later on, and the client works", year);
 		pbft_client_close(client);
 		open_client();
-		/* as after a restart of all replicas: only the service knows the session */
+		/* As after a restart of all replicas, only the service knows the session. */
 		fk.refuse_older = false;
 		fk.stale_older = true;
 		ok(do_op("d") && do_op("e"), "also if only the service knows the session");
@@ -271,7 +271,7 @@ static void test_ahead(void)
 	year = 0;
 }
 
-/* Whoever has sent an operation does not send it again in another session. */
+/* A client must not resend an operation in another session. */
 static void test_begun(void)
 {
 	u32 i;
@@ -287,11 +287,11 @@ static void test_begun(void)
 	finish();
 }
 
-/* Nor does one that was the newest once, and did nothing while another program began. */
+/* An idle client must not take its id back from a program that has replaced it. */
 static void test_idle(void)
 {
 	start();
-	fake_serve(&fk);	/* the answers wait until the client looks */
+	fake_serve(&fk);	/* the answers stay queued until the client polls */
 	fk.session = fk.r[1].greeted + SEC;
 	fk.refuse_older = true;
 	passed_ms += 5000;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The client against scripted replicas: what it believes, what it does not, and
- * how it gets its answer in the end.
+ * The client against scripted replicas: which replies it accepts, which it rejects, and how it
+ * eventually gets its result.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -17,7 +17,7 @@
 
 #define MS	1000000ull
 #define SEC	(1000 * MS)
-/* Nothing here takes a second; the machine may be busy with something else. */
+/* No step takes a second, but the machine may be busy. */
 #define PATIENCE	(20 * SEC)
 
 struct op {
@@ -67,9 +67,9 @@ static void finish(void)
 }
 
 /*
- * Client and cluster take turns until @count ops have come back, or @for_ns.
- * The client never waits itself, so that a busy machine cannot make it time out
- * between a request and the replies it already has.
+ * Alternate between client and cluster until @count operations complete or @for_ns has passed.
+ * The client never blocks, so that a busy machine cannot make it time out on replies that have
+ * already arrived.
  */
 static void turns(const struct op *ops, u32 count, u64 for_ns)
 {
@@ -95,7 +95,7 @@ static bool result_is(const struct op *op, const void *sent, u32 len)
 	       op->len == want_len && !memcmp(op->result, want, want_len);
 }
 
-/* Submit one, wait, and say whether the right result came. */
+/* Submit one operation, and return whether it got the right result. */
 static bool do_op(const char *text)
 {
 	struct op op = { 0 };
@@ -179,7 +179,7 @@ static void test_ipv6(void)
 	finish();
 }
 
-/* As by SipHash, which all other tests have: whole, in fragments, new keys, a liar. */
+/* Repeat the basic cases with HMAC instead of SipHash: fragments, new keys and a false reply. */
 static void test_hmac(void)
 {
 	char big[8000];
@@ -314,7 +314,7 @@ static void test_tentative(void)
 	finish();
 }
 
-/* Results too large for everybody to send: one does, the others vouch. */
+/* For large results, one replica sends the result and the others only its digest. */
 static void test_replier(void)
 {
 	u32 i, good = 0;
@@ -578,7 +578,7 @@ static void test_stale(void)
 	finish();
 }
 
-/* Another program has become this client: replies go there, and only HELLOs are answered. */
+/* Another program has taken over this client id, so only our HELLOs are answered. */
 static void test_replaced(void)
 {
 	struct op op[3] = { { 0 } };
@@ -588,7 +588,7 @@ static void test_replaced(void)
 	fk.r[1].way = FAKE_REPLACED;
 	ok(do_op("a") && do_op("b"), "one replica alone cannot say that we are replaced");
 	fk.r[2].way = FAKE_REPLACED | FAKE_BAD_MAC;
-	fk.r[0].lose_datagrams = 1;	/* so that all hear a HELLO again */
+	fk.r[0].lose_datagrams = 1;	/* so that all receive another HELLO */
 	ok(do_op("c"), "nor can two, of which one is forged");
 	fk.r[1].way = 0;
 	fk.r[2].way = FAKE_REPLACED;

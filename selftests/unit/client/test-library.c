@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * libpbft as programs elsewhere have it: its own headers and nothing else. What is exported
- * bears any argument, and says -EINVAL.
+ * libpbft as an external program uses it, with only the public headers. Every exported function
+ * must reject invalid arguments with -EINVAL.
  */
 #include <errno.h>
 #include <pbft/client.h>

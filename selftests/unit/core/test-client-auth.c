@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Requests that only some replicas can authenticate: what a replica says of those
- * that others hold a batch for, and whose word it counts for its own.
+ * Requests that only some replicas can authenticate: which endorsements a replica sends for
+ * batches that others hold, and whose endorsements it accepts in place of its own check.
  */
 #include "../core-peers.h"
 #include "../tap.h"
 
 static struct peers p;
 
-/* Another client's bytes for the same number make another request of it. */
+/* A different operation length makes a different request with the same number. */
 static struct peers_batch batch(u32 op_len)
 {
 	return (struct peers_batch){ .seq = 1, .time = 1, .session = 1, .t = 1, .count = 1,
@@ -45,7 +45,7 @@ static void test_endorsed(void)
 	peers_stop(&p);
 }
 
-/* The client gave us another request of that number: our own word has its place. */
+/* The client gave us a different request with that number, which we have already endorsed. */
 static void test_conflict(void)
 {
 	struct peers_batch b = batch(8);
@@ -81,7 +81,7 @@ static void test_repeats(void)
 	peers_stop(&p);
 }
 
-/* One that names its requests comes again with them, and the other way round. */
+/* A batch with references arrives again with inline requests, and vice versa. */
 static void test_in_full(void)
 {
 	struct peers_batch b = batch(8), bare = b;
@@ -131,7 +131,7 @@ static void test_answers(void)
 	peers_stop(&p);
 }
 
-/* We are the primary, and the client is under guard. */
+/* We are the primary, and the client is suspected. */
 static void lead(void)
 {
 	struct peers_batch b = batch(8);
@@ -142,7 +142,7 @@ static void lead(void)
 	peers_forget(&p);
 }
 
-/* The client's MACs do not hold at the primary, but everywhere else. */
+/* The client's MACs are valid everywhere except at the primary. */
 static void test_primary_cannot(void)
 {
 	struct peers_batch b = batch(8);
@@ -165,7 +165,10 @@ static void test_primary_cannot(void)
 	p.foreign = false;
 }
 
-/* It tells the primary alone of a newer session, and all others wait for the older one. */
+/*
+ * The client starts a newer session only at the primary, while the backups wait for the older
+ * one.
+ */
 static void test_sessions(void)
 {
 	struct peers_batch b = batch(8);
@@ -192,7 +195,7 @@ static void test_sessions(void)
 	p.session = 0;
 }
 
-/* It gives the primary another request of the number that all others wait for. */
+/* The client gives the primary a different request from the one that the backups wait for. */
 static void test_in_the_way(void)
 {
 	struct peers_batch b = batch(8);

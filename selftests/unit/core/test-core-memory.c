@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Memory that runs out at one allocation which chance seldom meets: what was to
- * be done is not done by half, and is done when there is memory again.
+ * Allocation failures at sites that random tests rarely hit. The failed step must have no
+ * partial effect, and must be retried when memory is available again.
  */
 #include "../alloc.h"
 #include "../core-peers.h"
@@ -15,7 +15,7 @@ static void test_no_new_view(void)
 
 	peers_start(&p, true);
 	p.fail_type = PBFT_VIEW_CHANGE_ACK;
-	p.fail_nth = 2;		/* the first is for the decisions */
+	p.fail_nth = 2;		/* the first allocation is for the decisions */
 	peers_view_changes(&p, 4, all);
 	ok(!p.sent[PBFT_NEW_VIEW] && peers_status(&p).pending,
 	   "a view of ours, but no memory for its NEW-VIEW");
@@ -39,7 +39,7 @@ static void test_no_nack(void)
 	peers_enter(&p, 1, 0, 0);
 	peers_forget(&p);
 	p.fail_type = PBFT_PRE_PREPARE;
-	p.fail_nth = 2;		/* the first is for the batch */
+	p.fail_nth = 2;		/* the first allocation is for the batch */
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
 	ok(!p.sent[PBFT_NACK] && !p.sent[PBFT_PREPARE],
 	   "a batch is held, but no memory for a NACK");
@@ -50,7 +50,7 @@ static void test_no_nack(void)
 	peers_stop(&p);
 }
 
-/* Is the client's request proposed at once, although f + 1 replicas cannot tell it? */
+/* Is the client's request proposed at once, although f + 1 replicas cannot authenticate it? */
 static bool proposed(u8 fail_type)
 {
 	struct peers_batch b = { .seq = 1, .time = 1, .session = 1, .t = 1, .count = 1,
@@ -74,7 +74,7 @@ static void test_no_guard(void)
 	ok(proposed(PBFT_NACK), "a client to be guarded, but no memory: it is served as before");
 }
 
-/* The primary cannot make a batch of what came: it is not lost, and not late. */
+/* The primary fails to allocate a batch. The requests must be neither lost nor delayed. */
 static void test_no_batch(u32 nth, const char *what)
 {
 	peers_start(&p, true);
@@ -89,7 +89,7 @@ static void test_no_batch(u32 nth, const char *what)
 	peers_stop(&p);
 }
 
-/* Each null batch takes a message and a batch: there is memory for the former only. */
+/* Each null batch needs a message and a batch. Only the first allocation succeeds. */
 static void test_no_padding(void)
 {
 	const __le64 h = 0;

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The corners of the view change that a cluster seldom or never sees: more faulty
- * replicas than there may be, digests with one voucher, Q full, a new view's base that
- * few have.
+ * Rare cases of the view change: more than f faulty replicas, digests that only one replica
+ * confirms, a full Q, and a base checkpoint that few replicas have.
  */
 #include "../core-peers.h"
 #include "../tap.h"
 
 static struct peers p;
 
-/* Condition A3: d has one voucher; A2 holds by another's two later digests. */
+/* Condition A3: one replica has d in Q, and A2 holds through another's two later digests. */
 static void decide(bool have, bool authentic, u64 seq)
 {
 	struct pbft_digest d, x = peers_digest('x'), y = peers_digest('y');
@@ -21,7 +20,7 @@ static void decide(bool have, bool authentic, u64 seq)
 		  .q = { &d }, .q_view = { 1 } },
 		{ .h = base, .c = base, .c_app = app, .seq = seq, .q = { &x, &y },
 		  .q_view = { 2, 1 } },
-		/* so far ahead that it says nothing of seq */
+		/* This replica is so far ahead that it claims nothing for seq. */
 		{ .h = base + 4, .c = base + 4, .c_app = 'e' },
 	};
 
@@ -57,8 +56,8 @@ static void test_a3(void)
 }
 
 /*
- * A1 and A2 hold for two claims: of d, in view 1, and a liar's, of x, which does not exist.
- * @endorsed: f + 1 have d in Q.
+ * A1 and A2 hold for two claims: d in view 1, and a Byzantine replica's x, which does not exist.
+ * @endorsed: f + 1 replicas have d in Q.
  */
 static void two_claims(u64 x_view, bool endorsed)
 {
@@ -74,7 +73,7 @@ static void two_claims(u64 x_view, bool endorsed)
 	d = peers_batch_digest(&b);
 	peers_start(&p, true);
 	peers_view_changes(&p, 4, all);
-	peers_view_changes(&p, 4, all);	/* as they are repeated */
+	peers_view_changes(&p, 4, all);	/* retransmitted */
 	ok(!p.sent[PBFT_NEW_VIEW] && p.sent[PBFT_FETCH] == (endorsed ? 2 : 1),
 	   "two batches are claimed: %s is asked for", endorsed ? "then the other" : "one");
 	for (i = 0; !endorsed && i < 120; i++) {
@@ -116,7 +115,7 @@ static void test_two_batches(void)
 	peers_stop(&p);
 }
 
-/* Others committed by another NEW-VIEW of the same primary in the same view: its lie. */
+/* The primary equivocates: others committed under a different NEW-VIEW for the same view. */
 static void test_two_new_views(void)
 {
 	struct pbft_digest null, other = peers_digest('o');
@@ -134,7 +133,7 @@ static void test_two_new_views(void)
 	peers_stop(&p);
 }
 
-/* h may be known from a VIEW-CHANGE only: who has not executed as much is told again. */
+/* If h is known only from a VIEW-CHANGE, the claim is resent to replicas that are behind it. */
 static void test_claim_at_h(void)
 {
 	struct pbft_status_msg m = { .h = cpu_to_le64(2), .nonce = cpu_to_le64(1) };
@@ -189,8 +188,8 @@ static void test_ring(void)
 }
 
 /*
- * What is prepared stays in Q, or nobody would take our VIEW-CHANGE. That takes a null
- * batch which later views do not know of: they leave its number free, and it stays.
+ * A prepared digest must stay in Q, or others would reject our VIEW-CHANGE. The test uses a
+ * prepared null batch that later views do not know of, so that they leave its slot free.
  */
 static void test_pinned(void)
 {
@@ -219,8 +218,8 @@ static void test_pinned(void)
 }
 
 /*
- * A lying primary of view 3 has prepared, it says, a batch that no correct replica has
- * seen. A1 and A2 hold, the latter by the two digests that another has at its number.
+ * The Byzantine primary of view 3 claims to have prepared a batch that no correct replica has
+ * seen. A1 holds, and A2 holds through another replica's two digests in that slot.
  */
 static void test_unvouched(void)
 {
@@ -250,7 +249,7 @@ static void test_unvouched(void)
 	peers_stop(&p);
 }
 
-/* Of two that held a base, one has lost it: the word of the other is enough to fetch it. */
+/* One of the two holders of a base has lost it. The other's claim is enough to fetch it. */
 static void test_base_fetched(void)
 {
 	peers_start(&p, true);
@@ -269,7 +268,7 @@ static void test_base_fetched(void)
 	peers_stop(&p);
 }
 
-/* Bases of others' that fill C give way to a checkpoint of our own. */
+/* When C is full of others' bases, they are evicted for a checkpoint of our own. */
 static void test_bases(void)
 {
 	static const u64 views[] = { 1, 2, 3, 5, 6 };
@@ -288,7 +287,7 @@ static void test_bases(void)
 	peers_stop(&p);
 }
 
-/* No NEW-VIEW is entered without our own VIEW-CHANGE, memory or not. */
+/* We enter no view before sending our own VIEW-CHANGE, even when memory is short. */
 static void test_no_vote(void)
 {
 	struct peers_vc all[3] = { { .h = 0 } };

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The corners of the core that a cluster seldom or never sees: an application
- * that answers wrong or starts elsewhere, memory that runs out at birth, more
- * faulty replicas than there may be, tables that are full. The rest is proven by
- * the scenarios and the simulator.
+ * Rare cases of the core: an application that answers wrongly or starts at another position,
+ * allocation failures at creation, more than f faulty replicas, and full tables. The scenarios
+ * and the simulator cover the rest.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -18,7 +17,7 @@ static struct peers p;
 /* ---- configuration and life ---------------------------------------------------------- */
 
 struct limit {
-	const char *names;	/* what the sentence must mention */
+	const char *names;	/* what the error message must mention */
 	size_t off;
 	bool wide;
 	u64 bad;
@@ -98,7 +97,7 @@ static void test_clients(void)
 	alloc_fail(0);
 	ok(!pbft_client_add(p.core, 356), "a second client");
 	ok(pbft_client_add(p.core, 357) == -ENOSPC, "a third, but there is room for two");
-	pbft_client_del(p.core, PEERS_CLIENT);	/* behind the other in its bucket */
+	pbft_client_del(p.core, PEERS_CLIENT);	/* it is second in its hash bucket */
 	peers_request(&p, PEERS_CLIENT, 1, 0);
 	ok(!peers_status(&p).pending_requests, "a deleted client has no requests");
 	peers_request(&p, 356, 1, 0);
@@ -173,7 +172,7 @@ static void test_refused_greeting(void)
 	   out.ack.session == m.session, "the answer that an older session gets");
 }
 
-/* Those who show them go by what comes out here. */
+/* The tools display the counters by the names that are tested here. */
 static void test_counters(void)
 {
 	static const struct pbft_counters c = { .requests = 1, .clock_refused = 2, .undone = 3 };
@@ -247,7 +246,7 @@ static bool answered_with(u64 seq, u8 status, const char *result)
 	return pbft_digest_eq(&p.reply.result_digest, &d);
 }
 
-/* A result like the one before needs no new digest, but nothing less does. */
+/* A result's digest may be reused only for an identical result. */
 static void test_result_digests(void)
 {
 	peers_start(&p, true);
@@ -264,7 +263,10 @@ static void test_result_digests(void)
 	peers_stop(&p);
 }
 
-/* The primary cannot propose a guarded client's repeat if who answered it says nothing. */
+/*
+ * The primary needs endorsements for a suspected client's retransmission, even from replicas
+ * that have already answered it.
+ */
 static void test_answered(void)
 {
 	peers_start(&p, true);
@@ -370,7 +372,7 @@ static void test_differs(bool ours_first)
 	peers_stop(&p);
 }
 
-/* What a wrong state has answered is not said again, nor what it answers yet. */
+/* Replies from a state that was found wrong must not be sent or resent. */
 static void test_disowned(void)
 {
 	struct pbft_digest mine = peers_digest('m');
@@ -404,7 +406,7 @@ static void test_disowned(void)
 	peers_stop(&p);
 }
 
-/* Behind by a window, and meanwhile an application comes that is there already. */
+/* While the replica fetches a state, an application binds that already has it. */
 static void test_bind_fetching(void)
 {
 	struct pbft_log_head head = { .seq = 8 };
@@ -437,7 +439,7 @@ static void test_insane(void)
 	peers_stop(&p);
 }
 
-/* What pbft_batch_sane() marks alike, and what is alike. */
+/* pbft_batch_sane() must tell repeated requests from those that only hash alike. */
 static void test_repeated_request(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -458,8 +460,8 @@ static void test_repeated_request(void)
 }
 
 /*
- * Requests that travelled apart: a batch of them costs a faulty primary nothing, and
- * each replica's journal all their bytes.
+ * A batch of references costs a faulty primary nothing, but each replica must journal the full
+ * requests, so their total size is limited.
  */
 static void test_too_large(void)
 {
@@ -504,7 +506,7 @@ static void test_fetch_budget(void)
 	peers_stop(&p);
 }
 
-/* A client can send one request with other flags to some: one digest, so one answer. */
+/* A client can send one request with different flags. It has one digest, and so one answer. */
 static void test_flags(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -523,7 +525,7 @@ static void test_flags(void)
 	peers_stop(&p);
 }
 
-/* The body of what is committed goes before one that is only proposed. */
+/* Fetching a committed batch takes priority over fetching one that is only proposed. */
 static void test_want(void)
 {
 	struct pbft_digest a = peers_digest('a'), b = peers_digest('b'), c;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The decision procedure of view changes: the cases that other implementations
- * got wrong, and random sets against a second version written without its
- * tricks. Digests are single letters; views and sequence numbers are small.
+ * The view change's decision procedure: cases that other implementations got wrong, and random
+ * sets compared with an unoptimized reference. Digests are single letters, and views and
+ * sequence numbers are small.
  */
 #include <stdlib.h>
 #include "core/base/newview_decide.h"
@@ -108,7 +108,7 @@ static bool valid(struct pbft_view_change *m)
 	return v;
 }
 
-/* Well-formed, but for their number. */
+/* Build a VIEW-CHANGE with @count P entries that are individually well-formed. */
 static struct pbft_view_change *many_p(u32 count)
 {
 	struct claim c[L + 3] = { { 'C', 0, 0, 'z' } };
@@ -282,7 +282,7 @@ static void test_null(void)
 	empty(&s);
 }
 
-/* Many failed views, each with a batch of its own: the ring forgets, alt does not. */
+/* After many failed views with different batches, Q evicts entries but alt remains correct. */
 static void test_churn(void)
 {
 	struct pbft_vcset s = set_of(4, 1);
@@ -480,7 +480,10 @@ static bool not_here(void *arg, u64 seq, const struct pbft_digest *d, bool endor
 	return false;
 }
 
-/* 64 replicas would take a core's whole time, for as long as a batch is missing. */
+/*
+ * Claims must be evaluated only once. With 64 replicas, repeating that while a batch is missing
+ * would occupy a whole CPU.
+ */
 static void test_judged_once(void)
 {
 	struct pbft_vcset s = set_of(64, 21);

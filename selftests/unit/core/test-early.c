@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Votes that leave before they are on record: which do, what they wait for, where they count, and
- * what a replica says and does when a crash may have lost some.
+ * Early votes, which are sent before they are durable: which votes qualify, what they wait for,
+ * where they count, and how a replica behaves when a crash may have lost some.
  */
 #include <errno.h>
 #include "core/base/newview_decide.h"
@@ -12,7 +12,7 @@
 static struct peers p;
 static struct tape tape;
 
-/* What came out last of each kind. */
+/* The last output of each kind. */
 static struct {
 	u64 record[PBFT_REC_MAX];	/* its number among all records */
 	u64 to[PBFT_REC_MAX];		/* ... and its sequence number */
@@ -56,7 +56,7 @@ static void listen(void)
 	}
 }
 
-/* Replicas 1 to @count know of early votes, and say so in @view. */
+/* Replicas 1 to @count announce support for early votes in @view. */
 static void know(u32 count, u64 view)
 {
 	static u64 nonce;
@@ -72,7 +72,7 @@ static void know(u32 count, u64 view)
 	listen();
 }
 
-/* In @view, whose primary is another one, or in view 0, where it is us. */
+/* Start in @view. We are the primary only in view 0. */
 static void begin(u64 view)
 {
 	peers_early = true;
@@ -174,7 +174,7 @@ static void test_entries(void)
 	end();
 }
 
-/* EARLY is said again in time: after the first in a view no vote waits for one. */
+/* EARLY is renewed in time, so that only the first vote in a view waits for it. */
 static void test_ahead(void)
 {
 	u32 i, more = 0, waits = 0;
@@ -240,7 +240,7 @@ static void test_copies(void)
 
 /* ---- after a crash ---------------------------------------------------------- */
 
-/* The same replica again, with all that was on record. */
+/* Restart the replica from its durable records. */
 static void crash(void)
 {
 	static struct tape old;
@@ -258,7 +258,7 @@ static void crash(void)
 	listen();
 }
 
-/* Who heard of no more: it goes on. */
+/* The peers report no later records, so the rollback check passes. */
 static void confirm(u64 view)
 {
 	static const struct pbft_log_head zero;
@@ -344,7 +344,7 @@ static void test_good_order(void)
 	end();
 }
 
-/* What is said once more, when the journal is written anew, is the same. */
+/* A compaction of the journal writes the same records again. */
 static void test_retransmitted(void)
 {
 	struct tape all;
@@ -375,7 +375,7 @@ static struct pbft_record lost(u64 view, u64 from, u64 to)
 				     .head = { .seq = to, .time = from } };
 }
 
-/* In view 9, told of @count crashes. */
+/* Restart in view 9 with the records of @count crashes. */
 static void told(const struct pbft_record *rec, u32 count)
 {
 	struct pbft_record view = { .code = PBFT_REC_VIEW_CHANGE, .view = 9 };
@@ -458,7 +458,7 @@ static void test_refused(void)
 
 /* ---- a new primary ------------------------------------------------------------ */
 
-/* Its NEW-VIEW is its vote for the entries. */
+/* A primary's NEW-VIEW is its vote for the entries. */
 static void test_new_view(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -478,8 +478,8 @@ static void test_new_view(void)
 }
 
 /*
- * One replica has a certificate for a batch, and the others have forgotten that they voted for it.
- * Its requests may be invented: the new primary looks for a copy whose MACs hold.
+ * One replica has a certificate for a batch, and the others have lost their votes for it. The
+ * requests may be forged, so the new primary looks for a copy with valid MACs.
  */
 static void test_another_copy(void)
 {
@@ -506,7 +506,7 @@ static void test_another_copy(void)
 	end();
 }
 
-/* Lost votes may have been for what was claimed in their view, and in none after it. */
+/* Lost votes support claims in their own view, but not in later views. */
 static void test_later_claim(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -523,7 +523,7 @@ static void test_later_claim(void)
 
 /* ---- clients ------------------------------------------------------------------ */
 
-/* After a crash no state may answer READs that is older than what clients were told. */
+/* After a crash, no state older than the replies already sent may answer READs. */
 static void test_told(void)
 {
 	struct peers_batch b;
@@ -546,7 +546,10 @@ static void test_told(void)
 	end();
 }
 
-/* Others may need our CHECKPOINT to move their windows, and would drop what overtakes it. */
+/*
+ * Others may need our CHECKPOINT to advance their windows, and would drop votes that overtake
+ * it.
+ */
 static void test_window(void)
 {
 	u64 seq;

@@ -65,7 +65,7 @@ static int tell(void *arg, const struct pbft_record *rec)
 	return pbft_restore(p.core, rec);
 }
 
-/* A core of the new epoch resumes from the medium. */
+/* A core of the new epoch resumes from the journal. */
 static bool resume(void)
 {
 	struct pbft_journal j;
@@ -170,7 +170,7 @@ static int ignore(void *arg, const struct pbft_record *rec)
 	return 0;
 }
 
-/* Return: how often the medium is read to begin the epoch, and to open it. */
+/* Return: the number of disk reads needed to begin the epoch and to open its journal. */
 static u32 reads_to_open(void)
 {
 	struct pbft_journal_io io = file_io_io;

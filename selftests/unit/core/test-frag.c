@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Fragments: every order, repeated, mixed up, and from a peer that means harm. */
+/* Reassembly of fragments in any order, duplicated, interleaved, and from a malicious peer. */
 #include <stdlib.h>
 #include "core/base/frag.h"
 #include "../tap.h"
@@ -118,7 +118,7 @@ static void test_mixed(void)
 	pbft_reasm_free(&r);
 }
 
-/* Of two messages that differ only in their MACs, one MAC empty: a sender's own. */
+/* Two messages that differ only in their MACs need different ids. The sender's own MAC is empty. */
 static void test_id(void)
 {
 	u8 a[PBFT_MTU_MIN], b[PBFT_MTU_MIN];
@@ -150,7 +150,7 @@ static void test_hostile(void)
 	ok(!pbft_reasm_add(&r, f, PBFT_MSG_MAX, &drop) && drop == PBFT_DROP_QUOTA,
 	   "larger than anything");
 
-	/* same id, other cut: must not be counted together */
+	/* Fragments with the same id but another size must not be combined. */
 	for (i = 0; i < pbft_frag_count(MTU, MSG) - 1; i++)
 		give(&r, 5, i, &drop);
 	f = part(5, 0, &len);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* LOGGED in the core: what the scenarios logged-* cannot bring about. */
+/* The cases of LOGGED that the scenarios logged-* cannot produce. */
 #include "../core-peers.h"
 #include "core/base/logged_cert.h"
 #include "../tap.h"

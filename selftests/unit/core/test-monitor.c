@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The watch: what a replica's REPORT says, which answers it keeps, and what it times. */
+/* The health monitor: the content of a REPORT, which answers are kept, and what is timed. */
 #include <stdlib.h>
 #include "core/health/monitor.h"
 #include "../alloc.h"
@@ -12,7 +12,7 @@
 static struct peers p;
 static struct pbft_monitor *w;
 
-/* What the last call wanted sent. */
+/* The message that the last call wanted to send. */
 static struct {
 	u32 answer, large;	/* bytes */
 	u8 question;		/* its kind */
@@ -69,7 +69,7 @@ static u64 survey(u32 rounds)
 	return sent.seq;
 }
 
-/* A REPORT comes whose clock is a minute ahead; @drop: it is refused. */
+/* Deliver a REPORT whose clock is a minute ahead. @drop is the reason if it is rejected. */
 static void comes(u32 from, u8 kind, u64 seq, enum pbft_drop drop)
 {
 	struct pbft_report m = { .kind = kind, .clock = cpu_to_le64(p.now + 60 * SECOND) };

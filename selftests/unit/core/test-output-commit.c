@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The gate: nothing passes before the PERSISTs that it says it needs, what is lost for
- * lack of room are SENDs only, and what waits for an application that is gone
- * does not reach the next one.
+ * The output-commit queue. No output is released before the PERSISTs that it depends on, only
+ * SENDs are dropped when the queue is full, and outputs for an unbound application do not reach
+ * the next one.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -49,7 +49,7 @@ static bool put(u8 type, u64 view)
 	return put_long(type, view, sizeof(struct pbft_hdr), false);
 }
 
-/* What passes, as its views; 0 when nothing may. */
+/* Return the views of the released outputs, or 0 if none is released. */
 static u64 next(void)
 {
 	struct pbft_out out;
@@ -98,7 +98,7 @@ static void test_order(void)
 	stop();
 }
 
-/* An output that needs the first @after PERSISTs: is it held? If so it is put. */
+/* Is an output that depends on the first @after PERSISTs held back? If so, queue it. */
 static bool holds(u8 type, u64 view, u32 client, u64 after)
 {
 	struct pbft_out out = { .type = type, .view = view, .client = client, .after = after };
@@ -111,7 +111,7 @@ static bool holds(u8 type, u64 view, u32 client, u64 after)
 	return true;
 }
 
-/* What needs less than all that is on its way does not wait for all. */
+/* An output that depends on only some pending records does not wait for all of them. */
 static void test_after(void)
 {
 	u64 upto;
@@ -139,7 +139,7 @@ static void test_after(void)
 	stop();
 }
 
-/* The journal is behind until nothing more fits. */
+/* The journal lags until the queue is full. */
 static void test_room(void)
 {
 	u64 view = 0, upto, lossy;
@@ -171,7 +171,7 @@ static void test_room(void)
 	stop();		/* drops them */
 }
 
-/* Half a window of the largest batches is enough for a journal that is behind. */
+/* Half a window of the largest batches is enough to apply back-pressure. */
 static void test_bytes(void)
 {
 	u32 i, size;
@@ -253,7 +253,7 @@ static void test_unbind(void)
 	stop();
 }
 
-/* The writer has it already, and its references, when the application goes. */
+/* The application unbinds after the writer has taken the record and its references. */
 static void test_taken(void)
 {
 	struct pbft_out persist = { .type = PBFT_OUT_PERSIST, .view = 1 }, taken;
@@ -282,7 +282,7 @@ static void test_memory(void)
 	stop();
 }
 
-/* What a vote needs is being flushed. Its own record comes too late for that flush. */
+/* A vote's dependencies are being flushed, and its own record misses that flush. */
 static void test_behind_own_record(void)
 {
 	struct pbft_out own = {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What sets of replicas prove, with weights and in the crash model: each claim over all sets. */
+/* Checks each quorum property over all sets of replicas, with weights and in the crash model. */
 #include <string.h>
 #include "core/base/quorum.h"
 #include "../tap.h"

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a peer or a client may have us send: short questions that are repeated, or bring much,
- * cost no more than a budget, and whoever needs all of it gets it in time.
+ * Rate limits on answers to peers and clients. Short queries that are repeated or have large
+ * answers must stay within a budget, and a peer that needs all the data must still get it in
+ * time.
  */
 #include "../core-peers.h"
 #include "../tap.h"
@@ -11,7 +12,7 @@
 #define EACH	50
 
 static struct peers p;
-static u64 bytes;		/* that went to r3, or to a client */
+static u64 bytes;		/* sent to r3 or to a client */
 
 /* All others agree with what is proposed, and the application executes it. */
 static void agree(const struct pbft_pre_prepare *m)
@@ -97,7 +98,10 @@ static void test_status(void)
 	peers_stop(&p);
 }
 
-/* Its result is not kept any more: only the application can say that it is too old. */
+/*
+ * The result is no longer stored, so only the application can report that the request is too
+ * old.
+ */
 static void test_outdated(void)
 {
 	u64 before;

@@ -26,7 +26,7 @@ static int answer(u64 seq, u64 since, bool have)
 	return err;
 }
 
-/* Refused with the advice to have it ordered, and not asked of the application? */
+/* Is the READ refused with a hint to order it, without reaching the application? */
 static bool refused(u64 number)
 {
 	peers_forget(&p);
@@ -102,7 +102,7 @@ static void test_bounds(void)
 	peers_stop(&p);
 }
 
-/* READs are lesser goods: the last places of the outbox are not for them. */
+/* READs are best-effort messages, so they must not use the last slots of the outbox. */
 static void test_no_room(void)
 {
 	static const struct pbft_log_head zero;
@@ -142,7 +142,7 @@ static void test_back(void)
 	peers_stop(&p);
 }
 
-/* After a restart what was answered may be anything that the window allowed. */
+/* After a restart, the replica must assume that it has replied for the whole window. */
 static void test_restart(void)
 {
 	static const struct pbft_log_head zero;
@@ -180,7 +180,7 @@ static void behind(u64 seq)
 	peers_drain(&p);
 }
 
-/* The client asks all for operation @t: is the application asked for its result? */
+/* The client retransmits operation @t. Is the application asked for its result? */
 static bool looked_up(u64 t)
 {
 	peers_forget(&p);
@@ -226,7 +226,7 @@ static void test_owed(void)
 	peers_stop(&p);
 }
 
-/* The daemon has executed a batch, and dies before it says so. */
+/* The daemon executes a batch, and dies before reporting it. */
 static void test_untold(void)
 {
 	struct peers_batch b = peers_one(2, 2);
@@ -268,7 +268,7 @@ static void test_long(void)
 	peers_stop(&p);
 }
 
-/* No result has this digest, so it was not computed again. */
+/* No result has this digest, which proves that it was not recomputed. */
 static void test_known_digest(void)
 {
 	const struct pbft_result res = { .len = sizeof(found), .data = found };

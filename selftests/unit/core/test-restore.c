@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Remembering: a core that is told its records has the promises of the one that
- * made them, told twice or in short as well; what no core of this configuration
- * can have said is refused; no memory is an error and never a gap.
+ * Replaying records. A core that replays them has the same votes as the one that wrote them,
+ * also if they are repeated or compacted. Impossible records are rejected, and an allocation
+ * failure is an error rather than a silent gap.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -47,7 +47,7 @@ static u32 count_of(const struct tape *t, u8 code)
 	return n;
 }
 
-/* Told @t, and @again once more: the promises are @want, the place is @st. */
+/* Replay @t and then @again. The votes must equal @want, and the position @st. */
 static bool resumes(const struct tape *t, const struct tape *again, const struct tape *want,
 		    const struct pbft_status *st)
 {
@@ -87,7 +87,7 @@ static void test_restored_votes(bool leave)
 	tape_stop(&p, &t);
 }
 
-/* A batch that comes back in a later view is the youngest of its number. */
+/* A batch that is proposed again in a later view becomes the newest in its slot. */
 static void test_order(void)
 {
 	struct peers_batch a = peers_one(1, 1), b = peers_one(1, 2);
@@ -117,7 +117,7 @@ static void test_order(void)
 	tape_stop(&p, &t);
 }
 
-/* What was voted for in this view stays; what was not may be. */
+/* Votes in this view survive a restart, and the other slots can still be voted on. */
 static void test_votes(void)
 {
 	struct peers_batch other = peers_one(6, 9), next = peers_one(7, 4);
@@ -174,7 +174,7 @@ static struct pbft_record claim(u8 code, u64 seq, char app)
 	return r;
 }
 
-/* The state at 4 was a wrong one: has it been repaired before the power failed? */
+/* The state at 4 was wrong. @done says whether it was repaired before the power failed. */
 static void test_repair(bool done)
 {
 	struct pbft_record r[] = { claim(PBFT_REC_CHECKPOINT, 4, 'm'),
@@ -195,8 +195,8 @@ static void test_repair(bool done)
 }
 
 /*
- * The same, and the journal was compacted before the power failed. @raised: h has gone on by a
- * NEW-VIEW, to a checkpoint of which no proof is here.
+ * The same, with a compaction before the power fails. @raised: a NEW-VIEW has advanced h to a
+ * checkpoint for which we have no proof.
  */
 static void test_repair_compacted(bool raised)
 {
@@ -238,8 +238,8 @@ static void view_change(u32 from, u64 view)
 }
 
 /*
- * Between views we restart, and what we had acknowledged is told us again. A NEW-VIEW may name
- * r3's VIEW-CHANGE for view 2 whether or not r3 wants view 3 meanwhile.
+ * We restart during a view change, and replay our acknowledgements. A NEW-VIEW may refer to r3's
+ * VIEW-CHANGE for view 2, even if r3 has moved on to view 3.
  */
 static void test_endorses(void)
 {
@@ -266,7 +266,7 @@ static void test_endorses(void)
 	tape_stop(&p, &t);
 }
 
-/* Promises about what is stable say nothing any more. */
+/* Votes at or below the stable checkpoint are obsolete. */
 static void test_behind(void)
 {
 	static const u8 codes[] = { PBFT_REC_PRE_PREPARED, PBFT_REC_PREPARED,
@@ -399,7 +399,7 @@ static void few_members(struct pbft_record *r)
 }
 
 struct bad {
-	u8 code;	/* of the record that is changed, the last of its kind */
+	u8 code;	/* type of the record to change; the last one is used */
 	void (*change)(struct pbft_record *r);
 	const char *what;
 };
@@ -428,7 +428,7 @@ static const struct bad bad[] = {
 	BAD(CHECKPOINT, other_seq), BAD(CHECKPOINT, huge_seq),
 };
 
-/* A record of its own, with as much room. */
+/* Return a deep copy of a record, with the same capacity. */
 static struct pbft_record copy(const struct pbft_record *r)
 {
 	struct pbft_record new = *r;
@@ -486,7 +486,7 @@ static void test_refusals(void)
 	tape_stop(&p, &t);
 }
 
-/* A NEW-VIEW comes twice, with the promise before it or without. */
+/* A NEW-VIEW record is replayed twice, with or without the VIEW-CHANGE before it. */
 static void test_twice(void)
 {
 	struct tape t = tape_live(&p, false);
@@ -534,7 +534,7 @@ static u64 random_from(u64 *seed)
 	return *seed >> 33;
 }
 
-/* A whole record with a byte changed. Return: it could be read at all. */
+/* Change one byte of an encoded record. Return: true if it can still be decoded. */
 static bool garble(struct pbft_record *r, u64 *seed)
 {
 	struct pbft_out out = { .code = r->code, .view = r->view, .head = r->head,
@@ -567,11 +567,11 @@ static void test_garbled(u64 seed)
 		err = pbft_restore(p.core, &r);
 		pbft_buf_put(r.buf);
 		taken += !err;
-		/* no memory is also said of a batch whose digest is not its own */
+		/* A batch with a wrong digest is also reported as -ENOMEM. */
 		refusals += err == -EBADMSG || err == -ENOMEM;
 		strange += err && err != -EBADMSG && err != -ENOMEM;
 		if (!err)
-			tape_replay(&p, &t, t.count);	/* whatever it makes of the rest */
+			tape_replay(&p, &t, t.count);	/* the result does not matter */
 		pbft_restored(p.core, p.now);
 		pbft_tick(p.core, p.now + PEERS_MS);
 		tape_hush(&p);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * An old memory: what a replica that resumes is told by others, which of that makes it
- * forget, and what it tells them.
+ * Rollback detection: what peers report to a restarted replica, which reports prove a rollback,
+ * and what the replica reports to its peers.
  */
 #include "../core-peers.h"
 #include "../tap.h"
@@ -9,7 +9,7 @@
 
 static struct peers p;
 
-/* Told @count records, and what the others heard: does it vote? */
+/* Replay @count records and deliver the peers' reports. Does the replica vote? */
 static void recall(const struct tape *t, u32 count)
 {
 	tape_reborn(&p);
@@ -20,7 +20,7 @@ static void recall(const struct tape *t, u32 count)
 	peers_forget(&p);
 }
 
-/* Promises, those said again not counted. */
+/* Count the vote records, without those that a compaction has repeated. */
 static u32 records(const struct tape *t)
 {
 	u32 i, n = 0;
@@ -51,7 +51,7 @@ static void recover(void)
 	peers_drain(&p);
 }
 
-/* The last record is not there: an old copy, and nothing that says so. */
+/* The last record is missing, as in an old copy, and the journal itself does not show that. */
 static void test_old_copy(void)
 {
 	struct tape t = tape_live(&p, false);
@@ -99,7 +99,7 @@ static void test_old_copy(void)
 	tape_stop(&p, &t);
 }
 
-/* A machine goes back to a snapshot, memory and all: only others can notice. */
+/* A machine is restored from a snapshot, including its memory. Only its peers can detect that. */
 static void test_old_memory(void)
 {
 	struct tape t = tape_live(&p, false);
@@ -142,7 +142,7 @@ static void recover_ask(void)
 	peers_drain(&p);
 }
 
-/* A machine is back from hibernation, with the memory of when it began. */
+/* A machine resumes from hibernation, and its memory may be out of date. */
 static void test_doubt(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -187,7 +187,7 @@ static void test_doubt_is_not_for_the_stopped(void)
 	peers_stop(&p);
 }
 
-/* The others take long to answer, the network is not up yet. Nobody has been idle meanwhile. */
+/* Peers answer late, because the network is not up yet. That delay must not count as a timeout. */
 static void test_doubt_is_patient(void)
 {
 	peers_start(&p, true);
@@ -225,8 +225,8 @@ static void answer_stable(u64 nonce, u64 seq)
 }
 
 /*
- * One that has forgotten may have recovered since the memory that it has, and promised again:
- * how far it may have, it asks anew.
+ * A replica that had lost its state may have recovered and voted after this memory image was
+ * taken, so it must run the estimation protocol again.
  */
 static void test_doubt_of_an_estimate(void)
 {
@@ -252,7 +252,7 @@ static void test_doubt_of_an_estimate(void)
 	ok(asked[0] != asked[1], "whoever comes back with one memory twice asks another question");
 }
 
-/* Replica 1 has @records promises on record in @view, it says. */
+/* Replica 1 reports @records durable records in @view. */
 static void states(u64 view, u64 records)
 {
 	static u64 nonce;
@@ -266,7 +266,7 @@ static void states(u64 view, u64 records)
 		   sizeof(m) - sizeof(m.hdr));
 }
 
-/* The first HEARD that comes out says so, in answer to @nonce. */
+/* Check the first HEARD that the core sends in answer to @nonce. */
 static bool told(u64 nonce, u64 view, u64 records)
 {
 	struct pbft_out out;
@@ -284,7 +284,7 @@ static bool told(u64 nonce, u64 view, u64 records)
 	return good;
 }
 
-/* What others had on record is remembered, and told. */
+/* The core remembers its peers' record counts, and reports them. */
 static void test_others(void)
 {
 	__le64 nonce = cpu_to_le64(77);
@@ -307,7 +307,7 @@ static void test_others(void)
 	peers_stop(&p);
 }
 
-/* Once repaired it would be told for ever that it has forgotten. */
+/* An inflated count must not make a repaired replica detect a rollback for ever. */
 static void test_byzantine(void)
 {
 	peers_start(&p, true);
@@ -322,7 +322,7 @@ static void test_byzantine(void)
 	peers_stop(&p);
 }
 
-/* The machine has no memory, and its clock begins at the same time again. */
+/* The machine has no journal, and its clock restarts at the same time. */
 static u64 question(u64 random)
 {
 	peers_start(&p, false);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Settings that must be the same on all replicas travel with each STATUS, and whoever has
- * another one is named: its setting, its value and ours.
+ * Each STATUS carries the settings that must match on all replicas. A mismatch is reported with
+ * the peer, the setting and both values.
  */
 #include <string.h>
 #include "../core-peers.h"

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Tentative execution in the core: what is handed out early, told, kept and undone. */
+/*
+ * Tentative execution in the core: which batches are delivered early, replied to, kept and
+ * undone.
+ */
 #include "../alloc.h"
 #include "../core-peers.h"
 #include "../tap.h"
@@ -89,7 +92,7 @@ static void test_kept(void)
 	peers_stop(&p);
 }
 
-/* Votes outrun the application. */
+/* The votes arrive before the application's answer. */
 static void test_late_answer(void)
 {
 	struct peers_batch b = peers_one(2, 2);
@@ -153,7 +156,7 @@ static void test_undone(bool answered)
 	peers_stop(&p);
 }
 
-/* Others have committed something else: a view that we have not heard of. */
+/* Others have committed a different batch, in a view that we have missed. */
 static void test_another(void)
 {
 	struct peers_batch b = peers_one(1, 1), other = peers_one(1, 1);
@@ -174,7 +177,7 @@ static void test_another(void)
 	peers_stop(&p);
 }
 
-/* A daemon that dies has not kept it; its replies may have been believed. */
+/* A daemon that dies loses its tentative batch, although clients may have accepted its replies. */
 static void test_rebound(void)
 {
 	struct peers_batch b = peers_one(2, 2);
@@ -226,7 +229,7 @@ static void test_set_aside(void)
 	peers_read_only = false;
 }
 
-/* What the application refuses is told when it is committed, and not before. */
+/* A refusal is sent to the client only after the batch has committed. */
 static void test_refused(void)
 {
 	struct pbft_result r = { .status = PBFT_ST_OUT_OF_ORDER };

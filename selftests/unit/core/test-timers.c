@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Whom a replica suspects, and whom not: time passes in a view whose primary says
- * nothing new, and others are there.
+ * When a replica suspects the primary. Time passes in a view whose primary proposes nothing new,
+ * while the other replicas are reachable.
  */
 #include <stdlib.h>
 #include "../alloc.h"
@@ -10,7 +10,7 @@
 
 static struct peers p;
 
-/* Time passes, and all others are heard. */
+/* Advance the time, with messages from all peers. */
 static void pass(u64 time)
 {
 	u64 end = p.now + time;
@@ -27,8 +27,8 @@ static void pass(u64 time)
 }
 
 /*
- * A client can begin a newer session at the primary while backups wait for a request of
- * the older one. A primary orders no such request, so nobody owes it.
+ * A client can start a newer session at the primary while backups wait for a request of the
+ * older one. The primary will not order that request, so it must not be suspected for it.
  */
 static void test_renewed(u64 t, u8 status)
 {
@@ -40,7 +40,7 @@ static void test_renewed(u64 t, u8 status)
 	peers_request(&p, PEERS_CLIENT, 1, 8);
 	b.session = 2;
 	peers_commit(&p, 1, &b);
-	/* number 1 is known to begin the session, as soon as it is ordered */
+	/* Request 1 is known to start the session as soon as it is ordered. */
 	ok(peers_status(&p).pending_requests == (t != 1) && !pbft_executed(p.core, p.now, 1, &r, 1),
 	   "a request waits, and number %llu of its client's next session comes: status %u",
 	   (unsigned long long)t, status);
@@ -53,7 +53,7 @@ static void test_renewed(u64 t, u8 status)
 
 /* ---- without an application, or with one that is behind -------------------------------- */
 
-/* Only what is owed makes a primary suspect here, not that it is silent. */
+/* Here only an overdue request makes the primary suspect, and silence alone does not. */
 static void start(bool bound)
 {
 	static const struct pbft_log_head zero;
@@ -69,7 +69,10 @@ static void start(bool bound)
 		pbft_bind(p.core, p.now, &zero);
 }
 
-/* The view's base is stable, and there is nothing to order: what we lack is our affair. */
+/*
+ * The view's base is stable and there is nothing to order, so our own lag is not the primary's
+ * fault.
+ */
 static void test_behind(bool bound)
 {
 	struct peers_vc all[3] = { { .h = 4, .c = 4, .c_app = 'c' },
@@ -94,7 +97,7 @@ static void test_behind(bool bound)
 	peers_stop(&p);
 }
 
-/* Without an application nobody can tell whether a view works; with one, from then on. */
+/* A replica can judge a view's progress only from the time when an application is bound. */
 static void test_bound_late(bool entry)
 {
 	static const struct pbft_log_head zero;
@@ -126,7 +129,7 @@ static void test_bound_late(bool entry)
 
 /* ---- a client that all primaries neglect ------------------------------------------------- */
 
-/* It asks all the time, and others can authenticate that. Return: how long @view lasts. */
+/* The client keeps sending requests that others can authenticate. Return: how long @view lasts. */
 static u64 lasts(u64 view)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -163,7 +166,7 @@ static void test_neglected(void)
 
 /* ---- helping one that has forgotten ---------------------------------------------------- */
 
-/* What the primary proposes, others commit, and what it may vouch for they have stable. */
+/* The others commit the primary's proposals, and make its checkpoints stable. */
 static u64 committed_by_others(u64 done)
 {
 	struct pbft_digest null;
@@ -183,7 +186,7 @@ static u64 committed_by_others(u64 done)
 	return done;
 }
 
-/* Replica 1 asks for all that it may, all the time. Return: how far the log is then. */
+/* Replica 1 keeps submitting as many requests as it may. Return: the resulting log position. */
 static u64 greedy(u64 done, u64 time)
 {
 	u64 end = p.now + time;
@@ -200,7 +203,7 @@ static u64 greedy(u64 done, u64 time)
 	return done;
 }
 
-/* The others go on to view 9, which is replica 1's, and nothing comes of it. */
+/* The others move to view 9, whose primary, replica 1, never starts it. */
 static bool given_up(bool mute, u64 time)
 {
 	struct peers_vc all[3] = { 0 };
@@ -249,8 +252,8 @@ static void test_padding(void)
 }
 
 /*
- * A client that joined late: only the application knows where its session stands, so what is
- * ordered for it waits here until that has executed it, and the application is slow.
+ * Only the application knows the session of a client that joined late, so its ordered requests
+ * stay queued here until the slow application has executed them.
  */
 static void test_slow_application(void)
 {

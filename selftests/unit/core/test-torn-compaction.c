@@ -16,7 +16,7 @@ static bool same_record(const struct pbft_record *a, const struct pbft_record *b
 	       pbft_digest_eq(&a->digest, &b->digest);
 }
 
-/* Restart from @old and @count records of @copy. Return: all that the replica then remembers. */
+/* Restart from @old and @count records of @copy. Return: the replica's resulting durable state. */
 static struct tape restart(const struct tape *old, const struct tape *copy, u32 count)
 {
 	tape_reborn(&p);

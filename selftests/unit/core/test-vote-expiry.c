@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Words have an age: what one replica said while it was faulty does not add up with what
- * another one says when it is faulty later. A word ends after the largest timeout, or with
- * its sender's keys; said again, it counts again.
+ * Votes expire, so that those of replicas that were faulty at different times cannot add up. A
+ * vote expires after the largest timeout or when its sender changes keys, and counts again if it
+ * is retransmitted.
  */
 #include "../core-peers.h"
 #include "../tap.h"
@@ -17,7 +17,7 @@ static void start(void)
 	peers_forget(&p);
 }
 
-/* Longer than any word counts. */
+/* Advance the time until all votes have expired. */
 static void time_passes(void)
 {
 	p.now += p.cfg.t_max + p.cfg.t_status;
@@ -49,7 +49,7 @@ static void commits(void (*between)(void), const char *what)
 	end();
 }
 
-/* All three have new keys; r1 and r2 say so. */
+/* All three have new keys, and r1 and r2 send messages under them. */
 static void new_keys(void)
 {
 	struct pbft_digest d = peers_digest('x');
@@ -90,7 +90,7 @@ static void test_nacked(void)
 	end();
 }
 
-/* @who says something under new keys. */
+/* @who sends a message under new keys. */
 static void new_key(u32 who)
 {
 	struct pbft_digest d = peers_digest('x');
@@ -130,7 +130,7 @@ static void test_accused(void)
 	end();
 }
 
-/* The client is under guard, so words are kept by number too. */
+/* The client is suspected, so endorsements are also kept by request number. */
 static void test_endorsers(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -148,7 +148,7 @@ static void test_endorsers(void)
 	end();
 }
 
-/* A vote that ended with its sender's keys is said again, and is as young as any other. */
+/* A vote that expired with its sender's keys is retransmitted, and gets a full lifetime. */
 static void test_retransmitted(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -184,8 +184,8 @@ static void ask(void)
 }
 
 /*
- * A replica without memory asks how far it may have voted. r2 lags. r1 lies that it is no
- * further than r2, and is repaired; then r3 says so.
+ * A replica without a journal runs the estimation protocol, and r2 lags. r1 falsely reports r2's
+ * position and is repaired, and then r3 does the same.
  */
 static void test_estimate(void)
 {

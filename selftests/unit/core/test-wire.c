@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The ground floor of the core: arithmetic of quorums, decoders on bytes that
- * are wrong in every way there is, and what digests bind. Buffers are allocated
- * to the byte, so that a sanitizer sees any look beyond them.
+ * The base layer of the core: quorum arithmetic, the decoders on malformed input, and what the
+ * digests cover. Buffers have their exact size, so that a sanitizer detects any overrun.
  */
 #include <stdlib.h>
 #include "core/base/report.h"

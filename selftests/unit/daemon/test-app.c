@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftd's application between a store and a backend that keeps what it is told: batches
- * that may be undone are answered like others, each once and in order, and leave nothing
- * behind where they are.
+ * pbftd's application with a store and a recording backend. Tentative batches must be answered
+ * like others, once and in order, and must leave no trace when they are undone.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -13,14 +12,14 @@
 #include "pbftd/app/checkpoint_delay.h"
 #include "../tap.h"
 
-/* What came back last, and how much of it. */
+/* The last answer to the backend, and the number of answers. */
 static struct told {
 	u64 executed, count, checkpointed;
 	struct pbft_digest root;
 	struct pbft_log_head bound;
 	struct pbft_read_answer read;
 	char value[64];
-	u32 datagram;		/* bytes of one to a peer */
+	u32 datagram;		/* size of the last datagram to a peer */
 } told;
 
 static struct pbft_app *app;
@@ -183,7 +182,7 @@ static void test_bind(void)
 	ok(answered(5, 8) && value_is("5", 5), "and goes on from there");
 }
 
-/* The bytes in which a peer gets as much as it can of a large node. */
+/* Return the bytes that a peer is sent when it requests as much as possible of a large node. */
 static u32 served(u64 seq, const struct pbft_digest *root)
 {
 	u8 get[sizeof(struct pbft_xfer_hdr) + PBFT_DIGEST_LEN] __aligned(8) = { 0 };
@@ -213,7 +212,7 @@ static void test_mtu(void)
 	ok(!pbft_app_bind(app, &backend) && served(4, &root) == 1500, "smaller or larger");
 }
 
-/* The state of others is wanted, and then is not: the log goes on after all. */
+/* A state fetch starts and is then abandoned, because the log continues after all. */
 static void test_fetch(void)
 {
 	const struct pbft_log_head far = { .seq = 100 };
@@ -234,7 +233,7 @@ static bool on_record(u8 generation)
 	return !pbft_store_generation(st, &last) && last == generation;
 }
 
-/* Somebody else changes our keys; the replica begins anew, and others know the change. */
+/* Our keys are rotated externally. The replica restarts, and its peers know the new generation. */
 static void test_keys(void)
 {
 	key_now = 1;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The module's cache of READs, alone and behind pbftd's application: what it answers is what the
- * store answers in the state that it names.
+ * The module's READ cache, alone and behind pbftd's application. Each cached answer must equal
+ * the store's answer in the state that it refers to.
  */
 #include <time.h>
 
@@ -92,7 +92,7 @@ static void test_room(void)
 /* ---- behind the application ------------------------------------------------------------- */
 
 #define KEYS		12
-#define QUESTIONS	(KEYS + 2)	/* the last two are about them all */
+#define QUESTIONS	(KEYS + 2)	/* the last two queries cover all keys */
 #define AHEAD		4		/* batches that are executed and not answered */
 
 struct truth {
@@ -102,7 +102,8 @@ struct truth {
 
 static struct pbft_app *app;
 static struct pbft_store *st;
-static struct truth due[AHEAD], told;	/* of the batches to be answered; of the last one */
+/* expected values for pending batches, and for the last one */
+static struct truth due[AHEAD], told;
 static u32 executed, answered, hits, false_hits;
 
 static struct pbft_read question(u32 i)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Trains, cut up as the module does it, are the datagrams that went in. */
+/* GSO batches, split as the module does, must yield the original datagrams. */
 #include "pbftd/backend/gso.h"
 #include "../tap.h"
 

@@ -147,7 +147,7 @@ static void peer_send(struct pbft_backend *b, u32 peer, const void *data, u32 le
 {
 }
 
-/* A failed health query counts as having heard every voter. */
+/* A failed health query counts as having reached every voter. */
 static bool survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
 {
 	return false;

@@ -130,7 +130,7 @@ static int stop(u32 i, int sig)
 	return status;
 }
 
-/* Run to its end; *@text gets what it said. Return the exit status. */
+/* Run a program until it exits, with its output in *@text. Return the exit status. */
 static int run_to_end(const char *const argv[], char *text, size_t size)
 {
 	const char *out = path_of("out", 9);
@@ -215,7 +215,7 @@ static void on_done(void *arg, int err, u8 status, const void *result, u32 len)
 		bad++;
 }
 
-/* What the value of key @k consists of: no NUL, which records could not have. */
+/* The byte that fills the value of key @k. It is never NUL, which dumped records cannot hold. */
 static u8 filler(u32 k)
 {
 	return 1 + k % 255;
@@ -354,7 +354,7 @@ static void refused(const char *what, const char *message, int code,
 	diag("%.*s", (int)strcspn(text, "\n"), text);
 }
 
-/* One byte of a value turns over on the disk, wherever the file has it. */
+/* Corrupt one byte of a value, at every place where it occurs in the file. */
 static bool spoil(const char *db, const char *key, u8 value)
 {
 	char path[160], entry[64];
@@ -400,7 +400,7 @@ static bool record_is_right(const char *key, const char *value)
 	return len && (u8)value[0] == (u8)filler(k) && !memcmp(value, value + 1, len - 1);
 }
 
-/* All @count records there are, but for those that the format does not take: then @code. */
+/* Expect all @count records except those that the format cannot hold, and the exit status @code. */
 static void test_records(const char *db, u32 count, int code)
 {
 	const char *out = path_of("records", code);
@@ -498,7 +498,7 @@ static void test_pidfile(void)
 	ok(WIFEXITED(stop(0, SIGTERM)) && access(file, F_OK), "which removes it");
 }
 
-/* How often the log of replica @i has these words. */
+/* Count the occurrences of this text in the log of replica @i. */
 static u32 said(u32 i, const char *words)
 {
 	static char text[1 << 20];
@@ -534,7 +534,7 @@ static void start_with_journal(u32 i)
 		"-k", path_of("key", i), "--db", path_of("other-db", i),
 		"--status", path_of("status", i), "--sync", "checkpoint",
 		"--journal", path_of("journal", i), "--journal-size", "16M",
-		/* each time: the journal knows better */
+		/* Pass it at every start: a journal with records overrides it. */
 		"--genesis", NULL
 	};
 
@@ -566,14 +566,14 @@ static bool put_zeros(void)
 	return status == PBFT_ST_OK;
 }
 
-/* All at once, with databases that end at the last checkpoint. */
+/* Kill all replicas at once, with databases that end at the last checkpoint. */
 static void test_all_killed(void)
 {
 	u32 i;
 
 	for (i = 0; i < N; i++)
 		start_with_journal(i);
-	/* a new cluster knows no session in the middle */
+	/* A new cluster cannot continue an existing session. */
 	pbft_client_close(client);
 	ok(!pbft_client_open(&client, &tc.cluster, TEST_CLIENT + 1, tc.client_keys[1]),
 	   "another client opens");

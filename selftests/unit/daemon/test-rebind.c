@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftd with a kernel that is made up here and ends the first binding. What comes with
- * the answer to the next BIND waits in no descriptor, and is to be taken up at once.
+ * pbftd with a mock kernel that ends the first binding. Work that arrives with the answer to the
+ * next BIND makes no descriptor readable, and must still be processed at once.
  */
 #include <signal.h>
 #include <unistd.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Recovery: peer 0 has a database in which bits turn over behind its back, peers 1
- * to 3 have the same state whole. What is damaged is found and repaired, what is not
- * is left alone, and the state goes on as if nothing had been.
+ * Proactive recovery. Bits flip in peer 0's database, while peers 1 to 3 have the same state
+ * intact. Damage must be found and repaired, intact data must be left alone, and execution must
+ * continue unaffected.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,7 +37,7 @@ static struct peer peers[4];
 static struct pbft_store *me, *src;
 static struct pbft_recovery *rec;
 static u64 now = 1, stable, rotations, silent, byzantine;
-static u32 turn;		/* so many pairs of stores */
+static u32 turn;		/* number of store pairs created */
 
 #define bail(...) do { \
 	printf("Bail out! "); \
@@ -146,7 +146,7 @@ static const char *name_of(const char *whose)
 	return name;
 }
 
-/* Two stores with the same state, and a copy of it that is certified. */
+/* Create two stores with the same state and a certified snapshot of it. */
 static void begin(const char *name)
 {
 	diag("%s", name);
@@ -164,7 +164,7 @@ static void begin(const char *name)
 	link_up();
 }
 
-/* The copy is one of an earlier run, and the state has gone on from it. */
+/* The snapshot is from an earlier process, and the state has advanced since. */
 static void begin_anew(const char *name)
 {
 	begin(name);
@@ -222,7 +222,7 @@ static bool alike(void)
 
 /* ---- damage -------------------------------------------------------------------------- */
 
-/* The lowest bit of the byte that LMDB has mapped at @p, in the file. */
+/* Flip, in the file, the lowest bit of the byte that LMDB has mapped at @p. */
 static void flip(const void *p)
 {
 	unsigned long from, to, inode, at = (unsigned long)p;
@@ -263,7 +263,7 @@ static void entry(MDB_dbi dbi, u32 skip, u32 more, MDB_val *k, MDB_val *v)
 	mdb_cursor_close(cur);
 }
 
-/* Byte @at of the value of an entry of @dbi; from the end if negative. */
+/* Flip byte @at of the value of an entry of @dbi, counting from the end if it is negative. */
 static void flip_value(MDB_dbi dbi, u32 skip, int at)
 {
 	MDB_val k, v;
@@ -302,7 +302,7 @@ static void test_sound(void)
 	ok(pbft_recovery_deadline(rec) == U64_MAX, "then there is nothing to do");
 }
 
-/* Entries that have come since are no strays, and those that went are not missing. */
+/* Entries added or deleted since the snapshot must not be reported as stray or missing. */
 static void test_earlier_run(void)
 {
 	const struct pbft_snapshot *copy;
@@ -437,7 +437,7 @@ static void go_on(void)
 		bail("%s %s", me->err, src->err);
 }
 
-/* The state goes on between the copy and the repair. */
+/* The state advances between the snapshot and the repair. */
 static void test_moving(void)
 {
 	u32 i, was;
@@ -470,8 +470,8 @@ static void test_moving(void)
 }
 
 /*
- * Copies that another process finds: what has been repaired is right in them, too;
- * what was written over first is as it was.
+ * After a restart, the snapshots include the repairs, except for data that was overwritten
+ * before it was repaired.
  */
 static void test_restart(void)
 {
@@ -597,7 +597,7 @@ static void at(u64 time)
 		bail("%s", me->err);
 }
 
-/* Nothing is asked for in @ns, after which our own clock says @wall. */
+/* No recovery is requested within @ns, after which our own clock reads @wall. */
 static void idle(u64 ns, u64 wall)
 {
 	now += ns;

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * State transfer into a database that is damaged: whatever has rotted, the state that is
- * installed is the certified one.
- */
+/* State transfer into a damaged database must install the certified state, whatever the damage. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +13,7 @@
 #include "../tap.h"
 #include "../xfer-net.h"
 
-/* The record in the middle of a table: all of them are there before and after it. */
+/* Pick the record in the middle of a table, so that it has neighbours on both sides. */
 static bool middle(struct pbft_store *st, MDB_dbi dbi, u8 key[300], MDB_val *k, MDB_val *v)
 {
 	MDB_cursor *cur;
@@ -116,7 +113,7 @@ static const struct {
 
 /* ---- tests -------------------------------------------------------------------------------- */
 
-/* It was whole when the process began. */
+/* The database was intact when the process started. */
 static void test_same(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("d-same", 1);
@@ -141,7 +138,7 @@ static void test_same(struct pbft_store *src)
 	pbft_store_close(st);
 }
 
-/* It rotted while the replica was down, and the others went on. */
+/* The database was damaged while the replica was down, and the others advanced. */
 static void test_behind(struct pbft_store *src)
 {
 	char name[16];
@@ -163,7 +160,7 @@ static void test_behind(struct pbft_store *src)
 	}
 }
 
-/* Who executes goes on, for a checkpoint that is not the others' brings the repair. */
+/* Execution continues despite the damage, because a checkpoint mismatch triggers the repair. */
 static void test_executing(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("d-executing", 1);
@@ -213,7 +210,7 @@ static u32 edit(const char *name, const char *from, const char *to)
 	return n;
 }
 
-/* LMDB does not find its way where keys are in no order. */
+/* LMDB lookups fail when keys are out of order. */
 static void test_order(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("d-order", 1);

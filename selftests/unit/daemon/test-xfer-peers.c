@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * State transfer over a network that loses and doubles, from peers that are away, slow or
- * lie.
- */
+/* State transfer with lost and duplicated datagrams, and with absent, slow or Byzantine peers. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,7 +77,7 @@ static void test_byzantine(struct pbft_store *src)
 	}
 }
 
-/* Another state of the source, whose fetch is looked at. */
+/* Advance the source to another state, and measure its fetch. */
 static bool next_state(struct pbft_store *src, struct pbft_store *st)
 {
 	struct pbft_digest root;
@@ -91,7 +88,7 @@ static bool next_state(struct pbft_store *src, struct pbft_store *st)
 	return fetch(src, st, 60000 * MS);
 }
 
-/* What is known of a silent peer outlives the target. */
+/* A silent peer is still known as silent when the target changes. */
 static void test_silent(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("p-silent", 1), *none = test_store("p-none", 1);
@@ -120,7 +117,10 @@ static void test_silent(struct pbft_store *src)
 	pbft_store_close(none);
 }
 
-/* Does a newer target take the place of one that the peers @lacking do not have? Peer 3 is heavy. */
+/*
+ * Does a newer target replace one that the peers @lacking do not have? Peer 3 has a large
+ * weight.
+ */
 static bool gives_way(struct pbft_store *src, const char *name, u64 lacking)
 {
 	const struct pbft_config cfg = { .n = 4, .f = 1, .weight = { 2, 1, 1, 3 } };

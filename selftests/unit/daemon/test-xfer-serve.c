@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What a peer answers to those who fetch its state, and how much of its time that takes. */
+/* What a replica answers to peers that fetch its state, and how much of its time that takes. */
 #include <stdio.h>
 #include <string.h>
 
@@ -7,7 +7,7 @@
 #include "../tap.h"
 #include "../xfer-net.h"
 
-/* What @to answers @from that wants the beginning of a node; NULL: nothing. */
+/* Return @to's answer when @from requests the start of a node, or NULL if there is none. */
 static const struct datagram *ask(u32 from, u32 to, const struct pbft_digest *root, u64 seq,
 				  u8 level, u32 index)
 {
@@ -25,7 +25,7 @@ static const struct datagram *ask(u32 from, u32 to, const struct pbft_digest *ro
 	return answer(from, to, get, sizeof(get));
 }
 
-/* A wrong state has been asked for before the right one took its place. */
+/* A wrong state was requested before the right one replaced it. */
 static void test_replaced(void)
 {
 	struct pbft_store *right = test_store("x-right", 0);
@@ -117,7 +117,7 @@ static void test_large(void)
 	pbft_store_close(st);
 }
 
-/* Through how many checkpoints is a copy served? They are @pause and @values changes apart. */
+/* For how many checkpoints is a snapshot served? They are @pause and @values changes apart. */
 static u32 lent_for(const char *name, u64 pause, u32 values)
 {
 	struct pbft_store *src = test_store(name, 0);

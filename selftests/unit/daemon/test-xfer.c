@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * State transfer between stores: peers 1..3 serve one state, peer 0 fetches it, whole or
- * what it lacks, also while the target moves.
+ * State transfer between stores. Peers 1..3 serve one state, and peer 0 fetches all of it or
+ * only the differences, also while the target moves.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 
 #define LARGE	1500	/* bytes of a value: pages of several chunks */
 
-/* After a transfer both must go on alike, from the sessions too. */
+/* After a transfer, both stores must execute further batches identically, sessions included. */
 static bool go_on_alike(struct pbft_store *a, struct pbft_store *b)
 {
 	struct pbft_store_results ra = { 0 }, rb = { 0 };
@@ -114,7 +114,7 @@ static void test_progress(struct pbft_store *src)
 	pbft_store_close(old);
 }
 
-/* An Mtu that is being changed is another at each replica for a while. */
+/* While Mtu is being changed, the replicas have different values for a while. */
 static void test_mtus(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("x-mtus", 1);
@@ -204,7 +204,7 @@ static void test_overtaken(struct pbft_store *src)
 	pbft_store_close(st);
 }
 
-/* Values go, and leave their keys in the index: what a bit that turned over may do. */
+/* Delete values but leave their keys in the index, as a flipped bit might. */
 static bool lose_values(struct pbft_store *st, u32 from, u32 to)
 {
 	char key[16];
@@ -268,7 +268,7 @@ static void test_delta(void)
 	pbft_store_close(src);
 }
 
-/* Checkpoints come faster than a way down the tree takes, and peers need only the last two. */
+/* Checkpoints come faster than the tree can be descended, and peers keep only the last two. */
 static void test_busy(void)
 {
 	struct pbft_store *src = test_store("x-busy", 0), *st = test_store("x-late", 1);

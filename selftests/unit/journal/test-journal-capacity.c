@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The smallest journal that is allowed, at its worst: one faulty primary after the other
- * fills the window with the largest batches there are, no two alike, and the disk is so
- * slow that it is only written to when nothing else will do. It is never full, not even if
- * the power fails whenever everything is said again.
+ * The worst case for the smallest allowed journal. Successive faulty primaries fill the window
+ * with distinct batches of the largest size, and the disk is written only when unavoidable. The
+ * journal must never become full, even if the power fails during every compaction.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -44,7 +43,7 @@ static const struct pbft_journal_io io = { m_read, m_write, m_sync, NULL };
 
 /* ---- a shell ------------------------------------------------------------------- */
 
-/* What the core says goes to the gate; what may pass is forgotten. */
+/* Move the core's outputs to the output-commit queue, and discard those that it releases. */
 static void drain(void)
 {
 	struct pbft_out out;
@@ -57,7 +56,7 @@ static void drain(void)
 }
 
 static bool again;
-/* The power fails in this compaction, after so many of its records, or when all are there. */
+/* Cut the power in this compaction, after this many of its records or after all of them. */
 static u32 crash_in, crash_after;
 
 static int append(struct pbft_out *out)
@@ -96,7 +95,7 @@ static void say_again(void)
 	drain();
 }
 
-/* The disk does nothing before it must. */
+/* Write to the disk only when the core cannot accept input otherwise. */
 static void input_fits(void)
 {
 	drain();
@@ -130,7 +129,7 @@ static void begin(void)
 		abort();
 }
 
-/* Replica @view % 4 is primary, and proposes what nobody has heard of. */
+/* Replica @view % 4 is primary, and proposes batches that no replica has seen. */
 static void fill_window(u64 view)
 {
 	struct peers_batch b = peers_one(0, 0);
@@ -165,7 +164,7 @@ static bool comes_back(void)
 	return !err && peers_status(&p).view == last_view;
 }
 
-/* As every shell begins: read the journal, go on, and compact it when it is half full. */
+/* Start as every host does: replay the journal, and compact it when it is half full. */
 static int goes_on(void)
 {
 	bool back;
@@ -185,7 +184,7 @@ static int goes_on(void)
 	return failed;
 }
 
-/* @records: 0: the power fails when the copy is whole, and before the superblock says so. */
+/* If @records is 0, the power fails after the whole copy, but before the superblock is updated. */
 static void test_crashes(u32 records)
 {
 	int err, times;
@@ -217,7 +216,7 @@ static void test_crashes(u32 records)
 	free(medium);
 }
 
-/* So many records, each in a frame of its own. Return: the first error. */
+/* Append @count records, each in its own frame. Return: the first error. */
 static int say(struct pbft_journal *j, u32 count, bool before)
 {
 	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = PBFT_REC_REMEMBERS,
@@ -229,7 +228,10 @@ static int say(struct pbft_journal *j, u32 count, bool before)
 	return err;
 }
 
-/* The second copy has filled the ring: what is new finds room, for the old records go first. */
+/*
+ * The second copy has filled the ring. New records still fit, because the old ones are freed
+ * first.
+ */
 static void test_old_go_first(void)
 {
 	static const u8 nonce[PBFT_JOURNAL_NONCE] = { 2 };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A medium that fails at any read, write or sync of a journal's life, and then
- * loses what was not synced: each error is passed on, and what comes back holds
- * everything that was durable, in order, and nothing that was never written.
+ * The disk fails at each read, write or sync in turn, and then loses unsynced data. Every error
+ * must be reported, and a replay must return all durable records, in order, and no record that
+ * was never written.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -10,13 +10,13 @@
 #include "../journals.h"
 #include "../tap.h"
 
-#define CALLS_MAX	4000	/* of one life; far more than there are */
+#define CALLS_MAX	4000	/* a generous bound on the I/O calls of one run */
 
 static u64 seed;
 
 static const char * const losses[] = { "all", "none", "some" };
 
-/* What a journal was told, and what it promised. */
+/* The records appended to a journal, and which of them are durable. */
 struct life {
 	struct pbft_journal j;
 	u64 first;	/* the oldest that must be there */
@@ -54,7 +54,7 @@ static int append_each(struct life *l, u32 count)
 	return err;
 }
 
-/* With records under way when it begins, and when it ends. */
+/* Compact, with unsynced records both at the start and at the end. */
 static int compact(struct life *l)
 {
 	int err = append(l, 3);
@@ -63,7 +63,7 @@ static int compact(struct life *l)
 	err = err ?: pbft_journal_mark(&l->j) ?: append(l, 10);
 	if (err)
 		return err;
-	l->first = marked;	/* if an error follows, it is one or the other */
+	l->first = marked;	/* after an error, either start is valid */
 	err = pbft_journal_reclaim(&l->j);
 	if (err)
 		return err;
@@ -86,7 +86,7 @@ static int open_and_read(struct life *l)
 	return err && !why ? -ENOMSG : err;
 }
 
-/* More than a frame holds, round the end of the ring, twice through compaction. */
+/* Write more than one frame, wrap around the ring, and compact twice. */
 static int live(struct life *l)
 {
 	int err = open_and_read(l) ?: append_each(l, 5) ?: append(l, 600) ?:
@@ -118,7 +118,7 @@ static bool keeps_votes(struct life *l)
 			t.next <= l->next;
 	else
 		good &= !l->durable;
-	/* and it can be written */
+	/* The journal must also be writable again. */
 	if (good)
 		good = !journals_append_sync(&j, t.next, t.next + 3) &&
 		       journals_holds(&j, t.first, t.next + 3, 0);
@@ -160,8 +160,8 @@ static void test_each_call(enum file_io_loss how)
 }
 
 /*
- * The journal fails, and its replica comes back on the same machine: what it is told then
- * is durable from there on, though it may have been read from memory only.
+ * The journal fails and its replica restarts on the same machine. The replayed records must be
+ * durable from then on, although they may have been read from the page cache.
  */
 static void test_replayed_is_durable(void)
 {
@@ -195,8 +195,8 @@ static void test_replayed_is_durable(void)
 /* ---- begun anew ------------------------------------------------------------------------ */
 
 /*
- * A journal that has lost a durable record, the last but one. What shows it is the
- * last frame; @first: it lies at the ring's beginning, where a new one will write.
+ * Create a journal that has lost its last but one durable record, which only the last frame
+ * reveals. @first puts that frame at the start of the ring, where a new journal will write.
  */
 static void damaged(bool first)
 {
@@ -236,7 +236,7 @@ static int begin_anew(void)
 	return err;
 }
 
-/* It never looks whole, and never new: what is lost was promised. */
+/* The journal must never look intact or new, because it has lost votes. */
 static bool knows(void)
 {
 	struct told t = { .any = true };
@@ -282,7 +282,7 @@ int main(int argc, char **argv)
 	file_io_begin();
 	for (how = LOSE_ALL; how <= LOSE_SOME; how++)
 		test_each_call(how);
-	/* one throw of the dice misses much */
+	/* Repeat it, because a single random outcome covers few cases. */
 	test_each_call(LOSE_SOME);
 	test_each_call(LOSE_SOME);
 	test_replayed_is_durable();

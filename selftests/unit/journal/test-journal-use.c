@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The journal in use (core/durable.c): what it counts, what it says of one that was written with
- * other settings, and what happens when its medium fails.
+ * The journal writer (kmod/core/journal/writer.c): its counters, its errors for a journal that
+ * was written with other settings, and its handling of disk failures.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -11,15 +11,15 @@
 #include "../core-peers.h"
 #include "../tap.h"
 
-#define SUPER_DIGEST	104	/* where it is in a superblock */
+#define SUPER_DIGEST	104	/* offset in the superblock */
 
 static const u8 nonce[PBFT_JOURNAL_NONCE] = { 1 };
 static struct peers p;
 static struct pbft_durable d;
 static u8 *medium;
 static u64 size;
-static int broken;	/* what the medium answers, if not 0, ... */
-static bool at_sync;	/* ... when data is to be durable, not when it is written */
+static int broken;	/* the error that the disk returns, if not 0 ... */
+static bool at_sync;	/* ... at the sync instead of the write */
 
 static int m_read(void *arg, u64 off, void *buf, u32 len)
 {
@@ -70,7 +70,7 @@ static void make_core(bool restore)
 		abort();
 }
 
-/* As shells do it. Return: as pbft_durable_replay(). */
+/* Start as a host does. Return: as pbft_durable_replay(). */
 static int up(bool async, const char **why)
 {
 	int rc;
@@ -96,7 +96,7 @@ static int up(bool async, const char **why)
 	return rc;
 }
 
-/* It comes back with as many records as others have heard of. */
+/* After a restart the record count must match what peers have seen. */
 static void test_count(bool async)
 {
 	const char *why;
@@ -113,13 +113,13 @@ static void test_count(bool async)
 	said = p.core->records;
 	pbft_durable_close(&d);
 	up(async, &why);
-	/* in mode async it has noted once more that something may be missing */
+	/* In mode async there is one more record, which notes that votes may be missing. */
 	ok(p.core->records == said + async, "%llu records were told, %llu come back",
 	   (unsigned long long)said, (unsigned long long)p.core->records);
 	pbft_durable_close(&d);
 }
 
-/* A number at which the cluster's setting allows no such record. */
+/* Write a record at a sequence number that the cluster's setting does not allow. */
 static void test_settings(u8 code, u64 seq, const char *setting)
 {
 	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = code, .head.seq = seq };
@@ -136,7 +136,7 @@ static void test_settings(u8 code, u64 seq, const char *setting)
 	pbft_durable_close(&d);
 }
 
-/* Votes up to 5 have left before they were on record. Then an end, in good order or not. */
+/* Votes up to 5 were sent before they were durable. Then the replica shuts down or crashes. */
 static void test_end(bool good)
 {
 	struct pbft_out begun = { .type = PBFT_OUT_PERSIST, .code = PBFT_REC_REMEMBERS };
@@ -158,7 +158,7 @@ static void test_end(bool good)
 	p.cfg.early = false;
 }
 
-/* Wait for the journal with what the core cannot have put out: @type, no message. */
+/* Queue a dummy output of @type, without a message, behind the journal. */
 static bool hold(u8 type)
 {
 	struct pbft_out out = { .type = type, .code = PBFT_REC_REMEMBERS,
@@ -204,7 +204,7 @@ static void test_failures(void)
 	   "the medium is well, and the record is not");
 }
 
-/* More than the core may put out until a round has passed. */
+/* Queue more than the core may output during one flush. */
 static void test_too_much(void)
 {
 	const char *why;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The journal's format on a medium in memory: what is written comes back, over
- * the end of the ring and over compactions; an end that is not whole is cut; what
- * was durable and is gone is noticed; what is somebody else's is left alone.
+ * The journal's format, on a disk in memory. Records must be replayed across ring wraps and
+ * compactions, a torn tail must be cut off, lost durable records must be detected, and foreign
+ * data must be left alone.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -17,7 +17,7 @@
 
 /* ---- tests ------------------------------------------------------------------- */
 
-/* Opening it is refused with @want, and a sentence. */
+/* Opening the journal must fail with @want and an error message. */
 static void refused_for(u32 self, u64 bytes, u64 need, int want, const char *what)
 {
 	const char *why = NULL;
@@ -91,7 +91,7 @@ static void peek(int want, const char *what)
 	ok(err == want && why, "%s%s%s", what, err ? ": " : "", err ? why : "");
 }
 
-/* The newer superblock, which counts: as @n replicas. */
+/* Set the number of replicas in the newer superblock, which is the one in effect. */
 static void set_n(u32 n)
 {
 	__le32 v = cpu_to_le32(n);
@@ -140,7 +140,7 @@ static void test_no_memory(void)
 	refused(JOURNALS_SELF, SIZE, -ENOMEM, "no memory");
 	journals_begin(&j);
 	journals_append_sync(&j, 0, 3);
-	alloc_fail(2);		/* behind the journal's own; record 0 needs none */
+	alloc_fail(2);		/* the second allocation; record 0 needs none */
 	ok(journals_holds(&j, 0, 1, -ENOMEM), "no memory for a record's message");
 	alloc_fail(0);
 	ok(journals_holds(&j, 0, 3, 0), "... which is there the next time");
@@ -153,7 +153,7 @@ struct bad_record {
 	const char *what;
 	size_t off;		/* a __le32, or the code */
 	u32 value;
-	u32 cut;		/* bytes less than there are */
+	u32 cut;		/* bytes to remove */
 };
 
 #define FIELD(field)	offsetof(struct pbft_record_disk, field)
@@ -247,7 +247,7 @@ static void test_records(void)
 	pbft_journal_close(&j);
 }
 
-/* The last frame is there in part; it had not been waited for. */
+/* The last frame is partly written, and its sync had not completed. */
 static void test_torn(void)
 {
 	struct pbft_journal j;
@@ -270,7 +270,7 @@ static void test_torn(void)
 	ok(good == n && n, "a frame cut off at any of its %u sectors is left out, and writing goes on there", n);
 }
 
-/* Of two frames under way the first is lost and then written anew, with something else. */
+/* Of two unsynced frames the first is lost, and is then rewritten with other content. */
 static void test_left_over(void)
 {
 	struct pbft_journal j;
@@ -374,7 +374,7 @@ static int third_is_wrong(void *arg, const struct pbft_record *rec)
 	return rec->view == 2 ? -EILSEQ : 0;
 }
 
-/* Reading it ends with @want after @count records. */
+/* The replay must end with @want after @count records. */
 static void ends(int want, u64 count, const char *what)
 {
 	const char *why = NULL;
@@ -396,13 +396,13 @@ static void test_refused_record(void)
 	journals_append_sync(&j, 0, 5);
 	pbft_journal_close(&j);
 	ends(-EILSEQ, 2, "who reads may refuse a record");
-	/* the chain goes on from another digest then: it is the last one */
+	/* This changes the digest chain, which is harmless because the frame is the last one. */
 	medium.data[RING + JOURNALS_FRAME_RECORDS + FIELD(code)] = PBFT_REC_MAX;
 	journals_sign_frame(RING);
 	ends(-EBADMSG, 0, "a whole frame with a record that is none");
 }
 
-/* The last frame of the ring says that it goes on beyond its end. */
+/* The last frame claims to extend beyond the end of the ring. */
 static void test_beyond_end(void)
 {
 	const __le32 len = cpu_to_le32(2 * BLOCK);
@@ -421,7 +421,7 @@ static void test_beyond_end(void)
 	pbft_journal_close(&j);
 }
 
-/* Any byte of the medium may be anything: no crash, no wrong record. */
+/* Corrupting any byte of the disk must cause neither a crash nor a wrong record. */
 static void test_bytes(void)
 {
 	u64 seed = 1, i, wrong = 0;

@@ -22,7 +22,7 @@
 #define C100 "[Client]\nId = 100\nPublicKey = @e\n"
 #define HEAD "[Cluster]\nId = 7\n"	/* 2 lines */
 
-/* @x becomes the base64 of 32 bytes x. */
+/* Replace each @x with the base64 of 32 bytes x. */
 static char *expand(const char *text)
 {
 	char *out = malloc(strlen(text) * (PBFT_KEY_TEXT_LEN + 1) + 1), *p = out;

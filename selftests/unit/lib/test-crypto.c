@@ -82,7 +82,7 @@ static size_t repeat(u8 *out, const char *hex, int times)
 	return len;
 }
 
-/* @mac is that of @len bytes under @k, which takes no other. */
+/* Check that @mac is valid for these @len bytes under @k, and that altered ones are rejected. */
 static void test_refuses(const struct pbft_mac_key *k, const u8 *data, size_t len,
 			 u8 mac[PBFT_MAC_LEN])
 {
@@ -120,7 +120,7 @@ static void test_hmac(void)
 	test_refuses(&k, data, dlen, mac);
 }
 
-/* Key 00 01 .. 0f, of the message 00 01 .. so long. */
+/* The key is 00 01 .. 0f, and the message is 00 01 .. up to the given length. */
 static const struct {
 	u32 len;
 	const char *mac;
@@ -148,7 +148,7 @@ static void test_siphash_vectors(void)
 
 	for (i = 0; i < 64; i++)
 		data[i] = i;
-	/* what comes after the first 16 bytes of a derived key is of no account */
+	/* Only the first 16 bytes of a derived key are used. */
 	memcpy(key, data, 32);
 	pbft_mac_key_set(&k, PBFT_MAC_SIPHASH, key, sizeof(key));
 	for (i = 0; i < 64; i++)
@@ -246,7 +246,7 @@ static void test_x25519(void)
 	   !memcmp(out, zero, 32), "a point of order 8 is refused");
 }
 
-/* Two nodes that derive each for itself must meet, direction by direction. */
+/* Two nodes that derive their keys independently must agree on the key for each direction. */
 static void test_pair_keys(enum pbft_mac_kind kind)
 {
 	struct pbft_pair_id ab = { 0x1122334455667788, 3, 1, 100, kind };

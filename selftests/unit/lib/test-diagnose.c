@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The sentences for a standstill, of surveys that are made up: what one liar says is no reason. */
+/* Diagnosis of stalls from mock health reports. One Byzantine replica's claim is not evidence. */
 #include "lib/health/diagnose.h"
 #include "../tap.h"
 
@@ -23,7 +23,7 @@ static bool has(const char *text, const char *words)
 	return words ? !!strstr(text, words) : !text[0];
 }
 
-/* NULL: nothing is said. */
+/* With NULL, expect no diagnosis. */
 static bool replica_reports(const char *reason, const char *differs)
 {
 	struct pbft_why why;

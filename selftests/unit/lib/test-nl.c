@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What libpbft says to the kernel and makes of its refusals. The kernel is made up here, as
- * a module that knows attributes up to some number only.
+ * What the netlink library sends, and how it reports errors. The mock kernel knows attributes
+ * only up to a given number, like an older module.
  */
 #include <errno.h>
 #include <string.h>
@@ -16,7 +16,7 @@ static struct pbft_nl nl;
 static struct pbft_cluster cluster;
 static const struct pbft_nl_setup setup = { .cluster = &cluster };
 static int known;		/* the last attribute that the module has */
-static u32 asked, taken;	/* messages; attributes of the one that was not refused */
+static u32 asked, taken;	/* messages sent; attributes in the accepted one */
 
 /* What netlink's general checks answer to @attr in @sent. */
 static int refuse(const struct nlmsghdr *sent, const struct nlattr *attr, const char *words)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* When a daemon spins, by a clock of the test's. */
+/* When a daemon busy-polls, tested with a simulated clock. */
 #include "lib/util/spin.h"
 #include "../tap.h"
 

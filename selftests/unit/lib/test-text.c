@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Text as people save it, and times as they write them. */
+/* Text files in the encodings that editors save, and the parsing of durations. */
 #include <stdlib.h>
 
 #include "lib/config/cluster.h"

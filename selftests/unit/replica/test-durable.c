@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Userspace replicas with journals, in one process: all die at once in mid-load
- * and resume; a torn end is cut; lost records are recognised and make a replica
- * one that has forgotten, which recovers by itself; so does an old copy, of which
- * the others tell, and a crash in mode async, though not a restart in good order. The
- * ring is compacted.
+ * Userspace replicas with journals, in one process. All crash at once under load and resume, a
+ * torn tail is cut off, and the ring is compacted. A replica stops voting and then recovers by
+ * itself after losing records, after a rollback that its peers detect, and after a crash in mode
+ * async, but not after an orderly restart.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +24,7 @@
 #define STEP	(2 * MS)
 #define RING_AT	(2 * PBFT_JOURNAL_BLOCK)
 
-/* The state of a node is durable: what a database with --sync always would be. */
+/* A node's state is durable, like a database with --sync always. */
 struct node {
 	u32 id;
 	struct pbft_replica *r;
@@ -35,7 +34,7 @@ struct node {
 	struct pbft_digest state;	/* hash over all executed, in order */
 	u64 ops;
 	u64 first_time;			/* agreed time of the first batch with requests */
-	bool forgot;			/* when it started, and has not recovered */
+	bool forgot;			/* lost its votes at startup, and has not recovered */
 };
 
 static struct test_cluster tc;
@@ -142,7 +141,7 @@ static const char *path_of(u32 i)
 	return path;
 }
 
-/* With what is durable: the journal, and the application's state. */
+/* Start a node from its journal and its application's state. */
 static bool start(u32 i, bool genesis)
 {
 	struct node *n = &nodes[i];
@@ -251,7 +250,7 @@ static void show_replicas(void)
 	}
 }
 
-/* Turn until @done. */
+/* Run the event loops until @done. */
 static bool run(bool (*done)(void))
 {
 	u64 limit = now_ns() + LIMIT;
@@ -325,7 +324,7 @@ static bool all_answered(void)
 	return answered == sent;
 }
 
-/* Operations, and more of them on their way when it returns. */
+/* Run operations, and leave some in flight on return. */
 static bool load(u32 count)
 {
 	enough = answered + count;
@@ -337,7 +336,7 @@ static bool finish_load(void)
 	return run(all_answered) && !failed && run(all_even);
 }
 
-/* They do once the replicas have each other's STATUS. A short load may end before that. */
+/* Early votes start once the replicas have exchanged STATUS, which a short load may not reach. */
 static bool votes_left_early(void)
 {
 	some_answered();
@@ -363,7 +362,7 @@ static void test_crash_of_all(void)
 	   (unsigned long long)before, (unsigned long long)journal(0).stats.syncs);
 	for (i = 0; i < N; i++)
 		crash(i);
-	/* a boot script says genesis each time */
+	/* A boot script passes genesis at every start. */
 	ok(start_all(PBFT_JOURNAL_SYNC, true), "all crash in mid-load and start again");
 	ok(none_forgot(), "none has forgotten");
 	ok(status(0).view == view && status(3).view == view, "all in the same view");
@@ -371,7 +370,7 @@ static void test_crash_of_all(void)
 	   "records were replayed");
 	ok(load(100), "work goes on");
 	ok(finish_load(), "every operation is answered, all states are equal");
-	/* this service has no sessions: what is sent again, is executed again */
+	/* This service has no sessions, so a retransmitted operation executes again. */
 	ok(nodes[0].ops >= sent, "each operation was executed");
 }
 
@@ -415,10 +414,7 @@ static void test_torn(void)
 
 	ok(load(100) && last_frame(3, &at), "a replica crashes");
 	crash(3);
-	/*
-	 * As one that was begun when the power failed, of which nobody was
-	 * promised anything.
-	 */
+	/* Make it look like a frame that a power cut has torn before it became durable. */
 	ok(overwrite(3, at + 64, 0xa5, 16), "and its last frame is not whole");
 	ok(start(3, false), "it starts");
 	ok(!nodes[3].forgot, "and has not forgotten");
@@ -547,7 +543,7 @@ static off_t size_of(const char *path)
 	return stat(path, &st) ? -1 : st.st_size;
 }
 
-/* What was made for a replica that did not begin. */
+/* A journal created for a replica that fails to start is removed again. */
 static void test_undo(void)
 {
 	enum pbft_journal_was was;
@@ -623,7 +619,7 @@ static void test_use(void)
 	end();
 }
 
-/* Replica 3 has a blank journal and no state, and replica 2 stays away. */
+/* Replica 3 has a blank journal and no state, and replica 2 stays down. */
 static void test_next_epoch(void)
 {
 	struct pbft_log_head head = { .seq = 800 };
@@ -662,7 +658,7 @@ static void test_next_epoch(void)
 	end();
 }
 
-/* A bind that is refused tells the core the time, as any message does. */
+/* A refused bind advances the core's clock, as any message does. */
 static bool pestered_into_next_view(void)
 {
 	u32 i;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Userspace replicas in one process, on loopback, with a service that hashes what it executes, and
- * with odd replicas before it is committed: agreement, large operations, a primary that dies, one
- * that equivocates, datagrams between daemons, key generations, hostile datagrams.
+ * Userspace replicas in one process, on loopback. The service hashes what it executes, and
+ * odd-numbered replicas execute tentatively. The tests cover agreement, large operations, a dead
+ * primary, an equivocating primary, datagrams between daemons, key generations and hostile
+ * datagrams.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -35,7 +36,7 @@ struct node {
 static struct test_cluster tc;
 static struct node nodes[TEST_N_MAX];
 static struct pbft_client *client;
-static u32 confused;		/* what a replica was asked that it had not offered */
+static u32 confused;		/* requests for features that the replica did not offer */
 
 /* ---- the service ------------------------------------------------------------------ */
 
@@ -106,7 +107,7 @@ static void peer_recv(void *arg, u32 peer, const void *data, u32 len)
 	memcpy(n->peer_data, data, min(len, (u32)sizeof(n->peer_data)));
 }
 
-/* A primary that proposes another time, so another batch, to odd replicas. */
+/* Equivocate: propose a batch with a different time to the odd-numbered replicas. */
 static struct pbft_buf *equivocate(void *arg, u32 to, struct pbft_buf *msg)
 {
 	const struct pbft_hdr *h = (const void *)msg->data;
@@ -198,7 +199,7 @@ static void turn(void)
 	pbft_client_poll(client, 0);
 }
 
-/* Turn until @done, at most @limit ns. */
+/* Run the event loops until @done, for at most @limit ns. */
 static bool run(bool (*done)(void), u64 limit)
 {
 	u64 end = now_ns() + limit;
@@ -267,7 +268,7 @@ static bool all_even(void)
 
 /* ---- tests ------------------------------------------------------------------------------ */
 
-/* Large batches make few numbers. Heartbeats bring the rest. */
+/* Large batches use few sequence numbers, so heartbeats fill the checkpoint interval. */
 static bool stable_in_view_0(void)
 {
 	struct pbft_status st;
@@ -278,7 +279,7 @@ static bool stable_in_view_0(void)
 
 static void test_agreement(void)
 {
-	/* this service has no sessions, so a busy machine must not make anybody ask again */
+	/* This service has no sessions, so use a long timeout to prevent retransmissions. */
 	ok(start_all(4, "Timeout = 60s\nHeartbeat = 100ms\n"),
 	   "four replicas start");
 	ok(submit(1, 10, 20000 * MS), "one operation");
@@ -439,7 +440,7 @@ static bool heard_wrong_macs(void)
 	return stats(3).drops[PBFT_DROP_MAC] > 10;
 }
 
-/* All by HMAC; then one who goes by the default while the others do not. */
+/* All replicas use HMAC, and then one uses the default MAC while the others do not. */
 static void test_hmac(void)
 {
 	ok(start_all(4, "Timeout = 5s\nMac = hmac(sha256)\n") &&

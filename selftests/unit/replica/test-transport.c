@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Several clients on one transport, against replicas in this process whose service
- * gives back what it is given: everybody gets his own answers, with and without the
- * kernel cutting and joining packets, when it refuses to, under loss, with forged,
- * misdirected and foreign datagrams, and when clients come and go.
+ * Several clients on one transport, against echo replicas in this process. Each client must get
+ * its own answers: with and without GSO and GRO, when the kernel rejects them, under loss, with
+ * forged, misdirected and foreign datagrams, and while clients come and go.
  */
 #include <errno.h>
 #include <netinet/in.h>
@@ -23,7 +22,7 @@
 #define OPS		120u		/* of each client */
 #define LARGE		6000u		/* bytes: several fragments */
 
-/* Whatever its headers call them. */
+/* Defined here because the system's headers may lack them. */
 #define OPT_SEGMENT	103
 #define OPT_GRO		104
 
@@ -36,10 +35,10 @@ int __wrap_sendmmsg(int fd, struct mmsghdr *msg, unsigned int n, int flags);
 
 /* How the kernel behaves. */
 static bool old_kernel;		/* knows neither option */
-static bool refuses;		/* ... to cut packets, after all */
+static bool refuses;		/* accepts the option, but fails to send with GSO */
 static bool clock_went_back;	/* by an hour */
 
-/* How the replicas do. */
+/* How the replicas behave. */
 static u32 lose_percent;
 static u32 misdirect_to;	/* a client that replica 0 names in all replies */
 
@@ -54,7 +53,7 @@ static struct test_cluster tc;
 static struct pbft_replica *replicas[N];
 static struct pbft_transport *transport;
 static struct user users[CLIENTS];
-static bool joins;		/* this kernel cuts and joins packets */
+static bool joins;		/* this kernel supports GSO and GRO */
 
 /* ---- the kernel ------------------------------------------------------- */
 
@@ -123,7 +122,7 @@ static void fetch_state(void *arg, const struct pbft_log_head *head,
 	pbft_replica_state_installed(*(struct pbft_replica **)arg, head->seq, app);
 }
 
-/* What goes to clients gets lost, or names another one. */
+/* Drop replies, or address them to another client. */
 static struct pbft_buf *to_clients(void *arg, u32 to, struct pbft_buf *msg)
 {
 	struct pbft_hdr *h = (void *)msg->data;
@@ -215,7 +214,7 @@ struct op {
 	u32 number, len;
 };
 
-/* Nobody else's, and not another of the same client's. */
+/* Generate a payload that is unique to this client and operation. */
 static void fill(const struct op *op, u8 *out)
 {
 	u32 i;
@@ -263,7 +262,7 @@ static u32 length(u32 number, bool large)
 	return large && number % 8 == 3 ? LARGE : 8 + number % 5 * 40;
 }
 
-/* All users' operations, to the end. */
+/* Run the operations of all clients to completion. */
 static bool load(u32 count, bool large)
 {
 	u64 end = now_ns() + PATIENCE;
@@ -315,7 +314,7 @@ static struct pbft_replica_stats replica_stats(u32 i)
 	return st;
 }
 
-/* Late votes are dropped where all is well. */
+/* Count the drops, without late votes, which are normal. */
 static u64 drops(void)
 {
 	u64 sum = 0;
@@ -417,7 +416,7 @@ static void throw(const void *data, u32 len)
 	close(fd);
 }
 
-/* A well-formed reply from nobody we know, with a MAC of zeros. */
+/* Send a well-formed reply from an unknown address, with a MAC of zeros. */
 static void throw_reply(u32 client)
 {
 	struct pbft_wire_id id = { 0x5eed, tc.cluster.cfg.epoch, N };
@@ -469,7 +468,7 @@ static void test_foreign(void)
 		throw_fragment(0, users[1].id);
 		turn();
 	}
-	/* the forged one has opened the way for no other */
+	/* The forged reply must not have made its sender trusted. */
 	before = stats().strangers;
 	throw_fragment(512, users[1].id);
 	ok(load(10, true) && replies_bad(1) >= bad + 100 &&
@@ -490,7 +489,7 @@ static void test_misdirected(void)
 	stop();
 }
 
-/* Until @u, on a transport of its own, has heard of all that it submitted. */
+/* Run until all operations of @u, which has its own transport, have completed. */
 static void settle(const struct user *u, struct pbft_transport *own)
 {
 	u64 end = now_ns() + PATIENCE;
@@ -533,7 +532,7 @@ static void test_same_id(void)
 	stop();
 }
 
-/* Its clock gives a number below that of its session before. */
+/* The client's clock yields a session number below its previous one. */
 static void test_clock_went_back(void)
 {
 	struct pbft_transport *other;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the log says of two states that should be one, when theirs takes the place of ours. */
+/* What is logged about the differences when a fetched state replaces a diverged one. */
 #include <stdio.h>
 #include <unistd.h>
 

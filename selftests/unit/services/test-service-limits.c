@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * System calls that a service does not have, where Landlock does not keep signals from others.
- * On x86 also those of 32-bit programs, which any program can make.
+ * System calls that are denied to a service if Landlock cannot scope signals. On x86 this
+ * includes the 32-bit calls, which any program can make.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -41,7 +41,7 @@ static bool has_32(void)
 	int status;
 
 	if (!pid)
-		_exit(call32(20, 0, 0) != getpid());	/* SIGSEGV without them */
+		_exit(call32(20, 0, 0) != getpid());	/* SIGSEGV if there are no 32-bit calls */
 	return waitpid(pid, &status, 0) == pid && !status;
 }
 

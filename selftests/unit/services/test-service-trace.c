@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Which operation differs: three other replicas answer, of which one may say anything. */
+/* Finding the operation that diverged, by querying three replicas of which one may be Byzantine. */
 #include <stdio.h>
 #include <unistd.h>
 
@@ -17,7 +17,7 @@ struct entry {
 static const struct pbft_service_ops service = { .name = "test", .refuses = true };
 static struct pbft_store ours, theirs;
 static struct pbft_trace trace, peer;
-static u32 asked[4];		/* questions to each, since the last look */
+static u32 asked[4];		/* queries to each since the last check */
 static struct {
 	struct pbft_xfer_hdr head;
 	struct entry entries[64];
@@ -57,7 +57,7 @@ static void execute(struct pbft_store *st, u64 seq, const char *result)
 	}
 }
 
-/* @from answers our last question to it, as @theirs is; @lie: from there on sums are wrong. */
+/* @from answers our last query from the store @theirs. Its digests are false from @lie on. */
 static void answers(u32 from, u64 lie)
 {
 	const struct pbft_xfer_hdr question = {
@@ -139,7 +139,7 @@ int main(void)
 	pbft_trace_start(&trace, 0, 50);
 	ok(trace.peers[1].seq == 46, "what a fetched state has replaced is not searched again");
 
-	execute(&ours, 40, "right");	/* the states are one again, and go on from there */
+	execute(&ours, 40, "right");	/* The states match again, and continue from there. */
 	ok(!pbft_traced_from(&ours, 41, 0, 0) && pbft_traced_from(&ours, 40, 3, 0), "what was executed again counts");
 	for (seq = 41; seq <= 6000; seq++)
 		execute(&ours, seq, "right");

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Services in a process of their own: what they may do to the state, what is refused, what
- * ends a replica, and whose a database is. odd_service.py does what its operations say.
+ * Services in their own process: how they may change the state, what is refused, what stops a
+ * replica, and which service owns a database. odd_service.py executes the commands in each
+ * operation.
  */
 #include <errno.h>
 #include <signal.h>
@@ -12,7 +13,7 @@
 #include "../tap.h"
 
 #define PROGRAM	"selftests/unit/odd_service.py"
-#define LONG	120000	/* ms: nobody waits for it but on a busy machine */
+#define LONG	120000	/* ms; only a busy machine comes near it */
 #define LONG_KEY "0123456789012345678901234567890123456789012345678901234567890123"
 
 static const struct pbft_service_ops *service;
@@ -174,7 +175,7 @@ static void test_hello(void)
 	   pbft_service_exec(&service, &folder, err, sizeof(err)) == -EACCES, "nor: %s", err);
 }
 
-/* The second operation of a batch fails: the replica is to stop, and says where. */
+/* The second operation of a batch fails. The replica must stop, and name the operation. */
 static void test_failures(void)
 {
 	static const struct {
@@ -200,7 +201,10 @@ static void test_failures(void)
 		const char *const ops[] = { "put f 1", tries[i].op, "put g 1" };
 		char where[80];
 
-		/* where it is to be exhausted, no more than Python needs to begin */
+		/*
+		 * Where a limit is meant to be hit, set it just above what Python needs to
+		 * start.
+		 */
 		patience = strstr(tries[i].why, "not answered") ? 1000 : LONG;
 		while (start("odd 1", patience) == -ETIMEDOUT)
 			patience *= 2;
@@ -222,8 +226,8 @@ static void test_failures(void)
 }
 
 /*
- * The third operation of four ends the service everywhere, before the first one is answered. It is
- * named with the option that skips it. However often the batch is executed, the state is one.
+ * The third of four operations crashes the service everywhere, before the first is answered. The
+ * error must name it and the option that skips it. Repeating the batch must give the same state.
  */
 static void test_skip(void)
 {

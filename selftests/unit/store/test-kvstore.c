@@ -228,7 +228,7 @@ static void test_determinism(void)
 
 /* ---- several operations of a client in a batch ------------------------------------- */
 
-/* Where the clients are, so that most requests are due and some are not. */
+/* The clients' next request numbers, used to generate mostly valid requests. */
 struct clients {
 	u64 session[4], next[4];
 };
@@ -335,7 +335,7 @@ static void write_file(const char *path, const char *text)
 	fclose(f);
 }
 
-/* As after a power cut: another boot, and no clean end. */
+/* Simulate a power cut: a different boot id, and no clean shutdown. */
 static void fake_crash(const char *name)
 {
 	struct pbft_store *st = test_store(name, 0);
@@ -391,7 +391,7 @@ static void test_refusals(void)
 	refused("b", TEST_CLUSTER, 1, 1, false, "format 7", "an unknown format");
 }
 
-/* An LMDB environment as its first transaction finds it; with a table if it has a name. */
+/* Create a fresh LMDB environment, with one table if @table is given. */
 static void make_env(const char *name, const char *table)
 {
 	const char *path = test_path(name);
@@ -439,7 +439,10 @@ static void test_interrupted(void)
 
 /* ---- other processes that read --------------------------------------------------- */
 
-/* One that is in the midst of reading database @name, as `pbftd --dump-records` is; or -1. */
+/*
+ * Start a process that is reading database @name, like `pbftd --dump-records`. Return its pid or
+ * -1.
+ */
 static pid_t begin_reader(const char *name)
 {
 	const char *path = test_path(name);

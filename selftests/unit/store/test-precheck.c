@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The process that looks at a database before it is used: how it ends, and what follows. */
+/* The child process that checks a database before use: how it can end, and the consequences. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -10,7 +10,7 @@
 #include "../kvstore.h"
 #include "../tap.h"
 
-static int child_signal;	/* that ends it as soon as it begins */
+static int child_signal;	/* kills the child as soon as it starts */
 static bool child_waits;	/* ... or it never ends by itself */
 
 pid_t __real_getppid(void);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* How much replicas let the store hold, when they do not allow the same. */
+/* The store's limit when the replicas are configured with different ones. */
 #include <string.h>
 
 #include "../kvstore.h"
@@ -38,7 +38,7 @@ static void says(u32 peer, u64 bytes)
 	pbft_announce_recv(&room, peer, &h, sizeof(h));
 }
 
-/* The limit in second @s, when the others allow so much. */
+/* Return the limit in second @s, when the peers report these limits. */
 static u64 limit(u32 s, u64 one, u64 two, u64 three)
 {
 	says(1, one);

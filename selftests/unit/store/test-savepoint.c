@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Batches that may have to be taken back. Random lives of a store, in which batches are
- * tried, taken back, set aside by whoever wants the state meanwhile, and kept, beside a
- * model that is only told what is final: both must be the same at every turn.
+ * Tentative batches. In random runs, a store executes batches tentatively, undoes them, sets
+ * them aside for readers, and keeps them. After every step it must equal a model that executes
+ * only final batches.
  */
 #include <stdio.h>
 
@@ -29,7 +29,7 @@ struct life {
 	u64 checkpoint;			/* the last one, and its root */
 	struct pbft_digest root;
 	u32 aside, back, kept, reopened;	/* how often */
-	const char *wrong;		/* what was, or NULL */
+	const char *wrong;		/* the first failure, or NULL */
 };
 
 static void expect(struct life *l, bool good, const char *what)
@@ -43,7 +43,7 @@ static void expect(struct life *l, bool good, const char *what)
 
 /* ---- batches ----------------------------------------------------------------------- */
 
-/* The one that @seq will have; or another, of the same requests with other operations. */
+/* Tentatively execute the batch that @seq will commit, or one with other operations. */
 static int try_batch(struct life *l, u64 seq, bool right)
 {
 	struct pbft_log_head head = { .seq = seq, .time = seq * 1000 };
@@ -136,7 +136,7 @@ static void same_state(struct life *l)
 	       pbft_digest_eq(&a, &b), "the states are the same");
 }
 
-/* The process dies, or ends; the log has what the database has not. */
+/* The process dies or exits, and the log supplies the batches that the database lacks. */
 static void reopen(struct life *l, const char *name)
 {
 	struct pbft_snapshot *s;
@@ -232,7 +232,7 @@ static u32 dirty_pages(const struct pbft_store *st)
 	return count;
 }
 
-/* Keys come again, so that some change after their page is prepared. */
+/* Keys recur, so that some change after their page has been prepared. */
 static void test_prepare(void)
 {
 	struct pbft_store *early = test_store("early", 0), *late = test_store("late", 0);

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Copies of states at checkpoints outlive the process that made them, however it
- * ends: each is byte for byte what it was, the state is not touched by it, and
- * execution goes on as in a store that was never closed.
+ * Snapshots must survive the process that made them, however it ends. Each must be unchanged
+ * byte for byte, the state must be unaffected, and execution must continue as in a store that
+ * was never closed.
  *
- * What lives and dies here are child processes with the store "main". The parent
- * has a store of its own, "twin", whose copies it looks at before any of them is
- * needed. SEED in the environment repeats a random run.
+ * Child processes work on the store "main" and are killed. The parent has a reference store,
+ * "twin", whose snapshots it records in advance. SEED in the environment repeats a random run.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -24,7 +23,7 @@ int __wrap_mdb_txn_commit(struct MDB_txn *txn);
 
 static u32 commits, die_at;	/* 0: never */
 static bool die_before;
-static pid_t mortal;		/* and none of its children */
+static pid_t mortal;		/* the process to kill, but not its children */
 
 int __wrap_mdb_txn_commit(struct MDB_txn *txn)
 {
@@ -96,7 +95,7 @@ static int live(const struct life *l)
 	return 0;
 }
 
-/* Return its exit status; 77: it died as it was told to. */
+/* Return the child's exit status, which is 77 if it died at the planned point. */
 static int run(const struct life *l)
 {
 	int status;
@@ -166,7 +165,7 @@ static void test_random(void)
 	ok(!failed, "lives of any length, with any end");
 }
 
-/* Killed at each commit, before and after, of opening and of a few checkpoints. */
+/* Kill the process before and after each commit of the opening and of a few checkpoints. */
 static void test_commits(void)
 {
 	u64 begin = 3 * K + 3, end = 5 * K + 2;
@@ -220,7 +219,7 @@ static struct pbft_store *made(const char *name, u64 seq)
 	return st;
 }
 
-/* As a version without undo log leaves it. */
+/* A database as a version without the undo log leaves it. */
 static void test_older(void)
 {
 	struct pbft_store *st = made("older", 2 * K + 2);
@@ -242,7 +241,7 @@ static void test_older(void)
 	ok(copies_right(st, 3 * K, 4 * K) && st->n_snapshots == 2,
 	   "which outlive the process");
 
-	/* the earlier version again: it changes the state, and no more */
+	/* Act as the earlier version again, which changes the state but not the undo log. */
 	st->undo.pos.on = false;
 	go(st, 4 * K + 3, 0);
 	pbft_store_commit(st);
@@ -258,7 +257,7 @@ static void test_older(void)
 
 enum damage { CUT, TABLE, ROOT, MISSING, KEY, LENGTH };
 
-/* Damage chunk @part of the copy at @seq, or its root. */
+/* Damage chunk @part of the snapshot at @seq, or its root. */
 static void damage(struct pbft_store *st, enum damage what, u64 seq, u32 part)
 {
 	u8 key[PBFT_UNDO_KEY + 1] = { [6] = seq >> 8, [7] = seq, [11] = part };
@@ -294,7 +293,7 @@ static void test_damage(void)
 	static const struct {
 		enum damage what;
 		u32 part;
-		u64 left;	/* the first copy that is not lost */
+		u64 left;	/* the first snapshot that survives */
 		const char *text;
 	} cases[] = {
 		{ CUT, 1, 4 * K, "a chunk that is cut off" },
@@ -411,7 +410,7 @@ static void test_install(void)
 	pbft_store_close(st);
 }
 
-/* Back to a state that has been passed; the same checkpoint twice; very many. */
+/* Test a return to an earlier state, a repeated checkpoint, and very many checkpoints. */
 static void test_numbers(void)
 {
 	struct pbft_store *st = made("numbers", 5 * K);

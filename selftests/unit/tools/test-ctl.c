@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl with a kernel that is made up here: what is left of a journal when the kernel
- * refuses to use it, what ends a wait, and what a change would come to.
+ * pbftctl with a mock kernel: what remains of a journal that the kernel refuses, what ends a
+ * wait, and what a configuration change would do.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +21,7 @@ int __real_main(int argc, char **argv);
 int __wrap_main(int argc, char **argv);
 
 static char dir[] = "/tmp/pbft-ctl-XXXXXX";
-static char said[4096];		/* by the last pbftctl */
+static char said[4096];		/* output of the last pbftctl */
 
 /* ---- the kernel ------------------------------------------------------------------- */
 
@@ -32,7 +32,7 @@ struct pbft_nl {
 static struct {
 	int up;			/* what UP returns, and whether it has the journal */
 	bool keeps;
-	u32 gets;		/* so often GET says that a recovery is running, then this */
+	u32 gets;		/* number of GETs that report a running recovery */
 	u32 state, recovery;
 	const char *conf;	/* the cluster file of the instance */
 } kernel;
@@ -45,7 +45,7 @@ int pbft_nl_connect(struct pbft_nl **nl, const char *path, bool events, char *er
 	return 0;
 }
 
-/* Nothing is ever heard of. */
+/* No event ever arrives. */
 int pbft_nl_events_recv(struct pbft_nl *nl, pbft_nl_event_fn fn, void *arg)
 {
 	return 0;
@@ -247,7 +247,7 @@ static void test_reader_gone(void)
 	ok(c == '\n' && WIFEXITED(status) && !WEXITSTATUS(status), "monitor ends when its reader is gone");
 }
 
-/* The cluster file with another value of @key, or an @old text in place of another. */
+/* Return the cluster file with a setting or the text @old replaced. */
 static const char *changed(const char *conf, const char *old, const char *new)
 {
 	static char path[64];

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
-"""A service: a key-value store where each key is written once. Clients of the usual one use it."""
+"""A service: a write-once key-value store, compatible with the standard key-value clients."""
 from struct import pack, unpack_from
 from pbft import service
 

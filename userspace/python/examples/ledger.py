@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
-"""A service: `pay WHOM AMOUNT` moves money between clients. Only the bank can owe some."""
+"""A service: `pay WHOM AMOUNT` moves money between clients. Only the bank may be overdrawn."""
 from re import fullmatch
 from pbft import service
 

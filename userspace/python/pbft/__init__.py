@@ -28,9 +28,10 @@ __all__ = ["AsyncClient", "Canceled", "Client", "ConfigurationError", "Error", "
 
 
 def __getattr__(name: str) -> object:
-    """Load clients when they are asked for: services need neither ctypes nor asyncio.
+    """Import the clients lazily, because services need neither ctypes nor asyncio.
 
-    Where memory may not become code, as in the systemd units, ctypes before Python 3.11 fails.
+    Before Python 3.11, ctypes fails if writable executable memory is denied, as in the
+    systemd units.
     """
     module = {"AsyncClient": ".aio", "Client": ".client"}.get(name)
     if not module:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""Keys, values and operations, as clients and services have them."""
+"""Conversion of keys, values and operations, for clients and services."""
 from __future__ import annotations
 
 from struct import pack
@@ -18,7 +18,7 @@ LONG_RESULT = f"a result has at most {OPERATION_MAX} bytes"
 
 
 def to_bytes(data: Data) -> bytes:
-    """Text stands for its UTF-8."""
+    """Return bytes unchanged, and encode text as UTF-8."""
     if isinstance(data, str):
         return data.encode()
     if isinstance(data, (bytes, bytearray, memoryview)):
@@ -33,5 +33,5 @@ def printable(data: bytes) -> str:
 
 
 def string(data: bytes) -> bytes:
-    """Its length, and the bytes."""
+    """Return the bytes prefixed with their length."""
     return pack("<I", len(data)) + data

@@ -21,13 +21,13 @@ _OK, _NOT_FOUND, _CONFLICT, _INVALID = range(4)
 
 @dataclass(frozen=True)
 class Operation(Generic[T]):
-    """What is sent, and a function of the code and the rest that come back."""
+    """An encoded operation, and a function that decodes the status code and data of its result."""
     data: bytes
     way: Way
     meaning: Callable[[int, bytes], T]
 
     def result(self, answer: Answer) -> T:
-        """Return what came of it, or raise why nothing did."""
+        """Return the decoded result, or raise the error that it reports."""
         if isinstance(answer, Refused):
             result = answer.result
             if result[:1] != bytes([_INVALID]):
@@ -65,7 +65,7 @@ def _value(value: Data) -> bytes:
 
 
 def _take(data: bytes, at: int) -> tuple[bytes, int]:
-    """Return the string at a place, and the place behind it."""
+    """Return the string at an offset, and the offset after it."""
     end = at + 4 + int(unpack_from("<I", data, at)[0])
     if end > len(data):
         raise IndexError
@@ -102,7 +102,7 @@ Page = tuple[list[tuple[bytes, bytes]], bool]
 
 
 def page(prefix: Data, after: Data) -> Operation[Page]:
-    """Read records, as many as fit; and whether there are more."""
+    """Read as many records as fit, and whether there are more."""
     start, behind = to_bytes(prefix), to_bytes(after)
     if max(len(start), len(behind)) > KEY_MAX:
         raise ValueError(LONG_KEY)

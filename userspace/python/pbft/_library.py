@@ -38,7 +38,7 @@ _FUNCTIONS = {
 
 @functools.lru_cache(maxsize=None)
 def library() -> ctypes.CDLL:
-    """Load it once, and not before a client needs it."""
+    """Load the library once, when the first client needs it."""
     try:
         lib = ctypes.CDLL(NAME)
         for name, (result, arguments) in _FUNCTIONS.items():

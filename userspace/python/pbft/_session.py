@@ -24,7 +24,7 @@ _CLASSES = {errno.ETIMEDOUT: Timeout, errno.ESTALE: Replaced, errno.ECANCELED: C
 
 
 class Way(enum.Enum):
-    """What the cluster is asked for."""
+    """The kind of a request."""
     CALL = enum.auto()
     READ = enum.auto()
     APPEND = enum.auto()
@@ -33,32 +33,32 @@ class Way(enum.Enum):
 
 @dataclass
 class Request:
-    """One question to the cluster. APPEND gets a ticket when it is handed over, RESULT has one."""
+    """One request. APPEND gets a ticket when it is submitted, and RESULT carries one."""
     way: Way
     operation: bytes = b""
     ticket: int = 0
 
 
 class Logged(bytes):
-    """An answer that is no result: the operation's order is final."""
+    """The answer that an operation's order is final, without its result."""
 
 
 def result_of(answer: Answer) -> bytes:
-    """Return it, or raise why there is none."""
+    """Return the result, or raise the error."""
     if isinstance(answer, Error):
         raise answer
     return answer
 
 
 def check_timeout(timeout: Optional[float]) -> Optional[float]:
-    """Return it if it is one: seconds, or None for ever."""
+    """Validate and return a timeout: seconds, or None for no limit."""
     if timeout is not None and not timeout > 0:
         raise ValueError(f"timeout is {timeout}: more than 0 seconds are wanted, or None")
     return timeout
 
 
 def find(what: str, given: Optional[Path], variable: str, path: str) -> str:
-    """Name the file that the tools would take: the one given, the variable's, or the usual one."""
+    """Choose a file as the tools do: the argument, the environment variable, or the default."""
     if given is not None:
         return os.fspath(given)
     named = os.environ.get(variable)
@@ -73,7 +73,7 @@ def find(what: str, given: Optional[Path], variable: str, path: str) -> str:
 
 
 class Session:
-    """A client of libpbft's, for one thread at a time."""
+    """A libpbft client, for one thread at a time."""
 
     def __init__(self, cluster: Optional[Path], key: Optional[Path]) -> None:
         self._client = ctypes.c_void_p()
@@ -116,7 +116,7 @@ class Session:
         self.id: int = number.value
 
     def close(self) -> None:
-        """What is outstanding is answered by Canceled, before this returns."""
+        """Close the session. Outstanding requests complete with Canceled before this returns."""
         client, self._client = self._client, ctypes.c_void_p()
         if client:
             self._lib.pbft_client_close(client)
@@ -140,7 +140,7 @@ class Session:
 
     def submit(self, request: Request, timeout: Optional[float],
                done: Callable[[Answer], None]) -> bool:
-        """Hand over an operation, for which done is called once. False: there is no room."""
+        """Submit a request; done is called once for it. Return False if the window is full."""
         if self._abandoned:
             raise Replaced("another thread was using this client during fork(): open a client in "
                            "each process, each with its own key")
@@ -176,11 +176,11 @@ class Session:
         return int(submit(*arguments))
 
     def fileno(self) -> int:
-        """What to wait for: the descriptor is readable ..."""
+        """Return the descriptor to poll for reading."""
         return int(self._lib.pbft_client_fd(self._client))
 
     def deadline(self) -> int:
-        """... or this time of time.monotonic_ns() has come. NEVER: there is none."""
+        """Return the next deadline in time.monotonic_ns(), or NEVER if there is none."""
         return int(self._lib.pbft_client_deadline(self._client))
 
     def poll(self) -> bool:

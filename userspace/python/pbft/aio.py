@@ -22,14 +22,14 @@ T = TypeVar("T")
 
 @dataclass
 class _Job:
-    """An operation that waits for its turn."""
+    """An operation that is queued for submission."""
     request: Request
     end: Optional[float]                # of the loop's time
     answer: asyncio.Future[Answer]
 
 
 class AsyncClient:
-    """As Client, but its methods are coroutines, and any number of them may be under way.
+    """Like Client, but its methods are coroutines, and any number of them may run concurrently.
 
     The cluster executes them in the order in which they were called. One that is cancelled may
     still execute. A client belongs to the event loop that it was first used in. After fork() the
@@ -53,7 +53,7 @@ class AsyncClient:
         await self.close()
 
     async def close(self) -> None:
-        """End the session; what is under way ends with Canceled. A second time does nothing."""
+        """Close the session; outstanding operations raise Canceled. Closing twice is harmless."""
         if self._timer:
             self._timer.cancel()
         if self._loop and not self._session.closed and not self._loop_is_inherited():
@@ -64,24 +64,25 @@ class AsyncClient:
 
     @property
     def id(self) -> int:
-        """The number of this client in the cluster file."""
+        """The id of this client in the cluster file."""
         return self._session.id
 
     # ---- any service
 
     async def call(self, operation: Data) -> bytes:
-        """Have an operation executed, and return its result."""
+        """Execute an operation, and return its result."""
         return result_of(await self._answer(Request(Way.CALL, to_bytes(operation))))
 
     async def read(self, operation: Data) -> bytes:
-        """Do the same with one that changes nothing, which may be faster."""
+        """Execute a read-only operation, which may be faster than call()."""
         return result_of(await self._answer(Request(Way.READ, to_bytes(operation))))
 
     async def append(self, operation: Data) -> int:
         """Return as soon as the order of an operation is final, with a ticket for result().
 
-        It executes once, and all that is sent later sees it. The service may still refuse it.
-        Refused is raised here only if that is certain first, as it is when there is no room.
+        The operation executes once, and all later operations see it. The service may still
+        refuse it. Refused is raised here only if the refusal is known first, as when the
+        store is full.
         """
         request = Request(Way.APPEND, to_bytes(operation))
         result_of(await self._answer(request))
@@ -111,7 +112,7 @@ class AsyncClient:
 
     async def list(self, prefix: Data = b"",
                    after: Data = b"") -> AsyncIterator[tuple[bytes, bytes]]:
-        """Go through keys and values, for `async for`: see Client.list."""
+        """Iterate over keys and values with `async for`: see Client.list."""
         more = True
         while more:
             records, more = await self._run(_kv.page(prefix, after))
@@ -157,7 +158,7 @@ class AsyncClient:
             job.answer.set_result(answer)
 
     def _admit(self) -> None:
-        """Hand over what waits, as far as there is room."""
+        """Submit queued operations until the window is full."""
         while self._jobs:
             job = self._jobs[0]
             if not job.answer.done() and not self._submit(job):
@@ -175,7 +176,7 @@ class AsyncClient:
             return True
 
     def _plan(self) -> None:
-        """Come back when the session wants it: at once, if it has something to send."""
+        """Schedule the next poll for the session's deadline, or now if it has data to send."""
         assert self._loop
         if self._timer:
             self._timer.cancel()

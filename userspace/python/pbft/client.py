@@ -47,30 +47,31 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """End the session. A second time does nothing."""
+        """Close the session. Closing twice is harmless."""
         with self._lock:
             self._session.close()
 
     @property
     def id(self) -> int:
-        """The number of this client in the cluster file."""
+        """The id of this client in the cluster file."""
         return self._session.id
 
     # ---- any service
 
     def call(self, operation: Data) -> bytes:
-        """Have an operation executed, and return its result."""
+        """Execute an operation, and return its result."""
         return result_of(self._answer(Request(Way.CALL, to_bytes(operation))))
 
     def read(self, operation: Data) -> bytes:
-        """Do the same with one that changes nothing, which may be faster."""
+        """Execute a read-only operation, which may be faster than call()."""
         return result_of(self._answer(Request(Way.READ, to_bytes(operation))))
 
     def append(self, operation: Data) -> int:
         """Return as soon as the order of an operation is final, with a ticket for result().
 
-        It executes once, and all that is sent later sees it. The service may still refuse it.
-        Refused is raised here only if that is certain first, as it is when there is no room.
+        The operation executes once, and all later operations see it. The service may still
+        refuse it. Refused is raised here only if the refusal is known first, as when the
+        store is full.
         """
         request = Request(Way.APPEND, to_bytes(operation))
         result_of(self._answer(request))
@@ -102,10 +103,9 @@ class Client:
         return self._run(_kv.cas(key, old, new))
 
     def list(self, prefix: Data = b"", after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
-        """Go through keys and values in the order of keys: those that begin with prefix and come
-        after the key after.
+        """Iterate in key order over the records whose keys begin with prefix and follow after.
 
-        They are fetched page by page. What others write meanwhile may be among them or not.
+        Records are fetched page by page, so concurrent writes may or may not be included.
         """
         more = True
         while more:
@@ -124,7 +124,7 @@ class Client:
             min(self.timeout, 10**9) * 10**9)
         answers: list[Answer] = []
         with self._lock:
-            # Those that nobody waits for any more keep their place until they are decided.
+            # Abandoned operations keep their slot until they complete.
             while not self._session.submit(request, self.timeout, answers.append):
                 if time.monotonic_ns() >= end:
                     raise Timeout("earlier operations have no answer yet; this one was not sent")
@@ -134,7 +134,7 @@ class Client:
         return answers[0]
 
     def _turn(self, end: int) -> None:
-        """Wait for something to do, and do it. Python handles signals meanwhile."""
+        """Wait for a reply or a deadline, and process it. Python handles signals meanwhile."""
         due = min(self._session.deadline(), end)
         waiter = select.poll()
         waiter.register(self._session.fileno(), select.POLLIN)

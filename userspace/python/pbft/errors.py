@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0
-"""What a client raises. Arguments that make no sense are a ValueError or TypeError."""
+"""The exceptions of clients. Invalid arguments raise ValueError or TypeError."""
 
 
 class Error(Exception):
-    """All others here are this, too."""
+    """The base class of all exceptions in this module."""
 
 
 class ConfigurationError(Error):
-    """The library, the cluster file or the key is missing or no good. The message names it."""
+    """The library, the cluster file or the key is missing or invalid. The message says which."""
 
 
 class Timeout(Error, TimeoutError):
@@ -19,7 +19,7 @@ class Canceled(Error):
 
 
 class Replaced(Error):
-    """Another program runs as the same client, with a later session, which is the one that counts.
+    """Another program has started a newer session with the same client id.
 
     Or another process has used this client since fork().
 
@@ -28,7 +28,7 @@ class Replaced(Error):
 
 
 class UnexpectedAnswer(Error):
-    """The result is none of the key-value store's: the cluster runs another service."""
+    """The result is not from the key-value store: the cluster runs another service."""
 
 
 class Refused(Error):

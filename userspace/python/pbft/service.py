@@ -13,19 +13,19 @@ This one counts how often a name was sent::
 
     service.run("counter", count)
 
-Each replica has the same program and starts it by `pbftd --service exec:PROGRAM`. All must come to
-the same results and the same state. So these follow from the operation, what is known about it,
-and the state alone: no clock, no random numbers, no files, no network, no order of a set, and
-nothing kept in memory from one operation to the next.
+Each replica starts the same program with `pbftd --service exec:PROGRAM`. All must compute the
+same results and state, so these may depend only on the operation, its metadata and the state.
+Do not use a clock, random numbers, files, the network or the order of a set, and keep nothing
+in memory between operations.
 
-What the function returns is the operation's result. If it raises an exception the operation is
-refused, and nothing of what it has written stays. The client then gets the text of a Refuse, and of
-any other exception the name alone, for its text may differ between machines. The log of pbftd has
-its traceback, once for each place.
+The function's return value is the operation's result. If it raises an exception, the
+operation is refused and its writes are discarded. The client gets the text of a Refuse, but
+only the name of any other exception, because that text may differ between machines. pbftd
+logs the traceback once for each source location.
 
-A MemoryError, RecursionError or OSError ends the process, and with it this replica: another machine
-may have more memory. Whoever may send operations can send any bytes. So look at their size
-and depth before you take them apart.
+A MemoryError, RecursionError or OSError terminates the process and this replica, because
+another machine may have more memory. Clients can send arbitrary bytes, so check their size
+and depth before you parse them.
 """
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class Refuse(Exception):
 
 
 class About(NamedTuple):
-    """What all replicas know about an operation."""
+    """The metadata of an operation, which is the same on all replicas."""
     client: int                         # who sent it; 0: an open client, see State.open_key()
     time: int                           # ns since 1970, agreed on; it never goes back
     batch: int                          # its batch's number in the log
@@ -60,7 +60,7 @@ class About(NamedTuple):
 class State:
     """What the service has stored: keys and values, in the order of keys.
 
-    Keys have 1 to 256 bytes, values at most 60416. Text stands for its UTF-8.
+    Keys have 1 to 256 bytes, values at most 60416. Text is encoded as UTF-8.
     """
 
     def __init__(self, reader: BinaryIO, writer: BinaryIO) -> None:
@@ -82,9 +82,10 @@ class State:
         self._tell(b"d" + _key(key))
 
     def list(self, prefix: Data = b"", after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
-        """Go through keys and values: those that begin with prefix and come after the key after.
+        """Iterate over the records whose keys begin with prefix and follow after.
 
-        The loop may change the state. It meets what is put behind the place where it stands.
+        The loop may change the state, and will see keys that it adds after its current
+        position.
         """
         start = string(_at_most(KEY_MAX, to_bytes(prefix), LONG_KEY))
         at = _at_most(KEY_MAX, to_bytes(after), LONG_KEY)
@@ -101,7 +102,7 @@ class State:
         return self._ask(b"k")[2:] or None
 
     def _take(self) -> bytes:
-        """Return the next frame: a letter, and what belongs to it. Nothing: pbftd has ended."""
+        """Return the next frame's type letter and payload, or nothing if pbftd has exited."""
         self._writer.flush()
         size = self._reader.read(4)
         return self._reader.read(*unpack_from("<I", size)) if len(size) == 4 else b""
@@ -121,10 +122,11 @@ Execute = Callable[[State, bytes, About], Union[Data, None]]
 
 
 def run(name: str, execute: Execute) -> None:
-    """Be the service with this name, until pbftd ends.
+    """Run the service with this name until pbftd exits.
 
-    The name has 1 to 15 letters a to z, digits and hyphens. The state belongs to it: a service with
-    another name does not get it. What the program prints goes to the log of pbftd.
+    The name has 1 to 15 letters a to z, digits and hyphens. It is stored with the state,
+    which a service with another name cannot open. The program's output goes to the log of
+    pbftd.
     """
     if os.isatty(0):
         raise SystemExit(f"{name} is a service: pbftd --service exec:{sys.argv[0]} runs it")
@@ -169,7 +171,7 @@ def _result(state: State, execute: Execute, operation: bytes, about: About,
 
 
 def _report(err: Exception, seen: set[tuple[str, int]]) -> None:
-    """Any client can cause it again and again, so each place is reported once."""
+    """Log a traceback once per source location, because any client can trigger it repeatedly."""
     last = traceback.extract_tb(err.__traceback__)[-1]
     place = (last.filename, last.lineno or 0)
     if place not in seen:
