@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# bench-insn: the instructions of the core's hot path, for `make bench-insn`.
+# bench-insn counts the instructions of the core's hot path, for `make bench-insn`.
 
 bench := selftests/bench
 
@@ -25,7 +25,7 @@ progs += bench-checkpoint
 bench-checkpoint-src = $(bench)/checkpoint.c $(pbftd-store-src) $(libpbft-client-src)
 bench-checkpoint-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
-# UPDATE=1 writes the committed figures anew.
+# UPDATE=1 rewrites the committed figures.
 .PHONY: bench-insn
 bench-insn: $(B)/bin/bench-insn
 	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/insn.py $(if $(UPDATE),--update)
@@ -37,7 +37,7 @@ bench-module: modules
 	cp -asuf $(CURDIR)/$(bench)/floor/. $(B)/kmod/$(KVER)/floor/
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER)/floor $(KFLAGS) modules
 
-# Everything, unattended: about 40 minutes. BENCH_QUICK=1 is a smoke run.
+# Run all benchmarks, which takes about 40 minutes. BENCH_QUICK=1 is a smoke test.
 bench-progs := pbftctl pbftd pbft-kv pbft-bench bench-norep bench-spin bench-mac bench-insn
 
 .PHONY: bench bench-journal bench-transfer bench-store bench-short bench-peers bench-crash
@@ -48,7 +48,7 @@ bench bench-journal bench-transfer bench-store bench-short bench-peers bench-cra
 	$(MAKE) -s bench-module
 	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/run.py $(patsubst bench-%,--%,$(filter bench-%,$@))
 
-# Where instructions go, by program and function.
+# Profile the instructions by program and function.
 CLUSTER ?= k0
 CLIENTS ?= 256
 DELAY ?= 1ms

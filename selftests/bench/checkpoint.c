@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * bench-checkpoint DIRECTORY CLIENTS: what a checkpoint takes beside the batches before it.
- * One store executes puts of 100 bytes to 1000 keys. A batch has a quarter of the clients.
+ * bench-checkpoint DIRECTORY CLIENTS: measure the cost of a checkpoint, compared with the
+ * batches before it. One store executes puts of 100 bytes to 1000 keys. Each batch has requests
+ * from a quarter of the clients.
  */
 #include <err.h>
 #include <stdio.h>
@@ -10,7 +11,7 @@
 #include "store/store.h"
 
 #define INTERVAL	64
-#define WARM_UP		6	/* intervals: each client has all its replies */
+#define WARM_UP		6	/* intervals until every reply table is full */
 #define ROUNDS		10
 
 enum { BATCHES, DIGEST, COMMIT, PHASES };
@@ -46,7 +47,7 @@ static void batch(void)
 	check(pbft_store_apply(st, &head, reqs, count, &res) ?: pbft_store_prepare(st));
 }
 
-/* Return how many ns it has taken. */
+/* Return the elapsed time in ns. */
 static u64 phase(u32 which)
 {
 	const u64 began = now_ns();

@@ -1,11 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The longest wait of a client while a voter is replaced, and while a dead primary is. Four userspace
-# replicas on this machine, with journals and all defaults. ROUNDS times each, by turns.
+# Measure a client's longest wait while a voter is replaced, and while a dead primary is
+# replaced. Four userspace replicas run on this machine, with journals and default settings. The
+# two cases alternate, ROUNDS times each.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../user/libmembers.sh"
 
-# longest COMMAND...: ns
+# longest COMMAND...: print the longest wait in ns
 longest()
 {
 	"$bin/pbft-bench" -c cluster.conf --keys keys --clients 100-101 -w put --warmup 0 -s 6 -I 1 \

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# guest.sh COMMAND...: the part of `make bench` that runs in a VM. Makes clusters in
-# network namespaces, beside each other, and measures them in turns. Prints one line
-# "BENCH NAME JSON" or "BENCH NAME NUMBERS" for each measurement.
+# guest.sh COMMAND...: the part of `make bench` that runs in a VM. It creates several clusters
+# in network namespaces, and measures them alternately. Each measurement prints one line, "BENCH
+# NAME JSON" or "BENCH NAME NUMBERS".
 #
 # A cluster is named by its kind and the size of its replies:
 #	k	kernel replicas, the null service inside
@@ -18,11 +18,10 @@
 #	A S	the same where every flush of the device waits FLUSH_MS and a tick
 # Beside them are unreplicated services: nk0 nk4096 in the kernel, nu0 nu4096.
 #
-# With two CPUs (PIN=1) all replicas share the second one, softirqs and work items too, and the
-# clients have the first: what arrives while a batch is agreed upon can wait, as it
-# does on machines that have only one replica. With one CPU a kernel replica runs
-# inside the client's system call, and no second request comes before the first is done,
-# unless the network takes time (DELAY, as tc has it).
+# With two CPUs (PIN=1) the clients have the first, and all replicas share the second, including
+# their softirqs and work items. Requests can then queue up while a batch is being agreed, as
+# they do with one replica per machine. With one CPU a kernel replica runs inside the client's
+# system call, so requests never overlap unless the network has a delay (DELAY, in tc's syntax).
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2086 # for lib.sh; lists of words
 . "$(dirname "$0")/../lib.sh"
 
@@ -66,14 +65,14 @@ with_cluster()
 	"$@"
 }
 
-# delay SUFFIX: what a namespace sends takes $DELAY, as between machines
+# delay SUFFIX: delay the namespace's outgoing packets by $DELAY
 delay()
 {
 	[ -z "$DELAY" ] || in_ns "$1" tc qdisc add dev eth0 root netem delay "$DELAY" \
 		limit 100000 || bail "packets of $1 cannot be delayed"
 }
 
-# steer SUFFIX MASK: a namespace's packets to a CPU
+# steer SUFFIX MASK: steer a namespace's packets to a CPU
 steer()
 {
 	[ -z "$PIN" ] || in_ns "$1" sh -c "echo $2 >/sys/class/net/eth0/queues/rx-0/rps_cpus" ||
@@ -113,7 +112,7 @@ each()
 }
 
 kernel_null()	{ kernel_setconf "$2" --service null --null-reply "$1"; }
-# device I: a new one for a journal, in memory, with slow flushes if the cluster has them
+# device I: create a journal device in memory, with slow flushes if the cluster asks for them
 device()
 {
 	truncate -s "${DEVICE_MB}M" "$T/$NAME-device$1" &&
@@ -132,14 +131,14 @@ flush_often()
 {
 	device "$1" || bail "no device for flushes"
 	began=$(now)
-	# by one process: to start one takes as long as a flush
+	# Use a single process, because starting one takes as long as a flush.
 	/bench/dd if=/dev/zero of="$DEVICE" bs=4096 count=$FLUSHES oflag=dsync 2>/dev/null ||
 		bail "$DEVICE cannot be written"
 	TOOK=$(($(now) - began))
 }
 
-# What a flush of a slow device takes, and how much longer that is than one of memory. Then how many
-# an operation there waits for.
+# Measure the flush time of a slow device and its excess over memory, and then the number of
+# flushes that an operation waits for.
 flushes()
 {
 	with_cluster s0 flush_often f
@@ -156,8 +155,8 @@ flush_waits()
 	echo $(($(counter 0 flush_waits) + $(counter 1 flush_waits)))
 }
 
-# An operation passes the primary's PRE-PREPARE, a backup's PREPARE, and COMMITs. The two replicas
-# wait for theirs at the same time, so one of these is taken away for each batch.
+# An operation passes through the primary's PRE-PREPARE, a backup's PREPARE, and the COMMITs.
+# Both replicas wait for their COMMIT flush concurrently, so subtract one flush per batch.
 waits()
 {
 	load S0 0/0 1 first	# the replicas have met
@@ -177,7 +176,7 @@ null_daemon()	{ start_daemon_of "$2" --service null --null-reply "$1"; }
 store_daemon()	{ start_daemon_of "$1" --db "$T/$NAME-db$1" $PBFTD_OPTIONS; }
 user_null()	{ start_user_of "$2" --service null --null-reply "$1"; }
 user_store()	{ start_user_of "$@" --db "$T/$NAME-db$1" $PBFTD_OPTIONS; }
-# With holes: to allocate it all takes the emulator long.
+# Use a sparse file, because allocating all of it is slow under emulation.
 journal_file()	{ truncate -s 256M "$T/$NAME-journal$1"; }
 kernel_file()	{ kernel_up "$1" --genesis --journal "$T/$NAME-journal$1"; }
 user_file()	{ user_store "$1" --journal "$T/$NAME-journal$1"; }
@@ -229,7 +228,7 @@ workload()
 	esac
 }
 
-# load CLUSTER WORKLOAD CLIENTS [NAME]: pbft-bench, once; told under another name
+# load CLUSTER WORKLOAD CLIENTS [NAME]: run pbft-bench once, and report it as NAME
 load()
 {
 	workload "$2"
@@ -256,7 +255,7 @@ norep()
 	say "load $1 $2/${1#n?} $3 $(cat "$T/json")"
 }
 
-# spin CLUSTER: a computation as long as what load has just measured takes in the median
+# spin CLUSTER: time a computation as long as the median latency that load has just measured
 spin()
 {
 	median=$(sed -n 's/.*"p50": *\([0-9]*\).*/\1/p' "$T/json" | head -n 1)
@@ -326,8 +325,7 @@ busy()
 	[ "$(packets)" -gt "$BUSY_AT" ]
 }
 
-# profile CLUSTER CLIENTS: a sample every 30 us of the processor's time, under a load
-# that is in full swing
+# profile CLUSTER CLIENTS: sample every 30 us of processor time, under a steady load
 profile()
 {
 	echo 0 >/proc/sys/kernel/kptr_restrict
@@ -351,7 +349,7 @@ profile()
 
 # ---- state transfer --------------------------------------------------------------------
 
-# A file of $1 bytes from namespace 0 to namespace 3 by TCP, onto the disk; ms
+# Copy $1 bytes by TCP from namespace 0 to a file in namespace 3, and print the time in ms.
 plain_copy()
 {
 	head -c "$1" /dev/urandom >"$T/plain"
@@ -359,7 +357,7 @@ plain_copy()
 	copied=$PID
 	wait_until listens || bail "nc does not listen"
 	began=$(now)
-	# nc would end when the other side's standard input does
+	# Use bash, because nc would exit when the other side's standard input ends.
 	in_ns 0 bash -c "cat $T/plain >/dev/tcp/$(address 3)/9998" || bail "the copy failed"
 	wait "$copied"
 	COPY_MS=$(($(now) - began))
@@ -371,15 +369,14 @@ listens()
 	in_ns 3 ss -ltn | grep -q ':9998 '
 }
 
-# By the database itself.
+# Check this in the database itself.
 caught_up()
 {
 	seq=$(pbftd --dump-head --db "$T/$NAME-db3" 2>/dev/null | sed -n 's/^seq //p')
 	[ "${seq:-0}" -ge "$TARGET" ]
 }
 
-# Note when replica 3 has caught up. To look for it again and again would take
-# much of the processors.
+# Record when replica 3 has caught up. Polling for that would use too much processor time.
 note_synced()
 {
 	while read -r event; do
@@ -396,7 +393,7 @@ watch_transfers()
 	background events ip netns exec "${NS}3" sh -c "exec pbftctl monitor >$T/events"
 }
 
-# Replica 3 begins with an empty database; what it gets is timed.
+# Start replica 3 with an empty database, and time its state transfer.
 transfer_begins()
 {
 	end "$DAEMON3"
@@ -419,7 +416,7 @@ transfer_beside()
 	TOOK=$(($(cat "$T/synced") - BEGAN))
 }
 
-# Once alone, once while a client puts; the same client before.
+# Measure a transfer in an idle cluster and under a client's puts, and that client alone.
 transfer()
 {
 	transfer_beside sleep 1
@@ -456,7 +453,7 @@ rounds()	# COUNT COMMAND...: in turns
 	done
 }
 
-# One client: kernel and userspace replicas, what they stand on, and applications.
+# Latency of one client, for kernel and userspace replicas, the baselines, and the applications.
 latency()
 {
 	bounce 128 $HOPS
@@ -472,7 +469,7 @@ latency()
 	done
 }
 
-# How long the slowest operations take, and what of that is the machine's.
+# Measure the tail latency, and the share of it that the machine causes.
 tail_of_latency()
 {
 	for cluster in k0 u0; do
@@ -490,7 +487,7 @@ throughput()
 	done
 }
 
-# warm_for WORKLOAD: gets are measured in the state that lasts, in which all keys have been read
+# warm_for WORKLOAD: read all keys first, so that gets are measured in the steady state
 warm_for()
 {
 	if [ "$1" = get ] && [ "$LAST_WORK" != get ]; then
@@ -515,7 +512,7 @@ store()
 	done
 }
 
-# In place of a first round: most keys get their values.
+# Fill most keys beforehand, instead of running a warm-up round.
 store_filled()
 {
 	delay_for 64
@@ -566,7 +563,7 @@ peers()
 	done
 }
 
-# Two programs want the replicas' processor all the time.
+# Run two CPU-bound programs on the replicas' processor.
 compute()
 {
 	background compute $ON_REPLICAS sh -c 'while :; do :; done'
@@ -582,7 +579,7 @@ shift
 for setting; do
 	eval "${setting%%=*}=\${setting#*=}"
 done
-# busybox's taskset would take its own ip for a command
+# busybox's taskset would run its built-in ip instead of the real one.
 if [ -n "$PIN" ]; then
 	ON_CLIENTS="taskset 1"
 	ON_REPLICAS="taskset 2"

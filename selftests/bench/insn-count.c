@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * bench-insn: counting what the core asks of its surroundings, in front of the
- * real thing (linked with --wrap). How many instructions memory and hashes take
- * is the C library's and the processor's affair; how often they are asked is ours.
+ * Wrappers (linked with --wrap) that count the core's calls for memory and hashes. The
+ * instructions inside those calls depend on the C library and the processor, but the number of
+ * calls depends only on our code.
  */
 #include <stdlib.h>
 #include "core/base/hash.h"

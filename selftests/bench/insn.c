@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * bench-insn: a cluster of real cores on a network of memory, through a fixed
- * number of ordered operations, always the same way. Counts the work that an
- * operation causes outside of the core (messages, MACs, hashes, copies,
- * allocations) and prints it; under callgrind, which is told to look at
- * bench_measured() only, insn.py counts the instructions inside.
+ * bench-insn runs a fixed number of ordered operations through real cores on an in-memory
+ * network, deterministically. It prints the work that an operation causes outside the core:
+ * messages, MACs, hashes, copies and allocations. insn.py counts the instructions inside, by
+ * running bench_measured() under callgrind.
  */
 #include <getopt.h>
 #include <stdio.h>
@@ -40,10 +39,7 @@ static void net_send(u32 to, struct pbft_buf *buf)
 	work.bytes += buf->len;
 }
 
-/*
- * Header and body with room for the authentication, which nobody looks at. This
- * copy is the network's, and not counted.
- */
+/* Copy a message, with space for its MACs, which are not checked. This copy is not counted. */
 static struct pbft_buf *sealed(const struct pbft_buf *msg)
 {
 	const struct pbft_hdr *h = (const void *)msg->data;
@@ -187,7 +183,7 @@ static void submit(u32 i)
 	/* as libpbft does: large operations go to every replica */
 	send_set(cl.request > cl.cfg.inline_max ? BIT_ULL(cl.cfg.n) - 1 : 1,
 		 PBFT_AUTH_VECTOR, msg);
-	work.macs_made++;	/* a client has no entry of its own to leave out */
+	work.macs_made++;	/* Unlike a replica, a client has no entry of its own to skip. */
 	pbft_buf_put(msg);
 }
 
@@ -210,7 +206,7 @@ static void reply(u32 i, const struct pbft_buf *buf)
 
 /* ---- life -------------------------------------------------------------------------- */
 
-/* @window: sequence numbers, of which a quarter to a checkpoint as by default; 0: the default. */
+/* @window is in sequence numbers, with a checkpoint every quarter of it. 0 selects the default. */
 static void setup(u32 n, u32 clients, u32 reply_len, u32 window)
 {
 	static const struct pbft_log_head zero;
@@ -355,7 +351,7 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	setup(o.n, o.clients, o.reply_len, o.window);
-	run_until(o.ops / 4 + o.clients);	/* windows and sessions filled */
+	run_until(o.ops / 4 + o.clients);	/* warm up the windows and sessions */
 	memset(&work, 0, sizeof(work));
 	pbft_status_get(cl.core[0], &st);
 	cl.seq_before = st.last_exec;

@@ -11,7 +11,7 @@
 
 /* Of all replicas and clients together. */
 struct work {
-	u64 messages, bytes;		/* sent, authentication included */
+	u64 messages, bytes;		/* sent, including authentication */
 	u64 macs_made, macs_checked;
 	u64 hashes, hashed_bytes;
 	u64 copies, copied_bytes;	/* memcpy, memset and the like, by call */

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * bench-norep: an unreplicated service without any protocol, and its clients:
- * what the same exchange of bytes costs without agreement. As a server it answers
- * each datagram with one of a fixed size; as a load it keeps one request of each
- * client outstanding and prints what pbft-bench prints as JSON.
+ * bench-norep: an unreplicated service and its clients, as a baseline for the same exchange
+ * without agreement. The server answers each datagram with one of a fixed size. The load
+ * generator keeps one request per client outstanding, and prints pbft-bench's JSON format.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -22,9 +21,9 @@
 #define RESEND_NS	(2 * NSEC_PER_SEC)	/* a datagram may be lost */
 #define BATCH		64
 
-/* In front of requests and replies. */
+/* The header of requests and replies. */
 struct tag {
-	u32 zero;		/* not what a ball of pbft_floor.ko begins with */
+	u32 zero;		/* must differ from pbft_floor.ko's BALL_MAGIC */
 	u32 number;
 };
 
@@ -73,7 +72,7 @@ static struct sockaddr_in endpoint(const char *address, const char *port)
 
 /* ---- the service ------------------------------------------------------------------ */
 
-/* Batches of system calls, as the userspace replica makes them. */
+/* Batch the system calls, as the userspace replica does. */
 static int serve(const struct sockaddr_in *at, u32 reply)
 {
 	static u8 in[BATCH][SIZE_MAX_BYTES], out[BATCH][SIZE_MAX_BYTES];

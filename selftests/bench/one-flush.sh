@@ -1,9 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Today's module beside that of the first release, which waits for three flushes. They take turns in one
-# VM, on the slow medium of `make bench-journal`: ROUNDS times each, with 64 clients.
-# With WINDOW=default the cluster has not the small window of that benchmark. A round then takes minutes.
-# OLD names a tree in which that release is built; else git's history is used.
+# Compare the current module with that of the first release, which waits for three flushes. They
+# alternate in one VM, ROUNDS times each, with 64 clients on the slow device of `make
+# bench-journal`. WINDOW=default replaces that benchmark's small window, and a round then takes
+# minutes. OLD names a tree in which that release is built; the default is to build it from git.
 cd "$(dirname "$0")/../.." || exit 1
 dir=$(mktemp -d) || exit 1
 trap 'rm -rf "$dir"' EXIT

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# etcd as a peer of `make bench-peers`: three members, which survive one crash and no lie.
-# benchlib/peers.py says what a peer is asked. h2load speaks gRPC to the leader, about one key.
+# etcd as a comparison for `make bench-peers`: three members, which tolerate one crash and no
+# Byzantine fault. benchlib/peers.py describes this script's commands. h2load sends gRPC
+# requests for one key to the leader.
 set -eu
 
 # url I client|member
@@ -58,7 +59,7 @@ load()
 		-H 'content-type: application/grpc' -H 'te: trailers' --log-file "$PEER_DIR/times" \
 		"$leader/etcdserverpb.KV/$method" >&2
 	awk '$2 == 200 { print $3 }' "$PEER_DIR/times" >"$PEER_DIR/answered"
-	# gRPC refuses with status 200, too
+	# gRPC also reports errors with status 200, so check etcd's own counter.
 	if [ $(($(metric "$leader" "$served") - before)) -lt "$(wc -l <"$PEER_DIR/answered")" ]; then
 		echo "etcd has refused operations" >&2
 		exit 1

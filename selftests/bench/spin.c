@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * bench-spin NS SECONDS: how long the same computation takes, over and over, which
- * alone would take NS. It makes no system call and waits for nothing: what makes some
- * of them longer is the machine, and an operation of this length cannot do better.
+ * bench-spin NS SECONDS: repeatedly time a computation that takes NS when undisturbed. It makes
+ * no system calls, so any variation comes from the machine, and bounds the tail latency of an
+ * operation of that length from below.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@ static u64 spin(u64 steps)
 	return now_ns() - began;
 }
 
-/* Steps that take @ns where nothing interrupts them. */
+/* Return the number of steps that take @ns when nothing interrupts them. */
 static u64 steps_of(u64 ns)
 {
 	u64 steps = 1 << 16, least = spin(steps), took;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * alloc-sites MODULE.ko FUNCTION...: where the module calls these functions, from its
- * relocations: "SITE FUNCTION" a line, SITE being the function that calls and where in
- * it the call returns to, as the kernel writes addresses (function+0x12). A call that
- * is a jump, from the end of a function, returns to another place and is left out.
+ * alloc-sites MODULE.ko FUNCTION...: list the module's calls of these functions, from its
+ * relocations. Each line is "SITE FUNCTION", where SITE is the return address in the kernel's
+ * notation (function+0x12). Tail calls are omitted, because they return elsewhere.
  */
 #include <elf.h>
 #include <fcntl.h>
@@ -40,7 +39,7 @@ static void load(const char *path)
 	}
 }
 
-/* A module that was built here: its tables are as they should be. */
+/* The module was built here, so its tables are trusted. */
 static void find_tables(const char *path)
 {
 	const Elf64_Ehdr *head = (const void *)image;
@@ -69,7 +68,7 @@ static bool wanted(const char *name, char **list)
 	return false;
 }
 
-/* The function that has @offset of a section; NULL: none. */
+/* Return the function that contains @offset of a section, or NULL. */
 static const Elf64_Sym *function_at(unsigned int section, Elf64_Addr offset)
 {
 	size_t i;

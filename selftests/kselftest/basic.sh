@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Four kernel replicas, each with its daemon: what clients and replicas see.
+# Basic operation of four kernel replicas, each with its daemon.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
 make_net 4
-# no machine is so slow that a view would be left for it
+# The timeout is long, so that a slow machine causes no view change.
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s
 start_cluster k k k k
 client_suite 300

@@ -1,12 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The power fails everywhere in mid-load: at one moment no disk takes anything any more,
-# then module and daemons are gone. Four machines in one, each with its disk, which has
-# journal and database. They start again from disks as a power cut may leave them, in
-# turns: with all that was written; without what no flush covers; with each such
-# sector there or not by chance. Nothing acknowledged is lost, and all have one log.
+# All four replicas lose power under load: their disks stop accepting writes at the same moment,
+# and then the module and daemons are removed. Each disk holds a journal and a database. The
+# replicas restart from disks as a power cut may leave them, rotating through three cases: all
+# writes kept, all unflushed writes lost, and unflushed sectors lost at random. No acknowledged
+# write may be lost, and all replicas must have the same log.
 #
-# LOOPS is how often; `make blackouts` has 50.
+# LOOPS is the number of power cuts; `make blackouts` uses 50.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source-path=SCRIPTDIR source=../lib-disk.sh
@@ -46,7 +46,7 @@ plug()
 	link "$1" up
 }
 
-# Both ways to make a database durable.
+# Use both of the database's durability modes.
 daemon_on()
 {
 	mode=checkpoint
@@ -57,8 +57,7 @@ daemon_on()
 	eval "DAEMON_$1=$PID"
 }
 
-# The moment: what is in memory or on its way is too late. What a disk has not taken
-# it has not acknowledged: it fails, and does not lie.
+# Cut the power. Writes in memory or in flight fail with an error, and are never acknowledged.
 power_off()
 {
 	for i in 0 1 2 3; do
@@ -73,7 +72,7 @@ power_off()
 	done
 }
 
-# power_on K: the disks as they may be now
+# power_on K: rebuild the disks in one of the states that the power cut may have left
 power_on()
 {
 	for i in 0 1 2 3; do
@@ -108,7 +107,7 @@ not_mute()
 	done
 }
 
-# read_back K: what had been acknowledged when the power failed
+# read_back K: verify the records that were acknowledged before the power failed
 read_back()
 {
 	kv_as 108 verify --acked "$T/acked" "$T/load$1.rec" >"$T/lost" 2>&1 && return

@@ -51,7 +51,7 @@ udp-fuzz-src = $(kst)/udp-fuzz.c $(kst)/sender.c kmod/core/base/newview_decide.c
 	$(libpbft-src)
 udp-fuzz-lib = $(libpbft-lib)
 
-# Tables from the specification and from the module's source.
+# Generate tables from the specification and from the module's source.
 $(B)/gen/nl-spec.c: $(kst)/nl-spec.awk Documentation/netlink/specs/pbft.yaml
 	@mkdir -p $(@D)
 	awk -f $^ > $@.tmp && mv $@.tmp $@
@@ -71,14 +71,14 @@ $(foreach f,nl-refusals nl-refusals-set nl-refusals-cmd \
 	nl-fuzz-cover nl-userns nl-refusals-ring nl-answers,\
 	$(eval $(kst)/$(f)-cflags := $(libnl-cflags)))
 
-# The module that makes allocations of pbft.ko fail, beside it.
+# The module that makes allocations of pbft.ko fail is built next to it.
 .PHONY: test-modules
 test-modules:
 	@mkdir -p $(B)/kmod/$(KVER)/failsites
 	cp -asuf $(CURDIR)/$(kst)/failsites/. $(B)/kmod/$(KVER)/failsites/
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER)/failsites $(KFLAGS) modules
 
-# The power fails everywhere, over and over; VMS=1: on four VMs.
+# Repeat the power cut of all replicas many times. VMS=1 uses four VMs.
 LOOPS ?= 50
 .PHONY: blackouts
 blackouts:

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The module answers a READ that its daemon has answered before, and only while that answer holds.
+# The module answers a repeated READ from its cache, but only while the cached answer is valid.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -19,7 +19,7 @@ cached()
 	done
 }
 
-# asks_anew I: the next get is not from its cache, and a later one is
+# asks_anew I: the next get misses the replica's cache, and a later one hits it
 asks_anew()
 {
 	had=$(counter "$1" reads_cached)

@@ -2,14 +2,13 @@
 /*
  * check-history FILE: is a history of pbft-bench --history linearizable?
  *
- * Every value is put once, so that each get names the put it read. Then the
- * question is decided exactly and in little time (Gibbons and Korach, "Testing
- * shared memories", 1997): the operations of one value on one key make a zone,
- * from the first return to the last invocation of them. Where the return comes
- * first, the value was in the register all that time (a forward zone); otherwise
- * one instant between them is enough (a backward zone). A history can be ordered
- * if and only if no two forward zones overlap, no backward zone lies inside a
- * forward one, and no value was read before its put was made.
+ * Every value is put only once, so each get identifies the put that it read. Linearizability can
+ * then be decided exactly and quickly (Gibbons and Korach, "Testing shared memories", 1997). The
+ * operations on one value of one key form a zone, between their first return and their last
+ * invocation. If the return comes first, the value was in the register all that time (a forward
+ * zone); otherwise one instant is enough (a backward zone). A history is linearizable if and
+ * only if no two forward zones overlap, no backward zone lies inside a forward one, and no value
+ * was read before its put was invoked.
  *
  * A put without an answer may take effect at any time after it was sent, or
  * never: it counts from the first get that saw it.
@@ -51,7 +50,8 @@ static struct zone *zone_of(struct history *h, const char *key, const char *valu
 {
 	struct zone *z;
 
-	for (u32 i = h->count; i-- > 0;)	/* recent ones are asked for most */
+	/* search backwards, because most lookups are recent */
+	for (u32 i = h->count; i-- > 0;)
 		if (!strcmp(h->zones[i].value, value) && !strcmp(h->zones[i].key, key))
 			return &h->zones[i];
 	if (h->count == h->cap) {
@@ -119,7 +119,7 @@ static bool forward(const struct zone *z)
 	return z->first_done < z->last_invoked;
 }
 
-/* Zones of one key, by where they begin. */
+/* Check the zones of one key, sorted by their start. */
 static bool check_key(struct history *h, const struct zone *z, u32 count)
 {
 	const struct zone *open = NULL;		/* the forward zone that ends last */

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# What goes in comes out: setconf, showconf, show, syncconf.
+# A configuration survives the round trip through setconf, showconf, show and syncconf.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -25,7 +25,7 @@ ctl showconf "$NAME" >"$T/shown.conf"
 check "showconf is a cluster file" pbftctl check "$T/shown.conf"
 canonical "$CONF" >"$T/in"
 canonical "$T/shown.conf" >"$T/out"
-# defaults come out too, so what went in must be a part of it
+# The output includes the defaults, so the input must be a subset of it.
 check "with all that went in" sh -c "! grep -v -x -F -f '$T/out' '$T/in' | grep -v '^Id='"
 ctl showconf "$NAME" >/dev/full 2>"$T/err"
 check_is "a file that cannot be written is a failure" $? 1
@@ -54,7 +54,7 @@ check "setconf again, as another replica" ctl setconf "$NAME" "$CONF" --key "$KE
 check_is "show: self" "$(KINDS=k field 0 self)" 2
 kernel_setconf 0
 
-# clients and endpoints of a running instance
+# Change the clients and endpoints of a running instance.
 check "up" kernel_up 0 --genesis
 sed 's/^Epoch=9$/&\nCheckpointInterval = 8\nWindow = 16/' "$CONF" >"$T/second.conf"
 check "setconf of a second one" ctl setconf second "$T/second.conf" --key "$KEYS/replica-0.key"
@@ -99,7 +99,7 @@ check "and tells of down" wait_until grep -q '"event":"down"' "$T/monitor.log"
 check "and of deletion" wait_until grep -q '"event":"deleted"' "$T/monitor.log"
 end "$monitor"
 
-# a namespace of its own for everything
+# Instances are private to their network namespace.
 check "setconf once more" kernel_setconf 0
 add_netns 1
 check_is "another namespace sees none of it" "$(in_ns 1 pbftctl show)" ""

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# FaultModel = crash: three replicas, two of them in the kernel. What clients see is linearizable,
-# also when the first primary is gone. It comes back without its memory, and then another one fails.
+# FaultModel = crash with three replicas, two of them in the kernel. The history must stay
+# linearizable when the first primary fails, when it returns without its state, and when another
+# replica then fails.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

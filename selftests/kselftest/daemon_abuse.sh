@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Daemons are killed at random and started again, stop reading and go on, under load:
-# nothing is lost, and what clients see stays linearizable. SEED replays the choices.
-# Daemons 0 and 1 have a ring. Daemon 2 wants none, and daemon 3 can have none.
+# Under load, daemons are killed, restarted, paused and resumed at random. Nothing may be lost,
+# and the history must stay linearizable. SEED replays the choices. Daemons 0 and 1 use a ring,
+# daemon 2 disables it, and daemon 3 cannot lock the memory for one.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * disk-log: what a disk may hold after a power cut. The kernel's dm-log-writes
- * target has logged each write to it and each flush; from that and from what was
- * there before, a disk is made again as of any write.
+ * disk-log rebuilds a disk as a power cut may leave it after any write, from its initial content
+ * and the log of the kernel's dm-log-writes target.
  *
- * What a completed flush or FUA covers is kept. What was written later sat in the
- * disk's volatile cache: all of it is kept, or none, or each sector is kept or lost
- * by itself, as a seed has it.
+ * Writes that a completed flush or FUA covers are kept. Later ones were in the disk's volatile
+ * cache, and are all kept, all lost, or kept sector by sector at random according to a seed.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -30,7 +28,7 @@ struct rebuild {
 	u64 size;
 	enum keep keep;
 	u64 random;
-	u64 upto;		/* entries there are */
+	u64 upto;		/* number of entries */
 	u64 flushed;		/* entries before it are durable */
 	u64 writes, flushes, late, lost;	/* the last two in sectors */
 };
@@ -48,7 +46,7 @@ static bool zero(const u8 *p, size_t len)
 	return !len || (!p[0] && !memcmp(p, p + 1, len - 1));
 }
 
-/* The next byte that may not be in a hole; devices have none. */
+/* Return the next offset that may hold data. Devices have no holes. */
 static off_t skip_hole(int fd, off_t at, off_t size)
 {
 	off_t data = lseek(fd, at, SEEK_DATA);
@@ -56,7 +54,7 @@ static off_t skip_hole(int fd, off_t at, off_t size)
 	return data >= 0 ? data : errno == ENXIO ? size : at;
 }
 
-/* Zeroes take no room. */
+/* Copy the data, leaving holes for zeroes. */
 static int copy_data(int in, int out, const char *from, const char *to)
 {
 	off_t size = lseek(in, 0, SEEK_END), at;
@@ -95,7 +93,7 @@ static int copy(const char *from, const char *to)
 
 /* ---- making it again ----------------------------------------------------------- */
 
-/* What is on record, and which flush is the last. */
+/* Count the log's entries, and find the last flush. */
 static int survey(struct rebuild *r)
 {
 	struct disklog log = r->log;
@@ -111,7 +109,7 @@ static int survey(struct rebuild *r)
 	return rc < 0 ? -1 : 0;
 }
 
-/* One sector in the disk's cache. */
+/* Decide whether one sector in the disk's cache survives. */
 static bool survives(struct rebuild *r)
 {
 	r->late++;

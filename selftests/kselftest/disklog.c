@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Reading the log of dm-log-writes: a sector each for its head and for every entry. */
+/* Reads the log of dm-log-writes, which has one sector for its header and one for each entry. */
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>

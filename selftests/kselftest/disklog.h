@@ -7,37 +7,37 @@
 
 #include "core/base/types.h"
 
-#define DISK_SECTOR	512	/* what a disk writes whole or not at all */
+#define DISK_SECTOR	512	/* unit of atomic writes */
 
 struct disklog {
 	const char *path;
 	int fd;
 	u64 size;		/* of the log's device */
-	u32 unit;		/* its sectors, in bytes */
+	u32 unit;		/* its sector size, in bytes */
 	u64 count;		/* of entries */
 	u64 done;		/* entries read */
-	u64 off;		/* of the next one */
+	u64 off;		/* offset of the next entry */
 };
 
 struct disklog_entry {
 	u64 index;
-	u64 at, len;		/* bytes of the disk */
-	u64 data;		/* where they are in the log */
+	u64 at, len;		/* byte range on the disk */
+	u64 data;		/* offset of the data in the log */
 	bool flush;		/* what came before is durable */
 	bool fua;		/* it is durable itself */
 	bool discard;		/* zeroes, and no data in the log */
 };
 
-/* All print a sentence about what is wrong, and return -1. */
+/* On failure these functions print an error message and return -1. */
 int disklog_open(struct disklog *log, const char *path);
-/* Marks are left out. Return: 1; 0: there are no more. */
+/* Read the next entry, skipping marks. Return: 1, or 0 at the end of the log. */
 int disklog_next(struct disklog *log, struct disklog_entry *e);
 /* @len bytes of what @e wrote, from its byte @from on. */
 int disklog_read(const struct disklog *log, const struct disklog_entry *e, u64 from, void *buf,
 		 u64 len);
 void disklog_close(struct disklog *log);
 
-/* Numbers that repeat from a seed. */
+/* A deterministic random number generator. */
 static inline u64 disklog_random(u64 *state)
 {
 	u64 z = *state += 0x9e3779b97f4a7c15ull;

@@ -1,8 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Faults are planted in one cluster, one after another. pbftctl doctor on replica 0 names each, and
-# finds nothing when it is mended. Replica 2 is in userspace, and replica 3 has a disk with faults.
-# LOOK is the time of each look, in seconds. How long each fault took to be named is printed.
+# Injects faults into one cluster, one after another. pbftctl doctor on replica 0 must report
+# each, and nothing once it is repaired. Replica 2 is in userspace, and replica 3 has a disk
+# with fault injection. LOOK is the duration of each doctor run, in seconds. The test prints how
+# long each diagnosis took.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source-path=SCRIPTDIR source=../lib-disk.sh
@@ -60,7 +61,8 @@ restart_3()
 	up_on_disk 3 && start_daemon 3
 }
 
-# other_file FAULT PATTERN SED [KEY]: replica 3 goes by another file. It needs no memory for that.
+# other_file FAULT PATTERN SED [KEY]: restart replica 3 with an edited cluster file; it needs no
+# journal for that
 other_file()
 {
 	stop_3

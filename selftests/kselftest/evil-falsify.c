@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a malicious replica makes of the messages of its honest core, on their
- * way out: receivers fall into two faces, changing with view and number, and
- * the second one is told something else, the same whenever it is said again.
+ * How the Byzantine replica falsifies the outgoing messages of its correct core. Receivers are
+ * split into two groups, depending on the view and sequence number. The second group gets
+ * altered messages, and retransmissions are altered in the same way.
  */
 #include "evil.h"
 
@@ -55,7 +55,7 @@ static void renew_digest(struct pbft_pre_prepare *m)
 		pbft_null_digest(&m->digest);
 }
 
-/* Another batch, as well-formed as the first: without a request, or of another time. */
+/* Build a different, well-formed batch, by dropping a request or changing the time. */
 static void other_batch(struct pbft_buf *buf)
 {
 	struct pbft_pre_prepare *m = (void *)buf->data;
@@ -93,7 +93,7 @@ static bool falsify_pre_prepare(struct evil *ev, struct pbft_buf *buf)
 	return !pbft_digest_eq(&v->was, &v->other);
 }
 
-/* To the second face a vote for the other batch, or for none that there is. */
+/* Send the second group a vote for the other batch, or for a batch that does not exist. */
 static bool falsify_vote(struct evil *ev, struct pbft_buf *buf)
 {
 	struct pbft_vote *m = (void *)buf->data;
@@ -120,7 +120,7 @@ static bool equivocate(struct evil *ev, struct pbft_buf *buf)
 
 /* ---- two faces about views and checkpoints --------------------------------------- */
 
-/* Forget what was prepared, so that a NEW-VIEW might leave it out. */
+/* Omit the prepared batches, so that a NEW-VIEW might leave them out. */
 static bool falsify_view_change(struct pbft_buf *buf)
 {
 	struct pbft_view_change *m = (void *)buf->data;
@@ -183,7 +183,7 @@ static bool two_faced(struct evil *ev, struct pbft_buf *buf)
 
 /* ---- MACs, and what was said before ------------------------------------------------ */
 
-/* By our own mouth, with a MAC that is wrong for this receiver or for others. */
+/* Send the message directly, with a MAC that is invalid for this receiver or for others. */
 static bool spoil(struct evil *ev, u32 to, const struct pbft_buf *msg)
 {
 	u32 len;
@@ -313,7 +313,7 @@ struct pbft_buf *evil_filter(void *arg, u32 to, struct pbft_buf *msg)
 	struct evil *ev = arg;
 	struct pbft_buf *out;
 
-	/* its results are lies already, and its mouth has replicas' keys only */
+	/* Replies are already false, and the sender only has keys for replicas. */
 	if (to >= ev->sender.wire.n)
 		return msg;
 	out = lie(ev, to, msg);

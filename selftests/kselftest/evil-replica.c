@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * evil-replica: a member of the cluster that is not to be trusted. An honest
- * core, so that it is in the midst of everything, behind a mouth that lies
- * (evil-falsify.c) and an application that makes its results up.
+ * evil-replica: a Byzantine member of the cluster. It runs a correct core, so that it takes part
+ * in the whole protocol, but falsifies the outgoing messages (evil-falsify.c) and invents its
+ * results.
  *
- * Runs until it is told to stop, then prints how often it lied, by trait.
+ * It runs until it is signalled, and then prints how often it used each trait.
  */
 #include <errno.h>
 #include <getopt.h>
@@ -57,7 +57,7 @@ static void on_snapshot(void *arg, u64 seq)
 	pbft_replica_checkpointed(replica, seq, &lie);
 }
 
-/* The others' state is not ours: we say that we have it, and go on. */
+/* Pretend to have installed the state, and continue. */
 static void on_fetch_state(void *arg, const struct pbft_log_head *head,
 			   const struct pbft_digest *app, u64 peers)
 {

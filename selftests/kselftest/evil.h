@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A malicious replica: what its files share. */
+/* Declarations shared by the files of evil-replica. */
 #ifndef PBFT_EVIL_H
 #define PBFT_EVIL_H
 
@@ -10,9 +10,9 @@
 enum evil_trait {
 	EVIL_EQUIVOCATE,	/* two batches, and votes for both, under one number */
 	EVIL_MACS,		/* MACs that only some receivers can verify */
-	EVIL_REPLAY,		/* what it said before, again and out of place */
+	EVIL_REPLAY,		/* replays its earlier messages */
 	EVIL_FLOOD,		/* authentic messages as fast as it can */
-	EVIL_VIEWS,		/* two-faced VIEW-CHANGEs, NEW-VIEWs, CHECKPOINTs */
+	EVIL_VIEWS,		/* equivocating VIEW-CHANGEs, NEW-VIEWs, CHECKPOINTs */
 	EVIL_TRAITS
 };
 
@@ -20,7 +20,7 @@ enum evil_trait {
 #define EVIL_ARCHIVE	512
 #define EVIL_OLD_MAX	2048	/* longer messages are not kept */
 
-/* Two digests told under one number. */
+/* Two digests that were proposed for one sequence number. */
 struct evil_variant {
 	u64 view, seq;
 	struct pbft_digest was, other;
@@ -50,7 +50,7 @@ static inline bool evil_is(const struct evil *ev, enum evil_trait t)
 
 /* The send filter of replica.h; @arg is a struct evil. */
 struct pbft_buf *evil_filter(void *arg, u32 to, struct pbft_buf *msg);
-/* Unasked: a burst of authentic messages around (@view, @seq). */
+/* Send an unsolicited burst of authentic messages around (@view, @seq). */
 void evil_burst(struct evil *ev, u64 view, u64 seq);
 
 #endif /* PBFT_EVIL_H */

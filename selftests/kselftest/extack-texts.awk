@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
-# extack-texts.awk: every sentence with which the module's source refuses something,
-# with its place, as a C table: the literals in calls of pbft_refuse() and
-# pbft_refuse_text(), and those returned or assigned to be told so. Names of things,
-# which stand inside other sentences, have no verb and begin with an article.
+# extack-texts.awk: generate a C table of the module's error messages, with their locations.
+# These are the literals in calls of pbft_refuse() and pbft_refuse_text(), and those that are
+# returned or assigned for that purpose. Noun phrases that are inserted into other messages are
+# skipped: they begin with an article and have no verb.
 
 function emit(text) {
 	if (split(text, words, " ") < 3)

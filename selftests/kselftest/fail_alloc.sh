@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Allocations that fail: of every administrator's netlink command each one in turn; of
-# the packets' path some, at random. What fails, fails with an error or loses a packet,
-# and the replicas go on. Needs a kernel with fault injection: see scripts/kernels.
+# Fails each allocation of every administrative netlink command in turn, and random allocations
+# in the packet path. Each failure must only return an error or lose a packet, and the replicas
+# must continue. Needs a kernel with fault injection: see scripts/kernels.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../lib-fail.sh"
@@ -15,7 +15,7 @@ make_conf 4 CheckpointInterval=8 Window=16
 run_tap in_ns 0 nl-failnth "$CONF" "$KEYS/replica-0.key" "$T/journal"
 rm "$T/journal"
 
-# From now on what cannot sleep: in softirq, where packets are taken and sent.
+# From now on fail atomic allocations, which the softirq uses to receive and send packets.
 control ignore-gfp-wait Y
 KINDS="k k k k"
 for id in 0 1 2 3; do

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Allocations that fail when a daemon speaks: of each kind of answer each one in turn,
-# given again when it was refused; then any that a daemon asks for, or the kernel to
-# answer it. A daemon may end, by its own choice, but its instance must not.
+# Fails allocations on the daemon's netlink path: first each allocation of each kind of answer,
+# which is resent if refused, and then random ones. A daemon may choose to exit, but its
+# instance must not stop.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../lib-fail.sh"
@@ -24,7 +24,7 @@ control ignore-gfp-wait N
 control task-filter Y
 control interval 1
 control times 100000
-# An executable that cannot be started is not a daemon's fault.
+# Enable failures only after exec, so that a failure to start is not blamed on the daemon.
 make_fail()
 {
 	wait_field 1 bound = true && echo 1 >"/proc/$(daemon_pid 1)/make-it-fail"
@@ -32,8 +32,8 @@ make_fail()
 make_fail || bail "daemon 1 cannot be made to fail"
 control probability 2
 
-# A daemon that has ended is followed by another, which fares no better; when the load has
-# ended, there is still something to do.
+# Restart daemons that have exited, and keep the cluster busy, until enough allocations have
+# failed.
 enough_failed()
 {
 	kv_as 102 put more yes

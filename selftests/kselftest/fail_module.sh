@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Allocations that fail while the module is loaded: each one in turn. No half of it
-# stays, and when none fails it is loaded and works.
+# Fails each allocation of module loading in turn. A failed load must leave nothing behind, and
+# the final load must give a working module.
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../lib-fail.sh"

@@ -1,18 +1,19 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Allocations that fail in the path of packets: by packets, timers, workers and daemons, once
-# in each place, in a cluster that loses links, replicas and memories. All along it takes
-# more records, and no replica stops. Needs kprobes: failsites/failsites.c.
+# Fails each allocation site of the packet, timer, worker and daemon paths once, in a cluster
+# that also loses links, replicas and state. The cluster must keep storing records, and no
+# replica may stop. Needs kprobes: see failsites/failsites.c.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../lib-fail.sh"
 
-# So many allocations succeed after one that fails: a cluster is to go on, not to do without.
+# This many allocations succeed after each failure, so that the cluster can make progress.
 APART=8
 
 # ---- replicas ---------------------------------------------------------------------------
 
-# Replicas 1 and 2 have a wrong key of these: what they say can be authentic to too few.
+# Replicas 1 and 2 have wrong keys for these clients, so too few can authenticate their
+# requests.
 FALSE_FIRST=110
 FALSE_LAST=119
 false_id=$FALSE_LAST
@@ -34,7 +35,7 @@ journal_up()
 	kernel_up "$id" --journal "$T/j$id" --journal-size 16M "$@"
 }
 
-# comes_up I: it is, or is tried to be
+# comes_up I: succeed if the replica is up, and otherwise try to bring it up
 comes_up()
 {
 	field_is "$1" state = up && return
@@ -43,7 +44,7 @@ comes_up()
 	return 1
 }
 
-# A daemon may end when it is refused something. Another one follows.
+# Restart any daemon that has exited after an allocation failure.
 keep_daemons()
 {
 	for id in 0 1 2 3; do
@@ -61,7 +62,7 @@ served()
 	gone "$1"
 }
 
-# client PROGRAM ARGUMENT...: it ends well, with the help of daemons that do not stay away
+# client PROGRAM ARGUMENT...: run it to success, restarting daemons meanwhile
 client()
 {
 	program=$1
@@ -79,7 +80,7 @@ kv_client()
 	client pbft-kv -i "$id" -k "$KEYS/client-$id.key" -q "$@"
 }
 
-# A few records more. The cluster must take them, whatever fails.
+# Store a few more records, which must succeed despite the failures.
 works()
 {
 	records "$T/more.rec" $((written + 1)) $((written + 8))
@@ -91,7 +92,7 @@ works()
 	written=$((written + 8))
 }
 
-# all_fail COMMAND...: it succeeds, again and again, until it meets no new place
+# all_fail COMMAND...: repeat it until it reaches no new allocation site; every run must succeed
 all_fail()
 {
 	fail_all $APART softirq worker task
@@ -103,8 +104,8 @@ all_fail()
 	fail_next
 }
 
-# while_failing CONDITION...: it comes to hold while every new place fails, and the cluster
-# works all along
+# while_failing CONDITION...: wait for the condition while every new site fails, and check that
+# the cluster keeps working
 while_failing()
 {
 	fail_all $APART softirq worker task
@@ -129,7 +130,7 @@ in_later_view()
 	[ "${2:-0}" -gt "$1" ] && [ "${3-}" = false ]
 }
 
-# takes_part I SEQ: it has executed so much, and votes
+# takes_part I SEQ: the replica has executed batch SEQ, and votes
 takes_part()
 {
 	# shellcheck disable=SC2046 # three words
@@ -164,7 +165,7 @@ lose_primary()
 	is_back $lost "the primary is lost"
 }
 
-# It misses more than the window: it needs the others' state.
+# Make a replica miss more than a window, so that it needs a state transfer.
 miss_much()
 {
 	link "$1" down
@@ -181,7 +182,7 @@ restart()	# I WHAT
 	is_back "$1" "$2"
 }
 
-# What does not fit into a datagram, there and back.
+# Store and read back a value that does not fit into one datagram.
 large_value()
 {
 	kv_client 101 load "$T/large.rec" && kv_client 101 verify "$T/large.rec"
@@ -197,7 +198,7 @@ readers()
 	check-history "$T/histories"
 }
 
-# recovers I: it has, or is asked to
+# recovers I: succeed if the replica has recovered, and otherwise request a recovery
 recovers()
 {
 	field_is "$1" recovery = "done" && return
@@ -205,21 +206,21 @@ recovers()
 	return 1
 }
 
-# Another one each time: all replicas guard it at once, and then for long. Its time is that
-# of some view changes, for only a primary that has its key proposes what it says.
+# Use a new client each time, because all replicas suspect it at once and for long. It needs the
+# time of several view changes, because only a primary with its key proposes its requests.
 false_client()
 {
 	false_id=$((false_id < FALSE_LAST ? false_id + 1 : FALSE_FIRST))
 	in_ns c pbft-kv -c "$CONF" -i $false_id -k "$KEYS/client-$false_id.key" -q \
 		-t $((DEADLINE / 10)) put false yes
-	# no answer, or one if a quorum came about all the same
+	# Expect a timeout, or an answer if a quorum formed anyway.
 	case $? in
 	0 | 3) ;;
 	*) return 1 ;;
 	esac
 }
 
-# unguarded: for one of them there was no memory, or another comes
+# unguarded: succeed if suspecting a client has hit a failure, and otherwise try another client
 unguarded()
 {
 	grep -q put_under_guard $FAIL/failed && return
@@ -227,7 +228,7 @@ unguarded()
 	return 1
 }
 
-# Every place of the module that allocates, and where none has failed.
+# List the module's allocation sites that have not failed.
 never_failed()
 {
 	awk '{ print $2, $3 }' $FAIL/failed | sort -u >"$T/failed"
@@ -246,7 +247,7 @@ need_module
 make_net 4
 make_conf 4 CheckpointInterval=8 Window=16 Timeout=$((DEADLINE * 10))ms Heartbeat=1s
 pbftctl genkey "$T/false.key"
-# a new key for the first of the false clients, and for each other the one before its
+# Give the first false client a new key, and each other one its predecessor's key.
 awk -v key="$(pbftctl pubkey "$T/false.key")" -v first=$FALSE_FIRST -v last=$FALSE_LAST '
 	$1 == "Id" { id = $3 }
 	$1 == "PublicKey" && id >= first && id <= last { own = $3; $3 = key; key = own }

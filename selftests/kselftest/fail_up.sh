@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Allocations that fail while the module is loaded, while an instance is set up and while it
-# comes up with a journal: in each place one. What is refused is so for want of memory, and
-# works the next time; what was accepted goes on. Needs kprobes, and no fault injection.
+# Fails each allocation site of module loading, instance setup and startup with a journal once.
+# A refused command must report a lack of memory and succeed when retried, and an accepted one
+# must keep working. Needs kprobes, but no fault injection.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../lib-fail.sh"
@@ -22,7 +22,7 @@ journal_up()
 	kernel_up 0 --journal "$T/j0" --journal-size 16M --genesis
 }
 
-# Its journal is a new one, which must be written, the next time.
+# Remove the journal, so that the next start has to write a new one.
 forget()
 {
 	down && rm "$T/j0"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Allocations that fail, by /proc/thread-self/fail-nth. */
+/* Allocation failures through /proc/thread-self/fail-nth. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -49,7 +49,7 @@ bool failnth_disarm(void)
 	return failed;
 }
 
-/* ENFILE is what the kernel says when there is no memory for a socket. */
+/* The kernel returns ENFILE when there is no memory for a socket. */
 bool failnth_shortage(int err)
 {
 	return !err || err == -ENOMEM || err == -ENOBUFS || err == -EAGAIN || err == -ENFILE;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Allocations of this process that fail in the kernel, the one that is chosen. */
+/* Fail a chosen kernel allocation of this process. */
 #ifndef PBFT_FAILNTH_H
 #define PBFT_FAILNTH_H
 
@@ -8,16 +8,16 @@
 /* More allocations than anything here makes. */
 #define FAILNTH_MAX	5000
 
-/* All of these end the process when the kernel does not let them. */
+/* These functions exit the process if the kernel refuses them. */
 void failnth_open(void);
 /* The @nth allocation from now on fails; 1 is the next. */
 void failnth_arm(int nth);
-/* How many allocations that one is away; 0: it has failed. */
+/* Return the number of allocations until the failure, or 0 if it has happened. */
 int failnth_left(void);
 /* Did it fail? Disarmed in either case. */
 bool failnth_disarm(void);
 
-/* May a command fail so, for want of memory? @err is 0 or -errno. */
+/* Is @err (0 or -errno) an acceptable result of an allocation failure? */
 bool failnth_shortage(int err);
 
 #endif /* PBFT_FAILNTH_H */

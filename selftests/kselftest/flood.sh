@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Floods, as fast as one process can send: of a stranger, without keys, and of a
-# faulty replica, with them. Honest clients get on; how well is told, not judged.
+# One process floods the cluster, first as an unknown sender without keys and then as a faulty
+# replica with keys. Correct clients must make progress. Their throughput is printed, but not
+# checked.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -12,7 +13,7 @@ add_host s
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=2s
 start_cluster k k k k
 
-# measure NAME: operations of three seconds, to $done
+# measure NAME: run operations for three seconds, and set $done to their number
 measure()
 {
 	start_bench "$1" 100-101 -s 3 -d 4

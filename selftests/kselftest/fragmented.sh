@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The machine's memory is fragmented: what may not sleep has no more than 32 kB at once. Long
-# messages go round all the same. Needs kprobes: failsites/failsites.c.
+# Simulates fragmented memory by limiting atomic allocations to 32 kB. Long messages must still
+# be delivered. Needs kprobes: see failsites/failsites.c.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../lib-fail.sh"

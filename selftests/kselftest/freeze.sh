@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The primary, in userspace, is frozen under load and thawed when the world has
-# moved on: first within the log, then beyond it.
+# A userspace primary is frozen under load, and thawed after the others have advanced: first
+# within the log window, then beyond it.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Votes of batches that overlap share packets, and so do fragments, unless the module's offload is off.
+# Votes of overlapping batches share GSO packets, as do fragments, unless offload is disabled.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -21,8 +21,8 @@ packets()
 	in_ns 2 cat /sys/class/net/eth0/statistics/tx_packets
 }
 
-# load NAME CLIENTS OPTION...: SAVED is the datagrams of replica 2, less its packets. Those are counted
-# for a little longer, but the last may still be delayed.
+# load NAME CLIENTS OPTION...: set SAVED to replica 2's datagrams minus its packets. Packets are
+# counted a little longer, but the last ones may still be delayed.
 load()
 {
 	SAVED=$(packets)
@@ -35,7 +35,7 @@ load()
 }
 
 make_net 4
-# batches overlap only in a network that takes time
+# Batches overlap only if the network has a delay.
 for id in 0 1 2 3; do
 	in_ns $id tc qdisc add dev eth0 root netem delay 5ms || bail "packets cannot be delayed"
 done

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * journal-crash: is a journal whole after a power cut at any write? The writes come
- * from a log of dm-log-writes. After each of them the medium is judged as it would
- * be with all of them there, and as often as told with sectors missing that no
- * completed flush covers, chosen by a seed. The judge is what a replica reads its
- * journal with. It must find a journal, no lost record, and every record that was
- * there when only what the last flush covers was.
+ * journal-crash checks that a journal is intact after a power cut at any write in a
+ * dm-log-writes log. After each write it checks the disk with all writes present, and then
+ * repeatedly with random unflushed sectors missing. It uses the replica's own replay code, which
+ * must find a journal, report no lost record, and return every record that the last flush
+ * covered.
  *
- * A long log takes long: on request not every write is judged that comes late in it
- * and far from one to a superblock.
+ * To save time on a long log, an option skips some late writes that are far from a superblock
+ * write.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -27,7 +26,7 @@ struct sector {
 	bool there;
 };
 
-/* What the judge found. */
+/* The result of one replay. */
 struct verdict {
 	int rc;
 	const char *why;
@@ -38,11 +37,11 @@ struct crash {
 	struct disklog log;
 	u8 *medium;		/* what is durable */
 	u64 base, size;		/* where it is on the disk */
-	struct sector *late;	/* what no flush covers, in order */
+	struct sector *late;	/* unflushed sectors, in order */
 	u64 count, cap;
 	struct verdict durable;
 	u64 random, subsets;
-	u64 all, every;		/* the first writes, and of the others one in so many */
+	u64 all, every;		/* check the first @all writes, then every @every-th */
 	u64 *supers, supers_count;	/* entries that write to a superblock */
 	bool ignores_flush;		/* flushes cover nothing */
 	u64 writes, flushes, judged, shorter, most;
@@ -53,8 +52,8 @@ struct crash {
 /* ---- hashing once -------------------------------------------------------------------- */
 
 /*
- * Most of a medium is as it was the last time, and comparing costs less than
- * hashing, by far where the processor is an emulated one.
+ * Cache the hashes, because most of the disk is unchanged between replays, and comparing is much
+ * cheaper than hashing on an emulated processor.
  */
 struct hashed {
 	u8 *data;
@@ -65,7 +64,7 @@ struct hashed {
 void __real_pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov, u32 n);
 void __wrap_pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov, u32 n);
 
-/* The only one of two parts is a frame's: its head, which has its position, and the rest. */
+/* Only a frame is hashed in two parts: its header, which has its position, and its body. */
 static struct hashed *slot_of(const struct pbft_iov *iov)
 {
 	static struct hashed slots[8192];
@@ -138,7 +137,7 @@ static struct verdict judge(struct crash *c)
 	return v;
 }
 
-/* As if the sectors that are @there had arrived. */
+/* Replay as if the sectors marked @there had reached the disk. */
 static struct verdict judge_with(struct crash *c)
 {
 	struct verdict v;
@@ -161,7 +160,7 @@ static struct verdict judge_with(struct crash *c)
 
 static bool good(const struct crash *c, const struct verdict *v)
 {
-	/* a journal that was not there yet need not be */
+	/* A journal whose creation was not yet durable may be missing. */
 	if (v->rc == -ENODATA)
 		return c->durable.rc == -ENODATA;
 	return !v->rc && (c->durable.rc || v->end >= c->durable.end);
@@ -221,7 +220,7 @@ static int settle(struct crash *c, const struct disklog_entry *e)
 	return 0;
 }
 
-/* Durable by itself: what was in the cache for this sector is of no account. */
+/* A FUA write is durable at once, and supersedes cached writes to the same sector. */
 static void put_now(struct crash *c, u64 at, const u8 *data)
 {
 	u64 i, kept = 0;
@@ -246,7 +245,7 @@ static int put_late(struct crash *c, u64 at, const u8 *data)
 	return 0;
 }
 
-/* Return: has any of it been the journal's? -1: failed */
+/* Return: whether the entry touches the journal, or -1 on failure. */
 static int take(struct crash *c, const struct disklog_entry *e)
 {
 	u8 data[DISK_SECTOR];

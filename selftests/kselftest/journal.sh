@@ -1,12 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Journals in the kernel: what will do for one, a whole cluster that crashes and
-# resumes, a restart in good order in mode async, damage, and a medium that is full.
+# Journals of kernel replicas: which files are accepted, a crash and resumption of the whole
+# cluster, an orderly restart in mode async, damage, and a full disk.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-# What the simulated crash leaves of a file is all that was written to it: the page
-# cache is not lost with an instance. What is lost with the power is scripts/demo's.
+# The simulated crash keeps all writes, because the page cache survives the instance.
+# scripts/demo tests the loss of power.
 journal_up()
 {
 	id=$1
@@ -29,7 +29,7 @@ begin()
 	kernel_setconf "$1" && journal_up "$1" --genesis
 }
 
-# down_killed I: by somebody who does not live to see it
+# down_killed I: bring the replica down by a process that is killed before it completes
 down_killed()
 {
 	ms=10
@@ -57,8 +57,8 @@ not_mute()
 
 need_module
 make_net 4
-# No view may change by chance while all of them resume. One whose primary has forgotten, or has
-# crashed, must, before clients give up.
+# The timeout must be long enough to avoid a view change while all replicas resume, and short
+# enough to replace a non-voting or crashed primary before clients give up.
 make_conf 4 CheckpointInterval=8 Window=16 Timeout=$((DEADLINE / 24))s
 KINDS="k k k k"
 
@@ -161,7 +161,8 @@ start_daemon 1
 umount -l "$T/small"
 start_load four 103 300
 
-# A replica that has forgotten writes little until it votes again, which takes batches.
+# A replica that has lost its votes writes little until it votes again, which takes some
+# batches.
 stopped()
 {
 	field_is 1 state = stopped && return

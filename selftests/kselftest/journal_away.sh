@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A replica that was away for ten windows, with its journal; one whose machine was
-# wiped, wholly or in part. Each comes back by itself, and then its vote counts.
+# One replica is away for ten windows and keeps its journal, and another has its disk wiped
+# wholly or in part. Each must rejoin by itself, and its vote must then count.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -14,14 +14,14 @@ up()	# I [OPTION...]
 	kernel_setconf "$id" && kernel_up "$id" --journal "$T/j$id" --journal-size 16M "$@"
 }
 
-# batches NAME CLIENT COUNT: one record each
+# batches NAME CLIENT COUNT: order COUNT batches of one record each
 batches()
 {
 	records "$T/$1.rec" 1 "$3"
 	kv_as "$2" load "$T/$1.rec"
 }
 
-# its_vote NAME: one of the others is lost, and the cluster goes on
+# its_vote NAME: stop another replica, so that progress needs this one's vote
 its_vote()
 {
 	in_ns 2 ip link set eth0 down

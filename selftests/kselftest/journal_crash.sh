@@ -1,9 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A replica's power fails at any write to its disk. Every write and flush is logged by
-# dm-log-writes, journal and database on one disk. The journal is judged after each
-# write, also with sectors missing that no flush covers. Of some moments the disk
-# is made again and the replica put on it: it resumes, and its state is the others'.
+# Simulates a power cut at any write to a replica's disk, which holds its journal and database
+# and is logged by dm-log-writes. The journal is checked after each write, also with unflushed
+# sectors missing. For some writes the disk is rebuilt and the replica started on it: it must
+# resume, and reach the others' state.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source-path=SCRIPTDIR source=../lib-disk.sh
@@ -14,19 +14,19 @@ DISK_FS=yes
 SAMPLES=${SAMPLES:-2}
 RECORDS=${RECORDS:-450}
 
-# The moment may be one before there was a place for the database.
+# The cut may precede the creation of the database's directory.
 replica_on()
 {
 	mkdir -p "$DISKS/m3/db" && up_on_disk 3
 }
 
-# entries: how many the log has
+# entries: print the number of entries in the log
 entries()
 {
 	disk-log list "$DISKS/log3" | wc -l
 }
 
-# moment K: an entry, the K-th of some that lie evenly, and a bit off
+# moment K: print the K-th of several evenly spaced entries, with a small offset
 moment()
 {
 	total=$(wc -l <"$T/entries")
@@ -42,7 +42,7 @@ journal_file()
 		pbftctl journal verify "$T/journal" && rm "$T/journal"
 }
 
-# resumes K: made again as of a moment, with what the logged life left
+# resumes K: rebuild the disk as of that entry, and restart the replica on it
 resumes()
 {
 	cp "$T/first.log" "$DISKS/log3"

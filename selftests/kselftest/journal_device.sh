@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Journals on block devices: which ones will do, each for one replica; a cluster that
-# crashes and resumes from them; a userspace replica takes one over.
+# Journals on block devices: which devices are accepted, that each serves only one replica, a
+# cluster that crashes and resumes from them, and a userspace replica that takes one over.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source-path=SCRIPTDIR source=../lib-disk.sh
@@ -14,13 +14,13 @@ extra()
 		dm "$1" "0 $2 linear $LOOP 0"
 }
 
-# would_not NAME WHAT SENTENCE: replica 3 is not given this device
+# would_not NAME WHAT MESSAGE: replica 3 must refuse this device
 would_not()
 {
 	check "$2 is refused" refused "$3" kernel_up 3 --genesis --journal "/dev/mapper/$NS$1"
 }
 
-# waits_in PID FUNCTION: of the kernel
+# waits_in PID FUNCTION: the process is blocked in this kernel function
 waits_in()
 {
 	grep -q "$2" "/proc/$1/stack"
@@ -46,7 +46,7 @@ need_disks 400
 make_net 4
 make_conf 4 CheckpointInterval=8 Window=16 Timeout=2s
 KINDS="k k k k"
-# replica 2's is longer by less than a block
+# Replica 2's device is longer by a fraction of a block.
 for id in 0 1 2 3; do
 	disk_new $id
 	[ $id -ne 2 ] || truncate -s $((JOURNAL_MB * 1048576 + 1536)) "$DISKS/d2"
@@ -135,7 +135,7 @@ start_daemon 3
 check "puts go on" kv put after two
 agree_suite 0 1 2 3
 
-# Generic netlink calls its handlers with a lock of the whole machine held.
+# Generic netlink calls its handlers under a global lock, so they must not wait for a disk.
 check "a disk is frozen" dmsetup suspend --nolockfs "${NS}j3"
 check "the other replicas go on" kv put frozen three
 background down ip netns exec "${NS}3" pbftctl down "$NAME"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Disks that fail and disks that are full, below journals and databases: a replica
-# stops or waits and says why, the others go on, and with its disk back it resumes.
+# Failing and full disks under journals and databases. The replica must stop or wait and report
+# why, the others must continue, and it must resume once its disk is repaired.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source-path=SCRIPTDIR source=../lib-disk.sh
@@ -15,7 +15,8 @@ told()
 	false
 }
 
-# stops NAME CLIENT SENTENCE: replica 3 does, under load, and the load does not
+# stops NAME CLIENT MESSAGE: under load, replica 3 stops with this message and the load
+# continues
 stops()
 {
 	start_load "$1" "$2" 300
@@ -25,7 +26,7 @@ stops()
 	check "$1: every record is there" kv verify "$T/$1.rec"
 }
 
-# well_again NAME: and the replica comes up, with nobody to ask
+# well_again NAME: repair the disk, and start the replica without contact to its peers
 well_again()
 {
 	umount "$DISKS/m3"
@@ -51,8 +52,8 @@ daemon_gone()
 	gone "$(daemon_pid 3)" && field_is 3 bound = false
 }
 
-# lost_daemon NAME CLIENT SENTENCE [BYTES]: the database fails under load, the replica
-# does not
+# lost_daemon NAME CLIENT MESSAGE [BYTES]: the database fails under load, but the replica stays
+# up
 lost_daemon()
 {
 	start_load "$1" "$2" 300 "${4:-}"
@@ -104,7 +105,7 @@ stops "a disk that fails now and then" 102 "the journal failed: "
 crash 3 KILL
 repaired "a disk that fails now and then"
 
-# Mode async does not wait for the disk before the very end.
+# Mode async waits for the disk only at shutdown.
 in_ns 3 pbftctl down "$NAME"
 end "$(daemon_pid 3)"
 link 3 down	# else a heartbeat may find the fault before the end does
@@ -122,7 +123,7 @@ start_load end 107 300
 check "a disk that fails at the end: it gets back to voting" wait_voting 3
 check "a disk that fails at the end: the load ends without an error" wait_load
 
-# A disk that acknowledges and forgets: its replica is believed, and may be wrong.
+# A disk that acknowledges writes but drops them. Its replica is trusted, and may be wrong.
 disk_fault 3 flakey % 0 0 1 1 drop_writes
 start_load liar 103 300
 check "a disk that lies: nobody notices" wait_load
@@ -136,7 +137,7 @@ agree_suite 0 1 2 3
 
 # ---- databases -----------------------------------------------------------------------
 
-# The journal's part is well: only what is behind it fails.
+# Fail only the part of the disk after the journal.
 database_fault()
 {
 	split=$((JOURNAL_MB * SECTORS_MB))
@@ -152,8 +153,8 @@ crash 3 KILL
 repaired "a database on a dead disk"
 
 check "a database's disk is filled" fill
-# LMDB has an input/output error for a write that is cut short. A few megabytes: what the
-# file has of pages no longer in use is filled first.
+# LMDB reports a short write as an input/output error. Store a few megabytes, because the file's
+# free pages are reused first.
 lost_daemon "a database on a full disk" 105 \
 	"cannot .*: \(No space left on device\|Input/output error\)" 16000
 rm "$DISKS/m3/filler" "$DISKS/m3/crumbs"

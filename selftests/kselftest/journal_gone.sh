@@ -11,7 +11,7 @@ begin()
 
 reports() { dmesg | grep -c 'the journal was deleted or replaced while in use'; }
 
-# reported COUNT: so many since the test began, after the journals were written again
+# reported COUNT: expect this many reports since the test began, after more journal writes
 reported()
 {
 	kv put key value && [ "$(reports)" = $((earlier + $1)) ]

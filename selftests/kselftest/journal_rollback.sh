@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A copy of a journal, taken earlier and put back: whole, but old. The others tell, and
-# the replica goes on as one that has forgotten, until it votes again by itself. The same
-# with a journal that is as it was left: nothing is forgotten.
+# A journal is replaced by an intact but older copy. The peers must detect the rollback, and the
+# replica must stop voting until it has recovered. A restart with the current journal must not
+# trigger this.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -41,7 +41,7 @@ stop()	# I
 	fi
 }
 
-# goes_back I CLIENT: while others order more, its journal is what it was before
+# goes_back I CLIENT: order more batches, and then restore the replica's earlier journal
 goes_back()
 {
 	stop "$1"
@@ -51,7 +51,7 @@ goes_back()
 	check_is "it has not forgotten anything" "$(field "$1" old)" false
 	check "it takes part in more" kv put "more$1" yes
 	agree_suite 0 1 2 3
-	# heartbeats are further apart than the STATUSes that say how much it has on record
+	# Wait for heartbeats, so that STATUS messages have announced its record count by then.
 	check "heartbeats pass" wait_field "$1" last_exec -ge $(($(field "$1" last_exec) + 2))
 	stop "$1"
 	mv "$T/copy" "$T/j$1"

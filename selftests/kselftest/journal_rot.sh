@@ -1,8 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Bits that turn over while nobody looks: anywhere in a journal, in its superblocks, in
-# a database, on the way from the disk. What is damaged is recognised, and its replica
-# comes back by itself or with what the others have.
+# Bit flips in a journal, its superblocks, a database, and data read from the disk. The damage
+# must be detected, and the replica must recover by itself or from its peers.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source-path=SCRIPTDIR source=../lib-disk.sh
@@ -11,7 +10,7 @@
 FLIPS=${FLIPS:-40}
 BLOCK=4096
 
-# random LIMIT: the next of SEED's
+# random LIMIT: print the next random number for SEED
 random()
 {
 	RANDOM_AT=$(((RANDOM_AT * 1103515245 + 12345) % 2147483648))
@@ -30,8 +29,8 @@ frame_from_end()
 		tail -n "$1" | head -n 1
 }
 
-# One bit of a journal at a time. A group of frames that one flush made durable may
-# be lost at the end: nothing can tell that from a write that never happened.
+# Flip one bit of a journal at a time. The last group of frames may be lost undetected, because
+# its damage cannot be told from a write that never happened.
 flips()
 {
 	pbftctl journal dump "$T/whole" | grep -q '^ .* [A-Z]' || return 1
@@ -64,7 +63,7 @@ flips()
 	[ $seen -gt 0 ] && [ "$(records_in "$T/whole")" = "$all" ]
 }
 
-# comes_back NAME CLIENT: as one that has forgotten, to voting
+# comes_back NAME CLIENT: the replica restarts as non-voting, and then votes again
 comes_back()
 {
 	link 3 down
@@ -85,7 +84,7 @@ refuses_db()
 	ip netns exec "${NS}3" timeout -k 5 60 pbftd -i "$NAME" --db "$T/$NAME-db3" "$@"
 }
 
-# empty_db NAME: the others have the state
+# empty_db NAME: restart with an empty database, and fetch the state from the others
 empty_db()
 {
 	rm -rf "$T/$NAME-db3"
@@ -126,18 +125,18 @@ start_daemon 3
 check "puts go on" kv put after one
 agree_suite 0 1 2 3
 crash 3
-# it has been written anew
+# The journal has been rewritten by now.
 flip "$journal" 20
 flip "$journal" $((BLOCK + 20))
 comes_back "both superblocks are damaged" 100
 
-# It is the journal begun anew that is damaged now.
+# Now damage the journal that was created by the reset.
 at=$((2 * BLOCK + $(disk-log copy "$journal" "$T/whole" && frame_from_end 40)))
 flip "$journal" $((at + 200))
 comes_back "a frame in the middle is damaged" 101
 
-# One byte of each write, and then none: what follows whole tells that it is not a power
-# cut that the journal ends with. An own load, for the journal begun anew is short.
+# Corrupt one byte of each write for a while. The intact frames that follow prove that this is
+# not a torn tail. Add load, because the reset journal is short.
 check "again" up_on_disk 3
 start_daemon 3
 disk_fault 3 flakey % 0 0 1 5 corrupt_bio_byte 60 w 255 0
@@ -161,7 +160,7 @@ end "$(daemon_pid 3)"
 for at in $(places straight-needle "$T/$NAME-db3/data.mdb"); do
 	flip "$T/$NAME-db3/data.mdb" $((at + 3))
 done
-# First: a replica that runs finds out by itself, and repairs the value.
+# Test this first, because a running replica would detect and repair the value by itself.
 check "a damaged value: a daemon that checks finds it" \
 	refused "a value does not match its digest" refuses_db --check
 start_daemon 3

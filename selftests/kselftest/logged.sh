@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The module answers a write by itself while all daemons stand still, and reads see it.
+# The module acknowledges a write by itself while all daemons are stopped, and reads see it.
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; called by name
 . "$(dirname "$0")/../lib.sh"
 
@@ -13,7 +13,7 @@ daemons()
 	done
 }
 
-# Each daemon has answered a batch, and promised room with that.
+# Each daemon has answered a batch, and so has reported its free capacity.
 promised()
 {
 	for id in 0 1 2 3; do
@@ -22,7 +22,8 @@ promised()
 }
 
 make_net 4
-# The module may be 128 batches ahead of its daemon: heartbeats do not use that up.
+# The module may run 128 batches ahead of its daemon, so that heartbeats do not exhaust the
+# lead.
 make_conf 4 ReadOnly=yes CheckpointInterval=64 Window=1024
 start_cluster k k k k
 check "put" kv put alpha one

@@ -1,8 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A daemon's answer is lost on its way, for want of memory say: the kernel notices with
-# the next one, ends the binding, and the daemon binds again. Its instance goes on.
-# Then the same with a ring, over which the daemon scribbles at last. SEED replays the scribbling.
+# A daemon's answer is lost, for example for lack of memory. The kernel must notice at the next
+# answer and end the binding, the daemon binds again, and the instance continues. The test is
+# repeated with a ring, which the daemon finally overwrites with random data. SEED replays that
+# data.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,14 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# One link of six is lost, between the primary and another. That one gets from the
-# others what the primary tells, for longer than a log is, and nobody leaves the view.
-# The load is one client's: what is faster than the others' word for it makes the replica
-# fetch states, which is another matter.
+# The link between the primary and one backup is lost. For more than a log window that backup
+# must get the primary's messages through the others, without a view change. The load comes from
+# one client only, because a faster one would make the backup fetch states instead.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
 make_net 4
-# no machine is so slow that a view would be left for it
+# The timeout is long, so that a slow machine causes no view change.
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s
 start_cluster k k k k
 start_load one 100 300

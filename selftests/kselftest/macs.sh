@@ -1,12 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The MAC that is not the default: replicas in the kernel and in userspace and their
-# client agree by HMAC-SHA256, change their keys, and hear nobody who has another MAC.
+# With HMAC-SHA256 instead of the default MAC, kernel and userspace replicas and their client
+# must agree, rotate their keys, and reject a node that uses another MAC.
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname "$0")/../lib.sh"
 
 make_net 4
-# no machine is so slow that a view would be left for it
+# The timeout is long, so that a slow machine causes no view change.
 make_conf 4 "Mac=hmac(sha256)" CheckpointInterval=16 Window=64 Timeout=60s
 start_cluster k u k u
 check_is "the MAC is what the file says" "$(field 0 mac)" "hmac(sha256)"
@@ -21,7 +21,7 @@ done
 check_is "the file comes back with its MAC" \
 	"$(in_ns 0 pbftctl showconf "$NAME" | grep '^Mac')" "Mac = hmac(sha256)"
 
-# One that goes by the default, while the others do not.
+# One replica uses the default MAC, while the others do not.
 crash 2
 rm -rf "$T/$NAME-db2"
 sed '/^Mac/d' "$CONF" >"$T/default.conf"

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# One replica of four is malicious, and primary at first; three in the kernel are
-# correct. Whatever it does, clients are served, what they see is linearizable, and
-# the correct ones agree. Each kind of lie alone, and then all at once.
+# The first primary is Byzantine, and three kernel replicas are correct. Whatever it does,
+# clients must be served, the history must be linearizable, and the correct replicas must agree.
+# Each trait is tested alone, and then all together.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Four machines become seven under load. Then the first four are replaced one after another, the last
-# of them without an administrator. A replica and a client sleep through three of these epochs.
-# Machine 5 is in userspace; the daemons of the others bring up their instances themselves.
+# A cluster grows from four machines to seven under load. The first four are then replaced one
+# by one, the last without an administrator. A replica and a client miss three of these epochs.
+# Machine 5 is in userspace, and the other daemons bring up their kernel instances themselves.
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; functions are called by name
 . "$(dirname "$0")/../lib.sh"
 
@@ -88,7 +88,7 @@ kill "$BENCH"
 history_suite load
 check "the first records are there" kv verify "$T/first.rec"
 
-# Speed is told, not judged. Machine 7 is voter 0, the primary of each new epoch.
+# The wait is printed, but not checked. Machine 7 is voter 0, the primary of each new epoch.
 longest_wait() { awk '$3 - $2 > most { most = $3 - $2 } END { print most }' "$T/$1.history"; }
 start_bench view 101-102 --one-socket --rate 4 --seconds 3000 --interval 1
 wait_until grep -q ops/s "$T/view.log"

@@ -11,7 +11,7 @@ start_cluster k u k u
 client_suite 300
 agree_suite 0 1 2 3
 
-# without the primary, a kernel replica, the next is one in userspace
+# Stop the primary, a kernel replica, so that a userspace replica takes over.
 in_ns 0 pbftctl down "$NAME"
 end "$(daemon_pid 0)"
 check "puts go on without the kernel primary" kv put gamma three

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * mod-failnth FILE NAME: load the module NAME from FILE, again and again; the first time
- * the last allocation on the way fails, then the one before, and so on as far back as
- * the module itself makes them. What comes earlier is the kernel's, some of which is
- * given to complaining. What fails, fails for want of memory and leaves no module behind;
- * what is loaded all the same can be unloaded. What the module depends on is loaded
- * already. Prints TAP.
+ * mod-failnth FILE NAME: load the module NAME from FILE repeatedly, failing the last allocation
+ * first and then each earlier one, as far back as the module's own code. Earlier allocations are
+ * the kernel's, and some of those would warn. A failed load must report a lack of memory and
+ * leave no module behind, and a successful one must unload again. The module's dependencies must
+ * be loaded already. Prints TAP.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -90,7 +89,7 @@ static bool began(void)
 
 /* ---- attempts ---------------------------------------------------------------------------- */
 
-/* Of a load at which none fails; 0: it does not work. */
+/* Count the allocations of a load without failures. Return 0 if the load fails. */
 static int count_allocations(void)
 {
 	int err, left;
@@ -102,7 +101,7 @@ static int count_allocations(void)
 	return err || unload() ? 0 : FAILNTH_MAX - left;
 }
 
-/* Return what is wrong with how it ended, or NULL. */
+/* Return a description of what is wrong with the outcome, or NULL. */
 static const char *attempt(int nth, int *err)
 {
 	bool hit;

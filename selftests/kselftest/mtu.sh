@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Links of 1280 and of 9000 bytes, with the largest datagrams that fit; values that
-# go in many fragments, and view changes, which do too.
+# Links with an MTU of 1280 and of 9000 bytes, each with the largest datagrams that fit. Large
+# values and view changes both need many fragments.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

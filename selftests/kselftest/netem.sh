@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A bad network: datagrams are lost, doubled, delayed and overtake one another, up to
-# one in five of each. Slower is all it may get.
+# Up to one datagram in five is lost, duplicated, delayed or reordered. The cluster may only get
+# slower.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * nl-answers CLUSTER KEY SELF [fail]: the daemon of a replica that loses answers. The
- * kernel notices with the next one, and the daemon can bind again and go on. With fail,
- * answers meet failing allocations: the first of a kind its first one, the next its
- * second, and so on until none is left to fail. An answer that was refused for want of
- * memory is given again and must be taken then. Nothing may stop the instance.
+ * nl-answers CLUSTER KEY SELF [fail]: a daemon that loses some of its answers. The kernel must
+ * notice at the next answer, and the daemon must be able to bind again and continue. With fail,
+ * each allocation of each kind of answer fails in turn, and an answer that was refused for lack
+ * of memory must be accepted when resent. The instance must never stop.
  *
- * The other replicas have the null service, and this daemon does as that does: it has
- * no state, and its results are NULL_REPLY zero bytes. Prints TAP.
+ * The other replicas run the null service, and this daemon imitates it: it has no state, and its
+ * results are NULL_REPLY zero bytes. Prints TAP.
  */
 #include <errno.h>
 #include <poll.h>
@@ -24,11 +23,14 @@
 
 #define NAME		"r"
 #define NULL_REPLY	8
-/* Answers of one kind differ in what they need: so many in a row must need no more. */
+/*
+ * Answers of one kind vary in their allocations, so stop after this many in a row without a
+ * failure.
+ */
 #define QUIET		24
 #define QUIET_INSTALLED	3
 
-/* What the kernel wants of us, in its order: an answer is due to each. */
+/* The kernel's requests, in order. Each needs an answer. */
 struct due {
 	u8 cmd;			/* of the answer */
 	u64 seq;
@@ -43,7 +45,7 @@ static u8 private_key[32];
 static struct pbft_nl_bound bound;
 static struct due queue[256];	/* more than the kernel sends ahead of answers */
 static unsigned int queue_head, queue_tail;
-static u32 ring_size;		/* of the next bindings; 0: they have none */
+static u32 ring_size;		/* for the next bindings; 0: no ring */
 static int refusal;		/* of the last answer, -errno */
 static char refusal_text[256];
 
@@ -146,7 +148,7 @@ static int send_answer(const struct due *d)
 	return pbft_nl_fetch_progress(nl, bound.id, d->seq, 1, 2);
 }
 
-/* The kernel has refused it, if it does, before it lets us go on. */
+/* If the kernel refuses an answer, it has done so by the time the send returns. */
 static int outcome(int rc)
 {
 	refusal = 0;
@@ -162,7 +164,7 @@ static int answer(const struct due *d)
 	return outcome(send_answer(d));
 }
 
-/* What is due next, of any kind. */
+/* Get the next request of any kind. */
 static int next(struct due *d)
 {
 	struct pollfd p = { .fd = pbft_nl_fd(nl), .events = POLLIN };
@@ -182,7 +184,7 @@ static int next(struct due *d)
 	return rc;
 }
 
-/* The next that an answer of kind @cmd is due to; what comes before is answered. */
+/* Wait for a request that needs an answer of kind @cmd, answering those before it. */
 static int await(u8 cmd, struct due *d)
 {
 	int rc, tries;
@@ -202,7 +204,7 @@ static int await(u8 cmd, struct due *d)
 
 /* ---- the states that answers are given in ------------------------------------------- */
 
-/* A socket of its own for each binding: what ends one is told to its socket. */
+/* Use a new socket for each binding, because the end of a binding is reported on its socket. */
 static int reopen(void)
 {
 	char err[256];
@@ -227,7 +229,7 @@ static int bind_at(const struct pbft_nl_head *head)
 	return rc;
 }
 
-/* Up, as a replica of a new cluster or as one that has forgotten, and bound. */
+/* Bring the instance up, either as part of a new cluster or without its votes, and bind to it. */
 static int start(bool genesis)
 {
 	static const struct pbft_nl_head nothing_yet;
@@ -249,7 +251,7 @@ static int is_checkpoint(struct due *d)
 	return await(PBFT_CMD_CHECKPOINTED, d);
 }
 
-/* Of any state: it is only for show. */
+/* Any state will do, because progress reports are only informational. */
 static int is_progress(struct due *d)
 {
 	int rc = is_next(d) ?: answer(d);
@@ -269,7 +271,7 @@ static int has_forgotten(struct due *d)
 	return start(false) ?: await(PBFT_CMD_STATE_INSTALLED, d);
 }
 
-/* @reach brings about a moment at which the answer is due. */
+/* @reach advances to a point at which this answer is expected. */
 static void exhaust(const char *what, int (*reach)(struct due *d), int quiet)
 {
 	int nth = 1, failed = 0, misses = 0, tries, err = 0;
@@ -327,7 +329,7 @@ static bool is_well(void)
 
 /* ---- answers that are lost ------------------------------------------------------------ */
 
-/* @lost was executed and its answer did not arrive; that to @d is the next to do so. */
+/* The answer to @lost was never sent. The answer to @d is the next to arrive. */
 static void check_missed(const char *what, const struct due *lost, const struct due *d)
 {
 	const struct pbft_nl_head *head = d->cmd == PBFT_CMD_EXECUTED ? &d->head : &lost->head;
@@ -376,7 +378,7 @@ static void test_lost(void)
 
 /* ---- the same socket once more ----------------------------------------------------- */
 
-/* What it has not read yet is of the binding before, and comes again after the answer. */
+/* Unread messages belong to the previous binding, and are sent again after BIND's answer. */
 static void test_bind_twice(void)
 {
 	struct pollfd p = { .fd = pbft_nl_fd(nl), .events = POLLIN };
@@ -417,7 +419,7 @@ static void claim_too_much(struct nl_ring *ring)
 	__atomic_store_n(&ring->shared->head, ring->head + (1u << 30), __ATOMIC_RELEASE);
 }
 
-/* Every word. Many of the heads are such that the kernel finds room. */
+/* Overwrite the whole ring. Many of the head values make the kernel believe that there is space. */
 static void scribble(struct nl_ring *ring)
 {
 	u32 *word = (u32 *)ring->shared, words = (sizeof(*ring->shared) + ring->size) / sizeof(u32);
@@ -433,8 +435,8 @@ static void scribble(struct nl_ring *ring)
 #define ATTEMPT_S	10
 
 /*
- * Abuse a new ring until the counter has risen, then bind anew. A replica that has fallen
- * behind waits for a state, and has no more tasks: it gets another attempt.
+ * Corrupt a new ring until the counter rises, and then bind again. A replica that has fallen
+ * behind waits for a state and sends no tasks, so it gets another attempt.
  */
 static bool survives(void (*abuse)(struct nl_ring *ring), const char *name, u32 rise)
 {

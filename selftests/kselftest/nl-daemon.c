@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * nl-daemon: an application whose state is a hash of all it was told to do, bound
- * to an instance by a socket that holds next to nothing and that it reads when it
- * feels like it. Whatever the kernel had to wait for, each batch must come once and
- * in order: it stops at the first that does not. On SIGTERM it prints what it did.
+ * nl-daemon: a test application whose state is a hash of all executed requests. It has a tiny
+ * socket buffer and reads irregularly. Each batch must still arrive once and in order, and it
+ * exits at the first that does not. On SIGTERM it prints its counts.
  *
  * nl-daemon INSTANCE [RCVBUF [PAUSE_US [RING_BYTES]]]
  */

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Events of the netlink family: what happens to an instance is told in order,
- * on the socket that subscribed and on no other, and an overrun is noticed.
- * The instance named by the argument is down. Prints TAP.
+ * Events of the netlink family must arrive in order and only on subscribed sockets, and an
+ * overrun must be reported. The instance named by the argument must be down. Prints TAP.
  */
 #include <errno.h>
 #include <poll.h>
@@ -30,7 +29,7 @@ static void on_event(void *arg, enum pbft_nl_event event,
 {
 	struct seen *seen = arg;
 
-	/* what the protocol does meanwhile is another matter */
+	/* Ignore the protocol's own events. */
 	if (event < PBFT_NL_EV_CREATED || strcmp(st->name, seen->name) ||
 	    seen->count == ARRAY_SIZE(seen->event))
 		return;
@@ -105,7 +104,7 @@ static void test_order(struct pbft_nl *admin, struct pbft_nl *events,
 	   "the socket of administration received none of it");
 }
 
-/* A socket that holds next to nothing, and nobody who reads it. */
+/* Use a tiny socket buffer, and do not read it. */
 static void test_overrun(struct pbft_nl *admin, struct pbft_nl *events,
 			 const char *name)
 {
@@ -126,7 +125,7 @@ static void test_overrun(struct pbft_nl *admin, struct pbft_nl *events,
 	while ((rc = pbft_nl_events_recv(events, on_event, &seen)) > 0)
 		;
 	ok(!rc, "what is left can be read");
-	/* events are told after the answer to the command: the last DOWN may come yet */
+	/* Events are sent after the command's answer, so the last DOWN may still arrive. */
 	ok(!pbft_nl_up(admin, name, &genesis) &&
 	   receive_one(events, &seen, PBFT_NL_EV_UP), "and events go on");
 	ok(!pbft_nl_down(admin, name) &&

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * nl-failnth CLUSTER KEY JOURNAL: the commands of the netlink family, again and
- * again; the first time its first allocation in the kernel fails, then its second,
- * and so on until none is left to fail. An error must be one that says so, and what
- * failed must leave the instance as it was or as it was asked to be. JOURNAL is a
- * file for one, made anew. Prints TAP.
+ * nl-failnth CLUSTER KEY JOURNAL: run each netlink command repeatedly, failing each of its
+ * kernel allocations in turn. An error must report a lack of memory, and must leave the instance
+ * either unchanged or as requested. JOURNAL is the path of a journal, which is recreated. Prints
+ * TAP.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -109,13 +108,13 @@ static int bind_daemon(void)
 	return pbft_nl_bind(nl, NAME, &nothing_yet, false, &bound);
 }
 
-/* Nobody waits for what a daemon sends: what is refused, is told later. */
+/* A daemon does not wait for an acknowledgement, so a refusal arrives later. */
 static int peer_send(void)
 {
 	return pbft_nl_peer_send(nl, bound.id, 1, "to replica 1", 12);
 }
 
-/* A socket that lost an answer may get it later: each attempt has its own. */
+/* Use a new socket for each attempt, because a lost answer may still arrive on the old one. */
 static int reopen(void)
 {
 	char err[256];
@@ -129,8 +128,8 @@ static int reopen(void)
 }
 
 /*
- * @before brings about the state that @command starts from, and must work:
- * also when the attempt before has failed half way, or at its very end.
+ * @before sets up the state that @command starts from. It must succeed even if the previous
+ * attempt failed half way or at its very end.
  */
 static void exhaust(const char *what, int (*before)(void), int (*command)(void))
 {
@@ -188,7 +187,7 @@ static int is_down_with_journal(void)
 	return err;
 }
 
-/* The service of what is up cannot be changed. */
+/* The service of a running instance cannot be changed. */
 static int is_up_for_daemon(void)
 {
 	down();

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Guidance by coverage, where the kernel has KCOV: each message that took the module
- * along a branch that none before it took is kept, and variations of those are sent
- * among the messages that nl-fuzz-make.c makes. A command runs to its end in sendmsg(),
- * so what KCOV tells of this task is what the message did.
+ * Coverage guidance, if the kernel has KCOV. Each message that reaches a new branch is kept, and
+ * mutations of these are mixed with the messages from nl-fuzz-make.c. A command completes inside
+ * sendmsg(), so this task's KCOV trace is that of the message.
  */
 #include <linux/kcov.h>
 #include <stdlib.h>
@@ -13,7 +12,7 @@
 
 #include "nl-fuzz.h"
 
-#define COVER_WORDS	(1u << 18)	/* places that one message may come by */
+#define COVER_WORDS	(1u << 18)	/* program counters recorded per message */
 #define BRANCH_BITS	(1u << 16)
 #define KEPT_MAX	512
 #define KEPT_LEN	8192
@@ -25,7 +24,7 @@ struct kept {
 	u8 cmd;
 };
 
-static unsigned long *cover;		/* their number, then the places; NULL: no KCOV */
+static unsigned long *cover;		/* the count, then the PCs; NULL: no KCOV */
 static u64 taken[BRANCH_BITS / 64];
 static struct kept kept[KEPT_MAX];
 static u32 kept_count, branches, varied, varied_new;
@@ -121,7 +120,7 @@ static u32 pick_attr(struct fuzz *fz, u8 *msg, u32 len)
 	return chosen;
 }
 
-/* One attribute of @msg goes to the end of the message that is made. */
+/* Append one attribute of @msg to the message that is being built. */
 static void append_from(struct fuzz *fz, u8 *msg, u32 len)
 {
 	u32 off = pick_attr(fz, msg, len), size;
@@ -148,7 +147,7 @@ static void remove_attr(struct fuzz *fz)
 	fz->len -= end - off;
 }
 
-/* A number becomes its neighbour, or one at the edge of what there is. */
+/* Replace a number with a neighbouring or boundary value. */
 static void bend_number(struct fuzz *fz)
 {
 	static const u64 edges[] = { 0, 1, 255, 65535, 0x7fffffff, U32_MAX, S64_MAX, U64_MAX };
@@ -193,7 +192,7 @@ static void change(struct fuzz *fz)
 	}
 }
 
-/* Instances have come and gone since: most variations are about one that is there. */
+/* Instances have come and gone since the message was kept, so usually redirect it to a live one. */
 static void bring_up_to_date(struct fuzz *fz)
 {
 	const struct fuzz_instance *in = &fz->inst[pick(fz, FUZZ_REPLICAS)];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Making messages: of each command one that could be accepted, from the table of
- * the specification, and then up to three things wrong with it.
+ * Generates messages: a valid one for each command from the specification's table, with up to
+ * three defects added.
  */
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -150,7 +150,7 @@ static u64 seq_of(const struct fuzz *fz, const struct fuzz_instance *in)
 	}
 }
 
-/* Parameters of the protocol: what goes together, at a pace worth waiting for. */
+/* Choose protocol parameters that are consistent, with timers short enough for the test. */
 static bool put_parameter(struct fuzz *fz, u32 id)
 {
 	static const struct {
@@ -211,7 +211,7 @@ static void put_good(struct fuzz *fz, u32 id, u32 who)
 	case PBFT_A_REPLICA:
 		put_nodes(fz, who);
 		break;
-	case PBFT_A_CLIENT:		/* has come with the replicas */
+	case PBFT_A_CLIENT:		/* already added with the replicas */
 		break;
 	case PBFT_A_KEY_ID:
 		put(fz, id, &key_id, 1);
@@ -370,8 +370,8 @@ static const struct spec_op *pick_op(struct fuzz *fz)
 }
 
 /*
- * An answer that is not due stops the instance: look for one to which it is, and
- * mostly bind another daemon if there is none.
+ * An unexpected answer stops the instance. So look for an instance that expects this one, and
+ * otherwise usually bind another daemon.
  */
 static const struct spec_op *answer_due(struct fuzz *fz, const struct spec_op *op,
 					u32 *who)
@@ -438,7 +438,7 @@ static void put_all(struct fuzz *fz, const struct spec_op *op, u32 who, bool bad
 		put_wild(fz);
 }
 
-/* What is wrong with the frame, not with what it holds. */
+/* Corrupt the message's framing rather than its content. */
 static void spoil_frame(struct fuzz *fz)
 {
 	struct nlmsghdr *nlh = fuzz_nlh(fz);
@@ -450,7 +450,7 @@ static void spoil_frame(struct fuzz *fz)
 		nlh->nlmsg_len = fz->len;
 		fz->whole = false;
 		break;
-	case 1:			/* a length that is not its own */
+	case 1:			/* a wrong length */
 		nlh->nlmsg_len = pick(fz, 2 * fz->len);
 		fz->whole = false;
 		break;

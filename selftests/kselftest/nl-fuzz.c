@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * nl-fuzz: the netlink family under a stream of messages, right and wrong.
+ * nl-fuzz: sends a stream of valid and invalid messages to the netlink family.
  *
- * Four instances of one cluster are made, brought up, bound, answered, taken
- * down and deleted over and over, by several sockets, with messages that
- * nl-fuzz-make.c makes. Demanded is that every message framed rightly is
- * answered, that what the kernel sends is well-formed, that no key comes out, and
- * that everything can be deleted in the end. After --count messages it goes on until
- * each command was accepted and refused. Prints TAP; the same --seed makes the same
- * messages as long as the kernel answers the same.
+ * Several sockets repeatedly create, start, bind, answer, stop and delete four instances of one
+ * cluster, with messages from nl-fuzz-make.c. Every correctly framed message must be answered,
+ * the kernel's messages must be well-formed and contain no key, and all instances must be
+ * deletable at the end. After --count messages the run continues until each command has been
+ * both accepted and refused. Prints TAP. The same --seed gives the same messages as long as the
+ * kernel's answers are the same.
  *
  * nl-fuzz [--seed N] [--count N] [--port P] [--live INSTANCE] [--shared]
  * With --shared several may run at a time, on the same instances, which are left.
@@ -74,7 +73,7 @@ static void learn_task(u8 cmd, struct nlattr **a)
 	case PBFT_CMD_APPLY:
 		in->applied = in->applied ?: head.seq;
 		break;
-	case PBFT_CMD_UNDO:	/* the next of that number is another one */
+	case PBFT_CMD_UNDO:	/* another batch with this number will follow */
 		if (in->applied > nla_get_u64(a[PBFT_A_SEQ]))
 			in->applied--;
 		else
@@ -103,7 +102,7 @@ static void family_message(const struct nlmsghdr *nlh)
 	learn_task(nl_cmd(nlh), a);
 }
 
-/* An answer to what was sent last? Then its error, or 0. */
+/* Is this the answer to the last message? If so, store its error or 0. */
 static bool is_answer(const struct nlmsghdr *nlh, int *err)
 {
 	if (nlh->nlmsg_seq != fz.seq ||
@@ -113,7 +112,7 @@ static bool is_answer(const struct nlmsghdr *nlh, int *err)
 	return true;
 }
 
-/* What a command that was accepted means for the next. */
+/* Update our model of the instance after an accepted command. */
 static void learn_answer(const struct nlmsghdr *nlh, u32 s, u32 who)
 {
 	struct nlattr *a[PBFT_A_MAX + 1];
@@ -130,7 +129,7 @@ static void learn_answer(const struct nlmsghdr *nlh, u32 s, u32 who)
 	fz.inst[who].snapshot = 0;
 }
 
-/* Whose instance was the message about that was sent last? */
+/* Return the instance that the last message referred to. */
 static u32 about(void)
 {
 	struct nlattr *a[PBFT_A_MAX + 1];
@@ -189,14 +188,14 @@ static int open_socket(void)
 		printf("Bail out! no netlink socket: %s\n", strerror(errno));
 		exit(1);
 	}
-	/* errors without the request, which has keys in it */
+	/* Do not echo the request in errors, because it contains keys. */
 	setsockopt(fd, SOL_NETLINK, NETLINK_CAP_ACK, &one, sizeof(one));
 	if (prng_below(&fz.rng, 2))
 		setsockopt(fd, SOL_NETLINK, NETLINK_EXT_ACK, &one, sizeof(one));
 	return fd;
 }
 
-/* What is due after an exchange that succeeded. */
+/* Update the expected answers after a successful exchange. */
 static void done_with(u32 who, int err)
 {
 	struct fuzz_instance *in = &fz.inst[who];
@@ -306,7 +305,7 @@ static void clean_up(struct pbft_nl *admin)
 	ok(!left, "and none of the fuzzer's is there");
 }
 
-/* The last command that is there for all, or for a replica of our own alone. */
+/* The last command to try, which depends on whether the instances are shared. */
 static u32 last_tried(bool shared)
 {
 	return shared ? PBFT_CMD_BIND : PBFT_CMD_EXECUTED;
@@ -390,7 +389,7 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	diag("seed %llu", (unsigned long long)seed);
-	/* several that share their instances share their keys, too */
+	/* Fuzzers that share their instances must also share their keys. */
 	prng_seed(&fz.rng, shared ? 0 : seed, 0);
 	make_keys();
 	prng_seed(&fz.rng, seed, 1);

@@ -14,12 +14,12 @@
 #define FUZZ_NODES	(FUZZ_REPLICAS + 1)	/* and a client */
 #define FUZZ_MSG	65536
 
-/* What is known of an instance, to be near the truth in what is sent to it. */
+/* Our model of an instance, used to generate plausible messages for it. */
 struct fuzz_instance {
 	u32 id;				/* of BIND's reply; 0: none yet */
 	u32 socket;			/* that bound it */
 	u64 applied;			/* its daemon's next EXECUTED */
-	u64 undone;			/* ... has this number twice; 0: none does */
+	u64 undone;			/* a number that is executed twice; 0: none */
 	u64 snapshot, fetch;		/* ... CHECKPOINTED and STATE_INSTALLED; 0: not due */
 	u32 requests;			/* of the batch applied */
 	u8 digest[PBFT_DIGEST_LEN];	/* of the state to fetch */
@@ -34,12 +34,12 @@ struct fuzz {
 	u8 raw_key[32];
 	struct fuzz_instance inst[FUZZ_REPLICAS];
 
-	/* the message that is made */
+	/* The message that is being built. */
 	u8 msg[FUZZ_MSG] __attribute__((aligned(8)));
 	u32 len;
 	u32 seq;
 	u8 cmd;
-	bool whole;			/* framed rightly: it will be answered */
+	bool whole;			/* correctly framed, so it must be answered */
 };
 
 static inline struct nlmsghdr *fuzz_nlh(struct fuzz *fz)
@@ -55,18 +55,21 @@ static inline u32 pick(struct fuzz *fz, u32 n)
 /* nl-fuzz-make.c: one message, right or wrong, into @fz. */
 void fuzz_make(struct fuzz *fz);
 
-/* nl-fuzz-cover.c: which messages took the module somewhere new. */
+/* nl-fuzz-cover.c: the messages that reached new code. */
 struct cover_sums {
 	u32 branches, kept;
-	u32 varied, varied_new;		/* variations sent; of them, such as were new again */
+	u32 varied, varied_new;		/* mutations sent, and those that reached new code */
 };
 
-/* @fd: of debugfs' file kcov. False if it does not serve; without it all is silent. */
+/*
+ * @fd is debugfs' file kcov. Returns false if it is unusable; the other functions then do
+ * nothing.
+ */
 bool cover_open(int fd);
 /* Before a message is sent, and after. */
 void cover_begin(void);
 void cover_end(struct fuzz *fz);
-/* A variation of one that was kept, into @fz; false: make one. */
+/* Put a mutation of a kept message into @fz. Returns false if a new message should be generated. */
 bool cover_vary(struct fuzz *fz);
 struct cover_sums cover_sums(void);
 

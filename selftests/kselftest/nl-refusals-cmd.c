@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the other commands refuse, of administrators and of daemons. */
+/* The errors of the other commands, both of administrators and of daemons. */
 #include <errno.h>
 
 #include "nl-refusals.h"

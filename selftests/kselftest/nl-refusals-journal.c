@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What will not do as a journal, and that a refused instance is down afterwards. */
+/* Files that are refused as a journal. The instance must be down after each refusal. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 
 static struct fixture *fix;
 
-/* @mode U32_MAX: not said. @fd -1: none is given. */
+/* A @mode of U32_MAX and an @fd of -1 omit the respective attribute. */
 static int up(int fd, u32 mode)
 {
 	struct nl_msg *msg = pbft_nl_msg(fix->nl, PBFT_CMD_UP, NLM_F_ACK, 256);
@@ -89,7 +89,7 @@ static void test_modes(int fd)
 		"the journal's mode: integer out of range");
 }
 
-/* Another instance, with the file of this one, which is up. */
+/* Start a second instance with the journal of the running one. */
 static void test_in_use(int fd)
 {
 	struct fixture *first = fix, other = *fix;
@@ -108,7 +108,7 @@ static void test_contents(int fd)
 {
 	static const char text[8] = "precious";
 
-	/* what the default window takes */
+	/* the size that the default window needs */
 	if (ftruncate(fd, 226 << 20))
 		point(false, "ftruncate: %s", strerror(errno));
 	refused("a file that is too small", fd, U32_MAX, -ENOSPC,

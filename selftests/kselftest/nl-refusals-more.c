@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Refusals that take more than an edit of the one message: many of a kind, raw keys. */
+/* Refusals that need more than an edit of the standard message, such as many nodes or raw keys. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
 
 #include "nl-refusals.h"
 
-#define CLIENTS		1030	/* more than the room there is by default */
+#define CLIENTS		1030	/* more than the default capacity */
 
 static const u8 raw_key[32] = { 7 };
 

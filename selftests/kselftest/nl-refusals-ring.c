@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Rings that BIND refuses; and that nothing is left of any ring. */
+/* Rings that BIND refuses, and a check that no ring leaks. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
@@ -89,7 +89,7 @@ static void test_bad_rings(struct fixture *fx, int bell)
 		    "a BIND with a ring must be sent with the kernel's address", "by write()");
 }
 
-/* By the same socket and by new ones, taken and refused. */
+/* Bind repeatedly, on the same socket and on new ones, with accepted and refused rings. */
 static bool bind_often(const char *name)
 {
 	static const struct pbft_nl_head lived = { .seq = 7 };

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Is every sentence of the module's source among those that came? The source's list
- * is made when this is built; what cannot be provoked here stands below, with why.
+ * Checks that every error message in the module's source has been provoked. The list is
+ * generated at build time. Messages that cannot be provoked here are listed below, with the
+ * reason.
  */
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -32,7 +33,7 @@ static const struct {
 	{ "replica %u is missing", GUARD },
 	{ "the core refuses *", GUARD },
 	{ "*: its keys cannot be derived (error %d)", GUARD },
-	{ "the private key is not usable", GUARD },	/* clamped, it always is */
+	{ "the private key is not usable", GUARD },	/* after clamping, every key is usable */
 	{ "the socket for our own endpoint cannot be opened", GUARD },
 	{ "this kernel has no Curve25519: *", KERNEL },
 	{ "this processor's aliasing caches do not allow a ring", KERNEL },
@@ -63,7 +64,7 @@ void note_refusal(const char *text)
 	came[count++] = strdup(text);
 }
 
-/* A format as a pattern of the sentences it makes. */
+/* Convert a format string to a pattern that matches its messages. */
 static void to_pattern(char *out, size_t cap, const char *format)
 {
 	size_t n = 0;
@@ -94,7 +95,7 @@ static bool was_provoked(const char *format)
 	return false;
 }
 
-/* fnmatch() with the excuse as the pattern: some stand for several. */
+/* Match with fnmatch(), because some entries cover several messages. */
 static const char *excuse(const char *format)
 {
 	for (u32 i = 0; i < ARRAY_SIZE(excused); i++)

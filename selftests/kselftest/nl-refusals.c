@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Every refusal of the netlink family, by its error and its sentence, and that
- * what was refused has changed nothing. Runs in a network namespace of its own
- * with the loopback up; prints TAP.
+ * Checks the error code and message of every refusal of the netlink family, and that a refused
+ * command changes nothing. Needs its own network namespace with the loopback up. Prints TAP.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -248,7 +247,7 @@ static void test_null_service(struct fixture *fx)
 	   "SET_KEY to an older one: %s", pbft_nl_error(fx->nl));
 }
 
-/* An instance that goes away under its daemon, and the socket that stays. */
+/* An instance is deleted while its daemon is bound, and the daemon's socket stays open. */
 static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 {
 	static const struct pbft_nl_daemon_ops ops;
@@ -264,7 +263,7 @@ static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 	run(fx, unprivileged_commands);
 	fx->nl = first;
 	run(fx, daemon_commands);
-	/* by the other one: the daemon's socket is told of the end */
+	/* Use the other socket, because the daemon's socket receives the notification. */
 	fx->nl = second;
 	must(fx, pbft_nl_down(fx->nl, fx->name), "a stopped instance goes DOWN");
 	err = pbft_nl_dispatch(first, &ops, NULL, 0);
@@ -273,7 +272,7 @@ static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 	fx->nl = first;
 }
 
-/* A refusal brings the message back, to who did not ask to be spared that. */
+/* An error echoes the request, unless the sender has asked to omit it. */
 static void test_secrecy(struct fixture *fx)
 {
 	const struct refusal r = { .edits = { U32(TOP, PBFT_A_SELF, 4) } };

@@ -13,10 +13,10 @@
 enum edit_op {
 	KEEP,
 	OMIT,
-	SET,			/* instead of what would stand there, or besides */
+	SET,			/* replace the attribute, or add it */
 };
 
-/* One departure from a message that would be accepted. */
+/* One change to an otherwise valid message. */
 struct edit {
 	int entry;
 	int attr;
@@ -48,13 +48,13 @@ struct fixture {
 	u32 id;			/* for the daemon's messages */
 };
 
-/* Send @r's message. Return the kernel's error; its words by pbft_nl_error(). */
+/* Send @r's message and return the kernel's error. pbft_nl_error() has the text. */
 int send_refusal(struct fixture *fx, const struct refusal *r);
 
-/* A test: the last command has ended with @err, which is @wanted, and with this @text. */
+/* Check that the last command's error @err equals @wanted, and that its message is @text. */
 void was_refused(struct fixture *fx, int err, int wanted, const char *text, const char *what);
 
-/* Some are more than an edit; @fx->name is up. */
+/* Tests that need more than an edit. @fx->name must be up. */
 void test_many(struct fixture *fx);
 void test_ring(struct fixture *fx);
 /* ... and these need it down, and leave it so. */

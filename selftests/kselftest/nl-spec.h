@@ -31,7 +31,7 @@ struct spec_op {
 extern const struct spec_attr spec_main[], spec_journal[], spec_recovery[], spec_node[], spec_counter[];
 extern const struct spec_op spec_ops[];
 
-/* Sent by a bound daemon, with PBFT_A_ID; what else is sent to the kernel has a name. */
+/* Commands of a bound daemon carry PBFT_A_ID. All other commands carry the instance's name. */
 static inline bool spec_from_daemon(unsigned int cmd)
 {
 	return (cmd >= PBFT_CMD_EXECUTED && cmd <= PBFT_CMD_PEER_SEND) ||

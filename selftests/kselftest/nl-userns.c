@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Who may command: CAP_NET_ADMIN in the user namespace that owns the network
- * namespace. An ordinary user makes both and has it; the same user without the
- * capability is refused every command, and so is one who has it only in a user
- * namespace that does not own the network namespace. Run as root; prints TAP.
+ * Commands need CAP_NET_ADMIN in the user namespace that owns the network namespace. An ordinary
+ * user who creates both has it. The same user without the capability must be refused every
+ * command, as must one who has it only in another user namespace. Run as root. Prints TAP.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -34,7 +33,7 @@ static bool write_file(const char *path, const char *text)
 	return good;
 }
 
-/* Root of a user namespace of our own, with the given ones besides. */
+/* Become root of a new user namespace, and also unshare the namespaces in @flags. */
 static bool enter_userns(int flags)
 {
 	char map[32];
@@ -116,7 +115,7 @@ static int as_somebody(void)
 	return try_all();
 }
 
-/* Nearly a whole life of an instance, by one who is root nowhere else. */
+/* Take an instance through most of its lifetime, as a user who is root only in the namespace. */
 static int configure(void)
 {
 	char text[2048], key[PBFT_KEY_TEXT_LEN + 1], err[256];

@@ -18,7 +18,7 @@ for id in 0 1 2 3; do
 done
 check_is "show tells the service" "$(field 0 service) $(field 0 null_reply)" "null 101"
 check "a request is answered" kv put alpha one
-# a result of zeros is the code "done" and an empty value
+# A result of zeros decodes as success with an empty value.
 check_is "by zeros" "$(kv get alpha)" ""
 records "$T/many.rec" 1 500
 check "500 requests, pipelined" kv load "$T/many.rec"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Three clients over one socket, whose datagrams share packets. Replicas in the kernel
-# take each datagram for itself, those in userspace whole packets.
+# Three clients share one socket, and their datagrams share GSO packets. Kernel replicas receive
+# each datagram separately, and userspace replicas receive whole packets.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Daemons whose sockets hold one message at a time, and which read slowly: delivery
-# waits, and nothing is lost, doubled or overtaken. See nl-daemon.c. Replicas 2 and 3 have
-# the smallest ring, too: large batches go by the socket, between small ones that do not.
+# Daemons read slowly from sockets that hold one message at a time. Delivery must wait, and
+# nothing may be lost, duplicated or reordered. See nl-daemon.c. Replicas 2 and 3 also have the
+# smallest ring, so large batches go through the socket between small ones in the ring.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

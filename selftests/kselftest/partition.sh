@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Partitions under load, by routes that go nowhere: halves without a quorum, a
-# primary that is heard but does not hear, one that hears but is not heard. What
-# clients see stays linearizable, and when the network heals, work goes on.
+# Partitions under load, made with blackhole routes: two halves without a quorum, a primary that
+# can only send, and one that can only receive. The history must stay linearizable, and progress
+# must resume when the network heals.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -11,7 +11,7 @@ make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=500ms
 start_cluster k k k k
 
-# cut FROM TO...: nothing goes from one to the others
+# cut_off FROM TO...: drop all packets from one replica to the others
 cut_off()
 {
 	from=$1
@@ -28,13 +28,13 @@ heal()
 	done
 }
 
-# others PRIMARY: the replicas that are not
+# others PRIMARY: print the ids of the backups
 others()
 {
 	echo "0 1 2 3" | sed "s/$1//"
 }
 
-# deafen I: nobody reaches it
+# deafen I: drop all packets to this replica
 deafen()
 {
 	for id in $(others "$1"); do
@@ -56,7 +56,7 @@ halves()
 }
 check "two halves" halves
 
-# each replica has sent so much more: its timers went off many times
+# Wait until each replica has sent many more packets, so that its timers have fired many times.
 time_passes()
 {
 	for id in 0 1 2 3; do
@@ -71,7 +71,7 @@ largest()
 	done | sort -n | tail -n 1
 }
 
-# What was said before the cut may have been a quorum, for a commit or a new view.
+# Messages sent before the cut may still complete a quorum for a commit or a new view.
 check "what was under way has come to rest" time_passes
 at=$(largest last_committed)
 highest=$(largest view)
@@ -89,9 +89,9 @@ check_is "nothing was committed meanwhile" "$(largest last_committed)" "$at"
 check "no put was answered" alive "$put"
 check "nor a read, from two replicas that agree" alive "$get"
 
-# One that waits for an operation leaves its view, unless it has not heard a quorum for
-# long when the operation comes: which of the two, is decided by how fast clients are.
-# But two cannot enter a view, nor have they a reason to leave another.
+# A replica with a pending operation leaves its view, unless it had long lost contact with a
+# quorum when the operation arrived. Which happens depends on the clients' speed. In either case
+# two replicas can neither enter a view nor have a reason to leave another.
 not_elsewhere()
 {
 	now=$(fields "$1" view pending) was=

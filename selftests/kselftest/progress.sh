@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A replica that has lost everything fetches the state over a slow link: how much of it
-# is here can be seen meanwhile, by others and by who waits for it.
+# A replica that has lost everything fetches the state over a slow link. The progress must be
+# visible both in show and in wait.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -16,13 +16,13 @@ rm -rf "$T/$NAME-db3"
 records "$T/a.rec" 1 800
 check "800 records without the fourth replica" kv load "$T/a.rec"
 
-# fetch_shown: what show says of it now is kept
+# fetch_shown: save the current output of show
 fetch_shown()
 {
 	in_ns 3 pbftctl show "$NAME" --json >"$T/show" && grep -q '"fetch_total"' "$T/show"
 }
 
-# Between two states that it fetches there is nothing to tell.
+# There is no progress to show between two fetches.
 in_words()
 {
 	in_ns 3 pbftctl show "$NAME" >"$T/show.log" &&

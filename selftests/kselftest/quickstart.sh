@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The quick start of install.rst, word for word, on four "machines" with addresses as it has them. Of
-# the commands only those are left out that build and install.
+# Runs the quick start of install.rst verbatim on four simulated machines with its addresses.
+# Only the commands that build and install are omitted.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Reads without an order, by replicas in the kernel and in userspace: what clients see is
-# linearizable among writes, also while one replica is gone and while one comes back whose
-# state is fetched, and a client is answered by a quorum in the end.
+# Unordered reads on kernel and userspace replicas. The history must be linearizable under
+# concurrent writes, also while one replica is down or is fetching its state, and a quorum must
+# eventually answer a client's read.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -17,7 +17,7 @@ reads()
 	echo "$total"
 }
 
-# A client that waits too long for answers has its read ordered: a busy machine needs more tries.
+# A read that times out falls back to ordering, so a busy machine needs several attempts.
 read_unordered()
 {
 	ordered=$(counter 0 ops)

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Proactive recovery on demand: bits turn over in the database of a replica while it is
-# in use and the cluster under load; it takes new keys, finds them and gets what was
-# there from the others, and nobody notices.
+# Proactive recovery on demand. Bits flip in a running replica's database under load. The
+# replica must rotate its keys, find the damage and repair it from its peers, without affecting
+# clients.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source-path=SCRIPTDIR source=../lib-disk.sh
@@ -10,7 +10,7 @@
 
 need strings
 make_net 4
-# no machine is so slow that a view would be left for it
+# The timeout is long, so that a slow machine causes no view change.
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s Heartbeat=60s
 start_cluster k k k k
 
@@ -19,7 +19,7 @@ recover()
 	in_ns "$1" pbftctl recover "$NAME"
 }
 
-# generation_of I J: what I knows of J's keys
+# generation_of I J: print the generation of J's keys that I knows
 generation_of()
 {
 	in_ns "$1" pbftctl show "$NAME" | sed -n "s/^  replica $2: .* generation //p"
@@ -35,7 +35,7 @@ db_of()
 	echo "$T/$NAME-db$1/data.mdb"
 }
 
-# damage WORD I: of a value that LMDB keeps apart, so that nothing but a put moves it
+# damage WORD I: corrupt a value that LMDB stores on overflow pages, which only a put moves
 damage()
 {
 	spots=$(places "$1" "$(db_of "$2")")
@@ -45,7 +45,7 @@ damage()
 	done
 }
 
-# keep_loading: the same records again and again, until it is enough
+# keep_loading: load the same records repeatedly until told to stop
 keep_loading()
 {
 	while [ ! -e "$T/enough" ]; do

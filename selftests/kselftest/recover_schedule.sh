@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Proactive recovery by schedule: all replicas of a cluster recover in turn, kernel and
-# userspace, each in slots of its own, by agreed time.
+# Scheduled proactive recovery. All replicas, kernel and userspace, must recover in turn, each
+# in its own slots of agreed time.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -16,7 +16,7 @@ for id in 0 1 2; do
 	background "monitor$id" ip netns exec "$NS$id" pbftctl monitor "$NAME" --json
 done
 
-# all_recovered: agreed time moves with what clients ask for
+# all_recovered: send requests meanwhile, because they advance the agreed time
 all_recovered()
 {
 	tick=$((${tick:-0} + 1))
@@ -36,8 +36,8 @@ for id in 0 1 2 3; do
 	check "replica $id has new keys" field_is $id key_id -ge 1
 done
 
-# turns: of each recovery begun by schedule, who, and in which slot: of agreed time, and by
-# the clock, which counts where nothing was asked for in a while
+# turns: print the replica and slot of each scheduled recovery, both by agreed time and by the
+# clock, which applies in an idle cluster
 turns()
 {
 	for id in 0 1 2; do
@@ -63,7 +63,7 @@ for id in 0 1 2 3; do
 	field "$id" key_id >"$T/key$id"
 done
 
-# all_again: nobody asks for anything, and time goes on all the same
+# all_again: recoveries continue without any client requests
 all_again()
 {
 	for id in 0 1 2 3; do

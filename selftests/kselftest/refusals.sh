@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Every refusal of the netlink family; the tables are in nl-refusals-*.c, and the
-# source is asked whether it has more.
+# Tests every refusal of the netlink family. The tables are in nl-refusals-*.c, and are checked
+# for completeness against the module's source.
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname "$0")/../lib.sh"
 

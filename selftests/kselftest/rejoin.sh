@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A replica restarts without memory: mute at first, it gets back to voting while
-# the cluster runs, and then its vote counts.
+# A replica restarts without a journal. It must not vote at first, must recover while the
+# cluster runs, and its vote must then count.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,13 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Kernel replicas change the generation of their keys under load; the others, in
-# the kernel and in userspace, and the client follow and drop nothing. A second
-# change that follows at once may cost retransmissions, but nothing else.
+# Kernel replicas rotate their keys under load. The other replicas and the client must follow
+# without dropping a message. An immediate second rotation may cost retransmissions, but nothing
+# else.
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname "$0")/../lib.sh"
 
 make_net 4
-# no machine is so slow that a view would be left for it
+# The timeout is long, so that a slow machine causes no view change.
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s
 start_cluster k k k u
 check "put" kv put alpha one
@@ -36,13 +36,14 @@ in_ns 0 pbftctl rotate-key "$NAME" 1 2>"$T/err"
 check_is "an older generation is refused" "$(cat "$T/err")" \
 	"pbftctl rotate-key: $NAME: key generation 1 is older than 2: others would refuse it"
 
-# The last generation: the one before ends like any other.
+# Test the last generation. The one before it must expire like any other.
 rises()
 {
 	[ "$(field 0 "$1")" -gt "$2" ]
 }
 
-# begin_with GENERATION COUNTER: replica 3 does, anew, until replica 0 has counted that
+# begin_with GENERATION COUNTER: restart replica 3 with that generation until replica 0's
+# counter rises
 begin_with()
 {
 	end "$(daemon_pid 3)" TERM

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Sealing and sending for nodes that lie; see sender.h. */
+/* Authenticating and sending messages for Byzantine nodes; see sender.h. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/socket.h>

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The mouth of a node that is no correct one: says whatever it is given, under
- * that node's own keys, whole or in fragments, with MACs that hold or that do
- * not. It never listens.
+ * The send path of a Byzantine node. It sends any message under that node's keys, whole or in
+ * fragments, with valid or invalid MACs. It never receives.
  */
 #ifndef PBFT_SENDER_H
 #define PBFT_SENDER_H
@@ -19,21 +18,22 @@ struct sender {
 	u32 self;
 	int fd;
 	struct pbft_mac_key key[PBFT_N_MAX];	/* of what we send to each replica */
-	u64 said, lost;				/* datagrams; lost: not taken by the socket */
+	/* datagrams sent, and those that the socket refused */
+	u64 said, lost;
 };
 
-/* @private_key: of node @self of @cluster, which must outlive the mouth. 0 or -errno. */
+/* @private_key is that of node @self. @cluster must outlive the sender. Returns 0 or -errno. */
 int sender_open(struct sender *m, const struct pbft_cluster *cluster, u32 self,
 		const u8 private_key[32]);
-/* The same with the key file @path; on failure @err holds a sentence. */
+/* The same with the key file @path. On failure @err holds an error message. */
 int sender_open_file(struct sender *m, const struct pbft_cluster *cluster, u32 self,
 		     const char *path, char *err, size_t errlen);
 void sender_close(struct sender *m);
 
 /*
- * Append to the header and body at @msg, which has room for it, what its type
- * wants for receiver @to. MACs in @spoil (entries of an authenticator; any bit:
- * the one MAC) are wrong. Return the length of the whole.
+ * Append the authentication for receiver @to to the message at @msg, which must have space for
+ * it. @spoil selects the entries of an authenticator that are made invalid; for a single MAC any
+ * bit does. Return the total length.
  */
 u32 sender_seal(struct sender *m, void *msg, u32 to, u64 spoil);
 

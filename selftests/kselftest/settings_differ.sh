@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# One kernel replica has another checkpoint interval, epoch or MAC, or other members. Both sides name
-# it, and wait does not call it synced.
+# One kernel replica has a different checkpoint interval, epoch, MAC or member list. Both sides
+# must report that, and wait must not call the replica synced.
 # shellcheck source-path=SCRIPTDIR disable=SC2317 # functions are called by name
 . "$(dirname "$0")/../lib.sh"
 
-# odd_one KEY VALUE [TEXT]: replica 3 begins anew with that setting, and more in its file
+# odd_one KEY VALUE [TEXT]: restart replica 3 with that setting, and with TEXT added to its file
 odd_one()
 {
 	same=$CONF

@@ -1,12 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Clusters of 7, 10 and 31 kernel replicas: clients are served, then f replicas are
-# lost, the primary among them, and clients are served again. MOST_REPLICAS is for kernels
-# that are too slow for so many.
+# Clusters of 7, 10 and 31 kernel replicas must serve clients before and after losing f
+# replicas, including the primary. MOST_REPLICAS limits the size on slow kernels.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-# of KIND N LOST RECORDS: the first LOST replicas go
+# of KIND N LOST RECORDS: test a cluster of N replicas that loses the first LOST
 of()
 {
 	kind=$1 n=$2 lost=$3 records=$4
@@ -36,7 +35,7 @@ of()
 
 of k 7 2 60
 of n 10 3 60
-# one of ten that may be lost: each view change is of 31 replicas
+# Lose only one of the ten tolerated, because each view change involves 31 replicas.
 if [ 31 -le "${MOST_REPLICAS:-31}" ]; then
 	of n 31 1 20
 else

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Copies of the state at checkpoints outlive their daemons: a daemon that has lost its
-# database gets the state from others that have ended since, by a kill or in peace,
-# although nothing is ordered any more and no new checkpoint comes.
+# Snapshots survive a restart of their daemons. A daemon that has lost its database must get the
+# state from peers that were killed or stopped since, although the cluster is idle and makes no
+# new checkpoint.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -16,7 +16,7 @@ start_daemon()
 	eval "DAEMON_$1=$PID"
 }
 
-# restart_daemons ID...: all are gone before the first is back, where it stood
+# restart_daemons ID...: stop all of them, and then restart each at its previous position
 restart_daemons()
 {
 	for id; do
@@ -40,7 +40,7 @@ lose_database()
 	wait_field 3 bound = true
 }
 
-# survives NAME: replica 3 gets the state back, and nobody is asked for anything
+# survives NAME: replica 3 gets the state back without any client request
 survives()
 {
 	HEAD=$(field 0 last_exec)
@@ -52,10 +52,10 @@ survives()
 }
 
 make_net 4
-# Who has no state after two timeouts asks for a new checkpoint: no machine is to be so slow.
+# A replica without a state requests a new checkpoint after two timeouts, so use a long one.
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=30s BatchMax=1 Heartbeat=600s
 start_cluster k k k k
-# more than replicas keep: a state from the beginning cannot be made of it
+# Store more than the log holds, so that the state cannot be rebuilt from the beginning.
 records "$T/a.rec" 1 205
 check "records, and then silence" kv load "$T/a.rec"
 check "all have executed them" agree head 0 1 2 3

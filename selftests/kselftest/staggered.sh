@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Replicas of a new cluster come one after the other, the first primary last, each
-# when the one before has waited longer than its timeouts. Alone none leaves its
-# view; a quorum does. In the end they find together.
+# The replicas of a new cluster start one by one, the first primary last, each after the
+# previous one's timeouts have passed. A single replica must not leave its view, but a quorum
+# does. All must end in the same view.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -13,7 +13,7 @@ make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=300ms Heartbeat=2s
 for id in 3 2; do
 	check "replica $id comes" start_replica "$id" --genesis
-	# one STATUS to each peer in 0.8 s; its patience is 4.3 s
+	# It sends one STATUS to each peer every 0.8 s, and its timeout is 4.3 s.
 	check "and has waited" wait_field "$id" tx_packets -ge 18
 	check_is "without a quorum it stays in its view" "$(field "$id" view_changes)" 0
 done

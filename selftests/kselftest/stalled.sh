@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A kernel replica stands still. Its daemon's log, pbftctl and the client say why.
+# When a kernel replica is stalled, its daemon's log, pbftctl and the client must report why.
 # shellcheck source-path=SCRIPTDIR disable=SC2317,SC2034 # called by name; for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Lives end under full load: instances, namespaces, the module. Over and over, the
-# kernel must not complain and nothing may be left. TEARDOWNS is how many in all.
+# Repeatedly destroys instances, namespaces and the module under full load. The kernel must not
+# warn, and nothing may leak. TEARDOWNS is the total number.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -27,7 +27,7 @@ load_cluster()
 	wait_until acked_reach one 20 && wait_until acked_reach two 20
 }
 
-# Clients and hosts of the round before.
+# Remove the clients and hosts of the previous round.
 unload_cluster()
 {
 	end "$first" KILL
@@ -35,7 +35,7 @@ unload_cluster()
 	cleanup
 }
 
-# A load that has come to its end begins anew.
+# Restart the load if it has finished.
 renew()
 {
 	if gone "$first"; then
@@ -56,7 +56,7 @@ went_on()	# FROM BY
 	[ "$n" -ge $(($1 + $2)) ]
 }
 
-# going N: the load goes on, by so many records
+# going N: the load advances by N records
 going()
 {
 	wait_until went_on "$(acked one)" "$1"
@@ -88,7 +88,7 @@ end_module()
 	rmmod pbft && [ ! -d /sys/module/pbft ]
 }
 
-# Replica 3 dies and is made again; the other three carry on with the load.
+# Destroy and recreate replica 3, while the other three serve the load.
 again()
 {
 	times=$1

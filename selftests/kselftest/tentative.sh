@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Batches are executed before they are committed, by replicas in the kernel and in userspace:
-# what clients see is linearizable while primaries are lost, so that batches are undone, and
-# while daemons are killed with one that is not final. All end with the same state.
+# Tentative execution on kernel and userspace replicas. The history must be linearizable while
+# primaries fail, which undoes batches, and while daemons are killed with a tentative batch. All
+# must end with the same state.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -24,7 +24,7 @@ beyond()
 	[ "$(total "$1")" -gt "$2" ]
 }
 
-# lose_primary: until the others have another one
+# lose_primary: remove the primary until the others have elected another
 lose_primary()
 {
 	find_primary 3 || return 1

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# pbftctl trace: operations on a primary and a backup that have the same name, and what is left of
+# pbftctl trace on a primary and a backup whose instances have the same name, and the cleanup of
 # the trace buffer when the command ends.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
@@ -12,7 +12,7 @@ waits_or_gone()
 	grep -qs waiting "$T/$1.log" || gone "$PID"
 }
 
-# tracer LOG I OPTION...: it listens when this returns; PID is set
+# tracer LOG I OPTION...: start pbftctl trace, wait until it is ready, and set PID
 tracer()
 {
 	log=$1 id=$2
@@ -21,7 +21,7 @@ tracer()
 	wait_until waits_or_gone "$log"
 }
 
-# shows LOG PATTERN: of all its lines as one
+# shows LOG PATTERN: match the log's lines joined into one
 shows()
 {
 	tr '\n' ';' <"$T/$1.log" | grep -q "$2"
@@ -38,7 +38,8 @@ if [ ! -d $TRACING/events ]; then
 	exit 0
 fi
 make_net 3
-# Each of three replicas has to vote. No machine is so slow that a view would be left for it.
+# All three replicas must vote. The timeout is long, so that a slow machine causes no view
+# change.
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s
 start_cluster k k k x
 

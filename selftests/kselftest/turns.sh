@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Replicas in the kernel and in userspace propose by turns. What clients see is linearizable, also
-# when one replica is gone.
+# Proposer rotation on kernel and userspace replicas. The history must be linearizable, also
+# when one replica is down.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Two clusters in the same namespaces, side by side: neither hears the other.
+# Two clusters in the same namespaces must not accept each other's messages.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -28,7 +28,7 @@ check_is "a has its value" "$(on a kv get alpha)" of-a
 check_is "b has its value" "$(on b kv get alpha)" of-b
 check_is "show lists both" "$(in_ns 0 pbftctl show | grep -c '^instance')" 2
 
-# a client of b that finds only a's replicas at its endpoints
+# A client of b whose endpoints point to the replicas of a.
 on b records "$T/x.rec" 1 1
 sed 's/:7001/:7000/' "$conf_b" >"$T/crossed.conf"
 before=$(on a counter 0 drop_cluster)

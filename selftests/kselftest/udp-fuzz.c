@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * udp-fuzz: the live port of kernel replicas under datagrams of a faulty replica
- * and a faulty client, whose keys it holds: every MAC that is theirs to make is
- * right, whatever the message says.
+ * udp-fuzz sends datagrams to running kernel replicas as a faulty replica and a faulty client.
+ * It has their keys, so all of their MACs are valid, whatever the message contains.
  *
- * The messages are those of the fuzz targets (selftests/fuzz/message*.c), made up
- * around where a replica really stands, which is asked of it by netlink in its
- * namespace. Then some are bent, cut into fragments, or their fragments bent.
+ * The messages come from the fuzz targets' generators (selftests/fuzz/message*.c), around a
+ * replica's real position, which is queried by netlink in its namespace. Some are then mutated
+ * or fragmented, and some fragments are mutated too.
  *
- * With --garbage no key is used: datagrams of a stranger, from noise to what looks
- * like a message, as fast as they can be sent.
+ * With --garbage no key is used. It then floods as an unknown sender, with datagrams that range
+ * from noise to plausible messages.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -29,8 +28,8 @@
 #include "../fuzz/world.h"
 #include "../sim/prng.h"
 
-#define LOOK_EVERY	20	/* messages between two looks at the replica */
-#define PACE_EVERY	8	/* ... and between two rests */
+#define LOOK_EVERY	20	/* messages between two queries of the replica */
+#define PACE_EVERY	8	/* ... and between two pauses */
 #define PACE_NS		2000000
 
 static struct {
@@ -85,7 +84,7 @@ size_t fuzz_bytes(struct fuzz_in *in, void *out, size_t max)
 
 /* ---- where the cluster stands ----------------------------------------------------- */
 
-/* A netlink socket of another namespace; ours stays. */
+/* Open a netlink socket in another namespace, and return to ours. */
 static int open_watch(char *err, size_t errlen)
 {
 	int own = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
@@ -136,7 +135,7 @@ static void set_len(u32 len)
 	hdr()->length = cpu_to_le32(len);
 }
 
-/* Not the magic, the version and the cluster: what those do is soon known. */
+/* Mutate the message, except for the magic, version and cluster id, whose checks are trivial. */
 static void bend(void)
 {
 	u32 len = le32_to_cpu(hdr()->length), at;
@@ -164,7 +163,7 @@ static void bend(void)
 	}
 }
 
-/* Requests inside that are our client's get the MACs that only it can make. */
+/* Give our client's inner requests valid MACs. */
 static void seal_inner(void)
 {
 	u32 len = le32_to_cpu(hdr()->length), whole;
@@ -207,7 +206,7 @@ static void bend_fragment(struct pbft_fragment *f)
 	}
 }
 
-/* In fragments that do not fit together, or not all of them. */
+/* Send inconsistent or incomplete fragments. */
 static void send_bent_fragments(struct sender *m, u32 to, u32 len)
 {
 	static u8 frag[PBFT_MTU_MAX] __aligned(8);
@@ -232,7 +231,7 @@ static bool clients(u8 type)
 	return type == PBFT_REQUEST || type == PBFT_HELLO;
 }
 
-/* What the fuzz targets have no body for. */
+/* Generate the message types that the fuzz targets do not. */
 static void make_other(u8 type)
 {
 	u32 len = sizeof(struct pbft_hdr) + pick(1200);
@@ -289,7 +288,7 @@ static void one_garbage(void)
 	case 0:
 		fuzz_bytes(NULL, msg, len);
 		break;
-	default:		/* a message that only its MAC gives away */
+	default:		/* a message that is valid except for its MAC */
 		make(1 + pick(PBFT_TYPE_MAX));
 		hdr()->sender = cpu_to_le32(pick(world.id.n));
 		len = le32_to_cpu(hdr()->length) + 16;

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A replica, primary at first, and a client are faulty: they send authentic messages
-# that are made up and bent, while honest clients work. Afterwards the cluster still
-# agrees. See udp-fuzz.c; FUZZ_COUNT is the number of messages, SEED replays a run.
+# The first primary and a client are faulty, and send authentic but random messages while
+# correct clients work. The cluster must still agree afterwards. See udp-fuzz.c. FUZZ_COUNT is
+# the number of messages, and SEED replays a run.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

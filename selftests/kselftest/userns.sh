@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Commands and user namespaces; what is checked is in nl-userns.c. Whoever may make a user
-# namespace may make instances there, so their memory is charged to who does.
+# Netlink commands in user namespaces; the checks are in nl-userns.c. Anyone who can create a
+# user namespace can create instances in it, so their memory must be charged to that user.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -9,11 +9,11 @@ make_conf 4 CheckpointInterval=16 Window=64
 start_cluster k k k k
 check "the cluster works" kv put alpha one
 
-# A client with the key of another: it says so itself.
+# A client with another client's key detects that by itself.
 in_ns c pbft-kv -c "$CONF" -i 100 -k "$KEYS/client-101.key" -q -t 3 put alpha no >"$T/out" 2>&1
 check_is "a key that is not the file's is refused by the client" $? 2
 
-# A client that believes in its own key: the replicas do not.
+# A client whose own cluster file has its false key is rejected by the replicas.
 pbftctl genkey "$T/false.key"
 false_pub=$(pbftctl pubkey "$T/false.key")
 true_pub=$(pbftctl pubkey "$KEYS/client-100.key")
@@ -27,7 +27,7 @@ after=$(counter 1 drop_mac)
 ok $? "its messages are counted (${before:-none} to ${after:-none})"
 check_is "and did nothing" "$(kv get alpha)" one
 
-# A replica that the others know under another key.
+# A replica whose key differs from the one that the others have for it.
 in_ns 3 pbftctl del "$NAME"
 end "$(daemon_pid 3)"
 rm -rf "$T/$NAME-db3"

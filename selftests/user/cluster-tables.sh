@@ -1,13 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# pbftctl cluster, top and doctor, and pbft-kv status: for programs, and on a terminal.
-# selftests/kselftest/doctor.sh has the faults.
+# The JSON and terminal output of pbftctl cluster, top and doctor, and of pbft-kv status.
+# selftests/kselftest/doctor.sh tests them under faults.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
 ctl() { "$bin/pbftctl" "$@"; }
 
-# holds STATUS CONDITION COMMAND...: in Python, of what the command prints, as j
+# holds STATUS CONDITION COMMAND...: CONDITION is a Python expression over the JSON output j
 holds()
 {
 	status=$1 condition=$2

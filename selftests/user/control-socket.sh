@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# pbftctl does for a userspace replica what it does for an instance in the kernel.
+# pbftctl must manage a userspace replica in the same way as a kernel instance.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 

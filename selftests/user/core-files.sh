@@ -1,10 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A program that has read a private key dies: it leaves no core file, which would hold the key.
+# A program that has read a private key must leave no core file, which would contain the key.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
-# Run a program, and end it by SIGABRT when "ready" succeeds. "end" has what the shell says of it.
+# Run a program, and send it SIGABRT once "ready" succeeds. The file "end" gets the shell's
+# report.
 end_of()
 {
 	rm -f pid

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Bytes in the database of one replica turn over while it is down.
+# Bytes in one replica's database are corrupted while it is down.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -19,7 +19,8 @@ damage()
 
 stored() { "$bin/pbftd" --dump-records --db db.3 | tr '\0' '\n' | grep -qx "$1"; }
 
-# A client reads what is damaged: the replica's answer is not that of the others, who tell it.
+# A client reads the damaged value. The replica's answer differs from the others', which reveals
+# it.
 repaired()
 {
 	[ "$(kv 100 get colour)" = "$(cat expected)" ] || wrong=1

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A cluster gets weights, then the crash model and three voters, and goes back, all while it runs.
-# The tools say each time what it survives.
+# A running cluster gets weights, then the crash model with three voters, and then goes back.
+# The tools must report each time which faults it tolerates.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 

@@ -1,13 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Tools find cluster file, key and id without options: options win over the environment, and that
-# over /etc/pbft. What is not found is said with all places.
+# Tools find the cluster file, key and id without options. Options override the environment,
+# which overrides /etc/pbft. An error lists all locations that were tried.
 # shellcheck disable=SC2317,SC2119 # called by name
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 
 mkdir -p etc/pbft
-# here COMMAND...: where /etc is the directory etc
+# here COMMAND...: run it with the directory etc mounted on /etc
 here()
 {
 	# shellcheck disable=SC2016 # the inner shell expands these
@@ -19,7 +19,7 @@ if ! here true 2>/dev/null; then
 fi
 unset PBFT_CLUSTER PBFT_KEY
 
-# says STATUS WORDS COMMAND...: with this status, and a line on stderr that has these words
+# says STATUS TEXT COMMAND...: expect this status, and a line on stderr that contains the text
 says()
 {
 	want=$1 words=$2

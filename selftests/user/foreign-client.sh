@@ -23,7 +23,7 @@ status()
 	[ $got = "$want" ] || { echo "# status $got, wanted $want: $(tail -n 1 out)" && return 1; }
 }
 
-# in this form, so that a value needs several datagrams
+# Long enough that a value needs several datagrams.
 long=$(seq 1000 | tr '\n' ' ')
 
 # with the cluster that runs

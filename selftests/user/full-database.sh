@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Clients store more than there is room for, or than one replica or one disk has room for.
+# Clients store more data than the cluster, one replica or one disk can hold.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -16,7 +16,7 @@ records()
 
 running() { for p in $pids; do ! gone "$p" || return 1; done; }
 
-# All have executed the same, and have one state there.
+# Check that all replicas have executed the same batches, and have the same state.
 alike()
 {
 	for i in 1 2 3; do
@@ -27,7 +27,7 @@ alike()
 
 refused() { kv 100 put more "$(printf %060000d 1 | cut -c 1-50000)" 2>err && return 1; grep -q full err; }
 
-# run I SIZE [OPTION...]: with a journal, and room for SIZE
+# run I SIZE [OPTION...]: start a replica with a journal and a store limit of SIZE
 run()
 {
 	i=$1 size=$2
@@ -61,7 +61,7 @@ n=0
 while [ $n -lt 8 ]; do kv 102 put new $n || bail "no answer"; n=$((n + 1)); done
 check "all replicas have one state" within 60 alike
 
-# One after the other gets more room, while clients go on.
+# Raise the limit on one replica after the other, while clients continue.
 turn=0
 for p in $pids; do
 	kill "$p"
@@ -103,7 +103,7 @@ check "one disk is full: the others store all" kv 101 -q load table
 check "its replica ends" within 60 gone $pid
 check "and says why" grep -qi 'no space left' log.3
 
-# full OPTION...: a replica that has a file on a disk without any room
+# full OPTION...: start a replica with one of its files on a full disk
 full()
 {
 	stop_all	# the one before may still have the port

@@ -1,10 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Each command of Documentation/operate/guide.rst, word for word, in one shell.
+# Run each command of Documentation/operate/guide.rst verbatim, in one shell.
 # shellcheck source=selftests/user/libpage.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libpage.sh"
 
-# A person sees that all is stored everywhere by the time that passes.
+# Wait for all replicas to catch up, which they would while a person types.
 all_follow()
 {
 	last=$(pbft-kv status --json | sed -n 's/.*"last_exec": \([0-9]*\).*/\1/p' | sort -n | tail -n 1)

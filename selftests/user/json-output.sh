@@ -1,13 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# With --json all that a tool says is JSON, errors included. Pipes that close; terminals that wait.
+# With --json all output of a tool must be JSON, including errors. Also tests closed pipes, and
+# progress output on terminals.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
 PATH=$bin:$PATH
 export PBFT_CLUSTER=cluster.conf PBFT_KEY=keys/client-100.key
 
-# says CONDITION COMMAND...: in Python, of the list j of all values on both outputs
+# says CONDITION COMMAND...: CONDITION is Python over the list j of all JSON values printed
 says()
 {
 	condition=$1

@@ -1,11 +1,11 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0
 #
-# For the tests beside this file: what people do with the tools, on a cluster of four userspace
-# replicas. A test sources this first. It then stands in an empty directory, in a network of its
-# own where the machine allows one, so tests can run side by side. Prints TAP.
+# The library of the tests in this directory, which use the tools on a cluster of four userspace
+# replicas. A test sources it first, and then runs in an empty directory and, if the machine
+# allows it, in its own network namespace, so that tests can run in parallel. Prints TAP.
 #
-# PBFT_BIN names another directory with the tools than build/bin.
+# PBFT_BIN overrides the directory of the tools, build/bin.
 
 if [ -z "${USER_TEST-}" ]; then
 	USER_TEST=$(cd "${0%/*}/../.." && pwd) || exit 1
@@ -59,21 +59,21 @@ skip()
 	echo "ok $count - $1 # SKIP $2"
 }
 
-# The last line of a test.
+# Print the plan and exit. Call this last.
 done_testing()
 {
 	echo "1..$count"
 	exit $bad
 }
 
-# A test cannot go on.
+# Abort a test that cannot continue.
 bail()
 {
 	echo "Bail out! $*"
 	exit 1
 }
 
-# within SECONDS COMMAND...: true as soon as the command is, false if it never was
+# within SECONDS COMMAND...: repeat the command until it succeeds, or fail at the deadline
 within()
 {
 	until_s=$(($(date +%s) + $1))
@@ -84,8 +84,8 @@ within()
 	done
 }
 
-# A process that has ended, also one that its parent has not waited for. The number of one of ours
-# may be another test's by now.
+# Succeed if the process has exited, even if it is a zombie, or if its pid now belongs to
+# another test.
 gone()
 {
 	stat=$(sed 's/.*) //' "/proc/$1/stat" 2>/dev/null)
@@ -108,7 +108,8 @@ new_cluster()
 		>cluster.conf || bail "genconf failed"
 }
 
-# start I [OPTION...]: replica I, with the cluster file $conf; its lines go to log.I, its id to $pid
+# start I [OPTION...]: start replica I with the cluster file $conf, logging to log.I, and set
+# $pid
 start()
 {
 	i=$1
@@ -120,14 +121,14 @@ start()
 	pids="$pids $pid"
 }
 
-# start_all [OPTION...]: four new replicas, and an operation that they have answered
+# start_all [OPTION...]: start four new replicas, and wait until they have answered an operation
 start_all()
 {
 	for i in 0 1 2 3; do start $i --genesis "$@"; done
 	kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
 }
 
-# stop_all: all that was started ends, in good order
+# stop_all: shut down all started processes in an orderly way
 stop_all()
 {
 	for p in $pids; do gone "$p" || kill "$p"; done
@@ -144,7 +145,7 @@ kv()
 		-t "${seconds:-120}" "$@"
 }
 
-# field I NAME: a number or word of replica I's status
+# field I NAME: print a field of replica I's status
 field()
 {
 	sed -n "s/^ *\"$2\": \"*\([^\",]*\).*/\1/p" "status.$1" 2>/dev/null | head -n 1
@@ -156,7 +157,8 @@ at_least()
 	[ "$(field "$1" "$2")" -ge "$3" ] 2>/dev/null
 }
 
-# all_ready: three replicas are enough for an answer; here all four have started, and vote
+# all_ready: wait until all four replicas have started and vote, since an answer needs only
+# three
 all_ready()
 {
 	for i in 0 1 2 3; do
@@ -164,8 +166,8 @@ all_ready()
 	done
 }
 
-# caught_up: all four have executed what clients know to be done. A count of operations does not
-# say how far that is, because heartbeats are batches, too.
+# caught_up: wait until all four replicas have executed every acknowledged operation. Counting
+# operations would not give the position, because heartbeats are batches too.
 caught_up()
 {
 	rm -f status.0 status.1 status.2 status.3
@@ -175,7 +177,7 @@ caught_up()
 	all_have "$(for i in 0 1 2 3; do field $i last_exec; done | sort -n | tail -n 1)"
 }
 
-# all_have N: three replicas are enough for an answer; here all four have executed N batches
+# all_have N: wait until all four replicas have executed N batches
 all_have()
 {
 	for i in 0 1 2 3; do

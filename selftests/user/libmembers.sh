@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0
-# Beside lib.sh, for clusters that change themselves. Each machine has a cluster file of its own, and
-# keeps its number here while its id in the cluster changes.
+# Additions to lib.sh for clusters with membership changes. Each machine has its own cluster
+# file, and keeps its number here even when its replica id changes.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
 
@@ -37,7 +37,7 @@ halt()
 	for machine; do within 60 gone "$(cat "pid.$machine")" || bail "machine $machine does not end"; done
 }
 
-# new_machine MACHINE: makes its key, and prints the step by which it stands by
+# new_machine MACHINE: create its key, and print the step that makes it a standby
 new_machine()
 {
 	key=keys/replica-$1.key
@@ -57,7 +57,7 @@ signed()
 	ctl change -c cluster.conf "$@" >"$file" 2>out && sign "$file" 1 && sign "$file" 3
 }
 
-# change STEP...: written, signed and submitted
+# change STEP...: write, sign and submit a change
 change()
 {
 	signed last "$@" && submit last && return
@@ -65,7 +65,7 @@ change()
 	return 1
 }
 
-# says SENTENCE COMMAND...: it fails, and the file out has the sentence
+# says MESSAGE COMMAND...: the command fails, and the file out contains the message
 says()
 {
 	sentence=$1
@@ -85,7 +85,7 @@ is_voting()
 		ctl wait "./db.$1" --voting --synced --timeout 1 2>/dev/null
 }
 
-# votes MACHINE...: in the epoch of cluster.conf, with the state
+# votes MACHINE...: they vote in the epoch of cluster.conf, and have the state
 votes()
 {
 	for machine; do within 300 is_voting "$machine" || return 1; done

@@ -1,13 +1,15 @@
 # shellcheck shell=sh disable=SC2317 # functions are called by name
 # SPDX-License-Identifier: GPL-2.0
-# Beside lib.sh, for tests that type the commands of a page. SHOW=1 prints what they say.
+# Additions to lib.sh for tests that run the commands of a manual page. SHOW=1 prints their
+# output.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 
 PATH=$bin:$PATH
 unset http_proxy all_proxy ALL_PROXY
 
-# A loop has the status of its last command only. And the daemons must end with the test.
+# Wrap the tools, because a loop returns only its last command's status, and because the daemons
+# must exit with the test.
 pbftctl() { timeout 200 pbftctl "$@" || { rc=$? && : >failed && return "$rc"; }; }
 pbftd() { sh -c 'echo $$ >>daemons; exec pbftd "$@"' sh "$@"; }
 trap 'xargs -r -I @ sh -c "[ ! /proc/@/cwd -ef . ] || kill @" <daemons; finish' EXIT

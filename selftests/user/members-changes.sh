@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A running cluster gets administrators. They register and revoke clients. What is wrong with a
-# change is said, and one that cannot begin is taken back.
+# A running cluster gets administrators, who register and revoke clients. An invalid change is
+# refused with its reason, and one that cannot start is dropped.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# All daemons are killed at the same step from one epoch to the next, for each step in turn.
+# All daemons are killed at the same step of an epoch change, for each step in turn.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
@@ -34,6 +34,6 @@ for step in $(seq 30); do
 	check "after a cut at step $step the epoch begins, all vote, and nothing is lost" whole
 done
 check "and so without a cut" whole
-# two for each of four files, and one for the journal and each of two keys
+# There are two steps for each of four files, one for the journal, and one for each of two keys.
 check "no step was left out" [ "$step" -gt 11 ]
 done_testing

@@ -1,11 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A cluster goes from epoch to epoch while clients count: other parameters, seven voters, other
-# machines, four again. Sleepers come back with their old files.
+# A cluster changes epochs while clients increment counters: new parameters, seven voters, new
+# machines, and four voters again. Nodes that missed epochs return with their old files.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
-# A step is in the file counted.CLIENT when it is acknowledged. One that is lost or doubled ends it.
+# Each acknowledged increment is written to counted.CLIENT. A lost or repeated one ends the
+# loop.
 count()
 {
 	n=0
@@ -29,7 +30,7 @@ members >out || bail "the cluster is not founded"
 client_conf=counter.conf count 100 >count.log 2>&1 &
 counter=$!
 pids="$pids $counter"
-# this one lives through all epochs
+# This client runs through all epochs.
 "$bin/pbft-bench" -c counter.conf --keys keys --clients 102 --one-socket -w mix -d 8 --rate 50 \
 	--value-size 3000 --key-space 5 --warmup 0 -s 3000 -t 300 --history history >bench.log 2>&1 &
 bench=$!

@@ -1,12 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# An operation at which the service fails on a quorum is refused, and nobody has to come.
+# An operation that crashes the service on a quorum is refused, without an operator's help.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 
-# fragile NAME: a counter that ends at the operation NAME, and at "bomb"
+# fragile NAME: a counter service that crashes at the operations NAME and "bomb"
 fragile()
 {
 	sed "s/^\( *\).*b\"g\".*/\1assert name not in (b'bomb', b'$1')\n&/" \

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Each command of Documentation/operate/members.rst, word for word, in one shell.
+# Run each command of Documentation/operate/members.rst verbatim, in one shell.
 # shellcheck source=selftests/user/libpage.sh
 . "${0%/*}/libpage.sh"
 

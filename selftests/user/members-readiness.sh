@@ -11,7 +11,8 @@ for m in 0 1 2 3; do boot $m --genesis --service redis; done
 members >out
 pending() { members | grep -q 'waits for'; }
 
-# waits MACHINE REASON STEP...: the change waits, the machine logs the reason, and drop takes it back
+# waits MACHINE REASON STEP...: the change stays pending, the machine logs why, and drop cancels
+# it
 waits()
 {
 	member=$1 reason=$2

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A voter's relay that never rests gets no more of a slow service than open clients' share.
+# A voter's relay that floods a slow service gets no more than the open clients' share of time.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
@@ -12,15 +12,15 @@ boot_slow() { for m; do boot "$m" --genesis --service "$bin/open-slow.so"; done;
 bounded() { "$bin/open-request-table" db.0 --quotas | grep -q '^refills [1-9]'; }
 unbounded() { "$bin/open-request-table" db.0 --quotas | grep -qx 'refills 0'; }
 
-# lie REQUESTS: as voter 3. Sets $executed, and $ms to the time that it took.
+# lie REQUESTS: flood as voter 3, and set $executed and the elapsed time $ms
 lie()
 {
 	"$bin/open-byzantine" cluster.conf keys/replica-3.key 3 "$1" >lied || bail "the liar fails"
 	read -r executed ms <lied
 }
 
-# An operation takes 20 ms or more, so an eighth of the time has room for one in 160 ms. On top
-# come a second that the share saves up, and two allowances.
+# An operation takes at least 20 ms, so an eighth of the time allows one in 160 ms. Add one
+# second of saved-up budget, and two quotas.
 within_share()
 {
 	lie 400
@@ -30,7 +30,8 @@ within_share()
 
 executes() { lie 1 && [ "$executed" = 1 ]; }
 
-# The liar consents after each 16 requests, so here it never does. It may have for the first refill.
+# The Byzantine relay votes for a refill after every 16 requests, so it never does here. It may
+# have voted for the first refill.
 refilled_twice()
 {
 	lie 15
@@ -56,7 +57,8 @@ check "and so is an open client" open
 stop_all
 rm -rf db.? journal.? conf.?
 
-# Serials that are not the ids, and an epoch in which the liar has a new key.
+# Test serials that differ from the ids, and an epoch in which the Byzantine voter has a new
+# key.
 found
 sed -i 's/^Serial = \([1-4]\)$/Serial = 1\1/; /^Serials = /d' cluster.conf
 grep -q '^Serial = 14$' cluster.conf || bail "the file has no Serial"

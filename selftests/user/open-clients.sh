@@ -12,7 +12,7 @@ count_to() { for n in $(seq "$1" "$2"); do alice cas count $((n - 1)) "$n" || re
 anew() { stop_all && rm -rf db.? journal.? conf.?; }
 quiet() { "$@" >/dev/null; }
 
-# begin_flood CLIENTS: a desk has 32 connections
+# begin_flood CLIENTS: note that a listener accepts 32 connections
 begin_flood()
 {
 	cp cluster.conf flood.conf
@@ -105,7 +105,8 @@ check "and none of a registered client" [ "$(kv 100 call x)" = registered ]
 anew
 check "pbft-service-check has it, too" quiet "$bin/pbft-service-check" ./whoami.so record.0
 
-# All of 6 seconds would be 300 operations. An eighth is 38, and each relay may have 16 under way.
+# The full 6 seconds would allow 300 operations. An eighth is 38, and each relay may have 16 in
+# flight.
 boot_all --service "$bin/open-slow.so"
 check "a slow service answers an open client" quiet alice call x
 check "a flood gets only a share of its time" [ "$("$bin/open-flood" cluster.conf 24 6)" -le 120 ]

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A program of one's own: the library is installed, the example of the documentation is built with
-# it, and stores a value. What was installed is removed again.
+# Install the library, build the manual's example against it, store a value, and uninstall
+# again.
 # shellcheck disable=SC2046,SC2086,SC2317,SC2119 # lists of options; called by name
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
@@ -10,7 +10,7 @@ example=$USER_TEST/Documentation/examples/put-get.c
 lib=root/opt/lib/here
 unset MAKEFLAGS MAKELEVEL
 export LC_ALL=C
-# nothing else that pkg-config knows is needed
+# Hide all other packages from pkg-config, because none may be needed.
 export PKG_CONFIG_LIBDIR="$dir/$lib/pkgconfig" PKG_CONFIG_SYSROOT_DIR="$dir/root"
 export LD_LIBRARY_PATH="$dir/$lib"
 
@@ -70,7 +70,7 @@ for header in client.h cluster.h key.h kv.h open.h; do
 	check "pbft/$header stands alone" alone $header
 done
 
-# Through other headers, too: the compiler has listed them all.
+# This includes indirect includes, because the compiler has listed them all.
 private_headers()
 {
 	for source in "$USER_TEST/userspace/$1"/*.c; do

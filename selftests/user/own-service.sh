@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Services of one's own: the examples, on a cluster that loses a service process and a replica.
+# The example services, on a cluster that loses a service process and a replica.
 # shellcheck source=selftests/user/services.sh disable=SC2317 # functions are called by name
 . "${0%/*}/services.sh"
 
@@ -17,14 +17,14 @@ run()
 # Of replica I
 pid_of() { cat "pid.$1"; }
 
-# end I: in good order
+# end I: shut the replica down in an orderly way
 end()
 {
 	kill "$(pid_of "$1")"
 	within 60 gone "$(pid_of "$1")" || bail "replica $1 does not end"
 }
 
-# refused OPTION...: replica 1 does not start; its line is in out
+# refused OPTION...: replica 1 must fail to start, with its error in the file out
 refused()
 {
 	! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 "$@" 2>out
@@ -107,7 +107,7 @@ start_mine()
 			--journal-size 16M "$@"
 	done
 }
-# gone_from N: so many replicas have ended. One that is late finds no others, and waits for them
+# gone_from N: at least N replicas have exited. A lagging one keeps waiting for the others.
 gone_from()
 {
 	n=0

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Writes that are done when their order is final: they are seen, outlive a crash of all replicas,
-# and a full database loses none of them.
+# Writes that complete when their order is final must be visible to reads, survive a crash of
+# all replicas, and not be lost when the database is full.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -20,7 +20,7 @@ seen()
 	done
 }
 
-# A replica may always send the result instead, so these two try until one has not.
+# A replica may always send the result instead of LOGGED, so these two functions retry.
 said() { kv 100 put --logged other 1 && at_least 1 logged 1; }
 counted() { bench --clients 102 -w put --key-space 5 -n 20 -j - 2>err | grep -q '"logged": *[1-9]'; }
 
@@ -30,7 +30,7 @@ linearizable()
 		"$bin/check-history" history >out
 }
 
-# Until one is refused; $stored were not.
+# Store records until one is refused, and count the others in $stored.
 fill()
 {
 	stored=0

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Services made with the Python package pbft, on four replicas: the examples, one that does all that
-# a state allows, and what becomes of exceptions.
+# Services written with the Python package pbft, on four replicas: the examples, one that uses
+# the whole state interface, and the handling of exceptions.
 # shellcheck disable=SC2317,SC2119 # called by name
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
@@ -9,7 +9,8 @@
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 unset MAKEFLAGS MAKELEVEL
 
-# pbftd gives a service no PYTHONPATH: a link beside the program is where Python looks first.
+# pbftd passes no PYTHONPATH to a service, so put a link next to the program, where Python looks
+# first.
 make -s -C "$USER_TEST" install PREFIX="$dir/opt" >make.log 2>&1 || bail "make install: $(cat make.log)"
 ln -s opt/lib/python3/dist-packages/pbft pbft
 cp "$USER_TEST/userspace/python/examples"/*.py .
@@ -77,7 +78,7 @@ refuses()
 	echo "# $3: $(cat out err)"
 	return 1
 }
-# Replica $ended has ended. One that is late finds the others gone, and waits for them.
+# Replica $ended has exited. A lagging one keeps waiting for the others.
 one_gone()
 {
 	ended=0
@@ -87,7 +88,7 @@ one_gone()
 	done
 	return 1
 }
-# Operations lead to a checkpoint at which all have one state.
+# Send operations until a checkpoint shows that all replicas have the same state.
 alike()
 {
 	kv 100 call "$1" >out 2>&1

@@ -65,7 +65,7 @@ ask GET a >out
 within 60 gone "$pid" && grep -q 'another program uses the same client id' front.log
 ok "it says that another program has its client id, and ends" $?
 
-# Two of four replicas stand still: more clients wait than the cluster takes at a time.
+# With two of four replicas stopped, more clients wait than can be submitted at a time.
 begin 102 --timeout 1
 # shellcheck disable=SC2086 # ids
 set -- $pids

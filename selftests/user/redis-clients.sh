@@ -17,7 +17,7 @@ run()
 cli() { redis-cli -s redis.sock "$@"; }
 listens() { grep -q "listening on $dir/redis.sock" front.log; }
 
-# alike [CHECKPOINT]: all have one state at a later one, to which operations lead
+# alike [CHECKPOINT]: send operations until all have the same state at a later checkpoint
 alike()
 {
 	[ "$(field 0 checkpoint)" -gt "${1:-0}" ] || kv 101 put other 1

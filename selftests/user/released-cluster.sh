@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Databases and journals of released versions are opened, and all is there that was stored.
+# Databases and journals of released versions must open with all their data.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -20,7 +20,7 @@ unpack()
 	mkdir "$top/$version"
 	cd "$top/$version" || bail "no directory"
 	tar -xSJf "$1" || bail "$1 cannot be unpacked"
-	# its ports may be in use where tests have no network of their own
+	# Change the ports, which may be in use if the test has no private network.
 	sed "s/:27700\$/:$port/; s/:27701\$/:$((port + 1))/; s/:27702\$/:$((port + 2))/
 		s/:27703\$/:$((port + 3))/" cluster.conf >here.conf
 	conf=here.conf client_conf=here.conf
@@ -104,7 +104,7 @@ for archive in "$USER_TEST"/selftests/released/members-*.tar.xz; do
 	stop_stored
 done
 
-# The requests that the allowances of all relays have counted.
+# Print the number of requests that the quotas of all relays have counted.
 counted() { awk '$1 == "relay" { sum += $4 } END { print sum + 0 }' "$1"; }
 
 for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Replicas of the first release and of today are one cluster, whoever is primary, and each becomes
-# one of today with what it has stored. The old ones are built from git's history.
-# At last the cluster gets administrators, and goes to a new epoch.
+# Replicas of the first release and the current one must work together with either as primary,
+# and each must keep its data when it is upgraded. The old ones are built from git's history.
+# Finally the cluster gets administrators, and changes its epoch.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
@@ -36,7 +36,7 @@ end()
 	within 60 gone "$ending" || bail "replica $2 does not end"
 }
 
-# put NAME: 50 records, the last one with --logged, and that is read
+# put NAME: store 50 records, the last one with --logged, and read that one back
 put()
 {
 	i=0

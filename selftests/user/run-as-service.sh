@@ -1,12 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# pbftd as a service: what it tells the service manager, how it ends where a restart is of no use,
-# and the units that `make install-system` puts in place: they are run as systemd would run them.
+# pbftd as a system service: its notifications to the service manager, its exit status when a
+# restart would not help, and the units of `make install-system`, which are run as systemd would
+# run them.
 # shellcheck disable=SC2317,SC2119 # called by name
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 
-# listen NAME: what comes to the socket NAME goes to the file NAME.said, a line each
+# listen NAME: write each message to the socket NAME as a line of the file NAME.said
 listen()
 {
 	python3 -c '
@@ -87,7 +88,7 @@ mv "root$dir/usr"/* usr && [ -d root/etc/pbft ]
 ok "there is a place for the configuration" $?
 units=usr/lib/systemd/system
 
-# This test may have only one user, so a script says who owns a key: u.key is not root's.
+# The test may have only one user, so a script fakes the key's owner: u.key is not root's.
 mkdir owners
 touch owners/k.key owners/u.key
 printf '#!/bin/sh\ncase "$*" in */u.key) echo 999 ;; *) echo 0 ;; esac\n' >owners/stat
@@ -129,7 +130,7 @@ if ! unshare -m mount --bind etc /etc 2>/dev/null; then
 	done_testing
 fi
 
-# The first start, as operation.rst has it: then the service goes on.
+# Do the first start as operation.rst describes it, and then let the service take over.
 for i in 0 1 2 3; do
 	cp cluster.conf etc/pbft/r$i.conf
 	cp keys/replica-$i.key etc/pbft/r$i.key
@@ -155,7 +156,7 @@ kill "$pid"
 ends 0 "$pid" && runs $userspace r3 && ends 3 "$pid"
 ok "where others may read the key it fails for good" $?
 
-# There is no module here: the test of the packages has one.
+# No module is available here. The package test covers the kernel replica.
 runs pbft@.service r3
 ends 3 "$pid" && grep -q /etc/pbft/r3.key log.r3
 ok "so it does for a replica in the kernel" $?

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Cluster files, keys, tables and lists as people and other systems save them are read alike. What
-# cannot be read is refused with its cause, and nothing is stored. With -0 every byte counts.
+# Cluster files, keys, tables and lists must be read identically in all common encodings and
+# line endings. An unreadable file is refused with the cause, and nothing is stored. With -0
+# every byte is significant.
 # shellcheck disable=SC2317,SC2086,SC2094,SC2119 # called by name; an option may be none
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
@@ -71,7 +72,7 @@ clear_store()
 	done
 }
 
-# loads FORM: the table in this form gives the same records; and the list the same keys
+# loads FORM: the table and the key list in this encoding must give the same records and keys
 loads()
 {
 	clear_store && "$1" <table >saved/table && "$1" <list >saved/list &&
@@ -114,7 +115,7 @@ ok "a dump that would not come back so says it" $?
 kv 100 load empty >out 2>err && grep -q 'nothing in it' err && kv 100 verify empty >out 2>err && grep -q 'nothing in it' err
 ok "an empty table is no error, but worth a word" $?
 
-# a list that an editor has saved since
+# A key list that an editor has saved again.
 clear_store
 printf 'pear\t1\n' >table2
 printf apple >list

@@ -49,7 +49,7 @@ if command -v g++ >/dev/null; then
 fi
 
 new_cluster
-# It may have less memory than the daemon itself.
+# The service may be limited to less memory than the daemon itself.
 for i in 0 1 2 3; do start $i --genesis --service ./counter.so --service-memory 2M; done
 [ "$(call 100 visits)" = 1 ] && [ "$(call 100 visits)" = 2 ] && [ "$(call 101 others)" = 1 ]
 ok "the counter counts" $?
@@ -132,7 +132,7 @@ ok "what refuses and goes on is refused" $?
 ok "an operation knows its client and the time" $?
 check "what a service prints is in the log" \
 	within 60 grep -qx 'pbftd: service: a word from client 101' log.0
-# A replica that is late finds the others gone, and never comes to this operation.
+# A lagging replica finds the others gone, and never reaches this operation.
 "$bin/pbft-kv" -c cluster.conf -k keys/client-102.key call x >out 2>&1 &
 pids="$pids $!"
 check "one that cannot go on says so" within 60 grep -q 'all: execute() has returned 7' log.?

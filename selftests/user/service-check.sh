@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# pbft-service-check: one small service for each thing that none may do. What counters were given is
-# recorded once, and each of these executes it.
+# Tests pbft-service-check with one small service for each kind of nondeterminism. The input of
+# a counter service is recorded once, and each of them executes it.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -19,7 +19,7 @@ run()
 	all_ready
 }
 
-# verdict SERVICE STATUS WORDS: what the checker says of it
+# verdict SERVICE STATUS TEXT: the checker must give this status and message
 verdict()
 {
 	TMPDIR=$dir "$bin/pbft-service-check" --service-time 2min ${json:+--json} "$1" "${file:-record}" >out 2>err
@@ -29,7 +29,8 @@ verdict()
 	return 1
 }
 
-# sin NAME IMPORT EXPRESSION: a counter that adds it to what it stores. It is found, by its key
+# sin NAME IMPORT EXPRESSION: a counter that also stores the expression; the checker must name
+# the key
 sin()
 {
 	sed "s/^from sys/import $2\n&/; s/int(old or 0)/int((old.split() or [0])[0])/; s/^        count = .*/&\n        count += b\" %s\" % str($3).encode()/" "$counter" >sin.py

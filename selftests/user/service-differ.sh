@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# One replica of a counter goes wrong at one operation among others, in what it stores or only in what it
-# answers. Its log names this operation, and the key.
+# One replica of a counter diverges at one of several operations, either in its state or only in
+# its result. Its log must name the operation and the key.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -17,7 +17,8 @@ count()	# HOW OFTEN
 	done
 }
 
-# told WORDS: the log of replica 3 has them, before long. It may be a checkpoint behind
+# told TEXT: send operations, and look for the text in replica 3's log, which may lag a
+# checkpoint
 told()
 {
 	count 4

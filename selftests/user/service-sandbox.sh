@@ -6,7 +6,7 @@
 
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 
-# The part of counter.py that speaks, and another one that executes.
+# Combine the protocol code of counter.py with a part that evaluates operations.
 mkdir mine elsewhere
 sed -n '/^import\|^from/,/^owed/p' "$USER_TEST/Documentation/examples/counter.py" >mine/frames.py
 sed -n '/^while/,/^        name, at/p' "$USER_TEST/Documentation/examples/counter.py" >loop
@@ -26,7 +26,7 @@ chmod +x mine/service.py
 echo secret >elsewhere/file
 echo own >mine/file
 
-# does EXPRESSION RESULT: the service gets there
+# does EXPRESSION RESULT: the service can evaluate the expression to this result
 does()
 {
 	[ "$(kv 100 call "$1" 2>err)" = "$2" ] && return
@@ -126,7 +126,8 @@ kill -9 "$pid"
 [ -n "$service" ] && within 60 gone "$service"
 ok "it ends with pbftd" $?
 stop_all
-# A service manager may end whoever makes a system call that it does not know, such as Landlock's.
+# A service manager may kill a process for a system call that it does not know, such as
+# Landlock's.
 cat >manager.py <<-'END'
 	import ctypes, os, struct, sys
 	code = [(0x20, 0, 0, 0), (0x35, 0, 2, 444), (0x25, 1, 0, 446), (6, 0, 0, 0x80000000), (6, 0, 0, 0x7fff0000)]

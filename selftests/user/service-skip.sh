@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# An operation that ends the service on every replica: the log names an option, and with that the
-# cluster goes on, without another program.
+# An operation crashes the service on every replica. The log must name the option that skips it,
+# and with that option the cluster must continue with the same program.
 # shellcheck source=selftests/user/services.sh disable=SC2317 # functions are called by name
 . "${0%/*}/services.sh"
 
@@ -12,7 +12,7 @@ run()	# [OPTION...]
 		start $i --service exec:./bomb.py --service-time 2min --journal "journal.$i" --journal-size 16M "$@"
 	done
 }
-# gone_from N: so many replicas have ended. One that is late finds no others, and waits for them
+# gone_from N: at least N replicas have exited. A lagging one keeps waiting for the others.
 gone_from()
 {
 	n=0
@@ -24,8 +24,8 @@ gone_from()
 all_gone() { gone_from 4; }
 option() { sed -n 's/.*; if all replicas end so, start each with \(--skip [0-9]*\.[0-9]*\)$/\1/p' "log.$1"; }
 
-# A counter that cannot stand two names, and answers when a batch is done: no answer is there yet when
-# it ends.
+# A counter that crashes on two names. It answers only after a whole batch, and so crashes
+# before any answer.
 sed 's/^        name, at.*/&\n        assert name not in (b"bomb", b"mine")/' "$USER_TEST/Documentation/examples/counter.py" >bomb.py
 chmod +x bomb.py
 

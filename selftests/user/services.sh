@@ -8,7 +8,7 @@ command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 
 
 call() { kv 100 call "$1" 2>err; }
 
-# alike [CHECKPOINT]: all have one state at a later one, to which operations lead
+# alike [CHECKPOINT]: send operations until all have the same state at a later checkpoint
 alike()
 {
 	[ "$(field 0 checkpoint)" -gt "${1:-0}" ] || call other >out

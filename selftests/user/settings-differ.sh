@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# One replica's cluster file has a setting otherwise, though all must have the same: both sides
-# name the setting and the values, or say what keeps them from hearing each other.
+# One replica's cluster file differs in a setting that must match. Both sides must report the
+# setting and its values, or why they reject each other's messages.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
-# says I PATTERN: in its log, in show and to wait
+# says I PATTERN: the replica's log, show and wait must all match
 says()
 {
 	grep -q -e "$2" "log.$1" && "$bin/pbftctl" show "./db.$1" | grep -q -e "$2" &&
@@ -24,7 +24,8 @@ with()
 		/^\[Cluster\]/ { print key " = " value }' cluster.conf >other.conf
 }
 
-# odd_one NAME OURS THEIRS [DOCTOR]: replica 3 starts with other.conf; what replica 0 says, and it itself
+# odd_one NAME OURS THEIRS [DOCTOR]: start replica 3 with other.conf, and check the reports of
+# replicas 0 and 3
 odd_one()
 {
 	rm -rf db.3

@@ -8,7 +8,7 @@
 new_cluster
 make -s -C "$USER_TEST" install-system DESTDIR="$dir" PREFIX=/usr || bail "make install-system fails"
 
-# The tools, and a module that has two instances.
+# Mock the tools, with a module that has two instances.
 mkdir tools
 for tool in pbftd pbft-kv pbft-bench; do ln -s "$bin/$tool" tools; done
 cat >tools/pbftctl <<END
@@ -28,7 +28,7 @@ in_bash()
 		COMP_CWORD=$(($# - 1)) && { _pbft; echo "${COMPREPLY[*]}"; }' bash "$@"
 }
 
-# compadd is zsh's own, and works only while somebody types.
+# compadd is a zsh builtin that works only during interactive completion, so replace it.
 in_zsh()
 {
 	# shellcheck disable=SC2016 # the inner shell expands these
@@ -36,7 +36,7 @@ in_zsh()
 		source usr/share/zsh/site-functions/_pbft' zsh "$@"
 }
 
-# gives WANTED WORD...: that is what may stand in place of the last word
+# gives WANTED WORD...: the completions of the last word must be WANTED
 gives()
 {
 	wanted=$1

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# What comes to pbftd from outside: signals, limits, the environment of another process.
+# How pbftd handles signals, resource limits, and an environment inherited from another process.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -12,7 +12,7 @@ begin()
 	within 20 says ready || bail "replica 0 is not ready: $(cat log.0)"
 }
 
-# It has stopped in good order, and said so.
+# The daemon has shut down in an orderly way, and logged that.
 good_end()
 {
 	within 10 gone "$pid" || return 1

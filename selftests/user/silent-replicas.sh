@@ -1,11 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Clients say which replicas do not answer, and end in their time. Clients without standard files.
+# Clients must name the replicas that do not answer, and exit at their timeout. Also tests
+# clients whose standard descriptors are closed.
 # shellcheck disable=SC2317,SC2119 # called by name
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 
-# says STATUS WORDS COMMAND...: ends with this status, and these words on stderr
+# says STATUS TEXT COMMAND...: expect this status, and the text on stderr
 says()
 {
 	want=$1 words=$2
@@ -25,7 +26,7 @@ bench()
 new_cluster
 start_all
 
-# No socket may take the place of a file that is closed.
+# A socket must not reuse a closed standard descriptor.
 without_files()
 {
 	"$@" <&- >&- 2>&-
@@ -45,7 +46,7 @@ ok "pbft-bench: its table is lost, the figures are in their file" $?
 without_files "$bin/pbftctl" genkey new.key && "$bin/pbftctl" pubkey new.key >out
 ok "pbftctl makes a key" $?
 
-# a reply needs no more than three of them
+# A reply needs only three replicas, so wait for the fourth.
 caught_up
 # shellcheck disable=SC2086 # several ids
 set -- $pids
@@ -59,7 +60,7 @@ says 1 'cannot be written: Bad file' closed_output "$bin/pbftd" --dump-records -
 ok "pbftd says that records are lost" $?
 
 silent='no answer in time: no messages from replicas 2 and 3; 3 of 4 are needed'
-# A busy machine may not hear the others in a second; then it is asked again.
+# Retry, because on a busy machine the others may not answer within a second.
 within 60 says 3 "$silent" kv 100 -t 1 put colour blue
 ok "two replicas are silent: pbft-kv names them" $?
 printf 'a\t1\n' >table

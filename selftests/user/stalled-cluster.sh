@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A replica or its cluster stands still: the log and the status file say why, once, and what to do.
+# When a replica or its cluster is stalled, the log and the status file must report once why,
+# and what to do.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -45,7 +46,8 @@ while [ $n -lt 9 ]; do kv 100 put key $n || bail "no answer"; n=$((n + 1)); done
 within 60 at_least 0 h 8 || bail "replica 0 has no stable checkpoint"
 stop_all
 
-# other NAME K L: the journal of replica 0 does not fit the settings K and L, and NAME is why
+# other NAME K L: replica 0's journal does not match the settings K and L, and the error names
+# NAME
 other()
 {
 	sed "s/^CheckpointInterval.*/CheckpointInterval = $2/; s/^Window.*/Window = $3/" \
@@ -98,7 +100,8 @@ while [ $n -lt 12 ] && ! gone $load; do
 done
 kill $load
 check "a replica falls behind $n times in a row: the log says so" within 60 says 3 'behind: '
-# After five seconds without a fetch it has caught up, and may say it again.
+# After five seconds without a fetch the replica counts as caught up, and may log the message
+# again.
 most=$((1 + ($(date +%s) - began) / 5))
 check "but not each time" [ "$(grep -c 'behind: ' log.3)" -le $((most > 3 ? most : 3)) ]
 check "and says when it has caught up" within 60 says 3 'caught up'

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# What all tools have in common: --version, times, words and an exit status for output that is lost,
-# and for a private key that the cluster file shows. And genconf -o.
+# Conventions of all tools: --version, durations, and the message and exit status for failed
+# output and for a private key in the cluster file. Also tests genconf -o.
 # shellcheck disable=SC2317,SC2119 # called by name
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
@@ -12,7 +12,7 @@ bench()
 	"$bin/pbft-bench" -c cluster.conf --keys keys --clients 101 --warmup 0 "$@"
 }
 
-# exits STATUS WORDS COMMAND...: with this status, and a line on stderr that has these words
+# exits STATUS TEXT COMMAND...: expect this status, and a line on stderr that contains the text
 exits()
 {
 	want=$1 words=$2

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# `make try`, with its commands from a pipe: what was stored outlives the primary.
+# Run `make try` with commands from a pipe. Stored data must survive the primary's death.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 

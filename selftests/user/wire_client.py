@@ -27,7 +27,7 @@ ALL = 255
 
 
 def x25519(private: bytes, public: bytes) -> bytes:
-    """RFC 7748, as written there; not for where others measure time."""
+    """X25519 as in RFC 7748. It is not constant-time, so use it only for tests."""
     p = 2**255 - 19
     k = int.from_bytes(private, 'little') & ~7 & (2**255 - 1) | 2**254
     u = int.from_bytes(public, 'little') & (2**255 - 1)
@@ -132,7 +132,7 @@ class Cluster:
 
 @dataclass
 class Word:
-    """What one replica said last about the operation."""
+    """One replica's latest reply to the operation."""
     at: float
     view: int
     seq: int
@@ -205,7 +205,7 @@ class Client:
     # ---- sessions
 
     def greet(self) -> None:
-        """The session in a HELLO says which one an answer belongs to."""
+        """The session in a HELLO identifies which HELLO an answer belongs to."""
         self.hellos += 1
         self.refused = set()
         body = struct.pack('<Q', self.session + self.hellos - 1)
@@ -225,7 +225,7 @@ class Client:
             sys.exit('there is a newer session of this client')
 
     def primary(self) -> int:
-        """The highest view that f + 1 have reached, by their last words."""
+        """The highest view that f + 1 replicas have reached, by their latest messages."""
         now = time.monotonic()
         views = sorted((view for at, view in self.views.values()
                         if now < at + self.longest), reverse=True)

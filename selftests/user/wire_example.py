@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 """The example in Documentation/internals/wire-format.rst, calculated again.
 
-usage: wire_example.py FILE: is that what stands there?
+usage: wire_example.py FILE: check that the file contains this example
        wire_example.py: print it
 """
 import hmac

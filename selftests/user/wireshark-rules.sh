@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Wireshark's dissector knows every type, and calls malformed what a replica drops for its form.
+# Wireshark's dissector must know every type, and flag as malformed exactly what a replica drops
+# as such.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 

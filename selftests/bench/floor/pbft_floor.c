@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbft_floor.ko: what a replicated operation cannot be faster than, measured on
- * pbft.ko's own ways in and out of the kernel, encap_rcv and the UDP tunnel
- * helpers with a cached route, but with no protocol: a datagram that bounces
- * between two namespaces, an unreplicated request/reply service, and MACs.
+ * pbft_floor.ko measures lower bounds for a replicated operation. It uses the same network paths
+ * as pbft.ko (encap_rcv, and the UDP tunnel helpers with a cached route) but no protocol. It can
+ * bounce a datagram between two namespaces, run an unreplicated request/reply service, and
+ * compute MACs.
  *
- * One socket for each namespace, told what to do by /proc/net/pbft_floor:
+ * Each namespace has one socket, which is controlled by writing to /proc/net/pbft_floor:
  *	open ADDRESS PORT REPLY		answer requests by so many bytes
  *	bounce ADDRESS PORT HOPS SIZE	to another such socket and back; HOPS even
  *	mac NAME SIZE COUNT		siphash128, or one of the crypto API
- * Reading it gives the result of the last command, "NANOSECONDS COUNT", or a
- * sentence why there is none. For test machines only: it answers anybody.
+ * Reading the file gives the result of the last command, "NANOSECONDS COUNT", or an error
+ * message. Use this only on test machines, because it answers any sender.
  */
 #include <crypto/hash.h>
 #include <linux/completion.h>
@@ -29,7 +29,7 @@
 #include <net/netns/generic.h>
 #include <net/route.h>
 #include "lib/compat.h"
-#include "shared/siphash.c"	/* the module's own object is part of another module */
+#include "shared/siphash.c"	/* included as source, because its object belongs to pbft.ko */
 
 #define HEADROOM	ALIGN(LL_MAX_HEADER + sizeof(struct iphdr) + \
 			      sizeof(struct udphdr), 8)
@@ -40,10 +40,10 @@
 #define BALL_MAGIC	0x62616c6cu
 #define FILE_NAME	"pbft_floor"
 
-/* Every datagram begins so; a request's own bytes come back in its reply. */
+/* The header of every datagram. A reply echoes the header of its request. */
 struct floor_msg {
-	__be32 magic;		/* BALL_MAGIC, or anything else: a request */
-	__be32 left;		/* ball: hops it still has to go */
+	__be32 magic;		/* BALL_MAGIC for a bounce, otherwise a request */
+	__be32 left;		/* remaining hops of a bounce */
 } __packed;
 
 struct floor_net {
@@ -54,8 +54,8 @@ struct floor_net {
 	__be16 port;
 	u32 reply_len;
 	struct dst_cache dst;
-	__be32 dst_addr;	/* whom the cache is for */
-	struct completion done;	/* the ball is back */
+	__be32 dst_addr;	/* destination of the cached route */
+	struct completion done;	/* the bounce has finished */
 	u64 finished;
 	const char *error;
 	u64 ns, count;
@@ -65,7 +65,7 @@ static unsigned int floor_id __read_mostly;
 
 /* ---- datagrams ------------------------------------------------------------------- */
 
-/* BH off: the cache is this processor's. */
+/* Call with bottom halves disabled, because the route cache is per CPU. */
 static struct rtable *route(struct floor_net *fn, struct sock *sk,
 			    struct flowi4 *fl)
 {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * failsites.ko: allocations of pbft.ko that fail when told to, each place once. Needs
- * kprobes, and no kernel with fault injection: Debian's will do. For test machines only.
+ * failsites.ko fails each allocation site of pbft.ko once, on request. It needs kprobes but no
+ * fault injection, so Debian's kernel is enough. For test machines only.
  *
- * A place is a call in pbft.ko of a function that allocates, together with the call in
- * pbft.ko that led there, and with who made it: a softirq (packets, timers), a worker or
- * a task (netlink). What is probed are the functions that pbft.ko itself calls. So the
- * return address tells whose call it is, and what a softirq allocates for others inside
- * pbft.ko's local_bh_enable() is none of its.
+ * A site (struct place) is a call of an allocator in pbft.ko, together with its caller in
+ * pbft.ko and its context: a softirq (packets, timers), a worker or a task (netlink). Only the
+ * functions that pbft.ko calls directly are probed, so the return address identifies the caller.
+ * Allocations that a softirq makes for others inside pbft.ko's local_bh_enable() are therefore
+ * not affected.
  *
  * Load it before pbft.ko. In /sys/kernel/debug/failsites:
  *	fail		write some of "softirq worker task": the next allocation by one
@@ -55,7 +55,7 @@ static notrace noinline void *return_error(void)
 	return ERR_PTR(-ENOMEM);
 }
 
-/* Names of all kernels that are tested; each has some of them. */
+/* The allocator names of all tested kernels. Each kernel has only some of them. */
 static const struct {
 	const char *name;
 	void *(*instead)(void);
@@ -92,7 +92,7 @@ static struct kprobe probes[ARRAY_SIZE(functions)];
 /* ---- places ------------------------------------------------------------------------ */
 
 struct place {
-	/* Addresses mean nothing when pbft.ko is loaded again; names do. */
+	/* Addresses change when pbft.ko is reloaded, so sites are also identified by name. */
 	unsigned int load;
 	unsigned long site, caller;
 	enum who who;
@@ -103,8 +103,8 @@ struct place {
 static struct module *target;
 static unsigned int load;		/* how often it came */
 static unsigned long wanted;		/* a bit for each enum who */
-static unsigned int distance;		/* between failures; 0: there is one only */
-/* Whoever has it decides; others that allocate meanwhile are let go. */
+static unsigned int distance;		/* allocations between failures; 0: fail only once */
+/* A try-lock. Allocations that find it taken succeed. */
 static atomic_t deciding;
 static struct place places[PLACES_MAX];
 static unsigned int place_count;
@@ -116,7 +116,7 @@ static enum who who_runs(void)
 	return current->flags & PF_WQ_WORKER ? WORKER : TASK;
 }
 
-/* "function+0x12", or "-" for what is not pbft.ko's */
+/* Format an address as "function+0x12", or as "-" if it is outside pbft.ko. */
 static void name_of(char *name, unsigned long address)
 {
 	char buf[KSYM_SYMBOL_LEN];
@@ -130,8 +130,8 @@ static void name_of(char *name, unsigned long address)
 }
 
 /*
- * Who called the function that @site is in, if that is pbft.ko's, too. Depending on the
- * unwinder, the trace has @site behind the probed function or not.
+ * Return the caller of the function that contains @site, if it is also in pbft.ko. Depending on
+ * the unwinder, @site may or may not follow the probed function in the trace.
  */
 static unsigned long caller_of(const struct module *mod, unsigned long probed,
 			       unsigned long site)
@@ -160,7 +160,7 @@ static bool same_name(const struct place *a, const struct place *b)
 	       !strcmp(a->caller_name, b->caller_name);
 }
 
-/* Has none failed in this place yet? Then it is known from now on. */
+/* Return true if this site has not failed yet, and record it. */
 static bool is_new(struct place *here)
 {
 	unsigned int i;
@@ -179,7 +179,7 @@ static bool is_new(struct place *here)
 	if (place_count == PLACES_MAX)
 		return false;
 	places[place_count] = *here;
-	/* Whoever sees the count sees the place: failed_show(). */
+	/* Publish the site before the count. Pairs with failed_show(). */
 	smp_store_release(&place_count, place_count + 1);
 	return true;
 }
@@ -255,7 +255,7 @@ static int probed(struct kprobe *p, struct pt_regs *regs)
 	return 1;
 }
 
-/* A probe without it may be optimized into one that cannot change what comes next. */
+/* Without a post handler, the probe may be optimized into one that cannot redirect execution. */
 static void after(struct kprobe *p, struct pt_regs *regs, unsigned long flags)
 {
 }
@@ -418,5 +418,5 @@ module_init(failsites_init);
 module_exit(failsites_exit);
 MODULE_DESCRIPTION("Allocations of pbft.ko that fail when told to");
 MODULE_LICENSE("GPL");
-/* Functions of modules can be probed when those are there. */
+/* Functions in other modules can only be probed once those are loaded. */
 MODULE_SOFTDEP("pre: udp_tunnel ip6_udp_tunnel");
