@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The commands of scenario files; selftests/scenarios/README lists them. Each
- * acts on the cluster and leaves what happened in the transcript.
+ * The commands of scenario files, which selftests/scenarios/README lists. Each acts on the
+ * cluster, and records what happened in the transcript.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -90,8 +90,8 @@ bool parse_time(const char *s, u64 *ns)
 }
 
 /*
- * A name from the transcript, "null", "forged" (scene.forged), or "x.WORD" for one
- * that nothing has.
+ * Parse a name from the transcript, "null", "forged" (scene.forged), or "x.WORD" for an unknown
+ * digest.
  */
 bool parse_digest(const char *s, struct pbft_digest *d)
 {
@@ -180,7 +180,7 @@ static const char *cmd_cluster(char **args, u32 count)
 	plan.sync_delay = 50000;
 	scene_start(&plan);
 	scene.show_status = arg_flag(args, count, "show-status");
-	/* their cores stay honest: what lies is said by send */
+	/* Their cores stay correct. False messages come only from the command send. */
 	if (byz && !parse_replicas(byz, &scene.sim->plan.byz))
 		return "byz= must name replicas, as in r0,r3";
 	return NULL;
@@ -252,7 +252,7 @@ static const char *cmd_states(char **args, u32 count)
 	return NULL;
 }
 
-/* How long each waits in its view, as a multiple of timeout=. */
+/* Print each replica's current view timeout, as a multiple of timeout=. */
 static const char *cmd_patience(char **args, u32 count)
 {
 	u64 set = 0;
@@ -299,8 +299,8 @@ static const char *parse_put(const char *s, struct kv_op *op)
 }
 
 /*
- * cN [times=] [put=] [logged]: the next operations, as many at once as a client may have open;
- * "unsent": only for a liar's PRE-PREPARE to name.
+ * cN [times=] [put=] [logged]: issue the next operations, as many at once as the client may.
+ * With "unsent" they are only created, for a Byzantine PRE-PREPARE to refer to.
  */
 static const char *cmd_op(char **args, u32 count)
 {
@@ -358,7 +358,7 @@ static const char *cmd_tick(char **args, u32 count)
 	return NULL;
 }
 
-/* rN->rM,rK TYPE FIELD=VALUE...: a message of a liar's making, properly authenticated */
+/* rN->rM,rK TYPE FIELD=VALUE...: send an authenticated message from a Byzantine replica */
 static const char *cmd_send(char **args, u32 count)
 {
 	char *arrow = count > 1 ? strstr(args[0], "->") : NULL;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Commands about what breaks: replicas, their daemons, clocks that stand, clients. */
+/* Commands that inject faults into replicas, daemons, clocks and clients. */
 #include <stdio.h>
 #include <stdlib.h>
 #include "internal.h"
@@ -10,10 +10,10 @@
 static void crash_client(struct sim_client *c)
 {
 	trace(scene.sim, "%s crashes", trace_end(c->id));
-	c->byz = true;	/* from here on nobody counts on it */
+	c->byz = true;	/* from here on it counts as faulty */
 }
 
-/* All is put on record first, and that no vote is missing. */
+/* First make all records durable, including the one that marks the shutdown as orderly. */
 static void go_down(struct sim_node *node)
 {
 	struct sim_disk *d = &node->disk;
@@ -24,10 +24,10 @@ static void go_down(struct sim_node *node)
 		sim_violation(node->sim, "journal: replica %u cannot end it", node->id);
 	d->appending = false;
 	replica_stop(node);
-	d->synced = synced;	/* the ghost hears of these records when they are read */
+	d->synced = synced;	/* the checker learns of these records at replay */
 }
 
-/* The first @count of the records that wait reach the disk: a frame may end after any of them. */
+/* Write only the first @count queued records, because a frame may end after any of them. */
 static void tear(struct sim_node *node, u32 count)
 {
 	struct pbft_durable *d = &node->disk.durable;
@@ -41,7 +41,7 @@ static void tear(struct sim_node *node, u32 count)
 	}
 	if (err || pbft_journal_flush(&d->journal))
 		sim_violation(node->sim, "journal: replica %u cannot write it", node->id);
-	node->disk.dirty_count = 0;	/* the power cut takes none of it */
+	node->disk.dirty_count = 0;	/* so that the power cut keeps all of them */
 }
 
 const char *cmd_crash(char **args, u32 count)
@@ -119,7 +119,7 @@ const char *cmd_reboot(char **args, u32 count)
 	return NULL;
 }
 
-/* daemons|disks [rN,rM]: these do nothing, and all others go on. */
+/* daemons|disks [rN,rM]: stall these, and resume all others. */
 const char *cmd_stand(char **args, u32 count)
 {
 	bool disks = count && !strcmp(args[0], "disks");
@@ -145,7 +145,7 @@ const char *cmd_stand(char **args, u32 count)
 	return NULL;
 }
 
-/* The machine stands still: it neither hears nor sees time pass. */
+/* Pause the machine: it receives nothing, and its timers do not run. */
 const char *cmd_pause(char **args, u32 count)
 {
 	u64 set, ns;
@@ -159,7 +159,7 @@ const char *cmd_pause(char **args, u32 count)
 	return NULL;
 }
 
-/* rN,rM [TIME]: their wall clocks are so far ahead; without a time they are right. */
+/* rN,rM [TIME]: set their wall clocks ahead by TIME, or reset them if it is omitted. */
 const char *cmd_clock(char **args, u32 count)
 {
 	u64 set, ns = 0;
@@ -173,7 +173,7 @@ const char *cmd_clock(char **args, u32 count)
 	return NULL;
 }
 
-/* cN rM,rK: a faulty client, its authenticators do not hold at these replicas; without them: they do. */
+/* cN rM,rK: make the client's MACs invalid at these replicas, or valid again without a list. */
 const char *cmd_spoil(char **args, u32 count)
 {
 	u64 set = 0;
@@ -188,7 +188,7 @@ const char *cmd_spoil(char **args, u32 count)
 
 /* ---- daemons -------------------------------------------------------------------- */
 
-/* Somebody's copy of the state after @seq, which was everybody's; NULL: none has one. */
+/* Find any replica's snapshot of the state after @seq, or NULL. */
 static const struct kv_state *copy_of(u64 seq)
 {
 	u32 i, k;
@@ -247,7 +247,7 @@ const char *cmd_daemon(char **args, u32 count)
 	return NULL;
 }
 
-/* [rN,rM]: these daemons promise no room with their answers, and all others do. */
+/* [rN,rM]: these daemons report no free capacity, and all others do. */
 const char *cmd_full(char **args, u32 count)
 {
 	u64 set = 0;
@@ -260,7 +260,7 @@ const char *cmd_full(char **args, u32 count)
 	return NULL;
 }
 
-/* FROM->TO: no state is handed out there, as long as it lasts; without: all do. */
+/* FROM->TO: block state transfers on this path. Without arguments, unblock all. */
 const char *cmd_stall(char **args, u32 count)
 {
 	char *arrow = count ? strstr(args[0], "->") : NULL;
@@ -284,7 +284,7 @@ const char *cmd_stall(char **args, u32 count)
 	return NULL;
 }
 
-/* No value of it is right. */
+/* Corrupt every value of the state. */
 static void damage(struct kv_state *state)
 {
 	u32 i;
@@ -293,7 +293,7 @@ static void damage(struct kv_state *state)
 		state->values[i] ^= 1;
 }
 
-/* The state, or with "snapshots" the copies it hands out. */
+/* Corrupt the state, or with "snapshots" the snapshots that the replica serves. */
 const char *cmd_corrupt(char **args, u32 count)
 {
 	u64 set;

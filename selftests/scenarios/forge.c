@@ -36,7 +36,7 @@ static struct pbft_buf *request(const struct sim_op *op, u64 spoiled)
 			      0, spoiled);
 }
 
-/* @bare: it names the requests, and does not bring them. @spoiled: where their MACs do not hold. */
+/* @bare: refer to the requests without including them. @spoiled: where their MACs are invalid. */
 static const char *forge_pre_prepare(u32 from, u64 view, u64 seq, const char *ops, bool bare,
 				     u64 spoiled)
 {
@@ -78,7 +78,7 @@ static const char *forge_pre_prepare(u32 from, u64 view, u64 seq, const char *op
 
 /* ---- VIEW-CHANGE: c=0:genesis,4:F p=1:A:0 q=1:A:0,2:B:1 ------------------------ */
 
-/* SEQ:DIGEST of a checkpoint; "genesis" is the one all are born with. Return: characters. */
+/* Parse a checkpoint's SEQ:DIGEST, where "genesis" is the initial one. Return: characters used. */
 static int parse_checkpoint(const char *s, struct pbft_vc_c *out)
 {
 	struct pbft_digest none = { { 0 } };
@@ -168,8 +168,8 @@ static const struct checker_vc *vc_of(u32 origin, u64 view)
 }
 
 /*
- * "r1,r2:C,r3": named with the digest of its VIEW-CHANGE for this view, or with any
- * other. In the order given, as often as given.
+ * Build V from "r1,r2:C,r3", in that order and with any repetitions. Each replica is listed with
+ * the digest of its VIEW-CHANGE for this view, unless another is given.
  */
 static const char *put_v(u8 **p, const char *v, u64 view, __le32 *count)
 {
@@ -285,7 +285,7 @@ static const char *forge_status(u32 from, u64 view, u64 seq, u64 h)
 	return NULL;
 }
 
-/* An answer to the question that @to asked last. */
+/* Forge an answer to the last QUERY-STABLE of @to. */
 static const char *forge_reply_stable(u32 from, u64 to, u64 view, u64 seq, u64 prepared)
 {
 	struct pbft_reply_stable *m = begin(from, PBFT_REPLY_STABLE, sizeof(*m), view, seq);
@@ -298,7 +298,7 @@ static const char *forge_reply_stable(u32 from, u64 to, u64 view, u64 seq, u64 p
 	return NULL;
 }
 
-/* What was forged, as if @as had sent it, passed on by @from: no MAC of it holds. */
+/* Wrap the forged message in a RELAY from @from, as if @as had sent it, with invalid MACs. */
 static const char *wrap(u32 from, const char *as)
 {
 	struct pbft_hdr *inner = (void *)space;
@@ -319,7 +319,7 @@ static const char *wrap(u32 from, const char *as)
 	return NULL;
 }
 
-/* Send what was forged; the entries of its authenticator for @bad do not hold. */
+/* Send the forged message, with invalid authenticator entries for @bad. */
 static void send_forged(u32 from, u64 to, u64 bad)
 {
 	const struct pbft_hdr *h = (void *)space;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Commands about a change of members: what machines say in the log, and each of their steps. */
+/* Commands for membership changes: the machines' votes in the log, and each of their steps. */
 #include "../sim/members.h"
 #include "scenario.h"
 
-/* Machines are named as replicas of the old epoch. Those that come have the next numbers. */
+/* Machines are named by their id in the old epoch. Joining machines get the next numbers. */
 static struct change *parse_machines(char **args, u32 count, u64 *set)
 {
 	struct change *ch = scene.sim->first->ends;
@@ -11,7 +11,7 @@ static struct change *parse_machines(char **args, u32 count, u64 *set)
 	return ch && count && parse_set(args[0], 'm', ch->count, set) ? ch : NULL;
 }
 
-/* Those that come take the free places. Where none comes, the others move up. */
+/* Joining machines take the free ids. Any remaining gaps are closed by renumbering. */
 static void seat(struct members_draft *d, u32 n, u64 leave, u32 come)
 {
 	u32 i, place = 0, fresh = n;
@@ -136,7 +136,7 @@ const char *cmd_follow(char **args, u32 count)
 	return NULL;
 }
 
-/* cN: a thief answers it with all old keys that are left */
+/* cN: an attacker answers the client with all old keys that still exist */
 const char *cmd_steal(char **args, u32 count)
 {
 	struct change *ch = scene.sim->first->ends;

@@ -1,10 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 #
-# Does each scenario fail when the rule it guards is broken? A line
-# "# breaks with: NAME..." in it names mutants (selftests/mutants); for each the
-# runner is linked with that one bug, and the scenario must tell another story:
-# by its transcript, not by a crash. The unbroken core must pass first.
+# Check that each scenario fails when the rule that it tests is broken. A line "# breaks with:
+# NAME..." names mutants from selftests/mutants. The runner is linked with each in turn, and the
+# scenario must then produce a different transcript, without crashing. The unmodified core must
+# pass first.
 #
 # usage: prove.sh [SCENARIO...]		TAP
 #        prove.sh -i			what the result depends on (scripts/once.py)

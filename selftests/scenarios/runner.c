@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbft-scenario: run scenario files and compare what happens with what they say.
+ * pbft-scenario: run scenario files, and compare the transcript with the expected one.
  *
- * A file is comments (#), and commands each followed by a line "----" and what
- * it is expected to bring about, up to an empty line. --rewrite writes down what
- * really happened instead of complaining.
+ * A file consists of comments (#) and commands. Each command is followed by a line "----" and
+ * its expected output, up to an empty line. --rewrite records the actual output instead of
+ * failing.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -34,7 +34,7 @@ static char *read_file(const char *path)
 	return text;
 }
 
-/* Run one command; what it brings about is in scene.out. */
+/* Run one command. Its output goes to scene.out. */
 static void run(const char *line)
 {
 	char copy[1024];
@@ -61,7 +61,7 @@ static const char *line_end(const char *s)
 	return e ? e + 1 : s + strlen(s);
 }
 
-static char fresh[1024 * 1024];	/* the file as it would be now */
+static char fresh[1024 * 1024];	/* the file with the actual output */
 static size_t fresh_len;
 
 static void add(const char *s, size_t len)
@@ -88,7 +88,7 @@ static void report_error(const char *line, const char *want, const char *end)
 	}
 }
 
-/* Return: is all as expected? What it is goes to fresh. */
+/* Return: true if all output is as expected. The actual output goes to fresh. */
 static bool play(const char *text, bool quiet)
 {
 	bool same = true;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Scenarios: a cluster in the simulator whose every packet waits for a word.
- * runner.c reads the files and compares, world.c keeps packets and transcript,
- * commands.c knows the commands, traffic.c those about packets, faults.c those
- * about what breaks, until.c runs to a condition, forge.c makes a liar's messages, simulate.c runs a
- * seed of the simulator, members.c changes the members.
+ * Scenarios: a simulated cluster in which every packet waits to be delivered explicitly.
+ * runner.c reads the files and compares the output, world.c keeps the packets and the
+ * transcript, and commands.c dispatches the commands. traffic.c implements those for packets,
+ * faults.c those for faults, and members.c those for membership changes. until.c runs to a
+ * condition, forge.c builds Byzantine messages, and simulate.c runs a simulator seed.
  */
 #ifndef SCENARIO_H
 #define SCENARIO_H
@@ -40,21 +40,21 @@ struct scenario {
 	struct waiting waiting[WAITING_MAX];
 	u32 count;
 	u64 isolated;		/* nothing to or from these replicas */
-	u64 silent;		/* what their cores want to say is not sent */
+	u64 silent;		/* replicas whose cores' messages are suppressed */
 	struct rules held;	/* waits until it is delivered by name */
 	struct rules lost;	/* never arrives */
 	struct waiting old[OLD_MAX];	/* delivered before, for replay */
 	u32 old_count;
 	u64 stalled[PBFT_N_MAX];	/* daemons that get no state from this one */
-	u64 spoiled[SIM_CLIENTS_MAX];	/* replicas at which its MACs do not hold */
+	u64 spoiled[SIM_CLIENTS_MAX];	/* replicas at which its MACs are invalid */
 	bool show_status;	/* STATUS messages in the transcript */
 	char shown[200];	/* lines with one of these words only; empty: all */
 	bool once;		/* equal lines of one command once only */
 	u64 lines[2000];	/* hashes of those of this command */
 	u32 line_count;
-	char awaited[32];	/* a word; seen: a line had it */
+	char awaited[32];	/* awaited word; seen is set once a line has it */
 	bool seen;
-	struct pbft_digest forged;	/* of the last VIEW-CHANGE that a liar made up */
+	struct pbft_digest forged;	/* of the last forged VIEW-CHANGE */
 	u32 forging;		/* replica whose forged message goes out, + 1 */
 	char *out;
 	size_t out_len;

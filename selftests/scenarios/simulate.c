@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A violation that the simulator found, kept as a scenario: pbft-sim --shrink
- * prints it in these words. The seed decides what happens, not a person; a change
- * to what the simulator draws from a seed makes another run of it.
+ * Runs a simulator seed as a scenario, in the form that pbft-sim --shrink prints. The seed
+ * determines the run, so any change to the simulator's use of random numbers gives a different
+ * one.
  */
 #include <stdlib.h>
 #include "scenario.h"

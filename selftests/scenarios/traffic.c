@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Commands about packets: which arrive and when, which never do, what is shown. */
+/* Commands that deliver, hold, drop and show packets. */
 #include <stdio.h>
 #include <stdlib.h>
 #include "scenario.h"
@@ -50,7 +50,7 @@ bool scene_wanted(const struct waiting *w, char **args, u32 count)
 	return true;
 }
 
-/* What waits now and matches; with "all", also what that brings about. */
+/* Deliver the matching queued packets and, with "all", also the packets that they cause. */
 const char *cmd_deliver(char **args, u32 count)
 {
 	u32 i = 0, now = scene.count, taken = 0, most = 20000;
@@ -108,7 +108,7 @@ const char *cmd_waiting(char **args, u32 count)
 
 /* ---- rules that stand --------------------------------------------------- */
 
-/* One more rule, or with no arguments none any more. */
+/* Add a rule, or clear all rules if there are no arguments. */
 static const char *add_rule(struct rules *rules, char **args, u32 count)
 {
 	struct rule *r = &rules->rule[rules->count];
@@ -139,7 +139,7 @@ const char *cmd_hold(char **args, u32 count)
 	return add_rule(&scene.held, args, count);
 }
 
-/* Also what waits already. */
+/* This also drops the packets that are already queued. */
 const char *cmd_lose(char **args, u32 count)
 {
 	u32 i = 0;
@@ -198,8 +198,8 @@ const char *cmd_replay(char **args, u32 count)
 /* ---- the transcript ----------------------------------------------------------- */
 
 /*
- * Only lines with one of these words (A+B: with both); without words: all. "once":
- * what is said again and again in the course of one command is written down once.
+ * Show only lines with one of these words (A+B: with both), or all lines without arguments. With
+ * "once", repeated lines within one command are shown once.
  */
 const char *cmd_show(char **args, u32 count)
 {

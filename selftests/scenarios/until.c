@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * until: everything arrives that is not held back, and time passes, until what
- * the scenario waits for is the case. So it depends on no timer's value and on
- * no order of messages.
+ * until: deliver everything that is not held back, and advance the time, until a condition
+ * holds. A scenario then depends neither on timer values nor on the order of messages.
  */
 #include <stdio.h>
 #include <stdlib.h>

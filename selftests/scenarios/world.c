@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The cluster of a scenario: packets wait until they are delivered or dropped,
- * and what happens is written down as a person would: equal messages to several
- * replicas on one line, digests by letters in the order they appear.
+ * The cluster of a scenario. Packets wait until they are delivered or dropped, and events are
+ * recorded in a compact transcript: equal messages to several replicas share a line, and digests
+ * become letters in order of appearance.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -114,7 +114,7 @@ bool scene_has_words(const char *line, const char *words)
 	return false;
 }
 
-/* What a silenced core thinks, or would like to say, did not happen. */
+/* Hide the events and messages of a silenced core. */
 static bool unsaid(const char *line)
 {
 	u32 i;
@@ -147,7 +147,7 @@ void scene_line(struct sim *sim, const char *line)
 
 	if (scene.awaited[0] && scene_has_words(line, scene.awaited))
 		scene.seen = true;
-	/* they say little and are many */
+	/* Hide STATUS messages, which are frequent and uninformative. */
 	if (strstr(line, " STATUS view ") && !scene.show_status)
 		return;
 	if ((scene.shown[0] && !scene_has_words(line, scene.shown)) || repeated(line))
@@ -204,7 +204,7 @@ static bool in_rules(const struct rules *rules, const struct waiting *w)
 	return false;
 }
 
-/* Must it wait until it is named? Or its receiver is not there to take it. */
+/* Is the packet held until it is delivered explicitly, or is its receiver unavailable? */
 bool scene_held(const struct waiting *w)
 {
 	return in_rules(&scene.held, w) ||
@@ -279,10 +279,7 @@ void scene_drop(u32 index)
 
 /* ---- time --------------------------------------------------------------------- */
 
-/*
- * Let @ns pass. Daemons work in no time: what they have to do is done also when
- * none passes.
- */
+/* Advance the time by @ns. Daemons take no time, so they finish their work even if @ns is 0. */
 void scene_run(u64 ns)
 {
 	struct sim *sim = scene.sim->first;
@@ -312,7 +309,7 @@ void scene_start(const struct sim_plan *plan)
 	scene.sim = calloc(1, sizeof(*scene.sim));
 	scene.sim->tracing = true;
 	scene.sim->intercept = scene_packet;
-	/* how a cluster is born is no news */
+	/* Leave the cluster's creation out of the transcript. */
 	sim_init(scene.sim, 1, plan);
 	scene.sim->on_line = scene_line;
 	pbft_null_digest(&null_d);
