@@ -46,6 +46,11 @@ static void peer_free(struct pbft_peer *peer)
 {
 	int i;
 
+	for (i = 0; peer->subs && i < PBFT_KEY_USERS; i++) {
+		if (peer->subs[i])
+			peer_free(peer->subs[i]);
+	}
+	kfree(peer->subs);
 	for (i = 0; i < 2; i++) {
 		pbft_key_free(rcu_dereference_protected(peer->rx[i], true));
 		pbft_key_free(rcu_dereference_protected(peer->tx[i], true));
@@ -128,6 +133,47 @@ struct pbft_peer *pbft_peer_find(const struct pbft_nodes *nodes, u32 id)
 	if (id < nodes->n)
 		return nodes->replica[id];
 	return xa_load((struct xarray *)&nodes->clients, id);
+}
+
+struct pbft_peer *pbft_peer_of_sender(const struct pbft_nodes *nodes, u32 id)
+{
+	struct pbft_peer *peer = pbft_peer_find(nodes, id);
+
+	if (likely(peer) || !pbft_is_subclient(id))
+		return peer;
+	return pbft_peer_find(nodes, pbft_subclient_owner(id));
+}
+
+/* Its route cache stays empty, because dst_cache_init() allocates for every CPU. */
+static struct pbft_peer *sub_new(struct pbft_peer *owner, u32 id)
+{
+	struct pbft_peer *sub = kzalloc(sizeof(*sub), GFP_ATOMIC | __GFP_NOWARN);
+
+	if (!sub)
+		return NULL;
+	sub->id = id;
+	sub->owner = owner;
+	spin_lock_init(&sub->lock);
+	return sub;
+}
+
+struct pbft_peer *pbft_peer_sub(struct pbft_peer *peer, u32 id, bool create)
+{
+	const u32 index = pbft_subclient_index(id);
+	struct pbft_peer *sub = NULL;
+
+	if (likely(id == peer->id))
+		return peer;
+	spin_lock_bh(&peer->lock);
+	if (create && !peer->subs)
+		peer->subs = kcalloc(PBFT_KEY_USERS, sizeof(*peer->subs), GFP_ATOMIC | __GFP_NOWARN);
+	if (peer->subs) {
+		if (create && !peer->subs[index])
+			peer->subs[index] = sub_new(peer, id);
+		sub = peer->subs[index];
+	}
+	spin_unlock_bh(&peer->lock);
+	return sub;
 }
 
 void pbft_peer_set_addr(struct pbft_peer *peer, const union pbft_addr *addr)

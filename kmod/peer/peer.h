@@ -42,6 +42,12 @@ struct pbft_identity {
 struct pbft_peer {
 	u32 id;
 	refcount_t refs;
+	/*
+	 * A sub-client (core/base/subclient.h) has only an address and reassembly slots. It uses
+	 * its owner's keys and reference count, and is freed with it.
+	 */
+	struct pbft_peer *owner;	/* NULL: this is no sub-client */
+	struct pbft_peer **subs;	/* by index; allocated on first use; under @lock */
 
 	/*
 	 * Two generations each way. Readers use RCU; slots change under the
@@ -95,6 +101,13 @@ void pbft_nodes_free(struct pbft_nodes *nodes);
 void pbft_nodes_forget_routes(struct pbft_nodes *nodes);
 /* The node of that id or NULL. RCU, or whatever keeps @nodes alive. */
 struct pbft_peer *pbft_peer_find(const struct pbft_nodes *nodes, u32 id);
+/* Likewise the node whose keys @id uses: itself, or the owner of a sub-client. */
+struct pbft_peer *pbft_peer_of_sender(const struct pbft_nodes *nodes, u32 id);
+/*
+ * Return the holder of the address and reassembly slots of @id, which uses the keys of @peer, or
+ * NULL. Set @create only after a message of @id has been authenticated. Any context.
+ */
+struct pbft_peer *pbft_peer_sub(struct pbft_peer *peer, u32 id, bool create);
 
 void pbft_peer_set_addr(struct pbft_peer *peer, const union pbft_addr *addr);
 union pbft_addr pbft_peer_addr(struct pbft_peer *peer);

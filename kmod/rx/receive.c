@@ -53,7 +53,7 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 		return drop;
 	if (pbft_vote_late(&inst->vote_marks, &rx->head))
 		return PBFT_DROP_LATE;
-	rx->peer = pbft_peer_find(rcu_dereference(inst->nodes), rx->head.sender);
+	rx->peer = pbft_peer_of_sender(rcu_dereference(inst->nodes), rx->head.sender);
 	if (!rx->peer)
 		return PBFT_DROP_SENDER;
 	key = pbft_key_find(rx->peer->rx, rx->head.key_id);
@@ -75,7 +75,7 @@ static bool inner_ok(struct pbft_instance *inst, const struct pbft_inner *it)
 	struct pbft_peer *peer;
 	struct pbft_key *key;
 
-	peer = pbft_peer_find(rcu_dereference(inst->nodes), it->head.sender);
+	peer = pbft_peer_of_sender(rcu_dereference(inst->nodes), it->head.sender);
 	if (!peer)
 		return false;
 	key = pbft_key_find(peer->rx, it->head.key_id);
@@ -191,14 +191,16 @@ static bool source_addr(const struct sk_buff *skb, union pbft_addr *addr)
 static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 {
 	const struct pbft_hello *hello = (const void *)rx->data;
+	struct pbft_peer *peer = pbft_peer_sub(rx->peer, rx->head.sender, true);
 	enum pbft_greeting_verdict verdict;
-	struct pbft_peer *peer = rx->peer;
 	union pbft_addr addr;
 
 	if (!rx->skb || !source_addr(rx->skb, &addr))
 		return PBFT_DROP_MALFORMED;
+	if (!peer)
+		return PBFT_DROP_NOMEM;
 	spin_lock_bh(&peer->lock);
-	verdict = pbft_greeting_check(&peer->greeting, hello);
+	verdict = pbft_greeting_check(&peer->greeting, hello, ktime_get_ns());
 	if (verdict == PBFT_GREETING_NEWEST && !pbft_addr_eq(&peer->addr, &addr)) {
 		peer->addr = addr;
 		dst_cache_reset(&peer->dst);
@@ -207,10 +209,10 @@ static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 	if (verdict == PBFT_GREETING_NEWEST)
 		return pbft_rx_step(inst, rx);
 	pbft_count(inst, PBFT_STAT_HELLO_STALE);
-	if (verdict == PBFT_GREETING_REPLACED) {
+	if (verdict != PBFT_GREETING_LATE) {
 		struct pbft_hello_ack ack;
 
-		pbft_greeting_refuse(&ack, &inst->wire, inst->conf.self.self, hello);
+		pbft_greeting_refuse(&ack, &inst->wire, inst->conf.self.self, hello, verdict);
 		pbft_tx_to(inst, peer, &addr, &ack, sizeof(ack));
 	}
 	return PBFT_OK;
@@ -293,10 +295,12 @@ static enum pbft_drop rx_whole(struct pbft_instance *inst, struct pbft_rx *rx,
 static struct pbft_buf *reassemble(struct pbft_instance *inst,
 				   struct pbft_rx *rx, enum pbft_drop *drop)
 {
-	struct pbft_peer *peer = rx->peer;
+	struct pbft_peer *peer = pbft_peer_sub(rx->peer, rx->head.sender, true);
 	struct pbft_buf *whole = NULL;
 
 	*drop = PBFT_DROP_NOMEM;
+	if (!peer)
+		return NULL;
 	spin_lock_bh(&peer->lock);
 	if (!peer->reasm)
 		peer->reasm = kzalloc(sizeof(*peer->reasm), GFP_ATOMIC);

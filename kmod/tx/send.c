@@ -27,7 +27,7 @@ static void set_key_id(void *msg, u8 key_id)
 static bool append_mac(const struct route *r, struct pbft_peer *peer, void *msg,
 		       u32 len)
 {
-	struct pbft_key *key = pbft_key_find(peer->tx, r->key_id);
+	struct pbft_key *key = pbft_key_find((peer->owner ?: peer)->tx, r->key_id);
 
 	if (key && !pbft_mac(key, msg, len, (u8 *)msg + len))
 		return true;
@@ -221,7 +221,8 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 			return;
 	}
 	if (tx->client) {
-		peer = pbft_peer_find(nodes, tx->client);
+		peer = pbft_peer_of_sender(nodes, tx->client);
+		peer = peer ? pbft_peer_sub(peer, tx->client, false) : NULL;
 		if (peer)
 			send_one(&r, peer, tx, whole, auth);
 		else

@@ -240,7 +240,7 @@ core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \
 		unit-output-commit unit-client-auth unit-vote-expiry unit-ratelimit unit-settings unit-read unit-tentative unit-restore unit-rollback-check unit-timers unit-early \
 		unit-burst unit-logged unit-journal unit-journal-io unit-journal-capacity unit-journal-use \
-		unit-monitor unit-epoch unit-quorum unit-agreed-time unit-torn-compaction
+		unit-subclients unit-monitor unit-epoch unit-quorum unit-agreed-time unit-torn-compaction
 
 progs += unit-core unit-core-views unit-core-memory unit-output-commit unit-client-auth unit-vote-expiry unit-ratelimit unit-settings unit-read \
 	unit-tentative unit-restore unit-rollback-check unit-timers unit-early
@@ -302,3 +302,8 @@ unit-agreed-time-lib = -lcrypto $(unit-alloc-wrap)
 unit-torn-compaction-src = selftests/unit/core/test-torn-compaction.c selftests/unit/tapes.c \
 	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
 unit-torn-compaction-lib = -lcrypto $(unit-alloc-wrap)
+
+progs += unit-subclients
+unit-subclients-src = selftests/unit/core/test-subclients.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-subclients-lib = -lcrypto $(unit-alloc-wrap)

@@ -44,8 +44,40 @@ struct rep_peer *rep_peer(struct pbft_replica *r, u32 id)
 	return NULL;
 }
 
+struct rep_peer *rep_peer_of_sender(struct pbft_replica *r, u32 id)
+{
+	struct rep_peer *p = rep_peer(r, id);
+
+	return likely(p) || !pbft_is_subclient(id) ? p : rep_peer(r, pbft_subclient_owner(id));
+}
+
+struct rep_peer *rep_sub(struct rep_peer *p, u32 id, bool create)
+{
+	struct rep_peer **sub;
+
+	if (!p || likely(p->id == id))
+		return p;
+	if (create && !p->subs)
+		p->subs = calloc(PBFT_KEY_USERS, sizeof(struct rep_peer *));
+	if (!p->subs)
+		return NULL;
+	sub = &p->subs[pbft_subclient_index(id)];
+	if (create && !*sub) {
+		*sub = malloc(sizeof(**sub));
+		if (*sub)
+			**sub = (struct rep_peer){ .id = id, .is_sub = true };
+	}
+	return *sub;
+}
+
 static void peer_free(struct rep_peer *p)
 {
+	for (u32 i = 0; p->subs && i < PBFT_KEY_USERS; i++) {
+		if (p->subs[i])
+			peer_free(p->subs[i]);
+		free(p->subs[i]);
+	}
+	free(p->subs);
 	if (p->reasm) {
 		pbft_reasm_free(p->reasm);
 		free(p->reasm);
@@ -88,6 +120,7 @@ int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 		if (p && !memcmp(p->public_key, c->clients[i].public_key, PBFT_PUBKEY_SIZE)) {
 			clients[i] = *p;
 			p->reasm = NULL;
+			p->subs = NULL;
 		}
 		clients[i].id = c->clients[i].id;
 		clients[i].public_key = c->clients[i].public_key;
@@ -182,6 +215,8 @@ static void derive(struct pbft_replica *r, struct rep_peer *p, u8 key_id, bool t
 
 const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p)
 {
+	if (p->is_sub)
+		p = rep_peer(r, pbft_subclient_owner(p->id));
 	if (likely(p->tx.key.valid && p->tx.id == r->key_id))
 		return &p->tx.key;
 	if (!have_shared(r, p))

@@ -41,7 +41,7 @@ static enum pbft_drop check(struct pbft_replica *r, struct arrival *m)
 		return drop;
 	if (pbft_vote_late(&r->vote_marks, &m->head))
 		return PBFT_DROP_LATE;
-	m->from = rep_peer(r, m->head.sender);
+	m->from = rep_peer_of_sender(r, m->head.sender);
 	if (!m->from)
 		return PBFT_DROP_SENDER;
 	return rep_authentic(r, m->from, m->head.key_id, m->data, m->head.len,
@@ -61,7 +61,7 @@ static void check_inner(struct pbft_replica *r, const void *data, u32 len,
 	     more = pbft_inner_next(data, len, r->wire.n, &it)) {
 		if (!it.data)
 			continue;
-		from = rep_peer(r, it.head.sender);
+		from = rep_peer_of_sender(r, it.head.sender);
 		if (from && rep_authentic(r, from, it.head.key_id, it.data,
 					  it.head.len,
 					  our_mac(r, it.data, &it.head)) == PBFT_OK)
@@ -122,26 +122,27 @@ static enum pbft_drop step(struct pbft_replica *r, const struct arrival *m)
 	return PBFT_OK;
 }
 
-static void refuse_greeting(struct pbft_replica *r, const struct arrival *m)
+static void refuse_greeting(struct pbft_replica *r, const struct arrival *m,
+			    enum pbft_greeting_verdict why)
 {
 	struct pbft_hello_ack ack;
 
-	pbft_greeting_refuse(&ack, &r->wire, r->self, (const void *)m->data);
+	pbft_greeting_refuse(&ack, &r->wire, r->self, (const void *)m->data, why);
 	rep_send_alone(r, m->from, m->addr, m->addr_len, &ack, sizeof(ack));
 }
 
 /* Only a client's newest HELLO sets the address to which its replies are sent. */
 static enum pbft_drop hello(struct pbft_replica *r, const struct arrival *m)
 {
-	struct rep_peer *from = m->from;
+	struct rep_peer *from = rep_sub(m->from, m->head.sender, true);
+	enum pbft_greeting_verdict verdict;
 
-	switch (pbft_greeting_check(&from->greeting, (const void *)m->data)) {
-	case PBFT_GREETING_NEWEST:
-		break;
-	case PBFT_GREETING_REPLACED:
-		refuse_greeting(r, m);
-		fallthrough;
-	default:
+	if (!from)
+		return PBFT_DROP_NOMEM;
+	verdict = pbft_greeting_check(&from->greeting, (const void *)m->data, r->now);
+	if (verdict != PBFT_GREETING_NEWEST) {
+		if (verdict != PBFT_GREETING_LATE)
+			refuse_greeting(r, m, verdict);
 		r->stats.hellos_old++;
 		return PBFT_OK;
 	}
@@ -158,13 +159,15 @@ static enum pbft_drop dispatch(struct pbft_replica *r, const struct arrival *m);
 
 static enum pbft_drop fragment(struct pbft_replica *r, const struct arrival *m)
 {
-	struct rep_peer *from = m->from;
-	bool client = from->id >= PBFT_CLIENT_ID_MIN;
+	struct rep_peer *from = rep_sub(m->from, m->head.sender, true);
+	bool client = m->head.sender >= PBFT_CLIENT_ID_MIN;
 	u32 largest = client ? sizeof(struct pbft_request) + PBFT_OP_MAX :
 			       PBFT_MSG_MAX;
 	struct arrival whole = { .addr = m->addr, .addr_len = m->addr_len };
 	enum pbft_drop drop;
 
+	if (!from)
+		return PBFT_DROP_NOMEM;
 	if (!from->reasm) {
 		from->reasm = calloc(1, sizeof(*from->reasm));
 		if (!from->reasm)
@@ -178,7 +181,8 @@ static enum pbft_drop fragment(struct pbft_replica *r, const struct arrival *m)
 	whole.len = whole.buf->len;
 	drop = check(r, &whole);
 	/* A node may send in fragments only what it may send unfragmented. */
-	if (drop == PBFT_OK && (whole.from != from || whole.head.type == PBFT_FRAGMENT))
+	if (drop == PBFT_OK &&
+	    (whole.head.sender != from->id || whole.head.type == PBFT_FRAGMENT))
 		drop = PBFT_DROP_MALFORMED;
 	if (drop == PBFT_OK)
 		drop = dispatch(r, &whole);
@@ -226,7 +230,7 @@ static void arrived(void *arg, const void *data, u32 len,
 		drop = check(r, &m);
 	if (drop == PBFT_OK) {
 		m.from->received++;
-		pbft_monitor_heard(r->monitor, r->now, m.from->id);
+		pbft_monitor_heard(r->monitor, r->now, m.head.sender);
 		drop = dispatch(r, &m);
 	} else {
 		rep_survey_refused(r, data, len, drop);

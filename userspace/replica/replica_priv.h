@@ -39,6 +39,9 @@ struct rep_peer {
 	socklen_t addr_len;	/* 0: unknown */
 	struct pbft_greeting greeting;	/* client: its HELLO, which set the address */
 	struct pbft_reasm *reasm;	/* made with the first fragment */
+	/* A sub-client uses only the four fields above, and its owner's keys. */
+	bool is_sub;
+	struct rep_peer **subs;	/* by index; allocated on first use */
 };
 
 struct rep_tx {
@@ -94,6 +97,13 @@ struct pbft_replica {
 int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c);
 void rep_peers_free(struct pbft_replica *r);
 struct rep_peer *rep_peer(struct pbft_replica *r, u32 id);	/* NULL: unknown, or self */
+/* Return the node whose keys @id uses: itself, or the owner of a sub-client. */
+struct rep_peer *rep_peer_of_sender(struct pbft_replica *r, u32 id);
+/*
+ * Return the holder of the address and reassembly slots of @id, which uses the keys of @p, or NULL.
+ * Set @create only after a message of @id has been authenticated.
+ */
+struct rep_peer *rep_sub(struct rep_peer *p, u32 id, bool create);
 /* Return the key for messages to @p, or NULL if its public key is invalid. */
 const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p);
 /* Verify @mac for a message from @p under its key generation @key_id. */

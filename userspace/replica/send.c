@@ -222,9 +222,9 @@ static void send_replicas(struct pbft_replica *r, u64 to, u8 auth,
 }
 
 /* For tests: each destination may get something else. */
-static void send_filtered(struct pbft_replica *r, const struct pbft_out *out)
+static void send_filtered(struct pbft_replica *r, const struct pbft_out *out,
+			  struct rep_peer *client)
 {
-	struct rep_peer *client = out->client ? rep_peer(r, out->client) : NULL;
 	struct pbft_buf *msg;
 	u32 i;
 
@@ -248,14 +248,14 @@ void rep_send(struct pbft_replica *r, const struct pbft_out *out)
 	struct rep_peer *client = NULL;
 
 	if (out->client) {
-		client = rep_peer(r, out->client);
+		client = rep_sub(rep_peer_of_sender(r, out->client), out->client, false);
 		if (!client || !client->addr_len) {
 			r->stats.tx_no_address++;
 			return;
 		}
 	}
 	if (unlikely(r->ops->filter))
-		send_filtered(r, out);
+		send_filtered(r, out, client);
 	else if (client)
 		rep_send_to(r, client, out->buf);
 	else

@@ -22,7 +22,7 @@
 #define VIEWS_OUTLASTED	2
 #define PATIENCE	60	/* in units of T_max: expiries further apart are unrelated */
 
-static void put_under_guard(struct pbft_core *c, struct pbft_client *cl)
+static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
 {
 	u32 i;
 
@@ -40,6 +40,41 @@ static void put_under_guard(struct pbft_core *c, struct pbft_client *cl)
 		if (cl->pending[i].buf)
 			pbft_guard_request(c, cl, &cl->pending[i], true);
 	pbft_client_wait(c, cl);
+}
+
+/*
+ * All users of a key share the blame, or a faulty client could repeat its attack under each of its
+ * sub-clients. The others become suspected with their next request.
+ */
+void pbft_guard_inherit(struct pbft_core *c, struct pbft_client *cl)
+{
+	cl->offences = cl->owner->key_offences;
+	begin_probation(c, cl);
+}
+
+static void put_under_guard(struct pbft_core *c, struct pbft_client *cl)
+{
+	if (cl->suspected)
+		return;
+	cl->owner->key_offences++;
+	pbft_guard_inherit(c, cl);
+}
+
+/*
+ * Find the client of an ENDORSE. A sub-client is created only if its key has been suspected, so
+ * that a Byzantine replica cannot make us allocate all of them.
+ */
+static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
+{
+	struct pbft_client *cl = pbft_client_find(c, id);
+
+	if (!cl) {
+		cl = pbft_client_find(c, pbft_subclient_owner(id));
+		cl = cl && cl->key_offences ? pbft_client_get(c, id) : NULL;
+	}
+	if (cl && cl->offences != cl->owner->key_offences)
+		pbft_guard_inherit(c, cl);
+	return cl;
 }
 
 /* The client's request timer expired and ends the view. */
@@ -71,7 +106,8 @@ void pbft_clients_expired(struct pbft_core *c, u64 timeout)
 
 static void nacked(struct pbft_core *c, u32 client, u32 by)
 {
-	struct pbft_client *cl = pbft_client_find(c, client);
+	struct pbft_client *cl = pbft_client_find(c, client) ?:
+				 pbft_client_find(c, pbft_subclient_owner(client));
 
 	if (!cl)
 		return;
@@ -242,7 +278,7 @@ static void endorse_held(struct pbft_core *c, const struct pbft_endorse *m, u32 
 void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_endorse *m = pkt->data;
-	struct pbft_client *cl = pbft_client_find(c, le32_to_cpu(m->client));
+	struct pbft_client *cl = endorsed_client(c, le32_to_cpu(m->client));
 	u64 session = le64_to_cpu(m->session), t = le64_to_cpu(m->t);
 	struct pbft_pending *p;
 

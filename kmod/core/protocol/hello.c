@@ -4,30 +4,34 @@
 #include "core/internal.h"
 
 enum pbft_greeting_verdict pbft_greeting_check(struct pbft_greeting *last,
-					       const struct pbft_hello *m)
+					       const struct pbft_hello *m, u64 now)
 {
 	u64 session = le64_to_cpu(m->session), seq = le64_to_cpu(m->hdr.seq);
+	u64 machine = le64_to_cpu(m->hdr.view);
 
+	if (machine && session == PBFT_HELLO_PROBE)
+		return PBFT_GREETING_LATE;
+	if (machine && last->machine && machine != last->machine && now < last->at + PBFT_LEASE_NS)
+		return PBFT_GREETING_BUSY;
 	if (session < last->session)
 		return PBFT_GREETING_REPLACED;
 	if (session == last->session && seq <= last->seq)
 		return PBFT_GREETING_LATE;
-	last->session = session;
-	last->seq = seq;
+	*last = (struct pbft_greeting){ session, seq, machine, now };
 	return PBFT_GREETING_NEWEST;
 }
 
 void pbft_greeting_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
-			  u32 self, const struct pbft_hello *m)
+			  u32 self, const struct pbft_hello *m, enum pbft_greeting_verdict why)
 {
 	pbft_wire_header(&out->hdr, id, PBFT_HELLO_ACK, sizeof(*out), self, 0,
-			 PBFT_HELLO_REPLACED);
+			 why == PBFT_GREETING_BUSY ? PBFT_HELLO_BUSY : PBFT_HELLO_REPLACED);
 	out->session = m->session;
 }
 
 void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
 {
-	struct pbft_client *cl = pbft_client_find(c, pkt->head.sender);
+	struct pbft_client *cl = pbft_client_get(c, pkt->head.sender);
 	const struct pbft_hello *m = pkt->data;
 	struct pbft_buf *buf;
 	u64 seq;

@@ -6,30 +6,33 @@
 #ifndef PBFT_CORE_PROTOCOL_HELLO_H
 #define PBFT_CORE_PROTOCOL_HELLO_H
 
+#include "core/base/subclient.h"
 #include "core/base/types.h"
 #include "core/base/wire.h"
 
 /* A client's newest HELLO: replies go where it came from. All 0: none yet. */
 struct pbft_greeting {
 	u64 session, seq;
+	u64 machine, at;	/* the holder of the lease, and when it was renewed */
 };
 
 enum pbft_greeting_verdict {
 	PBFT_GREETING_NEWEST,	/* @last has changed, so may the address; the core answers */
 	PBFT_GREETING_LATE,	/* reordered or replayed: ignore it */
 	PBFT_GREETING_REPLACED,	/* of an older session: answer by pbft_greeting_refuse() */
+	PBFT_GREETING_BUSY,	/* another machine holds the lease: answer likewise */
 };
 
 /* What to do with an authentic HELLO. */
 enum pbft_greeting_verdict pbft_greeting_check(struct pbft_greeting *last,
-					       const struct pbft_hello *m);
+					       const struct pbft_hello *m, u64 now);
 
 /*
- * Build the HELLO-ACK, without its MAC, that informs an older session that a newer one has replaced
- * it. This is the only message that is sent to the source address of @m. An attacker who replays @m
- * gets no more bytes back than it sends, and only a statement that stays true.
+ * Build the HELLO-ACK, without its MAC, that refuses @m for the reason @why. This is the only
+ * message that is sent to the source address of @m. An attacker who replays @m gets no more bytes
+ * back than it sends.
  */
 void pbft_greeting_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
-			  u32 self, const struct pbft_hello *m);
+			  u32 self, const struct pbft_hello *m, enum pbft_greeting_verdict why);
 
 #endif /* PBFT_CORE_PROTOCOL_HELLO_H */

@@ -105,6 +105,7 @@ void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_guard_hold(struct pbft_core *c, struct pbft_slot *s);
+void pbft_guard_inherit(struct pbft_core *c, struct pbft_client *cl);
 void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending *p,
 			bool pass_on);
 void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg);

@@ -183,7 +183,7 @@ void pbft_reads_due(struct pbft_core *c)
 void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_request *m = pkt->data;
-	struct pbft_client *cl = pbft_client_find(c, pkt->head.sender);
+	struct pbft_client *cl = pbft_client_get(c, pkt->head.sender);
 	u64 session = le64_to_cpu(m->session);
 	struct pbft_reading *r;
 

@@ -224,11 +224,13 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 		      const struct pbft_request *msg, u32 msg_len, bool relayed, bool authentic)
 {
 	u64 session = le64_to_cpu(msg->session), t = le64_to_cpu(msg->hdr.seq);
-	struct pbft_client *cl = pbft_client_find(c, le32_to_cpu(msg->hdr.sender));
+	struct pbft_client *cl = pbft_client_get(c, le32_to_cpu(msg->hdr.sender));
 	struct pbft_pending *p;
 
 	if (!cl)
 		return;
+	if (unlikely(cl->offences != cl->owner->key_offences))
+		pbft_guard_inherit(c, cl);
 	if (!waits(c, cl, msg, relayed)) {
 		if (relayed && session == cl->session && t < cl->next &&
 		    pbft_reply_kept(cl, session, t))

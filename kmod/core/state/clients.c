@@ -33,26 +33,47 @@ static void init_committed(const struct pbft_core *c, struct pbft_client *cl)
 	cl->committed_session.next = 1;
 }
 
-int pbft_client_add(struct pbft_core *c, u32 id)
+static struct pbft_client *create(struct pbft_core *c, u32 id, struct pbft_client *owner)
 {
-	struct pbft_client *cl;
-
-	if (pbft_client_find(c, id))
-		return -EEXIST;
-	if (c->client_count >= c->cfg.clients_max)
-		return -ENOSPC;
 	/* also called on a running replica, under the host's lock */
-	cl = kzalloc(sizeof(*cl), GFP_ATOMIC);
+	struct pbft_client *cl = kzalloc(sizeof(*cl), GFP_ATOMIC);
+
 	if (!cl)
-		return -ENOMEM;
+		return NULL;
 	cl->id = id;
+	cl->owner = owner ?: cl;
 	INIT_LIST_HEAD(&cl->wait_node);
 	INIT_LIST_HEAD(&cl->prop_node);
 	init_committed(c, cl);
 	cl->hash_next = *bucket(c, id);
 	*bucket(c, id) = cl;
+	return cl;
+}
+
+int pbft_client_add(struct pbft_core *c, u32 id)
+{
+	const struct pbft_client *cl = pbft_client_find(c, id);
+
+	if (cl && cl->owner == cl)
+		return -EEXIST;
+	if (c->client_count >= c->cfg.clients_max)
+		return -ENOSPC;
+	if (cl)
+		pbft_client_del(c, id);	/* a sub-client yields its id */
+	if (!create(c, id, NULL))
+		return -ENOMEM;
 	c->client_count++;
 	return 0;
+}
+
+struct pbft_client *pbft_client_get(struct pbft_core *c, u32 id)
+{
+	struct pbft_client *cl = pbft_client_find(c, id), *owner;
+
+	if (cl || !pbft_is_subclient(id))
+		return cl;
+	owner = pbft_client_find(c, pbft_subclient_owner(id));
+	return owner ? create(c, id, owner) : NULL;
 }
 
 void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl,
@@ -132,16 +153,13 @@ void pbft_reading_unhold(struct pbft_core *c, struct pbft_reading *r)
 	r->held = NULL;
 }
 
-void pbft_client_del(struct pbft_core *c, u32 id)
+static void destroy(struct pbft_core *c, struct pbft_client *cl)
 {
-	struct pbft_client **at = bucket(c, id), *cl;
+	struct pbft_client **at = bucket(c, cl->id);
 	u32 i;
 
-	while (*at && (*at)->id != id)
+	while (*at != cl)
 		at = &(*at)->hash_next;
-	cl = *at;
-	if (!cl)
-		return;
 	*at = cl->hash_next;
 	pending_drop_all(c, cl);
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
@@ -153,7 +171,22 @@ void pbft_client_del(struct pbft_core *c, u32 id)
 		pbft_reading_unhold(c, &cl->readings[i]);
 	kfree(cl->readings);
 	kfree(cl);
-	c->client_count--;
+}
+
+void pbft_client_del(struct pbft_core *c, u32 id)
+{
+	struct pbft_client *cl = pbft_client_find(c, id), *sub;
+	u32 i;
+
+	if (!cl)
+		return;
+	for (i = 1; pbft_has_subclients(id) && i < PBFT_KEY_USERS; i++) {
+		sub = pbft_client_find(c, pbft_subclient(id, i));
+		if (sub && sub->owner == cl)
+			destroy(c, sub);
+	}
+	c->client_count -= cl->owner == cl;
+	destroy(c, cl);
 }
 
 static bool pending_at(const struct pbft_client *cl, u64 t)

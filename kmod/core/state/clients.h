@@ -5,6 +5,7 @@
 
 #include "batch.h"
 #include "core/base/session.h"
+#include "core/base/subclient.h"
 
 /* Bytes of responses sent to one node since time @from. */
 struct pbft_budget {
@@ -49,6 +50,7 @@ struct pbft_reading {
 struct pbft_client {
 	struct pbft_client *hash_next;
 	u32 id;
+	struct pbft_client *owner;	/* of a sub-client; a registered client points to itself */
 	/* the session position executed by this core; session 0: none */
 	u64 session, next;
 	bool unsure;		/* more may have been executed, but not here */
@@ -87,6 +89,8 @@ struct pbft_client {
 	u64 expired;		/* when the last of them ended */
 	u64 expired_view;	/* that view */
 	u64 suspect;		/* its proposer, as a set; 0 once the client is served */
+	u32 key_offences;	/* owners: how often a user of this key has become suspected */
+	u32 offences;		/* ... and for how many of these this one has been suspected */
 	u32 probation;		/* operations until it is trusted again */
 	u32 probation_left;
 	struct pbft_endorsement **endorsements;	/* endorsements by replica i: [i][t % W], or NULL */
@@ -96,6 +100,8 @@ struct pbft_client {
 /* ---- clients.c: the table ------------------------------------------------- */
 
 struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id);
+/* Like pbft_client_find(), but create a sub-client of a registered client on first use. */
+struct pbft_client *pbft_client_get(struct pbft_core *c, u32 id);
 struct pbft_pending *pbft_pending_find(struct pbft_client *cl, u64 session, u64 t);
 void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending *p);
 /* Drop all requests that wait, and take those of @session from here on. */

@@ -139,7 +139,7 @@ static enum pbft_greeting_verdict greet(struct pbft_greeting *last, u64 session,
 		.hdr.seq = cpu_to_le64(seq), .session = cpu_to_le64(session),
 	};
 
-	return pbft_greeting_check(last, &m);
+	return pbft_greeting_check(last, &m, 0);
 }
 
 static void test_greetings(void)
@@ -166,7 +166,7 @@ static void test_refused_greeting(void)
 	} out = { 0 };
 	struct pbft_head head;
 
-	pbft_greeting_refuse(&out.ack, &id, 2, &m);
+	pbft_greeting_refuse(&out.ack, &id, 2, &m, PBFT_GREETING_REPLACED);
 	ok(pbft_wire_check(&id, &out, sizeof(out), &head) == PBFT_OK && head.sender == 2 &&
 	   head.type == PBFT_HELLO_ACK && head.seq == PBFT_HELLO_REPLACED &&
 	   out.ack.session == m.session, "the answer that an older session gets");

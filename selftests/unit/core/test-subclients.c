@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Sub-clients in the core: their ids, leases, lifetime, and the blame that they share. */
+#include "../core-peers.h"
+#include "core/internal.h"
+#include "core/protocol/hello.h"
+#include "../tap.h"
+
+#define SUB(index)	pbft_subclient(PEERS_CLIENT, index)
+
+static void test_ids(void)
+{
+	const u32 last = pbft_subclient(PBFT_OWNER_MAX, PBFT_KEY_USERS - 1);
+
+	ok(SUB(0) == PEERS_CLIENT && pbft_subclient_owner(SUB(1)) == PEERS_CLIENT &&
+	   pbft_subclient_owner(last) == PBFT_OWNER_MAX, "a sub-client's id names its owner");
+	ok(!pbft_is_subclient(last + 2) && !pbft_is_subclient(SUB(1) - 1) &&
+	   !pbft_is_subclient(PBFT_SUBCLIENTS + 1), "no replica has one, and no id has two owners");
+}
+
+static enum pbft_greeting_verdict greet(struct pbft_greeting *last, u64 machine, u64 session,
+					u64 now)
+{
+	const struct pbft_hello m = {
+		.hdr.view = cpu_to_le64(machine), .hdr.seq = cpu_to_le64(1),
+		.session = cpu_to_le64(session),
+	};
+
+	return pbft_greeting_check(last, &m, now);
+}
+
+static void test_leases(void)
+{
+	struct pbft_greeting last = { 0 };
+
+	ok(greet(&last, 7, PBFT_HELLO_PROBE, 0) == PBFT_GREETING_LATE && !last.session,
+	   "a probe is ignored");
+	greet(&last, 7, 10, 0);
+	ok(greet(&last, 8, 11, PBFT_LEASE_NS - 1) == PBFT_GREETING_BUSY && last.session == 10,
+	   "another machine is refused during the lease");
+	ok(greet(&last, 7, 12, 5) == PBFT_GREETING_NEWEST &&
+	   greet(&last, 8, 13, PBFT_LEASE_NS) == PBFT_GREETING_BUSY, "the holder renews it");
+	ok(greet(&last, 8, 13, PBFT_LEASE_NS + 5) == PBFT_GREETING_NEWEST, "it expires");
+	ok(greet(&last, 0, 14, PBFT_LEASE_NS + 6) == PBFT_GREETING_NEWEST &&
+	   greet(&last, 7, 15, PBFT_LEASE_NS + 7) == PBFT_GREETING_NEWEST,
+	   "a client of an earlier release neither respects nor takes one");
+}
+
+static void test_lifetime(void)
+{
+	const u32 unknown = pbft_subclient(PEERS_CLIENT + 1, 1);
+	struct peers p = { 0 };
+
+	peers_start(&p, true);
+	peers_request(&p, SUB(1), 1, 8);
+	ok(p.sent[PBFT_PRE_PREPARE] == 1, "a sub-client's request is proposed");
+	peers_request(&p, SUB(2), 1, 8);
+	peers_request(&p, unknown, 1, 8);
+	ok(p.core->client_count == 1 && !pbft_client_find(p.core, unknown),
+	   "it takes no client slot, and needs a registered owner");
+	ok(!pbft_client_add(p.core, SUB(2)) && p.core->client_count == 2,
+	   "its id can be registered");
+	pbft_client_del(p.core, PEERS_CLIENT);
+	ok(!pbft_client_find(p.core, SUB(1)) && pbft_client_find(p.core, SUB(2)) &&
+	   p.core->client_count == 1 && !p.core->pending_total,
+	   "it is removed with its owner, unless it is registered");
+	peers_stop(&p);
+}
+
+static void nack(struct peers *p, u32 from, u32 client)
+{
+	struct {
+		struct pbft_nack m;
+		__le32 clients[2];
+	} out = { .m.count = cpu_to_le32(1), .clients = { cpu_to_le32(client) } };
+
+	peers_send(p, PBFT_NACK, from, 0, 1, (u8 *)&out + sizeof(struct pbft_hdr),
+		   sizeof(out) - sizeof(struct pbft_hdr));
+}
+
+static void test_blame(u32 offender, const char *name)
+{
+	struct peers p = { 0 };
+
+	peers_start(&p, true);
+	peers_request(&p, SUB(1), 1, 8);
+	nack(&p, 1, offender);
+	nack(&p, 2, offender);
+	peers_request(&p, SUB(2), 1, 8);
+	peers_request(&p, PEERS_CLIENT, 1, 8);
+	ok(pbft_client_find(p.core, SUB(2))->suspected &&
+	   pbft_client_find(p.core, PEERS_CLIENT)->suspected && !pbft_client_find(p.core, SUB(9)),
+	   "all users of a key are suspected for %s", name);
+	peers_stop(&p);
+}
+
+int main(void)
+{
+	test_ids();
+	test_leases();
+	test_lifetime();
+	test_blame(SUB(1), "one of them");
+	test_blame(SUB(9), "one that this replica has never authenticated");
+	return done_testing();
+}
