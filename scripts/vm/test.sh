@@ -207,13 +207,13 @@ ok "run: a file taken along" output content vm run --file "$tmp/file:/etc/x/file
 ok "run: two vCPUs" output 2 vm run --smp 2 -- nproc
 ok "run: timeout" status 124 vm run --timeout 4 -- sleep 100
 ok "run: timeout leaves no process" none_left
-ok "run: a kernel complaint fails" status 120 vm run -- \
+ok "run: a kernel warning fails" status 120 vm run -- \
 	sh -c 'echo "WARNING: planted" > /dev/kmsg'
 ok "run: unless allowed" status 3 vm run --allow-splat -- \
 	sh -c 'echo "WARNING: planted" > /dev/kmsg; exit 3'
-ok "run: the same text in the command's output is no complaint" status 0 vm run -- \
+ok "run: the same text in the command's output is not a kernel warning" status 0 vm run -- \
 	echo "WARNING: mine"
-ok "run: a race within the kernel is none of ours" status 0 vm run -- \
+ok "run: a race within the kernel itself is ignored" status 0 vm run -- \
 	sh -c 'echo "BUG: KCSAN: data-race in f [bridge] / g" > /dev/kmsg'
 ok "run: a race with the kernel is" status 120 vm run -- \
 	sh -c 'echo "BUG: KCSAN: data-race in f / g [pbft]" > /dev/kmsg'

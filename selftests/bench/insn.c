@@ -194,7 +194,7 @@ static void reply(u32 i, const struct pbft_buf *buf)
 
 	work.macs_checked++;
 	if (m->hdr.type != PBFT_REPLY || m->status != PBFT_ST_OK)
-		die("a client is told something else than its result");
+		die("a client received a wrong result");
 	if (le64_to_cpu(m->t) != c->t || ++c->replies != cl.cfg.f + 1)
 		return;
 	cl.done++;
@@ -265,7 +265,7 @@ static void run_until(u64 ops)
 		pbft_buf_put(p.buf);
 	}
 	if (cl.done != ops)
-		die("the cluster stands still");
+		die("the cluster is stalled");
 }
 
 /* What callgrind counts. */

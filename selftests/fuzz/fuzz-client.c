@@ -78,12 +78,12 @@ static void done(void *arg, int err, u8 status, const void *data, u32 len)
 		fuzz_check(err == -ETIMEDOUT || err == -ECANCELED || err == -ESTALE,
 			   "operation %td ends with %d", op - run.op + 1, err);
 		fuzz_check(err != -ESTALE || hweight64(run.stale_by | run.byzantine) > run.f,
-			   "stale by the word of replicas 0x%x", run.stale_by);
+			   "stale according to replicas 0x%x", run.stale_by);
 		return;
 	}
 	if (status == PBFT_LOGGED) {
 		fuzz_check(op->appended && len == 8 && hweight64(op->yes | run.byzantine) > run.f,
-			   "LOGGED by the word of replicas 0x%x", op->yes);
+			   "LOGGED according to replicas 0x%x", op->yes);
 		return;
 	}
 	for (i = 0; i < RESULTS; i++)
@@ -92,7 +92,7 @@ static void done(void *arg, int err, u8 status, const void *data, u32 len)
 	fuzz_check(i < RESULTS, "a result of %u bytes that nobody sent", len);
 	fuzz_check(status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR, "status %u", status);
 	fuzz_check(voices(op, status * RESULTS + i) > run.f,
-		   "result %u of operation %td has the word of %u", i, op - run.op + 1,
+		   "result %u of operation %td has only %u replies", i, op - run.op + 1,
 		   voices(op, status * RESULTS + i));
 }
 

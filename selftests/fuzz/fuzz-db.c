@@ -188,13 +188,13 @@ static void open_and_use(struct fuzz_in *in)
 	}
 	if (how & 2) {
 		sound = !pbft_store_verify(st);
-		fuzz_check(sound || st->err[0], "refused without a sentence");
+		fuzz_check(sound || st->err[0], "refused without an error message");
 	}
 	if (how & 4)
 		encode_all(st);
 	if (!(how & 1)) {
 		ret = use(in, st);
-		fuzz_check(!ret || st->err[0], "failed without a sentence");
+		fuzz_check(!ret || st->err[0], "failed without an error message");
 		fuzz_check(!ret || !sound, "verified, and yet: %s", st->err);
 	} else if (!pbft_store_begin(st)) {
 		pbft_store_abort(st);

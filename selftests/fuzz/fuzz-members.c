@@ -63,7 +63,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	struct pbft_log_head head = { .time = 1000000 * NSEC_PER_SEC };
 	struct pbft_members m = { .changed = true };
 
-	fuzz_check(!s || pbft_cert_verify(s, first_file()) <= 0, "a closing was forged");
+	fuzz_check(!s || pbft_cert_verify(s, first_file()) <= 0, "an epoch certificate was forged");
 	pbft_cluster_copy(&m.now, first_file(), NULL, 0);
 	for (u32 i = 0; i < BATCHES && at < end; i++) {
 		const char *stop = memchr(at, '\n', end - at) ?: end;

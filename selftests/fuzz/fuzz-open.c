@@ -137,7 +137,7 @@ static void check_relay_quotas(const struct pbft_store_req *reqs, u32 count, u32
 	}
 	fuzz_check(a.refills == 1 || pbft_is_quorum(&voters, rest), "less than a quorum has refilled");
 	fuzz_check(a.refills > 1 || looked_at == min(requests[0], 2u) + requests[1] + requests[2] + requests[3],
-		   "%u requests are within the allowances", looked_at);
+		   "%u requests are within the quotas", looked_at);
 }
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)

@@ -78,11 +78,11 @@ static void check_view(struct step_run *r, const struct pbft_head *head)
 	 */
 	pbft_status_get(r->core, &st);
 	fail_unless(st.recover_view && head->view >= st.recover_view,
-		    "a %s of view %" PRIu64 " while mute below view %" PRIu64,
+		    "a %s of view %" PRIu64 " while non-voting below view %" PRIu64,
 		    pbft_type_name(head->type), head->view, st.recover_view);
 	if (head->seq)
 		fail_unless(head->seq > st.recover_point,
-			    "a %s of sequence number %" PRIu64 " while mute up to %" PRIu64,
+			    "a %s of sequence number %" PRIu64 " while non-voting up to %" PRIu64,
 			    pbft_type_name(head->type), head->seq, st.recover_point);
 }
 

@@ -137,7 +137,7 @@ blackout()
 	ok $? "$1: in the middle of it, after $cut records"
 	check "$1: disks are back $(how "$1")" power_on "$1"
 	for_kind k up_alone
-	check "$1: nobody has forgotten anything" not_mute
+	check "$1: no replica has lost its votes" not_mute
 	for_kind k plug
 	for_kind k daemon_on
 	check "$1: what was acknowledged is there" read_back "$1"
@@ -164,4 +164,4 @@ while [ $k -lt "$LOOPS" ]; do
 	blackout $k
 	k=$((k + 1))
 done
-check "not one of them had to be made anew" not_mute
+check "no replica had to be recreated" not_mute

@@ -60,7 +60,7 @@ end "$(daemon_pid 0)"
 start_daemon 0
 wait_field 0 bound = true
 check "all have executed the same" wait_until agree head 0 1 2 3
-check "a new daemon is asked anew" asks_anew 0
+check "the read goes to a restarted daemon" asks_anew 0
 
 start_bench mixed 100-103 -n 400 --read-percent 85
 history_suite mixed
@@ -69,7 +69,7 @@ check "a recovery" in_ns 1 pbftctl recover "$NAME"
 records "$T/more.rec" 1 1
 recovered() { kv load "$T/more.rec" && field_is 1 recovery = "done"; }
 check "ends" wait_until recovered
-check "and its daemon is asked anew" asks_anew 1
+check "and the read goes to its daemon again" asks_anew 1
 
 for id in 0 1 2; do
 	end "$(daemon_pid $id)"

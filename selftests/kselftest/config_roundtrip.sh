@@ -29,7 +29,7 @@ canonical "$T/shown.conf" >"$T/out"
 check "with all that went in" sh -c "! grep -v -x -F -f '$T/out' '$T/in' | grep -v '^Id='"
 ctl showconf "$NAME" >/dev/full 2>"$T/err"
 check_is "a file that cannot be written is a failure" $? 1
-check "setconf of what showconf said" ctl setconf again "$T/shown.conf" --key "$KEYS/replica-0.key"
+check "setconf accepts the output of showconf" ctl setconf again "$T/shown.conf" --key "$KEYS/replica-0.key"
 ctl showconf again >"$T/again.conf"
 check "and the round trip is exact" cmp "$T/shown.conf" "$T/again.conf"
 check "del" ctl del again
@@ -68,14 +68,14 @@ check "del" ctl del second
 	printf '[Client]\nId = 200\nPublicKey = %s\n' "$(pbftctl genkey | pbftctl pubkey)"
 } >"$T/new.conf"
 check "the new file is one" pbftctl check "$T/new.conf"
-check_is "syncconf --dry-run tells the changes" "$(ctl syncconf "$NAME" "$T/new.conf" --dry-run | tr '\n' ' ')" \
+check_is "syncconf --dry-run prints the changes" "$(ctl syncconf "$NAME" "$T/new.conf" --dry-run | tr '\n' ' ')" \
 	"~ replica 2 - client 109 + client 200 "
 check "and changes nothing" sh -c "ip netns exec ${NS}0 pbftctl showconf $NAME | cmp - '$T/shown.conf'"
 check "syncconf" ctl syncconf "$NAME" "$T/new.conf"
 check_is "a second one finds nothing to do" "$(ctl syncconf "$NAME" "$T/new.conf")" ""
 check "the instance is still up" ctl wait "$NAME" --active --timeout 10
 ctl show "$NAME" >"$T/show"
-check "show tells the new endpoint" grep -q '10\.9\.0\.77:7000' "$T/show"
+check "show prints the new endpoint" grep -q '10\.9\.0\.77:7000' "$T/show"
 check "and the new client" grep -q 'client 200:' "$T/show"
 grep -q 'client 109:' "$T/show"
 check_is "and not the one removed" $? 1
@@ -83,10 +83,10 @@ check_is "and not the one removed" $? 1
 # waiting
 ctl wait "$NAME" --seq 1000 --timeout 500ms >/dev/null 2>"$T/err"
 check_is "wait that is not fulfilled ends with status 3" $? 3
-check "and tells where the instance is" grep -q "timeout; it is up view" "$T/err"
+check "and prints the instance's position" grep -q "timeout; it is up view" "$T/err"
 ctl wait nobody --active --timeout 10 2>"$T/err"
 check_is "wait for what is not there fails" $? 1
-check_is "with the kernel's words" "$(cat "$T/err")" \
+check_is "with the kernel's error message" "$(cat "$T/err")" \
 	"pbftctl wait: nobody: no instance has the name 'nobody'"
 
 # events
@@ -95,7 +95,7 @@ monitor=$PID
 check "monitor begins with a snapshot" wait_until grep -q '"event":"snapshot"' "$T/monitor.log"
 ctl down "$NAME"
 ctl del "$NAME"
-check "and tells of down" wait_until grep -q '"event":"down"' "$T/monitor.log"
+check "and reports the down event" wait_until grep -q '"event":"down"' "$T/monitor.log"
 check "and of deletion" wait_until grep -q '"event":"deleted"' "$T/monitor.log"
 end "$monitor"
 

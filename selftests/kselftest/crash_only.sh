@@ -11,7 +11,7 @@ need pbft-bench check-history
 make_net 3
 make_conf 3 FaultModel=crash CheckpointInterval=8 Window=32
 start_cluster k k u
-check_is "show says what it does not survive" \
+check_is "show prints which faults are not tolerated" \
 	"$(in_ns 0 pbftctl show "$NAME" | grep -c '1 may crash and none may be Byzantine')" 1
 start_bench calm 100-103 -n 150
 history_suite calm
@@ -24,7 +24,7 @@ agree_suite 1 2
 kernel_setconf 0
 kernel_up 0
 start_daemon 0
-check "a replica without memory votes again" wait_field 0 mute = false
+check "a replica that lost its state votes again" wait_field 0 mute = false
 crash 1
 check "and makes a majority with one other" kv_as 104 put last word
 agree_suite 0 2

@@ -212,7 +212,7 @@ names "a replica is down" "Replica 3 at $(endpoint 3) has been silent since 2"
 pbftctl down "$T/$NAME-db2"
 names "too few are left" "Too few replicas .*: replicas 2 and 3"
 doctor 1
-check_is "  its exit status says that the cluster stands still" $? 5
+check_is "  its exit status reports that the cluster is stalled" $? 5
 start_2
 up_on_disk 3 && start_daemon 3
 healthy

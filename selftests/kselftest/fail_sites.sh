@@ -272,7 +272,7 @@ check "nothing else happens" all_fail true
 check "large values" all_fail large_value
 check "clients that read" all_fail readers
 check "a client that two replicas know otherwise" all_fail false_client
-check "one that there is no memory to guard" while_failing unguarded
+check "suspecting a client fails for lack of memory" while_failing unguarded
 check "which stops none" running 0 1 2 3
 check "a replica recovers" while_failing recovers 0
 lose_primary
@@ -286,7 +286,7 @@ keep_daemons
 records "$T/all.rec" 1 $written
 check "all $written records are there" kv verify "$T/all.rec"
 agree_suite 0 1 2 3
-check "who listens is told of events that there was no memory for" \
+check "listeners are notified of events lost for lack of memory" \
 	grep -q "events were lost" "$T/monitor.log"
 for pid in $monitors; do
 	end "$pid"

@@ -44,7 +44,7 @@ KINDS=k
 check "an instance is set up" each_fails task delete kernel_setconf 0
 check "it comes up" each_fails task down journal_up
 check "and goes down" forget
-check "what a worker lacks memory for does not stop it" each_fails worker forget up_and_running
+check "an allocation failure in a worker does not stop it" each_fails worker forget up_and_running
 diag "failed: $(wc -l <$FAIL/failed)"
 check "it did in the journal" grep -q "^worker .* kernel_write " $FAIL/failed
 delete

@@ -31,11 +31,11 @@ quiet=$done
 
 background stranger ip netns exec "${NS}s" udp-fuzz --cluster "$CONF" --garbage --count 0 --seed "$SEED"
 stranger=$PID
-check "a stranger's datagrams arrive" wait_field 1 drop_mac -ge 1000
+check "an unknown sender's datagrams arrive" wait_field 1 drop_mac -ge 1000
 measure stranger
 share "a stranger's flood"
 [ "$done" -gt 0 ]
-ok $? "there is progress under a stranger's flood"
+ok $? "there is progress under an unknown sender's flood"
 end "$stranger"
 diag "$(grep datagrams "$T/stranger.log")"
 

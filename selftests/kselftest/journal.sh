@@ -77,11 +77,11 @@ for turn in 1 2 3 0; do
 	crash $(((PRIMARY + turn) % 4))
 done
 check "all four crash in mid-load, and resume from their journals" for_kind k restart
-check "nobody has forgotten" not_mute
+check "no replica has lost its votes" not_mute
 check "records were replayed" field_is 2 replayed -gt 0
 for_kind k wait_view $((view + 1))
 # A slow machine may need more than one.
-check "in a later view: the primary may have forgotten what it had proposed" \
+check "in a later view, because the primary may have lost its proposals" \
 	for_kind k field_is view -gt "$view"
 check "the load goes on and ends without an error" wait_load
 check_is "what was written before the crash is there" "$(kv get before)" one
@@ -96,7 +96,7 @@ check "12 MB of records go through journals of 16 MB" kv load "$T/long.rec"
 check "which were compacted" wait_until compacted 0
 for_kind k crash
 check "all four crash and resume" for_kind k restart
-check "nobody has forgotten" not_mute
+check "no replica has lost its votes" not_mute
 check "every record is there" kv verify "$T/long.rec"
 agree_suite 0 1 2 3
 
@@ -110,7 +110,7 @@ check "another's journal is refused" refused "the journal of another replica" \
 rm "$T/copy"
 check "in mode async" journal_up 3 --journal-mode async
 start_daemon 3
-check "the replica has not forgotten" field_is 3 mute = false
+check "the replica has kept its votes" field_is 3 mute = false
 check_is "show states that mode" "$(field 3 mode)" async
 check "puts go on" kv put async one
 in_ns 3 pbftctl down "$NAME"
@@ -123,7 +123,7 @@ check "after one whose command was killed" down_killed 3
 end "$(daemon_pid 3)"
 check "it comes up" journal_up 3 --journal-mode async
 start_daemon 3
-check "and has forgotten nothing" field_is 3 mute = false
+check "and has kept its votes" field_is 3 mute = false
 check "puts go on" kv put async three
 link 3 down
 check "in mode async, after a crash" crash_and_restart 3 --journal-mode async
@@ -143,8 +143,8 @@ check "which is recognised" refused "records that were durable are missing" \
 	pbftctl journal verify "$T/j2"
 link 2 down
 check "its replica comes up" restart 2 --genesis
-check "as one that has forgotten, whatever it is told" field_is 2 mute = true
-check "show says so" field_is 2 damaged = true
+check "as non-voting, whatever its options" field_is 2 mute = true
+check "show reports it" field_is 2 damaged = true
 link 2 up
 start_load three 102 300
 check "it gets back to voting by itself" wait_voting 2
@@ -170,7 +170,7 @@ stopped()
 	return 1
 }
 check "stops its replica" wait_until stopped
-check "which tells why" refused "no space left where its file is stored" \
+check "and reports why" refused "no space left where its file is stored" \
 	sh -c "ip netns exec ${NS}1 pbftctl show $NAME; false"
 check "the others go on" wait_load
 agree_suite 0 2 3

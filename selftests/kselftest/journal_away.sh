@@ -36,7 +36,7 @@ resumes()	# NAME
 {
 	link 3 down
 	check "$1: it comes up" up 3
-	check "$1: it has forgotten nothing" field_is 3 mute = false
+	check "$1: it has kept its votes" field_is 3 mute = false
 	link 3 up
 	start_daemon 3
 	check "$1: it is active" wait_active 3
@@ -48,7 +48,7 @@ rejoins()	# NAME CLIENT
 {
 	link 3 down
 	check "$1: it comes up" up 3
-	check "$1: as one that has forgotten" field_is 3 mute = true
+	check "$1: as a non-voting replica" field_is 3 mute = true
 	link 3 up
 	start_daemon 3
 	start_load "load$2" "$2" 400

@@ -52,7 +52,7 @@ resumes()
 	check "moment $1: the disk has a file system" disk_on 3
 	link 3 down
 	check "moment $1: the replica comes up" replica_on
-	check "moment $1: it has forgotten nothing" field_is 3 mute = false
+	check "moment $1: it has kept its votes" field_is 3 mute = false
 	check "moment $1: it does not miss anything" field_is 3 damaged = false
 	link 3 up
 	start_daemon 3
@@ -72,7 +72,7 @@ start_on_disk
 records "$T/small.rec" 1 "$RECORDS"
 records "$T/long.rec" 1 "$RECORDS" 16000
 check "records" kv load "$T/small.rec"
-check "enough for the journal to begin anew" kv load "$T/long.rec"
+check "enough for a compaction of the journal" kv load "$T/long.rec"
 check "which it has" wait_until compacted 3
 check "its log is the others'" agree head 0 1 2 3
 crash 3 KILL
@@ -85,7 +85,7 @@ diag "$(wc -l <"$T/entries") entries, $(grep -c flush "$T/entries") of them flus
 check "at every write the journal is whole, and has what was durable" \
 	journal-crash -s "$SEED" -a "${FIRST:-300}" -e "${EVERY:-16}" 0 $((JOURNAL_MB << 20)) "$T/first.log" "$T/first.base"
 diag "$(cat "$T/check")"
-check "had the disk lied about flushes, that would be seen" refused "journal-crash: power cut" \
+check "a disk that ignored flushes would be detected" refused "journal-crash: power cut" \
 	journal-crash -l -s "$SEED" -e 16 0 $((JOURNAL_MB << 20)) "$T/first.log" "$T/first.base"
 
 k=0

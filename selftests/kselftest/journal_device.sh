@@ -96,7 +96,7 @@ check "a load is under way" wait_until acked_reach one 60
 for_kind k crash
 check "all four crash in mid-load, and resume from their devices" for_kind k up_on_disk
 for id in 0 1 2 3; do
-	check "replica $id has forgotten nothing" field_is $id mute = false
+	check "replica $id has kept its votes" field_is $id mute = false
 	check "replica $id misses nothing" field_is $id damaged = false
 done
 for_kind k start_daemon
@@ -108,7 +108,7 @@ agree_suite 0 1 2 3
 
 records "$T/long.rec" 1 540 16000
 check "8.6 MB of records" kv load "$T/long.rec"
-check "make journals begin anew" wait_until compacted 2
+check "force compactions of the journals" wait_until compacted 2
 for_kind k crash
 check "pbftctl reads one" pbftctl journal verify "$(journal_of 2)"
 check "another replica's is refused" refused "the journal of another replica" \
@@ -129,7 +129,7 @@ end "$(daemon_pid 3)"
 KINDS="k k k k"
 link 3 down
 check "and gives it back" up_on_disk 3
-check "nothing is forgotten" field_is 3 mute = false
+check "no votes are lost" field_is 3 mute = false
 link 3 up
 start_daemon 3
 check "puts go on" kv put after two

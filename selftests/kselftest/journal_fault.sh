@@ -21,7 +21,7 @@ stops()
 {
 	start_load "$1" "$2" 300
 	check "$1: stops the replica" wait_field 3 state = stopped
-	check "$1: which tells why" refused "$3" told
+	check "$1: and reports why" refused "$3" told
 	check "$1: the others go on" wait_load
 	check "$1: every record is there" kv verify "$T/$1.rec"
 }
@@ -40,7 +40,7 @@ well_again()
 repaired()
 {
 	well_again "$1"
-	check "$1: it has forgotten nothing" field_is 3 mute = false
+	check "$1: it has kept its votes" field_is 3 mute = false
 	check "$1: and misses nothing" field_is 3 damaged = false
 	link 3 up
 	start_daemon 3
@@ -60,7 +60,7 @@ lost_daemon()
 	check "$1: ends the daemon" wait_until daemon_gone
 	wait "$(daemon_pid 3)"
 	check_is "$1: in good order" $? 1
-	check "$1: which tells why" grep "$3" "$T/pbftd-$NAME-3.log"
+	check "$1: and reports why" grep "$3" "$T/pbftd-$NAME-3.log"
 	check "$1: its instance goes on" field_is 3 state = up
 	check "$1: so does the load" wait_load
 	check "$1: every record is there" kv verify "$T/$1.rec"
@@ -111,12 +111,12 @@ end "$(daemon_pid 3)"
 link 3 down	# else a heartbeat may find the fault before the end does
 check "in mode async" kernel_up 3 --journal "$(journal_of 3)" --journal-mode async
 disk_unwritable 3
-check "a disk that fails at the end: who takes the replica down is told" \
+check "a disk that fails at the end: pbftctl down reports it" \
 	refused "it is down, but the journal failed: " in_ns 3 pbftctl down "$NAME"
 check_is "a disk that fails at the end: it is down" "$(field 3 state)" down
 in_ns 3 pbftctl del "$NAME"
 well_again "a disk that fails at the end"
-check "a disk that fails at the end: it has forgotten" field_is 3 mute = true
+check "a disk that fails at the end: the replica has lost its votes" field_is 3 mute = true
 link 3 up
 start_daemon 3
 start_load end 107 300
@@ -126,13 +126,13 @@ check "a disk that fails at the end: the load ends without an error" wait_load
 # A disk that acknowledges writes but drops them. Its replica is trusted, and may be wrong.
 disk_fault 3 flakey % 0 0 1 1 drop_writes
 start_load liar 103 300
-check "a disk that lies: nobody notices" wait_load
+check "a disk that drops writes: nobody notices" wait_load
 crash 3 KILL
-check "a disk that lies: the power fails" disk_off 3
-check "a disk that lies: it is as it was before" disk_on 3
-check "a disk that lies: the replica comes up" up_on_disk 3
+check "a disk that drops writes: the power fails" disk_off 3
+check "a disk that drops writes: its content is unchanged" disk_on 3
+check "a disk that drops writes: the replica comes up" up_on_disk 3
 start_daemon 3
-check "a disk that lies: the others are not misled" kv verify "$T/liar.rec"
+check "a disk that drops writes: the others are not misled" kv verify "$T/liar.rec"
 agree_suite 0 1 2 3
 
 # ---- databases -----------------------------------------------------------------------
@@ -159,7 +159,7 @@ lost_daemon "a database on a full disk" 105 \
 	"cannot .*: \(No space left on device\|Input/output error\)" 16000
 rm "$DISKS/m3/filler" "$DISKS/m3/crumbs"
 start_daemon 3
-check "with room again it binds" wait_field 3 bound = true
+check "with free space again it binds" wait_field 3 bound = true
 agree_suite 0 1 2 3
 
 # ---- a journal that does not fit --------------------------------------------------------
@@ -168,13 +168,13 @@ crash 3 KILL
 mkdir "$T/small"
 mount -t tmpfs -o size=4M none "$T/small" || bail "no tmpfs"
 kernel_setconf 3
-check "a new journal without room is refused" refused "cannot allocate the journal" \
+check "a new journal on a full disk is refused" refused "cannot allocate the journal" \
 	kernel_up 3 --journal "$T/small/j" --journal-size 16M
 check "and leaves nothing" [ ! -e "$T/small/j" ]
 mount -o remount,size=20M "$T/small"
 link 3 down
-check "with room it is made" kernel_up 3 --journal "$T/small/j" --journal-size 16M
-check "its replica has forgotten" field_is 3 mute = true
+check "with free space it is created" kernel_up 3 --journal "$T/small/j" --journal-size 16M
+check "its replica has lost its votes" field_is 3 mute = true
 link 3 up
 start_daemon 3
 start_load last 106 300

@@ -48,15 +48,15 @@ goes_back()
 	cp "$T/j$1" "$T/copy"
 	check "replica $1 resumes from its journal" again "$1"
 	check "and votes" wait_voting "$1"
-	check_is "it has not forgotten anything" "$(field "$1" old)" false
+	check_is "it has kept its votes" "$(field "$1" old)" false
 	check "it takes part in more" kv put "more$1" yes
 	agree_suite 0 1 2 3
 	# Wait for heartbeats, so that STATUS messages have announced its record count by then.
 	check "heartbeats pass" wait_field "$1" last_exec -ge $(($(field "$1" last_exec) + 2))
 	stop "$1"
 	mv "$T/copy" "$T/j$1"
-	check "it comes up with the copy of before" again "$1"
-	check "and is told that it is an old one" wait_field "$1" old = true
+	check "it comes up with the earlier copy" again "$1"
+	check "and the rollback is detected" wait_field "$1" old = true
 	start_load "load$1" "$2" 400
 	check "it gets back to voting by itself" wait_voting "$1"
 	check "the load ends without an error" wait_load
@@ -79,7 +79,7 @@ check "a put" kv put before one
 
 background monitor ip netns exec "${NS}2" pbftctl monitor "$NAME"
 goes_back 2 100
-check "an event says so" grep -q "^forgot $NAME: " "$T/monitor.log"
+check "an event reports it" grep -q "^forgot $NAME: " "$T/monitor.log"
 check "and the kernel's log" sh -c "dmesg | grep -q 'rollback detected: peers have seen votes'"
 goes_back 3 101
 check_is "nothing is lost" "$(kv get before)" one

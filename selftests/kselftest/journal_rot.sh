@@ -68,8 +68,8 @@ comes_back()
 {
 	link 3 down
 	check "$1: its replica comes up" up_on_disk 3
-	check "$1: as one that has forgotten" field_is 3 mute = true
-	check "$1: show says damaged" field_is 3 damaged = true
+	check "$1: as a non-voting replica" field_is 3 mute = true
+	check "$1: show reports the damage" field_is 3 damaged = true
 	link 3 up
 	start_daemon 3
 	start_load "load$2" "$2" 300
@@ -90,7 +90,7 @@ empty_db()
 	rm -rf "$T/$NAME-db3"
 	start_daemon 3
 	check "$1: an empty database is filled by the others" wait_field 3 bound = true
-	check "$1: nothing was forgotten" field_is 3 mute = false
+	check "$1: no votes were lost" field_is 3 mute = false
 	agree_suite 0 1 2 3
 	end "$(daemon_pid 3)"
 	check "$1: it is as it should be" pbftd --dump-head --check --db "$T/$NAME-db3"

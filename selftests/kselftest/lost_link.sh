@@ -19,7 +19,7 @@ lost_link()
 }
 
 check "load is under way" wait_until acked_reach one 20
-check "the primary and one other do not hear each other" lost_link
+check "the primary and one backup cannot reach each other" lost_link
 check "work goes on, for longer than a log is" wait_load
 check "also there" wait_field 1 last_exec -ge "$(field 2 last_exec)"
 for id in 0 1 2 3; do

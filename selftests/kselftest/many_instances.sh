@@ -52,7 +52,7 @@ for load in $loads; do
 	check "and well" wait "$load"
 done
 dropped=$(in_ns c pbftctl show --json | grep -c '"drop_cluster": *[1-9]')
-check_is "none heard another's" "$dropped" 0
+check_is "no cluster accepted another's messages" "$dropped" 0
 for c in 1 3 5 7; do
 	for id in 0 1 2 3; do
 		in_ns c pbftctl del "c$c-$id" || ok 1 "del c$c-$id"

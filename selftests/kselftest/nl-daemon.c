@@ -106,7 +106,7 @@ static void on_fetch(void *arg, u32 id, const struct pbft_nl_head *head,
 {
 	struct app *app = arg;
 
-	snprintf(app->err, sizeof(app->err), "told to fetch the state at %llu, at %llu",
+	snprintf(app->err, sizeof(app->err), "asked to fetch the state at %llu, at %llu",
 		 (unsigned long long)head->seq, (unsigned long long)app->seq);
 }
 

@@ -88,10 +88,10 @@ static void test_order(struct pbft_nl *admin, struct pbft_nl *events,
 	ok(!pbft_nl_open(&daemon, err, sizeof(err)) &&
 	   !pbft_nl_bind(daemon, name, &head, false, &bound), "BIND%s", err);
 	pbft_nl_close(daemon);
-	if (!ok(receive(events, &seen, 3), "the end of a socket is told"))
+	if (!ok(receive(events, &seen, 3), "the closing of a socket is reported"))
 		diag("%u events", seen.count);
 	ok(!pbft_nl_down(admin, name) && !pbft_nl_del(admin, name), "DOWN, DEL");
-	ok(receive(events, &seen, ARRAY_SIZE(wanted)), "every step is told");
+	ok(receive(events, &seen, ARRAY_SIZE(wanted)), "every step is reported");
 	good = seen.count == ARRAY_SIZE(wanted);
 	for (u32 i = 0; i < seen.count; i++) {
 		diag("%s, %s", pbft_nl_event_name(seen.event[i]),

@@ -346,7 +346,7 @@ static void report_cover(void)
 
 	diag("%u branches taken; %u messages kept; of %u variations %u were new again",
 	     sums.branches, sums.kept, sums.varied, sums.varied_new);
-	ok(sums.kept, "the module tells which branches it takes");
+	ok(sums.kept, "KCOV records the module's branches");
 	ok(sums.varied_new, "coverage led to what was not known");
 }
 

@@ -122,7 +122,7 @@ const struct refusal set_new[] = {
 	R("a huge null reply", -EINVAL,
 	  "the null service's reply must be at most 61440 bytes",
 	  U32(TOP, PBFT_A_NULL_REPLY, 61441)),
-	R("a MAC that is none", -EINVAL,
+	R("an invalid MAC name", -EINVAL,
 	  "the MAC must be siphash128, hmac(...), cmac(...) or blake2...",
 	  STR(TOP, PBFT_A_MAC, "sha256")),
 	R("a MAC the kernel does not know", -EINVAL,

@@ -267,7 +267,7 @@ static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 	fx->nl = second;
 	must(fx, pbft_nl_down(fx->nl, fx->name), "a stopped instance goes DOWN");
 	err = pbft_nl_dispatch(first, &ops, NULL, 0);
-	ok(err == -ENETDOWN, "its daemon hears: %s", pbft_nl_error(first));
+	ok(err == -ENETDOWN, "its daemon is notified: %s", pbft_nl_error(first));
 	must(fx, pbft_nl_up(fx->nl, fx->name, &genesis), "and UP again");
 	fx->nl = first;
 }

@@ -168,7 +168,7 @@ int main(void)
 	check(as_somebody, REFUSED, "an ordinary user: every command is refused");
 	check(as_root_of_both, ALLOWED,
 	      "an ordinary user with user and network namespaces: every command is looked at");
-	check(configure, ALLOWED, "and an instance lives there, but does not come up");
+	check(configure, ALLOWED, "and an instance can be created there, but does not come up");
 	check(as_root_of_another, REFUSED,
 	      "root of a user namespace that does not own this one: every command is refused");
 	check(as_root_below, REFUSED,

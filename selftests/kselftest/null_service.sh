@@ -16,7 +16,7 @@ done
 for id in 0 1 2 3; do
 	check "replica $id is active" wait_active "$id"
 done
-check_is "show tells the service" "$(field 0 service) $(field 0 null_reply)" "null 101"
+check_is "show prints the service" "$(field 0 service) $(field 0 null_reply)" "null 101"
 check "a request is answered" kv put alpha one
 # A result of zeros decodes as success with an empty value.
 check_is "by zeros" "$(kv get alpha)" ""

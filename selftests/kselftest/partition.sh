@@ -114,7 +114,7 @@ check "and well" wait "$get"
 
 find_primary 1
 primary=$PRIMARY view=$VIEW
-check "the primary is heard, but hears nobody" deafen "$primary"
+check "the primary can send, but receives nothing" deafen "$primary"
 other=$(((primary + 1) % 4))
 check "the others leave its view" wait_view "$other" $((view + 1))
 check "and work goes on" goes_on "$other"
@@ -124,7 +124,7 @@ check "it comes back, to their view" wait_view "$primary" $((view + 1))
 find_primary 1
 primary=$PRIMARY view=$VIEW
 # shellcheck disable=SC2046 # a word for each replica
-check "the primary hears, but is not heard by replicas" cut_off "$primary" $(others "$primary")
+check "the primary receives, but cannot send to replicas" cut_off "$primary" $(others "$primary")
 other=$(((primary + 1) % 4))
 check "the others leave its view" wait_view "$other" $((view + 1))
 check "and work goes on" goes_on "$other"

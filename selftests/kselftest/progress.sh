@@ -43,9 +43,9 @@ background wait ip netns exec "${NS}3" pbftctl wait "$NAME" --synced --voting --
 WAIT=$PID
 check "how much of the state is here is shown" wait_until fetch_shown
 check "no more than there is" test "$(number fetch_done)" -le "$(number fetch_total)"
-check "in words, too" wait_until in_words
+check "in the text output, too" wait_until in_words
 check "the link is fast again" in_ns 3 tc qdisc del dev eth0 root
-check "who waits for it is told" wait_until gone "$WAIT"
+check "wait shows the progress" wait_until gone "$WAIT"
 wait "$WAIT"
 check_is "that it is done" $? 0
 check "and was shown a bar" grep -q 'state after [0-9]* \[#* *\]  *[0-9]*% of [0-9]* bytes' \

@@ -46,6 +46,6 @@ start_bench one_less 100-103 -n 200
 history_suite one_less
 
 start_bench back 100-103 -n 400
-check "the replica starts again, without memory" start_replica 2
+check "the replica starts again, without its state" start_replica 2
 history_suite back
 agree_suite 0 1 2 3

@@ -72,7 +72,7 @@ check "not twice at a time" refused "a recovery is under way already" recover 0
 check_is "it waits for a checkpoint that is stable" "$(field 0 recovery)" running
 end "$(daemon_pid 1)"
 wait_field 1 bound = false
-check "who has no daemon has nobody to ask" refused \
+check "a replica without a daemon cannot recover" refused \
 	"no daemon is bound to this instance, so the state cannot be checked" recover 1
 start_daemon 1
 check "a daemon again" wait_field 1 bound = true
@@ -95,26 +95,26 @@ check "a bit of it turns over" damage straight-needle 3
 in_ns 3 pbftctl recover "$NAME" --wait --timeout "$PATIENCE" >"$T/report" 2>&1
 check_is "recovered" $? 0
 diag "$(cat "$T/report")"
-check "the report says what was found" grep -q \
+check "the report lists what was found" grep -q \
 	'^r: recovery done, 2048 of 2048 pages checked at [0-9]*, 1 damaged, 1 repaired, ended [0-9-]*T[0-9:]*[+-]..:.., key generation 1$' \
 	"$T/report"
 check_is "show says so, too" "$(fields 3 recovery recovery_scheduled pages_damaged \
 	pages_repaired)" "done false 1 1"
 for id in 0 1 2; do
-	check "replica $id has heard from its new keys" wait_until knows_generation $id 3 1
+	check "replica $id has seen its new keys" wait_until knows_generation $id 3 1
 	check "and recovers" recover $id
 	check "to the end" wait_kernel $id --recovered
 	check_is "nothing was damaged" "$(fields $id recovery pages_damaged)" "done 0"
 done
 for id in 1 2; do
-	check "replica $id is heard under its new keys" wait_until knows_generation 3 $id 1
+	check "replica $id is accepted under its new keys" wait_until knows_generation 3 $id 1
 done
 check "replica 0 under those after them" wait_until knows_generation 3 0 2
 for id in 0 1 2 3; do
 	check_is "replica $id dropped nothing for a MAC" "$(field $id drop_mac)" 0
 done
 check "load goes on" wait_until rounds_reach $(($(wc -l <"$T/rounds") + 1))
-check "the monitor has told of it" wait_until sh -c "grep -q '^recovery-begun $NAME: ' $T/monitor.log &&
+check "the monitor has reported it" wait_until sh -c "grep -q '^recovery-begun $NAME: ' $T/monitor.log &&
 	grep -q '^recovery-ended $NAME: ' $T/monitor.log"
 touch "$T/enough"
 check "the load ends without an error" wait_load
@@ -135,21 +135,21 @@ check "the database is sound" pbftd --dump-head --check --db "$T/$NAME-db3"
 for generation in 100 200; do
 	check "replica 0 goes to generation $generation" \
 		in_ns 0 pbftctl rotate-key "$NAME" $generation
-	check "which is heard" wait_until knows_generation 3 0 $generation
+	check "which is accepted" wait_until knows_generation 3 0 $generation
 done
 check "a recovery goes on from there" recover 0
 check "to its end" wait_kernel 0 --recovered
 check_is "under the next one" "$(field 0 key_id)" 201
-check "which is heard, too" wait_until knows_generation 3 0 201
+check "which is accepted, too" wait_until knows_generation 3 0 201
 crash 3
-check "a replica that is made anew" kernel_setconf 3
+check "a replica that is recreated" kernel_setconf 3
 check "comes up" kernel_up 3
-check_is "under the first generation, which nobody hears" "$(field 3 key_id)" 0
+check_is "under the first generation, which nobody accepts" "$(field 3 key_id)" 0
 start_daemon 3
 check "its daemon knows which it was" wait_field 3 key_id = 2
 start_load two 102 200
 check "it votes again" wait_voting 3
-check "and hears replica 0" wait_until knows_generation 3 0 201
+check "and accepts replica 0" wait_until knows_generation 3 0 201
 check "and nobody minds" wait_load
 agree_suite 0 1 2 3
 

@@ -19,10 +19,10 @@ background monitor ip netns exec "${NS}3" pbftctl monitor --json
 wait_until grep -q '"event":"snapshot"' "$T/monitor.log"
 check "it comes up, not as one that has never run" kernel_up 3
 start_daemon 3
-check "it is mute at first" wait_until grep -q '"mute":true.*"event":"up"' "$T/monitor.log"
+check "it does not vote at first" wait_until grep -q '"mute":true.*"event":"up"' "$T/monitor.log"
 start_load one 100 400
 check "it votes again" wait_voting 3
-check "and said so" wait_until grep -q '"event":"recovered"' "$T/monitor.log"
+check "and has reported that" wait_until grep -q '"event":"recovered"' "$T/monitor.log"
 check "the load ends without an error" wait_load
 check "it is active in a view" wait_active 3
 check "it has the others' state" agree head 0 1 2 3

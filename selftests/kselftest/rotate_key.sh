@@ -27,7 +27,7 @@ for generation in 1 2; do
 done
 check "the load ends without an error" wait_load
 check "all of it is there" kv verify "$T/one.rec"
-check_is "show tells the generation" "$(field 1 key_id)" 2
+check_is "show prints the generation" "$(field 1 key_id)" 2
 for id in 0 1 2; do
 	check_is "replica $id dropped nothing for its MAC" "$(field $id drop_mac)" 0
 done
@@ -55,6 +55,6 @@ begin_with()
 
 check "a replica has the last generation but one" begin_with 254 key_changes
 check "and the last one" begin_with 255 key_changes
-check "after which the one before is heard no more" begin_with 254 drop_key
+check "after which the previous one is rejected" begin_with 254 drop_key
 end "$(daemon_pid 3)" TERM
 agree_suite 0 1 2

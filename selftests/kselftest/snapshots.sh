@@ -44,7 +44,7 @@ lose_database()
 survives()
 {
 	HEAD=$(field 0 last_exec)
-	check "$1: the last checkpoint lies behind" field_is 0 h -lt "$HEAD"
+	check "$1: the state is past the last checkpoint" field_is 0 h -lt "$HEAD"
 	check "$1: three daemons end, and start again" restart_daemons 0 1 2
 	check "$1: the fourth one loses its database" lose_database
 	check "$1: it has the others' state again" agree head 0 1 2 3

@@ -95,7 +95,8 @@ static void come_to_know_the_end(void)
 		make_ready(&st->members, id, 1000 + id, NULL);
 		batch(4 + id, MEMBER_CLIENT(id), id == 3);
 	}
-	ok(room == 16, "with the last READY room is promised up to the end, which is beyond what may be LOGGED");
+	ok(room == 16,
+	   "after the last READY, capacity is reported up to the end, which is beyond any LOGGED batch");
 	pbft_app_undo(app, 7);
 	ok(!pbft_store_members(st) && !pbft_store_end(st), "a READY that is undone takes the end along");
 	batch(7, MEMBER_CLIENT(3), false);
@@ -156,7 +157,7 @@ int main(void)
 	batch(19, 101, false);
 	ok(status == PBFT_ST_APP_ERROR && !reads(101), "a revoked client neither writes nor reads");
 	ok(!all_changed && !may_keep, "and gets no answer that would let it into the cache");
-	ok(room == 18, "and is not told LOGGED");
+	ok(room == 18, "and gets no LOGGED");
 	pbft_app_destroy(app);
 	pbft_store_close(st);
 	relay_cannot_read();

@@ -201,7 +201,8 @@ static void false_keys(void)
 	ok(!taken(MEMBER_CLIENT(1)), "or for an earlier change");
 	pbft_pubkey(victim, private_key(1000 + '4'));
 	make_ready(&m, 1, 1001, victim);
-	ok(taken(MEMBER_CLIENT(1)) && ready("0234"), "who copies a new voter's key does not keep it out");
+	ok(taken(MEMBER_CLIENT(1)) && ready("0234"),
+	   "copying a new voter's key does not keep it out");
 }
 
 static void missing(void)
@@ -209,14 +210,14 @@ static void missing(void)
 	begin(NULL);
 	miss("012", 0x8);
 	ok(!m.next, "without ReplaceAfter nobody is replaced");
-	ok(!taken(MEMBER_CLIENT(0)), "a member has one word a second");
+	ok(!taken(MEMBER_CLIENT(0)), "a member may vote once a second");
 	begin("set ReplaceAfter=10min");
 	miss("0045", U64_MAX);
 	miss("1", 0x4);
-	ok(!m.next, "a liar, standbys and one mistaken voter vote nobody out");
+	ok(!m.next, "a Byzantine voter, standbys and one mistaken voter vote nobody out");
 	pass(61);
 	miss("12", 0x8);
-	ok(!m.next, "nor does a word that is a minute old");
+	ok(!m.next, "nor does a vote that is a minute old");
 	miss("0", 0x8);
 	ok(m.next && !ready("012"), "a quorum begins the replacement, which waits for a standby");
 	miss("1", 0);

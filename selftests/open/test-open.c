@@ -166,12 +166,13 @@ static void test_once(void)
 	fill(PBFT_OPEN_KEPT / 2, CALM);
 	ok(request_status(&done) == PBFT_OPEN_DONE, "a result is kept for 4096");
 	fill(1, CALM);
-	ok(!relay(work(&done)) && request_status(&done) == PBFT_OPEN_FORGOTTEN, "what is forgotten does not execute again");
+	ok(!relay(work(&done)) && request_status(&done) == PBFT_OPEN_FORGOTTEN,
+	   "a request that has left the table does not execute again");
 	ok(!pbft_store_tidy(st) && !pbft_store_verify(st), "the database is sound");
 	late = *put(alice, "c");
 	agreed += NSEC_PER_SEC;
 	reopen("second");
-	ok(!relay(work(&late)), "a cluster that begins anew takes no old request");
+	ok(!relay(work(&late)), "a recreated cluster accepts no old request");
 }
 
 static void test_byzantine(void)
@@ -214,7 +215,8 @@ static void test_work(void)
 	m = *put(alice, "w");
 	while (!pbft_open_has_work(&m.r, &m.id, 13) || pbft_open_has_work(&m.r, &m.id, 14))
 		m.r.nonce = cpu_to_le64(le64_to_cpu(m.r.nonce) + 1);
-	ok(!relay(&m) && !request_status(&m) && !pbft_frontend_next(frontend.state, clock_at), "half of it passes neither log nor door");
+	ok(!relay(&m) && !request_status(&m) && !pbft_frontend_next(frontend.state, clock_at),
+	   "half of it passes neither the log nor the frontend");
 	ok(relay(work(&m)), "all of it does");
 	for (u32 i = 0; i < 200; i++)
 		relay(&m);
@@ -228,7 +230,8 @@ static void test_work(void)
 	ok(!challenge().bits, "until there is none");
 	request_status(&m);
 	clock_at += 4 * NSEC_PER_SEC;
-	ok(said.challenge.bits == 14 && request_status(&m) && !said.challenge.bits, "the door of an idle cluster knows that");
+	ok(said.challenge.bits == 14 && request_status(&m) && !said.challenge.bits,
+	   "the frontend of an idle cluster knows that");
 }
 
 static void test_confined(void)
@@ -255,12 +258,13 @@ static void test_frontend(void)
 	u32 count = 0;
 
 	tentative = true;
-	ok(relay(&m) && request_status(&m) == PBFT_OPEN_WAITS, "a door tells nothing of a tentative batch");
+	ok(relay(&m) && request_status(&m) == PBFT_OPEN_WAITS,
+	   "a frontend reveals nothing of a tentative batch");
 	must(pbft_store_take_back(st));
 	ok(relay(&m), "what is undone may execute again");
 	ok(relay(put(bob, "t")) && request_status(&m) == PBFT_OPEN_DONE, "the next batch makes it final");
 	tentative = false;
-	ok(knock(&m, 1) == -ENOENT, "a door does not speak for another voter");
+	ok(knock(&m, 1) == -ENOENT, "a frontend does not answer for another voter");
 	ok(!pbft_frontend_next(frontend.state, clock_at), "what is done is not relayed");
 	for (u32 i = 0; i < 2 * PBFT_FRONTEND_QUEUE; i++)
 		request_status(make(NULL, 0));
@@ -281,11 +285,12 @@ static void test_belief(void)
 
 	for (u32 i = 0; i < 4; i++)
 		h.word[i] = (struct pbft_open_response){ .challenge = challenge(), .request_status = PBFT_OPEN_DONE, .outcome = { { !i } } };
-	ok(pbft_open_accept_status(&cfg, &h, 0) < 0, "two results that differ are not believed");
-	ok(pbft_open_accept_challenge(&cfg, &h, 0) < 0, "nor the terms of less than a quorum");
+	ok(pbft_open_accept_status(&cfg, &h, 0) < 0, "two results that differ are not accepted");
+	ok(pbft_open_accept_challenge(&cfg, &h, 0) < 0,
+	   "nor is the challenge of less than a quorum");
 	h.voters = 7;
 	ok(pbft_open_accept_status(&cfg, &h, 0) == 1 && !pbft_open_accept_challenge(&cfg, &h, 0), "one more decides both");
-	ok(pbft_open_accept_status(&cfg, &h, 10) < 0, "words count for TimeoutMax");
+	ok(pbft_open_accept_status(&cfg, &h, 10) < 0, "answers count for TimeoutMax");
 	cfg.read_only = 1;
 	ok(pbft_open_accept_status(&cfg, &h, 0) < 0, "with ReadOnly a result needs a quorum");
 }
@@ -337,7 +342,8 @@ static void test_relay_quotas(void)
 	pbft_voters_init(&voters, &file.cfg);
 	reopen("allowances");
 	st->opts.voters = &voters;
-	ok(brings(RELAY, 20) == 20 && !refill_votes(RELAY + 4, 0), "before a voter's first consent there is no bound");
+	ok(brings(RELAY, 20) == 20 && !refill_votes(RELAY + 4, 0),
+	   "before a voter's first refill vote there is no bound");
 	must(pbft_store_load_session(st, PBFT_CLIENT_ID_MAX + 4u, &s, &known));
 	ok(s.next == 2, "and no record of one");
 	st->opts.open_clients = false;
@@ -346,23 +352,27 @@ static void test_relay_quotas(void)
 	brings(RELAY, 1);
 	refill_votes(RELAY, 1);
 	apply(RELAY, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, 1);
-	ok(st->open_requests == looked, "the share pays neither for further ones, nor for consents and empty operations");
-	ok(brings(RELAY + 1, 1) && st->open_requests == looked + 1, "it does for a request within an allowance");
+	ok(st->open_requests == looked,
+	   "the share pays neither for further ones, nor for refill votes and empty operations");
+	ok(brings(RELAY + 1, 1) && st->open_requests == looked + 1,
+	   "it does for a request within a quota");
 	reopen("allowances");
 	st->opts.voters = &voters;
 	ok(!brings(RELAY, 1) && !refill_votes(RELAY + 1, 1), "a restart is no refill");
 	tentative = true;
-	ok(refill_votes(RELAY + 2, 1), "nor does it forget a consent");
+	ok(refill_votes(RELAY + 2, 1), "nor does it lose a refill vote");
 	must(pbft_store_take_back(st));
 	tentative = false;
 	ok(!brings(RELAY, 1), "a refill can be undone");
-	ok(!brings(PBFT_RELAYS, 1) && !brings(RELAY + 4, 1), "what is no voter's relay has no allowance");
+	ok(!brings(PBFT_RELAYS, 1) && !brings(RELAY + 4, 1),
+	   "a client that is not a voter's relay has no quota");
 	st->opts.epoch++;
 	ok(brings(RELAY, 20) == 16, "another epoch is a refill");
 	st->opts.epoch--;
 	st->opts.file = &file;
 	ok(brings(PBFT_RELAYS + 9, 1) && relay_quotas().relay[0].taken == 1, "with administrators a Serial names the voter");
-	ok(!brings(PBFT_RELAYS + 2, 1) && !brings(PBFT_RELAYS + 3, 1), "and a standby has no allowance");
+	ok(!brings(PBFT_RELAYS + 2, 1) && !brings(PBFT_RELAYS + 3, 1),
+	   "and a standby has no quota");
 	ok(!pbft_store_tidy(st) && !pbft_store_verify(st), "the database is sound with them");
 }
 
@@ -375,7 +385,8 @@ static void test_damage(void)
 	reopen("damaged");
 	ok(!pbft_store_open_result(st, 100, &res) && res.status == PBFT_ST_APP_ERROR, "a result may be missing");
 	must(pbft_store_keep_reply(st, PBFT_CLIENT_ID_MAX + 4u, 1, PBFT_ST_OK, "short", 5));
-	ok(!pbft_store_open_table(st, &b) && !b.table.is.next, "a damaged book is read as an empty one");
+	ok(!pbft_store_open_table(st, &b) && !b.table.is.next,
+	   "a damaged request table is read as an empty one");
 }
 
 int main(void)

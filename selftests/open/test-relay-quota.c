@@ -44,11 +44,12 @@ static void begin(struct pbft_config cfg)
 static void test_beginning(void)
 {
 	pbft_voters_init(&voters, &(struct pbft_config){ .n = 4, .f = 1 });
-	ok(brings(3, 100) == 100 && !a.relay[3].taken, "nothing is counted before the first consent");
+	ok(brings(3, 100) == 100 && !a.relay[3].taken,
+	   "nothing is counted before the first refill vote");
 	ok(!pbft_open_may_send(&a, 0, 0) && pbft_open_wants_refill_vote(&a, 0), "a correct relay begins with that");
 	ok(!vote_for(0xf, 1) && vote_for(0xf, 0) == 1, "it is the one to refill 0, and one is enough");
 	ok(brings(3, 100) == 16 && a.relay[3].taken == 100, "then 16 requests are allowed, and all are counted");
-	ok(brings(2, 100) == 16, "each relay has its own allowance");
+	ok(brings(2, 100) == 16, "each relay has its own quota");
 	ok(!brings(4, 1) && !brings(PBFT_N_MAX, 1), "others have none");
 	ok(pbft_open_allows(&a, &voters, 3, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY) && a.relay[3].taken == 100,
 	   "an empty operation needs none");
@@ -62,23 +63,25 @@ static void test_byzantine(void)
 	brings(6, 100);
 	for (u32 i = 0; i < 10; i++)
 		refill_vote(0x60);
-	ok(a.refills == 1 && !brings(6, 1), "liars cannot refill, however often they consent");
+	ok(a.refills == 1 && !brings(6, 1),
+	   "Byzantine voters cannot refill, however often they vote");
 	ok(!refill_vote(0x18), "nor with as many correct voters, which may have executed nothing");
 	ok(!refill_vote(0x80), "nor with one that is no voter");
 	c = pbft_open_refill_vote(a.refills);
 	c.magic[1]++;
 	pbft_open_allows(&a, &voters, 0, &c, sizeof(c));
-	ok(a.refills == 1, "a consent has the magic");
+	ok(a.refills == 1, "a refill vote has the magic");
 	ok(refill_vote(0x01) == 1 && brings(6, 100) == 16, "a quorum refills");
-	ok(brings(0, 100) == 16, "an allowance is not saved up");
-	ok(!vote_for(0x7f, a.refills - 1), "an old consent does not count again");
+	ok(brings(0, 100) == 16, "an unused quota does not accumulate");
+	ok(!vote_for(0x7f, a.refills - 1), "an old vote does not count again");
 	ok(!vote_for(0x7f, a.refills + 1) && !refill_vote(0x02), "nor do those to the last refill, or to a later one");
-	ok(refill_vote(0x1f) == 1 && !refill_vote(0x02), "the correct voters refill without the liars");
+	ok(refill_vote(0x1f) == 1 && !refill_vote(0x02),
+	   "the correct voters refill without the Byzantine ones");
 	pbft_open_relay_quotas_in(&a, 1);
-	ok(a.refill_votes == 0x02, "consents stay within an epoch");
+	ok(a.refill_votes == 0x02, "votes persist within an epoch");
 	brings(6, 100);
 	pbft_open_relay_quotas_in(&a, 2);
-	ok(!a.refill_votes && brings(6, 100) == 16, "another epoch has new consents and allowances");
+	ok(!a.refill_votes && brings(6, 100) == 16, "another epoch has new votes and quotas");
 }
 
 static void test_models(void)
@@ -90,7 +93,8 @@ static void test_models(void)
 	begin((struct pbft_config){ .n = 5, .f = 2, .crash_only = 1 });
 	ok(!refill_vote(0x03) && refill_vote(0x04) == 1, "in the crash model a majority refills");
 	begin((struct pbft_config){ .n = PBFT_N_MAX, .f = 21 });
-	ok(brings(PBFT_N_MAX - 1, 100) == 16 && refill_vote(U64_MAX << 21) == 1, "the largest cluster has room");
+	ok(brings(PBFT_N_MAX - 1, 100) == 16 && refill_vote(U64_MAX << 21) == 1,
+	   "the largest cluster fits");
 }
 
 static void test_correct_relay(void)
@@ -101,7 +105,8 @@ static void test_correct_relay(void)
 	brings(1, 1);
 	ok(pbft_open_wants_refill_vote(&a, 0), "then one is");
 	refill_vote(0x1);
-	ok(!pbft_open_wants_refill_vote(&a, 0) && pbft_open_wants_refill_vote(&a, 1), "a voter consents once");
+	ok(!pbft_open_wants_refill_vote(&a, 0) && pbft_open_wants_refill_vote(&a, 1),
+	   "a voter votes once");
 	ok(pbft_open_may_send(&a, 1, 15) && !pbft_open_may_send(&a, 1, 16), "a relay counts what is under way");
 	brings(1, 8);
 	ok(!pbft_open_may_send(&a, 1, 0), "and what it has sent before a restart");

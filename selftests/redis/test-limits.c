@@ -79,7 +79,7 @@ static void test_watch(void)
 	   "a watched key that has changed keeps a transaction from being executed: %s",
 	   i < ARRAY_SIZE(changes) ? changes[i] : "");
 	r = run(0, marks, len, (const char *const[]){ "GET d", NULL });
-	ok(head_is(&r, 1, 1), "other commands are executed, and say it");
+	ok(head_is(&r, 1, 1), "other commands are executed, and report it");
 	redis_returns("SET a 1 PX 10", "+OK");
 	len = add_mark(marks, "a");
 	test_now += 11;
@@ -102,7 +102,7 @@ static void test_atomic(void)
 	r = run(0, NULL, 0,
 		(const char *const[]){ "INCR a", "GET big", "GET big", "INCR a", NULL });
 	ok(head_is(&r, 0, 2) && redis_returns("GET a", "$1 3"),
-	   "a pipeline is executed as far as there is room");
+	   "a pipeline is executed as far as it fits");
 	redis_returns("DEL a b c d big", ":3");
 }
 

@@ -34,7 +34,7 @@ const char *cmd_change(char **args, u32 count)
 	struct pbft_config *cfg = &d.plan.cfg;
 
 	if (scene.sim->first->ends || !d.plan.journal || d.plan.byz)
-		return "change needs a cluster with journals, without liars and without another change";
+		return "change needs a cluster with journals, no Byzantine replica and no other change";
 	if ((who && !parse_set(who, 'm', cfg->n, &leave)) || come >= PBFT_N_MAX - cfg->n)
 		return "change takes machines that leave and a number that come, as in leave=m3 come=1";
 	seat(&d, cfg->n, leave, come);

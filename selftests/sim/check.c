@@ -108,7 +108,7 @@ static void sent_early(struct sim_node *node, const struct pbft_hdr *h,
 	if (!node->sim->plan.cfg.early || checker_durable(node, view, seq, d))
 		return;
 	if (gn->early_view != view || seq > gn->early_to)
-		sim_violation(node->sim, "7 journal: replica %u votes early for %llu in view %llu; on record it does so up to %llu in view %llu",
+		sim_violation(node->sim, "7 journal: replica %u votes early for %llu in view %llu; its durable EARLY allows up to %llu in view %llu",
 			      node->id, llu(seq), llu(view), llu(gn->early_to),
 			      llu(gn->early_view));
 	checker_voted(node, view, seq, d);
@@ -183,7 +183,7 @@ static void check_told(struct sim_node *node, const struct pbft_reply *m)
 	members_told(node, m);
 	if (node->disk.on && m->status != PBFT_ST_ORDER &&
 	    seq > max(gn->h_persisted, gn->ck_persisted) + node->sim->plan.cfg.l)
-		sim_violation(node->sim, "25 told: replica %u answers from batch %llu; on record are h = %llu and its checkpoint at %llu",
+		sim_violation(node->sim, "25 told: replica %u answers from batch %llu; durable are h = %llu and its checkpoint at %llu",
 			      node->id, llu(seq), llu(gn->h_persisted), llu(gn->ck_persisted));
 }
 
@@ -229,7 +229,7 @@ static void sent_committed(struct sim_node *node, const struct pbft_committed *m
 		s = checker_slot(g, seq + i);
 
 		if (!s->committed || !pbft_digest_eq(&s->d, &m->digests[i]))
-			sim_violation(g->sim, "1 agreement: replica %u vouches for %08x at %llu",
+			sim_violation(g->sim, "1 agreement: replica %u certifies %08x at %llu",
 				      node->id, short_digest(&m->digests[i]), llu(seq + i));
 	}
 }
@@ -439,11 +439,11 @@ static void check_certificate(struct sim_node *node, const struct pbft_out *out)
 	if (c->nv_in.view == out->view && seq <= c->nv_max && sim_correct(sim, primary))
 		highest_sent |= 1ull << primary;
 	if (!prepares(node, out, highest_sent | sim->plan.byz))
-		sim_violation(sim, "16 certificate: replica %u prepares %08x at %llu in view %llu by the word of %u correct replicas",
+		sim_violation(sim, "16 certificate: replica %u prepares %08x at %llu in view %llu with the votes of %u correct replicas",
 			      node->id, short_digest(&out->digest), llu(seq), llu(out->view),
 			      hweight64(highest_sent));
 	if (counted & ~highest_sent & ~sim->plan.byz || counted >> pbft_proposer(c, seq) & 1)
-		sim_violation(sim, "16 certificate: replica %u prepares %08x at %llu in view %llu by %llx, who said so are %llx",
+		sim_violation(sim, "16 certificate: replica %u prepares %08x at %llu in view %llu by %llx, but the voters are %llx",
 			      node->id, short_digest(&out->digest), llu(seq), llu(out->view),
 			      llu(counted), llu(highest_sent));
 }
@@ -552,7 +552,7 @@ static void happened(struct sim_node *node, const struct pbft_out *out)
 		break;
 	case PBFT_EV_FORGOT:
 		if (!(sim->rolled_back >> node->id & 1))
-			sim_violation(sim, "23 memory: replica %u believes that it has forgotten something",
+			sim_violation(sim, "23 memory: replica %u wrongly detects a rollback",
 				      node->id);
 		sim->rolled_back &= ~(1ull << node->id);
 		sim->stats->old_images++;

@@ -476,7 +476,7 @@ void checker_born(struct sim_node *node, bool remembers)
 	gn->remembers = remembers;
 	pbft_status_get(node->core, &st);
 	if (remembers && st.view < gn->vc_persisted)
-		sim_violation(node->sim, "7 journal: replica %u comes back in view %llu; it had promised view %llu",
+		sim_violation(node->sim, "7 journal: replica %u comes back in view %llu; it had sent a VIEW-CHANGE for view %llu",
 			      node->id, llu(st.view), llu(gn->vc_persisted));
 	if (remembers && st.h < gn->h_persisted)
 		sim_violation(node->sim, "9 monotone: replica %u comes back with h = %llu, it was %llu",

@@ -308,7 +308,7 @@ bool disk_start(struct sim_node *node, struct pbft_config *cfg)
 		return true;
 	}
 	if (!(node->sim->forgetful >> node->id & 1))
-		sim_violation(node->sim, "7 journal: replica %u has lost its memory: %s",
+		sim_violation(node->sim, "7 journal: replica %u has lost its journal: %s",
 			      node->id, d->durable.damage ?: "empty");
 	d->group = 0;
 	pbft_core_destroy(node->core);

@@ -37,7 +37,7 @@ static void check_final(struct sim_node *node, u64 seq)
 	for (n = seq; n && !checker_slot(g, n)->applied; n--) {
 		check_committed(node, n);
 		if (!checker_slot(g, n)->committed)
-			sim_violation(g->sim, "26 logged: replica %u says it of batch %llu, and %llu is not committed",
+			sim_violation(g->sim, "26 logged: replica %u sends LOGGED for batch %llu, and %llu is not committed",
 				      node->id, llu(seq), llu(n));
 	}
 }
@@ -52,7 +52,7 @@ void logged_sent(struct sim_node *node, const struct pbft_reply *m)
 
 	check_final(node, seq);
 	if (seq > app->room || seq > app->furthest + max(sim->plan.cfg.l / 8, 1u))
-		sim_violation(sim, "26 logged: replica %u says it of batch %llu; its daemon came to %llu, with room up to %llu",
+		sim_violation(sim, "26 logged: replica %u sends LOGGED for batch %llu; its daemon reached %llu, with capacity up to %llu",
 			      node->id, llu(seq), llu(app->furthest), llu(app->room));
 	if (sim->clients[client - PBFT_CLIENT_ID_MIN].byz)
 		return;
@@ -60,7 +60,7 @@ void logged_sent(struct sim_node *node, const struct pbft_reply *m)
 	if (op)
 		logged_certified(sim, op, seq);
 	else
-		sim_violation(sim, "26 logged: replica %u says it of a request that client %u never made",
+		sim_violation(sim, "26 logged: replica %u sends LOGGED for a request that client %u never made",
 			      node->id, client);
 }
 

@@ -162,13 +162,13 @@ static void print_totals(const struct totals *t, double seconds, double cpu)
 	       (unsigned long long)t->sum.old_images,
 	       (unsigned long long)t->sum.recovered,
 	       (unsigned long long)t->sum.state_transfers);
-	printf("%llu liars repaired, %llu replicas faulty in their place; %llu runs until views rested\n",
+	printf("%llu Byzantine replicas repaired, %llu replicas faulty in their place; %llu runs until views rested\n",
 	       (unsigned long long)t->sum.repaired, (unsigned long long)t->sum.turns,
 	       (unsigned long long)t->sum.rests);
 	printf("%llu reads without an order, %llu replies from sessions' records, %llu batches executed tentatively, %llu undone\n",
 	       (unsigned long long)t->sum.reads, (unsigned long long)t->sum.owed,
 	       (unsigned long long)t->sum.tentative, (unsigned long long)t->sum.undone);
-	printf("%llu votes left before they were on record, %llu crashes may have lost some; %llu power cuts aimed at a flush\n",
+	printf("%llu votes were sent before they were durable, %llu crashes may have lost some; %llu power cuts aimed at a flush\n",
 	       llu(t->sum.early), llu(t->sum.lost), llu(t->sum.flush_cuts));
 	printf("%llu operations done when their order was final, %llu results fetched later, %llu READs held\n",
 	       (unsigned long long)t->sum.logged, (unsigned long long)t->sum.results,

@@ -10,7 +10,7 @@ static bool quorum(const struct sim *sim, u64 set)
 static void check_told(const struct change *ch)
 {
 	if (ch->end && ch->told > ch->end)
-		sim_violation(ch->old, "27 lost: a client is told of batch %llu, and the epoch ends with %llu",
+		sim_violation(ch->old, "27 lost: a client gets a reply for batch %llu, and the epoch ends with %llu",
 			      llu(ch->told), llu(ch->end));
 	if (ch->end && ch->read >= ch->end)
 		sim_violation(ch->old, "27 stale: a READ is answered at the end, %llu", llu(ch->end));
@@ -99,7 +99,7 @@ static void check_signers(const struct change *ch, u64 signers)
 	if (quorum(ch->old, ~there))
 		sim_violation(ch->old, "27 stale: the epoch is closed, and a quorum could still answer READs");
 	if (!stay)
-		sim_violation(ch->old, "27 state: no correct signer stays that has the state on record");
+		sim_violation(ch->old, "27 state: no remaining correct signer has the state durably");
 }
 
 /* The next epoch's checker starts from this checkpoint alone. */
@@ -128,5 +128,5 @@ void members_closed(struct change *ch, const struct pbft_epoch_start *epoch_cert
 		hand_over(ch);
 	}
 	if (epoch_cert->head.seq != ch->end || !epoch_cert_eq(epoch_cert, &ch->epoch_cert))
-		sim_violation(ch->old, "27 differ: the epoch has two closings");
+		sim_violation(ch->old, "27 differ: the epoch has two different certificates");
 }

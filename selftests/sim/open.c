@@ -184,10 +184,10 @@ static void check_relay_quotas(struct sim *sim, struct ledger *l, const struct r
 	if (m->len == sizeof(due) && !memcmp(m->bytes, &due, sizeof(due)))
 		t->willing |= BIT_ULL(m->voter);
 	if (t->bounded && placed && ++t->places[m->voter] > PBFT_OPEN_QUOTA)
-		sim_violation(sim, "29 beyond: relay %u has more requests than its allowance", m->voter);
+		sim_violation(sim, "29 beyond: relay %u has more requests than its quota", m->voter);
 	enough = t->bounded ? pbft_is_quorum(PBFT_VOTERS(&sim->plan.cfg), t->willing) : t->willing != 0;
 	if (refilled != enough)
-		sim_violation(sim, "29 %s: the voters 0x%llx have consented to refill %llu",
+		sim_violation(sim, "29 %s: the voters 0x%llx have voted for refill %llu",
 			      refilled ? "refilled" : "blocked", llu(t->willing), llu(refills));
 	if (refilled)
 		*t = (struct tally){ .bounded = true, .epoch = m->epoch };
@@ -257,7 +257,7 @@ static void check_frontend(struct sim_node *node)
 
 	if (node->disk.on &&
 	    final_state(node)->head.seq > max(gn->h_persisted, gn->ck_persisted) + node->sim->plan.cfg.l)
-		sim_violation(node->sim, "25 told: the door of replica %u is beyond its window on record", node->id);
+		sim_violation(node->sim, "25 told: the frontend of replica %u is beyond its durable window", node->id);
 }
 
 static bool lies(const struct sim_node *node)
@@ -337,7 +337,7 @@ static void conclude(struct open_client *s, const struct pbft_open_response *w)
 {
 	u16 result;
 
-	trace(s->sim, "open operation %u has fate %u", s->op, w->request_status);
+	trace(s->sim, "open operation %u has status %u", s->op, w->request_status);
 	memcpy(&result, &w->outcome, sizeof(result));
 	if (w->request_status == PBFT_OPEN_DONE)
 		run.accepted[s->op] = result;
@@ -481,7 +481,7 @@ static void check_beliefs(struct sim *sim)
 
 		for (u32 op = 0; !((sim->plan.byz | sim->plan.dead) & BIT_ULL(i)) && op < OPS; op++)
 			if (run.accepted[op] >= 0 && run.accepted[op] != l->result_of[op])
-				sim_violation(sim, "28 deceived: an open client believes %d of operation %u, replica %u has %u",
+				sim_violation(sim, "28 deceived: an open client accepts %d for operation %u, replica %u has %u",
 					      run.accepted[op], op, i, l->result_of[op]);
 	}
 }
@@ -535,10 +535,10 @@ int main(int argc, char **argv)
 	start = strtoull(argv[1], NULL, 0);
 	for (u64 i = 0; i < seeds; i++)
 		violations += run_seed(start + i, tracing);
-	printf("%llu results believed (%llu with work), %llu requests lapsed, %llu forgotten; %llu played back, %llu altered\n",
+	printf("%llu results accepted (%llu with work), %llu requests lapsed, %llu forgotten; %llu replayed, %llu altered\n",
 	       llu(total.accepted), llu(total.worked), llu(total.lapsed), llu(total.forgotten),
 	       llu(total.replayed), llu(total.forged));
-	printf("in all replicas together: %llu refills, %llu requests beyond an allowance\n", llu(total.refills),
+	printf("in all replicas together: %llu refills, %llu requests beyond a quota\n", llu(total.refills),
 	       llu(total.beyond));
 	printf("sim: %llu seeds from %llu, %llu violations\n", llu(seeds), llu(start), llu(violations));
 	return !violations == too_many;

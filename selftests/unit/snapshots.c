@@ -121,7 +121,7 @@ static bool take_image(struct pbft_store *st, struct pbft_snapshot *s,
 		    pbft_page_index(st, &s->view, i, &index, &ilen) ||
 		    pbft_page_verify(i, &s->tree.page[i], page, plen) ||
 		    !pbft_page_index_ok(i, &s->tree.page[i], index, ilen)) {
-			printf("# copy %llu, page %u: %s\n", (unsigned long long)s->seq, i, st->err);
+			printf("# snapshot %llu, page %u: %s\n", (unsigned long long)s->seq, i, st->err);
 			free(page);
 			free(index);
 			return false;
@@ -169,14 +169,14 @@ bool copies_right(struct pbft_store *st, u64 first, u64 last)
 
 		if (s->seq > st->head.seq || s->seq % K || !images[s->seq] ||
 		    !take_image(st, s, &im) || !same_image(&im, images[s->seq])) {
-			printf("# the copy of %llu is another\n", (unsigned long long)s->seq);
+			printf("# the snapshot of %llu differs\n", (unsigned long long)s->seq);
 			return false;
 		}
 		if (s->seq == want)
 			want += K;
 	}
 	if (want <= last)
-		printf("# no copy of %llu, in a state at %llu\n", (unsigned long long)want,
+		printf("# no snapshot of %llu, in a state at %llu\n", (unsigned long long)want,
 		     (unsigned long long)st->head.seq);
 	return want > last;
 }

@@ -73,7 +73,7 @@ check "one is killed: no more may fail" within 120 holds 0 "$one" ctl cluster ./
 check "doctor names it" within 120 \
 	holds 4 '[(f["code"], f.get("replica")) for f in j["findings"]] == [("silent", 3)]' ctl doctor ./db.1 --time 1
 ctl down ./db.2
-check "two are gone: a client sees that it stands still" within 120 \
+check "two are gone: a client sees that the cluster is stalled" within 120 \
 	holds 3 'j["taking_part"] == 2 and not j["works"]' kv 100 -t 1 status
 check "so does cluster" within 120 holds 5 'j["taking_part"] == 2' ctl cluster ./db.0
 done_testing

@@ -30,7 +30,7 @@ check "show, by the socket's own path" prints '"mode": "sync"' show db.2/control
 ctl showconf ./db.1
 check "showconf prints the same cluster" \
 	[ "$("$bin/pbftctl" check out --json)" = "$("$bin/pbftctl" check cluster.conf --json || echo none)" ]
-check "where none runs, that is said" ends 1 'no userspace replica runs there' show ./keys
+check "it is reported if no replica runs" ends 1 'no userspace replica runs there' show ./keys
 check "in JSON, too" ends 1 '^{"program":"pbftctl show","error":".*runs there"}$' show ./keys --json
 check "up is refused" ends 1 'up already' up ./db.0
 
@@ -42,7 +42,7 @@ check "rotate-key" ctl rotate-key ./db.3 5
 check "the others follow" within 60 prints 'replica 3: .* generation 5' show ./db.0
 check "there is no way back" ends 1 'older than 5' rotate-key ./db.3 4
 check "recover" prints 'recovery done, .* 0 damaged, .* key generation 6' recover ./db.3 --wait
-check "monitor tells of it" within 60 grep -q '^recovery-ended' events
+check "monitor reports it" within 60 grep -q '^recovery-ended' events
 
 # ---- a new client, by each of the four ways ---------------------------------------------
 
@@ -111,7 +111,7 @@ check "so has monitor" wait "$monitor"
 check "the socket is gone" [ ! -e db.3/control ]
 start_one 3
 ctl wait ./db.3 --active --timeout 120
-check "the generation was on record" prints '"key_id": 6' show ./db.3 --json
+check "the generation was stored" prints '"key_id": 6' show ./db.3 --json
 kill -9 "$pid"
 wait "$pid" 2>/dev/null
 long=$dir/$(printf %0120d 0)

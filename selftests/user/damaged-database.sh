@@ -40,8 +40,8 @@ within 60 at_least 3 checkpoint 16 || bail "replica 3 has no checkpoint"
 
 damage right-colour wrong-colour
 check "a value is damaged: the replica gets the right one" within 60 repaired
-check "its log tells" grep -q 'database is damaged' log.3
-check "its status tells" within 60 at_least 3 pages_damaged 1
+check "its log reports it" grep -q 'database is damaged' log.3
+check "its status reports it" within 60 at_least 3 pages_damaged 1
 check "and no client has read the damaged one" [ $wrong = 0 ]
 kv 100 put other last || bail "no answer"
 

@@ -51,7 +51,7 @@ boot 1
 
 check "the crash model comes by a change" change set FaultModel=crash remove 3 weigh 0 1 weigh 1 1
 check "three vote" votes 0 1 2
-check "show says what it does not survive" prints "1 may crash and none may be Byzantine" ctl show ./db.1
+check "show prints which faults are not tolerated" prints "1 may crash and none may be Byzantine" ctl show ./db.1
 halt KILL 0
 check "two of three go on" kv 100 put crash 3
 check "a standby replaces the dead one" change replace 0 3

@@ -75,7 +75,7 @@ PBFT_KEY=stranger.key
 says 2 'stranger.key and /etc/pbft/cluster.conf: the key belongs to no client' "$kv" get fruit
 ok "and one that the cluster does not know" $?
 PBFT_KEY=
-check "an empty variable is none" works "$kv" get fruit
+check "an empty variable counts as unset" works "$kv" get fruit
 
 echo nonsense >$site/cluster.conf
 PBFT_CLUSTER=cluster.conf
@@ -99,7 +99,7 @@ here "$ctl" check | grep -q '^/etc/pbft/cluster.conf: cluster 0x'
 ok "pbftctl check looks at the same file" $?
 rm $site/cluster.conf
 says 2 'no CLUSTERFILE, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does' "$ctl" check
-ok "or says where there is none" $?
+ok "or lists the places that it tried" $?
 for command in setconf syncconf; do
 	says 2 'no CLUSTERFILE, and /etc/pbft/r.conf does not exist' "$ctl" $command r
 	ok "pbftctl $command: no cluster file of the instance" $?

@@ -47,12 +47,12 @@ run 2 1M --genesis
 run 3 1M --genesis
 kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
 records 0 150 >table
-check "1.5 MB have no room in 1 MB" sh -c '! "$@" 2>err' sh "$bin/pbft-kv" -c cluster.conf -i 101 \
+check "1.5 MB do not fit into 1 MB" sh -c '! "$@" 2>err' sh "$bin/pbft-kv" -c cluster.conf -i 101 \
 	-k keys/client-101.key -q load table
-check "the client is told why" grep -q 'no room' err
+check "the client gets the reason" grep -q 'no room' err
 check "no replica has ended" running
 check "what is there can be read" [ "$(kv 102 get first)" = 1 ]
-check "all logs say that there is no room" \
+check "all logs report that the store is full" \
 	within 60 all_say 'bytes are used'
 check "one more is refused" refused
 check "a key can be deleted" kv 102 del key7
@@ -73,7 +73,7 @@ for p in $pids; do
 	turn=$((turn + 1))
 done
 larger() { kv 103 put turn again && at_least 0 state_limit 4000000 && at_least 3 state_limit 4000000; }
-check "with more room on all" within 60 larger
+check "with a higher limit on all" within 60 larger
 check "all of it is stored" kv 101 -q load table
 check "and all replicas have one state again" within 60 alike
 stop_all
@@ -116,8 +116,8 @@ full()
 	pids="$pids $pid"
 	within 60 grep -qi 'no space left' log.3
 }
-check "no room for a new database" full --db disk/db
+check "no space for a new database" full --db disk/db
 check "for a journal" full --db db.4 --journal disk/journal
 check "for the pidfile" full --db db.5 --pidfile disk/pid
-check "for the status: all say so" full --db db.6 --status disk/status
+check "no space for the status file: all report it" full --db db.6 --status disk/status
 done_testing

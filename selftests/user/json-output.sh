@@ -83,5 +83,5 @@ while b"waiting for the cluster: 2 s" not in text:
     text += os.read(ours, 100)
 kv.kill()
 END
-ok "a terminal is told after two seconds what is waited for" $?
+ok "a terminal shows after two seconds what is awaited" $?
 done_testing

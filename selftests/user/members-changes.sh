@@ -33,7 +33,7 @@ ctl change -c cluster.conf client 110 "$(ctl pubkey keys/client-110.key)" revoke
 signed rival rekey
 check "an unsigned change is refused" says 'it has 0 of the 2 signatures' submit one
 sign one 2 && sign one 2
-check "who signs is told what" grep -q 'client 101 is revoked' out
+check "the signer is shown what the change does" grep -q 'client 101 is revoked' out
 check "a half-signed one is refused" says 'it has 1 of the 2 signatures' submit one
 check "a client cannot sign" says 'belongs to no administrator' \
 	ctl sign one -c cluster.conf -k keys/client-100.key
@@ -46,7 +46,7 @@ check "a dry run changes nothing" grep -q 'change 0' out
 check "the signed change holds, also as UTF-16 with CRLF" submit mailed
 [ "$(kv 110 get before)" = 1 ]
 ok "the new client is served, with no restart" $?
-client_conf=old.conf check "the revoked one is told so" says 'this client was revoked' kv 101 call x
+client_conf=old.conf check "the revoked client gets an error" says 'this client was revoked' kv 101 call x
 check "a replay is refused" says 'number 1 is taken' submit one
 check "and so is a late change" says 'number 1 is taken' submit rival
 check "a wrong one is not even written" says 'the window must be a multiple' signed no set Window=17
@@ -54,7 +54,7 @@ check "a file cannot bring the client back" says 'changed by pbftctl change' ctl
 
 signed absent "$(new_machine 4)" add 4 set Window=1024 set CheckpointInterval=64
 waiting() { wait_s=1 submit absent; members | grep -q 'change 2 waits for replicas 0, 1, 2, 3 and 4'; }
-check "a change that cannot begin says for whom it waits" within 120 waiting
+check "a change that cannot begin names the replicas that it waits for" within 120 waiting
 check "and their logs say why" logs 0 'not ready for epoch 2: '
 signed other rekey
 check "no other comes before it" says 'change 2 is still pending' submit other

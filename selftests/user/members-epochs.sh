@@ -61,7 +61,7 @@ for length in range(1, 32):
     assert not ask(topic[:length]), length
 assert ask(topic) == closing
 END
-ok "the question for a closing gets it, but not with any bit wrong or byte missing" $?
+ok "a request for an epoch certificate is answered, unless any bit is wrong or byte missing" $?
 
 halt TERM 3
 for round in 1 2 3; do
@@ -76,7 +76,7 @@ check "its vote counts" change rekey
 rm -r db.2 journal.2
 boot 2
 check "one that has lost its disk meanwhile finds itself by its key" votes 2
-check "and was mute at first" logs 2 'has no record of its votes in epoch'
+check "and did not vote at first" logs 2 'has no record of its votes in epoch'
 cp first.conf fixed.conf
 chmod a-w fixed.conf
 sees() { client_conf=fixed.conf kv 101 status >out && cmp first.conf fixed.conf; }
@@ -99,7 +99,7 @@ check "which stand by" logs 0 'works without this machine'
 check "and are released" ctl wait ./db.1 --released --timeout 300
 halt TERM 0 1
 votes 2 3 4 5 6 || bail "five voters do not vote"
-check "they are forgotten, and the third leaves" change forget 5 forget 6 remove "$(id_of 2)"
+check "they are removed, and the third leaves" change forget 5 forget 6 remove "$(id_of 2)"
 halt TERM 2
 votes 3 4 5 6 || bail "four voters do not vote"
 

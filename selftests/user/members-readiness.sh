@@ -25,7 +25,7 @@ waits()
 
 check "a ClockSkew in the wrong unit is not even written" says 'is the unit right' \
 	signed no set ClockSkew=1us
-check "timeouts without room for a view change wait" \
+check "a change to timeouts too short for a view change stays pending" \
 	waits 0 Timeout set Timeout=90ms set TimeoutMax=90ms
 
 change "$(new_machine 4)" || bail "no standby"

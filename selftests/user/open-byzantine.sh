@@ -15,7 +15,7 @@ unbounded() { "$bin/open-request-table" db.0 --quotas | grep -qx 'refills 0'; }
 # lie REQUESTS: flood as voter 3, and set $executed and the elapsed time $ms
 lie()
 {
-	"$bin/open-byzantine" cluster.conf keys/replica-3.key 3 "$1" >lied || bail "the liar fails"
+	"$bin/open-byzantine" cluster.conf keys/replica-3.key 3 "$1" >lied || bail "the Byzantine relay fails"
 	read -r executed ms <lied
 }
 
@@ -48,7 +48,7 @@ check "relays are silent while other daemons may lack OpenClients" unbounded
 check "three voters serve an open client" open
 check "the requests of the fourth one's relay are valid" executes
 check "without rest it gets no more than the share" within_share
-check "the others refill without its consent" within 300 refilled_twice
+check "the others refill without its vote" within 300 refilled_twice
 
 "$bin/open-byzantine" cluster.conf keys/replica-3.key 3 1000000000 >/dev/null &
 pids="$pids $!"
@@ -71,5 +71,5 @@ votes 0 1 2 3 || bail "not all vote"
 halt TERM 3
 check "the relay's requests are valid there" executes
 check "and it gets no more than the share" within_share
-check "allowances are refilled in that epoch" within 300 executes
+check "quotas are refilled in that epoch" within 300 executes
 done_testing

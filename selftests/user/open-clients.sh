@@ -64,14 +64,14 @@ check "but takes other clients" quiet ctl syncconf ./db.0 fewer.conf
 begin_flood 40
 check "a registered client watches a flood" within 300 flooded 150
 check "an open client gets through it" count_to 1 2
-check "the desk gives way to its replica" within 300 gives_way "$(cat pid.1)"
+check "the listener thread has a lower priority than its replica" within 300 gives_way "$(cat pid.1)"
 kill "$flood"
 
 halt KILL 0
 check "each operation executes once without the primary" count_to 3 24
 boot 0
 all_ready
-check "that replica fetches the book" ctl wait ./db.0 --voting --synced --timeout 300
+check "that replica fetches the request table" ctl wait ./db.0 --voting --synced --timeout 300
 halt KILL 1
 check "and is one of the quorum" count_to 25 26
 

@@ -84,7 +84,7 @@ chmod +x wrong.py
 run 3
 start 1 --journal counter.1 --service exec:./wrong.py
 counted() { call visits >out && grep -q 'another here than on the other replicas' log.1; }
-check "a replica that counts otherwise is told so" within 120 counted
+check "a replica that counts differently detects it" within 120 counted
 check "and which key differs" within 60 grep -qE \
 	'after batch [0-9]+ key "(visits|other)" is "[0-9]+" here and "[0-9]+" there; keys that differ: [12]' log.1
 check "and which operation came to that" within 60 grep -qE \
@@ -139,7 +139,7 @@ service=lock
 for i in 0 1 2 3; do run $i --genesis --tentative; done
 [ "$(call 'lock door 1000')" = 1 ] || bail "no answer: $(tail -n 1 err log.0)"
 ! kv 101 call 'lock door 1000' 2>err && grep -q 'refused: client 100 has it' err
-ok "who has a lock has it alone" $?
+ok "a lock has only one holder" $?
 [ "$(call 'unlock door 1')" = 1 ] && [ "$(kv 101 call 'lock door 1')" = 2 ]
 ok "the next one has a higher token" $?
 ended() { [ "$(call 'lock door 1000')" = 3 ]; }

@@ -45,7 +45,7 @@ seconds=120
 new_cluster Window=32 CheckpointInterval=8 ReadOnly=yes
 run_all --genesis
 check "another client reads what was put with --logged" seen
-check "replicas say LOGGED" within 120 said
+check "replicas send LOGGED" within 120 said
 check "pbft-bench --logged: writes and reads are linearizable" linearizable
 check "it counts what was done by LOGGED" within 120 counted
 check "cas needs its result" wrong_use kv 100 cas --logged key 8 9

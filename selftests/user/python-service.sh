@@ -160,5 +160,5 @@ ok "which says why" $?
 stop_all
 python3 -c 'import pty, sys; sys.exit(pty.spawn(["./mine.py"]) >> 8)' >out
 [ $? = 1 ] && grep -q 'mine is a service: pbftd --service exec:./mine.py runs it' out
-ok "started by hand it says who runs it" $?
+ok "started by hand, it explains that pbftd runs it" $?
 done_testing

@@ -42,7 +42,7 @@ size() { sed -n 's/^VmRSS:[^0-9]*\([0-9]*\).*/\1/p' "/proc/$1/status"; }
 
 new_cluster
 check "an address that others can reach" says 2 'only a loopback address' -l 0.0.0.0:6379
-check "a port that is none" says 2 'neither ADDRESS:PORT nor' -l 127.0.0.1:http
+check "an invalid port" says 2 'neither ADDRESS:PORT nor' -l 127.0.0.1:http
 check "a directory that is not there" says 2 'none/redis.sock: No such file' -l none/redis.sock
 check "a socket's path that is too long" says 2 'must be shorter than 108 bytes' -l "./$(printf %0200d 0)"
 check "another program's key" says 2 'belongs to no client' -k keys/replica-0.key
@@ -77,7 +77,7 @@ kill -CONT "$2" "$3"
 check "it answers again" within 60 many :
 
 kill "$pid"
-check "pbft-redis ends when it is told to" within 60 gone "$pid"
+check "pbft-redis exits on a signal" within 60 gone "$pid"
 [ ! -e redis.sock ]
 ok "and takes its socket along" $?
 

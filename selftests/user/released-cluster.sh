@@ -98,7 +98,7 @@ for archive in "$USER_TEST"/selftests/released/members-*.tar.xz; do
 	cp cluster.conf here.conf
 	start_stored
 	kv 100 -0 dump >dump.now
-	check "$version: its closings lead a client to all that was stored" cmp dump.expected dump.now
+	check "$version: its epoch certificates lead a client to all that was stored" cmp dump.expected dump.now
 	check "$version: a change that was signed then holds" \
 		"$bin/pbftctl" submit next -c here.conf -k keys/client-101.key
 	stop_stored
@@ -111,17 +111,17 @@ for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
 	unpack "$archive"
 	[ -f allowances.expected ] || echo 'refills 0' >allowances.expected
 	"$bin/open-request-table" db1 --quotas >allowances.now
-	check "$version: the allowances are read as they were stored" cmp allowances.expected allowances.now
+	check "$version: the quotas are read as they were stored" cmp allowances.expected allowances.now
 	start_stored
 	check "$version: an open client goes on with its keys" \
 		"$bin/pbft-kv" -q -c here.conf -t 300 --open -k open.key cas count 70 71
 	caught_up
 	stop_stored
 	"$bin/open-request-table" db0 >book.now
-	check "$version: the book has all its requests, and that one" \
+	check "$version: the request table has all its requests, and that one" \
 		[ "$(sed '$d' book.now)" = "$(cat book.expected)" ]
 	"$bin/open-request-table" db0 --quotas >allowances.now
-	check "$version: the allowances have counted it" \
+	check "$version: the quotas have counted it" \
 		[ "$(counted allowances.now)" -gt "$(counted allowances.expected)" ]
 done
 

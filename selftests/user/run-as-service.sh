@@ -53,7 +53,7 @@ all_ready
 kill "$watched" "$unwatched"
 ends 0 "$watched" && within 60 said manager STOPPING=1
 ok "it ends: STOPPING=1" $?
-check "which is the last word" [ "$(tail -n 1 manager.said)" = STOPPING=1 ]
+check "which is its last notification" [ "$(tail -n 1 manager.said)" = STOPPING=1 ]
 ends 0 "$unwatched" && within 60 said other STOPPING=1 && said other READY=1 && ! said other WATCHDOG=1
 ok "a watchdog of another process is not its own" $?
 
@@ -61,7 +61,7 @@ ok "a watchdog of another process is not its own" $?
 rm log.0
 start 0 --exit-final
 within 60 grep -qs 'replica 0 of' log.0 && kill "$pid" && ends 0 "$pid"
-ok "told to stop: status 0" $?
+ok "stopped by a signal: status 0" $?
 conf=none.conf
 start 0 --exit-final
 check "no cluster file: status 3" ends 3 "$pid"
@@ -150,7 +150,7 @@ kill "$pid"
 ends 0 "$pid" && runs $userspace r3 && within 60 grep -qs ready log.r3
 ok "it goes on after a restart" $?
 grep -q 'journal in mode sync: [1-9]' log.r3
-ok "with all that it has promised" $?
+ok "with all of its votes" $?
 chmod 644 etc/pbft/r3.key
 kill "$pid"
 ends 0 "$pid" && runs $userspace r3 && ends 3 "$pid"

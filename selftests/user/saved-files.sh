@@ -104,16 +104,16 @@ same()
 }
 printf 'a\tends with CR\r\nb\tdoes not\n' >mixed
 same mixed && grep -q 'CR LF' err
-ok "some values end with a CR: it is kept, and the doubt is told" $?
+ok "some values end with a CR: it is kept, with a warning" $?
 printf 'a\0ends with CR\r\0\357\273\277b\0\377\376\0' >pairs
 check "with -0 every byte is kept" same pairs -0
 printf 'a\t1\r\nb\t2\r\n' | tr '\n' '\0' | tr '\t' '\0' >pairs
 same pairs -0 && kv 100 dump >out 2>err && grep -q 'use -0' err
-ok "a dump that would not come back so says it" $?
+ok "a dump that would not load back unchanged gives a warning" $?
 
 : >empty
 kv 100 load empty >out 2>err && grep -q 'nothing in it' err && kv 100 verify empty >out 2>err && grep -q 'nothing in it' err
-ok "an empty table is no error, but worth a word" $?
+ok "an empty table is not an error, but gives a warning" $?
 
 # A key list that an editor has saved again.
 clear_store
@@ -128,7 +128,7 @@ ok "to a list in another form none is" $?
 printf 'quince\n' >list
 kv 100 -q verify --acked list table2 >out 2>err
 [ $? = 2 ] && grep -q '1 of its keys' err
-ok "a list that has no key of the table verifies nothing, and that is said" $?
+ok "a list without any key of the table verifies nothing, and gives a warning" $?
 printf 'apple\r\nplum\n' >list
 kv 100 -q load table >out && kv 100 -q verify --acked list table 2>err | grep -q '^2 keys verified: 2 right'
 ok "a list with both kinds of line ends is verified whole" $?
@@ -138,7 +138,7 @@ kv 100 -q load-dpkg packages | grep -q '^2 of 2' && kv 100 get b:all | grep -qx 
 ok "a line of blanks parts two packages, but not a field" $?
 printf 'a\0b\t1\n' >table2
 kv 100 -q load table2 2>&1 | grep -q '1 keys have a NUL'
-ok "a key with a NUL is worth a word" $?
+ok "a key with a NUL gives a warning" $?
 printf 'Fruit\t\n' | cat - table | kv 100 -q load - 2>&1 | grep -q 'like a title'
 ok "so is a title" $?
 done_testing

@@ -61,7 +61,7 @@ if unshare -u true 2>/dev/null || unshare -rnu true 2>/dev/null; then
 fi
 sed 's/^ask() .*/&\nseen = 0/; s/^        count = .*/        seen += 1\n        count = b"%d" % seen/' "$counter" >memory.py
 chmod +x memory.py
-check "memory is found that outlives an operation" verdict exec:./memory.py 1 \
+check "memory that outlives an operation is detected" verdict exec:./memory.py 1 \
 	'^operation 1 of batch [0-9]+, client 100, "others": key "others" is "2" in one process and "1" in another'
 sed 's/^from sys/import os\n&/; s/b"=.0"/b"=" + bytes(["HOME" in os.environ])/' "$counter" >refuse.py
 sed 's/^from sys/import os\n&/; s/count]/b"%d" % os.getpid()]/' "$counter" >result.py

@@ -53,7 +53,7 @@ for wrong in value answer; do
 		check "and the key" within 60 grep -q 'key "odd" is "[34]" here and "[12]" there; keys that differ: 1$' log.3
 	fi
 	! grep -q 'returned or wrote something else' log.0 log.1 log.2
-	ok "the others have nothing to say" $?
+	ok "the others log no divergence" $?
 	stop_all
 done
 done_testing

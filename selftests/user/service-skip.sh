@@ -48,7 +48,7 @@ for mode in '' --tentative; do
 	# shellcheck disable=SC2086 # two words each
 	run $skip $mode
 	check "with it the operation is refused" within 120 gone $waits
-	check "which its client is told" grep -q 'refused: the operation was skipped' bomb.out
+	check "and its client gets an error" grep -q 'refused: the operation was skipped' bomb.out
 	check "and the others go on" within 120 gone $also
 	[ "$(cat visits.out)" = 2 ] && [ "$(call visits)" = 3 ]
 	ok "nothing else is lost" $?
@@ -65,7 +65,7 @@ for mode in '' --tentative; do
 	# shellcheck disable=SC2086
 	run --skip 1.1 $mode
 	[ "$(call visits)" = 5 ] && within 60 grep -q 'batch 1 has been executed here' log.0
-	ok "who is told to skip what it has executed says so" $?
+	ok "a replica warns if asked to skip an operation that it has executed" $?
 	stop_all
 	rm -rf db.* journal.* status.*
 done

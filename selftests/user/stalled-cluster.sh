@@ -74,7 +74,7 @@ kill -9 "$replica3"
 within 60 gone "$replica3" || bail "replica 3 does not end"
 rm -rf db.3 status.3
 start 3
-check "a database is lost, and with it the generation of keys: the others tell it" within 60 uses 5
+check "a database is lost, and with it the generation of keys: the others report it" within 60 uses 5
 check "and log it" within 60 grep -q 'generation 0 of its keys' log.0 log.1 log.2
 follows() { works && at_least 3 last_exec "$(field 0 h)" && at_least 3 last_exec 20; }
 check "the replica follows" within 60 follows

@@ -30,7 +30,7 @@ release=$("$bin/pbftctl" --version | sed -n 's/^pbftctl \([0-9][0-9.]*\)$/\1/p')
 for tool in pbftd pbft-kv pbft-bench; do
 	[ "$("$bin/$tool" --version)" = "$tool $release" ] || release=
 done
-check "every tool tells its name and the same release" [ -n "$release" ]
+check "every tool prints its name and the same release" [ -n "$release" ]
 
 # ---- genconf -o
 genconf()

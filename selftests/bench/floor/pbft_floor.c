@@ -200,7 +200,7 @@ static const char *do_bounce(struct floor_net *fn, __be32 addr, u32 port,
 	rcu_read_unlock();
 	local_bh_enable();
 	if (!sent)
-		return "the ball cannot be sent: no route or no memory";
+		return "the bounce cannot be sent: no route or no memory";
 	if (!wait_for_completion_timeout(&fn->done, BALL_SECONDS * HZ))
 		return "the ball was lost";
 	fn->ns = fn->finished - started;

@@ -416,7 +416,7 @@ static void __exit failsites_exit(void)
 
 module_init(failsites_init);
 module_exit(failsites_exit);
-MODULE_DESCRIPTION("Allocations of pbft.ko that fail when told to");
+MODULE_DESCRIPTION("Fail allocations of pbft.ko on request");
 MODULE_LICENSE("GPL");
 /* Functions in other modules can only be probed once those are loaded. */
 MODULE_SOFTDEP("pre: udp_tunnel ip6_udp_tunnel");

@@ -142,7 +142,7 @@ static void test_soon(void)
 	fk.r[0].lose_hellos = 2;
 	ms = answer(0);
 	ok(!op.err && fk.r[0].requests == 1 && !retransmits() && ms <= 100,
-	   "the primary alone: nothing is sent before it hears, for %llu ms",
+	   "the primary alone: nothing is sent before it answers, for %llu ms",
 	   (unsigned long long)ms);
 	finish();
 
@@ -248,9 +248,10 @@ static void test_who(void)
 	fk.r[2].way = FAKE_SILENT;
 	memset(&op, 0, sizeof(op));
 	answer(10 * SEC);
-	ok(strstr(op.said, "replicas 1, 2 and 3;"), "who was heard once and is silent since is named");
+	ok(strstr(op.said, "replicas 1, 2 and 3;"),
+	   "a replica that answered once and then fell silent is named");
 	ok(!strcmp(pbft_client_explain(client, -ESTALE), pbft_client_strerror(-ESTALE)),
-	   "other errors have the same words as ever");
+	   "other errors keep their usual text");
 	finish();
 }
 
@@ -279,7 +280,7 @@ static void test_closed(void)
 		_exit(first_file());
 	waitpid(pid, &status, 0);
 	ok(WIFEXITED(status) && WEXITSTATUS(status) == 1,
-	   "no file takes the place of a standard one, and who uses that is told");
+	   "no file reuses a closed standard descriptor, and using that one fails");
 }
 
 int main(void)

@@ -97,7 +97,7 @@ static void expect(int status, const char *what)
 static void test_believing(void)
 {
 	start(false, LOGGED, LOGGED, SILENT, SILENT);
-	expect(PBFT_LOGGED, "f + 1 are believed");
+	expect(PBFT_LOGGED, "f + 1 replies are accepted");
 	start(false, LOGGED, SILENT, SILENT, SILENT);
 	expect(UNDECIDED, "one is not");
 	start(true, LOGGED, LOGGED, SILENT, SILENT);
@@ -108,15 +108,15 @@ static void test_believing(void)
 	expect(PBFT_DONE, "old replicas give the result");
 	start(false, LOGGED, OLD, OLD, SILENT);
 	fk.status = PBFT_ST_APP_ERROR;
-	expect(PBFT_REFUSED, "one liar does not hide a refusal");
+	expect(PBFT_REFUSED, "one Byzantine replica does not hide a refusal");
 	start(false, LOGGED, FAKE_TENTATIVE, SILENT, SILENT);
-	expect(UNDECIDED, "a tentative result is no second word");
+	expect(UNDECIDED, "a tentative result does not count as a second reply");
 	start(false, LOGGED, FAKE_TENTATIVE, FAKE_TENTATIVE, SILENT);
 	expect(PBFT_LOGGED, "but it counts in a quorum");
 	start(false, LOGGED, LOGGED | FAKE_WRONG, LOGGED | FAKE_TENTATIVE, LOGGED | FAKE_BAD_MAC);
 	expect(UNDECIDED, "malformed ones count for nothing");
 	start(false, FAKE_UNASKED, FAKE_UNASKED, FAKE_UNASKED, FAKE_UNASKED);
-	ok(outcome(false, false) == UNDECIDED, "who wants a result takes no LOGGED");
+	ok(outcome(false, false) == UNDECIDED, "a caller that wants a result ignores LOGGED");
 }
 
 static u64 append(struct op *op, const char *text)
@@ -162,7 +162,7 @@ static void test_result(void)
 	ok(pbft_client_result(client, first, 0, op_done, &res) == -ENOENT, "after one more it is gone");
 	pbft_client_result(client, last, 0, op_done, &res);
 	finish();
-	ok(res.calls == 2 && res.err == -ECANCELED, "closing ends the question");
+	ok(res.calls == 2 && res.err == -ECANCELED, "closing the client cancels the query");
 }
 
 int main(void)

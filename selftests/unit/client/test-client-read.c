@@ -111,7 +111,7 @@ static void test_on(void)
 	ok(!pbft_client_outstanding(client) && pbft_client_deadline(client) == U64_MAX,
 	   "nothing is left of them");
 	says(3, 'b', 10, 3);
-	ok(do_read() == 'a', "one that differs is not believed");
+	ok(do_read() == 'a', "a single differing answer is not accepted");
 	fk.r[3].way = FAKE_SILENT;
 	ok(do_read() == 'a' && !fk.executed, "nor waited for");
 	finish();
@@ -178,7 +178,7 @@ static void test_disagree(void)
 	start(true);
 	says(1, 0, 10, 0);
 	says(2, 0, 10, 0);
-	ok(do_read() == 'o', "two cannot tell: ordered");
+	ok(do_read() == 'o', "two cannot answer: the read is ordered");
 	finish();
 }
 

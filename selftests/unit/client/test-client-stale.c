@@ -135,11 +135,11 @@ static void test_old_votes(void)
 	start();
 	only(1, FAKE_WRONG);
 	begin("truth");
-	ok(heard(2) && !op.calls, "r1 lies: one vote is not enough");
+	ok(heard(2) && !op.calls, "r1 is Byzantine: one vote is not enough");
 	only(2, FAKE_WRONG);
 	passed_ms += 11000;
 	ok(heard(2) && !op.calls,
-	   "r1 is repaired and silent for TimeoutMax; r2 tells the same lie, and is not believed");
+	   "r1 is repaired and silent for TimeoutMax; r2 sends the same false reply, which is not accepted");
 	only(2, 0);
 	fk.r[0].way = 0;
 	fk.r[1].way = 0;
@@ -152,7 +152,7 @@ static void test_old_votes(void)
 	ok(heard(2) && !op.calls, "r1 calls the session stale");
 	only(2, FAKE_STALE);
 	passed_ms += 11000;
-	ok(heard(2) && !op.calls, "r2 does so after r1 has been repaired: nobody is believed");
+	ok(heard(2) && !op.calls, "r2 does so after r1 has been repaired: nothing is accepted");
 	finish();
 }
 
@@ -160,12 +160,12 @@ static void test_old_views(void)
 {
 	start();
 	fk.r[1].view = 6;
-	ok(do_op("a") && !stats().view, "r1 alone cannot say which view it is");
+	ok(do_op("a") && !stats().view, "r1 alone cannot change the client's view");
 	fk.r[1].view = 0;
 	fk.r[1].way = FAKE_SILENT;
 	passed_ms += 11000;
 	fk.r[2].view = 6;
-	ok(do_op("b") && do_op("c") && !stats().view, "nor r2 with what r1 said once");
+	ok(do_op("b") && do_op("c") && !stats().view, "nor can r2 with an old reply of r1");
 	fk.r[3].view = 5;
 	fk.r[0].way = FAKE_SILENT;
 	ok(do_op("d") && stats().view == 5, "two at a time can");
@@ -181,7 +181,7 @@ static void test_old_keys(void)
 	fk.r[3].way = FAKE_SILENT;
 	ok(do_op("a") && do_op("b") && !stats().replies_bad, "r1 has taken new keys");
 	fk.r[1].key_id = 0;
-	ok(do_op("c") && !stats().replies_bad, "what it said before may come late");
+	ok(do_op("c") && !stats().replies_bad, "its earlier replies may arrive late");
 	passed_ms += 11000;
 	bad = stats().replies_bad;
 	fk.r[2].way = FAKE_SILENT;
@@ -190,7 +190,7 @@ static void test_old_keys(void)
 		turn();
 	ok(!op.calls, "but not for ever");
 	fk.r[1].key_id = 1;
-	ok(done() && !strcmp(op.result, "r:d"), "under its new keys it is believed");
+	ok(done() && !strcmp(op.result, "r:d"), "under its new keys it is accepted");
 	finish();
 }
 
@@ -219,9 +219,10 @@ static void test_old_refusals(void)
 	fk.r[2].way = FAKE_REPLACED;
 	fk.r[0].lose_datagrams = 1;	/* so that all receive another HELLO */
 	hellos = fk.r[2].hellos;
-	ok(do_op("b") && fk.r[2].hellos > hellos, "r2 alone cannot say that it is replaced");
+	ok(do_op("b") && fk.r[2].hellos > hellos,
+	   "r2 alone cannot convince the client that it is replaced");
 	play_back(first);
-	ok(do_op("c") && do_op("d"), "nor with what r1 said to an earlier HELLO");
+	ok(do_op("c") && do_op("d"), "nor with the answer of r1 to an earlier HELLO");
 	play_back(fk.r[1].greeted);
 	begin("e");
 	ok(done() && op.err == -ESTALE, "both can in answer to the same one");

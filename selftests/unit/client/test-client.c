@@ -208,7 +208,7 @@ static void test_byzantine(void)
 		fk.r[i % FAKE_N].way = FAKE_WRONG;
 		fk.reverse = i & 1;
 		good = do_op("a") + do_op("b") + do_op("c") + do_op("d");
-		ok(good == 4, "replica %u %s, nobody believes it", i % FAKE_N,
+		ok(good == 4, "replica %u %s, and its reply is not accepted", i % FAKE_N,
 		   crash_only ? "computes wrongly in the crash model" : "lies");
 		finish();
 	}
@@ -219,7 +219,7 @@ static void test_byzantine(void)
 	start();
 	fk.r[0].way = FAKE_WRONG;
 	fk.r[1].way = FAKE_SILENT;
-	ok(do_op("a"), "one liar, one silent: two honest ones are enough");
+	ok(do_op("a"), "one Byzantine, one silent: two correct replicas are enough");
 	finish();
 }
 
@@ -239,7 +239,7 @@ static void test_weights(void)
 	fk.r[1].way = FAKE_OWN_WRONG;
 	fk.r[2].way = FAKE_OWN_WRONG;
 	fk.r[3].way = FAKE_DIGEST_ONLY;
-	ok(do_op("b"), "two light liars do not push out the result of a heavier replica");
+	ok(do_op("b"), "two light Byzantine replicas do not evict the result of a heavier one");
 	finish();
 }
 
@@ -345,7 +345,7 @@ static void test_replier(void)
 	fk.r[1].way = FAKE_WRONG;
 	for (i = 0, good = 0; i < 4; i++)
 		good += do_op("large");
-	ok(good == 4, "a lying replier: the same");
+	ok(good == 4, "a Byzantine replier: the same");
 	finish();
 }
 
@@ -419,13 +419,13 @@ static void test_views(void)
 	fk.only_primary = true;
 	fk.r[1].way = FAKE_SILENT;
 	ok(do_op("a") && !fk.r[0].requests && !stats().retransmits,
-	   "the answers to HELLO say who is primary");
+	   "the answers to HELLO identify the primary");
 	fk.cluster.cfg.t_base = timeout;
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].view = 7;
 	fk.r[1].way = 0;
-	ok(do_op("a"), "another primary than believed");
-	ok(stats().view == 7, "the replies say which");
+	ok(do_op("a"), "the primary is not the expected one");
+	ok(stats().view == 7, "the replies identify it");
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].view = 10;
 	do_op("a");
@@ -526,7 +526,7 @@ static void test_window(void)
 		pbft_client_submit(client, "w", 1, 0, op_done, &op);
 	ok(pbft_client_submit(client, "w", 1, 0, op_done, &op) == -EAGAIN &&
 	   pbft_client_outstanding(client) == PBFT_CLIENT_WINDOW,
-	   "the window is as large as it says");
+	   "the window has the documented size");
 	pbft_client_close(client);
 	ok(op.calls == PBFT_CLIENT_WINDOW && op.err == -ECANCELED,
 	   "close calls all of them back");
@@ -546,7 +546,7 @@ static void test_out_of_order(void)
 {
 	start();
 	fk.say_out_of_order = true;
-	ok(run_window(3) == 3 && !stats().out_of_order, "in order: nothing to say");
+	ok(run_window(3) == 3 && !stats().out_of_order, "in order: nothing to report");
 	fk.r[0].lose_datagrams = 1;
 	ok(run_window(20) == 20, "the first of twenty is lost");
 	ok(stats().out_of_order > 0 && !fk.r[3].to_all,
@@ -554,7 +554,7 @@ static void test_out_of_order(void)
 	fk.r[3].way = FAKE_WRONG;
 	fk.reverse = true;
 	fk.r[0].lose_datagrams = 2;
-	ok(run_window(20) == 20, "again, with a liar and reversed replies");
+	ok(run_window(20) == 20, "again, with a Byzantine replica and reversed replies");
 	finish();
 }
 
@@ -586,7 +586,7 @@ static void test_replaced(void)
 
 	start();
 	fk.r[1].way = FAKE_REPLACED;
-	ok(do_op("a") && do_op("b"), "one replica alone cannot say that we are replaced");
+	ok(do_op("a") && do_op("b"), "one replica alone cannot convince us that we are replaced");
 	fk.r[2].way = FAKE_REPLACED | FAKE_BAD_MAC;
 	fk.r[0].lose_datagrams = 1;	/* so that all receive another HELLO */
 	ok(do_op("c"), "nor can two, of which one is forged");

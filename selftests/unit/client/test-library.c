@@ -35,7 +35,7 @@ static void test_key(void)
 	   pbft_key_read(0, NULL, false, key, err, sizeof(err)) == -EINVAL, "a key file at NULL");
 	ok(pbft_key_load("/nonexistent", false, key, NULL, 9) == -ENOENT &&
 	   pbft_key_load("/nonexistent", false, key, err, 0) == -ENOENT && !strcmp(err, "old"),
-	   "nobody wants the sentence");
+	   "without a buffer for the error message");
 	ok(pbft_key_read(-1, "name", false, key, NULL, 0) == -EBADF, "no descriptor");
 }
 
@@ -75,7 +75,7 @@ static void test_cluster(void)
 	   pbft_cluster_hides(cluster, public_key, err, sizeof(err)) == -EKEYREJECTED &&
 	   strstr(err, "client 100"), "the file shows no private key, unless it does");
 	ok(pbft_cluster_open_text(&none, "memory", "[Nonsense]", err, sizeof(err)) == -EINVAL &&
-	   !none && strstr(err, "memory:1"), "a file that is none");
+	   !none && strstr(err, "memory:1"), "an invalid file");
 	ok(pbft_cluster_open(&none, "/nonexistent", NULL, 9) == -ENOENT && !none, "no file");
 	ok(pbft_cluster_open(NULL, "/", err, 9) == -EINVAL &&
 	   pbft_cluster_open(&none, NULL, err, 9) == -EINVAL &&

@@ -33,10 +33,11 @@ static void test_endorsed(void)
 
 	start();
 	hold(&b);
-	ok(!p.sent[PBFT_PREPARE] && p.sent[PBFT_NACK] == 1, "not authentic: held, and said");
+	ok(!p.sent[PBFT_PREPARE] && p.sent[PBFT_NACK] == 1, "not authentic: held, with a NACK");
 	peers_endorse(&p, 2, &other);
 	peers_endorse(&p, 3, &other);
-	ok(!p.sent[PBFT_PREPARE], "the word of f + 1 on another request is none on this");
+	ok(!p.sent[PBFT_PREPARE],
+	   "f + 1 endorsements of another request do not count for this one");
 	peers_endorse(&p, 2, &b);
 	peers_endorse(&p, 2, &b);
 	ok(!p.sent[PBFT_PREPARE], "nor is that of one, twice");
@@ -54,13 +55,14 @@ static void test_conflict(void)
 	peers_nack(&p, 2, 1, &b);
 	peers_nack(&p, 3, 1, &b);
 	peers_request(&p, PEERS_CLIENT, 1, 9);
-	ok(p.sent[PBFT_ENDORSE] == 1, "a client under guard: its request is vouched for");
+	ok(p.sent[PBFT_ENDORSE] == 1, "a suspected client: its request is endorsed");
 	hold(&b);
 	peers_endorse(&p, 2, &b);
 	hold(&b);
 	ok(!p.sent[PBFT_PREPARE], "another of that number, proposed, is held");
 	peers_endorse(&p, 3, &b);
-	ok(p.sent[PBFT_PREPARE] == 1, "and prepared by the word of f + 1, before and after it came again");
+	ok(p.sent[PBFT_PREPARE] == 1,
+	   "and prepared on f + 1 endorsements, before and after it came again");
 	peers_stop(&p);
 }
 
@@ -113,7 +115,7 @@ static void test_answers(void)
 	start();
 	unknown.seq = 2;
 	peers_nack(&p, 2, 1, &unknown);
-	ok(!p.sent[PBFT_ENDORSE], "of a batch that is not here nothing can be said");
+	ok(!p.sent[PBFT_ENDORSE], "a batch that we do not have is not endorsed");
 	hold(&b);
 	peers_nack(&p, 2, 1, &b);
 	ok(!p.sent[PBFT_ENDORSE], "nor of one that is not authentic here either");
@@ -152,7 +154,7 @@ static void test_primary_cannot(void)
 	peers_relay(&p, 1, PEERS_CLIENT, 1, 8);
 	peers_endorse(&p, 1, &b);
 	peers_relay(&p, 1, PEERS_CLIENT, 1, 8);
-	ok(!p.sent[PBFT_ENDORSE], "the word of one does not make a request authentic");
+	ok(!p.sent[PBFT_ENDORSE], "one endorsement does not make a request authentic");
 	p.now += p.cfg.t_max;
 	peers_endorse(&p, 2, &b);
 	peers_relay(&p, 2, PEERS_CLIENT, 1, 8);
@@ -208,7 +210,7 @@ static void test_in_the_way(void)
 	ok(!p.sent[PBFT_PRE_PREPARE], "two requests of one number: neither is ordered");
 	p.now += p.cfg.t_resend;
 	peers_relay(&p, 2, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_PRE_PREPARE] == 1, "until f + 1 vouch for the other one");
+	ok(p.sent[PBFT_PRE_PREPARE] == 1, "until f + 1 endorse the other one");
 	peers_stop(&p);
 
 	lead();

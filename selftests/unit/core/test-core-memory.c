@@ -70,8 +70,8 @@ static bool proposed(u8 fail_type)
 
 static void test_no_guard(void)
 {
-	ok(!proposed(0), "a guarded client's request waits for others' word");
-	ok(proposed(PBFT_NACK), "a client to be guarded, but no memory: it is served as before");
+	ok(!proposed(0), "a suspected client's request waits for endorsements");
+	ok(proposed(PBFT_NACK), "no memory to suspect a client: it is served as before");
 }
 
 /* The primary fails to allocate a batch. The requests must be neither lost nor delayed. */

@@ -39,7 +39,8 @@ static void test_a3(void)
 	struct peers_batch b = peers_one(1, 1);
 
 	decide(true, true, 1);
-	ok(p.sent[PBFT_NEW_VIEW] == 1, "a batch with one voucher, which we have: NEW-VIEW");
+	ok(p.sent[PBFT_NEW_VIEW] == 1,
+	   "a batch that one replica confirms, and that we have: NEW-VIEW");
 	peers_stop(&p);
 	decide(true, false, 1);
 	ok(!p.sent[PBFT_NEW_VIEW] && peers_status(&p).pending,
@@ -88,13 +89,13 @@ static void two_claims(u64 x_view, bool endorsed)
 static void test_claims(void)
 {
 	two_claims(0, true);
-	ok(p.sent[PBFT_NEW_VIEW] == 1, "the one that is vouched for comes: NEW-VIEW");
+	ok(p.sent[PBFT_NEW_VIEW] == 1, "the confirmed batch arrives: NEW-VIEW");
 	peers_stop(&p);
 	two_claims(2, true);
-	ok(p.sent[PBFT_NEW_VIEW] == 1, "also if the other is said to be later");
+	ok(p.sent[PBFT_NEW_VIEW] == 1, "also if the other is claimed to be later");
 	peers_stop(&p);
 	two_claims(2, false);
-	ok(p.sent[PBFT_NEW_VIEW] == 1, "neither is vouched for: both have their turn");
+	ok(p.sent[PBFT_NEW_VIEW] == 1, "neither is confirmed: both are requested in turn");
 	peers_stop(&p);
 }
 
@@ -111,7 +112,7 @@ static void test_two_batches(void)
 	peers_new_view(&p, 2, 0, 0, &null);
 	ok(peers_status(&p).stopped && strstr(peers_status(&p).reason, "contradicts a committed"),
 	   "a NEW-VIEW that proposes another batch than the one committed stops us");
-	ok(p.event[PBFT_EV_STOPPED] == 1, "and says so");
+	ok(p.event[PBFT_EV_STOPPED] == 1, "and reports why");
 	peers_stop(&p);
 }
 
@@ -147,13 +148,14 @@ static void test_claim_at_h(void)
 	peers_forget(&p);
 	peers_send(&p, PBFT_STATUS, 1, 1, 0, (u8 *)&m + sizeof(m.hdr),
 		   sizeof(m) - sizeof(m.hdr));
-	ok(p.sent[PBFT_CHECKPOINT] == 1, "is told to who says that it is stable, but is not there");
+	ok(p.sent[PBFT_CHECKPOINT] == 1,
+	   "is sent to a peer that has it stable, but has not reached it");
 	peers_forget(&p);
 	m.nonce = cpu_to_le64(2);
 	p.now += p.cfg.t_status;
 	peers_send(&p, PBFT_STATUS, 2, 1, 2, (u8 *)&m + sizeof(m.hdr),
 		   sizeof(m) - sizeof(m.hdr));
-	ok(!p.sent[PBFT_CHECKPOINT], "not to who is");
+	ok(!p.sent[PBFT_CHECKPOINT], "but not to a peer that has reached it");
 	peers_stop(&p);
 }
 
@@ -236,7 +238,7 @@ static void test_unvouched(void)
 	peers_view_changes(&p, 3, all);
 	peers_new_view(&p, 3, 0, 0, &d);
 	ok(peers_status(&p).view == 3 && !peers_status(&p).pending && p.sent[PBFT_FETCH],
-	   "a NEW-VIEW with a batch that nobody but its primary vouches for");
+	   "a NEW-VIEW with a batch that only its primary confirms");
 	peers_batch(&p, PBFT_BATCH, 3, 0, &b, false);
 	ok(!p.sent[PBFT_PREPARE], "is not voted for, if its requests may be invented");
 	peers_request(&p, PEERS_CLIENT, 1, 8);
@@ -254,7 +256,7 @@ static void test_base_fetched(void)
 {
 	peers_start(&p, true);
 	peers_checkpoint(&p, 3, 4, 'b');
-	ok(!p.fetch, "a checkpoint by the word of one is not fetched");
+	ok(!p.fetch, "a checkpoint that only one replica claims is not fetched");
 	peers_enter(&p, 1, 4, 'b');
 	ok(p.fetch == 4, "... unless it is the base of a NEW-VIEW");
 	peers_stop(&p);
@@ -262,7 +264,7 @@ static void test_base_fetched(void)
 	peers_start(&p, true);
 	peers_enter(&p, 1, 4, 'b');
 	peers_checkpoint(&p, 3, 4, 'x');
-	ok(!p.fetch, "another digest than the base's is the word of one");
+	ok(!p.fetch, "a digest other than the base's is only a single claim");
 	peers_checkpoint(&p, 2, 4, 'b');
 	ok(p.fetch == 4, "the base's is fetched when it comes");
 	peers_stop(&p);
@@ -339,7 +341,7 @@ static void test_late_votes(void)
 	ok(late(PBFT_PREPARE, 0, 2) && !late(PBFT_PREPARE, 2, 1) && !late(PBFT_CHECKPOINT, 1, 1),
 	   "votes of an earlier view are late, those of a later one never, nor anything else");
 	peers_enter(&p, 3, 0, 0);
-	ok(!late(PBFT_PREPARE, 3, 1), "in a new view PREPAREs count anew");
+	ok(!late(PBFT_PREPARE, 3, 1), "in a new view PREPAREs are counted from zero");
 	peers_stop(&p);
 }
 

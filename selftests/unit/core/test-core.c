@@ -83,7 +83,7 @@ static void test_birth(void)
 		c = pbft_core_create(&cfg, 0);
 	}
 	alloc_fail(0);
-	ok(c && nth > 5, "no memory at birth, at each of %u allocations: no core", nth - 2);
+	ok(c && nth > 5, "a failure at each of %u allocations at creation: no core", nth - 2);
 	pbft_core_destroy(c);
 	pbft_core_destroy(NULL);
 	peers_stop(&p);
@@ -96,7 +96,7 @@ static void test_clients(void)
 	ok(pbft_client_add(p.core, 356) == -ENOMEM, "a client, but no memory");
 	alloc_fail(0);
 	ok(!pbft_client_add(p.core, 356), "a second client");
-	ok(pbft_client_add(p.core, 357) == -ENOSPC, "a third, but there is room for two");
+	ok(pbft_client_add(p.core, 357) == -ENOSPC, "a third, but the limit is two");
 	pbft_client_del(p.core, PEERS_CLIENT);	/* it is second in its hash bucket */
 	peers_request(&p, PEERS_CLIENT, 1, 0);
 	ok(!peers_status(&p).pending_requests, "a deleted client has no requests");
@@ -118,7 +118,7 @@ static void test_hello(void)
 
 	peers_start(&p, true);
 	send_hello(PEERS_CLIENT + 1, 1, 1);
-	ok(!p.sent[PBFT_HELLO_ACK], "a HELLO of a stranger");
+	ok(!p.sent[PBFT_HELLO_ACK], "a HELLO of an unknown client");
 	send_hello(PEERS_CLIENT, 1, 7);
 	ok(p.sent[PBFT_HELLO_ACK] == 1 && p.hello_ack == 7, "a HELLO is acknowledged");
 	peers_enter(&p, 1, 0, 0);
@@ -129,7 +129,7 @@ static void test_hello(void)
 	ok(p.hello_ack == 8, "so is that of the session that had something executed");
 	send_hello(PEERS_CLIENT, 4, 9);
 	ok(p.sent[PBFT_HELLO_ACK] == 3 && p.hello_ack == PBFT_HELLO_REPLACED,
-	   "the session before is told that it is over");
+	   "the previous session is notified that it has ended");
 	peers_stop(&p);
 }
 
@@ -198,7 +198,7 @@ static void test_stopped(void)
 	pbft_stop(p.core, "first");
 	pbft_stop(p.core, "second");
 	ok(peers_status(&p).stopped && !strcmp(peers_status(&p).reason, "first"),
-	   "who stops a core first has the last word");
+	   "the first reason for stopping a core is kept");
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	ok(!pbft_executed(p.core, p.now, 1, NULL, 0) &&
 	   !pbft_checkpointed(p.core, p.now, 2, &d) &&
@@ -276,7 +276,7 @@ static void test_answered(void)
 	ok(p.sent[PBFT_REPLY] == 1 && !p.sent[PBFT_ENDORSE],
 	   "a request that was answered, from its client: the answer");
 	peers_relay(&p, 2, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_ENDORSE] == 1, "from a replica, which has it authenticated: we vouch for it");
+	ok(p.sent[PBFT_ENDORSE] == 1, "from a replica, which has it authenticated: we endorse it");
 	peers_stop(&p);
 }
 
@@ -390,7 +390,7 @@ static void test_disowned(void)
 	ok(!peers_execute(&p, 4, 8) && !pbft_checkpointed(p.core, p.now, 4, &mine),
 	   "it goes on where it was");
 	peers_drain(&p);
-	ok(!p.sent[PBFT_REPLY] && !p.sent[PBFT_CHECKPOINT], "but nobody is told");
+	ok(!p.sent[PBFT_REPLY] && !p.sent[PBFT_CHECKPOINT], "but nothing is sent");
 	pbft_unbind(p.core);
 	peers_forget(&p);
 	ok(!pbft_bind(p.core, p.now, &p.applied) && peers_status(&p).fetching,
@@ -497,7 +497,7 @@ static void test_fetch_budget(void)
 	for (i = 0; i < 64; i++)
 		peers_vote(&p, PBFT_FETCH, 2, 1, 1, &d);
 	ok(p.sent[PBFT_BATCH] > 1 && p.sent[PBFT_BATCH] < 40,
-	   "who fetches the same for ever is answered %u times of 64", p.sent[PBFT_BATCH]);
+	   "a peer that keeps fetching the same batch is answered %u times of 64", p.sent[PBFT_BATCH]);
 	peers_vote(&p, PBFT_FETCH, 3, 1, 1, &d);
 	i = p.sent[PBFT_BATCH];
 	p.now += p.cfg.t_resend;
@@ -521,7 +521,7 @@ static void test_flags(void)
 	p.applied_flags = 0xff;
 	peers_commit(&p, 1, &b);
 	ok(p.applied.seq == 1 && !p.applied_flags,
-	   "a request's flags are ignored, and no application is told of them");
+	   "a request's flags are ignored, and do not reach the application");
 	peers_stop(&p);
 }
 

@@ -195,9 +195,9 @@ static void test_base(void)
 	put(&s, VC(0, 1, 8, { 'C', 8, 0, 'x' }));
 	put(&s, VC(1, 1, 0, C0, { 'C', 8, 0, 'x' }));
 	put(&s, VC(2, 1, 16, { 'C', 16, 0, 'q' }));
-	ok(base_of(&s) == -1, "a liar's h excludes a base until another speaks");
+	ok(base_of(&s) == -1, "a Byzantine h excludes a base until another VIEW-CHANGE arrives");
 	put(&s, VC(3, 1, 0, C0, { 'C', 8, 0, 'x' }));
-	ok(base_of(&s) == 8, "... who lets it through");
+	ok(base_of(&s) == 8, "... which then allows it");
 	empty(&s);
 }
 
@@ -278,7 +278,7 @@ static void test_null(void)
 	put(&s, VC(4, 1, 8, { 'C', 8, 0, 'x' }));
 	put(&s, VC(5, 1, 0, C0));
 	put(&s, VC(6, 1, 0, C0));
-	ok(decided(&s, 3) == '?', "B5: who has collected n does not vote it null");
+	ok(decided(&s, 3) == '?', "B5: a replica that has discarded n does not support null there");
 	empty(&s);
 }
 
@@ -468,7 +468,7 @@ static void test_h(void)
 
 	ok(h_of(4, 1, 4, rising) == 16 && h_of(4, 1, 4, mixed) == 16,
 	   "h is the (f + 1)-th largest, in whatever order");
-	ok(h_of(4, 1, 3, lie) == 8, "a liar alone does not raise it");
+	ok(h_of(4, 1, 3, lie) == 8, "one Byzantine replica does not raise it");
 	ok(h_of(7, 2, 7, seven) == 24 && h_of(7, 2, 5, seven) == 24, "nor do f of more");
 	ok(h_of(4, 1, 1, rising + 3) == 0 && h_of(4, 1, 2, rising + 2) == 16,
 	   "f claims prove nothing, one more the lowest of them");

@@ -118,7 +118,7 @@ static void test_which(void)
 	listen();
 	ok(said.sent[PBFT_PREPARE_EARLY] == 1 && !said.sent[PBFT_PREPARE] &&
 	   said.after[PBFT_PREPARE_EARLY] < said.record[PBFT_REC_PRE_PREPARED],
-	   "a PREPARE leaves before it is on record");
+	   "a PREPARE is sent before it is durable");
 	propose(1, 2, false);
 	listen();
 	ok(!said.sent[PBFT_PREPARE_EARLY] && !said.sent[PBFT_PREPARE],
@@ -129,7 +129,7 @@ static void test_which(void)
 	listen();
 	ok(said.sent[PBFT_PREPARE] == 1 &&
 	   said.after[PBFT_PREPARE] >= said.record[PBFT_REC_PRE_PREPARED],
-	   "by others' word it is prepared, and on record first");
+	   "on endorsements it is prepared, but made durable first");
 	b = peers_one(3, 3);
 	b.ref = true;
 	peers_request(&p, PEERS_CLIENT, 3, 8);
@@ -154,7 +154,7 @@ static void test_unknown_senders(void)
 	know(2, 1);
 	propose(1, 2, true);
 	listen();
-	ok(said.sent[PBFT_PREPARE_EARLY] == 1, "one does not: it may be the liar");
+	ok(said.sent[PBFT_PREPARE_EARLY] == 1, "one does not, because it may be Byzantine");
 	end();
 }
 
@@ -170,7 +170,7 @@ static void test_entries(void)
 	peers_batch(&p, PBFT_BATCH, 2, 0, &b, true);
 	listen();
 	ok(said.sent[PBFT_PREPARE] == 1 && !said.sent[PBFT_PREPARE_EARLY],
-	   "what a NEW-VIEW has decided is voted for on record");
+	   "votes for the entries of a NEW-VIEW are made durable first");
 	end();
 }
 
@@ -219,7 +219,7 @@ static void test_copies(void)
 	listen();
 	ok(said.sent[PBFT_COMMIT] == 1 &&
 	   said.after[PBFT_COMMIT] >= said.record[PBFT_REC_PREPARED],
-	   "on record it does; the COMMIT waits for our own record");
+	   "a durable one does; the COMMIT waits for our own record");
 	propose(1, 2, true);
 	listen();
 	early_vote(2, 1, 2, 0);
@@ -234,7 +234,7 @@ static void test_copies(void)
 	propose(1, 4, true);
 	early_vote(2, 1, 4, 0);
 	listen();
-	ok(!said.sent[PBFT_COMMIT], "the first word of each stands");
+	ok(!said.sent[PBFT_COMMIT], "each replica's first vote counts");
 	end();
 }
 
@@ -250,7 +250,7 @@ static void crash(void)
 	memset(&tape, 0, sizeof(tape));
 	tape_reborn(&p);
 	p.keep = true;
-	ok(!tape_replay(&p, &old, old.count), "%u records are told", old.count);
+	ok(!tape_replay(&p, &old, old.count), "%u records are replayed", old.count);
 	pbft_restored(p.core, p.now);
 	for (i = 0; i < old.count; i++)
 		tape.rec[i] = old.rec[i];
@@ -282,7 +282,7 @@ static void test_silence(void)
 	listen();
 	crash();
 	ok(said.record[PBFT_REC_LOST] && said.to[PBFT_REC_LOST] >= 64,
-	   "after a crash it is on record that votes may be lost");
+	   "after a crash it is recorded that votes may be lost");
 	confirm(1);
 	propose(1, 2, true);
 	listen();
@@ -291,7 +291,7 @@ static void test_silence(void)
 	peers_enter(&p, 2, 0, 0);
 	listen();
 	ok(said.losts == 1 && le64_to_cpu(said.lost[0].from) == 1 &&
-	   le64_to_cpu(said.lost[0].view) == 1 && said.vc_valid, "its VIEW-CHANGE says so");
+	   le64_to_cpu(said.lost[0].view) == 1 && said.vc_valid, "its VIEW-CHANGE reports that");
 	propose(2, 2, true);
 	listen();
 	ok(said.sent[PBFT_PREPARE_EARLY] == 1, "in the next view it votes again");
@@ -300,7 +300,7 @@ static void test_silence(void)
 	peers_enter(&p, 3, 0, 0);
 	listen();
 	ok(said.losts == 1 && le64_to_cpu(said.lost[0].view) == 2 && said.vc_valid,
-	   "after another crash the later view says more");
+	   "after another crash the later view is reported too");
 	end();
 }
 
@@ -311,7 +311,7 @@ static void test_primary(void)
 	listen();
 	ok(said.sent[PBFT_PRE_PREPARE] == 1 &&
 	   said.after[PBFT_PRE_PREPARE] < said.record[PBFT_REC_PRE_PREPARED],
-	   "a primary proposes before that is on record");
+	   "a primary proposes before that is durable");
 	crash();
 	confirm(0);
 	ok(peers_status(&p).view == 1 && peers_status(&p).pending,
@@ -362,10 +362,10 @@ static void test_retransmitted(void)
 	propose(1, 2, true);
 	listen();
 	ok(!said.sent[PBFT_PREPARE] && !said.sent[PBFT_PREPARE_EARLY],
-	   "it is still silent when its records have been written anew");
+	   "it is still silent after a compaction");
 	peers_enter(&p, 2, 0, 0);
 	listen();
-	ok(said.losts == 1 && le64_to_cpu(said.lost[0].view) == 1, "and still says why");
+	ok(said.losts == 1 && le64_to_cpu(said.lost[0].view) == 1, "and still reports why");
 	end();
 }
 
@@ -433,7 +433,7 @@ static void test_stable(void)
 	peers_enter(&p, 11, 4, 'c');
 	listen();
 	ok(said.losts == 1 && says(0, 2, 2),
-	   "when 4 is stable it is said as long as some of them are not");
+	   "when 4 is stable, lost votes are reported as long as some are above it");
 	end();
 }
 
@@ -473,7 +473,7 @@ static void test_new_view(void)
 	listen();
 	ok(said.sent[PBFT_NEW_VIEW] == 1 && said.record[PBFT_REC_PRE_PREPARED] &&
 	   said.after[PBFT_NEW_VIEW] >= said.record[PBFT_REC_PRE_PREPARED],
-	   "its NEW-VIEW leaves when the entries are on record, too");
+	   "its NEW-VIEW is sent once the entries are durable too");
 	end();
 }
 
@@ -495,7 +495,7 @@ static void test_another_copy(void)
 	ok(!said.sent[PBFT_NEW_VIEW] && said.sent[PBFT_FETCH] == 1, "the batch is asked for");
 	peers_batch(&p, PBFT_BATCH, 1, 0, &b, false);
 	listen();
-	ok(!said.sent[PBFT_NEW_VIEW] && !said.sent[PBFT_FETCH], "a copy comes that proves nothing");
+	ok(!said.sent[PBFT_NEW_VIEW] && !said.sent[PBFT_FETCH], "a copy with invalid MACs arrives");
 	p.now += p.cfg.t_resend;
 	pbft_tick(p.core, p.now);
 	listen();
@@ -542,7 +542,7 @@ static void test_told(void)
 		listen();
 		window = max(window, said.record[PBFT_REC_STABLE]);
 	}
-	ok(window && !late, "a reply waits until its window is on record");
+	ok(window && !late, "a reply waits until its window is durable");
 	end();
 }
 

@@ -28,7 +28,7 @@ static void test_end(void)
 	   pbft_epoch_fetches(8, 8, 8) && !pbft_epoch_fetches(8, 8, 4),
 	   "the state at it is not replaced by an older one");
 	ok(pbft_epoch_room(0, 9) == 9 && pbft_epoch_room(8, 9) == 8 && pbft_epoch_room(8, 7) == 7,
-	   "no room is promised beyond it");
+	   "no capacity is reported beyond it");
 }
 
 #define CFG(_n, _f)	(&(struct pbft_config){ .n = _n, .f = _f })
@@ -134,7 +134,7 @@ static void test_media(void)
 	struct pbft_epoch_start odd = { .head.seq = END + 1 };
 
 	file_io_blank();
-	ok(!begin(&without) && has_begun(), "an epoch begins on a blank medium");
+	ok(!begin(&without) && has_begun(), "an epoch begins on a blank disk");
 	ok(!begin(NULL) && has_begun(), "it begins once");
 	next.epoch--;
 	ok(!begin(NULL), "an earlier one is over");
@@ -143,15 +143,16 @@ static void test_media(void)
 	medium.data[JOURNALS_SUPER_DIGEST] ^= 1;
 	medium.data[JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
 	ok(!pbft_journal_begin(&next, &without, &file_io_io, JOURNALS_SIZE, 0, journals_nonce[0], &why) &&
-	   resume() && !pbft_remembers(p.core), "a journal of an unknown epoch has forgotten");
+	   resume() && !pbft_remembers(p.core), "a journal of an unknown epoch counts as having lost its votes");
 	make_old();
 	next.cluster++;
 	ok(begin(&without) == -EXDEV && is_old(), "that of another cluster stays");
 	next.cluster--;
 	ok(begin(&odd) == -EINVAL, "an epoch begins at a checkpoint only");
 	ok(pbft_journal_begin(&next, NULL, &file_io_io, JOURNALS_SIZE, JOURNALS_SIZE + 1,
-			      journals_nonce[1], &why) == -ENOSPC, "and with enough room");
-	ok(!begin(NULL) && resume() && !pbft_remembers(p.core), "without a start it has forgotten");
+			      journals_nonce[1], &why) == -ENOSPC, "and with enough space");
+	ok(!begin(NULL) && resume() && !pbft_remembers(p.core),
+	   "without a start it has lost its votes");
 	file_io_blank();
 	medium.data[0] = 1;
 	ok(begin(&without) == -EMEDIUMTYPE, "what is no journal stays");

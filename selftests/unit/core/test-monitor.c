@@ -130,7 +130,7 @@ static void test_answers(void)
 	p.now += 2 * PEERS_MS;
 	comes(1, PBFT_REPORT_ANSWER, seq, PBFT_OK);
 	ok(seen(1).is.authentic && seen(1).is.delay == 2 * PEERS_MS &&
-	   seen(1).is.clock_ahead == 60 * SECOND + PEERS_MS, "an answer tells delay and clock");
+	   seen(1).is.clock_ahead == 60 * SECOND + PEERS_MS, "an answer gives the delay and the clock");
 	p.now += SECOND;
 	comes(1, PBFT_REPORT_ANSWER, seq, PBFT_OK);
 	ok(seen(1).is.age == SECOND, "played back, it is no younger");
@@ -163,7 +163,8 @@ static void test_refused(void)
 	comes(2, PBFT_REPORT_SURVEY, 6, PBFT_DROP_EPOCH);
 	ok(!sent.answer, "a flood of them is not answered");
 	pbft_monitor_heard(w, p.now, 2);
-	ok(!OWN(refused) && !seen(2).is.refused, "who is heard is not refused");
+	ok(!OWN(refused) && !seen(2).is.refused,
+	   "a peer with accepted messages is not reported as refused");
 	comes(0, PBFT_REPORT_SURVEY, 7, PBFT_DROP_SENDER);
 	comes(PEERS_N, PBFT_REPORT_SURVEY, 7, PBFT_DROP_SENDER);
 	ok(!OWN(refused) && !sent.answer, "our own name, and one that nobody has, count for nothing");
@@ -173,7 +174,7 @@ static void test_refused(void)
 	comes(4711, PBFT_REPORT_ASK, 8, PBFT_DROP_MAC);
 	ok(le32_to_cpu(seen(0).report.client) == 4711 && !sent.answer, "a refused client is named");
 	comes(4711, PBFT_REPORT_ASK, 9, PBFT_OK);
-	ok(!seen(0).report.client, "until it is heard");
+	ok(!seen(0).report.client, "until a message of it is accepted");
 	free(h);
 	end();
 }
@@ -188,10 +189,11 @@ static void test_state(void)
 	pbft_monitor_usage(w, p.now, &usage);
 	pbft_monitor_event(w, p.now, &lie);
 	peers_send(&p, PBFT_STATUS, 1, 0, 0, (u8 *)&old + sizeof(old.hdr), sizeof(old) - sizeof(old.hdr));
-	ok(OWN(faulty) == 0x8 && pbft_event_of_core(lie.code) == PBFT_NL_EV_EVIDENCE, "a liar is named");
+	ok(OWN(faulty) == 0x8 && pbft_event_of_core(lie.code) == PBFT_NL_EV_EVIDENCE,
+	   "a Byzantine peer is named");
 	ok(OWN(older) == 0x2, "so is a replica of an older release");
 	p.now += 5 * SECOND;
-	ok(OWN(state_bytes) == 5 && OWN(waits) == 4 * SECOND, "a daemon owes its next word");
+	ok(OWN(state_bytes) == 5 && OWN(waits) == 4 * SECOND, "a daemon's next answer is overdue");
 	pbft_unbind(p.core);
 	ok(!OWN(waits), "one that is gone owes none");
 	pbft_stop(p.core, "why");

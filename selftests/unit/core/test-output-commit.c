@@ -77,7 +77,7 @@ static void test_order(void)
 
 	start();
 	ok(pbft_output_queue_empty(&g) && pbft_output_queue_open(&g) && !pbft_output_queue_waits(&g) && !next(),
-	   "a new gate is empty");
+	   "a new queue is empty");
 	put(PBFT_OUT_SEND, 1);
 	put(PBFT_OUT_PERSIST, 2);
 	put(PBFT_OUT_SEND, 3);
@@ -150,9 +150,10 @@ static void test_room(void)
 		open &= pbft_output_queue_open(&g) == (g.tail - g.head <= g.cap / 2);
 		good = put(PBFT_OUT_PERSIST, ++view);
 	}
-	ok(good && open && !pbft_output_queue_open(&g), "a gate that is half full is not open");
+	ok(good && open && !pbft_output_queue_open(&g), "a half-full queue applies back-pressure");
 	lossy = g.tail;
-	ok(put(PBFT_OUT_SEND, 1) && g.tail == lossy, "a SEND is lost when little room is left");
+	ok(put(PBFT_OUT_SEND, 1) && g.tail == lossy,
+	   "a SEND is dropped when the queue is nearly full");
 	while (g.tail - g.head < g.cap)
 		good &= put(PBFT_OUT_PERSIST, ++view);
 	ok(good, "a PERSIST is not while there is any");
@@ -185,12 +186,13 @@ static void test_bytes(void)
 	for (i = 0; pbft_output_queue_open(&g) && i < p.cfg.l; i++)
 		put_long(PBFT_OUT_PERSIST, 1, size, false);
 	ok(i == p.cfg.l / 2 + 1,
-	   "a gate in which half a window waits is not open; what is said again does not count");
+	   "half a window of queued batches applies back-pressure; compacted records do not count");
 	take(8, &upto);
 	pbft_output_queue_durable(&g, upto);
 	while (next())
 		;
-	ok(!pbft_output_queue_open(&g), "the first of it are durable: that was said again");
+	ok(!pbft_output_queue_open(&g),
+	   "the first records are durable: they came from a compaction");
 	take(8, &upto);
 	pbft_output_queue_durable(&g, upto);
 	while (next())
@@ -263,12 +265,12 @@ static void test_taken(void)
 	persist.batch = some_batch();
 	persist.buf = pbft_buf_alloc(8);
 	pbft_output_queue_put(&g, &persist);
-	ok(!persist.batch && !persist.buf, "the gate takes references over");
+	ok(!persist.batch && !persist.buf, "the queue takes over the references");
 	ok(pbft_output_queue_take(&g, &taken, 1, &upto) == 1 && taken.batch && taken.buf,
 	   "the writer has its own");
 	pbft_output_queue_exit(&g);
 	ok(refcount_read(&taken.buf->refs) == 1 && pbft_batch_count(taken.batch) == 1,
-	   "... which last when the gate is gone");
+	   "... which outlive the queue");
 	pbft_out_release(&taken);
 	stop();
 }
@@ -277,7 +279,7 @@ static void test_memory(void)
 {
 	peers_start(&p, true);
 	alloc_fail(1);
-	ok(pbft_output_queue_init(&g, p.core) == -ENOMEM, "no memory: no gate");
+	ok(pbft_output_queue_init(&g, p.core) == -ENOMEM, "no memory: no queue");
 	alloc_fail(0);
 	stop();
 }

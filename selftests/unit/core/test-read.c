@@ -61,13 +61,13 @@ static void test_answer(void)
 	   "as it came");
 	ok(!answer(3, 1, true) && p.sent[PBFT_READ_REPLY] == 1 &&
 	   p.reply.status == PBFT_ST_OK && le64_to_cpu(p.reply.hdr.seq) == 3 &&
-	   le16_to_cpu(p.reply.same) == 2, "and its answer says where, and since when");
+	   le16_to_cpu(p.reply.same) == 2, "and its answer gives the state, and since when it is valid");
 	ok(!answer(3, 1, true) && p.sent[PBFT_READ_REPLY] == 1, "once");
 	ok(asked(2) && !answer(3, 0, false) && p.reply.status == PBFT_ST_ORDER,
 	   "what does not only read is to be ordered");
 	ok(asked(3) && answer(3, 4, true) == -EINVAL, "no answer is true since tomorrow");
 	ok(!answer(2, 0, true) && p.reply.status == PBFT_ST_ORDER,
-	   "one from another state than we have told of is none");
+	   "an answer from another state than the announced one is refused");
 	peers_stop(&p);
 }
 
@@ -85,7 +85,7 @@ static void test_bounds(void)
 	ok(count == 16, "a flood of them: %u", count);
 	ok(pbft_counters_get(p.core)->reads_dropped == 100 - 16, "the rest is counted");
 	p.now += p.cfg.t_base;
-	ok(asked(100), "when they are not answered, there is room again");
+	ok(asked(100), "when they are not answered, their slots are freed");
 	peers_read(&p, PEERS_CLIENT + 1, 1);
 	ok(p.out[PBFT_OUT_READ] == 1, "a stranger's");
 	peers_stop(&p);
@@ -93,7 +93,7 @@ static void test_bounds(void)
 	start(true);
 	p.fail_type = PBFT_READ;
 	peers_read(&p, PEERS_CLIENT, 1);
-	ok(!p.out[PBFT_OUT_READ], "no memory: no question");
+	ok(!p.out[PBFT_OUT_READ], "no memory: the application is not asked");
 	p.fail_type = 0;
 	ok(asked(1), "with memory");
 	alloc_fail(1);
@@ -118,8 +118,8 @@ static void test_no_room(void)
 	p.keep = false;
 	peers_drain(&p);
 	ok(!p.out[PBFT_OUT_READ] && pbft_counters_get(p.core)->reads_dropped == 1,
-	   "no room for a question");
-	ok(asked(i), "with room, the same one is asked");
+	   "no outbox slot for a read");
+	ok(asked(i), "with a free slot, the same one is asked");
 	peers_stop(&p);
 }
 
@@ -166,7 +166,7 @@ static void test_restart(void)
 	peers_start(&p, false);
 	pbft_bind(p.core, p.now, &zero);
 	peers_drain(&p);
-	ok(refused(1), "nor does one that has forgotten");
+	ok(refused(1), "nor does one that has lost its state");
 	peers_stop(&p);
 }
 
@@ -264,7 +264,7 @@ static void test_long(void)
 	peers_read(&p, PEERS_CLIENT, 3);
 	pbft_stop(p.core, "stopped");
 	peers_forget(&p);
-	ok(!answer(0, 0, true) && !p.sent[PBFT_READ_REPLY], "who has stopped says nothing");
+	ok(!answer(0, 0, true) && !p.sent[PBFT_READ_REPLY], "a stopped core sends nothing");
 	peers_stop(&p);
 }
 

@@ -78,11 +78,12 @@ static void test_restored_votes(bool leave)
 	   count_of(&t, PBFT_REC_PRE_PREPARED) == 3 && count_of(&t, PBFT_REC_PREPARED) == 1 &&
 	   count_of(&t, PBFT_REC_STABLE) == 1 && count_of(&t, PBFT_REC_BASE) == 0 &&
 	   count_of(&t, PBFT_REC_NEW_VIEW) == 1 &&
-	   count_of(&t, PBFT_REC_VIEW_CHANGE) == 1u + leave, "%u records of a life, %s", t.count,
+	   count_of(&t, PBFT_REC_VIEW_CHANGE) == 1u + leave, "%u records of a run, %s", t.count,
 	   where);
-	ok(resumes(&t, NULL, &want, &st), "told them, a core has the same promises");
-	ok(resumes(&want, NULL, &want, &st), "told them in short as well");
-	ok(resumes(&t, &want, &want, &st), "and told both, as by a crash in a compaction");
+	ok(resumes(&t, NULL, &want, &st), "after replaying them, a core has the same votes");
+	ok(resumes(&want, NULL, &want, &st), "after replaying their compacted form as well");
+	ok(resumes(&t, &want, &want, &st),
+	   "and after replaying both, as after a crash in a compaction");
 	tape_end(&want);
 	tape_stop(&p, &t);
 }
@@ -106,13 +107,13 @@ static void test_order(void)
 	ok(count_of(&t, PBFT_REC_PRE_PREPARED) == 2 && t.rec[at].view == 2 &&
 	   pbft_digest_eq(&t.rec[at].digest, &db) && t.rec[at + 1].view == 3 &&
 	   pbft_digest_eq(&t.rec[at + 1].digest, &da),
-	   "of two batches at one number the one that came last is told last");
+	   "of two batches at one number the later one is replayed last");
 	tape_reborn(&p);
 	ok(!tape_replay(&p, &t, t.count), "told so");
 	pbft_restored(p.core, p.now);
 	tape_hush(&p);
 	again = tape_votes(&p);
-	ok(tapes_equal(&t, &again), "a core says the same again");
+	ok(tapes_equal(&t, &again), "a core writes the same records again");
 	tape_end(&again);
 	tape_stop(&p, &t);
 }
@@ -132,7 +133,7 @@ static void test_votes(void)
 	peers_heard(&p, 1, 0, 0);
 	peers_heard(&p, 1, 0, 0);
 	ok(!p.sent[PBFT_PREPARE] && peers_status(&p).asking,
-	   "one of the others has answered: nothing is said yet");
+	   "one of the others has answered: nothing is sent yet");
 	peers_heard(&p, 2, 1, 1);
 	ok(!peers_status(&p).asking, "a quorum, itself included, knows of no more than it does");
 	peers_forget(&p);
@@ -153,13 +154,14 @@ static void test_forgot(void)
 	tape_reborn(&p);
 	ok(!tape_replay(&p, &t, t.count) && !pbft_restore(p.core, &forgot), "a last record: FORGOT");
 	pbft_restored(p.core, p.now);
-	ok(!pbft_remembers(p.core) && peers_status(&p).mute, "who has forgotten is mute");
-	ok(pbft_restore(p.core, &remembers) == -EBADMSG, "and is told nothing any more");
+	ok(!pbft_remembers(p.core) && peers_status(&p).mute,
+	   "a core that has lost its state does not vote");
+	ok(pbft_restore(p.core, &remembers) == -EBADMSG, "and replays nothing more");
 	tape_reborn(&p);
 	pbft_restore(p.core, &forgot);
 	pbft_restore(p.core, &remembers);
 	pbft_restored(p.core, p.now);
-	ok(pbft_remembers(p.core), "what is said last counts: REMEMBERS");
+	ok(pbft_remembers(p.core), "the last record counts: REMEMBERS");
 	tape_stop(&p, &t);
 }
 
@@ -224,7 +226,7 @@ static void test_repair_compacted(bool raised)
 		pbft_restored(p.core, p.now);
 		tape_hush(&p);
 		ok(!pbft_bind(p.core, p.now, &head) && peers_status(&p).fetching,
-		   "a compacted journal knows that the state is a wrong one%s, told %u times",
+		   "a compacted journal knows that the state is a wrong one%s, replayed %u times",
 		   raised ? ", below h" : "", times);
 		tape_stop(&p, &compacted);
 	}
@@ -481,7 +483,7 @@ static void test_refusals(void)
 
 	for (i = 0; i < ARRAY_SIZE(bad); i++)
 		count += refused(&t, &bad[i]);
-	ok(count == ARRAY_SIZE(bad), "%u of %zu records are refused that no core can have said",
+	ok(count == ARRAY_SIZE(bad), "%u of %zu impossible records are refused",
 	   count, ARRAY_SIZE(bad));
 	tape_stop(&p, &t);
 }
@@ -494,14 +496,14 @@ static void test_twice(void)
 
 	tape_reborn(&p);
 	ok(!tape_replay(&p, &t, at) && peers_status(&p).view == 1 && peers_status(&p).pending,
-	   "a promise, and no NEW-VIEW yet");
+	   "a VIEW-CHANGE, and no NEW-VIEW yet");
 	ok(!pbft_restore(p.core, &t.rec[at]) && !peers_status(&p).pending, "a NEW-VIEW");
 	ok(!pbft_restore(p.core, &t.rec[at]) && peers_status(&p).view == 1 &&
 	   !peers_status(&p).pending && pbft_counters_get(p.core)->new_views == 1,
 	   "the same again is not entered again");
 	tape_reborn(&p);
 	ok(!pbft_restore(p.core, &t.rec[at]) && peers_status(&p).view == 1 &&
-	   !peers_status(&p).pending, "without a promise of ours it begins its view too");
+	   !peers_status(&p).pending, "without a VIEW-CHANGE of ours it begins its view too");
 	tape_stop(&p, &t);
 }
 

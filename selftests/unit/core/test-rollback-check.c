@@ -63,11 +63,11 @@ static void test_old_copy(void)
 	recall(&t, t.count);
 	peers_heard(&p, 1, 1, all);
 	peers_heard(&p, 2, 1, all);
-	ok(!peers_status(&p).asking, "all that the others heard of is on record");
+	ok(!peers_status(&p).asking, "all records that the peers have seen are present");
 	recall(&t, t.count - 1);
 	peers_heard(&p, 3, 1, all);
 	peers_heard(&p, 1, 0, all);
-	ok(peers_status(&p).asking, "one has heard more: the third is waited for");
+	ok(peers_status(&p).asking, "one peer has seen more: the third is awaited");
 	peers_heard(&p, 2, 0, 0);
 	ok(!peers_status(&p).asking && !p.event[PBFT_EV_FORGOT],
 	   "it is the only one, and may lie; so many records of an earlier view are no more");
@@ -85,11 +85,11 @@ static void test_old_copy(void)
 	p.keep = true;
 	peers_heard(&p, 2, 1, all);
 	ok(pbft_ready(p.core, &out, 1) && out.type == PBFT_OUT_PERSIST &&
-	   out.code == PBFT_REC_FORGOT, "two that heard more do not: it has forgotten");
+	   out.code == PBFT_REC_FORGOT, "two that have seen more do not: a rollback is detected");
 	p.keep = false;
 	peers_drain(&p);
 	ok(!pbft_remembers(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
-	   "it is mute, and says why");
+	   "it does not vote, and reports why");
 	old = p.asked;
 	recover();
 	ok(pbft_remembers(p.core) && peers_status(&p).view == 3, "it recovers");
@@ -117,7 +117,7 @@ static void test_old_memory(void)
 	ok(!p.sent[PBFT_QUERY_STABLE], "nothing new from another is no reason to ask");
 	peers_heard(&p, 3, 1, all + 1);
 	ok(p.sent[PBFT_QUERY_STABLE] == 1 && p.asked > old && !peers_status(&p).mute,
-	   "one that has heard more is, but not to be silent");
+	   "one that has seen more is, but does not stop the voting");
 	peers_heard(&p, 3, 1, all + 1);
 	swap(old, p.asked);
 	peers_heard(&p, 1, 1, all + 1);
@@ -127,7 +127,7 @@ static void test_old_memory(void)
 	p.now += 3600 * 1000 * PEERS_MS;
 	peers_heard(&p, 1, 1, all + 1);
 	ok(pbft_remembers(p.core) && p.sent[PBFT_QUERY_STABLE] == 2,
-	   "one that comes an hour later is reason to ask again: who lied may be another now");
+	   "an answer an hour later triggers a new query, because the faulty peer may have changed");
 	peers_heard(&p, 3, 1, all + 1);
 	peers_heard(&p, 1, 1, all + 1);
 	ok(!pbft_remembers(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
@@ -155,10 +155,10 @@ static void test_doubt(void)
 	pbft_doubt(p.core, p.now);
 	peers_drain(&p);
 	ok(peers_status(&p).asking && p.sent[PBFT_QUERY_STABLE] == 1,
-	   "a memory in doubt: the others are asked");
+	   "after hibernation the peers are queried");
 	b = peers_one(2, 2);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
-	ok(!p.sent[PBFT_PREPARE], "nothing is promised meanwhile");
+	ok(!p.sent[PBFT_PREPARE], "no vote is sent meanwhile");
 	asked = p.asked;
 	pbft_doubt(p.core, p.now);
 	peers_drain(&p);
@@ -171,7 +171,7 @@ static void test_doubt(void)
 	peers_heard(&p, 2, 0, 0);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	ok(!peers_status(&p).asking && p.sent[PBFT_PREPARE] == 1,
-	   "and it goes on as it was when a quorum has heard no more");
+	   "and it continues unchanged when a quorum has seen no more");
 	peers_stop(&p);
 }
 
@@ -183,7 +183,7 @@ static void test_doubt_is_not_for_the_stopped(void)
 	pbft_doubt(p.core, p.now);
 	peers_drain(&p);
 	ok(peers_status(&p).stopped && !p.sent[PBFT_QUERY_STABLE],
-	   "who has stopped asks nobody whether that was all");
+	   "a stopped core sends no rollback query");
 	peers_stop(&p);
 }
 
@@ -202,7 +202,7 @@ static void test_doubt_is_patient(void)
 	pbft_tick(p.core, p.now);
 	peers_drain(&p);
 	ok(!peers_status(&p).asking && !peers_status(&p).pending,
-	   "who was in doubt does not blame the primary for the time that took");
+	   "the primary is not blamed for the time of the rollback check");
 	p.now += p.cfg.t_base;
 	peers_heard(&p, 1, 0, 0);
 	peers_heard(&p, 2, 0, 0);
@@ -243,13 +243,13 @@ static void test_doubt_of_an_estimate(void)
 		recover_ask();
 		answer_stable(asked[i], 40);
 		ok(!peers_status(&p).recover_point && p.asked != asked[i],
-		   "with that memory in doubt, it is asked anew");
+		   "after hibernation the estimate is requested again");
 		answer_stable(p.asked, 80);
 		ok(peers_status(&p).recover_point == 84, "and is what is answered then");
 		asked[i] = p.asked;
 		peers_stop(&p);
 	}
-	ok(asked[0] != asked[1], "whoever comes back with one memory twice asks another question");
+	ok(asked[0] != asked[1], "two resumes from one memory image use different nonces");
 }
 
 /* Replica 1 reports @records durable records in @view. */
@@ -295,15 +295,15 @@ static void test_others(void)
 	states(1, 2);
 	ok(!p.sent[PBFT_HEARD], "fewer records of a later view are more");
 	states(0, 0);
-	ok(!p.sent[PBFT_HEARD], "who says nothing of them is not reminded");
+	ok(!p.sent[PBFT_HEARD], "a peer that reports no record count is not reminded");
 	p.keep = true;
 	states(1, 9);
 	states(0, 8);
-	ok(told(0, 0, 9), "who says less than it did is told");
+	ok(told(0, 0, 9), "a peer that reports fewer records than before is notified");
 	peers_send(&p, PBFT_QUERY_STABLE, 1, 0, PBFT_QUERY_HEARD, &nonce, sizeof(nonce));
-	ok(told(77, 0, 9), "and so is who asks");
+	ok(told(77, 0, 9), "and so is a peer that asks");
 	peers_send(&p, PBFT_QUERY_STABLE, 2, 0, PBFT_QUERY_HEARD, &nonce, sizeof(nonce));
-	ok(told(77, 0, 0), "of whom nothing was heard that as well");
+	ok(told(77, 0, 0), "also if nothing was received from it");
 	peers_stop(&p);
 }
 
@@ -315,10 +315,10 @@ static void test_byzantine(void)
 	states(1000000, 1000000);
 	p.keep = true;
 	states(0, 9);
-	ok(told(0, 0, 1000000), "a view beyond ours is not believed");
+	ok(told(0, 0, 1000000), "a view beyond ours is not accepted");
 	p.keep = false;
 	states(1, 1);
-	ok(!p.sent[PBFT_HEARD], "and who has lied is honest again in the next view");
+	ok(!p.sent[PBFT_HEARD], "and a false count is superseded in the next view");
 	peers_stop(&p);
 }
 
@@ -339,7 +339,7 @@ static u64 question(u64 random)
 static void test_nonce(void)
 {
 	ok(question(77) && question(77) != question(1234567),
-	   "what others answered an earlier life is no answer");
+	   "answers to a query from before the restart do not count");
 	ok(question(U64_MAX), "a question has a nonce, whatever the random bits are");
 }
 

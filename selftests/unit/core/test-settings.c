@@ -33,7 +33,7 @@ static void test(u32 flags, const char *setting, u64 theirs, u64 ours)
 	status(2, flags);
 	ok(pbft_differs(p.core, &d) && !strcmp(d.setting, setting) && d.peer == 2 &&
 	   d.theirs == theirs && d.ours == ours && p.event[PBFT_EV_DIFFERS] == 1,
-	   "another %s is told, once", setting);
+	   "another %s is reported, once", setting);
 	status(2, said(2, 4, 1, 0));
 	ok(!pbft_differs(p.core, &d), "until it is the same");
 }
@@ -45,14 +45,14 @@ int main(void)
 	peers_start(&p, true);		/* K = 2, L = 4, f = 1 */
 	status(2, 0);
 	ok(!pbft_differs(p.core, &d) && !p.event[PBFT_EV_DIFFERS] && pbft_config_of(p.core)->epoch == p.id.epoch,
-	   "an older version says nothing of its settings");
+	   "an older version does not send its settings");
 	test(said(4, 4 * 2, 1, 0), "CheckpointInterval", 4, 2);
 	test(said(2, 8, 1, 0), "Window", 8, 4);
 	test(said(1024, 1024, 1, 0), "CheckpointInterval", 1024, 2);
 	test(said(2, 4, 2, 0), "Faults", 2, 1);
 	test(said(2, 4, 1, 1), "ReadOnly", 1, 0);
 	status(2, said(2, 4, 0, 0));
-	ok(!pbft_differs(p.core, &d), "Faults that are too many to be said are no difference");
+	ok(!pbft_differs(p.core, &d), "a Faults value too large to be sent is not a mismatch");
 	peers_stop(&p);
 	return done_testing();
 }

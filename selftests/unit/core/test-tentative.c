@@ -88,7 +88,7 @@ static void test_kept(void)
 	ok(p.sent[PBFT_REPLY] == 1, "nor told");
 	ok(p.out[PBFT_OUT_SNAPSHOT] == 1 && p.snapshot == 2, "a checkpoint comes after that");
 	peers_request_again(&p, PEERS_CLIENT, 2, 8);
-	ok(p.sent[PBFT_REPLY] == 2 && !p.reply.flags, "who asks again is told that it is final");
+	ok(p.sent[PBFT_REPLY] == 2 && !p.reply.flags, "a retransmission gets the final reply");
 	peers_stop(&p);
 }
 
@@ -142,7 +142,7 @@ static void test_undone(bool answered)
 		execute(1);
 	peers_forget(&p);
 	move(1, &d);
-	ok(p.out[PBFT_OUT_UNDO] == 1 && executed() == 0, "%s: who leaves the view undoes it",
+	ok(p.out[PBFT_OUT_UNDO] == 1 && executed() == 0, "%s: leaving the view undoes it",
 	   answered ? "answered" : "not answered");
 	if (!answered) {
 		ok(!p.out[PBFT_OUT_TENTATIVE], "nothing new before the old one is answered");
@@ -152,7 +152,7 @@ static void test_undone(bool answered)
 	peers_vote(&p, PBFT_PREPARE, 1, 2, 1, &d);
 	peers_vote(&p, PBFT_PREPARE, 3, 2, 1, &d);
 	ok(p.out[PBFT_OUT_TENTATIVE] == 1 && !execute(1) && tentative_reply(1) &&
-	   le64_to_cpu(p.reply.hdr.view) == 2, "prepared again, it is told again, in the new view");
+	   le64_to_cpu(p.reply.hdr.view) == 2, "prepared again, it is answered again in the new view");
 	peers_stop(&p);
 }
 
@@ -239,7 +239,7 @@ static void test_refused(void)
 	prepare(&b);
 	ok(!pbft_executed(p.core, p.now, 1, &r, 1), "an operation out of order");
 	peers_drain(&p);
-	ok(!p.sent[PBFT_REPLY], "nothing is said before it is committed");
+	ok(!p.sent[PBFT_REPLY], "nothing is sent before it is committed");
 	commit(&b);
 	ok(p.sent[PBFT_REPLY] == 1 && p.reply.status == PBFT_ST_OUT_OF_ORDER && !p.reply.flags,
 	   "then it is");

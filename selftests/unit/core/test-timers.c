@@ -227,7 +227,7 @@ static void test_mute_primary(void)
 	u64 t_base = p.cfg.t_base;
 
 	ok(!given_up(false, 3 * t_base), "a new primary has its time, long after the last progress");
-	ok(given_up(true, 3 * t_base), "one that has forgotten, and cannot lead, is not waited for");
+	ok(given_up(true, 3 * t_base), "a non-voting primary is not waited for");
 	ok(!given_up(true, t_base / 2), "but it may remember at once");
 }
 
@@ -244,7 +244,7 @@ static void test_padding(void)
 	done = greedy(done, 16 * p.cfg.t_rejoin);
 	twice = done / (2 * l);
 	ok(twice > 2 && twice < 6,
-	   "whoever goes on asking gets less and less: %u times as much", twice);
+	   "a peer that keeps asking gets less and less: %u times as much", twice);
 	pass(100 * p.cfg.t_rejoin);
 	ok(greedy(done, p.cfg.t_rejoin / 2) == done + 2 * l,
 	   "after a rest as much as at first");
@@ -270,7 +270,7 @@ static void test_slow_application(void)
 	peers_forget(&p);
 	pass(2 * p.cfg.t_base);
 	ok(peers_status(&p).pending_requests == 1 && !p.event[PBFT_EV_VIEW_CHANGE],
-	   "who is busy executing does not blame the primary");
+	   "a replica that is busy executing does not blame the primary");
 	pass(p.cfg.t_max);
 	ok(p.event[PBFT_EV_VIEW_CHANGE] == 1, "but not for ever");
 	peers_stop(&p);

@@ -45,7 +45,7 @@ static void commits(void (*between)(void), const char *what)
 	peers_vote(&p, PBFT_COMMIT, 2, 1, 1, &d);
 	peers_vote(&p, PBFT_COMMIT, 1, 1, 1, &d);
 	peers_batch(&p, PBFT_BATCH, 3, 0, &b, true);
-	ok(p.out[PBFT_OUT_APPLY] == 1, "said again, they do");
+	ok(p.out[PBFT_OUT_APPLY] == 1, "once retransmitted, they do");
 	end();
 }
 
@@ -69,7 +69,7 @@ static void test_endorsed(void)
 	time_passes();
 	peers_endorse(&p, 3, &b);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
-	ok(!p.sent[PBFT_PREPARE], "who vouched for a request long ago vouches for it no more");
+	ok(!p.sent[PBFT_PREPARE], "an old endorsement has expired");
 	peers_endorse(&p, 2, &b);
 	ok(p.sent[PBFT_PREPARE] == 1, "unless it does so again");
 	end();
@@ -124,7 +124,7 @@ static void test_accused(void)
 	new_key(2);
 	peers_nack(&p, 3, 1, &b);
 	peers_request(&p, PEERS_CLIENT, 1, 8);
-	ok(!p.sent[PBFT_ENDORSE], "who accused a client under old keys accuses it no more");
+	ok(!p.sent[PBFT_ENDORSE], "a NACK under old keys has expired");
 	peers_nack(&p, 2, 1, &b);
 	ok(p.sent[PBFT_ENDORSE] == 1, "unless it does so again");
 	end();
@@ -142,7 +142,7 @@ static void test_endorsers(void)
 	new_key(2);
 	peers_endorse(&p, 3, &b);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
-	ok(!p.sent[PBFT_PREPARE], "who vouched for a request under old keys vouches for it no more");
+	ok(!p.sent[PBFT_PREPARE], "an endorsement under old keys has expired");
 	peers_endorse(&p, 2, &b);
 	ok(p.sent[PBFT_PREPARE] == 1, "unless it does so again");
 	end();

@@ -172,7 +172,7 @@ static void test_bind(void)
 {
 	batch(5, "five", true);
 	ok(answered(5, 7) && !pbft_app_bind(app, &backend) && told.bound.seq == 4,
-	   "who binds anew stands before it");
+	   "a new binding starts before it");
 	ok(value_is("four", 4), "with that state");
 	batch(5, "five", true);
 	pbft_store_commit(st);
@@ -242,7 +242,8 @@ static void test_keys(void)
 	pbft_app_tick(app, 0);
 	look_rc = 0;
 	pbft_app_tick(app, 0);
-	ok(on_record(1), "a generation of keys that somebody has chosen is on record, if it can be told later only");
+	ok(on_record(1),
+	   "an externally chosen key generation is recorded, even if it can only be reported later");
 	key_now = 0;
 	ok(!pbft_app_bind(app, &backend) && key_now == 1, "and restored");
 	key_now = 2;
@@ -285,7 +286,7 @@ static void test_wait_limits(void)
 	pbft_wait_recv(&w, &b, 1000, &for_ever, sizeof(for_ever));
 	ok(pbft_wait_deadline(&w) == 1100, "a peer is waited for a third of Timeout at most");
 	ok(!pbft_wait_checkpointed(&w, &b, 8, &root) && !told.checkpointed &&
-	   !pbft_wait_end(&w, &b) && told.checkpointed == 8, "checkpoints are told afterwards");
+	   !pbft_wait_end(&w, &b) && told.checkpointed == 8, "checkpoints are reported afterwards");
 	pbft_wait_recv(&w, &b, 2499, &for_ever, sizeof(for_ever));
 	ok(pbft_wait_deadline(&w) == U64_MAX, "each of three replicas waits for a fifteenth of the time");
 	pbft_wait_recv(&w, &b, 2500, &for_ever, sizeof(for_ever));

@@ -61,7 +61,7 @@ static void test_rules(void)
 	pbft_cache_moved(cache, 1, &nothing);
 	keep(100, 6, 1, 9, 10);
 	ok(!has(100, 1), "a batch that is answered a second time ends all results");
-	ok(has(100, 6) && !has(101, 6), "and each client asks the daemon anew");
+	ok(has(100, 6) && !has(101, 6), "and each client's read goes to the daemon again");
 	pbft_cache_moved(cache, 2, NULL);
 	keep(100, 7, 2, 9, 10);
 	ok(!has(100, 6), "so does a batch that names no topics");
@@ -82,11 +82,12 @@ static void test_room(void)
 		keep(100, op, 0, 0, most);
 		has(100, 0);
 	}
-	ok(has(100, 0) && !has(100, 1) && has(100, count - 1), "what was not used for longest makes room");
+	ok(has(100, 0) && !has(100, 1) && has(100, count - 1),
+	   "the least recently used entry is evicted");
 	for (u32 op = 0; op < count; op++)
 		kept += has(100, op);
 	ok(kept * most <= PBFT_CACHE_BYTES && kept * most > PBFT_CACHE_BYTES / 10 * 9,
-	   "it takes its room, and no more");
+	   "it stays within its size");
 }
 
 /* ---- behind the application ------------------------------------------------------------- */

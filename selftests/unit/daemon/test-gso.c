@@ -49,7 +49,7 @@ int main(void)
 	add(5, 100);
 	ok(!sends, "datagrams of one size wait");
 	add(1, 99);
-	ok(sends == PEERS, "a shorter one ends their train");
+	ok(sends == PEERS, "a shorter one ends their GSO batch");
 	for (u32 i = 0; i < ARRAY_SIZE(sizes) * ARRAY_SIZE(sizes); i++) {
 		add(PBFT_GSO_MAX + 1, sizes[i / ARRAY_SIZE(sizes)]);
 		add(2, sizes[i % ARRAY_SIZE(sizes)]);
@@ -57,7 +57,7 @@ int main(void)
 	add(2, 100);
 	pbft_gso_flush(&gso_queue);
 	ok(!memcmp(went, came, sizeof(went)), "any size may follow any other");
-	ok(longest == PBFT_GSO_MAX, "no train is too long");
+	ok(longest == PBFT_GSO_MAX, "no GSO batch is too long");
 	add(1, 100);
 	ok(!memcmp(went, came, sizeof(went)), "nothing waits after the turn");
 	return done_testing();

@@ -110,7 +110,8 @@ static void lowering(void)
 	ok(promised > st->head.seq + pbft_logged_lead(1024), "so that LOGGED answers stay true");
 	while (st->head.seq < promised - 1)
 		vote(0, 1000);
-	ok(stores(100, 5000) && limit() == 2000, "it falls just after the last promised batch");
+	ok(stores(100, 5000) && limit() == 2000,
+	   "it falls just after the last batch with reported capacity");
 	ok(!stores(100, 5001) && stores(100, 4000), "a store above its limit can only shrink");
 	vote(1, 1000);
 	ok(vote(0, 2000) == 2000 && limit_much_later() == 2000, "a pending decrease can be revoked");

@@ -292,7 +292,7 @@ static void test_killed(void)
 	start(3, false, NULL);
 	ok(caught_up(3, 0, 60000 * MS), "it restarts with its database and catches up");
 
-	ok(WIFEXITED(stop(2, SIGTERM)), "another one is told to stop");
+	ok(WIFEXITED(stop(2, SIGTERM)), "another one is signalled to stop");
 	if (rename(path_of("db", 2), path_of("gone", 2)))
 		diag("cannot move the database");
 	ok(put_many(1000, 300, 1000), "work goes on");
@@ -331,7 +331,7 @@ static void test_end(void)
 		int status = stop(i, SIGTERM);
 
 		ok(WIFEXITED(status) && !WEXITSTATUS(status),
-		   "replica %u stops when told to", i);
+		   "replica %u stops on a signal", i);
 	}
 	for (i = 0; i < N; i++) {
 		dump(i, text[i], sizeof(text[i]));
@@ -524,7 +524,7 @@ static void test_status_lost(void)
 		usleep(10000);
 	usleep(600000);		/* two more attempts */
 	stop(0, SIGTERM);
-	ok(said(0, words) == 1, "a status file that cannot be written is told of once");
+	ok(said(0, words) == 1, "a status file that cannot be written is logged once");
 }
 
 static void start_with_journal(u32 i)
@@ -590,7 +590,7 @@ static void test_all_killed(void)
 		;
 	ok(i == 400, "and all that was acknowledged is there");
 	for (i = 0; i < N; i++)
-		ok(WIFEXITED(stop(i, SIGTERM)), "replica %u stops when told to", i);
+		ok(WIFEXITED(stop(i, SIGTERM)), "replica %u stops on a signal", i);
 }
 
 int main(int argc, char **argv)

@@ -173,7 +173,7 @@ static void begin_anew(const char *name)
 	pbft_store_close(me);
 	me = test_store(name_of("me"), 0);
 	if (me->n_snapshots != 1 || !me->snapshots[0]->view.past)
-		bail("there is no copy of the earlier run");
+		bail("there is no snapshot of the earlier run");
 	link_up();
 }
 
@@ -310,7 +310,7 @@ static void test_earlier_run(void)
 	u32 skip = 0;
 	u64 txn;
 
-	begin_anew("a copy of an earlier run");
+	begin_anew("a snapshot of an earlier run");
 	txn = last_txn();
 	ok(run() && came_to(0, 0) && last_txn() == txn, "a sound database is found so");
 	copy = me->snapshots[0];
@@ -497,7 +497,7 @@ static void test_restart(void)
 	for (i = 0; i < me->n_snapshots && i < 2; i++)
 		for (page = 0; page < PBFT_TREE_PAGES; page++)
 			bad[i] += !!pbft_scrub_page(me, me->snapshots[i], page, &bytes);
-	ok(me->n_snapshots == 2 && !bad[1], "the copy made since is sound in another process");
+	ok(me->n_snapshots == 2 && !bad[1], "the snapshot made since is intact in another process");
 	ok(bad[0] < found / 2, "the one before, but for what was written over: %u of %u",
 	   bad[0], found);
 }
@@ -548,7 +548,7 @@ static void test_peers(void)
 		bail("%s", me->err);
 	run_while(400000 * MS);
 	ok(report()->state == PBFT_RECOVERY_GIVEN_UP && !report()->checked,
-	   "without a certified copy there is nothing to compare with");
+	   "without a certified snapshot there is nothing to compare with");
 }
 
 /* ---- the schedule ----------------------------------------------------------------- */
@@ -640,7 +640,7 @@ static void test_schedule(void)
 	at(t + 115000 * MS);
 	ok(report()->state == PBFT_RECOVERY_RUNNING, "what somebody asked for goes on");
 	pbft_recovery_restart(rec, now);
-	ok(!report()->scheduled && rotations == 3, "begun anew, it stays what it is");
+	ok(!report()->scheduled && rotations == 3, "after a restart it is unchanged");
 }
 
 static void test_idle(void)

@@ -68,7 +68,7 @@ static void test_byzantine(struct pbft_store *src)
 		mischief[1] = mischief[2] = mischief[3] = FALSE_PAGE;
 		ok(!fetch(src, st, 20000 * MS) && st->head.seq == 0 &&
 		   installed_seq == 0,
-		   "nothing is installed while every peer lies");
+		   "nothing is installed while every peer sends false data");
 		mischief[3] = 0;
 		while (step())
 			;

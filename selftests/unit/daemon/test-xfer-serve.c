@@ -86,7 +86,7 @@ static void test_flood(struct pbft_store *src)
 	network(src, src);
 	f = flood(src, 1, 900);
 	ok(f.encoded > 200 && f.encoded <= 510,
-	   "who always wants another page does not get all of our time: %u ms", f.encoded);
+	   "a peer that keeps requesting pages does not get all of our time: %u ms", f.encoded);
 	f = flood(src, 1, 1);
 	ok(f.answers > 9900, "but many pieces of one: %u", f.answers);
 	f = flood(src, 2, 20);
@@ -141,7 +141,7 @@ static u32 lent_for(const char *name, u64 pause, u32 values)
 
 static void test_loans(void)
 {
-	ok(lent_for("x-wanted", MS, 1) == 50, "a copy stays while a peer fetches it");
+	ok(lent_for("x-wanted", MS, 1) == 50, "a snapshot stays while a peer fetches it");
 	ok(lent_for("x-idle", 4000 * MS, 1) == 2, "but not when that has stopped");
 	ok(lent_for("x-long", 2000 * MS, 1) == 33, "nor beyond a minute");
 	ok(lent_for("x-dear", MS, 100) < 20, "nor while the file grows too much");

@@ -241,7 +241,7 @@ static void test_delta(void)
 	network(src, st);
 	mischief[2] = FALSE_PAGE;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
-	   "300 of its values change: the state arrives, liar or not");
+	   "300 of its values change: the state arrives despite a Byzantine peer");
 	tell("delta");
 	s = pbft_xfer_stats(peers[0].x);
 	ok(s->indexes > 200 && s->bytes < 200 * 1500 * 2 &&
@@ -289,7 +289,7 @@ static void test_busy(void)
 		shown += !installed_seq && pbft_xfer_progress(peers[0].x, &p) && p.seq == src->head.seq;
 	}
 	ok(installed_seq && round > 10, "states arrive though the target moves %u times", round);
-	ok(shown, "the progress is told as that towards the newest target");
+	ok(shown, "the progress is reported relative to the newest target");
 	ok(waits == 3, "they keep coming too late, so the peers are asked to wait");
 	for (i = 0; i < 60000 && step(); i++)
 		;

@@ -199,7 +199,7 @@ static void test_crashes(u32 records)
 			fill_window(view);
 		last_view = view;
 	}
-	ok(failed == CRASH, "the power fails while everything is said again");
+	ok(failed == CRASH, "the power fails during a compaction");
 	for (times = 0, err = CRASH; err == CRASH && times < 5; times++) {
 		crash_in = 1;
 		crash_after = records;
@@ -207,7 +207,7 @@ static void test_crashes(u32 records)
 	}
 	crash_in = 0;
 	err = goes_on();
-	ok(!err, "again and again, %s: in the end there is room for it: %d",
+	ok(!err, "again and again, %s: in the end the compaction fits: %d",
 	   records ? "half way" : "at the end", err);
 	ok(!goes_on(), "and so there is the next time");
 	pbft_output_queue_exit(&outq);
@@ -246,9 +246,9 @@ static void test_old_go_first(void)
 		abort();
 	err = say(&j, 40, false) ?: pbft_journal_mark(&j) ?: say(&j, 20, true);
 	ok(!err && j.end - j.start == 60ull * PBFT_JOURNAL_BLOCK && !j.stats.compactions,
-	   "everything is said again, and the ring is nearly full");
+	   "a compaction leaves the ring nearly full");
 	err = say(&j, 20, false);
-	ok(!err && j.stats.compactions == 1, "what is new has room: %d", err);
+	ok(!err && j.stats.compactions == 1, "new records still fit: %d", err);
 	pbft_journal_close(&j);
 	free(medium);
 }

@@ -82,7 +82,7 @@ static int open_and_read(struct life *l)
 	if (!err)
 		err = pbft_journal_replay(&l->j, journals_replayed, &t, &why);
 	if (err && !why)
-		diag("error %d without a sentence", err);
+		diag("error %d without a message", err);
 	return err && !why ? -ENOMSG : err;
 }
 
@@ -155,7 +155,7 @@ static void test_each_call(enum file_io_loss how)
 			diag("... when call %u fails", k);
 	}
 	ok(!err && good == k - 1 && k > 30,
-	   "each of %u calls fails, and of what was not synced %s is lost: promises are kept",
+	   "each of %u calls fails, and of what was not synced %s is lost: durable records survive",
 	   k - 2, losses[how]);
 }
 
@@ -188,7 +188,7 @@ static void test_replayed_is_durable(void)
 		pbft_journal_close(&j);
 	}
 	ok(!err && good == resumed && resumed > 30,
-	   "after %u of %u failures a replica resumes: what it was told outlives the power",
+	   "after %u of %u failures a replica resumes: replayed records survive a power cut",
 	   resumed, k - 2);
 }
 
@@ -269,7 +269,7 @@ static void test_reset(enum file_io_loss how, bool first)
 		good += knows();
 	}
 	ok(!err && good == k - 1 && k > 10,
-	   "a damaged one begun anew, each of %u calls fails, %s lost: it knows that it forgot",
+	   "a damaged one is reset, each of %u calls fails, %s lost: the loss stays recorded",
 	   k - 2, losses[how]);
 }
 

@@ -109,12 +109,12 @@ static void test_count(bool async)
 	medium[SUPER_DIGEST]++;
 	medium[PBFT_JOURNAL_BLOCK + SUPER_DIGEST]++;
 	rc = up(async, &why);
-	ok(!rc && d.damage, "a damaged journal is begun anew: %s", d.damage);
+	ok(!rc && d.damage, "a damaged journal is reset: %s", d.damage);
 	said = p.core->records;
 	pbft_durable_close(&d);
 	up(async, &why);
 	/* In mode async there is one more record, which notes that votes may be missing. */
-	ok(p.core->records == said + async, "%llu records were told, %llu come back",
+	ok(p.core->records == said + async, "%llu records were announced, %llu come back",
 	   (unsigned long long)said, (unsigned long long)p.core->records);
 	pbft_durable_close(&d);
 }
@@ -199,9 +199,9 @@ static void test_failures(void)
 	test_failure(-EPERM, false, "could not be written");
 	test_failure(-EIO, true, "could not be made durable");
 	ok(strstr(pbft_durable_failure(&well, -ENOSPC), "a larger one is needed"),
-	   "the medium is well, and the journal full");
+	   "the disk works, but the journal is full");
 	ok(strstr(pbft_durable_failure(&well, -EINVAL), "a record could not be written"),
-	   "the medium is well, and the record is not");
+	   "the disk works, but the record is invalid");
 }
 
 /* Queue more than the core may output during one flush. */
@@ -232,7 +232,7 @@ static void test_no_memory(void)
 	alloc_fail(1);
 	rc = pbft_durable_start(&d, p.core, &why);
 	alloc_fail(0);
-	ok(rc == -ENOMEM && strstr(why, "no memory"), "no room for what waits: %s", why);
+	ok(rc == -ENOMEM && strstr(why, "no memory"), "no memory for the queue: %s", why);
 	pbft_durable_close(&d);
 }
 

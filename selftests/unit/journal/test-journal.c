@@ -40,16 +40,16 @@ static void test_new(void)
 
 	file_io_blank();
 	ok(journals_open(&j, NULL) == -ENODATA,
-	   "a blank medium is no journal unless one is to be made");
+	   "a blank disk is not a journal unless one is to be created");
 	pbft_journal_close(&j);
 	journals_begin(&j);
 	ok(journals_holds(&j, 0, 0, 0), "a new journal is empty");
 	pbft_journal_close(&j);
 	refused(JOURNALS_SELF + 1, SIZE, -EXDEV, "another replica's is refused");
-	refused(JOURNALS_SELF, SIZE / 2, -EBADMSG, "one larger than its medium is refused");
-	refused(JOURNALS_SELF, 2 * BLOCK, -ENOSPC, "a tiny medium is refused");
+	refused(JOURNALS_SELF, SIZE / 2, -EBADMSG, "one larger than its disk is refused");
+	refused(JOURNALS_SELF, 2 * BLOCK, -ENOSPC, "a tiny disk is refused");
 	refused_for(JOURNALS_SELF, 2 * SIZE, 2 * SIZE, -ENOSPC,
-		    "one made for a smaller window is refused, though its medium has grown");
+		    "one made for a smaller window is refused, though its disk has grown");
 	medium.data[JOURNALS_SUPER_VERSION] = 77;
 	medium.data[BLOCK + JOURNALS_SUPER_VERSION] = 77;
 	journals_sign_super(0);
@@ -106,7 +106,7 @@ static void test_peek(void)
 
 	seen_self = 77;
 	file_io_blank();
-	peek(-ENODATA, "a look at a blank medium");
+	peek(-ENODATA, "inspecting a blank disk");
 	journals_begin(&j);
 	pbft_journal_close(&j);
 	medium.fail_at = 1;
@@ -119,14 +119,15 @@ static void test_peek(void)
 	peek(-EBADMSG, "at a cluster of 65");
 	set_n(JOURNALS_SELF);
 	peek(-EBADMSG, "at replica 1 of 1");
-	ok(seen_self == 77 && !seen.n && !seen.cluster, "nothing is told in all these cases");
+	ok(seen_self == 77 && !seen.n && !seen.cluster,
+	   "nothing is replayed in any of these cases");
 	set_n(PBFT_N_MAX);
 	peek(0, "64 replicas can be");
 	set_n(journals_id.n);
 	medium.data[JOURNALS_SUPER_N]++;
 	peek(0, "one superblock is damaged");
 	ok(seen.cluster == journals_id.cluster && seen.epoch == journals_id.epoch &&
-	   seen.n == journals_id.n && seen_self == JOURNALS_SELF, "... and it is told whose it is");
+	   seen.n == journals_id.n && seen_self == JOURNALS_SELF, "... and its owner is reported");
 	medium.data[BLOCK + JOURNALS_SUPER_N]++;
 	peek(-EBADMSG, "both are");
 }
@@ -312,7 +313,7 @@ static void test_lost(void)
 	   "a durable frame that is damaged is missed, if another follows");
 	ok(!pbft_journal_reset(&j, journals_nonce[1]) && journals_holds(&j, 0, 0, 0) &&
 	   j.replayed == 1,
-	   "made anew, it says that it has forgotten");
+	   "after a reset it records that votes were lost");
 	journals_append_sync(&j, 0, 3);
 	ok(journals_holds(&j, 0, 3, 0), "the old journal's frames further on are not its own");
 	pbft_journal_close(&j);
@@ -363,7 +364,7 @@ static void test_full(void)
 	pbft_journal_close(&j);
 	journals_begin(&j);
 	medium.fail_write_at = 4;
-	ok(journals_append_sync(&j, 0, 5) == -EIO, "what the medium says is passed on");
+	ok(journals_append_sync(&j, 0, 5) == -EIO, "the disk's error is passed on");
 	file_io_heal();
 	ok(journals_holds(&j, 0, 3, 0), "... and what was before it stands");
 	pbft_journal_close(&j);
@@ -395,11 +396,11 @@ static void test_refused_record(void)
 	journals_begin(&j);
 	journals_append_sync(&j, 0, 5);
 	pbft_journal_close(&j);
-	ends(-EILSEQ, 2, "who reads may refuse a record");
+	ends(-EILSEQ, 2, "the reader may refuse a record");
 	/* This changes the digest chain, which is harmless because the frame is the last one. */
 	medium.data[RING + JOURNALS_FRAME_RECORDS + FIELD(code)] = PBFT_REC_MAX;
 	journals_sign_frame(RING);
-	ends(-EBADMSG, 0, "a whole frame with a record that is none");
+	ends(-EBADMSG, 0, "an intact frame with an invalid record");
 }
 
 /* The last frame claims to extend beyond the end of the ring. */
@@ -417,7 +418,7 @@ static void test_beyond_end(void)
 	   "a ring is full to its last block");
 	memcpy(medium.data + RING + at + JOURNALS_FRAME_LEN, &len, sizeof(len));
 	ok(journals_holds(&j, 0, i, 0) && j.end == at,
-	   "a frame there which would cross its end is none");
+	   "a frame there that would cross its end is invalid");
 	pbft_journal_close(&j);
 }
 

@@ -74,7 +74,8 @@ int main(void)
 {
 	test_own_file();
 	all_well();
-	ok(replica_reports(NULL, NULL) && client_reports(NULL), "nothing is said of a healthy cluster");
+	ok(replica_reports(NULL, NULL) && client_reports(NULL),
+	   "nothing is reported for a healthy cluster");
 	s.seen[1].report.refused = cpu_to_le64(1);
 	s.seen[1].is.clock_ahead = INT64_MIN;
 	ok(replica_reports(NULL, NULL), "one replica cannot call our keys or our clock wrong");
@@ -89,9 +90,11 @@ int main(void)
 
 	all_well();
 	s.seen[3].is.refused = PBFT_DROP_KEY;
-	ok(replica_reports(NULL, NULL), "a forgery in the name of one that is heard is no reason");
+	ok(replica_reports(NULL, NULL),
+	   "a forgery in the name of a reachable replica is not a diagnosis");
 	s.seen[0].report.heard[3] = cpu_to_le32(60000);
-	ok(replica_reports(NULL, "old generation"), "one that is not heard for its old keys is named");
+	ok(replica_reports(NULL, "old generation"),
+	   "a replica that is rejected for its old keys is named");
 
 	all_well();
 	s.seen[2].report.setting[PBFT_SET_WINDOW] = cpu_to_le64(32);
@@ -103,6 +106,6 @@ int main(void)
 	s.seen[1].report.flags = cpu_to_le16(PBFT_RPF_STOPPED);
 	s.seen[2].report.flags = cpu_to_le16(PBFT_RPF_VOTES);
 	ok(client_reports("stopped replica 1") && client_reports("no daemon serves replica 2"),
-	   "a client names who has stopped, and who has no daemon");
+	   "a client names the stopped replica, and the one without a daemon");
 	return done_testing();
 }

@@ -74,8 +74,8 @@ static void test_encoder_limits(void)
 		       value, PBFT_KV_VALUE_MAX) == -EMSGSIZE,
 	   "a CAS of two of the largest values does not");
 	ok(pbft_kv_put(small, sizeof(small), key, 1, value, 10) == -EMSGSIZE,
-	   "the room given is respected");
-	ok(pbft_kv_put(small, 0, key, 1, NULL, 0) == -EMSGSIZE, "even no room");
+	   "the buffer size is respected");
+	ok(pbft_kv_put(small, 0, key, 1, NULL, 0) == -EMSGSIZE, "even a size of zero");
 	ok(pbft_kv_echo(big, sizeof(big), PBFT_KV_ECHO_MAX + 1, 0) == -EINVAL &&
 	   pbft_kv_echo(big, sizeof(big), 0, PBFT_KV_ECHO_MAX + 1) == -EINVAL,
 	   "ECHO has limits both ways");

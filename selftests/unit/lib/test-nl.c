@@ -75,7 +75,7 @@ static void test_older(void)
 {
 	u32 all;
 
-	ok(!set(PBFT_A_MAX) && asked == 1, "a module that knows everything is told everything");
+	ok(!set(PBFT_A_MAX) && asked == 1, "a current module is sent all attributes");
 	all = taken - 3;
 	ok(!set(PBFT_A_TURN) && taken == all + 1, "one without fault models and weights, but for them");
 	cluster.cfg.weight[3] = 2;

@@ -55,7 +55,7 @@ static void test_encodings(void)
 	   "UTF-32 is named");
 	ok(refused(UTF8("a\0b\0\t\0c\0\n\0"), "without a byte-order mark") &&
 	   refused(UTF8("\0a\0b\0\t\0c\0\n"), "without a byte-order mark"),
-	   "so is UTF-16 that does not say what it is");
+	   "so is UTF-16 without a byte-order mark");
 	ok(becomes(UTF8("k\t\1\0\2\0\3\0\4\0\5\0\n\n"), "k\t\1\0\2\0\3\0\4\0\5\0\n\n", 14) &&
 	   becomes(UTF8("key\0\tvalue\0\n"), "key\0\tvalue\0\n", 12),
 	   "records with NULs in them are not UTF-16");

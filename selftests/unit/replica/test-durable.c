@@ -364,7 +364,7 @@ static void test_crash_of_all(void)
 		crash(i);
 	/* A boot script passes genesis at every start. */
 	ok(start_all(PBFT_JOURNAL_SYNC, true), "all crash in mid-load and start again");
-	ok(none_forgot(), "none has forgotten");
+	ok(none_forgot(), "none has lost its votes");
 	ok(status(0).view == view && status(3).view == view, "all in the same view");
 	ok(journal(2).replayed && !(journal(2).flags & PBFT_JF_DAMAGED),
 	   "records were replayed");
@@ -417,7 +417,7 @@ static void test_torn(void)
 	/* Make it look like a frame that a power cut has torn before it became durable. */
 	ok(overwrite(3, at + 64, 0xa5, 16), "and its last frame is not whole");
 	ok(start(3, false), "it starts");
-	ok(!nodes[3].forgot, "and has not forgotten");
+	ok(!nodes[3].forgot, "and has kept its votes");
 	ok(load(100) && finish_load(), "work goes on");
 }
 
@@ -427,9 +427,9 @@ static void test_damaged(void)
 	crash(2);
 	ok(overwrite(2, RING_AT + 3 * PBFT_JOURNAL_BLOCK, 0xa5, 4 * PBFT_JOURNAL_BLOCK),
 	   "and loses records that were durable");
-	ok(start(2, true), "it starts, told that it is new");
+	ok(start(2, true), "it starts with genesis");
 	ok(journal(2).flags & PBFT_JF_DAMAGED, "it knows that its journal is damaged");
-	ok(nodes[2].forgot, "and that it has forgotten");
+	ok(nodes[2].forgot, "and that it has lost its votes");
 	ok(load(500) && run(none_forgot), "it gets back to voting while work goes on");
 	ok(finish_load(), "and all states are equal");
 	crash(2);
@@ -437,7 +437,7 @@ static void test_damaged(void)
 	crash(1);
 	ok(overwrite(1, 64, 0xa5, 16) && overwrite(1, PBFT_JOURNAL_BLOCK + 64, 0xa5, 16),
 	   "another loses both superblocks");
-	ok(start(1, true) && nodes[1].forgot, "it has forgotten as well");
+	ok(start(1, true) && nodes[1].forgot, "it has lost its votes as well");
 	ok(load(500) && run(none_forgot) && finish_load(), "and recovers");
 	end();
 }
@@ -483,8 +483,8 @@ static void test_old_copy(void)
 	ok(run(is_there), "some heartbeats");
 	crash(3);
 	ok(!rename(kept, path_of(3)) && start(3, false) && !nodes[3].forgot,
-	   "the copy takes its place, and looks whole");
-	ok(run(is_old) && nodes[3].forgot, "the others tell that it is old");
+	   "the copy replaces it, and looks intact");
+	ok(run(is_old) && nodes[3].forgot, "the peers detect the rollback");
 	ok(load(500) && run(none_forgot), "its replica gets back to voting while work goes on");
 	ok(finish_load(), "and all states are equal");
 	crash(3);
@@ -503,7 +503,7 @@ static void test_async(void)
 		if (!down(i))
 			ok(false, "replica %u goes down", i);
 	ok(start_all(PBFT_JOURNAL_ASYNC, false) && none_forgot(),
-	   "after a restart in good order none has forgotten");
+	   "after an orderly restart none has lost its votes");
 	ok(load(100) && finish_load(), "work goes on");
 	crash(3);
 	ok(start(3, false) && nodes[3].forgot, "after a crash a replica has");
@@ -562,7 +562,7 @@ static void test_undo(void)
 	ok(fd >= 0 && !pbft_journal_file_undo(path_of(9), was) && !size_of(path_of(9)),
 	   "a file that was empty is again");
 	fd = pbft_journal_file_open(path_of(9), 1ull << 62, &was, err, sizeof(err));
-	ok(fd < 0 && !size_of(path_of(9)), "also if there is no room: %s", err);
+	ok(fd < 0 && !size_of(path_of(9)), "also if there is no space: %s", err);
 	unlink(path_of(9));
 }
 
@@ -606,7 +606,7 @@ static void test_use(void)
 	ok(pbft_journal_file_open(path_of(0), PBFT_JOURNAL_MIN, &was, err, sizeof(err)) == -EBUSY,
 	   "a journal serves one replica: %s", err);
 	ok(!pbft_journal_file_undo(path_of(0), was) && size_of(path_of(0)) == PBFT_JOURNAL_MIN,
-	   "who was refused it leaves it alone");
+	   "a replica that was refused it leaves it alone");
 	ok(pbft_journal_file_look(path_of(0), err, sizeof(err)) == -EBUSY,
 	   "nor can one read it meanwhile: %s", err);
 	ok(pbft_journal_file_open(path_of(9), 4096, &was, err, sizeof(err)) == -EINVAL,
@@ -635,7 +635,7 @@ static void test_next_epoch(void)
 	   !pbft_journal_file_fits(path_of(0), &cfg, err, sizeof(err)), "a journal in use is asked");
 	cfg.epoch++;
 	ok(pbft_journal_file_begin(path_of(0), &cfg, NULL, NULL, false, err, sizeof(err)) == -EBUSY,
-	   "but not begun anew");
+	   "but it is not reset");
 	cfg.l = 256;
 	ok(pbft_journal_file_fits(path_of(0), &cfg, err, sizeof(err)) == -ENOSPC, "%s", err);
 	cfg.l = 16;

@@ -292,7 +292,7 @@ static void test_agreement(void)
 	ok(run(stable_in_view_0, 120000 * MS), "in view 0, with a stable checkpoint");
 	ok(pbft_replica_counters(nodes[1].r)->tentative &&
 	   !pbft_replica_counters(nodes[0].r)->tentative,
-	   "who can undo executes before it is committed");
+	   "replicas that can undo execute before the commit");
 }
 
 static void test_peer_data(void)
@@ -401,7 +401,7 @@ static void test_dead_primary(void)
 	ok(submit(100, 100, 120000 * MS), "the primary dies: work goes on");
 	ok(run(view_moved, 120000 * MS), "in another view");
 	ok(run(all_even, 120000 * MS), "the three others agree");
-	ok(start(0, false), "it comes back, having forgotten everything");
+	ok(start(0, false), "it comes back without any state");
 	ok(submit(300, 100, 120000 * MS), "work goes on");
 	ok(run(recovered, 120000 * MS),
 	   "it catches up, and votes again when that is safe");
@@ -449,7 +449,7 @@ static void test_hmac(void)
 	kill_replica(3);
 	strcpy(tc.cluster.mac, PBFT_MAC_DEFAULT);
 	ok(start(3, false) && run(heard_wrong_macs, 60000 * MS),
-	   "one with another MAC hears nobody");
+	   "one with another MAC accepts no peer");
 	ok(submit(20, 100, 60000 * MS), "and is not missed");
 	stop_all();
 }

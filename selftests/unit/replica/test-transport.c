@@ -375,7 +375,7 @@ static void test_old_kernel(void)
 	old_kernel = true;
 	ok(start(true) && load(OPS, true), "the same on a kernel that knows neither option");
 	ok(!stats().gso && !stats().gro && !replica_stats(0).gso && !replica_stats(0).gro,
-	   "and it is told");
+	   "and it is notified");
 	old_kernel = false;
 	stop();
 }
@@ -520,7 +520,7 @@ static void test_same_id(void)
 	submit(&users[1], 8);
 	settle(&users[1], other);
 	ok(users[1].failed == 2 && users[1].last_err == -ESTALE,
-	   "the session before it is told that it is over");
+	   "the previous session is notified that it has ended");
 	submit(&twin, 8);
 	settle(&twin, other);
 	ok(twin.right == 2, "which does not disturb the newer one");

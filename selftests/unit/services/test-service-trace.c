@@ -153,7 +153,8 @@ int main(void)
 	for (i = 1; i < 100; i++)
 		pbft_trace_tick(&trace, i * 1000000000ull);
 	log = logged();
-	ok(!log[0] && pbft_trace_deadline(&trace) == U64_MAX, "who has forgotten them is not asked for ever: %s", log);
+	ok(!log[0] && pbft_trace_deadline(&trace) == U64_MAX,
+	   "a peer that has discarded them is not asked for ever: %s", log);
 	free(ours.traces);
 	free(theirs.traces);
 	return done_testing();

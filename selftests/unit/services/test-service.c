@@ -121,7 +121,7 @@ static void test_limits(void)
 	   "what is just not too large is not refused");
 	st->limit = st->used;
 	ok(run("del b;put b 12;put other 1", 3, "there is no room") && run("get b", 0, "+3") &&
-	   run("put b 4;put b 3", 0, ""), "without room, too");
+	   run("put b 4;put b 3", 0, ""), "in a full store, too");
 	st->limit = 1u << 22;
 	ok(!pbft_store_commit(st) && !pbft_store_verify(st), "the database verifies: %s", st->err);
 }
@@ -262,7 +262,7 @@ static void test_skip(void)
 	ok(st->head.seq == seq - 1 && !batch(true, ops, 4) && !pbft_store_take_back(st) &&
 	   !batch(false, ops, 4) && result_is(2, 3, "the operation was skipped") &&
 	   !pbft_store_root(st, &again) && pbft_digest_eq(&root, &again),
-	   "also by who was not told to, after a crash and after taking it back: %s", st->err);
+	   "also without the option, after a crash and after an undo: %s", st->err);
 	ok(run("abort;put s 4", 3, "") == false && strstr(st->err, "operation 1 of batch"), "the next one is not");
 	pbft_store_close(st);
 	pbft_service_exec_stop(service);

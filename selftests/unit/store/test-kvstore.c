@@ -61,7 +61,7 @@ static void test_operations(void)
 	ok(is(s, d, n, "\0\3\0\0\0one", 8), "GET of what was put");
 	s = run(100, 1, 4, op,
 		pbft_kv_cas(op, 512, "a", 1, "two", 3, true, "x", 1), &d, &n);
-	ok(is(s, d, n, "\2\1\3\0\0\0one", 9), "CAS refused tells the value");
+	ok(is(s, d, n, "\2\1\3\0\0\0one", 9), "a refused CAS returns the value");
 	s = run(100, 1, 5, op,
 		pbft_kv_cas(op, 512, "a", 1, "one", 3, true, "two", 3), &d, &n);
 	ok(is(s, d, n, "\0", 1), "CAS with the right old value");
@@ -208,7 +208,7 @@ static void test_determinism(void)
 	b = test_store("b", 1);
 	ok(b->head.seq == 90, "after a restart the head is the committed one");
 	ok(!pbft_store_root(b, &before) && !pbft_digest_eq(&before, &rb),
-	   "the digest can be told between checkpoints");
+	   "the digest can be computed between checkpoints");
 	test_fill(b, 100, 50);
 	ok(!pbft_store_checkpoint(a, &ra) && !pbft_store_checkpoint(b, &rb) &&
 	   pbft_digest_eq(&ra, &rb),

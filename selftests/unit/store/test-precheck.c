@@ -96,21 +96,21 @@ int main(void)
 	ok(check("bad", 0, err) == -EIO && strstr(err, "damaged"), "a damaged one: %s", err);
 	signal(SIGCHLD, SIG_IGN);
 	ok(!check("good", 0, err) && check("bad", 0, err) == -EIO,
-	   "the same where whoever started us ignores the end of children");
+	   "the same if our parent ignores SIGCHLD");
 	signal(SIGCHLD, SIG_DFL);
 
 	child_signal = SIGKILL;
 	ok(check("good", 0, err) == -ECHILD && !strstr(err, "damaged"),
-	   "who looks is killed: nothing is said of the database: %s", err);
+	   "the checker is killed: the database is not called damaged: %s", err);
 	child_signal = SIGBUS;
 	ok(check("good", 0, err) == -EIO && strstr(err, "damaged"),
-	   "who looks dies of what it reads: %s", err);
+	   "the checker crashes on what it reads: %s", err);
 	child_signal = 0;
 
 	child_waits = true;
 	if (pipe(fds) || write(fds[1], "", 1) != 1)
 		diag("no pipe");
-	ok(check("good", fds[0], err) == -EINTR, "told to stop: it does not wait for the end");
+	ok(check("good", fds[0], err) == -EINTR, "on a stop request it does not wait for the end");
 	ok(waitpid(-1, NULL, WNOHANG) < 0 && errno == ECHILD, "and leaves no process behind");
 	child_waits = false;
 

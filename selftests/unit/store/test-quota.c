@@ -56,7 +56,7 @@ static void test_promise(void)
 	st->head.seq = 10;
 	st->limit = 5000;
 	st->used = 2001;
-	ok(pbft_store_room_until(st, 1000) == 12, "room is promised for whole batches");
+	ok(pbft_store_room_until(st, 1000) == 12, "capacity is reported in whole batches");
 	ok(!pbft_store_room_until(st, 0), "not to a module that does not ask");
 	st->used = 5001;
 	ok(!pbft_store_room_until(st, 1000), "nor beyond the limit");
@@ -89,7 +89,7 @@ int main(void)
 	ok(limit(8, 100, 50, 0) == 50, "a silent voter counts as the one that allows least");
 	st->used = 5000;
 	pbft_announce_installed(&room);
-	ok(st->limit >= 5000, "a state that is larger came from others: they have more room");
+	ok(st->limit >= 5000, "a larger state was fetched, so the others have a higher limit");
 	ok(!pbft_announce_recv(&room, 1, &h, sizeof(h)) && !pbft_announce_recv(&room, 1, &h, 3),
 	   "other messages are not its business");
 	test_promise();

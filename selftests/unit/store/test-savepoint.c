@@ -147,7 +147,7 @@ static void reopen(struct life *l, const char *name)
 	l->st = test_store(name, 0);
 	l->reopened++;
 	expect(l, l->st->head.seq <= l->model->head.seq, "nothing is durable that is not final");
-	expect(l, !l->st->lost[0], "copies are there");
+	expect(l, !l->st->lost[0], "snapshots are present");
 	s = l->checkpoint ? pbft_store_snapshot(l->st, l->checkpoint, &l->root) : NULL;
 	expect(l, s || !l->checkpoint, "the last one, too");
 	for (i = 0; s && i < PBFT_TREE_PAGES; i++)
@@ -215,7 +215,7 @@ static void live(u64 seed, u64 batches)
 	       !pbft_store_verify(l.st), "the database verifies");
 	same_state(&l);
 	ok(!l.wrong && l.kept && l.back && l.aside && l.reopened,
-	   "life %llu: %u batches kept, %u taken back, %u set aside, %u restarts",
+	   "run %llu: %u batches kept, %u taken back, %u set aside, %u restarts",
 	   (unsigned long long)seed, l.kept, l.back, l.aside, l.reopened);
 	pbft_store_close(l.st);
 	pbft_store_close(l.model);
@@ -254,7 +254,7 @@ static void test_prepare(void)
 	early = test_store("early", 0);
 	ok(!pbft_store_verify(early) && pbft_store_snapshot(early, 128, &b) &&
 	   !pbft_store_root(early, &a) && !pbft_store_root(late, &b) && pbft_digest_eq(&a, &b),
-	   "a store that ends in the middle of that keeps its state and its copy");
+	   "a store that ends in the middle of that keeps its state and its snapshot");
 	pbft_store_close(early);
 	pbft_store_close(late);
 }

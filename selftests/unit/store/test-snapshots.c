@@ -127,7 +127,7 @@ static void test_ends(void)
 {
 	prepare(6 * K);
 	ok(!run(&(struct life){ .name = "main", .until = 3 * K + 5 }),
-	   "a store with three copies is closed");
+	   "a store with three snapshots is closed");
 	ok(!run(&(struct life){ .name = "main", .until = 3 * K + 5 }),
 	   "they are there when it is opened again");
 	ok(!run(&(struct life){ .name = "main", .until = 4 * K + 3, .end = DIE, .often = 2 }),
@@ -159,10 +159,10 @@ static void test_random(void)
 		prepare(at + 1);
 		failed = run(&l);
 		if (failed)
-			diag("life %u, to %llu, often %u, end %u, sync %u", i,
+			diag("run %u, to %llu, often %u, end %u, sync %u", i,
 			     (unsigned long long)at, l.often, l.end, l.sync);
 	}
-	ok(!failed, "lives of any length, with any end");
+	ok(!failed, "runs of any length, with any end");
 }
 
 /* Kill the process before and after each commit of the opening and of a few checkpoints. */
@@ -235,7 +235,7 @@ static void test_older(void)
 	   st->head.seq == 2 * K + 2, "can be read: %s", err);
 	st = reopen(st, "older");
 	ok(!st->n_snapshots && !st->lost[0] && go(st, 4 * K + 1, 0),
-	   "and used: it has no copies, and then makes some");
+	   "and used: it has no snapshots, and then makes some");
 	pbft_store_commit(st);
 	st = reopen(st, "older");
 	ok(copies_right(st, 3 * K, 4 * K) && st->n_snapshots == 2,
@@ -247,7 +247,7 @@ static void test_older(void)
 	pbft_store_commit(st);
 	st = reopen(st, "older");
 	ok(!st->n_snapshots && strstr(st->lost, "an earlier version"),
-	   "copies that an earlier version has lost the way to are gone: %s", st->lost);
+	   "snapshots that an earlier version has invalidated are gone: %s", st->lost);
 	ok(go(st, 6 * K, 0), "the state is not affected");
 	st = reopen(st, "older");
 	ok(!st->lost[0] && copies_right(st, 5 * K, 6 * K) && st->n_snapshots == 2,
@@ -303,7 +303,7 @@ static void test_damage(void)
 		{ MISSING, 0, 4 * K, "a root that is missing" },
 		{ ROOT, 0, 4 * K, "another root" },
 		{ CUT, 0, 4 * K, "a root that is cut off" },
-		{ KEY, 1, 4 * K, "a key that is none" },
+		{ KEY, 1, 4 * K, "an invalid key" },
 	};
 	struct pbft_store *st = made("good", 5 * K + 3);
 	char err[PBFT_ERR_MAX];
@@ -320,7 +320,7 @@ static void test_damage(void)
 		if (cases[i].what == ROOT)
 			said = "expected state";
 		ok(strstr(st->lost, said) && st->n_snapshots == 2 && st->snapshots[0]->seq == cases[i].left &&
-		   copies_right(st, 4 * K, 5 * K), "%s costs the copies before it: %s",
+		   copies_right(st, 4 * K, 5 * K), "%s costs the snapshots before it: %s",
 		   cases[i].text, st->lost);
 		pbft_store_close(st);
 		ok(open_as(&st, "bad", PBFT_SYNC_CHECKPOINT, true, false, err) == -EIO &&
@@ -328,7 +328,7 @@ static void test_damage(void)
 		open_as(&st, "bad", PBFT_SYNC_CHECKPOINT, false, false, err);
 		ok(go(st, 6 * K + 1, 0) && !pbft_store_commit(st), "the state goes on");
 		st = reopen(st, "bad");
-		ok(!st->lost[0] && copies_right(st, 4 * K, 6 * K), "and its copies");
+		ok(!st->lost[0] && copies_right(st, 4 * K, 6 * K), "and its snapshots");
 		pbft_store_close(st);
 	}
 }
@@ -391,22 +391,22 @@ static void test_install(void)
 	   "a state that cannot be installed leaves the old one");
 	pbft_store_commit(st);
 	st = reopen(st, "installed");
-	ok(!st->lost[0] && all_right(st), "and the copies");
+	ok(!st->lost[0] && all_right(st), "and the snapshots");
 	pbft_store_unstage(st);
 	pbft_store_refresh(st);
 	stage(st, s, false);
 	ok(!pbft_store_install(st, &s->tree, &head), "it is installed: %s", st->err);
 	ok(st->n_snapshots > 4 && copies_right(st, K, 4 * K),
-	   "older copies stay with the process");
+	   "older snapshots last as long as the process");
 	st = reopen(st, "installed");
 	ok(!st->lost[0] && st->n_snapshots == 1 && copies_right(st, s->seq, s->seq),
-	   "the copy of the installed state outlives it");
+	   "the snapshot of the installed state outlives it");
 	prepare(s->seq + 2 * K + 1);
 	ok(go(st, s->seq + 2 * K + 1, 2), "the log goes on from there");
 	pbft_store_commit(st);
 	st = reopen(st, "installed");
 	ok(!st->lost[0] && st->n_snapshots == 3 &&
-	   copies_right(st, s->seq, s->seq + 2 * K), "with copies, each as it was");
+	   copies_right(st, s->seq, s->seq + 2 * K), "with all snapshots unchanged");
 	pbft_store_close(st);
 }
 
@@ -420,7 +420,7 @@ static void test_numbers(void)
 	u32 i;
 
 	st = reopen(st, "numbers");
-	ok(copies_right(st, 2 * K, 5 * K), "a state that is at a checkpoint has its copy");
+	ok(copies_right(st, 2 * K, 5 * K), "a state that is at a checkpoint has its snapshot");
 	ok(!pbft_store_checkpoint(st, &root) && pbft_digest_eq(&root, &roots[5 * K]),
 	   "a checkpoint is asked for again");
 	ok(go(st, 5 * K + 2, 0), "and the state goes on");
@@ -440,15 +440,15 @@ static void test_numbers(void)
 	ok(!pbft_store_install(st, &s->tree, &head), "back to an older state: %s", st->err);
 	st = reopen(st, "numbers2");
 	ok(st->n_snapshots == 1 && copies_right(st, s->seq, s->seq) && st->head.seq == s->seq,
-	   "whose copy is the only one then");
+	   "whose snapshot is then the only one");
 	pbft_store_close(st);
 
 	st = made("back", 3 * K);
 	st->head.seq = 2 * K + 1;
-	ok(!pbft_store_checkpoint(st, &root), "a state that is not ahead of the last copy");
+	ok(!pbft_store_checkpoint(st, &root), "a state that is not ahead of the last snapshot");
 	st = reopen(st, "back");
 	ok(!st->lost[0] && st->n_snapshots == 1 && st->snapshots[0]->seq == 2 * K + 1,
-	   "replaces all copies");
+	   "replaces all snapshots");
 	pbft_store_close(st);
 
 	st = test_store("many", 0);
@@ -458,7 +458,7 @@ static void test_numbers(void)
 	pbft_store_close(st);
 	st = made("many", 0);
 	ok(st->n_snapshots == PBFT_SNAPSHOTS_MAX && st->snapshots[0]->seq == 11 && !st->lost[0],
-	   "of very many copies the last ones are kept");
+	   "of very many snapshots the last ones are kept");
 	for (i = 0; i < st->n_snapshots; i++)
 		if (!pbft_digest_eq(&st->snapshots[i]->tree.root.digest,
 				    &roots[st->snapshots[i]->seq]))
@@ -497,7 +497,7 @@ static void test_full(void)
 		at = st->head.seq;
 		pbft_store_close(st);
 	}
-	ok(right && full > 4, "a database that is full %u times, at last with room: %s", full,
+	ok(right && full > 4, "a database that is full %u times, and finally has space: %s", full,
 	   err);
 }
 
