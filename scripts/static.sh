@@ -6,9 +6,9 @@
 #   clang       the module with clang, in a tree that clang configured
 #   checkpatch  the kernel's style; its parts are style_kernel (--strict), style_programs, style_tests
 #   coccinelle  the kernel's semantic patches, on the module
-#   kerneldoc   comments on what is public
+#   kerneldoc   the comments of public interfaces
 #   shell       shellcheck on all scripts
-#   python      flake8 and mypy on Python, but for what is older than this check
+#   python      flake8 and mypy on Python, except for the files in old_python
 #   lua         luacheck on the dissector
 #   layers      each source directory uses only those below it (scripts/layers.txt)
 #   netlink     the module accepts what its netlink specification says
@@ -28,8 +28,8 @@ mkdir -p "$out"
 # checkpatch rules that are disabled for all C code, and why:
 #   FILE_PATH_CHANGES, SPDX_LICENSE_TAG	about patches, not files
 #   CAMELCASE				names of libraries and of QEMU's
-#   MACRO_ARG_REUSE			tables of attributes are made with such
-#   LONG_LINE*, SPLIT_STRING		a message for a person stays whole
+#   MACRO_ARG_REUSE			the attribute tables need such macros
+#   LONG_LINE*, SPLIT_STRING		messages stay on one line, for grep
 # For kernel code:
 #   OPEN_ENDED_LINE, PARENTHESIS_ALIGNMENT	how tracepoints are laid out (trace.h)
 #   BIT_MACRO				not for what userspace includes

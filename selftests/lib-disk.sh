@@ -4,7 +4,7 @@
 #
 # The disk of replica i is a file in memory behind a loop device. On it are, in order,
 #	${NS}l$i	dm-log-writes, if DISK_LOG is set: each write and flush is logged
-#	${NS}d$i	linear: what is faulty is faulty here
+#	${NS}d$i	linear: faults are injected at this layer
 #	${NS}j$i	linear: its first JOURNAL_MB megabytes, for a journal
 #	${NS}f$i	linear: the rest; ext4, mounted at $DISKS/m$i, if DISK_FS is set
 # Without DISK_FS the journal uses the whole disk.
@@ -197,7 +197,7 @@ disk_rebuild()
 		mv "$DISKS/new$id" "$DISKS/d$id"
 }
 
-# ---- bits that turn over --------------------------------------------------------------
+# ---- bit flips ------------------------------------------------------------------------
 
 # flip FILE OFFSET: flip the lowest bit of that byte
 flip()

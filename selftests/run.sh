@@ -59,7 +59,7 @@ seconds()
 }
 
 # Print the kernel's warnings since this test's marker in the log.
-complaints()
+kernel_warnings()
 {
 	dmesg | sed -n "/selftest $$ $1 begins/,\$p" | grep -E "$splat" | grep -v "$not_ours" |
 		head -n 20
@@ -88,7 +88,7 @@ judge()
 	elif [ "$plan" -eq 0 ]; then
 		echo "nothing was tested"
 	fi
-	[ -z "$(complaints "$1")" ] || echo "the kernel complained"
+	[ -z "$(kernel_warnings "$1")" ] || echo "the kernel has warned"
 }
 
 passed=0
@@ -107,7 +107,7 @@ for name; do
 	{ timeout -k 20 "$limit" sh "$tests/$name.sh"; echo $? >"$out.status"; } 2>&1 </dev/null | tee "$out"
 	why=$(judge "$name" "$(cat "$out.status")" | tr '\n' ';')
 	total=$((total + $(grep -c '^\(not \)\{0,1\}ok ' "$out")))
-	complaints "$name" | sed 's/^/# kernel: /'
+	kernel_warnings "$name" | sed 's/^/# kernel: /'
 	if [ -z "$why" ]; then
 		passed=$((passed + 1))
 		echo "# $name: passed after $(($(seconds) - began)) s"

@@ -47,7 +47,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A peer of {{ $labels.instance }} has another cluster file.
-          reason: Such a replica follows for one window, and then stands still.
+          reason: Such a replica follows for one window, and then stalls.
       - alert: PbftViewsChange
         expr: delta(pbft_view[10m]) > 6
         labels: {severity: warning}

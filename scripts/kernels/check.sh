@@ -51,7 +51,7 @@ build()
 } >"$tmp/build" 2>&1
 
 # The bug must be reported, and the VM must exit with a failure status.
-complains()	# BUG REPORT
+detects()	# BUG REPORT
 {
 	local cmd="insmod /plant.ko bug=$1" want=120 status
 	# The kernel does not report leaks by itself, so scan for them.
@@ -80,8 +80,8 @@ plant()
 {
 	local bug report
 	while IFS=$'\t' read -r bug report <&3; do
-		complains "$bug" "$report" >"$tmp/why"
-		result $? "$flavour: the kernel complains about $bug" || true
+		detects "$bug" "$report" >"$tmp/why"
+		result $? "$flavour: the kernel reports $bug" || true
 		[ -s "$tmp/why" ] && { cat "$tmp/why"; tail -n 40 "$tmp/out"; } | sed 's/^/# /'
 	done 3< <(bugs)
 	echo "1..$count"

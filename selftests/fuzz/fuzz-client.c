@@ -116,7 +116,7 @@ static void submit(u8 b)
 	fuzz_check(!ret || ret == -EAGAIN || ret == -ESTALE, "submitting: %d", ret);
 }
 
-/* ---- what replicas say ----------------------------------------------------------- */
+/* ---- the replicas' messages ------------------------------------------------------ */
 
 static void damage(u8 *msg, u32 len)
 {

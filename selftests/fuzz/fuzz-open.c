@@ -155,7 +155,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	begin_relay_quotas();
 	fuzz_check(!pbft_frontend_open(&frontend, &cluster, 0, voter) &&
 		   !pbft_frontend_copy(frontend.state, st, 0) && !pbft_pubkey(usual.q.reply_key, client) &&
-		   !pbft_open_secret(&secret, voter, usual.q.reply_key), "no door");
+		   !pbft_open_secret(&secret, voter, usual.q.reply_key), "no frontend");
 	memcpy(usual.r.magic, PBFT_OPEN_MAGIC, sizeof(usual.r.magic));
 	usual.r.cluster = cpu_to_le64(opts.cluster);
 	usual.r.since = cpu_to_le64(frontend.state->table.is.next);

@@ -179,7 +179,7 @@ static void call_look(struct step_run *r)
 	step_record(r, fuzz_hash(0, cnt, sizeof(*cnt)));
 }
 
-/* ---- rounds: what correct peers would say --------------------------------------- */
+/* ---- rounds: the messages of correct peers -------------------------------------- */
 
 #define EVERYONE	0xef	/* five of eight at most; below 0xf0: undamaged */
 #define NEXT_VIEW	10	/* to world_view() */

@@ -12,7 +12,7 @@
 #define fail_unless(cond, fmt, ...) \
 	fuzz_check(cond, "call %" PRIu64 ": " fmt, r->calls, ##__VA_ARGS__)
 
-/* ---- what was said before -------------------------------------------------- */
+/* ---- replays --------------------------------------------------------------- */
 
 static struct claim *claim_find(struct step_run *r, u8 kind, u64 view, u64 seq)
 {

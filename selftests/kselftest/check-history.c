@@ -182,7 +182,7 @@ static bool read_history(struct history *h, FILE *f)
 	return true;
 }
 
-/* ---- is this checker one? ---------------------------------------------------- */
+/* ---- self-test of the checker ------------------------------------------------ */
 
 static const struct {
 	const char *what, *text;

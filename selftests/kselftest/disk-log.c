@@ -91,7 +91,7 @@ static int copy(const char *from, const char *to)
 	return rc;
 }
 
-/* ---- making it again ----------------------------------------------------------- */
+/* ---- rebuilding the disk ------------------------------------------------------- */
 
 /* Count the log's entries, and find the last flush. */
 static int survey(struct rebuild *r)

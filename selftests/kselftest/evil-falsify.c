@@ -118,7 +118,7 @@ static bool equivocate(struct evil *ev, struct pbft_buf *buf)
 	return false;
 }
 
-/* ---- two faces about views and checkpoints --------------------------------------- */
+/* ---- equivocation about views and checkpoints ------------------------------------ */
 
 /* Omit the prepared batches, so that a NEW-VIEW might leave them out. */
 static bool falsify_view_change(struct pbft_buf *buf)
@@ -181,7 +181,7 @@ static bool two_faced(struct evil *ev, struct pbft_buf *buf)
 	return false;
 }
 
-/* ---- MACs, and what was said before ------------------------------------------------ */
+/* ---- invalid MACs and replays ------------------------------------------------------ */
 
 /* Send the message directly, with a MAC that is invalid for this receiver or for others. */
 static bool spoil(struct evil *ev, u32 to, const struct pbft_buf *msg)

@@ -32,7 +32,7 @@ static void on_signal(int sig)
 	stop = 1;
 }
 
-/* ---- the application: results that are nobody's --------------------------------- */
+/* ---- the application: invented results ------------------------------------------ */
 
 static void on_apply(void *arg, const struct pbft_log_head *head,
 		     struct pbft_batch *batch, bool tentative)

@@ -29,15 +29,15 @@ share()
 measure quiet
 quiet=$done
 
-background stranger ip netns exec "${NS}s" udp-fuzz --cluster "$CONF" --garbage --count 0 --seed "$SEED"
-stranger=$PID
+background outsider ip netns exec "${NS}s" udp-fuzz --cluster "$CONF" --garbage --count 0 --seed "$SEED"
+outsider=$PID
 check "an unknown sender's datagrams arrive" wait_field 1 drop_mac -ge 1000
-measure stranger
-share "a stranger's flood"
+measure outsider
+share "an unknown sender's flood"
 [ "$done" -gt 0 ]
 ok $? "there is progress under an unknown sender's flood"
-end "$stranger"
-diag "$(grep datagrams "$T/stranger.log")"
+end "$outsider"
+diag "$(grep datagrams "$T/outsider.log")"
 
 in_ns 3 pbftctl del "$NAME"
 end "$(daemon_pid 3)"

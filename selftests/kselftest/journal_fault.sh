@@ -125,14 +125,14 @@ check "a disk that fails at the end: the load ends without an error" wait_load
 
 # A disk that acknowledges writes but drops them. Its replica is trusted, and may be wrong.
 disk_fault 3 flakey % 0 0 1 1 drop_writes
-start_load liar 103 300
+start_load dropped 103 300
 check "a disk that drops writes: nobody notices" wait_load
 crash 3 KILL
 check "a disk that drops writes: the power fails" disk_off 3
 check "a disk that drops writes: its content is unchanged" disk_on 3
 check "a disk that drops writes: the replica comes up" up_on_disk 3
 start_daemon 3
-check "a disk that drops writes: the others are not misled" kv verify "$T/liar.rec"
+check "a disk that drops writes: the others are not misled" kv verify "$T/dropped.rec"
 agree_suite 0 1 2 3
 
 # ---- databases -----------------------------------------------------------------------

@@ -399,7 +399,7 @@ static void test_bind_twice(void)
 	ok(!err, "the socket binds again, and each batch comes once");
 }
 
-/* ---- a ring that is scribbled over ------------------------------------------------- */
+/* ---- a corrupted ring -------------------------------------------------------------- */
 
 static u64 counter(const char *name)
 {

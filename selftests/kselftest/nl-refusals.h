@@ -63,7 +63,7 @@ void test_interface(struct fixture *fx);
 /* nl-refusals-journal.c: with instances of its own */
 void test_journal(struct fixture *fx);
 
-/* ---- nl-refusals-texts.c: is there a sentence of the source that never came? --- */
+/* ---- nl-refusals-texts.c: error messages that were never provoked -------------- */
 
 struct extack_text {
 	const char *where, *format;
@@ -74,7 +74,7 @@ extern const struct extack_text extack_texts[];	/* made from the source; ended b
 void note_refusal(const char *text);
 void test_all_texts(void);
 
-/* ---- nl-refusals.c: TAP, of which there is one count ------------------------- */
+/* ---- nl-refusals.c: TAP with a shared test counter --------------------------- */
 
 bool point(bool good, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void remark(const char *fmt, ...) __attribute__((format(printf, 1, 2)));

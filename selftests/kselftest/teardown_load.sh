@@ -101,7 +101,7 @@ again()
 		}
 		done=$((done + 1))
 		[ $((done % 20)) -ne 0 ] || going 1 || {
-			echo "the load stands still after $done times"
+			echo "the load is stalled after $done times"
 			return 1
 		}
 	done

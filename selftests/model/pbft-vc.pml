@@ -509,7 +509,7 @@ inline enter_any(i)
 	fi
 }
 
-/* ---- what the faulty replica says, if that is enumerated -------------------- */
+/* ---- enumerating the faulty replica's VIEW-CHANGEs -------------------------- */
 
 #ifdef EXPLICIT
 

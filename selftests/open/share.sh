@@ -27,10 +27,10 @@ measure()
 start_byzantine()
 {
 	setsid -w taskset -c 1 timeout 600 "$bin/open-byzantine" cluster.conf keys/replica-3.key 3 1000000000 >/dev/null &
-	liar=$!
+	relay=$!
 }
 
-stop_byzantine() { kill "$liar" && wait "$liar"; }
+stop_byzantine() { kill "$relay" && wait "$relay"; }
 
 taskset -pc 0 $$ >/dev/null
 new_cluster OpenClients=yes

@@ -340,7 +340,7 @@ static void test_relay_quotas(void)
 	u32 looked;
 
 	pbft_voters_init(&voters, &file.cfg);
-	reopen("allowances");
+	reopen("quotas");
 	st->opts.voters = &voters;
 	ok(brings(RELAY, 20) == 20 && !refill_votes(RELAY + 4, 0),
 	   "before a voter's first refill vote there is no bound");
@@ -356,7 +356,7 @@ static void test_relay_quotas(void)
 	   "the share pays neither for further ones, nor for refill votes and empty operations");
 	ok(brings(RELAY + 1, 1) && st->open_requests == looked + 1,
 	   "it does for a request within a quota");
-	reopen("allowances");
+	reopen("quotas");
 	st->opts.voters = &voters;
 	ok(!brings(RELAY, 1) && !refill_votes(RELAY + 1, 1), "a restart is no refill");
 	tentative = true;

@@ -106,7 +106,7 @@ const char *cmd_waiting(char **args, u32 count)
 	return NULL;
 }
 
-/* ---- rules that stand --------------------------------------------------- */
+/* ---- persistent rules --------------------------------------------------- */
 
 /* Add a rule, or clear all rules if there are no arguments. */
 static const char *add_rule(struct rules *rules, char **args, u32 count)

@@ -3,7 +3,7 @@
 
 sim-world := $(addprefix selftests/sim/,aim.c alloc.c app.c app-snapshots.c app-exec.c app-read.c \
 	auth.c byz.c byz-choose.c byz-client.c byz-invent.c byz-falsify.c byz-inject.c chaos.c check.c \
-	client.c compact.c disk.c handover.c \
+	check-triggers.c client.c compact.c disk.c handover.c \
 	event.c feature.c checker.c hash.c linear.c logged.c members.c members-app.c members-check.c \
 	members-move.c members-plan.c modes.c net.c oracle.c plan.c reads.c replica.c rollback.c \
 	run.c tables.c trace.c turn.c)

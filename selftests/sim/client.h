@@ -107,7 +107,7 @@ struct pbft_buf *client_request(struct sim *sim, u32 client, u64 session, u64 t,
 				const void *op, u32 len, u8 flags, u8 replier, u64 bad);
 struct sim_op *client_op(struct sim *sim, u32 client, u64 session, u64 t);
 
-/* ---- byz-client.c: faulty ones ------------------------------------------- */
+/* ---- byz-client.c: faulty clients ---------------------------------------- */
 
 void client_byz_act(struct sim_client *c);
 
@@ -120,7 +120,7 @@ void client_read_reply(struct sim_client *c, const struct pbft_head *head,
 		       const struct pbft_reply *m);
 void reads_check(struct sim *sim);
 
-/* ---- logged.c: does LOGGED keep its promise? ----------------------------- */
+/* ---- logged.c: the guarantee of LOGGED ----------------------------------- */
 
 /* A correct replica has sent LOGGED. */
 void logged_sent(struct sim_node *node, const struct pbft_reply *m);

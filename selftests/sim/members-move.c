@@ -6,7 +6,7 @@
 #include "internal.h"
 #include "members.h"
 
-/* ---- signatures and closings ---------------------------------------------------- */
+/* ---- signatures and epoch certificates ------------------------------------------ */
 
 bool party_runs(const struct change *ch, const struct party *p)
 {

@@ -33,7 +33,7 @@ struct party {
 	bool dies;		/* it dies for good before the change */
 	bool off;		/* for good */
 	u64 away_until;
-	/* on record */
+	/* Durable state. */
 	bool ready;		/* it has made its new key */
 	bool old_key;
 	struct pbft_epoch_start recorded;

@@ -5,7 +5,7 @@
 
 #include "base.h"
 
-/* ---- auth.c: who can make which MAC ----------------------------------- */
+/* ---- auth.c: the model of MACs ---------------------------------------- */
 
 /* Never NULL; the length is the capacity. */
 struct pbft_buf *sim_buf(u32 len);

@@ -72,7 +72,7 @@ static struct {
 
 static bool too_many;	/* more frontends are Byzantine than the cluster tolerates */
 
-/* ---- signatures: who signs for a key is its owner, or a liar that gets it wrong ---------- */
+/* ---- signatures: only a key's owner can make a valid one --------------------------------- */
 
 struct pbft_digest pbft_labelled(const char *label, const void *data, size_t len)
 {
@@ -238,7 +238,7 @@ static void execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
 		       sim_hash64(&l->relay_quotas, sizeof(l->relay_quotas));
 }
 
-/* ---- doors ----------------------------------------------------------------------------- */
+/* ---- frontends ------------------------------------------------------------------------- */
 
 static const struct kv_state *final_state(const struct sim_node *node)
 {
@@ -529,7 +529,7 @@ int main(int argc, char **argv)
 	too_many = argc == 4 && !strcmp(argv[3], "--too-many");
 	if (!seeds || argc != 3 + too_many + tracing) {
 		fputs("usage: pbft-sim-open FIRST-SEED SEEDS [--trace | --too-many]\n"
-		      "  --too-many  one door more lies than the cluster stands: fail unless that is noticed\n", stderr);
+		      "  --too-many  add one Byzantine frontend too many; fail unless that is detected\n", stderr);
 		return 2;
 	}
 	start = strtoull(argv[1], NULL, 0);

@@ -90,7 +90,7 @@ static s64 claims_free(const struct said *s, u64 n)
 	return max(claims_alt(s, n, &top), claims_lost(s, n));
 }
 
-/* ---- is it true what a correct replica says? ------------------------------ */
+/* ---- is a correct replica's VIEW-CHANGE truthful? ------------------------- */
 
 static void true_p(struct sim_node *node, const struct said *s, const struct checker_pq *pq)
 {

@@ -17,7 +17,7 @@
 #include "replica.h"
 #include "stats.h"
 
-/* ---- byz.c: the lying mouth ------------------------------------------- */
+/* ---- byz.c: Byzantine replicas ---------------------------------------- */
 
 struct byz_variant {		/* an equivocating PRE-PREPARE, known to all Byzantine replicas */
 	u64 view, seq;

@@ -167,6 +167,12 @@ unit-durable-src = selftests/unit/replica/test-durable.c selftests/unit/replicas
 	$(sort $(replica-src) $(libpbft-client-src))
 unit-durable-lib = $(replica-lib) $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 
+progs += unit-journal-file
+
+unit-journal-file-src = selftests/unit/journal/test-journal-file.c \
+	$(sort $(replica-src) $(libpbft-client-src))
+unit-journal-file-lib = $(replica-lib) $(libpbft-client-lib)
+
 # Runs build/bin/pbftd, or the one named as its argument.
 progs += unit-pbftd
 

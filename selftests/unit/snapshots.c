@@ -98,7 +98,7 @@ bool go(struct pbft_store *st, u64 seq, u32 often)
 	return true;
 }
 
-/* ---- looking at copies ------------------------------------------------------------- */
+/* ---- checking snapshots ------------------------------------------------------------ */
 
 static void hash(struct pbft_digest *out, const void *data, u64 len)
 {

@@ -70,9 +70,9 @@ ok "an id that is not the key's is refused" $?
 PBFT_KEY=keys/replica-2.key
 says 2 'the key belongs to no client' "$kv" get fruit && says 2 'belongs to no client' "$bench" -n 5
 ok "so is a replica's key" $?
-"$ctl" genkey stranger.key
-PBFT_KEY=stranger.key
-says 2 'stranger.key and /etc/pbft/cluster.conf: the key belongs to no client' "$kv" get fruit
+"$ctl" genkey unknown.key
+PBFT_KEY=unknown.key
+says 2 'unknown.key and /etc/pbft/cluster.conf: the key belongs to no client' "$kv" get fruit
 ok "and one that the cluster does not know" $?
 PBFT_KEY=
 check "an empty variable counts as unset" works "$kv" get fruit

@@ -110,8 +110,8 @@ counted() { awk '$1 == "relay" { sum += $4 } END { print sum + 0 }' "$1"; }
 for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
 	unpack "$archive"
 	[ -f allowances.expected ] || echo 'refills 0' >allowances.expected
-	"$bin/open-request-table" db1 --quotas >allowances.now
-	check "$version: the quotas are read as they were stored" cmp allowances.expected allowances.now
+	"$bin/open-request-table" db1 --quotas >quotas.now
+	check "$version: the quotas are read as they were stored" cmp allowances.expected quotas.now
 	start_stored
 	check "$version: an open client goes on with its keys" \
 		"$bin/pbft-kv" -q -c here.conf -t 300 --open -k open.key cas count 70 71
@@ -120,9 +120,9 @@ for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
 	"$bin/open-request-table" db0 >book.now
 	check "$version: the request table has all its requests, and that one" \
 		[ "$(sed '$d' book.now)" = "$(cat book.expected)" ]
-	"$bin/open-request-table" db0 --quotas >allowances.now
+	"$bin/open-request-table" db0 --quotas >quotas.now
 	check "$version: the quotas have counted it" \
-		[ "$(counted allowances.now)" -gt "$(counted allowances.expected)" ]
+		[ "$(counted quotas.now)" -gt "$(counted allowances.expected)" ]
 done
 
 listens() { grep -q listening front.log; }

@@ -316,7 +316,7 @@ bool pbft_transport_sweep(struct pbft_transport *t)
 	return true;
 }
 
-/* ---- whose is it? ----------------------------------------------------- */
+/* ---- ownership -------------------------------------------------------- */
 
 static struct fragment_owner *owner_of(struct pbft_transport *t, u32 sender, u64 id)
 {

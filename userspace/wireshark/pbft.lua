@@ -151,7 +151,7 @@ for set in ("c p q lost v x"):gmatch("%S+") do
 end
 
 integer("nonce", 8, "Nonce", base.HEX)
-integer("records", 8, "Promises on record")
+integer("records", 8, "Durable records")
 integer("prepared", 8, "Highest prepared")
 integer("vc_have", 8, "VIEW-CHANGEs held", base.HEX)
 integer("vc_need", 8, "VIEW-CHANGEs needed", base.HEX)

@@ -128,7 +128,7 @@ static bool heard(u32 replies)
 	return stats().replies >= want;
 }
 
-/* ---- liars, one after the other ----------------------------------------- */
+/* ---- replicas that are Byzantine one after the other -------------------- */
 
 static void test_old_votes(void)
 {

@@ -196,7 +196,7 @@ static void test_hmac(void)
 	finish();
 }
 
-/* ---- whom to believe ------------------------------------------------ */
+/* ---- which replies are accepted ------------------------------------- */
 
 static void test_byzantine(void)
 {

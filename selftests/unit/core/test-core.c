@@ -14,7 +14,7 @@
 
 static struct peers p;
 
-/* ---- configuration and life ---------------------------------------------------------- */
+/* ---- configuration and lifetime ------------------------------------------------------ */
 
 struct limit {
 	const char *names;	/* what the error message must mention */
@@ -597,7 +597,7 @@ static void test_no_journal(void)
 	peers_stop(&p);
 }
 
-/* ---- nobody takes what we say --------------------------------------------------------------- */
+/* ---- our messages are rejected -------------------------------------------------------------- */
 
 static void fill_outbox(void)
 {

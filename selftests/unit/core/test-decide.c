@@ -296,7 +296,7 @@ static void test_churn(void)
 	empty(&s);
 }
 
-/* ---- against a plain second version -------------------------------------------------- */
+/* ---- against a reference implementation ---------------------------------------------- */
 
 static const struct pbft_vc_pq *p_at(const struct pbft_view_change *m, u64 n)
 {

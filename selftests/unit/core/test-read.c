@@ -87,7 +87,7 @@ static void test_bounds(void)
 	p.now += p.cfg.t_base;
 	ok(asked(100), "when they are not answered, their slots are freed");
 	peers_read(&p, PEERS_CLIENT + 1, 1);
-	ok(p.out[PBFT_OUT_READ] == 1, "a stranger's");
+	ok(p.out[PBFT_OUT_READ] == 1, "an unknown client's");
 	peers_stop(&p);
 
 	start(true);

@@ -507,7 +507,7 @@ static void test_twice(void)
 	tape_stop(&p, &t);
 }
 
-/* ---- no memory, no sense ---------------------------------------------------------------- */
+/* ---- allocation failures and invalid input ---------------------------------------------- */
 
 static void test_memory(void)
 {

@@ -164,7 +164,7 @@ static void test_neglected(void)
 	peers_stop(&p);
 }
 
-/* ---- helping one that has forgotten ---------------------------------------------------- */
+/* ---- helping a replica that has lost its state ----------------------------------------- */
 
 /* The others commit the primary's proposals, and make its checkpoints stable. */
 static u64 committed_by_others(u64 done)

@@ -105,7 +105,7 @@ static const struct pbft_backend_ops ops = {
 
 static struct pbft_backend backend = { .ops = &ops };
 
-/* ---- what it says -------------------------------------------------------------------- */
+/* ---- its messages -------------------------------------------------------------------- */
 
 /* Put @value under "a" as the batch @seq. */
 static void batch(u64 seq, const char *value, bool tentative)

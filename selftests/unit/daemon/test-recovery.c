@@ -525,7 +525,7 @@ static void test_overwritten(void)
 
 static void test_peers(void)
 {
-	begin("a liar");
+	begin("a Byzantine peer");
 	flip_value(me->kv, 5, 0);
 	byzantine = BIT_ULL(1) | BIT_ULL(2);
 	ok(run() && came_to(1, 1) && alike(), "two of three others lie about a page");

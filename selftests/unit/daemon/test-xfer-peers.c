@@ -48,7 +48,7 @@ static void test_byzantine(struct pbft_store *src)
 		struct pbft_store *st;
 		const struct pbft_xfer_stats *s;
 
-		snprintf(name, sizeof(name), "p-liar%u", i);
+		snprintf(name, sizeof(name), "p-false%u", i);
 		st = test_store(name, 1);
 		network(src, st);
 		mischief[2] = lies[i].kind;

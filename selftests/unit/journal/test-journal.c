@@ -78,7 +78,7 @@ static void test_superblocks(void)
 	pbft_journal_close(&j);
 }
 
-/* ---- who only looks ------------------------------------------------------------ */
+/* ---- read-only access ---------------------------------------------------------- */
 
 static struct pbft_wire_id seen;
 static u32 seen_self;

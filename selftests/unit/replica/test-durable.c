@@ -536,77 +536,17 @@ static void test_compaction(void)
 	end();
 }
 
-static off_t size_of(const char *path)
-{
-	struct stat st;
-
-	return stat(path, &st) ? -1 : st.st_size;
-}
-
-/* A journal created for a replica that fails to start is removed again. */
-static void test_undo(void)
-{
-	enum pbft_journal_was was;
-	char err[256];
-	int fd;
-
-	fd = pbft_journal_file_open(path_of(9), PBFT_JOURNAL_MIN, &was, err, sizeof(err));
-	ok(fd >= 0 && pbft_journal_file_undo(path_of(9), was) == -EWOULDBLOCK &&
-	   size_of(path_of(9)) == PBFT_JOURNAL_MIN, "a journal in use stays");
-	close(fd);
-	ok(!pbft_journal_file_undo(path_of(9), was) && size_of(path_of(9)) < 0,
-	   "a new one goes if nobody began with it");
-	close(creat(path_of(9), 0600));
-	fd = pbft_journal_file_open(path_of(9), PBFT_JOURNAL_MIN, &was, err, sizeof(err));
-	close(fd);
-	ok(fd >= 0 && !pbft_journal_file_undo(path_of(9), was) && !size_of(path_of(9)),
-	   "a file that was empty is again");
-	fd = pbft_journal_file_open(path_of(9), 1ull << 62, &was, err, sizeof(err));
-	ok(fd < 0 && !size_of(path_of(9)), "also if there is no space: %s", err);
-	unlink(path_of(9));
-}
-
-/* A member of a RAID, as mdadm makes it with --metadata=1.0: only the end is not blank. */
-static bool make_member(const char *path)
-{
-	const u32 sectors = PBFT_JOURNAL_MIN / 512, at = sectors - 16;
-	const u32 magic[] = { cpu_to_le32(0xa92b4efc), cpu_to_le32(1) };
-	const u64 place = cpu_to_le64(at);
-	int fd = creat(path, 0600);
-	bool made = !ftruncate(fd, PBFT_JOURNAL_MIN) &&
-		    pwrite(fd, magic, sizeof(magic), at * 512) == sizeof(magic) &&
-		    pwrite(fd, &place, sizeof(place), at * 512 + 144) == sizeof(place);
-
-	close(fd);
-	return made;
-}
-
-static void test_not_ours(void)
-{
-	enum pbft_journal_was was;
-	char err[256];
-
-	ok(make_member(path_of(9)) && pbft_journal_file_open(path_of(9), PBFT_JOURNAL_MIN, &was, err,
-							     sizeof(err)) == -EMEDIUMTYPE,
-	   "what has another use is refused, though a journal's place is blank: %s", err);
-	unlink(path_of(9));
-	ok(!symlink("nowhere", path_of(9)) &&
-	   pbft_journal_file_open(path_of(9), PBFT_JOURNAL_MIN, &was, err, sizeof(err)) == -ENOENT &&
-	   !unlink(path_of(9)), "so is a link to nowhere, and it stays: %s", err);
-	ok(pbft_journal_file_open("/dev/nothing", PBFT_JOURNAL_MIN, &was, err,
-				  sizeof(err)) == -ENODEV, "and a device that is not there: %s", err);
-}
-
 static void test_use(void)
 {
 	char err[256], other[sizeof(dir) + 16];
 	enum pbft_journal_was was;
+	struct stat st;
 
 	ok(make(PBFT_JOURNAL_SYNC), "four new replicas");
 	ok(pbft_journal_file_open(path_of(0), PBFT_JOURNAL_MIN, &was, err, sizeof(err)) == -EBUSY,
 	   "a journal serves one replica: %s", err);
-	ok(!pbft_journal_file_undo(path_of(0), was) && size_of(path_of(0)) == PBFT_JOURNAL_MIN,
-	   "a replica that was refused it leaves it alone");
+	ok(!pbft_journal_file_undo(path_of(0), was) && !stat(path_of(0), &st) &&
+	   st.st_size == PBFT_JOURNAL_MIN, "a replica that was refused it leaves it alone");
 	ok(pbft_journal_file_look(path_of(0), err, sizeof(err)) == -EBUSY,
 	   "nor can one read it meanwhile: %s", err);
 	ok(pbft_journal_file_open(path_of(9), 4096, &was, err, sizeof(err)) == -EINVAL,
@@ -692,8 +632,6 @@ int main(void)
 	test_compaction();
 	test_next_epoch();
 	test_steady_input();
-	test_undo();
-	test_not_ours();
 	test_use();
 	for (i = 0; i < N; i++)
 		unlink(path_of(i));

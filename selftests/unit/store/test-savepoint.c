@@ -88,7 +88,7 @@ static void empty(struct pbft_store_results *res)
 	res->len = 0;
 }
 
-/* ---- others who want the store --------------------------------------------------------- */
+/* ---- other users of the store ---------------------------------------------------------- */
 
 static void read_something(struct life *l)
 {

@@ -130,7 +130,7 @@ bool command_take(struct conn *c);
 bool command_is(struct conn *c, uint32_t i, const char *word);
 bool command_arg(struct conn *c, uint32_t i, const uint8_t **s, uint32_t *len);
 
-/* ---- local.c: what the front itself answers -------------------------------------- */
+/* ---- local.c: commands that the gateway answers itself --------------------------- */
 
 void local_ping(struct conn *c);
 void local_echo(struct conn *c);

@@ -306,7 +306,7 @@ const struct command cmd_wait = {
 	.summary = "Wait until an instance is up and in all the states named.",
 	.help =
 	"  --active           in a view, no view change pending\n"
-	"  --voting           not mute: has not lost its memory, or has recovered\n"
+	"  --voting           votes: has not lost its state, or has recovered\n"
 	"  --synced           no state transfer under way, executed up to the stable\n"
 	"                     checkpoint, and no replica known to have other settings\n"
 	"  --recovered        no recovery under way\n"

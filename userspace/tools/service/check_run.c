@@ -124,7 +124,7 @@ int side_begin(struct side *s, const struct batch *b, u32 first, u32 count)
 			 s->ops->begin(s->ops, s->st, &b->head, b->due + first, count));
 }
 
-/* ---- what comes of an operation ---------------------------------------------------------------- */
+/* ---- the outcome of an operation --------------------------------------------------------------- */
 
 static void *room(size_t size)
 {

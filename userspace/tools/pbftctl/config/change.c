@@ -218,26 +218,26 @@ const struct command cmd_change = {
 	.summary = "Print a change of the running cluster, to be signed and submitted.",
 	.help =
 	"  -c, --cluster FILE     the present one: pbftctl members brings it up to date\n"
-	"These steps hold at once:\n"
+	"These steps take effect at once:\n"
 	"  client ID PUBLICKEY    register a client\n"
-	"  revoke ID              ... and remove it\n"
+	"  revoke ID              remove a client\n"
 	"  standby ENDPOINT PUBLICKEY SIGNKEY\n"
 	"                         a new machine; it gets the next free id\n"
-	"  forget STANDBY         ... and is a member no more\n"
+	"  forget STANDBY         remove a standby\n"
 	"  admin ID SIGNKEY       a new administrator, or another key of one;\n"
 	"                         the new key signs the change too\n"
-	"  dismiss ID             ... and one less\n"
+	"  dismiss ID             remove an administrator\n"
 	"  set Approvals=K, set ReplaceAfter=TIME\n"
-	"  drop                   take back the change that waits\n"
+	"  drop                   cancel the pending change\n"
 	"These make a new epoch, in which all voters have new keys:\n"
 	"  replace VOTER STANDBY  the two take each other's ids\n"
 	"  add STANDBY            it votes, with the id after the last voter's\n"
-	"  remove VOTER           it stands by, and the last voter takes its id\n"
+	"  remove VOTER           it becomes a standby, and the last voter takes its id\n"
 	"  move ID ENDPOINT\n"
 	"  set KEY=VALUE          any other key of [Cluster], such as Window=128\n"
 	"  weigh VOTER WEIGHT     it has that weight\n"
-	"  rekey                  nothing else\n"
-	"Ids mean what they mean in the cluster file.\n",
+	"  rekey                  only make new keys\n"
+	"Ids refer to the present cluster file.\n",
 	.run = run_change,
 };
 

@@ -251,7 +251,7 @@ const struct command cmd_top = {
 	"                      clients by their messages, or replicas by their delay;\n"
 	"                      on a terminal the keys r, t, i and d do so, and q ends it\n"
 	"  --once              one table, of the next interval\n"
-	"  --json              one JSON object a line; spans in nanoseconds\n"
+	"  --json              one JSON object a line; durations in nanoseconds\n"
 	"Clients send to the primary: ask that replica for their load.\n",
 	.run = run,
 };
