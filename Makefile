@@ -19,8 +19,8 @@ OPT ?= -O2 -g
 CFLAGS_ALL = -std=gnu11 $(OPT) $(WARN) -D_GNU_SOURCE -fno-strict-aliasing \
 	-Iuserspace/include -Iuapi -Ikmod -Iuserspace $(CFLAGS)
 
-# A program: progs += NAME, NAME-src := sources, NAME-lib := libraries.
-# A fragment of the build lives beside its sources.
+# To add a program: progs += NAME, NAME-src := sources, NAME-lib := libraries. Each directory
+# has its own build.mk next to its sources.
 PREFIX ?= /usr/local
 LIBDIR ?= $(PREFIX)/lib
 progs :=

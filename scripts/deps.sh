@@ -127,5 +127,5 @@ fi
 [ -z "$promtool" ] || "$here/fetch-promtool" || echo "deps.sh: no promtool: its test is skipped" >&2
 [ -n "$kernel" ] || exit 0
 "$here/vm/fetch-kernel" && exit 0
-# The package list may just be old.
+# The package lists may be stale, so update them and retry.
 [ "$(id -u)" -eq 0 ] && timeout 600 apt-get -qq update && "$here/vm/fetch-kernel"

@@ -132,7 +132,7 @@ module()	# NAME DIR [ARG...]: build the module afresh in $out/DIR
 	result $status "$name" "$log"
 }
 
-# A configured kernel tree, enough for modules: TREE [MAKE ARGUMENT...]
+# TREE [MAKE ARGUMENT...]: configure a kernel tree far enough to build modules against it.
 prepare()
 {
 	local tree=$PWD/$out/$1 fragments='common x86' f

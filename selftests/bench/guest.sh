@@ -404,7 +404,7 @@ transfer_begins()
 	BEGAN=$(now)
 }
 
-# transfer_beside COMMAND...: repeat it until replica 3 has caught up; TOOK ms
+# transfer_beside COMMAND...: repeat it until replica 3 has caught up, and set TOOK in ms
 transfer_beside()
 {
 	transfer_begins
@@ -498,7 +498,7 @@ warm_for()
 	LAST_WORK=$1
 }
 
-# Each of $ROWS, WORKLOAD:CLIENTS:OPERATIONS, on all clusters.
+# Measure each WORKLOAD:CLIENTS:OPERATIONS of $ROWS on all clusters.
 store()
 {
 	for row in $ROWS; do
@@ -548,7 +548,7 @@ start_etcd()
 	wait_until in_ns c sh "$ETCD" ready 2>/dev/null || bail "etcd has no leader"
 }
 
-# Each of $ROWS, WORKLOAD:CLIENTS, for a second on all clusters and on etcd.
+# Measure each WORKLOAD:CLIENTS of $ROWS for a second, on all clusters and on etcd.
 peers()
 {
 	for row in $ROWS; do

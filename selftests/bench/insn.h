@@ -9,7 +9,7 @@
 #define REPLICAS_MAX	31
 #define CLIENTS_MAX	256
 
-/* Of all replicas and clients together. */
+/* The work of all replicas and clients together. */
 struct work {
 	u64 messages, bytes;		/* sent, including authentication */
 	u64 macs_made, macs_checked;

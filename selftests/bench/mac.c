@@ -35,7 +35,7 @@ int main(int argc, char **argv)
 	started = now_ns();
 	for (i = 0; i < count; i++) {
 		pbft_mac(&key, data, size, mac);
-		data[0] = mac[0];	/* each depends on the one before */
+		data[0] = mac[0];	/* chain the MACs, so that none is optimized away */
 	}
 	printf("%llu %lu\n", (unsigned long long)(now_ns() - started), count);
 	return 0;

@@ -42,7 +42,7 @@ static size_t pick_key(struct fuzz_in *in, MDB_txn *txn, MDB_dbi dbi, u8 *key)
 	return len ? len : 1;
 }
 
-/* The record's value, altered: shorter, longer, other bytes. */
+/* Shorten or lengthen the record's value, or change its bytes. */
 static void alter(struct fuzz_in *in, MDB_txn *txn, MDB_dbi dbi, u8 *key, size_t klen)
 {
 	static u8 value[70000];

@@ -14,7 +14,7 @@
 #define QUEUE		256
 #define MTU	1400
 #define MS		1000000ull
-#define FINISH_ROUNDS	4000	/* ticks in which right answers must suffice */
+#define FINISH_ROUNDS	4000	/* ticks within which correct answers must finish it */
 
 struct datagram {
 	u32 peer, len;

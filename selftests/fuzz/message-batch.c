@@ -42,7 +42,7 @@ static u32 req_len(const struct fuzz_world *w, const struct world_req *r)
 	return sizeof(struct pbft_request) + r->op_len + w->id.n * PBFT_MAC_LEN;
 }
 
-/* Header, body and authenticator to @out, which is req_len() bytes of zeros. */
+/* Write the header, body and authenticator to @out, which must be req_len() zero bytes. */
 static void put_request(struct fuzz_world *w, const struct world_req *r, void *out)
 {
 	struct pbft_request *m = out;

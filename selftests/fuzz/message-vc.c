@@ -25,7 +25,7 @@ static u64 below(u64 view, u32 by)
 	return view > by ? view - 1 - by : 0;
 }
 
-/* Checkpoints from @h: mostly those that the core has, or will have. */
+/* Pick checkpoints from @h on, mostly ones that the core has or will have. */
 static void pick_c(struct fuzz_world *w, struct parts *a, u64 h, u8 bits)
 {
 	struct pbft_log_head head;

@@ -236,7 +236,10 @@ static struct pbft_buf *hello(struct fuzz_world *w)
 	return buf;
 }
 
-/* A header, 16 more bytes at most: FETCH, QUERY-STABLE, REJOIN, HELLO-ACK and REPLY. */
+/*
+ * Generate the types with at most 16 bytes of body: FETCH, QUERY-STABLE, REJOIN, HELLO-ACK and
+ * REPLY.
+ */
 static struct pbft_buf *plain(struct fuzz_world *w, u8 type, u32 sender)
 {
 	u32 len = type == PBFT_FETCH ? sizeof(struct pbft_fetch) :

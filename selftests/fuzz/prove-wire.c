@@ -21,7 +21,7 @@
 #ifndef N_MAX
 #define N_MAX 5
 #endif
-/* Of a PRE-PREPARE or BATCH: more entries than it may have, or up to this many. */
+/* A PRE-PREPARE or BATCH has either at most this many entries, or more than the format allows. */
 #ifndef COUNT_MAX
 #define COUNT_MAX 2
 #endif

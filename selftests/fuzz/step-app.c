@@ -38,7 +38,7 @@ void app_output(struct step_run *r, const struct pbft_out *out)
 		world_learn_head(&r->w, &out->head);
 		break;
 	case PBFT_OUT_UNDO:
-		/* if it has not been answered yet, it still is */
+		/* An undone batch that is still unanswered must be answered anyway. */
 		r->tentative = 0;
 		r->head = r->before;
 		break;

@@ -60,9 +60,9 @@ struct step_run {
 	bool moved;			/* the state was bound or replaced since the last check */
 	struct step_apply apply[STEP_APPLIES];
 	u32 apply_first, apply_count;
-	struct pbft_log_head head;	/* of the last APPLY, or where it was bound */
-	struct pbft_log_head before;	/* ... and of the one before that ... */
-	u64 tentative;			/* ... if it may have to be undone; 0 */
+	struct pbft_log_head head;	/* after the last APPLY, or the bind */
+	struct pbft_log_head before;	/* the head before that APPLY */
+	u64 tentative;			/* batch that may have to be undone, or 0 */
 	u64 snapshot;			/* requested and not yet answered; 0: none */
 	u64 fetch_seq;			/* likewise */
 	struct pbft_digest fetch_d;

@@ -38,7 +38,7 @@ struct fuzz_world {
 
 	/* The core's current position. */
 	u64 view, h, committed, executed, wall;
-	u64 nonce;			/* of its last QUERY-STABLE */
+	u64 nonce;			/* of the core's last QUERY-STABLE */
 	/* the proposers of its last view, and the base of their rotation */
 	u64 proposers, rotation_from;
 

@@ -80,7 +80,7 @@ check "all four crash in mid-load, and resume from their journals" for_kind k re
 check "no replica has lost its votes" not_mute
 check "records were replayed" field_is 2 replayed -gt 0
 for_kind k wait_view $((view + 1))
-# A slow machine may need more than one.
+# A slow machine may need more than one view change.
 check "in a later view, because the primary may have lost its proposals" \
 	for_kind k field_is view -gt "$view"
 check "the load goes on and ends without an error" wait_load

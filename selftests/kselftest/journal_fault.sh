@@ -36,7 +36,7 @@ well_again()
 	check "$1: the replica comes up" up_on_disk 3
 }
 
-# repaired NAME: the disk is well again; the replica resumes with what is on it
+# repaired NAME: repair the disk; the replica must resume from its content
 repaired()
 {
 	well_again "$1"

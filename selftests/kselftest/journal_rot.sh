@@ -22,7 +22,7 @@ records_in()
 	pbftctl journal dump "$1" 2>/dev/null | grep '^ .* [A-Z]' | sha256sum
 }
 
-# Where a frame begins, by its number from the end
+# Print the offset of a frame, given its number counted from the end.
 frame_from_end()
 {
 	pbftctl journal dump "$T/whole" | sed -n 's/^ *\([0-9][0-9]*\) [A-Z].*/\1/p' | uniq |

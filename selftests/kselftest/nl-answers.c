@@ -46,7 +46,7 @@ static struct pbft_nl_bound bound;
 static struct due queue[256];	/* more than the kernel sends ahead of answers */
 static unsigned int queue_head, queue_tail;
 static u32 ring_size;		/* for the next bindings; 0: no ring */
-static int refusal;		/* of the last answer, -errno */
+static int refusal;		/* -errno of the last answer */
 static char refusal_text[256];
 
 static u64 deadline_s(void)

@@ -20,7 +20,7 @@ static const struct pbft_nl_up genesis = { .genesis = true };
 struct seen {
 	const char *name;
 	u32 count;
-	u32 event[64];		/* of administration and daemons */
+	u32 event[64];		/* administrative and daemon events only */
 	u32 state[64];
 };
 

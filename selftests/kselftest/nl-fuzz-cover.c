@@ -109,7 +109,7 @@ static u32 attr_end(u8 *msg, u32 len, u32 off)
 	return min_t(u32, end, len);
 }
 
-/* Where one of the attributes begins, 0 if there is none. */
+/* Return the offset of a random attribute, or 0 if there is none. */
 static u32 pick_attr(struct fuzz *fz, u8 *msg, u32 len)
 {
 	u32 chosen = 0, seen = 0;

@@ -9,8 +9,8 @@
  * both accepted and refused. Prints TAP. The same --seed gives the same messages as long as the
  * kernel's answers are the same.
  *
- * nl-fuzz [--seed N] [--count N] [--port P] [--live INSTANCE] [--shared]
- * With --shared several may run at a time, on the same instances, which are left.
+ * Usage: nl-fuzz [--seed N] [--count N] [--port P] [--live INSTANCE] [--shared]. With --shared,
+ * several fuzzers may run concurrently on the same instances, which are not deleted.
  */
 #include <errno.h>
 #include <getopt.h>
@@ -147,7 +147,7 @@ static u32 about(void)
 	return ((u8 *)nla_data(a[PBFT_A_NAME]))[1] % FUZZ_REPLICAS;
 }
 
-/* All that has arrived at socket @s. Return whether the answer was among it. */
+/* Read all pending messages of socket @s. Return whether the answer was among them. */
 static bool drain(u32 s, u32 who, int *err)
 {
 	static u8 buf[1 << 18] __attribute__((aligned(8)));

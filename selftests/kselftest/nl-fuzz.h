@@ -66,7 +66,7 @@ struct cover_sums {
  * nothing.
  */
 bool cover_open(int fd);
-/* Before a message is sent, and after. */
+/* Call these before and after sending a message. */
 void cover_begin(void);
 void cover_end(struct fuzz *fz);
 /* Put a mutation of a kept message into @fz. Returns false if a new message should be generated. */

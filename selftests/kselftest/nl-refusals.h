@@ -83,7 +83,7 @@ void remark(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 extern const struct refusal set_new[], set_down[], set_up[];
 extern const struct refusal commands[], commands_down[], commands_up[];
-/* By a socket that is not bound, and by the one that is. */
+/* Commands that are sent on an unbound socket, and on the bound one. */
 extern const struct refusal unprivileged_commands[], daemon_commands[];
 
 #endif /* PBFT_NL_REFUSALS_H */

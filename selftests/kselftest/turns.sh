@@ -7,7 +7,7 @@
 
 need pbft-bench check-history
 
-# A view change may leave any one replica out, so each kind is counted together.
+# A view change may exclude any one replica, so the replicas of each kind are counted together.
 took_turns()
 {
 	[ $(($(counter "$1" turns) + $(counter "$2" turns))) -gt 0 ]

@@ -27,7 +27,7 @@ int __wrap_fsync(int fd)
 	return __real_fsync(fd);
 }
 
-/* The journal has begun anew. */
+/* At this point the new epoch's journal has been created. */
 int __wrap_pbft_node_rotate_key(struct pbft_node_config *p)
 {
 	step();

@@ -22,7 +22,7 @@ const struct pbft_cluster *first_file(void);
 
 void sign_all(struct pbft_cert *s, u64 voters);
 void make_found(const struct pbft_cluster *file, u64 voters);
-/* The next change of @c. @admins has a digit for each signature. */
+/* Build the next change of @c, signed by the administrators whose digits are in @admins. */
 void make_change(const struct pbft_cluster *c, const char *steps, const char *admins);
 /* With the keys of @number, or with another @public_key. */
 void make_ready(const struct pbft_members *m, u32 id, u32 number, const u8 *public_key);

@@ -95,7 +95,10 @@ static bool libcrypto_accepts(const u8 *public_key)
 	return !pbft_shared_secret(shared, private_key(1), public_key);
 }
 
-/* Released replicas decide by a trial in libcrypto, so both must agree on every key. */
+/*
+ * Released replicas reject small-order keys by a trial in libcrypto, so our check must agree
+ * with that on every key.
+ */
 static void small_order_keys(void)
 {
 	static const char *const order_eight[] = {

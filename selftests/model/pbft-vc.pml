@@ -7,12 +7,12 @@
  * kmod/core/base/newview_decide.c and kmod/core/state/log.c. README explains what is omitted and
  * why the simplifications lose no behaviour. In short:
  *
- * - The faulty replica has no process. Whatever counts votes or VIEW-CHANGEs
- *   counts those of correct replicas and adds what the faulty one can add.
- * - It is the primary of every view: it may send to each backup another
- *   PRE-PREPARE and another NEW-VIEW. A correct primary is one that does not.
- * - What was sent is in arrays that all may read, now, later or never: the
- *   network delays, loses, repeats and reorders.
+ * - The faulty replica has no process. Each count of votes or VIEW-CHANGEs takes
+ *   those of the correct replicas, and adds whatever the faulty one could send.
+ * - It is the primary of every view: it may send each backup a different
+ *   PRE-PREPARE and NEW-VIEW. A correct primary is the case in which it does not.
+ * - Sent messages are stored in arrays that others may read at any time or never,
+ *   which models delay, loss, duplication and reordering.
  *
  * Views count from 1, so that 0 is "none" for a view as for a digest.
  *
@@ -26,7 +26,7 @@
  */
 
 #ifndef VIEWS
-#define VIEWS 3			/* the first, and two view changes */
+#define VIEWS 3			/* the first view, and two view changes */
 #endif
 #ifndef DIGESTS
 #define DIGESTS 3		/* null and two batches */
@@ -80,7 +80,7 @@ typedef ViewChange {		/* "Leaving" */
 }
 
 byte view[CORRECT];
-byte chosen[CORRECT];		/* by the NEW-VIEW of view[i]; NONE: pending */
+byte chosen[CORRECT];		/* decided by the NEW-VIEW of view[i]; NONE: pending */
 Memory mem[CORRECT];
 
 /* Messages of correct replicas, by view and sender */
@@ -90,7 +90,7 @@ byte prepare[ALL];		/* digest pre-prepared: PRE-PREPARE or PREPARE */
 byte commit[ALL];
 ViewChange vc[ALL];
 
-byte committed;			/* at some correct replica */
+byte committed;			/* digest committed at some correct replica */
 byte used = NULL_D;		/* highest digest ever proposed */
 
 #if defined(MIXED_PREPARES) || defined(MIXED_COMMITS)
@@ -468,7 +468,7 @@ inline leave(i)
 	}
 }
 
-/* Accept a NEW-VIEW; P is pruned of what it proves not committed (5.1). */
+/* Accept a NEW-VIEW, and prune from P what it proves not to have committed. */
 inline enter(i, d)
 {
 	d_step {
@@ -515,7 +515,7 @@ inline enter_any(i)
 
 #define FRESH_Q(d)	(forged.qv[d] == 0)
 
-/* Any Q and P that pbft_vc_valid() lets pass: a digest a view, P with its Q. */
+/* Forge any Q and P that pbft_vc_valid() accepts: one digest per view, and P with its Q. */
 inline forge(v, w)
 {
 	for (w : 1 .. (v) - 1) {

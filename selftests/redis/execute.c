@@ -24,7 +24,7 @@ void test_redis_open(const char *name)
 		printf("Bail out! %s\n", err);
 		exit(1);
 	}
-	test_db->opts.dir = "test store";	/* the path is in a rotating buffer */
+	test_db->opts.dir = "test store";	/* test_path() reuses its buffer */
 }
 
 /* ---- operations ------------------------------------------------------------------ */

@@ -9,7 +9,7 @@ pbft-scenario-src = $(core-src) $(sim-world) $(scenario-own)
 pbft-scenario-lib = $(sim-wrap)
 $(foreach f,$(scenario-own),$(eval $(f:.c=)-cflags := -Ikmod/core))
 
-# The same with one bug in one file, for prove.sh.
+# The runner with one mutant, for prove.sh.
 scenario-objs = $(patsubst %.c,$(B)/obj/%.o,$(pbft-scenario-src))
 
 $(B)/prove/%/pbft-scenario: $(B)/bin/pbft-scenario FORCE

@@ -17,7 +17,7 @@ struct pbft_buf *sim_buf(u32 len)
 	return buf;
 }
 
-/* @content: hash of header and body */
+/* Compute a MAC. @content is the hash of the header and body. */
 static void make_mac(const struct pbft_hdr *h, u64 content, u32 from, u32 to, u8 *out)
 {
 	u64 pair = prng_mix(((u64)from << 32 | to) ^ (u64)h->key_id << 24);

@@ -65,7 +65,7 @@ void byz_learn(struct sim *sim, u64 seq, const struct pbft_digest *d)
 
 static void learn(struct sim *sim, const struct pbft_hdr *h)
 {
-	/* both begin with the digest */
+	/* Both message types begin with the digest. */
 	if (h->type == PBFT_PRE_PREPARE || h->type == PBFT_PREPARE ||
 	    h->type == PBFT_PREPARE_EARLY)
 		byz_learn(sim, le64_to_cpu(h->seq), &((const struct pbft_vote *)h)->digest);

@@ -20,10 +20,10 @@ enum byz_trait {
 	BYZ_RECOVERY,		/* false answers to replicas that have lost their state */
 	BYZ_INJECT,		/* unsolicited messages */
 	BYZ_FORGE,		/* requests that no client made */
-	BYZ_EAGER,		/* votes with its PRE-PREPARE; VIEW-CHANGEs ahead of time */
-	BYZ_CHOOSE,		/* NEW-VIEWs on VIEW-CHANGEs chosen to decide otherwise ... */
-	BYZ_FORGE_VC,		/* ... one of which nobody sent */
-	BYZ_REOPEN,		/* PRE-PREPAREs against its own NEW-VIEW */
+	BYZ_EAGER,		/* sends its votes and VIEW-CHANGEs prematurely */
+	BYZ_CHOOSE,		/* picks VIEW-CHANGEs that change the NEW-VIEW's decision */
+	BYZ_FORGE_VC,		/* ... and forges one of them */
+	BYZ_REOPEN,		/* PRE-PREPAREs that contradict its own NEW-VIEW */
 	BYZ_DENY,		/* VIEW-CHANGEs that deny all votes */
 	BYZ_VANISH,		/* votes, but is silent during view changes */
 	BYZ_STARVE,		/* ignores one of the clients */
@@ -45,8 +45,8 @@ extern const char * const byz_trait_names[BYZ_TRAITS];
 struct byz_behavior {
 	struct sim *sim;
 	struct sim_node *node;
-	struct prng rng;	/* the same for the same message and face */
-	u32 face;		/* 0: the plausible one, 1: the other */
+	struct prng rng;	/* seeded by the message and the face */
+	u32 face;		/* 0: the plausible version, 1: the other one */
 	u8 *msg;		/* header and body, BYZ_BEHAVIOR_MAX bytes */
 };
 

@@ -301,7 +301,7 @@ void client_reboot(struct sim_client *c)
 
 /* ---- replies --------------------------------------------------------------- */
 
-/* A result that is fetched later does not change when the operation was done. */
+/* Complete an operation. Fetching its result later does not change its completion time. */
 static struct sim_op *finish(struct sim_client *c, struct client_slot *s)
 {
 	struct sim *sim = c->sim;

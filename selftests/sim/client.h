@@ -40,8 +40,8 @@ struct client_slot {
 	u32 op;			/* in sim->ops */
 	u8 flags;		/* of the REQUEST */
 	u64 resend_at, resend_after;
-	u64 full_mask;		/* who sent the whole result ... */
-	struct pbft_digest full_digest;	/* ... with this digest, the last of them */
+	u64 full_mask;		/* replicas that sent the full result */
+	struct pbft_digest full_digest;	/* digest of the last full result */
 	struct kv_answer full;
 	struct client_vote votes[PBFT_N_MAX];
 };
@@ -114,7 +114,7 @@ void client_byz_act(struct sim_client *c);
 /* ---- reads.c ----------------------------------------------------------- */
 
 void client_read(struct sim_client *c, u8 key, u64 mask);
-/* Return when it wants to be called again, or U64_MAX. */
+/* Return the time of the next timer call, or U64_MAX. */
 u64 client_read_timer(struct sim_client *c);
 void client_read_reply(struct sim_client *c, const struct pbft_head *head,
 		       const struct pbft_reply *m);

@@ -24,7 +24,7 @@ struct kv_result {		/* filler follows, up to want */
 	__le64 done;		/* CAS: 1 = replaced */
 } __packed __aligned(8);
 
-struct kv_answer {		/* a result, kept small: the rest is filler */
+struct kv_answer {		/* A compact result, without its filler. */
 	u64 value;
 	u8 status, done;
 	u16 len;
@@ -91,7 +91,7 @@ struct sim_app {
 	bool fetching;		/* queue's head is a FETCH_STATE under way */
 	struct app_item fetch;
 	u32 fetch_try;
-	u64 last_apply;		/* seq handed out since the bind */
+	u64 last_apply;		/* last batch delivered since the bind */
 };
 
 /* app.c */

@@ -12,9 +12,9 @@
 
 enum { COMPACT_CHECKPOINTS, COMPACT_VOTES, COMPACT_EARLY, COMPACT_PARTS };
 
-struct compact_reading {	/* while a journal is replayed: compact.c */
+struct compact_reading {	/* State of compact.c during a journal replay. */
 	bool old;		/* original records have been read */
-	bool in_copy;		/* ... and the last record was part of a copy of them */
+	bool in_copy;		/* the last record was part of a compaction's copy */
 	u64 before[COMPACT_PARTS];	/* hashes of the state before that copy */
 };
 

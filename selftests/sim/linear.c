@@ -161,7 +161,7 @@ static void link_groups(struct history *h)
 	}
 }
 
-/* Return: groups in the chain that begins with @g. */
+/* Return: the number of groups in the chain that begins with @g. */
 static u32 walk(struct history *h, const struct group *g)
 {
 	struct chain *c = &h->chains[h->chain_count++];

@@ -110,7 +110,7 @@ void members_act(struct change *ch);
 /* switch off the machines that have left, if allowed */
 void members_switch_off(struct change *ch);
 void members_steal(struct change *ch, struct sim_client *c);
-void members_aim(struct change *ch);	/* the end has become known */
+void members_aim(struct change *ch);	/* called once the epoch's end is known */
 bool members_done(const struct sim *sim);
 
 /* members-check.c: invariant 27 */

@@ -171,7 +171,7 @@ static u16 serve(struct sim *sim, struct ledger *l, const struct pbft_open_reque
 	return l->count;
 }
 
-/* @refills: their number before @m. */
+/* Check the relay quotas. @refills is the number of refills before @m. */
 static void check_relay_quotas(struct sim *sim, struct ledger *l, const struct relayed *m, u64 refills, bool placed)
 {
 	const struct pbft_open_refill_vote due = pbft_open_refill_vote(refills);

@@ -7,7 +7,7 @@
 #include "members.h"
 
 struct said {			/* a parsed VIEW-CHANGE */
-	u64 who, h;		/* who: the bit of its origin, within an opinion */
+	u64 who, h;		/* who is the bit of its origin */
 	u32 cs, ps, qs, losts;
 	const struct pbft_vc_c *c;
 	const struct pbft_vc_pq *p, *q;

@@ -68,10 +68,10 @@ struct sim_plan {
 	u64 burst;		/* ns for which a burst holds requests back at most; 0: no bursts */
 	u32 journal;		/* journal size of each replica; 0: no journals */
 	u64 sync_delay;		/* ns a sync takes at most */
-	u32 flush_cut_ppm;	/* steps of a flush at which the power fails */
+	u32 flush_cut_ppm;	/* ppm of flush steps at which the power fails */
 	bool compaction_cuts;	/* the power fails after any record of a compaction */
-	bool slow_network;	/* an operation takes about the base timeout, also when healed */
-	u32 durable_ppm;	/* executions after which the daemon's database is synced */
+	bool slow_network;	/* an operation takes about the base timeout, even without faults */
+	u32 durable_ppm;	/* ppm of executions after which the database is synced */
 	u32 faults;		/* kinds that occur */
 	u64 corrupt_every;	/* ns between corruptions of a daemon's state; 0: none */
 	u64 handover_every;	/* ns between planned hand-overs; 0: none */

@@ -197,7 +197,7 @@ static void replica_event(struct sim *sim, struct sim_event *ev)
 static void byz_event(struct sim *sim, u32 end)
 {
 	if (end < PBFT_CLIENT_ID_MIN && (!sim->nodes[end].byz || sim->nodes[end].absent))
-		return;		/* repaired, or its epoch is over */
+		return;		/* it was repaired, or its epoch is over */
 	if (end < PBFT_CLIENT_ID_MIN)
 		byz_act(&sim->nodes[end]);
 	else
@@ -327,7 +327,7 @@ static const char *not_converged(struct sim *sim, u64 *who)
 	*who = view;
 	if (!mode_quorum(&sim->plan.cfg, active))
 		return "misses a quorum in its view";
-	/* the last answers may have been tentative */
+	/* The last replies may have been tentative. */
 	for (*who = 0; *who < sim->history->op_count; ++*who)
 		if (sim->history->ops[*who].done && !sim->history->ops[*who].exec_seq)
 			return "has not executed what a client has an answer to";

@@ -90,7 +90,7 @@ void checker_request(struct sim_node *node, u64 seq, u32 index,
 		     bool executed);
 void checker_installed(struct sim_node *node, const struct pbft_log_head *head,
 		       const struct pbft_digest *app);
-u64 checker_committed(const struct sim *sim);	/* highest sequence number */
+u64 checker_committed(const struct sim *sim);	/* highest committed sequence number */
 
 /* ---- linear.c ------------------------------------------------------------ */
 
@@ -121,14 +121,14 @@ struct sim_history {
 struct sim_rider {
 	void (*speak)(struct sim_op *op);
 	void (*execute)(struct sim *sim, struct kv_state *s, const struct kv_op *op);
-	bool (*tick)(struct sim *first);	/* true: its clients are served */
+	bool (*tick)(struct sim *first);	/* returns true once its clients are served */
 };
 
 /* One epoch: see members.h. The first epoch holds the events, transcript and result of all. */
 struct sim {
 	struct sim *first, *next;
-	struct change *began, *ends;	/* NULL: it is the first, or the last */
-	const struct sim_rider *rider;	/* of the first; may be NULL */
+	struct change *began, *ends;	/* NULL in the first and the last epoch, respectively */
+	const struct sim_rider *rider;	/* only in the first epoch; may be NULL */
 	bool rider_waits;
 	u64 sturdy;		/* replicas that lose neither memory nor state */
 	u64 seed;
@@ -156,10 +156,11 @@ struct sim {
 	u32 turn_from;		/* id + 1 of a repaired replica whose votes may still count */
 	u64 turn_at;		/* time of that repair */
 	bool turn_wanted;	/* another replica is due to turn Byzantine */
-	u8 heard_keys[SIM_ENDS_MAX][PBFT_N_MAX];	/* newest generation of each sender */
+	/* newest key generation seen from each sender */
+	u8 heard_keys[SIM_ENDS_MAX][PBFT_N_MAX];
 	bool healed;
 	bool rested;		/* the views are stable, and clients run once more */
-	u64 hash;		/* of everything that happened */
+	u64 hash;		/* hash of all events */
 	struct sim_stats *stats, first_stats;
 	bool tracing;
 	bool trace_now;		/* print as it goes */

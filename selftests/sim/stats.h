@@ -16,7 +16,7 @@ struct sim_full {
 };
 
 const char *table_name(enum sim_table t);
-/* Before a correct replica's outbox is emptied. */
+/* Sample the tables before a correct replica's outbox is emptied. */
 void tables_look(struct sim_node *node);
 void tables_audit(struct sim_node *node);
 

@@ -19,7 +19,7 @@ struct peers {
 	u64 now;
 	bool keep;		/* leave the outbox as it is */
 	bool repeat_v;		/* NEW-VIEWs name one VIEW-CHANGE twice */
-	u64 session;		/* of the clients' requests; 0: 1 */
+	u64 session;		/* session of the requests; the default is 1 */
 	u8 key_id;		/* generation of all senders' keys */
 	u8 flags;		/* of REQUESTs */
 	bool foreign;		/* RELAYs carry messages whose MAC is invalid here */
@@ -38,7 +38,7 @@ struct peers {
 	u32 vc_q;			/* entries of Q in our last VIEW-CHANGE */
 	bool vc_valid;			/* ... and whether others would accept it */
 	struct pbft_digest fetch_app;
-	struct pbft_read read;		/* the last one; without its operation */
+	struct pbft_read read;		/* the last READ, without its operation */
 	struct pbft_reply reply;	/* the last REPLY or READ-REPLY, without its result */
 	u64 asked;			/* nonce of its last QUERY-STABLE */
 	u64 hello_ack;			/* seq of the last HELLO-ACK */
@@ -56,7 +56,7 @@ extern u32 peers_window;
 /* Its pipeline, if not 1. */
 extern u32 peers_pipeline;
 
-/* n = 4, k = 2, l = 4, replica 0; a client, an application bound if @genesis. */
+/* Start replica 0 with n = 4, k = 2, l = 4 and one client. With @genesis, bind an application. */
 void peers_start(struct peers *p, bool genesis);
 void peers_stop(struct peers *p);
 void peers_forget(struct peers *p);
@@ -72,7 +72,7 @@ void peers_request(struct peers *p, u32 client, u64 t, u32 op_len);
 /* The client retransmits to all replicas. */
 void peers_request_again(struct peers *p, u32 client, u64 t, u32 op_len);
 void peers_read(struct peers *p, u32 client, u64 number);
-/* With the whole result from one replica. */
+/* Send a READ that designates one replica to return the full result. */
 void peers_read_from(struct peers *p, u32 client, u64 number, u8 replier);
 /* A client's request, relayed by a replica. */
 void peers_relay(struct peers *p, u32 from, u32 client, u64 t, u32 op_len);
@@ -95,7 +95,7 @@ struct pbft_digest peers_batch_digest(const struct peers_batch *b);
 /* @authentic: this replica can verify the client's MAC on the request. */
 void peers_batch(struct peers *p, u8 type, u32 from, u64 view, const struct peers_batch *b,
 		 bool authentic);
-/* @from can, or cannot, authenticate the batch's first request. */
+/* Deliver an ENDORSE, or a NACK, from @from for the first request of the batch. */
 void peers_endorse(struct peers *p, u32 from, const struct peers_batch *b);
 void peers_nack(struct peers *p, u32 from, u64 view, const struct peers_batch *b);
 /* All other replicas pre-prepare, prepare and commit @b. The primary must be one of them. */
@@ -103,7 +103,7 @@ void peers_commit(struct peers *p, u64 view, const struct peers_batch *b);
 
 /* The application's answer to a batch of one request: @len bytes. As pbft_executed(). */
 int peers_execute(struct peers *p, u64 seq, u32 len);
-/* In view 1: replica 1 is primary, we are a backup; batches 1 to @last are done. */
+/* Advance to view 1, in which we are a backup of replica 1, and execute batches 1 to @last. */
 void peers_run_to(struct peers *p, u64 last);
 
 /* The claims of one VIEW-CHANGE: a checkpoint, and one P and up to two Q entries for a slot. */

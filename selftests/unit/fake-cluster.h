@@ -69,7 +69,7 @@ struct fake {
 	struct fake_replica r[FAKE_N];
 
 	/* the script */
-	bool say_out_of_order;	/* instead of waiting for what is missing */
+	bool say_out_of_order;	/* answer a gap with an error, instead of waiting */
 	bool reverse;		/* replies leave in reverse order */
 	bool only_primary;	/* backups ignore requests */
 	bool refuse_older;	/* reject HELLOs of an older session */

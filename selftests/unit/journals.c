@@ -136,7 +136,7 @@ struct pbft_out journals_record(u64 i)
 	out.buf->len = JOURNALS_BODY - i % 7;
 	for (j = 0; j < out.buf->len; j++)
 		out.buf->data[j] = i + j;
-	/* a header that is no RELAY's */
+	/* Use any message type other than RELAY. */
 	((struct pbft_hdr *)out.buf->data)->type = PBFT_VIEW_CHANGE;
 	return out;
 }

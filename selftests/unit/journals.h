@@ -10,7 +10,7 @@
 
 #define JOURNALS_SIZE	(2u << 20)
 #define JOURNALS_SELF	1
-#define JOURNALS_BODY	3000	/* bytes of a record, about; every third has none */
+#define JOURNALS_BODY	3000	/* approximate size; every third record has no body */
 #define JOURNALS_BLOCK	PBFT_JOURNAL_BLOCK
 #define JOURNALS_RING	(2 * PBFT_JOURNAL_BLOCK)
 

@@ -62,7 +62,7 @@ struct pbft_store *test_store(const char *name, u32 self)
 		printf("Bail out! %s\n", err);
 		exit(1);
 	}
-	/* opts.dir pointed at the caller's rotating buffer. */
+	/* opts.dir pointed into a buffer that test_path() reuses. */
 	st->opts.dir = "test store";
 	return st;
 }

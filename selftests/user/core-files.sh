@@ -37,7 +37,7 @@ new_cluster
 ready() { grep -q ready out; }
 check "pbftd" leaves_none "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db db \
 	--genesis
-# It waits for a cluster that does not run.
+# The program is ready once it waits for the cluster, which does not run.
 ready() { [ -s pid ] && find "/proc/$(cat pid)/fd" -lname 'socket:*' | grep -q .; }
 check "pbft-kv" leaves_none "$bin/pbft-kv" -c cluster.conf -i 100 -k keys/client-100.key get key
 check "pbft-bench" leaves_none "$bin/pbft-bench" -c cluster.conf --keys keys --clients 100 -d 60

@@ -8,7 +8,7 @@ quiet() { "$@" >/dev/null; }
 open() { quiet "$bin/pbft-kv" -c cluster.conf -t 300 -q --open call x; }
 boot_slow() { for m; do boot "$m" --genesis --service "$bin/open-slow.so"; done; }
 
-# The database has what was executed up to the last checkpoint.
+# The database contains only what was executed up to the last checkpoint.
 bounded() { "$bin/open-request-table" db.0 --quotas | grep -q '^refills [1-9]'; }
 unbounded() { "$bin/open-request-table" db.0 --quotas | grep -qx 'refills 0'; }
 

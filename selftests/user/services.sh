@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0
-# In place of lib.sh, for tests of services in Python.
+# Source this instead of lib.sh in tests of Python services.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 

@@ -45,7 +45,7 @@ check "a journal of another process: lines are for people" says '^pbftd: '
 kill "$pid"
 good_end
 : >log.0
-# Lines go on into the file that the variable names.
+# The log must continue in the file that the variable names.
 stream=$(stat -c %d:%i log.0)
 JOURNAL_STREAM=$stream "$bin/pbftd" --userspace -c cluster.conf \
 	-k keys/replica-0.key --db db.0 >>log.0 2>&1 &

@@ -22,7 +22,7 @@ def run(capture: str, *options: str) -> str:
 
 
 def table(capture: str, fields: str, *options: str) -> list[list[str]]:
-    """These fields of each frame. An error of the dissector's own fails."""
+    """Return these fields of each frame. Fail if the dissector raises an error."""
     wanted = [f"-e{field}" for field in ["_ws.lua.error", *fields.split()]]
     rows = [line.split("\t") for line in run(capture, "-Tfields", *wanted, *options).splitlines()]
     broken = [number for number, row in enumerate(rows, 1) if row[0]]

@@ -233,7 +233,7 @@ static void siphash_macs(const struct pbft_siphash_key *sip, u8 *data, u32 size,
 
 	for (i = 0; i < count; i++) {
 		pbft_siphash(sip, data, size, mac);
-		data[0] = mac[0];	/* each depends on the one before */
+		data[0] = mac[0];	/* chain the MACs, so that none is optimized away */
 		cond_resched();
 	}
 }

@@ -49,7 +49,7 @@ static notrace noinline void *return_null(void)
 	return NULL;
 }
 
-/* Also for functions that return an int. */
+/* This also serves for functions that return an int. */
 static notrace noinline void *return_error(void)
 {
 	return ERR_PTR(-ENOMEM);
@@ -184,7 +184,7 @@ static bool is_new(struct place *here)
 	return true;
 }
 
-/* Under @deciding, which also guards the one @here. */
+/* Call with @deciding held, which also protects @here. */
 static bool decide(const struct module *mod, const struct kprobe *p, unsigned long site)
 {
 	static struct place here;

@@ -14,7 +14,7 @@
 #define OTHER		(FAKE_CLIENT + 1)	/* nobody answers this one */
 
 static struct fake fk;
-static struct pbft_cluster cluster;	/* that of @fk, and client OTHER */
+static struct pbft_cluster cluster;	/* the cluster of @fk, plus client OTHER */
 static u8 other_private[32];
 static struct pbft_client *client, *other;
 static struct pbft_transport *transport;

@@ -311,7 +311,7 @@ static void test_no_vote(void)
 	peers_stop(&p);
 }
 
-/* Is a vote of replica 3 for this no longer needed? */
+/* Does the core consider this vote of replica 3 late, so that the host may drop it? */
 static bool late(u8 type, u64 view, u64 seq)
 {
 	struct pbft_head head = { .type = type, .view = view, .seq = seq, .sender = 3 };

@@ -232,7 +232,7 @@ static void test_equivocation(void)
 {
 	struct pbft_vcset s = set_of(4, 1);
 
-	/* 0 showed a to 1 and 2, b to 3; 2 committed a and is away */
+	/* Replica 0 proposed a to 1 and 2, and b to 3. Replica 2 committed a, and is away. */
 	put(&s, VC(1, 1, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(3, 1, 0, C0, { 'Q', 1, 0, 'b' }));
 	put(&s, VC(0, 1, 0, C0, { 'Q', 1, 0, 'b' }));
@@ -364,7 +364,7 @@ static bool plain_null(const struct pbft_vcset *s, u64 n)
 	u32 count = 0, j;
 	s64 u;
 
-	/* the largest u that f + 1 reach with two digests */
+	/* Find the largest u for which f + 1 members have two digests. */
 	for (u = 20; u >= 0; u--) {
 		u32 reach = 0;
 

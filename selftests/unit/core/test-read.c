@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The read-only path in the core: who is answered, from which state, and how often. */
+/* The read-only path in the core: which READs are answered, from which state, and how often. */
 #include "../alloc.h"
 #include "../core-peers.h"
 #include "../tap.h"
@@ -13,7 +13,7 @@ static void start(bool on)
 	peers_start(&p, true);
 }
 
-/* The application's answer to the last question. */
+/* Deliver the application's answer to the last READ. */
 static int answer(u64 seq, u64 since, bool have)
 {
 	struct pbft_result res = { .len = sizeof(found), .data = found };

@@ -396,7 +396,7 @@ static void test_inner(void)
 
 static void test_digests(void)
 {
-	/* SHA-256 of "pnul" begins with */
+	/* The first bytes of the SHA-256 of "pnul". */
 	static const u8 null_d[8] = { 0x97, 0xaa, 0x9b, 0x04, 0xd0, 0x2c, 0x0a, 0x88 };
 	struct pbft_digest r[2], a, b, chain = { { 0 } };
 	struct pbft_view_change *vc;

@@ -5,7 +5,7 @@
 
 #define PEERS	3
 
-static u64 went[PEERS], came[PEERS];	/* sums of all lengths and bytes, in their order */
+static u64 went[PEERS], came[PEERS];	/* checksums of the sent and received datagrams */
 static u32 sends, longest;
 
 static void note(u64 *sum, const u8 *data, u32 len)

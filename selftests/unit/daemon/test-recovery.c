@@ -608,7 +608,7 @@ static void idle(u64 ns, u64 wall)
 static void test_schedule(void)
 {
 	const struct pbft_schedule s = { 40000 * MS, 4, 1, 2 };
-	const u64 t = 4000000 * MS;		/* a round of the four begins */
+	const u64 t = 4000000 * MS;		/* start of a round of all four replicas */
 
 	begin("the schedule");
 	me->head.time = t;

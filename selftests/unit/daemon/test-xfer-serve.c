@@ -93,7 +93,7 @@ static void test_flood(struct pbft_store *src)
 	ok(f.answers == 10000, "and others get what they want: %u", f.answers);
 }
 
-/* All of a large state is wanted from one peer. */
+/* A large state is fetched entirely from one peer. */
 static void test_large(void)
 {
 	struct pbft_store *src = test_store("x-large", 0), *st = test_store("x-sink", 1);

@@ -60,7 +60,7 @@ static void test_honest(struct pbft_store *src)
 	pbft_store_close(old);
 }
 
-/* Watch a fetch. @first: when its numbers are first known. */
+/* Check the progress reports of a fetch. @first is when its totals are first known. */
 static bool progresses(struct pbft_store *src, struct pbft_xfer_progress *first)
 {
 	struct pbft_xfer_progress p, last = { 0 };

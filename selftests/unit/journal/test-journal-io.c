@@ -19,10 +19,10 @@ static const char * const losses[] = { "all", "none", "some" };
 /* The records appended to a journal, and which of them are durable. */
 struct life {
 	struct pbft_journal j;
-	u64 first;	/* the oldest that must be there */
-	u64 oldest;	/* the oldest that may */
-	u64 durable;	/* all before must be there */
-	u64 next;	/* nothing from here on can be */
+	u64 first;	/* oldest record that must be replayed */
+	u64 oldest;	/* oldest record that may be replayed */
+	u64 durable;	/* all earlier records must be replayed */
+	u64 next;	/* first record that was never written */
 };
 
 /* ---- a life ------------------------------------------------------------------------ */

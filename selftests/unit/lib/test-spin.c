@@ -7,7 +7,7 @@
 
 static u64 now = 1;
 
-/* Work comes @times after @idle. Return how long it spun before the last of it. */
+/* Deliver work @times, each after @idle. Return how long the daemon spun before the last. */
 static u64 spun(struct pbft_spin *s, u64 idle, u32 times)
 {
 	u64 t = 0;

@@ -106,7 +106,7 @@ static void snapshot(void *arg, u64 seq)
 	pbft_replica_checkpointed(n->r, seq, &n->state);
 }
 
-/* The state is its own digest; log heads come with the target. */
+/* The state is a single digest, so the target digest is the whole transfer. */
 static void fetch_state(void *arg, const struct pbft_log_head *head,
 			const struct pbft_digest *app, u64 peers)
 {
@@ -478,7 +478,7 @@ static void test_old_copy(void)
 	crash(3);
 	ok(copy(path_of(3), kept) && start(3, false) && load(100) && finish_load(),
 	   "a journal is copied, and work goes on");
-	/* heartbeats are further apart than STATUSes */
+	/* Wait for heartbeats, so that STATUS messages have announced the record count by then. */
 	until = nodes[0].head.seq + 4;
 	ok(run(is_there), "some heartbeats");
 	crash(3);

@@ -87,7 +87,7 @@ static void snapshot(void *arg, u64 seq)
 	pbft_replica_checkpointed(n->r, seq, &n->s.hash);
 }
 
-/* The state is its own digest; log heads come with the target. */
+/* The state is a single digest, so the target digest is the whole transfer. */
 static void fetch_state(void *arg, const struct pbft_log_head *head,
 			const struct pbft_digest *app, u64 peers)
 {

@@ -41,7 +41,7 @@ static int open_as(const struct pbft_service_ops *s, const char *name)
 	int rc = pbft_store_open(&st, &opts, err, sizeof(err));
 
 	if (!rc)
-		st->opts.dir = "test store";	/* the path is in a rotating buffer */
+		st->opts.dir = "test store";	/* test_path() reuses its buffer */
 	return rc;
 }
 

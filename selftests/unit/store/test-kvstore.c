@@ -344,7 +344,7 @@ static void fake_crash(const char *name)
 	pbft_store_begin(st);
 	pbft_store_put(st, st->meta, "run", 3, &run, sizeof(run));
 	pbft_store_commit(st);
-	st->opts.read_only = true;	/* so that closing leaves the record */
+	st->opts.read_only = true;	/* so that closing does not record a clean shutdown */
 	pbft_store_close(st);
 }
 

@@ -30,7 +30,7 @@ struct pbft_nl {
 };
 
 static struct {
-	int up;			/* what UP returns, and whether it has the journal */
+	int up;			/* result of UP, and whether it has taken the journal */
 	bool keeps;
 	u32 gets;		/* number of GETs that report a running recovery */
 	u32 state, recovery;
