@@ -143,6 +143,22 @@ static int do_recover(struct sk_buff *skb, struct genl_info *info, struct pbft_i
 	return err;
 }
 
+static int do_step_down(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
+{
+	struct pbft_core *core;
+	int err = -ENETDOWN;
+	u64 now;
+
+	core = pbft_lock_core(inst, &now);
+	if (core)
+		err = pbft_step_down(core, now, nla_get_flag(info->attrs[PBFT_A_LEAVING]));
+	pbft_unlock_and_act(inst);
+	if (err == -ENETDOWN)
+		return pbft_refuse(info->extack, NULL, err,
+				   "the instance is down: bring it up first");
+	return err ? pbft_refuse(info->extack, NULL, err, "this replica cannot hand over now") : 0;
+}
+
 static int nl_del(struct sk_buff *skb, struct genl_info *info)
 {
 	static const struct pbft_command del = { .run = do_del, .waits = true };
@@ -178,6 +194,13 @@ static int nl_recover(struct sk_buff *skb, struct genl_info *info)
 	static const struct pbft_command recover = { .run = do_recover };
 
 	return pbft_genl_command(skb, info, &recover);
+}
+
+static int nl_step_down(struct sk_buff *skb, struct genl_info *info)
+{
+	static const struct pbft_command step_down = { .run = do_step_down };
+
+	return pbft_genl_command(skb, info, &step_down);
 }
 
 /* ---- the family -------------------------------------------------------------------- */
@@ -220,6 +243,7 @@ static const struct genl_ops ops[] = {
 	{ .cmd = PBFT_CMD_READ_DONE, .doit = pbft_genl_read_done, ACCEPTS(read_done) },
 	{ .cmd = PBFT_CMD_SURVEY, .doit = pbft_genl_survey, ACCEPTS(survey) },
 	{ .cmd = PBFT_CMD_USAGE, .doit = pbft_genl_usage, ACCEPTS(usage) },
+	{ .cmd = PBFT_CMD_STEP_DOWN, .doit = nl_step_down, ACCEPTS(step_down) },
 };
 
 static const struct genl_multicast_group groups[] = {

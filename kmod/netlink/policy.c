@@ -146,3 +146,8 @@ const struct nla_policy pbft_usage_policy[PBFT_A_USAGE + 1] = {
 	[PBFT_A_SEQ] = { .type = NLA_U64 },
 	[PBFT_A_USAGE] = NLA_POLICY_EXACT_LEN(24),
 };
+
+const struct nla_policy pbft_step_down_policy[PBFT_A_LEAVING + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+	[PBFT_A_LEAVING] = { .type = NLA_FLAG },
+};

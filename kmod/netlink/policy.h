@@ -25,5 +25,6 @@ extern const struct nla_policy pbft_recovery_report_policy[PBFT_A_RECOVERY + 1];
 extern const struct nla_policy pbft_read_done_policy[PBFT_A_TOPICS + 1];
 extern const struct nla_policy pbft_survey_policy[PBFT_A_PASSIVE + 1];
 extern const struct nla_policy pbft_usage_policy[PBFT_A_USAGE + 1];
+extern const struct nla_policy pbft_step_down_policy[PBFT_A_LEAVING + 1];
 
 #endif /* PBFT_POLICY_H */

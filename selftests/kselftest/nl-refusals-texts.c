@@ -42,6 +42,7 @@ static const struct {
 	{ "the answer does not fit into one message: dump it", RACE },
 	{ "the instance is down", RACE },
 	{ "an earlier answer was lost: bind again", BATCHES },
+	{ "this replica cannot hand over now", "depends on the peers: step_down.sh" },
 	{ "the journal failed: *", MEDIUM },
 	{ "the journal was written with another *", RECORDS },
 	{ "it is down, but *", MEDIUM },

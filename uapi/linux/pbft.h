@@ -77,6 +77,8 @@ enum pbft_cmd {
 	PBFT_CMD_SURVEY,
 	/* daemon to kernel: PBFT_A_SEQ, PBFT_A_USAGE; never, or each PBFT_USAGE_INTERVAL */
 	PBFT_CMD_USAGE,
+	/* administration: hand over to the next primary; with PBFT_A_LEAVING before DOWN */
+	PBFT_CMD_STEP_DOWN,
 
 	__PBFT_CMD_MAX,
 	PBFT_CMD_MAX = __PBFT_CMD_MAX - 1
@@ -188,6 +190,8 @@ enum pbft_attr {
 	PBFT_A_CACHE,		/* u32, BIND's reply: size in bytes; the next two are supported */
 	PBFT_A_TOPICS,		/* u16 each, READ_DONE: the result's invalidation tags */
 	PBFT_A_CHANGED,		/* u16 each, EXECUTED: all tags that the batch changed */
+
+	PBFT_A_LEAVING,		/* flag, STEP_DOWN: the replica is about to go down */
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1

@@ -126,6 +126,12 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 	/* The backups forward the request to a silent primary, or replace the primary. */
 	if (pbft_client_is_silent(c, primary, now))
 		return all_replicas(c);
+	/*
+	 * The first timeout is long, because there is no measurement yet. So do not rely on a view
+	 * that was reported a while ago: that primary may have handed over and stopped since.
+	 */
+	if (!c->srtt && now > c->greeted_at + c->cluster->cfg.t_base / 50)
+		return all_replicas(c);
 	return 1ull << primary;
 }
 

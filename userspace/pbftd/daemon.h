@@ -48,6 +48,8 @@ bool pbft_daemon_endpoint_is_back(struct daemon *d);
 int pbft_daemon_bound(struct daemon *d);
 /* Close the clients by which this daemon submits operations, because nobody will poll them. */
 void pbft_daemon_close_clients(struct daemon *d);
+/* The daemon was told to stop. If its replica is the primary, let the next one take over. */
+void pbft_daemon_hand_over(struct daemon *d);
 /* Close the replica for a restart. If the service has failed, close the store as well. */
 void pbft_daemon_rest(struct daemon *d);
 void pbft_daemon_close(struct daemon *d);

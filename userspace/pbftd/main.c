@@ -368,6 +368,8 @@ static int take_part(struct daemon *d)
 		return 0;
 	pbft_file_watch_begin(&d->files, d->store, d->o.user.journal);
 	rc = rc ?: go_round(d);
+	if (!rc)
+		pbft_daemon_hand_over(d);
 	if (rc < 0 && d->manager.listeners.first && pbft_has_admins(&d->manager.config) && d->store->failed.number)
 		return outlast_failure(d);
 	return rc;

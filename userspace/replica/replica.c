@@ -591,6 +591,16 @@ void pbft_replica_stop(struct pbft_replica *r, const char *reason)
 	flush(r);
 }
 
+int pbft_replica_step_down(struct pbft_replica *r, bool leaving)
+{
+	int rc;
+
+	r->now = now_ns();
+	rc = pbft_step_down(r->core, r->now, leaving);
+	settle(r);
+	return rc;
+}
+
 void pbft_replica_status(const struct pbft_replica *r, struct pbft_status *st)
 {
 	pbft_status_get(r->core, st);

@@ -648,6 +648,10 @@ attribute-sets:
           have changed. Without the attribute it may have changed all.
         checks:
           max-len: 2048
+      -
+        name: leaving
+        type: flag
+        doc: The replica is about to go down, so its peers should not wait for it to propose.
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -1234,6 +1238,19 @@ operations:
             - id
             - seq
             - usage
+    -
+      name: step-down
+      doc: >-
+        Start a view change if this replica is the proposer. The reply does not wait for the next
+        view. EALREADY means that it is not the proposer, EBUSY that it does not vote or that a view
+        change is under way, and EHOSTDOWN that the next primary or a quorum is absent.
+      attribute-set: main
+      flags: [ uns-admin-perm ]
+      do:
+        request:
+          attributes:
+            - name
+            - leaving
 
 mcast-groups:
   list:

@@ -82,6 +82,17 @@ int pbft_nl_recover(struct pbft_nl *nl, const char *name)
 	return simple(nl, PBFT_CMD_RECOVER, name);
 }
 
+int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving)
+{
+	struct nl_msg *msg = pbft_nl_named(nl, PBFT_CMD_STEP_DOWN, name);
+
+	if (!msg)
+		return -ENOMEM;
+	if (leaving)
+		nla_put_flag(msg, PBFT_A_LEAVING);
+	return pbft_nl_transact(nl, msg, NULL, NULL);
+}
+
 int pbft_nl_reload(struct pbft_nl *nl, const char *name)
 {
 	return simple(nl, PBFT_CMD_SET, name);

@@ -74,6 +74,12 @@ struct pbft_backend_ops {
 	/* Let the replica authenticate the votes on the store's limit. It may do so already. */
 	int (*add_limit_clients)(struct pbft_backend *b);
 
+	/*
+	 * Optional: announce that the replica stops. If that starts a hand-over, return 0; then
+	 * has_successor() reports when the next view has begun.
+	 */
+	int (*leave)(struct pbft_backend *b);
+	bool (*has_successor)(struct pbft_backend *b);
 	/* Optional: shut down cleanly. Calling only close() is equivalent to a crash. */
 	int (*down)(struct pbft_backend *b);
 	void (*close)(struct pbft_backend *b);

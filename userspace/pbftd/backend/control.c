@@ -193,6 +193,14 @@ static int do_recover(struct pbft_control *c)
 	return at_once(c, app);
 }
 
+static int do_step_down(struct pbft_control *c, struct nlmsghdr *nlh)
+{
+	const bool leaving = nlmsg_find_attr(nlh, GENL_HDRLEN, PBFT_A_LEAVING);
+	const int rc = pbft_replica_step_down(c->u->replica, leaving);
+
+	return rc ? refuse(c, rc, "this replica cannot hand over now") : 0;
+}
+
 static int command(struct pbft_control *c, struct nlmsghdr *nlh)
 {
 	switch (nl_cmd(nlh)) {
@@ -206,6 +214,8 @@ static int command(struct pbft_control *c, struct nlmsghdr *nlh)
 		return do_set_key(c, nlh);
 	case PBFT_CMD_RECOVER:
 		return do_recover(c);
+	case PBFT_CMD_STEP_DOWN:
+		return do_step_down(c, nlh);
 	case PBFT_CMD_EVENT:
 		c->from->listens = true;
 		return 0;

@@ -243,6 +243,19 @@ static bool user_votes(struct pbft_backend *b)
 	return pbft_notify_votes(&to_user(b)->notify);
 }
 
+static int user_leave(struct pbft_backend *b)
+{
+	return pbft_replica_step_down(to_user(b)->replica, true);
+}
+
+static bool user_has_successor(struct pbft_backend *b)
+{
+	struct pbft_status st;
+
+	pbft_replica_status(to_user(b)->replica, &st);
+	return !st.pending;
+}
+
 static int user_down(struct pbft_backend *b)
 {
 	int rc = pbft_replica_down(to_user(b)->replica);
@@ -290,6 +303,8 @@ static const struct pbft_backend_ops user_ops = {
 	.poll = user_poll,
 	.tick = user_tick,
 	.votes = user_votes,
+	.leave = user_leave,
+	.has_successor = user_has_successor,
 	.down = user_down,
 	.close = user_close,
 };

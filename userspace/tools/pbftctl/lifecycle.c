@@ -94,9 +94,15 @@ static int run_named(const struct command *cmd, int argc, char **argv,
 	return rc;
 }
 
+static int hand_over_and_down(struct pbft_nl *nl, const char *name)
+{
+	hand_over(nl, name);
+	return pbft_nl_down(nl, name);
+}
+
 static int run_down(const struct command *cmd, int argc, char **argv)
 {
-	return run_named(cmd, argc, argv, pbft_nl_down);
+	return run_named(cmd, argc, argv, hand_over_and_down);
 }
 
 static int run_del(const struct command *cmd, int argc, char **argv)
@@ -148,6 +154,7 @@ const struct command cmd_down = {
 	.args = "NAME",
 	.summary = "Stop taking part; the configuration stays, and the journal, complete.",
 	.help =
+	"A primary hands over to the next replica first.\n"
 	"Without a journal all protocol state goes. The process of a userspace replica ends.\n",
 	.run = run_down,
 };

@@ -24,6 +24,7 @@ static const struct command *const commands[] = {
 	&cmd_top,
 	&cmd_up,
 	&cmd_down,
+	&cmd_step_down,
 	&cmd_del,
 	&cmd_rotate_key,
 	&cmd_recover,

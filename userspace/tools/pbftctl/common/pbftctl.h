@@ -29,6 +29,7 @@ extern const struct command cmd_check, cmd_cluster, cmd_del, cmd_doctor, cmd_dow
 	cmd_genkey, cmd_journal, cmd_monitor, cmd_pubkey, cmd_recover, cmd_reload, cmd_rotate_key,
 	cmd_setconf, cmd_show, cmd_showconf, cmd_syncconf, cmd_top, cmd_trace, cmd_up, cmd_wait;
 extern const struct command cmd_change, cmd_found, cmd_members, cmd_sign, cmd_submit;
+extern const struct command cmd_step_down;
 
 /* Return the exit status: @rc, or a failure, which is reported, if output was lost. */
 int finish(const struct command *cmd, int rc);
@@ -126,6 +127,11 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
 int get_deadline(const struct command *cmd, const char *timeout, u64 *deadline);
 /* Wait until no recovery is in progress, which includes that the instance has gone down. */
 int wait_recovered(const struct command *cmd, const char *name, u64 deadline);
+
+/* ---- step_down.c ---------------------------------------------------------- */
+
+/* Before a kernel instance goes down: tell its peers, and hand over if it is the primary. */
+void hand_over(struct pbft_nl *nl, const char *name);
 
 /* ---- show.c --------------------------------------------------------------- */
 
