@@ -310,6 +310,16 @@ int pbft_step_down(struct pbft_core *c, u64 now, bool leaving)
 	return err;
 }
 
+void pbft_hasten_checkpoint(struct pbft_core *c, u64 now)
+{
+	pbft_set_now(c, now);
+	if (c->stopped || c->rollback.waits)
+		return;
+	pbft_votes_due(c);
+	pbft_ask_checkpoint(c);
+	pbft_finish_entry(c);
+}
+
 /* ---- status --------------------------------------------------------------- */
 
 static u64 memory_held(const struct pbft_core *c)

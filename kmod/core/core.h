@@ -232,6 +232,12 @@ void pbft_burst_ends(struct pbft_core *core, u64 now);
  */
 int pbft_step_down(struct pbft_core *core, u64 now, bool leaving);
 
+/*
+ * Ask the proposer to fill the log with null batches up to the next checkpoint, which an idle
+ * cluster would reach only by its heartbeats. The request may be lost, and is rate-limited.
+ */
+void pbft_hasten_checkpoint(struct pbft_core *core, u64 now);
+
 /* Run the timers that have expired. Calling early or often is harmless. */
 void pbft_tick(struct pbft_core *core, u64 now);
 

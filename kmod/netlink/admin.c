@@ -159,6 +159,19 @@ static int do_step_down(struct sk_buff *skb, struct genl_info *info, struct pbft
 	return err ? pbft_refuse(info->extack, NULL, err, "this replica cannot hand over now") : 0;
 }
 
+static int do_hasten(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
+{
+	struct pbft_core *core;
+	u64 now;
+
+	core = pbft_lock_core(inst, &now);
+	if (core)
+		pbft_hasten_checkpoint(core, now);
+	pbft_unlock_and_act(inst);
+	return core ? 0 : pbft_refuse(info->extack, NULL, -ENETDOWN,
+				      "the instance is down: bring it up first");
+}
+
 static int nl_del(struct sk_buff *skb, struct genl_info *info)
 {
 	static const struct pbft_command del = { .run = do_del, .waits = true };
@@ -203,6 +216,13 @@ static int nl_step_down(struct sk_buff *skb, struct genl_info *info)
 	return pbft_genl_command(skb, info, &step_down);
 }
 
+static int nl_hasten(struct sk_buff *skb, struct genl_info *info)
+{
+	static const struct pbft_command hasten = { .run = do_hasten };
+
+	return pbft_genl_command(skb, info, &hasten);
+}
+
 /* ---- the family -------------------------------------------------------------------- */
 
 /* policy.c defines the attributes that each command accepts. */
@@ -244,6 +264,7 @@ static const struct genl_ops ops[] = {
 	{ .cmd = PBFT_CMD_SURVEY, .doit = pbft_genl_survey, ACCEPTS(survey) },
 	{ .cmd = PBFT_CMD_USAGE, .doit = pbft_genl_usage, ACCEPTS(usage) },
 	{ .cmd = PBFT_CMD_STEP_DOWN, .doit = nl_step_down, ACCEPTS(step_down) },
+	{ .cmd = PBFT_CMD_HASTEN, .doit = nl_hasten, ACCEPTS(hasten) },
 };
 
 static const struct genl_multicast_group groups[] = {

@@ -121,7 +121,7 @@ const struct nla_policy pbft_recover_policy[PBFT_A_NAME + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 };
 
-const struct nla_policy pbft_recovery_report_policy[PBFT_A_RECOVERY + 1] = {
+const struct nla_policy pbft_recovery_told_policy[PBFT_A_RECOVERY + 1] = {
 	[PBFT_A_ID] = { .type = NLA_U32 },
 	[PBFT_A_SEQ] = { .type = NLA_U64 },
 	[PBFT_A_RECOVERY] = NLA_POLICY_NESTED(pbft_recovery_policy),
@@ -150,4 +150,8 @@ const struct nla_policy pbft_usage_policy[PBFT_A_USAGE + 1] = {
 const struct nla_policy pbft_step_down_policy[PBFT_A_LEAVING + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 	[PBFT_A_LEAVING] = { .type = NLA_FLAG },
+};
+
+const struct nla_policy pbft_hasten_policy[PBFT_A_NAME + 1] = {
+	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 };

@@ -397,7 +397,7 @@ static const struct {
 	{ "result", cmd_result }, { "reboot", cmd_reboot }, { "stand", cmd_stand },
 	{ "full", cmd_full }, { "change", cmd_change }, { "say", cmd_say }, { "move", cmd_move },
 	{ "cut", cmd_cut }, { "follow", cmd_follow }, { "steal", cmd_steal },
-	{ "clock", cmd_clock }, { "step-down", cmd_step_down },
+	{ "clock", cmd_clock }, { "step-down", cmd_step_down }, { "hasten", cmd_hasten },
 };
 
 const char *scene_command(char *line)

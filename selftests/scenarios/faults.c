@@ -109,6 +109,21 @@ const char *cmd_step_down(char **args, u32 count)
 	return NULL;
 }
 
+const char *cmd_hasten(char **args, u32 count)
+{
+	struct sim_node *node;
+	u64 set;
+
+	if (!count || !parse_replicas(args[0], &set) || hweight64(set) != 1)
+		return "hasten takes one replica, as in r0";
+	node = &scene.sim->nodes[__ffs64(set)];
+	if (!node->up)
+		return "that replica is down";
+	pbft_hasten_checkpoint(node->core, replica_enter(node));
+	replica_leave(node);
+	return NULL;
+}
+
 const char *cmd_reboot(char **args, u32 count)
 {
 	u32 i;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Planned hand-overs at random times. Any replica may step down or announce that it will stop, also
- * a Byzantine one, and it need not stop afterwards.
+ * a Byzantine one, and it need not stop afterwards. Or it asks for a checkpoint, as for a backup.
  */
 #include "sim.h"
 
@@ -29,6 +29,12 @@ void handover_act(struct sim *sim)
 	}
 	if (!node->up || node->paused_until > sim->now)
 		return;
+	if (prng_chance(r, 200000)) {
+		trace(sim, "chaos: %s asks for a checkpoint", trace_end(node->id));
+		pbft_hasten_checkpoint(node->core, replica_enter(node));
+		replica_leave(node);
+		return;
+	}
 	trace(sim, "chaos: %s %s", trace_end(node->id), leaving ? "is leaving" : "steps down");
 	pbft_step_down(node->core, replica_enter(node), leaving);
 	replica_leave(node);

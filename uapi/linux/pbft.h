@@ -79,6 +79,8 @@ enum pbft_cmd {
 	PBFT_CMD_USAGE,
 	/* administration: hand over to the next primary; with PBFT_A_LEAVING before DOWN */
 	PBFT_CMD_STEP_DOWN,
+	/* administration: ask for null batches up to the next checkpoint */
+	PBFT_CMD_HASTEN,
 
 	__PBFT_CMD_MAX,
 	PBFT_CMD_MAX = __PBFT_CMD_MAX - 1

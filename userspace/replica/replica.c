@@ -595,10 +595,17 @@ int pbft_replica_step_down(struct pbft_replica *r, bool leaving)
 {
 	int rc;
 
-	r->now = now_ns();
+	enter(r);
 	rc = pbft_step_down(r->core, r->now, leaving);
-	settle(r);
+	flush(r);
 	return rc;
+}
+
+void pbft_replica_hasten(struct pbft_replica *r)
+{
+	enter(r);
+	pbft_hasten_checkpoint(r->core, r->now);
+	flush(r);
 }
 
 void pbft_replica_status(const struct pbft_replica *r, struct pbft_status *st)

@@ -148,7 +148,8 @@ void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usag
 
 /* Authenticate what we send under key generation @key_id from now on. */
 int pbft_replica_set_key(struct pbft_replica *r, u8 key_id);
-/* As pbft_step_down() in core.h. */
+/* As pbft_hasten_checkpoint() and pbft_step_down() in core.h. */
+void pbft_replica_hasten(struct pbft_replica *r);
 int pbft_replica_step_down(struct pbft_replica *r, bool leaving);
 /* Stop permanently. @reason is a message for the operator; it is not copied. */
 void pbft_replica_stop(struct pbft_replica *r, const char *reason);

@@ -1251,6 +1251,17 @@ operations:
           attributes:
             - name
             - leaving
+    -
+      name: hasten
+      doc: >-
+        Ask the proposer to fill the log with null batches up to the next checkpoint. The reply does
+        not wait for it, and peers limit how often they comply.
+      attribute-set: main
+      flags: [ uns-admin-perm ]
+      do:
+        request:
+          attributes:
+            - name
 
 mcast-groups:
   list:

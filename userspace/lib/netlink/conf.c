@@ -93,6 +93,11 @@ int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving)
 	return pbft_nl_transact(nl, msg, NULL, NULL);
 }
 
+int pbft_nl_hasten(struct pbft_nl *nl, const char *name)
+{
+	return simple(nl, PBFT_CMD_HASTEN, name);
+}
+
 int pbft_nl_reload(struct pbft_nl *nl, const char *name)
 {
 	return simple(nl, PBFT_CMD_SET, name);

@@ -55,6 +55,8 @@ int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id);
 int pbft_nl_recover(struct pbft_nl *nl, const char *name);
 /* Returns as pbft_step_down() in core.h. */
 int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving);
+/* Ask for the next checkpoint, without waiting for it. */
+int pbft_nl_hasten(struct pbft_nl *nl, const char *name);
 /* Have a userspace replica read its cluster file again. */
 int pbft_nl_reload(struct pbft_nl *nl, const char *name);
 /* Get the last health reports of all replicas. @ask also requests new ones, for a later call. */

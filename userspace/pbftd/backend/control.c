@@ -216,6 +216,9 @@ static int command(struct pbft_control *c, struct nlmsghdr *nlh)
 		return do_recover(c);
 	case PBFT_CMD_STEP_DOWN:
 		return do_step_down(c, nlh);
+	case PBFT_CMD_HASTEN:
+		pbft_replica_hasten(c->u->replica);
+		return 0;
 	case PBFT_CMD_EVENT:
 		c->from->listens = true;
 		return 0;
