@@ -78,7 +78,7 @@ def make() -> dict[str, str]:
     for op in spec.operations:
         if "request" in op.get("do", {}):
             # A nested attribute set already uses the name that the command's policy would get.
-            name = op["name"] if op["name"] not in TOLD else op["name"] + "-told"
+            name = op["name"] if op["name"] not in TOLD else op["name"] + "-report"
             both.append(spec.policy(name, "main", op["do"]["request"]["attributes"]))
     guard = "PBFT_POLICY_H"
     return {

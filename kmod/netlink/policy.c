@@ -121,7 +121,7 @@ const struct nla_policy pbft_recover_policy[PBFT_A_NAME + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 };
 
-const struct nla_policy pbft_recovery_told_policy[PBFT_A_RECOVERY + 1] = {
+const struct nla_policy pbft_recovery_report_policy[PBFT_A_RECOVERY + 1] = {
 	[PBFT_A_ID] = { .type = NLA_U32 },
 	[PBFT_A_SEQ] = { .type = NLA_U64 },
 	[PBFT_A_RECOVERY] = NLA_POLICY_NESTED(pbft_recovery_policy),

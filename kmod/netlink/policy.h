@@ -21,7 +21,7 @@ extern const struct nla_policy pbft_state_installed_policy[PBFT_A_DIGEST + 1];
 extern const struct nla_policy pbft_peer_send_policy[PBFT_A_PEER_MTU + 1];
 extern const struct nla_policy pbft_fetch_progress_policy[PBFT_A_FETCH_TOTAL + 1];
 extern const struct nla_policy pbft_recover_policy[PBFT_A_NAME + 1];
-extern const struct nla_policy pbft_recovery_told_policy[PBFT_A_RECOVERY + 1];
+extern const struct nla_policy pbft_recovery_report_policy[PBFT_A_RECOVERY + 1];
 extern const struct nla_policy pbft_read_done_policy[PBFT_A_TOPICS + 1];
 extern const struct nla_policy pbft_survey_policy[PBFT_A_PASSIVE + 1];
 extern const struct nla_policy pbft_usage_policy[PBFT_A_USAGE + 1];
