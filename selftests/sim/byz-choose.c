@@ -37,7 +37,8 @@ static const struct checker_vc *one_of(struct byz_behavior *l, u32 origin, u64 v
 	return found;
 }
 
-static const struct pbft_view_change *forge(struct byz_behavior *l, const struct pbft_view_change *m)
+static const struct pbft_view_change *forge(struct byz_behavior *l,
+					    const struct pbft_view_change *m)
 {
 	struct byz_behavior other = { .sim = l->sim, .node = l->node, .rng = l->rng, .face = 1,
 				 .msg = forged };

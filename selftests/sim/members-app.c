@@ -8,7 +8,8 @@
 struct kv_op members_op(const struct sim *sim, enum members_vote word, u64 parties)
 {
 	return (struct kv_op){
-		.kind = KV_GET, .a = cpu_to_le64(parties), .b = cpu_to_le64(sim->id.epoch * VOTE_KINDS + word),
+		.kind = KV_GET, .a = cpu_to_le64(parties),
+		.b = cpu_to_le64(sim->id.epoch * VOTE_KINDS + word),
 	};
 }
 

@@ -151,7 +151,8 @@ void members_plan(struct sim *first)
 	u32 i;
 
 	prng_seed(&r, first->seed, 20);
-	first->sturdy = ~mode_fill(&plan->cfg, &r, plan->byz, mode_byzantine(&plan->cfg)) | byzantine(first);
+	first->sturdy = ~mode_fill(&plan->cfg, &r, plan->byz, mode_byzantine(&plan->cfg)) |
+		byzantine(first);
 	for (i = 0; i < plan->changes; i++, sim = sim->next)
 		plan_change(sim, &r);
 	sim->began->desert = prng_chance(&r, 400000);

@@ -388,7 +388,8 @@ static void act(struct open_client *s, struct sim *sim)
 	if (s->state == IDLE || s->state == ENDED)
 		return;
 	for (struct sim_node *node = sim->nodes; node < sim->nodes + sim->id.n; node++)
-		if (runs(node) && (!chaos || prng_chance(&run.rng, 900000 >> 2 * (s - run.open_clients))))
+		if (runs(node) &&
+		    (!chaos || prng_chance(&run.rng, 900000 >> 2 * (s - run.open_clients))))
 			ask(s, node);
 	accept_value(s);
 }

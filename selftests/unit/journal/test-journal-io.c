@@ -179,7 +179,8 @@ static void test_replayed_is_durable(void)
 		err = live(&l);
 		pbft_journal_close(&l.j);
 		file_io_heal();
-		if (!journals_open(&j, NULL) && !pbft_journal_replay(&j, journals_replayed, &t, &why) &&
+		if (!journals_open(&j, NULL) &&
+		    !pbft_journal_replay(&j, journals_replayed, &t, &why) &&
 		    t.count) {
 			resumed++;
 			file_io_crash(LOSE_ALL, &seed);

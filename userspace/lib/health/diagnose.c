@@ -15,7 +15,8 @@ static u64 silent(const struct pbft_survey *s)
 	u64 set = 0;
 
 	for (u32 i = 0; i < s->n; i++)
-		if (!pbft_survey_receives(s, s->self, i) && pbft_survey_ago(s, s->self, i) > 2 * timeout)
+		if (!pbft_survey_receives(s, s->self, i) &&
+		    pbft_survey_ago(s, s->self, i) > 2 * timeout)
 			set |= BIT_ULL(i);
 	return set;
 }

@@ -46,7 +46,8 @@ int pbft_members_founds(const struct pbft_cluster *file, const struct pbft_membe
 
 	if (!file || op->code != PBFT_MEMBERS_FOUND)
 		return 0;
-	cert = pbft_cert_of(op->body, len - PBFT_MEMBERS_HEAD, pbft_topic(file, PBFT_CERT_BOOTSTRAP));
+	cert = pbft_cert_of(op->body, len - PBFT_MEMBERS_HEAD,
+			    pbft_topic(file, PBFT_CERT_BOOTSTRAP));
 	ret = cert ? pbft_cert_verify(cert, file) : 0;
 	if (ret <= 0)
 		return ret;

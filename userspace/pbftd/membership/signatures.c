@@ -17,7 +17,8 @@ int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, 
 }
 
 /* Merge and consume @s. Return true if we now have a complete certificate. */
-static bool receive_cert(struct pbft_signatures *g, const struct pbft_cluster *c, struct pbft_cert *s)
+static bool receive_cert(struct pbft_signatures *g, const struct pbft_cluster *c,
+			 struct pbft_cert *s)
 {
 	bool holds = g->holds;
 
