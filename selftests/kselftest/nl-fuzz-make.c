@@ -96,7 +96,7 @@ static void put_node(struct fuzz *fz, u32 type, u32 who)
 	end_nest(fz, nest);
 }
 
-/* The clients and the replicas, whole and in order, now and then with raw keys. */
+/* Add all clients and replicas in order, sometimes with raw keys. */
 static void put_nodes(struct fuzz *fz, u32 who)
 {
 	u32 clients = pick(fz, 16) ? 1 + pick(fz, 3) : pick(fz, 40);

@@ -134,7 +134,7 @@ const struct refusal unprivileged_commands[] = {
 	C("FETCH_PROGRESS of more than there is", FETCH_PROGRESS, -EINVAL,
 	  "invalid fetch progress: 3 bytes of 2", U64(TOP, PBFT_A_SEQ, 1),
 	  U64(TOP, PBFT_A_FETCH_DONE, 3), U64(TOP, PBFT_A_FETCH_TOTAL, 2)),
-	C("EXECUTED with a result of a status that is none", EXECUTED, -EINVAL,
+	C("EXECUTED with an invalid result status", EXECUTED, -EINVAL,
 	  "9 is not a valid result status", U64(TOP, PBFT_A_SEQ, 1),
 	  RAW(TOP, PBFT_A_RESULT, bad_status)),
 	C("EXECUTED with a huge result", EXECUTED, -EMSGSIZE,

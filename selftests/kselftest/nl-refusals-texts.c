@@ -14,7 +14,7 @@
 #define UNSET	"netlink does not set it"
 #define GUARD	"the checks before it leave no such case"
 #define KERNEL	"takes a kernel without it"
-#define MEDIUM	"takes a medium that fails: journal.sh"
+#define MEDIUM	"takes a disk that fails: journal.sh"
 #define RECORDS	"takes a journal that a replica has used: unit-durable"
 #define USERNS	"takes a user namespace that is not the first"
 #define LIMIT	"takes a daemon without CAP_IPC_LOCK: daemon_abuse.sh"

@@ -236,7 +236,7 @@ const char *cmd_daemon(char **args, u32 count)
 		const struct kv_state *copy = copy_of(at);
 
 		if (!copy)
-			return "at= names no checkpoint that a daemon has a copy of";
+			return "at= names no checkpoint that a daemon has a snapshot of";
 		was = *copy;
 	}
 	for (i = 0; i < scene.sim->id.n; i++) {

@@ -41,7 +41,7 @@ struct scenario {
 	u32 count;
 	u64 isolated;		/* nothing to or from these replicas */
 	u64 silent;		/* replicas whose cores' messages are suppressed */
-	struct rules held;	/* waits until it is delivered by name */
+	struct rules held;	/* these packets wait for an explicit deliver */
 	struct rules lost;	/* never arrives */
 	struct waiting old[OLD_MAX];	/* delivered before, for replay */
 	u32 old_count;
@@ -49,8 +49,8 @@ struct scenario {
 	u64 spoiled[SIM_CLIENTS_MAX];	/* replicas at which its MACs are invalid */
 	bool show_status;	/* STATUS messages in the transcript */
 	char shown[200];	/* lines with one of these words only; empty: all */
-	bool once;		/* equal lines of one command once only */
-	u64 lines[2000];	/* hashes of those of this command */
+	bool once;		/* show repeated lines of a command only once */
+	u64 lines[2000];	/* hashes of this command's lines */
 	u32 line_count;
 	char awaited[32];	/* awaited word; seen is set once a line has it */
 	bool seen;
@@ -86,7 +86,7 @@ void scene_cut_daemons(void);
 
 /* commands.c. Return: NULL, or what is wrong with the line. */
 const char *scene_command(char *line);
-/* The next operations of a client. @told NULL: it chooses them. */
+/* Issue a client's next operations. If @told is NULL, the client chooses them. */
 void scene_issue(struct sim_client *c, struct kv_op *told, u32 times);
 
 /* traffic.c */

@@ -135,16 +135,16 @@ const struct command cmd_up = {
 	.args = "NAME [--genesis] [--journal PATH [--journal-mode MODE] [--journal-size SIZE]]",
 	.summary = "Start taking part.",
 	.help =
-	"  --genesis  this cluster has never run before; without it the replica is\n"
-	"             one that has lost its memory: it stays mute until voting is safe\n"
-	"             again. Never use it on a replica that has taken part before and\n"
-	"             has no journal. If the journal has records, they win\n"
-	"  --journal PATH       a file or block device that keeps what the replica has\n"
-	"             promised: it goes on after a crash or a restart. Made if missing\n"
-	"  --journal-mode MODE  sync, the default: nothing leaves before it is durable;\n"
-	"             async: that is not waited for, and after a crash, though not after\n"
-	"             down, the replica is one that has lost its memory; none:\n"
-	"             no journal, and no --journal\n"
+	"  --genesis  this cluster has never run before. Without it, a replica that has\n"
+	"             no journal records does not vote until it has recovered. Never use\n"
+	"             it on a replica that has run before and has no journal. A journal\n"
+	"             with records overrides it\n"
+	"  --journal PATH       a file or block device that stores the replica's votes, so\n"
+	"             that it resumes after a crash or restart. Created if missing\n"
+	"  --journal-mode MODE  sync, the default: votes are durable before they count;\n"
+	"             async: do not wait for that, so that after a crash, though not after\n"
+	"             down, the replica must recover before it votes; none: no journal,\n"
+	"             and no --journal\n"
 	"  --journal-size SIZE  of a new file, 16M or more; default 256M\n",
 	.run = run_up,
 };
