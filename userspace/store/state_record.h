@@ -13,6 +13,7 @@
 #define PBFT_SESSION_LIMIT	(PBFT_CLIENT_ID_MAX + 2u)
 #define PBFT_SESSION_SERVICE	(PBFT_CLIENT_ID_MAX + 3u)
 #define PBFT_SESSION_OPEN	(PBFT_CLIENT_ID_MAX + 4u)	/* and those above it */
+#define PBFT_SESSION_ORIGIN	0xffffffffu
 
 #define PBFT_STATE_NUMBERS_MAX	(3 + 2 * PBFT_N_MAX)
 

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The origin of a state that was restored from a snapshot file. It is a replicated record, which
+ * pbftctl snapshot restore writes and nothing else changes, so a service's results may depend on
+ * it. A service that hands out positions in its own history, such as revisions, can use it to
+ * reject those that a client obtained before the restore.
+ */
+#ifndef PBFT_STORE_ORIGIN_H
+#define PBFT_STORE_ORIGIN_H
+
+#include "store.h"
+
+/* All zero in a state that was never restored. */
+struct pbft_origin {
+	u64 restores;		/* one more than in the state that was saved */
+	struct pbft_digest snapshot;	/* the id of the snapshot */
+	/*
+	 * Equal at the replicas of one restored cluster. It differs from that of the saved state,
+	 * and also between two restores of one snapshot into different clusters or epochs.
+	 */
+	struct pbft_digest id;
+};
+
+#define PBFT_ORIGIN_BYTES	(8 + 2 * PBFT_DIGEST_LEN)
+
+/* These return 0, or -errno with st->err. */
+int pbft_store_origin(struct pbft_store *st, struct pbft_origin *origin);
+int pbft_store_set_origin(struct pbft_store *st, const struct pbft_origin *origin);
+
+void pbft_origin_decode(struct pbft_origin *origin, const u8 bytes[PBFT_ORIGIN_BYTES]);
+
+#endif /* PBFT_STORE_ORIGIN_H */
