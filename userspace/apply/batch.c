@@ -67,6 +67,7 @@ enum taker {
 	SERVICE,
 	MEMBERS,
 	LIMIT,
+	FOLLOW,
 	SKIPPED,
 	REVOKED,
 	FORGED,
@@ -92,6 +93,8 @@ static int execute(struct pbft_store *st, struct pbft_op *op, enum taker taker,
 		return pbft_store_members_execute(op);
 	if (taker == LIMIT)
 		return pbft_store_limit_execute(op);
+	if (taker == FOLLOW)
+		return pbft_store_follow_execute(op);
 	if (taker != SERVICE) {
 		pbft_op_refuse(op, refusals[taker]);
 		return 0;
@@ -181,6 +184,8 @@ static int taker_of(struct pbft_store *st, const struct pbft_log_head *head, str
 			return ret < 0 ? ret : MEMBERS;
 		if (is_member(st, req->client))
 			return NOBODY;
+		if (pbft_store_is_follow(st, req->op, req->op_len))
+			return FOLLOW;
 	}
 	ret = pbft_store_skips(st, head->seq, turn->number);
 	if (ret)
@@ -300,6 +305,7 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 	u32 i;
 
 	pbft_trace_batch(st, head->seq);
+	st->batch_work = 0;
 	plan.n_due = 0;
 	for (i = 0; !err && i < count; i++)
 		err = plan_req(st, head, &reqs[i], &plan, &plan.turn[i]);
@@ -392,6 +398,7 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 	struct pbft_op op = {
 		.data = read->op, .len = read->op_len, .client = read->client, .read = true,
 	};
+	const bool follows = pbft_store_is_follow(st, read->op, read->op_len);
 	int err = pbft_store_members(st);
 
 	if (!err && results_room(res)) {
@@ -403,13 +410,16 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 	*since = 0;
 	if (read->owed)
 		return stored_result(st, read, res);
-	if (!pbft_service_of(st)->reads || !pbft_epoch_reads(pbft_store_end(st), st->head.seq) ||
-	    !may_read(st, read))
+	if (!(follows || pbft_service_of(st)->reads) ||
+	    !pbft_epoch_reads(pbft_store_end(st), st->head.seq) || !may_read(st, read))
 		return 0;
-	err = execute(st, &op, SERVICE, res);
+	err = execute(st, &op, follows ? FOLLOW : SERVICE, res);
 	if (err || op.order)
 		return err;
 	results_add(res, op.status, op.result.len);
-	*since = op.since;
+	*since = op.immutable ? 0 : op.since;
+	/* The cache would answer at once, and the client of a waiting read would spin. */
+	if (op.immutable || follows)
+		pbft_recent_uncached(st);
 	return 1;
 }

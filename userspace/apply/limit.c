@@ -99,11 +99,16 @@ int pbft_store_limit_execute(struct pbft_op *op)
 							st->opts.voters;
 	const u32 epoch = epoch_of(st), voter = op->client % PBFT_N_MAX;
 	const struct pbft_limit_vote *vote = op->data;
+	const bool is_voter = v && voter < v->n && op->client == pbft_limit_id(epoch, voter);
+	const struct pbft_tick_op *tick = op->data;
 	union record r;
 	int err;
 
-	if (!v || voter >= v->n || op->client != pbft_limit_id(epoch, voter) ||
-	    op->len != sizeof(*vote) || !vote->bytes ||
+	if (is_voter && pbft_service_of(st)->tick && op->len == sizeof(*tick) &&
+	    !memcmp(tick->magic, PBFT_TICK_MAGIC, sizeof(tick->magic)))
+		return st->service->tick(op, &(struct pbft_tick){ v, epoch, voter,
+								  le64_to_cpu(tick->time) });
+	if (!is_voter || op->len != sizeof(*vote) || !vote->bytes ||
 	    memcmp(vote->magic, PBFT_LIMIT_MAGIC, sizeof(vote->magic))) {
 		pbft_op_refuse(op, "");
 		return 0;

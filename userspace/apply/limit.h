@@ -23,6 +23,14 @@ struct pbft_limit_vote {
 	__le64 bytes;
 } __packed;
 
+#define PBFT_TICK_MAGIC		"\0pbfttk\1"
+
+/* The same clients submit the ticks of a service's lease clock: see struct pbft_tick. */
+struct pbft_tick_op {
+	char magic[8];
+	__le64 time;
+} __packed;
+
 /* Stored in this order, little endian. All zero: nobody has voted. */
 struct pbft_limit {
 	u64 bytes;		/* 0: too few have voted, and the limit is not replicated yet */

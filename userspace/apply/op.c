@@ -2,6 +2,7 @@
 /* The state as a service sees it: keys and their values. */
 #include <errno.h>
 #include "service.h"
+#include "waiters.h"
 
 /* ---- one key ---------------------------------------------------------------------- */
 
@@ -20,6 +21,12 @@ static void changed(struct pbft_store *st, struct pbft_leaf_key *lk, const void 
 	pbft_leaf_key(lk, page, key, klen);
 	__set_bit(page, st->dirty);
 	pbft_recent_changed(st, key, klen);
+	pbft_waiters_changed(st->waiters, key, klen);
+}
+
+static bool wrote_too_much(const struct pbft_op *op)
+{
+	return op->written > PBFT_OP_WRITES_MAX && !pbft_store_limits_itself(op->st);
 }
 
 int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value, u32 vlen)
@@ -35,7 +42,7 @@ int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value
 		return ret;
 	/* Count the new entry and the old one, whose size follows from the change of st->used. */
 	op->written += 2 * size + used - st->used;
-	if (op->written > PBFT_OP_WRITES_MAX)
+	if (wrote_too_much(op))
 		return 0;
 	pbft_value_digest(&vhash, value, vlen);
 	memcpy(leaf.vhash, vhash.b, sizeof(leaf.vhash));
@@ -57,7 +64,7 @@ int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen)
 	if (err)
 		return err;
 	op->written += used - st->used;
-	if (op->written > PBFT_OP_WRITES_MAX)
+	if (wrote_too_much(op))
 		return 0;
 	changed(st, &lk, key, klen);
 	pbft_trace_write(op, key, klen, NULL);
@@ -72,7 +79,7 @@ int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefi
 {
 	int rc;
 
-	*p = (struct pbft_pairs){ op->st, NULL, prefix, from, plen, flen, false };
+	*p = (struct pbft_pairs){ op->st, NULL, prefix, from, plen, flen, false, false };
 	if (op->read)
 		op->since = max(op->since, pbft_recent_any(op->st));
 	rc = mdb_cursor_open(op->st->txn, op->st->kv, &p->cur);
@@ -94,7 +101,7 @@ int pbft_pairs_next(struct pbft_pairs *p, MDB_val *k, MDB_val *v)
 {
 	int rc = p->begun ? mdb_cursor_get(p->cur, k, v, MDB_NEXT) : begin(p, k, v);
 
-	while (!rc && pbft_key_cmp(p->from, p->flen, k->mv_data, k->mv_size) >= 0)
+	while (!rc && !p->inclusive && pbft_key_cmp(p->from, p->flen, k->mv_data, k->mv_size) >= 0)
 		rc = mdb_cursor_get(p->cur, k, v, MDB_NEXT);
 	if (rc && rc != MDB_NOTFOUND)
 		return pbft_store_fail(p->st, "list keys", rc);
@@ -104,4 +111,19 @@ int pbft_pairs_next(struct pbft_pairs *p, MDB_val *k, MDB_val *v)
 void pbft_pairs_end(struct pbft_pairs *p)
 {
 	mdb_cursor_close(p->cur);
+}
+
+int pbft_op_key_before(struct pbft_op *op, const void *key, u32 klen, MDB_val *found)
+{
+	struct pbft_pairs p;
+	MDB_val v;
+	int rc = pbft_pairs_start(op, &p, key, klen, key, klen);
+
+	if (rc)
+		return rc;
+	rc = begin(&p, found, &v);
+	if (!rc || rc == MDB_NOTFOUND)
+		rc = mdb_cursor_get(p.cur, found, &v, rc ? MDB_LAST : MDB_PREV);
+	pbft_pairs_end(&p);
+	return !rc ? 0 : rc == MDB_NOTFOUND ? -ENOENT : pbft_store_fail(op->st, "list keys", rc);
 }

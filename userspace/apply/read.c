@@ -116,6 +116,11 @@ u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen)
 	return look_at(st->recent, place(key, klen));
 }
 
+void pbft_recent_uncached(struct pbft_store *st)
+{
+	st->recent->looked_at.count = 0;
+}
+
 u64 pbft_recent_any(const struct pbft_store *st)
 {
 	return look_at(st->recent, ANY);

@@ -24,6 +24,7 @@ struct pbft_op {
 	u64 time;		/* ns since 1970, the same on all replicas */
 	bool read;		/* a read-only request, which must not change anything */
 	bool order;		/* set if the read must be ordered; it then gets no answer */
+	bool immutable;		/* set if the read's result stays true in all later states */
 	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */
 	struct pbft_kv_writer result;	/* holds PBFT_OP_MAX bytes */
 	u64 since;		/* for a read: the last batch that changed what it accessed */
@@ -80,6 +81,7 @@ struct pbft_pairs {
 	const void *prefix, *from;
 	u32 plen, flen;
 	bool begun;
+	bool inclusive;		/* may be set after the start: @from itself is included */
 };
 
 int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefix, u32 plen,
@@ -87,5 +89,22 @@ int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefi
 /* Return 1 with a pair that is valid until the next write, 0 at the end, or an error. */
 int pbft_pairs_next(struct pbft_pairs *p, MDB_val *key, MDB_val *value);
 void pbft_pairs_end(struct pbft_pairs *p);
+/* Find the last key that sorts before @key. Return 0, -ENOENT or an error. */
+int pbft_op_key_before(struct pbft_op *op, const void *key, u32 klen, MDB_val *found);
+
+/* ---- reads that wait (waiters.c) ------------------------------------------------ */
+
+/*
+ * A read that has found nothing yet calls one of these, and still produces its result or sets
+ * op->order. The daemon then holds the answer back, and executes the read again when a key from
+ * @low up to but excluding @high changes, or after the next batch. An ordered operation never waits.
+ */
+void pbft_op_wait(struct pbft_op *op, const void *low, u32 llen, const void *high, u32 hlen);
+void pbft_op_wait_for_batch(struct pbft_op *op);
+
+/* ---- entries that a service publishes (follow.c) ---------------------------------- */
+
+bool pbft_store_is_follow(const struct pbft_store *st, const void *op, u32 len);
+int pbft_store_follow_execute(struct pbft_op *op);
 
 #endif /* PBFT_APPLY_SERVICE_H */

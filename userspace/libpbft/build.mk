@@ -3,7 +3,7 @@
 # they can use functions that the library does not export.
 
 # The sources that a client needs.
-libpbft-client-src = $(wildcard userspace/libpbft/*.c \
+libpbft-client-src = $(wildcard userspace/libpbft/*.c userspace/libpbft/*/*.c \
 		$(patsubst %,userspace/lib/%/*.c,certificate config crypto health open ops)) \
 	$(addprefix userspace/lib/util/,escape.c file.c lock.c number.c text.c udp.c) \
 	kmod/shared/siphash.c $(libpbft-core-src)

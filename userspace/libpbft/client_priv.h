@@ -67,6 +67,7 @@ struct slot {
 	u8 state;		/* enum slot_state */
 	bool owed;		/* the callback has not run yet */
 	bool to_all;		/* retransmitted: every replica gets it and answers in full */
+	bool waits;		/* a read that the replicas may hold back */
 	bool sealed;		/* its authenticator is up to date */
 	u64 batch;		/* the send batch that may refer to this message */
 	u8 replier;		/* asked for the result, or PBFT_REPLIER_ALL */
@@ -194,6 +195,7 @@ struct pbft_client {
 	struct slot reads[PBFT_CLIENT_READS];	/* t: the number of the read */
 	u32 reading;		/* ... of which so many are in use */
 	u64 last_read;
+	u64 batch;		/* committed, according to the replies to the last waiting read */
 	u64 order_until;	/* order reads until then, as recent ones failed */
 	struct peer *peers;
 	struct vote *votes;

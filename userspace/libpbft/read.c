@@ -23,8 +23,8 @@ static struct slot *free_read(struct pbft_client *c)
 	return NULL;
 }
 
-int pbft_client_read(struct pbft_client *c, const void *op, u32 len, u64 timeout,
-		     pbft_done_fn done, void *arg)
+static int start(struct pbft_client *c, const void *op, u32 len, u64 timeout, bool waits,
+		 pbft_done_fn done, void *arg)
 {
 	u32 size = sizeof(struct pbft_request) + len + PBFT_MAC_LEN;
 	u64 now = now_ns();
@@ -36,12 +36,13 @@ int pbft_client_read(struct pbft_client *c, const void *op, u32 len, u64 timeout
 		return -ESTALE;
 	s = free_read(c);
 	if (!c->cluster->cfg.read_only || c->stale || !s || len > PBFT_OP_MAX ||
-	    size > c->cluster->mtu || now < c->order_until)
+	    size > c->cluster->mtu || (now < c->order_until && !waits))
 		return pbft_client_submit(c, op, len, timeout, done, arg);
 	pbft_client_flush_slot(c, s);
 	if (!bytes_reserve(&s->msg, size))
 		return -ENOMEM;
 	s->t = ++c->last_read;
+	s->waits = waits;
 	s->expires = expires_at(now, timeout);
 	s->done = done;
 	s->arg = arg;
@@ -52,6 +53,18 @@ int pbft_client_read(struct pbft_client *c, const void *op, u32 len, u64 timeout
 	c->stats.submitted++;
 	client_activate(c);
 	return 0;
+}
+
+int pbft_client_read(struct pbft_client *c, const void *op, u32 len, u64 timeout,
+		     pbft_done_fn done, void *arg)
+{
+	return start(c, op, len, timeout, false, done, arg);
+}
+
+int pbft_client_long_poll(struct pbft_client *c, const void *op, u32 len, u64 timeout,
+			  pbft_done_fn done, void *arg)
+{
+	return start(c, op, len, timeout, true, done, arg);
 }
 
 /* The slot is freed before the callback runs, so that the callback can submit another read. */
@@ -151,8 +164,29 @@ static void give_up(struct pbft_client *c, struct slot *s, u64 now)
 	pbft_client_forget(c, s, now);
 	if (most(c, s, &v, &silent, &refused) >= c->voters.quorum)
 		c->peers[s->replier].avoid_until = now + AVOID_NS;
-	else
+	else if (!s->waits)
 		c->order_until = now + SILENT_NS;
+}
+
+/*
+ * Replicas hold a waiting read for up to half of Timeout. Once a correct one has answered, the
+ * others should follow, so the client stops waiting earlier. Byzantine replicas alone can neither
+ * cause that nor falsify c->batch.
+ */
+static void waiting_read_voted(struct pbft_client *c, struct slot *s, bool agreed, u64 now)
+{
+	const u64 spread = agreed ? 0 : c->cluster->cfg.t_base / 4;
+	u64 seq[PBFT_N_MAX], given = 0, answered = 0;
+
+	for (u32 i = 0; i < c->n; i++) {
+		seq[i] = s->votes[i].seq;
+		given |= (u64)s->votes[i].given << i;
+		answered |= (u64)(s->votes[i].given && s->votes[i].status != PBFT_ST_ORDER) << i;
+	}
+	if (pbft_has_honest(&c->voters, given))
+		c->batch = pbft_honest_reach(&c->voters, given, seq);
+	if (pbft_has_honest(&c->voters, answered))
+		s->resend_at = min(s->resend_at, now + spread + pbft_client_timeout(c));
 }
 
 void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
@@ -162,6 +196,8 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 	struct body *body;
 
 	best = most(c, s, &v, &silent, &refused);
+	if (s->waits)
+		waiting_read_voted(c, s, best >= c->voters.quorum, now);
 	if (best >= c->voters.quorum) {
 		body = pbft_client_find_body(s, &v->digest);
 		/* A replier whose state differs from the quorum's will not answer again. */
@@ -177,7 +213,7 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 	if (best + silent >= c->voters.quorum)
 		return;
 	s->state = SLOT_ORDER;
-	if (refused)
+	if (refused && !s->waits)
 		c->order_until = now + REFUSED_NS;
 }
 
@@ -200,6 +236,7 @@ void pbft_client_read_pump(struct pbft_client *c, u64 now)
 		} else if (s->state == SLOT_QUEUED) {
 			s->state = SLOT_SENT;
 			pbft_client_transmit_read(c, s, now);
+			s->resend_at += s->waits ? c->cluster->cfg.t_base * 3 / 4 : 0;
 		}
 	}
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "dump.h"
+#include "services/mvcc/mvcc.h"
 #include "services/redis/redis.h"
 #include "store/install.h"
 #include "lib/cli/output.h"
@@ -60,13 +61,12 @@ int pbft_dump_head(const struct options *o)
 
 /* ---- --dump-records -------------------------------------------------------------------- */
 
-static bool has_service_redis(struct pbft_store *st)
+static bool has_service(struct pbft_store *st, const struct pbft_service_ops *s)
 {
-	const char *redis = pbft_service_redis.name;
 	MDB_val name;
 
 	return !pbft_store_get(st, st->txn, st->meta, "service", strlen("service"), &name) &&
-	       name.mv_size == strlen(redis) && !memcmp(name.mv_data, redis, name.mv_size);
+	       name.mv_size == strlen(s->name) && !memcmp(name.mv_data, s->name, name.mv_size);
 }
 
 /* Write the key as clients see it. The records that the service keeps for itself are not keys. */
@@ -99,23 +99,52 @@ static int print_redis_record(struct pbft_store *st, struct dump *dump, const MD
 	return 0;
 }
 
+/* Write the newest version of a key. The history and the leases are not keys. */
+static int print_mvcc_record(struct pbft_store *st, struct dump *dump, const MDB_val *name,
+			     const MDB_val *head)
+{
+	const u8 *s = name->mv_data;
+	const u32 klen = name->mv_size - 1;
+	struct mvcc m = { .op = &(struct pbft_op){ .st = st } };
+	u8 value[PBFT_KV_VALUE_MAX];
+	struct pbft_kv_writer w = { value, sizeof(value), 0 };
+	struct mvcc_version v = { 0 };
+	int rc = s[0] == MVCC_HEAD ? mvcc_decode_head(&m, head, &v) : 0;
+
+	if (rc || !v.version)
+		return rc;
+	if (klen > PBFT_KV_KEY_MAX || v.vlen > PBFT_KV_VALUE_MAX) {
+		dump_incomplete(dump, s + 1, klen, DUMP_MVCC_LARGE);
+		return 0;
+	}
+	if (v.lease)
+		dump_incomplete(dump, s + 1, klen, DUMP_MVCC_LEASE);
+	rc = mvcc_write_value(&m, &v, &w);
+	if (!rc)
+		dump_record(dump, s + 1, klen, value, v.vlen);
+	return rc;
+}
+
 /* Records that the output format cannot represent are reported and skipped, to save the rest. */
 static int print_records(struct pbft_store *st, struct dump *dump)
 {
 	int err = pbft_store_begin(st) ?: pbft_store_check_whole(st), rc;
 	MDB_cursor *cur;
 	MDB_val k, v;
-	bool redis;
+	bool redis, mvcc;
 
 	if (err)
 		return err;
-	redis = has_service_redis(st);
+	redis = has_service(st, &pbft_service_redis);
+	mvcc = has_service(st, &pbft_service_mvcc);
 	rc = mdb_cursor_open(st->txn, st->kv, &cur);
 	if (rc)
 		return pbft_store_fail(st, "read the records", rc);
 	while (!err && pbft_output_good() && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
 		if (redis)
 			err = print_redis_record(st, dump, &k, &v);
+		else if (mvcc)
+			err = print_mvcc_record(st, dump, &k, &v);
 		else
 			dump_record(dump, k.mv_data, k.mv_size, v.mv_data, v.mv_size);
 	}

@@ -229,6 +229,8 @@ int pbft_daemon_bound(struct daemon *d)
 	if (d->store && d->backend->can_vote)
 		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
 				       d->manager.config.key);
+	else if (d->store && d->store->service && d->store->service->tick)
+		pbft_log(LOG_WARNING, "this daemon cannot advance the lease clock, because it lacks -c and -k, or the cluster has no client slot for each voter; unless more than f voters can, leases never expire and compaction frees no space");
 	return serve_open_clients(d);
 }
 

@@ -28,7 +28,7 @@ static int check_values(struct pbft_store *st, u64 *count)
 	if (rc)
 		return pbft_store_fail(st, "read the keys", rc);
 	while (!err && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
-		if (k.mv_size > PBFT_KV_KEY_MAX || v.mv_size > PBFT_KV_VALUE_MAX) {
+		if (k.mv_size > PBFT_STATE_KEY_MAX || v.mv_size > PBFT_KV_VALUE_MAX) {
 			err = pbft_store_damaged(st, "a key or value is too long");
 			break;
 		}

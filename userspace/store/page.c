@@ -289,7 +289,7 @@ int pbft_page_next(struct pbft_kv_reader *r, u32 page,
 	    pbft_kv_read_string(r, &e->value, &e->vlen))
 		return -EBADMSG;
 	if (session ? e->klen != 4 :
-		      !e->klen || e->klen > PBFT_KV_KEY_MAX ||
+		      !e->klen || e->klen > PBFT_STATE_KEY_MAX ||
 		      e->vlen > PBFT_KV_VALUE_MAX)
 		return -EBADMSG;
 	if (pbft_tree_page_of(pbft_tree_page_space(page), e->key, e->klen) != page)

@@ -35,7 +35,7 @@ int pbft_store_make_room(struct pbft_store *st, const u8 *key, u32 klen, u32 vle
 
 	if (err)
 		return err;
-	if (size > old && st->used - old + size > st->limit) {
+	if (size > old && st->used - old + size > st->limit && !pbft_store_limits_itself(st)) {
 		st->refused = true;
 		return 0;
 	}
@@ -58,7 +58,7 @@ u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit)
 	const u64 most = pbft_store_is_kv(st) ?
 			 batch_limit : (u64)PBFT_BATCH_MAX * PBFT_OP_WRITES_MAX;
 
-	if (!batch_limit || st->used > st->limit)
+	if (!batch_limit || st->used > st->limit || pbft_store_limits_itself(st))
 		return 0;
 	return min(st->head.seq + (st->limit - st->used) / most,
 		   st->limit_falls_at ? st->limit_falls_at - 1 : U64_MAX);

@@ -128,7 +128,7 @@ static int known(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table tabl
 	MDB_val v;
 	int err;
 
-	if (!klen || klen > PBFT_KV_KEY_MAX ||
+	if (!klen || klen > PBFT_STATE_KEY_MAX ||
 	    (table == PBFT_SCRUB_SESSIONS && klen != 4) ||
 	    (table == PBFT_SCRUB_REPLIES && klen != 5))
 		return 0;

@@ -59,7 +59,7 @@ enum pbft_scrub_table {
 /* The position of a scan for strays, which are entries that no page's index lists. */
 struct pbft_scrub_walk {
 	enum pbft_scrub_table table;
-	u8 key[256];
+	u8 key[PBFT_STATE_KEY_MAX];
 	u32 klen;		/* 0: at the start of the table */
 };
 

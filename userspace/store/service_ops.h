@@ -11,6 +11,19 @@
 
 struct pbft_op;
 
+/*
+ * The lease clock runs in ms. A correct voter's estimate of it advances no faster than real time,
+ * and stays within PBFT_TICK_LEAD of the last value that the voter has seen.
+ */
+#define PBFT_TICK_LEAD		600
+
+/* One voter's estimate of the lease clock. */
+struct pbft_tick {
+	const struct pbft_voters *voters;
+	u32 epoch, voter;
+	u64 time;
+};
+
 struct pbft_service_ops {
 	const char *name;	/* 1 to 15 of a-z, 0-9 and '-' */
 	/* It may return APP_ERROR after writing; the writes are then undone. */
@@ -18,6 +31,10 @@ struct pbft_service_ops {
 	bool reads;		/* it answers read-only requests, identically for all clients */
 	/* Open clients use the key-value operations, on their own keys only. */
 	bool confines;
+	/* It enforces st->limit and bounds its writes itself, so the store refuses none. */
+	bool limits_itself;
+	/* Optional: clients may follow the records whose keys have this prefix (apply/follow.c). */
+	const char *publishes;
 	/*
 	 * Optional: announce the operations that will be executed next, in this order. All
 	 * functions return 0, or a fatal -errno with st->err.
@@ -36,11 +53,22 @@ struct pbft_service_ops {
 	 * Required with again(): is the last failure one that more time or memory would not avoid?
 	 */
 	bool (*crashed)(const struct pbft_service_ops *s);
+	/*
+	 * Optional, for a service with a lease clock. The daemons submit ticks while needs_ticks()
+	 * returns 1. The result of a tick is the clock, as 8 bytes.
+	 */
+	int (*needs_ticks)(struct pbft_store *st);
+	int (*tick)(struct pbft_op *op, const struct pbft_tick *tick);
 };
 
 static inline const char *pbft_store_service_name(const struct pbft_store *st)
 {
 	return st->service ? st->service->name : "kv";
+}
+
+static inline bool pbft_store_limits_itself(const struct pbft_store *st)
+{
+	return st->service && st->service->limits_itself;
 }
 
 /* Is the service the plain key-value store? No other service may have its name. */

@@ -49,6 +49,7 @@ struct pbft_store_opts {
 #define PBFT_STORE_MAP_DEFAULT	(16ull << 30)
 #define PBFT_SNAPSHOTS_MAX	40	/* more than L / K can ever need */
 #define PBFT_ERR_MAX		448
+#define PBFT_STATE_KEY_MAX	509	/* LMDB's limit, less the page number in the index */
 
 struct pbft_past;
 struct pbft_recent;
@@ -56,6 +57,7 @@ struct pbft_skipped;
 struct pbft_traces;
 struct pbft_service_ops;
 struct pbft_voters;
+struct pbft_waiters;
 
 /*
  * A readable state: the one that @txn sees or, with @past, the one that results from undoing the
@@ -162,6 +164,8 @@ struct pbft_store {
 	struct pbft_snapshot *snapshots[PBFT_SNAPSHOTS_MAX];	/* by seq, ascending */
 	struct pbft_recent *recent;	/* when keys last changed; NULL before the first read */
 	struct pbft_store_results read_result;	/* of the last read */
+	struct pbft_waiters *waiters;	/* reads that wait for a change; NULL: none may */
+	u64 batch_work;			/* what the service has counted in the current batch */
 	struct pbft_skipped *skipped;	/* operations to refuse; NULL: not loaded yet */
 	u32 n_skipped;
 	struct pbft_members members;	/* as of pbft_store_members(), or the last batch */
@@ -545,7 +549,7 @@ int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
 
 /* ---- internal to the store -------------------------------------------------- */
 
-#define PBFT_LEAF_KEY_MAX	(2 + 256)
+#define PBFT_LEAF_KEY_MAX	(2 + PBFT_STATE_KEY_MAX)
 
 struct pbft_leaf_key {
 	u8 b[PBFT_LEAF_KEY_MAX];
@@ -664,6 +668,8 @@ int pbft_store_drop_replies(struct pbft_store *st, u32 client);
 /* apply/batch.c: execute a read. Return 1 with a result unchanged since *@since, 0 without. */
 int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_store_results *res, u64 *since);
+/* apply/read.c: the result of the current read must not be cached. */
+void pbft_recent_uncached(struct pbft_store *st);
 /* apply/read.c: the current batch changes @key, changes everything, or has been applied. */
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
 void pbft_recent_all_changed(struct pbft_store *st);

@@ -168,6 +168,14 @@ int pbft_client_submit(struct pbft_client *client, const void *op, uint32_t len,
 int pbft_client_read(struct pbft_client *client, const void *op, uint32_t len,
 		     uint64_t timeout, pbft_done_fn done, void *arg);
 
+/*
+ * Like pbft_client_read(), for a long poll: an operation that the replicas may hold back for up to
+ * half of Timeout while it has nothing to return, such as pbft_kv_follow(). If the operation has to
+ * be ordered it does not wait, so pause before repeating one that has returned nothing early.
+ */
+int pbft_client_long_poll(struct pbft_client *client, const void *op, uint32_t len,
+			  uint64_t timeout, pbft_done_fn done, void *arg);
+
 /**
  * pbft_client_append() - one operation whose result is not needed
  * @client: an open one

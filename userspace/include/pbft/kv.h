@@ -55,6 +55,7 @@ enum pbft_kv_why {
 	PBFT_KV_TYPE = 2,	/* the key holds a hash or list of Redis clients */
 	PBFT_KV_LONG = 3,	/* the key exceeds this service's limit */
 	PBFT_KV_LARGE = 4,	/* the result exceeds an open client's limit */
+	PBFT_KV_MVCC = 5,	/* a key or value exceeds these limits: use <pbft/mvcc.h> */
 };
 
 /*
@@ -73,6 +74,13 @@ int pbft_kv_cas(void *out, size_t cap, const void *key, uint32_t klen,
 int pbft_kv_list(void *out, size_t cap, const void *prefix, uint32_t plen,
 		 const void *from, uint32_t flen, uint32_t limit);
 int pbft_kv_echo(void *out, size_t cap, uint32_t payload_len, uint32_t reply_len);
+
+/*
+ * Encode the operation that follows a service of one's own, for pbft_client_long_poll(). Its result is
+ * that of a LIST of the entries that the service publishes, whose names come after @from. It waits
+ * while there are none. A service that publishes nothing gets the operation like any other.
+ */
+int pbft_kv_follow(void *out, size_t cap, const void *from, uint32_t flen);
 
 /* Return the reason for a result whose code is PBFT_KV_INVALID, as an error message. */
 const char *pbft_kv_refusal(const void *result, uint32_t len);

@@ -147,6 +147,15 @@ int pbft_kv_echo(void *out, size_t cap, u32 payload_len, u32 reply_len)
 	return w.len + payload_len;
 }
 
+int pbft_kv_follow(void *out, size_t cap, const void *from, u32 flen)
+{
+	struct pbft_kv_writer w = op_writer(out, cap);
+
+	if (!out || !field_ok(from, flen, PBFT_KV_KEY_MAX))
+		return -EINVAL;
+	return write_bytes(&w, PBFT_FOLLOW_MAGIC, 8) ?: write_bytes(&w, from, flen) ?: (int)w.len;
+}
+
 int pbft_kv_read_u8(struct pbft_kv_reader *r, u8 *v)
 {
 	if (!r || !v)
@@ -277,5 +286,7 @@ const char *pbft_kv_refusal(const void *result, u32 len)
 		return "the key is longer than this service takes";
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_LARGE)
 		return "the result is longer than an open client may get";
+	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_MVCC)
+		return "a key or value exceeds the limits of the key-value operations, and only a client of the service mvcc can read it";
 	return "the key-value service refused the operation";
 }

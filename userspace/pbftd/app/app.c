@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "app.h"
+#include "apply/waiters.h"
 #include "core/base/epoch.h"
 #include "key_rotation.h"
 #include "lib/util/clock.h"
@@ -55,6 +56,7 @@ struct pbft_app {
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce room;
 	struct pbft_share open_share;
+	struct pbft_waiters waiters;
 	struct pbft_trace trace;
 	struct pbft_wait wait;
 	struct pbft_generation generation;
@@ -107,6 +109,7 @@ static void xfer_installed(void *arg, u64 seq, const struct pbft_digest *root)
 	struct pbft_app *app = arg;
 
 	app->trace.installed = seq;
+	pbft_waiters_wake_all(&app->waiters);
 	if (app->recovery)
 		pbft_recovery_moved(app->recovery);
 	if (app->st)
@@ -197,6 +200,7 @@ struct pbft_app *pbft_app_create(struct pbft_store *st, u32 null_reply)
 		return NULL;
 	app->st = st;
 	app->open = &app->groups[0];
+	pbft_waiters_init(&app->waiters, st);
 	app->results = calloc(PBFT_BATCH_MAX, sizeof(*app->results));
 	app->null_reply = calloc(1, null_reply + 1);
 	if (!app->results || !app->null_reply) {
@@ -218,6 +222,7 @@ void pbft_app_destroy(struct pbft_app *app)
 {
 	if (!app)
 		return;
+	pbft_waiters_destroy(&app->waiters);
 	pbft_recovery_destroy(app->recovery);
 	pbft_xfer_destroy(app->xfer);
 	pbft_store_results_free(&app->groups[0].results);
@@ -242,6 +247,7 @@ static int begin_anew(struct pbft_app *app)
 		app->groups[i].results.count = 0;
 		app->groups[i].results.len = 0;
 	}
+	pbft_waiters_clear(&app->waiters);
 	app->fetch.wanted = false;
 	app->wait.count = 0;
 	app->recover = false;
@@ -500,6 +506,7 @@ void pbft_app_undo(struct pbft_app *app, u64 seq)
 		app->null_seq = seq - 1;
 		return;
 	}
+	pbft_waiters_wake_all(&app->waiters);
 	check_store(app, pbft_store_take_back(app->st));
 	if (app->st->head.seq != seq - 1)
 		fail(app, "cannot roll back a batch that is not the last tentative one");
@@ -507,37 +514,70 @@ void pbft_app_undo(struct pbft_app *app, u64 seq)
 
 /* ---- reads ----------------------------------------------------------------------- */
 
-/* Read from the current state, after all batches that it includes have been answered. */
-void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
+/* A read may use the state only after all batches that it includes have been answered. */
+static bool can_read(struct pbft_app *app)
+{
+	pbft_app_flush(app);
+	return !failed(app) && !app->answering && !app->open->count;
+}
+
+/* If the read has found nothing yet, it may wait until @until. 0 stands for its first attempt. */
+static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64 until)
 {
 	struct pbft_backend *b = app->backend;
 	struct pbft_read_answer ans = { 0 };
 	struct pbft_result res;
-	int rc;
+	const int rc = pbft_store_read(app->st, read, &res, &ans.since);
 
-	if (!app->st) {
-		ans.seq = app->null_seq;
-		ans.res = &app->results[0];
-		check_backend(app, b->ops->read_done(b, read, &ans));
-		return;
-	}
-	pbft_app_flush(app);
-	/* Drop the read while answers are still being sent; the client can use other replicas. */
-	if (failed(app) || app->answering || app->open->count)
-		return;
-	if (app->xfer)
-		pbft_xfer_worked(app->xfer);
-	rc = pbft_store_read(app->st, read, &res, &ans.since);
 	if (rc < 0) {
 		check_store(app, rc);
 		return;
 	}
 	ans.seq = app->st->head.seq;
 	ans.res = rc ? &res : NULL;
+	/* The core forgets a read after Timeout. */
+	if (pbft_waiters_add(&app->waiters, read, &ans, until, b->timeout / 2))
+		return;
 	/* Do not cache during a recovery, because it repairs pages between batches. */
 	if (b->caches)
 		b->topics = app->recovery_state == PBFT_RECOVERY_RUNNING ? NULL : pbft_recent_topics(app->st);
 	check_backend(app, b->ops->read_done(b, read, &ans));
+}
+
+void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
+{
+	struct pbft_backend *b = app->backend;
+	const struct pbft_read_answer null = { .seq = app->null_seq, .res = &app->results[0] };
+
+	if (!app->st) {
+		check_backend(app, b->ops->read_done(b, read, &null));
+		return;
+	}
+	/* Drop the read while answers are still being sent; the client can use other replicas. */
+	if (!can_read(app))
+		return;
+	if (app->xfer)
+		pbft_xfer_worked(app->xfer);
+	execute_read(app, read, 0);
+}
+
+/* Execute the reads that a change has woken, and answer those that have waited in vain. */
+static void serve_waiters(struct pbft_app *app, u64 now)
+{
+	struct pbft_backend *b = app->backend;
+	struct pbft_waiter *w;
+
+	while (pbft_waiters_deadline(&app->waiters) <= now && !b->lost && can_read(app) &&
+	       (w = pbft_waiters_take(&app->waiters, now))) {
+		if (w->woken) {
+			execute_read(app, &w->read, w->until);
+		} else {
+			w->answer.seq = app->st->head.seq;
+			b->topics = NULL;
+			check_backend(app, b->ops->read_done(b, &w->read, &w->answer));
+		}
+		free(w);
+	}
 }
 
 /* ---- checkpoints, state transfer --------------------------------------------- */
@@ -636,6 +676,7 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 {
 	if (failed(app) || !app->xfer)
 		return;
+	serve_waiters(app, now);
 	if (waited_enough(app))
 		pbft_app_flush(app);
 	if (pbft_xfer_deadline(app->xfer) <= now) {
@@ -661,6 +702,7 @@ u64 pbft_app_deadline(const struct pbft_app *app)
 		return pbft_xfer_deadline(app->xfer);
 	t = min(pbft_xfer_deadline(app->xfer), pbft_recovery_deadline(app->recovery));
 	t = min(t, pbft_wait_deadline(&app->wait));
+	t = min(t, pbft_waiters_deadline(&app->waiters));
 	return min(t, pbft_trace_deadline(&app->trace));
 }
 

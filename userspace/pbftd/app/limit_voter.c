@@ -15,6 +15,8 @@
 #define REINSTALL	(10 * NSEC_PER_SEC)
 /* A voter that is silent for so long is not waited for. */
 #define SILENT		(30 * NSEC_PER_SEC)
+/* After so many Timeouts without an answer, a tick is sent again from a new session. */
+#define TICK_TIMEOUTS	20
 
 static void close_client(struct pbft_limit_voter *v)
 {
@@ -23,6 +25,8 @@ static void close_client(struct pbft_limit_voter *v)
 	v->client = NULL;
 	v->instance = NULL;
 	v->failed = false;
+	v->voting = false;
+	v->ticker.sent_at = 0;
 }
 
 void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *room, const u8 key[32])
@@ -89,7 +93,8 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct pbft_limit_voter *v = arg;
 
-	v->failed = err;
+	v->voting = false;
+	v->failed |= err;
 	v->voted |= !err;
 }
 
@@ -107,16 +112,24 @@ static int open_client(struct pbft_limit_voter *v)
 	       pbft_client_open(&v->client, c, pbft_limit_id(b->epoch, b->self), v->key);
 }
 
-static void submit(struct pbft_limit_voter *v)
+static int submit(struct pbft_limit_voter *v, const void *op, u32 len, u64 timeout,
+		  pbft_done_fn done)
 {
-	const struct pbft_limit_vote vote = {
+	const int err = (v->client ? 0 : open_client(v)) ?:
+			pbft_client_submit(v->client, op, len, timeout, done, v);
+
+	if (err)
+		close_client(v);
+	return err;
+}
+
+static void vote(struct pbft_limit_voter *v)
+{
+	const struct pbft_limit_vote op = {
 		.magic = PBFT_LIMIT_MAGIC, .bytes = cpu_to_le64(v->room->st->opts.map_size),
 	};
 
-	if ((!v->client && open_client(v)) ||
-	    pbft_client_submit(v->client, &vote, sizeof(vote), 0, answered, v))
-		close_client(v);
-	pbft_client_poll(v->client, 0);
+	v->voting = !submit(v, &op, sizeof(op), 0, answered);
 }
 
 /*
@@ -130,11 +143,53 @@ static bool has_to_vote(const struct pbft_limit_voter *v, const struct pbft_limi
 					     l->vote[b->self] != v->room->st->opts.map_size));
 }
 
+/* ---- ticks of the lease clock ------------------------------------------------------------ */
+
+/* Without a result, the clock counts as 0, which leaves the estimate where it is. */
+static void tick_answered(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	struct pbft_limit_voter *v = arg;
+	__le64 clock = 0;
+
+	if (!err && status == PBFT_DONE && len == sizeof(clock))
+		memcpy(&clock, result, len);
+	v->failed |= err;
+	pbft_ticker_answered(&v->ticker, now_ns(), le64_to_cpu(clock));
+}
+
+static void send_tick(struct pbft_limit_voter *v, u64 now)
+{
+	const struct pbft_tick_op op = {
+		.magic = PBFT_TICK_MAGIC, .time = cpu_to_le64(pbft_ticker_send(&v->ticker, now)),
+	};
+
+	submit(v, &op, sizeof(op), TICK_TIMEOUTS * v->ticker.timeout, tick_answered);
+}
+
+/* Return 1 if a tick is due, 0 if not, or -errno. */
+static int has_to_tick(struct pbft_limit_voter *v, u64 now)
+{
+	struct pbft_store *st = v->room->st;
+	struct pbft_ticker *t = &v->ticker;
+	int needed;
+
+	if (!pbft_service_of(st)->tick || t->sent_at || now < t->due)
+		return 0;
+	needed = st->service->needs_ticks(st);
+	if (!t->timeout)
+		pbft_ticker_begin(t, now, v->room->backend->timeout, needed > 0);
+	t->due = now + PBFT_TICK_PERIOD;
+	return needed;
+}
+
+/* ---- the loop ------------------------------------------------------------------------------ */
+
 int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 {
 	struct pbft_announce *r = v->room;
+	bool has_clock, votes;
 	struct pbft_limit l;
-	int err;
+	int ticks;
 
 	if (!r || now < v->due)
 		return 0;
@@ -142,20 +197,29 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	v->began = v->began ?: now;
 	v->due = now + (now - v->began < IDLE ? BUSY : IDLE);
 	pbft_client_poll(v->client, 0);
-	err = pbft_store_limit(r->st, &l);
-	if (err || !needs_votes(r, &l) || !all_can_vote(v, &l, now))
-		return err;
-	install_keys(v, now);
-	if (v->client && pbft_client_outstanding(v->client)) {
-		v->due = min(v->due, pbft_client_deadline(v->client));
-	} else if (v->failed || !has_to_vote(v, &l)) {
+	if (v->failed)
 		close_client(v);
-	} else if (peers_have_keys(v, now)) {
-		submit(v);
-		v->due = min(v->due, pbft_client_deadline(v->client));
-	} else {
+	/* Earlier releases have no service with a clock, so none of their daemons can be a voter. */
+	has_clock = pbft_service_of(r->st)->tick;
+	ticks = pbft_store_limit(r->st, &l) ?: has_to_tick(v, now);
+	if (ticks < 0 || !(has_clock || (needs_votes(r, &l) && all_can_vote(v, &l, now))))
+		return min(ticks, 0);
+	install_keys(v, now);
+	votes = !v->voting && needs_votes(r, &l) && has_to_vote(v, &l);
+	if (!peers_have_keys(v, now) && (votes || ticks)) {
 		pbft_announce_ask(r, now);
 		v->due = now + BUSY;
+	} else if (votes || ticks) {
+		if (votes)
+			vote(v);
+		if (ticks)
+			send_tick(v, now);
+		pbft_client_poll(v->client, 0);
+	} else if (!v->voting && !has_clock) {
+		close_client(v);
 	}
+	v->due = min(v->due, pbft_client_deadline(v->client));
+	if (has_clock && !v->ticker.sent_at)
+		v->due = min(v->due, v->ticker.due);
 	return 0;
 }

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Submits this daemon's --map-size to the log, as its vote on the store's limit. */
+/*
+ * What a voter submits to the log as a client: its --map-size, as its vote on the store's limit, and
+ * the ticks of the service's lease clock.
+ */
 #ifndef PBFT_PBFTD_APP_LIMIT_VOTER_H
 #define PBFT_PBFTD_APP_LIMIT_VOTER_H
 
 #include <pbft/client.h>
 
 #include "limit_announce.h"
+#include "ticker.h"
 
 /* All zero: this daemon does not vote. */
 struct pbft_limit_voter {
@@ -13,7 +17,8 @@ struct pbft_limit_voter {
 	const u8 *key;			/* the replica's private key */
 	struct pbft_nl_instance *instance;	/* holds the cluster of @client */
 	struct pbft_client *client;
-	bool voted, failed;
+	bool voting, voted, failed;
+	struct pbft_ticker ticker;
 	/* When the replica was last given the voters' client keys. */
 	u64 installed_at;
 	/* Since when no daemon that cannot vote is alive; 0: one is. */

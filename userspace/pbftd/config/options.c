@@ -53,7 +53,8 @@ static const char usage_text[] =
 "      --check             verify the whole database first\n"
 "      --tentative         execute and answer when a batch is prepared, before it is\n"
 "                          committed; it is rolled back if it never is\n"
-"      --service kv|redis|null   default kv; redis serves pbft-redis; null needs no database\n"
+"      --service NAME            kv, the default; mvcc, with transactions, watches and leases;\n"
+"                                redis, for pbft-redis; null, which needs no database\n"
 "      --service exec:COMMAND\n"
 "                          this program executes operations: Documentation/develop/services.rst\n"
 "      --service ./FILE.so   so does this one, in C\n"
@@ -235,7 +236,7 @@ static int set_word(struct options *o, int opt, const char *text)
 		o->exec.service = pbft_is_command(text) ? text : NULL;
 		o->store.service = pbft_service_named(text);
 		if (!o->null_service && !o->exec.service && !o->store.service)
-			return bad_usage("--service is kv, redis, null, exec:COMMAND or a path such as ./counter.so",
+			return bad_usage("--service is kv, mvcc, redis, null, exec:COMMAND or a path such as ./counter.so",
 					 text);
 	}
 	return 0;

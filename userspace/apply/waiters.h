@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Reads that wait for a change (long polls). They are local to this daemon and not part of the
+ * state. A waiter keeps the answer of its last attempt, which stays valid until a key of its range
+ * changes.
+ */
+#ifndef PBFT_APPLY_WAITERS_H
+#define PBFT_APPLY_WAITERS_H
+
+#include <linux/list.h>
+
+#include "store/store.h"
+
+struct pbft_wait_range {
+	enum { PBFT_WAIT_NONE, PBFT_WAIT_KEYS, PBFT_WAIT_BATCH } kind;
+	struct pbft_leaf_key low, high;	/* @high is excluded */
+};
+
+struct pbft_waiter {
+	struct list_head node;
+	struct pbft_read read;
+	struct pbft_read_answer answer;
+	struct pbft_result result;
+	u64 until;
+	bool woken;		/* the read has to be executed again */
+	struct pbft_wait_range range;
+	u8 bytes[];		/* of the operation, then of the result */
+};
+
+struct pbft_waiters {
+	struct pbft_store *st;
+	struct list_head keys, batch;	/* by what they wait for, in the order of their deadlines */
+	struct list_head woken;
+	u32 count;
+	u64 seq;		/* the last batch when @batch was examined */
+	DECLARE_BITMAP(first_bytes, 256);	/* of the keys that may concern a waiter */
+	struct pbft_wait_range wanted;	/* by the read that is being executed */
+};
+
+/* @st may be NULL, and must otherwise outlive @ws. */
+void pbft_waiters_init(struct pbft_waiters *ws, struct pbft_store *st);
+void pbft_waiters_destroy(struct pbft_waiters *ws);
+void pbft_waiters_clear(struct pbft_waiters *ws);
+
+/*
+ * If the read that was executed last wants to wait, keep it and its answer until @until, or for
+ * @patience ns if @until is 0. Return false if the caller has to send the answer now.
+ */
+bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
+		      const struct pbft_read_answer *ans, u64 until, u64 patience);
+/* The current batch changes @key. @ws may be NULL. */
+void pbft_waiters_changed(struct pbft_waiters *ws, const void *key, u32 klen);
+/* The state was rolled back or replaced. */
+void pbft_waiters_wake_all(struct pbft_waiters *ws);
+
+/* Return when pbft_waiters_take() has the next waiter, or U64_MAX. */
+u64 pbft_waiters_deadline(const struct pbft_waiters *ws);
+/* Remove a waiter that is woken or whose time is over, which the caller frees. NULL: none. */
+struct pbft_waiter *pbft_waiters_take(struct pbft_waiters *ws, u64 now);
+
+#endif /* PBFT_APPLY_WAITERS_H */

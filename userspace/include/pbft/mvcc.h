@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A client of the service mvcc: a key-value store with etcd's data model of revisions,
+ * transactions, watches and leases. See pbft_mvcc(3).
+ *
+ * A struct pbft_mvcc runs on top of a struct pbft_client and has the same threading rule. It queues
+ * any number of requests, packs small ones into one operation, and splits large requests and
+ * results. Requests that are outstanding together may execute in any order. All callbacks run
+ * inside pbft_mvcc_poll(). They may submit requests and open or close watches, keepalives and
+ * locks, but must not block or close the struct pbft_mvcc.
+ *
+ * An error is either a positive enum pbft_mvcc_error, which means that the request has changed
+ * nothing, or -errno as in <pbft/client.h>, after which a write may or may not have executed.
+ * Timeouts are in ns, and 0 waits for ever.
+ */
+#ifndef PBFT_PUBLIC_MVCC_H
+#define PBFT_PUBLIC_MVCC_H
+
+#include <string.h>
+
+#include <pbft/client.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define PBFT_MVCC_KEY_MAX	500		/* bytes; at least 1 */
+#define PBFT_MVCC_VALUE_MAX	(1536 * 1024)
+#define PBFT_MVCC_REQUEST_MAX	(1552 * 1024)	/* encoded, so that the largest value fits */
+#define PBFT_MVCC_LIST_MAX	128	/* comparisons, or requests in one branch */
+#define PBFT_MVCC_ENTRIES_MAX	1024	/* comparisons and requests in a whole transaction */
+#define PBFT_MVCC_DEPTH_MAX	32	/* of nested transactions */
+#define PBFT_MVCC_KEYS_MAX	16384	/* that one request deletes, or that one lease has */
+#define PBFT_MVCC_TTL_MIN	2	/* seconds; a shorter TTL is raised to this */
+#define PBFT_MVCC_TTL_MAX	9000000000ll
+
+/* The numbers are part of the wire format. */
+enum pbft_mvcc_error {
+	PBFT_MVCC_MALFORMED = 1,
+	PBFT_MVCC_EMPTY_KEY,
+	PBFT_MVCC_LONG_KEY,
+	PBFT_MVCC_TOO_LARGE,		/* PBFT_MVCC_VALUE_MAX or PBFT_MVCC_REQUEST_MAX */
+	PBFT_MVCC_TOO_MANY_OPS,		/* the limits on lists, entries and depth */
+	PBFT_MVCC_TOO_MANY_KEYS,	/* PBFT_MVCC_KEYS_MAX, or a million keys to examine */
+	PBFT_MVCC_DUPLICATE_KEY,	/* one path of a transaction puts a key that it also changes */
+	PBFT_MVCC_KEY_NOT_FOUND,	/* PBFT_MVCC_IGNORE_* needs an existing key */
+	PBFT_MVCC_COMPACTED,
+	PBFT_MVCC_FUTURE_REVISION,
+	PBFT_MVCC_NO_SPACE,
+	PBFT_MVCC_LEASE_NOT_FOUND,
+	PBFT_MVCC_LEASE_EXISTS,
+	PBFT_MVCC_LEASE_TTL,		/* above PBFT_MVCC_TTL_MAX */
+	PBFT_MVCC_LEASE_FULL,		/* PBFT_MVCC_KEYS_MAX */
+	PBFT_MVCC_OTHER_SERVICE,	/* the cluster does not run mvcc */
+};
+
+/* Return the message for any error of this interface. */
+const char *pbft_mvcc_strerror(int err);
+
+struct pbft_slice {
+	const void *data;
+	size_t len;
+};
+
+static inline struct pbft_slice pbft_slice_of(const char *text)
+{
+	struct pbft_slice s = { text, strlen(text) };
+
+	return s;
+}
+
+/*
+ * A range is given by @key and @end. An empty @end selects @key alone, an @end of one zero byte
+ * all keys from @key on, and any other the keys from @key up to but excluding @end.
+ *
+ * Set *@key and *@end to the range of all keys that begin with @prefix. *@end points into @buf.
+ */
+void pbft_mvcc_prefix(struct pbft_slice prefix, struct pbft_slice *key, struct pbft_slice *end,
+		      uint8_t buf[PBFT_MVCC_KEY_MAX + 1]);
+
+/* One version of a key. In results, a zero byte that the length omits follows keys and values. */
+struct pbft_mvcc_kv {
+	struct pbft_slice key, value;
+	int64_t create_revision, mod_revision;
+	int64_t version;	/* 1 at creation; 0: the key is deleted, or there is no version */
+	int64_t lease;		/* 0: none */
+	uint64_t index;		/* of this change among those of its revision */
+};
+
+/* ---- requests ------------------------------------------------------------------- */
+
+/* The first four may be part of a transaction. The numbers are part of the wire format. */
+enum pbft_mvcc_type {
+	PBFT_MVCC_RANGE = 1,	/* key, end, revision, limit, flags, the sort and filter fields */
+	PBFT_MVCC_PUT,		/* key, value, lease, flags */
+	PBFT_MVCC_DELETE,	/* key, end, flags */
+	PBFT_MVCC_TXN,		/* compares, success, failure */
+	PBFT_MVCC_COMPACT,	/* revision: discard the history before it */
+	PBFT_MVCC_GRANT,	/* ttl, lease (0: the service chooses the id) */
+	PBFT_MVCC_RENEW,	/* lease */
+	PBFT_MVCC_REVOKE,	/* lease: end it, and delete its keys */
+	PBFT_MVCC_LEASE,	/* lease, flags: its remaining time */
+	PBFT_MVCC_LEASES,	/* the ids of all leases */
+	PBFT_MVCC_STATUS,	/* the current and the compacted revision, and the size */
+};
+
+#define PBFT_MVCC_KEYS_ONLY	(1u << 0)	/* RANGE: omit values; LEASE: list its keys */
+#define PBFT_MVCC_COUNT_ONLY	(1u << 1)	/* RANGE */
+#define PBFT_MVCC_PREV_KV	(1u << 2)	/* PUT, DELETE, watches: return the replaced versions */
+#define PBFT_MVCC_IGNORE_VALUE	(1u << 3)	/* PUT: keep the current value */
+#define PBFT_MVCC_IGNORE_LEASE	(1u << 4)	/* PUT: keep the current lease */
+#define PBFT_MVCC_DESCEND	(1u << 5)	/* RANGE: reverse the sort order */
+
+/* What a range is sorted by, or what a comparison examines. */
+enum pbft_mvcc_field {
+	PBFT_MVCC_KEY,		/* sorting only */
+	PBFT_MVCC_VERSION,
+	PBFT_MVCC_CREATE_REVISION,
+	PBFT_MVCC_MOD_REVISION,
+	PBFT_MVCC_VALUE,
+	PBFT_MVCC_LEASE_ID,	/* comparisons only */
+};
+
+enum pbft_mvcc_relation {
+	PBFT_MVCC_EQUAL,
+	PBFT_MVCC_GREATER,
+	PBFT_MVCC_LESS,
+	PBFT_MVCC_NOT_EQUAL,
+};
+
+/*
+ * A comparison holds if @field of every key in the range is in @relation to @value or @number. If
+ * the range has no key, all numbers count as 0 and a comparison of the value fails.
+ */
+struct pbft_mvcc_compare {
+	uint32_t field, relation;
+	struct pbft_slice key, end, value;
+	int64_t number;
+};
+
+/* Fields that the type does not use must be zero. */
+struct pbft_mvcc_request {
+	uint32_t type, flags;
+	struct pbft_slice key, end, value;
+	int64_t revision;	/* RANGE: read at this revision; 0: the current one */
+	int64_t limit;		/* RANGE: return at most so many keys; 0: all */
+	int64_t lease, ttl;
+	uint32_t sort;		/* enum pbft_mvcc_field */
+	/* RANGE: omit keys whose revisions are outside these bounds; 0: no bound. */
+	int64_t min_mod_revision, max_mod_revision, min_create_revision, max_create_revision;
+	/* TXN: run @success if all comparisons hold, and otherwise @failure. */
+	const struct pbft_mvcc_compare *compares;
+	const struct pbft_mvcc_request *success, *failure;
+	size_t n_compares, n_success, n_failure;
+};
+
+struct pbft_mvcc_response {
+	uint32_t type;		/* of the request */
+	bool succeeded;		/* TXN: the comparisons held */
+	bool more;		/* RANGE: the limit has excluded keys */
+	int64_t revision;	/* of the store, after this request */
+	int64_t count;		/* RANGE: keys in the range, before filters and limit; DELETE: deleted */
+	/* RANGE: the keys; PUT, DELETE: the replaced versions; LEASE: its keys, without metadata. */
+	struct pbft_mvcc_kv *kvs;
+	size_t n_kvs;
+	struct pbft_mvcc_response *responses;	/* TXN: of the branch that ran */
+	size_t n_responses;
+	int64_t lease;		/* GRANT, RENEW, LEASE */
+	int64_t ttl;		/* ... seconds that remain; -1 if the lease does not exist */
+	int64_t granted_ttl;
+	int64_t *leases;	/* LEASES */
+	size_t n_leases;
+	int64_t compacted;	/* STATUS: the oldest revision that can be read, or 0 */
+	int64_t bytes;		/* STATUS: the size that counts against the store's limit */
+};
+
+/* Free a response that a callback or pbft_mvcc_call() has returned. NULL is allowed. */
+void pbft_mvcc_response_free(struct pbft_mvcc_response *response);
+
+/* ---- the client ------------------------------------------------------------------- */
+
+struct pbft_mvcc;
+
+/*
+ * @client must outlive *@mvcc, and may have only one struct pbft_mvcc. It can still be used for
+ * other operations. Return 0 or -errno.
+ */
+int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client);
+/*
+ * Outstanding requests end with -ECANCELED. Close all watches, keepalives and locks first. NULL is
+ * allowed.
+ */
+void pbft_mvcc_close(struct pbft_mvcc *mvcc);
+/*
+ * A response that needs more than @bytes of memory fails with -EFBIG, and so does a watch at a
+ * revision whose events do. The default is SIZE_MAX.
+ */
+void pbft_mvcc_set_memory_limit(struct pbft_mvcc *mvcc, size_t bytes);
+
+/* These replace pbft_client_deadline() and pbft_client_poll(). The descriptor is the client's. */
+uint64_t pbft_mvcc_deadline(const struct pbft_mvcc *mvcc);
+int pbft_mvcc_poll(struct pbft_mvcc *mvcc, uint64_t wait);
+
+/*
+ * @response is NULL unless @err is 0, and the callback must free it. -ENODATA means that a write
+ * has executed, but the history was compacted before its large result had been read.
+ */
+typedef void (*pbft_mvcc_done_fn)(void *arg, int err, struct pbft_mvcc_response *response);
+
+/*
+ * Queue a copy of @request. Return 0, after which @done is called once, or an error, such as a
+ * limit that the request exceeds. A request that times out while it is queued is not sent.
+ */
+int pbft_mvcc_submit(struct pbft_mvcc *mvcc, const struct pbft_mvcc_request *request,
+		     uint64_t timeout, pbft_mvcc_done_fn done, void *arg);
+/* Submit and wait. @response may be NULL. Other callbacks run meanwhile. */
+int pbft_mvcc_call(struct pbft_mvcc *mvcc, const struct pbft_mvcc_request *request,
+		   uint64_t timeout, struct pbft_mvcc_response **response);
+
+/* ---- watches ------------------------------------------------------------------------ */
+
+struct pbft_mvcc_event {
+	struct pbft_mvcc_kv kv;		/* version 0: the key was deleted at mod_revision */
+	struct pbft_mvcc_kv prev;	/* with PBFT_MVCC_PREV_KV; version 0: there was none */
+};
+
+/* Valid during the callback. */
+struct pbft_mvcc_update {
+	bool created;		/* the first update, which has no events */
+	/* If @created, the store's revision. Otherwise all events up to it have been delivered. */
+	int64_t revision;
+	int64_t compacted;	/* with PBFT_MVCC_COMPACTED: the oldest revision that can be watched */
+	const struct pbft_mvcc_event *events;	/* in order; a revision is never split */
+	size_t n_events;
+};
+
+/* After an error there is no further call, and the watch must still be closed. */
+typedef void (*pbft_mvcc_watch_fn)(void *arg, int err, const struct pbft_mvcc_update *update);
+
+struct pbft_mvcc_watch;
+
+/*
+ * Deliver every event of the range from revision @start on, or after the current revision if
+ * @start is 0, once and in order. @flags is 0 or PBFT_MVCC_PREV_KV. A watch waits through outages.
+ * It ends with PBFT_MVCC_COMPACTED if the events that it needs are gone, which includes a history
+ * that a restored cluster does not have. Return 0 or an error.
+ */
+int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *mvcc,
+			 struct pbft_slice key, struct pbft_slice end, int64_t start, uint32_t flags,
+			 pbft_mvcc_watch_fn fn, void *arg);
+void pbft_mvcc_watch_close(struct pbft_mvcc_watch *watch);
+/* A paused watch gets no events and buffers none. It catches up when it is resumed. */
+void pbft_mvcc_watch_pause(struct pbft_mvcc_watch *watch, bool paused);
+/*
+ * Return the revision up to which all events have been delivered; 0 before the first update. It
+ * may lag behind while only other keys change, and is @start - 1 for a start in the future.
+ */
+int64_t pbft_mvcc_watch_revision(const struct pbft_mvcc_watch *watch);
+/*
+ * Ask for an update, if need be without events, as soon as the watch has reached @revision, which
+ * a response must have reported. There is none if pbft_mvcc_watch_revision() is there already.
+ */
+void pbft_mvcc_watch_sync(struct pbft_mvcc_watch *watch, int64_t revision);
+
+/* ---- keepalives and locks ---------------------------------------------------------------- */
+
+/*
+ * Called after each renewal: the lease lasts at least until CLOCK_MONOTONIC time @until, unless it
+ * is revoked. An error, such as PBFT_MVCC_LEASE_NOT_FOUND, is the last call.
+ */
+typedef void (*pbft_mvcc_keepalive_fn)(void *arg, int err, uint64_t until);
+
+struct pbft_mvcc_keepalive;
+
+/* Renew @lease now and after every third of its TTL, also through outages. Return 0 or -errno. */
+int pbft_mvcc_keepalive_open(struct pbft_mvcc_keepalive **keepalive, struct pbft_mvcc *mvcc,
+			     int64_t lease, pbft_mvcc_keepalive_fn fn, void *arg);
+/* Stop renewing. The lease then expires, unless the caller revokes it first. */
+void pbft_mvcc_keepalive_close(struct pbft_mvcc_keepalive *keepalive);
+
+/*
+ * Called with 0 when the lock is acquired. @token is larger than that of every earlier holder.
+ * An error is the last call, and means that the lock is not held, or no longer: its lease has ended
+ * (PBFT_MVCC_LEASE_NOT_FOUND), its key was deleted (PBFT_MVCC_KEY_NOT_FOUND), or the lease could not
+ * be renewed in time (-ETIMEDOUT).
+ */
+typedef void (*pbft_mvcc_lock_fn)(void *arg, int err, int64_t token);
+
+struct pbft_mvcc_lock;
+
+/*
+ * Queue for the lock @name under a new lease of @ttl seconds. Contenders get it in the order of
+ * their arrival. A leader election is a lock whose holder publishes @value. The keys are those of
+ * etcd's lock and election recipes: "@name/" and the lease id in hexadecimal. Return 0 or an error.
+ */
+int pbft_mvcc_lock_open(struct pbft_mvcc_lock **lock, struct pbft_mvcc *mvcc,
+			struct pbft_slice name, struct pbft_slice value, int64_t ttl,
+			pbft_mvcc_lock_fn fn, void *arg);
+/* Return the lock's lease, or 0 before it is granted. Keys put under it end with the lock. */
+int64_t pbft_mvcc_lock_lease(const struct pbft_mvcc_lock *lock);
+/*
+ * Free @lock, and revoke its lease as pbft_mvcc_submit() would. If that fails, the lock ends with
+ * its TTL. Return 0, or PBFT_MVCC_LEASE_NOT_FOUND without calling @done if there is no lease yet.
+ */
+int pbft_mvcc_lock_close(struct pbft_mvcc_lock *lock, uint64_t timeout, pbft_mvcc_done_fn done,
+			 void *arg);
+/*
+ * Find the holder of the lock @name, as pbft_mvcc_submit() would. The response has no key if the
+ * lock is free. Otherwise the key has the holder's value, and its token as create_revision.
+ */
+int pbft_mvcc_lock_holder(struct pbft_mvcc *mvcc, struct pbft_slice name, uint64_t timeout,
+			  pbft_mvcc_done_fn done, void *arg);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PBFT_PUBLIC_MVCC_H */

@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The encoding of the operations and results of the service mvcc, which clients and replicas share.
+ * Documentation/internals/mvcc.rst lists the fields.
+ */
+#ifndef PBFT_LIB_OPS_MVCC_H
+#define PBFT_LIB_OPS_MVCC_H
+
+#include <pbft/mvcc.h>
+
+#include "kv.h"
+
+#define MVCC_MAGIC	8	/* the first byte of every operation and result */
+
+/* The second byte. PBFT_MVCC_COMPACT to PBFT_MVCC_STATUS are opcodes too. */
+enum mvcc_opcode {
+	MVCC_OP_REQUESTS = 16,	/* one or more of RANGE, PUT, DELETE and TXN */
+	MVCC_OP_UPLOAD,		/* a piece of a large request */
+	MVCC_OP_COMMIT,		/* execute the uploaded request */
+	MVCC_OP_PAGE,		/* continue a range at its position */
+	MVCC_OP_VALUE,		/* a piece of a large value */
+	MVCC_OP_EVENTS,
+};
+
+/* Result codes beside enum pbft_mvcc_error. The client library repeats the request after them. */
+#define MVCC_BUSY	64	/* the batch has used up its budget of work */
+#define MVCC_NO_UPLOAD	65	/* the upload has expired */
+
+#define MVCC_PIECE	(56 * 1024)	/* bytes of a piece of a value or an upload */
+#define MVCC_UPLOADS	4		/* that one client may have at a time */
+#define MVCC_PACK_MAX	64		/* requests in one MVCC_OP_REQUESTS */
+/* A longer bound of a range is equivalent to its first MVCC_BOUND_MAX bytes. */
+#define MVCC_BOUND_MAX	(PBFT_MVCC_KEY_MAX + 1)
+
+#define MVCC_NO_WAIT	(1u << 7)	/* a flag of MVCC_OP_EVENTS, beside PBFT_MVCC_PREV_KV */
+
+/* How a page of a range ends. */
+enum mvcc_page_end {
+	MVCC_PAGE_LAST,
+	MVCC_PAGE_MORE,		/* the next key follows the versions */
+	MVCC_PAGE_UNREAD,	/* the result had no space, so the page has no further field */
+};
+
+/* An event's place in the history. The state "at" a position includes all earlier events. */
+struct mvcc_pos {
+	u64 rev;
+	u32 index;
+};
+
+static inline bool mvcc_before(struct mvcc_pos a, struct mvcc_pos b)
+{
+	return a.rev < b.rev || (a.rev == b.rev && a.index < b.index);
+}
+
+static inline int mvcc_cmp(struct pbft_slice a, struct pbft_slice b)
+{
+	const size_t len = min(a.len, b.len);
+
+	return (len ? memcmp(a.data, b.data, len) : 0) ?: (a.len > b.len) - (a.len < b.len);
+}
+
+/* See pbft_mvcc_prefix() for the meaning of @end. */
+struct mvcc_range {
+	struct pbft_slice key, end;
+};
+
+static inline bool mvcc_is_unbounded(const struct mvcc_range *r)
+{
+	return r->end.len == 1 && !*(const u8 *)r->end.data;
+}
+
+/* Does @key sort after all keys of @r? */
+static inline bool mvcc_is_past(const struct mvcc_range *r, struct pbft_slice key)
+{
+	if (!r->end.len)
+		return mvcc_cmp(key, r->key) > 0;
+	return !mvcc_is_unbounded(r) && mvcc_cmp(key, r->end) >= 0;
+}
+
+static inline bool mvcc_contains(const struct mvcc_range *r, struct pbft_slice key)
+{
+	return mvcc_cmp(key, r->key) >= 0 && !mvcc_is_past(r, key);
+}
+
+/* A decoder. After the input has ended early, @bad is set and all fields read as zero. */
+struct mvcc_reader {
+	const u8 *p;
+	size_t left;
+	bool bad;
+};
+
+static inline struct pbft_slice mvcc_get_bytes(struct mvcc_reader *r, size_t len)
+{
+	struct pbft_slice s = { "", 0 };
+
+	r->bad |= len > r->left;
+	if (r->bad || !len)
+		return s;
+	s = (struct pbft_slice){ r->p, len };
+	r->p += len;
+	r->left -= len;
+	return s;
+}
+
+/* Numbers are little endian, and have @size bytes. */
+static inline u64 mvcc_get(struct mvcc_reader *r, size_t size)
+{
+	const struct pbft_slice s = mvcc_get_bytes(r, size);
+	__le64 v = 0;
+
+	memcpy(&v, s.data, s.len);
+	return le64_to_cpu(v);
+}
+
+static inline struct pbft_slice mvcc_get_string(struct mvcc_reader *r)
+{
+	return mvcc_get_bytes(r, mvcc_get(r, 4));
+}
+
+static inline struct mvcc_pos mvcc_get_pos(struct mvcc_reader *r)
+{
+	const u64 rev = mvcc_get(r, 8);
+
+	return (struct mvcc_pos){ rev, mvcc_get(r, 4) };
+}
+
+static inline struct mvcc_range mvcc_get_range(struct mvcc_reader *r)
+{
+	const struct pbft_slice key = mvcc_get_string(r), end = mvcc_get_string(r);
+
+	r->bad |= key.len > MVCC_BOUND_MAX || end.len > MVCC_BOUND_MAX;
+	return (struct mvcc_range){ key, end };
+}
+
+/* Was the input well formed, and is nothing left over? */
+static inline bool mvcc_get_done(const struct mvcc_reader *r)
+{
+	return !r->bad && !r->left;
+}
+
+/* Encoders. They count the bytes that do not fit in w->len, but do not write them. */
+static inline void mvcc_put_bytes(struct pbft_kv_writer *w, const void *data, size_t len)
+{
+	if (len && w->len <= w->cap && len <= w->cap - w->len)
+		memcpy(w->out + w->len, data, len);
+	w->len += len;
+}
+
+static inline void mvcc_put(struct pbft_kv_writer *w, u64 number, size_t size)
+{
+	const __le64 v = cpu_to_le64(number);
+
+	mvcc_put_bytes(w, &v, size);
+}
+
+/* Overwrite the number that was written at offset @at. */
+static inline void mvcc_patch(struct pbft_kv_writer *w, size_t at, u64 number, size_t size)
+{
+	mvcc_put(&(struct pbft_kv_writer){ w->out, w->cap, at }, number, size);
+}
+
+static inline void mvcc_put_string(struct pbft_kv_writer *w, struct pbft_slice s)
+{
+	mvcc_put(w, s.len, 4);
+	mvcc_put_bytes(w, s.data, s.len);
+}
+
+static inline void mvcc_put_pos(struct pbft_kv_writer *w, struct mvcc_pos pos)
+{
+	mvcc_put(w, pos.rev, 8);
+	mvcc_put(w, pos.index, 4);
+}
+
+static inline void mvcc_put_range(struct pbft_kv_writer *w, struct pbft_slice key,
+				  struct pbft_slice end)
+{
+	key.len = min_t(size_t, key.len, MVCC_BOUND_MAX);
+	end.len = min_t(size_t, end.len, MVCC_BOUND_MAX);
+	mvcc_put_string(w, key);
+	mvcc_put_string(w, end);
+}
+
+#endif /* PBFT_LIB_OPS_MVCC_H */

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The requests that cannot be part of a transaction: compaction, leases and the status. */
+#include "priv.h"
+
+static int send_from(struct mvcc_call *c, struct pbft_slice from);
+
+static void add_listed(struct mvcc_call *c, struct pbft_slice name)
+{
+	struct pbft_mvcc_response *res = &c->response;
+	struct pbft_mvcc_kv *kvs;
+	u64 id = 0;
+	s64 *ids;
+
+	if (c->rq.type == PBFT_MVCC_LEASE) {
+		kvs = mvcc_grow(&c->arena, res->kvs, res->n_kvs, sizeof(*kvs));
+		if (kvs) {
+			res->kvs = kvs;
+			kvs[res->n_kvs++] = (struct pbft_mvcc_kv){
+				.key = mvcc_copy(&c->arena, name), .value = { "", 0 }, .lease = res->lease,
+			};
+		}
+		return;
+	}
+	for (size_t i = 0; i < name.len; i++)
+		id = id << 8 | ((const u8 *)name.data)[i];
+	ids = mvcc_grow(&c->arena, res->leases, res->n_leases, sizeof(*ids));
+	if (ids) {
+		res->leases = ids;
+		ids[res->n_leases++] = id;
+	}
+}
+
+/* Decode a page of keys or lease ids. Return 0 at the end, 1 if more are coming, or -errno. */
+static int decode_list(struct mvcc_call *c, struct mvcc_reader *r)
+{
+	const bool more = mvcc_get(r, 1);
+	struct pbft_slice name = { "", 0 };
+	u8 after[MVCC_BOUND_MAX] = { 0 };
+
+	while (r->left && !r->bad) {
+		name = mvcc_get_string(r);
+		add_listed(c, name);
+	}
+	if (!more || r->bad || name.len >= sizeof(after))
+		return more ? -EBADMSG : 0;
+	memcpy(after, name.data, name.len);
+	return send_from(c, (struct pbft_slice){ after, name.len + 1 }) ?: 1;
+}
+
+static int decode(struct mvcc_call *c, struct mvcc_reader *r)
+{
+	struct pbft_mvcc_response *res = &c->response;
+	const u32 type = c->rq.type;
+
+	res->revision = mvcc_get(r, 8);
+	if (type == PBFT_MVCC_GRANT || type == PBFT_MVCC_RENEW || type == PBFT_MVCC_LEASE) {
+		res->lease = mvcc_get(r, 8);
+		res->ttl = mvcc_get(r, 8);
+		res->granted_ttl = mvcc_get(r, 8);
+	} else if (type == PBFT_MVCC_STATUS) {
+		res->compacted = mvcc_get(r, 8);
+		res->bytes = mvcc_get(r, 8);
+	}
+	if (type == PBFT_MVCC_LEASES || (type == PBFT_MVCC_LEASE && c->rq.flags))
+		return decode_list(c, r);
+	return r->bad ? -EBADMSG : 0;
+}
+
+static void answered(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+{
+	struct mvcc_call *c = to_call(t);
+	const int more = err ? 0 : decode(c, r);
+
+	if (err == MVCC_BUSY)
+		mvcc_call_restart(c);
+	else if (more <= 0 || c->arena.err)
+		mvcc_call_finish(c, err ?: c->arena.err ?: more);
+}
+
+static int send_from(struct mvcc_call *c, struct pbft_slice from)
+{
+	const struct pbft_mvcc_request *rq = &c->rq;
+	enum mvcc_way way = MVCC_READ;
+	MVCC_FIELDS(w);
+
+	switch (rq->type) {
+	case PBFT_MVCC_COMPACT:
+		mvcc_put(&w, rq->revision, 8);
+		way = MVCC_ORDERED;
+		break;
+	case PBFT_MVCC_GRANT:
+		mvcc_put(&w, rq->lease, 8);
+		mvcc_put(&w, rq->ttl, 8);
+		way = MVCC_ORDERED;
+		break;
+	case PBFT_MVCC_RENEW:
+	case PBFT_MVCC_REVOKE:
+		mvcc_put(&w, rq->lease, 8);
+		way = rq->type == PBFT_MVCC_RENEW ? MVCC_RENEWAL : MVCC_ORDERED;
+		break;
+	case PBFT_MVCC_LEASE:
+		mvcc_put(&w, rq->lease, 8);
+		mvcc_put(&w, rq->flags, 1);
+		mvcc_put_string(&w, from);
+		break;
+	case PBFT_MVCC_LEASES:
+		mvcc_put_string(&w, from);
+		break;
+	default:
+		mvcc_put(&w, 0, 8);
+	}
+	return mvcc_send(&c->task, way, rq->type, &w, answered, NULL);
+}
+
+int mvcc_admin_send(struct mvcc_call *c)
+{
+	if (c->rq.flags & ~(c->rq.type == PBFT_MVCC_LEASE ? PBFT_MVCC_KEYS_ONLY : 0))
+		return -EINVAL;
+	return send_from(c, (struct pbft_slice){ "", 0 });
+}

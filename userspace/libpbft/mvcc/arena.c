@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The memory of one response or one page of events, which is freed as a whole. */
+#include "priv.h"
+
+#define BLOCK_MIN	512
+#define BLOCK_MAX	(256 * 1024)
+
+struct mvcc_block {
+	struct mvcc_block *next;
+	size_t used, size;
+	u8 bytes[] __aligned(8);
+};
+
+/* A large allocation gets a block of its own behind the current one, which stays in use. */
+static struct mvcc_block *add_block(struct mvcc_arena *a, size_t least)
+{
+	const size_t usual = min_t(size_t, max_t(size_t, a->total, BLOCK_MIN), BLOCK_MAX);
+	const bool large = least > usual / 2;
+	const size_t size = large ? least : usual;
+	struct mvcc_block **link = large && a->blocks ? &a->blocks->next : &a->blocks;
+	struct mvcc_block *b;
+
+	if (size > a->limit - a->total) {
+		a->err = -EFBIG;
+		return NULL;
+	}
+	b = malloc(sizeof(*b) + size);
+	if (!b) {
+		a->err = -ENOMEM;
+		return NULL;
+	}
+	*b = (struct mvcc_block){ .next = *link, .size = size };
+	*link = b;
+	a->total += size;
+	return b;
+}
+
+void *mvcc_alloc(struct mvcc_arena *a, size_t size)
+{
+	struct mvcc_block *b = a->blocks;
+
+	size = ALIGN(size, 8);
+	if (!b || size > b->size - b->used)
+		b = add_block(a, size);
+	if (!b)
+		return NULL;
+	b->used += size;
+	return b->bytes + b->used - size;
+}
+
+struct pbft_slice mvcc_copy(struct mvcc_arena *a, struct pbft_slice s)
+{
+	u8 *copy = s.len ? mvcc_alloc(a, s.len + 1) : NULL;
+
+	if (!copy)
+		return (struct pbft_slice){ "", 0 };
+	copy[s.len] = 0;
+	return (struct pbft_slice){ memcpy(copy, s.data, s.len), s.len };
+}
+
+/* The capacity is the next power of two, so it need not be stored. */
+void *mvcc_grow(struct mvcc_arena *a, void *array, size_t count, size_t size)
+{
+	void *larger;
+
+	if (count & (count - 1))
+		return array;
+	larger = mvcc_alloc(a, (count ? 2 * count : 1) * size);
+	return larger && count ? memcpy(larger, array, count * size) : larger;
+}
+
+void mvcc_arena_free(struct mvcc_arena *a)
+{
+	while (a->blocks) {
+		struct mvcc_block *b = a->blocks;
+
+		a->blocks = b->next;
+		free(b);
+	}
+	*a = (struct mvcc_arena){ .limit = a->limit };
+}

@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The life of one request: it is sent or uploaded, repeated if the service asks for it, and ends. */
+#include "priv.h"
+
+#define DIRECT_MAX	(PBFT_OP_MAX - 2)	/* a longer request is uploaded */
+#define UPLOAD_WINDOW	3			/* pieces in flight */
+
+static void upload(struct mvcc_call *c);
+
+/* ---- ending ---------------------------------------------------------------------------- */
+
+void pbft_mvcc_response_free(struct pbft_mvcc_response *response)
+{
+	struct mvcc_call *c = (struct mvcc_call *)response;
+
+	if (c)
+		mvcc_arena_free(&c->arena);
+	free(c);
+}
+
+/* The next call starts its upload from its timer, so that no callback runs inside this one. */
+static void release_slot(struct mvcc_call *c)
+{
+	struct pbft_mvcc *m = c->task.m;
+	struct mvcc_call *next;
+
+	list_del(&c->waiting);
+	if (c->slot < 0)
+		return;
+	m->uploading[c->slot] = NULL;
+	if (!list_empty(&m->wait_to_upload)) {
+		next = list_first_entry(&m->wait_to_upload, struct mvcc_call, waiting);
+		list_del(&next->waiting);
+		next->slot = c->slot;
+		m->uploading[c->slot] = next;
+		mvcc_task_set_timer(&next->task, 0);
+	}
+	c->slot = -1;
+}
+
+static void end_request(struct mvcc_call *c)
+{
+	release_slot(c);
+	mvcc_task_end(&c->task);
+	mvcc_arena_free(&c->request_arena);
+	free(c->encoded.out);
+}
+
+void mvcc_call_abandon(struct mvcc_call *c)
+{
+	if (!c)
+		return;
+	end_request(c);
+	pbft_mvcc_response_free(&c->response);
+}
+
+void mvcc_call_finish(struct mvcc_call *c, int err)
+{
+	const pbft_mvcc_done_fn done = c->done;
+	struct pbft_mvcc *m = c->task.m;
+	void *arg = c->arg;
+
+	end_request(c);
+	m->called++;
+	if (err)
+		pbft_mvcc_response_free(&c->response);
+	else
+		m->revision = max_t(u64, m->revision, c->response.revision);
+	done(arg, err, err ? NULL : &c->response);
+}
+
+/* ---- sending ----------------------------------------------------------------------------- */
+
+static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+{
+	struct mvcc_call *c = to_call(t);
+
+	release_slot(c);
+	if (err == MVCC_BUSY || err == MVCC_NO_UPLOAD)
+		mvcc_call_restart(c);
+	else if (err)
+		mvcc_call_finish(c, err);
+	else
+		mvcc_call_decode(c, r);
+}
+
+static void committed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r);
+
+static int commit(struct mvcc_call *c)
+{
+	MVCC_FIELDS(w);
+
+	mvcc_put(&w, c->slot, 1);
+	mvcc_put(&w, c->encoded.len, 4);
+	return mvcc_send(&c->task, MVCC_ORDERED, MVCC_OP_COMMIT, &w, committed, NULL);
+}
+
+static void committed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+{
+	struct mvcc_reader one = { 0 };
+
+	if (err != MVCC_BUSY)
+		executed(t, NULL, err ?: mvcc_unpack(r, &one), &one);
+	else if (commit(to_call(t)))
+		mvcc_call_finish(to_call(t), -ENOMEM);
+}
+
+static void piece_stored(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r);
+
+/*
+ * Operations execute in their order, so the commit follows the last piece without waiting for it.
+ * If a piece is refused, the commit finds the upload incomplete and does nothing.
+ */
+static int send_piece(struct mvcc_call *c)
+{
+	const struct pbft_slice piece = {
+		c->encoded.out + c->uploaded, min_t(size_t, c->encoded.len - c->uploaded, MVCC_PIECE),
+	};
+	u8 buf[16 + MVCC_PIECE];
+	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
+
+	if (!piece.len)
+		return 0;
+	mvcc_put(&w, c->slot, 1);
+	mvcc_put(&w, c->uploaded, 4);
+	mvcc_put_string(&w, piece);
+	c->uploaded += piece.len;
+	return mvcc_send(&c->task, MVCC_ORDERED, MVCC_OP_UPLOAD, &w, piece_stored, NULL) ?:
+	       c->uploaded == c->encoded.len ? commit(c) : 0;
+}
+
+static void piece_stored(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+{
+	err = err ?: send_piece(to_call(t));
+	if (err)
+		executed(t, NULL, err, r);
+}
+
+static void upload(struct mvcc_call *c)
+{
+	struct pbft_mvcc *m = c->task.m;
+	int err = 0;
+
+	for (u32 slot = 0; c->slot < 0 && slot < MVCC_UPLOADS; slot++) {
+		if (!m->uploading[slot]) {
+			m->uploading[slot] = c;
+			c->slot = slot;
+		}
+	}
+	if (c->slot < 0) {
+		list_move_tail(&c->waiting, &m->wait_to_upload);
+		return;
+	}
+	c->uploaded = 0;
+	for (u32 i = 0; !err && i < UPLOAD_WINDOW; i++)
+		err = send_piece(c);
+	if (err)
+		mvcc_call_finish(c, err);
+}
+
+static int send_directly(struct mvcc_call *c)
+{
+	if (c->rq.type > PBFT_MVCC_TXN)
+		return mvcc_admin_send(c);
+	return mvcc_send(&c->task, c->writes ? MVCC_ORDERED : MVCC_READ, MVCC_OP_REQUESTS,
+			 &c->encoded, executed, NULL);
+}
+
+void mvcc_call_restart(struct mvcc_call *c)
+{
+	mvcc_task_cancel(&c->task);
+	mvcc_arena_free(&c->arena);
+	c->response = (struct pbft_mvcc_response){ .type = c->rq.type };
+	c->fetch = (struct mvcc_fetch){ 0 };
+	c->n_pages = 0;
+	c->pages_done = 0;
+	if (c->encoded.len > DIRECT_MAX)
+		upload(c);
+	else if (send_directly(c))
+		mvcc_call_finish(c, -ENOMEM);
+}
+
+/* Beside the timeout, the timer starts an upload. */
+static void call_timer(struct mvcc_task *t, u64 now)
+{
+	struct mvcc_call *c = to_call(t);
+
+	if (t->m->closing || (c->expires && now >= c->expires)) {
+		mvcc_call_finish(c, t->m->closing ? -ECANCELED : -ETIMEDOUT);
+		return;
+	}
+	mvcc_task_set_timer(t, c->expires ?: U64_MAX);
+	mvcc_call_restart(c);
+}
+
+static int prepare(struct mvcc_call *c)
+{
+	int err;
+
+	if (c->rq.type > PBFT_MVCC_TXN)
+		return c->rq.type > PBFT_MVCC_STATUS ? -EINVAL : 0;
+	err = mvcc_encode(&c->encoded, &c->rq, &c->writes);
+	if (!err)
+		mvcc_copy_request(&c->request_arena, &c->rq);
+	return err ?: c->request_arena.err;
+}
+
+int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct pbft_mvcc_request *rq,
+		    u64 timeout, pbft_mvcc_done_fn done, void *arg)
+{
+	struct mvcc_call *c;
+	int err;
+
+	if (!m || !rq || !done)
+		return -EINVAL;
+	if (m->closing)
+		return -ECANCELED;
+	c = malloc(sizeof(*c));
+	if (!c)
+		return -ENOMEM;
+	*c = (struct mvcc_call){
+		.response.type = rq->type, .arena.limit = m->memory_limit,
+		.request_arena.limit = SIZE_MAX, .rq = *rq, .expires = expires_at(now_ns(), timeout),
+		.done = done, .arg = arg, .slot = -1,
+	};
+	INIT_LIST_HEAD(&c->waiting);
+	mvcc_task_start(&c->task, m, call_timer);
+	err = prepare(c) ?: c->encoded.len > DIRECT_MAX ? 0 : send_directly(c);
+	if (err) {
+		mvcc_call_abandon(c);
+		return err;
+	}
+	mvcc_task_set_timer(&c->task, c->encoded.len > DIRECT_MAX ? 0 : c->expires ?: U64_MAX);
+	*call = c;
+	return 0;
+}
+
+int pbft_mvcc_submit(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 timeout,
+		     pbft_mvcc_done_fn done, void *arg)
+{
+	struct mvcc_call *c;
+
+	return mvcc_call_start(&c, m, rq, timeout, done, arg);
+}
+
+/* ---- waiting for one request ----------------------------------------------------------------- */
+
+struct outcome {
+	bool done;
+	int err;
+	struct pbft_mvcc_response *response;
+};
+
+static void keep_outcome(void *arg, int err, struct pbft_mvcc_response *response)
+{
+	*(struct outcome *)arg = (struct outcome){ true, err, response };
+}
+
+int pbft_mvcc_call(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u64 timeout,
+		   struct pbft_mvcc_response **response)
+{
+	struct outcome o = { 0 };
+	struct mvcc_call *c;
+	int err = m && (m->polling || m->client->transport->calling) ? -EBUSY :
+		  mvcc_call_start(&c, m, rq, timeout, keep_outcome, &o);
+
+	while (!err && !o.done) {
+		err = min(pbft_mvcc_poll(m, U64_MAX), 0);
+		if (err)
+			mvcc_call_abandon(c);
+	}
+	if (response)
+		*response = o.response;
+	else
+		pbft_mvcc_response_free(o.response);
+	return err ?: o.err;
+}

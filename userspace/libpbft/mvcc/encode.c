@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Checks and encodes requests. A request that the service would refuse as a whole must not be
+ * sent, because it would take the requests that are packed with it along.
+ */
+#include "priv.h"
+
+struct encoder {
+	struct pbft_kv_writer w;
+	u32 entries;
+	bool writes;
+};
+
+static bool is_filtered(const struct pbft_mvcc_request *rq)
+{
+	return rq->min_mod_revision || rq->max_mod_revision || rq->min_create_revision ||
+	       rq->max_create_revision;
+}
+
+u32 mvcc_range_flags(const struct pbft_mvcc_request *rq)
+{
+	return rq->flags & (PBFT_MVCC_COUNT_ONLY |
+			    (rq->sort == PBFT_MVCC_VALUE ? 0 : PBFT_MVCC_KEYS_ONLY));
+}
+
+u32 mvcc_range_limit(const struct pbft_mvcc_request *rq)
+{
+	if (rq->sort != PBFT_MVCC_KEY || rq->flags & PBFT_MVCC_DESCEND || is_filtered(rq))
+		return 0;
+	return rq->limit > 0 && rq->limit <= U32_MAX ? rq->limit : 0;
+}
+
+static bool is_slice(struct pbft_slice s)
+{
+	return s.data || !s.len;
+}
+
+static int check_fields(struct encoder *e, struct pbft_slice key, struct pbft_slice end,
+			struct pbft_slice value)
+{
+	if (!is_slice(key) || !is_slice(end) || !is_slice(value))
+		return -EINVAL;
+	if (++e->entries > PBFT_MVCC_ENTRIES_MAX)
+		return PBFT_MVCC_TOO_MANY_OPS;
+	if (value.len > PBFT_MVCC_VALUE_MAX)
+		return PBFT_MVCC_TOO_LARGE;
+	return key.len ? 0 : PBFT_MVCC_EMPTY_KEY;
+}
+
+static int encode_compare(struct encoder *e, const struct pbft_mvcc_compare *c)
+{
+	const int err = check_fields(e, c->key, c->end, c->value);
+
+	if (err || c->field == PBFT_MVCC_KEY || c->field > PBFT_MVCC_LEASE_ID ||
+	    c->relation > PBFT_MVCC_NOT_EQUAL)
+		return err ?: -EINVAL;
+	mvcc_put(&e->w, c->field, 1);
+	mvcc_put(&e->w, c->relation, 1);
+	mvcc_put_range(&e->w, c->key, c->end);
+	if (c->field == PBFT_MVCC_VALUE)
+		mvcc_put_string(&e->w, c->value);
+	else
+		mvcc_put(&e->w, c->number, 8);
+	return 0;
+}
+
+static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq, u32 depth);
+
+static int encode_count(struct encoder *e, const void *array, size_t count)
+{
+	mvcc_put(&e->w, count, 1);
+	return count > PBFT_MVCC_LIST_MAX ? PBFT_MVCC_TOO_MANY_OPS : count && !array ? -EINVAL : 0;
+}
+
+static int encode_branch(struct encoder *e, const struct pbft_mvcc_request *rq, size_t count,
+			 u32 depth)
+{
+	int err = encode_count(e, rq, count);
+
+	for (size_t i = 0; !err && i < count; i++)
+		err = encode_request(e, &rq[i], depth);
+	return err;
+}
+
+static int encode_txn(struct encoder *e, const struct pbft_mvcc_request *rq, u32 depth)
+{
+	int err = encode_count(e, rq->compares, rq->n_compares);
+
+	if (++e->entries > PBFT_MVCC_ENTRIES_MAX || depth > PBFT_MVCC_DEPTH_MAX)
+		return PBFT_MVCC_TOO_MANY_OPS;
+	for (size_t i = 0; !err && i < rq->n_compares; i++)
+		err = encode_compare(e, &rq->compares[i]);
+	return err ?: encode_branch(e, rq->success, rq->n_success, depth) ?:
+	       encode_branch(e, rq->failure, rq->n_failure, depth);
+}
+
+static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq, u32 depth)
+{
+	static const u32 flags[] = {
+		[PBFT_MVCC_RANGE] = PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY | PBFT_MVCC_DESCEND,
+		[PBFT_MVCC_PUT] = PBFT_MVCC_PREV_KV | PBFT_MVCC_IGNORE_VALUE | PBFT_MVCC_IGNORE_LEASE,
+		[PBFT_MVCC_DELETE] = PBFT_MVCC_PREV_KV,
+		[PBFT_MVCC_TXN] = 0,
+	};
+	struct pbft_kv_writer *w = &e->w;
+	int err;
+
+	if (!rq->type || rq->type > PBFT_MVCC_TXN || rq->flags & ~flags[rq->type] ||
+	    rq->sort > PBFT_MVCC_VALUE)
+		return -EINVAL;
+	mvcc_put(w, rq->type, 1);
+	mvcc_put(w, rq->type == PBFT_MVCC_RANGE ? mvcc_range_flags(rq) : rq->flags, 1);
+	if (rq->type == PBFT_MVCC_TXN)
+		return encode_txn(e, rq, depth + 1);
+	err = check_fields(e, rq->key, rq->end, rq->value);
+	if (err)
+		return err;
+	e->writes |= rq->type != PBFT_MVCC_RANGE;
+	if (rq->type == PBFT_MVCC_PUT) {
+		mvcc_put_string(w, rq->key);
+		mvcc_put_string(w, rq->value);
+		mvcc_put(w, rq->lease, 8);
+		return rq->end.len ? -EINVAL : rq->key.len > PBFT_MVCC_KEY_MAX ? PBFT_MVCC_LONG_KEY : 0;
+	}
+	mvcc_put_range(w, rq->key, rq->end);
+	if (rq->type == PBFT_MVCC_RANGE) {
+		mvcc_put(w, max_t(s64, rq->revision, 0), 8);
+		mvcc_put(w, mvcc_range_limit(rq), 4);
+	}
+	return 0;
+}
+
+/* The first pass has no buffer, and only measures. */
+int mvcc_encode(struct pbft_kv_writer *w, const struct pbft_mvcc_request *rq, bool *writes)
+{
+	struct encoder e = { 0 };
+	const int err = encode_request(&e, rq, 0);
+
+	if (err || e.w.len > PBFT_MVCC_REQUEST_MAX)
+		return err ?: PBFT_MVCC_TOO_LARGE;
+	e = (struct encoder){ .w = { malloc(e.w.len), e.w.len, 0 } };
+	if (!e.w.out)
+		return -ENOMEM;
+	encode_request(&e, rq, 0);
+	*w = e.w;
+	*writes = e.writes;
+	return 0;
+}
+
+static const struct pbft_mvcc_request *copy_branch(struct mvcc_arena *a,
+						   const struct pbft_mvcc_request *rq, size_t count)
+{
+	struct pbft_mvcc_request *copy = count ? mvcc_alloc(a, count * sizeof(*copy)) : NULL;
+
+	for (size_t i = 0; copy && i < count; i++) {
+		copy[i] = rq[i];
+		mvcc_copy_request(a, &copy[i]);
+	}
+	return copy;
+}
+
+void mvcc_copy_request(struct mvcc_arena *a, struct pbft_mvcc_request *rq)
+{
+	const bool has_pages = rq->type == PBFT_MVCC_RANGE || rq->flags & PBFT_MVCC_PREV_KV;
+
+	rq->key.len = has_pages ? min_t(size_t, rq->key.len, MVCC_BOUND_MAX) : 0;
+	rq->end.len = has_pages ? min_t(size_t, rq->end.len, MVCC_BOUND_MAX) : 0;
+	rq->key = mvcc_copy(a, rq->key);
+	rq->end = mvcc_copy(a, rq->end);
+	rq->value = (struct pbft_slice){ 0 };
+	rq->compares = NULL;
+	if (rq->type != PBFT_MVCC_TXN)
+		return;
+	rq->success = copy_branch(a, rq->success, rq->n_success);
+	rq->failure = copy_branch(a, rq->failure, rq->n_failure);
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Error messages of the client of the service mvcc. */
+#include "priv.h"
+
+static const char *const messages[] = {
+	[PBFT_MVCC_MALFORMED] = "the request is malformed",
+	[PBFT_MVCC_EMPTY_KEY] = "the key is empty",
+	[PBFT_MVCC_LONG_KEY] = "the key is too long: the limit is 500 bytes",
+	[PBFT_MVCC_TOO_LARGE] =
+		"the request is too large: the limit is 1.5 MiB (1572864 bytes) of values, and 16 KiB more in all",
+	[PBFT_MVCC_TOO_MANY_OPS] =
+		"the transaction has too many operations: the limits are 128 in a list, 1024 in all, and a depth of 32",
+	[PBFT_MVCC_TOO_MANY_KEYS] =
+		"the request covers too many keys: it may delete 16384, and examine a million",
+	[PBFT_MVCC_DUPLICATE_KEY] = "the transaction puts a key that it also puts or deletes elsewhere",
+	[PBFT_MVCC_KEY_NOT_FOUND] = "the key does not exist",
+	[PBFT_MVCC_COMPACTED] = "the revision has been compacted",
+	[PBFT_MVCC_FUTURE_REVISION] = "the revision is in the future",
+	[PBFT_MVCC_NO_SPACE] = "the store is full: delete keys and compact, or raise --map-size",
+	[PBFT_MVCC_LEASE_NOT_FOUND] = "the lease does not exist, or has expired",
+	[PBFT_MVCC_LEASE_EXISTS] = "a lease with this id exists already",
+	[PBFT_MVCC_LEASE_TTL] = "the TTL is too large: the limit is 9000000000 seconds",
+	[PBFT_MVCC_LEASE_FULL] = "the lease has too many keys: the limit is 16384",
+	[PBFT_MVCC_OTHER_SERVICE] = "the cluster does not run the service mvcc (pbftd --service mvcc)",
+};
+
+const char *pbft_mvcc_strerror(int err)
+{
+	if (err > 0)
+		return (size_t)err < ARRAY_SIZE(messages) ? messages[err] : "an unknown error";
+	switch (err) {
+	case -EFBIG:
+		return "the result exceeds this client's memory limit";
+	case -ENODATA:
+		return "the request has executed, but the history was compacted before its result had been read";
+	case -EKEYREVOKED:
+		return PBFT_REVOKED_TEXT;
+	default:
+		return pbft_client_strerror(err);
+	}
+}

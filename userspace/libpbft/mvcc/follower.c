@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A follower gets one page of events: it polls, reads on if the page ends inside a revision, and
+ * fetches large values. Each answer is one result that a quorum agrees on, so Byzantine replicas
+ * can neither forge, drop nor reorder events.
+ */
+#include "priv.h"
+
+static mvcc_reply_fn page_arrived;
+
+static struct mvcc_follower *to_follower(struct mvcc_task *t)
+{
+	return container_of(t, struct mvcc_follower, task);
+}
+
+void mvcc_follower_stop(struct mvcc_follower *f)
+{
+	if (!f->active)
+		return;
+	f->active = false;
+	mvcc_task_end(&f->task);
+	mvcc_arena_free(&f->arena);
+}
+
+/* The rest of a revision is read without waiting, and without any later revision. */
+static void ask(struct mvcc_follower *f)
+{
+	const bool rest = f->at.index;
+	MVCC_FIELDS(w);
+
+	mvcc_put(&w, f->flags | (rest ? MVCC_NO_WAIT : 0), 1);
+	mvcc_put_pos(&w, f->at);
+	mvcc_put(&w, rest ? f->at.rev : f->through, 8);
+	mvcc_put(&w, rest ? 0 : f->task.m->client->batch, 8);
+	mvcc_put_range(&w, f->range.key, f->range.end);
+	f->sent_at = now_ns();
+	if (mvcc_send(&f->task, MVCC_POLL, MVCC_OP_EVENTS, &w, page_arrived, NULL))
+		mvcc_watches_deliver(f, -ENOMEM, 0);
+}
+
+static void decode_event(struct mvcc_follower *f, struct mvcc_reader *r)
+{
+	struct pbft_mvcc_event *events = mvcc_grow(&f->arena, f->events, f->n_events, sizeof(*events));
+	struct pbft_mvcc_event e = { .prev = { .key = { "", 0 }, .value = { "", 0 } } };
+
+	if (!events)
+		return;
+	mvcc_get_version(r, &e.kv);
+	mvcc_keep_version(&f->arena, &e.kv);
+	if (mvcc_get(r, 1)) {
+		mvcc_get_version(r, &e.prev);
+		mvcc_keep_version(&f->arena, &e.prev);
+		e.prev.key = e.kv.key;
+	}
+	f->events = events;
+	f->events[f->n_events++] = e;
+}
+
+/* A value that is gone has been compacted, so the revision after this page is the best guess. */
+static void values_fetched(struct mvcc_task *t, int err)
+{
+	mvcc_watches_deliver(to_follower(t), err, to_follower(t)->at.rev);
+}
+
+static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+{
+	struct mvcc_follower *f = to_follower(t);
+	struct mvcc_pos end;
+	bool more;
+
+	if (err) {
+		mvcc_watches_deliver(f, err, mvcc_get(r, 8));
+		return;
+	}
+	end = mvcc_get_pos(r);
+	more = mvcc_get(r, 1);
+	while (r->left && !r->bad && !f->arena.err)
+		decode_event(f, r);
+	if (f->arena.err || r->bad || mvcc_before(end, f->at)) {
+		mvcc_watches_deliver(f, f->arena.err ?: -EBADMSG, 0);
+		return;
+	}
+	f->at = end;
+	if (end.index) {
+		ask(f);
+		return;
+	}
+	f->idle = !f->n_events && !more && !(f->flags & MVCC_NO_WAIT) &&
+		  now_ns() - f->sent_at < t->m->client->cluster->cfg.t_base / 4;
+	for (size_t i = 0; i < f->n_events; i++) {
+		mvcc_fetch_add(&f->fetch, &f->arena, &f->events[i].kv);
+		mvcc_fetch_add(&f->fetch, &f->arena, &f->events[i].prev);
+	}
+	mvcc_fetch_start(&f->fetch, t, &f->arena, values_fetched);
+}
+
+static void follower_timer(struct mvcc_task *t, u64 now)
+{
+	if (t->m->closing)
+		mvcc_follower_stop(to_follower(t));
+	else
+		ask(to_follower(t));
+}
+
+void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_before)
+{
+	f->active = true;
+	f->at = (struct mvcc_pos){ f->after + 1, 0 };
+	f->idle = false;
+	f->arena = (struct mvcc_arena){ .limit = m->memory_limit };
+	f->n_events = 0;
+	f->fetch = (struct mvcc_fetch){ 0 };
+	mvcc_task_start(&f->task, m, follower_timer);
+	if (not_before)
+		mvcc_task_set_timer(&f->task, not_before);
+	else
+		ask(f);
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Renews a lease until it is closed. */
+#include "priv.h"
+
+struct pbft_mvcc_keepalive {
+	struct mvcc_task task;
+	s64 lease;
+	u64 sent_at;
+	pbft_mvcc_keepalive_fn fn;
+	void *arg;
+};
+
+/* The TTL counts from the time at which the renewal was sent, not from its reply. */
+static void renewed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+{
+	struct pbft_mvcc_keepalive *k = arg;
+	u64 ttl;
+
+	mvcc_get_bytes(r, 2 * sizeof(u64));
+	ttl = mvcc_get(r, 8);
+	err = err ?: r->bad || !ttl || ttl > PBFT_MVCC_TTL_MAX ? -EBADMSG : 0;
+	if (!err)
+		mvcc_task_set_timer(t, k->sent_at + ttl * NSEC_PER_SEC / 3);
+	t->m->called++;
+	k->fn(k->arg, err, err ? 0 : k->sent_at + ttl * NSEC_PER_SEC);
+}
+
+static void renew(struct mvcc_task *t, u64 now)
+{
+	struct pbft_mvcc_keepalive *k = container_of(t, struct pbft_mvcc_keepalive, task);
+	MVCC_FIELDS(w);
+
+	/* The user should have closed it. It may belong to a lock, so it is not freed here. */
+	if (t->m->closing) {
+		mvcc_task_end(t);
+		return;
+	}
+	k->sent_at = now;
+	mvcc_put(&w, k->lease, 8);
+	if (mvcc_send(t, MVCC_RENEWAL, PBFT_MVCC_RENEW, &w, renewed, k))
+		mvcc_task_set_timer(t, now + 100 * NSEC_PER_MSEC);
+}
+
+int pbft_mvcc_keepalive_open(struct pbft_mvcc_keepalive **keepalive, struct pbft_mvcc *m, s64 lease,
+			     pbft_mvcc_keepalive_fn fn, void *arg)
+{
+	struct pbft_mvcc_keepalive *k;
+
+	if (!keepalive || !m || !fn)
+		return -EINVAL;
+	if (m->closing)
+		return -ECANCELED;
+	k = malloc(sizeof(*k));
+	if (!k)
+		return -ENOMEM;
+	*k = (struct pbft_mvcc_keepalive){ .lease = lease, .fn = fn, .arg = arg };
+	mvcc_task_start(&k->task, m, renew);
+	mvcc_task_set_timer(&k->task, 0);
+	*keepalive = k;
+	return 0;
+}
+
+void pbft_mvcc_keepalive_close(struct pbft_mvcc_keepalive *k)
+{
+	if (k)
+		mvcc_task_end(&k->task);
+	free(k);
+}

@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Internals of the client of the service mvcc. Requests, watches, keepalives and locks are *tasks*:
+ * state machines that queue operations and set a timer. queue.c runs them.
+ */
+#ifndef PBFT_LIBPBFT_MVCC_PRIV_H
+#define PBFT_LIBPBFT_MVCC_PRIV_H
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "lib/membership/members.h"
+#include "lib/ops/mvcc.h"
+#include "libpbft/client_priv.h"
+
+/* How an operation is sent. Each way has its own queue and its own limit on what is in flight. */
+enum mvcc_way {
+	MVCC_RENEWAL,		/* ordered, ahead of the others, so that leases survive a backlog */
+	MVCC_ORDERED,
+	MVCC_READ,
+	MVCC_POLL,		/* a read that waits */
+	MVCC_WAYS,
+};
+
+#define MVCC_POLLS	4	/* in flight at a time */
+
+struct mvcc_task {
+	struct pbft_mvcc *m;
+	struct list_head node;	/* in m->tasks */
+	struct list_head ops;
+	u64 at;			/* when to call @timer; U64_MAX: never */
+	/* Also called when the client is closed, with m->closing set. It must then end the task. */
+	void (*timer)(struct mvcc_task *t, u64 now);
+};
+
+/* @err is -errno or the result's code, and @r has the fields that follow the code. */
+typedef void mvcc_reply_fn(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r);
+
+struct pbft_mvcc {
+	struct pbft_client *client;
+	size_t memory_limit;
+	struct list_head queue[MVCC_WAYS];
+	struct list_head sent;
+	u32 in_flight[MVCC_WAYS];
+	bool blocked;		/* the client's window is full */
+	struct list_head tasks;
+	u64 timer_at;		/* no task's timer is earlier */
+	int called;		/* the user's callbacks during this poll */
+	bool polling, closing;
+	u64 revision;		/* the highest that a result has reported */
+
+	struct mvcc_call *uploading[MVCC_UPLOADS];
+	struct list_head wait_to_upload;
+
+	struct mvcc_watches *watches;	/* NULL until the first watch is opened */
+};
+
+/* ---- queue.c --------------------------------------------------------------------- */
+
+void mvcc_task_start(struct mvcc_task *t, struct pbft_mvcc *m,
+		     void (*timer)(struct mvcc_task *t, u64 now));
+void mvcc_task_set_timer(struct mvcc_task *t, u64 at);
+/* Drop its queued operations, and ignore the replies to those that are sent. */
+void mvcc_task_cancel(struct mvcc_task *t);
+/* The same, after which the task may be freed. */
+void mvcc_task_end(struct mvcc_task *t);
+
+/*
+ * Queue @opcode with a copy of its @fields. Operations with MVCC_OP_REQUESTS have one request, and
+ * may be packed. Return 0 or -ENOMEM.
+ */
+int mvcc_send(struct mvcc_task *t, enum mvcc_way way, u8 opcode, const struct pbft_kv_writer *fields,
+	      mvcc_reply_fn *fn, void *arg);
+/* Decode the result of one request out of that of MVCC_OP_REQUESTS. Return its code, or -errno. */
+int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one);
+
+/* A buffer for the fields of an operation that has at most a range beside numbers. */
+#define MVCC_FIELDS(name) \
+	struct pbft_kv_writer name = { (u8[MVCC_FIELDS_MAX]){ 0 }, MVCC_FIELDS_MAX, 0 }
+#define MVCC_FIELDS_MAX	(64 + 2 * MVCC_BOUND_MAX)
+
+/* ---- memory of results (arena.c) ---------------------------------------------------- */
+
+/* Allocations that are freed together. After one has failed, @err has the reason. */
+struct mvcc_arena {
+	struct mvcc_block *blocks;
+	size_t total, limit;
+	int err;
+};
+
+void *mvcc_alloc(struct mvcc_arena *a, size_t size);
+/* Copy @s, and append a zero byte. */
+struct pbft_slice mvcc_copy(struct mvcc_arena *a, struct pbft_slice s);
+/* Return @array, or a larger copy, with space for one element more than @count. NULL on failure. */
+void *mvcc_grow(struct mvcc_arena *a, void *array, size_t count, size_t size);
+void mvcc_arena_free(struct mvcc_arena *a);
+
+/* ---- versions and their values (value.c) ------------------------------------------------ */
+
+/* Decode a version. If the result has left out the value, its data is NULL. */
+void mvcc_get_version(struct mvcc_reader *r, struct pbft_mvcc_kv *kv);
+/* Copy the key and the value, if it is there, from the result to @a. */
+void mvcc_keep_version(struct mvcc_arena *a, struct pbft_mvcc_kv *kv);
+
+/* Fetches the values that results have left out. All zero is the initial state. */
+struct mvcc_fetch {
+	struct pbft_mvcc_kv **missing;
+	size_t count;
+	size_t next, offset;	/* the next piece to ask for */
+	u32 in_flight;
+	struct mvcc_arena *arena;
+	void (*done)(struct mvcc_task *t, int err);
+};
+
+/* Add @kv if its value is missing. A failure is left in a->err. */
+void mvcc_fetch_add(struct mvcc_fetch *f, struct mvcc_arena *a, struct pbft_mvcc_kv *kv);
+/* @done may be called before this returns. The task must have no other operation meanwhile. */
+void mvcc_fetch_start(struct mvcc_fetch *f, struct mvcc_task *t, struct mvcc_arena *a,
+		      void (*done)(struct mvcc_task *t, int err));
+
+/* ---- requests (encode.c, call.c, range.c) ------------------------------------------------ */
+
+/* Check a RANGE, PUT, DELETE or TXN, and encode it. The caller frees w->out. */
+int mvcc_encode(struct pbft_kv_writer *w, const struct pbft_mvcc_request *rq, bool *writes);
+/* Copy to @a what is needed to complete the response to @rq, which omits values and comparisons. */
+void mvcc_copy_request(struct mvcc_arena *a, struct pbft_mvcc_request *rq);
+/* The flags and the limit that the service gets for a range. The client sorts and filters. */
+u32 mvcc_range_flags(const struct pbft_mvcc_request *rq);
+u32 mvcc_range_limit(const struct pbft_mvcc_request *rq);
+
+/* A range whose keys go into a response. PUT and DELETE have one with PBFT_MVCC_PREV_KV. */
+struct mvcc_pages {
+	const struct pbft_mvcc_request *rq;
+	struct pbft_mvcc_response *response;
+	struct mvcc_pos at;
+	struct pbft_slice next;	/* where the next page begins; NULL: the range is complete */
+	u64 counted;
+};
+
+struct mvcc_call {
+	struct pbft_mvcc_response response;	/* first, because the user frees the call by it */
+	struct mvcc_task task;
+	struct mvcc_arena arena;	/* of the response */
+	struct mvcc_arena request_arena;
+	struct pbft_mvcc_request rq;
+	struct pbft_kv_writer encoded;
+	bool writes;
+	u64 expires;			/* 0: never */
+	pbft_mvcc_done_fn done;
+	void *arg;
+
+	struct list_head waiting;	/* for an upload slot */
+	int slot;			/* -1: none */
+	size_t uploaded;		/* bytes that are queued or sent */
+
+	struct mvcc_pages *pages;
+	size_t n_pages, pages_done;
+	struct mvcc_fetch fetch;
+};
+
+static inline struct mvcc_call *to_call(struct mvcc_task *t)
+{
+	return container_of(t, struct mvcc_call, task);
+}
+
+/* Send the request from its beginning. Like the next two, this may free the call. */
+void mvcc_call_restart(struct mvcc_call *c);
+void mvcc_call_finish(struct mvcc_call *c, int err);
+/* Decode the result of a RANGE, PUT, DELETE or TXN, read the rest of it, and finish the call. */
+void mvcc_call_decode(struct mvcc_call *c, struct mvcc_reader *r);
+/* Like pbft_mvcc_submit(), and return the call, so that mvcc_call_abandon() can end it silently. */
+int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct pbft_mvcc_request *rq,
+		    u64 timeout, pbft_mvcc_done_fn done, void *arg);
+void mvcc_call_abandon(struct mvcc_call *c);
+
+/* Send one of the requests from PBFT_MVCC_COMPACT on (admin.c). Return 0 or -ENOMEM. */
+int mvcc_admin_send(struct mvcc_call *c);
+
+/* ---- watches (watch.c, follower.c) -------------------------------------------------------- */
+
+struct mvcc_bound {
+	u8 b[MVCC_BOUND_MAX + 1];
+	size_t len;
+};
+
+struct pbft_mvcc_watch {
+	struct mvcc_task task;	/* for its creation */
+	struct list_head node;	/* in watches->list, once it is created */
+	struct mvcc_bound key, end;
+	struct mvcc_range range;	/* points at those two, and has an explicit end */
+	u32 flags;
+	u64 start;
+	u64 next;		/* the first revision that it has not received; 0: not created yet */
+	u64 sync;		/* it wants an update when it has received this revision */
+	bool paused, ended, closed;
+	pbft_mvcc_watch_fn fn;
+	void *arg;
+};
+
+/* One poll for events, and the reads that complete its page. */
+struct mvcc_follower {
+	struct mvcc_task task;
+	bool active;
+	struct mvcc_bound key, end;
+	struct mvcc_range range;
+	u32 flags;
+	u64 after;		/* the page begins after this revision ... */
+	u64 through;		/* ... and includes at least this one */
+	struct mvcc_pos at;	/* where it ends so far */
+	u64 sent_at;
+	bool idle;		/* the page is empty, and came back without waiting */
+	struct mvcc_arena arena;
+	struct pbft_mvcc_event *events;
+	size_t n_events;
+	struct mvcc_fetch fetch;
+};
+
+struct mvcc_watches {
+	struct mvcc_task task;	/* its timer starts followers for the watches that have none */
+	struct list_head list;
+	struct mvcc_follower follower[MVCC_POLLS];
+	u64 pause;		/* before the next poll, while polls do not wait */
+	bool delivering;	/* closed watches are freed later */
+};
+
+/* Poll for the page that @f describes. */
+void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_before);
+/* The page is complete up to revision f->at.rev - 1, or has failed. @resume goes with COMPACTED. */
+void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume);
+void mvcc_follower_stop(struct mvcc_follower *f);
+
+#endif /* PBFT_LIBPBFT_MVCC_PRIV_H */

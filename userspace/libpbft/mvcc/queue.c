@@ -1,0 +1,341 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The event loop of a struct pbft_mvcc: queues of operations, and the timers of tasks.
+ *
+ * Operations leave only in pbft_mvcc_poll(), and only a few are in flight at a time. Requests that
+ * have queued up meanwhile travel as one operation, and a lone request is never delayed.
+ */
+#include "priv.h"
+
+#define HEAD		2	/* MVCC_MAGIC and the opcode */
+#define PACKED_MAX	(16 * 1024)
+/*
+ * A larger request is never packed. Every entry of a transaction takes more than 4 bytes, so
+ * packed requests of PACKED_MAX bytes can be limited to PBFT_MVCC_ENTRIES_MAX by counting bytes.
+ */
+#define ENTRY_MIN	5
+
+static const u32 in_flight_max[MVCC_WAYS] = {
+	[MVCC_RENEWAL] = 24, [MVCC_ORDERED] = 16,
+	[MVCC_READ] = PBFT_CLIENT_READS - MVCC_POLLS, [MVCC_POLL] = MVCC_POLLS,
+};
+
+struct op {
+	struct list_head node;		/* in a queue, or in a flight */
+	struct list_head of_task;
+	struct mvcc_task *task;		/* NULL: it has ended */
+	bool sent;
+	u8 opcode;
+	mvcc_reply_fn *fn;
+	void *arg;
+	u32 len;
+	u8 fields[];
+};
+
+/* What the client has been given as one operation. */
+struct flight {
+	struct list_head node;		/* in m->sent */
+	struct pbft_mvcc *m;		/* NULL: it has been closed */
+	enum mvcc_way way;
+	struct list_head ops;
+};
+
+/* ---- tasks -------------------------------------------------------------------------- */
+
+void mvcc_task_start(struct mvcc_task *t, struct pbft_mvcc *m,
+		     void (*timer)(struct mvcc_task *t, u64 now))
+{
+	*t = (struct mvcc_task){ .m = m, .at = U64_MAX, .timer = timer };
+	INIT_LIST_HEAD(&t->ops);
+	list_add_tail(&t->node, &m->tasks);
+}
+
+void mvcc_task_set_timer(struct mvcc_task *t, u64 at)
+{
+	t->at = at;
+	t->m->timer_at = min(t->m->timer_at, at);
+}
+
+void mvcc_task_cancel(struct mvcc_task *t)
+{
+	struct op *op, *next;
+
+	list_for_each_entry_safe(op, next, &t->ops, of_task) {
+		list_del(&op->of_task);
+		op->task = NULL;
+		if (!op->sent) {
+			list_del(&op->node);
+			free(op);
+		}
+	}
+}
+
+void mvcc_task_end(struct mvcc_task *t)
+{
+	mvcc_task_cancel(t);
+	list_del(&t->node);
+}
+
+/* A timer may end any task, so the due ones are moved to a list of their own first. */
+static void run_timers(struct pbft_mvcc *m, u64 now)
+{
+	struct mvcc_task *t, *next;
+	struct list_head due;
+
+	if (now < m->timer_at)
+		return;
+	INIT_LIST_HEAD(&due);
+	m->timer_at = U64_MAX;
+	list_for_each_entry_safe(t, next, &m->tasks, node) {
+		if (t->at <= now)
+			list_move_tail(&t->node, &due);
+		else
+			m->timer_at = min(m->timer_at, t->at);
+	}
+	while (!list_empty(&due)) {
+		t = list_first_entry(&due, struct mvcc_task, node);
+		list_move_tail(&t->node, &m->tasks);
+		t->at = U64_MAX;
+		t->timer(t, now);
+	}
+}
+
+/* ---- replies -------------------------------------------------------------------------- */
+
+int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one)
+{
+	const struct pbft_slice s = mvcc_get_string(packed);
+	u8 code;
+
+	*one = (struct mvcc_reader){ s.data, s.len, false };
+	code = mvcc_get(one, 1);
+	return one->bad ? -EBADMSG : code;
+}
+
+static int code_of(struct mvcc_reader *r, u8 status)
+{
+	const size_t revoked = sizeof(PBFT_REVOKED_TEXT) - 1;
+	u8 magic, code;
+
+	if (status != PBFT_DONE && r->left == revoked && !memcmp(r->p, PBFT_REVOKED_TEXT, revoked))
+		return -EKEYREVOKED;
+	magic = mvcc_get(r, 1);
+	code = mvcc_get(r, 1);
+	return r->bad || status != PBFT_DONE || magic != MVCC_MAGIC ? PBFT_MVCC_OTHER_SERVICE : code;
+}
+
+static void answered(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	struct mvcc_reader r = { result, len, false };
+	struct flight *f = arg;
+
+	if (f->m) {
+		f->m->in_flight[f->way]--;
+		f->m->blocked = false;
+		list_del(&f->node);
+	}
+	err = err ?: code_of(&r, status);
+	while (!list_empty(&f->ops)) {
+		struct op *op = list_first_entry(&f->ops, struct op, node);
+		struct mvcc_reader one = r;
+		const int code = err ?: op->opcode == MVCC_OP_REQUESTS ? mvcc_unpack(&r, &one) : 0;
+
+		list_del(&op->node);
+		if (op->task) {
+			list_del(&op->of_task);
+			op->fn(op->task, op->arg, code, &one);
+		}
+		free(op);
+	}
+	free(f);
+}
+
+/* ---- sending --------------------------------------------------------------------------- */
+
+int mvcc_send(struct mvcc_task *t, enum mvcc_way way, u8 opcode, const struct pbft_kv_writer *fields,
+	      mvcc_reply_fn *fn, void *arg)
+{
+	struct op *op = malloc(sizeof(*op) + fields->len);
+
+	if (!op)
+		return -ENOMEM;
+	*op = (struct op){ .task = t, .opcode = opcode, .fn = fn, .arg = arg, .len = fields->len };
+	memcpy(op->fields, fields->out, fields->len);
+	list_add_tail(&op->of_task, &t->ops);
+	list_add_tail(&op->node, &t->m->queue[way]);
+	return 0;
+}
+
+/* Packed reads must fit in a datagram, and packed writes in a batch without a separate request. */
+static size_t pack_limit(const struct pbft_client *c, enum mvcc_way way)
+{
+	if (way == MVCC_READ && c->cluster->cfg.read_only)
+		return c->cluster->mtu - sizeof(struct pbft_request) - PBFT_MAC_LEN;
+	return max_t(size_t, min_t(size_t, c->cluster->cfg.inline_max, PACKED_MAX), 1024);
+}
+
+/* A bound on the number of comparisons and requests that @op consists of. */
+static u32 entries_of(const struct op *op)
+{
+	return op->fields[0] == PBFT_MVCC_TXN ? op->len / ENTRY_MIN : 1;
+}
+
+/* Encode the first operations of the queue as one. Return how many those are. */
+static u32 pack(struct pbft_mvcc *m, enum mvcc_way way, struct pbft_kv_writer *w)
+{
+	const size_t limit = pack_limit(m->client, way);
+	u32 count = 0, entries = 0;
+	struct op *op;
+
+	mvcc_put(w, MVCC_MAGIC, 1);
+	mvcc_put(w, list_first_entry(&m->queue[way], struct op, node)->opcode, 1);
+	list_for_each_entry(op, &m->queue[way], node) {
+		const bool packs = op->opcode == MVCC_OP_REQUESTS && w->out[1] == op->opcode;
+
+		entries += packs ? entries_of(op) : 0;
+		if (count && (!packs || count == MVCC_PACK_MAX || w->len + op->len > limit ||
+			      entries > PBFT_MVCC_ENTRIES_MAX))
+			break;
+		mvcc_put_bytes(w, op->fields, op->len);
+		count++;
+	}
+	return count;
+}
+
+static bool can_send(const struct pbft_mvcc *m, enum mvcc_way way)
+{
+	return !list_empty(&m->queue[way]) && m->in_flight[way] < in_flight_max[way] && !m->blocked;
+}
+
+static void send_next(struct pbft_mvcc *m, enum mvcc_way way)
+{
+	int (*const submit)(struct pbft_client *c, const void *op, u32 len, u64 timeout,
+			    pbft_done_fn done, void *arg) =
+		way == MVCC_POLL ? pbft_client_long_poll :
+		way == MVCC_READ ? pbft_client_read : pbft_client_submit;
+	u8 buf[PBFT_OP_MAX];
+	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
+	struct flight *f = malloc(sizeof(*f));
+	u32 count = pack(m, way, &w);
+	/* Tasks have their own timeouts, because the operations in one flight may differ in them. */
+	const int err = f ? submit(m->client, buf, w.len, 0, answered, f) : -EAGAIN;
+
+	if (err == -EAGAIN) {
+		m->blocked = true;
+		free(f);
+		return;
+	}
+	*f = (struct flight){ .m = m, .way = way };
+	INIT_LIST_HEAD(&f->ops);
+	list_add_tail(&f->node, &m->sent);
+	m->in_flight[way]++;
+	while (count--) {
+		struct op *op = list_first_entry(&m->queue[way], struct op, node);
+
+		op->sent = true;
+		list_move_tail(&op->node, &f->ops);
+	}
+	if (err)
+		answered(f, err, 0, NULL, 0);
+}
+
+/* ---- the loop ---------------------------------------------------------------------------- */
+
+static u64 own_deadline(const struct pbft_mvcc *m)
+{
+	for (u32 way = 0; way < MVCC_WAYS; way++)
+		if (can_send(m, way))
+			return 0;
+	/* Other users of the client may free its window, which this code does not notice. */
+	return m->blocked ? min(m->timer_at, now_ns() + 10 * NSEC_PER_MSEC) : m->timer_at;
+}
+
+u64 pbft_mvcc_deadline(const struct pbft_mvcc *m)
+{
+	return m ? min(own_deadline(m), pbft_client_deadline(m->client)) : U64_MAX;
+}
+
+static void run(struct pbft_mvcc *m)
+{
+	run_timers(m, now_ns());
+	m->blocked = false;
+	for (u32 way = 0; way < MVCC_WAYS; way++)
+		while (can_send(m, way))
+			send_next(m, way);
+}
+
+int pbft_mvcc_poll(struct pbft_mvcc *m, u64 wait)
+{
+	u64 now = now_ns(), until;
+	int ret;
+
+	if (!m)
+		return -EINVAL;
+	if (m->polling || m->client->transport->calling)
+		return 0;
+	until = wait < U64_MAX - now ? now + wait : U64_MAX;
+	m->polling = true;
+	m->called = 0;
+	do {
+		u64 at;
+
+		run(m);
+		at = m->called ? 0 : min(until, own_deadline(m));
+		ret = pbft_client_poll(m->client, at == U64_MAX ? at : max(at, now) - now);
+		now = now_ns();
+	} while (ret >= 0 && !m->called && now < until);
+	/* Send what the callbacks have queued, because the caller may not poll again soon. */
+	if (ret >= 0 && own_deadline(m) <= now) {
+		run(m);
+		ret = pbft_client_poll(m->client, 0);
+	}
+	m->polling = false;
+	return ret < 0 && !m->called ? ret : m->called;
+}
+
+/* ---- opening and closing -------------------------------------------------------------------- */
+
+int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client)
+{
+	struct pbft_mvcc *m;
+
+	if (!mvcc || !client)
+		return -EINVAL;
+	m = malloc(sizeof(*m));
+	if (!m)
+		return -ENOMEM;
+	*m = (struct pbft_mvcc){ .client = client, .memory_limit = SIZE_MAX, .timer_at = U64_MAX };
+	for (u32 way = 0; way < MVCC_WAYS; way++)
+		INIT_LIST_HEAD(&m->queue[way]);
+	INIT_LIST_HEAD(&m->sent);
+	INIT_LIST_HEAD(&m->tasks);
+	INIT_LIST_HEAD(&m->wait_to_upload);
+	*mvcc = m;
+	return 0;
+}
+
+void pbft_mvcc_set_memory_limit(struct pbft_mvcc *m, size_t bytes)
+{
+	if (m)
+		m->memory_limit = bytes;
+}
+
+/* The client still owes the callbacks of the flights, so those free themselves later. */
+void pbft_mvcc_close(struct pbft_mvcc *m)
+{
+	struct flight *f;
+
+	if (!m)
+		return;
+	m->closing = true;
+	m->polling = true;
+	while (!list_empty(&m->tasks)) {
+		struct mvcc_task *t = list_first_entry(&m->tasks, struct mvcc_task, node);
+
+		t->timer(t, U64_MAX);
+	}
+	list_for_each_entry(f, &m->sent, node)
+		f->m = NULL;
+	free(m->watches);
+	free(m);
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Decodes versions of keys, and fetches in pieces the values that were too large for a result. */
+#include "priv.h"
+
+#define WINDOW	4	/* pieces in flight */
+
+void mvcc_get_version(struct mvcc_reader *r, struct pbft_mvcc_kv *kv)
+{
+	struct mvcc_pos pos;
+	u32 len;
+
+	kv->key = mvcc_get_string(r);
+	pos = mvcc_get_pos(r);
+	kv->mod_revision = pos.rev;
+	kv->index = pos.index;
+	kv->create_revision = mvcc_get(r, 8);
+	kv->version = mvcc_get(r, 8);
+	kv->lease = mvcc_get(r, 8);
+	len = mvcc_get(r, 4);
+	kv->value = mvcc_get_string(r);
+	r->bad |= len > PBFT_MVCC_VALUE_MAX || kv->key.len > PBFT_MVCC_KEY_MAX;
+	if (kv->value.len != len)
+		kv->value = (struct pbft_slice){ NULL, len };
+}
+
+void mvcc_keep_version(struct mvcc_arena *a, struct pbft_mvcc_kv *kv)
+{
+	kv->key = mvcc_copy(a, kv->key);
+	if (kv->value.data)
+		kv->value = mvcc_copy(a, kv->value);
+}
+
+void mvcc_fetch_add(struct mvcc_fetch *f, struct mvcc_arena *a, struct pbft_mvcc_kv *kv)
+{
+	struct pbft_mvcc_kv **missing;
+
+	if (kv->value.data)
+		return;
+	missing = mvcc_grow(a, f->missing, f->count, sizeof(*missing));
+	if (!missing)
+		return;
+	f->missing = missing;
+	f->missing[f->count++] = kv;
+}
+
+/* Where the piece that an operation asks for belongs. */
+struct piece {
+	struct mvcc_fetch *fetch;
+	u8 *to;
+	size_t len;
+};
+
+static mvcc_reply_fn piece_arrived;
+
+static int ask_for_piece(struct mvcc_fetch *f, struct mvcc_task *t)
+{
+	struct pbft_mvcc_kv *kv = f->missing[f->next];
+	struct piece *p = mvcc_alloc(f->arena, sizeof(*p));
+	u8 *value = f->offset ? (u8 *)kv->value.data : mvcc_alloc(f->arena, kv->value.len + 1);
+	MVCC_FIELDS(w);
+
+	if (!p || !value)
+		return f->arena->err;
+	value[kv->value.len] = 0;
+	kv->value.data = value;
+	*p = (struct piece){ f, value + f->offset, min_t(size_t, kv->value.len - f->offset, MVCC_PIECE) };
+	mvcc_put_pos(&w, (struct mvcc_pos){ kv->mod_revision, kv->index });
+	mvcc_put(&w, f->offset / MVCC_PIECE, 1);
+	f->offset += p->len;
+	if (f->offset == kv->value.len) {
+		f->offset = 0;
+		f->next++;
+	}
+	f->in_flight++;
+	return mvcc_send(t, MVCC_READ, MVCC_OP_VALUE, &w, piece_arrived, p);
+}
+
+static void go_on(struct mvcc_fetch *f, struct mvcc_task *t, int err)
+{
+	while (!err && f->next < f->count && f->in_flight < WINDOW)
+		err = ask_for_piece(f, t);
+	if (err)
+		mvcc_task_cancel(t);
+	if (err || !f->in_flight)
+		f->done(t, err);
+}
+
+static void piece_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+{
+	const struct piece *p = arg;
+
+	p->fetch->in_flight--;
+	if (!err && r->left != p->len)
+		err = -EBADMSG;
+	if (!err)
+		memcpy(p->to, r->p, p->len);
+	go_on(p->fetch, t, err);
+}
+
+void mvcc_fetch_start(struct mvcc_fetch *f, struct mvcc_task *t, struct mvcc_arena *a,
+		      void (*done)(struct mvcc_task *t, int err))
+{
+	f->arena = a;
+	f->done = done;
+	go_on(f, t, a->err);
+}

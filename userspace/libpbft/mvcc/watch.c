@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Any number of watches share a few followers. One rule makes delivery exact: a page that has all
+ * events of a range in the revisions (after, upto] goes to a watch only if the watch lies in that
+ * range and after < next <= upto. The watch gets the events from next on, and next becomes upto + 1.
+ * Catching up and following therefore need no hand-over, and which follower serves a watch is only
+ * a matter of efficiency.
+ */
+#include "priv.h"
+
+/* A watch does not wait for a follower that is further behind than so many revisions. */
+#define NEAR		1024
+#define PAUSE_MIN	(20 * NSEC_PER_MSEC)
+#define PAUSE_MAX	(250 * NSEC_PER_MSEC)
+
+static const struct mvcc_range all_keys = { { "", 0 }, { "", 1 } };
+
+static struct pbft_slice set_bound(struct mvcc_bound *b, struct pbft_slice s)
+{
+	b->len = min_t(size_t, s.len, MVCC_BOUND_MAX);
+	if (b->len)
+		memcpy(b->b, s.data, b->len);
+	b->b[b->len] = 0;
+	return (struct pbft_slice){ b->b, b->len };
+}
+
+static bool ends_later(const struct mvcc_range *a, const struct mvcc_range *b)
+{
+	return !mvcc_is_unbounded(b) && (mvcc_is_unbounded(a) || mvcc_cmp(a->end, b->end) > 0);
+}
+
+static bool is_live(const struct pbft_mvcc_watch *w)
+{
+	return !w->paused && !w->ended && !w->closed;
+}
+
+/* Do the pages of @f have all that @w needs? */
+static bool fits(const struct mvcc_follower *f, const struct pbft_mvcc_watch *w)
+{
+	return is_live(w) && f->after < w->next && !(w->flags & ~f->flags) &&
+	       mvcc_cmp(w->range.key, f->range.key) >= 0 && !ends_later(&w->range, &f->range);
+}
+
+/* ---- starting followers ---------------------------------------------------------------- */
+
+/* A watch that starts in the future follows from the last revision that is known to exist. */
+static u64 position_of(const struct pbft_mvcc *m, const struct pbft_mvcc_watch *w)
+{
+	return min(w->next - 1, m->revision);
+}
+
+static bool lacks_follower(const struct pbft_mvcc *m, const struct pbft_mvcc_watch *w)
+{
+	for (u32 i = 0; i < MVCC_POLLS; i++) {
+		const struct mvcc_follower *f = &m->watches->follower[i];
+		const bool syncs = w->sync < w->next || (f->flags & MVCC_NO_WAIT && f->through >= w->sync);
+
+		if (f->active && fits(f, w) && position_of(m, w) <= f->after + NEAR && syncs)
+			return false;
+	}
+	return is_live(w);
+}
+
+/*
+ * Describe a page for the most advanced watches that lack a follower, or return false if there are
+ * none. Its range spans all watches, so that those that catch up merge with the others.
+ */
+static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
+{
+	struct mvcc_range hull = { 0 };
+	struct pbft_mvcc_watch *w;
+	u64 front = 0;
+	bool any = false;
+
+	f->flags = widen ? PBFT_MVCC_PREV_KV : 0;
+	list_for_each_entry(w, &m->watches->list, node) {
+		if (!is_live(w))
+			continue;
+		if (!hull.key.data || mvcc_cmp(w->range.key, hull.key) < 0)
+			hull.key = w->range.key;
+		if (!hull.end.data || ends_later(&w->range, &hull))
+			hull.end = w->range.end;
+		f->flags |= w->flags;
+		if (lacks_follower(m, w)) {
+			any = true;
+			front = max(front, position_of(m, w));
+		}
+	}
+	if (!any)
+		return false;
+	f->after = front;
+	f->through = m->revision;
+	list_for_each_entry(w, &m->watches->list, node) {
+		if (position_of(m, w) + NEAR < front || !lacks_follower(m, w))
+			continue;
+		f->after = min(f->after, position_of(m, w));
+		f->flags |= w->sync >= w->next ? MVCC_NO_WAIT : 0;
+	}
+	f->range.key = set_bound(&f->key, widen ? all_keys.key : hull.key);
+	f->range.end = set_bound(&f->end, widen ? all_keys.end : hull.end);
+	return true;
+}
+
+/*
+ * A poll that waits cannot be recalled. So that new watches do not use up the followers, the third
+ * one covers all keys, which leaves the last one for catching up.
+ */
+static void start_followers(struct mvcc_task *t, u64 now)
+{
+	struct mvcc_watches *ws = t->m->watches;
+
+	if (t->m->closing) {
+		mvcc_task_end(t);
+		return;
+	}
+	for (u32 i = 0; i < MVCC_POLLS; i++) {
+		struct mvcc_follower *f = &ws->follower[i];
+		u32 waiting = 0;
+
+		if (f->active)
+			continue;
+		for (u32 j = 0; j < MVCC_POLLS; j++)
+			waiting += ws->follower[j].active;
+		if (!plan(t->m, f, waiting == MVCC_POLLS - 2))
+			return;
+		mvcc_follower_start(f, t->m, ws->pause && !(f->flags & MVCC_NO_WAIT) &&
+				    f->after == f->through ? now + ws->pause : 0);
+	}
+}
+
+static void reschedule(struct pbft_mvcc *m)
+{
+	mvcc_task_set_timer(&m->watches->task, 0);
+}
+
+/* ---- delivering -------------------------------------------------------------------------- */
+
+static void notify(struct pbft_mvcc_watch *w, int err, const struct pbft_mvcc_update *u)
+{
+	w->ended = err;
+	w->task.m->called++;
+	w->fn(w->arg, err, u);
+}
+
+static void deliver_page(const struct mvcc_follower *f, struct pbft_mvcc_watch *w,
+			 struct pbft_mvcc_event *selected)
+{
+	static const struct pbft_mvcc_kv none = { .key = { "", 0 }, .value = { "", 0 } };
+	struct pbft_mvcc_update u = { .revision = f->at.rev - 1, .events = selected };
+	const bool synced = w->sync >= w->next && w->sync < f->at.rev;
+
+	if (w->next >= f->at.rev)
+		return;
+	for (const struct pbft_mvcc_event *e = f->events; e < f->events + f->n_events; e++) {
+		if ((u64)e->kv.mod_revision < w->next || !mvcc_contains(&w->range, e->kv.key))
+			continue;
+		selected[u.n_events].kv = e->kv;
+		selected[u.n_events++].prev = w->flags & PBFT_MVCC_PREV_KV ? e->prev : none;
+	}
+	w->next = f->at.rev;
+	if (u.n_events || synced)
+		notify(w, 0, &u);
+}
+
+/* A page that is too old or too large ends only the watches that need exactly that page. */
+static void deliver_error(const struct mvcc_follower *f, struct pbft_mvcc_watch *w, int err,
+			  u64 resume)
+{
+	const struct pbft_mvcc_update u = { .revision = w->next - 1, .compacted = resume };
+
+	if (err == PBFT_MVCC_COMPACTED && resume > f->after && w->next >= resume)
+		return;
+	if (err == -EFBIG && w->next > max(f->at.rev, f->after + 1))
+		return;
+	notify(w, err, &u);
+}
+
+static void free_watch(struct pbft_mvcc_watch *w)
+{
+	list_del(&w->node);
+	free(w);
+}
+
+void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume)
+{
+	struct pbft_mvcc *m = f->task.m;
+	struct mvcc_watches *ws = m->watches;
+	struct pbft_mvcc_event *selected = NULL;
+	struct pbft_mvcc_watch *w, *next;
+
+	if (!err && f->n_events) {
+		selected = malloc(f->n_events * sizeof(*selected));
+		err = selected ? 0 : -ENOMEM;
+	}
+	/* A history that ends before a revision that this client has seen is a restored one. */
+	if (err == PBFT_MVCC_COMPACTED && resume <= f->after)
+		m->revision = resume;
+	else if (!err)
+		m->revision = max(m->revision, f->at.rev - 1);
+	/* Polls that have to be ordered return at once, and must not fill the log. */
+	ws->pause = f->idle ? min(max(2 * ws->pause, PAUSE_MIN), PAUSE_MAX) : 0;
+	ws->delivering = true;
+	list_for_each_entry(w, &ws->list, node) {
+		if (fits(f, w) && err)
+			deliver_error(f, w, err, resume);
+		else if (fits(f, w))
+			deliver_page(f, w, selected);
+	}
+	ws->delivering = false;
+	list_for_each_entry_safe(w, next, &ws->list, node)
+		if (w->closed)
+			free_watch(w);
+	free(selected);
+	mvcc_follower_stop(f);
+	reschedule(m);
+}
+
+/* ---- watches ------------------------------------------------------------------------------ */
+
+static void created(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
+{
+	struct pbft_mvcc_watch *w = container_of(t, struct pbft_mvcc_watch, task);
+	struct pbft_mvcc_update u = { .created = !err, .revision = mvcc_get(r, 8) };
+	struct pbft_mvcc *m = t->m;
+	u64 resume;
+
+	mvcc_get_bytes(r, 2 * sizeof(u64));
+	resume = mvcc_get(r, 8);
+	err = err ?: r->bad ? -EBADMSG : 0;
+	if (!err) {
+		m->revision = max_t(u64, m->revision, u.revision);
+		w->next = w->start ?: (u64)u.revision + 1;
+		list_add_tail(&w->node, &m->watches->list);
+		reschedule(m);
+	}
+	m->watches->delivering = true;
+	notify(w, err, &u);
+	if (!err && resume && !w->closed)
+		notify(w, PBFT_MVCC_COMPACTED,
+		       &(struct pbft_mvcc_update){ .revision = w->next - 1, .compacted = resume });
+	m->watches->delivering = false;
+	if (w->closed)
+		free_watch(w);
+}
+
+/* The user should have closed the watch before the client. */
+static void abandon(struct mvcc_task *t, u64 now)
+{
+	pbft_mvcc_watch_close(container_of(t, struct pbft_mvcc_watch, task));
+}
+
+static int prepare_watches(struct pbft_mvcc *m)
+{
+	if (m->watches)
+		return 0;
+	m->watches = calloc(1, sizeof(*m->watches));
+	if (!m->watches)
+		return -ENOMEM;
+	INIT_LIST_HEAD(&m->watches->list);
+	mvcc_task_start(&m->watches->task, m, start_followers);
+	return 0;
+}
+
+/* A single key becomes the range up to its successor. No key is empty, or has a longer bound. */
+static void set_range(struct pbft_mvcc_watch *w, struct pbft_slice key, struct pbft_slice end)
+{
+	w->range.key = set_bound(&w->key, key.len ? key : all_keys.end);
+	w->range.end = set_bound(&w->end, end.len ? end : w->range.key);
+	if (!end.len && w->range.end.len < MVCC_BOUND_MAX)
+		w->range.end.len++;
+}
+
+int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, struct pbft_slice key,
+			 struct pbft_slice end, s64 start, u32 flags, pbft_mvcc_watch_fn fn, void *arg)
+{
+	struct pbft_mvcc_watch *w;
+	MVCC_FIELDS(fields);
+
+	if (!watch || !m || !fn || start < 0 || flags & ~PBFT_MVCC_PREV_KV ||
+	    (key.len && !key.data) || (end.len && !end.data))
+		return -EINVAL;
+	if (m->closing)
+		return -ECANCELED;
+	w = prepare_watches(m) ? NULL : malloc(sizeof(*w));
+	if (!w)
+		return -ENOMEM;
+	*w = (struct pbft_mvcc_watch){ .flags = flags, .start = start, .fn = fn, .arg = arg };
+	set_range(w, key, end);
+	INIT_LIST_HEAD(&w->node);
+	mvcc_task_start(&w->task, m, abandon);
+	mvcc_put(&fields, start, 8);
+	if (mvcc_send(&w->task, MVCC_READ, PBFT_MVCC_STATUS, &fields, created, NULL)) {
+		pbft_mvcc_watch_close(w);
+		return -ENOMEM;
+	}
+	*watch = w;
+	return 0;
+}
+
+/* A watch in no list is either not created yet, or inside created(), which frees it. */
+void pbft_mvcc_watch_close(struct pbft_mvcc_watch *w)
+{
+	if (!w)
+		return;
+	mvcc_task_end(&w->task);
+	w->closed = true;
+	if (!w->task.m->watches->delivering || (!w->next && !w->ended))
+		free_watch(w);
+}
+
+void pbft_mvcc_watch_pause(struct pbft_mvcc_watch *w, bool paused)
+{
+	if (!w)
+		return;
+	if (w->paused && !paused)
+		reschedule(w->task.m);
+	w->paused = paused;
+}
+
+s64 pbft_mvcc_watch_revision(const struct pbft_mvcc_watch *w)
+{
+	return w && w->next ? w->next - 1 : 0;
+}
+
+void pbft_mvcc_watch_sync(struct pbft_mvcc_watch *w, s64 revision)
+{
+	if (!w || revision <= 0)
+		return;
+	w->sync = max(w->sync, min_t(u64, revision, w->task.m->revision));
+	reschedule(w->task.m);
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A voter's estimate of the lease clock. Leases never expire early because the estimate obeys two
+ * rules: it advances no faster than real time unless it jumps to a value that the clock has had,
+ * and it never leads the last such value by more than PBFT_TICK_LEAD. The proof is in
+ * Documentation/internals/mvcc.rst.
+ */
+#include "lib/util/clock.h"
+#include "store/service_ops.h"
+#include "ticker.h"
+
+/*
+ * A tick that takes OUTAGE Timeouts shows that the cluster was unavailable. Clients retransmit
+ * within eight Timeouts, so the estimate then stands for GRACE, and their renewals come first.
+ */
+#define OUTAGE	3
+#define GRACE	10
+
+void pbft_ticker_begin(struct pbft_ticker *t, u64 now, u64 timeout, bool leases)
+{
+	*t = (struct pbft_ticker){
+		.timeout = timeout, .at = now, .hold_until = leases ? now + GRACE * timeout : 0,
+	};
+}
+
+static void advance(struct pbft_ticker *t, u64 now)
+{
+	const u64 since = max(t->at, t->hold_until);
+
+	if (now > since)
+		t->estimate = min(t->estimate + now - since, t->seen + PBFT_TICK_LEAD * NSEC_PER_MSEC);
+	t->at = now;
+}
+
+u64 pbft_ticker_send(struct pbft_ticker *t, u64 now)
+{
+	advance(t, now);
+	t->sent_at = now;
+	return t->estimate / NSEC_PER_MSEC;
+}
+
+/* The time since the tick was sent is added first, while the previous value still bounds it. */
+void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock)
+{
+	if (now - t->sent_at >= OUTAGE * t->timeout)
+		t->hold_until = now + GRACE * t->timeout;
+	advance(t, now);
+	t->sent_at = 0;
+	t->seen = max(t->seen, clock * NSEC_PER_MSEC);
+	t->estimate = max(t->estimate, t->seen);
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The lease clock. The agreed time is unfit for leases, because a Byzantine primary can move it by
+ * twice ClockSkew and because it jumps after an outage. Instead each voter submits its own estimate
+ * of this clock (pbftd/app/ticker.c), and the clock is the latest time that a correct voter has
+ * reached. Ticks also drive everything else that happens without a client.
+ */
+#include "core/base/quorum.h"
+#include "mvcc.h"
+
+#define PURGE_EVENTS	512	/* in one tick */
+
+struct ticks {
+	u64 epoch;
+	u64 time[PBFT_N_MAX];	/* by voter */
+};
+
+static int advance(struct mvcc *m, const struct pbft_tick *tick)
+{
+	const u32 count = 1 + tick->voters->n;
+	struct ticks t = { 0 };
+	struct mvcc_key k;
+	const int err = mvcc_load_numbers(m, mvcc_key(&k, MVCC_TICKS), (u64 *)&t, count);
+	u64 time;
+
+	if (err && err != -ENOENT)
+		return err;
+	/* In a new epoch the same ids may belong to other machines. */
+	if (t.epoch != tick->epoch)
+		t = (struct ticks){ .epoch = tick->epoch };
+	/*
+	 * No correct voter is further ahead. Without the cap, the estimates of voters that were
+	 * Byzantine at different times could add up to more than f.
+	 */
+	time = min(tick->time, m->meta.clock + PBFT_TICK_LEAD);
+	t.time[tick->voter] = max(t.time[tick->voter], time);
+	time = pbft_honest_reach(tick->voters, pbft_everybody(tick->voters), t.time);
+	m->meta_changed |= time > m->meta.clock;
+	m->meta.clock = max(m->meta.clock, time);
+	return mvcc_store_numbers(m, &k, (u64 *)&t, count);
+}
+
+int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
+{
+	struct mvcc m;
+	int err = mvcc_begin(&m, op) ?: advance(&m, tick);
+
+	if (err)
+		return err;
+	mvcc_put(m.out, m.meta.clock, 8);
+	/* The remaining work waits for a later tick if this batch has done enough. */
+	if (!mvcc_batch_is_full(&m)) {
+		mvcc_release(&m);
+		err = mvcc_expire_leases(&m) ?: mvcc_expire_uploads(&m) ?: mvcc_purge(&m, PURGE_EVENTS);
+	}
+	return err ?: mvcc_end(&m);
+}
+
+int mvcc_needs_ticks(struct pbft_store *st)
+{
+	struct pbft_op op = { .st = st };
+	struct mvcc_key k;
+	MDB_val key, value;
+	struct mvcc m;
+	int err = pbft_store_begin(st) ?: mvcc_begin(&m, &op);
+
+	if (err || m.meta.releasing || mvcc_has_history_to_purge(&m))
+		return err ?: 1;
+	err = mvcc_first(&m, mvcc_key(&k, MVCC_DEADLINE), 1, &key, &value);
+	if (err == -ENOENT)
+		err = mvcc_first(&m, mvcc_key(&k, MVCC_UPLOAD), 1, &key, &value);
+	return err == -ENOENT ? 0 : err ?: 1;
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Compaction has three stages, so that it neither stalls a batch nor breaks readers in progress.
+ * The operation only refuses new reads below its revision. RELEASE_DELAY later, polls and pages
+ * below it are refused too. Ticks and writes then purge the old versions, a bounded number at a time.
+ */
+#include "mvcc.h"
+
+#define RELEASE_DELAY	10000		/* ms of the lease clock */
+#define PURGE_EVERY	16		/* revisions */
+#define PURGE_BYTES	(4u << 20)	/* of values, at a time */
+
+void mvcc_release(struct mvcc *m)
+{
+	struct mvcc_meta *meta = &m->meta;
+
+	if (meta->releasing && meta->clock >= meta->release_at) {
+		meta->released = meta->releasing;
+		meta->releasing = 0;
+		m->meta_changed = true;
+	}
+	if (!meta->releasing && meta->compacted > meta->released) {
+		meta->releasing = meta->compacted;
+		meta->release_at = meta->clock + RELEASE_DELAY;
+		m->meta_changed = true;
+	}
+}
+
+int mvcc_op_compact(struct mvcc *m, struct mvcc_reader *r)
+{
+	const s64 revision = mvcc_get(r, 8);
+
+	if (!mvcc_get_done(r))
+		return PBFT_MVCC_MALFORMED;
+	if (revision < 0 || (m->meta.compacted && (u64)revision <= m->meta.compacted))
+		return PBFT_MVCC_COMPACTED;
+	if ((u64)revision > m->revision)
+		return PBFT_MVCC_FUTURE_REVISION;
+	m->meta.compacted = revision;
+	m->meta_changed = true;
+	mvcc_release(m);
+	mvcc_put(m->out, m->revision, 8);
+	return 0;
+}
+
+bool mvcc_has_history_to_purge(const struct mvcc *m)
+{
+	return m->meta.purged_rev < m->meta.released;
+}
+
+static int erase_event(struct mvcc *m, struct mvcc_pos pos, u64 *bytes)
+{
+	struct mvcc_event e;
+	struct mvcc_key k;
+	int err = mvcc_event(m, pos, &e);
+
+	if (err)
+		return err == -ENOENT ? 0 : err;
+	*bytes += e.v.vlen;
+	for (u32 piece = 1; !err && piece * MVCC_PIECE < e.v.vlen; piece++)
+		err = mvcc_erase(m, mvcc_key_number(mvcc_key_pos(&k, MVCC_VALUE_PIECE, pos), piece, 1));
+	return err ?: mvcc_erase(m, mvcc_key_pos(&k, MVCC_EVENT, pos));
+}
+
+/* No reader needs the version that @e has replaced. Nor does one need a deletion. */
+static int purge_event(struct mvcc *m, const struct mvcc_event *e, u64 *bytes)
+{
+	struct mvcc_version head;
+	struct mvcc_key k;
+	int err = 0;
+
+	if (!e->v.version) {
+		mvcc_key_bytes(mvcc_key(&k, MVCC_HEAD), e->key);
+		err = mvcc_head(m, e->key, &head);
+		if (!err && !mvcc_before(e->v.pos, head.pos))
+			err = mvcc_erase(m, &k);
+		err = err ?: erase_event(m, e->v.pos, bytes);
+	}
+	return err ?: e->v.version == 1 ? 0 : erase_event(m, e->prev, bytes);
+}
+
+/* Events at the released revision stay with the versions they replaced, so it can be watched. */
+int mvcc_purge(struct mvcc *m, u32 events)
+{
+	struct mvcc_meta *meta = &m->meta;
+	struct mvcc_event e;
+	u64 bytes = 0;
+	int err = 0;
+
+	while (!err && events-- && bytes < PURGE_BYTES && mvcc_has_history_to_purge(m)) {
+		m->meta_changed = true;
+		err = mvcc_event_from(m, (struct mvcc_pos){ meta->purged_rev, meta->purged_index }, &e);
+		if (err == -ENOENT || (!err && e.v.pos.rev >= meta->released)) {
+			meta->purged_rev = meta->released;
+			meta->purged_index = 0;
+			return 0;
+		}
+		if (err)
+			break;
+		meta->purged_rev = e.v.pos.rev;
+		meta->purged_index = e.v.pos.index + 1;
+		m->op->st->batch_work += MVCC_WRITE;
+		err = purge_event(m, &e, &bytes);
+	}
+	return err;
+}
+
+/* Purging at every PURGE_EVERY-th revision saves most writes of the metadata. */
+int mvcc_purge_after(struct mvcc *m, u64 before)
+{
+	const u64 steps = m->revision / PURGE_EVERY - before / PURGE_EVERY;
+
+	return mvcc_purge(m, min_t(u64, steps, MVCC_PACK_MAX / PURGE_EVERY) * 2 * PURGE_EVERY);
+}

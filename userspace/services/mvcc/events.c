@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Answers the polls of watches. A page holds all events of a range between two positions.
+ *
+ * Under load the replicas are at different batches, yet a quorum must return the same page, or the
+ * poll has to be ordered. Where a page ends therefore depends on the request and the history, and
+ * not on how far this replica is. The request names a revision and a batch that the client knows to
+ * be committed, and the events up to either are *due*. A page covers the due events. If none of
+ * them is in the range, the poll waits, and the page extends to the end of the batch that has the
+ * first event in the range.
+ */
+#include "mvcc.h"
+
+/* With fewer revisions to examine, it is not worth looking at the keys of the range first. */
+#define SHORTCUT_MIN	64
+
+struct poll {
+	u32 flags;
+	struct mvcc_pos from;
+	u64 revision, batch;	/* events up to either of these are due */
+	struct mvcc_range range;
+
+	struct mvcc_pos end;	/* of the page */
+	bool found;		/* the page has events */
+	bool more;		/* it was cut short, so the client should go on at once */
+};
+
+static bool is_due(const struct poll *p, const struct mvcc_event *e)
+{
+	return e->v.pos.rev <= p->revision || e->batch <= p->batch;
+}
+
+/* Return 1 if the event was added, 0 if it belongs to the next page, or -errno. */
+static int add_event(struct mvcc *m, const struct poll *p, const struct mvcc_event *e)
+{
+	const bool with_prev = p->flags & PBFT_MVCC_PREV_KV && e->v.version != 1;
+	const size_t size = 2 * MVCC_VERSION_SIZE + 1 + e->key.len, room = m->out->cap - m->out->len;
+	struct mvcc_event prev = { 0 };
+	bool values;
+	int err = with_prev ? mvcc_event(m, e->prev, &prev) : 0;
+
+	if (err)
+		return err == -ENOENT ? mvcc_damaged(m) : err;
+	values = size + e->v.vlen + prev.v.vlen <= room;
+	if (p->found && (size > room || (!values && e->v.vlen + prev.v.vlen <= MVCC_PIECE)))
+		return 0;
+	err = mvcc_write_version(m, e->key, &e->v, values);
+	mvcc_put(m->out, with_prev, 1);
+	if (!err && with_prev)
+		err = mvcc_write_version(m, (struct pbft_slice){ "", 0 }, &prev.v, values);
+	return err ?: 1;
+}
+
+static int scan_events(struct mvcc *m, struct poll *p)
+{
+	struct mvcc_pos due_end = { 0 };	/* the first event that is not due */
+	struct pbft_pairs pairs;
+	struct mvcc_event e;
+	struct mvcc_key k;
+	MDB_val key, value;
+	u64 last_batch = 0;
+	int ret = mvcc_scan(m, &pairs, mvcc_key_pos(&k, MVCC_EVENT, p->from), 1);
+
+	if (ret)
+		return ret;
+	while ((ret = pbft_pairs_next(&pairs, &key, &value)) > 0) {
+		ret = mvcc_decode_event(m, &key, &value, &e);
+		if (ret)
+			break;
+		if (!is_due(p, &e) && !due_end.rev)
+			due_end = e.v.pos;
+		if (due_end.rev && (p->flags & MVCC_NO_WAIT || (p->found && e.batch != last_batch))) {
+			p->end = e.v.pos;
+			break;
+		}
+		if (!m->looks) {
+			ret = 0;
+		} else if (mvcc_contains(&p->range, e.key)) {
+			ret = add_event(m, p, &e);
+			p->found |= ret > 0;
+			last_batch = e.batch;
+		} else {
+			ret = 1;
+		}
+		if (ret <= 0) {
+			p->end = e.v.pos;
+			p->more = true;
+			break;
+		}
+		m->looks -= MVCC_LOOK;
+	}
+	pbft_pairs_end(&pairs);
+	if (!p->found && due_end.rev)
+		p->end = due_end;
+	return min(ret, 0);
+}
+
+/* Return 1 if no key of the range has changed, 0 if one has or there are too many, or -errno. */
+static int is_quiet(struct mvcc *m, const struct poll *p)
+{
+	u32 left = min_t(u64, m->revision - p->from.rev, m->looks) / 4;
+	struct mvcc_version v;
+	struct pbft_slice key;
+	struct mvcc_walk w;
+	int ret = mvcc_walk_start(m, &w, &p->range);
+
+	if (ret)
+		return ret;
+	while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0 && left-- && mvcc_before(v.pos, p->from))
+		;
+	mvcc_walk_end(&w);
+	return ret < 0 ? ret : !ret;
+}
+
+/* End the empty page at the first event that is not due, as scan_events() would, by bisection. */
+static int skip_due_events(struct mvcc *m, struct poll *p)
+{
+	u64 low = p->from.rev, high = m->revision + 1;
+	struct mvcc_event e;
+
+	while (low < high) {
+		const u64 middle = low + (high - low) / 2;
+		const int err = mvcc_event_from(m, (struct mvcc_pos){ middle, 0 }, &e);
+
+		if (err)
+			return err == -ENOENT ? mvcc_damaged(m) : err;
+		if (is_due(p, &e)) {
+			low = e.v.pos.rev + 1;
+		} else {
+			high = middle;
+			p->end = e.v.pos;
+		}
+	}
+	return 0;
+}
+
+static int fill_page(struct mvcc *m, struct poll *p)
+{
+	const bool shortcut = !p->from.index && p->from.rev + SHORTCUT_MIN <= m->revision;
+	const int quiet = shortcut ? is_quiet(m, p) : 0;
+
+	p->end = (struct mvcc_pos){ m->revision + 1, 0 };
+	return quiet < 0 ? quiet : quiet ? skip_due_events(m, p) : scan_events(m, p);
+}
+
+/* Every event rewrites the head record of its key, so the poll waits for those of the range. */
+static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)
+{
+	struct mvcc_key low, high;
+
+	mvcc_key_bytes(mvcc_key(&low, MVCC_HEAD), range->key);
+	if (mvcc_is_unbounded(range))
+		mvcc_key(&high, MVCC_HEAD + 1);
+	else if (range->end.len)
+		mvcc_key_bytes(mvcc_key(&high, MVCC_HEAD), range->end);
+	else
+		mvcc_key_number(mvcc_key_bytes(mvcc_key(&high, MVCC_HEAD), range->key), 0, 1);
+	pbft_op_wait(m->op, low.b, low.len, high.b, high.len);
+}
+
+/* Check that the history from p->from on is there. *@resume is where it begins otherwise. */
+static int check_start(struct mvcc *m, const struct poll *p, u64 *resume)
+{
+	*resume = m->meta.compacted;
+	if (p->from.rev < m->meta.released)
+		return PBFT_MVCC_COMPACTED;
+	/* A client polls only after revisions that it has seen, so these are of another history. */
+	*resume = m->revision;
+	if (mvcc_before((struct mvcc_pos){ m->revision + 1, 0 }, p->from))
+		return PBFT_MVCC_COMPACTED;
+	return p->from.index || p->from.rev == m->meta.released ? 0 :
+	       mvcc_check_skipped(m, p->from.rev - 1, resume);
+}
+
+int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
+{
+	const size_t start = m->out->len;
+	struct pbft_op *op = m->op;
+	struct poll p = { 0 };
+	u64 resume;
+	int ret;
+
+	p.flags = mvcc_get(r, 1);
+	p.from = mvcc_get_pos(r);
+	p.revision = mvcc_get(r, 8);
+	p.batch = mvcc_get(r, 8);
+	p.range = mvcc_get_range(r);
+	if (!mvcc_get_done(r) || !p.from.rev || p.flags & ~(PBFT_MVCC_PREV_KV | MVCC_NO_WAIT))
+		return PBFT_MVCC_MALFORMED;
+	op->immutable = true;
+	if (!op->read) {
+		p.batch = U64_MAX;
+	} else if (op->st->head.seq < p.batch || m->revision < max(p.revision, p.from.rev - 1)) {
+		pbft_op_wait_for_batch(op);
+		return MVCC_ORDER;
+	}
+	ret = check_start(m, &p, &resume);
+	if (ret > 0)
+		mvcc_put(m->out, resume, 8);
+	if (ret)
+		return ret;
+	m->out->len += 13;
+	ret = fill_page(m, &p);
+	mvcc_patch(m->out, start, p.end.rev, 8);
+	mvcc_patch(m->out, start + 8, p.end.index, 4);
+	mvcc_patch(m->out, start + 12, p.more, 1);
+	if (!op->read)
+		op->st->batch_work += MVCC_PAGE_WORK - m->looks;
+	else if (!p.found && !p.more && !(p.flags & MVCC_NO_WAIT))
+		wait_for_range(m, &p.range);
+	return ret;
+}
+
+/* With the revision at which a watch is to start, the result also tells whether it can. */
+int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
+{
+	const u64 start = mvcc_get(r, 8);
+	u64 resume = m->meta.compacted;
+	int ret = 0;
+
+	if (!mvcc_get_done(r))
+		return PBFT_MVCC_MALFORMED;
+	if (start && start != m->meta.compacted)
+		ret = start < resume ? PBFT_MVCC_COMPACTED : mvcc_check_skipped(m, start - 1, &resume);
+	mvcc_put(m->out, m->revision, 8);
+	mvcc_put(m->out, m->meta.compacted, 8);
+	mvcc_put(m->out, m->op->st->used, 8);
+	mvcc_put(m->out, ret ? resume : 0, 8);
+	return min(ret, 0);
+}

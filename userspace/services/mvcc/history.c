@@ -1,0 +1,271 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The history is the sequence of events. Each holds one version of a key with its value, and never
+ * changes until it is purged. A key's head record describes its newest version.
+ *
+ * The events of a key are linked backwards. Beside its predecessor, the event at depth d links to
+ * the one at depth d with its lowest set bit cleared, as in a Fenwick tree. The version at any
+ * position is therefore found in O(log^2 d) lookups, and no index of versions has to be written.
+ */
+#include "mvcc.h"
+
+#define METADATA_SIZE	36
+#define EVENT_SIZE	(METADATA_SIZE + 8 + 2 * 12 + 4)	/* without its key and value */
+
+static void get_metadata(struct mvcc_reader *r, struct mvcc_version *v)
+{
+	v->create = mvcc_get(r, 8);
+	v->version = mvcc_get(r, 8);
+	v->lease = mvcc_get(r, 8);
+	v->depth = mvcc_get(r, 8);
+	v->vlen = mvcc_get(r, 4);
+	r->bad |= v->vlen > PBFT_MVCC_VALUE_MAX;
+}
+
+static void put_metadata(struct pbft_kv_writer *w, const struct mvcc_version *v)
+{
+	mvcc_put(w, v->create, 8);
+	mvcc_put(w, v->version, 8);
+	mvcc_put(w, v->lease, 8);
+	mvcc_put(w, v->depth, 8);
+	mvcc_put(w, v->vlen, 4);
+}
+
+int mvcc_decode_head(struct mvcc *m, const MDB_val *value, struct mvcc_version *v)
+{
+	struct mvcc_reader r = { value->mv_data, value->mv_size, false };
+
+	v->pos = mvcc_get_pos(&r);
+	get_metadata(&r, v);
+	return mvcc_get_done(&r) ? 0 : mvcc_damaged(m);
+}
+
+int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
+		      struct mvcc_event *e)
+{
+	struct mvcc_reader r = { value->mv_data, value->mv_size, false };
+
+	e->v.pos = (struct mvcc_pos){ mvcc_number_at(key, 1, 8), mvcc_number_at(key, 9, 4) };
+	get_metadata(&r, &e->v);
+	e->batch = mvcc_get(&r, 8);
+	e->prev = mvcc_get_pos(&r);
+	e->jump = mvcc_get_pos(&r);
+	e->key = mvcc_get_string(&r);
+	e->piece = mvcc_get_bytes(&r, min_t(u32, e->v.vlen, MVCC_PIECE));
+	if (!mvcc_get_done(&r) || e->key.len > PBFT_MVCC_KEY_MAX ||
+	    !mvcc_before(e->prev, e->v.pos) || !mvcc_before(e->jump, e->v.pos))
+		return mvcc_damaged(m);
+	return 0;
+}
+
+int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v)
+{
+	struct mvcc_key k;
+	MDB_val value;
+	const int err = mvcc_load(m, mvcc_key_bytes(mvcc_key(&k, MVCC_HEAD), key), &value);
+
+	*v = (struct mvcc_version){ 0 };
+	return err == -ENOENT ? 0 : err ?: mvcc_decode_head(m, &value, v);
+}
+
+int mvcc_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
+{
+	struct mvcc_key k;
+	MDB_val value;
+
+	return mvcc_load(m, mvcc_key_pos(&k, MVCC_EVENT, pos), &value) ?:
+	       mvcc_decode_event(m, &(MDB_val){ k.len, k.b }, &value, e);
+}
+
+/* Get the first event at or after @pos. */
+int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
+{
+	struct mvcc_key k;
+	MDB_val key, value;
+
+	return mvcc_first(m, mvcc_key_pos(&k, MVCC_EVENT, pos), 1, &key, &value) ?:
+	       mvcc_decode_event(m, &key, &value, e);
+}
+
+/* Links to purged events are never followed, except to a deletion, which equals no version. */
+int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at)
+{
+	struct mvcc_pos pos = v->pos;
+	struct mvcc_event e;
+
+	while (!mvcc_before(v->pos, at)) {
+		const int err = mvcc_event(m, pos, &e);
+
+		m->looks -= min_t(u32, m->looks, MVCC_SEEK);
+		if (err) {
+			*v = (struct mvcc_version){ 0 };
+			return err == -ENOENT ? 0 : err;
+		}
+		*v = e.v;
+		pos = mvcc_before(e.jump, at) ? e.prev : e.jump;
+	}
+	return 0;
+}
+
+/* ---- values ------------------------------------------------------------------------ */
+
+int mvcc_piece(struct mvcc *m, struct mvcc_pos pos, u32 piece, struct pbft_slice *out)
+{
+	struct mvcc_event e;
+	struct mvcc_key k;
+	MDB_val v;
+	int err;
+
+	if (!piece) {
+		err = mvcc_event(m, pos, &e);
+		if (!err)
+			*out = e.piece;
+		return err;
+	}
+	err = mvcc_load(m, mvcc_key_number(mvcc_key_pos(&k, MVCC_VALUE_PIECE, pos), piece, 1), &v);
+	if (!err)
+		*out = (struct pbft_slice){ v.mv_data, v.mv_size };
+	return !err && v.mv_size > MVCC_PIECE ? mvcc_damaged(m) : err;
+}
+
+/* Get the piece at @offset of a version that is known to exist. */
+static int piece_at(struct mvcc *m, const struct mvcc_version *v, u32 offset,
+		    struct pbft_slice *out)
+{
+	const int err = mvcc_piece(m, v->pos, offset / MVCC_PIECE, out);
+
+	if (err == -ENOENT || (!err && out->len != min_t(u32, v->vlen - offset, MVCC_PIECE)))
+		return mvcc_damaged(m);
+	return err;
+}
+
+int mvcc_write_value(struct mvcc *m, const struct mvcc_version *v, struct pbft_kv_writer *w)
+{
+	struct pbft_slice piece;
+
+	for (u32 at = 0; at < v->vlen; at += MVCC_PIECE) {
+		const int err = piece_at(m, v, at, &piece);
+
+		if (err)
+			return err;
+		mvcc_put_bytes(w, piece.data, piece.len);
+	}
+	return 0;
+}
+
+/* Set *@order to the sign of the stored value compared with @value. */
+int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft_slice value,
+		       int *order)
+{
+	const u32 common = min_t(size_t, v->vlen, value.len);
+	struct pbft_slice piece;
+
+	*order = 0;
+	for (u32 at = 0; !*order && at < common; at += MVCC_PIECE) {
+		const u32 len = min_t(u32, common - at, MVCC_PIECE);
+		const int ret = mvcc_spend(m, MVCC_SEEK + len / 512) ?: piece_at(m, v, at, &piece);
+
+		if (ret)
+			return ret;
+		*order = memcmp(piece.data, (const u8 *)value.data + at, len);
+	}
+	*order = *order ?: (v->vlen > value.len) - (v->vlen < value.len);
+	return 0;
+}
+
+/* ---- new events ---------------------------------------------------------------------- */
+
+/* Find the jump link of the event that follows @old. It is none if its target has been purged. */
+static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc_pos *jump)
+{
+	const u64 target = (old->depth + 1) & old->depth;
+	struct mvcc_event e;
+
+	*jump = target ? old->pos : (struct mvcc_pos){ 0 };
+	for (u64 depth = old->depth; jump->rev && depth > target; depth &= depth - 1) {
+		const int err = mvcc_event(m, *jump, &e);
+
+		if (err && err != -ENOENT)
+			return err;
+		*jump = err ? (struct mvcc_pos){ 0 } : e.jump;
+	}
+	return 0;
+}
+
+static int store_event(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
+		       const struct mvcc_version *v, const u8 *value)
+{
+	u8 record[EVENT_SIZE + PBFT_MVCC_KEY_MAX + MVCC_PIECE];
+	struct pbft_kv_writer w = { record, sizeof(record), 0 };
+	struct mvcc_pos jump;
+	struct mvcc_key k;
+	int err = find_jump(m, old, &jump);
+
+	put_metadata(&w, v);
+	mvcc_put(&w, m->op->st->head.seq + 1, 8);
+	mvcc_put_pos(&w, old->pos);
+	mvcc_put_pos(&w, jump);
+	mvcc_put_string(&w, key);
+	mvcc_put_bytes(&w, value, min_t(u32, v->vlen, MVCC_PIECE));
+	err = err ?: mvcc_store(m, mvcc_key_pos(&k, MVCC_EVENT, v->pos), record, w.len);
+	for (u32 at = MVCC_PIECE; !err && at < v->vlen; at += MVCC_PIECE) {
+		mvcc_key_number(mvcc_key_pos(&k, MVCC_VALUE_PIECE, v->pos), at / MVCC_PIECE, 1);
+		err = mvcc_store(m, &k, value + at, min_t(u32, v->vlen - at, MVCC_PIECE));
+	}
+	return err;
+}
+
+int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
+		const struct pbft_slice *value, u64 lease)
+{
+	struct mvcc_version v = { .pos = m->next, .depth = old->depth + 1 };
+	u8 head[12 + METADATA_SIZE];
+	struct pbft_kv_writer w = { head, sizeof(head), 0 };
+	struct mvcc_key k;
+
+	if (value) {
+		v.create = old->create ?: v.pos.rev;
+		v.version = old->version + 1;
+		v.lease = lease;
+		v.vlen = value->len;
+	}
+	m->next.index++;
+	mvcc_put_pos(&w, v.pos);
+	put_metadata(&w, &v);
+	return store_event(m, key, old, &v, value ? value->data : NULL) ?:
+	       mvcc_store(m, mvcc_key_bytes(mvcc_key(&k, MVCC_HEAD), key), head, w.len) ?:
+	       mvcc_lease_move(m, key, old->lease, v.lease);
+}
+
+u64 mvcc_revision(const struct mvcc *m)
+{
+	return m->next.index ? m->next.rev : m->revision;
+}
+
+void mvcc_commit(struct mvcc *m)
+{
+	if (!m->next.index)
+		return;
+	m->revision = m->next.rev;
+	m->next = (struct mvcc_pos){ m->revision + 1, 0 };
+	m->meta_changed |= m->meta.restored != m->restored;
+	m->meta.restored = m->restored;
+}
+
+int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
+{
+	struct mvcc_event e;
+	int err;
+
+	*resume = m->revision;
+	if (!m->restored || revision <= 1)
+		return 0;
+	if (revision > m->revision)
+		return m->restored != m->meta.restored ? PBFT_MVCC_COMPACTED : 0;
+	err = mvcc_event_from(m, (struct mvcc_pos){ revision, 0 }, &e);
+	if (err)
+		return err == -ENOENT ? mvcc_damaged(m) : err;
+	/* A watch that starts at the first revision after the gap has seen the one before. */
+	*resume = e.v.pos.rev;
+	return e.v.pos.rev > revision + 1 ? PBFT_MVCC_COMPACTED : 0;
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The operations of the plain key-value store on the keys of the service mvcc. A write takes a
+ * revision, can be watched, and detaches the key from its lease. A read that meets a key or value
+ * beyond the plain store's limits is refused, so that it omits nothing in silence.
+ */
+#include "mvcc.h"
+
+/* The caller has written nothing to the state. */
+static int refuse(struct pbft_op *op, enum pbft_kv_why why)
+{
+	op->result.len = 0;
+	pbft_kv_write_u8(&op->result, PBFT_KV_INVALID);
+	pbft_kv_write_u8(&op->result, why);
+	op->status = PBFT_ST_APP_ERROR;
+	return 0;
+}
+
+static int write_value(struct mvcc *m, const struct mvcc_version *v)
+{
+	if (v->vlen > PBFT_KV_VALUE_MAX)
+		return refuse(m->op, PBFT_KV_MVCC);
+	mvcc_put(m->out, v->vlen, 4);
+	return mvcc_write_value(m, v, m->out);
+}
+
+static int get(struct mvcc *m, const struct mvcc_version *v)
+{
+	mvcc_put(m->out, v->version ? PBFT_KV_OK : PBFT_KV_NOT_FOUND, 1);
+	return v->version ? write_value(m, v) : 0;
+}
+
+static int put(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
+	       const struct pbft_kv_parsed *p)
+{
+	const int ret = mvcc_put_key(m, key, old, (struct pbft_slice){ p->value, p->vlen }, 0);
+
+	mvcc_put(m->out, PBFT_KV_OK, 1);
+	return ret > 0 ? refuse(m->op, PBFT_KV_FULL) : ret;
+}
+
+static int delete(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old)
+{
+	mvcc_put(m->out, old->version ? PBFT_KV_OK : PBFT_KV_NOT_FOUND, 1);
+	return old->version ? mvcc_append(m, key, old, NULL, 0) : 0;
+}
+
+static int cas(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
+	       const struct pbft_kv_parsed *p)
+{
+	int order = !old->version == p->have_old, err = 0;
+
+	if (!order && p->have_old)
+		err = mvcc_compare_value(m, old, (struct pbft_slice){ p->old, p->olen }, &order);
+	if (err || !order)
+		return err ?: put(m, key, old, p);
+	mvcc_put(m->out, PBFT_KV_CONFLICT, 1);
+	mvcc_put(m->out, !!old->version, 1);
+	return old->version ? write_value(m, old) : 0;
+}
+
+static int list(struct mvcc *m, const struct pbft_kv_parsed *p)
+{
+	const struct pbft_slice prefix = { p->key, p->klen }, from = { p->from, p->flen };
+	u8 end[PBFT_MVCC_KEY_MAX + 1];
+	struct mvcc_range range;
+	struct mvcc_version v;
+	struct pbft_slice key;
+	struct mvcc_walk w;
+	u32 count = 0;
+	int ret;
+
+	pbft_mvcc_prefix(prefix, &range.key, &range.end, end);
+	if (mvcc_cmp(from, range.key) > 0)
+		range.key = from;
+	ret = mvcc_walk_start(m, &w, &range);
+	if (ret)
+		return ret;
+	mvcc_put(m->out, PBFT_KV_OK, 1);
+	mvcc_put(m->out, false, 1);
+	while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0) {
+		const bool plain = key.len <= PBFT_KV_KEY_MAX && v.vlen <= PBFT_KV_VALUE_MAX;
+
+		if (!v.version || !mvcc_cmp(key, from))
+			continue;
+		if (count == p->limit || !plain || m->out->len + 8 + key.len + v.vlen > m->out->cap) {
+			mvcc_patch(m->out, 1, true, 1);
+			ret = count || !p->limit ? 0 : refuse(m->op, PBFT_KV_MVCC);
+			break;
+		}
+		mvcc_put_string(m->out, key);
+		ret = write_value(m, &v);
+		if (ret)
+			break;
+		count++;
+	}
+	mvcc_walk_end(&w);
+	return ret;
+}
+
+int mvcc_kv_execute(struct pbft_op *op)
+{
+	struct mvcc m = { .op = op, .out = &op->result };
+	struct pbft_kv_parsed p;
+	struct mvcc_version v;
+	struct pbft_slice key;
+	u64 before;
+	int err;
+
+	/* The plain store answers what does not touch the state. */
+	if (pbft_kv_parse(&p, op->data, op->len) || p.op == PBFT_KV_ECHO ||
+	    (op->read && p.op != PBFT_KV_GET && p.op != PBFT_KV_LIST))
+		return pbft_service_kv.execute(&pbft_service_kv, op);
+	if (p.op == PBFT_KV_LIST)
+		return list(&m, &p);
+	key = (struct pbft_slice){ p.key, p.klen };
+	/* A GET depends on the records of its key alone, so the module can cache it under writes. */
+	if (p.op == PBFT_KV_GET)
+		return mvcc_head(&m, key, &v) ?: get(&m, &v);
+	err = mvcc_begin(&m, op) ?: mvcc_head(&m, key, &v);
+	if (err)
+		return err;
+	before = m.revision;
+	m.work_max = U32_MAX;	/* its size bounds its work, and old clients cannot try again */
+	err = p.op == PBFT_KV_PUT ? put(&m, key, &v, &p) :
+	      p.op == PBFT_KV_CAS ? cas(&m, key, &v, &p) : delete(&m, key, &v);
+	mvcc_commit(&m);
+	return err ?: mvcc_purge_after(&m, before) ?: mvcc_end(&m);
+}

@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Leases. Deadlines are in ms of the lease clock (clock.c). A lease exists until a tick or a client
+ * revokes it, so the log decides a race between a renewal and the expiry.
+ */
+#include "mvcc.h"
+
+#define EXPIRE_KEYS	1024	/* a tick stops after the lease that brings it to so many keys */
+
+struct lease {
+	u64 ttl;		/* seconds */
+	u64 deadline;
+	u64 keys;
+};
+
+#define LEASE_NUMBERS	(sizeof(struct lease) / sizeof(u64))
+
+static struct mvcc_key *key_of(struct mvcc_key *k, enum mvcc_record type, u64 id)
+{
+	return mvcc_key_number(mvcc_key(k, type), id, 8);
+}
+
+static struct mvcc_key *deadline_key(struct mvcc_key *k, u64 id, const struct lease *l)
+{
+	return mvcc_key_number(key_of(k, MVCC_DEADLINE, l->deadline), id, 8);
+}
+
+static int load(struct mvcc *m, u64 id, struct lease *l)
+{
+	struct mvcc_key k;
+	const int err = mvcc_load_numbers(m, key_of(&k, MVCC_LEASE, id), (u64 *)l, LEASE_NUMBERS);
+
+	return err == -ENOENT ? PBFT_MVCC_LEASE_NOT_FOUND : err;
+}
+
+static int store(struct mvcc *m, u64 id, const struct lease *l)
+{
+	struct mvcc_key k;
+
+	return mvcc_store_numbers(m, key_of(&k, MVCC_LEASE, id), (const u64 *)l, LEASE_NUMBERS);
+}
+
+/* ---- attached keys ------------------------------------------------------------------ */
+
+int mvcc_lease_check(struct mvcc *m, u64 id)
+{
+	struct lease l;
+
+	return load(m, id, &l) ?: l.keys < PBFT_MVCC_KEYS_MAX ? 0 : PBFT_MVCC_LEASE_FULL;
+}
+
+/* end_lease() erases the lease before its keys, so that it is not rewritten for each of them. */
+static int set_attached(struct mvcc *m, u64 id, struct pbft_slice key, bool attached)
+{
+	struct mvcc_key k;
+	struct lease l;
+	int ret = load(m, id, &l);
+
+	if (!ret) {
+		l.keys += attached ? 1 : -1;
+		ret = store(m, id, &l);
+	}
+	mvcc_key_bytes(key_of(&k, MVCC_ATTACHED, id), key);
+	return min(ret, 0) ?: attached ? mvcc_store(m, &k, "", 0) : mvcc_erase(m, &k);
+}
+
+int mvcc_lease_move(struct mvcc *m, struct pbft_slice key, u64 from, u64 to)
+{
+	if (from == to)
+		return 0;
+	return (from ? set_attached(m, from, key, false) : 0) ?:
+	       to ? set_attached(m, to, key, true) : 0;
+}
+
+/* ---- granting and renewing -------------------------------------------------------------- */
+
+static void write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl)
+{
+	mvcc_put(m->out, m->revision, 8);
+	mvcc_put(m->out, id, 8);
+	mvcc_put(m->out, remaining, 8);
+	mvcc_put(m->out, ttl, 8);
+}
+
+/* Correct voters may already be PBFT_TICK_LEAD ahead of the clock, so that time does not count. */
+static int start_ttl(struct mvcc *m, u64 id, struct lease *l)
+{
+	struct mvcc_key k;
+
+	l->deadline = m->meta.clock + l->ttl * 1000 + PBFT_TICK_LEAD;
+	write_lease(m, id, l->ttl, l->ttl);
+	return store(m, id, l) ?: mvcc_store(m, deadline_key(&k, id, l), "", 0);
+}
+
+/* Ids follow the agreed time, so that a restored cluster does not repeat those of the old one. */
+static int choose_id(struct mvcc *m, u64 *id)
+{
+	struct lease l;
+	int ret;
+
+	*id = max(m->meta.last_lease, m->op->time & S64_MAX);
+	while (!(ret = load(m, ++*id, &l)))
+		;
+	m->meta.last_lease = *id;
+	m->meta_changed = true;
+	return min(ret, 0);
+}
+
+int mvcc_op_grant(struct mvcc *m, struct mvcc_reader *r)
+{
+	u64 id = mvcc_get(r, 8);
+	const s64 ttl = mvcc_get(r, 8);
+	struct lease l;
+	int ret;
+
+	if (!mvcc_get_done(r))
+		return PBFT_MVCC_MALFORMED;
+	if (ttl > PBFT_MVCC_TTL_MAX)
+		return PBFT_MVCC_LEASE_TTL;
+	ret = mvcc_check_space(m, 2 * sizeof(l)) ?: id ? 0 : choose_id(m, &id);
+	if (ret)
+		return ret;
+	ret = load(m, id, &l);
+	if (ret != PBFT_MVCC_LEASE_NOT_FOUND)
+		return ret ?: PBFT_MVCC_LEASE_EXISTS;
+	l = (struct lease){ .ttl = max_t(s64, ttl, PBFT_MVCC_TTL_MIN) };
+	return start_ttl(m, id, &l);
+}
+
+int mvcc_op_renew(struct mvcc *m, struct mvcc_reader *r)
+{
+	const u64 id = mvcc_get(r, 8);
+	struct mvcc_key k;
+	struct lease l;
+
+	if (!mvcc_get_done(r))
+		return PBFT_MVCC_MALFORMED;
+	return load(m, id, &l) ?: mvcc_erase(m, deadline_key(&k, id, &l)) ?: start_ttl(m, id, &l);
+}
+
+/* ---- ending ------------------------------------------------------------------------------ */
+
+/* Delete the lease, and its keys in their order in one revision. */
+static int end_lease(struct mvcc *m, u64 id, const struct lease *l)
+{
+	u8 buf[PBFT_MVCC_KEY_MAX];
+	struct mvcc_version old;
+	struct mvcc_key k;
+	MDB_val key, value;
+	int err = mvcc_erase(m, key_of(&k, MVCC_LEASE, id)) ?: mvcc_erase(m, deadline_key(&k, id, l));
+
+	key_of(&k, MVCC_ATTACHED, id);
+	while (!err && !(err = mvcc_first(m, &k, k.len, &key, &value))) {
+		const struct pbft_slice name = { buf, key.mv_size - k.len };
+
+		memcpy(buf, (u8 *)key.mv_data + k.len, min(name.len, sizeof(buf)));
+		err = name.len > sizeof(buf) ? mvcc_damaged(m) : mvcc_head(m, name, &old);
+		err = err ?: old.lease == id ? mvcc_append(m, name, &old, NULL, 0) : mvcc_damaged(m);
+	}
+	mvcc_commit(m);
+	return err == -ENOENT ? 0 : err;
+}
+
+int mvcc_op_revoke(struct mvcc *m, struct mvcc_reader *r)
+{
+	const u64 id = mvcc_get(r, 8);
+	struct lease l;
+	int ret;
+
+	if (!mvcc_get_done(r))
+		return PBFT_MVCC_MALFORMED;
+	ret = load(m, id, &l) ?: mvcc_spend(m, l.keys * (MVCC_WRITE + MVCC_SEEK)) ?:
+	      end_lease(m, id, &l);
+	if (!ret)
+		mvcc_put(m->out, m->revision, 8);
+	return ret;
+}
+
+int mvcc_expire_leases(struct mvcc *m)
+{
+	struct mvcc_key k;
+	MDB_val key, value;
+	struct lease l;
+	int ret = 0;
+
+	for (u64 done = 0; !ret && done < EXPIRE_KEYS; done += 1 + l.keys) {
+		u64 id;
+
+		ret = mvcc_first(m, mvcc_key(&k, MVCC_DEADLINE), 1, &key, &value);
+		if (ret || mvcc_number_at(&key, 1, 8) > m->meta.clock)
+			break;
+		id = mvcc_number_at(&key, 9, 8);
+		ret = load(m, id, &l) ?: end_lease(m, id, &l);
+		m->op->st->batch_work += (1 + l.keys) * (MVCC_WRITE + MVCC_SEEK);
+	}
+	return ret > 0 ? mvcc_damaged(m) : ret == -ENOENT ? 0 : ret;
+}
+
+/* ---- listing ------------------------------------------------------------------------------- */
+
+/* Append whether more follow, and what comes after @prefix bytes in each key from @from on. */
+static int write_keys(struct mvcc *m, const struct mvcc_key *from, u32 prefix)
+{
+	const size_t start = m->out->len;
+	struct pbft_pairs pairs;
+	MDB_val k, v;
+	int ret = mvcc_scan(m, &pairs, from, prefix);
+
+	if (ret)
+		return ret;
+	mvcc_put(m->out, false, 1);
+	while ((ret = pbft_pairs_next(&pairs, &k, &v)) > 0 &&
+	       m->out->len + 4 + k.mv_size <= m->out->cap)
+		mvcc_put_string(m->out, (struct pbft_slice){ (u8 *)k.mv_data + prefix,
+							     k.mv_size - prefix });
+	mvcc_patch(m->out, start, ret > 0, 1);
+	pbft_pairs_end(&pairs);
+	return min(ret, 0);
+}
+
+int mvcc_op_lease(struct mvcc *m, struct mvcc_reader *r)
+{
+	const u64 id = mvcc_get(r, 8), flags = mvcc_get(r, 1), now = m->meta.clock + PBFT_TICK_LEAD;
+	const struct pbft_slice from = mvcc_get_string(r);
+	struct mvcc_key k;
+	struct lease l;
+	int ret;
+
+	if (!mvcc_get_done(r) || flags & ~PBFT_MVCC_KEYS_ONLY || from.len > MVCC_BOUND_MAX)
+		return PBFT_MVCC_MALFORMED;
+	ret = load(m, id, &l);
+	if (ret < 0)
+		return ret;
+	write_lease(m, id, ret ? -1 : (s64)(l.deadline - min(l.deadline, now)) / 1000, l.ttl);
+	return flags ? write_keys(m, mvcc_key_bytes(key_of(&k, MVCC_ATTACHED, id), from), 9) : 0;
+}
+
+int mvcc_op_leases(struct mvcc *m, struct mvcc_reader *r)
+{
+	const struct pbft_slice from = mvcc_get_string(r);
+	struct mvcc_key k;
+
+	if (!mvcc_get_done(r) || from.len > sizeof(u64) + 1)
+		return PBFT_MVCC_MALFORMED;
+	mvcc_put(m->out, m->revision, 8);
+	return write_keys(m, mvcc_key_bytes(mvcc_key(&k, MVCC_LEASE), from), 1);
+}

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Reads ranges of keys, page by page. A result that does not fit in one reply is not stored,
+ * because the history does not change: the client reads the rest at the position of the first page.
+ */
+#include "mvcc.h"
+
+#define PAGE_HEAD	9			/* how it ends, and two counts */
+#define PAGE_TAIL	(4 + PBFT_MVCC_KEY_MAX)	/* the next key */
+/* A larger value that does not fit is left for the client to fetch, and does not end the page. */
+#define SMALL_VALUE	(16 * 1024)
+
+int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range)
+{
+	w->range = *range;
+	w->ended = false;
+	w->pairs.cur = NULL;
+	mvcc_key_bytes(mvcc_key(&w->from, MVCC_HEAD), range->key);
+	return range->end.len ? mvcc_scan(m, &w->pairs, &w->from, 1) : 0;
+}
+
+int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
+		   struct mvcc_version *v)
+{
+	MDB_val k, value;
+	int ret;
+
+	if (w->ended)
+		return 0;
+	if (!w->pairs.cur) {
+		w->ended = true;
+		*key = w->range.key;
+		return mvcc_head(m, *key, v) ?: v->depth > 0;
+	}
+	ret = pbft_pairs_next(&w->pairs, &k, &value);
+	if (ret <= 0)
+		return ret;
+	*key = (struct pbft_slice){ (u8 *)k.mv_data + 1, k.mv_size - 1 };
+	if (key->len > PBFT_MVCC_KEY_MAX)
+		return mvcc_damaged(m);
+	w->ended = mvcc_is_past(&w->range, *key);
+	return w->ended ? 0 : mvcc_decode_head(m, &value, v) ?: 1;
+}
+
+void mvcc_walk_end(struct mvcc_walk *w)
+{
+	if (w->pairs.cur)
+		pbft_pairs_end(&w->pairs);
+}
+
+int mvcc_write_version(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *v,
+		       bool with_value)
+{
+	mvcc_put_string(m->out, key);
+	mvcc_put_pos(m->out, v->pos);
+	mvcc_put(m->out, v->create, 8);
+	mvcc_put(m->out, v->version, 8);
+	mvcc_put(m->out, v->lease, 8);
+	mvcc_put(m->out, v->vlen, 4);
+	mvcc_put(m->out, with_value ? v->vlen : 0, 4);
+	return with_value ? mvcc_write_value(m, v, m->out) : 0;
+}
+
+struct page {
+	const struct mvcc_query *q;
+	size_t end;		/* offset in the result up to which versions may be written */
+	u32 counted, listed;
+};
+
+/* Return 1 if @key is done with, 0 if it belongs to the next page, or -errno. */
+static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
+{
+	const size_t size = MVCC_VERSION_SIZE + key.len, room = p->end - m->out->len;
+	bool with_value = !(p->q->flags & PBFT_MVCC_KEYS_ONLY);
+	int err;
+
+	if (!m->looks)
+		return 0;
+	m->looks -= MVCC_LOOK;
+	err = mvcc_rewind(m, v, p->q->at);
+	if (err || !v->version)
+		return err ?: 1;
+	if (!(p->q->flags & PBFT_MVCC_COUNT_ONLY) && (!p->q->limit || p->listed < p->q->limit)) {
+		if (with_value && size + v->vlen > room && v->vlen > SMALL_VALUE)
+			with_value = false;
+		if (size + (with_value ? v->vlen : 0) > room)
+			return 0;
+		err = mvcc_write_version(m, key, v, with_value);
+		p->listed++;
+	}
+	p->counted++;
+	return err ?: 1;
+}
+
+int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
+{
+	const size_t start = m->out->len;
+	struct page p = { .q = q, .end = m->out->cap - reserve - PAGE_TAIL };
+	const u32 looks = m->looks;
+	struct mvcc_version v;
+	struct pbft_slice key;
+	struct mvcc_walk w;
+	int ret, more;
+
+	if (start + PAGE_HEAD > p.end || !m->looks) {
+		mvcc_put(m->out, MVCC_PAGE_UNREAD, 1);
+		return 0;
+	}
+	ret = mvcc_walk_start(m, &w, &q->range);
+	if (ret)
+		return ret;
+	m->out->len += PAGE_HEAD;
+	while ((more = mvcc_walk_next(m, &w, &key, &v)) > 0 && (ret = add_key(m, &p, key, &v)) > 0)
+		;
+	if (more > 0)
+		mvcc_put_string(m->out, key);
+	mvcc_walk_end(&w);
+	mvcc_patch(m->out, start, more ? MVCC_PAGE_MORE : MVCC_PAGE_LAST, 1);
+	mvcc_patch(m->out, start + 1, p.counted, 4);
+	mvcc_patch(m->out, start + 5, p.listed, 4);
+	if (!m->op->read)
+		m->op->st->batch_work += looks - m->looks + p.listed * MVCC_SEEK;
+	return min(more, 0) ?: min(ret, 0);
+}
+
+/* A replica that has not reached the position yet leaves the answer to the others. */
+static int check_reached(struct mvcc *m, struct mvcc_pos pos)
+{
+	m->op->immutable = true;
+	if (!mvcc_before((struct mvcc_pos){ m->revision + 1, 0 }, pos))
+		return 0;
+	return m->op->read ? MVCC_ORDER : PBFT_MVCC_FUTURE_REVISION;
+}
+
+int mvcc_op_page(struct mvcc *m, struct mvcc_reader *r)
+{
+	struct mvcc_query q;
+
+	q.at = mvcc_get_pos(r);
+	q.flags = mvcc_get(r, 1);
+	q.limit = mvcc_get(r, 4);
+	q.range = mvcc_get_range(r);
+	if (!mvcc_get_done(r) || q.flags & ~(PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY))
+		return PBFT_MVCC_MALFORMED;
+	if (q.at.rev < m->meta.released)
+		return PBFT_MVCC_COMPACTED;
+	return check_reached(m, q.at) ?: mvcc_write_page(m, &q, 0);
+}
+
+int mvcc_op_value(struct mvcc *m, struct mvcc_reader *r)
+{
+	const struct mvcc_pos pos = mvcc_get_pos(r);
+	const u32 number = mvcc_get(r, 1);
+	struct pbft_slice piece;
+	int ret;
+
+	if (!mvcc_get_done(r))
+		return PBFT_MVCC_MALFORMED;
+	ret = check_reached(m, (struct mvcc_pos){ pos.rev, 1 }) ?: mvcc_piece(m, pos, number, &piece);
+	if (!ret)
+		mvcc_put_bytes(m->out, piece.data, piece.len);
+	return ret == -ENOENT ? PBFT_MVCC_COMPACTED : ret;
+}

@@ -1,0 +1,291 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Executes requests. Each top-level request is atomic, and takes one revision if it changes
+ * anything. A transaction evaluates all comparisons on its path, nested ones included, before it
+ * runs any request.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "mvcc.h"
+
+/* The most bytes that an entry adds to the result beside the contents of its page. */
+#define ENTRY_RESULT	32
+#define RECORD_OVERHEAD	192	/* an upper bound on what a put stores beside keys and the value */
+
+struct run {
+	struct mvcc *m;
+	struct mvcc_requests *rq;
+	int range_error;	/* reported only if no put fails, as etcd does */
+};
+
+/* ---- comparisons ----------------------------------------------------------------- */
+
+static s64 number_of(const struct mvcc_version *v, u8 field)
+{
+	switch (field) {
+	case PBFT_MVCC_VERSION:
+		return v->version;
+	case PBFT_MVCC_CREATE_REVISION:
+		return v->create;
+	case PBFT_MVCC_MOD_REVISION:
+		return v->pos.rev;
+	default:
+		return v->lease;
+	}
+}
+
+static int compare_version(struct mvcc *m, const struct mvcc_entry *e, const struct mvcc_version *v,
+			   bool *holds)
+{
+	const s64 number = number_of(v, e->field), operand = e->number;
+	int order = (number > operand) - (number < operand);
+	const int ret = e->field == PBFT_MVCC_VALUE ? mvcc_compare_value(m, v, e->value, &order) : 0;
+
+	*holds = e->relation == PBFT_MVCC_EQUAL ? !order :
+		 e->relation == PBFT_MVCC_GREATER ? order > 0 :
+		 e->relation == PBFT_MVCC_LESS ? order < 0 : order;
+	return ret;
+}
+
+static int compare(struct mvcc *m, const struct mvcc_entry *e, bool *holds)
+{
+	struct mvcc_version v;
+	struct pbft_slice key;
+	struct mvcc_walk w;
+	bool found = false;
+	int more = 0, ret = mvcc_spend(m, MVCC_SEEK) ?: mvcc_walk_start(m, &w, &e->range);
+
+	if (ret)
+		return ret;
+	while (!ret && *holds && (more = mvcc_walk_next(m, &w, &key, &v)) > 0) {
+		found |= v.version;
+		ret = mvcc_spend(m, MVCC_LOOK) ?: v.version ? compare_version(m, e, &v, holds) : 0;
+	}
+	mvcc_walk_end(&w);
+	if (ret || more < 0 || found)
+		return ret ?: min(more, 0);
+	*holds = false;
+	return e->field == PBFT_MVCC_VALUE ? 0 :
+	       compare_version(m, e, &(struct mvcc_version){ 0 }, holds);
+}
+
+static u32 branch_start(const struct mvcc_entry *txn)
+{
+	return txn->succeeded ? txn->success : txn->failure;
+}
+
+static u32 branch_end(const struct mvcc_entry *txn)
+{
+	return txn->succeeded ? txn->failure : txn->end;
+}
+
+static int choose_path(struct run *run, u32 index)
+{
+	struct mvcc_entry *entry = run->rq->entry, *e = &entry[index];
+	int ret = 0;
+
+	if (e->type != PBFT_MVCC_TXN)
+		return run->m->op->read && e->type != PBFT_MVCC_RANGE ? MVCC_ORDER : 0;
+	e->succeeded = true;
+	for (u32 i = index + 1; !ret && e->succeeded && i < e->success; i++)
+		ret = compare(run->m, &entry[i], &e->succeeded);
+	for (u32 i = branch_start(e); !ret && i < branch_end(e); i = entry[i].end)
+		ret = choose_path(run, i);
+	return ret;
+}
+
+/* ---- requests ---------------------------------------------------------------------- */
+
+/* The state that includes the events of this transaction so far. */
+static struct mvcc_pos current_position(const struct mvcc *m)
+{
+	return m->next.index ? m->next : (struct mvcc_pos){ m->revision + 1, 0 };
+}
+
+static int write_page(struct run *run, const struct mvcc_entry *e, struct mvcc_pos at)
+{
+	const struct mvcc_query q = {
+		e->range, at, e->flags & (PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY), e->limit,
+	};
+	/* This entry, the later ones and the enclosing transactions have yet to add their fields. */
+	const u32 entries = 1 + run->rq->count - e->end + PBFT_MVCC_DEPTH_MAX;
+
+	mvcc_put_pos(run->m->out, at);
+	return mvcc_write_page(run->m, &q, entries * ENTRY_RESULT);
+}
+
+static int run_range(struct run *run, const struct mvcc_entry *e)
+{
+	struct mvcc *m = run->m;
+	const u64 revision = e->number;
+	u64 resume;
+	int ret;
+
+	if (!revision)
+		return write_page(run, e, current_position(m));
+	ret = revision < m->meta.compacted ? PBFT_MVCC_COMPACTED :
+	      mvcc_check_skipped(m, revision, &resume) ?:
+	      revision > m->revision ? PBFT_MVCC_FUTURE_REVISION : 0;
+	if (!ret)
+		return write_page(run, e, (struct mvcc_pos){ revision + 1, 0 });
+	if (ret > 0 && !run->range_error)
+		run->range_error = ret;
+	return min(ret, 0);
+}
+
+int mvcc_put_key(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
+		 struct pbft_slice value, u64 lease)
+{
+	const u32 pieces = 1 + value.len / MVCC_PIECE;
+
+	return (lease && lease != old->lease ? mvcc_lease_check(m, lease) : 0) ?:
+	       mvcc_check_space(m, 3 * key.len + value.len + pieces * RECORD_OVERHEAD) ?:
+	       mvcc_spend(m, MVCC_WRITE + value.len / 256) ?:
+	       mvcc_append(m, key, old, &value, lease);
+}
+
+/* The old value is copied, because writing moves the records that hold it. */
+static int put_same_value(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
+			  u64 lease)
+{
+	struct pbft_kv_writer w = { malloc(old->vlen + 1), old->vlen, 0 };
+	int ret;
+
+	if (!w.out) {
+		snprintf(m->op->st->err, sizeof(m->op->st->err), "out of memory for a value");
+		return -ENOMEM;
+	}
+	ret = mvcc_write_value(m, old, &w) ?:
+	      mvcc_put_key(m, key, old, (struct pbft_slice){ w.out, w.len }, lease);
+	free(w.out);
+	return ret;
+}
+
+static int run_put(struct mvcc *m, const struct mvcc_entry *e)
+{
+	struct mvcc_version old;
+	const int err = mvcc_head(m, e->range.key, &old);
+	const u64 lease = e->flags & PBFT_MVCC_IGNORE_LEASE ? old.lease : e->number;
+
+	if (err)
+		return err;
+	if (e->flags & (PBFT_MVCC_IGNORE_VALUE | PBFT_MVCC_IGNORE_LEASE) && !old.version)
+		return PBFT_MVCC_KEY_NOT_FOUND;
+	if (e->flags & PBFT_MVCC_IGNORE_VALUE)
+		return put_same_value(m, e->range.key, &old, lease);
+	return mvcc_put_key(m, e->range.key, &old, e->value, lease);
+}
+
+/* Find the first existing key of @range, and copy it to @buf. @v->version is 0 if there is none. */
+static int first_key(struct mvcc *m, const struct mvcc_range *range, u8 *buf,
+		     struct pbft_slice *key, struct mvcc_version *v)
+{
+	struct mvcc_walk w;
+	int more = 0, ret = mvcc_spend(m, MVCC_SEEK) ?: mvcc_walk_start(m, &w, range);
+
+	if (ret)
+		return ret;
+	while (!ret && (more = mvcc_walk_next(m, &w, key, v)) > 0 && !v->version)
+		ret = mvcc_spend(m, MVCC_LOOK);
+	if (more > 0)
+		key->data = memmove(buf, key->data, key->len);
+	else
+		v->version = 0;
+	mvcc_walk_end(&w);
+	return ret ?: min(more, 0);
+}
+
+static int run_delete(struct mvcc *m, const struct mvcc_entry *e)
+{
+	struct mvcc_range rest = e->range;
+	u8 buf[MVCC_BOUND_MAX];
+	const u32 before = m->deleted;
+	struct mvcc_version old;
+	struct pbft_slice key;
+	int ret;
+
+	while (!(ret = first_key(m, &rest, buf, &key, &old)) && old.version) {
+		if (++m->deleted > PBFT_MVCC_KEYS_MAX)
+			return PBFT_MVCC_TOO_MANY_KEYS;
+		ret = mvcc_spend(m, MVCC_WRITE) ?: mvcc_append(m, key, &old, NULL, 0);
+		if (ret || !rest.end.len)
+			break;
+		buf[key.len] = 0;
+		rest.key = (struct pbft_slice){ buf, key.len + 1 };
+	}
+	mvcc_put(m->out, m->deleted - before, 4);
+	return ret;
+}
+
+static int run_entry(struct run *run, u32 index)
+{
+	const struct mvcc_entry *entry = run->rq->entry, *e = &entry[index];
+	struct mvcc *m = run->m;
+	int ret = e->flags & PBFT_MVCC_PREV_KV ? write_page(run, e, current_position(m)) : 0;
+
+	if (ret)
+		return ret;
+	switch (e->type) {
+	case PBFT_MVCC_RANGE:
+		ret = run_range(run, e);
+		break;
+	case PBFT_MVCC_PUT:
+		ret = run_put(m, e);
+		break;
+	case PBFT_MVCC_DELETE:
+		ret = run_delete(m, e);
+		break;
+	default:
+		mvcc_put(m->out, e->succeeded, 1);
+		for (u32 i = branch_start(e); !ret && i < branch_end(e); i = entry[i].end)
+			ret = run_entry(run, i);
+	}
+	mvcc_put(m->out, mvcc_revision(m), 8);
+	return ret;
+}
+
+/* Run the top-level request at @index, and roll back its writes if it is refused. */
+static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
+{
+	struct run run = { m, rq, 0 };
+	struct pbft_store *st = m->op->st;
+	struct pbft_op_start start;
+	int ret;
+
+	mvcc_begin_request(m);
+	ret = mvcc_check_duplicates(m, rq, index) ?: choose_path(&run, index);
+	if (ret || m->op->read)
+		return ret ?: run_entry(&run, index) ?: run.range_error;
+	pbft_store_op_begin(st, &start);
+	ret = run_entry(&run, index) ?: run.range_error;
+	if (ret > 0) {
+		ret = pbft_store_op_undo(st, &start) ?: ret;
+		m->next.index = 0;
+	}
+	pbft_store_op_end(st, &start);
+	mvcc_commit(m);
+	return ret;
+}
+
+/* The result has a string for each request, which holds its code and, if that is 0, its fields. */
+int mvcc_op_requests(struct mvcc *m, struct mvcc_reader *r)
+{
+	struct mvcc_requests rq;
+	int ret = mvcc_parse(&rq, r);
+
+	for (u32 i = 0; !ret && i < rq.count; i = rq.entry[i].end) {
+		const size_t start = m->out->len;
+
+		m->out->len += 5;
+		ret = run_atomically(m, &rq, i);
+		if (ret < 0 || ret == MVCC_ORDER)
+			break;
+		if (ret)
+			m->out->len = start + 5;
+		mvcc_patch(m->out, start, m->out->len - start - 4, 4);
+		mvcc_patch(m->out, start + 4, ret, 1);
+		ret = 0;
+	}
+	return ret;
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A request that exceeds one operation is uploaded in pieces, and then committed. It has no effect
+ * before that, so it is atomic like any other. A client has MVCC_UPLOADS slots for uploads.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "mvcc.h"
+
+#define UPLOAD_TTL	60000	/* ms of the lease clock since the last piece */
+#define EXPIRE_MAX	2	/* uploads in one tick */
+
+struct upload {
+	u32 client, slot;
+	struct {
+		u64 deadline, len;
+	} stored;
+};
+
+static struct mvcc_key *key_of(struct mvcc_key *k, enum mvcc_record type, const struct upload *u)
+{
+	return mvcc_key_number(mvcc_key_number(mvcc_key(k, type), u->client, 4), u->slot, 1);
+}
+
+static struct mvcc_key *piece_key(struct mvcc_key *k, const struct upload *u, u32 offset)
+{
+	return mvcc_key_number(key_of(k, MVCC_UPLOAD_PIECE, u), offset / MVCC_PIECE, 1);
+}
+
+/* An upload that does not exist has the length 0. */
+static int load(struct mvcc *m, struct upload *u)
+{
+	struct mvcc_key k;
+	const int err = mvcc_load_numbers(m, key_of(&k, MVCC_UPLOAD, u), (u64 *)&u->stored, 2);
+
+	if (u->stored.len > PBFT_MVCC_REQUEST_MAX)
+		return mvcc_damaged(m);
+	return err == -ENOENT ? 0 : err;
+}
+
+static int erase(struct mvcc *m, struct upload *u)
+{
+	struct mvcc_key k;
+	int err = mvcc_erase(m, key_of(&k, MVCC_UPLOAD, u));
+
+	for (u32 at = 0; !err && at < u->stored.len; at += MVCC_PIECE)
+		err = mvcc_erase(m, piece_key(&k, u, at));
+	u->stored.len = 0;
+	return err;
+}
+
+int mvcc_op_upload(struct mvcc *m, struct mvcc_reader *r)
+{
+	struct upload u = { .client = m->op->client, .slot = mvcc_get(r, 1) };
+	const u32 offset = mvcc_get(r, 4);
+	const struct pbft_slice piece = mvcc_get_string(r);
+	struct mvcc_key k;
+	int ret;
+
+	if (!mvcc_get_done(r) || u.slot >= MVCC_UPLOADS || offset % MVCC_PIECE || !piece.len ||
+	    piece.len > MVCC_PIECE)
+		return PBFT_MVCC_MALFORMED;
+	if (offset + piece.len > PBFT_MVCC_REQUEST_MAX)
+		return PBFT_MVCC_TOO_LARGE;
+	ret = load(m, &u) ?: offset ? 0 : erase(m, &u);
+	if (ret || offset != u.stored.len)
+		return ret ?: MVCC_NO_UPLOAD;
+	ret = mvcc_check_space(m, piece.len);
+	if (ret)
+		return erase(m, &u) ?: ret;
+	u.stored.deadline = m->meta.clock + UPLOAD_TTL;
+	u.stored.len += piece.len;
+	return mvcc_store(m, piece_key(&k, &u, offset), piece.data, piece.len) ?:
+	       mvcc_store_numbers(m, key_of(&k, MVCC_UPLOAD, &u), (u64 *)&u.stored, 2);
+}
+
+static int assemble(struct mvcc *m, const struct upload *u, u8 *out)
+{
+	struct mvcc_key k;
+	MDB_val v;
+
+	for (u32 at = 0; at < u->stored.len; at += MVCC_PIECE) {
+		const int err = mvcc_load(m, piece_key(&k, u, at), &v);
+
+		if (err && err != -ENOENT)
+			return err;
+		if (err || v.mv_size != min_t(u32, u->stored.len - at, MVCC_PIECE))
+			return mvcc_damaged(m);
+		memcpy(out + at, v.mv_data, v.mv_size);
+	}
+	return 0;
+}
+
+int mvcc_op_commit(struct mvcc *m, struct mvcc_reader *r)
+{
+	struct upload u = { .client = m->op->client, .slot = mvcc_get(r, 1) };
+	const u32 len = mvcc_get(r, 4);
+	u8 *request;
+	int ret;
+
+	if (!mvcc_get_done(r) || u.slot >= MVCC_UPLOADS || !len)
+		return PBFT_MVCC_MALFORMED;
+	ret = load(m, &u);
+	if (ret || len != u.stored.len)
+		return ret ?: MVCC_NO_UPLOAD;
+	/* The upload is kept, so that the client need only repeat this operation. */
+	if (mvcc_batch_is_full(m))
+		return MVCC_BUSY;
+	request = malloc(len);
+	if (!request) {
+		snprintf(m->op->st->err, sizeof(m->op->st->err), "out of memory for a large request");
+		return -ENOMEM;
+	}
+	ret = assemble(m, &u, request) ?: erase(m, &u) ?:
+	      mvcc_op_requests(m, &(struct mvcc_reader){ request, len, false });
+	m->op->st->batch_work += len / 64;
+	free(request);
+	return ret;
+}
+
+int mvcc_expire_uploads(struct mvcc *m)
+{
+	struct upload due[EXPIRE_MAX];
+	struct pbft_pairs pairs;
+	struct mvcc_key k;
+	MDB_val key, value;
+	u32 count = 0;
+	int ret = mvcc_scan(m, &pairs, mvcc_key(&k, MVCC_UPLOAD), 1);
+
+	if (ret)
+		return ret;
+	while (count < EXPIRE_MAX && (ret = pbft_pairs_next(&pairs, &key, &value)) > 0) {
+		struct mvcc_reader r = { value.mv_data, value.mv_size, false };
+
+		if (mvcc_get(&r, 8) <= m->meta.clock)
+			due[count++] = (struct upload){
+				.client = mvcc_number_at(&key, 1, 4), .slot = mvcc_number_at(&key, 5, 1),
+			};
+	}
+	pbft_pairs_end(&pairs);
+	for (u32 i = 0; ret >= 0 && i < count; i++)
+		ret = load(m, &due[i]) ?: erase(m, &due[i]);
+	return min(ret, 0);
+}
