@@ -1,0 +1,17 @@
+# SPDX-License-Identifier: GPL-2.0
+# Tests of the service mvcc and its client, in one process and in virtual time.
+
+mvcc-tests := model limits leases polls
+mvcc-direct-src = selftests/mvcc/direct.c selftests/unit/kvstore.c userspace/pbftd/app/ticker.c \
+	$(pbftd-store-src) $(libpbft-client-src)
+mvcc-direct-lib = $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=clock_gettime \
+	-Wl,--wrap=pbft_client_submit,--wrap=pbft_client_read,--wrap=pbft_client_long_poll \
+	-Wl,--wrap=pbft_client_poll,--wrap=pbft_client_deadline
+
+define mvcc-test
+progs += unit-mvcc-$(1)
+unit-mvcc-$(1)-src = selftests/mvcc/test-$(1).c $(if $(filter model,$(1)),selftests/mvcc/model.c) \
+	$$(mvcc-direct-src)
+unit-mvcc-$(1)-lib = $$(mvcc-direct-lib)
+endef
+$(foreach t,$(mvcc-tests),$(eval $(call mvcc-test,$(t))))

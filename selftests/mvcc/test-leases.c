@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Leases never expire early, whatever a Byzantine voter and the order of the log do. And locks. */
+#include <stdlib.h>
+
+#include "../unit/tap.h"
+#include "direct.h"
+#include "pbftd/app/ticker.h"
+
+#define MS	NSEC_PER_MSEC
+#define SEC	NSEC_PER_SEC
+#define OTHER	101
+
+static bool exists(s64 lease)
+{
+	return !CALL(PBFT_MVCC_LEASE, .lease = lease) && direct_response->ttl >= 0;
+}
+
+/* Return how long the lease lives from now on. */
+static u64 lifetime(s64 lease, u64 most)
+{
+	const u64 start = direct.now;
+
+	while (direct.now - start < most && exists(lease))
+		direct_run(20 * MS);
+	return direct.now - start;
+}
+
+static void expiry(void)
+{
+	u64 lived;
+	s64 id;
+
+	direct_open(1u << 30);
+	ok(!mvcc_needs_ticks(direct.st), "an empty store needs no ticks");
+	ok(!CALL(PBFT_MVCC_GRANT, .ttl = -5) && direct_response->ttl == PBFT_MVCC_TTL_MIN &&
+	   direct_response->lease > 0, "a grant chooses the id, and raises a short TTL");
+	ok(CALL(PBFT_MVCC_GRANT, .ttl = PBFT_MVCC_TTL_MAX + 1) == PBFT_MVCC_LEASE_TTL,
+	   "a TTL above the limit is refused");
+	CALL(PBFT_MVCC_GRANT, .ttl = 30);
+	id = direct_response->lease;
+	PUT("b", "", .lease = id);
+	PUT("a", "", .lease = id);
+	direct.agreed += 3600 * SEC;
+	lived = lifetime(id, 60 * SEC);
+	ok(lived >= 30 * SEC - MS && lived < 31 * SEC,
+	   "a lease of 30 s expires after %llu ms, whatever the agreed time",
+	   (unsigned long long)(lived / MS));
+	ok(!GET("a", .end = TEXT("c")) && !direct_response->count && direct_response->revision == 4,
+	   "its keys go in one revision");
+	ok(CALL(PBFT_MVCC_RENEW, .lease = id) == PBFT_MVCC_LEASE_NOT_FOUND && !mvcc_needs_ticks(direct.st),
+	   "it cannot be renewed, and the ticks stop");
+
+	direct_run(3600 * SEC);
+	CALL(PBFT_MVCC_GRANT, .lease = 1, .ttl = 5);
+	direct_run(3 * SEC);
+	CALL(PBFT_MVCC_RENEW, .lease = 1);
+	lived = lifetime(1, 60 * SEC);
+	ok(lived >= 5 * SEC - MS && lived < 6 * SEC, "after an idle hour, a renewal starts the TTL anew");
+
+	for (id = 1; id <= 9000; id++)
+		CALL(PBFT_MVCC_GRANT, .lease = id, .ttl = 10);
+	ok(!CALL(PBFT_MVCC_LEASES) && direct_response->n_leases == 9000 &&
+	   direct_response->leases[8999] == 9000, "more leases than one result holds are listed");
+	direct_run(13 * SEC);
+	ok(!direct_records(MVCC_LEASE) && !direct_records(MVCC_DEADLINE), "and all of them expire");
+	direct_close();
+}
+
+static void byzantine_voters(void)
+{
+	u64 clock = 0;
+
+	direct_open(1u << 30);
+	direct.ticking = false;
+	for (u32 i = 0; i < 100; i++)
+		clock = direct_tick(3, U64_MAX);
+	ok(!clock, "one voter cannot move the clock");
+	for (u32 i = 0; i < 100; i++)
+		clock = direct_tick(2, U64_MAX);
+	ok(clock == PBFT_TICK_LEAD, "what it has claimed does not help a later Byzantine voter further");
+	direct.st->opts.epoch++;
+	ok(direct_tick(3, U64_MAX) == clock, "claims of the previous epoch do not count");
+	direct.st->opts.epoch--;
+	ok(direct_execute(OTHER, "\0pbfttk\1\xff\xff\xff\xff\0\0\0\0", 16).left == 1,
+	   "a client cannot tick");
+	direct_close();
+}
+
+/* ---- a hostile log ------------------------------------------------------------------------- */
+
+/* A correct voter, whose tick and its result take any time. */
+struct voter {
+	struct pbft_ticker ticker;
+	enum { IDLE, SENT, EXECUTED } state;
+	u64 time, at;
+};
+
+static u64 random_delay(u32 style)
+{
+	return (style == 0 ? 0 : style == 1 || random_below(10) ? random_below(300) :
+			     random_below(2900)) * MS;
+}
+
+static void step_voter(struct voter *v, u32 id, u32 style)
+{
+	if (direct.now < v->at)
+		return;
+	if (v->state == IDLE)
+		v->time = pbft_ticker_send(&v->ticker, direct.now);
+	else if (v->state == SENT)
+		v->time = direct_tick(id, v->time);
+	else
+		pbft_ticker_answered(&v->ticker, direct.now, v->time);
+	v->state = (v->state + 1) % 3;
+	v->at = direct.now + (v->state == IDLE ? random_below(PBFT_TICK_PERIOD) : random_delay(style));
+}
+
+static bool lease_op(u8 opcode)
+{
+	const u8 op[18] = { MVCC_MAGIC, opcode, 1, [10] = 2 };
+
+	return !direct_execute(OTHER, op, opcode == PBFT_MVCC_GRANT ? 18 : 10).p[1];
+}
+
+/* Return by how much the lease has outlived the TTL since its last renewal; negative if early. */
+static s64 hostile_run(u32 style)
+{
+	const u64 renew_until = direct.now + random_below(5 * SEC);
+	struct voter voter[3] = { 0 };
+	u64 renewed = direct.now;
+
+	lease_op(PBFT_MVCC_GRANT);
+	for (u32 i = 0; i < ARRAY_SIZE(voter); i++)
+		pbft_ticker_begin(&voter[i].ticker, direct.now, DIRECT_TIMEOUT, false);
+	while (direct_records(MVCC_LEASE)) {
+		direct.now += random_below(40 * MS);
+		direct.agreed += random_below(60 * SEC);
+		/* The whole cluster may pause, which the voters notice only from their ticks. */
+		if (style == 2 && !random_below(200))
+			direct.now += random_below(10 * SEC);
+		if (direct.now < renew_until && !random_below(10) && lease_op(PBFT_MVCC_RENEW))
+			renewed = direct.now;
+		for (u32 i = 0; i < ARRAY_SIZE(voter); i++)
+			step_voter(&voter[i], i, style);
+		if (!random_below(3))
+			direct_tick(3, U64_MAX);
+	}
+	return direct.now - renewed - 2 * SEC;
+}
+
+static void never_early(void)
+{
+	s64 least = S64_MAX;
+
+	direct_open(1u << 30);
+	direct.ticking = false;
+	for (u32 i = 0; i < 240; i++) {
+		const s64 late = hostile_run(i % 3);
+
+		least = min(least, late);
+	}
+	ok(least >= 0, "no lease expires early under hostile delays: the closest is %lld ms late",
+	   (long long)least / 1000000);
+	direct_close();
+}
+
+static void estimates(void)
+{
+	struct pbft_ticker t;
+
+	pbft_ticker_begin(&t, SEC, DIRECT_TIMEOUT, false);
+	pbft_ticker_send(&t, SEC);
+	pbft_ticker_answered(&t, SEC, 5000);
+	ok(pbft_ticker_send(&t, SEC + 250 * MS) == 5250, "an estimate follows the real time");
+	pbft_ticker_answered(&t, 3 * SEC, 5600);
+	ok(pbft_ticker_send(&t, 3 * SEC) == 5000 + PBFT_TICK_LEAD,
+	   "time that has passed before the clock was seen does not count beyond the lead");
+	pbft_ticker_answered(&t, 3600 * SEC, 5600);
+	ok(pbft_ticker_send(&t, 3609 * SEC) == 5600,
+	   "after an outage it stands until clients have retransmitted their renewals");
+	pbft_ticker_answered(&t, 3609 * SEC, 5600);
+	ok(pbft_ticker_send(&t, 3610 * SEC + 100 * MS) == 5700, "and then goes on");
+	pbft_ticker_begin(&t, SEC, DIRECT_TIMEOUT, true);
+	ok(!pbft_ticker_send(&t, 10 * SEC), "it also stands after a restart with leases");
+}
+
+/* ---- locks ------------------------------------------------------------------------------- */
+
+struct contender {
+	struct pbft_mvcc_lock *lock;
+	s64 token;
+	int err;
+};
+
+static void lock_changed(void *arg, int err, s64 token)
+{
+	struct contender *c = arg;
+
+	c->token = err ? 0 : token;
+	c->err = err;
+}
+
+static void keep_response(void *arg, int err, struct pbft_mvcc_response *res)
+{
+	pbft_mvcc_response_free(direct_response);
+	direct_response = res;
+}
+
+static void contend(struct contender *c, const char *value)
+{
+	*c = (struct contender){ 0 };
+	pbft_mvcc_lock_open(&c->lock, direct.m, TEXT("job"), TEXT(value), 3, lock_changed, c);
+	direct_run(10 * MS);
+}
+
+static void release(struct contender *c)
+{
+	pbft_mvcc_lock_close(c->lock, 0, keep_response, NULL);
+	direct_run(10 * MS);
+}
+
+static void locks(void)
+{
+	struct contender a, b, c, d;
+	s64 first;
+
+	direct_open(1u << 30);
+	contend(&a, "a");
+	contend(&b, "b");
+	contend(&c, "c");
+	contend(&d, "d");
+	direct_run(20 * SEC);
+	first = a.token;
+	ok(first && !b.token && !c.token && !a.err, "the first contender holds the lock beyond its TTL");
+	pbft_mvcc_lock_holder(direct.m, TEXT("job"), 0, keep_response, NULL);
+	direct_run(10 * MS);
+	ok(direct_response->n_kvs == 1 && direct_response->kvs->create_revision == first &&
+	   !strcmp(direct_response->kvs->value.data, "a"), "others can find its value and token");
+	release(&b);
+	ok(!c.token, "a contender that gives up does not pass the lock on");
+	release(&a);
+	ok(c.token > first && !d.token, "a release passes it to the next, with a larger token");
+	CALL(PBFT_MVCC_REVOKE, .lease = pbft_mvcc_lock_lease(c.lock));
+	direct_run(10 * MS);
+	ok(c.err == PBFT_MVCC_KEY_NOT_FOUND && d.token, "a holder learns that its lease was revoked");
+	direct.now += 3 * SEC;
+	direct_run(10 * MS);
+	ok(d.err == -ETIMEDOUT, "a holder that could not renew in time gives the lock up");
+	release(&c);
+	release(&d);
+	ok(!direct_records(MVCC_LEASE), "no lease is left");
+	direct_close();
+}
+
+int main(void)
+{
+	seed_random();
+	expiry();
+	byzantine_voters();
+	never_early();
+	estimates();
+	locks();
+	return done_testing();
+}

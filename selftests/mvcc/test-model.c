@@ -1,0 +1,341 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Random requests, watches and compactions go through the client library to the service, and every
+ * response and event is compared with the reference model. STEPS sets the length of a run.
+ */
+#include <stdlib.h>
+
+#include "../unit/tap.h"
+#include "model.h"
+
+#define GROUP	6	/* requests that are outstanding together, and so packed */
+#define WATCHES	10
+
+static struct model model;
+static u8 bytes[2 * PBFT_MVCC_VALUE_MAX];	/* values are slices of these */
+static struct pbft_mvcc_request requests[4096];
+static struct pbft_mvcc_compare compares[4096];
+static u32 n_requests, n_compares;
+
+static bool one_in(u32 n)
+{
+	return !random_below(n);
+}
+
+/* ---- random requests ------------------------------------------------------------------- */
+
+static struct pbft_slice random_key(void)
+{
+	return model_keys[random_below(MODEL_KEYS)];
+}
+
+static struct pbft_slice random_end(void)
+{
+	return one_in(2) ? (struct pbft_slice){ 0 } : random_key();
+}
+
+static struct pbft_slice random_value(bool large)
+{
+	const size_t len = !large || !one_in(4) ? random_below(3) * random_below(one_in(8) ? 300 : 3) :
+			   one_in(2) ? MVCC_PIECE * (1 + random_below(2)) - 1 + random_below(3) :
+			   random_below(one_in(4) ? 150000 : 30000);
+
+	return (struct pbft_slice){ bytes + random_below(2), len };
+}
+
+static s64 random_revision(void)
+{
+	return max_t(s64, 1, one_in(2) ? model.revision + 1 - random_below(8) :
+		     model.compacted - 1 + random_below(model.revision - model.compacted + 2));
+}
+
+static void random_range(struct pbft_mvcc_request *rq)
+{
+	rq->flags = (one_in(5) ? PBFT_MVCC_KEYS_ONLY : 0) | (one_in(9) ? PBFT_MVCC_COUNT_ONLY : 0) |
+		    (one_in(5) ? PBFT_MVCC_DESCEND : 0);
+	rq->revision = one_in(2) ? random_revision() : 0;
+	rq->limit = one_in(2) ? random_below(6) : 0;
+	rq->sort = one_in(3) ? random_below(PBFT_MVCC_VALUE + 1) : 0;
+	rq->min_mod_revision = one_in(12) ? random_revision() : 0;
+	rq->max_mod_revision = one_in(12) ? random_revision() : 0;
+	rq->min_create_revision = one_in(12) ? random_revision() : 0;
+	rq->max_create_revision = one_in(12) ? random_revision() : 0;
+}
+
+static void random_compare(struct pbft_mvcc_compare *c)
+{
+	const struct pbft_slice key = random_key();
+	const struct pbft_mvcc_kv kv = model_version(&model, key, model.count);
+	const s64 near[] = { 0, kv.version, kv.create_revision, kv.mod_revision, 0, kv.lease };
+
+	*c = (struct pbft_mvcc_compare){
+		.field = 1 + random_below(PBFT_MVCC_LEASE_ID), .relation = one_in(2) ? 0 : random_below(4),
+		.key = key, .end = one_in(4) ? random_key() : (struct pbft_slice){ 0 },
+	};
+	c->number = near[c->field] + (one_in(3) ? (s64)random_below(3) - 1 : 0);
+	if (c->field == PBFT_MVCC_VALUE)
+		c->value = kv.value.len < 100 && !one_in(3) ? kv.value : random_value(false);
+}
+
+static void random_request(struct pbft_mvcc_request *rq, u32 depth, bool large);
+
+static struct pbft_mvcc_request *random_branch(size_t *count, u32 depth, bool large)
+{
+	struct pbft_mvcc_request *branch = &requests[n_requests];
+
+	*count = random_below(4);
+	n_requests += *count;
+	for (size_t i = 0; i < *count; i++)
+		random_request(&branch[i], depth, large);
+	return branch;
+}
+
+static void random_request(struct pbft_mvcc_request *rq, u32 depth, bool large)
+{
+	const u32 dice = random_below(depth < 3 ? 20 : 15);
+
+	if (dice < 5) {
+		*rq = (struct pbft_mvcc_request){ PBFT_MVCC_RANGE, .key = random_key(), random_end() };
+		random_range(rq);
+	} else if (dice < 13) {
+		*rq = (struct pbft_mvcc_request){
+			PBFT_MVCC_PUT, (one_in(2) ? PBFT_MVCC_PREV_KV : 0) |
+				       (one_in(12) ? PBFT_MVCC_IGNORE_VALUE : 0) |
+				       (one_in(12) ? PBFT_MVCC_IGNORE_LEASE : 0),
+			/* One key is hot, so that its chain of versions gets long. */
+			.key = one_in(4) ? model_keys[2] : random_key(), .value = random_value(large),
+			.lease = one_in(4) ? 1 + random_below(MODEL_LEASES) : 0,
+		};
+	} else if (dice < 15) {
+		*rq = (struct pbft_mvcc_request){
+			PBFT_MVCC_DELETE, one_in(2) ? PBFT_MVCC_PREV_KV : 0, .key = random_key(),
+			.end = one_in(4) ? random_key() : (struct pbft_slice){ 0 },
+		};
+	} else {
+		*rq = (struct pbft_mvcc_request){
+			PBFT_MVCC_TXN, .compares = &compares[n_compares], .n_compares = random_below(3),
+		};
+		for (size_t i = 0; i < rq->n_compares; i++)
+			random_compare(&compares[n_compares++]);
+		rq->success = random_branch(&rq->n_success, depth + 1, large);
+		rq->failure = random_branch(&rq->n_failure, depth + 1, large);
+	}
+}
+
+static void random_admin_request(struct pbft_mvcc_request *rq)
+{
+	if (one_in(3))
+		*rq = (struct pbft_mvcc_request){ PBFT_MVCC_COMPACT, .revision = random_revision() };
+	else if (one_in(3))
+		*rq = (struct pbft_mvcc_request){
+			PBFT_MVCC_REVOKE, .lease = 1 + random_below(MODEL_LEASES),
+		};
+	else
+		*rq = (struct pbft_mvcc_request){
+			PBFT_MVCC_GRANT, .lease = 1 + random_below(MODEL_LEASES), .ttl = 1000000,
+		};
+}
+
+struct outcome {
+	bool done;
+	int err;
+	struct pbft_mvcc_response *res;
+};
+
+static void keep(void *arg, int err, struct pbft_mvcc_response *res)
+{
+	*(struct outcome *)arg = (struct outcome){ true, err, res };
+}
+
+/* A group has only writes or only reads, because those keep their order. */
+static void run_group(void)
+{
+	const u32 count = one_in(2) ? 1 : 1 + random_below(GROUP);
+	struct pbft_mvcc_request rq[GROUP];
+	struct outcome o[GROUP] = { 0 };
+
+	n_requests = 0;
+	n_compares = 0;
+	for (u32 i = 0; i < count; i++) {
+		do
+			random_request(&rq[i], 0, count == 1);
+		while (model_writes(&rq[i]) != model_writes(&rq[0]));
+		if (count == 1 && one_in(8))
+			random_admin_request(&rq[i]);
+		o[i].err = pbft_mvcc_submit(direct.m, &rq[i], 0, keep, &o[i]);
+		o[i].done = o[i].err;
+	}
+	for (u32 i = 0; i < count; i++) {
+		while (!o[i].done)
+			pbft_mvcc_poll(direct.m, U64_MAX);
+		model_check(&model, &rq[i], o[i].err, o[i].res);
+		pbft_mvcc_response_free(o[i].res);
+	}
+}
+
+/* ---- watches ----------------------------------------------------------------------------- */
+
+/* Events can arrive before the model has them, so they are kept as checksums and compared later. */
+static struct watcher {
+	struct pbft_mvcc_watch *w;
+	struct mvcc_range range;
+	u32 flags;
+	s64 next;		/* the first revision that is not compared yet; 0: not created */
+	s64 start, reached, compacted;
+	u64 sum;
+	bool paused, ended;
+} watchers[WATCHES];
+
+static u64 events_compared, watches_compacted;
+
+static u64 add_version(u64 sum, const struct pbft_mvcc_kv *kv)
+{
+	const u64 numbers[] = {
+		kv->create_revision, kv->mod_revision, kv->version, kv->lease, kv->key.len, kv->value.len,
+	};
+
+	for (u32 i = 0; i < ARRAY_SIZE(numbers); i++)
+		sum = sum * 1000003 + numbers[i];
+	for (size_t i = 0; i < kv->key.len; i++)
+		sum = sum * 1000003 + ((const u8 *)kv->key.data)[i];
+	for (size_t i = 0; i < kv->value.len; i += 1 + i / 64)
+		sum = sum * 1000003 + ((const u8 *)kv->value.data)[i];
+	return sum;
+}
+
+static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
+{
+	struct watcher *w = arg;
+
+	if (w->ended || (err && err != PBFT_MVCC_COMPACTED) || (w->paused && u->n_events))
+		model.wrong = "a callback of a watch";
+	w->ended = err;
+	w->compacted = u->compacted;
+	if (u->created)
+		w->next = w->start ?: u->revision + 1;
+	for (size_t i = 0; i < u->n_events; i++)
+		w->sum = add_version(add_version(w->sum, &u->events[i].kv), &u->events[i].prev);
+}
+
+static void compare_events(struct watcher *w)
+{
+	const s64 reached = pbft_mvcc_watch_revision(w->w);
+	u64 sum = 0;
+
+	for (u32 i = 0; w->next && i < model.count; i++) {
+		const struct pbft_mvcc_kv *e = &model.event[i];
+		struct pbft_mvcc_kv prev = { 0 };
+
+		if (e->mod_revision < w->next || e->mod_revision > reached ||
+		    !mvcc_contains(&w->range, e->key))
+			continue;
+		if (w->flags)
+			prev = model_version(&model, e->key, i);
+		sum = add_version(add_version(sum, e), &prev);
+		events_compared++;
+	}
+	if (sum != w->sum)
+		model.wrong = "the events of a watch";
+	if (w->ended && (reached + 1 >= model.compacted || w->compacted <= reached + 1))
+		model.wrong = "a watch has ended although its events are there";
+	watches_compacted += w->ended;
+	w->sum = 0;
+	w->next = w->next ? reached + 1 : 0;
+}
+
+static void change_watch(struct watcher *w)
+{
+	if (w->w)
+		compare_events(w);
+	if (w->w && !w->ended && !one_in(3)) {
+		w->paused = one_in(3);
+		pbft_mvcc_watch_pause(w->w, w->paused);
+		return;
+	}
+	pbft_mvcc_watch_close(w->w);
+	*w = (struct watcher){
+		.range = { random_key(), random_end() }, .flags = one_in(2) ? PBFT_MVCC_PREV_KV : 0,
+		.start = one_in(3) ? 0 : random_revision() + one_in(4) * random_below(20),
+	};
+	if (pbft_mvcc_watch_open(&w->w, direct.m, w->range.key, w->range.end, w->start, w->flags,
+				 updated, w))
+		model.wrong = "a watch cannot be opened";
+}
+
+/* Every watch that has not ended must reach the current revision by itself. */
+static void finish_watches(void)
+{
+	for (struct watcher *w = watchers; w < watchers + WATCHES; w++) {
+		w->paused = false;
+		pbft_mvcc_watch_pause(w->w, false);
+	}
+	direct_run(3 * DIRECT_TIMEOUT);
+	for (struct watcher *w = watchers; w < watchers + WATCHES; w++) {
+		compare_events(w);
+		if (!w->ended && pbft_mvcc_watch_revision(w->w) < model.revision)
+			model.wrong = "a watch stays behind";
+		pbft_mvcc_watch_close(w->w);
+		w->w = NULL;
+	}
+}
+
+/* ---- runs ---------------------------------------------------------------------------------- */
+
+/* After a compaction at the head, only the current versions and the last revision may remain. */
+static void check_purged(void)
+{
+	u32 keys = 0, leased = 0, last = 0;
+
+	PUT("b", "the last revision has one event");
+	model_check(&model, &(struct pbft_mvcc_request){ PBFT_MVCC_PUT, .key = TEXT("b"),
+							 .value = TEXT("") }, 0, direct_response);
+	last = model_version(&model, TEXT("b"), model.count).version > 1;
+	CALL(PBFT_MVCC_COMPACT, .revision = model.revision);
+	direct_run(40 * NSEC_PER_SEC);
+	for (u32 i = 0; i < MODEL_KEYS; i++) {
+		keys += model_version(&model, model_keys[i], model.count).version > 0;
+		leased += model_version(&model, model_keys[i], model.count).lease > 0;
+	}
+	ok(direct_records(MVCC_HEAD) == keys && direct_records(MVCC_EVENT) == keys + last &&
+	   direct_records(MVCC_ATTACHED) == leased && direct_records(MVCC_VALUE_PIECE) <= 2 * (keys + 1) &&
+	   !direct_records(MVCC_UPLOAD) && !direct_records(MVCC_UPLOAD_PIECE),
+	   "  compaction leaves only the %u current keys", keys);
+	ok(!pbft_store_verify(direct.st), "  and the database is consistent");
+}
+
+static void run(const char *name, bool order_reads, u32 steps)
+{
+	direct_open(1ull << 32);
+	direct.order_reads = order_reads;
+	model_init(&model);
+	events_compared = 0;
+	for (u32 i = 0; i < WATCHES; i++)
+		change_watch(&watchers[i]);
+	for (u32 i = 0; i < steps && !model.wrong; i++) {
+		run_group();
+		if (one_in(6))
+			change_watch(&watchers[random_below(WATCHES)]);
+		if (one_in(40))
+			direct_run(random_below(one_in(4) ? 12 * NSEC_PER_SEC : NSEC_PER_SEC));
+	}
+	finish_watches();
+	ok(!model.wrong && events_compared, "%s: %lld revisions and %llu events equal the model", name,
+	   (long long)model.revision, (unsigned long long)events_compared);
+	if (model.wrong)
+		diag("wrong: %s", model.wrong);
+	check_purged();
+	direct_close();
+}
+
+int main(void)
+{
+	const u32 steps = atoi(getenv("STEPS") ?: "0") ?: 2500;
+
+	seed_random();
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		bytes[i] = random_below(256);
+	run("reads are not ordered", false, steps);
+	run("reads are ordered", true, steps / 3);
+	diag("%llu watches were ended by compaction", (unsigned long long)watches_compacted);
+	return done_testing();
+}

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What the polls of watches cost, that replicas agree on them, and where a history ends. */
+#include <stdlib.h>
+
+#include "../unit/tap.h"
+#include "direct.h"
+
+#define MS	NSEC_PER_MSEC
+#define SEC	NSEC_PER_SEC
+
+struct watcher {
+	struct pbft_mvcc_watch *w;
+	u32 events, updates;
+	s64 last, compacted;
+	int err;
+};
+
+static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
+{
+	struct watcher *w = arg;
+
+	w->err = err;
+	w->compacted = u->compacted;
+	w->events += u->n_events;
+	w->updates += !u->created;
+	if (u->n_events)
+		w->last = u->events[u->n_events - 1].kv.mod_revision;
+}
+
+static void watch(struct watcher *w, const char *key, const char *end, s64 start)
+{
+	*w = (struct watcher){ 0 };
+	pbft_mvcc_watch_open(&w->w, direct.m, TEXT(key), TEXT(end), start, 0, updated, w);
+	direct_run(5 * MS);
+}
+
+static s64 put_many(const char *key, u32 count)
+{
+	while (count--)
+		PUT(key, "value");
+	return direct_response->revision;
+}
+
+static void costs(void)
+{
+	static struct watcher many[200];
+	struct watcher w;
+	char key[16];
+	u64 reads;
+	s64 head;
+
+	direct_open(1u << 30);
+	watch(&w, "quiet", "", 0);
+	direct_run(10 * SEC);
+	ok(!direct.ordered && direct.reads <= 22, "an idle watch polls twice a second, outside the log");
+	reads = direct.reads;
+	head = put_many("other", 3000);
+	ok(direct.reads - reads <= 2 + 3000 / 2000, "writes of other keys do not wake it");
+	direct_run(2 * DIRECT_TIMEOUT);
+	ok(pbft_mvcc_watch_revision(w.w) == head && !w.updates, "it still advances past them");
+	head = put_many("other", 1);
+	pbft_mvcc_watch_sync(w.w, head);
+	direct_run(5 * MS);
+	ok(pbft_mvcc_watch_revision(w.w) == head && w.updates == 1, "and at once when it is asked to");
+	put_many("quiet", 1);
+	direct_run(MS);
+	ok(w.events == 1, "a write of its key wakes it at once");
+
+	for (u32 i = 0; i < ARRAY_SIZE(many); i++) {
+		sprintf(key, "k%03u", i);
+		watch(&many[i], key, "", 0);
+		put_many(key, 1);
+		direct_run(MS);
+		w.err |= many[i].events != 1;
+	}
+	ok(!w.err, "a new watch never waits for the poll of an earlier one");
+	direct_run(2 * SEC);
+	reads = direct.reads;
+	direct_run(10 * SEC);
+	ok(direct.reads - reads <= 22, "200 watches share one poll");
+	for (u32 i = 0; i < ARRAY_SIZE(many); i++)
+		pbft_mvcc_watch_close(many[i].w);
+
+	direct.order_reads = true;
+	reads = direct.ordered;
+	direct_run(10 * SEC);
+	ok(direct.ordered - reads <= 50, "polls that have to be ordered slow down to four a second");
+	pbft_mvcc_watch_close(w.w);
+	direct_close();
+}
+
+/* ---- agreement ---------------------------------------------------------------------------- */
+
+struct answer {
+	u8 bytes[PBFT_OP_MAX];
+	u32 len;		/* 0: the replica has none */
+	bool waits, timeless;
+};
+
+static void poll_once(struct answer *a, s64 after, u64 batch, const char *key)
+{
+	u8 op[128] = { MVCC_MAGIC, MVCC_OP_EVENTS, 0 };
+	struct pbft_kv_writer w = { op, sizeof(op), 3 };
+	struct pbft_result res = { 0 };
+	u64 since = 0;
+
+	mvcc_put_pos(&w, (struct mvcc_pos){ after + 1, 0 });
+	mvcc_put(&w, after, 8);
+	mvcc_put(&w, batch, 8);
+	mvcc_put_range(&w, TEXT(key), TEXT(""));
+	if (pbft_store_read(direct.st, &(struct pbft_read){ 100, false, 1, 1, op, w.len }, &res, &since))
+		memcpy(a->bytes, res.data, res.len);
+	a->len = res.len;
+	a->waits = direct.waiters.wanted.kind != PBFT_WAIT_NONE;
+	a->timeless = !since && !pbft_recent_topics(direct.st);
+	direct.waiters.wanted.kind = PBFT_WAIT_NONE;
+}
+
+/* One store at successive batches stands for replicas that are at different ones. */
+static bool stays(s64 after, u64 batch, const char *key, const char *written, bool waits)
+{
+	static struct answer first, later;
+
+	poll_once(&first, after, batch, key);
+	for (u32 i = 0; i < 200; i++) {
+		put_many(written, 1);
+		poll_once(&later, after, batch, key);
+		if (!later.len || later.len != first.len || memcmp(later.bytes, first.bytes, first.len) ||
+		    later.waits != waits || !later.timeless)
+			return false;
+	}
+	return true;
+}
+
+static void agreement(void)
+{
+	static struct answer a;
+	s64 after;
+	u64 batch;
+
+	direct_open(1u << 30);
+	after = put_many("a", 5);
+	batch = direct.st->head.seq;
+	put_many("a", 3);
+	ok(stays(after, batch, "a", "a", false),
+	   "replicas at different batches return the same page for the next event");
+	after = put_many("a", 1);
+	put_many("a", 10);
+	batch = direct.st->head.seq;
+	ok(stays(after, batch, "a", "a", false), "and for a client that is behind");
+	poll_once(&a, after, batch, "a");
+	ok(mvcc_get(&(struct mvcc_reader){ a.bytes + 2, 8, false }, 8) == (u64)after + 11,
+	   "which gets all that it knows to be committed");
+	after = put_many("a", 1);
+	put_many("a", 10);
+	ok(stays(after, direct.st->head.seq, "b", "a", true), "they also agree on an empty page");
+	poll_once(&a, after, direct.st->head.seq + 1, "a");
+	ok(!a.len && a.waits, "a replica that is behind the client's batch waits");
+	poll_once(&a, after + 1000, 0, "a");
+	ok(!a.len && a.waits, "and so does one that is behind its revision");
+	direct_close();
+}
+
+/* ---- the end of the history ----------------------------------------------------------------- */
+
+static void compaction(void)
+{
+	struct watcher slow, late, at;
+	s64 head;
+
+	direct_open(1u << 30);
+	watch(&slow, "a", "", 0);
+	watch(&late, "a", "", 0);
+	pbft_mvcc_watch_pause(slow.w, true);
+	pbft_mvcc_watch_pause(late.w, true);
+	put_many("a", 5);
+	CALL(PBFT_MVCC_DELETE, .key = TEXT("a"));
+	head = direct_response->revision;
+	CALL(PBFT_MVCC_COMPACT, .revision = head);
+	ok(GET("a", .revision = head - 1) == PBFT_MVCC_COMPACTED, "compaction refuses new reads at once");
+	watch(&at, "a", "", head - 1);
+	ok(at.err == PBFT_MVCC_COMPACTED && at.compacted == head && !at.events, "and new watches");
+	pbft_mvcc_watch_close(at.w);
+	direct_run(8 * SEC);
+	pbft_mvcc_watch_pause(slow.w, false);
+	direct_run(5 * MS);
+	ok(!slow.err && slow.events == 6, "a watch in progress has 10 s to catch up");
+	direct_run(5 * SEC);
+	pbft_mvcc_watch_pause(late.w, false);
+	direct_run(5 * MS);
+	ok(late.err == PBFT_MVCC_COMPACTED && late.compacted == head && !late.events && !slow.err,
+	   "after that it ends, without a gap");
+	watch(&at, "a", "", head);
+	ok(!at.err && at.events == 1, "a deletion at the compacted revision can be watched");
+	pbft_mvcc_watch_close(at.w);
+	pbft_mvcc_watch_close(slow.w);
+	pbft_mvcc_watch_close(late.w);
+	direct_close();
+}
+
+static bool start_is_refused(s64 start)
+{
+	struct watcher w;
+
+	watch(&w, "a", "", start);
+	pbft_mvcc_watch_close(w.w);
+	return w.err == PBFT_MVCC_COMPACTED && !w.events;
+}
+
+static void restore(void)
+{
+	struct watcher w;
+	s64 saved, next;
+
+	direct_open(1u << 30);
+	saved = put_many("a", 5);
+	direct_restore();
+	ok(!GET("a", .revision = 3) && direct_response->revision == saved &&
+	   direct_response->kvs->version == 2, "a restored store has its revisions");
+	ok(start_is_refused(saved + 2), "a watcher that has seen more than the snapshot must start again");
+	watch(&w, "a", "", saved + 1);
+	next = put_many("a", 20) - 19;
+	direct_run(MS);
+	ok(next > saved + U32_MAX && w.events == 20, "one that has not goes on, after a jump in revisions");
+	ok(start_is_refused(saved + 2) && GET("a", .revision = saved + 1) == PBFT_MVCC_COMPACTED &&
+	   !start_is_refused(saved + 1) && !start_is_refused(next),
+	   "the skipped revisions stay refused");
+	pbft_mvcc_watch_close(w.w);
+	direct_close();
+}
+
+int main(void)
+{
+	costs();
+	agreement();
+	compaction();
+	restore();
+	return done_testing();
+}
