@@ -8,7 +8,7 @@
 #include "direct.h"
 #include "libpbft/client_priv.h"
 #include "pbftd/app/ticker.h"
-#include "store/restored.h"
+#include "store/origin.h"
 
 #define CLIENT	100
 #define VOTERS	4
@@ -316,9 +316,11 @@ int direct_call(const struct pbft_mvcc_request *rq)
 
 void direct_restore(void)
 {
-	u64 id;
+	struct pbft_origin origin;
 
-	must(pbft_store_restored(direct.st, &id) ?: pbft_store_set_restored(direct.st, id + 1));
+	must(pbft_store_origin(direct.st, &origin));
+	origin.restores++;
+	must(pbft_store_set_origin(direct.st, &origin));
 }
 
 u32 direct_records(enum mvcc_record type)

@@ -39,7 +39,7 @@ struct mvcc_meta {
 	u64 purged_rev, purged_index;	/* the position of the next event to purge */
 	u64 clock;
 	u64 last_lease;		/* the last id that the service has chosen */
-	u64 restored;		/* pbft_store_restored() when the last event was written */
+	u64 restored;		/* how often the state had been restored, at the last event */
 };
 
 /* One operation that is being executed. */
@@ -48,7 +48,7 @@ struct mvcc {
 	struct pbft_kv_writer *out;
 	struct mvcc_meta meta;
 	bool meta_changed;
-	u64 restored;		/* the current pbft_store_restored() */
+	u64 restored;		/* how often the state has been restored from a snapshot */
 	u64 revision;		/* the last one that is complete */
 	struct mvcc_pos next;	/* of the next event */
 	u32 work, work_max;	/* of the current request: see mvcc_spend() */

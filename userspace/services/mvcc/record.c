@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Access to the records of the service mvcc, and the limits on the work and space of a request. */
 #include "mvcc.h"
-#include "store/restored.h"
+#include "store/origin.h"
 
 #define META_NUMBERS	(sizeof(struct mvcc_meta) / sizeof(u64))
 #define NUMBERS_MAX	(1 + PBFT_N_MAX)
@@ -126,6 +126,7 @@ int mvcc_first(struct mvcc *m, const struct mvcc_key *k, u32 prefix, MDB_val *ke
 int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 {
 	const u8 after_events = MVCC_EVENT + 1;
+	struct pbft_origin origin;
 	struct mvcc_key k;
 	MDB_val last;
 	int err;
@@ -134,13 +135,13 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 	err = mvcc_load_numbers(m, mvcc_key(&k, MVCC_META), (u64 *)&m->meta, META_NUMBERS);
 	if (err && err != -ENOENT)
 		return err;
-	err = pbft_store_restored(op->st, &m->restored) ?:
-	      pbft_op_key_before(op, &after_events, 1, &last);
+	err = pbft_store_origin(op->st, &origin) ?: pbft_op_key_before(op, &after_events, 1, &last);
 	if (err && err != -ENOENT)
 		return err;
 	if (!err && *(u8 *)last.mv_data == MVCC_EVENT)
 		m->revision = mvcc_number_at(&last, 1, 8);
 	m->next.rev = m->revision + 1;
+	m->restored = origin.restores;
 	/*
 	 * After a restore, skip all revisions that the old cluster can have reached. The time in
 	 * microseconds also exceeds those of an earlier cluster restored from the same snapshot.
