@@ -31,6 +31,29 @@ static void test_network(struct pbft_store *src)
 	pbft_store_close(st);
 }
 
+/* A replica catches up only if a transfer takes less time than the cluster needs for a window. */
+static void test_catching_up_under_loss(void)
+{
+	struct pbft_store *src = test_store("p-busy", 2), *st = test_store("p-behind", 1);
+	struct pbft_digest root;
+	u32 quick = 0;
+
+	network(src, st);
+	loss = 10;
+	for (u32 round = 1; round <= 40; round++) {
+		const u64 start = now;
+
+		test_fill(src, round, 1);
+		if (pbft_store_checkpoint(src, &root) || !fetch(src, st, 600000 * MS))
+			break;
+		pbft_store_discard(src, round);
+		quick += now - start <= 400 * MS;
+	}
+	ok(quick >= 20, "with 10 percent loss, %u of 40 small transfers take at most 400 ms", quick);
+	pbft_store_close(st);
+	pbft_store_close(src);
+}
+
 static void test_byzantine(struct pbft_store *src)
 {
 	static const struct {
@@ -233,6 +256,7 @@ int main(void)
 	test_fill(src, 640, 16);
 	pbft_store_checkpoint(src, &root);
 	test_network(src);
+	test_catching_up_under_loss();
 	test_byzantine(src);
 	test_silent(src);
 	test_weights(src);

@@ -441,9 +441,12 @@ int pbft_xfer_tick(struct pbft_xfer *x, u64 now)
 
 	if (!fetching(x))
 		return 0;
-	for (i = 0; i < XFER_JOBS; i++)
+	for (i = 0; i < XFER_JOBS; i++) {
 		if (x->jobs[i].used && x->jobs[i].deadline <= now)
 			pbft_xfer_job_timeout(x, &x->jobs[i], now);
+		else if (x->jobs[i].used && x->jobs[i].probe_at <= now)
+			pbft_xfer_job_probe(x, &x->jobs[i], now);
+	}
 	if (x->retry <= now)
 		x->retry = U64_MAX;
 	return pbft_xfer_advance(x, now);
@@ -456,9 +459,12 @@ u64 pbft_xfer_deadline(const struct pbft_xfer *x)
 
 	if (!fetching(x))
 		return U64_MAX;
-	for (i = 0; i < XFER_JOBS; i++)
-		if (x->jobs[i].used)
-			t = min(t, x->jobs[i].deadline);
+	for (i = 0; i < XFER_JOBS; i++) {
+		if (!x->jobs[i].used)
+			continue;
+		t = min(t, x->jobs[i].deadline);
+		t = min(t, x->jobs[i].probe_at);
+	}
 	return t;
 }
 

@@ -10,6 +10,10 @@
 
 #define PATIENCE_MAX	(1600 * NSEC_PER_MSEC)
 #define PEER_PAUSE	(500 * NSEC_PER_MSEC)	/* initial backoff for a peer that gives no data */
+#define PROBE_MIN	(5 * NSEC_PER_MSEC)
+#define PROBE_CHUNKS	4	/* larger nodes wait for the timeout, because repeating them is costly */
+#define PROBES		4
+#define LOSSY		(10 * NSEC_PER_SEC)	/* how long the network counts as lossy */
 
 enum xfer_chunk {
 	CHUNK_TODO,
@@ -120,6 +124,28 @@ static void ask_again(struct pbft_xfer *x, struct xfer_job *j)
 	ask_more(x, j);
 }
 
+/*
+ * Under loss, nearly every transfer would wait for several timeouts, and a replica would never
+ * catch up with a busy cluster. So once a datagram has been lost, small requests are repeated after
+ * a few round trips.
+ */
+static void plan_probe(const struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	const bool lossy = x->lost_at && now - x->lost_at < LOSSY;
+
+	j->probe_at = lossy && x->rtt && j->chunks - j->got <= PROBE_CHUNKS && j->probes < PROBES &&
+		      !(x->silent & BIT_ULL(j->peer)) ?
+			now + (max(3 * x->rtt, PROBE_MIN) << j->probes) : U64_MAX;
+}
+
+void pbft_xfer_job_probe(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	x->lost_at = now;
+	j->probes++;
+	plan_probe(x, j, now);
+	ask_again(x, j);
+}
+
 /* A peer is eligible unless it has sent bad data, is in backoff, or was granted a pause. */
 static bool may_be_asked(const struct pbft_xfer *x, u32 peer, u64 now)
 {
@@ -201,6 +227,8 @@ void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	j->begun = now;
 	j->since = now;
 	j->deadline = now + x->patience;
+	j->probes = 0;
+	plan_probe(x, j, now);
 	ask_again(x, j);
 }
 
@@ -354,6 +382,7 @@ static void stop_others(struct pbft_xfer *x, const struct xfer_job *j, u64 now)
 		if (k == j || !same_node(k, j))
 			continue;
 		if (now - k->begun >= XFER_TIMEOUT && k->begun <= j->begun) {
+			x->lost_at = now;
 			x->silent |= BIT_ULL(k->peer);
 			peer_pause(x, k->peer, now);
 		}
@@ -537,8 +566,12 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		x->flight_max -= x->flight_max > XFER_FLIGHT_MIN;
 	else if (x->flight_max < XFER_FLIGHT_MAX && j->got % 4 == 0)
 		x->flight_max++;
+	/* Karn's rule: the answer to a repeated request may belong to either copy. */
+	if (!j->got && !j->timeouts && !j->probes)
+		x->rtt = x->rtt ? x->rtt - x->rtt / 8 + (now - j->begun) / 8 : now - j->begun + 1;
 	j->got++;
 	j->timeouts = 0;
+	plan_probe(x, j, now);
 	x->patience -= (x->patience - XFER_TIMEOUT) / 64;
 	j->deadline = now + x->patience;
 	x->strikes[j->peer] = 0;
@@ -570,6 +603,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	x->stats.timeouts++;
+	x->lost_at = now;
 	if (now - x->shrunk_at > x->patience) {
 		x->shrunk_at = now;
 		x->patience = min(x->patience * 2, PATIENCE_MAX);

@@ -33,6 +33,8 @@ struct xfer_job {
 	u32 chunks, got;
 	u64 size;
 	u64 deadline;
+	u64 probe_at;		/* when to ask again before the deadline; U64_MAX: not planned */
+	u32 probes;		/* early repetitions since the peer was asked */
 	u64 begun;		/* when this job's peer was asked */
 	u64 since;		/* when any peer was last asked for this node */
 	u8 *buf;
@@ -111,6 +113,8 @@ struct pbft_xfer {
 	u32 asked[PBFT_N_MAX];	/* chunks in flight from each peer */
 	u32 choice;		/* number of eligible peers at the last selection */
 	u64 patience;		/* timeout in ns: grows with timeouts, shrinks with answers */
+	u64 rtt;		/* smoothed time until a node's first chunk; 0: not measured */
+	u64 lost_at;		/* when a request last had to be repeated; 0: never */
 	u64 job_bytes;
 	u32 staged;		/* pages since the last commit */
 	u64 staged_bytes;
@@ -148,6 +152,8 @@ struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
 int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		       const struct pbft_xfer_hdr *h, u32 len);
 void pbft_xfer_job_none(struct pbft_xfer *x, struct xfer_job *j, u64 now);
+/* Repeat the requests of a small node early, without counting that against the peer. */
+void pbft_xfer_job_probe(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 
 /* verify_local.c */
