@@ -301,11 +301,17 @@ void pbft_burst_ends(struct pbft_core *c, u64 now)
 
 int pbft_step_down(struct pbft_core *c, u64 now, bool leaving)
 {
-	int err;
+	int err = -EBUSY;
 
 	pbft_set_now(c, now);
 	pbft_votes_due(c);
-	err = pbft_hand_over(c, leaving);
+	if (!c->stopped && pbft_may_vote(c)) {
+		if (leaving) {
+			c->leaving_at = c->now;
+			pbft_send_status(c);
+		}
+		err = pbft_hand_over(c, leaving);
+	}
 	pbft_finish_entry(c);
 	return err;
 }

@@ -56,12 +56,6 @@ int pbft_hand_over(struct pbft_core *c, bool leaving)
 {
 	u64 stay;
 
-	if (c->stopped || !pbft_may_vote(c))
-		return -EBUSY;
-	if (leaving) {
-		c->leaving_at = c->now;
-		pbft_send_status(c);
-	}
 	if (c->pending)
 		return -EBUSY;
 	if (!pbft_proposes(c))
