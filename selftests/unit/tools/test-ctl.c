@@ -109,6 +109,16 @@ int pbft_nl_recover(struct pbft_nl *nl, const char *name)
 	return 0;
 }
 
+int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving)
+{
+	return 0;
+}
+
+int pbft_nl_hasten(struct pbft_nl *nl, const char *name)
+{
+	return 0;
+}
+
 int pbft_nl_reload(struct pbft_nl *nl, const char *name)
 {
 	return -EOPNOTSUPP;
