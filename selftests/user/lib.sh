@@ -76,12 +76,22 @@ bail()
 # within SECONDS COMMAND...: repeat the command until it succeeds, or fail at the deadline
 within()
 {
-	until_s=$(($(date +%s) + $1))
-	shift
-	until "$@"; do
-		[ "$(date +%s)" -lt "$until_s" ] || return 1
+	retry_until $(($(date +%s) + $1)) "$@"
+}
+
+# The deadline is an argument and not a variable, so that the command may call within too.
+retry_until()	# DEADLINE SECONDS COMMAND...
+{
+	until run_third_on "$@"; do
+		[ "$(date +%s)" -lt "$1" ] || return 1
 		sleep 0.05
 	done
+}
+
+run_third_on()
+{
+	shift 2
+	"$@"
 }
 
 # Succeed if the process has exited, even if it is a zombie, or if its pid now belongs to
