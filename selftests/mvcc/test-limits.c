@@ -161,6 +161,8 @@ static void many_keys(void)
 	   "all of them are listed");
 	ok(!CALL(PBFT_MVCC_RANGE, ALL, .limit = 3) && direct_response->count == 3 * most &&
 	   direct_response->more && direct_response->n_kvs == 3, "a range with a limit counts all keys");
+	ok(!CALL(PBFT_MVCC_RANGE, PBFT_MVCC_NO_COUNT, ALL, .limit = 3) && direct_response->count == 4 &&
+	   direct_response->more && direct_response->n_kvs == 3, "unless it is told not to");
 	before = revision();
 	ok(CALL(PBFT_MVCC_DELETE, ALL) == PBFT_MVCC_TOO_MANY_KEYS && revision() == before,
 	   "deleting too many keys is refused");

@@ -19,7 +19,7 @@ libpbft-lib = -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3
 libpbft-core-src = $(addprefix kmod/core/,base/logged_cert.c base/config.c base/digest.c base/epoch.c base/frag.c base/session.c base/quorum.c base/wire.c)
 
 # libpbft.map lists the exported symbols. libpbft.a is one object that exports the same ones.
-libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out %/lock.c,$(libpbft-client-src)))
+libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out %/util/lock.c,$(libpbft-client-src)))
 libpbft-map := userspace/libpbft/libpbft.map
 OBJCOPY ?= objcopy
 userspace: $(addprefix $(B)/lib/libpbft.,so.0 so a)

@@ -110,6 +110,7 @@ enum pbft_mvcc_type {
 #define PBFT_MVCC_IGNORE_VALUE	(1u << 3)	/* PUT: keep the current value */
 #define PBFT_MVCC_IGNORE_LEASE	(1u << 4)	/* PUT: keep the current lease */
 #define PBFT_MVCC_DESCEND	(1u << 5)	/* RANGE: reverse the sort order */
+#define PBFT_MVCC_NO_COUNT	(1u << 6)	/* RANGE: stop at the limit; the count may be too low */
 
 /* What a range is sorted by, or what a comparison examines. */
 enum pbft_mvcc_field {

@@ -49,7 +49,7 @@ static bool begins_with_bom(const u8 *key, u32 klen)
 /* Return why load would not read this record back unchanged, or NULL. */
 static const char *misfit(const struct dump *d, const u8 *key, u32 klen, const u8 *value, u32 vlen)
 {
-	if (!klen || klen > PBFT_KV_KEY_MAX || vlen > PBFT_KV_VALUE_MAX)
+	if (!klen || (value && klen > PBFT_KV_KEY_MAX) || vlen > PBFT_KV_VALUE_MAX)
 		return "is left out: its record has an impossible length";
 	if (d->format == DUMP_JSON || d->format == DUMP_BACKUP)
 		return NULL;

@@ -32,6 +32,8 @@ enum mvcc_opcode {
 /* A longer bound of a range is equivalent to its first MVCC_BOUND_MAX bytes. */
 #define MVCC_BOUND_MAX	(PBFT_MVCC_KEY_MAX + 1)
 
+/* The flags of a range that the service gets. The client sorts. */
+#define MVCC_RANGE_FLAGS	(PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY | PBFT_MVCC_NO_COUNT)
 #define MVCC_NO_WAIT	(1u << 7)	/* a flag of MVCC_OP_EVENTS, beside PBFT_MVCC_PREV_KV */
 
 /* How a page of a range ends. */

@@ -19,8 +19,7 @@ static bool is_filtered(const struct pbft_mvcc_request *rq)
 
 u32 mvcc_range_flags(const struct pbft_mvcc_request *rq)
 {
-	return rq->flags & (PBFT_MVCC_COUNT_ONLY |
-			    (rq->sort == PBFT_MVCC_VALUE ? 0 : PBFT_MVCC_KEYS_ONLY));
+	return rq->flags & MVCC_RANGE_FLAGS & ~(rq->sort == PBFT_MVCC_VALUE ? PBFT_MVCC_KEYS_ONLY : 0);
 }
 
 u32 mvcc_range_limit(const struct pbft_mvcc_request *rq)
@@ -97,7 +96,7 @@ static int encode_txn(struct encoder *e, const struct pbft_mvcc_request *rq, u32
 static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq, u32 depth)
 {
 	static const u32 flags[] = {
-		[PBFT_MVCC_RANGE] = PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY | PBFT_MVCC_DESCEND,
+		[PBFT_MVCC_RANGE] = MVCC_RANGE_FLAGS | PBFT_MVCC_DESCEND,
 		[PBFT_MVCC_PUT] = PBFT_MVCC_PREV_KV | PBFT_MVCC_IGNORE_VALUE | PBFT_MVCC_IGNORE_LEASE,
 		[PBFT_MVCC_DELETE] = PBFT_MVCC_PREV_KV,
 		[PBFT_MVCC_TXN] = 0,

@@ -175,7 +175,7 @@ static int ask_for_page(struct mvcc_call *c, const struct mvcc_pages *p)
 	MVCC_FIELDS(w);
 
 	mvcc_put_pos(&w, p->at);
-	mvcc_put(&w, only_count ? PBFT_MVCC_COUNT_ONLY : mvcc_range_flags(p->rq), 1);
+	mvcc_put(&w, mvcc_range_flags(p->rq) | (only_count ? PBFT_MVCC_COUNT_ONLY : 0), 1);
 	mvcc_put(&w, limit && !only_count ? limit - p->response->n_kvs : 0, 4);
 	mvcc_put_range(&w, p->next, p->rq->end);
 	return mvcc_send(&c->task, MVCC_READ, MVCC_OP_PAGE, &w, page_arrived, NULL);

@@ -83,7 +83,7 @@ static int parse_request(struct mvcc_requests *rq, struct mvcc_reader *r, u32 de
 		e->range = mvcc_get_range(r);
 		e->number = mvcc_get(r, 8);
 		e->limit = mvcc_get(r, 4);
-		return check_key(e, r, PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY);
+		return check_key(e, r, MVCC_RANGE_FLAGS);
 	case PBFT_MVCC_PUT:
 		return parse_put(e, r);
 	case PBFT_MVCC_DELETE:

@@ -65,6 +65,7 @@ struct page {
 	const struct mvcc_query *q;
 	size_t end;		/* offset in the result up to which versions may be written */
 	u32 counted, listed;
+	struct mvcc_walk walk;
 };
 
 /* Return 1 if @key is done with, 0 if it belongs to the next page, or -errno. */
@@ -89,6 +90,8 @@ static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct
 		p->listed++;
 	}
 	p->counted++;
+	/* One key beyond the limit shows that there are more. */
+	p->walk.ended |= p->q->flags & PBFT_MVCC_NO_COUNT && p->counted > p->listed;
 	return err ?: 1;
 }
 
@@ -99,22 +102,23 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 	const u32 looks = m->looks;
 	struct mvcc_version v;
 	struct pbft_slice key;
-	struct mvcc_walk w;
 	int ret, more;
 
 	if (start + PAGE_HEAD > p.end || !m->looks) {
 		mvcc_put(m->out, MVCC_PAGE_UNREAD, 1);
 		return 0;
 	}
-	ret = mvcc_walk_start(m, &w, &q->range);
+	ret = mvcc_walk_start(m, &p.walk, &q->range);
 	if (ret)
 		return ret;
 	m->out->len += PAGE_HEAD;
-	while ((more = mvcc_walk_next(m, &w, &key, &v)) > 0 && (ret = add_key(m, &p, key, &v)) > 0)
-		;
+	do {
+		more = mvcc_walk_next(m, &p.walk, &key, &v);
+		ret = more > 0 ? add_key(m, &p, key, &v) : 0;
+	} while (ret > 0);
 	if (more > 0)
 		mvcc_put_string(m->out, key);
-	mvcc_walk_end(&w);
+	mvcc_walk_end(&p.walk);
 	mvcc_patch(m->out, start, more ? MVCC_PAGE_MORE : MVCC_PAGE_LAST, 1);
 	mvcc_patch(m->out, start + 1, p.counted, 4);
 	mvcc_patch(m->out, start + 5, p.listed, 4);
@@ -140,7 +144,7 @@ int mvcc_op_page(struct mvcc *m, struct mvcc_reader *r)
 	q.flags = mvcc_get(r, 1);
 	q.limit = mvcc_get(r, 4);
 	q.range = mvcc_get_range(r);
-	if (!mvcc_get_done(r) || q.flags & ~(PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY))
+	if (!mvcc_get_done(r) || q.flags & ~MVCC_RANGE_FLAGS)
 		return PBFT_MVCC_MALFORMED;
 	if (q.at.rev < m->meta.released)
 		return PBFT_MVCC_COMPACTED;

@@ -105,9 +105,7 @@ static struct mvcc_pos current_position(const struct mvcc *m)
 
 static int write_page(struct run *run, const struct mvcc_entry *e, struct mvcc_pos at)
 {
-	const struct mvcc_query q = {
-		e->range, at, e->flags & (PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY), e->limit,
-	};
+	const struct mvcc_query q = { e->range, at, e->flags & MVCC_RANGE_FLAGS, e->limit };
 	/* This entry, the later ones and the enclosing transactions have yet to add their fields. */
 	const u32 entries = 1 + run->rq->count - e->end + PBFT_MVCC_DEPTH_MAX;
 

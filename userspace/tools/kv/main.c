@@ -2,6 +2,7 @@
 /* pbft-kv: a client of the key-value service, and of others. Options and the table of commands. */
 #include <errno.h>
 #include <getopt.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 
@@ -10,33 +11,52 @@
 #include "lib/cli/default_paths.h"
 #include "lib/cli/no_coredump.h"
 #include "lib/cli/version.h"
-#include "tool.h"
+#include "mvcc.h"
 
 struct command {
 	const char *name;
 	int min, max;		/* arguments */
 	int (*run)(struct tool *t, int argc, char **argv);
 	const char *args, *help;
+	const char *options;	/* of those that only some commands take, by their letters */
+	bool registered;	/* an open client cannot run it */
 };
 
+#define ANY	INT_MAX
+
 static const struct command commands[] = {
-	{ "put", 2, 2, cmd_put, "KEY VALUE", "store a value" },
-	{ "get", 1, 1, cmd_get, "KEY", "print it; with -0 without a newline" },
-	{ "del", 1, 1, cmd_del, "KEY", "delete it" },
+	{ "put", 2, 2, cmd_put, "KEY VALUE", "store a value", "FE", false },
+	{ "get", 1, 1, cmd_get, "KEY", "print it; with -0 without a newline", "PR", false },
+	{ "del", 1, 1, cmd_del, "KEY", "delete it", "P", false },
 	{ "cas", 3, 3, cmd_cas, "KEY OLD|- NEW",
-	  "store NEW if the value is OLD (-: if there is none)" },
-	{ "list", 0, 1, cmd_list, "[PREFIX]", "print the keys, in order" },
-	{ "dump", 0, 1, cmd_dump, "[PREFIX]", "print records, as load reads them" },
+	  "store NEW if the value is OLD (-: if there is none)", "", false },
+	{ "list", 0, 1, cmd_list, "[PREFIX]", "print the keys, in order", "", false },
+	{ "dump", 0, 1, cmd_dump, "[PREFIX]", "print records, as load reads them", "", false },
 	{ "load", 1, 1, cmd_load, "FILE|-",
-	  "store a dump, or lines of KEY tab VALUE; with -0 KEY NUL VALUE NUL" },
+	  "store a dump, or lines of KEY tab VALUE; with -0 KEY NUL VALUE NUL", "", false },
 	{ "verify", 1, 1, cmd_verify, "FILE|-",
-	  "read every record back and compare; with --acked only those keys" },
+	  "read every record back and compare; with --acked only those keys", "", false },
 	{ "load-dpkg", 0, 1, cmd_load_dpkg, "[FILE]",
-	  "store every package of a dpkg status file, as package:arch" },
-	{ "verify-dpkg", 0, 1, cmd_verify_dpkg, "[FILE]", "read them back and compare" },
+	  "store every package of a dpkg status file, as package:arch", "", false },
+	{ "verify-dpkg", 0, 1, cmd_verify_dpkg, "[FILE]", "read them back and compare", "", false },
 	{ "call", 1, 1, cmd_call, "TEXT",
-	  "send TEXT to another service than the key-value store, and print its result" },
-	{ "status", 0, 0, cmd_status, "", "show all replicas, and how many more may fail" },
+	  "send TEXT to another service than the key-value store, and print its result", "", false },
+	{ "follow", 0, 1, cmd_follow, "[AFTER]",
+	  "print the entries that such a service publishes, as they appear", "N", true },
+	{ "status", 0, 0, cmd_status, "", "show all replicas, and how many more may fail", "", false },
+	{ "range", 1, 2, cmd_range, "KEY [END]", "mvcc: print revisions, keys and values", "PR", true },
+	{ "watch", 1, 2, cmd_watch, "KEY [END]", "mvcc: print each change", "PRN", true },
+	{ "txn", 0, 1, cmd_txn, "[FILE]",
+	  "mvcc: run lines like: if mod(KEY) = 7, then put KEY VALUE, else get KEY", "", true },
+	{ "lease", 1, 2, cmd_lease, "VERB [ARG]",
+	  "mvcc: grant TTL, renew ID, keep-alive ID, revoke ID, show ID, list", "", true },
+	{ "lock", 1, ANY, cmd_lock, "NAME [-- CMD]",
+	  "mvcc: hold a lock while CMD runs, or until a signal", "TW", true },
+	{ "elect", 2, ANY, cmd_elect, "NAME VALUE ...",
+	  "mvcc: the same, and publish VALUE as the leader", "TW", true },
+	{ "leader", 1, 1, cmd_leader, "NAME", "mvcc: print the leader's VALUE", "", true },
+	{ "revision", 0, 0, cmd_revision, "", "mvcc: print the current revision", "", true },
+	{ "compact", 1, 1, cmd_compact, "REVISION", "mvcc: discard the history before it", "", true },
 };
 
 static void help(FILE *out)
@@ -64,6 +84,13 @@ static void help(FILE *out)
 	      "      --acked FILE     load: append every acknowledged key;\n"
 	      "                       verify: check only the keys in it\n"
 	      "      --logged         put: done when its order is final, before it is executed\n"
+	      "      --file FILE      put: take the value from FILE, or from standard input for -\n"
+	      "      --lease ID       put: the key ends with this lease\n"
+	      "      --prefix         get, del, range, watch: all keys that begin with KEY\n"
+	      "      --rev REVISION   get, range: read at this revision; watch: start at it\n"
+	      "      --count N        watch, follow: end after N lines\n"
+	      "      --ttl TIME       lock, elect: how long the lock outlives a crash; default 10\n"
+	      "      --wait TIME      lock, elect: give up if it is not free by then\n"
 	      "      --json           results and errors in JSON, one object for each record\n"
 	      "  -q, --quiet          no progress\n"
 	      "  -h, --help\n"
@@ -87,6 +114,7 @@ static bool parse_number(const char *text, double max, double *out)
 struct options {
 	const char *cluster, *key;
 	bool open;
+	char given[8];		/* the letters of the options that only some commands take */
 };
 
 static const struct option long_options[] = {
@@ -99,6 +127,17 @@ static const struct option long_options[] = {
 	{ "backup", no_argument, NULL, 'B' },
 	{ "acked", required_argument, NULL, 'A' },
 	{ "logged", no_argument, NULL, 'L' },
+	{ "file", required_argument, NULL, 'F' },
+	{ "lease", required_argument, NULL, 'E' },
+	{ "prefix", no_argument, NULL, 'P' },
+	{ "rev", required_argument, NULL, 'R' },
+	{ "count", required_argument, NULL, 'N' },
+	{ "ttl", required_argument, NULL, 'T' },
+	{ "wait", required_argument, NULL, 'W' },
+	/* These abbreviations were unambiguous in earlier releases. */
+	{ "c", required_argument, NULL, 'c' },
+	{ "l", no_argument, NULL, 'L' },
+	{ "t", required_argument, NULL, 't' },
 	{ "json", no_argument, NULL, 'J' },
 	{ "quiet", no_argument, NULL, 'q' },
 	{ "help", no_argument, NULL, 'h' },
@@ -106,11 +145,41 @@ static const struct option long_options[] = {
 	{ 0 }
 };
 
+static bool take_command_option(int opt, struct tool *t)
+{
+	switch (opt) {
+	case 'F':
+		t->file = optarg;
+		return true;
+	case 'E':
+		return take_lease(optarg, &t->lease);
+	case 'P':
+		t->prefix = true;
+		return true;
+	case 'R':
+		return take_number("the revision", optarg, &t->revision);
+	case 'N':
+		return take_number("the count", optarg, &t->count);
+	case 'T':
+		return take_ttl(optarg, &t->ttl);
+	default:
+		if (pbft_seconds_from_text(&t->wait, optarg, 1000000000) && t->wait)
+			return true;
+		report_error("--wait needs a positive time such as 500ms, not \"%s\"", optarg);
+		return false;
+	}
+}
+
 /* Return 0 to go on, else the exit status + 1. */
 static int take_option(int opt, char **argv, struct tool *t, struct options *o)
 {
 	double number;
 
+	if (strchr("FEPRNTW", opt)) {
+		if (!strchr(o->given, opt))
+			o->given[strlen(o->given)] = opt;
+		return take_command_option(opt, t) ? 0 : 1 + EXIT_USAGE;
+	}
 	switch (opt) {
 	case 'c':
 		o->cluster = optarg;
@@ -167,26 +236,39 @@ static int take_option(int opt, char **argv, struct tool *t, struct options *o)
 	}
 }
 
-static const struct command *find_command(const char *name, int args)
+static const struct command *find_command(const char *name)
 {
-	u32 i;
-
 	if (!name) {
 		report_error("no command: try pbft-kv --help");
 		return NULL;
 	}
-	for (i = 0; i < ARRAY_SIZE(commands); i++) {
-		const struct command *cmd = &commands[i];
-
-		if (strcmp(cmd->name, name))
-			continue;
-		if (args >= cmd->min && args <= cmd->max)
-			return cmd;
-		report_error("usage: pbft-kv ... %s %s", cmd->name, cmd->args);
-		return NULL;
-	}
+	for (u32 i = 0; i < ARRAY_SIZE(commands); i++)
+		if (!strcmp(commands[i].name, name))
+			return &commands[i];
 	report_error("there is no command \"%s\": try pbft-kv --help", name);
 	return NULL;
+}
+
+static bool check_usage(const struct command *cmd, const struct tool *t, const struct options *o,
+			int args)
+{
+	const char misplaced = o->given[strspn(o->given, cmd->options)];
+
+	for (const struct option *opt = long_options; misplaced && opt->name; opt++)
+		if (opt->val == misplaced)
+			report_error("--%s does not go with %s", opt->name, cmd->name);
+	if (misplaced)
+		return false;
+	args += !!t->file;
+	if (args < cmd->min || args > cmd->max)
+		report_error("usage: pbft-kv ... %s %s", cmd->name, t->file ? "--file FILE KEY" : cmd->args);
+	else if (t->logged && cmd->run != cmd_put)
+		report_error("--logged goes with put only");
+	else if (t->backup && cmd->run != cmd_dump && cmd->run != cmd_load && cmd->run != cmd_verify)
+		report_error("--backup goes with dump, load and verify only");
+	else
+		return true;
+	return false;
 }
 
 static bool read_files(struct tool *t, struct options *o)
@@ -210,7 +292,8 @@ static bool read_files(struct tool *t, struct options *o)
 
 static bool open_client(struct tool *t, const struct options *o)
 {
-	int ret = pbft_client_open(&t->client, t->cluster, t->id, t->key);
+	int ret = pbft_client_open(&t->client, t->cluster, t->id, t->key) ?:
+		  pbft_mvcc_open(&t->mvcc, t->client);
 
 	explicit_bzero(t->key, sizeof(t->key));
 	if (ret)
@@ -240,24 +323,38 @@ static bool be_client(struct tool *t, struct options *o, const struct command *c
 {
 	if (!o->open)
 		return read_files(t, o) && (cmd->run == cmd_status || open_client(t, o));
+	if (cmd->registered || o->given[strspn(o->given, "F")]) {
+		report_error("this use of %s is for registered clients, not for --open", cmd->name);
+		return false;
+	}
 	if (!t->id && !t->logged && cmd->run != cmd_status)
 		return be_open_client(t, o);
 	report_error("--id, --logged and status are for registered clients, not for --open");
 	return false;
 }
 
-/* Options before the command, and between it and its arguments. */
-static int take_options(int argc, char **argv, struct tool *t, struct options *o)
+/* Unless @anywhere is set, options end at the first argument, so later ones may look like options. */
+static int take_options(int argc, char **argv, bool anywhere, struct tool *t, struct options *o)
 {
+	static const char letters[] = "+c:i:k:t:0qhV";
 	int opt, ret;
 
-	/* "+": an argument further on may look like an option */
-	while ((opt = getopt_long(argc, argv, "+c:i:k:t:0qhV", long_options, NULL)) != -1) {
+	optind = 0;
+	while ((opt = getopt_long(argc, argv, letters + anywhere, long_options, NULL)) != -1) {
 		ret = take_option(opt, argv, t, o);
 		if (ret)
 			return ret;
 	}
 	return 0;
+}
+
+/* Options may also follow the arguments, where they cannot be mistaken for a value. */
+static bool has_late_options(const struct command *cmd, int argc, char **argv)
+{
+	for (int i = 1; argc > cmd->max && i < argc; i++)
+		if (!strncmp(argv[i], "--", 2))
+			return true;
+	return cmd->registered;
 }
 
 static int run(int argc, char **argv)
@@ -268,34 +365,29 @@ static int run(int argc, char **argv)
 	const char *name;
 	int ret;
 
-	ret = take_options(argc, argv, &tool, &options);
+	ret = take_options(argc, argv, false, &tool, &options);
 	if (ret)
 		return ret - 1;
-	name = argv[optind];
-	if (name) {
-		argc -= optind;
-		argv += optind;
-		optind = 0;	/* start over, behind the command */
-		ret = take_options(argc, argv, &tool, &options);
-		if (ret)
-			return ret - 1;
-	}
 	argc -= optind;
 	argv += optind;
-	cmd = find_command(name, argc);
-	if (cmd && tool.logged && cmd->run != cmd_put) {
-		report_error("--logged goes with put only");
+	name = argv[0];
+	ret = name ? take_options(argc, argv, false, &tool, &options) : 0;
+	if (ret)
+		return ret - 1;
+	cmd = find_command(name);
+	if (cmd && has_late_options(cmd, argc - optind, argv + optind))
+		ret = take_options(argc, argv, true, &tool, &options);
+	if (ret)
+		return ret - 1;
+	argc -= optind;
+	argv += optind;
+	if (!cmd || !check_usage(cmd, &tool, &options, argc))
 		return EXIT_USAGE;
-	}
-	if (cmd && tool.backup && cmd->run != cmd_dump && cmd->run != cmd_load &&
-	    cmd->run != cmd_verify) {
-		report_error("--backup goes with dump, load and verify only");
-		return EXIT_USAGE;
-	}
 	ret = EXIT_USAGE;
-	if (cmd && be_client(&tool, &options, cmd))
+	if (be_client(&tool, &options, cmd))
 		ret = cmd->run(&tool, argc, argv);
 	explicit_bzero(tool.key, sizeof(tool.key));
+	pbft_mvcc_close(tool.mvcc);
 	pbft_client_close(tool.client);
 	pbft_open_client_free(tool.open);
 	pbft_cluster_close(tool.cluster);

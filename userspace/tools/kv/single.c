@@ -6,9 +6,12 @@
 
 #include "lib/util/escape.h"
 #include "lib/cli/output.h"
-#include "tool.h"
+#include "input.h"
+#include "mvcc.h"
 
 #define PAGE_RECORDS	512	/* a result holds fewer if they are large */
+/* A key or value beyond the plain limits is a mistake, unless the cluster soon says otherwise. */
+#define PROBE_NS	(5 * 1000000000ull)
 
 static u8 op[PBFT_OP_MAX];
 
@@ -28,6 +31,7 @@ static bool encoded(const struct tool *t, int len)
 
 struct answer {
 	void *data;
+	bool needs_mvcc;	/* the result is beyond the plain limits; nothing was reported */
 	u8 code;		/* enum pbft_kv_code */
 	struct pbft_kv_reader rest;
 };
@@ -39,6 +43,7 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 	u8 status;
 
 	a->data = NULL;
+	a->needs_mvcc = false;
 	if (call_cluster(t, call, op, len, &status, &a->data, &result_len))
 		return false;
 	pbft_kv_read_init(&a->rest, a->data, result_len);
@@ -52,7 +57,10 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 	}
 	if (status == PBFT_DONE && a->code != PBFT_KV_INVALID)
 		return true;
-	report_error("%s", pbft_kv_refusal(a->data, result_len));
+	a->needs_mvcc = t->mvcc && op[0] != PBFT_KV_CAS && result_len == 2 &&
+			((u8 *)a->data)[1] == PBFT_KV_MVCC;
+	if (!a->needs_mvcc)
+		report_error("%s", pbft_kv_refusal(a->data, result_len));
 	return false;
 }
 
@@ -86,16 +94,46 @@ static int ask_code(struct tool *t, int len, const char *no)
 	return ret;
 }
 
+/* @len is the result of a plain encoder. */
+static bool only_mvcc_can(struct tool *t, int len, const char *key)
+{
+	return len < 0 && *key && runs_mvcc(t, PROBE_NS);
+}
+
+/* The file's bytes are the value, so nothing is converted. One byte too many shows a large file. */
+static bool read_value(const char *path, struct pbft_slice *value)
+{
+	static u8 bytes[PBFT_MVCC_VALUE_MAX + 1];
+	FILE *f = strcmp(path, "-") ? fopen(path, "re") : stdin;
+
+	*value = (struct pbft_slice){ bytes, f ? fread(bytes, 1, sizeof(bytes), f) : 0 };
+	if (f && !ferror(f))
+		return !fclose(f);
+	report_error("%s: %s", path, strerror(errno));
+	return false;
+}
+
 int cmd_put(struct tool *t, int argc, char **argv)
 {
-	return ask_code(t, pbft_kv_put(op, sizeof(op), argv[0], strlen(argv[0]),
-				       argv[1], strlen(argv[1])), "not stored");
+	const struct pbft_slice key = pbft_slice_of(argv[0]);
+	struct pbft_slice value = pbft_slice_of(argv[argc - 1]);
+	int len;
+
+	if (t->file && !read_value(t->file, &value))
+		return EXIT_USAGE;
+	len = pbft_kv_put(op, sizeof(op), key.data, key.len, value.data, value.len);
+	if (t->lease || only_mvcc_can(t, len, argv[0]))
+		return mvcc_put(t, key, value);
+	return ask_code(t, len, "not stored");
 }
 
 int cmd_del(struct tool *t, int argc, char **argv)
 {
-	return ask_code(t, pbft_kv_delete(op, sizeof(op), argv[0],
-					  strlen(argv[0])), "no such key");
+	const int len = pbft_kv_delete(op, sizeof(op), argv[0], strlen(argv[0]));
+
+	if (t->prefix || only_mvcc_can(t, len, argv[0]))
+		return mvcc_del(t, argv[0]);
+	return ask_code(t, len, "no such key");
 }
 
 void print_value(const struct tool *t, const char *name, const void *data, u32 len)
@@ -120,6 +158,10 @@ int cmd_get(struct tool *t, int argc, char **argv)
 	u32 vlen;
 	int ret = EXIT_CLUSTER;
 
+	if (t->prefix)
+		return cmd_range(t, argc, argv);
+	if (t->revision || only_mvcc_can(t, len, argv[0]))
+		return mvcc_get(t, argv[0]);
 	if (!encoded(t, len))
 		return EXIT_USAGE;
 	if (ask_by(pbft_client_call_read, t, len, &a)) {
@@ -132,7 +174,7 @@ int cmd_get(struct tool *t, int argc, char **argv)
 		}
 	}
 	free(a.data);
-	return ret;
+	return a.needs_mvcc ? mvcc_get(t, argv[0]) : ret;
 }
 
 static int report_conflict(struct answer *a)
@@ -230,7 +272,14 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 				   PAGE_RECORDS);
 		if (!encoded(t, len))
 			return EXIT_USAGE;
-		good = ask(t, len, &a) && parse_page(&a, &page) &&
+		good = ask(t, len, &a);
+		/* LIST shows no leases, which a dump must not drop in silence. */
+		if (a.needs_mvcc || (good && values && !last_len && runs_mvcc(t, t->timeout))) {
+			free(a.data);
+			good = !mvcc_dump(t, &dump, prefix, (struct pbft_slice){ last, last_len }, values);
+			break;
+		}
+		good = good && parse_page(&a, &page) &&
 		       (!values || last_len || dump_redis_begin(&redis, t, &dump, prefix)) &&
 		       print_page(&page, values, &dump, &redis);
 		if (good && page.count) {

@@ -31,6 +31,7 @@ struct tool {
 	u8 key[32];		/* wiped when the client has it */
 	struct pbft_client *client;	/* NULL for status, which begins no session */
 	struct pbft_open_client *open;	/* used instead of @client with --open */
+	struct pbft_mvcc *mvcc;		/* on top of @client */
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
 	bool nul;		/* records end with NUL, not newline */
 	bool backup;		/* the format that shows whether it is complete */
@@ -38,6 +39,11 @@ struct tool {
 	bool logged;		/* put is done when its order is final */
 	const char *acked;	/* file of acknowledged keys, or NULL */
 	bool lost;		/* ... that cannot be written */
+	const char *file;	/* that has the value for put, or NULL */
+	bool prefix;		/* the key stands for all keys that begin with it */
+	/* The options of the same names; 0: not given. */
+	s64 revision, lease, ttl, count;
+	u64 wait;
 };
 
 /* Around a call that waits for the cluster. */
@@ -127,5 +133,15 @@ int cmd_load_dpkg(struct tool *t, int argc, char **argv);
 int cmd_verify_dpkg(struct tool *t, int argc, char **argv);
 int cmd_call(struct tool *t, int argc, char **argv);
 int cmd_status(struct tool *t, int argc, char **argv);
+int cmd_follow(struct tool *t, int argc, char **argv);
+int cmd_range(struct tool *t, int argc, char **argv);
+int cmd_watch(struct tool *t, int argc, char **argv);
+int cmd_txn(struct tool *t, int argc, char **argv);
+int cmd_revision(struct tool *t, int argc, char **argv);
+int cmd_compact(struct tool *t, int argc, char **argv);
+int cmd_lease(struct tool *t, int argc, char **argv);
+int cmd_lock(struct tool *t, int argc, char **argv);
+int cmd_elect(struct tool *t, int argc, char **argv);
+int cmd_leader(struct tool *t, int argc, char **argv);
 
 #endif /* PBFT_TOOLS_KV_TOOL_H */

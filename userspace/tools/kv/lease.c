@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: GPL-2.0
+/* lease: grants, renews, revokes and shows leases. Ids are hexadecimal, as etcdctl has them. */
+#include "lib/util/number.h"
+#include "mvcc.h"
+
+#define ID	"%016llx"
+
+bool take_ttl(const char *text, s64 *ttl)
+{
+	u64 ns;
+
+	if (pbft_seconds_from_text(&ns, text, 1000000000) && ns) {
+		*ttl = DIV_ROUND_UP(ns, 1000000000);
+		return true;
+	}
+	report_error("the TTL \"%s\" is neither a positive number of seconds nor a time such as 5min",
+		     text);
+	return false;
+}
+
+static void print_lease(const struct pbft_mvcc_response *res)
+{
+	struct json_object *o, *keys;
+	char id[17];
+
+	snprintf(id, sizeof(id), ID, (unsigned long long)res->lease);
+	if (!wants_json && res->type == PBFT_MVCC_GRANT) {
+		puts(id);
+	} else if (!wants_json) {
+		printf("%s: %lld of %lld s remain\n", id, (long long)res->ttl,
+		       (long long)res->granted_ttl);
+		for (size_t i = 0; i < res->n_kvs; i++) {
+			print_field(res->kvs[i].key);
+			putchar('\n');
+		}
+	} else {
+		o = json_object_new_object();
+		put_string(o, "lease", id);
+		put_u64(o, "ttl", res->ttl);
+		put_u64(o, "granted_ttl", res->granted_ttl);
+		keys = json_object_new_array();
+		for (size_t i = 0; i < res->n_kvs; i++) {
+			struct json_object *key = json_object_new_object();
+
+			put_bytes(key, "key", res->kvs[i].key.data, res->kvs[i].key.len);
+			json_object_array_add(keys, key);
+		}
+		put_json(o, "keys", keys);
+		print_json_line(o);
+	}
+}
+
+static void renewed(void *arg, int err, u64 until)
+{
+	*(int *)arg = err;
+}
+
+/* The first renewal has succeeded within --timeout. Later ones wait through outages. */
+static int keep_alive(struct tool *t, s64 lease)
+{
+	struct pbft_mvcc_keepalive *k = NULL;
+	int ended = 0, err = pbft_mvcc_keepalive_open(&k, t->mvcc, lease, renewed, &ended);
+
+	while (!err && !ended)
+		err = min(pbft_mvcc_poll(t->mvcc, U64_MAX), 0);
+	pbft_mvcc_keepalive_close(k);
+	return mvcc_exit_status(t, err ?: ended);
+}
+
+static const struct {
+	const char *name;
+	enum pbft_mvcc_type type;
+} verbs[] = {
+	{ "grant", PBFT_MVCC_GRANT }, { "renew", PBFT_MVCC_RENEW }, { "keep-alive", PBFT_MVCC_RENEW },
+	{ "revoke", PBFT_MVCC_REVOKE }, { "show", PBFT_MVCC_LEASE }, { "list", PBFT_MVCC_LEASES },
+};
+
+static bool take_request(int argc, char **argv, struct pbft_mvcc_request *rq)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(verbs); i++)
+		if (!strcmp(argv[0], verbs[i].name))
+			rq->type = verbs[i].type;
+	if (!rq->type || (argc == 1) != (rq->type == PBFT_MVCC_LEASES)) {
+		report_error("usage: pbft-kv ... lease grant TTL | renew ID | keep-alive ID | revoke ID | show ID | list");
+		return false;
+	}
+	rq->flags = rq->type == PBFT_MVCC_LEASE ? PBFT_MVCC_KEYS_ONLY : 0;
+	if (rq->type == PBFT_MVCC_GRANT)
+		return take_ttl(argv[1], &rq->ttl);
+	return argc == 1 || take_lease(argv[1], &rq->lease);
+}
+
+int cmd_lease(struct tool *t, int argc, char **argv)
+{
+	struct pbft_mvcc_request rq = { 0 };
+	struct pbft_mvcc_response *res;
+	int ret;
+
+	if (!take_request(argc, argv, &rq))
+		return EXIT_USAGE;
+	ret = mvcc_request(t, &rq, &res) ?:
+	      mvcc_exit_status(t, res->ttl < 0 ? PBFT_MVCC_LEASE_NOT_FOUND : 0);
+	if (!ret && (rq.type == PBFT_MVCC_GRANT || rq.type == PBFT_MVCC_LEASE))
+		print_lease(res);
+	for (size_t i = 0; !ret && i < res->n_leases; i++)
+		printf(wants_json ? "{\"lease\":\"" ID "\"}\n" : ID "\n",
+		       (unsigned long long)res->leases[i]);
+	pbft_mvcc_response_free(res);
+	return ret ?: strcmp(argv[0], "keep-alive") ? EXIT_DONE : keep_alive(t, rq.lease);
+}

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: GPL-2.0
+/* lock, elect: hold a lock while a command runs, or until a signal. leader: show who holds it. */
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "mvcc.h"
+
+#define DEFAULT_TTL	10
+#define KILL_AFTER	(2 * NSEC_PER_SEC)	/* from SIGTERM to SIGKILL, when the lock is lost */
+
+struct holder {
+	struct tool *t;
+	struct pbft_mvcc_lock *lock;
+	int signals;
+	sigset_t old_mask;
+	s64 token;
+	int lost;		/* the error that has ended the lock */
+	int signal;		/* that asks us to stop */
+	pid_t child;		/* 0: none is running */
+	int status;
+};
+
+static void lock_changed(void *arg, int err, s64 token)
+{
+	struct holder *h = arg;
+
+	h->token = err ? h->token : token;
+	h->lost = err;
+}
+
+static void take_signal(struct holder *h)
+{
+	struct signalfd_siginfo info;
+	int status;
+
+	if (read(h->signals, &info, sizeof(info)) != sizeof(info))
+		return;
+	if (info.ssi_signo != SIGCHLD) {
+		h->signal = info.ssi_signo;
+		/* A terminal has sent its signal to the command too. */
+		if (h->child && info.ssi_code != SI_KERNEL)
+			kill(h->child, info.ssi_signo);
+	} else if (h->child && waitpid(h->child, &status, WNOHANG) > 0) {
+		h->child = 0;
+		h->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	}
+}
+
+/* Serve the client and the signals once, and wait until @until at the latest. */
+static void turn(struct holder *h, u64 until)
+{
+	struct pollfd p[] = { { pbft_client_fd(h->t->client), POLLIN, 0 }, { h->signals, POLLIN, 0 } };
+	const u64 now = now_ns(), due = min(until, pbft_mvcc_deadline(h->t->mvcc));
+	const u64 ns = max(due, now) - now;
+
+	ppoll(p, ARRAY_SIZE(p), &(struct timespec){ ns / NSEC_PER_SEC, ns % NSEC_PER_SEC }, NULL);
+	take_signal(h);
+	h->lost = min(pbft_mvcc_poll(h->t->mvcc, 0), 0) ?: h->lost;
+}
+
+static u64 after(u64 ns)
+{
+	return ns ? now_ns() + ns : U64_MAX;
+}
+
+/* --timeout limits the wait for the cluster, and --wait that for the other contenders. */
+static int acquire(struct holder *h)
+{
+	const u64 answered_by = after(h->t->timeout), give_up = after(h->t->wait);
+
+	while (!h->token && !h->lost && !h->signal) {
+		const bool queued = pbft_mvcc_lock_lease(h->lock);
+
+		if (now_ns() >= (queued ? give_up : answered_by)) {
+			if (!queued)
+				return mvcc_exit_status(h->t, -ETIMEDOUT);
+			report_error("the lock has not become free within the time of --wait");
+			return EXIT_NO;
+		}
+		turn(h, queued ? give_up : answered_by);
+	}
+	return h->signal ? 128 + h->signal : mvcc_exit_status(h->t, h->lost);
+}
+
+/* The command must not outlive us, because nobody would renew the lease for it. */
+static void exec_command(const struct holder *h, pid_t parent, char **command)
+{
+	char text[24];
+
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
+		_exit(EXIT_CLUSTER);
+	snprintf(text, sizeof(text), "%lld", (long long)h->token);
+	setenv("PBFT_LOCK_TOKEN", text, 1);
+	snprintf(text, sizeof(text), "%016llx", (unsigned long long)pbft_mvcc_lock_lease(h->lock));
+	setenv("PBFT_LOCK_LEASE", text, 1);
+	signal(SIGPIPE, SIG_DFL);
+	sigprocmask(SIG_SETMASK, &h->old_mask, NULL);
+	execvp(command[0], command);
+	report_error("cannot run %s: %s", command[0], strerror(errno));
+	_exit(access(command[0], F_OK) ? 127 : 126);
+}
+
+static void stop_command(struct holder *h)
+{
+	const u64 kill_at = now_ns() + KILL_AFTER;
+
+	kill(h->child, SIGTERM);
+	while (h->child && now_ns() < kill_at)
+		turn(h, kill_at);
+	if (h->child && !kill(h->child, SIGKILL))
+		waitpid(h->child, NULL, 0);
+}
+
+static int hold(struct holder *h, char **command)
+{
+	const pid_t parent = getpid();
+
+	if (!*command)
+		printf(wants_json ? "{\"token\":%lld}\n" : "%lld\n", (long long)h->token);
+	fflush(stdout);
+	h->child = *command ? fork() : 0;
+	if (h->child < 0) {
+		report_error("cannot start a process: %s", strerror(errno));
+		return EXIT_USAGE;
+	}
+	if (*command && !h->child)
+		exec_command(h, parent, command);
+	while (!h->lost && (*command ? h->child : !h->signal))
+		turn(h, U64_MAX);
+	if (!h->lost || (*command && !h->child))
+		return h->status;
+	report_error("the lock is lost, because %s%s",
+		     h->lost == -ETIMEDOUT ? "its lease could not be renewed in time" :
+		     h->lost > 0 ? "its lease has ended or its key was deleted" :
+		     pbft_mvcc_strerror(h->lost), h->child ? "; the command is stopped" : "");
+	if (h->child)
+		stop_command(h);
+	return EXIT_CLUSTER;
+}
+
+static void released(void *arg, int err, struct pbft_mvcc_response *res)
+{
+	*(bool *)arg = true;
+	pbft_mvcc_response_free(res);
+}
+
+/* It is not worth waiting longer than the TTL, after which the lock ends by itself. */
+static void release(struct holder *h, s64 ttl)
+{
+	static bool done;
+
+	h->signal = 0;
+	if (pbft_mvcc_lock_close(h->lock, min_t(s64, ttl, DEFAULT_TTL) * NSEC_PER_SEC, released, &done))
+		return;
+	while (!done && !h->signal)
+		turn(h, U64_MAX);
+}
+
+static int run_locked(struct tool *t, const char *name, const char *value, char **command)
+{
+	const s64 ttl = t->ttl ?: DEFAULT_TTL;
+	struct holder h = { .t = t };
+	sigset_t set;
+	int ret;
+
+	sigemptyset(&set);
+	for (const int *s = (const int[]){ SIGCHLD, SIGINT, SIGTERM, SIGHUP, 0 }; *s; s++)
+		sigaddset(&set, *s);
+	signal(SIGCHLD, SIG_DFL);
+	sigprocmask(SIG_BLOCK, &set, &h.old_mask);
+	h.signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+	ret = mvcc_exit_status(t, h.signals < 0 ? -errno :
+			       pbft_mvcc_lock_open(&h.lock, t->mvcc, pbft_slice_of(name),
+						   pbft_slice_of(value), ttl, lock_changed, &h));
+	if (ret)
+		return ret;
+	ret = acquire(&h) ?: hold(&h, command);
+	release(&h, ttl);
+	return ret;
+}
+
+int cmd_lock(struct tool *t, int argc, char **argv)
+{
+	return run_locked(t, argv[0], "", argv + 1);
+}
+
+int cmd_elect(struct tool *t, int argc, char **argv)
+{
+	return run_locked(t, argv[0], argv[1], argv + 2);
+}
+
+/* ---- leader ---------------------------------------------------------------------------- */
+
+struct finding {
+	struct tool *t;
+	int status;		/* -1: not known yet */
+};
+
+static void holder_found(void *arg, int err, struct pbft_mvcc_response *res)
+{
+	struct finding *f = arg;
+
+	f->status = mvcc_exit_status(f->t, err) ?: res->n_kvs ? EXIT_DONE : EXIT_NO;
+	if (!err && !res->n_kvs)
+		report_error("there is no leader");
+	else if (!err && wants_json)
+		print_kv(res->kvs);
+	else if (!err)
+		print_value(f->t, "value", res->kvs->value.data, res->kvs->value.len);
+	pbft_mvcc_response_free(res);
+}
+
+int cmd_leader(struct tool *t, int argc, char **argv)
+{
+	static struct finding f;
+	int err;
+
+	f = (struct finding){ t, -1 };
+	err = pbft_mvcc_lock_holder(t->mvcc, pbft_slice_of(argv[0]), t->timeout, holder_found, &f);
+	while (!err && f.status < 0)
+		err = min(pbft_mvcc_poll(t->mvcc, U64_MAX), 0);
+	return mvcc_exit_status(t, err) ?: f.status;
+}

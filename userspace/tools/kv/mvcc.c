@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The commands on keys and ranges of the service mvcc, and what its other commands share. */
+#include <stdlib.h>
+
+#include "lib/cli/output.h"
+#include "lib/util/escape.h"
+#include "lib/util/number.h"
+#include "mvcc.h"
+
+#define PAGE_KEYS	256
+
+int mvcc_exit_status(struct tool *t, int err)
+{
+	if (!err)
+		return EXIT_DONE;
+	report_error("%s", err == -ETIMEDOUT ? pbft_client_explain(t->client, err) :
+					       pbft_mvcc_strerror(err));
+	switch (err) {
+	case PBFT_MVCC_KEY_NOT_FOUND:
+	case PBFT_MVCC_COMPACTED:
+	case PBFT_MVCC_FUTURE_REVISION:
+	case PBFT_MVCC_LEASE_NOT_FOUND:
+	case PBFT_MVCC_LEASE_EXISTS:
+		return EXIT_NO;
+	case PBFT_MVCC_NO_SPACE:
+	case PBFT_MVCC_OTHER_SERVICE:
+		return EXIT_CLUSTER;
+	default:
+		return err > 0 ? EXIT_USAGE : EXIT_CLUSTER;
+	}
+}
+
+int mvcc_request(struct tool *t, const struct pbft_mvcc_request *rq, struct pbft_mvcc_response **res)
+{
+	const bool shown = waiting(t);
+	const int err = pbft_mvcc_call(t->mvcc, rq, t->timeout, res);
+
+	waited(shown);
+	return mvcc_exit_status(t, err);
+}
+
+bool runs_mvcc(struct tool *t, u64 timeout)
+{
+	const struct pbft_mvcc_request status = { .type = PBFT_MVCC_STATUS };
+
+	return t->mvcc && !pbft_mvcc_call(t->mvcc, &status, timeout, NULL);
+}
+
+/* ---- arguments and output ------------------------------------------------------------- */
+
+bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_request *rq,
+		u8 buf[PBFT_MVCC_KEY_MAX + 1])
+{
+	if (t->prefix && argc > 1) {
+		report_error("--prefix and the end of a range exclude each other");
+		return false;
+	}
+	rq->key = pbft_slice_of(argv[0]);
+	if (t->prefix)
+		pbft_mvcc_prefix(rq->key, &rq->key, &rq->end, buf);
+	else if (argc > 1)
+		rq->end = pbft_slice_of(argv[1]);
+	if (!rq->key.len)
+		report_error("the key is empty; with --prefix, that stands for all keys");
+	return rq->key.len;
+}
+
+bool take_lease(const char *text, s64 *id)
+{
+	const size_t digits = strspn(text, "0123456789abcdefABCDEF");
+
+	*id = strtoull(text, NULL, 16);
+	if (digits && digits <= 16 && !text[digits] && *id)
+		return true;
+	report_error("the lease \"%s\" is not an id as lease grant prints it: 1 to 16 hexadecimal digits",
+		     text);
+	return false;
+}
+
+bool take_number(const char *what, const char *text, s64 *number)
+{
+	u64 n;
+
+	if (pbft_number_from_text(&n, text, S64_MAX) && n) {
+		*number = n;
+		return true;
+	}
+	report_error("%s \"%s\" is not a positive number", what, text);
+	return false;
+}
+
+void print_field(struct pbft_slice s)
+{
+	static char text[PBFT_ESCAPED_SIZE(PBFT_MVCC_VALUE_MAX)];
+
+	printf("\t%s", pbft_escape(text, sizeof(text), s.data, s.len));
+}
+
+struct json_object *kv_json(const struct pbft_mvcc_kv *kv)
+{
+	struct json_object *o = json_object_new_object();
+	char lease[17];
+
+	put_bytes(o, "key", kv->key.data, kv->key.len);
+	put_u64(o, "mod_revision", kv->mod_revision);
+	if (!kv->version)
+		return o;
+	put_bytes(o, "value", kv->value.data, kv->value.len);
+	put_u64(o, "create_revision", kv->create_revision);
+	put_u64(o, "version", kv->version);
+	snprintf(lease, sizeof(lease), "%016llx", (unsigned long long)kv->lease);
+	if (kv->lease)
+		put_string(o, "lease", lease);
+	return o;
+}
+
+void print_kv(const struct pbft_mvcc_kv *kv)
+{
+	if (wants_json) {
+		print_json_line(kv_json(kv));
+		return;
+	}
+	printf("%lld", (long long)kv->mod_revision);
+	print_field(kv->key);
+	print_field(kv->value);
+	putchar('\n');
+}
+
+/* ---- single keys ------------------------------------------------------------------------ */
+
+int mvcc_put(struct tool *t, struct pbft_slice key, struct pbft_slice value)
+{
+	const struct pbft_mvcc_request rq = {
+		.type = PBFT_MVCC_PUT, .key = key, .value = value, .lease = t->lease,
+	};
+
+	return mvcc_request(t, &rq, NULL);
+}
+
+static int found(bool any)
+{
+	if (!any)
+		report_error("no such key");
+	return any ? EXIT_DONE : EXIT_NO;
+}
+
+int mvcc_get(struct tool *t, const char *key)
+{
+	const struct pbft_mvcc_request rq = {
+		.type = PBFT_MVCC_RANGE, .key = pbft_slice_of(key), .revision = t->revision,
+	};
+	struct pbft_mvcc_response *res;
+	const int ret = mvcc_request(t, &rq, &res) ?: found(res->n_kvs);
+
+	if (!ret)
+		print_value(t, "value", res->kvs->value.data, res->kvs->value.len);
+	pbft_mvcc_response_free(res);
+	return ret;
+}
+
+int mvcc_del(struct tool *t, char *key)
+{
+	struct pbft_mvcc_request rq = { .type = PBFT_MVCC_DELETE };
+	struct pbft_mvcc_response *res;
+	u8 end[PBFT_MVCC_KEY_MAX + 1];
+	int ret;
+
+	if (!take_range(t, 1, &key, &rq, end))
+		return EXIT_USAGE;
+	ret = mvcc_request(t, &rq, &res) ?: found(res->count);
+	pbft_mvcc_response_free(res);
+	return ret;
+}
+
+/* ---- ranges ------------------------------------------------------------------------------- */
+
+/* Call @fn for each key of the range of @rq, in pages of one revision. */
+static int for_each_key(struct tool *t, struct pbft_mvcc_request rq,
+			void (*fn)(void *arg, const struct pbft_mvcc_kv *kv), void *arg)
+{
+	struct pbft_mvcc_response *res = NULL, *previous;
+	int ret;
+
+	rq.flags |= PBFT_MVCC_NO_COUNT;
+	rq.limit = PAGE_KEYS;
+	do {
+		previous = res;
+		ret = mvcc_request(t, &rq, &res);
+		pbft_mvcc_response_free(previous);
+		if (ret)
+			return ret;
+		for (size_t i = 0; i < res->n_kvs; i++) {
+			fn(arg, &res->kvs[i]);
+			/* The zero byte after a key makes it the least key that follows. */
+			rq.key = (struct pbft_slice){ res->kvs[i].key.data, res->kvs[i].key.len + 1 };
+		}
+		rq.revision = rq.revision ?: res->revision;
+	} while (res->more && pbft_output_good());
+	pbft_mvcc_response_free(res);
+	return EXIT_DONE;
+}
+
+static void print_key(void *arg, const struct pbft_mvcc_kv *kv)
+{
+	print_kv(kv);
+}
+
+int cmd_range(struct tool *t, int argc, char **argv)
+{
+	struct pbft_mvcc_request rq = { .type = PBFT_MVCC_RANGE, .revision = t->revision };
+	u8 end[PBFT_MVCC_KEY_MAX + 1];
+
+	return take_range(t, argc, argv, &rq, end) ? for_each_key(t, rq, print_key, NULL) : EXIT_USAGE;
+}
+
+static void dump_key(void *dump, const struct pbft_mvcc_kv *kv)
+{
+	dump_record(dump, kv->key.data, kv->key.len, NULL, 0);
+}
+
+static void dump_pair(void *dump, const struct pbft_mvcc_kv *kv)
+{
+	if (kv->key.len > PBFT_KV_KEY_MAX || kv->value.len > PBFT_KV_VALUE_MAX) {
+		dump_incomplete(dump, kv->key.data, kv->key.len, DUMP_MVCC_LARGE);
+		return;
+	}
+	if (kv->lease)
+		dump_incomplete(dump, kv->key.data, kv->key.len, DUMP_MVCC_LEASE);
+	dump_record(dump, kv->key.data, kv->key.len, kv->value.data, kv->value.len);
+}
+
+int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, struct pbft_slice after,
+	      bool values)
+{
+	struct pbft_mvcc_request rq = {
+		.type = PBFT_MVCC_RANGE, .flags = values ? 0 : PBFT_MVCC_KEYS_ONLY,
+	};
+	u8 end[PBFT_MVCC_KEY_MAX + 1], start[PBFT_KV_KEY_MAX + 1] = { 0 };
+
+	pbft_mvcc_prefix(pbft_slice_of(prefix), &rq.key, &rq.end, end);
+	if (after.len)
+		rq.key = (struct pbft_slice){ memcpy(start, after.data, after.len), after.len + 1 };
+	return for_each_key(t, rq, values ? dump_pair : dump_key, dump);
+}
+
+/* ---- the history ---------------------------------------------------------------------------- */
+
+int cmd_revision(struct tool *t, int argc, char **argv)
+{
+	const struct pbft_mvcc_request rq = { .type = PBFT_MVCC_STATUS };
+	struct pbft_mvcc_response *res;
+	const int ret = mvcc_request(t, &rq, &res);
+
+	if (!ret && wants_json)
+		printf("{\"revision\":%lld,\"compacted\":%lld,\"bytes\":%lld}\n",
+		       (long long)res->revision, (long long)res->compacted, (long long)res->bytes);
+	else if (!ret)
+		printf("%lld\n", (long long)res->revision);
+	pbft_mvcc_response_free(res);
+	return ret;
+}
+
+int cmd_compact(struct tool *t, int argc, char **argv)
+{
+	struct pbft_mvcc_request rq = { .type = PBFT_MVCC_COMPACT };
+
+	return take_number("the revision", argv[0], &rq.revision) ? mvcc_request(t, &rq, NULL) :
+								    EXIT_USAGE;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* pbft-kv: the commands of the service mvcc. Functions that return an int return an exit status. */
+#ifndef PBFT_TOOLS_KV_MVCC_H
+#define PBFT_TOOLS_KV_MVCC_H
+
+#include <pbft/mvcc.h>
+
+#include "tool.h"
+
+/* Report @err, if there is one. */
+int mvcc_exit_status(struct tool *t, int err);
+/* Run one request, and report its failure. The caller frees *@res; @res may be NULL. */
+int mvcc_request(struct tool *t, const struct pbft_mvcc_request *rq, struct pbft_mvcc_response **res);
+/* Is the cluster known to run the service mvcc? This waits for at most @timeout, unless it is 0. */
+bool runs_mvcc(struct tool *t, u64 timeout);
+
+/* Set the range of @rq from KEY [END] and --prefix. @buf must live as long as @rq. */
+bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_request *rq,
+		u8 buf[PBFT_MVCC_KEY_MAX + 1]);
+bool take_lease(const char *text, s64 *id);
+bool take_number(const char *what, const char *text, s64 *number);
+bool take_ttl(const char *text, s64 *ttl);
+
+/* Print a tab, and untrusted bytes as one line of text. */
+void print_field(struct pbft_slice s);
+struct json_object *kv_json(const struct pbft_mvcc_kv *kv);
+void print_kv(const struct pbft_mvcc_kv *kv);
+
+/* What put, get and del do when the plain operations are not enough. */
+int mvcc_put(struct tool *t, struct pbft_slice key, struct pbft_slice value);
+int mvcc_get(struct tool *t, const char *key);
+int mvcc_del(struct tool *t, char *key);
+/* Write the keys with @prefix that come after @after, all of one revision. */
+int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, struct pbft_slice after,
+	      bool values);
+
+#endif /* PBFT_TOOLS_KV_MVCC_H */

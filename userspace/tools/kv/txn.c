@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * txn: runs a transaction that is written as for etcdctl: comparisons, the requests for success and
+ * those for failure, one on each line. An empty line ends a section, unless the text uses the
+ * keywords if, then and else.
+ */
+#include <ctype.h>
+#include <stdlib.h>
+
+#include "input.h"
+#include "mvcc.h"
+
+#define TEXT_MAX	(5 * PBFT_MVCC_REQUEST_MAX)	/* an escaped byte takes four */
+#define BLANKS		" \t"
+
+enum section { IF, THEN, ELSE };
+
+static const char *const keywords[] = { "if", "then", "else" };
+
+/* Words are unescaped in place, so keys and values point into the text. */
+struct parser {
+	const char *path;
+	u32 line;
+	char *at;
+	enum section section;
+	bool has_keywords;
+	struct pbft_mvcc_compare compares[PBFT_MVCC_LIST_MAX];
+	struct pbft_mvcc_request requests[2][PBFT_MVCC_LIST_MAX];
+	u8 ends[2][PBFT_MVCC_LIST_MAX][PBFT_MVCC_KEY_MAX + 1];
+	size_t count[3];
+};
+
+static bool refuse(const struct parser *p, const char *why)
+{
+	report_error("%s, line %u: %s", p->path, p->line, why);
+	return false;
+}
+
+/* ---- words ------------------------------------------------------------------------------ */
+
+static void skip_blanks(struct parser *p)
+{
+	p->at += strspn(p->at, BLANKS);
+}
+
+static bool skip(struct parser *p, const char *text)
+{
+	const size_t len = strlen(text);
+
+	skip_blanks(p);
+	if (strncmp(p->at, text, len) || (isalpha(text[len - 1]) && isalpha((u8)p->at[len])))
+		return false;
+	p->at += len;
+	return true;
+}
+
+static bool at_end(struct parser *p)
+{
+	skip_blanks(p);
+	return !*p->at;
+}
+
+/* Decode what follows a backslash. Return the byte, or -1. */
+static int take_escape(struct parser *p)
+{
+	static const char letters[] = "nrt\\\"", bytes[] = "\n\r\t\\\"";
+	const char *letter = *p->at ? strchr(letters, *p->at) : NULL;
+	char hex[3] = { 0 };
+
+	if (letter) {
+		p->at++;
+		return bytes[letter - letters];
+	}
+	if (*p->at != 'x' || !isxdigit((u8)p->at[1]) || !isxdigit((u8)p->at[2]))
+		return -1;
+	memcpy(hex, p->at + 1, 2);
+	p->at += 3;
+	return strtol(hex, NULL, 16);
+}
+
+/* A word is in double quotes, or ends at one of @stops. */
+static bool take_word(struct parser *p, const char *stops, const char *missing, struct pbft_slice *s)
+{
+	char *out;
+
+	skip_blanks(p);
+	out = p->at;
+	if (*p->at != '"') {
+		*s = (struct pbft_slice){ out, strcspn(out, stops) };
+		p->at += s->len;
+		if (s->len >= 3 && !memcmp(out, "\xe2\x80\x9c", 3))
+			return refuse(p, "a word begins with a typographic quotation mark; use \"");
+		return s->len || refuse(p, missing);
+	}
+	*s = (struct pbft_slice){ out, 0 };
+	for (p->at++; *p->at != '"';) {
+		const u8 c = *p->at++;
+		const int byte = c == '\\' ? take_escape(p) : c;
+
+		if (!c || byte < 0)
+			return refuse(p, c ? "an escape is none of \\n, \\r, \\t, \\\\, \\\" and \\xNN" :
+					     "a closing quotation mark is missing");
+		out[s->len++] = byte;
+	}
+	p->at++;
+	return true;
+}
+
+static bool take_integer(struct parser *p, int base, s64 *number)
+{
+	char text[24] = { 0 }, *end;
+	struct pbft_slice s;
+
+	if (!take_word(p, BLANKS, "a number is missing", &s))
+		return false;
+	memcpy(text, s.data, min(s.len, sizeof(text) - 1));
+	errno = 0;
+	*number = base == 16 ? (s64)strtoull(text, &end, base) : strtoll(text, &end, base);
+	return (s.len && end == text + s.len && !errno) ||
+	       refuse(p, base == 16 ? "a lease is a hexadecimal id" : "this field is compared with a number");
+}
+
+/* ---- lines -------------------------------------------------------------------------------- */
+
+static bool parse_compare(struct parser *p, struct pbft_mvcc_compare *c)
+{
+	static const char *const fields[] = {
+		[PBFT_MVCC_VERSION] = "version", [PBFT_MVCC_CREATE_REVISION] = "create",
+		[PBFT_MVCC_MOD_REVISION] = "mod", [PBFT_MVCC_VALUE] = "value",
+		[PBFT_MVCC_LEASE_ID] = "lease",
+	};
+	static const char *const relations[] = {
+		[PBFT_MVCC_EQUAL] = "=", [PBFT_MVCC_GREATER] = ">", [PBFT_MVCC_LESS] = "<",
+		[PBFT_MVCC_NOT_EQUAL] = "!=",
+	};
+
+	for (c->field = 1; c->field < ARRAY_SIZE(fields) && !skip(p, fields[c->field]); c->field++)
+		;
+	if (c->field == ARRAY_SIZE(fields) || !skip(p, "("))
+		return refuse(p, "a comparison begins with value(KEY), version(KEY), create(KEY), mod(KEY) or lease(KEY); requests follow an empty line, or the keyword then");
+	if (!take_word(p, BLANKS ")", "the key is missing", &c->key))
+		return false;
+	if (!skip(p, ")"))
+		return refuse(p, "a closing parenthesis is missing; put a key with blanks in double quotes");
+	while (c->relation < ARRAY_SIZE(relations) && !skip(p, relations[c->relation]))
+		c->relation++;
+	if (c->relation == ARRAY_SIZE(relations) || (*p->at == '=' && c->relation != PBFT_MVCC_EQUAL))
+		return refuse(p, "the relation is none of =, !=, < and >");
+	p->at += *p->at == '=';
+	if (c->field == PBFT_MVCC_VALUE)
+		return take_word(p, BLANKS, "the value is missing; an empty one is \"\"", &c->value);
+	return take_integer(p, c->field == PBFT_MVCC_LEASE_ID ? 16 : 10, &c->number);
+}
+
+static bool parse_request(struct parser *p, struct pbft_mvcc_request *rq, u8 *end)
+{
+	rq->type = skip(p, "put") ? PBFT_MVCC_PUT : skip(p, "get") ? PBFT_MVCC_RANGE :
+		   skip(p, "del") ? PBFT_MVCC_DELETE : 0;
+	if (!rq->type)
+		return refuse(p, "a request begins with put, get or del");
+	if (!take_word(p, BLANKS, "the key is missing", &rq->key))
+		return false;
+	if (rq->type == PBFT_MVCC_PUT)
+		return take_word(p, BLANKS, "the value is missing; an empty one is \"\"", &rq->value) &&
+		       (!(skip(p, "--lease=") || skip(p, "--lease")) || take_integer(p, 16, &rq->lease));
+	if (skip(p, "--prefix"))
+		pbft_mvcc_prefix(rq->key, &rq->key, &rq->end, end);
+	else if (!at_end(p) && strncmp(p->at, "--", 2))
+		return take_word(p, BLANKS, "", &rq->end);
+	return true;
+}
+
+static int take_keyword(struct parser *p)
+{
+	for (int i = IF; i <= ELSE; i++)
+		if (skip(p, keywords[i]))
+			return i;
+	return -1;
+}
+
+static bool parse_line(struct parser *p)
+{
+	const int keyword = take_keyword(p);
+	size_t n;
+
+	if (keyword >= 0 && keyword < (int)p->section)
+		return refuse(p, "the sections are if, then and else, in this order");
+	if (keyword >= 0)
+		p->section = keyword;
+	else if (at_end(p) && !p->has_keywords)
+		p->section++;
+	if (at_end(p) || *p->at == '#')
+		return true;
+	if (p->section > ELSE)
+		return refuse(p, "a transaction has three sections, so it may have only two empty lines");
+	n = p->count[p->section]++;
+	if (n == PBFT_MVCC_LIST_MAX)
+		return refuse(p, "a section has at most 128 lines");
+	if (p->section == IF ? !parse_compare(p, &p->compares[n]) :
+	    !parse_request(p, &p->requests[p->section - 1][n], p->ends[p->section - 1][n]))
+		return false;
+	return at_end(p) || refuse(p, "the line goes on; put a key or value with blanks in double quotes");
+}
+
+static bool parse(struct parser *p, char *text, size_t len)
+{
+	char *next;
+
+	if (memchr(text, 0, len)) {
+		report_error("%s is not text: it has a zero byte; write that as \\x00", p->path);
+		return false;
+	}
+	for (char *line = text; line < text + len; line = next + 1) {
+		next = strchrnul(line, '\n');
+		*next = 0;
+		if (next > line && next[-1] == '\r')
+			next[-1] = ' ';
+		p->at = line;
+		p->has_keywords |= take_keyword(p) >= 0;
+	}
+	for (char *line = text; line < text + len; line = next + 1) {
+		next = line + strlen(line);
+		p->at = line;
+		p->line++;
+		if (!parse_line(p))
+			return false;
+	}
+	if (!p->count[IF] && !p->count[THEN] && !p->count[ELSE])
+		report_error("%s has no comparison and no request", p->path);
+	return p->count[IF] || p->count[THEN] || p->count[ELSE];
+}
+
+/* ---- the command ----------------------------------------------------------------------------- */
+
+static ssize_t read_text(const char *path, char *text)
+{
+	enum pbft_line_ends ends;
+	struct input in;
+	ssize_t len = -1;
+
+	if (input_open(&in, path) && input_decode(&in) && input_line_ends(&in, &ends) &&
+	    input_unify_lines(&in, ends))
+		len = input_head(&in, (u8 *)text, TEXT_MAX + 1);
+	input_close(&in);
+	if (len <= TEXT_MAX)
+		return len;
+	report_error("%s: %s", path, pbft_mvcc_strerror(PBFT_MVCC_TOO_LARGE));
+	return -1;
+}
+
+static void print_outcome(const struct pbft_mvcc_response *res)
+{
+	if (wants_json)
+		printf("{\"succeeded\":%s,\"revision\":%lld}\n", res->succeeded ? "true" : "false",
+		       (long long)res->revision);
+	else
+		puts(res->succeeded ? "SUCCESS" : "FAILURE");
+	for (size_t i = 0; i < res->n_responses; i++)
+		for (size_t k = 0; k < res->responses[i].n_kvs; k++)
+			print_kv(&res->responses[i].kvs[k]);
+}
+
+int cmd_txn(struct tool *t, int argc, char **argv)
+{
+	static char text[TEXT_MAX + 2];
+	static struct parser p;
+	const char *path = argc ? argv[0] : "-";
+	const ssize_t len = read_text(path, text);
+	struct pbft_mvcc_response *res;
+	struct pbft_mvcc_request rq;
+	int ret;
+
+	p.path = strcmp(path, "-") ? path : "standard input";
+	if (len < 0 || !parse(&p, text, len))
+		return EXIT_USAGE;
+	rq = (struct pbft_mvcc_request){
+		.type = PBFT_MVCC_TXN, .compares = p.compares, .n_compares = p.count[IF],
+		.success = p.requests[0], .n_success = p.count[THEN],
+		.failure = p.requests[1], .n_failure = p.count[ELSE],
+	};
+	ret = mvcc_request(t, &rq, &res);
+	if (ret)
+		return ret;
+	print_outcome(res);
+	ret = res->succeeded ? EXIT_DONE : EXIT_NO;
+	pbft_mvcc_response_free(res);
+	return ret;
+}
