@@ -130,7 +130,7 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 	 * The first timeout is long, because there is no measurement yet. So do not rely on a view
 	 * that was reported a while ago: that primary may have handed over and stopped since.
 	 */
-	if (!c->srtt && !c->resent_at && now > c->greeted_at + c->cluster->cfg.t_base / 50)
+	if (!c->srtt && !c->resent_at && now > c->greeted_at + c->cluster->cfg.t_base / 2)
 		return all_replicas(c);
 	return 1ull << primary;
 }
