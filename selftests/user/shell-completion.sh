@@ -47,7 +47,8 @@ gives()
 }
 
 commands=$(pbftctl help | sed -n 's/^  \([a-z-]*\) .*/\1/p' | tr '\n' ' ')
-[ "${commands#genkey*journal}" != "$commands" ] || bail "pbftctl help has no commands"
+[ "${commands#*genkey*journal}" != "$commands" ] || bail "pbftctl help has no commands"
+mvcc='range watch txn lease lock elect leader revision compact'
 for shell in bash zsh; do
 	if ! command -v $shell >/dev/null; then
 		skip "completion in $shell" "there is no $shell"
@@ -70,7 +71,13 @@ for shell in bash zsh; do
 	check "$shell: of the one that the environment names" gives '100 101 102 103' pbft-kv -i ''
 	PBFT_CLUSTER=none.conf
 	check "$shell: commands of pbft-kv" gives \
-		'put get del cas list dump load verify load-dpkg verify-dpkg call status' pbft-kv -q ''
+		"put get del cas list dump load verify load-dpkg verify-dpkg call follow status $mvcc" \
+		pbft-kv -q ''
+	check "$shell: actions of snapshot" gives 'save verify restore' pbftctl snapshot ''
+	check "$shell: the instance to save" gives 'blue red' pbftctl snapshot save ''
+	check "$shell: options of an action" gives '--cluster --db --new-client' \
+		pbftctl snapshot restore file ''
+	check "$shell: services of init" gives 'kv mvcc redis' pbftctl init --service ''
 	check "$shell: a file" gives '' pbftctl check ''
 done
 shell=bash

@@ -2,9 +2,9 @@
 
 # The state machine and its state transfer, without a backend: tests link this too.
 pbftd-store-src = $(members-src) $(call lib-src,log) userspace/lib/util/bytes.c \
-	$(wildcard $(addprefix userspace/,store/*.c apply/*.c services/*.c services/*/*.c)) \
+	$(wildcard $(addprefix userspace/,store/*.c store/*/*.c snapshot/attest.c apply/*.c services/*.c services/*/*.c)) \
 	$(wildcard userspace/pbftd/transfer/*.c) $(addprefix userspace/pbftd/app/, \
-		checkpoint_delay.c divergence.c key_rotation.c limit_announce.c recovery.c)
+		checkpoint_delay.c divergence.c key_rotation.c limit_announce.c origin_check.c recovery.c)
 pbftd-store-lib = -llmdb -lseccomp -lpthread
 
 progs += pbftd

@@ -8,6 +8,7 @@
 #include "pbftd/app/limit_voter.h"
 #include "pbftd/monitor/file_watch.h"
 #include "pbftd/monitor/metrics.h"
+#include "pbftd/monitor/reclaim.h"
 #include "pbftd/monitor/sd_notify.h"
 #include "pbftd/open/relay.h"
 #include "pbftd/membership/manager.h"
@@ -34,6 +35,7 @@ struct daemon {
 	bool ready;		/* "ready" has been logged */
 	struct pbft_watchdog watchdog;
 	struct pbft_file_watch files;
+	struct pbft_reclaim reclaim;
 	char err[PBFT_ERR_MAX + 256];
 };
 

@@ -142,6 +142,7 @@ static u64 next_deadline(struct daemon *d, u64 now)
 		t = min(t, d->watchdog.at);
 	t = min(t, pbft_relay_deadline(&d->relay));
 	t = min(t, d->files.due);
+	t = min(t, d->reclaim.due);
 	t = min(t, pbft_limit_voter_deadline(&d->limit_voter));
 	return max(min(t, d->manager.due), now);
 }
@@ -265,7 +266,8 @@ static int go_round(struct daemon *d)
 		rc = pbft_config_error(d, pbft_relay_tick(&d->relay, now) ?: pbft_manager_tick(&d->manager, now));
 		if (rc)
 			return rc;
-		rc = pbft_limit_voter_tick(&d->limit_voter, now);
+		rc = pbft_limit_voter_tick(&d->limit_voter, now) ?:
+		     pbft_reclaim_tick(&d->reclaim, d->store, now);
 		if (rc) {
 			snprintf(d->err, sizeof(d->err), "%s", d->store->err);
 			return rc;

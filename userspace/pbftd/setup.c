@@ -5,6 +5,7 @@
 
 #include "daemon.h"
 #include "pbftd/membership/failure_vote.h"
+#include "pbftd/first_start.h"
 #include "lib/netlink/control_socket.h"
 #include "lib/util/lock.h"
 #include "lib/log/log.h"
@@ -118,6 +119,10 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 		d->executed = d->store->head.seq + p->cluster->cfg.k;
 	if (!rc && p->self)
 		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, &p->self->endpoint));
+	if (!rc)
+		rc = pbft_config_error(d, pbft_first_start(p, d->sigfd, &d->watchdog, &u->genesis));
+	if (!rc && u->genesis && !p->own && !d->store->head.seq)
+		d->executed = 0;
 	/* These command-line options apply only to the first start. */
 	u->self = -1;
 	u->genesis &= !p->own;
@@ -231,7 +236,8 @@ int pbft_daemon_bound(struct daemon *d)
 				       d->manager.config.key);
 	else if (d->store && d->store->service && d->store->service->tick)
 		pbft_log(LOG_WARNING, "this daemon cannot advance the lease clock, because it lacks -c and -k, or the cluster has no client slot for each voter; unless more than f voters can, leases never expire and compaction frees no space");
-	return serve_open_clients(d);
+	return pbft_config_error(d, pbft_first_start_done(&d->manager.config)) ?:
+	       serve_open_clients(d);
 }
 
 /* ---- closing: afterwards d->err is empty or has the error message ------------------- */

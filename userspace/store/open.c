@@ -7,13 +7,12 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "service_ops.h"
+#include "offline.h"
 #include "install.h"
 
 #define FORMAT_MAGIC	"PBFTKVDB"
 #define FORMAT_KV	1	/* the only format that earlier releases know */
 #define FORMAT_SERVICE	2	/* also records the name of its service */
-#define LOCK_NAME	"pbftd.lock"
 /* Bytes of address space in addition to a multiple of --map-size. */
 #define SPACE_MORE	((size_t)64 << 30)
 #define SPACE_MAX	((size_t)1 << 46)
@@ -224,6 +223,34 @@ static int refuse(struct pbft_store *st, int err, const char *why)
 	return err;
 }
 
+static int write_identity(struct pbft_store *st)
+{
+	const bool kv = pbft_store_is_kv(st);
+	struct id_rec rec = {
+		.magic = FORMAT_MAGIC,
+		.version = cpu_to_le32(kv ? FORMAT_KV : FORMAT_SERVICE),
+		.epoch = cpu_to_le32(st->opts.epoch),
+		.cluster = cpu_to_le64(st->opts.cluster),
+		.self = cpu_to_le32(st->opts.self),
+	};
+
+	return pbft_store_put(st, st->meta, "id", 2, &rec, sizeof(rec));
+}
+
+int pbft_store_identity(struct pbft_store *st, u64 *cluster, u32 *epoch)
+{
+	const struct id_rec *rec;
+	MDB_val v;
+	const int err = pbft_store_get(st, st->txn, st->meta, "id", 2, &v);
+
+	if (err)
+		return err;
+	rec = v.mv_data;	/* check_identity() has validated it */
+	*cluster = le64_to_cpu(rec->cluster);
+	*epoch = le32_to_cpu(rec->epoch);
+	return 0;
+}
+
 static int check_identity(struct pbft_store *st)
 {
 	const struct pbft_store_opts *o = &st->opts;
@@ -253,6 +280,9 @@ static int check_identity(struct pbft_store *st)
 			 (unsigned long long)o->cluster);
 		return -EINVAL;
 	}
+	if (le32_to_cpu(rec->self) == PBFT_SELF_ANY && le32_to_cpu(rec->epoch) == o->epoch)
+		return pbft_store_check_name(st, le32_to_cpu(rec->version) == FORMAT_SERVICE) ?:
+		       o->read_only ? 0 : write_identity(st);
 	if (o->follows && (le32_to_cpu(rec->epoch) < o->epoch || o->self == PBFT_N_MAX)) {
 		st->opts.epoch = le32_to_cpu(rec->epoch);
 		st->opts.self = le32_to_cpu(rec->self);
@@ -381,20 +411,6 @@ static int open_dbis(struct pbft_store *st, bool create)
 	return rc ? pbft_store_fail(st, "open a table", rc) : 0;
 }
 
-static int write_identity(struct pbft_store *st)
-{
-	const bool kv = pbft_store_is_kv(st);
-	struct id_rec rec = {
-		.magic = FORMAT_MAGIC,
-		.version = cpu_to_le32(kv ? FORMAT_KV : FORMAT_SERVICE),
-		.epoch = cpu_to_le32(st->opts.epoch),
-		.cluster = cpu_to_le64(st->opts.cluster),
-		.self = cpu_to_le32(st->opts.self),
-	};
-
-	return pbft_store_put(st, st->meta, "id", 2, &rec, sizeof(rec));
-}
-
 int pbft_store_move(struct pbft_store *st, u32 epoch, u32 self)
 {
 	if (st->opts.epoch == epoch && st->opts.self == self)
@@ -458,7 +474,10 @@ static int load(struct pbft_store *st)
 	if (!err && !fresh)
 		err = pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
 		      pbft_store_load_tree(st, NULL, &st->tree) ?:
-		      load_stage(st) ?: pbft_store_weigh(st);
+		      load_stage(st);
+	/* Tools do not need the size, and computing it may read the whole index. */
+	if (!err && !fresh && (st->opts.cluster || !st->opts.read_only))
+		err = pbft_store_weigh(st);
 	if (err)
 		goto abort;
 	if (st->opts.read_only) {
@@ -512,7 +531,7 @@ static int take_lock(struct pbft_store *st)
 {
 	char path[4096];
 
-	if (snprintf(path, sizeof(path), "%s/" LOCK_NAME, st->opts.dir) >=
+	if (snprintf(path, sizeof(path), "%s/" PBFT_STORE_LOCK, st->opts.dir) >=
 	    (int)sizeof(path))
 		return refuse(st, -ENAMETOOLONG, "the name is too long");
 	st->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -545,7 +564,7 @@ static int look_at_dir(struct pbft_store *st)
 			data = fstatat(dirfd(d), e->d_name, &sb, 0) || sb.st_size;
 		else if (strcmp(e->d_name, ".") && strcmp(e->d_name, "..") &&
 			 strcmp(e->d_name, "lock.mdb") && strcmp(e->d_name, PBFT_MEMBERS_DIR) &&
-			 strcmp(e->d_name, LOCK_NAME))
+			 strcmp(e->d_name, PBFT_STORE_LOCK) && strcmp(e->d_name, PBFT_CHECKPOINTS_FILE))
 			other = true;
 	}
 	closedir(d);

@@ -6,7 +6,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "service_ops.h"
+#include "offline.h"
 #include "state_record.h"
 
 #define NAME	"service"	/* key in the meta table */
@@ -53,6 +53,22 @@ int pbft_store_check_name(struct pbft_store *st, bool named)
 		 "%s: the database belongs to the service %.*s, not to %s", st->opts.dir,
 		 (int)name.mv_size, (const char *)name.mv_data, pbft_store_service_name(st));
 	return -EINVAL;
+}
+
+int pbft_store_stored_name(struct pbft_store *st, char name[PBFT_SERVICE_NAME_MAX + 1])
+{
+	MDB_val v;
+	const int err = pbft_store_get(st, st->txn, st->meta, NAME, sizeof(NAME) - 1, &v);
+
+	if (err == -ENOENT)
+		v = (MDB_val){ 2, "kv" };
+	else if (err)
+		return err;
+	if (v.mv_size > PBFT_SERVICE_NAME_MAX)
+		return pbft_store_damaged(st, "the name of its service is too long");
+	memcpy(name, v.mv_data, v.mv_size);
+	name[v.mv_size] = 0;
+	return 0;
 }
 
 int pbft_store_check_state(struct pbft_store *st)

@@ -9,7 +9,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "store.h"
+#include "offline.h"
 
 struct past_change {
 	const struct pbft_undo_rec *rec;
@@ -82,6 +82,23 @@ int pbft_view_get(struct pbft_store *st, const struct pbft_view *v, MDB_dbi dbi,
 		}
 	}
 	return pbft_store_get(st, v ? v->txn : st->txn, dbi, key, klen, val);
+}
+
+const struct pbft_undo_rec *pbft_view_next_change(const struct pbft_view *v, enum pbft_table table,
+						  u32 *at)
+{
+	const struct pbft_past *p = v->past;
+
+	for (; p && *at < p->n; ++*at) {
+		const struct pbft_undo_rec *r = p->c[*at].rec;
+
+		if (r->table != table || p->c[*at].order < v->since)
+			continue;
+		while (*at < p->n && !rec_cmp(p->c[*at].rec, table, r->key, le16_to_cpu(r->klen)))
+			++*at;
+		return r;
+	}
+	return NULL;
 }
 
 /* ---- iterating over a page ------------------------------------------------------- */
@@ -434,7 +451,7 @@ static int take_copies(struct restore *re)
 int pbft_past_restore(struct pbft_store *st)
 {
 	struct pbft_past *past;
-	struct pbft_view v = { 0 };
+	struct pbft_view v = { 0 }, now = { 0 };
 	struct restore re = { .st = st };
 	int err, rc;
 
@@ -452,9 +469,12 @@ int pbft_past_restore(struct pbft_store *st)
 	}
 	past->users = 1;	/* this function's reference */
 	v.txn = past->txn;
+	now.txn = past->txn;
 	v.past = past;
 	re.past = past;
-	err = read_log(&re) ?: take_copies(&re);
+	/* A daemon may have committed since a read-only store loaded its head. */
+	err = st->opts.read_only ? pbft_store_load_head(st, &now, &st->head, NULL) : 0;
+	err = err ?: read_log(&re) ?: take_copies(&re);
 	pbft_view_close(&v);
 	return err;
 }

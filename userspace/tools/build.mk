@@ -2,8 +2,9 @@
 
 progs += pbftctl
 pbftctl-src = $(wildcard userspace/tools/pbftctl/*.c userspace/tools/pbftctl/*/*.c) $(members-src) \
-	$(cli-src) $(status-src) $(sort $(libpbft-src) $(core-src))
-pbftctl-lib = -ljson-c $(libpbft-lib)
+	$(wildcard $(addprefix userspace/,store/*.c store/*/*.c snapshot/*.c)) $(cli-src) $(status-src) \
+	$(sort $(libpbft-src) $(core-src) $(call lib-src,log) userspace/lib/util/bytes.c)
+pbftctl-lib = -ljson-c -llmdb $(libpbft-lib)
 
 # These two use only what libpbft exports, like the programs of its users.
 progs += pbft-kv

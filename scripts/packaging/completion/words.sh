@@ -56,6 +56,7 @@ _pbft_meant()
 	case $value in
 	NAME) _pbft_instances "$1" ;;
 	CLIENT) _pbft_nodes Client "$@" ;;
+	SERVICE) printf '%s\n' mvcc kv redis ;;
 	MODE) printf '%s\n' sync async none ;;
 	W) printf '%s\n' put get mix ;;
 	A | ID*)
@@ -77,6 +78,10 @@ _pbft_next()
 	shift
 	if [ "${tool##*/}" != pbftctl ]; then
 		help=$("$tool" --help 2>/dev/null)
+	elif [ $# -gt 2 ] && [ "$2" = snapshot ]; then
+		# The action is a part of the command's name, and not one of its arguments.
+		help=$("$tool" snapshot "$3" --help 2>/dev/null | sed '1s/ snapshot / /')
+		n=-1
 	elif [ $# -gt 1 ]; then
 		help=$("$tool" "$2" --help 2>/dev/null)
 	else

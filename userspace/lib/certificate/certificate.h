@@ -24,8 +24,13 @@ enum pbft_topic_kind {
 	PBFT_CRASH_REPORT,	/* the service exits on its own at the operation */
 	PBFT_RESOURCE_REPORT,	/* the service runs out of time or memory at the operation */
 	PBFT_REQUIREMENTS,	/* the text is the service's name, and seq the size of the state */
+	PBFT_CERT_JOIN,		/* the text has a nonce for each voter (pbftd/first_start.h) */
 	PBFT_TOPIC_KINDS,
 };
+
+/* pbftctl join leaves its nonce in this file, in the daemon's directory "members". */
+#define PBFT_JOIN_FILE		"joining"
+#define PBFT_JOIN_NONCE_LEN	32	/* hexadecimal digits */
 
 #define PBFT_FAILURE_KINDS	4
 

@@ -17,6 +17,8 @@
 #include "limit_announce.h"
 #include "divergence.h"
 #include "checkpoint_delay.h"
+#include "origin_check.h"
+#include "snapshot/attest.h"
 
 /* Commit at the latest when a group has this many answers, or this many bytes of results. */
 #define GROUP_MAX	512
@@ -59,6 +61,7 @@ struct pbft_app {
 	struct pbft_waiters waiters;
 	struct pbft_trace trace;
 	struct pbft_wait wait;
+	struct pbft_origin_check origin;
 	struct pbft_generation generation;
 	struct pbft_recovery *recovery;
 	bool recover;		/* a recovery was requested */
@@ -109,6 +112,8 @@ static void xfer_installed(void *arg, u64 seq, const struct pbft_digest *root)
 	struct pbft_app *app = arg;
 
 	app->trace.installed = seq;
+	if (app->st)
+		pbft_attest_remember(app->st, root);
 	pbft_waiters_wake_all(&app->waiters);
 	if (app->recovery)
 		pbft_recovery_moved(app->recovery);
@@ -279,6 +284,8 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 	if (rc)
 		return rc;
 	b->lost = false;
+	if (app->st)
+		check_store(app, pbft_origin_check_bind(&app->origin, app->st, b));
 	rc = b->ops->bind(b, app->st ? &app->st->head : &beginning);
 	if (rc == -ENETDOWN)
 		return rc;
@@ -420,11 +427,19 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 	return a;
 }
 
+/* Tasks are dropped during the origin check. The binding that follows it delivers them again. */
+static bool is_held(const struct pbft_app *app)
+{
+	return app->origin.waits || (app->origin.passed && app->backend->lost);
+}
+
 /* Batches past the end of the epoch are dropped, so that no client ever gets a result of them. */
 static bool is_over(struct pbft_app *app, u64 seq)
 {
 	if (failed(app) || !app->st)
 		return failed(app);
+	if (is_held(app))
+		return true;
 	check_store(app, pbft_store_members(app->st));
 	return failed(app) || !pbft_epoch_executes(pbft_store_end(app->st), seq);
 }
@@ -492,6 +507,8 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		return;
 	a->room = pbft_store_room_until(app->st, app->backend->batch_limit);
 	check_store(app, execute(app, head, reqs, count, tentative));
+	if (!failed(app))
+		pbft_attest_answer(app->st, reqs, count, &app->open->results);
 	a->room = pbft_store_members_room(app->st, a->room);
 	a->count = count;
 	app->open->count++;
@@ -518,7 +535,7 @@ void pbft_app_undo(struct pbft_app *app, u64 seq)
 static bool can_read(struct pbft_app *app)
 {
 	pbft_app_flush(app);
-	return !failed(app) && !app->answering && !app->open->count;
+	return !failed(app) && !app->answering && !app->open->count && !is_held(app);
 }
 
 /* If the read has found nothing yet, it may wait until @until. 0 stands for its first attempt. */
@@ -605,6 +622,8 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 	if (!a)
 		return;
 	check_store(app, pbft_store_checkpoint(app->st, &a->root));
+	if (!failed(app))
+		pbft_attest_remember(app->st, &a->root);
 	a->checkpoint = true;
 	app->open->count++;
 	pbft_app_flush(app);
@@ -623,7 +642,7 @@ void pbft_app_discard(struct pbft_app *app, u64 seq)
 void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head,
 			  const struct pbft_digest *root, u64 peers)
 {
-	if (failed(app))
+	if (failed(app) || is_held(app))
 		return;
 	if (!app->st) {
 		app->null_seq = head->seq;
@@ -660,6 +679,9 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 	if (failed(app) || !app->xfer || pbft_announce_recv(&app->room, peer, data, len) ||
 	    pbft_trace_recv(&app->trace, peer, data, len))
 		return;
+	check_store(app, pbft_origin_check_recv(&app->origin, peer, data, len, &done));
+	if (done)
+		return;
 	check_store(app, pbft_generation_recv(&app->generation, peer, data, len, &done));
 	if (done)
 		return;
@@ -689,6 +711,7 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 		return;
 	pbft_announce_tick(&app->room, now);
 	pbft_trace_tick(&app->trace, now);
+	check_store(app, pbft_origin_check_tick(&app->origin, now));
 	check_store(app, pbft_store_prepare(app->st));
 }
 
@@ -702,6 +725,7 @@ u64 pbft_app_deadline(const struct pbft_app *app)
 		return pbft_xfer_deadline(app->xfer);
 	t = min(pbft_xfer_deadline(app->xfer), pbft_recovery_deadline(app->recovery));
 	t = min(t, pbft_wait_deadline(&app->wait));
+	t = min(t, pbft_origin_check_deadline(&app->origin));
 	t = min(t, pbft_waiters_deadline(&app->waiters));
 	return min(t, pbft_trace_deadline(&app->trace));
 }

@@ -115,6 +115,8 @@ static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 
 	u->ops.undo = b->tentative ? on_undo : NULL;
 	b->batch_limit = pbft_batch_limit(&u->cluster->cfg);
+	if (u->began)
+		pbft_replica_unbind(u->replica);
 	rc = pbft_replica_bind(u->replica, head);
 	u->began |= !rc;
 	if (rc == -ESTALE)

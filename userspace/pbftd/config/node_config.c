@@ -238,6 +238,7 @@ static const char *const kind_names[PBFT_TOPIC_KINDS] = {
 	[PBFT_CRASH_REPORT] = "report-crash",
 	[PBFT_RESOURCE_REPORT] = "report-resource",
 	[PBFT_REQUIREMENTS] = "requirements",
+	[PBFT_CERT_JOIN] = "joined",
 };
 
 static bool is_failure(u32 kind)

@@ -10,6 +10,9 @@
 #include "tools/pbftctl/common/pbftctl.h"
 
 static const struct command *const commands[] = {
+	&cmd_init,
+	&cmd_join,
+	&cmd_invite,
 	&cmd_genkey,
 	&cmd_pubkey,
 	&cmd_genconf,
@@ -28,6 +31,8 @@ static const struct command *const commands[] = {
 	&cmd_del,
 	&cmd_rotate_key,
 	&cmd_recover,
+	&cmd_snapshot,
+	&cmd_compact,
 	&cmd_found,
 	&cmd_members,
 	&cmd_change,

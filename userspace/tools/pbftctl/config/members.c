@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include "lockout.h"
+#include "session.h"
 #include "lib/membership/members.h"
 #include "tools/pbftctl/common/pbftctl.h"
 #include "lib/cli/default_paths.h"
@@ -268,6 +269,76 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 	pbft_members_free(&then);
 	pbft_change_free(&ch);
 	return end(&t, rc);
+}
+
+/* ---- changes that other commands make -------------------------------------------------- */
+
+struct admin_session {
+	struct connection t;
+};
+
+int admin_open(struct admin_session **s, const struct command *cmd, const char *cluster_path,
+	       const char *client_key, const char *timeout)
+{
+	struct connection *t;
+
+	*s = calloc(1, sizeof(**s));
+	if (!*s)
+		return failed(cmd, "out of memory");
+	t = &(*s)->t;
+	t->cmd = cmd;
+	t->key_path = client_key;
+	return get_deadline(cmd, timeout ?: TIMEOUT, &t->deadline) ?:
+	       find_founded(cmd, &t->file, cluster_path) ?: open_client(t) ?: fetch(t);
+}
+
+const struct pbft_cluster *admin_cluster(const struct admin_session *s)
+{
+	return s->t.m.now;
+}
+
+static int sign_alone(struct connection *t, struct pbft_change *ch, const char *path)
+{
+	u8 key[32], public_key[32], sign_key[32];
+	const struct pbft_node *admin = NULL;
+	int rc = load_key(t->cmd, key, public_key, path);
+
+	if (!rc && (pbft_sign_key(sign_key, key) || pbft_sign(ch->signature[0].b, key, &ch->digest)))
+		rc = failed(t->cmd, "cannot sign: libcrypto lacks Ed25519 or memory");
+	explicit_bzero(key, sizeof(key));
+	if (rc)
+		return rc;
+	admin = pbft_cluster_admin(t->m.now, sign_key);
+	if (!admin)
+		return failed(t->cmd, "%s is the key of no administrator", path);
+	ch->signature[ch->n_signed++].admin = admin->id;
+	return 0;
+}
+
+int admin_agree(struct admin_session *s, const char *admin_key, const char *step)
+{
+	struct connection *t = &s->t;
+	const struct pbft_cluster *c = t->m.now;
+	char text[1024], why[PBFT_REFUSAL_MAX] = "out of memory";
+	struct pbft_members then = { 0 };
+	struct pbft_change ch = { 0 };
+	int rc;
+
+	snprintf(text, sizeof(text), "cluster 0x%016" PRIx64 " epoch %u change %u\n%s",
+		 c->cfg.cluster, c->cfg.epoch, c->change + 1, step);
+	rc = pbft_change_parse(&ch, text, strlen(text), why) ? failed(t->cmd, "%s", why) :
+	     sign_alone(t, &ch, admin_key) ?: foresee(t, &ch, &then) ?: hand_in(t, &ch, &then) ?:
+	     fetch(t);
+	pbft_members_free(&then);
+	pbft_change_free(&ch);
+	return rc;
+}
+
+void admin_close(struct admin_session *s)
+{
+	if (s)
+		end(&s->t, 0);
+	free(s);
 }
 
 #define CLIENT_HELP \

@@ -1,0 +1,127 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Snapshots: saving a running and a stopped replica, verifying, damaged files, and restoring.
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/lib.sh"
+
+ctl() { "$bin/pbftctl" "$@" >out 2>err; }
+snap() { ctl snapshot "$@"; }
+value() { sed -n "s/^$1  *//p" out; }
+refuses() { pattern=$1 && shift && { snap "$@"; [ $? = 1 ]; } && grep -q -e "$pattern" err; }
+vouched() { snap verify "$1" -c cluster.conf -k keys/client-103.key && grep -q vouches out; }
+records() { "$bin/pbftd" --dump-records --check --db "$1"; }
+logs() { within 120 grep -qs -e "$2" "log.$1"; }
+
+# next_epoch N: the databases are gone, and the cluster file has that epoch
+next_epoch()
+{
+	stop_all
+	rm -rf db.? status.?
+	sed -i "/^Epoch/d; /^\[Cluster\]/a Epoch = $1" cluster.conf
+}
+
+# Heartbeats are so rare that only the request of pbftctl leads to a checkpoint in time.
+new_cluster Window=32 CheckpointInterval=16 Heartbeat=5min ReadOnly=yes
+for i in 0 1 2; do start $i --genesis; done
+start 3 --genesis --sync always
+all_ready
+for i in $(seq 200); do printf 'key%d\t%0500d\n' "$i" "$i"; done >pairs
+kv 100 load pairs >/dev/null
+kv 100 put last word || bail "the cluster does not answer"
+caught_up
+
+check "save: a running replica of an idle cluster" snap save ./db.1 first
+check "it has the last write" [ "$(value size | sed 's/.* in //')" = '201 records' ]
+first_id=$(value snapshot) batch=$(value batch)
+check "only its owner may read the file" [ "$(stat -c %a first)" = 600 ]
+snap verify first
+check "verify prints the same id, and the service" [ "$(value snapshot) $(value service)" = "$first_id kv" ]
+all_have "$batch"
+check "a correct replica vouches for it" vouched first
+
+# Replica 3 commits each batch, so its checkpoint must be rebuilt from the undo log.
+kv 100 del key7 && kv 100 put key8 changed && kv 100 put added 1 && kv 100 put zz 1 && caught_up
+"$bin/pbftctl" snapshot save ./db.3 - --last-checkpoint 2>/dev/null | snap verify -
+check "another replica gives the same snapshot, through a pipe" [ "$(value snapshot)" = "$first_id" ]
+check "a full disk is an error" refuses 'No space left' save ./db.0 /dev/full --last-checkpoint
+cp first kept
+limited() { (ulimit -f 8 && refuses 'too large' save ./db.0 kept --last-checkpoint); }
+check "so is a limit on the file's size" limited
+check "and the earlier file stays, alone" [ "$(cmp first kept && echo kept*)" = kept ]
+
+# ---- damaged files --------------------------------------------------------------------------
+
+sed '/^\[Cluster\]/a Epoch = 2' cluster.conf >next.conf
+size=$(stat -c %s first)
+is_refused()
+{
+	refuses 'snapshot\|empty' verify bad && refuses . restore bad -c next.conf --db new && [ ! -e new ]
+}
+cuts()
+{
+	for at in 0 5 100 128 $((size / 2)) $((size - 72)) $((size - 64)) $((size - 1)); do
+		head -c "$at" first >bad
+		is_refused || { echo "# cut at $at: $(cat err)" && return 1; }
+	done
+}
+flips()
+{
+	for at in 8 12 16 24 32 40 48 80 95 96 127 128 130 132 140 $((size / 2)) $((size - 70)) \
+		$((size - 40)) $((size - 1)); do
+		cp first bad
+		byte=$(od -An -tu1 -j "$at" -N 1 first)
+		printf '%b' "\\0$(printf %o $((byte ^ 1)))" |
+			dd of=bad bs=1 seek="$at" conv=notrunc status=none
+		is_refused || { echo "# bit at $at: $(cat err)" && return 1; }
+	done
+}
+check "a truncated file is refused, and nothing is created" cuts
+check "so is one with a wrong bit" flips
+{ cat first && echo; } >bad
+check "and one with more bytes" is_refused
+check "the same epoch is refused" refuses 'another Id, or an Epoch above 1' restore first \
+	-c cluster.conf --db new
+check "a database is never overwritten" refuses 'not empty' restore first -c next.conf --db db.0
+
+# A Byzantine machine can make a consistent file with another time, or any other contents.
+python3 - <<'END'
+import hashlib
+data = bytearray(open("first", "rb").read())
+data[32] ^= 1
+data[-32:] = hashlib.sha256(data[:128] + data[-64:-32]).digest()
+open("forged", "wb").write(data)
+END
+check "a forged file is intact" snap verify forged
+check "but nobody vouches for it" refuses 'does not vouch' verify forged -c cluster.conf \
+	-k keys/client-103.key
+
+# ---- restoring ------------------------------------------------------------------------------
+
+stop_all
+check "save: a stopped replica" snap save ./db.0 second
+records db.0 >before
+cp -r db.0 damaged
+sed -i 's/changed/chanGed/g' damaged/data.mdb
+check "a damaged database is not saved" refuses 'database is damaged' save ./damaged third
+
+next_epoch 2
+for i in 0 1 2; do snap restore second -c cluster.conf --db db.$i || bail "$(cat err)"; done
+snap restore - -c cluster.conf --db db.3 <first
+records db.0 >after
+check "restore: the database has the same records" cmp before after
+for i in 0 1 2 3; do start $i --genesis; done
+odd=$pid
+check "the restored cluster serves the last state" [ "$(kv 100 get key8)" = changed ]
+check "a replica from another snapshot gives up" within 120 gone $odd
+check "and says why" logs 3 'restored from a different snapshot'
+check "so do the others" logs 0 'replica 3 was restored from a different snapshot'
+check "the new cluster can be saved" snap save ./db.0 third
+
+next_epoch 3
+for i in 0 1; do snap restore first -c cluster.conf --db db.$i; done
+for i in 2 3; do snap restore third -c cluster.conf --db db.$i; done
+for i in 0 1 2 3; do start $i --genesis; done
+unanswered() { ! seconds=1 kv 100 get key8 2>/dev/null; }
+check "two against two answer nothing" unanswered
+check "and say so" logs 0 'replica [23] was restored from a different snapshot'
+done_testing

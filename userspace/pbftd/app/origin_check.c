@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Compares the origin of a restored state with the peers': see origin_check.h. */
+#include <errno.h>
+
+#include "lib/health/survey.h"
+#include "lib/log/log.h"
+#include "origin_check.h"
+#include "pbftd/transfer/fetch.h"
+
+#define ASK_INTERVAL	(100 * NSEC_PER_MSEC)
+#define LINGER		(2 * NSEC_PER_SEC)	/* lets the peers learn of the mismatch, too */
+#define ANSWER		1			/* in rid */
+
+struct message {
+	struct pbft_xfer_hdr hdr;
+	struct pbft_digest snapshot, id;
+};
+
+/* The first bytes of a snapshot's id, as pbftctl prints them. */
+static u32 short_id(const struct pbft_digest *id)
+{
+	return pbft_be32_get(id->b);
+}
+
+static void send_origin(struct pbft_origin_check *c, u32 peer, const struct pbft_origin *ours,
+			u32 rid)
+{
+	const struct message m = {
+		{ PBFT_XFER_OF(PBFT_XFER_ORIGIN), .rid = cpu_to_le32(rid) }, ours->snapshot, ours->id,
+	};
+
+	c->backend->ops->peer_send(c->backend, peer, &m, sizeof(m));
+}
+
+/* Only the check precedes the first batch, so a state that has one has passed it. */
+int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
+			   struct pbft_backend *b)
+{
+	struct pbft_origin ours;
+	int rc;
+
+	c->st = st;
+	c->backend = b;
+	if (st->head.seq || c->passed || c->waits)
+		return 0;
+	rc = pbft_store_origin(st, &ours);
+	c->waits = !rc && ours.restores;
+	if (c->waits)
+		pbft_log(LOG_NOTICE, "the state was restored from snapshot %08x; nothing is executed until a quorum of replicas has the same",
+			 short_id(&ours.snapshot));
+	return rc;
+}
+
+static void report(struct pbft_origin_check *c, u32 peer, const struct pbft_origin *ours,
+		   const struct message *m)
+{
+	static const struct pbft_digest none;
+
+	if (!ours->restores || c->reported & BIT_ULL(peer))
+		return;
+	c->reported |= BIT_ULL(peer);
+	if (pbft_digest_eq(&m->id, &none))
+		pbft_log(LOG_WARNING, "replica %u was not restored from a snapshot, and this one from %08x: they do not work together until it has that state",
+			 peer, short_id(&ours->snapshot));
+	else if (pbft_digest_eq(&m->snapshot, &ours->snapshot))
+		pbft_log(LOG_ERR, "replica %u was restored from the same snapshot with different members or clients: they do not work together",
+			 peer);
+	else
+		pbft_log(LOG_ERR, "replica %u was restored from a different snapshot, %08x, than this one, %08x: they do not work together",
+			 peer, short_id(&m->snapshot), short_id(&ours->snapshot));
+}
+
+static void count(struct pbft_origin_check *c, u32 peer, bool same)
+{
+	struct pbft_backend *b = c->backend;
+
+	c->same = same ? c->same | BIT_ULL(peer) : c->same & ~BIT_ULL(peer);
+	c->other = same ? c->other & ~BIT_ULL(peer) : c->other | BIT_ULL(peer);
+	if (pbft_is_quorum(&b->voters, c->same | BIT_ULL(b->self))) {
+		pbft_log(LOG_NOTICE, "a quorum was restored from the same snapshot");
+		c->waits = false;
+		c->passed = true;
+		b->lost = true;		/* a new binding delivers the dropped batches again */
+	} else if (pbft_is_quorum(&b->voters, pbft_everybody(&b->voters) & ~c->other)) {
+		c->fail_at = 0;
+	} else if (!c->fail_at) {
+		c->fail_at = now_ns() + LINGER;
+	}
+}
+
+int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const void *data, u32 len,
+			   bool *done)
+{
+	const struct message *m = data;
+	struct pbft_origin ours;
+	bool same;
+	int rc;
+
+	*done = pbft_xfer_is(data, len, PBFT_XFER_ORIGIN);
+	if (!*done || len != sizeof(*m) || !c->backend || peer >= c->backend->voters.n)
+		return 0;
+	rc = pbft_store_origin(c->st, &ours);
+	if (rc)
+		return rc;
+	if (le32_to_cpu(m->hdr.rid) != ANSWER)
+		send_origin(c, peer, &ours, ANSWER);
+	same = pbft_digest_eq(&m->id, &ours.id);
+	if (!same)
+		report(c, peer, &ours, m);
+	if (c->waits)
+		count(c, peer, same);
+	return 0;
+}
+
+int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now)
+{
+	struct pbft_origin ours;
+	int rc;
+
+	if (now < pbft_origin_check_deadline(c))
+		return 0;
+	c->ask_at = now + ASK_INTERVAL;
+	rc = pbft_store_origin(c->st, &ours);
+	if (!rc && c->fail_at && now >= c->fail_at) {
+		snprintf(c->st->err, sizeof(c->st->err),
+			 "the state differs from that of %.200s, so no quorum can have snapshot %08x: restore all replicas from one snapshot with one cluster file",
+			 REPLICAS(c->other), short_id(&ours.snapshot));
+		rc = -ESTALE;
+	}
+	for (u32 peer = 0; !rc && peer < c->backend->voters.n; peer++)
+		if (peer != c->backend->self && !(c->same & BIT_ULL(peer)))
+			send_origin(c, peer, &ours, 0);
+	return rc;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A restored replica executes its first batch only when a quorum has the same origin
+ * (store/origin.h). Otherwise replicas restored from different snapshots would give different
+ * answers, until a state transfer silently replaced the state of some.
+ */
+#ifndef PBFT_PBFTD_APP_ORIGIN_CHECK_H
+#define PBFT_PBFTD_APP_ORIGIN_CHECK_H
+
+#include "backend.h"
+#include "store/origin.h"
+
+struct pbft_origin_check {
+	struct pbft_store *st;
+	struct pbft_backend *backend;
+	bool waits;		/* nothing may be executed */
+	bool passed;
+	u64 same, other;	/* sets of replicas, by their answers */
+	u64 reported;		/* peers whose different origin has been logged */
+	u64 ask_at;
+	u64 fail_at;		/* no quorum is possible, so the daemon exits at this time */
+};
+
+/* These return 0, or -errno with st->err. A check that passes sets backend->lost. */
+int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
+			   struct pbft_backend *b);
+/* *@done is set if the datagram was for this check. */
+int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const void *data, u32 len,
+			   bool *done);
+int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now);
+
+static inline u64 pbft_origin_check_deadline(const struct pbft_origin_check *c)
+{
+	return c->waits ? c->ask_at : U64_MAX;
+}
+
+#endif /* PBFT_PBFTD_APP_ORIGIN_CHECK_H */

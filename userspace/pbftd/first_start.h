@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Decides whether a replica that pbftctl join has installed may start as one that has never voted.
+ * Its own disk cannot tell, because the bundle may be used again after that disk was lost.
+ *
+ * Each join draws a nonce. Each daemon durably records the first nonce that it sees of every voter,
+ * never replaces one, and publishes the list with its signature. A replica starts as new only if
+ * every other voter lists its nonce. So a second join of the same replica is recognized as long as
+ * one correct voter has kept its disk. That replica starts as one that has lost its votes.
+ */
+#ifndef PBFT_PBFTD_FIRST_START_H
+#define PBFT_PBFTD_FIRST_START_H
+
+#include "pbftd/config/node_config.h"
+#include "pbftd/monitor/sd_notify.h"
+
+/*
+ * If the replica has just joined, wait for the decision and set *@genesis by it. The listener must
+ * be running. Return 0, -EINTR when @stop_fd becomes readable, or -errno with p->err.
+ */
+int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchdog *watchdog,
+		     bool *genesis);
+/* The replica runs, so its journal exists. Return 0, or -errno with p->err. */
+int pbft_first_start_done(struct pbft_node_config *p);
+
+#endif /* PBFT_PBFTD_FIRST_START_H */

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Replicas attest that a snapshot is one of their checkpoints. Each daemon keeps the ids of its
+ * recent checkpoints in a file beside its database, and a client asks for one by an ordered
+ * operation. A client accepts only a result that f + 1 replicas send, so one of them is correct.
+ *
+ * The list is local knowledge, so it must not affect the state. The query is therefore executed as
+ * an unknown membership operation, and its refusal is stored, exactly as by older releases. A
+ * daemon that knows the id only sends the client another result than the stored one.
+ */
+#ifndef PBFT_SNAPSHOT_ATTEST_H
+#define PBFT_SNAPSHOT_ATTEST_H
+
+#include "store/store.h"
+
+#define PBFT_MEMBERS_ATTEST	0x80
+
+/* The attestation is the same bytes. */
+struct pbft_attest_op {
+	char magic[8];		/* PBFT_MEMBERS_MAGIC */
+	u8 code;		/* PBFT_MEMBERS_ATTEST */
+	__le64 seq;
+	u8 id[PBFT_DIGEST_LEN];
+} __packed;
+
+/* The id of a state and its log position. It is the same whichever replica has saved it. */
+struct pbft_digest pbft_state_id(u64 cluster, const struct pbft_log_head *head,
+				 const struct pbft_digest *root);
+struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id);
+
+/* Remember the checkpoint at st->head. If that fails, the replica just cannot attest it. */
+void pbft_attest_remember(const struct pbft_store *st, const struct pbft_digest *root);
+/* The last @count results in @res are those of @reqs. Replace each that we can attest. */
+void pbft_attest_answer(const struct pbft_store *st, const struct pbft_store_req *reqs, u32 count,
+			struct pbft_store_results *res);
+
+#endif /* PBFT_SNAPSHOT_ATTEST_H */

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Decides which clients a restored cluster serves. The state does not remember revoked clients for
+ * long, so a cluster file from before a revocation would bring them back. A file that descends from
+ * the saved cluster's may therefore list only clients that the snapshot serves, unless the operator
+ * names the others.
+ */
+#include <errno.h>
+
+#include "format.h"
+
+static bool is_registered(const struct pbft_cluster *c, const struct pbft_node *client)
+{
+	return !client->relay && !pbft_cluster_member_of_client(c, client->id);
+}
+
+static bool descends(const struct pbft_cluster *file, const struct pbft_cluster *old)
+{
+	for (u32 i = 0; i < file->n_clients; i++)
+		if (pbft_cluster_by_key(old, file->clients[i].public_key))
+			return true;
+	for (u32 i = 0; i < file->n_replicas; i++)
+		if (pbft_cluster_by_key(old, file->replicas[i].public_key))
+			return true;
+	for (u32 i = 0; i < file->n_admins; i++)
+		if (pbft_cluster_admin(old, file->admins[i].sign_key))
+			return true;
+	return file->cfg.cluster == old->cfg.cluster;
+}
+
+static bool may_serve(const struct pbft_node *client, const struct pbft_cluster *old,
+		      const struct pbft_restore_opts *o)
+{
+	const struct pbft_node *was = pbft_cluster_by_key(old, client->public_key);
+
+	for (u32 i = 0; i < o->n_new_clients; i++)
+		if (o->new_clients[i] == client->id)
+			return true;
+	return was && !was->removed;
+}
+
+static void warn(const struct pbft_restore_opts *o, const char *what, u32 id, const char *why)
+{
+	char text[PBFT_ERR_MAX];
+
+	snprintf(text, sizeof(text), "%s %u %s", what, id, why);
+	if (o->warn)
+		o->warn(text);
+}
+
+/* A client that the file itself marks as revoked is dropped too: that batch number is void. */
+static int drop_clients(struct pbft_cluster *c, const struct pbft_cluster *old,
+			const struct pbft_restore_opts *o, char *err)
+{
+	u32 kept = 0;
+
+	for (u32 i = 0; i < c->n_clients; i++) {
+		const struct pbft_node *client = &c->clients[i];
+
+		if (client->removed)
+			continue;
+		if (!old || !is_registered(c, client) || may_serve(client, old, o))
+			c->clients[kept++] = *client;
+		else if (c->n_admins)
+			warn(o, "client", client->id,
+			     "is not served, because it was revoked or unknown when the snapshot was saved; --new-client admits it");
+		else
+			return pbft_snap_fail(err, -EINVAL,
+					      "client %u was revoked or unknown when the snapshot was saved: remove it from the cluster file, or admit it by --new-client %u",
+					      client->id, client->id);
+	}
+	c->n_clients = kept;
+	return 0;
+}
+
+int pbft_restored_members(struct pbft_members *m, const struct pbft_snap_info *info,
+			  const struct pbft_restore_opts *o, char *err)
+{
+	const struct pbft_cluster *old = info->members.now;
+	int rc = pbft_cluster_copy(&m->now, o->cluster, err, PBFT_ERR_MAX);
+
+	if (old && !descends(o->cluster, old))
+		old = NULL;
+	rc = rc ?: drop_clients(m->now, old, o, err);
+	for (u32 i = 0; !rc && old && i < o->cluster->n_admins; i++)
+		if (!pbft_cluster_admin(old, o->cluster->admins[i].sign_key))
+			warn(o, "administrator", o->cluster->admins[i].id,
+			     "was none when the snapshot was saved, and is one now");
+	if (!rc && o->cluster->n_admins && pbft_members_encode(m))
+		rc = pbft_snap_fail(err, -ENOMEM, "out of memory for the members");
+	if (rc || !o->cluster->n_admins)
+		pbft_members_free(m);
+	return rc;
+}

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Builds the database of a new cluster from a snapshot file. The new log begins at batch 0. The
+ * service's records and the agreed time carry over. Sessions, votes on the limit and the members
+ * belong to the old cluster and do not.
+ *
+ * The database is built in a subdirectory, and moved into place when the whole file has been
+ * verified. While that subdirectory exists, pbftd refuses to create a database beside it.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "format.h"
+#include "lib/ops/kv.h"
+#include "store/offline.h"
+#include "store/page_reuse.h"
+#include "store/state_record.h"
+
+#define WORK_DIR	"restoring"
+#define COMMIT_BYTES	(32u << 20)
+#define PAIR_OVERHEAD	128	/* estimated bytes of dirty pages for a pair and its leaf */
+
+struct restore {
+	struct pbft_snap_consumer consumer;
+	const struct pbft_restore_opts *o;
+	int dirfd;
+	bool made_dir, made_work;
+	char work[PATH_MAX];
+	struct pbft_service_ops service;
+	struct pbft_store *st;
+	struct pbft_mapping map;
+	u64 uncommitted;
+	char *err;
+};
+
+static int os_failed(struct restore *r)
+{
+	const int rc = -errno;
+
+	return pbft_snap_fail(r->err, rc, "%.300s: %s", r->o->dir, strerror(-rc));
+}
+
+static int store_failed(struct restore *r, int rc)
+{
+	if (rc)
+		snprintf(r->err, PBFT_ERR_MAX, "%s", r->st->err);
+	return rc;
+}
+
+/* ---- the directory --------------------------------------------------------------------- */
+
+static void remove_work(struct restore *r)
+{
+	unlinkat(r->dirfd, WORK_DIR "/data.mdb", 0);
+	unlinkat(r->dirfd, WORK_DIR "/lock.mdb", 0);
+	unlinkat(r->dirfd, WORK_DIR "/" PBFT_STORE_LOCK, 0);
+	unlinkat(r->dirfd, WORK_DIR, AT_REMOVEDIR);
+}
+
+static int check_empty(struct restore *r)
+{
+	DIR *d = opendir(r->o->dir);
+	struct dirent *e;
+	int rc = 0;
+
+	if (!d)
+		return os_failed(r);
+	while (!rc && (e = readdir(d)))
+		if (strcmp(e->d_name, ".") && strcmp(e->d_name, "..") && strcmp(e->d_name, WORK_DIR))
+			rc = pbft_snap_fail(r->err, -EEXIST,
+					    "%.300s is not empty, and a restore overwrites nothing: move it away",
+					    r->o->dir);
+	closedir(d);
+	return rc;
+}
+
+static int open_dir(struct restore *r)
+{
+	int rc;
+
+	if (snprintf(r->work, sizeof(r->work), "%s/" WORK_DIR, r->o->dir) >= (int)sizeof(r->work))
+		return pbft_snap_fail(r->err, -ENAMETOOLONG, "the name of the directory is too long");
+	r->made_dir = !mkdir(r->o->dir, 0700);
+	if (!r->made_dir && errno != EEXIST)
+		return os_failed(r);
+	r->dirfd = open(r->o->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (r->dirfd < 0)
+		return os_failed(r);
+	if (flock(r->dirfd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK)
+		return pbft_snap_fail(r->err, -EBUSY, "%.300s: another restore is running", r->o->dir);
+	rc = check_empty(r);
+	if (rc)
+		return rc;
+	remove_work(r);		/* of a restore that was interrupted */
+	r->made_work = true;
+	return 0;
+}
+
+/* The daemon may run as the directory's owner, while root restores. */
+static int publish(struct restore *r)
+{
+	const int fd = openat(r->dirfd, WORK_DIR "/data.mdb", O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+	struct stat dir;
+	int rc = 0;
+
+	if (fd < 0)
+		return os_failed(r);
+	if (fstat(r->dirfd, &dir) ||
+	    (dir.st_uid != geteuid() && !geteuid() && fchown(fd, dir.st_uid, dir.st_gid)) ||
+	    fsync(fd) || renameat(r->dirfd, WORK_DIR "/data.mdb", r->dirfd, "data.mdb"))
+		rc = os_failed(r);
+	close(fd);
+	return rc;
+}
+
+static int sync_names(struct restore *r)
+{
+	const int parent = openat(r->dirfd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	const int rc = fsync(r->dirfd) || (parent >= 0 && fsync(parent)) ? os_failed(r) : 0;
+
+	if (parent >= 0)
+		close(parent);
+	return rc;
+}
+
+/* ---- the contents ---------------------------------------------------------------------- */
+
+/* In the same cluster and epoch, old messages and old replicas would be taken for new ones. */
+static int check_cluster(struct restore *r, const struct pbft_snap_info *info)
+{
+	const struct pbft_config *cfg = &r->o->cluster->cfg;
+
+	if (cfg->cluster != info->cluster || cfg->epoch > info->epoch)
+		return 0;
+	return pbft_snap_fail(r->err, -EINVAL,
+			      "a restore begins a new cluster, so the cluster file needs another Id, or an Epoch above %u; a single replica that has lost its disk fetches the state from its peers instead",
+			      info->epoch);
+}
+
+static int begin(struct pbft_snap_consumer *c, const struct pbft_snap_info *info)
+{
+	struct restore *r = container_of(c, struct restore, consumer);
+	const struct pbft_store_opts opts = {
+		.dir = r->work, .service = &r->service, .cluster = r->o->cluster->cfg.cluster,
+		.epoch = r->o->cluster->cfg.epoch, .self = PBFT_SELF_ANY, .no_copies = true,
+		.map_size = PBFT_STORE_MAP_DEFAULT, .space = (size_t)1 << 42,
+	};
+	int rc;
+
+	r->service.name = info->service;
+	rc = check_cluster(r, info) ?: open_dir(r) ?:
+	     pbft_store_open(&r->st, &opts, r->err, PBFT_ERR_MAX);
+	if (rc)
+		return rc;
+	mdb_env_set_flags(r->st->env, MDB_NOSYNC, 1);
+	return store_failed(r, pbft_store_begin(r->st));
+}
+
+static int put_pair(struct pbft_store *st, const struct pbft_snap_entry *r)
+{
+	MDB_val k = { r->e.klen, (void *)r->e.key }, v = { r->e.vlen, (void *)r->e.value };
+	struct pbft_leaf leaf = { .vlen = cpu_to_le32(r->e.vlen) };
+	struct pbft_leaf_key lk;
+	const int rc = mdb_put(st->txn, st->kv, &k, &v, MDB_APPEND);
+
+	if (rc)
+		return pbft_store_fail(st, "write a record", rc);
+	memcpy(leaf.vhash, r->vhash.b, sizeof(leaf.vhash));
+	pbft_leaf_key(&lk, r->page, r->e.key, r->e.klen);
+	return pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf, sizeof(leaf));
+}
+
+/* Bound the transaction's memory, and let the disk write while we continue. */
+static int commit_part(struct restore *r)
+{
+	int fd, rc = pbft_store_commit(r->st);
+
+	r->uncommitted = 0;
+	if (!rc && !mdb_env_get_fd(r->st->env, &fd))
+		sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+	return rc ?: pbft_store_unmap_pages(r->st, &r->map) ?: pbft_store_begin(r->st);
+}
+
+static int record(struct pbft_snap_consumer *c, const struct pbft_snap_entry *entry)
+{
+	struct restore *r = container_of(c, struct restore, consumer);
+	const struct pbft_page_entry *e = &entry->e;
+	int rc;
+
+	if (entry->type == PBFT_SNAP_SESSION) {
+		if (pbft_be32_get(e->key) != PBFT_SESSION_SERVICE)
+			return 0;
+		__set_bit(entry->page, r->st->dirty);
+		return store_failed(r, pbft_page_install_entry(r->st, entry->page, e, NULL));
+	}
+	if (e->klen > PBFT_LEAF_KEY_MAX - 2 || e->vlen > PBFT_KV_VALUE_MAX)
+		return pbft_snap_fail(r->err, -EBADMSG,
+				      "the snapshot has a key of %u bytes with a value of %u, which is more than this release stores",
+				      e->klen, e->vlen);
+	rc = put_pair(r->st, entry);
+	r->uncommitted += 2 * e->klen + e->vlen + PAIR_OVERHEAD;
+	if (!rc && r->uncommitted >= COMMIT_BYTES)
+		rc = commit_part(r);
+	return store_failed(r, rc);
+}
+
+static int put_members(struct pbft_store *st, const struct pbft_members *m)
+{
+	int rc = 0;
+
+	for (u32 at = 0; !rc && at < m->len; at += PBFT_OP_MAX)
+		rc = pbft_state_put(st, PBFT_SESSION_MEMBERS, at / PBFT_OP_MAX, PBFT_ST_OK,
+				    m->bytes + at, min_t(u32, m->len - at, PBFT_OP_MAX));
+	return rc;
+}
+
+/* The id covers everything on which the restored state depends. */
+static int put_origin(struct restore *r, const struct pbft_snap_info *info,
+		      const struct pbft_members *m)
+{
+	const __le64 target[] = {
+		cpu_to_le64(r->o->cluster->cfg.cluster), cpu_to_le64(r->o->cluster->cfg.epoch),
+	};
+	const struct pbft_iov iov[] = {
+		{ info->id.b, PBFT_DIGEST_LEN }, { target, sizeof(target) }, { m->bytes, m->len },
+	};
+	struct pbft_origin origin = { .restores = info->origin.restores + 1, .snapshot = info->id };
+
+	pbft_hash(&origin.id, iov, ARRAY_SIZE(iov));
+	return pbft_store_set_origin(r->st, &origin);
+}
+
+static int put_tree(struct pbft_store *st, const struct pbft_tree *tree)
+{
+	int rc = 0;
+
+	memcpy(st->tree.page, tree->page, PBFT_TREE_SPACE_PAGES * sizeof(tree->page[0]));
+	pbft_tree_build(&st->tree, NULL);
+	for (u32 mid = 0; !rc && mid < PBFT_TREE_MIDS; mid++)
+		rc = pbft_store_write_tree(st, mid);
+	return rc ?: pbft_store_refresh(st);
+}
+
+static int check_id(struct restore *r, const struct pbft_snap_info *info)
+{
+	char id[2 * PBFT_DIGEST_LEN + 1];
+
+	for (u32 i = 0; i < PBFT_DIGEST_LEN; i++)
+		sprintf(id + 2 * i, "%02x", info->id.b[i]);
+	if (!r->o->id || !strcmp(r->o->id, id))
+		return 0;
+	return pbft_snap_fail(r->err, -EINVAL,
+			      "the cluster begins with snapshot %.8s, and this is a different one, %.8s",
+			      r->o->id, id);
+}
+
+static int done(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
+		const struct pbft_tree *tree)
+{
+	struct restore *r = container_of(c, struct restore, consumer);
+	struct pbft_members m = { 0 };
+	int rc = check_id(r, info) ?: pbft_restored_members(&m, info, r->o, r->err);
+
+	r->st->head.time = info->head.time;
+	rc = rc ?: store_failed(r, put_members(r->st, &m) ?: put_origin(r, info, &m) ?:
+				   put_tree(r->st, tree) ?: pbft_store_commit(r->st));
+	pbft_members_free(&m);
+	return rc;
+}
+
+int pbft_snap_restore(const struct pbft_snap_file *f, const struct pbft_restore_opts *o,
+		      struct pbft_snap_info *info, char *err)
+{
+	struct restore r = { { begin, record, done }, .o = o, .dirfd = -1, .err = err };
+	int rc = pbft_snap_read(f, &r.consumer, info, err);
+
+	pbft_store_close(r.st);
+	rc = rc ?: publish(&r);
+	if (r.made_work)
+		remove_work(&r);
+	if (rc && r.made_dir)
+		rmdir(o->dir);
+	rc = rc ?: sync_names(&r);
+	if (r.dirfd >= 0)
+		close(r.dirfd);
+	if (rc)
+		pbft_snap_info_free(info);
+	return rc;
+}

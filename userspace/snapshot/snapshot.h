@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Snapshot files hold the whole state of any service, independently of the database's format.
+ * Functions return 0, or -errno with a message in @err, which holds PBFT_ERR_MAX bytes.
+ */
+#ifndef PBFT_SNAPSHOT_SNAPSHOT_H
+#define PBFT_SNAPSHOT_SNAPSHOT_H
+
+#include "store/origin.h"
+#include "store/service_ops.h"
+
+/* It is read or written once, in order, so it may be a pipe. */
+struct pbft_snap_file {
+	int fd;
+	const char *name;		/* for messages */
+	void (*progress)(void);		/* optional; called for each record */
+};
+
+struct pbft_snap_info {
+	u64 cluster;
+	u32 epoch;
+	struct pbft_log_head head;
+	u64 saved;			/* ns since 1970, by the clock of the machine that saved it */
+	char service[PBFT_SERVICE_NAME_MAX + 1];
+	u64 pairs, bytes;		/* of the service's keys and values, as the limit counts */
+	struct pbft_digest root;	/* the state digest */
+	struct pbft_digest id;		/* see pbft_state_id() */
+	/* The next two are set only when a file is read. */
+	struct pbft_origin origin;
+	struct pbft_members members;
+};
+
+void pbft_snap_info_free(struct pbft_snap_info *info);
+
+/* Read a file to its end and recompute its digest. A damaged one yields -EBADMSG. */
+int pbft_snap_verify(const struct pbft_snap_file *f, struct pbft_snap_info *info, char *err);
+
+/*
+ * Write the checkpoint @from of the read-only store @st. If @from is NULL, write the state at
+ * st->head, which no daemon may be changing.
+ */
+int pbft_snap_save(struct pbft_store *st, const struct pbft_snapshot *from,
+		   const struct pbft_snap_file *f, struct pbft_snap_info *info, char *err);
+
+struct pbft_restore_opts {
+	const char *dir;
+	const struct pbft_cluster *cluster;
+	const char *id;		/* optional: the id that the snapshot must have, in hexadecimal */
+	/* Ids of clients that are served although the snapshot does not know them. */
+	const u32 *new_clients;
+	u32 n_new_clients;
+	/* Optional: it is called for each client or administrator that the operator should check. */
+	void (*warn)(const char *text);
+};
+
+/* Create the database of a replica of a new cluster. After an error nothing has changed. */
+int pbft_snap_restore(const struct pbft_snap_file *f, const struct pbft_restore_opts *o,
+		      struct pbft_snap_info *info, char *err);
+
+/* members.c: the membership with which the restored cluster starts; it may remain empty. */
+int pbft_restored_members(struct pbft_members *m, const struct pbft_snap_info *info,
+			  const struct pbft_restore_opts *o, char *err);
+
+#endif /* PBFT_SNAPSHOT_SNAPSHOT_H */

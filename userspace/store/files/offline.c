@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The database's files, as tools see them: see offline.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "store/offline.h"
+
+bool pbft_store_in_use(const char *dir)
+{
+	char path[PATH_MAX];
+	bool locked;
+	int fd;
+
+	snprintf(path, sizeof(path), "%s/" PBFT_STORE_LOCK, dir);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	locked = flock(fd, LOCK_SH | LOCK_NB) && errno == EWOULDBLOCK;
+	close(fd);
+	return locked;
+}
+
+/* LMDB does not expose the address. Its mapping is the only shared one of that length. */
+static void find_mapping(struct pbft_store *st, struct pbft_mapping *map)
+{
+	FILE *f = fopen("/proc/self/maps", "re");
+	char line[PATH_MAX + 128], mode[5];
+	struct pbft_mapping m;
+	MDB_envinfo info;
+
+	mdb_env_info(st->env, &info);
+	while (f && fgets(line, sizeof(line), f))
+		if (sscanf(line, "%lx-%lx %4s", &m.from, &m.to, mode) == 3 && !strcmp(mode, "r--s") &&
+		    m.to - m.from == ALIGN(info.me_mapsize, (size_t)getpagesize()))
+			*map = m;
+	if (f)
+		fclose(f);
+}
+
+/* Unlike MADV_DONTNEED, a new mapping also frees the page tables, so its cost does not grow. */
+int pbft_store_unmap_pages(struct pbft_store *st, struct pbft_mapping *map)
+{
+	int fd;
+
+	if (!map->from)
+		find_mapping(st, map);
+	if (!map->from || mdb_env_get_fd(st->env, &fd))
+		return 0;
+	if (mmap((void *)map->from, map->to - map->from, PROT_READ, MAP_SHARED | MAP_FIXED, fd,
+		 0) == MAP_FAILED)
+		return pbft_store_fail(st, "map the database", errno);
+	return 0;
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Deallocates the free pages of the database: see reclaim.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "reclaim.h"
+
+#define FREE_TABLE	0	/* LMDB's list of free pages, by the transaction that freed them */
+#define STEP_PAGES	65536
+#define RUN_PAGES	2048	/* at most so many in one system call */
+
+/* A line of mdb_reader_list() has a pid, a thread and a transaction, or else is a heading. */
+static int note_reader(const char *line, void *oldest)
+{
+	size_t txn;
+
+	if (sscanf(line, "%*d %*x %zu", &txn) == 1)
+		*(size_t *)oldest = min(*(size_t *)oldest, txn);
+	return 0;
+}
+
+/*
+ * Mark the pages from @first on that LMDB itself could overwrite in the next transaction: those
+ * freed before the last transaction and before every reader's. So no snapshot, no reader in another
+ * process and neither meta page refers to them. We are the only writer, and later readers begin at
+ * the last transaction.
+ */
+static int find_free(struct pbft_store *st, u64 first, unsigned long *pages)
+{
+	MDB_cursor *cur;
+	MDB_txn *txn;
+	MDB_val k, v;
+	size_t oldest, id, count, page;
+	int rc = mdb_txn_begin(st->env, NULL, MDB_RDONLY, &txn);
+
+	if (rc)
+		return pbft_store_fail(st, "read the free pages", rc);
+	oldest = mdb_txn_id(txn);
+	rc = mdb_reader_list(st->env, note_reader, &oldest) < 0 ? EINVAL :
+	     mdb_cursor_open(txn, FREE_TABLE, &cur);
+	if (rc)
+		goto out;
+	while (!(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
+		memcpy(&id, k.mv_data, sizeof(id));
+		memcpy(&count, v.mv_data, sizeof(count));
+		if (id >= oldest)
+			break;
+		for (size_t i = 1; i <= count && i < v.mv_size / sizeof(page); i++) {
+			memcpy(&page, (size_t *)v.mv_data + i, sizeof(page));
+			if (page - first < STEP_PAGES)
+				__set_bit(page - first, pages);
+		}
+	}
+	mdb_cursor_close(cur);
+out:
+	mdb_txn_abort(txn);
+	return rc && rc != MDB_NOTFOUND ? pbft_store_fail(st, "read the free pages", rc) : 0;
+}
+
+static int punch(struct pbft_store *st, u64 offset, u64 len)
+{
+	int fd;
+
+	mdb_env_get_fd(st->env, &fd);
+	if (!fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, len))
+		return 0;
+	snprintf(st->err, sizeof(st->err),
+		 "%s: the file system cannot deallocate a part of the database (%s): stop the replica, and compact it then",
+		 st->opts.dir, strerror(errno));
+	return -EOPNOTSUPP;
+}
+
+int pbft_store_reclaim(struct pbft_store *st, u64 *next, u64 ns)
+{
+	DECLARE_BITMAP(pages, STEP_PAGES) = { 0 };
+	MDB_envinfo info;
+	MDB_stat stat;
+	u32 at = 0, run;
+	u64 until;
+	int err = pbft_store_commit(st) ?: find_free(st, *next, pages);
+
+	mdb_env_info(st->env, &info);
+	mdb_env_stat(st->env, &stat);
+	for (until = now_ns() + ns; !err && at < STEP_PAGES; at += run ?: 1) {
+		for (run = 0; run < RUN_PAGES && at + run < STEP_PAGES && test_bit(at + run, pages);)
+			run++;
+		if (run && at && now_ns() >= until)
+			break;
+		if (run)
+			err = punch(st, (*next + at) * stat.ms_psize, (u64)run * stat.ms_psize);
+	}
+	*next += at;
+	return err ?: *next <= info.me_last_pgno;
+}
+
+static int write_copy(struct pbft_store *st, int dir)
+{
+	const int fd = openat(dir, "data.new", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	struct stat sb;
+	int rc;
+
+	if (fd < 0)
+		return errno;
+	rc = mdb_env_copyfd2(st->env, fd, MDB_CP_COMPACT);
+	if (!rc && (fstatat(dir, "data.mdb", &sb, 0) || fchown(fd, sb.st_uid, sb.st_gid) ||
+		    fchmod(fd, sb.st_mode & 0777) || fsync(fd)))
+		rc = errno;
+	close(fd);
+	return rc;
+}
+
+/* A reader of the old file would share LMDB's lock file with the daemon of the new one. */
+static int has_reader(const char *line, void *found)
+{
+	const long pid = strtol(line, NULL, 10);
+
+	if (pid && pid != getpid())
+		*(bool *)found = true;
+	return 0;
+}
+
+int pbft_store_rewrite(struct pbft_store *st)
+{
+	const int dir = open(st->opts.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	bool readers = false;
+	int rc;
+
+	if (dir < 0)
+		return pbft_store_fail(st, "open the directory", errno);
+	unlinkat(dir, "data.new", 0);
+	rc = write_copy(st, dir);
+	mdb_reader_check(st->env, NULL);
+	mdb_reader_list(st->env, has_reader, &readers);
+	if (!rc && readers)
+		rc = EBUSY;
+	if (!rc && (renameat(dir, "data.new", dir, "data.mdb") || fsync(dir)))
+		rc = errno;
+	unlinkat(dir, "data.new", 0);
+	close(dir);
+	st->opts.read_only = true;	/* closing must not write to the old file */
+	return rc ? pbft_store_fail(st, "replace the database by a compact copy", rc) : 0;
+}

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl compact: gives a database's free space back to the file system. */
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "database.h"
+#include "store/install.h"
+#include "store/offline.h"
+#include "store/files/reclaim.h"
+
+#define POLL_MS		50
+/*
+ * Deleted values stay in the two checkpoints that a daemon keeps, and then in its undo log, whose
+ * own pages become free two checkpoints later.
+ */
+#define CHECKPOINTS	6
+#define CHECKPOINTS_NS	(20 * NSEC_PER_SEC)
+
+static u64 allocated(int dir)
+{
+	struct stat sb;
+
+	return fstatat(dir, "data.mdb", &sb, 0) ? 0 : (u64)sb.st_blocks * 512;
+}
+
+static int rewrite(struct database *db)
+{
+	const struct pbft_store_opts opts = { .dir = db->dir, .no_copies = true };
+	char err[PBFT_ERR_MAX];
+	struct pbft_store *st;
+	int rc = open_database(db, false, &st);
+
+	if (rc)
+		return rc;
+	if (pbft_store_begin(st) || pbft_store_check_whole(st))
+		rc = failed(db->cmd, "%s", st->err);
+	pbft_store_close(st);
+	if (rc || pbft_store_open(&st, &opts, err, sizeof(err)))
+		return rc ?: failed(db->cmd, "%s", err);
+	if (pbft_store_rewrite(st))
+		rc = failed(db->cmd, "%s", st->err);
+	pbft_store_close(st);
+	return rc;
+}
+
+static int await_daemon(struct database *db, int request, u64 deadline)
+{
+	char why[PBFT_ERR_MAX] = "";
+	struct stat sb;
+
+	while (!fstat(request, &sb) && sb.st_nlink) {
+		if (!pbft_store_in_use(db->dir))
+			return failed(db->cmd, "%s: the daemon has exited: try again", db->dir);
+		if (now_ns() >= deadline) {
+			failed(db->cmd, "%s: timeout; the daemon is busy, a standby, or of an older release",
+			       db->dir);
+			return EXIT_TIMEOUT;
+		}
+		poll(NULL, 0, POLL_MS);
+	}
+	return read(request, why, sizeof(why) - 1) > 0 ? failed(db->cmd, "%s", why) : 0;
+}
+
+static int ask_daemon(struct database *db, int dir, u64 deadline)
+{
+	const u64 until = min(deadline, now_ns() + CHECKPOINTS_NS);
+	struct stat sb;
+	int fd, rc = 0;
+
+	for (u32 i = 0; !rc && i < CHECKPOINTS; i++)
+		rc = await_checkpoint(db, until);
+	if (rc && rc != EXIT_TIMEOUT)
+		return rc;
+	fd = openat(dir, PBFT_RECLAIM_FILE, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return failed(db->cmd, "%s: %s", db->dir, strerror(errno));
+	/* The daemon may run as the directory's owner, and writes its error into the file. */
+	if (!geteuid() && !fstat(dir, &sb) && fchown(fd, sb.st_uid, sb.st_gid))
+		rc = failed(db->cmd, "%s: %s", db->dir, strerror(errno));
+	else
+		rc = await_daemon(db, fd, deadline);
+	if (rc)
+		unlinkat(dir, PBFT_RECLAIM_FILE, 0);
+	close(fd);
+	return rc;
+}
+
+static void report(const struct database *db, u64 before, u64 after)
+{
+	struct json_object *o;
+
+	if (!wants_json) {
+		printf("%s: %s on the disk, %s before\n", db->dir, size_text(after).s,
+		       size_text(before).s);
+		return;
+	}
+	o = json_object_new_object();
+	put_u64(o, "bytes", after);
+	put_u64(o, "bytes_before", before);
+	print_json(o);
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	const char *name = NULL, *path = NULL, *timeout = NULL;
+	const struct opt opts[] = {
+		{ .name = "db", .value = &path },
+		{ .name = "timeout", .value = &timeout },
+	};
+	struct database db;
+	u64 deadline, before;
+	int dir, rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 1, 1) ?:
+		      get_deadline(cmd, timeout ?: "10min", &deadline) ?:
+		      find_database(&db, cmd, name, path);
+
+	if (rc)
+		return rc;
+	dir = open(db.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (dir < 0)
+		return failed(cmd, "%s: %s", db.dir, strerror(errno));
+	before = allocated(dir);
+	/* Opening for writing forks, so no thread may show progress yet. */
+	if (pbft_store_in_use(db.dir)) {
+		progress_begin("compacting");
+		rc = ask_daemon(&db, dir, deadline);
+		progress_end();
+	} else {
+		rc = rewrite(&db);
+	}
+	if (!rc)
+		report(&db, before, allocated(dir));
+	close(dir);
+	return rc;
+}
+
+const struct command cmd_compact = {
+	.name = "compact",
+	.args = "NAME [--db DIR] [--timeout SECONDS]",
+	.summary = "Give the database's free space back to the file system.",
+	.help =
+	"A running replica keeps serving. Its file keeps its length but takes less space, as\n"
+	"du shows. The file of a stopped replica is replaced by a shorter copy.\n"
+	"  --db DIR           the database, if NAME is an instance and not a systemd service\n"
+	"  --timeout SECONDS  or 500ms, 2min; then exit status 3. Default: 10min\n",
+	.run = run,
+};

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <poll.h>
+#include <sys/stat.h>
+
+#include "database.h"
+#include "lib/cli/default_paths.h"
+#include "store/offline.h"
+
+#define POLL_MS		20
+#define ASK_INTERVAL	(500 * NSEC_PER_MSEC)
+
+int find_database(struct database *db, const struct command *cmd, const char *name,
+		  const char *dir)
+{
+	const bool path = dir || strchr(name, '/');
+	struct stat sb;
+
+	*db = (struct database){ .cmd = cmd, .name = name };
+	if (snprintf(db->dir, sizeof(db->dir), path ? "%s" : PBFT_STATE_DIR "/%s/db", dir ?: name) >=
+	    (int)sizeof(db->dir) - NAME_MAX)
+		return misused(cmd, "the name is too long");
+	if (stat(db->dir, &sb))
+		return failed(cmd, "%s: %s%s", db->dir, strerror(errno), path ? "" :
+			      "; name the database by its path, such as ./db, or by --db");
+	if (!S_ISDIR(sb.st_mode))
+		return failed(cmd, "%s is not the directory of a database: give that by --db", db->dir);
+	return 0;
+}
+
+int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
+{
+	const struct pbft_store_opts opts = {
+		.dir = db->dir, .read_only = true, .no_copies = !checkpoints,
+	};
+	char err[PBFT_ERR_MAX];
+
+	return pbft_store_open(st, &opts, err, sizeof(err)) ? failed(db->cmd, "%s", err) : 0;
+}
+
+/* If this fails, as with an older release, the cluster's heartbeats lead to the checkpoint. */
+static void hasten(const struct database *db)
+{
+	struct pbft_nl *nl;
+	char err[512];
+
+	if (pbft_nl_connect(&nl, control_path(db->name), false, err, sizeof(err)))
+		return;
+	pbft_nl_hasten(nl, db->name);
+	pbft_nl_close(nl);
+}
+
+/* *@last is the batch of the newest checkpoint, or 0. */
+static int look(struct database *db, u64 *last)
+{
+	struct pbft_store *st;
+	const int rc = open_database(db, true, &st);
+
+	if (rc)
+		return rc;
+	*last = st->n_snapshots ? st->snapshots[st->n_snapshots - 1]->seq : 0;
+	pbft_store_close(st);
+	return 0;
+}
+
+int await_checkpoint(struct database *db, u64 deadline)
+{
+	u64 first, last, ask_at = 0;
+	int rc = look(db, &first);
+
+	for (last = first; !rc && last == first && pbft_store_in_use(db->dir); rc = look(db, &last)) {
+		if (now_ns() >= deadline)
+			return EXIT_TIMEOUT;
+		if (now_ns() >= ask_at) {
+			hasten(db);
+			ask_at = now_ns() + ASK_INTERVAL;
+		}
+		poll(NULL, 0, POLL_MS);
+	}
+	return rc;
+}

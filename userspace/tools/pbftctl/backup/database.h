@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Finds and opens a replica's database. Functions return 0, or an exit status after an error. */
+#ifndef PBFT_TOOLS_PBFTCTL_BACKUP_DATABASE_H
+#define PBFT_TOOLS_PBFTCTL_BACKUP_DATABASE_H
+
+#include "snapshot/snapshot.h"
+#include "tools/pbftctl/common/pbftctl.h"
+
+struct database {
+	const struct command *cmd;
+	const char *name;	/* of the replica */
+	char dir[PATH_MAX];
+};
+
+/* @dir is the value of --db, or NULL. */
+int find_database(struct database *db, const struct command *cmd, const char *name,
+		  const char *dir);
+/* Open it read-only, and with @checkpoints restore the views of its last checkpoints. */
+int open_database(struct database *db, bool checkpoints, struct pbft_store **st);
+/*
+ * Wait until the daemon has taken another checkpoint, or has exited. Return EXIT_TIMEOUT, without a
+ * message, at @deadline.
+ */
+int await_checkpoint(struct database *db, u64 deadline);
+
+/* ---- snapshot.c ------------------------------------------------------------------------ */
+
+/* Open a snapshot file for reading; "-" is the standard input. */
+int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_file *f);
+void print_warning(const char *text);
+
+#endif /* PBFT_TOOLS_PBFTCTL_BACKUP_DATABASE_H */

@@ -1,0 +1,364 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl snapshot save, verify and restore. */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <pbft/client.h>
+#include <signal.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "database.h"
+#include "lib/cli/default_paths.h"
+#include "output_file.h"
+#include "snapshot/attest.h"
+#include "store/offline.h"
+
+#define TIMEOUT	"60"
+#define NICE	10	/* so that a running replica has priority */
+
+int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_file *f)
+{
+	const bool input = !strcmp(path, "-");
+
+	*f = (struct pbft_snap_file){
+		.fd = input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC),
+		.name = input ? "the standard input" : path, .progress = progress_record,
+	};
+	return f->fd < 0 ? failed(cmd, "%s: %s", f->name, strerror(errno)) : 0;
+}
+
+void print_warning(const char *text)
+{
+	report_error("warning: %s", text);
+}
+
+static struct json_object *info_json(const struct pbft_snap_info *info)
+{
+	struct json_object *o = json_object_new_object();
+	char hex[2 * PBFT_DIGEST_LEN + 1];
+
+	hex_text(hex, info->id.b, PBFT_DIGEST_LEN);
+	put_string(o, "id", hex);
+	put_string(o, "service", info->service);
+	snprintf(hex, sizeof(hex), "0x%016" PRIx64, info->cluster);
+	put_string(o, "cluster", hex);
+	put_u64(o, "epoch", info->epoch);
+	put_u64(o, "batch", info->head.seq);
+	put_u64(o, "records", info->pairs);
+	put_u64(o, "bytes", info->bytes);
+	put_u64(o, "time", info->head.time);
+	put_u64(o, "saved", info->saved);
+	hex_text(hex, info->root.b, PBFT_DIGEST_LEN);
+	put_string(o, "digest", hex);
+	return o;
+}
+
+static void print_info(FILE *f, const struct pbft_snap_info *info, bool attested)
+{
+	char id[2 * PBFT_DIGEST_LEN + 1], root[2 * PBFT_DIGEST_LEN + 1];
+
+	progress_end();
+	if (wants_json) {
+		struct json_object *o = info_json(info);
+
+		put_bool(o, "attested", attested);
+		/* The standard output may carry the snapshot itself. */
+		fprintf(f, "%s\n", json_object_to_json_string_ext(o, JSON_C_TO_STRING_PRETTY |
+								     JSON_C_TO_STRING_SPACED));
+		json_object_put(o);
+		return;
+	}
+	hex_text(id, info->id.b, PBFT_DIGEST_LEN);
+	hex_text(root, info->root.b, PBFT_DIGEST_LEN);
+	fprintf(f, "snapshot %s\nservice  %s\ncluster  0x%016" PRIx64 ", epoch %u\n", id,
+		info->service, info->cluster, info->epoch);
+	fprintf(f, "batch    %" PRIu64 "\nsize     %" PRIu64 " bytes in %" PRIu64 " records\n",
+		info->head.seq, info->bytes, info->pairs);
+	fprintf(f, "time     %s\n", info->head.time ? moment_text(info->head.time).s : "none");
+	fprintf(f, "saved    %s\ndigest   %s\n", moment_text(info->saved).s, root);
+	if (attested)
+		fprintf(f, "A correct replica vouches for this snapshot.\n");
+}
+
+/* ---- save ------------------------------------------------------------------------------ */
+
+static int write_snapshot(struct database *db, struct pbft_store *st, bool checkpoint,
+			  struct output_file *out)
+{
+	const bool piped = !strcmp(out->path, "-");
+	const struct pbft_snap_file f = {
+		out->fd, piped ? "the standard output" : out->path, progress_record,
+	};
+	struct pbft_snap_info info;
+	char err[PBFT_ERR_MAX];
+	int rc;
+
+	if (checkpoint && !st->n_snapshots)
+		return failed(db->cmd, "%s: the database has no checkpoint: stop the replica, and save its last state",
+			      db->dir);
+	progress_begin("saving");
+	if (pbft_snap_save(st, checkpoint ? st->snapshots[st->n_snapshots - 1] : NULL, &f, &info, err))
+		return failed(db->cmd, "%s", err);
+	rc = output_commit(out);
+	if (rc)
+		return failed(db->cmd, "%s cannot be written: %s", f.name, strerror(-rc));
+	print_info(out->temp[0] ? stdout : stderr, &info, false);
+	return 0;
+}
+
+static int save(struct database *db, struct output_file *out, bool last, u64 deadline)
+{
+	struct pbft_store *st;
+	bool running;
+	int rc;
+
+	progress_begin("waiting for a checkpoint");
+	rc = last || !pbft_store_in_use(db->dir) ? 0 : await_checkpoint(db, deadline);
+	progress_end();
+	if (rc == EXIT_TIMEOUT)
+		failed(db->cmd, "%s: timeout; the replica reaches no new checkpoint. Stop it and save its last state, or use --last-checkpoint",
+		       db->dir);
+	running = pbft_store_in_use(db->dir);
+	rc = rc ?: open_database(db, running || last, &st);
+	if (rc)
+		return rc;
+	if (running)
+		setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICE);
+	rc = write_snapshot(db, st, running || last, out);
+	pbft_store_close(st);
+	return rc;
+}
+
+static int run_save(const struct command *cmd, int argc, char **argv)
+{
+	const char *pos[2] = { 0 }, *dir = NULL, *timeout = NULL;
+	bool last = false;
+	const struct opt opts[] = {
+		{ .name = "db", .value = &dir },
+		{ .name = "last-checkpoint", .flag = &last },
+		{ .name = "timeout", .value = &timeout },
+	};
+	struct output_file out;
+	struct database db;
+	u64 deadline;
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), pos, 2, 2) ?:
+		 get_deadline(cmd, timeout ?: TIMEOUT, &deadline) ?:
+		 find_database(&db, cmd, pos[0], dir);
+
+	if (rc)
+		return rc;
+	signal(SIGPIPE, SIG_IGN);
+	signal(SIGXFSZ, SIG_IGN);
+	rc = output_open(&out, pos[1]);
+	if (rc)
+		rc = failed(cmd, "%s: %s", pos[1], strerror(-rc));
+	else if (isatty(out.fd))
+		rc = misused(cmd, "a snapshot is binary, and is not written to a terminal");
+	else
+		rc = save(&db, &out, last, deadline);
+	output_close(&out);
+	return rc;
+}
+
+/* ---- verify ---------------------------------------------------------------------------- */
+
+static int open_client(const struct command *cmd, const struct pbft_cluster *c, const char *given,
+		       struct pbft_client **client)
+{
+	u8 key[32], public_key[32];
+	char err[512];
+	const char *path = pbft_find_client_key(given, "-k FILE", err, sizeof(err));
+	int rc = path ? load_key(cmd, key, public_key, path) : misused(cmd, "%s", err);
+	u32 id;
+
+	if (!rc && pbft_find_client(c, key, &id, err, sizeof(err)))
+		rc = failed(cmd, "%s: %s", path, err);
+	rc = rc ?: pbft_client_open(client, c, id, key);
+	explicit_bzero(key, sizeof(key));
+	return rc < 0 ? failed(cmd, "%s", pbft_client_strerror(rc)) : rc;
+}
+
+static int ask_cluster(const struct command *cmd, struct pbft_client *client,
+		       const struct pbft_snap_info *info, u64 timeout)
+{
+	const struct pbft_attest_op op = pbft_attest_op(info->head.seq, &info->id);
+	void *result = NULL;
+	u8 status;
+	u32 len;
+	int rc = pbft_client_call(client, &op, sizeof(op), timeout, &status, &result, &len);
+
+	if (rc)
+		failed(cmd, "the file is intact, but no replica is known to vouch for it: %s",
+		       pbft_client_explain(client, rc));
+	else if (len != sizeof(op) || memcmp(result, &op, len))
+		rc = failed(cmd, "the file is intact, but the cluster does not vouch for it: the state is forged or wrong, or the replicas no longer remember batch %" PRIu64,
+			    info->head.seq);
+	free(result);
+	return rc == -ETIMEDOUT ? EXIT_TIMEOUT : rc ? EXIT_FAILED : 0;
+}
+
+static int attest(const struct command *cmd, const struct pbft_cluster *c, const char *key_path,
+		  const struct pbft_snap_info *info, u64 timeout)
+{
+	struct pbft_client *client = NULL;
+	int rc;
+
+	if (c->cfg.cluster != info->cluster)
+		return failed(cmd, "the snapshot is of cluster 0x%" PRIx64 ", and %s of 0x%" PRIx64,
+			      info->cluster, c->path, c->cfg.cluster);
+	if (c->cfg.epoch == info->epoch && info->head.seq % c->cfg.k)
+		return failed(cmd, "the file is intact, but replicas vouch only for checkpoints, and batch %" PRIu64 " is none: save a running replica, or use --last-checkpoint",
+			      info->head.seq);
+	rc = open_client(cmd, c, key_path, &client) ?: ask_cluster(cmd, client, info, timeout);
+	pbft_client_close(client);
+	return rc;
+}
+
+static int run_verify(const struct command *cmd, int argc, char **argv)
+{
+	const char *path = NULL, *cluster = NULL, *key = NULL, *timeout = NULL;
+	const struct opt opts[] = {
+		{ .name = "cluster", .letter = 'c', .value = &cluster },
+		{ .name = "key", .letter = 'k', .value = &key },
+		{ .name = "timeout", .value = &timeout },
+	};
+	struct pbft_snap_info info = { 0 };
+	const u64 began = now_ns();
+	struct pbft_cluster c = { 0 };
+	struct pbft_snap_file f;
+	char err[PBFT_ERR_MAX];
+	u64 deadline;
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1) ?:
+		 get_deadline(cmd, timeout ?: TIMEOUT, &deadline);
+
+	if (!rc && (cluster || key))
+		rc = find_cluster(cmd, &c, cluster);
+	rc = rc ?: open_snapshot(cmd, path, &f);
+	if (!rc) {
+		progress_begin("verifying");
+		rc = pbft_snap_verify(&f, &info, err) ? failed(cmd, "%s", err) : 0;
+		close(f.fd);
+	}
+	if (!rc && (cluster || key))
+		rc = attest(cmd, &c, key, &info, deadline - began);
+	if (!rc)
+		print_info(stdout, &info, cluster || key);
+	pbft_snap_info_free(&info);
+	pbft_cluster_free(&c);
+	return rc;
+}
+
+/* ---- restore --------------------------------------------------------------------------- */
+
+static int parse_clients(const struct command *cmd, const struct values *given, u32 *ids)
+{
+	u64 id;
+
+	for (int i = 0; i < given->count; i++) {
+		if (!pbft_number_from_text(&id, given->v[i], PBFT_CLIENT_ID_MAX))
+			return misused(cmd, "--new-client %s: not a client id", given->v[i]);
+		ids[i] = id;
+	}
+	return 0;
+}
+
+static int run_restore(const struct command *cmd, int argc, char **argv)
+{
+	const char *path = NULL, *cluster = NULL;
+	struct pbft_cluster c = { 0 };
+	struct values clients = { 0 };
+	u32 ids[VALUES_MAX];
+	struct pbft_restore_opts o = { .cluster = &c, .new_clients = ids, .warn = print_warning };
+	const struct opt opts[] = {
+		{ .name = "cluster", .letter = 'c', .value = &cluster },
+		{ .name = "db", .value = &o.dir },
+		{ .name = "new-client", .values = &clients },
+	};
+	struct pbft_snap_info info = { 0 };
+	struct pbft_snap_file f;
+	char err[PBFT_ERR_MAX];
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1) ?:
+		 parse_clients(cmd, &clients, ids);
+
+	if (!rc && !o.dir)
+		rc = misused(cmd, "--db is missing: the directory of the new database");
+	o.n_new_clients = clients.count;
+	signal(SIGXFSZ, SIG_IGN);
+	rc = rc ?: find_cluster(cmd, &c, cluster) ?: open_snapshot(cmd, path, &f);
+	if (!rc) {
+		progress_begin("restoring");
+		rc = pbft_snap_restore(&f, &o, &info, err) ? failed(cmd, "%s", err) : 0;
+		close(f.fd);
+	}
+	if (!rc)
+		print_info(stdout, &info, false);
+	if (!rc && !wants_json)
+		printf("Restored to %s. Start each replica once with --genesis and a new journal.\n",
+		       o.dir);
+	pbft_snap_info_free(&info);
+	pbft_cluster_free(&c);
+	return rc;
+}
+
+/* ---- the command ----------------------------------------------------------------------- */
+
+static const struct command actions[] = {
+	{
+		.name = "snapshot save",
+		.args = "NAME FILE [--db DIR] [--last-checkpoint] [--timeout SECONDS]",
+		.summary = "Write a replica's state to FILE; - is the standard output.",
+		.help =
+		"Of a running replica this saves the next checkpoint, which has all that it has\n"
+		"executed so far. Of a stopped one it saves the last state.\n"
+		"  --db DIR           the database, if NAME is an instance and not a systemd service\n"
+		"  --last-checkpoint  save the last checkpoint instead, without waiting\n"
+		"  --timeout SECONDS  for the checkpoint; then exit status 3. Default: " TIMEOUT "\n",
+		.run = run_save,
+	}, {
+		.name = "snapshot verify",
+		.args = "FILE [-c CLUSTERFILE] [-k FILE] [--timeout SECONDS]",
+		.summary = "Recompute a snapshot's digest, and describe it.",
+		.help =
+		"With -c or -k, also ask the cluster whether a correct replica vouches for it.\n"
+		"  -c, --cluster FILE  of the cluster that the snapshot was saved from\n"
+		"  -k, --key FILE      the private key of a client\n"
+		"  --timeout SECONDS   for the answer; then exit status 3. Default: " TIMEOUT "\n",
+		.run = run_verify,
+	}, {
+		.name = "snapshot restore",
+		.args = "FILE [-c CLUSTERFILE] --db DIR [--new-client CLIENT]...",
+		.summary = "Create the database of a replica of a new cluster.",
+		.help =
+		"Restore every replica from the same snapshot, with the same options.\n"
+		"  -c, --cluster FILE   of the new cluster: it has another Id or a later Epoch\n"
+		"  --db DIR             a new or empty directory\n"
+		"  --new-client CLIENT  serve this client although the saved cluster did not\n",
+		.run = run_restore,
+	},
+};
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	const char *action = NULL;
+
+	for (u32 i = 0; argc > 1 && i < ARRAY_SIZE(actions); i++) {
+		if (strcmp(argv[1], strchr(actions[i].name, ' ') + 1))
+			continue;
+		set_error_command(&actions[i]);
+		return actions[i].run(&actions[i], argc - 1, argv + 1);
+	}
+	return parse_args(cmd, min(argc, 2), argv, NULL, 0, &action, 1, 1) ?:
+	       misused(cmd, "%s is none of save, verify and restore", action);
+}
+
+const struct command cmd_snapshot = {
+	.name = "snapshot",
+	.args = "save|verify|restore ...",
+	.summary = "Back up the state of any service, and restore it.",
+	.help =
+	"  save NAME FILE                         write a replica's state to FILE\n"
+	"  verify FILE [-c CLUSTERFILE -k FILE]   check FILE, and describe it\n"
+	"  restore FILE -c CLUSTERFILE --db DIR   prepare a replica of a new cluster\n"
+	"`pbftctl snapshot save --help` and so on list the options.\n",
+	.run = run,
+};

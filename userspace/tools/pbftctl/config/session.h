@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A connection to the cluster for commands that make changes of their own (members.c). Functions
+ * return 0, or an exit status after reporting the error.
+ */
+#ifndef PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H
+#define PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H
+
+#include "tools/pbftctl/common/pbftctl.h"
+
+struct admin_session;
+
+/* The caller closes *@s even on failure. @timeout may be NULL. */
+int admin_open(struct admin_session **s, const struct command *cmd, const char *cluster_path,
+	       const char *client_key, const char *timeout);
+/* The current cluster file, which is valid until the next change. */
+const struct pbft_cluster *admin_cluster(const struct admin_session *s);
+/* Sign a change with one step, and submit it. This does not wait for a new epoch. */
+int admin_agree(struct admin_session *s, const char *admin_key, const char *step);
+void admin_close(struct admin_session *s);
+
+#endif /* PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H */

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Writes and reads bundles, and has what init and invite share. */
+#include <ctype.h>
+#include <errno.h>
+#include <unistd.h>
+
+#include "bundle.h"
+#include "lib/crypto/sign.h"
+#include "lib/util/file.h"
+#include "lib/util/text.h"
+
+#define FIRST_LINE	"# kpbft bundle, format 1. It has a private key: see pbftctl join."
+#define BUNDLE_MAX	(4u << 20)
+
+static const char *const roles[] = {
+	[BUNDLE_VOTER] = "voter", [BUNDLE_STANDBY] = "standby", [BUNDLE_CLIENT] = "client",
+};
+
+static void checksum(char hex[17], const struct bundle *b, const struct pbft_cluster *c)
+{
+	char *text = pbft_cluster_text(c);
+	const u8 role = b->role;
+	const struct pbft_iov iov[] = {
+		{ &role, 1 }, { b->key, sizeof(b->key) }, { b->service, strlen(b->service) + 1 },
+		{ b->snapshot, strlen(b->snapshot) + 1 }, { text, text ? strlen(text) : 0 },
+	};
+	struct pbft_digest d;
+
+	pbft_hash(&d, iov, ARRAY_SIZE(iov));
+	hex_text(hex, d.b, 8);
+	free(text);
+}
+
+int bundle_write(const struct command *cmd, const struct bundle *b, const char *path)
+{
+	char key[PBFT_KEY_TEXT_LEN + 1], sum[17], err[512], *text;
+	struct pbft_cluster c;
+	int len, rc;
+
+	if (!access(path, F_OK))
+		return failed(cmd, "%s: there is such a file already", path);
+	if (pbft_cluster_parse(&c, path, b->cluster_text, err, sizeof(err)))
+		return failed(cmd, "%s", err);
+	checksum(sum, b, &c);
+	pbft_cluster_free(&c);
+	pbft_key_to_text(key, b->key);
+	len = asprintf(&text, FIRST_LINE "\nRole = %s\nKey = %s\nService = %s\nSnapshot = %s\n"
+		       "Checksum = %s\n\n%s", roles[b->role], key, b->service,
+		       b->snapshot[0] ? b->snapshot : "none", sum, b->cluster_text);
+	explicit_bzero(key, sizeof(key));
+	if (len < 0)
+		return failed(cmd, "out of memory");
+	rc = pbft_file_replace(path, text, len);
+	explicit_bzero(text, len);
+	free(text);
+	return rc ? failed(cmd, "%s cannot be written: %s", path, strerror(-rc)) : 0;
+}
+
+static bool parse_head(struct bundle *b, char sum[17])
+{
+	char role[16], key[PBFT_KEY_TEXT_LEN + 1];
+	int end = 0;
+	bool ok;
+
+	ok = sscanf(b->text + strlen(FIRST_LINE),
+		    " Role = %15s Key = %44s Service = %255s Snapshot = %64s Checksum = %16s %n",
+		    role, key, b->service, b->snapshot, sum, &end) == 5 &&
+	     pbft_key_from_text(b->key, key) && !check_service(b->service);
+	explicit_bzero(key, sizeof(key));
+	b->cluster_text = b->text + strlen(FIRST_LINE) + end;
+	if (!strcmp(b->snapshot, "none"))
+		b->snapshot[0] = 0;
+	for (b->role = 0; ok && b->role < ARRAY_SIZE(roles); b->role++)
+		if (!strcmp(role, roles[b->role]))
+			return true;
+	return false;
+}
+
+int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
+{
+	char err[512], sum[17], want[17];
+
+	memset(b, 0, sizeof(*b));
+	if (pbft_file_text(path, BUNDLE_MAX, &b->text, err, sizeof(err)))
+		return failed(cmd, "%s", err);
+	pbft_text_plain(b->text);
+	if (strncmp(b->text, FIRST_LINE, strlen(FIRST_LINE)))
+		return failed(cmd, "%s is not a bundle that this release of pbftctl writes", path);
+	if (!parse_head(b, sum))
+		return failed(cmd, "%s: the bundle is damaged: its first lines are malformed", path);
+	if (pbft_cluster_parse(&b->cluster, "its cluster file", b->cluster_text, err, sizeof(err)))
+		return failed(cmd, "%s: the bundle is damaged: %s", path, err);
+	checksum(want, b, &b->cluster);
+	return !strcmp(sum, want) ? 0 :
+	       failed(cmd, "%s: the bundle is truncated or was edited: its checksum differs", path);
+}
+
+void bundle_free(struct bundle *b)
+{
+	if (b->text)
+		explicit_bzero(b->text, strlen(b->text));
+	free(b->text);
+	pbft_cluster_free(&b->cluster);
+	explicit_bzero(b, sizeof(*b));
+}
+
+const char *check_service(const char *service)
+{
+	if (!strcmp(service, "mvcc") || !strcmp(service, "kv") || !strcmp(service, "redis"))
+		return NULL;
+	if (strncmp(service, "exec:/", strlen("exec:/")))
+		return "a service is mvcc, kv, redis or exec:/PATH";
+	for (const char *at = service; *at; at++)
+		if (!isalnum((unsigned char)*at) && !strchr("_.:/+-", *at))
+			return "the path of a service has only letters, digits and _.:/+-";
+	return strlen(service) < SERVICE_MAX ? NULL : "the path of the service is too long";
+}
+
+int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], const char *machine)
+{
+	const char *colon = strrchr(machine, ':');
+	const bool has_port = colon && !strchr(colon, ']');
+
+	if (strlen(machine) + sizeof(":" DEFAULT_PORT) > ENDPOINT_MAX || !*machine ||
+	    machine[strcspn(machine, " \t\r\n#;/")])
+		return misused(cmd, "%s is not HOST or HOST:PORT", machine);
+	sprintf(endpoint, "%s%s", machine, has_port ? "" : ":" DEFAULT_PORT);
+	return 0;
+}
+
+void bundle_name(char name[NAME_MAX], const char *endpoint)
+{
+	const char *port = strrchr(endpoint, ':');
+	const char *end = strcmp(port + 1, DEFAULT_PORT) ? port + strlen(port) : port;
+
+	for (; endpoint < end; endpoint++)
+		if (*endpoint != '[' && *endpoint != ']')
+			*name++ = *endpoint == ':' ? '_' : *endpoint;
+	strcpy(name, ".bundle");
+}
+
+int derive_keys(const struct command *cmd, struct new_key *k)
+{
+	u8 public_key[32], sign_key[32];
+	const int rc = pbft_pubkey(public_key, k->key) ?: pbft_sign_key(sign_key, k->key);
+
+	if (rc)
+		return failed(cmd, "no public key: %s",
+			      rc == -ENOPKG ? PBFT_NO_X25519_TEXT : strerror(-rc));
+	pbft_key_to_text(k->public_key, public_key);
+	pbft_key_to_text(k->sign_key, sign_key);
+	return 0;
+}
+
+int make_key(const struct command *cmd, struct new_key *k)
+{
+	const int rc = pbft_genkey(k->key);
+
+	return rc ? failed(cmd, "no random numbers: %s", strerror(-rc)) : derive_keys(cmd, k);
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A bundle is one text file with all that a machine needs to join: a few lines "Name = value", an
+ * empty line, and the cluster file. It has a private key. Functions that return int return 0, or an
+ * exit status after reporting the error.
+ */
+#ifndef PBFT_TOOLS_PBFTCTL_SETUP_BUNDLE_H
+#define PBFT_TOOLS_PBFTCTL_SETUP_BUNDLE_H
+
+#include "tools/pbftctl/common/pbftctl.h"
+
+#define DEFAULT_PORT	"7000"
+#define SERVICE_MAX	256
+#define ENDPOINT_MAX	160
+
+enum bundle_role {
+	BUNDLE_VOTER,		/* of a new cluster */
+	BUNDLE_STANDBY,		/* of a running one */
+	BUNDLE_CLIENT,
+};
+
+struct bundle {
+	enum bundle_role role;
+	u8 key[32];
+	char service[SERVICE_MAX];		/* the argument of pbftd --service */
+	char snapshot[2 * PBFT_DIGEST_LEN + 1];	/* the id of the one to restore, or empty */
+	const char *cluster_text;
+	/* Only in a bundle that was read. */
+	struct pbft_cluster cluster;
+	char *text;
+};
+
+/* @path must not exist. */
+int bundle_write(const struct command *cmd, const struct bundle *b, const char *path);
+int bundle_read(const struct command *cmd, struct bundle *b, const char *path);
+void bundle_free(struct bundle *b);
+
+/* Return NULL if @service can stand in a bundle and in a systemd unit, or else the reason. */
+const char *check_service(const char *service);
+/* Add the default port to HOST[:PORT] if it has none. */
+int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], const char *machine);
+/* The file name of a machine's bundle, without a directory. */
+void bundle_name(char name[NAME_MAX], const char *endpoint);
+
+/* A new key pair, with its public keys as text. */
+struct new_key {
+	u8 key[32];
+	char public_key[PBFT_KEY_TEXT_LEN + 1], sign_key[PBFT_KEY_TEXT_LEN + 1];
+};
+
+int make_key(const struct command *cmd, struct new_key *k);
+int derive_keys(const struct command *cmd, struct new_key *k);
+
+#endif /* PBFT_TOOLS_PBFTCTL_SETUP_BUNDLE_H */

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl init: writes the keys, the cluster file and the bundles of a new cluster. */
+#include <dirent.h>
+#include <inttypes.h>
+#include <strings.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "bundle.h"
+#include "lib/util/file.h"
+#include "tools/pbftctl/backup/database.h"
+
+#define FIRST_CLIENT	100
+
+struct init {
+	const struct command *cmd;
+	const char *dir, *service, *from;
+	struct values set;
+	u32 n;
+	struct {
+		char endpoint[ENDPOINT_MAX];
+		struct new_key key;
+	} machine[PBFT_N_MAX];
+	struct new_key admin, client;
+	struct pbft_snap_info snapshot;
+	char *text;		/* of the cluster file */
+};
+
+static int read_snapshot(struct init *in)
+{
+	const char *saved = in->snapshot.service;
+	struct pbft_snap_file f;
+	char err[PBFT_ERR_MAX];
+	int rc = open_snapshot(in->cmd, in->from, &f);
+
+	if (rc)
+		return rc;
+	progress_begin("verifying");
+	rc = pbft_snap_verify(&f, &in->snapshot, err) ? failed(in->cmd, "%s", err) : 0;
+	progress_end();
+	close(f.fd);
+	if (rc)
+		return rc;
+	if (!in->service && check_service(saved))
+		return misused(in->cmd, "the snapshot is of the service %s: name its program by --service exec:/PATH",
+			       saved);
+	if (in->service && strcmp(in->service, saved) && !strchr(in->service, ':'))
+		return misused(in->cmd, "the snapshot is of the service %s, not of %s", saved,
+			       in->service);
+	in->service = in->service ?: saved;
+	if (!in->snapshot.members.now)
+		print_warning("the saved cluster had no administrators, so the snapshot does not list its clients: register them by pbftctl change");
+	return 0;
+}
+
+static bool is_set(const struct init *in, const char *key)
+{
+	for (int i = 0; i < in->set.count; i++)
+		if (!strncasecmp(in->set.v[i], key, strlen(key)))
+			return true;
+	return false;
+}
+
+/* Keep the clients of the snapshot, under their ids. The new client gets a higher one. */
+static void print_clients(const struct init *in, FILE *f)
+{
+	const struct pbft_cluster *old = in->snapshot.members.now;
+	char key[PBFT_KEY_TEXT_LEN + 1];
+	u32 next = FIRST_CLIENT;
+
+	for (u32 i = 0; old && i < old->n_clients; i++) {
+		const struct pbft_node *client = &old->clients[i];
+
+		if (client->relay || pbft_cluster_member_of_client(old, client->id))
+			continue;
+		next = max(next, client->id + 1);
+		pbft_key_to_text(key, client->public_key);
+		if (!client->removed)
+			fprintf(f, "[Client]\nId = %u\nPublicKey = %s\n", client->id, key);
+	}
+	fprintf(f, "[Client]\nId = %u\nPublicKey = %s\n", next, in->client.public_key);
+}
+
+static void print_cluster(const struct init *in, FILE *f, u64 id)
+{
+	const struct pbft_cluster *old = in->snapshot.members.now;
+
+	fprintf(f, "[Cluster]\nId = 0x%016" PRIx64 "\nApprovals = 1\n", id);
+	for (int i = 0; i < in->set.count; i++)
+		fprintf(f, "%s\n", in->set.v[i]);
+	if (!is_set(in, "ReadOnly"))
+		fprintf(f, "ReadOnly = yes\n");
+	if (old && old->open_clients && !is_set(in, "OpenClients"))
+		fprintf(f, "OpenClients = yes\n");
+	fprintf(f, "[Admin]\nId = 1\nSignKey = %s\n", in->admin.sign_key);
+	for (u32 i = 0; i < in->n; i++)
+		fprintf(f, "[Replica]\nId = %u\nPublicKey = %s\nSignKey = %s\nEndpoint = %s\n", i,
+			in->machine[i].key.public_key, in->machine[i].key.sign_key,
+			in->machine[i].endpoint);
+	print_clients(in, f);
+}
+
+/* Let the parser validate the file, and keep the text as the daemons will print it. */
+static int make_cluster(struct init *in)
+{
+	struct pbft_cluster c;
+	char err[512], *text = NULL;
+	size_t len;
+	u64 id = 0;
+	FILE *f;
+	int rc = make_key(in->cmd, &in->admin) ?: make_key(in->cmd, &in->client);
+
+	for (u32 i = 0; !rc && i < in->n; i++)
+		rc = make_key(in->cmd, &in->machine[i].key);
+	while (!rc && !id)
+		if (getentropy(&id, sizeof(id)))
+			rc = failed(in->cmd, "no random numbers: %s", strerror(errno));
+	if (rc)
+		return rc;
+	f = open_memstream(&text, &len);
+	if (f)
+		print_cluster(in, f, id);
+	if (!f || fclose(f)) {
+		rc = failed(in->cmd, "out of memory");
+	} else if (pbft_cluster_parse(&c, "the new cluster file", text, err, sizeof(err))) {
+		rc = failed(in->cmd, "%s", err);
+	} else {
+		look_at_mac(in->cmd, &c);
+		in->text = pbft_cluster_text(&c);
+		rc = in->text ? 0 : failed(in->cmd, "out of memory");
+		pbft_cluster_free(&c);
+	}
+	free(text);
+	return rc;
+}
+
+static const char *in_dir(const struct init *in, const char *name)
+{
+	static char path[PATH_MAX + NAME_MAX];
+
+	snprintf(path, sizeof(path), "%s/%s", in->dir, name);
+	return path;
+}
+
+static int write_bundles(const struct init *in)
+{
+	struct bundle b = { .role = BUNDLE_VOTER, .cluster_text = in->text };
+	char name[NAME_MAX];
+	int rc = 0;
+
+	strcpy(b.service, in->service);
+	if (in->from)
+		hex_text(b.snapshot, in->snapshot.id.b, PBFT_DIGEST_LEN);
+	for (u32 i = 0; !rc && i < in->n; i++) {
+		memcpy(b.key, in->machine[i].key.key, sizeof(b.key));
+		bundle_name(name, in->machine[i].endpoint);
+		rc = bundle_write(in->cmd, &b, in_dir(in, name));
+	}
+	b.role = BUNDLE_CLIENT;
+	b.snapshot[0] = 0;
+	memcpy(b.key, in->client.key, sizeof(b.key));
+	rc = rc ?: bundle_write(in->cmd, &b, in_dir(in, "clients.bundle"));
+	explicit_bzero(b.key, sizeof(b.key));
+	return rc;
+}
+
+static int write_files(const struct init *in)
+{
+	int rc = write_key_file(in->cmd, in_dir(in, "admin.key"), in->admin.key) ?:
+		 write_key_file(in->cmd, in_dir(in, "client.key"), in->client.key) ?:
+		 write_bundles(in);
+
+	if (rc)
+		return rc;
+	rc = pbft_file_replace(in_dir(in, "cluster.conf"), in->text, strlen(in->text));
+	if (rc)
+		return failed(in->cmd, "%s cannot be written: %s", in_dir(in, "cluster.conf"),
+			      strerror(-rc));
+	return sync_keys(in->cmd, in->dir);
+}
+
+/* We have created the directory, so all that is in it is ours. */
+static void remove_files(const struct init *in)
+{
+	DIR *d = opendir(in->dir);
+	struct dirent *e;
+
+	while (d && (e = readdir(d)))
+		unlinkat(dirfd(d), e->d_name, 0);
+	if (d)
+		closedir(d);
+	rmdir(in->dir);
+}
+
+static void report(const struct init *in)
+{
+	struct json_object *o, *list;
+	char name[NAME_MAX];
+
+	if (wants_json) {
+		o = json_object_new_object();
+		list = json_object_new_array();
+		put_string(o, "directory", in->dir);
+		put_json(o, "bundles", list);
+		for (u32 i = 0; i < in->n; i++) {
+			bundle_name(name, in->machine[i].endpoint);
+			json_object_array_add(list, json_object_new_string(in_dir(in, name)));
+		}
+		print_json(o);
+		return;
+	}
+	printf("Copy each bundle to its machine only, and run there: pbftctl join BUNDLE%s\n",
+	       in->from ? " --restore SNAPSHOT" : "");
+	for (u32 i = 0; i < in->n; i++) {
+		bundle_name(name, in->machine[i].endpoint);
+		printf("  %s\n", in_dir(in, name));
+	}
+	printf("The cluster begins when all have joined. Then delete these bundles.\n");
+	printf("Clients join with %s.\n", in_dir(in, "clients.bundle"));
+	printf("Keep %s safe: it controls the cluster.\n", in_dir(in, "admin.key"));
+}
+
+static int generate(struct init *in, const char **machines)
+{
+	const char *wrong = in->service ? check_service(in->service) : NULL;
+	int rc = wrong ? misused(in->cmd, "--service %s: %s", in->service, wrong) : 0;
+
+	in->dir = in->dir ?: "cluster";
+	for (; !rc && machines[in->n]; in->n++)
+		rc = complete_endpoint(in->cmd, in->machine[in->n].endpoint, machines[in->n]);
+	rc = rc ?: in->from ? read_snapshot(in) : 0;
+	in->service = in->service ?: "mvcc";
+	rc = rc ?: make_cluster(in);
+	if (rc)
+		return rc;
+	if (strlen(in->dir) >= PATH_MAX - NAME_MAX)
+		return misused(in->cmd, "the name of the directory is too long");
+	if (mkdir(in->dir, 0700))
+		return failed(in->cmd, "%s: %s%s", in->dir, strerror(errno),
+			      errno == EEXIST ? "; init needs a new directory: see --output" : "");
+	rc = write_files(in);
+	if (rc)
+		remove_files(in);
+	else
+		report(in);
+	return rc;
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	const char *machines[PBFT_N_MAX + 1] = { 0 };
+	struct init in = { .cmd = cmd };
+	const struct opt opts[] = {
+		{ .name = "output", .letter = 'o', .value = &in.dir },
+		{ .name = "service", .value = &in.service },
+		{ .name = "set", .values = &in.set },
+		{ .name = "from", .value = &in.from },
+	};
+	const int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), machines, 1, PBFT_N_MAX) ?:
+		       generate(&in, machines);
+
+	pbft_snap_info_free(&in.snapshot);
+	free(in.text);
+	explicit_bzero(&in, sizeof(in));
+	return rc;
+}
+
+const struct command cmd_init = {
+	.name = "init",
+	.args = "MACHINE... [-o DIR] [--service SERVICE] [--set Key=Value]... [--from SNAPSHOT]",
+	.summary = "Write the bundles with which machines join a new cluster.",
+	.help =
+	"A MACHINE is a host name or an address, with :PORT unless that is " DEFAULT_PORT ".\n"
+	"  -o, --output DIR   a new directory for bundles and keys; default: cluster\n"
+	"  --service SERVICE  mvcc, the default; kv, redis, or exec:/PATH\n"
+	"  --set Key=Value    a line of [Cluster]: Timeout=500ms; as often as needed\n"
+	"  --from SNAPSHOT    the cluster begins with this snapshot's state and clients\n",
+	.run = run,
+};

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pbftctl invite: registers a new machine as a standby, writes its bundle, and submits the change
+ * that makes it a voter once it has joined. Running it again resumes with the same bundle.
+ */
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "bundle.h"
+#include "tools/pbftctl/config/session.h"
+
+struct invite {
+	const struct command *cmd;
+	const char *dir, *replace, *service;
+	bool add;
+	char endpoint[ENDPOINT_MAX];
+	char conf[PATH_MAX], client_key[PATH_MAX], admin_key[PATH_MAX], bundle[PATH_MAX];
+	struct new_key key;
+	struct bundle b;
+};
+
+/* Sign the step @format as the administrator, and submit it. */
+__attribute__((format(printf, 3, 4)))
+static int agree(struct invite *v, struct admin_session *s, const char *format, ...)
+{
+	char step[512];
+	va_list ap;
+
+	va_start(ap, format);
+	vsnprintf(step, sizeof(step), format, ap);
+	va_end(ap);
+	return admin_agree(s, v->admin_key, step);
+}
+
+/* The clients' bundle, which init has left in the directory, names the service. */
+static int find_service(struct invite *v)
+{
+	const char *wrong = v->service ? check_service(v->service) : NULL;
+	char path[PATH_MAX];
+	struct bundle b;
+	int rc;
+
+	if (wrong)
+		return misused(v->cmd, "--service %s: %s", v->service, wrong);
+	if (v->service) {
+		strcpy(v->b.service, v->service);
+		return 0;
+	}
+	snprintf(path, sizeof(path), "%s/clients.bundle", v->dir);
+	if (access(path, F_OK))
+		return misused(v->cmd, "%s is missing: name the cluster's service by --service", path);
+	rc = bundle_read(v->cmd, &b, path);
+	strcpy(v->b.service, b.service);
+	bundle_free(&b);
+	return rc;
+}
+
+static const struct pbft_node *member_at(const struct pbft_cluster *c, const char *endpoint)
+{
+	char text[PBFT_ENDPOINT_TEXT_LEN];
+
+	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
+		pbft_endpoint_to_text(text, &c->replicas[id].endpoint);
+		if (!strcmp(text, endpoint))
+			return &c->replicas[id];
+	}
+	return NULL;
+}
+
+static int find_voter(struct invite *v, const struct pbft_cluster *c, u64 *id)
+{
+	char endpoint[ENDPOINT_MAX];
+	const struct pbft_node *node;
+
+	if (!pbft_number_from_text(id, v->replace, PBFT_N_MAX)) {
+		if (complete_endpoint(v->cmd, endpoint, v->replace))
+			return EXIT_USAGE;
+		node = member_at(c, endpoint);
+		*id = node ? node->id : PBFT_N_MAX;
+	}
+	return *id < c->n_replicas ? 0 :
+	       failed(v->cmd, "--replace %s: no voter has this id or name: see pbftctl members",
+		      v->replace);
+}
+
+/* If writing the bundle fails, the standby's key is lost. It can be forgotten, and invited again. */
+static int register_standby(struct invite *v, struct admin_session *s)
+{
+	const struct pbft_node *node = member_at(admin_cluster(s), v->endpoint);
+	char *text;
+	int rc;
+
+	if (node && node->id >= admin_cluster(s)->n_replicas && !access(v->bundle, F_OK))
+		return 0;
+	if (node)
+		return failed(v->cmd, "%s is the endpoint of member %u: give the new machine another name or port, or forget that member first",
+			      v->endpoint, node->id);
+	if (!access(v->bundle, F_OK))
+		return failed(v->cmd, "%s: there is such a file already", v->bundle);
+	rc = make_key(v->cmd, &v->key) ?:
+	     agree(v, s, "standby %s %s %s", v->endpoint, v->key.public_key, v->key.sign_key);
+	if (rc)
+		return rc;
+	text = pbft_cluster_text(admin_cluster(s));
+	v->b.role = BUNDLE_STANDBY;
+	v->b.cluster_text = text;
+	memcpy(v->b.key, v->key.key, sizeof(v->b.key));
+	rc = text ? bundle_write(v->cmd, &v->b, v->bundle) : failed(v->cmd, "out of memory");
+	free(text);
+	return rc;
+}
+
+static int invite(struct invite *v, struct admin_session *s)
+{
+	const struct pbft_node *node;
+	u64 voter = 0;
+	int rc = (v->replace ? find_voter(v, admin_cluster(s), &voter) : 0) ?: register_standby(v, s);
+
+	if (rc || (!v->add && !v->replace))
+		return rc;
+	node = member_at(admin_cluster(s), v->endpoint);
+	if (!node)
+		return failed(v->cmd, "the cluster has another endpoint than %s for the standby: see pbftctl members",
+			      v->endpoint);
+	return v->add ? agree(v, s, "add %u", node->id) :
+			agree(v, s, "replace %" PRIu64 " %u", voter, node->id);
+}
+
+static void report(const struct invite *v)
+{
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_string(o, "bundle", v->bundle);
+		print_json(o);
+		return;
+	}
+	printf("Copy %s to its machine, and run there: pbftctl join BUNDLE\n", v->bundle);
+	if (v->add || v->replace)
+		printf("It becomes a voter if it joins within ten minutes; else repeat this command.\n");
+}
+
+static int prepare(struct invite *v, const char *machine)
+{
+	char name[NAME_MAX];
+
+	v->dir = v->dir ?: "cluster";
+	if (v->add && v->replace)
+		return misused(v->cmd, "--add and --replace exclude each other");
+	if (strlen(v->dir) >= PATH_MAX - NAME_MAX - 1)
+		return misused(v->cmd, "the name of the directory is too long");
+	if (complete_endpoint(v->cmd, v->endpoint, machine))
+		return EXIT_USAGE;
+	bundle_name(name, v->endpoint);
+	sprintf(v->conf, "%s/cluster.conf", v->dir);
+	sprintf(v->client_key, "%s/client.key", v->dir);
+	sprintf(v->admin_key, "%s/admin.key", v->dir);
+	sprintf(v->bundle, "%s/%s", v->dir, name);
+	return find_service(v);
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	const char *machine = NULL, *timeout = NULL;
+	struct invite v = { .cmd = cmd };
+	const struct opt opts[] = {
+		{ .name = "replace", .value = &v.replace },
+		{ .name = "add", .flag = &v.add },
+		{ .name = "dir", .value = &v.dir },
+		{ .name = "service", .value = &v.service },
+		{ .name = "timeout", .value = &timeout },
+	};
+	struct admin_session *s = NULL;
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &machine, 1, 1) ?:
+		 prepare(&v, machine) ?: admin_open(&s, cmd, v.conf, v.client_key, timeout) ?:
+		 invite(&v, s);
+
+	admin_close(s);
+	if (!rc)
+		report(&v);
+	explicit_bzero(&v, sizeof(v));
+	return rc;
+}
+
+const struct command cmd_invite = {
+	.name = "invite",
+	.args = "MACHINE [--replace VOTER] [--add] [--dir DIR] [--service SERVICE] [--timeout SECONDS]",
+	.summary = "Write the bundle with which a machine joins a running cluster.",
+	.help =
+	"The machine becomes a standby. This needs a cluster in which one administrator\n"
+	"can sign a change; else use pbftctl change.\n"
+	"  --replace VOTER    it takes the place of this voter, given by name or id\n"
+	"  --add              it becomes another voter\n"
+	"  --dir DIR          what pbftctl init has written: cluster.conf, client.key and\n"
+	"                     admin.key; the bundle goes there, too. Default: cluster\n"
+	"  --service SERVICE  the cluster's; default: that of clients.bundle there\n"
+	"  --timeout SECONDS  then exit status 3; default 180\n",
+	.run = run,
+};

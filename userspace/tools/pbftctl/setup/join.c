@@ -1,0 +1,372 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pbftctl join: installs a bundle, and starts the replica as a systemd service. It never decides
+ * that the replica is new: the daemon asks the other voters (pbftd/first_start.h). Every
+ * step keeps what an earlier join has left, so the command can be repeated after an error.
+ */
+#include <pwd.h>
+#include <signal.h>
+#include <spawn.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "bundle.h"
+#include "lib/certificate/certificate.h"
+#include "lib/cli/default_paths.h"
+#include "lib/util/file.h"
+#include "tools/pbftctl/backup/database.h"
+
+#define UNIT_DIR	"/etc/systemd/system"
+#define USER		"pbft"
+#define NAME_CHARS	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+#define DIR_MAX		1024
+
+struct join {
+	const struct command *cmd;
+	const char *name, *dir, *restore, *listen;
+	bool userspace;
+	struct bundle b;
+	uid_t uid;		/* of the daemon; -1: ours */
+	gid_t gid;
+	char conf[DIR_MAX + 64], key[DIR_MAX + 64], state[DIR_MAX + 64];
+};
+
+struct path {
+	char s[PATH_MAX];
+};
+
+static struct path in_state(const struct join *j, const char *name)
+{
+	struct path path;
+
+	snprintf(path.s, sizeof(path.s), "%s/%s", j->state, name);
+	return path;
+}
+
+static bool exists(const char *path)
+{
+	return !access(path, F_OK);
+}
+
+static int os_failed(const struct join *j, const char *path, int err)
+{
+	return failed(j->cmd, "%s: %s%s", path, strerror(err),
+		      err == EACCES && !j->dir ? "; run this as root, or use --dir" : "");
+}
+
+static int give_to_daemon(const struct join *j, const char *path)
+{
+	return j->uid != (uid_t)-1 && lchown(path, j->uid, j->gid) ? os_failed(j, path, errno) : 0;
+}
+
+static int make_dir(const struct join *j, const char *path, mode_t mode)
+{
+	int rc;
+
+	if (mkdir(path, mode))
+		return errno == EEXIST ? 0 : os_failed(j, path, errno);
+	rc = chmod(path, mode) ? -errno : pbft_file_sync_name(path);
+	return rc ? os_failed(j, path, -rc) : 0;
+}
+
+static int put_file(const struct join *j, const char *path, const char *text, mode_t mode)
+{
+	int rc = pbft_file_replace(path, text, strlen(text));
+
+	if (!rc && chmod(path, mode))
+		rc = -errno;
+	return rc ? os_failed(j, path, -rc) : 0;
+}
+
+/* ---- checks before anything is changed ------------------------------------------------- */
+
+static int find_paths(struct join *j)
+{
+	const bool client = j->b.role == BUNDLE_CLIENT;
+	const char *dir = j->dir ?: PBFT_CONF_DIR;
+
+	j->name = j->name ?: "r";
+	if (!*j->name || strlen(j->name) > PBFT_NAME_MAX || j->name[strspn(j->name, NAME_CHARS)])
+		return misused(j->cmd, "--name %s: not 1 to %u letters, digits, _ or -", j->name,
+			       PBFT_NAME_MAX);
+	if (strlen(dir) > DIR_MAX)
+		return misused(j->cmd, "--dir: the name is too long");
+	sprintf(j->conf, "%s/%s.conf", dir, client ? "cluster" : j->name);
+	sprintf(j->key, "%s/%s.key", dir, client ? "client" : j->name);
+	sprintf(j->state, "%s/%s", j->dir ?: PBFT_STATE_DIR, j->name);
+	return 0;
+}
+
+static int check_options(const struct join *j)
+{
+	if (j->listen && (!*j->listen || j->listen[strspn(j->listen, "0123456789abcdefABCDEF.:[]")]))
+		return misused(j->cmd, "--listen %s: not a numeric ADDRESS or ADDRESS:PORT", j->listen);
+	if (j->restore && !j->b.snapshot[0])
+		return misused(j->cmd, "--restore needs a replica's bundle from pbftctl init --from");
+	if (!j->restore && j->b.snapshot[0] && !exists(in_state(j, "db/data.mdb").s))
+		return misused(j->cmd, "the cluster begins with snapshot %.8s: name its file by --restore",
+			       j->b.snapshot);
+	return 0;
+}
+
+/* Files of this cluster stay, because the key changes with each epoch. Others are in the way. */
+static int check_files(const struct join *j)
+{
+	const bool replica = j->b.role != BUNDLE_CLIENT;
+	struct pbft_cluster c;
+	bool same;
+
+	if (!exists(j->conf)) {
+		if (exists(j->key) || (replica && (exists(in_state(j, "db/data.mdb").s) ||
+						   exists(in_state(j, "journal").s))))
+			return failed(j->cmd, "%s exists, but not its cluster file %s: move it away",
+				      exists(j->key) ? j->key : j->state, j->conf);
+		return 0;
+	}
+	if (load_cluster(j->cmd, &c, j->conf))
+		return EXIT_FAILED;
+	same = c.cfg.cluster == j->b.cluster.cfg.cluster;
+	pbft_cluster_free(&c);
+	if (same)
+		return 0;
+	if (!replica)
+		return failed(j->cmd, "%s is of another cluster: move it and %s away, or use --dir",
+			      j->conf, j->key);
+	return failed(j->cmd, "%s is of another cluster: stop that replica and move this file, %s and %s away, or use --name",
+		      j->conf, j->key, j->state);
+}
+
+/* The key of a machine that has left the cluster, or of another one, must not be kept silently. */
+static int check_key(const struct join *j)
+{
+	u8 key[32], public_key[32];
+	bool same;
+
+	if (!exists(j->key) || j->b.role == BUNDLE_VOTER)
+		return 0;
+	if (load_key(j->cmd, key, public_key, j->key))
+		return EXIT_FAILED;
+	same = !memcmp(key, j->b.key, sizeof(key));
+	explicit_bzero(key, sizeof(key));
+	return same ? 0 : failed(j->cmd, "%s has another key than the bundle: this machine has joined before; move its files away, or use %s",
+				 j->key, j->b.role == BUNDLE_CLIENT ? "--dir" : "--name");
+}
+
+static int check_machine(struct join *j)
+{
+	const struct passwd *user = getpwnam(USER);
+	struct pbft_nl *nl;
+	char err[512];
+
+	if (j->dir)
+		return 0;
+	if (geteuid())
+		return failed(j->cmd, "only root can install a replica; --dir prepares one without systemd");
+	if (!exists("/run/systemd/system"))
+		return failed(j->cmd, "systemd does not run here; --dir prepares a replica without it");
+	if (j->userspace && !user)
+		return failed(j->cmd, "the user " USER " does not exist: run systemd-sysusers");
+	if (j->userspace) {
+		j->uid = user->pw_uid;
+		j->gid = user->pw_gid;
+		return 0;
+	}
+	if (pbft_nl_connect(&nl, NULL, false, err, sizeof(err)))
+		return failed(j->cmd, "%s With --userspace a replica needs no module", err);
+	pbft_nl_close(nl);
+	return 0;
+}
+
+/* ---- installing ------------------------------------------------------------------------ */
+
+static int install_files(const struct join *j)
+{
+	char key[PBFT_KEY_TEXT_LEN + 2];
+	int rc = make_dir(j, j->dir ?: PBFT_CONF_DIR, 0755);
+
+	if (!rc && !exists(j->conf))
+		rc = put_file(j, j->conf, j->b.cluster_text, 0644);
+	if (!rc && !exists(j->key)) {
+		pbft_key_to_text(key, j->b.key);
+		rc = put_file(j, j->key, strcat(key, "\n"), 0600);
+		explicit_bzero(key, sizeof(key));
+	}
+	return rc;
+}
+
+static int restore(const struct join *j, const char *db)
+{
+	const struct pbft_cluster *c = &j->b.cluster;
+	u32 *ids = calloc(c->n_clients + 1, sizeof(*ids));
+	/* init has chosen the clients from the snapshot's, so all of them are meant. */
+	const struct pbft_restore_opts o = {
+		.dir = db, .cluster = c, .new_clients = ids, .n_new_clients = c->n_clients,
+		.id = j->b.snapshot,
+	};
+	struct pbft_snap_info info = { 0 };
+	struct pbft_snap_file f;
+	char err[PBFT_ERR_MAX];
+	int rc = ids ? open_snapshot(j->cmd, j->restore, &f) : failed(j->cmd, "out of memory");
+
+	for (u32 i = 0; !rc && i < c->n_clients; i++)
+		ids[i] = c->clients[i].id;
+	if (!rc) {
+		signal(SIGXFSZ, SIG_IGN);
+		progress_begin("restoring");
+		rc = pbft_snap_restore(&f, &o, &info, err) ? failed(j->cmd, "%s", err) : 0;
+		progress_end();
+		close(f.fd);
+	}
+	pbft_snap_info_free(&info);
+	free(ids);
+	return rc;
+}
+
+/* A directory with anything in it belongs to a daemon that has started, or to an earlier join. */
+static int mark_first_start(const struct join *j)
+{
+	const struct path dir = in_state(j, "db/" PBFT_MEMBERS_DIR);
+	const struct path marker = in_state(j, "db/" PBFT_MEMBERS_DIR "/" PBFT_JOIN_FILE);
+	char text[PBFT_JOIN_NONCE_LEN + 1];
+	u8 nonce[PBFT_JOIN_NONCE_LEN / 2];
+
+	if (j->b.role != BUNDLE_VOTER || (rmdir(dir.s) && errno != ENOENT))
+		return 0;
+	if (getentropy(nonce, sizeof(nonce)))
+		return failed(j->cmd, "no random numbers: %s", strerror(errno));
+	hex_text(text, nonce, sizeof(nonce));
+	return make_dir(j, dir.s, 0700) ?: give_to_daemon(j, dir.s) ?:
+	       put_file(j, marker.s, text, 0600) ?: give_to_daemon(j, marker.s);
+}
+
+static int install_state(const struct join *j)
+{
+	const struct path db = in_state(j, "db");
+	int rc = make_dir(j, j->dir ?: PBFT_STATE_DIR, 0755) ?: make_dir(j, j->state, 0700) ?:
+		 give_to_daemon(j, j->state) ?: make_dir(j, db.s, 0700) ?: give_to_daemon(j, db.s);
+
+	if (!rc && j->restore && !exists(in_state(j, "db/data.mdb").s))
+		rc = restore(j, db.s);
+	return rc ?: mark_first_start(j) ?: give_to_daemon(j, j->key);
+}
+
+/* ---- starting -------------------------------------------------------------------------- */
+
+static int systemctl(const struct join *j, const char *verb, const char *unit)
+{
+	const char *argv[] = { "systemctl", "--quiet", verb, unit, NULL };
+	int status, rc;
+	pid_t pid;
+
+	signal(SIGCHLD, SIG_DFL);
+	rc = posix_spawnp(&pid, argv[0], NULL, NULL, (char **)argv, environ);
+	if (rc)
+		return failed(j->cmd, "systemctl cannot be run: %s", strerror(rc));
+	if (TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) == pid && !status)
+		return 0;
+	return failed(j->cmd, "systemctl %s has failed: see journalctl -u pbft@%s, and join again",
+		      verb, j->name);
+}
+
+static int start_unit(const struct join *j, const char *options)
+{
+	char unit[64], dir[128], path[160], text[SERVICE_MAX + 256];
+
+	sprintf(unit, "pbft@%s.service", j->name);
+	sprintf(dir, UNIT_DIR "/%s.d", unit);
+	sprintf(path, "%s/10-join.conf", dir);
+	snprintf(text, sizeof(text),
+		 "# Written by pbftctl join.\n[Service]\nEnvironment=\"PBFTD_JOIN_OPTIONS=%s\"\n",
+		 options);
+	return make_dir(j, dir, 0755) ?: put_file(j, path, text, 0644) ?:
+	       systemctl(j, "daemon-reload", NULL) ?: systemctl(j, "enable", unit) ?:
+	       systemctl(j, "start", unit);
+}
+
+static void report(const struct join *j, const char *command)
+{
+	if (wants_json) {
+		struct json_object *o = json_object_new_object();
+
+		put_string(o, "cluster_file", j->conf);
+		put_string(o, "key_file", j->key);
+		put_string(o, "command", command);
+		print_json(o);
+	} else if (j->b.role == BUNDLE_CLIENT) {
+		printf("Installed %s and %s.\n", j->conf, j->key);
+	} else if (j->dir) {
+		puts(command);
+	} else {
+		printf("pbft@%s is enabled and started. %s\nDelete the bundle: it has a private key.\n",
+		       j->name, j->b.role == BUNDLE_VOTER ?
+		       "A new cluster begins when all its machines have joined." :
+		       "pbftctl members shows when it votes.");
+	}
+}
+
+static int join_replica(struct join *j)
+{
+	char options[SERVICE_MAX + 128], command[8 * DIR_MAX] = "";
+	int rc = check_machine(j) ?: install_files(j) ?: install_state(j);
+
+	snprintf(options, sizeof(options), "--service %s%s%.80s", j->b.service,
+		 j->listen ? " --listen " : "", j->listen ?: "");
+	if (j->dir)
+		snprintf(command, sizeof(command),
+			 "pbftd %s%s -c %s -k %s --db %s/db --journal %s/journal %s",
+			 j->userspace ? "--userspace" : "-i ", j->userspace ? "" : j->name, j->conf,
+			 j->key, j->state, j->state, options);
+	else
+		rc = rc ?: start_unit(j, options);
+	if (!rc)
+		report(j, command);
+	return rc;
+}
+
+static int join_client(const struct join *j)
+{
+	const int rc = install_files(j);
+
+	if (!rc)
+		report(j, "");
+	return rc;
+}
+
+static int run(const struct command *cmd, int argc, char **argv)
+{
+	struct join j = { .cmd = cmd, .uid = -1 };
+	const struct opt opts[] = {
+		{ .name = "userspace", .flag = &j.userspace },
+		{ .name = "name", .value = &j.name },
+		{ .name = "restore", .value = &j.restore },
+		{ .name = "listen", .value = &j.listen },
+		{ .name = "dir", .value = &j.dir },
+	};
+	const char *path = NULL;
+	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1) ?:
+		 bundle_read(cmd, &j.b, path) ?: find_paths(&j) ?: check_options(&j) ?:
+		 check_files(&j) ?: check_key(&j);
+
+	if (!rc)
+		rc = j.b.role == BUNDLE_CLIENT ? join_client(&j) : join_replica(&j);
+	bundle_free(&j.b);
+	return rc;
+}
+
+const struct command cmd_join = {
+	.name = "join",
+	.args = "BUNDLE [--userspace] [--name NAME] [--restore SNAPSHOT] [--listen ADDRESS] [--dir DIR]",
+	.summary = "Install a bundle on this machine, and start its replica.",
+	.help =
+	"A client's bundle is installed as cluster.conf and client.key in " PBFT_CONF_DIR ".\n"
+	"Joining again after a lost disk is safe: the replica recovers before it votes.\n"
+	"  --userspace         run the replica without the module\n"
+	"  --name NAME         of the instance and its unit pbft@NAME; default: r\n"
+	"  --restore SNAPSHOT  the file that pbftctl init --from was given\n"
+	"  --listen ADDRESS    listen there instead of at the Endpoint, as behind NAT\n"
+	"  --dir DIR           put all files there, and print the command that runs the\n"
+	"                      replica instead of using systemd\n",
+	.run = run,
+};
