@@ -15,3 +15,8 @@ unit-mvcc-$(1)-src = selftests/mvcc/test-$(1).c $(if $(filter model,$(1)),selfte
 unit-mvcc-$(1)-lib = $$(mvcc-direct-lib)
 endef
 $(foreach t,$(mvcc-tests),$(eval $(call mvcc-test,$(t))))
+
+progs += byzantine-pbftd
+byzantine-pbftd-src = selftests/mvcc/byzantine-pbftd.c $(pbftd-src)
+byzantine-pbftd-lib = $(pbftd-lib) -Wl,--wrap=pbft_store_apply,--wrap=pbft_store_try \
+	-Wl,--wrap=pbft_store_read,--wrap=pbft_waiters_add,--wrap=pbft_ticker_send

@@ -118,14 +118,14 @@ new_cluster()
 		>cluster.conf || bail "genconf failed"
 }
 
-# start I [OPTION...]: start replica I with the cluster file $conf, logging to log.I, and set
-# $pid
+# start I [OPTION...]: start replica I with the cluster file $conf and the program $pbftd, logging
+# to log.I, and set $pid
 start()
 {
 	i=$1
 	shift
 	: >"log.$i"	# the new process may be late to empty it
-	"$bin/pbftd" --userspace -c "${conf:-cluster.conf}" -k "keys/replica-$i.key" --self "$i" \
+	"$bin/${pbftd:-pbftd}" --userspace -c "${conf:-cluster.conf}" -k "keys/replica-$i.key" --self "$i" \
 		--db "db.$i" --status "status.$i" "$@" >"log.$i" 2>&1 &
 	pid=$!
 	pids="$pids $pid"

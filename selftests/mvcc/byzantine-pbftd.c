@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A pbftd for the service mvcc that votes and executes correctly, so that its state digest is right,
+ * but gives clients plausible wrong answers and claims that the lease clock runs fast.
+ *
+ * BYZANTINE is a list of the behaviours below, separated by commas; by default each answer gets one
+ * of them at random. FORGE=OLD:NEW also replaces that text in every result, with one of equal length.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "apply/waiters.h"
+#include "pbftd/app/ticker.h"
+#include "services/mvcc/mvcc.h"
+
+enum behaviour { FORGE, DROP, SWAP, SKIP, COMPACTED, EAGER, SILENT, BEHAVIOURS };
+
+static const char *const names[] = {
+	[FORGE] = "forge",		/* a value or a revision is wrong */
+	[DROP] = "drop",		/* a page lacks its first event */
+	[SWAP] = "swap",		/* a page has its first event last */
+	[SKIP] = "skip",		/* a page claims to reach further than it does */
+	[COMPACTED] = "compacted",	/* the events are said to be gone */
+	[EAGER] = "eager",		/* a poll is answered at once with "nothing new" */
+	[SILENT] = "silent",		/* a poll is not answered */
+};
+
+#define EVENTS_HEAD	15	/* magic, code, position, more */
+
+static bool withhold;
+
+static enum behaviour choose(void)
+{
+	const char *list = getenv("BYZANTINE");
+	static unsigned int seed;
+	enum behaviour chosen[BEHAVIOURS];
+	u32 count = 0;
+
+	if (!seed) {
+		seed = atoi(getenv("SEED") ?: "0") ?: getpid();
+		fprintf(stderr, "pbftd: this daemon is Byzantine, with SEED=%u\n", seed);
+	}
+	for (u32 i = 0; i < BEHAVIOURS; i++)
+		if (!list || strstr(list, names[i]))
+			chosen[count++] = i;
+	return count ? chosen[rand_r(&seed) % count] : FORGE;
+}
+
+/* Skip a version, and return its value. */
+static struct pbft_slice skip_version(struct mvcc_reader *r)
+{
+	mvcc_get_string(r);
+	mvcc_get_bytes(r, MVCC_VERSION_SIZE - 8);
+	return mvcc_get_string(r);
+}
+
+static bool forge_value(struct pbft_slice value)
+{
+	if (value.len)
+		((u8 *)value.data)[value.len - 1] ^= 1;
+	return value.len;
+}
+
+static void replace_text(u8 *result, u32 len)
+{
+	const char *old = getenv("FORGE"), *colon = old ? strchr(old, ':') : NULL;
+	const size_t size = colon ? colon - old : 0;
+
+	for (u8 *at = result; size && strlen(colon + 1) == size &&
+			      (at = memmem(at, result + len - at, old, size)); at += size)
+		memcpy(at, colon + 1, size);
+}
+
+static void falsify_events(const u8 *op, u8 *result, u32 *len, enum behaviour b)
+{
+	struct mvcc_reader r = { result + EVENTS_HEAD, *len - EVENTS_HEAD, false };
+	struct pbft_kv_writer w = { result, PBFT_OP_MAX, 0 };
+	const u64 end = mvcc_get(&(struct mvcc_reader){ result + 2, 8, false }, 8);
+	const struct pbft_slice value = skip_version(&r);
+	u8 first[PBFT_OP_MAX];
+	size_t size;
+
+	if (mvcc_get(&r, 1))
+		skip_version(&r);
+	size = r.bad ? 0 : r.p - result - EVENTS_HEAD;
+	if (b == COMPACTED) {
+		result[1] = PBFT_MVCC_COMPACTED;
+		mvcc_patch(&w, 2, end + 1, 8);
+		*len = 10;
+	} else if (b == EAGER) {
+		memcpy(result + 2, op + 3, 12);
+		*len = EVENTS_HEAD;
+	} else if (size && (b == DROP || (b == SWAP && r.left))) {
+		memcpy(first, result + EVENTS_HEAD, size);
+		memmove(result + EVENTS_HEAD, r.p, r.left);
+		memcpy(result + EVENTS_HEAD + r.left, first, size);
+		*len -= b == DROP ? size : 0;
+	} else if (b == SKIP || !forge_value(value)) {
+		mvcc_patch(&w, 2, end + 3, 8);
+	}
+}
+
+/* The result of a single range has a value at a known place. Others end with a number. */
+static void falsify_result(const u8 *op, u32 op_len, u8 *result, u32 len)
+{
+	struct mvcc_reader r = { result, len, false };
+
+	mvcc_get_bytes(&r, 2 + 5 + 12 + 9);
+	if (op_len > 2 && op[1] == MVCC_OP_REQUESTS && op[2] == PBFT_MVCC_RANGE &&
+	    forge_value(skip_version(&r)))
+		return;
+	if (len >= 10)
+		result[len - 8] ^= 1;
+}
+
+static enum behaviour falsify(const u8 *op, u32 op_len, u8 *result, u32 *len)
+{
+	const enum behaviour b = choose();
+
+	if (op_len < 2 || !*len || !op[0])
+		return FORGE;	/* the daemons' own operations */
+	replace_text(result, *len);
+	if (op[0] != MVCC_MAGIC) {
+		result[*len - 1] ^= 1;
+	} else if (op[1] != MVCC_OP_EVENTS) {
+		falsify_result(op, op_len, result, *len);
+	} else if (*len >= EVENTS_HEAD) {
+		falsify_events(op, result, len, b);
+		return b;
+	}
+	return FORGE;
+}
+
+/* ---- the functions that are wrapped ------------------------------------------------------ */
+
+__typeof__(pbft_store_apply) __real_pbft_store_apply, __wrap_pbft_store_apply,
+			     __real_pbft_store_try, __wrap_pbft_store_try;
+__typeof__(pbft_store_read) __real_pbft_store_read, __wrap_pbft_store_read;
+__typeof__(pbft_waiters_add) __real_pbft_waiters_add, __wrap_pbft_waiters_add;
+__typeof__(pbft_ticker_send) __real_pbft_ticker_send, __wrap_pbft_ticker_send;
+
+static int falsify_batch(int err, const struct pbft_store_req *reqs, u32 count,
+			 struct pbft_store_results *res)
+{
+	for (u32 i = 0; !err && i < count; i++) {
+		struct pbft_store_result *r = &res->r[res->count - count + i];
+
+		falsify(reqs[i].op, reqs[i].op_len, res->buf + r->off, &r->len);
+	}
+	return err;
+}
+
+int __wrap_pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
+			    const struct pbft_store_req *reqs, u32 count,
+			    struct pbft_store_results *res)
+{
+	return falsify_batch(__real_pbft_store_apply(st, head, reqs, count, res), reqs, count, res);
+}
+
+int __wrap_pbft_store_try(struct pbft_store *st, const struct pbft_log_head *head,
+			  const struct pbft_store_req *reqs, u32 count,
+			  struct pbft_store_results *res)
+{
+	return falsify_batch(__real_pbft_store_try(st, head, reqs, count, res), reqs, count, res);
+}
+
+int __wrap_pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
+			   struct pbft_result *res, u64 *since)
+{
+	const int ret = __real_pbft_store_read(st, read, res, since);
+	const enum behaviour b = ret > 0 ? falsify(read->op, read->op_len, (u8 *)res->data, &res->len) :
+					   FORGE;
+
+	withhold = b == SILENT;
+	if (st->waiters && (b == EAGER || b == COMPACTED || b == SILENT))
+		st->waiters->wanted.kind = PBFT_WAIT_NONE;
+	return ret;
+}
+
+bool __wrap_pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
+			     const struct pbft_read_answer *ans, u64 until, u64 patience)
+{
+	return withhold || __real_pbft_waiters_add(ws, read, ans, until, patience);
+}
+
+u64 __wrap_pbft_ticker_send(struct pbft_ticker *t, u64 now)
+{
+	__real_pbft_ticker_send(t, now);
+	return U64_MAX;
+}

@@ -1,0 +1,155 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# The commands of pbft-kv for the service mvcc, and the example in C, while one daemon is Byzantine.
+# shellcheck disable=SC2317,SC2016 # called by name; for the inner shell
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+
+tab=$(printf '\t')
+
+is()		# TEXT ARGUMENT...: pbft-kv succeeds and prints the text
+{
+	wanted=$1
+	shift
+	got=$(kv 100 "$@") && [ "$got" = "$wanted" ] || { echo "# got: $got"; false; }
+}
+
+fails()		# STATUS PATTERN ARGUMENT...
+{
+	status=$1 pattern=$2
+	shift 2
+	kv 100 "$@" >out 2>err
+	[ $? -eq "$status" ] && grep -q -e "$pattern" err || { sed 's/^/# /' err; false; }
+}
+
+background()	# CLIENT OUTPUT ARGUMENT...: sets $pid
+{
+	client=$1 output=$2
+	shift 2
+	"$bin/pbft-kv" -c cluster.conf -k "keys/client-$client.key" "$@" >"$output" 2>"$output.err" &
+	pid=$!
+	pids="$pids $pid"
+}
+
+lines()		# FILE COUNT
+{
+	[ "$(wc -l <"$1")" -ge "$2" ]
+}
+
+no_leader()
+{
+	fails 1 'no leader' leader job >/dev/null
+}
+
+absent()
+{
+	kv 100 get "$1" >/dev/null 2>&1
+	[ $? -eq 1 ]
+}
+
+new_cluster ReadOnly=yes Window=32 CheckpointInterval=16
+for i in 0 1 2; do
+	start $i --genesis --service mvcc
+	[ $i -ne 0 ] || primary=$pid
+done
+pbftd=byzantine-pbftd
+start 3 --genesis --service mvcc
+pbftd=pbftd
+all_ready
+background 101 all watch '' --prefix --rev 1
+
+kv 100 put a 1 && kv 100 put a 2 && kv 100 put b "two${tab}words" || bail "put fails"
+check "revision counts the writes" is 4 revision
+check "get reads an earlier revision" is 1 get a --rev 2
+check "range prints revisions, and escapes values" \
+	is "3${tab}a${tab}2
+4${tab}b${tab}two\\twords" range a c
+check "and all fields in JSON" \
+	is '{"key":"a","mod_revision":3,"value":"2","create_revision":2,"version":2}' range --json a
+check "a revision in the future is an error" fails 1 future get a --rev 99
+check "an option of another command is refused" fails 2 '--ttl does not go with get' get a --ttl 3
+check "a value may look like an option" kv 100 put c --prefix
+
+printf 'if mod(a) = 3\nthen put a "x y"\nthen del b\nelse get a\n' >txn
+check "a transaction succeeds" is SUCCESS txn txn
+kv 100 txn <txn >out
+[ $? -eq 1 ] && [ "$(cat out)" = "FAILURE
+6${tab}a${tab}x y" ]
+ok "the second time it takes the other branch" $?
+printf '\357\273\277value("a") = "x y"\r\n\r\nget "a"\r\n\r\nput z 1\r\n' >txn
+check "the format of etcdctl is taken, with a BOM and CRLF" is "SUCCESS
+6${tab}a${tab}x y" txn txn
+printf 'if mod(a) = 3\nthen put a x y\n' >txn
+check "a mistake is named with its line" fails 2 'txn, line 2: .*double quotes' txn txn
+
+head -c 1572864 /dev/urandom >large
+kv 100 put large --file large && kv 100 get -0 large | cmp - large
+ok "a file of 1.5 MiB is stored and read" $?
+echo >>large
+check "a larger one is refused, with the limit" fails 2 '1.5 MiB' put --file large large
+check "list shows its key" is "a
+c
+large" list
+check "dump names what it cannot hold" fails 2 'key "large" is left out' dump
+kv 100 del large
+
+lease=$(kv 100 lease grant 600) && kv 100 put --lease "$lease" leased 1
+check "a lease is listed" is "$lease" lease list
+kv 100 lease show "$lease" >out && grep -q 'of 600 s remain' out && grep -qx "${tab}leased" out
+ok "and shown with its keys" $?
+check "dump does not drop it in silence" fails 2 'key "leased" loses its lease' dump
+kv 100 lease renew "$lease" && kv 100 lease revoke "$lease" && absent leased
+ok "revoking it deletes them" $?
+check "after which it is unknown" fails 1 'does not exist' lease renew "$lease"
+
+check "lock returns the command's status" fails 7 token lock job -- \
+	sh -c 'echo "token $PBFT_LOCK_TOKEN" >&2; exit 7'
+first=$(sed 's/token //' err)
+background 102 holder elect job me --ttl 2
+holder=$pid
+within 60 lines holder 1 && [ "$(cat holder)" -gt "$first" ]
+ok "the next holder has a larger token" $?
+check "leader prints its value" is me leader job
+check "a contender gives up after --wait" fails 1 'not become free' lock job --wait 200ms -- true
+kill -9 $holder
+check "the lock of a killed holder ends, with only the daemons running" \
+	within 120 no_leader
+[ -z "$(kv 100 lease list)" ]
+ok "and no lease is left" $?
+
+background 102 job lock job --ttl 600 -- sh -c 'echo $PBFT_LOCK_LEASE; exec sleep 600'
+holder=$pid
+within 60 lines job 1 && kv 100 lease revoke "$(cat job)"
+wait $holder
+[ $? -eq 3 ] && grep -q 'lock is lost.*command is stopped' job.err
+ok "a command is stopped when its lock is lost" $?
+
+check "the example in C builds" "${CC:-cc}" -o watch -I"$USER_TEST/userspace/include" \
+	"$USER_TEST/Documentation/examples/watch.c" -L"$bin/../lib" -Wl,-rpath,"$bin/../lib" -lpbft
+./watch cluster.conf keys/client-103.key >example &
+pids="$pids $!"
+within 60 lines example 2 && kv 100 put config/stop '' && within 60 lines example 3 &&
+	[ "$(cut -d ' ' -f 3 example | xargs)" = "config/host config/port config/stop" ]
+ok "and sees its transaction, then a later write" $?
+
+# The Byzantine daemon counts as the one fault, so the primary comes back.
+kill -9 "$primary"
+within 60 gone "$primary"
+start 0 --service mvcc
+kv 100 put last 1
+last=$(kv 100 revision)
+within 120 grep -q "^$last${tab}put${tab}last${tab}1" all &&
+	[ "$(cut -f 1 all | uniq | xargs)" = "$(seq 2 "$last" | xargs)" ]
+ok "a watch has seen every revision in order, through a restart of the primary" $?
+kv 100 watch '' --prefix --rev 2 --count "$(wc -l <all)" | cmp - all
+ok "and a new one gets the same events" $?
+kv 100 compact "$last"
+check "a watch below the compaction says where to go on" fails 1 "goes on at revision $last" \
+	watch a --rev 2
+
+stop_all
+rm -rf db.*
+start_all
+check "another service is named as the cause" fails 3 'does not run the service mvcc' watch a
+check "and keeps its limits" fails 2 'a value at most 60416' put --file large large
+done_testing
