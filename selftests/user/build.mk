@@ -3,3 +3,8 @@ progs += wrong-clock.so
 wrong-clock.so-src = selftests/user/wrong-clock.c
 wrong-clock.so-lib = -shared -ldl
 selftests/user/wrong-clock-cflags = -fPIC
+
+progs += fake-hosts.so
+fake-hosts.so-src = selftests/user/fake-hosts.c
+fake-hosts.so-lib = -shared -ldl
+selftests/user/fake-hosts-cflags = -fPIC

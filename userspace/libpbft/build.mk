@@ -7,13 +7,13 @@ libpbft-client-src = $(wildcard userspace/libpbft/*.c userspace/libpbft/*/*.c \
 		$(patsubst %,userspace/lib/%/*.c,certificate config crypto health open ops)) \
 	$(addprefix userspace/lib/util/,escape.c file.c lock.c number.c text.c udp.c) \
 	kmod/shared/siphash.c $(libpbft-core-src)
-libpbft-client-lib = -lcrypto -linih
+libpbft-client-lib = -lcrypto -linih -lpthread
 
 # The same with netlink and journal files, for our own tools and daemons. The file epoch.c is left
 # out because it needs the whole core.
 libpbft-src = $(libpbft-client-src) \
 	$(filter-out %/epoch.c,$(call lib-src,netlink journal))
-libpbft-lib = -lcrypto -linih -lblkid -lnl-genl-3 -lnl-3
+libpbft-lib = -lcrypto -linih -lpthread -lblkid -lnl-genl-3 -lnl-3
 
 # The parts of the core that clients and replicas share.
 libpbft-core-src = $(addprefix kmod/core/,base/logged_cert.c base/config.c base/digest.c base/epoch.c base/frag.c base/session.c base/quorum.c base/wire.c)
@@ -32,7 +32,7 @@ $(B)/pic/%.o: %.c
 
 $(B)/lib/libpbft.so.0: $(libpbft-objects) $(libpbft-map)
 	@mkdir -p $(@D)
-	$(CC) $(CFLAGS_ALL) $(LDFLAGS) -shared -Wl,-soname,$(@F),--version-script=$(libpbft-map),-z,defs,-Bsymbolic-functions \
+	$(CC) $(CFLAGS_ALL) $(LDFLAGS) -shared -Wl,-soname,$(@F),--version-script=$(libpbft-map),-z,defs,-z,nodelete,-Bsymbolic-functions \
 		-o $@ $(libpbft-objects) $(libpbft-client-lib)
 
 $(B)/lib/libpbft.so: $(B)/lib/libpbft.so.0

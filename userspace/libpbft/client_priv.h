@@ -19,6 +19,7 @@
 #include "core/base/frag.h"
 #include "core/base/wire.h"
 #include "lib/certificate/fetch.h"
+#include "lib/config/resolve.h"
 #include "libpbft/client.h"
 #include "lib/util/clock.h"
 #include "lib/crypto/crypto.h"
@@ -103,7 +104,7 @@ struct peer {
 
 struct address {
 	struct sockaddr_storage addr;
-	socklen_t len;
+	socklen_t len;		/* 0: the name has not been resolved */
 };
 
 /* Maps the id of a replica's fragmented message to the client that it is for. */
@@ -132,6 +133,7 @@ struct pbft_transport {
 	const struct pbft_cluster *cluster;
 	struct pbft_wire_id wire;
 	int fd;
+	bool ipv6;		/* the family of the socket */
 	struct fork_guard guard;
 	bool shared;		/* made for several clients */
 	bool closing;		/* freed with the last client */
@@ -336,6 +338,8 @@ int pbft_transport_make(struct pbft_transport **transport, const struct pbft_clu
 			u32 flags);
 /* Switch the transport to the cluster @next. On -ENOMEM nothing has changed. */
 int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *next);
+/* Update the replicas' addresses. The names of @silent are looked up again sooner. */
+void pbft_transport_locate(struct pbft_transport *t, u64 silent);
 /* Return -EEXIST if the transport already has a client with this id. */
 int pbft_transport_attach(struct pbft_transport *t, struct pbft_client *c);
 /*

@@ -5,6 +5,7 @@
 
 #include "client_priv.h"
 #include "lib/config/faults_text.h"
+#include "lib/health/survey.h"
 
 const char *pbft_client_strerror(int err)
 {
@@ -62,6 +63,15 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 		else
 			fprintf(f, "any of the %u replicas", c->n);
 		fprintf(f, "; %s", NEEDED(&c->voters));
+	}
+	for_each_replica(id, silent) {
+		const struct pbft_node *node = &c->cluster->replicas[id];
+		const char *why = pbft_node_unresolved(node);
+
+		if (why) {
+			fprintf(f, "; cannot resolve %s: %s", node->host, why);
+			break;
+		}
 	}
 	fputs("; the operation may still execute", f);
 	pbft_client_why(c, f);

@@ -10,6 +10,7 @@
 
 #include "core/base/frag.h"
 #include "lib/certificate/fetch.h"
+#include "lib/config/resolve.h"
 #include "lib/crypto/crypto.h"
 #include "lib/health/survey.h"
 
@@ -38,6 +39,7 @@ static void key_of(struct asker *a, u32 id, u8 generation, bool tx, struct pbft_
 static void ask(struct asker *a, u32 id)
 {
 	const struct pbft_node *to = &a->cluster->replicas[id];
+	struct sockaddr_storage addr;
 	struct pbft_mac_key key;
 	struct {
 		struct pbft_report m;
@@ -49,7 +51,8 @@ static void ask(struct asker *a, u32 id)
 			 now_ns() + a->salt);
 	pbft_mac(&key, &out.m, sizeof(out.m), out.mac);
 	explicit_bzero(&key, sizeof(key));
-	sendto(a->fd, &out, sizeof(out), 0, (const void *)&to->endpoint, to->endpoint_len);
+	if (pbft_node_address(to, PBFT_RESOLVE_SILENT, &addr))
+		sendto(a->fd, &out, sizeof(out), 0, (const void *)&addr, to->endpoint_len);
 }
 
 static void receive(struct asker *a)
@@ -126,6 +129,7 @@ static int prepare(struct asker *a, const struct pbft_cluster *c, u32 id, const 
 	if (getrandom(&a->salt, sizeof(a->salt), 0) < 0)
 		return -errno;
 	a->salt >>= 2;
+	pbft_cluster_resolve(c);
 	a->fd = socket(c->replicas[0].endpoint.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	return a->fd < 0 ? -errno : 0;
 }

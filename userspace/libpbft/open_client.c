@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "lib/certificate/fetch.h"
+#include "lib/config/resolve.h"
 #include "lib/open/wire.h"
 
 #define PAUSE_MIN	NSEC_PER_MSEC		/* between an answer and the next query */
@@ -85,6 +86,8 @@ static int meet(struct pbft_open_client *c, const struct pbft_cluster *cluster)
 
 	if (!cluster->open_clients)
 		return -EACCES;
+	if (!c->cluster)
+		pbft_cluster_resolve(cluster);
 	lines = calloc(cluster->n_replicas, sizeof(*lines));
 	if (!lines)
 		return -ENOMEM;

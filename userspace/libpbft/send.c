@@ -36,6 +36,8 @@ static void tx_add(struct pbft_client *c, u32 replica, const void *data, u32 len
 	struct iovec part[2] = { { (void *)data, len } };
 	const struct address *to = &t->replicas[replica];
 
+	if (!to->len)
+		return;
 	if (mac) {
 		part[1].iov_base = t->mac[t->tx.count];
 		part[1].iov_len = PBFT_MAC_LEN;
@@ -203,6 +205,7 @@ static void send_hello(struct pbft_client *c, u64 to)
 	u32 i;
 
 	pbft_transport_flush(t);
+	pbft_transport_locate(t, pbft_client_silent(c));
 	c->hello_sent = now_ns();
 	for (i = 0; i < c->n; i++)
 		if (to >> i & 1 && !c->peers[i].asked)

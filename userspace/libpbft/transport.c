@@ -47,6 +47,19 @@ static void map_to_ipv6(struct address *a)
 	a->len = sizeof(in6);
 }
 
+void pbft_transport_locate(struct pbft_transport *t, u64 silent)
+{
+	for (u32 i = 0; i < t->wire.n; i++) {
+		const struct pbft_node *node = &t->cluster->replicas[i];
+		const u64 max_age = silent >> i & 1 ? PBFT_RESOLVE_SILENT : PBFT_RESOLVE_USUAL;
+		struct address *a = &t->replicas[i];
+
+		a->len = pbft_node_address(node, max_age, &a->addr) ? node->endpoint_len : 0;
+		if (t->ipv6 && a->addr.ss_family == AF_INET)
+			map_to_ipv6(a);
+	}
+}
+
 /* The system may grant a smaller buffer, which only causes more loss and retransmission. */
 static void set_buffer(const struct pbft_transport *t, int force, int option)
 {
@@ -62,27 +75,21 @@ static int open_socket(struct pbft_transport *t)
 	u32 i;
 
 	for (i = 0; i < t->wire.n; i++) {
-		struct address *a = &t->replicas[i];
-
-		a->addr = t->cluster->replicas[i].endpoint;
-		a->len = t->cluster->replicas[i].endpoint_len;
-		if (a->addr.ss_family == AF_INET6)
+		if (t->cluster->replicas[i].endpoint.ss_family == AF_INET6)
 			family = AF_INET6;
-		else if (a->addr.ss_family != AF_INET)
+		else if (t->cluster->replicas[i].endpoint.ss_family != AF_INET)
 			return -EDESTADDRREQ;
 	}
+	t->ipv6 = family == AF_INET6;
+	pbft_cluster_resolve(t->cluster);
+	pbft_transport_locate(t, 0);
 	t->fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (t->fd < 0)
 		return -errno;
 	set_buffer(t, SO_RCVBUFFORCE, SO_RCVBUF);
 	set_buffer(t, SO_SNDBUFFORCE, SO_SNDBUF);
-	if (family == AF_INET)
-		return 0;
-	if (setsockopt(t->fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)))
+	if (t->ipv6 && setsockopt(t->fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)))
 		return -errno;
-	for (i = 0; i < t->wire.n; i++)
-		if (t->replicas[i].addr.ss_family == AF_INET)
-			map_to_ipv6(&t->replicas[i]);
 	return 0;
 }
 
@@ -195,8 +202,7 @@ int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *
 	t->cluster = next;
 	t->wire.epoch = next->cfg.epoch;
 	t->wire.n = next->n_replicas;
-	for (u32 i = 0; i < t->wire.n; i++)
-		t->replicas[i] = (struct address){ next->replicas[i].endpoint, next->replicas[i].endpoint_len };
+	pbft_transport_locate(t, 0);
 	return 0;
 }
 

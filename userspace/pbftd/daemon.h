@@ -11,11 +11,13 @@
 #include "pbftd/monitor/reclaim.h"
 #include "pbftd/monitor/sd_notify.h"
 #include "pbftd/open/relay.h"
+#include "pbftd/membership/addresses.h"
 #include "pbftd/membership/manager.h"
 
 struct daemon {
 	struct options o;
 	struct pbft_manager manager;
+	struct pbft_addresses addresses;
 	struct pbft_relay_client relay;
 	struct pbft_limit_voter limit_voter;
 	struct pbft_store *store;

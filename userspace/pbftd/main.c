@@ -143,6 +143,7 @@ static u64 next_deadline(struct daemon *d, u64 now)
 	t = min(t, pbft_relay_deadline(&d->relay));
 	t = min(t, d->files.due);
 	t = min(t, d->reclaim.due);
+	t = min(t, d->addresses.due);
 	t = min(t, pbft_limit_voter_deadline(&d->limit_voter));
 	return max(min(t, d->manager.due), now);
 }
@@ -278,6 +279,7 @@ static int go_round(struct daemon *d)
 		}
 		report_usage(d, now);
 		keep_status(d, now);
+		pbft_addresses_tick(&d->addresses, &d->manager.config, d->backend, now);
 		pbft_file_watch_tick(&d->files, now);
 		pbft_watchdog_tick(&d->watchdog, now);
 		if (n > 0)

@@ -6,6 +6,7 @@
 #include "daemon.h"
 #include "pbftd/membership/failure_vote.h"
 #include "pbftd/first_start.h"
+#include "lib/config/resolve.h"
 #include "lib/netlink/control_socket.h"
 #include "lib/util/lock.h"
 #include "lib/log/log.h"
@@ -118,7 +119,7 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 		/* Each checkpoint is durable. */
 		d->executed = d->store->head.seq + p->cluster->cfg.k;
 	if (!rc && p->self)
-		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, &p->self->endpoint));
+		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, p->cluster));
 	if (!rc)
 		rc = pbft_config_error(d, pbft_first_start(p, d->sigfd, &d->watchdog, &u->genesis));
 	if (!rc && u->genesis && !p->own && !d->store->head.seq)
@@ -138,8 +139,15 @@ static int open_backend(struct daemon *d, struct pbft_node_config *p)
 
 	if (p->cluster && o->user.self < 0)
 		o->user.self = p->self->id;
+	/* The backend reports an id that is out of range. */
+	if (p->cluster && (u32)o->user.self < p->cluster->n_replicas) {
+		rc = pbft_node_listen(p, p->cluster, &p->cluster->replicas[o->user.self], &p->listen);
+		if (rc)
+			return pbft_config_error(d, rc);
+	}
 	if (o->userspace)
-		rc = pbft_backend_user(&d->backend, &o->user, p->cluster, p->key, d->err, sizeof(d->err));
+		rc = pbft_backend_user(&d->backend, &o->user, p->cluster, p->key, &p->listen, d->err,
+				       sizeof(d->err));
 	else
 		rc = pbft_config_error(d, p->cluster ? pbft_instance_up(p) : 0) ?:
 		     pbft_backend_kernel(&d->backend, o->instance, d->err, sizeof(d->err));
@@ -191,8 +199,8 @@ bool pbft_daemon_endpoint_is_back(struct daemon *d)
 {
 	struct pbft_node_config *p = &d->manager.config;
 
-	return p->no_endpoint && !pbft_may_listen(p, p->self) &&
-	       !pbft_listener_open(&d->manager.listeners, p, &p->self->endpoint);
+	return p->no_endpoint && !pbft_may_listen(p, p->cluster) &&
+	       !pbft_listener_open(&d->manager.listeners, p, p->cluster);
 }
 
 int pbft_daemon_open(struct daemon *d)
@@ -204,6 +212,8 @@ int pbft_daemon_open(struct daemon *d)
 		rc = pbft_config_error(d, pbft_node_open(p, &d->o));
 	if (rc)
 		return rc;
+	if (p->cluster)
+		pbft_cluster_resolve(p->cluster);
 	if (p->cluster && pbft_has_admins(p))
 		rc = open_member(d, p);
 	else
@@ -224,7 +234,7 @@ static int serve_open_clients(struct daemon *d)
 		pbft_log(LOG_WARNING, "the cluster has OpenClients, and this replica will not answer them: start pbftd with -c, -k and --db");
 		return 0;
 	}
-	return pbft_config_error(d, pbft_listener_open(listeners, p, &p->self->endpoint) ?:
+	return pbft_config_error(d, pbft_listener_open(listeners, p, p->cluster) ?:
 				 pbft_relay_begin(&d->relay, &listeners->frontend, p, d->store,
 						  pbft_app_open_share(d->app)));
 }
@@ -272,6 +282,7 @@ static void close_replica(struct daemon *d)
 		d->backend->ops->close(d->backend);
 	pbft_app_destroy(d->app);
 	pbft_manager_end(&d->manager);
+	pbft_addresses_end(&d->addresses);
 	d->metrics = NULL;
 	d->backend = NULL;
 	d->app = NULL;

@@ -7,6 +7,7 @@
  * messages in flight.
  */
 #include <errno.h>
+#include "lib/config/resolve.h"
 #include "replica_priv.h"
 
 #define KEY_GRACE	(5 * NSEC_PER_SEC)
@@ -97,6 +98,7 @@ static void clients_free(struct pbft_replica *r)
 int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 {
 	struct rep_peer *clients = calloc(c->n_clients + 1, sizeof(*clients)), *p;
+	struct sockaddr_storage addr[PBFT_N_MAX];
 	u32 size = 4, *map, i;
 
 	while (size < c->n_clients * 2)
@@ -107,12 +109,12 @@ int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 		free(map);
 		return -ENOMEM;
 	}
+	pbft_cluster_addresses(c, addr);
 	for (i = 0; i < c->n_replicas; i++) {
 		p = &r->replicas[i];
 		p->id = i;
 		p->public_key = c->replicas[i].public_key;
-		memcpy(&p->addr, &c->replicas[i].endpoint,
-		       min(sizeof(p->addr), sizeof(c->replicas[i].endpoint)));
+		memcpy(&p->addr, &addr[i], sizeof(p->addr));
 		p->addr_len = c->replicas[i].endpoint_len;
 	}
 	for (i = 0; i < c->n_clients; i++) {
@@ -166,6 +168,12 @@ int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *wa
 	clients_del(r, was, c);
 	rep_survey_nodes(r, c);
 	return 0;
+}
+
+void pbft_replica_set_address(struct pbft_replica *r, u32 id, const struct sockaddr_storage *addr)
+{
+	rep_flush(r);
+	memcpy(&r->replicas[id].addr, addr, sizeof(r->replicas[id].addr));
 }
 
 bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node *out)

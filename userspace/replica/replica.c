@@ -150,16 +150,17 @@ static void look_at_wall(struct pbft_replica *r)
 /* ---- creation ------------------------------------------------------------------ */
 
 static int open_socket(struct pbft_replica *r, const struct pbft_node *self,
-		       int buffer, char *err, size_t errlen)
+		       const struct pbft_replica_config *cfg, char *err, size_t errlen)
 {
+	const struct sockaddr_storage *at = cfg->listen ?: &self->endpoint;
 	char where[PBFT_ENDPOINT_TEXT_LEN];
-	int size = buffer ? buffer : SOCKET_BUFFER;
+	int size = cfg->socket_buffer ?: SOCKET_BUFFER;
 
 	if (!self->endpoint_len) {
 		snprintf(err, errlen, "replica %u has no endpoint", r->self);
 		return -EDESTADDRREQ;
 	}
-	pbft_endpoint_to_text(where, &self->endpoint);
+	pbft_endpoint_to_text(where, at);
 	r->fd = socket(self->endpoint.ss_family,
 		       SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (r->fd < 0) {
@@ -175,7 +176,7 @@ static int open_socket(struct pbft_replica *r, const struct pbft_node *self,
 		setsockopt(r->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
 	if (setsockopt(r->fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size)))
 		setsockopt(r->fd, SOL_SOCKET, SO_SNDBUF, &size, sizeof(size));
-	if (bind(r->fd, (const void *)&self->endpoint, self->endpoint_len)) {
+	if (bind(r->fd, (const void *)at, self->endpoint_len)) {
 		snprintf(err, errlen, "cannot listen on %s: %s", where,
 			 strerror(errno));
 		return -errno;
@@ -313,7 +314,7 @@ static int create(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	if (rc)
 		return rc;
 	/* Bind first, which excludes a second process, and only then replay the journal. */
-	rc = open_socket(r, &c->replicas[cfg->self], cfg->socket_buffer, err, errlen);
+	rc = open_socket(r, &c->replicas[cfg->self], cfg, err, errlen);
 	if (rc)
 		return rc;
 	if (rep_peers_init(r, c) || rep_tx_init(r) || rep_survey_init(r, c) ||

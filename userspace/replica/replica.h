@@ -55,6 +55,7 @@ struct pbft_replica_config {
 	const struct pbft_cluster *cluster;	/* must outlive the replica */
 	u32 self;
 	const u8 *private_key;		/* 32 bytes, copied */
+	const struct sockaddr_storage *listen;	/* NULL: our Endpoint */
 	bool genesis;			/* the cluster has never run before */
 	u32 journal_mode;		/* enum pbft_journal_mode */
 	int journal_fd;			/* of pbft_journal_file_open(); outlives the replica */
@@ -132,6 +133,9 @@ int pbft_replica_peer_send(struct pbft_replica *r, u32 peer, const void *data,
  */
 int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *was,
 			   const struct pbft_cluster *c);
+
+/* Send to replica @id at @addr from now on. */
+void pbft_replica_set_address(struct pbft_replica *r, u32 id, const struct sockaddr_storage *addr);
 
 struct pbft_replica_node {
 	u8 generation;		/* key generation */

@@ -8,10 +8,10 @@
  * (pbftd --tentative). A reply counts for TimeoutMax unless the replica repeats it.
  *
  * Only one thread at a time may use a struct pbft_client, or a struct pbft_transport and all
- * its clients. The library starts no threads and uses no signals. To embed it in an event loop,
- * call pbft_client_poll() when pbft_client_fd() is readable or pbft_client_deadline() has
- * passed. Only pbft_client_poll() sends, so that requests submitted together leave in one
- * system call.
+ * its clients. The library uses no signals, and starts threads only to resolve the host names of
+ * a cluster file. To embed it in an event loop, call pbft_client_poll() when pbft_client_fd() is
+ * readable or pbft_client_deadline() has passed. Only pbft_client_poll() sends, so that requests
+ * submitted together leave in one system call.
  *
  * Times are in ns. Functions that return an int return -EINVAL for invalid arguments, which
  * includes NULL for a required pointer.

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "fetch.h"
+#include "lib/config/resolve.h"
 #include "lib/health/survey.h"
 
 #define CONNECT_TIME	(3 * NSEC_PER_SEC)
@@ -25,13 +26,15 @@ void pbft_ask_end(struct pbft_ask *a)
 int pbft_dial(const struct pbft_node *node)
 {
 	const int fd = socket(node->endpoint.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	struct sockaddr_storage to;
 	const int one = 1;
 
 	if (fd < 0)
 		return -1;
 	/* The ephemeral port may be one on which a daemon is about to listen. */
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
-	if (!connect(fd, (const void *)&node->endpoint, node->endpoint_len) || errno == EINPROGRESS)
+	if (pbft_node_address(node, 2 * PBFT_RESOLVE_SILENT, &to) &&
+	    (!connect(fd, (const void *)&to, node->endpoint_len) || errno == EINPROGRESS))
 		return fd;
 	close(fd);
 	return -1;

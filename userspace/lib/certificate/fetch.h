@@ -21,7 +21,10 @@ struct pbft_ask {
 	} to[PBFT_N_MAX];
 };
 
-/* Start a non-blocking connection to the daemon of @node. Return the socket, or -1. */
+/*
+ * Start a non-blocking connection to the daemon of @node. Return the socket, or -1, which includes
+ * a name that has not been resolved yet: see pbft_cluster_resolve().
+ */
 int pbft_dial(const struct pbft_node *node);
 
 /*

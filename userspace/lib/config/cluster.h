@@ -29,7 +29,7 @@
  *	[Replica]			# once for each, ids 0..n-1
  *	Id = 0
  *	PublicKey = <base64>
- *	Endpoint = 10.0.0.1:7000	# or [fd00::1]:7000; one family for all
+ *	Endpoint = 10.0.0.1:7000	# or [fd00::1]:7000, or a host name; one family for all
  *	Weight = 1
  *
  *	[Client]
@@ -73,9 +73,13 @@ static inline u32 pbft_limit_id(u32 epoch, u32 voter)
 	return PBFT_LIMIT_IDS + (u16)(epoch * PBFT_N_MAX + voter);
 }
 
+#define PBFT_HOST_MAX	127	/* bytes of a host name */
+
 struct pbft_node {
 	u32 id;
 	u8 public_key[32];
+	/* If @host is set, @endpoint has only the family and the port: see resolve.h. */
+	char host[PBFT_HOST_MAX + 1];
 	struct sockaddr_storage endpoint;	/* replicas; family 0: none */
 	socklen_t endpoint_len;
 	u8 sign_key[32];	/* members and administrators */
@@ -182,8 +186,26 @@ void pbft_cluster_print(FILE *f, const struct pbft_cluster *c);
 /* The same as a string, which the caller frees. Return NULL if memory runs out. */
 char *pbft_cluster_text(const struct pbft_cluster *c);
 
-/* Enough for any numeric endpoint with its scope, brackets, port and NUL. */
-#define PBFT_ENDPOINT_TEXT_LEN	80
+/* Enough for any endpoint with its brackets, port and NUL. */
+#define PBFT_ENDPOINT_TEXT_LEN	(PBFT_HOST_MAX + 9)
+
+/*
+ * Parse a numeric endpoint, "name:7000" for IPv4, or "[name]:7000" for IPv6. Return NULL, or an
+ * error message.
+ */
+const char *pbft_node_set_endpoint(struct pbft_node *node, const char *text);
+/* Format the endpoint as the cluster file has it. Return @text. */
+const char *pbft_node_endpoint(char text[PBFT_ENDPOINT_TEXT_LEN], const struct pbft_node *node);
+bool pbft_same_endpoint(const struct pbft_node *a, const struct pbft_node *b);
+
+u16 pbft_address_port(const struct sockaddr_storage *addr);
+void pbft_address_set_port(struct sockaddr_storage *addr, u16 port);
+bool pbft_address_is_wildcard(const struct sockaddr_storage *addr);
+bool pbft_address_is_unicast(const struct sockaddr_storage *addr);
+/* Does a socket that is bound to @a receive what is sent to @b? */
+bool pbft_address_covers(const struct sockaddr_storage *a, const struct sockaddr_storage *b);
+/* Parse a numeric ADDRESS[:PORT], which may be a wildcard. The port is 0 if it is omitted. */
+bool pbft_listen_from_text(struct sockaddr_storage *addr, const char *text);
 
 /* Parse "10.0.0.1:7000" or "[fd00::1]:7000", numeric only. Return NULL, or an error message. */
 const char *pbft_endpoint_from_text(struct sockaddr_storage *addr,

@@ -70,7 +70,7 @@ int pbft_cluster_fixed(const struct pbft_cluster *old, const struct pbft_cluster
 		if (memcmp((const char *)old + fixed[i].offset,
 			   (const char *)new + fixed[i].offset, fixed[i].size))
 			return refuse(fixed[i].name, err, errlen);
-	if (a->endpoint_len != b->endpoint_len || memcmp(&a->endpoint, &b->endpoint, a->endpoint_len))
+	if (!pbft_same_endpoint(a, b))
 		return refuse("our own endpoint", err, errlen);
 	return 0;
 }

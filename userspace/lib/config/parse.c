@@ -211,7 +211,7 @@ static int set_endpoint(struct parser *p, struct pbft_node *n, const char *value
 {
 	const char *wrong;
 
-	wrong = pbft_endpoint_from_text(&n->endpoint, &n->endpoint_len, value);
+	wrong = pbft_node_set_endpoint(n, value);
 	if (wrong)
 		return fail(p, p->line, -EINVAL, "Endpoint %s: %s", value, wrong);
 	return 0;
@@ -557,8 +557,7 @@ static int check_endpoints(struct parser *p)
 				    "replica %u and replica 0 have endpoints of different families",
 				    i);
 		for (u32 j = 0; j < i; j++)
-			if (!memcmp(&p->entries[j].node.endpoint,
-				    &e->node.endpoint, sizeof(e->node.endpoint)))
+			if (pbft_same_endpoint(&p->entries[j].node, &e->node))
 				return fail(p, max(e->line, p->entries[j].line),
 					    -EINVAL,
 					    "replicas %u and %u have the same Endpoint",

@@ -3,11 +3,8 @@
  * The values of the cluster file as text, in both directions, and the printing
  * of a whole file.
  */
-#include <arpa/inet.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <net/if.h>
-#include <netinet/in.h>
 #include <stdlib.h>
 
 #include "cluster.h"
@@ -24,101 +21,6 @@ const char *pbft_replicas_to_text(char text[PBFT_REPLICAS_TEXT_LEN], u64 set)
 		before = hweight64(set) == 2 ? " and " : ", ";
 	}
 	return text;
-}
-
-/* Parse @host, which is the address without its brackets and port. */
-static const char *host_from_text(struct sockaddr_storage *addr, socklen_t *len,
-				  const char *host, bool bracketed, u16 port)
-{
-	struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)addr;
-	struct sockaddr_in *in = (struct sockaddr_in *)addr;
-
-	memset(addr, 0, sizeof(*addr));
-	if (bracketed) {
-		if (strchr(host, '%'))
-			return "an address with a zone, %..., is valid on one machine only";
-		if (inet_pton(AF_INET6, host, &in6->sin6_addr) != 1)
-			return "not a numeric IPv6 address";
-		if (IN6_IS_ADDR_UNSPECIFIED(&in6->sin6_addr) ||
-		    IN6_IS_ADDR_MULTICAST(&in6->sin6_addr))
-			return "not the address of one host";
-		if (IN6_IS_ADDR_V4MAPPED(&in6->sin6_addr))
-			return "an IPv4 address is written without brackets";
-		if (IN6_IS_ADDR_LINKLOCAL(&in6->sin6_addr))
-			return "a link-local address refers to a different host on every machine";
-		in6->sin6_family = AF_INET6;
-		in6->sin6_port = htons(port);
-		*len = sizeof(*in6);
-		return NULL;
-	}
-	if (inet_pton(AF_INET, host, &in->sin_addr) != 1)
-		return "not a numeric IPv4 address, or an IPv6 address in brackets";
-	if (!in->sin_addr.s_addr || in->sin_addr.s_addr == htonl(INADDR_BROADCAST) ||
-	    IN_MULTICAST(ntohl(in->sin_addr.s_addr)))
-		return "not the address of one host";
-	in->sin_family = AF_INET;
-	in->sin_port = htons(port);
-	*len = sizeof(*in);
-	return NULL;
-}
-
-const char *pbft_endpoint_from_text(struct sockaddr_storage *addr,
-				    socklen_t *len, const char *text)
-{
-	const char *end, *port_text;
-	char host[INET6_ADDRSTRLEN];
-	bool bracketed = *text == '[';
-	u64 port;
-
-	if (bracketed) {
-		text++;
-		end = strchr(text, ']');
-		if (!end || end[1] != ':')
-			return "an IPv6 endpoint is [ADDRESS]:PORT";
-		port_text = end + 2;
-	} else {
-		end = strrchr(text, ':');
-		if (!end)
-			return "an endpoint is ADDRESS:PORT";
-		port_text = end + 1;
-	}
-	if (port_text[strspn(port_text, "0123456789")] ||
-	    !pbft_number_from_text(&port, port_text, 65535) || !port)
-		return "the port is a number from 1 to 65535";
-	if ((size_t)(end - text) >= sizeof(host))
-		return "the address is too long";
-	memcpy(host, text, end - text);
-	host[end - text] = 0;
-	return host_from_text(addr, len, host, bracketed, port);
-}
-
-/* Format the scope as "%eth0", or as a number if the interface has no name here. */
-static void scope_to_text(char text[IF_NAMESIZE + 1], u32 scope)
-{
-	text[0] = scope ? '%' : 0;
-	if (scope && !if_indextoname(scope, text + 1))
-		snprintf(text + 1, IF_NAMESIZE, "%u", scope);
-}
-
-void pbft_endpoint_to_text(char text[PBFT_ENDPOINT_TEXT_LEN],
-			   const struct sockaddr_storage *addr)
-{
-	const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)addr;
-	const struct sockaddr_in *in = (const struct sockaddr_in *)addr;
-	char host[INET6_ADDRSTRLEN], scope[IF_NAMESIZE + 1];
-
-	if (addr->ss_family == AF_INET6) {
-		inet_ntop(AF_INET6, &in6->sin6_addr, host, sizeof(host));
-		scope_to_text(scope, in6->sin6_scope_id);
-		snprintf(text, PBFT_ENDPOINT_TEXT_LEN, "[%s%s]:%u", host, scope,
-			 ntohs(in6->sin6_port));
-	} else if (addr->ss_family == AF_INET) {
-		inet_ntop(AF_INET, &in->sin_addr, host, sizeof(host));
-		snprintf(text, PBFT_ENDPOINT_TEXT_LEN, "%s:%u", host,
-			 ntohs(in->sin_port));
-	} else {
-		strcpy(text, "(none)");
-	}
 }
 
 static void print_time(FILE *f, const char *key, u64 ns)
@@ -138,8 +40,7 @@ static void print_node(FILE *f, const char *section, const struct pbft_node *n)
 	/* The kernel also reports endpoints of clients, but those are not configuration. */
 	if (n->id >= PBFT_CLIENT_ID_MIN || !n->endpoint.ss_family)
 		return;
-	pbft_endpoint_to_text(endpoint, &n->endpoint);
-	fprintf(f, "Endpoint = %s\n", endpoint);
+	fprintf(f, "Endpoint = %s\n", pbft_node_endpoint(endpoint, n));
 }
 
 static void print_sign_key(FILE *f, const struct pbft_node *n)

@@ -246,6 +246,7 @@ void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *
 			struct pbft_health *h)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&c->cfg);
+	char where[PBFT_ENDPOINT_TEXT_LEN];
 	u64 taking_part = 0, moving = 0;
 
 	memset(h, 0, sizeof(*h));
@@ -254,7 +255,8 @@ void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *
 	for (u32 i = 0; i < s->n; i++) {
 		struct pbft_member *m = &h->member[i];
 
-		pbft_endpoint_to_text(m->address, &c->replicas[i].endpoint);
+		snprintf(m->address, sizeof(m->address), "%.*s", (int)sizeof(m->address) - 1,
+			 pbft_node_endpoint(where, &c->replicas[i]));
 		member_of(s, i, m);
 		taking_part |= (u64)(m->state == PBFT_MEMBER_VOTING || m->state == PBFT_MEMBER_HEARD) << i;
 		moving |= (u64)(m->answered && pbft_survey_moves(s, i)) << i;

@@ -80,7 +80,7 @@ static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *n
 	u64 set = pbft_cluster_only(next, now);
 
 	for (const struct pbft_node *v = next->replicas; v < next->replicas + next->n_replicas; v++)
-		if (memcmp(&v->endpoint, &pbft_cluster_serial(now, v->serial)->endpoint, v->endpoint_len))
+		if (!pbft_same_endpoint(v, pbft_cluster_serial(now, v->serial)))
 			set |= BIT_ULL(v->id);
 	return set;
 }

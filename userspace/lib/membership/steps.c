@@ -95,7 +95,7 @@ static int new_public_key(struct draft *d, const char *word, u8 out[32])
 static int endpoint(struct draft *d, const char *word, struct pbft_node *node)
 {
 	const int family = d->c->replicas[0].endpoint.ss_family;
-	const char *wrong = pbft_endpoint_from_text(&node->endpoint, &node->endpoint_len, word);
+	const char *wrong = pbft_node_set_endpoint(node, word);
 
 	if (!wrong && node->endpoint.ss_family != family)
 		wrong = "the address family of a cluster cannot change";

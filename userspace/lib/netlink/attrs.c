@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "lib/config/resolve.h"
 #include "priv.h"
 
 enum field_kind {
@@ -224,6 +225,25 @@ static int put_node(struct nl_msg *msg, int attr, const struct pbft_node *n,
 	return 0;
 }
 
+/* The module knows no names, and takes our own endpoint as the address to listen on. */
+static int put_replicas(struct nl_msg *msg, const struct pbft_nl_setup *s)
+{
+	struct sockaddr_storage addr[PBFT_N_MAX];
+	int rc = 0;
+
+	pbft_cluster_addresses(s->cluster, addr);
+	for (u32 i = 0; i < s->cluster->n_replicas; i++) {
+		struct pbft_node node = s->cluster->replicas[i];
+
+		if (i != s->self)
+			node.endpoint = addr[i];
+		else if (s->listen)
+			node.endpoint = *s->listen;
+		rc |= put_node(msg, PBFT_A_REPLICA, &node, NULL);
+	}
+	return rc;
+}
+
 int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
 		      size_t without)
 {
@@ -239,8 +259,7 @@ int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl
 	if (s->private_key)
 		rc |= nla_put(msg, PBFT_A_PRIVATE_KEY, PBFT_PUBKEY_SIZE,
 			      s->private_key);
-	for (u32 i = 0; i < c->n_replicas; i++)
-		rc |= put_node(msg, PBFT_A_REPLICA, &c->replicas[i], NULL);
+	rc |= put_replicas(msg, s);
 	for (u32 i = 0; i < c->n_clients; i++)
 		rc |= put_node(msg, PBFT_A_CLIENT, &c->clients[i], NULL);
 	return rc;

@@ -35,6 +35,7 @@ struct pbft_nl_setup {
 	const u8 *private_key;		/* 32 bytes; NULL: keep the current key */
 	u32 service;			/* enum pbft_service */
 	u32 null_reply;			/* bytes; PBFT_SERVICE_NULL */
+	const struct sockaddr_storage *listen;	/* NULL: our Endpoint */
 };
 
 int pbft_nl_set(struct pbft_nl *nl, const char *name,

@@ -71,6 +71,9 @@ struct pbft_backend_ops {
 	/* Optional: apply the client list of @c, which was agreed in the log. */
 	int (*set)(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
 
+	/* Send to each peer in the set @peers at @addr[id] from now on. Failure is not fatal. */
+	int (*set_addresses)(struct pbft_backend *b, u64 peers, const struct sockaddr_storage *addr);
+
 	/* Let the replica authenticate the votes on the store's limit. It may do so already. */
 	int (*add_limit_clients)(struct pbft_backend *b);
 
@@ -138,6 +141,7 @@ bool pbft_backend_heard(struct pbft_backend *b, u64 voters);
 
 struct pbft_user_opts {
 	const char *cluster_path, *key_path;
+	struct sockaddr_storage listen;	/* of --listen; family 0: not given */
 	int self;		/* -1: derive the replica id from the key */
 	bool genesis;
 	const char *journal;	/* NULL: none */
@@ -151,7 +155,8 @@ struct pbft_user_opts {
 
 /* Return 0, or -errno with an error message in @err. */
 int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *opts,
-		      const struct pbft_cluster *cluster, const u8 key[32], char *err, size_t errlen);
+		      const struct pbft_cluster *cluster, const u8 key[32],
+		      const struct sockaddr_storage *listen, char *err, size_t errlen);
 int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
 			size_t errlen);
 

@@ -118,12 +118,16 @@ static int do_survey(struct pbft_control *c, struct nlmsghdr *nlh)
 /* Print the configuration and parse it again, so that it is validated like a cluster file. */
 static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
 {
+	const struct pbft_node *self = &c->u->cluster->replicas[c->u->b.self];
 	struct pbft_cluster *checked;
 	char *text = NULL;
 	size_t len;
 	FILE *f = open_memstream(&text, &len);
 	int rc;
 
+	/* Netlink carries addresses only, so keep our own name. */
+	if (self->host[0])
+		wanted->replicas[self->id] = *self;
 	pbft_cluster_find_relays(wanted);
 	if (f)
 		pbft_cluster_print(f, wanted);

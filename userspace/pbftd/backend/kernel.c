@@ -391,6 +391,27 @@ static int kernel_add_limit_clients(struct pbft_backend *b)
 	return rc;
 }
 
+static int kernel_set_addresses(struct pbft_backend *b, u64 peers,
+				const struct sockaddr_storage *addr)
+{
+	struct pbft_nl_instance *inst = kernel_instance(b);
+	struct kernel *k = to_kernel(b);
+	struct pbft_nl_setup setup;
+	int rc;
+
+	if (!inst)
+		return -EAGAIN;
+	setup = (struct pbft_nl_setup){
+		.cluster = &inst->cluster, .self = b->self, .service = inst->service,
+	};
+	for_each_replica(id, peers)
+		inst->cluster.replicas[id].endpoint = addr[id];
+	rc = inst->cluster.limit_clients ? pbft_cluster_add_limit_clients(&inst->cluster) : 0;
+	rc = rc ?: pbft_nl_set(k->admin, k->name, &setup);
+	pbft_nl_instance_free(inst);
+	return rc;
+}
+
 static bool kernel_survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
 {
 	struct kernel *k = to_kernel(b);
@@ -533,6 +554,7 @@ static const struct pbft_backend_ops kernel_ops = {
 	.recovery = kernel_recovery,
 	.usage = kernel_usage,
 	.instance = kernel_instance,
+	.set_addresses = kernel_set_addresses,
 	.add_limit_clients = kernel_add_limit_clients,
 	.survey = kernel_survey,
 	.votes = kernel_votes,

@@ -214,6 +214,14 @@ static u32 user_peer_mtu(struct pbft_backend *b)
 	return pbft_replica_peer_mtu(to_user(b)->replica);
 }
 
+static int user_set_addresses(struct pbft_backend *b, u64 peers,
+			      const struct sockaddr_storage *addr)
+{
+	for_each_replica(id, peers)
+		pbft_replica_set_address(to_user(b)->replica, id, &addr[id]);
+	return 0;
+}
+
 static int user_fd(struct pbft_backend *b)
 {
 	return pbft_replica_fd(to_user(b)->replica);
@@ -295,6 +303,7 @@ static const struct pbft_backend_ops user_ops = {
 	.survey = user_survey,
 	.reload = pbft_user_reload,
 	.set = pbft_user_follow,
+	.set_addresses = user_set_addresses,
 	.add_limit_clients = pbft_user_add_limit_clients,
 	.stable = user_stable,
 	.set_key = user_set_key,
@@ -340,7 +349,8 @@ static void log_journal(const struct user *u)
 }
 
 int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *opts,
-		      const struct pbft_cluster *cluster, const u8 key[32], char *err, size_t errlen)
+		      const struct pbft_cluster *cluster, const u8 key[32],
+		      const struct sockaddr_storage *listen, char *err, size_t errlen)
 {
 	struct user *u = calloc(1, sizeof(*u));
 	struct pbft_replica_config cfg = {
@@ -348,6 +358,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 		.busy_poll = opts->busy_poll,
 		.no_offload = opts->no_offload,
 		.self = opts->self,
+		.listen = listen,
 		.arg = u,
 	};
 	int rc;

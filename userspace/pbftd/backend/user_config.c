@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include "user.h"
+#include "lib/config/resolve.h"
 #include "lib/log/log.h"
 
 void pbft_user_status(struct user *u, struct pbft_nl_status *out)
@@ -107,6 +108,7 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b)
 	struct pbft_nl_instance *in = calloc(1, sizeof(*in));
 	struct user *u = to_user(b);
 	const struct pbft_cluster *c = u->cluster;
+	struct sockaddr_storage addr[PBFT_N_MAX];
 	struct pbft_replica_journal j;
 
 	if (!in)
@@ -118,6 +120,8 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b)
 		pbft_nl_instance_free(in);
 		return NULL;
 	}
+	pbft_cluster_addresses(c, addr);
+	in->cluster.replicas[b->self].endpoint = addr[b->self];
 	for (u32 i = 0; i < c->n_replicas; i++)
 		add_peer(u, in, &in->cluster.replicas[i]);
 	for (u32 i = 0; i < c->n_clients; i++) {

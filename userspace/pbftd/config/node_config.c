@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "lib/netlink/control_socket.h"
+#include "lib/config/resolve.h"
 #include "lib/crypto/crypto.h"
 #include "lib/util/file.h"
 #include "lib/log/log.h"
@@ -195,6 +196,14 @@ void pbft_node_close(struct pbft_node_config *p)
 {
 	pbft_cluster_close(p->cluster);
 	explicit_bzero(p, sizeof(*p));
+}
+
+int pbft_node_listen(struct pbft_node_config *p, const struct pbft_cluster *c,
+		     const struct pbft_node *node, struct sockaddr_storage *addr)
+{
+	const char *wrong = pbft_listen_address(c, node, &p->o->user.listen, addr);
+
+	return wrong ? refuse(p, -EINVAL, "%s", wrong) : 0;
 }
 
 /* ---- the cluster file, certificates -------------------------------------------------- */

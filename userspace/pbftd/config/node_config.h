@@ -26,6 +26,7 @@ struct pbft_node_config {
 	u8 key[32], next_key[32];
 	u8 sign_key[32], next_sign_key[32];	/* derived from them, if there are administrators */
 	bool has_next;
+	struct sockaddr_storage listen;	/* our local address in this epoch; family 0: not chosen */
 	bool no_endpoint;		/* we are a voter that cannot listen on its endpoint */
 	struct pbft_key_file {
 		struct stat seen;	/* when it was last compared with @key */
@@ -53,6 +54,9 @@ int pbft_node_open(struct pbft_node_config *p, const struct options *o);
 void pbft_node_close(struct pbft_node_config *p);
 /* Store @c durably and make it the configuration in use. */
 int pbft_node_adopt(struct pbft_node_config *p, const struct pbft_cluster *c);
+/* Choose the local address for @node, which is this member in the cluster @c. */
+int pbft_node_listen(struct pbft_node_config *p, const struct pbft_cluster *c,
+		     const struct pbft_node *node, struct sockaddr_storage *addr);
 int pbft_node_release(struct pbft_node_config *p, bool released);
 /* Let peers fetch @s, which we have signed. It is not synced: after a power cut we sign again. */
 int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s);
@@ -88,8 +92,8 @@ void pbft_given_file_check(const struct pbft_node_config *p);
 
 /* ---- membership/epoch_switch.c ------------------------------------------------------- */
 
-/* Can the replica listen on the endpoint of @node, or does it already? */
-int pbft_may_listen(struct pbft_node_config *p, const struct pbft_node *node);
+/* Can the replica listen where it has to as a member of @c, or does it already? */
+int pbft_may_listen(struct pbft_node_config *p, const struct pbft_cluster *c);
 /* Acquire everything that the epoch of @next needs. The error is why this member is not ready. */
 int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next);
 /*

@@ -33,6 +33,8 @@ static const char usage_text[] =
 "  -c, --cluster FILE        the cluster file\n"
 "  -k, --key FILE            our private key\n"
 "  -s, --self ID             our replica id; default: whose key it is\n"
+"      --listen ADDRESS[:PORT]\n"
+"                            listen here instead of at our Endpoint, as behind NAT\n"
 "      --genesis             this cluster has never run before; a journal with\n"
 "                            records overrides this\n"
 "      --journal PATH        stores the replica's votes durably, so that it resumes\n"
@@ -84,7 +86,7 @@ enum {
 	OPT_FOREGROUND, OPT_DUMP_HEAD, OPT_GENERATION, OPT_JOURNAL, OPT_JOURNAL_MODE, OPT_JOURNAL_SIZE,
 	OPT_NO_RING, OPT_NO_CACHE, OPT_SPIN,
 	OPT_NO_OFFLOAD, OPT_TENTATIVE, OPT_DUMP_RECORDS, OPT_EXIT_FINAL, OPT_RECORD, OPT_SKIP,
-	OPT_CONTROL, OPT_METRICS, OPT_JSON, OPT_BACKUP,
+	OPT_LISTEN, OPT_CONTROL, OPT_METRICS, OPT_JSON, OPT_BACKUP,
 };
 
 static const struct option long_options[] = {
@@ -96,6 +98,7 @@ static const struct option long_options[] = {
 	{ "db", required_argument, NULL, 'd' },
 	{ "verbose", no_argument, NULL, 'v' },
 	{ "help", no_argument, NULL, 'h' },
+	{ "listen", required_argument, NULL, OPT_LISTEN },
 	{ "genesis", no_argument, NULL, OPT_GENESIS },
 	{ "busy-poll", required_argument, NULL, OPT_BUSY_POLL },
 	{ "no-ring", no_argument, NULL, OPT_NO_RING },
@@ -335,6 +338,11 @@ static int set_option(struct options *o, int opt, const char *arg)
 		return set_word(o, opt, arg) ?: -1;
 	case OPT_METRICS:
 		return set_metrics(o, arg) ?: -1;
+	case OPT_LISTEN:
+		if (pbft_listen_from_text(&o->user.listen, arg))
+			return -1;
+		return bad_usage("--listen is a numeric address such as 0.0.0.0, 10.0.0.1:7000 or [::]",
+				 arg);
 	case OPT_SKIP:
 		return add_skip(o, arg) ?: -1;
 	case PBFT_OPT_SERVICE_TIME:
@@ -375,7 +383,7 @@ static int check_options(const struct options *o)
 				 u->journal);
 	if (o->instance && (!u->cluster_path || !u->key_path) &&
 	    (u->cluster_path || u->key_path || u->self >= 0 || u->genesis || u->journal ||
-	     o->journal_option || u->lax_key))
+	     o->journal_option || u->lax_key || u->listen.ss_family))
 		return bad_usage("-i NAME has its configuration, keys and journal in the kernel: see pbftctl, or give both -c and -k",
 				 NULL);
 	if (o->instance && (u->busy_poll || u->generation || o->status || o->control))

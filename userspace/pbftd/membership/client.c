@@ -68,7 +68,7 @@ static u32 make_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 no
 		       not_ready(s, "too few daemons answer by TCP at their replicas' ports: is there a firewall?");
 	*due = now + TRY_AGAIN;
 	if (pbft_epoch_switch_prepare(p, m->next) ||
-	    pbft_listener_open(&s->listeners, p, &pbft_cluster_serial(m->next, p->self->serial)->endpoint))
+	    pbft_listener_open(&s->listeners, p, m->next))
 		return not_ready(s, p->err);
 	if (pbft_readiness_check(&s->member_client.readiness, p, s->st, m->next, now))
 		return not_ready_yet(s, op, now, due);

@@ -42,19 +42,25 @@ static int may_write_key(struct pbft_node_config *p)
 	return rc;
 }
 
-int pbft_may_listen(struct pbft_node_config *p, const struct pbft_node *then)
+int pbft_may_listen(struct pbft_node_config *p, const struct pbft_cluster *c)
 {
+	const struct pbft_node *then = pbft_cluster_serial(c, p->self->serial);
 	char where[PBFT_ENDPOINT_TEXT_LEN];
-	int fd, rc;
+	struct sockaddr_storage at;
+	int fd, rc = pbft_node_listen(p, c, then, &at);
 
+	if (rc)
+		return rc;
+	/* The port may be in use by our own replica, so test only the address. */
 	if (pbft_is_voter(p) && !p->no_endpoint &&
-	    !memcmp(&then->endpoint, &p->self->endpoint, then->endpoint_len))
-		return 0;
-	fd = socket(then->endpoint.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	rc = fd < 0 || bind(fd, (const void *)&then->endpoint, then->endpoint_len) ? -errno : 0;
+	    (pbft_address_covers(&at, &p->listen) || pbft_address_covers(&p->listen, &at)))
+		pbft_address_set_port(&at, 0);
+	fd = socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	rc = fd < 0 || bind(fd, (const void *)&at, then->endpoint_len) ? -errno : 0;
 	if (fd >= 0)
 		close(fd);
-	pbft_endpoint_to_text(where, &then->endpoint);
+	pbft_address_set_port(&at, pbft_address_port(&at) ?: pbft_address_port(&p->listen));
+	pbft_endpoint_to_text(where, &at);
 	if (rc)
 		snprintf(p->err, sizeof(p->err), "cannot listen on %s: %s", where, strerror(-rc));
 	return rc;
@@ -62,7 +68,7 @@ int pbft_may_listen(struct pbft_node_config *p, const struct pbft_node *then)
 
 int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next)
 {
-	return may_write_key(p) ?: pbft_may_listen(p, pbft_cluster_serial(next, p->self->serial)) ?:
+	return may_write_key(p) ?: pbft_may_listen(p, next) ?:
 	       have_journal(p) ?:
 	       pbft_journal_file_fits(p->o->user.journal, &next->cfg, p->err, sizeof(p->err)) ?:
 	       pbft_node_make_key(p);

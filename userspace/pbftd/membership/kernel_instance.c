@@ -52,7 +52,7 @@ int pbft_instance_up(struct pbft_node_config *p)
 {
 	const struct pbft_nl_setup setup = {
 		.cluster = p->cluster, .self = p->o->user.self, .private_key = p->key,
-		.service = PBFT_SERVICE_DAEMON,
+		.service = PBFT_SERVICE_DAEMON, .listen = p->listen.ss_family ? &p->listen : NULL,
 	};
 	struct pbft_nl *nl;
 	u32 state;

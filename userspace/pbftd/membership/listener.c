@@ -100,40 +100,81 @@ static int begin(struct pbft_listener *d)
 	return rc;
 }
 
-int pbft_listener_open(struct pbft_listeners *listeners, struct pbft_node_config *p, const struct sockaddr_storage *at)
+static int add(struct pbft_listeners *listeners, const char *dir, const struct sockaddr_storage *at)
 {
-	char where[PBFT_ENDPOINT_TEXT_LEN];
-	struct pbft_listener *d;
-	int rc = -ENOMEM;
+	struct pbft_listener *d = malloc(sizeof(*d));
+	int rc;
 
-	for (d = listeners->first; d; d = d->next)
-		if (!memcmp(&d->at, at, sizeof(*at)))
-			return 0;
-	d = malloc(sizeof(*d));
-	if (d) {
-		*d = (struct pbft_listener){ .next = listeners->first, .at = *at, .dir = p->dir, .frontend = &listeners->frontend };
-		rc = begin(d);
-	}
-	if (!rc) {
+	if (!d)
+		return -ENOMEM;
+	*d = (struct pbft_listener){
+		.next = listeners->first, .at = *at, .dir = dir, .frontend = &listeners->frontend,
+	};
+	rc = begin(d);
+	if (rc)
+		free(d);
+	else
 		listeners->first = d;
-		return 0;
-	}
+	return rc;
+}
+
+static void remove_at(struct pbft_listener **link)
+{
+	struct pbft_listener *d = *link;
+
+	*link = d->next;
+	eventfd_write(d->stop, 1);
+	pthread_join(d->thread, NULL);
+	close(d->stop);
+	pbft_server_close(&d->server);
 	free(d);
-	pbft_endpoint_to_text(where, at);
-	snprintf(p->err, sizeof(p->err), "cannot listen on %s by TCP: %s", where, strerror(-rc));
+}
+
+/* A listener on the wildcard address replaces those on the same port, which would block it. */
+static int listen_at(struct pbft_listeners *listeners, const char *dir,
+		     const struct sockaddr_storage *at)
+{
+	struct pbft_listener **link = &listeners->first;
+	struct sockaddr_storage replaced = { 0 };
+	int rc;
+
+	for (const struct pbft_listener *d = *link; d; d = d->next)
+		if (pbft_address_covers(&d->at, at))
+			return 0;
+	while (*link) {
+		if (pbft_address_covers(at, &(*link)->at)) {
+			replaced = (*link)->at;
+			remove_at(link);
+		} else {
+			link = &(*link)->next;
+		}
+	}
+	rc = add(listeners, dir, at);
+	if (rc && replaced.ss_family)
+		add(listeners, dir, &replaced);
+	return rc;
+}
+
+int pbft_listener_open(struct pbft_listeners *listeners, struct pbft_node_config *p,
+		       const struct pbft_cluster *c)
+{
+	const struct pbft_node *self = pbft_cluster_serial(c, p->self->serial);
+	char where[PBFT_ENDPOINT_TEXT_LEN];
+	struct sockaddr_storage at;
+	int rc = pbft_node_listen(p, c, c == p->cluster ? p->self : self, &at);
+
+	if (rc)
+		return rc;
+	rc = listen_at(listeners, p->dir, &at);
+	pbft_endpoint_to_text(where, &at);
+	if (rc)
+		snprintf(p->err, sizeof(p->err), "cannot listen on %s by TCP: %s", where,
+			 strerror(-rc));
 	return rc;
 }
 
 void pbft_listeners_close(struct pbft_listeners *listeners)
 {
-	while (listeners->first) {
-		struct pbft_listener *d = listeners->first;
-
-		listeners->first = d->next;
-		eventfd_write(d->stop, 1);
-		pthread_join(d->thread, NULL);
-		close(d->stop);
-		pbft_server_close(&d->server);
-		free(d);
-	}
+	while (listeners->first)
+		remove_at(&listeners->first);
 }

@@ -17,10 +17,11 @@ struct pbft_listeners {
 };
 
 /*
- * Make sure that there is a listener at @at. Listeners at earlier endpoints stay open for nodes
- * with an old cluster file. Return 0, or -errno with an error message in p->err.
+ * Make sure that there is a listener for our endpoint in @c. Listeners at earlier endpoints stay
+ * open for nodes with an old cluster file. Return 0, or -errno with an error message in p->err.
  */
-int pbft_listener_open(struct pbft_listeners *listeners, struct pbft_node_config *p, const struct sockaddr_storage *at);
+int pbft_listener_open(struct pbft_listeners *listeners, struct pbft_node_config *p,
+		       const struct pbft_cluster *c);
 void pbft_listeners_close(struct pbft_listeners *listeners);
 
 #endif /* PBFT_PBFTD_MEMBERSHIP_LISTENER_H */

@@ -107,7 +107,7 @@ static int apply_changes(struct pbft_manager *s)
 		return rc ?: PBFT_RESTART_REPLICA;
 	if (p->no_endpoint)
 		return 0;
-	return pbft_listener_open(&s->listeners, p, &p->self->endpoint) ?: update_replica(s);
+	return pbft_listener_open(&s->listeners, p, p->cluster) ?: update_replica(s);
 }
 
 /* ---- signing --------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "lib/health/survey.h"
+#include "lib/config/resolve.h"
 #include "readiness.h"
 #include "apply/service.h"
 
@@ -97,11 +98,13 @@ static u32 route_payload(const struct pbft_node *node)
 	const bool v6 = node->endpoint.ss_family == AF_INET6;
 	const int fd = socket(node->endpoint.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	socklen_t len = sizeof(int);
+	struct sockaddr_storage to;
 	int mtu = 0;
 
 	if (fd < 0)
 		return U32_MAX;
-	if (!connect(fd, (const void *)&node->endpoint, node->endpoint_len))
+	if (pbft_node_address(node, PBFT_RESOLVE_USUAL, &to) &&
+	    !connect(fd, (const void *)&to, node->endpoint_len))
 		getsockopt(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_MTU : IP_MTU, &mtu, &len);
 	close(fd);
 	return mtu ? mtu - (v6 ? 48u : 28u) : U32_MAX;

@@ -4,11 +4,12 @@
 #include <string.h>
 
 #include "lib/cli/default_paths.h"
+#include "lib/config/resolve.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 struct setconf_args {
 	const char *pos[2];	/* NAME CLUSTERFILE */
-	const char *key, *self, *service, *null_reply;
+	const char *key, *self, *service, *null_reply, *listen;
 };
 
 static int get_self(const struct command *cmd, const struct setconf_args *a,
@@ -59,10 +60,25 @@ static int get_service(const struct command *cmd, const struct setconf_args *a,
 	return 0;
 }
 
+static int get_listen(const struct command *cmd, const struct setconf_args *a,
+		      const struct pbft_cluster *c, u32 self, struct sockaddr_storage *addr)
+{
+	struct sockaddr_storage given = { 0 };
+	const char *wrong;
+
+	if (a->listen && !pbft_listen_from_text(&given, a->listen))
+		return misused(cmd, "--listen %s: not a numeric ADDRESS[:PORT]", a->listen);
+	resolve_cluster(cmd, c);
+	/* The module refuses an id that is out of range. */
+	wrong = self < c->n_replicas ? pbft_listen_address(c, &c->replicas[self], &given, addr) : NULL;
+	return wrong ? failed(cmd, "%s", wrong) : 0;
+}
+
 static int apply(const struct command *cmd, const struct setconf_args *a,
 		 struct pbft_nl_setup *setup, const struct pbft_cluster *c)
 {
 	u8 private_key[32], public_key[32];
+	struct sockaddr_storage listen;
 	struct pbft_nl *nl;
 	char err[256];
 	int rc;
@@ -71,10 +87,12 @@ static int apply(const struct command *cmd, const struct setconf_args *a,
 		return EXIT_FAILED;
 	setup->cluster = c;
 	setup->private_key = private_key;
+	setup->listen = &listen;
 	if (pbft_cluster_hides(c, private_key, err, sizeof(err)))
 		rc = failed(cmd, "%s: %s", a->pos[1], err);
 	else
-		rc = get_self(cmd, a, c, public_key, &setup->self);
+		rc = get_self(cmd, a, c, public_key, &setup->self) ?:
+		     get_listen(cmd, a, c, setup->self, &listen);
 	if (!rc)
 		rc = open_replica(cmd, a->pos[0], &nl);
 	if (!rc) {
@@ -92,6 +110,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	const struct opt opts[] = {
 		{ .name = "key", .value = &a.key },
 		{ .name = "self", .value = &a.self },
+		{ .name = "listen", .value = &a.listen },
 		{ .name = "service", .value = &a.service },
 		{ .name = "null-reply", .value = &a.null_reply },
 	};
@@ -117,13 +136,14 @@ static int run(const struct command *cmd, int argc, char **argv)
 
 const struct command cmd_setconf = {
 	.name = "setconf",
-	.args = "NAME [CLUSTERFILE] [--key FILE] [--self ID|auto] [--service daemon|null [--null-reply BYTES]]",
+	.args = "NAME [CLUSTERFILE] [--key FILE] [--self ID|auto] [--listen ADDRESS] [--service daemon|null [--null-reply BYTES]]",
 	.summary = "Create or reconfigure an instance from a cluster file.",
 	.help =
 	"  CLUSTERFILE         default: " PBFT_CONF_DIR "/NAME.conf\n"
 	"  --key FILE          our private key; only we may read the file; default:\n"
 	"                      " PBFT_CONF_DIR "/NAME.key\n"
 	"  --self ID|auto      which replica we are; auto, the default: by our key\n"
+	"  --listen ADDRESS    listen on this ADDRESS[:PORT] instead of at our Endpoint\n"
 	"  --service daemon    the application is a daemon that binds (default)\n"
 	"  --service null      the kernel itself answers, for measuring\n"
 	"  --null-reply BYTES  size of its answers, default 0\n"

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/cli/default_paths.h"
+#include "lib/config/resolve.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 static bool same_node(const struct pbft_node *a, const struct pbft_node *b)
@@ -88,8 +89,28 @@ static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 			  new->n_clients);
 }
 
-static int sync_to(const struct command *cmd, const char *name,
-		   const struct pbft_cluster *c, bool dry_run)
+/*
+ * An instance knows only addresses, so replace the names in @c. An instance that listens elsewhere
+ * than at its Endpoint stays there.
+ */
+static void to_addresses(const struct command *cmd, struct pbft_cluster *c,
+			 const struct pbft_nl_instance *in, bool keep_listen)
+{
+	const struct sockaddr_storage *listen = &in->cluster.replicas[in->st.self].endpoint;
+	struct sockaddr_storage addr[PBFT_N_MAX];
+
+	resolve_cluster(cmd, c);
+	pbft_cluster_addresses(c, addr);
+	if (keep_listen || c->replicas[in->st.self].host[0] || pbft_address_is_wildcard(listen))
+		addr[in->st.self] = *listen;
+	for (u32 id = 0; id < c->n_replicas; id++) {
+		c->replicas[id].endpoint = addr[id];
+		c->replicas[id].host[0] = 0;
+	}
+}
+
+static int sync_to(const struct command *cmd, const char *name, struct pbft_cluster *c,
+		   bool dry_run, bool keep_listen)
 {
 	struct pbft_nl_instance *in;
 	struct pbft_nl_setup setup;
@@ -104,6 +125,7 @@ static int sync_to(const struct command *cmd, const char *name,
 		pbft_nl_close(nl);
 		return rc;
 	}
+	to_addresses(cmd, c, in, keep_listen);
 	setup = (struct pbft_nl_setup){
 		.cluster = c,
 		.self = in->st.self,
@@ -129,7 +151,8 @@ static int sync_to(const struct command *cmd, const char *name,
 }
 
 /* With a NULL @path, use the instance's default cluster file. */
-static int sync_file(const struct command *cmd, const char *name, const char *path, bool dry_run)
+static int sync_file(const struct command *cmd, const char *name, const char *path, bool dry_run,
+		     bool keep_listen)
 {
 	struct pbft_cluster c;
 	int rc;
@@ -140,18 +163,22 @@ static int sync_file(const struct command *cmd, const char *name, const char *pa
 		return EXIT_USAGE;
 	if (load_cluster(cmd, &c, path))
 		return EXIT_FAILED;
-	rc = sync_to(cmd, name, &c, dry_run);
+	rc = sync_to(cmd, name, &c, dry_run, keep_listen);
 	pbft_cluster_free(&c);
 	return rc;
 }
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	bool dry_run = false;
-	const struct opt opts[] = { { .name = "dry-run", .flag = &dry_run } };
+	bool dry_run = false, keep_listen = false;
+	const struct opt opts[] = {
+		{ .name = "dry-run", .flag = &dry_run },
+		{ .name = "keep-listen", .flag = &keep_listen },
+	};
 	const char *pos[2] = { 0 };
 
-	return parse_args(cmd, argc, argv, opts, 1, pos, 1, 2) ?: sync_file(cmd, pos[0], pos[1], dry_run);
+	return parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), pos, 1, 2) ?:
+	       sync_file(cmd, pos[0], pos[1], dry_run, keep_listen);
 }
 
 static int run_reload(const struct command *cmd, int argc, char **argv)
@@ -162,7 +189,7 @@ static int run_reload(const struct command *cmd, int argc, char **argv)
 	int rc = parse_args(cmd, argc, argv, NULL, 0, &name, 0, 1) ?: the_only_one(cmd, &name);
 
 	if (rc || !control_path(name))
-		return rc ?: sync_file(cmd, name, NULL, false);
+		return rc ?: sync_file(cmd, name, NULL, false, true);
 	rc = open_replica(cmd, name, &nl) ?: get_instance(cmd, nl, name, &was);
 	if (!rc)
 		rc = pbft_nl_reload(nl, name) ? set_failed(cmd, nl, name) :
@@ -187,11 +214,12 @@ const struct command cmd_reload = {
 
 const struct command cmd_syncconf = {
 	.name = "syncconf",
-	.args = "NAME [CLUSTERFILE] [--dry-run]",
+	.args = "NAME [CLUSTERFILE] [--dry-run] [--keep-listen]",
 	.summary = "Apply changed clients and endpoints to a running instance.",
 	.help =
 	"  CLUSTERFILE  default: " PBFT_CONF_DIR "/NAME.conf\n"
 	"  --dry-run    only print what would change, and fail if it would be refused\n"
+	"  --keep-listen  ignore our own Endpoint, for an instance that was given --listen\n"
 	"Prints a line for each change: + added, - removed, ~ changed. A replica\n"
 	"refuses, wholly, a change that it cannot take while it runs.\n",
 	.run = run,

@@ -85,6 +85,8 @@ const char *instance_file(const struct command *cmd, const char *name, const cha
 			  const char *what);
 /* Warn if the client library does not support the cluster's MAC. */
 void look_at_mac(const struct command *cmd, const struct pbft_cluster *c);
+/* Resolve the members' host names, and warn of those that fail. */
+void resolve_cluster(const struct command *cmd, const struct pbft_cluster *c);
 int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
 	     const char *path);
 /* Exactly one instance. */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "lib/cli/default_paths.h"
+#include "lib/config/resolve.h"
 #include "pbftctl.h"
 
 void set_error_command(const struct command *cmd)
@@ -189,6 +190,18 @@ void look_at_mac(const struct command *cmd, const struct pbft_cluster *c)
 	if (!pbft_mac_by_name(&kind, c->mac))
 		failed(cmd, "warning: only replicas in the kernel may have Mac = %s; clients and others have "
 		       PBFT_MAC_NAMES, c->mac);
+}
+
+void resolve_cluster(const struct command *cmd, const struct pbft_cluster *c)
+{
+	pbft_cluster_resolve(c);
+	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
+		const char *why = pbft_node_unresolved(&c->replicas[id]);
+
+		if (why)
+			fprintf(stderr, "pbftctl %s: cannot resolve %s, the name of replica %u: %s\n",
+				cmd->name, c->replicas[id].host, id, why);
+	}
 }
 
 int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],

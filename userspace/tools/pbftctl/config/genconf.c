@@ -330,7 +330,7 @@ const struct command cmd_genconf = {
 	.args = "--replica ID=ADDRESS:PORT,... [--weights W,...] [--clients FIRST-LAST] --keys DIR [--id ID] [--set Key=Value]... [-o FILE] [--force]",
 	.summary = "Make keys and a cluster file for a new cluster.",
 	.help =
-	"  --replica ID=ADDRESS:PORT,...  every replica and where it listens\n"
+	"  --replica ID=ADDRESS:PORT,...  every replica and its address or host name\n"
 	"  --weights W,...                their weights, in the same order; default: 1\n"
 	"  --clients FIRST-LAST           ids of clients, from 64\n"
 	"  --keys DIR       writes replica-ID.key and client-ID.key there, mode 0600;\n"

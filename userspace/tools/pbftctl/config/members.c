@@ -158,7 +158,7 @@ static void print_as_json(const struct pbft_members *m)
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
 		struct json_object *member = json_object_new_object();
 
-		pbft_endpoint_to_text(where, &c->replicas[id].endpoint);
+		pbft_node_endpoint(where, &c->replicas[id]);
 		put_u64(member, "id", id);
 		put_string(member, "role", role(m, id));
 		put_u64(member, "weight", PBFT_VOTERS(&c->cfg)->weight[id]);
@@ -181,7 +181,7 @@ static int print_members(const struct pbft_members *m)
 	       c->cfg.epoch, c->change, c->cfg.n, SURVIVED(&c->cfg), pbft_cluster_clients(c), c->approvals,
 	       c->n_admins);
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
-		pbft_endpoint_to_text(where, &c->replicas[id].endpoint);
+		pbft_node_endpoint(where, &c->replicas[id]);
 		printf("%3u  %-8s %s", id, role(m, id), where);
 		if (c->cfg.weight[id])
 			printf("  weight %u", c->cfg.weight[id]);

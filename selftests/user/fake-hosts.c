@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * For LD_PRELOAD: getaddrinfo() looks names up in the file $FAKE_HOSTS, which has lines of an
+ * address and a name, and asks no name server. The address "hang" makes the lookup block.
+ */
+#include <dlfcn.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
+		struct addrinfo **result)
+{
+	typeof(getaddrinfo) *real = dlsym(RTLD_NEXT, "getaddrinfo");
+	FILE *f = fopen(getenv("FAKE_HOSTS") ?: "", "re");
+	struct addrinfo numeric = *hints;
+	char address[64], host[256];
+	int found = 0;
+
+	if (!f)
+		return EAI_AGAIN;
+	while (!found && fscanf(f, "%63s %255s", address, host) == 2)
+		found = !strcmp(host, name);
+	fclose(f);
+	if (!found)
+		return EAI_NONAME;
+	while (!strcmp(address, "hang"))
+		pause();
+	numeric.ai_flags |= AI_NUMERICHOST;
+	return real(address, service, &numeric, result);
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Resolves the host names of endpoints. The parser never does, because the cluster file is part of
+ * the replicated state. Results are cached for the whole process, and each lookup runs in a
+ * short-lived thread, so that a slow name server never blocks an event loop.
+ */
+#ifndef PBFT_LIB_CONFIG_RESOLVE_H
+#define PBFT_LIB_CONFIG_RESOLVE_H
+
+#include "lib/util/clock.h"
+#include "cluster.h"
+
+/* How old a cached address may be before it is looked up again. */
+#define PBFT_RESOLVE_SILENT	NSEC_PER_SEC		/* the node does not answer */
+#define PBFT_RESOLVE_USUAL	(10 * NSEC_PER_SEC)
+
+/*
+ * Set @addr to the last known address of @node, which has node->endpoint_len bytes. Return false if
+ * there is none. Start a lookup if the last one is older than @max_age. This does not block.
+ */
+bool pbft_node_address(const struct pbft_node *node, u64 max_age, struct sockaddr_storage *addr);
+/* Return why the last lookup of @node's name failed, or NULL. */
+const char *pbft_node_unresolved(const struct pbft_node *node);
+/* Look up the members' names that are new to this process. Blocks for at most five seconds. */
+void pbft_cluster_resolve(const struct pbft_cluster *c);
+/* Return a counter that increases whenever the result for any name changes. */
+u64 pbft_resolver_changes(void);
+
+/*
+ * Set @addr[id] for each voter. The module needs distinct unicast addresses, so a name that has no
+ * address, or that of another voter, gets a discard address. Return the set of the other voters.
+ */
+u64 pbft_cluster_addresses(const struct pbft_cluster *c, struct sockaddr_storage addr[PBFT_N_MAX]);
+
+/*
+ * Choose the local address on which the member @node of @c listens. @given is the operator's
+ * choice, or has no family. Return NULL, or an error message.
+ */
+const char *pbft_listen_address(const struct pbft_cluster *c, const struct pbft_node *node,
+				const struct sockaddr_storage *given,
+				struct sockaddr_storage *addr);
+
+#endif /* PBFT_LIB_CONFIG_RESOLVE_H */

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: GPL-2.0
+#include "addresses.h"
+#include "lib/config/resolve.h"
+#include "lib/log/log.h"
+
+#define INTERVAL	(500 * NSEC_PER_MSEC)
+
+/* pbftctl reload changes the endpoints of a kernel instance without the daemon, so read the file. */
+static const struct pbft_cluster *current(struct pbft_addresses *a, const struct pbft_node_config *p)
+{
+	const char *path = p->o->user.cluster_path;
+	struct pbft_cluster *c = NULL;
+	struct stat sb;
+
+	if (pbft_has_admins(p))
+		return p->cluster;
+	if (!stat(path, &sb) && S_ISREG(sb.st_mode) &&
+	    memcmp(&sb.st_mtim, &a->modified, sizeof(a->modified))) {
+		a->modified = sb.st_mtim;
+		if (!pbft_cluster_open(&c, path, NULL, 0) &&
+		    !pbft_cluster_fixed(p->cluster, c, p->o->user.self, NULL, 0))
+			swap(a->reread, c);
+		pbft_cluster_close(c);
+	}
+	return a->reread ?: p->cluster;
+}
+
+static u64 named_peers(const struct pbft_cluster *c, u32 self)
+{
+	u64 set = 0;
+
+	for (u32 id = 0; id < c->n_replicas; id++)
+		set |= (u64)(id != self && c->replicas[id].host[0]) << id;
+	return set;
+}
+
+/* A peer that has moved may still reach us, so one that does not answer counts as silent, too. */
+static u64 silent_peers(struct pbft_backend *b)
+{
+	struct pbft_survey *s = malloc(sizeof(*s));
+	u64 set = U64_MAX;
+
+	if (s && b->ops->survey(b, s, false)) {
+		set = REPORTED(s, b->self, unanswered);
+		for (u32 id = 0; id < s->n; id++)
+			set |= (u64)!pbft_survey_receives(s, b->self, id) << id;
+	}
+	free(s);
+	return set;
+}
+
+static void log_change(struct pbft_addresses *a, const struct pbft_node *node)
+{
+	const char *why = pbft_node_unresolved(node);
+	char text[PBFT_ENDPOINT_TEXT_LEN];
+	struct sockaddr_storage addr;
+	const bool known = pbft_node_address(node, U64_MAX, &addr);
+	const u64 bit = BIT_ULL(node->id);
+
+	if (why && !(a->unresolved & bit))
+		pbft_log(LOG_WARNING, "cannot resolve %s, the name of replica %u: %s; %s", node->host,
+			 node->id, why, known ? "its last address stays in use" :
+						"nothing is sent to it until the name resolves");
+	a->unresolved = why ? a->unresolved | bit : a->unresolved & ~bit;
+	if (!known || !memcmp(&addr, &a->logged[node->id], sizeof(addr)))
+		return;
+	a->logged[node->id] = addr;
+	pbft_endpoint_to_text(text, &addr);
+	pbft_log(LOG_INFO, "replica %u, %s, is at %s", node->id, node->host, text);
+}
+
+void pbft_addresses_tick(struct pbft_addresses *a, const struct pbft_node_config *p,
+			 struct pbft_backend *b, u64 now)
+{
+	struct sockaddr_storage addr[PBFT_N_MAX];
+	const struct pbft_cluster *c;
+	u64 named, silent, changes;
+
+	if (now < a->due)
+		return;
+	a->due = p->cluster ? now + INTERVAL : U64_MAX;
+	c = p->cluster ? current(a, p) : NULL;
+	named = c ? named_peers(c, b->self) : 0;
+	if (!named)
+		return;
+	changes = pbft_resolver_changes();
+	silent = silent_peers(b);
+	for_each_replica(id, named)
+		pbft_node_address(&c->replicas[id], silent >> id & 1 ? PBFT_RESOLVE_SILENT :
+								       PBFT_RESOLVE_USUAL, addr);
+	if (changes == a->changes)
+		return;
+	pbft_cluster_addresses(c, addr);
+	if (b->ops->set_addresses(b, named, addr))
+		return;
+	a->changes = changes;
+	for_each_replica(id, named)
+		log_change(a, &c->replicas[id]);
+}
+
+void pbft_addresses_end(struct pbft_addresses *a)
+{
+	pbft_cluster_close(a->reread);
+	memset(a, 0, sizeof(*a));
+}
