@@ -164,8 +164,8 @@ client_suite()
 	check "read back and compared" kv_as 101 verify "$T/many.rec"
 }
 
-# replaced_client: a client gets an error when another program takes over its id
-replaced_client()
+# shared_key: a client goes on while another program uses its key
+shared_key()
 {
 	mkfifo "$T/late"
 	records "$T/late.rec" 1 1
@@ -176,7 +176,7 @@ replaced_client()
 		kv put newer session >/dev/null
 		cat "$T/late.rec"
 	} >"$T/late"
-	wait_until gone "$PID" && grep "newer session of this client" "$T/late.log"
+	wait_until gone "$PID" && grep "1 of 1 records acknowledged" "$T/late.log"
 }
 
 # agree NAME ID...: wait until same_NAME succeeds; on timeout print each replica's position

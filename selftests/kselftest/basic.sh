@@ -9,7 +9,7 @@ make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s
 start_cluster k k k k
 client_suite 300
-check "a client that has been replaced gets an error" replaced_client
+check "two programs share a key" shared_key
 agree_suite 0 1 2 3
 check "the stable checkpoint moves on" wait_field 0 h -ge 16
 check "nobody changed the view" field_is 3 view -eq 0

@@ -9,5 +9,5 @@ make_net 4
 make_conf 4 CheckpointInterval=16 Window=64
 start_cluster k k k k
 client_suite 100
-check "a client that has been replaced gets an error" replaced_client
+check "two programs share a key" shared_key
 agree_suite 0 1 2 3

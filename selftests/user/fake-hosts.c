@@ -2,13 +2,29 @@
 /*
  * For LD_PRELOAD: getaddrinfo() looks names up in the file $FAKE_HOSTS, which has lines of an
  * address and a name, and asks no name server. The address "hang" makes the lookup block.
+ *
+ * If $FAKE_MACHINE names a file, it replaces /dev/null, so that libpbft acts as on another machine.
  */
 #include <dlfcn.h>
+#include <fcntl.h>
 #include <netdb.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+int open(const char *path, int flags, ...)
+{
+	const char *machine = getenv("FAKE_MACHINE");
+	va_list args;
+	int mode;
+
+	va_start(args, flags);
+	mode = flags & O_CREAT || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(args, int) : 0;
+	va_end(args);
+	return openat(AT_FDCWD, machine && !strcmp(path, "/dev/null") ? machine : path, flags, mode);
+}
 
 int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
 		struct addrinfo **result)

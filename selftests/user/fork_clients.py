@@ -45,15 +45,23 @@ def new_client():
 def siblings():
     client = new_client()
     assert in_child(lambda: client.get("a")) == "b'1'"
-    for work in (lambda: client.get("b"), lambda: client.put("c", "3"),
-                 lambda: client.put("c", "3", logged=True), lambda: client.result(1)):
-        assert in_child(work) == "Replaced"
-    try:
-        client.get("b")
-        raise AssertionError("the parent got a result")
-    except pbft.Replaced as err:
-        assert "fork" in str(err)
-    assert new_client().get("c") is None
+    assert in_child(lambda: client.get("b")) == "b'2'"
+    assert in_child(lambda: client.put("c", "3", logged=True)) == "None"
+    assert in_child(lambda: client.result(1)) == "ValueError"
+    assert client.get("c") == b"3"
+
+
+def library_siblings():
+    """libpbft itself gives a new session to each process but the first."""
+    client = new_client()
+
+    def get(key):
+        client._session._pid = os.getpid()      # keeps Python from opening a client
+        return client.get(key)
+    assert in_child(lambda: get("a")) == "b'1'"
+    waits = [start_child(lambda key=key: [get(key) for _ in range(20)][-1]) for key in "abab"]
+    assert [wait() for wait in waits] == ["b'1'", "b'2'"] * 2
+    assert get("b") == b"2"
 
 
 def daemonize():
@@ -78,7 +86,7 @@ def outstanding():
         return answers[0][-1:]
     assert in_child(finish) == "b'1'"
     session.poll()
-    assert isinstance(answers[0], pbft.Replaced) and not session.poll()
+    assert isinstance(answers[0], pbft.Replaced)
 
 
 def busy_thread():
@@ -90,7 +98,7 @@ def busy_thread():
             leave.wait()
     threading.Thread(target=hold, daemon=True).start()
     inside.wait()
-    assert in_child(lambda: client.get("a")) == "Replaced"
+    assert in_child(lambda: client.get("a")) == "b'1'"
     leave.set()
     assert client.get("a") == b"1"
 
@@ -99,7 +107,7 @@ def asyncio_siblings():
     new_client()
     client = pbft.AsyncClient(timeout=120)
     assert in_child(lambda: asyncio.run(client.get("a"))) == "b'1'"
-    assert in_child(lambda: asyncio.run(client.get("b"))) == "Replaced"
+    assert in_child(lambda: asyncio.run(client.get("b"))) == "b'2'"
 
 
 def asyncio_child_closes():

@@ -167,13 +167,13 @@ def closing():
 
 
 def sessions():
-    """of two programs with one key the later one goes on"""
+    """two clients with one key both work"""
     with pbft.Client() as first:
         first.put("turn", "first")
         with pbft.Client() as second:
             second.put("turn", "second")
-            fails(pbft.Replaced, "another program runs as the same client", first.put, "turn", "?")
-            assert second.get("turn") == b"second"
+            first.put("turn", "third")
+            assert second.get("turn") == b"third"
 
 
 def many():

@@ -101,7 +101,8 @@ int pbft_client_meet(struct pbft_client *c, const u8 private_key[32])
 
 static int open_session(struct pbft_client *c, const u8 private_key[32])
 {
-	int ret = pbft_client_room(c, c->transport->wire.n) ?: pbft_client_meet(c, private_key);
+	int ret = pbft_client_room(c, c->transport->wire.n) ?:
+		  pbft_client_meet(c, private_key) ?: pbft_subclient_begin(c);
 
 	if (ret)
 		return ret;
@@ -126,7 +127,7 @@ int pbft_client_open_on(struct pbft_client **client, struct pbft_transport *t,
 
 	if (!client || !t || !private_key)
 		return -EINVAL;
-	if (!pbft_fork_guard_claim(&t->guard))
+	if (!pbft_transport_claim(t))
 		return -ESTALE;
 	c = calloc(1, sizeof(*c));
 	if (!c)
@@ -234,7 +235,8 @@ void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u3
 
 static void owe(struct pbft_client *c, struct slot *s, u64 timeout, pbft_done_fn done, void *arg)
 {
-	s->expires = expires_at(now_ns(), timeout);
+	s->first_sent = now_ns();
+	s->expires = expires_at(s->first_sent, timeout);
 	s->done = done;
 	s->arg = arg;
 	c->owed++;
@@ -251,7 +253,7 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 		return -EINVAL;
 	if (len > PBFT_OP_MAX)
 		return -EMSGSIZE;
-	if (c->stale || !pbft_fork_guard_claim(&c->transport->guard))
+	if (!pbft_transport_claim(c->transport) || c->stale)
 		return c->left_behind ?: -ESTALE;
 	if (c->next_t >= c->oldest + PBFT_CLIENT_WINDOW)
 		return -EAGAIN;
@@ -293,10 +295,10 @@ int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done
 
 	if (!c || !done)
 		return -EINVAL;
-	if (c->stale || !pbft_fork_guard_claim(&c->transport->guard))
+	if (!pbft_transport_claim(c->transport) || c->stale)
 		return c->left_behind ?: -ESTALE;
 	s = slot_of(c, ticket);
-	if (!ticket || s->t != ticket)
+	if (ticket <= c->t_offset || s->t != ticket)
 		return -ENOENT;
 	if (s->state != SLOT_FREE)
 		return -EBUSY;

@@ -17,6 +17,7 @@
 
 #include "core/base/quorum.h"
 #include "core/base/frag.h"
+#include "core/base/subclient.h"
 #include "core/base/wire.h"
 #include "lib/certificate/fetch.h"
 #include "lib/config/resolve.h"
@@ -128,6 +129,16 @@ struct fork_guard {
 	bool lost;		/* another process has used the transport */
 };
 
+/* See subclient.c. */
+struct subclient {
+	bool enabled;		/* else the client has its registered id, without a lease */
+	bool locked;		/* it has this machine's lock on @index */
+	bool unconfirmed;	/* no quorum has accepted this sub-client yet */
+	bool must_share;	/* fail instead of replacing another process's session */
+	u32 index, tried;
+	u64 renewed_at;		/* the last HELLO to all replicas */
+};
+
 /* A socket, and the clients that share it. */
 struct pbft_transport {
 	const struct pbft_cluster *cluster;
@@ -135,6 +146,11 @@ struct pbft_transport {
 	int fd;
 	bool ipv6;		/* the family of the socket */
 	struct fork_guard guard;
+	int locks;		/* the file for sub-client locks, or -1 */
+	pid_t opener;		/* the process that opened it */
+	u64 machine;		/* the holder of our leases; 0: not chosen yet */
+	u64 old_replicas;	/* those that have answered a probe */
+	u32 prober;		/* the client that sent the last probe */
 	bool shared;		/* made for several clients */
 	bool closing;		/* freed with the last client */
 	bool calling;		/* a callback is running */
@@ -174,6 +190,8 @@ struct pbft_client {
 	const struct pbft_cluster *cluster;
 	struct pbft_wire_id wire;
 	u32 id, n;
+	u32 sender;		/* the id on the wire: @id, or one of its sub-clients */
+	struct subclient sub;
 	struct pbft_voters voters;
 	enum pbft_mac_kind mac;
 	u32 room;		/* number of replicas that peers and votes hold */
@@ -191,6 +209,8 @@ struct pbft_client {
 	u64 oldest;		/* lowest undecided t */
 	u64 first_unsent;
 	u64 next_t;
+	u64 last_sent_t;	/* highest t that was ever sent */
+	u64 t_offset;		/* t minus its number on the wire, which each session restarts */
 	u32 owed;		/* callbacks that have not run yet */
 	int called;		/* callbacks made by this poll */
 	struct slot slots[PBFT_CLIENT_WINDOW];
@@ -216,6 +236,7 @@ struct pbft_client {
 	u64 greeting;		/* unique session number in the last HELLO */
 	u64 greeted_at;		/* when that HELLO was first sent */
 	u64 replaced;		/* replicas that answered with a newer session */
+	u64 busy;		/* ... or, of these, with another machine's lease */
 	u64 newest;		/* the HELLO for which f + 1 confirmed this session */
 	u64 newest_at;		/* ... and when */
 	u64 hello_wait;		/* replicas that have not answered */
@@ -233,6 +254,12 @@ struct pbft_client {
 static inline struct slot *slot_of(struct pbft_client *c, u64 t)
 {
 	return &c->slots[t % PBFT_CLIENT_WINDOW];
+}
+
+/* The number of the slot's request or read in its messages. */
+static inline u64 pbft_wire_number(const struct pbft_client *c, const struct slot *s)
+{
+	return s >= c->slots && s < c->slots + PBFT_CLIENT_WINDOW ? s->t - c->t_offset : s->t;
 }
 
 static inline struct pbft_request *request_of(const struct slot *s)
@@ -323,19 +350,35 @@ void pbft_client_replaced(struct pbft_client *c, u64 now);
 /* Enough replicas have confirmed that no other program has opened a session as this client. */
 void pbft_client_alone(struct pbft_client *c, u64 now);
 
+/* Continue in a new session. No undecided operation may have been sent. */
+void pbft_client_new_session(struct pbft_client *c, u64 now);
+
+/* subclient.c */
+/* Choose c->sender. Return 0, or -EUSERS if this machine has taken all ids of the key. */
+int pbft_subclient_begin(struct pbft_client *c);
+void pbft_subclient_release(struct pbft_client *c);
+/* Another process has this id, so take the next one. Return false if it is too late for that. */
+bool pbft_subclient_move(struct pbft_client *c, u64 now);
+/* The HELLO of an unconfirmed sub-client is being repeated. */
+void pbft_subclient_unanswered(struct pbft_client *c, u64 now);
+void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now);
+void pbft_subclient_renew(struct pbft_client *c, u64 now);
+
 /* fork.c */
 int pbft_fork_guard_init(struct fork_guard *g);
 void pbft_fork_guard_free(struct fork_guard *g);
 /*
- * Call this before numbering, sending or receiving. It returns false if another process owns
- * the transport.
+ * Call this before numbering, sending or receiving. If another process has used the transport
+ * since fork(), this one gets a new socket and new sessions. Return false if that is not possible.
  */
-bool pbft_fork_guard_claim(struct fork_guard *g);
+bool pbft_transport_claim(struct pbft_transport *t);
 
 /* transport.c */
 /* As pbft_transport_open(), also with PBFT_TRANSPORT_ALONE. */
 int pbft_transport_make(struct pbft_transport **transport, const struct pbft_cluster *cluster,
 			u32 flags);
+/* Replace the socket by a new one under the same descriptor. Return 0 or -errno. */
+int pbft_transport_new_socket(struct pbft_transport *t);
 /* Switch the transport to the cluster @next. On -ENOMEM nothing has changed. */
 int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *next);
 /* Update the replicas' addresses. The names of @silent are looked up again sooner. */
@@ -371,6 +414,8 @@ void pbft_client_to_all(struct pbft_client *c, const void *data, u32 len);
 void pbft_client_hello(struct pbft_client *c, u64 to);
 /* Retransmit the last HELLO unchanged, so that answers to either copy count. */
 void pbft_client_hello_again(struct pbft_client *c, u64 to);
+/* Ask the replicas @to whether their release lacks sub-clients. */
+void pbft_client_probe(struct pbft_client *c, u64 to);
 /* The replica has never answered, or not a HELLO that is at least half of Timeout old. */
 bool pbft_client_is_silent(const struct pbft_client *c, u32 replica, u64 now);
 void pbft_transport_flush(struct pbft_transport *t);

@@ -26,6 +26,8 @@ const char *pbft_client_strerror(int err)
 		return "no answer from the cluster in time; the operation may still execute";
 	case -ESTALE:
 		return "the cluster knows a newer session of this client: another program runs as the same client";
+	case -EUSERS:
+		return "128 clients use this key already";
 	case -ECANCELED:
 		return "canceled; the operation may still execute";
 	case -EMSGSIZE:
@@ -82,7 +84,7 @@ const char *pbft_client_explain(struct pbft_client *c, int err)
 	FILE *f;
 
 	if (c && err == -ESTALE && c->transport->guard.lost)
-		return "another process has used this client since fork(): open a client in each process, each with its own key";
+		return "another process has used this client since fork(), and completes the operations from before it";
 	if (!c || err != -ETIMEDOUT)
 		return pbft_client_strerror(err);
 	f = fmemopen(c->explained, sizeof(c->explained) - 1, "w");

@@ -8,9 +8,13 @@
  * does not. The first process to use the transport after fork() advances both counters and keeps
  * it; in every other process they differ from then on. Comparing process ids instead would
  * break programs that open a client and then daemonize.
+ *
+ * Each other process continues with a socket and sub-clients of its own, once it has been told
+ * that the operations from before fork() are not its own.
  */
 #include <errno.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "client_priv.h"
 
@@ -31,11 +35,63 @@ void pbft_fork_guard_free(struct fork_guard *g)
 		munmap(g->shared_uses, sizeof(*g->shared_uses));
 }
 
-bool pbft_fork_guard_claim(struct fork_guard *g)
+static bool claim(struct fork_guard *g)
 {
 	if (!g->lost && __sync_bool_compare_and_swap(g->shared_uses, g->uses, g->uses + 1))
 		g->uses++;
 	else
 		g->lost = true;
 	return !g->lost;
+}
+
+static bool may_reopen(const struct pbft_transport *t)
+{
+	const struct pbft_client *c;
+
+	list_for_each_entry(c, &t->clients, entry)
+		if (c->owed || !c->sub.enabled)
+			return false;
+	return !t->calling;
+}
+
+static void reopen_client(struct pbft_client *c)
+{
+	/* Operations that have timed out are retransmitted by the other process. */
+	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++)
+		c->slots[i].state = SLOT_FREE;
+	c->oldest = c->next_t;
+	c->left_behind = pbft_subclient_begin(c);
+	c->stale = c->left_behind;
+	c->sub.must_share = true;
+	if (!c->stale)
+		pbft_client_new_session(c, now_ns());
+}
+
+static bool reopen(struct pbft_transport *t)
+{
+	struct fork_guard guard = { 0 };
+	struct pbft_client *c;
+
+	if (!may_reopen(t) || pbft_fork_guard_init(&guard) || pbft_transport_new_socket(t)) {
+		pbft_fork_guard_free(&guard);
+		return false;
+	}
+	pbft_fork_guard_free(&t->guard);
+	t->guard = guard;
+	if (t->follow)
+		pbft_ask_end(&t->follow->ask);
+	/* The locks belong to the open file, and so they stay with the other process. */
+	if (t->locks >= 0)
+		close(t->locks);
+	t->locks = -1;
+	t->machine = 0;
+	t->opener = getpid();
+	list_for_each_entry(c, &t->clients, entry)
+		reopen_client(c);
+	return true;
+}
+
+bool pbft_transport_claim(struct pbft_transport *t)
+{
+	return claim(&t->guard) || reopen(t);
 }

@@ -32,7 +32,7 @@ static int start(struct pbft_client *c, const void *op, u32 len, u64 timeout, bo
 
 	if (!c || !done || (len && !op))
 		return -EINVAL;
-	if (!pbft_fork_guard_claim(&c->transport->guard))
+	if (!pbft_transport_claim(c->transport))
 		return -ESTALE;
 	s = free_read(c);
 	if (!c->cluster->cfg.read_only || c->stale || !s || len > PBFT_OP_MAX ||

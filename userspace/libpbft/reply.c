@@ -322,7 +322,7 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 /* The slot this reply is about, if it is still undecided. */
 static struct slot *reply_slot(struct pbft_client *c, const struct pbft_reply *m)
 {
-	u64 t = le64_to_cpu(m->t);
+	u64 t = le64_to_cpu(m->t) + c->t_offset;
 	struct slot *s = slot_of(c, t);
 
 	if (le64_to_cpu(m->session) != c->session || t < c->oldest ||
@@ -383,8 +383,8 @@ static bool handle_reply(struct pbft_client *c, const struct pbft_reply *m,
 	struct slot *s;
 
 	c->stats.replies++;
-	if (le32_to_cpu(m->client) != c->id)
-		return false;
+	if (le32_to_cpu(m->client) != c->sender)
+		return pbft_subclient_owner(le32_to_cpu(m->client)) == c->id;
 	s = reply_slot(c, m);
 	if (!s)
 		return true;
@@ -403,8 +403,8 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
 	u32 i;
 
 	c->stats.replies++;
-	if (le32_to_cpu(m->client) != c->id)
-		return false;
+	if (le32_to_cpu(m->client) != c->sender)
+		return pbft_subclient_owner(le32_to_cpu(m->client)) == c->id;
 	for (i = 0; i < PBFT_CLIENT_READS; i++)
 		if (c->reads[i].state == SLOT_SENT && c->reads[i].t == le64_to_cpu(m->t))
 			s = &c->reads[i];
@@ -431,18 +431,21 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
  * A replica reports a newer session of this client, and sends no more replies to this one. If f
  * + 1 replicas report that in answer to one HELLO, at least one of them is correct.
  */
-static void heard_replaced(struct pbft_client *c, u32 sender, u64 now)
+static void heard_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
 {
 	if (!still_counts(c, c->greeted_at, now))
 		return;
 	c->replaced |= 1ull << sender;
+	c->busy |= (u64)busy << sender;
 	if (!pbft_has_honest(&c->voters, c->replaced))
 		return;
 	/*
 	 * Requests already sent may have executed before the other session began. And if this
 	 * session was once the newest, another program has since taken over the client id.
 	 */
-	c->begun |= c->first_unsent > 1 || (c->newest && c->newest < c->greeting);
+	c->begun |= c->first_unsent > c->t_offset + 1 || (c->newest && c->newest < c->greeting);
+	if ((c->begun || c->busy) && pbft_subclient_move(c, now))
+		return;
 	pbft_client_replaced(c, now);
 }
 
@@ -452,11 +455,13 @@ static bool handle_hello_ack(struct pbft_client *c,
 {
 	if (!authentic(c, m, head, now))
 		return false;
+	if (le64_to_cpu(m->session) == PBFT_HELLO_PROBE)
+		pbft_subclient_probe_answered(c, head->sender, now);
 	/* It answers an earlier HELLO, or it is a replay. */
 	if (le64_to_cpu(m->session) != c->greeting)
 		return true;
-	if (head->seq == PBFT_HELLO_REPLACED) {
-		heard_replaced(c, head->sender, now);
+	if (head->seq == PBFT_HELLO_REPLACED || head->seq == PBFT_HELLO_BUSY) {
+		heard_replaced(c, head->sender, head->seq == PBFT_HELLO_BUSY, now);
 		return true;
 	}
 	heard_view(c, head->sender, head->view, now);

@@ -68,8 +68,8 @@ void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u3
 	struct pbft_request *m = (void *)s->msg.data;
 
 	s->msg.len = sizeof(*m) + len;
-	pbft_wire_header(&m->hdr, &c->wire, PBFT_REQUEST, s->msg.len, c->id, 0,
-			 s->t);
+	pbft_wire_header(&m->hdr, &c->wire, PBFT_REQUEST, s->msg.len, c->sender, 0,
+			 pbft_wire_number(c, s));
 	m->session = cpu_to_le64(c->session);
 	m->flags = 0;
 	m->reserved = 0;
@@ -155,7 +155,7 @@ static void transmit_fragments(struct pbft_client *c, u64 to, const void *msg,
 		    pbft_udp_tx_left(&t->tx) < hweight64(to))
 			pbft_transport_flush(t);
 		frag = t->frag + (size_t)t->frags++ * stride;
-		part = pbft_frag_build(frag, mtu, &c->wire, c->id, msg, len, id, i);
+		part = pbft_frag_build(frag, mtu, &c->wire, c->sender, msg, len, id, i);
 		tx_add_set(c, to, frag, part, true);
 	}
 }
@@ -210,8 +210,8 @@ static void send_hello(struct pbft_client *c, u64 to)
 	for (i = 0; i < c->n; i++)
 		if (to >> i & 1 && !c->peers[i].asked)
 			c->peers[i].asked = c->hello_sent;
-	pbft_wire_header(&m->hdr, &c->wire, PBFT_HELLO, sizeof(*m), c->id, 0,
-			 ++c->hello_seq);
+	pbft_wire_header(&m->hdr, &c->wire, PBFT_HELLO, sizeof(*m), c->sender,
+			 c->sub.enabled ? t->machine : 0, ++c->hello_seq);
 	m->session = cpu_to_le64(c->greeting);
 	tx_add_set(c, to, m, sizeof(*m), true);
 	pbft_transport_flush(t);
@@ -226,13 +226,30 @@ void pbft_client_hello(struct pbft_client *c, u64 to)
 	pbft_transport_greeting(c);
 	/* Count anew, because the faulty replicas may be different ones by now. */
 	c->replaced = 0;
+	c->busy = 0;
 	send_hello(c, to);
 	c->greeted_at = c->hello_sent;
+	if (to == all_replicas(c))
+		c->sub.renewed_at = c->hello_sent;
 }
 
 void pbft_client_hello_again(struct pbft_client *c, u64 to)
 {
 	send_hello(c, to);
+}
+
+/* The number rises over all processes, because an old replica ignores a HELLO that is not new. */
+void pbft_client_probe(struct pbft_client *c, u64 to)
+{
+	struct pbft_transport *t = c->transport;
+	struct pbft_hello *m = &t->hello;
+
+	t->prober = c->id;
+	pbft_wire_header(&m->hdr, &c->wire, PBFT_HELLO, sizeof(*m), c->id, t->machine,
+			 clock_ns(CLOCK_REALTIME) >> 1);
+	m->session = cpu_to_le64(PBFT_HELLO_PROBE);
+	tx_add_set(c, to, m, sizeof(*m), true);
+	pbft_transport_flush(t);
 }
 
 bool pbft_client_is_silent(const struct pbft_client *c, u32 replica, u64 now)

@@ -43,7 +43,9 @@ static void take_back(struct pbft_client *c, struct slot *s)
 		return;
 	if (s->state == SLOT_SENT)
 		s->state = SLOT_QUEUED;
-	((struct pbft_request *)s->msg.data)->session = cpu_to_le64(c->session);
+	request_of(s)->session = cpu_to_le64(c->session);
+	request_of(s)->hdr.sender = cpu_to_le32(c->sender);
+	request_of(s)->hdr.seq = cpu_to_le64(pbft_wire_number(c, s));
 	s->sealed = false;
 	memset(s->votes, 0, c->n * sizeof(*s->votes));
 }
@@ -64,6 +66,17 @@ void pbft_client_begin_again(struct pbft_client *c, u64 now)
 	c->doubt = false;
 	pbft_client_hold(c, now);
 	pbft_client_hello(c, c->hello_wait);
+}
+
+void pbft_client_new_session(struct pbft_client *c, u64 now)
+{
+	c->t_offset = c->oldest - 1;
+	c->last_sent_t = c->t_offset;
+	c->begun = false;
+	c->attempt = 0;
+	pbft_client_next_session(c);
+	pbft_client_begin_again(c, now);
+	client_activate(c);
 }
 
 static void end(struct pbft_client *c)

@@ -159,6 +159,8 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 void pbft_client_greeted(struct pbft_client *c, u32 replica, u64 now)
 {
 	c->hello_wait &= ~(1ull << replica);
+	if (pbft_is_quorum(&c->voters, pbft_everybody(&c->voters) & ~c->hello_wait))
+		c->sub.unconfirmed = false;
 	if (c->doubt && !pbft_has_survivor(&c->voters, c->hello_wait)) {
 		pbft_client_alone(c, now);
 		return;
@@ -181,7 +183,7 @@ u64 pbft_client_hello_due(const struct pbft_client *c)
 {
 	u64 pause = max(c->cluster->cfg.t_base / 50, (c->hello_sent - c->held_since) / 3);
 
-	return c->held ? c->hello_sent + pause : c->hello_at;
+	return c->held ? c->hello_sent + min(pause, c->cluster->cfg.t_base) : c->hello_at;
 }
 
 /*
@@ -195,8 +197,11 @@ static void greet(struct pbft_client *c, u64 now)
 		return;
 	if (c->held && still_counts(c, c->greeted_at, now)) {
 		/* Repeat the same HELLO, so that answers slower than the timeout still count. */
-		if (c->transport->heard_all)
-			pbft_client_hello_again(c, c->hello_wait);
+		if (!c->transport->heard_all)
+			return;
+		pbft_client_hello_again(c, c->hello_wait);
+		if (c->sub.unconfirmed)
+			pbft_subclient_unanswered(c, now);
 		return;
 	}
 	if (!c->hello_wait)
@@ -237,6 +242,9 @@ u64 pbft_client_held_until(const struct pbft_client *c)
 {
 	u64 t_base = c->cluster->cfg.t_base;
 
+	/* Replicas of earlier releases would drop its requests. */
+	if (c->sub.unconfirmed)
+		return U64_MAX;
 	return c->newest ? c->newest_at + t_base / 10 : c->held_since + 3 * t_base;
 }
 
@@ -244,8 +252,9 @@ static bool still_held(struct pbft_client *c, u64 now)
 {
 	bool primary = !(c->hello_wait >> c->view % c->n & 1);
 
-	if (c->held && ((primary && !pbft_has_survivor(&c->voters, c->hello_wait)) ||
-			now >= pbft_client_held_until(c)))
+	if (c->held && !c->sub.unconfirmed &&
+	    ((primary && !pbft_has_survivor(&c->voters, c->hello_wait)) ||
+	     now >= pbft_client_held_until(c)))
 		c->held = false;
 	return c->held;
 }
@@ -260,6 +269,7 @@ void pbft_client_pump(struct pbft_client *c, u64 now)
 	 */
 	if (!c->listened)
 		return;
+	pbft_subclient_renew(c, now);
 	held = still_held(c, now);
 	greet(c, now);
 	if (held)
@@ -275,6 +285,7 @@ void pbft_client_pump(struct pbft_client *c, u64 now)
 			break;
 		s->state = SLOT_SENT;
 		s->first_sent = now;
+		c->last_sent_t = max(c->last_sent_t, s->t);
 		c->flight += slot_bytes(c, s);
 		pbft_client_transmit(c, s, now);
 	}

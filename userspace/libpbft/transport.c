@@ -11,6 +11,8 @@
  * the earliest of their deadlines may have passed.
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <netinet/udp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -93,6 +95,23 @@ static int open_socket(struct pbft_transport *t)
 	return 0;
 }
 
+int pbft_transport_new_socket(struct pbft_transport *t)
+{
+	const int fd = t->fd, on = 1;
+	int ret;
+
+	t->fd = -1;
+	ret = open_socket(t);
+	if (!ret && t->rx.gro)
+		setsockopt(t->fd, SOL_UDP, UDP_GRO, &on, sizeof(on));
+	if (!ret && dup3(t->fd, fd, O_CLOEXEC) < 0)
+		ret = -errno;
+	if (t->fd >= 0)
+		close(t->fd);
+	t->fd = fd;
+	return ret;
+}
+
 static int open_buffers(struct pbft_transport *t, bool offload)
 {
 	u32 room = t->shared ? SHARED_TX : ALONE_TX;
@@ -128,6 +147,8 @@ static void free_transport(struct pbft_transport *t)
 {
 	if (t->fd >= 0)
 		close(t->fd);
+	if (t->locks >= 0)
+		close(t->locks);
 	if (t->follow) {
 		pbft_ask_end(&t->follow->ask);
 		pbft_cluster_close(t->follow->cluster);
@@ -164,6 +185,8 @@ int pbft_transport_make(struct pbft_transport **transport,
 	t->shared = !(flags & PBFT_TRANSPORT_ALONE);
 	t->look_at = U64_MAX;
 	t->batch = 1;
+	t->locks = -1;
+	t->opener = getpid();
 	t->fd = -1;
 	ret = pbft_fork_guard_init(&t->guard) ?: open_tables(t);
 	if (!ret)
@@ -239,6 +262,11 @@ static struct pbft_client *client_by_id(const struct pbft_transport *t, u32 id)
 	return c;
 }
 
+static struct pbft_client *client_by_sender(const struct pbft_transport *t, u32 sender)
+{
+	return client_by_id(t, sender) ?: client_by_id(t, pbft_subclient_owner(sender));
+}
+
 static struct pbft_client *client_by_greeting(const struct pbft_transport *t,
 					      u64 greeting)
 {
@@ -302,8 +330,11 @@ void pbft_transport_detach(struct pbft_client *c)
 	drop_greeting(c);
 	list_del(&c->entry);
 	list_del_init(&c->active);
+	/* Unlocking would also affect another process that shares the locks since fork(). */
 	if (!--t->count && t->closing)
 		free_transport(t);
+	else if (t->opener == getpid() && *t->guard.shared_uses == t->guard.uses)
+		pbft_subclient_release(c);
 }
 
 bool pbft_transport_sweep(struct pbft_transport *t)
@@ -353,7 +384,7 @@ static struct pbft_client *fragment_client(struct pbft_transport *t,
 	if (head->sender >= t->wire.n)
 		return NULL;
 	if (!m->offset && head->len >= sizeof(*m) + sizeof(*reply))
-		return client_by_id(t, le32_to_cpu(reply->client));
+		return client_by_sender(t, le32_to_cpu(reply->client));
 	if (!t->owners)
 		return NULL;
 	owner = owner_of(t, head->sender, le64_to_cpu(m->id));
@@ -366,8 +397,10 @@ static struct pbft_client *addressee(struct pbft_transport *t, const void *data,
 	switch (head->type) {
 	case PBFT_REPLY:
 	case PBFT_READ_REPLY:
-		return client_by_id(t, le32_to_cpu(((const struct pbft_reply *)data)->client));
+		return client_by_sender(t, le32_to_cpu(((const struct pbft_reply *)data)->client));
 	case PBFT_HELLO_ACK:
+		if (le64_to_cpu(((const struct pbft_hello_ack *)data)->session) == PBFT_HELLO_PROBE)
+			return client_by_id(t, t->prober);
 		return client_by_greeting(t, le64_to_cpu(((const struct pbft_hello_ack *)data)->session));
 	case PBFT_REPORT:
 		return client_by_id(t, t->inquirer);
@@ -508,7 +541,7 @@ int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 		return 0;
 	*called = 0;
 	for (;;) {
-		if (!pbft_fork_guard_claim(&t->guard))
+		if (!pbft_transport_claim(t))
 			return fail_after_fork(t, called);
 		turn(t, now);
 		count = *called;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The records of client sessions and of the replies that are stored for them. */
+#include "core/base/subclient.h"
 #include "store.h"
 
 void pbft_store_results_free(struct pbft_store_results *res)
@@ -19,6 +20,16 @@ void pbft_store_session_damaged(struct pbft_store *st, u32 client)
 
 	pbft_be32(key, client);
 	__set_bit(pbft_tree_page_of(PBFT_SPACE_SESSION, key, sizeof(key)), st->dirty);
+}
+
+u32 pbft_store_key_owner(const struct pbft_store *st, u32 client)
+{
+	if (!pbft_is_subclient(client))
+		return client;
+	if (st->members.now ? !!pbft_cluster_client(st->members.now, client) :
+			      st->opts.uses_subclient_ids)
+		return client;
+	return pbft_subclient_owner(client);
 }
 
 int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known)

@@ -35,6 +35,7 @@ struct pbft_store_opts {
 	bool open_clients;	/* used until the state has a membership */
 	const struct pbft_voters *voters;	/* likewise; NULL: there are none */
 	bool uses_limit_ids;	/* likewise: as pbft_cluster_uses_limit_ids() */
+	bool uses_subclient_ids;	/* likewise: as pbft_cluster_uses_subclient_ids() */
 	enum pbft_sync sync;
 	size_t map_size;	/* our vote on the limit, in bytes of keys and values */
 	size_t space;		/* address space for the whole file; 0: choose an ample size */
@@ -658,6 +659,8 @@ int pbft_store_members_execute(struct pbft_op *op);
 void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
 
 /* session.c: *@known is set if @client has a session. Return 0 or -errno. */
+/* Return the registered id of @client, which may be a sub-client: what a service calls it. */
+u32 pbft_store_key_owner(const struct pbft_store *st, u32 client);
 int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known);
 void pbft_store_session_damaged(struct pbft_store *st, u32 client);
 int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft_session *s,

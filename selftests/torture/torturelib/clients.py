@@ -40,9 +40,9 @@ def _private_conf(name: str) -> str:
 class RegisteredClient:
     """The Python client. With logged, a put is acknowledged as soon as its order is final."""
 
-    def __init__(self, number: int, logged: bool) -> None:
+    def __init__(self, number: int, key: int, logged: bool) -> None:
         ctypes.CDLL(str(LIBRARY))       # pbft then finds it by its soname
-        self._client = pbft.Client(_private_conf(f"client-{number}"), f"keys/client-{number}.key",
+        self._client = pbft.Client(_private_conf(f"client-{number}"), f"keys/client-{key}.key",
                                    timeout=TIMEOUT)
         self._logged = logged
 
@@ -113,12 +113,12 @@ class OpenClient:
 class RedisClient:
     """A connection to a pbft-redis of its own, which ends with the seed's PID namespace."""
 
-    def __init__(self, number: int) -> None:
+    def __init__(self, number: int, key: int) -> None:
         name = f"redis-{number}"
         with open(f"{name}.log", "ab") as log:
             self._server = subprocess.Popen(
                 [str(PROGRAMS / "pbft-redis"), "-c", _private_conf(name), "-l", f"./{name}.sock",
-                 "-k", f"keys/client-{number}.key", "-t", str(TIMEOUT)], stdout=log, stderr=log)
+                 "-k", f"keys/client-{key}.key", "-t", str(TIMEOUT)], stdout=log, stderr=log)
         self._socket = socket.socket(socket.AF_UNIX)
         while self._socket.connect_ex(f"{name}.sock"):
             if self._server.poll() is not None:

@@ -151,11 +151,13 @@ class Records(Workload):
 
 def create(plan: Plan, history: History) -> list[Workload]:
     def registered(number: int) -> Client:
+        # With a shared key, pbftctl's short sessions use it, too.
+        key = ADMIN_CLIENT + (0 if "shared-key" in plan else number)
         if "redis" in plan:
-            return RedisClient(ADMIN_CLIENT + number)
+            return RedisClient(ADMIN_CLIENT + number, key)
         # Only the built-in store reserves room for a logged put.
         logged = number > 1 and "kv" in plan and plan.random(f"logged {number}").random() < 0.5
-        return RegisteredClient(ADMIN_CLIENT + number, logged)
+        return RegisteredClient(ADMIN_CLIENT + number, key, logged)
 
     workloads: list[Workload] = [
         Registers(f"registers-{i}", registered(i), plan, history, "key") for i in (1, 2)]

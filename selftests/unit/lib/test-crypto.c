@@ -395,7 +395,9 @@ static void test_file(void)
 	ok(!refused(path, "# of node 3\n\n  " KEY_TEXT " # really\r\n\n", 0400, false),
 	   "with comments, blanks and blank lines");
 	ok(!refused(path, KEY_TEXT, 0600, false), "without a newline at the end");
-	ok(refused(path, KEY_TEXT "\n", 0640, false), "refused: others may read it");
+	ok(!refused(path, KEY_TEXT "\n", 0640, false), "its group may read it");
+	ok(refused(path, KEY_TEXT "\n", 0660, false), "refused: its group may write it");
+	ok(refused(path, KEY_TEXT "\n", 0604, false), "refused: others may read it");
 	ok(!refused(path, KEY_TEXT "\n", 0644, true), "unless that is allowed");
 	ok(refused(path, "", 0600, false), "refused: empty");
 	ok(refused(path, "# nothing\n", 0600, false), "refused: only a comment");

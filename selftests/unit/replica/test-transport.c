@@ -512,15 +512,14 @@ static void test_same_id(void)
 	ok(load(10, false), "and the one it has goes on");
 	ok(!pbft_transport_open(&other, &tc.cluster, 0) &&
 	   !pbft_client_open_on(&twin.client, other, twin.id, tc.client_keys[1]),
-	   "on another transport it begins a new session");
+	   "on another transport it becomes a sub-client");
 	submit(&twin, 8);
 	settle(&twin, other);
 	ok(twin.right == 1, "that gets its answers");
 	submit(&users[1], 8);
 	submit(&users[1], 8);
 	settle(&users[1], other);
-	ok(users[1].failed == 2 && users[1].last_err == -ESTALE,
-	   "the previous session is notified that it has ended");
+	ok(!users[1].failed, "the first user of the key goes on");
 	submit(&twin, 8);
 	settle(&twin, other);
 	ok(twin.right == 2, "which does not disturb the newer one");

@@ -50,14 +50,16 @@ struct pbft_client;
  *
  * The session number is taken from the wall clock, so that it rises over
  * restarts. It may be wrong: where the cluster knows a later session from the
- * start, the client takes a number further ahead. Two programs must not be the same
- * client at a time: the session that begins last wins, and what the other one has
- * outstanding ends with -ESTALE.
+ * start, the client takes a number further ahead.
+ *
+ * Up to 128 clients, in any processes and on any machines, may use one id and key at a time.
+ * Each has its own session. With replicas that lack this feature, the session that begins last
+ * wins, and what the other one has outstanding ends with -ESTALE.
  *
  * Return 0 or -errno; -ENOENT: @id is not in the cluster; -EKEYREJECTED: the
  * key is not the one in the cluster file, or a replica's public key is no good;
  * -EPROTONOSUPPORT: the cluster's MAC is neither siphash128 nor hmac(sha256);
- * -EDESTADDRREQ: a replica has no endpoint.
+ * -EDESTADDRREQ: a replica has no endpoint; -EUSERS: 128 clients use the key.
  */
 int pbft_client_open(struct pbft_client **client, const struct pbft_cluster *cluster,
 		     uint32_t id, const uint8_t private_key[32]);

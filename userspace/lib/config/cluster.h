@@ -158,6 +158,10 @@ u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id);
 void pbft_cluster_find_relays(struct pbft_cluster *c);
 /* Is a client registered with an id for which pbft_is_limit_id() is true? */
 bool pbft_cluster_uses_limit_ids(const struct pbft_cluster *c);
+/* Is a client registered with the id of a sub-client? Then clients do not share keys. */
+bool pbft_cluster_uses_subclient_ids(const struct pbft_cluster *c);
+/* Return the registered client whose key @id uses: itself, or the owner of a sub-client. */
+const struct pbft_node *pbft_cluster_key_owner(const struct pbft_cluster *c, u32 id);
 /* Can the clients that vote on the store's limit be added to a running replica of @c? */
 bool pbft_cluster_allows_limit_clients(const struct pbft_cluster *c);
 /* Add them. Return 0, -EOPNOTSUPP if that is not possible, or -ENOMEM. */

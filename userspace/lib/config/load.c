@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/subclient.h"
 #include "cluster.h"
 #include "lib/util/file.h"
 
@@ -76,6 +77,19 @@ const struct pbft_node *pbft_cluster_client(const struct pbft_cluster *c, u32 id
 			hi = mid;
 	}
 	return NULL;
+}
+
+const struct pbft_node *pbft_cluster_key_owner(const struct pbft_cluster *c, u32 id)
+{
+	return pbft_cluster_client(c, id) ?: pbft_cluster_client(c, pbft_subclient_owner(id));
+}
+
+bool pbft_cluster_uses_subclient_ids(const struct pbft_cluster *c)
+{
+	for (u32 i = c->n_clients; i-- && c->clients[i].id >= PBFT_SUBCLIENTS;)
+		if (pbft_is_subclient(c->clients[i].id))
+			return true;
+	return false;
 }
 
 int pbft_cluster_hides(const struct pbft_cluster *c, const u8 private_key[32], char *err,

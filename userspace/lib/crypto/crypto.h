@@ -79,4 +79,8 @@ int pbft_pair_key(const struct pbft_pair_id *id, const u8 own_private[32],
 		  const u8 own_public[32], const u8 peer_public[32],
 		  u8 key_id, bool tx, struct pbft_mac_key *out);
 
+/* As pbft_key_load(), for the key of a replica or administrator, which no group may read. */
+int pbft_key_load_unshared(const char *path, bool lax, u8 private_key[32], char *err,
+			   size_t errlen);
+
 #endif /* PBFT_LIB_CRYPTO_CRYPTO_H */

@@ -169,7 +169,7 @@ static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 
 	if (fd < 0 || fstat(fd, &st))
 		return -errno;
-	if (!lax && S_ISREG(st.st_mode) && (st.st_mode & 077)) {
+	if (!lax && S_ISREG(st.st_mode) && (st.st_mode & 0037)) {
 		snprintf(errbuf, errlen,
 			 "%s: others may read this private key (mode %03o): chmod 600 it",
 			 path, st.st_mode & 0777);
@@ -243,4 +243,16 @@ int pbft_key_load(const char *path, bool lax, u8 private_key[32],
 	if (fd >= 0)
 		close(fd);
 	return ret;
+}
+
+int pbft_key_load_unshared(const char *path, bool lax, u8 private_key[32], char *errbuf,
+			   size_t errlen)
+{
+	struct stat st;
+
+	if (lax || stat(path, &st) || !S_ISREG(st.st_mode) || !(st.st_mode & 0040))
+		return pbft_key_load(path, lax, private_key, errbuf, errlen);
+	snprintf(errbuf, errlen, "%s: others may read this private key (mode %03o): chmod 600 it",
+		 path, st.st_mode & 0777);
+	return -EACCES;
 }

@@ -57,7 +57,7 @@ u64 pbft_members_missed(const struct pbft_members *m, u64 time)
 
 bool pbft_members_serves(const struct pbft_members *m, u32 client)
 {
-	const struct pbft_node *node = m->now ? pbft_cluster_client(m->now, client) : NULL;
+	const struct pbft_node *node = m->now ? pbft_cluster_key_owner(m->now, client) : NULL;
 
 	return !m->now || (node && !node->removed);
 }

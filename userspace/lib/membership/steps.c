@@ -170,6 +170,24 @@ static int step_revoke(struct draft *d, const char *const *arg)
 	return 0;
 }
 
+/* The client keeps its id and sessions. Requests under the old key that are ordered still execute. */
+static int step_rotate(struct draft *d, const char *const *arg)
+{
+	struct pbft_node *node;
+	u8 public_key[32];
+	u32 id;
+
+	if (number(d, arg[0], &id))
+		return -EINVAL;
+	node = find(d->c->clients, d->c->n_clients, id);
+	if (!node || node->removed || node->relay || id >= PBFT_MEMBER_IDS)
+		return pbft_refusal(d->why, "there is no client %u", id);
+	if (new_public_key(d, arg[1], public_key))
+		return -EINVAL;
+	memcpy(node->public_key, public_key, sizeof(public_key));
+	return 0;
+}
+
 static int step_standby(struct draft *d, const char *const *arg)
 {
 	struct pbft_node node = { .id = pbft_cluster_members(d->c), .serial = d->c->serials + 1 };
@@ -321,6 +339,8 @@ static const struct rule {
 } rules[] = {
 	{ { "client", 2, "ID PUBLICKEY", "client $1 is registered with the key $2" }, step_client, false },
 	{ { "revoke", 1, "ID", "client $1 is revoked" }, step_revoke, false },
+	{ { "rotate", 2, "ID PUBLICKEY", "client $1 has the key $2 instead of its present one" },
+	  step_rotate, false },
 	{ { "standby", 3, "ENDPOINT PUBLICKEY SIGNKEY", "the machine at $1 with the keys $2 and $3 becomes a standby" },
 	  step_standby, false },
 	{ { "forget", 1, "STANDBY", "replica $1 is no longer a member" }, step_forget, false },

@@ -296,6 +296,7 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 		app->st->opts.open_clients = b->open_clients;
 		app->st->opts.voters = &b->voters;
 		app->st->opts.uses_limit_ids = b->uses_limit_ids;
+		app->st->opts.uses_subclient_ids = b->uses_subclient_ids;
 		check_store(app, pbft_announce_bind(&app->room, app->st, b));
 		pbft_trace_bind(&app->trace, app->st, b);
 		check_store(app, pbft_generation_bind(&app->generation, app->st, b));
@@ -502,6 +503,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	if (!a)
 		return;
 	app->st->opts.uses_limit_ids = app->backend->uses_limit_ids;
+	app->st->opts.uses_subclient_ids = app->backend->uses_subclient_ids;
 	check_store(app, pbft_announce_batch(&app->room, head->time));
 	if (failed(app))
 		return;

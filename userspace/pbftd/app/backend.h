@@ -105,6 +105,7 @@ struct pbft_backend {
 	bool open_clients;	/* valid after bind() */
 	struct pbft_voters voters;	/* valid after bind() */
 	bool uses_limit_ids;	/* pbft_cluster_uses_limit_ids(), after bind() */
+	bool uses_subclient_ids;	/* pbft_cluster_uses_subclient_ids(), after bind() */
 	bool can_vote;		/* the daemon can vote on the store's limit: set before bind() */
 	u32 batch_limit;	/* most bytes in a batch, after bind(); 0: @room is unused */
 	u64 room;		/* for pbft_allow_logged(): set before executed() */

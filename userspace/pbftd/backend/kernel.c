@@ -197,6 +197,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	who->stall_log.start.genesis = inst->st.flags & PBFT_F_GENESIS;
 	who->open_clients = inst->cluster.open_clients;
 	who->uses_limit_ids = pbft_cluster_uses_limit_ids(&inst->cluster);
+	who->uses_subclient_ids = pbft_cluster_uses_subclient_ids(&inst->cluster);
 	who->timeout = inst->cluster.cfg.t_base;
 	pbft_voters_init(&who->voters, &inst->cluster.cfg);
 	who->schedule = pbft_schedule_of(&who->voters, inst->st.self, inst->cluster.recovery);
@@ -227,6 +228,7 @@ static int new_socket(struct kernel *k)
 	k->b.generation = now.generation;
 	k->b.open_clients = now.open_clients;
 	k->b.uses_limit_ids = now.uses_limit_ids;
+	k->b.uses_subclient_ids = now.uses_subclient_ids;
 	k->b.timeout = now.timeout;
 	k->b.schedule = now.schedule;
 	k->b.voters = now.voters;

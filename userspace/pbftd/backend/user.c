@@ -394,6 +394,7 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	pbft_replica_set_key(u->replica, opts->generation);
 	u->b.open_clients = u->cluster->open_clients;
 	u->b.uses_limit_ids = pbft_cluster_uses_limit_ids(u->cluster);
+	u->b.uses_subclient_ids = pbft_cluster_uses_subclient_ids(u->cluster);
 	u->b.timeout = u->cluster->cfg.t_base;
 	pbft_voters_init(&u->b.voters, &u->cluster->cfg);
 	u->b.schedule = pbft_schedule_of(&u->b.voters, cfg.self, u->cluster->recovery);

@@ -187,6 +187,7 @@ static int take_over(struct user *u, struct pbft_cluster *c, char *err, size_t e
 		return rc;
 	}
 	u->b.uses_limit_ids = pbft_cluster_uses_limit_ids(c);
+	u->b.uses_subclient_ids = pbft_cluster_uses_subclient_ids(c);
 	pbft_log(LOG_INFO, "the configuration is reloaded: %u clients", pbft_cluster_clients(c));
 	return 0;
 }

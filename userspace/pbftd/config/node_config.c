@@ -81,7 +81,7 @@ static int load_key(struct pbft_node_config *p)
 {
 	const struct path saved = in_dir(p->dir, PBFT_RUNNING_KEY);
 	const struct pbft_user_opts *u = &p->o->user;
-	int ret = pbft_key_load(u->key_path, u->lax_key, p->key, p->err, sizeof(p->err));
+	int ret = pbft_key_load_unshared(u->key_path, u->lax_key, p->key, p->err, sizeof(p->err));
 	struct stat sb;
 
 	p->key_file.watched = stat(u->key_path, &sb) || S_ISREG(sb.st_mode);

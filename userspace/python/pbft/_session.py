@@ -80,7 +80,8 @@ class Session:
         self._cluster = ctypes.c_void_p()
         self._pending: dict[int, Callable[[Answer], None]] = {}
         self._last = 0
-        self._abandoned = False
+        self._pid = os.getpid()
+        self._private = ctypes.create_string_buffer(32)     # kept for children of fork()
         self._lib = library()
         self._done = DONE(self._finished)       # the library has its address: it lives as long
         cluster = find("cluster file", cluster, "PBFT_CLUSTER", "/etc/pbft/cluster.conf")
@@ -89,14 +90,11 @@ class Session:
         if self._lib.pbft_cluster_open(ctypes.byref(self._cluster), os.fsencode(cluster),
                                        why, _WHY):
             raise ConfigurationError(printable(why.value))
-        private = ctypes.create_string_buffer(32)
         try:
-            self._open(cluster, key, private, why)
+            self._open(cluster, key, self._private, why)
         except Error:
             self.close()
             raise
-        finally:
-            ctypes.memset(private, 0, 32)
 
     def _open(self, cluster: str, key: str, private: ctypes.Array[ctypes.c_char],
               why: ctypes.Array[ctypes.c_char]) -> None:
@@ -123,27 +121,38 @@ class Session:
         cluster, self._cluster = self._cluster, ctypes.c_void_p()
         if cluster:
             self._lib.pbft_cluster_close(cluster)
+        ctypes.memset(self._private, 0, 32)
 
     def abandon(self) -> None:
-        """Drop a session that fork() copied in the middle of a call: not even closing is safe."""
-        self._client, self._cluster = ctypes.c_void_p(), ctypes.c_void_p()
-        self._abandoned = True
+        """Drop a client that fork() copied in the middle of a call: not even closing is safe."""
+        self._client = ctypes.c_void_p()
+
+    def own(self) -> bool:
+        """In a child of fork(), leave the parent its client and open another. True if it did."""
+        if self._pid == os.getpid() or self.closed:
+            return False
+        inherited, self._client = self._client, ctypes.c_void_p()
+        self._lib.pbft_client_close(inherited)
+        err = self._lib.pbft_client_open(ctypes.byref(self._client), self._cluster, self.id,
+                                         self._private)
+        if err:
+            raise Error(self._lib.pbft_client_strerror(err).decode())
+        self._pid = os.getpid()
+        return True
 
     def __del__(self) -> None:
-        if self._client:
+        if self._cluster:
             self.close()
 
     @property
     def closed(self) -> bool:
         """Has it ended?"""
-        return not self._client
+        return not self._cluster
 
     def submit(self, request: Request, timeout: Optional[float],
                done: Callable[[Answer], None]) -> bool:
         """Submit a request; done is called once for it. Return False if the window is full."""
-        if self._abandoned:
-            raise Replaced("another thread was using this client during fork(): open a client in "
-                           "each process, each with its own key")
+        self.own()
         if self.closed:
             raise Canceled("the client is closed")
         if len(request.operation) > OPERATION_MAX:

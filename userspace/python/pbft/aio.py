@@ -32,8 +32,8 @@ class AsyncClient:
     """Like Client, but its methods are coroutines, and any number of them may run concurrently.
 
     The cluster executes them in the order in which they were called. One that is cancelled may
-    still execute. A client belongs to the event loop that it was first used in. After fork() the
-    first process that uses a client keeps it, and the others get Replaced.
+    still execute. A client belongs to the event loop that it was first used in. A child of fork()
+    gets a session of its own, and needs its own event loop.
     """
 
     def __init__(self, cluster: Optional[Path] = None, key: Optional[Path] = None, *,
@@ -130,7 +130,10 @@ class AsyncClient:
         loop = asyncio.get_running_loop()
         if self._session.closed:
             raise Canceled("the client is closed")
-        if not self._loop:
+        if self._loop_pid != os.getpid() and self._loop is not loop:
+            self._session.own()
+            self._jobs.clear()
+            self._timer = None
             self._loop, self._loop_pid = loop, os.getpid()
             loop.add_reader(self._session.fileno(), self._turn)
         elif self._loop is not loop:

@@ -27,9 +27,8 @@ class Client:
     and PBFT_KEY name them, else they are /etc/pbft/cluster.conf and /etc/pbft/client.key. An
     operation may take timeout seconds, or any time if that is None.
 
-    Any number of threads may share it, and wait for one another. Two programs may not: each needs
-    a key of its own. After fork() the first process that uses a client keeps it, and the others
-    get Replaced.
+    Any number of threads may share it, and wait for one another. Up to 128 clients may use one key
+    at a time. A child of fork() gets a session of its own when it first uses the client.
     """
 
     def __init__(self, cluster: Optional[Path] = None, key: Optional[Path] = None, *,

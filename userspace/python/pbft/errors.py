@@ -23,7 +23,8 @@ class Replaced(Error):
 
     Or another process has used this client since fork().
 
-    The operation may have executed. Each program needs a key of its own.
+    The operation may have executed. This happens if replicas or clients of an earlier release
+    take part, or if this client was cut off for half a minute while another machine needed its id.
     """
 
 

@@ -266,7 +266,7 @@ static int begin(const struct pbft_service_ops *ops, struct pbft_store *st,
 	err = pbft_bytes_le32(b, 0) ?: pbft_bytes_add(b, "B", 1) ?:
 	      pbft_bytes_le64(b, head->seq) ?: pbft_bytes_le64(b, head->time);
 	for (i = 0; !err && i < count; i++)
-		err = pbft_bytes_le32(b, reqs[i]->client) ?:
+		err = pbft_bytes_le32(b, pbft_store_key_owner(st, reqs[i]->client)) ?:
 		      pbft_bytes_le32(b, reqs[i]->op_len) ?:
 		      pbft_bytes_add(b, reqs[i]->op, reqs[i]->op_len);
 	if (err) {

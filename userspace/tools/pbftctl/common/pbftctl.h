@@ -87,6 +87,9 @@ const char *instance_file(const struct command *cmd, const char *name, const cha
 void look_at_mac(const struct command *cmd, const struct pbft_cluster *c);
 /* Resolve the members' host names, and warn of those that fail. */
 void resolve_cluster(const struct command *cmd, const struct pbft_cluster *c);
+/* A group may share a client's key file, but not that of a replica or administrator. */
+int load_client_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
+		    const char *path);
 int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
 	     const char *path);
 /* Exactly one instance. */

@@ -204,19 +204,30 @@ void resolve_cluster(const struct command *cmd, const struct pbft_cluster *c)
 	}
 }
 
-int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
-	     const char *path)
+static int load_key_by(typeof(pbft_key_load) *load, const struct command *cmd, u8 private_key[32],
+		       u8 public_key[32], const char *path)
 {
 	char err[512];
 	int rc;
 
-	if (pbft_key_load(path, false, private_key, err, sizeof(err)))
+	if (load(path, false, private_key, err, sizeof(err)))
 		return failed(cmd, "%s", err);
 	rc = pbft_pubkey(public_key, private_key);
 	if (rc)
 		return failed(cmd, "%s: cannot derive its public key: %s", path,
 			      strerror(-rc));
 	return 0;
+}
+
+int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32], const char *path)
+{
+	return load_key_by(pbft_key_load_unshared, cmd, private_key, public_key, path);
+}
+
+int load_client_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
+		    const char *path)
+{
+	return load_key_by(pbft_key_load, cmd, private_key, public_key, path);
 }
 
 int set_failed(const struct command *cmd, struct pbft_nl *nl, const char *name)

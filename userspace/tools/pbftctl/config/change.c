@@ -221,6 +221,7 @@ const struct command cmd_change = {
 	"These steps take effect at once:\n"
 	"  client ID PUBLICKEY    register a client\n"
 	"  revoke ID              remove a client\n"
+	"  rotate ID PUBLICKEY    replace the key of a client\n"
 	"  standby ENDPOINT PUBLICKEY SIGNKEY\n"
 	"                         a new machine; it gets the next free id\n"
 	"  forget STANDBY         remove a standby\n"

@@ -20,6 +20,8 @@ struct connection {
 	u64 deadline;
 	struct pbft_cluster file;
 	struct pbft_client *client;
+	u32 id;				/* of @client */
+	const char *new_key;		/* of that client, if the change replaces its key */
 	struct pbft_members m;
 	struct pbft_members_fetch fetch;
 	struct key_proofs proofs;
@@ -33,12 +35,11 @@ static int open_client(struct connection *t)
 	u8 key[32], public_key[32];
 	char err[512];
 	const char *path = pbft_find_client_key(t->key_path, "-k FILE", err, sizeof(err));
-	int rc = path ? load_key(t->cmd, key, public_key, path) : misused(t->cmd, "%s", err);
-	u32 id;
+	int rc = path ? load_client_key(t->cmd, key, public_key, path) : misused(t->cmd, "%s", err);
 
-	if (!rc && pbft_find_client(&t->file, key, &id, err, sizeof(err)))
+	if (!rc && pbft_find_client(&t->file, key, &t->id, err, sizeof(err)))
 		rc = failed(t->cmd, "%s: %s", path, err);
-	rc = rc ?: pbft_client_open(&t->client, &t->file, id, key);
+	rc = rc ?: pbft_client_open(&t->client, &t->file, t->id, key);
 	explicit_bzero(key, sizeof(key));
 	return rc < 0 ? failed(t->cmd, "%s", pbft_client_strerror(rc)) : rc;
 }
@@ -51,9 +52,11 @@ static int begin(struct connection *t, int argc, char **argv, const char **file)
 		{ .name = "key", .letter = 'k', .value = &t->key_path },
 		{ .name = "timeout", .value = &t->timeout },
 		{ .name = "dry-run", .flag = &t->dry_run },
+		{ .name = "new-key", .value = &t->new_key },
 	};
 
-	return parse_args(t->cmd, argc, argv, opts, ARRAY_SIZE(opts) - !file, file, !!file, !!file) ?:
+	return parse_args(t->cmd, argc, argv, opts, ARRAY_SIZE(opts) - 2 * !file, file, !!file,
+			  !!file) ?:
 	       get_deadline(t->cmd, t->timeout ?: TIMEOUT, &t->deadline) ?:
 	       find_founded(t->cmd, &t->file, t->cluster_path) ?: open_client(t);
 }
@@ -233,6 +236,58 @@ static int hand_in(struct connection *t, const struct pbft_change *ch, struct pb
 	return foresee(t, ch, then) ?: failed(t->cmd, "refused: the members changed meanwhile; submit it again");
 }
 
+static bool replaces_own_key(const struct connection *t, const struct pbft_members *then)
+{
+	const struct pbft_node *was = pbft_cluster_client(t->m.now, t->id);
+	const struct pbft_node *is = pbft_cluster_client(then->now, t->id);
+
+	return was && is && memcmp(was->public_key, is->public_key, sizeof(is->public_key));
+}
+
+/* Having the new key proves that the client does not lock itself out by a mistyped one. */
+static int check_new_key(const struct connection *t, const struct pbft_members *then)
+{
+	u8 key[32], public_key[32];
+	int rc;
+
+	if (!t->new_key)
+		return failed(t->cmd, "refused: the change replaces the key of client %u, which submits it: add --new-key FILE",
+			      t->id);
+	rc = load_client_key(t->cmd, key, public_key, t->new_key);
+	explicit_bzero(key, sizeof(key));
+	if (!rc && memcmp(public_key, pbft_cluster_client(then->now, t->id)->public_key, 32))
+		return failed(t->cmd, "refused: %s is not the key that the change gives to client %u",
+			      t->new_key, t->id);
+	return rc;
+}
+
+/* Replicas may drop the old key before they answer, so only an answer to the new key counts. */
+static int submit_own_key(struct connection *t, const struct pbft_change *ch,
+			  const struct pbft_members *then)
+{
+	const u64 patience = 5 * t->file.cfg.t_base;
+	char *text = pbft_change_text(ch);
+	struct pbft_node *self = (struct pbft_node *)pbft_cluster_client(&t->file, t->id);
+	void *result = NULL;
+	u8 status;
+	u32 len;
+
+	if (!text || strlen(text) > sizeof(t->op.body)) {
+		free(text);
+		return failed(t->cmd, "the change is too long: split it in two");
+	}
+	len = pbft_members_op(&t->op, PBFT_MEMBERS_CHANGE, text, strlen(text));
+	pbft_client_call(t->client, &t->op, len, patience, &status, &result, &len);
+	free(result);
+	free(text);
+	pbft_client_close(t->client);
+	t->client = NULL;
+	t->key_path = t->new_key;
+	memcpy(self->public_key, pbft_cluster_client(then->now, t->id)->public_key, 32);
+	snprintf(t->waits, sizeof(t->waits), "the new key is not accepted yet: see pbftctl members");
+	return open_client(t) ?: fetch(t);
+}
+
 static int await_epoch(struct connection *t, const struct pbft_change *ch, const struct pbft_members *then)
 {
 	const struct pbft_members *m = &t->m;
@@ -261,11 +316,15 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 	const char *file = NULL;
 	int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, &t.proofs, file) ?:
 		 foresee(&t, &ch, &then);
+	const bool own_key = !rc && replaces_own_key(&t, &then);
 
+	if (own_key)
+		rc = check_new_key(&t, &then);
 	if (!rc && t.dry_run)
 		rc = print_members(&(struct pbft_members){ .now = then.next ?: then.now });
 	else if (!rc)
-		rc = hand_in(&t, &ch, &then) ?: await_epoch(&t, &ch, &then) ?: print_members(&t.m);
+		rc = (own_key ? submit_own_key(&t, &ch, &then) : hand_in(&t, &ch, &then)) ?:
+		     await_epoch(&t, &ch, &then) ?: print_members(&t.m);
 	pbft_members_free(&then);
 	pbft_change_free(&ch);
 	return end(&t, rc);
@@ -343,7 +402,7 @@ void admin_close(struct admin_session *s)
 
 #define CLIENT_HELP \
 	"  -c, --cluster FILE  of this epoch or an earlier one; it is brought up to date\n" \
-	"  -k, --key FILE      the private key of a client that no other program uses\n" \
+	"  -k, --key FILE      the private key of a client\n" \
 	"  --timeout SECONDS   then exit status 3; default " TIMEOUT "\n"
 
 const struct command cmd_members = {
@@ -356,9 +415,10 @@ const struct command cmd_members = {
 
 const struct command cmd_submit = {
 	.name = "submit",
-	.args = "FILE [-c CLUSTERFILE] [-k FILE] [--timeout SECONDS] [--dry-run]",
+	.args = "FILE [-c CLUSTERFILE] [-k FILE] [--timeout SECONDS] [--dry-run] [--new-key FILE]",
 	.summary = "Submit a signed change, and wait until it takes effect.",
 	.help = CLIENT_HELP
+	"  --new-key FILE      that client's next private key, if the change rotates it\n"
 	"  --dry-run           only print what would come of it\n"
 	"A change waits for its members for ten minutes, also after a timeout. Their logs\n"
 	"say why they are not ready. The step drop takes it back. When this command has\n"

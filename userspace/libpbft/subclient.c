@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Finds a client id that no other user of the key has: the registered one, or one of its
+ * sub-clients (core/base/subclient.h).
+ *
+ * The processes of one machine exclude each other by locks, which the kernel releases when a
+ * process dies. The locks are byte ranges of /dev/null, because every process can open that file,
+ * whatever its user, and nothing has to be created or cleaned up. Processes that see the same
+ * /dev/null form one machine. Between machines, the replicas' leases decide.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "lib/crypto/sign.h"
+#include "client_priv.h"
+
+#define RENEW_NS	(PBFT_LEASE_NS / 3)
+#define CONFIRM_NS	(PBFT_LEASE_NS / 2)	/* after this long, wait for the renewal */
+
+/* ---- locks ------------------------------------------------------------------------------ */
+
+static u64 hash_of(const void *data, size_t len)
+{
+	const struct pbft_digest d = pbft_labelled("pbft machine", data, len);
+	u64 value;
+
+	memcpy(&value, d.b, sizeof(value));
+	return value;
+}
+
+/* Without locks, each transport is a machine of its own. */
+static void name_machine(struct pbft_transport *t)
+{
+	struct {
+		struct utsname system;
+		char boot[40];
+		u64 device, inode, random;
+	} id;
+	const int boot = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+	struct stat sb;
+
+	memset(&id, 0, sizeof(id));
+	if (boot < 0 || read(boot, id.boot, sizeof(id.boot)) <= 0)
+		uname(&id.system);
+	if (boot >= 0)
+		close(boot);
+	if (t->locks >= 0 && !fstat(t->locks, &sb)) {
+		id.device = sb.st_dev;
+		id.inode = sb.st_ino;
+	} else if (getrandom(&id.random, sizeof(id.random), 0) < 0) {
+		id.random = clock_ns(CLOCK_REALTIME);
+	}
+	t->machine = hash_of(&id, sizeof(id)) >> 1 | 1;
+}
+
+/* Return false if another transport has the lock. */
+static bool set_lock(struct pbft_client *c, u32 index, short type)
+{
+	struct pbft_transport *t = c->transport;
+	const u64 key = hash_of(c->public_key, sizeof(c->public_key)) ^ t->wire.cluster ^ (u64)c->id << 32;
+	struct flock lock = {
+		.l_type = type, .l_len = 1,
+		.l_start = (key >> 9) * PBFT_KEY_USERS + index,
+	};
+
+	if (t->locks < 0 || !fcntl(t->locks, F_OFD_SETLK, &lock))
+		return true;
+	return errno != EAGAIN && errno != EACCES;
+}
+
+void pbft_subclient_release(struct pbft_client *c)
+{
+	if (c->sub.locked)
+		set_lock(c, c->sub.index, F_UNLCK);
+	c->sub.locked = false;
+}
+
+/* ---- choosing --------------------------------------------------------------------------- */
+
+/*
+ * The registered id comes first, because every release serves it. Each machine then starts at its
+ * own index, so that machines rarely compete, and each reuses the sessions that it left behind.
+ */
+static bool take_next(struct pbft_client *c)
+{
+	struct pbft_transport *t = c->transport;
+	struct subclient *s = &c->sub;
+
+	pbft_subclient_release(c);
+	while (!s->locked && s->tried < PBFT_KEY_USERS) {
+		s->index = s->tried ? 1 + (t->machine + s->tried) % (PBFT_KEY_USERS - 1) : 0;
+		s->tried++;
+		s->locked = set_lock(c, s->index, F_WRLCK);
+	}
+	c->sender = pbft_subclient(c->id, s->index);
+	s->unconfirmed = s->index;
+	t->old_replicas = 0;
+	return s->locked;
+}
+
+int pbft_subclient_begin(struct pbft_client *c)
+{
+	struct pbft_transport *t = c->transport;
+
+	c->sender = c->id;
+	c->sub = (struct subclient){
+		.enabled = pbft_has_subclients(c->id) && !pbft_cluster_uses_subclient_ids(t->cluster),
+	};
+	if (!c->sub.enabled)
+		return 0;
+	if (!t->machine) {
+		t->locks = open("/dev/null", O_WRONLY | O_CLOEXEC | O_NOCTTY);
+		name_machine(t);
+	}
+	return take_next(c) ? 0 : -EUSERS;
+}
+
+bool pbft_subclient_move(struct pbft_client *c, u64 now)
+{
+	/* An operation that was sent and is not decided may have executed. */
+	if (!c->sub.enabled || c->oldest <= c->last_sent_t)
+		return false;
+	if (c->begun) {
+		c->sub.tried = !c->sub.index;
+		c->sub.must_share = true;
+	}
+	if (take_next(c)) {
+		pbft_client_new_session(c, now);
+	} else {
+		c->left_behind = -EUSERS;
+		pbft_client_end(c, -EUSERS);
+	}
+	return true;
+}
+
+/* ---- replicas without sub-clients ------------------------------------------------------- */
+
+/* Use the registered id without a lease, as their clients do: the newest session wins. */
+static void stop_sharing(struct pbft_client *c, u64 now)
+{
+	const bool must_share = c->sub.must_share;
+
+	pbft_subclient_release(c);
+	c->sub = (struct subclient){ 0 };
+	c->sender = c->id;
+	if (!must_share) {
+		pbft_client_new_session(c, now);
+		return;
+	}
+	c->stats.stale += c->owed;
+	pbft_client_end(c, -ESTALE);
+}
+
+void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now)
+{
+	c->transport->old_replicas |= BIT_ULL(replica);
+	if (c->sub.unconfirmed && pbft_has_honest(&c->voters, c->transport->old_replicas))
+		stop_sharing(c, now);
+}
+
+void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
+{
+	const u64 old = c->transport->old_replicas;
+	const u64 confirmed = pbft_everybody(&c->voters) & ~c->hello_wait;
+	const bool overdue = now - c->held_since > c->cluster->cfg.t_base;
+
+	if (pbft_has_honest(&c->voters, old) ||
+	    (overdue && old && pbft_is_quorum(&c->voters, confirmed | old))) {
+		stop_sharing(c, now);
+	} else if (overdue && c->replaced &&
+		   pbft_is_quorum(&c->voters, confirmed | c->replaced)) {
+		pbft_subclient_move(c, now);	/* two machines have split the replicas' leases */
+	} else {
+		pbft_client_probe(c, c->hello_wait);
+		if (c->oldest != c->next_t)
+			pbft_client_inquire(c, slot_of(c, c->oldest), now);
+	}
+}
+
+/* ---- the lease -------------------------------------------------------------------------- */
+
+/*
+ * The lease of an idle client expires, and another machine may take its id. The client therefore
+ * holds its next request back until the replicas have answered, while it can still move.
+ */
+void pbft_subclient_renew(struct pbft_client *c, u64 now)
+{
+	if (!c->sub.enabled || now < c->sub.renewed_at + RENEW_NS || !client_waits(c))
+		return;
+	if (now >= c->sub.renewed_at + CONFIRM_NS && c->oldest > c->last_sent_t)
+		pbft_client_hold(c, now);
+	pbft_client_hello(c, all_replicas(c));
+}
