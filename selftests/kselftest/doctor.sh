@@ -150,7 +150,7 @@ healthy
 in_ns 3 tc qdisc add dev eth0 root netem delay 1200ms
 names "a long way" "to replica 3 and back" 4
 in_ns 3 tc qdisc replace dev eth0 root netem loss 50%
-names "loss" "Replica 3 has answered only" 5
+names "loss" "from replica 3 to replica 0 are lost" 5
 in_ns 3 tc qdisc del dev eth0 root
 healthy
 

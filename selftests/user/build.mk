@@ -8,3 +8,8 @@ progs += fake-hosts.so
 fake-hosts.so-src = selftests/user/fake-hosts.c
 fake-hosts.so-lib = -shared -ldl
 selftests/user/fake-hosts-cflags = -fPIC
+
+progs += faulty-daemon.so
+faulty-daemon.so-src = selftests/user/faulty-daemon.c
+faulty-daemon.so-lib = -shared -ldl
+selftests/user/faulty-daemon-cflags = -fPIC

@@ -247,6 +247,7 @@ struct pbft_client {
 	bool held;		/* requests wait, for a bounded time, for the view */
 	u64 held_since;
 
+	struct audit *audit;	/* see audit.h; usually NULL */
 	struct pbft_client_stats stats;
 	char explained[1024];	/* by pbft_client_explain() */
 };
@@ -437,6 +438,10 @@ void pbft_client_read_pump(struct pbft_client *c, u64 now);
 void pbft_client_read_expire(struct pbft_client *c, u64 now);
 u64 pbft_client_read_deadline(const struct pbft_client *c);
 void pbft_client_read_end(struct pbft_client *c, int err);
+
+/* audit.c: record an authentic reply */
+void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
+		      const struct pbft_head *head);
 
 /* diagnose.c */
 struct pbft_report;

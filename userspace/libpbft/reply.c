@@ -495,6 +495,10 @@ bool pbft_client_handle(struct pbft_client *c, const void *data,
 			const struct pbft_head *head, u64 now)
 {
 	client_activate(c);
+	if (unlikely(c->audit) && (head->type == PBFT_REPLY || head->type == PBFT_READ_REPLY) &&
+	    le32_to_cpu(((const struct pbft_reply *)data)->client) == c->sender &&
+	    authentic(c, data, head, now))
+		pbft_audit_reply(c, data, head);
 	switch (head->type) {
 	case PBFT_REPLY:
 		return handle_reply(c, data, head, now);

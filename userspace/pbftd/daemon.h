@@ -9,6 +9,7 @@
 #include "pbftd/monitor/file_watch.h"
 #include "pbftd/monitor/metrics.h"
 #include "pbftd/monitor/reclaim.h"
+#include "pbftd/monitor/reporter.h"
 #include "pbftd/monitor/sd_notify.h"
 #include "pbftd/open/relay.h"
 #include "pbftd/membership/addresses.h"
@@ -38,6 +39,7 @@ struct daemon {
 	struct pbft_watchdog watchdog;
 	struct pbft_file_watch files;
 	struct pbft_reclaim reclaim;
+	struct pbft_reporter reporter;
 	char err[PBFT_ERR_MAX + 256];
 };
 

@@ -143,6 +143,7 @@ static u64 next_deadline(struct daemon *d, u64 now)
 	t = min(t, pbft_relay_deadline(&d->relay));
 	t = min(t, d->files.due);
 	t = min(t, d->reclaim.due);
+	t = min(t, d->reporter.due);
 	t = min(t, d->addresses.due);
 	t = min(t, pbft_limit_voter_deadline(&d->limit_voter));
 	return max(min(t, d->manager.due), now);
@@ -151,7 +152,7 @@ static u64 next_deadline(struct daemon *d, u64 now)
 /* Wait for @fd, and serve administrators. Return true when told to stop. */
 static bool wait_for(struct daemon *d, int fd, u64 ns)
 {
-	enum { WORK, END, HANGUP, CONTROL, METRICS, MEMBER_CLIENT, RELAY, BELL, LIMIT };
+	enum { WORK, END, HANGUP, CONTROL, METRICS, MEMBER_CLIENT, RELAY, BELL, LIMIT, DOCTOR };
 	struct pollfd p[] = {
 		[WORK] = { .fd = fd, .events = POLLIN },
 		[END] = { .fd = d->sigfd, .events = POLLIN },
@@ -160,6 +161,7 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 		[METRICS] = { .fd = pbft_metrics_fd(d->metrics), .events = POLLIN },
 		[MEMBER_CLIENT] = { .fd = pbft_member_client_fd(&d->manager.member_client), .events = POLLIN },
 		[RELAY] = { .fd = pbft_relay_fd(&d->relay), .events = POLLIN },
+		[DOCTOR] = { .fd = d->reporter.fd, .events = POLLIN },
 		[BELL] = { .fd = pbft_relay_eventfd(&d->relay), .events = POLLIN },
 		[LIMIT] = { .fd = pbft_limit_voter_fd(&d->limit_voter), .events = POLLIN },
 	};
@@ -174,6 +176,8 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 		d->relay.due = 0;
 	if (p[LIMIT].revents)
 		d->limit_voter.due = 0;
+	if (p[DOCTOR].revents)
+		pbft_reporter_serve(&d->reporter);
 	if (p[METRICS].revents)
 		pbft_metrics_poll(d->metrics);
 	return p[END].revents || (p[CONTROL].revents && pbft_control_poll(d->control));
@@ -281,6 +285,7 @@ static int go_round(struct daemon *d)
 		keep_status(d, now);
 		pbft_addresses_tick(&d->addresses, &d->manager.config, d->backend, now);
 		pbft_file_watch_tick(&d->files, now);
+		pbft_reporter_tick(&d->reporter, now);
 		pbft_watchdog_tick(&d->watchdog, now);
 		if (n > 0)
 			busy_until = now + d->o.user.busy_poll;
@@ -316,6 +321,7 @@ static int stand_by(struct daemon *d)
 		now = now_ns();
 		pbft_watchdog_tick(&d->watchdog, now);
 		rc = pbft_config_error(d, pbft_manager_tick(&d->manager, now));
+		pbft_reporter_tick(&d->reporter, now);
 		if (!rc && pbft_daemon_endpoint_is_back(d))
 			rc = PBFT_RESTART_REPLICA;
 	} while (!rc && !wait_for(d, -1, max(d->manager.due, now) - now));
@@ -408,7 +414,7 @@ static bool is_final(int rc)
 int main(int argc, char **argv)
 {
 	struct daemon d = {
-		.sigfd = -1, .hupfd = -1, .pidfd = -1, .manager.listeners.frontend.lock = PTHREAD_MUTEX_INITIALIZER,
+		.sigfd = -1, .hupfd = -1, .pidfd = -1, .reporter.fd = -1, .manager.listeners.frontend.lock = PTHREAD_MUTEX_INITIALIZER,
 	};
 	int rc;
 
@@ -423,6 +429,7 @@ int main(int argc, char **argv)
 	if (d.o.dump_records)
 		return pbft_dump_records(&d.o);
 	pbft_watchdog_begin(&d.watchdog);
+	pbft_self_check_begin(&d.reporter.check, &d.o, &d.manager, &d.files);
 	rc = open_signals(&d) ?: live(&d);
 	if (rc == -EINTR)
 		rc = 0;		/* told to stop during startup */
@@ -430,6 +437,8 @@ int main(int argc, char **argv)
 		pbft_log(LOG_ERR, "%s", d.err);
 	else
 		log_stopped(&d);
+	if (d.store)
+		pbft_self_check_exit(&d.reporter.check, rc < 0 ? d.err : NULL);
 	pbft_notify("STOPPING=1");
 	pbft_daemon_close(&d);
 	if (rc >= 0)

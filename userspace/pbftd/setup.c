@@ -218,9 +218,11 @@ int pbft_daemon_open(struct daemon *d)
 		rc = open_member(d, p);
 	else
 		rc = open_replica(d);
-	if (!rc)
-		pbft_manager_begin(&d->manager, d->store, d->backend);
-	return rc;
+	if (rc)
+		return rc;
+	pbft_manager_begin(&d->manager, d->store, d->backend);
+	pbft_reporter_begin(&d->reporter, d->store, d->backend);
+	return 0;
 }
 
 static int serve_open_clients(struct daemon *d)
@@ -269,6 +271,7 @@ static void close_replica(struct daemon *d)
 {
 	d->err[0] = 0;
 	pbft_daemon_close_clients(d);
+	pbft_reporter_end(&d->reporter);
 	pbft_metrics_close(d->metrics);
 	pbft_control_unlink(d->control);
 	if (d->app)

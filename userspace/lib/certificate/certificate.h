@@ -25,6 +25,7 @@ enum pbft_topic_kind {
 	PBFT_RESOURCE_REPORT,	/* the service runs out of time or memory at the operation */
 	PBFT_REQUIREMENTS,	/* the text is the service's name, and seq the size of the state */
 	PBFT_CERT_JOIN,		/* the text has a nonce for each voter (pbftd/first_start.h) */
+	PBFT_STANDBY_REPORT,	/* the text is a struct pbft_daemon_report in hexadecimal */
 	PBFT_TOPIC_KINDS,
 };
 

@@ -6,10 +6,30 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "lib/util/clock.h"
 #include "lib/util/escape.h"
 #include "log.h"
 
+#define ERROR_KEPT	(60 * NSEC_PER_SEC)
+
 static bool verbose;
+static struct pbft_logged last;
+
+const struct pbft_logged *pbft_log_last(void)
+{
+	return &last;
+}
+
+static void remember(int level, const char *text)
+{
+	const u64 now = now_ns();
+
+	if (level > LOG_WARNING || (level > LOG_ERR && last.is_error && now - last.at < ERROR_KEPT))
+		return;
+	last.at = now;
+	last.is_error = level <= LOG_ERR;
+	snprintf(last.text, sizeof(last.text), "%.255s", text);
+}
 
 void pbft_log_verbose(bool on)
 {
@@ -37,6 +57,7 @@ void pbft_log(int level, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
+	remember(level, text);
 	pbft_escape(line, sizeof(line), text, strlen(text));
 	if (to_journal())
 		fprintf(stderr, "<%d>%s\n", level, line);

@@ -652,6 +652,7 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 		return;
 	}
 	if (pbft_store_differs(app->st, head->seq, root)) {
+		app->backend->diverged_at = now_ns();
 		pbft_trace_start(&app->trace, now_ns(), head->seq);
 		pbft_log(LOG_WARNING, "state digest mismatch: the state at batch %llu is another here than on the other replicas (nondeterministic service or damaged database); fetching the state from peers",
 			 (unsigned long long)head->seq);
@@ -675,9 +676,12 @@ void pbft_app_outdated(struct pbft_app *app, u32 peer, u8 generation)
 void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 			u32 len)
 {
+	struct pbft_backend *b = app->backend;
 	bool done;
 	u64 now;
 
+	if (b && b->peer_recv && b->peer_recv(b->peer_recv_arg, peer, data, len))
+		return;
 	if (failed(app) || !app->xfer || pbft_announce_recv(&app->room, peer, data, len) ||
 	    pbft_trace_recv(&app->trace, peer, data, len))
 		return;

@@ -121,6 +121,10 @@ struct pbft_backend {
 	bool changed;		/* an event occurred, so the status file should be updated */
 	bool mute;		/* kernel backend: the replica does not vote yet */
 	struct pbft_stall_log stall_log;
+	u64 diverged_at;	/* when our state was last found to differ; 0: never */
+	/* Optional: gets each peer's datagram before the application. Returns true to consume it. */
+	bool (*peer_recv)(void *arg, u32 peer, const void *data, u32 len);
+	void *peer_recv_arg;
 	bool lost;		/* the binding was lost: call bind() again */
 	char err[PBFT_ERR_MAX];
 };

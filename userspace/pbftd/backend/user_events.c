@@ -11,7 +11,7 @@
 static void evidence(struct pbft_notify *t, u32 who)
 {
 	if (who < 64 && !(t->evidence & BIT_ULL(who)))
-		pbft_log(LOG_WARNING, "replica %u is provably faulty", who);
+		pbft_log(LOG_WARNING, "replica %u has sent contradictory messages: it has repaired a state that differed, runs twice, or is Byzantine", who);
 	t->evidence |= who < 64 ? BIT_ULL(who) : 0;
 }
 

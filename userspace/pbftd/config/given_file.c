@@ -47,6 +47,23 @@ static void warn_if_edited(const struct pbft_node_config *p, const struct pbft_c
 	free(own);
 }
 
+static bool same_change(const struct pbft_cluster *a, const struct pbft_cluster *b)
+{
+	return a->cfg.cluster == b->cfg.cluster && a->cfg.epoch == b->cfg.epoch &&
+	       a->change == b->change;
+}
+
+bool pbft_given_file_is_edited(const struct pbft_node_config *p, const struct pbft_cluster *given)
+{
+	char *text = text_without_revoked(given), *own = text_without_revoked(p->cluster);
+	const bool edited = given->cfg.cluster != p->cluster->cfg.cluster ||
+			    (same_change(given, p->cluster) && text && own && strcmp(text, own));
+
+	free(text);
+	free(own);
+	return edited;
+}
+
 void pbft_given_file_check(const struct pbft_node_config *p)
 {
 	const char *path = p->o->user.cluster_path;
@@ -57,8 +74,7 @@ void pbft_given_file_check(const struct pbft_node_config *p)
 	if (!p->own || stat(path, &sb) || !S_ISREG(sb.st_mode) ||
 	    pbft_cluster_open(&given, path, NULL, 0))
 		return;
-	if (given->cfg.cluster == own->cfg.cluster && given->cfg.epoch == own->cfg.epoch &&
-	    given->change == own->change)
+	if (same_change(given, own))
 		warn_if_edited(p, given);
 	else if (given->cfg.epoch <= own->cfg.epoch && given->change <= own->change)
 		pbft_log(LOG_WARNING, "%s is out of date (epoch %u, change %u) and has no effect: the daemon uses %s/cluster.conf (epoch %u, change %u), and a restore must begin with that file",

@@ -248,6 +248,7 @@ static const char *const kind_names[PBFT_TOPIC_KINDS] = {
 	[PBFT_RESOURCE_REPORT] = "report-resource",
 	[PBFT_REQUIREMENTS] = "requirements",
 	[PBFT_CERT_JOIN] = "joined",
+	[PBFT_STANDBY_REPORT] = "standby",
 };
 
 static bool is_failure(u32 kind)

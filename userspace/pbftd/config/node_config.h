@@ -87,6 +87,8 @@ void pbft_key_file_check(struct pbft_node_config *p, u64 now);
 
 /* ---- given_file.c -------------------------------------------------------------------- */
 
+/* Was @given, the file of -c, edited by hand? It then has no effect. */
+bool pbft_given_file_is_edited(const struct pbft_node_config *p, const struct pbft_cluster *given);
 /* Warn if the file of -c differs from the one in the database, which has taken precedence. */
 void pbft_given_file_check(const struct pbft_node_config *p);
 

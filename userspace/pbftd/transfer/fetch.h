@@ -26,6 +26,7 @@ enum pbft_xfer_type {
 	PBFT_XFER_TRACE,	/* checksums of operations from batch seq on (app/divergence.c) */
 	PBFT_XFER_WAIT,		/* seq: ns to delay checkpoints (app/checkpoint_delay.c) */
 	PBFT_XFER_ORIGIN = 16,	/* the snapshot that a state is from (app/origin_check.c) */
+	PBFT_XFER_REPORT,	/* daemon reports and loss probes (monitor/reporter.c) */
 };
 
 struct pbft_xfer_hdr {

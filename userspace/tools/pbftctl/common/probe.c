@@ -51,6 +51,8 @@ int probe_for(struct probe *v, u64 ns, bool until_all)
 		if (shown)
 			len = fprintf(stderr, "%u of %u replicas answer; %s left", answered, v->s.n,
 				      span_text(left).s);
+		if (v->each_round)
+			v->each_round(v);
 		usleep(PROBE_ROUND / 1000);
 		if (shown)
 			fprintf(stderr, "\r%*s\r", len, "");

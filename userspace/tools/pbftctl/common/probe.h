@@ -16,6 +16,7 @@ struct probe {
 	struct pbft_survey s;		/* the latest, without reports older than the probe */
 	struct pbft_health health;	/* ... and the health derived from it */
 	u32 rounds;
+	void (*each_round)(const struct probe *v);	/* optional */
 	struct {
 		u32 answers;		/* rounds that brought a new report */
 		u64 question;		/* number of the last query answered */

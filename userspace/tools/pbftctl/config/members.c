@@ -108,7 +108,7 @@ static int fetch(struct connection *t)
 		     pbft_members_take(&t->fetch, &t->m, t->result, t->result_len);
 		if (rc == -ENODATA) {
 			snprintf(t->waits, sizeof(t->waits),
-				 "the members are not in the log yet: start each daemon with this cluster file");
+				 "the members are not in the log yet: start each daemon with this cluster file, and open the replicas' ports for TCP");
 			poll(NULL, 0, PAUSE_MS);
 		}
 	} while (rc == -EAGAIN || rc == -ENODATA);

@@ -4,7 +4,9 @@
 #include <inttypes.h>
 
 #include "doctor.h"
+#include "lib/cli/default_paths.h"
 #include "lib/netlink/control_socket.h"
+#include "lib/util/file.h"
 
 #define TIME_DEFAULT	(5 * NSEC_PER_SEC)	/* long enough for a stall to become overdue */
 #define PATIENCE	8			/* s; a replica that hangs is a finding too */
@@ -30,6 +32,22 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 	put_string(o, "what", strsep(&advice, "\n"));
 	put_string(o, "advice", advice ?: "");
 	json_object_array_add(d->found[level], o);
+	if (level != NOTE && replica != WHOLE_CLUSTER)
+		d->troubled |= BIT_ULL(replica);
+}
+
+void unchecked(struct doctor *d, const char *code, const char *fmt, ...)
+{
+	struct json_object *o = json_object_new_object();
+	char text[1024];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	put_string(o, "code", code);
+	put_string(o, "what", text);
+	json_object_array_add(d->unchecked, o);
 }
 
 static void whole_cluster(struct doctor *d)
@@ -53,7 +71,7 @@ static void whole_cluster(struct doctor *d)
 			"Too few replicas take part for a quorum: %s do not.\nBring back at least %u of %s.",
 			REPLICAS(missing), h->weight_quorum - h->weight_taking_part,
 			pbft_weighted(v) ? "their weight" : "them");
-	else
+	else if (!d->split)
 		finding(d, PROBLEM, "standstill", WHOLE_CLUSTER,
 			"Nothing was committed here for %s.\nIf nothing else is wrong, the replicas replace their primary, replica %u, after the timeout.",
 			span_text(REPORTED(d->s, d->s->self, since_commit)).s,
@@ -69,48 +87,105 @@ static void print_finding(enum severity level, struct json_object *o)
 	       json_object_get_string(json_object_object_get(o, "advice")));
 }
 
-static int examine(const struct probe *v)
+static bool has_findings(const struct doctor *d)
+{
+	return json_object_array_length(d->found[PROBLEM]) ||
+	       json_object_array_length(d->found[WARNING]);
+}
+
+static void print_unchecked(const struct doctor *d)
+{
+	const size_t count = json_object_array_length(d->unchecked);
+
+	if (!has_findings(d))
+		puts(count ? "Nothing is wrong in what was checked." : "Nothing is wrong.");
+	for (size_t i = 0; i < count; i++) {
+		struct json_object *o = json_object_array_get_idx(d->unchecked, i);
+
+		printf("Not checked: %s.\n", json_object_get_string(json_object_object_get(o, "what")));
+	}
+}
+
+/* Later checks use what earlier ones have found. */
+static void run_checks(struct doctor *d)
+{
+	doctor_fetch_daemons(d);
+	doctor_services(d);
+	doctor_members(d);
+	doctor_paths(d);
+	doctor_settings(d);
+	doctor_replicas(d);
+	doctor_daemons(d);
+	whole_cluster(d);
+	doctor_results(d);
+	doctor_logs(d, has_findings(d));
+}
+
+static int examine(const struct probe *v, const char *key_path, const char *operation)
 {
 	struct doctor d = {
 		.v = v, .s = &v->s, .answered = pbft_survey_answered(&v->s),
 		.others = U64_MAX >> (64 - v->s.n) & ~BIT_ULL(v->s.self),
+		.elapsed = now_ns() - v->began, .key_path = key_path, .operation = operation,
+		.unchecked = json_object_new_array(),
 	};
 	struct json_object *all = verdict_json(&v->health), *list = json_object_new_array();
-	bool wrong = false;
+	bool wrong;
 
 	put_json(all, "findings", list);
+	put_json(all, "unchecked", d.unchecked);
 	for (u32 i = 0; i < SEVERITIES; i++)
 		d.found[i] = json_object_new_array();
-	doctor_paths(&d);
-	doctor_settings(&d);
-	doctor_replicas(&d);
-	whole_cluster(&d);
+	run_checks(&d);
+	wrong = has_findings(&d);
 	for (u32 i = 0; i < SEVERITIES; i++) {
 		for (size_t j = 0; j < json_object_array_length(d.found[i]); j++) {
 			struct json_object *o = json_object_array_get_idx(d.found[i], j);
 
-			wrong |= i != NOTE;
 			json_object_array_add(list, json_object_get(o));
 			if (!wants_json)
 				print_finding(i, o);
 		}
-		json_object_put(d.found[i]);
 	}
 	if (wants_json) {
 		print_json(all);
 	} else {
-		if (!wrong)
-			puts("Nothing is wrong.");
+		print_unchecked(&d);
 		print_verdict(&v->health);
 		json_object_put(all);
 	}
+	for (u32 i = 0; i < SEVERITIES; i++)
+		json_object_put(d.found[i]);
+	free(d.daemons);
 	return !v->health.works ? EXIT_STALLED : wrong ? EXIT_FINDINGS : EXIT_OK;
+}
+
+/* A userspace replica that has ended cannot be asked, but its daemon has left the reason. */
+static void print_last_error(const struct command *cmd, const char *name)
+{
+	char path[PATH_MAX], text[1024];
+	size_t len;
+	u8 *data;
+
+	if (!name)
+		return;
+	snprintf(path, sizeof(path), strchr(name, '/') ? "%s/" PBFT_LAST_ERROR_FILE :
+		 PBFT_STATE_DIR "/%s/db/" PBFT_LAST_ERROR_FILE, name);
+	if (pbft_file_read(path, 4096, &data, &len))
+		return;
+	failed(cmd, "its daemon has ended with an error: %s",
+	       pbft_survey_text(text, (char *)data, min(len, sizeof(text) - 1)));
+	free(data);
 }
 
 static int run(const struct command *cmd, int argc, char **argv)
 {
-	const char *name = NULL, *time = NULL;
-	const struct opt opts[] = { { .name = "time", .value = &time } };
+	const char *name = NULL, *time = NULL, *key = NULL, *operation = NULL;
+	const struct opt opts[] = {
+		{ .name = "time", .value = &time },
+		{ .name = "key", .letter = 'k', .value = &key },
+		{ .name = "operation", .value = &operation },
+	};
 	u64 ns = TIME_DEFAULT;
 	struct probe v;
 	int rc;
@@ -120,18 +195,25 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (time && (!pbft_seconds_from_text(&ns, time, TIME_MAX) || ns < NSEC_PER_SEC))
 		return misused(cmd, "--time %s: not a time from 1s to 60min", time);
 	pbft_control_patience = PATIENCE;
-	rc = probe_begin(&v, cmd, name) ?: probe_for(&v, ns, false) ?: examine(&v);
+	rc = probe_begin(&v, cmd, name);
+	if (rc && !v.nl)
+		print_last_error(cmd, name);
+	v.each_round = doctor_wake_daemons;
+	rc = rc ?: probe_for(&v, ns, false) ?: examine(&v, key, operation);
 	probe_end(&v);
 	return rc;
 }
 
 const struct command cmd_doctor = {
 	.name = "doctor",
-	.args = "[NAME] [--time SECONDS] [--json]",
+	.args = "[NAME] [--time SECONDS] [-k FILE] [--operation TEXT] [--json]",
 	.summary = "Diagnose present and impending problems of the cluster, and suggest fixes.",
 	.help =
 	"Examines this replica, and through it all others.\n"
 	"  --time SECONDS  how long to observe; default 5, at least 1\n"
+	"  -k, --key FILE  a client's key, to compare the results that the replicas return;\n"
+	"                  default: that of pbft-kv, if there is one\n"
+	"  --operation TEXT  for a service of your own: a request that changes nothing\n"
 	"  --json          one JSON object; each finding has a code\n"
 	"Exit status: 0 nothing is wrong; 4 something is, but the cluster works; 5 it\n"
 	"is stalled; 1 this replica cannot be queried.\n",

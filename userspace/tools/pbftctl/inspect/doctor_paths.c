@@ -2,6 +2,7 @@
 /* pbftctl doctor: checks the connectivity between replicas. */
 #include <inttypes.h>
 
+#include "core/base/subclient.h"
 #include "doctor.h"
 
 #define ROUNDS_FOR_LOSS	20	/* fewer rounds cannot measure loss */
@@ -135,10 +136,32 @@ static void quality(struct doctor *d, u32 id)
 		finding(d, WARNING, "delay", id,
 			"A message takes %s to replica %u and back, and Timeout is only %s.\nCheck the network and the load there, or raise Timeout.",
 			span_text(delay).s, id, span_text(timeout).s);
-	if (asked >= ROUNDS_FOR_LOSS && d->v->of[id].answers < asked * 4 / 5)
+	if (!(d->lossy & BIT_ULL(id)) && asked >= ROUNDS_FOR_LOSS &&
+	    d->v->of[id].answers < asked * 4 / 5)
 		finding(d, WARNING, "loss", id,
 			"Replica %u has answered only %u of %u health queries.\nThe network loses datagrams, or that machine is overloaded or has just started.",
 			id, d->v->of[id].answers, asked);
+}
+
+static void refused_client(struct doctor *d, u32 client, u64 by, const char *why)
+{
+	const struct pbft_cluster *c = &d->v->in->cluster;
+	const bool admins = pbft_cluster_has_member_clients(c);
+	const bool listed = pbft_cluster_client(c, client);
+
+	if (admins && client > PBFT_MEMBER_IDS && !listed)
+		finding(d, WARNING, "former-member", WHOLE_CLUSTER,
+			"A machine that is no longer a member still runs, and is refused by %s. It had Serial = %u.\nStop and disable its pbftd.",
+			REPLICAS(by), client - PBFT_MEMBER_IDS);
+	else if (admins && client > PBFT_MEMBER_IDS)
+		finding(d, WARNING, "member", WHOLE_CLUSTER,
+			"The daemon of the member with Serial = %u is refused by %s: %s.\nIt follows a new epoch by TCP. If this lasts, read its log.",
+			client - PBFT_MEMBER_IDS, REPLICAS(by), why);
+	else
+		finding(d, WARNING, "client", WHOLE_CLUSTER, "Client %u is refused by %s: %s.\n%s",
+			listed ? client : pbft_subclient_owner(client), REPLICAS(by), why,
+			admins ? "Stop it if it was revoked. Otherwise give it the cluster file that pbftctl members writes, and its present key." :
+			"Give it and the replicas the same cluster file; pbftctl reload makes a replica read it.");
 }
 
 /* Report each client whose messages are rejected, once. */
@@ -163,9 +186,7 @@ static void clients(struct doctor *d)
 		else if (m->client_drop == PBFT_DROP_VERSION)
 			why = "it uses another version of the protocol";
 		if (m->client)
-			finding(d, WARNING, "client", WHOLE_CLUSTER,
-				"Client %u is refused by %s: %s.\nGive it and the replicas the same cluster file; pbftctl reload makes a replica read it.",
-				le32_to_cpu(m->client), REPLICAS(by), why);
+			refused_client(d, le32_to_cpu(m->client), by, why);
 	}
 }
 

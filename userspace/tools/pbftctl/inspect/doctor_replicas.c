@@ -113,10 +113,22 @@ static void conduct(struct doctor *d, u32 id)
 	const u64 accusers = pbft_survey_naming(d->s, REPORTED_AT(faulty), id);
 	const struct pbft_nl_peer *p = peer_of(d->v->in, id);
 	const u32 generation = p ? p->key_id : id == d->s->self ? d->v->in->st.key_id : 0;
+	/* A replica that repairs its state sends a second digest for the same checkpoint. */
+	const bool explained = d->diverged & BIT_ULL(id);
+	const bool proven = accusers & BIT_ULL(d->s->self) ||
+			    pbft_has_honest(PBFT_VOTERS(&d->v->in->cluster.cfg), accusers);
 
-	if (accusers)
+	if (accusers && explained)
+		finding(d, NOTE, "faulty", id,
+			"Replica %u has sent contradictory messages, according to %s.\nThe repair of its state explains that.",
+			id, REPLICAS(accusers));
+	else if (accusers && !proven)
+		finding(d, WARNING, "disputed", WHOLE_CLUSTER,
+			"Only %s reports contradictory messages from replica %u, which proves nothing here.\nOne of them is faulty: read the logs of both.",
+			REPLICAS(accusers), id);
+	else if (accusers)
 		finding(d, PROBLEM, "faulty", id,
-			"Replica %u has sent contradictory messages, according to %s.\nIt may have been broken into, or run twice: take it down, and keep its journal.",
+			"Replica %u has sent contradictory messages, according to %s.\nUnless its log shows that its service or database differed, it runs twice or has been broken into: take it down, and keep its journal.",
 			id, REPLICAS(accusers));
 	if (generation >= GENERATION_LATE)
 		finding(d, WARNING, "generations", id,

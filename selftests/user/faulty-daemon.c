@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * For LD_PRELOAD: gives pbftd the fault that $FAULT names.
+ *
+ *	forge		a lookup of the value "genuine" returns "swindle"; the database is intact
+ *	lose:PORT	every fifth datagram to this UDP port is lost
+ *	no-tcp		outgoing TCP connections fail
+ */
+#include <dlfcn.h>
+#include <errno.h>
+#include <lmdb.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#define REAL(name)	((typeof(name) *)dlsym(RTLD_NEXT, #name))
+
+/* Return the argument of the fault @name, or NULL if that is not the fault. */
+static const char *fault(const char *name)
+{
+	const char *text = getenv("FAULT") ?: "";
+
+	return strncmp(text, name, strlen(name)) ? NULL : text + strlen(name);
+}
+
+int mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value)
+{
+	static char copy[128];
+	const int err = REAL(mdb_get)(txn, dbi, key, value);
+	char *at;
+
+	if (err || !fault("forge") || value->mv_size > sizeof(copy) ||
+	    !memmem(value->mv_data, value->mv_size, "genuine", 7))
+		return err;
+	value->mv_data = memcpy(copy, value->mv_data, value->mv_size);
+	at = memmem(copy, value->mv_size, "genuine", 7);
+	memcpy(at, "swindle", 7);
+	return 0;
+}
+
+int sendmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags)
+{
+	const int port = atoi(fault("lose:") ?: "0");
+	static unsigned int seed = 1;
+
+	for (unsigned int i = 0; i < count; i++) {
+		const struct sockaddr_in *to = messages[i].msg_hdr.msg_name;
+
+		if (!to || ntohs(to->sin_port) != port || rand_r(&seed) % 5)
+			REAL(sendmmsg)(fd, &messages[i], 1, flags);
+	}
+	return count;
+}
+
+int connect(int fd, const struct sockaddr *to, socklen_t len)
+{
+	socklen_t size = sizeof(int);
+	int protocol = 0;
+
+	getsockopt(fd, SOL_SOCKET, SO_PROTOCOL, &protocol, &size);
+	if (protocol != IPPROTO_TCP || !fault("no-tcp"))
+		return REAL(connect)(fd, to, len);
+	errno = ENETUNREACH;
+	return -1;
+}

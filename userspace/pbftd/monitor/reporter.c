@@ -1,0 +1,404 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <unistd.h>
+
+#include "core/base/frag.h"
+#include "lib/log/log.h"
+#include "pbftd/transfer/fetch.h"
+#include "reporter.h"
+
+#define ACTIVE		(1500 * NSEC_PER_MSEC)	/* after doctor's last connection */
+#define ASK_EVERY	(200 * NSEC_PER_MSEC)
+#define ANSWER_EVERY	(50 * NSEC_PER_MSEC)	/* at most, to one peer */
+#define PROBE_EVERY	(20 * NSEC_PER_MSEC)	/* with four voters; it grows with their square */
+#define PROBES_MIN	20			/* fewer cannot measure loss */
+#define LOST_MIN	3			/* fewer may be chance, or reordering */
+#define CONNECT_TIME	(700 * NSEC_PER_MSEC)	/* a slower connection counts as failed */
+#define PUBLISH_EVERY	NSEC_PER_SEC
+
+/* In the header's level field. */
+enum kind { ASK, ASK_AND_MEASURE, ANSWER, PROBE };
+
+struct message {
+	struct pbft_xfer_hdr hdr;
+	struct pbft_daemon_report report;
+} __packed __aligned(8);
+
+_Static_assert(sizeof(struct pbft_peer_data) + sizeof(struct message) + PBFT_MAC_LEN <= PBFT_MTU_MIN,
+	       "a report must fit into one datagram");
+
+static struct pbft_node_config *config_of(const struct pbft_reporter *r)
+{
+	return &r->check.manager->config;
+}
+
+static u64 peers_of(const struct pbft_reporter *r)
+{
+	return pbft_everybody(&r->backend->voters) & ~BIT_ULL(r->backend->self);
+}
+
+/* ---- loss ------------------------------------------------------------------------------- */
+
+static void send_all(struct pbft_reporter *r, enum kind kind, u32 number)
+{
+	const struct pbft_xfer_hdr h = {
+		PBFT_XFER_OF(PBFT_XFER_REPORT), .level = kind, .index = cpu_to_le32(number),
+	};
+
+	for_each_replica(id, peers_of(r))
+		r->backend->ops->peer_send(r->backend, id, &h, sizeof(h));
+}
+
+static void measure(struct pbft_reporter *r, u64 now)
+{
+	if (now >= r->measuring_until) {
+		memset(r->from, 0, sizeof(r->from));
+		r->tcp_checked = false;
+		r->connect_at = now;
+		r->due = now;
+	}
+	r->measuring_until = now + ACTIVE;
+}
+
+/* A much lower number means that the sender has restarted. */
+static void count_probe(struct pbft_probes *p, u32 number)
+{
+	if (!p->count || number + PROBES_MIN < p->last)
+		*p = (struct pbft_probes){ .first = number };
+	p->first = min(p->first, number);
+	p->last = max(p->last, number);
+	p->count++;
+}
+
+static u8 loss_of(const struct pbft_probes *p)
+{
+	const u64 sent = (u64)p->last - p->first + 1;
+
+	if (sent < PROBES_MIN)
+		return PBFT_LOSS_UNKNOWN;
+	return sent < p->count + LOST_MIN ? 0 : (sent - p->count) * 100 / sent;
+}
+
+/* ---- TCP and standbys ------------------------------------------------------------------- */
+
+static void to_hex(char *text, const void *data, size_t len)
+{
+	for (size_t i = 0; i < len; i++)
+		sprintf(text + 2 * i, "%02x", ((const u8 *)data)[i]);
+}
+
+static void from_hex(void *data, size_t len, const char *text)
+{
+	memset(data, 0, len);
+	len = min(len, strlen(text) / 2);
+	for (size_t i = 0; i < len; i++)
+		((u8 *)data)[i] = strtoul((char []){ text[2 * i], text[2 * i + 1], 0 }, NULL, 16);
+}
+
+static void take_standby(struct pbft_reporter *r, const struct pbft_cert *s, u64 now)
+{
+	const struct pbft_cluster *c = config_of(r)->cluster;
+	struct pbft_cluster *all = malloc(sizeof(*all));
+	u64 signers = 0;
+
+	/* Only voters count as signers, so verify against a copy in which all members vote. */
+	if (all) {
+		*all = *c;
+		all->n_replicas = pbft_cluster_members(c);
+		pbft_cert_signers(s, all, &signers);
+	}
+	free(all);
+	for_each_replica(id, signers & ~pbft_everybody(&r->backend->voters)) {
+		struct pbft_daemon_report *old = &r->survey->of[id].report, report;
+
+		/* A daemon that hangs still serves its last report. */
+		from_hex(&report, sizeof(report), s->text);
+		if (report.clock != old->clock)
+			r->received_at[id] = now;
+		*old = report;
+	}
+}
+
+static bool needs_tcp(const struct pbft_reporter *r)
+{
+	const struct pbft_node_config *p = config_of(r);
+
+	return p->cluster && (pbft_has_admins(p) || p->cluster->open_clients);
+}
+
+/* A voter that is down is logged elsewhere, so name only those that answer by UDP. */
+static void log_tcp(struct pbft_reporter *r, u64 now)
+{
+	const struct pbft_cluster *c = config_of(r)->cluster;
+	const u64 again = r->no_tcp & r->tcp_suspect;
+	char where[PBFT_ENDPOINT_TEXT_LEN];
+
+	for_each_replica(id, again & ~r->tcp_logged) {
+		const bool voter = id < c->n_replicas;
+
+		if (voter && now - r->received_at[id] > ACTIVE)
+			continue;
+		r->tcp_logged |= BIT_ULL(id);
+		pbft_node_endpoint(where, &c->replicas[id]);
+		if (voter)
+			pbft_log(LOG_WARNING, "replica %u answers by UDP, but not by TCP at %s: membership changes and open clients need TCP, so check the firewall",
+				 id, where);
+		else
+			pbft_log(LOG_WARNING, "the standby, replica %u, does not answer by TCP at %s: it cannot replace a voter",
+				 id, where);
+	}
+	r->tcp_logged &= r->no_tcp;
+	r->tcp_suspect = r->no_tcp;
+}
+
+static void check_tcp(struct pbft_reporter *r, u64 now, u64 interval)
+{
+	const struct pbft_cluster *c = config_of(r)->cluster;
+	const u64 others = U64_MAX >> (64 - pbft_cluster_members(c)) & ~BIT_ULL(r->backend->self);
+	struct pbft_cert *s;
+
+	if (!r->connecting_since && now >= r->connect_at) {
+		r->connecting_since = now;
+		r->connect_at = now + interval;
+		pbft_ask_some(&r->tcp, c, others, pbft_topic(c, PBFT_STANDBY_REPORT), now);
+	}
+	while ((s = pbft_ask_next(&r->tcp, now))) {
+		take_standby(r, s, now);
+		free(s);
+	}
+	if (r->connecting_since &&
+	    (!r->tcp.open || now - r->connecting_since >= max_t(u64, CONNECT_TIME, c->cfg.t_base / 2))) {
+		r->no_tcp = others & ~r->tcp.reached;
+		r->tcp_checked = true;
+		r->connecting_since = 0;
+		pbft_ask_end(&r->tcp);
+		if (now >= r->measuring_until)
+			log_tcp(r, now);
+	}
+	r->due = min(r->due, r->connecting_since ? now + PROBE_EVERY : r->connect_at);
+}
+
+/* Anybody can fetch this, so it has no log lines from the time when this member had a state. */
+static void publish(struct pbft_reporter *r, u64 now)
+{
+	struct pbft_node_config *p = config_of(r);
+	char text[2 * sizeof(struct pbft_daemon_report) + 1];
+	const struct pbft_digest none = { 0 };
+	struct pbft_daemon_report report;
+	struct pbft_cert *s;
+
+	r->due = now + PUBLISH_EVERY;
+	if (!p->self)
+		return;
+	pbft_self_check(&r->check, &report, r->began, now);
+	memset(report.state, 0, sizeof(report.state));
+	memset(report.loss, PBFT_LOSS_UNKNOWN, sizeof(report.loss));
+	/* The membership manager asks all members for the epoch certificate every second. */
+	if (now - r->began > PBFT_OVERDUE) {
+		report.flags |= cpu_to_le32(PBFT_DF_TCP_CHECKED);
+		report.no_tcp = cpu_to_le64(pbft_everybody(PBFT_VOTERS(&p->cluster->cfg)) &
+					    ~r->check.manager->epoch_cert.ask.reached);
+	}
+	to_hex(text, &report, sizeof(report));
+	s = pbft_cert_new(pbft_topic(p->cluster, PBFT_STANDBY_REPORT), NULL, &none, text);
+	if (s && !pbft_cert_sign(s, p->self->id, p->key))
+		pbft_node_publish(p, s);
+	free(s);
+}
+
+/* ---- between voters --------------------------------------------------------------------- */
+
+static void own_report(struct pbft_reporter *r, struct pbft_daemon_report *report, u64 now)
+{
+	pbft_self_check(&r->check, report, 0, now);
+	for (u32 id = 0; id < PBFT_N_MAX; id++)
+		report->loss[id] = loss_of(&r->from[id]);
+	if (r->tcp_checked) {
+		report->flags |= cpu_to_le32(PBFT_DF_TCP_CHECKED);
+		report->no_tcp = cpu_to_le64(r->no_tcp);
+	}
+}
+
+static void answer(struct pbft_reporter *r, u32 peer, u64 now)
+{
+	struct message m = { .hdr = { PBFT_XFER_OF(PBFT_XFER_REPORT), .level = ANSWER } };
+
+	if (now - r->answered_at[peer] < ANSWER_EVERY)
+		return;
+	r->answered_at[peer] = now;
+	own_report(r, &m.report, now);
+	r->backend->ops->peer_send(r->backend, peer, &m, sizeof(m));
+}
+
+static bool receive(void *arg, u32 peer, const void *data, u32 len)
+{
+	const struct pbft_xfer_hdr *h = data;
+	struct pbft_reporter *r = arg;
+	u64 now;
+
+	if (!pbft_xfer_is(h, len, PBFT_XFER_REPORT))
+		return false;
+	if (peer >= PBFT_N_MAX || !(peers_of(r) & BIT_ULL(peer)))
+		return true;
+	now = now_ns();
+	if (h->level == ASK_AND_MEASURE)
+		measure(r, now);
+	/* The local checks may call the backend, which is calling us, so answer from the loop. */
+	if (h->level == ASK || h->level == ASK_AND_MEASURE) {
+		r->owed |= BIT_ULL(peer);
+		r->due = now;
+	} else if (h->level == PROBE) {
+		count_probe(&r->from[peer], le32_to_cpu(h->index));
+	} else if (h->level == ANSWER && len >= sizeof(struct message)) {
+		memcpy(&r->survey->of[peer].report, h->data, sizeof(struct pbft_daemon_report));
+		r->received_at[peer] = now;
+	}
+	return true;
+}
+
+/* No replica detects this by itself, because none receives a certificate for another state. */
+static void log_split(struct pbft_reporter *r, u64 now, u64 interval)
+{
+	const u32 self = r->backend->self;
+	struct pbft_states states;
+	u64 fresh = BIT_ULL(self);
+	char text[600];
+
+	own_report(r, &r->survey->of[self].report, now);
+	for_each_replica(id, peers_of(r))
+		fresh |= (u64)(now - r->received_at[id] < 2 * interval) << id;
+	if (!pbft_states_differ(r->survey, fresh, &states) || states.seq == r->split_logged ||
+	    pbft_is_quorum(&r->backend->voters, states.group[0]))
+		return;
+	if (states.seq == r->split_seq) {
+		r->split_logged = states.seq;
+		pbft_log(LOG_ERR, "the replicas' states differ after batch %llu: %s; no checkpoint becomes stable until a quorum agrees, so compare their services",
+			 (unsigned long long)states.seq, pbft_states_text(text, sizeof(text), &states));
+	}
+	r->split_seq = states.seq;
+}
+
+void pbft_reporter_tick(struct pbft_reporter *r, u64 now)
+{
+	u64 calm, n;
+
+	if (now < r->due)
+		return;
+	if (!r->backend) {
+		publish(r, now);
+		return;
+	}
+	n = r->backend->voters.n;
+	calm = pbft_why_interval(n) * PBFT_WHY_CALM / 2;
+	for_each_replica(id, r->owed)
+		answer(r, id, now);
+	r->owed = 0;
+	if (now >= r->ask_at) {
+		const bool asked = now < r->asking_until;
+
+		log_split(r, now, calm);
+		send_all(r, asked ? ASK_AND_MEASURE : ASK, 0);
+		r->ask_at = now + (asked ? ASK_EVERY : calm);
+	}
+	r->due = r->ask_at;
+	if (now < r->measuring_until) {
+		if (now >= r->probe_at) {
+			send_all(r, PROBE, ++r->probes);
+			r->probe_at = now + PROBE_EVERY * max_t(u64, n * n / 16, 1);
+		}
+		r->due = min(r->due, r->probe_at);
+	}
+	if (needs_tcp(r))
+		check_tcp(r, now, now < r->measuring_until ? PUBLISH_EVERY : calm);
+}
+
+/* ---- pbftctl doctor --------------------------------------------------------------------- */
+
+static void send_survey(struct pbft_reporter *r, int fd, u64 now)
+{
+	const struct pbft_cluster *c = config_of(r)->cluster;
+	struct pbft_daemon_survey *s = r->survey;
+	const u32 self = r->backend->self;
+
+	own_report(r, &s->of[self].report, now);
+	r->received_at[self] = now;
+	s->size = sizeof(*s);
+	s->voters = r->backend->voters.n;
+	s->members = c ? pbft_cluster_members(c) : s->voters;
+	s->replaces = c && c->replace_after;
+	for (u32 id = 0; id < s->members; id++) {
+		s->of[id].age = r->received_at[id] ? now - r->received_at[id] : U64_MAX;
+		if (c)
+			pbft_node_endpoint(s->of[id].endpoint, &c->replicas[id]);
+	}
+	send(fd, s, sizeof(*s), MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+/* Log lines may quote the state, so other users get nothing. */
+void pbft_reporter_serve(struct pbft_reporter *r)
+{
+	const int fd = accept4(r->fd, NULL, NULL, SOCK_CLOEXEC);
+	const u64 now = now_ns();
+	struct ucred peer;
+	socklen_t len = sizeof(peer);
+
+	if (fd < 0)
+		return;
+	if (!getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) &&
+	    (!peer.uid || peer.uid == geteuid())) {
+		if (now >= r->asking_until) {
+			r->ask_at = now;
+			r->due = now;
+		}
+		r->asking_until = now + ACTIVE;
+		measure(r, now);
+		send_survey(r, fd, now);
+	}
+	close(fd);
+}
+
+static void open_socket(struct pbft_reporter *r)
+{
+	struct pbft_nl_instance *in = r->backend->ops->instance(r->backend);
+	struct sockaddr_un addr;
+
+	r->fd = in ? socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) : -1;
+	if (r->fd >= 0 &&
+	    (bind(r->fd, (void *)&addr, pbft_daemon_socket(&addr, &in->cluster, r->backend->self)) ||
+	     listen(r->fd, SOMAXCONN))) {
+		pbft_log(LOG_NOTICE, "cannot listen on the socket @%s, so pbftctl doctor gets no daemon reports here: %s",
+			 addr.sun_path + 1, strerror(errno));
+		close(r->fd);
+		r->fd = -1;
+	}
+	pbft_nl_instance_free(in);
+}
+
+void pbft_reporter_begin(struct pbft_reporter *r, struct pbft_store *st, struct pbft_backend *b)
+{
+	pbft_reporter_end(r);
+	r->check.store = st;
+	r->survey = calloc(1, sizeof(*r->survey));
+	if (!r->survey)
+		return;
+	r->backend = b;
+	r->began = now_ns();
+	r->due = 0;
+	if (!b)
+		return;
+	r->ask_at = r->began + PBFT_OVERDUE;
+	r->connect_at = r->ask_at;
+	b->peer_recv = receive;
+	b->peer_recv_arg = r;
+	open_socket(r);
+}
+
+void pbft_reporter_end(struct pbft_reporter *r)
+{
+	if (r->survey && r->fd >= 0)
+		close(r->fd);
+	if (r->backend)
+		r->backend->peer_recv = NULL;
+	pbft_ask_end(&r->tcp);
+	free(r->survey);
+	*r = (struct pbft_reporter){ .check = r->check, .fd = -1, .due = U64_MAX };
+}

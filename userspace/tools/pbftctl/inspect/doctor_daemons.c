@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl doctor: fetches the daemons' reports, and checks what each finds wrong with itself. */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "doctor.h"
+
+#define RECENT		(600 * NSEC_PER_SEC)	/* older errors are not shown */
+#define ERROR_LASTS	(60 * NSEC_PER_SEC)	/* so long a logged error is a finding by itself */
+
+/* ---- fetching --------------------------------------------------------------------------- */
+
+static int connect_daemon(const struct probe *v)
+{
+	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	struct sockaddr_un addr;
+	const socklen_t len = pbft_daemon_socket(&addr, &v->in->cluster, v->in->st.self);
+
+	if (fd < 0 || !connect(fd, (void *)&addr, len))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+void doctor_wake_daemons(const struct probe *v)
+{
+	const int fd = connect_daemon(v);
+
+	if (fd >= 0)
+		close(fd);
+}
+
+void doctor_fetch_daemons(struct doctor *d)
+{
+	const struct timeval patience = { .tv_sec = 2 };
+	struct pbft_daemon_survey *s = malloc(sizeof(*s));
+	const int fd = connect_daemon(d->v);
+	const bool got = s && fd >= 0 && !fcntl(fd, F_SETFL, 0) &&
+			 !setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) &&
+			 recv(fd, s, sizeof(*s), MSG_WAITALL) == sizeof(*s);
+
+	if (fd >= 0)
+		close(fd);
+	if (!got || s->size != sizeof(*s) || s->voters != d->s->n || s->members > PBFT_N_MAX) {
+		free(s);
+		return;
+	}
+	d->daemons = s;
+	for (u32 id = 0; id < s->members; id++) {
+		s->of[id].endpoint[sizeof(s->of[id].endpoint) - 1] = 0;
+		d->reported |= (u64)(s->of[id].age < min(d->elapsed, (u64)PBFT_OVERDUE)) << id;
+	}
+}
+
+/* ---- each daemon ------------------------------------------------------------------------ */
+
+static const struct {
+	u32 flag;
+	enum severity level;
+	const char *code, *what, *advice;
+} conditions[] = {
+	{ PBFT_DF_FILES_GONE, PROBLEM, "files-gone",
+	  "has lost its database or journal file, which was deleted or replaced while in use",
+	  "Save a snapshot. Then restart the affected replicas one at a time." },
+	{ PBFT_DF_NO_CONFIG, PROBLEM, "no-config",
+	  "runs without the cluster file and key that administrators and open clients need",
+	  "Start pbftd there with -c, -k and --journal." },
+	{ PBFT_DF_KEY_LOST, WARNING, "key-file",
+	  "has a key file that no longer holds the key in use",
+	  "Read its log, and put the key back before the next restart." },
+	{ PBFT_DF_KEY_EXPOSED, WARNING, "key-file",
+	  "has a key file that others may read, so its next start will fail",
+	  "Run chmod 600 on that file. Replace the key if somebody may have read it." },
+	{ PBFT_DF_READ_ONLY, WARNING, "read-only",
+	  "cannot write its database directory, or the key file that each epoch replaces",
+	  "Check their owner and mode, and whether the file system is read-only." },
+	{ PBFT_DF_CONF_BROKEN, WARNING, "cluster-file",
+	  "has a cluster file that is missing or invalid, so its next start will fail",
+	  "Run pbftctl check on that file, and repair it." },
+	{ PBFT_DF_CONF_EDITED, WARNING, "cluster-file",
+	  "has a cluster file that was edited, and differs from what it runs with",
+	  "Take the edit back, or apply it: by pbftctl change if there are administrators, and otherwise by a reload or a restart." },
+	{ PBFT_DF_PROGRAM_CHANGED, WARNING, "program-file",
+	  "runs a service whose program was changed or removed on disk",
+	  "A restart would run other code. Put the program back, and give the new one to --next-service." },
+};
+
+static void own_findings(struct doctor *d, u32 id)
+{
+	const struct pbft_reported_line *exit = &DAEMON(d, id)->last_exit;
+
+	for (size_t i = 0; i < ARRAY_SIZE(conditions); i++)
+		if (daemon_has(d, id, conditions[i].flag))
+			finding(d, conditions[i].level, conditions[i].code, id, "Replica %u %s.\n%s", id,
+				conditions[i].what, conditions[i].advice);
+	if (exit->age && le64_to_cpu(exit->age) < RECENT)
+		finding(d, le64_to_cpu(exit->age) < ERROR_LASTS ? WARNING : NOTE, "restarted", id,
+			"The daemon of replica %u ended %s ago, and was restarted: %s.\nRemove that cause, unless it has passed.",
+			id, span_text(le64_to_cpu(exit->age)).s, LINE_TEXT(exit));
+}
+
+void doctor_daemons(struct doctor *d)
+{
+	const u64 missing = d->answered & ~d->reported;
+
+	if (!d->daemons) {
+		unchecked(d, "daemons", "services, states, standbys, TCP and the daemons' files: the local daemon does not report, or only to root and its own user");
+		return;
+	}
+	if (missing)
+		unchecked(d, "daemons", "the service, state and files of %s: no daemon report has arrived",
+			  REPLICAS(missing));
+	for_each_replica(id, d->reported)
+		own_findings(d, id);
+}
+
+/* Warnings are common and mostly over, so they are shown only beside a finding. */
+void doctor_logs(struct doctor *d, bool wrong)
+{
+	for_each_replica(id, d->reported) {
+		const struct pbft_reported_line *line = &DAEMON(d, id)->log;
+		const u64 age = le64_to_cpu(line->age);
+		const bool serious = line->is_error && age < ERROR_LASTS;
+
+		if (age && age < RECENT && (serious || d->troubled & BIT_ULL(id)))
+			finding(d, serious && !wrong ? WARNING : NOTE, "log", id,
+				"The daemon of replica %u logged %s ago: %s.\nIts log has more.", id,
+				span_text(age).s, LINE_TEXT(line));
+	}
+}

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * pbftctl doctor: reads a sample of the data as an ordinary client, and compares the replicas'
+ * replies. This finds a daemon that forges results while its votes and checkpoints are correct.
+ */
+#include <pbft/kv.h>
+#include <pbft/mvcc.h>
+#include <unistd.h>
+
+#include "doctor.h"
+#include "lib/cli/default_paths.h"
+#include "libpbft/audit.h"
+
+#define TIMEOUT		(3 * NSEC_PER_SEC)	/* of one operation */
+#define PAGES		16
+#define PAGE_KEYS	64
+
+static int kv_call(struct pbft_client *c, const void *op, int len, void **result, u32 *size)
+{
+	u8 status;
+
+	return len < 0 ? len : pbft_client_call_read(c, op, len, TIMEOUT, &status, result, size);
+}
+
+/* List the first keys with their values, and get the last key of each page twice. */
+static int sample_kv(struct pbft_client *c)
+{
+	u8 op[2 * PBFT_KV_KEY_MAX], from[PBFT_KV_KEY_MAX] = "-", more = 1, code;
+	u32 from_len = 0, size, len;
+	int rc = 0;
+
+	for (u32 page = 0; !rc && more && page < PAGES; page++) {
+		struct pbft_kv_reader r;
+		void *result = NULL;
+		const u8 *text;
+
+		rc = kv_call(c, op, pbft_kv_list(op, sizeof(op), "", 0, from, from_len, PAGE_KEYS),
+			     &result, &size);
+		pbft_kv_read_init(&r, result, rc ? 0 : size);
+		if (pbft_kv_read_u8(&r, &code) || code || pbft_kv_read_u8(&r, &more))
+			more = 0;
+		while (!pbft_kv_read_string(&r, &text, &len) && len <= sizeof(from)) {
+			from_len = len;
+			memcpy(from, text, len);
+			pbft_kv_read_string(&r, &text, &len);
+		}
+		free(result);
+		for (u32 i = 0; !rc && i < 2; i++) {
+			rc = kv_call(c, op, pbft_kv_get(op, sizeof(op), from, from_len ?: 1), &result,
+				     &size);
+			free(rc ? NULL : result);
+		}
+	}
+	return rc;
+}
+
+static int sample_mvcc(struct pbft_client *c)
+{
+	u8 from[PBFT_MVCC_KEY_MAX + 1] = "";
+	struct pbft_mvcc_request page = {
+		.type = PBFT_MVCC_RANGE, .key = { from, 1 }, .end = { "", 1 }, .limit = PAGE_KEYS,
+	};
+	struct pbft_mvcc *m = NULL;
+	int rc = pbft_mvcc_open(&m, c);
+	bool more = true;
+
+	for (u32 i = 0; !rc && more && i < PAGES; i++) {
+		struct pbft_mvcc_request one = { .type = PBFT_MVCC_RANGE, .key = page.key };
+		struct pbft_mvcc_response *r = NULL;
+
+		rc = pbft_mvcc_call(m, &page, TIMEOUT, &r);
+		more = !rc && r->more && r->n_kvs;
+		if (!rc && r->n_kvs) {
+			one.key.len = min_t(size_t, r->kvs[r->n_kvs - 1].key.len, PBFT_MVCC_KEY_MAX);
+			memcpy(from, r->kvs[r->n_kvs - 1].key.data, one.key.len);
+			from[one.key.len] = 0;
+			page.key.len = one.key.len + 1;
+		}
+		pbft_mvcc_response_free(r);
+		for (u32 j = 0; !rc && j < 2; j++)
+			rc = pbft_mvcc_call(m, &one, TIMEOUT, NULL);
+	}
+	pbft_mvcc_close(m);
+	return min(rc, 0);
+}
+
+static int sample_own(struct pbft_client *c, const char *operation)
+{
+	void *result = NULL;
+	u8 status;
+	u32 size;
+	const int rc = pbft_client_call(c, operation, strlen(operation), TIMEOUT, &status, &result,
+					&size);
+
+	free(result);
+	return rc;
+}
+
+static bool is_service(const struct doctor *d, const char *name)
+{
+	return !strncmp(d->daemons->of[d->s->self].report.service, name, 16);
+}
+
+/* A daemon may forge only ordered or only unordered results, so try both. */
+static int audit(const struct doctor *d, struct pbft_client *c, struct pbft_audit_result *result)
+{
+	const int passes = d->operation || !d->v->in->cluster.cfg.read_only ? 1 : 2;
+	int rc = 0;
+
+	for (int pass = 0; !rc && pass < passes; pass++) {
+		rc = pbft_audit_begin(c, !pass) ?: d->operation ? sample_own(c, d->operation) :
+		     is_service(d, "mvcc") ? sample_mvcc(c) : sample_kv(c);
+		pbft_audit_end(c, result);
+	}
+	return rc;
+}
+
+/* Return NULL, or why there is no client. A key that was not asked for may be another cluster's. */
+static const char *open_client(struct doctor *d, struct pbft_client **client)
+{
+	const struct pbft_cluster *c = &d->v->in->cluster;
+	static char err[512];
+	const char *path = pbft_find_client_key(d->key_path, "-k FILE", err, sizeof(err));
+	u8 key[32];
+	u32 id;
+	int rc;
+
+	if (!path)
+		return "they need a client's key, by -k FILE";
+	if (pbft_key_load(path, false, key, err, sizeof(err)) ||
+	    pbft_find_client(c, key, &id, err, sizeof(err)))
+		rc = 1;
+	else
+		rc = pbft_client_open(client, c, id, key);
+	explicit_bzero(key, sizeof(key));
+	return rc > 0 ? err : rc ? pbft_client_strerror(rc) : NULL;
+}
+
+/* Return NULL if the results can be checked, or else the reason. */
+static const char *obstacle(const struct doctor *d)
+{
+	if (!d->v->health.works)
+		return "the cluster is stalled";
+	/* Replicas of earlier releases would end the session of an application with this key. */
+	if (!d->key_path && (!d->daemons || d->answered & ~d->reported))
+		return "they need -k FILE, with a client key that no application uses";
+	if (!d->operation && !(d->daemons && (is_service(d, "kv") || is_service(d, "redis") ||
+					      is_service(d, "mvcc"))))
+		return "they need --operation with a request that changes nothing";
+	return NULL;
+}
+
+void doctor_results(struct doctor *d)
+{
+	struct pbft_audit_result result = { 0 };
+	struct pbft_client *client = NULL;
+	const char *why = obstacle(d) ?: open_client(d, &client);
+	u64 silent = 0;
+	int rc;
+
+	if (why) {
+		unchecked(d, "results", "the results that clients get: %s", why);
+		return;
+	}
+	rc = audit(d, client, &result);
+	if (rc)
+		finding(d, WARNING, "no-result", WHOLE_CLUSTER,
+			"A client on this machine gets no result: %s.\nCheck its key, and that UDP from the replicas reaches any local port.",
+			pbft_client_explain(client, rc));
+	pbft_client_close(client);
+	for_each_replica(id, result.proven)
+		finding(d, PROBLEM, "wrong-results", id,
+			"Replica %u returns wrong results to clients: %u of %u authenticated replies contradict the other replicas' for the same state.\nClients ignore them. It has been broken into, or its database or service is damaged: take it down, and keep its files.",
+			id, max(result.wrong[id], 1u), max(result.compared[id], 1u));
+	for_each_replica(id, d->answered & ~result.proven)
+		silent |= (u64)!result.compared[id] << id;
+	if (silent && !rc)
+		unchecked(d, "results", "the results of %s: no reply was comparable", REPLICAS(silent));
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: GPL-2.0
+/* pbftctl doctor: compares the daemons' services, states and storage. */
+#include <inttypes.h>
+
+#include "doctor.h"
+
+#define SERVICE(d, id)	pbft_survey_text((char [17]) { 0 }, DAEMON(d, id)->service, 16)
+#define FIELD(name)	offsetof(struct pbft_daemon_report, name), sizeof(DAEMON(d, 0)->name)
+
+/* Return the largest set of voters among @who whose reports agree in one field. */
+static u64 usual(const struct doctor *d, u64 who, size_t at, size_t size)
+{
+	u64 best = 0;
+
+	who &= voters_of(d);
+	for_each_replica(i, who) {
+		u64 same = 0;
+
+		for_each_replica(j, who)
+			same |= (u64)!memcmp((const u8 *)DAEMON(d, i) + at,
+					     (const u8 *)DAEMON(d, j) + at, size) << j;
+		if (hweight64(same) > hweight64(best))
+			best = same;
+	}
+	return best;
+}
+
+/* Return the members that run the usual service. */
+static u64 names(struct doctor *d)
+{
+	const u64 most = usual(d, d->reported, FIELD(service));
+	const u32 model = pbft_next_replica(most, 0);
+	u64 same = 0;
+
+	for_each_replica(id, d->reported) {
+		if (!strcmp(SERVICE(d, id), SERVICE(d, model)))
+			same |= BIT_ULL(id);
+		else
+			finding(d, PROBLEM, "service", id,
+				"Replica %u runs the service %s, and %s the service %s.\nStart it with the same --service, and an empty database.",
+				id, SERVICE(d, id), REPLICAS(most), SERVICE(d, model));
+	}
+	return same;
+}
+
+static void programs(struct doctor *d, u64 who)
+{
+	const u64 current = usual(d, who, FIELD(version));
+	const u64 most = usual(d, current, FIELD(program));
+	const u32 model = pbft_next_replica(most, 0);
+	u64 differ = 0;
+
+	for_each_replica(id, who)
+		differ |= (u64)(DAEMON(d, id)->version == DAEMON(d, model)->version &&
+				DAEMON(d, id)->program != DAEMON(d, model)->program) << id;
+	if (differ)
+		finding(d, daemon_has(d, model, PBFT_DF_PROGRAM_BINARY) ? NOTE : WARNING, "program",
+			hweight64(differ) == 1 ? __ffs64(differ) : WHOLE_CLUSTER,
+			"The program of the service %s differs between %s and %s, which state the same version.\nUnless it is only another build, install the same one everywhere. A new version needs a new number, and --next-service.",
+			SERVICE(d, model), REPLICAS(most), REPLICAS(differ));
+}
+
+static void states(struct doctor *d)
+{
+	const struct pbft_voters *v = PBFT_VOTERS(&d->v->in->cluster.cfg);
+	const u64 voters = d->reported & voters_of(d);
+	struct pbft_states st;
+	char text[600];
+
+	if (pbft_states_differ(d->daemons, voters, &st) && !pbft_is_quorum(v, st.group[0])) {
+		d->split = true;
+		finding(d, PROBLEM, "states-split", WHOLE_CLUSTER,
+			"The replicas' states differ after batch %" PRIu64 ", and no quorum agrees: %s.\nTheir services differ, or are not deterministic. Choose the state to keep. Start the other replicas with its program, their journals and empty databases.",
+			st.seq, pbft_states_text(text, sizeof(text), &st));
+		return;
+	}
+	for_each_replica(id, voters) {
+		const u64 ago = le64_to_cpu(DAEMON(d, id)->diverged);
+
+		for (u32 i = 1; i < st.count; i++)
+			d->diverged |= st.group[i] & BIT_ULL(id);
+		if (ago && ago < 2 * d->v->in->cluster.cfg.t_max)
+			d->diverged |= BIT_ULL(id);
+	}
+	/* A repair that is in progress is reported from the replica's own flag. */
+	for_each_replica(id, d->diverged)
+		if (!pbft_reports_flag(d->s, id, PBFT_RPF_REPAIRING))
+			finding(d, PROBLEM, "state-differs", id,
+				"The state of replica %u differs from the others', or did until it fetched theirs.\nIts service is another version or not deterministic, or its database is damaged: read its log.",
+				id);
+}
+
+/* If all are alike, that is taken to be intentional. */
+static void storage(struct doctor *d)
+{
+	const u64 most = usual(d, d->reported, FIELD(map_size));
+	const u32 model = pbft_next_replica(most, 0);
+	u64 in_memory = 0;
+
+	for_each_replica(id, d->reported)
+		in_memory |= (u64)daemon_has(d, id, PBFT_DF_VOLATILE) << id;
+	for_each_replica(id, in_memory == d->reported ? 0 : in_memory)
+		finding(d, WARNING, "volatile", id,
+			"Replica %u keeps its database or journal in a file system in memory, and loses it at a reboot.\nCheck that its disk is mounted.",
+			id);
+	for_each_replica(id, d->reported & voters_of(d) & ~most)
+		finding(d, NOTE, "map-size", id,
+			"Replica %u has a --map-size of %s, and %s of %s.\nThe limit is what all but f voters allow, so give all the same.",
+			id, size_text(le64_to_cpu(DAEMON(d, id)->map_size)).s, REPLICAS(most),
+			size_text(le64_to_cpu(DAEMON(d, model)->map_size)).s);
+}
+
+void doctor_services(struct doctor *d)
+{
+	if (!(d->reported & voters_of(d)))
+		return;
+	programs(d, names(d));
+	states(d);
+	storage(d);
+}
