@@ -8,6 +8,7 @@
 #include "core/base/epoch.h"
 #include "limit.h"
 #include "open_clients.h"
+#include "version.h"
 
 /* ---- results ------------------------------------------------------------------ */
 
@@ -338,7 +339,7 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 		return -EINVAL;
 	}
 	err = pbft_store_members_batch(st, head) ?: pbft_store_limit_load(st) ?:
-	      execute_batch(st, head, reqs, count, res);
+	      pbft_store_version_batch(st) ?: execute_batch(st, head, reqs, count, res);
 	if (!err)
 		st->head = *head;
 	pbft_recent_batch(st);

@@ -3,6 +3,7 @@
 #include "core/base/quorum.h"
 #include "limit.h"
 #include "store/state_record.h"
+#include "version.h"
 
 union record {
 	struct pbft_limit is;
@@ -108,6 +109,8 @@ int pbft_store_limit_execute(struct pbft_op *op)
 	    !memcmp(tick->magic, PBFT_TICK_MAGIC, sizeof(tick->magic)))
 		return st->service->tick(op, &(struct pbft_tick){ v, epoch, voter,
 								  le64_to_cpu(tick->time) });
+	if (is_voter && pbft_is_version_offer(op))
+		return pbft_store_version_offer(op, v, epoch, voter);
 	if (!is_voter || op->len != sizeof(*vote) || !vote->bytes ||
 	    memcmp(vote->magic, PBFT_LIMIT_MAGIC, sizeof(vote->magic))) {
 		pbft_op_refuse(op, "");

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "apply/version.h"
 #include "daemon.h"
 #include "pbftd/membership/failure_vote.h"
 #include "pbftd/first_start.h"
@@ -84,6 +85,44 @@ static int skip_operations(struct daemon *d)
 	return rc;
 }
 
+static int start_services(struct daemon *d)
+{
+	struct options *o = &d->o;
+	const char *command = o->next_exec.service;
+	const struct pbft_service_ops *now, *next;
+	int rc = pbft_service_exec(&o->store.service, &o->exec, d->err, sizeof(d->err));
+
+	if (rc || !command)
+		return rc;
+	o->next_exec = o->exec;
+	o->next_exec.service = command;
+	o->next_exec.record = NULL;
+	rc = pbft_service_exec(&o->store.next_service, &o->next_exec, d->err, sizeof(d->err));
+	now = o->store.service;
+	next = o->store.next_service;
+	if (rc || (!strcmp(now->name, next->name) && now->version != next->version))
+		return rc;
+	snprintf(d->err, sizeof(d->err),
+		 "--service is %s, version %u, and --next-service is %s, version %u: they need the same name and different versions, as in %s@%u",
+		 now->name, now->version, next->name, next->version, now->name, now->version + 1);
+	return -EINVAL;
+}
+
+/*
+ * A daemon without the state's version would end at its first batch. Refuse it before it appears
+ * to have started, unless it has been away so long that it may fetch a later state instead.
+ */
+static int check_version(struct daemon *d)
+{
+	const u64 recent = clock_ns(CLOCK_REALTIME) - 30 * NSEC_PER_SEC;
+	const int rc = d->store->head.seq ? pbft_store_version_select(d->store) : 0;
+
+	if (!rc || (rc == -EINVAL && d->store->head.time < recent))
+		return 0;
+	snprintf(d->err, sizeof(d->err), "%s", d->store->err);
+	return rc;
+}
+
 static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 {
 	struct options *o = &d->o;
@@ -96,11 +135,11 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 	o->store.self = self;
 	o->store.stop_fd = d->sigfd;
 	if (o->exec.service)
-		rc = pbft_service_exec(&o->store.service, &o->exec, d->err, sizeof(d->err));
+		rc = start_services(d);
 	rc = rc ?: pbft_store_open(&d->store, &o->store, d->err, sizeof(d->err));
 	if (!rc && d->store->lost[0])
 		pbft_log(LOG_WARNING, "%s", d->store->lost);
-	return rc ?: skip_operations(d);
+	return rc ?: check_version(d) ?: skip_operations(d);
 }
 
 /* Open the database first, because its lock also protects the node configuration. */
@@ -298,7 +337,9 @@ static void close_state(struct daemon *d)
 	if (!d->o.exec.service)
 		return;
 	pbft_service_exec_stop(d->o.store.service);
+	pbft_service_exec_stop(d->o.store.next_service);
 	d->o.store.service = NULL;
+	d->o.store.next_service = NULL;
 	d->o.exec.record = NULL;	/* keep the recording of what led to the failure */
 }
 

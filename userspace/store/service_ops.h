@@ -26,6 +26,8 @@ struct pbft_tick {
 
 struct pbft_service_ops {
 	const char *name;	/* 1 to 15 of a-z, 0-9 and '-' */
+	bool has_versions;	/* it is upgraded separately from pbftd: apply/version.h */
+	u32 version;		/* 0: it states none */
 	/* It may return APP_ERROR after writing; the writes are then undone. */
 	bool refuses;
 	bool reads;		/* it answers read-only requests, identically for all clients */

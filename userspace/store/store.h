@@ -27,6 +27,8 @@ enum pbft_sync {
 struct pbft_store_opts {
 	const char *dir;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
+	const struct pbft_service_ops *next_service;	/* another version of it, or NULL */
+	bool any_version;	/* execute with @service, whatever version the state names */
 	u64 cluster;		/* 0: any, for reading only */
 	u32 epoch, self;	/* @self is PBFT_N_MAX on a non-voting member */
 	bool follows;		/* the database may be of an earlier epoch: see pbft_store_move() */

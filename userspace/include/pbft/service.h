@@ -40,7 +40,8 @@ struct pbft_op {
 /* The symbol pbft_service, which your program defines. */
 struct pbft_service {
 	size_t size;		/* sizeof(struct pbft_service), which grows at its end */
-	const char *name;	/* 1 to 15 letters a to z, digits and hyphens */
+	/* 1 to 15 letters a to z, digits and hyphens, and optionally a version: "ledger@2". */
+	const char *name;
 	/*
 	 * Return 0 on success, or pbft_refuse() to refuse the operation. Any other value
 	 * reports a fatal error and stops the replica.

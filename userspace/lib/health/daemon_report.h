@@ -40,7 +40,7 @@ struct pbft_daemon_report {
 	__le32 change;		/* the number of the last membership change */
 	__le64 clock, uptime;
 	char service[16];
-	__le32 version;		/* of the service, in its state */
+	__le32 version;		/* of the program that executes */
 	__le32 offered;		/* another version that it is ready to switch to, plus 1; else 0 */
 	__le64 program;		/* a checksum of the service's program; 0: built in */
 	struct {

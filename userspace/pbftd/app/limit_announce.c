@@ -17,13 +17,15 @@
 /* Flags in the header's level field, which earlier releases leave zero and ignore. */
 #define CAN_VOTE	1
 #define HAS_KEYS	2
+#define OFFERING	4
 
 static void announce(const struct pbft_announce *r, u32 peer, bool ask)
 {
 	const u64 self = BIT_ULL(r->backend->self);
 	const struct pbft_xfer_hdr h = {
 		PBFT_XFER_OF(PBFT_XFER_ROOM), .rid = cpu_to_le32(ask ? ANSWER : 0),
-		.level = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0),
+		.level = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0) |
+			 (r->offering & self ? OFFERING : 0),
 		.seq = cpu_to_le64(r->allowed[r->backend->self]),
 	};
 
@@ -86,6 +88,7 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 	r->allowed[peer] = le64_to_cpu(h->seq);
 	r->can_vote = with(r->can_vote, peer, h->level & CAN_VOTE);
 	r->has_keys = with(r->has_keys, peer, h->level & HAS_KEYS);
+	r->offering = with(r->offering, peer, h->level & OFFERING);
 	if (le32_to_cpu(h->rid) & ANSWER)
 		announce(r, peer, false);
 	return true;
@@ -105,6 +108,15 @@ void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys)
 
 	r->has_keys = with(was, r->backend->self, has_keys);
 	if (r->has_keys != was)
+		announce_all(r, true);
+}
+
+void pbft_announce_set_offering(struct pbft_announce *r, bool offering)
+{
+	const u64 was = r->offering;
+
+	r->offering = with(was, r->backend->self, offering);
+	if (r->offering != was)
 		announce_all(r, true);
 }
 

@@ -20,6 +20,7 @@ struct pbft_announce {
 	u64 slot;		/* second of agreed time; @announced changes only with it */
 	u64 can_vote;		/* voters whose daemons can vote on the limit ... */
 	u64 has_keys;		/* ... and whose replicas can authenticate the votes */
+	u64 offering;		/* voters that offer a version, and so need the others' keys */
 	u64 logged;		/* the replicated limit that was logged last */
 	u64 ask_at;		/* earliest time to query the peers again */
 	u64 next;		/* when to repeat our announcement */
@@ -40,6 +41,7 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 void pbft_announce_ask(struct pbft_announce *r, u64 now);
 /* Announce whether our replica can authenticate the votes. */
 void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys);
+void pbft_announce_set_offering(struct pbft_announce *r, bool offering);
 /* Repeat our announcement periodically, and log a warning when space runs low. */
 void pbft_announce_tick(struct pbft_announce *r, u64 now);
 

@@ -46,7 +46,7 @@ static bool needs_votes(const struct pbft_announce *r, const struct pbft_limit *
 	for (u32 id = 0; id < r->backend->voters.n; id++)
 		if (r->allowed[id] && r->allowed[id] != PBFT_STORE_MAP_DEFAULT)
 			return true;
-	return l->epoch || r->st->used > PBFT_STORE_MAP_DEFAULT / 4;
+	return l->epoch || r->offering || r->st->used > PBFT_STORE_MAP_DEFAULT / 4;
 }
 
 static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l, u64 now)
@@ -143,6 +143,33 @@ static bool has_to_vote(const struct pbft_limit_voter *v, const struct pbft_limi
 					     l->vote[b->self] != v->room->st->opts.map_size));
 }
 
+/* ---- offers of the service's next version ------------------------------------------------ */
+
+static void offer_answered(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	struct pbft_limit_voter *v = arg;
+
+	v->voting = false;
+	v->failed |= err;
+}
+
+static void offer(struct pbft_limit_voter *v)
+{
+	const struct pbft_version_offer op = {
+		.magic = PBFT_VERSION_MAGIC, .offer = cpu_to_le64(v->upgrade.offer),
+	};
+
+	v->voting = !submit(v, &op, sizeof(op), 0, offer_answered);
+}
+
+static int update_offer(struct pbft_limit_voter *v, u64 now)
+{
+	const int err = pbft_upgrade_update(&v->upgrade, v->room->st, v->room->backend, now);
+
+	pbft_announce_set_offering(v->room, v->upgrade.pending);
+	return err;
+}
+
 /* ---- ticks of the lease clock ------------------------------------------------------------ */
 
 /* Without a result, the clock counts as 0, which leaves the estimate where it is. */
@@ -201,16 +228,18 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 		close_client(v);
 	/* Earlier releases have no service with a clock, so none of their daemons can be a voter. */
 	has_clock = pbft_service_of(r->st)->tick;
-	ticks = pbft_store_limit(r->st, &l) ?: has_to_tick(v, now);
+	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?: has_to_tick(v, now);
 	if (ticks < 0 || !(has_clock || (needs_votes(r, &l) && all_can_vote(v, &l, now))))
 		return min(ticks, 0);
 	install_keys(v, now);
-	votes = !v->voting && needs_votes(r, &l) && has_to_vote(v, &l);
+	votes = !v->voting && needs_votes(r, &l) && (has_to_vote(v, &l) || v->upgrade.differs);
 	if (!peers_have_keys(v, now) && (votes || ticks)) {
 		pbft_announce_ask(r, now);
 		v->due = now + BUSY;
 	} else if (votes || ticks) {
-		if (votes)
+		if (votes && v->upgrade.differs)
+			offer(v);
+		else if (votes)
 			vote(v);
 		if (ticks)
 			send_tick(v, now);

@@ -10,6 +10,7 @@
 
 #include "limit_announce.h"
 #include "ticker.h"
+#include "upgrade.h"
 
 /* All zero: this daemon does not vote. */
 struct pbft_limit_voter {
@@ -19,6 +20,7 @@ struct pbft_limit_voter {
 	struct pbft_client *client;
 	bool voting, voted, failed;
 	struct pbft_ticker ticker;
+	struct pbft_upgrade upgrade;	/* offers of a version take the same way */
 	/* When the replica was last given the voters' client keys. */
 	u64 installed_at;
 	/* Since when no daemon that cannot vote is alive; 0: one is. */

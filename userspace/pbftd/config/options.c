@@ -60,6 +60,9 @@ static const char usage_text[] =
 "      --service exec:COMMAND\n"
 "                          this program executes operations: Documentation/develop/services.rst\n"
 "      --service ./FILE.so   so does this one, in C\n"
+"      --next-service SERVICE\n"
+"                          another version of your service; the cluster switches to it\n"
+"                          when all voters have it\n"
 PBFT_SERVICE_OPTIONS_HELP
 "      --record FILE         record the service's input, for pbft-service-check\n"
 "      --skip BATCH.OPERATION\n"
@@ -86,7 +89,7 @@ enum {
 	OPT_FOREGROUND, OPT_DUMP_HEAD, OPT_GENERATION, OPT_JOURNAL, OPT_JOURNAL_MODE, OPT_JOURNAL_SIZE,
 	OPT_NO_RING, OPT_NO_CACHE, OPT_SPIN,
 	OPT_NO_OFFLOAD, OPT_TENTATIVE, OPT_DUMP_RECORDS, OPT_EXIT_FINAL, OPT_RECORD, OPT_SKIP,
-	OPT_LISTEN, OPT_CONTROL, OPT_METRICS, OPT_JSON, OPT_BACKUP,
+	OPT_NEXT_SERVICE, OPT_LISTEN, OPT_CONTROL, OPT_METRICS, OPT_JSON, OPT_BACKUP,
 };
 
 static const struct option long_options[] = {
@@ -114,6 +117,7 @@ static const struct option long_options[] = {
 	{ "check", no_argument, NULL, OPT_CHECK },
 	{ "tentative", no_argument, NULL, OPT_TENTATIVE },
 	{ "service", required_argument, NULL, OPT_SERVICE },
+	{ "next-service", required_argument, NULL, OPT_NEXT_SERVICE },
 	PBFT_SERVICE_OPTIONS,
 	{ "record", required_argument, NULL, OPT_RECORD },
 	{ "skip", required_argument, NULL, OPT_SKIP },
@@ -263,6 +267,8 @@ static const char **string_option(struct options *o, int opt)
 		return &o->status;
 	case OPT_CONTROL:
 		return &o->control;
+	case OPT_NEXT_SERVICE:
+		return &o->next_exec.service;
 	case OPT_RECORD:
 		return &o->exec.record;
 	case OPT_PIDFILE:
@@ -401,6 +407,12 @@ static int check_options(const struct options *o)
 	if (o->exec.record && !o->exec.service)
 		return bad_usage("--record needs a service of your own, whose input it records: see --service",
 				 o->exec.record);
+	if (o->next_exec.service && !(o->exec.service && pbft_is_command(o->next_exec.service)))
+		return bad_usage("--next-service and --service must both be exec:COMMAND or a path such as ./counter.so",
+				 NULL);
+	if (o->next_exec.service && !u->key_path)
+		return bad_usage("--next-service needs -c and -k, because the daemon votes for the switch",
+				 NULL);
 	if (o->n_skip && !o->exec.service)
 		return bad_usage("--skip is for a service of your own: see --service", NULL);
 	if (o->null_service == !!o->db)

@@ -32,6 +32,7 @@ struct options {
 		u32 number;
 	} skip[SKIP_MAX];	/* operations that --skip names */
 	u32 n_skip;
+	struct pbft_run_opts next_exec;	/* of --next-service */
 	struct pbft_run_opts exec;	/* a service in its own process, if --service names one */
 };
 

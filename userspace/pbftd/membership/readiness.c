@@ -18,6 +18,12 @@
 #define not_ready(p, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), -EAGAIN)
 #define MS(ns)			((double)(ns) / NSEC_PER_MSEC)
 
+/* What the digest field of the certificate holds. Earlier releases leave it zero. */
+union requirements {
+	struct pbft_digest digest;
+	__le32 version;
+};
+
 static u64 distance(u64 a, u64 b)
 {
 	return max(a, b) - min(a, b);
@@ -26,8 +32,9 @@ static u64 distance(u64 a, u64 b)
 int pbft_requirements_publish(struct pbft_node_config *p, const struct pbft_store *st)
 {
 	const struct pbft_log_head head = { .seq = st->used, .time = clock_ns(CLOCK_REALTIME) };
+	const union requirements more = { .version = cpu_to_le32(pbft_service_of(st)->version) };
 	struct pbft_cert *s = pbft_cert_new(pbft_topic(p->cluster, PBFT_REQUIREMENTS),
-					    &head, &head.chain, pbft_store_service_name(st));
+					    &head, &more.digest, pbft_store_service_name(st));
 	int rc = s ? pbft_cert_sign(s, p->self->id, p->key) : -ENOMEM;
 
 	if (rc)
@@ -139,15 +146,29 @@ static int check_endpoints(const struct pbft_readiness *r, struct pbft_node_conf
 
 /* ---- what a new voter needs --------------------------------------------------------------- */
 
+static bool has_version(const struct pbft_store *st, u32 version)
+{
+	const struct pbft_service_ops *now = st->opts.service, *next = st->opts.next_service;
+
+	return version == (now ? now->version : 0) || (next && version == next->version);
+}
+
 static void take_requirements(struct pbft_readiness *r, const struct pbft_cert *s,
 			      const struct pbft_cluster *c, const struct pbft_store *st)
 {
 	const bool other = strcmp(s->text, pbft_store_service_name(st));
+	union requirements more;
 	u64 signers;
 
 	if (pbft_cert_signers(s, c, &signers) || !signers)
 		return;
 	r->answered |= signers;
+	memcpy(&more, s->digest, sizeof(more));
+	r->other_version &= ~signers;
+	if (!has_version(st, le32_to_cpu(more.version))) {
+		r->other_version |= signers;
+		r->version = le32_to_cpu(more.version);
+	}
 	r->other_service = other ? r->other_service | signers : r->other_service & ~signers;
 	if (other)
 		snprintf(r->service, sizeof(r->service), "%s", s->text);
@@ -182,6 +203,9 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 	if (pbft_has_honest(v, r->other_service))
 		return not_ready(p, "the voters run the service %s, and this daemon runs %s: see --service",
 				 r->service, pbft_store_service_name(st));
+	if (pbft_has_honest(v, r->other_version))
+		return not_ready(p, "the voters run version %u of the service, which this daemon lacks: see --service",
+				 r->version);
 	if (!statvfs(st->opts.dir, &fs) && fs.f_blocks &&
 	    (u64)fs.f_bavail * fs.f_frsize + st->used < bytes)
 		return not_ready(p, "the state has %llu MB, and the disk of %.200s has %llu MB free",

@@ -14,6 +14,8 @@
 struct pbft_readiness {
 	struct pbft_ask endpoints;	/* of the next epoch's voters */
 	struct pbft_ask requirements;	/* of the present voters ... */
+	u64 other_version;	/* voters whose version of the service this daemon lacks ... */
+	u32 version;		/* ... and that version */
 	u64 answered, other_service;	/* those that replied; those with another service */
 	u64 state_bytes[PBFT_N_MAX], clock_error[PBFT_N_MAX];
 	char service[16];		/* that other service */

@@ -100,7 +100,8 @@ void pbft_self_check_begin(struct pbft_self_check *c, const struct options *o,
 	*c = (struct pbft_self_check){
 		.o = o, .manager = manager, .files = files, .started = now_ns(),
 	};
-	read_program(&c->program, o->exec.service);
+	read_program(&c->program[0], o->exec.service);
+	read_program(&c->program[1], o->next_exec.service);
 	if (!o->db || stat(exit_path(c, path), &sb) ||
 	    pbft_file_read(path, 4 * PBFT_ERR_MAX, &text, &len))
 		return;
@@ -203,7 +204,8 @@ static u32 check_files(struct pbft_self_check *c)
 		flags |= PBFT_DF_FILES_GONE;
 	else if (o->db && access(o->db, W_OK))
 		flags |= PBFT_DF_READ_ONLY;
-	if (program_changed(&c->program, o->exec.service))
+	if (program_changed(&c->program[0], o->exec.service) ||
+	    program_changed(&c->program[1], o->next_exec.service))
 		flags |= PBFT_DF_PROGRAM_CHANGED;
 	if (is_volatile(o->db) || is_volatile(o->user.journal))
 		flags |= PBFT_DF_VOLATILE;
@@ -227,6 +229,9 @@ static void put_store(struct pbft_daemon_report *r, const struct pbft_store *st)
 	struct statvfs fs;
 
 	memcpy(r->service, name, strlen(name));
+	r->version = cpu_to_le32(st->service ? st->service->version : 0);
+	if (st->opts.next_service && st->opts.next_service != st->service)
+		r->offered = cpu_to_le32(st->opts.next_service->version + 1);
 	r->map_size = cpu_to_le64(st->opts.map_size);
 	r->state_bytes = cpu_to_le64(st->used);
 	r->disk_free = cpu_to_le64(statvfs(st->opts.dir, &fs) || !fs.f_blocks ? U64_MAX :
@@ -273,6 +278,8 @@ static u32 put_membership(struct pbft_self_check *c, struct pbft_daemon_report *
 void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u64 since, u64 now)
 {
 	const struct pbft_backend *b = c->manager->backend;
+	const bool switched = c->store && c->store->service != c->store->opts.service;
+	const struct pbft_program *program = &c->program[switched];
 	const struct pbft_logged *logged = pbft_log_last();
 	const u64 clock = clock_ns(CLOCK_REALTIME);
 
@@ -282,10 +289,10 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 	}
 	*r = (struct pbft_daemon_report){
 		.clock = cpu_to_le64(clock), .uptime = cpu_to_le64(now - c->started),
-		.program = c->program.checksum,
+		.program = program->checksum,
 	};
 	r->flags = cpu_to_le32(c->file_flags | put_membership(c, r, now) |
-			       (c->program.binary ? PBFT_DF_PROGRAM_BINARY : 0));
+			       (program->binary ? PBFT_DF_PROGRAM_BINARY : 0));
 	if (c->store)
 		put_store(r, c->store);
 	else

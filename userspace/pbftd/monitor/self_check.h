@@ -20,7 +20,7 @@ struct pbft_self_check {
 	const struct pbft_file_watch *files;
 	struct pbft_store *store;	/* set by the caller; NULL: the null service */
 	u64 started;
-	struct pbft_program program;
+	struct pbft_program program[2];	/* of --service and --next-service */
 	char last_exit[PBFT_ERR_MAX];
 	u64 last_exit_at;	/* wall clock */
 	u32 file_flags;		/* the result of the checks that read files ... */

@@ -126,7 +126,7 @@ def run(name: str, execute: Execute) -> None:
 
     The name has 1 to 15 letters a to z, digits and hyphens. It is stored with the state,
     which a service with another name cannot open. The program's output goes to the log of
-    pbftd.
+    pbftd. A version may follow the name, as in "ledger@2", for pbftd --next-service.
     """
     if os.isatty(0):
         raise SystemExit(f"{name} is a service: pbftd --service exec:{sys.argv[0]} runs it")

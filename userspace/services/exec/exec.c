@@ -296,6 +296,42 @@ static bool name_fits(const u8 *name, u32 len)
 	       !(len == 2 && !memcmp(name, "kv", 2));
 }
 
+/* Parse what follows the name, which is nothing or "@VERSION". */
+static bool parse_version(u32 *version, const u8 *text, u32 len)
+{
+	u64 value = 0;
+
+	for (u32 i = 1; i < len; i++) {
+		if (!isdigit(text[i]) || i > 9)
+			return false;
+		value = 10 * value + text[i] - '0';
+	}
+	*version = value;
+	return !len || value;
+}
+
+static int take_name(struct exec *x, const u8 *text, u32 size)
+{
+	const u8 *at = memchr(text, '@', min_t(u32, size, PBFT_SERVICE_NAME_MAX + 1));
+	const u32 len = at ? (u32)(at - text) : size;
+	u32 version;
+
+	if (!name_fits(text, len)) {
+		snprintf(x->run.why, sizeof(x->run.why),
+			 "has no name of 1 to 15 letters a to z, digits and hyphens, or a reserved one");
+	} else if (!parse_version(&version, text + len, size - len)) {
+		snprintf(x->run.why, sizeof(x->run.why),
+			 "has no version from 1 to 999999999 after the @ in its name");
+	} else if (x->name[0] && version != x->ops.version) {
+		snprintf(x->run.why, sizeof(x->run.why), "has been replaced by version %u", version);
+	} else {
+		memcpy(x->name, text, len);
+		x->ops.version = version;
+		return 0;
+	}
+	return -EPROTO;
+}
+
 /* Exchange protocol versions, and receive the service's name. */
 static int hello(struct exec *x)
 {
@@ -315,12 +351,9 @@ static int hello(struct exec *x)
 		snprintf(x->run.why, sizeof(x->run.why),
 			 "speaks version %u of the protocol, this program version %u",
 			 le32_to_cpu(version), PBFT_SERVICE_PROTOCOL);
-	else if (!name_fits(f.data + 4, f.len - 4))
-		snprintf(x->run.why, sizeof(x->run.why),
-			 "has no name of 1 to 15 letters a to z, digits and hyphens, or a reserved one");
 	else
-		memcpy(x->name, f.data + 4, f.len - 4);
-	return x->name[0] ? 0 : -EPROTO;
+		return take_name(x, f.data + 4, f.len - 4);
+	return -EPROTO;
 }
 
 static int again(const struct pbft_service_ops *ops)
@@ -353,7 +386,8 @@ int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run
 		return -ENOMEM;
 	}
 	x->ops = (struct pbft_service_ops){
-		.name = x->name, .refuses = true, .begin = begin, .execute = execute, .again = again,
+		.name = x->name, .has_versions = true,
+		.refuses = true, .begin = begin, .execute = execute, .again = again,
 		.crashed = crashed,
 	};
 	rc = pbft_run_start(&x->run, opts) ?: hello(x);

@@ -68,6 +68,7 @@ int side_open(struct side *s)
 	}
 	opts.dir = s->dir;
 	opts.service = s->ops;
+	opts.any_version = true;
 	return pbft_store_open(&s->st, &opts, s->err, sizeof(s->err));
 }
 

@@ -43,6 +43,39 @@ static u64 names(struct doctor *d)
 	return same;
 }
 
+static u64 offering(const struct doctor *d, u64 who, u32 version)
+{
+	u64 set = 0;
+
+	for_each_replica(id, who)
+		set |= (u64)(le32_to_cpu(DAEMON(d, id)->offered) == version + 1) << id;
+	return set;
+}
+
+static void versions(struct doctor *d, u64 who)
+{
+	const u64 most = usual(d, who, FIELD(version));
+	const u32 model = pbft_next_replica(most, 0), active = le32_to_cpu(DAEMON(d, model)->version);
+	u64 left = who & ~offering(d, who, active);
+
+	for_each_replica(id, left)
+		if (le32_to_cpu(DAEMON(d, id)->version) != active)
+			finding(d, PROBLEM, "service-version", id,
+				"Replica %u has version %u of the service %s, and %s version %u.\nStart it with the program of version %u.",
+				id, le32_to_cpu(DAEMON(d, id)->version), SERVICE(d, id), REPLICAS(most),
+				active, active);
+	for_each_replica(id, left) {
+		const u32 next = le32_to_cpu(DAEMON(d, id)->offered) - 1;
+		const u64 ready = DAEMON(d, id)->offered ? offering(d, who, next) : 0;
+
+		left &= ~ready;
+		if (ready && voters_of(d) & ~ready)
+			finding(d, NOTE, "upgrade", WHOLE_CLUSTER,
+				"The switch of the service %s from version %u to %u waits for %s.\nRestart them in turn with --next-service, and give it to the standbys, too.",
+				SERVICE(d, id), active, next, REPLICAS(voters_of(d) & ~ready));
+	}
+}
+
 static void programs(struct doctor *d, u64 who)
 {
 	const u64 current = usual(d, who, FIELD(version));
@@ -112,9 +145,13 @@ static void storage(struct doctor *d)
 
 void doctor_services(struct doctor *d)
 {
+	u64 same;
+
 	if (!(d->reported & voters_of(d)))
 		return;
-	programs(d, names(d));
+	same = names(d);
+	versions(d, same);
+	programs(d, same);
 	states(d);
 	storage(d);
 }

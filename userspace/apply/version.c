@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <errno.h>
+#include <stdio.h>
+
+#include "core/base/quorum.h"
+#include "store/state_record.h"
+#include "version.h"
+
+#define RECORD	1	/* of PBFT_SESSION_SERVICE; record 0 is the name */
+
+union record {
+	struct pbft_version is;
+	u64 number[sizeof(struct pbft_version) / sizeof(u64)];
+};
+
+_Static_assert(sizeof(union record) <= PBFT_STATE_NUMBERS_MAX * sizeof(u64),
+	       "the version is stored as one record");
+
+static bool has_versions(const struct pbft_store *st)
+{
+	return pbft_service_of(st)->has_versions && !st->opts.any_version;
+}
+
+int pbft_store_version(struct pbft_store *st, struct pbft_version *v)
+{
+	union record r = { 0 };
+	const int err = !has_versions(st) ? 0 :
+			pbft_state_get_numbers(st, PBFT_SESSION_SERVICE, RECORD, sizeof(r), r.number,
+					       ARRAY_SIZE(r.number));
+
+	*v = r.is;
+	return err;
+}
+
+static int save(struct pbft_store *st, const struct pbft_version *v)
+{
+	const union record r = { .is = *v };
+
+	return pbft_state_put_numbers(st, PBFT_SESSION_SERVICE, RECORD, r.number,
+				      ARRAY_SIZE(r.number));
+}
+
+int pbft_store_version_select(struct pbft_store *st)
+{
+	const struct pbft_service_ops *next = st->opts.next_service;
+	struct pbft_version v;
+	int err;
+
+	if (!has_versions(st))
+		return 0;
+	err = pbft_store_version(st, &v);
+	if (err || st->service->version == v.active)
+		return err;
+	if (next && (next->version == v.active || st->opts.service->version == v.active)) {
+		st->service = next->version == v.active ? next : st->opts.service;
+		return 0;
+	}
+	snprintf(st->err, sizeof(st->err),
+		 "batch %llu needs version %llu of the service %s, and this daemon has version %u: give the old program to --service, and the new one to --next-service",
+		 (unsigned long long)st->head.seq + 1, (unsigned long long)v.active, st->service->name,
+		 st->service->version);
+	return -EINVAL;
+}
+
+int pbft_store_version_batch(struct pbft_store *st)
+{
+	struct pbft_version v;
+	int err;
+
+	if (!has_versions(st))
+		return 0;
+	if (st->head.seq || !st->opts.service->version)
+		return pbft_store_version_select(st);
+	/* A state that was restored from a snapshot may have a version already. */
+	err = pbft_store_version(st, &v);
+	if (!err && !v.active) {
+		v.active = st->opts.service->version;
+		err = save(st, &v);
+	}
+	return err ?: pbft_store_version_select(st);
+}
+
+bool pbft_is_version_offer(const struct pbft_op *op)
+{
+	const struct pbft_version_offer *m = op->data;
+
+	return has_versions(op->st) && op->len == sizeof(*m) &&
+	       !memcmp(m->magic, PBFT_VERSION_MAGIC, sizeof(m->magic));
+}
+
+/*
+ * A voter without the new version stops at the switch. So all must offer it, or a quorum must have
+ * found the others down. A quorum has correct members, so Byzantine voters cannot force a switch.
+ */
+static bool is_decided(const struct pbft_version *v, const struct pbft_voters *voters, u64 offer)
+{
+	u64 ready = 0, urging = 0;
+
+	for (u32 id = 0; id < voters->n; id++) {
+		ready |= (u64)((v->offer[id] | PBFT_OFFER_QUORUM) == (offer | PBFT_OFFER_QUORUM)) << id;
+		urging |= (u64)(v->offer[id] == (offer | PBFT_OFFER_QUORUM)) << id;
+	}
+	return offer & PBFT_OFFER &&
+	       (ready == pbft_everybody(voters) || pbft_is_quorum(voters, urging));
+}
+
+int pbft_store_version_offer(struct pbft_op *op, const struct pbft_voters *voters, u32 epoch,
+			     u32 voter)
+{
+	const u64 offer = le64_to_cpu(((const struct pbft_version_offer *)op->data)->offer);
+	struct pbft_version v;
+	const int err = pbft_store_version(op->st, &v);
+
+	if (err)
+		return err;
+	/* In a new epoch the same ids may belong to other machines. */
+	if (v.epoch != epoch)
+		memset(v.offer, 0, sizeof(v.offer));
+	v.epoch = epoch;
+	v.offer[voter] = (u32)offer == v.active ? 0 : offer;
+	if (is_decided(&v, voters, v.offer[voter]))
+		v = (struct pbft_version){
+			.active = (u32)offer, .since = op->st->head.seq + 1, .epoch = epoch,
+		};
+	return save(op->st, &v);
+}

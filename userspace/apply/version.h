@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The version of an external service as a part of the replicated state. A daemon may have two
+ * programs, and executes each batch with the one whose version the state names. Voters offer their
+ * second version in the log, and the offers decide after which batch the state names that one.
+ */
+#ifndef PBFT_APPLY_VERSION_H
+#define PBFT_APPLY_VERSION_H
+
+#include "service.h"
+
+#define PBFT_VERSION_MAGIC	"\0pbftvr\1"
+
+/* An offer is 0 for none, or the version with these flags. */
+#define PBFT_OFFER		BIT_ULL(32)
+#define PBFT_OFFER_QUORUM	BIT_ULL(33)	/* the voters that have not offered it are down */
+
+/* The operation by which a voter makes or withdraws an offer. */
+struct pbft_version_offer {
+	char magic[8];
+	__le64 offer;
+} __packed;
+
+/* Stored in this order, little endian. All zero: the service states no version. */
+struct pbft_version {
+	u64 active;
+	u64 since;		/* the batch after which it became active; 0: at the start */
+	u64 epoch;		/* of the offers */
+	u64 offer[PBFT_N_MAX];	/* by replica id */
+};
+
+/* These return 0, or -errno with st->err. */
+
+int pbft_store_version(struct pbft_store *st, struct pbft_version *v);
+/* Set st->service for the next batch. -EINVAL: this daemon does not have that version. */
+int pbft_store_version_select(struct pbft_store *st);
+/* The same before the batch is executed. The first batch of a log records the version. */
+int pbft_store_version_batch(struct pbft_store *st);
+/* Execute the offer of @voter, which is one of @voters in @epoch. */
+int pbft_store_version_offer(struct pbft_op *op, const struct pbft_voters *voters, u32 epoch,
+			     u32 voter);
+
+bool pbft_is_version_offer(const struct pbft_op *op);
+
+#endif /* PBFT_APPLY_VERSION_H */
