@@ -60,8 +60,8 @@ static const struct pbft_node *member_at(const struct pbft_cluster *c, const cha
 	char text[PBFT_ENDPOINT_TEXT_LEN];
 
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
-		pbft_endpoint_to_text(text, &c->replicas[id].endpoint);
-		if (!strcmp(text, endpoint))
+		pbft_node_endpoint(text, &c->replicas[id]);
+		if (!strcasecmp(text, endpoint))
 			return &c->replicas[id];
 	}
 	return NULL;
