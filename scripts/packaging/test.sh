@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
 # test.sh: build, install, use, upgrade, remove and purge the Debian packages. With -i, print
-# the inputs that the result depends on (scripts/once.py).
+# the inputs that the result depends on (scripts/once.py). With --cluster, run only the test on four
+# VMs, cluster.py.
 #
 # The packages are installed into a freshly bootstrapped Debian, which a VM boots with systemd:
 # see guest/. DKMS builds the module outside the VM, because that would take minutes under
@@ -16,7 +17,7 @@ base_packages=systemd-sysv,udev,kmod,gcc,libc6-dev,pkg-config,dkms,python3,linux
 
 if [ "${1-}" = -i ]; then
 	git ls-files -co --exclude-standard Makefile kmod uapi userspace Documentation/examples \
-		scripts/packaging scripts/vm
+		Documentation/start/install.rst scripts/packaging scripts/vm
 	echo "$ver"
 	exit
 fi
@@ -121,11 +122,39 @@ disk()
 		mke2fs -q -t ext4 -d "$root" "$out/disk" 3G
 }
 
-guest()		# OPTION...: boot it. Its tests become this one's
+cluster_disk()
 {
-	local line
+	local units='agent.service address.service' unit status
+
+	install scripts/packaging/guest/agent "$root/root" || return 1
+	for unit in $units; do
+		install -m 644 "scripts/packaging/guest/$unit" "$root/etc/systemd/system" &&
+			inside systemctl enable "$unit" || return 1
+	done
+	rm -f "$out/disk"
+	mke2fs -q -t ext4 -d "$root" "$out/disk" 3G
+	status=$?
+	for unit in $units; do inside systemctl disable "$unit" || return 1; done
+	return $status
+}
+
+cluster()
+{
+	python3 -B scripts/packaging/cluster.py "$out/disk" >"$out/guest" 2>&1
+	say $? "the test on four VMs has ended"
+	guest_results
+}
+
+guest()		# OPTION...: boot the disk
+{
 	scripts/vm/vm boot "$out/disk" "$@" >"$out/guest" 2>&1
 	say $? "the VM has ended by itself"
+	guest_results
+}
+
+guest_results()	# the tests in the VMs become this one's
+{
+	local line
 	while IFS= read -r line; do
 		line=${line%$'\r'}
 		case $line in
@@ -151,6 +180,9 @@ ok 'lintian: neither errors nor warnings' lintian --allow-root --fail-on error,w
 ok 'a clean Debian' clean_debian || exit
 ok 'the packages and what they need are installed' installed || exit
 ok 'DKMS has built the module' module_built || exit
+ok 'a disk for four VMs' cluster_disk || exit
+cluster
+[ "${1-}" != --cluster ] || exit
 ok 'another revision of the packages' next_revision || exit
 ok 'that of the module takes the place of the first' module_upgraded
 ok 'and is built, too' module_built || exit

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Runs the quick start of install.rst verbatim on four simulated machines with its addresses.
+# Runs "Starting by hand" of install.rst verbatim on four simulated machines with its addresses.
 # Only the commands that build and install are omitted.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
@@ -11,7 +11,7 @@ PAGE=$(dirname "$0")/../../Documentation/start/install.rst
 block()
 {
 	awk -v want="$1" '
-		/^===/ { inside = title == "Quick start" }
+		/^===/ { inside = title == "Starting by hand" }
 		{ title = $0 }
 		inside && /^    / { n += !within; if (n == want) print }
 		{ within = /^    / }' "$PAGE"

@@ -234,6 +234,23 @@ static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 	return pbft_store_set_origin(r->st, &origin);
 }
 
+/*
+ * Record 1 of the service's session begins with the active version (apply/version.h). The rest is
+ * about the old log and the old voters' offers.
+ */
+static int drop_offers(struct pbft_store *st)
+{
+	u64 number[PBFT_STATE_NUMBERS_MAX] = { 0 };
+	struct pbft_result res;
+	const int rc = pbft_state_get(st, PBFT_SESSION_SERVICE, 1, sizeof(number[0]),
+				      sizeof(number), &res);
+
+	if (rc)
+		return rc == -ENOENT ? 0 : rc;
+	memcpy(number, res.data, sizeof(number[0]));
+	return pbft_state_put(st, PBFT_SESSION_SERVICE, 1, PBFT_ST_OK, number, res.len);
+}
+
 static int put_tree(struct pbft_store *st, const struct pbft_tree *tree)
 {
 	int rc = 0;
@@ -267,7 +284,8 @@ static int done(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
 
 	r->st->head.time = info->head.time;
 	rc = rc ?: store_failed(r, put_members(r->st, &m) ?: put_origin(r, info, &m) ?:
-				   put_tree(r->st, tree) ?: pbft_store_commit(r->st));
+				   drop_offers(r->st) ?: put_tree(r->st, tree) ?:
+				   pbft_store_commit(r->st));
 	pbft_members_free(&m);
 	return rc;
 }

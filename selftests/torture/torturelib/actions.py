@@ -9,6 +9,7 @@ from typing import Optional
 from .cluster import CONF, FULL_SIZES, Members, output_of
 from .common import PROGRAMS
 from .machine import Machine
+from .maintenance import hand_over, snapshot  # noqa: F401
 from .monitor import Monitor
 
 # The steps of a change for these members, or None if the change is not needed.

@@ -81,6 +81,10 @@ class Digests:
         self._senders.setdefault((seq, state), set()).add(machine)
         self.latest = max(self.latest, seq)
 
+    def contradicts(self, seq: int, state: str) -> bool:
+        """Have correct replicas sent only other digests of the state at this checkpoint?"""
+        return (seq, state) not in self._senders and any(at == seq for at, _ in self._senders)
+
     def confirms(self, machine: str, seq: int, state: str) -> bool:
         """Has a correct replica other than this one sent the same digest of the state?"""
         return bool(self._senders.get((seq, state), set()) - {machine})

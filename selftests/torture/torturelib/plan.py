@@ -18,7 +18,7 @@ FAULTS = {
     "kill": 4, "pause": 2, "partition": 2, "loss": 2, "clock": 2, "disk-full": 2, "disk-error": 2,
     "allocation": 2, "blackout": 2, "wrong-results": 3,
 }
-ACTIONS = {"local-options": 3, "membership": 3, "wipe": 2}
+ACTIONS = {"local-options": 3, "membership": 3, "wipe": 2, "hand-over": 2, "snapshot": 2}
 # A replica that violates the protocol takes the place of one machine until the episodes begin.
 EVIL = "evil-replica"
 FEATURES = (*SERVICES, *MODELS, *OPTIONS, *FAULTS, *ACTIONS, EVIL)

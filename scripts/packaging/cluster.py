@@ -1,0 +1,246 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""cluster.py IMAGE: the life of a cluster on four VMs with the packages. test.sh runs this.
+
+The machines are set up by the manual's quick start, restarted in turn under load, and saved. Then
+three are destroyed, and the snapshot is restored at new addresses. Prints unnumbered TAP.
+"""
+import json
+import os
+import re
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+TOP = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(TOP / "scripts/vm"))
+from vmlib import disk, qemu, splat                 # noqa: E402
+from vmlib.common import helper, spawn              # noqa: E402
+from vmlib.kernel import Kernel                     # noqa: E402
+
+# The last byte of each machine's address. m1 is also n1 after the disaster.
+HOSTS = {"m1": 1, "m2": 2, "m3": 3, "m4": 4, "n1": 11, "n2": 12, "n3": 13, "n4": 14}
+USERSPACE = ("m3", "m4", "n3", "n4")
+# Emulated machines share few processors, so a tenth of Timeout must be long. A small window keeps
+# the journals' replay short.
+TIMEOUT = 60
+SETTINGS = f"--set Timeout={TIMEOUT}s --set Window=32 --set CheckpointInterval=16"
+PATIENCE = 900
+
+
+class Failure(Exception):
+    pass
+
+
+class Machine:
+    """A VM whose changes to the image last until it is destroyed."""
+
+    def __init__(self, name: str, image: str, kernel: Kernel) -> None:
+        self.name = name
+        with socket.socket(socket.AF_UNIX) as listener:
+            listener.bind(f"{name}.agent")
+            listener.listen()
+            listener.settimeout(PATIENCE)
+            self._process = spawn(qemu.command(
+                kernel, initrd="initrd", console=f"{name}.console", mem=768,
+                accel=qemu.choose_accel(kernel),
+                append=f"vm.init=/sbin/init net.ifnames=0 address=10.0.0.{HOSTS[name]}",
+                extra=["-action", "reboot=reset",
+                       "-drive", f"file={image},if=virtio,format=raw,snapshot=on",
+                       "-chardev", f"socket,id=agent,path={name}.agent",
+                       "-device", "virtio-serial-pci",
+                       "-device", "virtserialport,chardev=agent,name=agent",
+                       "-netdev", f"dgram,id=net,local.type=unix,local.path={name}.net,"
+                                  f"remote.type=unix,remote.path={name}.sw",
+                       "-device", "virtio-net-pci,netdev=net,romfile=,"
+                                  f"mac=52:54:00:00:00:{HOSTS[name]:02x}"]),
+                stdin=subprocess.DEVNULL)
+            self._socket = listener.accept()[0]
+        self._socket.settimeout(PATIENCE)
+        self._answers = self._socket.makefile("r", encoding="utf-8")
+
+    def answer(self, what: str) -> str:
+        try:
+            status, output = json.loads(self._answers.readline())
+        except (OSError, ValueError):
+            raise Failure(f"{self.name} does not answer: {what}") from None
+        if status:
+            raise Failure(f"{self.name}: {what}: status {status}\n{output}")
+        return str(output)
+
+    def send(self, command: str, text: str = "") -> None:
+        self._socket.sendall(json.dumps([command, text]).encode() + b"\n")
+
+    def run(self, command: str, text: str = "") -> str:
+        self.send(command, text)
+        return self.answer(command)
+
+    def fetch(self, source: "Machine", path: str) -> None:
+        self.run(f"umask 077; base64 -d >{os.path.basename(path)}", source.run(f"base64 {path}"))
+
+    def destroy(self) -> None:
+        self._process.kill()
+        self._process.wait()
+
+
+def quick_start(start: str) -> list[str]:
+    """The commands of the manual's quick start that begin with this text."""
+    page = (TOP / "Documentation/start/install.rst").read_text()
+    section = page[page.index("Quick start\n="):].split("\n===", 2)[1]
+    return re.findall(rf"(?m)^    ({start}.*)$", section)
+
+
+class Test:
+    def __init__(self, image: str, kernel: Kernel) -> None:
+        self.image, self.kernel = image, kernel
+        self.machines: dict[str, Machine] = {}
+        self.records = "".join(f"key-{i}\t{'%d ' % i * (i % 40)}.\n" for i in range(300))
+
+    @property
+    def admin(self) -> Machine:
+        return self.machines["m1"]
+
+    def boot(self, *names: str) -> None:
+        for name in names:
+            self.machines[name] = Machine(name, self.image, self.kernel)
+        hosts = "".join(f"10.0.0.{number} {name}\n" for name, number in HOSTS.items())
+        for name in names:
+            self.machines[name].answer("booting")
+            self.machines[name].run("cat >>/etc/hosts", hosts)
+
+    def await_vote(self, machine: Machine, name: str = "r") -> None:
+        """The replica votes, and has executed a batch that was ordered after this call."""
+        machine.run(f"until pbftctl wait {name} --active --voting --synced --timeout 10; "
+                    "do sleep 1; done")
+        seq = json.loads(self.admin.run(f"pbftctl show {name} --json"))[0]["last_exec"]
+        machine.run(f"pbftctl wait {name} --seq {seq + 2} --timeout {PATIENCE - 60}")
+
+    def set_up(self) -> None:
+        self.boot("m1", "m2", "m3", "m4")
+        self.admin.run(f"{quick_start('pbftctl init')[0]} {SETTINGS}")
+        join, join_client = quick_start("pbftctl join")
+        for name, machine in self.machines.items():
+            machine.fetch(self.admin, f"cluster/{name}.bundle")
+            machine.run(join.replace("m1", name) + " --userspace" * (name in USERSPACE))
+        self.admin.fetch(self.admin, "cluster/clients.bundle")
+        self.admin.run(join_client)
+        put, get = (line.replace("pbft-kv", "pbft-kv -t 600") for line in quick_start("pbft-kv"))
+        self.admin.run(put)
+        if self.admin.run(get).strip() != "hello":
+            raise Failure("get does not return what put has stored")
+        self.admin.run("cat >records && pbft-kv -t 600 load records", self.records)
+        for machine in self.machines.values():
+            self.await_vote(machine)
+
+    def rolling_restart(self) -> None:
+        self.admin.run("systemd-run --unit load -p KillSignal=SIGINT pbft-bench -w mix -r 4 "
+                       f"-s 3600 -t {PATIENCE} --warmup 0 -H /root/history")
+        for machine in self.machines.values():
+            self.await_vote(machine)
+            machine.run("systemctl restart pbft@r")
+            self.await_vote(machine)
+        self.admin.run("systemctl stop load")
+        times = [line.split()[1:3] for line in self.admin.run("cat history").splitlines()]
+        waits = [(int(end) - int(begin)) / 1e9 for begin, end in times if end != "-"]
+        view = json.loads(self.admin.run("pbftctl show r --json"))[0]["view"]
+        print(f"# {len(waits)} operations, the slowest took {max(waits, default=0):.2f} s; "
+              f"Timeout is {TIMEOUT} s; view {view}")
+        if len(waits) < 10 or max(waits) > TIMEOUT / 10 or view < len(self.machines):
+            raise Failure("a client has waited too long, or a primary has not handed over")
+
+    def reboot(self) -> None:
+        machine = self.machines["m2"]
+        machine.run("systemd-run --on-active=1 systemctl reboot")
+        machine.answer("rebooting")
+        self.await_vote(machine)
+
+    def save(self) -> None:
+        self.machines["m2"].run("pbftctl snapshot save r backup && pbftctl compact r")
+        self.admin.fetch(self.machines["m2"], "backup")
+        self.admin.run("pbftctl snapshot verify backup -c /etc/pbft/cluster.conf --timeout 600")
+        self.admin.run("pbft-kv -t 600 put afterwards lost")
+
+    def restore(self) -> None:
+        for name in "m2", "m3", "m4":
+            self.machines.pop(name).destroy()
+        self.admin.run("systemctl disable --now pbft@r && ip address flush dev eth0 && "
+                       f"ip address add 10.0.0.{HOSTS['n1']}/24 dev eth0")
+        self.boot("n2", "n3", "n4")
+        self.admin.run(f"pbftctl init n1 n2 n3 n4 --from backup -o rescued {SETTINGS}")
+        for name, machine in self.machines.items():
+            name = name.replace("m", "n")
+            machine.fetch(self.admin, f"rescued/{name}.bundle")
+            if machine is not self.admin:
+                machine.fetch(self.admin, "backup")
+            machine.run(f"pbftctl join {name}.bundle --restore backup --name s"
+                        + " --userspace" * (name in USERSPACE))
+        for machine in self.machines.values():
+            self.await_vote(machine, "s")
+
+    def find_records(self) -> None:
+        self.admin.run("cp rescued/cluster.conf /etc/pbft && pbft-kv -t 600 verify records")
+        keys = self.admin.run("pbft-kv -t 600 list").split()
+        if "greeting" not in keys or "afterwards" in keys:
+            raise Failure("the state is not that of the snapshot")
+
+    def check_kernels(self) -> None:
+        for console in Path().glob("*.console"):
+            for lines in splat.find_in_file(str(console)):
+                raise Failure(f"{console}:\n" + "\n".join(lines))
+
+    def step(self, name: str, action: Callable[[], None]) -> bool:
+        began = time.monotonic()
+        try:
+            action()
+        except Failure as failure:
+            print(f"not ok - {name}", *(f"# {line}" for line in str(failure).splitlines()),
+                  sep="\n", flush=True)
+            return False
+        print(f"ok - {name}\n# {time.monotonic() - began:.0f} s", flush=True)
+        return True
+
+    def print_logs(self) -> None:
+        for name, machine in self.machines.items():
+            for line in machine.run("journalctl -n 25 --no-pager -u 'pbft@*'").splitlines():
+                print(f"# {name}: {line}", flush=True)
+
+    def run(self) -> bool:
+        steps = (
+            ("four machines with host names are set up by init and join", self.set_up),
+            ("a rolling restart delays no client by a tenth of Timeout", self.rolling_restart),
+            ("a replica returns after a reboot", self.reboot),
+            ("a snapshot is saved, and the cluster vouches for it", self.save),
+            ("three machines are destroyed, and it is restored at new addresses", self.restore),
+            ("the old client's key finds all that the snapshot held", self.find_records),
+            ("no kernel has warned", self.check_kernels),
+        )
+        passed = all(self.step(*step) for step in steps)
+        if not passed:
+            self.step("the replicas' logs can be read", self.print_logs)
+        return passed
+
+
+def main() -> int:
+    image, kernel = os.path.abspath(sys.argv[1]), Kernel(None)
+    switch_program = helper("switch", "switch.c", static=False)
+    test = Test(image, kernel)
+    with tempfile.TemporaryDirectory() as where:
+        os.chdir(where)
+        Path("initrd").write_bytes(disk.first_root(kernel))
+        # m1 keeps its network card when it takes the address of n1.
+        switch = spawn([switch_program, "1", *(f"{name}={number}" for name, number in HOSTS.items()
+                                               if name != "n1")], stdin=subprocess.DEVNULL)
+        try:
+            return 0 if test.run() else 1
+        finally:
+            for machine in test.machines.values():
+                machine.destroy()
+            switch.kill()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: GPL-2.0
+"""Planned work on a running cluster: hand-overs, snapshots and compaction."""
+import json
+import random
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+from .cluster import CONF, output_of
+from .common import PROGRAMS, Failure
+from .machine import Machine
+from .monitor import Monitor
+
+
+def _run(monitor: Monitor, *arguments: str) -> tuple[int, str]:
+    """Run pbftctl while the monitor continues. Return its status, and its output or its error."""
+    process = subprocess.Popen([PROGRAMS / "pbftctl", *arguments], stdout=subprocess.PIPE,
+                               stderr=subprocess.PIPE, text=True, errors="replace")
+    monitor.wait(f"pbftctl {arguments[0]}", lambda: process.poll() is not None)
+    output, error = process.communicate()
+    return process.returncode, (error if process.returncode else output).strip()
+
+
+def _name(machine: Machine) -> str:
+    return machine.name if machine.in_kernel else f"./{machine.db}"
+
+
+def hand_over(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    """Each voter in turn steps down, or is restarted in good order.
+
+    A fault may prevent a hand-over. Clients must be served in any case.
+    """
+    for machine in monitor.members().voters:
+        if machine in impaired or machine.programs != PROGRAMS:
+            continue
+        if rng.random() < 0.5:
+            monitor.log(f"{machine} steps down: {_run(monitor, 'step-down', _name(machine))[1]}")
+        else:
+            monitor.log(f"{machine} is restarted in good order")
+            machine.terminate()
+            monitor.wait(f"{machine} to exit after SIGTERM", machine.has_exited)
+            if machine.in_kernel:
+                _run(monitor, "down", machine.name)
+            machine.kill()
+            machine.start()
+        monitor.progress(3)
+
+
+def _check_restore(snapshot_id: str) -> None:
+    """The restored database passes pbftd's own check, and has as many records as the snapshot."""
+    Path("restored.conf").write_text(re.sub(r"(?m)^Id = 0x.*", "Id = 1", Path(CONF).read_text()))
+    shutil.rmtree("restored.db", ignore_errors=True)
+    restored = json.loads(output_of("snapshot", "restore", "snapshot", "-c", "restored.conf",
+                                    "--db", "restored.db", "--json"))
+    done = subprocess.run([PROGRAMS / "pbftd", "--dump-head", "--check", "--db", "restored.db"],
+                          capture_output=True, text=True, errors="replace", check=False)
+    if done.returncode:
+        raise Failure(f"the restored database is damaged: {done.stderr.strip()}")
+    again = json.loads(output_of("snapshot", "save", "./restored.db", "again", "--json"))
+    if restored["id"] != snapshot_id or any(again[field] != restored[field]
+                                            for field in ("records", "bytes", "service")):
+        raise Failure(f"snapshot {restored} was restored as {again}")
+
+
+def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    """Save a voter, compare its digest with the checkpoints on the network, and restore it."""
+    voters = [m for m in monitor.members().voters if m not in impaired and not m.byzantine]
+    if not voters:
+        return
+    machine = rng.choice(voters)
+    status, text = _run(monitor, "snapshot", "save", _name(machine), "snapshot", "--db",
+                        str(machine.db), "--json", "--timeout", "100")
+    if status and machine not in monitor.members().voters:
+        return      # it was replaced meanwhile
+    if status:
+        raise Failure(f"the snapshot of {machine} has failed: {text}")
+    saved = json.loads(text)
+    monitor.log(f"{machine} is saved at batch {saved['batch']}")
+    monitor.progress(2)
+    if monitor.digests.contradicts(saved["batch"], saved["digest"]):
+        raise Failure(f"the snapshot of {machine} is not the checkpoint {saved['batch']}")
+    # Replicas of the old release, and those that skipped the checkpoint, cannot vouch for it. They
+    # must execute the query like the others.
+    vouched, text = monitor.ask("snapshot", "verify", "snapshot")
+    monitor.log("the cluster vouches for it" if vouched else text)
+    if not vouched and "does not vouch" not in text:
+        raise Failure(text)
+    _check_restore(saved["id"])
+    if machine.programs == PROGRAMS:
+        status, text = _run(monitor, "compact", _name(machine), "--db", str(machine.db),
+                            "--timeout", "30")
+        monitor.log(f"compact: {text}")
