@@ -8,26 +8,34 @@
 
 #define KEPT	4096	/* bytes that an empty buffer may keep allocated */
 
-void buf_add(struct buf *b, const void *data, size_t len)
+uint8_t *buf_extend(struct buf *b, size_t len)
 {
 	size_t cap = b->cap ? b->cap : 256;
 	uint8_t *p;
 
-	if (!len || b->lost)
-		return;
-	while (cap - b->len < len)
-		cap *= 2;
+	if (b->lost)
+		return NULL;
+	if (cap - b->len < len)
+		cap = 2 * cap > b->len + len ? 2 * cap : b->len + len;
 	if (cap != b->cap) {
 		p = realloc(b->b, cap);
 		if (!p) {
 			b->lost = true;
-			return;
+			return NULL;
 		}
 		b->b = p;
 		b->cap = cap;
 	}
-	memcpy(b->b + b->len, data, len);
 	b->len += len;
+	return b->b + b->len - len;
+}
+
+void buf_add(struct buf *b, const void *data, size_t len)
+{
+	uint8_t *p = len ? buf_extend(b, len) : NULL;
+
+	if (p)
+		memcpy(p, data, len);
 }
 
 void buf_set_u32(struct buf *b, size_t at, uint32_t v)

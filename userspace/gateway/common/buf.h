@@ -13,6 +13,8 @@ struct buf {
 	bool lost;	/* an allocation has failed */
 };
 
+/* Append @len bytes for the caller to fill in. Return NULL if memory is exhausted. */
+uint8_t *buf_extend(struct buf *b, size_t len);
 void buf_add(struct buf *b, const void *data, size_t len);
 void buf_add_u32(struct buf *b, uint32_t v);	/* little endian */
 void buf_set_u32(struct buf *b, size_t at, uint32_t v);

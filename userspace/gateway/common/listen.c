@@ -34,7 +34,8 @@ static bool is_loopback(const union address *a)
 }
 
 /* ADDRESS:PORT, [ADDRESS]:PORT or PORT. Return its size, or 0. */
-static socklen_t parse(const char *where, union address *out, char *err, size_t errlen)
+static socklen_t parse(const char *where, const char *remote_refusal, union address *out,
+		       char *err, size_t errlen)
 {
 	const struct addrinfo hints = {
 		.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM,
@@ -59,11 +60,9 @@ static socklen_t parse(const char *where, union address *out, char *err, size_t 
 	len = found->ai_addrlen;
 	memcpy(out, found->ai_addr, len);
 	freeaddrinfo(found);
-	if (is_loopback(out))
+	if (!remote_refusal || is_loopback(out))
 		return len;
-	snprintf(err, errlen,
-		 "%s is reachable from other machines: there is no password, so only a loopback address is allowed",
-		 where);
+	snprintf(err, errlen, "%s is reachable from other machines: %s", where, remote_refusal);
 	return 0;
 }
 
@@ -101,13 +100,13 @@ static int bind_to(const union address *a, socklen_t len, char *err, size_t errl
 	return -1;
 }
 
-int listen_on(const char *where, char *err, size_t errlen)
+int listen_on(const char *where, const char *remote_refusal, char *err, size_t errlen)
 {
 	union address a = { .un.sun_family = AF_UNIX };
 	socklen_t len = sizeof(a.un);
 
 	if (!is_path(where)) {
-		len = parse(where, &a, err, errlen);
+		len = parse(where, remote_refusal, &a, err, errlen);
 		return len ? bind_to(&a, len, err, errlen, where) : -1;
 	}
 	if (strlen(where) >= sizeof(a.un.sun_path)) {

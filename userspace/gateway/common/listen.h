@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Sockets that only this machine can reach. */
+/* The listening sockets of a gateway. */
 #ifndef PBFT_GATEWAY_COMMON_LISTEN_H
 #define PBFT_GATEWAY_COMMON_LISTEN_H
 
 #include <stddef.h>
 
 /*
- * @where is PORT, ADDRESS:PORT with a loopback address, or the path of a Unix socket, which
- * contains a '/'. Return a descriptor, or -1 with an error message in @err.
+ * @where is PORT, ADDRESS:PORT, or the path of a Unix socket, which contains a '/'. Unless
+ * @remote_refusal is NULL, an address other than loopback is refused with that reason.
+ * Return a descriptor, or -1 with an error message in @err.
  */
-int listen_on(const char *where, char *err, size_t errlen);
+int listen_on(const char *where, const char *remote_refusal, char *err, size_t errlen);
 /* Remove the Unix socket, if it is one. */
 void listen_end(const char *where);
 

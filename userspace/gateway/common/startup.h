@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* What every gateway does around its protocol: options, the cluster client, listeners, signals. */
+#ifndef PBFT_GATEWAY_COMMON_STARTUP_H
+#define PBFT_GATEWAY_COMMON_STARTUP_H
+
+#include <getopt.h>
+#include <linux/types.h>
+#include <pbft/client.h>
+#include <sys/epoll.h>
+
+#include "lib/cli/default_paths.h"
+
+#define LISTEN_MAX	8
+
+enum exit_code {
+	EXIT_DONE = 0,
+	EXIT_USAGE = 2,		/* wrong arguments, files or keys */
+	EXIT_CLUSTER = 3,	/* a fatal error of the cluster client */
+};
+
+/* The end of a gateway's help text and of its table of options. */
+#define COMMON_USAGE \
+"  -c, --cluster FILE   the cluster file; default: $PBFT_CLUSTER, else\n" \
+"                       " PBFT_CONF_DIR "/cluster.conf\n" \
+"  -i, --id ID          which of its clients we are; default: whose key it is\n" \
+"  -k, --key FILE       our private key; default: $PBFT_KEY, else\n" \
+"                       " PBFT_CONF_DIR "/client.key\n" \
+"  -t, --timeout TIME   for one operation: 500ms, 2min, or seconds; default 60\n" \
+"      --json           errors, and where it listens, in JSON\n" \
+"  -h, --help\n" \
+"  -V, --version\n"
+
+#define COMMON_OPTIONS \
+	{ "listen", required_argument, NULL, 'l' }, \
+	{ "cluster", required_argument, NULL, 'c' }, \
+	{ "id", required_argument, NULL, 'i' }, \
+	{ "key", required_argument, NULL, 'k' }, \
+	{ "timeout", required_argument, NULL, 't' }, \
+	{ "json", no_argument, NULL, 'J' }, \
+	{ "help", no_argument, NULL, 'h' }, \
+	{ "version", no_argument, NULL, 'V' }, \
+	{ 0 }
+
+#define OWN_OPTION	256	/* the first value for a gateway's own options */
+
+struct program {
+	const char *name, *usage, *default_listen;
+	const struct option *options;
+	/* Handle an own option. Return false after reporting an error. */
+	bool (*take_option)(int opt, const char *arg);
+};
+
+struct runtime {
+	const char *cluster_file, *key_file;
+	u32 id;
+	u64 timeout;		/* ns, for one operation */
+	const char *where[LISTEN_MAX];
+	int n_where;
+
+	struct pbft_cluster *cluster;
+	struct pbft_client *client;
+	int epoll;
+	int listeners[LISTEN_MAX], n_listeners;
+	u32 conns_max;
+};
+
+/* Set up the process and parse the options. Return -1 to continue, or the exit status. */
+int runtime_init(struct runtime *rt, const struct program *p, int argc, char **argv);
+/*
+ * Open the cluster client and the listeners; see listen_on() for @remote_refusal. Return false
+ * after reporting an error.
+ */
+bool runtime_open(struct runtime *rt, const char *remote_refusal);
+/* Close what is open. The client's outstanding operations fail. */
+void runtime_close(struct runtime *rt);
+
+/* Return true after SIGTERM or SIGINT. */
+bool runtime_stopped(void);
+/*
+ * Wait for events until @deadline, in CLOCK_MONOTONIC ns. Return their number, or -1 after
+ * reporting an error. The pointer of the cluster client's event is NULL.
+ */
+int runtime_wait(struct runtime *rt, struct epoll_event *events, int size, u64 deadline);
+/* Return the index of the listener that @ev belongs to, or -1. */
+int runtime_listener(const struct runtime *rt, const struct epoll_event *ev);
+
+#endif /* PBFT_GATEWAY_COMMON_STARTUP_H */
