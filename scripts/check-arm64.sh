@@ -24,7 +24,8 @@ kernel=${native%amd64}arm64
 cross=aarch64-linux-gnu-
 packages="libc6-dev libnl-3-dev libnl-genl-3-dev liblmdb-dev libssl-dev libjson-c-dev libinih-dev
 	libblkid-dev libseccomp-dev busybox-static dash bash iproute2 coreutils kmod dmsetup mount
-	e2fsprogs linux-headers-$kernel linux-image-$kernel"
+	libnghttp2-dev libprotobuf-c-dev libhttp-parser-dev e2fsprogs
+	linux-headers-$kernel linux-image-$kernel"
 
 unpack()
 {

@@ -14,11 +14,12 @@
 #   debian13 debootstrap, for check-debian13
 #   bench   what the benchmarks need
 #   peers   etcd and a load for it, for bench-peers
+#   etcd    etcd, its Go tests and Patroni, for the long tests of pbft-etcd
 #   profile perf, for bench-profile
 #   tracing perf and bpftrace, for check-tracing
 #   docs    Sphinx, for htmldocs
 #   editor  bear, for compile_commands.json
-#   check   all but peers, profile, tracing, editor, arm64 and debian13; and what only tests use
+#   check   all but peers, etcd, profile, tracing, editor, arm64, debian13; and what tests use
 #
 # The default groups are build, kmod and vm. The script is quiet, and quick if nothing is
 # missing. Without root it prints the command to run, and fails.
@@ -27,7 +28,8 @@ set -e
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 
 build='gcc make libc6-dev libnl-3-dev libnl-genl-3-dev liblmdb-dev libssl-dev libjson-c-dev
-	libinih-dev libblkid-dev libseccomp-dev pkg-config'
+	libinih-dev libblkid-dev libseccomp-dev libnghttp2-dev libprotobuf-c-dev protobuf-c-compiler
+	libhttp-parser-dev pkg-config'
 kmod='gcc make kmod linux-headers-cloud-amd64'
 # The kernel image itself is unpacked, not installed: see vm/fetch-kernel.
 vm='qemu-system-x86 busybox-static iproute2 kmod xz-utils zstd lz4 dash bash coreutils
@@ -42,13 +44,16 @@ arm64='gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-system-arm mmdebstrap'
 docs='python3-sphinx python3-myst-parser'
 bench='valgrind gnuplot-nox python3'
 peers='etcd-server nghttp2-client'
+etcd='etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3 patroni python3-etcd
+	postgresql openssl curl'
 profile='linux-perf'
 tracing='linux-perf bpftrace'
 # The fuzzers need clang's sanitizers and the model needs spin. g++ checks libpbft's headers,
-# zsh the completion, Redis clients pbft-redis, and tshark the dissector. The rest tests the
-# metrics.
+# zsh the completion, Redis and etcd clients the gateways, and tshark the dissector. The rest
+# tests the metrics.
 check="$build $kmod $vm $static $install $deb $bench $docs $torture libclang-rt-dev spin g++ zsh
-	redis-tools python3-redis libhiredis-dev tshark curl python3-prometheus-client"
+	redis-tools python3-redis libhiredis-dev tshark curl python3-prometheus-client
+	etcd-client python3-etcd3 python3-etcd3gw python3-h2"
 
 usage()
 {
@@ -71,6 +76,7 @@ for group; do
 	debian13) wanted="$wanted debootstrap" ;;
 	bench) wanted="$wanted $bench" ;;
 	peers) wanted="$wanted $peers" ;;
+	etcd) wanted="$wanted $etcd" ;;
 	profile) wanted="$wanted $profile" ;;
 	tracing) wanted="$wanted $tracing" ;;
 	docs) wanted="$wanted $docs" ;;

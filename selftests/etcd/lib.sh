@@ -1,0 +1,110 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0
+#
+# For tests of pbft-etcd, after selftests/user/lib.sh.
+# shellcheck disable=SC2154,SC2034 # variables of that library, and for the tests
+
+export ETCDCTL_API=3 PYTHONDONTWRITEBYTECODE=1
+endpoint=127.0.0.1:$port
+# Debian's modules are installed for Debian's interpreter.
+python=/usr/bin/python3
+
+# needs PROGRAM...: skip the whole test if one is missing
+needs()
+{
+	for program; do
+		command -v "$program" >/dev/null || { echo "1..0 # SKIP there is no $program"; exit 0; }
+	done
+}
+
+# needs_modules MODULE...: likewise for Python
+needs_modules()
+{
+	for module; do
+		$python -c "import importlib.util as u, sys; sys.exit(not u.find_spec('$module'))" ||
+			{ echo "1..0 # SKIP Python has no module $module"; exit 0; }
+	done
+}
+
+# start_replica I [OPTION...]: replica 0, the first primary, returns forged results and events
+start_replica()
+{
+	i=$1 program=pbftd
+	shift
+	[ "$i" -ne 0 ] || program=${first_daemon:-byzantine-pbftd}
+	"$bin/$program" --userspace -c cluster.conf -k "keys/replica-$i.key" --self "$i" --db "db.$i" \
+		--journal "journal.$i" --journal-size 32M --status "status.$i" --service mvcc "$@" \
+		>"log.$i" 2>&1 &
+	pids="$pids $!"
+	eval "replica_$i=$!"
+}
+
+# start_gateway [OPTION...]: on $endpoint; sets $gateway
+start_gateway()
+{
+	: >gateway.log
+	"$bin/pbft-etcd" -c cluster.conf -k keys/client-101.key -l "$endpoint" "$@" 2>gateway.log &
+	gateway=$!
+	pids="$pids $gateway"
+	within 60 grep -q listening gateway.log || bail "pbft-etcd does not listen: $(cat gateway.log)"
+}
+
+# start_cluster [OPTION OF PBFTD...]
+start_cluster()
+{
+	new_cluster ReadOnly=yes InlineMax=16384 Window=32 CheckpointInterval=16 BatchBytes=65536
+	for replica in 0 1 2 3; do start_replica $replica --genesis "$@"; done
+	all_ready
+	grep -h SEED log.0 | sed 's/^/# /'
+}
+
+# Kill the primary, wait for the view change, and restart it, so that it goes on forging.
+kill_primary()
+{
+	kill -9 "$replica_0"
+	within 60 gone "$replica_0"
+	within 120 at_least 1 view 1 || bail "there is no view change"
+	start_replica 0
+}
+
+ctl()
+{
+	etcdctl --endpoints "$endpoint" --dial-timeout 120s --command-timeout 120s "$@"
+}
+
+# prints TEXT COMMAND...: the command succeeds, and its lines joined by spaces are the text
+prints()
+{
+	wanted=$1
+	shift
+	got=$("$@") && got=$(printf %s "$got" | tr -s '\n' ' ') && [ "$got" = "$wanted" ] && return
+	echo "# got: $got"
+	return 1
+}
+
+# fails_with PATTERN COMMAND...
+fails_with()
+{
+	pattern=$1
+	shift
+	! "$@" >out 2>&1 && grep -q -e "$pattern" out && return
+	sed 's/^/# /' out
+	return 1
+}
+
+# cases SCRIPT [ARGUMENT...]: count the results that a script built on cases.py prints
+cases()
+{
+	script=$1
+	shift
+	$python "$USER_TEST/selftests/etcd/$script" "$@" >cases.out 2>&1
+	status=$?
+	while IFS= read -r line; do
+		case $line in
+		'pass '*) ok "${line#pass }" 0 ;;
+		'fail '*) ok "${line#fail }" 1 ;;
+		*) printf '# %s\n' "$line" ;;
+		esac
+	done <cases.out
+	[ $status -eq 0 ] || ok "$script ends with status $status" 1
+}

@@ -1,0 +1,398 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The input of a call: headers, the framing of messages, and the decision when a request executes.
+ *
+ * A client cannot make the gateway buffer much. A call receives SMALL_INPUT bytes, and more only
+ * while it is one of its connection's few large ones. Requests wait while their connection has
+ * unread responses, or while too many requests that may have large responses are executing.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "gateway.h"
+
+#define GRPC_PREFIX		5	/* a compression flag and a length */
+#define CONN_LARGE_MAX		4
+#define CONN_WEIGHT_MAX		(4 * WEIGHT_RANGE)
+#define GATEWAY_WEIGHT_MAX	(16 * WEIGHT_RANGE)
+
+struct call *call_new(struct conn *c)
+{
+	struct call *call = calloc(1, sizeof(*call));
+
+	if (!call)
+		return NULL;
+	call->conn = c;
+	call->began_at = now_ns();
+	call->http_status = 200;
+	call->content_type = "application/json";
+	INIT_LIST_HEAD(&call->runnable);
+	INIT_LIST_HEAD(&call->waiting);
+	list_add_tail(&call->node, &c->calls);
+	return call;
+}
+
+void call_wake(struct call *call)
+{
+	if (list_empty(&call->runnable))
+		list_add_tail(&call->runnable, &call->conn->runnable);
+	conn_schedule(call->conn);
+}
+
+void call_detach(struct call *call)
+{
+	call->detached = true;
+	call->finished = true;
+	call_wake(call);
+}
+
+/* ---- headers --------------------------------------------------------------------- */
+
+/* The value has up to eight digits and a unit. Return 0 if it is malformed or very long. */
+static u64 parse_timeout(const char *text)
+{
+	static const char units[] = "numSMH";
+	static const u64 ns[] = {
+		1, 1000, NSEC_PER_MSEC, NSEC_PER_SEC, 60 * NSEC_PER_SEC, 3600 * NSEC_PER_SEC,
+	};
+	char *end;
+	const u64 count = strtoull(text, &end, 10);
+	const char *unit = *end ? strchr(units, *end) : NULL;
+
+	return unit && count < U64_MAX / 4 / ns[unit - units] ? count * ns[unit - units] + 1 : 0;
+}
+
+void call_header(struct call *call, const char *name, const char *value, size_t len)
+{
+	char text[sizeof(call->path)];
+	u64 timeout;
+
+	/* Error messages quote the path, so only printable characters are kept. */
+	len = min(len, sizeof(text) - 1);
+	for (size_t i = 0; i < len; i++)
+		text[i] = value[i] >= ' ' && value[i] <= '~' ? value[i] : '_';
+	text[len] = 0;
+	if (!strcmp(name, ":path")) {
+		*strchrnul(text, '?') = 0;
+		strcpy(call->path, text);
+	} else if (!strcmp(name, ":method")) {
+		call->post = !strcmp(text, "POST");
+	} else if (!strcmp(name, "content-type")) {
+		call->grpc = call->stream_id && (!strcmp(text, "application/grpc") ||
+						 !strcmp(text, "application/grpc+proto"));
+	} else if (!strcmp(name, "origin")) {
+		call->has_origin = true;
+	} else if (!strcmp(name, "hasleader") || !strcmp(name, "grpc-metadata-hasleader")) {
+		call->needs_leader = !strcmp(text, "true");
+	} else if (!strcmp(name, "grpc-timeout")) {
+		timeout = parse_timeout(text);
+		call->deadline = timeout ? call->began_at + timeout : 0;
+	}
+}
+
+void call_begin(struct call *call)
+{
+	call->method = method_find(call);
+	if (call->grpc)
+		call->content_type = "application/grpc";
+	if (call->has_origin) {
+		call_finish(call, GRPC_PERMISSION_DENIED,
+			    "requests from web pages, which have an Origin header, are refused");
+	} else if (!call->method) {
+		call_finish(call, call->grpc || !strncmp(call->path, "/v3", 3) ? GRPC_UNIMPLEMENTED :
+			    GRPC_NOT_FOUND, "pbft-etcd does not implement %s", call->path);
+	} else if (!call->method->service) {
+		call->method->handle(call, NULL);
+	} else if (!call->post) {
+		call_finish(call, GRPC_UNIMPLEMENTED, "%s needs the method POST", call->path);
+		call->http_status = call->grpc ? 200 : 405;
+	} else if (call->needs_leader && call->conn->g->no_leader) {
+		call_fail(call, ERR_NO_LEADER);
+	}
+}
+
+/* ---- input ----------------------------------------------------------------------- */
+
+static bool takes_input(const struct call *call)
+{
+	return !call->finished && call->method->service && (call->method->stream || !call->received);
+}
+
+size_t call_room(const struct call *call)
+{
+	const size_t limit = !call->large ? SMALL_INPUT :
+			     call->grpc ? GRPC_PREFIX + GRPC_MESSAGE_MAX : JSON_MESSAGE_MAX;
+
+	return limit > call->in.len ? limit - call->in.len : 0;
+}
+
+void call_input(struct call *call, const u8 *data, size_t len)
+{
+	if (takes_input(call))
+		buf_add(&call->in, data, len);
+	if (call->in.lost)
+		call_fail(call, -ENOMEM);
+	call_account(call);
+	call_wake(call);
+}
+
+void call_input_end(struct call *call)
+{
+	call->in_ended = true;
+	call_wake(call);
+}
+
+void call_output_taken(struct call *call, size_t len)
+{
+	struct conn *c = call->conn;
+	struct call *other;
+
+	call->out_at += len;
+	if (call->out_at > call->out.len / 2) {
+		buf_cut(&call->out, call->out_at);
+		call->out_at = 0;
+	}
+	if (!call->out.len) {
+		buf_reset(&call->out);
+		if (call->method && call->method->stream && (call->in.len || call->watches))
+			call_wake(call);
+	}
+	call_account(call);
+	c->active_at = now_ns();
+	if (c->throttled && c->unread < CONN_UNREAD_MAX / 2) {
+		c->throttled = false;
+		list_for_each_entry(other, &c->calls, node)
+			call_wake(other);
+	}
+}
+
+static void request_large(struct call *call)
+{
+	struct conn *c = call->conn;
+
+	if (call->large)
+		return;
+	if (c->g->buffered > BUFFERED_MAX) {
+		call_fail(call, ERR_TOO_MANY_REQUESTS);
+	} else if (c->large < CONN_LARGE_MAX) {
+		list_del_init(&call->waiting);
+		call->large = true;
+		c->large++;
+	} else if (list_empty(&call->waiting)) {
+		list_add_tail(&call->waiting, &c->wait_large);
+	}
+}
+
+static void release_large(struct call *call)
+{
+	if (!call->large)
+		return;
+	call->large = false;
+	call->conn->large--;
+}
+
+/* Both functions return the length of the first message with its framing, or 0 if there is none. */
+static size_t frame_grpc(struct call *call)
+{
+	const u8 *p = call->in.b;
+	u32 len;
+
+	if (call->in.len < GRPC_PREFIX)
+		return 0;
+	len = (u32)p[1] << 24 | p[2] << 16 | p[3] << 8 | p[4];
+	if (p[0])
+		call_finish(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not support compression");
+	else if (len > GRPC_MESSAGE_MAX)
+		call_finish(call, GRPC_RESOURCE_EXHAUSTED,
+			    "grpc: received message larger than max (%u vs. %zu)", len, GRPC_MESSAGE_MAX);
+	else if (call->in.len - GRPC_PREFIX >= len)
+		return GRPC_PREFIX + len;
+	return 0;
+}
+
+static size_t frame_json(struct call *call)
+{
+	ssize_t len;
+
+	/* An empty body is an empty request. */
+	if (call->in_ended && !call->in.len && !call->received)
+		buf_add(&call->in, "{}", 2);
+	len = json_scan(&call->scan, call->in.b, call->in.len);
+	if (len == -E2BIG)
+		call_fail(call, PBFT_MVCC_TOO_MANY_OPS);
+	else if (len < 0)
+		call_finish(call, GRPC_INVALID_ARGUMENT, "the request is not a JSON object");
+	else if (!len && call->in.len >= JSON_MESSAGE_MAX)
+		call_fail(call, PBFT_MVCC_TOO_LARGE);
+	else if (len)
+		call->scan = (struct json_scan){ 0 };
+	return len < 0 ? 0 : len;
+}
+
+static void decode(struct call *call, size_t len)
+{
+	const ProtobufCMessageDescriptor *type = call->method->request;
+	char text[JSON_ERROR_MAX];
+	struct buf wire = { 0 };
+	int err = 0;
+
+	if (call->grpc)
+		err = message_unpack(&call->request, type, call->in.b + GRPC_PREFIX, len - GRPC_PREFIX);
+	else if (json_decode(&wire, type, call->in.b, len, text))
+		err = message_unpack(&call->request, type, wire.b, wire.len);
+	else
+		call_finish(call, GRPC_INVALID_ARGUMENT, "%s", text);
+	if (err == -E2BIG)
+		call_fail(call, PBFT_MVCC_TOO_MANY_OPS);
+	else if (err)
+		call_finish(call, GRPC_INTERNAL, "grpc: error unmarshalling request: it is malformed");
+	call->request_len = call->grpc ? len - GRPC_PREFIX : wire.len;
+	buf_free(&wire);
+	buf_cut(&call->in, len);
+	if (!call->in.len)
+		buf_reset(&call->in);
+	call->received++;
+	call->conn->active_at = now_ns();
+}
+
+/* ---- execution ------------------------------------------------------------------- */
+
+static void drop_request(struct call *call)
+{
+	if (call->request)
+		protobuf_c_message_free_unpacked(call->request, NULL);
+	call->request = NULL;
+	list_del_init(&call->waiting);
+}
+
+static bool may_execute(struct call *call)
+{
+	struct conn *c = call->conn;
+
+	if (c->unread >= CONN_UNREAD_MAX) {
+		c->throttled = true;
+		return false;
+	}
+	if (c->executing >= STREAMS_MAX || (call->weight && c->weight >= CONN_WEIGHT_MAX))
+		return false;
+	if (!call->weight || c->g->weight < GATEWAY_WEIGHT_MAX)
+		return true;
+	if (list_empty(&c->starved))
+		list_add_tail(&c->starved, &c->g->starved);
+	return false;
+}
+
+static void execute(struct call *call)
+{
+	if (!call->finished)
+		call->method->handle(call, call->request);
+	drop_request(call);
+	if (call->method->stream) {
+		call->request_len = 0;
+		release_large(call);
+	}
+}
+
+/* The input has no complete message. */
+static void await_input(struct call *call)
+{
+	const bool partial = call->grpc ? call->in.len : call->scan.depth;
+
+	if (!call->in_ended) {
+		if (call->in.len >= SMALL_INPUT)
+			request_large(call);
+	} else if (partial || !call->method->stream) {
+		call_finish(call, call->grpc ? GRPC_INTERNAL : GRPC_INVALID_ARGUMENT,
+			    "the request ends before its message is complete");
+	} else if (!call->watches && !call->executing) {
+		call_finish(call, GRPC_OK, "%s", "");
+	}
+}
+
+static bool stream_is_busy(const struct call *call)
+{
+	return call->method->stream && (call->executing >= call->method->stream ||
+					watch_is_busy(call) || call_unread(call) >= MIB);
+}
+
+static void take_messages(struct call *call)
+{
+	while (takes_input(call) && !call->request && !stream_is_busy(call)) {
+		const size_t len = call->grpc ? frame_grpc(call) : frame_json(call);
+
+		if (!len) {
+			if (!call->finished)
+				await_input(call);
+			return;
+		}
+		list_del_init(&call->waiting);
+		decode(call, len);
+		if (!call->request)
+			return;
+		call->weight = call->method->weigh ? call->method->weigh(call->request) : 0;
+		if ((!call->weight || list_empty(&call->conn->waiting)) && may_execute(call))
+			execute(call);
+		else
+			list_add_tail(&call->waiting, &call->conn->waiting);
+	}
+}
+
+/* A call is freed when both the protocol and the cluster client are done with it. */
+static bool run(struct call *call)
+{
+	if (call->method)
+		take_messages(call);
+	if (call->finished) {
+		drop_request(call);
+		watch_close(call);
+		buf_free(&call->in);
+	}
+	if (call->finished && !call->executing) {
+		call->request_len = 0;
+		release_large(call);
+	}
+	if (call->detached) {
+		buf_free(&call->out);
+		call->out_at = 0;
+	}
+	watch_resume(call);
+	call_account(call);
+	list_del_init(&call->runnable);
+	if (!call->detached)
+		return call->conn->protocol->update(call);
+	if (!call->executing) {
+		list_del(&call->node);
+		free(call->error);
+		free(call);
+	}
+	return true;
+}
+
+/* Wake the first call that no longer has to wait. Return false if there is none. */
+static bool admit(struct conn *c)
+{
+	struct call *call;
+
+	if (!list_empty(&c->wait_large) && c->large < CONN_LARGE_MAX) {
+		call = list_first_entry(&c->wait_large, struct call, waiting);
+		list_del_init(&call->waiting);
+	} else {
+		call = list_empty(&c->waiting) ? NULL : list_first_entry(&c->waiting, struct call, waiting);
+		if (!call || !may_execute(call))
+			return false;
+		execute(call);
+	}
+	call_wake(call);
+	return true;
+}
+
+bool call_run_all(struct conn *c)
+{
+	do {
+		while (!list_empty(&c->runnable))
+			if (!run(list_first_entry(&c->runnable, struct call, runnable)))
+				return false;
+	} while (admit(c));
+	return true;
+}

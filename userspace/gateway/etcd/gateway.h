@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * pbft-etcd translates etcd's API to requests of <pbft/mvcc.h>, in one thread.
+ *
+ * A connection (conn.c) speaks HTTP/1.1 or HTTP/2, and carries calls. A call (call.c) is one HTTP
+ * exchange with gRPC or JSON messages. It passes each message to the handler of its method (kv.c,
+ * lease.c, watch.c, status.c). Handlers and callbacks only append to a call's output and wake the
+ * call. Connections do all I/O and free the calls later, in conn_run_ready().
+ */
+#ifndef PBFT_GATEWAY_ETCD_GATEWAY_H
+#define PBFT_GATEWAY_ETCD_GATEWAY_H
+
+#include <linux/list.h>
+#include <openssl/types.h>
+
+#include "lib/util/clock.h"
+#include "message.h"
+
+#define MIB			((size_t)1 << 20)
+#define GRPC_MESSAGE_MAX	(2 * MIB)
+#define JSON_MESSAGE_MAX	(3 * MIB)
+#define RESPONSE_MAX		(256 * MIB)
+#define SMALL_INPUT		(16 * 1024)	/* what any call may buffer */
+#define STREAMS_MAX		1024		/* calls of one connection */
+#define CONN_UNREAD_MAX		(8 * MIB)	/* beyond it, a connection's requests wait */
+#define BUFFERED_MAX		(512 * MIB)	/* of all connections */
+
+#define ETCD_VERSION		"3.5.21"
+
+enum grpc_code {
+	GRPC_OK = 0,
+	GRPC_UNKNOWN = 2,
+	GRPC_INVALID_ARGUMENT = 3,
+	GRPC_DEADLINE_EXCEEDED = 4,
+	GRPC_NOT_FOUND = 5,
+	GRPC_PERMISSION_DENIED = 7,
+	GRPC_RESOURCE_EXHAUSTED = 8,
+	GRPC_FAILED_PRECONDITION = 9,
+	GRPC_OUT_OF_RANGE = 11,
+	GRPC_UNIMPLEMENTED = 12,
+	GRPC_INTERNAL = 13,
+	GRPC_UNAVAILABLE = 14,
+	GRPC_CODES,
+};
+
+/* Errors that the gateway finds itself. They extend enum pbft_mvcc_error. */
+enum gateway_error {
+	ERR_VALUE_PROVIDED = 100,
+	ERR_LEASE_PROVIDED,
+	ERR_SORT_OPTION,
+	ERR_COMPARISON,
+	ERR_NO_LEADER,
+	ERR_TOO_MANY_REQUESTS,
+	ERR_AUTH_DISABLED,
+};
+
+struct call;
+struct conn;
+
+struct method {
+	const char *service, *name;	/* NULL: a page for GET */
+	const char *path, *old_path;	/* for JSON, after the version prefix */
+	const ProtobufCMessageDescriptor *request;
+	void (*handle)(struct call *call, const void *request);
+	/* Estimate how many values of the largest size the response may need. NULL: none. */
+	u32 (*weigh)(const void *request);
+	/* A stream handles so many messages at a time. 0: the call has one request and one reply. */
+	u32 stream;
+};
+
+#define METHODS_MAX	24
+#define WEIGHT_RANGE	16	/* of a request for any number of keys */
+#define LATENCY_BUCKETS	14
+#define SAMPLES		10
+
+struct gateway {
+	struct pbft_client *client;
+	struct pbft_mvcc *mvcc;
+	u32 id;
+	u64 timeout, progress_interval, retention;	/* ns */
+	const char *advertise;
+	SSL_CTX *tls;
+	int epoll;
+	const char *failed;		/* a fatal error, or NULL */
+
+	struct list_head conns;
+	struct list_head ready;		/* connections that have work */
+	struct list_head starved;	/* connections that wait for @weight to fall */
+	u32 n_conns, conns_max;
+	u32 weight;			/* of the executing requests */
+	size_t buffered;
+
+	/* watch.c */
+	struct list_head streams;
+	bool progress_due;		/* a stream waits to report progress */
+	u32 watchers;
+
+	/* monitor.c */
+	s64 revision;			/* the latest that the cluster has reported */
+	u64 answered_at, probed_at;
+	bool probing, no_leader, no_space, wrong_service;
+	s64 samples[SAMPLES];		/* past revisions, for automatic compaction */
+	s64 compacted;
+	u64 n_samples, sampled_at;
+
+	/* metrics.c */
+	u64 handled[METHODS_MAX][GRPC_CODES];
+	u64 latency[LATENCY_BUCKETS + 1], latency_sum;
+	u64 events, evicted, refused, handshakes_failed;
+};
+
+/* HTTP/1.1 or HTTP/2. The functions that return a bool return false to close the connection. */
+struct protocol {
+	bool (*open)(struct conn *c);
+	/* Consume input. Return the number of bytes that were used, or -1. */
+	ssize_t (*receive)(struct conn *c, const u8 *data, size_t len);
+	/* The call has new output, has finished, or accepts more input. */
+	bool (*update)(struct call *call);
+	/* Append pending output to @c->out, until that has CONN_WRITE bytes. */
+	bool (*produce)(struct conn *c);
+	void (*close)(struct conn *c);
+};
+
+#define CONN_WRITE	(64 * 1024)
+
+extern const struct protocol http1_protocol, http2_protocol;
+
+struct conn {
+	struct gateway *g;
+	struct list_head node, ready, starved;
+	int fd;				/* -1: closed, and freed with its last call */
+	SSL *ssl;
+	const struct protocol *protocol;	/* NULL until the first bytes have arrived */
+	void *session;			/* the protocol's state */
+	bool readable, hung_up;
+	bool closing;			/* close it when the output is written */
+	struct buf in, out;
+	size_t out_at;
+	u64 active_at;			/* when a message last moved in either direction */
+
+	struct list_head calls;
+	struct list_head runnable;	/* calls that have been woken */
+	struct list_head waiting;	/* calls whose request may not execute yet */
+	struct list_head wait_large;	/* calls that wait for permission to receive much */
+	u32 executing, weight, large, watchers;
+	size_t buffered, unread;	/* sums over the calls */
+	bool throttled;			/* a call waits for @unread to fall */
+};
+
+struct call {
+	struct conn *conn;
+	struct list_head node, runnable, waiting;
+	const struct method *method;
+	s32 stream_id;			/* HTTP/2 */
+	bool detached;			/* the client has gone, or has the whole response */
+
+	/* From the request's headers */
+	char path[80];
+	bool post, grpc, has_origin, needs_leader;
+	u64 began_at, deadline;		/* 0: none */
+
+	struct buf in;
+	struct json_scan scan;
+	bool in_ended, large;
+	u32 received;			/* messages */
+	ProtobufCMessage *request;	/* decoded, but not yet executed */
+	size_t request_len;
+	u32 weight, executing;
+	void (*reply)(struct call *call, const struct pbft_mvcc_response *res);
+	struct watch_stream *watches;
+
+	struct buf out;
+	size_t out_at;
+	bool responding;		/* the protocol has sent the response's headers */
+	bool finished;			/* there will be no more output */
+	u32 sent;			/* messages */
+	int http_status;
+	const char *content_type;
+	enum grpc_code code;
+	char *error;
+	size_t buffered, unread;	/* its share of the connection's sums */
+};
+
+/* ---- conn.c, tls.c --------------------------------------------------------------- */
+
+void conn_accept(struct gateway *g, int listener);
+/* Serve the connected, non-blocking socket @fd. */
+void conn_add(struct gateway *g, int fd, bool tls);
+void conn_event(struct conn *c, u32 events);
+void conn_schedule(struct conn *c);
+/* Give each connection that has work one turn. */
+void conn_run_ready(struct gateway *g);
+/* Close connections that hold too much memory, or do not complete their handshake. */
+void conn_tick(struct gateway *g, u64 now);
+void conn_close_all(struct gateway *g);
+
+/* Return NULL after reporting an error. */
+SSL_CTX *tls_open(const char *cert, const char *key, const char *client_ca);
+/* Like recv() and send(). */
+ssize_t tls_read(struct conn *c, void *data, size_t len);
+ssize_t tls_write(struct conn *c, const void *data, size_t len);
+
+/* ---- call.c: for the protocols --------------------------------------------------- */
+
+struct call *call_new(struct conn *c);
+/* @name is in lower case. The request line arrives as :method and :path. */
+void call_header(struct call *call, const char *name, const char *value, size_t len);
+/* All headers have arrived. */
+void call_begin(struct call *call);
+void call_input(struct call *call, const u8 *data, size_t len);
+void call_input_end(struct call *call);
+/* Return how many more bytes of input the call can take now. */
+size_t call_room(const struct call *call);
+/* The protocol has taken @len bytes from the output. */
+void call_output_taken(struct call *call, size_t len);
+/* The protocol no longer refers to the call. */
+void call_detach(struct call *call);
+void call_wake(struct call *call);
+/* Handle the input of the connection's woken calls. Return false to close the connection. */
+bool call_run_all(struct conn *c);
+
+static inline size_t call_unread(const struct call *call)
+{
+	return call->out.len - call->out_at;
+}
+
+/* ---- reply.c: for the handlers --------------------------------------------------- */
+
+/* Update the sums of buffered bytes after a change of the call's buffers. */
+void call_account(struct call *call);
+/* Execute @rq, and pass the response to @reply. An error ends the call. */
+void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
+		 void (*reply)(struct call *call, const struct pbft_mvcc_response *res));
+/* Send the reply @message with a header for @revision. That ends a call that is not a stream. */
+void call_send(struct call *call, void *message, s64 revision);
+/* End the call with the text in its output as the body. */
+void call_send_page(struct call *call, int http_status, const char *content_type);
+void call_finish(struct call *call, enum grpc_code code, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
+/* End the call with etcd's code and text for an error of <pbft/mvcc.h> or an enum gateway_error. */
+void call_fail(struct call *call, int err);
+const char *http_status_text(int status);
+
+/* ---- methods.c and the handlers -------------------------------------------------- */
+
+extern const struct method methods[];	/* ends with an entry without a handler */
+const struct method *method_find(const struct call *call);
+
+void kv_range(struct call *call, const void *request);
+void kv_put(struct call *call, const void *request);
+void kv_delete(struct call *call, const void *request);
+void kv_txn(struct call *call, const void *request);
+void kv_compact(struct call *call, const void *request);
+u32 kv_weigh(const void *request);
+
+void lease_grant(struct call *call, const void *request);
+void lease_revoke(struct call *call, const void *request);
+void lease_renew(struct call *call, const void *request);
+void lease_lifetime(struct call *call, const void *request);
+void lease_list(struct call *call, const void *request);
+
+void watch_handle(struct call *call, const void *request);
+/* Return true while the stream's next message has to wait for the creation of a watch. */
+bool watch_is_busy(const struct call *call);
+/* Resume the stream's watches if the client has read enough. */
+void watch_resume(struct call *call);
+void watch_close(struct call *call);
+/* Send the progress notifications that have become true. Call it after pbft_mvcc_poll(). */
+void watch_report_progress(struct gateway *g);
+void watch_tick(struct gateway *g, u64 now);
+
+void status_status(struct call *call, const void *request);
+void status_members(struct call *call, const void *request);
+void status_alarm(struct call *call, const void *request);
+void status_nothing(struct call *call, const void *request);
+void status_authenticate(struct call *call, const void *request);
+void status_version(struct call *call, const void *request);
+void status_health(struct call *call, const void *request);
+
+void metrics_page(struct call *call, const void *request);
+void metrics_count(struct call *call);
+
+/* ---- monitor.c ------------------------------------------------------------------- */
+
+void gateway_init(struct gateway *g);
+/* Record the outcome of a request to the cluster. */
+void monitor_result(struct gateway *g, int err, s64 revision);
+void monitor_tick(struct gateway *g, u64 now);
+
+#endif /* PBFT_GATEWAY_ETCD_GATEWAY_H */

@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: GPL-2.0
+/* HTTP/2 through nghttp2. Each stream is a call, and its window is what the call can take. */
+#include <nghttp2/nghttp2.h>
+#include <stdio.h>
+
+#include "gateway.h"
+
+#define CONN_WINDOW	(4 * MIB)
+/* A client that provokes more frames than these without reading them is disconnected. */
+#define QUEUED_MAX	(8 * STREAMS_MAX)
+
+static struct call *call_of(nghttp2_session *s, s32 stream_id)
+{
+	return nghttp2_session_get_stream_user_data(s, stream_id);
+}
+
+static bool is_request(const nghttp2_frame *f)
+{
+	return f->hd.type == NGHTTP2_HEADERS && f->headers.cat == NGHTTP2_HCAT_REQUEST;
+}
+
+static int on_begin_headers(nghttp2_session *s, const nghttp2_frame *f, void *conn)
+{
+	struct call *call;
+
+	if (!is_request(f))
+		return 0;
+	call = call_new(conn);
+	if (!call)
+		return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+	call->stream_id = f->hd.stream_id;
+	return nghttp2_session_set_stream_user_data(s, f->hd.stream_id, call);
+}
+
+static int on_header(nghttp2_session *s, const nghttp2_frame *f, const u8 *name, size_t name_len,
+		     const u8 *value, size_t len, u8 flags, void *conn)
+{
+	struct call *call = call_of(s, f->hd.stream_id);
+
+	if (call && is_request(f))
+		call_header(call, (const char *)name, (const char *)value, len);
+	return 0;
+}
+
+static int on_frame(nghttp2_session *s, const nghttp2_frame *f, void *conn)
+{
+	struct call *call = call_of(s, f->hd.stream_id);
+
+	if (!call || (f->hd.type != NGHTTP2_HEADERS && f->hd.type != NGHTTP2_DATA))
+		return 0;
+	if (is_request(f))
+		call_begin(call);
+	if (f->hd.flags & NGHTTP2_FLAG_END_STREAM)
+		call_input_end(call);
+	return 0;
+}
+
+static int on_data(nghttp2_session *s, u8 flags, s32 stream_id, const u8 *data, size_t len,
+		   void *conn)
+{
+	struct call *call = call_of(s, stream_id);
+
+	if (call && (call->method || call->finished))
+		call_input(call, data, len);
+	return nghttp2_session_consume_connection(s, len) ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
+}
+
+/* After a complete response, tell a client that is still sending to stop. */
+static int on_frame_sent(nghttp2_session *s, const nghttp2_frame *f, void *conn)
+{
+	if ((f->hd.type == NGHTTP2_HEADERS || f->hd.type == NGHTTP2_DATA) &&
+	    f->hd.flags & NGHTTP2_FLAG_END_STREAM &&
+	    !nghttp2_session_get_stream_remote_close(s, f->hd.stream_id))
+		nghttp2_submit_rst_stream(s, 0, f->hd.stream_id, NGHTTP2_NO_ERROR);
+	return 0;
+}
+
+static int on_stream_close(nghttp2_session *s, s32 stream_id, u32 error, void *conn)
+{
+	struct call *call = call_of(s, stream_id);
+
+	if (call)
+		call_detach(call);
+	return 0;
+}
+
+/* ---- responses ------------------------------------------------------------------- */
+
+static nghttp2_nv field(const char *name, const char *value)
+{
+	return (nghttp2_nv){ (u8 *)name, (u8 *)value, strlen(name), strlen(value), 0 };
+}
+
+struct grpc_status {
+	char code[12], message[3 * 256];
+};
+
+/* Append the fields that end a gRPC call to @nv, and return their number. */
+static size_t add_status(nghttp2_nv *nv, struct grpc_status *text, const struct call *call)
+{
+	char *to = text->message;
+
+	snprintf(text->code, sizeof(text->code), "%d", call->code);
+	nv[0] = field("grpc-status", text->code);
+	if (!call->error)
+		return 1;
+	*to = 0;
+	for (const u8 *p = (const u8 *)call->error; *p; p++)
+		to += sprintf(to, *p < ' ' || *p > '~' || *p == '%' ? "%%%02X" : "%c", *p);
+	nv[1] = field("grpc-message", text->message);
+	return 2;
+}
+
+static ssize_t read_body(nghttp2_session *s, s32 stream_id, u8 *data, size_t len, u32 *flags,
+			 nghttp2_data_source *source, void *conn)
+{
+	struct call *call = source->ptr;
+	struct grpc_status text;
+	nghttp2_nv nv[2];
+
+	len = min(len, call_unread(call));
+	if (len) {
+		memcpy(data, call->out.b + call->out_at, len);
+		call_output_taken(call, len);
+	}
+	if (!call->finished || call_unread(call))
+		return len ? (ssize_t)len : NGHTTP2_ERR_DEFERRED;
+	*flags |= NGHTTP2_DATA_FLAG_EOF;
+	if (call->grpc) {
+		*flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+		if (nghttp2_submit_trailer(s, stream_id, nv, add_status(nv, &text, call)))
+			return NGHTTP2_ERR_CALLBACK_FAILURE;
+	}
+	return len;
+}
+
+static bool respond(nghttp2_session *s, struct call *call)
+{
+	const nghttp2_data_provider body = { .source.ptr = call, .read_callback = read_body };
+	const bool trailers_only = call->grpc && !call_unread(call);
+	struct grpc_status text;
+	nghttp2_nv nv[4];
+	char status[12];
+	size_t n = 0;
+
+	snprintf(status, sizeof(status), "%d", call->http_status);
+	nv[n++] = field(":status", status);
+	nv[n++] = field("content-type", call->content_type);
+	if (trailers_only)
+		n += add_status(nv + n, &text, call);
+	call->responding = true;
+	return !nghttp2_submit_response(s, call->stream_id, nv, n, trailers_only ? NULL : &body);
+}
+
+static bool http2_update(struct call *call)
+{
+	nghttp2_session *s = call->conn->session;
+	const s64 window = nghttp2_session_get_stream_local_window_size(s, call->stream_id);
+	const s64 room = call_room(call);
+
+	if (!call->finished && !call->in_ended && window < (room + 1) / 2 &&
+	    nghttp2_submit_window_update(s, 0, call->stream_id, room - window))
+		return false;
+	if (!call->finished && !call_unread(call))
+		return true;
+	if (!call->responding)
+		return respond(s, call);
+	return nghttp2_session_resume_data(s, call->stream_id) != NGHTTP2_ERR_NOMEM;
+}
+
+/* ---- the connection -------------------------------------------------------------- */
+
+static bool http2_open(struct conn *c)
+{
+	static const nghttp2_settings_entry settings[] = {
+		{ NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, STREAMS_MAX },
+		{ NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, SMALL_INPUT },
+	};
+	nghttp2_session_callbacks *cb = NULL;
+	nghttp2_option *option = NULL;
+	nghttp2_session *s = NULL;
+
+	if (!nghttp2_session_callbacks_new(&cb) && !nghttp2_option_new(&option)) {
+		nghttp2_session_callbacks_set_on_begin_headers_callback(cb, on_begin_headers);
+		nghttp2_session_callbacks_set_on_header_callback(cb, on_header);
+		nghttp2_session_callbacks_set_on_frame_recv_callback(cb, on_frame);
+		nghttp2_session_callbacks_set_on_data_chunk_recv_callback(cb, on_data);
+		nghttp2_session_callbacks_set_on_frame_send_callback(cb, on_frame_sent);
+		nghttp2_session_callbacks_set_on_stream_close_callback(cb, on_stream_close);
+		nghttp2_option_set_no_auto_window_update(option, 1);
+		nghttp2_option_set_no_closed_streams(option, 1);
+		if (!nghttp2_session_server_new2(&s, cb, c, option))
+			c->session = s;
+	}
+	nghttp2_option_del(option);
+	nghttp2_session_callbacks_del(cb);
+	return c->session && !nghttp2_submit_settings(s, 0, settings, ARRAY_SIZE(settings)) &&
+	       !nghttp2_session_set_local_window_size(s, 0, 0, CONN_WINDOW);
+}
+
+static ssize_t http2_receive(struct conn *c, const u8 *data, size_t len)
+{
+	if (nghttp2_session_mem_recv(c->session, data, len) < 0 ||
+	    nghttp2_session_get_outbound_queue_size(c->session) > QUEUED_MAX)
+		return -1;
+	return len;
+}
+
+static bool http2_produce(struct conn *c)
+{
+	const u8 *data;
+	ssize_t n = 0;
+
+	while (c->out.len < CONN_WRITE && (n = nghttp2_session_mem_send(c->session, &data)) > 0)
+		buf_add(&c->out, data, n);
+	c->closing = !nghttp2_session_want_read(c->session) && !nghttp2_session_want_write(c->session);
+	return n >= 0;
+}
+
+static void http2_close(struct conn *c)
+{
+	nghttp2_session_del(c->session);
+	c->session = NULL;
+}
+
+const struct protocol http2_protocol = {
+	http2_open, http2_receive, http2_update, http2_produce, http2_close,
+};

@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Converts a JSON request to a protocol buffer, so that both kinds of request take the same path
+ * afterwards. It follows the JSON mapping of proto3 and ignores unknown fields.
+ */
+#include <ctype.h>
+#include <errno.h>
+#include <json-c/json.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "message.h"
+
+/* A repeated field adds an array to each level. */
+#define JSON_DEPTH_MAX	(2 * MESSAGE_DEPTH_MAX)
+
+ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len)
+{
+	while (s->at < len) {
+		const u8 c = data[s->at++];
+
+		if (s->in_string) {
+			s->in_string = s->escaped || c != '"';
+			s->escaped = !s->escaped && c == '\\';
+		} else if (!s->depth && c != '{') {
+			if (!isspace(c))
+				return -EBADMSG;
+		} else if (c == '"') {
+			s->in_string = true;
+		} else if (c == '{' || c == '[' || c == ',') {
+			s->depth += c != ',';
+			if (s->depth >= JSON_DEPTH_MAX || ++s->values > MESSAGE_FIELDS_MAX)
+				return -E2BIG;
+		} else if ((c == '}' || c == ']') && !--s->depth) {
+			return s->at;
+		} else if (c == '\'' || c == '/') {
+			/* json-c would accept strings and comments that this scan does not know. */
+			return -EBADMSG;
+		}
+	}
+	return 0;
+}
+
+static void put_varint(struct buf *b, u64 v)
+{
+	do {
+		const u8 byte = (v & 0x7f) | (v > 0x7f ? 0x80 : 0);
+
+		buf_add(b, &byte, 1);
+		v >>= 7;
+	} while (v);
+}
+
+/* Both alphabets are accepted, with or without padding. */
+static bool decode_base64(struct buf *out, const char *text, size_t len)
+{
+	u32 bits = 0, n = 0;
+	u8 *p;
+
+	while (len && text[len - 1] == '=')
+		len--;
+	p = buf_extend(out, len * 3 / 4);
+	for (size_t i = 0; p && i < len; i++) {
+		const char c = text[i];
+		const int v = c >= 'A' && c <= 'Z' ? c - 'A' : c >= 'a' && c <= 'z' ? c - 'a' + 26 :
+			      c >= '0' && c <= '9' ? c - '0' + 52 : c == '+' || c == '-' ? 62 :
+			      c == '/' || c == '_' ? 63 : -1;
+
+		if (v < 0)
+			return false;
+		bits = bits << 6 | v;
+		n += 6;
+		if (n >= 8) {
+			n -= 8;
+			*p++ = bits >> n;
+		}
+	}
+	return len % 4 != 1;
+}
+
+static bool decode_number(u64 *v, const ProtobufCFieldDescriptor *f, struct json_object *o)
+{
+	const bool is_string = json_object_is_type(o, json_type_string);
+	const char *text = json_object_get_string(o);
+	const ProtobufCEnumValue *named;
+	char *end;
+
+	if (f->type == PROTOBUF_C_TYPE_BOOL) {
+		*v = json_object_get_boolean(o);
+		return json_object_is_type(o, json_type_boolean);
+	}
+	if (f->type == PROTOBUF_C_TYPE_ENUM && is_string) {
+		named = protobuf_c_enum_descriptor_get_value_by_name(f->descriptor, text);
+		*v = named ? named->value : 0;
+		return named;
+	}
+	if (!is_string && !json_object_is_type(o, json_type_int))
+		return false;
+	errno = 0;
+	*v = f->type == PROTOBUF_C_TYPE_UINT64 ? strtoull(text, &end, 10) : (u64)strtoll(text, &end, 10);
+	return !errno && end != text && !*end;
+}
+
+static bool decode_message(struct buf *wire, const ProtobufCMessageDescriptor *type,
+			   struct json_object *o, char *err);
+
+static bool decode_value(struct buf *wire, const ProtobufCFieldDescriptor *f, struct json_object *o,
+			 char *err)
+{
+	struct buf inner = { 0 };
+	bool good;
+	u64 v;
+
+	if (f->type != PROTOBUF_C_TYPE_MESSAGE && f->type != PROTOBUF_C_TYPE_BYTES) {
+		if (!decode_number(&v, f, o))
+			return false;
+		put_varint(wire, f->id << 3 | PROTOBUF_C_WIRE_TYPE_VARINT);
+		put_varint(wire, v);
+		return true;
+	}
+	if (f->type == PROTOBUF_C_TYPE_MESSAGE)
+		good = json_object_is_type(o, json_type_object) &&
+		       decode_message(&inner, f->descriptor, o, err);
+	else
+		good = json_object_is_type(o, json_type_string) &&
+		       decode_base64(&inner, json_object_get_string(o), json_object_get_string_len(o));
+	put_varint(wire, f->id << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED);
+	put_varint(wire, inner.len);
+	buf_add(wire, inner.b, inner.len);
+	wire->lost |= inner.lost;
+	buf_free(&inner);
+	return good;
+}
+
+static bool decode_field(struct buf *wire, const ProtobufCFieldDescriptor *f, struct json_object *o,
+			 char *err)
+{
+	if (f->label != PROTOBUF_C_LABEL_REPEATED)
+		return decode_value(wire, f, o, err);
+	if (!json_object_is_type(o, json_type_array))
+		return false;
+	for (size_t i = 0; i < json_object_array_length(o); i++)
+		if (!decode_value(wire, f, json_object_array_get_idx(o, i), err))
+			return false;
+	return true;
+}
+
+/* A field may be spelled as in api.proto, or in lower camel case. */
+static struct json_object *find_field(struct json_object *o, const char *name)
+{
+	char camel[32];
+	size_t n = 0;
+
+	for (const char *p = name; *p && n < sizeof(camel) - 1; p++)
+		camel[n++] = *p == '_' ? toupper(*++p) : *p;
+	camel[n] = 0;
+	return json_object_object_get(o, name) ?: json_object_object_get(o, camel);
+}
+
+static const char *expected(const ProtobufCFieldDescriptor *f)
+{
+	switch (f->type) {
+	case PROTOBUF_C_TYPE_MESSAGE:
+		return "an object";
+	case PROTOBUF_C_TYPE_BYTES:
+		return "a string in base64";
+	case PROTOBUF_C_TYPE_BOOL:
+		return "true or false";
+	case PROTOBUF_C_TYPE_ENUM:
+		return "one of its named values";
+	default:
+		return "a 64-bit integer";
+	}
+}
+
+static bool decode_message(struct buf *wire, const ProtobufCMessageDescriptor *type,
+			   struct json_object *o, char *err)
+{
+	for (const ProtobufCFieldDescriptor *f = type->fields; f < type->fields + type->n_fields; f++) {
+		struct json_object *value = find_field(o, f->name);
+
+		if (!value || decode_field(wire, f, value, err))
+			continue;
+		if (!*err)
+			snprintf(err, JSON_ERROR_MAX, "the field \"%s\" must be %s%s", f->name,
+				 f->label == PROTOBUF_C_LABEL_REPEATED ? "an array, each element " : "",
+				 expected(f));
+		return false;
+	}
+	return true;
+}
+
+bool json_decode(struct buf *wire, const ProtobufCMessageDescriptor *type, const u8 *data,
+		 size_t len, char err[JSON_ERROR_MAX])
+{
+	struct json_tokener *tokener = json_tokener_new_ex(JSON_DEPTH_MAX + 1);
+	struct json_object *o = tokener ? json_tokener_parse_ex(tokener, (const char *)data, len) : NULL;
+	bool good;
+
+	*err = 0;
+	good = o && decode_message(wire, type, o, err) && !wire->lost;
+	if (!o && tokener)
+		snprintf(err, JSON_ERROR_MAX, "the request is not valid JSON: %s",
+			 json_tokener_error_desc(json_tokener_get_error(tokener)));
+	else if (!good && !*err)
+		snprintf(err, JSON_ERROR_MAX, "the gateway is out of memory");
+	json_object_put(o);
+	if (tokener)
+		json_tokener_free(tokener);
+	return good;
+}

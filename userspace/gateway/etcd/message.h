@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Decoding and encoding the messages of api.proto, as protocol buffers and as JSON. */
+#ifndef PBFT_GATEWAY_ETCD_MESSAGE_H
+#define PBFT_GATEWAY_ETCD_MESSAGE_H
+
+#include <api.pb-c.h>
+#include <linux/kernel.h>
+#include <linux/types.h>
+#include <pbft/mvcc.h>
+
+#include "gateway/common/buf.h"
+
+/*
+ * The decoders recurse, and allocate much more for a field than it takes on the wire. These limits
+ * admit every transaction that the store accepts.
+ */
+#define MESSAGE_DEPTH_MAX	(2 * PBFT_MVCC_DEPTH_MAX + 2)
+#define MESSAGE_FIELDS_MAX	(16 * PBFT_MVCC_ENTRIES_MAX)
+
+/* ---- message.c ------------------------------------------------------------------- */
+
+/* Return 0, -E2BIG beyond the limits above, or -EBADMSG. */
+int message_unpack(ProtobufCMessage **m, const ProtobufCMessageDescriptor *type, const u8 *data,
+		   size_t len);
+
+/* Memory that is freed all at once. */
+struct scratch {
+	void *last;
+	bool failed;
+};
+
+/* Return @count zeroed elements, or NULL after setting @s->failed. */
+void *scratch_alloc(struct scratch *s, size_t count, size_t size);
+/* Return an array of pointers to @count initialised messages, or NULL likewise. */
+void *scratch_messages(struct scratch *s, const ProtobufCMessageDescriptor *type, size_t count);
+void scratch_free(struct scratch *s);
+
+/* @out refers to the key and the value of @kv. */
+void message_set_kv(Pb__Kv *out, const struct pbft_mvcc_kv *kv);
+
+static inline struct pbft_slice slice_of(ProtobufCBinaryData b)
+{
+	return (struct pbft_slice){ b.data, b.len };
+}
+
+static inline ProtobufCBinaryData bytes_of(struct pbft_slice s)
+{
+	return (ProtobufCBinaryData){ s.len, (u8 *)s.data };
+}
+
+/* ---- json_decode.c, json_encode.c ------------------------------------------------ */
+
+/* The state of the search for the end of a JSON object. It starts as all zeroes. */
+struct json_scan {
+	size_t at;
+	u32 depth, values;
+	bool in_string, escaped;
+};
+
+/*
+ * Continue the search in @data, which may have grown since the last call. Return the length of the
+ * first object, 0 if it is incomplete, -E2BIG or -EBADMSG.
+ */
+ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len);
+
+#define JSON_ERROR_MAX	160
+
+/* Convert an object that json_scan() has found to a protocol buffer, or describe the error. */
+bool json_decode(struct buf *wire, const ProtobufCMessageDescriptor *type, const u8 *data,
+		 size_t len, char err[JSON_ERROR_MAX]);
+void json_encode(struct buf *out, const ProtobufCMessage *m);
+void json_encode_string(struct buf *out, const char *text);
+
+#endif /* PBFT_GATEWAY_ETCD_MESSAGE_H */

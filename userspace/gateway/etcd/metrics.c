@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The page /metrics, in the text format of Prometheus. */
+#include "gateway.h"
+
+#define FIRST_BUCKET	(NSEC_PER_MSEC / 2)	/* each further one is twice as long */
+
+static const char *const code_names[GRPC_CODES] = {
+	[GRPC_OK] = "OK",
+	[GRPC_UNKNOWN] = "Unknown",
+	[GRPC_INVALID_ARGUMENT] = "InvalidArgument",
+	[GRPC_DEADLINE_EXCEEDED] = "DeadlineExceeded",
+	[GRPC_NOT_FOUND] = "NotFound",
+	[GRPC_PERMISSION_DENIED] = "PermissionDenied",
+	[GRPC_RESOURCE_EXHAUSTED] = "ResourceExhausted",
+	[GRPC_FAILED_PRECONDITION] = "FailedPrecondition",
+	[GRPC_OUT_OF_RANGE] = "OutOfRange",
+	[GRPC_UNIMPLEMENTED] = "Unimplemented",
+	[GRPC_INTERNAL] = "Internal",
+	[GRPC_UNAVAILABLE] = "Unavailable",
+};
+
+void metrics_count(struct call *call)
+{
+	const u64 took = now_ns() - call->began_at;
+	struct gateway *g = call->conn->g;
+	u32 bucket = 0;
+
+	if (!call->method || !call->method->service)
+		return;
+	g->handled[call->method - methods][call->code]++;
+	if (call->method->stream)
+		return;
+	while (bucket < LATENCY_BUCKETS && took > FIRST_BUCKET << bucket)
+		bucket++;
+	g->latency[bucket]++;
+	g->latency_sum += took;
+}
+
+static void describe(struct buf *out, const char *name, const char *type, const char *help)
+{
+	buf_printf(out, "# HELP pbft_etcd_%s %s\n# TYPE pbft_etcd_%s %s\n", name, help, name, type);
+}
+
+static void add(struct buf *out, const char *name, u64 value, const char *help)
+{
+	describe(out, name, strstr(name, "_total") ? "counter" : "gauge", help);
+	buf_printf(out, "pbft_etcd_%s %llu\n", name, (unsigned long long)value);
+}
+
+static void add_requests(struct buf *out, const struct gateway *g)
+{
+	unsigned long long count = 0;
+
+	describe(out, "requests_total", "counter", "Calls that the gateway has completed.");
+	for (const struct method *m = methods; m->service; m++)
+		for (u32 code = 0; code < GRPC_CODES; code++)
+			if (!code || g->handled[m - methods][code])
+				buf_printf(out, "pbft_etcd_requests_total{method=\"%s\",code=\"%s\"} %llu\n",
+					   m->name, code_names[code],
+					   (unsigned long long)g->handled[m - methods][code]);
+	describe(out, "request_duration_seconds", "histogram", "Duration of calls other than streams.");
+	for (u32 i = 0; i < LATENCY_BUCKETS; i++) {
+		count += g->latency[i];
+		buf_printf(out, "pbft_etcd_request_duration_seconds_bucket{le=\"%g\"} %llu\n",
+			   (double)(FIRST_BUCKET << i) / NSEC_PER_SEC, count);
+	}
+	count += g->latency[LATENCY_BUCKETS];
+	buf_printf(out, "pbft_etcd_request_duration_seconds_bucket{le=\"+Inf\"} %llu\n", count);
+	buf_printf(out, "pbft_etcd_request_duration_seconds_sum %.6f\n",
+		   (double)g->latency_sum / NSEC_PER_SEC);
+	buf_printf(out, "pbft_etcd_request_duration_seconds_count %llu\n", count);
+}
+
+void metrics_page(struct call *call, const void *request)
+{
+	const struct gateway *g = call->conn->g;
+	struct pbft_client_stats stats = { 0 };
+	struct buf *out = &call->out;
+
+	pbft_client_stats(g->client, &stats);
+	add(out, "cluster_up", g->answered_at && !g->no_leader && !g->wrong_service,
+	    "1 if the cluster answers.");
+	add(out, "revision", g->revision, "The latest revision that the gateway has seen.");
+	add(out, "connections", g->n_conns, "Open client connections.");
+	add(out, "watchers", g->watchers, "Open watches.");
+	add(out, "buffered_bytes", g->buffered, "Requests in progress and unread responses.");
+	add(out, "events_total", g->events, "Events sent to watchers.");
+	add(out, "connections_evicted_total", g->evicted, "Connections closed to free memory.");
+	add(out, "connections_refused_total", g->refused, "Connections beyond the limit.");
+	add(out, "tls_handshakes_failed_total", g->handshakes_failed, "Failed TLS handshakes.");
+	add(out, "retransmits_total", stats.retransmits, "Operations sent to the replicas again.");
+	add(out, "bad_replies_total", stats.replies_bad,
+	    "Replies of replicas that were invalid or contradicted the others.");
+	add_requests(out, g);
+	call_send_page(call, 200, "text/plain; version=0.0.4");
+}

@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The output of a call: its requests to the cluster, its replies, and etcd's errors. */
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "gateway.h"
+
+/* Clients only compare the cluster's id and term with earlier ones, so both are constant. */
+#define CLUSTER_ID	0x6b70626674ull		/* "kpbft" */
+#define HEALTH_TIMEOUT	(5 * NSEC_PER_SEC)
+
+/* Clients recognise an error by its code and its exact text. */
+static const struct {
+	int err;
+	enum grpc_code code;
+	const char *text;
+} errors[] = {
+	{ PBFT_MVCC_EMPTY_KEY, GRPC_INVALID_ARGUMENT, "key is not provided" },
+	{ PBFT_MVCC_KEY_NOT_FOUND, GRPC_INVALID_ARGUMENT, "key not found" },
+	{ PBFT_MVCC_TOO_LARGE, GRPC_INVALID_ARGUMENT, "request is too large" },
+	{ PBFT_MVCC_TOO_MANY_OPS, GRPC_INVALID_ARGUMENT, "too many operations in txn request" },
+	{ PBFT_MVCC_DUPLICATE_KEY, GRPC_INVALID_ARGUMENT, "duplicate key given in txn request" },
+	{ PBFT_MVCC_COMPACTED, GRPC_OUT_OF_RANGE, "mvcc: required revision has been compacted" },
+	{ PBFT_MVCC_FUTURE_REVISION, GRPC_OUT_OF_RANGE,
+	  "mvcc: required revision is a future revision" },
+	{ PBFT_MVCC_NO_SPACE, GRPC_RESOURCE_EXHAUSTED, "mvcc: database space exceeded" },
+	{ PBFT_MVCC_LEASE_NOT_FOUND, GRPC_NOT_FOUND, "requested lease not found" },
+	{ PBFT_MVCC_LEASE_EXISTS, GRPC_FAILED_PRECONDITION, "lease already exists" },
+	{ PBFT_MVCC_LEASE_TTL, GRPC_OUT_OF_RANGE, "too large lease TTL" },
+	{ ERR_VALUE_PROVIDED, GRPC_INVALID_ARGUMENT, "value is provided" },
+	{ ERR_LEASE_PROVIDED, GRPC_INVALID_ARGUMENT, "lease is provided" },
+	{ ERR_SORT_OPTION, GRPC_INVALID_ARGUMENT, "invalid sort option" },
+	{ ERR_COMPARISON, GRPC_INVALID_ARGUMENT, "invalid comparison in txn request" },
+	{ ERR_NO_LEADER, GRPC_UNAVAILABLE, "no leader" },
+	{ ERR_TOO_MANY_REQUESTS, GRPC_RESOURCE_EXHAUSTED, "too many requests" },
+	{ ERR_AUTH_DISABLED, GRPC_FAILED_PRECONDITION, "authentication is not enabled" },
+	/* After these, a write may have executed, which is what a timeout means to clients. */
+	{ -ETIMEDOUT, GRPC_UNAVAILABLE, "request timed out" },
+	{ -ENODATA, GRPC_UNAVAILABLE, "request timed out" },
+	{ -ECANCELED, GRPC_UNAVAILABLE, "server stopped" },
+};
+
+static const struct {
+	enum grpc_code code;
+	int status;
+	const char *text;
+} statuses[] = {
+	{ GRPC_OK, 200, "OK" },
+	{ GRPC_INVALID_ARGUMENT, 400, "Bad Request" },
+	{ GRPC_OUT_OF_RANGE, 400, "Bad Request" },
+	{ GRPC_PERMISSION_DENIED, 403, "Forbidden" },
+	{ GRPC_NOT_FOUND, 404, "Not Found" },
+	{ GRPC_CODES, 405, "Method Not Allowed" },
+	{ GRPC_FAILED_PRECONDITION, 412, "Precondition Failed" },
+	{ GRPC_RESOURCE_EXHAUSTED, 429, "Too Many Requests" },
+	{ GRPC_UNIMPLEMENTED, 501, "Not Implemented" },
+	{ GRPC_UNAVAILABLE, 503, "Service Unavailable" },
+	{ GRPC_DEADLINE_EXCEEDED, 504, "Gateway Timeout" },
+};
+
+static int http_status_of(enum grpc_code code)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(statuses); i++)
+		if (statuses[i].code == code)
+			return statuses[i].status;
+	return 500;
+}
+
+const char *http_status_text(int status)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(statuses); i++)
+		if (statuses[i].status == status)
+			return statuses[i].text;
+	return "Internal Server Error";
+}
+
+void call_account(struct call *call)
+{
+	const size_t buffered = call->in.len + call->request_len + call->out.len;
+	struct conn *c = call->conn;
+
+	c->g->buffered += buffered - call->buffered;
+	c->buffered += buffered - call->buffered;
+	c->unread += call_unread(call) - call->unread;
+	call->buffered = buffered;
+	call->unread = call_unread(call);
+}
+
+/* ---- ending a call --------------------------------------------------------------- */
+
+static void end(struct call *call)
+{
+	call->finished = true;
+	metrics_count(call);
+	call_account(call);
+	call_wake(call);
+}
+
+static void add_json_error(struct call *call, const char *text)
+{
+	const int status = http_status_of(call->code);
+	struct buf *out = &call->out;
+
+	if (!call->sent)
+		call->http_status = status;
+	if (call->method && call->method->stream) {
+		buf_printf(out, "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"message\":", call->code,
+			   status);
+		json_encode_string(out, text);
+		buf_printf(out, ",\"http_status\":\"%s\"}}\n", http_status_text(status));
+		return;
+	}
+	buf_printf(out, "{\"error\":");
+	json_encode_string(out, text);
+	buf_printf(out, ",\"code\":%d,\"message\":", call->code);
+	json_encode_string(out, text);
+	buf_printf(out, "}");
+}
+
+void call_finish(struct call *call, enum grpc_code code, const char *fmt, ...)
+{
+	char text[256];
+	va_list ap;
+
+	if (call->finished)
+		return;
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	call->code = code;
+	if (code && call->grpc)
+		call->error = strdup(text);
+	else if (code)
+		add_json_error(call, text);
+	end(call);
+}
+
+void call_fail(struct call *call, int err)
+{
+	if (err == -ETIMEDOUT && call->deadline && now_ns() >= call->deadline) {
+		call_finish(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
+		return;
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(errors); i++) {
+		if (errors[i].err == err) {
+			call_finish(call, errors[i].code, "etcdserver: %s", errors[i].text);
+			return;
+		}
+	}
+	call_finish(call, err == PBFT_MVCC_OTHER_SERVICE ? GRPC_FAILED_PRECONDITION :
+		    err > 0 ? GRPC_INVALID_ARGUMENT :
+		    err == -EFBIG || err == -ENOMEM ? GRPC_RESOURCE_EXHAUSTED :
+		    err == -EKEYREVOKED ? GRPC_PERMISSION_DENIED : GRPC_UNKNOWN,
+		    "pbft-etcd: %s", pbft_mvcc_strerror(err));
+}
+
+/* ---- replies --------------------------------------------------------------------- */
+
+static void add_grpc(struct buf *out, const ProtobufCMessage *m)
+{
+	const size_t len = protobuf_c_message_get_packed_size(m);
+	const u8 prefix[] = { 0, len >> 24, len >> 16, len >> 8, len };
+	u8 *p = buf_extend(out, sizeof(prefix) + len);
+
+	if (!p)
+		return;
+	memcpy(p, prefix, sizeof(prefix));
+	protobuf_c_message_pack(m, p + sizeof(prefix));
+}
+
+void call_send(struct call *call, void *message, s64 revision)
+{
+	const size_t before = call->out.len;
+	Pb__Header header = PB__HEADER__INIT;
+
+	if (call->finished)
+		return;
+	header.cluster_id = CLUSTER_ID;
+	header.member_id = call->conn->g->id;
+	header.revision = revision;
+	header.raft_term = 1;
+	((Pb__Done *)message)->header = &header;
+	if (call->grpc) {
+		add_grpc(&call->out, message);
+	} else if (call->method->stream) {
+		buf_printf(&call->out, "{\"result\":");
+		json_encode(&call->out, message);
+		buf_printf(&call->out, "}\n");
+	} else {
+		json_encode(&call->out, message);
+	}
+	((Pb__Done *)message)->header = NULL;
+	if (call->out.lost) {
+		call->out.lost = false;
+		call->out.len = before;
+		call_fail(call, -ENOMEM);
+		return;
+	}
+	call->sent++;
+	if (!call->method->stream)
+		end(call);
+	call_account(call);
+	call_wake(call);
+}
+
+void call_send_page(struct call *call, int http_status, const char *content_type)
+{
+	call->http_status = http_status;
+	call->content_type = content_type;
+	end(call);
+}
+
+/* ---- requests to the cluster ----------------------------------------------------- */
+
+static void answered(void *arg, int err, struct pbft_mvcc_response *res)
+{
+	struct call *call = arg;
+	struct conn *c = call->conn;
+	struct gateway *g = c->g;
+
+	call->executing--;
+	c->executing--;
+	c->weight -= call->weight;
+	g->weight -= call->weight;
+	while (call->weight && !list_empty(&g->starved)) {
+		struct conn *next = list_first_entry(&g->starved, struct conn, starved);
+
+		list_del_init(&next->starved);
+		conn_schedule(next);
+	}
+	monitor_result(g, err, res ? res->revision : 0);
+	/* A page reports a failure in its own format. */
+	if (err && call->method->service)
+		call_fail(call, err);
+	else if (!call->finished)
+		call->reply(call, res);
+	pbft_mvcc_response_free(res);
+	call_wake(call);
+}
+
+void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
+		 void (*reply)(struct call *call, const struct pbft_mvcc_response *res))
+{
+	struct conn *c = call->conn;
+	const u64 now = now_ns();
+	u64 timeout = call->method->service ? c->g->timeout : min(c->g->timeout, HEALTH_TIMEOUT);
+	int err;
+
+	if (call->deadline > now)
+		timeout = min(timeout, call->deadline - now);
+	if (call->deadline && call->deadline <= now)
+		err = -ETIMEDOUT;
+	else if (c->executing >= 2 * STREAMS_MAX)
+		err = ERR_TOO_MANY_REQUESTS;
+	else
+		err = pbft_mvcc_submit(c->g->mvcc, rq, timeout, answered, call);
+	if (err) {
+		call_fail(call, err);
+		return;
+	}
+	call->reply = reply;
+	call->executing++;
+	c->executing++;
+	c->weight += call->weight;
+	c->g->weight += call->weight;
+}

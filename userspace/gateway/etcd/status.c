@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What clients ask about the cluster. The gateway presents itself as the only member and as the
+ * leader, because clients connect to the members that are listed.
+ */
+#include <netdb.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "gateway.h"
+
+static const struct pbft_mvcc_request read_status = { .type = PBFT_MVCC_STATUS };
+
+static void reply_status(struct call *call, const struct pbft_mvcc_response *res)
+{
+	Pb__StatusReply m = PB__STATUS_REPLY__INIT;
+
+	m.version = ETCD_VERSION;
+	m.dbsize = res->bytes;
+	m.dbsizeinuse = res->bytes;
+	m.leader = call->conn->g->id;
+	m.raftindex = res->revision;
+	m.raftappliedindex = res->revision;
+	m.raftterm = 1;
+	call_send(call, &m, res->revision);
+}
+
+void status_status(struct call *call, const void *request)
+{
+	call_submit(call, &read_status, reply_status);
+}
+
+/* The address at which this client has reached the gateway. */
+static void local_url(const struct conn *c, char *url, size_t size)
+{
+	union {
+		struct sockaddr any;
+		struct sockaddr_un un;
+		struct sockaddr_storage storage;
+	} a = { .storage = { 0 } };
+	char host[64] = "", port[8] = "";
+	socklen_t len = sizeof(a);
+
+	if (getsockname(c->fd, &a.any, &len) || a.any.sa_family == AF_UNIX) {
+		snprintf(url, size, "unix://%.*s", (int)sizeof(a.un.sun_path), a.un.sun_path);
+		return;
+	}
+	getnameinfo(&a.any, len, host, sizeof(host), port, sizeof(port),
+		    NI_NUMERICHOST | NI_NUMERICSERV);
+	snprintf(url, size, a.any.sa_family == AF_INET6 ? "%s://[%s]:%s" : "%s://%s:%s",
+		 c->ssl ? "https" : "http", host, port);
+}
+
+void status_members(struct call *call, const void *request)
+{
+	Pb__Member member = PB__MEMBER__INIT, *members = &member;
+	Pb__MembersReply m = PB__MEMBERS_REPLY__INIT;
+	const struct gateway *g = call->conn->g;
+	char url[128], name[32], *urls = (char *)g->advertise ?: url;
+
+	local_url(call->conn, url, sizeof(url));
+	snprintf(name, sizeof(name), "pbft-etcd-%u", g->id);
+	member.id = g->id;
+	member.name = name;
+	member.clienturls = &urls;
+	member.n_clienturls = 1;
+	m.members = &members;
+	m.n_members = 1;
+	call_send(call, &m, 0);
+}
+
+/* The store accepts writes again as soon as it has room, so the alarm only informs. */
+void status_alarm(struct call *call, const void *request)
+{
+	Pb__RaisedAlarm alarm = PB__RAISED_ALARM__INIT, *alarms = &alarm;
+	Pb__AlarmReply m = PB__ALARM_REPLY__INIT;
+	struct gateway *g = call->conn->g;
+	const Pb__Alarm *rq = request;
+
+	if (rq->action == PB__ALARM__ACTION__ACTIVATE) {
+		call_finish(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not let clients raise alarms");
+		return;
+	}
+	alarm.memberid = g->id;
+	alarm.alarm = PB__ALARM_TYPE__NOSPACE;
+	m.alarms = &alarms;
+	m.n_alarms = g->no_space;
+	if (rq->action == PB__ALARM__ACTION__DEACTIVATE)
+		g->no_space = false;
+	call_send(call, &m, g->revision);
+}
+
+/* There is nothing to defragment, and an empty AuthStatus means that authentication is disabled. */
+void status_nothing(struct call *call, const void *request)
+{
+	Pb__Done m = PB__DONE__INIT;
+
+	call_send(call, &m, call->conn->g->revision);
+}
+
+void status_authenticate(struct call *call, const void *request)
+{
+	call_fail(call, ERR_AUTH_DISABLED);
+}
+
+void status_version(struct call *call, const void *request)
+{
+	buf_printf(&call->out, "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"3.5.0\"}");
+	call_send_page(call, 200, "application/json");
+}
+
+static void reply_health(struct call *call, const struct pbft_mvcc_response *res)
+{
+	buf_printf(&call->out, "{\"health\":\"%s\",\"reason\":\"%s\"}", res ? "true" : "false",
+		   res ? "" : call->conn->g->wrong_service ? "the cluster does not run the service mvcc" :
+		   "no quorum of replicas answers");
+	call_send_page(call, res ? 200 : 503, "application/json");
+}
+
+void status_health(struct call *call, const void *request)
+{
+	call_submit(call, &read_status, reply_health);
+}

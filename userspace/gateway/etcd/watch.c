@@ -1,0 +1,433 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The service Watch. Each watcher of a stream is a watch of libpbft.
+ *
+ * Clients resume after the revision of a progress notification, and Kubernetes serves lists from
+ * its cache on the strength of it. So a notification names a revision only if all events up to it
+ * are in the stream's output already, and if no later event is.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "gateway.h"
+
+#define CONN_WATCHERS_MAX	16384
+#define WATCHERS_MAX		(4 * CONN_WATCHERS_MAX)
+#define UNREAD_MAX		MIB	/* beyond it, a stream's watches are paused */
+#define EVENT_OVERHEAD		128	/* more than the encoding adds to keys and values */
+#define NO_WATCH		(-1)	/* the id in replies that concern the whole stream */
+
+struct watch_stream {
+	struct call *call;
+	struct list_head node, watchers;
+	s64 next_id, highest_id;
+	s64 sent;		/* the latest revision of an event or a notification */
+	s64 progress;		/* a progress request waits for this revision; 0: none */
+	bool creating, paused, progress_due;
+	u64 notified_at;
+};
+
+struct watcher {
+	struct watch_stream *stream;
+	struct list_head node;
+	struct pbft_mvcc_watch *watch;
+	s64 id, start;
+	s64 notify;		/* a periodic notification waits for this revision; 0: none */
+	bool created, no_put, no_delete, fragment, wants_progress, had_events;
+};
+
+static struct gateway *gateway_of(const struct watch_stream *s)
+{
+	return s->call->conn->g;
+}
+
+static void free_watcher(struct watcher *w)
+{
+	struct conn *c = w->stream->call->conn;
+
+	c->watchers--;
+	c->g->watchers--;
+	c->g->progress_due |= w->stream->progress_due;
+	pbft_mvcc_watch_close(w->watch);
+	list_del(&w->node);
+	free(w);
+}
+
+static struct watcher *find(struct watch_stream *s, s64 id)
+{
+	struct watcher *w;
+
+	if (id > s->highest_id)
+		return NULL;
+	list_for_each_entry(w, &s->watchers, node)
+		if (w->id == id)
+			return w;
+	return NULL;
+}
+
+/* ---- back-pressure --------------------------------------------------------------- */
+
+/* A paused watch buffers nothing. It later reads what it has missed from the cluster's history. */
+static void set_paused(struct watch_stream *s, bool paused)
+{
+	struct watcher *w;
+
+	if (s->paused == paused)
+		return;
+	s->paused = paused;
+	list_for_each_entry(w, &s->watchers, node)
+		pbft_mvcc_watch_pause(w->watch, paused);
+}
+
+static bool is_congested(struct call *call)
+{
+	call->conn->throttled |= call->conn->unread >= CONN_UNREAD_MAX;
+	return call_unread(call) >= UNREAD_MAX || call->conn->unread >= CONN_UNREAD_MAX;
+}
+
+void watch_resume(struct call *call)
+{
+	if (call->watches && call->watches->paused && !is_congested(call))
+		set_paused(call->watches, false);
+}
+
+/* ---- events ---------------------------------------------------------------------- */
+
+static bool is_selected(const struct watcher *w, const struct pbft_mvcc_event *e)
+{
+	return e->kv.version ? !w->no_put : !w->no_delete;
+}
+
+/*
+ * Many clients limit the size of a message, so a large update is split between revisions. One
+ * revision is split only for a watcher that accepts fragments.
+ */
+static void send_events(struct watcher *w, const struct pbft_mvcc_update *u, Pb__Event **events,
+			Pb__Kv *kvs)
+{
+	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
+	struct watch_stream *s = w->stream;
+	size_t size = 0;
+	s64 last = 0;
+
+	m.watch_id = w->id;
+	m.events = events;
+	for (const struct pbft_mvcc_event *e = u->events; e < u->events + u->n_events; e++) {
+		const size_t len = 2 * e->kv.key.len + e->kv.value.len + e->prev.value.len +
+				   EVENT_OVERHEAD;
+		Pb__Event *event;
+
+		if (!is_selected(w, e))
+			continue;
+		if (m.n_events && size + len > PBFT_MVCC_VALUE_MAX &&
+		    (w->fragment || e->kv.mod_revision != last)) {
+			m.fragment = w->fragment;
+			call_send(s->call, &m, w->fragment ? u->revision : last);
+			m.events += m.n_events;
+			m.n_events = 0;
+			size = 0;
+		}
+		event = m.events[m.n_events++];
+		event->type = e->kv.version ? PB__EVENT__TYPE__PUT : PB__EVENT__TYPE__DELETE;
+		event->kv = kvs++;
+		message_set_kv(event->kv, &e->kv);
+		if (e->prev.version) {
+			event->prev_kv = kvs++;
+			message_set_kv(event->prev_kv, &e->prev);
+		}
+		size += len;
+		last = e->kv.mod_revision;
+		gateway_of(s)->events++;
+	}
+	if (!m.n_events)
+		return;
+	m.fragment = false;
+	call_send(s->call, &m, u->revision);
+	s->sent = max(s->sent, last);
+	w->had_events = true;
+}
+
+static void deliver(struct watcher *w, const struct pbft_mvcc_update *u)
+{
+	struct call *call = w->stream->call;
+	struct scratch s = { 0 };
+	Pb__Event **events = scratch_messages(&s, &pb__event__descriptor, u->n_events);
+	Pb__Kv *kvs = scratch_alloc(&s, 2 * u->n_events, sizeof(*kvs));
+
+	if (s.failed)
+		call_fail(call, -ENOMEM);
+	else
+		send_events(w, u, events, kvs);
+	scratch_free(&s);
+	if (is_congested(call))
+		set_paused(w->stream, true);
+}
+
+static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
+{
+	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
+	struct watcher *w = arg;
+	struct watch_stream *s = w->stream;
+	struct gateway *g = gateway_of(s);
+
+	monitor_result(g, err, err ? 0 : u->revision);
+	g->progress_due |= s->progress_due;
+	m.watch_id = w->id;
+	if (!w->created) {
+		w->created = true;
+		s->creating = false;
+		m.created = true;
+		if (err)
+			call_fail(s->call, err);
+		else
+			call_send(s->call, &m, u->revision);
+	} else if (err) {
+		m.canceled = true;
+		if (err == PBFT_MVCC_COMPACTED)
+			m.compact_revision = u->compacted;
+		else
+			m.cancel_reason = (char *)pbft_mvcc_strerror(err);
+		call_send(s->call, &m, g->revision);
+	} else if (u->n_events) {
+		deliver(w, u);
+	}
+	if (err)
+		free_watcher(w);
+}
+
+/* ---- progress -------------------------------------------------------------------- */
+
+static void await_progress(struct watch_stream *s)
+{
+	s->progress_due = true;
+	gateway_of(s)->progress_due = true;
+}
+
+static bool has_reached(struct watcher *w, s64 revision)
+{
+	if (pbft_mvcc_watch_revision(w->watch) >= revision)
+		return true;
+	pbft_mvcc_watch_sync(w->watch, revision);
+	return false;
+}
+
+static void send_progress(struct watch_stream *s, s64 id, s64 revision)
+{
+	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
+
+	m.watch_id = id;
+	call_send(s->call, &m, revision);
+	s->sent = max(s->sent, revision);
+}
+
+/* As in etcd, a request is dropped while a watcher starts in the future. */
+static void answer_progress_request(struct watch_stream *s)
+{
+	const s64 revision = max(s->progress, s->sent);
+	bool reached = true;
+	struct watcher *w;
+
+	list_for_each_entry(w, &s->watchers, node) {
+		if (w->start - 1 > revision) {
+			s->progress = 0;
+			return;
+		}
+		reached &= has_reached(w, revision);
+	}
+	if (reached) {
+		send_progress(s, NO_WATCH, revision);
+		s->progress = 0;
+	}
+}
+
+static void report_progress(struct watch_stream *s)
+{
+	struct watcher *w;
+
+	if (s->progress)
+		answer_progress_request(s);
+	s->progress_due = s->progress;
+	list_for_each_entry(w, &s->watchers, node) {
+		if (w->notify && has_reached(w, w->notify)) {
+			send_progress(s, w->id, pbft_mvcc_watch_revision(w->watch));
+			w->notify = 0;
+		}
+		s->progress_due |= !!w->notify;
+	}
+}
+
+void watch_report_progress(struct gateway *g)
+{
+	struct watch_stream *s;
+
+	if (!g->progress_due)
+		return;
+	g->progress_due = false;
+	list_for_each_entry(s, &g->streams, node)
+		if (s->progress_due)
+			report_progress(s);
+}
+
+void watch_tick(struct gateway *g, u64 now)
+{
+	struct watch_stream *s;
+	struct watcher *w;
+
+	list_for_each_entry(s, &g->streams, node) {
+		g->progress_due |= s->progress_due;
+		if (g->no_leader || s->paused || now < s->notified_at + g->progress_interval)
+			continue;
+		s->notified_at = now;
+		list_for_each_entry(w, &s->watchers, node) {
+			if (w->wants_progress && w->created && !w->had_events &&
+			    w->start - 1 <= g->revision && !is_congested(s->call)) {
+				w->notify = g->revision;
+				await_progress(s);
+			}
+			w->had_events = false;
+		}
+	}
+}
+
+/* The revision is read from the cluster, because the client may know it from another gateway. */
+static void progress_read(struct call *call, const struct pbft_mvcc_response *res)
+{
+	call->watches->progress = call->watches->progress ?: res->revision;
+	await_progress(call->watches);
+}
+
+/* ---- requests -------------------------------------------------------------------- */
+
+static void refuse(struct watch_stream *s, const char *reason)
+{
+	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
+
+	m.watch_id = NO_WATCH;
+	m.created = true;
+	m.canceled = true;
+	m.cancel_reason = (char *)reason;
+	call_send(s->call, &m, gateway_of(s)->revision);
+}
+
+static bool is_empty_range(ProtobufCBinaryData key, ProtobufCBinaryData end)
+{
+	int order;
+
+	if (!key.len || !end.len || (end.len == 1 && !end.data[0]))
+		return false;
+	order = memcmp(key.data, end.data, min(key.len, end.len));
+	return order > 0 || (!order && key.len >= end.len);
+}
+
+static const char *check_create(struct watch_stream *s, const Pb__WatchCreate *m)
+{
+	if (m->start_revision < 0)
+		return "etcdserver: mvcc: required revision has been compacted";
+	if (is_empty_range(m->key, m->range_end))
+		return "mvcc: watcher range is empty";
+	if (m->watch_id && find(s, m->watch_id))
+		return "mvcc: duplicate watch ID provided on the WatchStream";
+	if (s->call->conn->watchers >= CONN_WATCHERS_MAX || gateway_of(s)->watchers >= WATCHERS_MAX)
+		return "pbft-etcd: too many watches: the limits are 16384 for a connection and 65536 in all";
+	return NULL;
+}
+
+static void create(struct watch_stream *s, const Pb__WatchCreate *m)
+{
+	const char *refusal = check_create(s, m);
+	struct gateway *g = gateway_of(s);
+	struct watcher *w;
+	int err;
+
+	if (refusal) {
+		refuse(s, refusal);
+		return;
+	}
+	w = calloc(1, sizeof(*w));
+	err = !w ? -ENOMEM :
+	      pbft_mvcc_watch_open(&w->watch, g->mvcc, slice_of(m->key), slice_of(m->range_end),
+				   m->start_revision, m->prev_kv ? PBFT_MVCC_PREV_KV : 0, updated, w);
+	if (err) {
+		free(w);
+		call_fail(s->call, err);
+		return;
+	}
+	while (!m->watch_id && find(s, s->next_id))
+		s->next_id++;
+	w->stream = s;
+	w->id = m->watch_id ?: s->next_id++;
+	w->start = m->start_revision;
+	w->fragment = m->fragment;
+	w->wants_progress = m->progress_notify;
+	for (size_t i = 0; i < m->n_filters; i++) {
+		w->no_put |= m->filters[i] == PB__WATCH_CREATE__FILTER__NOPUT;
+		w->no_delete |= m->filters[i] == PB__WATCH_CREATE__FILTER__NODELETE;
+	}
+	pbft_mvcc_watch_pause(w->watch, s->paused);
+	list_add_tail(&w->node, &s->watchers);
+	s->highest_id = max(s->highest_id, w->id);
+	s->creating = true;
+	s->call->conn->watchers++;
+	g->watchers++;
+}
+
+static void cancel(struct watch_stream *s, s64 id)
+{
+	Pb__WatchReply m = PB__WATCH_REPLY__INIT;
+	struct watcher *w = find(s, id);
+
+	if (!w)
+		return;
+	free_watcher(w);
+	m.watch_id = id;
+	m.canceled = true;
+	call_send(s->call, &m, gateway_of(s)->revision);
+}
+
+static struct watch_stream *open_stream(struct call *call)
+{
+	struct watch_stream *s = malloc(sizeof(*s));
+
+	if (!s)
+		return NULL;
+	*s = (struct watch_stream){ .call = call, .highest_id = -1, .notified_at = now_ns() };
+	INIT_LIST_HEAD(&s->watchers);
+	list_add_tail(&s->node, &call->conn->g->streams);
+	call->watches = s;
+	return s;
+}
+
+void watch_handle(struct call *call, const void *request)
+{
+	struct watch_stream *s = call->watches ?: open_stream(call);
+	const Pb__Watch *m = request;
+
+	if (!s)
+		call_fail(call, -ENOMEM);
+	else if (m->kind_case == PB__WATCH__KIND_CREATE_REQUEST)
+		create(s, m->create_request);
+	else if (m->kind_case == PB__WATCH__KIND_CANCEL_REQUEST)
+		cancel(s, m->cancel_request->watch_id);
+	else if (m->kind_case == PB__WATCH__KIND_PROGRESS_REQUEST)
+		call_submit(call, &(struct pbft_mvcc_request){ .type = PBFT_MVCC_STATUS }, progress_read);
+}
+
+/* Clients match the replies to their creations by order. */
+bool watch_is_busy(const struct call *call)
+{
+	return call->watches && call->watches->creating;
+}
+
+void watch_close(struct call *call)
+{
+	struct watch_stream *s = call->watches;
+	struct watcher *w, *next;
+
+	if (!s)
+		return;
+	list_for_each_entry_safe(w, next, &s->watchers, node)
+		free_watcher(w);
+	list_del(&s->node);
+	free(s);
+	call->watches = NULL;
+}
