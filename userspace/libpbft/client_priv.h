@@ -240,6 +240,7 @@ struct pbft_client {
 	u64 newest;		/* the HELLO for which f + 1 confirmed this session */
 	u64 newest_at;		/* ... and when */
 	u64 hello_wait;		/* replicas that have not answered */
+	u64 remind_at;		/* when to look for replicas that have stopped answering */
 	u64 hello_sent;		/* the last HELLO */
 	u64 hello_at;		/* time of the next HELLO, unless held */
 	u64 hello_interval;

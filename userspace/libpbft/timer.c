@@ -211,6 +211,34 @@ static void greet(struct pbft_client *c, u64 now)
 	c->hello_interval = min(2 * c->hello_interval, (u64)HELLO_INTERVAL);
 }
 
+/*
+ * A replica that has restarted does not know the client's address, and so sends no replies. Nothing
+ * times out as long as the others suffice, but it would when the next one is restarted. So greet
+ * each replica that has been silent while others answered, the less often the longer that lasts.
+ */
+static void remind(struct pbft_client *c, u64 now)
+{
+	const u64 base = c->cluster->cfg.t_base, least = max_t(u64, base / 32, MIN_TIMEOUT);
+	u64 latest = 0, silent = 0, pause = base;
+
+	if (now < c->remind_at || !client_waits(c))
+		return;
+	for (u32 i = 0; i < c->n; i++)
+		latest = max(latest, c->peers[i].view_at);
+	for (u32 i = 0; i < c->n; i++) {
+		const u64 at = c->peers[i].view_at;
+
+		/* greet() repeats the HELLO to those that have never answered. */
+		if (!at || latest - at < least)
+			continue;
+		silent |= BIT_ULL(i);
+		pause = min(pause, (latest - at) / 8);
+	}
+	c->remind_at = now + (silent ? max(pause, least) : least);
+	if (silent)
+		pbft_client_hello_again(c, silent);
+}
+
 /* ---- first transmission --------------------------------------------- */
 
 bool pbft_client_may_send(const struct pbft_client *c, const struct slot *s)
@@ -274,6 +302,7 @@ void pbft_client_pump(struct pbft_client *c, u64 now)
 	greet(c, now);
 	if (held)
 		return;
+	remind(c, now);
 	if (c->reading)
 		pbft_client_read_pump(c, now);
 	for (; c->first_unsent < c->next_t; c->first_unsent++) {
