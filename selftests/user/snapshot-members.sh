@@ -26,6 +26,14 @@ ctl sign next -c client.conf -k admin.key
 ctl submit next -c client.conf -k keys/client-103.key || bail "$(cat err)"
 caught_up
 ctl snapshot save ./db.0 backup || bail "$(cat err)"
+"$bin/pbft-bench" -c client.conf -k keys/client-100.key -w get -r 20 -s 600 -I 0.1 >bench 2>&1 &
+load=$!
+pids="$pids $load"
+within 120 [ -s bench ]
+check "the cluster vouches for the snapshot, to a client whose key is in use" \
+	ctl snapshot verify backup -c client.conf -k keys/client-100.key
+kill -INT $load
+wait $load
 stop_all
 rm -r db.? j.?
 
