@@ -166,7 +166,8 @@ struct pbft_peer *pbft_peer_sub(struct pbft_peer *peer, u32 id, bool create)
 		return peer;
 	spin_lock_bh(&peer->lock);
 	if (create && !peer->subs)
-		peer->subs = kcalloc(PBFT_KEY_USERS, sizeof(*peer->subs), GFP_ATOMIC | __GFP_NOWARN);
+		peer->subs =
+			kcalloc(PBFT_KEY_USERS, sizeof(*peer->subs), GFP_ATOMIC | __GFP_NOWARN);
 	if (peer->subs) {
 		if (create && !peer->subs[index])
 			peer->subs[index] = sub_new(peer, id);

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# pbftctl doctor finds the mistakes that only the daemons can see, and a replica that forges results.
+# pbftctl doctor finds mistakes that only the daemons can see, and forged results.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
@@ -21,7 +21,13 @@ faulty()
 	boot "$m" "$@"
 	unset LD_PRELOAD
 }
-anew() { stop_all; rm -rf db.* journal.* conf.* keys; new_cluster Window=16 CheckpointInterval=8 "$@"; }
+
+anew()
+{
+	stop_all
+	rm -rf db.* journal.* conf.* keys
+	new_cluster Window=16 CheckpointInterval=8 "$@"
+}
 
 # ---- files, loss and results
 anew ReadOnly=yes
@@ -79,18 +85,21 @@ sed 's/ + 1)$/ + 10)/' svc/old.py >svc/new.py
 run() { m=$1 file=$2; shift 2; boot "$m" --service "exec:/usr/bin/python3 $dir/svc/$file.py" "$@"; }
 for m in 0 1 2; do run $m old --genesis; done
 run 3 new --genesis
-check "another program, before any operation" finds 'program of the service counter differs.* replica 3'
+check "another program, before any operation" \
+	finds 'program of the service counter differs.* replica 3'
 kv 100 call name >/dev/null
 check "the state that it then has" finds 'The state of replica 3 differs'
 logs 3 "keys that differ" && doctor
 check "its repair is not taken for a break-in" lacks 'broken into'
 echo '# edited' >>svc/new.py
-check "a program that was replaced on disk" finds 'Replica 3 runs a service whose program was changed'
+check "a program that was replaced on disk" \
+	finds 'Replica 3 runs a service whose program was changed'
 halt TERM 2
 run 2 new
 for m in 2 3; do ctl wait ./db.$m --active --voting --synced --timeout 120 >/dev/null; done
 seconds=2 kv 100 call name >/dev/null 2>&1
-check "two states, and no quorum for either" finds 'no quorum agrees: replicas [02] and [13] have one'
+check "two states, and no quorum for either" \
+	finds 'no quorum agrees: replicas [02] and [13] have one'
 check "the log has it, too" logs 0 "states differ after batch"
 
 anew

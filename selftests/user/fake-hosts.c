@@ -23,7 +23,8 @@ int open(const char *path, int flags, ...)
 	va_start(args, flags);
 	mode = flags & O_CREAT || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(args, int) : 0;
 	va_end(args);
-	return openat(AT_FDCWD, machine && !strcmp(path, "/dev/null") ? machine : path, flags, mode);
+	return openat(AT_FDCWD, machine && !strcmp(path, "/dev/null") ? machine : path, flags,
+		      mode);
 }
 
 int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,

@@ -10,8 +10,8 @@ export PYTHONDONTWRITEBYTECODE=1 PBFT_CLUSTER=cluster.conf PBFT_KEY=keys/client-
 
 new_cluster Window=16 CheckpointInterval=8 ReadOnly=yes OpenClients=yes
 start_all
-for scenario in siblings library_siblings daemonize child_closes outstanding busy_thread asyncio_siblings \
-	asyncio_child_closes open_client; do
+for scenario in siblings library_siblings daemonize child_closes outstanding busy_thread \
+	asyncio_siblings asyncio_child_closes open_client; do
 	check "$scenario" timeout 300 \
 		python3 -W ignore "$USER_TEST/selftests/user/fork_clients.py" $scenario
 done

@@ -95,7 +95,8 @@ check "nor an address of another family" grep -q "different address families" ou
 # The rule is added only in the test's own network namespace.
 echo "no network namespace" >out
 if [ "$(readlink /proc/self/ns/net)" = "$(readlink "/proc/$PPID/ns/net")" ] ||
-	[ "$(ip -o link show up | wc -l)" != 1 ] || ! PATH=$PATH:/usr/sbin nft -f - 2>out <<EOF; then
+	[ "$(ip -o link show up | wc -l)" != 1 ] ||
+	! PATH=$PATH:/usr/sbin nft -f - 2>out <<EOF; then
 table ip nat {
 	chain out {
 		type nat hook output priority -100

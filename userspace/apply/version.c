@@ -24,10 +24,11 @@ static bool has_versions(const struct pbft_store *st)
 int pbft_store_version(struct pbft_store *st, struct pbft_version *v)
 {
 	union record r = { 0 };
-	const int err = !has_versions(st) ? 0 :
-			pbft_state_get_numbers(st, PBFT_SESSION_SERVICE, RECORD, sizeof(r), r.number,
-					       ARRAY_SIZE(r.number));
+	int err = 0;
 
+	if (has_versions(st))
+		err = pbft_state_get_numbers(st, PBFT_SESSION_SERVICE, RECORD, sizeof(r), r.number,
+					     ARRAY_SIZE(r.number));
 	*v = r.is;
 	return err;
 }
@@ -57,8 +58,8 @@ int pbft_store_version_select(struct pbft_store *st)
 	}
 	snprintf(st->err, sizeof(st->err),
 		 "batch %llu needs version %llu of the service %s, and this daemon has version %u: give the old program to --service, and the new one to --next-service",
-		 (unsigned long long)st->head.seq + 1, (unsigned long long)v.active, st->service->name,
-		 st->service->version);
+		 (unsigned long long)st->head.seq + 1, (unsigned long long)v.active,
+		 st->service->name, st->service->version);
 	return -EINVAL;
 }
 
@@ -97,7 +98,8 @@ static bool is_decided(const struct pbft_version *v, const struct pbft_voters *v
 	u64 ready = 0, urging = 0;
 
 	for (u32 id = 0; id < voters->n; id++) {
-		ready |= (u64)((v->offer[id] | PBFT_OFFER_QUORUM) == (offer | PBFT_OFFER_QUORUM)) << id;
+		ready |= (u64)((v->offer[id] | PBFT_OFFER_QUORUM) == (offer | PBFT_OFFER_QUORUM))
+			 << id;
 		urging |= (u64)(v->offer[id] == (offer | PBFT_OFFER_QUORUM)) << id;
 	}
 	return offer & PBFT_OFFER &&

@@ -72,7 +72,8 @@ void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 }
 
 /* Do both claim to be the result in the state after batch @seq? */
-static bool comparable(const struct audited *op, const struct vote *v, const struct vote *w, u64 seq)
+static bool comparable(const struct audited *op, const struct vote *v, const struct vote *w,
+		       u64 seq)
 {
 	if (!w->given)
 		return false;

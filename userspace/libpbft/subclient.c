@@ -61,7 +61,8 @@ static void name_machine(struct pbft_transport *t)
 static bool set_lock(struct pbft_client *c, u32 index, short type)
 {
 	struct pbft_transport *t = c->transport;
-	const u64 key = hash_of(c->public_key, sizeof(c->public_key)) ^ t->wire.cluster ^ (u64)c->id << 32;
+	const u64 key =
+		hash_of(c->public_key, sizeof(c->public_key)) ^ t->wire.cluster ^ (u64)c->id << 32;
 	struct flock lock = {
 		.l_type = type, .l_len = 1,
 		.l_start = (key >> 9) * PBFT_KEY_USERS + index,
@@ -108,7 +109,8 @@ int pbft_subclient_begin(struct pbft_client *c)
 
 	c->sender = c->id;
 	c->sub = (struct subclient){
-		.enabled = pbft_has_subclients(c->id) && !pbft_cluster_uses_subclient_ids(t->cluster),
+		.enabled =
+			pbft_has_subclients(c->id) && !pbft_cluster_uses_subclient_ids(t->cluster),
 	};
 	if (!c->sub.enabled)
 		return 0;

@@ -414,7 +414,8 @@ static bool is_final(int rc)
 int main(int argc, char **argv)
 {
 	struct daemon d = {
-		.sigfd = -1, .hupfd = -1, .pidfd = -1, .reporter.fd = -1, .manager.listeners.frontend.lock = PTHREAD_MUTEX_INITIALIZER,
+		.sigfd = -1, .hupfd = -1, .pidfd = -1, .reporter.fd = -1,
+		.manager.listeners.frontend.lock = PTHREAD_MUTEX_INITIALIZER,
 	};
 	int rc;
 

@@ -180,13 +180,14 @@ static int open_backend(struct daemon *d, struct pbft_node_config *p)
 		o->user.self = p->self->id;
 	/* The backend reports an id that is out of range. */
 	if (p->cluster && (u32)o->user.self < p->cluster->n_replicas) {
-		rc = pbft_node_listen(p, p->cluster, &p->cluster->replicas[o->user.self], &p->listen);
+		rc = pbft_node_listen(p, p->cluster, &p->cluster->replicas[o->user.self],
+				      &p->listen);
 		if (rc)
 			return pbft_config_error(d, rc);
 	}
 	if (o->userspace)
-		rc = pbft_backend_user(&d->backend, &o->user, p->cluster, p->key, &p->listen, d->err,
-				       sizeof(d->err));
+		rc = pbft_backend_user(&d->backend, &o->user, p->cluster, p->key, &p->listen,
+				       d->err, sizeof(d->err));
 	else
 		rc = pbft_config_error(d, p->cluster ? pbft_instance_up(p) : 0) ?:
 		     pbft_backend_kernel(&d->backend, o->instance, d->err, sizeof(d->err));

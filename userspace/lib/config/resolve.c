@@ -10,7 +10,7 @@
 #include "resolve.h"
 
 #define WAIT_MAX	(5 * NSEC_PER_SEC)
-#define WAIT_REST	(200 * NSEC_PER_MSEC)	/* for the other names, once a quorum has resolved */
+#define WAIT_REST	(200 * NSEC_PER_MSEC)	/* once a quorum has resolved */
 #define PORT_DISCARD	9
 
 /* Entries are never freed, so a lookup thread needs no reference. */
@@ -24,26 +24,30 @@ struct name {
 	u64 done_at;			/* 0: no lookup has finished */
 };
 
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;	/* for the next two, and entries */
-static struct name *names;
-static u64 changes;
+/* The only variable of libpbft. All clusters and threads of a process share it. */
+static struct {
+	pthread_once_t once;
+	pthread_mutex_t lock;	/* for the rest, and for the entries */
+	struct name *names;
+	u64 changes;
+} resolver = { .once = PTHREAD_ONCE_INIT, .lock = PTHREAD_MUTEX_INITIALIZER };
 
 /* ---- the cache -------------------------------------------------------------------------- */
 
 static void lock_cache(void)
 {
-	pthread_mutex_lock(&lock);
+	pthread_mutex_lock(&resolver.lock);
 }
 
 static void unlock_cache(void)
 {
-	pthread_mutex_unlock(&lock);
+	pthread_mutex_unlock(&resolver.lock);
 }
 
 /* The child of a fork() has none of the lookup threads. */
 static void forked(void)
 {
-	for (struct name *n = names; n; n = n->next)
+	for (struct name *n = resolver.names; n; n = n->next)
 		n->busy = false;
 	unlock_cache();
 }
@@ -70,11 +74,11 @@ static void *look_up(void *arg)
 	const int error = getaddrinfo(n->host, NULL, &hints, &list);
 
 	lock_cache();
-	changes += error != n->error;
+	resolver.changes += error != n->error;
 	if (!error) {
 		const struct addrinfo *a = choose(n, list);
 
-		changes += !!memcmp(&n->addr, a->ai_addr, a->ai_addrlen);
+		resolver.changes += !!memcmp(&n->addr, a->ai_addr, a->ai_addrlen);
 		memcpy(&n->addr, a->ai_addr, a->ai_addrlen);
 		freeaddrinfo(list);
 	}
@@ -107,7 +111,7 @@ static struct name *find_or_add(const struct pbft_node *node)
 {
 	struct name *n;
 
-	for (n = names; n; n = n->next)
+	for (n = resolver.names; n; n = n->next)
 		if (n->family == node->endpoint.ss_family && !strcmp(n->host, node->host))
 			return n;
 	n = calloc(1, sizeof(*n));
@@ -115,18 +119,17 @@ static struct name *find_or_add(const struct pbft_node *node)
 		return NULL;
 	memcpy(n->host, node->host, sizeof(n->host));
 	n->family = node->endpoint.ss_family;
-	n->next = names;
-	names = n;
+	n->next = resolver.names;
+	resolver.names = n;
 	return n;
 }
 
 /* Return a copy of the entry for @node, and refresh the entry if it is older than @max_age. */
 static struct name cached(const struct pbft_node *node, u64 max_age)
 {
-	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	struct name copy = { .error = EAI_MEMORY, .done_at = 1 }, *n;
 
-	pthread_once(&once, handle_forks);
+	pthread_once(&resolver.once, handle_forks);
 	lock_cache();
 	n = find_or_add(node);
 	if (n && !n->busy && (!n->done_at || now_ns() - n->done_at >= max_age))
@@ -142,7 +145,7 @@ u64 pbft_resolver_changes(void)
 	u64 count;
 
 	lock_cache();
-	count = changes;
+	count = resolver.changes;
 	unlock_cache();
 	return count;
 }

@@ -170,7 +170,7 @@ static int step_revoke(struct draft *d, const char *const *arg)
 	return 0;
 }
 
-/* The client keeps its id and sessions. Requests under the old key that are ordered still execute. */
+/* The client keeps its id and sessions. Requests that are already ordered still execute. */
 static int step_rotate(struct draft *d, const char *const *arg)
 {
 	struct pbft_node *node;

@@ -72,7 +72,8 @@ struct pbft_backend_ops {
 	int (*set)(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
 
 	/* Send to each peer in the set @peers at @addr[id] from now on. Failure is not fatal. */
-	int (*set_addresses)(struct pbft_backend *b, u64 peers, const struct sockaddr_storage *addr);
+	int (*set_addresses)(struct pbft_backend *b, u64 peers,
+			     const struct sockaddr_storage *addr);
 
 	/* Let the replica authenticate the votes on the store's limit. It may do so already. */
 	int (*add_limit_clients)(struct pbft_backend *b);
@@ -122,7 +123,7 @@ struct pbft_backend {
 	bool mute;		/* kernel backend: the replica does not vote yet */
 	struct pbft_stall_log stall_log;
 	u64 diverged_at;	/* when our state was last found to differ; 0: never */
-	/* Optional: gets each peer's datagram before the application. Returns true to consume it. */
+	/* Optional: sees each peer's datagram first, and returns true to consume it. */
 	bool (*peer_recv)(void *arg, u32 peer, const void *data, u32 len);
 	void *peer_recv_arg;
 	bool lost;		/* the binding was lost: call bind() again */

@@ -42,7 +42,8 @@ int pbft_upgrade_update(struct pbft_upgrade *u, struct pbft_store *st, struct pb
 	u->pending = u->offer;
 	for (u32 id = 0; id < b->voters.n; id++) {
 		u->pending |= !!v.offer[id];
-		lacking |= (u64)(id != b->self && (v.offer[id] & ~PBFT_OFFER_QUORUM) != u->offer) << id;
+		lacking |= (u64)(id != b->self && (v.offer[id] & ~PBFT_OFFER_QUORUM) != u->offer)
+			   << id;
 	}
 	if (u->offer && lacking && lacking != u->logged_lacking)
 		pbft_log(LOG_INFO, "version %u of the service %s is ready here; the switch waits for %s",

@@ -11,7 +11,7 @@ struct pbft_upgrade {
 	u64 offer;		/* what the state should have as our offer */
 	bool differs;		/* ... and it has something else */
 	bool pending;		/* some voter has an offer, or we are about to make one */
-	u64 silent_since;	/* since when the voters without the offer are down; 0: they are not */
+	u64 silent_since;	/* since when those without the offer are down, or 0 */
 	u64 logged_since, logged_lacking;
 	bool has_logged;
 };

@@ -5,8 +5,9 @@
 
 #define INTERVAL	(500 * NSEC_PER_MSEC)
 
-/* pbftctl reload changes the endpoints of a kernel instance without the daemon, so read the file. */
-static const struct pbft_cluster *current(struct pbft_addresses *a, const struct pbft_node_config *p)
+/* pbftctl reload changes a kernel instance without the daemon, so read the file again. */
+static const struct pbft_cluster *current(struct pbft_addresses *a,
+					  const struct pbft_node_config *p)
 {
 	const char *path = p->o->user.cluster_path;
 	struct pbft_cluster *c = NULL;

@@ -23,7 +23,8 @@ struct message {
 	struct pbft_daemon_report report;
 } __packed __aligned(8);
 
-_Static_assert(sizeof(struct pbft_peer_data) + sizeof(struct message) + PBFT_MAC_LEN <= PBFT_MTU_MIN,
+_Static_assert(sizeof(struct pbft_peer_data) + sizeof(struct message) + PBFT_MAC_LEN <=
+		       PBFT_MTU_MIN,
 	       "a report must fit into one datagram");
 
 static struct pbft_node_config *config_of(const struct pbft_reporter *r)
@@ -166,7 +167,8 @@ static void check_tcp(struct pbft_reporter *r, u64 now, u64 interval)
 		free(s);
 	}
 	if (r->connecting_since &&
-	    (!r->tcp.open || now - r->connecting_since >= max_t(u64, CONNECT_TIME, c->cfg.t_base / 2))) {
+	    (!r->tcp.open ||
+	     now - r->connecting_since >= max_t(u64, CONNECT_TIME, c->cfg.t_base / 2))) {
 		r->no_tcp = others & ~r->tcp.reached;
 		r->tcp_checked = true;
 		r->connecting_since = 0;
@@ -272,7 +274,8 @@ static void log_split(struct pbft_reporter *r, u64 now, u64 interval)
 	if (states.seq == r->split_seq) {
 		r->split_logged = states.seq;
 		pbft_log(LOG_ERR, "the replicas' states differ after batch %llu: %s; no checkpoint becomes stable until a quorum agrees, so compare their services",
-			 (unsigned long long)states.seq, pbft_states_text(text, sizeof(text), &states));
+			 (unsigned long long)states.seq,
+			 pbft_states_text(text, sizeof(text), &states));
 	}
 	r->split_seq = states.seq;
 }
@@ -362,9 +365,9 @@ static void open_socket(struct pbft_reporter *r)
 	struct sockaddr_un addr;
 
 	r->fd = in ? socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) : -1;
-	if (r->fd >= 0 &&
-	    (bind(r->fd, (void *)&addr, pbft_daemon_socket(&addr, &in->cluster, r->backend->self)) ||
-	     listen(r->fd, SOMAXCONN))) {
+	if (r->fd >= 0 && (bind(r->fd, (void *)&addr,
+				pbft_daemon_socket(&addr, &in->cluster, r->backend->self)) ||
+			   listen(r->fd, SOMAXCONN))) {
 		pbft_log(LOG_NOTICE, "cannot listen on the socket @%s, so pbftctl doctor gets no daemon reports here: %s",
 			 addr.sun_path + 1, strerror(errno));
 		close(r->fd);

@@ -39,7 +39,8 @@ static void read_program(struct pbft_program *p, const char *service)
 	struct pbft_command command;
 	const char *path = program_of(&command, service, &p->seen);
 	FILE *f = path ? fopen(path, "re") : NULL;
-	u8 block[sizeof(struct pbft_digest) + 65536] = { 0 }, *data = block + sizeof(struct pbft_digest);
+	u8 block[sizeof(struct pbft_digest) + 65536] = { 0 };
+	u8 *data = block + sizeof(struct pbft_digest);
 	size_t len;
 
 	for (bool first = true; f && (len = fread(data, 1, 65536, f)); first = false) {
@@ -123,7 +124,8 @@ static bool same_clients(const struct pbft_cluster *a, const struct pbft_cluster
 	return true;
 }
 
-static bool same_peers(const struct pbft_cluster *file, const struct pbft_cluster *running, u32 self)
+static bool same_peers(const struct pbft_cluster *file, const struct pbft_cluster *running,
+		       u32 self)
 {
 	for (u32 id = 0; id < file->n_replicas; id++)
 		if (id != self && !file->replicas[id].host[0] &&
@@ -148,7 +150,8 @@ static bool is_edited(const struct pbft_self_check *c, const struct pbft_cluster
 	    pbft_cluster_fixed(p->cluster, file, b->self, NULL, 0))
 		return true;
 	in = b->ops->instance(b);
-	edited = in && !(same_clients(file, &in->cluster) && same_peers(file, &in->cluster, b->self));
+	edited = in &&
+		 !(same_clients(file, &in->cluster) && same_peers(file, &in->cluster, b->self));
 	pbft_nl_instance_free(in);
 	return edited;
 }
@@ -252,9 +255,11 @@ static u32 put_membership(struct pbft_self_check *c, struct pbft_daemon_report *
 	const struct pbft_members *members = &m->members;
 	u64 unresolved = 0;
 
-	if (!p->cluster)
-		return (c->store && c->store->members.now) || (m->backend && m->backend->open_clients) ?
-		       PBFT_DF_NO_CONFIG : 0;
+	if (!p->cluster) {
+		const bool admins = c->store && c->store->members.now;
+
+		return admins || (m->backend && m->backend->open_clients) ? PBFT_DF_NO_CONFIG : 0;
+	}
 	for (u32 id = 0; id < pbft_cluster_members(p->cluster); id++)
 		if (p->self != &p->cluster->replicas[id])
 			unresolved |= (u64)!!pbft_node_unresolved(&p->cluster->replicas[id]) << id;

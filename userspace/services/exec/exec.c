@@ -323,7 +323,8 @@ static int take_name(struct exec *x, const u8 *text, u32 size)
 		snprintf(x->run.why, sizeof(x->run.why),
 			 "has no version from 1 to 999999999 after the @ in its name");
 	} else if (x->name[0] && version != x->ops.version) {
-		snprintf(x->run.why, sizeof(x->run.why), "has been replaced by version %u", version);
+		snprintf(x->run.why, sizeof(x->run.why), "has been replaced by version %u",
+			 version);
 	} else {
 		memcpy(x->name, text, len);
 		x->ops.version = version;

@@ -70,7 +70,8 @@ static int get_listen(const struct command *cmd, const struct setconf_args *a,
 		return misused(cmd, "--listen %s: not a numeric ADDRESS[:PORT]", a->listen);
 	resolve_cluster(cmd, c);
 	/* The module refuses an id that is out of range. */
-	wrong = self < c->n_replicas ? pbft_listen_address(c, &c->replicas[self], &given, addr) : NULL;
+	wrong = self < c->n_replicas ? pbft_listen_address(c, &c->replicas[self], &given, addr) :
+				       NULL;
 	return wrong ? failed(cmd, "%s", wrong) : 0;
 }
 

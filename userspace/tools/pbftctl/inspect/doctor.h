@@ -24,7 +24,7 @@ struct doctor {
 
 	struct pbft_daemon_survey *daemons;	/* NULL: the local daemon has not answered */
 	u64 reported;			/* members whose daemons' reports are fresh */
-	u64 diverged;			/* voters whose state differs from a quorum's, or lately did */
+	u64 diverged;			/* voters whose state differs, or lately did */
 	bool split;			/* no quorum agrees on a state */
 	u64 lossy;			/* voters at either end of a path that loses datagrams */
 
@@ -35,7 +35,8 @@ struct doctor {
 #define DAEMON(d, id)	(&(d)->daemons->of[id].report)
 /* A reported line that is safe to print; valid until the end of the enclosing block. */
 #define LINE_TEXT(line) \
-	pbft_survey_text((char [sizeof((line)->text) + 1]) { 0 }, (line)->text, sizeof((line)->text))
+	pbft_survey_text((char [sizeof((line)->text) + 1]) { 0 }, (line)->text, \
+			 sizeof((line)->text))
 
 static inline bool daemon_has(const struct doctor *d, u32 id, u32 flag)
 {

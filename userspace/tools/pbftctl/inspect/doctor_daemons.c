@@ -91,8 +91,8 @@ static void own_findings(struct doctor *d, u32 id)
 
 	for (size_t i = 0; i < ARRAY_SIZE(conditions); i++)
 		if (daemon_has(d, id, conditions[i].flag))
-			finding(d, conditions[i].level, conditions[i].code, id, "Replica %u %s.\n%s", id,
-				conditions[i].what, conditions[i].advice);
+			finding(d, conditions[i].level, conditions[i].code, id,
+				"Replica %u %s.\n%s", id, conditions[i].what, conditions[i].advice);
 	if (exit->age && le64_to_cpu(exit->age) < RECENT)
 		finding(d, le64_to_cpu(exit->age) < ERROR_LASTS ? WARNING : NOTE, "restarted", id,
 			"The daemon of replica %u ended %s ago, and was restarted: %s.\nRemove that cause, unless it has passed.",

@@ -19,7 +19,8 @@ static u64 naming(const struct doctor *d, u64 who, size_t at, u32 id)
 	return set;
 }
 
-#define NAMING(d, who, field, id)	naming(d, who, offsetof(struct pbft_daemon_report, field), id)
+#define NAMING(d, who, field, id) \
+	naming(d, who, offsetof(struct pbft_daemon_report, field), id)
 
 static u64 having(const struct doctor *d, u32 flag)
 {
@@ -96,8 +97,9 @@ static void standby(struct doctor *d, u32 id)
 		finding(d, PROBLEM, "standby", id,
 			"The standby, replica %u, cannot read the membership from the voters.\nCheck the firewall for UDP between them.",
 			id);
-	if (le64_to_cpu(r->disk_free) < le64_to_cpu(ours->state_bytes) -
-					min(le64_to_cpu(r->state_bytes), le64_to_cpu(ours->state_bytes)))
+	if (le64_to_cpu(r->disk_free) <
+	    le64_to_cpu(ours->state_bytes) -
+		    min(le64_to_cpu(r->state_bytes), le64_to_cpu(ours->state_bytes)))
 		finding(d, WARNING, "disk-full", id,
 			"The standby, replica %u, has %s of free disk, and the state has %s.\nFree some space there, or it cannot replace a voter.",
 			id, size_text(le64_to_cpu(r->disk_free)).s,

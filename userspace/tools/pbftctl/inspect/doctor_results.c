@@ -46,8 +46,8 @@ static int sample_kv(struct pbft_client *c)
 		}
 		free(result);
 		for (u32 i = 0; !rc && i < 2; i++) {
-			rc = kv_call(c, op, pbft_kv_get(op, sizeof(op), from, from_len ?: 1), &result,
-				     &size);
+			rc = kv_call(c, op, pbft_kv_get(op, sizeof(op), from, from_len ?: 1),
+				     &result, &size);
 			free(rc ? NULL : result);
 		}
 	}
@@ -71,7 +71,8 @@ static int sample_mvcc(struct pbft_client *c)
 		rc = pbft_mvcc_call(m, &page, TIMEOUT, &r);
 		more = !rc && r->more && r->n_kvs;
 		if (!rc && r->n_kvs) {
-			one.key.len = min_t(size_t, r->kvs[r->n_kvs - 1].key.len, PBFT_MVCC_KEY_MAX);
+			one.key.len =
+				min_t(size_t, r->kvs[r->n_kvs - 1].key.len, PBFT_MVCC_KEY_MAX);
 			memcpy(from, r->kvs[r->n_kvs - 1].key.data, one.key.len);
 			from[one.key.len] = 0;
 			page.key.len = one.key.len + 1;

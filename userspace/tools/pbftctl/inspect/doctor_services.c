@@ -55,15 +55,16 @@ static u64 offering(const struct doctor *d, u64 who, u32 version)
 static void versions(struct doctor *d, u64 who)
 {
 	const u64 most = usual(d, who, FIELD(version));
-	const u32 model = pbft_next_replica(most, 0), active = le32_to_cpu(DAEMON(d, model)->version);
+	const u32 model = pbft_next_replica(most, 0);
+	const u32 active = le32_to_cpu(DAEMON(d, model)->version);
 	u64 left = who & ~offering(d, who, active);
 
 	for_each_replica(id, left)
 		if (le32_to_cpu(DAEMON(d, id)->version) != active)
 			finding(d, PROBLEM, "service-version", id,
 				"Replica %u has version %u of the service %s, and %s version %u.\nStart it with the program of version %u.",
-				id, le32_to_cpu(DAEMON(d, id)->version), SERVICE(d, id), REPLICAS(most),
-				active, active);
+				id, le32_to_cpu(DAEMON(d, id)->version), SERVICE(d, id),
+				REPLICAS(most), active, active);
 	for_each_replica(id, left) {
 		const u32 next = le32_to_cpu(DAEMON(d, id)->offered) - 1;
 		const u64 ready = DAEMON(d, id)->offered ? offering(d, who, next) : 0;
