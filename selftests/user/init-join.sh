@@ -103,12 +103,13 @@ check "one surviving disk keeps three replicas from starting as new" \
 stop_all
 
 from=rescued
-check "init --from" init '--from backup -o rescued' 5 6 7 8
+check "init --from, for another size and fault model" \
+	init '--from backup -o rescued --set FaultModel=crash' 5 6 7
 check "join needs the snapshot" refuses 'by --restore' join "$(bundle 5)" --dir m5
 check "and no other" refuses 'a different one' join "$(bundle 5)" --dir m5 --restore other
 check "a machine of the old cluster is not overwritten" refuses 'of another cluster' \
 	join "$(bundle 5)" --dir m0 --restore backup
-for i in 5 6 7 8; do join_machine $i --restore backup; done
+for i in 5 6 7; do join_machine $i --restore backup; done
 cp rescued/cluster.conf c
 check "the old client's key finds the snapshot's data at the new addresses" \
 	[ "$(client get greeting)" = hello ]
