@@ -225,6 +225,7 @@ static void locks(void)
 	s64 first;
 
 	direct_open(1u << 30);
+	PUT("job/1", "a key that only has the lock's prefix");
 	contend(&a, "a");
 	contend(&b, "b");
 	contend(&c, "c");

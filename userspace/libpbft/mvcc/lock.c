@@ -89,6 +89,27 @@ static void renewed(void *arg, int err, u64 until)
 
 /* ---- waiting in line ---------------------------------------------------------------------- */
 
+/* Other keys with the lock's prefix, such as those of a lock "NAME/other", must not block it. */
+static bool is_contender(const struct pbft_mvcc_request *rq, const struct pbft_mvcc_kv *kv)
+{
+	char id[17];
+	const size_t len = sprintf(id, "%" PRIx64, (uint64_t)kv->lease);
+
+	return kv->lease && kv->key.len == rq->key.len + len &&
+	       !memcmp((const char *)kv->key.data + rq->key.len, id, len);
+}
+
+static int find_contenders(struct mvcc_call **call, struct pbft_mvcc *m,
+			   const struct pbft_mvcc_request *rq, u64 timeout, pbft_mvcc_done_fn done,
+			   void *arg)
+{
+	const int err = mvcc_call_start(call, m, rq, timeout, done, arg);
+
+	if (!err)
+		(*call)->keeps = is_contender;
+	return err;
+}
+
 static void checked(void *arg, int err, struct pbft_mvcc_response *res);
 
 /* Provided that our key still exists, find the last one that was created before it. */
@@ -110,7 +131,7 @@ static int check(struct pbft_mvcc_lock *l)
 	pbft_mvcc_watch_close(l->watch);
 	l->watch = NULL;
 	pbft_mvcc_prefix(l->prefix, &predecessor.key, &predecessor.end, end);
-	return mvcc_call_start(&l->call, l->task.m, &txn, 0, checked, l);
+	return find_contenders(&l->call, l->task.m, &txn, 0, checked, l);
 }
 
 static void key_changed(void *arg, int err, const struct pbft_mvcc_update *u)
@@ -237,10 +258,11 @@ int pbft_mvcc_lock_holder(struct pbft_mvcc *m, struct pbft_slice name, u64 timeo
 	u8 end[PBFT_MVCC_KEY_MAX + 1];
 	char buf[PBFT_MVCC_KEY_MAX];
 	struct pbft_slice prefix;
+	struct mvcc_call *call;
 	const int err = make_prefix(&prefix, buf, name);
 
 	if (err)
 		return err;
 	pbft_mvcc_prefix(prefix, &rq.key, &rq.end, end);
-	return pbft_mvcc_submit(m, &rq, timeout, done, arg);
+	return find_contenders(&call, m, &rq, timeout, done, arg);
 }

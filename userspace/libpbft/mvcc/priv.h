@@ -153,6 +153,8 @@ struct mvcc_call {
 	int slot;			/* -1: none */
 	size_t uploaded;		/* bytes that are queued or sent */
 
+	/* Optional: a further filter on the keys of a range that the client sorts. */
+	bool (*keeps)(const struct pbft_mvcc_request *rq, const struct pbft_mvcc_kv *kv);
 	struct mvcc_pages *pages;
 	size_t n_pages, pages_done;
 	struct mvcc_fetch fetch;
