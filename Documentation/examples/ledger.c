@@ -28,6 +28,19 @@ static long long balance(struct pbft_op *op, unsigned int client)
 	return atoll(value.data);
 }
 
+/* Entries are followed in the order of their names, so the numbers have a fixed width. */
+static void publish(struct pbft_op *op, unsigned int from, unsigned int to, long long amount)
+{
+	struct pbft_bytes count;
+	char name[32], text[64];
+
+	pbft_get(op, pbft_text("payments"), &count);
+	snprintf(name, sizeof(name), "log/%012lld", atoll(count.data) + 1);
+	pbft_put(op, pbft_text("payments"), number(text, atoll(count.data) + 1));
+	snprintf(text, sizeof(text), "%u %u %lld", from, to, amount);
+	pbft_put(op, pbft_text(name), pbft_text(text));
+}
+
 static int execute(struct pbft_op *op, struct pbft_bytes request)
 {
 	const unsigned int from = pbft_client(op);
@@ -47,11 +60,12 @@ static int execute(struct pbft_op *op, struct pbft_bytes request)
 		if (from != BANK)
 			pbft_put(op, number(key, from), number(value, balance(op, from) - amount));
 		pbft_put(op, number(key, to), number(value, balance(op, to) + amount));
+		publish(op, from, to, amount);
 	}
 	pbft_reply(op, number(value, balance(op, found == 2 ? from : to)));
 	return 0;
 }
 
 const struct pbft_service pbft_service = {
-	.size = sizeof(pbft_service), .name = "ledger", .execute = execute,
+	.size = sizeof(pbft_service), .name = "ledger", .execute = execute, .publishes = "log/",
 };

@@ -47,6 +47,8 @@ struct pbft_service {
 	 * reports a fatal error and stops the replica.
 	 */
 	int (*execute)(struct pbft_op *op, struct pbft_bytes request);
+	/* Optional: all clients may follow the records whose keys begin with this text. */
+	const char *publishes;
 };
 
 #ifdef __GNUC__

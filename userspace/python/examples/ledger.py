@@ -19,7 +19,11 @@ def ledger(state: service.State, operation: bytes, about: service.About) -> str:
     if not (words := fullmatch(rb"pay ([0-9]{1,9}) ([0-9]{1,12})", operation)):
         raise service.Refuse("what is known is: pay WHOM AMOUNT")
     move(state, int(words[1]), int(words[2]))       # what is refused below takes this back
-    return str(move(state, about.client, -int(words[2])))
+    left = move(state, about.client, -int(words[2]))
+    number = int(state.get("payments") or 0) + 1    # auditor.py follows these entries
+    state.put("payments", str(number))
+    state.put(f"log/{number:012}", f"{about.client} {int(words[1])} {int(words[2])}")
+    return str(left)
 
 
-service.run("ledger", ledger)
+service.run("ledger", ledger, publishes="log/")

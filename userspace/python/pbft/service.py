@@ -121,12 +121,14 @@ class State:
 Execute = Callable[[State, bytes, About], Union[Data, None]]
 
 
-def run(name: str, execute: Execute) -> None:
+def run(name: str, execute: Execute, *, publishes: str = "") -> None:
     """Run the service with this name until pbftd exits.
 
     The name has 1 to 15 letters a to z, digits and hyphens. It is stored with the state,
     which a service with another name cannot open. The program's output goes to the log of
     pbftd. A version may follow the name, as in "ledger@2", for pbftd --next-service.
+
+    Clients may follow the records whose keys begin with publishes, unless that is empty.
     """
     if os.isatty(0):
         raise SystemExit(f"{name} is a service: pbftd --service exec:{sys.argv[0]} runs it")
@@ -134,7 +136,7 @@ def run(name: str, execute: Execute) -> None:
     os.dup2(2, 1)                       # what is printed is no frame
     sys.stdout = sys.stderr
     state = State(sys.stdin.buffer, writer)
-    _serve(state, name, execute)
+    _serve(state, f"{name}\0{publishes}" if publishes else name, execute)
 
 
 # pylint: disable=protected-access

@@ -15,9 +15,12 @@
 #include "exec.h"
 #include "record.h"
 
+#define PREFIX_MAX	64
+
 struct exec {
 	struct pbft_service_ops ops;
 	char name[PBFT_SERVICE_NAME_MAX + 1];
+	char publishes[PREFIX_MAX + 1];
 	struct pbft_run run;
 	u64 seq;		/* of the batch */
 	struct pbft_bytes batch;	/* in wire format */
@@ -333,6 +336,24 @@ static int take_name(struct exec *x, const u8 *text, u32 size)
 	return -EPROTO;
 }
 
+/* A zero byte and the prefix of the published entries may follow the name. */
+static int take_name_and_prefix(struct exec *x, const u8 *text, u32 size)
+{
+	const u32 len = strnlen((const char *)text, min_t(u32, size, PBFT_FRAME_MAX - 5));
+	const u32 plen = size - min(size, len + 1);
+
+	if (len == size)
+		return take_name(x, text, size);
+	if (!plen || plen > PREFIX_MAX || text[len] || memchr(text + len + 1, 0, plen)) {
+		snprintf(x->run.why, sizeof(x->run.why),
+			 "has no prefix of 1 to %u bytes, none of them zero, for its published entries",
+			 PREFIX_MAX);
+		return -EPROTO;
+	}
+	x->ops.publishes = memcpy(x->publishes, text + len + 1, plen);
+	return take_name(x, text, len);
+}
+
 /* Exchange protocol versions, and receive the service's name. */
 static int hello(struct exec *x)
 {
@@ -353,7 +374,7 @@ static int hello(struct exec *x)
 			 "speaks version %u of the protocol, this program version %u",
 			 le32_to_cpu(version), PBFT_SERVICE_PROTOCOL);
 	else
-		return take_name(x, f.data + 4, f.len - 4);
+		return take_name_and_prefix(x, f.data + 4, f.len - 4);
 	return -EPROTO;
 }
 
