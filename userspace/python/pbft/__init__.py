@@ -10,21 +10,26 @@ A client stores and reads values, or sends operations to another service::
         print(client.get("greeting"))           # b'hello'
         client.call(b"anything")                # an operation of a service of one's own
 
+With the service mvcc it also has txn(), watch(), lease(), lock() and elect().
 pbft.AsyncClient has the same methods for asyncio. pbft.service is the other side: a service in a
 few lines. Clients need the library libpbft.so.0, services do not.
 """
 import importlib
 from typing import TYPE_CHECKING
 
-from .errors import (Canceled, ConfigurationError, Error, Refused, Replaced, Timeout,
-                     UnexpectedAnswer)
+from .errors import (Canceled, Compacted, ConfigurationError, Error, LeaseNotFound, LockLost,
+                     Refused, Replaced, Timeout, UnexpectedAnswer)
 
 if TYPE_CHECKING:
     from .aio import AsyncClient
     from .client import Client
+    from .mvcc import (Delete, Event, Get, LeaseStatus, Put, Record, Result, Txn, create_revision,
+                       lease_of, mod_revision, value, version)
 
-__all__ = ["AsyncClient", "Canceled", "Client", "ConfigurationError", "Error", "Refused",
-           "Replaced", "Timeout", "UnexpectedAnswer"]
+__all__ = ["AsyncClient", "Canceled", "Client", "Compacted", "ConfigurationError", "Delete",
+           "Error", "Event", "Get", "LeaseNotFound", "LeaseStatus", "LockLost", "Put", "Record",
+           "Refused", "Replaced", "Result", "Timeout", "Txn", "UnexpectedAnswer", "create_revision",
+           "lease_of", "mod_revision", "value", "version"]
 
 
 def __getattr__(name: str) -> object:
@@ -33,7 +38,7 @@ def __getattr__(name: str) -> object:
     Before Python 3.11, ctypes fails if writable executable memory is denied, as in the
     systemd units.
     """
-    module = {"AsyncClient": ".aio", "Client": ".client"}.get(name)
-    if not module:
+    module = {"AsyncClient": ".aio", "Client": ".client"}.get(name, ".mvcc")
+    if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(importlib.import_module(module, __name__), name)

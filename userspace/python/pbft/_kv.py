@@ -101,20 +101,31 @@ def cas(key: Data, old: Optional[Data], new: Data) -> Operation[bool]:
 Page = tuple[list[tuple[bytes, bytes]], bool]
 
 
+def _records(_: int, rest: bytes) -> Page:
+    at, found = 1, []
+    while at < len(rest):
+        key, at = _take(rest, at)
+        value, at = _take(rest, at)
+        found.append((key, value))
+    if rest[0] and not found:
+        raise IndexError
+    return found, bool(rest[0])
+
+
 def page(prefix: Data, after: Data) -> Operation[Page]:
     """Read as many records as fit, and whether there are more."""
     start, behind = to_bytes(prefix), to_bytes(after)
     if max(len(start), len(behind)) > KEY_MAX:
         raise ValueError(LONG_KEY)
+    return Operation(b"\5" + string(start) + string(behind) + pack("<I", _ALL), Way.READ, _records)
 
-    def meaning(_: int, rest: bytes) -> Page:
-        at, found = 1, []
-        while at < len(rest):
-            key, at = _take(rest, at)
-            value, at = _take(rest, at)
-            found.append((key, value))
-        if rest[0] and not found:
-            raise IndexError
-        return found, bool(rest[0])
 
-    return Operation(b"\5" + string(start) + string(behind) + pack("<I", _ALL), Way.READ, meaning)
+FOLLOW_PAUSE = 0.1                      # seconds after a poll that has returned nothing
+
+
+def follow(after: Data) -> Operation[Page]:
+    """Wait for the entries that a service publishes, whose names come after this one."""
+    name = to_bytes(after)
+    if len(name) > KEY_MAX:
+        raise ValueError(LONG_KEY)
+    return Operation(b"\0pbftfo\1" + name, Way.POLL, _records)

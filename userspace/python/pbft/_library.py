@@ -9,6 +9,8 @@ from ctypes import POINTER, c_bool, c_char_p, c_int, c_size_t, c_uint8, c_uint32
 from .errors import ConfigurationError
 
 NAME = "libpbft.so.0"
+NEVER = 2**64 - 1                       # a deadline
+_TIMEOUT_MAX = 10**18                   # ns
 
 # void done(void *arg, int err, uint8_t status, const void *result, uint32_t len)
 DONE = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_uint8, c_void_p, c_uint32)
@@ -25,6 +27,7 @@ _FUNCTIONS = {
     "pbft_client_close": (None, [c_void_p]),
     "pbft_client_submit": (c_int, _SUBMIT),
     "pbft_client_read": (c_int, _SUBMIT),
+    "pbft_client_long_poll": (c_int, _SUBMIT),
     "pbft_client_append": (c_int, [*_SUBMIT, POINTER(c_uint64)]),
     "pbft_client_result": (c_int, [c_void_p, c_uint64, c_uint64, DONE, c_void_p]),
     "pbft_client_fd": (c_int, [c_void_p]),
@@ -49,3 +52,8 @@ def library() -> ctypes.CDLL:
         raise ConfigurationError(f"{NAME} cannot be used: {err}. Is it installed, and has "
                                  "ldconfig run?") from None
     return lib
+
+
+def nanoseconds(seconds: float) -> int:
+    """Convert a timeout. The result is never 0, which the library takes for no limit."""
+    return int(min(max(seconds * 1e9, 1), _TIMEOUT_MAX))

@@ -10,14 +10,13 @@ from dataclasses import dataclass
 from typing import Callable, Optional, Union
 
 from ._bytes import LONG_OPERATION, OPERATION_MAX, printable
-from ._library import DONE, library
+from ._coordinator import Coordinator
+from ._library import DONE, library, nanoseconds
 from .errors import Canceled, ConfigurationError, Error, Refused, Replaced, Timeout
 
 Path = Union[str, "os.PathLike[str]"]
 Answer = Union[bytes, Error]            # of an operation: its result, or what to raise
 
-NEVER = 2**64 - 1                       # a deadline
-TIMEOUT_MAX = 10**18                    # ns
 _WHY = 512                              # room for a sentence
 _LOGGED = 5                             # a status
 _CLASSES = {errno.ETIMEDOUT: Timeout, errno.ESTALE: Replaced, errno.ECANCELED: Canceled}
@@ -27,6 +26,7 @@ class Way(enum.Enum):
     """The kind of a request."""
     CALL = enum.auto()
     READ = enum.auto()
+    POLL = enum.auto()
     APPEND = enum.auto()
     RESULT = enum.auto()
 
@@ -80,6 +80,7 @@ class Session:
         self._cluster = ctypes.c_void_p()
         self._pending: dict[int, Callable[[Answer], None]] = {}
         self._last = 0
+        self._mvcc: Optional[Coordinator] = None
         self._pid = os.getpid()
         self._private = ctypes.create_string_buffer(32)     # kept for children of fork()
         self._lib = library()
@@ -115,6 +116,7 @@ class Session:
 
     def close(self) -> None:
         """Close the session. Outstanding requests complete with Canceled before this returns."""
+        self._close_mvcc()
         client, self._client = self._client, ctypes.c_void_p()
         if client:
             self._lib.pbft_client_close(client)
@@ -123,14 +125,36 @@ class Session:
             self._lib.pbft_cluster_close(cluster)
         ctypes.memset(self._private, 0, 32)
 
+    def _close_mvcc(self) -> None:
+        mvcc, self._mvcc = self._mvcc, None
+        if mvcc:
+            mvcc.close(release=self._pid == os.getpid())
+
+    def mvcc(self) -> Coordinator:
+        """Return the client of the service mvcc, which is opened on first use."""
+        self.own()
+        if self.closed:
+            raise Canceled("the client is closed")
+        self._mvcc = self._mvcc or Coordinator(self._client, self._error)
+        return self._mvcc
+
+    @property
+    def renews(self) -> bool:
+        """Does a lease depend on this session being polled?"""
+        return bool(self._mvcc and self._mvcc.renews)
+
     def abandon(self) -> None:
         """Drop a client that fork() copied in the middle of a call: not even closing is safe."""
         self._client = ctypes.c_void_p()
+        if self._mvcc:
+            self._mvcc.abandon()
+        self._mvcc = None
 
     def own(self) -> bool:
         """In a child of fork(), leave the parent its client and open another. True if it did."""
         if self._pid == os.getpid() or self.closed:
             return False
+        self._close_mvcc()
         inherited, self._client = self._client, ctypes.c_void_p()
         self._lib.pbft_client_close(inherited)
         err = self._lib.pbft_client_open(ctypes.byref(self._client), self._cluster, self.id,
@@ -157,7 +181,7 @@ class Session:
             raise Canceled("the client is closed")
         if len(request.operation) > OPERATION_MAX:
             raise ValueError(f"{LONG_OPERATION}, not {len(request.operation)}")
-        wait = 0 if timeout is None else int(min(max(timeout * 1e9, 1), TIMEOUT_MAX))
+        wait = 0 if timeout is None else nanoseconds(timeout)
         self._last += 1
         self._pending[self._last] = done
         err = self._hand_over(request, wait)
@@ -181,8 +205,8 @@ class Session:
             err = int(lib.pbft_client_append(*arguments, ctypes.byref(ticket)))
             request.ticket = ticket.value
             return err
-        submit = lib.pbft_client_read if request.way is Way.READ else lib.pbft_client_submit
-        return int(submit(*arguments))
+        submit = {Way.READ: lib.pbft_client_read, Way.POLL: lib.pbft_client_long_poll}
+        return int(submit.get(request.way, lib.pbft_client_submit)(*arguments))
 
     def fileno(self) -> int:
         """Return the descriptor to poll for reading."""
@@ -190,10 +214,14 @@ class Session:
 
     def deadline(self) -> int:
         """Return the next deadline in time.monotonic_ns(), or NEVER if there is none."""
+        if self._mvcc:
+            return self._mvcc.deadline()
         return int(self._lib.pbft_client_deadline(self._client))
 
     def poll(self) -> bool:
         """Send, receive, and call back, without waiting. False: another process owns the socket."""
+        if self._mvcc:
+            return self._mvcc.poll() >= 0
         return int(self._lib.pbft_client_poll(self._client, 0)) >= 0
 
     def _finished(self, number: int, err: int, status: int, result: Optional[int],

@@ -6,16 +6,22 @@ import asyncio
 import os
 import time
 from collections import deque
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass
 from operator import index
 from types import TracebackType
-from typing import Optional, TypeVar
+from typing import Callable, Optional, SupportsIndex, TypeVar
 
-from . import _kv
+from . import _fallback, _kv
 from ._bytes import Data, to_bytes
-from ._session import NEVER, Answer, Path, Request, Session, Way, check_timeout, result_of
-from .errors import Canceled, Error, Timeout
+from ._coordinator import Coordinator, Signal, Steps, Subscription, WatchState
+from ._library import NEVER
+from ._session import Answer, Path, Request, Session, Way, check_timeout, result_of
+from ._structs import bounds
+from .aio_handles import AsyncLease, AsyncLock, AsyncWatch
+from .errors import Canceled, Error, Refused, Timeout
+from .mvcc import Comparison, Delete, Get, LeaseStatus, Put, Record, Result, Txn
+from .mvcc import Request as MvccRequest
 
 T = TypeVar("T")
 
@@ -31,9 +37,9 @@ class _Job:
 class AsyncClient:
     """Like Client, but its methods are coroutines, and any number of them may run concurrently.
 
-    The cluster executes them in the order in which they were called. One that is cancelled may
-    still execute. A client belongs to the event loop that it was first used in. A child of fork()
-    gets a session of its own, and needs its own event loop.
+    The cluster executes them in the order in which they were called, except for those that need
+    the service mvcc. One that is cancelled may still execute. A client belongs to the event loop
+    that it was first used in. A child of fork() gets a session of its own, and needs its own loop.
     """
 
     def __init__(self, cluster: Optional[Path] = None, key: Optional[Path] = None, *,
@@ -44,6 +50,7 @@ class AsyncClient:
         self._loop_pid = 0
         self._timer: Optional[asyncio.Handle] = None
         self._jobs: deque[_Job] = deque()
+        self._discarded: deque[Subscription] = deque()      # by the garbage collector
 
     async def __aenter__(self) -> AsyncClient:
         return self
@@ -92,41 +99,186 @@ class AsyncClient:
         """Return the result of what was appended. It must be one of the last 64 operations."""
         return result_of(await self._answer(Request(Way.RESULT, ticket=index(ticket))))
 
+    async def follow(self, after: Data = b"") -> AsyncIterator[tuple[bytes, bytes]]:
+        """Iterate for ever over the names and values of the entries that the service publishes."""
+        while True:
+            entries, _ = await self._run(_kv.follow(after))
+            for entry in entries:
+                yield entry
+            if entries:
+                after = entries[-1][0]
+            else:
+                await asyncio.sleep(_kv.FOLLOW_PAUSE)
+
     # ---- the key-value store
 
-    async def put(self, key: Data, value: Data, *, logged: bool = False) -> None:
-        """Store a value under a key. With logged, return as soon as its order is final."""
-        await self._run(_kv.put(key, value, logged))
+    async def put(self, key: Data, value: Data, *, logged: bool = False,
+                  lease: SupportsIndex = 0) -> None:
+        """Store a value under a key. With logged, return as soon as its order is final.
 
-    async def get(self, key: Data) -> Optional[bytes]:
-        """Return the value of a key, or None if there is no such key."""
-        return await self._run(_kv.get(key))
+        With a lease of the service mvcc, the key is deleted when the lease ends.
+        """
+        if not index(lease):
+            try:
+                return await self._run(_kv.put(key, value, logged))
+            except ValueError as error:
+                await self._check_service(error)
+        await self._request(Put(key, value, lease))
+        return None
 
-    async def delete(self, key: Data) -> bool:
-        """Delete a key. Return False if there was none."""
-        return await self._run(_kv.delete(key))
+    async def get(self, key: Data, *, revision: int = 0) -> Optional[bytes]:
+        """Return the value of a key, or None if there is no such key. revision needs mvcc."""
+        if not revision:
+            try:
+                return await self._run(_kv.get(key))
+            except (ValueError, Refused) as error:
+                await self._check_service(error)
+        return _fallback.value_of(await self._request(Get(key, revision=revision)))
+
+    async def delete(self, key: Data, *, prefix: bool = False) -> bool:
+        """Delete a key, or with mvcc all that have this prefix. Return False if there was none."""
+        if not prefix:
+            try:
+                return await self._run(_kv.delete(key))
+            except ValueError as error:
+                await self._check_service(error)
+        return bool((await self._request(Delete(key, prefix=prefix))).count)
 
     async def cas(self, key: Data, old: Optional[Data], new: Data) -> bool:
-        """Store new if the value is old; if old is None, if there is no such key."""
-        return await self._run(_kv.cas(key, old, new))
+        """Store new if the value is old; if old is None, if there is no such key.
+
+        Return whether it was stored.
+        """
+        try:
+            return await self._run(_kv.cas(key, old, new))
+        except (ValueError, Refused) as error:
+            await self._check_service(error)
+        return bool(await self._request(_fallback.cas(key, old, new)))
 
     async def list(self, prefix: Data = b"",
                    after: Data = b"") -> AsyncIterator[tuple[bytes, bytes]]:
         """Iterate over keys and values with `async for`: see Client.list."""
         more = True
         while more:
-            records, more = await self._run(_kv.page(prefix, after))
+            records, more = await self._page(prefix, after)
             for record in records:
                 yield record
             if records:
                 after = records[-1][0]
 
+    # ---- the service mvcc
+
+    async def range(self, key: Data, end: Optional[Data] = None, *, prefix: bool = False,
+                    revision: int = 0, limit: int = 0, keys_only: bool = False) -> Result:
+        """Read the records of a range, all from one revision. See pbft.Get."""
+        return await self._request(Get(key, end, prefix, revision, limit, keys_only))
+
+    async def txn(self, compare: Sequence[Comparison] = (), success: Sequence[MvccRequest] = (),
+                  failure: Sequence[MvccRequest] = ()) -> Result:
+        """Run success if all of compare hold, and otherwise failure, atomically."""
+        return await self._request(Txn(compare, success, failure))
+
+    async def revision(self) -> int:
+        """Return the store's current revision."""
+        return await self._drive(lambda owner: owner.revision(self.timeout))
+
+    async def compact(self, revision: int) -> None:
+        """Discard the history before this revision."""
+        await self._drive(lambda owner: owner.compact(revision, self.timeout))
+
+    def watch(self, key: Data, end: Optional[Data] = None, *, prefix: bool = False,
+              start: int = 0, previous: bool = False) -> AsyncWatch:
+        """Iterate over the changes of a range, from revision start on, or from now on."""
+        self._attach()
+        state = WatchState(self._session.mvcc(), *bounds(key, end, prefix), start, previous)
+        self._plan()
+        return AsyncWatch(self, state)
+
+    def lease(self, ttl: float) -> AsyncLease:
+        """Return a context manager that keeps a lease alive. Its keys outlive a crash by ttl."""
+        return AsyncLease(self, ttl)
+
+    async def grant(self, ttl: float) -> int:
+        """Return the id of a new lease, which expires unless renew() is called in time."""
+        return await self._drive(lambda owner: owner.grant(ttl, self.timeout))
+
+    async def renew(self, lease: SupportsIndex) -> int:
+        """Start the lease's TTL anew, and return it."""
+        return await self._drive(lambda owner: owner.renew(lease, self.timeout))
+
+    async def revoke(self, lease: SupportsIndex) -> None:
+        """End the lease, and delete its keys."""
+        await self._drive(lambda owner: owner.revoke(lease, self.timeout))
+
+    async def lease_status(self, lease: SupportsIndex) -> Optional[LeaseStatus]:
+        """Return the remaining time and the keys of a lease, or None if it does not exist."""
+        return await self._drive(lambda owner: owner.lease_status(lease, self.timeout))
+
+    async def leases(self) -> Sequence[int]:
+        """Return the ids of all leases."""
+        return await self._drive(lambda owner: owner.leases(self.timeout))
+
+    def lock(self, name: Data, ttl: float = 10, *, wait: Optional[float] = None) -> AsyncLock:
+        """Return a context manager that holds a lock. It raises Timeout after wait seconds."""
+        return AsyncLock(self, name, b"", ttl, wait)
+
+    def elect(self, name: Data, value: Data, ttl: float = 10, *,
+              wait: Optional[float] = None) -> AsyncLock:
+        """Like lock(), and publish value as the leader while the lock is held."""
+        return AsyncLock(self, name, value, ttl, wait)
+
+    async def leader(self, name: Data) -> Optional[Record]:
+        """Return the leader's value, with its token as create_revision, or None."""
+        return await self._drive(lambda owner: owner.leader(name, self.timeout))
+
     # ---- behind them
+
+    async def _page(self, prefix: Data, after: Data) -> _kv.Page:
+        try:
+            return await self._run(_kv.page(prefix, after))
+        except (ValueError, Refused) as error:
+            await self._check_service(error)
+        return await self._drive(lambda owner: _fallback.page(owner, prefix, after, self.timeout))
+
+    async def _check_service(self, error: Exception) -> None:
+        await self._drive(lambda owner: _fallback.check_service(owner, error))
+
+    async def _request(self, request: MvccRequest) -> Result:
+        return await self._drive(lambda owner: owner.run(request, self.timeout))
+
+    async def _drive(self, begin: Callable[[Coordinator], Steps[T]]) -> T:
+        self._attach()
+        return await self._drive_always(begin(self._session.mvcc()))
+
+    async def _drive_always(self, steps: Steps[T]) -> T:
+        """For steps that must also run when the client is closed."""
+        try:
+            while True:
+                await self._wait(*next(steps))
+        except StopIteration as stop:
+            result: T = stop.value
+            return result
+        finally:
+            steps.close()
+            self._plan()
+
+    async def _wait(self, signal: Signal, end: int) -> None:
+        woken = asyncio.Event()
+        signal.wakers.append(woken.set)
+        timer = None if end == NEVER else asyncio.get_running_loop().call_later(
+            (end - time.monotonic_ns()) / 1e9, signal.set)
+        self._plan()
+        try:
+            await woken.wait()
+        finally:
+            if timer:
+                timer.cancel()
 
     async def _run(self, operation: _kv.Operation[T]) -> T:
         return operation.result(await self._answer(Request(operation.way, operation.data)))
 
-    async def _answer(self, request: Request) -> Answer:
+    def _attach(self) -> asyncio.AbstractEventLoop:
+        """Let the running loop poll the session."""
         loop = asyncio.get_running_loop()
         if self._session.closed:
             raise Canceled("the client is closed")
@@ -138,6 +290,10 @@ class AsyncClient:
             loop.add_reader(self._session.fileno(), self._turn)
         elif self._loop is not loop:
             raise RuntimeError("this client belongs to another event loop")
+        return loop
+
+    async def _answer(self, request: Request) -> Answer:
+        loop = self._attach()
         end = None if self.timeout is None else loop.time() + self.timeout
         job = _Job(request, end, loop.create_future())
         self._jobs.append(job)
@@ -183,6 +339,8 @@ class AsyncClient:
         assert self._loop
         if self._timer:
             self._timer.cancel()
+        while self._discarded:
+            self._discarded.pop().close()
         due = self._session.deadline()
         self._timer = None if due == NEVER else self._loop.call_later(
             max(0, due - time.monotonic_ns()) / 1e9, self._turn)

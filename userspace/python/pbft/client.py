@@ -2,40 +2,51 @@
 """The client for programs without an event loop."""
 from __future__ import annotations
 
+import contextlib
 import os
 import select
 import threading
 import time
 import weakref
-from collections.abc import Iterator
+from collections import deque
+from collections.abc import Iterator, Sequence
 from operator import index
 from types import TracebackType
-from typing import Optional, TypeVar
+from typing import Callable, Optional, SupportsIndex, TypeVar
 
-from . import _kv
+from . import _fallback, _kv
 from ._bytes import Data, to_bytes
-from ._session import NEVER, Answer, Path, Request, Session, Way, check_timeout, result_of
-from .errors import Timeout
+from ._coordinator import Coordinator, Steps, Subscription, WatchState, deadline
+from ._library import NEVER
+from ._session import Answer, Path, Request, Session, Way, check_timeout, result_of
+from ._structs import bounds
+from .errors import Canceled, Refused, Timeout
+from .handles import Lease, Lock, Watch
+from .mvcc import Comparison, Delete, Get, LeaseStatus, Put, Record, Result, Txn
+from .mvcc import Request as MvccRequest
 
 T = TypeVar("T")
 
+_LONGEST_POLL = 3600_000                # ms
+
 
 class Client:
-    """A client of a cluster, for one operation at a time.
+    """A client of a cluster, whose methods block.
 
     Without arguments it finds the cluster file and its private key as the tools do: PBFT_CLUSTER
     and PBFT_KEY name them, else they are /etc/pbft/cluster.conf and /etc/pbft/client.key. An
     operation may take timeout seconds, or any time if that is None.
 
-    Any number of threads may share it, and wait for one another. Up to 128 clients may use one key
-    at a time. A child of fork() gets a session of its own when it first uses the client.
+    Any number of threads may share it. Up to 128 clients may use one key at a time.
+    A child of fork() gets a session of its own when it first uses the client.
     """
 
     def __init__(self, cluster: Optional[Path] = None, key: Optional[Path] = None, *,
                  timeout: Optional[float] = 30) -> None:
         self.timeout = check_timeout(timeout)
-        self._lock = threading.Lock()
         self._session = Session(cluster, key)
+        self._discarded: deque[Subscription] = deque()      # by the garbage collector
+        self._start_threading()
         _clients.add(self)
 
     def __enter__(self) -> Client:
@@ -49,6 +60,7 @@ class Client:
         """Close the session. Closing twice is harmless."""
         with self._lock:
             self._session.close()
+            self._wake()
 
     @property
     def id(self) -> int:
@@ -80,26 +92,60 @@ class Client:
         """Return the result of what was appended. It must be one of the last 64 operations."""
         return result_of(self._answer(Request(Way.RESULT, ticket=index(ticket))))
 
+    def follow(self, after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
+        """Iterate for ever over the names and values of the entries that the service publishes."""
+        while True:
+            entries, _ = self._run(_kv.follow(after))
+            yield from entries
+            if entries:
+                after = entries[-1][0]
+            else:
+                time.sleep(_kv.FOLLOW_PAUSE)
+
     # ---- the key-value store
 
-    def put(self, key: Data, value: Data, *, logged: bool = False) -> None:
-        """Store a value under a key. With logged, return as soon as its order is final."""
-        self._run(_kv.put(key, value, logged))
+    def put(self, key: Data, value: Data, *, logged: bool = False,
+            lease: SupportsIndex = 0) -> None:
+        """Store a value under a key. With logged, return as soon as its order is final.
 
-    def get(self, key: Data) -> Optional[bytes]:
-        """Return the value of a key, or None if there is no such key."""
-        return self._run(_kv.get(key))
+        With a lease of the service mvcc, the key is deleted when the lease ends.
+        """
+        if not index(lease):
+            try:
+                return self._run(_kv.put(key, value, logged))
+            except ValueError as error:
+                self._check_service(error)
+        self._request(Put(key, value, lease))
+        return None
 
-    def delete(self, key: Data) -> bool:
-        """Delete a key. Return False if there was none."""
-        return self._run(_kv.delete(key))
+    def get(self, key: Data, *, revision: int = 0) -> Optional[bytes]:
+        """Return the value of a key, or None if there is no such key. revision needs mvcc."""
+        if not revision:
+            try:
+                return self._run(_kv.get(key))
+            except (ValueError, Refused) as error:
+                self._check_service(error)
+        return _fallback.value_of(self._request(Get(key, revision=revision)))
+
+    def delete(self, key: Data, *, prefix: bool = False) -> bool:
+        """Delete a key, or with mvcc all that have this prefix. Return False if there was none."""
+        if not prefix:
+            try:
+                return self._run(_kv.delete(key))
+            except ValueError as error:
+                self._check_service(error)
+        return bool(self._request(Delete(key, prefix=prefix)).count)
 
     def cas(self, key: Data, old: Optional[Data], new: Data) -> bool:
         """Store new if the value is old; if old is None, if there is no such key.
 
         Return whether it was stored.
         """
-        return self._run(_kv.cas(key, old, new))
+        try:
+            return self._run(_kv.cas(key, old, new))
+        except (ValueError, Refused) as error:
+            self._check_service(error)
+        return bool(self._request(_fallback.cas(key, old, new)))
 
     def list(self, prefix: Data = b"", after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
         """Iterate in key order over the records whose keys begin with prefix and follow after.
@@ -108,19 +154,100 @@ class Client:
         """
         more = True
         while more:
-            records, more = self._run(_kv.page(prefix, after))
+            records, more = self._page(prefix, after)
             yield from records
             if records:
                 after = records[-1][0]
 
+    # ---- the service mvcc
+
+    def range(self, key: Data, end: Optional[Data] = None, *, prefix: bool = False,
+              revision: int = 0, limit: int = 0, keys_only: bool = False) -> Result:
+        """Read the records of a range, all from one revision. See pbft.Get."""
+        return self._request(Get(key, end, prefix, revision, limit, keys_only))
+
+    def txn(self, compare: Sequence[Comparison] = (), success: Sequence[MvccRequest] = (),
+            failure: Sequence[MvccRequest] = ()) -> Result:
+        """Run success if all of compare hold, and otherwise failure, atomically."""
+        return self._request(Txn(compare, success, failure))
+
+    def revision(self) -> int:
+        """Return the store's current revision."""
+        return self._drive(lambda owner: owner.revision(self.timeout))
+
+    def compact(self, revision: int) -> None:
+        """Discard the history before this revision."""
+        self._drive(lambda owner: owner.compact(revision, self.timeout))
+
+    def watch(self, key: Data, end: Optional[Data] = None, *, prefix: bool = False,
+              start: int = 0, previous: bool = False) -> Watch:
+        """Iterate over the changes of a range, from revision start on, or from now on."""
+        def create(owner: Coordinator) -> Steps[Watch]:
+            state = WatchState(owner, *bounds(key, end, prefix), start, previous)
+            watch = Watch(self, state)
+            yield from state.wait_until_created(self.timeout)
+            watch.revision = state.created_at
+            return watch
+
+        return self._drive(create)
+
+    def lease(self, ttl: float) -> Lease:
+        """Return a context manager that keeps a lease alive. Its keys outlive a crash by ttl."""
+        return Lease(self, ttl)
+
+    def grant(self, ttl: float) -> int:
+        """Return the id of a new lease, which expires unless renew() is called in time."""
+        return self._drive(lambda owner: owner.grant(ttl, self.timeout))
+
+    def renew(self, lease: SupportsIndex) -> int:
+        """Start the lease's TTL anew, and return it."""
+        return self._drive(lambda owner: owner.renew(lease, self.timeout))
+
+    def revoke(self, lease: SupportsIndex) -> None:
+        """End the lease, and delete its keys."""
+        self._drive(lambda owner: owner.revoke(lease, self.timeout))
+
+    def lease_status(self, lease: SupportsIndex) -> Optional[LeaseStatus]:
+        """Return the remaining time and the keys of a lease, or None if it does not exist."""
+        return self._drive(lambda owner: owner.lease_status(lease, self.timeout))
+
+    def leases(self) -> Sequence[int]:
+        """Return the ids of all leases."""
+        return self._drive(lambda owner: owner.leases(self.timeout))
+
+    def lock(self, name: Data, ttl: float = 10, *, wait: Optional[float] = None) -> Lock:
+        """Return a context manager that holds a lock. It raises Timeout after wait seconds."""
+        return Lock(self, name, b"", ttl, wait)
+
+    def elect(self, name: Data, value: Data, ttl: float = 10, *,
+              wait: Optional[float] = None) -> Lock:
+        """Like lock(), and publish value as the leader while the lock is held."""
+        return Lock(self, name, value, ttl, wait)
+
+    def leader(self, name: Data) -> Optional[Record]:
+        """Return the leader's value, with its token as create_revision, or None."""
+        return self._drive(lambda owner: owner.leader(name, self.timeout))
+
     # ---- behind them
+
+    def _page(self, prefix: Data, after: Data) -> _kv.Page:
+        try:
+            return self._run(_kv.page(prefix, after))
+        except (ValueError, Refused) as error:
+            self._check_service(error)
+        return self._drive(lambda owner: _fallback.page(owner, prefix, after, self.timeout))
+
+    def _check_service(self, error: Exception) -> None:
+        self._drive(lambda owner: _fallback.check_service(owner, error))
+
+    def _request(self, request: MvccRequest) -> Result:
+        return self._drive(lambda owner: owner.run(request, self.timeout))
 
     def _run(self, operation: _kv.Operation[T]) -> T:
         return operation.result(self._answer(Request(operation.way, operation.data)))
 
     def _answer(self, request: Request) -> Answer:
-        end = NEVER if self.timeout is None else time.monotonic_ns() + int(
-            min(self.timeout, 10**9) * 10**9)
+        end = deadline(self.timeout)
         answers: list[Answer] = []
         with self._lock:
             # Abandoned operations keep their slot until they complete.
@@ -128,23 +255,97 @@ class Client:
                 if time.monotonic_ns() >= end:
                     raise Timeout("earlier operations have no answer yet; this one was not sent")
                 self._turn(end)
+            self._wake()
             while not answers:
                 self._turn(NEVER)
         return answers[0]
 
+    def _drive(self, begin: Callable[[Coordinator], Steps[T]]) -> T:
+        with self._lock:
+            return self._finish(begin(self._session.mvcc()))
+
+    def _drive_always(self, steps: Steps[T]) -> T:
+        """For steps that must also run when the client is closed."""
+        with self._lock:
+            self._session.own()
+            return self._finish(steps)
+
+    def _finish(self, steps: Steps[T]) -> T:
+        try:
+            while True:
+                signal, end = next(steps)
+                self._wake()
+                while not signal.is_set and time.monotonic_ns() < end:
+                    self._turn(end)
+        except StopIteration as stop:
+            result: T = stop.value
+            return result
+        finally:
+            steps.close()
+            self._keep_renewing()
+
+    # ---- threads: one of those that wait polls for all, and does not hold the lock meanwhile
+
+    def _start_threading(self) -> None:
+        self._lock = threading.Lock()
+        self._progress = threading.Condition(self._lock)
+        self._polling = False
+        self._renewer: Optional[threading.Thread] = None
+        self._wakeup = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)
+        for descriptor in self._wakeup:
+            weakref.finalize(self, os.close, descriptor).atexit = False
+
+    def _wake(self) -> None:
+        """Make the polling thread look at the session again."""
+        if self._polling:
+            with contextlib.suppress(BlockingIOError):
+                os.write(self._wakeup[1], b".")
+
     def _turn(self, end: int) -> None:
         """Wait for a reply or a deadline, and process it. Python handles signals meanwhile."""
+        if self._session.closed:
+            raise Canceled("the client is closed")
+        if self._polling:
+            self._progress.wait(None if end == NEVER else (end - time.monotonic_ns()) / 1e9)
+            return
+        while self._discarded:
+            self._discarded.pop().close()
         due = min(self._session.deadline(), end)
         waiter = select.poll()
         waiter.register(self._session.fileno(), select.POLLIN)
-        waiter.poll(None if due == NEVER else max(0, due - time.monotonic_ns()) / 1e6)
+        waiter.register(self._wakeup[0], select.POLLIN)
+        self._polling = True
+        self._lock.release()
+        try:
+            ready = waiter.poll(min(max(0, due - time.monotonic_ns()) / 1e6, _LONGEST_POLL))
+        finally:
+            self._lock.acquire()
+            self._polling = False
+            self._progress.notify_all()
+        if (self._wakeup[0], select.POLLIN) in ready:
+            os.read(self._wakeup[0], 4096)
         self._session.poll()
 
+    def _keep_renewing(self) -> None:
+        """Send what is queued, and let a thread poll while there are leases to renew."""
+        def renew() -> None:
+            with self._lock:
+                while self._session.renews:
+                    self._turn(NEVER)
+                self._renewer = None
+
+        self._wake()
+        if self._session.renews and not self._renewer:
+            self._renewer = threading.Thread(target=renew, name="pbft leases", daemon=True)
+            self._renewer.start()
+        elif not self._polling and self._session.deadline() <= time.monotonic_ns():
+            self._session.poll()
+
     def _after_fork(self) -> None:
-        """A thread that held the lock does not exist in the child, and would never release it."""
+        """A thread that held the lock does not exist in the child, and may have been in a call."""
         if self._lock.locked():
-            self._lock = threading.Lock()
             self._session.abandon()
+        self._start_threading()
 
 
 _clients: weakref.WeakSet[Client] = weakref.WeakSet()

@@ -38,3 +38,16 @@ class Refused(Error):
     def __init__(self, message: str, result: bytes = b"") -> None:
         super().__init__(message)
         self.result = result            # what the service said, as it came
+
+
+class Compacted(Refused):
+    """The revision has been compacted. A watch can go on at revision, after reading anew."""
+    revision = 0
+
+
+class LeaseNotFound(Refused):
+    """The lease does not exist: it has expired, or was revoked."""
+
+
+class LockLost(Error):
+    """The lock ended while its holder was working, so another one may have held it meanwhile."""

@@ -1,0 +1,355 @@
+# SPDX-License-Identifier: GPL-2.0
+"""The service mvcc on one session, for Client and AsyncClient alike.
+
+Whatever has to wait is a generator, a Steps object. It yields a Signal and a deadline, and the
+client resumes it when the signal is set or the deadline has passed: Client by blocking, and
+AsyncClient by awaiting.
+"""
+from __future__ import annotations
+
+import ctypes
+import itertools
+import math
+import time
+from collections import deque
+from collections.abc import Generator
+from ctypes import POINTER, byref, c_int, c_int64, c_uint64, c_void_p
+from typing import Any, Callable, Optional, SupportsIndex, TypeVar
+
+from . import _structs as c
+from . import mvcc
+from ._bytes import Data
+from ._library import NEVER, library, nanoseconds
+from .errors import (Canceled, Compacted, Error, LeaseNotFound, LockLost, Refused, Timeout,
+                     UnexpectedAnswer)
+
+T = TypeVar("T")
+
+_DONE = ctypes.CFUNCTYPE(None, c_void_p, c_int, POINTER(c.Response))
+_UPDATED = ctypes.CFUNCTYPE(None, c_void_p, c_int, POINTER(c.Update))
+_CHANGED = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_int64)     # of a lock or a keepalive
+_HANDLE = POINTER(c_void_p)
+_FUNCTIONS = {
+    "open": (c_int, [_HANDLE, c_void_p]),
+    "close": (None, [c_void_p]),
+    "deadline": (c_uint64, [c_void_p]),
+    "poll": (c_int, [c_void_p, c_uint64]),
+    "strerror": (ctypes.c_char_p, [c_int]),
+    "submit": (c_int, [c_void_p, POINTER(c.Request), c_uint64, _DONE, c_void_p]),
+    "response_free": (None, [POINTER(c.Response)]),
+    "watch_open": (c_int, [_HANDLE, c_void_p, c.Slice, c.Slice, c_int64, ctypes.c_uint32, _UPDATED,
+                           c_void_p]),
+    "watch_close": (None, [c_void_p]),
+    "watch_pause": (None, [c_void_p, ctypes.c_bool]),
+    "keepalive_open": (c_int, [_HANDLE, c_void_p, c_int64, _CHANGED, c_void_p]),
+    "keepalive_close": (None, [c_void_p]),
+    "lock_open": (c_int, [_HANDLE, c_void_p, c.Slice, c.Slice, c_int64, _CHANGED, c_void_p]),
+    "lock_lease": (c_int64, [c_void_p]),
+    "lock_close": (c_int, [c_void_p, c_uint64, _DONE, c_void_p]),
+    "lock_holder": (c_int, [c_void_p, c.Slice, c_uint64, _DONE, c_void_p]),
+}
+# By enum pbft_mvcc_error. A request that exceeds a limit is a ValueError.
+_CLASSES: dict[int, Callable[[str], Exception]] = {
+    **dict.fromkeys((1, 2, 3, 4, 5, 7, 14), ValueError),
+    9: Compacted, 12: LeaseNotFound, 16: UnexpectedAnswer,
+}
+_QUEUE_EVENTS, _QUEUE_BYTES = 1024, 4 << 20     # a watch pauses when it has so much undelivered
+
+
+class Signal:
+    """Set when there is something new."""
+
+    def __init__(self) -> None:
+        self.is_set = False
+        self.wakers: list[Callable[[], None]] = []
+
+    def set(self) -> None:
+        self.is_set = True
+        while self.wakers:
+            self.wakers.pop()()
+
+
+Steps = Generator[tuple[Signal, int], None, T]
+
+
+def deadline(timeout: Optional[float]) -> int:
+    return NEVER if timeout is None else time.monotonic_ns() + nanoseconds(timeout)
+
+
+def ttl_seconds(ttl: float) -> int:
+    if not ttl > 0:
+        raise ValueError(f"ttl is {ttl}: more than 0 seconds are wanted")
+    return c.int64(math.ceil(min(ttl, 2.0**62)))
+
+
+class Subscription:
+    """A watch, a keepalive or a lock: something that the library calls back more than once."""
+    close_function = ""
+
+    def __init__(self, owner: Coordinator) -> None:
+        self.owner = owner
+        self.number = next(owner.numbers)
+        self.handle = c_void_p()
+        self.signal = Signal()
+        self.error: Optional[Exception] = None
+
+    def open(self, function: str, *arguments: Any) -> None:
+        owner = self.owner
+        owner.check(owner.call(function, byref(self.handle), owner.live(), *arguments, self.number))
+        owner.subscriptions[self.number] = self
+
+    def until(self, condition: Callable[[], object], end: int) -> Steps[bool]:
+        """Wait for the condition, or raise the error. Return False when the deadline has passed."""
+        while not condition():
+            if self.error:
+                raise self.error
+            if time.monotonic_ns() >= end:
+                return False
+            self.signal.is_set = False
+            yield self.signal, end
+        return True
+
+    def detach(self) -> c_void_p:
+        """Return the handle, which is null if it is closed already."""
+        handle, self.handle = self.handle, c_void_p()
+        self.owner.subscriptions.pop(self.number, None)
+        self.error = self.error or Canceled("it has been closed")
+        self.signal.set()
+        return handle
+
+    def close(self) -> None:
+        self.owner.call(self.close_function, self.detach())
+
+    def changed(self, err: int, argument: Any) -> None:
+        self.error = self.owner.error(err) if err else None
+
+
+class WatchState(Subscription):
+    close_function = "watch_close"
+
+    def __init__(self, owner: Coordinator, key: bytes, end: bytes, start: int,
+                 previous: bool) -> None:
+        super().__init__(owner)
+        self.events: deque[mvcc.Event] = deque()
+        self.size = 0
+        self.created_at = 0
+        self.open("watch_open", c.slice_of(key), c.slice_of(end), c.int64(start, 0),
+                  c.PREV_KV * previous, owner.updated)
+
+    def changed(self, err: int, argument: Any) -> None:
+        update = argument.contents
+        super().changed(err, argument)
+        if isinstance(self.error, Compacted):
+            self.error.revision = update.compacted
+        if update.created:
+            self.created_at = update.revision
+        for i in range(update.n_events):
+            self.events.append(c.event(update.events[i]))
+            self.size += update.events[i].kv.value.len + update.events[i].prev.value.len
+        if len(self.events) >= _QUEUE_EVENTS or self.size >= _QUEUE_BYTES:
+            self.owner.call("watch_pause", self.handle, True)
+
+    def wait_until_created(self, timeout: Optional[float]) -> Steps[None]:
+        if not (yield from self.until(lambda: self.created_at, deadline(timeout))):
+            raise Timeout("no answer from the cluster in time; the watch is not created")
+
+    def next(self, timeout: Optional[float]) -> Steps[Optional[mvcc.Event]]:
+        if not self.events:
+            self.size = 0
+            self.owner.call("watch_pause", self.handle, False)
+        if (yield from self.until(lambda: self.events, deadline(timeout))):
+            return self.events.popleft()
+        return None
+
+
+class KeepaliveState(Subscription):
+    close_function = "keepalive_close"
+
+    def __init__(self, owner: Coordinator, lease: int) -> None:
+        super().__init__(owner)
+        self.open("keepalive_open", lease, owner.changed)
+
+
+class LockState(Subscription):
+    def __init__(self, owner: Coordinator, name: Data, value: Data, ttl: float) -> None:
+        super().__init__(owner)
+        self.token = self.lease = 0
+        self.ttl = ttl_seconds(ttl)
+        self.open("lock_open", c.slice_of(name), c.slice_of(value), self.ttl, owner.changed)
+
+    def changed(self, err: int, argument: Any) -> None:
+        super().changed(err, argument)
+        if not err:
+            self.token, self.lease = argument, self.owner.call("lock_lease", self.handle)
+        elif self.token:
+            self.error = LockLost("the lock is lost: " + (
+                "its lease could not be renewed in time" if isinstance(self.error, Timeout)
+                else str(self.error)))
+
+    def acquire(self, timeout: Optional[float], wait: Optional[float]) -> Steps[None]:
+        """timeout limits the wait for the cluster, and wait that for the other contenders."""
+        answered_by, end = deadline(timeout), deadline(wait)
+        try:
+            if (yield from self.until(lambda: self.token, min(answered_by, end))):
+                return
+            if not self.owner.call("lock_lease", self.handle):
+                raise Timeout("no answer from the cluster in time; the lock is not held")
+            if not (yield from self.until(lambda: self.token, end)):
+                raise Timeout(f"the lock has not become free within {wait} s")
+        except BaseException:
+            self.close()
+            raise
+
+    def close(self) -> None:
+        """Start the release. Nobody waits for its answer."""
+        self.owner.call("lock_close", self.detach(), 0, self.owner.done, None)
+
+    def release(self) -> Steps[None]:
+        """If the cluster does not answer, the lock ends with its TTL, so that is no error."""
+        handle = self.detach()
+        try:
+            yield from self.owner.perform("lock_close", (handle,), self.ttl, lambda response: None)
+        except (LeaseNotFound, Timeout, Canceled):
+            pass
+
+
+class Coordinator:
+    """A struct pbft_mvcc."""
+
+    def __init__(self, client: c_void_p, explain: Callable[[int], Error]) -> None:
+        self._functions = {}
+        for name, (result, arguments) in _FUNCTIONS.items():
+            function = self._functions[name] = getattr(library(), f"pbft_mvcc_{name}")
+            function.restype, function.argtypes = result, arguments
+        self._explain = explain
+        self._pending: dict[int, Callable[[int, Any], None]] = {}
+        self.subscriptions: dict[int, Subscription] = {}
+        self.numbers = itertools.count(1)
+        # The library has the addresses of these, so they must live as long as it does.
+        self.done, self.updated = _DONE(self._done), _UPDATED(self._changed)
+        self.changed = _CHANGED(self._changed)
+        self._handle = c_void_p()
+        self.check(self.call("open", byref(self._handle), client))
+
+    def call(self, name: str, *arguments: Any) -> Any:
+        return self._functions[name](*arguments)
+
+    def live(self) -> c_void_p:
+        if not self._handle:
+            raise Canceled("the client is closed")
+        return self._handle
+
+    def error(self, err: int) -> Exception:
+        if err < 0 and isinstance(self._explain(err), (Timeout, Canceled)):
+            return self._explain(err)
+        message = self.call("strerror", err).decode()
+        return _CLASSES.get(err, Refused)(message) if err > 0 else type(self._explain(err))(message)
+
+    def check(self, err: int) -> None:
+        if err:
+            raise self.error(err)
+
+    def deadline(self) -> int:
+        return int(self.call("deadline", self._handle))
+
+    def poll(self) -> int:
+        return int(self.call("poll", self._handle, 0))
+
+    @property
+    def renews(self) -> bool:
+        """Does a lease depend on this being polled?"""
+        return any(not isinstance(s, WatchState) and not s.error
+                   for s in self.subscriptions.values())
+
+    def close(self, release: bool) -> None:
+        """Without release, nothing is sent: in a child of fork() the locks are the parent's."""
+        for subscription in list(self.subscriptions.values()):
+            subscription.close()
+        if release:
+            self.poll()
+        handle, self._handle = self._handle, c_void_p()
+        self.call("close", handle)
+
+    def abandon(self) -> None:
+        """Forget everything without calling the library, whose state fork() has torn."""
+        for subscription in list(self.subscriptions.values()):
+            subscription.detach()
+        self._handle = c_void_p()
+
+    # ---- callbacks, which must not raise
+
+    def _done(self, number: Optional[int], err: int, response: Any) -> None:
+        if number:
+            self._pending.pop(number)(err, response)
+        self.call("response_free", response)
+
+    def _changed(self, number: int, err: int, argument: Any) -> None:
+        subscription = self.subscriptions[number]
+        subscription.changed(err, argument)
+        subscription.signal.set()
+
+    # ---- requests
+
+    def perform(self, function: str, arguments: tuple[Any, ...], timeout: Optional[float],
+                convert: Callable[[c.Response], T]) -> Steps[T]:
+        signal, number = Signal(), next(self.numbers)
+        results: list[T] = []
+        errors: list[Exception] = []
+
+        def finish(err: int, response: Any) -> None:
+            if err:
+                errors.append(self.error(err))
+            else:
+                results.append(convert(response.contents))
+            signal.set()
+
+        wait = 0 if timeout is None else nanoseconds(timeout)
+        self.check(self.call(function, *arguments, wait, self.done, number))
+        self._pending[number] = finish
+        while not signal.is_set:
+            yield signal, NEVER
+        if errors:
+            raise errors[0]
+        return results[0]
+
+    def _submit(self, request: c.Request, timeout: Optional[float],
+                convert: Callable[[c.Response], T]) -> Steps[T]:
+        return self.perform("submit", (self.live(), byref(request)), timeout, convert)
+
+    def run(self, request: mvcc.Request, timeout: Optional[float],
+            flags: int = 0) -> Steps[mvcc.Result]:
+        encoded = c.encode(request)
+        encoded.flags |= flags
+        return self._submit(encoded, timeout, c.result)
+
+    def revision(self, timeout: Optional[float]) -> Steps[int]:
+        return self._submit(c.Request(c.STATUS), timeout, lambda r: int(r.revision))
+
+    def compact(self, revision: int, timeout: Optional[float]) -> Steps[None]:
+        return self._submit(c.Request(c.COMPACT, revision=c.int64(revision, 1)), timeout,
+                            lambda r: None)
+
+    def grant(self, ttl: float, timeout: Optional[float]) -> Steps[int]:
+        return self._submit(c.Request(c.GRANT, ttl=ttl_seconds(ttl)), timeout,
+                            lambda r: int(r.lease))
+
+    def renew(self, lease: SupportsIndex, timeout: Optional[float]) -> Steps[int]:
+        return self._submit(c.Request(c.RENEW, lease=c.int64(lease)), timeout, lambda r: int(r.ttl))
+
+    def revoke(self, lease: SupportsIndex, timeout: Optional[float]) -> Steps[None]:
+        return self._submit(c.Request(c.REVOKE, lease=c.int64(lease)), timeout, lambda r: None)
+
+    def lease_status(self, lease: SupportsIndex,
+                     timeout: Optional[float]) -> Steps[Optional[mvcc.LeaseStatus]]:
+        return self._submit(
+            c.Request(c.LEASE, c.KEYS_ONLY, lease=c.int64(lease)), timeout,
+            lambda r: None if r.ttl < 0 else mvcc.LeaseStatus(
+                r.ttl, r.granted_ttl, [record.key for record in c.result(r)]))
+
+    def leases(self, timeout: Optional[float]) -> Steps[list[int]]:
+        return self._submit(c.Request(c.LEASES), timeout,
+                            lambda r: [r.leases[i] for i in range(r.n_leases)])
+
+    def leader(self, name: Data, timeout: Optional[float]) -> Steps[Optional[mvcc.Record]]:
+        return self.perform("lock_holder", (self.live(), c.slice_of(name)), timeout,
+                            lambda r: next(iter(c.result(r)), None))

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: GPL-2.0
+"""What the watches, leases and locks of Client and AsyncClient have in common."""
+from __future__ import annotations
+
+from typing import Optional
+
+from ._bytes import Data
+from ._coordinator import Coordinator, KeepaliveState, LockState, Steps
+from .errors import Canceled, LeaseNotFound, LockLost, Timeout
+
+
+class LeaseBase:
+    """A lease that is renewed while its with block runs, and revoked at its end."""
+
+    def __init__(self, ttl: float) -> None:
+        self.id = 0
+        self._ttl = ttl
+        self._state: Optional[KeepaliveState] = None
+
+    def __index__(self) -> int:
+        if not self.id:
+            raise ValueError("the lease is granted when its with block is entered")
+        return self.id
+
+    @property
+    def ended(self) -> bool:
+        """Is the lease known to have expired, or to have been revoked?"""
+        return bool(self._state and self._state.error)
+
+    def _begin(self, owner: Coordinator, timeout: Optional[float]) -> Steps[None]:
+        self.id = yield from owner.grant(self._ttl, timeout)
+        self._state = KeepaliveState(owner, self.id)
+
+    def _end(self, timeout: Optional[float]) -> Steps[None]:
+        """If the cluster does not answer, the lease ends with its TTL, so that is no error."""
+        if not self._state or not self._state.handle:
+            return
+        self._state.close()
+        try:
+            yield from self._state.owner.revoke(self.id, min(timeout or self._ttl, self._ttl))
+        except (LeaseNotFound, Timeout, Canceled):
+            pass
+
+
+class LockBase:
+    """A lock that is held while its with block runs.
+
+    token is larger than that of every earlier holder. A process that is paused can lose its lock
+    without noticing, so what the lock protects should refuse a token below one that it has seen.
+    The end of the block raises LockLost if the lock was lost meanwhile.
+    """
+
+    def __init__(self, name: Data, value: Data, ttl: float, wait: Optional[float]) -> None:
+        self.token = 0
+        self.lease = 0                  # keys that are put with this id end with the lock
+        self._arguments = name, value, ttl
+        self._wait = wait
+        self._state: Optional[LockState] = None
+
+    @property
+    def held(self) -> bool:
+        """Has the lock been acquired, and is it not known to be lost?"""
+        return bool(self._state and self._state.token and not self._state.error)
+
+    def _begin(self, owner: Coordinator, timeout: Optional[float]) -> Steps[None]:
+        if self._state and self._state.handle:
+            raise RuntimeError("this lock is in use already; call lock() once for each contender")
+        self._state = LockState(owner, *self._arguments)
+        yield from self._state.acquire(timeout, self._wait)
+        self.token, self.lease = self._state.token, self._state.lease
+
+    def _end(self, failing: bool) -> Steps[None]:
+        if not self._state:
+            return
+        error = self._state.error
+        yield from self._state.release()
+        if isinstance(error, LockLost) and not failing:
+            raise error

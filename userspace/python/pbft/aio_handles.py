@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: GPL-2.0
+"""The watches, leases and locks that AsyncClient returns. See handles.py."""
+from __future__ import annotations
+
+import weakref
+from typing import TYPE_CHECKING, Optional
+
+from ._bytes import Data
+from ._coordinator import WatchState
+from ._handles import LeaseBase, LockBase
+from .errors import Canceled
+from .mvcc import Event
+
+if TYPE_CHECKING:
+    from .aio import AsyncClient
+
+# pylint: disable=protected-access
+
+
+class AsyncWatch:
+    """Like Watch, for `async for`. `async with` waits until the watch is created."""
+
+    def __init__(self, client: AsyncClient, state: WatchState) -> None:
+        self._client, self._state = client, state
+        weakref.finalize(self, client._discarded.append, state)
+
+    @property
+    def revision(self) -> int:
+        """The store's revision when the watch was created; 0 until then."""
+        return self._state.created_at
+
+    async def next(self, timeout: Optional[float] = None) -> Optional[Event]:
+        """Return the next event, or None if there is none within timeout seconds."""
+        await self.__aenter__()
+        return await self._client._drive_always(self._state.next(timeout))
+
+    def close(self) -> None:
+        """Stop watching, which also ends an iteration."""
+        self._state.close()
+
+    def __aiter__(self) -> AsyncWatch:
+        return self
+
+    async def __anext__(self) -> Event:
+        try:
+            event = await self.next()
+        except Canceled:
+            raise StopAsyncIteration from None
+        assert event
+        return event
+
+    async def __aenter__(self) -> AsyncWatch:
+        await self._client._drive_always(self._state.wait_until_created(self._client.timeout))
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        self.close()
+
+
+class AsyncLease(LeaseBase):
+    """Like Lease, for `async with`. It is renewed only while the event loop runs."""
+
+    def __init__(self, client: AsyncClient, ttl: float) -> None:
+        super().__init__(ttl)
+        self._client = client
+
+    async def __aenter__(self) -> AsyncLease:
+        await self._client._drive(lambda owner: self._begin(owner, self._client.timeout))
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self._client._drive_always(self._end(self._client.timeout))
+
+
+class AsyncLock(LockBase):
+    """Like Lock, for `async with`. Its lease is renewed only while the event loop runs."""
+
+    def __init__(self, client: AsyncClient, name: Data, value: Data, ttl: float,
+                 wait: Optional[float]) -> None:
+        super().__init__(name, value, ttl, wait)
+        self._client = client
+
+    async def __aenter__(self) -> AsyncLock:
+        await self._client._drive(lambda owner: self._begin(owner, self._client.timeout))
+        return self
+
+    async def __aexit__(self, kind: Optional[type[BaseException]], *exception: object) -> None:
+        await self._client._drive_always(self._end(kind is not None))
