@@ -7,7 +7,7 @@ torture-service.so-src = selftests/torture/service.c
 torture-service.so-lib = -shared
 selftests/torture/service-cflags = -fPIC
 
-torture-progs := pbftd pbftctl pbft-redis pbft-service check-history evil-replica \
+torture-progs := pbftd pbftctl pbft-redis pbft-service check-history evil-replica byzantine-pbftd \
 	torture-inject.so torture-service.so
 
 .PHONY: torture torture-programs torture-kernel

@@ -14,7 +14,8 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "userspace/python"))
 
-from torturelib import checkers, plan               # noqa: E402
+import pbft                                         # noqa: E402
+from torturelib import checkers, plan, revisions    # noqa: E402
 from torturelib.common import Failure               # noqa: E402
 from torturelib.injector import ALWAYS              # noqa: E402
 from torturelib.run import Run                      # noqa: E402
@@ -104,6 +105,32 @@ def test_ledger():
           {"acknowledged": b"b"}.get)
 
 
+def two_transactions_and_an_expiry():
+    first, second = pbft.Record(b"a", b"1", 2, 2, 1, 0), pbft.Record(b"a", b"2", 2, 3, 2, 7)
+    return revisions.Revisions(
+        [revisions.Transaction(b"a", expected, {b"a": r.value}, 10 * i, 10 * i + 5,
+                               pbft.Result(r.mod_revision, results=[pbft.Result(0, [r])]))
+         for i, (expected, r) in enumerate(((0, first), (2, second)))],
+        [(pbft.Event(b"a", 2, first, None), 1), (pbft.Event(b"a", 3, second, first), 11),
+         (pbft.Event(b"a", 4, None, second), 100)], {7: 100})
+
+
+def test_revisions():
+    two_transactions_and_an_expiry().check()
+    for name, text, spoil in (
+            ("a dropped event", "not the effect", lambda log: log.events.pop(0)),
+            ("a repeated event", "after", lambda log: log.events.append(log.events[0])),
+            ("an event that nobody caused", "no cause", lambda log: log.transactions.pop(0)),
+            ("an early expiry", "early", lambda log: log.lasts_until.update({7: 101})),
+            ("a wrong read", "disagrees",
+             lambda log: log.transactions[0].result.results[0].records.clear()),
+            ("an order against real time", "returned after",
+             lambda log: setattr(log.transactions[0], "invoked", 50))):
+        log = two_transactions_and_an_expiry()
+        spoil(log)
+        fails(f"{name} fails the check of revisions", text, log.check)
+
+
 def test_agreed_time():
     checkers.check_agreed_time(time.time_ns(), 60)
     fails("an agreed time far ahead fails", "ahead", checkers.check_agreed_time,
@@ -121,7 +148,8 @@ def test_plans():
 
 
 top = os.getcwd()
-for test in test_plans, test_ledger, test_agreed_time, test_wrong_results, test_recovery:
+for test in (test_plans, test_ledger, test_revisions, test_agreed_time, test_wrong_results,
+             test_recovery):
     test()
 print(f"1..{len(results)}", flush=True)
 os._exit(not all(results))      # workloads still wait for clusters that are gone

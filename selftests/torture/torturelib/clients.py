@@ -42,13 +42,13 @@ class RegisteredClient:
 
     def __init__(self, number: int, key: int, logged: bool) -> None:
         ctypes.CDLL(str(LIBRARY))       # pbft then finds it by its soname
-        self._client = pbft.Client(_private_conf(f"client-{number}"), f"keys/client-{key}.key",
-                                   timeout=TIMEOUT)
+        self.pbft = pbft.Client(_private_conf(f"client-{number}"), f"keys/client-{key}.key",
+                                timeout=TIMEOUT)
         self._logged = logged
 
     def put(self, key: str, value: bytes) -> None:
         try:
-            self._client.put(key, value, logged=self._logged)
+            self.pbft.put(key, value, logged=self._logged)
         except pbft.Timeout as error:
             raise Unknown(error) from None
         except (pbft.Refused, pbft.UnexpectedAnswer) as error:
@@ -57,14 +57,14 @@ class RegisteredClient:
 
     def get(self, key: str) -> Optional[bytes]:
         try:
-            value: Optional[bytes] = self._client.get(key)
+            value: Optional[bytes] = self.pbft.get(key)
         except pbft.Timeout as error:
             raise Unknown(error) from None
         return value
 
     def delete(self, key: str) -> bool:
         try:
-            return bool(self._client.delete(key))
+            return bool(self.pbft.delete(key))
         except pbft.Timeout as error:
             raise Unknown(error) from None
 

@@ -86,8 +86,9 @@ class Cluster:
     def choose_options(self, machine: Machine, rng: random.Random) -> None:
         """Choose the options for the next start. None of them may influence a result."""
         options = ["--map-size", f"{self.map_size}K"]
-        if "redis" in self.plan:
-            options += ["--service", "redis"]
+        for service in "redis", "mvcc":
+            if service in self.plan:
+                options += ["--service", service]
         if "program" in self.plan:
             options += ["--service", str(HELPERS / "torture-service.so"),
                         "--service-time", rng.choice(("5min", "10min")),

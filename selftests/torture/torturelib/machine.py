@@ -32,6 +32,7 @@ class Machine:
         self.in_kernel = False
         self.options: list[str] = []
         self.byzantine = False      # it has been Byzantine, so its digests are not checked
+        self.forges = False         # it runs byzantine-pbftd, from its next start on
         self.paused = False
         self._rng = rng
         self._process: Optional[subprocess.Popen[bytes]] = None
@@ -48,7 +49,7 @@ class Machine:
 
     def start(self, genesis: bool = False) -> None:
         self.injector.seed = self._rng.getrandbits(63)
-        self.spawn([str(self.programs / "pbftd"),
+        self.spawn([str(HELPERS / "byzantine-pbftd" if self.forges else self.programs / "pbftd"),
                     *(["-i", self.name] if self.in_kernel else ["--userspace"]),
                     "-c", str(self.conf), "-k", str(self.key), "--db", str(self.db),
                     "--journal", str(self.journal), "--journal-size", "16M", *self.options,

@@ -5,7 +5,7 @@ import random
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-SERVICES = ("kv", "redis", "program")
+SERVICES = ("kv", "redis", "program", "mvcc")
 MODELS = ("byzantine", "crash")
 # The probability of each optional feature. A new feature of the product gets a line here.
 OPTIONS = {
@@ -31,6 +31,7 @@ CONFLICTS = (
     (EVIL, "administrators"), (EVIL, "open-clients"),
     # Replicas of the old release diverge after an automatic replacement with open clients.
     ("old-release", "replace-after", "open-clients"),
+    ("old-release", "mvcc"),
     ("old-release", "shared-key"),      # that release has no sub-clients
 )
 EPISODES = 3

@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 from typing import Optional
 
-from . import actions, faults, workloads
+from . import actions, coordination, faults, workloads
 from .checkers import History
 from .cluster import Cluster
 from .common import HELPERS, Failure
@@ -40,6 +40,8 @@ class Run:
         if "administrators" in self.plan:
             actions.add_standby(monitor, self._replace_after)
         monitor.workloads = workloads.create(self.plan, self.history)
+        if "mvcc" in self.plan:
+            monitor.workloads += coordination.create(self.plan)
         for workload in monitor.workloads:
             workload.interval *= self._slowdown
             workload.start()
