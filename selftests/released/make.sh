@@ -5,6 +5,7 @@
 #	make.sh BIN && tar -cSJf cluster-NAME.tar.xz *
 #	make.sh BIN .../counter.py && tar -cSJf service-NAME.tar.xz *
 #	make.sh BIN redis && tar -cSJf redis-NAME.tar.xz *
+#	make.sh BIN mvcc && tar -cSJf mvcc-NAME.tar.xz *
 #	make.sh BIN members && tar -cSJf members-NAME.tar.xz *
 #	make.sh BIN limit && tar -cSJf limit-NAME.tar.xz *
 #	make.sh BIN open && tar -cSJf open-NAME.tar.xz *
@@ -13,6 +14,10 @@ bin=$(realpath "$1")
 pids=() service=() settings=() size=()
 if [ "${2-}" = redis ]; then
 	service=(--service redis)
+elif [ "${2-}" = mvcc ]; then
+	service=(--service mvcc)
+	settings=(--set ReadOnly=yes --set Window=16 --set CheckpointInterval=8)
+	size=(--journal-size 16M)
 elif [ "${2-}" = open ]; then
 	settings=(--set OpenClients=yes)
 elif [ "${2-}" = limit ]; then
@@ -125,6 +130,27 @@ if [ "${2-}" = redis ]; then
 	end TERM 1 2
 	end KILL 0 3
 	rm -f log? answers front.log
+	exit
+fi
+
+# A history that is purged up to revision 20 and compacted up to 30, a long key, a value of three
+# pieces, and two leases, of which one is soon due.
+if [ "${2-}" = mvcc ]; then
+	for ((i = 0; i < 60; i++)); do
+		if ((i % 9 == 8)); then kv 100 del "key/$((i % 4))"; else kv 100 put "key/$((i % 4))" $i; fi
+	done
+	kv 100 compact 20
+	sleep 12
+	kv 100 put "$(printf %0500d 0)" "$(printf %0120000d 7)"
+	printf 'then put key/0 both\nthen del key/1\n' | kv 100 txn
+	kv 100 put kept 1 --lease "$(kv 100 lease grant 1000000)"
+	kv 100 put expires 1 --lease "$(kv 100 lease grant 5)"
+	kv 100 compact 30
+	kv 100 --json watch '' --prefix --rev 30 --count 37 >events.expected
+	kv 100 --json range key/ --prefix --rev 33 >range.expected
+	end TERM 1 2
+	end KILL 0 3
+	rm -f log? db?/control
 	exit
 fi
 

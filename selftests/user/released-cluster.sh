@@ -125,6 +125,24 @@ for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
 		[ "$(counted quotas.now)" -gt "$(counted allowances.expected)" ]
 done
 
+has_expired() { ! kv 100 get expires >/dev/null 2>&1; }
+
+for archive in "$USER_TEST"/selftests/released/mvcc-*.tar.xz; do
+	unpack "$archive"
+	"$bin/pbftd" --dump-records --db db1 >records 2>err
+	check "$version: a dump of a database names its lease" grep -q '"kept" loses its lease' err
+	start_stored --service mvcc
+	kv 100 --json watch '' --prefix --rev 30 --count "$(wc -l <events.expected)" >events.now
+	check "$version: its events are there" cmp events.expected events.now
+	kv 100 --json range key/ --prefix --rev 33 >range.now
+	check "$version: and its old revisions" cmp range.expected range.now
+	check "$version: a lease expires" within 300 has_expired
+	check "$version: and the other stays" [ "$(kv 100 get kept)" = 1 ]
+	stop_stored
+	check "$version: a database can be verified" \
+		"$bin/pbftd" --dump-head --check --db db1 --service mvcc
+done
+
 listens() { grep -q listening front.log; }
 
 for archive in "$USER_TEST"/selftests/released/redis-*.tar.xz; do
