@@ -54,6 +54,7 @@ help:
 	@echo 'make bench       latency and throughput, as ratios; 40 minutes; BENCH_QUICK=1'
 	@echo 'make bench-journal   only what journals cost; bench-transfer: a state transfer'
 	@echo 'make bench-store     only the key-value store, kernel beside userspace; bench-short: shorter'
+	@echo 'make bench-mvcc      what revisions and watches cost'
 	@echo 'make bench-peers     the store beside etcd, and what BENCH_PEERS names'
 	@echo 'make bench-crash     of that, only FaultModel = crash beside etcd'
 	@echo 'make bench-profile   where instructions go: CLUSTER=k0 CLIENTS=256 DELAY=1ms'

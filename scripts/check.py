@@ -43,6 +43,7 @@ SLOW = {
     "static-module": "the module",
     "coverage": "the core",
     "scenarios-prove": "the core, the scenarios or the mutants",
+    "mvcc-mutants": "the service mvcc or its client",
     "prove": "the wire decoders",
     "model": "the view change",
     "vms": "the VM runner",
@@ -114,6 +115,7 @@ def cpu_tests() -> dict[str, list[Test]]:
         "fuzz": [make("fuzz", f"FUZZ_TIME={seconds}")],
         "sim": sim(),
         "scenarios-prove": [once("scenarios-prove", "selftests/scenarios/prove.sh")],
+        "mvcc-mutants": [Test("mvcc-mutants", ["selftests/mvcc/mutants.py"])],
         "prove": [once("prove", "selftests/fuzz/prove.sh", "-q")],
         "model": [once("model", "selftests/model/run.sh")],
     }

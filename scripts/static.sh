@@ -246,6 +246,8 @@ mutants()
 {
 	python3 selftests/mutants/bugs.py >"$out/mutants.log" 2>&1
 	result $? 'mutants: every one can be planted' "$out/mutants.log"
+	python3 selftests/mvcc/mutants.py --apply >"$out/mutants-mvcc.log" 2>&1
+	result $? 'mutants: and so can those of the service mvcc' "$out/mutants-mvcc.log"
 }
 
 layers()

@@ -15,7 +15,7 @@ fuzz-dir := selftests/fuzz
 fuzz-common := $(addprefix $(fuzz-dir)/,common.c)
 fuzz-world := $(addprefix $(fuzz-dir)/,hash.c touch.c world.c message.c \
 	message-batch.c message-vc.c)
-fuzz-progs := wire frag step client config kv keys db xfer members open
+fuzz-progs := wire frag step client config kv keys db xfer members open mvcc
 fuzz-wire-src := $(fuzz-common) $(fuzz-world) $(addprefix kmod/core/,base/wire.c base/digest.c base/newview_decide.c base/quorum.c)
 fuzz-frag-src := $(fuzz-common) $(fuzz-dir)/hash.c $(addprefix kmod/core/,base/wire.c base/frag.c)
 fuzz-step-src := $(fuzz-common) $(fuzz-world) $(core-src) \
@@ -38,6 +38,8 @@ fuzz-db-src := $(fuzz-common) $(fuzz-dir)/db.c $(pbftd-store-src) $(libpbft-clie
 fuzz-db-lib := $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=pbft_store_precheck
 fuzz-xfer-src := $(fuzz-db-src)
 fuzz-xfer-lib := $(fuzz-db-lib)
+fuzz-mvcc-src := $(fuzz-db-src)
+fuzz-mvcc-lib := $(fuzz-db-lib)
 fuzz-open-src := $(fuzz-db-src) userspace/pbftd/open/frontend.c
 fuzz-open-lib := $(fuzz-db-lib) -Wl,--wrap=pbft_signature_verify
 # LMDB aligns the data that it returns to two bytes only.

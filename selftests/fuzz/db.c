@@ -111,14 +111,9 @@ int db_apply_usual(struct pbft_store *st, u64 seq)
 	return db_apply(st, &req, 1);
 }
 
-void db_make(struct fuzz_db *db, u32 batches)
+void db_make_dir(struct fuzz_db *db)
 {
-	struct pbft_store_opts opts;
 	const char *tmp = getenv("TMPDIR");
-	char err[PBFT_ERR_MAX];
-	struct pbft_digest root;
-	struct pbft_store *st;
-	u64 seq;
 
 	snprintf(db->dir, sizeof(db->dir), "%.40s/pbft-db.XXXXXX", tmp ? tmp : "/tmp");
 	fuzz_check(mkdtemp(db->dir), "%s: %m", db->dir);
@@ -126,6 +121,17 @@ void db_make(struct fuzz_db *db, u32 batches)
 		atexit(remove_all);
 	fuzz_check(db_count < DBS_MAX, "too many databases");
 	dbs[db_count++] = db;
+}
+
+void db_make(struct fuzz_db *db, u32 batches)
+{
+	struct pbft_store_opts opts;
+	char err[PBFT_ERR_MAX];
+	struct pbft_digest root;
+	struct pbft_store *st;
+	u64 seq;
+
+	db_make_dir(db);
 	opts = db_options(db, false, false);
 	fuzz_check(!pbft_store_open(&st, &opts, err, sizeof(err)), "%s", err);
 	for (seq = 1; seq <= batches; seq++)

@@ -20,6 +20,8 @@ struct fuzz_db {
 	size_t len;
 };
 
+/* Only the directory of a database. */
+void db_make_dir(struct fuzz_db *db);
 /* A new database, after @batches batches of one request each, and checkpoints. */
 void db_make(struct fuzz_db *db, u32 batches);
 void db_restore(const struct fuzz_db *db);

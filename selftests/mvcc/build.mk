@@ -20,3 +20,12 @@ progs += byzantine-pbftd
 byzantine-pbftd-src = selftests/mvcc/byzantine-pbftd.c $(pbftd-src)
 byzantine-pbftd-lib = $(pbftd-lib) -Wl,--wrap=pbft_store_apply,--wrap=pbft_store_try \
 	-Wl,--wrap=pbft_store_read,--wrap=pbft_waiters_add,--wrap=pbft_ticker_send
+
+progs += mvcc-bench
+mvcc-bench-src = selftests/mvcc/bench.c
+mvcc-bench-lib = $(libpbft-client-lib)
+$(B)/bin/mvcc-bench: $(B)/lib/libpbft.a
+
+.PHONY: bench-mvcc
+bench-mvcc: $(addprefix $(B)/bin/,pbftd pbftctl pbft-kv pbft-bench mvcc-bench)
+	PBFT_BIN=$(B)/bin sh selftests/mvcc/bench.sh

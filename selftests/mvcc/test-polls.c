@@ -89,6 +89,26 @@ static void costs(void)
 	direct_close();
 }
 
+/* The poll of another watch is waiting just after the event that a resumed watch still needs. */
+static void one_behind(void)
+{
+	struct watcher ahead, behind;
+
+	direct_open(1u << 30);
+	watch(&ahead, "a", "", 0);
+	watch(&behind, "a", "", 0);
+	pbft_mvcc_watch_pause(behind.w, true);
+	put_many("a", 1);
+	direct_run(5 * MS);
+	pbft_mvcc_watch_pause(behind.w, false);
+	put_many("a", 1);
+	direct_run(5 * MS);
+	ok(ahead.events == 2 && behind.events == 2, "a watch that is one revision behind misses nothing");
+	pbft_mvcc_watch_close(ahead.w);
+	pbft_mvcc_watch_close(behind.w);
+	direct_close();
+}
+
 /* ---- agreement ---------------------------------------------------------------------------- */
 
 struct answer {
@@ -232,6 +252,7 @@ static void restore(void)
 int main(void)
 {
 	costs();
+	one_behind();
 	agreement();
 	compaction();
 	restore();

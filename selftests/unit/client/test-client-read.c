@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "../fake-cluster.h"
-#include "libpbft/client.h"
+#include "libpbft/client_priv.h"
 #include "lib/util/clock.h"
 #include "../tap.h"
 
@@ -244,6 +244,57 @@ static void test_writes(void)
 	finish();
 }
 
+/* Start a long poll that the replicas in @answering answer, and return when those have. */
+static void long_poll(struct op *op, u32 answering)
+{
+	struct pbft_client_stats st;
+	u64 replies;
+
+	pbft_client_stats(client, &st);
+	replies = st.replies + hweight64(answering);
+	for (u32 i = 0; i < FAKE_N; i++)
+		fk.r[i].way = answering >> i & 1 ? 0 : FAKE_SILENT;
+	*op = (struct op){ 0 };
+	pbft_client_long_poll(client, "k", 1, 0, op_done, op);
+	for (u64 end = now_ns() + PATIENCE; st.replies < replies && now_ns() < end;) {
+		pbft_client_poll(client, NSEC_PER_MSEC / 10);
+		fake_serve(&fk);
+		pbft_client_stats(client, &st);
+	}
+}
+
+/* Does the client give the poll in @slot the time for which replicas may hold it back? */
+static bool is_patient(u32 slot)
+{
+	return client->reads[slot].state == SLOT_SENT &&
+	       client->reads[slot].resend_at > now_ns() + fk.cluster.cfg.t_base / 2;
+}
+
+static void test_long_polls(void)
+{
+	static struct op op[4];
+
+	start(true);
+	do_read();
+	client->srtt = NSEC_PER_MSEC;
+	fk.cluster.cfg.t_base = 1000 * PATIENCE;
+	fk.cluster.cfg.t_max = 100 * fk.cluster.cfg.t_base;
+	says(0, 'b', 1000000, 0);
+	long_poll(&op[0], 0x1);
+	ok(!op[0].calls && is_patient(0) && !client->batch,
+	   "one replica can neither end a long poll, nor hurry it, nor name the next batch");
+	says(0, 'a', 10, 3);
+	long_poll(&op[1], 0x3);
+	ok(!op[1].calls && !is_patient(1), "f + 1 are no quorum, but the others should follow soon");
+	says(0, 'a', 8, 3);
+	long_poll(&op[2], 0x7);
+	ok(op[2].calls == 1 && client->batch == 10, "one replica cannot hold that batch back either");
+	client->order_until = U64_MAX;
+	long_poll(&op[3], 0xf);
+	ok(op[3].calls == 1 && !fk.executed, "a long poll is not ordered because other reads are");
+	finish();
+}
+
 int main(void)
 {
 	test_off();
@@ -254,5 +305,6 @@ int main(void)
 	test_disagree();
 	test_back_again();
 	test_writes();
+	test_long_polls();
 	return done_testing();
 }

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Fuzzes the operations of the service mvcc. An input is a batch of arbitrary operations, each of
+ * which is first tried as a read. None may fail the store or overrun its result, a read must change
+ * nothing and agree with the ordered operation, and the batch must roll back completely.
+ */
+#include "db.h"
+#include "apply/limit.h"
+#include "core/base/quorum.h"
+#include "lib/config/cluster.h"
+#include "services/mvcc/mvcc.h"
+
+#define OPS	12
+
+static struct pbft_voters voters;
+static struct pbft_store *st;
+static struct fuzz_db db;
+static struct pbft_digest root;
+
+static void apply(u32 client, u64 t, const void *op, u32 len)
+{
+	fuzz_check(!db_apply(st, &(struct pbft_store_req){ client, 1, t, op, len }, 1), "%s", st->err);
+}
+
+/* A few keys with a history, a value of two pieces, and a lease that the second tick ends. */
+static void fill(void)
+{
+	static u8 op[PBFT_OP_MAX], value[PBFT_KV_VALUE_MAX];
+	const u8 grant[18] = { MVCC_MAGIC, PBFT_MVCC_GRANT, 1, [10] = 2 };
+	u64 t = 0;
+
+	for (u32 i = 0; i < 80; i++)
+		apply(DB_CLIENT, ++t, op, i % 7 == 6 ? pbft_kv_delete(op, sizeof(op), &"abcde"[i % 5], 1) :
+		      pbft_kv_put(op, sizeof(op), &"abcde"[i % 5], 1, value, i == 78 ? sizeof(value) : i));
+	apply(DB_CLIENT, ++t, grant, sizeof(grant));
+	apply(DB_CLIENT, ++t, (u8[10]){ MVCC_MAGIC, PBFT_MVCC_COMPACT, 9 }, 10);
+	for (u64 i = 1; i <= 2000 / PBFT_TICK_LEAD; i++)
+		apply(pbft_limit_id(st->opts.epoch, 0), i,
+		      &(struct pbft_tick_op){ PBFT_TICK_MAGIC, cpu_to_le64(U64_MAX) }, 16);
+}
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+	struct pbft_store_opts opts;
+	char err[PBFT_ERR_MAX];
+
+	db_make_dir(&db);
+	opts = db_options(&db, false, false);
+	opts.service = &pbft_service_mvcc;
+	opts.voters = pbft_voters_init(&voters, &(struct pbft_config){ .n = 1 });
+	fuzz_check(!pbft_store_open(&st, &opts, err, sizeof(err)), "%s", err);
+	fill();
+	fuzz_check(!pbft_store_root(st, &root), "%s", st->err);
+	return 0;
+}
+
+/* The operation is in a heap buffer of its exact size, so that the sanitizer detects any overrun. */
+static struct pbft_store_req take_request(struct fuzz_in *in, u64 *ticks, u64 *ops)
+{
+	const struct pbft_tick_op tick = { PBFT_TICK_MAGIC, cpu_to_le64(U64_MAX) };
+	u8 op[2 + 255] = { MVCC_MAGIC };
+	const u8 kind = fuzz_u8(in);
+	u32 len;
+
+	if (kind == 255)
+		return (struct pbft_store_req){
+			pbft_limit_id(st->opts.epoch, 0), 2, ++*ticks,
+			memcpy(malloc(sizeof(tick)), &tick, sizeof(tick)), sizeof(tick),
+		};
+	op[1] = kind % 32;
+	len = kind >= 224 ? fuzz_bytes(in, op, fuzz_u8(in)) : 2 + fuzz_bytes(in, op + 2, fuzz_u8(in));
+	return (struct pbft_store_req){ DB_CLIENT + 1, 1, ++*ops, memcpy(malloc(len), op, len), len };
+}
+
+static int try_read(const struct pbft_store_req *req, struct pbft_result *res)
+{
+	const struct pbft_read read = { req->client, false, 1, 1, req->op, req->op_len };
+	const u64 used = st->used;
+	u64 since;
+	const int ret = pbft_store_read(st, &read, res, &since);
+
+	fuzz_check(ret >= 0, "%s", st->err);
+	fuzz_check(st->used == used && (!ret || res->len <= PBFT_OP_MAX), "a read misbehaves");
+	return ret;
+}
+
+int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
+{
+	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = st->head.time + 1 };
+	struct pbft_store_results res = { 0 };
+	struct fuzz_in in = { data, size };
+	const u32 count = 1 + fuzz_below(&in, OPS);
+	struct pbft_store_req reqs[OPS];
+	struct pbft_result read;
+	struct pbft_digest after;
+	u64 ticks = 0, ops = 0;
+	bool answered, is_poll;
+
+	for (u32 i = 0; i < count; i++)
+		reqs[i] = take_request(&in, &ticks, &ops);
+	answered = try_read(&reqs[0], &read);
+	is_poll = reqs[0].op_len > 1 && ((const u8 *)reqs[0].op)[1] == MVCC_OP_EVENTS;
+	fuzz_check(!pbft_store_try(st, &head, reqs, count, &res), "%s", st->err);
+	fuzz_check(!answered || is_poll || (read.len == res.r[0].len &&
+					    !memcmp(read.data, res.buf, read.len)),
+		   "a read differs from the ordered operation");
+	for (u32 i = 0; i < count; i++) {
+		fuzz_check(res.r[i].len <= PBFT_OP_MAX, "a result has %u bytes", res.r[i].len);
+		try_read(&reqs[i], &read);
+		free((void *)reqs[i].op);
+	}
+	fuzz_check(!pbft_store_take_back(st) && !pbft_store_root(st, &after), "%s", st->err);
+	fuzz_check(pbft_digest_eq(&root, &after), "the batch has left a trace");
+	pbft_store_results_free(&res);
+	return 0;
+}

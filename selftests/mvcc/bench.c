@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The measurements of bench.sh that pbft-bench cannot make. It runs in a cluster's directory.
+ *
+ *	mvcc-bench latency		print the median us of a put, and until its event has arrived
+ *	mvcc-bench watchers COUNT	watch keys that nobody writes, as clients 200 and up
+ *	mvcc-bench churn KEYS ROUNDS	rewrite all keys in each round, and compact continuously
+ *	mvcc-bench largest		print the ms that the most expensive requests take
+ */
+#include <err.h>
+#include <linux/kernel.h>
+#include <pbft/key.h>
+#include <pbft/mvcc.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "lib/util/clock.h"
+
+#define SAMPLES		1000
+#define OUTSTANDING	256
+#define CLIENTS_MAX	256
+
+static struct pbft_cluster *cluster;
+static struct pbft_mvcc *mvcc[CLIENTS_MAX];
+static struct pollfd fds[CLIENTS_MAX];
+static u32 clients, outstanding;
+static u8 value[PBFT_MVCC_VALUE_MAX];
+
+static void check(int error)
+{
+	if (error)
+		errx(1, "%s", pbft_mvcc_strerror(error));
+}
+
+static struct pbft_mvcc *open_client(u32 id)
+{
+	struct pbft_client *client;
+	char path[64], why[512];
+	u8 key[32];
+
+	snprintf(path, sizeof(path), "keys/client-%u.key", id);
+	if ((!cluster && pbft_cluster_open(&cluster, "cluster.conf", why, sizeof(why))) ||
+	    pbft_key_load(path, false, key, why, sizeof(why)))
+		errx(1, "%s", why);
+	check(pbft_client_open(&client, cluster, id, key) ?: pbft_mvcc_open(&mvcc[clients], client));
+	fds[clients] = (struct pollfd){ pbft_client_fd(client), POLLIN, 0 };
+	return mvcc[clients++];
+}
+
+static void turn(void)
+{
+	u64 due = now_ns() + NSEC_PER_SEC, now;
+
+	for (u32 i = 0; i < clients; i++)
+		due = min(due, pbft_mvcc_deadline(mvcc[i]));
+	now = now_ns();
+	due = max(due, now) - now;
+	ppoll(fds, clients, &(struct timespec){ due / NSEC_PER_SEC, due % NSEC_PER_SEC }, NULL);
+	now = now_ns();
+	for (u32 i = 0; i < clients; i++)
+		if (fds[i].revents || pbft_mvcc_deadline(mvcc[i]) <= now)
+			pbft_mvcc_poll(mvcc[i], 0);
+}
+
+static void stamp_response(void *at, int error, struct pbft_mvcc_response *res)
+{
+	check(error);
+	if (at)
+		*(u64 *)at = now_ns();
+	outstanding--;
+	pbft_mvcc_response_free(res);
+}
+
+static void stamp_update(void *at, int error, const struct pbft_mvcc_update *u)
+{
+	check(error);
+	*(u64 *)at = now_ns();
+}
+
+static void put(struct pbft_mvcc *m, const char *prefix, u32 number, u64 *done_at)
+{
+	char key[32];
+	const struct pbft_mvcc_request rq = {
+		.type = PBFT_MVCC_PUT, .key = { key, sprintf(key, "%s%08u", prefix, number) },
+		.value = { value, 100 },
+	};
+
+	outstanding++;
+	check(pbft_mvcc_submit(m, &rq, 0, stamp_response, done_at));
+}
+
+static void watch(struct pbft_mvcc *m, const char *prefix, u64 *updated_at)
+{
+	u8 buf[PBFT_MVCC_KEY_MAX + 1];
+	struct pbft_mvcc_watch *w;
+	struct pbft_slice key, end;
+
+	pbft_mvcc_prefix(pbft_slice_of(prefix), &key, &end, buf);
+	*updated_at = 0;
+	check(pbft_mvcc_watch_open(&w, m, key, end, 0, 0, stamp_update, updated_at));
+	while (!*updated_at)
+		turn();
+}
+
+static int by_value(const void *a, const void *b)
+{
+	return (*(const u64 *)a > *(const u64 *)b) - (*(const u64 *)a < *(const u64 *)b);
+}
+
+static double median_us(u64 *ns)
+{
+	qsort(ns, SAMPLES, sizeof(*ns), by_value);
+	return ns[SAMPLES / 2] / 1e3;
+}
+
+/* With @event_at, each sample also waits for its event. */
+static double sample_puts(struct pbft_mvcc *m, u64 *event_at, u64 *events)
+{
+	static u64 puts[SAMPLES];
+
+	for (u32 i = 0; i < SAMPLES; i++) {
+		const u64 start = now_ns();
+		u64 done_at = 0;
+
+		put(m, "sample/", i, &done_at);
+		while (!done_at || (event_at && *event_at < start))
+			turn();
+		puts[i] = done_at - start;
+		if (event_at)
+			events[i] = *event_at - start;
+	}
+	return median_us(puts);
+}
+
+static void latency(void)
+{
+	static u64 event_at, events[SAMPLES];
+	struct pbft_mvcc *writer = open_client(198);
+	double put_us;
+
+	watch(open_client(199), "sample/", &event_at);
+	put_us = sample_puts(writer, &event_at, events);
+	printf("%.0f %.0f\n", put_us, median_us(events));
+}
+
+static void watchers(u32 count)
+{
+	static u64 updated_at;
+	char prefix[32];
+
+	for (u32 i = 0; i < count && i < CLIENTS_MAX; i++) {
+		sprintf(prefix, "quiet/%u/", i);
+		watch(open_client(200 + i), prefix, &updated_at);
+	}
+	puts("watching");
+	fflush(stdout);
+	for (;;)
+		turn();
+}
+
+static void fill(struct pbft_mvcc *m, const char *prefix, u32 from, u32 to)
+{
+	while (from < to || outstanding) {
+		while (from < to && outstanding < OUTSTANDING)
+			put(m, prefix, from++, NULL);
+		turn();
+	}
+}
+
+static void churn(u32 keys, u32 rounds)
+{
+	struct pbft_mvcc *m = open_client(198);
+	struct pbft_mvcc_response *status = NULL;
+
+	for (u32 round = 1; round <= rounds; round++) {
+		const u64 start = now_ns();
+
+		for (u32 i = 0; i < keys; i += 10000) {
+			fill(m, "key/", i, min(i + 10000, keys));
+			pbft_mvcc_response_free(status);
+			check(pbft_mvcc_call(m, &(struct pbft_mvcc_request){ .type = PBFT_MVCC_STATUS }, 0,
+					     &status));
+			check(pbft_mvcc_call(m, &(struct pbft_mvcc_request){
+				.type = PBFT_MVCC_COMPACT, .revision = status->revision }, 0, NULL));
+		}
+		printf("round %u: %.0f puts/s, ", round, keys * 1e9 / (now_ns() - start));
+		printf("%lld MB, a lone put %.0f us\n", (long long)status->bytes >> 20,
+		       sample_puts(m, NULL, NULL));
+		fflush(stdout);
+	}
+}
+
+static void time_request(struct pbft_mvcc *m, const char *what, const struct pbft_mvcc_request *rq)
+{
+	const u64 start = now_ns();
+
+	check(pbft_mvcc_call(m, rq, 0, NULL));
+	printf("%s: %.0f ms\n", what, (now_ns() - start) / 1e6);
+}
+
+static void largest(void)
+{
+	struct pbft_mvcc *m = open_client(198);
+
+	fill(m, "many/", 0, PBFT_MVCC_KEYS_MAX);
+	time_request(m, "deleting 16384 keys", &(struct pbft_mvcc_request){
+		.type = PBFT_MVCC_DELETE, .key = pbft_slice_of("many/"), .end = pbft_slice_of("many0") });
+	time_request(m, "putting 1.5 MiB", &(struct pbft_mvcc_request){
+		.type = PBFT_MVCC_PUT, .key = pbft_slice_of("large"), .value = { value, sizeof(value) } });
+}
+
+int main(int argc, char **argv)
+{
+	if (argc == 2 && !strcmp(argv[1], "latency"))
+		latency();
+	else if (argc == 3 && !strcmp(argv[1], "watchers"))
+		watchers(atoi(argv[2]));
+	else if (argc == 4 && !strcmp(argv[1], "churn") && atoi(argv[2]) > 0)
+		churn(atoi(argv[2]), atoi(argv[3]));
+	else if (argc == 2 && !strcmp(argv[1], "largest"))
+		largest();
+	else
+		errx(2, "usage: mvcc-bench latency | watchers COUNT | churn KEYS ROUNDS | largest");
+	return 0;
+}
