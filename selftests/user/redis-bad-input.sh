@@ -59,11 +59,12 @@ kill -9 "$pid"
 within 60 gone "$pid"
 begin 101
 ok "a socket that was left behind is used again" $?
-ask SET a 0 >out	# a session that has not begun would go ahead of the other one
+ask SET a 0 >out
 kv 101 put a 1
-ask GET a >out
-within 60 gone "$pid" && grep -q 'another program uses the same client id' front.log
-ok "it says that another program has its client id, and ends" $?
+[ "$(ask GET a | tr -d "\r" | tail -n 1)" = 1 ]
+ok "it goes on when pbft-kv uses its key" $?
+kill "$pid"
+within 60 gone "$pid"
 
 # With two of four replicas stopped, more clients wait than can be submitted at a time.
 begin 102 --timeout 1
