@@ -62,10 +62,21 @@ check "a backup has nothing to hand over" prints 'replica 0 is already the prima
 check "a rolling restart delays no client by a tenth of Timeout" rolling_restart
 check "each primary has handed over" [ "$(field 0 view)" = 4 ]
 check "step-down" prints 'replica 1 is now the primary, in view 5' step-down ./db.0
-check "the cluster serves" kv 100 put second 2
 ctl down ./db.2
+check "the cluster serves" kv 100 put second 2
 refused() { ! ctl step-down ./db.1 && grep -q 'stays the primary.*replica 2' err; }
 check "a primary does not hand over to a stopped replica" refused
+
+# A large result comes from one replica alone, which the client id chooses.
+large=$(printf %02000d 1)
+kv 100 put large "$large"
+new_clients()
+{
+	for client in 100 101 102 103; do
+		[ "$(seconds=$((timeout_ms / 2))ms kv $client get large)" = "$large" ] || return
+	done
+}
+check "a new client does not wait for a result from the stopped replica" new_clients
 
 new Turn=1
 check "the same with proposer rotation" rolling_restart

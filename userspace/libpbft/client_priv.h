@@ -460,6 +460,7 @@ void pbft_client_hold(struct pbft_client *c, u64 now);
 u64 pbft_client_held_until(const struct pbft_client *c);
 u64 pbft_client_hello_due(const struct pbft_client *c);
 u64 pbft_client_timeout(struct pbft_client *c);
+void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_pump(struct pbft_client *c, u64 now);
 void pbft_client_expire(struct pbft_client *c, u64 now);
 void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now);

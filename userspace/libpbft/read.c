@@ -203,8 +203,10 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 		/* A replier whose state differs from the quorum's will not answer again. */
 		if (!body && s->votes[s->replier].given)
 			give_up(c, s, now);
-		if (!body)
+		if (!body) {
+			pbft_client_await_body(c, s, now);
 			return;
+		}
 		if (body->sender == s->replier)
 			c->peers[s->replier].avoid_until = 0;
 		finish(c, s, 0, v->status, body);

@@ -374,6 +374,8 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	if (!(m->flags & PBFT_REPLY_DIGEST_ONLY) && m->status != PBFT_ST_LOGGED)
 		keep_body(c, s, m, head->sender);
 	try_decide(c, s, v, now);
+	if (!c->srtt && s->state == SLOT_SENT && !s->to_all && pbft_client_lacks_body(c, s))
+		pbft_client_await_body(c, s, now);
 }
 
 /* Most replies arrive after the operation is decided. They are dropped without a MAC check. */

@@ -64,6 +64,18 @@ u64 pbft_client_timeout(struct pbft_client *c)
 	return t + random_below(c, t / 8);
 }
 
+/*
+ * Enough replicas have answered, except for the one that sends the whole result. It may be down, so
+ * a client that has measured no latency yet does not wait for its long first timeout.
+ */
+void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now)
+{
+	const u64 soon = max_t(u64, c->cluster->cfg.t_base / 32, MIN_TIMEOUT);
+
+	if (!c->srtt)
+		s->resend_at = min(s->resend_at, now + soon);
+}
+
 static void measured(struct pbft_client *c, u64 rtt)
 {
 	u64 diff;
