@@ -11,8 +11,8 @@
 #define LINGER		(2 * NSEC_PER_SEC)	/* lets the peers learn of the mismatch, too */
 #define ANSWER		1			/* in rid */
 
+/* The payload that follows the header. */
 struct message {
-	struct pbft_xfer_hdr hdr;
 	struct pbft_digest snapshot, id;
 };
 
@@ -25,11 +25,13 @@ static u32 short_id(const struct pbft_digest *id)
 static void send_origin(struct pbft_origin_check *c, u32 peer, const struct pbft_origin *ours,
 			u32 rid)
 {
-	const struct message m = {
-		{ PBFT_XFER_OF(PBFT_XFER_ORIGIN), .rid = cpu_to_le32(rid) }, ours->snapshot, ours->id,
-	};
+	const struct pbft_xfer_hdr hdr = { PBFT_XFER_OF(PBFT_XFER_ORIGIN), .rid = cpu_to_le32(rid) };
+	const struct message m = { ours->snapshot, ours->id };
+	u8 packet[sizeof(hdr) + sizeof(m)] __aligned(8);
 
-	c->backend->ops->peer_send(c->backend, peer, &m, sizeof(m));
+	memcpy(packet, &hdr, sizeof(hdr));
+	memcpy(packet + sizeof(hdr), &m, sizeof(m));
+	c->backend->ops->peer_send(c->backend, peer, packet, sizeof(packet));
 }
 
 /* Only the check precedes the first batch, so a state that has one has passed it. */
@@ -91,18 +93,21 @@ static void count(struct pbft_origin_check *c, u32 peer, bool same)
 int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const void *data, u32 len,
 			   bool *done)
 {
-	const struct message *m = data;
+	const struct pbft_xfer_hdr *hdr = data;
+	const struct message *m;
 	struct pbft_origin ours;
 	bool same;
 	int rc;
 
 	*done = pbft_xfer_is(data, len, PBFT_XFER_ORIGIN);
-	if (!*done || len != sizeof(*m) || !c->backend || peer >= c->backend->voters.n)
+	if (!*done || len != sizeof(*hdr) + sizeof(*m) || !c->backend ||
+	    peer >= c->backend->voters.n)
 		return 0;
+	m = (const void *)hdr->data;
 	rc = pbft_store_origin(c->st, &ours);
 	if (rc)
 		return rc;
-	if (le32_to_cpu(m->hdr.rid) != ANSWER)
+	if (le32_to_cpu(hdr->rid) != ANSWER)
 		send_origin(c, peer, &ours, ANSWER);
 	same = pbft_digest_eq(&m->id, &ours.id);
 	if (!same)
