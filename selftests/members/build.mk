@@ -6,7 +6,7 @@ unit-members-src = $(addprefix selftests/members/,test-members.c fixture.c) $(me
 unit-members-lib = $(libpbft-client-lib)
 
 unit-epoch-end-src = $(addprefix selftests/members/,test-epoch-end.c fixture.c) \
-	selftests/unit/kvstore.c userspace/pbftd/app/app.c $(pbftd-store-src) $(libpbft-client-src)
+	selftests/unit/kvstore.c $(pbftd-app-src) $(pbftd-store-src) $(libpbft-client-src)
 unit-epoch-end-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 unit-no-memory-src = $(addprefix selftests/members/,test-no-memory.c fixture.c) $(members-src) \

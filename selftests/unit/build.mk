@@ -65,12 +65,12 @@ unit-savepoint-src = selftests/unit/store/test-savepoint.c selftests/unit/kvstor
 unit-savepoint-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += unit-app
-unit-app-src = selftests/unit/daemon/test-app.c selftests/unit/kvstore.c userspace/pbftd/app/app.c \
+unit-app-src = selftests/unit/daemon/test-app.c selftests/unit/kvstore.c $(pbftd-app-src) \
 	$(pbftd-store-src) $(libpbft-client-src)
 unit-app-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += unit-cache
-unit-cache-src = selftests/unit/daemon/test-cache.c selftests/unit/kvstore.c userspace/pbftd/app/app.c kmod/shared/read_cache.c \
+unit-cache-src = selftests/unit/daemon/test-cache.c selftests/unit/kvstore.c $(pbftd-app-src) kmod/shared/read_cache.c \
 	selftests/redis/execute.c $(pbftd-store-src) $(libpbft-client-src)
 unit-cache-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The state of the application layer, shared by app.c, batches.c and reads.c.
+ *
+ * After the first error the application executes and answers nothing, so the cluster sees a crashed
+ * replica. The log retains the batches that it missed.
+ */
+#ifndef PBFT_PBFTD_APP_APP_INTERNAL_H
+#define PBFT_PBFTD_APP_APP_INTERNAL_H
+
+#include <stdio.h>
+
+#include "app.h"
+#include "apply/waiters.h"
+#include "checkpoint_delay.h"
+#include "divergence.h"
+#include "key_rotation.h"
+#include "lib/util/clock.h"
+#include "limit_announce.h"
+#include "origin_check.h"
+
+/* Commit at the latest when a group has this many answers, or this many bytes of results. */
+#define GROUP_MAX	512
+#define GROUP_BYTES	(8u << 20)
+#define PROGRESS_EVERY	(100 * NSEC_PER_MSEC)	/* ns between two progress reports */
+
+/* The results of a batch or a checkpoint digest, queued in order for the backend. */
+struct app_answer {
+	u64 seq;
+	u32 count;		/* number of results */
+	u64 room;		/* no batch from this one up to @room can hit the store's limit */
+	bool checkpoint;
+	struct pbft_digest root;
+};
+
+/* What was executed in one transaction. */
+struct app_group {
+	struct app_answer answers[GROUP_MAX];
+	u32 count;
+	struct pbft_store_results results;
+};
+
+struct app_fetch {
+	bool wanted;
+	struct pbft_log_head head;
+	struct pbft_digest root;
+	u64 peers;
+};
+
+struct pbft_app {
+	struct pbft_backend *backend;
+	struct pbft_store *st;
+	struct pbft_xfer *xfer;
+	struct app_group groups[2], *open;
+	bool answering;		/* the other group's answers are being sent */
+	struct app_fetch fetch;	/* starts once all answers are sent */
+	u64 progress_at;	/* time of the last transfer progress report */
+	struct pbft_announce room;
+	struct pbft_share open_share;
+	struct pbft_waiters waiters;
+	struct pbft_trace trace;
+	struct pbft_wait wait;
+	struct pbft_origin_check origin;
+	struct pbft_generation generation;
+	struct pbft_recovery *recovery;
+	bool recover;		/* a recovery was requested */
+	bool rekeyed;		/* the key generation was changed externally */
+	u64 recovery_at;	/* time and state of the last recovery report */
+	u32 recovery_state;
+	u8 *null_reply;
+	u64 null_seq;		/* last batch executed by the null service */
+	struct pbft_result *results;	/* PBFT_BATCH_MAX entries, in the backend's format */
+	char err[PBFT_ERR_MAX];
+};
+
+static inline bool failed(const struct pbft_app *app)
+{
+	return app->err[0];
+}
+
+static inline void fail(struct pbft_app *app, const char *why)
+{
+	if (!failed(app))
+		snprintf(app->err, sizeof(app->err), "%s",
+			 why[0] ? why : "out of memory");
+}
+
+static inline void check_store(struct pbft_app *app, int rc)
+{
+	if (rc)
+		fail(app, app->st->err);
+}
+
+static inline void check_backend(struct pbft_app *app, int rc)
+{
+	if (rc)
+		fail(app, app->backend->err);
+}
+
+/* Checkpoints that were delayed for a peer must be reported before our own fetch starts. */
+static inline bool waited_enough(const struct pbft_app *app)
+{
+	return app->wait.until && (app->fetch.wanted || now_ns() >= app->wait.until);
+}
+
+/* Tasks are dropped during the origin check. The binding that follows it delivers them again. */
+static inline bool is_held(const struct pbft_app *app)
+{
+	return app->origin.waits || (app->origin.passed && app->backend->lost);
+}
+
+/* batches.c */
+void pbft_app_report_progress(struct pbft_app *app, u64 now);
+
+/* reads.c */
+void pbft_app_serve_waiters(struct pbft_app *app, u64 now);
+
+#endif

@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Executes batches, commits them in groups and returns their results to the backend. */
+#include "app_internal.h"
+#include "core/base/epoch.h"
+#include "snapshot/attest.h"
+
+static void answer_batch(struct pbft_app *app, const struct app_group *g,
+			 const struct app_answer *a, u32 first)
+{
+	u32 i;
+
+	for (i = 0; i < a->count; i++) {
+		const struct pbft_store_result *r = &g->results.r[first + i];
+
+		app->results[i].status = r->status;
+		app->results[i].len = r->len;
+		app->results[i].data = g->results.buf + r->off;
+	}
+	app->backend->room = a->room;
+	if (app->backend->caches)
+		app->backend->topics = pbft_recent_changes(app->st);
+	check_backend(app, app->backend->ops->executed(app->backend, a->seq,
+						       app->results, a->count));
+}
+
+static void answer_group(struct pbft_app *app, struct app_group *g)
+{
+	struct pbft_backend *b = app->backend;
+	u32 i, first = 0;
+
+	for (i = 0; !failed(app) && i < g->count; i++) {
+		const struct app_answer *a = &g->answers[i];
+
+		if (a->checkpoint)
+			check_backend(app, pbft_wait_checkpointed(&app->wait, b, a->seq, &a->root));
+		else
+			answer_batch(app, g, a, first);
+		first += a->count;
+	}
+	g->count = 0;
+	g->results.count = 0;
+	g->results.len = 0;
+}
+
+bool pbft_app_progress(const struct pbft_app *app, struct pbft_xfer_progress *p)
+{
+	return app->xfer && pbft_xfer_progress(app->xfer, p);
+}
+
+void pbft_app_report_progress(struct pbft_app *app, u64 now)
+{
+	struct pbft_backend *b = app->backend;
+	struct pbft_xfer_progress p;
+
+	if (failed(app) || !b->ops->progress || !pbft_xfer_active(app->xfer))
+		return;
+	if (now < app->progress_at + PROGRESS_EVERY || !pbft_app_progress(app, &p))
+		return;
+	app->progress_at = now;
+	check_backend(app, b->ops->progress(b, &p));
+}
+
+/* Start the pending state transfer. All executed batches have been answered. */
+static void begin_fetch(struct pbft_app *app)
+{
+	struct app_fetch f = app->fetch;
+
+	if (failed(app) || !f.wanted || !app->xfer)
+		return;
+	app->fetch.wanted = false;
+	pbft_recovery_restart(app->recovery, now_ns());
+	check_store(app, pbft_xfer_fetch(app->xfer, now_ns(), &f.head, &f.root,
+					 f.peers));
+	pbft_app_report_progress(app, now_ns());
+}
+
+/*
+ * Commit the executed batches and send their answers. The backend may deliver more batches while it
+ * takes the answers; those form the next group.
+ */
+void pbft_app_flush(struct pbft_app *app)
+{
+	struct app_group *g;
+
+	if (!app->st || app->answering)
+		return;
+	app->answering = true;
+	while (!failed(app) && (app->open->count || waited_enough(app))) {
+		if (waited_enough(app))
+			check_backend(app, pbft_wait_end(&app->wait, app->backend));
+		g = app->open;
+		check_store(app, pbft_store_flush(app->st));
+		app->open = g == &app->groups[0] ? &app->groups[1] :
+						   &app->groups[0];
+		answer_group(app, g);
+	}
+	app->answering = false;
+	begin_fetch(app);
+}
+
+static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
+{
+	struct app_answer *a;
+
+	if (app->open->count >= GROUP_MAX - 1 ||
+	    app->open->results.len > GROUP_BYTES)
+		pbft_app_flush(app);
+	if (app->open->count == GROUP_MAX) {
+		fail(app, "more batches than one window arrived while results were being sent");
+		return NULL;
+	}
+	a = &app->open->answers[app->open->count];
+	memset(a, 0, sizeof(*a));
+	a->seq = seq;
+	return a;
+}
+
+/* Batches past the end of the epoch are dropped, so that no client ever gets a result of them. */
+static bool is_over(struct pbft_app *app, u64 seq)
+{
+	if (failed(app) || !app->st)
+		return failed(app);
+	if (is_held(app))
+		return true;
+	check_store(app, pbft_store_members(app->st));
+	return failed(app) || !pbft_epoch_executes(pbft_store_end(app->st), seq);
+}
+
+static void null_apply(struct pbft_app *app, u64 seq, u32 count)
+{
+	app->null_seq = seq;
+	app->backend->room = app->backend->batch_limit ? U64_MAX : 0;
+	check_backend(app, app->backend->ops->executed(app->backend, seq,
+						       app->results, count));
+}
+
+static bool has_relayed(const struct pbft_store_req *reqs, u32 count)
+{
+	while (count--)
+		if (pbft_is_relay(reqs[count].client))
+			return true;
+	return false;
+}
+
+/*
+ * A service may execute all operations of a batch together, so a batch with an open client's
+ * operation is charged to the open clients in full. Operations that no relay quota limits are not
+ * charged, because a Byzantine replica could use them to keep every time budget exhausted.
+ */
+static int execute(struct pbft_app *app, const struct pbft_log_head *head,
+		   const struct pbft_store_req *reqs, u32 count, bool tentative)
+{
+	const u64 began = app->backend->open_clients && has_relayed(reqs, count) ? now_ns() : 0;
+	const u32 before = app->st->open_requests;
+	const int rc = tentative ? pbft_store_try(app->st, head, reqs, count, &app->open->results) :
+				   pbft_store_apply(app->st, head, reqs, count, &app->open->results);
+
+	if (began && app->st->open_requests != before)
+		pbft_share_take(&app->open_share, began, now_ns() - began);
+	return rc;
+}
+
+void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
+		    const struct pbft_store_req *reqs, u32 count, bool tentative)
+{
+	struct app_answer *a;
+
+	if (is_over(app, head->seq))
+		return;
+	if (count > PBFT_BATCH_MAX) {
+		fail(app, "a batch exceeds the maximum number of requests");
+		return;
+	}
+	if (!app->st) {
+		null_apply(app, head->seq, count);
+		return;
+	}
+	if (app->xfer && pbft_xfer_active(app->xfer))
+		check_store(app, pbft_xfer_cancel(app->xfer));
+	if (app->xfer && count)
+		pbft_xfer_worked(app->xfer);
+	app->fetch.wanted = false;
+	a = next_answer(app, head->seq);
+	if (!a)
+		return;
+	app->st->opts.uses_limit_ids = app->backend->uses_limit_ids;
+	app->st->opts.uses_subclient_ids = app->backend->uses_subclient_ids;
+	check_store(app, pbft_announce_batch(&app->room, head->time));
+	if (failed(app))
+		return;
+	a->room = pbft_store_room_until(app->st, app->backend->batch_limit);
+	check_store(app, execute(app, head, reqs, count, tentative));
+	if (!failed(app))
+		pbft_attest_answer(app->st, reqs, count, &app->open->results);
+	a->room = pbft_store_members_room(app->st, a->room);
+	a->count = count;
+	app->open->count++;
+}
+
+/* The batch is still answered, even though it is rolled back. */
+void pbft_app_undo(struct pbft_app *app, u64 seq)
+{
+	if (is_over(app, seq))
+		return;
+	if (!app->st) {
+		app->null_seq = seq - 1;
+		return;
+	}
+	pbft_waiters_wake_all(&app->waiters);
+	check_store(app, pbft_store_take_back(app->st));
+	if (app->st->head.seq != seq - 1)
+		fail(app, "cannot roll back a batch that is not the last tentative one");
+}
+
+void pbft_app_snapshot(struct pbft_app *app, u64 seq)
+{
+	struct pbft_digest none = { 0 };	/* all zero: the null service has no state */
+	struct app_answer *a;
+
+	if (is_over(app, seq))
+		return;
+	if (!app->st) {
+		check_backend(app, app->backend->ops->checkpointed(app->backend,
+								   seq, &none));
+		return;
+	}
+	check_store(app, pbft_store_keep(app->st));
+	if (failed(app))
+		return;
+	if (app->st->head.seq != seq) {
+		fail(app, "a snapshot was requested at a sequence number that differs from the state's");
+		return;
+	}
+	a = next_answer(app, seq);
+	if (!a)
+		return;
+	check_store(app, pbft_store_checkpoint(app->st, &a->root));
+	if (!failed(app))
+		pbft_attest_remember(app->st, &a->root);
+	a->checkpoint = true;
+	app->open->count++;
+	pbft_app_flush(app);
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Executes read-only operations on the committed state, and again when a change wakes them. */
+#include <stdlib.h>
+
+#include "app_internal.h"
+
+/* A read may use the state only after all batches that it includes have been answered. */
+static bool can_read(struct pbft_app *app)
+{
+	pbft_app_flush(app);
+	return !failed(app) && !app->answering && !app->open->count && !is_held(app);
+}
+
+/* If the read has found nothing yet, it may wait until @until. 0 stands for its first attempt. */
+static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64 until)
+{
+	struct pbft_backend *b = app->backend;
+	struct pbft_read_answer ans = { 0 };
+	struct pbft_result res;
+	const int rc = pbft_store_read(app->st, read, &res, &ans.since);
+
+	if (rc < 0) {
+		check_store(app, rc);
+		return;
+	}
+	ans.seq = app->st->head.seq;
+	ans.res = rc ? &res : NULL;
+	/* The core forgets a read after Timeout. */
+	if (pbft_waiters_add(&app->waiters, read, &ans, until, b->timeout / 2))
+		return;
+	/* Do not cache during a recovery, because it repairs pages between batches. */
+	if (b->caches)
+		b->topics = app->recovery_state == PBFT_RECOVERY_RUNNING ? NULL : pbft_recent_topics(app->st);
+	check_backend(app, b->ops->read_done(b, read, &ans));
+}
+
+void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
+{
+	struct pbft_backend *b = app->backend;
+	const struct pbft_read_answer null = { .seq = app->null_seq, .res = &app->results[0] };
+
+	if (!app->st) {
+		check_backend(app, b->ops->read_done(b, read, &null));
+		return;
+	}
+	/* Drop the read while answers are still being sent; the client can use other replicas. */
+	if (!can_read(app))
+		return;
+	if (app->xfer)
+		pbft_xfer_worked(app->xfer);
+	execute_read(app, read, 0);
+}
+
+/* Execute the reads that a change has woken, and answer those that have waited in vain. */
+void pbft_app_serve_waiters(struct pbft_app *app, u64 now)
+{
+	struct pbft_backend *b = app->backend;
+	struct pbft_waiter *w;
+
+	while (pbft_waiters_deadline(&app->waiters) <= now && !b->lost && can_read(app) &&
+	       (w = pbft_waiters_take(&app->waiters, now))) {
+		if (w->woken) {
+			execute_read(app, &w->read, w->until);
+		} else {
+			w->answer.seq = app->st->head.seq;
+			b->topics = NULL;
+			check_backend(app, b->ops->read_done(b, &w->read, &w->answer));
+		}
+		free(w);
+	}
+}
