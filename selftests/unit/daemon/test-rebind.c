@@ -19,14 +19,14 @@ static int silent[2];		/* a pipe into which nobody writes */
 static u32 binds;
 static u64 bound_at, polled_at;
 
-static int made_up_bind(struct pbft_backend *b, const struct pbft_log_head *head)
+static int mock_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 {
 	binds++;
 	bound_at = now_ns();
 	return 0;
 }
 
-static int made_up_poll(struct pbft_backend *b)
+static int mock_poll(struct pbft_backend *b)
 {
 	if (binds == 1) {
 		b->lost = true;
@@ -37,21 +37,26 @@ static int made_up_poll(struct pbft_backend *b)
 	return 0;
 }
 
-static int made_up_fd(struct pbft_backend *b)
+static int mock_fd(struct pbft_backend *b)
 {
 	return silent[0];
 }
 
-static u64 made_up_deadline(struct pbft_backend *b)
+static u64 mock_deadline(struct pbft_backend *b)
 {
 	return bound_at + PATIENCE;
 }
 
-static void made_up_tick(struct pbft_backend *b, u64 now)
+static void mock_tick(struct pbft_backend *b, u64 now)
 {
 }
 
-static void made_up_close(struct pbft_backend *b)
+static struct pbft_nl_instance *mock_instance(struct pbft_backend *b)
+{
+	return NULL;
+}
+
+static void mock_close(struct pbft_backend *b)
 {
 }
 
@@ -59,12 +64,13 @@ int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
 			size_t errlen)
 {
 	static const struct pbft_backend_ops ops = {
-		.bind = made_up_bind,
-		.poll = made_up_poll,
-		.fd = made_up_fd,
-		.deadline = made_up_deadline,
-		.tick = made_up_tick,
-		.close = made_up_close,
+		.bind = mock_bind,
+		.poll = mock_poll,
+		.fd = mock_fd,
+		.deadline = mock_deadline,
+		.tick = mock_tick,
+		.instance = mock_instance,
+		.close = mock_close,
 	};
 	static struct pbft_backend b = { .ops = &ops };
 
@@ -74,7 +80,7 @@ int pbft_backend_kernel(struct pbft_backend **out, const char *name, char *err,
 
 int __wrap_main(int argc, char **argv)
 {
-	char *args[] = { "pbftd", "-i", "made-up", "--service", "null", NULL };
+	char *args[] = { "pbftd", "-i", "mock", "--service", "null", NULL };
 
 	ok(!__real_main(ARRAY_SIZE(args) - 1, args) && binds == 2,
 	   "a daemon whose binding ends binds again");
