@@ -278,6 +278,27 @@ static void plain_clients(void)
 	direct_close();
 }
 
+static void count_large_events(void *arg, int err, const struct pbft_mvcc_update *u)
+{
+	*(int *)arg += err ? 1000000 : u->n_events;
+}
+
+static void large_history(void)
+{
+	struct pbft_mvcc_watch *w;
+	int events = 0;
+
+	direct_open(1u << 30);
+	fill("h", 24, 1000000, 0);
+	pbft_mvcc_set_memory_limit(direct.m, 20 << 20);
+	pbft_mvcc_watch_open(&w, direct.m, TEXT("h"), TEXT("i"), 1, 0, count_large_events, &events);
+	while (events < 24)
+		pbft_mvcc_poll(direct.m, U64_MAX);
+	ok(events == 24, "a watch catches up on 24 MB of large values with 20 MiB of memory");
+	pbft_mvcc_watch_close(w);
+	direct_close();
+}
+
 int main(void)
 {
 	seed_random();
@@ -286,6 +307,7 @@ int main(void)
 	large_requests();
 	raw_operations();
 	many_keys();
+	large_history();
 	full_store();
 	steady_size();
 	plain_clients();

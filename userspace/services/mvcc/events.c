@@ -13,6 +13,8 @@
 
 /* With fewer revisions to examine, it is not worth looking at the keys of the range first. */
 #define SHORTCUT_MIN	64
+/* The client holds all values of a page, so a page ends when it refers to so many bytes. */
+#define OMITTED_MAX	(16 * 1024 * 1024)
 
 struct poll {
 	u32 flags;
@@ -22,6 +24,7 @@ struct poll {
 
 	struct mvcc_pos end;	/* of the page */
 	bool found;		/* the page has events */
+	size_t omitted;		/* bytes of values that the client has to fetch */
 	bool more;		/* it was cut short, so the client should go on at once */
 };
 
@@ -31,7 +34,7 @@ static bool is_due(const struct poll *p, const struct mvcc_event *e)
 }
 
 /* Return 1 if the event was added, 0 if it belongs to the next page, or -errno. */
-static int add_event(struct mvcc *m, const struct poll *p, const struct mvcc_event *e)
+static int add_event(struct mvcc *m, struct poll *p, const struct mvcc_event *e)
 {
 	const bool with_prev = p->flags & PBFT_MVCC_PREV_KV && e->v.version != 1;
 	const size_t size = 2 * MVCC_VERSION_SIZE + 1 + e->key.len, room = m->out->cap - m->out->len;
@@ -44,6 +47,9 @@ static int add_event(struct mvcc *m, const struct poll *p, const struct mvcc_eve
 	values = size + e->v.vlen + prev.v.vlen <= room;
 	if (p->found && (size > room || (!values && e->v.vlen + prev.v.vlen <= MVCC_PIECE)))
 		return 0;
+	if (p->omitted >= OMITTED_MAX && !e->v.pos.index)
+		return 0;
+	p->omitted += values ? 0 : e->v.vlen + prev.v.vlen;
 	err = mvcc_write_version(m, e->key, &e->v, values);
 	mvcc_put(m->out, with_prev, 1);
 	if (!err && with_prev)
