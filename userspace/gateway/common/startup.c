@@ -77,7 +77,8 @@ static int take_option(struct runtime *rt, const struct program *p, int opt, cha
 		return -1;
 	case 'i':
 		if (!pbft_number_from_text(&id, optarg, 0x7fffffff) || !id) {
-			report_error("the client id \"%s\" is not a number from 1 to 2147483647", optarg);
+			report_error("the client id \"%s\" is not a number from 1 to 2147483647",
+				     optarg);
 			return EXIT_USAGE;
 		}
 		rt->id = id;
@@ -128,7 +129,8 @@ int runtime_init(struct runtime *rt, const struct program *p, int argc, char **a
 {
 	int ret;
 
-	*rt = (struct runtime){ .timeout = 60 * NSEC_PER_SEC, .epoll = -1, .conns_max = conns_max() };
+	*rt = (struct runtime){ .timeout = 60 * NSEC_PER_SEC, .epoll = -1 };
+	rt->conns_max = conns_max();
 	program_name = p->name;
 	pbft_keep_secrets();
 	pbft_output_begin();

@@ -100,8 +100,10 @@ void call_begin(struct call *call)
 		call_finish(call, GRPC_PERMISSION_DENIED,
 			    "requests from web pages, which have an Origin header, are refused");
 	} else if (!call->method) {
-		call_finish(call, call->grpc || !strncmp(call->path, "/v3", 3) ? GRPC_UNIMPLEMENTED :
-			    GRPC_NOT_FOUND, "pbft-etcd does not implement %s", call->path);
+		const bool in_api = call->grpc || !strncmp(call->path, "/v3", 3);
+
+		call_finish(call, in_api ? GRPC_UNIMPLEMENTED : GRPC_NOT_FOUND,
+			    "pbft-etcd does not implement %s", call->path);
 	} else if (!call->method->service) {
 		call->method->handle(call, NULL);
 	} else if (!call->post) {
@@ -116,7 +118,8 @@ void call_begin(struct call *call)
 
 static bool takes_input(const struct call *call)
 {
-	return !call->finished && call->method->service && (call->method->stream || !call->received);
+	return !call->finished && call->method->service &&
+	       (call->method->stream || !call->received);
 }
 
 size_t call_room(const struct call *call)
@@ -205,7 +208,8 @@ static size_t frame_grpc(struct call *call)
 		call_finish(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not support compression");
 	else if (len > GRPC_MESSAGE_MAX)
 		call_finish(call, GRPC_RESOURCE_EXHAUSTED,
-			    "grpc: received message larger than max (%u vs. %zu)", len, GRPC_MESSAGE_MAX);
+			    "grpc: received message larger than max (%u vs. %zu)", len,
+			    GRPC_MESSAGE_MAX);
 	else if (call->in.len - GRPC_PREFIX >= len)
 		return GRPC_PREFIX + len;
 	return 0;
@@ -238,7 +242,8 @@ static void decode(struct call *call, size_t len)
 	int err = 0;
 
 	if (call->grpc)
-		err = message_unpack(&call->request, type, call->in.b + GRPC_PREFIX, len - GRPC_PREFIX);
+		err = message_unpack(&call->request, type, call->in.b + GRPC_PREFIX,
+				     len - GRPC_PREFIX);
 	else if (json_decode(&wire, type, call->in.b, len, text))
 		err = message_unpack(&call->request, type, wire.b, wire.len);
 	else
@@ -246,7 +251,8 @@ static void decode(struct call *call, size_t len)
 	if (err == -E2BIG)
 		call_fail(call, PBFT_MVCC_TOO_MANY_OPS);
 	else if (err)
-		call_finish(call, GRPC_INTERNAL, "grpc: error unmarshalling request: it is malformed");
+		call_finish(call, GRPC_INTERNAL,
+			    "grpc: error unmarshalling request: it is malformed");
 	call->request_len = call->grpc ? len - GRPC_PREFIX : wire.len;
 	buf_free(&wire);
 	buf_cut(&call->in, len);
@@ -378,7 +384,8 @@ static bool admit(struct conn *c)
 		call = list_first_entry(&c->wait_large, struct call, waiting);
 		list_del_init(&call->waiting);
 	} else {
-		call = list_empty(&c->waiting) ? NULL : list_first_entry(&c->waiting, struct call, waiting);
+		call = list_empty(&c->waiting) ? NULL :
+			list_first_entry(&c->waiting, struct call, waiting);
 		if (!call || !may_execute(call))
 			return false;
 		execute(call);

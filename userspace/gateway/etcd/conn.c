@@ -10,7 +10,7 @@
 #include "gateway.h"
 #include "lib/cli/cli.h"
 
-#define TURN		4	/* reads and writes of one connection before the others get a turn */
+#define TURN		4	/* reads and writes of one connection per iteration */
 #define HANDSHAKE_TIME	(10 * NSEC_PER_SEC)
 /* Above this sum, connections that have not moved a message for STALL_TIME are closed. */
 #define STALLED_MAX	(48 * MIB)
@@ -25,10 +25,13 @@ void conn_schedule(struct conn *c)
 void conn_add(struct gateway *g, int fd, bool tls)
 {
 	struct conn *c = calloc(1, sizeof(*c));
-	struct epoll_event ev = { .events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = c };
+	struct epoll_event ev = {
+		.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = c,
+	};
 	SSL *ssl = tls ? SSL_new(g->tls) : NULL;
 
-	if (!c || (tls && (!ssl || !SSL_set_fd(ssl, fd))) || epoll_ctl(g->epoll, EPOLL_CTL_ADD, fd, &ev)) {
+	if (!c || (tls && (!ssl || !SSL_set_fd(ssl, fd))) ||
+	    epoll_ctl(g->epoll, EPOLL_CTL_ADD, fd, &ev)) {
 		SSL_free(ssl);
 		free(c);
 		close(fd);

@@ -64,7 +64,7 @@ struct method {
 	void (*handle)(struct call *call, const void *request);
 	/* Estimate how many values of the largest size the response may need. NULL: none. */
 	u32 (*weigh)(const void *request);
-	/* A stream handles so many messages at a time. 0: the call has one request and one reply. */
+	/* A stream handles so many messages at a time. 0: one request and one reply. */
 	u32 stream;
 };
 
@@ -281,6 +281,8 @@ void metrics_page(struct call *call, const void *request);
 void metrics_count(struct call *call);
 
 /* ---- monitor.c ------------------------------------------------------------------- */
+
+extern const struct pbft_mvcc_request read_status;
 
 void gateway_init(struct gateway *g);
 /* Record the outcome of a request to the cluster. */

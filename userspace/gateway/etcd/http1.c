@@ -195,8 +195,7 @@ static bool http1_produce(struct conn *c)
 	struct call *call = h->call;
 
 	if (h->malformed && !c->closing && !(call && call->responding))
-		buf_printf(&c->out,
-			   "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
+		buf_printf(&c->out, "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n");
 	c->closing |= h->malformed;
 	if (!call || c->closing)
 		return true;

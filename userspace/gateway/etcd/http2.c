@@ -213,7 +213,8 @@ static bool http2_produce(struct conn *c)
 
 	while (c->out.len < CONN_WRITE && (n = nghttp2_session_mem_send(c->session, &data)) > 0)
 		buf_add(&c->out, data, n);
-	c->closing = !nghttp2_session_want_read(c->session) && !nghttp2_session_want_write(c->session);
+	c->closing = !nghttp2_session_want_read(c->session) &&
+		!nghttp2_session_want_write(c->session);
 	return n >= 0;
 }
 

@@ -14,6 +14,8 @@
 /* A repeated field adds an array to each level. */
 #define JSON_DEPTH_MAX	(2 * MESSAGE_DEPTH_MAX)
 
+typedef const ProtobufCMessageDescriptor *message_type;
+
 ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len)
 {
 	while (s->at < len) {
@@ -97,12 +99,12 @@ static bool decode_number(u64 *v, const ProtobufCFieldDescriptor *f, struct json
 	if (!is_string && !json_object_is_type(o, json_type_int))
 		return false;
 	errno = 0;
-	*v = f->type == PROTOBUF_C_TYPE_UINT64 ? strtoull(text, &end, 10) : (u64)strtoll(text, &end, 10);
+	*v = f->type == PROTOBUF_C_TYPE_UINT64 ? strtoull(text, &end, 10) :
+		(u64)strtoll(text, &end, 10);
 	return !errno && end != text && !*end;
 }
 
-static bool decode_message(struct buf *wire, const ProtobufCMessageDescriptor *type,
-			   struct json_object *o, char *err);
+static bool decode_message(struct buf *wire, message_type type, struct json_object *o, char *err);
 
 static bool decode_value(struct buf *wire, const ProtobufCFieldDescriptor *f, struct json_object *o,
 			 char *err)
@@ -123,7 +125,8 @@ static bool decode_value(struct buf *wire, const ProtobufCFieldDescriptor *f, st
 		       decode_message(&inner, f->descriptor, o, err);
 	else
 		good = json_object_is_type(o, json_type_string) &&
-		       decode_base64(&inner, json_object_get_string(o), json_object_get_string_len(o));
+		       decode_base64(&inner, json_object_get_string(o),
+				     json_object_get_string_len(o));
 	put_varint(wire, f->id << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED);
 	put_varint(wire, inner.len);
 	buf_add(wire, inner.b, inner.len);
@@ -173,17 +176,17 @@ static const char *expected(const ProtobufCFieldDescriptor *f)
 	}
 }
 
-static bool decode_message(struct buf *wire, const ProtobufCMessageDescriptor *type,
-			   struct json_object *o, char *err)
+static bool decode_message(struct buf *wire, message_type type, struct json_object *o, char *err)
 {
-	for (const ProtobufCFieldDescriptor *f = type->fields; f < type->fields + type->n_fields; f++) {
+	for (u32 i = 0; i < type->n_fields; i++) {
+		const ProtobufCFieldDescriptor *f = &type->fields[i];
 		struct json_object *value = find_field(o, f->name);
 
 		if (!value || decode_field(wire, f, value, err))
 			continue;
 		if (!*err)
 			snprintf(err, JSON_ERROR_MAX, "the field \"%s\" must be %s%s", f->name,
-				 f->label == PROTOBUF_C_LABEL_REPEATED ? "an array, each element " : "",
+				 f->label == PROTOBUF_C_LABEL_REPEATED ? "an array, each item " : "",
 				 expected(f));
 		return false;
 	}
@@ -194,7 +197,8 @@ bool json_decode(struct buf *wire, const ProtobufCMessageDescriptor *type, const
 		 size_t len, char err[JSON_ERROR_MAX])
 {
 	struct json_tokener *tokener = json_tokener_new_ex(JSON_DEPTH_MAX + 1);
-	struct json_object *o = tokener ? json_tokener_parse_ex(tokener, (const char *)data, len) : NULL;
+	const char *text = (const char *)data;
+	struct json_object *o = tokener ? json_tokener_parse_ex(tokener, text, len) : NULL;
 	bool good;
 
 	*err = 0;

@@ -63,12 +63,14 @@ static bool is_default(const ProtobufCFieldDescriptor *f, const void *value)
 
 static void encode_value(struct buf *out, const ProtobufCFieldDescriptor *f, const void *value)
 {
+	const ProtobufCEnumValue *named;
+
 	switch (f->type) {
 	case PROTOBUF_C_TYPE_BYTES:
 		encode_bytes(out, value);
 		break;
 	case PROTOBUF_C_TYPE_MESSAGE:
-		json_encode(out, *(ProtobufCMessage *const *)value);
+		json_encode(out, *(void *const *)value);
 		break;
 	case PROTOBUF_C_TYPE_STRING:
 		json_encode_string(out, *(char *const *)value);
@@ -77,8 +79,8 @@ static void encode_value(struct buf *out, const ProtobufCFieldDescriptor *f, con
 		buf_printf(out, "%s", *(const protobuf_c_boolean *)value ? "true" : "false");
 		break;
 	case PROTOBUF_C_TYPE_ENUM:
-		json_encode_string(out, protobuf_c_enum_descriptor_get_value(f->descriptor,
-									     *(const int *)value)->name);
+		named = protobuf_c_enum_descriptor_get_value(f->descriptor, *(const int *)value);
+		json_encode_string(out, named->name);
 		break;
 	case PROTOBUF_C_TYPE_UINT64:
 		buf_printf(out, "\"%" PRIu64 "\"", *(const uint64_t *)value);
@@ -104,7 +106,8 @@ void json_encode(struct buf *out, const ProtobufCMessage *m)
 	const char *separator = "";
 
 	buf_add(out, "{", 1);
-	for (const ProtobufCFieldDescriptor *f = type->fields; f < type->fields + type->n_fields; f++) {
+	for (u32 i = 0; i < type->n_fields; i++) {
+		const ProtobufCFieldDescriptor *f = &type->fields[i];
 		const void *value = (const u8 *)m + f->offset;
 		const void *quantifier = (const u8 *)m + f->quantifier_offset;
 		const bool repeated = f->label == PROTOBUF_C_LABEL_REPEATED;

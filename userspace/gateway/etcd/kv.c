@@ -15,7 +15,8 @@ static int from_range(struct pbft_mvcc_request *rq, const Pb__Range *m)
 
 	if (!m->key.len)
 		return PBFT_MVCC_EMPTY_KEY;
-	if ((u32)m->sort_target >= ARRAY_SIZE(fields) || (u32)m->sort_order > PB__RANGE__ORDER__DESCEND)
+	if ((u32)m->sort_target >= ARRAY_SIZE(fields) ||
+	    (u32)m->sort_order > PB__RANGE__ORDER__DESCEND)
 		return ERR_SORT_OPTION;
 	*rq = (struct pbft_mvcc_request){
 		.type = PBFT_MVCC_RANGE, .key = slice_of(m->key), .end = slice_of(m->range_end),
@@ -86,7 +87,7 @@ static int from_condition(struct pbft_mvcc_compare *c, const Pb__Condition *m)
 	return 0;
 }
 
-static int from_txn(struct pbft_mvcc_request *rq, const Pb__Txn *m, struct scratch *s);
+static int from_txn(struct pbft_mvcc_request *rq, const struct Pb__Txn *m, struct scratch *s);
 
 static int from_op(struct pbft_mvcc_request *rq, const Pb__Op *m, struct scratch *s)
 {

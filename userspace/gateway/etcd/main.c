@@ -150,6 +150,7 @@ static int serve(struct gateway *g, struct runtime *rt)
 
 int main(int argc, char **argv)
 {
+	static const char needs_tls[] = "that needs --tls-cert, --tls-key and --tls-client-ca";
 	struct gateway *g = &gateway;
 	struct runtime rt;
 	int ret = runtime_init(&rt, &program, argc, argv);
@@ -162,8 +163,7 @@ int main(int argc, char **argv)
 #endif
 	gateway_init(g);
 	ret = EXIT_USAGE;
-	if (open_tls(g) &&
-	    runtime_open(&rt, g->tls ? NULL : "that needs --tls-cert, --tls-key and --tls-client-ca"))
+	if (open_tls(g) && runtime_open(&rt, g->tls ? NULL : needs_tls))
 		ret = serve(g, &rt);
 	runtime_close(&rt);
 	SSL_CTX_free(g->tls);

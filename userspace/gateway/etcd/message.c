@@ -62,7 +62,8 @@ static int check(const ProtobufCMessageDescriptor *type, const u8 *p, const u8 *
 				return err;
 		}
 		/* protobuf-c would read a field of any wire type as a bool. */
-		if (f && f->type == PROTOBUF_C_TYPE_BOOL && (tag & 7) != PROTOBUF_C_WIRE_TYPE_VARINT)
+		if (f && f->type == PROTOBUF_C_TYPE_BOOL &&
+		    (tag & 7) != PROTOBUF_C_WIRE_TYPE_VARINT)
 			return -EBADMSG;
 		p += len;
 	}

@@ -22,7 +22,8 @@ const struct method methods[METHODS_MAX] = {
 	{ "KV", "Txn", "kv/txn", NULL, &pb__txn__descriptor, kv_txn, kv_weigh, 0 },
 	{ "KV", "Compact", "kv/compaction", NULL, &pb__compact__descriptor, kv_compact, NULL, 0 },
 	{ "Watch", "Watch", "watch", NULL, &pb__watch__descriptor, watch_handle, NULL, 1 },
-	{ "Lease", "LeaseGrant", "lease/grant", NULL, &pb__grant__descriptor, lease_grant, NULL, 0 },
+	{ "Lease", "LeaseGrant", "lease/grant", NULL, &pb__grant__descriptor, lease_grant,
+	  NULL, 0 },
 	{ "Lease", "LeaseRevoke", "lease/revoke", "kv/lease/revoke", &pb__lease__descriptor,
 	  lease_revoke, NULL, 0 },
 	{ "Lease", "LeaseKeepAlive", "lease/keepalive", NULL, &pb__lease__descriptor, lease_renew,
@@ -39,7 +40,8 @@ const struct method methods[METHODS_MAX] = {
 	  NULL, 0 },
 	{ "Maintenance", "Defragment", "maintenance/defragment", NULL, &pb__empty__descriptor,
 	  status_nothing, NULL, 0 },
-	{ "Auth", "AuthStatus", "auth/status", NULL, &pb__empty__descriptor, status_nothing, NULL, 0 },
+	{ "Auth", "AuthStatus", "auth/status", NULL, &pb__empty__descriptor, status_nothing,
+	  NULL, 0 },
 	{ "Auth", "Authenticate", "auth/authenticate", NULL, &pb__empty__descriptor,
 	  status_authenticate, NULL, 0 },
 	{ .path = "/version", .handle = status_version },
@@ -63,7 +65,8 @@ static bool equal(const char *a, const char *b)
 const struct method *method_find(const struct call *call)
 {
 	const char *path = call->path, *rpc = after(path, "/etcdserverpb.");
-	const char *json = after(path, "/v3/") ?: after(path, "/v3beta/") ?: after(path, "/v3alpha/");
+	const char *json = after(path, "/v3/") ?: after(path, "/v3beta/") ?:
+		after(path, "/v3alpha/");
 
 	for (const struct method *m = methods; m->handle; m++) {
 		if (!m->service ? !call->grpc && equal(path, m->path) :

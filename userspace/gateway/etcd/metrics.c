@@ -58,7 +58,8 @@ static void add_requests(struct buf *out, const struct gateway *g)
 				buf_printf(out, "pbft_etcd_requests_total{method=\"%s\",code=\"%s\"} %llu\n",
 					   m->name, code_names[code],
 					   (unsigned long long)g->handled[m - methods][code]);
-	describe(out, "request_duration_seconds", "histogram", "Duration of calls other than streams.");
+	describe(out, "request_duration_seconds", "histogram",
+		 "Duration of calls other than streams.");
 	for (u32 i = 0; i < LATENCY_BUCKETS; i++) {
 		count += g->latency[i];
 		buf_printf(out, "pbft_etcd_request_duration_seconds_bucket{le=\"%g\"} %llu\n",

@@ -8,7 +8,7 @@
 #define PROBE_INTERVAL	NSEC_PER_SEC
 #define OUTAGE_TIME	(5 * NSEC_PER_SEC)
 
-static const struct pbft_mvcc_request read_status = { .type = PBFT_MVCC_STATUS };
+const struct pbft_mvcc_request read_status = { .type = PBFT_MVCC_STATUS };
 
 void gateway_init(struct gateway *g)
 {

@@ -106,7 +106,8 @@ static void add_json_error(struct call *call, const char *text)
 	if (!call->sent)
 		call->http_status = status;
 	if (call->method && call->method->stream) {
-		buf_printf(out, "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"message\":", call->code,
+		buf_printf(out, "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"message\":",
+			   call->code,
 			   status);
 		json_encode_string(out, text);
 		buf_printf(out, ",\"http_status\":\"%s\"}}\n", http_status_text(status));
@@ -214,9 +215,32 @@ void call_send_page(struct call *call, int http_status, const char *content_type
 
 /* ---- requests to the cluster ----------------------------------------------------- */
 
+struct submitted {
+	struct call *call;
+	u32 type;
+	s64 lease;
+};
+
+static void answer(const struct submitted *s, int err, const struct pbft_mvcc_response *res)
+{
+	struct call *call = s->call;
+	const struct pbft_mvcc_response expired = {
+		.revision = call->conn->g->revision, .lease = s->lease, .ttl = -1,
+	};
+
+	/* One stream renews many leases, so the end of one must not end the stream. */
+	if (err == PBFT_MVCC_LEASE_NOT_FOUND && s->type == PBFT_MVCC_RENEW)
+		call->reply(call, &expired);
+	else if (err && call->method->service)
+		call_fail(call, err);
+	else if (!call->finished)
+		call->reply(call, res);		/* a page reports a failure in its own format */
+}
+
 static void answered(void *arg, int err, struct pbft_mvcc_response *res)
 {
-	struct call *call = arg;
+	struct submitted *s = arg;
+	struct call *call = s->call;
 	struct conn *c = call->conn;
 	struct gateway *g = c->g;
 
@@ -231,18 +255,16 @@ static void answered(void *arg, int err, struct pbft_mvcc_response *res)
 		conn_schedule(next);
 	}
 	monitor_result(g, err, res ? res->revision : 0);
-	/* A page reports a failure in its own format. */
-	if (err && call->method->service)
-		call_fail(call, err);
-	else if (!call->finished)
-		call->reply(call, res);
+	answer(s, err, res);
 	pbft_mvcc_response_free(res);
+	free(s);
 	call_wake(call);
 }
 
 void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 		 void (*reply)(struct call *call, const struct pbft_mvcc_response *res))
 {
+	struct submitted *s = malloc(sizeof(*s));
 	struct conn *c = call->conn;
 	const u64 now = now_ns();
 	u64 timeout = call->method->service ? c->g->timeout : min(c->g->timeout, HEALTH_TIMEOUT);
@@ -255,11 +277,13 @@ void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 	else if (c->executing >= 2 * STREAMS_MAX)
 		err = ERR_TOO_MANY_REQUESTS;
 	else
-		err = pbft_mvcc_submit(c->g->mvcc, rq, timeout, answered, call);
+		err = s ? pbft_mvcc_submit(c->g->mvcc, rq, timeout, answered, s) : -ENOMEM;
 	if (err) {
+		free(s);
 		call_fail(call, err);
 		return;
 	}
+	*s = (struct submitted){ call, rq->type, rq->lease };
 	call->reply = reply;
 	call->executing++;
 	c->executing++;

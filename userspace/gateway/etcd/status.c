@@ -11,8 +11,6 @@
 
 #include "gateway.h"
 
-static const struct pbft_mvcc_request read_status = { .type = PBFT_MVCC_STATUS };
-
 static void reply_status(struct call *call, const struct pbft_mvcc_response *res)
 {
 	Pb__StatusReply m = PB__STATUS_REPLY__INIT;
@@ -80,7 +78,8 @@ void status_alarm(struct call *call, const void *request)
 	const Pb__Alarm *rq = request;
 
 	if (rq->action == PB__ALARM__ACTION__ACTIVATE) {
-		call_finish(call, GRPC_UNIMPLEMENTED, "pbft-etcd does not let clients raise alarms");
+		call_finish(call, GRPC_UNIMPLEMENTED,
+			    "pbft-etcd does not let clients raise alarms");
 		return;
 	}
 	alarm.memberid = g->id;
@@ -113,9 +112,11 @@ void status_version(struct call *call, const void *request)
 
 static void reply_health(struct call *call, const struct pbft_mvcc_response *res)
 {
+	const char *why = call->conn->g->wrong_service ? "the cluster's service is not mvcc" :
+							 "no quorum of replicas answers";
+
 	buf_printf(&call->out, "{\"health\":\"%s\",\"reason\":\"%s\"}", res ? "true" : "false",
-		   res ? "" : call->conn->g->wrong_service ? "the cluster does not run the service mvcc" :
-		   "no quorum of replicas answers");
+		   res ? "" : why);
 	call_send_page(call, res ? 200 : 503, "application/json");
 }
 

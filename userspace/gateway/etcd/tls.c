@@ -12,8 +12,10 @@ static int select_protocol(SSL *ssl, const u8 **out, u8 *out_len, const u8 *offe
 {
 	static const u8 ours[] = "\x02h2\x08http/1.1";
 
-	return len && SSL_select_next_proto((u8 **)out, out_len, ours, sizeof(ours) - 1, offered, len) ==
-	       OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+	if (len && SSL_select_next_proto((u8 **)out, out_len, ours, sizeof(ours) - 1, offered,
+					 len) == OPENSSL_NPN_NEGOTIATED)
+		return SSL_TLSEXT_ERR_OK;
+	return SSL_TLSEXT_ERR_NOACK;
 }
 
 /* Without this callback, OpenSSL would ask for the passphrase on the terminal. */

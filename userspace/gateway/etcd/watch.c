@@ -98,10 +98,7 @@ static bool is_selected(const struct watcher *w, const struct pbft_mvcc_event *e
 	return e->kv.version ? !w->no_put : !w->no_delete;
 }
 
-/*
- * Many clients limit the size of a message, so a large update is split between revisions. One
- * revision is split only for a watcher that accepts fragments.
- */
+/* A large update is split for a watcher that accepts fragments, and its client joins them. */
 static void send_events(struct watcher *w, const struct pbft_mvcc_update *u, Pb__Event **events,
 			Pb__Kv *kvs)
 {
@@ -119,10 +116,9 @@ static void send_events(struct watcher *w, const struct pbft_mvcc_update *u, Pb_
 
 		if (!is_selected(w, e))
 			continue;
-		if (m.n_events && size + len > PBFT_MVCC_VALUE_MAX &&
-		    (w->fragment || e->kv.mod_revision != last)) {
-			m.fragment = w->fragment;
-			call_send(s->call, &m, w->fragment ? u->revision : last);
+		if (w->fragment && m.n_events && size + len > PBFT_MVCC_VALUE_MAX) {
+			m.fragment = true;
+			call_send(s->call, &m, u->revision);
 			m.events += m.n_events;
 			m.n_events = 0;
 			size = 0;
@@ -346,7 +342,8 @@ static void create(struct watch_stream *s, const Pb__WatchCreate *m)
 	w = calloc(1, sizeof(*w));
 	err = !w ? -ENOMEM :
 	      pbft_mvcc_watch_open(&w->watch, g->mvcc, slice_of(m->key), slice_of(m->range_end),
-				   m->start_revision, m->prev_kv ? PBFT_MVCC_PREV_KV : 0, updated, w);
+				   m->start_revision, m->prev_kv ? PBFT_MVCC_PREV_KV : 0,
+				   updated, w);
 	if (err) {
 		free(w);
 		call_fail(s->call, err);
@@ -409,7 +406,7 @@ void watch_handle(struct call *call, const void *request)
 	else if (m->kind_case == PB__WATCH__KIND_CANCEL_REQUEST)
 		cancel(s, m->cancel_request->watch_id);
 	else if (m->kind_case == PB__WATCH__KIND_PROGRESS_REQUEST)
-		call_submit(call, &(struct pbft_mvcc_request){ .type = PBFT_MVCC_STATUS }, progress_read);
+		call_submit(call, &read_status, progress_read);
 }
 
 /* Clients match the replies to their creations by order. */
