@@ -15,7 +15,7 @@ fuzz-dir := selftests/fuzz
 fuzz-common := $(addprefix $(fuzz-dir)/,common.c)
 fuzz-world := $(addprefix $(fuzz-dir)/,hash.c touch.c world.c message.c \
 	message-batch.c message-vc.c)
-fuzz-progs := wire frag step client config kv keys db xfer members open mvcc
+fuzz-progs := wire frag step client config kv keys db xfer members open mvcc etcd
 fuzz-wire-src := $(fuzz-common) $(fuzz-world) $(addprefix kmod/core/,base/wire.c base/digest.c base/newview_decide.c base/quorum.c)
 fuzz-frag-src := $(fuzz-common) $(fuzz-dir)/hash.c $(addprefix kmod/core/,base/wire.c base/frag.c)
 fuzz-step-src := $(fuzz-common) $(fuzz-world) $(core-src) \
@@ -42,6 +42,11 @@ fuzz-mvcc-src := $(fuzz-db-src)
 fuzz-mvcc-lib := $(fuzz-db-lib)
 fuzz-open-src := $(fuzz-db-src) userspace/pbftd/open/frontend.c
 fuzz-open-lib := $(fuzz-db-lib) -Wl,--wrap=pbft_signature_verify
+fuzz-etcd-src := $(fuzz-common) $(fuzz-dir)/hash.c $(filter-out %/main.c,$(etcd-own-src)) \
+	$(etcd-api).c userspace/gateway/common/buf.c userspace/libpbft/mvcc/error.c
+fuzz-etcd-lib := -lnghttp2 -lprotobuf-c -lhttp_parser -lssl -lcrypto -ljson-c
+$(fuzz-dir)/fuzz-etcd-cflags := -isystem $(B)/gen
+$(patsubst %.c,$(FUZZ_B)/obj/%.o,$(etcd-own-src) $(fuzz-dir)/fuzz-etcd.c): $(etcd-api).h
 # LMDB aligns the data that it returns to two bytes only.
 $(foreach f,$(pbftd-store-src),$(eval $(FUZZ_B)/$(f:.c=)-cflags := -fno-sanitize=alignment))
 
