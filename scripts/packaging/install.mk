@@ -10,14 +10,17 @@ BASHCOMPDIR ?= $(PREFIX)/share/bash-completion/completions
 ZSHCOMPDIR ?= $(PREFIX)/share/zsh/site-functions
 
 system-tools := $(installed-progs)
+system-units := pbft@.service pbft-etcd.service pbft-redis.service
 with-places = sed 's|@BINDIR@|$(PREFIX)/bin|g; s|@CONFDIR@|$(SYSCONFDIR)/pbft|g'
 
 .PHONY: install-system uninstall-system
 install-system:
 	install -d $(addprefix $(DESTDIR),$(SYSCONFDIR)/pbft $(UNITDIR) $(SYSUSERSDIR) \
 		$(GENERATORDIR) $(BASHCOMPDIR) $(ZSHCOMPDIR))
-	$(with-places) scripts/packaging/systemd/pbft@.service | \
-		install -m 644 /dev/stdin $(DESTDIR)$(UNITDIR)/pbft@.service
+	for unit in $(system-units); do \
+		$(with-places) scripts/packaging/systemd/$$unit | \
+			install -m 644 /dev/stdin $(DESTDIR)$(UNITDIR)/$$unit || exit; \
+	done
 	$(with-places) scripts/packaging/systemd/pbft-generator | \
 		install -m 755 /dev/stdin $(DESTDIR)$(GENERATORDIR)/pbft-generator
 	install -m 644 scripts/packaging/systemd/pbft.sysusers $(DESTDIR)$(SYSUSERSDIR)/pbft.conf
@@ -32,6 +35,6 @@ install-system:
 
 # The configuration, the state and the user are not removed.
 uninstall-system:
-	rm -f $(DESTDIR)$(UNITDIR)/pbft@.service $(DESTDIR)$(GENERATORDIR)/pbft-generator \
+	rm -f $(addprefix $(DESTDIR)$(UNITDIR)/,$(system-units)) $(DESTDIR)$(GENERATORDIR)/pbft-generator \
 		$(DESTDIR)$(SYSUSERSDIR)/pbft.conf \
 		$(addprefix $(DESTDIR)$(BASHCOMPDIR)/,$(system-tools)) $(DESTDIR)$(ZSHCOMPDIR)/_pbft

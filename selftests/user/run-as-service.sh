@@ -104,8 +104,8 @@ unit()
 	sed -e ':more' -e '/\\$/{N;s/\\\n//;b more' -e '}' "$units/$1" | sed -n "s/^$2=//p" | tail -n 1
 }
 if command -v systemd-analyze >/dev/null; then
-	systemd-analyze verify --man=no "$units/pbft@r.service" "$units/pbft@u.service" >out 2>&1 &&
-		! grep . out
+	systemd-analyze verify --man=no "$units/pbft@r.service" "$units/pbft@u.service" \
+		"$units/pbft-etcd.service" "$units/pbft-redis.service" >out 2>&1 && ! grep . out
 	ok "systemd finds nothing wrong with the units" $?
 else
 	skip "the units" "there is no systemd-analyze"
