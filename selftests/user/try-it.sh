@@ -24,6 +24,19 @@ check "the primary is killed: the value is there, as it was quoted" shows 'hello
 check "and another one can be stored" shows 2
 check "the killed replica runs again" shows 'replica 0: process .*'
 check "another one is the primary" shows 'replica [123]: .*(primary)'
+if command -v etcdctl >/dev/null; then
+	rm -f out
+	# shellcheck disable=SC2094 # the commands depend on the output
+	{
+		printf '%s\n' 'put greeting hello' help
+		within 120 grep -qs 'etcdctl --' out
+		sh -c "$(grep 'etcdctl --' out) --dial-timeout 60s --command-timeout 60s" >answer
+		echo quit
+	} | "$USER_TEST/scripts/try" >out 2>err
+	check "the etcdctl command that it prints works" grep -qx hello answer
+else
+	skip "the etcdctl command that it prints works" "there is no etcdctl"
+fi
 try 'get nothing'
 check "the exit status is that of the last command" [ $? -eq 1 ]
 try 'kill 9' 'put "half'
