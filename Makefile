@@ -40,6 +40,7 @@ all: userspace modules test-modules
 help:
 	@echo 'make             userspace programs and pbft.ko, into $(B)/'
 	@echo 'make demo        four VMs, one replicated log, a killed primary'
+	@echo 'make demo-kubernetes   kube-apiserver on four replicas, one of which forges data'
 	@echo 'make try         four replicas on this machine, and a prompt for their store'
 	@echo 'make check       the tests that a change usually breaks, and the linters; installs what'
 	@echo '                 it needs; STEPS="units sim": only these'
@@ -57,6 +58,7 @@ help:
 	@echo 'make bench-mvcc      what revisions and watches cost'
 	@echo 'make bench-peers     the store beside etcd, and what BENCH_PEERS names'
 	@echo 'make bench-crash     of that, only FaultModel = crash beside etcd'
+	@echo 'make bench-etcd      the gateway pbft-etcd beside etcd, with the same client'
 	@echo 'make bench-profile   where instructions go: CLUSTER=k0 CLIENTS=256 DELAY=1ms'
 	@echo 'make bench-insn  instructions of the core, against committed figures'
 	@echo 'make static      W=1, sparse, clang, checkpatch, coccinelle, kernel-doc, shellcheck'
@@ -103,7 +105,7 @@ quick:
 
 try:
 	@scripts/deps.sh build
-	@$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-service)
+	@$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-service pbft-etcd)
 	@PBFT_BIN=$(B)/bin scripts/try
 
 demo:

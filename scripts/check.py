@@ -46,6 +46,7 @@ SLOW = {
     "mvcc-mutants": "the service mvcc or its client",
     "prove": "the wire decoders",
     "model": "the view change",
+    "etcd": "pbft-etcd or the service mvcc",
     "vms": "the VM runner",
     "installed": "installation or DKMS",
     "packages": "packaging or the systemd units",
@@ -118,6 +119,7 @@ def cpu_tests() -> dict[str, list[Test]]:
         "mvcc-mutants": [Test("mvcc-mutants", ["selftests/mvcc/mutants.py"])],
         "prove": [once("prove", "selftests/fuzz/prove.sh", "-q")],
         "model": [once("model", "selftests/model/run.sh")],
+        "etcd": [Test("etcd", ["selftests/etcd/run.sh"], nice=0)],
     }
 
 

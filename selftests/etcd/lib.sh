@@ -13,7 +13,8 @@ python=/usr/bin/python3
 needs()
 {
 	for program; do
-		command -v "$program" >/dev/null || { echo "1..0 # SKIP there is no $program"; exit 0; }
+		command -v "$program" >/dev/null ||
+			{ echo "1..0 # SKIP there is no $program"; exit 0; }
 	done
 }
 
@@ -21,7 +22,7 @@ needs()
 needs_modules()
 {
 	for module; do
-		$python -c "import importlib.util as u, sys; sys.exit(not u.find_spec('$module'))" ||
+		$python -c "from importlib import util; exit(not util.find_spec('$module'))" ||
 			{ echo "1..0 # SKIP Python has no module $module"; exit 0; }
 	done
 }
@@ -32,9 +33,9 @@ start_replica()
 	i=$1 program=pbftd
 	shift
 	[ "$i" -ne 0 ] || program=${first_daemon:-byzantine-pbftd}
-	"$bin/$program" --userspace -c cluster.conf -k "keys/replica-$i.key" --self "$i" --db "db.$i" \
-		--journal "journal.$i" --journal-size 32M --status "status.$i" --service mvcc "$@" \
-		>"log.$i" 2>&1 &
+	"$bin/$program" --userspace -c cluster.conf -k "keys/replica-$i.key" --self "$i" \
+		--db "db.$i" --journal "journal.$i" --journal-size "${journal_size:-32M}" \
+		--status "status.$i" --service mvcc "$@" >"log.$i" 2>&1 &
 	pids="$pids $!"
 	eval "replica_$i=$!"
 }
@@ -46,7 +47,8 @@ start_gateway()
 	"$bin/pbft-etcd" -c cluster.conf -k keys/client-101.key -l "$endpoint" "$@" 2>gateway.log &
 	gateway=$!
 	pids="$pids $gateway"
-	within 60 grep -q listening gateway.log || bail "pbft-etcd does not listen: $(cat gateway.log)"
+	within 60 grep -q listening gateway.log ||
+		bail "pbft-etcd does not listen: $(cat gateway.log)"
 }
 
 # start_cluster [OPTION OF PBFTD...]
@@ -65,6 +67,11 @@ kill_primary()
 	within 60 gone "$replica_0"
 	within 120 at_least 1 view 1 || bail "there is no view change"
 	start_replica 0
+}
+
+doctor()
+{
+	"$bin/pbftctl" doctor ./db.1 --time 1 -k keys/client-102.key
 }
 
 ctl()
@@ -107,4 +114,17 @@ cases()
 		esac
 	done <cases.out
 	[ $status -eq 0 ] || ok "$script ends with status $status" 1
+}
+
+# Start one member of etcd, and set $etcd to its endpoint.
+start_etcd()
+{
+	etcd=127.0.0.1:$((port + 1))
+	etcd --data-dir etcd.data --listen-client-urls "http://$etcd" \
+		--advertise-client-urls "http://$etcd" \
+		--listen-peer-urls "http://127.0.0.1:$((port + 2))" \
+		>etcd.log 2>&1 &
+	pids="$pids $!"
+	within 60 grep -q 'ready to serve' etcd.log ||
+		bail "etcd does not start: $(tail -n 1 etcd.log)"
 }

@@ -34,7 +34,8 @@ check "txn that succeeds" prints 'SUCCESS OK' txn 'value("a2") = "two"' 'put b y
 check "txn that fails" prints 'FAILURE b yes' txn 'mod("a2") > "9"' 'del b' 'get b'
 head -c 1000000 /dev/urandom | base64 -w 0 >large
 ctl put large <large >/dev/null
-check "a value of 1.3 MB" [ "$(ctl get large --print-value-only | cksum)" = "$(echo | cat large - | cksum)" ]
+ctl get large --print-value-only | tr -d '\n' | cmp -s - large
+ok "a value of 1.3 MB" $?
 check "a value beyond the limit" fails_with 'etcdserver: request is too large' \
 	ctl put large <<END
 $(cat large)$(head -c 300000 large)

@@ -17,7 +17,8 @@ notices()
 new_cluster
 start_all --service redis
 all_ready
-for program in pbftctl pbftd pbft-kv pbft-bench pbft-redis pbft-service pbft-service-check; do
+for program in pbftctl pbftd pbft-kv pbft-bench pbft-etcd pbft-redis pbft-service \
+	pbft-service-check; do
 	check "$program --help" notices $program --help
 	check "$program --version" notices $program --version
 done

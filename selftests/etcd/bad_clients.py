@@ -1,0 +1,161 @@
+# SPDX-License-Identifier: GPL-2.0
+"""bad_clients.py ENDPOINT PID: clients that misbehave, beside one that must not notice."""
+import random
+import re
+import socket
+import struct
+import sys
+from pathlib import Path
+
+import grpc
+import h2.connection
+import h2.events
+from cases import PATIENCE, Server, equal, pb, run, until
+
+host, port = sys.argv[1].split(":")
+server = Server(sys.argv[1])
+PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
+
+
+def connect() -> socket.socket:
+    return socket.create_connection((host, int(port)), PATIENCE)
+
+
+def until_closed(data: bytes) -> bytes:
+    received = b""
+    with connect() as s:
+        try:
+            s.sendall(data)
+            while part := s.recv(1 << 16):
+                received += part
+        except (ConnectionResetError, BrokenPipeError):
+            pass
+    return received
+
+
+def metric(name: str) -> int:
+    page = until_closed(b"GET /metrics HTTP/1.0\r\n\r\n").decode()
+    return int(re.findall(rf"^pbft_etcd_{name} (\d+)", page, re.M)[0])
+
+
+def framed(message: bytes) -> bytes:
+    return struct.pack(">BI", 0, len(message)) + message
+
+
+class Raw:
+    """An HTTP/2 client that reads only the server's settings."""
+
+    def __init__(self) -> None:
+        self.socket = connect()
+        self.h2 = h2.connection.H2Connection()
+        self.h2.initiate_connection()
+        self.flush()
+        while not any(isinstance(event, h2.events.WindowUpdated)
+                      for event in self.h2.receive_data(self.socket.recv(1 << 16))):
+            pass
+
+    def call(self, method: str, data: bytes, end: bool = True) -> int:
+        stream = int(self.h2.get_next_available_stream_id())
+        self.h2.send_headers(stream, [(":method", "POST"), (":scheme", "http"), (":authority", "t"),
+                                      (":path", "/etcdserverpb." + method),
+                                      ("content-type", "application/grpc")])
+        self.h2.send_data(stream, data, end)
+        return stream
+
+    def flush(self) -> None:
+        self.socket.sendall(self.h2.data_to_send())
+
+
+def refusal(method: str, message: bytes) -> tuple[str, str]:
+    try:
+        server.channel.unary_unary("/etcdserverpb.KV/" + method)(message, PATIENCE)
+    except grpc.RpcError as error:
+        return error.code().name, error.details()
+    return "OK", ""
+
+
+def garbage() -> None:
+    """garbage closes the connection"""
+    noise = random.Random(1).randbytes(5000)
+    assert until_closed(noise).startswith(b"HTTP/1.1 400")
+    assert not until_closed(b"GET /version HTTP/1.1\r\nX: " + b"x" * 200000).count(b"etcdserver")
+    until_closed(PREFACE + b"\xff" * 5000)
+    equal(refusal("Put", b"\x0a\xff\x01")[0], "INTERNAL")
+
+
+def pipelined() -> None:
+    """pipelined requests of HTTP/1.1 are all answered"""
+    request = b'POST /v3/kv/range HTTP/1.1\r\nContent-Length: 14\r\n\r\n{"key":"YQ=="}'
+    replies = until_closed(request * 20 + b"GET /version HTTP/1.1\r\n\r\n" * 20 +
+                           b"GET /health HTTP/1.1\r\nConnection: close\r\n\r\n")
+    equal(replies.count(b"HTTP/1.1 200"), 41)
+
+
+def oversized() -> None:
+    """messages that are too large, too deep or have too many fields get an error"""
+    message = pb.PutRequest(key=b"k", value=b"x" * (3 << 20)).SerializeToString()
+    equal(refusal("Put", message)[0], "RESOURCE_EXHAUSTED")
+    too_many = "INVALID_ARGUMENT", "etcdserver: too many operations in txn request"
+    nested = b""
+    for depth in range(2, 10000):
+        for tag in b"\x22", b"\x12":
+            size = len(nested)
+            nested = tag + bytes([size & 127 | 128, size >> 7 & 127 | 128, size >> 14]) + nested
+        if depth in (32, 33):
+            equal(refusal("Txn", nested), too_many if depth == 33 else ("OK", ""))
+    equal(refusal("Txn", nested), too_many)
+    equal(refusal("Txn", b"\x0a\0" * 900000), too_many)
+
+
+def never_reads() -> None:
+    """a client that requests 1 GB and never reads is not served further"""
+    server.put(b"large", b"x" * 1000000)
+    raw = Raw()
+    for _ in range(1000):
+        raw.call("KV/Range", framed(pb.RangeRequest(key=b"large").SerializeToString()))
+    raw.flush()
+    until(lambda: metric("buffered_bytes") > 8 << 20)
+    equal(len(server.kv.Range(pb.RangeRequest(key=b"large"), PATIENCE).kvs[0].value), 1000000)
+    raw.socket.close()
+    until(lambda: metric("buffered_bytes") < 1 << 20)
+
+
+def incomplete() -> None:
+    """connections that hold much memory in incomplete requests are closed"""
+    held = [connect() for _ in range(20)]
+    for s in held:
+        s.sendall(b'POST /v3/kv/put HTTP/1.1\r\nContent-Length: 3000000\r\n\r\n{"key": "' +
+                  b"A" * 2900000)
+    until(lambda: server.put(b"k") and metric("connections_evicted_total"))
+    for s in held:
+        s.close()
+
+
+def flood() -> None:
+    """a flood of streams that are opened and reset leaves nothing behind"""
+    raw = Raw()
+    create = pb.WatchRequest(create_request=pb.WatchCreateRequest(key=b"k")).SerializeToString()
+    for _ in range(300):
+        raw.call("Watch/Watch", framed(create), False)
+    raw.flush()
+    until(lambda: metric("watchers") == 300)
+    for _ in range(1000):
+        raw.h2.reset_stream(raw.call("Watch/Watch", framed(create), False))
+    try:
+        raw.flush()
+    except ConnectionError:
+        pass
+    server.put(b"k")
+    raw.socket.close()
+    until(lambda: metric("watchers") == 0 and metric("connections") <= 2)
+
+
+def bounded() -> None:
+    """the gateway has stayed below 100 MB"""
+    status = Path(f"/proc/{sys.argv[2]}/status").read_text("ascii")
+    peak = int(re.findall(r"VmHWM:\s*(\d+)", status)[0])
+    print("peak:", peak, "KiB")
+    assert peak < 97000
+
+
+run(garbage, pipelined, oversized, never_reads, incomplete, flood, bounded)

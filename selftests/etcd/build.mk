@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: GPL-2.0
+# The demonstration and the benchmark of pbft-etcd. scripts/check.py runs its long tests.
+
+etcd-test-progs = $(addprefix $(B)/bin/,pbftctl pbftd byzantine-pbftd pbft-etcd)
+
+.PHONY: demo-kubernetes bench-etcd
+demo-kubernetes:
+	scripts/deps.sh build etcd $(if $(VMS),vm)
+	B=$(B) scripts/fetch-kubernetes
+	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs) $(if $(VMS),modules)
+	PBFT_BIN=$(B)/bin selftests/etcd/kubernetes.sh $(if $(VMS),--vms)
+
+bench-etcd:
+	scripts/deps.sh build etcd peers
+	$(MAKE) -s -j$(shell nproc) $(etcd-test-progs)
+	PBFT_BIN=$(B)/bin selftests/etcd/bench.sh

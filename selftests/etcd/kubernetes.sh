@@ -1,0 +1,116 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# `make demo-kubernetes`: an unmodified kube-apiserver stores its objects in four replicas. The
+# primary replaces "genuine" with "forgery" in whatever it returns, and is killed on the way.
+# With --vms, or VMS=1 for make, the replicas are kernel replicas in four virtual machines.
+# shellcheck disable=SC2317,SC2119 # called by name; no options
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/../user/lib.sh"
+# shellcheck source=selftests/etcd/lib.sh
+. "$USER_TEST/selftests/etcd/lib.sh"
+
+# shellcheck source=selftests/etcd/lib-vms.sh
+[ "${1-}" != --vms ] || . "$USER_TEST/selftests/etcd/lib-vms.sh"
+
+PATH=$bin/../kubernetes/bin:$PATH
+api_port=$((port + 3))
+
+start_apiserver()
+{
+	kube-apiserver --etcd-servers="http://$endpoint" --bind-address=127.0.0.1 \
+		--advertise-address=127.0.0.1 --endpoint-reconciler-type=none \
+		--secure-port=$api_port \
+		--tls-cert-file=tls.crt --tls-private-key-file=sa.key --cert-dir=certs \
+		--service-account-key-file=sa.key --service-account-signing-key-file=sa.key \
+		--service-account-issuer=https://127.0.0.1 --service-cluster-ip-range=10.0.0.0/24 \
+		--token-auth-file=tokens.csv --authorization-mode=RBAC --event-ttl=5s \
+		--lease-reuse-duration-seconds=1 --disable-admission-plugins=ServiceAccount "$@" \
+		>>apiserver.log 2>&1 &
+	apiserver=$!
+	pids="$pids $apiserver"
+	within 600 ready || bail "kube-apiserver is not ready: $(tail -n 3 apiserver.log)"
+}
+
+api() { curl -sf --noproxy '*' --cacert tls.crt -H "Authorization: Bearer $token" "$server$1"; }
+ready() { ! gone "$apiserver" || bail "$(tail apiserver.log)"; quiet api /readyz || ! sleep 1; }
+quiet() { "$@" >/dev/null; }
+
+# Everything that kubectl prints is also collected in the file "seen".
+k()
+{
+	kubectl -n demo "$@" >last && tee -a seen <last
+}
+
+configmaps()	# FIRST LAST
+{
+	for n in $(seq "$1" "$2"); do
+		printf '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c%s"},
+			"data": {"origin": "genuine"}}\n' "$n"
+	done | k create --validate=false -f - >/dev/null
+}
+
+origins() { k get configmaps --chunk-size=7 -o 'jsonpath={.items[*].data.origin}' | wc -w; }
+watched() { [ "$(grep -c "^$1 .* genuine" watch)" -eq "$2" ]; }
+large_is_intact() { k get secret large -o 'jsonpath={.data.large}' | base64 -d | cmp -s - large; }
+no_events() { api /api/v1/namespaces/demo/events | grep -q '"items": \[\]'; }
+compacted() { ! ctl get --rev 2 none >/dev/null 2>&1 || ! sleep 1; }
+
+needs kube-apiserver kubectl etcdctl openssl curl
+token=$(openssl rand -hex 16) server=https://127.0.0.1:$api_port
+echo "$token,admin,1,system:masters" >tokens.csv
+openssl req -x509 -newkey rsa:2048 -nodes -keyout sa.key -subj /CN=demo -days 2 -out tls.crt \
+	-addext subjectAltName=IP:127.0.0.1 2>/dev/null || bail "openssl fails"
+export KUBECONFIG="$dir/kubeconfig" KUBECACHEDIR="$dir/cache" FORGE=genuine:forgery
+cat >kubeconfig <<END
+clusters: [{name: demo, cluster: {server: "$server", certificate-authority: tls.crt}}]
+users: [{name: admin, user: {token: "$token"}}]
+contexts: [{name: demo, context: {cluster: demo, user: admin}}]
+current-context: demo
+END
+
+echo "# Starting four replicas, of which replica 0 forges data, pbft-etcd and kube-apiserver."
+start_cluster
+start_gateway
+start_apiserver --etcd-compaction-interval=3s
+check "kubectl creates a namespace" quiet k create namespace demo
+kubectl -n demo get configmaps --watch --output-watch-events \
+	-o 'jsonpath={.type} {.object.metadata.name} {.object.data.origin}{"\n"}' >watch 2>&1 &
+pids="$pids $!"
+check "and 20 objects" configmaps 1 20
+check "it lists them in pages" prints 20 origins
+check "its watch reports them" within 120 watched ADDED 20
+yes genuine | head -c 1000000 >large
+k create secret generic large --from-file=large >/dev/null
+check "an object of 1 MB comes back intact" large_is_intact
+
+echo "# Asking pbftctl doctor."
+doctor >findings 2>&1
+grep 'wrong results' findings | sed 's/^/# /'
+check "pbftctl doctor names replica 0, and no other" prints 'Replica 0 returns wrong results' \
+	grep -o 'Replica . returns wrong results' findings
+
+echo "# Killing the primary."
+kill_primary
+check "kubectl creates 10 more objects" configmaps 21 30
+k label configmap c1 changed=yes >/dev/null && k delete configmap c2 >/dev/null
+within 120 watched DELETED 1 && watched MODIFIED 1 && watched ADDED 30
+ok "the same watch reports each creation, change and deletion once" $?
+echo '{"apiVersion": "v1", "kind": "Event", "metadata": {"name": "e"},
+	"involvedObject": {"namespace": "demo"}}' | k create --validate=false -f - >/dev/null &&
+	within 120 no_events
+ok "an event expires with its lease" $?
+check "kube-apiserver compacts the history" within 120 compacted
+
+echo "# Restarting pbft-etcd, and kube-apiserver without its cache."
+kill -9 "$apiserver" "$gateway"
+within 60 gone "$apiserver" && within 60 gone "$gateway"
+start_gateway
+start_apiserver --watch-cache=false
+check "all objects are there, in pages that the replicas serve" prints 29 origins
+check "the large object too" large_is_intact
+grep -q genuine seen && ! grep -q forgery seen watch apiserver.log
+ok "kubectl has never seen a forged object" $?
+memory=$(sed -n 's/^VmHWM:[^0-9]*\([0-9]*\).*/\1/p' "/proc/$gateway/status")
+check "the gateway has used $((memory / 1024)) MiB of memory" [ "$memory" -lt 97000 ]
+kill -9 "$apiserver"
+done_testing

@@ -1,0 +1,70 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Two nodes of Patroni with PostgreSQL fail over through pbft-etcd's JSON API, while the primary
+# replica replaces the leader's name in its results, and is killed on the way.
+# shellcheck disable=SC2317,SC2119 # called by name; no options
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/../user/lib.sh"
+# shellcheck source=selftests/etcd/lib.sh
+. "$USER_TEST/selftests/etcd/lib.sh"
+
+for path in /usr/lib/postgresql/*/bin; do PATH=$path:$PATH; done
+
+start_node()	# NAME NUMBER: sets $pid
+{
+	cat >"$1.yml" <<END
+scope: demo
+name: $1
+restapi: {listen: "127.0.0.1:$((port + 10 + $2))", connect_address: "127.0.0.1:$((port + 10 + $2))"}
+etcd3: {hosts: "$endpoint"}
+bootstrap:
+  dcs: {ttl: 30, loop_wait: 2, retry_timeout: 14}
+  initdb: [no-sync]
+  pg_hba: [host all all 127.0.0.1/32 trust, host replication all 127.0.0.1/32 trust]
+postgresql:
+  listen: 127.0.0.1:$((port + 20 + $2))
+  connect_address: 127.0.0.1:$((port + 20 + $2))
+  data_dir: $dir/$1
+  pgpass: $dir/$1.pgpass
+  authentication: {superuser: {username: postgres}, replication: {username: replicator}}
+  parameters: {unix_socket_directories: "", fsync: "off", shared_buffers: 16MB}
+END
+	# PostgreSQL refuses to run as root, which a test is in its own namespace.
+	HOME=$dir unshare --map-user=nobody --map-group=nogroup patroni "$1.yml" >"$1.log" 2>&1 &
+	pid=$!
+	pids="$pids $pid"
+}
+
+sql() { psql -XAtq -h 127.0.0.1 -p $((port + 20 + $1)) -U postgres -c "$2" 2>/dev/null; }
+answers() { [ "$(sql "$1" "$2")" = "$3" ] || ! sleep 1; }
+leader() { ctl get /service/demo/leader --print-value-only; }
+
+needs patroni postgres psql etcdctl
+unshare --map-user=nobody true 2>/dev/null || { echo '1..0 # SKIP no user namespaces'; exit 0; }
+export FORGE=alpha:gamma
+start_cluster
+start_gateway --auto-compaction-retention 10
+start_node alpha 1
+alpha=$pid
+within 300 answers 1 'create table t as select 1 as n; select n from t' 1 ||
+	bail "the first node does not start: $(tail -n 5 alpha.log)"
+start_node gamma 2
+check "the second node replicates the first" within 300 answers 2 'select n from t' 1
+check "the first holds the leader key" prints alpha leader
+
+kill_primary
+sql 1 'insert into t values (2)'
+check "it still accepts writes after the view change" within 120 answers 2 'select sum(n) from t' 3
+check "and the second has not believed that it is the leader" \
+	prints t sql 2 'select pg_is_in_recovery()'
+
+postmaster=$(head -n 1 alpha/postmaster.pid)
+kill -9 "$alpha"
+kill -QUIT "$postmaster"
+check "the second takes over when the lease of the first expires" \
+	within 300 answers 2 'select pg_is_in_recovery()' f
+check "it holds the leader key" prints gamma leader
+check "and has all rows" prints 6 sql 2 'insert into t values (3); select sum(n) from t'
+check "the gateway has compacted the history" fails_with 'has been compacted' ctl get none --rev 2
+[ "$bad" -eq 0 ] || tail -n 20 alpha.log gamma.log | sed 's/^/# /'
+done_testing

@@ -1,0 +1,85 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# pbft-etcd and bad input: wrong options, clients without a certificate, clients that misbehave, and
+# a cluster that does not answer or runs another service.
+# shellcheck disable=SC2317,SC2119 # called by name; no options
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/lib.sh"
+# shellcheck source=selftests/etcd/lib.sh
+. "$USER_TEST/selftests/etcd/lib.sh"
+
+refuses()	# PATTERN OPTION...
+{
+	pattern=$1
+	shift
+	fails_with "$pattern" timeout 60 "$bin/pbft-etcd" -c cluster.conf -k keys/client-102.key \
+		"$@"
+}
+
+certificate()	# NAME [OPTION...]
+{
+	file=$1
+	shift
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$file.key" \
+		-out "$file.crt" -subj "/CN=$file" -addext subjectAltName=IP:127.0.0.1 "$@" \
+		2>/dev/null
+}
+
+get() { curl -sS --noproxy '*' "$@"; }
+restart_gateway() { kill "$gateway"; wait "$gateway"; start_gateway "$@"; }
+
+needs etcdctl curl openssl
+needs_modules etcd3 h2
+certificate ca
+certificate server -CA ca.crt -CAkey ca.key
+certificate client -CA ca.crt -CAkey ca.key
+certificate other
+start_cluster
+check "an address that others can reach needs TLS" refuses 'that needs --tls-cert' -l 0.0.0.0:2379
+check "TLS needs a client CA" refuses 'needs all of' --tls-cert server.crt --tls-key server.key
+check "a key of another certificate" refuses 'other.key: cannot load' --tls-cert server.crt \
+	--tls-key other.key --tls-client-ca ca.crt
+check "a missing file" refuses 'none: .*No such file' --tls-cert server.crt --tls-key server.key \
+	--tls-client-ca none
+check "an invalid time" refuses '"soon" is neither' --auto-compaction-retention soon
+
+start_gateway --tls-cert server.crt --tls-key server.key --tls-client-ca ca.crt -l ./socket
+url=https://$endpoint
+head -c 500000 /dev/zero | tr '\0' x >value
+check "gRPC with a client certificate" prints OK etcdctl --endpoints "$url" --cacert ca.crt \
+	--cert client.crt --key client.key --dial-timeout 120s --command-timeout 120s put k <value
+for version in --http1.1 --http2; do
+	get $version --cacert ca.crt --cert client.crt --key client.key -d '{"key": "aw=="}' \
+		"$url/v3/kv/range" | grep -q "eHh4eHg=\"}\],\"count\":\"1\"}"
+	ok "JSON with one, by $version" $?
+done
+check "no certificate" fails_with curl: get --cacert ca.crt "$url/version"
+check "a certificate of another CA" fails_with curl: get --cacert ca.crt --cert other.crt \
+	--key other.key "$url/version"
+check "no TLS" fails_with curl: get "http://$endpoint/version"
+get --unix-socket socket http://localhost/metrics >metrics
+check "the Unix socket needs none, and the metrics count the failures" \
+	grep -qx 'pbft_etcd_tls_handshakes_failed_total 3' metrics
+
+restart_gateway --timeout 120
+cases bad_clients.py "$endpoint" "$gateway"
+
+restart_gateway --timeout 1
+get -N -H 'Grpc-Metadata-hasleader: true' -d '{"create_request": {"key": "aw=="}}' \
+	"http://$endpoint/v3/watch" >watch &
+pids="$pids $!"
+within 60 grep -q created watch
+# shellcheck disable=SC2154 # set by start_replica
+kill -STOP "$replica_1" "$replica_2"
+check "without a quorum a put times out" fails_with 'etcdserver: request timed out' ctl put k v
+check "the health check fails" prints 503 get -o out -w '%{http_code}' "http://$endpoint/health"
+check "a watch that requires a leader ends" within 60 grep -q 'etcdserver: no leader' watch
+kill -CONT "$replica_1" "$replica_2"
+check "the gateway recovers" within 120 grep -q 'answers again' gateway.log
+
+stop_all
+rm -r db.* journal.*
+start_all
+start_gateway
+check "a cluster of another service" fails_with 'does not run the service mvcc' ctl put k v
+done_testing
