@@ -80,7 +80,7 @@ private_headers()
 	done | grep -oE 'userspace/lib[^ ]*|kmod/core|^cat:' |
 		grep -vE 'lib/(cli/|ops/redis_|util/(clock|escape|number|text))'
 }
-for tool in tools/kv tools/bench gateway/redis; do
+for tool in tools/kv tools/bench gateway/etcd gateway/redis; do
 	check "pbft-${tool#*/} includes no private header of the library" [ -z "$(private_headers $tool)" ]
 done
 
