@@ -10,6 +10,7 @@ from pathlib import Path
 import grpc
 import h2.connection
 import h2.events
+import h2.settings
 from cases import PATIENCE, Server, equal, pb, run, until
 
 host, port = sys.argv[1].split(":")
@@ -120,9 +121,34 @@ def never_reads() -> None:
     until(lambda: metric("buffered_bytes") < 1 << 20)
 
 
+def cancels() -> None:
+    """a watch that was paused for unread responses resumes when their calls are canceled"""
+    raw = Raw()
+    # Only the streams' windows hold the responses back, so the socket never fills up.
+    raw.h2.update_settings({h2.settings.SettingCodes.INITIAL_WINDOW_SIZE: 1000})
+    create = pb.WatchRequest(create_request=pb.WatchCreateRequest(key=b"w")).SerializeToString()
+    raw.call("Watch/Watch", framed(create), False)
+    raw.flush()
+    until(lambda: metric("watchers") == 1)
+    request = framed(pb.RangeRequest(key=b"large").SerializeToString())
+    streams = [raw.call("KV/Range", request) for _ in range(9)]
+    raw.flush()
+    until(lambda: metric("buffered_bytes") > 8900000)
+    events = metric("events_total")
+    server.put(b"w")
+    until(lambda: metric("events_total") == events + 1)
+    server.put(b"w")
+    for stream in streams:
+        raw.h2.reset_stream(stream)
+    raw.flush()
+    until(lambda: metric("events_total") == events + 2)
+    raw.socket.close()
+    until(lambda: metric("watchers") == 0)
+
+
 def incomplete() -> None:
     """connections that hold much memory in incomplete requests are closed"""
-    held = [connect() for _ in range(20)]
+    held = [connect() for _ in range(18)]
     for s in held:
         s.sendall(b'POST /v3/kv/put HTTP/1.1\r\nContent-Length: 3000000\r\n\r\n{"key": "' +
                   b"A" * 2900000)
@@ -158,4 +184,4 @@ def bounded() -> None:
     assert peak < 97000
 
 
-run(garbage, pipelined, oversized, never_reads, incomplete, flood, bounded)
+run(garbage, pipelined, oversized, never_reads, cancels, incomplete, flood, bounded)

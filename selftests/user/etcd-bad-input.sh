@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # pbft-etcd and bad input: wrong options, clients without a certificate, clients that misbehave, and
-# a cluster that does not answer or runs another service.
+# a cluster that is full, does not answer or runs another service.
 # shellcheck disable=SC2317,SC2119 # called by name; no options
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
@@ -34,7 +34,7 @@ certificate ca
 certificate server -CA ca.crt -CAkey ca.key
 certificate client -CA ca.crt -CAkey ca.key
 certificate other
-start_cluster
+start_cluster --map-size 8M
 check "an address that others can reach needs TLS" refuses 'that needs --tls-cert' -l 0.0.0.0:2379
 check "TLS needs a client CA" refuses 'needs all of' --tls-cert server.crt --tls-key server.key
 check "a key of another certificate" refuses 'other.key: cannot load' --tls-cert server.crt \
@@ -63,6 +63,11 @@ check "the Unix socket needs none, and the metrics count the failures" \
 
 restart_gateway --timeout 120
 cases bad_clients.py "$endpoint" "$gateway"
+
+overfill() { for _ in $(seq 20); do ctl put k <value || return; done; }
+within 120 fails_with 'etcdserver: mvcc: database space exceeded' overfill >/dev/null
+ok "a full store refuses a put" $?
+check "and has an alarm" prints 'memberID:101 alarm:NOSPACE ' ctl alarm list
 
 restart_gateway --timeout 1
 get -N -H 'Grpc-Metadata-hasleader: true' -d '{"create_request": {"key": "aw=="}}' \

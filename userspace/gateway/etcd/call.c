@@ -146,11 +146,20 @@ void call_input_end(struct call *call)
 	call_wake(call);
 }
 
+/* The unread responses shrink when the client reads them, and when it cancels their calls. */
+static void unthrottle(struct conn *c)
+{
+	struct call *call;
+
+	if (!c->throttled || c->unread >= CONN_UNREAD_MAX / 2)
+		return;
+	c->throttled = false;
+	list_for_each_entry(call, &c->calls, node)
+		call_wake(call);
+}
+
 void call_output_taken(struct call *call, size_t len)
 {
-	struct conn *c = call->conn;
-	struct call *other;
-
 	call->out_at += len;
 	if (call->out_at > call->out.len / 2) {
 		buf_cut(&call->out, call->out_at);
@@ -162,12 +171,8 @@ void call_output_taken(struct call *call, size_t len)
 			call_wake(call);
 	}
 	call_account(call);
-	c->active_at = now_ns();
-	if (c->throttled && c->unread < CONN_UNREAD_MAX / 2) {
-		c->throttled = false;
-		list_for_each_entry(other, &c->calls, node)
-			call_wake(other);
-	}
+	call->conn->active_at = now_ns();
+	unthrottle(call->conn);
 }
 
 static void request_large(struct call *call)
@@ -364,6 +369,7 @@ static bool run(struct call *call)
 	}
 	watch_resume(call);
 	call_account(call);
+	unthrottle(call->conn);
 	list_del_init(&call->runnable);
 	if (!call->detached)
 		return call->conn->protocol->update(call);
