@@ -109,6 +109,32 @@ static void one_behind(void)
 	direct_close();
 }
 
+static void keys_between(void)
+{
+	static u8 large[PBFT_MVCC_VALUE_MAX];
+	struct watcher a, z, between;
+	u64 reads;
+	s64 revision;
+
+	direct_open(1u << 30);
+	watch(&a, "a", "", 0);
+	watch(&z, "z", "", 0);
+	direct_run(2 * DIRECT_TIMEOUT);
+	reads = direct.reads;
+	CALL(PBFT_MVCC_PUT, .key = TEXT("m"), .value = { large, sizeof(large) });
+	revision = direct_response->revision;
+	put_many("z", 1);
+	direct_run(5 * MS);
+	ok(z.events == 1 && direct.reads - reads < 8, "a large value between two watches is not fetched");
+	watch(&between, "m", "", revision);
+	direct_run(50 * MS);
+	ok(between.events == 1, "a later watch of its key gets it");
+	pbft_mvcc_watch_close(a.w);
+	pbft_mvcc_watch_close(z.w);
+	pbft_mvcc_watch_close(between.w);
+	direct_close();
+}
+
 /* ---- agreement ---------------------------------------------------------------------------- */
 
 struct answer {
@@ -218,6 +244,35 @@ static void compaction(void)
 	direct_close();
 }
 
+/* Another client writes, so that ours learns no revision from responses. */
+static void put_as_other(const char *key, u32 count)
+{
+	u8 op[64];
+
+	while (count--)
+		direct_execute(101, op, pbft_kv_put(op, sizeof(op), key, strlen(key), "", 0));
+}
+
+static void future_start(void)
+{
+	const u8 compact[10] = { MVCC_MAGIC, PBFT_MVCC_COMPACT, 40 };
+	struct watcher w;
+
+	direct_open(1u << 30);
+	watch(&w, "a", "", 50);
+	pbft_mvcc_watch_pause(w.w, true);
+	direct_run(2 * DIRECT_TIMEOUT);
+	put_as_other("b", 60);
+	direct_execute(101, compact, sizeof(compact));
+	direct_run(15 * SEC);
+	put_as_other("a", 1);
+	pbft_mvcc_watch_pause(w.w, false);
+	direct_run(5 * MS);
+	ok(!w.err && w.events == 1, "a watch of a future revision survives a compaction before it");
+	pbft_mvcc_watch_close(w.w);
+	direct_close();
+}
+
 static bool start_is_refused(s64 start)
 {
 	struct watcher w;
@@ -253,8 +308,10 @@ int main(void)
 {
 	costs();
 	one_behind();
+	keys_between();
 	agreement();
 	compaction();
+	future_start();
 	restore();
 	return done_testing();
 }

@@ -53,7 +53,8 @@ static void decode_event(struct mvcc_follower *f, struct mvcc_reader *r)
 		e.prev.key = e.kv.key;
 	}
 	f->events = events;
-	f->events[f->n_events++] = e;
+	if ((e.kv.value.data && e.prev.value.data) || !mvcc_watches_skip(f, e.kv.key))
+		f->events[f->n_events++] = e;
 }
 
 /* A value that is gone has been compacted, so the revision after this page is the best guess. */
@@ -69,7 +70,12 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	bool more;
 
 	if (err) {
-		mvcc_watches_deliver(f, err, mvcc_get(r, 8));
+		const u64 resume = mvcc_get(r, 8);
+
+		/* A watch that starts beyond the compaction follows from there on. */
+		if (err == PBFT_MVCC_COMPACTED)
+			t->m->revision = max(t->m->revision, resume);
+		mvcc_watches_deliver(f, err, resume);
 		return;
 	}
 	end = mvcc_get_pos(r);
@@ -85,7 +91,8 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 		ask(f);
 		return;
 	}
-	f->idle = !f->n_events && !more && !(f->flags & MVCC_NO_WAIT) &&
+	f->idle = !f->n_events && f->newest_watch == U64_MAX && !more &&
+		  !(f->flags & MVCC_NO_WAIT) &&
 		  now_ns() - f->sent_at < t->m->client->cluster->cfg.t_base / 4;
 	for (size_t i = 0; i < f->n_events; i++) {
 		mvcc_fetch_add(&f->fetch, &f->arena, &f->events[i].kv);
@@ -107,6 +114,7 @@ void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_b
 	f->active = true;
 	f->at = (struct mvcc_pos){ f->after + 1, 0 };
 	f->idle = false;
+	f->newest_watch = U64_MAX;
 	f->arena = (struct mvcc_arena){ .limit = m->memory_limit };
 	f->n_events = 0;
 	f->fetch = (struct mvcc_fetch){ 0 };

@@ -191,6 +191,7 @@ struct pbft_mvcc_watch {
 	struct mvcc_bound key, end;
 	struct mvcc_range range;	/* points at those two, and has an explicit end */
 	u32 flags;
+	u64 number;		/* counts the watches in the order of their creation */
 	u64 start;
 	u64 next;		/* the first revision that it has not received; 0: not created yet */
 	u64 sync;		/* it wants an update when it has received this revision */
@@ -210,6 +211,7 @@ struct mvcc_follower {
 	u64 through;		/* ... and includes at least this one */
 	struct mvcc_pos at;	/* where it ends so far */
 	u64 sent_at;
+	u64 newest_watch;	/* the page lacks events that later watches may need */
 	bool idle;		/* the page is empty, and came back without waiting */
 	struct mvcc_arena arena;
 	struct pbft_mvcc_event *events;
@@ -221,6 +223,7 @@ struct mvcc_watches {
 	struct mvcc_task task;	/* its timer starts followers for the watches that have none */
 	struct list_head list;
 	struct mvcc_follower follower[MVCC_POLLS];
+	u64 created;		/* the number of the newest watch */
 	u64 pause;		/* before the next poll, while polls do not wait */
 	bool delivering;	/* closed watches are freed later */
 };
@@ -229,6 +232,8 @@ struct mvcc_watches {
 void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_before);
 /* The page is complete up to revision f->at.rev - 1, or has failed. @resume goes with COMPACTED. */
 void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume);
+/* Return true if no watch has @key, so that the page may omit its event and not fetch the value. */
+bool mvcc_watches_skip(struct mvcc_follower *f, struct pbft_slice key);
 void mvcc_follower_stop(struct mvcc_follower *f);
 
 #endif /* PBFT_LIBPBFT_MVCC_PRIV_H */

@@ -38,6 +38,7 @@ static bool is_live(const struct pbft_mvcc_watch *w)
 static bool fits(const struct mvcc_follower *f, const struct pbft_mvcc_watch *w)
 {
 	return is_live(w) && f->after < w->next && !(w->flags & ~f->flags) &&
+	       w->number <= f->newest_watch &&
 	       mvcc_cmp(w->range.key, f->range.key) >= 0 && !ends_later(&w->range, &f->range);
 }
 
@@ -135,6 +136,18 @@ static void reschedule(struct pbft_mvcc *m)
 
 /* ---- delivering -------------------------------------------------------------------------- */
 
+bool mvcc_watches_skip(struct mvcc_follower *f, struct pbft_slice key)
+{
+	const struct mvcc_watches *ws = f->task.m->watches;
+	const struct pbft_mvcc_watch *w;
+
+	list_for_each_entry(w, &ws->list, node)
+		if (mvcc_contains(&w->range, key))
+			return false;
+	f->newest_watch = min(f->newest_watch, ws->created);
+	return true;
+}
+
 static void notify(struct pbft_mvcc_watch *w, int err, const struct pbft_mvcc_update *u)
 {
 	w->ended = err;
@@ -230,6 +243,7 @@ static void created(struct mvcc_task *t, void *arg, int err, struct mvcc_reader 
 	if (!err) {
 		m->revision = max_t(u64, m->revision, u.revision);
 		w->next = w->start ?: (u64)u.revision + 1;
+		w->number = ++m->watches->created;
 		list_add_tail(&w->node, &m->watches->list);
 		reschedule(m);
 	}
