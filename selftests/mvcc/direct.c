@@ -80,10 +80,14 @@ static void apply(const struct pbft_store_req *reqs, u32 count)
 
 struct mvcc_reader direct_execute(u32 id, const void *op, u32 len)
 {
-	const struct pbft_store_req req = request(id, op, len);
+	struct pbft_store_req reqs[PBFT_CLIENT_WINDOW];
+	u32 n;
 
-	apply(&req, 1);
-	return (struct mvcc_reader){ results.buf, results.r[0].len, false };
+	for (n = 0; n < direct.load_count; n++)
+		reqs[n] = request(CLIENT + 2, direct.load.data, direct.load.len);
+	reqs[n] = request(id, op, len);
+	apply(reqs, n + 1);
+	return (struct mvcc_reader){ results.buf + results.r[n].off, results.r[n].len, false };
 }
 
 u64 direct_tick(u32 voter, u64 time)

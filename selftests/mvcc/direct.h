@@ -22,6 +22,8 @@ struct direct {
 	bool ticking;		/* the voters submit ticks */
 	bool order_reads;	/* as in a cluster without ReadOnly */
 	u64 ordered, reads;	/* operations of the client so far */
+	struct pbft_slice load;	/* an operation that fills the batches of direct_execute() ... */
+	u32 load_count;		/* ... this many times, below PBFT_CLIENT_WINDOW */
 	u32 largest_batch;	/* most work that one batch has done */
 };
 

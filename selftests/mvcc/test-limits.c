@@ -278,6 +278,27 @@ static void plain_clients(void)
 	direct_close();
 }
 
+/* Ordered LISTs over deleted keys fill every batch. */
+static void overload(void)
+{
+	static u8 op[PBFT_OP_MAX], list[64];
+
+	direct_open(1u << 30);
+	fill("a", 9000, 1, 0);
+	fill("b", 9000, 1, 0);
+	CALL(PBFT_MVCC_DELETE, .key = TEXT("a"), .end = TEXT("b"));
+	CALL(PBFT_MVCC_DELETE, .key = TEXT("b"), .end = TEXT("c"));
+	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\0\0"), "LIST skips many deleted keys");
+	direct.load = (struct pbft_slice){ list, pbft_kv_list(list, sizeof(list), "", 0, "", 0, 9) };
+	direct.load_count = 16;
+	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\3\5"), "but not in a full batch");
+	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 2);
+	direct_run(3 * NSEC_PER_SEC);
+	ok(!direct_records(MVCC_LEASE), "a lease expires in time although every batch is full");
+	direct.load_count = 0;
+	direct_close();
+}
+
 static void count_large_events(void *arg, int err, const struct pbft_mvcc_update *u)
 {
 	*(int *)arg += err ? 1000000 : u->n_events;
@@ -311,5 +332,6 @@ int main(void)
 	full_store();
 	steady_size();
 	plain_clients();
+	overload();
 	return done_testing();
 }

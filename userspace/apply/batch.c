@@ -307,6 +307,7 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 
 	pbft_trace_batch(st, head->seq);
 	st->batch_work = 0;
+	st->batch_ticked = false;
 	plan.n_due = 0;
 	for (i = 0; !err && i < count; i++)
 		err = plan_req(st, head, &reqs[i], &plan, &plan.turn[i]);

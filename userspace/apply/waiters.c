@@ -8,6 +8,8 @@
 
 /* Further reads are answered at once, which bounds the memory and the cost of a write. */
 #define WAITERS_MAX	4096
+/* Beyond this many comparisons in one batch, it is cheaper to execute all reads again. */
+#define COMPARISONS_MAX	(1u << 20)
 
 void pbft_waiters_init(struct pbft_waiters *ws, struct pbft_store *st)
 {
@@ -143,6 +145,10 @@ void pbft_waiters_changed(struct pbft_waiters *ws, const void *key, u32 klen)
 
 	if (!ws || !test_bit(*(const u8 *)key, ws->first_bytes))
 		return;
+	ws->compared = (ws->compared_in == ws->st->head.seq ? ws->compared : 0) + ws->count;
+	ws->compared_in = ws->st->head.seq;
+	if (ws->compared > COMPARISONS_MAX)
+		wake_list(ws, &ws->keys);
 	list_for_each_entry_safe(w, next, &ws->keys, node) {
 		const struct pbft_wait_range *r = &w->range;
 

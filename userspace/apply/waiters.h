@@ -33,6 +33,7 @@ struct pbft_waiters {
 	struct list_head woken;
 	u32 count;
 	u64 seq;		/* the last batch when @batch was examined */
+	u64 compared, compared_in;	/* comparisons of keys with waiters, and in which batch */
 	DECLARE_BITMAP(first_bytes, 256);	/* of the keys that may concern a waiter */
 	struct pbft_wait_range wanted;	/* by the read that is being executed */
 };

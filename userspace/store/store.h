@@ -169,6 +169,7 @@ struct pbft_store {
 	struct pbft_store_results read_result;	/* of the last read */
 	struct pbft_waiters *waiters;	/* reads that wait for a change; NULL: none may */
 	u64 batch_work;			/* what the service has counted in the current batch */
+	bool batch_ticked;		/* the service has executed a tick in it */
 	struct pbft_skipped *skipped;	/* operations to refuse; NULL: not loaded yet */
 	u32 n_skipped;
 	struct pbft_members members;	/* as of pbft_store_members(), or the last batch */

@@ -287,6 +287,6 @@ const char *pbft_kv_refusal(const void *result, u32 len)
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_LARGE)
 		return "the result is longer than an open client may get";
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_MVCC)
-		return "a key or value exceeds the limits of the key-value operations, and only a client of the service mvcc can read it";
+		return "a key, a value or a run of deleted keys exceeds the limits of the key-value operations, and only a client of the service mvcc can read it";
 	return "the key-value service refused the operation";
 }

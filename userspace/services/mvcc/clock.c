@@ -48,8 +48,9 @@ int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
 	if (err)
 		return err;
 	mvcc_put(m.out, m.meta.clock, 8);
-	/* The remaining work waits for a later tick if this batch has done enough. */
-	if (!mvcc_batch_is_full(&m)) {
+	/* One tick does its work even in a full batch, so that heavy requests cannot starve expiry. */
+	if (!op->st->batch_ticked || !mvcc_batch_is_full(&m)) {
+		op->st->batch_ticked = true;
 		mvcc_release(&m);
 		err = mvcc_expire_leases(&m) ?: mvcc_expire_uploads(&m) ?: mvcc_purge(&m, PURGE_EVENTS);
 	}

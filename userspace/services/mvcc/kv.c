@@ -59,6 +59,10 @@ static int cas(struct mvcc *m, struct pbft_slice key, const struct mvcc_version 
 	return old->version ? write_value(m, old) : 0;
 }
 
+/*
+ * A page cannot end at a deleted key, because the client continues after the last key that it got.
+ * A LIST that meets too many deleted keys in a row is therefore refused.
+ */
 static int list(struct mvcc *m, const struct pbft_kv_parsed *p)
 {
 	const struct pbft_slice prefix = { p->key, p->klen }, from = { p->from, p->flen };
@@ -78,12 +82,16 @@ static int list(struct mvcc *m, const struct pbft_kv_parsed *p)
 		return ret;
 	mvcc_put(m->out, PBFT_KV_OK, 1);
 	mvcc_put(m->out, false, 1);
+	mvcc_begin_request(m);
+	m->work_max = max_t(u32, m->work_max, MVCC_PAGE_WORK);
 	while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0) {
 		const bool plain = key.len <= PBFT_KV_KEY_MAX && v.vlen <= PBFT_KV_VALUE_MAX;
+		const bool spent = mvcc_spend(m, MVCC_LOOK);
 
-		if (!v.version || !mvcc_cmp(key, from))
+		if (!spent && (!v.version || !mvcc_cmp(key, from)))
 			continue;
-		if (count == p->limit || !plain || m->out->len + 8 + key.len + v.vlen > m->out->cap) {
+		if (spent || count == p->limit || !plain ||
+		    m->out->len + 8 + key.len + v.vlen > m->out->cap) {
 			mvcc_patch(m->out, 1, true, 1);
 			ret = count || !p->limit ? 0 : refuse(m->op, PBFT_KV_MVCC);
 			break;
