@@ -237,6 +237,12 @@ static void locks(void)
 	direct_run(10 * MS);
 	ok(direct_response->n_kvs == 1 && direct_response->kvs->create_revision == first &&
 	   !strcmp(direct_response->kvs->value.data, "a"), "others can find its value and token");
+	pbft_mvcc_lock_set_wait(a.lock, 0);
+	pbft_mvcc_lock_set_wait(b.lock, SEC);
+	direct_run(SEC - MS);
+	ok(!a.err && !b.err, "a limit on the wait affects neither the holder nor a contender early");
+	direct_run(2 * MS);
+	ok(b.err == -EBUSY, "and then ends the contender's wait");
 	release(&b);
 	ok(!c.token, "a contender that gives up does not pass the lock on");
 	release(&a);

@@ -105,6 +105,8 @@ def locks(client):
         assert client.leader("boss").value == b"me"
         raises(pbft.Timeout, "not become free", client.lock("boss", wait=0.5).__enter__)
     assert client.leader("boss") is None
+    with client.lock("boss", wait=0):
+        raises(pbft.Timeout, "not become free", client.lock("boss", wait=0).__enter__)
     eventually(lambda: not client.leases())
 
 

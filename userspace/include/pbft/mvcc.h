@@ -297,6 +297,11 @@ struct pbft_mvcc_lock;
 int pbft_mvcc_lock_open(struct pbft_mvcc_lock **lock, struct pbft_mvcc *mvcc,
 			struct pbft_slice name, struct pbft_slice value, int64_t ttl,
 			pbft_mvcc_lock_fn fn, void *arg);
+/*
+ * Give up with -EBUSY if another contender still precedes this one after @wait ns. With 0, take the
+ * lock only if it is free.
+ */
+void pbft_mvcc_lock_set_wait(struct pbft_mvcc_lock *lock, uint64_t wait);
 /* Return the lock's lease, or 0 before it is granted. Keys put under it end with the lock. */
 int64_t pbft_mvcc_lock_lease(const struct pbft_mvcc_lock *lock);
 /*

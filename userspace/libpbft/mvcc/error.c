@@ -5,7 +5,7 @@
 static const char *const messages[] = {
 	[PBFT_MVCC_MALFORMED] = "the request is malformed",
 	[PBFT_MVCC_EMPTY_KEY] = "the key is empty",
-	[PBFT_MVCC_LONG_KEY] = "the key is too long: the limit is 500 bytes",
+	[PBFT_MVCC_LONG_KEY] = "the key is too long: the limit is 500 bytes, and 483 for the name of a lock",
 	[PBFT_MVCC_TOO_LARGE] =
 		"the request is too large: the limit is 1.5 MiB (1572864 bytes) of values, and 16 KiB more in all",
 	[PBFT_MVCC_TOO_MANY_OPS] =
@@ -29,6 +29,8 @@ const char *pbft_mvcc_strerror(int err)
 	if (err > 0)
 		return (size_t)err < ARRAY_SIZE(messages) ? messages[err] : "an unknown error";
 	switch (err) {
+	case -EBUSY:
+		return "the lock has not become free in time";
 	case -EFBIG:
 		return "the result exceeds this client's memory limit";
 	case -ENODATA:

@@ -12,12 +12,13 @@
 #define NAME_MAX_LEN	(PBFT_MVCC_KEY_MAX - 1 - 16)
 
 struct pbft_mvcc_lock {
-	struct mvcc_task task;		/* its timer ends a lock whose lease is not renewed in time */
+	struct mvcc_task task;		/* its timer ends a lock that is not renewed or free in time */
 	struct mvcc_call *call;
 	struct pbft_mvcc_keepalive *keepalive;
 	struct pbft_mvcc_watch *watch;
 	s64 lease, token;
 	u64 until;			/* the lease lasts at least until then */
+	u64 give_up;			/* if another key still precedes ours then */
 	bool first;			/* no key precedes ours */
 	bool held, ended;
 	pbft_mvcc_lock_fn fn;
@@ -67,7 +68,7 @@ static void lock_timer(struct mvcc_task *t, u64 now)
 	struct pbft_mvcc_lock *l = container_of(t, struct pbft_mvcc_lock, task);
 
 	if (!t->m->closing) {
-		fail(l, -ETIMEDOUT);
+		fail(l, l->held ? -ETIMEDOUT : -EBUSY);
 		return;
 	}
 	/* The user should have closed the lock before the client. */
@@ -152,6 +153,8 @@ static void checked(void *arg, int err, struct pbft_mvcc_response *res)
 	err = err ?: res->succeeded ? 0 : PBFT_MVCC_KEY_NOT_FOUND;
 	if (!err) {
 		l->first = !res->responses[0].n_kvs;
+		if (!l->held)
+			mvcc_task_set_timer(&l->task, l->first ? U64_MAX : l->give_up);
 		err = pbft_mvcc_watch_open(&l->watch, l->task.m,
 					   l->first ? l->key : res->responses[0].kvs[0].key,
 					   (struct pbft_slice){ 0 }, res->revision + 1, 0, key_changed, l);
@@ -213,7 +216,7 @@ int pbft_mvcc_lock_open(struct pbft_mvcc_lock **lock, struct pbft_mvcc *m, struc
 	l = malloc(sizeof(*l) + value.len);
 	if (!l)
 		return -ENOMEM;
-	*l = (struct pbft_mvcc_lock){ .fn = fn, .arg = arg, .vlen = value.len };
+	*l = (struct pbft_mvcc_lock){ .give_up = U64_MAX, .fn = fn, .arg = arg, .vlen = value.len };
 	if (value.len)
 		memcpy(l->value, value.data, value.len);
 	mvcc_task_start(&l->task, m, lock_timer);
@@ -227,6 +230,17 @@ int pbft_mvcc_lock_open(struct pbft_mvcc_lock **lock, struct pbft_mvcc *m, struc
 	l->key = l->prefix;
 	*lock = l;
 	return 0;
+}
+
+void pbft_mvcc_lock_set_wait(struct pbft_mvcc_lock *l, u64 wait)
+{
+	const u64 now = now_ns();
+
+	if (!l)
+		return;
+	l->give_up = now + min(wait, U64_MAX - now);
+	if (l->watch && !l->first)
+		mvcc_task_set_timer(&l->task, l->give_up);
 }
 
 s64 pbft_mvcc_lock_lease(const struct pbft_mvcc_lock *l)

@@ -8,6 +8,7 @@ AsyncClient by awaiting.
 from __future__ import annotations
 
 import ctypes
+import errno
 import itertools
 import math
 import time
@@ -20,8 +21,8 @@ from . import _structs as c
 from . import mvcc
 from ._bytes import Data
 from ._library import NEVER, library, nanoseconds
-from .errors import (Canceled, Compacted, Error, LeaseNotFound, LockLost, Refused, Timeout,
-                     UnexpectedAnswer)
+from .errors import (Canceled, Compacted, ConfigurationError, Error, LeaseNotFound, LockLost,
+                     Refused, Timeout, UnexpectedAnswer)
 
 T = TypeVar("T")
 
@@ -44,6 +45,7 @@ _FUNCTIONS = {
     "keepalive_open": (c_int, [_HANDLE, c_void_p, c_int64, _CHANGED, c_void_p]),
     "keepalive_close": (None, [c_void_p]),
     "lock_open": (c_int, [_HANDLE, c_void_p, c.Slice, c.Slice, c_int64, _CHANGED, c_void_p]),
+    "lock_set_wait": (None, [c_void_p, c_uint64]),
     "lock_lease": (c_int64, [c_void_p]),
     "lock_close": (c_int, [c_void_p, c_uint64, _DONE, c_void_p]),
     "lock_holder": (c_int, [c_void_p, c.Slice, c_uint64, _DONE, c_void_p]),
@@ -181,6 +183,8 @@ class LockState(Subscription):
         super().changed(err, argument)
         if not err:
             self.token, self.lease = argument, self.owner.call("lock_lease", self.handle)
+        elif err == -errno.EBUSY:
+            self.error = Timeout(self.owner.call("strerror", err).decode())
         elif self.token:
             self.error = LockLost("the lock is lost: " + (
                 "its lease could not be renewed in time" if isinstance(self.error, Timeout)
@@ -188,14 +192,16 @@ class LockState(Subscription):
 
     def acquire(self, timeout: Optional[float], wait: Optional[float]) -> Steps[None]:
         """timeout limits the wait for the cluster, and wait that for the other contenders."""
-        answered_by, end = deadline(timeout), deadline(wait)
+        answered_by = deadline(timeout)
+        end = NEVER if wait is None or timeout is None else deadline(wait + timeout)
         try:
-            if (yield from self.until(lambda: self.token, min(answered_by, end))):
+            if wait is not None:
+                self.owner.call("lock_set_wait", self.handle, nanoseconds(wait))
+            if (yield from self.until(lambda: self.token, answered_by)):
                 return
-            if not self.owner.call("lock_lease", self.handle):
+            if not (self.owner.call("lock_lease", self.handle) and
+                    (yield from self.until(lambda: self.token, end))):
                 raise Timeout("no answer from the cluster in time; the lock is not held")
-            if not (yield from self.until(lambda: self.token, end)):
-                raise Timeout(f"the lock has not become free within {wait} s")
         except BaseException:
             self.close()
             raise
@@ -219,6 +225,8 @@ class Coordinator:
     def __init__(self, client: c_void_p, explain: Callable[[int], Error]) -> None:
         self._functions = {}
         for name, (result, arguments) in _FUNCTIONS.items():
+            if not hasattr(library(), f"pbft_mvcc_{name}"):
+                raise ConfigurationError("libpbft is too old for the service mvcc: upgrade it")
             function = self._functions[name] = getattr(library(), f"pbft_mvcc_{name}")
             function.restype, function.argtypes = result, arguments
         self._explain = explain
