@@ -11,7 +11,9 @@ is()		# TEXT ARGUMENT...: pbft-kv succeeds and prints the text
 {
 	wanted=$1
 	shift
-	got=$(kv 100 "$@") && [ "$got" = "$wanted" ] || { echo "# got: $got"; false; }
+	got=$(kv 100 "$@") && [ "$got" = "$wanted" ] && return
+	echo "# got: $got"
+	return 1
 }
 
 fails()		# STATUS PATTERN ARGUMENT...
@@ -19,7 +21,9 @@ fails()		# STATUS PATTERN ARGUMENT...
 	status=$1 pattern=$2
 	shift 2
 	kv 100 "$@" >out 2>err
-	[ $? -eq "$status" ] && grep -q -e "$pattern" err || { sed 's/^/# /' err; false; }
+	[ $? -eq "$status" ] && grep -q -e "$pattern" err && return
+	sed 's/^/# /' err
+	return 1
 }
 
 background()	# CLIENT OUTPUT ARGUMENT...: sets $pid
@@ -50,7 +54,7 @@ absent()
 new_cluster ReadOnly=yes Window=32 CheckpointInterval=16
 for i in 0 1 2; do
 	start $i --genesis --service mvcc
-	[ $i -ne 0 ] || primary=$pid
+	[ "$i" -ne 0 ] || primary=$pid
 done
 pbftd=byzantine-pbftd
 start 3 --genesis --service mvcc
@@ -58,7 +62,7 @@ pbftd=pbftd
 all_ready
 background 101 all watch '' --prefix --rev 1
 
-kv 100 put a 1 && kv 100 put a 2 && kv 100 put b "two${tab}words" || bail "put fails"
+{ kv 100 put a 1 && kv 100 put a 2 && kv 100 put b "two${tab}words"; } || bail "put fails"
 check "revision counts the writes" is 4 revision
 check "get reads an earlier revision" is 1 get a --rev 2
 check "range prints revisions, and escapes values" \
@@ -72,7 +76,7 @@ check "a value may look like an option" kv 100 put c --prefix
 
 printf 'if mod(a) = 3\nthen put a "x y"\nthen del b\nelse get a\n' >txn
 check "a transaction succeeds" is SUCCESS txn txn
-kv 100 txn <txn >out
+kv 100 txn <./txn >out
 [ $? -eq 1 ] && [ "$(cat out)" = "FAILURE
 6${tab}a${tab}x y" ]
 ok "the second time it takes the other branch" $?
@@ -87,6 +91,15 @@ kv 100 put large --file large && kv 100 get -0 large | cmp - large
 ok "a file of 1.5 MiB is stored and read" $?
 echo >>large
 check "a larger one is refused, with the limit" fails 2 '1.5 MiB' put --file large large
+check "cas reports a conflict with it" fails 1 'conflict: the value is' cas large x y
+long=$(printf %0300d 0)
+kv 100 cas "$long" - 1 && kv 100 cas "$long" 1 2 && is 2 get "$long" && kv 100 del "$long"
+ok "and takes a long key" $?
+printf '%04095d\303\251\n' 0 >text
+kv 100 put text --file text && kv 100 range text | grep -q "0$(printf '\303\251')\\\\n\$" &&
+	kv 100 del text
+ok "a long text is printed with its characters whole" $?
+check "a reversed range is refused" fails 2 'ends before it begins' watch z a
 check "list shows its key" is "a
 c
 large" list
@@ -104,6 +117,7 @@ check "after which it is unknown" fails 1 'does not exist' lease renew "$lease"
 
 check "lock returns the command's status" fails 7 token lock job -- \
 	sh -c 'echo "token $PBFT_LOCK_TOKEN" >&2; exit 7'
+check "--wait 0 takes a free lock" kv 100 lock free --wait 0 -- true
 first=$(sed 's/token //' err)
 background 102 holder elect job me --ttl 2
 holder=$pid
@@ -111,18 +125,30 @@ within 60 lines holder 1 && [ "$(cat holder)" -gt "$first" ]
 ok "the next holder has a larger token" $?
 check "leader prints its value" is me leader job
 check "a contender gives up after --wait" fails 1 'not become free' lock job --wait 200ms -- true
+check "and at once with --wait 0" fails 1 'not become free' lock job --wait 0 -- true
 kill -9 $holder
 check "the lock of a killed holder ends, with only the daemons running" \
 	within 120 no_leader
 [ -z "$(kv 100 lease list)" ]
 ok "and no lease is left" $?
 
-background 102 job lock job --ttl 600 -- sh -c 'echo $PBFT_LOCK_LEASE; exec sleep 600'
+ended()		# PID
+{
+	! grep -qs '^State:.[^Z]' "/proc/$1/status"
+}
+
+background 102 job lock job --ttl 600 -- sh -c \
+	'echo $PBFT_LOCK_LEASE; (trap "" TERM; setsid sleep 600 & echo $!); exec sleep 600'
 holder=$pid
-within 60 lines job 1 && kv 100 lease revoke "$(cat job)"
+within 60 lines job 2 && kv 100 lease revoke "$(head -n 1 job)"
 wait $holder
 [ $? -eq 3 ] && grep -q 'lock is lost.*command is stopped' job.err
 ok "a command is stopped when its lock is lost" $?
+check "and so is a descendant that has detached itself and ignores SIGTERM" \
+	ended "$(tail -n 1 job)"
+background 102 orphan lock orphan -- sh -c 'sleep 600 & echo $!; wait'
+within 60 lines orphan 1 && kill -9 "$pid"
+check "descendants end when pbft-kv is killed" within 60 ended "$(cat orphan)"
 
 check "the example in C builds" "${CC:-cc}" -o watch -I"$USER_TEST/userspace/include" \
 	"$USER_TEST/Documentation/examples/watch.c" -L"$bin/../lib" -Wl,-rpath,"$bin/../lib" -lpbft
@@ -149,7 +175,7 @@ check "a watch below the compaction says where to go on" fails 1 "goes on at rev
 
 stop_all
 rm -rf db.*
-start_all
+start_all --service kv
 check "another service is named as the cause" fails 3 'does not run the service mvcc' watch a
 check "and keeps its limits" fails 2 'a value at most 60416' put --file large large
 done_testing

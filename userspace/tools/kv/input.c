@@ -172,7 +172,7 @@ static bool decode(struct input *in, const u8 *mark, size_t mark_len, const u8 *
 		wrong = pbft_text_utf8(&text, &total);
 	}
 	if (wrong)
-		report_error("%s %s; with -0 its bytes are taken as they are", in->path, wrong);
+		report_error("%s %s%s", in->path, wrong, in->advice);
 	else if (to)
 		fwrite(text, 1, total, to);
 	free(text);
@@ -191,13 +191,14 @@ static bool from_utf16(struct input *in, u8 *chunk, size_t len, FILE *to, const 
 	return decode(in, mark, 2, chunk, len, to);
 }
 
-bool input_decode(struct input *in)
+bool input_decode(struct input *in, const char *advice)
 {
 	u8 head[CHUNK];
 	const ssize_t len = input_head(in, head, sizeof(head));
 
 	if (len < 0)
 		return false;
+	in->advice = advice;
 	if (len >= 2 && (!memcmp(head, "\xfe\xff", 2) || !memcmp(head, "\xff\xfe", 2))) {
 		in->start += 2;
 		return input_rewind(in) && rewrite(in, from_utf16, head, false);

@@ -12,6 +12,7 @@ struct input {
 	const char *path;
 	FILE *file;		/* the file itself, or a temporary copy */
 	off_t start;
+	const char *advice;
 };
 
 /* Functions that return bool report the cause before they return false. */
@@ -24,8 +25,8 @@ bool input_rewind(struct input *in);
 bool input_good(const struct input *in);
 /* Copy at most @size of the first bytes to @out. Return their number, or -1. */
 ssize_t input_head(struct input *in, u8 *out, size_t size);
-/* Remove a byte-order mark, and convert UTF-16 to UTF-8. */
-bool input_decode(struct input *in);
+/* Remove a byte-order mark, and convert UTF-16 to UTF-8. @advice follows an error message. */
+bool input_decode(struct input *in, const char *advice);
 bool input_line_ends(struct input *in, enum pbft_line_ends *ends);
 /* Convert line ends of the kind @ends to LF. */
 bool input_unify_lines(struct input *in, enum pbft_line_ends ends);

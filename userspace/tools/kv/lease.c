@@ -13,7 +13,7 @@ bool take_ttl(const char *text, s64 *ttl)
 		*ttl = DIV_ROUND_UP(ns, 1000000000);
 		return true;
 	}
-	report_error("the TTL \"%s\" is neither a positive number of seconds nor a time such as 5min",
+	report_error("the TTL \"%s\" is neither a number of seconds nor a time such as 5min, above 0 and up to 1000000000 s",
 		     text);
 	return false;
 }

@@ -3,16 +3,15 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/util/clock.h"
 #include "mvcc.h"
+#include "supervisor.h"
 
 #define DEFAULT_TTL	10
-#define KILL_AFTER	(2 * NSEC_PER_SEC)	/* from SIGTERM to SIGKILL, when the lock is lost */
 
 struct holder {
 	struct tool *t;
@@ -22,7 +21,7 @@ struct holder {
 	s64 token;
 	int lost;		/* the error that has ended the lock */
 	int signal;		/* that asks us to stop */
-	pid_t child;		/* 0: none is running */
+	pid_t child;		/* the command's supervisor; 0: none is running */
 	int status;
 };
 
@@ -64,73 +63,45 @@ static void turn(struct holder *h, u64 until)
 	h->lost = min(pbft_mvcc_poll(h->t->mvcc, 0), 0) ?: h->lost;
 }
 
-static u64 after(u64 ns)
-{
-	return ns ? now_ns() + ns : U64_MAX;
-}
-
 /* --timeout limits the wait for the cluster, and --wait that for the other contenders. */
 static int acquire(struct holder *h)
 {
-	const u64 answered_by = after(h->t->timeout), give_up = after(h->t->wait);
+	const u64 wait = h->t->wait, answered_by = h->t->timeout ? now_ns() + h->t->timeout : U64_MAX;
+	const u64 queued_until = answered_by + min(wait, U64_MAX - answered_by);
 
+	pbft_mvcc_lock_set_wait(h->lock, wait);
 	while (!h->token && !h->lost && !h->signal) {
-		const bool queued = pbft_mvcc_lock_lease(h->lock);
+		const u64 until = pbft_mvcc_lock_lease(h->lock) ? queued_until : answered_by;
 
-		if (now_ns() >= (queued ? give_up : answered_by)) {
-			if (!queued)
-				return mvcc_exit_status(h->t, -ETIMEDOUT);
-			report_error("the lock has not become free within the time of --wait");
-			return EXIT_NO;
-		}
-		turn(h, queued ? give_up : answered_by);
+		if (now_ns() >= until)
+			return mvcc_exit_status(h->t, -ETIMEDOUT);
+		turn(h, until);
 	}
 	return h->signal ? 128 + h->signal : mvcc_exit_status(h->t, h->lost);
 }
 
 /* The command must not outlive us, because nobody would renew the lease for it. */
-static void exec_command(const struct holder *h, pid_t parent, char **command)
+static pid_t start_command(const struct holder *h, char **command)
 {
-	char text[24];
+	char token[24], lease[24];
 
-	if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
-		_exit(EXIT_CLUSTER);
-	snprintf(text, sizeof(text), "%lld", (long long)h->token);
-	setenv("PBFT_LOCK_TOKEN", text, 1);
-	snprintf(text, sizeof(text), "%016llx", (unsigned long long)pbft_mvcc_lock_lease(h->lock));
-	setenv("PBFT_LOCK_LEASE", text, 1);
-	signal(SIGPIPE, SIG_DFL);
-	sigprocmask(SIG_SETMASK, &h->old_mask, NULL);
-	execvp(command[0], command);
-	report_error("cannot run %s: %s", command[0], strerror(errno));
-	_exit(access(command[0], F_OK) ? 127 : 126);
-}
-
-static void stop_command(struct holder *h)
-{
-	const u64 kill_at = now_ns() + KILL_AFTER;
-
-	kill(h->child, SIGTERM);
-	while (h->child && now_ns() < kill_at)
-		turn(h, kill_at);
-	if (h->child && !kill(h->child, SIGKILL))
-		waitpid(h->child, NULL, 0);
+	snprintf(token, sizeof(token), "%lld", (long long)h->token);
+	snprintf(lease, sizeof(lease), "%016llx", (unsigned long long)pbft_mvcc_lock_lease(h->lock));
+	if (setenv("PBFT_LOCK_TOKEN", token, 1) || setenv("PBFT_LOCK_LEASE", lease, 1))
+		return -1;
+	return supervisor_start(command, &h->old_mask);
 }
 
 static int hold(struct holder *h, char **command)
 {
-	const pid_t parent = getpid();
-
 	if (!*command)
 		printf(wants_json ? "{\"token\":%lld}\n" : "%lld\n", (long long)h->token);
 	fflush(stdout);
-	h->child = *command ? fork() : 0;
+	h->child = *command ? start_command(h, command) : 0;
 	if (h->child < 0) {
 		report_error("cannot start a process: %s", strerror(errno));
 		return EXIT_USAGE;
 	}
-	if (*command && !h->child)
-		exec_command(h, parent, command);
 	while (!h->lost && (*command ? h->child : !h->signal))
 		turn(h, U64_MAX);
 	if (!h->lost || (*command && !h->child))
@@ -140,7 +111,8 @@ static int hold(struct holder *h, char **command)
 		     h->lost > 0 ? "its lease has ended or its key was deleted" :
 		     pbft_mvcc_strerror(h->lost), h->child ? "; the command is stopped" : "");
 	if (h->child)
-		stop_command(h);
+		supervisor_stop(h->child);
+	h->child = 0;
 	return EXIT_CLUSTER;
 }
 

@@ -163,9 +163,9 @@ static bool take_command_option(int opt, struct tool *t)
 	case 'T':
 		return take_ttl(optarg, &t->ttl);
 	default:
-		if (pbft_seconds_from_text(&t->wait, optarg, 1000000000) && t->wait)
+		if (pbft_seconds_from_text(&t->wait, optarg, 1000000000))
 			return true;
-		report_error("--wait needs a positive time such as 500ms, not \"%s\"", optarg);
+		report_error("--wait needs a time such as 500ms, not \"%s\"", optarg);
 		return false;
 	}
 }
@@ -359,7 +359,7 @@ static bool has_late_options(const struct command *cmd, int argc, char **argv)
 
 static int run(int argc, char **argv)
 {
-	struct tool tool = { .timeout = 60 * 1000000000ull };
+	struct tool tool = { .timeout = 60 * 1000000000ull, .wait = U64_MAX };
 	struct options options = { 0 };
 	const struct command *cmd;
 	const char *name;

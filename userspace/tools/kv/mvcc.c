@@ -16,6 +16,7 @@ int mvcc_exit_status(struct tool *t, int err)
 	report_error("%s", err == -ETIMEDOUT ? pbft_client_explain(t->client, err) :
 					       pbft_mvcc_strerror(err));
 	switch (err) {
+	case -EBUSY:
 	case PBFT_MVCC_KEY_NOT_FOUND:
 	case PBFT_MVCC_COMPACTED:
 	case PBFT_MVCC_FUTURE_REVISION:
@@ -62,7 +63,11 @@ bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_re
 		rq->end = pbft_slice_of(argv[1]);
 	if (!rq->key.len)
 		report_error("the key is empty; with --prefix, that stands for all keys");
-	return rq->key.len;
+	else if (argc > 1 && argv[1][0] && strcmp(argv[0], argv[1]) > 0)
+		report_error("the range ends before it begins");
+	else
+		return true;
+	return false;
 }
 
 bool take_lease(const char *text, s64 *id)
@@ -91,9 +96,18 @@ bool take_number(const char *what, const char *text, s64 *number)
 
 void print_field(struct pbft_slice s)
 {
-	static char text[PBFT_ESCAPED_SIZE(PBFT_MVCC_VALUE_MAX)];
+	enum { PIECE = 4096, CHAR_MAX_LEN = 4 };
+	char text[PBFT_ESCAPED_SIZE(PIECE + CHAR_MAX_LEN)];
+	const u8 *p = s.data;
 
-	printf("\t%s", pbft_escape(text, sizeof(text), s.data, s.len));
+	putchar('\t');
+	for (size_t at = 0, len; at < s.len; at += len) {
+		len = min_t(size_t, s.len - at, PIECE);
+		/* Do not split a UTF-8 character. */
+		while (at + len < s.len && len < PIECE + CHAR_MAX_LEN - 1 && (p[at + len] & 0xc0) == 0x80)
+			len++;
+		fputs(pbft_escape(text, sizeof(text), p + at, len), stdout);
+	}
 }
 
 struct json_object *kv_json(const struct pbft_mvcc_kv *kv)
@@ -154,6 +168,40 @@ int mvcc_get(struct tool *t, const char *key)
 
 	if (!ret)
 		print_value(t, "value", res->kvs->value.data, res->kvs->value.len);
+	pbft_mvcc_response_free(res);
+	return ret;
+}
+
+int report_conflict(const struct pbft_slice *value)
+{
+	if (value)
+		report_error("conflict: the value is \"%s\"", pbft_escaped(value->data, value->len));
+	else
+		report_error("conflict: there is no such key");
+	return EXIT_NO;
+}
+
+int mvcc_cas(struct tool *t, const char *key, const char *old, const char *value)
+{
+	const struct pbft_slice k = pbft_slice_of(key);
+	const struct pbft_mvcc_compare expected = {
+		.field = old ? PBFT_MVCC_VALUE : PBFT_MVCC_VERSION, .key = k,
+		.value = pbft_slice_of(old ?: ""),
+	};
+	const struct pbft_mvcc_request put = { PBFT_MVCC_PUT, .key = k, .value = pbft_slice_of(value) };
+	const struct pbft_mvcc_request get = { PBFT_MVCC_RANGE, .key = k };
+	const struct pbft_mvcc_request txn = {
+		.type = PBFT_MVCC_TXN, .compares = &expected, .n_compares = 1,
+		.success = &put, .n_success = 1, .failure = &get, .n_failure = 1,
+	};
+	struct pbft_mvcc_response *res;
+	int ret = mvcc_request(t, &txn, &res);
+
+	if (!ret && !res->succeeded) {
+		const struct pbft_mvcc_response *found = res->responses;
+
+		ret = report_conflict(found->n_kvs ? &found->kvs->value : NULL);
+	}
 	pbft_mvcc_response_free(res);
 	return ret;
 }

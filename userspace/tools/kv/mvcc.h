@@ -26,9 +26,13 @@ void print_field(struct pbft_slice s);
 struct json_object *kv_json(const struct pbft_mvcc_kv *kv);
 void print_kv(const struct pbft_mvcc_kv *kv);
 
-/* What put, get and del do when the plain operations are not enough. */
+/* Report the value that cas has found instead; NULL: there is no such key. */
+int report_conflict(const struct pbft_slice *value);
+
+/* What put, get, cas and del do when the plain operations are not enough. */
 int mvcc_put(struct tool *t, struct pbft_slice key, struct pbft_slice value);
 int mvcc_get(struct tool *t, const char *key);
+int mvcc_cas(struct tool *t, const char *key, const char *old, const char *value);
 int mvcc_del(struct tool *t, char *key);
 /* Write the keys with @prefix that come after @after, all of one revision. */
 int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, struct pbft_slice after,

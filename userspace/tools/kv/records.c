@@ -270,7 +270,8 @@ bool records_open(struct records *r, const char *path, enum records_kind kind, b
 		.nul = nul && (kind == RECORDS_TABLE || kind == RECORDS_KEYS),
 		.only_backup = kind == RECORDS_BACKUP,
 	};
-	if (!input_open(&r->in, path) || (!r->nul && !input_decode(&r->in)))
+	if (!input_open(&r->in, path) ||
+	    (!r->nul && !input_decode(&r->in, "; with -0 its bytes are taken as they are")))
 		return false;
 	if (kind == RECORDS_TABLE)
 		r->parse = is_json(r) ? records_parse_json : nul ? parse_pair : parse_line;

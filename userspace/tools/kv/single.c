@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/util/escape.h"
 #include "lib/cli/output.h"
 #include "input.h"
 #include "mvcc.h"
@@ -57,8 +56,7 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 	}
 	if (status == PBFT_DONE && a->code != PBFT_KV_INVALID)
 		return true;
-	a->needs_mvcc = t->mvcc && op[0] != PBFT_KV_CAS && result_len == 2 &&
-			((u8 *)a->data)[1] == PBFT_KV_MVCC;
+	a->needs_mvcc = t->mvcc && result_len == 2 && ((u8 *)a->data)[1] == PBFT_KV_MVCC;
 	if (!a->needs_mvcc)
 		report_error("%s", pbft_kv_refusal(a->data, result_len));
 	return false;
@@ -103,10 +101,12 @@ static bool only_mvcc_can(struct tool *t, int len, const char *key)
 /* The file's bytes are the value, so nothing is converted. One byte too many shows a large file. */
 static bool read_value(const char *path, struct pbft_slice *value)
 {
-	static u8 bytes[PBFT_MVCC_VALUE_MAX + 1];
-	FILE *f = strcmp(path, "-") ? fopen(path, "re") : stdin;
+	static u8 *bytes;
+	FILE *f;
 
-	*value = (struct pbft_slice){ bytes, f ? fread(bytes, 1, sizeof(bytes), f) : 0 };
+	bytes = malloc(PBFT_MVCC_VALUE_MAX + 1);
+	f = !bytes ? NULL : strcmp(path, "-") ? fopen(path, "re") : stdin;
+	*value = (struct pbft_slice){ bytes, f ? fread(bytes, 1, PBFT_MVCC_VALUE_MAX + 1, f) : 0 };
 	if (f && !ferror(f))
 		return !fclose(f);
 	report_error("%s: %s", path, strerror(errno));
@@ -177,7 +177,7 @@ int cmd_get(struct tool *t, int argc, char **argv)
 	return a.needs_mvcc ? mvcc_get(t, argv[0]) : ret;
 }
 
-static int report_conflict(struct answer *a)
+static int take_conflict(struct answer *a)
 {
 	const u8 *value;
 	u32 vlen;
@@ -187,14 +187,11 @@ static int report_conflict(struct answer *a)
 		report_error("the key-value service's answer ends early");
 		return EXIT_CLUSTER;
 	}
-	if (!have) {
-		report_error("conflict: there is no such key");
-		return EXIT_NO;
-	}
+	if (!have)
+		return report_conflict(NULL);
 	if (!take_string(a, &value, &vlen))
 		return EXIT_CLUSTER;
-	report_error("conflict: the value is \"%s\"", pbft_escaped(value, vlen));
-	return EXIT_NO;
+	return report_conflict(&(struct pbft_slice){ value, vlen });
 }
 
 int cmd_cas(struct tool *t, int argc, char **argv)
@@ -205,12 +202,14 @@ int cmd_cas(struct tool *t, int argc, char **argv)
 	struct answer a;
 	int ret = EXIT_CLUSTER;
 
+	if (only_mvcc_can(t, len, argv[0]))
+		return mvcc_cas(t, argv[0], have_old ? argv[1] : NULL, argv[2]);
 	if (!encoded(t, len))
 		return EXIT_USAGE;
 	if (ask(t, len, &a))
-		ret = a.code == PBFT_KV_OK ? EXIT_DONE : report_conflict(&a);
+		ret = a.code == PBFT_KV_OK ? EXIT_DONE : take_conflict(&a);
 	free(a.data);
-	return ret;
+	return a.needs_mvcc ? mvcc_cas(t, argv[0], have_old ? argv[1] : NULL, argv[2]) : ret;
 }
 
 /* ---- ranges --------------------------------------------------------- */

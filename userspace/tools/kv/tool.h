@@ -43,7 +43,7 @@ struct tool {
 	bool prefix;		/* the key stands for all keys that begin with it */
 	/* The options of the same names; 0: not given. */
 	s64 revision, lease, ttl, count;
-	u64 wait;
+	u64 wait;		/* ns for a lock to become free; U64_MAX: no limit */
 };
 
 /* Around a call that waits for the cluster. */

@@ -238,7 +238,7 @@ static ssize_t read_text(const char *path, char *text)
 	struct input in;
 	ssize_t len = -1;
 
-	if (input_open(&in, path) && input_decode(&in) && input_line_ends(&in, &ends) &&
+	if (input_open(&in, path) && input_decode(&in, "") && input_line_ends(&in, &ends) &&
 	    input_unify_lines(&in, ends))
 		len = input_head(&in, (u8 *)text, TEXT_MAX + 1);
 	input_close(&in);
@@ -260,11 +260,9 @@ static void print_outcome(const struct pbft_mvcc_response *res)
 			print_kv(&res->responses[i].kvs[k]);
 }
 
-int cmd_txn(struct tool *t, int argc, char **argv)
+static int run_txn(struct tool *t, const char *path, char *text)
 {
-	static char text[TEXT_MAX + 2];
 	static struct parser p;
-	const char *path = argc ? argv[0] : "-";
 	const ssize_t len = read_text(path, text);
 	struct pbft_mvcc_response *res;
 	struct pbft_mvcc_request rq;
@@ -284,5 +282,14 @@ int cmd_txn(struct tool *t, int argc, char **argv)
 	print_outcome(res);
 	ret = res->succeeded ? EXIT_DONE : EXIT_NO;
 	pbft_mvcc_response_free(res);
+	return ret;
+}
+
+int cmd_txn(struct tool *t, int argc, char **argv)
+{
+	char *text = calloc(1, TEXT_MAX + 2);
+	const int ret = text ? run_txn(t, argc ? argv[0] : "-", text) : mvcc_exit_status(t, -ENOMEM);
+
+	free(text);
 	return ret;
 }
