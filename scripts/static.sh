@@ -230,9 +230,12 @@ python()
 	files_of python >"$out/python"
 	xargs -r flake8 <"$out/python" >"$out/flake8.log" 2>&1
 	result $? 'flake8: Python' "$out/flake8.log"
-	# Check one file at a time, because mypy rejects scripts with the same name.
-	xargs -r -P "$(nproc)" -n 1 mypy --strict --ignore-missing-imports --follow-imports=silent \
-		--cache-dir="$out/mypy" <"$out/python" >"$out/mypy.log" 2>&1
+	# Check one file at a time, because mypy rejects scripts with the same name. Each
+	# process needs its own cache, because mypy can crash on one that is being written.
+	# shellcheck disable=SC2016 # for the inner shell
+	MYPYPATH=userspace/python xargs -r -P "$(nproc)" -n 1 --process-slot-var=SLOT sh -c \
+		'mypy --strict --ignore-missing-imports --follow-imports=silent --cache-dir="$0.$SLOT" "$1"' \
+		"$out/mypy" <"$out/python" >"$out/mypy.log" 2>&1
 	result $? 'mypy: Python' "$out/mypy.log"
 }
 
