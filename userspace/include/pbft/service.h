@@ -48,7 +48,11 @@ struct pbft_service {
 	 */
 	int (*execute)(struct pbft_op *op, struct pbft_bytes request);
 	/* Optional: all clients may follow the records whose keys begin with this text. */
+#if defined(__cplusplus) && __cplusplus >= 201402L
+	const char *publishes = nullptr;	/* so that an initializer may omit it without a warning */
+#else
 	const char *publishes;
+#endif
 };
 
 #ifdef __GNUC__
