@@ -33,7 +33,7 @@ check "get at a revision" prints 'a1 one' ctl get a1 --rev 2
 check "txn that succeeds" prints 'SUCCESS OK' txn 'value("a2") = "two"' 'put b yes' 'put b no'
 check "txn that fails" prints 'FAILURE b yes' txn 'mod("a2") > "9"' 'del b' 'get b'
 head -c 1000000 /dev/urandom | base64 -w 0 >large
-ctl put large <large >/dev/null
+ctl put large <./large >/dev/null
 ctl get large --print-value-only | tr -d '\n' | cmp -s - large
 ok "a value of 1.3 MB" $?
 check "a value beyond the limit" fails_with 'etcdserver: request is too large' \

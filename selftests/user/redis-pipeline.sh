@@ -42,7 +42,8 @@ def error():
     return replies.startswith(echoed + b"-ERR Protocol error")
 
 def limit():
-    return b"-ERR more than 512 MiB" in exchange([echoes] * 200, shut=True)[-200:]
+    last = exchange([echoes] * 200, shut=True).splitlines()[-1]
+    return last.startswith(b"-ERR") and b"more than 512 MiB" in last
 
 def escape():
     reply = exchange([b"x\033[2J\r\n"], shut=True)

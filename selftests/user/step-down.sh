@@ -33,9 +33,9 @@ restart()
 	if [ $(($1 % 2)) = 0 ]; then kill "$(cat "pid.$1")"; else ctl down "./db.$1"; fi
 	within 120 gone "$(cat "pid.$1")" || return
 	other=$((($1 + 1) % 4))
-	within 120 at_least $other last_exec $(($(field $other last_exec) + 20)) || return
+	within 120 at_least "$other" last_exec $(($(field "$other" last_exec) + 20)) || return
 	start_one "$1"
-	ready "$1" && ctl wait "./db.$1" --seq $(($(field $other last_exec) + 20)) --timeout 120
+	ready "$1" && ctl wait "./db.$1" --seq $(($(field "$other" last_exec) + 20)) --timeout 120
 }
 
 # Restart all replicas in the order in which they become the primary.
@@ -46,9 +46,9 @@ rolling_restart()
 	load=$!
 	pids="$pids $load"
 	within 120 at_least 0 last_exec 20 || return
-	for n in 0 1 2 3; do restart $n || return; done
-	kill -INT $load
-	wait $load
+	for n in 0 1 2 3; do restart "$n" || return; done
+	kill -INT "$load"
+	wait "$load"
 	awk -v bound=$((timeout_ms / 10)) '
 		$3 != "-" { n++; if ($3 - $2 > most) most = $3 - $2 }
 		END {
@@ -73,7 +73,7 @@ kv 100 put large "$large"
 new_clients()
 {
 	for client in 100 101 102 103; do
-		[ "$(seconds=$((timeout_ms / 2))ms kv $client get large)" = "$large" ] || return
+		[ "$(seconds=$((timeout_ms / 2))ms kv "$client" get large)" = "$large" ] || return
 	done
 }
 check "a new client does not wait for a result from the stopped replica" new_clients
