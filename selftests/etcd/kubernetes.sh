@@ -19,7 +19,8 @@ start_apiserver()
 {
 	kube-apiserver --etcd-servers="http://$endpoint" --bind-address=127.0.0.1 \
 		--advertise-address=127.0.0.1 --endpoint-reconciler-type=none \
-		--secure-port=$api_port \
+		--secure-port=$api_port --etcd-healthcheck-timeout=60s \
+		--etcd-readycheck-timeout=60s \
 		--tls-cert-file=tls.crt --tls-private-key-file=sa.key --cert-dir=certs \
 		--service-account-key-file=sa.key --service-account-signing-key-file=sa.key \
 		--service-account-issuer=https://127.0.0.1 --service-cluster-ip-range=10.0.0.0/24 \
