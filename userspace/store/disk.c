@@ -34,6 +34,27 @@ static int refuse(struct pbft_store *st, int rc)
 	return -rc;
 }
 
+/* LMDB would create a missing lock file as root, and so lock out a daemon that is another user. */
+static int create_lock_for_owner(struct pbft_store *st)
+{
+	const int dir = open(st->opts.dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	struct stat data;
+	int fd = -1, rc = 0;
+
+	if (dir < 0)
+		return 0;
+	if (!fstatat(dir, "data.mdb", &data, 0) && data.st_uid)
+		fd = openat(dir, "lock.mdb", O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (fd >= 0 && fchown(fd, data.st_uid, data.st_gid)) {
+		rc = refuse(st, errno);
+		unlinkat(dir, "lock.mdb", 0);
+	}
+	if (fd >= 0)
+		close(fd);
+	close(dir);
+	return rc;
+}
+
 int pbft_store_lock_room(struct pbft_store *st)
 {
 	char path[4096];
@@ -41,7 +62,7 @@ int pbft_store_lock_room(struct pbft_store *st)
 	int fd, rc = 0;
 
 	if (st->opts.read_only)
-		return 0;
+		return geteuid() ? 0 : create_lock_for_owner(st);
 	if (snprintf(path, sizeof(path), "%s/lock.mdb", st->opts.dir) >= (int)sizeof(path))
 		return refuse(st, ENAMETOOLONG);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);

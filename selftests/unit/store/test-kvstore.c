@@ -490,6 +490,26 @@ static void test_killed_reader(void)
 	pbft_store_close(st);
 }
 
+/* A restored database has no lock file yet. */
+static void test_root_reader(void)
+{
+	const struct pbft_store_opts opts = { .dir = strdupa(test_path("owned")), .read_only = true };
+	const uid_t owner = 12345;
+	char err[PBFT_ERR_MAX];
+	struct pbft_store *st;
+	struct stat sb;
+
+	pbft_store_close(test_store("owned", 0));
+	if (unlink(test_path("owned/lock.mdb")) || chown(test_path("owned/data.mdb"), owner, owner)) {
+		ok(errno == EPERM || errno == EINVAL, "root as a reader # SKIP only root can change owners");
+		return;
+	}
+	if (!pbft_store_open(&st, &opts, err, sizeof(err)))
+		pbft_store_close(st);
+	ok(!stat(test_path("owned/lock.mdb"), &sb) && sb.st_uid == owner,
+	   "the lock file that root creates as a reader belongs to the database's owner");
+}
+
 int main(void)
 {
 	test_begin();
@@ -501,6 +521,7 @@ int main(void)
 	test_refusals();
 	test_interrupted();
 	test_killed_reader();
+	test_root_reader();
 	pbft_store_results_free(&res);
 	return done_testing();
 }
