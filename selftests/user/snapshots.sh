@@ -44,6 +44,9 @@ kv 100 del key7 && kv 100 put key8 changed && kv 100 put added 1 && kv 100 put z
 "$bin/pbftctl" snapshot save ./db.3 - --last-checkpoint 2>/dev/null | snap verify -
 check "another replica gives the same snapshot, through a pipe" [ "$(value snapshot)" = "$first_id" ]
 check "a full disk is an error" refuses 'No space left' save ./db.0 /dev/full --last-checkpoint
+mkdir volume && : >volume/file && ln -s volume/file link
+snap save ./db.0 link --last-checkpoint && [ -L link ] && snap verify volume/file
+ok "a symbolic link is followed, and stays" $?
 cp first kept
 limited() { (ulimit -f 8 && refuses 'too large' save ./db.0 kept --last-checkpoint); }
 check "so is a limit on the file's size" limited

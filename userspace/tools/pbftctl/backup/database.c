@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
+#include <dirent.h>
 #include <poll.h>
 #include <sys/stat.h>
 
 #include "database.h"
 #include "lib/cli/default_paths.h"
 #include "store/offline.h"
+#include "store/state_record.h"
 
 #define POLL_MS		20
 #define ASK_INTERVAL	(500 * NSEC_PER_MSEC)
@@ -76,5 +78,43 @@ int await_checkpoint(struct database *db, u64 deadline)
 		}
 		poll(NULL, 0, POLL_MS);
 	}
+	return rc;
+}
+
+/* Has the daemon stored a certificate of pbftctl join, or of a bootstrap? */
+static bool expects_members(const struct database *db)
+{
+	char path[PATH_MAX + sizeof(PBFT_MEMBERS_DIR)];
+	const struct dirent *e;
+	bool found = false;
+	DIR *dir;
+
+	snprintf(path, sizeof(path), "%s/" PBFT_MEMBERS_DIR, db->dir);
+	dir = opendir(path);
+	if (!dir)
+		return false;
+	while (!found && (e = readdir(dir)))
+		found = !strncmp(e->d_name, "joined.", 7) || !strncmp(e->d_name, "founding.", 9);
+	closedir(dir);
+	return found;
+}
+
+int lacks_members(struct database *db, bool *lacks)
+{
+	struct pbft_session session;
+	struct pbft_store *st;
+	bool known = true;
+	int rc;
+
+	*lacks = false;
+	if (!expects_members(db))
+		return 0;
+	rc = open_database(db, false, &st);
+	if (rc)
+		return rc;
+	if (pbft_store_begin(st) ?: pbft_store_load_session(st, PBFT_SESSION_MEMBERS, &session, &known))
+		rc = failed(db->cmd, "%s", st->err);
+	*lacks = !known;
+	pbft_store_close(st);
 	return rc;
 }

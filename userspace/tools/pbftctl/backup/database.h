@@ -22,6 +22,8 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
  * message, at @deadline.
  */
 int await_checkpoint(struct database *db, u64 deadline);
+/* A new cluster with administrators puts its members into the state only after some seconds. */
+int lacks_members(struct database *db, bool *lacks);
 
 /* ---- snapshot.c ------------------------------------------------------------------------ */
 

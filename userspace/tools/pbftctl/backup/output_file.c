@@ -4,12 +4,23 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/util/file.h"
 #include "output_file.h"
+
+/* rename() would replace a symbolic link, so resolve it. One that leads nowhere is an error. */
+static int find_target(struct output_file *f)
+{
+	struct stat sb;
+
+	if (!lstat(f->path, &sb) && S_ISLNK(sb.st_mode))
+		return realpath(f->path, f->target) ? 0 : -errno;
+	return snprintf(f->target, sizeof(f->target), "%s", f->path) < PATH_MAX ? 0 : -ENAMETOOLONG;
+}
 
 int output_open(struct output_file *f, const char *path)
 {
@@ -21,6 +32,11 @@ int output_open(struct output_file *f, const char *path)
 	} else if (!stat(path, &sb) && !S_ISREG(sb.st_mode)) {
 		f->fd = open(path, O_WRONLY | O_CLOEXEC);
 	} else {
+		const int rc = find_target(f);
+
+		if (rc)
+			return rc;
+		path = f->target;
 		if (snprintf(f->temp, sizeof(f->temp), "%s.%d.part", path, getpid()) >= PATH_MAX)
 			return -ENAMETOOLONG;
 		if (!access("/proc/self/fd", X_OK))
@@ -46,10 +62,10 @@ int output_commit(struct output_file *f)
 	if (!f->named && linkat(AT_FDCWD, self, AT_FDCWD, f->temp, AT_SYMLINK_FOLLOW))
 		return -errno;
 	f->named = true;
-	if (rename(f->temp, f->path))
+	if (rename(f->temp, f->target))
 		return -errno;
 	f->named = false;
-	return pbft_file_sync_name(f->path);
+	return pbft_file_sync_name(f->target);
 }
 
 void output_close(struct output_file *f)

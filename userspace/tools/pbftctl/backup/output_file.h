@@ -9,6 +9,7 @@
 struct output_file {
 	int fd;
 	const char *path;
+	char target[PATH_MAX];	/* @path, unless that is a symbolic link */
 	char temp[PATH_MAX];	/* empty for the standard output, a pipe or a device */
 	bool named;		/* @temp exists */
 };

@@ -109,12 +109,18 @@ static int write_snapshot(struct database *db, struct pbft_store *st, bool check
 static int save(struct database *db, struct output_file *out, bool last, u64 deadline)
 {
 	struct pbft_store *st;
-	bool running;
+	bool running, early;
 	int rc;
 
 	progress_begin("waiting for a checkpoint");
-	rc = last || !pbft_store_in_use(db->dir) ? 0 : await_checkpoint(db, deadline);
+	do {
+		rc = lacks_members(db, &early);
+		running = !last && pbft_store_in_use(db->dir);
+		rc = rc ?: running ? await_checkpoint(db, deadline) : 0;
+	} while (!rc && early && running);
 	progress_end();
+	if (!rc && early)
+		print_warning("the cluster's members are not in its state yet, so the snapshot does not list its clients");
 	if (rc == EXIT_TIMEOUT)
 		failed(db->cmd, "%s: timeout; the replica reaches no new checkpoint. Stop it and save its last state, or use --last-checkpoint",
 		       db->dir);

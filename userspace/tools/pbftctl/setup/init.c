@@ -50,7 +50,7 @@ static int read_snapshot(struct init *in)
 			       in->service);
 	in->service = in->service ?: saved;
 	if (!in->snapshot.members.now)
-		print_warning("the saved cluster had no administrators, so the snapshot does not list its clients: register them by pbftctl change");
+		print_warning("the snapshot does not list its clients, because the saved cluster had no administrators or had only just begun: register them by pbftctl change");
 	return 0;
 }
 
