@@ -61,9 +61,16 @@ check "a client joins, also with a bundle that has CRLF" ctl join mailed --dir c
 for i in 0 1 2; do join_machine $i; done
 check "three of four machines wait for the last" logs 0 'waits for replica 3 to join'
 stop 1
+check "another machine's bundle is refused" refuses 'another key' join "$(bundle 2)" --dir m1
+check "and so is a malformed --listen" refuses 'not a numeric' join "$(bundle 1)" --dir m1 --listen :::
+ctl join "$(bundle 1)" --userspace --dir "it's here"
+check "the printed command is quoted" sh -c "set -- $(cat out); test -f \"\$4\""
 check "joining twice is harmless" join_machine 1
 join_machine 3
 check "the cluster serves" client put greeting hello
+ctl snapshot save m0/r/db early --timeout 120 && ctl init --from early -o unused a b c d
+check "a snapshot right after the start lists the clients" \
+	[ "$(grep -c '^\[Client\]' unused/cluster.conf)" = 2 ]
 check "its service is mvcc" grep -q -e '--service mvcc' command.0
 for i in 0 1 2 3; do votes $i || bail "replica $i does not vote"; done
 check "all began as new" [ "$(grep -l 'the cluster begins' log.? | wc -l)" = 4 ]
@@ -109,7 +116,12 @@ check "join needs the snapshot" refuses 'by --restore' join "$(bundle 5)" --dir 
 check "and no other" refuses 'a different one' join "$(bundle 5)" --dir m5 --restore other
 check "a machine of the old cluster is not overwritten" refuses 'of another cluster' \
 	join "$(bundle 5)" --dir m0 --restore backup
+ctl join "$(bundle 5)" --userspace --dir mixed --restore backup && rm -r mixed/r/db &&
+	ctl snapshot restore other -c rescued/cluster.conf --db mixed/r/db
+check "a database from another snapshot is not kept in silence" refuses 'not restored from' \
+	join "$(bundle 5)" --dir mixed --restore backup
 for i in 5 6 7; do join_machine $i --restore backup; done
+check "the same join can be repeated" ctl join "$(bundle 5)" --userspace --dir m5 --restore backup
 cp rescued/cluster.conf c
 check "the old client's key finds the snapshot's data at the new addresses" \
 	[ "$(client get greeting)" = hello ]

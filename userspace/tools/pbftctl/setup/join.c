@@ -28,6 +28,7 @@ struct join {
 	const char *name, *dir, *restore, *listen;
 	bool userspace;
 	struct bundle b;
+	bool later_epoch;	/* the installed cluster file is newer than the bundle's */
 	uid_t uid;		/* of the daemon; -1: ours */
 	gid_t gid;
 	char conf[DIR_MAX + 64], key[DIR_MAX + 64], state[DIR_MAX + 64];
@@ -101,7 +102,10 @@ static int find_paths(struct join *j)
 
 static int check_options(const struct join *j)
 {
-	if (j->listen && (!*j->listen || j->listen[strspn(j->listen, "0123456789abcdefABCDEF.:[]")]))
+	struct sockaddr_storage address;
+
+	if (j->listen && (j->listen[strspn(j->listen, "0123456789abcdefABCDEF.:[]")] ||
+			  !pbft_listen_from_text(&address, j->listen)))
 		return misused(j->cmd, "--listen %s: not a numeric ADDRESS or ADDRESS:PORT", j->listen);
 	if (j->restore && !j->b.snapshot[0])
 		return misused(j->cmd, "--restore needs a replica's bundle from pbftctl init --from");
@@ -112,7 +116,7 @@ static int check_options(const struct join *j)
 }
 
 /* Files of this cluster stay, because the key changes with each epoch. Others are in the way. */
-static int check_files(const struct join *j)
+static int check_files(struct join *j)
 {
 	const bool replica = j->b.role != BUNDLE_CLIENT;
 	struct pbft_cluster c;
@@ -128,6 +132,7 @@ static int check_files(const struct join *j)
 	if (load_cluster(j->cmd, &c, j->conf))
 		return EXIT_FAILED;
 	same = c.cfg.cluster == j->b.cluster.cfg.cluster;
+	j->later_epoch = c.cfg.epoch > j->b.cluster.cfg.epoch;
 	pbft_cluster_free(&c);
 	if (same)
 		return 0;
@@ -144,7 +149,7 @@ static int check_key(const struct join *j)
 	u8 key[32], public_key[32];
 	bool same;
 
-	if (!exists(j->key) || j->b.role == BUNDLE_VOTER)
+	if (!exists(j->key) || (j->b.role == BUNDLE_VOTER && j->later_epoch))
 		return 0;
 	if (load_key(j->cmd, key, public_key, j->key))
 		return EXIT_FAILED;
@@ -152,6 +157,32 @@ static int check_key(const struct join *j)
 	explicit_bzero(key, sizeof(key));
 	return same ? 0 : failed(j->cmd, "%s has another key than the bundle: this machine has joined before; move its files away, or use %s",
 				 j->key, j->b.role == BUNDLE_CLIENT ? "--dir" : "--name");
+}
+
+/* A database that an earlier join has left stays, provided that it descends from the snapshot. */
+static int check_database(const struct join *j)
+{
+	char id[2 * PBFT_DIGEST_LEN + 1];
+	struct pbft_origin origin;
+	struct pbft_store *st;
+	struct database db;
+	int rc;
+
+	if (!j->restore || !exists(in_state(j, "db/data.mdb").s))
+		return 0;
+	rc = find_database(&db, j->cmd, j->name, in_state(j, "db").s) ?: open_database(&db, false, &st);
+	if (rc)
+		return rc;
+	rc = pbft_store_origin(st, &origin) ? failed(j->cmd, "%s", st->err) : 0;
+	pbft_store_close(st);
+	if (rc)
+		return rc;
+	hex_text(id, origin.snapshot.b, PBFT_DIGEST_LEN);
+	if (strcmp(id, j->b.snapshot))
+		return failed(j->cmd, "%s was not restored from snapshot %.8s: move it away", db.dir,
+			      j->b.snapshot);
+	print_warning("the database is restored already, and stays as it is");
+	return 0;
 }
 
 static int check_machine(struct join *j)
@@ -306,9 +337,26 @@ static void report(const struct join *j, const char *command)
 	}
 }
 
+/* Quote @text for a shell, if it needs that. */
+static struct path quoted(const char *text)
+{
+	struct path path;
+	char *to = path.s;
+
+	if (!text[strspn(text, NAME_CHARS "/.:")]) {
+		snprintf(path.s, sizeof(path.s), "%s", text);
+		return path;
+	}
+	*to++ = '\'';
+	for (; *text && to < path.s + sizeof(path.s) - 6; text++)
+		to = *text == '\'' ? stpcpy(to, "'\\''") : mempcpy(to, text, 1);
+	strcpy(to, "'");
+	return path;
+}
+
 static int join_replica(struct join *j)
 {
-	char options[SERVICE_MAX + 128], command[8 * DIR_MAX] = "";
+	char options[SERVICE_MAX + 128], command[5 * PATH_MAX] = "";
 	int rc = check_machine(j) ?: install_files(j) ?: install_state(j);
 
 	snprintf(options, sizeof(options), "--service %s%s%.80s", j->b.service,
@@ -316,8 +364,9 @@ static int join_replica(struct join *j)
 	if (j->dir)
 		snprintf(command, sizeof(command),
 			 "pbftd %s%s -c %s -k %s --db %s/db --journal %s/journal %s",
-			 j->userspace ? "--userspace" : "-i ", j->userspace ? "" : j->name, j->conf,
-			 j->key, j->state, j->state, options);
+			 j->userspace ? "--userspace" : "-i ", j->userspace ? "" : j->name,
+			 quoted(j->conf).s, quoted(j->key).s, quoted(j->state).s, quoted(j->state).s,
+			 options);
 	else
 		rc = rc ?: start_unit(j, options);
 	if (!rc)
@@ -347,7 +396,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	const char *path = NULL;
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &path, 1, 1) ?:
 		 bundle_read(cmd, &j.b, path) ?: find_paths(&j) ?: check_options(&j) ?:
-		 check_files(&j) ?: check_key(&j);
+		 check_files(&j) ?: check_key(&j) ?: check_database(&j);
 
 	if (!rc)
 		rc = j.b.role == BUNDLE_CLIENT ? join_client(&j) : join_replica(&j);
