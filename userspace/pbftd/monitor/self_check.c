@@ -224,6 +224,8 @@ static void put_line(struct pbft_reported_line *line, const char *text, u64 age,
 	line->age = cpu_to_le64(age ?: 1);
 	line->is_error = is_error;
 	memcpy(line->text, text, strnlen(text, sizeof(line->text)));
+	if (strlen(text) > sizeof(line->text))
+		memset(line->text + sizeof(line->text) - 3, '.', 3);
 }
 
 static void put_store(struct pbft_daemon_report *r, const struct pbft_store *st)

@@ -104,7 +104,7 @@ static void memories(struct doctor *d)
 			REPLICAS(mute));
 	else
 		finding(d, PROBLEM, "genesis", WHOLE_CLUSTER,
-			"%s do not vote, and nothing was ever executed.\nIf this cluster has never run, remove all journals, and start all replicas with --genesis.",
+			"%s do not vote, and nothing was ever executed.\nIf this cluster has never run, remove all journals, and start all replicas with --genesis.\nIf it was set up by pbftctl init, remove its files and begin with a new init instead.",
 			REPLICAS(mute));
 }
 
