@@ -53,6 +53,8 @@ configmaps()	# FIRST LAST
 origins() { k get configmaps --chunk-size=7 -o 'jsonpath={.items[*].data.origin}' | wc -w; }
 watched() { [ "$(grep -c "^$1 .* genuine" watch)" -eq "$2" ]; }
 large_is_intact() { k get secret large -o 'jsonpath={.data.large}' | base64 -d | cmp -s - large; }
+# The doctor skips this check if its daemon is too busy to answer at once.
+diagnosed() { doctor >findings 2>&1; grep -q 'wrong results' findings; }
 no_events() { api /api/v1/namespaces/demo/events | grep -q '"items": \[\]'; }
 compacted() { ! ctl get --rev 2 none >/dev/null 2>&1 || ! sleep 1; }
 
@@ -72,7 +74,7 @@ END
 echo "# Starting four replicas, of which replica 0 forges data, pbft-etcd and kube-apiserver."
 start_cluster
 start_gateway
-start_apiserver --etcd-compaction-interval=3s
+start_apiserver --etcd-compaction-interval=0
 check "kubectl creates a namespace" quiet k create namespace demo
 kubectl -n demo get configmaps --watch --output-watch-events \
 	-o 'jsonpath={.type} {.object.metadata.name} {.object.data.origin}{"\n"}' >watch 2>&1 &
@@ -85,7 +87,7 @@ k create secret generic large --from-file=large >/dev/null
 check "an object of 1 MB comes back intact" large_is_intact
 
 echo "# Asking pbftctl doctor."
-doctor >findings 2>&1
+within 120 diagnosed
 grep 'wrong results' findings | sed 's/^/# /'
 check "pbftctl doctor names replica 0, and no other" prints 'Replica 0 returns wrong results' \
 	grep -o 'Replica . returns wrong results' findings
@@ -100,15 +102,16 @@ echo '{"apiVersion": "v1", "kind": "Event", "metadata": {"name": "e"},
 	"involvedObject": {"namespace": "demo"}}' | k create --validate=false -f - >/dev/null &&
 	within 120 no_events
 ok "an event expires with its lease" $?
-check "kube-apiserver compacts the history" within 120 compacted
 
 echo "# Restarting pbft-etcd, and kube-apiserver without its cache."
 kill -9 "$apiserver" "$gateway"
 within 60 gone "$apiserver" && within 60 gone "$gateway"
 start_gateway
-start_apiserver --watch-cache=false
-check "all objects are there, in pages that the replicas serve" prints 29 origins
-check "the large object too" large_is_intact
+start_apiserver --watch-cache=false --etcd-compaction-interval=3s
+# A compaction between two pages expires a list, and a client then starts again.
+check "all objects are there, in pages that the replicas serve" within 300 prints 29 origins
+check "kube-apiserver compacts the history" within 120 compacted
+check "the large object is intact" large_is_intact
 grep -q genuine seen && ! grep -q forgery seen watch apiserver.log
 ok "kubectl has never seen a forged object" $?
 memory=$(sed -n 's/^VmHWM:[^0-9]*\([0-9]*\).*/\1/p' "/proc/$gateway/status")

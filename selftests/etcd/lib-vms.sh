@@ -25,18 +25,21 @@ start_replica()
 
 start_cluster()
 {
-	[ -z "$(ip -o link show | grep -v ' lo:' | grep -w UP)" ] ||
+	! ip -o link show | grep -v ' lo:' | grep -qw UP ||
 		bail "there is no network namespace"
 	"$bin/pbftctl" genconf \
 		--replica 0=10.0.0.1:7000,1=10.0.0.2:7000,2=10.0.0.3:7000,3=10.0.0.4:7000 \
 		--clients 100-103 --keys keys --set ReadOnly=yes --set InlineMax=16384 \
 		--set Timeout=4s \
-		--set Window=16 --set CheckpointInterval=8 --set BatchBytes=65536 >cluster.conf &&
-		vm up 4 --disk 256 --client 1 >&2 && vm kill c0 >&2 || bail "the VMs do not start"
+		--set Window=16 --set CheckpointInterval=8 --set BatchBytes=65536 >cluster.conf ||
+		bail "genconf failed"
+	vm up 4 --disk 256 --client 1 >&2 || bail "the VMs do not start"
+	vm kill c0 >&2
 	$python "$USER_TEST/selftests/etcd/tap.py" "$VM_DIR/cluster/$VM_CLUSTER" c0 &
 	pids="$pids $!"
-	within 60 ip link set tap0 address 52:54:00:00:00:65 up 2>/dev/null &&
-		ip address add 10.0.0.101/24 dev tap0 || bail "there is no tap device"
+	within 60 ip link set tap0 address 52:54:00:00:00:65 up 2>/dev/null ||
+		bail "there is no tap device"
+	ip address add 10.0.0.101/24 dev tap0
 	for replica in 0 1 2 3; do
 		tar -c cluster.conf "keys/replica-$replica.key" keys/client-102.key |
 			guest $replica 'tar -x && sync'

@@ -14,7 +14,7 @@
 /* A repeated field adds an array to each level. */
 #define JSON_DEPTH_MAX	(2 * MESSAGE_DEPTH_MAX)
 
-typedef const ProtobufCMessageDescriptor *message_type;
+typedef const struct ProtobufCMessageDescriptor *message_type;
 
 ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len)
 {
