@@ -81,7 +81,7 @@ static int send_from(struct mvcc_call *c, struct pbft_slice from)
 {
 	const struct pbft_mvcc_request *rq = &c->rq;
 	enum mvcc_way way = MVCC_READ;
-	MVCC_FIELDS(w);
+	struct pbft_kv_writer w = MVCC_FIELDS;
 
 	switch (rq->type) {
 	case PBFT_MVCC_COMPACT:

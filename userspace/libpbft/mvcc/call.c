@@ -88,7 +88,7 @@ static void committed(struct mvcc_task *t, void *arg, int err, struct mvcc_reade
 
 static int commit(struct mvcc_call *c)
 {
-	MVCC_FIELDS(w);
+	struct pbft_kv_writer w = MVCC_FIELDS;
 
 	mvcc_put(&w, c->slot, 1);
 	mvcc_put(&w, c->encoded.len, 4);

@@ -26,7 +26,7 @@ void mvcc_follower_stop(struct mvcc_follower *f)
 static void ask(struct mvcc_follower *f)
 {
 	const bool rest = f->at.index;
-	MVCC_FIELDS(w);
+	struct pbft_kv_writer w = MVCC_FIELDS;
 
 	mvcc_put(&w, f->flags | (rest ? MVCC_NO_WAIT : 0), 1);
 	mvcc_put_pos(&w, f->at);

@@ -28,7 +28,7 @@ static void renewed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader 
 static void renew(struct mvcc_task *t, u64 now)
 {
 	struct pbft_mvcc_keepalive *k = container_of(t, struct pbft_mvcc_keepalive, task);
-	MVCC_FIELDS(w);
+	struct pbft_kv_writer w = MVCC_FIELDS;
 
 	/* The user should have closed it. It may belong to a lock, so it is not freed here. */
 	if (t->m->closing) {

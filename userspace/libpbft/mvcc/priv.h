@@ -74,9 +74,8 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_way way, u8 opcode, const struct pb
 /* Decode the result of one request out of that of MVCC_OP_REQUESTS. Return its code, or -errno. */
 int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one);
 
-/* A buffer for the fields of an operation that has at most a range beside numbers. */
-#define MVCC_FIELDS(name) \
-	struct pbft_kv_writer name = { (u8[MVCC_FIELDS_MAX]){ 0 }, MVCC_FIELDS_MAX, 0 }
+/* Initializes a writer for the fields of an operation that has at most a range beside numbers. */
+#define MVCC_FIELDS	{ (u8[MVCC_FIELDS_MAX]) { 0 }, MVCC_FIELDS_MAX, 0 }
 #define MVCC_FIELDS_MAX	(64 + 2 * MVCC_BOUND_MAX)
 
 /* ---- memory of results (arena.c) ---------------------------------------------------- */

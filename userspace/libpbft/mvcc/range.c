@@ -174,7 +174,7 @@ static int ask_for_page(struct mvcc_call *c, const struct mvcc_pages *p)
 {
 	const u32 limit = is_range(p) ? mvcc_range_limit(p->rq) : 0;
 	const bool only_count = limit && p->response->n_kvs >= limit;
-	MVCC_FIELDS(w);
+	struct pbft_kv_writer w = MVCC_FIELDS;
 
 	mvcc_put_pos(&w, p->at);
 	mvcc_put(&w, mvcc_range_flags(p->rq) | (only_count ? PBFT_MVCC_COUNT_ONLY : 0), 1);

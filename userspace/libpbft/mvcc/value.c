@@ -57,7 +57,7 @@ static int ask_for_piece(struct mvcc_fetch *f, struct mvcc_task *t)
 	struct pbft_mvcc_kv *kv = f->missing[f->next];
 	struct piece *p = mvcc_alloc(f->arena, sizeof(*p));
 	u8 *value = f->offset ? (u8 *)kv->value.data : mvcc_alloc(f->arena, kv->value.len + 1);
-	MVCC_FIELDS(w);
+	struct pbft_kv_writer w = MVCC_FIELDS;
 
 	if (!p || !value)
 		return f->arena->err;

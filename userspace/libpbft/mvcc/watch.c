@@ -288,7 +288,7 @@ int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, st
 			 struct pbft_slice end, s64 start, u32 flags, pbft_mvcc_watch_fn fn, void *arg)
 {
 	struct pbft_mvcc_watch *w;
-	MVCC_FIELDS(fields);
+	struct pbft_kv_writer fields = MVCC_FIELDS;
 
 	if (!watch || !m || !fn || start < 0 || flags & ~PBFT_MVCC_PREV_KV ||
 	    (key.len && !key.data) || (end.len && !end.data))
