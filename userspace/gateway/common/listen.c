@@ -6,8 +6,10 @@
 #include <netinet/tcp.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -24,7 +26,7 @@ union address {
 
 static bool is_path(const char *where)
 {
-	return strchr(where, '/');
+	return strchr(where, '/') && !strstr(where, "://");
 }
 
 static bool is_loopback(const union address *a)
@@ -53,7 +55,8 @@ static socklen_t parse(const char *where, const char *remote_refusal, union addr
 	}
 	if (!strcmp(host, "localhost"))
 		strcpy(host, "127.0.0.1");
-	if (!*port || getaddrinfo(host, port, &hints, &found)) {
+	/* getaddrinfo() reduces a larger port modulo 65536. */
+	if (!*port || strtoul(port, NULL, 10) > 65535 || getaddrinfo(host, port, &hints, &found)) {
 		snprintf(err, errlen, "%s is neither ADDRESS:PORT nor the path of a socket", where);
 		return 0;
 	}
@@ -66,12 +69,16 @@ static socklen_t parse(const char *where, const char *remote_refusal, union addr
 	return 0;
 }
 
-/* Return true if the socket file is stale: no process listens on it. */
+/* Return true if the socket file is stale: no process listens on it. Other files are not. */
 static bool is_left(const union address *a, socklen_t len)
 {
-	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	struct stat sb;
 	bool left;
+	int fd;
 
+	if (lstat(a->un.sun_path, &sb) || !S_ISSOCK(sb.st_mode))
+		return false;
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return false;
 	left = connect(fd, &a->any, len) && errno == ECONNREFUSED;
