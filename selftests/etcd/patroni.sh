@@ -43,7 +43,7 @@ needs patroni postgres psql etcdctl
 unshare --map-user=nobody true 2>/dev/null || { echo '1..0 # SKIP no user namespaces'; exit 0; }
 export FORGE=alpha:gamma
 start_cluster
-start_gateway --auto-compaction-retention 10
+start_gateway --auto-compaction-retention 10s
 start_node alpha 1
 alpha=$pid
 within 300 answers 1 'create table t as select 1 as n; select n from t' 1 ||

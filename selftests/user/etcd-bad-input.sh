@@ -42,6 +42,12 @@ check "a key of another certificate" refuses 'other.key: cannot load' --tls-cert
 check "a missing file" refuses 'none: .*No such file' --tls-cert server.crt --tls-key server.key \
 	--tls-client-ca none
 check "an invalid time" refuses '"soon" is neither' --auto-compaction-retention soon
+check "etcd's units are taken" refuses 'needs all of' --auto-compaction-retention 1h \
+	--watch-progress-notify-interval 5m --tls-key server.key
+check "a port beyond 65535" refuses '99999 is neither' -l 99999
+check "a URL" refuses 'is neither ADDRESS:PORT' -l http://127.0.0.1:2379
+refuses 'in use' -l ./server.key && [ -s server.key ]
+ok "a file that is not a socket is refused, and stays" $?
 
 start_gateway --tls-cert server.crt --tls-key server.key --tls-client-ca ca.crt -l ./socket
 url=https://$endpoint
@@ -60,6 +66,25 @@ check "no TLS" fails_with curl: get "http://$endpoint/version"
 get --unix-socket socket http://localhost/metrics >metrics
 check "the Unix socket needs none, and the metrics count the failures" \
 	grep -qx 'pbft_etcd_tls_handshakes_failed_total 3' metrics
+
+kill "$gateway"
+wait "$gateway"
+: >gateway.log
+prlimit --nofile=200 "$bin/pbft-etcd" -c cluster.conf -k keys/client-101.key -l "$endpoint" \
+	2>gateway.log &
+gateway=$!
+pids="$pids $gateway"
+within 60 grep -q listening gateway.log || bail "pbft-etcd does not listen"
+python3 - "$endpoint" <<'END'
+import socket, sys
+def send(data):
+    s = socket.create_connection(sys.argv[1].split(":"), 120)
+    s.sendall(data)
+    return s
+idle = [send(b"GET ") for _ in range(300)]
+sys.exit(b" 200 " not in send(b"GET /version HTTP/1.0\r\n\r\n").makefile("rb").readline())
+END
+ok "connections that never complete a request make room for others" $?
 
 restart_gateway --timeout 120
 cases bad_clients.py "$endpoint" "$gateway"

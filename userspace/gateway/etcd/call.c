@@ -93,6 +93,7 @@ void call_header(struct call *call, const char *name, const char *value, size_t 
 
 void call_begin(struct call *call)
 {
+	call->conn->has_called = true;
 	call->method = method_find(call);
 	if (call->grpc)
 		call->content_type = "application/grpc";

@@ -78,7 +78,7 @@ static bool make_room(struct gateway *g)
 	struct conn *c;
 
 	list_for_each_entry(c, &g->conns, node) {
-		if (c->fd >= 0 && !c->protocol) {
+		if (c->fd >= 0 && !c->has_called) {
 			drop(c);
 			return true;
 		}

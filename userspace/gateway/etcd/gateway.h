@@ -133,6 +133,7 @@ struct conn {
 	const struct protocol *protocol;	/* NULL until the first bytes have arrived */
 	void *session;			/* the protocol's state */
 	bool readable, hung_up;
+	bool has_called;	/* it has sent the complete header of a request */
 	bool closing;			/* close it when the output is written */
 	struct buf in, out;
 	size_t out_at;

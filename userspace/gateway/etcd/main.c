@@ -2,6 +2,7 @@
 /* pbft-etcd: a gateway for etcd's clients. This file has the options and the event loop. */
 #include <malloc.h>
 #include <openssl/ssl.h>
+#include <stdlib.h>
 
 #include "gateway.h"
 #include "gateway/common/startup.h"
@@ -9,6 +10,7 @@
 #include "lib/util/number.h"
 
 #define TICK	(100 * NSEC_PER_MSEC)
+#define HOUR	(3600ull * NSEC_PER_SEC)
 
 static const char usage[] =
 "usage: pbft-etcd [OPTION...]\n"
@@ -17,13 +19,14 @@ static const char usage[] =
 "  -l, --listen WHERE   [ADDRESS:]PORT, or the path of a Unix socket; may come several\n"
 "                       times; default 127.0.0.1:2379; without TLS only on loopback\n"
 "      --tls-cert FILE, --tls-key FILE, --tls-client-ca FILE\n"
-"                       use TLS on all ports, and accept only clients of this CA\n"
+"                       use TLS on TCP ports, and accept only clients of this CA\n"
 "      --advertise-client-url URL\n"
 "                       for the member list; default: the address that a client used\n"
 "      --auto-compaction-retention TIME\n"
-"                       discard history that is older; default 0, which keeps it\n"
+"                       discard history that is older, in hours if TIME has no\n"
+"                       unit; default 0, which keeps it\n"
 "      --watch-progress-notify-interval TIME\n"
-"                       for idle watches that ask for progress; default 5\n"
+"                       for idle watches that ask for progress; default 5s\n"
 COMMON_USAGE;
 
 enum { TLS_CERT = OWN_OPTION, TLS_KEY, TLS_CLIENT_CA, ADVERTISE, RETENTION, PROGRESS };
@@ -41,11 +44,21 @@ static const struct option options[] = {
 static struct gateway gateway = { .progress_interval = 5 * NSEC_PER_SEC };
 static const char *tls_cert, *tls_key, *tls_client_ca;
 
-static bool take_time(u64 *ns, const char *text)
+/* This also takes etcd's units h and m. A number without a unit counts @default_unit ns. */
+static bool take_time(u64 *ns, const char *text, u64 default_unit)
 {
-	if (pbft_seconds_from_text(ns, text, 1000000000))
+	char *end;
+	const double number = strtod(text, &end);
+	const u64 unit = !*end ? default_unit : !strcmp(end, "h") ? HOUR :
+			 !strcmp(end, "m") ? HOUR / 60 : 0;
+
+	if (unit && end != text && number >= 0 && number * unit <= 1e9 * NSEC_PER_SEC) {
+		*ns = number * unit;
 		return true;
-	report_error("\"%s\" is neither a number of seconds nor a time such as 60min", text);
+	}
+	if (!unit && pbft_seconds_from_text(ns, text, 1000000000))
+		return true;
+	report_error("\"%s\" is neither a number nor a time such as 30s, 5m or 1h", text);
 	return false;
 }
 
@@ -68,9 +81,9 @@ static bool take_option(int opt, const char *arg)
 		report_error("\"%s\" is not a URL such as https://host.example:2379", arg);
 		return false;
 	case RETENTION:
-		return take_time(&gateway.retention, arg);
+		return take_time(&gateway.retention, arg, HOUR);
 	default:
-		return take_time(&gateway.progress_interval, arg);
+		return take_time(&gateway.progress_interval, arg, NSEC_PER_SEC);
 	}
 }
 

@@ -321,6 +321,8 @@ static const char *check_create(struct watch_stream *s, const Pb__WatchCreate *m
 		return "etcdserver: mvcc: required revision has been compacted";
 	if (is_empty_range(m->key, m->range_end))
 		return "mvcc: watcher range is empty";
+	if (m->watch_id == -1)
+		return "pbft-etcd: the watch ID -1 is reserved for responses to the whole stream";
 	if (m->watch_id && find(s, m->watch_id))
 		return "mvcc: duplicate watch ID provided on the WatchStream";
 	if (s->call->conn->watchers >= CONN_WATCHERS_MAX || gateway_of(s)->watchers >= WATCHERS_MAX)
