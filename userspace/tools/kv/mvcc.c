@@ -223,8 +223,8 @@ int mvcc_del(struct tool *t, char *key)
 /* ---- ranges ------------------------------------------------------------------------------- */
 
 /* Call @fn for each key of the range of @rq, in pages of one revision. */
-static int for_each_key(struct tool *t, struct pbft_mvcc_request rq,
-			void (*fn)(void *arg, const struct pbft_mvcc_kv *kv), void *arg)
+static int visit_range(struct tool *t, struct pbft_mvcc_request rq,
+		       void (*fn)(void *arg, const struct pbft_mvcc_kv *kv), void *arg)
 {
 	struct pbft_mvcc_response *res = NULL, *previous;
 	int ret;
@@ -258,7 +258,7 @@ int cmd_range(struct tool *t, int argc, char **argv)
 	struct pbft_mvcc_request rq = { .type = PBFT_MVCC_RANGE, .revision = t->revision };
 	u8 end[PBFT_MVCC_KEY_MAX + 1];
 
-	return take_range(t, argc, argv, &rq, end) ? for_each_key(t, rq, print_key, NULL) : EXIT_USAGE;
+	return take_range(t, argc, argv, &rq, end) ? visit_range(t, rq, print_key, NULL) : EXIT_USAGE;
 }
 
 static void dump_key(void *dump, const struct pbft_mvcc_kv *kv)
@@ -288,7 +288,7 @@ int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, struct pbft
 	pbft_mvcc_prefix(pbft_slice_of(prefix), &rq.key, &rq.end, end);
 	if (after.len)
 		rq.key = (struct pbft_slice){ memcpy(start, after.data, after.len), after.len + 1 };
-	return for_each_key(t, rq, values ? dump_pair : dump_key, dump);
+	return visit_range(t, rq, values ? dump_pair : dump_key, dump);
 }
 
 /* ---- the history ---------------------------------------------------------------------------- */
