@@ -53,5 +53,6 @@ static int execute(struct pbft_op *op, struct pbft_bytes request)
 }
 
 const struct pbft_service pbft_service = {
-	.size = sizeof(pbft_service), .name = "ledger", .execute = execute, .publishes = "log/",
+	.size = sizeof(pbft_service), .name = "ledger", .execute = execute,
 };
+const char pbft_publishes[] = "log/";

@@ -47,18 +47,18 @@ struct pbft_service {
 	 * reports a fatal error and stops the replica.
 	 */
 	int (*execute)(struct pbft_op *op, struct pbft_bytes request);
-	/* Optional: all clients may follow the records whose keys begin with this text. */
-#if defined(__cplusplus) && __cplusplus >= 201402L
-	const char *publishes = nullptr;	/* so that an initializer may omit it without a warning */
-#else
-	const char *publishes;
-#endif
 };
 
 #ifdef __GNUC__
 __attribute__((visibility("default")))
 #endif
 extern const struct pbft_service pbft_service;
+
+/* If your program defines this, all clients may follow the records whose keys begin with it. */
+#ifdef __GNUC__
+__attribute__((visibility("default")))
+#endif
+extern const char pbft_publishes[];
 
 /* The host functions behind the wrappers below. New members are added at the end. */
 struct pbft_service_calls {

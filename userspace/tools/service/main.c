@@ -31,6 +31,7 @@ struct running {
 };
 
 static const struct pbft_service *service;
+static const char *published;	/* the prefix of the records that clients may follow; NULL: none */
 
 /* ---- what an operation may call --------------------------------------------------- */
 
@@ -233,15 +234,15 @@ static void load(const char *path)
 	service = dlsym(program, "pbft_service");
 	if (!service)
 		errx(1, "%s: it does not define pbft_service (pbft/service.h)", path);
-	if (service->size < offsetof(struct pbft_service, publishes) || !service->name || !service->execute)
+	if (service->size < sizeof(*service) || !service->name || !service->execute)
 		errx(1, "%s: pbft_service lacks its size, name or function", path);
+	published = dlsym(program, "pbft_publishes");
 }
 
 static void hello(void)
 {
 	const uint8_t version[] = { PROTOCOL, 0, 0, 0 };
 	const size_t len = strlen(service->name);
-	const char *prefix = service->size >= sizeof(*service) ? service->publishes : NULL;
 	uint8_t *frame;
 	uint32_t size;
 
@@ -251,11 +252,11 @@ static void hello(void)
 	if (size < 5 || frame[0] != 'H')
 		errx(1, "standard input is not from pbftd");
 	free(frame);
-	frame_begin('h', sizeof(version) + len + (prefix ? 1 + strlen(prefix) : 0));
+	frame_begin('h', sizeof(version) + len + (published ? 1 + strlen(published) : 0));
 	frame_add(version, sizeof(version));
-	frame_add(service->name, len + !!prefix);
-	if (prefix)
-		frame_add(prefix, strlen(prefix));
+	frame_add(service->name, len + !!published);
+	if (published)
+		frame_add(published, strlen(published));
 }
 
 static int output_status(void)
