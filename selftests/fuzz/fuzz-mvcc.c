@@ -33,7 +33,7 @@ static void fill(void)
 		apply(DB_CLIENT, ++t, op, i % 7 == 6 ? pbft_kv_delete(op, sizeof(op), &"abcde"[i % 5], 1) :
 		      pbft_kv_put(op, sizeof(op), &"abcde"[i % 5], 1, value, i == 78 ? sizeof(value) : i));
 	apply(DB_CLIENT, ++t, grant, sizeof(grant));
-	apply(DB_CLIENT, ++t, (u8[10]){ MVCC_MAGIC, PBFT_MVCC_COMPACT, 9 }, 10);
+	apply(DB_CLIENT, ++t, (u8[10]) { MVCC_MAGIC, PBFT_MVCC_COMPACT, 9 }, 10);
 	for (u64 i = 1; i <= 2000 / PBFT_TICK_LEAD; i++)
 		apply(pbft_limit_id(st->opts.epoch, 0), i,
 		      &(struct pbft_tick_op){ PBFT_TICK_MAGIC, cpu_to_le64(U64_MAX) }, 16);

@@ -223,7 +223,7 @@ false_client()
 # unguarded: succeed if suspecting a client has hit a failure, and otherwise try another client
 unguarded()
 {
-	grep -q put_under_guard $FAIL/failed && return
+	grep -q begin_probation $FAIL/failed && return
 	false_client
 	return 1
 }
