@@ -24,7 +24,7 @@ load()		# OPTION...
 
 rate()
 {
-	load -s "$TIME" -j - | sed -n 's/.*"throughput": *\([0-9.]*\).*/\1/p' | head -n 1
+	load -s "$TIME" -j - 2>load.log | sed -n 's/.*"throughput": *\([0-9.]*\).*/\1/p' | head -n 1
 }
 
 # Print the median of the ratios of two numbers in each line.
@@ -53,8 +53,12 @@ for _ in $(seq "$ROUNDS"); do
 	fresh mvcc
 	"$bin/mvcc-bench" latency >>idle
 	"$bin/pbft-bench" -c cluster.conf --keys keys --clients 100-115 -w put -s 600 >/dev/null 2>&1 &
-	pids="$pids $!"
+	writers=$!
+	pids="$pids $writers"
 	"$bin/mvcc-bench" latency >>loaded
+	# They finish their operations first, which needs the cluster.
+	kill "$writers"
+	wait "$writers"
 done
 report "puts a second of 64 clients, mvcc over the plain store" <rates
 report "the same with 100 clients that watch other keys, over without" <watched
