@@ -69,7 +69,7 @@ static socklen_t parse(const char *where, const char *remote_refusal, union addr
 	return 0;
 }
 
-/* Return true if the socket file is stale: no process listens on it. Other files are not. */
+/* Return true if the path is a socket on which no process listens, so that it may be removed. */
 static bool is_left(const union address *a, socklen_t len)
 {
 	struct stat sb;
