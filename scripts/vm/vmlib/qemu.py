@@ -7,7 +7,7 @@ import subprocess
 from .common import VM_DIR, VmError, die_with_parent, output_of, say, tool, write_atomic
 from .cpio import Archive
 
-QEMU = "qemu-system-x86_64"
+QEMU = os.environ.get("VM_QEMU") or "qemu-system-x86_64"
 PROBE_TIMEOUT = 5
 
 # isa-debug-exit ends QEMU with (value << 1) | 1. The agent writes 0; a guest
