@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A replica's disk, holding the real journal (kmod/core/journal/journal.c). Writes stay in a
+ * A replica's disk, holding the real journal (kmod/core/journal). Writes stay in a
  * cache until a sync completes. A power cut keeps some of the unsynced sectors and loses the
  * others. Bit rot destroys durable data, and so makes the replica lose its state.
  */

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The journal's layout on disk (see journal.h), and what the files that implement it share. */
+#ifndef PBFT_CORE_JOURNAL_LAYOUT_H
+#define PBFT_CORE_JOURNAL_LAYOUT_H
+
+#include "journal.h"
+#include "record.h"
+#include "core/base/hash.h"
+
+#define SUPER_MAGIC	0x4c4e524a54464250ull	/* "PBFTJRNL" */
+#define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
+#define VERSION_FIRST	2
+#define UNOPENED	BIT_ULL(32)	/* divides the generation of a new epoch's unused journal */
+#define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)
+
+struct super_disk {
+	__le64 magic;
+	__le32 version;
+	__le32 self;
+	__le64 cluster;
+	__le32 epoch;
+	__le32 n;
+	__le64 generation;
+	__le64 size;
+	__le64 start;
+	struct pbft_digest start_chain;
+	u8 nonce[PBFT_JOURNAL_NONCE];
+	struct pbft_digest digest;	/* of all before */
+} __packed __aligned(8);
+
+struct frame_disk {
+	__le32 magic;
+	__le32 len;		/* header and records */
+	__le64 pos;
+	__le64 synced;		/* durable when this was written */
+	u8 nonce[PBFT_JOURNAL_NONCE];	/* tells our frames from those of an older journal */
+	struct pbft_digest prev;
+	struct pbft_digest digest;	/* of all but itself, records included */
+	u8 records[];
+} __packed __aligned(8);
+
+#define FRAME_MAX	ALIGN(sizeof(struct frame_disk) + PBFT_RECORD_MAX, PBFT_JOURNAL_BLOCK)
+
+static inline u64 place(const struct pbft_journal *j, u64 pos)
+{
+	return RING_AT + pos % j->size;
+}
+
+static inline u64 ring_size(u64 bytes)
+{
+	return (bytes - RING_AT) & ~(u64)(PBFT_JOURNAL_BLOCK - 1);
+}
+
+/* Where a frame of @len bytes goes: not across the end of the ring. */
+static inline u64 frame_pos(const struct pbft_journal *j, u64 pos, u32 len)
+{
+	u64 left = j->size - pos % j->size;
+
+	return len <= left ? pos : pos + left;
+}
+
+/* superblock.c */
+extern const char pbft_journal_too_small[];
+int pbft_super_write(struct pbft_journal *j);
+int pbft_super_write_both(struct pbft_journal *j);
+int pbft_super_spoil(struct pbft_journal *j);
+void pbft_journal_seed(struct pbft_journal *j, const u8 *nonce);
+
+/* frame.c */
+void pbft_frame_digest(const struct frame_disk *f, struct pbft_digest *out);
+
+#endif /* PBFT_CORE_JOURNAL_LAYOUT_H */

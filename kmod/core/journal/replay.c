@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Replay: follows the chain of frames, and detects a torn end or lost records. */
+#include "layout.h"
+
+/* Read the frame at @pos into j->frame. Return: its size on disk; 0: there is no valid frame. */
+static int frame_read(struct pbft_journal *j, u64 pos)
+{
+	struct frame_disk *f = (void *)j->frame;
+	struct pbft_digest d;
+	u32 len, size;
+	int err;
+
+	err = j->io.read(j->io.arg, place(j, pos), f, PBFT_JOURNAL_BLOCK);
+	if (err)
+		return err;
+	len = le32_to_cpu(f->len);
+	if (le32_to_cpu(f->magic) != FRAME_MAGIC || le64_to_cpu(f->pos) != pos ||
+	    memcmp(f->nonce, j->nonce, sizeof(f->nonce)) ||
+	    len <= sizeof(*f) || len > FRAME_MAX)
+		return 0;
+	size = ALIGN(len, PBFT_JOURNAL_BLOCK);
+	if (frame_pos(j, pos, size) != pos)
+		return 0;
+	if (size > PBFT_JOURNAL_BLOCK) {
+		err = j->io.read(j->io.arg, place(j, pos) + PBFT_JOURNAL_BLOCK,
+				 j->frame + PBFT_JOURNAL_BLOCK, size - PBFT_JOURNAL_BLOCK);
+		if (err)
+			return err;
+	}
+	pbft_frame_digest(f, &d);
+	return pbft_digest_eq(&d, &f->digest) ? size : 0;
+}
+
+/* The next link of the chain: where the last frame ended, or where the ring begins anew. */
+static int frame_next(struct pbft_journal *j)
+{
+	const struct frame_disk *f = (const void *)j->frame;
+	u64 at[2] = { j->end, frame_pos(j, j->end, U32_MAX) };
+	int size, i;
+
+	for (i = 0; i < 2; i++) {
+		if (at[i] - j->start >= j->size)
+			continue;
+		size = frame_read(j, at[i]);
+		if (size < 0)
+			return size;
+		if (size && pbft_digest_eq(&f->prev, &j->chain)) {
+			j->end = at[i];
+			return size;
+		}
+	}
+	return 0;
+}
+
+/*
+ * Power cuts may have interrupted compaction once or several times. This tracks where the first and
+ * the last copy after the old records begin.
+ */
+struct copies {
+	bool open;		/* only copied records have followed the first copy */
+	u64 first, last;
+	struct pbft_digest first_chain, last_chain;
+	u64 whole;		/* a copy that new records follow; 0: none */
+	struct pbft_digest whole_chain;
+};
+
+static void look_for_copy(const struct pbft_journal *j, struct copies *c,
+			  const struct pbft_record *rec, bool begins_frame)
+{
+	if (!rec->again) {
+		if (c->open) {
+			c->whole = c->last;
+			c->whole_chain = c->last_chain;
+		}
+		c->open = false;
+		return;
+	}
+	/* the records at the start of replay are not redundant, even if compaction wrote them */
+	if (!begins_frame || j->end == j->start ||
+	    (rec->code != PBFT_REC_REMEMBERS && rec->code != PBFT_REC_FORGOT))
+		return;
+	c->last = j->end;
+	c->last_chain = j->chain;
+	if (!c->open) {
+		c->first = c->last;
+		c->first_chain = c->last_chain;
+	}
+	c->open = true;
+}
+
+/*
+ * Free space for the next compaction. Replay begins at a complete copy from now on. A copy that may
+ * be partial only repeats earlier records, so it is overwritten.
+ */
+static void make_room(struct pbft_journal *j, const struct copies *c)
+{
+	if (c->open) {
+		j->end = c->first;
+		j->chain = c->first_chain;
+	}
+	if (c->whole) {
+		j->start = c->whole;
+		j->start_chain = c->whole_chain;
+	}
+}
+
+static int frame_records(struct pbft_journal *j,
+			 int (*fn)(void *arg, const struct pbft_record *rec), void *arg,
+			 struct copies *copies)
+{
+	const struct frame_disk *f = (const void *)j->frame;
+	u32 left = le32_to_cpu(f->len) - sizeof(*f);
+	const u8 *p = f->records;
+	struct pbft_record rec;
+	int size, err;
+
+	for (; left; left -= size, p += size) {
+		size = pbft_record_get(&j->id, p, left, &rec);
+		if (size < 0)
+			return size;
+		look_for_copy(j, copies, &rec, p == f->records);
+		err = fn(arg, &rec);
+		pbft_buf_put(rec.buf);
+		if (err)
+			return err;
+		j->replayed++;
+	}
+	return 0;
+}
+
+/*
+ * After the end of the chain, look for a frame that was written when more was durable than we can
+ * read. Frames from earlier passes over the ring lie there too, but have lower positions.
+ */
+static int lost_records(struct pbft_journal *j)
+{
+	const struct frame_disk *f = (const void *)j->frame;
+	u64 pos;
+	int size;
+
+	for (pos = j->end; pos - j->start < j->size; pos += PBFT_JOURNAL_BLOCK) {
+		size = frame_read(j, pos);
+		if (size < 0)
+			return size;
+		if (!size)
+			continue;
+		if (le64_to_cpu(f->synced) > j->end)
+			return -EUCLEAN;
+		j->torn = true;
+	}
+	return 0;
+}
+
+/*
+ * Follow the chain to its end. Without @fn, only find out how far later frames record earlier ones
+ * as durable. With @fn, also rewrite the frames beyond that point. They may exist only in the page
+ * cache, because after a failed writeback the kernel marks a page clean, and a later sync succeeds.
+ */
+static int follow(struct pbft_journal *j, int (*fn)(void *arg, const struct pbft_record *rec),
+		  void *arg, struct copies *copies, const char **why)
+{
+	const struct frame_disk *f = (const void *)j->frame;
+	int size, err;
+
+	j->end = j->start;
+	j->chain = j->start_chain;
+	for (;;) {
+		*why = "the journal cannot be read";
+		size = frame_next(j);
+		if (size <= 0)
+			return size;
+		if (!fn)
+			j->synced = le64_to_cpu(f->synced);
+		*why = "the journal holds a record that this replica cannot have written";
+		err = fn ? frame_records(j, fn, arg, copies) : 0;
+		if (err)
+			return err;
+		*why = "the journal cannot be written";
+		if (fn && j->io.write && j->end >= j->synced)
+			err = j->io.write(j->io.arg, place(j, j->end), f, size);
+		if (err)
+			return err;
+		j->chain = f->digest;
+		j->end += size;
+	}
+}
+
+int pbft_journal_replay(struct pbft_journal *j,
+			int (*fn)(void *arg, const struct pbft_record *rec), void *arg,
+			const char **why)
+{
+	/*
+	 * An unused journal has no later frames. Skip the scan, because clients would wait while
+	 * the whole device is read.
+	 */
+	const bool unopened = !(j->generation % UNOPENED);
+	struct copies copies = { .open = false };
+	int err = follow(j, NULL, NULL, NULL, why) ?: follow(j, fn, arg, &copies, why);
+
+	if (!err && j->io.write) {
+		*why = "the journal cannot be written";
+		err = j->io.sync(j->io.arg);
+	}
+	if (err)
+		return err;
+	*why = "the journal cannot be read";
+	err = unopened ? 0 : lost_records(j);
+	if (err == -EUCLEAN)
+		*why = "records that were durable are missing from the journal";
+	if (err || !j->io.write)
+		return err;
+	make_room(j, &copies);
+	j->synced = j->end;
+	*why = "the journal cannot be written";
+	/* the superblock may be only in the page cache too */
+	return unopened ? pbft_super_write_both(j) : pbft_super_write(j);
+}

@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The superblocks: writing them, and opening a journal by them. */
+#include "layout.h"
+
+static void super_digest(const struct super_disk *s, struct pbft_digest *out)
+{
+	struct pbft_iov iov = { s, offsetof(struct super_disk, digest) };
+
+	pbft_hash(out, &iov, 1);
+}
+
+/* This uses the frame buffer, which must hold no records. */
+int pbft_super_write(struct pbft_journal *j)
+{
+	struct super_disk *s = (void *)j->frame;
+	int err;
+
+	memset(s, 0, PBFT_JOURNAL_BLOCK);
+	j->generation++;
+	s->magic = cpu_to_le64(SUPER_MAGIC);
+	s->version = cpu_to_le32(j->version);
+	s->self = cpu_to_le32(j->self);
+	s->cluster = cpu_to_le64(j->id.cluster);
+	s->epoch = cpu_to_le32(j->id.epoch);
+	s->n = cpu_to_le32(j->id.n);
+	s->generation = cpu_to_le64(j->generation);
+	s->size = cpu_to_le64(j->size);
+	s->start = cpu_to_le64(j->start);
+	s->start_chain = j->start_chain;
+	memcpy(s->nonce, j->nonce, sizeof(s->nonce));
+	super_digest(s, &s->digest);
+	j->used = sizeof(struct frame_disk);
+	err = j->io.write(j->io.arg, j->generation % 2 * PBFT_JOURNAL_BLOCK, s,
+			  PBFT_JOURNAL_BLOCK);
+	return err ?: j->io.sync(j->io.arg);
+}
+
+/* Seed the hash chain with the nonce, so that frames of another journal never link to it. */
+void pbft_journal_seed(struct pbft_journal *j, const u8 *nonce)
+{
+	struct pbft_iov iov = { nonce, PBFT_JOURNAL_NONCE };
+
+	memcpy(j->nonce, nonce, PBFT_JOURNAL_NONCE);
+	pbft_hash(&j->start_chain, &iov, 1);
+	j->chain = j->start_chain;
+}
+
+/* Write both superblocks, so that a later open cannot fall back to the old one. */
+int pbft_super_write_both(struct pbft_journal *j)
+{
+	return pbft_super_write(j) ?: pbft_super_write(j);
+}
+
+int pbft_journal_renew(struct pbft_journal *j)
+{
+	if (j->version == PBFT_JOURNAL_EARLY)
+		return 0;
+	j->version = PBFT_JOURNAL_EARLY;
+	return pbft_super_write_both(j);
+}
+
+/* Invalidate both superblocks without making the journal look blank: see super_find(). */
+int pbft_super_spoil(struct pbft_journal *j)
+{
+	struct super_disk *s = (void *)j->frame;
+
+	memset(s, 0, 2 * PBFT_JOURNAL_BLOCK);
+	s->magic = cpu_to_le64(SUPER_MAGIC);
+	((struct super_disk *)(j->frame + PBFT_JOURNAL_BLOCK))->magic = s->magic;
+	return j->io.write(j->io.arg, 0, s, 2 * PBFT_JOURNAL_BLOCK) ?: j->io.sync(j->io.arg);
+}
+
+static bool blank(const u8 *block)
+{
+	u32 i;
+
+	for (i = 0; i < PBFT_JOURNAL_BLOCK; i++)
+		if (block[i])
+			return false;
+	return true;
+}
+
+const char pbft_journal_too_small[] = "the journal is too small: it needs at least 16 MB, and 14 windows of the largest batches; remove the file and give a larger --journal-size";
+
+static int super_check(struct pbft_journal *j, const struct super_disk *s, u64 bytes,
+		       u64 need, const char **why)
+{
+	*why = "this is the journal of another replica or cluster";
+	if (le64_to_cpu(s->cluster) != j->id.cluster || le32_to_cpu(s->epoch) != j->id.epoch ||
+	    le32_to_cpu(s->n) != j->id.n || le32_to_cpu(s->self) != j->self)
+		return -EXDEV;
+	*why = "the journal is of a version that this program does not know";
+	j->version = le32_to_cpu(s->version);
+	if (j->version < VERSION_FIRST || j->version > PBFT_JOURNAL_EARLY)
+		return -EMEDIUMTYPE;
+	*why = "the journal is truncated: it is larger than its file or device";
+	if (!le64_to_cpu(s->size) || le64_to_cpu(s->size) % PBFT_JOURNAL_BLOCK ||
+	    le64_to_cpu(s->size) > bytes - RING_AT)
+		return -EBADMSG;
+	*why = pbft_journal_too_small;
+	if (le64_to_cpu(s->size) + RING_AT + PBFT_JOURNAL_BLOCK <= need)
+		return -ENOSPC;
+	j->generation = le64_to_cpu(s->generation);
+	j->size = le64_to_cpu(s->size);
+	j->start = le64_to_cpu(s->start);
+	j->start_chain = s->start_chain;
+	memcpy(j->nonce, s->nonce, sizeof(j->nonce));
+	return 0;
+}
+
+/* The newer of the valid superblocks, or NULL if neither is valid. */
+static const struct super_disk *super_choose(const u8 *blocks)
+{
+	const struct super_disk *best = NULL;
+	struct pbft_digest d;
+	u32 i;
+
+	for (i = 0; i < 2; i++) {
+		const struct super_disk *s = (const void *)(blocks + i * PBFT_JOURNAL_BLOCK);
+
+		if (le64_to_cpu(s->magic) != SUPER_MAGIC)
+			continue;
+		super_digest(s, &d);
+		if (!pbft_digest_eq(&d, &s->digest))
+			continue;
+		if (!best || le64_to_cpu(s->generation) > le64_to_cpu(best->generation))
+			best = s;
+	}
+	return best;
+}
+
+static int super_find(struct pbft_journal *j, u64 bytes, u64 need, const u8 *nonce,
+		      const char **why)
+{
+	const struct super_disk *s;
+	int err;
+
+	*why = "the journal cannot be read";
+	err = j->io.read(j->io.arg, 0, j->frame, 2 * PBFT_JOURNAL_BLOCK);
+	if (err)
+		return err;
+	s = super_choose(j->frame);
+	if (s)
+		return super_check(j, s, bytes, need, why);
+	if (!blank(j->frame) || !blank(j->frame + PBFT_JOURNAL_BLOCK)) {
+		s = (const void *)j->frame;
+		*why = "this holds data other than a journal: zero it to use it";
+		if (le64_to_cpu(s->magic) != SUPER_MAGIC)
+			return -EMEDIUMTYPE;
+		*why = "both superblocks of the journal are damaged";
+		return -EBADMSG;
+	}
+	*why = "there is no journal here";
+	if (!nonce)
+		return -ENODATA;
+	*why = "a new journal cannot be written";
+	pbft_journal_seed(j, nonce);
+	return pbft_super_write_both(j);
+}
+
+int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32 self,
+		      const struct pbft_journal_io *io, u64 bytes, u64 need, const u8 *nonce,
+		      const char **why)
+{
+	memset(j, 0, sizeof(*j));
+	j->io = *io;
+	j->id = *id;
+	j->self = self;
+	j->version = VERSION_FIRST;
+	*why = pbft_journal_too_small;
+	if (bytes < max_t(u64, need, RING_AT + 2 * PBFT_JOURNAL_BLOCK))
+		return -ENOSPC;
+	/* used for a new journal, and for one that is reset because its superblocks are damaged */
+	j->size = ring_size(bytes);
+	*why = "no memory for the journal";
+	j->frame = kvzalloc(FRAME_MAX, GFP_KERNEL_ACCOUNT);
+	if (!j->frame)
+		return -ENOMEM;
+	return super_find(j, bytes, need, nonce, why);
+}
+
+static int peek(const struct pbft_journal_io *io, u8 *blocks, struct pbft_wire_id *id,
+		u32 *self, const char **why)
+{
+	const struct super_disk *s;
+	int err;
+
+	*why = "the journal cannot be read";
+	err = io->read(io->arg, 0, blocks, 2 * PBFT_JOURNAL_BLOCK);
+	if (err)
+		return err;
+	*why = "there is no journal here";
+	if (blank(blocks) && blank(blocks + PBFT_JOURNAL_BLOCK))
+		return -ENODATA;
+	*why = "this is not a journal, or both its superblocks are damaged";
+	s = super_choose(blocks);
+	if (!s)
+		return -EBADMSG;
+	*why = "the journal's cluster configuration is invalid";
+	if (le32_to_cpu(s->n) > PBFT_N_MAX || le32_to_cpu(s->self) >= le32_to_cpu(s->n))
+		return -EBADMSG;
+	id->cluster = le64_to_cpu(s->cluster);
+	id->epoch = le32_to_cpu(s->epoch);
+	id->n = le32_to_cpu(s->n);
+	*self = le32_to_cpu(s->self);
+	return 0;
+}
+
+int pbft_journal_peek(const struct pbft_journal_io *io, struct pbft_wire_id *id, u32 *self,
+		      const char **why)
+{
+	u8 *blocks = kvzalloc(2 * PBFT_JOURNAL_BLOCK, GFP_KERNEL_ACCOUNT);
+	int err;
+
+	*why = "no memory for the journal";
+	if (!blocks)
+		return -ENOMEM;
+	err = peek(io, blocks, id, self, why);
+	kvfree(blocks);
+	return err;
+}
+
+void pbft_journal_close(struct pbft_journal *j)
+{
+	kvfree(j->frame);
+	j->frame = NULL;
+}
