@@ -406,6 +406,7 @@ void replica_start(struct sim_node *node, bool genesis)
 		remembers = members_make(node, &cfg);
 	else
 		replica_make(node, &cfg);
+	node->disk.durable.readable = node->id % 4 == 3 ? 0 : PBFT_JOURNAL_LATEST;
 	if (node->disk.on && pbft_durable_start(&node->disk.durable, node->core, &why))
 		abort();
 	node->memory += !remembers;

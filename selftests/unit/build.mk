@@ -227,6 +227,11 @@ unit-journal-use-src = selftests/unit/journal/test-journal-use.c selftests/unit/
 	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
 unit-journal-use-lib = -lcrypto $(unit-alloc-wrap)
 
+progs += unit-journal-brief
+unit-journal-brief-src = selftests/unit/journal/test-journal-brief.c selftests/unit/journals.c \
+	userspace/lib/crypto/hash.c $(core-src)
+unit-journal-brief-lib = -lcrypto -Wl,--wrap=pbft_hash
+
 progs += unit-quorum
 unit-quorum-src = selftests/unit/core/test-quorum.c kmod/core/base/config.c kmod/core/base/quorum.c
 
@@ -246,7 +251,7 @@ core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \
 		unit-output-commit unit-client-auth unit-vote-expiry unit-ratelimit unit-settings unit-read unit-tentative unit-restore unit-rollback-check unit-timers unit-early \
 		unit-burst unit-logged unit-journal unit-journal-io unit-journal-capacity unit-journal-use \
-		unit-subclients unit-monitor unit-epoch unit-quorum unit-agreed-time unit-torn-compaction
+		unit-journal-brief unit-subclients unit-monitor unit-epoch unit-quorum unit-agreed-time unit-torn-compaction
 
 progs += unit-core unit-core-views unit-core-memory unit-output-commit unit-client-auth unit-vote-expiry unit-ratelimit unit-settings unit-read \
 	unit-tentative unit-restore unit-rollback-check unit-timers unit-early

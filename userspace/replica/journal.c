@@ -66,6 +66,7 @@ int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	d->mode = cfg->journal_mode;
 	d->fd = cfg->journal_fd;
 	d->durable.async = d->mode == PBFT_JOURNAL_ASYNC;
+	d->durable.readable = PBFT_JOURNAL_LATEST;
 	d->durable.host.enter = enter;
 	d->durable.host.leave = leave;
 	d->durable.host.arg = r;

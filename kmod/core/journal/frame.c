@@ -1,13 +1,102 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The digest of a frame. */
+/*
+ * The digest of a frame.
+ *
+ * Most bytes of a journal are operations, which the core has already hashed: each entry of a batch
+ * holds the digest of its request. So the digest of a frame with FRAME_MAGIC_BRIEF covers those
+ * digests instead of the operations, and the reader verifies each operation against its entry.
+ * SHA-256 thus still protects every byte. All lengths that locate an operation precede it and are
+ * covered, so equal digests imply that the same ranges were left out.
+ */
 #include "layout.h"
 
-void pbft_frame_digest(const struct frame_disk *f, struct pbft_digest *out)
-{
-	struct pbft_iov iov[2] = {
-		{ f, offsetof(struct frame_disk, digest) },
-		{ f->records, le32_to_cpu(f->len) - sizeof(*f) },
-	};
+struct pieces {
+	struct pbft_iov *iov;
+	u32 count;
+	const u8 *from;		/* where the next piece begins */
+	bool verify;
+};
 
-	pbft_hash(out, iov, 2);
+static bool operation_intact(const struct pbft_entry *e, const struct pbft_request *req)
+{
+	struct pbft_digest d;
+
+	pbft_request_digest(&d, le32_to_cpu(e->client), le64_to_cpu(e->session), le64_to_cpu(e->t),
+			    req->op, le32_to_cpu(req->op_len));
+	return pbft_digest_eq(&d, &e->digest);
+}
+
+/* Leave out the operations of the entries in @left bytes at @at. Return false if one is damaged. */
+static bool omit_operations(struct pieces *p, const u8 *at, u32 left)
+{
+	while (left >= sizeof(struct pbft_entry) + sizeof(struct pbft_request)) {
+		const struct pbft_entry *e = (const void *)at;
+		const struct pbft_request *req = (const void *)e->request;
+		u32 len = le32_to_cpu(e->len), op_len = le32_to_cpu(req->op_len);
+
+		left -= sizeof(*e);
+		if (len < sizeof(*req) || len > left || op_len > len - sizeof(*req))
+			break;
+		if (op_len >= FRAME_OMIT_MIN) {
+			if (p->verify && !operation_intact(e, req))
+				return false;
+			p->iov[p->count++] = (struct pbft_iov){ p->from, req->op - p->from };
+			p->from = req->op + op_len;
+		}
+		left -= ALIGN(len, 8);
+		at = e->request + ALIGN(len, 8);
+	}
+	return true;
+}
+
+/* The frame may be damaged, so no length is trusted. What cannot be parsed is hashed. */
+static bool omit_in_records(struct pieces *p, const u8 *at, u32 left)
+{
+	while (left >= sizeof(struct pbft_record_disk)) {
+		const struct pbft_record_disk *rec = (const void *)at;
+		const struct pbft_pre_prepare *m = (const void *)rec->msg;
+		u32 len = le32_to_cpu(rec->len);
+
+		if (len < sizeof(*rec) || len > left || len % 8)
+			break;
+		if (len >= sizeof(*rec) + sizeof(*m) && m->hdr.type == PBFT_BATCH &&
+		    !omit_operations(p, m->entries, len - sizeof(*rec) - sizeof(*m)))
+			return false;
+		at += len;
+		left -= len;
+	}
+	return true;
+}
+
+static bool frame_digest(struct pbft_journal *j, bool verify, struct pbft_digest *out)
+{
+	const struct frame_disk *f = (const void *)j->frame;
+	const u8 *end = j->frame + le32_to_cpu(f->len);
+	struct pieces p = { .iov = j->pieces, .from = f->records, .verify = verify };
+
+	p.iov[p.count++] = (struct pbft_iov){ f, offsetof(struct frame_disk, digest) };
+	if (le32_to_cpu(f->magic) == FRAME_MAGIC_BRIEF &&
+	    !omit_in_records(&p, f->records, end - f->records))
+		return false;
+	p.iov[p.count++] = (struct pbft_iov){ p.from, end - p.from };
+	pbft_hash(out, p.iov, p.count);
+	return true;
+}
+
+/* Complete the frame in j->frame, whose other fields are set, with its magic number and digest. */
+void pbft_frame_seal(struct pbft_journal *j)
+{
+	struct frame_disk *f = (void *)j->frame;
+
+	f->magic = cpu_to_le32(j->version >= PBFT_JOURNAL_BRIEF ? FRAME_MAGIC_BRIEF : FRAME_MAGIC);
+	frame_digest(j, false, &f->digest);
+}
+
+/* Is the frame in j->frame as it was written? Its length must be in range. */
+bool pbft_frame_intact(struct pbft_journal *j)
+{
+	const struct frame_disk *f = (const void *)j->frame;
+	struct pbft_digest d;
+
+	return frame_digest(j, true, &d) && pbft_digest_eq(&d, &f->digest);
 }

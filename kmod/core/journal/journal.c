@@ -47,13 +47,12 @@ int pbft_journal_flush(struct pbft_journal *j)
 	if (pos + len - j->start > j->size)
 		return -ENOSPC;
 	memset(j->frame + j->used, 0, len - j->used);
-	f->magic = cpu_to_le32(FRAME_MAGIC);
 	f->len = cpu_to_le32(j->used);
 	f->pos = cpu_to_le64(pos);
 	f->synced = cpu_to_le64(j->synced);
 	memcpy(f->nonce, j->nonce, sizeof(f->nonce));
 	f->prev = j->chain;
-	pbft_frame_digest(f, &f->digest);
+	pbft_frame_seal(j);
 	err = j->io.write(j->io.arg, place(j, pos), f, len);
 	if (err)
 		return err;
@@ -217,7 +216,7 @@ int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_st
 	*why = "an epoch must begin at one of its checkpoints";
 	if (start && (!start->head.seq || start->head.seq % cfg->k))
 		return -EINVAL;
-	*why = pbft_journal_too_small;
+	*why = TOO_SMALL;
 	if (bytes < need)
 		return -ENOSPC;
 	err = open_earlier(&j, &id, io, bytes, why);

@@ -30,6 +30,8 @@
 #define PBFT_JOURNAL_MIN	(16ull << 20)
 #define PBFT_JOURNAL_NONCE	16
 #define PBFT_JOURNAL_EARLY	3	/* since this version votes may be missing: EARLY, LOST */
+#define PBFT_JOURNAL_BRIEF	4	/* since this one a frame's digest may omit operations */
+#define PBFT_JOURNAL_LATEST	PBFT_JOURNAL_BRIEF
 
 /* I/O on the journal's file or device. Each call returns 0 if it completed in full, or -errno. */
 struct pbft_journal_io {
@@ -66,6 +68,8 @@ struct pbft_journal {
 	bool repeats;		/* compaction copies have been appended since the mark */
 	u8 *frame;		/* the frame that is being filled */
 	u32 used;		/* bytes of it */
+	struct pbft_iov *pieces;	/* space for computing its digest */
+	bool fresh;		/* no replica had used the journal before it was opened */
 	u64 replayed;		/* records read by pbft_journal_replay() */
 	bool torn;		/* replay found an incomplete write at the end */
 	struct pbft_journal_stats stats;
@@ -122,10 +126,10 @@ int pbft_journal_replay(struct pbft_journal *j,
 			const char **why);
 
 /*
- * Upgrade the journal to the latest format version, which older programs refuse to open. Call it
- * before the first append. Return: 0 or -errno.
+ * Upgrade the journal to at least format @version, which older programs refuse to open. All
+ * appended records must have been flushed. Return: 0 or -errno.
  */
-int pbft_journal_renew(struct pbft_journal *j);
+int pbft_journal_renew(struct pbft_journal *j, u32 version);
 
 /* Replace the journal with a new one that holds only a FORGOT record. Return: 0 or -errno. */
 int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce);

@@ -9,9 +9,13 @@
 
 #define SUPER_MAGIC	0x4c4e524a54464250ull	/* "PBFTJRNL" */
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
+#define FRAME_MAGIC_BRIEF 0x42524650u		/* "PFRB": the digest omits operations */
+#define FRAME_OMIT_MIN	64			/* bytes; a shorter operation is not omitted */
 #define VERSION_FIRST	2
 #define UNOPENED	BIT_ULL(32)	/* divides the generation of a new epoch's unused journal */
 #define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)
+
+#define TOO_SMALL "the journal is too small: it needs at least 16 MB, and 14 windows of the largest batches; remove the file and give a larger --journal-size"
 
 struct super_disk {
 	__le64 magic;
@@ -35,11 +39,14 @@ struct frame_disk {
 	__le64 synced;		/* durable when this was written */
 	u8 nonce[PBFT_JOURNAL_NONCE];	/* tells our frames from those of an older journal */
 	struct pbft_digest prev;
-	struct pbft_digest digest;	/* of all but itself, records included */
+	struct pbft_digest digest;	/* of all but itself: see frame.c */
 	u8 records[];
 } __packed __aligned(8);
 
 #define FRAME_MAX	ALIGN(sizeof(struct frame_disk) + PBFT_RECORD_MAX, PBFT_JOURNAL_BLOCK)
+/* The most pieces that a frame's digest covers: its header, and those around omitted operations. */
+#define FRAME_PIECES	(2 + FRAME_MAX / (sizeof(struct pbft_entry) + \
+					  sizeof(struct pbft_request) + FRAME_OMIT_MIN))
 
 static inline u64 place(const struct pbft_journal *j, u64 pos)
 {
@@ -60,13 +67,13 @@ static inline u64 frame_pos(const struct pbft_journal *j, u64 pos, u32 len)
 }
 
 /* superblock.c */
-extern const char pbft_journal_too_small[];
 int pbft_super_write(struct pbft_journal *j);
 int pbft_super_write_both(struct pbft_journal *j);
 int pbft_super_spoil(struct pbft_journal *j);
 void pbft_journal_seed(struct pbft_journal *j, const u8 *nonce);
 
 /* frame.c */
-void pbft_frame_digest(const struct frame_disk *f, struct pbft_digest *out);
+void pbft_frame_seal(struct pbft_journal *j);
+bool pbft_frame_intact(struct pbft_journal *j);
 
 #endif /* PBFT_CORE_JOURNAL_LAYOUT_H */

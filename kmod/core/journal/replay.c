@@ -6,15 +6,15 @@
 static int frame_read(struct pbft_journal *j, u64 pos)
 {
 	struct frame_disk *f = (void *)j->frame;
-	struct pbft_digest d;
-	u32 len, size;
+	u32 magic, len, size;
 	int err;
 
 	err = j->io.read(j->io.arg, place(j, pos), f, PBFT_JOURNAL_BLOCK);
 	if (err)
 		return err;
 	len = le32_to_cpu(f->len);
-	if (le32_to_cpu(f->magic) != FRAME_MAGIC || le64_to_cpu(f->pos) != pos ||
+	magic = le32_to_cpu(f->magic);
+	if ((magic != FRAME_MAGIC && magic != FRAME_MAGIC_BRIEF) || le64_to_cpu(f->pos) != pos ||
 	    memcmp(f->nonce, j->nonce, sizeof(f->nonce)) ||
 	    len <= sizeof(*f) || len > FRAME_MAX)
 		return 0;
@@ -27,8 +27,7 @@ static int frame_read(struct pbft_journal *j, u64 pos)
 		if (err)
 			return err;
 	}
-	pbft_frame_digest(f, &d);
-	return pbft_digest_eq(&d, &f->digest) ? size : 0;
+	return pbft_frame_intact(j) ? size : 0;
 }
 
 /* The next link of the chain: where the last frame ended, or where the ring begins anew. */
@@ -209,6 +208,7 @@ int pbft_journal_replay(struct pbft_journal *j,
 		*why = "records that were durable are missing from the journal";
 	if (err || !j->io.write)
 		return err;
+	j->fresh |= unopened;
 	make_room(j, &copies);
 	j->synced = j->end;
 	*why = "the journal cannot be written";

@@ -43,6 +43,7 @@ void pbft_journal_seed(struct pbft_journal *j, const u8 *nonce)
 	memcpy(j->nonce, nonce, PBFT_JOURNAL_NONCE);
 	pbft_hash(&j->start_chain, &iov, 1);
 	j->chain = j->start_chain;
+	j->fresh = true;
 }
 
 /* Write both superblocks, so that a later open cannot fall back to the old one. */
@@ -51,11 +52,11 @@ int pbft_super_write_both(struct pbft_journal *j)
 	return pbft_super_write(j) ?: pbft_super_write(j);
 }
 
-int pbft_journal_renew(struct pbft_journal *j)
+int pbft_journal_renew(struct pbft_journal *j, u32 version)
 {
-	if (j->version == PBFT_JOURNAL_EARLY)
+	if (j->version >= version)
 		return 0;
-	j->version = PBFT_JOURNAL_EARLY;
+	j->version = version;
 	return pbft_super_write_both(j);
 }
 
@@ -80,8 +81,6 @@ static bool blank(const u8 *block)
 	return true;
 }
 
-const char pbft_journal_too_small[] = "the journal is too small: it needs at least 16 MB, and 14 windows of the largest batches; remove the file and give a larger --journal-size";
-
 static int super_check(struct pbft_journal *j, const struct super_disk *s, u64 bytes,
 		       u64 need, const char **why)
 {
@@ -91,13 +90,13 @@ static int super_check(struct pbft_journal *j, const struct super_disk *s, u64 b
 		return -EXDEV;
 	*why = "the journal is of a version that this program does not know";
 	j->version = le32_to_cpu(s->version);
-	if (j->version < VERSION_FIRST || j->version > PBFT_JOURNAL_EARLY)
+	if (j->version < VERSION_FIRST || j->version > PBFT_JOURNAL_LATEST)
 		return -EMEDIUMTYPE;
 	*why = "the journal is truncated: it is larger than its file or device";
 	if (!le64_to_cpu(s->size) || le64_to_cpu(s->size) % PBFT_JOURNAL_BLOCK ||
 	    le64_to_cpu(s->size) > bytes - RING_AT)
 		return -EBADMSG;
-	*why = pbft_journal_too_small;
+	*why = TOO_SMALL;
 	if (le64_to_cpu(s->size) + RING_AT + PBFT_JOURNAL_BLOCK <= need)
 		return -ENOSPC;
 	j->generation = le64_to_cpu(s->generation);
@@ -167,15 +166,16 @@ int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32
 	j->id = *id;
 	j->self = self;
 	j->version = VERSION_FIRST;
-	*why = pbft_journal_too_small;
+	*why = TOO_SMALL;
 	if (bytes < max_t(u64, need, RING_AT + 2 * PBFT_JOURNAL_BLOCK))
 		return -ENOSPC;
 	/* used for a new journal, and for one that is reset because its superblocks are damaged */
 	j->size = ring_size(bytes);
 	*why = "no memory for the journal";
-	j->frame = kvzalloc(FRAME_MAX, GFP_KERNEL_ACCOUNT);
+	j->frame = kvzalloc(FRAME_MAX + FRAME_PIECES * sizeof(*j->pieces), GFP_KERNEL_ACCOUNT);
 	if (!j->frame)
 		return -ENOMEM;
+	j->pieces = (void *)(j->frame + FRAME_MAX);
 	return super_find(j, bytes, need, nonce, why);
 }
 

@@ -143,6 +143,20 @@ static void fail(struct pbft_durable *d, const char *why)
 	d->host.leave(d->host.arg);
 }
 
+/*
+ * Only a new journal gets the latest format. One that an earlier release has written keeps its
+ * own until the next epoch, so that the replica can return to that release.
+ */
+static int upgrade(struct pbft_durable *d)
+{
+	struct pbft_journal *j = &d->journal;
+
+	if (!j->fresh || j->version < PBFT_JOURNAL_EARLY ||
+	    READ_ONCE(d->readable) < PBFT_JOURNAL_BRIEF)
+		return 0;
+	return pbft_journal_renew(j, PBFT_JOURNAL_BRIEF);
+}
+
 const char *pbft_durable_round(struct pbft_durable *d)
 {
 	const char *why;
@@ -150,7 +164,7 @@ const char *pbft_durable_round(struct pbft_durable *d)
 
 	if (d->failed)
 		return NULL;
-	err = pbft_durable_append(d);
+	err = upgrade(d) ?: pbft_durable_append(d);
 	if (!err)
 		err = pbft_durable_sync(d);
 	if (err) {
@@ -307,7 +321,7 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 	 */
 	*why = "the journal cannot be written";
 	if (core->cfg.early)
-		err = pbft_journal_renew(&d->journal);
+		err = pbft_journal_renew(&d->journal, PBFT_JOURNAL_EARLY) ?: upgrade(d);
 	if (!err && (d->damage || d->async))
 		err = note(d, PBFT_REC_FORGOT);
 	/*

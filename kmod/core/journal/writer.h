@@ -38,6 +38,9 @@ struct pbft_durable {
 	const char *damage;	/* why the journal was reset; NULL: it was not */
 	struct pbft_config cfg;	/* the journal's records must match this */
 
+	/* The latest format that all programs which open the journal can read; 0: unknown. */
+	u32 readable;		/* the host may write it at any time */
+
 	/* under the host's lock */
 	struct pbft_output_queue outq;
 	bool failed;		/* only events are released from now on */
@@ -58,7 +61,7 @@ struct pbft_durable {
 
 /**
  * pbft_durable_open() - open the journal
- * @d: all zero except for host and async
+ * @d: all zero except for host, async and readable
  * @cfg: of the core
  * @io: the file or device
  * @bytes: its size

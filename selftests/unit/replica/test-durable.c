@@ -383,7 +383,7 @@ static bool last_frame(u32 i, u64 *at)
 
 	for (pos = RING_AT; pread(nodes[i].fd, block, sizeof(block), pos) == sizeof(block);
 	     pos += sizeof(block)) {
-		if (memcmp(block, "PFRM", 4))
+		if (memcmp(block, "PFR", 3))
 			continue;
 		memcpy(&frame_pos, block + 8, sizeof(frame_pos));
 		if (found && frame_pos < best)
