@@ -159,6 +159,7 @@ struct pbft_core {
 	struct pbft_known_peer *peers;	/* [n] */
 	u64 expired_at;		/* when old votes were last expired */
 	u64 status_at;		/* when STATUS was sent last */
+	u64 status_nonce;	/* ... and with which nonce */
 	u64 dropped_at;		/* when a vote last came too early to be kept */
 	bool status_soon;
 

@@ -69,6 +69,8 @@ static void note_reply(struct peers *p, const struct pbft_hdr *h)
 {
 	if (h->type == PBFT_REPLY || h->type == PBFT_READ_REPLY)
 		memcpy(&p->reply, h, sizeof(p->reply));
+	if (h->type == PBFT_STATUS)
+		p->status_nonce = le64_to_cpu(((const struct pbft_status_msg *)h)->nonce);
 	if (h->type == PBFT_HELLO_ACK)
 		p->hello_ack = le64_to_cpu(h->seq);
 }

@@ -41,6 +41,7 @@ struct peers {
 	struct pbft_read read;		/* the last READ, without its operation */
 	struct pbft_reply reply;	/* the last REPLY or READ-REPLY, without its result */
 	u64 asked;			/* nonce of its last QUERY-STABLE */
+	u64 status_nonce;		/* of its last STATUS */
 	u64 hello_ack;			/* seq of the last HELLO-ACK */
 };
 

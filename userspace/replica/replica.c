@@ -141,10 +141,14 @@ static void flush(struct pbft_replica *r)
 /* The core proposes wall-clock time, and the clock may be stepped while the replica runs. */
 static void look_at_wall(struct pbft_replica *r)
 {
+	u64 wall;
+
 	if (r->wall_at && r->now - r->wall_at < WALL_INTERVAL)
 		return;
 	r->wall_at = r->now;
-	pbft_set_wall_offset(r->core, (s64)(clock_ns(CLOCK_REALTIME) - r->now));
+	/* r->now may be old, and would add its age to the offset. */
+	wall = clock_ns(CLOCK_REALTIME);
+	pbft_set_wall_offset(r->core, (s64)(wall - now_ns()));
 }
 
 /* ---- creation ------------------------------------------------------------------ */

@@ -39,6 +39,18 @@ static u64 vcs_held(const struct pbft_core *c)
 	return have;
 }
 
+/*
+ * Peers ignore a STATUS whose nonce is not higher than the last. An ordinary one is repeated, but
+ * LEAVING may be our last message, so its nonce rises even if the wall clock has been set back.
+ */
+static u64 next_nonce(struct pbft_core *c)
+{
+	const u64 clock = pbft_clock(c);
+
+	c->status_nonce = pbft_is_leaving(c, c->self) ? max(clock, c->status_nonce + 1) : clock;
+	return c->status_nonce;
+}
+
 void pbft_send_status(struct pbft_core *c)
 {
 	u64 from = status_seq(c), to = max(from, c->max_seen), i;
@@ -63,7 +75,7 @@ void pbft_send_status(struct pbft_core *c)
 		flags |= PBFT_STF_LEAVING;
 	m = (void *)buf->data;
 	m->h = cpu_to_le64(c->h);
-	m->nonce = cpu_to_le64(pbft_clock(c));
+	m->nonce = cpu_to_le64(next_nonce(c));
 	m->records = cpu_to_le64(pbft_rollback_check_records(c));
 	m->vc_have = cpu_to_le64(vcs_held(c));
 	m->vc_need = cpu_to_le64(c->nv.view == c->view ? pbft_nv_need(c) : 0);

@@ -276,6 +276,23 @@ static void test_slow_application(void)
 	peers_stop(&p);
 }
 
+/* Peers would take LEAVING for a replay, and wait a whole timeout for the replica's turn. */
+static void test_leaving_after_clock_step(void)
+{
+	u64 before;
+
+	peers_start(&p, true);
+	pbft_set_wall_offset(p.core, 10 * p.cfg.t_base);
+	pass(p.cfg.t_base);
+	before = p.status_nonce;
+	pbft_set_wall_offset(p.core, 0);
+	pbft_step_down(p.core, p.now, true);
+	peers_drain(&p);
+	ok(before && p.status_nonce > before,
+	   "LEAVING has a higher nonce than the last STATUS, although the clock was set back");
+	peers_stop(&p);
+}
+
 int main(void)
 {
 	test_slow_application();
@@ -286,6 +303,7 @@ int main(void)
 	test_bound_late(false);
 	test_bound_late(true);
 	test_neglected();
+	test_leaving_after_clock_step();
 	test_renewed(1, PBFT_ST_OK);
 	test_renewed(2, PBFT_ST_OUT_OF_ORDER);
 	return done_testing();
