@@ -128,6 +128,11 @@ unit-quota-src = selftests/unit/store/test-quota.c selftests/unit/kvstore.c $(pb
 	$(libpbft-client-src)
 unit-quota-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
+progs += unit-packed
+unit-packed-src = selftests/unit/daemon/test-packed.c selftests/unit/kvstore.c $(pbftd-store-src) \
+	$(libpbft-client-src)
+unit-packed-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+
 progs += unit-xfer-damage
 unit-xfer-damage-src = selftests/unit/daemon/test-xfer-damage.c selftests/unit/xfer-net.c \
 	selftests/unit/kvstore.c \

@@ -13,3 +13,7 @@ progs += faulty-daemon.so
 faulty-daemon.so-src = selftests/user/faulty-daemon.c
 faulty-daemon.so-lib = -shared -ldl
 selftests/user/faulty-daemon-cflags = -fPIC
+
+progs += pipeline-model
+pipeline-model-src = selftests/user/pipeline-model.c $(libpbft-client-src)
+pipeline-model-lib = $(libpbft-client-lib)

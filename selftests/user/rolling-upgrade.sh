@@ -7,14 +7,12 @@
 . "${0%/*}/libmembers.sh"
 
 release=6bf6368
-new=$bin old=$dir/old/build/bin
+new=$bin
 
-if ! git -c safe.directory='*' -C "$USER_TEST" cat-file -e $release: 2>/dev/null; then
+if ! build_first_release; then
 	skip "replicas of $release and of today" "this tree has no history"
 	done_testing
 fi
-"$USER_TEST/scripts/first-release" old OPT=-O0 build/bin/pbftd >make.log 2>&1 ||
-	bail "$release cannot be built: $(tail -n 1 make.log)"
 
 # run I PROGRAMS [OPTION...]: replica I, whose process is then $pid_I
 run()

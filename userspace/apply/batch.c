@@ -8,14 +8,15 @@
 #include "core/base/epoch.h"
 #include "limit.h"
 #include "open_clients.h"
+#include "packed.h"
 #include "version.h"
 
 /* ---- results ------------------------------------------------------------------ */
 
-/* Reserve space for one more result of the maximum size, at buf + len. */
+/* Reserve space at buf + len for a result of the maximum size, and for one that it packs. */
 static int results_room(struct pbft_store_results *res)
 {
-	if (res->cap - res->len < PBFT_OP_MAX) {
+	if (res->cap - res->len < 2 * PBFT_OP_MAX) {
 		size_t cap = res->cap * 2 + 4 * PBFT_OP_MAX;
 		u8 *p = realloc(res->buf, cap);
 
@@ -44,63 +45,6 @@ static void results_add(struct pbft_store_results *res, u8 status, u32 len)
 	r->len = len;
 	r->off = res->len;
 	res->len += len;
-}
-
-/* ---- operations ------------------------------------------------------------ */
-
-/* Execute one operation, and roll back its writes if it is refused or the service fails. */
-static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
-{
-	const struct pbft_service_ops *s = pbft_service_of(st);
-	struct pbft_op_start start;
-	int err;
-
-	pbft_store_op_begin(st, &start);
-	err = op->open_key ? pbft_store_open_execute(op) : s->execute(s, op);
-	if (err == PBFT_SERVICE_FAILED || (!err && op->status != PBFT_ST_OK))
-		err = pbft_store_op_undo(st, &start) ?: err;
-	pbft_store_op_end(st, &start);
-	return err;
-}
-
-/* The component that handles an operation, or the reason why it is refused. */
-enum taker {
-	SERVICE,
-	MEMBERS,
-	LIMIT,
-	FOLLOW,
-	SKIPPED,
-	REVOKED,
-	FORGED,
-	NOBODY,
-};
-
-static const char *const refusals[] = {
-	[SKIPPED] = "the operation was skipped",
-	[REVOKED] = PBFT_REVOKED_TEXT,
-	[FORGED] = "the signature is false",
-	[NOBODY] = "",
-};
-
-/* Write the result at the end of @res, which has space for it. A read may get no result. */
-static int execute(struct pbft_store *st, struct pbft_op *op, enum taker taker,
-		   struct pbft_store_results *res)
-{
-	const struct pbft_service_ops *s = pbft_service_of(st);
-
-	op->st = st;
-	op->result = (struct pbft_kv_writer){ res->buf + res->len, PBFT_OP_MAX, 0 };
-	if (taker == MEMBERS)
-		return pbft_store_members_execute(op);
-	if (taker == LIMIT)
-		return pbft_store_limit_execute(op);
-	if (taker == FOLLOW)
-		return pbft_store_follow_execute(op);
-	if (taker != SERVICE) {
-		pbft_op_refuse(op, refusals[taker]);
-		return 0;
-	}
-	return s->refuses || op->open_key ? execute_or_undo(st, op) : s->execute(s, op);
 }
 
 /* Append a stored reply to @res. Return 1, 0 if it is missing, or -errno. */
@@ -133,17 +77,39 @@ static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 
 /* How each request is handled. This depends only on sessions, membership and the request table. */
 struct plan {
-	struct turn {
+	struct planned_request {
 		enum pbft_session_verdict verdict;
 		bool anew;		/* the client starts a new session */
-		enum taker taker;
-		u32 number;		/* position in the batch, counted from 1 */
-		const struct pbft_store_req *req;	/* as passed to the handler */
+		struct pbft_planned op;
+		struct pbft_packed_plan packed;
 		struct pbft_relayed relayed;
-	} turn[PBFT_BATCH_MAX];
-	const struct pbft_store_req *due[PBFT_BATCH_MAX];	/* for the service to execute */
+	} request[PBFT_BATCH_MAX];
+	u32 n_ops;
+	u32 n_alone;			/* requests that are not packed */
+	struct pbft_planned *packed;	/* the operations of all other requests */
+	u32 n_packed;
+	const struct pbft_store_req **due;	/* for the service to execute */
 	u32 n_due;
 };
+
+static int plan_alloc(struct pbft_store *st, struct plan *p, const struct pbft_store_req *reqs,
+		      u32 count)
+{
+	u32 packed = 0;
+
+	for (u32 i = 0; i < count; i++)
+		packed += pbft_packed_check(reqs[i].op, reqs[i].op_len);
+	p->n_ops = 0;
+	p->n_alone = 0;
+	p->n_packed = 0;
+	p->n_due = 0;
+	p->packed = packed ? malloc(packed * sizeof(*p->packed)) : NULL;
+	p->due = malloc((count + packed + 1) * sizeof(*p->due));
+	if (p->due && (p->packed || !packed))
+		return 0;
+	snprintf(st->err, sizeof(st->err), "out of memory for a batch");
+	return -ENOMEM;
+}
 
 /*
  * The client id under which a member submits membership operations gives no access to the service.
@@ -164,38 +130,81 @@ static int withhold(struct pbft_store *st, const struct pbft_log_head *head, u32
 	return -ECANCELED;
 }
 
-/* Return enum taker, or -errno. */
-static int taker_of(struct pbft_store *st, const struct pbft_log_head *head, struct turn *turn)
+/* These two return enum pbft_handler, or -errno. */
+static int service_or_skipped(struct pbft_store *st, const struct pbft_log_head *head, u32 number)
 {
-	const struct pbft_store_req *req = turn->req;
+	const int ret = pbft_store_skips(st, head->seq, number);
+
+	if (ret)
+		return ret < 0 ? ret : PBFT_HANDLER_SKIPPED;
+	return withhold(st, head, number) ?: PBFT_HANDLER_SERVICE;
+}
+
+static int handler_of(struct pbft_store *st, const struct pbft_log_head *head,
+		      const struct pbft_store_req *req, struct planned_request *r)
+{
 	int ret;
 
 	if (pbft_store_is_limit_client(st, req->client))
-		return LIMIT;
+		return PBFT_HANDLER_LIMIT;
 	if (!pbft_members_serves(&st->members, req->client))
-		return REVOKED;
+		return PBFT_HANDLER_REVOKED;
 	if (pbft_store_is_relayed(st, req)) {
-		ret = pbft_store_open_enter(st, head, req, &turn->relayed);
-		if (ret || turn->relayed.entry != PBFT_OPEN_ADMITTED)
-			return ret ?: turn->relayed.entry == PBFT_OPEN_FORGED ? FORGED : NOBODY;
-		turn->req = &turn->relayed.req;
-	} else {
-		ret = pbft_store_for_members(st, req->op, req->op_len);
+		ret = pbft_store_open_enter(st, head, req, &r->relayed);
 		if (ret)
-			return ret < 0 ? ret : MEMBERS;
-		if (is_member(st, req->client))
-			return NOBODY;
-		if (pbft_store_is_follow(st, req->op, req->op_len))
-			return FOLLOW;
+			return ret;
+		r->op.open_key = r->relayed.key;
+		if (r->relayed.entry != PBFT_OPEN_ADMITTED)
+			return r->relayed.entry == PBFT_OPEN_FORGED ? PBFT_HANDLER_FORGED :
+								      PBFT_HANDLER_NONE;
+		r->op.req = r->relayed.req;
+		return service_or_skipped(st, head, r->op.number);
 	}
-	ret = pbft_store_skips(st, head->seq, turn->number);
+	ret = is_member(st, req->client) ? PBFT_HANDLER_SERVICE : pbft_packed_handler(st, req);
+	if (ret != PBFT_HANDLER_SERVICE)
+		return ret;
+	ret = pbft_store_for_members(st, req->op, req->op_len);
 	if (ret)
-		return ret < 0 ? ret : SKIPPED;
-	return withhold(st, head, turn->number) ?: SERVICE;
+		return ret < 0 ? ret : PBFT_HANDLER_MEMBERS;
+	if (is_member(st, req->client))
+		return PBFT_HANDLER_NONE;
+	if (pbft_store_is_follow(st, req->op, req->op_len))
+		return PBFT_HANDLER_FOLLOW;
+	return service_or_skipped(st, head, r->op.number);
+}
+
+/* Each packed operation has its own number, so that --skip can name it. */
+static int plan_packed(struct pbft_store *st, const struct pbft_log_head *head, struct plan *p,
+		       struct planned_request *r)
+{
+	const struct pbft_packed *m = r->op.req.op;
+	const struct pbft_packed_op *o = pbft_packed_first(m);
+
+	r->packed = (struct pbft_packed_plan){
+		.op = p->packed + p->n_packed, .count = m->count, .first = m->first,
+	};
+	p->n_packed += m->count;
+	p->n_ops += m->count - 1;
+	p->n_alone--;
+	for (u32 i = 0; i < m->count; i++, o = pbft_packed_next(o)) {
+		struct pbft_planned *op = &r->packed.op[i];
+		const int handler = service_or_skipped(st, head, r->op.number + i);
+
+		if (handler < 0)
+			return handler;
+		*op = r->op;
+		op->req.op = o->op;
+		op->req.op_len = pbft_packed_op_len(o);
+		op->number += i;
+		op->handler = handler;
+		if (handler == PBFT_HANDLER_SERVICE)
+			p->due[p->n_due++] = &op->req;
+	}
+	return 0;
 }
 
 static int plan_req(struct pbft_store *st, const struct pbft_log_head *head,
-		    const struct pbft_store_req *req, struct plan *p, struct turn *turn)
+		    const struct pbft_store_req *req, struct plan *p, struct planned_request *r)
 {
 	struct pbft_session s, old;
 	bool known;
@@ -204,37 +213,39 @@ static int plan_req(struct pbft_store *st, const struct pbft_log_head *head,
 	if (err)
 		return err;
 	old = s;
-	*turn = (struct turn){ .number = turn - p->turn + 1, .req = req };
-	turn->verdict = pbft_session_check(&s, req->session, req->t);
-	if (turn->verdict != PBFT_SESSION_EXECUTE)
+	*r = (struct planned_request){ .op = { .req = *req, .number = ++p->n_ops } };
+	p->n_alone++;
+	r->verdict = pbft_session_check(&s, req->session, req->t);
+	if (r->verdict != PBFT_SESSION_EXECUTE)
 		return 0;
-	turn->anew = known && s.session != old.session;
-	err = taker_of(st, head, turn);
+	r->anew = known && s.session != old.session;
+	err = handler_of(st, head, req, r);
 	if (err < 0)
 		return err;
-	turn->taker = err;
-	if (turn->taker == SERVICE)
-		p->due[p->n_due++] = turn->req;
+	r->op.handler = err;
+	if (r->op.handler == PBFT_HANDLER_SERVICE)
+		p->due[p->n_due++] = &r->op.req;
+	err = r->op.handler == PBFT_HANDLER_PACKED ? plan_packed(st, head, p, r) : 0;
 	pbft_session_advance(&s);
-	return pbft_store_save_session(st, req->client, &s, known);
+	return err ?: pbft_store_save_session(st, req->client, &s, known);
 }
 
-static int execute_req(struct pbft_store *st, const struct pbft_store_req *req,
-		       const struct pbft_log_head *head, const struct turn *turn, struct pbft_store_results *res)
+static int execute_req(struct pbft_execution *x, const struct pbft_store_req *req,
+		       struct planned_request *r, struct pbft_store_results *res)
 {
-	struct pbft_op op = {
-		.data = turn->req->op, .len = turn->req->op_len, .client = turn->req->client,
-		.open_key = turn->relayed.key, .time = head->time, .number = turn->number,
-	};
-	int err = turn->anew ? pbft_store_drop_replies(st, req->client) : 0;
+	struct pbft_store *st = x->st;
+	u8 *out = res->buf + res->len;
+	struct pbft_op op;
+	int err = r->anew ? pbft_store_drop_replies(st, req->client) : 0;
 
-	if (!err)
-		err = execute(st, &op, turn->taker, res);
+	if (!err && r->op.handler == PBFT_HANDLER_PACKED)
+		err = pbft_packed_execute(x, &r->packed, &op, out);
+	else if (!err)
+		err = pbft_execute_planned(x, &r->op, &op, out);
 	if (err)
 		return err;
-	pbft_trace_operation(st, head->seq, &op);
-	if (turn->relayed.entry != PBFT_OPEN_IGNORED) {
-		err = pbft_store_open_keep(st, turn->relayed.place, &op);
+	if (r->relayed.entry != PBFT_OPEN_IGNORED) {
+		err = pbft_store_open_keep(st, r->relayed.place, &op);
 		op.result.len = 0;	/* the relay does not need the result */
 	}
 	if (!err)
@@ -245,16 +256,17 @@ static int execute_req(struct pbft_store *st, const struct pbft_store_req *req,
 	return err;
 }
 
-static int answer_req(struct pbft_store *st, const struct pbft_store_req *req,
-		      const struct pbft_log_head *head, const struct turn *turn, struct pbft_store_results *res)
+static int answer_req(struct pbft_execution *x, const struct pbft_store_req *req,
+		      struct planned_request *r, struct pbft_store_results *res)
 {
+	struct pbft_store *st = x->st;
 	int ret;
 
 	if (results_room(res)) {
 		snprintf(st->err, sizeof(st->err), "out of memory for results");
 		return -ENOMEM;
 	}
-	switch (turn->verdict) {
+	switch (r->verdict) {
 	case PBFT_SESSION_REPEAT:
 		ret = repeat_reply(st, req->client, req->t, res);
 		if (!ret)
@@ -267,31 +279,29 @@ static int answer_req(struct pbft_store *st, const struct pbft_store_req *req,
 		results_add(res, PBFT_ST_OUT_OF_ORDER, 0);
 		return 0;
 	default:
-		return execute_req(st, req, head, turn, res);
+		return execute_req(x, req, r, res);
 	}
 }
 
 /*
- * The service has failed at operation @i, but it may have buffered its answers and really failed at
+ * The service has failed at request @i, but it may have buffered its answers and really failed at
  * a later one. Restart it and execute one operation at a time, so that st->err names the operation
  * at which it fails again. Nothing of the batch is kept.
  */
-static void find_fault(struct pbft_store *st, const struct pbft_log_head *head,
-		       const struct pbft_store_req *reqs, u32 count, const struct plan *plan, u32 i,
-		       struct pbft_store_results *res)
+static void find_fault(struct pbft_execution *x, const struct pbft_store_req *reqs, u32 count,
+		       struct plan *plan, u32 i, struct pbft_store_results *res)
 {
+	struct pbft_store *st = x->st;
 	const struct pbft_service_ops *s = pbft_service_of(st);
 	char first[PBFT_ERR_MAX];
 	int err = s->again(s);
 
 	memcpy(first, st->err, sizeof(first));
-	for (; !err && i < count; i++) {
-		if (plan->turn[i].verdict == PBFT_SESSION_EXECUTE && plan->turn[i].taker == SERVICE)
-			err = s->begin(s, st, head, &plan->turn[i].req, 1);
-		err = err ?: answer_req(st, &reqs[i], head, &plan->turn[i], res);
-	}
+	x->singly = true;
+	for (; !err && i < count; i++)
+		err = answer_req(x, &reqs[i], &plan->request[i], res);
 	if (err == PBFT_SERVICE_FAILED)
-		st->failed = (struct pbft_failed){ *head, i, s->crashed(s) };
+		st->failed = (struct pbft_failed){ *x->head, x->number, s->crashed(s) };
 	else
 		memcpy(st->err, first, sizeof(first));
 }
@@ -301,22 +311,25 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 			 struct pbft_store_results *res)
 {
 	const struct pbft_service_ops *s = pbft_service_of(st);
+	struct pbft_execution x = { .st = st, .head = head };
 	struct plan plan;
-	int err = 0;
+	int err = plan_alloc(st, &plan, reqs, count);
 	u32 i;
 
 	pbft_trace_batch(st, head->seq);
 	st->batch_work = 0;
 	st->batch_ticked = false;
-	plan.n_due = 0;
 	for (i = 0; !err && i < count; i++)
-		err = plan_req(st, head, &reqs[i], &plan, &plan.turn[i]);
+		err = plan_req(st, head, &reqs[i], &plan, &plan.request[i]);
+	x.packed_room = (u64)(PBFT_BATCH_MAX - plan.n_alone) * PBFT_OP_WRITES_MAX;
 	if (!err && plan.n_due && s->begin)
 		err = s->begin(s, st, head, plan.due, plan.n_due);
 	for (i = 0; !err && i < count; i++)
-		err = answer_req(st, &reqs[i], head, &plan.turn[i], res);
+		err = answer_req(&x, &reqs[i], &plan.request[i], res);
 	if (err == PBFT_SERVICE_FAILED && s->again)
-		find_fault(st, head, reqs, count, &plan, i - 1, res);
+		find_fault(&x, reqs, count, &plan, i - 1, res);
+	free(plan.packed);
+	free(plan.due);
 	return err;
 }
 
@@ -401,6 +414,7 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 		.data = read->op, .len = read->op_len, .client = read->client, .read = true,
 	};
 	const bool follows = pbft_store_is_follow(st, read->op, read->op_len);
+	const bool packed = pbft_packed_check(read->op, read->op_len);
 	int err = pbft_store_members(st);
 
 	if (!err && results_room(res)) {
@@ -415,13 +429,17 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 	if (!(follows || pbft_service_of(st)->reads) ||
 	    !pbft_epoch_reads(pbft_store_end(st), st->head.seq) || !may_read(st, read))
 		return 0;
-	err = execute(st, &op, follows ? FOLLOW : SERVICE, res);
+	if (packed)
+		err = pbft_packed_read(st, &op, res->buf + res->len);
+	else
+		err = pbft_execute(st, &op, follows ? PBFT_HANDLER_FOLLOW : PBFT_HANDLER_SERVICE,
+				   res->buf + res->len);
 	if (err || op.order)
 		return err;
 	results_add(res, op.status, op.result.len);
 	*since = op.immutable ? 0 : op.since;
 	/* The cache would answer at once, and the client of a waiting read would spin. */
-	if (op.immutable || follows)
+	if (op.immutable || follows || packed)
 		pbft_recent_uncached(st);
 	return 1;
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* How votes in the log decide the store's limit. */
+#include "cluster_version.h"
 #include "core/base/quorum.h"
 #include "limit.h"
 #include "store/state_record.h"
@@ -111,6 +112,8 @@ int pbft_store_limit_execute(struct pbft_op *op)
 								  le64_to_cpu(tick->time) });
 	if (is_voter && pbft_is_version_offer(op))
 		return pbft_store_version_offer(op, v, epoch, voter);
+	if (is_voter && pbft_is_cluster_version_offer(op))
+		return pbft_store_cluster_version_offer(op, v, epoch, voter);
 	if (!is_voter || op->len != sizeof(*vote) || !vote->bytes ||
 	    memcmp(vote->magic, PBFT_LIMIT_MAGIC, sizeof(vote->magic))) {
 		pbft_op_refuse(op, "");

@@ -8,6 +8,7 @@
 
 int pbft_op_get(struct pbft_op *op, const void *key, u32 klen, MDB_val *value)
 {
+	op->records++;
 	if (op->read)
 		op->since = max(op->since, pbft_recent_key(op->st, key, klen));
 	return pbft_store_get(op->st, op->st->txn, op->st->kv, key, klen, value);
@@ -79,7 +80,7 @@ int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefi
 {
 	int rc;
 
-	*p = (struct pbft_pairs){ op->st, NULL, prefix, from, plen, flen, false, false };
+	*p = (struct pbft_pairs){ op, NULL, prefix, from, plen, flen, false, false };
 	if (op->read)
 		op->since = max(op->since, pbft_recent_any(op->st));
 	rc = mdb_cursor_open(op->st->txn, op->st->kv, &p->cur);
@@ -101,10 +102,11 @@ int pbft_pairs_next(struct pbft_pairs *p, MDB_val *k, MDB_val *v)
 {
 	int rc = p->begun ? mdb_cursor_get(p->cur, k, v, MDB_NEXT) : begin(p, k, v);
 
+	p->op->records++;
 	while (!rc && !p->inclusive && pbft_key_cmp(p->from, p->flen, k->mv_data, k->mv_size) >= 0)
 		rc = mdb_cursor_get(p->cur, k, v, MDB_NEXT);
 	if (rc && rc != MDB_NOTFOUND)
-		return pbft_store_fail(p->st, "list keys", rc);
+		return pbft_store_fail(p->op->st, "list keys", rc);
 	return !rc && k->mv_size >= p->plen && !memcmp(k->mv_data, p->prefix, p->plen);
 }
 

@@ -28,6 +28,7 @@ struct pbft_op {
 	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */
 	struct pbft_kv_writer result;	/* holds PBFT_OP_MAX bytes */
 	u64 since;		/* for a read: the last batch that changed what it accessed */
+	u32 records;		/* that it has looked at */
 	u64 written;		/* bytes, including the replaced ones */
 	u64 sum;		/* checksum of its writes (op_digest.c) */
 };
@@ -76,7 +77,7 @@ int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen);
 
 /* Iterates over the keys with @prefix that come after @from. Nothing may be written meanwhile. */
 struct pbft_pairs {
-	struct pbft_store *st;
+	struct pbft_op *op;
 	MDB_cursor *cur;
 	const void *prefix, *from;
 	u32 plen, flen;

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "libpbft/client_priv.h"
+#include "libpbft/pack.h"
 
 _Static_assert((int)PBFT_DONE == PBFT_ST_OK && (int)PBFT_REFUSED == PBFT_ST_APP_ERROR,
 	       "a replica's status is passed to the callback unchanged");
@@ -175,6 +175,8 @@ void pbft_client_end(struct pbft_client *c, int err)
 		if (s->t == t && s->state != SLOT_FREE)
 			pbft_slot_finish(c, s, err, 0, NULL, 0);
 	}
+	if (c->packer)
+		pbft_packer_end(c, err);
 }
 
 static void free_slots(struct slot *slots, u32 count)
@@ -192,6 +194,7 @@ void pbft_client_free(struct pbft_client *c)
 {
 	if (c->transport)
 		pbft_transport_detach(c);
+	pbft_packer_free(c->packer);
 	free_slots(c->slots, PBFT_CLIENT_WINDOW);
 	free_slots(c->reads, PBFT_CLIENT_READS);
 	forget_peers(c);
@@ -221,7 +224,7 @@ void pbft_client_close(struct pbft_client *c)
 static void queue(struct pbft_client *c, struct slot *s)
 {
 	s->state = SLOT_QUEUED;
-	s->owed = true;
+	s->callback.owed = false;
 	s->body[0].used = false;
 	s->body[1].used = false;
 	memset(s->votes, 0, c->n * sizeof(*s->votes));
@@ -233,54 +236,109 @@ void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u3
 	pbft_client_build(c, s, op, len);
 }
 
-static void owe(struct pbft_client *c, struct slot *s, u64 timeout, pbft_done_fn done, void *arg)
+struct slot *pbft_client_new_request(struct pbft_client *c, enum slot_kind kind, const void *op,
+				     u32 len)
 {
-	s->first_sent = now_ns();
-	s->expires = expires_at(s->first_sent, timeout);
-	s->done = done;
-	s->arg = arg;
+	struct slot *s = slot_of(c, c->next_t);
+
+	/* When called from a callback, the send batch may still point into this slot. */
+	pbft_client_flush_slot(c, s);
+	if (!bytes_reserve(&s->msg, sizeof(struct pbft_request) + len + c->n * PBFT_MAC_LEN))
+		return NULL;
+	s->t = c->next_t++;
+	s->kind = kind;
+	s->to_all = false;
+	s->out_of_order = 0;
+	pbft_client_begin(c, s, op, len);
+	return s;
+}
+
+static void take_index(struct pbft_client *c)
+{
+	c->undecided |= BIT_ULL(c->next_op++ % PBFT_CLIENT_WINDOW);
+}
+
+/* Give an operation a slot of its own. The packer must have none queued before it. */
+static struct slot *enqueue_alone(struct pbft_client *c, const void *op, u32 len,
+				  const struct callback *callback)
+{
+	struct slot *s = pbft_client_new_request(c, SLOT_OPERATION, op, len);
+
+	if (!s)
+		return NULL;
+	s->op = c->next_op;
+	s->callback = *callback;
+	take_index(c);
+	if (c->packer)
+		c->packer->first_queued = c->next_op;
+	return s;
+}
+
+int pbft_client_enqueue(struct pbft_client *c, const void *op, u32 len,
+			const struct callback *callback)
+{
+	struct packer *k = c->first_unsent < c->next_t ? pbft_packer_needed(c) : c->packer;
+	int err;
+
+	if (!k)
+		return enqueue_alone(c, op, len, callback) ? 0 : -ENOMEM;
+	err = pbft_part_add(c, &k->ordered, c->next_op % PBFT_CLIENT_WINDOW, op, len, callback);
+	if (!err)
+		take_index(c);
+	return err;
+}
+
+void pbft_client_submitted(struct pbft_client *c)
+{
 	c->owed++;
 	c->stats.submitted++;
 	client_activate(c);
 }
 
-int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
-		       u64 timeout, pbft_done_fn done, void *arg)
+static int may_submit(struct pbft_client *c, const void *op, u32 len, pbft_done_fn done)
 {
-	struct slot *s;
-
 	if (!c || !done || (len && !op))
 		return -EINVAL;
 	if (len > PBFT_OP_MAX)
 		return -EMSGSIZE;
 	if (!pbft_transport_claim(c->transport) || c->stale)
 		return c->left_behind ?: -ESTALE;
-	if (c->next_t >= c->oldest + PBFT_CLIENT_WINDOW)
-		return -EAGAIN;
-	s = slot_of(c, c->next_t);
-	/* When called from a callback, the send batch may still point into this slot. */
-	pbft_client_flush_slot(c, s);
-	if (!bytes_reserve(&s->msg, sizeof(struct pbft_request) + len +
-				    c->n * PBFT_MAC_LEN))
-		return -ENOMEM;
-	s->t = c->next_t++;
-	s->to_all = false;
-	s->out_of_order = 0;
-	pbft_client_begin(c, s, op, len);
-	owe(c, s, timeout, done, arg);
-	return 0;
+	return has_free_index(c) && c->owed < PBFT_CLIENT_OWED ? 0 : -EAGAIN;
 }
 
+static struct callback new_callback(u64 timeout, pbft_done_fn done, void *arg)
+{
+	return (struct callback){ true, timeout ? expires_at(now_ns(), timeout) : 0, done, arg };
+}
+
+int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
+		       u64 timeout, pbft_done_fn done, void *arg)
+{
+	const struct callback callback = new_callback(timeout, done, arg);
+	const int err = may_submit(c, op, len, done) ?: pbft_client_enqueue(c, op, len, &callback);
+
+	if (!err)
+		pbft_client_submitted(c);
+	return err;
+}
+
+/* An append is not packed, because LOGGED and the ticket apply to a whole request. */
 int pbft_client_append(struct pbft_client *c, const void *op, u32 len, u64 timeout,
 		       pbft_done_fn done, void *arg, u64 *ticket)
 {
-	int ret = pbft_client_submit(c, op, len, timeout, done, arg);
+	const struct callback callback = new_callback(timeout, done, arg);
+	const int err = may_submit(c, op, len, done) ?: c->packer ? pbft_pack_flush(c) : 0;
+	struct slot *s;
 
-	if (ret)
-		return ret;
-	request_of(slot_of(c, c->next_t - 1))->flags = PBFT_REQUEST_LOGGED;
+	if (err || !has_free_slot(c))
+		return err ?: -EAGAIN;
+	s = enqueue_alone(c, op, len, &callback);
+	if (!s)
+		return -ENOMEM;
+	request_of(s)->flags = PBFT_REQUEST_LOGGED;
 	if (ticket)
-		*ticket = c->next_t - 1;
+		*ticket = s->t;
+	pbft_client_submitted(c);
 	return 0;
 }
 
@@ -298,7 +356,8 @@ int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done
 	if (!pbft_transport_claim(c->transport) || c->stale)
 		return c->left_behind ?: -ESTALE;
 	s = slot_of(c, ticket);
-	if (ticket <= c->t_offset || s->t != ticket)
+	if (ticket <= c->t_offset || s->t != ticket || s->kind != SLOT_OPERATION ||
+	    c->next_op > s->op + PBFT_CLIENT_WINDOW)
 		return -ENOENT;
 	if (s->state != SLOT_FREE)
 		return -EBUSY;
@@ -309,25 +368,29 @@ int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done
 	queue(c, s);
 	c->oldest = min(c->oldest, ticket);
 	c->first_unsent = min(c->first_unsent, ticket);
-	owe(c, s, timeout, done, arg);
+	c->undecided |= BIT_ULL(s->op % PBFT_CLIENT_WINDOW);
+	s->callback = new_callback(timeout, done, arg);
+	pbft_client_submitted(c);
 	return 0;
 }
 
-void pbft_client_call_back(struct pbft_client *c, struct slot *s, int err, u8 status,
+void pbft_client_call_back(struct pbft_client *c, struct callback *callback, int err, u8 status,
 			   const void *result, u32 len)
 {
 	bool within = c->transport->calling;
 
 	if (!err && c->transport->follow)
 		c->transport->follow->since = 0;
-	if (!s->owed)
+	if (!err)
+		c->result_len = (7 * c->result_len + len) / 8;
+	if (!callback->owed)
 		return;
-	s->owed = false;
+	callback->owed = false;
 	c->owed--;
 	c->called++;
 	c->transport->called++;
 	c->transport->calling = true;
-	s->done(s->arg, err, status, result, len);
+	callback->done(callback->arg, err, status, result, len);
 	c->transport->calling = within;
 }
 
@@ -348,9 +411,15 @@ void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		if (c->first_unsent < c->oldest)
 			c->first_unsent = c->oldest;
 	}
+	if (s->kind != SLOT_OPERATION) {
+		pbft_pack_finished(c, s, err, status, result, len);
+		return;
+	}
+	if (err != -ETIMEDOUT)
+		c->undecided &= ~BIT_ULL(s->op % PBFT_CLIENT_WINDOW);
 	if (!err)
 		c->stats.completed++;
-	pbft_client_call_back(c, s, err, status, result, len);
+	pbft_client_call_back(c, &s->callback, err, status, result, len);
 }
 
 /* ---- the loop ------------------------------------------------------- */
@@ -369,8 +438,12 @@ u64 pbft_client_deadline(const struct pbft_client *c)
 	at = min(pbft_client_hello_due(c), pbft_client_read_deadline(c));
 	if (c->transport->follow)
 		at = min(at, c->transport->follow->look_at);
+	if (c->parts)
+		at = min(at, c->packer->expires);
 	if (c->held)
 		at = min(at, pbft_client_held_until(c));
+	else if (c->parts && (pbft_pack_is_due(c) || pbft_pack_read_is_due(c)))
+		return 0;
 	else if (c->first_unsent < c->next_t &&
 		 pbft_client_may_send(c, &c->slots[c->first_unsent % PBFT_CLIENT_WINDOW]))
 		return 0;
@@ -379,9 +452,8 @@ u64 pbft_client_deadline(const struct pbft_client *c)
 
 		if (s->state == SLOT_SENT && s->resend_at < at)
 			at = s->resend_at;
-		if (s->state != SLOT_FREE && s->owed && s->expires &&
-		    s->expires < at)
-			at = s->expires;
+		if (s->state != SLOT_FREE && s->callback.owed && s->callback.expires)
+			at = min(at, s->callback.expires);
 	}
 	return at;
 }

@@ -2,12 +2,15 @@
 /*
  * Internal structures of a client and its transport.
  *
- * Operation t of the session occupies slot t % PBFT_CLIENT_WINDOW from its submission until it
+ * Request t of the session occupies slot t % PBFT_CLIENT_WINDOW from its submission until it
  * is decided. The slot holds the REQUEST and the replies. Its buffers are kept and only grow,
  * so that nothing is allocated in steady state. pbft_client_result() reopens a slot, and moves
  * oldest and first_unsent back to it.
  *
  *	oldest <= first_unsent <= next_t <= oldest + PBFT_CLIENT_WINDOW
+ *
+ * The program's ordered operations are numbered separately, because a request may pack several of
+ * them (pack.h). Their number modulo PBFT_CLIENT_WINDOW is their index in the window.
  */
 #ifndef PBFT_LIBPBFT_CLIENT_PRIV_H
 #define PBFT_LIBPBFT_CLIENT_PRIV_H
@@ -30,6 +33,7 @@
 #define AVOID_NS	(5 * NSEC_PER_SEC)	/* how long a failed replier is avoided */
 #define PBFT_TRANSPORT_ALONE	(1u << 31)	/* for one client, without offload */
 #define PBFT_CLIENT_READS	16	/* outstanding unordered reads */
+#define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)	/* all operations */
 #define BODIES		2	/* contradicting results kept for one operation */
 
 struct bytes {
@@ -64,10 +68,24 @@ enum slot_state {
 	SLOT_ORDER,	/* a read that is to be ordered instead */
 };
 
+enum slot_kind {
+	SLOT_OPERATION,	/* one of the program's operations, with its callback */
+	SLOT_PACKED,
+	SLOT_DEFERRED,	/* fetches a result that did not fit into that of a packed request */
+	SLOT_QUERY,	/* asks whether the cluster executes packed operations */
+};
+
+struct callback {
+	bool owed;		/* it has not run yet */
+	u64 expires;		/* 0: never */
+	pbft_done_fn done;
+	void *arg;
+};
+
 struct slot {
 	u64 t;
 	u8 state;		/* enum slot_state */
-	bool owed;		/* the callback has not run yet */
+	u8 kind;		/* enum slot_kind */
 	bool to_all;		/* retransmitted: every replica gets it and answers in full */
 	bool waits;		/* a read that the replicas may hold back */
 	bool sealed;		/* its authenticator is up to date */
@@ -76,10 +94,10 @@ struct slot {
 	struct bytes msg;	/* the REQUEST; len counts header and body */
 	u64 first_sent, last_sent;
 	u64 resend_at;
-	u64 expires;		/* 0: never */
 	u64 out_of_order;	/* highest batch known to have skipped it */
-	pbft_done_fn done;
-	void *arg;
+	u64 op;			/* the number of its first ordered operation */
+	u64 parts;		/* SLOT_PACKED: a bitmap of its operations in the packer */
+	struct callback callback;
 	struct body body[BODIES];
 	struct vote *votes;	/* by replica */
 };
@@ -211,6 +229,12 @@ struct pbft_client {
 	u64 next_t;
 	u64 last_sent_t;	/* highest t that was ever sent */
 	u64 t_offset;		/* t minus its number on the wire, which each session restarts */
+	u64 next_op;		/* the number of the next ordered operation */
+	u64 undecided;		/* a bitmap of those that occupy their index in the window */
+	struct packer *packer;	/* NULL: the client does not pack */
+	u32 backlog;		/* operations that have found another one queued */
+	u32 parts;		/* operations that the packer holds */
+	u32 result_len;		/* a moving average */
 	u32 owed;		/* callbacks that have not run yet */
 	int called;		/* callbacks made by this poll */
 	struct slot slots[PBFT_CLIENT_WINDOW];
@@ -303,6 +327,11 @@ static inline u64 expires_at(u64 now, u64 timeout)
 	return timeout && timeout < U64_MAX - now ? now + timeout : 0;
 }
 
+static inline bool has_expired(const struct callback *callback, u64 now)
+{
+	return callback->owed && callback->expires && now >= callback->expires;
+}
+
 /*
  * A replica's reply counts for TimeoutMax unless the replica repeats it. Otherwise a faulty
  * replica could be repaired, another one could fail and send the same wrong reply, and so on
@@ -315,7 +344,23 @@ static inline bool still_counts(const struct pbft_client *c, u64 received_at, u6
 
 static inline bool client_waits(const struct pbft_client *c)
 {
-	return c->oldest != c->next_t || c->reading;
+	return c->oldest != c->next_t || c->reading || c->parts;
+}
+
+static inline bool has_free_slot(const struct pbft_client *c)
+{
+	return c->next_t < c->oldest + PBFT_CLIENT_WINDOW;
+}
+
+static inline bool has_free_index(const struct pbft_client *c)
+{
+	return !(c->undecided & BIT_ULL(c->next_op % PBFT_CLIENT_WINDOW));
+}
+
+/* A READ is not sent in fragments. */
+static inline u32 pbft_read_op_max(const struct pbft_client *c)
+{
+	return min_t(u32, c->cluster->mtu - sizeof(struct pbft_request) - PBFT_MAC_LEN, PBFT_OP_MAX);
 }
 
 /* Schedule the client for this iteration of the transport's loop, or for the next one. */
@@ -333,8 +378,16 @@ int pbft_client_meet(struct pbft_client *c, const u8 private_key[32]);
 void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		      const void *result, u32 len);
 /* Run the operation's callback, unless it has run already. */
-void pbft_client_call_back(struct pbft_client *c, struct slot *s, int err, u8 status,
+void pbft_client_call_back(struct pbft_client *c, struct callback *callback, int err, u8 status,
 			   const void *result, u32 len);
+/* Put @op into the next slot, which must be free. Return NULL if memory is short. */
+struct slot *pbft_client_new_request(struct pbft_client *c, enum slot_kind kind, const void *op,
+				     u32 len);
+/* Give an operation the next index in the window, which must be free. Return 0 or -ENOMEM. */
+int pbft_client_enqueue(struct pbft_client *c, const void *op, u32 len,
+			const struct callback *callback);
+/* Count an operation that the program has submitted. */
+void pbft_client_submitted(struct pbft_client *c);
 /* Fail all outstanding operations with @err, and refuse further ones. */
 void pbft_client_end(struct pbft_client *c, int err);
 void pbft_client_free(struct pbft_client *c);
@@ -434,6 +487,10 @@ void pbft_client_forget(const struct pbft_client *c, struct slot *s, u64 now);
 struct body *pbft_client_find_body(struct slot *s, const struct pbft_digest *digest);
 
 /* read.c */
+struct slot *pbft_client_free_read(struct pbft_client *c);
+/* Put a READ into the free slot @s. Return false if memory is short. */
+bool pbft_client_new_read(struct pbft_client *c, struct slot *s, enum slot_kind kind,
+			  const void *op, u32 len);
 void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_read_pump(struct pbft_client *c, u64 now);
 void pbft_client_read_expire(struct pbft_client *c, u64 now);

@@ -5,7 +5,7 @@
  */
 #include <stdlib.h>
 
-#include "client_priv.h"
+#include "pack.h"
 #include "lib/health/diagnose.h"
 
 #define ASK_EVERY	(500 * NSEC_PER_MSEC)
@@ -18,12 +18,21 @@ struct inquiry {
 	struct pbft_survey survey;
 };
 
+/* When an operation that waits for @s times out, or 0 if none does. */
+static u64 first_expiry(const struct pbft_client *c, const struct slot *s)
+{
+	if (s->kind == SLOT_OPERATION)
+		return s->callback.owed ? s->callback.expires : 0;
+	return c->packer->expires == U64_MAX ? 0 : c->packer->expires;
+}
+
 void pbft_client_inquire(struct pbft_client *c, const struct slot *s, u64 now)
 {
+	const u64 expires = first_expiry(c, s);
 	struct pbft_transport *t = c->transport;
 	struct inquiry *q;
 
-	if (!s->owed || s->expires <= now || now - s->first_sent < (s->expires - s->first_sent) / 4)
+	if (expires <= now || now - s->first_sent < (expires - s->first_sent) / 4)
 		return;
 	t->inquiry = t->inquiry ?: calloc(1, sizeof(*q));
 	q = t->inquiry;
@@ -35,7 +44,7 @@ void pbft_client_inquire(struct pbft_client *c, const struct slot *s, u64 now)
 	q->survey.n = c->n;
 	q->asked = now;
 	q->seq = now + (c->rng >> 3);
-	q->until = max_t(u64, q->until, s->expires + PBFT_OVERDUE);
+	q->until = max_t(u64, q->until, expires + PBFT_OVERDUE);
 	q->question.kind = PBFT_REPORT_ASK;
 	pbft_wire_header(&q->question.hdr, &c->wire, PBFT_REPORT, sizeof(q->question), c->id, 0, q->seq);
 	pbft_client_to_all(c, &q->question, sizeof(q->question));

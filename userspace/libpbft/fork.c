@@ -16,7 +16,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "client_priv.h"
+#include "pack.h"
 
 int pbft_fork_guard_init(struct fork_guard *g)
 {
@@ -60,6 +60,12 @@ static void reopen_client(struct pbft_client *c)
 	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		c->slots[i].state = SLOT_FREE;
 	c->oldest = c->next_t;
+	c->undecided = 0;
+	for (u32 i = 0; i < PBFT_CLIENT_READS; i++)
+		c->reads[i].state = SLOT_FREE;
+	c->reading = 0;
+	if (c->packer)
+		pbft_packer_reset(c);
 	c->left_behind = pbft_subclient_begin(c);
 	c->stale = c->left_behind;
 	c->sub.must_share = true;

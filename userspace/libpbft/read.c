@@ -7,13 +7,13 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "client_priv.h"
+#include "pack.h"
 
 /* How long reads are ordered after a replica has not answered one, or has refused one. */
 #define SILENT_NS	(5 * NSEC_PER_SEC)
 #define REFUSED_NS	NSEC_PER_SEC
 
-static struct slot *free_read(struct pbft_client *c)
+struct slot *pbft_client_free_read(struct pbft_client *c)
 {
 	u32 i;
 
@@ -23,36 +23,57 @@ static struct slot *free_read(struct pbft_client *c)
 	return NULL;
 }
 
+bool pbft_client_new_read(struct pbft_client *c, struct slot *s, enum slot_kind kind,
+			  const void *op, u32 len)
+{
+	pbft_client_flush_slot(c, s);
+	if (!bytes_reserve(&s->msg, sizeof(struct pbft_request) + len + PBFT_MAC_LEN))
+		return false;
+	s->t = ++c->last_read;
+	s->kind = kind;
+	s->waits = false;
+	pbft_client_begin(c, s, op, len);
+	((struct pbft_hdr *)s->msg.data)->type = PBFT_READ;
+	c->reading++;
+	return true;
+}
+
+/* Return 0, -ENOMEM, or -ENOSPC if there is no place for the read. */
+static int enqueue(struct pbft_client *c, const void *op, u32 len, bool waits,
+		   const struct callback *callback, u64 now)
+{
+	const bool packs = !waits && (c->reading ? pbft_packer_needed(c) : c->packer);
+	const int err = packs ? pbft_pack_read(c, op, len, callback, now) : -ENOSPC;
+	struct slot *s = err == -ENOSPC ? pbft_client_free_read(c) : NULL;
+
+	if (!s)
+		return err;
+	if (!pbft_client_new_read(c, s, SLOT_OPERATION, op, len))
+		return -ENOMEM;
+	s->waits = waits;
+	s->callback = *callback;
+	return 0;
+}
+
 static int start(struct pbft_client *c, const void *op, u32 len, u64 timeout, bool waits,
 		 pbft_done_fn done, void *arg)
 {
-	u32 size = sizeof(struct pbft_request) + len + PBFT_MAC_LEN;
-	u64 now = now_ns();
-	struct slot *s;
+	const u64 now = now_ns();
+	const struct callback callback = { true, expires_at(now, timeout), done, arg };
+	int err = -ENOSPC;
 
 	if (!c || !done || (len && !op))
 		return -EINVAL;
 	if (!pbft_transport_claim(c->transport))
 		return -ESTALE;
-	s = free_read(c);
-	if (!c->cluster->cfg.read_only || c->stale || !s || len > PBFT_OP_MAX ||
-	    size > c->cluster->mtu || (now < c->order_until && !waits))
+	if (c->cluster->cfg.read_only && !c->stale && len <= pbft_read_op_max(c) &&
+	    (now >= c->order_until || waits) && c->owed < PBFT_CLIENT_OWED)
+		err = enqueue(c, op, len, waits, &callback, now);
+	if (err == -ENOSPC)
 		return pbft_client_submit(c, op, len, timeout, done, arg);
-	pbft_client_flush_slot(c, s);
-	if (!bytes_reserve(&s->msg, size))
-		return -ENOMEM;
-	s->t = ++c->last_read;
-	s->waits = waits;
-	s->expires = expires_at(now, timeout);
-	s->done = done;
-	s->arg = arg;
-	pbft_client_begin(c, s, op, len);
-	((struct pbft_hdr *)s->msg.data)->type = PBFT_READ;
-	c->reading++;
-	c->owed++;
-	c->stats.submitted++;
-	client_activate(c);
-	return 0;
+	if (!err)
+		pbft_client_submitted(c);
+	return err;
 }
 
 int pbft_client_read(struct pbft_client *c, const void *op, u32 len, u64 timeout,
@@ -67,40 +88,47 @@ int pbft_client_long_poll(struct pbft_client *c, const void *op, u32 len, u64 ti
 	return start(c, op, len, timeout, true, done, arg);
 }
 
+static void release(struct pbft_client *c, struct slot *s)
+{
+	s->state = SLOT_FREE;
+	c->reading--;
+}
+
 /* The slot is freed before the callback runs, so that the callback can submit another read. */
 static void finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		   const struct body *body)
 {
-	s->state = SLOT_FREE;
-	c->reading--;
+	release(c, s);
+	if (s->kind == SLOT_PACKED) {
+		if (!err)
+			pbft_pack_read_done(c, s->parts, status, body);
+		return;
+	}
 	if (!err) {
 		c->stats.completed++;
 		c->stats.reads++;
 	}
-	pbft_client_call_back(c, s, err, status,
+	pbft_client_call_back(c, &s->callback, err, status,
 			      body && body->bytes.len ? body->bytes.data : NULL,
 			      body ? body->bytes.len : 0);
 }
 
-/* Submit the read for ordering if the window has a free slot. It still counts as one operation. */
-static void order(struct pbft_client *c, struct slot *s, u64 now)
+/* Submit the read for ordering if the window has room. It still counts as one operation. */
+static void order(struct pbft_client *c, struct slot *s)
 {
 	const struct pbft_request *m = (const void *)s->msg.data;
-	u64 left = !s->expires ? 0 : s->expires > now ? s->expires - now : 1;
-	int err = pbft_client_submit(c, m->op, le32_to_cpu(m->op_len), left, s->done,
-				     s->arg);
+	int err = 0;
 
-	if (err == -EAGAIN)
+	if (s->kind == SLOT_PACKED)
+		pbft_pack_read_failed(c, s->parts);
+	else if (!has_free_index(c))
 		return;
-	if (err) {
+	else if (s->callback.owed)
+		err = pbft_client_enqueue(c, m->op, le32_to_cpu(m->op_len), &s->callback);
+	if (err)
 		finish(c, s, err, 0, NULL);
-		return;
-	}
-	s->state = SLOT_FREE;
-	s->owed = false;
-	c->reading--;
-	c->owed--;
-	c->stats.submitted--;
+	else
+		release(c, s);
 }
 
 /* ---- believing ------------------------------------------------------------ */
@@ -214,6 +242,11 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 	}
 	if (best + silent >= c->voters.quorum)
 		return;
+	if (refused && s->kind == SLOT_PACKED) {
+		release(c, s);
+		pbft_pack_read_refused(c, s->parts);
+		return;
+	}
 	s->state = SLOT_ORDER;
 	if (refused && !s->waits)
 		c->order_until = now + REFUSED_NS;
@@ -221,21 +254,19 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 
 /* ---- time ------------------------------------------------------------------- */
 
-static bool room(const struct pbft_client *c)
-{
-	return c->next_t < c->oldest + PBFT_CLIENT_WINDOW;
-}
-
 void pbft_client_read_pump(struct pbft_client *c, u64 now)
 {
 	u32 i;
 
+	for (i = 0; i < PBFT_CLIENT_READS; i++)
+		if (c->reads[i].state == SLOT_ORDER)
+			order(c, &c->reads[i]);
+	if (c->parts)
+		pbft_pack_read_pump(c, now);
 	for (i = 0; i < PBFT_CLIENT_READS; i++) {
 		struct slot *s = &c->reads[i];
 
-		if (s->state == SLOT_ORDER) {
-			order(c, s, now);
-		} else if (s->state == SLOT_QUEUED) {
+		if (s->state == SLOT_QUEUED) {
 			s->state = SLOT_SENT;
 			pbft_client_transmit_read(c, s, now);
 			s->resend_at += s->waits ? c->cluster->cfg.t_base * 3 / 4 : 0;
@@ -252,7 +283,7 @@ void pbft_client_read_expire(struct pbft_client *c, u64 now)
 
 		if (s->state == SLOT_SENT && now >= s->resend_at)
 			give_up(c, s, now);
-		if (s->state != SLOT_FREE && s->expires && now >= s->expires)
+		if (s->state != SLOT_FREE && has_expired(&s->callback, now))
 			finish(c, s, -ETIMEDOUT, 0, NULL);
 	}
 }
@@ -268,12 +299,13 @@ u64 pbft_client_read_deadline(const struct pbft_client *c)
 		if (s->state == SLOT_FREE)
 			continue;
 		if (!c->held && (s->state == SLOT_QUEUED ||
-				 (s->state == SLOT_ORDER && room(c))))
+				 (s->state == SLOT_ORDER &&
+				  (s->kind == SLOT_PACKED || has_free_index(c)))))
 			return 0;
 		if (s->state == SLOT_SENT)
 			at = min(at, s->resend_at);
-		if (s->expires)
-			at = min(at, s->expires);
+		if (s->callback.owed && s->callback.expires)
+			at = min(at, s->callback.expires);
 	}
 	return at;
 }

@@ -7,7 +7,7 @@
  * flight, so that a burst of large operations does not overrun the replicas' sockets. The
  * window grows as operations are decided, and halves on loss.
  */
-#include "client_priv.h"
+#include "pack.h"
 
 #define MIN_TIMEOUT	(5 * NSEC_PER_MSEC)
 #define WINDOW_START	(64 * 1024)
@@ -160,10 +160,11 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 
 		if (s->t == t && s->state == SLOT_SENT && now >= s->resend_at)
 			send_again(c, s, now);
-		if (s->t == t && s->state != SLOT_FREE && s->owed &&
-		    s->expires && now >= s->expires)
+		if (s->t == t && s->state != SLOT_FREE && has_expired(&s->callback, now))
 			pbft_slot_finish(c, s, -ETIMEDOUT, 0, NULL, 0);
 	}
+	if (c->parts)
+		pbft_packer_expire(c, now);
 }
 
 /* ---- greeting ------------------------------------------------------- */
@@ -315,8 +316,10 @@ void pbft_client_pump(struct pbft_client *c, u64 now)
 	if (held)
 		return;
 	remind(c, now);
-	if (c->reading)
+	if (c->reading || c->parts)
 		pbft_client_read_pump(c, now);
+	if (c->parts)
+		pbft_pack_pump(c, now);
 	for (; c->first_unsent < c->next_t; c->first_unsent++) {
 		struct slot *s = slot_of(c, c->first_unsent);
 

@@ -13,6 +13,11 @@
 #define PBFT_SESSION_LIMIT	(PBFT_CLIENT_ID_MAX + 2u)
 #define PBFT_SESSION_SERVICE	(PBFT_CLIENT_ID_MAX + 3u)
 #define PBFT_SESSION_OPEN	(PBFT_CLIENT_ID_MAX + 4u)	/* and those above it */
+/* A client's deferred results are in the session whose id is the client's id XOR this. */
+#define PBFT_SESSION_DEFERRED_XOR	0xc0000000u
+#define PBFT_SESSION_DEFERRED_FIRST	0x80010000u
+#define PBFT_SESSION_DEFERRED_LAST	0xfffeffffu
+#define PBFT_SESSION_CLUSTER_VERSION	0xffffff00u
 #define PBFT_SESSION_ORIGIN	0xffffffffu
 
 #define PBFT_STATE_NUMBERS_MAX	(3 + 2 * PBFT_N_MAX)

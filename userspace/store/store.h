@@ -190,6 +190,7 @@ struct pbft_store {
 	u64 held_bytes;
 	struct pbft_pin pins[PBFT_PINS];
 	u64 used, limit;	/* bytes of keys and values, and their limit */
+	bool wants_cluster_version;	/* a client needs the next one; not part of the state */
 	bool limit_replicated;	/* @limit is from the state (apply/limit.c), not announced */
 	u64 limit_falls_at;	/* the first batch with a lower limit; 0: none is pending */
 	u32 installs;		/* number of fetched states installed */

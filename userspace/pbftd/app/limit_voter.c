@@ -7,6 +7,7 @@
  */
 #include "lib/util/clock.h"
 #include "limit_voter.h"
+#include "apply/cluster_version.h"
 #include "apply/limit.h"
 
 #define IDLE		NSEC_PER_SEC
@@ -170,6 +171,38 @@ static int update_offer(struct pbft_limit_voter *v, u64 now)
 	return err;
 }
 
+/* ---- offers of the cluster version ------------------------------------------------------- */
+
+static void offer_cluster_version(struct pbft_limit_voter *v)
+{
+	const struct pbft_cluster_version_offer op = {
+		.magic = PBFT_CLUSTER_VERSION_MAGIC, .version = cpu_to_le64(PBFT_CLUSTER_VERSION),
+	};
+
+	v->voting = !submit(v, &op, sizeof(op), 0, offer_answered);
+}
+
+/*
+ * Every daemon that can vote knows version 1. A silent voter is waited for, because it would never
+ * again compute the right state if it were of an earlier release.
+ */
+static int update_cluster_version(struct pbft_limit_voter *v)
+{
+	const struct pbft_backend *b = v->room->backend;
+	struct pbft_store *st = v->room->st;
+	struct pbft_cluster_version now;
+	int err;
+
+	v->raising = false;
+	v->wanted = st->wants_cluster_version;
+	if (!v->wanted || v->room->can_vote != pbft_everybody(&b->voters))
+		return 0;
+	err = pbft_store_cluster_version(st, &now);
+	v->raising = now.active < PBFT_CLUSTER_VERSION;
+	v->offered = now.epoch == b->epoch && now.offer[b->self] >= PBFT_CLUSTER_VERSION;
+	return err;
+}
+
 /* ---- ticks of the lease clock ------------------------------------------------------------ */
 
 /* Without a result, the clock counts as 0, which leaves the estimate where it is. */
@@ -214,11 +247,11 @@ static int has_to_tick(struct pbft_limit_voter *v, u64 now)
 int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 {
 	struct pbft_announce *r = v->room;
-	bool has_clock, votes;
+	bool has_clock, votes, raises;
 	struct pbft_limit l;
 	int ticks;
 
-	if (!r || now < v->due)
+	if (!r || (now < v->due && v->wanted == r->st->wants_cluster_version))
 		return 0;
 	/* Announcements arrive just after the start, and the first vote should not wait. */
 	v->began = v->began ?: now;
@@ -228,19 +261,25 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 		close_client(v);
 	/* Earlier releases have no service with a clock, so none of their daemons can be a voter. */
 	has_clock = pbft_service_of(r->st)->tick;
-	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?: has_to_tick(v, now);
-	if (ticks < 0 || !(has_clock || (needs_votes(r, &l) && all_can_vote(v, &l, now))))
+	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?: update_cluster_version(v) ?:
+		has_to_tick(v, now);
+	if (ticks < 0 ||
+	    !(has_clock || v->raising || v->client ||
+	      (needs_votes(r, &l) && all_can_vote(v, &l, now))))
 		return min(ticks, 0);
 	install_keys(v, now);
 	votes = !v->voting && needs_votes(r, &l) && (has_to_vote(v, &l) || v->upgrade.differs);
-	if (!peers_have_keys(v, now) && (votes || ticks)) {
+	raises = !v->voting && v->raising && !v->offered;
+	if (!peers_have_keys(v, now) && (votes || raises || ticks)) {
 		pbft_announce_ask(r, now);
 		v->due = now + BUSY;
-	} else if (votes || ticks) {
+	} else if (votes || raises || ticks) {
 		if (votes && v->upgrade.differs)
 			offer(v);
 		else if (votes)
 			vote(v);
+		else if (raises)
+			offer_cluster_version(v);
 		if (ticks)
 			send_tick(v, now);
 		pbft_client_poll(v->client, 0);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a voter submits to the log as a client: its --map-size, as its vote on the store's limit, and
- * the ticks of the service's lease clock.
+ * What a voter submits to the log as a client: its --map-size, as its vote on the store's limit, its
+ * offers of a version, and the ticks of the service's lease clock.
  */
 #ifndef PBFT_PBFTD_APP_LIMIT_VOTER_H
 #define PBFT_PBFTD_APP_LIMIT_VOTER_H
@@ -19,6 +19,9 @@ struct pbft_limit_voter {
 	struct pbft_nl_instance *instance;	/* holds the cluster of @client */
 	struct pbft_client *client;
 	bool voting, voted, failed;
+	bool wanted;			/* the last value seen of st->wants_cluster_version */
+	bool raising;			/* the voters are raising the cluster version ... */
+	bool offered;			/* ... and the state has our offer */
 	struct pbft_ticker ticker;
 	struct pbft_upgrade upgrade;	/* offers of a version take the same way */
 	/* When the replica was last given the voters' client keys. */

@@ -9,7 +9,7 @@
 #include "lib/cli/version.h"
 #include "linux/pbft.h"
 #include "options.h"
-#include "apply/service.h"
+#include "apply/packed.h"
 #include "services/exec/command.h"
 #include "services/exec/options.h"
 #include "lib/util/spin.h"
@@ -205,7 +205,7 @@ static int add_skip(struct options *o, const char *text)
 		return bad_usage(skip_text, text);
 	snprintf(batch, sizeof(batch), "%.*s", (int)(dot - text), text);
 	if (!pbft_size_from_text(batch, false, U64_MAX, &seq) || !seq ||
-	    !pbft_size_from_text(dot + 1, false, PBFT_BATCH_MAX, &number) || !number)
+	    !pbft_size_from_text(dot + 1, false, PBFT_BATCH_OPS_MAX, &number) || !number)
 		return bad_usage(skip_text, text);
 	if (o->n_skip == SKIP_MAX)
 		return bad_usage("--skip takes at most 64 operations; the database remembers earlier ones",

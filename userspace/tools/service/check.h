@@ -3,6 +3,7 @@
 #ifndef PBFT_TOOLS_SERVICE_CHECK_H
 #define PBFT_TOOLS_SERVICE_CHECK_H
 
+#include "apply/packed.h"
 #include "services/exec/exec.h"
 #include "services/exec/record.h"
 #include "lib/cli/cli.h"
@@ -28,9 +29,9 @@ int by_key(const void *a, const void *b);
 
 struct batch {
 	struct pbft_log_head head;
-	struct pbft_store_req reqs[PBFT_BATCH_MAX];
-	const struct pbft_store_req *due[PBFT_BATCH_MAX];
-	const u8 *open_keys[PBFT_BATCH_MAX];
+	struct pbft_store_req reqs[PBFT_BATCH_OPS_MAX];
+	const struct pbft_store_req *due[PBFT_BATCH_OPS_MAX];
+	const u8 *open_keys[PBFT_BATCH_OPS_MAX];
 	u32 count;
 };
 

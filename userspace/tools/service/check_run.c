@@ -37,7 +37,7 @@ bool batch_parse(struct batch *b, const struct pbft_frame *f, struct pbft_record
 		struct pbft_store_req *req = &b->reqs[b->count];
 		const u8 *op;
 
-		if (b->count == PBFT_BATCH_MAX || pbft_kv_read_u32(&r, &req->client) ||
+		if (b->count == PBFT_BATCH_OPS_MAX || pbft_kv_read_u32(&r, &req->client) ||
 		    pbft_kv_read_string(&r, &op, &req->op_len))
 			return false;
 		req->op = op;

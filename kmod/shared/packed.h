@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The format of packed operations (Documentation/internals/packing.rst). A client sends several
+ * operations as the operation of one REQUEST or READ, and receives their results as one result. The
+ * core orders such a request like any other.
+ */
+#ifndef PBFT_SHARED_PACKED_H
+#define PBFT_SHARED_PACKED_H
+
+#include "core/base/wire.h"
+
+/* Operations that begin with these bytes are for pbftd itself, and cannot be packed. */
+#define PBFT_RESERVED_PREFIX	"\0pbft"
+#define PBFT_PACKED_MAGIC	PBFT_RESERVED_PREFIX "pk\1"
+#define PBFT_DEFERRED_MAGIC	PBFT_RESERVED_PREFIX "pr\1"
+#define PBFT_PACKED_MAX		PBFT_CLIENT_WINDOW	/* operations in one request */
+
+struct pbft_packed {
+	char magic[8];		/* PBFT_PACKED_MAGIC */
+	u8 first;		/* the first operation's index in the client's window; READ: 0 */
+	u8 count;
+	u8 ops[];		/* struct pbft_packed_op, without padding */
+} __packed;
+
+struct pbft_packed_op {
+	__le16 len;
+	u8 op[];
+} __packed;
+
+/* The result is a sequence of these. Consecutive equal results must share one. */
+struct pbft_packed_result {
+	u8 status;		/* PBFT_ST_OK, PBFT_ST_APP_ERROR or one of those below */
+	u8 count;		/* operations that have this result */
+	__le16 len;
+	u8 result[];
+} __packed;
+
+/* READ only: the operation has no result here, and the client must send it by itself. */
+#define PBFT_PACKED_ALONE	0x80
+/* REQUEST only: the result did not fit and is stored. The bytes are its pbft_result_digest(). */
+#define PBFT_PACKED_DEFERRED	0x81
+
+/* The operation that returns a deferred result. */
+struct pbft_deferred_op {
+	char magic[8];		/* PBFT_DEFERRED_MAGIC */
+	u8 index;		/* in the client's window */
+} __packed;
+
+/*
+ * A client submits this operation to ask whether it may pack ordered operations. The result
+ * PBFT_PACKED_MAGIC means yes. Earlier releases refuse it as an unknown membership operation.
+ */
+#define PBFT_PACKING_QUERY	PBFT_RESERVED_PREFIX "op\1\x81"
+
+#define pbft_op_begins_with(op, len, prefix) \
+	pbft_has_prefix(op, len, prefix, sizeof(prefix) - 1)
+
+static inline bool pbft_has_prefix(const void *op, u32 len, const char *prefix, u32 prefix_len)
+{
+	return len >= prefix_len && !memcmp(op, prefix, prefix_len);
+}
+
+static inline u32 pbft_packed_op_len(const struct pbft_packed_op *o)
+{
+	return le16_to_cpu(o->len);
+}
+
+static inline const struct pbft_packed_op *pbft_packed_first(const struct pbft_packed *p)
+{
+	return (const void *)p->ops;
+}
+
+static inline const struct pbft_packed_op *pbft_packed_next(const struct pbft_packed_op *o)
+{
+	return (const void *)(o->op + pbft_packed_op_len(o));
+}
+
+/* Return the number of operations that are packed in @op, or 0 if it is not well-formed. */
+static inline u32 pbft_packed_check(const void *op, u32 len)
+{
+	const struct pbft_packed *p = op;
+	const struct pbft_packed_op *o;
+	u32 i;
+
+	if (len < sizeof(*p) || !pbft_op_begins_with(op, len, PBFT_PACKED_MAGIC) ||
+	    p->first >= PBFT_CLIENT_WINDOW || p->count > PBFT_PACKED_MAX)
+		return 0;
+	len -= sizeof(*p);
+	for (i = 0, o = pbft_packed_first(p); i < p->count; i++, o = pbft_packed_next(o)) {
+		if (len < sizeof(*o) || len - sizeof(*o) < pbft_packed_op_len(o) ||
+		    pbft_op_begins_with(o->op, pbft_packed_op_len(o), PBFT_RESERVED_PREFIX))
+			return 0;
+		len -= sizeof(*o) + pbft_packed_op_len(o);
+	}
+	return len ? 0 : p->count;
+}
+
+/* Builds a result in @out, which holds PBFT_OP_MAX bytes. The other fields start as zero. */
+struct pbft_packed_writer {
+	u8 *out;
+	u32 len;
+	struct pbft_packed_result *last;
+};
+
+/* Does a result of @len bytes fit, so that each of @later results can at least be deferred? */
+static inline bool pbft_packed_fits(const struct pbft_packed_writer *w, u32 len, u32 later)
+{
+	const u32 header = sizeof(struct pbft_packed_result);
+
+	return w->len + header + len + later * (header + PBFT_DIGEST_LEN) <= PBFT_OP_MAX;
+}
+
+static inline void pbft_packed_add(struct pbft_packed_writer *w, u8 status, const void *result,
+				   u32 len)
+{
+	struct pbft_packed_result *r = w->last;
+
+	if (r && r->status == status && le16_to_cpu(r->len) == len &&
+	    (!len || !memcmp(r->result, result, len))) {
+		r->count++;
+		return;
+	}
+	r = (void *)(w->out + w->len);
+	r->status = status;
+	r->count = 1;
+	r->len = cpu_to_le16(len);
+	if (len)
+		memcpy(r->result, result, len);
+	w->len += sizeof(*r) + len;
+	w->last = r;
+}
+
+#endif /* PBFT_SHARED_PACKED_H */

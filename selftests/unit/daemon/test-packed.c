@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The execution of packed operations, and the cluster version that enables it. */
+#include "../kvstore.h"
+#include "../tap.h"
+#include "apply/cluster_version.h"
+#include "apply/packed.h"
+#include "core/base/quorum.h"
+
+#define CLIENT	100
+#define LARGE	40000
+
+static const struct pbft_voters voters = { .n = 4, .total = 4, .quorum = 3, .faults = 1 };
+static struct pbft_store *st;
+static struct pbft_store_results res;
+
+static union {
+	struct pbft_packed head;
+	u8 bytes[PBFT_OP_MAX];
+} packed;
+static u32 packed_len;
+
+/* Execute a batch of one request, whose result is then res.buf. Return its status. */
+static u8 request(u32 client, u64 session, const void *op, u32 len)
+{
+	const struct pbft_log_head head = { .seq = st->head.seq + 1 };
+	const struct pbft_store_req req = { client, session, 1, op, len };
+
+	res.count = 0;
+	res.len = 0;
+	if (pbft_store_apply(st, &head, &req, 1, &res))
+		abort();
+	return res.r[0].status;
+}
+
+static u8 execute(u32 client, const void *op, u32 len)
+{
+	return request(client, st->head.seq + 1, op, len);
+}
+
+static void offer(u32 client)
+{
+	const struct pbft_cluster_version_offer op = { PBFT_CLUSTER_VERSION_MAGIC, cpu_to_le64(1) };
+
+	execute(client, &op, sizeof(op));
+}
+
+static bool may_pack(u32 client)
+{
+	return execute(client, PBFT_PACKING_QUERY, sizeof(PBFT_PACKING_QUERY) - 1) == PBFT_ST_OK &&
+	       pbft_op_begins_with(res.buf, res.len, PBFT_PACKED_MAGIC);
+}
+
+static void begin(u8 first)
+{
+	packed.head = (struct pbft_packed){ .magic = PBFT_PACKED_MAGIC, .first = first };
+	packed_len = sizeof(packed.head);
+}
+
+static u8 *next_op(void)
+{
+	return packed.bytes + packed_len + sizeof(struct pbft_packed_op);
+}
+
+static void add(int len)
+{
+	((struct pbft_packed_op *)(packed.bytes + packed_len))->len = cpu_to_le16(len);
+	packed_len += sizeof(struct pbft_packed_op) + len;
+	packed.head.count++;
+}
+
+static bool has_key(const char *key)
+{
+	u8 op[32];
+
+	execute(CLIENT + 1, op, pbft_kv_get(op, sizeof(op), key, strlen(key)));
+	return res.buf[0] == PBFT_KV_OK;
+}
+
+/* Return entry @n of a packed result. */
+static const struct pbft_packed_result *entry(const void *result, u32 n)
+{
+	const struct pbft_packed_result *r = result;
+
+	while (n--)
+		r = (const void *)(r->result + le16_to_cpu(r->len));
+	return r;
+}
+
+static bool is(const struct pbft_packed_result *r, u8 status, u8 count, u32 len)
+{
+	return r->status == status && r->count == count && le16_to_cpu(r->len) == len;
+}
+
+static void enabling(void)
+{
+	begin(0);
+	add(pbft_kv_put(next_op(), 64, "early", 5, "", 0));
+	ok(!may_pack(CLIENT) && st->wants_cluster_version, "a new cluster does not pack, but wants to");
+	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR && res.len == 1 &&
+	   res.buf[0] == PBFT_KV_INVALID && !has_key("early"),
+	   "the service gets a packed operation as it is, as in earlier releases");
+	offer(pbft_limit_id(1, 0));
+	offer(pbft_limit_id(1, 1));
+	offer(pbft_limit_id(1, 1));
+	offer(pbft_limit_id(2, 2));
+	offer(CLIENT);
+	ok(!may_pack(CLIENT), "offers of two voters, of another epoch and of a client change nothing");
+	offer(pbft_limit_id(1, 2));
+	ok(may_pack(CLIENT), "those of a quorum enable packing");
+	ok(!may_pack(0x40000000) && !may_pack(0x3fffffff), "but not for ids that cannot defer results");
+}
+
+static void results(void)
+{
+	const u64 session = st->head.seq + 1;
+
+	begin(0);
+	add(pbft_kv_cas(next_op(), 64, "a", 1, NULL, 0, false, "1", 1));
+	add(pbft_kv_put(next_op(), 64, "b", 1, "22", 2));
+	add(0);
+	add(pbft_kv_get(next_op(), 64, "b", 1));
+	for (u32 i = 0; i < 2; i++)
+		ok(request(CLIENT, session, &packed, packed_len) == PBFT_ST_OK &&
+		   is(entry(res.buf, 0), PBFT_ST_OK, 2, 1) &&
+		   is(entry(res.buf, 1), PBFT_ST_APP_ERROR, 1, 1) &&
+		   is(entry(res.buf, 2), PBFT_ST_OK, 1, 7) && res.len == 21,
+		   i ? "a repeated request is not executed again" :
+		       "operations run in order, past a refused one, and equal results share an entry");
+}
+
+static void deferred(void)
+{
+	struct pbft_deferred_op fetch = { PBFT_DEFERRED_MAGIC, 2 };
+	struct pbft_digest named, real;
+
+	begin(PBFT_CLIENT_WINDOW - 1);
+	for (u32 i = 0; i < 4; i++)
+		add(pbft_kv_echo(next_op(), 64, 0, i == 2 ? 0 : LARGE + i));
+	execute(CLIENT, &packed, packed_len);
+	ok(is(entry(res.buf, 0), PBFT_ST_OK, 1, LARGE + 1) &&
+	   is(entry(res.buf, 1), PBFT_PACKED_DEFERRED, 1, PBFT_DIGEST_LEN) &&
+	   is(entry(res.buf, 2), PBFT_ST_OK, 1, 1) &&
+	   is(entry(res.buf, 3), PBFT_PACKED_DEFERRED, 1, PBFT_DIGEST_LEN),
+	   "results that do not fit are deferred");
+	memcpy(named.b, entry(res.buf, 3)->result, sizeof(named.b));
+	execute(CLIENT, &fetch, sizeof(fetch));
+	pbft_result_digest(&real, res.r[0].status, res.buf, res.len);
+	ok(res.len == LARGE + 4 && pbft_digest_eq(&real, &named), "the client fetches them by index");
+	ok(execute(CLIENT + 1, &fetch, sizeof(fetch)) == PBFT_ST_APP_ERROR, "another client cannot");
+	fetch.index += PBFT_CLIENT_WINDOW;
+	ok(execute(CLIENT, &fetch, sizeof(fetch)) == PBFT_ST_APP_ERROR, "the index is checked");
+	ok(!pbft_store_commit(st) && !pbft_store_verify(st), "the database passes verification");
+}
+
+static void malformed(void)
+{
+	u32 refused = 0;
+
+	begin(0);
+	add(pbft_kv_put(next_op(), 64, "cut", 3, "", 0));
+	add(pbft_kv_put(next_op(), 64, "cut", 3, "", 0));
+	for (u32 len = 0; len <= packed_len + 3; len++)
+		refused += len != packed_len && execute(CLIENT, &packed, len) == PBFT_ST_APP_ERROR;
+	ok(refused == packed_len + 3 && !has_key("cut"), "any other length is refused as a whole");
+	memcpy(next_op(), PBFT_PACKING_QUERY, 9);
+	add(9);
+	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR && !has_key("cut"),
+	   "so is an operation for pbftd itself");
+	begin(0);
+	for (u32 i = 0; i <= PBFT_PACKED_MAX; i++)
+		add(pbft_kv_put(next_op(), 64, "cut", 3, "", 0));
+	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR, "and too many operations");
+}
+
+static void reads(void)
+{
+	struct pbft_read read = { .client = CLIENT, .op = packed.bytes };
+	struct pbft_result r;
+	u64 since, written;
+	u8 op[32];
+
+	begin(0);
+	add(pbft_kv_get(next_op(), 64, "b", 1));
+	add(pbft_kv_put(next_op(), 64, "by a read", 9, "", 0));
+	add(pbft_kv_get(next_op(), 64, "a", 1));
+	add(pbft_kv_echo(next_op(), 64, 0, LARGE));
+	add(pbft_kv_echo(next_op(), 64, 0, LARGE));
+	add(pbft_kv_get(next_op(), 64, "a", 1));
+	read.op_len = packed_len;
+	pbft_store_read(st, &read, &r, &since);
+	execute(CLIENT, op, pbft_kv_put(op, sizeof(op), "a", 1, "2", 1));
+	written = st->head.seq;
+	ok(!has_key("by a read") && pbft_store_read(st, &read, &r, &since) == 1 &&
+	   is(entry(r.data, 0), PBFT_ST_OK, 1, 7) && is(entry(r.data, 1), PBFT_PACKED_ALONE, 1, 0) &&
+	   is(entry(r.data, 4), PBFT_PACKED_ALONE, 2, 0),
+	   "a packed READ leaves out writes, and results that do not fit");
+	ok(since == written, "its result is as old as the last write to any of its keys");
+}
+
+int main(void)
+{
+	test_begin();
+	st = test_store("packed", 0);
+	st->opts.voters = &voters;
+	enabling();
+	results();
+	deferred();
+	malformed();
+	reads();
+	pbft_store_results_free(&res);
+	pbft_store_close(st);
+	return done_testing();
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: GPL-2.0
+/* How offers in the log raise the cluster version. */
+#include "cluster_version.h"
+#include "core/base/quorum.h"
+#include "store/state_record.h"
+
+union record {
+	struct pbft_cluster_version is;
+	u64 number[sizeof(struct pbft_cluster_version) / sizeof(u64)];
+};
+
+int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v)
+{
+	union record r;
+	const int err = pbft_state_get_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, sizeof(r),
+					       r.number, ARRAY_SIZE(r.number));
+
+	*v = r.is;
+	/* The releases of version 0 have no service with a clock, so they cannot be voters here. */
+	if (pbft_service_of(st)->tick)
+		v->active = max_t(u64, v->active, 1);
+	return err;
+}
+
+bool pbft_is_cluster_version_offer(const struct pbft_op *op)
+{
+	const struct pbft_cluster_version_offer *m = op->data;
+
+	return op->len == sizeof(*m) &&
+	       !memcmp(m->magic, PBFT_CLUSTER_VERSION_MAGIC, sizeof(m->magic));
+}
+
+/* A quorum has a correct member, so Byzantine voters cannot raise the version by themselves. */
+int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_voters *voters,
+				     u32 epoch, u32 voter)
+{
+	const struct pbft_cluster_version_offer *m = op->data;
+	const u64 version = le64_to_cpu(m->version);
+	u64 offering = 0;
+	union record r;
+	const int err = pbft_store_cluster_version(op->st, &r.is);
+
+	if (err)
+		return err;
+	/* In a new epoch the same ids may belong to other machines. */
+	if (r.is.epoch != epoch)
+		memset(r.is.offer, 0, sizeof(r.is.offer));
+	r.is.epoch = epoch;
+	r.is.offer[voter] = version;
+	for (u32 id = 0; id < voters->n; id++)
+		offering |= (u64)(r.is.offer[id] >= version) << id;
+	if (pbft_is_quorum(voters, offering))
+		r.is.active = max(r.is.active, version);
+	return pbft_state_put_numbers(op->st, PBFT_SESSION_CLUSTER_VERSION, 0, r.number,
+				      ARRAY_SIZE(r.number));
+}

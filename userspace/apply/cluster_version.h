@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The cluster version is part of the replicated state, and tells which rules of execution all voters
+ * know. It rises at one point in the log, and never falls.
+ *
+ *	0	the rules of the first releases
+ *	1	packed operations
+ */
+#ifndef PBFT_APPLY_CLUSTER_VERSION_H
+#define PBFT_APPLY_CLUSTER_VERSION_H
+
+#include "service.h"
+
+#define PBFT_CLUSTER_VERSION		1	/* the highest that this release knows */
+#define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
+
+/* A voter submits this when it has heard from every voter that it knows @version. */
+struct pbft_cluster_version_offer {
+	char magic[8];
+	__le64 version;
+} __packed;
+
+struct pbft_cluster_version {
+	u64 active;
+	u64 epoch;		/* of the offers */
+	u64 offer[PBFT_N_MAX];	/* by replica id */
+};
+
+/* These return 0, or -errno with st->err. */
+int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v);
+int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_voters *voters,
+				     u32 epoch, u32 voter);
+
+bool pbft_is_cluster_version_offer(const struct pbft_op *op);
+
+#endif /* PBFT_APPLY_CLUSTER_VERSION_H */

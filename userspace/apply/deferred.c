@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: GPL-2.0
+#include "deferred.h"
+#include "shared/packed.h"
+#include "store/state_record.h"
+
+static u32 session_of(u32 client)
+{
+	return client ^ PBFT_SESSION_DEFERRED_XOR;
+}
+
+bool pbft_can_defer(u32 client)
+{
+	return session_of(client) >= PBFT_SESSION_DEFERRED_FIRST &&
+	       session_of(client) <= PBFT_SESSION_DEFERRED_LAST;
+}
+
+int pbft_deferred_put(const struct pbft_op *op, u32 index)
+{
+	const u32 session = session_of(op->client);
+	struct pbft_session s;
+	bool known;
+	int err = pbft_store_load_session(op->st, session, &s, &known);
+
+	/* A session has no gaps, so empty records fill the lower indexes. */
+	for (u64 i = s.next ? s.next - 1 : 0; !err && i < index; i++)
+		err = pbft_state_put(op->st, session, i, PBFT_ST_APP_ERROR, "", 0);
+	return err ?: pbft_state_put(op->st, session, index, op->status, op->result.out,
+				     op->result.len);
+}
+
+int pbft_deferred_get(struct pbft_op *op)
+{
+	const struct pbft_deferred_op *m = op->data;
+	struct pbft_result res;
+	int err = -ENOENT;
+
+	if (op->len == sizeof(*m) && m->index < PBFT_CLIENT_WINDOW)
+		err = pbft_state_get(op->st, session_of(op->client), m->index, 0, PBFT_OP_MAX, &res);
+	if (err == -ENOENT) {
+		pbft_op_refuse(op, "");
+		return 0;
+	}
+	if (err)
+		return err;
+	op->status = res.status;
+	op->result.len = res.len;
+	memcpy(op->result.out, res.data, res.len);
+	return 0;
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Passes an operation to the service, or to the part of pbftd that handles it. */
+#include "deferred.h"
+#include "execute.h"
+#include "limit.h"
+#include "open_clients.h"
+#include "shared/packed.h"
+
+/* Execute one operation, and roll back its writes if it is refused or the service fails. */
+static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
+{
+	const struct pbft_service_ops *s = pbft_service_of(st);
+	struct pbft_op_start start;
+	int err;
+
+	pbft_store_op_begin(st, &start);
+	err = op->open_key ? pbft_store_open_execute(op) : s->execute(s, op);
+	if (err == PBFT_SERVICE_FAILED || (!err && op->status != PBFT_ST_OK))
+		err = pbft_store_op_undo(st, &start) ?: err;
+	pbft_store_op_end(st, &start);
+	return err;
+}
+
+static const char *const refusals[] = {
+	[PBFT_HANDLER_SKIPPED] = "the operation was skipped",
+	[PBFT_HANDLER_REVOKED] = PBFT_REVOKED_TEXT,
+	[PBFT_HANDLER_FORGED] = "the signature is false",
+	[PBFT_HANDLER_NONE] = "",
+};
+
+int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler handler, u8 *out)
+{
+	const struct pbft_service_ops *s = pbft_service_of(st);
+
+	op->st = st;
+	op->result = (struct pbft_kv_writer){ out, PBFT_OP_MAX, 0 };
+	switch (handler) {
+	case PBFT_HANDLER_SERVICE:
+		return s->refuses || op->open_key ? execute_or_undo(st, op) : s->execute(s, op);
+	case PBFT_HANDLER_MEMBERS:
+		return pbft_store_members_execute(op);
+	case PBFT_HANDLER_LIMIT:
+		return pbft_store_limit_execute(op);
+	case PBFT_HANDLER_FOLLOW:
+		return pbft_store_follow_execute(op);
+	case PBFT_HANDLER_PACKING_QUERY:
+		op->result.len = sizeof(PBFT_PACKED_MAGIC) - 1;
+		memcpy(out, PBFT_PACKED_MAGIC, op->result.len);
+		return 0;
+	case PBFT_HANDLER_DEFERRED:
+		return pbft_deferred_get(op);
+	default:
+		pbft_op_refuse(op, refusals[handler]);
+		return 0;
+	}
+}
+
+int pbft_execute_planned(struct pbft_execution *x, const struct pbft_planned *p, struct pbft_op *op,
+			 u8 *out)
+{
+	const struct pbft_service_ops *s = pbft_service_of(x->st);
+	const struct pbft_store_req *req = &p->req;
+	int err = 0;
+
+	*op = (struct pbft_op){
+		.data = req->op, .len = req->op_len, .client = req->client,
+		.open_key = p->open_key, .time = x->head->time, .number = p->number,
+	};
+	x->number = p->number;
+	if (x->singly && p->handler == PBFT_HANDLER_SERVICE)
+		err = s->begin(s, x->st, x->head, &req, 1);
+	err = err ?: pbft_execute(x->st, op, p->handler, out);
+	if (!err)
+		pbft_trace_operation(x->st, x->head->seq, op);
+	return err;
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Executes one operation. The functions return 0, or -errno with st->err. */
+#ifndef PBFT_APPLY_EXECUTE_H
+#define PBFT_APPLY_EXECUTE_H
+
+#include "service.h"
+
+/* The component that handles an operation, or the reason why it is refused. */
+enum pbft_handler {
+	PBFT_HANDLER_SERVICE,
+	PBFT_HANDLER_MEMBERS,
+	PBFT_HANDLER_LIMIT,
+	PBFT_HANDLER_FOLLOW,
+	PBFT_HANDLER_PACKED,
+	PBFT_HANDLER_PACKING_QUERY,
+	PBFT_HANDLER_DEFERRED,
+	PBFT_HANDLER_SKIPPED,
+	PBFT_HANDLER_REVOKED,
+	PBFT_HANDLER_FORGED,
+	PBFT_HANDLER_NONE,
+};
+
+/* An operation of a batch, and how it is handled. */
+struct pbft_planned {
+	struct pbft_store_req req;
+	const u8 *open_key;	/* as in struct pbft_op */
+	enum pbft_handler handler;
+	u32 number;		/* position among the batch's operations, counted from 1 */
+};
+
+/* The batch that is being executed. */
+struct pbft_execution {
+	struct pbft_store *st;
+	const struct pbft_log_head *head;
+	bool singly;		/* announce each operation to the service by itself */
+	u32 number;		/* of the operation that was started last */
+	u64 packed_room;	/* bytes by which packed operations may still grow the state */
+};
+
+/* Execute @op and write its result to @out, which holds PBFT_OP_MAX bytes. */
+int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler handler, u8 *out);
+/* The same for an operation of a batch. This initializes @op. */
+int pbft_execute_planned(struct pbft_execution *x, const struct pbft_planned *p, struct pbft_op *op,
+			 u8 *out);
+
+#endif /* PBFT_APPLY_EXECUTE_H */

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Executes each packed operation as if it were a request of its own, and packs the results. */
+#include "cluster_version.h"
+#include "deferred.h"
+#include "packed.h"
+#include "waiters.h"
+
+/*
+ * Once the operations of a READ have looked at so many records, the remaining ones are left out, so
+ * that batches do not wait for them.
+ */
+#define READ_RECORDS_MAX	4096
+
+int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
+{
+	struct pbft_cluster_version v;
+	enum pbft_handler handler;
+	int err;
+
+	if (pbft_op_begins_with(req->op, req->op_len, PBFT_PACKED_MAGIC))
+		handler = pbft_packed_check(req->op, req->op_len) ? PBFT_HANDLER_PACKED :
+								    PBFT_HANDLER_NONE;
+	else if (pbft_op_begins_with(req->op, req->op_len, PBFT_DEFERRED_MAGIC))
+		handler = PBFT_HANDLER_DEFERRED;
+	else if (pbft_op_begins_with(req->op, req->op_len, PBFT_PACKING_QUERY))
+		handler = PBFT_HANDLER_PACKING_QUERY;
+	else
+		return PBFT_HANDLER_SERVICE;
+	err = pbft_store_cluster_version(st, &v);
+	if (err)
+		return err;
+	if (v.active)
+		return pbft_can_defer(req->client) ? handler : PBFT_HANDLER_NONE;
+	st->wants_cluster_version = true;
+	return PBFT_HANDLER_SERVICE;
+}
+
+/* Replicas have promised room to later appends, on the premise that a batch needs only so much. */
+static int execute_within_room(struct pbft_execution *x, const struct pbft_planned *p,
+			       struct pbft_op *op, u8 *out)
+{
+	struct pbft_store *st = x->st;
+	const u64 limit = st->limit, used = st->used;
+	int err;
+
+	if (!pbft_store_limits_itself(st))
+		st->limit = min(limit, used + x->packed_room);
+	err = pbft_execute_planned(x, p, op, out);
+	st->limit = limit;
+	if (st->used > used)
+		x->packed_room -= min(x->packed_room, st->used - used);
+	return err;
+}
+
+int pbft_packed_execute(struct pbft_execution *x, struct pbft_packed_plan *plan,
+			struct pbft_op *whole, u8 *out)
+{
+	struct pbft_packed_writer w = { .out = out };
+	struct pbft_digest digest;
+	struct pbft_op op;
+
+	for (; plan->done < plan->count; plan->done++) {
+		const u32 i = plan->done;
+		int err = execute_within_room(x, &plan->op[i], &op, out + PBFT_OP_MAX);
+
+		if (err)
+			return err;
+		if (pbft_packed_fits(&w, op.result.len, plan->count - i - 1)) {
+			pbft_packed_add(&w, op.status, op.result.out, op.result.len);
+			continue;
+		}
+		err = pbft_deferred_put(&op, (plan->first + i) % PBFT_CLIENT_WINDOW);
+		if (err)
+			return err;
+		pbft_result_digest(&digest, op.status, op.result.out, op.result.len);
+		pbft_packed_add(&w, PBFT_PACKED_DEFERRED, digest.b, sizeof(digest.b));
+	}
+	*whole = (struct pbft_op){ .status = PBFT_ST_OK, .result = { out, PBFT_OP_MAX, w.len } };
+	return 0;
+}
+
+int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
+{
+	const struct pbft_packed *p = whole->data;
+	const struct pbft_packed_op *o = pbft_packed_first(p);
+	struct pbft_packed_writer w = { .out = out };
+	bool full = false;
+	u32 records = 0;
+
+	for (u32 i = 0; i < p->count; i++, o = pbft_packed_next(o)) {
+		struct pbft_op op = {
+			.data = o->op, .len = pbft_packed_op_len(o), .client = whole->client,
+			.read = true,
+		};
+		const int err = full ? 0 : pbft_execute(st, &op, PBFT_HANDLER_SERVICE,
+							out + PBFT_OP_MAX);
+
+		if (err)
+			return err;
+		full = full || !pbft_packed_fits(&w, op.result.len, p->count - i - 1);
+		if (full || op.order) {
+			pbft_packed_add(&w, PBFT_PACKED_ALONE, NULL, 0);
+		} else {
+			pbft_packed_add(&w, op.status, op.result.out, op.result.len);
+			whole->since = max(whole->since, op.immutable ? 0 : op.since);
+		}
+		records += op.records;
+		full = full || records > READ_RECORDS_MAX;
+	}
+	/* The other operations must not wait with one that has found nothing. */
+	if (st->waiters)
+		st->waiters->wanted.kind = PBFT_WAIT_NONE;
+	whole->status = PBFT_ST_OK;
+	whole->result = (struct pbft_kv_writer){ out, PBFT_OP_MAX, w.len };
+	return 0;
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Executes packed operations (Documentation/internals/packing.rst). */
+#ifndef PBFT_APPLY_PACKED_H
+#define PBFT_APPLY_PACKED_H
+
+#include "execute.h"
+#include "shared/packed.h"
+
+/* The operations of a batch, when all of its requests are packed. */
+#define PBFT_BATCH_OPS_MAX	(PBFT_BATCH_MAX * PBFT_PACKED_MAX)
+
+/* The operations of one request. */
+struct pbft_packed_plan {
+	struct pbft_planned *op;
+	u32 count;
+	u32 first;		/* as in struct pbft_packed */
+	u32 done;		/* so many have been executed */
+};
+
+/*
+ * Return the handler of a request that belongs to packing, PBFT_HANDLER_SERVICE for any other, or
+ * -errno.
+ */
+int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req);
+
+/*
+ * These set the result of @whole in @out, which holds 2 * PBFT_OP_MAX bytes. They return 0, or
+ * -errno with st->err.
+ */
+int pbft_packed_execute(struct pbft_execution *x, struct pbft_packed_plan *plan,
+			struct pbft_op *whole, u8 *out);
+/* The operation of @whole must have passed pbft_packed_check(). */
+int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out);
+
+#endif /* PBFT_APPLY_PACKED_H */

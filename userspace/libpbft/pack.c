@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Packs ordered operations into requests, and fetches the results that did not fit into a reply. */
+#include <errno.h>
+
+#include "pack.h"
+
+/* A request that is lost delays all its operations, so it should not have many fragments. */
+#define REQUEST_BYTES	(12 * 1024)
+#define ASK_PAUSE_MIN	(50 * NSEC_PER_MSEC)
+#define ASK_PAUSE_MAX	(10 * NSEC_PER_SEC)
+
+static u32 index_of(u64 op)
+{
+	return op % PBFT_PACKED_MAX;
+}
+
+/* Put as many queued operations as possible into the scratch buffer. Return their parts. */
+static u64 pack_queued(struct pbft_client *c)
+{
+	struct packer *k = c->packer;
+	u64 parts = 0;
+
+	if (!k->allowed || c->next_op - k->first_queued < 2 ||
+	    !pbft_pack_begin(k, index_of(k->first_queued), REQUEST_BYTES))
+		return 0;
+	for (u64 n = k->first_queued; n < c->next_op; n++) {
+		if (!pbft_pack_add(c, &k->ordered.part[index_of(n)], REQUEST_BYTES))
+			break;
+		parts |= BIT_ULL(index_of(n));
+	}
+	return parts;
+}
+
+/* Give a slot to the first queued operations. Return 0 or -ENOMEM. */
+static int give_slot(struct pbft_client *c)
+{
+	struct packer *k = c->packer;
+	const u32 first = index_of(k->first_queued);
+	const u64 parts = pack_queued(c);
+	const bool packed = hweight64(parts) > 1;
+	const struct bytes *op = packed ? &k->scratch : &k->ordered.part[first].op;
+	struct slot *s = pbft_client_new_request(c, packed ? SLOT_PACKED : SLOT_OPERATION, op->data,
+						 op->len);
+
+	if (!s)
+		return -ENOMEM;
+	s->op = k->first_queued;
+	if (packed) {
+		s->parts = parts;
+		k->first_queued += hweight64(parts);
+	} else {
+		s->callback = k->ordered.part[first].callback;
+		pbft_part_remove(c, &k->ordered, first);
+		k->first_queued++;
+	}
+	return 0;
+}
+
+int pbft_pack_flush(struct pbft_client *c)
+{
+	int err = 0;
+
+	while (!err && c->packer->first_queued < c->next_op)
+		err = has_free_slot(c) ? give_slot(c) : -EAGAIN;
+	return err;
+}
+
+/* Ask whether the cluster executes packed operations. That also makes the voters enable it. */
+static void ask(struct pbft_client *c, u64 now)
+{
+	struct packer *k = c->packer;
+
+	if (k->allowed || k->asking || now < k->ask_at || c->next_op - k->first_queued < 2 ||
+	    !has_free_slot(c))
+		return;
+	k->asking = pbft_client_new_request(c, SLOT_QUERY, PBFT_PACKING_QUERY,
+					    sizeof(PBFT_PACKING_QUERY) - 1);
+}
+
+static void fetch_deferred(struct pbft_client *c)
+{
+	struct packer *k = c->packer;
+
+	while (k->to_fetch && has_free_slot(c)) {
+		const struct pbft_deferred_op op = { PBFT_DEFERRED_MAGIC, __ffs64(k->to_fetch) };
+		struct slot *s = pbft_client_new_request(c, SLOT_DEFERRED, &op, sizeof(op));
+
+		k->to_fetch &= k->to_fetch - 1;
+		if (s)
+			s->op = op.index;
+		else
+			pbft_part_finish(c, &k->ordered, op.index, -ENOMEM, 0, NULL, 0);
+	}
+}
+
+void pbft_pack_pump(struct pbft_client *c, u64 now)
+{
+	struct packer *k = c->packer;
+
+	fetch_deferred(c);
+	ask(c, now);
+	if (pbft_pack_flush(c) == -ENOMEM)
+		pbft_part_finish(c, &k->ordered, index_of(k->first_queued++), -ENOMEM, 0, NULL, 0);
+}
+
+bool pbft_pack_is_due(const struct pbft_client *c)
+{
+	return (c->packer->first_queued < c->next_op || c->packer->to_fetch) && has_free_slot(c);
+}
+
+/* ---- results ------------------------------------------------------------------------------ */
+
+static void query_answered(struct packer *k, u8 status, const void *result, u32 len)
+{
+	k->asking = false;
+	k->allowed = status == PBFT_ST_OK && pbft_op_begins_with(result, len, PBFT_PACKED_MAGIC);
+	k->ask_pause = min(max(k->ask_pause + k->ask_pause / 2, ASK_PAUSE_MIN), ASK_PAUSE_MAX);
+	k->ask_at = k->allowed ? 0 : now_ns() + k->ask_pause;
+}
+
+static void unpacked(struct pbft_client *c, u32 index, u8 status, const void *result, u32 len)
+{
+	struct packer *k = c->packer;
+
+	if (status != PBFT_PACKED_DEFERRED || len != PBFT_DIGEST_LEN) {
+		pbft_part_finish(c, &k->ordered, index, 0, status, result, len);
+	} else if (!c->stale) {
+		memcpy(k->ordered.part[index].deferred.b, result, len);
+		k->to_fetch |= BIT_ULL(index);
+	}
+}
+
+/* Another result has replaced the deferred one if the session has ended or the key was revoked. */
+static void fetched(struct pbft_client *c, u32 index, u8 status, const void *result, u32 len)
+{
+	struct parts *set = &c->packer->ordered;
+	struct pbft_digest digest;
+
+	pbft_result_digest(&digest, status, result, len);
+	if (pbft_digest_eq(&digest, &set->part[index].deferred))
+		pbft_part_finish(c, set, index, 0, status, result, len);
+	else
+		pbft_part_finish(c, set, index, -ESTALE, 0, NULL, 0);
+}
+
+/* If the request as a whole is refused, for a revoked client, so is each of its operations. */
+static void packed_answered(struct pbft_client *c, u64 parts, u32 first, u8 status,
+			    const void *result, u32 len)
+{
+	const int err = status == PBFT_ST_OK ? -EPROTO : 0;
+
+	if (status == PBFT_ST_OK && pbft_unpack(c, parts, first, (void *)result, len, unpacked))
+		return;
+	for (u32 i = 0; i < hweight64(parts); i++)
+		pbft_part_finish(c, &c->packer->ordered, index_of(first + i), err, status, result,
+				 len);
+}
+
+/* After an error pbft_packer_end() fails the parts. */
+void pbft_pack_finished(struct pbft_client *c, const struct slot *s, int err, u8 status,
+			const void *result, u32 len)
+{
+	if (err)
+		return;
+	if (s->kind == SLOT_PACKED)
+		packed_answered(c, s->parts, index_of(s->op), status, result, len);
+	else if (s->kind == SLOT_DEFERRED)
+		fetched(c, s->op, status, result, len);
+	else
+		query_answered(c->packer, status, result, len);
+}

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The operations that a packer holds, and their encoding: what ordered operations and reads share. */
+#include <errno.h>
+
+#include "pack.h"
+
+/* A client starts to pack after so many operations have found another one queued. */
+#define BACKLOG_MIN	128
+/* Operations are packed so that their results, if they are like recent ones, stay below this. */
+#define RESULT_BYTES	(16 * 1024)
+
+/* The state counts each operation of a relay, and an audit compares replies one by one. */
+struct packer *pbft_packer_needed(struct pbft_client *c)
+{
+	if (c->packer || ++c->backlog < BACKLOG_MIN || c->audit || pbft_is_relay(c->id))
+		return c->packer;
+	c->packer = calloc(1, sizeof(*c->packer));
+	if (c->packer) {
+		c->packer->expires = U64_MAX;
+		c->packer->first_queued = c->next_op;
+	}
+	return c->packer;
+}
+
+void pbft_packer_free(struct packer *k)
+{
+	if (!k)
+		return;
+	for (u32 i = 0; i < PBFT_PACKED_MAX; i++) {
+		free(k->ordered.part[i].op.data);
+		free(k->reads.part[i].op.data);
+	}
+	free(k->scratch.data);
+	free(k);
+}
+
+/* ---- parts ------------------------------------------------------------------------------ */
+
+int pbft_part_add(struct pbft_client *c, struct parts *set, u32 index, const void *op, u32 len,
+		  const struct callback *callback)
+{
+	struct part *p = &set->part[index];
+
+	if (!bytes_reserve(&p->op, len))
+		return -ENOMEM;
+	if (len)
+		memcpy(p->op.data, op, len);
+	p->op.len = len;
+	p->callback = *callback;
+	if (callback->expires)
+		c->packer->expires = min(c->packer->expires, callback->expires);
+	set->used |= BIT_ULL(index);
+	c->parts++;
+	return 0;
+}
+
+void pbft_part_remove(struct pbft_client *c, struct parts *set, u32 index)
+{
+	set->used &= ~BIT_ULL(index);
+	c->parts--;
+}
+
+void pbft_part_finish(struct pbft_client *c, struct parts *set, u32 index, int err, u8 status,
+		      const void *result, u32 len)
+{
+	/* An earlier callback may have closed the client, which ends all parts. */
+	if (!(set->used & BIT_ULL(index)))
+		return;
+	pbft_part_remove(c, set, index);
+	if (set == &c->packer->ordered)
+		c->undecided &= ~BIT_ULL(index);
+	else if (!err)
+		c->stats.reads++;
+	if (!err)
+		c->stats.completed++;
+	pbft_client_call_back(c, &set->part[index].callback, err, status, result, len);
+}
+
+/* A part that has timed out keeps its place until its request is decided, as a slot does. */
+static void expire(struct pbft_client *c, struct parts *set, u64 now)
+{
+	for (u64 left = set->used; left; left &= left - 1) {
+		struct callback *callback = &set->part[__ffs64(left)].callback;
+
+		if (!callback->owed || !callback->expires)
+			continue;
+		if (now >= callback->expires)
+			pbft_client_call_back(c, callback, -ETIMEDOUT, 0, NULL, 0);
+		else
+			c->packer->expires = min(c->packer->expires, callback->expires);
+	}
+}
+
+void pbft_packer_expire(struct pbft_client *c, u64 now)
+{
+	if (now < c->packer->expires)
+		return;
+	c->packer->expires = U64_MAX;
+	expire(c, &c->packer->ordered, now);
+	expire(c, &c->packer->reads, now);
+}
+
+static void clear_queues(struct pbft_client *c)
+{
+	struct packer *k = c->packer;
+
+	k->first_queued = c->next_op;
+	k->to_fetch = 0;
+	k->queued = 0;
+	k->alone = 0;
+	k->to_order = 0;
+}
+
+void pbft_packer_end(struct pbft_client *c, int err)
+{
+	clear_queues(c);
+	for (u32 i = 0; i < PBFT_PACKED_MAX; i++)
+		pbft_part_finish(c, &c->packer->reads, i, err, 0, NULL, 0);
+	for (u32 i = 0; i < PBFT_PACKED_MAX; i++)
+		pbft_part_finish(c, &c->packer->ordered, (c->next_op + i) % PBFT_PACKED_MAX, err, 0,
+				 NULL, 0);
+}
+
+void pbft_packer_reset(struct pbft_client *c)
+{
+	clear_queues(c);
+	c->packer->ordered.used = 0;
+	c->packer->reads.used = 0;
+	c->packer->asking = false;
+	c->parts = 0;
+}
+
+/* ---- encoding ------------------------------------------------------------------------------ */
+
+bool pbft_pack_begin(struct packer *k, u32 first, u32 size)
+{
+	const struct pbft_packed head = { .magic = PBFT_PACKED_MAGIC, .first = first };
+
+	if (!bytes_reserve(&k->scratch, size))
+		return false;
+	memcpy(k->scratch.data, &head, sizeof(head));
+	k->scratch.len = sizeof(head);
+	return true;
+}
+
+bool pbft_pack_add(struct pbft_client *c, const struct part *p, u32 size)
+{
+	struct bytes *b = &c->packer->scratch;
+	struct pbft_packed *head = (void *)b->data;
+	struct pbft_packed_op *o = (void *)(b->data + b->len);
+
+	if (b->len + sizeof(*o) + p->op.len > size ||
+	    (head->count + 1) * c->result_len > RESULT_BYTES ||
+	    pbft_op_begins_with(p->op.data, p->op.len, PBFT_RESERVED_PREFIX))
+		return false;
+	o->len = cpu_to_le16(p->op.len);
+	if (p->op.len)
+		memcpy(o->op, p->op.data, p->op.len);
+	b->len += sizeof(*o) + p->op.len;
+	head->count++;
+	return true;
+}
+
+static bool has_results(const u8 *at, u32 len, u32 count)
+{
+	const struct pbft_packed_result *r;
+
+	while (len >= sizeof(*r)) {
+		r = (const void *)at;
+		if (!r->count || r->count > count || le16_to_cpu(r->len) > len - sizeof(*r))
+			return false;
+		count -= r->count;
+		at += sizeof(*r) + le16_to_cpu(r->len);
+		len -= sizeof(*r) + le16_to_cpu(r->len);
+	}
+	return !len && !count;
+}
+
+bool pbft_unpack(struct pbft_client *c, u64 mask, u32 first, void *result, u32 len,
+		 pbft_unpacked_fn *fn)
+{
+	u8 *at = result;
+	u32 index = first;
+
+	if (!has_results(at, len, hweight64(mask)))
+		return false;
+	while (mask) {
+		const struct pbft_packed_result r = *(struct pbft_packed_result *)at;
+		const u32 size = le16_to_cpu(r.len);
+		u8 *bytes = at + sizeof(r);
+
+		/* Callbacks get aligned results, so move each back over what has been consumed. */
+		at = bytes + size;
+		bytes = memmove(bytes - (uintptr_t)bytes % 8, bytes, size);
+		for (u32 left = r.count; left; index = (index + 1) % PBFT_PACKED_MAX) {
+			if (!(mask & BIT_ULL(index)))
+				continue;
+			mask &= ~BIT_ULL(index);
+			left--;
+			fn(c, index, r.status, size ? bytes : NULL, size);
+		}
+	}
+	return true;
+}
