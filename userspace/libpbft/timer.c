@@ -248,8 +248,12 @@ static void remind(struct pbft_client *c, u64 now)
 		pause = min(pause, (latest - at) / 8);
 	}
 	c->remind_at = now + (silent ? max(pause, least) : least);
-	if (silent)
-		pbft_client_hello_again(c, silent);
+	if (!silent)
+		return;
+	/* Count anew, because the faulty replicas may be different ones by now. */
+	c->replaced = 0;
+	c->busy = 0;
+	pbft_client_hello_again(c, silent);
 }
 
 /* ---- first transmission --------------------------------------------- */
