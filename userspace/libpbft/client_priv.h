@@ -115,6 +115,7 @@ struct peer {
 	u8 public_key[32];
 	u64 view;		/* the view that it last reported */
 	u64 view_at;		/* ... and when; 0: never */
+	u64 seen_at;		/* its last message, which need not have been verified */
 	u64 avoid_until;	/* set when it fails to send a result; else 0 */
 	bool heard;
 	u64 asked;		/* time of the first unanswered HELLO; 0: none */

@@ -497,6 +497,8 @@ bool pbft_client_handle(struct pbft_client *c, const void *data,
 			const struct pbft_head *head, u64 now)
 {
 	client_activate(c);
+	if (head->sender < c->n)
+		c->peers[head->sender].seen_at = now;
 	if (unlikely(c->audit) && (head->type == PBFT_REPLY || head->type == PBFT_READ_REPLY) &&
 	    le32_to_cpu(((const struct pbft_reply *)data)->client) == c->sender &&
 	    authentic(c, data, head, now))

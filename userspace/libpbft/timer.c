@@ -228,26 +228,28 @@ static void greet(struct pbft_client *c, u64 now)
  * A replica that has restarted does not know the client's address, and so sends no replies. Nothing
  * times out as long as the others suffice, but it would when the next one is restarted. So greet
  * each replica that has been silent while others answered, the less often the longer that lasts.
+ * The slowest replies to one operation may arrive only during the next, which is no silence.
  */
 static void remind(struct pbft_client *c, u64 now)
 {
 	const u64 base = c->cluster->cfg.t_base, least = max_t(u64, base / 32, MIN_TIMEOUT);
+	const u64 silence = max(least, 2 * c->srtt);
 	u64 latest = 0, silent = 0, pause = base;
 
 	if (now < c->remind_at || !client_waits(c))
 		return;
 	for (u32 i = 0; i < c->n; i++)
-		latest = max(latest, c->peers[i].view_at);
+		latest = max(latest, c->peers[i].seen_at);
 	for (u32 i = 0; i < c->n; i++) {
-		const u64 at = c->peers[i].view_at;
+		const u64 at = c->peers[i].seen_at;
 
 		/* greet() repeats the HELLO to those that have never answered. */
-		if (!at || latest - at < least)
+		if (!at || latest - at < silence)
 			continue;
 		silent |= BIT_ULL(i);
 		pause = min(pause, (latest - at) / 8);
 	}
-	c->remind_at = now + (silent ? max(pause, least) : least);
+	c->remind_at = now + (silent ? max(pause, silence) : least);
 	if (!silent)
 		return;
 	/* Count anew, because the faulty replicas may be different ones by now. */
