@@ -89,6 +89,7 @@ struct pbft_daemon {
 	struct sock *sk;	/* its socket, a reference */
 	u32 generation;		/* of the binding; tasks of an older one are dropped */
 	struct pbft_ring *ring;	/* NULL: all goes by the socket */
+	int ring_err;		/* why no more is taken from the answer ring; 0: no error */
 	struct pbft_cache *cache;	/* of its answers to READs; NULL: there are none */
 	/* a ring marker sends the daemon to the socket for the first task */
 	bool announced;

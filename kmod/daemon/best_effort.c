@@ -52,22 +52,6 @@ enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
 	return PBFT_OK;
 }
 
-/*
- * If the core cannot use the cached answer, ask the daemon: a tentative batch may be final by the
- * time that it answers.
- */
-static bool read_by_cache(struct pbft_instance *inst, struct pbft_core *core,
-			  const struct pbft_read *read)
-{
-	struct pbft_read_answer ans;
-
-	if (!pbft_cache_find(inst->daemon.cache, read, &ans) || !pbft_reads_from(core, ans.seq) ||
-	    pbft_read_done(core, inst->now, read, &ans))
-		return false;
-	pbft_count(inst, PBFT_STAT_READS_CACHED);
-	return true;
-}
-
 /* The READ may be dropped. The client then resubmits it as an ordered request. */
 void pbft_daemon_read(struct pbft_instance *inst, struct pbft_core *core,
 		      const struct pbft_out *out)
@@ -80,7 +64,11 @@ void pbft_daemon_read(struct pbft_instance *inst, struct pbft_core *core,
 	if (!d->portid)
 		return;
 	pbft_out_read(out, &read);
-	if (read_by_cache(inst, core, &read) || pbft_read_by_ring(inst, &m))
+	if (pbft_cache_answer(d->cache, core, inst->now, &read)) {
+		pbft_count(inst, PBFT_STAT_READS_CACHED);
+		return;
+	}
+	if (pbft_read_by_ring(inst, &m))
 		return;
 	if (atomic_inc_return(&d->reads) <= READS_MAX)
 		skb = pbft_message_skb(inst, &m, d->portid, GFP_ATOMIC);

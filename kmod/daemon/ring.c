@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The ring: pinned and mapped pages of the daemon, and the eventfd that wakes it.
+ * The rings: pinned and mapped pages of the daemon, and the eventfd that wakes it.
  *
- * The daemon can write to all of it at any time. The module reads only the head, and uses it only
- * to decide whether there is space. The write position follows from the module's private tail. So a
- * daemon that corrupts the ring only damages its own messages, or looks like one that does not
- * read.
+ * The daemon can write to all of it at any time. Of the first ring the module reads only the head,
+ * and uses it only to decide whether there is space. The write position follows from the module's
+ * private tail. So a daemon that corrupts the ring only damages its own messages, or looks like one
+ * that does not read.
+ *
+ * In the answer ring the read position is private, too. The module reads each length once, and
+ * copies a message before it looks at its contents.
  */
 #include <linux/log2.h>
 #include <linux/mm.h>
@@ -18,8 +21,6 @@
 #include "lib/genl.h"
 #include "ring.h"
 
-/* The largest message: it is copied under the instance's lock. */
-#define MESSAGE_MAX	(64 * 1024)
 /* Maximum delay of the wakeup for messages that no client waits for. */
 #define REST_MS		10
 
@@ -29,6 +30,9 @@ struct pbft_ring {
 	u32 tail;
 	u32 woken;		/* the tail when the daemon was last woken at once */
 	u32 timed;		/* the tail when a wakeup was last deferred */
+	struct pbft_ring_memory *answers;	/* NULL: there is no answer ring */
+	u32 answers_head;
+	struct pbft_ring_answer *copy;	/* of the first answer */
 	struct eventfd_ctx *bell;
 	struct delayed_work bell_work;
 	struct work_struct free_work;
@@ -41,7 +45,7 @@ struct pbft_ring {
 
 bool pbft_ring_takes(const struct pbft_ring *ring, size_t len)
 {
-	return len <= min_t(u32, ring->size / 2, MESSAGE_MAX);
+	return len <= min_t(u32, ring->size / 2, PBFT_RING_MESSAGE_MAX);
 }
 
 u32 pbft_ring_used(const struct pbft_ring *ring)
@@ -90,6 +94,52 @@ bool pbft_ring_announce(struct pbft_ring *ring)
 	return place;
 }
 
+/* ---- reading answers ------------------------------------------------------ */
+
+static u32 answers_used(const struct pbft_ring *ring)
+{
+	/* Pairs with the daemon's release: the messages before the tail are complete. */
+	return ring->answers ? smp_load_acquire(&ring->answers->tail) - ring->answers_head : 0;
+}
+
+bool pbft_ring_has_answers(const struct pbft_ring *ring)
+{
+	return answers_used(ring);
+}
+
+void pbft_ring_answer_pop(struct pbft_ring *ring, u32 len)
+{
+	ring->answers_head += ALIGN(len, PBFT_RING_ALIGN);
+	/* The message has been copied before the daemon can overwrite it. */
+	smp_store_release(&ring->answers->head, ring->answers_head);
+}
+
+int pbft_ring_answer_get(struct pbft_ring *ring, struct pbft_ring_answer **copy)
+{
+	u32 used = answers_used(ring), at = ring->answers_head & (ring->size - 1), len;
+	const struct nlmsghdr *nlh;
+
+	if (!used)
+		return 0;
+	nlh = (const void *)(ring->answers->messages + at);
+	if (READ_ONCE(nlh->nlmsg_type) == NLMSG_NOOP) {
+		/* The daemon publishes padding together with the message that follows it. */
+		if (used <= ring->size - at)
+			return -EBADMSG;
+		used -= ring->size - at;
+		pbft_ring_answer_pop(ring, ring->size - at);
+		at = 0;
+		nlh = (const void *)ring->answers->messages;
+	}
+	len = READ_ONCE(nlh->nlmsg_len);
+	if (used > ring->size || len < NLMSG_HDRLEN || len > min(used, ring->size - at) ||
+	    !pbft_ring_takes(ring, len))
+		return -EBADMSG;
+	memcpy(ring->copy->bytes, ring->answers->messages + at, len);
+	*copy = ring->copy;
+	return len;
+}
+
 /* ---- wakeups -------------------------------------------------------------- */
 
 static void bell_work(struct work_struct *work)
@@ -126,6 +176,7 @@ static void ring_free(struct pbft_ring *ring)
 	}
 	if (!IS_ERR(ring->bell))
 		eventfd_ctx_put(ring->bell);
+	kvfree(ring->copy);
 	kfree(ring);
 }
 
@@ -179,7 +230,13 @@ static int attach(struct pbft_ring *ring, const struct pbft_nl_ring *nl, struct 
 		return pbft_refuse(info->extack, attr, -EFAULT,
 				   "the ring must be private, writable memory that is present");
 	ring->shared = vmap(ring->page, ring->pages, VM_MAP, PAGE_KERNEL);
-	return ring->shared ? 0 : no_memory(info);
+	if (!ring->shared)
+		return no_memory(info);
+	if (!info->attrs[PBFT_A_ANSWER_RING])
+		return 0;
+	ring->answers = (void *)(ring->shared->messages + ring->size);
+	ring->copy = kvmalloc(sizeof(*ring->copy), GFP_KERNEL_ACCOUNT);
+	return ring->copy ? 0 : no_memory(info);
 }
 
 static int check(const struct pbft_nl_ring *nl, struct sk_buff *skb, struct genl_info *info)
@@ -209,14 +266,15 @@ struct pbft_ring *pbft_ring_open(struct sk_buff *skb, struct genl_info *info)
 {
 	struct pbft_ring *ring;
 	struct pbft_nl_ring nl;
-	u32 pages;
+	u32 rings, pages;
 	int err;
 
 	nla_memcpy(&nl, info->attrs[PBFT_A_RING], sizeof(nl));
 	err = check(&nl, skb, info);
 	if (err)
 		return ERR_PTR(err);
-	pages = PFN_UP(sizeof(*ring->shared) + nl.size);
+	rings = info->attrs[PBFT_A_ANSWER_RING] ? 2 : 1;
+	pages = PFN_UP(rings * (sizeof(*ring->shared) + nl.size));
 	ring = kzalloc(struct_size(ring, page, pages), GFP_KERNEL_ACCOUNT);
 	if (!ring)
 		return ERR_PTR(no_memory(info));

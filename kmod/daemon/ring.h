@@ -1,16 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A ring in the daemon's memory into which the module writes its messages (netlink.rst, "The
- * ring").
+ * A ring in the daemon's memory into which the module writes its messages, and optionally a second
+ * one from which it reads the daemon's answers (netlink.rst, "The ring").
  */
 #ifndef PBFT_DAEMON_RING_H
 #define PBFT_DAEMON_RING_H
 
-#include <linux/types.h>
+#include <linux/pbft.h>
+#include "core/core.h"
 
 struct genl_info;
 struct pbft_ring;
 struct sk_buff;
+
+/* The module's copy of one answer, and space to decode it. */
+struct pbft_ring_answer {
+	struct pbft_result results[PBFT_BATCH_MAX];
+	u8 bytes[PBFT_RING_MESSAGE_MAX];
+};
 
 /* Map the ring that PBFT_A_RING names, in the sender's context. On ERR_PTR the extack is set. */
 struct pbft_ring *pbft_ring_open(struct sk_buff *skb, struct genl_info *info);
@@ -31,5 +38,11 @@ void pbft_ring_publish(struct pbft_ring *ring, u32 len);
 bool pbft_ring_announce(struct pbft_ring *ring);
 /* Wake the daemon for what was published: at once, or within some milliseconds. */
 void pbft_ring_wake(struct pbft_ring *ring, bool at_once);
+
+bool pbft_ring_has_answers(const struct pbft_ring *ring);
+/* Copy the first answer. Return its length, 0 if there is none, or -EBADMSG. */
+int pbft_ring_answer_get(struct pbft_ring *ring, struct pbft_ring_answer **copy);
+/* Release the space of the first answer, which has @len bytes. */
+void pbft_ring_answer_pop(struct pbft_ring *ring, u32 len);
 
 #endif /* PBFT_DAEMON_RING_H */

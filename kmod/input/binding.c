@@ -21,6 +21,7 @@ static struct sock *unbind(struct pbft_instance *inst, struct pbft_core *core)
 	d->sk = NULL;
 	pbft_ring_close(d->ring);
 	d->ring = NULL;
+	d->ring_err = 0;
 	d->announced = false;
 	d->answered = false;
 	d->generation++;

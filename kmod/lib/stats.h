@@ -14,6 +14,7 @@ enum pbft_stat {
 	PBFT_STAT_RX_BYTES,	/* of UDP payload */
 	PBFT_STAT_TX_PACKETS,
 	PBFT_STAT_TX_BYTES,
+	PBFT_STAT_TX_REPLIES_JOINED,	/* replies that shared a packet with an earlier one */
 	PBFT_STAT_TX_NO_ROUTE,
 	PBFT_STAT_TX_NO_ADDRESS,	/* a client that has not sent HELLO, or is gone */
 	PBFT_STAT_TX_NO_KEY,
@@ -24,6 +25,7 @@ enum pbft_stat {
 	PBFT_STAT_DAEMON_MESSAGES,	/* delivered to the daemon */
 	PBFT_STAT_DAEMON_DIRECT,	/* of these by the socket, without the work item */
 	PBFT_STAT_DAEMON_RING,	/* ... by the ring */
+	PBFT_STAT_DAEMON_RING_ANSWERS,	/* taken from the answer ring */
 	PBFT_STAT_DAEMON_STALLS,	/* its socket or ring was full, or memory short */
 	PBFT_STAT_READS_CACHED,	/* READs that the daemon did not have to answer */
 	PBFT_STAT_PEER_SENT,	/* datagrams for other daemons */

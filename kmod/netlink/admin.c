@@ -265,6 +265,7 @@ static const struct genl_ops ops[] = {
 	{ .cmd = PBFT_CMD_USAGE, .doit = pbft_genl_usage, ACCEPTS(usage) },
 	{ .cmd = PBFT_CMD_STEP_DOWN, .doit = nl_step_down, ACCEPTS(step_down) },
 	{ .cmd = PBFT_CMD_HASTEN, .doit = nl_hasten, ACCEPTS(hasten) },
+	{ .cmd = PBFT_CMD_ANSWERS, .doit = pbft_genl_answers, ACCEPTS(answers) },
 };
 
 static const struct genl_multicast_group groups[] = {

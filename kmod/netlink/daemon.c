@@ -5,8 +5,9 @@
  * state can no longer be trusted, so the instance stops and reports the reason.
  */
 #include <linux/slab.h>
+#include "daemon/answer.h"
 #include "daemon/deliver.h"
-#include "shared/read_cache.h"
+#include "journal/journal.h"
 #include "tx/send.h"
 #include "family.h"
 #include "daemon/ring.h"
@@ -60,6 +61,7 @@ static struct sk_buff *bind_reply(struct genl_info *info,
 static int bind(struct sk_buff *skb, struct genl_info *info,
 		struct pbft_instance *inst)
 {
+	const struct nlattr *journal = info->attrs[PBFT_A_JOURNAL_VERSION];
 	struct pbft_ring *ring = NULL;
 	struct pbft_log_head head;
 	struct pbft_nl_head nl;
@@ -94,6 +96,8 @@ static int bind(struct sk_buff *skb, struct genl_info *info,
 		pbft_ring_close(ring);
 		nlmsg_free(reply);
 	} else {
+		if (inst->disk && journal)
+			WRITE_ONCE(inst->disk->durable.readable, nla_get_u32(journal));
 		genlmsg_reply(reply, info);
 	}
 	mutex_unlock(&inst->deliver_mutex);
@@ -130,48 +134,28 @@ struct answer {
 	u8 cmd;
 	u64 seq;
 	struct pbft_digest digest;
-	const struct pbft_result *results;
-	u32 count;
-	u64 room;
 	const struct pbft_fetch_progress *progress;
 	const struct pbft_recovery_report *recovery;
 	const struct pbft_nl_usage *usage;
-	const struct pbft_read *read;
-	u64 since;
-	struct pbft_topics topics;	/* the read's, or the changed ones; all zero: none given */
+	struct pbft_answer results;	/* EXECUTED and READ_DONE */
 };
-
-static int answer_read(struct pbft_cache *cache, struct pbft_core *core, u64 now,
-		       const struct answer *a)
-{
-	const struct pbft_read_answer ans = {
-		.seq = a->seq, .since = a->since, .res = a->results,
-	};
-
-	if (a->topics.topic)
-		pbft_cache_keep(cache, a->read, &ans, &a->topics);
-	return pbft_read_done(core, now, a->read, &ans);
-}
 
 static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		       u64 now, const struct answer *a)
 {
 	static const char * const nonsense[] = {
-		[PBFT_CMD_EXECUTED] = "the daemon answered a batch that was not its next, or with a wrong number of results",
 		[PBFT_CMD_CHECKPOINTED] = "the daemon gave a state digest that was not asked for",
 		[PBFT_CMD_STATE_INSTALLED] = "the daemon installed a state that was not asked for",
-		[PBFT_CMD_READ_DONE] = "the daemon answered a read with a result that is newer than its state",
 	};
 	struct pbft_cache *cache = inst->daemon.cache;
 	int err = -EINVAL;
 
 	switch (a->cmd) {
 	case PBFT_CMD_EXECUTED:
-		pbft_cache_moved(cache, a->seq, a->topics.topic ? &a->topics : NULL);
-		pbft_allow_logged(core, a->room);
-		err = pbft_executed(core, now, a->seq, a->results, a->count);
-		pbft_daemon_answered(inst, a->seq);
-		break;
+	case PBFT_CMD_READ_DONE:
+		return pbft_answer_apply(inst, &a->results);
+	case PBFT_CMD_ANSWERS:
+		return 0;	/* leaving the core takes them */
 	case PBFT_CMD_CHECKPOINTED:
 		err = pbft_checkpointed(core, now, a->seq, &a->digest);
 		break;
@@ -191,9 +175,6 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		pbft_recovery_report(inst, core, a->recovery);
 		err = 0;
 		break;
-	case PBFT_CMD_READ_DONE:
-		err = answer_read(cache, core, now, a);
-		break;
 	}
 	trace_pbft_answer(inst, a->cmd, a->seq, err);
 	if (err)
@@ -201,30 +182,18 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 	return err;
 }
 
-/*
- * Does this answer follow one that was lost? Generic netlink drops a message that it has no memory
- * for, and the daemon may send the next one before it sees the error. It has executed its batches
- * correctly, and reports its position when it binds again. READ_DONE is not checked, because its
- * state may include a batch that has been undone since.
- */
+/* The daemon empties its ring before it uses the socket, unless an ANSWERS was lost. */
 static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 {
-	u64 answered = d->sent - (d->unanswered - !!d->undone);
-
-	if (!d->unanswered || a->seq > max(d->sent, d->undone))
-		return false;
-	switch (a->cmd) {
-	case PBFT_CMD_EXECUTED:
-		return a->seq > answered + 1;
-	case PBFT_CMD_CHECKPOINTED:
-		return a->seq > answered;
-	}
-	return false;
+	return a->cmd != PBFT_CMD_ANSWERS && ((d->ring && pbft_ring_has_answers(d->ring)) ||
+					      pbft_answer_follows_lost(d, a->cmd, a->seq));
 }
 
 /* Only the daemon's own socket may answer for it. */
 static int answer(struct genl_info *info, const struct answer *a)
 {
+	/* The array of attributes ends with the last one that the command accepts. */
+	const struct nlattr *seq = a->cmd == PBFT_CMD_ANSWERS ? NULL : info->attrs[PBFT_A_SEQ];
 	struct pbft_instance *inst;
 	struct pbft_core *core;
 	int err = -ENOENT;
@@ -238,6 +207,8 @@ static int answer(struct genl_info *info, const struct answer *a)
 			err = -ENOTCONN;
 		else if (inst->stopped)
 			err = -ESHUTDOWN;
+		else if (inst->daemon.ring_err)
+			err = inst->daemon.ring_err;
 		else if (follows_lost(&inst->daemon, a))
 			err = -ECONNRESET;
 		else
@@ -258,56 +229,66 @@ static int answer(struct genl_info *info, const struct answer *a)
 		return pbft_refuse(info->extack, info->attrs[PBFT_A_ID], err,
 				   "this socket is not bound to the instance");
 	case -ECONNRESET:
-		return pbft_refuse(info->extack, info->attrs[PBFT_A_SEQ], -ENOTCONN,
+		return pbft_refuse(info->extack, seq, -ENOTCONN,
 				   "an earlier answer was lost: bind again");
 	case -ESHUTDOWN:
 		return pbft_refuse(info->extack, NULL, err,
 				   "the instance has stopped");
 	}
-	return pbft_refuse(info->extack, info->attrs[PBFT_A_SEQ], err,
+	return pbft_refuse(info->extack, seq, err,
 			   "unexpected answer from the daemon: the instance stops");
 }
 
-/* Every answer names the instance and a sequence number. */
+/* Every answer names the instance, and all but ANSWERS a sequence number. */
 static int answer_head(struct genl_info *info, u8 cmd, struct answer *a)
 {
 	if (!info->attrs[PBFT_A_ID])
 		return pbft_refuse(info->extack, NULL, -EINVAL,
 				   "PBFT_A_ID is missing: the instance, from BIND's reply");
+	memset(a, 0, sizeof(*a));
+	a->cmd = cmd;
+	if (cmd == PBFT_CMD_ANSWERS)
+		return 0;
 	if (!info->attrs[PBFT_A_SEQ])
 		return pbft_refuse(info->extack, NULL, -EINVAL,
 				   "PBFT_A_SEQ is missing");
-	memset(a, 0, sizeof(*a));
-	a->cmd = cmd;
 	a->seq = nla_get_u64(info->attrs[PBFT_A_SEQ]);
+	a->results.cmd = cmd;
+	a->results.seq = a->seq;
 	return 0;
 }
 
-static int topics_parse(struct genl_info *info, u16 type, struct pbft_topics *topics)
+int pbft_genl_answers(struct sk_buff *skb, struct genl_info *info)
 {
-	const struct nlattr *attr = info->attrs[type];
+	struct answer a;
 
+	return answer_head(info, PBFT_CMD_ANSWERS, &a) ?: answer(info, &a);
+}
+
+/* Parse what is meant for the cache: the topics in the attribute @type, and the entries. */
+static int hints_parse(struct genl_info *info, u16 type, struct pbft_answer *a)
+{
+	const struct nlattr *attr = info->attrs[type], *entries = info->attrs[PBFT_A_ENTRIES];
+
+	if (entries)
+		a->entries = (struct pbft_entries){ nla_data(entries), nla_len(entries) };
 	if (!attr)
 		return 0;
 	if (nla_len(attr) % sizeof(u16))
 		return pbft_refuse(info->extack, attr, -EINVAL, "each topic must have two bytes");
-	*topics = (struct pbft_topics){ nla_data(attr), nla_len(attr) / sizeof(u16) };
+	a->topics = (struct pbft_topics){ nla_data(attr), nla_len(attr) / sizeof(u16) };
 	return 0;
 }
 
 static int result_parse(struct genl_info *info, const struct nlattr *attr,
 			struct pbft_result *res)
 {
-	struct pbft_nl_result nl;
-
 	/* The policy guarantees that the fixed part is present. */
-	memcpy(&nl, nla_data(attr), sizeof(nl));
-	res->len = nla_len(attr) - sizeof(nl);
-	res->data = nla_data(attr) + sizeof(nl);
-	res->status = nl.status;
-	if (nl.status > PBFT_ST_APP_ERROR)
+	u32 status = pbft_result_decode(attr, res);
+
+	if (status > PBFT_ST_APP_ERROR)
 		return pbft_refuse(info->extack, attr, -EINVAL,
-				   "%u is not a valid result status", nl.status);
+				   "%u is not a valid result status", status);
 	if (res->len > PBFT_OP_MAX)
 		return pbft_refuse(info->extack, attr, -EMSGSIZE,
 				   "a result of %u bytes exceeds the maximum of %u",
@@ -373,17 +354,17 @@ int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info)
 	int err;
 
 	err = answer_head(info, PBFT_CMD_EXECUTED, &a) ?:
-	      topics_parse(info, PBFT_A_CHANGED, &a.topics);
+	      hints_parse(info, PBFT_A_CHANGED, &a.results);
 	if (err)
 		return err;
 	if (info->attrs[PBFT_A_ROOM])
-		a.room = nla_get_u64(info->attrs[PBFT_A_ROOM]);
+		a.results.room = nla_get_u64(info->attrs[PBFT_A_ROOM]);
 	results = results_alloc(info);
 	if (!results)
 		return pbft_refuse(info->extack, NULL, -ENOMEM,
 				   "no memory for the results: send them again");
-	err = results_parse(info, results, &a.count);
-	a.results = results;
+	err = results_parse(info, results, &a.results.count);
+	a.results.results = results;
 	if (err)
 		stop_for(info, "the daemon sent more results than fit into a batch");
 	else
@@ -518,14 +499,12 @@ int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info)
 	struct nlattr *req = info->attrs[PBFT_A_REQUEST];
 	struct nlattr *since = info->attrs[PBFT_A_SINCE];
 	struct nlattr *result = info->attrs[PBFT_A_RESULT];
-	struct pbft_nl_request nl;
 	struct pbft_result res;
-	struct pbft_read read;
 	struct answer a;
 	int err;
 
 	err = answer_head(info, PBFT_CMD_READ_DONE, &a) ?:
-	      topics_parse(info, PBFT_A_TOPICS, &a.topics);
+	      hints_parse(info, PBFT_A_TOPICS, &a.results);
 	if (err)
 		return err;
 	if (!req || !since)
@@ -535,16 +514,10 @@ int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info)
 		err = result_parse(info, result, &res);
 		if (err)
 			return err;
-		a.results = &res;
+		a.results.results = &res;
 	}
-	memcpy(&nl, nla_data(req), sizeof(nl));
-	read = (struct pbft_read){
-		.client = nl.client, .session = nl.session, .t = nl.t,
-		.owed = nl.flags & PBFT_RF_STORED,
-		.op = nla_data(req) + sizeof(nl), .op_len = nla_len(req) - sizeof(nl),
-	};
-	a.read = &read;
-	a.since = nla_get_u64(since);
+	pbft_read_decode(req, &a.results.read);
+	a.results.since = nla_get_u64(since);
 	return answer(info, &a);
 }
 

@@ -36,6 +36,7 @@ int pbft_genl_peer_send(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_recovery(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info);
+int pbft_genl_answers(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_usage(struct sk_buff *skb, struct genl_info *info);
 
 /* survey.c */

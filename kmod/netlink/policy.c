@@ -76,19 +76,22 @@ const struct nla_policy pbft_set_key_policy[PBFT_A_KEY_ID + 1] = {
 	[PBFT_A_KEY_ID] = { .type = NLA_U8 },
 };
 
-const struct nla_policy pbft_bind_policy[PBFT_A_RING + 1] = {
+const struct nla_policy pbft_bind_policy[PBFT_A_ANSWER_RING + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 	[PBFT_A_HEAD] = NLA_POLICY_EXACT_LEN(48),
 	[PBFT_A_TENTATIVE] = { .type = NLA_FLAG },
 	[PBFT_A_RING] = NLA_POLICY_EXACT_LEN(16),
+	[PBFT_A_JOURNAL_VERSION] = { .type = NLA_U32 },
+	[PBFT_A_ANSWER_RING] = { .type = NLA_FLAG },
 };
 
-const struct nla_policy pbft_executed_policy[PBFT_A_CHANGED + 1] = {
+const struct nla_policy pbft_executed_policy[PBFT_A_ENTRIES + 1] = {
 	[PBFT_A_ID] = { .type = NLA_U32 },
 	[PBFT_A_SEQ] = { .type = NLA_U64 },
 	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(4),
 	[PBFT_A_ROOM] = { .type = NLA_U64 },
 	[PBFT_A_CHANGED] = { .type = NLA_BINARY, .len = 2048 },
+	[PBFT_A_ENTRIES] = { .type = NLA_BINARY, .len = 49152 },
 };
 
 const struct nla_policy pbft_checkpointed_policy[PBFT_A_DIGEST + 1] = {
@@ -127,13 +130,14 @@ const struct nla_policy pbft_recovery_report_policy[PBFT_A_RECOVERY + 1] = {
 	[PBFT_A_RECOVERY] = NLA_POLICY_NESTED(pbft_recovery_policy),
 };
 
-const struct nla_policy pbft_read_done_policy[PBFT_A_TOPICS + 1] = {
+const struct nla_policy pbft_read_done_policy[PBFT_A_ENTRIES + 1] = {
 	[PBFT_A_ID] = { .type = NLA_U32 },
 	[PBFT_A_SEQ] = { .type = NLA_U64 },
 	[PBFT_A_REQUEST] = NLA_POLICY_MIN_LEN(24),
 	[PBFT_A_RESULT] = NLA_POLICY_MIN_LEN(4),
 	[PBFT_A_SINCE] = { .type = NLA_U64 },
 	[PBFT_A_TOPICS] = { .type = NLA_BINARY, .len = 8 },
+	[PBFT_A_ENTRIES] = { .type = NLA_BINARY, .len = 49152 },
 };
 
 const struct nla_policy pbft_survey_policy[PBFT_A_PASSIVE + 1] = {
@@ -154,4 +158,8 @@ const struct nla_policy pbft_step_down_policy[PBFT_A_LEAVING + 1] = {
 
 const struct nla_policy pbft_hasten_policy[PBFT_A_NAME + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
+};
+
+const struct nla_policy pbft_answers_policy[PBFT_A_ID + 1] = {
+	[PBFT_A_ID] = { .type = NLA_U32 },
 };

@@ -14,18 +14,19 @@ extern const struct nla_policy pbft_del_policy[PBFT_A_NAME + 1];
 extern const struct nla_policy pbft_up_policy[PBFT_A_JOURNAL_MODE + 1];
 extern const struct nla_policy pbft_down_policy[PBFT_A_NAME + 1];
 extern const struct nla_policy pbft_set_key_policy[PBFT_A_KEY_ID + 1];
-extern const struct nla_policy pbft_bind_policy[PBFT_A_RING + 1];
-extern const struct nla_policy pbft_executed_policy[PBFT_A_CHANGED + 1];
+extern const struct nla_policy pbft_bind_policy[PBFT_A_ANSWER_RING + 1];
+extern const struct nla_policy pbft_executed_policy[PBFT_A_ENTRIES + 1];
 extern const struct nla_policy pbft_checkpointed_policy[PBFT_A_DIGEST + 1];
 extern const struct nla_policy pbft_state_installed_policy[PBFT_A_DIGEST + 1];
 extern const struct nla_policy pbft_peer_send_policy[PBFT_A_PEER_MTU + 1];
 extern const struct nla_policy pbft_fetch_progress_policy[PBFT_A_FETCH_TOTAL + 1];
 extern const struct nla_policy pbft_recover_policy[PBFT_A_NAME + 1];
 extern const struct nla_policy pbft_recovery_report_policy[PBFT_A_RECOVERY + 1];
-extern const struct nla_policy pbft_read_done_policy[PBFT_A_TOPICS + 1];
+extern const struct nla_policy pbft_read_done_policy[PBFT_A_ENTRIES + 1];
 extern const struct nla_policy pbft_survey_policy[PBFT_A_PASSIVE + 1];
 extern const struct nla_policy pbft_usage_policy[PBFT_A_USAGE + 1];
 extern const struct nla_policy pbft_step_down_policy[PBFT_A_LEAVING + 1];
 extern const struct nla_policy pbft_hasten_policy[PBFT_A_NAME + 1];
+extern const struct nla_policy pbft_answers_policy[PBFT_A_ID + 1];
 
 #endif /* PBFT_POLICY_H */

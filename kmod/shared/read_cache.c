@@ -8,12 +8,17 @@
  *
  * The daemon may refuse a client that the core still knows. So the cache serves a client only if it
  * has an entry of its own, called a pass. A client gets its pass when the daemon gives it a
- * cacheable answer.
+ * cacheable answer, or names it in an entry. Only the latter lets it use packed READs, because only
+ * a daemon that sends entries knows them.
+ *
+ * The daemon's entries are mostly values that were just written. Until they are read they may fill
+ * only half of the cache, so that a stream of writes does not evict the results that are in use.
  */
 #include "read_cache.h"
+#include "packed.h"
 
-#define BUCKETS		16384
-#define TOPICS		8192	/* higher tags are folded onto these */
+#define BUCKETS		32768
+#define TOPICS		32768	/* higher tags are folded onto these */
 
 struct entry {
 	struct entry *next, **link;	/* in its bucket */
@@ -25,6 +30,8 @@ struct entry {
 	u32 pass;			/* the client whose pass this is; 0: it is a result */
 	u32 op_len;
 	u8 topics;
+	bool unread;			/* it is on the list of that name */
+	bool unpacks;			/* a pass that is valid for packed READs, too */
 	bool digested;			/* computed on the first hit, since many entries get none */
 	u16 topic[PBFT_TOPICS_MAX];
 	u8 bytes[];			/* operation and result */
@@ -34,10 +41,13 @@ struct pbft_cache {
 	u64 seq;
 	u64 tick;
 	u64 all_changed, changed[TOPICS];	/* ticks */
-	u32 bytes;
+	u32 bytes, unread_bytes;
 	struct list_head by_use;	/* least recently used first */
+	struct list_head unread;	/* the daemon's entries without a hit, oldest first */
 	struct pbft_siphash_key secret;
 	struct entry *bucket[BUCKETS];
+	struct pbft_result packed;	/* of the last packed READ */
+	u8 packed_bytes[PBFT_OP_MAX];
 };
 
 /* ---- entries --------------------------------------------------------------------------- */
@@ -54,14 +64,29 @@ static u32 size_of(u32 op_len, u32 result_len)
 	return size;
 }
 
+static void set_unread(struct pbft_cache *c, struct entry *e, bool unread)
+{
+	if (e->unread != unread)
+		c->unread_bytes += (unread ? 1 : -1) * size_of(e->op_len, e->res.len);
+	e->unread = unread;
+}
+
 static void drop(struct pbft_cache *c, struct entry *e)
 {
+	set_unread(c, e, false);
 	*e->link = e->next;
 	if (e->next)
 		e->next->link = e->link;
 	list_del(&e->by_use);
 	c->bytes -= size_of(e->op_len, e->res.len);
 	kfree(e);
+}
+
+static void evict(struct pbft_cache *c)
+{
+	bool unread = c->unread_bytes > PBFT_CACHE_BYTES / 2 || list_empty(&c->by_use);
+
+	drop(c, list_first_entry(unread ? &c->unread : &c->by_use, struct entry, by_use));
 }
 
 /* An entry that is all zero but for its lengths and its age; NULL: no memory. */
@@ -71,7 +96,7 @@ static struct entry *add(struct pbft_cache *c, struct entry **bucket, u32 op_len
 	struct entry *e;
 
 	while (c->bytes + size > PBFT_CACHE_BYTES)
-		drop(c, list_first_entry(&c->by_use, struct entry, by_use));
+		evict(c);
 	e = kmalloc(size, GFP_ATOMIC | __GFP_NOWARN);
 	if (!e)
 		return NULL;
@@ -104,6 +129,7 @@ static struct entry *use(struct pbft_cache *c, struct entry *e)
 		drop(c, e);
 		return NULL;
 	}
+	set_unread(c, e, false);
 	list_move_tail(&e->by_use, &c->by_use);
 	return e;
 }
@@ -113,13 +139,13 @@ static struct entry **pass_bucket(struct pbft_cache *c, u32 client)
 	return &c->bucket[client % BUCKETS];
 }
 
-static bool has_pass(struct pbft_cache *c, u32 client)
+static struct entry *pass_of(struct pbft_cache *c, u32 client)
 {
 	struct entry *e = *pass_bucket(c, client);
 
 	while (e && e->pass != client)
 		e = e->next;
-	return e && use(c, e);
+	return e ? use(c, e) : NULL;
 }
 
 static struct entry **result_bucket(struct pbft_cache *c, const struct pbft_read *read)
@@ -163,48 +189,134 @@ void pbft_cache_moved(struct pbft_cache *c, u64 seq, const struct pbft_topics *c
 	c->seq = seq;
 }
 
-static bool can_keep(const struct pbft_cache *c, const struct pbft_read *read)
+static bool is_cacheable(const struct pbft_read *read)
 {
-	return c && !read->owed && read->client >= PBFT_CLIENT_ID_MIN && read->op_len &&
-	       read->op_len <= PBFT_CACHE_ENTRY_MAX;
+	return !read->owed && read->client >= PBFT_CLIENT_ID_MIN && read->op_len;
+}
+
+static bool can_keep(const struct pbft_read *read, const struct pbft_result *res, u32 topics)
+{
+	return is_cacheable(read) && (u64)read->op_len + res->len <= PBFT_CACHE_ENTRY_MAX &&
+	       topics <= PBFT_TOPICS_MAX;
+}
+
+static void give_pass(struct pbft_cache *c, u32 client, bool unpacks)
+{
+	struct entry *e = pass_of(c, client) ?: add(c, pass_bucket(c, client), 0, 0);
+
+	if (!e)
+		return;
+	e->pass = client;
+	e->unpacks |= unpacks;
+}
+
+/* Return the new entry, or NULL if a valid one exists or memory is short. */
+static struct entry *keep(struct pbft_cache *c, const struct pbft_read *read,
+			  const struct pbft_result *res, u64 since,
+			  const struct pbft_topics *topics)
+{
+	struct entry **bucket = result_bucket(c, read);
+	struct entry *e = result_in(c, *bucket, read) ? NULL :
+			  add(c, bucket, read->op_len, res->len);
+
+	if (!e)
+		return NULL;
+	e->since = since;
+	e->res.status = res->status;
+	e->res.data = e->bytes + e->op_len;
+	e->topics = topics->count;
+	memcpy(e->topic, topics->topic, e->topics * sizeof(e->topic[0]));
+	memcpy(e->bytes, read->op, e->op_len);
+	memcpy(e->bytes + e->op_len, res->data, e->res.len);
+	return e;
 }
 
 void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
 		     const struct pbft_read_answer *ans, const struct pbft_topics *topics)
 {
-	struct entry **bucket, *e;
-
-	if (!can_keep(c, read) || ans->seq != c->seq || !ans->res ||
-	    ans->res->len > PBFT_CACHE_ENTRY_MAX - read->op_len || topics->count > PBFT_TOPICS_MAX)
+	if (!c || ans->seq != c->seq || !ans->res || !can_keep(read, ans->res, topics->count))
 		return;
-	if (!has_pass(c, read->client)) {
-		e = add(c, pass_bucket(c, read->client), 0, 0);
-		if (e)
-			e->pass = read->client;
-	}
-	bucket = result_bucket(c, read);
-	e = result_in(c, *bucket, read) ? NULL : add(c, bucket, read->op_len, ans->res->len);
+	give_pass(c, read->client, false);
+	keep(c, read, ans->res, ans->since, topics);
+}
+
+static void fill(struct pbft_cache *c, const struct pbft_nl_entry *nl, const u8 *data)
+{
+	const struct pbft_read read = { .client = nl->client, .op = data, .op_len = nl->op_len };
+	const struct pbft_result res = {
+		.status = nl->status, .data = data + nl->op_len, .len = nl->result_len,
+	};
+	struct entry *e;
+
+	if (nl->since > c->seq || nl->status > PBFT_ST_APP_ERROR ||
+	    !can_keep(&read, &res, nl->topics))
+		return;
+	give_pass(c, nl->client, true);
+	e = keep(c, &read, &res, nl->since, &(struct pbft_topics){ nl->topic, nl->topics });
 	if (!e)
 		return;
-	e->since = ans->since;
-	e->res.status = ans->res->status;
-	e->res.data = e->bytes + e->op_len;
-	e->topics = topics->count;
-	memcpy(e->topic, topics->topic, e->topics * sizeof(e->topic[0]));
-	memcpy(e->bytes, read->op, e->op_len);
-	memcpy(e->bytes + e->op_len, ans->res->data, e->res.len);
+	set_unread(c, e, true);
+	list_move_tail(&e->by_use, &c->unread);
+}
+
+void pbft_cache_fill(struct pbft_cache *c, u64 seq, const struct pbft_entries *entries)
+{
+	struct pbft_nl_entry nl;
+	u32 at, size;
+
+	if (!c || seq != c->seq)
+		return;
+	for (at = 0; entries->len - at >= sizeof(nl); at += size) {
+		memcpy(&nl, entries->data + at, sizeof(nl));
+		size = sizeof(nl) + nl.op_len + nl.result_len;
+		if (size > entries->len - at)
+			return;
+		fill(c, &nl, entries->data + at + sizeof(nl));
+	}
 }
 
 /* ---- lookup --------------------------------------------------------------- */
 
+static struct entry *find(struct pbft_cache *c, const void *op, u32 len)
+{
+	const struct pbft_read read = { .op = op, .op_len = len };
+
+	return len <= PBFT_CACHE_ENTRY_MAX ? result_in(c, *result_bucket(c, &read), &read) : NULL;
+}
+
+/* Build the result as pbftd does, if all @count operations are cached and their results fit. */
+static bool find_packed(struct pbft_cache *c, const struct pbft_read *read, u32 count,
+			struct pbft_read_answer *ans)
+{
+	const struct pbft_packed_op *o = pbft_packed_first(read->op);
+	struct pbft_packed_writer w = { .out = c->packed_bytes };
+	u64 since = 0;
+
+	for (; count; count--, o = pbft_packed_next(o)) {
+		const struct entry *e = find(c, o->op, pbft_packed_op_len(o));
+
+		if (!e || !pbft_packed_fits(&w, e->res.len, count - 1))
+			return false;
+		pbft_packed_add(&w, e->res.status, e->res.data, e->res.len);
+		since = max(since, e->since);
+	}
+	c->packed = (struct pbft_result){ .status = PBFT_ST_OK, .data = w.out, .len = w.len };
+	*ans = (struct pbft_read_answer){ .seq = c->seq, .since = since, .res = &c->packed };
+	return true;
+}
+
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 		     struct pbft_read_answer *ans)
 {
-	struct entry *e;
+	struct entry *e = c && is_cacheable(read) ? pass_of(c, read->client) : NULL;
+	u32 count;
 
-	if (!can_keep(c, read) || !has_pass(c, read->client))
+	if (!e)
 		return false;
-	e = result_in(c, *result_bucket(c, read), read);
+	count = e->unpacks ? pbft_packed_check(read->op, read->op_len) : 0;
+	if (count)
+		return find_packed(c, read, count, ans);
+	e = find(c, read->op, read->op_len);
 	if (!e)
 		return false;
 	if (!e->digested)
@@ -216,6 +328,19 @@ bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 	return true;
 }
 
+/*
+ * If the core cannot use the cached answer, the daemon is asked: a tentative batch may be final by
+ * the time that it answers.
+ */
+bool pbft_cache_answer(struct pbft_cache *c, struct pbft_core *core, u64 now,
+		       const struct pbft_read *read)
+{
+	struct pbft_read_answer ans;
+
+	return pbft_cache_find(c, read, &ans) && pbft_reads_from(core, ans.seq) &&
+	       !pbft_read_done(core, now, read, &ans);
+}
+
 /* ---- setup and teardown --------------------------------------------------- */
 
 struct pbft_cache *pbft_cache_new(const u8 secret[PBFT_SIPHASH_KEY_LEN])
@@ -225,13 +350,14 @@ struct pbft_cache *pbft_cache_new(const u8 secret[PBFT_SIPHASH_KEY_LEN])
 	if (!c)
 		return NULL;
 	INIT_LIST_HEAD(&c->by_use);
+	INIT_LIST_HEAD(&c->unread);
 	pbft_siphash_key_set(&c->secret, secret);
 	return c;
 }
 
 void pbft_cache_free(struct pbft_cache *c)
 {
-	while (c && !list_empty(&c->by_use))
-		drop(c, list_first_entry(&c->by_use, struct entry, by_use));
+	while (c && c->bytes)
+		evict(c);
 	kvfree(c);
 }

@@ -20,6 +20,19 @@ struct pbft_topics {
 	u32 count;
 };
 
+/* Results that the daemon offers to the cache: a sequence of struct pbft_nl_entry. */
+struct pbft_entries {
+	const u8 *data;
+	u32 len;
+};
+
+/* What the daemon tells the cache along with an answer. */
+struct pbft_cache_hints {
+	/* READ: the result's tags, or NULL if it must not be kept. Batch: NULL if all changed. */
+	const struct pbft_topics *topics;
+	struct pbft_entries entries;
+};
+
 struct pbft_cache;
 
 /* @secret keeps clients from choosing operations that collide. NULL: no memory. May sleep. */
@@ -37,8 +50,13 @@ void pbft_cache_forget(struct pbft_cache *c);
  */
 void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
 		     const struct pbft_read_answer *ans, const struct pbft_topics *topics);
-/* Look up the cached answer to @read. *@ans is valid until the next call. */
+/* Cache those of @entries that are well-formed, if they belong to the present batch, @seq. */
+void pbft_cache_fill(struct pbft_cache *c, u64 seq, const struct pbft_entries *entries);
+/* Look up the cached answer to @read, which may be packed. *@ans is valid until the next call. */
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 		     struct pbft_read_answer *ans);
+/* Answer @read to @core from the cache. Return false if the daemon has to answer it. */
+bool pbft_cache_answer(struct pbft_cache *c, struct pbft_core *core, u64 now,
+		       const struct pbft_read *read);
 
 #endif /* PBFT_SHARED_READ_CACHE_H */

@@ -7,58 +7,61 @@
  */
 #include <linux/ktime.h>
 #include <linux/slab.h>
+#include "daemon/answer.h"
 #include "daemon/deliver.h"
 #include "event/events.h"
 #include "tx/gso.h"
-#include "tx/send.h"
+#include "tx/replies.h"
 #include "journal/journal.h"
 #include "lib/trace.h"
 
 #define SENDS_ON_STACK	10
-#define SENDS_PER_CHUNK	64
+#define SENDS_PER_CHUNK	PBFT_TX_LIST_MAX
 #define OUTS_AT_ONCE	4
 /* Minimum timer delay, so that short deadlines cannot monopolize the CPU. */
 #define TIMER_MIN_NS	20000
+/* No further answer is taken from the daemon's ring after this many bytes under one lock. */
+#define ANSWER_BYTES	(32 * 1024)
 
 struct send_chunk {
 	struct send_chunk *next;
 	struct pbft_tx send[SENDS_PER_CHUNK];
 };
 
-/* Messages to send, in order: the first few on the stack, more in chunks. */
+/* Messages to send, in order. A few are on the stack; when there are more, all are in chunks. */
 struct send_list {
 	unsigned int count;
 	struct pbft_tx first[SENDS_ON_STACK];
-	struct send_chunk *chunks, **last;
+	struct send_chunk *chunks, *last;
 };
 
 static void sends_init(struct send_list *list)
 {
 	list->count = 0;
 	list->chunks = NULL;
-	list->last = &list->chunks;
 }
 
 /* Return a slot for one more message, or NULL if out of memory; the message is then lost. */
 static struct pbft_tx *sends_add(struct send_list *list)
 {
-	unsigned int i = list->count - SENDS_ON_STACK;
 	struct send_chunk *chunk;
 
 	if (list->count < SENDS_ON_STACK)
 		return &list->first[list->count++];
-	if (i % SENDS_PER_CHUNK == 0) {
+	if (!list->chunks || list->count % SENDS_PER_CHUNK == 0) {
 		chunk = kmalloc(sizeof(*chunk), GFP_ATOMIC);
 		if (!chunk)
 			return NULL;
 		chunk->next = NULL;
-		*list->last = chunk;
-		list->last = &chunk->next;
-	} else {
-		chunk = container_of(list->last, struct send_chunk, next);
+		if (list->chunks) {
+			list->last->next = chunk;
+		} else {
+			memcpy(chunk->send, list->first, sizeof(list->first));
+			list->chunks = chunk;
+		}
+		list->last = chunk;
 	}
-	list->count++;
-	return &chunk->send[i % SENDS_PER_CHUNK];
+	return &list->last->send[list->count++ % SENDS_PER_CHUNK];
 }
 
 static void take_send(struct pbft_instance *inst, struct send_list *list,
@@ -150,37 +153,20 @@ static void take_all(struct pbft_instance *inst, struct pbft_core *core,
 		for (i = 0; pbft_disk_next(inst, &outs[0]); i++)
 			act(inst, core, now, sends, &outs[0]);
 	} while (i);
-	pbft_disk_kick(inst);
 }
 
 static void send_all(struct pbft_instance *inst, struct send_list *list)
 {
 	struct send_chunk *chunk, *next;
-	const struct pbft_nodes *nodes;
-	struct pbft_tx *send;
-	struct socket *sock;
-	unsigned int i = 0, j;
+	unsigned int left = list->count;
 
-	rcu_read_lock();
-	sock = rcu_dereference(inst->sock);
-	nodes = rcu_dereference(inst->nodes);
-	for (; i < min_t(unsigned int, list->count, SENDS_ON_STACK); i++) {
-		send = &list->first[i];
-		if (sock)
-			pbft_transmit(inst, sock, nodes, send);
-		pbft_buf_put(send->buf);
-	}
-	for (chunk = list->chunks; chunk; chunk = next) {
-		for (j = 0; j < SENDS_PER_CHUNK && i < list->count; j++, i++) {
-			send = &chunk->send[j];
-			if (sock)
-				pbft_transmit(inst, sock, nodes, send);
-			pbft_buf_put(send->buf);
-		}
+	if (left && !list->chunks)
+		pbft_transmit_list(inst, list->first, left);
+	for (chunk = list->chunks; chunk; chunk = next, left -= SENDS_PER_CHUNK) {
+		pbft_transmit_list(inst, chunk->send, min_t(unsigned int, left, SENDS_PER_CHUNK));
 		next = chunk->next;
 		kfree(chunk);
 	}
-	rcu_read_unlock();
 }
 
 /* Set the timer to the core's next deadline. */
@@ -222,11 +208,17 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 {
 	struct pbft_delivery delivery;
 	struct send_list sends;
+	u32 answered = 0, len = 0;
 	bool deliver = false;
 
 	sends_init(&sends);
 	if (inst->core) {
-		take_all(inst, inst->core, inst->now, &sends);
+		do {
+			take_all(inst, inst->core, inst->now, &sends);
+			answered += len;
+			len = answered < ANSWER_BYTES ? pbft_answer_take(inst) : 0;
+		} while (len);
+		pbft_disk_kick(inst);
 		pbft_vote_marks_get(inst->core, &inst->vote_marks);
 		pbft_gso_schedule(inst);
 		pbft_monitor_step(inst->monitor, inst->core);

@@ -20,7 +20,7 @@ struct route {
 
 static void set_key_id(void *msg, u8 key_id)
 {
-	((struct pbft_hdr *)msg)->key_id = key_id;
+	((u8 *)msg)[offsetof(struct pbft_hdr, key_id)] = key_id;	/* @msg may be unaligned */
 }
 
 /* Append the one MAC for @peer at @msg + @len. */
@@ -272,6 +272,38 @@ void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
 	for (i = 0; i < nodes->n; i++)
 		if (nodes->replica[i] && tx->to & BIT_ULL(i))
 			send_gso(&r, nodes->replica[i], tx, count);
+}
+
+void pbft_transmit_replies(struct pbft_instance *inst, struct socket *sock,
+			   const struct pbft_nodes *nodes, const struct pbft_tx *tx,
+			   struct pbft_peer * const *peer, u64 set)
+{
+	const struct route r = {
+		.inst = inst, .sock = sock, .nodes = nodes, .key_id = READ_ONCE(inst->key_id),
+	};
+	const u32 first = __ffs64(set), count = hweight64(set);
+	const u32 each = tx[first].buf->len + PBFT_MAC_LEN;
+	struct sk_buff *skb = NULL;
+	u64 left;
+	u32 i;
+
+	if (each <= inst->conf.mtu)
+		skb = pbft_skb_alloc_gso_unaligned(count, each);
+	for (left = set; skb && left; left &= left - 1) {
+		i = __ffs64(left);
+		trace_tx(&r, peer[i], &tx[i], PBFT_MAC_LEN);
+		if (!put_small(&r, peer[i], skb, &tx[i], NULL, PBFT_MAC_LEN)) {
+			kfree_skb(skb);
+			skb = NULL;
+		}
+	}
+	if (skb) {
+		pbft_count_add(inst, PBFT_STAT_TX_REPLIES_JOINED, count - 1);
+		pbft_xmit(inst, sock, peer[first], skb);
+		return;
+	}
+	for (left = set; left; left &= left - 1)
+		pbft_transmit(inst, sock, nodes, &tx[__ffs64(left)]);
 }
 
 /* ---- daemons' datagrams ---------------------------------------------------------- */

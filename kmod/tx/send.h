@@ -11,6 +11,12 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 /* The same for @count messages of one length to the same replicas, each with one MAC. */
 void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
 		       const struct pbft_nodes *nodes, const struct pbft_tx *tx, u32 count);
+/* An upper bound of the bytes that follow a reply in its datagram. */
+#define PBFT_TX_TRAILER_MAX	64
+/* The same for the replies @tx[i] to @peer[i], for each i in @set, of one length and address. */
+void pbft_transmit_replies(struct pbft_instance *inst, struct socket *sock,
+			   const struct pbft_nodes *nodes, const struct pbft_tx *tx,
+			   struct pbft_peer * const *peer, u64 set);
 /* The most datagrams of one PEER_SEND. */
 #define PBFT_PEER_SEND_MAX	16
 /* A daemon's datagrams, all but the last of @each bytes. Return 0 or -errno. Process context. */

@@ -10,8 +10,6 @@
 /* Headers that will be pushed, rounded so that the payload stays aligned. */
 #define HEADROOM	ALIGN(LL_MAX_HEADER + sizeof(struct ipv6hdr) + \
 			      sizeof(struct udphdr), 8)
-/* Bytes of datagrams in one packet: more in one piece is hard to allocate. */
-#define GSO_BYTES_MAX	(30 * 1024)
 
 struct sk_buff *pbft_skb_alloc(u32 len)
 {
@@ -23,13 +21,11 @@ struct sk_buff *pbft_skb_alloc(u32 len)
 }
 
 /* The stack passes it on as one packet, and cuts it up as late as it can (UDP_SEGMENT). */
-struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each)
+struct sk_buff *pbft_skb_alloc_gso_unaligned(u32 count, u32 each)
 {
 	struct sk_buff *skb;
 
-	/* each header must be aligned */
-	if (count < 2 || count * each > GSO_BYTES_MAX || !IS_ALIGNED(each, 8) ||
-	    !READ_ONCE(pbft_offload))
+	if (count < 2 || count * each > PBFT_GSO_BYTES_MAX || !READ_ONCE(pbft_offload))
 		return NULL;
 	skb = alloc_skb(HEADROOM + count * each, GFP_NOWAIT | __GFP_NOWARN);
 	if (!skb)
@@ -42,6 +38,12 @@ struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each)
 	skb_shinfo(skb)->gso_size = each;
 	skb_shinfo(skb)->gso_segs = count;
 	return skb;
+}
+
+struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each)
+{
+	/* each header must be aligned */
+	return IS_ALIGNED(each, 8) ? pbft_skb_alloc_gso_unaligned(count, each) : NULL;
 }
 
 static bool xmit4(struct pbft_instance *inst, struct sock *sk,

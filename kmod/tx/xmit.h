@@ -5,10 +5,15 @@
 
 #include "instance.h"
 
+/* Bytes of datagrams in one packet: more in one piece is hard to allocate. */
+#define PBFT_GSO_BYTES_MAX	(30 * 1024)
+
 /* An skb with room for headers and @len bytes; the data area is empty. */
 struct sk_buff *pbft_skb_alloc(u32 len);
 /* The same for @count datagrams of @each bytes; the last may have fewer. NULL: send each alone. */
 struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each);
+/* The same for a caller that writes its datagrams bytewise, so that @each may be any number. */
+struct sk_buff *pbft_skb_alloc_gso_unaligned(u32 count, u32 each);
 /* To the peer's address; takes the skb in any case. RCU, BH off. */
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,
 	       struct pbft_peer *peer, struct sk_buff *skb);

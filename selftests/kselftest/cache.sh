@@ -27,6 +27,17 @@ asks_anew()
 		wait_until cached two "$1"
 }
 
+# packed_cached: fewer READs than gets arrive at replica 0, and its daemon answers none of them
+packed_cached()
+{
+	had=$(counter 0 reads_cached) asked=$(counter 0 reads)
+	in_ns c pbft-bench -c "$CONF" -k "$KEYS/client-100.key" -w get --key-space 4 -d 16 -n 160 \
+		--warmup 0 >/dev/null || return 1
+	asked=$(($(counter 0 reads) - asked))
+	[ "$asked" -gt 0 ] && [ "$asked" -lt 160 ] &&
+		[ $(($(counter 0 reads_cached) - had)) -eq "$asked" ]
+}
+
 daemons()	# SIGNAL
 {
 	for id in 0 1 2; do
@@ -40,16 +51,14 @@ start_cluster k k k k
 end "$(daemon_pid 3)"
 PBFTD_OPTIONS=--no-cache start_daemon 3
 check "put" kv put alpha one
-check "a get is answered from the caches" wait_until cached one 0 1 2
-check "a daemon's first batch after a read empties them" kv put beta zero
 check "all have executed the same" wait_until agree head 0 1 2 3
-check "they fill again" wait_until cached one 0 1 2
+daemons STOP
+check "the first get is answered from the caches" cached one 0 1 2
+daemons CONT
 check "another key is written" kv put beta one
 check "all have executed the same" wait_until agree head 0 1 2 3
 check "the first is still in the caches" cached one 0 1 2
-daemons STOP
-check "which need no daemon" cached one 0 1 2
-daemons CONT
+check "the packed gets of a client are answered from the caches" wait_until packed_cached
 check "the key is written" kv put alpha two
 check_is "and the next get sees that" "$(kv get alpha)" two
 check "a logged put" kv put --logged gamma three

@@ -65,6 +65,7 @@ history_suite load
 check "no replica stopped" running 0 1 2 3
 agree_suite 0 1 2 3
 check "batches have come by the ring" field_is 0 daemon_ring -gt 0
+check "results have returned by the answer ring" field_is 0 daemon_ring_answers -gt 0
 check "not with --no-ring" field_is 2 daemon_ring -eq 0
 check "nor beyond the limit" field_is 3 daemon_ring -eq 0
 check "which the daemon names" grep "receiving batches by netlink instead of the ring: .*RLIMIT_MEMLOCK" "$T/pbftd-3.log"

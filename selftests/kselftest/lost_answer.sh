@@ -3,7 +3,7 @@
 # A daemon's answer is lost, for example for lack of memory. The kernel must notice at the next
 # answer and end the binding, the daemon binds again, and the instance continues. The test is
 # repeated with a ring, which the daemon finally overwrites with random data. SEED replays that
-# data.
+# data. Last, the answers go through a ring too, and malformed ones must stop the instance.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "lib/crypto/crypto.h"
 #include "lib/netlink/priv.h"
@@ -46,6 +47,7 @@ static struct pbft_nl_bound bound;
 static struct due queue[256];	/* more than the kernel sends ahead of answers */
 static unsigned int queue_head, queue_tail;
 static u32 ring_size;		/* for the next bindings; 0: no ring */
+static bool extensions;		/* likewise: with an answer ring */
 static int refusal;		/* -errno of the last answer */
 static char refusal_text[256];
 
@@ -213,11 +215,13 @@ static int reopen(void)
 	queue_head = queue_tail;
 	pbft_nl_close(nl);
 	rc = pbft_nl_open(&nl, err, sizeof(err));
-	if (rc)
+	if (rc) {
 		printf("# %s\n", err);
-	else
-		pbft_nl_use_ring(nl, ring_size);
-	return rc;
+		return rc;
+	}
+	pbft_nl_use_ring(nl, ring_size);
+	pbft_nl_use_extensions(nl, extensions);
+	return 0;
 }
 
 static int bind_at(const struct pbft_nl_head *head)
@@ -477,6 +481,76 @@ static void test_ring(void)
 	   "the daemon scribbles: the kernel writes around the ring, and not behind it");
 }
 
+/* ---- the answer ring ------------------------------------------------------------- */
+
+static bool is_stopped_for(const char *reason)
+{
+	struct pbft_nl_instance *in = NULL;
+	bool stopped = !pbft_nl_get(nl, NAME, &in) && in && in->st.state == PBFT_STATE_STOPPED &&
+		       !strcmp(in->st.reason, reason);
+
+	pbft_nl_instance_free(in);
+	return stopped;
+}
+
+/* Write an answer without sending ANSWERS, and wait until the module has taken it anyway. */
+static bool is_taken_unannounced(void)
+{
+	const time_t end = uptime() + deadline_s();
+	struct due d;
+
+	if (is_next(&d))
+		return false;
+	pbft_nl_gather(nl);
+	if (send_answer(&d))
+		return false;
+	while (pbft_nl_ring_answers_left(nl->ring) && uptime() < end)
+		usleep(10000);
+	return !pbft_nl_ring_answers_left(nl->ring) && !pbft_nl_flush(nl);
+}
+
+/* Publish @len bytes in which the header claims @claimed and the first attribute @attr_len. */
+static void test_malformed(const char *what, u32 len, u32 claimed, u16 attr_len)
+{
+	const struct {
+		struct nlmsghdr nlh;
+		struct genlmsghdr genl;
+		struct nlattr attr;
+		u64 seq;
+	} m = {
+		.nlh = { .nlmsg_len = claimed, .nlmsg_type = nl->family },
+		.genl.cmd = PBFT_CMD_EXECUTED, .attr = { attr_len, PBFT_A_SEQ },
+	};
+
+	if (reopen() || pbft_nl_down(nl, NAME) || start(false)) {
+		ok(false, "%s: the instance restarts", what);
+		return;
+	}
+	memcpy(nl->ring->answers->messages, &m, sizeof(m));
+	pbft_nl_ring_answer_publish(nl->ring, len);
+	ok(outcome(pbft_nl_flush(nl)) == -ESHUTDOWN &&
+	   is_stopped_for("the daemon wrote a malformed answer into its ring"),
+	   "%s stops the instance, and the daemon gets an error", what);
+}
+
+static void test_answer_ring(void)
+{
+	const u64 before = counter("daemon_ring_answers");
+	struct due d;
+
+	extensions = true;
+	ok(!is_next(&d) && !answer(&d) && !bind_at(&d.head), "and again, with an answer ring");
+	ok(is_well() && is_well() && is_well() && nl->ring->answers_tail > ring_size &&
+	   counter("daemon_ring_answers") >= before + 120, "answers go around that ring");
+	ok(is_taken_unannounced(), "the module takes an answer without a system call");
+	test_lost();
+	test_malformed("a message beyond the tail", 32, 48, 12);
+	test_malformed("a tail beyond the ring", 2 * ring_size, 32, 12);
+	test_malformed("a message without a header", 32, 4, 12);
+	test_malformed("an attribute beyond its message", 32, 32, 200);
+	test_malformed("a short number", 32, 28, 8);
+}
+
 static void test_failing(void)
 {
 	failnth_open();
@@ -517,6 +591,7 @@ int main(int argc, char **argv)
 		test_lost();
 		test_bind_twice();
 		test_ring();
+		test_answer_ring();
 	}
 	pbft_nl_close(nl);
 	pbft_cluster_free(&cluster);

@@ -362,6 +362,7 @@ static const struct spec_op *pick_op(struct fuzz *fz)
 		PBFT_CMD_FETCH_PROGRESS, PBFT_CMD_RECOVER, PBFT_CMD_RECOVERY,
 		PBFT_CMD_READ_DONE, PBFT_CMD_EXECUTED, PBFT_CMD_EXECUTED,
 		PBFT_CMD_SURVEY, PBFT_CMD_USAGE, PBFT_CMD_STEP_DOWN, PBFT_CMD_HASTEN,
+		PBFT_CMD_ANSWERS,
 	};
 	u8 cmd = pick(fz, 40) ? often[pick(fz, sizeof(often))] :
 				1 + pick(fz, PBFT_CMD_MAX);

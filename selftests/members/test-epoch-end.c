@@ -24,7 +24,7 @@ static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result
 {
 	answered = seq;
 	room = b->room;
-	all_changed = !b->topics;
+	all_changed = !b->hints.topics;
 	status = results[0].status;
 	return 0;
 }
@@ -38,7 +38,7 @@ static int on_checkpointed(struct pbft_backend *b, u64 seq, const struct pbft_di
 static int on_read(struct pbft_backend *b, const struct pbft_read *read, const struct pbft_read_answer *ans)
 {
 	has_result = ans->res;
-	may_keep = b->topics;
+	may_keep = b->hints.topics;
 	return 0;
 }
 

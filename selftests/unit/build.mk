@@ -71,7 +71,7 @@ unit-app-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += unit-cache
 unit-cache-src = selftests/unit/daemon/test-cache.c selftests/unit/kvstore.c $(pbftd-app-src) kmod/shared/read_cache.c \
-	selftests/redis/execute.c $(pbftd-store-src) $(libpbft-client-src)
+	selftests/redis/execute.c $(pbftd-store-src) $(sort $(core-src) $(libpbft-client-src))
 unit-cache-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += unit-service

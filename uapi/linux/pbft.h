@@ -81,6 +81,8 @@ enum pbft_cmd {
 	PBFT_CMD_STEP_DOWN,
 	/* administration: ask for null batches up to the next checkpoint */
 	PBFT_CMD_HASTEN,
+	/* daemon to kernel: answers wait in the answer ring of instance PBFT_A_ID */
+	PBFT_CMD_ANSWERS,
 
 	__PBFT_CMD_MAX,
 	PBFT_CMD_MAX = __PBFT_CMD_MAX - 1
@@ -194,6 +196,11 @@ enum pbft_attr {
 	PBFT_A_CHANGED,		/* u16 each, EXECUTED: all tags that the batch changed */
 
 	PBFT_A_LEAVING,		/* flag, STEP_DOWN: the replica is about to go down */
+
+	/* A module that accepts one of these three accepts all. */
+	PBFT_A_JOURNAL_VERSION,	/* u32, BIND: the latest journal format that the daemon reads */
+	PBFT_A_ANSWER_RING,	/* flag, BIND: a ring of the same size follows PBFT_A_RING's */
+	PBFT_A_ENTRIES,		/* struct pbft_nl_entry each, EXECUTED, READ_DONE: to be cached */
 
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1
@@ -350,10 +357,25 @@ struct pbft_nl_result {
 
 #define PBFT_TOPICS_MAX		4	/* in PBFT_A_TOPICS */
 #define PBFT_CHANGED_MAX	1024	/* in PBFT_A_CHANGED */
+#define PBFT_ENTRIES_MAX	49152	/* bytes of PBFT_A_ENTRIES */
+
+/* The result that a READ would get. Entries follow each other without padding. */
+struct pbft_nl_entry {
+	__u64 since;		/* as PBFT_A_SINCE */
+	__u32 client;		/* one that may read */
+	__u16 op_len;
+	__u16 result_len;
+	__u16 topic[PBFT_TOPICS_MAX];
+	__u8 topics;
+	__u8 status;
+	__u8 reserved[6];
+	__u8 data[];		/* the operation, then the result */
+};
 
 #define PBFT_RING_MIN	(1U << 12)
 #define PBFT_RING_MAX	(1U << 22)
 #define PBFT_RING_ALIGN	16U
+#define PBFT_RING_MESSAGE_MAX	(1U << 16)
 
 /* Documentation/internals/netlink.rst, "The ring" */
 struct pbft_nl_ring {
@@ -362,7 +384,10 @@ struct pbft_nl_ring {
 	__u32 bell;		/* an eventfd of the caller's */
 };
 
-/* Positions count bytes, in steps of PBFT_RING_ALIGN, and wrap at 2^32. */
+/*
+ * Positions count bytes, in steps of PBFT_RING_ALIGN, and wrap at 2^32. In the answer ring, kernel
+ * and daemon swap roles.
+ */
 struct pbft_ring_memory {
 	__u32 tail;		/* by the kernel: messages end here */
 	__u32 reserved1[31];

@@ -1,12 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The key-value store: a service that lets clients read and write the state itself. */
 #include <errno.h>
-#include "service.h"
+#include "recent.h"
 
 static void put_code(struct pbft_op *op, enum pbft_kv_code code)
 {
 	/* This cannot fail, because the empty result buffer holds PBFT_OP_MAX bytes. */
 	pbft_kv_write_u8(&op->result, code);
+}
+
+/*
+ * Offer the result of a get of the key that @op has just stored or deleted. Services that pass
+ * operations on to this one may answer a get differently.
+ */
+static void offer_get(const struct pbft_op *op, const struct pbft_kv_parsed *p, bool stored)
+{
+	struct pbft_kv_writer w;
+	int len;
+
+	if (pbft_service_of(op->st) != &pbft_service_kv || !pbft_offer_write_begin(op, &w))
+		return;
+	len = pbft_kv_get(w.out, w.cap, p->key, p->klen);
+	if (len < 0)
+		return;
+	w.len = len;
+	if (!pbft_kv_write_u8(&w, stored ? PBFT_KV_OK : PBFT_KV_NOT_FOUND) &&
+	    (!stored || !pbft_kv_write_string(&w, p->value, p->vlen)))
+		pbft_offer_write_end(op, &w, len);
 }
 
 static int put_value(struct pbft_op *op, const struct pbft_kv_parsed *p)
@@ -16,7 +36,9 @@ static int put_value(struct pbft_op *op, const struct pbft_kv_parsed *p)
 	if (ret < 0)
 		return ret;
 	put_code(op, ret ? PBFT_KV_OK : PBFT_KV_INVALID);
-	if (!ret) {
+	if (ret) {
+		offer_get(op, p, true);
+	} else {
 		/*
 		 * Earlier clients know only PBFT_KV_INVALID, and ignore the reason that follows it.
 		 */
@@ -45,6 +67,8 @@ static int delete(struct pbft_op *op, const struct pbft_kv_parsed *p)
 
 	if (ret < 0 && ret != -ENOENT)
 		return ret;
+	if (ret > 0)
+		offer_get(op, p, false);
 	put_code(op, ret < 0 ? PBFT_KV_NOT_FOUND : PBFT_KV_OK);
 	return 0;
 }

@@ -3,6 +3,7 @@
 #include "cluster_version.h"
 #include "deferred.h"
 #include "packed.h"
+#include "recent.h"
 #include "waiters.h"
 
 /*
@@ -97,6 +98,8 @@ int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
 
 		if (err)
 			return err;
+		if (!full)
+			pbft_offer_read(&op);
 		full = full || !pbft_packed_fits(&w, op.result.len, p->count - i - 1);
 		if (full || op.order) {
 			pbft_packed_add(&w, PBFT_PACKED_ALONE, NULL, 0);

@@ -12,21 +12,9 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "store/store.h"
+#include "recent.h"
 
-#define PLACES	4096
-#define ANY	PLACES		/* an extra slot, which changes with every key */
-
-struct pbft_recent {
-	u64 seq;		/* the table is valid for the state after this batch */
-	u64 changed[PLACES + 1];
-	struct pbft_topics looked_at;	/* tags that the last read depends on */
-	u16 looked[PBFT_TOPICS_MAX];
-	bool all_changed;	/* this and the next two: since pbft_recent_changes() */
-	u32 writes;
-	u16 written[PBFT_CHANGED_MAX];
-	struct pbft_topics changes;
-};
+#define ANY	PBFT_RECENT_ANY
 
 /* FNV-1a. Deliberate collisions only cause the affected reads to be ordered. */
 static u16 place(const u8 *key, u32 len)
@@ -35,7 +23,7 @@ static u16 place(const u8 *key, u32 len)
 
 	for (i = 0; i < len; i++)
 		h = (h ^ key[i]) * 16777619u;
-	return (h ^ h >> 16) % PLACES;
+	return (h ^ h >> 16) % ANY;
 }
 
 /* Reset the table, because the state is new or was replaced. */
@@ -45,19 +33,35 @@ static void begin(struct pbft_recent *r, u64 seq)
 
 	r->seq = seq;
 	r->all_changed = true;
+	r->of_writes.len = 0;
 	for (i = 0; i <= ANY; i++)
 		r->changed[i] = seq;
+}
+
+int pbft_recent_start(struct pbft_store *st)
+{
+	if (st->recent)
+		return 0;
+	st->recent = calloc(1, sizeof(*st->recent));
+	if (!st->recent) {
+		snprintf(st->err, sizeof(st->err), "out of memory for reads");
+		return -ENOMEM;
+	}
+	begin(st->recent, st->head.seq);
+	return 0;
 }
 
 static void write_to(struct pbft_recent *r, u16 topic, u64 seq)
 {
 	r->changed[topic] = seq;
-	if (topic == ANY && r->writes)
-		return;		/* ANY is already the first entry */
-	if (r->writes < PBFT_CHANGED_MAX)
-		r->written[r->writes++] = topic;
-	else
+	if (test_bit(topic, r->listed))
+		return;
+	if (r->writes == PBFT_CHANGED_MAX) {
 		r->all_changed = true;
+		return;
+	}
+	__set_bit(topic, r->listed);
+	r->written[r->writes++] = topic;
 }
 
 /* Record that the current batch changes @key. */
@@ -68,13 +72,17 @@ void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen)
 	if (!r)
 		return;
 	write_to(r, ANY, st->head.seq + 1);
-	write_to(r, place(key, klen), st->head.seq + 1);
+	r->last_topic = place(key, klen);
+	r->offer_of[r->last_topic] = 0;
+	write_to(r, r->last_topic, st->head.seq + 1);
 }
 
 void pbft_recent_all_changed(struct pbft_store *st)
 {
-	if (st->recent)
-		st->recent->all_changed = true;
+	if (!st->recent)
+		return;
+	st->recent->all_changed = true;
+	st->recent->offers_void = true;
 }
 
 const struct pbft_topics *pbft_recent_changes(struct pbft_store *st)
@@ -87,7 +95,8 @@ const struct pbft_topics *pbft_recent_changes(struct pbft_store *st)
 	all = r->all_changed;
 	r->changes = (struct pbft_topics){ r->written, r->writes };
 	r->all_changed = false;
-	r->writes = 0;
+	while (r->writes)
+		__clear_bit(r->written[--r->writes], r->listed);
 	return all ? NULL : &r->changes;
 }
 
@@ -129,21 +138,15 @@ u64 pbft_recent_any(const struct pbft_store *st)
 int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_result *res, u64 *from)
 {
+	int ret = pbft_recent_start(st);
 	struct pbft_recent *r = st->recent;
-	int ret;
 
-	if (!r) {
-		r = calloc(1, sizeof(*r));
-		if (!r) {
-			snprintf(st->err, sizeof(st->err), "out of memory for reads");
-			return -ENOMEM;
-		}
-		begin(r, st->head.seq);
-		st->recent = r;
-	}
+	if (ret)
+		return ret;
 	if (r->seq != st->head.seq)
 		begin(r, st->head.seq);
 	r->looked_at = (struct pbft_topics){ .topic = r->looked };
+	r->of_read.len = 0;
 	st->read_result.count = 0;
 	st->read_result.len = 0;
 	ret = pbft_store_peek(st, read, &st->read_result, from);

@@ -652,6 +652,26 @@ attribute-sets:
         name: leaving
         type: flag
         doc: The replica is about to go down, so its peers should not wait for it to propose.
+      -
+        name: journal-version
+        type: u32
+        doc: >-
+          The latest format of journals that the daemon can read. A module that accepts this
+          attribute also accepts answer-ring and entries.
+      -
+        name: answer-ring
+        type: flag
+        doc: >-
+          A second ring of the same size follows the first in memory. The daemon writes executed
+          and read-done into it. The flag has no effect without a ring.
+      -
+        name: entries
+        type: binary
+        doc: >-
+          Results for the cache, each a struct pbft_nl_entry, which reads would get in the state
+          after seq. The module ignores a truncated entry.
+        checks:
+          max-len: 49152
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -984,6 +1004,8 @@ operations:
             - head
             - tentative
             - ring
+            - journal-version
+            - answer-ring
         reply:
           attributes:
             - id
@@ -1003,6 +1025,7 @@ operations:
             - result
             - room
             - changed
+            - entries
     -
       name: checkpointed
       doc: Answers snapshot, with the digest of the state after seq.
@@ -1190,6 +1213,7 @@ operations:
             - since
             - result
             - topics
+            - entries
     -
       name: undo
       doc: >-
@@ -1262,6 +1286,17 @@ operations:
         request:
           attributes:
             - name
+    -
+      name: answers
+      doc: >-
+        Answers wait in the answer ring. The module takes some of them, at least one, or reports
+        why it has refused the first.
+      attribute-set: main
+      flags: [ uns-admin-perm ]
+      do:
+        request:
+          attributes:
+            - id
 
 mcast-groups:
   list:

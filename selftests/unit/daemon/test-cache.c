@@ -8,6 +8,7 @@
 #include "../../redis/execute.h"
 #include "pbftd/app/app.h"
 #include "apply/service.h"
+#include "shared/packed.h"
 #include "../tap.h"
 
 static const u8 secret[PBFT_SIPHASH_KEY_LEN] = "a secret";
@@ -90,13 +91,75 @@ static void test_room(void)
 	   "it stays within its size");
 }
 
+static void offer(u32 client, u32 op, u64 seq, u32 len, u32 cut)
+{
+	static u8 bytes[sizeof(struct pbft_nl_entry) + 2 * PBFT_CACHE_ENTRY_MAX];
+	const struct pbft_nl_entry e = {
+		.client = client, .op_len = sizeof(op), .result_len = len, .topic = { 5 },
+		.topics = 1,
+	};
+
+	memcpy(bytes, &e, sizeof(e));
+	memcpy(bytes + sizeof(e), &op, sizeof(op));
+	pbft_cache_fill(cache, seq, &(struct pbft_entries){ bytes, sizeof(e) + 4 + len - cut });
+}
+
+/* Pack the operations of @count reads into one READ, which is valid until the next call. */
+static struct pbft_read packed(u32 client, const struct pbft_read *reads, u32 count)
+{
+	static u8 bytes[PBFT_OP_MAX];
+	struct pbft_packed *p = (void *)bytes;
+	u8 *at = p->ops;
+
+	memcpy(p->magic, PBFT_PACKED_MAGIC, sizeof(p->magic));
+	p->count = count;
+	for (u32 i = 0; i < count; i++) {
+		at = mempcpy(at, &(__le16){ cpu_to_le16(reads[i].op_len) }, sizeof(__le16));
+		at = mempcpy(at, reads[i].op, reads[i].op_len);
+	}
+	return (struct pbft_read){ .client = client, .op = bytes, .op_len = at - bytes };
+}
+
+static bool has_both(u32 client, u32 a, u32 b)
+{
+	const struct pbft_read both[] = { { .op = &a, .op_len = 4 }, { .op = &b, .op_len = 4 } };
+	const struct pbft_read read = packed(client, both, 2);
+
+	return pbft_cache_find(cache, &read, &(struct pbft_read_answer){ 0 });
+}
+
+static void test_entries(void)
+{
+	new_cache();
+	keep(100, 1, 0, 7, 10);
+	keep(100, 2, 0, 7, 10);
+	ok(!has_both(100, 1, 2), "READs are not unpacked for a daemon that sends no entries");
+	offer(101, 3, 0, 10, 0);
+	ok(has(101, 3) && has(100, 3), "an entry is found, also by the client that it names");
+	ok(has_both(101, 1, 3) && !has_both(101, 1, 4), "a packed READ needs all of its parts");
+	offer(101, 4, 1, 10, 0);
+	offer(101, 5, 0, 10, 1);
+	offer(101, 6, 0, PBFT_CACHE_ENTRY_MAX, 0);
+	ok(!has(101, 4) && !has(101, 5) && !has(101, 6),
+	   "an entry of another state, a truncated one and a long one are ignored");
+	pbft_cache_moved(cache, 1, &(struct pbft_topics){ &(u16){ 5 }, 1 });
+	ok(!has(101, 3) && !has_both(101, 1, 3) && has_both(101, 1, 2), "a batch invalidates it");
+	for (u32 op = 10; op < 10 + 2 * PBFT_CACHE_BYTES / 2048; op++)
+		offer(101, op, 1, 1900, 0);
+	ok(has(100, 1) && !has(100, 10), "a stream of entries evicts no result that was read");
+}
+
 /* ---- behind the application ------------------------------------------------------------- */
 
 #define KEYS		12
 #define QUESTIONS	(KEYS + 2)	/* the last two queries cover all keys */
 #define AHEAD		4		/* batches that are executed and not answered */
 
+#define PACKED_KEYS	3		/* in a packed READ */
+
 struct truth {
+	struct pbft_digest packed[KEYS];
+	u64 packed_since[KEYS];
 	struct pbft_digest result[QUESTIONS];
 	u64 since[QUESTIONS];
 };
@@ -105,7 +168,7 @@ static struct pbft_app *app;
 static struct pbft_store *st;
 /* expected values for pending batches, and for the last one */
 static struct truth due[AHEAD], told;
-static u32 executed, answered, hits, false_hits;
+static u32 executed, answered, hits, packed_hits, false_hits;
 
 static struct pbft_read question(u32 i)
 {
@@ -123,8 +186,31 @@ static struct pbft_read question(u32 i)
 	return (struct pbft_read){ .client = 100 + lrand48() % 3, .op = op.b, .op_len = op.len };
 }
 
+/* A packed READ of the keys from @first on. */
+static struct pbft_read packed_question(u32 first)
+{
+	struct pbft_read reads[PACKED_KEYS];
+	u8 ops[PACKED_KEYS][16];
+
+	for (u32 i = 0; i < PACKED_KEYS; i++) {
+		const char key = 'a' + (first + i) % KEYS;
+
+		reads[i].op = ops[i];
+		reads[i].op_len = pbft_kv_get(ops[i], sizeof(ops[i]), &key, 1);
+	}
+	return packed(100 + lrand48() % 3, reads, PACKED_KEYS);
+}
+
 static void find_out(struct truth *t)
 {
+	for (u32 i = 0; i < KEYS; i++) {
+		const struct pbft_read read = packed_question(i);
+		struct pbft_result res;
+
+		if (pbft_store_read(st, &read, &res, &t->packed_since[i]) != 1)
+			abort();
+		pbft_result_digest(&t->packed[i], res.status, res.data, res.len);
+	}
 	for (u32 i = 0; i < QUESTIONS; i++) {
 		const struct pbft_read read = question(i);
 		struct pbft_result res;
@@ -137,6 +223,18 @@ static void find_out(struct truth *t)
 
 static void ask_cache(void)
 {
+	for (u32 i = 0; i < KEYS; i++) {
+		const struct pbft_read read = packed_question(i);
+		struct pbft_read_answer ans;
+		struct pbft_digest d;
+
+		if (!pbft_cache_find(cache, &read, &ans))
+			continue;
+		pbft_result_digest(&d, ans.res->status, ans.res->data, ans.res->len);
+		packed_hits++;
+		false_hits += !pbft_digest_eq(&d, &told.packed[i]) ||
+			      ans.since != told.packed_since[i];
+	}
 	for (u32 i = 0; i < QUESTIONS; i++) {
 		const struct pbft_read read = question(i);
 		struct pbft_read_answer ans;
@@ -151,10 +249,11 @@ static void ask_cache(void)
 	}
 }
 
-/* These three do what kmod/netlink/daemon.c does. */
+/* These three do what kmod/daemon/answer.c and a BIND do. */
 static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 {
 	b->caches = true;
+	b->takes_entries = true;
 	answered = executed;
 	find_out(&told);
 	pbft_cache_moved(cache, head->seq, NULL);
@@ -163,7 +262,8 @@ static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 
 static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result *results, u32 count)
 {
-	pbft_cache_moved(cache, seq, b->topics);
+	pbft_cache_moved(cache, seq, b->hints.topics);
+	pbft_cache_fill(cache, seq, &b->hints.entries);
 	told = due[answered++ % AHEAD];
 	ask_cache();
 	return 0;
@@ -171,8 +271,9 @@ static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result
 
 static int on_read(struct pbft_backend *b, const struct pbft_read *read, const struct pbft_read_answer *ans)
 {
-	if (b->topics)
-		pbft_cache_keep(cache, read, ans, b->topics);
+	if (b->hints.topics)
+		pbft_cache_keep(cache, read, ans, b->hints.topics);
+	pbft_cache_fill(cache, ans->seq, &b->hints.entries);
 	ask_cache();
 	return 0;
 }
@@ -204,7 +305,8 @@ static void batch(bool tentative, u32 count)
 static void read_some(void)
 {
 	for (long n = lrand48() % 6; n; n--) {
-		const struct pbft_read read = question(lrand48() % QUESTIONS);
+		const struct pbft_read read = lrand48() % 4 ? question(lrand48() % QUESTIONS) :
+							      packed_question(lrand48() % KEYS);
 
 		pbft_app_read(app, &read);
 	}
@@ -228,12 +330,50 @@ static void step(struct pbft_backend *backend)
 	}
 }
 
+/* Execute a batch of @count puts of distinct keys, which begin with @prefix. */
+static void put_many(char prefix, u32 count)
+{
+	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = st->head.seq + 1 };
+	static struct test_batch b;
+
+	for (u32 i = 0; i < count; i++) {
+		const char key[] = { prefix, i };
+
+		b.reqs[i] = (struct pbft_store_req){
+			500 + i, executed + 1, 1, b.ops[i],
+			pbft_kv_put(b.ops[i], sizeof(b.ops[i]), key, sizeof(key), "v", 1),
+		};
+	}
+	pbft_app_apply(app, &head, b.reqs, count, false);
+	find_out(&due[executed++ % AHEAD]);
+}
+
+static void test_first_read(void)
+{
+	struct pbft_read read = { .client = 501 };
+	struct pbft_read_answer ans;
+	u8 op[16];
+
+	batch(false, 0);	/* after an undo, the next batch invalidates everything */
+	pbft_app_flush(app);
+	put_many('z', 2);
+	pbft_app_flush(app);
+	read.op = op;
+	read.op_len = pbft_kv_get(op, sizeof(op), "z\1", 2);
+	ok(pbft_cache_find(cache, &read, &ans) && ((const u8 *)ans.res->data)[ans.res->len - 1] == 'v',
+	   "a new client's first read of the key that it has written is a hit");
+}
+
 static void test_many_writes(void)
 {
 	read_some();
 	pbft_app_flush(app);
 	for (u32 i = 0; i < AHEAD; i++)
 		batch(false, PBFT_BATCH_MAX);
+	ok(pbft_recent_changes(st), "many writes of few keys name each tag once");
+	pbft_app_flush(app);
+	for (u32 i = 0; i < 2 * AHEAD; i++)
+		put_many('m' + i, PBFT_BATCH_MAX);
 	ok(!pbft_recent_changes(st), "more writes than can be named change all");
 }
 
@@ -246,6 +386,7 @@ static void test_service(const char *name)
 
 	new_cache();
 	hits = 0;
+	packed_hits = 0;
 	false_hits = 0;
 	st = test_store(name, 0);
 	st->service = pbft_service_named(name);
@@ -254,8 +395,11 @@ static void test_service(const char *name)
 	for (u32 i = 0; i < 5000; i++)
 		step(&backend);
 	ok(!pbft_app_error(app) && hits > 10000, "%s: the cache answers among writes, undoing and binding", name);
+	ok(packed_hits > 1000, "%s: also packed READs", name);
 	ok(!false_hits, "%s: and always as the store does", name);
 	diag("%u answers, %u false", hits, false_hits);
+	if (pbft_store_is_kv(st))
+		test_first_read();
 	test_many_writes();
 	pbft_app_destroy(app);
 	pbft_store_close(st);
@@ -270,6 +414,7 @@ int main(void)
 	test_begin();
 	test_rules();
 	test_room();
+	test_entries();
 	test_service("kv");
 	test_service("redis");
 	pbft_cache_free(cache);

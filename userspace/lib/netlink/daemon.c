@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "core/journal/journal.h"
 #include "priv.h"
 #include "ring.h"
 
@@ -50,16 +51,23 @@ void pbft_nl_use_ring(struct pbft_nl *nl, u32 size)
 	nl->ring_size = size;
 }
 
+void pbft_nl_use_extensions(struct pbft_nl *nl, bool use)
+{
+	nl->extensions = use;
+}
+
 static int put_ring(struct nl_msg *msg, struct bind_arg *ba)
 {
 	struct pbft_nl_ring named = { .size = ba->nl->ring_size };
 
-	ba->ring = pbft_nl_ring_new(named.size, ba->nl->fd);
+	ba->ring = pbft_nl_ring_new(named.size, ba->nl->extensions, ba->nl->fd);
 	if (!ba->ring)
 		return pbft_nl_fail(ba->nl, -errno, "cannot make a ring: %s", strerror(errno));
 	named.address = (uintptr_t)ba->ring->shared;
 	named.bell = ba->ring->bell;
 	nla_put(msg, PBFT_A_RING, sizeof(named), &named);
+	if (ba->ring->answers)
+		nla_put_flag(msg, PBFT_A_ANSWER_RING);
 	return 0;
 }
 
@@ -77,6 +85,8 @@ int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 	nla_put(msg, PBFT_A_HEAD, sizeof(*head), head);
 	if (tentative)
 		nla_put_flag(msg, PBFT_A_TENTATIVE);
+	if (nl->extensions)
+		nla_put_u32(msg, PBFT_A_JOURNAL_VERSION, PBFT_JOURNAL_LATEST);
 	rc = nl->ring_size ? put_ring(msg, &ba) : 0;
 	if (rc) {
 		nlmsg_free(msg);
@@ -89,6 +99,8 @@ int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 	if (!ba.id || !ba.mtu)
 		return pbft_nl_fail(nl, -EBADMSG,
 				    "the kernel's answer to BIND is malformed");
+	nl->id = out->id;
+	out->entries = out->cache && nl->extensions;
 	return 0;
 }
 
@@ -99,59 +111,6 @@ static struct nl_msg *daemon_msg(struct pbft_nl *nl, u8 cmd, u32 id, size_t room
 	if (msg)
 		nla_put_u32(msg, PBFT_A_ID, id);
 	return msg;
-}
-
-static int put_result(struct nl_msg *msg, const struct pbft_result *r)
-{
-	struct pbft_nl_result *out;
-	struct nlattr *a;
-
-	a = nla_reserve(msg, PBFT_A_RESULT, sizeof(*out) + r->len);
-	if (!a)
-		return -EMSGSIZE;
-	out = nla_data(a);
-	out->status = r->status;
-	if (r->len)
-		memcpy(out->data, r->data, r->len);
-	return 0;
-}
-
-static u32 topics_len(const struct pbft_topics *topics)
-{
-	return topics ? topics->count * sizeof(*topics->topic) : 0;
-}
-
-int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
-		     const struct pbft_result *results, u32 count, u64 room_until,
-		     const struct pbft_topics *changed)
-{
-	size_t room = topics_len(changed);
-	struct nl_msg *msg;
-
-	for (u32 i = 0; i < count; i++) {
-		if (results[i].len > PBFT_OP_MAX)
-			return pbft_nl_fail(nl, -EMSGSIZE,
-					    "a result of %u bytes, more than %u",
-					    results[i].len, PBFT_OP_MAX);
-		room += nla_total_size(sizeof(struct pbft_nl_result) +
-				       results[i].len);
-	}
-	msg = daemon_msg(nl, PBFT_CMD_EXECUTED, id, room);
-	if (!msg)
-		return -ENOMEM;
-	nla_put_u64(msg, PBFT_A_SEQ, seq);
-	if (room_until)
-		nla_put_u64(msg, PBFT_A_ROOM, room_until);
-	if (changed)
-		nla_put(msg, PBFT_A_CHANGED, topics_len(changed), changed->topic);
-	for (u32 i = 0; i < count; i++) {
-		if (put_result(msg, &results[i])) {
-			nlmsg_free(msg);
-			return pbft_nl_fail(nl, -EMSGSIZE,
-					    "the results do not fit in a message");
-		}
-	}
-	return pbft_nl_post_soon(nl, msg);
 }
 
 static int post_state(struct pbft_nl *nl, u8 cmd, u32 id, u64 seq,
@@ -219,35 +178,6 @@ int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *
 	nla_put_u32(msg, PBFT_RECOVERY_A_REPAIRED, r->repaired);
 	nla_nest_end(msg, nest);
 	return pbft_nl_post(nl, msg);
-}
-
-int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
-		      const struct pbft_read_answer *ans, const struct pbft_topics *topics)
-{
-	const struct pbft_nl_request req = {
-		.client = read->client, .session = read->session, .t = read->t,
-		.flags = read->owed ? PBFT_RF_STORED : 0,
-	};
-	const u32 len = ans->res ? ans->res->len : 0, op_len = topics ? read->op_len : 0;
-	struct nl_msg *msg = daemon_msg(nl, PBFT_CMD_READ_DONE, id,
-					len + op_len + topics_len(topics) + 128);
-	u8 *request;
-
-	if (!msg)
-		return -ENOMEM;
-	nla_put_u64(msg, PBFT_A_SEQ, ans->seq);
-	request = nla_data(nla_reserve(msg, PBFT_A_REQUEST, sizeof(req) + op_len));
-	memcpy(request, &req, sizeof(req));
-	if (topics) {
-		memcpy(request + sizeof(req), read->op, op_len);
-		nla_put(msg, PBFT_A_TOPICS, topics_len(topics), topics->topic);
-	}
-	nla_put_u64(msg, PBFT_A_SINCE, ans->since);
-	if (ans->res && put_result(msg, ans->res)) {
-		nlmsg_free(msg);
-		return pbft_nl_fail(nl, -EMSGSIZE, "the result does not fit in a message");
-	}
-	return pbft_nl_post_soon(nl, msg);
 }
 
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,

@@ -151,11 +151,17 @@ struct pbft_nl_bound {
 	u32 id;				/* of the instance, in what follows */
 	u32 batch_limit;		/* bytes; 0: the module does not know PBFT_A_ROOM */
 	u32 cache;			/* bytes; 0: do not send invalidation tags */
+	bool entries;			/* the cache takes entries */
 	u32 peer_mtu;			/* most bytes of one pbft_nl_peer_send() */
 };
 
 /* Later bindings require a ring of @size bytes, or use none if @size is 0. */
 void pbft_nl_use_ring(struct pbft_nl *nl, u32 size);
+/*
+ * Later bindings announce our journal format, add an answer ring to the ring, and can send entries
+ * to the cache. An older module refuses them with -EINVAL.
+ */
+void pbft_nl_use_extensions(struct pbft_nl *nl, bool use);
 /* Does something wait in the ring? This makes no system call. */
 bool pbft_nl_pending(const struct pbft_nl *nl);
 /* Sleep up to @ms for a message; pbft_nl_dispatch() must follow. false: there is no ring. */
@@ -178,12 +184,11 @@ int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 /*
  * The daemon's answers. They do not wait for a reply; a rejection arrives through
  * pbft_nl_daemon_ops.refused. They return -EMSGSIZE if the message is too large for the socket.
- * @room_until is PBFT_A_ROOM and is omitted if 0. @changed is PBFT_A_CHANGED and is omitted if
- * NULL.
+ * @room_until is PBFT_A_ROOM and is omitted if 0. @hints may be NULL.
  */
 int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
 		     const struct pbft_result *results, u32 count, u64 room_until,
-		     const struct pbft_topics *changed);
+		     const struct pbft_cache_hints *hints);
 int pbft_nl_checkpointed(struct pbft_nl *nl, u32 id, u64 seq,
 			 const u8 digest[PBFT_DIGEST_LEN]);
 int pbft_nl_state_installed(struct pbft_nl *nl, u32 id, u64 seq,
@@ -193,9 +198,8 @@ int pbft_nl_fetch_progress(struct pbft_nl *nl, u32 id, u64 seq, u64 done, u64 to
 int pbft_nl_usage(struct pbft_nl *nl, u32 id, u64 seq, const struct pbft_nl_usage *usage);
 /* Publish the progress of our recovery. The kernel sets the end time itself. */
 int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *r);
-/* @topics is PBFT_A_TOPICS, or NULL if the answer must not be cached. */
 int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
-		      const struct pbft_read_answer *ans, const struct pbft_topics *topics);
+		      const struct pbft_read_answer *ans, const struct pbft_cache_hints *hints);
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
 		      const void *data, u32 len);
 /*
@@ -206,7 +210,7 @@ int pbft_nl_peer_send_gso(struct pbft_nl *nl, u32 id, u32 peer, const void *data
 			  u32 each);
 
 /*
- * Between these two calls, the results of batches and reads are coalesced into shared datagrams.
+ * Between these two calls, the results of batches and reads share their system calls.
  * They keep their order relative to other answers, and are delayed only while READs are processed.
  * pbft_nl_flush() returns an error if any could not be sent.
  */

@@ -31,10 +31,12 @@ struct pbft_nl {
 	u8 posted[NL_POSTED];
 	struct nl_ring *ring;		/* of the binding; NULL: everything uses the socket */
 	u32 ring_size;			/* for the next binding */
+	bool extensions;		/* likewise */
+	u32 id;				/* of the bound instance */
 	bool gathers;			/* answers wait for pbft_nl_flush() ... */
 	int gather_rc;			/* ... which returns this first send error */
 	u32 gathered;			/* bytes */
-	u8 gather[NL_GATHER];
+	u8 gather[NL_GATHER] __aligned(NLMSG_ALIGNTO);
 	char error[320];
 };
 
@@ -54,8 +56,9 @@ struct nl_msg *pbft_nl_named(struct pbft_nl *nl, u8 cmd, const char *name);
 int pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
 		     void *arg);
 int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg);
-/* As pbft_nl_post(), but after pbft_nl_gather() the message may be delayed to share a datagram. */
-int pbft_nl_post_soon(struct pbft_nl *nl, struct nl_msg *msg);
+/* Send complete messages. Return 0 or -errno, for which pbft_nl_sent() stores the error message. */
+int pbft_nl_send_datagram(struct pbft_nl *nl, const void *data, size_t len);
+int pbft_nl_sent(struct pbft_nl *nl, int rc);
 
 /*
  * Pass each message that has arrived to @fn, without waiting. Receive at most @max datagrams, or

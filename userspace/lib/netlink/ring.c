@@ -11,11 +11,6 @@
 
 #include "ring.h"
 
-static size_t mapped(const struct nl_ring *ring)
-{
-	return sizeof(*ring->shared) + ring->size;
-}
-
 static int listen_to(struct nl_ring *ring, int fd, u32 events)
 {
 	struct epoll_event ev = { .events = events, .data.fd = fd };
@@ -23,7 +18,7 @@ static int listen_to(struct nl_ring *ring, int fd, u32 events)
 	return epoll_ctl(ring->fd, EPOLL_CTL_ADD, fd, &ev);
 }
 
-struct nl_ring *pbft_nl_ring_new(u32 size, int sock)
+struct nl_ring *pbft_nl_ring_new(u32 size, bool answers, int sock)
 {
 	struct nl_ring *ring = calloc(1, sizeof(*ring));
 	int err;
@@ -31,13 +26,16 @@ struct nl_ring *pbft_nl_ring_new(u32 size, int sock)
 	if (!ring)
 		return NULL;
 	ring->size = size;
-	ring->shared = mmap(NULL, mapped(ring), PROT_READ | PROT_WRITE,
+	ring->mapped = (1 + answers) * (sizeof(*ring->shared) + size);
+	ring->shared = mmap(NULL, ring->mapped, PROT_READ | PROT_WRITE,
 			    MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+	if (answers && ring->shared != MAP_FAILED)
+		ring->answers = (void *)(ring->shared->messages + size);
 	ring->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	ring->fd = epoll_create1(EPOLL_CLOEXEC);
 	/* The eventfd is edge-triggered, so its counter never has to be read. */
 	if (ring->shared != MAP_FAILED && ring->bell >= 0 && ring->fd >= 0 &&
-	    !madvise(ring->shared, mapped(ring), MADV_DONTFORK) &&
+	    !madvise(ring->shared, ring->mapped, MADV_DONTFORK) &&
 	    !listen_to(ring, ring->bell, EPOLLIN | EPOLLET) && !listen_to(ring, sock, EPOLLIN))
 		return ring;
 	err = errno;
@@ -55,7 +53,7 @@ void pbft_nl_ring_free(struct nl_ring *ring)
 	if (ring->bell >= 0)
 		close(ring->bell);
 	if (ring->shared != MAP_FAILED)
-		munmap(ring->shared, mapped(ring));
+		munmap(ring->shared, ring->mapped);
 	free(ring);
 }
 
@@ -104,4 +102,32 @@ void pbft_nl_ring_pop(struct nl_ring *ring, const struct nlmsghdr *first)
 {
 	ring->head += (first->nlmsg_len + PBFT_RING_ALIGN - 1) & ~(PBFT_RING_ALIGN - 1);
 	__atomic_store_n(&ring->shared->head, ring->head, __ATOMIC_RELEASE);
+}
+
+/* ---- the answer ring ------------------------------------------------------- */
+
+u32 pbft_nl_ring_answers_left(const struct nl_ring *ring)
+{
+	return ring->answers_tail - __atomic_load_n(&ring->answers->head, __ATOMIC_ACQUIRE);
+}
+
+void *pbft_nl_ring_answer_reserve(struct nl_ring *ring, u32 size)
+{
+	const u32 at = ring->answers_tail & (ring->size - 1);
+	const u32 skip = size > ring->size - at ? ring->size - at : 0;
+	struct nlmsghdr *place = (void *)(ring->answers->messages + at);
+
+	if ((u64)pbft_nl_ring_answers_left(ring) + skip + ALIGN(size, PBFT_RING_ALIGN) > ring->size)
+		return NULL;
+	if (!skip)
+		return place;
+	*place = (struct nlmsghdr){ .nlmsg_len = skip, .nlmsg_type = NLMSG_NOOP };
+	ring->answers_tail += skip;
+	return ring->answers->messages;
+}
+
+void pbft_nl_ring_answer_publish(struct nl_ring *ring, u32 len)
+{
+	ring->answers_tail += ALIGN(len, PBFT_RING_ALIGN);
+	__atomic_store_n(&ring->answers->tail, ring->answers_tail, __ATOMIC_RELEASE);
 }

@@ -9,16 +9,22 @@
 
 struct nl_ring {
 	struct pbft_ring_memory *shared;
-	u32 size;		/* of shared->messages */
+	size_t mapped;		/* bytes at @shared */
+	u32 size;		/* of the messages of each ring */
 	u32 head;
+	struct pbft_ring_memory *answers;	/* NULL: there is no answer ring */
+	u32 answers_tail;
 	int bell;
 	/* Readable when the eventfd is signalled or the socket is readable. */
 	int fd;
 	bool waited, socket;	/* the eventfd's edge is consumed; the socket was readable then */
 };
 
-/* Create a ring of @size bytes to accompany the socket @sock. Return NULL with errno on failure. */
-struct nl_ring *pbft_nl_ring_new(u32 size, int sock);
+/*
+ * Create a ring of @size bytes to accompany the socket @sock, and with @answers a second one. Return
+ * NULL with errno on failure.
+ */
+struct nl_ring *pbft_nl_ring_new(u32 size, bool answers, int sock);
 void pbft_nl_ring_free(struct nl_ring *ring);	/* NULL is allowed */
 
 /*
@@ -36,5 +42,12 @@ u32 pbft_nl_ring_used(const struct nl_ring *ring);
 struct nlmsghdr *pbft_nl_ring_first(const struct nl_ring *ring);
 /* Release the space of the first message. */
 void pbft_nl_ring_pop(struct nl_ring *ring, const struct nlmsghdr *first);
+
+/* Return the bytes of answers that the kernel has not taken. */
+u32 pbft_nl_ring_answers_left(const struct nl_ring *ring);
+/* Return the place for an answer of at most @size bytes, or NULL if the ring is full. */
+void *pbft_nl_ring_answer_reserve(struct nl_ring *ring, u32 size);
+/* Make the first @len bytes of the reservation visible to the kernel. */
+void pbft_nl_ring_answer_publish(struct nl_ring *ring, u32 len);
 
 #endif /* PBFT_LIB_NETLINK_RING_H */

@@ -228,7 +228,7 @@ static struct nlmsghdr *complete(struct pbft_nl *nl, struct nl_msg *msg)
 	return nlh;
 }
 
-static int send_datagram(struct pbft_nl *nl, const void *data, size_t len)
+int pbft_nl_send_datagram(struct pbft_nl *nl, const void *data, size_t len)
 {
 	struct sockaddr_nl kernel = { .nl_family = AF_NETLINK };
 	ssize_t n;
@@ -239,7 +239,7 @@ static int send_datagram(struct pbft_nl *nl, const void *data, size_t len)
 	return n < 0 ? -errno : 0;
 }
 
-static int sent_or_not(struct pbft_nl *nl, int rc)
+int pbft_nl_sent(struct pbft_nl *nl, int rc)
 {
 	return rc ? pbft_nl_fail(nl, rc, "%s", pbft_nl_plain_error(rc)) : 0;
 }
@@ -251,42 +251,8 @@ static u32 send_msg(struct pbft_nl *nl, struct nl_msg *msg, int *rc)
 
 	pbft_nl_send_gathered(nl);
 	*rc = nl->control ? pbft_nl_control_send(nl, nlh) :
-			    sent_or_not(nl, send_datagram(nl, nlh, nlh->nlmsg_len));
+			    pbft_nl_sent(nl, pbft_nl_send_datagram(nl, nlh, nlh->nlmsg_len));
 	return *rc ? 0 : nlh->nlmsg_seq;
-}
-
-void pbft_nl_gather(struct pbft_nl *nl)
-{
-	nl->gathers = true;
-	nl->gather_rc = 0;
-}
-
-void pbft_nl_send_gathered(struct pbft_nl *nl)
-{
-	if (nl->gathered && !nl->gather_rc)
-		nl->gather_rc = send_datagram(nl, nl->gather, nl->gathered);
-	nl->gathered = 0;
-}
-
-int pbft_nl_flush(struct pbft_nl *nl)
-{
-	pbft_nl_send_gathered(nl);
-	nl->gathers = false;
-	return sent_or_not(nl, nl->gather_rc);
-}
-
-int pbft_nl_post_soon(struct pbft_nl *nl, struct nl_msg *msg)
-{
-	u32 len = NLMSG_ALIGN(nlmsg_hdr(msg)->nlmsg_len);
-
-	if (!nl->gathers || len > NL_GATHER)
-		return pbft_nl_post(nl, msg);
-	if (len > NL_GATHER - nl->gathered)
-		pbft_nl_send_gathered(nl);
-	memcpy(nl->gather + nl->gathered, complete(nl, msg), len);
-	nl->gathered += len;
-	nlmsg_free(msg);
-	return 0;
 }
 
 int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg)

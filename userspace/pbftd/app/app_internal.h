@@ -109,6 +109,12 @@ static inline bool is_held(const struct pbft_app *app)
 	return app->origin.waits || (app->origin.passed && app->backend->lost);
 }
 
+/* Nothing is cached during a recovery, because it repairs pages between batches. */
+static inline bool may_cache(const struct pbft_app *app)
+{
+	return app->recovery_state != PBFT_RECOVERY_RUNNING;
+}
+
 /* batches.c */
 void pbft_app_report_progress(struct pbft_app *app, u64 now);
 

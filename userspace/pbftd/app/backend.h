@@ -112,11 +112,8 @@ struct pbft_backend {
 	u64 room;		/* for pbft_allow_logged(): set before executed() */
 	/* The backend caches reads and needs their invalidation tags; after bind(). */
 	bool caches;
-	/*
-	 * If @caches is set: pbft_recent_changes() before executed(), and pbft_recent_topics()
-	 * before read_done().
-	 */
-	const struct pbft_topics *topics;
+	bool takes_entries;	/* its cache also takes results that no single READ has asked for */
+	struct pbft_cache_hints hints;	/* if @caches is set: before executed() and read_done() */
 	bool tentative;		/* the application can roll back a batch: set before bind() */
 	struct pbft_link_opts link;	/* set before bind() */
 	bool changed;		/* an event occurred, so the status file should be updated */

@@ -1,8 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Executes batches, commits them in groups and returns their results to the backend. */
 #include "app_internal.h"
+#include "apply/recent.h"
 #include "core/base/epoch.h"
 #include "snapshot/attest.h"
+
+static struct pbft_cache_hints hints_for(struct pbft_app *app, u64 seq)
+{
+	const struct pbft_entries entries = pbft_offered_writes(app->st, seq);
+
+	return (struct pbft_cache_hints){
+		.topics = pbft_recent_changes(app->st),
+		.entries = may_cache(app) ? entries : (struct pbft_entries){ 0 },
+	};
+}
 
 static void answer_batch(struct pbft_app *app, const struct app_group *g,
 			 const struct app_answer *a, u32 first)
@@ -18,7 +29,7 @@ static void answer_batch(struct pbft_app *app, const struct app_group *g,
 	}
 	app->backend->room = a->room;
 	if (app->backend->caches)
-		app->backend->topics = pbft_recent_changes(app->st);
+		app->backend->hints = hints_for(app, a->seq);
 	check_backend(app, app->backend->ops->executed(app->backend, a->seq,
 						       app->results, a->count));
 }
@@ -185,6 +196,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		return;
 	app->st->opts.uses_limit_ids = app->backend->uses_limit_ids;
 	app->st->opts.uses_subclient_ids = app->backend->uses_subclient_ids;
+	check_store(app, pbft_offers_enable(app->st, app->backend->takes_entries));
 	check_store(app, pbft_announce_batch(&app->room, head->time));
 	if (failed(app))
 		return;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "app_internal.h"
+#include "apply/recent.h"
 
 /* A read may use the state only after all batches that it includes have been answered. */
 static bool can_read(struct pbft_app *app)
@@ -17,7 +18,8 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 	struct pbft_backend *b = app->backend;
 	struct pbft_read_answer ans = { 0 };
 	struct pbft_result res;
-	const int rc = pbft_store_read(app->st, read, &res, &ans.since);
+	const int rc = pbft_offers_enable(app->st, b->takes_entries) ?:
+		       pbft_store_read(app->st, read, &res, &ans.since);
 
 	if (rc < 0) {
 		check_store(app, rc);
@@ -28,9 +30,11 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 	/* The core forgets a read after Timeout. */
 	if (pbft_waiters_add(&app->waiters, read, &ans, until, b->timeout / 2))
 		return;
-	/* Do not cache during a recovery, because it repairs pages between batches. */
-	if (b->caches)
-		b->topics = app->recovery_state == PBFT_RECOVERY_RUNNING ? NULL : pbft_recent_topics(app->st);
+	b->hints = (struct pbft_cache_hints){ 0 };
+	if (b->caches && may_cache(app))
+		b->hints = (struct pbft_cache_hints){
+			pbft_recent_topics(app->st), pbft_offered_read(app->st),
+		};
 	check_backend(app, b->ops->read_done(b, read, &ans));
 }
 
@@ -63,7 +67,7 @@ void pbft_app_serve_waiters(struct pbft_app *app, u64 now)
 			execute_read(app, &w->read, w->until);
 		} else {
 			w->answer.seq = app->st->head.seq;
-			b->topics = NULL;
+			b->hints = (struct pbft_cache_hints){ 0 };
 			check_backend(app, b->ops->read_done(b, &w->read, &w->answer));
 		}
 		free(w);

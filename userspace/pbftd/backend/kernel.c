@@ -252,8 +252,16 @@ static bool may_spin(void)
 
 static int bind_with(struct kernel *k, const struct pbft_nl_head *head, u32 ring_size)
 {
+	int rc;
+
 	k->spin = (struct pbft_spin){ .limit = ring_size && may_spin() ? k->b.link.spin : 0 };
 	pbft_nl_use_ring(k->nl, ring_size);
+	pbft_nl_use_extensions(k->nl, true);
+	rc = pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
+	/* The module may be older, or RLIMIT_MEMLOCK may suffice for one ring only. */
+	if (rc != -EINVAL && rc != -EDQUOT)
+		return rc;
+	pbft_nl_use_extensions(k->nl, false);
 	return pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
 }
 
@@ -289,7 +297,8 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	rc = b->link.no_ring ? bind_with(k, &nl_head, 0) : bind_best(k, &nl_head);
 	b->batch_limit = k->bound.batch_limit;
 	b->caches = k->bound.cache && !b->link.no_cache;
-	b->topics = NULL;
+	b->takes_entries = b->caches && k->bound.entries;
+	b->hints = (struct pbft_cache_hints){ 0 };
 	/* A module without batch_limit is of the first release, which has no GSO batches either. */
 	k->no_gso = b->link.no_offload || !b->batch_limit;
 	return nl_failed(k, "cannot bind", rc);
@@ -302,7 +311,7 @@ static int kernel_executed(struct pbft_backend *b, u64 seq,
 
 	return post_failed(k, "cannot send results",
 			   pbft_nl_executed(k->nl, k->bound.id, seq, results,
-					    count, b->room, b->topics));
+					    count, b->room, &b->hints));
 }
 
 static int kernel_checkpointed(struct pbft_backend *b, u64 seq,
@@ -331,7 +340,7 @@ static int kernel_read_done(struct pbft_backend *b, const struct pbft_read *read
 	struct kernel *k = to_kernel(b);
 
 	return post_failed(k, "cannot answer a read",
-			   pbft_nl_read_done(k->nl, k->bound.id, read, ans, b->topics));
+			   pbft_nl_read_done(k->nl, k->bound.id, read, ans, &b->hints));
 }
 
 /* Errors are ignored, because the report is informational and is repeated soon. */

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Applies the daemon's results to the cache and the core, and decodes those in the answer ring.
+ *
+ * Whoever leaves the core also takes what waits in that ring (step.c), so on a busy replica results
+ * are picked up by the softirq of the next datagram. The daemon sends ANSWERS for what remains.
+ */
+#include <net/genetlink.h>
+#include "answer.h"
+#include "deliver.h"
+#include "ring.h"
+#include "lib/trace.h"
+
+static int apply_executed(struct pbft_instance *inst, const struct pbft_answer *a)
+{
+	struct pbft_cache *cache = inst->daemon.cache;
+	int err;
+
+	pbft_cache_moved(cache, a->seq, a->topics.topic ? &a->topics : NULL);
+	pbft_cache_fill(cache, a->seq, &a->entries);
+	pbft_allow_logged(inst->core, a->room);
+	err = pbft_executed(inst->core, inst->now, a->seq, a->results, a->count);
+	pbft_daemon_answered(inst, a->seq);
+	return err;
+}
+
+static int apply_read(struct pbft_instance *inst, const struct pbft_answer *a)
+{
+	const struct pbft_read_answer ans = { .seq = a->seq, .since = a->since, .res = a->results };
+
+	if (a->topics.topic)
+		pbft_cache_keep(inst->daemon.cache, &a->read, &ans, &a->topics);
+	pbft_cache_fill(inst->daemon.cache, a->seq, &a->entries);
+	return pbft_read_done(inst->core, inst->now, &a->read, &ans);
+}
+
+int pbft_answer_apply(struct pbft_instance *inst, const struct pbft_answer *a)
+{
+	const bool batch = a->cmd == PBFT_CMD_EXECUTED;
+	int err = batch ? apply_executed(inst, a) : apply_read(inst, a);
+
+	trace_pbft_answer(inst, a->cmd, a->seq, err);
+	if (err && batch)
+		pbft_stop(inst->core, "the daemon answered a batch that was not its next, or with a wrong number of results");
+	else if (err)
+		pbft_stop(inst->core, "the daemon answered a read with a result that is newer than its state");
+	return err;
+}
+
+/*
+ * Generic netlink drops a message that it has no memory for, and the daemon may send the next one
+ * before it sees the error. It has executed its batches correctly, and reports its position when it
+ * binds again. READ_DONE is not checked, because its state may include a batch that has been undone
+ * since.
+ */
+bool pbft_answer_follows_lost(const struct pbft_daemon *d, u8 cmd, u64 seq)
+{
+	u64 answered = d->sent - (d->unanswered - !!d->undone);
+
+	if (!d->unanswered || seq > max(d->sent, d->undone))
+		return false;
+	switch (cmd) {
+	case PBFT_CMD_EXECUTED:
+		return seq > answered + 1;
+	case PBFT_CMD_CHECKPOINTED:
+		return seq > answered;
+	}
+	return false;
+}
+
+/* ---- decoding ------------------------------------------------------------- */
+
+u32 pbft_result_decode(const struct nlattr *attr, struct pbft_result *res)
+{
+	struct pbft_nl_result nl;
+
+	memcpy(&nl, nla_data(attr), sizeof(nl));
+	res->len = nla_len(attr) - sizeof(nl);
+	res->data = nla_data(attr) + sizeof(nl);
+	res->status = nl.status;
+	return nl.status;
+}
+
+void pbft_read_decode(const struct nlattr *attr, struct pbft_read *read)
+{
+	struct pbft_nl_request nl;
+
+	memcpy(&nl, nla_data(attr), sizeof(nl));
+	*read = (struct pbft_read){
+		.client = nl.client, .session = nl.session, .t = nl.t,
+		.owed = nl.flags & PBFT_RF_STORED,
+		.op = nla_data(attr) + sizeof(nl), .op_len = nla_len(attr) - sizeof(nl),
+	};
+}
+
+static bool number_get(const struct nlattr *attr, u64 *value)
+{
+	if (nla_len(attr) != sizeof(*value))
+		return false;
+	*value = nla_get_u64(attr);
+	return true;
+}
+
+/* Apply the limits of the netlink policy and of netlink/daemon.c to one attribute. */
+static bool attr_get(struct pbft_answer *a, struct pbft_result *results, const struct nlattr *attr)
+{
+	const u32 len = nla_len(attr);
+	const bool batch = a->cmd == PBFT_CMD_EXECUTED;
+
+	switch (attr->nla_type) {
+	case PBFT_A_ID:		/* the ring belongs to one instance */
+		return true;
+	case PBFT_A_SEQ:
+		return number_get(attr, &a->seq);
+	case PBFT_A_ROOM:
+		return batch && number_get(attr, &a->room);
+	case PBFT_A_SINCE:
+		return !batch && number_get(attr, &a->since);
+	case PBFT_A_CHANGED:
+	case PBFT_A_TOPICS:
+		a->topics = (struct pbft_topics){ nla_data(attr), len / sizeof(u16) };
+		return batch == (attr->nla_type == PBFT_A_CHANGED) && !(len % sizeof(u16)) &&
+		       a->topics.count <= (batch ? PBFT_CHANGED_MAX : PBFT_TOPICS_MAX);
+	case PBFT_A_ENTRIES:
+		a->entries = (struct pbft_entries){ nla_data(attr), len };
+		return len <= PBFT_ENTRIES_MAX;
+	case PBFT_A_REQUEST:
+		if (batch || len < sizeof(struct pbft_nl_request))
+			return false;
+		pbft_read_decode(attr, &a->read);
+		return true;
+	case PBFT_A_RESULT:
+		if (a->count == (batch ? PBFT_BATCH_MAX : 1) ||
+		    len < sizeof(struct pbft_nl_result) ||
+		    len > sizeof(struct pbft_nl_result) + PBFT_OP_MAX)
+			return false;
+		a->results = results;
+		return pbft_result_decode(attr, &results[a->count++]) <= PBFT_ST_APP_ERROR;
+	}
+	return false;
+}
+
+static bool decode(struct pbft_answer *a, struct pbft_ring_answer *m, u32 len)
+{
+	const struct genlmsghdr *genl = (const void *)(m->bytes + NLMSG_HDRLEN);
+	bool seq = false, since = false;
+	const struct nlattr *attr;
+	int rem;
+
+	if (len < NLMSG_HDRLEN + GENL_HDRLEN)
+		return false;
+	*a = (struct pbft_answer){ .cmd = genl->cmd };
+	nla_for_each_attr(attr, (const void *)genl + GENL_HDRLEN, len - NLMSG_HDRLEN - GENL_HDRLEN,
+			  rem) {
+		if (!attr_get(a, m->results, attr))
+			return false;
+		seq |= attr->nla_type == PBFT_A_SEQ;
+		since |= attr->nla_type == PBFT_A_SINCE;
+	}
+	return seq && rem <= 0 &&
+	       (a->cmd == PBFT_CMD_EXECUTED ||
+		(a->cmd == PBFT_CMD_READ_DONE && since && a->read.op));
+}
+
+/*
+ * An answer that fails stays in the ring, so that the daemon sends ANSWERS and receives the error.
+ */
+u32 pbft_answer_take(struct pbft_instance *inst)
+{
+	struct pbft_daemon *d = &inst->daemon;
+	struct pbft_ring_answer *m;
+	struct pbft_answer a;
+	int len;
+
+	if (!d->ring || d->ring_err || inst->stopped)
+		return 0;
+	len = pbft_ring_answer_get(d->ring, &m);
+	if (!len)
+		return 0;
+	if (len < 0 || !decode(&a, m, len)) {
+		pbft_stop(inst->core, "the daemon wrote a malformed answer into its ring");
+		d->ring_err = -ESHUTDOWN;
+	} else if (pbft_answer_follows_lost(d, a.cmd, a.seq)) {
+		d->ring_err = -ECONNRESET;
+	} else if (pbft_answer_apply(inst, &a)) {
+		d->ring_err = -ESHUTDOWN;
+	} else {
+		pbft_ring_answer_pop(d->ring, len);
+		pbft_count(inst, PBFT_STAT_DAEMON_RING_ANSWERS);
+	}
+	return max(len, 1);
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The daemon's results for batches and READs, which come by its socket or by the answer ring. */
+#ifndef PBFT_DAEMON_ANSWER_H
+#define PBFT_DAEMON_ANSWER_H
+
+#include "instance.h"
+#include "shared/read_cache.h"
+
+/* An EXECUTED or a READ_DONE. Its data is the module's own copy. */
+struct pbft_answer {
+	u8 cmd;
+	u64 seq;
+	const struct pbft_result *results;	/* READ_DONE: one, or NULL */
+	u32 count;
+	u64 room;
+	struct pbft_read read;
+	u64 since;
+	struct pbft_topics topics;	/* the read's, or the changed ones; all zero: none given */
+	struct pbft_entries entries;
+};
+
+/* Decode a PBFT_A_RESULT or PBFT_A_REQUEST, which must be as long as its fixed part. */
+u32 pbft_result_decode(const struct nlattr *attr, struct pbft_result *res);	/* its status */
+void pbft_read_decode(const struct nlattr *attr, struct pbft_read *read);
+
+/* All that follows is under inst->lock. */
+
+/* Give @a to the cache and the core. Return 0, or -errno after stopping the instance. */
+int pbft_answer_apply(struct pbft_instance *inst, const struct pbft_answer *a);
+/* Does the answer @cmd for batch @seq show that an earlier one was lost? */
+bool pbft_answer_follows_lost(const struct pbft_daemon *d, u8 cmd, u64 seq);
+/*
+ * Apply the next answer in the ring. Return its size, or 0 if there is none. The core's outbox must
+ * be empty, and the caller must drain it afterwards.
+ */
+u32 pbft_answer_take(struct pbft_instance *inst);
+
+#endif /* PBFT_DAEMON_ANSWER_H */

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Replies of one length to one address pass the network stack as one GSO packet, which wakes their
+ * receiver once. They may be for one client with several outstanding requests, or for clients that
+ * share a socket. A reply may thus overtake others, which clients have to expect anyway.
+ */
+#include "replies.h"
+#include "send.h"
+#include "xmit.h"
+
+/* Return the client's peer if @tx is a reply that may share a packet. */
+static struct pbft_peer *reply_peer(const struct pbft_nodes *nodes, const struct pbft_tx *tx)
+{
+	struct pbft_peer *peer;
+
+	if (!tx->client || tx->auth != PBFT_AUTH_MAC)
+		return NULL;
+	peer = pbft_peer_of_sender(nodes, tx->client);
+	return peer ? pbft_peer_sub(peer, tx->client, false) : NULL;
+}
+
+static bool same_address(struct pbft_peer *a, struct pbft_peer *b)
+{
+	union pbft_addr first, second;
+
+	if (a == b)
+		return true;
+	/* The port is at the same place in both families. Unlocked, it is only a filter. */
+	if (data_race(a->addr.in.sin_port != b->addr.in.sin_port))
+		return false;
+	first = pbft_peer_addr(a);
+	second = pbft_peer_addr(b);
+	return pbft_addr_eq(&first, &second);
+}
+
+/* Return the set of the messages in @left that can share a packet with the first of them. */
+static u64 companions(const struct pbft_tx *tx, struct pbft_peer * const *peer, u64 left)
+{
+	const u32 first = __ffs64(left), len = tx[first].buf->len;
+	u32 room = PBFT_GSO_BYTES_MAX / (len + PBFT_TX_TRAILER_MAX), i;
+	u64 set = BIT_ULL(first);
+
+	for (left &= ~set; peer[first] && left && room > 1; left &= left - 1) {
+		i = __ffs64(left);
+		if (peer[i] && same_address(peer[first], peer[i]) && tx[i].buf->len == len) {
+			set |= BIT_ULL(i);
+			room--;
+		}
+	}
+	return set;
+}
+
+/* Not inlined, so that a single message does not pay for this large stack frame. */
+static noinline void transmit_joined(struct pbft_instance *inst, struct socket *sock,
+				     const struct pbft_nodes *nodes, const struct pbft_tx *tx,
+				     u32 count)
+{
+	struct pbft_peer *peer[PBFT_TX_LIST_MAX];
+	u64 left, set;
+	u32 i;
+
+	for (i = 0; i < count; i++)
+		peer[i] = reply_peer(nodes, &tx[i]);
+	for (left = GENMASK_ULL(count - 1, 0); left; left &= ~set) {
+		set = companions(tx, peer, left);
+		if (set & (set - 1))
+			pbft_transmit_replies(inst, sock, nodes, tx, peer, set);
+		else
+			pbft_transmit(inst, sock, nodes, &tx[__ffs64(set)]);
+	}
+}
+
+void pbft_transmit_list(struct pbft_instance *inst, struct pbft_tx *tx, u32 count)
+{
+	const struct pbft_nodes *nodes;
+	struct socket *sock;
+	u32 i;
+
+	rcu_read_lock();
+	sock = rcu_dereference(inst->sock);
+	nodes = rcu_dereference(inst->nodes);
+	if (sock && count > 1)
+		transmit_joined(inst, sock, nodes, tx, count);
+	else if (sock)
+		pbft_transmit(inst, sock, nodes, tx);
+	rcu_read_unlock();
+	for (i = 0; i < count; i++)
+		pbft_buf_put(tx[i].buf);
+}

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Collects entries for the module's read cache: the result that a read of a written key would get,
+ * so that its first read is a hit, and the results of the operations in a packed READ.
+ *
+ * The entry of a write is valid only while no later write has its tag. Every write passes
+ * pbft_recent_changed(), which withdraws it, so a service need not offer all of its writes.
+ */
+#include "recent.h"
+#include "waiters.h"
+
+#define HEADER	sizeof(struct pbft_nl_entry)
+
+_Static_assert(PBFT_ENTRIES_MAX < U16_MAX, "offer_of holds offsets");
+
+int pbft_offers_enable(struct pbft_store *st, bool enable)
+{
+	const int err = enable ? pbft_recent_start(st) : 0;
+
+	if (st->recent)
+		st->recent->offering = enable;
+	return err;
+}
+
+/* Return the most bytes that the next entry can have for its operation and result. */
+static u32 room_in(const struct pbft_offers *o)
+{
+	const u32 left = sizeof(o->bytes) - o->len;
+
+	return left > HEADER ? min_t(u32, left - HEADER, PBFT_CACHE_ENTRY_MAX) : 0;
+}
+
+/* Complete the entry whose operation and result are in place. */
+static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
+{
+	memcpy(o->bytes + o->len, e, HEADER);
+	o->len += HEADER + e->op_len + e->result_len;
+}
+
+/* ---- writes ---------------------------------------------------------------- */
+
+/* An open client may not read unordered, and its operation may yet be rolled back. */
+bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
+{
+	struct pbft_recent *r = op->st->recent;
+
+	if (!r || !r->offering || op->open_key || !room_in(&r->of_writes))
+		return false;
+	*w = (struct pbft_kv_writer){
+		r->of_writes.bytes + r->of_writes.len + HEADER, room_in(&r->of_writes), 0,
+	};
+	return true;
+}
+
+void pbft_offer_write_end(const struct pbft_op *op, const struct pbft_kv_writer *w, u32 op_len)
+{
+	struct pbft_recent *r = op->st->recent;
+	const struct pbft_nl_entry e = {
+		.since = r->changed[r->last_topic], .client = op->client, .op_len = op_len,
+		.result_len = w->len - op_len, .topic = { r->last_topic }, .topics = 1,
+		.status = PBFT_ST_OK,
+	};
+
+	r->offer_of[r->last_topic] = 1 + r->of_writes.len;
+	add(&r->of_writes, &e);
+}
+
+/* Remove the entries that a later write has withdrawn, and return the length of the others. */
+static u32 keep_valid(struct pbft_recent *r)
+{
+	u8 *bytes = r->of_writes.bytes;
+	struct pbft_nl_entry e;
+	u32 len = 0, size;
+
+	for (u32 at = 0; at < r->of_writes.len; at += size) {
+		memcpy(&e, bytes + at, HEADER);
+		size = HEADER + e.op_len + e.result_len;
+		if (r->offer_of[e.topic[0]] != 1 + at)
+			continue;
+		if (len != at)
+			memmove(bytes + len, bytes + at, size);
+		len += size;
+	}
+	return len;
+}
+
+/* Reads stop at the end of the epoch without any key changing, so nothing is offered near it. */
+struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
+{
+	struct pbft_recent *r = st->recent;
+	struct pbft_entries entries = { 0 };
+
+	if (!r || seq != st->head.seq)
+		return entries;
+	if (r->seq == seq && !r->offers_void && !pbft_store_end(st))
+		entries = (struct pbft_entries){ r->of_writes.bytes, keep_valid(r) };
+	r->of_writes.len = 0;
+	r->offers_void = false;
+	return entries;
+}
+
+/* ---- packed READs ---------------------------------------------------------- */
+
+/* The cache would answer a read that waits at once, and its client would spin. */
+static bool may_wait(const struct pbft_op *op)
+{
+	return op->immutable || (op->st->waiters && op->st->waiters->wanted.kind != PBFT_WAIT_NONE);
+}
+
+void pbft_offer_read(const struct pbft_op *op)
+{
+	struct pbft_recent *r = op->st->recent;
+	struct pbft_offers *o = &r->of_read;
+	struct pbft_nl_entry e = {
+		.since = op->since, .client = op->client, .op_len = op->len,
+		.result_len = op->result.len, .topics = r->looked_at.count, .status = op->status,
+	};
+
+	r->looked_at.count = 0;		/* the next operation has tags of its own */
+	if (!r->offering || !e.topics || !op->len || op->order || may_wait(op) ||
+	    op->len + op->result.len > room_in(o))
+		return;
+	memcpy(e.topic, r->looked, e.topics * sizeof(*e.topic));
+	memcpy(o->bytes + o->len + HEADER, op->data, op->len);
+	memcpy(o->bytes + o->len + HEADER + op->len, op->result.out, op->result.len);
+	add(o, &e);
+}
+
+struct pbft_entries pbft_offered_read(const struct pbft_store *st)
+{
+	const struct pbft_offers *o = &st->recent->of_read;
+
+	return (struct pbft_entries){ o->bytes, pbft_store_end(st) ? 0 : o->len };
+}

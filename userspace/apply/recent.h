@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* What has changed recently (read.c), and results for the module's read cache (offer.c). */
+#ifndef PBFT_APPLY_RECENT_H
+#define PBFT_APPLY_RECENT_H
+
+#include "service.h"
+
+#define PBFT_RECENT_ANY	32767	/* the slot that changes with every key; keys have those below */
+
+/* Entries for the module's cache. */
+struct pbft_offers {
+	u32 len;
+	u8 bytes[PBFT_ENTRIES_MAX];
+};
+
+struct pbft_recent {
+	u64 seq;		/* the table is valid for the state after this batch */
+	u64 changed[PBFT_RECENT_ANY + 1];
+	struct pbft_topics looked_at;	/* tags that the last read depends on */
+	u16 looked[PBFT_TOPICS_MAX];
+
+	/* Since pbft_recent_changes(). */
+	bool all_changed;
+	u32 writes;
+	u16 written[PBFT_CHANGED_MAX];
+	DECLARE_BITMAP(listed, PBFT_RECENT_ANY + 1);	/* the tags in @written */
+	struct pbft_topics changes;
+
+	bool offering;		/* the backend takes entries */
+	bool offers_void;	/* the members have changed since pbft_offered_writes() */
+	u16 last_topic;		/* of the key that was written last */
+	/* For each tag: 1 + the offset of its valid entry in @of_writes, or 0. */
+	u16 offer_of[PBFT_RECENT_ANY];
+	struct pbft_offers of_writes, of_read;
+};
+
+/* Create st->recent if it does not exist. Return 0 or -ENOMEM. */
+int pbft_recent_start(struct pbft_store *st);
+
+/* ---- offer.c --------------------------------------------------------------- */
+
+/* Collect entries from now on, or stop. Call it between batches. Return 0 or -ENOMEM. */
+int pbft_offers_enable(struct pbft_store *st, bool enable);
+/*
+ * @op has just written a key. If this returns true, the service writes a read of that key alone to
+ * @w, and then the result that the read would get now. It must depend on nothing but that key.
+ */
+bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w);
+/* Offer the read in the first @op_len bytes of @w. */
+void pbft_offer_write_end(const struct pbft_op *op, const struct pbft_kv_writer *w, u32 op_len);
+/* @op is one operation of a packed READ, and has just been executed. */
+void pbft_offer_read(const struct pbft_op *op);
+
+/*
+ * Return the entries of the writes since the last call if the state is that after batch @seq, and
+ * otherwise none. They are valid until the next batch.
+ */
+struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq);
+/* Return the entries of the last READ, which are valid until the next. */
+struct pbft_entries pbft_offered_read(const struct pbft_store *st);
+
+#endif /* PBFT_APPLY_RECENT_H */
