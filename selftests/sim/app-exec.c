@@ -182,6 +182,7 @@ static void answer_batch(struct sim_node *node, const struct app_item *it,
 		results[i].data = bytes + used;
 		used += answers[i].len;
 	}
+	app_cache_executed(node, it->batch);
 	now = replica_enter(node);
 	pbft_allow_logged(node->core, promise_room(node, it->head.seq));
 	err = pbft_executed(node->core, now, it->head.seq, results, count);

@@ -43,6 +43,7 @@ void app_answer_read(struct sim_node *node, const struct app_item *it)
 	kv_result_bytes(&a, bytes);
 	res.status = a.status;
 	res.len = a.len;
+	app_cache_keep(node, it, &ans);
 	now = replica_enter(node);
 	err = pbft_read_done(node->core, now, &it->read, &ans);
 	replica_leave(node);

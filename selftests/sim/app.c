@@ -51,6 +51,8 @@ void app_take(struct sim_node *node, struct pbft_out *out)
 	struct sim_app *app = &node->app;
 	struct app_item *it;
 
+	if (app->bound && out->type == PBFT_OUT_READ && app_cache_answers(node, out))
+		return;
 	/* Like the module, drop READs that a slow daemon leaves waiting. */
 	if (!app->bound ||
 	    (out->type == PBFT_OUT_READ && app->q_tail - app->q_head >= APP_QUEUE / 2))
@@ -159,6 +161,7 @@ void app_bind(struct sim_node *node)
 	trace(node->sim, "%s daemon binds at %llu", trace_end(node->id),
 	      (unsigned long long)app->state.head.seq);
 	app->bound = true;
+	app_cache_bind(node);
 	if (!node->byz)
 		checker_bound(node, &app->state.head);
 	now = replica_enter(node);
@@ -228,4 +231,6 @@ void app_free(struct sim_node *node)
 		queue_pop(app);
 	app_undo(node);
 	app_forget_copies(node);
+	pbft_cache_free(app->cache);
+	app->cache = NULL;
 }

@@ -5,6 +5,7 @@
 
 #include "base.h"
 #include "core/base/session.h"
+#include "shared/read_cache.h"
 
 #define KV_KEYS		24	/* the last KV_WILD of them are for faulty clients */
 #define KV_WILD		4
@@ -91,6 +92,7 @@ struct sim_app {
 	bool fetching;		/* queue's head is a FETCH_STATE under way */
 	struct app_item fetch;
 	u32 fetch_try;
+	struct pbft_cache *cache;	/* the module's read cache, or NULL */
 	u64 last_apply;		/* last batch delivered since the bind */
 };
 
@@ -104,6 +106,13 @@ void app_schedule(struct sim_node *node);
 void app_reads_first(struct sim_node *node);
 void app_work(struct sim_node *node);
 void app_free(struct sim_node *node);
+
+/* app-cache.c */
+void app_cache_bind(struct sim_node *node);
+void app_cache_executed(struct sim_node *node, const struct pbft_batch *batch);
+void app_cache_keep(struct sim_node *node, const struct app_item *it,
+		    const struct pbft_read_answer *ans);
+bool app_cache_answers(struct sim_node *node, const struct pbft_out *out);
 
 /* app-exec.c */
 void kv_result_bytes(const struct kv_answer *a, u8 *out);

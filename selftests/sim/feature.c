@@ -132,6 +132,7 @@ void feature_apply(struct sim_plan *p, const struct sim_options *opt)
 	if (has(out, X_READS)) {
 		p->cfg.read_only = 0;
 		p->read_every = 0;
+		p->caches = 0;
 	}
 	if (has(out, X_TENTATIVE))
 		p->tentative = 0;

@@ -120,6 +120,7 @@ static void add(struct totals *t, const struct result *r)
 	t->sum.logged += s->logged;
 	t->sum.results += s->results;
 	t->sum.reads_held += s->reads_held;
+	t->sum.reads_cached += s->reads_cached;
 	t->sum.lost += s->lost;
 	t->sum.flush_cuts += s->flush_cuts;
 	t->sum.bursts += s->bursts;
@@ -173,6 +174,7 @@ static void print_totals(const struct totals *t, double seconds, double cpu)
 	printf("%llu operations done when their order was final, %llu results fetched later, %llu READs held\n",
 	       (unsigned long long)t->sum.logged, (unsigned long long)t->sum.results,
 	       (unsigned long long)t->sum.reads_held);
+	printf("%llu READs answered from a cache\n", (unsigned long long)t->sum.reads_cached);
 	printf("%llu turns to propose passed on within a view, %llu bursts held requests back\n",
 	       llu(t->sum.passed), llu(t->sum.bursts));
 	print_tables(t);

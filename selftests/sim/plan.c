@@ -133,6 +133,8 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	p->read_every = prng_chance(&r, 500000) ? 2 * MS : p->think / 2 + 10 * MS;
 	if (c->read_only && prng_chance(&r, 500000))
 		p->keys = 1;	/* one key, so that reads race with writes */
+	if (prng_chance(&r, 750000))
+		p->caches = prng_chance(&r, 666666) ? ~0ull : prng_u64(&r);
 	prng_seed(&r, seed, 12);
 	if (prng_chance(&r, 400000))
 		p->tentative = prng_chance(&r, 700000) ? ~0ull : prng_u64(&r);

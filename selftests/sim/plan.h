@@ -57,6 +57,7 @@ struct sim_plan {
 	u32 result_ppm;		/* ... and for their result after that */
 	u32 full_ppm;		/* answers that report little or no free capacity */
 	u64 old;		/* replicas that never send LOGGED, like an older release */
+	u64 caches;		/* replicas that have the module's read cache */
 	bool reads_first;	/* daemons answer READs before the batches that wait */
 	u32 big_ppm;		/* operations above the inline limit */
 	u32 keys;

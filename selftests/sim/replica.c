@@ -167,10 +167,16 @@ static void do_out(struct sim_node *node, struct pbft_out *out)
 
 void replica_pass(struct sim_node *node)
 {
+	const u64 cached = node->sim->stats->reads_cached;
 	struct pbft_out out;
 
 	while (pbft_durable_next(&node->disk.durable, &out))
 		do_out(node, &out);
+	/* An answer from the cache has left its reply in the outbox. */
+	if (node->sim->stats->reads_cached != cached) {
+		replica_enter(node);
+		replica_leave(node);
+	}
 }
 
 static void take_out(struct sim_node *node, struct pbft_out *out)

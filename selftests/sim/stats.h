@@ -27,6 +27,7 @@ struct sim_stats {
 	u64 changes, grown, shrunk, replaced, lapsed, change_cuts, stateless, dropped, passed;
 	u64 state_transfers, recovered, nulls, resumed, compactions, old_images, reads, owed,
 		tentative, undone, repaired, turns, rests, early, lost, logged, results, reads_held,
+		reads_cached,
 		flush_cuts, bursts;
 };
 
