@@ -95,6 +95,7 @@ struct slot {
 	u64 first_sent, last_sent;
 	u64 resend_at;
 	u64 out_of_order;	/* highest batch known to have skipped it */
+	u64 asked;		/* a read: the replicas that it was sent to */
 	u64 op;			/* the number of its first ordered operation */
 	u64 parts;		/* SLOT_PACKED: a bitmap of its operations in the packer */
 	struct callback callback;
@@ -242,6 +243,9 @@ struct pbft_client {
 	struct slot reads[PBFT_CLIENT_READS];	/* t: the number of the read */
 	u32 reading;		/* ... of which so many are in use */
 	u64 last_read;
+	u64 read_quorum;	/* the replicas that answered the last read first; 0: ask all */
+	u64 read_all_at;	/* when a read was last sent to all */
+	u64 read_rtt;		/* smoothed, of such reads */
 	u64 batch;		/* committed, according to the replies to the last waiting read */
 	u64 order_until;	/* order reads until then, as recent ones failed */
 	struct peer *peers;
@@ -461,7 +465,8 @@ void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u3
 /* send.c */
 void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u32 len);
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
-void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 now);
+/* Send the read to @to. The first replicas that it is sent to include its replier. */
+void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to, u64 now);
 /*
  * Send to all replicas, with a MAC for each. @data must not change before
  * pbft_transport_flush().

@@ -41,6 +41,7 @@ static void move_client(struct pbft_client *c, u64 now)
 	move_slots(c, c->slots, PBFT_CLIENT_WINDOW);
 	move_slots(c, c->reads, PBFT_CLIENT_READS);
 	c->view = 0;
+	c->read_quorum = 0;
 	c->backoff = 0;
 	pbft_client_begin_again(c, now);
 	c->resent = resent;

@@ -3,6 +3,10 @@
  * Read-only operations (protocol.rst, "Reads"). Every replica answers from its own state, and
  * the client accepts the result on which a quorum agrees. If no quorum can agree, or none does
  * in time, the client submits the read as an ordered operation.
+ *
+ * A client that reads often asks only the quorum that answered first the last time. It asks the
+ * others as soon as that quorum disagrees or is slow, and with some reads in any case, so that it
+ * finds faster replicas and keeps measuring.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -12,6 +16,8 @@
 /* How long reads are ordered after a replica has not answered one, or has refused one. */
 #define SILENT_NS	(5 * NSEC_PER_SEC)
 #define REFUSED_NS	NSEC_PER_SEC
+/* So many first reads go to all replicas. */
+#define READS_TO_ALL	256
 
 struct slot *pbft_client_free_read(struct pbft_client *c)
 {
@@ -131,26 +137,65 @@ static void order(struct pbft_client *c, struct slot *s)
 		release(c, s);
 }
 
+/* ---- whom to ask ---------------------------------------------------------- */
+
+static void send_read(struct pbft_client *c, struct slot *s, u64 now)
+{
+	const u64 t_base = c->cluster->cfg.t_base;
+	const bool to_all = !c->read_quorum || s->waits || c->audit || s->t <= READS_TO_ALL ||
+			    now - c->read_all_at >= t_base / 40;
+
+	s->state = SLOT_SENT;
+	s->asked = 0;
+	s->first_sent = to_all && !s->waits ? now : 0;
+	pbft_client_transmit_read(c, s, to_all ? all_replicas(c) : c->read_quorum, now);
+	if (s->waits)
+		s->resend_at += t_base * 3 / 4;
+	else if (to_all)
+		c->read_all_at = now;
+	else
+		s->resend_at = min(s->resend_at, now + 2 * c->read_rtt);
+}
+
+/* Return false if all replicas have been asked already. */
+static bool ask_the_others(struct pbft_client *c, struct slot *s, u64 now)
+{
+	if (s->asked == all_replicas(c))
+		return false;
+	c->read_quorum = 0;
+	pbft_client_transmit_read(c, s, all_replicas(c) & ~s->asked, now);
+	return true;
+}
+
+/* Only reads that were sent to all are measured, so that a slow quorum cannot raise the estimate. */
+static void remember_quorum(struct pbft_client *c, const struct slot *s, u64 quorum, u64 now)
+{
+	if (!s->first_sent)
+		return;
+	c->read_quorum = quorum;
+	c->read_rtt = c->read_rtt ? (7 * c->read_rtt + now - s->first_sent) / 8 : now - s->first_sent;
+}
+
 /* ---- believing ------------------------------------------------------------ */
 
 /*
- * Return the weight of the replicas that gave the same result as @v, and for which that result
+ * Return the replicas that gave the same result as @v, and for which that result
  * was valid in the state of @at. Equal results are not enough, because a value may have changed
  * and changed back between them, and another client may have seen the value in between.
  */
-static u32 agreeing(const struct pbft_client *c, const struct slot *s,
+static u64 agreeing(const struct pbft_client *c, const struct slot *s,
 		    const struct vote *v, const struct vote *at)
 {
-	u32 i, count = 0;
+	u64 who = 0;
 
-	for (i = 0; i < c->n; i++) {
+	for (u32 i = 0; i < c->n; i++) {
 		const struct vote *w = &s->votes[i];
 
 		if (w->given && w->status == v->status && pbft_digest_eq(&w->digest, &v->digest) &&
 		    w->since <= at->seq && at->seq <= w->seq)
-			count += c->voters.weight[i];
+			who |= BIT_ULL(i);
 	}
-	return count;
+	return who;
 }
 
 /* Return the largest weight that agrees on a result, and set *@which to one of its votes. */
@@ -165,7 +210,7 @@ static u32 most(const struct pbft_client *c, const struct slot *s,
 	for (i = 0; i < c->n; i++) {
 		const struct vote *v = &s->votes[i];
 
-		*silent += v->given ? 0 : c->voters.weight[i];
+		*silent += v->given || !(s->asked & BIT_ULL(i)) ? 0 : c->voters.weight[i];
 		*refused += v->given && v->status == PBFT_ST_ORDER;
 		if (!v->given || v->status == PBFT_ST_ORDER)
 			continue;
@@ -173,7 +218,7 @@ static u32 most(const struct pbft_client *c, const struct slot *s,
 		 * If the votes' ranges intersect, the intersection contains the seq of one of
 		 * them.
 		 */
-		count = agreeing(c, s, v, v);
+		count = pbft_weight(&c->voters, agreeing(c, s, v, v));
 		if (count > best) {
 			best = count;
 			*which = v;
@@ -237,10 +282,11 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 		}
 		if (body->sender == s->replier)
 			c->peers[s->replier].avoid_until = 0;
+		remember_quorum(c, s, agreeing(c, s, v, v), now);
 		finish(c, s, 0, v->status, body);
 		return;
 	}
-	if (best + silent >= c->voters.quorum)
+	if (best + silent >= c->voters.quorum || ask_the_others(c, s, now))
 		return;
 	if (refused && s->kind == SLOT_PACKED) {
 		release(c, s);
@@ -266,11 +312,8 @@ void pbft_client_read_pump(struct pbft_client *c, u64 now)
 	for (i = 0; i < PBFT_CLIENT_READS; i++) {
 		struct slot *s = &c->reads[i];
 
-		if (s->state == SLOT_QUEUED) {
-			s->state = SLOT_SENT;
-			pbft_client_transmit_read(c, s, now);
-			s->resend_at += s->waits ? c->cluster->cfg.t_base * 3 / 4 : 0;
-		}
+		if (s->state == SLOT_QUEUED)
+			send_read(c, s, now);
 	}
 }
 
@@ -281,7 +324,7 @@ void pbft_client_read_expire(struct pbft_client *c, u64 now)
 	for (i = 0; i < PBFT_CLIENT_READS; i++) {
 		struct slot *s = &c->reads[i];
 
-		if (s->state == SLOT_SENT && now >= s->resend_at)
+		if (s->state == SLOT_SENT && now >= s->resend_at && !ask_the_others(c, s, now))
 			give_up(c, s, now);
 		if (s->state != SLOT_FREE && has_expired(&s->callback, now))
 			finish(c, s, -ETIMEDOUT, 0, NULL);

@@ -83,7 +83,7 @@ void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u3
  * The designated replier rotates, so that large results load all replicas equally. A replier
  * that has failed is skipped, except for an occasional request that tests whether it is back.
  */
-static u8 choose_replier(struct pbft_client *c, const struct slot *s, u64 now)
+static u8 choose_replier(struct pbft_client *c, const struct slot *s, u64 among, u64 now)
 {
 	u32 first = (s->t + c->id) % c->n, i;
 
@@ -92,13 +92,13 @@ static u8 choose_replier(struct pbft_client *c, const struct slot *s, u64 now)
 	for (i = 0; i < c->n; i++) {
 		struct peer *p = &c->peers[(first + i) % c->n];
 
-		if (p->avoid_until > now)
+		if (p->avoid_until > now || !(among & BIT_ULL((first + i) % c->n)))
 			continue;
 		if (p->avoid_until)
 			p->avoid_until = now + AVOID_NS;
 		return (first + i) % c->n;
 	}
-	return first;
+	return among & BIT_ULL(first) ? first : __ffs64(among);
 }
 
 /* Set the designated replier and compute the authenticator. */
@@ -108,7 +108,7 @@ static void seal(struct pbft_client *c, struct slot *s, u64 now)
 	u8 *mac = s->msg.data + s->msg.len;
 	u32 i;
 
-	s->replier = choose_replier(c, s, now);
+	s->replier = choose_replier(c, s, all_replicas(c), now);
 	m->replier = s->replier;
 	for (i = 0; i < c->n; i++)
 		pbft_mac(&c->peers[i].tx, m, s->msg.len, mac + i * PBFT_MAC_LEN);
@@ -180,14 +180,17 @@ void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 }
 
 /* Replicas never forward a READ, so each copy carries one MAC instead of an authenticator. */
-void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 now)
+void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to, u64 now)
 {
 	struct pbft_request *m = (void *)s->msg.data;
 
-	s->to_all = false;
-	s->replier = choose_replier(c, s, now);
-	m->replier = s->replier;
-	tx_add_set(c, all_replicas(c), m, s->msg.len, true);
+	if (!s->asked) {
+		s->to_all = false;
+		s->replier = choose_replier(c, s, to, now);
+		m->replier = s->replier;
+	}
+	s->asked |= to;
+	tx_add_set(c, to, m, s->msg.len, true);
 	s->batch = c->transport->batch;
 	s->resend_at = now + pbft_client_timeout(c);
 }

@@ -295,6 +295,46 @@ static void test_long_polls(void)
 	finish();
 }
 
+/* Read once as a client that has read often and a moment ago. Return the replicas that were asked. */
+static u64 frequent_read(char expected)
+{
+	u64 asked = 0;
+
+	for (u32 i = 0; i < FAKE_N; i++)
+		fk.r[i].reads = 0;
+	client->last_read += 1000;
+	client->read_all_at = now_ns();
+	client->read_quorum = 0xb;
+	if (do_read() != expected)
+		return 0;
+	for (u32 i = 0; i < FAKE_N; i++)
+		asked |= (u64)fk.r[i].reads << i;
+	return asked;
+}
+
+static void test_quorum_alone(void)
+{
+	start(true);
+	fk.cluster.cfg.t_base = 1000 * SEC;
+	fk.cluster.cfg.t_max = 1000 * SEC;
+	fk.long_reads = true;
+	fk.r[2].way = FAKE_SILENT;
+	client->peers[2].avoid_until = U64_MAX;
+	ok(do_read() == 'a' && client->read_quorum == 0xb, "the client notes the quorum that answers");
+	fk.r[2].way = 0;
+	client->peers[2].avoid_until = 0;
+	client->read_rtt = 100 * SEC;
+	ok(frequent_read('a') == 0xb && frequent_read('a') == 0xb && frequent_read('a') == 0xb &&
+	   frequent_read('a') == 0xb, "frequent reads go to it alone, whoever is the replier");
+	fk.long_reads = false;
+	fk.r[1].found = 'b';
+	ok(frequent_read('a') == 0xf, "the last replica is asked if they disagree");
+	fk.r[1].way = FAKE_SILENT;
+	client->read_rtt = SEC / 1000;
+	ok(frequent_read('a') & 0x4 && !client->read_quorum, "or if one of them is slow");
+	finish();
+}
+
 int main(void)
 {
 	test_off();
@@ -306,5 +346,6 @@ int main(void)
 	test_back_again();
 	test_writes();
 	test_long_polls();
+	test_quorum_alone();
 	return done_testing();
 }
