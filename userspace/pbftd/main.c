@@ -149,10 +149,13 @@ static u64 next_deadline(struct daemon *d, u64 now)
 	return max(min(t, d->manager.due), now);
 }
 
-/* Wait for @fd, and serve administrators. Return true when told to stop. */
-static bool wait_for(struct daemon *d, int fd, u64 ns)
+/*
+ * Wait for @fd and the daemon's own clients. Unless @busy, also serve signals and administrators,
+ * whose descriptors make each wait more expensive. Return true when told to stop.
+ */
+static bool wait_on(struct daemon *d, int fd, u64 ns, bool busy)
 {
-	enum { WORK, END, HANGUP, CONTROL, METRICS, MEMBER_CLIENT, RELAY, BELL, LIMIT, DOCTOR };
+	enum { WORK, MEMBER_CLIENT, RELAY, BELL, LIMIT, END, HANGUP, CONTROL, METRICS, DOCTOR };
 	struct pollfd p[] = {
 		[WORK] = { .fd = fd, .events = POLLIN },
 		[END] = { .fd = d->sigfd, .events = POLLIN },
@@ -167,7 +170,7 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 	};
 	struct timespec ts = { ns / NSEC_PER_SEC, ns % NSEC_PER_SEC };
 
-	ppoll(p, ARRAY_SIZE(p), ns == U64_MAX ? NULL : &ts, NULL);
+	ppoll(p, busy ? END : ARRAY_SIZE(p), ns == U64_MAX ? NULL : &ts, NULL);
 	if (p[HANGUP].revents)
 		reload(d);
 	if (p[MEMBER_CLIENT].revents)
@@ -183,11 +186,20 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 	return p[END].revents || (p[CONTROL].revents && pbft_control_poll(d->control));
 }
 
-/* More work usually follows, so wait on the backend alone if no timer is due within @ns. */
+static bool wait_for(struct daemon *d, int fd, u64 ns)
+{
+	return wait_on(d, fd, ns, false);
+}
+
+/* More work usually follows, so wait for that alone, briefly. A timer is due in @ns. */
 static bool doze(struct daemon *d, u64 ns)
 {
-	return ns >= SIGNAL_INTERVAL && d->backend->ops->doze &&
-	       d->backend->ops->doze(d->backend, SIGNAL_INTERVAL / NSEC_PER_MSEC);
+	struct pbft_backend *b = d->backend;
+
+	if (b->ops->doze)
+		return ns >= SIGNAL_INTERVAL && b->ops->doze(b, SIGNAL_INTERVAL / NSEC_PER_MSEC);
+	wait_on(d, b->ops->fd(b), min(ns, SIGNAL_INTERVAL / 10), true);
+	return true;
 }
 
 static bool votes(const struct daemon *d)
