@@ -144,7 +144,8 @@ class Test:
             machine.run("systemctl restart pbft@r")
             self.await_vote(machine)
         self.admin.run("systemctl stop load")
-        times = [line.split()[1:3] for line in self.admin.run("cat history").splitlines()]
+        times = [line.split()[1:3] for line in self.admin.run("cat history").splitlines()
+                 if not line.startswith("#")]
         waits = [(int(end) - int(begin)) / 1e9 for begin, end in times if end != "-"]
         view = json.loads(self.admin.run("pbftctl show r --json"))[0]["view"]
         print(f"# {len(waits)} operations, the slowest took {max(waits, default=0):.2f} s; "
