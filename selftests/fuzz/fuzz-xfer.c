@@ -132,10 +132,10 @@ static void serve(struct run *r)
 }
 
 /* Deliver the oldest answer, either intact or altered. */
-static void answer(struct run *r, bool lie)
+static void answer(struct run *r, bool falsify)
 {
 	struct datagram *d = take(&r->server);
-	u32 n = lie ? 1 + fuzz_below(&r->in, 3) : 0;
+	u32 n = falsify ? 1 + fuzz_below(&r->in, 3) : 0;
 
 	if (!d)
 		return;

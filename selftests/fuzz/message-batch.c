@@ -132,7 +132,7 @@ static void req_digest(const struct world_req *r, struct pbft_digest *d)
 
 /* @refs: the requests that go by reference, by index. */
 static struct pbft_buf *encode(struct fuzz_world *w, const struct world_recipe *r,
-			       u8 type, u32 sender, u64 view, u8 refs, u8 lies)
+			       u8 type, u32 sender, u64 view, u8 refs, u8 flaws)
 {
 	struct pbft_digest d[WORLD_REQS], whole;
 	struct pbft_pre_prepare *m;
@@ -164,7 +164,7 @@ static struct pbft_buf *encode(struct fuzz_world *w, const struct world_recipe *
 		p += sizeof(*e) + ALIGN(len, 8);
 	}
 	pbft_batch_digest(&whole, r->seq, r->time, d, r->count);
-	m->digest = lies & 1 ? *world_digest(w) : whole;
+	m->digest = flaws & 1 ? *world_digest(w) : whole;
 	m->time = cpu_to_le64(r->time);
 	m->count = cpu_to_le32(r->count);
 	world_know(w, &whole);

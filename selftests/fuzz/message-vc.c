@@ -166,7 +166,7 @@ static u32 decide_x(struct fuzz_world *w, const struct pbft_vcset *s, u64 base,
 
 struct pbft_buf *world_new_view(struct fuzz_world *w, u32 sender)
 {
-	u8 lies = fuzz_u8(&w->in);
+	u8 flaws = fuzz_u8(&w->in);
 	u64 view = world_view(w), base = w->h;
 	struct pbft_digest x[PQ_MAX] = {}, base_d = w->genesis_d;
 	struct pbft_new_view *m;
@@ -175,18 +175,18 @@ struct pbft_buf *world_new_view(struct fuzz_world *w, u32 sender)
 	struct pbft_nv_v *v;
 	u32 nx, i;
 
-	vc_set(w, view, lies >> 4, &s);
+	vc_set(w, view, flaws >> 4, &s);
 	pbft_decide_base(&s, &base, &base_d);
 	nx = decide_x(w, &s, base, x);
-	if (lies & 1)
+	if (flaws & 1)
 		base = world_seq(w);
-	if (lies & 2)
+	if (flaws & 2)
 		nx = fuzz_below(&w->in, min_t(u32, w->l + 1, PQ_MAX) + 1);
-	for (i = 0; lies & 4 && i < min_t(u32, nx, PQ_MAX); i++)
+	for (i = 0; flaws & 4 && i < min_t(u32, nx, PQ_MAX); i++)
 		x[i] = *world_digest(w);
 	nx = min_t(u32, nx, PQ_MAX);
 	buf = world_buf(w, PBFT_NEW_VIEW, sizeof(*m) + s.count * sizeof(*v) +
-			nx * sizeof(x[0]), lies & 8 ? sender : view % w->id.n, view, 0);
+			nx * sizeof(x[0]), flaws & 8 ? sender : view % w->id.n, view, 0);
 	if (!buf)
 		return NULL;
 	m = (void *)buf->data;

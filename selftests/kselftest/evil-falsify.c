@@ -217,7 +217,7 @@ static void replay(struct evil *ev)
 		old = &ev->old[prng_below(&ev->rng, have)];
 		sender_send(&ev->sender, old->to, old->data, old->len,
 			    ev->sender.cluster->mtu);
-		ev->lies[EVIL_REPLAY]++;
+		ev->attacks[EVIL_REPLAY]++;
 	}
 }
 
@@ -280,13 +280,13 @@ void evil_burst(struct evil *ev, u64 view, u64 seq)
 		make_one(ev, view, seq);
 		len = sender_seal(&ev->sender, ev->scratch, to, 0);
 		sender_datagram(&ev->sender, to, ev->scratch, len);
-		ev->lies[EVIL_FLOOD]++;
+		ev->attacks[EVIL_FLOOD]++;
 	}
 }
 
 /* ---- the way out ----------------------------------------------------------------------- */
 
-static struct pbft_buf *lie(struct evil *ev, u32 to, struct pbft_buf *msg)
+static struct pbft_buf *falsify_for(struct evil *ev, u32 to, struct pbft_buf *msg)
 {
 	struct pbft_buf *copy;
 	enum evil_trait trait = EVIL_TRAITS;
@@ -301,7 +301,7 @@ static struct pbft_buf *lie(struct evil *ev, u32 to, struct pbft_buf *msg)
 	else if (evil_is(ev, EVIL_VIEWS) && two_faced(ev, copy))
 		trait = EVIL_VIEWS;
 	if (trait != EVIL_TRAITS) {
-		ev->lies[trait]++;
+		ev->attacks[trait]++;
 		return copy;
 	}
 	pbft_buf_put(copy);
@@ -316,13 +316,13 @@ struct pbft_buf *evil_filter(void *arg, u32 to, struct pbft_buf *msg)
 	/* Replies are already false, and the sender only has keys for replicas. */
 	if (to >= ev->sender.wire.n)
 		return msg;
-	out = lie(ev, to, msg);
+	out = falsify_for(ev, to, msg);
 	if (evil_is(ev, EVIL_REPLAY)) {
 		archive(ev, to, out);
 		replay(ev);
 	}
 	if (evil_is(ev, EVIL_MACS) && spoil(ev, to, out)) {
-		ev->lies[EVIL_MACS]++;
+		ev->attacks[EVIL_MACS]++;
 		if (out != msg)
 			pbft_buf_put(out);
 		return NULL;

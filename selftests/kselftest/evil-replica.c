@@ -52,9 +52,9 @@ static void on_apply(void *arg, const struct pbft_log_head *head,
 
 static void on_snapshot(void *arg, u64 seq)
 {
-	struct pbft_digest lie = { { 0xe1 } };
+	struct pbft_digest wrong = { { 0xe1 } };
 
-	pbft_replica_checkpointed(replica, seq, &lie);
+	pbft_replica_checkpointed(replica, seq, &wrong);
 }
 
 /* Pretend to have installed the state, and continue. */
@@ -186,7 +186,7 @@ int main(int argc, char **argv)
 	printf("seed %llu\n", (unsigned long long)evil.seed);
 	run();
 	for (u32 i = 0; i < EVIL_TRAITS; i++)
-		printf("lies %s %llu\n", trait_names[i], (unsigned long long)evil.lies[i]);
+		printf("attacks %s %llu\n", trait_names[i], (unsigned long long)evil.attacks[i]);
 	pbft_replica_destroy(replica);
 	sender_close(&evil.sender);
 	pbft_cluster_free(&cluster);

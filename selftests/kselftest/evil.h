@@ -39,7 +39,7 @@ struct evil {
 	struct evil_variant variant[EVIL_VARIANTS];
 	struct evil_old old[EVIL_ARCHIVE];
 	u64 archived;
-	u64 lies[EVIL_TRAITS];
+	u64 attacks[EVIL_TRAITS];
 	u8 *scratch;		/* one sealed message */
 };
 

@@ -50,7 +50,7 @@ share "a faulty peer's flood"
 [ "$done" -gt 0 ]
 ok $? "there is progress under a faulty peer's flood"
 end "$(daemon_pid 3)"
-diag "$(grep 'lies flood' "$T/evil-3.log")"
+diag "$(grep 'attacks flood' "$T/evil-3.log")"
 
 check "no replica stopped" running 0 1 2
 agree_suite 0 1 2

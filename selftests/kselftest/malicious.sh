@@ -11,9 +11,9 @@ check "the checker of histories knows good from bad" check-history --self-test
 diag "SEED=$SEED"
 make_net 4
 
-lied()
+attacked()
 {
-	grep -q "^lies $1 [1-9]" "$T/evil-0.log"
+	grep -q "^attacks $1 [1-9]" "$T/evil-0.log"
 }
 
 against()
@@ -26,8 +26,8 @@ against()
 	check "$1: none of the correct replicas stopped" running 1 2 3
 	agree_suite 1 2 3
 	end "$(daemon_pid 0)"
-	for lie in $2; do
-		check "$1: it did lie ($lie)" lied "$lie"
+	for attack in $2; do
+		check "$1: it did attack ($attack)" attacked "$attack"
 	done
 	for id in 1 2 3; do
 		in_ns "$id" pbftctl del "$NAME"

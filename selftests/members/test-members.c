@@ -285,7 +285,7 @@ static struct pbft_cert *epoch_cert(u64 seq, u64 voters)
 
 static void epoch_certs(void)
 {
-	struct pbft_cert *ours, *lie, *third;
+	struct pbft_cert *ours, *other, *third;
 	struct pbft_cluster *next = NULL;
 	char text[PBFT_KEY_TEXT_LEN + 1];
 
@@ -296,11 +296,11 @@ static void epoch_certs(void)
 		"the bytes of the state are those of all releases"))
 		diag("%s", text);
 	ours = epoch_cert(8, 0x3);
-	lie = epoch_cert(16, 0x4);
+	other = epoch_cert(16, 0x4);
 	third = epoch_cert(8, 0x8);
 	sign_all(ours, 0x3);
 	ok(pbft_cert_next_epoch(ours, m.now, &next) == -EBADMSG, "f + 1 close no epoch, however often they sign");
-	ok(pbft_cert_merge(ours, lie, m.now) == 0x3, "a signature for another end does not count");
+	ok(pbft_cert_merge(ours, other, m.now) == 0x3, "a signature for another end does not count");
 	ok(pbft_cert_merge(ours, third, m.now) == 0xb && !pbft_cert_next_epoch(ours, m.now, &next) &&
 	   next->cfg.l == 64, "a quorum leads to the next file");
 	ok(!pbft_cert_verify(ours, m.next), "the old keys sign nothing there");
@@ -308,7 +308,7 @@ static void epoch_certs(void)
 	ok(!pbft_cert_verify(ours, m.now), "the file cannot be altered");
 	pbft_cluster_close(next);
 	free(ours);
-	free(lie);
+	free(other);
 	free(third);
 }
 

@@ -96,7 +96,7 @@ static bool invents(const struct byz_behavior *l)
 	return byz_has(l->sim, BYZ_INVENT) && l->sim->plan.cfg.clock_skew;
 }
 
-static void lie(struct byz_behavior *l, u32 to)
+static void falsify_for(struct byz_behavior *l, u32 to)
 {
 	struct sim *sim = l->sim;
 
@@ -248,7 +248,7 @@ static void send_to(struct sim_node *node, const struct pbft_out *out, u32 to)
 	l.face = face(sim, view, to);
 	prng_seed(&l.rng, sim->seed ^ prng_mix(view) ^ prng_mix(seq << 8 | h->type),
 		  node->id << 1 | l.face);
-	lie(&l, to);
+	falsify_for(&l, to);
 	byz_emit(node, scratch, to);
 	if (byz_has(sim, BYZ_EAGER) || byz_has(sim, BYZ_MOVE_ON))
 		go_ahead(&l, to);

@@ -260,7 +260,7 @@ static void check_frontend(struct sim_node *node)
 		sim_violation(node->sim, "25 told: the frontend of replica %u is beyond its durable window", node->id);
 }
 
-static bool lies(const struct sim_node *node)
+static bool is_byzantine(const struct sim_node *node)
 {
 	const struct sim_plan *p = &node->sim->plan;
 
@@ -269,7 +269,7 @@ static bool lies(const struct sim_node *node)
 }
 
 /* All Byzantine frontends give the same false answer. */
-static void lie(const struct open_client *s, struct pbft_open_response *w)
+static void falsify(const struct open_client *s, struct pbft_open_response *w)
 {
 	const u64 dice = prng_mix(s->sim->seed + s->sim->now / (200 * MS));
 
@@ -292,8 +292,8 @@ static void ask(struct open_client *s, struct sim_node *node)
 
 	s->heard.voters |= BIT_ULL(node->id);
 	*w = (struct pbft_open_response){ .challenge = pbft_open_challenge(&l->table, time), .at = s->sim->now };
-	if (lies(node)) {
-		lie(s, w);
+	if (is_byzantine(node)) {
+		falsify(s, w);
 		return;
 	}
 	if (s->state != SIGNED)

@@ -12,8 +12,8 @@ boot_slow() { for m; do boot "$m" --genesis --service "$bin/open-slow.so"; done;
 bounded() { "$bin/open-request-table" db.0 --quotas | grep -q '^refills [1-9]'; }
 unbounded() { "$bin/open-request-table" db.0 --quotas | grep -qx 'refills 0'; }
 
-# lie REQUESTS: flood as voter 3, and set $executed and the elapsed time $ms
-lie()
+# flood REQUESTS: flood as voter 3, and set $executed and the elapsed time $ms
+flood()
 {
 	"$bin/open-byzantine" cluster.conf keys/replica-3.key 3 "$1" >lied || bail "the Byzantine relay fails"
 	read -r executed ms <lied
@@ -23,18 +23,18 @@ lie()
 # second of saved-up budget, and two quotas.
 within_share()
 {
-	lie 400
+	flood 400
 	echo "# $executed of 400 requests executed in $ms ms"
 	[ "$executed" -le $(((ms + 1000) / 160 + 2 * 16)) ]
 }
 
-executes() { lie 1 && [ "$executed" = 1 ]; }
+executes() { flood 1 && [ "$executed" = 1 ]; }
 
 # The Byzantine relay votes for a refill after every 16 requests, so it never does here. It may
 # have voted for the first refill.
 refilled_twice()
 {
-	lie 15
+	flood 15
 	sum=$((${sum-0} + executed))
 	[ "$sum" -gt 16 ]
 }

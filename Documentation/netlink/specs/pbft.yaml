@@ -615,8 +615,8 @@ attribute-sets:
         name: crash-only
         type: u32
         doc: >-
-          1: replicas may crash, but none lies, and majorities decide; 0, the default:
-          they may lie. All nodes must have the same.
+          1: replicas may crash, but none is Byzantine, and majorities decide; 0, the default:
+          they may be Byzantine. All nodes must have the same.
       -
         name: weights
         type: binary

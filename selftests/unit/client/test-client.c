@@ -209,7 +209,7 @@ static void test_byzantine(void)
 		fk.reverse = i & 1;
 		good = do_op("a") + do_op("b") + do_op("c") + do_op("d");
 		ok(good == 4, "replica %u %s, and its reply is not accepted", i % FAKE_N,
-		   crash_only ? "computes wrongly in the crash model" : "lies");
+		   crash_only ? "computes wrongly in the crash model" : "is Byzantine");
 		finish();
 	}
 	start();
@@ -254,7 +254,7 @@ static void test_too_few(void)
 	pbft_client_submit(client, "x", 1, 300 * MS, op_done, &op);
 	turns(&op, 1, PATIENCE);
 	ok(op.calls == 1 && op.err == -ETIMEDOUT,
-	   "one honest reply and one lie decide nothing");
+	   "one correct and one false reply decide nothing");
 	free(op.result);
 	finish();
 }

@@ -189,7 +189,7 @@ static void test_base(void)
 	put(&s, VC(0, 1, 0, C0, { 'C', 8, 0, 'x' }));
 	put(&s, VC(1, 1, 0, C0, { 'C', 8, 0, 'y' }));
 	put(&s, VC(2, 1, 0, C0));
-	ok(base_of(&s) == 0, "one of two differing checkpoints is a lie");
+	ok(base_of(&s) == 0, "one of two differing checkpoints is false");
 	empty(&s);
 
 	put(&s, VC(0, 1, 8, { 'C', 8, 0, 'x' }));
@@ -236,7 +236,7 @@ static void test_equivocation(void)
 	put(&s, VC(1, 1, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(3, 1, 0, C0, { 'Q', 1, 0, 'b' }));
 	put(&s, VC(0, 1, 0, C0, { 'Q', 1, 0, 'b' }));
-	ok(decided(&s, 1) == '?', "B1: equivocate and lie: undecided without 2");
+	ok(decided(&s, 1) == '?', "B1: equivocation and a false claim: undecided without 2");
 	put(&s, VC(2, 1, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	ok(decided(&s, 1) == 'a', "B1: a with it");
 	empty(&s);
@@ -464,11 +464,11 @@ static u64 h_of(u32 n, u32 f, u32 count, const u64 *h)
 static void test_h(void)
 {
 	static const u64 rising[] = { 0, 8, 16, 24 }, mixed[] = { 8, 24, 0, 16 };
-	static const u64 lie[] = { 8, 8, 8000, 0 }, seven[] = { 40, 8, 32, 16, 24, 0, 8 };
+	static const u64 inflated[] = { 8, 8, 8000, 0 }, seven[] = { 40, 8, 32, 16, 24, 0, 8 };
 
 	ok(h_of(4, 1, 4, rising) == 16 && h_of(4, 1, 4, mixed) == 16,
 	   "h is the (f + 1)-th largest, in whatever order");
-	ok(h_of(4, 1, 3, lie) == 8, "one Byzantine replica does not raise it");
+	ok(h_of(4, 1, 3, inflated) == 8, "one Byzantine replica does not raise it");
 	ok(h_of(7, 2, 7, seven) == 24 && h_of(7, 2, 5, seven) == 24, "nor do f of more");
 	ok(h_of(4, 1, 1, rising + 3) == 0 && h_of(4, 1, 2, rising + 2) == 16,
 	   "f claims prove nothing, one more the lowest of them");

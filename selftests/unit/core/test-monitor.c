@@ -181,15 +181,15 @@ static void test_refused(void)
 
 static void test_state(void)
 {
-	const struct pbft_out lie = { .code = PBFT_EV_EVIDENCE, .client = 3 };
+	const struct pbft_out evidence = { .code = PBFT_EV_EVIDENCE, .client = 3 };
 	const struct pbft_nl_usage usage = { .state_bytes = 5 };
 	struct pbft_status_msg old = { .nonce = cpu_to_le64(1) };
 
 	begin();
 	pbft_monitor_usage(w, p.now, &usage);
-	pbft_monitor_event(w, p.now, &lie);
+	pbft_monitor_event(w, p.now, &evidence);
 	peers_send(&p, PBFT_STATUS, 1, 0, 0, (u8 *)&old + sizeof(old.hdr), sizeof(old) - sizeof(old.hdr));
-	ok(OWN(faulty) == 0x8 && pbft_event_of_core(lie.code) == PBFT_NL_EV_EVIDENCE,
+	ok(OWN(faulty) == 0x8 && pbft_event_of_core(evidence.code) == PBFT_NL_EV_EVIDENCE,
 	   "a Byzantine peer is named");
 	ok(OWN(older) == 0x2, "so is a replica of an older release");
 	p.now += 5 * SECOND;

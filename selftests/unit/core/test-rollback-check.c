@@ -70,7 +70,7 @@ static void test_old_copy(void)
 	ok(peers_status(&p).asking, "one peer has seen more: the third is awaited");
 	peers_heard(&p, 2, 0, 0);
 	ok(!peers_status(&p).asking && !p.event[PBFT_EV_FORGOT],
-	   "it is the only one, and may lie; so many records of an earlier view are no more");
+	   "it is the only one, and may be Byzantine; so many records of an earlier view are no more");
 	recall(&t, t.count - 1);
 	peers_heard(&p, 3, 1, all);
 	p.now += 1000 * PEERS_MS;

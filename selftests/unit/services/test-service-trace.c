@@ -57,8 +57,8 @@ static void execute(struct pbft_store *st, u64 seq, const char *result)
 	}
 }
 
-/* @from answers our last query from the store @theirs. Its digests are false from @lie on. */
-static void answers(u32 from, u64 lie)
+/* @from answers our last query from the store @theirs. Its digests are false from @wrong_from on. */
+static void answers(u32 from, u64 wrong_from)
 {
 	const struct pbft_xfer_hdr question = {
 		.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION,
@@ -68,8 +68,8 @@ static void answers(u32 from, u64 lie)
 	u32 i;
 
 	pbft_trace_recv(&peer, 0, &question, sizeof(question));
-	for (i = 0; lie && i < ARRAY_SIZE(last.entries); i++)
-		if (le64_to_cpu(last.entries[i].seq) >= lie)
+	for (i = 0; wrong_from && i < ARRAY_SIZE(last.entries); i++)
+		if (le64_to_cpu(last.entries[i].seq) >= wrong_from)
 			last.entries[i].sum ^= 1;
 	pbft_trace_recv(&trace, from, &last, last_len);
 }

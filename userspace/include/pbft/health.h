@@ -58,7 +58,7 @@ struct pbft_health {
  * @timeout: ns to wait for replicas that do not answer
  * @health: filled in when 0 is returned, also if nobody has answered
  *
- * Each answer is one replica's word, and a faulty one may lie. Return 0, or -errno as
+ * Each answer comes from one replica, and may therefore be false. Return 0, or -errno as
  * pbft_client_open() does.
  */
 int pbft_cluster_health(const struct pbft_cluster *cluster, uint32_t id,

@@ -105,7 +105,7 @@ int write_key_file(const struct command *cmd, const char *path,
 /* Make the files in the directory of @path durable. */
 int sync_keys(const struct command *cmd, const char *path);
 
-/* ---- find.c: kernel or userspace; these return 0, or an exit status after complaining ---- */
+/* ---- find.c: kernel or userspace; these return 0, or report an error and return a status */
 
 int open_replica(const struct command *cmd, const char *name, struct pbft_nl **nl);
 int open_events(const struct command *cmd, const char *name, struct pbft_nl **nl);
