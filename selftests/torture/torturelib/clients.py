@@ -32,7 +32,7 @@ class Client(Protocol):
     def delete(self, key: str) -> bool: ...
 
 
-def _private_conf(name: str) -> str:
+def private_conf(name: str) -> str:
     """Clients rewrite their cluster file in a new epoch, so each has its own copy."""
     return str(shutil.copy(CONF, f"{name}.conf"))
 
@@ -42,7 +42,7 @@ class RegisteredClient:
 
     def __init__(self, number: int, key: int, logged: bool) -> None:
         ctypes.CDLL(str(LIBRARY))       # pbft then finds it by its soname
-        self.pbft = pbft.Client(_private_conf(f"client-{number}"), f"keys/client-{key}.key",
+        self.pbft = pbft.Client(private_conf(f"client-{number}"), f"keys/client-{key}.key",
                                 timeout=TIMEOUT)
         self._logged = logged
 
@@ -69,7 +69,7 @@ class RegisteredClient:
             raise Unknown(error) from None
 
 
-def _string(data: bytes) -> bytes:
+def encode_string(data: bytes) -> bytes:
     return struct.pack("<I", len(data)) + data
 
 
@@ -80,7 +80,7 @@ class OpenClient:
         self._lib = ctypes.CDLL(str(LIBRARY))
         self._cluster, self._client = ctypes.c_void_p(), ctypes.c_void_p()
         why = ctypes.create_string_buffer(512)
-        if (self._lib.pbft_cluster_open(ctypes.byref(self._cluster), _private_conf(name).encode(),
+        if (self._lib.pbft_cluster_open(ctypes.byref(self._cluster), private_conf(name).encode(),
                                         why, ctypes.c_size_t(len(why)))
                 or self._lib.pbft_open_client_new(ctypes.byref(self._client), self._cluster,
                                                   bytes(range(32)))):
@@ -100,14 +100,14 @@ class OpenClient:
         return data
 
     def put(self, key: str, value: bytes) -> None:
-        self._call(b"\1" + _string(key.encode()) + _string(value))
+        self._call(b"\1" + encode_string(key.encode()) + encode_string(value))
 
     def get(self, key: str) -> Optional[bytes]:
-        result = self._call(b"\2" + _string(key.encode()))
+        result = self._call(b"\2" + encode_string(key.encode()))
         return None if result[0] else result[5:]
 
     def delete(self, key: str) -> bool:
-        return not self._call(b"\3" + _string(key.encode()))[0]
+        return not self._call(b"\3" + encode_string(key.encode()))[0]
 
 
 class RedisClient:
@@ -117,7 +117,7 @@ class RedisClient:
         name = f"redis-{number}"
         with open(f"{name}.log", "ab") as log:
             self._server = subprocess.Popen(
-                [str(PROGRAMS / "pbft-redis"), "-c", _private_conf(name), "-l", f"./{name}.sock",
+                [str(PROGRAMS / "pbft-redis"), "-c", private_conf(name), "-l", f"./{name}.sock",
                  "-k", f"keys/client-{key}.key", "-t", str(TIMEOUT)], stdout=log, stderr=log)
         self._socket = socket.socket(socket.AF_UNIX)
         while self._socket.connect_ex(f"{name}.sock"):

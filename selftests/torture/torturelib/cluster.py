@@ -72,7 +72,7 @@ class Cluster:
                     "Turn": rng.choice((1, 2)) if "turn" in plan else 0,
                     "ReadOnly": "yes" if "read-only" in plan else "no",
                     "OpenClients": "yes" if "open-clients" in plan else "no"}
-        output_of("genconf", "--keys", "keys", "--clients", f"{ADMIN_CLIENT}-{ADMIN_CLIENT + 4}",
+        output_of("genconf", "--keys", "keys", "--clients", f"{ADMIN_CLIENT}-{ADMIN_CLIENT + 6}",
                   "--replica", ",".join(f"{i}={m.endpoint}" for i, m in enumerate(voters)),
                   "--weights", ",".join(map(str, plan.weights)), "-o", CONF,
                   *(f"--set={key}={value}" for key, value in settings.items()))

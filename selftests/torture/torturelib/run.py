@@ -6,9 +6,10 @@ from typing import Optional
 
 from . import actions, coordination, faults, workloads
 from .checkers import History
-from .cluster import Cluster
+from .cluster import ADMIN_CLIENT, Cluster
 from .common import HELPERS, Failure
 from .monitor import Monitor
+from .pipeline import Pipeline
 from .plan import EVIL, Plan
 
 
@@ -42,6 +43,8 @@ class Run:
         monitor.workloads = workloads.create(self.plan, self.history)
         if "mvcc" in self.plan:
             monitor.workloads += coordination.create(self.plan)
+        if "packing" in self.plan:
+            monitor.workloads.append(Pipeline(ADMIN_CLIENT + 5, self.plan))
         for workload in monitor.workloads:
             workload.interval *= self._slowdown
             workload.start()
