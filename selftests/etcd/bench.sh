@@ -8,50 +8,32 @@
 . "${0%/*}/../user/lib.sh"
 # shellcheck source=selftests/etcd/lib.sh
 . "$USER_TEST/selftests/etcd/lib.sh"
+# shellcheck source=selftests/etcd/lib-bench.sh
+. "$USER_TEST/selftests/etcd/lib-bench.sh"
 
-rounds=${ROUNDS:-5} work=$bin/../etcd-go
+rounds=${ROUNDS:-5}
 
-client_url() { echo "http://127.0.0.1:$((port + 10 + $1))"; }
-peer_url() { echo "http://127.0.0.1:$((port + 20 + $1))"; }
 median() { cut -d ' ' -f "$2" "$1" | sort -g | sed -n "$(((rounds + 1) / 2))p"; }
-
-find_leader()
-{
-	leader=$(etcdctl \
-		--endpoints "$(client_url 0),$(client_url 1),$(client_url 2)" endpoint status |
-		awk -F ', ' '$5 == "true" { print $1 }')
-	[ -n "$leader" ]
-}
 
 row()	# NAME COLUMN TARGET MODE COUNT
 {
 	rm -f ours theirs
 	for _ in $(seq "$rounds"); do
 		within 60 find_leader || bail "etcd has no leader"
-		"$work/load" "$endpoint" "$4" "$5" "${DURATION:-5}" >>ours || bail "pbft-etcd fails"
-		"$work/load" "$leader" "$4" "$5" "${DURATION:-5}" >>theirs || bail "etcd fails"
+		"$generator" "$endpoint" "$4" "$5" "${DURATION:-5}" >>ours || bail "pbft-etcd fails"
+		"$generator" "$leader" "$4" "$5" "${DURATION:-5}" >>theirs || bail "etcd fails"
 	done
 	awk -v name="$1" -v a="$(median ours "$2")" -v b="$(median theirs "$2")" -v target="$3" \
 		'BEGIN { printf "%-34s %10s %10s %6.2f  %s\n", name, a, b, a / b, target }'
 }
 
 needs go etcd etcdctl
-mkdir -p "$work"
-GO111MODULE=off CGO_ENABLED=0 GOPATH=/usr/share/gocode GOCACHE=$work/cache \
-	go build -o "$work/load" "$USER_TEST/selftests/etcd/load.go" ||
-		bail "load.go cannot be compiled"
+build_generator
 
 first_daemon=pbftd journal_size=256M
 start_cluster
 start_gateway
-for i in 0 1 2; do
-	etcd --name "m$i" --data-dir "m$i" --heartbeat-interval 500 --election-timeout 5000 \
-		--listen-client-urls "$(client_url $i)" --advertise-client-urls "$(client_url $i)" \
-		--listen-peer-urls "$(peer_url $i)" --initial-advertise-peer-urls "$(peer_url $i)" \
-		--initial-cluster "m0=$(peer_url 0),m1=$(peer_url 1),m2=$(peer_url 2)" >"m$i.log" \
-		2>&1 &
-	pids="$pids $!"
-done
+start_members
 
 echo "$(etcd --version | head -n 1), $(nproc) processors, load $(cut -d ' ' -f 1 /proc/loadavg)"
 printf '%-34s %10s %10s %6s  %s\n' '' pbft-etcd etcd ratio target

@@ -2,11 +2,12 @@
 
 // The load generator of bench.sh, on etcd's Go client.
 //
-//	load ENDPOINT put|get|watch COUNT SECONDS
+//	load ENDPOINT put|get|watch|idle COUNT SECONDS
 //
 // put and get use COUNT connections, each with one request outstanding. watch has COUNT watchers
 // of one key on 10 connections, and measures from the start of a put to each event. It prints
-// operations or events per second, and the median latency in ms.
+// operations or events per second, and the median latency in ms. idle has COUNT connections that
+// watch keys which nobody writes.
 package main
 
 import (
@@ -87,6 +88,15 @@ func main() {
 	mode, count := os.Args[2], must(strconv.Atoi(os.Args[3]))
 	duration := must(time.ParseDuration(os.Args[4] + "s"))
 	var all []time.Duration
+	if mode == "idle" {
+		for i, client := range connect(count) {
+			<-client.Watch(ctx, fmt.Sprint("quiet/", i, "/"), clientv3.WithPrefix(),
+				clientv3.WithCreatedNotify())
+		}
+		fmt.Println("watching")
+		time.Sleep(duration)
+		return
+	}
 	if mode == "watch" {
 		clients := connect(11)
 		arrivals := watch(clients[1:], count)

@@ -17,7 +17,7 @@
 
 #include "lib/util/clock.h"
 
-#define SAMPLES		1000
+#define SAMPLES		300
 #define OUTSTANDING	256
 #define CLIENTS_MAX	256
 

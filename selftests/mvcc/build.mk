@@ -27,5 +27,13 @@ mvcc-bench-lib = $(libpbft-client-lib)
 $(B)/bin/mvcc-bench: $(B)/lib/libpbft.a
 
 .PHONY: bench-mvcc
-bench-mvcc: $(addprefix $(B)/bin/,pbftd pbftctl pbft-kv pbft-bench mvcc-bench)
-	PBFT_BIN=$(B)/bin sh selftests/mvcc/bench.sh
+bench-mvcc:
+	scripts/deps.sh build vm etcd peers
+	$(MAKE) -s -j$(shell nproc) modules \
+		$(addprefix $(B)/bin/,pbftd pbftctl pbft-kv pbft-bench mvcc-bench)
+	PBFT_BIN=$(B)/bin sh selftests/mvcc/bench.sh userspace
+	PBFT_BIN=$(B)/bin sh selftests/mvcc/bench.sh etcd
+	VM_BUILD=$(B) scripts/vm/vm run --smp 2 --mem 2048 --timeout 1800 \
+		--file selftests/mvcc/bench.sh:/bench/mvcc/bench.sh \
+		--file selftests/user/lib.sh:/bench/user/lib.sh -- sh -c 'load-pbft && \
+		ip link set lo up && USER_TEST=/ PBFT_BIN=/usr/bin sh /bench/mvcc/bench.sh kernel'
