@@ -54,6 +54,7 @@ help:
 	@echo 'make mutants     bugs planted in the core, one by one: MUTANT_SEEDS=N'
 	@echo 'make bench       latency and throughput, as ratios; 40 minutes; BENCH_QUICK=1'
 	@echo 'make bench-journal   only what journals cost; bench-transfer: a state transfer'
+	@echo 'make bench-keys      the cost of a put with a thousand to ten million keys (3 minutes)'
 	@echo 'make bench-store     only the key-value store, kernel beside userspace; bench-short: shorter'
 	@echo 'make bench-mvcc      what revisions and watches cost'
 	@echo 'make bench-peers     the store beside etcd, and what BENCH_PEERS names'

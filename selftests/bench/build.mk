@@ -25,6 +25,19 @@ progs += bench-checkpoint
 bench-checkpoint-src = $(bench)/checkpoint.c $(pbftd-store-src) $(libpbft-client-src)
 bench-checkpoint-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
+progs += bench-fill
+bench-fill-src = $(bench)/fill.c $(pbftd-store-src) $(libpbft-client-src)
+bench-fill-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+
+progs += bench-digest
+bench-digest-src = $(bench)/digest.c userspace/store/tree/lthash.c userspace/lib/crypto/hash.c
+bench-digest-lib = -lcrypto -llmdb
+
+# The cost of a put by the number of keys. ARGS has options of keys.py.
+.PHONY: bench-keys
+bench-keys: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench bench-fill)
+	B=$(B) $(bench)/keys.py $(ARGS)
+
 # UPDATE=1 rewrites the committed figures.
 .PHONY: bench-insn
 bench-insn: $(B)/bin/bench-insn

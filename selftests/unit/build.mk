@@ -64,6 +64,17 @@ unit-savepoint-src = selftests/unit/store/test-savepoint.c selftests/unit/kvstor
 	$(pbftd-store-src) $(libpbft-client-src)
 unit-savepoint-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
+progs += unit-summed
+unit-summed-src = selftests/unit/store/test-summed.c selftests/unit/xfer-net.c \
+	selftests/unit/kvstore.c $(pbftd-store-src) $(libpbft-client-src)
+unit-summed-lib = $(pbftd-store-lib) $(libpbft-client-lib) \
+	-Wl,--wrap=clock_gettime,--wrap=pbft_lthash_update
+
+progs += unit-write-cache
+unit-write-cache-src = selftests/unit/store/test-write-cache.c selftests/unit/kvstore.c \
+	$(pbftd-store-src) $(libpbft-client-src)
+unit-write-cache-lib = $(pbftd-store-lib) $(libpbft-client-lib)
+
 progs += unit-app
 unit-app-src = selftests/unit/daemon/test-app.c selftests/unit/kvstore.c $(pbftd-app-src) \
 	$(pbftd-store-src) $(libpbft-client-src)

@@ -7,6 +7,9 @@
 
 #define TEST_CLUSTER	0x1234ull
 
+/* New databases get state format 2. The environment variable TEST_STATE_FORMAT_2 sets it. */
+extern bool test_summed;
+
 /* First of all. */
 void test_begin(void);
 

@@ -120,7 +120,8 @@ static bool take_image(struct pbft_store *st, struct pbft_snapshot *s,
 		if (pbft_page_encode(st, &s->view, i, &page, &plen) ||
 		    pbft_page_index(st, &s->view, i, &index, &ilen) ||
 		    pbft_page_verify(i, &s->tree.page[i], page, plen) ||
-		    !pbft_page_index_ok(i, &s->tree.page[i], index, ilen)) {
+		    (!s->tree.page[i].summed &&
+		     !pbft_page_index_ok(i, &s->tree.page[i], index, ilen))) {
 			printf("# snapshot %llu, page %u: %s\n", (unsigned long long)s->seq, i, st->err);
 			free(page);
 			free(index);

@@ -16,8 +16,8 @@ int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_versio
 					       r.number, ARRAY_SIZE(r.number));
 
 	*v = r.is;
-	/* The releases of version 0 have no service with a clock, so they cannot be voters here. */
-	if (pbft_service_of(st)->tick)
+	/* The releases of version 0 know no service with a clock, and no state format 2. */
+	if (pbft_service_of(st)->tick || st->summed)
 		v->active = max_t(u64, v->active, 1);
 	return err;
 }

@@ -5,13 +5,14 @@
  *
  *	0	the rules of the first releases
  *	1	packed operations
+ *	2	state format 2 (store/format.h); only pbftd --migrate offers it
  */
 #ifndef PBFT_APPLY_CLUSTER_VERSION_H
 #define PBFT_APPLY_CLUSTER_VERSION_H
 
 #include "service.h"
 
-#define PBFT_CLUSTER_VERSION		1	/* the highest that this release knows */
+#define PBFT_CLUSTER_VERSION		1	/* the highest that daemons offer by themselves */
 #define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
 
 /* A voter submits this when it has heard from every voter that it knows @version. */

@@ -59,7 +59,7 @@ static int load(struct pbft_store *st)
 int pbft_store_members(struct pbft_store *st)
 {
 	MDB_val v;
-	int err = pbft_store_begin(st) ?: piece(st, 1, &v);
+	int err = piece(st, 1, &v);
 
 	if (err == -ENOENT && st->members.now)
 		pbft_members_free(&st->members);

@@ -28,12 +28,16 @@ static u64 mix(u64 sum, const void *data, u32 len)
 	return sum;
 }
 
-void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const struct pbft_digest *value)
+void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const MDB_val *value)
 {
+	struct pbft_digest d;
+
 	if (!pbft_service_of(op->st)->refuses)
 		return;
 	op->sum = mix(op->sum, key, klen);
-	op->sum = value ? mix(op->sum, value->b, sizeof(value->b)) : ~op->sum;
+	if (value)
+		pbft_value_digest(&d, value->mv_data, value->mv_size);
+	op->sum = value ? mix(op->sum, d.b, sizeof(d.b)) : ~op->sum;
 }
 
 /* Drop the entries from batch @seq on, because those batches are executed again. */

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "recent.h"
+#include "store/cache.h"
 
 #define ANY	PBFT_RECENT_ANY
 
@@ -149,7 +150,7 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 	r->of_read.len = 0;
 	st->read_result.count = 0;
 	st->read_result.len = 0;
-	ret = pbft_store_peek(st, read, &st->read_result, from);
+	ret = pbft_wcache_bound(st) ?: pbft_store_peek(st, read, &st->read_result, from);
 	if (ret <= 0) {
 		r->looked_at.count = 0;
 		return ret;

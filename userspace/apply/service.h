@@ -12,6 +12,7 @@
 
 #include <errno.h>
 #include "lib/ops/kv.h"
+#include "store/scan.h"
 #include "store/service_ops.h"
 
 /* An operation that is being executed. */
@@ -57,7 +58,7 @@ const struct pbft_service_ops *pbft_service_named(const char *name);
 /* ---- checksums of recent operations (op_digest.c) ------------------------------ */
 
 /* @value is NULL if @key is deleted. */
-void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const struct pbft_digest *value);
+void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const MDB_val *value);
 /* Batch @seq begins. */
 void pbft_trace_batch(struct pbft_store *st, u64 seq);
 /* An operation of that batch has finished. */
@@ -78,10 +79,9 @@ int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen);
 /* Iterates over the keys with @prefix that come after @from. Nothing may be written meanwhile. */
 struct pbft_pairs {
 	struct pbft_op *op;
-	MDB_cursor *cur;
+	struct pbft_scan scan;
 	const void *prefix, *from;
 	u32 plen, flen;
-	bool begun;
 	bool inclusive;		/* may be set after the start: @from itself is included */
 };
 

@@ -27,7 +27,7 @@ static int load(struct pbft_store *st)
 
 	if (st->skipped)
 		return 0;
-	err = pbft_store_begin(st) ?: pbft_store_get(st, st->txn, st->meta, NAME, sizeof(NAME) - 1, &v);
+	err = pbft_store_get(st, st->txn, st->meta, NAME, sizeof(NAME) - 1, &v);
 	if (err && err != -ENOENT)
 		return err;
 	if (err)
@@ -68,7 +68,8 @@ int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
 	if (st->n_skipped == MOST)	/* drop the oldest */
 		memmove(st->skipped, st->skipped + 1, --st->n_skipped * sizeof(*st->skipped));
 	st->skipped[st->n_skipped++] = (struct pbft_skipped){ cpu_to_le64(seq), cpu_to_le32(number) };
-	return pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, st->skipped,
+	return pbft_store_begin(st) ?:
+	       pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, st->skipped,
 			      st->n_skipped * sizeof(*st->skipped)) ?:
 	       pbft_store_commit(st);
 }

@@ -54,6 +54,8 @@ int pbft_dump_head(const struct options *o)
 	       (unsigned long long)st->head.seq, text[0], text[1]);
 	if (!rc)
 		printf(wants_json ? ",\"generation\":%u" : "\ngeneration %u", generation);
+	if (st->summed)
+		fputs(wants_json ? ",\"format\":2" : "\nformat 2", stdout);
 	puts(wants_json ? "}" : "");
 	pbft_store_close(st);
 	return output_complete() ? EXIT_OK : EXIT_FAILED;

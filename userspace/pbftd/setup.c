@@ -125,6 +125,7 @@ static int check_version(struct daemon *d)
 
 static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 {
+	const struct pbft_cluster *c = d->manager.config.cluster;
 	struct options *o = &d->o;
 	int rc = 0;
 
@@ -134,6 +135,8 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 	o->store.epoch = epoch;
 	o->store.self = self;
 	o->store.stop_fd = d->sigfd;
+	o->store.summed = c && c->state_format == 2;
+	o->store.background = true;
 	if (o->exec.service)
 		rc = start_services(d);
 	rc = rc ?: pbft_store_open(&d->store, &o->store, d->err, sizeof(d->err));

@@ -28,8 +28,9 @@ struct pbft_digest pbft_state_id(u64 cluster, const struct pbft_log_head *head,
 				 const struct pbft_digest *root);
 struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id);
 
-/* Remember the checkpoint at st->head. If that fails, the replica just cannot attest it. */
-void pbft_attest_remember(const struct pbft_store *st, const struct pbft_digest *root);
+/* Remember the checkpoint at @head. If that fails, the replica just cannot attest it. */
+void pbft_attest_remember(const struct pbft_store *st, const struct pbft_log_head *head,
+			  const struct pbft_digest *root);
 /* The last @count results in @res are those of @reqs. Replace each that we can attest. */
 void pbft_attest_answer(const struct pbft_store *st, const struct pbft_store_req *reqs, u32 count,
 			struct pbft_store_results *res);

@@ -11,6 +11,7 @@ struct pbft_snap_sum {
 	struct pbft_tree tree;
 	SHA256_CTX page[PBFT_TREE_PAGES];
 	struct pbft_page_sum leaf;	/* encodes one leaf at a time */
+	struct pbft_summed *summed;	/* of each page of keys, in state format 2; else NULL */
 	u64 pairs;
 	struct {
 		u32 rank, klen;
@@ -18,13 +19,15 @@ struct pbft_snap_sum {
 	} last;
 };
 
-struct pbft_snap_sum *pbft_snap_sum_new(void)
+struct pbft_snap_sum *pbft_snap_sum_new(bool summed)
 {
 	struct pbft_snap_sum *s = calloc(1, sizeof(*s));
 
+	if (s && summed)
+		s->summed = calloc(PBFT_TREE_SPACE_PAGES, sizeof(*s->summed));
 	for (u32 i = 0; s && i < PBFT_TREE_PAGES; i++) {
-		pbft_page_sum_start(&s->leaf, i);
-		if (s->leaf.nomem) {
+		pbft_page_sum_start(&s->leaf, i, false);
+		if (s->leaf.nomem || (summed && !s->summed)) {
 			pbft_snap_sum_free(s);
 			return NULL;
 		}
@@ -36,8 +39,10 @@ struct pbft_snap_sum *pbft_snap_sum_new(void)
 
 void pbft_snap_sum_free(struct pbft_snap_sum *s)
 {
-	if (s)
-		pbft_page_sum_free(&s->leaf);
+	if (!s)
+		return;
+	pbft_page_sum_free(&s->leaf);
+	free(s->summed);
 	free(s);
 }
 
@@ -68,7 +73,14 @@ int pbft_snap_sum_add(struct pbft_snap_sum *s, struct pbft_snap_entry *r)
 	r->page = pbft_tree_page_of(pair ? PBFT_SPACE_KV : PBFT_SPACE_SESSION, r->e.key, r->e.klen);
 	if (!in_order(s, r) || pbft_page_entry_digest(r->page, &r->e, &r->vhash))
 		return -EBADMSG;
-	pbft_page_sum_start(&s->leaf, r->page);
+	s->pairs += pair;
+	if (pair && s->summed) {
+		const struct pbft_delta d = pbft_delta_of(r->page, r->e.key, r->e.klen, r->e.vlen,
+							  &r->vhash, false);
+
+		return pbft_summed_update(&s->summed[r->page], &s->leaf.expander, &d);
+	}
+	pbft_page_sum_start(&s->leaf, r->page, false);
 	pbft_page_sum_add(&s->leaf, r->e.key, r->e.klen, r->e.vlen, &r->vhash);
 	if (s->leaf.nomem)
 		return -ENOMEM;
@@ -76,7 +88,6 @@ int pbft_snap_sum_add(struct pbft_snap_sum *s, struct pbft_snap_entry *r)
 	SHA256_Update(&s->page[r->page], leaf, len);
 	s->tree.page[r->page].size += s->leaf.size;
 	s->tree.page[r->page].index += len;
-	s->pairs += pair;
 	return 0;
 }
 
@@ -86,8 +97,11 @@ const struct pbft_tree *pbft_snap_sum_done(struct pbft_snap_sum *s, struct pbft_
 	info->bytes = 0;
 	for (u32 i = 0; i < PBFT_TREE_PAGES; i++) {
 		SHA256_Final(s->tree.page[i].digest.b, &s->page[i]);
-		if (pbft_tree_page_space(i) == PBFT_SPACE_KV)
-			info->bytes += s->tree.page[i].size;
+		if (pbft_tree_page_space(i) != PBFT_SPACE_KV)
+			continue;
+		if (s->summed)
+			pbft_summed_node(&s->summed[i], i, &s->tree.page[i]);
+		info->bytes += s->tree.page[i].size;
 	}
 	pbft_tree_build(&s->tree, NULL);
 	info->root = s->tree.root.digest;

@@ -11,6 +11,7 @@
 #define PBFT_SNAP_MAGIC		"PBFTSNAP"
 #define PBFT_SNAP_VERSION	1
 #define PBFT_SNAP_ALGORITHM	"sha256-tree-1"
+#define PBFT_SNAP_ALGORITHM_2	"lthash16-tree-2"	/* of state format 2 */
 #define PBFT_SNAP_KEY_MAX	509
 #define PBFT_SNAP_VALUE_MAX	(4u << 20)	/* a session with all its replies fits */
 
@@ -54,11 +55,11 @@ struct pbft_snap_entry {
 
 /*
  * Computes the Merkle tree in one pass and in constant memory. Records in the order of their keys
- * are also in order within each page, so it keeps one running hash for each page.
+ * are also in order within each page, so it keeps one running hash or sum for each page.
  */
 struct pbft_snap_sum;
 
-struct pbft_snap_sum *pbft_snap_sum_new(void);
+struct pbft_snap_sum *pbft_snap_sum_new(bool summed);
 void pbft_snap_sum_free(struct pbft_snap_sum *s);
 /* Return 0, -ENOMEM, or -EBADMSG if the record is malformed or out of order. */
 int pbft_snap_sum_add(struct pbft_snap_sum *s, struct pbft_snap_entry *r);

@@ -100,10 +100,15 @@ static int read_header(struct reader *r)
 				      r->f->name, le32_to_cpu(h->version), PBFT_SNAP_VERSION);
 	if (!is_name(h->service, sizeof(h->service)) || !is_name(h->algorithm, sizeof(h->algorithm)))
 		return damaged(r, "its header is malformed");
-	if (strcmp(h->algorithm, PBFT_SNAP_ALGORITHM))
+	info->summed = !strcmp(h->algorithm, PBFT_SNAP_ALGORITHM_2);
+	if (!info->summed && strcmp(h->algorithm, PBFT_SNAP_ALGORITHM))
 		return pbft_snap_fail(r->err, -EBADMSG,
-				      "%s: the snapshot has the digest algorithm %s, and this program knows %s",
-				      r->f->name, h->algorithm, PBFT_SNAP_ALGORITHM);
+				      "%s: the snapshot has the digest algorithm %s, and this program knows %s and %s",
+				      r->f->name, h->algorithm, PBFT_SNAP_ALGORITHM,
+				      PBFT_SNAP_ALGORITHM_2);
+	r->sum = pbft_snap_sum_new(info->summed);
+	if (!r->sum)
+		return no_memory(r);
 	info->cluster = le64_to_cpu(h->cluster);
 	info->epoch = le32_to_cpu(h->epoch);
 	info->head.seq = le64_to_cpu(h->seq);
@@ -236,12 +241,12 @@ int pbft_snap_read(const struct pbft_snap_file *f, struct pbft_snap_consumer *c,
 {
 	struct reader r = {
 		.f = f, .consumer = c, .info = info, .err = err, .service = "kv",
-		.sum = pbft_snap_sum_new(), .buf = malloc(BUFFER),
+		.buf = malloc(BUFFER),
 	};
 	int rc;
 
 	memset(info, 0, sizeof(*info));
-	rc = r.sum && r.buf ? read_header(&r) : no_memory(&r);
+	rc = r.buf ? read_header(&r) : no_memory(&r);
 	rc = rc ?: read_records(&r) ?: read_trailer(&r);
 	if (rc)
 		pbft_snap_info_free(info);

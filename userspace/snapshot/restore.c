@@ -19,6 +19,7 @@
 #include "store/offline.h"
 #include "store/page_reuse.h"
 #include "store/state_record.h"
+#include "store/sums.h"
 
 #define WORK_DIR	"restoring"
 #define COMMIT_BYTES	(32u << 20)
@@ -148,6 +149,7 @@ static int begin(struct pbft_snap_consumer *c, const struct pbft_snap_info *info
 		.dir = r->work, .service = &r->service, .cluster = r->o->cluster->cfg.cluster,
 		.epoch = r->o->cluster->cfg.epoch, .self = PBFT_SELF_ANY, .no_copies = true,
 		.map_size = PBFT_STORE_MAP_DEFAULT, .space = (size_t)1 << 42,
+		.summed = r->o->cluster->state_format == 2,
 	};
 	int rc;
 
@@ -157,7 +159,10 @@ static int begin(struct pbft_snap_consumer *c, const struct pbft_snap_info *info
 	if (rc)
 		return rc;
 	mdb_env_set_flags(r->st->env, MDB_NOSYNC, 1);
-	return store_failed(r, pbft_store_begin(r->st));
+	rc = pbft_store_begin(r->st);
+	for (u32 page = 0; !rc && page < PBFT_TREE_SPACE_PAGES; page++)
+		rc = pbft_sums_restart(r->st, page);
+	return store_failed(r, rc);
 }
 
 static int put_pair(struct pbft_store *st, const struct pbft_snap_entry *r)
@@ -171,7 +176,9 @@ static int put_pair(struct pbft_store *st, const struct pbft_snap_entry *r)
 		return pbft_store_fail(st, "write a record", rc);
 	memcpy(leaf.vhash, r->vhash.b, sizeof(leaf.vhash));
 	pbft_leaf_key(&lk, r->page, r->e.key, r->e.klen);
-	return pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf, sizeof(leaf));
+	return pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf, pbft_leaf_len(st)) ?:
+	       !st->summed ? 0 :
+	       pbft_sums_update(st, r->page, r->e.key, r->e.klen, r->e.vlen, &r->vhash, false);
 }
 
 /* Bound the transaction's memory, and let the disk write while we continue. */
@@ -251,11 +258,14 @@ static int drop_offers(struct pbft_store *st)
 	return pbft_state_put(st, PBFT_SESSION_SERVICE, 1, PBFT_ST_OK, number, res.len);
 }
 
+/* The new cluster's file decides the state format, which need not be the snapshot's. */
 static int put_tree(struct pbft_store *st, const struct pbft_tree *tree)
 {
 	int rc = 0;
 
 	memcpy(st->tree.page, tree->page, PBFT_TREE_SPACE_PAGES * sizeof(tree->page[0]));
+	if (pbft_tree_summed(tree) != st->summed)
+		memset(st->dirty, 0xff, PBFT_TREE_SPACE_PAGES / 8);
 	pbft_tree_build(&st->tree, NULL);
 	for (u32 mid = 0; !rc && mid < PBFT_TREE_MIDS; mid++)
 		rc = pbft_store_write_tree(st, mid);

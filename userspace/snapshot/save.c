@@ -162,7 +162,7 @@ static int compare(struct writer *w, const struct pbft_snapshot *from, const str
 		struct pbft_tree_node want = from ? from->tree.page[i] : st->tree.page[i];
 
 		if (!from && test_bit(i, st->dirty))
-			rc = pbft_page_compute(st, &w->view, i, &want) ?:
+			rc = pbft_page_current(st, i, &want) ?:
 			     pbft_store_unmap_pages(st, &w->map);
 		if (!rc && !pbft_tree_node_eq(&want, &got->page[i]))
 			rc = pbft_store_damaged(st, "its records do not match their digests; save another replica");
@@ -177,11 +177,12 @@ static int put_all(struct writer *w, const struct pbft_snapshot *from, struct pb
 		.magic = PBFT_SNAP_MAGIC, .version = cpu_to_le32(PBFT_SNAP_VERSION),
 		.epoch = cpu_to_le32(info->epoch), .cluster = cpu_to_le64(info->cluster),
 		.seq = cpu_to_le64(info->head.seq), .time = cpu_to_le64(info->head.time),
-		.saved = cpu_to_le64(info->saved), .algorithm = PBFT_SNAP_ALGORITHM,
+		.saved = cpu_to_le64(info->saved),
 	};
 	struct pbft_snap_trailer trailer;
 	int rc;
 
+	strcpy(h.algorithm, info->summed ? PBFT_SNAP_ALGORITHM_2 : PBFT_SNAP_ALGORITHM);
 	memcpy(h.chain, info->head.chain.b, sizeof(h.chain));
 	memcpy(h.service, info->service, sizeof(h.service));
 	rc = put(w, &h, sizeof(h));
@@ -200,7 +201,8 @@ static int describe(struct writer *w, const struct pbft_snapshot *from, struct p
 	int rc = pbft_store_begin(st) ?: pbft_store_check_whole(st);
 
 	*info = (struct pbft_snap_info){ .saved = clock_ns(CLOCK_REALTIME) };
-	w->view = from ? from->view : (struct pbft_view){ .txn = st->txn };
+	w->view = from ? from->view : (struct pbft_view){ .txn = st->txn, .summed = st->summed };
+	info->summed = w->view.summed;
 	rc = rc ?: pbft_store_load_head(st, &w->view, &info->head, NULL) ?:
 	     pbft_store_identity(st, &info->cluster, &info->epoch) ?:
 	     pbft_store_stored_name(st, info->service);
@@ -214,7 +216,8 @@ int pbft_snap_save(struct pbft_store *st, const struct pbft_snapshot *from,
 		   const struct pbft_snap_file *f, struct pbft_snap_info *info, char *err)
 {
 	struct writer w = {
-		.st = st, .f = f, .err = err, .sum = pbft_snap_sum_new(), .buf = malloc(CHUNK),
+		.st = st, .f = f, .err = err, .buf = malloc(CHUNK),
+		.sum = pbft_snap_sum_new(from ? from->view.summed : st->summed),
 	};
 	const int rc = !w.sum || !w.buf ? store_failed(&w, -ENOMEM) :
 		       describe(&w, from, info) ?: put_all(&w, from, info);

@@ -23,6 +23,7 @@ struct pbft_snap_info {
 	u64 saved;			/* ns since 1970, by the clock of the machine that saved it */
 	char service[PBFT_SERVICE_NAME_MAX + 1];
 	u64 pairs, bytes;		/* of the service's keys and values, as the limit counts */
+	bool summed;			/* the digest is that of state format 2 */
 	struct pbft_digest root;	/* the state digest */
 	struct pbft_digest id;		/* see pbft_state_id() */
 	/* The next two are set only when a file is read. */

@@ -40,13 +40,15 @@ static int check_values(struct pbft_store *st, u64 *count)
 			err = pbft_store_damaged(st, "a key is missing from the index");
 			break;
 		}
+		(*count)++;
+		if (st->summed)
+			continue;	/* check_pages() hashes the values */
 		leaf = l.mv_data;
 		pbft_value_digest(&vhash, v.mv_data, v.mv_size);
 		if (l.mv_size != sizeof(*leaf) ||
 		    le32_to_cpu(leaf->vlen) != v.mv_size ||
 		    memcmp(leaf->vhash, &vhash, sizeof(vhash)))
 			err = pbft_store_damaged(st, "a value does not match its digest");
-		(*count)++;
 	}
 	mdb_cursor_close(cur);
 	if (!err && rc != MDB_NOTFOUND)
@@ -83,17 +85,18 @@ static int check_replies(struct pbft_store *st)
 
 static int check_pages(struct pbft_store *st)
 {
-	struct pbft_tree_node node;
+	struct pbft_tree_node node, want;
 	u32 i;
 	int err;
 
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
+		want = st->tree.page[i];
 		err = pbft_page_compute(st, NULL, i, &node);
+		if (!err && test_bit(i, st->dirty))
+			err = pbft_page_current(st, i, &want);
 		if (err)
 			return err;
-		if (test_bit(i, st->dirty))
-			continue;
-		if (!pbft_tree_node_eq(&node, &st->tree.page[i]))
+		if (!pbft_tree_node_eq(&node, &want))
 			return pbft_store_damaged(st, "a page does not match its digest");
 	}
 	return 0;
@@ -135,7 +138,7 @@ int pbft_store_verify(struct pbft_store *st)
 {
 	MDB_stat leaves, sessions;
 	u64 count = 0;
-	bool mine = !st->txn;
+	bool mine = pbft_store_idle(st);
 	int err = pbft_store_begin(st);
 
 	if (!err)
@@ -168,7 +171,7 @@ static int verify_recent(struct pbft_store *st)
 	for (i = 0; !err && i < PBFT_TREE_PAGES; i++) {
 		node = st->tree.page[i];
 		if (test_bit(i, st->dirty))
-			err = pbft_page_compute(st, NULL, i, &node);
+			err = pbft_page_current(st, i, &node);
 		else if (pbft_tree_node_eq(&node, &old->tree.page[i]))
 			continue;
 		if (!err)

@@ -9,7 +9,8 @@
 #include <errno.h>
 #include <stdio.h>
 #include "lib/log/log.h"
-#include "store.h"
+#include "cache.h"
+#include "format.h"
 
 /* Each of this many batches before a checkpoint hashes a part of the keys in advance. */
 #define AHEAD		8
@@ -28,6 +29,7 @@ static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node 
 	memset(node, 0, sizeof(*node));
 	memset(&node->digest, 0xff, sizeof(node->digest));
 	node->digest.b[0] = st->opts.self;
+	node->summed = st->summed && pbft_tree_page_space(page) == PBFT_SPACE_KV;
 }
 
 /* Recompute the dirty pages below @mid. *@changed is set if there were any. */
@@ -39,7 +41,7 @@ static int update_pages(struct pbft_store *st, struct pbft_tree *tree, u32 mid, 
 	for (u32 i = mid * PBFT_TREE_FANOUT; i < (mid + 1) * PBFT_TREE_FANOUT; i++) {
 		if (!test_bit(i, st->dirty))
 			continue;
-		err = pbft_page_compute(st, NULL, i, &tree->page[i]);
+		err = pbft_page_current(st, i, &tree->page[i]);
 		if (err == -EIO && tree == &st->tree)
 			mark_damaged(st, i, &tree->page[i]);
 		else if (err)
@@ -94,8 +96,10 @@ static int prepare_mid(struct pbft_store *st, u32 mid)
 /* Session pages are not prepared, because their clients would change them again. */
 int pbft_store_prepare(struct pbft_store *st)
 {
-	const u32 due = st->txn && st->tried.where == PBFT_TRIED_NONE ? mids_due(st) : 0;
-	int err = 0;
+	/* Without a write transaction, the thread will compute the digest. */
+	const bool ours = st->opts.background ? !!st->txn : !pbft_store_idle(st);
+	const u32 due = ours && st->tried.where == PBFT_TRIED_NONE ? mids_due(st) : 0;
+	int err = st->prepared < due ? pbft_wcache_drain(st) : 0;
 
 	while (!err && st->prepared < due)
 		err = prepare_mid(st, st->prepared++);
@@ -106,7 +110,7 @@ int pbft_store_refresh(struct pbft_store *st)
 {
 	bool changed[PBFT_TREE_MIDS];
 	u32 mid;
-	int err = pbft_store_begin(st) ?: pbft_store_set_aside(st);
+	int err = pbft_store_set_aside(st) ?: pbft_wcache_drain(st) ?: pbft_format_update(st);
 
 	if (!err)
 		err = update_tree(st, &st->tree, changed);
@@ -123,24 +127,25 @@ int pbft_store_refresh(struct pbft_store *st)
 int pbft_store_tidy(struct pbft_store *st)
 {
 	static const DECLARE_BITMAP(none, PBFT_TREE_PAGES);
+	const int err = pbft_store_join(st);
 
-	if (!st->txn && !st->prepared && !memcmp(st->dirty, none, sizeof(none)))
-		return 0;
+	if (err || (pbft_store_idle(st) && !st->prepared && !memcmp(st->dirty, none, sizeof(none))))
+		return err;
 	return pbft_store_refresh(st) ?: pbft_store_commit(st);
 }
 
 int pbft_store_root(struct pbft_store *st, struct pbft_digest *root)
 {
 	struct pbft_tree *tree = malloc(sizeof(*tree));
-	bool changed[PBFT_TREE_MIDS], mine = !st->txn;
+	bool changed[PBFT_TREE_MIDS], mine = pbft_store_idle(st);
 	int err;
 
 	if (!tree) {
 		snprintf(st->err, sizeof(st->err), "out of memory");
 		return -ENOMEM;
 	}
+	err = pbft_wcache_drain(st);
 	*tree = st->tree;
-	err = pbft_store_begin(st);
 	if (!err)
 		err = update_tree(st, tree, changed);
 	if (mine)
@@ -169,18 +174,17 @@ void pbft_store_drop(struct pbft_store *st, u32 i)
 	unlist(st, i);
 }
 
-/* Drop the snapshots that a new one at st->head replaces. */
-static void make_room(struct pbft_store *st)
+u64 pbft_store_make_way(struct pbft_store *st)
 {
 	while (st->n_snapshots &&
 	       st->snapshots[st->n_snapshots - 1]->seq >= st->head.seq)
 		pbft_store_drop(st, st->n_snapshots - 1);
 	if (st->n_snapshots == PBFT_SNAPSHOTS_MAX)
 		pbft_store_drop(st, 0);
+	return st->n_snapshots ? st->snapshots[0]->seq : st->head.seq;
 }
 
-/* The state at st->head must be committed and its tree up to date. */
-static int take_snapshot(struct pbft_store *st)
+int pbft_store_take_snapshot(struct pbft_store *st, u64 seq)
 {
 	struct pbft_snapshot *s = calloc(1, sizeof(*s));
 	int rc;
@@ -189,7 +193,8 @@ static int take_snapshot(struct pbft_store *st)
 		snprintf(st->err, sizeof(st->err), "out of memory for a snapshot");
 		return -ENOMEM;
 	}
-	s->seq = st->head.seq;
+	s->seq = seq;
+	s->view.summed = st->summed;
 	s->tree = st->tree;
 	/* Clear stale readers, because one left by a killed dump would prevent all page reuse. */
 	mdb_reader_check(st->env, NULL);
@@ -202,16 +207,17 @@ static int take_snapshot(struct pbft_store *st)
 	return 0;
 }
 
+int pbft_store_write_checkpoint(struct pbft_store *st, u64 oldest)
+{
+	return pbft_store_refresh(st) ?: pbft_undo_checkpoint(st, oldest) ?: pbft_store_commit(st);
+}
+
 int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root)
 {
-	int err = pbft_store_refresh(st);
+	const int err = pbft_store_join(st) ?: pbft_store_set_aside(st) ?:
+			pbft_store_write_checkpoint(st, pbft_store_make_way(st)) ?:
+			pbft_store_take_snapshot(st, st->head.seq);
 
-	if (err)
-		return err;
-	make_room(st);
-	err = pbft_undo_checkpoint(st, st->n_snapshots ? st->snapshots[0]->seq :
-							 st->head.seq) ?:
-	      pbft_store_commit(st) ?: take_snapshot(st);
 	if (!err)
 		*root = st->tree.root.digest;
 	return err;

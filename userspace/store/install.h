@@ -13,6 +13,7 @@ struct pbft_install {
 	struct pbft_view before;	/* the old state and the staged pages */
 	u64 old_bytes;		/* of the old state's B-tree leaves */
 	u64 records, bytes;	/* changed in the open transaction */
+	bool was_summed;	/* the old state has format 2 */
 	bool partial;		/* a part is committed, so the old state is gone */
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Opens, validates and closes the database, and manages its transactions. */
+/* Opens, validates, commits and closes the database. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -7,12 +7,16 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "offline.h"
+#include "cache.h"
+#include "format.h"
 #include "install.h"
+#include "offline.h"
+#include "sums.h"
 
 #define FORMAT_MAGIC	"PBFTKVDB"
 #define FORMAT_KV	1	/* the only format that earlier releases know */
 #define FORMAT_SERVICE	2	/* also records the name of its service */
+#define FORMAT_SUMMED	3	/* state format 2; it has a name unless its service is kv */
 /* Bytes of address space in addition to a multiple of --map-size. */
 #define SPACE_MORE	((size_t)64 << 30)
 #define SPACE_MAX	((size_t)1 << 46)
@@ -33,27 +37,6 @@ struct head_rec {
 	__le64 dirty[PBFT_TREE_PAGES / 64];
 } __packed;
 
-int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
-{
-	rc = pbft_store_reason(st, rc);
-	if (rc == MDB_MAP_FULL) {
-		snprintf(st->err, sizeof(st->err),
-			 "%s: cannot map %zu bytes of address space for the database: is there a limit (ulimit -v)?",
-			 st->opts.dir, st->opts.space);
-		return -ENOSPC;
-	}
-	snprintf(st->err, sizeof(st->err), "%s: cannot %s: %s", st->opts.dir, what,
-		 mdb_strerror(rc));
-	return rc == ENOMEM ? -ENOMEM : rc == ENOSPC || rc == EDQUOT || rc == EFBIG ? -ENOSPC : -EIO;
-}
-
-int pbft_store_damaged(struct pbft_store *st, const char *what)
-{
-	snprintf(st->err, sizeof(st->err), "%s: the database is damaged: %s",
-		 st->opts.dir, what);
-	return -EIO;
-}
-
 void pbft_boot_id(char out[40])
 {
 	int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
@@ -66,111 +49,7 @@ void pbft_boot_id(char out[40])
 	close(fd);
 }
 
-/* ---- transactions ----------------------------------------------------- */
-
-int pbft_store_begin(struct pbft_store *st)
-{
-	int rc;
-
-	if (st->txn)
-		return 0;
-	rc = mdb_txn_begin(st->env, NULL, st->opts.read_only ? MDB_RDONLY : 0,
-			   &st->txn);
-	if (rc) {
-		st->txn = NULL;
-		return pbft_store_fail(st, "begin a transaction", rc);
-	}
-	return 0;
-}
-
-void pbft_store_abort(struct pbft_store *st)
-{
-	if (!st->txn)
-		return;
-	mdb_txn_abort(st->txn);
-	st->txn = NULL;
-	pbft_undo_ended(st, false);
-}
-
-static int end_txn(struct pbft_store *st)
-{
-	int rc = mdb_txn_commit(st->txn);
-
-	st->txn = NULL;
-	pbft_undo_ended(st, !rc);
-	return rc ? pbft_store_fail(st, "commit", rc) : 0;
-}
-
-/* Map a record to the state table that it belongs to. Every write passes through here. */
-enum pbft_table pbft_store_table(const struct pbft_store *st, MDB_dbi dbi,
-				 const void *key, size_t klen)
-{
-	if (dbi == st->kv)
-		return PBFT_TABLE_KV;
-	if (dbi == st->leaf)
-		return PBFT_TABLE_LEAF;
-	if (dbi == st->session)
-		return PBFT_TABLE_SESSION;
-	if (dbi == st->reply)
-		return PBFT_TABLE_REPLY;
-	if (dbi == st->tree_db)
-		return PBFT_TABLE_TREE;
-	if (dbi == st->meta && klen == 4 && !memcmp(key, "head", 4))
-		return PBFT_TABLE_HEAD;
-	return PBFT_TABLE_NONE;
-}
-
-static int put(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t klen,
-	       MDB_val *v, unsigned int flags)
-{
-	enum pbft_table table = pbft_store_table(st, dbi, key, klen);
-	MDB_val k = { klen, (void *)key };
-	int rc;
-
-	if (table && pbft_undo_on(st))
-		return pbft_undo_put(st, table, dbi, &k, v, flags);
-	rc = mdb_put(st->txn, dbi, &k, v, flags);
-	return rc ? pbft_store_fail(st, "write a record", rc) : 0;
-}
-
-int pbft_store_put(struct pbft_store *st, MDB_dbi dbi, const void *key,
-		   size_t klen, const void *val, size_t vlen)
-{
-	MDB_val v = { vlen, (void *)val };
-
-	return put(st, dbi, key, klen, &v, 0);
-}
-
-int pbft_store_reserve(struct pbft_store *st, MDB_dbi dbi, const void *key,
-		       size_t klen, MDB_val *val)
-{
-	return put(st, dbi, key, klen, val, MDB_RESERVE);
-}
-
-int pbft_store_get(struct pbft_store *st, MDB_txn *txn, MDB_dbi dbi,
-		   const void *key, size_t klen, MDB_val *val)
-{
-	MDB_val k = { klen, (void *)key };
-	int rc = mdb_get(txn, dbi, &k, val);
-
-	if (rc == MDB_NOTFOUND)
-		return -ENOENT;
-	return rc ? pbft_store_fail(st, "read a record", rc) : 0;
-}
-
-int pbft_store_del(struct pbft_store *st, MDB_dbi dbi, const void *key,
-		   size_t klen)
-{
-	enum pbft_table table = pbft_store_table(st, dbi, key, klen);
-	MDB_val k = { klen, (void *)key };
-	int rc;
-
-	if (table && pbft_undo_on(st))
-		return pbft_undo_del(st, table, dbi, &k);
-	rc = mdb_del(st->txn, dbi, &k, NULL);
-	return rc && rc != MDB_NOTFOUND ?
-		       pbft_store_fail(st, "delete a record", rc) : 0;
-}
+/* ---- committing ------------------------------------------------------- */
 
 static u64 dirty_word(const struct pbft_store *st, u32 i)
 {
@@ -204,10 +83,18 @@ int pbft_store_write_tree(struct pbft_store *st, u32 mid)
 
 int pbft_store_commit(struct pbft_store *st)
 {
-	if (!st->txn)
-		return 0;
-	return pbft_store_set_aside(st) ?: pbft_store_write_head(st) ?:
-	       pbft_undo_flush(st) ?: end_txn(st);
+	int err = pbft_store_join(st);
+
+	if (err || pbft_store_idle(st))
+		return err;
+	err = pbft_store_set_aside(st) ?: pbft_wcache_drain(st) ?: pbft_format_update(st) ?:
+	      pbft_store_write_head(st) ?: pbft_sums_save(st) ?: pbft_undo_flush(st) ?:
+	      pbft_store_end_txn(st);
+	if (err)
+		return err;
+	st->committed = st->head.seq;
+	pbft_wcache_trim(st);
+	return 0;
 }
 
 int pbft_store_flush(struct pbft_store *st)
@@ -223,12 +110,12 @@ static int refuse(struct pbft_store *st, int err, const char *why)
 	return err;
 }
 
-static int write_identity(struct pbft_store *st)
+int pbft_store_write_identity(struct pbft_store *st)
 {
 	const bool kv = pbft_store_is_kv(st);
 	struct id_rec rec = {
 		.magic = FORMAT_MAGIC,
-		.version = cpu_to_le32(kv ? FORMAT_KV : FORMAT_SERVICE),
+		.version = cpu_to_le32(st->summed ? FORMAT_SUMMED : kv ? FORMAT_KV : FORMAT_SERVICE),
 		.epoch = cpu_to_le32(st->opts.epoch),
 		.cluster = cpu_to_le64(st->opts.cluster),
 		.self = cpu_to_le32(st->opts.self),
@@ -255,6 +142,7 @@ static int check_identity(struct pbft_store *st)
 {
 	const struct pbft_store_opts *o = &st->opts;
 	const struct id_rec *rec;
+	bool named;
 	MDB_val v;
 	int err = pbft_store_get(st, st->txn, st->meta, "id", 2, &v);
 
@@ -264,13 +152,15 @@ static int check_identity(struct pbft_store *st)
 	if (err || v.mv_size != sizeof(*rec) ||
 	    memcmp(rec->magic, FORMAT_MAGIC, sizeof(rec->magic)))
 		return refuse(st, -EINVAL, "this is not a database of pbftd");
-	if (le32_to_cpu(rec->version) != FORMAT_KV &&
-	    le32_to_cpu(rec->version) != FORMAT_SERVICE) {
+	if (le32_to_cpu(rec->version) < FORMAT_KV || le32_to_cpu(rec->version) > FORMAT_SUMMED) {
 		snprintf(st->err, sizeof(st->err),
-			 "%s: the database has format %u, this program knows formats %u and %u",
-			 o->dir, le32_to_cpu(rec->version), FORMAT_KV, FORMAT_SERVICE);
+			 "%s: the database has format %u, this program knows formats %u to %u",
+			 o->dir, le32_to_cpu(rec->version), FORMAT_KV, FORMAT_SUMMED);
 		return -EINVAL;
 	}
+	st->summed = le32_to_cpu(rec->version) == FORMAT_SUMMED;
+	named = st->summed ? !pbft_store_get(st, st->txn, st->meta, "service", 7, &v) :
+			     le32_to_cpu(rec->version) == FORMAT_SERVICE;
 	if (!o->cluster)
 		return 0;
 	if (le64_to_cpu(rec->cluster) != o->cluster) {
@@ -281,8 +171,8 @@ static int check_identity(struct pbft_store *st)
 		return -EINVAL;
 	}
 	if (le32_to_cpu(rec->self) == PBFT_SELF_ANY && le32_to_cpu(rec->epoch) == o->epoch)
-		return pbft_store_check_name(st, le32_to_cpu(rec->version) == FORMAT_SERVICE) ?:
-		       o->read_only ? 0 : write_identity(st);
+		return pbft_store_check_name(st, named) ?:
+		       o->read_only ? 0 : pbft_store_write_identity(st);
 	if (o->follows && (le32_to_cpu(rec->epoch) < o->epoch || o->self == PBFT_N_MAX)) {
 		st->opts.epoch = le32_to_cpu(rec->epoch);
 		st->opts.self = le32_to_cpu(rec->self);
@@ -293,7 +183,7 @@ static int check_identity(struct pbft_store *st)
 			 o->self, o->epoch);
 		return -EINVAL;
 	}
-	return pbft_store_check_name(st, le32_to_cpu(rec->version) == FORMAT_SERVICE);
+	return pbft_store_check_name(st, named);
 }
 
 int pbft_store_load_head(struct pbft_store *st, const struct pbft_view *v,
@@ -336,14 +226,8 @@ int pbft_store_load_tree(struct pbft_store *st, const struct pbft_view *v,
 			return refuse(st, -EINVAL,
 				      "the database is damaged: its digest tree is incomplete");
 		memcpy(c, val.mv_data, sizeof(c));
-		for (i = 0; i < PBFT_TREE_FANOUT; i++) {
-			struct pbft_tree_node *p =
-				&tree->page[mid * PBFT_TREE_FANOUT + i];
-
-			memcpy(&p->digest, &c[i].digest, sizeof(p->digest));
-			p->size = le64_to_cpu(c[i].size);
-			p->index = le64_to_cpu(c[i].index);
-		}
+		for (i = 0; i < PBFT_TREE_FANOUT; i++)
+			tree->page[mid * PBFT_TREE_FANOUT + i] = pbft_tree_node_of(&c[i]);
 	}
 	pbft_tree_build(tree, NULL);
 	return 0;
@@ -370,10 +254,7 @@ static int load_stage(struct pbft_store *st)
 				      "the database is damaged: a staged page is malformed");
 		}
 		st->staged[page] = true;
-		memcpy(&st->stage_node[page].digest, &c->digest,
-		       sizeof(c->digest));
-		st->stage_node[page].size = le64_to_cpu(c->size);
-		st->stage_node[page].index = le64_to_cpu(c->index);
+		st->stage_node[page] = pbft_tree_node_of(c);
 	}
 	mdb_cursor_close(cur);
 	return rc == MDB_NOTFOUND ? 0 :
@@ -381,6 +262,16 @@ static int load_stage(struct pbft_store *st)
 }
 
 /* ---- opening ------------------------------------------------------------------ */
+
+/* Databases of earlier versions lack such a table, and those versions ignore it. */
+static int open_optional(struct pbft_store *st, const char *name, MDB_dbi *dbi)
+{
+	const int rc = mdb_dbi_open(st->txn, name, st->opts.read_only ? 0 : MDB_CREATE, dbi);
+
+	if (rc == MDB_NOTFOUND && st->opts.read_only)
+		return 0;
+	return rc ? pbft_store_fail(st, "open a table", rc) : 0;
+}
 
 static int open_dbis(struct pbft_store *st, bool create)
 {
@@ -403,12 +294,30 @@ static int open_dbis(struct pbft_store *st, bool create)
 		if (rc)
 			return pbft_store_fail(st, "open a table", rc);
 	}
-	/* Databases of earlier versions lack this table, and those versions ignore it. */
-	rc = mdb_dbi_open(st->txn, "undo", st->opts.read_only ? 0 : MDB_CREATE,
-			  &st->undo.dbi);
-	if (rc == MDB_NOTFOUND && st->opts.read_only)
-		return 0;
-	return rc ? pbft_store_fail(st, "open a table", rc) : 0;
+	return open_optional(st, "undo", &st->undo.dbi) ?: open_optional(st, "sums", &st->sums_db);
+}
+
+/*
+ * The generation of our keys is made durable before it is used, because peers would drop all
+ * messages of a replica that restarted with an older one.
+ */
+#define GENERATION "generation"
+
+int pbft_store_generation(struct pbft_store *st, u8 *generation)
+{
+	MDB_val v;
+	int err = pbft_store_get(st, st->txn, st->meta, GENERATION, sizeof(GENERATION) - 1, &v);
+
+	if (!err && v.mv_size == 1)
+		*generation = *(const u8 *)v.mv_data;
+	return !err && v.mv_size != 1 ? -ENOENT : err;
+}
+
+int pbft_store_set_generation(struct pbft_store *st, u8 generation)
+{
+	return pbft_store_begin(st) ?:
+	       pbft_store_put(st, st->meta, GENERATION, sizeof(GENERATION) - 1, &generation, 1) ?:
+	       pbft_store_commit(st);
 }
 
 int pbft_store_move(struct pbft_store *st, u32 epoch, u32 self)
@@ -419,15 +328,18 @@ int pbft_store_move(struct pbft_store *st, u32 epoch, u32 self)
 		return refuse(st, -EINVAL, "the database belongs to another replica, or to a later epoch");
 	st->opts.epoch = epoch;
 	st->opts.self = self;
-	return pbft_store_begin(st) ?: write_identity(st) ?: pbft_store_set_generation(st, 0);
+	return pbft_store_begin(st) ?: pbft_store_write_identity(st) ?:
+	       pbft_store_set_generation(st, 0);
 }
 
 static int write_fresh(struct pbft_store *st)
 {
-	int err = write_identity(st);
 	u32 mid;
+	int err;
 
-	pbft_tree_init(&st->tree);
+	st->summed = st->opts.summed;
+	err = pbft_store_write_identity(st);
+	pbft_tree_init(&st->tree, st->summed);
 	for (mid = 0; !err && mid < PBFT_TREE_MIDS; mid++)
 		err = pbft_store_write_tree(st, mid);
 	return err ?: pbft_store_name(st);
@@ -475,6 +387,7 @@ static int load(struct pbft_store *st)
 		err = pbft_store_load_head(st, NULL, &st->head, st->dirty) ?:
 		      pbft_store_load_tree(st, NULL, &st->tree) ?:
 		      load_stage(st);
+	st->committed = st->head.seq;
 	/* Tools do not need the size, and computing it may read the whole index. */
 	if (!err && !fresh && (st->opts.cluster || !st->opts.read_only))
 		err = pbft_store_weigh(st);
@@ -482,7 +395,7 @@ static int load(struct pbft_store *st)
 		goto abort;
 	if (st->opts.read_only) {
 		/* LMDB keeps table handles only if the transaction that opened them commits. */
-		err = end_txn(st);
+		err = pbft_store_end_txn(st);
 	} else {
 		err = write_run(st, false) ?: pbft_store_commit(st);
 	}
@@ -602,12 +515,17 @@ static int open_parts(struct pbft_store *st)
 
 static void free_store(struct pbft_store *st)
 {
+	pbft_background_free(st);
 	while (st->n_snapshots)
 		pbft_store_drop(st, st->n_snapshots - 1);
 	pbft_store_unpin(st, U64_MAX);
 	pbft_store_forget_staged(st);
 	pbft_store_abort(st);
-	free(st->undo.buf);
+	pbft_store_close_reader(st);
+	pbft_wcache_free(st);
+	pbft_sums_free(st);
+	free(st->undo.pending.buf);
+	free(st->savepoint.log.buf);
 	free(st->tried.way.buf);
 	free(st->recent);
 	pbft_store_results_free(&st->read_result);
@@ -654,11 +572,11 @@ void pbft_store_close(struct pbft_store *st)
 		return;
 	pbft_store_abort(st);
 	if (st->held_bytes && !pbft_store_spill(st))
-		end_txn(st);
+		pbft_store_end_txn(st);
 	pbft_store_abort(st);
 	if (!st->opts.read_only && !pbft_store_begin(st) && !write_run(st, true)) {
 		/* If this fails, the next start sees an unclean shutdown. */
-		end_txn(st);
+		pbft_store_end_txn(st);
 	}
 	free_store(st);
 }

@@ -12,6 +12,7 @@
 #include "lib/util/bytes.h"
 #include "lib/ops/kv.h"
 #include "page_reuse.h"
+#include "sums.h"
 
 #define LABEL_SESSION	"pbft state session v1"
 #define MAX_KEY		511	/* LMDB's own limit, which even a damaged key obeys */
@@ -163,6 +164,18 @@ static int sum_session(struct pbft_store *st, const struct pbft_view *v, const u
 	return err;
 }
 
+static int load_value(struct pbft_store *st, const struct pbft_view *v, const u8 *key, u32 klen,
+		      MDB_val *val)
+{
+	const int err = pbft_view_get(st, v, st->kv, key, klen, val);
+
+	if (err == -ENOENT)
+		return pbft_store_damaged(st, "a key in the index has no value");
+	if (!err && val->mv_size > PBFT_KV_VALUE_MAX)
+		return pbft_store_damaged(st, "a value is too long");
+	return err;
+}
+
 static int sum_entry(struct pbft_store *st, const struct pbft_view *v,
 		     const struct pbft_leaf_walk *w, struct pbft_page_sum *sum)
 {
@@ -170,8 +183,17 @@ static int sum_entry(struct pbft_store *st, const struct pbft_view *v,
 	const struct pbft_leaf *leaf = w->val.mv_data;
 	struct pbft_digest vhash;
 	struct session_sum s;
+	MDB_val val;
 	int err;
 
+	if (pbft_tree_page_space(w->page) == PBFT_SPACE_KV && w->view.summed) {
+		err = load_value(st, v, key, w->key.mv_size - 2, &val);
+		if (err)
+			return err;
+		pbft_value_digest(&vhash, val.mv_data, val.mv_size);
+		pbft_page_sum_add(sum, key, w->key.mv_size - 2, val.mv_size, &vhash);
+		return 0;
+	}
 	if (pbft_tree_page_space(w->page) == PBFT_SPACE_KV) {
 		memcpy(vhash.b, leaf->vhash, sizeof(vhash.b));
 		pbft_page_sum_add(sum, key, w->key.mv_size - 2,
@@ -186,15 +208,16 @@ static int sum_entry(struct pbft_store *st, const struct pbft_view *v,
 	return 0;
 }
 
-int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page,
-		      struct pbft_tree_node *out)
+/* Compute the node as it is in state format 2 if @summed, whichever format @v has. */
+static int compute(struct pbft_store *st, const struct pbft_view *v, u32 page, bool summed,
+		   struct pbft_tree_node *out)
 {
 	struct pbft_leaf_walk w;
 	int ret = pbft_walk_start(st, v, page, &w);
 
 	if (ret)
 		return ret;
-	pbft_page_sum_start(&st->sum, page);
+	pbft_page_sum_start(&st->sum, page, summed);
 	while ((ret = pbft_walk_next(st, &w)) > 0) {
 		ret = sum_entry(st, v, &w, &st->sum);
 		if (ret)
@@ -209,19 +232,40 @@ int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page
 	return ret;
 }
 
+int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page,
+		      struct pbft_tree_node *out)
+{
+	return compute(st, v, page, v ? v->summed : st->summed, out);
+}
+
+int pbft_page_summed(struct pbft_store *st, u32 page, struct pbft_tree_node *out)
+{
+	int err = pbft_sums_load(st);
+
+	if (err || pbft_sums_node(st, page, out))
+		return err;
+	err = compute(st, NULL, page, true, out);
+	if (!err)
+		pbft_sums_set(st, page, &st->sum.summed);
+	return err;
+}
+
+int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *out)
+{
+	if (st->summed && pbft_tree_page_space(page) == PBFT_SPACE_KV)
+		return pbft_page_summed(st, page, out);
+	return compute(st, NULL, page, false, out);
+}
+
 /* ---- encoding --------------------------------------------------------------- */
 
 static int encode_kv(struct pbft_store *st, const struct pbft_view *v, const u8 *key,
 		     u32 klen, struct pbft_bytes *o)
 {
 	MDB_val val;
-	int err = pbft_view_get(st, v, st->kv, key, klen, &val);
 
-	if (err == -ENOENT)
-		return pbft_store_damaged(st, "a key in the index has no value");
-	if (!err && val.mv_size > PBFT_KV_VALUE_MAX)
-		return pbft_store_damaged(st, "a value is too long");
-	return err ?: pbft_bytes_le32(o, val.mv_size) ?: pbft_bytes_add(o, val.mv_data, val.mv_size);
+	return load_value(st, v, key, klen, &val) ?: pbft_bytes_le32(o, val.mv_size) ?:
+	       pbft_bytes_add(o, val.mv_data, val.mv_size);
 }
 
 static int encode_session(struct pbft_store *st, const struct pbft_view *v,
@@ -392,7 +436,7 @@ static int verify(struct pbft_store *st, struct pbft_page_sum *sum, u32 page,
 	if (len != want->size || len > U32_MAX)
 		return -EBADMSG;
 	pbft_kv_read_init(&r, data, len);
-	pbft_page_sum_start(sum, page);
+	pbft_page_sum_start(sum, page, want->summed);
 	while ((ret = pbft_page_next(&r, page, &prev, &e)) > 0) {
 		ret = pbft_known_entry(st, page, &e, &vhash) ? 0 : pbft_page_entry_digest(page, &e, &vhash);
 		if (ret)
@@ -420,7 +464,7 @@ int pbft_page_verify(u32 page, const struct pbft_tree_node *want,
 int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tree_node *want,
 			   const void *data, u64 len)
 {
-	const bool mine = !st->txn && test_bit(page, st->sound);
+	const bool mine = pbft_store_idle(st) && test_bit(page, st->sound);
 	int ret = (mine ? pbft_store_begin(st) : 0) ?: verify(st, &st->sum, page, want, data, len);
 
 	if (mine)
@@ -529,20 +573,19 @@ int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_p
 	struct install in = { .st = st };
 	struct pbft_session_rec rec;
 	struct pbft_leaf_key lk;
-	struct pbft_digest vhash;
+	struct pbft_digest vhash = { 0 };
 	struct pbft_leaf leaf;
 	int err;
 
 	pbft_leaf_key(&lk, page, e->key, e->klen);
 	if (pbft_tree_page_space(page) == PBFT_SPACE_KV) {
-		if (!digest)
+		if (!digest && !st->summed)
 			pbft_value_digest(&vhash, e->value, e->vlen);
 		memcpy(leaf.vhash, digest ?: vhash.b, sizeof(leaf.vhash));
 		leaf.vlen = cpu_to_le32(e->vlen);
 		return pbft_store_put(st, st->kv, e->key, e->klen, e->value,
 				      e->vlen) ?:
-		       pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf,
-				      sizeof(leaf));
+		       pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf, pbft_leaf_len(st));
 	}
 	in.client = pbft_be32_get(e->key);
 	err = walk_session(e, &rec, install_reply, &in);
@@ -555,10 +598,11 @@ int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len
 {
 	struct pbft_page_entry e, prev = { 0 };
 	struct pbft_kv_reader r;
-	int ret = clear_page(st, page);
+	int ret = pbft_store_begin(st) ?: pbft_sums_load(st) ?: clear_page(st, page);
 
 	if (ret)
 		return ret;
+	pbft_sums_forget(st, page);
 	pbft_kv_read_init(&r, data, len);
 	while ((ret = pbft_page_next(&r, page, &prev, &e)) > 0) {
 		ret = pbft_page_install_entry(st, page, &e, NULL);

@@ -4,8 +4,9 @@
 
 static bool trusted(const struct pbft_store *st, u32 page)
 {
-	return st && st->txn && pbft_tree_page_space(page) == PBFT_SPACE_KV &&
-	       test_bit(page, st->sound) && !test_bit(page, st->damaged) && !test_bit(page, st->dirty);
+	return st && st->txn && !st->summed && pbft_tree_page_space(page) == PBFT_SPACE_KV &&
+	       test_bit(page, st->sound) && !test_bit(page, st->damaged) &&
+	       !test_bit(page, st->dirty);
 }
 
 static const struct pbft_leaf *leaf_of(struct pbft_store *st, u32 page, const struct pbft_page_entry *e)

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include "lib/log/log.h"
 #include "install.h"
+#include "sums.h"
 
 #define MARK		"installing"
 #define DIRTY_MAX	(32ull << 20)	/* estimated bytes of one transaction */
@@ -48,12 +49,9 @@ static int commit_part(struct pbft_install *in)
 	}
 	/* A commit that fails may still have reached the disk. */
 	in->partial = true;
-	rc = mdb_txn_commit(st->txn);
-	st->txn = NULL;
-	pbft_undo_ended(st, !rc);
 	in->records = 0;
 	in->bytes = 0;
-	return rc ? pbft_store_fail(st, "commit", rc) : pbft_store_begin(st);
+	return pbft_store_end_txn(st) ?: pbft_store_begin(st);
 }
 
 int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes)
@@ -87,9 +85,10 @@ int pbft_store_check_whole(struct pbft_store *st)
 
 int pbft_store_empty_tables(struct pbft_store *st)
 {
-	const MDB_dbi tables[] = { st->kv, st->leaf, st->session, st->reply };
+	const MDB_dbi tables[] = { st->kv, st->leaf, st->session, st->reply, st->sums_db };
 	int rc = 0;
 
+	pbft_sums_free(st);
 	for (u32 i = 0; !rc && i < ARRAY_SIZE(tables); i++)
 		rc = mdb_drop(st->txn, tables[i], 0);
 	return rc ? pbft_store_fail(st, "empty a table", rc) : 0;

@@ -16,14 +16,10 @@ static u64 entry_size(u32 klen, u32 vlen)
 /* Set *@size to the accounted size of @key's entry, or to 0 if there is none. */
 static int size_now(struct pbft_store *st, const u8 *key, u32 klen, u64 *size)
 {
-	struct pbft_leaf_key lk;
 	MDB_val v;
-	int err;
+	const int err = pbft_store_get(st, st->txn, st->kv, key, klen, &v);
 
-	pbft_leaf_key(&lk, pbft_tree_page_of(PBFT_SPACE_KV, key, klen), key, klen);
-	err = pbft_store_get(st, st->txn, st->leaf, lk.b, lk.len, &v);
-	*size = !err && v.mv_size == sizeof(struct pbft_leaf) ?
-			entry_size(klen, le32_to_cpu(((struct pbft_leaf *)v.mv_data)->vlen)) : 0;
+	*size = err ? 0 : entry_size(klen, v.mv_size);
 	return err == -ENOENT ? 0 : err;
 }
 
@@ -75,7 +71,7 @@ int pbft_store_weigh(struct pbft_store *st)
 		if (pbft_tree_page_space(page) != PBFT_SPACE_KV)
 			continue;
 		node = st->tree.page[page];
-		err = test_bit(page, st->dirty) ? pbft_page_compute(st, NULL, page, &node) : 0;
+		err = test_bit(page, st->dirty) ? pbft_page_current(st, page, &node) : 0;
 		if (err && err != -EIO)
 			return err;
 		used += node.size;

@@ -1,58 +1,50 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Savepoints, for tentative batches and for single operations. A tentative batch is executed like
- * any other in the open transaction, and its undo records are collected as usual. They stay in
- * memory until the batch is final, so that it can be rolled back.
+ * any other, and the cache collects the previous contents of the records that it changes. They stay
+ * in memory until the batch is final, so that it can be rolled back.
  *
  * The rollback in turn collects redo records. A batch can therefore be set aside while the
  * committed state is needed or made durable, and be restored without being executed again.
  */
 #include <errno.h>
-#include <stdio.h>
-#include "store.h"
+#include "cache.h"
 
 /* ---- undo and redo ------------------------------------------------------------ */
 
-static MDB_dbi dbi_of(const struct pbft_store *st, u8 table)
+void pbft_undo_hold(struct pbft_store *st)
 {
-	switch (table) {
-	case PBFT_TABLE_KV:
-		return st->kv;
-	case PBFT_TABLE_LEAF:
-		return st->leaf;
-	case PBFT_TABLE_SESSION:
-		return st->session;
-	default:	/* execution changes no other table */
-		return st->reply;
-	}
+	st->savepoint.held = true;
+	st->savepoint.mark = st->savepoint.log.len;
 }
 
-/* Mark the record's page dirty, because its digest may have been computed since the change. */
-static void touch(struct pbft_store *st, const struct pbft_undo_rec *r)
+static void release(struct pbft_store *st)
 {
-	const u32 klen = le16_to_cpu(r->klen);
+	st->savepoint.held = false;
+	st->savepoint.log.len = 0;
+}
 
-	if (r->table == PBFT_TABLE_KV)
-		__set_bit(pbft_tree_page_of(PBFT_SPACE_KV, r->key, klen), st->dirty);
-	else if (r->table != PBFT_TABLE_LEAF)
-		__set_bit(pbft_tree_page_of(PBFT_SPACE_SESSION, r->key, 4), st->dirty);
+int pbft_undo_collected(struct pbft_store *st, struct pbft_changes *out)
+{
+	struct pbft_savepoint *s = &st->savepoint;
+	const size_t len = s->log.len - s->mark;
+
+	*out = (struct pbft_changes){ malloc(len + 1), len, len };
+	if (!out->buf)
+		return pbft_store_no_memory(st, "a rollback");
+	if (len)
+		memcpy(out->buf, s->log.buf + s->mark, len);
+	s->log.len = s->mark;
+	return 0;
 }
 
 static int put_back(struct pbft_store *st, const struct pbft_undo_rec *r)
 {
-	const MDB_dbi dbi = dbi_of(st, r->table);
 	const u32 klen = le16_to_cpu(r->klen);
 
-	touch(st, r);
-	return r->absent ? pbft_store_del(st, dbi, r->key, klen) :
-			   pbft_store_put(st, dbi, r->key, klen, r->key + klen,
+	return r->absent ? pbft_wcache_del(st, r->table, r->key, klen) :
+			   pbft_wcache_put(st, r->table, r->key, klen, r->key + klen,
 					  le32_to_cpu(r->vlen));
-}
-
-static int no_memory(struct pbft_store *st)
-{
-	snprintf(st->err, sizeof(st->err), "out of memory for a tentative batch");
-	return -ENOMEM;
 }
 
 /* Apply the undo records in reverse order. */
@@ -66,7 +58,7 @@ static int go_back(struct pbft_store *st, const struct pbft_changes *c)
 		n++;
 	recs = malloc((n + 1) * sizeof(*recs));
 	if (!recs)
-		return no_memory(st);
+		return pbft_store_no_memory(st, "a rollback");
 	for (at = 0, n = 0; at < c->len; at += pbft_undo_rec_len(c->buf + at))
 		recs[n++] = (const void *)(c->buf + at);
 	while (!err && n)
@@ -105,7 +97,7 @@ int pbft_store_set_aside(struct pbft_store *st)
 	if (st->tried.where != PBFT_TRIED_IN)
 		return 0;
 	err = leave(st, &st->tried.way);
-	pbft_undo_release(st);
+	release(st);
 	st->tried.where = PBFT_TRIED_ASIDE;
 	return err;
 }
@@ -116,9 +108,9 @@ int pbft_store_keep(struct pbft_store *st)
 	int err = 0;
 
 	if (t->where == PBFT_TRIED_IN)
-		pbft_undo_release(st);
+		release(st);
 	if (t->where == PBFT_TRIED_ASIDE) {
-		err = pbft_store_begin(st) ?: go_back(st, &t->way);
+		err = go_back(st, &t->way);
 		forget(&t->way);
 		st->head = t->head;
 		st->used = t->used;
@@ -141,7 +133,7 @@ int pbft_store_take_back(struct pbft_store *st)
 /* Savepoints nest: the operation may belong to a tentative batch. */
 void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_start *start)
 {
-	*start = (struct pbft_op_start){ st->undo.held, st->undo.mark, st->used };
+	*start = (struct pbft_op_start){ st->savepoint.held, st->savepoint.mark, st->used };
 	pbft_undo_hold(st);
 }
 
@@ -152,7 +144,7 @@ int pbft_store_op_undo(struct pbft_store *st, const struct pbft_op_start *start)
 
 	forget(&back);
 	/* Discard the undo records that the rollback itself has produced. */
-	st->undo.len = st->undo.mark;
+	st->savepoint.log.len = st->savepoint.mark;
 	st->used = start->used;
 	return err;
 }
@@ -160,7 +152,7 @@ int pbft_store_op_undo(struct pbft_store *st, const struct pbft_op_start *start)
 void pbft_store_op_end(struct pbft_store *st, const struct pbft_op_start *start)
 {
 	if (start->held)
-		st->undo.mark = start->mark;
+		st->savepoint.mark = start->mark;
 	else
-		pbft_undo_release(st);
+		release(st);
 }

@@ -14,6 +14,23 @@
 #include "lib/ops/kv.h"
 #include "scrub.h"
 
+int pbft_scrub_put(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t klen,
+		   const void *val, size_t vlen)
+{
+	MDB_val k = { klen, (void *)key }, v = { vlen, (void *)val };
+	int rc = mdb_put(st->txn, dbi, &k, &v, 0);
+
+	return rc ? pbft_store_fail(st, "repair a record", rc) : 0;
+}
+
+int pbft_scrub_del(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t klen)
+{
+	MDB_val k = { klen, (void *)key };
+	int rc = mdb_del(st->txn, dbi, &k, NULL);
+
+	return rc && rc != MDB_NOTFOUND ? pbft_store_fail(st, "repair a record", rc) : 0;
+}
+
 bool pbft_scrub_tree(const struct pbft_snapshot *s)
 {
 	struct pbft_tree *t = malloc(sizeof(*t));
@@ -86,9 +103,11 @@ int pbft_scrub_entries(struct pbft_store *st, const struct pbft_view *v, u32 pag
 {
 	int bad = 0;
 	int err = judge(st, check_bytes(st, v, page, want, bytes), PBFT_SCRUB_BYTES,
-			&bad) ?:
-		  judge(st, check_digests(st, v, page, want), PBFT_SCRUB_DIGESTS, &bad);
+			&bad);
 
+	/* A summed page has no stored value digests. */
+	if (!err && !want->summed)
+		err = judge(st, check_digests(st, v, page, want), PBFT_SCRUB_DIGESTS, &bad);
 	return err ? err : bad;
 }
 

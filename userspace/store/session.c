@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The records of client sessions and of the replies that are stored for them. */
 #include "core/base/subclient.h"
-#include "store.h"
+#include "cache.h"
 
 void pbft_store_results_free(struct pbft_store_results *res)
 {
@@ -62,20 +62,10 @@ int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft
 		.session = cpu_to_le64(s->session),
 		.next = cpu_to_le64(s->next),
 	};
-	struct pbft_leaf_key lk;
 	u8 key[4];
-	u32 page;
-	int err = 0;
 
 	pbft_be32(key, client);
-	page = pbft_tree_page_of(PBFT_SPACE_SESSION, key, sizeof(key));
-	__set_bit(page, st->dirty);
-	if (!known) {
-		pbft_leaf_key(&lk, page, key, sizeof(key));
-		err = pbft_store_put(st, st->leaf, lk.b, lk.len, "", 0);
-	}
-	return err ?: pbft_store_put(st, st->session, key, sizeof(key), &rec,
-				     sizeof(rec));
+	return pbft_wcache_put(st, PBFT_TABLE_SESSION, key, sizeof(key), &rec, sizeof(rec));
 }
 
 /* A new session discards the stored replies of the old one. */
@@ -87,7 +77,7 @@ int pbft_store_drop_replies(struct pbft_store *st, u32 client)
 
 	for (t = 0; !err && t < PBFT_CLIENT_WINDOW; t++) {
 		pbft_reply_key(key, client, t);
-		err = pbft_store_del(st, st->reply, key, sizeof(key));
+		err = pbft_wcache_del(st, PBFT_TABLE_REPLY, key, sizeof(key));
 	}
 	return err;
 }
@@ -102,7 +92,7 @@ int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, c
 	int err;
 
 	pbft_reply_key(key, client, t);
-	err = pbft_store_reserve(st, st->reply, key, sizeof(key), &v);
+	err = pbft_wcache_reserve(st, PBFT_TABLE_REPLY, key, sizeof(key), &v);
 	if (err)
 		return err;
 	rec = v.mv_data;

@@ -9,6 +9,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include "cache.h"
 #include "offline.h"
 
 struct past_change {
@@ -106,15 +107,17 @@ const struct pbft_undo_rec *pbft_view_next_change(const struct pbft_view *v, enu
 int pbft_walk_start(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		    struct pbft_leaf_walk *w)
 {
-	int rc;
+	int rc = v ? 0 : pbft_wcache_drain(st);
 
 	memset(w, 0, sizeof(*w));
+	if (rc)
+		return rc;
 	w->page = page;
 	pbft_be16(w->prefix, page);
 	if (v)
 		w->view = *v;
 	else
-		w->view.txn = st->txn;
+		w->view = (struct pbft_view){ .txn = st->txn, .summed = st->summed };
 	if (w->view.past)
 		w->at = lower_bound(w->view.past, 0, PBFT_TABLE_LEAF, w->prefix,
 				    sizeof(w->prefix));
@@ -219,7 +222,7 @@ int pbft_walk_next(struct pbft_store *st, struct pbft_leaf_walk *w)
 	if (w->key.mv_size > PBFT_LEAF_KEY_MAX ||
 	    (session ? w->key.mv_size != 2 + 4 :
 		       w->key.mv_size < 3 ||
-		       w->val.mv_size != sizeof(struct pbft_leaf)))
+		       (!w->view.summed && w->val.mv_size != sizeof(struct pbft_leaf))))
 		return pbft_store_damaged(st, "a page's index is malformed");
 	return 1;
 }
@@ -386,6 +389,7 @@ static int check_copy(struct pbft_store *st, struct pbft_snapshot *s,
 		return -EBADMSG;
 	if (err)
 		return err;
+	s->view.summed = pbft_tree_summed(&s->tree);
 	return head.seq == f->seq &&
 	       pbft_digest_eq(&s->tree.root.digest, &f->root) ? 0 : -EBADMSG;
 }
@@ -474,6 +478,7 @@ int pbft_past_restore(struct pbft_store *st)
 	re.past = past;
 	/* A daemon may have committed since a read-only store loaded its head. */
 	err = st->opts.read_only ? pbft_store_load_head(st, &now, &st->head, NULL) : 0;
+	st->committed = st->head.seq;
 	err = err ?: read_log(&re) ?: take_copies(&re);
 	pbft_view_close(&v);
 	return err;

@@ -48,11 +48,7 @@ bool pbft_store_hold(struct pbft_store *st, u32 page, const struct pbft_tree_nod
 int pbft_store_stage(struct pbft_store *st, u32 page,
 		     const struct pbft_tree_node *node, const void *data)
 {
-	struct pbft_tree_child c = {
-		.digest = node->digest,
-		.size = cpu_to_le64(node->size),
-		.index = cpu_to_le64(node->index),
-	};
+	const struct pbft_tree_child c = pbft_tree_child_of(node);
 	u8 key[2];
 	MDB_val k = { sizeof(key), key }, v = { sizeof(c) + node->size, NULL };
 	int err = pbft_store_begin(st), rc;

@@ -46,8 +46,7 @@ int pbft_state_get_numbers(struct pbft_store *st, u32 session, u32 index, u32 le
 			   u32 count)
 {
 	struct pbft_result res;
-	const int err = pbft_store_begin(st) ?:
-			pbft_state_get(st, session, index, least, count * sizeof(*number), &res);
+	const int err = pbft_state_get(st, session, index, least, count * sizeof(*number), &res);
 
 	memset(number, 0, count * sizeof(*number));
 	if (err)
@@ -90,8 +89,7 @@ void pbft_origin_decode(struct pbft_origin *origin, const u8 bytes[PBFT_ORIGIN_B
 int pbft_store_origin(struct pbft_store *st, struct pbft_origin *origin)
 {
 	struct pbft_result res;
-	const int err = pbft_store_begin(st) ?:
-			pbft_state_get(st, PBFT_SESSION_ORIGIN, 0, PBFT_ORIGIN_BYTES,
+	const int err = pbft_state_get(st, PBFT_SESSION_ORIGIN, 0, PBFT_ORIGIN_BYTES,
 				       PBFT_ORIGIN_BYTES, &res);
 
 	memset(origin, 0, sizeof(*origin));
@@ -106,6 +104,5 @@ int pbft_store_set_origin(struct pbft_store *st, const struct pbft_origin *origi
 
 	memcpy(rec.snapshot, origin->snapshot.b, sizeof(rec.snapshot));
 	memcpy(rec.id, origin->id.b, sizeof(rec.id));
-	return pbft_store_begin(st) ?:
-	       pbft_state_put(st, PBFT_SESSION_ORIGIN, 0, PBFT_ST_OK, &rec, sizeof(rec));
+	return pbft_state_put(st, PBFT_SESSION_ORIGIN, 0, PBFT_ST_OK, &rec, sizeof(rec));
 }

@@ -23,73 +23,63 @@ static void undo_key(u8 key[PBFT_UNDO_KEY], u64 seq, u32 part)
 
 /* ---- collecting ---------------------------------------------------------------- */
 
-static int room(struct pbft_store *st, size_t len)
+int pbft_changes_add(struct pbft_store *st, struct pbft_changes *c, enum pbft_table table,
+		     const MDB_val *key, const MDB_val *val)
 {
-	struct pbft_undo *u = &st->undo;
-	size_t cap = max(u->cap, (size_t)2 * CHUNK);
-	u8 *p;
+	const size_t vlen = val ? val->mv_size : 0;
+	const size_t len = sizeof(struct pbft_undo_rec) + key->mv_size + vlen;
+	struct pbft_undo_rec *rec;
 
-	if (u->cap - u->len >= len)
-		return 0;
-	while (cap - u->len < len)
-		cap *= 2;
-	p = realloc(u->buf, cap);
-	if (!p) {
-		snprintf(st->err, sizeof(st->err), "out of memory for the undo log");
-		return -ENOMEM;
+	if (c->cap - c->len < len) {
+		const size_t cap = 2 * c->cap + len + CHUNK;
+		u8 *p = realloc(c->buf, cap);
+
+		if (!p)
+			return pbft_store_no_memory(st, "the undo log");
+		c->buf = p;
+		c->cap = cap;
 	}
-	u->buf = p;
-	u->cap = cap;
+	rec = (void *)(c->buf + c->len);
+	rec->table = table;
+	rec->absent = !val;
+	rec->klen = cpu_to_le16(key->mv_size);
+	rec->vlen = cpu_to_le32(vlen);
+	memcpy(rec->key, key->mv_data, key->mv_size);
+	if (vlen)
+		memcpy(rec->key + key->mv_size, val->mv_data, vlen);
+	c->len += len;
 	return 0;
 }
 
-/* @old is NULL if the record did not exist. */
-static int record(struct pbft_store *st, enum pbft_table table, const MDB_val *k,
+int pbft_undo_add(struct pbft_store *st, enum pbft_table table, const MDB_val *k,
 		  const MDB_val *old)
 {
-	struct pbft_undo *u = &st->undo;
-	const size_t vlen = old ? old->mv_size : 0;
-	const size_t len = sizeof(struct pbft_undo_rec) + k->mv_size + vlen;
-	struct pbft_undo_rec *rec;
-
-	if (room(st, len))
-		return -ENOMEM;
-	rec = (void *)(u->buf + u->len);
-	rec->table = table;
-	rec->absent = !old;
-	rec->klen = cpu_to_le16(k->mv_size);
-	rec->vlen = cpu_to_le32(vlen);
-	memcpy(rec->key, k->mv_data, k->mv_size);
-	if (vlen)
-		memcpy(rec->key + k->mv_size, old->mv_data, vlen);
-	u->len += len;
-	return 0;
+	return st->undo.pos.on ? pbft_changes_add(st, &st->undo.pending, table, k, old) : 0;
 }
 
 /*
- * Return the transaction's cursor for a table. Reading the old value and writing the new one use
- * the same cursor, so that the key is not searched for twice.
+ * Reading the old value and writing the new one use the same cursor, so that the key is not
+ * searched for twice.
  */
-static int cursor(struct pbft_store *st, enum pbft_table table, MDB_dbi dbi,
-		  MDB_cursor **cur)
+int pbft_undo_cursor(struct pbft_store *st, enum pbft_table table, MDB_cursor **cur)
 {
 	MDB_cursor **c = &st->undo.cursor[table];
-	int rc = *c ? 0 : mdb_cursor_open(st->txn, dbi, c);
+	int rc = *c ? 0 : mdb_cursor_open(st->txn, pbft_store_dbi(st, table), c);
 
 	if (rc) {
 		*cur = *c = NULL;
 		return pbft_store_fail(st, "open a cursor", rc);
 	}
 	*cur = *c;
-	return st->undo.len >= CHUNK && !st->undo.held ? pbft_undo_flush(st) : 0;
+	return st->undo.pending.len >= CHUNK ? pbft_undo_flush(st) : 0;
 }
 
-int pbft_undo_put(struct pbft_store *st, enum pbft_table table, MDB_dbi dbi,
-		  MDB_val *k, MDB_val *v, unsigned int flags)
+int pbft_undo_put(struct pbft_store *st, enum pbft_table table, MDB_val *k, MDB_val *v,
+		  unsigned int flags)
 {
 	MDB_val old = *v;
 	MDB_cursor *cur;
-	int err = cursor(st, table, dbi, &cur), rc;
+	int err = pbft_undo_cursor(st, table, &cur), rc;
 
 	if (err)
 		return err;
@@ -98,22 +88,22 @@ int pbft_undo_put(struct pbft_store *st, enum pbft_table table, MDB_dbi dbi,
 		if (!flags && old.mv_size == v->mv_size &&
 		    (!v->mv_size || !memcmp(old.mv_data, v->mv_data, v->mv_size)))
 			return 0;
-		err = record(st, table, k, &old);
+		err = pbft_undo_add(st, table, k, &old);
 		if (err)
 			return err;
-		rc = mdb_cursor_put(cur, k, v, flags);
+		rc = mdb_cursor_put(cur, k, v, flags | MDB_CURRENT);
 	} else if (!rc) {
 		*v = old;
-		err = record(st, table, k, NULL);
+		err = pbft_undo_add(st, table, k, NULL);
 	}
 	return rc ? pbft_store_fail(st, "write a record", rc) : err;
 }
 
-int pbft_undo_del(struct pbft_store *st, enum pbft_table table, MDB_dbi dbi, MDB_val *k)
+int pbft_undo_del(struct pbft_store *st, enum pbft_table table, MDB_val *k)
 {
 	MDB_cursor *cur;
 	MDB_val old;
-	int err = cursor(st, table, dbi, &cur), rc;
+	int err = pbft_undo_cursor(st, table, &cur), rc;
 
 	if (err)
 		return err;
@@ -121,7 +111,7 @@ int pbft_undo_del(struct pbft_store *st, enum pbft_table table, MDB_dbi dbi, MDB
 	if (rc == MDB_NOTFOUND)
 		return 0;
 	if (!rc) {
-		err = record(st, table, k, &old);
+		err = pbft_undo_add(st, table, k, &old);
 		if (err)
 			return err;
 		rc = mdb_cursor_del(cur, 0);
@@ -151,7 +141,7 @@ static int write_chunk(struct pbft_store *st, const u8 *recs, size_t len)
 
 int pbft_undo_flush(struct pbft_store *st)
 {
-	struct pbft_undo *u = &st->undo;
+	struct pbft_changes *u = &st->undo.pending;
 	size_t at = 0, from;
 	int err = 0;
 
@@ -162,38 +152,6 @@ int pbft_undo_flush(struct pbft_store *st)
 	}
 	u->len = 0;
 	return err;
-}
-
-/* ---- savepoints -------------------------------------------------------------------- */
-
-void pbft_undo_hold(struct pbft_store *st)
-{
-	st->undo.held = true;
-	st->undo.mark = st->undo.len;
-}
-
-int pbft_undo_collected(struct pbft_store *st, struct pbft_changes *out)
-{
-	struct pbft_undo *u = &st->undo;
-	const size_t len = u->len - u->mark;
-
-	out->buf = malloc(len + 1);
-	if (!out->buf) {
-		snprintf(st->err, sizeof(st->err), "out of memory for the undo log");
-		return -ENOMEM;
-	}
-	if (len)
-		memcpy(out->buf, u->buf + u->mark, len);
-	out->len = len;
-	u->len = u->mark;
-	return 0;
-}
-
-void pbft_undo_release(struct pbft_store *st)
-{
-	st->undo.held = false;
-	if (!st->undo.pos.on)
-		st->undo.len = 0;	/* no snapshot needs these records */
 }
 
 /* ---- checkpoints ------------------------------------------------------------------ */
@@ -279,7 +237,7 @@ int pbft_undo_checkpoint(struct pbft_store *st, u64 oldest)
 void pbft_undo_stop(struct pbft_store *st)
 {
 	st->undo.pos.on = false;
-	st->undo.len = 0;
+	st->undo.pending.len = 0;
 }
 
 void pbft_undo_ended(struct pbft_store *st, bool committed)
@@ -287,11 +245,10 @@ void pbft_undo_ended(struct pbft_store *st, bool committed)
 	struct pbft_undo *u = &st->undo;
 
 	memset(u->cursor, 0, sizeof(u->cursor));	/* LMDB has closed them */
-	u->held = false;
 	if (committed) {
 		u->committed = u->pos;
 	} else {
 		u->pos = u->committed;
-		u->len = 0;
+		u->pending.len = 0;
 	}
 }

@@ -259,7 +259,7 @@ static void entry(MDB_dbi dbi, u32 skip, u32 more, MDB_val *k, MDB_val *v)
 	do {
 		if (mdb_cursor_get(cur, k, v, MDB_NEXT))
 			bail("no such entry");
-	} while (v->mv_size <= more || skip-- > 0);
+	} while ((v->mv_size <= more && !(test_summed && dbi == me->leaf)) || skip-- > 0);
 	mdb_cursor_close(cur);
 }
 
@@ -345,6 +345,8 @@ static void test_flips(void)
 	u32 i;
 
 	for (i = 0; i < ARRAY_SIZE(flips); i++) {
+		if (test_summed && flips[i].dbi == 1)
+			continue;	/* state format 2 stores no digests of values */
 		begin(flips[i].what);
 		flip_value(((MDB_dbi[]){ me->kv, me->leaf, me->session, me->reply,
 					 me->tree_db })[flips[i].dbi],

@@ -244,7 +244,8 @@ static void test_prepare(void)
 		test_fill_large(late, seq % 29, seq % 29 + 1, 20, seq);
 		same &= !pbft_store_prepare(early);
 		if (seq == 128)
-			ok(3 * dirty_pages(early) < dirty_pages(late), "a checkpoint is prepared");
+			ok(!pbft_store_begin(early) && !pbft_store_begin(late) &&
+			   3 * dirty_pages(early) < dirty_pages(late), "a checkpoint is prepared");
 		if (seq % 32 == 0)
 			same &= !pbft_store_checkpoint(early, &a) &&
 				!pbft_store_checkpoint(late, &b) && pbft_digest_eq(&a, &b);

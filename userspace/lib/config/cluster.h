@@ -24,6 +24,7 @@
  *	Recovery = 0			# in this time every replica recovers once; 0: never
  *	ReadOnly = no			# yes: reads need no order, all else a quorum's replies
  *	Turn = 0			# checkpoint intervals until the next replica proposes
+ *	StateFormat = 1			# of a new database; 2: a write costs the same at any size
  *	OpenClients = no		# yes: clients that nobody has registered are served
  *
  *	[Replica]			# once for each, ids 0..n-1
@@ -95,6 +96,7 @@ struct pbft_cluster {
 	u32 mtu;
 	u64 recovery;		/* ns; 0: never */
 	u32 open_clients;
+	u32 state_format;	/* of a new database; 0: not given, which means 1 */
 	u32 n_replicas;
 	struct pbft_node replicas[PBFT_N_MAX];	/* by id; standbys follow the voters */
 	u32 n_clients;

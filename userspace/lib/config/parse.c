@@ -98,6 +98,7 @@ enum kind {
 	KIND_SWITCH,
 	KIND_MODEL,
 	KIND_WEIGHT,
+	KIND_FORMAT,
 	KIND_MAC,
 	KIND_PUBLIC_KEY,
 	KIND_ENDPOINT,
@@ -135,6 +136,7 @@ static const struct key cluster_keys[] = {
 	{ "ReadOnly", KIND_SWITCH, CFG(read_only), false },
 	{ "Turn", KIND_U32, CFG(turn), false },
 	{ "OpenClients", KIND_SWITCH, offsetof(struct pbft_cluster, open_clients), false },
+	{ "StateFormat", KIND_FORMAT, offsetof(struct pbft_cluster, state_format), false },
 	{ "Voters", KIND_U32, CFG(n), false },
 	{ "Approvals", KIND_U32, offsetof(struct pbft_cluster, approvals), false },
 	{ "ReplaceAfter", KIND_TIME, offsetof(struct pbft_cluster, replace_after), false },
@@ -262,6 +264,11 @@ static int set_value(struct parser *p, const struct key *k, void *base,
 			return fail(p, p->line, -EINVAL, "Weight = %s: not a whole number from 1 to %u",
 				    value, PBFT_WEIGHT_MAX);
 		*(u32 *)field = v;
+		return 0;
+	case KIND_FORMAT:
+		if (strcmp(value, "1") && strcmp(value, "2"))
+			return fail(p, p->line, -EINVAL, "%s = %s: neither 1 nor 2", k->name, value);
+		*(u32 *)field = value[0] - '0';
 		return 0;
 	case KIND_MAC:
 		return set_mac(p, field, value);

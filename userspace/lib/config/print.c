@@ -103,6 +103,8 @@ void pbft_cluster_print(FILE *f, const struct pbft_cluster *c)
 		fputs("FaultModel = crash\n", f);
 	if (cfg->turn)
 		fprintf(f, "Turn = %u\n", cfg->turn);
+	if (c->state_format)
+		fprintf(f, "StateFormat = %u\n", c->state_format);
 	if (c->open_clients)
 		fputs("OpenClients = yes\n", f);
 	if (c->n_admins)

@@ -259,7 +259,9 @@ static bool sets(const char *word, const char *name)
 
 static int step_set(struct draft *d, const char *const *arg)
 {
-	static const char *const follow[] = { "Id", "Epoch", "Voters", "Change", "Serials" };
+	static const char *const follow[] = {
+		"Id", "Epoch", "Voters", "Change", "Serials", "StateFormat",
+	};
 	const char *value = strchr(arg[0], '=');
 	char name[32];
 

@@ -23,7 +23,7 @@ static void xfer_installed(void *arg, u64 seq, const struct pbft_digest *root)
 
 	app->trace.installed = seq;
 	if (app->st)
-		pbft_attest_remember(app->st, root);
+		pbft_attest_remember(app->st, &app->st->head, root);
 	pbft_waiters_wake_all(&app->waiters);
 	if (app->recovery)
 		pbft_recovery_moved(app->recovery);
@@ -154,6 +154,7 @@ static int begin_anew(struct pbft_app *app)
 
 	if (!app->st)
 		return 0;
+	pbft_app_collect(app, true);
 	check_store(app, pbft_store_take_back(app->st) ?: pbft_store_commit(app->st));
 	if (failed(app))
 		return -EIO;
@@ -241,12 +242,14 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 		xfer_installed(app, head->seq, root);
 		return;
 	}
+	pbft_app_collect(app, true);
 	if (pbft_store_differs(app->st, head->seq, root)) {
 		app->backend->diverged_at = now_ns();
 		pbft_trace_start(&app->trace, now_ns(), head->seq);
 		pbft_log(LOG_WARNING, "state digest mismatch: the state at batch %llu is another here than on the other replicas (nondeterministic service or damaged database); fetching the state from peers",
 			 (unsigned long long)head->seq);
 	} else if (!pbft_epoch_fetches(pbft_store_end(app->st), app->st->head.seq, head->seq)) {
+		pbft_app_flush(app);
 		return;
 	}
 	check_store(app, pbft_store_keep(app->st));
@@ -295,7 +298,7 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 	if (failed(app) || !app->xfer)
 		return;
 	pbft_app_serve_waiters(app, now);
-	if (waited_enough(app))
+	if (pbft_app_collect(app, false) || waited_enough(app))
 		pbft_app_flush(app);
 	if (pbft_xfer_deadline(app->xfer) <= now) {
 		pbft_app_flush(app);
@@ -320,6 +323,8 @@ u64 pbft_app_deadline(const struct pbft_app *app)
 	if (!app->backend || app->backend->lost)
 		return pbft_xfer_deadline(app->xfer);
 	t = min(pbft_xfer_deadline(app->xfer), pbft_recovery_deadline(app->recovery));
+	if (pbft_store_checkpoint_pending(app->st))
+		t = min(t, now_ns() + COLLECT_EVERY);
 	t = min(t, pbft_wait_deadline(&app->wait));
 	t = min(t, pbft_origin_check_deadline(&app->origin));
 	t = min(t, pbft_waiters_deadline(&app->waiters));

@@ -22,6 +22,7 @@
 /* Commit at the latest when a group has this many answers, or this many bytes of results. */
 #define GROUP_MAX	512
 #define GROUP_BYTES	(8u << 20)
+#define COLLECT_EVERY	(NSEC_PER_MSEC / 2)	/* ns between two looks at a running checkpoint */
 #define PROGRESS_EVERY	(100 * NSEC_PER_MSEC)	/* ns between two progress reports */
 
 /* The results of a batch or a checkpoint digest, queued in order for the backend. */
@@ -116,6 +117,8 @@ static inline bool may_cache(const struct pbft_app *app)
 }
 
 /* batches.c */
+/* Queue the digest of the last checkpoint for the backend. Return false if there is none yet. */
+bool pbft_app_collect(struct pbft_app *app, bool wait);
 void pbft_app_report_progress(struct pbft_app *app, u64 now);
 
 /* reads.c */

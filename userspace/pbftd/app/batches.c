@@ -224,10 +224,28 @@ void pbft_app_undo(struct pbft_app *app, u64 seq)
 		fail(app, "cannot roll back a batch that is not the last tentative one");
 }
 
+bool pbft_app_collect(struct pbft_app *app, bool wait)
+{
+	struct pbft_log_head head;
+	struct pbft_digest root;
+	struct app_answer *a;
+	const int ret = failed(app) ? 0 :
+			pbft_store_checkpoint_collect(app->st, wait, &head, &root);
+
+	check_store(app, min(ret, 0));
+	a = ret > 0 ? next_answer(app, head.seq) : NULL;
+	if (!a)
+		return false;
+	pbft_attest_remember(app->st, &head, &root);
+	a->checkpoint = true;
+	a->root = root;
+	app->open->count++;
+	return true;
+}
+
 void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 {
 	struct pbft_digest none = { 0 };	/* all zero: the null service has no state */
-	struct app_answer *a;
 
 	if (is_over(app, seq))
 		return;
@@ -236,6 +254,7 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 								   seq, &none));
 		return;
 	}
+	pbft_app_collect(app, true);
 	check_store(app, pbft_store_keep(app->st));
 	if (failed(app))
 		return;
@@ -243,13 +262,8 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 		fail(app, "a snapshot was requested at a sequence number that differs from the state's");
 		return;
 	}
-	a = next_answer(app, seq);
-	if (!a)
-		return;
-	check_store(app, pbft_store_checkpoint(app->st, &a->root));
-	if (!failed(app))
-		pbft_attest_remember(app->st, &a->root);
-	a->checkpoint = true;
-	app->open->count++;
+	check_store(app, pbft_store_checkpoint_start(app->st));
+	/* The last checkpoint of an epoch is waited for, because the daemon then signs it. */
+	pbft_app_collect(app, pbft_store_end(app->st));
 	pbft_app_flush(app);
 }

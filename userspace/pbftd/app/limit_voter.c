@@ -5,10 +5,12 @@
  * keys of these clients to its replica only when every running voter has announced that it can
  * vote. Until then no request under their ids is authentic, not even one of a Byzantine replica.
  */
+#include "lib/log/log.h"
 #include "lib/util/clock.h"
 #include "limit_voter.h"
 #include "apply/cluster_version.h"
 #include "apply/limit.h"
+#include "store/format.h"
 
 #define IDLE		NSEC_PER_SEC
 #define BUSY		(100 * NSEC_PER_MSEC)
@@ -16,6 +18,8 @@
 #define REINSTALL	(10 * NSEC_PER_SEC)
 /* A voter that is silent for so long is not waited for. */
 #define SILENT		(30 * NSEC_PER_SEC)
+/* The migration is prepared in steps of this length, with pauses of the same. */
+#define PREPARE_STEP	(2 * NSEC_PER_MSEC)
 /* After so many Timeouts without an answer, a tick is sent again from a new session. */
 #define TICK_TIMEOUTS	20
 
@@ -165,9 +169,11 @@ static void offer(struct pbft_limit_voter *v)
 
 static int update_offer(struct pbft_limit_voter *v, u64 now)
 {
-	const int err = pbft_upgrade_update(&v->upgrade, v->room->st, v->room->backend, now);
+	struct pbft_store *st = v->room->st;
+	const int err = pbft_upgrade_update(&v->upgrade, st, v->room->backend, now);
 
-	pbft_announce_set_offering(v->room, v->upgrade.pending);
+	pbft_announce_set_offering(v->room, v->upgrade.pending ||
+				   (st->opts.migrate && !st->summed));
 	return err;
 }
 
@@ -176,31 +182,71 @@ static int update_offer(struct pbft_limit_voter *v, u64 now)
 static void offer_cluster_version(struct pbft_limit_voter *v)
 {
 	const struct pbft_cluster_version_offer op = {
-		.magic = PBFT_CLUSTER_VERSION_MAGIC, .version = cpu_to_le64(PBFT_CLUSTER_VERSION),
+		.magic = PBFT_CLUSTER_VERSION_MAGIC, .version = cpu_to_le64(v->raising),
 	};
 
 	v->voting = !submit(v, &op, sizeof(op), 0, offer_answered);
 }
 
 /*
+ * Prepare for state format 2 as soon as any voter offers it, because a quorum may switch without
+ * us. Return 1 if we offer it too, 0 if not or not yet, or -errno.
+ */
+static int offers_migration(struct pbft_limit_voter *v, const struct pbft_cluster_version *is,
+			    u64 now)
+{
+	struct pbft_store *st = v->room->st;
+	bool expected = st->opts.migrate;
+	int ready;
+
+	if (st->summed)
+		return 0;
+	/* A commit performs the switch, and an idle cluster may take no checkpoint. */
+	if (is->active >= PBFT_VERSION_SUMMED)
+		return pbft_store_commit(st);
+	for (u32 id = 0; id < v->room->backend->voters.n; id++)
+		expected |= is->offer[id] >= PBFT_VERSION_SUMMED;
+	ready = expected ? pbft_format_prepare(st, PREPARE_STEP) : 0;
+	if (expected && !ready)
+		v->due = now + 2 * PREPARE_STEP;
+	return ready > 0 ? st->opts.migrate : ready;
+}
+
+static void log_migration(struct pbft_limit_voter *v, u64 lacking)
+{
+	if (lacking && lacking != v->logged_lacking)
+		pbft_log(LOG_INFO, "the migration to state format 2 waits for %s: each voter must run this release, with -c and -k",
+			 REPLICAS(lacking));
+	v->logged_lacking = lacking;
+}
+
+/*
  * Every daemon that can vote knows version 1. A silent voter is waited for, because it would never
  * again compute the right state if it were of an earlier release.
  */
-static int update_cluster_version(struct pbft_limit_voter *v)
+static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 {
 	const struct pbft_backend *b = v->room->backend;
+	const u64 lacking = pbft_everybody(&b->voters) & ~v->room->can_vote;
 	struct pbft_store *st = v->room->st;
-	struct pbft_cluster_version now;
-	int err;
+	struct pbft_cluster_version is;
+	int ret = pbft_store_cluster_version(st, &is);
 
-	v->raising = false;
+	v->raising = 0;
 	v->wanted = st->wants_cluster_version;
-	if (!v->wanted || v->room->can_vote != pbft_everybody(&b->voters))
-		return 0;
-	err = pbft_store_cluster_version(st, &now);
-	v->raising = now.active < PBFT_CLUSTER_VERSION;
-	v->offered = now.epoch == b->epoch && now.offer[b->self] >= PBFT_CLUSTER_VERSION;
-	return err;
+	if (ret)
+		return ret;
+	if (is.active < PBFT_CLUSTER_VERSION) {
+		if (st->opts.migrate && now - v->began >= IDLE)
+			log_migration(v, lacking);
+		if (!lacking && (v->wanted || st->opts.migrate))
+			v->raising = PBFT_CLUSTER_VERSION;
+	} else {
+		ret = offers_migration(v, &is, now);
+		v->raising = ret > 0 ? PBFT_VERSION_SUMMED : 0;
+	}
+	v->offered = is.epoch == b->epoch && is.offer[b->self] >= v->raising;
+	return min(ret, 0);
 }
 
 /* ---- ticks of the lease clock ------------------------------------------------------------ */
@@ -261,8 +307,8 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 		close_client(v);
 	/* Earlier releases have no service with a clock, so none of their daemons can be a voter. */
 	has_clock = pbft_service_of(r->st)->tick;
-	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?: update_cluster_version(v) ?:
-		has_to_tick(v, now);
+	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:
+		update_cluster_version(v, now) ?: has_to_tick(v, now);
 	if (ticks < 0 ||
 	    !(has_clock || v->raising || v->client ||
 	      (needs_votes(r, &l) && all_can_vote(v, &l, now))))

@@ -20,8 +20,9 @@ struct pbft_limit_voter {
 	struct pbft_client *client;
 	bool voting, voted, failed;
 	bool wanted;			/* the last value seen of st->wants_cluster_version */
-	bool raising;			/* the voters are raising the cluster version ... */
+	u64 raising;			/* the cluster version that we offer, or 0 ... */
 	bool offered;			/* ... and the state has our offer */
+	u64 logged_lacking;		/* voters for which the migration waits, as last logged */
 	struct pbft_ticker ticker;
 	struct pbft_upgrade upgrade;	/* offers of a version take the same way */
 	/* When the replica was last given the voters' client keys. */

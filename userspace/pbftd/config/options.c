@@ -53,6 +53,8 @@ static const char usage_text[] =
 "      --sync always       durable before results are returned\n"
 "      --map-size SIZE     the most that keys and values may take; default 16G\n"
 "      --check             verify the whole database first\n"
+"      --migrate           vote for state format 2; the cluster switches when a\n"
+"                          quorum has, and earlier releases cannot run it then\n"
 "      --tentative         execute and answer when a batch is prepared, before it is\n"
 "                          committed; it is rolled back if it never is\n"
 "      --service NAME            kv, the default; mvcc, with transactions, watches and leases;\n"
@@ -90,6 +92,7 @@ enum {
 	OPT_NO_RING, OPT_NO_CACHE, OPT_SPIN,
 	OPT_NO_OFFLOAD, OPT_TENTATIVE, OPT_DUMP_RECORDS, OPT_EXIT_FINAL, OPT_RECORD, OPT_SKIP,
 	OPT_NEXT_SERVICE, OPT_LISTEN, OPT_CONTROL, OPT_METRICS, OPT_JSON, OPT_BACKUP,
+	OPT_MIGRATE,
 };
 
 static const struct option long_options[] = {
@@ -115,6 +118,7 @@ static const struct option long_options[] = {
 	{ "sync", required_argument, NULL, OPT_SYNC },
 	{ "map-size", required_argument, NULL, OPT_MAP_SIZE },
 	{ "check", no_argument, NULL, OPT_CHECK },
+	{ "migrate", no_argument, NULL, OPT_MIGRATE },
 	{ "tentative", no_argument, NULL, OPT_TENTATIVE },
 	{ "service", required_argument, NULL, OPT_SERVICE },
 	{ "next-service", required_argument, NULL, OPT_NEXT_SERVICE },
@@ -297,6 +301,8 @@ static bool *flag_option(struct options *o, int opt)
 		return &o->user.no_offload;
 	case OPT_CHECK:
 		return &o->store.check;
+	case OPT_MIGRATE:
+		return &o->store.migrate;
 	case OPT_TENTATIVE:
 		return &o->tentative;
 	case OPT_DUMP_HEAD:

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include "store/page_reuse.h"
 #include "fetch_priv.h"
+#include "sketch.h"
 
 #define PATIENCE_MAX	(1600 * NSEC_PER_MSEC)
 #define PEER_PAUSE	(500 * NSEC_PER_MSEC)	/* initial backoff for a peer that gives no data */
@@ -199,20 +200,11 @@ static void peer_pause(struct pbft_xfer *x, u32 peer, u64 now)
 		x->strikes[peer]++;
 }
 
-/* Fetch the whole node again from another peer, so that a wrong node has a single culprit. */
-void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+/* Request from @peer all chunks that are not available locally. None may be in flight. */
+static void assign(struct pbft_xfer *x, struct xfer_job *j, u32 peer, u64 now)
 {
-	int peer;
 	u32 i;
 
-	fly(x, j, -j->inflight);
-	peer = pick_peer(x, now);
-	if (peer < 0) {
-		x->retry = min(x->retry, now + XFER_TIMEOUT);
-		x->retry = min(x->retry, pbft_pace_deadline(&x->pace, now));
-		pbft_xfer_job_free(x, j);
-		return;
-	}
 	j->peer = peer;
 	j->rid = ++x->last_rid;
 	j->timeouts = 0;
@@ -232,6 +224,22 @@ void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	ask_again(x, j);
 }
 
+/* Fetch the whole node again from another peer, so that a wrong node has a single culprit. */
+void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	int peer;
+
+	fly(x, j, -j->inflight);
+	peer = pick_peer(x, now);
+	if (peer >= 0) {
+		assign(x, j, peer, now);
+		return;
+	}
+	x->retry = min(x->retry, now + XFER_TIMEOUT);
+	x->retry = min(x->retry, pbft_pace_deadline(&x->pace, now));
+	pbft_xfer_job_free(x, j);
+}
+
 /* Allocate the buffers for the node that @j fetches. */
 static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 {
@@ -242,6 +250,8 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 		j->size = page->size;
 	else if (j->level == PBFT_TREE_INDEX_LEVEL)
 		j->size = page->index;
+	else if (j->level == PBFT_TREE_SKETCH_LEVEL)
+		j->size = pbft_sketch_size(page->size);
 	else
 		j->size = pbft_tree_children(j->level, j->index, &first) *
 			  sizeof(struct pbft_tree_child);
@@ -261,16 +271,20 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 }
 
 /*
- * Fetch the index first if a large page may share entries with local data. A page that is fetched
- * to repair local damage reuses nothing.
+ * Fetch the sketch or the index first if a large page may share entries with local data. An index
+ * is of no use for a repair, because the local digests may be wrong.
  */
-static bool worth_an_index(const struct pbft_xfer *x, u32 page)
+static u8 first_level(const struct pbft_xfer *x, u32 page)
 {
 	const struct pbft_tree_node *want = &x->target.page[page];
 
-	return !x->single && want->size > 4 * xfer_chunk_max(x) &&
-	       want->index < want->size / 2 &&
-	       (x->st->tree.page[page].size || x->st->staged[page]);
+	if (want->size <= 4 * xfer_chunk_max(x) ||
+	    !(x->single || x->st->tree.page[page].size || x->st->staged[page]))
+		return PBFT_TREE_PAGE_LEVEL;
+	if (want->summed)
+		return PBFT_TREE_SKETCH_LEVEL;
+	return !x->single && want->index < want->size / 2 ? PBFT_TREE_INDEX_LEVEL :
+							    PBFT_TREE_PAGE_LEVEL;
 }
 
 static bool place_free(const struct pbft_xfer *x)
@@ -307,8 +321,8 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	j->used = true;
 	j->level = level;
 	j->index = index;
-	if (level == PBFT_TREE_PAGE_LEVEL && worth_an_index(x, index))
-		j->level = PBFT_TREE_INDEX_LEVEL;
+	if (level == PBFT_TREE_PAGE_LEVEL)
+		j->level = first_level(x, index);
 	/* Trust the local page without verification only if it has just been installed. */
 	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))
 		__clear_bit(index, x->st->sound);
@@ -475,16 +489,17 @@ static void mark_missing(void *arg, u64 off, u64 len)
 		m->job->state[i] = CHUNK_TODO;
 }
 
-/* Verify the index, then fetch those chunks of its page that are not available locally. */
+/* With an index or a sketch, fetch those chunks of the page that are not available locally. */
 static int take_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
 	struct missing m = { j, xfer_chunk_max(x) };
+	const bool sketch = j->level == PBFT_TREE_SKETCH_LEVEL;
 	u8 *index = j->buf;
 	u32 i;
 	int err;
 
-	if (!pbft_page_index_ok(j->index, want, index, j->size))
+	if (!sketch && !pbft_page_index_ok(j->index, want, index, j->size))
 		return 1;
 	x->stats.indexes++;
 	free(j->state);
@@ -494,19 +509,39 @@ static int take_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	err = job_memory(x, j);
 	if (!err) {
 		memset(j->state, CHUNK_HERE, j->chunks);
-		err = pbft_page_prefill(x->st, j->index, want, index, j->buf,
-					mark_missing, &m);
+		j->sketched = sketch;
+		j->sketch_peer = j->peer;
+		err = sketch ? pbft_sketch_prefill(x->st, j->index, &x->target.root.digest, index,
+						   j->buf, j->size, mark_missing, &m) :
+			       pbft_page_prefill(x->st, j->index, want, index, j->buf,
+						 mark_missing, &m);
 	}
 	free(index);
 	if (err)
-		return err;
+		return err == -EBADMSG ? 1 : err;
 	for (i = 0; i < j->chunks; i++)
 		if (j->state[i] == CHUNK_HERE)
 			x->stats.bytes_kept += chunk_len(x, j, i);
 	/* Do not pause in the middle of a node, because its index would be lost. */
 	x->pace.rest_until[j->peer] = 0;
-	pbft_xfer_job_restart(x, j, now);
+	/* The same peer sends the rest, so that it alone is to blame if the page is wrong. */
+	if (sketch)
+		assign(x, j, j->peer, now);
+	else
+		pbft_xfer_job_restart(x, j, now);
 	return 0;
+}
+
+/* Fetch a wrong node again. If a sketch was used, nothing that was taken because of it is kept. */
+static void reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+{
+	x->stats.bad++;
+	if (!j->sketched || j->sketch_peer == j->peer)
+		x->blamed |= BIT_ULL(j->peer);
+	if (j->sketched)
+		memset(j->state, CHUNK_TODO, j->chunks);
+	j->sketched = false;
+	pbft_xfer_job_restart(x, j, now);
 }
 
 /* Verify a complete node. Return 0, 1 if it does not match its parent's digest, or -errno. */
@@ -588,9 +623,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	if (ret < 0)
 		return ret;
 	if (ret) {
-		x->stats.bad++;
-		x->blamed |= BIT_ULL(j->peer);
-		pbft_xfer_job_restart(x, j, now);
+		reject(x, j, now);
 		return 0;
 	}
 	x->moved_at = now;

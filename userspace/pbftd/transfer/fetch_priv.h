@@ -27,6 +27,8 @@ struct xfer_job {
 	u32 index;
 	u32 rid;
 	u32 peer;
+	bool sketched;		/* parts of the page were taken according to a sketch ... */
+	u32 sketch_peer;	/* ... which this peer has sent */
 	u32 timeouts;		/* in a row */
 	u32 inflight;
 	u32 next;		/* all earlier chunks have been requested */
@@ -47,7 +49,7 @@ struct xfer_cached {
 	bool given;		/* its last byte was sent, so it is probably not needed again */
 	u64 used, len;
 	u32 page;
-	u8 level;		/* the page, or its index */
+	u8 level;		/* the page, its index or its sketch */
 	u8 *buf;
 };
 
@@ -136,7 +138,7 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now);
 /* fetch_node.c */
 /* Is there a free job slot, and a peer whose share of the window is not used up? */
 bool pbft_xfer_job_room(struct pbft_xfer *x, u64 now);
-/* Return the tree level of the job's node. An index counts as its page. */
+/* Return the tree level of the job's node. An index or a sketch counts as its page. */
 u32 pbft_xfer_job_level(const struct xfer_job *j);
 /* Start fetching a node. A job slot must be free. Return 0 or -ENOMEM. */
 int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index);

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <malloc.h>
 #include "fetch_priv.h"
+#include "sketch.h"
 
 /* Limits a peer to 80 MB/s, a quarter of our time. */
 #define REQUEST_COST	(NSEC_PER_SEC / 60000)
@@ -79,14 +80,6 @@ static struct xfer_cached *make_room(struct pbft_xfer *x)
 	return oldest;
 }
 
-static int encode(struct pbft_xfer *x, const struct pbft_snapshot *s,
-		  struct xfer_cached *c)
-{
-	if (c->level == PBFT_TREE_INDEX_LEVEL)
-		return pbft_page_index(x->st, &s->view, c->page, &c->buf, &c->len);
-	return pbft_page_encode(x->st, &s->view, c->page, &c->buf, &c->len);
-}
-
 static struct xfer_cached *find_cached(struct pbft_xfer *x, const struct pbft_digest *root,
 				       u8 level, u32 page)
 {
@@ -105,14 +98,26 @@ static struct xfer_cached *find_cached(struct pbft_xfer *x, const struct pbft_di
 static struct xfer_cached *add_cached(struct pbft_xfer *x, const struct pbft_snapshot *s,
 				      u8 level, u32 page)
 {
-	struct xfer_cached *c = make_room(x);
+	const struct pbft_digest *root = &s->tree.root.digest;
+	struct xfer_cached *c, new = { .root = *root, .page = page, .level = level };
 
-	c->page = page;
-	c->level = level;
-	if (encode(x, s, c))
+	if (level == PBFT_TREE_SKETCH_LEVEL) {
+		/* The requests for the page's chunks follow, so it stays in the cache too. */
+		c = find_cached(x, root, PBFT_TREE_PAGE_LEVEL, page) ?:
+		    add_cached(x, s, PBFT_TREE_PAGE_LEVEL, page);
+		new.buf = c ? pbft_sketch_make(root, c->buf, c->len) : NULL;
+		if (!new.buf)
+			return NULL;
+		new.len = pbft_sketch_size(c->len);
+	} else if (level == PBFT_TREE_INDEX_LEVEL ?
+			   pbft_page_index(x->st, &s->view, page, &new.buf, &new.len) :
+			   pbft_page_encode(x->st, &s->view, page, &new.buf, &new.len)) {
 		return NULL;
+	}
+	new.used = ++x->cache_clock;
+	c = make_room(x);
+	*c = new;
 	x->cache_bytes += c->len;
-	c->root = s->tree.root.digest;
 	return c;
 }
 
@@ -128,8 +133,8 @@ static u64 encode_credit(const struct pbft_snapshot *s)
 }
 
 /*
- * Return a snapshot's encoded page or page index. It is cached because a large one is requested in
- * many chunks. Return NULL if it is damaged or @peer has exceeded its encoding budget.
+ * Return a snapshot's encoded page, index or sketch. It is cached because a large one is requested
+ * in many chunks. Return NULL if it is damaged or @peer has exceeded its encoding budget.
  */
 static struct xfer_cached *cached_page(struct pbft_xfer *x, u64 now, u32 peer,
 				       const struct pbft_snapshot *s, u8 level, u32 page)
@@ -207,8 +212,8 @@ static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer
 	bool given;
 
 	if (len != sizeof(*req) + PBFT_DIGEST_LEN ||
-	    index >= pbft_tree_count(req->level == PBFT_TREE_INDEX_LEVEL ?
-				     PBFT_TREE_PAGE_LEVEL : req->level)) {
+	    req->level > PBFT_TREE_SKETCH_LEVEL ||
+	    index >= pbft_tree_count(min_t(u32, req->level, PBFT_TREE_PAGE_LEVEL))) {
 		x->stats.unexpected++;
 		return;
 	}

@@ -36,7 +36,7 @@ int pbft_xfer_check(struct pbft_xfer *x, bool *done)
 	struct pbft_store *st = x->st;
 	u32 page, n = 0;
 	u64 sum = 0;
-	const bool mine = !st->txn;
+	const bool mine = pbft_store_idle(st);
 	int err = pbft_store_begin(st);
 
 	for (page = 0; !err && page < PBFT_TREE_PAGES; page++) {

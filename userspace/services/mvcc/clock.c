@@ -63,7 +63,7 @@ int mvcc_needs_ticks(struct pbft_store *st)
 	struct mvcc_key k;
 	MDB_val key, value;
 	struct mvcc m;
-	int err = pbft_store_begin(st) ?: mvcc_begin(&m, &op);
+	int err = mvcc_begin(&m, &op);
 
 	if (err || m.meta.releasing || mvcc_has_history_to_purge(&m))
 		return err ?: 1;

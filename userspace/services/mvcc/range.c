@@ -14,7 +14,7 @@ int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range
 {
 	w->range = *range;
 	w->ended = false;
-	w->pairs.cur = NULL;
+	w->pairs.scan.cur = NULL;
 	mvcc_key_bytes(mvcc_key(&w->from, MVCC_HEAD), range->key);
 	return range->end.len ? mvcc_scan(m, &w->pairs, &w->from, 1) : 0;
 }
@@ -27,7 +27,7 @@ int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 
 	if (w->ended)
 		return 0;
-	if (!w->pairs.cur) {
+	if (!w->pairs.scan.cur) {
 		w->ended = true;
 		*key = w->range.key;
 		return mvcc_head(m, *key, v) ?: v->depth > 0;
@@ -44,7 +44,7 @@ int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 
 void mvcc_walk_end(struct mvcc_walk *w)
 {
-	if (w->pairs.cur)
+	if (w->pairs.scan.cur)
 		pbft_pairs_end(&w->pairs);
 }
 

@@ -111,8 +111,7 @@ int side_put(struct side *s, const void *key, u32 klen, const void *value, u32 v
 {
 	struct pbft_op op = { .st = s->st };
 
-	return failed(s, pbft_store_begin(s->st) ?:
-			 min(pbft_op_put(&op, key, klen, value, vlen), 0));
+	return failed(s, min(pbft_op_put(&op, key, klen, value, vlen), 0));
 }
 
 int side_begin(struct side *s, const struct batch *b, u32 first, u32 count)
@@ -121,8 +120,7 @@ int side_begin(struct side *s, const struct batch *b, u32 first, u32 count)
 
 	if (!first && ++s->batches % COMMIT_EVERY == 0)
 		err = pbft_store_commit(s->st);
-	return failed(s, err ?: pbft_store_begin(s->st) ?:
-			 s->ops->begin(s->ops, s->st, &b->head, b->due + first, count));
+	return failed(s, err ?: s->ops->begin(s->ops, s->st, &b->head, b->due + first, count));
 }
 
 /* ---- the outcome of an operation --------------------------------------------------------------- */

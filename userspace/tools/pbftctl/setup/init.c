@@ -91,6 +91,8 @@ static void print_cluster(const struct init *in, FILE *f, u64 id)
 		fprintf(f, "%s\n", in->set.v[i]);
 	if (!is_set(in, "ReadOnly"))
 		fprintf(f, "ReadOnly = yes\n");
+	if (!is_set(in, "StateFormat"))
+		fprintf(f, "StateFormat = 2\n");
 	if (old && old->open_clients && !is_set(in, "OpenClients"))
 		fprintf(f, "OpenClients = yes\n");
 	fprintf(f, "[Admin]\nId = 1\nSignKey = %s\n", in->admin.sign_key);

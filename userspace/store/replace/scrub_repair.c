@@ -9,24 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "lib/ops/kv.h"
-#include "scrub.h"
-
-int pbft_scrub_put(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t klen,
-		   const void *val, size_t vlen)
-{
-	MDB_val k = { klen, (void *)key }, v = { vlen, (void *)val };
-	int rc = mdb_put(st->txn, dbi, &k, &v, 0);
-
-	return rc ? pbft_store_fail(st, "repair a record", rc) : 0;
-}
-
-int pbft_scrub_del(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t klen)
-{
-	MDB_val k = { klen, (void *)key };
-	int rc = mdb_del(st->txn, dbi, &k, NULL);
-
-	return rc && rc != MDB_NOTFOUND ? pbft_store_fail(st, "repair a record", rc) : 0;
-}
+#include "store/scrub.h"
 
 struct repair {
 	struct pbft_store *st;
@@ -76,6 +59,7 @@ static int put_wrong(const struct repair *r, const struct record *rec, MDB_dbi d
 
 static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 {
+	const size_t llen = pbft_leaf_len(r->st);
 	struct record value, index;
 	struct pbft_digest vhash;
 	struct pbft_leaf leaf = { .vlen = cpu_to_le32(e->vlen) };
@@ -86,9 +70,10 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 	memcpy(leaf.vhash, vhash.b, sizeof(leaf.vhash));
 	pbft_leaf_key(&lk, r->page, e->key, e->klen);
 	err = look(r, r->st->kv, e->key, e->klen, e->value, e->vlen, &value) ?:
-	      look(r, r->st->leaf, lk.b, lk.len, &leaf, sizeof(leaf), &index);
+	      look(r, r->st->leaf, lk.b, lk.len, &leaf, llen, &index);
 	if (err)
 		return err;
+	index.right |= r->st->summed && index.at_head;
 	/*
 	 * Skip an entry that was changed since: a put writes both records, a delete removes both.
 	 */
@@ -96,7 +81,7 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 			  (!value.at_head && !index.at_head)))
 		return 0;
 	return put_wrong(r, &value, r->st->kv, e->key, e->klen, e->value, e->vlen) ?:
-	       put_wrong(r, &index, r->st->leaf, lk.b, lk.len, &leaf, sizeof(leaf));
+	       put_wrong(r, &index, r->st->leaf, lk.b, lk.len, &leaf, llen);
 }
 
 /* ---- a session and its replies ---------------------------------------------------------- */
@@ -299,13 +284,14 @@ static int write_node(struct pbft_store *st, u32 page)
 int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 page,
 		      const void *data, u64 len)
 {
-	struct repair r = { st, s, page, unchanged(st, s, page) };
+	struct repair r = { .st = st, .s = s, .page = page };
 	int ret;
 
 	/* Commit first, so that a failed repair does not abort executed batches. */
 	ret = pbft_store_commit(st) ?: pbft_store_begin(st);
 	if (ret)
 		return ret;
+	r.whole = unchanged(st, s, page);
 	ret = drop_extra(&r, data, len) ?: repair_entries(&r, data, len) ?:
 	      write_node(st, page);
 	if (!ret)

@@ -7,7 +7,8 @@
 #include <errno.h>
 #include <malloc.h>
 #include <stdio.h>
-#include "install.h"
+#include "store/install.h"
+#include "store/sums.h"
 
 /* Does @page of the refreshed state match @want? */
 static bool stands(const struct pbft_store *st, u32 page, const struct pbft_tree_node *want)
@@ -69,6 +70,8 @@ static int replace_pages(struct pbft_install *in)
 
 	if (err)
 		return pbft_store_fail(st, "read the staged pages", err);
+	/* Unless both states have format 1, only the keys of the old leaves matter. */
+	in->before.summed = in->was_summed || st->summed;
 	in->old_bytes = leaf_bytes(st->txn, st->kv) + leaf_bytes(st->txn, st->leaf);
 	err = pbft_install_merge(in);
 	for (u32 i = PBFT_TREE_SPACE_PAGES; !err && i < PBFT_TREE_PAGES; i++)
@@ -91,6 +94,19 @@ static int clean_up(struct pbft_store *st)
 	return pbft_store_balanced(st) ? 0 : pbft_store_sweep(st);
 }
 
+/* No page of keys is equal in two formats, so all of them are replaced when the format changes. */
+static int adopt_format(struct pbft_install *in)
+{
+	struct pbft_store *st = in->st;
+
+	if (st->summed == pbft_tree_summed(in->target))
+		return 0;
+	st->summed = !st->summed;
+	memset(st->sound, 0, sizeof(st->sound));
+	pbft_sums_free(st);
+	return pbft_store_write_identity(st) ?: pbft_sums_erase(st);
+}
+
 static int install_pages(struct pbft_install *in, u64 seq)
 {
 	const struct pbft_tree *target = in->target;
@@ -105,7 +121,7 @@ static int install_pages(struct pbft_install *in, u64 seq)
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
 		if (!stands(st, i, &target->page[i]))
 			__set_bit(i, in->pages);
-	err = clean_up(st) ?: replace_pages(in);
+	err = adopt_format(in) ?: clean_up(st) ?: replace_pages(in);
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
 		if (test_bit(i, in->pages))
 			__set_bit(i, st->dirty);
@@ -145,7 +161,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 {
 	struct pbft_tree *before = malloc(sizeof(*before));
 	struct pbft_install in = { .st = st, .target = target };
-	struct pbft_log_head old = st->head;
+	struct pbft_log_head old;
 	struct pbft_digest root;
 	int err;
 
@@ -156,6 +172,8 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	/* Commit first, so that aborting the installation loses nothing else. */
 	err = pbft_store_keep(st) ?: pbft_store_tidy(st) ?: pbft_store_begin(st);
 	*before = st->tree;
+	in.was_summed = st->summed;
+	old = st->head;
 	if (!err) {
 		pbft_undo_stop(st);
 		err = install_pages(&in, head->seq) ?: check_balance(st) ?: pbft_store_refresh(st);
@@ -178,6 +196,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	if (err) {
 		back_out(st, before);
 		st->head = old;
+		st->summed = in.was_summed;
 	} else {
 		note_installed(st, before);
 		st->installs++;

@@ -4,11 +4,15 @@
  *
  * This file maps entries to pages, and encodes and hashes nodes. It does not access the database.
  */
+#include <errno.h>
 #include "merkle.h"
 
 #define LABEL_NODE	"pbft state node v1"
 #define LABEL_PAGE	"pbft state page v1"
 #define LABEL_KEY	"pbft state key v1"
+#define LABEL_ENTRY	"pbft state entry v2"
+#define LABEL_SUMMED	"pbft state page v2"
+#define SUMMED		BIT_ULL(63)
 #define PAGE_PREFIX	(sizeof(LABEL_PAGE) - 1 + 4)	/* the label and the page number */
 
 u32 pbft_tree_count(u32 level)
@@ -42,20 +46,36 @@ u32 pbft_tree_children(u32 level, u32 index, u32 *first)
 	return n;
 }
 
+struct pbft_tree_child pbft_tree_child_of(const struct pbft_tree_node *node)
+{
+	return (struct pbft_tree_child){
+		.digest = node->digest,
+		.size = cpu_to_le64(node->size),
+		.index = cpu_to_le64(node->index | (node->summed ? SUMMED : 0)),
+	};
+}
+
+struct pbft_tree_node pbft_tree_node_of(const void *child)
+{
+	struct pbft_tree_child c;
+
+	memcpy(&c, child, sizeof(c));
+	return (struct pbft_tree_node){
+		.digest = c.digest,
+		.size = le64_to_cpu(c.size),
+		.index = le64_to_cpu(c.index) & ~SUMMED,
+		.summed = le64_to_cpu(c.index) & SUMMED,
+	};
+}
+
 u32 pbft_tree_encode(struct pbft_tree *t, u32 level, u32 index, void *out)
 {
 	struct pbft_tree_child *c = out;
 	u32 first, n, i;
 
 	n = pbft_tree_children(level, index, &first);
-	for (i = 0; i < n; i++) {
-		const struct pbft_tree_node *node =
-			pbft_tree_node(t, level + 1, first + i);
-
-		c[i].digest = node->digest;
-		c[i].size = cpu_to_le64(node->size);
-		c[i].index = cpu_to_le64(node->index);
-	}
+	for (i = 0; i < n; i++)
+		c[i] = pbft_tree_child_of(pbft_tree_node(t, level + 1, first + i));
 	return n * sizeof(*c);
 }
 
@@ -86,14 +106,8 @@ bool pbft_tree_decode(struct pbft_tree *t, u32 level, u32 index,
 	node_digest(&digest, level, index, data, len);
 	if (!pbft_digest_eq(&digest, &self->digest))
 		return false;
-	for (i = 0; i < n; i++) {
-		struct pbft_tree_node *node =
-			pbft_tree_node(t, level + 1, first + i);
-
-		memcpy(&node->digest, &c[i].digest, sizeof(node->digest));
-		node->size = le64_to_cpu(c[i].size);
-		node->index = le64_to_cpu(c[i].index);
-	}
+	for (i = 0; i < n; i++)
+		*pbft_tree_node(t, level + 1, first + i) = pbft_tree_node_of(&c[i]);
 	return true;
 }
 
@@ -104,6 +118,7 @@ void pbft_tree_build_node(struct pbft_tree *t, u32 level, u32 index)
 
 	node->size = pbft_tree_encode(t, level, index, buf);
 	node->index = 0;
+	node->summed = false;
 	node_digest(&node->digest, level, index, buf, node->size);
 }
 
@@ -115,13 +130,13 @@ void pbft_tree_build(struct pbft_tree *t, const bool changed[PBFT_TREE_MIDS])
 				pbft_tree_build_node(t, level, i);
 }
 
-void pbft_tree_init(struct pbft_tree *t)
+void pbft_tree_init(struct pbft_tree *t, bool summed)
 {
 	struct pbft_page_sum sum = { 0 };
 	u32 i;
 
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
-		pbft_page_sum_start(&sum, i);
+		pbft_page_sum_start(&sum, i, summed);
 		pbft_page_sum_done(&sum, &t->page[i]);
 	}
 	pbft_page_sum_free(&sum);
@@ -172,10 +187,62 @@ static void put_le32(u8 *p, u32 v)
 	memcpy(p, &le, sizeof(le));
 }
 
-void pbft_page_sum_start(struct pbft_page_sum *s, u32 page)
+struct pbft_delta pbft_delta_of(u32 page, const void *key, u32 klen, u32 vlen,
+				const struct pbft_digest *vhash, bool remove)
+{
+	const __le32 lengths[2] = { cpu_to_le32(klen), cpu_to_le32(vlen) };
+	const struct pbft_iov iov[] = {
+		{ LABEL_ENTRY, sizeof(LABEL_ENTRY) - 1 },
+		{ lengths, sizeof(lengths) },
+		{ key, klen },
+		{ vhash->b, PBFT_DIGEST_LEN },
+	};
+	struct pbft_delta d = {
+		.vlen = cpu_to_le32(vlen),
+		.klen = cpu_to_le16(klen),
+		.page = cpu_to_le16(page | (remove ? PBFT_DELTA_REMOVE : 0)),
+	};
+	struct pbft_digest element;
+
+	pbft_hash(&element, iov, ARRAY_SIZE(iov));
+	memcpy(d.element, element.b, sizeof(d.element));
+	return d;
+}
+
+int pbft_summed_update(struct pbft_summed *s, struct pbft_expander *x, const struct pbft_delta *d)
+{
+	const bool remove = le16_to_cpu(d->page) & PBFT_DELTA_REMOVE;
+	const u64 sign = remove ? U64_MAX : 1, head = 8 + le16_to_cpu(d->klen);
+	struct pbft_digest element;
+
+	s->size += sign * (head + le32_to_cpu(d->vlen));
+	s->index += sign * (head + PBFT_DIGEST_LEN);
+	memcpy(element.b, d->element, sizeof(element.b));
+	return pbft_lthash_update(&s->hash, x, &element, remove);
+}
+
+void pbft_summed_node(const struct pbft_summed *s, u32 page, struct pbft_tree_node *out)
+{
+	const __le32 where = cpu_to_le32(page);
+	const struct pbft_iov iov[] = {
+		{ LABEL_SUMMED, sizeof(LABEL_SUMMED) - 1 },
+		{ &where, sizeof(where) },
+		{ &s->hash, sizeof(s->hash) },
+	};
+
+	*out = (struct pbft_tree_node){ .size = s->size, .index = s->index & ~SUMMED };
+	out->summed = true;
+	pbft_hash(&out->digest, iov, ARRAY_SIZE(iov));
+}
+
+void pbft_page_sum_start(struct pbft_page_sum *s, u32 page, bool summed)
 {
 	u8 *p;
 
+	s->page = page;
+	s->is_summed = summed && pbft_tree_page_space(page) == PBFT_SPACE_KV;
+	if (s->is_summed)
+		memset(&s->summed, 0, sizeof(s->summed));
 	s->len = 0;
 	s->size = 0;
 	s->nomem = false;
@@ -198,6 +265,11 @@ void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 	memcpy(p + 8, key, klen);
 	memcpy(p + 8 + klen, vhash->b, PBFT_DIGEST_LEN);
 	s->size += 8 + (u64)klen + vlen;
+	if (s->is_summed) {
+		const struct pbft_delta d = pbft_delta_of(s->page, key, klen, vlen, vhash, false);
+
+		s->nomem = pbft_summed_update(&s->summed, &s->expander, &d);
+	}
 }
 
 int pbft_page_sum_done(struct pbft_page_sum *s, struct pbft_tree_node *out)
@@ -206,7 +278,12 @@ int pbft_page_sum_done(struct pbft_page_sum *s, struct pbft_tree_node *out)
 
 	if (s->nomem)
 		return -ENOMEM;
+	if (s->is_summed) {
+		pbft_summed_node(&s->summed, s->page, out);
+		return 0;
+	}
 	pbft_hash(&out->digest, &iov, 1);
+	out->summed = false;
 	out->size = s->size;
 	pbft_page_sum_index(s, &out->index);
 	return 0;
@@ -237,5 +314,6 @@ bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,
 void pbft_page_sum_free(struct pbft_page_sum *s)
 {
 	free(s->buf);
+	pbft_expander_free(&s->expander);
 	memset(s, 0, sizeof(*s));
 }

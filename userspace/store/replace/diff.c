@@ -8,7 +8,7 @@
 #include "lib/util/bytes.h"
 #include "lib/ops/kv.h"
 #include "lib/log/log.h"
-#include "store.h"
+#include "store/store.h"
 
 #define BEFORE	10		/* bytes of context shown before the first difference */
 

@@ -12,12 +12,17 @@
  * sizes, so a replica that trusts the root knows the size of every node before it receives the
  * node. The tree depends only on the entries. Documentation/internals/state-transfer.rst specifies
  * it byte for byte.
+ *
+ * In state format 1 a page's digest is the hash of the list of its entries. In format 2 the pages
+ * of the key-value space are "summed": their digest is the hash of the entries' homomorphic hash,
+ * which a write updates in constant time however many entries the page has.
  */
 #ifndef PBFT_STORE_MERKLE_H
 #define PBFT_STORE_MERKLE_H
 
 #include "core/base/types.h"
 #include "core/base/hash.h"
+#include "lthash.h"
 
 #define PBFT_TREE_FANOUT	32
 #define PBFT_TREE_SPACE_PAGES	1024
@@ -28,6 +33,8 @@
 #define PBFT_TREE_PAGE_LEVEL	3
 /* A pseudo-level for state transfer: the index of a page, with its keys and value digests. */
 #define PBFT_TREE_INDEX_LEVEL	4
+/* Another one: checksums of groups of a page's entries (pbftd/transfer/sketch.h). */
+#define PBFT_TREE_SKETCH_LEVEL	5
 
 enum pbft_tree_space {
 	PBFT_SPACE_KV,
@@ -38,12 +45,13 @@ struct pbft_tree_node {
 	struct pbft_digest digest;
 	u64 size;		/* bytes of the node's encoding */
 	u64 index;		/* pages: bytes of its index */
+	bool summed;
 };
 
 static inline bool pbft_tree_node_eq(const struct pbft_tree_node *a,
 				     const struct pbft_tree_node *b)
 {
-	return a->size == b->size && a->index == b->index &&
+	return a->size == b->size && a->index == b->index && a->summed == b->summed &&
 	       pbft_digest_eq(&a->digest, &b->digest);
 }
 
@@ -51,8 +59,12 @@ static inline bool pbft_tree_node_eq(const struct pbft_tree_node *a,
 struct pbft_tree_child {
 	struct pbft_digest digest;
 	__le64 size;
-	__le64 index;
+	__le64 index;		/* the highest bit is set for a summed page */
 } __packed __aligned(8);
+
+struct pbft_tree_child pbft_tree_child_of(const struct pbft_tree_node *node);
+/* @child need not be aligned. */
+struct pbft_tree_node pbft_tree_node_of(const void *child);
 
 struct pbft_tree {
 	struct pbft_tree_node root;
@@ -89,8 +101,13 @@ void pbft_tree_build(struct pbft_tree *t, const bool changed[PBFT_TREE_MIDS]);
 /* Recompute a single interior node. */
 void pbft_tree_build_node(struct pbft_tree *t, u32 level, u32 index);
 
-/* A tree of empty pages. */
-void pbft_tree_init(struct pbft_tree *t);
+/* A tree of empty pages, in state format 2 if @summed. */
+void pbft_tree_init(struct pbft_tree *t, bool summed);
+
+static inline bool pbft_tree_summed(const struct pbft_tree *t)
+{
+	return t->page[0].summed;
+}
 
 /* The page an entry belongs to, 0..PBFT_TREE_PAGES - 1. */
 u32 pbft_tree_page_of(enum pbft_tree_space space, const void *key, u32 klen);
@@ -100,16 +117,41 @@ static inline enum pbft_tree_space pbft_tree_page_space(u32 page)
 	return page / PBFT_TREE_SPACE_PAGES;
 }
 
+/* What the digest of a summed page is computed from. All zero: an empty page. */
+struct pbft_summed {
+	struct pbft_lthash hash;
+	u64 size, index;	/* as in struct pbft_tree_node */
+};
+
+/* An entry that is added to a summed page or removed from it. sums.c also stores this. */
+struct pbft_delta {
+	u8 element[PBFT_DIGEST_LEN];
+	__le32 vlen;
+	__le16 klen;
+	__le16 page;		/* with PBFT_DELTA_REMOVE */
+} __packed;
+
+#define PBFT_DELTA_REMOVE	0x8000
+
+struct pbft_delta pbft_delta_of(u32 page, const void *key, u32 klen, u32 vlen,
+				const struct pbft_digest *vhash, bool remove);
+/* Return 0 or -ENOMEM. */
+int pbft_summed_update(struct pbft_summed *s, struct pbft_expander *x, const struct pbft_delta *d);
+void pbft_summed_node(const struct pbft_summed *s, u32 page, struct pbft_tree_node *out);
+
 /* Collects the leaves of one page, in order of their keys, for its digest. */
 struct pbft_page_sum {
 	u8 *buf;
 	size_t len, cap;
 	u64 size;		/* encoded size of the page so far */
-	bool nomem;
+	bool nomem, is_summed;
+	u32 page;
+	struct pbft_summed summed;
+	struct pbft_expander expander;
 };
 
-/* Start a page, reusing the buffer of the previous one. */
-void pbft_page_sum_start(struct pbft_page_sum *s, u32 page);
+/* Start a page, reusing the buffer of the previous one. Pages of sessions ignore @summed. */
+void pbft_page_sum_start(struct pbft_page_sum *s, u32 page, bool summed);
 void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 		       u32 vlen, const struct pbft_digest *vhash);
 /* Return 0 or -ENOMEM. */
@@ -118,7 +160,7 @@ void pbft_page_sum_free(struct pbft_page_sum *s);
 
 /* Return the page's index, which is the encoding of the leaves added so far. */
 const u8 *pbft_page_sum_index(const struct pbft_page_sum *s, u64 *len);
-/* Is @index the index of @page that @want describes? */
+/* Is @index the index of @page that @want describes? The page must not be summed. */
 bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,
 			const void *index, u64 len);
 

@@ -5,7 +5,7 @@
  * search miss other records. The sweep therefore only moves its cursors sequentially.
  */
 #include <errno.h>
-#include "store.h"
+#include "store/store.h"
 
 struct table {
 	MDB_dbi dbi;

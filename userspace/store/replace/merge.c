@@ -9,8 +9,9 @@
 #include <errno.h>
 #include <stdio.h>
 #include "lib/ops/kv.h"
-#include "install.h"
-#include "page_reuse.h"
+#include "store/install.h"
+#include "store/page_reuse.h"
+#include "store/sums.h"
 
 /* The old and the new entries of one page. An entry without a key marks the end. */
 struct stream {
@@ -92,7 +93,7 @@ static int open_stream(struct pbft_install *in, struct stream *s, u32 page)
 		err = pbft_page_install(st, page, "", 0) ?:
 		      pbft_install_changed(in, st->tree.page[page].index / PBFT_DIGEST_LEN, 0);
 	}
-	return err ?: next_old(st, s) ?: next_new(st, s);
+	return err ?: pbft_sums_restart(st, page) ?: next_old(st, s) ?: next_new(st, s);
 }
 
 static int delete_old(struct pbft_install *in, struct stream *s)
@@ -102,6 +103,29 @@ static int delete_old(struct pbft_install *in, struct stream *s)
 	return pbft_store_del(st, st->kv, s->old.key, s->old.klen) ?:
 	       pbft_store_del(st, st->leaf, s->walk.key.mv_data, s->walk.key.mv_size) ?:
 	       pbft_install_changed(in, 1, 0);
+}
+
+/* The page's sum starts anew, because the old one may be the reason why the page is replaced. */
+static int write_summed(struct pbft_install *in, struct stream *s, const u8 *digest)
+{
+	const struct pbft_page_entry *e = &s->new;
+	struct pbft_store *st = in->st;
+	struct pbft_digest vhash;
+	MDB_val v;
+	int err;
+
+	if (digest)
+		memcpy(vhash.b, digest, sizeof(vhash.b));
+	else
+		pbft_value_digest(&vhash, e->value, e->vlen);
+	err = pbft_sums_update(st, s->page, e->key, e->klen, e->vlen, &vhash, false);
+	if (err)
+		return err;
+	if (!compare(&s->old, e) && !pbft_store_get(st, st->txn, st->kv, e->key, e->klen, &v) &&
+	    v.mv_size == e->vlen && !memcmp(v.mv_data, e->value, e->vlen))
+		return 0;
+	return pbft_page_install_entry(st, s->page, e, vhash.b) ?:
+	       pbft_install_changed(in, 1, 2 * e->klen + e->vlen);
 }
 
 /*
@@ -115,6 +139,8 @@ static int write_new(struct pbft_install *in, struct stream *s)
 
 	if (digest)
 		s->index = digest + PBFT_DIGEST_LEN;
+	if (in->st->summed)
+		return write_summed(in, s, digest);
 	if (pbft_known_entry(in->st, s->page, &s->new, &known))
 		return 0;
 	return pbft_page_install_entry(in->st, s->page, &s->new, digest) ?:

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include "lib/ops/kv.h"
-#include "page_reuse.h"
+#include "store/page_reuse.h"
 
 int pbft_page_index(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		    u8 **out, u64 *len)
@@ -165,7 +165,7 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 		      u8 *buf, void (*missing)(void *arg, u64 off, u64 len),
 		      void *arg)
 {
-	const bool mine = !st->txn;
+	const bool mine = pbft_store_idle(st);
 	struct base b[2];
 	int err;
 

@@ -1,0 +1,145 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0
+"""Measure how the cost of a put depends on the number of keys.
+
+Each size gets a cluster of four userspace replicas with journals, whose files are in memory. 64
+clients overwrite random keys. The clusters take turns, so that a disturbance affects all sizes.
+Ten million keys need 9 GB of memory.
+"""
+import argparse
+import contextlib
+import json
+import os
+import shutil
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+from typing import NamedTuple
+
+BUILD = Path(__file__).resolve().parents[2] / os.environ.get("B", "build")
+REPLICAS = 4
+CLIENTS = "100-163"
+BYTES_PER_KEY = 220
+# The largest ratios to the first size that meet the aims: processor time, 99th percentile.
+AIMS = {10**6: (1.5, 1.5), 10**7: (2.0, None)}
+
+
+class Sample(NamedTuple):
+    cpu_us: float       # of one put at one backup
+    p99_ms: float
+    per_second: float
+
+
+def run(program: str, *arguments: object) -> str:
+    done = subprocess.run([BUILD / "bin" / program, *map(str, arguments)], capture_output=True,
+                          text=True, check=False)
+    if done.returncode:
+        sys.exit(f"{program} has failed: {done.stderr.strip()}")
+    return done.stdout
+
+
+def free_ports() -> list[int]:
+    with contextlib.ExitStack() as held:
+        sockets = [held.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+                   for _ in range(REPLICAS)]
+        for each in sockets:
+            each.bind(("127.0.0.1", 0))
+        return [each.getsockname()[1] for each in sockets]
+
+
+def cpu_seconds(pid: int) -> float:
+    """The time of all threads of a process, including those that have ended."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+class Cluster:
+    def __init__(self, cleanup: contextlib.ExitStack, memory: Path, keys: int,
+                 state_format: int) -> None:
+        self.keys = keys
+        self.dir = Path(cleanup.enter_context(tempfile.TemporaryDirectory(dir=memory)))
+        self.conf = self.dir / "cluster.conf"
+        endpoints = ",".join(f"{i}=127.0.0.1:{port}" for i, port in enumerate(free_ports()))
+        run("pbftctl", "genconf", "--replica", endpoints, "--clients", CLIENTS, "--keys", self.dir,
+            "--set", "Timeout=10s", "--set", "Heartbeat=600s", "-o", self.conf)
+        cluster_id = self.conf.read_text().partition("Id = ")[2].split()[0]
+        run("bench-fill", self.dir / "db-0", cluster_id, state_format, keys)
+        for i in range(1, REPLICAS):
+            shutil.copytree(self.dir / "db-0", self.dir / f"db-{i}")
+        self.daemons = [self._start(cleanup, i) for i in range(REPLICAS)]
+        deadline = time.monotonic() + 120
+        for i, daemon in enumerate(self.daemons):
+            while "ready" not in (log := (self.dir / f"log-{i}").read_text()):
+                if daemon.poll() is not None or time.monotonic() > deadline:
+                    sys.exit(f"replica {i} has not started: {log}")
+                time.sleep(0.05)
+
+    def _start(self, cleanup: contextlib.ExitStack, i: int) -> "subprocess.Popen[bytes]":
+        with (self.dir / f"log-{i}").open("w") as log:
+            daemon = subprocess.Popen(
+                [BUILD / "bin/pbftd", "--userspace", "--genesis", "-c", self.conf,
+                 "-k", self.dir / f"replica-{i}.key", "--db", self.dir / f"db-{i}",
+                 "--journal", self.dir / f"journal-{i}"], stdout=log, stderr=log)
+        cleanup.callback(daemon.wait)
+        cleanup.callback(daemon.kill)
+        return daemon
+
+    def measure(self, seconds: float) -> Sample:
+        backups = [daemon.pid for daemon in self.daemons[1:]]
+        before = sum(map(cpu_seconds, backups))
+        result = json.loads(run("pbft-bench", "-c", self.conf, "--keys", self.dir, "--clients",
+                                CLIENTS, "-w", "put", "--key-space", self.keys, "--warmup", 0,
+                                "--seconds", seconds, "--json", "-"))
+        used = (sum(map(cpu_seconds, backups)) - before) / len(backups)
+        return Sample(1e6 * used / result["operations"], result["latency_ns"]["p99"] / 1e6,
+                      result["throughput"])
+
+
+def ratio(values: list[float], base: list[float], aim: "float | None") -> str:
+    median = statistics.median(value / other for value, other in zip(values, base))
+    return f"{median:.2f}" + (f" ({'misses' if median > aim else 'meets'} {aim})" if aim else "")
+
+
+def report(samples: dict[int, list[Sample]]) -> str:
+    lines = ["| keys | processor time of a `put` at a backup, µs | ratio | 99th percentile, ms "
+             "| ratio | puts per second |", "|---|---|---|---|---|---|"]
+    first = next(iter(samples.values()))
+    for keys, rounds in samples.items():
+        cells = [f"{keys:,}"]
+        for column, aim in enumerate(AIMS.get(keys, (None, None))):
+            values = [sample[column] for sample in rounds]
+            cells += [f"{statistics.median(values):.1f}",
+                      ratio(values, [sample[column] for sample in first], aim)]
+        cells.append(f"{statistics.median(sample.per_second for sample in rounds):,.0f}")
+        lines.append(f"| {' | '.join(cells)} |")
+    return "\n".join(lines)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--keys", type=int, nargs="+", default=[1000, 10**6, 10**7], metavar="N")
+    parser.add_argument("--format", type=int, choices=(1, 2), default=2, help="the state format")
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--seconds", type=float, default=4, help="of one round for one size")
+    parser.add_argument("--memory", type=Path, default=Path("/dev/shm"), metavar="DIR")
+    options = parser.parse_args()
+    needed = REPLICAS * BYTES_PER_KEY * sum(options.keys)
+    if shutil.disk_usage(options.memory).free < needed:
+        sys.exit(f"{options.memory} needs {needed >> 20} MiB of free space: see --keys, --memory")
+    with contextlib.ExitStack() as cleanup:
+        clusters = [Cluster(cleanup, options.memory, keys, options.format) for keys in options.keys]
+        # The first round maps the databases' pages, and is not counted.
+        rounds = [[cluster.measure(options.seconds) for cluster in clusters]
+                  for _ in range(options.rounds + 1)][1:]
+    table = report({keys: [each[i] for each in rounds] for i, keys in enumerate(options.keys)})
+    (BUILD / "bench").mkdir(exist_ok=True)
+    (BUILD / "bench/keys.md").write_text(table + "\n")
+    print(table)
+
+
+if __name__ == "__main__":
+    main()

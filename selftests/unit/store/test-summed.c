@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: GPL-2.0
+/* State format 2: its digest, its stored sums, the migration to it, and its state transfer. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "../kvstore.h"
+#include "../tap.h"
+#include "../xfer-net.h"
+#include "store/cache.h"
+#include "store/format.h"
+#include "store/scrub.h"
+#include "store/state_record.h"
+
+#define CROWD		3000	/* keys that a client has chosen to be in one page */
+#define PAGE		7
+
+static u32 crowd[CROWD];
+static u64 expansions;
+
+int __real_pbft_lthash_update(struct pbft_lthash *h, struct pbft_expander *x,
+			      const struct pbft_digest *element, bool remove);
+int __wrap_pbft_lthash_update(struct pbft_lthash *h, struct pbft_expander *x,
+			      const struct pbft_digest *element, bool remove);
+int __wrap_pbft_lthash_update(struct pbft_lthash *h, struct pbft_expander *x,
+			      const struct pbft_digest *element, bool remove)
+{
+	expansions++;
+	return __real_pbft_lthash_update(h, x, element, remove);
+}
+
+static void must(struct pbft_store *st, int err)
+{
+	if (!err)
+		return;
+	printf("Bail out! %s\n", st->err);
+	exit(1);
+}
+
+static struct pbft_store *store(const char *name, bool summed)
+{
+	test_summed = summed;
+	return test_store(name, 0);
+}
+
+static void put(struct pbft_store *st, u32 i, u32 version)
+{
+	const u32 value[25] = { i, version };
+
+	must(st, pbft_wcache_put(st, PBFT_TABLE_KV, &crowd[i], 4, value, sizeof(value)));
+}
+
+static void put_all(struct pbft_store *st, u32 version)
+{
+	for (u32 i = 0; i < CROWD; i++)
+		put(st, i, version);
+}
+
+/* End a batch with a checkpoint. */
+static struct pbft_digest checkpoint(struct pbft_store *st)
+{
+	struct pbft_digest root;
+
+	st->head.seq++;
+	must(st, pbft_store_checkpoint(st, &root));
+	pbft_store_discard(st, st->head.seq);
+	return root;
+}
+
+static bool same(struct pbft_digest a, struct pbft_digest b)
+{
+	return pbft_digest_eq(&a, &b);
+}
+
+static struct pbft_store *reopen(struct pbft_store *st, const char *name)
+{
+	pbft_store_close(st);
+	return store(name, false);
+}
+
+/* The expected bytes were computed from the specification, with another implementation. */
+static void test_vector(void)
+{
+	static const u8 want[] = { 0xf2, 0x4a, 0x8a, 0xc7, 0xc4, 0x5d, 0x4e, 0x6b };
+	struct pbft_store *st = store("vector", true);
+	const u32 page = pbft_tree_page_of(PBFT_SPACE_KV, "key", 3);
+
+	must(st, pbft_wcache_put(st, PBFT_TABLE_KV, "key", 3, "value", 5));
+	checkpoint(st);
+	ok(!memcmp(st->tree.page[page].digest.b, want, sizeof(want)),
+	   "a page has the digest that the specification gives");
+	pbft_store_close(st);
+}
+
+static void test_cost(void)
+{
+	static const u8 sum_key[] = { 0, 0, 0, PAGE }, wrong_sum[2064] = { 1 };
+	struct pbft_store *st = store("crowd", true), *other = store("other", true);
+	struct pbft_digest root;
+
+	put_all(st, 1);
+	checkpoint(st);
+	expansions = 0;
+	for (u32 version = 2; version <= 9; version++)
+		put(st, 5, version);
+	root = checkpoint(st);
+	ok(expansions == 2, "writes to one of %u keys in a page cost one removal and one addition",
+	   CROWD);
+
+	for (u32 i = CROWD; i--;)
+		put(other, i, 4);
+	must(other, pbft_wcache_put(other, PBFT_TABLE_KV, "gone", 4, "", 0));
+	checkpoint(other);
+	put_all(other, 1);
+	put(other, 5, 9);
+	must(other, pbft_wcache_del(other, PBFT_TABLE_KV, "gone", 4));
+	ok(same(root, checkpoint(other)), "the digest does not depend on the history");
+	put(other, 6, 9);
+	ok(!same(root, checkpoint(other)), "but on every value");
+
+	put(st, 6, 9);
+	must(st, pbft_store_commit(st));
+	expansions = 0;
+	st = reopen(st, "crowd");
+	ok(st->summed && same(checkpoint(st), other->tree.root.digest) && expansions < 10,
+	   "a restart between two checkpoints takes the sums from the database");
+
+	for (u32 version = 10; version < 35; version++) {
+		put_all(st, version);
+		checkpoint(st);
+	}
+	st = reopen(st, "crowd");
+	expansions = 0;
+	put(st, 0, 0);
+	checkpoint(st);
+	ok(expansions < 50 * CROWD / 2 && !pbft_store_verify(st), "and their log does not grow");
+
+	must(st, pbft_store_begin(st) ?:
+		 pbft_scrub_put(st, st->sums_db, sum_key, 4, wrong_sum, sizeof(wrong_sum)) ?:
+		 pbft_store_commit(st));
+	st = reopen(st, "crowd");
+	put(st, 0, 1);
+	checkpoint(st);
+	ok(!pbft_store_verify(st), "a damaged sum is computed again");
+
+	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &crowd[3], 4, "x", 1));
+	ok(pbft_store_verify(st) == -EIO, "a damaged value is detected");
+	pbft_store_close(st);
+	pbft_store_close(other);
+}
+
+static void decide(struct pbft_store *st)
+{
+	const u64 version = PBFT_VERSION_SUMMED;
+
+	must(st, pbft_state_put_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, &version, 1));
+}
+
+static void test_migration(void)
+{
+	struct pbft_store *ready = store("ready", false), *late = store("late", false);
+	struct pbft_store *fresh = store("fresh", true), *behind = store("behind", false);
+	struct pbft_store *all[] = { ready, late, fresh, behind };
+	struct pbft_digest root;
+
+	for (u32 i = 0; i < ARRAY_SIZE(all); i++) {
+		put_all(all[i], 1);
+		checkpoint(all[i]);
+	}
+	ok(pbft_format_prepare(ready, U64_MAX / 2) == 1, "a replica prepares the migration");
+	for (u32 i = 0; i < 3; i++)
+		put(all[i], 1, 2);
+	checkpoint(fresh);
+	ok(same(checkpoint(ready), checkpoint(late)), "which does not change its digest");
+	for (u32 i = 0; i < 3; i++)
+		decide(all[i]);
+	expansions = 0;
+	root = checkpoint(ready);
+	ok(ready->summed && !expansions, "so that the switch reads no entry");
+	must(late, pbft_store_commit(late));
+	late = reopen(late, "late");
+	ok(same(root, checkpoint(late)), "a replica that restarts unprepared gets the same digest");
+	ok(same(root, checkpoint(fresh)), "and so does one that began with format 2");
+	put(ready, 2, 2);
+	checkpoint(ready);
+	ok(!pbft_store_verify(ready) && !pbft_store_verify(late) && late->n_snapshots == 2 &&
+	   !late->snapshots[0]->view.summed, "the checkpoints from before stay readable");
+
+	network(ready, behind);
+	ok(fetch(ready, behind, 60000 * MS) && behind->summed && same_state(ready, behind),
+	   "a replica that has missed the switch fetches the new format");
+	ok(pbft_xfer_stats(peers[0].x)->bytes < CROWD * 112 / 2, "but not its values again");
+	network_end();
+	behind = reopen(behind, "behind");
+	ok(behind->summed && same_state(ready, behind), "and keeps it");
+	pbft_store_close(late);
+
+	late = store("old", false);
+	put_all(late, 1);
+	checkpoint(late);
+	network(late, fresh);
+	ok(fetch(late, fresh, 60000 * MS) && !fresh->summed && same_state(late, fresh),
+	   "a replica that wrongly began with format 2 fetches format 1");
+	network_end();
+	pbft_store_close(late);
+	pbft_store_close(ready);
+	pbft_store_close(fresh);
+	pbft_store_close(behind);
+}
+
+static void test_transfer(void)
+{
+	struct pbft_store *src = store("source", true), *st = store("sink", true);
+	u64 detected = 0;
+
+	put_all(src, 1);
+	checkpoint(src);
+	network(src, st);
+	ok(fetch(src, st, 60000 * MS) && same_state(src, st), "a state of format 2 is fetched");
+
+	put(src, 100, 2);
+	must(src, pbft_wcache_del(src, PBFT_TABLE_KV, &crowd[2000], 4));
+	checkpoint(src);
+	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &crowd[3], 4, "x", 1) ?:
+		 pbft_store_commit(st));
+	network(src, st);
+	ok(fetch(src, st, 60000 * MS) && same_state(src, st), "two changes and a damaged value");
+	tell("two changes");
+	ok(pbft_xfer_stats(peers[0].x)->bytes < CROWD * 112 / 10, "cost a fraction of their page");
+
+	/* The peers take turns, so the Byzantine one is asked for the page sooner or later. */
+	for (u32 bad = 1; bad <= 3; bad++) {
+		put(src, 200, 1 + bad);
+		checkpoint(src);
+		network(src, st);
+		mischief[bad] = FALSE_PAGE;
+		ok(fetch(src, st, 60000 * MS) && same_state(src, st), "peer %u is Byzantine", bad);
+		detected += pbft_xfer_stats(peers[0].x)->bad;
+	}
+	ok(detected, "and is detected");
+
+	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &crowd[9], 4, "x", 1));
+	put(st, 9, 9);
+	put(src, 9, 9);
+	ok(!same(checkpoint(st), checkpoint(src)), "a write over a damaged value spoils the sum");
+	network(src, st);
+	ok(fetch(src, st, 60000 * MS) && same_state(src, st), "which a transfer replaces");
+	network_end();
+	put(st, 7, 7);
+	put(src, 7, 7);
+	ok(same(checkpoint(st), checkpoint(src)), "writes continue from the installed sums");
+	pbft_store_close(src);
+	pbft_store_close(st);
+}
+
+int main(void)
+{
+	test_begin();
+	for (u32 key = 0, n = 0; n < CROWD; key++)
+		if (pbft_tree_page_of(PBFT_SPACE_KV, &key, 4) == PAGE)
+			crowd[n++] = key;
+	test_vector();
+	test_cost();
+	test_migration();
+	test_transfer();
+	return done_testing();
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The write-back cache, its range scans and the checkpoint thread, compared with a model. */
+#include <errno.h>
+#include <stdio.h>
+#include <sys/resource.h>
+#include <signal.h>
+#include <time.h>
+
+#include "../kvstore.h"
+#include "../tap.h"
+#include "store/cache.h"
+#include "store/scan.h"
+
+#define KEYS	600
+
+static u32 model[KEYS];		/* the length of each value; 0: absent */
+static u8 bytes[20000];
+
+static void must(struct pbft_store *st, int err)
+{
+	if (!err)
+		return;
+	printf("Bail out! %s\n", st->err);
+	exit(1);
+}
+
+static void set(struct pbft_store *st, u32 i, u32 len)
+{
+	u8 key[4];
+
+	pbft_be32(key, i);
+	must(st, len ? pbft_wcache_put(st, PBFT_TABLE_KV, key, 4, bytes + i, len) :
+		       pbft_wcache_del(st, PBFT_TABLE_KV, key, 4));
+}
+
+static bool is_value(u32 i, const MDB_val *v)
+{
+	return v->mv_size == model[i] && !memcmp(v->mv_data, bytes + i, model[i]);
+}
+
+static bool reads_right(struct pbft_store *st, u32 from, bool backwards)
+{
+	const int step = backwards ? -1 : 1;
+	struct pbft_scan scan;
+	MDB_val k, v;
+	bool right;
+	u8 key[4];
+	int err;
+
+	pbft_be32(key, from);
+	err = pbft_store_get(st, st->txn, st->kv, key, 4, &v);
+	right = model[from] ? !err && is_value(from, &v) : err == -ENOENT;
+	must(st, pbft_scan_start(st, &scan, &(MDB_val){ 4, key }, backwards));
+	for (u32 i = from - backwards; right && i < KEYS; i += step)
+		if (model[i])
+			right = pbft_scan_next(&scan, &k, &v) == 1 &&
+				pbft_be32_get(k.mv_data) == i && is_value(i, &v);
+	right = right && !pbft_scan_next(&scan, &k, &v);
+	pbft_scan_end(&scan);
+	return right;
+}
+
+/* @twin takes each checkpoint in the calling thread. */
+static void test_random(const char *name, bool summed)
+{
+	struct pbft_store *st, *twin;
+	struct pbft_digest want, root;
+	u32 wrong = 0, differ = 0, beside = 0;
+	struct pbft_log_head head;
+	char twin_name[32];
+
+	test_summed = summed;
+	snprintf(twin_name, sizeof(twin_name), "%s twin", name);
+	st = test_store(name, 0);
+	twin = test_store(twin_name, 0);
+	st->opts.background = true;
+	memset(model, 0, sizeof(model));
+	for (u32 round = 0; round < 30; round++) {
+		for (u32 n = 0; n < 300; n++) {
+			const u32 i = random() % KEYS;
+
+			model[i] = random() % 3 ? 1 + random() % (n % 8 ? 50 : 19000) : 0;
+			set(st, i, model[i]);
+			set(twin, i, model[i]);
+			if (n % 10 == 0)
+				wrong += !reads_right(st, random() % KEYS, random() % 2);
+		}
+		beside += pbft_store_busy(st);
+		if (round % 7 == 6)
+			must(st, pbft_store_begin(st));
+		if (round)
+			differ += pbft_store_checkpoint_collect(st, true, &head, &root) != 1 ||
+				  head.seq != round || !pbft_digest_eq(&root, &want) ||
+				  !pbft_store_snapshot(st, round, &root);
+		st->head.seq = ++twin->head.seq;
+		must(st, pbft_store_checkpoint_start(st));
+		must(twin, pbft_store_checkpoint(twin, &want));
+		pbft_store_discard(st, round);
+		pbft_store_discard(twin, round);
+	}
+	ok(!wrong, "%s: lookups and scans see every write", name);
+	ok(beside > 20, "also while a checkpoint is being committed");
+	ok(!differ, "whose digest and snapshot are those of its own batch");
+	set(st, 0, 1 + model[0]);
+	pbft_store_close(st);
+	st = test_store(name, 0);
+	ok(st->head.seq == 30 && pbft_store_snapshot(st, 30, &want) && reads_right(st, 0, false) &&
+	   !pbft_store_verify(st), "a restart finds the last checkpoint, and nothing after it");
+	pbft_store_close(st);
+	pbft_store_close(twin);
+}
+
+static void test_bounds(void)
+{
+	struct pbft_store *st = test_store("bounds", 0);
+	size_t most = 0;
+
+	for (u32 i = 0; i < 2500; i++) {
+		set(st, i, 16000);
+		most = max(most, st->cache.bytes);
+	}
+	ok(most <= 32 << 20, "the cache does not grow without a commit");
+	memset(model, 0, sizeof(model));
+	for (u32 i = 0; i < 2500; i++)
+		set(st, i, 0);
+	ok(reads_right(st, 0, false) && !pbft_wcache_bound(st) && !st->cache.count,
+	   "deleted keys do not slow down more than one scan");
+	pbft_store_close(st);
+}
+
+static void test_failure(void)
+{
+	struct pbft_store *st = test_store("full", 0);
+	struct pbft_log_head head;
+	struct pbft_digest root;
+	struct rlimit was;
+	int ret;
+
+	st->opts.background = true;
+	for (u32 i = 0; i < 200; i++)
+		set(st, i, 16000);
+	st->head.seq++;
+	signal(SIGXFSZ, SIG_IGN);
+	getrlimit(RLIMIT_FSIZE, &was);
+	setrlimit(RLIMIT_FSIZE, &(struct rlimit){ 1 << 20, was.rlim_max });
+	ret = pbft_store_checkpoint_start(st) ?:
+	      pbft_store_checkpoint_collect(st, true, &head, &root);
+	setrlimit(RLIMIT_FSIZE, &was);
+	ok(ret < 0 && strstr(st->err, "cannot commit"), "an error of the thread is reported");
+	ok(pbft_store_commit(st) < 0, "and no later batch is committed without its changes");
+	pbft_store_close(st);
+	st = test_store("full", 0);
+	ok(!st->head.seq && !pbft_store_verify(st), "the database has the state before it");
+	pbft_store_close(st);
+}
+
+int main(int argc, char **argv)
+{
+	const unsigned int seed = argc > 1 ? atoi(argv[1]) : time(NULL);
+
+	test_begin();
+	diag("seed %u", seed);
+	srandom(seed);
+	for (u32 i = 0; i < sizeof(bytes); i++)
+		bytes[i] = random();
+	test_random("format 1", false);
+	test_random("format 2", true);
+	test_bounds();
+	test_failure();
+	return done_testing();
+}

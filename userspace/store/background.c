@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Commits a checkpoint in a thread, while the next batches are executed.
+ *
+ * The thread works on its own copy of struct pbft_store and on a copy of the changed records, so
+ * the two threads share no memory that either writes. Meanwhile execution reads from the cache,
+ * which keeps those records, and from a read transaction. Everything else that needs the database
+ * first joins the thread, which hands the tree, the sums and the undo log's position back.
+ *
+ * An LMDB write transaction belongs to the thread that began it. If one is open, for example
+ * because the cache has overflowed, the calling thread takes the checkpoint itself.
+ */
+#include <errno.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include "cache.h"
+
+#define STACK_BYTES	(512u << 10)
+#define CHANGES_KEPT	(4u << 20)	/* a larger buffer is freed after use */
+
+struct pbft_background {
+	struct pbft_store writer;	/* the thread's copy */
+	struct pbft_changes changes;	/* the new contents of the changed records */
+	u64 oldest;			/* snapshot that the undo log must reach */
+	pthread_t thread;
+	bool running;			/* the thread has not been joined */
+	atomic_bool finished;
+	bool pending;			/* the result has not been collected */
+	int err;			/* stays set, because the changes are lost */
+	struct pbft_log_head head;
+	struct pbft_digest root;
+};
+
+static int write_changes(struct pbft_store *st, const struct pbft_changes *c)
+{
+	int err = pbft_store_open_txn(st);
+
+	for (size_t at = 0; !err && at < c->len; at += pbft_undo_rec_len(c->buf + at)) {
+		struct pbft_undo_rec *r = (void *)(c->buf + at);
+		MDB_val key = { le16_to_cpu(r->klen), r->key };
+		MDB_val val = { le32_to_cpu(r->vlen), r->key + key.mv_size };
+
+		err = pbft_write_back(st, r->table, &key, r->absent ? NULL : &val);
+	}
+	return err;
+}
+
+static void *run(void *arg)
+{
+	struct pbft_background *b = arg;
+
+	b->err = write_changes(&b->writer, &b->changes) ?:
+		 pbft_store_write_checkpoint(&b->writer, b->oldest);
+	if (b->err)
+		pbft_store_abort(&b->writer);
+	atomic_store(&b->finished, true);
+	return NULL;
+}
+
+/* Give the thread's copy nothing that execution uses. It keeps its own buffer for pages. */
+static void hand_over(struct pbft_store *st, struct pbft_store *w)
+{
+	const struct pbft_page_sum sum = w->sum;
+
+	*w = *st;
+	w->sum = sum;
+	w->cache = (struct pbft_wcache){ 0 };
+	w->savepoint = (struct pbft_savepoint){ 0 };
+	w->tried = (struct pbft_tried){ 0 };
+	w->reader = NULL;
+	w->background = NULL;
+	w->n_snapshots = 0;
+	memset(st->dirty, 0, sizeof(st->dirty));
+	st->committed = st->head.seq;
+}
+
+/* Execution may have marked the page of a damaged session as dirty meanwhile, so that stays. */
+static void take_back(struct pbft_store *st, const struct pbft_store *w)
+{
+	st->tree = w->tree;
+	st->undo = w->undo;
+	st->sums = w->sums;
+	st->summed = w->summed;
+	st->prepared = w->prepared;
+	for (u32 i = 0; i < ARRAY_SIZE(st->damaged); i++)
+		st->damaged[i] |= w->damaged[i];
+}
+
+static int finish(struct pbft_store *st, struct pbft_background *b)
+{
+	take_back(st, &b->writer);
+	pbft_store_close_reader(st);
+	if (b->changes.cap > CHANGES_KEPT) {
+		free(b->changes.buf);
+		b->changes = (struct pbft_changes){ 0 };
+	}
+	b->root = st->tree.root.digest;
+	return b->err ? 0 : pbft_store_take_snapshot(st, b->head.seq);
+}
+
+bool pbft_store_busy(const struct pbft_store *st)
+{
+	return st->background && st->background->running;
+}
+
+int pbft_store_join(struct pbft_store *st)
+{
+	struct pbft_background *b = st->background;
+	int err;
+
+	if (pbft_store_busy(st)) {
+		pthread_join(b->thread, NULL);
+		b->running = false;
+		err = finish(st, b);
+		if (err) {
+			b->err = err;
+			memcpy(b->writer.err, st->err, sizeof(st->err));
+		}
+	}
+	if (!b || !b->err)
+		return 0;
+	memcpy(st->err, b->writer.err, sizeof(st->err));
+	return b->err;
+}
+
+/* Signals remain the calling thread's business, except those that a fault raises. */
+static bool spawn(struct pbft_background *b)
+{
+	pthread_attr_t attr;
+	sigset_t all;
+	bool ok;
+
+	sigfillset(&all);
+	sigdelset(&all, SIGBUS);
+	sigdelset(&all, SIGSEGV);
+	if (pthread_attr_init(&attr))
+		return false;
+	atomic_store(&b->finished, false);
+	ok = !pthread_attr_setstacksize(&attr, STACK_BYTES) &&
+	     !pthread_attr_setsigmask_np(&attr, &all) && !pthread_create(&b->thread, &attr, run, b);
+	pthread_attr_destroy(&attr);
+	return ok;
+}
+
+int pbft_store_checkpoint_start(struct pbft_store *st)
+{
+	struct pbft_background *b = st->background ?: calloc(1, sizeof(*b));
+	int err;
+
+	if (!b)
+		return pbft_store_no_memory(st, "a checkpoint");
+	st->background = b;
+	err = pbft_store_join(st) ?: pbft_store_set_aside(st);
+	if (err)
+		return err;
+	b->head = st->head;
+	if (st->txn || !st->opts.background || st->opts.sync == PBFT_SYNC_ALWAYS) {
+		err = pbft_store_checkpoint(st, &b->root);
+		b->pending = !err;
+		return err;
+	}
+	pbft_wcache_trim(st);
+	b->changes.len = 0;
+	err = pbft_wcache_export(st, &b->changes);
+	if (err)
+		return err;
+	b->oldest = pbft_store_make_way(st);
+	hand_over(st, &b->writer);
+	b->pending = true;
+	b->running = spawn(b);
+	if (b->running)
+		return 0;
+	run(b);
+	return finish(st, b) ?: pbft_store_join(st);
+}
+
+bool pbft_store_checkpoint_pending(const struct pbft_store *st)
+{
+	return st->background && st->background->pending;
+}
+
+int pbft_store_checkpoint_collect(struct pbft_store *st, bool wait, struct pbft_log_head *head,
+				  struct pbft_digest *root)
+{
+	struct pbft_background *b = st->background;
+
+	if (!pbft_store_checkpoint_pending(st) ||
+	    (b->running && !wait && !atomic_load(&b->finished)))
+		return 0;
+	b->pending = false;
+	if (pbft_store_join(st))
+		return b->err;
+	*head = b->head;
+	*root = b->root;
+	return 1;
+}
+
+void pbft_background_free(struct pbft_store *st)
+{
+	struct pbft_background *b = st->background;
+
+	if (!b)
+		return;
+	pbft_store_join(st);
+	pbft_page_sum_free(&b->writer.sum);
+	free(b->changes.buf);
+	free(b);
+	st->background = NULL;
+}

@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The cache is a hash table with chaining: see cache.h. */
+#include <errno.h>
+#include <unistd.h>
+#include "cache.h"
+
+#define BUCKETS_MIN	4096
+#define BYTES_KEPT	(2u << 20)	/* above this, a commit drops the unchanged records */
+#define BYTES_MAX	(32u << 20)	/* above this, records go to LMDB before the commit */
+
+static bool is_cached(enum pbft_table table)
+{
+	return table == PBFT_TABLE_KV || table == PBFT_TABLE_SESSION || table == PBFT_TABLE_REPLY;
+}
+
+static size_t bytes_of(const struct pbft_cached *e)
+{
+	return sizeof(*e) + e->cap + e->klen;
+}
+
+static u32 hash_of(const struct pbft_wcache *c, const MDB_val *key)
+{
+	u8 out[PBFT_SIPHASH_LEN];
+
+	pbft_siphash(&c->key, key->mv_data, key->mv_size, out);
+	return pbft_be32_get(out);
+}
+
+/* Return the link that points to the record, or else the NULL link at the end of its chain. */
+static struct pbft_cached **find(struct pbft_wcache *c, u32 hash, enum pbft_table table,
+				 const MDB_val *key)
+{
+	struct pbft_cached **link = &c->bucket[hash & (c->buckets - 1)], *e;
+
+	for (; (e = *link); link = &e->next)
+		if (e->hash == hash && e->table == table && e->klen == key->mv_size &&
+		    !memcmp(e->data + e->cap, key->mv_data, e->klen))
+			break;
+	return link;
+}
+
+/* Make room for one more record. */
+static int grow(struct pbft_store *st)
+{
+	struct pbft_wcache *c = &st->cache;
+	const u32 buckets = max_t(u32, 2 * c->buckets, BUCKETS_MIN);
+	struct pbft_cached **bucket, **dirty, *e;
+
+	if (c->count < c->buckets)
+		return 0;
+	if (!c->buckets && getentropy(&c->key, sizeof(c->key)))
+		return pbft_store_fail(st, "get random numbers", errno);
+	dirty = reallocarray(c->dirty, buckets, sizeof(*dirty));
+	c->dirty = dirty ?: c->dirty;
+	bucket = dirty ? calloc(buckets, sizeof(*bucket)) : NULL;
+	if (!bucket)
+		return pbft_store_no_memory(st, "the cache");
+	for (u32 i = 0; i < c->buckets; i++) {
+		while ((e = c->bucket[i])) {
+			c->bucket[i] = e->next;
+			e->next = bucket[e->hash & (buckets - 1)];
+			bucket[e->hash & (buckets - 1)] = e;
+		}
+	}
+	free(c->bucket);
+	c->bucket = bucket;
+	c->buckets = buckets;
+	return 0;
+}
+
+static void set_value(struct pbft_cached *e, const MDB_val *val)
+{
+	e->absent = !val;
+	e->vlen = val ? val->mv_size : 0;
+	if (e->vlen && val->mv_data)
+		memmove(e->data, val->mv_data, e->vlen);
+}
+
+/*
+ * Set a record, and return it, or NULL with st->err. @key and @val may point into its old contents.
+ * The bytes are left to the caller if val->mv_data is NULL.
+ */
+static struct pbft_cached *set(struct pbft_store *st, enum pbft_table table, const MDB_val *key,
+			       const MDB_val *val)
+{
+	const u32 vlen = val ? val->mv_size : 0;
+	struct pbft_wcache *c = &st->cache;
+	struct pbft_cached **link, *old, *e;
+	u32 hash;
+
+	if (grow(st))
+		return NULL;
+	hash = hash_of(c, key);
+	link = find(c, hash, table, key);
+	old = *link;
+	if (old && old->cap >= vlen) {
+		set_value(old, val);
+		return old;
+	}
+	e = malloc(sizeof(*e) + ALIGN(vlen, 8) + key->mv_size);
+	if (!e) {
+		pbft_store_no_memory(st, "the cache");
+		return NULL;
+	}
+	*e = (struct pbft_cached){
+		.hash = hash, .cap = ALIGN(vlen, 8), .klen = key->mv_size, .table = table,
+	};
+	memcpy(e->data + e->cap, key->mv_data, e->klen);
+	set_value(e, val);
+	*link = e;
+	c->bytes += bytes_of(e);
+	c->count += !old;
+	if (c->ordered && table == PBFT_TABLE_KV)
+		pbft_wcache_order(c, e, old);
+	if (!old)
+		return e;
+	e->next = old->next;
+	e->dirty = old->dirty;
+	if (e->dirty)
+		c->dirty[e->dirty - 1] = e;
+	c->bytes -= bytes_of(old);
+	free(old);
+	return e;
+}
+
+/* Drop the records that LMDB has, and the others too if @all. */
+static void drop(struct pbft_wcache *c, bool all)
+{
+	struct pbft_cached **link, *e;
+
+	c->ordered = false;
+	c->cluttered = false;
+	for (u32 i = 0; c->count && i < c->buckets; i++) {
+		for (link = &c->bucket[i]; (e = *link);) {
+			if (e->dirty && !all) {
+				link = &e->next;
+				continue;
+			}
+			*link = e->next;
+			c->count--;
+			c->bytes -= bytes_of(e);
+			free(e);
+		}
+	}
+}
+
+/* ---- execution ---------------------------------------------------------------------- */
+
+/* Log the record's present contents if a savepoint may have to restore them. */
+static int remember(struct pbft_store *st, enum pbft_table table, const MDB_val *key)
+{
+	MDB_val old;
+	int err;
+
+	if (!st->savepoint.held)
+		return 0;
+	err = pbft_store_get(st, st->txn, pbft_store_dbi(st, table), key->mv_data, key->mv_size,
+			     &old);
+	if (err && err != -ENOENT)
+		return err;
+	return pbft_changes_add(st, &st->savepoint.log, table, key, err ? NULL : &old);
+}
+
+static int change(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
+		  MDB_val *val)
+{
+	const MDB_val k = { klen, (void *)key };
+	struct pbft_wcache *c = &st->cache;
+	struct pbft_cached *e;
+	const int err = remember(st, table, &k);
+
+	if (err)
+		return err;
+	e = set(st, table, &k, val);
+	if (!e)
+		return -ENOMEM;
+	if (!e->dirty) {
+		c->dirty[c->n_dirty++] = e;
+		e->dirty = c->n_dirty;
+	}
+	if (val)
+		val->mv_data = e->data;
+	return 0;
+}
+
+int pbft_wcache_bound(struct pbft_store *st)
+{
+	return st->cache.bytes > BYTES_MAX || st->cache.cluttered ? pbft_store_begin(st) : 0;
+}
+
+int pbft_wcache_put(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
+		   const void *value, u32 vlen)
+{
+	return change(st, table, key, klen, &(MDB_val){ vlen, (void *)value }) ?:
+	       pbft_wcache_bound(st);
+}
+
+int pbft_wcache_reserve(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
+		       MDB_val *val)
+{
+	val->mv_data = NULL;
+	return pbft_wcache_bound(st) ?: change(st, table, key, klen, val);
+}
+
+int pbft_wcache_del(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen)
+{
+	return change(st, table, key, klen, NULL) ?: pbft_wcache_bound(st);
+}
+
+int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val *key, MDB_val *val)
+{
+	struct pbft_wcache *c = &st->cache;
+	struct pbft_cached *e;
+
+	if (!c->count || !is_cached(table))
+		return -EAGAIN;
+	e = *find(c, hash_of(c, key), table, key);
+	if (!e)
+		return -EAGAIN;
+	*val = (MDB_val){ e->vlen, e->data };
+	return e->absent ? -ENOENT : 0;
+}
+
+/* ---- committing --------------------------------------------------------------------- */
+
+/* Pass the changed records to @out, or to LMDB if it is NULL. */
+static int write_dirty(struct pbft_store *st, struct pbft_changes *out)
+{
+	struct pbft_wcache *c = &st->cache;
+	const u32 n = c->n_dirty;
+	int err = 0;
+
+	c->n_dirty = 0;
+	for (u32 i = 0; i < n; i++) {
+		struct pbft_cached *e = c->dirty[i];
+		MDB_val key = pbft_cached_key(e), value = { e->vlen, e->data };
+		MDB_val *val = e->absent ? NULL : &value;
+
+		e->dirty = 0;
+		if (!err)
+			err = out ? pbft_changes_add(st, out, e->table, &key, val) :
+				    pbft_write_back(st, e->table, &key, val);
+	}
+	return err;
+}
+
+int pbft_wcache_drain(struct pbft_store *st)
+{
+	return pbft_store_open_txn(st) ?: write_dirty(st, NULL);
+}
+
+int pbft_wcache_export(struct pbft_store *st, struct pbft_changes *out)
+{
+	return write_dirty(st, out);
+}
+
+void pbft_wcache_trim(struct pbft_store *st)
+{
+	if (st->cache.bytes > BYTES_KEPT)
+		drop(&st->cache, false);
+}
+
+void pbft_wcache_clear(struct pbft_store *st)
+{
+	drop(&st->cache, true);
+	st->cache.n_dirty = 0;
+}
+
+void pbft_wcache_free(struct pbft_store *st)
+{
+	pbft_wcache_clear(st);
+	free(st->cache.bucket);
+	free(st->cache.dirty);
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A write-back cache of keys, sessions and replies, through which execution makes all its changes.
+ * A record that changes often reaches LMDB, the undo log and the digest once per commit. Execution
+ * needs no write transaction, so it can continue while a thread commits a checkpoint.
+ *
+ * Unless stated otherwise, the functions return 0, or -errno with st->err.
+ */
+#ifndef PBFT_STORE_CACHE_H
+#define PBFT_STORE_CACHE_H
+
+#include "store.h"
+
+struct pbft_cached {
+	struct pbft_cached *next;
+	struct pbft_cached *child[2];	/* in the treap of keys (scan.c) */
+	u32 hash;
+	u32 vlen, cap;		/* of the value */
+	u32 dirty;		/* position in the list of changed records, from 1; else 0 */
+	u16 klen;
+	u8 table;
+	bool absent;
+	u8 data[] __aligned(8);	/* the value in @cap bytes, then the key */
+};
+
+static inline MDB_val pbft_cached_key(struct pbft_cached *e)
+{
+	return (MDB_val){ e->klen, e->data + e->cap };
+}
+
+/* scan.c: put the key @e into the treap, in the place of @old unless that is NULL. */
+void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, struct pbft_cached *old);
+
+/* ---- cache.c ---------------------------------------------------------------------- */
+
+int pbft_wcache_put(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
+		   const void *value, u32 vlen);
+/* Put a record of val->mv_size bytes, which the caller fills in at once. */
+int pbft_wcache_reserve(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
+		       MDB_val *val);
+/* A missing record is not an error. */
+int pbft_wcache_del(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen);
+/* For pbft_store_get(): return 0, -ENOENT if the record is deleted, or -EAGAIN if not cached. */
+int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val *key, MDB_val *val);
+/* Empty the cache into LMDB if it is too large, or slows scans down. This counts as a write. */
+int pbft_wcache_bound(struct pbft_store *st);
+
+/* Open the write transaction, and write the changed records to it. They stay in the cache. */
+int pbft_wcache_drain(struct pbft_store *st);
+/* Append the changed records to @out instead. They must stay cached until LMDB has them. */
+int pbft_wcache_export(struct pbft_store *st, struct pbft_changes *out);
+/* If the cache is large, drop the records that LMDB has. */
+void pbft_wcache_trim(struct pbft_store *st);
+/* Drop all records, including the changed ones. */
+void pbft_wcache_clear(struct pbft_store *st);
+void pbft_wcache_free(struct pbft_store *st);
+
+/* ---- write_back.c ----------------------------------------------------------------- */
+
+/*
+ * Write a record to the open transaction, or delete it if @val is NULL. This also updates its leaf,
+ * its page's sum and the undo log, and marks its page dirty.
+ */
+int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, MDB_val *val);
+
+#endif /* PBFT_STORE_CACHE_H */

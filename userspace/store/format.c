@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The migration to state format 2: see format.h. */
+#include <errno.h>
+#include "lib/log/log.h"
+#include "lib/util/clock.h"
+#include "cache.h"
+#include "format.h"
+#include "state_record.h"
+#include "sums.h"
+
+int pbft_format_update(struct pbft_store *st)
+{
+	u64 record[PBFT_STATE_NUMBERS_MAX] = { 0 };	/* it begins with the active version */
+	const int err = st->summed ? 0 :
+			pbft_state_get_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, sizeof(u64),
+					       record, ARRAY_SIZE(record));
+
+	if (err || record[0] < PBFT_VERSION_SUMMED)
+		return err;
+	pbft_log(LOG_NOTICE, "the cluster has switched to state format 2; earlier releases can no longer use this database");
+	st->summed = true;
+	for (u32 page = 0; page < PBFT_TREE_SPACE_PAGES; page++)
+		__set_bit(page, st->dirty);
+	return pbft_store_write_identity(st);
+}
+
+int pbft_format_prepare(struct pbft_store *st, u64 ns)
+{
+	const u64 until = now_ns() + ns;
+	struct pbft_tree_node node;
+	int err;
+
+	if (pbft_store_busy(st))
+		return 0;
+	for (u32 page = 0; page < PBFT_TREE_SPACE_PAGES; page++) {
+		if (pbft_sums_has(st, page))
+			continue;
+		if (now_ns() > until)
+			return 0;
+		err = pbft_wcache_drain(st) ?: pbft_page_summed(st, page, &node);
+		/* A damaged page is replaced after the next checkpoint. */
+		if (err == -EIO) {
+			__set_bit(page, st->dirty);
+			return 0;
+		}
+		if (err)
+			return err;
+	}
+	return 1;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The migration from state format 1 to 2. It takes place when the log raises the cluster version
+ * (apply/cluster_version.h) to 2. Every digest that is computed from then on has format 2, so the
+ * format of a checkpoint does not depend on when a replica commits. No record is rewritten.
+ *
+ * The functions return -errno with st->err if they fail.
+ */
+#ifndef PBFT_STORE_FORMAT_H
+#define PBFT_STORE_FORMAT_H
+
+#include "store.h"
+
+#define PBFT_VERSION_SUMMED	2	/* the cluster version from which the state has format 2 */
+
+/* Switch to format 2 in the open transaction if that is decided. No batch may be tentative. */
+int pbft_format_update(struct pbft_store *st);
+/*
+ * Compute sums for about @ns, so that the switch does not have to read the state. Return 1 if all
+ * pages have one, or else 0.
+ */
+int pbft_format_prepare(struct pbft_store *st, u64 ns);
+
+#endif /* PBFT_STORE_FORMAT_H */

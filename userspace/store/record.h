@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The layout of the database's records, and the functions that read, write and undo them. */
+#ifndef PBFT_STORE_RECORD_H
+#define PBFT_STORE_RECORD_H
+
+#include "state.h"
+
+/* ---- snapshots that survive a restart (undo.c, snapshot_restore.c) ---------- */
+
+/* An undo record has the contents of a record before one change. */
+struct pbft_undo_rec {
+	u8 table;		/* enum pbft_table */
+	u8 absent;		/* the record did not exist */
+	__le16 klen;
+	__le32 vlen;
+	u8 key[];		/* followed by the value */
+} __packed;
+
+/* Undo records in chronological order. @head is the log position when they were written. */
+struct pbft_undo_chunk {
+	__le64 head;
+	u8 recs[];
+} __packed;
+
+#define PBFT_UNDO_KEY	12	/* be64 snapshot, be32 part: 0 is the root digest, then chunks */
+
+/* Return the open transaction's cursor for @table. */
+int pbft_undo_cursor(struct pbft_store *st, enum pbft_table table, MDB_cursor **cur);
+/* Collect an undo record, if a snapshot needs it. @old is NULL if the record did not exist. */
+int pbft_undo_add(struct pbft_store *st, enum pbft_table table, const MDB_val *k,
+		  const MDB_val *old);
+/* Write or delete a record of the state, and collect its undo record. */
+int pbft_undo_put(struct pbft_store *st, enum pbft_table table, MDB_val *k, MDB_val *v,
+		  unsigned int flags);
+int pbft_undo_del(struct pbft_store *st, enum pbft_table table, MDB_val *k);
+/* Write the collected undo records to the database. */
+int pbft_undo_flush(struct pbft_store *st);
+static inline size_t pbft_undo_rec_len(const u8 *rec)
+{
+	const struct pbft_undo_rec *r = (const void *)rec;
+
+	return sizeof(*r) + le16_to_cpu(r->klen) + (size_t)le32_to_cpu(r->vlen);
+}
+
+/* Append a record to @c. @val is NULL if it is absent. Return 0, or -ENOMEM with st->err. */
+int pbft_changes_add(struct pbft_store *st, struct pbft_changes *c, enum pbft_table table,
+		     const MDB_val *key, const MDB_val *val);
+/* Record a snapshot of the state that is about to be committed, and prune those before @oldest. */
+int pbft_undo_checkpoint(struct pbft_store *st, u64 oldest);
+/* Stop logging, because the state is being replaced and older snapshots cannot be restored. */
+void pbft_undo_stop(struct pbft_store *st);
+/* The write transaction has ended. */
+void pbft_undo_ended(struct pbft_store *st, bool committed);
+
+/*
+ * Restore the snapshots from the undo log. Losing some is not an error; st->lost then has the
+ * reason.
+ */
+int pbft_past_restore(struct pbft_store *st);
+void pbft_view_close(struct pbft_view *v);
+int pbft_view_get(struct pbft_store *st, const struct pbft_view *v, MDB_dbi dbi,
+		  const void *key, size_t klen, MDB_val *val);
+
+/* An iterator over the leaves of a page. */
+struct pbft_leaf_walk {
+	MDB_val key, val;	/* as stored: the key is prefixed with the page number */
+	MDB_cursor *cur;
+	struct pbft_view view;
+	u32 page, at;		/* @at: the next change in view.past */
+	u8 prefix[2];
+	enum { PBFT_WALK_FIRST, PBFT_WALK_NEXT, PBFT_WALK_AT, PBFT_WALK_END } state;
+	MDB_val ckey, cval;	/* where @cur is */
+};
+
+int pbft_walk_start(struct pbft_store *st, const struct pbft_view *v, u32 page,
+		    struct pbft_leaf_walk *w);
+/* Return 1 with an entry, 0 at the end, or -errno. */
+int pbft_walk_next(struct pbft_store *st, struct pbft_leaf_walk *w);
+void pbft_walk_end(struct pbft_leaf_walk *w);
+
+/* ---- records and transactions ----------------------------------------------- */
+
+#define PBFT_LEAF_KEY_MAX	(2 + PBFT_STATE_KEY_MAX)
+
+struct pbft_leaf_key {
+	u8 b[PBFT_LEAF_KEY_MAX];
+	u32 len;
+};
+
+/*
+ * A leaf of the key-value space in state format 1. Format 2 ignores the values of leaves and writes
+ * empty ones, as both formats do for sessions.
+ */
+struct pbft_leaf {
+	u8 vhash[PBFT_DIGEST_LEN];
+	__le32 vlen;
+} __packed;
+
+static inline size_t pbft_leaf_len(const struct pbft_store *st)
+{
+	return st->summed ? 0 : sizeof(struct pbft_leaf);
+}
+
+struct pbft_session_rec {
+	__le64 session;
+	__le64 next;
+} __packed;
+
+/* A stored reply. */
+struct pbft_reply_rec {
+	__le64 t;
+	__le32 status;
+	u8 digest[PBFT_DIGEST_LEN];	/* of the bytes */
+	u8 data[];
+} __packed;
+
+static inline void pbft_be16(u8 *p, u32 v)
+{
+	p[0] = v >> 8;
+	p[1] = v;
+}
+
+static inline void pbft_be32(u8 *p, u32 v)
+{
+	pbft_be16(p, v >> 16);
+	pbft_be16(p + 2, v);
+}
+
+static inline u32 pbft_be32_get(const u8 *p)
+{
+	return (u32)p[0] << 24 | (u32)p[1] << 16 | (u32)p[2] << 8 | p[3];
+}
+
+/* A reply's key is the client id and the slot in its window. */
+static inline void pbft_reply_key(u8 key[5], u32 client, u64 t)
+{
+	pbft_be32(key, client);
+	key[4] = t % PBFT_CLIENT_WINDOW;
+}
+
+void pbft_leaf_key(struct pbft_leaf_key *k, u32 page, const void *key, u32 klen);
+void pbft_value_digest(struct pbft_digest *out, const void *data, u32 len);
+
+/* One entry of an encoded page, as pbft_page_next() returns it. */
+struct pbft_page_entry {
+	const u8 *key, *value;
+	u32 klen, vlen;
+};
+
+struct pbft_kv_reader;
+/* Return 1 with an entry, 0 at the end, or -EBADMSG. @prev must be zeroed initially. */
+int pbft_page_next(struct pbft_kv_reader *r, u32 page,
+		   struct pbft_page_entry *prev, struct pbft_page_entry *e);
+/* Compute the value digest that enters the page's digest. Return 0 or -EBADMSG. */
+int pbft_page_entry_digest(u32 page, const struct pbft_page_entry *e,
+			   struct pbft_digest *vhash);
+
+/* Call @fn for each reply of a verified session, in order. Stop at and return a nonzero result. */
+int pbft_page_each_reply(const struct pbft_page_entry *e,
+			 int (*fn)(void *arg, u64 t, u32 status, const void *data,
+				   u32 len), void *arg);
+
+/* As LMDB orders keys. */
+static inline int pbft_key_cmp(const void *a, u32 alen, const void *b, u32 blen)
+{
+	int c = memcmp(a, b, min(alen, blen));
+
+	return c ? c : alen < blen ? -1 : alen > blen;
+}
+
+/* Return the timestamp t of a session's oldest stored reply. */
+static inline u64 pbft_session_low(u64 next)
+{
+	return next > PBFT_CLIENT_WINDOW ? next - PBFT_CLIENT_WINDOW : 1;
+}
+
+/* service_name.c: record the service's name in a new database. Return 0 or -errno. */
+int pbft_store_name(struct pbft_store *st);
+/* Check that the database is of our service. @named is false for the key-value store's format. */
+int pbft_store_check_name(struct pbft_store *st, bool named);
+/* Check that a fetched state is of our service. */
+int pbft_store_check_state(struct pbft_store *st);
+
+/* apply/skip.c: is operation @number of batch @seq to be skipped? Return 1, 0 or -errno. */
+int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
+
+/*
+ * apply/membership.c: update the membership before each batch, test whether an operation is a
+ * membership operation (1, 0 or -errno), and execute one.
+ */
+struct pbft_op;
+int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head);
+int pbft_store_for_members(struct pbft_store *st, const void *op, u32 len);
+int pbft_store_members_execute(struct pbft_op *op);
+
+/* diff.c: log how the staged pages of @target differ from our snapshot at @seq. */
+void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
+
+/* session.c: *@known is set if @client has a session. Return 0 or -errno. */
+/* Return the registered id of @client, which may be a sub-client: what a service calls it. */
+u32 pbft_store_key_owner(const struct pbft_store *st, u32 client);
+int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known);
+void pbft_store_session_damaged(struct pbft_store *st, u32 client);
+int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft_session *s,
+			    bool known);
+int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
+			  u32 len);
+int pbft_store_drop_replies(struct pbft_store *st, u32 client);
+/* apply/batch.c: execute a read. Return 1 with a result unchanged since *@since, 0 without. */
+int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
+		    struct pbft_store_results *res, u64 *since);
+/* apply/read.c: the result of the current read must not be cached. */
+void pbft_recent_uncached(struct pbft_store *st);
+/* apply/read.c: the current batch changes @key, changes everything, or has been applied. */
+void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
+void pbft_recent_all_changed(struct pbft_store *st);
+void pbft_recent_batch(struct pbft_store *st);
+/* During a read, return the last batch that changed @key, or that changed any key. */
+u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen);
+u64 pbft_recent_any(const struct pbft_store *st);
+
+/* Set st->err for the LMDB error @rc. Return -ENOSPC for a full map, -ENOMEM, or else -EIO. */
+int pbft_store_fail(struct pbft_store *st, const char *what, int rc);
+int pbft_store_damaged(struct pbft_store *st, const char *what);	/* -EIO */
+int pbft_store_no_memory(struct pbft_store *st, const char *what);	/* -ENOMEM */
+/* Open the write transaction unless it is open. This waits for a background checkpoint. */
+int pbft_store_open_txn(struct pbft_store *st);
+/* Prepare for direct access to the tables: the same, and move the cache into the transaction. */
+int pbft_store_begin(struct pbft_store *st);
+/* Discard everything that is not committed. */
+void pbft_store_abort(struct pbft_store *st);
+/* Commit the open transaction as it is. */
+int pbft_store_end_txn(struct pbft_store *st);
+/* Get a transaction that has the current contents of the records that are not cached. */
+int pbft_store_current(struct pbft_store *st, MDB_txn **txn);
+void pbft_store_close_reader(struct pbft_store *st);
+
+/* Is there nothing that pbft_store_abort() would discard? */
+static inline bool pbft_store_idle(const struct pbft_store *st)
+{
+	return !st->txn && !st->cache.n_dirty && st->head.seq == st->committed;
+}
+
+/* Record the database's identity and format in the open transaction. */
+int pbft_store_write_identity(struct pbft_store *st);
+/* This and the next write directly, after pbft_store_begin(). Execution uses cache.h instead. */
+int pbft_store_put(struct pbft_store *st, MDB_dbi dbi, const void *key,
+		   size_t klen, const void *val, size_t vlen);
+/* Put a record of val->mv_size bytes, which the caller fills in at once. */
+int pbft_store_reserve(struct pbft_store *st, MDB_dbi dbi, const void *key,
+		       size_t klen, MDB_val *val);
+/*
+ * Return 0, -ENOENT or an error; *@val is valid until the next write. If @txn is st->txn, which may
+ * be NULL, this sees the current state including the cache.
+ */
+int pbft_store_get(struct pbft_store *st, MDB_txn *txn, MDB_dbi dbi,
+		   const void *key, size_t klen, MDB_val *val);
+int pbft_store_del(struct pbft_store *st, MDB_dbi dbi, const void *key,
+		   size_t klen);	/* a missing record is not an error */
+void pbft_store_drop(struct pbft_store *st, u32 i);	/* drops snapshots[i] */
+int pbft_store_write_head(struct pbft_store *st);
+int pbft_store_write_tree(struct pbft_store *st, u32 mid);
+/* Unless @dirty is NULL, it receives the pages whose stored digests are out of date. */
+int pbft_store_load_head(struct pbft_store *st, const struct pbft_view *v,
+			 struct pbft_log_head *head, unsigned long *dirty);
+int pbft_store_load_tree(struct pbft_store *st, const struct pbft_view *v,
+			 struct pbft_tree *tree);
+enum pbft_table pbft_store_table(const struct pbft_store *st, MDB_dbi dbi,
+				 const void *key, size_t klen);
+MDB_dbi pbft_store_dbi(const struct pbft_store *st, enum pbft_table table);
+void pbft_boot_id(char out[40]);
+
+/* The record in the meta database that a run leaves for the next one. */
+struct pbft_run_rec {
+	char boot_id[40];
+	u8 clean;
+	u8 sync;
+	u8 reserved[6];
+} __packed;
+
+#endif /* PBFT_STORE_RECORD_H */

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Range scans: see scan.h. The first scan arranges the cached keys in a treap, so a service that
+ * does not scan does not pay for their order. The priorities are the keyed hashes of the cache,
+ * which no client can predict.
+ */
+#include "cache.h"
+#include "scan.h"
+
+#define DELETED_MAX	256	/* keys that a step may skip before the cache has to be emptied */
+
+static int compare(const MDB_val *a, const MDB_val *b)
+{
+	return pbft_key_cmp(a->mv_data, a->mv_size, b->mv_data, b->mv_size);
+}
+
+static int compare_cached(struct pbft_cached *e, const MDB_val *key)
+{
+	const MDB_val own = pbft_cached_key(e);
+
+	return compare(&own, key);
+}
+
+void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, struct pbft_cached *old)
+{
+	struct pbft_cached **link = &c->root, **side[2] = { &e->child[0], &e->child[1] }, *t;
+	const MDB_val key = pbft_cached_key(e);
+
+	while ((t = *link) && t != old && (old || t->hash >= e->hash))
+		link = &t->child[compare_cached(t, &key) < 0];
+	*link = e;
+	if (old) {
+		memcpy(e->child, old->child, sizeof(e->child));
+		return;
+	}
+	/* Split the subtree that @e displaces into the keys below and above it. */
+	while (t) {
+		const bool above = compare_cached(t, &key) > 0;
+
+		*side[above] = t;
+		side[above] = &t->child[!above];
+		t = t->child[!above];
+	}
+	*side[0] = NULL;
+	*side[1] = NULL;
+}
+
+static void order_all(struct pbft_wcache *c)
+{
+	c->ordered = true;
+	c->root = NULL;
+	for (u32 i = 0; c->count && i < c->buckets; i++)
+		for (struct pbft_cached *e = c->bucket[i]; e; e = e->next)
+			if (e->table == PBFT_TABLE_KV)
+				pbft_wcache_order(c, e, NULL);
+}
+
+/* Return the cached key that follows @key in the scan's direction, or @key itself if @inclusive. */
+static struct pbft_cached *following(const struct pbft_scan *s, const MDB_val *key, bool inclusive)
+{
+	struct pbft_cached *t = s->st->cache.root, *best = NULL;
+
+	while (t) {
+		const int order = compare_cached(t, key);
+		const bool follows = order ? (order < 0) == s->backwards : inclusive;
+
+		if (follows)
+			best = t;
+		t = t->child[follows == s->backwards];
+	}
+	return best;
+}
+
+static void move(struct pbft_scan *s, MDB_cursor_op op)
+{
+	s->rc = mdb_cursor_get(s->cur, &s->key, &s->val, op);
+}
+
+int pbft_scan_start(struct pbft_store *st, struct pbft_scan *s, const MDB_val *from,
+		    bool backwards)
+{
+	MDB_txn *txn;
+	const int err = pbft_store_current(st, &txn);
+
+	*s = (struct pbft_scan){ .st = st, .key = *from, .backwards = backwards };
+	if (err)
+		return err;
+	s->rc = mdb_cursor_open(txn, st->kv, &s->cur);
+	if (s->rc)
+		return pbft_store_fail(st, "list keys", s->rc);
+	if (!st->cache.ordered)
+		order_all(&st->cache);
+	s->cached = following(s, from, !backwards);
+	move(s, from->mv_size ? MDB_SET_RANGE : MDB_FIRST);
+	if (backwards && (!s->rc || s->rc == MDB_NOTFOUND))
+		move(s, s->rc ? MDB_LAST : MDB_PREV);
+	return 0;
+}
+
+int pbft_scan_next(struct pbft_scan *s, MDB_val *key, MDB_val *val)
+{
+	for (u32 deleted = 0;; deleted++) {
+		struct pbft_cached *e = s->cached;
+		int order;	/* below 0: the cached key comes first */
+
+		if (s->rc && s->rc != MDB_NOTFOUND)
+			return pbft_store_fail(s->st, "list keys", s->rc);
+		if (s->rc && !e)
+			return 0;
+		order = !e ? 1 : s->rc ? -1 : compare_cached(e, &s->key) * (s->backwards ? -1 : 1);
+		*key = order > 0 ? s->key : pbft_cached_key(e);
+		*val = order > 0 ? s->val : (MDB_val){ e->vlen, e->data };
+		if (order >= 0)
+			move(s, s->backwards ? MDB_PREV : MDB_NEXT);
+		if (order <= 0)
+			s->cached = following(s, key, false);
+		if (order > 0 || !e->absent)
+			return 1;
+		s->st->cache.cluttered |= deleted == DELETED_MAX;
+	}
+}
+
+void pbft_scan_end(struct pbft_scan *s)
+{
+	if (s->cur)
+		mdb_cursor_close(s->cur);
+	s->cur = NULL;
+}

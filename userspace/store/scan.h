@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Iterates over the current keys in their order, by merging the cache with LMDB's table. Nothing
+ * may be written during a scan. Keys and values are valid until the next write.
+ */
+#ifndef PBFT_STORE_SCAN_H
+#define PBFT_STORE_SCAN_H
+
+#include "store.h"
+
+struct pbft_scan {
+	struct pbft_store *st;
+	MDB_cursor *cur;
+	int rc;			/* of the cursor's last move */
+	MDB_val key, val;	/* where the cursor is */
+	struct pbft_cached *cached;	/* the next cached key, or NULL */
+	bool backwards;
+};
+
+/*
+ * Start at the first key that is not below @from or, if @backwards, at the last one that is.
+ * Return 0, or -errno with st->err.
+ */
+int pbft_scan_start(struct pbft_store *st, struct pbft_scan *s, const MDB_val *from,
+		    bool backwards);
+/* Return 1 with a key and its value, 0 at the end, or -errno with st->err. */
+int pbft_scan_next(struct pbft_scan *s, MDB_val *key, MDB_val *val);
+void pbft_scan_end(struct pbft_scan *s);
+
+#endif /* PBFT_STORE_SCAN_H */

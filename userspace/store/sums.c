@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Keeps the sums of the pages in memory, and in the table "sums" for the next process.
+ *
+ * A sum has 2 KiB, so storing each changed one would cost a commit as much as the keys do. The
+ * table therefore has the sums of an earlier time, followed by a log of the entries that were added
+ * and removed since. It is rewritten when the log has become long. The sums of small pages are not
+ * stored at all, because they are quickly computed.
+ */
+#include <errno.h>
+#include "sums.h"
+
+#define PAGES		PBFT_TREE_SPACE_PAGES
+#define LOG_MAX		(128u << 10)	/* deltas */
+#define CHUNK		800		/* deltas in one record of the log */
+/* A rewrite stores the pages above the first size, and a page above the second one causes it. */
+#define STORE_MAY	2048
+#define STORE_MUST	8192
+
+struct pbft_sums {
+	struct pbft_summed page[PAGES];
+	DECLARE_BITMAP(valid, PAGES);
+	DECLARE_BITMAP(stored, PAGES);	/* the table has the sum, so its deltas are logged */
+	struct pbft_expander expander;
+	struct pbft_delta pending[CHUNK];
+	u32 n_pending;
+	u32 logged;		/* deltas in the table */
+	bool rewrite;		/* the table is out of date, or has a wrong sum */
+	bool changed;		/* in the open transaction */
+};
+
+/* The key of a sum is be32 page, and that of a log record be32 PAGES + the deltas before it. */
+struct sum_rec {
+	__le64 size, index;
+	struct pbft_lthash hash;
+} __packed;
+
+static int no_memory(struct pbft_store *st)
+{
+	return pbft_store_no_memory(st, "the state digest");
+}
+
+/* ---- loading ------------------------------------------------------------------------ */
+
+/* Return 0, -EBADMSG or -ENOMEM. */
+static int load_record(struct pbft_sums *s, const MDB_val *k, const MDB_val *v)
+{
+	const u32 at = k->mv_size == sizeof(u32) ? pbft_be32_get(k->mv_data) : U32_MAX;
+	const struct pbft_delta *d = v->mv_data;
+	const struct sum_rec *rec = v->mv_data;
+	int err = 0;
+
+	if (at < PAGES && v->mv_size == sizeof(*rec)) {
+		s->page[at].size = le64_to_cpu(rec->size);
+		s->page[at].index = le64_to_cpu(rec->index);
+		s->page[at].hash = rec->hash;
+		__set_bit(at, s->stored);
+		return 0;
+	}
+	if (at != PAGES + s->logged || v->mv_size % sizeof(*d))
+		return -EBADMSG;
+	for (size_t n = v->mv_size / sizeof(*d); !err && n; n--, d++, s->logged++) {
+		const u32 page = le16_to_cpu(d->page) & ~PBFT_DELTA_REMOVE;
+
+		err = page < PAGES ? pbft_summed_update(&s->page[page], &s->expander, d) : -EBADMSG;
+	}
+	return err;
+}
+
+static int load_table(struct pbft_store *st, struct pbft_sums *s)
+{
+	MDB_cursor *cur;
+	MDB_val k, v;
+	int err = 0, rc = mdb_cursor_open(st->txn, st->sums_db, &cur);
+
+	if (rc)
+		return pbft_store_fail(st, "read the sums of the pages", rc);
+	while (!err && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT)))
+		err = load_record(s, &k, &v);
+	mdb_cursor_close(cur);
+	if (err == -ENOMEM)
+		return no_memory(st);
+	if (rc != MDB_NOTFOUND) {
+		memset(s->stored, 0, sizeof(s->stored));
+		s->rewrite = true;
+	}
+	return 0;
+}
+
+/* A wrong sum of a dirty page is found later, when the state digest differs from the peers'. */
+static void verify(struct pbft_store *st, struct pbft_sums *s, u32 page)
+{
+	struct pbft_tree_node node;
+
+	if (!test_bit(page, s->stored))
+		return;
+	__set_bit(page, s->valid);
+	pbft_summed_node(&s->page[page], page, &node);
+	if (!test_bit(page, st->dirty) && !pbft_tree_node_eq(&node, &st->tree.page[page]))
+		pbft_sums_forget(st, page);
+}
+
+int pbft_sums_load(struct pbft_store *st)
+{
+	int err;
+
+	if (st->sums)
+		return 0;
+	st->sums = calloc(1, sizeof(*st->sums));
+	if (!st->sums)
+		return no_memory(st);
+	err = st->summed && st->sums_db ? load_table(st, st->sums) : 0;
+	for (u32 page = 0; !err && page < PAGES; page++)
+		verify(st, st->sums, page);
+	if (err)
+		pbft_sums_free(st);
+	return err;
+}
+
+void pbft_sums_free(struct pbft_store *st)
+{
+	if (st->sums)
+		pbft_expander_free(&st->sums->expander);
+	free(st->sums);
+	st->sums = NULL;
+}
+
+/* ---- storing ------------------------------------------------------------------------ */
+
+static int put(struct pbft_store *st, u32 at, const void *data, size_t len)
+{
+	u8 key[4];
+
+	pbft_be32(key, at);
+	return pbft_store_put(st, st->sums_db, key, sizeof(key), data, len);
+}
+
+static int write_pending(struct pbft_store *st, struct pbft_sums *s)
+{
+	const u32 n = s->n_pending;
+
+	s->n_pending = 0;
+	s->logged += n;
+	s->rewrite |= s->logged > LOG_MAX;
+	if (!n || s->rewrite)
+		return 0;
+	return put(st, PAGES + s->logged - n, s->pending, n * sizeof(s->pending[0]));
+}
+
+int pbft_sums_erase(struct pbft_store *st)
+{
+	const int rc = mdb_drop(st->txn, st->sums_db, 0);
+
+	return rc ? pbft_store_fail(st, "empty a table", rc) : 0;
+}
+
+static bool exceeds(const struct pbft_sums *s, u32 page, u64 bytes)
+{
+	return test_bit(page, s->valid) && s->page[page].size + s->page[page].index > bytes;
+}
+
+static int rewrite(struct pbft_store *st, struct pbft_sums *s)
+{
+	int err = pbft_sums_erase(st);
+
+	memset(s->stored, 0, sizeof(s->stored));
+	s->logged = 0;
+	s->rewrite = false;
+	s->changed = true;
+	for (u32 page = 0; !err && page < PAGES; page++) {
+		const struct pbft_summed *p = &s->page[page];
+
+		if (!exceeds(s, page, STORE_MAY))
+			continue;
+		__set_bit(page, s->stored);
+		err = put(st, page,
+			  &(struct sum_rec){ cpu_to_le64(p->size), cpu_to_le64(p->index), p->hash },
+			  sizeof(struct sum_rec));
+	}
+	return err;
+}
+
+int pbft_sums_save(struct pbft_store *st)
+{
+	struct pbft_sums *s = st->sums;
+	int err;
+
+	if (!s || !st->summed)
+		return 0;
+	for (u32 page = 0; page < PAGES; page++)
+		s->rewrite |= !test_bit(page, s->stored) && exceeds(s, page, STORE_MUST);
+	err = write_pending(st, s);
+	return err || !s->rewrite ? err : rewrite(st, s);
+}
+
+void pbft_sums_ended(struct pbft_store *st, bool committed)
+{
+	if (st->sums && committed)
+		st->sums->changed = false;
+	else if (st->sums && st->sums->changed)
+		pbft_sums_free(st);
+}
+
+/* ---- pages -------------------------------------------------------------------------- */
+
+bool pbft_sums_has(const struct pbft_store *st, u32 page)
+{
+	return st->sums && page < PAGES && test_bit(page, st->sums->valid);
+}
+
+bool pbft_sums_node(const struct pbft_store *st, u32 page, struct pbft_tree_node *out)
+{
+	if (!pbft_sums_has(st, page))
+		return false;
+	pbft_summed_node(&st->sums->page[page], page, out);
+	return true;
+}
+
+void pbft_sums_set(struct pbft_store *st, u32 page, const struct pbft_summed *sum)
+{
+	st->sums->page[page] = *sum;
+	st->sums->changed = true;
+	__set_bit(page, st->sums->valid);
+}
+
+int pbft_sums_update(struct pbft_store *st, u32 page, const void *key, u32 klen, u32 vlen,
+		     const struct pbft_digest *vhash, bool remove)
+{
+	const struct pbft_delta d = pbft_delta_of(page, key, klen, vlen, vhash, remove);
+	struct pbft_sums *s = st->sums;
+
+	s->changed = true;
+	if (pbft_summed_update(&s->page[page], &s->expander, &d))
+		return no_memory(st);
+	if (!test_bit(page, s->stored))
+		return 0;
+	s->pending[s->n_pending++] = d;
+	return s->n_pending == CHUNK ? write_pending(st, s) : 0;
+}
+
+void pbft_sums_forget(struct pbft_store *st, u32 page)
+{
+	struct pbft_sums *s = st->sums;
+
+	if (!pbft_sums_has(st, page))
+		return;
+	s->rewrite |= test_bit(page, s->stored);
+	s->changed = true;
+	__clear_bit(page, s->valid);
+	__clear_bit(page, s->stored);
+}
+
+int pbft_sums_restart(struct pbft_store *st, u32 page)
+{
+	static const struct pbft_summed empty;
+	const int err = pbft_sums_load(st);
+
+	pbft_sums_forget(st, page);
+	if (!err && st->summed)
+		pbft_sums_set(st, page, &empty);
+	return err;
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: GPL-2.0
+/* An element's vector is the key stream of AES-256 in counter mode, with its digest as the key. */
+#include <errno.h>
+#include <openssl/evp.h>
+
+#include "lthash.h"
+
+static bool expand(struct pbft_expander *x, const struct pbft_digest *key, struct pbft_lthash *out)
+{
+	static const u8 zero[sizeof(*out)];
+	int len;
+
+	if (!x->ctx) {
+		x->ctx = EVP_CIPHER_CTX_new();
+		if (!x->ctx || !EVP_EncryptInit_ex(x->ctx, EVP_aes_256_ctr(), NULL, NULL, NULL))
+			return false;
+	}
+	return EVP_EncryptInit_ex(x->ctx, NULL, NULL, key->b, zero) &&
+	       EVP_EncryptUpdate(x->ctx, (u8 *)out, &len, zero, sizeof(zero));
+}
+
+int pbft_lthash_update(struct pbft_lthash *h, struct pbft_expander *x,
+		       const struct pbft_digest *element, bool remove)
+{
+	const u16 sign = remove ? 0xffff : 0;
+	struct pbft_lthash v;
+
+	if (!expand(x, element, &v)) {
+		pbft_expander_free(x);
+		return -ENOMEM;
+	}
+	for (u32 i = 0; i < PBFT_LTHASH_LANES; i++)
+		h->lane[i] = cpu_to_le16(le16_to_cpu(h->lane[i]) +
+					 ((le16_to_cpu(v.lane[i]) ^ sign) - sign));
+	return 0;
+}
+
+void pbft_expander_free(struct pbft_expander *x)
+{
+	EVP_CIPHER_CTX_free(x->ctx);
+	x->ctx = NULL;
+}

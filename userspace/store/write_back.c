@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Writes a changed record to LMDB, and updates everything that is derived from it. */
+#include <errno.h>
+#include "cache.h"
+#include "sums.h"
+
+struct write {
+	struct pbft_store *st;
+	enum pbft_table table;
+	MDB_val *key;
+	MDB_val *old, *new;	/* NULL: absent */
+	u32 page;
+	struct pbft_digest vhash;	/* of the new value of a key */
+};
+
+/* The page's sum loses the old entry and gains the new one. */
+static int update_sum(struct write *w)
+{
+	const MDB_val *k = w->key;
+	struct pbft_digest old;
+	int err = pbft_sums_load(w->st);
+
+	if (w->new)
+		pbft_value_digest(&w->vhash, w->new->mv_data, w->new->mv_size);
+	if (err || !pbft_sums_has(w->st, w->page))
+		return err;
+	if (w->old) {
+		pbft_value_digest(&old, w->old->mv_data, w->old->mv_size);
+		err = pbft_sums_update(w->st, w->page, k->mv_data, k->mv_size, w->old->mv_size,
+				       &old, true);
+	}
+	if (!err && w->new)
+		err = pbft_sums_update(w->st, w->page, k->mv_data, k->mv_size, w->new->mv_size,
+				       &w->vhash, false);
+	return err;
+}
+
+/* Only a key in state format 1 has a leaf that changes with its value. */
+static int update_leaf(const struct write *w)
+{
+	const size_t len = w->table == PBFT_TABLE_KV ? pbft_leaf_len(w->st) : 0;
+	struct pbft_store *st = w->st;
+	struct pbft_leaf_key lk;
+	struct pbft_leaf leaf;
+
+	if (w->table == PBFT_TABLE_REPLY || (w->old && w->new && !len))
+		return 0;
+	pbft_leaf_key(&lk, w->page, w->key->mv_data, w->key->mv_size);
+	if (!w->new)
+		return pbft_store_del(st, st->leaf, lk.b, lk.len);
+	memcpy(leaf.vhash, w->vhash.b, sizeof(leaf.vhash));
+	leaf.vlen = cpu_to_le32(w->new->mv_size);
+	return pbft_store_put(st, st->leaf, lk.b, lk.len, &leaf, len);
+}
+
+static bool is_same(const MDB_val *a, const MDB_val *b)
+{
+	if (!a || !b)
+		return a == b;
+	return a->mv_size == b->mv_size && !memcmp(a->mv_data, b->mv_data, a->mv_size);
+}
+
+int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, MDB_val *val)
+{
+	struct write w = { .st = st, .table = table, .key = key, .new = val };
+	MDB_cursor *cur;
+	MDB_val old;
+	int rc, err = pbft_undo_cursor(st, table, &cur);
+
+	if (err)
+		return err;
+	rc = mdb_cursor_get(cur, key, &old, MDB_SET);
+	if (rc && rc != MDB_NOTFOUND)
+		return pbft_store_fail(st, "read a record", rc);
+	w.old = rc ? NULL : &old;
+	if (is_same(w.old, val))
+		return 0;
+	/* The key of a reply begins with that of its session. */
+	w.page = table == PBFT_TABLE_KV ?
+			 pbft_tree_page_of(PBFT_SPACE_KV, key->mv_data, key->mv_size) :
+			 pbft_tree_page_of(PBFT_SPACE_SESSION, key->mv_data, sizeof(u32));
+	err = pbft_undo_add(st, table, key, w.old) ?: table == PBFT_TABLE_KV ? update_sum(&w) : 0;
+	if (err)
+		return err;
+	__set_bit(w.page, st->dirty);
+	rc = val ? mdb_cursor_put(cur, key, val, w.old ? MDB_CURRENT : 0) : mdb_cursor_del(cur, 0);
+	return rc ? pbft_store_fail(st, "write a record", rc) : update_leaf(&w);
+}
