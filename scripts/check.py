@@ -38,9 +38,6 @@ LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "pytho
 # `quick` omits these tests because they use much processor time.
 DEAR = ("unit-journal-io", "user-released-cluster", "user-rolling-upgrade", "user-members-cuts",
         "user-members-epochs", "user-members-slow")
-# These take half of the time of all kselftests.
-LONG_KSELFTESTS = ("fail_sites", "blackout", "doctor", "journal_crash", "members", "sizes",
-                   "journal_fault", "recover_schedule", "journal_device", "journal_rot")
 # Only `all` runs these steps. The value names the changes after which a step should be run.
 SLOW = {
     "static-module": "the module",
@@ -50,8 +47,6 @@ SLOW = {
     "prove": "the wire decoders",
     "model": "the view change",
     "etcd": "pbft-etcd or the service mvcc",
-    "fuzz-search": "a parser or the core",
-    "kselftest-long": "the module or the journal",
     "vms": "the VM runner",
     "installed": "installation or DKMS",
     "packages": "packaging or the systemd units",
@@ -118,9 +113,7 @@ def cpu_tests() -> dict[str, list[Test]]:
         "static-module": [once("static-module", STATIC, "clang", "coccinelle")],
         # This step includes unit tests that depend on real time.
         "coverage": [once("coverage", "selftests/coverage/check.sh", nice=0)],
-        "fuzz": [make("fuzz", "FUZZ_TIME=3")],
-        "fuzz-search": [Test("fuzz-search", ["make", "-s", "fuzz", f"FUZZ_TIME={seconds}",
-                                             f"B={B}"])],
+        "fuzz": [make("fuzz", f"FUZZ_TIME={seconds}")],
         "sim": sim(),
         "scenarios-prove": [once("scenarios-prove", "selftests/scenarios/prove.sh")],
         "mvcc-mutants": [Test("mvcc-mutants", ["selftests/mvcc/mutants.py"])],
@@ -130,23 +123,16 @@ def cpu_tests() -> dict[str, list[Test]]:
     }
 
 
-def kselftests(name: str, long: bool) -> list[Test]:
-    listed = subprocess.check_output(["selftests/run.sh", "-l"], text=True).split()
-    chosen = [test for test in listed if (test in LONG_KSELFTESTS) == long]
-    return [Test(name, ["scripts/kselftest.sh", "-j", *chosen], limit=7200, nice=0)]
-
-
 def vm_tests() -> dict[str, list[Test]]:
     capture = os.path.join(LOGS, "demo.pcap")
     return {
-        "kselftest": kselftests("kselftest", long=False),
-        "kselftest-long": kselftests("kselftest-long", long=True),
+        "kselftest": [Test("kselftest", ["scripts/kselftest.sh", "-j"], limit=7200, nice=0)],
         "vms": [once("vm-runner", "scripts/vm/test.sh", nice=0)],
         "installed": [once("installed", "scripts/install-test.sh", nice=0)],
         "demo": [Test("demo-short", ["scripts/demo", "--short", "--capture", capture],
                       tap=False, nice=0),
                  Test("demo-wire", ["python3", "-B", "selftests/wireshark/captured.py", capture,
-                                    "7000,7100"], tap=False, nice=0)],
+                                    "7000"], tap=False, nice=0)],
         "packages": [once("packages", "scripts/packaging/test.sh", nice=0)],
         "other-kernels": [once("other-kernels", "scripts/check-kernels.sh", nice=0)],
         "debug-kernel": [Test("debug-kernel", ["make", "-s", "check-debug", f"B={B}"], limit=14400,
@@ -280,8 +266,7 @@ def main() -> int:
     steps = ["build", *cpu_tests(), *vm_tests()]
     wanted = sys.argv[1:] or [name for name in steps if name not in SLOW]
     if wanted == ["all"]:
-        # fuzz-search includes fuzz, and both would build into the same directory.
-        wanted = [name for name in steps if name != "fuzz"]
+        wanted = steps
     if wanted == ["list"]:
         print("\n".join(steps))
         return 0

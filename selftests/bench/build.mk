@@ -53,9 +53,9 @@ bench-module: modules
 # Run all benchmarks, which takes about 40 minutes. BENCH_QUICK=1 is a smoke test.
 bench-progs := pbftctl pbftd pbft-kv pbft-bench bench-norep bench-spin bench-mac bench-insn
 
-.PHONY: bench bench-journal bench-transfer bench-store bench-short bench-peers bench-crash
+.PHONY: bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash
 bench-peers: bench-crash
-bench bench-journal bench-transfer bench-store bench-short bench-peers bench-crash:
+bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash:
 	scripts/deps.sh build vm bench $(if $(filter bench-peers bench-crash,$@),peers)
 	$(MAKE) -s $(bench-progs:%=$(B)/bin/%)
 	$(MAKE) -s bench-module

@@ -173,7 +173,13 @@ journal_first()		# MODE I
 
 kernel_first()	{ kernel_up "$1" --genesis; }
 null_daemon()	{ start_daemon_of "$2" --service null --null-reply "$1"; }
-store_daemon()	{ start_daemon_of "$1" --db "$T/$NAME-db$1" $PBFTD_OPTIONS; }
+# With its key the daemon can vote for the cluster version, which packed writes need.
+store_daemon()
+{
+	start_daemon_of "$1" --db "$T/$NAME-db$1" -c "$CONF" -k "$KEYS/replica-$1.key" \
+		$PBFTD_OPTIONS
+}
+
 user_null()	{ start_user_of "$2" --service null --null-reply "$1"; }
 user_store()	{ start_user_of "$@" --db "$T/$NAME-db$1" $PBFTD_OPTIONS; }
 # Use a sparse file, because allocating all of it is slow under emulation.
@@ -223,6 +229,8 @@ workload()
 	logged) WORK="-w put --logged" ;;
 	mix) WORK="-w mix --read-percent 90" ;;
 	cold) WORK="-w get --key-space 1000000000" ;;
+	first) WORK="-w get --sequential --key-space 1000000" ;;
+	storing) WORK="-w put --sequential --key-space 1000000" ;;
 	warming) WORK="-w get --depth 16" ;;
 	*) WORK="-w $1" ;;
 	esac
@@ -507,6 +515,8 @@ store()
 		warm_for "${row%%:*}"
 		BENCH_TIME="-n ${row##*:} --warmup $WARMUP"
 		for name in $CLUSTERS; do
+			# A first get reads each of the keys that were just written once.
+			[ "${row%%:*}" != first ] || load "$name" storing "${clients%:*}"
 			load "$name" "${row%%:*}" "${clients%:*}"
 		done
 	done

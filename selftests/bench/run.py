@@ -11,7 +11,7 @@ default, and a directory of its own: build/bench-NAME.
   run.py --journal    only journals
   run.py --transfer   only state transfer
   run.py --store      only the key-value store, kernel over userspace
-  run.py --short      of that, only the table of the README
+  run.py --kernel     of that, only the rows that have a target
   run.py --peers      the store beside other systems, which no full run has
   run.py --crash      likewise: FaultModel = crash beside etcd
   run.py --report     of what the last run measured; the rest is measured now
@@ -32,21 +32,21 @@ import time
 sys.dont_write_bytecode = True      # keep the source tree clean
 
 # pylint: disable=wrong-import-position
-from benchlib import common, journal, machines, native, peers  # noqa: E402
+from benchlib import common, journal, kernel, machines, native, peers  # noqa: E402
 from benchlib import report, store, tables, vm                  # noqa: E402
 from benchlib.common import OUT, QUICK, TOP, Failed, die, run, save, say    # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PUBLISHED = os.path.join(TOP, "Documentation/performance")
 WITHOUT_SUMMARY = {"transfer": journal.measure_transfer, "peers": peers.measure,
-                   "crash": peers.measure_crash, "short": store.measure_short}
+                   "crash": peers.measure_crash, "kernel": kernel.measure}
 
 
 def machine():
     with open("/proc/cpuinfo", encoding="utf-8") as f:
         model = next((l.split(":")[1].strip() for l in f if l.startswith("model name")), "?")
     host = ".".join(platform.release().split(".")[:2])
-    emulator = run(["qemu-system-x86_64", "--version"], 60).splitlines()[0]
+    emulator = run([vm.emulator()["VM_QEMU"], "--version"], 60).splitlines()[0]
     return (f"revision {revision()}; "
             f"{os.cpu_count()} CPUs ({model}), host kernel {host}; guests with "
             f"kernel {vm.kernel_version()} under {emulator}, {vm.accelerator()}; "

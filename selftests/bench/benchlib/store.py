@@ -8,11 +8,9 @@ KERNEL, USER = "j0", "w0"
 # Operations of a round, by clients.
 OPERATIONS = {1: 340, 8: 500, 64: 1500, 256: 3000}
 ROWS = [*((work, clients) for work in ("put", "logged", "get") for clients in (1, 8, 64)),
-        ("mix", 8), ("cold", 1), ("cold", 64)]
-SHORT = [("logged", 1), ("logged", 64), ("put", 1), ("put", 8), ("put", 64), ("get", 1),
-         ("get", 64), ("cold", 1)]
+        ("mix", 8), ("first", 1), ("first", 64), ("cold", 1), ("cold", 64)]
 NAMES = {"put": "`put`", "logged": "`put --logged`", "get": "`get`", "mix": "9 `get`, 1 `put`",
-         "cold": "`get` of a new key"}
+         "first": "first `get` after `put`", "cold": "`get` of a new key"}
 AIMS = {"latency": lambda x: x <= 0.5, "p999": lambda x: x <= 0.33,
         "throughput": lambda x: x >= 1.5}
 
@@ -28,13 +26,16 @@ def row_of(guest, work, clients):
             "operations": sum(r["operations"] for r in both[0])}
 
 
-def rows_of(title, busy, rows, settings, **machine):
+def rows_of(title, busy, rows, settings, scale=1.0, **machine):
     rows = rows[::3] if QUICK else rows
+    # Only gets need the keys to be stored beforehand.
+    filled = "filled " if any(work in ("get", "mix") for work, _ in rows) else ""
     guest = Guest(f"the store, {'busy' if busy else 'idle'}, {title}",
-                  "filled busy store" if busy else "filled store", 4, {
+                  filled + ("busy store" if busy else "store"), 4, {
                       "CLUSTERS": f"{KERNEL} {USER}", "SET": "ReadOnly=yes", **settings,
                       "CLIENTS": f"100-{99 + max(clients for _, clients in rows)}",
-                      "ROWS": " ".join(f"{w}:{c}:{OPERATIONS[c]}" for w, c in rows)}, **machine)
+                      "ROWS": " ".join(f"{w}:{c}:{round(scale * OPERATIONS[c])}" for w, c in rows)},
+                  **machine)
     return [row_of(guest, *row) for row in rows]
 
 
@@ -43,10 +44,10 @@ def by_clock(busy, rows, title="by the wall clock"):
                    {"PIN": 1, "ROUNDS": 1 if QUICK else 3, "WARMUP": 0.3}, smp=2)
 
 
-def by_instructions(busy):
+def by_instructions(busy, rows=ROWS, title="by instructions", scale=1.0):
     """One processor has two requests at a time only if the network takes time."""
-    return rows_of("by instructions", busy, ROWS,
-                   {"ROUNDS": 1, "WARMUP": 0.05, "DELAY_OF_MANY": "1ms"}, icount=True)
+    return rows_of(title, busy, rows,
+                   {"ROUNDS": 1, "WARMUP": 0.05, "DELAY_OF_MANY": "1ms"}, scale, icount=True)
 
 
 def summary(tables):
@@ -73,17 +74,6 @@ def both_clocks(tables, ending):
                    *(round(f["median"]) for f in row["kernel"]), row["operations"]]
                   for clock, key in (("clock", ending), ("instructions", ending + "_icount"))
                   for row in tables[key]])
-
-
-def measure_short(header):
-    """short.json and short.md, which has the table of the README."""
-    tables = [by_clock(busy, SHORT, "in short") for busy in (False, True)]
-    publish("short", {**header, "tables": tables}, [
-        *heading("The key-value store in short: kernel / userspace", header),
-        *table(["operation", "clients", "idle processors", "busy processors"],
-               [[NAMES[both[0]["work"]], both[0]["clients"],
-                 *(", ".join(f"{row[what]['median']:.2f}" for what in AIMS) for row in both)]
-                for both in zip(*tables)])])
 
 
 def measure(header):

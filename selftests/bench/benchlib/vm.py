@@ -6,22 +6,37 @@ once by the wall clock. guest.sh does the measuring; here it is told what, and i
 are taken apart.
 """
 import collections
+import functools
 import json
 import os
 import re
 import subprocess
 
-from .common import B, MAC, QUICK, TOP, Failed, of_latencies, remembered
+from .common import B, MAC, QUICK, TOP, Failed, of_latencies, remembered, run, say
 
 VM = os.path.join(TOP, "scripts/vm/vm")
-# As every x86 of the last fifteen years: hashes by SSSE3 at least.
-CPU = "qemu64,+rdrand,+ssse3"
+# As on current servers, SHA-256 and AES have instructions. QEMU before 8.2 lacks those for SHA.
+OLD_CPU = "qemu64,+rdrand,+ssse3,+sse4.1,+sse4.2,+aes,+pclmulqdq"
+CPU = OLD_CPU + ",+sha-ni"
 KINDS = "k0 u0 k4096 u4096"
 APPLICATIONS = "d0:0/0 l0:0/0 v0:0/0 l0:put v0:put"
 LIMIT = 1500        # seconds for one guest: hosts are busy
 OTHER_N = (7,) if QUICK else (7, 10)
 
 Load = collections.namedtuple("Load", "round name workload clients result")
+
+
+@functools.cache
+def emulator():
+    """Return the QEMU and the CPU of the benchmarks, as the environment of scripts/vm/vm."""
+    try:
+        qemu = os.environ.get("VM_QEMU") or \
+            run([os.path.join(TOP, "scripts/vm/fetch-qemu")], 1500).strip()
+        cpu = CPU
+    except Failed as e:
+        say(f"emulated CPUs have no SHA instructions, which hides part of the gain: {e}")
+        qemu, cpu = "qemu-system-x86_64", OLD_CPU
+    return {"VM_QEMU": qemu, "VM_CPU": os.environ.get("VM_CPU", cpu)}
 
 
 class Guest:
@@ -39,8 +54,8 @@ class Guest:
     @staticmethod
     def boot(plan, settings, icount, smp, limit, files=(), disk=False):
         args = [VM, "run", "--mem", "3072", "--smp", str(smp), "--timeout", str(limit),
-                "--file", f"{floor_module()}:/bench/pbft_floor.ko",
                 "--file", "/bin/dd:/bench/dd"]      # that of busybox cannot flush each block
+        args += ["--file", f"{floor_module()}:/bench/pbft_floor.ko"] if "latency" in plan else []
         args += ["--icount"] if icount else []
         args += [word for path in files for word in ("--file", f"{path}:{path}")]
         args += ["--disk", "4096" if disk else "0", "--"]
@@ -49,7 +64,7 @@ class Guest:
             [*args, "sh", "/selftests/bench/guest.sh", plan, *settings],
             capture_output=True, text=True, timeout=limit + 30, check=False,
             stdin=subprocess.DEVNULL,
-            env={"VM_CPU": CPU, "VM_BUILD": B, **os.environ})
+            env={"VM_BUILD": B, **os.environ, **emulator()})
         if done.returncode:
             lines = [x for x in done.stdout.splitlines() if not x.startswith("BENCH ")]
             why = next((i for i, x in enumerate(lines) if x.startswith("not ok")), len(lines))
@@ -124,7 +139,7 @@ def accelerator():
     if not known and os.path.exists(path):
         with open(path, encoding="utf-8") as f:
             known = f.read().split()[0]
-    return "KVM" if known == "kvm" else f"emulation (TCG, {CPU})"
+    return "KVM" if known == "kvm" else f"emulation (TCG, {emulator()['VM_CPU']})"
 
 
 # ---- the runs -----------------------------------------------------------------------

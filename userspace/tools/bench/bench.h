@@ -36,6 +36,7 @@ struct config {
 	u64 interval;		/* ns; 0: no periodic output */
 	double rate;		/* arrivals a second, open loop; 0: closed loop */
 	u64 timeout;		/* ns, for one operation */
+	bool sequential;	/* keys are used in order */
 	bool logged;		/* writes ask for LOGGED */
 	bool one_socket;	/* for all clients */
 	bool no_offload;	/* disable GSO and GRO */

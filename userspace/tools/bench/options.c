@@ -30,6 +30,7 @@ static const char help[] =
 "  -n, --ops N             measure this many operations instead\n"
 "      --warmup S          before measuring; default 1\n"
 "      --key-space N       keys of put, get and mix; default 1000\n"
+"      --sequential        use the keys in order, not at random\n"
 "      --value-size N      bytes; default 100\n"
 "      --read-percent N    of mix; default 50\n"
 "  -t, --timeout S         for one operation; default 60\n"
@@ -57,6 +58,7 @@ enum {
 	OPT_ONE_SOCKET,
 	OPT_NO_OFFLOAD,
 	OPT_LOGGED,
+	OPT_SEQUENTIAL,
 };
 
 /* -i has no long name: --i is --interval. */
@@ -73,6 +75,7 @@ static const struct option options[] = {
 	{ "ops", required_argument, NULL, 'n' },
 	{ "warmup", required_argument, NULL, OPT_WARMUP },
 	{ "key-space", required_argument, NULL, OPT_KEY_SPACE },
+	{ "sequential", no_argument, NULL, OPT_SEQUENTIAL },
 	{ "value-size", required_argument, NULL, OPT_VALUE_SIZE },
 	{ "read-percent", required_argument, NULL, OPT_READ_PERCENT },
 	{ "timeout", required_argument, NULL, 't' },
@@ -227,6 +230,8 @@ static bool take(int opt, const char *arg, struct config *cfg)
 		return seconds("interval", arg, &cfg->interval);
 	case OPT_LOGGED:
 		return cfg->logged = true;
+	case OPT_SEQUENTIAL:
+		return cfg->sequential = true;
 	case OPT_ONE_SOCKET:
 		return cfg->one_socket = true;
 	case OPT_NO_OFFLOAD:

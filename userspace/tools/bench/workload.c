@@ -47,13 +47,21 @@ static int encode_put(struct bench *b, struct bench_op *op, void *out, size_t ca
 	return pbft_kv_put(out, cap, key, klen, value, max(vlen, (u32)tlen));
 }
 
+/* A sequential warm-up uses only the last key, so that the measurement finds the others unused. */
+static u32 next_key(const struct bench *b, struct bench_client *c)
+{
+	if (!b->cfg.sequential)
+		return random_next(c) % b->cfg.key_space;
+	return b->phase == PHASE_MEASURE ? b->issued % b->cfg.key_space : b->cfg.key_space - 1;
+}
+
 int workload_encode(struct bench *b, struct bench_op *op, void *out, size_t cap)
 {
 	char key[TAG_MAX];
 
 	if (b->cfg.workload == LOAD_ECHO)
 		return pbft_kv_echo(out, cap, b->cfg.request_len, b->cfg.reply_len);
-	op->key = random_next(op->client) % b->cfg.key_space;
+	op->key = next_key(b, op->client);
 	op->read = b->cfg.workload == LOAD_GET ||
 		   (b->cfg.workload == LOAD_MIX &&
 		    random_next(op->client) % 100 < b->cfg.read_percent);
