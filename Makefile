@@ -120,9 +120,10 @@ $(B)/bin/$(1): $$(patsubst %.c,$(B)/obj/%.o,$$($(1)-src))
 	@mkdir -p $$(@D)
 	$$(CC) $$(CFLAGS_ALL) $$(LDFLAGS) -o $$@ $$^ $$($(1)-lib)
 userspace: $(B)/bin/$(1)
--include $$(patsubst %.c,$(B)/obj/%.d,$$($(1)-src))
 endef
 $(foreach p,$(progs),$(eval $(call prog-rules,$(p))))
+# Programs share most sources, and each dependency file is read only once.
+-include $(wildcard $(patsubst %.c,$(B)/obj/%.d,$(sort $(foreach p,$(progs),$($(p)-src)))))
 
 $(B)/obj/%.o: %.c
 	@mkdir -p $(@D)
