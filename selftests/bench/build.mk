@@ -50,8 +50,17 @@ bench-module: modules
 	cp -asuf $(CURDIR)/$(bench)/floor/. $(B)/kmod/$(KVER)/floor/
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER)/floor $(KFLAGS) modules
 
-# Run all benchmarks, which takes about 40 minutes. BENCH_QUICK=1 is a smoke test.
+# `make bench` prints the headline figures first, and then measures for about 40 minutes more.
+# BENCH_QUICK=1 is a smoke test of that second part.
 bench-progs := pbftctl pbftd pbft-kv pbft-bench bench-norep bench-spin bench-mac bench-insn
+
+.PHONY: bench-targets
+bench-targets:
+	scripts/deps.sh build vm bench peers
+	$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,$(bench-progs) bench-fill) bench-module
+	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/targets.sh
+
+bench: $(if $(BENCH_QUICK),,bench-targets)
 
 .PHONY: bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash
 bench-peers: bench-crash

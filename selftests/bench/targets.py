@@ -96,7 +96,8 @@ class Replicas(Servers):
             self.logged("link", "seed")
         (self.dir / "conf").write_text(output(
             programs / "pbftctl", "genconf", "--clients", "100-355", "--keys", self.dir, "--set",
-            "ReadOnly=yes", "--replica", ",".join(f"{i}={host}:{ports[i]}" for i in range(4))))
+            "ReadOnly=yes", *["--set", "StateFormat=2"] * (programs == BIN),
+            "--replica", ",".join(f"{i}={host}:{ports[i]}" for i in range(4))))
         for i in range(4):
             self.start(f"log{i}", programs / "pbftd", "--userspace", "--genesis", "-c", "conf",
                        "-k", f"replica-{i}.key", "--self", i, "--db", f"db{i}", "--journal",

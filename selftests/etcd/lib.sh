@@ -54,7 +54,8 @@ start_gateway()
 # start_cluster [OPTION OF PBFTD...]
 start_cluster()
 {
-	new_cluster ReadOnly=yes InlineMax=16384 Window=32 CheckpointInterval=16 BatchBytes=65536
+	new_cluster ReadOnly=yes InlineMax=16384 Window=32 CheckpointInterval=16 BatchBytes=65536 \
+		StateFormat=2
 	for replica in 0 1 2 3; do start_replica $replica --genesis "$@"; done
 	all_ready
 	grep -h SEED log.0 | sed 's/^/# /'

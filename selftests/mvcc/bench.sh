@@ -83,7 +83,8 @@ report()	# WHAT
 [ "$system" != etcd ] || use_etcd
 "$bin/pbftctl" genconf --keys keys --clients 100-299 --set ReadOnly=yes --set InlineMax=16384 \
 	--replica "$(for i in 0 1 2 3; do echo "$i=127.0.0.1:$((port + i))"; done | paste -sd ,)" \
-	--set "Timeout=$([ "$system" = kernel ] && echo 10s || echo 1s)" >cluster.conf || exit 1
+	--set StateFormat=2 --set "Timeout=$([ "$system" = kernel ] && echo 10s || echo 1s)" \
+	>cluster.conf || exit 1
 
 for _ in $(seq "$ROUNDS"); do
 	if [ "$system" != etcd ]; then

@@ -1,0 +1,18 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0
+# The headline figures: `make bench-targets`. Writes $B/bench/figures.md and latency.svg, which
+# Documentation/performance has copies of.
+set -euo pipefail
+here=$(dirname "$0") out=${B:-build}/bench
+mkdir -p "$out"
+"$here/run.py" --kernel >&2
+{
+	printf '# Figures\n\n'
+	sed -n '/^Made by/{s/bench-kernel/bench-targets/;p}' "$out/kernel.md"
+	printf '\n[The method](method.md) says what each figure means.\n\n'
+	"$here/targets.py"
+	printf '## By the size of the state\n\n'
+	"$here/keys.py"
+	printf '\n## Kernel over userspace replicas\n\n'
+	sed '1,/^Made by/d' "$out/kernel.md"
+} | tee "$out/figures.md"
