@@ -34,6 +34,7 @@
 struct file;
 struct pbft_cache;
 struct pbft_disk;
+struct pbft_replay;
 struct pbft_ring;
 struct pbft_task;
 struct pbft_event_rec;
@@ -148,13 +149,16 @@ struct pbft_instance {
 
 	struct mutex key_mutex;
 	struct delayed_work key_work;
+	struct work_struct period_work;
 
 	/* Exist while up. */
 	struct socket __rcu *sock;
 	struct socket *closing;	/* unpublished socket that awaits a grace period */
 	void * __percpu *scratch;	/* a datagram each */
 	u32 scratch_size;
-	unsigned long warned_unknown;	/* bit 0: a cluster or epoch mismatch was logged */
+	struct pbft_replay *replay;	/* with encryption */
+	/* what was logged; bit 0: another cluster or epoch, bit 1: another Encrypt */
+	unsigned long warned_unknown;
 	unsigned long mismatch_logged;	/* a bit for each peer whose settings mismatch was logged */
 	/* limits drops passed to the monitor; [1]: REPORTs */
 	struct ratelimit_state refused[2];
@@ -277,9 +281,17 @@ void pbft_key_proved(struct pbft_instance *inst, struct pbft_peer *peer, u8 id);
  * more often than a few times a second for each peer. RCU.
  */
 bool pbft_key_worth_learning(struct pbft_peer *peer, u8 id);
-/* Does @msg verify under generation @id of @peer's keys? If so, install that key. */
+/* The rate limit of the above alone. */
+bool pbft_key_may_try(struct pbft_peer *peer);
+/*
+ * Does @msg verify under generation @id of @peer's keys? If so, install that key. @msg is NULL if
+ * the caller has decrypted a datagram of that generation.
+ */
 bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 		    const void *msg, u32 len, const u8 *mac);
+/* Call @fn, which may sleep, for each peer. */
+void pbft_visit_peers(struct pbft_instance *inst,
+		      void (*fn)(struct pbft_instance *inst, struct pbft_peer *peer));
 /* Send under generation @id from now on. Return 0, or -errno with the failing node in *@peer_id. */
 int pbft_rekey(struct pbft_instance *inst, u8 id, u32 *peer_id);
 

@@ -12,7 +12,9 @@
 #include "daemon/deliver.h"
 #include "event/events.h"
 #include "input/burst.h"
+#include "peer/traffic.h"
 #include "rx/receive.h"
+#include "shared/replay.h"
 #include "journal/journal.h"
 #include "rx/health.h"
 
@@ -46,6 +48,7 @@ static void instance_init(struct pbft_instance *inst, struct net *net,
 	pbft_burst_init(inst);
 	pbft_queue_init(inst);
 	pbft_rekey_init(inst);
+	pbft_traffic_init(inst);
 	pbft_daemon_setup(inst);
 }
 
@@ -165,6 +168,8 @@ static void scratch_free(struct pbft_instance *inst)
 		kvfree(*per_cpu_ptr(inst->scratch, cpu));
 	free_percpu(inst->scratch);
 	inst->scratch = NULL;
+	kvfree(inst->replay);
+	inst->replay = NULL;
 }
 
 static int scratch_init(struct pbft_instance *inst)
@@ -186,7 +191,12 @@ static int scratch_init(struct pbft_instance *inst)
 		}
 		*per_cpu_ptr(inst->scratch, cpu) = buf;
 	}
-	return 0;
+	if (!inst->conf.self.encrypt)
+		return 0;
+	inst->replay = kvzalloc(sizeof(*inst->replay), GFP_KERNEL_ACCOUNT);
+	if (!inst->replay)
+		scratch_free(inst);
+	return inst->replay ? 0 : -ENOMEM;
 }
 
 /* Create a core and register its clients. It is not published yet. */
@@ -360,6 +370,7 @@ static const char *instance_stop(struct pbft_instance *inst, bool clean)
 	pbft_timer_stop(inst);
 	pbft_burst_stop(inst);
 	pbft_queue_stop(inst);
+	pbft_traffic_stop(inst);
 	pbft_rekey_stop(inst);
 	why = pbft_disk_close(inst, core, clean);
 	resources_free(inst);

@@ -95,8 +95,12 @@ struct pbft_key *pbft_key_new(const char *mac, u8 id, const u8 *bytes)
 
 void pbft_key_free(struct pbft_key *key)
 {
+	int i;
+
 	if (!key)
 		return;
+	for (i = 0; i < PBFT_TRAFFIC_SLOTS; i++)
+		pbft_traffic_free(rcu_dereference_protected(key->traffic[i], true));
 	if (key->tfm)
 		crypto_free_shash(key->tfm);	/* wipes the key */
 	kfree_sensitive(key);

@@ -6,9 +6,11 @@
 #include <linux/workqueue.h>
 #include "core/base/types.h"
 #include "shared/siphash.h"
+#include "aead.h"
 
 #define PBFT_MAC_NAME_MAX	63
 #define PBFT_MAC_DEFAULT	PBFT_SIPHASH_NAME
+#define PBFT_TRAFFIC_SLOTS	5
 
 struct crypto_shash;
 
@@ -16,6 +18,7 @@ struct pbft_key {
 	u8 id;			/* generation, as in the header */
 	struct crypto_shash *tfm;	/* NULL: SipHash, under sip */
 	struct pbft_siphash_key sip;
+	struct pbft_traffic __rcu *traffic[PBFT_TRAFFIC_SLOTS];	/* see peer/traffic.h */
 	struct rcu_work free_work;
 };
 

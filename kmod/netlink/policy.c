@@ -20,7 +20,7 @@ const struct nla_policy pbft_recovery_policy[PBFT_RECOVERY_A_REPAIRED + 1] = {
 	[PBFT_RECOVERY_A_REPAIRED] = { .type = NLA_U32 },
 };
 
-const struct nla_policy pbft_set_policy[PBFT_A_WEIGHTS + 1] = {
+const struct nla_policy pbft_set_policy[PBFT_A_ENCRYPT + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 	[PBFT_A_CLUSTER] = { .type = NLA_U64 },
 	[PBFT_A_EPOCH] = { .type = NLA_U32 },
@@ -50,6 +50,7 @@ const struct nla_policy pbft_set_policy[PBFT_A_WEIGHTS + 1] = {
 	[PBFT_A_TURN] = { .type = NLA_U32 },
 	[PBFT_A_CRASH_ONLY] = { .type = NLA_U32 },
 	[PBFT_A_WEIGHTS] = NLA_POLICY_EXACT_LEN(256),
+	[PBFT_A_ENCRYPT] = { .type = NLA_U32 },
 };
 
 const struct nla_policy pbft_get_policy[PBFT_A_NAME + 1] = {

@@ -45,9 +45,22 @@ static int mac_check(struct pbft_setup *s)
 	return err ? pbft_refuse_text(s->info->extack, attr, err, why) : 0;
 }
 
+static int cipher_check(struct pbft_setup *s)
+{
+	struct nlattr *attr = s->info->attrs[PBFT_A_ENCRYPT];
+	int err = attr && s->conf.self.encrypt ? pbft_aead_check() : 0;
+
+	if (err == -ENOMEM)
+		return pbft_refuse(s->info->extack, attr, err, "no memory for a traffic key");
+	if (err)
+		return pbft_refuse(s->info->extack, attr, err,
+				   "this kernel lacks gcm(aes): see CONFIG_CRYPTO_GCM");
+	return 0;
+}
+
 static int setup_identity(struct pbft_setup *s, bool nodes_given)
 {
-	int err = private_key_check(s) ?: mac_check(s);
+	int err = private_key_check(s) ?: mac_check(s) ?: cipher_check(s);
 
 	if (err)
 		return err;

@@ -44,6 +44,7 @@ static const struct field fields[] = {
 	FIELD(PBFT_A_READ_ONLY, core.read_only, "the read-only path"),
 	FIELD(PBFT_A_TURN, core.turn, "the turn"),
 	FIELD(PBFT_A_CRASH_ONLY, core.crash_only, "the fault model"),
+	FIELD(PBFT_A_ENCRYPT, self.encrypt, "encryption"),
 };
 
 static u64 conf_field_get(const struct pbft_conf *conf, const struct field *f)
@@ -120,6 +121,9 @@ int pbft_conf_check(const struct pbft_conf *conf, struct genl_info *info)
 		return pbft_refuse(info->extack, info->attrs[PBFT_A_MTU], -EINVAL,
 				   "the MTU must be from %u to %u bytes",
 				   PBFT_MTU_MIN, PBFT_MTU_MAX);
+	if (conf->self.encrypt > 1)
+		return pbft_refuse(info->extack, info->attrs[PBFT_A_ENCRYPT], -EINVAL,
+				   "encryption must be on (1) or off (0)");
 	if (conf->service > PBFT_SERVICE_NULL)
 		return pbft_refuse(info->extack, info->attrs[PBFT_A_SERVICE],
 				   -EINVAL, "%u is not a known service", conf->service);
@@ -165,7 +169,7 @@ bool pbft_identity_eq(const struct pbft_identity *a,
 		      const struct pbft_identity *b)
 {
 	return a->cluster == b->cluster && a->epoch == b->epoch &&
-	       a->self == b->self && a->has_key == b->has_key &&
+	       a->self == b->self && a->has_key == b->has_key && a->encrypt == b->encrypt &&
 	       !memcmp(a->private_key, b->private_key, PBFT_KEY_LEN) &&
 	       !strcmp(a->mac, b->mac);
 }

@@ -206,6 +206,10 @@ static int peer_make(struct pbft_setup *s, const struct node_spec *node,
 	if (!has_raw(node))
 		return pbft_refuse(s->info->extack, node->attr, -ENOKEY,
 				   "%s %u has no key", kind(node), node->id);
+	if (s->conf.self.encrypt)
+		return pbft_refuse(s->info->extack, node->attr, -ENOKEY,
+				   "%s %u has raw keys, but encryption needs its public key",
+				   kind(node), node->id);
 	err = raw_keys_new(s, node, &tx, &rx);
 	if (err)
 		return err;

@@ -11,7 +11,7 @@
 #include "core/base/kdf.h"
 #include "core/base/hash.h"
 #include "lib/compat.h"
-#include "peer.h"
+#include "traffic.h"
 
 #define HMAC_BLOCK 64
 
@@ -84,6 +84,64 @@ static void kdf_hmac(struct pbft_digest *out, const u8 key[PBFT_KEY_LEN],
 	memzero_explicit(&inner, sizeof(inner));
 }
 
+static void kdf_input(struct pbft_kdf *kdf, const struct pbft_peer *peer,
+		      const struct pbft_identity *id, u8 key_id, bool tx)
+{
+	if (tx)
+		pbft_kdf_fill(kdf, id->cluster, id->epoch,
+			      id->self, id->public_key,
+			      peer->id, peer->public_key, key_id);
+	else
+		pbft_kdf_fill(kdf, id->cluster, id->epoch,
+			      peer->id, peer->public_key,
+			      id->self, id->public_key, key_id);
+}
+
+struct pbft_traffic *pbft_derive_traffic(const struct pbft_peer *peer,
+					 const struct pbft_identity *id, u8 key_id, u32 period,
+					 bool tx)
+{
+	struct pbft_digest bytes[2];
+	struct pbft_traffic *t;
+	struct pbft_kdf kdf;
+
+	kdf_input(&kdf, peer, id, key_id, tx);
+	pbft_crypt_kdf(&kdf, PBFT_KDF_TRAFFIC, period);
+	kdf_hmac(&bytes[0], peer->shared, &kdf, sizeof(kdf));
+	if (tx) {
+		pbft_crypt_kdf(&kdf, PBFT_KDF_NONCE, period);
+		kdf_hmac(&bytes[1], peer->shared, &kdf, sizeof(kdf));
+	}
+	t = pbft_traffic_new(period, bytes[0].b, tx ? bytes[1].b : NULL);
+	memzero_explicit(bytes, sizeof(bytes));
+	return t;
+}
+
+int pbft_derive_slot(const struct pbft_peer *peer, const struct pbft_identity *id,
+		     struct pbft_key *key, u32 period, bool tx)
+{
+	const u32 slot = tx ? 0 : period % PBFT_TRAFFIC_FAR;
+	struct pbft_traffic *old = rcu_dereference_protected(key->traffic[slot], true), *t;
+
+	if (old && old->period == period)
+		return 0;
+	t = pbft_derive_traffic(peer, id, key->id, period, tx);
+	if (IS_ERR(t))
+		return PTR_ERR(t);
+	rcu_assign_pointer(key->traffic[slot], t);
+	pbft_traffic_free_rcu(old);
+	return 0;
+}
+
+int pbft_derive_present(const struct pbft_peer *peer, const struct pbft_identity *id,
+			struct pbft_key *key, bool tx)
+{
+	const u32 now = pbft_period_now();
+
+	return pbft_derive_slot(peer, id, key, now, tx) ?:
+	       tx ? 0 : pbft_derive_slot(peer, id, key, now + 1, tx);
+}
+
 struct pbft_key *pbft_derive_key(const struct pbft_peer *peer,
 				 const struct pbft_identity *id, u8 key_id,
 				 bool tx)
@@ -91,19 +149,20 @@ struct pbft_key *pbft_derive_key(const struct pbft_peer *peer,
 	struct pbft_digest bytes;
 	struct pbft_key *key;
 	struct pbft_kdf kdf;
+	int err;
 
-	if (tx)
-		pbft_kdf_fill(&kdf, id->cluster, id->epoch,
-			      id->self, id->public_key,
-			      peer->id, peer->public_key, key_id);
-	else
-		pbft_kdf_fill(&kdf, id->cluster, id->epoch,
-			      peer->id, peer->public_key,
-			      id->self, id->public_key, key_id);
+	kdf_input(&kdf, peer, id, key_id, tx);
 	kdf_hmac(&bytes, peer->shared, &kdf, sizeof(kdf));
 	key = pbft_key_new(id->mac, key_id, bytes.b);
 	memzero_explicit(&bytes, sizeof(bytes));
-	return key;
+	/* Clients may be many and idle, so their keys for receiving wait for a first datagram. */
+	if (IS_ERR(key) || !id->encrypt || (!tx && peer->id >= PBFT_N_MAX))
+		return key;
+	err = pbft_derive_present(peer, id, key, tx);
+	if (!err)
+		return key;
+	pbft_key_free(key);
+	return ERR_PTR(err);
 }
 
 int pbft_peer_derive(struct pbft_peer *peer, const struct pbft_identity *id,

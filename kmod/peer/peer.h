@@ -36,6 +36,7 @@ struct pbft_identity {
 	u8 private_key[PBFT_KEY_LEN];
 	u8 public_key[PBFT_KEY_LEN];
 	bool has_key;
+	u32 encrypt;
 	char mac[PBFT_MAC_NAME_MAX + 1];
 };
 
@@ -58,6 +59,7 @@ struct pbft_peer {
 	u8 rx_gen;		/* the newest generation seen in an authentic message */
 	bool rx_known;		/* at least one authentic message has been seen */
 	bool rx_moved;		/* rx_gen has changed: derive the next key */
+	bool period_ended;	/* its traffic keys are due to be replaced */
 	unsigned long learn_after;	/* jiffies: earliest next try of an unknown generation */
 
 	bool derived;		/* keys come from shared; else they are raw */
@@ -131,6 +133,20 @@ int pbft_peer_derive(struct pbft_peer *peer, const struct pbft_identity *id,
 struct pbft_key *pbft_derive_key(const struct pbft_peer *peer,
 				 const struct pbft_identity *id, u8 key_id,
 				 bool tx);
+
+/* One traffic key of a derived peer. May sleep. ERR_PTR. */
+struct pbft_traffic *pbft_derive_traffic(const struct pbft_peer *peer,
+					 const struct pbft_identity *id, u8 key_id, u32 period,
+					 bool tx);
+/*
+ * Make sure that @key has the traffic key of @period, which is near our clock. Return 0 or -errno.
+ * Under key_mutex, unless @key is not published yet.
+ */
+int pbft_derive_slot(const struct pbft_peer *peer, const struct pbft_identity *id,
+		     struct pbft_key *key, u32 period, bool tx);
+/* The same for the present period, and for receiving also for the next one. */
+int pbft_derive_present(const struct pbft_peer *peer, const struct pbft_identity *id,
+			struct pbft_key *key, bool tx);
 
 /* The key of this generation or NULL. RCU. */
 struct pbft_key *pbft_key_find(struct pbft_key __rcu * const slots[2], u8 id);

@@ -35,16 +35,18 @@ void pbft_key_proved(struct pbft_instance *inst, struct pbft_peer *peer, u8 id)
 	queue_delayed_work(pbft_wq, &inst->key_work, GRACE);
 }
 
-bool pbft_key_worth_learning(struct pbft_peer *peer, u8 id)
+bool pbft_key_may_try(struct pbft_peer *peer)
 {
-	unsigned long after;
+	unsigned long after = READ_ONCE(peer->learn_after);
 
-	if (!peer || !peer->derived || !may_follow(peer, id))
-		return false;
-	after = READ_ONCE(peer->learn_after);
 	if (time_before(jiffies, after))
 		return false;
 	return cmpxchg(&peer->learn_after, after, jiffies + LEARN_INTERVAL) == after;
+}
+
+bool pbft_key_worth_learning(struct pbft_peer *peer, u8 id)
+{
+	return peer && peer->derived && may_follow(peer, id) && pbft_key_may_try(peer);
 }
 
 static void replace(struct pbft_instance *inst, struct pbft_key __rcu *slots[2],
@@ -68,7 +70,7 @@ bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 	key = pbft_derive_key(peer, &inst->conf.self, id, false);
 	if (IS_ERR(key))
 		return false;
-	if (!pbft_mac_ok(key, msg, len, mac)) {
+	if (msg && !pbft_mac_ok(key, msg, len, mac)) {
 		pbft_key_free(key);
 		return false;
 	}
@@ -110,10 +112,9 @@ static void prepare_next(struct pbft_instance *inst, struct pbft_peer *peer)
 	replace(inst, peer->rx, key, gen);
 }
 
-static void key_work(struct work_struct *work)
+void pbft_visit_peers(struct pbft_instance *inst,
+		      void (*fn)(struct pbft_instance *inst, struct pbft_peer *peer))
 {
-	struct pbft_instance *inst =
-		container_of(to_delayed_work(work), struct pbft_instance, key_work);
 	unsigned long id = 0, i = 0;
 	struct pbft_nodes *nodes;
 	struct pbft_peer *peer;
@@ -136,10 +137,16 @@ static void key_work(struct work_struct *work)
 		rcu_read_unlock();
 		if (!peer)
 			break;
-		prepare_next(inst, peer);
+		fn(inst, peer);
 		pbft_peer_put(peer);
 		cond_resched();
 	}
+}
+
+static void key_work(struct work_struct *work)
+{
+	pbft_visit_peers(container_of(to_delayed_work(work), struct pbft_instance, key_work),
+			 prepare_next);
 }
 
 void pbft_rekey_init(struct pbft_instance *inst)

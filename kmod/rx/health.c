@@ -57,6 +57,7 @@ int pbft_survey_init(struct pbft_instance *inst)
 	inst->monitor->roster = (struct pbft_roster){
 		.release = PBFT_RELEASE, .mac = conf->self.mac, .kernel = true, .mtu = conf->mtu,
 		.recovery = conf->recovery, .random = get_random_u64(),
+		.overhead = conf->self.encrypt ? PBFT_CRYPT_OVERHEAD - PBFT_MAC_LEN : 0,
 	};
 	pbft_survey_nodes_changed(inst);
 	for (i = 0; i < ARRAY_SIZE(inst->refused); i++) {
@@ -119,7 +120,7 @@ void pbft_survey_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 	pbft_buf_put(out.answer);
 }
 
-void pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop)
+bool pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop)
 {
 	const struct pbft_hdr *h = (const void *)rx->data;
 	struct pbft_reports out = {};
@@ -127,11 +128,12 @@ void pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, e
 	u64 now;
 
 	if (!pbft_monitor_minds(drop) || !__ratelimit(&inst->refused[h->type == PBFT_REPORT]))
-		return;
+		return false;
 	core = pbft_lock_core(inst, &now);
 	if (core)
 		pbft_report_refused(inst->monitor, core, now, h, rx->len, drop, &out);
 	pbft_unlock_and_act(inst);
 	if (out.answer)
 		to_replicas(inst, BIT_ULL(le32_to_cpu(h->sender)), out.answer);
+	return true;
 }

@@ -15,7 +15,10 @@ void pbft_survey_ask_all(struct pbft_instance *inst, const struct pbft_reports *
 /* An authentic REPORT, which came from @from. RCU; BH off, or @from is NULL. */
 void pbft_survey_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 		      const union pbft_addr *from);
-/* Report a datagram that failed validation or authentication to the monitor. RCU. */
-void pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop);
+/*
+ * Report a datagram that failed validation or authentication to the monitor. Return false if that
+ * ignores the drop, for its reason or its rate. RCU.
+ */
+bool pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop);
 
 #endif /* PBFT_RX_HEALTH_H */

@@ -16,6 +16,7 @@
 #include "input/hibernate.h"
 #include "health.h"
 #include "lib/trace.h"
+#include "peer/traffic.h"
 
 void pbft_drop(struct pbft_instance *inst, struct pbft_peer *peer, u32 sender,
 	       u8 type, enum pbft_drop reason)
@@ -43,6 +44,16 @@ const u8 *pbft_rx_mac(const struct pbft_instance *inst, const u8 *data,
 	return auth;
 }
 
+static bool mac_ok(const struct pbft_instance *inst, const struct pbft_key *key, const u8 *data,
+		   const struct pbft_head *head)
+{
+	struct pbft_request_summary summary;
+	u32 len = head->len;
+	const void *input = pbft_mac_input(inst->conf.self.encrypt, data, &len, &summary);
+
+	return pbft_mac_ok(key, input, len, pbft_rx_mac(inst, data, head));
+}
+
 enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 {
 	enum pbft_drop drop;
@@ -59,11 +70,13 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 	key = pbft_key_find(rx->peer->rx, rx->head.key_id);
 	if (!key)
 		return PBFT_DROP_KEY;
-	if (!pbft_mac_ok(key, rx->data, rx->head.len,
-			 pbft_rx_mac(inst, rx->data, &rx->head)))
-		return PBFT_DROP_MAC;
+	/* With encryption, the tags of its datagrams have taken the place of a single MAC. */
+	if (!inst->conf.self.encrypt || pbft_wire_auth(rx->head.type) != PBFT_AUTH_MAC) {
+		if (!mac_ok(inst, key, rx->data, &rx->head))
+			return PBFT_DROP_MAC;
+		pbft_key_proved(inst, rx->peer, rx->head.key_id);
+	}
 	atomic_long_inc(&rx->peer->stats.rx);
-	pbft_key_proved(inst, rx->peer, rx->head.key_id);
 	return PBFT_OK;
 }
 
@@ -79,8 +92,7 @@ static bool inner_ok(struct pbft_instance *inst, const struct pbft_inner *it)
 	if (!peer)
 		return false;
 	key = pbft_key_find(peer->rx, it->head.key_id);
-	return key && pbft_mac_ok(key, it->data, it->head.len,
-				  pbft_rx_mac(inst, it->data, &it->head));
+	return key && mac_ok(inst, key, it->data, &it->head);
 }
 
 static void check_inner(struct pbft_instance *inst, const struct pbft_rx *rx,
@@ -163,9 +175,15 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 
 /* ---- by type ---------------------------------------------------------------- */
 
-static bool source_addr(const struct sk_buff *skb, union pbft_addr *addr)
+static bool source_addr(const struct pbft_rx *rx, union pbft_addr *addr)
 {
+	const struct sk_buff *skb = rx->skb;
+
 	memset(addr, 0, sizeof(*addr));
+	if (rx->from)
+		*addr = *rx->from;
+	if (!skb)
+		return addr->family != AF_UNSPEC;
 	if (skb->protocol == htons(ETH_P_IP)) {
 		addr->in.sin_family = AF_INET;
 		addr->in.sin_addr.s_addr = ip_hdr(skb)->saddr;
@@ -195,7 +213,7 @@ static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 	enum pbft_greeting_verdict verdict;
 	union pbft_addr addr;
 
-	if (!rx->skb || !source_addr(rx->skb, &addr))
+	if (!source_addr(rx, &addr))
 		return PBFT_DROP_MALFORMED;
 	if (!peer)
 		return PBFT_DROP_NOMEM;
@@ -222,7 +240,7 @@ static enum pbft_drop rx_report(struct pbft_instance *inst, const struct pbft_rx
 {
 	union pbft_addr addr;
 
-	pbft_survey_recv(inst, rx, rx->skb && source_addr(rx->skb, &addr) ? &addr : NULL);
+	pbft_survey_recv(inst, rx, source_addr(rx, &addr) ? &addr : NULL);
 	return PBFT_OK;
 }
 
@@ -352,7 +370,7 @@ static u8 *room(struct pbft_instance *inst, struct pbft_rx *rx)
 	return rx->buf->data;
 }
 
-/* Make the payload linear and aligned, by copying it if necessary. */
+/* Make the payload linear, aligned and, for decryption, writable, by copying it if necessary. */
 static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx)
 {
 	const struct sk_buff *skb = rx->skb;
@@ -362,7 +380,8 @@ static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx)
 	rx->data = skb->data;
 	if (skb->len > inst->scratch_size)
 		return PBFT_DROP_LENGTH;
-	if (!skb_is_nonlinear(skb) && IS_ALIGNED((unsigned long)skb->data, 8))
+	if (!skb_is_nonlinear(skb) && IS_ALIGNED((unsigned long)skb->data, 8) &&
+	    !(inst->conf.self.encrypt && skb_cloned(skb)))
 		return PBFT_OK;
 	copy = room(inst, rx);
 	if (!copy)
@@ -379,8 +398,18 @@ static void log_unknown(struct pbft_instance *inst, const struct pbft_rx *rx,
 			enum pbft_drop drop)
 {
 	const struct pbft_hdr *h = (const void *)rx->data;
+	struct pbft_hdr notice;
+	union pbft_addr addr;
 
-	pbft_survey_refused(inst, rx, drop);
+	if (pbft_survey_refused(inst, rx, drop) &&
+	    pbft_crypt_notice(&notice, &inst->wire, inst->conf.self.self, h, drop) &&
+	    source_addr(rx, &addr))
+		pbft_tx_notice(inst, &addr, &notice);
+	if ((drop == PBFT_DROP_PLAINTEXT || drop == PBFT_DROP_ENCRYPTED) &&
+	    !test_and_set_bit(1, &inst->warned_unknown))
+		pr_warn("instance %s: node %u has Encrypt = %s, unlike this one: its messages are dropped, because all nodes must have the same\n",
+			inst->name, le32_to_cpu(h->sender),
+			drop == PBFT_DROP_ENCRYPTED ? "yes" : "no");
 	if ((drop != PBFT_DROP_EPOCH && drop != PBFT_DROP_CLUSTER) ||
 	    test_and_set_bit(0, &inst->warned_unknown))
 		return;
@@ -391,6 +420,30 @@ static void log_unknown(struct pbft_instance *inst, const struct pbft_rx *rx,
 		pr_warn("instance %s: node %u belongs to cluster %#llx, this one to %#llx: its messages are dropped\n",
 			inst->name, le32_to_cpu(h->sender), le64_to_cpu(h->cluster),
 			inst->wire.cluster);
+}
+
+static noinline enum pbft_drop await_key(struct pbft_instance *inst, const struct pbft_rx *rx)
+{
+	struct pbft_rx queued = *rx;
+	union pbft_addr addr;
+
+	source_addr(rx, &addr);
+	queued.from = &addr;
+	return pbft_queue_add(inst, &queued, PBFT_QUEUED_ENCRYPTED);
+}
+
+/* @queued: the work item has derived the key for this datagram. RCU, BH off. */
+static enum pbft_drop rx_encrypted(struct pbft_instance *inst, struct pbft_rx *rx, bool queued)
+{
+	bool learn = false;
+	enum pbft_drop drop = pbft_rx_decrypt(inst, rx, &learn) ?: pbft_rx_check(inst, rx);
+
+	if (likely(drop == PBFT_OK))
+		return rx_deliver(inst, rx, queued);
+	if (learn && !queued)
+		return await_key(inst, rx);
+	log_unknown(inst, rx, drop);
+	return drop;
 }
 
 void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb)
@@ -411,6 +464,10 @@ void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb)
 	drop = payload(inst, &rx);
 	if (unlikely(drop != PBFT_OK))
 		goto out;
+	if (inst->conf.self.encrypt) {
+		drop = rx_encrypted(inst, &rx, false);
+		goto out;
+	}
 	drop = pbft_rx_check(inst, &rx);
 	if (likely(drop == PBFT_OK))
 		drop = rx_deliver(inst, &rx, false);
@@ -445,6 +502,25 @@ static void receive_queued(struct pbft_instance *inst, struct pbft_rx *rx,
 	rcu_read_unlock();
 }
 
+static void receive_with_new_key(struct pbft_instance *inst, struct pbft_rx *rx)
+{
+	const bool learnt = pbft_traffic_learn(inst, rx->peer, rx->data, rx->len);
+	enum pbft_drop drop;
+
+	local_bh_disable();
+	rcu_read_lock();
+	if (learnt) {
+		drop = rx_encrypted(inst, rx, true);
+	} else {
+		drop = pbft_key_find(rx->peer->rx, rx->head.key_id) ? PBFT_DROP_MAC : PBFT_DROP_KEY;
+		log_unknown(inst, rx, drop);
+	}
+	if (drop != PBFT_OK)
+		count_drop(inst, rx, drop);
+	rcu_read_unlock();
+	local_bh_enable();
+}
+
 static void item_do(struct pbft_instance *inst, struct pbft_queue_item *item)
 {
 	struct pbft_rx rx = {
@@ -465,6 +541,10 @@ static void item_do(struct pbft_instance *inst, struct pbft_queue_item *item)
 			pbft_drop(inst, rx.peer, rx.head.sender, rx.head.type,
 				  drop);
 		rcu_read_unlock();
+		return;
+	case PBFT_QUEUED_ENCRYPTED:
+		rx.from = &item->from;
+		receive_with_new_key(inst, &rx);
 		return;
 	case PBFT_QUEUED_UNKNOWN_KEY:
 		mac = pbft_rx_mac(inst, rx.data, &rx.head);

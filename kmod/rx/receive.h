@@ -27,6 +27,7 @@ struct pbft_rx {
 	struct pbft_peer *peer;	/* who sent it */
 	struct pbft_buf *buf;	/* holds data from its start, or NULL */
 	struct sk_buff *skb;	/* the datagram, or NULL */
+	const union pbft_addr *from;	/* the source of a queued datagram, or NULL */
 };
 
 /*
@@ -40,12 +41,21 @@ const u8 *pbft_rx_mac(const struct pbft_instance *inst, const u8 *data,
 /* Pass an authentic message to the core. RCU. */
 enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx);
 
+/* ---- decrypt.c ------------------------------------------------------------------ */
+
+/*
+ * Decrypt the datagram in place, and make @rx its message. If its key is missing, it is unchanged,
+ * and *@learn tells whether the work item may derive that key. RCU.
+ */
+enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, bool *learn);
+
 /* ---- queue.c: rare or expensive messages, for one work item --------------- */
 
 enum pbft_queued {
 	PBFT_QUEUED_CHECKED,	/* authentic */
 	PBFT_QUEUED_WHOLE,	/* reassembled from authentic fragments */
 	PBFT_QUEUED_UNKNOWN_KEY,	/* may prove a new key */
+	PBFT_QUEUED_ENCRYPTED,	/* waits for its traffic key */
 };
 
 struct pbft_queue_item {
@@ -54,6 +64,7 @@ struct pbft_queue_item {
 	struct pbft_buf *buf;
 	u32 charge;			/* bytes */
 	struct pbft_head head;		/* as far as it was known */
+	union pbft_addr from;		/* of PBFT_QUEUED_ENCRYPTED */
 	u8 how;				/* enum pbft_queued */
 };
 

@@ -3,12 +3,13 @@
  * The send path. Each message is copied into an skb, because the core's buffers are shared and
  * read-only. It then gets our key generation, and either one MAC for each destination or one
  * authenticator for all. A message that exceeds a datagram is sent in fragments, each with its own
- * MAC.
+ * MAC. With encryption each datagram is encrypted in its skb, and its tag replaces a single MAC.
  */
 #include <linux/slab.h>
 #include "send.h"
 #include "xmit.h"
 #include "lib/trace.h"
+#include "peer/traffic.h"
 
 /* The context of one transmission: socket, node table and our key generation. */
 struct route {
@@ -23,15 +24,61 @@ static void set_key_id(void *msg, u8 key_id)
 	((u8 *)msg)[offsetof(struct pbft_hdr, key_id)] = key_id;	/* @msg may be unaligned */
 }
 
-/* Append the one MAC for @peer at @msg + @len. */
+/* The longest message, with its authentication, that needs no fragments. */
+static u32 room(const struct pbft_instance *inst)
+{
+	return pbft_datagram_room(inst->conf.mtu, inst->conf.self.encrypt);
+}
+
+/* Bytes after the header and body of a datagram with a single MAC. */
+static u32 trailer_len(const struct pbft_instance *inst)
+{
+	return inst->conf.self.encrypt ? PBFT_CRYPT_OVERHEAD : PBFT_MAC_LEN;
+}
+
+/* Append the one MAC for @peer at @msg + @len, or with encryption what takes its place. */
 static bool append_mac(const struct route *r, struct pbft_peer *peer, void *msg,
 		       u32 len)
 {
-	struct pbft_key *key = pbft_key_find((peer->owner ?: peer)->tx, r->key_id);
+	struct pbft_traffic *traffic;
+	struct pbft_key *key;
 
-	if (key && !pbft_mac(key, msg, len, (u8 *)msg + len))
-		return true;
+	if (r->inst->conf.self.encrypt) {
+		traffic = pbft_traffic_tx(r->inst, peer->owner ?: peer, r->key_id);
+		if (traffic) {
+			pbft_crypt_mark(msg, len, siphash(msg, len, &traffic->nonce_key));
+			return true;
+		}
+	} else {
+		key = pbft_key_find((peer->owner ?: peer)->tx, r->key_id);
+		if (key && !pbft_mac(key, msg, len, (u8 *)msg + len))
+			return true;
+	}
 	pbft_count(r->inst, PBFT_STAT_TX_NO_KEY);
+	return false;
+}
+
+/*
+ * Complete the datagram for @peer that consists of the last @len bytes of @skb: encrypt it, or
+ * append a MAC if @mac is set. After a failure the skb must not be sent.
+ */
+static bool finish(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb, u32 len,
+		   bool mac)
+{
+	void *msg = skb_tail_pointer(skb) - len;
+	struct pbft_traffic *traffic;
+
+	if (!r->inst->conf.self.encrypt) {
+		if (mac)
+			skb_put(skb, PBFT_MAC_LEN);
+		return !mac || append_mac(r, peer, msg, len);
+	}
+	peer = peer->owner ?: peer;
+	skb_put(skb, PBFT_CRYPT_OVERHEAD);
+	traffic = pbft_traffic_tx(r->inst, peer, r->key_id);
+	if (traffic && pbft_encrypt(traffic, msg, len, peer->id))
+		return true;
+	pbft_count(r->inst, traffic ? PBFT_STAT_TX_NOMEM : PBFT_STAT_TX_NO_KEY);
 	return false;
 }
 
@@ -72,20 +119,21 @@ static bool put_small(const struct route *r, struct pbft_peer *peer, struct sk_b
 		      const struct pbft_tx *tx, const void *vector, u32 auth)
 {
 	const struct pbft_buf *buf = tx->buf;
-	void *msg = skb_put(skb, buf->len + auth);
+	const u32 len = buf->len + (vector ? auth : 0);
+	void *msg = skb_put(skb, len);
 
 	memcpy(msg, buf->data, buf->len);
 	if (tx->auth != PBFT_AUTH_NONE)
 		set_key_id(msg, r->key_id);
 	if (vector)
 		memcpy((u8 *)msg + buf->len, vector, auth);
-	return tx->auth != PBFT_AUTH_MAC || append_mac(r, peer, msg, buf->len);
+	return finish(r, peer, skb, len, tx->auth == PBFT_AUTH_MAC);
 }
 
 static void send_small(const struct route *r, struct pbft_peer *peer,
 		       const struct pbft_tx *tx, const void *vector, u32 auth)
 {
-	struct sk_buff *skb = pbft_skb_alloc(tx->buf->len + auth);
+	struct sk_buff *skb = pbft_skb_alloc(tx->buf->len + auth + PBFT_CRYPT_OVERHEAD);
 
 	if (!skb)
 		pbft_count(r->inst, PBFT_STAT_TX_NOMEM);
@@ -104,8 +152,8 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer,
 			   const void *msg, u32 len)
 {
 	struct pbft_instance *inst = r->inst;
-	u32 mtu = inst->conf.mtu, count = pbft_frag_count(mtu, len), i, size;
-	u32 each = sizeof(struct pbft_fragment) + pbft_frag_size(mtu) + PBFT_MAC_LEN;
+	u32 mtu = room(inst), count = pbft_frag_count(mtu, len), i, size;
+	u32 each = sizeof(struct pbft_fragment) + pbft_frag_size(mtu) + trailer_len(inst);
 	u64 id = pbft_frag_id(msg, len);
 	struct sk_buff *skb = NULL;
 	u32 places = 0;
@@ -128,8 +176,8 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer,
 		size = pbft_frag_build(frag, mtu, &inst->wire,
 				       inst->conf.self.self, msg, len, id, i);
 		set_key_id(frag, r->key_id);
-		skb_put(skb, size + PBFT_MAC_LEN);
-		if (!append_mac(r, peer, frag, size)) {
+		skb_put(skb, size);
+		if (!finish(r, peer, skb, size, true)) {
 			kfree_skb(skb);
 			return;
 		}
@@ -180,7 +228,7 @@ static void send_one(const struct route *r, struct pbft_peer *peer,
 		send_small(r, peer, tx, NULL, auth);
 		return;
 	}
-	if (whole->len <= r->inst->conf.mtu) {	/* one authenticator for all */
+	if (whole->len <= room(r->inst)) {	/* one authenticator for all */
 		send_small(r, peer, tx, whole->data + len, auth);
 		return;
 	}
@@ -215,7 +263,7 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 	struct pbft_peer *peer;
 
 	/* A whole copy first: to cut it up, or to make its authenticator once. */
-	if (len > inst->conf.mtu || tx->auth == PBFT_AUTH_VECTOR) {
+	if (len > room(inst) || tx->auth == PBFT_AUTH_VECTOR) {
 		whole = whole_message(&r, tx, auth);
 		if (!whole)
 			return;
@@ -238,7 +286,7 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 static void send_gso(const struct route *r, struct pbft_peer *peer, const struct pbft_tx *tx,
 		     u32 count)
 {
-	struct sk_buff *skb = pbft_skb_alloc_gso(count, tx->buf->len + PBFT_MAC_LEN);
+	struct sk_buff *skb = pbft_skb_alloc_gso(count, tx->buf->len + trailer_len(r->inst));
 	u32 i;
 
 	for (i = 0; i < count; i++) {
@@ -264,7 +312,7 @@ void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
 	};
 	u32 i;
 
-	if (count == 1 || tx->buf->len + PBFT_MAC_LEN > inst->conf.mtu) {
+	if (count == 1 || tx->buf->len + PBFT_MAC_LEN > room(inst)) {
 		for (i = 0; i < count; i++)
 			pbft_transmit(inst, sock, nodes, &tx[i]);
 		return;
@@ -282,7 +330,7 @@ void pbft_transmit_replies(struct pbft_instance *inst, struct socket *sock,
 		.inst = inst, .sock = sock, .nodes = nodes, .key_id = READ_ONCE(inst->key_id),
 	};
 	const u32 first = __ffs64(set), count = hweight64(set);
-	const u32 each = tx[first].buf->len + PBFT_MAC_LEN;
+	const u32 each = tx[first].buf->len + trailer_len(inst);
 	struct sk_buff *skb = NULL;
 	u64 left;
 	u32 i;
@@ -308,23 +356,21 @@ void pbft_transmit_replies(struct pbft_instance *inst, struct socket *sock,
 
 /* ---- daemons' datagrams ---------------------------------------------------------- */
 
-#define PEER_DATA_AROUND	(sizeof(struct pbft_peer_data) + PBFT_MAC_LEN)
-
 u32 pbft_peer_mtu(const struct pbft_instance *inst)
 {
-	return inst->conf.mtu - PEER_DATA_AROUND;
+	return room(inst) - sizeof(struct pbft_peer_data) - PBFT_MAC_LEN;
 }
 
 static bool put_peer_data(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb,
 			  const void *data, u32 len)
 {
-	struct pbft_peer_data *msg = skb_put(skb, PEER_DATA_AROUND + len);
+	struct pbft_peer_data *msg = skb_put(skb, sizeof(*msg) + len);
 
 	pbft_wire_header(&msg->hdr, &r->inst->wire, PBFT_PEER_DATA, sizeof(*msg) + len,
 			 r->inst->conf.self.self, 0, 0);
 	memcpy(msg->data, data, len);
 	set_key_id(msg, r->key_id);
-	if (!append_mac(r, peer, msg, sizeof(*msg) + len))
+	if (!finish(r, peer, skb, sizeof(*msg) + len, true))
 		return false;
 	pbft_count(r->inst, PBFT_STAT_PEER_SENT);
 	return true;
@@ -333,14 +379,15 @@ static bool put_peer_data(const struct route *r, struct pbft_peer *peer, struct 
 static int send_peer_data(const struct route *r, struct pbft_peer *peer, const void *data,
 			  u32 len, u32 each)
 {
+	const u32 around = sizeof(struct pbft_peer_data) + trailer_len(r->inst);
 	struct sk_buff *gso = NULL, *skb;
 	u32 part;
 
 	if (len > each)
-		gso = pbft_skb_alloc_gso(DIV_ROUND_UP(len, each), PEER_DATA_AROUND + each);
+		gso = pbft_skb_alloc_gso(DIV_ROUND_UP(len, each), around + each);
 	do {
 		part = min(len, each);
-		skb = gso ?: pbft_skb_alloc(PEER_DATA_AROUND + part);
+		skb = gso ?: pbft_skb_alloc(around + part);
 		if (!skb)
 			return -ENOMEM;
 		if (!put_peer_data(r, peer, skb, data, part)) {
@@ -381,21 +428,30 @@ void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const unio
 {
 	struct route r = { .inst = inst, .key_id = READ_ONCE(inst->key_id) };
 	struct sk_buff *skb;
-	void *msg;
 
 	r.sock = rcu_dereference(inst->sock);
 	if (!r.sock)
 		return;
-	skb = pbft_skb_alloc(len + PBFT_MAC_LEN);
+	skb = pbft_skb_alloc(len + trailer_len(inst));
 	if (!skb) {
 		pbft_count(inst, PBFT_STAT_TX_NOMEM);
 		return;
 	}
-	msg = skb_put(skb, len + PBFT_MAC_LEN);
-	memcpy(msg, data, len);
-	set_key_id(msg, r.key_id);
-	if (append_mac(&r, client, msg, len))
+	set_key_id(skb_put_data(skb, data, len), r.key_id);
+	if (finish(&r, client, skb, len, true))
 		pbft_xmit_to(inst, r.sock, client, to, skb);
 	else
 		kfree_skb(skb);
+}
+
+void pbft_tx_notice(struct pbft_instance *inst, const union pbft_addr *to,
+		    const struct pbft_hdr *notice)
+{
+	struct socket *sock = rcu_dereference(inst->sock);
+	struct sk_buff *skb = sock ? pbft_skb_alloc(sizeof(*notice)) : NULL;
+
+	if (!skb)
+		return;
+	skb_put_data(skb, notice, sizeof(*notice));
+	pbft_xmit_to(inst, sock, NULL, to, skb);
 }

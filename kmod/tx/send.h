@@ -26,5 +26,8 @@ u32 pbft_peer_mtu(const struct pbft_instance *inst);
 /* One datagram to @to, which need not be the client's address. RCU, BH off. */
 void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,
 		const void *data, u32 len);
+/* A pbft_crypt_notice(), which has no MAC. RCU, BH off. */
+void pbft_tx_notice(struct pbft_instance *inst, const union pbft_addr *to,
+		    const struct pbft_hdr *notice);
 
 #endif /* PBFT_TX_SEND_H */

@@ -127,7 +127,8 @@ static void xmit(struct pbft_instance *inst, struct socket *sock,
 	}
 	pbft_count_add(inst, PBFT_STAT_TX_PACKETS, count);
 	pbft_count_add(inst, PBFT_STAT_TX_BYTES, len);
-	atomic_long_add(count, &(peer->owner ?: peer)->stats.tx);
+	if (peer)
+		atomic_long_add(count, &(peer->owner ?: peer)->stats.tx);
 }
 
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,

@@ -17,7 +17,7 @@ struct sk_buff *pbft_skb_alloc_gso_unaligned(u32 count, u32 each);
 /* To the peer's address; takes the skb in any case. RCU, BH off. */
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,
 	       struct pbft_peer *peer, struct sk_buff *skb);
-/* The same to @to, which is not the peer's address, or not any more. */
+/* The same to @to, which is not the peer's address, or not any more. @peer may be NULL. */
 void pbft_xmit_to(struct pbft_instance *inst, struct socket *sock,
 		  struct pbft_peer *peer, const union pbft_addr *to,
 		  struct sk_buff *skb);

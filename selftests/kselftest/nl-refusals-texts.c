@@ -36,6 +36,7 @@ static const struct {
 	{ "the private key is not usable", GUARD },	/* after clamping, every key is usable */
 	{ "the socket for our own endpoint cannot be opened", GUARD },
 	{ "this kernel has no Curve25519: *", KERNEL },
+	{ "this kernel lacks gcm(aes): *", KERNEL },
 	{ "this processor's aliasing caches do not allow a ring", KERNEL },
 	{ "the ring is larger than RLIMIT_MEMLOCK *", LIMIT },
 	{ "this kernel lacks the address family *", KERNEL },

@@ -20,7 +20,7 @@ static int derive_keys(struct sender *m, enum pbft_mac_kind mac,
 		.cluster = m->wire.cluster, .epoch = m->wire.epoch, .self = m->self,
 		.mac = mac,
 	};
-	u8 public_key[32];
+	u8 public_key[32], shared[32];
 	int rc = pbft_pubkey(public_key, private_key);
 
 	for (u32 i = 0; !rc && i < m->wire.n; i++) {
@@ -29,9 +29,11 @@ static int derive_keys(struct sender *m, enum pbft_mac_kind mac,
 		if (i == m->self)
 			continue;
 		id.peer = i;
-		rc = pbft_pair_key(&id, private_key, public_key,
-				   m->cluster->replicas[i].public_key, 0, true,
-				   &m->key[i]);
+		rc = pbft_shared_secret(shared, private_key, m->cluster->replicas[i].public_key);
+		pbft_pair_key_shared(&id, shared, public_key, m->cluster->replicas[i].public_key, 0,
+				     true, &m->key[i]);
+		pbft_link_init(&m->link[i], &id, shared, public_key,
+			       m->cluster->replicas[i].public_key);
 	}
 	return rc;
 }
@@ -81,17 +83,22 @@ void sender_close(struct sender *m)
 {
 	if (m->fd >= 0)
 		close(m->fd);
+	for (u32 i = 0; i < PBFT_N_MAX; i++)
+		pbft_link_free(&m->link[i]);
 	explicit_bzero(m->key, sizeof(m->key));
 	m->fd = -1;
 }
 
 static void put_mac(struct sender *m, u8 *msg, u32 len, u8 *at, u32 to, bool spoil)
 {
+	struct pbft_request_summary summary;
+	const void *input = pbft_mac_input(m->cluster->encrypt, msg, &len, &summary);
+
 	if (!m->key[to].valid) {
 		memset(at, 0, PBFT_MAC_LEN);
 		return;
 	}
-	pbft_mac(&m->key[to], msg, len, at);
+	pbft_mac(&m->key[to], input, len, at);
 	at[0] ^= spoil;
 }
 
@@ -114,10 +121,31 @@ u32 sender_seal(struct sender *m, void *msg, u32 to, u64 spoil)
 	return len + m->wire.n * PBFT_MAC_LEN;
 }
 
+/* Return the encrypted copy of a message, whose length becomes *@len. */
+static const void *encrypted(struct sender *m, u32 to, const u8 *data, u32 *len)
+{
+	static u8 copy[PBFT_MTU_MAX + PBFT_CRYPT_OVERHEAD] __aligned(8);
+	const struct pbft_hdr *h = memcpy(copy, data, *len);
+	/* Under another generation its MACs are invalid, so its tag must not be valid either. */
+	bool spoil = h->key_id;
+
+	if (pbft_wire_auth(h->type) == PBFT_AUTH_MAC) {
+		*len -= PBFT_MAC_LEN;
+		spoil |= !pbft_mac_ok(&m->key[to], data, *len, data + *len);
+	}
+	pbft_link_encrypt(&m->link[to], pbft_period_now(), copy, *len);
+	copy[*len] ^= spoil;
+	*len += PBFT_CRYPT_OVERHEAD;
+	return copy;
+}
+
 void sender_datagram(struct sender *m, u32 to, const void *data, u32 len)
 {
 	const struct pbft_node *node = &m->cluster->replicas[to];
 
+	if (m->cluster->encrypt && len >= sizeof(struct pbft_hdr) + PBFT_MAC_LEN &&
+	    len <= PBFT_MTU_MAX && !memcmp(data, "PBFT", 4))
+		data = encrypted(m, to, data, &len);
 	m->said++;
 	if (sendto(m->fd, data, len, MSG_NOSIGNAL, (const void *)&node->endpoint,
 		   node->endpoint_len) < 0)
@@ -132,7 +160,8 @@ void sender_fragment(struct sender *m, u32 to, struct pbft_fragment *frag)
 void sender_send(struct sender *m, u32 to, const void *msg, u32 len, u32 mtu)
 {
 	static u8 frag[PBFT_MTU_MAX] __aligned(8);
-	u32 count = pbft_frag_count(mtu, len);
+	const u32 room = pbft_datagram_room(mtu, m->cluster->encrypt);
+	u32 count = pbft_frag_count(room, len);
 	u64 id = count > 1 ? pbft_frag_id(msg, len) : 0;
 
 	if (count == 1) {
@@ -140,7 +169,7 @@ void sender_send(struct sender *m, u32 to, const void *msg, u32 len, u32 mtu)
 		return;
 	}
 	for (u32 i = 0; i < count; i++) {
-		pbft_frag_build(frag, mtu, &m->wire, m->self, msg, len, id, i);
+		pbft_frag_build(frag, room, &m->wire, m->self, msg, len, id, i);
 		sender_fragment(m, to, (void *)frag);
 	}
 }

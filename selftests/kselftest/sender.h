@@ -8,7 +8,7 @@
 
 #include "core/base/buf.h"
 #include "lib/config/cluster.h"
-#include "lib/crypto/crypto.h"
+#include "lib/crypto/link.h"
 
 #define SENDER_MAX	(PBFT_MSG_MAX + PBFT_N_MAX * PBFT_MAC_LEN)
 
@@ -18,6 +18,7 @@ struct sender {
 	u32 self;
 	int fd;
 	struct pbft_mac_key key[PBFT_N_MAX];	/* of what we send to each replica */
+	struct pbft_link link[PBFT_N_MAX];	/* with encryption */
 	/* datagrams sent, and those that the socket refused */
 	u64 said, lost;
 };
@@ -37,7 +38,10 @@ void sender_close(struct sender *m);
  */
 u32 sender_seal(struct sender *m, void *msg, u32 to, u64 spoil);
 
-/* One datagram as it is, to replica @to. */
+/*
+ * One datagram to replica @to. In a cluster with encryption, what begins like a message is
+ * encrypted, and gets an invalid tag if its single MAC is invalid. Anything else is sent as it is.
+ */
 void sender_datagram(struct sender *m, u32 to, const void *data, u32 len);
 
 /* A sealed message, in fragments of @mtu if it is longer. */

@@ -11,6 +11,10 @@ unit-client-src = selftests/unit/client/test-client.c selftests/unit/fake-cluste
 	$(libpbft-client-src)
 unit-client-lib = $(libpbft-client-lib)
 
+progs += unit-link
+unit-link-src = selftests/unit/lib/test-link.c $(libpbft-client-src)
+unit-link-lib = $(libpbft-client-lib) -Wl,--wrap=pbft_aead_set_key
+
 progs += unit-spin
 unit-spin-src = selftests/unit/lib/test-spin.c userspace/lib/util/spin.c
 

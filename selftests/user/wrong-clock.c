@@ -13,3 +13,13 @@ int clock_gettime(clockid_t id, struct timespec *t)
 		t->tv_sec += atoll(getenv("CLOCK_AHEAD"));
 	return rc;
 }
+
+time_t time(time_t *out)
+{
+	struct timespec t;
+
+	clock_gettime(CLOCK_REALTIME, &t);
+	if (out)
+		*out = t.tv_sec;
+	return t.tv_sec;
+}

@@ -202,6 +202,8 @@ enum pbft_attr {
 	PBFT_A_ANSWER_RING,	/* flag, BIND: a ring of the same size follows PBFT_A_RING's */
 	PBFT_A_ENTRIES,		/* struct pbft_nl_entry each, EXECUTED, READ_DONE: to be cached */
 
+	PBFT_A_ENCRYPT,		/* u32, configuration: 1: datagrams are encrypted */
+
 	__PBFT_A_MAX,
 	PBFT_A_MAX = __PBFT_A_MAX - 1
 };

@@ -6,7 +6,7 @@
 libpbft-client-src = $(wildcard userspace/libpbft/*.c userspace/libpbft/*/*.c \
 		$(patsubst %,userspace/lib/%/*.c,certificate config crypto health open ops)) \
 	$(addprefix userspace/lib/util/,escape.c file.c lock.c number.c text.c udp.c) \
-	kmod/shared/siphash.c $(libpbft-core-src)
+	kmod/shared/crypt.c kmod/shared/siphash.c $(libpbft-core-src)
 libpbft-client-lib = -lcrypto -linih -lpthread
 
 # The same with netlink and journal files, for our own tools and daemons. The file epoch.c is left

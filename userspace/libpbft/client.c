@@ -31,6 +31,8 @@ static int open_peer(struct pbft_client *c, u32 i, const u8 private_key[32])
 			     true, &p->tx);
 	pbft_pair_key_shared(&pair, p->shared, c->public_key, p->public_key, 0,
 			     false, &p->rx[0].key);
+	if (c->cluster->encrypt)
+		pbft_link_init(&p->link, &pair, p->shared, c->public_key, p->public_key);
 	return 0;
 }
 
@@ -38,6 +40,7 @@ static void forget_peers(struct pbft_client *c)
 {
 	for (u32 i = 0; i < c->room; i++) {
 		pbft_reasm_free(&c->peers[i].reasm);
+		pbft_link_free(&c->peers[i].link);
 		explicit_bzero(&c->peers[i], sizeof(c->peers[i]));
 	}
 }

@@ -26,7 +26,7 @@
 #include "lib/config/resolve.h"
 #include "libpbft/client.h"
 #include "lib/util/clock.h"
-#include "lib/crypto/crypto.h"
+#include "lib/crypto/link.h"
 #include "lib/util/udp.h"
 
 #define TX_FRAGS	16	/* different fragments in one batch of datagrams */
@@ -112,6 +112,7 @@ struct peer {
 	struct pbft_mac_key tx;
 	struct rx_key rx[2];	/* [0]: of the latest generation, [1]: of the one before */
 	u64 rx_old_until;
+	struct pbft_link link;	/* with encryption */
 	u8 shared[32];
 	u8 public_key[32];
 	u64 view;		/* the view that it last reported */
@@ -192,6 +193,9 @@ struct pbft_transport {
 	u64 batch;		/* number of the batch of datagrams */
 	struct pbft_udp_tx tx;
 	u8 (*mac)[PBFT_MAC_LEN];	/* for each datagram of the batch */
+	u8 *encrypted;		/* the batch's datagrams, with encryption; allocated on first use */
+	size_t encrypted_len;
+	u64 other_encrypt;	/* replicas that seem to have another Encrypt; not authentic */
 	struct pbft_hello hello;
 	u8 *frag;		/* TX_FRAGS of mtu bytes; allocated when first needed */
 	u32 frags;
@@ -365,7 +369,9 @@ static inline bool has_free_index(const struct pbft_client *c)
 /* A READ is not sent in fragments. */
 static inline u32 pbft_read_op_max(const struct pbft_client *c)
 {
-	return min_t(u32, c->cluster->mtu - sizeof(struct pbft_request) - PBFT_MAC_LEN, PBFT_OP_MAX);
+	const u32 room = pbft_cluster_room(c->cluster);
+
+	return min_t(u32, room - sizeof(struct pbft_request) - PBFT_MAC_LEN, PBFT_OP_MAX);
 }
 
 /* Schedule the client for this iteration of the transport's loop, or for the next one. */
@@ -487,6 +493,9 @@ void pbft_client_flush_slot(struct pbft_client *c, const struct slot *s);
 /* Handle a well-formed message. Return false if its MAC was checked and is wrong. */
 bool pbft_client_handle(struct pbft_client *c, const void *data,
 			const struct pbft_head *head, u64 now);
+/* Decrypt a datagram in place. Return true if it is authentic. */
+bool pbft_client_decrypt(struct pbft_client *c, void *data, const struct pbft_crypt_head *h,
+			 u64 now);
 bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s);
 /* Discard the votes that have expired. */
 void pbft_client_forget(const struct pbft_client *c, struct slot *s, u64 now);

@@ -75,6 +75,10 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 			break;
 		}
 	}
+	if (c->transport->other_encrypt & pbft_client_silent(c))
+		fprintf(f, "; this client has Encrypt = %s, unlike %s: all nodes must have the same",
+			c->cluster->encrypt ? "yes" : "no",
+			REPLICAS(c->transport->other_encrypt & pbft_client_silent(c)));
 	fputs("; the operation may still execute", f);
 	pbft_client_why(c, f);
 }

@@ -59,6 +59,8 @@ static void reopen_client(struct pbft_client *c)
 	/* Operations that have timed out are retransmitted by the other process. */
 	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		c->slots[i].state = SLOT_FREE;
+	for (u32 i = 0; c->cluster->encrypt && i < c->n; i++)
+		pbft_link_reseed(&c->peers[i].link);
 	c->oldest = c->next_t;
 	c->undecided = 0;
 	for (u32 i = 0; i < PBFT_CLIENT_READS; i++)

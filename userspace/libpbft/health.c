@@ -11,7 +11,7 @@
 #include "core/base/frag.h"
 #include "lib/certificate/fetch.h"
 #include "lib/config/resolve.h"
-#include "lib/crypto/crypto.h"
+#include "lib/crypto/link.h"
 #include "lib/health/survey.h"
 
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
@@ -22,6 +22,7 @@ struct asker {
 	struct pbft_wire_id wire;
 	struct pbft_pair_id pair;
 	u8 public_key[32], shared[PBFT_N_MAX][32];
+	struct pbft_link link[PBFT_N_MAX];	/* with encryption */
 	int fd;
 	u64 began, salt;	/* a query's seq is its time plus the salt */
 	struct pbft_survey survey;
@@ -43,16 +44,42 @@ static void ask(struct asker *a, u32 id)
 	struct pbft_mac_key key;
 	struct {
 		struct pbft_report m;
-		u8 mac[PBFT_MAC_LEN];
+		u8 auth[PBFT_CRYPT_OVERHEAD];
 	} out = { .m.kind = PBFT_REPORT_ASK };
+	u32 len = sizeof(out);
 
-	key_of(a, id, 0, true, &key);
 	pbft_wire_header(&out.m.hdr, &a->wire, PBFT_REPORT, sizeof(out.m), a->pair.self, 0,
 			 now_ns() + a->salt);
-	pbft_mac(&key, &out.m, sizeof(out.m), out.mac);
-	explicit_bzero(&key, sizeof(key));
+	if (!a->cluster->encrypt) {
+		key_of(a, id, 0, true, &key);
+		pbft_mac(&key, &out.m, sizeof(out.m), out.auth);
+		explicit_bzero(&key, sizeof(key));
+		len = sizeof(out.m) + PBFT_MAC_LEN;
+	} else if (!pbft_link_encrypt(&a->link[id], pbft_period_now(), &out, sizeof(out.m))) {
+		return;
+	}
 	if (pbft_node_address(to, PBFT_RESOLVE_SILENT, &addr))
-		sendto(a->fd, &out, sizeof(out), 0, (const void *)&addr, to->endpoint_len);
+		sendto(a->fd, &out, len, 0, (const void *)&addr, to->endpoint_len);
+}
+
+/* Is this an authentic message of a replica? An encrypted one is decrypted in place. */
+static bool verify(struct asker *a, u8 *data, u32 len, struct pbft_head *head)
+{
+	struct pbft_crypt_head h;
+	struct pbft_mac_key key;
+	bool ok;
+
+	if (a->cluster->encrypt)
+		return pbft_crypt_check(&a->wire, data, len, &h) == PBFT_OK &&
+		       h.head.sender < a->wire.n &&
+		       pbft_link_decrypt(&a->link[h.head.sender], data, &h) &&
+		       pbft_wire_check(&a->wire, data, h.msg_len, head) == PBFT_OK;
+	if (pbft_wire_check(&a->wire, data, len, head) != PBFT_OK || head->sender >= a->wire.n)
+		return false;
+	key_of(a, head->sender, head->key_id, false, &key);
+	ok = pbft_mac_ok(&key, data, head->len, data + head->len);
+	explicit_bzero(&key, sizeof(key));
+	return ok;
 }
 
 static void receive(struct asker *a)
@@ -63,20 +90,17 @@ static void receive(struct asker *a)
 	} in;
 	const ssize_t len = recv(a->fd, &in, sizeof(in), 0);
 	const u64 now = now_ns();
-	struct pbft_mac_key key;
 	struct pbft_head head;
 	u64 asked;
 
-	if (len < 0 || pbft_wire_check(&a->wire, &in, len, &head) != PBFT_OK ||
-	    head.type != PBFT_REPORT || head.sender >= a->wire.n || in.m.kind != PBFT_REPORT_ANSWER)
+	if (len < 0 || !verify(a, in.bytes, len, &head) || head.type != PBFT_REPORT ||
+	    in.m.kind != PBFT_REPORT_ANSWER)
 		return;
 	asked = head.seq - a->salt;
-	key_of(a, head.sender, head.key_id, false, &key);
-	if (asked >= a->began && asked <= now && pbft_mac_ok(&key, &in, head.len, in.bytes + head.len))
+	if (asked >= a->began && asked <= now)
 		a->survey.seen[head.sender] = (struct pbft_seen){
 			.is = { .authentic = true, .delay = now - asked }, .report = in.m,
 		};
-	explicit_bzero(&key, sizeof(key));
 }
 
 /*
@@ -126,6 +150,11 @@ static int prepare(struct asker *a, const struct pbft_cluster *c, u32 id, const 
 		rc = pbft_shared_secret(a->shared[i], key, c->replicas[i].public_key);
 	if (rc)
 		return rc;
+	for (u32 i = 0; c->encrypt && i < c->n_replicas; i++) {
+		a->pair.peer = i;
+		pbft_link_init(&a->link[i], &a->pair, a->shared[i], a->public_key,
+			       c->replicas[i].public_key);
+	}
 	if (getrandom(&a->salt, sizeof(a->salt), 0) < 0)
 		return -errno;
 	a->salt >>= 2;
@@ -154,6 +183,8 @@ int pbft_cluster_health(const struct pbft_cluster *cluster, u32 id, const u8 pri
 			pbft_ask_end(&a->epoch_cert);
 			pbft_survey_health(&a->survey, a->cluster, health);
 		}
+		for (u32 i = 0; i < PBFT_N_MAX; i++)
+			pbft_link_free(&a->link[i]);
 		pbft_cluster_close(later);
 		later = a->next;
 		explicit_bzero(a, sizeof(*a));

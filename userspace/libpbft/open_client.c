@@ -11,7 +11,7 @@
 
 #include "lib/certificate/fetch.h"
 #include "lib/config/resolve.h"
-#include "lib/open/wire.h"
+#include "lib/open/encrypted.h"
 
 #define PAUSE_MIN	NSEC_PER_MSEC		/* between an answer and the next query */
 #define PAUSE_MAX	(250 * NSEC_PER_MSEC)
@@ -27,6 +27,7 @@ struct line {
 	struct pbft_mac_key secret;
 	struct pbft_open_question question;
 	struct pbft_open_answer answer;
+	struct pbft_open_encrypted_answer encrypted;
 	u32 got;
 };
 
@@ -46,7 +47,7 @@ struct pbft_open_client {
 	u64 began, ready_at;
 	struct pbft_open_challenge challenge;
 	struct pbft_open_heard heard;
-	char explained[256];
+	char explained[320];
 };
 
 /* ---- lines ----------------------------------------------------------------------------- */
@@ -122,33 +123,49 @@ static int ask(struct pbft_open_client *c, u32 voter, u64 now)
 	const u32 len = hands_over(c, voter, now) ? c->len : 0;
 	struct line *l = &c->lines[voter];
 	struct pbft_open_question *q = &l->question;
-	struct iovec iov[] = { { q, sizeof(*q) }, { &c->request, len } };
-	const struct msghdr msg = { .msg_iov = iov, .msg_iovlen = ARRAY_SIZE(iov) };
+	const bool encrypt = c->cluster->encrypt;
+	struct pbft_open_encrypted_question out;
+	u32 size;
 	ssize_t n;
 
 	*q = (struct pbft_open_question){
 		.cluster = c->request.cluster, .epoch = cpu_to_le32(c->cluster->cfg.epoch),
 		.voter = cpu_to_le16(voter), .request_len = cpu_to_le16(len), .since = c->request.since,
 	};
-	memcpy(q->magic, PBFT_OPEN_ASK_MAGIC, sizeof(q->magic));
+	memcpy(q->magic, encrypt ? PBFT_OPEN_ENCRYPTED_MAGIC : PBFT_OPEN_ASK_MAGIC,
+	       sizeof(q->magic));
 	memcpy(q->reply_key, c->reply_key, sizeof(q->reply_key));
 	memcpy(q->id, &c->id, sizeof(q->id));
-	n = sendmsg(l->fd, &msg, MSG_NOSIGNAL);
-	if (n != (ssize_t)(sizeof(*q) + len))
+	out.q = *q;
+	memcpy(out.rest, &c->request, len);
+	size = encrypt ? pbft_open_encrypted_question_len(q) : sizeof(*q) + len;
+	if (encrypt && pbft_open_encrypt_question(&out, &l->secret))
+		return -ENOMEM;
+	n = send(l->fd, &out, size, MSG_NOSIGNAL);
+	if (n != (ssize_t)size)
 		return n < 0 ? -errno : -EPIPE;
 	l->state = LISTENS;
 	l->got = 0;
 	return -EAGAIN;
 }
 
-static int listen_to(struct line *l, struct pbft_open_response *word)
+static int listen_to(struct line *l, bool encrypt, struct pbft_open_response *word)
 {
-	const ssize_t n = recv(l->fd, (u8 *)&l->answer + l->got, sizeof(l->answer) - l->got, 0);
+	u8 *in = encrypt ? (u8 *)&l->encrypted : (u8 *)&l->answer;
+	const u32 room = encrypt ? sizeof(l->encrypted) : sizeof(l->answer);
+	const ssize_t n = recv(l->fd, in + l->got, room - l->got, 0);
+	int len, rc;
 
 	if (n <= 0)
 		return n ? -errno : -EPIPE;
 	l->got += n;
-	return pbft_open_receive(&l->answer, l->got, &l->question, &l->secret, word);
+	if (!encrypt)
+		return pbft_open_receive(&l->answer, l->got, &l->question, &l->secret, word);
+	len = pbft_open_decrypt_answer(&l->encrypted, l->got, &l->secret, &l->answer);
+	if (len < 0)
+		return len;
+	rc = pbft_open_receive(&l->answer, len, &l->question, &l->secret, word);
+	return rc == -EAGAIN ? -EBADMSG : rc;
 }
 
 /* Return true if @voter has just answered about our request. Its connection holds the answer. */
@@ -167,7 +184,8 @@ static bool converse(struct pbft_open_client *c, u32 voter, u64 now)
 		l->state = ASKS;
 		l->at = now + ANSWER_TIME;
 	}
-	rc = l->fd < 0 ? -ENOTCONN : l->state == ASKS ? ask(c, voter, now) : listen_to(l, &word);
+	rc = l->fd < 0 ? -ENOTCONN : l->state == ASKS ? ask(c, voter, now) :
+	     listen_to(l, c->cluster->encrypt, &word);
 	if (rc == -EAGAIN && now < l->at)
 		return false;
 	l->state = IDLE;
@@ -396,7 +414,7 @@ static const char *explain_timeout(struct pbft_open_client *c)
 		snprintf(c->explained, sizeof(c->explained),
 			 "no quorum sent its proof-of-work challenge in time, so nothing was executed: %u of %u voters answer open clients%s",
 			 heard, n, heard == n ? "" :
-			 "; each needs OpenClients = yes, pbftd with -c and -k, and its port open for TCP");
+			 "; each needs OpenClients = yes, pbftd with -c and -k, its port open for TCP, and Encrypt as here");
 	else
 		snprintf(c->explained, sizeof(c->explained),
 			 "no result in time: %u of %u voters have answered, and ask for %u bits of work; the operation may still execute",

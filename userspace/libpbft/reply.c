@@ -27,36 +27,72 @@
  * also keeps the previous key, for packets in flight. Messages under older keys are rejected,
  * because they come from before the replica's recovery or from someone who stole its keys.
  */
+static bool follows(struct peer *p, u8 key_id, u64 now)
+{
+	return key_id >= p->rx[0].id ||
+	       (p->rx[1].key.valid && key_id == p->rx[1].id && now < p->rx_old_until);
+}
+
+static void derive_rx(struct pbft_client *c, const struct pbft_head *head, struct rx_key *key)
+{
+	const struct pbft_pair_id pair = {
+		c->wire.cluster, c->wire.epoch, c->id, head->sender, c->mac
+	};
+	const struct peer *p = &c->peers[head->sender];
+
+	key->id = head->key_id;
+	pbft_pair_key_shared(&pair, p->shared, c->public_key, p->public_key, head->key_id, false,
+			     &key->key);
+}
+
+static void adopt(struct peer *p, const struct rx_key *key, u64 now)
+{
+	p->rx[1] = p->rx[0];
+	p->rx[0] = *key;
+	p->rx_old_until = now + KEY_GRACE;
+}
+
 static bool mac_holds(struct pbft_client *c, const void *data,
 		      const struct pbft_head *head, u64 now)
 {
-	struct pbft_pair_id pair = {
-		c->wire.cluster, c->wire.epoch, c->id, head->sender, c->mac
-	};
 	struct peer *p = &c->peers[head->sender];
 	const u8 *mac = (const u8 *)data + head->len;
-	struct rx_key fresh = { .id = head->key_id };
+	struct rx_key fresh;
 
-	if (head->key_id == p->rx[0].id)
-		return pbft_mac_ok(&p->rx[0].key, data, head->len, mac);
-	if (p->rx[1].key.valid && head->key_id == p->rx[1].id && now < p->rx_old_until)
-		return pbft_mac_ok(&p->rx[1].key, data, head->len, mac);
-	if (head->key_id < p->rx[0].id)
+	if (!follows(p, head->key_id, now))
 		return false;
-	pbft_pair_key_shared(&pair, p->shared, c->public_key, p->public_key,
-			     head->key_id, false, &fresh.key);
+	if (head->key_id <= p->rx[0].id)
+		return pbft_mac_ok(&p->rx[head->key_id != p->rx[0].id].key, data, head->len, mac);
+	derive_rx(c, head, &fresh);
 	if (!pbft_mac_ok(&fresh.key, data, head->len, mac))
 		return false;
-	p->rx[1] = p->rx[0];
-	p->rx[0] = fresh;
-	p->rx_old_until = now + KEY_GRACE;
+	adopt(p, &fresh, now);
 	return true;
 }
 
+bool pbft_client_decrypt(struct pbft_client *c, void *data, const struct pbft_crypt_head *h,
+			 u64 now)
+{
+	struct rx_key fresh;
+	struct peer *p;
+
+	if (h->head.sender >= c->n)
+		return false;
+	p = &c->peers[h->head.sender];
+	if (!follows(p, h->head.key_id, now) || !pbft_link_decrypt(&p->link, data, h))
+		return false;
+	if (h->head.key_id > p->rx[0].id) {
+		derive_rx(c, &h->head, &fresh);
+		adopt(p, &fresh, now);
+	}
+	return true;
+}
+
+/* With encryption, pbft_client_decrypt() has verified every datagram that gets here. */
 static bool authentic(struct pbft_client *c, const void *data,
 		      const struct pbft_head *head, u64 now)
 {
-	if (!mac_holds(c, data, head, now))
+	if (!c->cluster->encrypt && !mac_holds(c, data, head, now))
 		return false;
 	c->peers[head->sender].heard = true;
 	c->peers[head->sender].asked = 0;

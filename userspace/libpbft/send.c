@@ -19,6 +19,7 @@ void pbft_transport_flush(struct pbft_transport *t)
 {
 	pbft_udp_tx_send(&t->tx);
 	t->frags = 0;
+	t->encrypted_len = 0;
 	t->batch++;
 }
 
@@ -28,7 +29,24 @@ void pbft_client_flush_slot(struct pbft_client *c, const struct slot *s)
 		pbft_transport_flush(c->transport);
 }
 
-/* Queue one datagram; with @mac, append the peer's MAC over it. */
+/* Replace @part by an encrypted copy for @replica. Return false if it cannot be sent. */
+static bool encrypt_part(struct pbft_client *c, u32 replica, struct iovec *part)
+{
+	struct pbft_transport *t = c->transport;
+	u8 *copy;
+
+	t->encrypted = t->encrypted ?: malloc((size_t)t->tx.room * ALIGN(t->cluster->mtu, 8));
+	if (!t->encrypted)
+		return false;
+	copy = memcpy(t->encrypted + t->encrypted_len, part->iov_base, part->iov_len);
+	if (!pbft_link_encrypt(&c->peers[replica].link, pbft_period_now(), copy, part->iov_len))
+		return false;
+	*part = (struct iovec){ copy, part->iov_len + PBFT_CRYPT_OVERHEAD };
+	t->encrypted_len += ALIGN(part->iov_len, 8);
+	return true;
+}
+
+/* Queue one datagram; with @mac, append the peer's MAC over it, unless a tag takes its place. */
 static void tx_add(struct pbft_client *c, u32 replica, const void *data, u32 len,
 		   bool mac)
 {
@@ -38,7 +56,10 @@ static void tx_add(struct pbft_client *c, u32 replica, const void *data, u32 len
 
 	if (!to->len)
 		return;
-	if (mac) {
+	if (t->cluster->encrypt) {
+		if (!encrypt_part(c, replica, part))
+			return;
+	} else if (mac) {
 		part[1].iov_base = t->mac[t->tx.count];
 		part[1].iov_len = PBFT_MAC_LEN;
 		pbft_mac(&c->peers[replica].tx, data, len, part[1].iov_base);
@@ -106,12 +127,15 @@ static void seal(struct pbft_client *c, struct slot *s, u64 now)
 {
 	struct pbft_request *m = (void *)s->msg.data;
 	u8 *mac = s->msg.data + s->msg.len;
-	u32 i;
+	struct pbft_request_summary summary;
+	u32 len = s->msg.len, i;
+	const void *input;
 
 	s->replier = choose_replier(c, s, all_replicas(c), now);
 	m->replier = s->replier;
+	input = pbft_mac_input(c->cluster->encrypt, m, &len, &summary);
 	for (i = 0; i < c->n; i++)
-		pbft_mac(&c->peers[i].tx, m, s->msg.len, mac + i * PBFT_MAC_LEN);
+		pbft_mac(&c->peers[i].tx, input, len, mac + i * PBFT_MAC_LEN);
 	s->sealed = true;
 }
 
@@ -140,7 +164,7 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 static void transmit_fragments(struct pbft_client *c, u64 to, const void *msg,
 			       u32 len)
 {
-	u32 mtu = c->cluster->mtu, stride = ALIGN(mtu, 8), i, part;
+	u32 mtu = pbft_cluster_room(c->cluster), stride = ALIGN(mtu, 8), i, part;
 	struct pbft_transport *t = c->transport;
 	u32 count = pbft_frag_count(mtu, len);
 	u64 id = pbft_frag_id(msg, len);
@@ -169,7 +193,7 @@ void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 		pbft_client_flush_slot(c, s);
 		seal(c, s, now);
 	}
-	if (len <= c->cluster->mtu) {
+	if (len <= pbft_cluster_room(c->cluster)) {
 		tx_add_set(c, to, s->msg.data, len, false);
 		s->batch = c->transport->batch;
 	} else {

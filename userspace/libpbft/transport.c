@@ -163,6 +163,7 @@ static void free_transport(struct pbft_transport *t)
 	free(t->owners);
 	free(t->inquiry);
 	free(t->mac);
+	free(t->encrypted);
 	free(t->frag);
 	free(t);
 }
@@ -219,6 +220,9 @@ int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *
 	free(t->owners);
 	free(t->frag);
 	free(t->inquiry);
+	free(t->encrypted);
+	t->encrypted = NULL;
+	t->other_encrypt = 0;
 	t->inquiry = NULL;
 	t->owners = NULL;
 	t->frag = NULL;
@@ -416,7 +420,33 @@ struct arrival {
 	u64 now;
 };
 
-static void arrived(void *arg, const void *data, u32 len,
+/* Note a replica's pbft_crypt_notice(). Return true if the datagram is well-formed. */
+static bool well_formed(struct pbft_transport *t, const struct pbft_hdr *h, enum pbft_drop drop)
+{
+	if ((drop == PBFT_DROP_PLAINTEXT || drop == PBFT_DROP_ENCRYPTED) &&
+	    le32_to_cpu(h->sender) < t->wire.n)
+		t->other_encrypt |= BIT_ULL(le32_to_cpu(h->sender));
+	return drop == PBFT_OK;
+}
+
+/* An encrypted datagram names the client that has its key. */
+static void arrived_encrypted(struct pbft_transport *t, void *data, u32 len, u64 now)
+{
+	struct pbft_client *c = NULL;
+	struct pbft_crypt_head h;
+	struct pbft_head head;
+
+	if (data && well_formed(t, data, pbft_crypt_check(&t->wire, data, len, &h)))
+		c = client_by_id(t, h.receiver);
+	if (!c)
+		t->strangers++;
+	else if (!pbft_client_decrypt(c, data, &h, now) ||
+		 pbft_wire_check(&t->wire, data, h.msg_len, &head) != PBFT_OK ||
+		 !pbft_client_handle(c, data, &head, now))
+		c->stats.replies_bad++;
+}
+
+static void arrived(void *arg, void *data, u32 len,
 		    const union pbft_udp_addr *from, socklen_t from_len)
 {
 	struct arrival *a = arg;
@@ -425,7 +455,11 @@ static void arrived(void *arg, const void *data, u32 len,
 	struct pbft_head head;
 	bool good;
 
-	good = data && pbft_wire_check(&t->wire, data, len, &head) == PBFT_OK;
+	if (t->cluster->encrypt) {
+		arrived_encrypted(t, data, len, a->now);
+		return;
+	}
+	good = data && well_formed(t, data, pbft_wire_check(&t->wire, data, len, &head));
 	/* A single client filters the messages itself. */
 	if (t->count == 1)
 		c = list_first_entry(&t->clients, struct pbft_client, entry);

@@ -31,6 +31,7 @@ int rep_survey_init(struct pbft_replica *r, const struct pbft_cluster *c)
 {
 	struct pbft_roster roster = {
 		.release = PBFT_RELEASE, .mtu = c->mtu, .recovery = c->recovery,
+		.overhead = c->encrypt ? PBFT_CRYPT_OVERHEAD - PBFT_MAC_LEN : 0,
 	};
 
 	if (getrandom(&roster.random, sizeof(roster.random), 0) < 0)

@@ -79,6 +79,9 @@ static void peer_free(struct rep_peer *p)
 		free(p->subs[i]);
 	}
 	free(p->subs);
+	if (p->link)
+		pbft_link_free(p->link);
+	free(p->link);
 	if (p->reasm) {
 		pbft_reasm_free(p->reasm);
 		free(p->reasm);
@@ -123,6 +126,7 @@ int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 			clients[i] = *p;
 			p->reasm = NULL;
 			p->subs = NULL;
+			p->link = NULL;
 		}
 		clients[i].id = c->clients[i].id;
 		clients[i].public_key = c->clients[i].public_key;
@@ -198,23 +202,35 @@ void rep_peers_free(struct pbft_replica *r)
 	clients_free(r);
 }
 
+static struct pbft_pair_id pair_of(const struct pbft_replica *r, const struct rep_peer *p)
+{
+	return (struct pbft_pair_id){ r->wire.cluster, r->wire.epoch, r->self, p->id, r->mac };
+}
+
 static bool have_shared(struct pbft_replica *r, struct rep_peer *p)
 {
+	const struct pbft_pair_id id = pair_of(r, p);
+
 	if (p->have_shared || p->bad_key)
 		return p->have_shared;
-	if (pbft_shared_secret(p->shared, r->private_key, p->public_key))
+	if (pbft_shared_secret(p->shared, r->private_key, p->public_key)) {
 		p->bad_key = true;
-	else
-		p->have_shared = true;
-	return p->have_shared;
+		return false;
+	}
+	if (r->encrypt) {
+		p->link = malloc(sizeof(*p->link));
+		if (!p->link)
+			return false;
+		pbft_link_init(p->link, &id, p->shared, r->public_key, p->public_key);
+	}
+	p->have_shared = true;
+	return true;
 }
 
 static void derive(struct pbft_replica *r, struct rep_peer *p, u8 key_id, bool tx,
 		   struct rep_key *out)
 {
-	const struct pbft_pair_id id = {
-		r->wire.cluster, r->wire.epoch, r->self, p->id, r->mac
-	};
+	const struct pbft_pair_id id = pair_of(r, p);
 
 	out->id = key_id;
 	pbft_pair_key_shared(&id, p->shared, r->public_key, p->public_key, key_id,
@@ -233,12 +249,35 @@ const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p
 	return &p->tx.key;
 }
 
+struct pbft_link *rep_link(struct pbft_replica *r, struct rep_peer *p)
+{
+	if (p->is_sub)
+		p = rep_peer(r, pbft_subclient_owner(p->id));
+	return likely(p->link) || have_shared(r, p) ? p->link : NULL;
+}
+
+/* What shows that a message was sent under a key generation: its MAC, or its tag. */
+struct proof {
+	const void *data;
+	u32 len;
+	const u8 *mac;
+	void *datagram;		/* is decrypted in place, if @crypt is set */
+	const struct pbft_crypt_head *crypt;
+};
+
+static bool holds(struct rep_peer *p, const struct rep_key *k, const struct proof *proof)
+{
+	if (proof->crypt)
+		return pbft_link_decrypt(p->link, proof->datagram, proof->crypt);
+	return pbft_mac_ok(&k->key, proof->data, proof->len, proof->mac);
+}
+
 /*
  * Check whether @p itself uses an old key generation, as a replica does after losing its
  * database. The check runs at most once a second, because anybody can send such a header.
  */
 static void note_outdated(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
-			  const void *data, u32 len, const u8 *mac)
+			  const struct proof *proof)
 {
 	struct rep_key old;
 
@@ -246,26 +285,29 @@ static void note_outdated(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 		return;
 	p->old_looked = r->now;
 	derive(r, p, key_id, false, &old);
-	if (!pbft_mac_ok(&old.key, data, len, mac))
+	if (!holds(p, &old, proof))
 		return;
 	p->outdated = r->now;
 	p->old_generation = key_id;
 }
 
-/* Derive the key of a new generation, and keep it only if the MAC verifies. */
+/* Derive the key of a new generation, and keep it only if the message is authentic. */
 static enum pbft_drop learn(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
-			    const void *data, u32 len, const u8 *mac)
+			    const struct proof *proof)
 {
 	struct rep_key fresh;
 
 	if (!have_shared(r, p))
 		return PBFT_DROP_KEY;
 	if (p->rx[0].key.valid && key_id <= p->rx[0].id) {
-		note_outdated(r, p, key_id, data, len, mac);
+		note_outdated(r, p, key_id, proof);
 		return PBFT_DROP_KEY;
 	}
+	/* A tag needs no MAC key, so a forged datagram causes one derivation in either case. */
+	if (proof->crypt && !holds(p, NULL, proof))
+		return PBFT_DROP_MAC;
 	derive(r, p, key_id, false, &fresh);
-	if (!pbft_mac_ok(&fresh.key, data, len, mac))
+	if (!proof->crypt && !holds(p, &fresh, proof))
 		return PBFT_DROP_MAC;
 	p->rx[1] = p->rx[0];
 	p->rx[0] = fresh;
@@ -273,8 +315,8 @@ static enum pbft_drop learn(struct pbft_replica *r, struct rep_peer *p, u8 key_i
 	return PBFT_OK;
 }
 
-enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
-			     const void *data, u32 len, const u8 *mac)
+static enum pbft_drop verify(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
+			     const struct proof *proof)
 {
 	const struct rep_key *k = &p->rx[0];
 
@@ -282,9 +324,25 @@ enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_
 		k = &p->rx[1];
 		if (!k->key.valid || k->id != key_id ||
 		    p->rx_old_until < r->now)
-			return learn(r, p, key_id, data, len, mac);
+			return learn(r, p, key_id, proof);
 	}
-	return pbft_mac_ok(&k->key, data, len, mac) ? PBFT_OK : PBFT_DROP_MAC;
+	return holds(p, k, proof) ? PBFT_OK : PBFT_DROP_MAC;
+}
+
+enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
+			     const void *data, u32 len, const u8 *mac)
+{
+	struct proof proof = { .len = len, .mac = mac };
+	struct pbft_request_summary summary;
+
+	proof.data = pbft_mac_input(r->encrypt, data, &proof.len, &summary);
+	return verify(r, p, key_id, &proof);
+}
+
+enum pbft_drop rep_decrypt(struct pbft_replica *r, struct rep_peer *p, void *data,
+			   const struct pbft_crypt_head *h)
+{
+	return verify(r, p, h->head.key_id, &(struct proof){ .datagram = data, .crypt = h });
 }
 
 /* ---- signs ------------------------------------------------------------------ */

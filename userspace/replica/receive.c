@@ -9,6 +9,8 @@
 #include <errno.h>
 #include "replica_priv.h"
 
+#define NOTICE_GAP	(4 * NSEC_PER_MSEC)
+
 /* A message, and where it came from. */
 struct arrival {
 	struct rep_peer *from;
@@ -44,8 +46,36 @@ static enum pbft_drop check(struct pbft_replica *r, struct arrival *m)
 	m->from = rep_peer_of_sender(r, m->head.sender);
 	if (!m->from)
 		return PBFT_DROP_SENDER;
+	/* The tags of its datagrams have taken the place of a single MAC. */
+	if (r->encrypt && pbft_wire_auth(m->head.type) == PBFT_AUTH_MAC)
+		return PBFT_OK;
 	return rep_authentic(r, m->from, m->head.key_id, m->data, m->head.len,
 			     our_mac(r, m->data, &m->head));
+}
+
+/* Decrypt @m's datagram, which is at @data, in place. Its length becomes that of the message. */
+static enum pbft_drop decrypt(struct pbft_replica *r, struct arrival *m, void *data)
+{
+	struct pbft_crypt_head h;
+	enum pbft_drop drop = pbft_crypt_check(&r->wire, data, m->len, &h);
+	const u8 *tag;
+
+	if (drop != PBFT_OK)
+		return drop;
+	if (pbft_vote_late(&r->vote_marks, &h.head))
+		return PBFT_DROP_LATE;
+	m->from = rep_peer_of_sender(r, h.head.sender);
+	if (!m->from)
+		return PBFT_DROP_SENDER;
+	tag = pbft_crypt_trailer(data, &h)->tag;
+	if (pbft_replay_seen(r->replay, tag))
+		return PBFT_DROP_REPLAY;
+	drop = rep_decrypt(r, m->from, data, &h);
+	if (drop != PBFT_OK)
+		return drop;
+	pbft_replay_add(r->replay, tag);
+	m->len = h.msg_len;
+	return PBFT_OK;
 }
 
 static void check_inner(struct pbft_replica *r, const void *data, u32 len,
@@ -217,7 +247,20 @@ static enum pbft_drop dispatch(struct pbft_replica *r, const struct arrival *m)
 
 /* ---- datagrams --------------------------------------------------------------- */
 
-static void arrived(void *arg, const void *data, u32 len,
+static void refused(struct pbft_replica *r, const struct arrival *m, enum pbft_drop drop)
+{
+	const struct pbft_hdr *h = (const void *)m->data;
+	struct pbft_hdr notice;
+
+	rep_survey_refused(r, h, m->len, drop);
+	if (r->now - r->noticed_at < NOTICE_GAP ||
+	    !pbft_crypt_notice(&notice, &r->wire, r->self, h, drop))
+		return;
+	r->noticed_at = r->now;
+	sendto(r->fd, &notice, sizeof(notice), 0, &m->addr->sa, m->addr_len);
+}
+
+static void arrived(void *arg, void *data, u32 len,
 		    const union pbft_udp_addr *addr, socklen_t addr_len)
 {
 	struct arrival m = {
@@ -227,13 +270,13 @@ static void arrived(void *arg, const void *data, u32 len,
 	struct pbft_replica *r = arg;
 
 	if (data)
-		drop = check(r, &m);
+		drop = (r->encrypt ? decrypt(r, &m, data) : PBFT_OK) ?: check(r, &m);
 	if (drop == PBFT_OK) {
 		m.from->received++;
 		pbft_monitor_heard(r->monitor, r->now, m.head.sender);
 		drop = dispatch(r, &m);
 	} else {
-		rep_survey_refused(r, data, len, drop);
+		refused(r, &m, drop);
 	}
 	r->stats.drops[drop]++;
 }

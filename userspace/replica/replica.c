@@ -321,8 +321,10 @@ static int create(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	rc = open_socket(r, &c->replicas[cfg->self], cfg, err, errlen);
 	if (rc)
 		return rc;
+	r->replay = r->encrypt ? calloc(1, sizeof(*r->replay)) : NULL;
 	if (rep_peers_init(r, c) || rep_tx_init(r) || rep_survey_init(r, c) ||
-	    pbft_udp_rx_init(&r->rx, r->fd, RX_BATCH, r->mtu, r->offload)) {
+	    (r->encrypt && !r->replay) ||
+	    pbft_udp_rx_init(&r->rx, r->fd, RX_BATCH, c->mtu, r->offload)) {
 		snprintf(err, errlen, "out of memory for the replica");
 		return -ENOMEM;
 	}
@@ -347,7 +349,8 @@ int pbft_replica_create(struct pbft_replica **out,
 	r->wire.cluster = c->cfg.cluster;
 	r->wire.epoch = c->cfg.epoch;
 	r->wire.n = c->n_replicas;
-	r->mtu = c->mtu;
+	r->room = pbft_cluster_room(c);
+	r->encrypt = c->encrypt;
 	r->busy_poll = cfg->busy_poll;
 	r->offload = !cfg->no_offload;
 	r->ops = cfg->ops ? cfg->ops : &none;
@@ -377,6 +380,7 @@ void pbft_replica_destroy(struct pbft_replica *r)
 	}
 	rep_disk_close(r);
 	rep_tx_free(r);
+	free(r->replay);
 	pbft_udp_rx_free(&r->rx);
 	rep_peers_free(r);
 	kvfree(r->monitor);
@@ -554,7 +558,7 @@ int pbft_replica_read_done(struct pbft_replica *r, const struct pbft_read *read,
 
 u32 pbft_replica_peer_mtu(const struct pbft_replica *r)
 {
-	return r->mtu - sizeof(struct pbft_peer_data) - PBFT_MAC_LEN;
+	return r->room - sizeof(struct pbft_peer_data) - PBFT_MAC_LEN;
 }
 
 int pbft_replica_peer_send(struct pbft_replica *r, u32 peer, const void *data,

@@ -7,9 +7,10 @@
 #include "core/journal/writer.h"
 #include "core/protocol/hello.h"
 #include "lib/util/clock.h"
-#include "lib/crypto/crypto.h"
+#include "lib/crypto/link.h"
 #include "lib/journal/file.h"
 #include "lib/util/udp.h"
+#include "shared/replay.h"
 #include "replica.h"
 
 #define RX_BATCH	64	/* packets of one recvmmsg() */
@@ -31,6 +32,7 @@ struct rep_peer {
 	struct rep_key tx;
 	struct rep_key rx[2];	/* the current and the previous generation */
 	u64 rx_old_until;
+	struct pbft_link *link;	/* with encryption; allocated together with @shared */
 	u64 received;		/* authentic messages */
 	u64 outdated;		/* when a message of an old generation was dropped */
 	u64 old_looked;		/* when that was last checked */
@@ -63,7 +65,10 @@ struct pbft_replica {
 	struct pbft_core *core;
 	struct pbft_wire_id wire;
 	u32 self;
-	u32 mtu;
+	u32 room;		/* bytes of the longest message that needs no fragments */
+	bool encrypt;
+	struct pbft_replay *replay;	/* with encryption */
+	u64 noticed_at;		/* when a client was last sent pbft_crypt_notice() */
 	enum pbft_mac_kind mac;
 	u8 private_key[32], public_key[32];
 	u8 key_id;		/* generation of what we send */
@@ -106,9 +111,14 @@ struct rep_peer *rep_peer_of_sender(struct pbft_replica *r, u32 id);
 struct rep_peer *rep_sub(struct rep_peer *p, u32 id, bool create);
 /* Return the key for messages to @p, or NULL if its public key is invalid. */
 const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p);
-/* Verify @mac for a message from @p under its key generation @key_id. */
+/* Verify @mac for a message of @len bytes from @p under its key generation @key_id. */
 enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 			     const void *data, u32 len, const u8 *mac);
+/* Return the link to @p, or NULL as above. Only with encryption. */
+struct pbft_link *rep_link(struct pbft_replica *r, struct rep_peer *p);
+/* Decrypt a datagram from @p in place, and follow its key generation as above. */
+enum pbft_drop rep_decrypt(struct pbft_replica *r, struct rep_peer *p, void *data,
+			   const struct pbft_crypt_head *h);
 
 /* send.c */
 int rep_tx_init(struct pbft_replica *r);

@@ -3,6 +3,8 @@
  * The send path. A datagram is gathered from a message and its authenticator without a copy,
  * and datagrams are sent in batches; see lib/util/udp.h.
  *
+ * With encryption each datagram is a copy in the arena instead.
+ *
  * A message that exceeds the MTU is copied once and split into fragments, each with its own
  * MAC. Datagrams that the socket does not accept are dropped, because the protocol retransmits
  * every message until it is answered.
@@ -76,22 +78,49 @@ static void queue(struct pbft_replica *r, struct rep_peer *p, const void *head,
 	pbft_udp_tx_add(&tx->udp, &p->addr, p->addr_len, part);
 }
 
+/* Encrypt and queue the @len bytes at @msg, which were reserved last, with room for the trailer. */
+static void queue_encrypted(struct pbft_replica *r, struct rep_peer *p, void *msg, u32 len)
+{
+	struct pbft_link *link = rep_link(r, p);
+
+	if (link && pbft_link_encrypt(link, pbft_period_now(), msg, len))
+		queue(r, p, msg, len + PBFT_CRYPT_OVERHEAD, NULL, 0, NULL);
+	else
+		r->stats.tx_errors++;
+}
+
+/* Queue a message that fits into one datagram, followed by @auth_len bytes at @auth. */
+static void queue_copy(struct pbft_replica *r, struct rep_peer *p, const struct pbft_buf *msg,
+		       const u8 *auth, u32 auth_len)
+{
+	u8 *copy = reserve(r, msg->len + auth_len + PBFT_CRYPT_OVERHEAD);
+
+	memcpy(copy, msg->data, msg->len);
+	if (auth_len)
+		memcpy(copy + msg->len, auth, auth_len);
+	queue_encrypted(r, p, copy, msg->len + auth_len);
+}
+
 /* ---- above the MTU --------------------------------------------------------- */
 
 static void fragments_to(struct pbft_replica *r, struct rep_peer *p, u32 len,
 			 u64 frag_id)
 {
 	const struct pbft_mac_key *key = rep_tx_key(r, p);
-	u32 count = pbft_frag_count(r->mtu, len), i, n;
+	u32 count = pbft_frag_count(r->room, len), i, n;
 	u8 *frag;
 
 	if (!key)
 		return;
 	for (i = 0; i < count; i++) {
-		frag = reserve(r, r->mtu);
-		n = pbft_frag_build(frag, r->mtu, &r->wire, r->self, r->tx.whole,
+		frag = reserve(r, r->room + PBFT_CRYPT_OVERHEAD);
+		n = pbft_frag_build(frag, r->room, &r->wire, r->self, r->tx.whole,
 				    len, frag_id, i);
 		((struct pbft_hdr *)frag)->key_id = r->key_id;
+		if (r->encrypt) {
+			queue_encrypted(r, p, frag, n);
+			continue;
+		}
 		pbft_mac(key, frag, n, frag + n);
 		queue(r, p, frag, n + PBFT_MAC_LEN, NULL, 0, NULL);
 	}
@@ -119,7 +148,11 @@ void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *ms
 		return;
 	}
 	set_key_id(r, msg);
-	if (likely(total <= r->mtu)) {
+	if (r->encrypt && total <= r->room) {
+		queue_copy(r, p, msg, NULL, 0);
+		return;
+	}
+	if (likely(total <= r->room)) {
 		mac = reserve(r, PBFT_MAC_LEN);
 		pbft_mac(key, msg->data, msg->len, mac);
 		queue(r, p, msg->data, msg->len, mac, PBFT_MAC_LEN,
@@ -127,7 +160,10 @@ void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *ms
 		return;
 	}
 	memcpy(r->tx.whole, msg->data, msg->len);
-	pbft_mac(key, msg->data, msg->len, r->tx.whole + msg->len);
+	if (!r->encrypt)
+		pbft_mac(key, msg->data, msg->len, r->tx.whole + msg->len);
+	else if (!pbft_link_mark(rep_link(r, p), pbft_period_now(), r->tx.whole, msg->len))
+		return;
 	fragments_to(r, p, total, pbft_frag_id(r->tx.whole, total));
 }
 
@@ -144,7 +180,14 @@ void rep_send_alone(struct pbft_replica *r, struct rep_peer *p, const union pbft
 	if (!key)
 		return;
 	((struct pbft_hdr *)msg)->key_id = r->key_id;
-	pbft_mac(key, msg, len, mac);
+	if (r->encrypt) {
+		part[0] = (struct iovec){ memcpy(r->tx.whole, msg, len), len + PBFT_CRYPT_OVERHEAD };
+		part[1].iov_len = 0;
+		if (!pbft_link_encrypt(rep_link(r, p), pbft_period_now(), r->tx.whole, len))
+			return;
+	} else {
+		pbft_mac(key, msg, len, mac);
+	}
 	sendmsg(r->fd, &out, 0);
 }
 
@@ -168,7 +211,7 @@ static void send_same(struct pbft_replica *r, u64 to, struct pbft_buf *msg,
 {
 	u32 total = msg->len + auth_len, i;
 	u64 frag_id = 0;
-	bool large = total > r->mtu;
+	bool large = total > r->room;
 
 	if (total > PBFT_MSG_MAX + PBFT_N_MAX * PBFT_MAC_LEN) {
 		r->stats.tx_errors++;
@@ -187,6 +230,10 @@ static void send_same(struct pbft_replica *r, u64 to, struct pbft_buf *msg,
 			continue;
 		if (large) {
 			fragments_to(r, &r->replicas[i], total, frag_id);
+			continue;
+		}
+		if (r->encrypt) {
+			queue_copy(r, &r->replicas[i], msg, auth, auth_len);
 			continue;
 		}
 		/* Each datagram gets a copy, because a flush in between resets the arena. */

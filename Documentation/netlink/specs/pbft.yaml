@@ -672,6 +672,12 @@ attribute-sets:
           after seq. The module ignores a truncated entry.
         checks:
           max-len: 49152
+      -
+        name: encrypt
+        type: u32
+        doc: >-
+          1: all datagrams are encrypted, which needs a public key for every node; 0, the
+          default: they are only authenticated. All nodes must have the same.
   -
     name: recovery
     name-prefix: pbft-recovery-a-
@@ -875,6 +881,7 @@ operations:
             - turn
             - crash-only
             - weights
+            - encrypt
     -
       name: get
       doc: >-
@@ -934,6 +941,7 @@ operations:
             - turn
             - crash-only
             - weights
+            - encrypt
             - mac
             - public-key
             - journal

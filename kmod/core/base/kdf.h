@@ -25,7 +25,7 @@ struct pbft_kdf {
 	__le32 from;		/* id of the node that sends under this key */
 	__le32 to;		/* id of the node that receives */
 	u8 key_id;		/* the sender's key generation, as in the header */
-	u8 reserved[3];		/* 0 */
+	u8 period[3];		/* 0, except in the keys of shared/crypt.h */
 	u8 public_from[32];
 	u8 public_to[32];
 } __packed __aligned(8);

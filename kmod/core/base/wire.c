@@ -77,6 +77,9 @@ static const char * const drop_names[PBFT_DROP_MAX] = {
 	[PBFT_DROP_STOPPED] = "stopped",
 	[PBFT_DROP_JOURNAL] = "journal",
 	[PBFT_DROP_LATE] = "late",
+	[PBFT_DROP_PLAINTEXT] = "plaintext",
+	[PBFT_DROP_ENCRYPTED] = "encrypted",
+	[PBFT_DROP_REPLAY] = "replay",
 };
 
 /* NULL for an unknown type. Every type from 1 to PBFT_TYPE_MAX has an entry. */
@@ -151,13 +154,13 @@ static enum pbft_drop misfit(const struct pbft_wire_id *id, const struct pbft_hd
 {
 	if (le32_to_cpu(h->magic) != PBFT_MAGIC)
 		return PBFT_DROP_MAGIC;
-	if (h->version != PBFT_VERSION)
+	if (h->version != PBFT_VERSION && h->version != PBFT_VERSION_ENCRYPTED)
 		return PBFT_DROP_VERSION;
 	if (!type_info(h->type))
 		return PBFT_DROP_TYPE;
 	if (le64_to_cpu(h->cluster) != id->cluster)
 		return PBFT_DROP_CLUSTER;
-	return PBFT_DROP_EPOCH;
+	return le32_to_cpu(h->epoch) != id->epoch ? PBFT_DROP_EPOCH : PBFT_DROP_ENCRYPTED;
 }
 
 static enum pbft_drop check_header(const struct pbft_wire_id *id,

@@ -18,6 +18,7 @@
 
 #define PBFT_MAGIC	0x54464250u	/* "PBFT" */
 #define PBFT_VERSION	2
+#define PBFT_VERSION_ENCRYPTED	(0x80 | PBFT_VERSION)	/* see shared/crypt.h */
 
 enum pbft_type {
 	PBFT_REQUEST = 1,	/* client -> replica, authenticator */
@@ -396,6 +397,9 @@ enum pbft_drop {
 	PBFT_DROP_STOPPED,	/* the instance does not run */
 	PBFT_DROP_JOURNAL,	/* the journal is behind */
 	PBFT_DROP_LATE,		/* a vote that is no longer needed */
+	PBFT_DROP_PLAINTEXT,	/* not encrypted, and this node has Encrypt = yes */
+	PBFT_DROP_ENCRYPTED,	/* encrypted, and this node has Encrypt = no */
+	PBFT_DROP_REPLAY,	/* an encrypted datagram that was accepted before */
 	PBFT_DROP_MAX
 };
 

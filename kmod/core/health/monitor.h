@@ -19,6 +19,7 @@ struct pbft_roster {
 	bool kernel;
 	bool open;		/* one of the clients is our relay: relay_ids.h */
 	u32 mtu;
+	u32 overhead;		/* bytes that encryption adds to a REPORT */
 	u64 recovery;
 	u64 random;		/* differs after each restart */
 	u64 own_key, replica_keys, client_keys;	/* as in a REPORT */
@@ -86,7 +87,8 @@ static inline void pbft_monitor_heard(struct pbft_monitor *w, u64 now, u32 sende
 static inline bool pbft_monitor_minds(enum pbft_drop drop)
 {
 	return BIT(drop) & (BIT(PBFT_DROP_VERSION) | BIT(PBFT_DROP_CLUSTER) | BIT(PBFT_DROP_EPOCH) |
-			    BIT(PBFT_DROP_SENDER) | BIT(PBFT_DROP_KEY) | BIT(PBFT_DROP_MAC));
+			    BIT(PBFT_DROP_SENDER) | BIT(PBFT_DROP_KEY) | BIT(PBFT_DROP_MAC) |
+			    BIT(PBFT_DROP_PLAINTEXT) | BIT(PBFT_DROP_ENCRYPTED));
 }
 
 /* Call _step() after each call into the core, and _look() after each tick. */

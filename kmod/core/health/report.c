@@ -161,7 +161,8 @@ static struct pbft_buf *make(struct pbft_monitor *w, const struct pbft_core *c, 
 			     u64 seq)
 {
 	struct pbft_report *m;
-	u32 len = kind == PBFT_REPORT_LARGE ? w->roster.mtu - PBFT_MAC_LEN : sizeof(*m);
+	u32 large = w->roster.mtu - w->roster.overhead - PBFT_MAC_LEN;
+	u32 len = kind == PBFT_REPORT_LARGE ? large : sizeof(*m);
 	struct pbft_buf *buf = pbft_buf_alloc(len);
 
 	if (!buf)
@@ -270,7 +271,7 @@ void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *c, u64 
 	p->refused = now;
 	p->seen.refused = drop;
 	p->seen.epoch = le32_to_cpu(h->epoch);
-	if (h->type != PBFT_REPORT || len < sizeof(*m) + PBFT_MAC_LEN || drop == PBFT_DROP_VERSION)
+	if (h->type != PBFT_REPORT || len < sizeof(*m) + PBFT_MAC_LEN || h->version != PBFT_VERSION)
 		return;
 	if (m->kind == PBFT_REPORT_ANSWER)
 		keep(w, c, now, m, false);

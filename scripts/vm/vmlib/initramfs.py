@@ -26,6 +26,7 @@ MODULES = """
     udp_tunnel ip6_udp_tunnel veth bridge dummy ifb macvlan
     sch_netem sch_tbf sch_fq sch_htb sch_ingress cls_u32 cls_matchall act_mirred
     libcurve25519 curve25519-x86_64 hmac sha256-ssse3 sha256_generic cmac aesni-intel
+    gcm ctr ghash-generic ghash-ce aes-ce-blk
     blake2s-x86_64 sha2-ce libblake2s xor tun
     loop dm-mod dm-delay dm-flakey dm-log-writes
 """.split()

@@ -76,7 +76,12 @@ static void test_older(void)
 	u32 all;
 
 	ok(!set(PBFT_A_MAX) && asked == 1, "a current module is sent all attributes");
-	all = taken - 3;
+	all = taken - 4;
+	ok(!set(PBFT_A_LEAVING) && taken == all + 3, "one without encryption, but for that");
+	cluster.encrypt = 1;
+	ok(set(PBFT_A_LEAVING) == -EINVAL && says("Encrypt: Unknown attribute type"),
+	   "so that it never sends plaintext for a cluster that is encrypted");
+	cluster.encrypt = 0;
 	ok(!set(PBFT_A_TURN) && taken == all + 1, "one without fault models and weights, but for them");
 	cluster.cfg.weight[3] = 2;
 	ok(set(PBFT_A_TURN) == -EINVAL, "unless there is a weight");

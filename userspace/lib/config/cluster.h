@@ -9,6 +9,7 @@
  *	FaultModel = byzantine		# or crash
  *	Faults = 1			# default (n - 1) / 3
  *	Mac = siphash128		# default; or one of the crypto API
+ *	Encrypt = no			# yes: every datagram is encrypted
  *	Mtu = 1400			# bytes of UDP payload
  *	CheckpointInterval = 64
  *	Window = 256
@@ -53,6 +54,7 @@
 #include "core/core.h"
 #include "core/base/relay_ids.h"
 #include "lib/util/number.h"
+#include "shared/crypt.h"
 
 #define PBFT_ADMINS_MAX	16
 /* A member's daemon submits operations as the client with this id plus the member's serial. */
@@ -93,6 +95,7 @@ struct pbft_node {
 struct pbft_cluster {
 	struct pbft_config cfg;	/* self and genesis unset; defaults filled in; clients_max set */
 	char mac[64];
+	u32 encrypt;
 	u32 mtu;
 	u64 recovery;		/* ns; 0: never */
 	u32 open_clients;
@@ -112,6 +115,12 @@ struct pbft_cluster {
 
 	char path[PATH_MAX];	/* of the file; empty: there is none */
 };
+
+/* The longest message, with its authentication, that needs no fragments. */
+static inline u32 pbft_cluster_room(const struct pbft_cluster *c)
+{
+	return pbft_datagram_room(c->mtu, c->encrypt);
+}
 
 /* Voters and standbys. */
 static inline u32 pbft_cluster_members(const struct pbft_cluster *c)

@@ -35,13 +35,13 @@ static const struct {
 	FIXED(n_replicas, "the number of replicas"),
 };
 
-/* Return the first replica whose session keys would change; cluster, epoch and Mac affect all. */
+/* Return the first replica whose keys would change. Id, Epoch, Encrypt and Mac affect all. */
 static u32 new_keys(const struct pbft_cluster *old, const struct pbft_cluster *new)
 {
 	u32 i;
 
 	if (old->cfg.cluster != new->cfg.cluster || old->cfg.epoch != new->cfg.epoch ||
-	    strcmp(old->mac, new->mac))
+	    old->encrypt != new->encrypt || strcmp(old->mac, new->mac))
 		return 0;
 	for (i = 0; i < new->n_replicas; i++)
 		if (memcmp(old->replicas[i].public_key, new->replicas[i].public_key, 32))

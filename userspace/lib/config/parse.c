@@ -120,6 +120,7 @@ static const struct key cluster_keys[] = {
 	{ "FaultModel", KIND_MODEL, CFG(crash_only), false },
 	{ "Faults", KIND_U32, CFG(f), false },
 	{ "Mac", KIND_MAC, offsetof(struct pbft_cluster, mac), false },
+	{ "Encrypt", KIND_SWITCH, offsetof(struct pbft_cluster, encrypt), false },
 	{ "Mtu", KIND_U32, offsetof(struct pbft_cluster, mtu), false },
 	{ "CheckpointInterval", KIND_U32, CFG(k), false },
 	{ "Window", KIND_U32, CFG(l), false },

@@ -107,6 +107,8 @@ void pbft_cluster_print(FILE *f, const struct pbft_cluster *c)
 		fprintf(f, "StateFormat = %u\n", c->state_format);
 	if (c->open_clients)
 		fputs("OpenClients = yes\n", f);
+	if (c->encrypt)
+		fputs("Encrypt = yes\n", f);
 	if (c->n_admins)
 		print_admins(f, c);
 	print_nodes(f, c);

@@ -30,7 +30,7 @@ bool pbft_mac_by_name(enum pbft_mac_kind *kind, const char *name)
 {
 	if (!strcmp(name, PBFT_SIPHASH_NAME))
 		*kind = PBFT_MAC_SIPHASH;
-	else if (!strcmp(name, "hmac(sha256)"))
+	else if (!strcmp(name, PBFT_MAC_STANDARD))
 		*kind = PBFT_MAC_HMAC_SHA256;
 	else
 		return false;
@@ -76,6 +76,15 @@ static void hmac(const struct pbft_mac_key *k, const void *data, size_t len,
 	memcpy(&ctx, k->hmac + sizeof(ctx), sizeof(ctx));
 	SHA256_Update(&ctx, out, SHA256_DIGEST_LENGTH);
 	SHA256_Final(out, &ctx);
+}
+
+void pbft_hmac(u8 out[32], const u8 key[32], const void *data, size_t len)
+{
+	struct pbft_mac_key k;
+
+	hmac_key_set(&k, key, PBFT_KEY_LEN);
+	hmac(&k, data, len, out);
+	explicit_bzero(&k, sizeof(k));
 }
 
 void pbft_mac_key_set(struct pbft_mac_key *k, enum pbft_mac_kind kind,
@@ -212,7 +221,6 @@ void pbft_pair_key_shared(const struct pbft_pair_id *id, const u8 shared[32],
 			  u8 key_id, bool tx, struct pbft_mac_key *out)
 {
 	u8 key[SHA256_DIGEST_LENGTH];
-	struct pbft_mac_key secret;
 	struct pbft_kdf kdf;
 
 	if (tx)
@@ -221,11 +229,9 @@ void pbft_pair_key_shared(const struct pbft_pair_id *id, const u8 shared[32],
 	else
 		pbft_kdf_fill(&kdf, id->cluster, id->epoch, id->peer, peer_public,
 			      id->self, own_public, key_id);
-	hmac_key_set(&secret, shared, PBFT_CURVE_KEY_LEN);
-	hmac(&secret, &kdf, sizeof(kdf), key);
+	pbft_hmac(key, shared, &kdf, sizeof(kdf));
 	pbft_mac_key_set(out, id->mac, key, sizeof(key));
 	explicit_bzero(key, sizeof(key));
-	explicit_bzero(&secret, sizeof(secret));
 }
 
 int pbft_pair_key(const struct pbft_pair_id *id, const u8 own_private[32],

@@ -17,8 +17,10 @@ int pbft_genkey(u8 private_key[32]);
 int pbft_pubkey(u8 public_key[32], const u8 private_key[32]);
 
 #define PBFT_MAC_DEFAULT	PBFT_SIPHASH_NAME
+/* What pbftctl init chooses. It comes from the kernel's crypto API in the module. */
+#define PBFT_MAC_STANDARD	"hmac(sha256)"
 /* The names that pbft_mac_by_name() accepts, for error messages. */
-#define PBFT_MAC_NAMES		PBFT_SIPHASH_NAME " and hmac(sha256)"
+#define PBFT_MAC_NAMES		PBFT_SIPHASH_NAME " and " PBFT_MAC_STANDARD
 
 enum pbft_mac_kind {
 	PBFT_MAC_SIPHASH,
@@ -49,6 +51,9 @@ void pbft_mac(const struct pbft_mac_key *k, const void *data, size_t len,
 /* Constant time. */
 bool pbft_mac_ok(const struct pbft_mac_key *k, const void *data, size_t len,
 		 const u8 mac[PBFT_MAC_LEN]);
+
+/* The whole HMAC-SHA256, for deriving keys. */
+void pbft_hmac(u8 out[32], const u8 key[32], const void *data, size_t len);
 
 struct pbft_pair_id {
 	u64 cluster;

@@ -70,6 +70,12 @@ static void refused(const struct pbft_survey *s, u32 id, char *text)
 		put_text(text, "replica %u is rejected: it uses another version of the protocol; install the same release there",
 			 id);
 		break;
+	case PBFT_DROP_PLAINTEXT:
+		put_text(text, "replica %u is rejected: it has Encrypt = no, this one yes" ALL_ALIKE, id);
+		break;
+	case PBFT_DROP_ENCRYPTED:
+		put_text(text, "replica %u is rejected: it has Encrypt = yes, this one no" ALL_ALIKE, id);
+		break;
 	case PBFT_DROP_KEY:
 		put_text(text, "replica %u is rejected: it uses an old generation of its keys; run pbftctl rotate-key there, with the generation that pbftctl show prints for it here",
 			 id);

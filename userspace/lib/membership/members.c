@@ -74,11 +74,16 @@ static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time
 
 /* ---- a change becomes final ----------------------------------------------------------- */
 
-/* The voters of @next that are new or have a new endpoint. Each must report READY. */
+/*
+ * The voters of @next that are new or have a new endpoint. Each must report READY. So must all if
+ * encryption begins, because one whose daemon or module lacks it would be shut out.
+ */
 static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *now)
 {
 	u64 set = pbft_cluster_only(next, now);
 
+	if (next->encrypt && !now->encrypt)
+		return first(next->n_replicas);
 	for (const struct pbft_node *v = next->replicas; v < next->replicas + next->n_replicas; v++)
 		if (!pbft_same_endpoint(v, pbft_cluster_serial(now, v->serial)))
 			set |= BIT_ULL(v->id);

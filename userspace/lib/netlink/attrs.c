@@ -81,6 +81,7 @@ static const struct field cluster_fields[] = {
 	CLUSTER(PBFT_A_TURN, F_U32, cfg.turn),
 	CLUSTER(PBFT_A_CRASH_ONLY, F_U32, cfg.crash_only),
 	CLUSTER(PBFT_A_WEIGHTS, F_BYTES, cfg.weight),
+	CLUSTER(PBFT_A_ENCRYPT, F_U32, encrypt),
 };
 
 static const struct field instance_fields[] = {

@@ -48,6 +48,7 @@ static const char *const attr_names[PBFT_A_MAX + 1] = {
 	[PBFT_A_TURN] = "Turn",
 	[PBFT_A_CRASH_ONLY] = "FaultModel",
 	[PBFT_A_WEIGHTS] = "Weight",
+	[PBFT_A_ENCRYPT] = "Encrypt",
 	[PBFT_A_REPLICA] = "a replica",
 	[PBFT_A_CLIENT] = "a client",
 	[PBFT_A_SERVICE] = "the service",

@@ -322,7 +322,7 @@ static u32 segment_size(struct msghdr *h)
 	return 0;
 }
 
-static const void *align(struct pbft_udp_rx *rx, const u8 *data, u32 len)
+static void *align(struct pbft_udp_rx *rx, u8 *data, u32 len)
 {
 	if (!((uintptr_t)data % 8))
 		return data;
@@ -333,7 +333,7 @@ static const void *align(struct pbft_udp_rx *rx, const u8 *data, u32 len)
 static u32 take_packet(struct pbft_udp_rx *rx, u32 i, pbft_udp_fn fn, void *arg)
 {
 	struct msghdr *h = &rx->msg[i].msg_hdr;
-	const u8 *data = rx->iov[i].iov_base;
+	u8 *data = rx->iov[i].iov_base;
 	u32 left = rx->msg[i].msg_len, count = 0, len;
 	u32 size = rx->gro ? segment_size(h) : 0;
 

@@ -121,10 +121,10 @@ int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 room, u32 mtu,
 void pbft_udp_rx_free(struct pbft_udp_rx *rx);
 
 /*
- * One datagram: 8-byte aligned, valid during the call. @data is NULL for one
+ * One datagram: 8-byte aligned, valid and writable during the call. @data is NULL for one
  * longer than the MTU.
  */
-typedef void (*pbft_udp_fn)(void *arg, const void *data, u32 len,
+typedef void (*pbft_udp_fn)(void *arg, void *data, u32 len,
 			    const union pbft_udp_addr *from, socklen_t from_len);
 
 /*

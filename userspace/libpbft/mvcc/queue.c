@@ -170,7 +170,7 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_way way, u8 opcode, const struct pb
 static size_t pack_limit(const struct pbft_client *c, enum mvcc_way way)
 {
 	if (way == MVCC_READ && c->cluster->cfg.read_only)
-		return c->cluster->mtu - sizeof(struct pbft_request) - PBFT_MAC_LEN;
+		return pbft_cluster_room(c->cluster) - sizeof(struct pbft_request) - PBFT_MAC_LEN;
 	return max_t(size_t, min_t(size_t, c->cluster->cfg.inline_max, PACKED_MAX), 1024);
 }
 

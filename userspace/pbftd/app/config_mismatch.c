@@ -17,6 +17,10 @@ static const char *refusal(u8 drop)
 		return "its cluster file has another cluster Id";
 	case PBFT_DROP_EPOCH:
 		return "its cluster file has another Epoch";
+	case PBFT_DROP_PLAINTEXT:
+		return "its cluster file lacks Encrypt = yes";
+	case PBFT_DROP_ENCRYPTED:
+		return "its cluster file has Encrypt = yes, unlike that of this replica";
 	case PBFT_DROP_SENDER:
 		return "the cluster file of this replica does not list it";
 	case PBFT_DROP_KEY:

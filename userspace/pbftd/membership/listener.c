@@ -35,6 +35,18 @@ static size_t open_client(struct pbft_listener *d, struct pbft_connection *c)
 	return done;
 }
 
+static size_t open_client_encrypted(struct pbft_listener *d, struct pbft_connection *c)
+{
+	struct pbft_open_encrypted_answer a;
+	const int done = pbft_frontend_answer_encrypted(d->frontend, c->in, c->in_len, now_ns(), &a);
+
+	c->ends = done < 0;
+	if (done <= 0)
+		return 0;
+	pbft_server_send(&d->server, c, &a, pbft_open_encrypted_answer_len(&a));
+	return done;
+}
+
 static size_t request(struct pbft_server *server, struct pbft_connection *c)
 {
 	struct pbft_listener *d = container_of(server, struct pbft_listener, server);
@@ -45,6 +57,8 @@ static size_t request(struct pbft_server *server, struct pbft_connection *c)
 		return 0;
 	if (!memcmp(c->in, PBFT_OPEN_ASK_MAGIC, strlen(PBFT_OPEN_ASK_MAGIC)))
 		return open_client(d, c);
+	if (!memcmp(c->in, PBFT_OPEN_ENCRYPTED_MAGIC, strlen(PBFT_OPEN_ENCRYPTED_MAGIC)))
+		return open_client_encrypted(d, c);
 	s = pbft_stored_cert(d->dir, *(const struct pbft_topic *)c->in);
 	if (s)
 		pbft_server_send(server, c, s, le32_to_cpu(s->len));
@@ -82,7 +96,7 @@ static int begin(struct pbft_listener *d)
 	int rc;
 
 	d->server.request = request;
-	d->server.request_max = PBFT_OPEN_QUESTION_MAX;
+	d->server.request_max = sizeof(struct pbft_open_encrypted_question);
 	rc = pbft_server_listen(&d->server, &d->at);
 	if (rc)
 		return rc;

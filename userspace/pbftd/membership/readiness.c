@@ -4,6 +4,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "lib/certificate/requirements.h"
 #include "lib/health/survey.h"
 #include "lib/config/resolve.h"
 #include "readiness.h"
@@ -18,12 +19,6 @@
 #define not_ready(p, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), -EAGAIN)
 #define MS(ns)			((double)(ns) / NSEC_PER_MSEC)
 
-/* What the digest field of the certificate holds. Earlier releases leave it zero. */
-union requirements {
-	struct pbft_digest digest;
-	__le32 version;
-};
-
 static u64 distance(u64 a, u64 b)
 {
 	return max(a, b) - min(a, b);
@@ -32,11 +27,15 @@ static u64 distance(u64 a, u64 b)
 int pbft_requirements_publish(struct pbft_node_config *p, const struct pbft_store *st)
 {
 	const struct pbft_log_head head = { .seq = st->used, .time = clock_ns(CLOCK_REALTIME) };
-	const union requirements more = { .version = cpu_to_le32(pbft_service_of(st)->version) };
-	struct pbft_cert *s = pbft_cert_new(pbft_topic(p->cluster, PBFT_REQUIREMENTS),
-					    &head, &more.digest, pbft_store_service_name(st));
-	int rc = s ? pbft_cert_sign(s, p->self->id, p->key) : -ENOMEM;
+	union pbft_requirements more = { 0 };
+	struct pbft_cert *s;
+	int rc;
 
+	more.version = cpu_to_le32(pbft_service_of(st)->version);
+	more.supports = cpu_to_le32(PBFT_SUPPORTS_ENCRYPT);
+	s = pbft_cert_new(pbft_topic(p->cluster, PBFT_REQUIREMENTS), &head, &more.digest,
+			  pbft_store_service_name(st));
+	rc = s ? pbft_cert_sign(s, p->self->id, p->key) : -ENOMEM;
 	if (rc)
 		snprintf(p->err, sizeof(p->err), "out of memory for a signature");
 	rc = rc ?: pbft_node_publish(p, s);
@@ -157,7 +156,7 @@ static void take_requirements(struct pbft_readiness *r, const struct pbft_cert *
 			      const struct pbft_cluster *c, const struct pbft_store *st)
 {
 	const bool other = strcmp(s->text, pbft_store_service_name(st));
-	union requirements more;
+	union pbft_requirements more;
 	u64 signers;
 
 	if (pbft_cert_signers(s, c, &signers) || !signers)
@@ -217,13 +216,14 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 	return 0;
 }
 
-/* A running instance has shown that the module works, but not that the kernel has another Mac. */
+/* A running instance has shown that the module works, but not with another Mac or Encrypt. */
 static int check_module(struct pbft_readiness *r, struct pbft_node_config *p,
 			const struct pbft_cluster *next)
 {
 	int rc = 0;
 
-	if (!r->module_tried && (!pbft_is_voter(p) || strcmp(next->mac, p->cluster->mac)))
+	if (!r->module_tried && (!pbft_is_voter(p) || strcmp(next->mac, p->cluster->mac) ||
+				 next->encrypt != p->cluster->encrypt))
 		rc = pbft_instance_try(p, next);
 	r->module_tried = !rc;
 	return rc;

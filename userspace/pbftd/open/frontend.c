@@ -157,41 +157,72 @@ static int answer(struct pbft_frontend_state *h, const struct pbft_open_question
 	return 0;
 }
 
+static int answer_encrypted(struct pbft_frontend_state *h, const struct pbft_open_question *q,
+			    u64 now, struct pbft_open_answer *a,
+			    struct pbft_open_encrypted_answer *out)
+{
+	const struct pbft_mac_key *key = secret_of(h, q->reply_key);
+	struct pbft_open_encrypted_question e;
+
+	if (!key)
+		return -EKEYREJECTED;
+	memcpy(&e, q, pbft_open_encrypted_question_len(q));
+	return pbft_open_decrypt_question(&e, key) ?: answer(h, &e.q, now, a) ?:
+	       pbft_open_encrypt_answer(out, a, key);
+}
+
 /*
  * When the time budget is exhausted, close the connection. Sleeping instead would delay the
  * certificates that the same listener serves.
  */
 static int answer_in_share(struct pbft_frontend_state *h, const struct pbft_open_question *q, u64 now,
-			   struct pbft_open_answer *a)
+			   struct pbft_open_answer *a, struct pbft_open_encrypted_answer *out)
 {
 	u64 began;
 	int rc;
 
 	if (!h || le64_to_cpu(q->cluster) != h->table.cluster || le32_to_cpu(q->epoch) != h->epoch ||
-	    le16_to_cpu(q->voter) != h->self)
+	    le16_to_cpu(q->voter) != h->self || h->encrypt != !!out)
 		return -ENOENT;
 	if (now < pbft_share_due(&h->share))
 		return -EBUSY;
 	began = clock_ns(CLOCK_THREAD_CPUTIME_ID);
-	rc = answer(h, q, now, a);
+	rc = out ? answer_encrypted(h, q, now, a, out) : answer(h, q, now, a);
 	pbft_share_take(&h->share, now, clock_ns(CLOCK_THREAD_CPUTIME_ID) - began);
 	return rc;
 }
 
-int pbft_frontend_answer(struct pbft_frontend *d, const void *in, size_t len, u64 now, struct pbft_open_answer *a)
+/* @out is NULL unless the query is encrypted. */
+static int serve(struct pbft_frontend *d, const void *in, size_t len, u64 now,
+		 struct pbft_open_answer *a, struct pbft_open_encrypted_answer *out)
 {
+	const u32 trailer = out ? sizeof(struct pbft_open_trailer) : 0;
 	const struct pbft_open_question *q = in;
 	const u32 size = sizeof(*q) + (len < sizeof(*q) ? 0 : le16_to_cpu(q->request_len));
 	int rc;
 
 	if (size > PBFT_OPEN_QUESTION_MAX)
 		return -EMSGSIZE;
-	if (len < size)
+	if (len < size + trailer)
 		return 0;
 	pthread_mutex_lock(&d->lock);
-	rc = answer_in_share(d->state, q, now, a);
+	rc = answer_in_share(d->state, q, now, a, out);
 	pthread_mutex_unlock(&d->lock);
-	return rc ?: (int)size;
+	return rc ?: (int)(size + trailer);
+}
+
+int pbft_frontend_answer(struct pbft_frontend *d, const void *in, size_t len, u64 now,
+			 struct pbft_open_answer *a)
+{
+	return serve(d, in, len, now, a, NULL);
+}
+
+int pbft_frontend_answer_encrypted(struct pbft_frontend *d, const void *in, size_t len, u64 now,
+				   struct pbft_open_encrypted_answer *out)
+{
+	struct pbft_open_answer a;
+
+	return serve(d, in, len, now, &a, out);
 }
 
 /* ---- opening and closing --------------------------------------------------------------- */
@@ -228,6 +259,7 @@ int pbft_frontend_open(struct pbft_frontend *d, const struct pbft_cluster *c, u3
 	h->bell = bell;
 	h->epoch = c->cfg.epoch;
 	h->self = self;
+	h->encrypt = c->encrypt;
 	h->table = (struct pbft_open_table){ .rule = &pbft_open_rule, .cluster = c->cfg.cluster, .id_at = id_at };
 	memcpy(h->key, key, sizeof(h->key));
 	set_state(d, h);

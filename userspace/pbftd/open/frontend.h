@@ -9,7 +9,7 @@
 
 #include <pthread.h>
 
-#include "lib/open/wire.h"
+#include "lib/open/encrypted.h"
 #include "lib/util/time_budget.h"
 #include "apply/open_clients.h"
 
@@ -18,6 +18,7 @@
 
 struct pbft_frontend_state {
 	u32 epoch, self;
+	bool encrypt;
 	u8 key[32];
 	int bell;		/* eventfd, signalled when a request is queued */
 	bool asked;		/* a query has arrived; the first also signals @bell */
@@ -61,6 +62,9 @@ bool pbft_frontend_is_open(struct pbft_frontend *d);
  * -errno if the connection must be closed.
  */
 int pbft_frontend_answer(struct pbft_frontend *d, const void *in, size_t len, u64 now, struct pbft_open_answer *a);
+/* The same for an encrypted query. A frontend answers only the form that its cluster has. */
+int pbft_frontend_answer_encrypted(struct pbft_frontend *d, const void *in, size_t len, u64 now,
+				   struct pbft_open_encrypted_answer *out);
 
 /*
  * Update the copy of the request table; the caller holds the lock. Return 0, 1 if a tentative batch

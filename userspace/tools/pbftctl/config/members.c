@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include "lockout.h"
+#include "supported.h"
 #include "session.h"
 #include "lib/membership/members.h"
 #include "tools/pbftctl/common/pbftctl.h"
@@ -216,7 +217,8 @@ static int foresee(struct connection *t, const struct pbft_change *ch, struct pb
 		return rc;
 	if (pbft_members_decode(then, t->m.bytes, t->m.len) ||
 	    pbft_members_change(then, ch, &head, why) ||
-	    lockout_check(ch, &t->proofs, t->m.now, then->now, why))
+	    lockout_check(ch, &t->proofs, t->m.now, then->now, why) ||
+	    supported_check(ch, t->m.now, why))
 		return failed(t->cmd, "refused: %s", why);
 	if (then->now->approvals > max(t->m.now->approvals, lockout_proven(ch, &t->proofs, then->now)))
 		failed(t->cmd, "warning: fewer administrators have signed this change than the next one will need");

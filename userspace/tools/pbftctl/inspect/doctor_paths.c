@@ -56,6 +56,14 @@ static void refused_here(struct doctor *d, u32 id)
 			"Replica %u uses another version of the protocol.\nInstall the same release there.",
 			id);
 		break;
+	case PBFT_DROP_PLAINTEXT:
+		finding(d, PROBLEM, "setting", id,
+			"Replica %u has Encrypt = no, replica %u has yes.\n" SAME_FILE, id, d->s->self);
+		break;
+	case PBFT_DROP_ENCRYPTED:
+		finding(d, PROBLEM, "setting", id,
+			"Replica %u has Encrypt = yes, replica %u has no.\n" SAME_FILE, id, d->s->self);
+		break;
 	case PBFT_DROP_KEY:
 		finding(d, PROBLEM, "generation", id,
 			"Replica %u uses an old generation of its keys, as after the loss of its database.\nRun pbftctl rotate-key NAME %u there.",
@@ -185,6 +193,10 @@ static void clients(struct doctor *d)
 			why = "it has another cluster Id";
 		else if (m->client_drop == PBFT_DROP_VERSION)
 			why = "it uses another version of the protocol";
+		else if (m->client_drop == PBFT_DROP_PLAINTEXT)
+			why = "it lacks Encrypt = yes";
+		else if (m->client_drop == PBFT_DROP_ENCRYPTED)
+			why = "it has Encrypt = yes, unlike the cluster";
 		if (m->client)
 			refused_client(d, le32_to_cpu(m->client), by, why);
 	}

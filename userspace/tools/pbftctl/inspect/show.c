@@ -142,6 +142,7 @@ static struct json_object *config_json(const struct pbft_nl_instance *in)
 	put_u64(o, "faults", cfg->f);
 	put_string(o, "fault_model", pbft_fault_models[!!cfg->crash_only]);
 	put_string(o, "mac", in->cluster.mac);
+	put_u64(o, "encrypt", in->cluster.encrypt);
 	put_u64(o, "mtu", in->cluster.mtu);
 	put_u64(o, "checkpoint_interval", cfg->k);
 	put_u64(o, "window", cfg->l);

@@ -93,6 +93,10 @@ static void print_cluster(const struct init *in, FILE *f, u64 id)
 		fprintf(f, "ReadOnly = yes\n");
 	if (!is_set(in, "StateFormat"))
 		fprintf(f, "StateFormat = 2\n");
+	if (!is_set(in, "Encrypt"))
+		fprintf(f, "Encrypt = yes\n");
+	if (!is_set(in, "Mac"))
+		fprintf(f, "Mac = " PBFT_MAC_STANDARD "\n");
 	if (old && old->open_clients && !is_set(in, "OpenClients"))
 		fprintf(f, "OpenClients = yes\n");
 	fprintf(f, "[Admin]\nId = 1\nSignKey = %s\n", in->admin.sign_key);

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* A traffic key: AES-256-GCM for one direction, generation and period (shared/crypt.h). */
+#ifndef PBFT_LIB_AEAD_H
+#define PBFT_LIB_AEAD_H
+
+#include <linux/siphash.h>
+#include <linux/workqueue.h>
+#include "shared/crypt.h"
+
+struct crypto_aead;
+
+struct pbft_traffic {
+	u32 period;
+	struct crypto_aead *tfm;	/* synchronous in any context */
+	struct crypto_aead *simd;	/* faster, but only where SIMD is usable; or NULL */
+	/* Only for sending. */
+	siphash_key_t nonce_key;
+	atomic_t counter;
+	struct rcu_work free_work;
+};
+
+/* Does this kernel have the cipher? Return 0, -ENOMEM or -EOPNOTSUPP. May sleep. */
+int pbft_aead_check(void);
+
+/* Keys of PBFT_KEY_LEN bytes, which the caller wipes. @nonce_key may be NULL. Sleeps. ERR_PTR. */
+struct pbft_traffic *pbft_traffic_new(u32 period, const u8 *key, const u8 *nonce_key);
+/* No reader may be left. NULL is allowed. */
+void pbft_traffic_free(struct pbft_traffic *t);
+/* After a grace period, in process context. NULL is allowed. */
+void pbft_traffic_free_rcu(struct pbft_traffic *t);
+
+/*
+ * Encrypt in place the @len bytes at @msg, which are followed by room for the trailer. After a
+ * failure nothing may be sent. Any context; @msg is not on the stack.
+ */
+bool pbft_encrypt(struct pbft_traffic *t, void *msg, u32 len, u32 receiver);
+/*
+ * Decrypt in place a datagram that has passed pbft_crypt_check(). Return PBFT_OK, PBFT_DROP_MAC or
+ * PBFT_DROP_NOMEM. After a failure only its header is intact. Context as above.
+ */
+enum pbft_drop pbft_decrypt(const struct pbft_traffic *t, void *data,
+			    const struct pbft_crypt_head *h);
+
+#endif /* PBFT_LIB_AEAD_H */

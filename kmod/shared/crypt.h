@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The format of an encrypted datagram, without the cipher and SipHash, which each host provides:
+ *
+ *	header (48, authenticated) | ciphertext | tag (16) | nonce (12) | receiver (4)
+ *
+ * The header is the message's own, with PBFT_VERSION_ENCRYPTED and with the period of the key in
+ * its reserved field. The ciphertext is the body and, if the type has one, the authenticator. The
+ * tag takes the place of a single MAC. Documentation/internals/security.rst has the argument.
+ */
+#ifndef PBFT_SHARED_CRYPT_H
+#define PBFT_SHARED_CRYPT_H
+
+#include "core/base/kdf.h"
+#include "core/base/wire.h"
+
+#define PBFT_TAG_LEN		16
+#define PBFT_NONCE_LEN		12
+#define PBFT_NONCE_KEY_LEN	16	/* the first bytes of the derived key */
+#define PBFT_PERIOD_SHIFT	10	/* a period has 1024 seconds */
+#define PBFT_PERIOD_MAX		0xffffffu
+
+/* The labels of struct pbft_kdf for the two keys of a period. */
+#define PBFT_KDF_TRAFFIC	"pbft aead key v1"
+#define PBFT_KDF_NONCE		"pbft nonce key 1"
+
+struct pbft_crypt_trailer {
+	u8 tag[PBFT_TAG_LEN];
+	u8 nonce[PBFT_NONCE_LEN];
+	__le32 receiver;	/* the node whose key decrypts it, never a sub-client */
+} __packed;
+
+/* The most that a datagram is longer than its message. One with a single MAC grows by half that. */
+#define PBFT_CRYPT_OVERHEAD	((u32)sizeof(struct pbft_crypt_trailer))
+
+/* What is visible of a well-formed encrypted datagram. None of it is authentic yet. */
+struct pbft_crypt_head {
+	struct pbft_head head;
+	u32 period, receiver;
+	u32 text_len;		/* of the ciphertext */
+	u32 msg_len;		/* of the decrypted message, for pbft_wire_check() */
+};
+
+/* The longest message, with its authentication, that fits into one datagram. */
+static inline u32 pbft_datagram_room(u32 mtu, bool encrypt)
+{
+	return encrypt ? mtu - PBFT_CRYPT_OVERHEAD : mtu;
+}
+
+static inline u32 pbft_period(u64 seconds)
+{
+	return seconds >> PBFT_PERIOD_SHIFT & PBFT_PERIOD_MAX;
+}
+
+/* Turn the input for a MAC key into that for the key of @period with this @label. */
+void pbft_crypt_kdf(struct pbft_kdf *k, const char *label, u32 period);
+
+/*
+ * The two steps before encryption. @len counts the header and plaintext at @msg, which are followed
+ * by room for the trailer. @counter differs for each datagram under one key. The first step returns
+ * how many bytes at @msg the caller hashes with SipHash-2-4 under the nonce key. The second returns
+ * the trailer, with whose nonce the caller encrypts in place and fills in the tag.
+ */
+u32 pbft_crypt_begin(void *msg, u32 len, u32 period, u32 counter);
+struct pbft_crypt_trailer *pbft_crypt_set_nonce(void *msg, u32 len, u64 hash, u32 receiver);
+
+/*
+ * Fill in the place of the single MAC of a message that is sent in fragments, with the @hash of its
+ * @len bytes under the nonce key. No receiver verifies it, but pbft_frag_id() needs a value there
+ * that depends on the whole message.
+ */
+static inline void pbft_crypt_mark(void *msg, u32 len, u64 hash)
+{
+	const __le64 mark[2] = { cpu_to_le64(hash), 0 };
+
+	memcpy((u8 *)msg + len, mark, sizeof(mark));
+}
+
+/*
+ * Is this a well-formed encrypted datagram of this cluster? Return PBFT_OK, after which the
+ * ciphertext and the trailer lie within its @len bytes, or the reason to drop it. Any context.
+ */
+enum pbft_drop pbft_crypt_check(const struct pbft_wire_id *id, const void *data, u32 len,
+				struct pbft_crypt_head *out);
+
+static inline struct pbft_crypt_trailer *pbft_crypt_trailer(const void *data,
+							    const struct pbft_crypt_head *h)
+{
+	return (void *)((u8 *)data + sizeof(struct pbft_hdr) + h->text_len);
+}
+
+/* After decryption in place, make the header that of the plain message again. */
+static inline void pbft_crypt_restore(void *data)
+{
+	struct pbft_hdr *h = data;
+
+	h->version = PBFT_VERSION;
+	h->reserved = 0;
+}
+
+/*
+ * Build the notice for a client whose datagram @h was dropped for the reason @drop. It is a bare
+ * header with our version, from which the client can tell that its Encrypt differs. It is not
+ * authentic, and only ever explains a timeout. Return false if @h deserves no notice.
+ */
+bool pbft_crypt_notice(struct pbft_hdr *out, const struct pbft_wire_id *id, u32 self,
+		       const struct pbft_hdr *h, enum pbft_drop drop);
+
+/* With encryption, the authenticator of a REQUEST with a longer operation covers its summary. */
+#define PBFT_SUMMARY_ABOVE	256
+
+struct pbft_request_summary {
+	u8 label[8];
+	u8 fixed[sizeof(struct pbft_request)];
+	struct pbft_digest digest;
+};
+
+/*
+ * Return the bytes that the MACs of a well-formed message cover. *@len is the length of its header
+ * and body, and becomes the length of those bytes, which may be in @room.
+ */
+const void *pbft_mac_input(bool encrypt, const void *msg, u32 *len,
+			   struct pbft_request_summary *room);
+
+#endif /* PBFT_SHARED_CRYPT_H */

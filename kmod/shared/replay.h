@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The replay filter: a hash table of the tags of recently accepted datagrams. Tags are
+ * pseudorandom, so one word of a tag selects the bucket and another is stored. A bucket forgets its
+ * oldest entry first. A fresh datagram is mistaken for a replay with probability 2^-30.
+ *
+ * CPUs share the table without a lock. A race loses an entry, which only passes a replay on to the
+ * protocol, as for a datagram that the filter has forgotten.
+ */
+#ifndef PBFT_SHARED_REPLAY_H
+#define PBFT_SHARED_REPLAY_H
+
+#include "crypt.h"
+
+#define PBFT_REPLAY_BUCKETS	16384
+#define PBFT_REPLAY_WAYS	4
+
+/* Initially all zero. */
+struct pbft_replay {
+	u32 bucket[PBFT_REPLAY_BUCKETS][PBFT_REPLAY_WAYS];
+};
+
+static inline u32 *pbft_replay_bucket(struct pbft_replay *r, const u8 *tag, u32 *entry)
+{
+	u32 index;
+
+	memcpy(&index, tag, sizeof(index));
+	memcpy(entry, tag + sizeof(index), sizeof(*entry));
+	return r->bucket[index % PBFT_REPLAY_BUCKETS];
+}
+
+static inline bool pbft_replay_seen(struct pbft_replay *r, const u8 *tag)
+{
+	u32 entry, i;
+	const u32 *bucket = pbft_replay_bucket(r, tag, &entry);
+
+	for (i = 0; i < PBFT_REPLAY_WAYS; i++) {
+		if (READ_ONCE(bucket[i]) == entry)
+			return true;
+	}
+	return false;
+}
+
+/* Only for an authentic datagram, so that forgeries can neither evict nor preempt an entry. */
+static inline void pbft_replay_add(struct pbft_replay *r, const u8 *tag)
+{
+	u32 entry, i;
+	u32 *bucket = pbft_replay_bucket(r, tag, &entry);
+
+	for (i = PBFT_REPLAY_WAYS - 1; i; i--)
+		WRITE_ONCE(bucket[i], READ_ONCE(bucket[i - 1]));
+	WRITE_ONCE(bucket[0], entry);
+}
+
+#endif /* PBFT_SHARED_REPLAY_H */

@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Encrypted datagrams and queries: the published vectors, nonces, and what must be rejected. */
+#include <errno.h>
+
+#include "lib/crypto/link.h"
+#include "lib/open/encrypted.h"
+#include "shared/replay.h"
+#include "../tap.h"
+
+#define CLIENT		100
+#define SESSION		1700000000000000000ull
+#define PERIOD		(1700000000u >> PBFT_PERIOD_SHIFT)
+
+/* From Documentation/internals/wire-format.rst. Another implementation has computed them. */
+static const char datagram_hex[] =
+	"50424654821600003800000064000000887766554433221101000000fc541900"
+	"00000000000000000100000000000000cf4b3b7d0698de2ef5ab495dfdb6065e"
+	"00e23709f5ba9c08070000002065a68799f954b200000000";
+static const char entry_hex[] = "a7b1cd4af8105309fd365eb0a7e89600";
+
+static const struct pbft_wire_id wire = { 0x1122334455667788ull, 1, 4 };
+static u8 private_key[2][32], public_key[2][32], shared[32];
+static unsigned int derived;
+
+union datagram {
+	struct pbft_hello hello;
+	u8 b[sizeof(struct pbft_hello) + PBFT_CRYPT_OVERHEAD];
+};
+
+bool __real_pbft_aead_set_key(struct pbft_aead *a, const u8 *key);
+bool __wrap_pbft_aead_set_key(struct pbft_aead *a, const u8 *key);
+bool __wrap_pbft_aead_set_key(struct pbft_aead *a, const u8 *key)
+{
+	derived++;
+	return __real_pbft_aead_set_key(a, key);
+}
+
+static bool is_hex(const u8 *data, size_t len, const char *hex)
+{
+	char text[2 * sizeof(union datagram) + 1];
+
+	for (size_t i = 0; i < len; i++)
+		sprintf(text + 2 * i, "%02x", data[i]);
+	return !strcmp(text, hex);
+}
+
+/* The link at the client if @client is set, else at the replica. */
+static struct pbft_link link_at(bool client, u32 epoch)
+{
+	const struct pbft_pair_id id = {
+		.cluster = wire.cluster, .epoch = epoch,
+		.self = client ? CLIENT : 0, .peer = client ? 0 : CLIENT,
+	};
+	struct pbft_link l;
+
+	pbft_link_init(&l, &id, shared, public_key[!client], public_key[client]);
+	return l;
+}
+
+static union datagram hello(struct pbft_link *l, u32 period, u64 session)
+{
+	union datagram d = { .hello.session = cpu_to_le64(session) };
+
+	pbft_wire_header(&d.hello.hdr, &wire, PBFT_HELLO, sizeof(d.hello), CLIENT, 0, 1);
+	pbft_link_encrypt(l, period, &d, sizeof(d.hello));
+	return d;
+}
+
+static bool accepts(struct pbft_link *l, union datagram d, u32 len)
+{
+	struct pbft_crypt_head h;
+	struct pbft_head head;
+
+	return pbft_crypt_check(&wire, &d, len, &h) == PBFT_OK && pbft_link_decrypt(l, &d, &h) &&
+	       pbft_wire_check(&wire, &d, h.msg_len, &head) == PBFT_OK &&
+	       le64_to_cpu(d.hello.session) == SESSION;
+}
+
+static struct pbft_crypt_trailer *trailer(union datagram *d)
+{
+	return (void *)(d->b + sizeof(d->hello));
+}
+
+static void test_vectors(struct pbft_link *client, struct pbft_link *replica)
+{
+	const struct pbft_pair_id id = { wire.cluster, wire.epoch, CLIENT, 0, PBFT_MAC_HMAC_SHA256 };
+	static u8 msg[sizeof(struct pbft_request) + 300] __aligned(8);
+	struct pbft_request *m = (void *)msg;
+	struct pbft_request_summary summary;
+	u8 entry[PBFT_MAC_LEN];
+	struct pbft_mac_key key;
+	u32 len = sizeof(msg);
+	const void *input;
+	union datagram d;
+
+	client->counter = 7;
+	d = hello(client, PERIOD, SESSION);
+	ok(is_hex(d.b, sizeof(d), datagram_hex), "the HELLO is that of the manual");
+	ok(accepts(replica, d, sizeof(d)), "and the replica decrypts it");
+
+	pbft_wire_header(&m->hdr, &wire, PBFT_REQUEST, len, CLIENT, 0, 1);
+	m->session = cpu_to_le64(SESSION);
+	m->replier = PBFT_REPLIER_ALL;
+	m->op_len = cpu_to_le32(len - sizeof(*m));
+	ok(pbft_mac_input(false, m, &len, &summary) == m, "without encryption a MAC covers it all");
+	input = pbft_mac_input(true, m, &len, &summary);
+	pbft_pair_key_shared(&id, shared, public_key[0], public_key[1], 0, true, &key);
+	pbft_mac(&key, input, len, entry);
+	ok(is_hex(entry, sizeof(entry), entry_hex), "a large REQUEST's entry is that of the manual");
+}
+
+static void test_nonces(struct pbft_link *client)
+{
+	const u32 saved = client->counter;
+	union datagram first = hello(client, PERIOD, SESSION), again = hello(client, PERIOD, SESSION);
+	struct pbft_link other = link_at(true, wire.epoch);
+
+	ok(memcmp(trailer(&first)->nonce + 4, trailer(&again)->nonce + 4, 8),
+	   "a retransmission cannot be recognized by its nonce");
+	client->counter = saved;
+	again = hello(client, PERIOD, SESSION + 1);
+	ok(memcmp(trailer(&first)->nonce, trailer(&again)->nonce, PBFT_NONCE_LEN),
+	   "a sender that is restored from a snapshot has another nonce for another message");
+	client->counter = saved;
+	again = hello(client, PERIOD, SESSION);
+	ok(!memcmp(&first, &again, sizeof(first)), "and repeats one only with the whole datagram");
+	pbft_link_reseed(client);
+	ok(other.counter != saved && client->counter != saved + 1,
+	   "other processes with the key have other counters");
+	pbft_link_free(&other);
+}
+
+static void test_rejected(struct pbft_link *client, struct pbft_link *replica)
+{
+	struct pbft_link later = link_at(false, wire.epoch + 1);
+	union datagram d = hello(client, pbft_period_now(), SESSION), bad;
+	struct pbft_crypt_head h;
+	struct pbft_head head;
+	u32 passed = 0;
+
+	ok(accepts(replica, d, sizeof(d)), "a datagram of another period is accepted");
+	for (u32 bit = 0; bit < 8 * sizeof(d); bit++) {
+		bad = d;
+		bad.b[bit / 8] ^= 1 << bit % 8;
+		replica->trials = 0;
+		passed += accepts(replica, bad, sizeof(bad));
+	}
+	ok(!passed, "but not with any bit changed");
+	for (u32 len = 0; len < sizeof(d); len++)
+		passed += accepts(replica, d, len);
+	ok(!passed, "or truncated");
+	bad = d;
+	trailer(&bad)->receiver = cpu_to_le32(CLIENT);
+	ok(!accepts(client, bad, sizeof(bad)), "or reflected to its sender");
+	ok(!accepts(&later, d, sizeof(d)), "or under the keys of another epoch");
+	ok(pbft_wire_check(&wire, &d, sizeof(d), &head) == PBFT_DROP_ENCRYPTED,
+	   "a node without encryption drops it for that reason");
+	pbft_crypt_restore(&d);
+	ok(pbft_crypt_check(&wire, &d, sizeof(d.hello) + PBFT_MAC_LEN, &h) == PBFT_DROP_PLAINTEXT,
+	   "and a node with encryption drops plaintext");
+	pbft_link_free(&later);
+}
+
+static void test_flood(struct pbft_link *client, struct pbft_link *replica)
+{
+	const time_t began = time(NULL);
+	const u32 now = pbft_period(began);
+	union datagram d = hello(client, now, SESSION);
+
+	derived = 0;
+	for (u32 i = 0; i < 100000; i++) {
+		d.hello.hdr.reserved = cpu_to_le32(i % 2 ? i : now - 1 + i % 3);
+		trailer(&d)->tag[0] = i;
+		trailer(&d)->tag[1] = ~i;
+		accepts(replica, d, sizeof(d));
+	}
+	ok(derived <= (time(NULL) - began + 1) * (PBFT_LINK_TRIALS + 3),
+	   "100000 forged periods derive only %u keys", derived);
+	ok(accepts(replica, hello(client, pbft_period_now() + 1, SESSION), sizeof(d)),
+	   "and do not delay the peer's next period");
+}
+
+static void test_replay(struct pbft_link *client)
+{
+	static struct pbft_replay filter;
+	static union datagram d[5000];
+	u32 early = 0, seen = 0;
+
+	client->counter = 0;
+	for (u32 i = 0; i < ARRAY_SIZE(d); i++) {
+		d[i] = hello(client, PERIOD, SESSION);
+		early += pbft_replay_seen(&filter, trailer(&d[i])->tag);
+		pbft_replay_add(&filter, trailer(&d[i])->tag);
+	}
+	for (u32 i = 0; i < ARRAY_SIZE(d); i++)
+		seen += pbft_replay_seen(&filter, trailer(&d[i])->tag);
+	ok(!early, "the replay filter passes retransmissions");
+	ok(seen == ARRAY_SIZE(d), "and recognizes %u of %zu replays", seen, ARRAY_SIZE(d));
+}
+
+static void test_open(void)
+{
+	static struct pbft_open_encrypted_question q, sent[2], bad;
+	static struct pbft_open_answer a = { .result = "a result" }, got;
+	static struct pbft_open_encrypted_answer e, copy;
+	struct pbft_mac_key key;
+	u32 passed = 0, len;
+
+	pbft_open_secret(&key, private_key[0], public_key[1]);
+	q.q.request_len = cpu_to_le16(sprintf((char *)q.rest, "an operation"));
+	for (u32 i = 0; i < ARRAY_SIZE(sent); i++) {
+		sent[i] = q;
+		pbft_open_encrypt_question(&sent[i], &key);
+	}
+	len = pbft_open_encrypted_question_len(&q.q);
+	ok(!memmem(sent, len, "operation", 9) && memcmp(sent[0].q.id, sent[1].q.id, sizeof(q.q.id)),
+	   "an open client's query hides its request, and that it is repeated");
+	for (u32 i = 0; i < len; i++) {
+		bad = sent[0];
+		((u8 *)&bad)[i] ^= 1;
+		passed += !pbft_open_decrypt_question(&bad, &key);
+	}
+	ok(!passed, "no byte of it can be changed");
+	ok(!pbft_open_decrypt_question(sent, &key) &&
+	   !memcmp(sent, &q, len - sizeof(struct pbft_open_trailer)), "the frontend decrypts it");
+
+	a.result_len = cpu_to_le16(strlen((char *)a.result));
+	pbft_open_encrypt_answer(&e, &a, &key);
+	len = pbft_open_encrypted_answer_len(&e);
+	ok(!memmem(&e, len, "result", 6), "the answer hides its result");
+	for (u32 i = 0; i < len; i++) {
+		passed += pbft_open_decrypt_answer(&e, i, &key, &got) != -EAGAIN;
+		copy = e;
+		((u8 *)&copy)[i] ^= 0x80;
+		passed += pbft_open_decrypt_answer(&copy, len, &key, &got) >= 0;
+	}
+	ok(!passed, "a part of it is incomplete, and a changed one is rejected");
+	ok(pbft_open_decrypt_answer(&e, len, &key, &got) == (int)pbft_open_answer_len(&a) &&
+	   !memcmp(&got, &a, sizeof(a)), "the client decrypts it");
+}
+
+int main(void)
+{
+	struct pbft_link client, replica;
+
+	for (u32 i = 0; i < sizeof(private_key); i++)
+		private_key[i / 32][i % 32] = i;
+	if (pbft_pubkey(public_key[0], private_key[0]) ||
+	    pbft_pubkey(public_key[1], private_key[1]) ||
+	    pbft_shared_secret(shared, private_key[0], public_key[1]))
+		return 1;
+	client = link_at(true, wire.epoch);
+	replica = link_at(false, wire.epoch);
+	test_vectors(&client, &replica);
+	test_nonces(&client);
+	test_rejected(&client, &replica);
+	test_flood(&client, &replica);
+	test_replay(&client);
+	test_open();
+	pbft_link_free(&client);
+	pbft_link_free(&replica);
+	return done_testing();
+}

@@ -1,0 +1,107 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# One change turns encryption on under load. A capture shows keys and values on each path before
+# it, and on none after it. Nodes with the other setting are refused and told so.
+# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
+. "${0%/*}/libmembers.sh"
+
+# Outside of a namespace of our own, the capture would see other programs' traffic.
+if ! unshare -rn true 2>/dev/null; then
+	echo '1..0 # SKIP there is no network namespace to capture in'
+	exit 0
+fi
+
+journal_size=16M
+new_cluster Window=16 CheckpointInterval=8 Timeout=500ms ReadOnly=yes OpenClients=yes \
+	'Mac=hmac(sha256)'
+found
+for m in 0 1 2 3; do boot $m --genesis; done
+members >out
+ctl genkey open.key
+
+open_kv() { "$bin/pbft-kv" -c cluster.conf --open -k open.key -t 120 "$@"; }
+repeat() { yes "$1" | head -n "$2" | tr -d '\n'; }
+captured() { grep -a -q -F -- "$1" capture; }
+counter() { ctl show "./db.$1" --json | tr -d ' "' | tr , '\n' | sed -n "s/.*$2://p" | head -n 1; }
+counts() { [ "$(counter "$@")" -gt 0 ]; }
+
+all_report() { kv 100 status 2>&1 | grep -q '4 of 4 replicas take part'; }
+
+# Send a marker, and wait until the capture has it, and so all that came before.
+flushed()
+{
+	python3 -c 'import socket, sys
+socket.socket(type=socket.SOCK_DGRAM).sendto(sys.argv[1].encode(), ("127.0.0.1", 9))' "$1"
+	captured "$1"
+}
+
+# use_paths TAG: every path carries a value that begins with TAG
+use_paths()
+{
+	kv 100 put "$1-key" "$1-small" && [ "$(kv 101 get "$1-key")" = "$1-small" ] &&
+		kv 100 put medium "$(repeat "$1-medium" 50)" &&
+		kv 100 put large "$(repeat "$1-large" 4000)" &&
+		[ "$(kv 101 get large)" = "$(repeat "$1-large" 4000)" ] &&
+		open_kv put mine "$1-open" && [ "$(open_kv get mine)" = "$1-open" ]
+}
+
+python3 "$USER_TEST/selftests/user/capture.py" capture &
+pids="$pids $!"
+within 60 flushed begin 2>/dev/null || bail "there is no capture"
+check "all paths work without encryption" use_paths plain
+within 60 flushed middle
+for what in key small medium large open; do
+	check "and the capture has plain-$what" captured "plain-$what"
+done
+
+cp cluster.conf before.conf
+cp cluster.conf load.conf
+seq 200 | sed 's/.*/load-&\tvalue &/' >records
+load() { until [ -e enough ]; do client_conf=load.conf kv 102 -q load records || exit; done; }
+halt TERM 3
+signed on set Encrypt=yes
+check "the change is refused while a voter cannot confirm that it knows Encrypt" \
+	says 'replica 3 did not confirm' submit on
+boot 3
+load >load.log 2>&1 &
+loader=$!
+pids="$pids $loader"
+check "with all of them it takes effect" submit on
+check "and the file has it" grep -q '^Encrypt = yes' cluster.conf
+touch enough
+check "a load goes on across it" wait $loader
+check "and loses nothing" kv 101 -q verify records
+votes 0 1 2 3 || bail "not all vote in the new epoch"
+
+check "all paths work with encryption" use_paths secret
+check "a replica changes its keys" ctl rotate-key ./db.0 7
+CLOCK_AHEAD=90000 LD_PRELOAD=$wrong_clock kv 103 put ahead secret-ahead
+ok "a client whose clock is a day ahead is served" $?
+change "$(new_machine 4)" || bail "no standby"
+boot 4
+check "a standby replaces a voter" change replace 2 4
+check "and fetches the state" votes 4
+check "a client gets the reports of all replicas" within 120 all_report
+within 60 flushed end
+check "the capture has none of that" sh -c '! grep -a -q -F secret- capture'
+
+sed '/^Encrypt/d' cluster.conf >wrong.conf
+client_conf=wrong.conf seconds=2 kv 100 get large >out 2>&1
+check "a client without Encrypt is told why it gets no answer" grep -q 'has Encrypt = no' out
+check "the replicas count its datagrams" counts 0 drop_plaintext
+check "and log it" logs 0 'client 100: its cluster file lacks Encrypt = yes'
+check "a client with the file from before follows the change" \
+	[ "$(client_conf=before.conf kv 101 get ahead)" = secret-ahead ]
+stop_all
+
+rm -r db.* keys
+new_cluster Window=16 CheckpointInterval=8 Encrypt=yes
+sed '/^Encrypt/d' cluster.conf >wrong.conf
+for m in 0 1 2; do start $m --genesis; done
+conf=wrong.conf start 3 --genesis
+check "a cluster works without its replica that lacks Encrypt" kv 100 put first 1
+check "which logs why" logs 3 'it has Encrypt = yes, this one no'
+check "as do the others" logs 0 'replica 3 is rejected: it has Encrypt = no'
+check "and doctor" says 'Replica 3 has Encrypt = no, replica 0 has yes' ctl doctor ./db.0
+check "it has learnt nothing" [ "$(field 3 last_exec)" = 0 ]
+done_testing

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* What a daemon publishes about itself, in the digest field of PBFT_REQUIREMENTS. */
+#ifndef PBFT_LIB_CERTIFICATE_REQUIREMENTS_H
+#define PBFT_LIB_CERTIFICATE_REQUIREMENTS_H
+
+#include "certificate.h"
+
+#define PBFT_SUPPORTS_ENCRYPT	0x01
+
+/* Earlier releases leave all or part of it zero. */
+union pbft_requirements {
+	struct pbft_digest digest;
+	struct {
+		__le32 version;		/* of the service */
+		__le32 supports;	/* PBFT_SUPPORTS_* */
+	};
+};
+
+#endif /* PBFT_LIB_CERTIFICATE_REQUIREMENTS_H */

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <sys/random.h>
+
+#include <openssl/core_names.h>
+#include <openssl/evp.h>
+
+#include "link.h"
+
+/* The slots of rx after the proven keys: one for each period near our clock, and one for others. */
+enum { RX_NEAR = 2, RX_OTHER = RX_NEAR + 3 };
+
+_Static_assert(RX_OTHER + 1 == PBFT_LINK_RX_KEYS, "every slot has a purpose");
+
+void pbft_link_reseed(struct pbft_link *l)
+{
+	u32 offset;
+
+	/* Without random numbers the hash in the nonce still separates processes. */
+	if (getrandom(&offset, sizeof(offset), 0) == sizeof(offset))
+		l->counter += offset;
+}
+
+void pbft_link_init(struct pbft_link *l, const struct pbft_pair_id *id, const u8 shared[32],
+		    const u8 own_public[32], const u8 peer_public[32])
+{
+	memset(l, 0, sizeof(*l));
+	memcpy(l->shared, shared, sizeof(l->shared));
+	pbft_kdf_fill(&l->kdf_tx, id->cluster, id->epoch, id->self, own_public, id->peer,
+		      peer_public, 0);
+	pbft_kdf_fill(&l->kdf_rx, id->cluster, id->epoch, id->peer, peer_public, id->self,
+		      own_public, 0);
+	pbft_link_reseed(l);
+}
+
+void pbft_link_free(struct pbft_link *l)
+{
+	EVP_MAC_CTX_free(l->siphash);
+	pbft_aead_free(&l->tx.aead);
+	for (u32 i = 0; i < PBFT_LINK_RX_KEYS; i++)
+		pbft_aead_free(&l->rx[i].aead);
+	explicit_bzero(l, sizeof(*l));
+}
+
+static bool matches(const struct pbft_traffic_key *k, u8 key_id, u32 period)
+{
+	return k->aead.ctx && k->key_id == key_id && k->period == period;
+}
+
+static bool derive(struct pbft_link *l, struct pbft_kdf *kdf, struct pbft_traffic_key *k,
+		   u8 key_id, u32 period)
+{
+	u8 key[PBFT_KEY_LEN];
+	bool ok;
+
+	kdf->key_id = key_id;
+	pbft_crypt_kdf(kdf, PBFT_KDF_TRAFFIC, period);
+	pbft_hmac(key, l->shared, kdf, sizeof(*kdf));
+	k->key_id = key_id;
+	k->period = period;
+	ok = pbft_aead_set_key(&k->aead, key);
+	explicit_bzero(key, sizeof(key));
+	return ok;
+}
+
+static bool have_siphash(struct pbft_link *l)
+{
+	size_t size = sizeof(u64);
+	const OSSL_PARAM params[] = { OSSL_PARAM_size_t(OSSL_MAC_PARAM_SIZE, &size), OSSL_PARAM_END };
+	EVP_MAC *mac;
+
+	if (!l->siphash) {
+		mac = EVP_MAC_fetch(NULL, OSSL_MAC_NAME_SIPHASH, NULL);
+		l->siphash = mac ? EVP_MAC_CTX_new(mac) : NULL;
+		EVP_MAC_free(mac);
+	}
+	return l->siphash && EVP_MAC_CTX_set_params(l->siphash, params) == 1;
+}
+
+static bool have_tx(struct pbft_link *l, u8 key_id, u32 period)
+{
+	if (likely(matches(&l->tx, key_id, period)))
+		return true;
+	if (!have_siphash(l) || !derive(l, &l->kdf_tx, &l->tx, key_id, period))
+		return false;
+	pbft_crypt_kdf(&l->kdf_tx, PBFT_KDF_NONCE, period);
+	pbft_hmac(l->nonce_key, l->shared, &l->kdf_tx, sizeof(l->kdf_tx));
+	return true;
+}
+
+static bool siphash(struct pbft_link *l, const void *data, u32 len, u64 *hash)
+{
+	__le64 out;
+	size_t got;
+
+	if (EVP_MAC_init(l->siphash, l->nonce_key, PBFT_NONCE_KEY_LEN, NULL) != 1 ||
+	    EVP_MAC_update(l->siphash, data, len) != 1 ||
+	    EVP_MAC_final(l->siphash, (u8 *)&out, &got, sizeof(out)) != 1)
+		return false;
+	*hash = le64_to_cpu(out);
+	return true;
+}
+
+bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len)
+{
+	struct pbft_hdr *h = msg;
+	struct pbft_crypt_trailer *t;
+	u64 hash;
+
+	if (!have_tx(l, h->key_id, period) ||
+	    !siphash(l, msg, pbft_crypt_begin(msg, len, period, l->counter++), &hash))
+		return false;
+	t = pbft_crypt_set_nonce(msg, len, hash, le32_to_cpu(l->kdf_tx.to));
+	return pbft_aead_encrypt(&l->tx.aead, t->nonce, h, sizeof(*h), h + 1, len - sizeof(*h),
+				 t->tag);
+}
+
+bool pbft_link_mark(struct pbft_link *l, u32 period, void *msg, u32 len)
+{
+	u64 hash;
+
+	if (!have_tx(l, ((struct pbft_hdr *)msg)->key_id, period) || !siphash(l, msg, len, &hash))
+		return false;
+	pbft_crypt_mark(msg, len, hash);
+	return true;
+}
+
+/*
+ * Return the slot in which a key may be derived for an unverified datagram, or NULL. The keys that
+ * the peer is expected to use have a slot each, so they are derived once and are never delayed.
+ */
+static struct pbft_traffic_key *trial_slot(struct pbft_link *l, u8 key_id, u32 period)
+{
+	const time_t now = time(NULL);
+
+	if (key_id == l->rx[0].key_id && period + 1 - pbft_period(now) <= 2)
+		return &l->rx[RX_NEAR + period % (RX_OTHER - RX_NEAR)];
+	if (l->trials_at != now) {
+		l->trials_at = now;
+		l->trials = 0;
+	}
+	if (l->trials == PBFT_LINK_TRIALS)
+		return NULL;
+	l->trials++;
+	return &l->rx[RX_OTHER];
+}
+
+static struct pbft_traffic_key *rx_key(struct pbft_link *l, u8 key_id, u32 period)
+{
+	struct pbft_traffic_key *k;
+
+	for (k = l->rx; k < l->rx + PBFT_LINK_RX_KEYS; k++)
+		if (matches(k, key_id, period))
+			return k;
+	k = trial_slot(l, key_id, period);
+	return k && derive(l, &l->kdf_rx, k, key_id, period) ? k : NULL;
+}
+
+bool pbft_link_decrypt(struct pbft_link *l, void *data, const struct pbft_crypt_head *h)
+{
+	const struct pbft_crypt_trailer *t = pbft_crypt_trailer(data, h);
+	struct pbft_hdr *hdr = data;
+	struct pbft_traffic_key *k;
+
+	if (h->receiver != le32_to_cpu(l->kdf_rx.to))
+		return false;
+	k = rx_key(l, h->head.key_id, h->period);
+	if (!k ||
+	    !pbft_aead_decrypt(&k->aead, t->nonce, hdr, sizeof(*hdr), hdr + 1, h->text_len, t->tag))
+		return false;
+	if (k != l->rx) {
+		swap(*k, l->rx[1]);
+		swap(l->rx[1], l->rx[0]);
+	}
+	pbft_crypt_restore(data);
+	return true;
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A link encrypts and decrypts the datagrams between this node and one peer, in the format of
+ * shared/crypt.h. It derives traffic keys as they are needed. Its owner decides which of the peer's
+ * key generations are acceptable.
+ */
+#ifndef PBFT_LIB_CRYPTO_LINK_H
+#define PBFT_LIB_CRYPTO_LINK_H
+
+#include <time.h>
+
+#include "aead.h"
+#include "crypto.h"
+
+#define PBFT_LINK_RX_KEYS	6
+#define PBFT_LINK_TRIALS	256	/* unexpected keys that datagrams make us derive in a second */
+
+struct pbft_traffic_key {
+	struct pbft_aead aead;
+	u32 period;
+	u8 key_id;
+};
+
+struct pbft_link {
+	u8 shared[32];
+	struct pbft_kdf kdf_tx, kdf_rx;
+	struct pbft_traffic_key tx;
+	u8 nonce_key[PBFT_KEY_LEN];
+	void *siphash;
+	u32 counter;
+	/* The first two have decrypted a datagram, and forged datagrams cannot evict them. */
+	struct pbft_traffic_key rx[PBFT_LINK_RX_KEYS];
+	u32 trials;		/* in the second @trials_at */
+	time_t trials_at;
+};
+
+static inline u32 pbft_period_now(void)
+{
+	return pbft_period(time(NULL));
+}
+
+void pbft_link_init(struct pbft_link *l, const struct pbft_pair_id *id, const u8 shared[32],
+		    const u8 own_public[32], const u8 peer_public[32]);
+/* Also for a link that is all zero. */
+void pbft_link_free(struct pbft_link *l);
+/* Continue with a random counter. Call this in a new process after fork(). */
+void pbft_link_reseed(struct pbft_link *l);
+
+/*
+ * Encrypt the message at @msg in place, under the generation in its header. @len counts its header,
+ * its body and an authenticator, but no single MAC. The datagram is PBFT_CRYPT_OVERHEAD bytes
+ * longer. Return false if libcrypto fails, in which case nothing may be sent.
+ */
+bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len);
+/* As pbft_crypt_mark(), under the generation in the header. Returns as above. */
+bool pbft_link_mark(struct pbft_link *l, u32 period, void *msg, u32 len);
+/*
+ * Decrypt a datagram in place that has passed pbft_crypt_check(). Return true if it is authentic.
+ * Otherwise only its header is intact.
+ */
+bool pbft_link_decrypt(struct pbft_link *l, void *data, const struct pbft_crypt_head *h);
+
+#endif /* PBFT_LIB_CRYPTO_LINK_H */

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The queries and answers of wire.h in a cluster with Encrypt = yes. Each consists of a visible
+ * head, the ciphertext and a trailer. It has a key of its own, which is derived from a salt.
+ */
+#ifndef PBFT_LIB_OPEN_ENCRYPTED_H
+#define PBFT_LIB_OPEN_ENCRYPTED_H
+
+#include "lib/crypto/aead.h"
+#include "wire.h"
+
+#define PBFT_OPEN_ENCRYPTED_MAGIC	"pbftopn2"
+
+struct pbft_open_trailer {
+	u8 salt[PBFT_MAC_LEN];
+	u8 tag[PBFT_TAG_LEN];
+};
+
+/* The head ends with the reply key. The trailer follows the last byte of the request. */
+struct pbft_open_encrypted_question {
+	struct pbft_open_question q;
+	u8 rest[sizeof(struct pbft_open_request) + sizeof(struct pbft_open_trailer)];
+} __packed;
+
+/* The head is the length of the ciphertext, which is a whole answer. */
+struct pbft_open_encrypted_answer {
+	__le16 len;
+	u8 rest[sizeof(struct pbft_open_answer) + sizeof(struct pbft_open_trailer)];
+} __packed;
+
+static inline u32 pbft_open_encrypted_question_len(const struct pbft_open_question *q)
+{
+	return sizeof(*q) + le16_to_cpu(q->request_len) + sizeof(struct pbft_open_trailer);
+}
+
+static inline u32 pbft_open_encrypted_answer_len(const struct pbft_open_encrypted_answer *e)
+{
+	return sizeof(e->len) + le16_to_cpu(e->len) + sizeof(struct pbft_open_trailer);
+}
+
+/* These work in place, on a query whose length fits. They return 0 or -errno. */
+int pbft_open_encrypt_question(struct pbft_open_encrypted_question *e,
+			       const struct pbft_mac_key *k);
+int pbft_open_decrypt_question(struct pbft_open_encrypted_question *e,
+			       const struct pbft_mac_key *k);
+
+/* Return 0 or -errno. */
+int pbft_open_encrypt_answer(struct pbft_open_encrypted_answer *e, const struct pbft_open_answer *a,
+			     const struct pbft_mac_key *k);
+/*
+ * Decrypt the @len untrusted bytes at @e into *@a. Return the length of that answer, -EAGAIN if
+ * more bytes are needed, -ENOMEM or -EBADMSG.
+ */
+int pbft_open_decrypt_answer(struct pbft_open_encrypted_answer *e, u32 len,
+			     const struct pbft_mac_key *k, struct pbft_open_answer *a);
+
+#endif /* PBFT_LIB_OPEN_ENCRYPTED_H */
