@@ -33,6 +33,7 @@ N=4
 NEXT_PORT=7000
 SET=
 MAC=siphash128
+ENCRYPTED=	# these clusters have the Mac and Encrypt of pbftctl init
 BENCH_TIME="--seconds 1 --warmup 0.3"
 NOREP_TIME="0.3 1"
 SPIN_TIME=1
@@ -194,7 +195,11 @@ cluster()
 	NAME=$1$2
 	PORT=$NEXT_PORT
 	NEXT_PORT=$((NEXT_PORT + 1))
-	make_conf $N "Mac=$MAC" Heartbeat=600s StatusInterval=2s Timeout=30s $SET
+	case " $ENCRYPTED " in
+	*" $NAME "*) security='Mac=hmac(sha256) Encrypt=yes' ;;
+	*) security=Mac=$MAC ;;
+	esac
+	make_conf $N $security Heartbeat=600s StatusInterval=2s Timeout=30s $SET
 	PBFTD_OPTIONS=
 	case $1 in
 	[LV]) PBFTD_OPTIONS=--tentative ;;
@@ -228,6 +233,8 @@ workload()
 	case $1 in
 	logged) WORK="-w put --logged" ;;
 	mix) WORK="-w mix --read-percent 90" ;;
+	hot) WORK="-w get --key-space 16" ;;
+	large) WORK="-w put --value-size 50000 --key-space 16" ;;
 	cold) WORK="-w get --key-space 1000000000" ;;
 	first) WORK="-w get --sequential --key-space 1000000" ;;
 	storing) WORK="-w put --sequential --key-space 1000000" ;;

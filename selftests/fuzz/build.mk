@@ -15,7 +15,7 @@ fuzz-dir := selftests/fuzz
 fuzz-common := $(addprefix $(fuzz-dir)/,common.c)
 fuzz-world := $(addprefix $(fuzz-dir)/,hash.c touch.c world.c message.c \
 	message-batch.c message-vc.c)
-fuzz-progs := wire frag step client config kv keys db xfer members open mvcc etcd
+fuzz-progs := wire crypt frag step client config kv keys db xfer members open mvcc etcd
 fuzz-wire-src := $(fuzz-common) $(fuzz-world) $(addprefix kmod/core/,base/wire.c base/digest.c base/newview_decide.c base/quorum.c)
 fuzz-frag-src := $(fuzz-common) $(fuzz-dir)/hash.c $(addprefix kmod/core/,base/wire.c base/frag.c)
 fuzz-step-src := $(fuzz-common) $(fuzz-world) $(core-src) \
@@ -28,6 +28,8 @@ fuzz-client-lib := $(libpbft-client-lib) $(addprefix -Wl$(fuzz-comma)--wrap=,rec
 
 fuzz-config-src := $(fuzz-common) $(libpbft-client-src)
 fuzz-config-lib := $(libpbft-client-lib)
+fuzz-crypt-src := $(fuzz-config-src)
+fuzz-crypt-lib := $(libpbft-client-lib)
 fuzz-members-src := $(fuzz-config-src) selftests/members/fixture.c $(members-src)
 fuzz-members-lib := $(libpbft-client-lib)
 fuzz-kv-src := $(fuzz-common) userspace/lib/ops/kv.c kmod/core/base/session.c

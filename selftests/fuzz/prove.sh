@@ -11,7 +11,8 @@
 # buffer, overflows no signed number, and terminates. An accepted message can be walked by
 # pbft_inner_first()/next() and read to the end of every count and length. prove-wire.c states
 # this exactly. Each proof's bounds are listed below. Loops are unwound with unwinding
-# assertions, and each proof must find an accepted datagram.
+# assertions, and each proof must find an accepted datagram. The proof "encrypted" is that of
+# pbft_crypt_check(), by prove-crypt.c.
 #
 # CBMC is not in Debian 12. If there is no cbmc in PATH (or in $CBMC), the one of a
 # later suite is unpacked below $B/prove, from the mirror that this system uses;
@@ -27,7 +28,8 @@ inputs()
 {
 	cd "$top" && echo selftests/fuzz/prove.sh &&
 		gcc -MM -DTYPE=0 -DLEN_MAX=1 -DN_MAX=4 -DCOUNT_MAX=0 -Ikmod -Ikmod/core/base -Iuserspace/include \
-			-Iuapi selftests/fuzz/prove-wire.c kmod/core/base/wire.c | tr -s ' \134' '\n'
+			-Iuapi selftests/fuzz/prove-wire.c kmod/core/base/wire.c \
+			selftests/fuzz/prove-crypt.c kmod/shared/crypt.c | tr -s ' \134' '\n'
 }
 
 while getopts hiq opt; do
@@ -78,6 +80,7 @@ proofs()
 	26 HEARD $ALL 64 0 1
 	27 PREPARE-EARLY $ALL 64 0 1
 	28 REPORT $ALL 64 0 1
+	crypt encrypted $((ALL + 32)) 64 0 1
 	END
 }
 
@@ -218,16 +221,24 @@ ok()	# STATUS DESCRIPTION: the numbers come at the end
 # model SOURCE TYPE LEN_MAX N_MAX COUNT_MAX UNWIND [LOOPS]: output to $log
 model()
 {
-	cd "$top" && nice -n 10 timeout "$LIMIT" "$CBMC" "$here/prove-wire.c" "$1" \
+	harness=wire beside=
+	[ "$2" != crypt ] || harness=crypt beside=kmod/core/base/wire.c
+	cd "$top" && nice -n 10 timeout "$LIMIT" "$CBMC" "$here/prove-$harness.c" "$1" $beside \
 		-DTYPE="$2" -DLEN_MAX="$3" -DN_MAX="$4" -DCOUNT_MAX="$5" --unwind "$6" \
-		${7:+--unwindset "$7"} -Ikmod -Ikmod/core/base -Iuserspace/include -Iuapi --unwinding-assertions \
+		${7:+--unwindset "$7"} -Ikmod -Ikmod/core/base -Ikmod/shared \
+		-Iuserspace/include -Iuapi --unwinding-assertions \
 		--slice-formula --drop-unused-functions >"$log" 2>&1
+}
+
+source_of()	# TYPE
+{
+	if [ "$1" = crypt ]; then echo kmod/shared/crypt.c; else echo kmod/core/base/wire.c; fi
 }
 
 # Prove all assertions, and that some datagram of this type is accepted.
 prove()
 {
-	model kmod/core/base/wire.c "$1" "$3" "$4" "$5" "$6" "$7"
+	model "$(source_of "$1")" "$1" "$3" "$4" "$5" "$6" "$7"
 	status=$?
 	bounds="length <= $3, n <= $4"
 	[ "$5" -eq 0 ] || bounds="$bounds, at most $5 requests inside"
@@ -244,13 +255,13 @@ prove()
 	[ "$accepted" -eq 1 ] || [ "$2" = unknown ] || echo "# no datagram is accepted"
 }
 
-# planted WHAT TYPE LEN_MAX N_MAX UNWIND SED: remove a check from wire.c. The proof must then
-# fail, or it would prove nothing.
+# planted WHAT TYPE LEN_MAX N_MAX UNWIND SED: remove a check from the decoder. The proof must
+# then fail, or it would prove nothing.
 planted()
 {
-	sed "$6" "$top/kmod/core/base/wire.c" >"$log.c"
-	if cmp -s "$log.c" "$top/kmod/core/base/wire.c"; then
-		ok 1 "planted: wire.c has no check of $1 that could be removed"
+	sed "$6" "$top/$(source_of "$2")" >"$log.c"
+	if cmp -s "$log.c" "$top/$(source_of "$2")"; then
+		ok 1 "planted: the decoder has no check of $1 that could be removed"
 		return
 	fi
 	model "$log.c" "$2" "$3" "$4" 2 "$5"
@@ -264,6 +275,8 @@ begin planted "an operation's length" 1 512 4 1 \
 	's/head->len == sizeof(\*m) + op_len/head->len >= sizeof(*m)/'
 begin planted "a count of digests" 11 4096 4 1 \
 	's/head->len == sizeof(\*m) + count \* sizeof(struct pbft_digest)/head->len > count/'
+begin planted "an encrypted datagram's length" crypt 512 4 1 \
+	's/if (len != plain + PBFT_CRYPT_OVERHEAD)/if (len < plain)/'
 [ -n "$quick" ] || begin planted "a NEW-VIEW's length" 9 2048 4 5 \
 	's/if (len != head->len || /if (/'
 

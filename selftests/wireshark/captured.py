@@ -2,7 +2,7 @@
 """captured.py FILE PORTS: the dissector reads what a cluster of four has sent.
 
 The cluster has served clients, changed its view, and sent a message in fragments. FILE is a
-pcap of Ethernet and IPv4.
+pcap of Ethernet and IPv4. If it is encrypted, fragments cannot be put together.
 """
 import collections
 import struct
@@ -13,6 +13,7 @@ from samples import TYPES
 
 EXPECTED = {"HELLO", "HELLO-ACK", "REQUEST", "PRE-PREPARE", "COMMIT", "REPLY", "CHECKPOINT",
             "STATUS", "VIEW-CHANGE", "NEW-VIEW", "FRAGMENT"}
+VERSION = 2     # of a datagram that is not encrypted
 MOST = 100      # of one type in one view: all of the demo would take minutes
 
 
@@ -25,7 +26,7 @@ def thinned(capture: str) -> str:
         while record := source.read(16):
             frame = source.read(struct.unpack("8xI4x", record)[0])
             data, whole = frame[42:], b""
-            if data[5:6] == bytes([TYPES.index("FRAGMENT") + 1]):
+            if data[4:6] == bytes([VERSION, TYPES.index("FRAGMENT") + 1]):
                 whole = data[48:56]
                 data = b"" if any(data[60:64]) else data[72:]     # the first one has the header
             kind = data[5:6] + data[32:40]
@@ -39,17 +40,19 @@ def thinned(capture: str) -> str:
 def main(capture: str, ports: str) -> None:
     rows = tshark.table(
         thinned(capture),
-        "frame.number pbft.type pbft.malformed pbft.mac pbft.colour pbft.fragment.frame",
+        "frame.number pbft.type pbft.malformed pbft.mac pbft.colour pbft.fragment.frame "
+        "pbft.tag",
         "-Yudp && !icmp", f"-opbft.ports:{ports}", "-opbft.replicas:4")
-    seen, colours, whole = set(), set(), 0
-    for frame, types, malformed, macs, colour, pieces in rows:
-        assert types and macs and not malformed, f"frame {frame} is not read, or malformed"
+    seen, colours, whole, encrypted = set(), set(), 0, False
+    for frame, types, malformed, macs, colour, pieces, tags in rows:
+        assert types and (macs or tags) and not malformed, f"frame {frame} is not read, or wrong"
+        encrypted |= bool(tags)
         seen |= {TYPES[int(number) - 1] for number in types.split(",")}
         colours |= set(colour.split(",")) - {""}
         whole += bool(pieces)
     assert seen >= EXPECTED, f"there is no {EXPECTED - seen}"
     assert len(colours) > 1, "all views have one colour"
-    assert whole, "no fragments were put together"
+    assert whole or encrypted, "no fragments were put together"
     print(f"# {len(rows)} packets, {len(seen)} types, {whole} messages from fragments")
 
 

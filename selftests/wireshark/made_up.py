@@ -87,6 +87,22 @@ def values() -> None:
     assert "Malformed" not in text
 
 
+def encrypted() -> None:
+    """of an encrypted datagram the header and the trailer are shown, also in a joined packet"""
+    def sealed(plain: bytes, single: bool) -> bytes:
+        text = plain[48:-16] if single else plain[48:]
+        return (plain[:4] + b"\x82" + plain[5:28] + pack("<I", 77) + plain[32:48] +
+                bytes(len(text)) + b"T" * 16 + b"N" * 12 + pack("<I", 2))
+
+    vote, asked = sealed(message("COMMIT", DIGEST, 5), True), sealed(REQUEST, False)
+    rows = tshark.table(capture([vote, asked + asked, vote[:-1]]),
+                        "pbft.type pbft.period pbft.iv pbft.receiver pbft.digest pbft.malformed")
+    nonce = (b"N" * 12).hex()
+    assert rows[:2] == [["5", "77", nonce, "2", "", ""],
+                        ["1,1", "77,77", f"{nonce},{nonce}", "2,2", "", ""]], rows
+    assert rows[2][-1], rows
+
+
 def colours() -> None:
     """six views in a row have six colours, and what is malformed has its own"""
     packets = [message("COMMIT", DIGEST, view) for view in range(7)] + [REQUEST, REQUEST[:-1]]
@@ -104,7 +120,7 @@ def no_false_alarm() -> None:
 
 
 def main() -> int:
-    tests = layouts, verdicts, reassembly, values, colours, no_false_alarm
+    tests = layouts, verdicts, reassembly, values, encrypted, colours, no_false_alarm
     status = 0
     for number, test in enumerate(tests, 1):
         try:

@@ -2,7 +2,8 @@
 -- Wireshark's dissector for kpbft: Documentation/operate/tracing.rst.
 --
 -- Layouts are those of kmod/core/base/wire.h, and rules those of kmod/core/base/wire.c. The dissector has no
--- keys: it shows MACs and does not verify them.
+-- keys: it shows MACs and does not verify them. Of an encrypted datagram (kmod/shared/crypt.h) it
+-- shows the header and the trailer.
 -- luacheck: read globals ByteArray DissectorTable NSTime Pref Proto ProtoExpert ProtoField UInt64
 -- luacheck: read globals base expert
 
@@ -14,6 +15,7 @@ pbft.prefs.replicas = Pref.uint("Replicas", 0,
 	"The number of replicas, to check ids and authenticators against; 0 allows any")
 
 local MAGIC, VERSION, HEADER, MAC = "PBFT", 2, 48, 16
+local ENCRYPTED, TRAILER, PERIOD_MAX = 0x82, 32, 0xffffff
 local N_MIN, N_MAX, CLIENT_MAX = 3, 64, 0x7fffffff
 local OP_MAX, BATCH_MAX, MESSAGE_MAX = 60 * 1024, 256, 1024 * 1024
 local LOST_MAX, COMMITTED_MAX, STATUS_BITS_MAX = 4, 32, 8192
@@ -114,6 +116,11 @@ integer("zero8", 1, "Zero")
 integer("zero16", 2, "Zero")
 integer("zero32", 4, "Zero")
 bytes("mac", MAC, "MAC")
+integer("period", 4, "Period of the key")
+bytes("ciphertext", nil, "Ciphertext")
+bytes("tag", 16, "Tag")
+bytes("iv", 12, "Nonce")
+integer("receiver", 4, "Receiver")
 
 integer("client", 4, "Client")
 integer("session", 8, "Session")
@@ -411,12 +418,13 @@ end
 local function header(m, v)
 	take_all(m, m.tree, "magic version type")
 	need(m.tvb:raw(0, 4) == MAGIC, "the magic is wrong")
-	need(v.version == VERSION, "the version is unknown")
+	need(v.version == VERSION or v.version == ENCRYPTED and not m.allowed, "the version is unknown")
 	local kind = types[v.type]
 	need(kind, "the type is unknown")
 	m.name, m.text = kind[1], kind[1]
 	need(not m.allowed or m.allowed[m.name], "this type cannot stand here")
-	take_all(m, m.tree, "key_id zero8 length sender cluster epoch zero32 view seq")
+	take_all(m, m.tree, "key_id zero8 length sender cluster epoch " ..
+		(v.version == ENCRYPTED and "period" or "zero32") .. " view seq")
 	m.text = m.text .. " from=" .. v.sender
 	if kind.view then
 		m.text = m.text .. " view=" .. tostring(v.view)
@@ -448,8 +456,27 @@ local function authentication(m, kind)
 	end
 end
 
+local function encrypted(m, v, kind)
+	local count = (m.stop - TRAILER - v.length) / MAC
+	m.text = m.text .. " [Encrypted]"
+	need(v.period <= PERIOD_MAX, "the period is out of range")
+	need(kind.vector and count % 1 == 0 and count >= math.max(N_MIN, pbft.prefs.replicas) and
+		count <= replicas() or not kind.vector and count == 0,
+		"the ciphertext does not have the length that the header implies")
+	if m.stop - TRAILER > m.at then
+		take(m, m.tree, "ciphertext", m.stop - TRAILER - m.at)
+	end
+	take_all(m, m.tree, "tag iv receiver")
+end
+
 local function contents(m)
 	local kind = header(m, m.value)
+	if m.name == "HELLO-ACK" and m.stop == HEADER and m.value.length == HEADER then
+		m.text = m.text .. " [Notice: Encrypt differs]"
+		return
+	elseif m.value.version == ENCRYPTED then
+		return encrypted(m, m.value, kind)
+	end
 	m.stop = m.value.length
 	take_all(m, m.tree, kind.fixed)
 	if bodies[m.name] then
@@ -535,7 +562,8 @@ end
 local function datagram_end(tvb, at)
 	if at + HEADER <= tvb:len() then
 		local body_end = at + math.max(HEADER, tvb(at + 8, 4):le_uint())
-		for stop = body_end + MAC, math.min(body_end + N_MAX * MAC, tvb:len() - HEADER), MAC do
+		local last = math.min(body_end + N_MAX * MAC + TRAILER, tvb:len() - HEADER)
+		for stop = body_end + MAC, last, MAC do
 			if begins(tvb, stop) and tvb:raw(stop + 16, 8) == tvb:raw(at + 16, 8) then
 				return stop
 			end

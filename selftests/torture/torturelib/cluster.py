@@ -72,6 +72,8 @@ class Cluster:
                     "Turn": rng.choice((1, 2)) if "turn" in plan else 0,
                     "ReadOnly": "yes" if "read-only" in plan else "no",
                     "OpenClients": "yes" if "open-clients" in plan else "no"}
+        if "encrypt" in plan:
+            settings.update({"Encrypt": "yes", "Mac": "hmac(sha256)"})
         output_of("genconf", "--keys", "keys", "--clients", f"{ADMIN_CLIENT}-{ADMIN_CLIENT + 6}",
                   "--replica", ",".join(f"{i}={m.endpoint}" for i, m in enumerate(voters)),
                   "--weights", ",".join(map(str, plan.weights)), "-o", CONF,

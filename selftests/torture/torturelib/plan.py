@@ -11,7 +11,7 @@ MODELS = ("byzantine", "crash")
 OPTIONS = {
     "weights": 0.3, "turn": 0.3, "read-only": 0.4, "tentative": 0.4, "open-clients": 0.5,
     "administrators": 0.6, "replace-after": 0.4, "full-store": 0.4, "old-release": 0.3,
-    "shared-key": 0.4, "packing": 0.4,
+    "shared-key": 0.4, "packing": 0.4, "encrypt": 0.5,
 }
 # An episode holds a fault, and performs an action meanwhile. The numbers are relative frequencies.
 FAULTS = {
@@ -31,7 +31,7 @@ CONFLICTS = (
     (EVIL, "administrators"), (EVIL, "open-clients"),
     # Replicas of the old release diverge after an automatic replacement with open clients.
     ("old-release", "replace-after", "open-clients"),
-    ("old-release", "mvcc"),
+    ("old-release", "mvcc"), ("old-release", "encrypt"),
     ("old-release", "shared-key"),      # that release has no sub-clients
 )
 EPISODES = 3

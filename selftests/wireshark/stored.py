@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: GPL-2.0
+"""stored.py CAPTURE STATUS hidden|visible: search a capture of the demo for what it has stored.
+
+STATUS is the dpkg status file whose records the demo has loaded. With `hidden` no key and no value
+may be found, and with `visible` nearly all must be: fragments split a few of them.
+"""
+import re
+import sys
+from pathlib import Path
+
+SHORTEST = 8    # bytes of a key that ciphertext does not contain by chance
+
+
+def count(capture: bytes, needles: set[bytes]) -> int:
+    """Count the needles that occur. One pass finds all that have the same ending."""
+    found = set()
+    for ending in {needle[-4:] for needle in needles}:
+        lengths = {len(needle) for needle in needles if needle.endswith(ending)}
+        for match in re.finditer(re.escape(ending), capture):
+            found |= {capture[match.end() - length:match.end()] for length in lengths} & needles
+    return len(found)
+
+
+def main(capture_path: str, status_path: str, expected: str) -> int:
+    capture = Path(capture_path).read_bytes()
+    records = re.findall(rb"^Package: (\S+)\n(?:.+\n)*?Architecture: (\S+)$",
+                         Path(status_path).read_bytes(), re.M)
+    keys = {key for key in map(b":".join, records) if len(key) >= SHORTEST}
+    values = {b"Package: " + name + b"\nStatus" for name, _ in records}
+    generated = {b"value of %d ...." % number for number in range(1, 2001)}
+    assert keys and len(capture) > sum(map(len, keys)), "there is nothing to search"
+    good = True
+    for what, needles in ("keys", keys), ("records", values), ("generated values", generated):
+        found = count(capture, needles)
+        print(f"# {len(capture)} bytes of traffic contain {found} of {len(needles)} {what}")
+        good &= found == 0 if expected == "hidden" else found > 0.9 * len(needles)
+    return 0 if good else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
