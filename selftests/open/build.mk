@@ -8,7 +8,8 @@ unit-open-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 open-flood-src = selftests/open/flood.c $(libpbft-client-src)
 open-flood-lib = $(libpbft-client-lib) -lpthread
 
-pbft-sim-open-src = $(core-src) $(sim-world) selftests/sim/open.c $(filter-out %/wire.c,$(call lib-src,open))
+pbft-sim-open-src = $(core-src) $(sim-world) selftests/sim/open.c \
+	$(filter-out %/wire.c %/encrypted.c,$(call lib-src,open))
 pbft-sim-open-lib = $(sim-wrap)
 selftests/sim/open-cflags := -Ikmod/core -fno-builtin-malloc
 
