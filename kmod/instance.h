@@ -127,6 +127,9 @@ struct pbft_tx {
 struct pbft_gso_queue {
 	u64 until;		/* votes for later batches are sent without queueing */
 	bool due;		/* @flush_work is queued */
+	bool shared_socket;	/* the READ that is being processed came from one */
+	__be16 read_port;	/* source and sender of the last READ */
+	u32 read_client;
 	u32 count;
 	struct pbft_tx waiting[PBFT_GSO_QUEUE_MAX];
 	struct pbft_compat_bh_work flush_work;

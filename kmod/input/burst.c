@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The bottom-half work that ends the core's burst and sends the votes that tx/gso.c has queued. */
+/* The bottom-half work that ends the core's burst and sends what tx/gso.c has queued. */
 #include "burst.h"
 #include "tx/gso.h"
+#include "tx/replies.h"
 #include "tx/send.h"
 
 /* Move the messages that can share a GSO batch with @tx[0] right behind it. Return the total. */
@@ -10,7 +11,8 @@ static u32 couple(struct pbft_tx *tx, u32 count)
 	u32 i, j, coupled = 1;
 
 	for (i = 1; i < count; i++) {
-		if (tx[i].to != tx->to || tx[i].buf->len != tx->buf->len)
+		if (tx[i].to != tx->to || !tx[i].client != !tx->client ||
+		    tx[i].buf->len != tx->buf->len)
 			continue;
 		for (j = i; j > coupled; j--)
 			swap(tx[j], tx[j - 1]);
@@ -53,7 +55,11 @@ static void flush_queue(struct pbft_compat_bh_work *work)
 	sock = rcu_dereference(inst->sock);
 	for (i = 0; sock && i < count; i += coupled) {
 		coupled = couple(tx + i, count - i);
-		pbft_transmit_gso(inst, sock, rcu_dereference(inst->nodes), tx + i, coupled);
+		if (tx[i].client)
+			pbft_transmit_list(inst, tx + i, coupled);
+		else
+			pbft_transmit_gso(inst, sock, rcu_dereference(inst->nodes), tx + i,
+					  coupled);
 	}
 	rcu_read_unlock();
 	for (i = 0; i < count; i++)

@@ -11,6 +11,7 @@
 #include <net/ipv6.h>
 #include "daemon/best_effort.h"
 #include "receive.h"
+#include "tx/gso.h"
 #include "tx/send.h"
 #include "journal/journal.h"
 #include "input/hibernate.h"
@@ -161,6 +162,8 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	if (core) {
 		pbft_monitor_heard(inst->monitor, now, rx->head.sender);
 		pbft_burst_begins(core);	/* input/burst.c ends it */
+		if (rx->head.type == PBFT_READ && rx->skb)
+			pbft_gso_read_from(inst, rx->head.sender, udp_hdr(rx->skb)->source);
 	}
 	if (!core || inst->stopped)
 		drop = PBFT_DROP_STOPPED;

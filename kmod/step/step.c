@@ -155,15 +155,22 @@ static void take_all(struct pbft_instance *inst, struct pbft_core *core,
 	} while (i);
 }
 
+static void send_some(struct pbft_instance *inst, const struct pbft_tx *send, unsigned int count)
+{
+	pbft_transmit_list(inst, send, count);
+	while (count--)
+		pbft_buf_put(send[count].buf);
+}
+
 static void send_all(struct pbft_instance *inst, struct send_list *list)
 {
 	struct send_chunk *chunk, *next;
 	unsigned int left = list->count;
 
 	if (left && !list->chunks)
-		pbft_transmit_list(inst, list->first, left);
+		send_some(inst, list->first, left);
 	for (chunk = list->chunks; chunk; chunk = next, left -= SENDS_PER_CHUNK) {
-		pbft_transmit_list(inst, chunk->send, min_t(unsigned int, left, SENDS_PER_CHUNK));
+		send_some(inst, chunk->send, min_t(unsigned int, left, SENDS_PER_CHUNK));
 		next = chunk->next;
 		kfree(chunk);
 	}

@@ -7,6 +7,9 @@
  * datagrams that had already arrived, or at once outside of a softirq. So nothing waits for a
  * future datagram.
  *
+ * The cache's replies to clients that share a socket wait for that work too, so that they can leave
+ * together (replies.c).
+ *
  * The same work ends the core's burst, so that the requests among those datagrams share a batch.
  */
 #include "journal/journal.h"
@@ -15,19 +18,36 @@
 /* Keep queueing votes for this many batches after the last one that overlapped with another. */
 #define LINGER	4
 
+/* Equal ports only suggest a shared socket. A wrong guess merely queues a reply. */
+void pbft_gso_read_from(struct pbft_instance *inst, u32 client, __be16 port)
+{
+	struct pbft_gso_queue *t = &inst->gso_queue;
+
+	t->shared_socket = port == t->read_port && client != t->read_client;
+	t->read_port = port;
+	t->read_client = client;
+}
+
+static struct pbft_tx *next_slot(struct pbft_gso_queue *t)
+{
+	return t->count < ARRAY_SIZE(t->waiting) ? &t->waiting[t->count++] : NULL;
+}
+
 struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out)
 {
 	const struct pbft_hdr *hdr = (const void *)out->buf->data;
 	struct pbft_gso_queue *t = &inst->gso_queue;
 	u64 seq = le64_to_cpu(hdr->seq);
 
-	if (!pbft_is_vote(out) || out->auth != PBFT_AUTH_MAC || !READ_ONCE(pbft_offload))
+	if (out->auth != PBFT_AUTH_MAC || !READ_ONCE(pbft_offload))
+		return NULL;
+	if (out->client)
+		return t->shared_socket ? next_slot(t) : NULL;
+	if (!pbft_is_vote(out))
 		return NULL;
 	if (seq > inst->vote_marks.committed + 1)
 		t->until = max(t->until, seq + LINGER);
-	if (seq > t->until || t->count == ARRAY_SIZE(t->waiting))
-		return NULL;
-	return &t->waiting[t->count++];
+	return seq > t->until ? NULL : next_slot(t);
 }
 
 /*
@@ -45,6 +65,7 @@ void pbft_gso_schedule(struct pbft_instance *inst)
 {
 	struct pbft_gso_queue *t = &inst->gso_queue;
 
+	t->shared_socket = false;
 	if (t->due || (!t->count && !pbft_burst_is_over(inst)))
 		return;
 	t->due = true;

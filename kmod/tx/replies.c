@@ -70,11 +70,10 @@ static noinline void transmit_joined(struct pbft_instance *inst, struct socket *
 	}
 }
 
-void pbft_transmit_list(struct pbft_instance *inst, struct pbft_tx *tx, u32 count)
+void pbft_transmit_list(struct pbft_instance *inst, const struct pbft_tx *tx, u32 count)
 {
 	const struct pbft_nodes *nodes;
 	struct socket *sock;
-	u32 i;
 
 	rcu_read_lock();
 	sock = rcu_dereference(inst->sock);
@@ -84,6 +83,4 @@ void pbft_transmit_list(struct pbft_instance *inst, struct pbft_tx *tx, u32 coun
 	else if (sock)
 		pbft_transmit(inst, sock, nodes, tx);
 	rcu_read_unlock();
-	for (i = 0; i < count; i++)
-		pbft_buf_put(tx[i].buf);
 }

@@ -7,7 +7,7 @@
 
 #define PBFT_TX_LIST_MAX	64
 
-/* Send up to PBFT_TX_LIST_MAX messages, and drop their references. BH off. */
-void pbft_transmit_list(struct pbft_instance *inst, struct pbft_tx *tx, u32 count);
+/* Send up to PBFT_TX_LIST_MAX messages. BH off. Does not take the references. */
+void pbft_transmit_list(struct pbft_instance *inst, const struct pbft_tx *tx, u32 count);
 
 #endif /* PBFT_TX_REPLIES_H */

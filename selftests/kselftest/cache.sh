@@ -38,6 +38,15 @@ packed_cached()
 		[ $(($(counter 0 reads_cached) - had)) -eq "$asked" ]
 }
 
+# joined_from_cache: replica 0 joins its replies to clients on one socket
+joined_from_cache()
+{
+	had=$(counter 0 tx_replies_joined)
+	in_ns c pbft-bench -c "$CONF" --keys "$KEYS" --clients 100-103 --one-socket -w get \
+		--key-space 1 -n 40 --warmup 0 >/dev/null &&
+		[ "$(counter 0 tx_replies_joined)" -gt "$had" ]
+}
+
 daemons()	# SIGNAL
 {
 	for id in 0 1 2; do
@@ -59,6 +68,7 @@ check "another key is written" kv put beta one
 check "all have executed the same" wait_until agree head 0 1 2 3
 check "the first is still in the caches" cached one 0 1 2
 check "the packed gets of a client are answered from the caches" wait_until packed_cached
+check "cached replies to one socket leave together" wait_until joined_from_cache
 check "the key is written" kv put alpha two
 check_is "and the next get sees that" "$(kv get alpha)" two
 check "a logged put" kv put --logged gamma three
