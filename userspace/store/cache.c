@@ -46,7 +46,7 @@ static int grow(struct pbft_store *st)
 	const u32 buckets = max_t(u32, 2 * c->buckets, BUCKETS_MIN);
 	struct pbft_cached **bucket, **dirty, *e;
 
-	if (c->count < c->buckets)
+	if (c->count < c->buckets / 2)
 		return 0;
 	if (!c->buckets && getentropy(&c->key, sizeof(c->key)))
 		return pbft_store_fail(st, "get random numbers", errno);

@@ -12,7 +12,7 @@
 
 #define PAGES		PBFT_TREE_SPACE_PAGES
 #define LOG_MAX		(128u << 10)	/* deltas */
-#define CHUNK		800		/* deltas in one record of the log */
+#define CHUNK		102		/* deltas in one record of the log: one of LMDB's pages */
 /* A rewrite stores the pages above the first size, and a page above the second one causes it. */
 #define STORE_MAY	2048
 #define STORE_MUST	8192

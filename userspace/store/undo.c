@@ -11,8 +11,12 @@
 #include <stdio.h>
 #include "store.h"
 
-/* Chunks are small, because LMDB needs contiguous free space for each. */
-#define CHUNK	(32u << 10)
+/*
+ * A chunk fits one of LMDB's pages, unless a single record is larger. Random writes leave the free
+ * pages scattered, so LMDB would search long for adjacent ones, and then extend the file.
+ */
+#define CHUNK		4072
+#define PENDING_MAX	(64u << 10)
 
 static void undo_key(u8 key[PBFT_UNDO_KEY], u64 seq, u32 part)
 {
@@ -31,7 +35,7 @@ int pbft_changes_add(struct pbft_store *st, struct pbft_changes *c, enum pbft_ta
 	struct pbft_undo_rec *rec;
 
 	if (c->cap - c->len < len) {
-		const size_t cap = 2 * c->cap + len + CHUNK;
+		const size_t cap = 2 * c->cap + len + PENDING_MAX;
 		u8 *p = realloc(c->buf, cap);
 
 		if (!p)
@@ -71,7 +75,7 @@ int pbft_undo_cursor(struct pbft_store *st, enum pbft_table table, MDB_cursor **
 		return pbft_store_fail(st, "open a cursor", rc);
 	}
 	*cur = *c;
-	return st->undo.pending.len >= CHUNK ? pbft_undo_flush(st) : 0;
+	return st->undo.pending.len >= PENDING_MAX ? pbft_undo_flush(st) : 0;
 }
 
 int pbft_undo_put(struct pbft_store *st, enum pbft_table table, MDB_val *k, MDB_val *v,
@@ -146,8 +150,10 @@ int pbft_undo_flush(struct pbft_store *st)
 	int err = 0;
 
 	while (!err && at < u->len) {
-		for (from = at; at < u->len && at - from < CHUNK; )
+		from = at;
+		do {
 			at += pbft_undo_rec_len(u->buf + at);
+		} while (at < u->len && at - from + pbft_undo_rec_len(u->buf + at) <= CHUNK);
 		err = write_chunk(st, u->buf + from, at - from);
 	}
 	u->len = 0;
