@@ -71,6 +71,8 @@ static void on_event(void *arg, const struct pbft_out *event)
 	struct user *u = arg;
 
 	u->b.changed = true;
+	/* The first flush of the journal may fail before pbft_replica_create() has returned. */
+	u->notify.replica = u->replica;
 	pbft_notify_event(&u->notify, event);
 	if (event->code == PBFT_EV_BEHIND)
 		pbft_stall_log_behind(&u->b.stall_log, event->head.seq);
