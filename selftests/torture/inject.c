@@ -78,6 +78,7 @@ static void initialize_libcrypto(void)
 	EVP_KEYEXCH_free(EVP_KEYEXCH_fetch(NULL, "X25519", NULL));
 	EVP_SIGNATURE_free(EVP_SIGNATURE_fetch(NULL, "ED25519", NULL));
 	EVP_MD_free(EVP_MD_fetch(NULL, "SHA512", NULL));
+	EVP_CIPHER_free(EVP_CIPHER_fetch(NULL, "AES-256-CTR", NULL));
 }
 
 static void __attribute__((constructor)) attach(void)

@@ -120,6 +120,31 @@ def local_options(monitor: Monitor, rng: random.Random, impaired: set[Machine]) 
         monitor.progress(4)
 
 
+def migration(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
+    """Upgrade one machine after the other, and let each vote for state format 2."""
+    machines = monitor.cluster.machines
+    # It cannot be upgraded now, and might return as a voter after the switch.
+    if any(machine.programs != PROGRAMS for machine in impaired):
+        return
+    for machine in rng.sample(machines, len(machines)):
+        machine.migrates = True
+        if machine in impaired:
+            continue
+        _stop(monitor, machine, rng)
+        machine.programs = PROGRAMS
+        monitor.log(f"{machine} restarts with --migrate")
+        machine.start()
+        monitor.progress(4)
+
+    def has_switched() -> bool:
+        return any("switched to state format 2" in machine.log.read_text(errors="replace")
+                   for machine in machines)
+
+    # Otherwise the switch may come at any later time, during other faults.
+    if not impaired:
+        monitor.wait("the switch to state format 2", has_switched, 0.2)
+
+
 def wipe(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     """Remove the database of a voter, its journal, or both."""
     voters = monitor.members().voters

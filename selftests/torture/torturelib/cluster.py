@@ -74,6 +74,8 @@ class Cluster:
                     "OpenClients": "yes" if "open-clients" in plan else "no"}
         if "encrypt" in plan:
             settings.update({"Encrypt": "yes", "Mac": "hmac(sha256)"})
+        if "state-format-2" in plan:
+            settings["StateFormat"] = 2
         output_of("genconf", "--keys", "keys", "--clients", f"{ADMIN_CLIENT}-{ADMIN_CLIENT + 6}",
                   "--replica", ",".join(f"{i}={m.endpoint}" for i, m in enumerate(voters)),
                   "--weights", ",".join(map(str, plan.weights)), "-o", CONF,

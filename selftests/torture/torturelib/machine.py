@@ -33,6 +33,7 @@ class Machine:
         self.options: list[str] = []
         self.byzantine = False      # it has been Byzantine, so its digests are not checked
         self.forges = False         # it runs byzantine-pbftd, from its next start on
+        self.migrates = False       # it votes for state format 2, from its next start on
         self.paused = False
         self._rng = rng
         self._process: Optional[subprocess.Popen[bytes]] = None
@@ -53,6 +54,7 @@ class Machine:
                     *(["-i", self.name] if self.in_kernel else ["--userspace"]),
                     "-c", str(self.conf), "-k", str(self.key), "--db", str(self.db),
                     "--journal", str(self.journal), "--journal-size", "16M", *self.options,
+                    *(["--migrate"] if self.migrates else []),
                     *(["--genesis"] if genesis else [])],
                    LD_PRELOAD=str(HELPERS / "torture-inject.so"),
                    TORTURE_CONTROL=f"{self.name}.inject")

@@ -11,14 +11,15 @@ MODELS = ("byzantine", "crash")
 OPTIONS = {
     "weights": 0.3, "turn": 0.3, "read-only": 0.4, "tentative": 0.4, "open-clients": 0.5,
     "administrators": 0.6, "replace-after": 0.4, "full-store": 0.4, "old-release": 0.3,
-    "shared-key": 0.4, "packing": 0.4, "encrypt": 0.5,
+    "shared-key": 0.4, "packing": 0.4, "encrypt": 0.5, "state-format-2": 0.5,
 }
 # An episode holds a fault, and performs an action meanwhile. The numbers are relative frequencies.
 FAULTS = {
     "kill": 4, "pause": 2, "partition": 2, "loss": 2, "clock": 2, "disk-full": 2, "disk-error": 2,
     "allocation": 2, "blackout": 2, "wrong-results": 3,
 }
-ACTIONS = {"local-options": 3, "membership": 3, "wipe": 2, "hand-over": 2, "snapshot": 2}
+ACTIONS = {"local-options": 3, "membership": 3, "wipe": 2, "hand-over": 2, "snapshot": 2,
+           "migration": 3}
 # A replica that violates the protocol takes the place of one machine until the episodes begin.
 EVIL = "evil-replica"
 FEATURES = (*SERVICES, *MODELS, *OPTIONS, *FAULTS, *ACTIONS, EVIL)
@@ -32,6 +33,7 @@ CONFLICTS = (
     # Replicas of the old release diverge after an automatic replacement with open clients.
     ("old-release", "replace-after", "open-clients"),
     ("old-release", "mvcc"), ("old-release", "encrypt"),
+    ("state-format-2", "old-release"), ("state-format-2", "migration"),
     ("old-release", "shared-key"),      # that release has no sub-clients
 )
 EPISODES = 3
