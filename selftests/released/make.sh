@@ -9,6 +9,12 @@
 #	make.sh BIN members && tar -cSJf members-NAME.tar.xz *
 #	make.sh BIN limit && tar -cSJf limit-NAME.tar.xz *
 #	make.sh BIN open && tar -cSJf open-NAME.tar.xz *
+#	make.sh BIN version && tar -cSJf version-NAME.tar.xz *
+#	make.sh BIN snapshot && tar -cSJf snapshot-NAME.tar.xz *
+#	make.sh BIN origin && tar -cSJf origin-NAME.tar.xz *
+#	make.sh BIN bundle && tar -cSJf bundle-NAME.tar.xz *
+#
+# With STATE_FORMAT=2 in the environment the cluster has that state format.
 set -eu
 bin=$(realpath "$1")
 pids=() service=() settings=() size=()
@@ -23,10 +29,25 @@ elif [ "${2-}" = open ]; then
 elif [ "${2-}" = limit ]; then
 	settings=(--set Window=16 --set CheckpointInterval=8)
 	size=(--map-size 1M --journal-size 16M)
+elif [ "${2-}" = snapshot ] || [ "${2-}" = origin ]; then
+	settings=(--set Window=16 --set CheckpointInterval=8)
+	size=(--journal-size 16M)
+elif [ "${2-}" = bundle ]; then
+	exec "$bin/pbftctl" init 127.0.0.1:2770{0,1,2,3} -o bundles --set Window=16 \
+		--set CheckpointInterval=8
+elif [ "${2-}" = version ]; then
+	cp "${0%/*}/../../Documentation/examples/counter.py" service
+	sed 's/b"counter"/b"counter@2"/; s/ + 1)$/ + 1000)/' service >next
+	chmod +x service next
+	service=(--service exec:./service --next-service exec:./next)
+	settings=(--set Window=16 --set CheckpointInterval=8)
+	size=(--journal-size 16M)
 elif [ $# -gt 1 ] && [ "$2" != members ]; then
 	cp "$2" service
 	service=(--service exec:./service)
 fi
+
+[ -z "${STATE_FORMAT-}" ] || settings+=(--set "StateFormat=$STATE_FORMAT")
 
 # start I [OPTION...]
 start()
@@ -154,6 +175,43 @@ if [ "${2-}" = mvcc ]; then
 	exit
 fi
 
+# The service has switched to its version 2, which adds 1000.
+if [ "${2-}" = version ]; then
+	for i in 0 1 2 3; do
+		until grep -q 'has switched to version 2' log$i; do sleep 0.1; done
+	done
+	[ "$(kv 100 call counter)" = 1000 ]
+	end TERM 1 2
+	end KILL 0 3
+	rm -f log? db?/control
+	exit
+fi
+
+if [ "${2-}" = snapshot ] || [ "${2-}" = origin ]; then
+	for ((i = 0; i < 300; i++)); do printf 'item/%s\t%0*d\n' $i $((1 + i * i / 8)) $i; done |
+		kv 100 load -
+	kv 100 -0 dump >dump.expected
+	end TERM 0 1 2 3
+	"$bin/pbftctl" snapshot save ./db0 backup --json >saved.json
+	"$bin/pbftd" --dump-records --db db0 >records.expected
+	rm -r db? j? log?
+	sed -i 's/^Id = 0x.*/Id = 0x0000000000000001/' cluster.conf
+	[ "$2" = origin ] || exit 0
+
+	# A cluster that was restored from it, and has gone on.
+	for i in 0 1 2 3; do
+		"$bin/pbftctl" snapshot restore backup -c cluster.conf --db db$i >/dev/null
+	done
+	"$bin/pbftd" --dump-head --db db0 >head.expected
+	for i in 0 1 2 3; do start $i --genesis; done
+	kv 100 put after restore
+	kv 100 -0 dump >dump.expected
+	end TERM 1 2
+	end KILL 0 3
+	rm -f log? db?/control records.expected
+	exit
+fi
+
 # Increment counters, the last ones after killing the first primary.
 if [ $# -gt 1 ]; then
 	for ((i = 1; i <= 150; i++)); do
@@ -174,6 +232,8 @@ for ((i = 0; i < 1500; i++)); do
 done >records
 printf 'na\303\257ve\tvalue with '\''quotes'\'', "more" and trailing space \n' >>records
 kv 101 load records
+# The sums of large pages are stored, with a log of their changes.
+for i in ${STATE_FORMAT:+1 2 3}; do kv 101 put "large/$i" "$(printf %09000d "$i")"; done
 kv 102 cas first 1 2
 for i in 3 33 333; do kv 102 del "item/$(printf %05d $i)"; done
 
@@ -181,6 +241,7 @@ for i in 3 33 333; do kv 102 del "item/$(printf %05d $i)"; done
 end KILL 3
 for ((i = 0; i < 400; i++)); do printf 'later/%s\t%s\n' $i $i; done >later
 kv 103 load later
+for i in ${STATE_FORMAT:+1 2}; do kv 101 put "large/$i" "$(printf %09001d "$i")"; done
 end KILL 0
 start 3
 kv 100 put second "after the first primary was killed"

@@ -143,6 +143,66 @@ for archive in "$USER_TEST"/selftests/released/mvcc-*.tar.xz; do
 		"$bin/pbftd" --dump-head --check --db db1 --service mvcc
 done
 
+for archive in "$USER_TEST"/selftests/released/version-*.tar.xz; do
+	if ! command -v python3 >/dev/null; then
+		skip "$(basename "$archive")" "there is no python3"
+		continue
+	fi
+	unpack "$archive"
+	# Only replica 0 also has the first version, so no new vote could cause the switch.
+	for i in 0 1 2 3; do ln -s db$i db.$i; done
+	start 0 --journal j0 --service exec:./service --next-service exec:./next
+	for i in 1 2 3; do start $i --journal j$i --service exec:./next; done
+	check "$version: the service has its second version" [ "$(kv 100 call counter)" = 2000 ]
+	stop_stored
+done
+
+restore() { "$bin/pbftctl" snapshot restore backup -c cluster.conf --db "$1" --json >restored.json; }
+id_in() { sed -n 's/.*"id": *"\([0-9a-f]*\)".*/\1/p' "$1"; }
+has_id() { [ -n "$(id_in saved.json)" ] && [ "$(id_in restored.json)" = "$(id_in saved.json)" ]; }
+
+for archive in "$USER_TEST"/selftests/released/snapshot-*.tar.xz; do
+	unpack "$archive"
+	check "$version: the file can be restored" restore db
+	check "$version: it has the id that it had" has_id
+	"$bin/pbftd" --dump-records --check --db db >records.now
+	check "$version: and all its records" cmp records.expected records.now
+done
+
+for archive in "$USER_TEST"/selftests/released/origin-*.tar.xz; do
+	unpack "$archive"
+	rm -r db3
+	restore db3
+	"$bin/pbftd" --dump-head --db db3 >head.now
+	check "$version: a restore gives the state that it gave then" cmp head.expected head.now
+	start_stored
+	kv 100 -0 dump >dump.now
+	check "$version: the cluster has all that was stored" cmp dump.expected dump.now
+	check "$version: the restored replica accepts the origin of the others" \
+		within 120 at_least 3 last_exec 1
+	stop_stored
+done
+
+for archive in "$USER_TEST"/selftests/released/bundle-*.tar.xz; do
+	if ss -Hlntu | grep -q ':2770[0-3] '; then
+		skip "$(basename "$archive")" "its ports are in its bundles, and in use here"
+		continue
+	fi
+	mkdir "$top/bundle"
+	cd "$top/bundle" || bail "no directory"
+	tar -xJf "$archive" || bail "$archive cannot be unpacked"
+	for i in 0 1 2 3; do
+		"$bin/pbftctl" join "bundles/127.0.0.1_2770$i.bundle" --userspace --dir m$i >run.$i
+		PATH=$bin:$PATH sh -c "exec $(cat run.$i) --journal-size 16M" >log.$i 2>&1 &
+		pids="$pids $!"
+	done
+	"$bin/pbftctl" join bundles/clients.bundle --dir c >/dev/null
+	check "$(basename "$archive" .tar.xz): its machines form a cluster, which serves its client" \
+		"$bin/pbft-kv" -q -c c/cluster.conf -k c/client.key -t 120 put greeting hello
+	stop_all
+	rm -r "$top/bundle"
+done
+
 listens() { grep -q listening front.log; }
 
 for archive in "$USER_TEST"/selftests/released/redis-*.tar.xz; do
