@@ -152,6 +152,7 @@ static void note_installed(struct pbft_store *st, const struct pbft_tree *before
 static void back_out(struct pbft_store *st, const struct pbft_tree *tree)
 {
 	pbft_store_abort(st);
+	pbft_sums_free(st);
 	memset(st->dirty, 0, sizeof(st->dirty));
 	st->tree = *tree;
 }

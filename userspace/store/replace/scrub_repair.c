@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include "lib/ops/kv.h"
 #include "store/scrub.h"
+#include "store/sums.h"
 
 struct repair {
 	struct pbft_store *st;
@@ -292,6 +293,9 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 	if (ret)
 		return ret;
 	r.whole = unchanged(st, s, page);
+	/* A sum that was prepared for the migration may include the damage. */
+	if (!st->summed)
+		pbft_sums_forget(st, page);
 	ret = drop_extra(&r, data, len) ?: repair_entries(&r, data, len) ?:
 	      write_node(st, page);
 	if (!ret)
