@@ -88,12 +88,18 @@ class Cluster:
         cleanup.callback(daemon.kill)
         return daemon
 
+    def _load(self, *options: object) -> str:
+        return run("pbft-bench", "-c", self.conf, "--keys", self.dir, "--clients", CLIENTS,
+                   "-w", "put", "--key-space", self.keys, "--warmup", 0, "--json", "-", *options)
+
+    def warm_up(self) -> None:
+        """Let the daemons map their databases, and the files grow to their final size."""
+        self._load("--ops", 30000 + self.keys // 100)
+
     def measure(self, seconds: float) -> Sample:
         backups = [daemon.pid for daemon in self.daemons[1:]]
         before = sum(map(cpu_seconds, backups))
-        result = json.loads(run("pbft-bench", "-c", self.conf, "--keys", self.dir, "--clients",
-                                CLIENTS, "-w", "put", "--key-space", self.keys, "--warmup", 0,
-                                "--seconds", seconds, "--json", "-"))
+        result = json.loads(self._load("--seconds", seconds))
         used = (sum(map(cpu_seconds, backups)) - before) / len(backups)
         return Sample(1e6 * used / result["operations"], result["latency_ns"]["p99"] / 1e6,
                       result["throughput"])
@@ -132,9 +138,10 @@ def main() -> None:
         sys.exit(f"{options.memory} needs {needed >> 20} MiB of free space: see --keys, --memory")
     with contextlib.ExitStack() as cleanup:
         clusters = [Cluster(cleanup, options.memory, keys, options.format) for keys in options.keys]
-        # The first round maps the databases' pages, and is not counted.
+        for cluster in clusters:
+            cluster.warm_up()
         rounds = [[cluster.measure(options.seconds) for cluster in clusters]
-                  for _ in range(options.rounds + 1)][1:]
+                  for _ in range(options.rounds)]
     table = report({keys: [each[i] for each in rounds] for i, keys in enumerate(options.keys)})
     (BUILD / "bench").mkdir(exist_ok=True)
     (BUILD / "bench/keys.md").write_text(table + "\n")
