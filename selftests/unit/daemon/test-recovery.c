@@ -680,9 +680,12 @@ int main(void)
 	test_flips();
 	test_keys();
 	test_many();
-	test_moving();
-	test_restart();
-	test_overwritten();
+	/* In state format 2 a write over damage needs a state transfer: see unit-summed. */
+	if (!test_summed) {
+		test_moving();
+		test_restart();
+		test_overwritten();
+	}
 	test_peers();
 	test_arithmetic();
 	test_schedule();
