@@ -318,7 +318,7 @@ static void close_replica(struct daemon *d)
 	pbft_metrics_close(d->metrics);
 	pbft_control_unlink(d->control);
 	if (d->app)
-		pbft_app_flush(d->app);
+		pbft_app_finish(d->app);
 	/* Commit, so that the batches since the last checkpoint need not be executed again. */
 	if (d->app && d->store && !pbft_app_error(d->app) && pbft_store_commit(d->store))
 		stop_failed(d, d->store->err);
@@ -352,7 +352,7 @@ void pbft_daemon_rest(struct daemon *d)
 	bool failed;
 
 	if (d->app)
-		pbft_app_flush(d->app);
+		pbft_app_finish(d->app);
 	failed = d->app && pbft_app_error(d->app);
 	close_replica(d);
 	if (failed || d->err[0])

@@ -243,6 +243,13 @@ bool pbft_app_collect(struct pbft_app *app, bool wait)
 	return true;
 }
 
+void pbft_app_finish(struct pbft_app *app)
+{
+	if (app->st && app->backend)
+		pbft_app_collect(app, true);
+	pbft_app_flush(app);
+}
+
 void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 {
 	struct pbft_digest none = { 0 };	/* all zero: the null service has no state */
