@@ -58,6 +58,7 @@ help:
 	@echo 'make bench-keys      the cost of a put with a thousand to ten million keys (3 minutes)'
 	@echo 'make bench-store     only the key-value store, kernel beside userspace'
 	@echo 'make bench-kernel    of that, only the rows that have a target; five minutes'
+	@echo 'make bench-encrypt   what encryption costs; two minutes'
 	@echo 'make bench-mvcc      what revisions and watches cost'
 	@echo 'make bench-peers     the store beside etcd, and what BENCH_PEERS names'
 	@echo 'make bench-crash     of that, only FaultModel = crash beside etcd'

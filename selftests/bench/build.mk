@@ -62,9 +62,10 @@ bench-targets:
 
 bench: $(if $(BENCH_QUICK),,bench-targets)
 
-.PHONY: bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash
+.PHONY: bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash \
+	bench-encrypt
 bench-peers: bench-crash
-bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash:
+bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-crash bench-encrypt:
 	scripts/deps.sh build vm bench $(if $(filter bench-peers bench-crash,$@),peers)
 	$(MAKE) -s $(bench-progs:%=$(B)/bin/%)
 	$(MAKE) -s bench-module

@@ -13,6 +13,7 @@ default, and a directory of its own: build/bench-NAME.
   run.py --store      only the key-value store, kernel over userspace
   run.py --kernel     of that, only the rows that have a target
   run.py --peers      the store beside other systems, which no full run has
+  run.py --encrypt    what encryption costs
   run.py --crash      likewise: FaultModel = crash beside etcd
   run.py --report     of what the last run measured; the rest is measured now
   run.py --profile k0 256 1ms 0/0     only where instructions go: a cluster as guest.sh names
@@ -32,14 +33,15 @@ import time
 sys.dont_write_bytecode = True      # keep the source tree clean
 
 # pylint: disable=wrong-import-position
-from benchlib import common, journal, kernel, machines, native, peers  # noqa: E402
+from benchlib import common, encrypt, journal, kernel, machines, native, peers  # noqa: E402
 from benchlib import report, store, tables, vm                  # noqa: E402
 from benchlib.common import OUT, QUICK, TOP, Failed, die, run, save, say    # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PUBLISHED = os.path.join(TOP, "Documentation/performance")
 WITHOUT_SUMMARY = {"transfer": journal.measure_transfer, "peers": peers.measure,
-                   "crash": peers.measure_crash, "kernel": kernel.measure}
+                   "crash": peers.measure_crash, "kernel": kernel.measure,
+                   "encrypt": encrypt.measure}
 
 
 def machine():

@@ -32,7 +32,8 @@ def rows_of(title, busy, rows, settings, scale=1.0, **machine):
     filled = "filled " if any(work in ("get", "mix") for work, _ in rows) else ""
     guest = Guest(f"the store, {'busy' if busy else 'idle'}, {title}",
                   filled + ("busy store" if busy else "store"), 4, {
-                      "CLUSTERS": f"{KERNEL} {USER}", "SET": "ReadOnly=yes", **settings,
+                      "CLUSTERS": f"{KERNEL} {USER}", "ENCRYPTED": f"{KERNEL} {USER}",
+                      "SET": "ReadOnly=yes", **settings,
                       "CLIENTS": f"100-{99 + max(clients for _, clients in rows)}",
                       "ROWS": " ".join(f"{w}:{c}:{round(scale * OPERATIONS[c])}" for w, c in rows)},
                   **machine)
