@@ -15,7 +15,7 @@ cd "$(dirname "$0")/.." || exit 1
 B=${B:-build}
 root=$(realpath -m "$B/arm64/root")
 logs=$B/check/arm64
-tests=${*:-basic refusals config_roundtrip ipv6 macs null_service}
+tests=${*:-basic refusals config_roundtrip ipv6 macs encrypt null_service}
 . scripts/lib-tap.sh
 
 # The same version as the native kernel, so that its common headers and kbuild tools serve both.

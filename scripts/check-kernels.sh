@@ -16,7 +16,7 @@ if [ "${1-}" = -i ]; then
 	inputs=yes
 	shift
 fi
-tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key}
+tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key encrypt}
 log=$B/check/other-kernels
 count=0 bad=0
 mkdir -p "$log"

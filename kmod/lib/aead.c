@@ -12,7 +12,11 @@
 #include <linux/random.h>
 #include <linux/scatterlist.h>
 #include <linux/vmalloc.h>
+#ifdef CONFIG_X86
 #include <asm/simd.h>
+#else
+#define may_use_simd()	false	/* no key has the second transform */
+#endif
 #include "aead.h"
 #include "instance.h"
 

@@ -28,8 +28,10 @@ fuzz-client-lib := $(libpbft-client-lib) $(addprefix -Wl$(fuzz-comma)--wrap=,rec
 
 fuzz-config-src := $(fuzz-common) $(libpbft-client-src)
 fuzz-config-lib := $(libpbft-client-lib)
-fuzz-crypt-src := $(fuzz-config-src)
-fuzz-crypt-lib := $(libpbft-client-lib)
+fuzz-crypt-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,aead.c crypto.c hash.c link.c) \
+	userspace/lib/open/encrypted.c $(addprefix kmod/,shared/crypt.c shared/siphash.c \
+	core/base/digest.c core/base/wire.c)
+fuzz-crypt-lib := -lcrypto
 fuzz-members-src := $(fuzz-config-src) selftests/members/fixture.c $(members-src)
 fuzz-members-lib := $(libpbft-client-lib)
 fuzz-kv-src := $(fuzz-common) userspace/lib/ops/kv.c kmod/core/base/session.c

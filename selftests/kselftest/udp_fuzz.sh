@@ -2,15 +2,18 @@
 # SPDX-License-Identifier: GPL-2.0
 # The first primary and a client are faulty, and send authentic but random messages while
 # correct clients work. The cluster must still agree afterwards. See udp-fuzz.c. FUZZ_COUNT is
-# the number of messages, and SEED replays a run.
+# the number of messages, and SEED replays a run. With an odd seed the cluster encrypts.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
 need udp-fuzz pbft-bench check-history
 diag "SEED=$SEED"
 CLIENTS=64-69
+encrypt=no
+[ $((SEED % 2)) = 0 ] || encrypt=yes
 make_net 4
-make_conf 4 CheckpointInterval=8 Window=32 Timeout=500ms BatchBytes=4096 InlineMax=1024
+make_conf 4 CheckpointInterval=8 Window=32 Timeout=500ms BatchBytes=4096 InlineMax=1024 \
+	Encrypt=$encrypt
 start_cluster x k k k
 
 start_bench load 68-69 -s 3600 -d 1

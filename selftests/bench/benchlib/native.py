@@ -76,8 +76,9 @@ class Cluster:
 
     def configure(self, ports, settings):
         where = ",".join(f"{i}=127.0.0.1:{port}" for i, port in enumerate(ports))
+        mac = [] if any(s.startswith("Mac=") for s in settings) else ["--set", f"Mac={MAC}"]
         text = run([os.path.join(BIN, "pbftctl"), "genconf", "--replica", where,
-                    "--clients", CLIENTS, "--keys", self.dir, "--set", f"Mac={MAC}",
+                    "--clients", CLIENTS, "--keys", self.dir, *mac,
                     "--set", "Timeout=5s", "--set", "Heartbeat=600s", *settings], LIMIT)
         with open(self.conf, "w", encoding="utf-8") as f:
             f.write(text)
