@@ -79,6 +79,8 @@ static void initialize_libcrypto(void)
 	EVP_SIGNATURE_free(EVP_SIGNATURE_fetch(NULL, "ED25519", NULL));
 	EVP_MD_free(EVP_MD_fetch(NULL, "SHA512", NULL));
 	EVP_CIPHER_free(EVP_CIPHER_fetch(NULL, "AES-256-CTR", NULL));
+	EVP_CIPHER_free(EVP_CIPHER_fetch(NULL, "AES-256-ECB", NULL));
+	EVP_MAC_free(EVP_MAC_fetch(NULL, "SIPHASH", NULL));
 }
 
 static void __attribute__((constructor)) attach(void)

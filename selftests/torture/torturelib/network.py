@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from .common import CLIENT_HOST
+from .decrypt import Keys
 from .injector import ALWAYS
 from .machine import Machine
 
@@ -15,6 +16,7 @@ ETH_P_IP = 0x0800
 SO_ATTACH_FILTER = 26
 PAYLOAD = 28            # behind the IPv4 and UDP headers
 PBFT_CHECKPOINT = 6
+CAPTURED = 256          # bytes of a packet; a whole CHECKPOINT fits, also when it is encrypted
 # Of struct pbft_checkpoint (kmod/core/base/wire.h): epoch, seq, digest and app.
 CHECKPOINT = struct.Struct("<24xI12xQ32s32s")
 
@@ -32,6 +34,7 @@ class Network:
         self._machines = machines
         self._loss: dict[tuple[int, int], float] = {}
         self._netem = False
+        self._keys = Keys(machines)
         # Without segmentation offload the capture sees each datagram as a packet of its own.
         subprocess.run("ip link set lo gso_max_segs 1 up".split(), check=True)
         self._capture = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK,
@@ -43,20 +46,23 @@ class Network:
         load_byte, jump_if_equal, accept = 0x30, 0x15, 0x06
         program = [(load_byte, 0, 0, 9), (jump_if_equal, 0, 3, socket.IPPROTO_UDP),
                    (load_byte, 0, 0, PAYLOAD + 5), (jump_if_equal, 0, 1, PBFT_CHECKPOINT),
-                   (accept, 0, 0, PAYLOAD + CHECKPOINT.size), (accept, 0, 0, 0)]
+                   (accept, 0, 0, CAPTURED), (accept, 0, 0, 0)]
         code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *i) for i in program))
         self._capture.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER,
                                  struct.pack("HP", len(program), ctypes.addressof(code)))
 
     def checkpoints(self) -> Iterator[Checkpoint]:
         """Yield the CHECKPOINT messages that replicas have sent since the last call."""
+        self._keys.collect()
         while True:
             try:
-                packet = self._capture.recv(256)
+                packet = self._capture.recv(CAPTURED)
             except BlockingIOError:
                 return
-            epoch, seq, digest, state = CHECKPOINT.unpack_from(packet, PAYLOAD)
-            yield Checkpoint(packet[15], epoch, seq, digest.hex(), state.hex())
+            message = self._keys.plaintext(packet[PAYLOAD:], packet[15], packet[19])
+            if message:
+                epoch, seq, digest, state = CHECKPOINT.unpack_from(message)
+                yield Checkpoint(packet[15], epoch, seq, digest.hex(), state.hex())
 
     def add_loss(self, links: list[tuple[int, int]], share: float) -> None:
         """Lose this share of the packets on each link (source host, destination host)."""
