@@ -9,6 +9,7 @@
  */
 #include <crypto/aead.h>
 #include <linux/err.h>
+#include <linux/kmod.h>
 #include <linux/random.h>
 #include <linux/scatterlist.h>
 #include <linux/vmalloc.h>
@@ -52,8 +53,10 @@ int pbft_aead_check(void)
 	if (IS_ERR(tfm))
 		return PTR_ERR(tfm) == -ENOMEM ? -ENOMEM : -EOPNOTSUPP;
 	crypto_free_aead(tfm);
-	if (!IS_ENABLED(CONFIG_X86))
+	if (!IS_ENABLED(CONFIG_X86) || READ_ONCE(have_simd))
 		return 0;
+	/* The crypto API does not look for a faster module if it has the generic AES built in. */
+	request_module("crypto-aes");
 	tfm = tfm_new(true, probe);
 	if (tfm == ERR_PTR(-ENOMEM))
 		return -ENOMEM;

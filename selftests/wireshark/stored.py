@@ -23,10 +23,10 @@ def count(capture: bytes, needles: set[bytes]) -> int:
 
 def main(capture_path: str, status_path: str, expected: str) -> int:
     capture = Path(capture_path).read_bytes()
-    records = re.findall(rb"^Package: (\S+)\n(?:.+\n)*?Architecture: (\S+)$",
-                         Path(status_path).read_bytes(), re.M)
+    status = Path(status_path).read_bytes()
+    records = re.findall(rb"^Package: (\S+)\n(?:.+\n)*?Architecture: (\S+)$", status, re.M)
     keys = {key for key in map(b":".join, records) if len(key) >= SHORTEST}
-    values = {b"Package: " + name + b"\nStatus" for name, _ in records}
+    values = set(re.findall(rb"^Package: \S+\n\w{4}", status, re.M))
     generated = {b"value of %d ...." % number for number in range(1, 2001)}
     assert keys and len(capture) > sum(map(len, keys)), "there is nothing to search"
     good = True
