@@ -4,7 +4,7 @@
 
 Each size gets a cluster of four userspace replicas with journals, whose files are in memory. 64
 clients overwrite random keys. The clusters take turns, so that a disturbance affects all sizes.
-Ten million keys need 9 GB of memory.
+Ten million keys need 13 GB of memory.
 """
 import argparse
 import contextlib
@@ -23,7 +23,8 @@ from typing import NamedTuple
 BUILD = Path(__file__).resolve().parents[2] / os.environ.get("B", "build")
 REPLICAS = 4
 CLIENTS = "100-163"
-BYTES_PER_KEY = 220
+BYTES_PER_KEY = 200
+BYTES_PER_REPLICA = 300 << 20       # mostly its journal
 # The largest ratios to the first size that meet the aims: processor time, 99th percentile.
 AIMS = {10**6: (1.5, 1.5), 10**7: (2.0, None)}
 
@@ -133,7 +134,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=4, help="of one round for one size")
     parser.add_argument("--memory", type=Path, default=Path("/dev/shm"), metavar="DIR")
     options = parser.parse_args()
-    needed = REPLICAS * BYTES_PER_KEY * sum(options.keys)
+    needed = REPLICAS * sum(BYTES_PER_KEY * keys + BYTES_PER_REPLICA for keys in options.keys)
     if shutil.disk_usage(options.memory).free < needed:
         sys.exit(f"{options.memory} needs {needed >> 20} MiB of free space: see --keys, --memory")
     with contextlib.ExitStack() as cleanup:
