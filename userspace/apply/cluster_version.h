@@ -13,6 +13,7 @@
 #include "service.h"
 
 #define PBFT_CLUSTER_VERSION		1	/* the highest that daemons offer by themselves */
+#define PBFT_CLUSTER_VERSION_MAX	2	/* the highest that this release knows */
 #define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
 
 /* A voter submits this when it has heard from every voter that it knows @version. */

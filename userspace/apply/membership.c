@@ -4,6 +4,7 @@
  * reserved session, so that it is digested, undone and transferred like the rest. st->members is a
  * decoded copy, which is compared with the state before each use.
  */
+#include "cluster_version.h"
 #include "core/base/epoch.h"
 #include "service.h"
 #include "store/state_record.h"
@@ -120,13 +121,43 @@ int pbft_store_for_members(struct pbft_store *st, const void *op, u32 len)
 	return ret < 0 ? no_memory(st) : ret;
 }
 
+/*
+ * A machine that does not know the cluster version must not become a voter. From version 1 on, READY
+ * therefore ends with one more byte, the highest version that its sender knows. A refusal names the
+ * version that is needed. Return 1 after refusing, 0 with the byte removed, or -errno.
+ */
+static int check_version(struct pbft_op *op)
+{
+	const u32 len = PBFT_MEMBERS_HEAD + sizeof(struct pbft_members_ready);
+	const struct pbft_members_op *m = op->data;
+	struct pbft_cluster_version v;
+	u8 needed;
+	int err;
+
+	if (m->code != PBFT_MEMBERS_READY)
+		return 0;
+	err = pbft_store_cluster_version(op->st, &v);
+	if (err || !v.active)
+		return err;
+	if (op->len == len + 1 && ((const u8 *)op->data)[len] >= v.active) {
+		op->len = len;
+		return 0;
+	}
+	needed = v.active;
+	op->result.len = pbft_members_op((void *)op->result.out, 1, &needed, sizeof(needed));
+	return 1;
+}
+
 int pbft_store_members_execute(struct pbft_op *op)
 {
 	struct pbft_store *st = op->st;
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = op->time };
-	const int len = pbft_members_execute(&st->members, st->opts.file, op->client, &head, op->data,
-					     op->len, (void *)op->result.out);
+	int len = check_version(op);
 
+	if (len)
+		return min(len, 0);
+	len = pbft_members_execute(&st->members, st->opts.file, op->client, &head, op->data, op->len,
+				   (void *)op->result.out);
 	if (len < 0)
 		return no_memory(st);
 	op->result.len = len;

@@ -91,8 +91,22 @@ static bool is(const struct pbft_packed_result *r, u8 status, u8 count, u32 len)
 	return r->status == status && r->count == count && le16_to_cpu(r->len) == len;
 }
 
+/* Return the version that the refusal of a READY asks for, or 0 if it asks for none. */
+static u8 ready_needs(int version)
+{
+	struct pbft_members_op op = { .magic = PBFT_MEMBERS_MAGIC, .code = PBFT_MEMBERS_READY };
+	const u32 len = sizeof(struct pbft_members_ready);
+
+	op.body[len] = version;
+	st->service = pbft_service_named("redis");	/* the store would take the operation itself */
+	execute(CLIENT, &op, PBFT_MEMBERS_HEAD + len + (version >= 0));
+	st->service = NULL;
+	return res.len > PBFT_MEMBERS_HEAD ? res.buf[PBFT_MEMBERS_HEAD] : 0;
+}
+
 static void enabling(void)
 {
+	ok(!ready_needs(-1), "at first, a machine of any release may become a voter");
 	begin(0);
 	add(pbft_kv_put(next_op(), 64, "early", 5, "", 0));
 	ok(!may_pack(CLIENT) && st->wants_cluster_version, "a new cluster does not pack, but wants to");
@@ -107,6 +121,8 @@ static void enabling(void)
 	ok(!may_pack(CLIENT), "offers of two voters, of another epoch and of a client change nothing");
 	offer(pbft_limit_id(1, 2));
 	ok(may_pack(CLIENT), "those of a quorum enable packing");
+	ok(ready_needs(-1) == 1 && ready_needs(0) == 1 && !ready_needs(1),
+	   "and a machine that does not know the version is no longer ready");
 	ok(!may_pack(0x40000000) && !may_pack(0x3fffffff), "but not for ids that cannot defer results");
 }
 

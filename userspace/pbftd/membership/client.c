@@ -6,6 +6,7 @@
 #include "core/base/epoch.h"
 #include "lib/crypto/crypto.h"
 #include "lib/log/log.h"
+#include "apply/cluster_version.h"
 #include "manager.h"
 
 #define AGAIN		(PBFT_MEMBER_VOTE_LIFE / 3)
@@ -79,7 +80,8 @@ static u32 make_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 no
 	if (pbft_sign(r.proof, p->next_key, &d))
 		return not_ready(s, "out of memory");
 	*due = now + AGAIN;
-	return pbft_members_op(op, PBFT_MEMBERS_READY, &r, sizeof(r));
+	op->body[sizeof(r)] = PBFT_CLUSTER_VERSION_MAX;
+	return pbft_members_op(op, PBFT_MEMBERS_READY, &r, sizeof(r)) + s->member_client.names_version;
 }
 
 static u32 make_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
@@ -130,6 +132,11 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 		pbft_readiness_round_trip(&sp->readiness, now_ns() - sp->sent_at);
 	if (!err && pbft_is_members_op(result, len) && ((const struct pbft_members_op *)result)->code)
 		sp->due[sp->type] = now_ns() + TRY_AGAIN;
+	/* Earlier releases refuse a READY with our version, so we add it only when asked to. */
+	if (!err && sp->type == PBFT_MEMBERS_READY && len > PBFT_MEMBERS_HEAD && !sp->names_version) {
+		sp->names_version = true;
+		sp->due[PBFT_MEMBERS_READY] = 0;
+	}
 	if (err || sp->type != PBFT_MEMBERS_SHOW)
 		return;
 	err = pbft_members_take(&sp->fetch, &s->members, result, len);

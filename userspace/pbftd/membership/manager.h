@@ -15,6 +15,7 @@
 
 /* The client that submits this member's operations, one at a time. */
 struct pbft_member_client {
+	bool names_version;		/* our READY ends with the cluster version that we know */
 	struct pbft_cluster *cluster;
 	struct pbft_client *client;
 	bool busy, ended;
