@@ -49,7 +49,8 @@ def free_ports() -> list[int]:
                    for _ in range(REPLICAS)]
         for each in sockets:
             each.bind(("127.0.0.1", 0))
-        return [each.getsockname()[1] for each in sockets]
+        ports = [each.getsockname()[1] for each in sockets]
+    return ports
 
 
 def cpu_seconds(pid: int) -> float:
