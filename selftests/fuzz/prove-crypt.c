@@ -32,7 +32,7 @@ int main(void)
 		__CPROVER_assert(h.text_len < len, "the ciphertext lies within the datagram");
 		__CPROVER_assert(h.msg_len >= sizeof(notice) && h.msg_len <= len,
 				 "so does the message");
-		__CPROVER_assert(h.period <= PBFT_PERIOD_MAX, "the derivation has all of the period");
+		__CPROVER_assert(h.period <= PBFT_PERIOD_MAX, "the period fits the derivation");
 		__CPROVER_assert(0, "witness: a datagram is accepted");
 	}
 	return 0;

@@ -85,7 +85,9 @@ static struct pbft_crypt_trailer *trailer(union datagram *d)
 
 static void test_vectors(struct pbft_link *client, struct pbft_link *replica)
 {
-	const struct pbft_pair_id id = { wire.cluster, wire.epoch, CLIENT, 0, PBFT_MAC_HMAC_SHA256 };
+	const struct pbft_pair_id id = {
+		wire.cluster, wire.epoch, CLIENT, 0, PBFT_MAC_HMAC_SHA256
+	};
 	static u8 msg[sizeof(struct pbft_request) + 300] __aligned(8);
 	struct pbft_request *m = (void *)msg;
 	struct pbft_request_summary summary;
@@ -108,7 +110,7 @@ static void test_vectors(struct pbft_link *client, struct pbft_link *replica)
 	input = pbft_mac_input(true, m, &len, &summary);
 	pbft_pair_key_shared(&id, shared, public_key[0], public_key[1], 0, true, &key);
 	pbft_mac(&key, input, len, entry);
-	ok(is_hex(entry, sizeof(entry), entry_hex), "a large REQUEST's entry is that of the manual");
+	ok(is_hex(entry, sizeof(entry), entry_hex), "a large REQUEST's entry is as published");
 }
 
 /* aead.c supplies the counter blocks itself, so compare it with the complete cipher. */
@@ -146,7 +148,8 @@ static void test_cipher(void)
 static void test_nonces(struct pbft_link *client)
 {
 	const u32 saved = client->counter;
-	union datagram first = hello(client, PERIOD, SESSION), again = hello(client, PERIOD, SESSION);
+	union datagram first = hello(client, PERIOD, SESSION);
+	union datagram again = hello(client, PERIOD, SESSION);
 	struct pbft_link other = link_at(true, wire.epoch);
 
 	ok(memcmp(trailer(&first)->nonce + 4, trailer(&again)->nonce + 4, 8),

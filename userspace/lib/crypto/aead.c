@@ -32,7 +32,7 @@ static void aes_block(const u8 in[BLOCK], u8 out[BLOCK], const void *key)
 /* The mode's ctr128_f: whole blocks, with a big-endian counter in the last four bytes of @iv. */
 static void aes_stream(const u8 *in, u8 *out, size_t count, const void *key, const u8 iv[BLOCK])
 {
-	typedef u8 block __attribute__((vector_size(BLOCK), aligned(1)));
+	typedef u8 block __attribute__((vector_size(BLOCK))) __aligned(1);
 	block pad[CHUNK];
 	u32 counter, field;
 

@@ -65,7 +65,9 @@ static bool derive(struct pbft_link *l, struct pbft_kdf *kdf, struct pbft_traffi
 static bool have_siphash(struct pbft_link *l)
 {
 	size_t size = sizeof(u64);
-	const OSSL_PARAM params[] = { OSSL_PARAM_size_t(OSSL_MAC_PARAM_SIZE, &size), OSSL_PARAM_END };
+	const OSSL_PARAM params[] = {
+		OSSL_PARAM_size_t(OSSL_MAC_PARAM_SIZE, &size), OSSL_PARAM_END
+	};
 	EVP_MAC *mac;
 
 	if (!l->siphash) {

@@ -13,7 +13,7 @@
 #include "crypto.h"
 
 #define PBFT_LINK_RX_KEYS	6
-#define PBFT_LINK_TRIALS	256	/* unexpected keys that datagrams make us derive in a second */
+#define PBFT_LINK_TRIALS	256	/* derivations of unexpected keys in a second */
 
 struct pbft_traffic_key {
 	struct pbft_aead aead;
