@@ -33,7 +33,7 @@ def rows_of(title, busy, rows, settings, scale=1.0, **machine):
     guest = Guest(f"the store, {'busy' if busy else 'idle'}, {title}",
                   filled + ("busy store" if busy else "store"), 4, {
                       "CLUSTERS": f"{KERNEL} {USER}", "ENCRYPTED": f"{KERNEL} {USER}",
-                      "SET": "ReadOnly=yes", **settings,
+                      "SET": "ReadOnly=yes StateFormat=2", **settings,
                       "CLIENTS": f"100-{99 + max(clients for _, clients in rows)}",
                       "ROWS": " ".join(f"{w}:{c}:{round(scale * OPERATIONS[c])}" for w, c in rows)},
                   **machine)

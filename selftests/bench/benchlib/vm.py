@@ -194,7 +194,8 @@ def profile(cluster, clients, delay, workload):
     text = Guest.boot("profile", ["N=4", f"MAC={MAC}", f"CLUSTERS={cluster}",
                                   f"THROUGHPUT_CLIENTS={clients}", f"DELAY={delay}",
                                   f"PROFILED={workload}",
-                                  "SET=" if "/" in workload else "SET=ReadOnly=yes"],
+                                  "SET=" if "/" in workload else
+                                  "SET=ReadOnly=yes StateFormat=2"],
                       True, 1, LIMIT, ["/usr/bin/perf"])
     return "\n".join(x for x in text.splitlines() if not x.startswith("BENCH "))
 
