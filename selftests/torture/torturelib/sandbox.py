@@ -58,6 +58,8 @@ def serve(seed: int, directory: Path, old: Optional[Path], kernel: bool, patienc
     usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
     print(json.dumps([failure, sorted(features), sum(u.ru_utime + u.ru_stime for u in usages),
                       base64.b64encode(_archive() if failure else b"").decode()]), flush=True)
+    # Python ends its daemon threads by pthread_exit(), which aborts in a guest without libgcc_s.
+    os._exit(0)
 
 
 def _result_of(argv: list[str]) -> Result:

@@ -124,7 +124,7 @@ class Records(Workload):
     def step(self) -> None:
         stored = self._ledger.stored()
         if stored and self.rng.random() < (0.3 if self._full else 0.05):
-            self._delete(self.rng.choice(stored))
+            self._delete_record(self.rng.choice(stored))
             return
         size = 50000 if self.may_be_full else self.rng.choice((50, 50, 5000))
         key, value = next(self._keys), self.rng.randbytes(self.rng.randint(size // 2, size))
@@ -138,7 +138,7 @@ class Records(Workload):
         self._ledger.expect(key, value)
         self._full = False
 
-    def _delete(self, key: str) -> None:
+    def _delete_record(self, key: str) -> None:
         self._full = False
         self._ledger.may_be_deleted(key)
         if not self.client.delete(key):
