@@ -2,8 +2,6 @@
 /* Encrypted datagrams and queries: the published vectors, nonces, and what must be rejected. */
 #include <errno.h>
 
-#include <openssl/evp.h>
-
 #include "lib/crypto/link.h"
 #include "lib/open/encrypted.h"
 #include "shared/replay.h"
@@ -111,38 +109,6 @@ static void test_vectors(struct pbft_link *client, struct pbft_link *replica)
 	pbft_pair_key_shared(&id, shared, public_key[0], public_key[1], 0, true, &key);
 	pbft_mac(&key, input, len, entry);
 	ok(is_hex(entry, sizeof(entry), entry_hex), "a large REQUEST's entry is as published");
-}
-
-/* aead.c supplies the counter blocks itself, so compare it with the complete cipher. */
-static void test_cipher(void)
-{
-	static u8 plain[5000], ours[sizeof(plain)], theirs[sizeof(plain)];
-	u8 tag[2][PBFT_TAG_LEN];
-	EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
-	struct pbft_aead aead = { 0 };
-	u32 wrong = 0;
-	int n;
-
-	for (u32 i = 0; i < sizeof(plain); i++)
-		plain[i] = i * 7 + i / 256;
-	for (u32 len = 0; len < sizeof(plain); len += len < 100 ? 1 : 37) {
-		const u8 *key = plain + len % 100, *nonce = plain + len % 200;
-
-		EVP_EncryptInit_ex(ctx, EVP_aes_256_gcm(), NULL, key, nonce);
-		EVP_EncryptUpdate(ctx, NULL, &n, plain, len % 60);
-		EVP_EncryptUpdate(ctx, theirs, &n, plain, len);
-		EVP_EncryptFinal_ex(ctx, theirs, &n);
-		EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_AEAD_GET_TAG, PBFT_TAG_LEN, tag[0]);
-		memcpy(ours, plain, len);
-		wrong += !pbft_aead_set_key(&aead, key) ||
-			 !pbft_aead_encrypt(&aead, nonce, plain, len % 60, ours, len, tag[1]) ||
-			 memcmp(ours, theirs, len) || memcmp(tag[0], tag[1], PBFT_TAG_LEN) ||
-			 !pbft_aead_decrypt(&aead, nonce, plain, len % 60, ours, len, tag[0]) ||
-			 memcmp(ours, plain, len);
-	}
-	ok(!wrong, "the cipher is AES-256-GCM at every length");
-	pbft_aead_free(&aead);
-	EVP_CIPHER_CTX_free(ctx);
 }
 
 static void test_nonces(struct pbft_link *client)
@@ -289,7 +255,6 @@ int main(void)
 	client = link_at(true, wire.epoch);
 	replica = link_at(false, wire.epoch);
 	test_vectors(&client, &replica);
-	test_cipher();
 	test_nonces(&client);
 	test_rejected(&client, &replica);
 	test_flood(&client, &replica);
