@@ -86,8 +86,13 @@ within 60 flushed end
 check "the capture has none of that" sh -c '! grep -a -q -F secret- capture'
 
 sed '/^Encrypt/d' cluster.conf >wrong.conf
-client_conf=wrong.conf seconds=2 kv 100 get large >out 2>&1
-check "a client without Encrypt is told why it gets no answer" grep -q 'has Encrypt = no' out
+python3 "$USER_TEST/selftests/user/capture.py" capture &
+pids="$pids $!"
+within 60 flushed restarted 2>/dev/null || bail "there is no capture"
+client_conf=wrong.conf seconds=3 kv 100 put key withheld-secret >out 2>&1
+within 60 flushed withheld-end && ! captured withheld-secret
+ok "a client without Encrypt withholds its operation" $?
+check "it is told why it gets no answer" grep -q 'has Encrypt = no' out
 check "the replicas count its datagrams" counts 0 drop_plaintext
 check "and log it" logs 0 'client 100: its cluster file lacks Encrypt = yes'
 check "a client with the file from before follows the change" \

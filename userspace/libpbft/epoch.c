@@ -43,7 +43,9 @@ static void move_client(struct pbft_client *c, u64 now)
 	c->view = 0;
 	c->read_quorum = 0;
 	c->backoff = 0;
-	pbft_client_begin_again(c, now);
+	/* Without keys it can send nothing, and move() ends it. */
+	if (!rc)
+		pbft_client_begin_again(c, now);
 	c->resent = resent;
 	c->left_behind = rc;
 	client_activate(c);

@@ -292,6 +292,9 @@ u64 pbft_client_held_until(const struct pbft_client *c)
 	/* Replicas of earlier releases would drop its requests. */
 	if (c->sub.unconfirmed)
 		return U64_MAX;
+	/* The cluster seems to encrypt, so our operations must not appear on the network. */
+	if (c->transport->other_encrypt && pbft_client_silent(c) == all_replicas(c))
+		return U64_MAX;
 	return c->newest ? c->newest_at + t_base / 10 : c->held_since + 3 * t_base;
 }
 
