@@ -173,6 +173,20 @@ static int handler_of(struct pbft_store *st, const struct pbft_log_head *head,
 	return service_or_skipped(st, head, r->op.number);
 }
 
+/*
+ * A correct client has at most a window of operations outstanding. So it cannot pack more into one
+ * batch, and packing does not let it put more work there than separate requests would.
+ */
+static bool exceeds_window(const struct plan *p, const struct planned_request *r)
+{
+	u32 count = ((const struct pbft_packed *)r->op.req.op)->count;
+
+	for (const struct planned_request *other = p->request; other < r; other++)
+		if (other->op.req.client == r->op.req.client)
+			count += other->packed.count;
+	return count > PBFT_CLIENT_WINDOW;
+}
+
 /* Each packed operation has its own number, so that --skip can name it. */
 static int plan_packed(struct pbft_store *st, const struct pbft_log_head *head, struct plan *p,
 		       struct planned_request *r)
@@ -222,7 +236,7 @@ static int plan_req(struct pbft_store *st, const struct pbft_log_head *head,
 	err = handler_of(st, head, req, r);
 	if (err < 0)
 		return err;
-	r->op.handler = err;
+	r->op.handler = err == PBFT_HANDLER_PACKED && exceeds_window(p, r) ? PBFT_HANDLER_NONE : err;
 	if (r->op.handler == PBFT_HANDLER_SERVICE)
 		p->due[p->n_due++] = &r->op.req;
 	err = r->op.handler == PBFT_HANDLER_PACKED ? plan_packed(st, head, p, r) : 0;

@@ -5,6 +5,7 @@
 #include "limit.h"
 #include "open_clients.h"
 #include "shared/packed.h"
+#include "store/cache.h"
 
 /* Execute one operation, and roll back its writes if it is refused or the service fails. */
 static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
@@ -31,7 +32,11 @@ static const char *const refusals[] = {
 int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler handler, u8 *out)
 {
 	const struct pbft_service_ops *s = pbft_service_of(st);
+	/* Otherwise each packed operation could scan the same deleted keys again. */
+	const int err = pbft_wcache_bound(st);
 
+	if (err)
+		return err;
 	op->st = st;
 	op->result = (struct pbft_kv_writer){ out, PBFT_OP_MAX, 0 };
 	switch (handler) {

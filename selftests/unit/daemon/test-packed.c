@@ -188,6 +188,47 @@ static void malformed(void)
 	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR, "and too many operations");
 }
 
+static void beyond_window(void)
+{
+	const struct pbft_log_head head = { .seq = st->head.seq + 1 };
+	struct pbft_store_req reqs[3];
+
+	begin(0);
+	for (u32 i = 0; i < PBFT_CLIENT_WINDOW / 2; i++)
+		add(pbft_kv_get(next_op(), 64, "a", 1));
+	for (u32 i = 0; i < ARRAY_SIZE(reqs); i++)
+		reqs[i] = (struct pbft_store_req){ CLIENT, head.seq, i + 1, &packed, packed_len };
+	res.count = 0;
+	ok(!pbft_store_apply(st, &head, reqs, ARRAY_SIZE(reqs), &res) &&
+	   res.r[1].status == PBFT_ST_OK && res.r[2].status == PBFT_ST_APP_ERROR,
+	   "a client cannot pack more than its window into a batch");
+}
+
+/* Only the first scan may have to pass the deletions, which are in the cache until a commit. */
+static void scans_after_deletions(void)
+{
+	struct pbft_read read = { .client = CLIENT, .op = packed.bytes };
+	struct pbft_result r;
+	u64 since;
+
+	for (u32 i = 0; i < 2 * 4096; i++) {
+		const u32 key = i % 4096 << 8 | 'k';
+
+		if (i % 64 == 0)
+			begin(0);
+		add(i < 4096 ? pbft_kv_put(next_op(), 64, &key, sizeof(key), "", 0) :
+			       pbft_kv_delete(next_op(), 64, &key, sizeof(key)));
+		if (i % 64 == 63)
+			execute(CLIENT, &packed, packed_len);
+	}
+	begin(0);
+	add(pbft_kv_list(next_op(), 64, "k", 1, "", 0, 1));
+	add(pbft_kv_list(next_op(), 64, "k", 1, "", 0, 1));
+	read.op_len = packed_len;
+	ok(st->cache.count > 4096 && pbft_store_read(st, &read, &r, &since) == 1 &&
+	   st->cache.count < 4096, "packed scans do not each pass the same deleted keys");
+}
+
 static void reads(void)
 {
 	struct pbft_read read = { .client = CLIENT, .op = packed.bytes };
@@ -222,7 +263,9 @@ int main(void)
 	results();
 	deferred();
 	malformed();
+	beyond_window();
 	reads();
+	scans_after_deletions();
 	pbft_store_results_free(&res);
 	pbft_store_close(st);
 	return done_testing();
