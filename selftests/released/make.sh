@@ -10,6 +10,7 @@
 #	make.sh BIN limit && tar -cSJf limit-NAME.tar.xz *
 #	make.sh BIN open && tar -cSJf open-NAME.tar.xz *
 #	make.sh BIN version && tar -cSJf version-NAME.tar.xz *
+#	make.sh BIN packed && tar -cSJf cluster-NAME.tar.xz *
 #	make.sh BIN snapshot && tar -cSJf snapshot-NAME.tar.xz *
 #	make.sh BIN origin && tar -cSJf origin-NAME.tar.xz *
 #	make.sh BIN bundle && tar -cSJf bundle-NAME.tar.xz *
@@ -42,7 +43,7 @@ elif [ "${2-}" = version ]; then
 	service=(--service exec:./service --next-service exec:./next)
 	settings=(--set Window=16 --set CheckpointInterval=8)
 	size=(--journal-size 16M)
-elif [ $# -gt 1 ] && [ "$2" != members ]; then
+elif [ $# -gt 1 ] && [ "$2" != members ] && [ "$2" != packed ]; then
 	cp "$2" service
 	service=(--service exec:./service)
 fi
@@ -213,7 +214,7 @@ if [ "${2-}" = snapshot ] || [ "${2-}" = origin ]; then
 fi
 
 # Increment counters, the last ones after killing the first primary.
-if [ $# -gt 1 ]; then
+if [ $# -gt 1 ] && [ "$2" != packed ]; then
 	for ((i = 1; i <= 150; i++)); do
 		[ $i != 120 ] || end KILL 0
 		[ "$(kv 100 call "counter $((i % 7))")" = $(((i + 6) / 7)) ]
@@ -232,6 +233,11 @@ for ((i = 0; i < 1500; i++)); do
 done >records
 printf 'na\303\257ve\tvalue with '\''quotes'\'', "more" and trailing space \n' >>records
 kv 101 load records
+# The state gets a cluster version, and the journals get packed requests with deferred results.
+if [ "${2-}" = packed ]; then
+	until grep -q 'may now pack' log0; do kv 101 load records; done
+	"$bin/pipeline-model" cluster.conf keys/client-102.key 102 store 3000 1 >/dev/null
+fi
 # The sums of large pages are stored, with a log of their changes.
 for i in ${STATE_FORMAT:+1 2 3}; do kv 101 put "large/$i" "$(printf %09000d "$i")"; done
 kv 102 cas first 1 2

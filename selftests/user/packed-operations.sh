@@ -111,4 +111,12 @@ end TERM 3
 run 3
 check "packing starts after its upgrade" within 120 packs store
 check "the replicas agree" no_divergence
+caught_up
+end TERM 3
+old_refuses()
+{
+	! "$old/pbftd" --dump-head --db db.3 >out 2>&1 && grep -q 'format 4' out &&
+		grep -q 'earlier releases can no longer use this database' log.3
+}
+check "the first release then refuses the database, as the log has announced" old_refuses
 done_testing

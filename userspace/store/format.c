@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The migration to state format 2: see format.h. */
+/* What the cluster version changes in a database: see format.h. */
 #include <errno.h>
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
@@ -8,6 +8,16 @@
 #include "state_record.h"
 #include "sums.h"
 
+/* An earlier release would execute packed operations wrongly, so it must refuse the database. */
+static int mark_versioned(struct pbft_store *st)
+{
+	const int ret = pbft_store_mark_versioned(st);
+
+	if (ret > 0)
+		pbft_log(LOG_NOTICE, "all voters have this release, and clients may now pack their operations; earlier releases can no longer use this database");
+	return min(ret, 0);
+}
+
 int pbft_format_update(struct pbft_store *st)
 {
 	u64 record[PBFT_STATE_NUMBERS_MAX] = { 0 };	/* it begins with the active version */
@@ -15,8 +25,10 @@ int pbft_format_update(struct pbft_store *st)
 			pbft_state_get_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, sizeof(u64),
 					       record, ARRAY_SIZE(record));
 
-	if (err || record[0] < PBFT_VERSION_SUMMED)
+	if (err || !record[0])
 		return err;
+	if (record[0] < PBFT_VERSION_SUMMED)
+		return mark_versioned(st);
 	pbft_log(LOG_NOTICE, "the cluster has switched to state format 2; earlier releases can no longer use this database");
 	st->summed = true;
 	for (u32 page = 0; page < PBFT_TREE_SPACE_PAGES; page++)

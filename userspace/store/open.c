@@ -17,6 +17,7 @@
 #define FORMAT_KV	1	/* the only format that earlier releases know */
 #define FORMAT_SERVICE	2	/* also records the name of its service */
 #define FORMAT_SUMMED	3	/* state format 2; it has a name unless its service is kv */
+#define FORMAT_VERSIONED 4	/* likewise, for state format 1 with cluster version 1 */
 /* Bytes of address space in addition to a multiple of --map-size. */
 #define SPACE_MORE	((size_t)64 << 30)
 #define SPACE_MAX	((size_t)1 << 46)
@@ -110,18 +111,37 @@ static int refuse(struct pbft_store *st, int err, const char *why)
 	return err;
 }
 
-int pbft_store_write_identity(struct pbft_store *st)
+static int write_identity(struct pbft_store *st, u32 format)
 {
-	const bool kv = pbft_store_is_kv(st);
 	struct id_rec rec = {
 		.magic = FORMAT_MAGIC,
-		.version = cpu_to_le32(st->summed ? FORMAT_SUMMED : kv ? FORMAT_KV : FORMAT_SERVICE),
+		.version = cpu_to_le32(format),
 		.epoch = cpu_to_le32(st->opts.epoch),
 		.cluster = cpu_to_le64(st->opts.cluster),
 		.self = cpu_to_le32(st->opts.self),
 	};
 
 	return pbft_store_put(st, st->meta, "id", 2, &rec, sizeof(rec));
+}
+
+static bool is_versioned(struct pbft_store *st)
+{
+	MDB_val v;
+
+	return !pbft_store_get(st, st->txn, st->meta, "id", 2, &v) &&
+	       v.mv_size == sizeof(struct id_rec) &&
+	       le32_to_cpu(((const struct id_rec *)v.mv_data)->version) == FORMAT_VERSIONED;
+}
+
+int pbft_store_write_identity(struct pbft_store *st)
+{
+	return write_identity(st, st->summed ? FORMAT_SUMMED : is_versioned(st) ? FORMAT_VERSIONED :
+				  pbft_store_is_kv(st) ? FORMAT_KV : FORMAT_SERVICE);
+}
+
+int pbft_store_mark_versioned(struct pbft_store *st)
+{
+	return is_versioned(st) ? 0 : write_identity(st, FORMAT_VERSIONED) ?: 1;
 }
 
 int pbft_store_identity(struct pbft_store *st, u64 *cluster, u32 *epoch)
@@ -152,15 +172,16 @@ static int check_identity(struct pbft_store *st)
 	if (err || v.mv_size != sizeof(*rec) ||
 	    memcmp(rec->magic, FORMAT_MAGIC, sizeof(rec->magic)))
 		return refuse(st, -EINVAL, "this is not a database of pbftd");
-	if (le32_to_cpu(rec->version) < FORMAT_KV || le32_to_cpu(rec->version) > FORMAT_SUMMED) {
+	if (le32_to_cpu(rec->version) < FORMAT_KV || le32_to_cpu(rec->version) > FORMAT_VERSIONED) {
 		snprintf(st->err, sizeof(st->err),
 			 "%s: the database has format %u, this program knows formats %u to %u",
-			 o->dir, le32_to_cpu(rec->version), FORMAT_KV, FORMAT_SUMMED);
+			 o->dir, le32_to_cpu(rec->version), FORMAT_KV, FORMAT_VERSIONED);
 		return -EINVAL;
 	}
 	st->summed = le32_to_cpu(rec->version) == FORMAT_SUMMED;
-	named = st->summed ? !pbft_store_get(st, st->txn, st->meta, "service", 7, &v) :
-			     le32_to_cpu(rec->version) == FORMAT_SERVICE;
+	named = le32_to_cpu(rec->version) >= FORMAT_SUMMED ?
+		!pbft_store_get(st, st->txn, st->meta, "service", 7, &v) :
+		le32_to_cpu(rec->version) == FORMAT_SERVICE;
 	if (!o->cluster)
 		return 0;
 	if (le64_to_cpu(rec->cluster) != o->cluster) {

@@ -243,6 +243,8 @@ static inline bool pbft_store_idle(const struct pbft_store *st)
 
 /* Record the database's identity and format in the open transaction. */
 int pbft_store_write_identity(struct pbft_store *st);
+/* Give the database the format that earlier releases refuse. Return 1 if it lacked that. */
+int pbft_store_mark_versioned(struct pbft_store *st);
 /* This and the next write directly, after pbft_store_begin(). Execution uses cache.h instead. */
 int pbft_store_put(struct pbft_store *st, MDB_dbi dbi, const void *key,
 		   size_t klen, const void *val, size_t vlen);
