@@ -16,17 +16,16 @@ rm -rf "$T/$NAME-db3"
 records "$T/a.rec" 1 800
 check "800 records without the fourth replica" kv load "$T/a.rec"
 
-# fetch_shown: save the current output of show
+# Save both outputs of show. The daemon is stopped meanwhile, so that the transfer cannot end.
 fetch_shown()
 {
-	in_ns 3 pbftctl show "$NAME" --json >"$T/show" && grep -q '"fetch_total"' "$T/show"
-}
-
-# There is no progress to show between two fetches.
-in_words()
-{
-	in_ns 3 pbftctl show "$NAME" >"$T/show.log" &&
-		grep -q 'target [0-9]* ([0-9]*% of [0-9]* bytes here)' "$T/show.log"
+	kill -STOP "$(daemon_pid 3)"
+	in_ns 3 pbftctl show "$NAME" --json >"$T/show"
+	in_ns 3 pbftctl show "$NAME" >"$T/show.log"
+	kill -CONT "$(daemon_pid 3)"
+	grep -q '"fetch_total"' "$T/show" && return
+	sleep 0.2
+	return 1
 }
 
 number()
@@ -43,7 +42,8 @@ background wait ip netns exec "${NS}3" pbftctl wait "$NAME" --synced --voting --
 WAIT=$PID
 check "how much of the state is here is shown" wait_until fetch_shown
 check "no more than there is" test "$(number fetch_done)" -le "$(number fetch_total)"
-check "in the text output, too" wait_until in_words
+check "in the text output, too" grep -q 'target [0-9]* ([0-9]*% of [0-9]* bytes here)' \
+	"$T/show.log"
 check "the link is fast again" in_ns 3 tc qdisc del dev eth0 root
 check "wait shows the progress" wait_until gone "$WAIT"
 wait "$WAIT"
