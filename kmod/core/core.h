@@ -509,7 +509,7 @@ struct pbft_counters {
 	u64 votes_ignored;	/* wrong view or window, repeated */
 	u64 batches;		/* committed */
 	u64 batches_null;
-	u64 ops;		/* requests in committed batches */
+	u64 ops;		/* operations in committed batches, packed ones singly */
 	u64 replies;
 	u64 view_changes;	/* started here */
 	u64 new_views;		/* entered */

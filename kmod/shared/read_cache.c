@@ -15,7 +15,7 @@
  * only half of the cache, so that a stream of writes does not evict the results that are in use.
  */
 #include "read_cache.h"
-#include "packed.h"
+#include "core/base/packed.h"
 
 #define BUCKETS		32768
 #define TOPICS		32768	/* higher tags are folded onto these */

@@ -61,6 +61,7 @@ for options in '' '--service mvcc --tentative'; do
 	for n in 0 1 2 3; do run $n --genesis $options; done
 	all_ready
 	check "ordered operations are packed${options:+ with $options}" within 120 packs store
+	check "each counts as an operation" within 60 at_least 0 ops 2000
 	check "reads are packed" within 120 packs reads
 	check "and are not ordered" [ "$reads" -gt 0 ]
 	caught_up

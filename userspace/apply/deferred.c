@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "deferred.h"
-#include "shared/packed.h"
+#include "core/base/packed.h"
 #include "store/state_record.h"
 
 static u32 session_of(u32 client)

@@ -4,7 +4,7 @@
 #include "execute.h"
 #include "limit.h"
 #include "open_clients.h"
-#include "shared/packed.h"
+#include "core/base/packed.h"
 #include "store/cache.h"
 
 /* Execute one operation, and roll back its writes if it is refused or the service fails. */

@@ -4,7 +4,7 @@
 #define PBFT_APPLY_PACKED_H
 
 #include "execute.h"
-#include "shared/packed.h"
+#include "core/base/packed.h"
 
 /* The operations of a batch, when all of its requests are packed. */
 #define PBFT_BATCH_OPS_MAX	(PBFT_BATCH_MAX * PBFT_PACKED_MAX)

@@ -8,7 +8,7 @@
 #define PBFT_LIBPBFT_PACK_H
 
 #include "client_priv.h"
-#include "shared/packed.h"
+#include "core/base/packed.h"
 
 /* An operation that has no slot of its own. */
 struct part {

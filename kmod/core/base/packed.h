@@ -4,10 +4,10 @@
  * operations as the operation of one REQUEST or READ, and receives their results as one result. The
  * core orders such a request like any other.
  */
-#ifndef PBFT_SHARED_PACKED_H
-#define PBFT_SHARED_PACKED_H
+#ifndef PBFT_CORE_BASE_PACKED_H
+#define PBFT_CORE_BASE_PACKED_H
 
-#include "core/base/wire.h"
+#include "wire.h"
 
 /* Operations that begin with these bytes are for pbftd itself, and cannot be packed. */
 #define PBFT_RESERVED_PREFIX	"\0pbft"
@@ -95,6 +95,19 @@ static inline u32 pbft_packed_check(const void *op, u32 len)
 	return len ? 0 : p->count;
 }
 
+/* Return how many of its client's operations a request stands for. This is only for statistics. */
+static inline u32 pbft_request_ops(const struct pbft_request *m)
+{
+	const u32 len = le32_to_cpu(m->op_len);
+
+	if (likely(len < sizeof(PBFT_PACKING_QUERY) - 1 || m->op[0] || m->op[1] != 'p'))
+		return 1;
+	if (pbft_op_begins_with(m->op, len, PBFT_PACKING_QUERY) ||
+	    pbft_op_begins_with(m->op, len, PBFT_DEFERRED_MAGIC))
+		return 0;
+	return pbft_packed_check(m->op, len) ?: 1;
+}
+
 /* Builds a result in @out, which holds PBFT_OP_MAX bytes. The other fields start as zero. */
 struct pbft_packed_writer {
 	u8 *out;
@@ -130,4 +143,4 @@ static inline void pbft_packed_add(struct pbft_packed_writer *w, u8 status, cons
 	w->last = r;
 }
 
-#endif /* PBFT_SHARED_PACKED_H */
+#endif /* PBFT_CORE_BASE_PACKED_H */

@@ -2,7 +2,16 @@
 /*
  * Processes committed batches in order: advances client sessions and feeds the application.
  */
+#include "core/base/packed.h"
 #include "core/internal.h"
+
+static void count_ops(struct pbft_core *c, const struct pbft_batch *b)
+{
+	u32 i;
+
+	for (i = 0; i < b->count; i++)
+		c->cnt.ops += b->items[i].msg ? pbft_request_ops(b->items[i].msg) : 1;
+}
 
 /*
  * Does this batch show that the base timeout is long enough again? The view must have ordered
@@ -52,7 +61,7 @@ void pbft_advance_committed(struct pbft_core *c)
 			c->cnt.batches_null++;
 			continue;
 		}
-		c->cnt.ops += s->cbatch->count;
+		count_ops(c, s->cbatch);
 		pbft_committed_advance(c, s->cbatch);
 		c->view_batches++;
 	}

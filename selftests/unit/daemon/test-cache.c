@@ -8,7 +8,7 @@
 #include "../../redis/execute.h"
 #include "pbftd/app/app.h"
 #include "apply/service.h"
-#include "shared/packed.h"
+#include "core/base/packed.h"
 #include "../tap.h"
 
 static const u8 secret[PBFT_SIPHASH_KEY_LEN] = "a secret";

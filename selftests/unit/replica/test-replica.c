@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "core/base/packed.h"
 #include "replica/replica.h"
 #include "../replicas.h"
 #include "../tap.h"
@@ -64,7 +65,7 @@ static void apply(void *arg, const struct pbft_log_head *head,
 		results[i].status = PBFT_ST_OK;
 		results[i].data = &kept[i];
 		results[i].len = sizeof(kept[i]);
-		n->s.ops++;
+		n->s.ops += !pbft_op_begins_with(req.op, req.op_len, PBFT_PACKING_QUERY);
 	}
 	n->s.head = *head;
 	if (pbft_replica_executed(n->r, head->seq, results, count))
