@@ -248,7 +248,7 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 /* Compute @page's node from its entries. */
 int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		      struct pbft_tree_node *out);
-/* The node of a dirty page of the current state. In state format 2 this takes constant time. */
+/* Compute the Merkle tree node of a changed page. In state format 2 this takes constant time. */
 int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *out);
 
 /* ---- fetched states (stage.c, replace/install.c) ---------------------------- */

@@ -42,22 +42,22 @@ enum pbft_outcome {
 struct pbft_client;
 
 /**
- * pbft_client_open() - a new session of client @id
+ * pbft_client_open() - open a new session of client @id
  * @client: set when 0 is returned; pbft_client_close() ends it
  * @cluster: must outlive the client
- * @id: of a client in @cluster
- * @private_key: of client @id
+ * @id: the id of a client in @cluster
+ * @private_key: that client's private key
  *
- * The session number is taken from the wall clock, so that it rises over
- * restarts. It may be wrong: where the cluster knows a later session from the
- * start, the client takes a number further ahead.
+ * The session number is taken from the wall clock, so that it rises across
+ * restarts. The clock may be wrong: if the cluster already knows a later session
+ * when this one begins, the client chooses a higher number.
  *
  * Up to 128 clients, in any processes and on any machines, may use one id and key at a time.
  * Each has its own session. With replicas that lack this feature, the session that begins last
  * wins, and what the other one has outstanding ends with -ESTALE.
  *
  * Return 0 or -errno; -ENOENT: @id is not in the cluster; -EKEYREJECTED: the
- * key is not the one in the cluster file, or a replica's public key is no good;
+ * key is not the one in the cluster file, or a replica's public key is invalid;
  * -EPROTONOSUPPORT: the cluster's MAC is neither siphash128 nor hmac(sha256);
  * -EDESTADDRREQ: a replica has no endpoint; -EUSERS: 128 clients use the key.
  */

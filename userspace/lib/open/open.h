@@ -92,7 +92,7 @@ struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, 
 /* *@place is set to the request's slot if it is done. */
 enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id, u64 since,
 				       u32 *place);
-/* Would the untrusted request @r get a slot at @time? Its signature is not verified. */
+/* Would the table accept the untrusted request @r at @time? Its signature is not verified. */
 bool pbft_open_fits(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id);
 /*

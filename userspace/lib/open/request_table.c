@@ -43,7 +43,10 @@ static void count(struct pbft_open_table *b, u64 time)
 	}
 }
 
-/* @since is rounded down, so that voters at different batches issue the same challenge. */
+/*
+ * Return the proof-of-work challenge for a new request. Its field since is the table's next request
+ * number, rounded down so that voters at different batches issue the same challenge.
+ */
 struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time)
 {
 	return (struct pbft_open_challenge){

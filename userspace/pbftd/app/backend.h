@@ -110,10 +110,10 @@ struct pbft_backend {
 	bool can_vote;		/* the daemon can vote on the store's limit: set before bind() */
 	u32 batch_limit;	/* most bytes in a batch, after bind(); 0: @room is unused */
 	u64 room;		/* for pbft_allow_logged(): set before executed() */
-	/* The backend caches reads and needs their invalidation tags; after bind(). */
+	/* The backend caches reads and needs their invalidation tags; valid after bind(). */
 	bool caches;
 	bool takes_entries;	/* its cache also takes results that no single READ has asked for */
-	struct pbft_cache_hints hints;	/* if @caches is set: before executed() and read_done() */
+	struct pbft_cache_hints hints;	/* with @caches: set before executed(), read_done() */
 	bool tentative;		/* the application can roll back a batch: set before bind() */
 	struct pbft_link_opts link;	/* set before bind() */
 	bool changed;		/* an event occurred, so the status file should be updated */

@@ -21,13 +21,13 @@ struct pbft_generation {
 /* After a new binding, use the later of the stored generation and the one in use. */
 int pbft_generation_bind(struct pbft_generation *g, struct pbft_store *st,
 			 struct pbft_backend *b);
-/* Advance to the next generation. */
+/* Advance our session keys to the next generation. */
 int pbft_generation_rotate(struct pbft_generation *g);
 /* Store a generation that was changed externally and is in use. *@done is set once it is stored. */
 int pbft_generation_record(struct pbft_generation *g, bool *done);
 /* Notify @peer that its messages are dropped because it has used the later @generation before. */
 void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation);
-/* *@ours is set if the message was a PBFT_XFER_KEYS. */
+/* Handle such a notification from @peer. *@ours is set if the message is one (PBFT_XFER_KEYS). */
 int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
 			 bool *ours);
 

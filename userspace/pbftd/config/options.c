@@ -198,7 +198,7 @@ static int set_number(struct options *o, int opt, const char *text)
 	}
 }
 
-/* BATCH.OPERATION */
+/* Parse the argument of --skip, which has the form BATCH.OPERATION. */
 static int add_skip(struct options *o, const char *text)
 {
 	const char *dot = strchr(text, '.');

@@ -50,7 +50,7 @@ static int fail(const char *why)
 	return FAILED;
 }
 
-/* ---- the file --------------------------------------------------------------------------- */
+/* ---- reading the recorded operations ------------------------------------------------------ */
 
 static int open_file(struct check *c, const char *path)
 {
@@ -119,7 +119,7 @@ static int next_batch(struct check *c)
 	return 0;
 }
 
-/* ---- twice -------------------------------------------------------------------------------- */
+/* ---- running the operations twice and comparing the outcomes ------------------------------ */
 
 static int add(struct check *c, const struct outcome *o)
 {
