@@ -60,6 +60,7 @@ help:
 	@echo 'make bench-kernel    of that, only the rows that have a target; five minutes'
 	@echo 'make bench-encrypt   what encryption costs; two minutes'
 	@echo 'make bench-mvcc      what revisions and watches cost'
+	@echo 'make bench-snapshot  saving and restoring 1 GB, and what saving costs clients'
 	@echo 'make bench-peers     the store beside etcd, and what BENCH_PEERS names'
 	@echo 'make bench-crash     of that, only FaultModel = crash beside etcd'
 	@echo 'make bench-etcd      the gateway pbft-etcd beside etcd, with the same client'

@@ -81,3 +81,8 @@ bench-profile:
 	scripts/deps.sh build vm profile
 	$(MAKE) -s -j$(shell nproc) userspace bench-module
 	B=$(B) $(bench)/run.py --profile $(CLUSTER) $(CLIENTS) $(DELAY) $(WORK)
+
+.PHONY: bench-snapshot
+bench-snapshot: $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-bench bench-fill)
+	PBFT_BIN=$(B)/bin $(bench)/snapshot.py
+	PBFT_BIN=$(B)/bin $(bench)/snapshot-load.sh
