@@ -95,7 +95,7 @@ check "only a member can be" says 'needs the --db of a member' ctl wait ./keys -
 check "and it is in no other state then" says 'no other state' ctl wait ./db.4 --released --voting
 check "three may not leave at once" says 'at most 2 of 7 voters may leave' signed no remove 0 remove 1 remove 2
 check "the first two leave, and another moves" change remove 0 remove 1 move 6 "$(address 8)"
-check "which stand by" logs 0 'works without this machine'
+check "which stand by" logs 0 'are serving requests; this machine is not voting'
 check "and are released" ctl wait ./db.1 --released --timeout 300
 halt TERM 0 1
 votes 2 3 4 5 6 || bail "five voters do not vote"

@@ -24,7 +24,7 @@ struct daemon {
 	struct pbft_store *store;
 	struct pbft_backend *backend;	/* NULL on a standby, as are the next three */
 	struct pbft_app *app;
-	struct pbft_control *control;	/* these two may be NULL */
+	struct pbft_control *control;	/* @control and @metrics may be NULL */
 	struct pbft_metrics *metrics;
 	int sigfd;		/* for the signals that stop the daemon */
 	int hupfd;
@@ -50,7 +50,10 @@ struct daemon {
 int pbft_daemon_open(struct daemon *d);
 /* Can a voter that could not listen on its endpoint do so now? */
 bool pbft_daemon_endpoint_is_back(struct daemon *d);
-/* After each binding: start voting on the limit and serving open clients. Returns as above. */
+/*
+ * Call after each binding to start voting on the limit and serving open clients. Return 0, or
+ * -errno with d->err.
+ */
 int pbft_daemon_bound(struct daemon *d);
 /* Close the clients by which this daemon submits operations, because nobody will poll them. */
 void pbft_daemon_close_clients(struct daemon *d);

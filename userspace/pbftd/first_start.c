@@ -12,7 +12,7 @@
 #define POLL_MS		10
 #define ASK_INTERVAL	(250 * NSEC_PER_MSEC)
 #define LOG_INTERVAL	(2 * NSEC_PER_SEC)
-#define UNKNOWN		'-'	/* fills the place of a nonce that has not been seen */
+#define UNKNOWN		'-'	/* fills the list entry of a voter whose nonce has not been seen */
 
 struct first_start {
 	struct pbft_node_config *p;
@@ -44,7 +44,10 @@ static bool is_ours(const struct first_start *f, const char *list)
 	return !memcmp(ENTRY(list, f->self), f->nonce, sizeof(f->nonce));
 }
 
-/* A replica that has joined before takes over the list, so that it recognizes others in turn. */
+/*
+ * Merge a peer's list of nonces into ours. If it shows that this replica has joined before, copy
+ * all its entries, so that we can detect a second join of other replicas too.
+ */
 static void take(struct first_start *f, const struct pbft_cert *s)
 {
 	u64 signers;
@@ -93,7 +96,10 @@ static int load_list(struct first_start *f)
 	return rc;
 }
 
-/* The voters that the decision waits for. The others need our list to be complete in any case. */
+/*
+ * Return the voters that we still wait for: those whose nonce we lack, which the other voters need
+ * us to list, and, unless we have joined before, those that have not listed our nonce.
+ */
 static u64 awaited(const struct first_start *f)
 {
 	u64 set = 0;

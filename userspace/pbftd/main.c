@@ -191,7 +191,10 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 	return wait_on(d, fd, ns, false);
 }
 
-/* More work usually follows, so wait for that alone, briefly. A timer is due in @ns. */
+/*
+ * Wait briefly for the backend without polling signals and administrators, because more work
+ * usually follows. The next timer is due in @ns. Return false if the caller must do a full wait.
+ */
 static bool doze(struct daemon *d, u64 ns)
 {
 	struct pbft_backend *b = d->backend;
@@ -228,7 +231,9 @@ static int bind_backend(struct daemon *d)
 	pbft_daemon_close_clients(d);
 	while ((rc = pbft_app_bind(d->app, d->backend)) == -ENETDOWN) {
 		if (!logged)
-			pbft_log(LOG_NOTICE, "%s: waiting for it", d->backend->err);
+			pbft_log(LOG_NOTICE,
+				 "%s; the daemon retries until the instance is up",
+				 d->backend->err);
 		logged = true;
 		if (wait_for(d, -1, BIND_INTERVAL))
 			return 1;
@@ -321,7 +326,9 @@ static int stand_by(struct daemon *d)
 	int rc;
 
 	if (p->self && !p->no_endpoint)
-		pbft_log(LOG_INFO, "replica %u stands by in epoch %u", p->self->id, p->cluster->cfg.epoch);
+		pbft_log(LOG_INFO,
+			 "replica %u stands by in epoch %u: it does not vote until a membership change makes it a voter",
+			 p->self->id, p->cluster->cfg.epoch);
 	else if (!p->self)
 		pbft_log(LOG_WARNING, "%s is not the key of any member in epoch %u: waiting for a later epoch; a new machine needs a cluster file that names it",
 			 d->o.user.key_path, p->cluster->cfg.epoch);
@@ -408,7 +415,7 @@ static int live(struct daemon *d)
 	}
 }
 
-/* Would another start end like this one, with -errno @rc? */
+/* Would a restart fail again with the same error, the -errno @rc? */
 static bool is_final(int rc)
 {
 	static const int errors[] = {

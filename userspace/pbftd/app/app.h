@@ -34,7 +34,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 /* Roll back the tentative batch @seq. An apply, snapshot or fetch_state makes a batch final. */
 void pbft_app_undo(struct pbft_app *app, u64 seq);
 void pbft_app_flush(struct pbft_app *app);
-/* The same before the replica stops. A checkpoint that is being committed is reported too. */
+/* Flush before the replica stops, and also report a checkpoint that is still being committed. */
 void pbft_app_finish(struct pbft_app *app);
 void pbft_app_read(struct pbft_app *app, const struct pbft_read *read);
 void pbft_app_snapshot(struct pbft_app *app, u64 seq);

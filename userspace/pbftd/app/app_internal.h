@@ -22,7 +22,7 @@
 /* Commit at the latest when a group has this many answers, or this many bytes of results. */
 #define GROUP_MAX	512
 #define GROUP_BYTES	(8u << 20)
-#define COLLECT_EVERY	(NSEC_PER_MSEC / 2)	/* ns between two looks at a running checkpoint */
+#define COLLECT_EVERY	(NSEC_PER_MSEC / 2)	/* ns between polls of a background checkpoint */
 #define PROGRESS_EVERY	(100 * NSEC_PER_MSEC)	/* ns between two progress reports */
 
 /* The results of a batch or a checkpoint digest, queued in order for the backend. */

@@ -112,7 +112,8 @@ struct pbft_backend {
 	u64 room;		/* for pbft_allow_logged(): set before executed() */
 	/* The backend caches reads and needs their invalidation tags; valid after bind(). */
 	bool caches;
-	bool takes_entries;	/* its cache also takes results that no single READ has asked for */
+	/* The cache also accepts results that no single READ has requested. */
+	bool takes_entries;
 	struct pbft_cache_hints hints;	/* with @caches: set before executed(), read_done() */
 	bool tentative;		/* the application can roll back a batch: set before bind() */
 	struct pbft_link_opts link;	/* set before bind() */
@@ -139,7 +140,7 @@ static inline struct pbft_nl_recovery pbft_recovery_shown(const struct pbft_reco
  * Return the replicas' latest health reports, or NULL, and query new ones. The caller frees them.
  */
 struct pbft_survey *pbft_backend_survey(struct pbft_backend *b);
-/* Has any replica lately received a message from one of @voters? Also true if that is unknown. */
+/* Has any replica recently received a message from one of @voters? Also true if unknown. */
 bool pbft_backend_heard(struct pbft_backend *b, u64 voters);
 
 struct pbft_user_opts {

@@ -209,7 +209,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	app->open->count++;
 }
 
-/* The batch is still answered, even though it is rolled back. */
+/* The backend still receives the batch's results, even though the batch is rolled back. */
 void pbft_app_undo(struct pbft_app *app, u64 seq)
 {
 	if (is_over(app, seq))
@@ -270,7 +270,9 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 		return;
 	}
 	check_store(app, pbft_store_checkpoint_start(app->st));
-	/* The last checkpoint of an epoch is waited for, because the daemon then signs it. */
+	/*
+	 * Wait for the digest of an epoch's last checkpoint, because the daemon must sign it next.
+	 */
 	pbft_app_collect(app, pbft_store_end(app->st));
 	pbft_app_flush(app);
 }

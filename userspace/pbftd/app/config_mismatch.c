@@ -4,7 +4,7 @@
 #include "lib/log/log.h"
 
 #define REPEAT_AFTER	(600 * NSEC_PER_SEC)
-#define IGNORED_MAX	4	/* so many queries in a row are not lost by chance */
+#define IGNORED_MAX	4	/* this many unanswered queries in a row are not random loss */
 
 /* ---- clients ----------------------------------------------------------------------- */
 
@@ -29,7 +29,7 @@ static const char *refusal(u8 drop)
 	return "authentication fails; compare Mac, PublicKeys and Endpoints in the cluster files";
 }
 
-/* Anybody can forge a refused datagram, so the size of the table limits the rate of lines. */
+/* Anybody can forge a refused datagram, so the size of the table limits the rate of log lines. */
 static void log_client(struct pbft_mismatch *m, const struct pbft_report *own, u64 now)
 {
 	const u32 id = le32_to_cpu(own->client);
@@ -64,7 +64,10 @@ static const char *value_text(char text[PBFT_TIME_TEXT_LEN], const struct pbft_s
 	return text;
 }
 
-/* Once per replica and setting, because a Byzantine replica could change its values at will. */
+/*
+ * Log each setting only once per replica, because a Byzantine replica could flood the log by
+ * changing its values.
+ */
 static void log_settings(struct pbft_mismatch *m, const struct pbft_survey *s, u32 id)
 {
 	char theirs[PBFT_TIME_TEXT_LEN], ours[PBFT_TIME_TEXT_LEN];
@@ -120,7 +123,7 @@ bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 
 		if (answered && m->ignored[i] == IGNORED_MAX)
 			pbft_log(LOG_NOTICE, "replica %u answers again", i);
-		/* an older release does not know the query */
+		/* A peer that runs an older release does not support the query. */
 		if (answered || i == s->self || !pbft_survey_receives(s, s->self, i) ||
 		    REPORTED(s, s->self, older) & BIT_ULL(i)) {
 			m->ignored[i] = 0;

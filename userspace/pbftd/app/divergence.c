@@ -13,7 +13,7 @@
 
 #define PATIENCE	(200 * NSEC_PER_MSEC)
 #define TRIES		20
-#define ANSWER		1	/* in rid */
+#define ANSWER		1	/* value of the header's rid field that marks an answer */
 #define ENTRIES		64	/* per datagram, if the MTU allows */
 
 struct answer_entry {
@@ -56,7 +56,10 @@ void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
 		return;
 	e = pbft_traced_from(t->st, t->installed + 1, 0, 0);
 	if (!e)
-		/* An earlier process or the key-value store executed it: no trace. */
+		/*
+		 * No trace was kept: an earlier process or the key-value store executed these
+		 * batches.
+		 */
 		return;
 	for (i = 0; i < PBFT_N_MAX; i++)
 		t->peers[i] = (struct pbft_trace_peer){ .seq = e->seq, .number = e->number };
@@ -127,7 +130,8 @@ static void compare(struct pbft_trace *t, u32 peer, const struct answer_entry *e
 		const u32 number = le32_to_cpu(entries[i].number);
 
 		/*
-		 * Ignore a stale answer. One may start later, if the peer has dropped old entries.
+		 * Ignore a stale answer. An answer may start later than we requested, if the peer
+		 * has dropped its old entries.
 		 */
 		if (seq < p->seq || (seq == p->seq && number < p->number))
 			return;

@@ -27,7 +27,7 @@ int pbft_generation_rotate(struct pbft_generation *g);
 int pbft_generation_record(struct pbft_generation *g, bool *done);
 /* Notify @peer that its messages are dropped because it has used the later @generation before. */
 void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation);
-/* Handle such a notification from @peer. *@ours is set if the message is one (PBFT_XFER_KEYS). */
+/* Handle a peer's pbft_generation_notify(). *@ours is set if the message is a PBFT_XFER_KEYS. */
 int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
 			 bool *ours);
 

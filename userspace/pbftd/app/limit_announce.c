@@ -13,7 +13,8 @@
 #define ANNOUNCE_EVERY	(10 * NSEC_PER_SEC)
 #define DISK_AMPLE	(1ull << 30)	/* bytes that are enough for any database */
 #define ASK_EVERY	NSEC_PER_SEC
-#define ANSWER		1	/* in rid: the sender asks for our announcement */
+/* Flag in the header's rid field: the sender requests our announcement. */
+#define ANSWER		1
 /* Flags in the header's level field, which earlier releases leave zero and ignore. */
 #define CAN_VOTE	1
 #define HAS_KEYS	2
@@ -42,8 +43,9 @@ static void announce_all(struct pbft_announce *r, bool ask)
 }
 
 /*
- * The limit while the state has none: what all but f allow. A silent voter counts as allowing the
- * least that any has announced, so that daemons with different --map-size assume the same of it.
+ * Return the limit to use until the state has one: the largest size that all but f voters allow. A
+ * silent voter counts as allowing the smallest announced size, so that daemons with different
+ * --map-size all assume the same value for that voter.
  */
 static u64 announced_limit(const struct pbft_announce *r)
 {
@@ -165,7 +167,8 @@ static void check_usage(struct pbft_announce *r)
 			 level == 100 ? "the store is full, and writes are refused" :
 					"the store is nearly full");
 		if (!st->limit_replicated && !r->backend->can_vote)
-			pbft_log(LOG_WARNING, "this daemon cannot vote on the store limit: it needs -c and -k, and a Mac that clients have");
+			pbft_log(LOG_WARNING,
+				 "this daemon cannot vote on the store limit: it needs -c and -k, and a Mac algorithm that clients support");
 		r->warned = level;
 	} else if (percent < 75) {
 		r->warned = 0;
@@ -173,7 +176,7 @@ static void check_usage(struct pbft_announce *r)
 	r->st->refused = false;
 }
 
-/* Other programs may fill the disk too, and nothing else may warn the operator. */
+/* Check the disk's free space as well, because other programs can fill it unnoticed. */
 static void check_disk(struct pbft_announce *r)
 {
 	struct statvfs fs;

@@ -16,11 +16,13 @@ struct pbft_announce {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
 	u64 allowed[PBFT_N_MAX];	/* bytes; 0: not announced. Ours is --map-size */
-	u64 announced;		/* the limit that follows from these */
-	u64 slot;		/* second of agreed time; @announced changes only with it */
-	u64 can_vote;		/* voters whose daemons can vote on the limit ... */
-	u64 has_keys;		/* ... and whose replicas can authenticate the votes */
-	u64 offering;		/* voters that offer a version, and so need the others' keys */
+	u64 announced;		/* the limit computed from @allowed */
+	/* Current second of agreed time; @announced is updated when it changes. */
+	u64 slot;
+	u64 can_vote;		/* voters whose daemons can vote on the limit */
+	u64 has_keys;		/* voters whose replicas can authenticate those votes */
+	/* Voters that offer a version, for which all replicas need the voters' client keys. */
+	u64 offering;
 	u64 logged;		/* the replicated limit that was logged last */
 	u64 ask_at;		/* earliest time to query the peers again */
 	u64 next;		/* when to repeat our announcement */

@@ -16,11 +16,11 @@
 #define BUSY		(100 * NSEC_PER_MSEC)
 /* The keys are installed repeatedly, because pbftctl syncconf removes them from the module. */
 #define REINSTALL	(10 * NSEC_PER_SEC)
-/* A voter that is silent for so long is not waited for. */
+/* After this much silence, a voter is considered down and is no longer waited for. */
 #define SILENT		(30 * NSEC_PER_SEC)
-/* The migration is prepared in steps of this length, with pauses of the same. */
+/* The migration is prepared in steps of this length, with equally long pauses between them. */
 #define PREPARE_STEP	(2 * NSEC_PER_MSEC)
-/* After so many Timeouts without an answer, a tick is sent again from a new session. */
+/* After this many Timeouts without a reply, a tick is sent again from a new session. */
 #define TICK_TIMEOUTS	20
 
 static void close_client(struct pbft_limit_voter *v)
@@ -45,7 +45,7 @@ void pbft_limit_voter_end(struct pbft_limit_voter *v)
 	memset(v, 0, sizeof(*v));
 }
 
-/* Voters that all have the default agree without a vote, while the store is far from full. */
+/* No vote is needed while all voters use the default --map-size and the store is far from full. */
 static bool needs_votes(const struct pbft_announce *r, const struct pbft_limit *l)
 {
 	for (u32 id = 0; id < r->backend->voters.n; id++)
@@ -60,7 +60,10 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	const struct pbft_voters *voters = &r->backend->voters;
 	const u64 others = pbft_everybody(voters) & ~r->can_vote;
 
-	/* A new epoch may bring a voter of an earlier release, so only votes of this one count. */
+	/*
+	 * A new epoch may add a voter of an earlier release, so only votes from the current epoch
+	 * show that all can vote.
+	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
 	if (pbft_backend_heard(r->backend, others))
@@ -221,8 +224,9 @@ static void log_migration(struct pbft_limit_voter *v, u64 lacking)
 }
 
 /*
- * Every daemon that can vote knows version 1. A silent voter is waited for, because it would never
- * again compute the right state if it were of an earlier release.
+ * Decide which cluster version to offer. Every daemon that can vote supports version 1. We wait
+ * even for a silent voter, because if it runs an earlier release, it would compute a wrong state
+ * from the switch on.
  */
 static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 {
@@ -251,7 +255,7 @@ static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 
 /* ---- ticks of the lease clock ------------------------------------------------------------ */
 
-/* Without a result, the clock counts as 0, which leaves the estimate where it is. */
+/* A missing result is treated as a clock value of 0, which does not raise the estimate. */
 static void tick_answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct pbft_limit_voter *v = arg;

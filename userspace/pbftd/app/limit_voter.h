@@ -20,14 +20,16 @@ struct pbft_limit_voter {
 	struct pbft_client *client;
 	bool voting, voted, failed;
 	bool wanted;			/* the last value seen of st->wants_cluster_version */
-	u64 raising;			/* the cluster version that we offer, or 0 ... */
-	bool offered;			/* ... and the state has our offer */
+	u64 raising;			/* the cluster version that we offer, or 0 */
+	bool offered;			/* the state has recorded our offer of @raising */
 	u64 logged_lacking;		/* voters for which the migration waits, as last logged */
 	struct pbft_ticker ticker;
-	struct pbft_upgrade upgrade;	/* offers of a version take the same way */
+	struct pbft_upgrade upgrade;	/* offers of a service version also go through @client */
 	/* When the replica was last given the voters' client keys. */
 	u64 installed_at;
-	/* Since when no daemon that cannot vote is alive; 0: one is. */
+	/*
+	 * When the last voter that cannot vote on the limit fell silent; 0: such a voter is alive.
+	 */
 	u64 silent_since;
 	u64 quorum_since;		/* since when a quorum has those keys; 0: it has not */
 	u64 began, due;

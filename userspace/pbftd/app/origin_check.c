@@ -9,7 +9,8 @@
 
 #define ASK_INTERVAL	(100 * NSEC_PER_MSEC)
 #define LINGER		(2 * NSEC_PER_SEC)	/* lets the peers learn of the mismatch, too */
-#define ANSWER		1			/* in rid */
+/* Value of the header's rid field that marks an answer. */
+#define ANSWER		1
 
 /* The payload that follows the header. */
 struct message {
@@ -34,7 +35,7 @@ static void send_origin(struct pbft_origin_check *c, u32 peer, const struct pbft
 	c->backend->ops->peer_send(c->backend, peer, packet, sizeof(packet));
 }
 
-/* Only the check precedes the first batch, so a state that has one has passed it. */
+/* The first batch is executed only after the check, so a state past batch 0 needs no check. */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b)
 {
@@ -48,7 +49,8 @@ int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 	rc = pbft_store_origin(st, &ours);
 	c->waits = !rc && ours.restores;
 	if (c->waits)
-		pbft_log(LOG_NOTICE, "the state was restored from snapshot %08x; nothing is executed until a quorum of replicas has the same",
+		pbft_log(LOG_NOTICE,
+			 "the state was restored from snapshot %08x; nothing is executed until a quorum of replicas reports the same snapshot",
 			 short_id(&ours.snapshot));
 	return rc;
 }

@@ -12,7 +12,10 @@ static bool can_read(struct pbft_app *app)
 	return !failed(app) && !app->answering && !app->open->count && !is_held(app);
 }
 
-/* If the read has found nothing yet, it may wait until @until. 0 stands for its first attempt. */
+/*
+ * Execute @read. If it has nothing to return yet, it may wait for a change until the time @until,
+ * which is 0 on its first execution.
+ */
 static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64 until)
 {
 	struct pbft_backend *b = app->backend;
@@ -27,7 +30,7 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 	}
 	ans.seq = app->st->head.seq;
 	ans.res = rc ? &res : NULL;
-	/* The core forgets a read after Timeout. */
+	/* Limit the wait to Timeout / 2, because the core discards a read after Timeout. */
 	if (pbft_waiters_add(&app->waiters, read, &ans, until, b->timeout / 2))
 		return;
 	b->hints = (struct pbft_cache_hints){ 0 };
@@ -55,7 +58,7 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 	execute_read(app, read, 0);
 }
 
-/* Execute the reads that a change has woken, and answer those that have waited in vain. */
+/* Execute the waiting reads that a change has woken, and answer those that have timed out. */
 void pbft_app_serve_waiters(struct pbft_app *app, u64 now)
 {
 	struct pbft_backend *b = app->backend;

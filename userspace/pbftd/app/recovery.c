@@ -51,9 +51,9 @@ struct pbft_recovery {
 	u32 page;		/* the next page to check, or the one being fetched */
 	u64 fetch_since;	/* 0: nothing is being fetched */
 	struct pbft_scrub_walk walk;
-	DECLARE_BITMAP(bad, PBFT_TREE_PAGES);	/* found damaged */
-	DECLARE_BITMAP(todo, PBFT_TREE_PAGES);	/* ... and not yet repaired */
-	DECLARE_BITMAP(lost, PBFT_TREE_PAGES);	/* ... and beyond repair */
+	DECLARE_BITMAP(bad, PBFT_TREE_PAGES);	/* pages found damaged */
+	DECLARE_BITMAP(todo, PBFT_TREE_PAGES);	/* damaged pages that await repair */
+	DECLARE_BITMAP(lost, PBFT_TREE_PAGES);	/* damaged pages that cannot be repaired */
 	u64 after[PBFT_TREE_PAGES];	/* retry the page only with a later snapshot */
 };
 
@@ -307,7 +307,9 @@ static void found_stray(void *arg, u32 page, bool repaired)
 
 	found(r, page);
 	if (repaired) {
-		/* A page that has other damage too is counted when that is repaired. */
+		/*
+		 * If the page has other damage too, it counts as repaired only once that damage is.
+		 */
 		r->report.repaired += !known;
 	} else if (!test_bit(page, r->lost)) {
 		__set_bit(page, r->lost);

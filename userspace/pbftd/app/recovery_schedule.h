@@ -12,10 +12,13 @@
 
 struct pbft_schedule {
 	u64 interval;		/* ns in which each replica recovers once; 0: never */
-	u32 n, f, self;		/* f is not 0 unless the interval is */
+	u32 n, f, self;		/* f is nonzero if @interval is nonzero */
 };
 
-/* With weights, a group is as large as any set of replicas that may fail, but at least one. */
+/*
+ * With weighted voters, the group size is the largest k such that any k replicas may fail together,
+ * but at least 1.
+ */
 static inline struct pbft_schedule pbft_schedule_of(const struct pbft_voters *v, u32 self, u64 interval)
 {
 	return (struct pbft_schedule){

@@ -12,7 +12,8 @@
 void pbft_stall_log_behind(struct pbft_stall_log *t, u64 seq)
 {
 	if (!t->behind)
-		pbft_log(LOG_NOTICE, "behind: fetching the state at %llu",
+		pbft_log(LOG_NOTICE,
+			 "this replica has fallen behind: fetching the state at batch %llu from peers",
 			 (unsigned long long)seq);
 	t->behind = true;
 	t->synced_at = 0;

@@ -22,7 +22,7 @@ struct pbft_stall_log {
 	bool ignored;		/* a live replica has not answered the last query */
 	bool judged;		/* the answers to that query have been counted */
 	bool behind;		/* "behind" was logged, and "caught up" not yet */
-	u64 synced_at;		/* when it caught up; 0: not yet, or already logged */
+	u64 synced_at;		/* when the last transfer finished; 0: not yet, or already logged */
 	u64 target;
 };
 

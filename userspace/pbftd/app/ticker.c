@@ -10,8 +10,9 @@
 #include "ticker.h"
 
 /*
- * A tick that takes OUTAGE Timeouts shows that the cluster was unavailable. Clients retransmit
- * within eight Timeouts, so the estimate then stands for GRACE, and their renewals come first.
+ * A tick that takes OUTAGE Timeouts shows that the cluster was unavailable. The estimate then
+ * pauses for GRACE Timeouts. Clients retransmit within eight Timeouts, so their renewals arrive
+ * before their leases expire.
  */
 #define OUTAGE	3
 #define GRACE	10
@@ -39,7 +40,10 @@ u64 pbft_ticker_send(struct pbft_ticker *t, u64 now)
 	return t->estimate / NSEC_PER_MSEC;
 }
 
-/* The time since the tick was sent is added first, while the previous value still bounds it. */
+/*
+ * Advance the estimate before updating @seen, so that the previous clock value still limits how
+ * much of the elapsed time is added.
+ */
 void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock)
 {
 	if (now - t->sent_at >= OUTAGE * t->timeout)

@@ -2,7 +2,7 @@
 #include "lib/log/log.h"
 #include "upgrade.h"
 
-#define DOWN_TIMEOUTS	30	/* a voter that is silent for so long is not waited for */
+#define DOWN_TIMEOUTS	30	/* Timeouts of silence after which a voter is considered down */
 
 static void log_switch(struct pbft_upgrade *u, const struct pbft_store *st,
 		       const struct pbft_version *v)

@@ -8,10 +8,10 @@
 
 /* All zero at the start. */
 struct pbft_upgrade {
-	u64 offer;		/* what the state should have as our offer */
-	bool differs;		/* ... and it has something else */
+	u64 offer;		/* the offer that we want the state to record for us */
+	bool differs;		/* the state records a different offer for us */
 	bool pending;		/* some voter has an offer, or we are about to make one */
-	u64 silent_since;	/* since when those without the offer are down, or 0 */
+	u64 silent_since;	/* since when all voters that lack our offer are down, or 0 */
 	u64 logged_since, logged_lacking;
 	bool has_logged;
 };

@@ -125,7 +125,7 @@ static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
 	FILE *f = open_memstream(&text, &len);
 	int rc;
 
-	/* Netlink carries addresses only, so keep our own name. */
+	/* Netlink carries only addresses, so keep this replica's host name. */
 	if (self->host[0])
 		wanted->replicas[self->id] = *self;
 	pbft_cluster_find_relays(wanted);

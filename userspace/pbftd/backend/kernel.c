@@ -265,7 +265,10 @@ static int bind_with(struct kernel *k, const struct pbft_nl_head *head, u32 ring
 	return pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
 }
 
-/* Bind with the shared ring, or else without. If only the latter works, the ring was the cause. */
+/*
+ * Bind with the shared ring, and retry without it on failure. Log why the ring is unusable only if
+ * the retry succeeds, because otherwise the ring was not the cause.
+ */
 static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
 {
 	int rc = bind_with(k, head, RING_SIZE);

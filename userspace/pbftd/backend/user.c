@@ -104,7 +104,10 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
 	return rc;
 }
 
-/* The journal existed before and now records a new replica, so the operator must remove it. */
+/*
+ * Has --genesis marked a pre-existing journal as that of a new replica? Unlike a journal that we
+ * created, it is not removed on failure, so the operator must remove it.
+ */
 static bool journal_misleads(const struct user *u)
 {
 	return u->journal_fd >= 0 && u->journal_was == PBFT_JOURNAL_WAS_THERE;

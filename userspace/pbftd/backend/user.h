@@ -19,7 +19,7 @@ struct user {
 	int journal_fd;
 	const char *journal;
 	enum pbft_journal_was journal_was;
-	bool began;		/* it was bound, so it may have sent messages */
+	bool began;		/* the replica has been bound, so it may have sent messages */
 	struct pbft_nl_recovery recovery;
 	struct pbft_control *control;	/* NULL: there is none */
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];

@@ -31,7 +31,8 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 		pbft_log(LOG_DEBUG, "checkpoint %llu is stable", seq);
 		break;
 	case PBFT_EV_QUORUM_LOST:
-		pbft_log(LOG_WARNING, "as primary: batches do not commit, the quorum is lost");
+		pbft_log(LOG_WARNING,
+			 "quorum lost: this replica is the primary, and its batches do not commit");
 		break;
 	case PBFT_EV_RECOVERED:
 		pbft_log(LOG_NOTICE, "recovered: taking part in votes again");

@@ -27,7 +27,10 @@ static bool has_our_key(const struct pbft_node_config *p, const struct stat *sb)
 	return same;
 }
 
-/* The file is left alone, because it may now hold the only copy of another key. */
+/*
+ * Save the key in use as running.key. Do not restore the key file, because it may now hold the only
+ * copy of another key.
+ */
 static int save_key(struct pbft_node_config *p)
 {
 	const char *path = p->o->user.key_path;

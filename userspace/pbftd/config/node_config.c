@@ -42,7 +42,10 @@ static int put(struct pbft_node_config *p, const char *path, const void *data, s
 	return failed(p, path, have_dir(p) ?: pbft_file_replace(path, data, len));
 }
 
-/* Derived once, so that a later libcrypto failure is not mistaken for a non-member's key. */
+/*
+ * The signing key is derived only once, so that a later libcrypto failure cannot make a member's
+ * key look like a non-member's.
+ */
 static int derive_sign_key(struct pbft_node_config *p, u8 sign_key[32], const u8 key[32])
 {
 	const int rc = pbft_sign_key(sign_key, key);
@@ -100,7 +103,10 @@ static int load_next_key(struct pbft_node_config *p)
 {
 	int rc = pbft_key_load(in_dir(p->dir, NEXT_KEY).s, true, p->next_key, p->err, sizeof(p->err));
 
-	/* It equals the current key if a crash interrupted the rotation before the removal. */
+	/*
+	 * The next key equals the current one if a crash interrupted the rotation before next.key
+	 * was removed.
+	 */
 	p->has_next = !rc && memcmp(p->next_key, p->key, sizeof(p->key));
 	if (rc)
 		return rc == -ENOENT ? 0 : rc;
@@ -148,7 +154,8 @@ static int load_own(struct pbft_node_config *p)
 	pbft_cluster_close(own);
 	pbft_given_file_check(p);
 	/*
-	 * This member missed several epochs, and the others know it by the key it generated then.
+	 * This member has missed several epochs, and the new cluster file lists the next key that
+	 * it generated before then.
 	 */
 	if (!p->own && p->has_next && pbft_cluster_member(p->cluster, p->next_sign_key))
 		return pbft_node_rotate_key(p);
@@ -411,7 +418,10 @@ int pbft_node_rotate_key(struct pbft_node_config *p)
 	return pbft_node_shred_key(p, PBFT_RUNNING_KEY) ?: pbft_node_drop_key(p);
 }
 
-/* Overwrite with a random key, so that a crash leaves an unused key, which is as good as new. */
+/*
+ * Overwrite with a random key, so that a crash before the unlink leaves a valid key that has never
+ * been used.
+ */
 int pbft_node_shred_key(struct pbft_node_config *p, const char *name)
 {
 	const struct path path = in_dir(p->dir, name);

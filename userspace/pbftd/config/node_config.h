@@ -7,7 +7,7 @@
  * - next.key: the key for the next epoch, which has not been used for any vote yet
  * - running.key: the key in use, while the key file has another one (key_file.c)
  * - closing.7, ...: certificates, with the signatures collected so far
- * - released: an empty file that exists while the cluster works without this machine
+ * - released: an empty file that exists while the cluster does not need this machine
  */
 #ifndef PBFT_PBFTD_CONFIG_NODE_CONFIG_H
 #define PBFT_PBFTD_CONFIG_NODE_CONFIG_H
@@ -21,16 +21,20 @@ struct pbft_node_config {
 	const struct options *o;
 	char dir[PATH_MAX - 64];
 	struct pbft_cluster *cluster;
-	bool founded, own;		/* @dir has a cluster file; @cluster is that file */
+	/* @founded: @dir has a cluster file. @own: @cluster is that file. */
+	bool founded, own;
 	const struct pbft_node *self;	/* NULL: this node is not a member */
 	u8 key[32], next_key[32];
-	u8 sign_key[32], next_sign_key[32];	/* derived from them, if there are administrators */
+	/* Derived from @key and @next_key, if the cluster has administrators. */
+	u8 sign_key[32], next_sign_key[32];
 	bool has_next;
 	struct sockaddr_storage listen;	/* our local address in this epoch; family 0: not chosen */
 	bool no_endpoint;		/* we are a voter that cannot listen on its endpoint */
 	struct pbft_key_file {
-		struct stat seen;	/* when it was last compared with @key */
-		bool watched;		/* it is not a pipe or a device */
+		/* The file's attributes when it was last compared with @key. */
+		struct stat seen;
+		/* The file is not a pipe or a device, so it can be read again. */
+		bool watched;
 		bool differs;
 		u64 check_at;
 	} key_file;
@@ -82,7 +86,7 @@ int pbft_node_shred_key(struct pbft_node_config *p, const char *name);
 
 #define PBFT_RUNNING_KEY	"running.key"
 
-/* Notice that the key file no longer has the key in use. It is read at most once a second. */
+/* Check, at most once a second, whether the key file still holds the key in use. */
 void pbft_key_file_check(struct pbft_node_config *p, u64 now);
 
 /* ---- given_file.c -------------------------------------------------------------------- */
@@ -94,7 +98,7 @@ void pbft_given_file_check(const struct pbft_node_config *p);
 
 /* ---- membership/epoch_switch.c ------------------------------------------------------- */
 
-/* Can the replica listen where it has to as a member of @c, or does it already? */
+/* Return 0 if the replica can listen, or already listens, on its address in @c. */
 int pbft_may_listen(struct pbft_node_config *p, const struct pbft_cluster *c);
 /* Acquire everything that the epoch of @next needs. The error is why this member is not ready. */
 int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next);

@@ -35,7 +35,10 @@ static u64 named_peers(const struct pbft_cluster *c, u32 self)
 	return set;
 }
 
-/* A peer that has moved may still reach us, so one that does not answer counts as silent, too. */
+/*
+ * Return the peers whose address may be stale. A peer that has moved can still send to us, so one
+ * that leaves our queries unanswered also counts as silent.
+ */
 static u64 silent_peers(struct pbft_backend *b)
 {
 	struct pbft_survey *s = malloc(sizeof(*s));

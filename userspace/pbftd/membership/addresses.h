@@ -10,7 +10,8 @@ struct pbft_addresses {
 	u64 due;
 	u64 changes;			/* pbft_resolver_changes() that the replica knows of */
 	u64 unresolved;			/* voters whose failed lookup has been logged */
-	struct pbft_cluster *reread;	/* a static cluster's file, since it was modified */
+	/* A static cluster's file, read again after it was modified. */
+	struct pbft_cluster *reread;
 	struct timespec modified;
 	struct sockaddr_storage logged[PBFT_N_MAX];
 };

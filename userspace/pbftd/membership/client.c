@@ -144,7 +144,9 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	if (err == -EAGAIN)
 		sp->due[PBFT_MEMBERS_SHOW] = 0;
 	if (!err && first)
-		pbft_log(LOG_INFO, "epoch %u works without this machine", s->members.now->cfg.epoch);
+		pbft_log(LOG_INFO,
+			 "the voters of epoch %u are serving requests; this machine is not voting",
+			 s->members.now->cfg.epoch);
 }
 
 static int open_client(struct pbft_member_client *sp, const struct pbft_node_config *p)
@@ -158,7 +160,10 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
 	return pbft_client_open(&sp->client, sp->cluster, PBFT_MEMBER_IDS + p->self->serial, p->key);
 }
 
-/* When the facts change, submit at once instead of waiting for the next periodic repetition. */
+/*
+ * When the missing voters or the pending change differ from before, submit at once instead of
+ * waiting for the next periodic repetition.
+ */
 static void notice(struct pbft_manager *s, u64 now)
 {
 	struct pbft_member_client *sp = &s->member_client;

@@ -3,7 +3,9 @@
 #include "lib/log/log.h"
 #include "manager.h"
 
-/* Return a value that changes as long as the replica executes, or reports that it is fetching. */
+/*
+ * Return a progress marker of replica @id, which changes as long as it executes or fetches a state.
+ */
 static u64 mark(const struct pbft_survey *v, u32 id)
 {
 	if (!v->seen[id].is.authentic)
@@ -36,7 +38,8 @@ void pbft_detect_failures(struct pbft_manager *s, u64 now)
 		missing |= (u64)(r->voter[id].stalled >= after) << id;
 	}
 	if (missing & ~r->missing)
-		pbft_log(LOG_WARNING, "missing for longer than ReplaceAfter: %s%s",
+		pbft_log(LOG_WARNING,
+			 "reporting voters as missing, because they have made no progress for ReplaceAfter: %s%s",
 			 pbft_replicas_to_text(names, missing),
 			 s->config.cluster->n_standbys ? "" : "; there is no standby");
 	r->missing = missing;

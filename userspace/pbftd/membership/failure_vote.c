@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A replica first reports that its service fails, which binds it to nothing. It votes only when it
+ * A replica first publishes a non-binding report that its service fails. It votes only when it
  * has seen enough reports for a certificate. A vote is durable, and the replica does not execute
  * the operation as long as that vote can still count.
  */
@@ -134,7 +134,8 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 	if (rc)
 		return rc;
 	/*
-	 * A service that is too slow now may have finished before, so a client may have the result.
+	 * A service that times out now may have executed the batch before our restart, and a client
+	 * may have the result. In that case we must not report the failure.
 	 */
 	v->reported = v->crashed || v->bound || at->head.seq > executed;
 	if (v->reported)
@@ -191,8 +192,9 @@ static bool peers_have_passed(struct pbft_failure_vote *v)
 }
 
 /*
- * If the quorum behind that checkpoint had refused the operation, more than f correct peers would
- * have the certificate, and one of them would be among those that have answered since.
+ * Have the other replicas executed the operation? If the quorum that made the later checkpoint
+ * stable had refused it, more than f correct peers would hold the failure certificate, and at least
+ * one of them would have sent it in answer to our queries since.
  */
 static bool others_have_executed(struct pbft_failure_vote *v)
 {

@@ -26,7 +26,9 @@ struct pbft_failure_vote {
 	bool crashed;		/* our service exited on its own, not for lack of memory */
 	bool reported;		/* peers can fetch our report */
 	bool bound;		/* our vote is durable */
-	/* A correct peer had a stable checkpoint past the batch before this round. */
+	/*
+	 * Before this round began, a correct peer had a stable checkpoint that includes the batch.
+	 */
 	bool passed;
 	u64 round_at;
 };

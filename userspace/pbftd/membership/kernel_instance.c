@@ -12,7 +12,10 @@ static int refused(struct pbft_node_config *p, struct pbft_nl *nl, int rc)
 	return rc;
 }
 
-/* *@state is down if the instance does not exist. A running one of another cluster is an error. */
+/*
+ * Get the instance's *@state, which is DOWN if the instance does not exist. Fail if it is running
+ * for another cluster.
+ */
 static int look(struct pbft_node_config *p, struct pbft_nl *nl, u32 *state)
 {
 	struct pbft_nl_instance *in = NULL;

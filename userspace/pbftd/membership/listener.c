@@ -101,7 +101,8 @@ static int begin(struct pbft_listener *d)
 	if (rc)
 		return rc;
 	/*
-	 * Accept a connection only with its request and answer at once, so it holds a slot briefly.
+	 * Accept a connection only once its request has arrived, and buffer the whole answer, so
+	 * that the connection occupies a slot only briefly.
 	 */
 	setsockopt(d->server.listener, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof(seconds));
 	setsockopt(d->server.listener, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));

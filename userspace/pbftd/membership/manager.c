@@ -7,7 +7,7 @@
 #define ASK_WAITING	(200 * NSEC_PER_MSEC)
 #define ASK_AGAIN	NSEC_PER_SEC
 #define ASK_MOVING	(600 * NSEC_PER_SEC)
-/* Bytes by which the published size of the state may be off. */
+/* Granularity in bytes at which a change of the state's size is published. */
 #define SIZE_STEP	(1u << 20)
 
 void pbft_manager_begin(struct pbft_manager *s, struct pbft_store *st, struct pbft_backend *b)
@@ -100,7 +100,9 @@ static int apply_changes(struct pbft_manager *s)
 	if (!is_later(c, p))
 		return 0;
 	if (!p->own || c->change != p->cluster->change)
-		pbft_log(LOG_NOTICE, "the members are in the log: epoch %u, change %u", c->cfg.epoch, c->change);
+		pbft_log(LOG_NOTICE,
+			 "the members are in the log: using the agreed cluster file of epoch %u, change %u",
+			 c->cfg.epoch, c->change);
 	rc = store_failed(s, pbft_store_commit(s->st)) ?: pbft_node_adopt(p, c);
 	s->st->opts.file = p->cluster;
 	if (rc || !p->self)
@@ -193,8 +195,8 @@ static int close_epoch(struct pbft_manager *s, u64 now)
 }
 
 /*
- * Can the cluster do without this machine? A standby learns the membership only from an epoch that
- * works, and a pending change may still need it.
+ * Can the cluster do without this machine? A standby obtains the membership by a request, so having
+ * it proves that the epoch works without the standby. A pending change may still need it.
  */
 static bool is_released(const struct pbft_manager *s)
 {

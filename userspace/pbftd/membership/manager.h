@@ -15,7 +15,8 @@
 
 /* The client that submits this member's operations, one at a time. */
 struct pbft_member_client {
-	bool names_version;		/* our READY ends with the cluster version that we know */
+	/* Our READY includes the highest cluster version that we support. */
+	bool names_version;
 	struct pbft_cluster *cluster;
 	struct pbft_client *client;
 	bool busy, ended;
@@ -25,7 +26,7 @@ struct pbft_member_client {
 	u64 change, asked_at;		/* the pending change, and when we first saw it */
 	char not_ready[PBFT_ERR_MAX];	/* the reason that was logged last */
 	struct pbft_readiness readiness;
-	u64 sent_at;			/* of the operation in flight */
+	u64 sent_at;			/* when the operation in flight was sent */
 	u64 missing;			/* the voters that we last reported as missing */
 };
 
@@ -51,7 +52,8 @@ struct pbft_manager {
 	struct pbft_member_client member_client;
 	struct pbft_failure_detector detector;
 	u64 seq, moved_at;		/* the state's last batch, and when it last changed */
-	u64 published_at, published_size;	/* of our requirements */
+	/* When we last published our requirements, and the state's size then. */
+	u64 published_at, published_size;
 	u64 due;
 };
 

@@ -11,10 +11,13 @@
 #include "apply/service.h"
 
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
-#define MARGIN		4			/* times the fastest round trip */
-#define TIMEOUT_MAX_MIN	(100 * NSEC_PER_MSEC)	/* a process may wait so long for a processor */
+/* Timers must be this many times the fastest round trip. */
+#define MARGIN		4
+/* Lowest TimeoutMax allowed, because a process may wait this long for a CPU. */
+#define TIMEOUT_MAX_MIN	(100 * NSEC_PER_MSEC)
 #define TIMEOUT_LONG	(60 * NSEC_PER_SEC)
-#define CLOCK_AGE	(2 * NSEC_PER_SEC)	/* of the clock reading in published requirements */
+/* Allowance for the age of the clock reading in published requirements. */
+#define CLOCK_AGE	(2 * NSEC_PER_SEC)
 
 #define not_ready(p, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), -EAGAIN)
 #define MS(ns)			((double)(ns) / NSEC_PER_MSEC)

@@ -12,18 +12,18 @@
 
 /* All zero at first, and again for each change. */
 struct pbft_readiness {
-	struct pbft_ask endpoints;	/* of the next epoch's voters */
-	struct pbft_ask requirements;	/* of the present voters ... */
-	u64 other_version;	/* voters whose version of the service this daemon lacks ... */
-	u32 version;		/* ... and that version */
+	struct pbft_ask endpoints;	/* probes the endpoints of the next epoch's voters */
+	struct pbft_ask requirements;	/* fetches the requirements of the current voters */
+	u64 other_version;	/* voters whose version of the service this daemon lacks */
+	u32 version;		/* the version that @other_version run */
 	u64 answered, other_service;	/* those that replied; those with another service */
 	u64 state_bytes[PBFT_N_MAX], clock_error[PBFT_N_MAX];
-	char service[16];		/* that other service */
+	char service[16];		/* the service that @other_service run */
 	u64 asked_at;
 	u64 round_trip;			/* ns: the fastest of our own operations; 0: unknown */
-	/* ns: the least distance of a batch's time from our clock */
+	/* The smallest difference seen between a batch's agreed time and our clock, in ns. */
 	u64 clock_offset;
-	u64 seq;			/* of the last batch that was measured */
+	u64 seq;			/* the last batch that was measured */
 	bool module_tried;
 };
 

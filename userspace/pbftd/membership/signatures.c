@@ -40,7 +40,8 @@ int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, 
 			 u64 now)
 {
 	/*
-	 * At first ask only non-signers: the signers will hardly have the rest sooner than we do.
+	 * At first query only the replicas whose signatures we lack, because the others are
+	 * unlikely to collect those signatures sooner than we do.
 	 */
 	const u64 who = now - g->signed_at < p->cluster->cfg.t_base ? ~g->signers : U64_MAX;
 	struct pbft_cert *s;

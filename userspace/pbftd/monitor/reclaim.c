@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Gives free space back in short steps, with pauses in which the daemon executes. */
+/* Returns free pages to the file system in short steps, with pauses for executing batches. */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>

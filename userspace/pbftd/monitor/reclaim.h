@@ -10,7 +10,10 @@ struct pbft_reclaim {
 	u64 next;	/* the page at which the next step begins */
 };
 
-/* Look for a request, or do one step. @st may be NULL. Return 0, or -errno with st->err. */
+/*
+ * Check for a compaction request, or run one step of it. @st may be NULL. Return 0, or -errno with
+ * st->err.
+ */
 int pbft_reclaim_tick(struct pbft_reclaim *r, struct pbft_store *st, u64 now);
 
 #endif /* PBFT_PBFTD_MONITOR_RECLAIM_H */

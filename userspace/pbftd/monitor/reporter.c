@@ -6,16 +6,19 @@
 #include "pbftd/transfer/fetch.h"
 #include "reporter.h"
 
-#define ACTIVE		(1500 * NSEC_PER_MSEC)	/* after doctor's last connection */
+/* How long measuring continues after doctor's last connection. */
+#define ACTIVE		(1500 * NSEC_PER_MSEC)
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
-#define ANSWER_EVERY	(50 * NSEC_PER_MSEC)	/* at most, to one peer */
-#define PROBE_EVERY	(20 * NSEC_PER_MSEC)	/* with four voters; it grows with their square */
-#define PROBES_MIN	20			/* fewer cannot measure loss */
-#define LOST_MIN	3			/* fewer may be chance, or reordering */
+#define ANSWER_EVERY	(50 * NSEC_PER_MSEC)	/* least time between two answers to one peer */
+/* Interval with four voters; it grows with the square of their number. */
+#define PROBE_EVERY	(20 * NSEC_PER_MSEC)
+#define PROBES_MIN	20			/* fewer probes are too few to measure loss */
+/* Fewer missing probes may be due to chance or reordering. */
+#define LOST_MIN	3
 #define CONNECT_TIME	(700 * NSEC_PER_MSEC)	/* a slower connection counts as failed */
 #define PUBLISH_EVERY	NSEC_PER_SEC
 
-/* In the header's level field. */
+/* The message kind, which is sent in the header's level field. */
 enum kind { ASK, ASK_AND_MEASURE, ANSWER, PROBE };
 
 struct message {
@@ -111,7 +114,10 @@ static void take_standby(struct pbft_reporter *r, const struct pbft_cert *s, u64
 	for_each_replica(id, signers & ~pbft_everybody(&r->backend->voters)) {
 		struct pbft_daemon_report *old = &r->survey->of[id].report, report;
 
-		/* A daemon that hangs still serves its last report. */
+		/*
+		 * A hung daemon's listener still serves its last report, so only a new clock
+		 * reading counts as a sign of life.
+		 */
 		from_hex(&report, sizeof(report), s->text);
 		if (report.clock != old->clock)
 			r->received_at[id] = now;
@@ -179,7 +185,10 @@ static void check_tcp(struct pbft_reporter *r, u64 now, u64 interval)
 	r->due = min(r->due, r->connecting_since ? now + PROBE_EVERY : r->connect_at);
 }
 
-/* Anybody can fetch this, so it has no log lines from the time when this member had a state. */
+/*
+ * Publish a standby's report. Anybody can fetch it, so it omits log lines from the time when this
+ * member was a voter, which may quote the state.
+ */
 static void publish(struct pbft_reporter *r, u64 now)
 {
 	struct pbft_node_config *p = config_of(r);
@@ -194,7 +203,10 @@ static void publish(struct pbft_reporter *r, u64 now)
 	pbft_self_check(&r->check, &report, r->began, now);
 	memset(report.state, 0, sizeof(report.state));
 	memset(report.loss, PBFT_LOSS_UNKNOWN, sizeof(report.loss));
-	/* The membership manager asks all members for the epoch certificate every second. */
+	/*
+	 * Reuse the results of the membership manager, which queries all members by TCP for the
+	 * epoch certificate every second.
+	 */
 	if (now - r->began > PBFT_OVERDUE) {
 		report.flags |= cpu_to_le32(PBFT_DF_TCP_CHECKED);
 		report.no_tcp = cpu_to_le64(pbft_everybody(PBFT_VOTERS(&p->cluster->cfg)) &
@@ -257,7 +269,11 @@ static bool receive(void *arg, u32 peer, const void *data, u32 len)
 	return true;
 }
 
-/* No replica detects this by itself, because none receives a certificate for another state. */
+/*
+ * Log when the replicas' state digests differ so that no quorum agrees. The protocol does not
+ * detect this, because no replica then receives a checkpoint certificate that contradicts its
+ * state.
+ */
 static void log_split(struct pbft_reporter *r, u64 now, u64 interval)
 {
 	const u32 self = r->backend->self;
@@ -336,7 +352,7 @@ static void send_survey(struct pbft_reporter *r, int fd, u64 now)
 	send(fd, s, sizeof(*s), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-/* Log lines may quote the state, so other users get nothing. */
+/* Only root and the daemon's own user get a report, because its log lines may quote the state. */
 void pbft_reporter_serve(struct pbft_reporter *r)
 {
 	const int fd = accept4(r->fd, NULL, NULL, SOCK_CLOEXEC);

@@ -22,8 +22,8 @@ struct pbft_reporter {
 	struct pbft_daemon_survey *survey;	/* NULL: the reporter does not run */
 	u64 began;
 	u64 received_at[PBFT_N_MAX], answered_at[PBFT_N_MAX];
-	u64 asking_until;	/* doctor is connected here ... */
-	u64 measuring_until;	/* ... or to any daemon */
+	u64 asking_until;	/* until then, doctor counts as connected to this daemon */
+	u64 measuring_until;	/* until then, doctor counts as connected to some daemon */
 	u64 ask_at, probe_at, connect_at;
 	u32 probes;		/* the number of our last probe */
 	struct pbft_probes {
@@ -32,13 +32,13 @@ struct pbft_reporter {
 	u64 owed;		/* peers that wait for our report */
 	struct pbft_ask tcp;
 	u64 connecting_since;	/* 0: no round of connections is pending */
-	u64 no_tcp;		/* the result of the last round of connections ... */
-	bool tcp_checked;	/* ... if one has ended since doctor began */
+	u64 no_tcp;		/* peers that the last round of TCP connections did not reach */
+	bool tcp_checked;	/* a round has ended since doctor connected, so @no_tcp is valid */
 	u64 tcp_suspect, tcp_logged;
 	u64 split_seq, split_logged;	/* a checkpoint at which no quorum agrees */
 };
 
-/* @b is NULL on a standby. A reporter that cannot start only leaves doctor without reports. */
+/* @b is NULL on a standby. Failure is not fatal: pbftctl doctor then gets no reports. */
 void pbft_reporter_begin(struct pbft_reporter *r, struct pbft_store *st, struct pbft_backend *b);
 void pbft_reporter_end(struct pbft_reporter *r);
 /* Call in every event-loop iteration, and no later than r->due. */

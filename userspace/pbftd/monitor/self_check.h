@@ -23,8 +23,8 @@ struct pbft_self_check {
 	struct pbft_program program[2];	/* of --service and --next-service */
 	char last_exit[PBFT_ERR_MAX];
 	u64 last_exit_at;	/* wall clock */
-	u32 file_flags;		/* the result of the checks that read files ... */
-	u64 files_at;		/* ... and when they ran */
+	u32 file_flags;		/* the result of the checks that read files */
+	u64 files_at;		/* when those checks last ran */
 	u64 pending, pending_at;	/* the pending change, and when we first saw it */
 };
 

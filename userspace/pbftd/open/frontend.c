@@ -4,11 +4,11 @@
 
 #include "frontend.h"
 
-/* this many dequeued requests count as in flight ... */
+/* The last RECENT dequeued requests count as in flight, so that their duplicates are dropped. */
 #define RECENT		16
-#define RECENT_TIME	(NSEC_PER_SEC / 4)	/* ... for so long */
+#define RECENT_TIME	(NSEC_PER_SEC / 4)	/* how long they count, from the last dequeue */
 
-/* ---- the copy -------------------------------------------------------------------------- */
+/* ---- the copy of the request table ----------------------------------------------------- */
 
 static const void *id_at(struct pbft_open_table *b, u32 place)
 {

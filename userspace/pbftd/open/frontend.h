@@ -21,7 +21,7 @@ struct pbft_frontend_state {
 	bool encrypt;
 	u8 key[32];
 	int bell;		/* eventfd, signalled when a request is queued */
-	bool asked;		/* a query has arrived; the first also signals @bell */
+	bool asked;		/* a query has been received; the first one also signals @bell */
 	struct pbft_share share;	/* the listener thread's time budget */
 
 	struct pbft_open_table table;	/* committed requests only */

@@ -118,7 +118,10 @@ static int stage_empty(struct pbft_xfer *x, u32 page)
 	return pbft_store_stage(x->st, page, want, NULL);
 }
 
-/* Forget which pages plan() found locally, because they may be damaged or of another target. */
+/*
+ * Clear the record of which pages plan() found locally, because they may be damaged or belong to
+ * another target.
+ */
 static void look_anew(struct pbft_xfer *x)
 {
 	memset(x->here, 0, sizeof(x->here));

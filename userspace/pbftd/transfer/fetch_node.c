@@ -12,7 +12,11 @@
 #define PATIENCE_MAX	(1600 * NSEC_PER_MSEC)
 #define PEER_PAUSE	(500 * NSEC_PER_MSEC)	/* initial backoff for a peer that gives no data */
 #define PROBE_MIN	(5 * NSEC_PER_MSEC)
-#define PROBE_CHUNKS	4	/* larger nodes wait for the timeout, because repeating them is costly */
+/*
+ * Requests for nodes with more missing chunks than this are repeated only after the timeout,
+ * because repeating them is costly.
+ */
+#define PROBE_CHUNKS	4
 #define PROBES		4
 #define LOSSY		(10 * NSEC_PER_SEC)	/* how long the network counts as lossy */
 
@@ -532,7 +536,10 @@ static int take_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	return 0;
 }
 
-/* Fetch a wrong node again. If a sketch was used, nothing that was taken because of it is kept. */
+/*
+ * Fetch a node again after it failed verification. Chunks that were filled in locally according to
+ * a sketch are fetched as well, because the sketch may be wrong.
+ */
 static void reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	x->stats.bad++;

@@ -8,15 +8,18 @@
 
 #define XFER_TIMEOUT	(200 * NSEC_PER_MSEC)	/* ns: the shortest timeout */
 #define XFER_JOBS	64	/* nodes being fetched at a time */
-#define XFER_JOB_BYTES	(16ull << 20)	/* above this total size, only XFER_JOBS_MIN */
-#define XFER_JOBS_MIN	4	/* of any size, so that one slow peer cannot block all memory */
+/* While the jobs' buffers exceed this size, only XFER_JOBS_MIN jobs run. */
+#define XFER_JOB_BYTES	(16ull << 20)
+/* Jobs allowed whatever their size, so that one slow peer cannot block the transfer. */
+#define XFER_JOBS_MIN	4
 #define XFER_FLIGHT_MIN	32	/* bounds of the window of chunks in flight */
 #define XFER_FLIGHT_MAX	512
 /* Encoded pages that are cached for later chunk requests, for several fetching peers at once. */
 #define XFER_CACHE	(4 * XFER_JOBS)
 #define XFER_CACHE_BYTES	(128ull << 20)	/* most bytes in that cache */
 #define XFER_MORE	15	/* most chunks per request after the first */
-#define XFER_STALL	(2 * NSEC_PER_SEC)	/* without progress, a newer target takes over */
+/* After this long without progress, a newer target replaces the current one. */
+#define XFER_STALL	(2 * NSEC_PER_SEC)
 #define XFER_LATE	2	/* after this many late transfers, ask the peers to wait */
 #define XFER_STAGE_GROUP	64	/* pages staged in one transaction */
 #define XFER_STAGE_BYTES	(16ull << 20)	/* most bytes staged in one transaction */
@@ -27,9 +30,9 @@ struct xfer_job {
 	u32 index;
 	u32 rid;
 	u32 peer;
-	bool sketched;		/* parts of the page were taken according to a sketch ... */
-	u32 sketch_peer;	/* ... which this peer has sent */
-	u32 timeouts;		/* in a row */
+	bool sketched;		/* parts of the page were filled in locally according to a sketch */
+	u32 sketch_peer;	/* the peer that sent the sketch */
+	u32 timeouts;		/* consecutive timeouts */
 	u32 inflight;
 	u32 next;		/* all earlier chunks have been requested */
 	u32 chunks, got;
@@ -45,7 +48,7 @@ struct xfer_job {
 };
 
 struct xfer_cached {
-	struct pbft_digest root;	/* of the state it belongs to */
+	struct pbft_digest root;	/* root digest of the state that the page belongs to */
 	bool given;		/* its last byte was sent, so it is probably not needed again */
 	u64 used, len;
 	u32 page;
@@ -65,10 +68,13 @@ struct xfer_pace {
 	/* serving */
 	u32 worked;		/* client batches and reads since @looked_at */
 	u64 looked_at;
-	bool busy;		/* the last interval had many of them */
+	bool busy;		/* the last interval had enough client work to throttle serving */
 	u64 used;		/* virtual time up to which serving has used its share */
 	/* fetching */
-	u32 polite;		/* pauses are granted for this many targets, including this one */
+	/*
+	 * Number of targets, including the current one, for which we still grant pauses to peers.
+	 */
+	u32 polite;
 	u64 rest_until[PBFT_N_MAX];
 };
 

@@ -5,7 +5,8 @@
 #include "sketch.h"
 
 #define GROUP_BYTES	2048
-#define SLOT_BYTES	1536	/* of the page per slot, so that slots rarely run out */
+/* Bytes of the page per slot; below GROUP_BYTES, so that slots rarely run out. */
+#define SLOT_BYTES	1536
 #define SLOTS_MORE	8
 
 struct group {

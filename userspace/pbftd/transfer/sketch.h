@@ -24,7 +24,7 @@ u64 pbft_sketch_size(u64 page_size);
 u8 *pbft_sketch_make(const struct pbft_digest *salt, const u8 *page, u64 len);
 
 /**
- * pbft_sketch_prefill() - build as much of a page as the local and the staged one have
+ * pbft_sketch_prefill() - fill in the parts of a page that the local or staged page has
  * @sketch: untrusted
  * @buf: @size bytes
  * @missing: called for each byte range that is not filled in

@@ -15,7 +15,8 @@
 /* Least ns charged per chunk, because it may be sent after the measurement. */
 #define CHUNK_LEAST	2000ull
 #define LOOK_EVERY	(100 * NSEC_PER_MSEC)
-#define BUSY_GAP	(50 * NSEC_PER_MSEC)	/* less frequent clients are hardly affected */
+/* Clients with longer gaps between requests are hardly affected by serving. */
+#define BUSY_GAP	(50 * NSEC_PER_MSEC)
 #define REST_MAX	(XFER_STALL / 4)
 #define POLITE_TARGETS	2	/* the first target may be discarded before we request it */
 #define POLITE_AGAIN	(30 * NSEC_PER_SEC)
