@@ -22,12 +22,13 @@
 struct pbft_background {
 	struct pbft_store writer;	/* the thread's copy */
 	struct pbft_changes changes;	/* the new contents of the changed records */
-	u64 oldest;			/* snapshot that the undo log must reach */
+	u64 oldest;			/* oldest snapshot that the undo log must still cover */
 	pthread_t thread;
 	bool running;			/* the thread has not been joined */
 	atomic_bool finished;
 	bool pending;			/* the result has not been collected */
-	int err;			/* stays set, because the changes are lost */
+	/* Never cleared, because the failed commit has lost its changes. */
+	int err;
 	struct pbft_log_head head;
 	struct pbft_digest root;
 };
@@ -58,7 +59,10 @@ static void *run(void *arg)
 	return NULL;
 }
 
-/* Give the thread's copy nothing that execution uses. It keeps its own buffer for pages. */
+/*
+ * Copy the store for the thread, without the members that execution keeps using. The thread retains
+ * its own buffer for hashing pages.
+ */
 static void hand_over(struct pbft_store *st, struct pbft_store *w)
 {
 	const struct pbft_page_sum sum = w->sum;
@@ -75,7 +79,10 @@ static void hand_over(struct pbft_store *st, struct pbft_store *w)
 	st->committed = st->head.seq;
 }
 
-/* Execution may have marked the page of a damaged session as dirty meanwhile, so that stays. */
+/*
+ * Copy the thread's results back. st->dirty is left alone, because execution may meanwhile have
+ * marked the page of a damaged session as dirty.
+ */
 static void take_back(struct pbft_store *st, const struct pbft_store *w)
 {
 	st->tree = w->tree;
@@ -124,7 +131,7 @@ int pbft_store_join(struct pbft_store *st)
 	return b->err;
 }
 
-/* Signals remain the calling thread's business, except those that a fault raises. */
+/* Start the thread with all signals blocked except SIGBUS and SIGSEGV, which faults raise. */
 static bool spawn(struct pbft_background *b)
 {
 	pthread_attr_t attr;

@@ -39,7 +39,7 @@ static struct pbft_cached **find(struct pbft_wcache *c, u32 hash, enum pbft_tabl
 	return link;
 }
 
-/* Make room for one more record. */
+/* Grow the hash table if one more record requires it. */
 static int grow(struct pbft_store *st)
 {
 	struct pbft_wcache *c = &st->cache;
@@ -78,7 +78,7 @@ static void set_value(struct pbft_cached *e, const MDB_val *val)
 
 /*
  * Set a record, and return it, or NULL with st->err. @key and @val may point into its old contents.
- * The bytes are left to the caller if val->mv_data is NULL.
+ * If val->mv_data is NULL, the caller fills in the value.
  */
 static struct pbft_cached *set(struct pbft_store *st, enum pbft_table table, const MDB_val *key,
 			       const MDB_val *val)
@@ -123,7 +123,7 @@ static struct pbft_cached *set(struct pbft_store *st, enum pbft_table table, con
 	return e;
 }
 
-/* Drop the records that LMDB has, and the others too if @all. */
+/* Drop the clean records, and also the dirty ones if @all. */
 static void drop(struct pbft_wcache *c, bool all)
 {
 	struct pbft_cached **link, *e;

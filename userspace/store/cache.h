@@ -28,7 +28,7 @@ static inline MDB_val pbft_cached_key(struct pbft_cached *e)
 	return (MDB_val){ e->klen, e->data + e->cap };
 }
 
-/* scan.c: put the key @e into the treap, in the place of @old unless that is NULL. */
+/* scan.c: insert the key @e into the treap, replacing @old unless that is NULL. */
 void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, struct pbft_cached *old);
 
 /* ---- cache.c ---------------------------------------------------------------------- */
@@ -42,14 +42,20 @@ int pbft_wcache_reserve(struct pbft_store *st, enum pbft_table table, const void
 int pbft_wcache_del(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen);
 /* For pbft_store_get(): return 0, -ENOENT if the record is deleted, or -EAGAIN if not cached. */
 int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val *key, MDB_val *val);
-/* Empty the cache into LMDB if it is too large, or slows scans down. This counts as a write. */
+/*
+ * Empty the cache into LMDB if it is too large or slows scans down. Like any write, this
+ * invalidates pointers to values.
+ */
 int pbft_wcache_bound(struct pbft_store *st);
 
 /* Open the write transaction, and write the changed records to it. They stay in the cache. */
 int pbft_wcache_drain(struct pbft_store *st);
-/* Append the changed records to @out instead. They must stay cached until LMDB has them. */
+/*
+ * Append the changed records to @out, for a background commit. They must stay cached until LMDB has
+ * them.
+ */
 int pbft_wcache_export(struct pbft_store *st, struct pbft_changes *out);
-/* If the cache is large, drop the records that LMDB has. */
+/* If the cache is large, drop the records that have already been written to LMDB. */
 void pbft_wcache_trim(struct pbft_store *st);
 /* Drop all records, including the changed ones. */
 void pbft_wcache_clear(struct pbft_store *st);

@@ -183,8 +183,9 @@ static int verify_recent(struct pbft_store *st)
 }
 
 /*
- * LMDB flushes at every commit, but a disk may acknowledge a flush that it has not done. A machine
- * crash then leaves a mix of old and new pages. A crash of only the daemon is harmless.
+ * Set *@crashed if the machine may have crashed during the last run. LMDB flushes at every commit,
+ * but a disk may acknowledge a flush that it has not done. A machine crash then leaves a mix of old
+ * and new pages. A crash of only the daemon is harmless.
  */
 static int machine_crashed(struct pbft_store *st, bool *crashed)
 {

@@ -65,7 +65,10 @@ static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
 	return 0;
 }
 
-/* Return how many level 2 nodes are due. The last two snapshots give the checkpoint interval. */
+/*
+ * Return how many level 2 nodes should have been hashed ahead of the next checkpoint by now. The
+ * last two snapshots give the checkpoint interval.
+ */
 static u32 mids_due(const struct pbft_store *st)
 {
 	u64 last, interval, left;
@@ -93,10 +96,10 @@ static int prepare_mid(struct pbft_store *st, u32 mid)
 	return pbft_store_write_tree(st, mid);
 }
 
-/* Session pages are not prepared, because their clients would change them again. */
+/* Session pages are not hashed in advance, because their clients would change them again. */
 int pbft_store_prepare(struct pbft_store *st)
 {
-	/* Without a write transaction, the thread will compute the digest. */
+	/* If no write transaction is open, leave the hashing to the background thread. */
 	const bool ours = st->opts.background ? !!st->txn : !pbft_store_idle(st);
 	const u32 due = ours && st->tried.where == PBFT_TRIED_NONE ? mids_due(st) : 0;
 	int err = st->prepared < due ? pbft_wcache_drain(st) : 0;

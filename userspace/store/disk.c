@@ -34,7 +34,10 @@ static int refuse(struct pbft_store *st, int rc)
 	return -rc;
 }
 
-/* LMDB would create a missing lock file as root, and so lock out a daemon that is another user. */
+/*
+ * Create a missing lock file for the database's owner. In a tool run by root, LMDB would create it
+ * as root, which would lock out a daemon that runs as another user.
+ */
 static int create_lock_for_owner(struct pbft_store *st)
 {
 	const int dir = open(st->opts.dir, O_PATH | O_DIRECTORY | O_CLOEXEC);

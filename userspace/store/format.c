@@ -14,13 +14,14 @@ static int mark_versioned(struct pbft_store *st)
 	const int ret = pbft_store_mark_versioned(st);
 
 	if (ret > 0)
-		pbft_log(LOG_NOTICE, "all voters have this release, and clients may now pack their operations; earlier releases can no longer use this database");
+		pbft_log(LOG_NOTICE,
+			 "the cluster version is now 1: clients may now pack their operations; earlier releases can no longer use this database");
 	return min(ret, 0);
 }
 
 int pbft_format_update(struct pbft_store *st)
 {
-	u64 record[PBFT_STATE_NUMBERS_MAX] = { 0 };	/* it begins with the active version */
+	u64 record[PBFT_STATE_NUMBERS_MAX] = { 0 };	/* the first number is the active version */
 	const int err = st->summed ? 0 :
 			pbft_state_get_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, sizeof(u64),
 					       record, ARRAY_SIZE(record));

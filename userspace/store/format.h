@@ -13,11 +13,14 @@
 
 #define PBFT_VERSION_SUMMED	2	/* the cluster version from which the state has format 2 */
 
-/* Switch to format 2 in the open transaction if that is decided. No batch may be tentative. */
+/*
+ * Switch to format 2 in the open transaction if the cluster version requires it. No batch may be
+ * tentative.
+ */
 int pbft_format_update(struct pbft_store *st);
 /*
- * Compute sums for about @ns, so that the switch does not have to read the state. Return 1 if all
- * pages have one, or else 0.
+ * Compute page sums (sums.h) for about @ns, so that the switch does not have to read the state.
+ * Return 1 if all pages have a sum, or else 0.
  */
 int pbft_format_prepare(struct pbft_store *st, u64 ns);
 

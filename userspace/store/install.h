@@ -11,7 +11,7 @@ struct pbft_install {
 	const struct pbft_tree *target;
 	DECLARE_BITMAP(pages, PBFT_TREE_PAGES);	/* the pages to replace */
 	struct pbft_view before;	/* the old state and the staged pages */
-	u64 old_bytes;		/* of the old state's B-tree leaves */
+	u64 old_bytes;		/* size of the old state's B-tree leaves */
 	u64 records, bytes;	/* changed in the open transaction */
 	bool was_summed;	/* the old state has format 2 */
 	bool partial;		/* a part is committed, so the old state is gone */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What tools need that work on a database directory beside its daemon, or without one. */
+/* Functions for tools that use a database directory, whether or not its daemon is running. */
 #ifndef PBFT_STORE_OFFLINE_H
 #define PBFT_STORE_OFFLINE_H
 
@@ -9,7 +9,7 @@
 #define PBFT_STORE_LOCK		"pbftd.lock"
 #define PBFT_CHECKPOINTS_FILE	"checkpoints"	/* see snapshot/attest.h */
 
-/* As pbft_store_opts.self: the database belongs to the first replica that opens it. */
+/* Value of pbft_store_opts.self: the database belongs to the first replica that opens it. */
 #define PBFT_SELF_ANY		0xffffffffu
 
 /* Does a daemon hold the lock of the database in @dir? */

@@ -16,8 +16,9 @@
 #define FORMAT_MAGIC	"PBFTKVDB"
 #define FORMAT_KV	1	/* the only format that earlier releases know */
 #define FORMAT_SERVICE	2	/* also records the name of its service */
-#define FORMAT_SUMMED	3	/* state format 2; it has a name unless its service is kv */
-#define FORMAT_VERSIONED 4	/* likewise, for state format 1 with cluster version 1 */
+#define FORMAT_SUMMED	3	/* state format 2; records its service's name unless that is kv */
+/* State format 1 with cluster version 1; records the name like FORMAT_SUMMED. */
+#define FORMAT_VERSIONED 4
 /* Bytes of address space in addition to a multiple of --map-size. */
 #define SPACE_MORE	((size_t)64 << 30)
 #define SPACE_MAX	((size_t)1 << 46)
@@ -284,7 +285,7 @@ static int load_stage(struct pbft_store *st)
 
 /* ---- opening ------------------------------------------------------------------ */
 
-/* Databases of earlier versions lack such a table, and those versions ignore it. */
+/* Open a table that databases of earlier releases lack, and that those releases ignore. */
 static int open_optional(struct pbft_store *st, const char *name, MDB_dbi *dbi)
 {
 	const int rc = mdb_dbi_open(st->txn, name, st->opts.read_only ? 0 : MDB_CREATE, dbi);

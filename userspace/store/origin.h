@@ -12,7 +12,7 @@
 
 /* All zero in a state that was never restored. */
 struct pbft_origin {
-	u64 restores;		/* one more than in the state that was saved */
+	u64 restores;		/* number of restores in this state's history */
 	struct pbft_digest snapshot;	/* the id of the snapshot */
 	/*
 	 * Equal at the replicas of one restored cluster. It differs from that of the saved state,

@@ -208,7 +208,7 @@ static int sum_entry(struct pbft_store *st, const struct pbft_view *v,
 	return 0;
 }
 
-/* Compute the node as it is in state format 2 if @summed, whichever format @v has. */
+/* Compute @page's tree node, in state format 2 if @summed, regardless of the format of @v. */
 static int compute(struct pbft_store *st, const struct pbft_view *v, u32 page, bool summed,
 		   struct pbft_tree_node *out)
 {

@@ -14,7 +14,8 @@
 
 #define MARK		"installing"
 #define DIRTY_MAX	(32ull << 20)	/* estimated bytes of one transaction */
-#define RECORD_OVERHEAD	96		/* of a record and its leaf in the index */
+/* Estimated extra bytes per record, including its leaf in the index. */
+#define RECORD_OVERHEAD	96
 #define DB_PAGE		4096
 
 /* Detect corrupted staged pages before the first commit, while the old state still exists. */
@@ -60,7 +61,10 @@ int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes)
 
 	in->records += records;
 	in->bytes += bytes + records * RECORD_OVERHEAD;
-	/* New B-tree pages may be half empty, and a change may copy an old one in two tables. */
+	/*
+	 * Estimate the dirty bytes: new B-tree pages may be half empty, and each changed record may
+	 * cause a copy-on-write of an old page in both the kv and the leaf table.
+	 */
 	copied = min(2 * in->records * DB_PAGE, in->old_bytes);
 	return 2 * in->bytes + copied > DIRTY_MAX ? commit_part(in) : 0;
 }

@@ -48,7 +48,10 @@ int pbft_store_give_room(struct pbft_store *st, const u8 *key, u32 klen)
 	return err;
 }
 
-/* A key-value entry is smaller than its operation. Other services may write much more. */
+/*
+ * A key-value operation grows the state by less than its own size, so @batch_limit bounds a batch's
+ * growth. Other services may write much more.
+ */
 u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit)
 {
 	const u64 most = pbft_store_is_kv(st) ?

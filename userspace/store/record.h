@@ -176,7 +176,10 @@ static inline u64 pbft_session_low(u64 next)
 
 /* service_name.c: record the service's name in a new database. Return 0 or -errno. */
 int pbft_store_name(struct pbft_store *st);
-/* Check that the database is of our service. @named is false for the key-value store's format. */
+/*
+ * Check that the database belongs to our service. @named is false if its format records no name,
+ * which means the key-value store.
+ */
 int pbft_store_check_name(struct pbft_store *st, bool named);
 /* Check that a fetched state is of our service. */
 int pbft_store_check_state(struct pbft_store *st);
@@ -197,7 +200,7 @@ int pbft_store_members_execute(struct pbft_op *op);
 void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
 
 /* session.c: *@known is set if @client has a session. Return 0 or -errno. */
-/* Return the registered id of @client, which may be a sub-client: what a service calls it. */
+/* Return the id by which services know @client: for a sub-client, its owner's registered id. */
 u32 pbft_store_key_owner(const struct pbft_store *st, u32 client);
 int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known);
 void pbft_store_session_damaged(struct pbft_store *st, u32 client);
@@ -225,13 +228,15 @@ int pbft_store_damaged(struct pbft_store *st, const char *what);	/* -EIO */
 int pbft_store_no_memory(struct pbft_store *st, const char *what);	/* -ENOMEM */
 /* Open the write transaction unless it is open. This waits for a background checkpoint. */
 int pbft_store_open_txn(struct pbft_store *st);
-/* Prepare for direct access to the tables: the same, and move the cache into the transaction. */
+/*
+ * Prepare for direct access to the tables: open the write transaction and move the cache into it.
+ */
 int pbft_store_begin(struct pbft_store *st);
 /* Discard everything that is not committed. */
 void pbft_store_abort(struct pbft_store *st);
 /* Commit the open transaction as it is. */
 int pbft_store_end_txn(struct pbft_store *st);
-/* Get a transaction that has the current contents of the records that are not cached. */
+/* Get a transaction for reading the current contents of records that are not cached. */
 int pbft_store_current(struct pbft_store *st, MDB_txn **txn);
 void pbft_store_close_reader(struct pbft_store *st);
 
@@ -243,9 +248,15 @@ static inline bool pbft_store_idle(const struct pbft_store *st)
 
 /* Record the database's identity and format in the open transaction. */
 int pbft_store_write_identity(struct pbft_store *st);
-/* Give the database the format that earlier releases refuse. Return 1 if it lacked that. */
+/*
+ * Raise the database format so that earlier releases refuse it. Return 1 if the format changed, 0
+ * if it was raised already, or -errno.
+ */
 int pbft_store_mark_versioned(struct pbft_store *st);
-/* This and the next write directly, after pbft_store_begin(). Execution uses cache.h instead. */
+/*
+ * This function and pbft_store_reserve() bypass the cache, and need pbft_store_begin() first.
+ * Execution uses cache.h instead.
+ */
 int pbft_store_put(struct pbft_store *st, MDB_dbi dbi, const void *key,
 		   size_t klen, const void *val, size_t vlen);
 /* Put a record of val->mv_size bytes, which the caller fills in at once. */

@@ -7,7 +7,8 @@
 #include "cache.h"
 #include "scan.h"
 
-#define DELETED_MAX	256	/* keys that a step may skip before the cache has to be emptied */
+/* Deleted keys that one step may skip before the cache must be flushed. */
+#define DELETED_MAX	256
 
 static int compare(const MDB_val *a, const MDB_val *b)
 {

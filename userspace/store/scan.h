@@ -11,15 +11,15 @@
 struct pbft_scan {
 	struct pbft_store *st;
 	MDB_cursor *cur;
-	int rc;			/* of the cursor's last move */
+	int rc;			/* result of the cursor's last move */
 	MDB_val key, val;	/* where the cursor is */
 	struct pbft_cached *cached;	/* the next cached key, or NULL */
 	bool backwards;
 };
 
 /*
- * Start at the first key that is not below @from or, if @backwards, at the last one that is.
- * Return 0, or -errno with st->err.
+ * Start at the first key >= @from or, if @backwards, at the last key < @from. Return 0, or -errno
+ * with st->err.
  */
 int pbft_scan_start(struct pbft_store *st, struct pbft_scan *s, const MDB_val *from,
 		    bool backwards);

@@ -2,8 +2,8 @@
 /*
  * Checks the pages of a snapshot. Three things can be corrupted independently, so a page is intact
  * only if its bytes hash to the tree's digest, its stored value digests do too, and its stored node
- * equals the one in memory. Of the earlier results only the tree is trusted, after it has been
- * recomputed up to its certified root.
+ * equals the one in memory. Of the digests that were computed earlier, only the snapshot's tree is
+ * trusted, after it has been recomputed up to its certified root.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -163,7 +163,10 @@ static int own_txn(struct pbft_store *st)
 	return pbft_store_commit(st) ?: pbft_store_begin(st);
 }
 
-/* After own_txn(). Return 1 if the current state is rid of the stray, 0 if it stays, or -errno. */
+/*
+ * Delete a stray from the current state, after own_txn(). Return 1 if the state no longer has the
+ * stray, 0 if it could not be deleted, or -errno.
+ */
 static int drop_stray(struct pbft_store *st, enum pbft_scrub_table table,
 		      const u8 *key, u32 klen)
 {
@@ -283,8 +286,8 @@ static void unmap_pages(ino_t ino)
 }
 
 /*
- * Otherwise the scrub would check the page cache instead of the disk. Mapped pages cannot be
- * evicted, so they are unmapped first. Dirty pages stay in the cache.
+ * Evict the file from the page cache, so that the scrub checks what is on the disk. Mapped pages
+ * cannot be evicted, so they are unmapped first. Dirty pages stay in the cache.
  */
 void pbft_scrub_cool(struct pbft_store *st)
 {

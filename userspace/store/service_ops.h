@@ -6,7 +6,7 @@
 #include "store.h"
 
 #define PBFT_SERVICE_NAME_MAX	15
-/* Bytes per operation, including the replaced ones. */
+/* Most bytes that one operation may write, including the entries that it replaces. */
 #define PBFT_OP_WRITES_MAX	(1u << 20)
 
 struct pbft_op;
@@ -26,14 +26,17 @@ struct pbft_tick {
 
 struct pbft_service_ops {
 	const char *name;	/* 1 to 15 of a-z, 0-9 and '-' */
-	bool has_versions;	/* it is upgraded separately from pbftd: apply/version.h */
-	u32 version;		/* 0: it states none */
-	/* It may return APP_ERROR after writing; the writes are then undone. */
+	bool has_versions;	/* the service is upgraded separately from pbftd: apply/version.h */
+	u32 version;		/* 0: the service declares no version */
+	/* The service may return APP_ERROR after writing; the writes are then undone. */
 	bool refuses;
-	bool reads;		/* it answers read-only requests, identically for all clients */
+	/* The service answers read-only requests, identically for all clients. */
+	bool reads;
 	/* Open clients use the key-value operations, on their own keys only. */
 	bool confines;
-	/* It enforces st->limit and bounds its writes itself, so the store refuses none. */
+	/*
+	 * The service enforces st->limit and bounds its own writes, so the store refuses no write.
+	 */
 	bool limits_itself;
 	/* Optional: clients may follow the records whose keys have this prefix (apply/follow.c). */
 	const char *publishes;
@@ -52,7 +55,8 @@ struct pbft_service_ops {
 	 */
 	int (*again)(const struct pbft_service_ops *s);
 	/*
-	 * Required with again(): is the last failure one that more time or memory would not avoid?
+	 * Required with again(): did the service last fail by itself, and not for lack of time or
+	 * memory?
 	 */
 	bool (*crashed)(const struct pbft_service_ops *s);
 	/*

@@ -335,7 +335,10 @@ static void log_lost(struct pbft_store *st, const char *why, bool damaged)
 	st->undo.damaged = damaged;
 }
 
-/* Undo cannot pass a damaged record, so only later snapshots can be restored. */
+/*
+ * Discard the snapshots found so far, because changes cannot be undone across a damaged undo
+ * record. Only later snapshots can be restored.
+ */
 static void begin_anew(struct restore *re)
 {
 	log_lost(re->st, "the undo log is damaged", true);

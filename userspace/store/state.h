@@ -12,24 +12,25 @@
 #include "tree/merkle.h"
 
 enum pbft_sync {
-	PBFT_SYNC_CHECKPOINT,	/* committed, and so durable, at checkpoints */
-	PBFT_SYNC_ALWAYS,	/* ... and before results are returned */
+	PBFT_SYNC_CHECKPOINT,	/* changes are committed, and so durable, at checkpoints */
+	PBFT_SYNC_ALWAYS,	/* changes are also committed before results are returned */
 };
 
 struct pbft_store_opts {
 	const char *dir;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
-	const struct pbft_service_ops *next_service;	/* another version of it, or NULL */
+	const struct pbft_service_ops *next_service;	/* another version of @service, or NULL */
 	bool any_version;	/* execute with @service, whatever version the state names */
 	u64 cluster;		/* 0: any, for reading only */
 	u32 epoch, self;	/* @self is PBFT_N_MAX on a non-voting member */
 	bool follows;		/* the database may be of an earlier epoch: see pbft_store_move() */
 	/* Cluster file that may bootstrap the membership, or NULL. */
 	const struct pbft_cluster *file;
-	bool open_clients;	/* used until the state has a membership */
-	const struct pbft_voters *voters;	/* likewise; NULL: there are none */
-	bool uses_limit_ids;	/* likewise: as pbft_cluster_uses_limit_ids() */
-	bool uses_subclient_ids;	/* likewise: as pbft_cluster_uses_subclient_ids() */
+	/* The next four come from the configuration, and apply until the state has a membership. */
+	bool open_clients;
+	const struct pbft_voters *voters;	/* NULL: there are none */
+	bool uses_limit_ids;	/* as pbft_cluster_uses_limit_ids() */
+	bool uses_subclient_ids;	/* as pbft_cluster_uses_subclient_ids() */
 	enum pbft_sync sync;
 	size_t map_size;	/* our vote on the limit, in bytes of keys and values */
 	size_t space;		/* address space for the whole file; 0: choose an ample size */
@@ -45,7 +46,7 @@ struct pbft_store_opts {
 /* In the database directory: see pbftd/config/node_config.h. */
 #define PBFT_MEMBERS_DIR	"members"
 #define PBFT_STORE_MAP_DEFAULT	(16ull << 30)
-#define PBFT_SNAPSHOTS_MAX	40	/* more than L / K can ever need */
+#define PBFT_SNAPSHOTS_MAX	40	/* more than the checkpoints of any log window, L / K */
 #define PBFT_ERR_MAX		448
 #define PBFT_STATE_KEY_MAX	509	/* LMDB's limit, less the page number in the index */
 
@@ -122,7 +123,7 @@ struct pbft_undo {
 struct pbft_wcache {
 	struct pbft_cached **bucket;	/* NULL until the first write */
 	u32 buckets, count;
-	struct pbft_cached **dirty;	/* not written to LMDB yet; it has room for @buckets */
+	struct pbft_cached **dirty;	/* records not written to LMDB yet; @buckets entries */
 	u32 n_dirty;
 	size_t bytes;
 	struct pbft_cached *root;	/* of the treap of keys, if @ordered */
@@ -142,11 +143,16 @@ struct pbft_savepoint {
 struct pbft_tried {
 	enum {
 		PBFT_TRIED_NONE,
-		PBFT_TRIED_IN,		/* the state includes it */
-		PBFT_TRIED_ASIDE,	/* it is rolled back, and @way redoes it */
+		PBFT_TRIED_IN,		/* the state includes the batch */
+		/* The batch is rolled back, and @way has its redo records. */
+		PBFT_TRIED_ASIDE,
 	} where;
-	struct pbft_log_head head;	/* of the other state: before the batch, or after it */
-	u64 used;		/* likewise */
+	/*
+	 * @head and @used are those of the state before the batch while it is applied, and of the
+	 * state after it while it is set aside.
+	 */
+	struct pbft_log_head head;
+	u64 used;		/* see @head */
 	struct pbft_changes way;
 };
 
@@ -191,11 +197,12 @@ struct pbft_store {
 	struct pbft_recent *recent;	/* when keys last changed; NULL before the first read */
 	struct pbft_store_results read_result;	/* of the last read */
 	struct pbft_waiters *waiters;	/* reads that wait for a change; NULL: none may */
-	u64 batch_work;			/* what the service has counted in the current batch */
-	bool batch_ticked;		/* the service has executed a tick in it */
+	/* Units of work that the service has done in the current batch. */
+	u64 batch_work;
+	bool batch_ticked;		/* the service has executed a tick in the current batch */
 	struct pbft_skipped *skipped;	/* operations to refuse; NULL: not loaded yet */
 	u32 n_skipped;
-	struct pbft_members members;	/* as of pbft_store_members(), or the last batch */
+	struct pbft_members members;	/* as of the last pbft_store_members() or batch */
 	struct pbft_failed {		/* set when the service fails again on the retry */
 		struct pbft_log_head head;
 		u32 number;		/* the failing operation; 0: no failure */
@@ -213,11 +220,13 @@ struct pbft_store {
 	u64 held_bytes;
 	struct pbft_pin pins[PBFT_PINS];
 	u64 used, limit;	/* bytes of keys and values, and their limit */
-	bool wants_cluster_version;	/* a client needs the next one; not part of the state */
+	/* A client tried to pack operations; local, not part of the state. */
+	bool wants_cluster_version;
 	bool limit_replicated;	/* @limit is from the state (apply/limit.c), not announced */
 	u64 limit_falls_at;	/* the first batch with a lower limit; 0: none is pending */
 	u32 installs;		/* number of fetched states installed */
-	u32 open_requests;	/* examined by this process, within their relays' quotas */
+	/* Open-client requests within their relays' quotas that this process has examined. */
+	u32 open_requests;
 	bool refused;		/* a write was refused because of the limit */
 	char err[PBFT_ERR_MAX];
 	char lost[PBFT_ERR_MAX];	/* why snapshots could not be restored, or "" */

@@ -12,7 +12,7 @@
 #define PBFT_SESSION_MEMBERS	(PBFT_CLIENT_ID_MAX + 1u)
 #define PBFT_SESSION_LIMIT	(PBFT_CLIENT_ID_MAX + 2u)
 #define PBFT_SESSION_SERVICE	(PBFT_CLIENT_ID_MAX + 3u)
-#define PBFT_SESSION_OPEN	(PBFT_CLIENT_ID_MAX + 4u)	/* and those above it */
+#define PBFT_SESSION_OPEN	(PBFT_CLIENT_ID_MAX + 4u)	/* this id and those above it */
 /* A client's deferred results are in the session whose id is the client's id XOR this. */
 #define PBFT_SESSION_DEFERRED_XOR	0xc0000000u
 #define PBFT_SESSION_DEFERRED_FIRST	0x80010000u
@@ -31,7 +31,7 @@ int pbft_state_get(struct pbft_store *st, u32 session, u32 index, u32 least, u32
 /* A session has no gaps, so its records must be created in ascending order. */
 int pbft_state_put(struct pbft_store *st, u32 session, u32 index, u8 status, const void *data,
 		   u32 len);
-/* The same for @count little-endian numbers. Numbers that the record lacks are read as zero. */
+/* Get or put a record of @count little-endian numbers. Numbers that it lacks are read as zero. */
 int pbft_state_get_numbers(struct pbft_store *st, u32 session, u32 index, u32 least, u64 *number,
 			   u32 count);
 int pbft_state_put_numbers(struct pbft_store *st, u32 session, u32 index, const u64 *number,

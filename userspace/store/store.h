@@ -75,9 +75,12 @@ int pbft_store_try(struct pbft_store *st, const struct pbft_log_head *head,
  * there is no tentative batch.
  */
 int pbft_store_keep(struct pbft_store *st);
-/* Roll it back and discard it. */
+/* Roll back the tentative batch and discard it. */
 int pbft_store_take_back(struct pbft_store *st);
-/* Roll it back until it is kept or discarded. st->head is then the head before it. */
+/*
+ * Roll back the tentative batch temporarily, until it is kept or discarded. st->head is then the
+ * head before that batch.
+ */
 int pbft_store_set_aside(struct pbft_store *st);
 /**
  * pbft_store_read() - answer a read-only request from the state at st->head
@@ -162,9 +165,15 @@ u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit);
  * with st->err.
  */
 int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root);
-/* The same up to the commit, which keeps the snapshots from @oldest on in the undo log. */
+/*
+ * Like pbft_store_checkpoint(), but stop after the commit. The undo log keeps the snapshots from
+ * batch @oldest on.
+ */
 int pbft_store_write_checkpoint(struct pbft_store *st, u64 oldest);
-/* Drop the snapshots that one at st->head replaces. Return the oldest batch that has one then. */
+/*
+ * Drop the snapshots that a new one at st->head replaces. Return the batch of the oldest remaining
+ * snapshot, or st->head.seq if none remains.
+ */
 u64 pbft_store_make_way(struct pbft_store *st);
 /* Keep a snapshot of the committed state, which is that after batch @seq. */
 int pbft_store_take_snapshot(struct pbft_store *st, u64 seq);
@@ -172,7 +181,7 @@ int pbft_store_take_snapshot(struct pbft_store *st, u64 seq);
 int pbft_store_prepare(struct pbft_store *st);
 /* Drop the snapshots before @seq, but always keep the last two. */
 void pbft_store_discard(struct pbft_store *st, u64 seq);
-/* The same, but pin for a while those that peers are fetching. */
+/* Like pbft_store_discard(), but pin for a while the snapshots that peers are fetching. */
 void pbft_store_discard_idle(struct pbft_store *st, u64 seq, u64 now);
 void pbft_snapshot_close(struct pbft_snapshot *s);
 /* Return the snapshot at @seq with digest @root, or NULL. */
@@ -183,7 +192,7 @@ bool pbft_store_differs(const struct pbft_store *st, u64 seq, const struct pbft_
 /* The digest of the state at st->head, without changing anything. */
 int pbft_store_root(struct pbft_store *st, struct pbft_digest *root);
 
-/* ---- checkpoints beside execution (background.c) ------------------------------- */
+/* ---- background checkpoints (background.c) ------------------------------------ */
 
 /*
  * Take a checkpoint at st->head, in a thread if possible, so that the next batches can be executed
@@ -198,7 +207,7 @@ int pbft_store_checkpoint_collect(struct pbft_store *st, bool wait, struct pbft_
 				  struct pbft_digest *root);
 /* Is there a checkpoint that has not been collected? */
 bool pbft_store_checkpoint_pending(const struct pbft_store *st);
-/* Is the thread still to be joined? It owns the write transaction, the tree and the sums. */
+/* Is the thread yet to be joined? Until then it owns the write transaction, tree and sums. */
 bool pbft_store_busy(const struct pbft_store *st);
 /* Wait for the thread. Return 0, or its -errno with st->err. */
 int pbft_store_join(struct pbft_store *st);

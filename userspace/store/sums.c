@@ -11,9 +11,12 @@
 #include "sums.h"
 
 #define PAGES		PBFT_TREE_SPACE_PAGES
-#define LOG_MAX		(128u << 10)	/* deltas */
+#define LOG_MAX		(128u << 10)	/* deltas in the log before the table is rewritten */
 #define CHUNK		102		/* deltas in one record of the log: one of LMDB's pages */
-/* A rewrite stores the pages above the first size, and a page above the second one causes it. */
+/*
+ * Page sizes in bytes. A rewrite of the table stores the sums of pages above STORE_MAY. A page
+ * above STORE_MUST without a stored sum triggers a rewrite.
+ */
 #define STORE_MAY	2048
 #define STORE_MUST	8192
 
@@ -87,7 +90,10 @@ static int load_table(struct pbft_store *st, struct pbft_sums *s)
 	return 0;
 }
 
-/* A wrong sum of a dirty page is found later, when the state digest differs from the peers'. */
+/*
+ * Check a loaded sum against the tree. A dirty page's sum cannot be checked here; if it is wrong,
+ * our state digest will differ from the peers'.
+ */
 static void verify(struct pbft_store *st, struct pbft_sums *s, u32 page)
 {
 	struct pbft_tree_node node;

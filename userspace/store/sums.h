@@ -11,17 +11,20 @@
 
 #include "store.h"
 
-/* Call before a page of keys changes, and before the functions up to pbft_sums_forget(). */
+/*
+ * Load the sums. Call this before a page of keys changes, and before any of the functions from
+ * pbft_sums_has() to pbft_sums_forget().
+ */
 int pbft_sums_load(struct pbft_store *st);
 bool pbft_sums_has(const struct pbft_store *st, u32 page);
 /* Return false if @page has no sum. */
 bool pbft_sums_node(const struct pbft_store *st, u32 page, struct pbft_tree_node *out);
-/* Give a page that has no sum one. */
+/* Set the sum of a page that has none. */
 void pbft_sums_set(struct pbft_store *st, u32 page, const struct pbft_summed *sum);
 /* Add an entry to a page that has a sum, or remove one. */
 int pbft_sums_update(struct pbft_store *st, u32 page, const void *key, u32 klen, u32 vlen,
 		     const struct pbft_digest *vhash, bool remove);
-/* The entries of @page change without pbft_sums_update(). */
+/* Invalidate the sum of @page, because its entries change without pbft_sums_update(). */
 void pbft_sums_forget(struct pbft_store *st, u32 page);
 /* @page is replaced. In state format 2 it gets the empty sum, to which the caller adds entries. */
 int pbft_sums_restart(struct pbft_store *st, u32 page);

@@ -48,7 +48,10 @@ static int begin_txn(struct pbft_store *st, bool read_only, MDB_txn **txn)
 	return rc ? pbft_store_fail(st, "begin a transaction", rc) : 0;
 }
 
-/* The reader may be older than a background commit, whose records the cache then still has. */
+/*
+ * The read transaction may predate a background commit. That is safe, because the cache still holds
+ * the records of that commit.
+ */
 int pbft_store_current(struct pbft_store *st, MDB_txn **txn)
 {
 	const int err = st->txn ? 0 : begin_txn(st, true, &st->reader);
@@ -78,7 +81,7 @@ void pbft_store_abort(struct pbft_store *st)
 {
 	if (pbft_store_idle(st))
 		return;
-	pbft_store_join(st);	/* the next call reports its error again */
+	pbft_store_join(st);	/* an error is kept, and the next join returns it */
 	pbft_wcache_clear(st);
 	st->savepoint.held = false;
 	st->savepoint.log.len = 0;

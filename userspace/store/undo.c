@@ -12,8 +12,9 @@
 #include "store.h"
 
 /*
- * A chunk fits one of LMDB's pages, unless a single record is larger. Random writes leave the free
- * pages scattered, so LMDB would search long for adjacent ones, and then extend the file.
+ * A chunk fits into one LMDB page, unless a single record is larger. A larger chunk would need
+ * adjacent free pages. Random writes leave the free pages scattered, so LMDB would search for a
+ * long time and then extend the file.
  */
 #define CHUNK		4072
 #define PENDING_MAX	(64u << 10)
@@ -162,7 +163,7 @@ int pbft_undo_flush(struct pbft_store *st)
 
 /* ---- checkpoints ------------------------------------------------------------------ */
 
-/* Is the newest snapshot one of the current state? */
+/* Set *@same if the newest snapshot in the undo log is a snapshot of the current state. */
 static int same_copy(struct pbft_store *st, bool *same)
 {
 	const struct pbft_undo_pos *pos = &st->undo.pos;

@@ -35,7 +35,10 @@ static int update_sum(struct write *w)
 	return err;
 }
 
-/* Only a key in state format 1 has a leaf that changes with its value. */
+/*
+ * Update the record's leaf in the index. Overwriting a value changes the leaf only for a key in
+ * state format 1, whose leaf holds the value's digest.
+ */
 static int update_leaf(const struct write *w)
 {
 	const size_t len = w->table == PBFT_TABLE_KV ? pbft_leaf_len(w->st) : 0;

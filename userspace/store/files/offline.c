@@ -23,7 +23,10 @@ bool pbft_store_in_use(const char *dir)
 	return locked;
 }
 
-/* LMDB does not expose the address. Its mapping is the only shared one of that length. */
+/*
+ * Find LMDB's mapping in /proc/self/maps, because LMDB does not expose its address. It is the only
+ * shared read-only mapping of that length.
+ */
 static void find_mapping(struct pbft_store *st, struct pbft_mapping *map)
 {
 	FILE *f = fopen("/proc/self/maps", "re");
@@ -40,7 +43,10 @@ static void find_mapping(struct pbft_store *st, struct pbft_mapping *map)
 		fclose(f);
 }
 
-/* Unlike MADV_DONTNEED, a new mapping also frees the page tables, so its cost does not grow. */
+/*
+ * Map the file again instead of using MADV_DONTNEED. That also frees the page tables, so that
+ * repeated calls do not become slower.
+ */
 int pbft_store_unmap_pages(struct pbft_store *st, struct pbft_mapping *map)
 {
 	int fd;

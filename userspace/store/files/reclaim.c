@@ -10,7 +10,7 @@
 
 #define FREE_TABLE	0	/* LMDB's list of free pages, by the transaction that freed them */
 #define STEP_PAGES	65536
-#define RUN_PAGES	2048	/* at most so many in one system call */
+#define RUN_PAGES	2048	/* most pages to deallocate in one system call */
 
 /* A line of mdb_reader_list() has a pid, a thread and a transaction, or else is a heading. */
 static int note_reader(const char *line, void *oldest)
@@ -112,7 +112,10 @@ static int write_copy(struct pbft_store *st, int dir)
 	return rc;
 }
 
-/* A reader of the old file would share LMDB's lock file with the daemon of the new one. */
+/*
+ * Detect readers in other processes, because a reader of the old file would share LMDB's lock file
+ * with a daemon that uses the new file.
+ */
 static int has_reader(const char *line, void *found)
 {
 	const long pid = strtol(line, NULL, 10);

@@ -94,7 +94,10 @@ static int clean_up(struct pbft_store *st)
 	return pbft_store_balanced(st) ? 0 : pbft_store_sweep(st);
 }
 
-/* No page of keys is equal in two formats, so all of them are replaced when the format changes. */
+/*
+ * Switch to the target's state format. Every key-value page has a different digest in the two
+ * formats, so a change of format replaces all of them.
+ */
 static int adopt_format(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;

@@ -19,7 +19,8 @@ struct stream {
 	struct pbft_leaf_walk walk;	/* walk.cur is NULL if the page has been cleared */
 	struct pbft_page_entry old, new, prev;
 	struct pbft_kv_reader reader;
-	const u8 *index;		/* at the entry of @new, if the page is held in memory */
+	/* Index entry of @new, if the page is staged in memory; else NULL. */
+	const u8 *index;
 };
 
 static int compare(const struct pbft_page_entry *a, const struct pbft_page_entry *b)
@@ -52,7 +53,7 @@ static int next_new(struct pbft_store *st, struct stream *s)
 	return ret < 0 ? pbft_store_damaged(st, "a staged page is malformed") : 0;
 }
 
-/* Are the page's old keys its own, and in order? Only then can they be merged. */
+/* Do the page's old keys all hash to this page, and ascend? Only then can they be merged. */
 static bool old_keys_are_valid(struct pbft_install *in, struct stream *s)
 {
 	struct pbft_page_entry last = { 0 };
@@ -105,7 +106,10 @@ static int delete_old(struct pbft_install *in, struct stream *s)
 	       pbft_install_changed(in, 1, 0);
 }
 
-/* The page's sum starts anew, because the old one may be the reason why the page is replaced. */
+/*
+ * Write an entry in state format 2. The page's sum is rebuilt from all entries, changed or not,
+ * because a wrong sum may be the reason why the page is replaced.
+ */
 static int write_summed(struct pbft_install *in, struct stream *s, const u8 *digest)
 {
 	const struct pbft_page_entry *e = &s->new;

@@ -33,7 +33,7 @@
 #define PBFT_TREE_PAGE_LEVEL	3
 /* A pseudo-level for state transfer: the index of a page, with its keys and value digests. */
 #define PBFT_TREE_INDEX_LEVEL	4
-/* Another one: checksums of groups of a page's entries (pbftd/transfer/sketch.h). */
+/* A pseudo-level for the sketch of a page (pbftd/transfer/sketch.h). */
 #define PBFT_TREE_SKETCH_LEVEL	5
 
 enum pbft_tree_space {
@@ -128,7 +128,7 @@ struct pbft_delta {
 	u8 element[PBFT_DIGEST_LEN];
 	__le32 vlen;
 	__le16 klen;
-	__le16 page;		/* with PBFT_DELTA_REMOVE */
+	__le16 page;		/* page number, with PBFT_DELTA_REMOVE set for a removal */
 } __packed;
 
 #define PBFT_DELTA_REMOVE	0x8000
