@@ -13,7 +13,10 @@
 
 /* ---- results ------------------------------------------------------------------ */
 
-/* Reserve space at buf + len for a result of the maximum size, and for one that it packs. */
+/*
+ * Reserve space at buf + len for two results of the maximum size: that of the request, and a
+ * scratch area for each of its packed operations.
+ */
 static int results_room(struct pbft_store_results *res)
 {
 	if (res->cap - res->len < 2 * PBFT_OP_MAX) {
@@ -174,8 +177,9 @@ static int handler_of(struct pbft_store *st, const struct pbft_log_head *head,
 }
 
 /*
- * A correct client has at most a window of operations outstanding. So it cannot pack more into one
- * batch, and packing does not let it put more work there than separate requests would.
+ * Does @r take its client's packed operations in this batch above the client window? A correct
+ * client never has more outstanding. The limit keeps a Byzantine one from putting more work into a
+ * batch by packing than separate requests could.
  */
 static bool exceeds_window(const struct plan *p, const struct planned_request *r)
 {
@@ -452,7 +456,10 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 		return err;
 	results_add(res, op.status, op.result.len);
 	*since = op.immutable ? 0 : op.since;
-	/* The cache would answer at once, and the client of a waiting read would spin. */
+	/*
+	 * Do not cache reads that may wait, because the cache would answer them at once and their
+	 * clients would spin. A packed READ is cached per operation instead (offer.c).
+	 */
 	if (op.immutable || follows || packed)
 		pbft_recent_uncached(st);
 	return 1;

@@ -16,7 +16,10 @@ int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_versio
 					       r.number, ARRAY_SIZE(r.number));
 
 	*v = r.is;
-	/* The releases of version 0 know no service with a clock, and no state format 2. */
+	/*
+	 * A service with a lease clock, or state format 2, implies version 1, because releases of
+	 * version 0 support neither.
+	 */
 	if (pbft_service_of(st)->tick || st->summed)
 		v->active = max_t(u64, v->active, 1);
 	return err;

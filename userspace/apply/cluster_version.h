@@ -16,7 +16,7 @@
 #define PBFT_CLUSTER_VERSION_MAX	2	/* the highest that this release knows */
 #define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
 
-/* A voter submits this when it has heard from every voter that it knows @version. */
+/* A voter submits this once every voter has announced that it supports @version. */
 struct pbft_cluster_version_offer {
 	char magic[8];
 	__le64 version;

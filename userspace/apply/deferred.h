@@ -8,7 +8,7 @@
 
 #include "service.h"
 
-/* A few client ids have no place for deferred results, so these clients cannot pack. */
+/* A few client ids map to no reserved session for deferred results, so they cannot pack. */
 bool pbft_can_defer(u32 client);
 
 /* These return 0, or -errno with st->err. */

@@ -32,7 +32,10 @@ static const char *const refusals[] = {
 int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler handler, u8 *out)
 {
 	const struct pbft_service_ops *s = pbft_service_of(st);
-	/* Otherwise each packed operation could scan the same deleted keys again. */
+	/*
+	 * Flush the cache if it has many deleted keys, so that each packed operation does not have
+	 * to scan past them again.
+	 */
 	const int err = pbft_wcache_bound(st);
 
 	if (err)

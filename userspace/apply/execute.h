@@ -33,7 +33,7 @@ struct pbft_execution {
 	struct pbft_store *st;
 	const struct pbft_log_head *head;
 	bool singly;		/* announce each operation to the service by itself */
-	u32 number;		/* of the operation that was started last */
+	u32 number;		/* number of the operation that was started last */
 	u64 packed_room;	/* bytes by which packed operations may still grow the state */
 };
 

@@ -10,8 +10,9 @@ static void put_code(struct pbft_op *op, enum pbft_kv_code code)
 }
 
 /*
- * Offer the result of a get of the key that @op has just stored or deleted. Services that pass
- * operations on to this one may answer a get differently.
+ * Offer to the read cache the result that a GET would return for the key that @op has just stored
+ * or deleted. Do so only if kv is the cluster's service, because a service that delegates
+ * operations to kv may answer a GET differently.
  */
 static void offer_get(const struct pbft_op *op, const struct pbft_kv_parsed *p, bool stored)
 {

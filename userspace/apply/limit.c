@@ -44,7 +44,10 @@ int pbft_store_limit_load(struct pbft_store *st)
 	return err;
 }
 
-/* A cluster of an earlier release may have registered such an id, and then never has votes. */
+/*
+ * A cluster of an earlier release may have registered an ordinary client under such an id. That
+ * client keeps the id, so it never votes on the limit.
+ */
 bool pbft_store_is_limit_client(const struct pbft_store *st, u32 client)
 {
 	if (!pbft_is_limit_id(client))

@@ -25,7 +25,7 @@ struct pbft_limit_vote {
 
 #define PBFT_TICK_MAGIC		"\0pbfttk\1"
 
-/* The same clients submit the ticks of a service's lease clock: see struct pbft_tick. */
+/* The voters' clients also submit the ticks of a service's lease clock: see struct pbft_tick. */
 struct pbft_tick_op {
 	char magic[8];
 	__le64 time;
@@ -41,8 +41,8 @@ struct pbft_limit {
 };
 
 /*
- * The largest of @vote[] that all but f voters allow, or 0. A voter whose vote is 0 is taken to
- * allow nothing if it is in @absent, and anything otherwise.
+ * Return the largest of @vote[] that all but f voters allow, or 0. A voter that has not voted
+ * counts as allowing nothing if it is in @absent, and as allowing any size otherwise.
  */
 u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent);
 

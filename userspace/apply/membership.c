@@ -77,7 +77,9 @@ static int save(struct pbft_store *st)
 
 	if (!m->changed)
 		return 0;
-	/* Drop cached reads: a client may be revoked, or the epoch end. */
+	/*
+	 * Invalidate all cached reads, because a client may have been revoked or the epoch may end.
+	 */
 	pbft_recent_all_changed(st);
 	err = pbft_members_encode(m);
 	if (err)
@@ -96,7 +98,10 @@ u64 pbft_store_end(const struct pbft_store *st)
 	return m->now && m->now->cfg.epoch == st->opts.epoch ? m->is.next.end : 0;
 }
 
-/* Also stop at a revocation, because the core answers LOGGED to any client whose key it has. */
+/*
+ * Also stop LOGGED replies at a revocation, because the core sends them to any client whose key it
+ * still has.
+ */
 u64 pbft_store_members_room(const struct pbft_store *st, u64 room)
 {
 	return pbft_epoch_room(pbft_store_end(st), min(room, st->members.first_removed ?: room));

@@ -39,7 +39,10 @@ static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
 
 /* ---- writes ---------------------------------------------------------------- */
 
-/* An open client may not read unordered, and its operation may yet be rolled back. */
+/*
+ * Offer nothing for an open client, because it cannot send unordered reads and its operation may
+ * still be rolled back.
+ */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
 {
 	struct pbft_recent *r = op->st->recent;
@@ -84,7 +87,9 @@ static u32 keep_valid(struct pbft_recent *r)
 	return len;
 }
 
-/* Reads stop at the end of the epoch without any key changing, so nothing is offered near it. */
+/*
+ * Offer nothing once the epoch's end is known, because reads stop there without any key changing.
+ */
 struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 {
 	struct pbft_recent *r = st->recent;
@@ -101,7 +106,10 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 
 /* ---- packed READs ---------------------------------------------------------- */
 
-/* The cache would answer a read that waits at once, and its client would spin. */
+/*
+ * A read that may wait must not be cached, because the cache would answer it at once and its client
+ * would spin.
+ */
 static bool may_wait(const struct pbft_op *op)
 {
 	return op->immutable || (op->st->waiters && op->st->waiters->wanted.kind != PBFT_WAIT_NONE);

@@ -7,10 +7,14 @@
 #include "store/state_record.h"
 
 #define ROW	PBFT_CLIENT_WINDOW		/* slots per row */
-/* Union facts; after the first refill, union relay_quotas. */
+/*
+ * Record 0 of this session is union facts. After the first refill, record 1 is union relay_quotas.
+ */
 #define FACTS	PBFT_SESSION_OPEN
-#define IDS	(FACTS + 1)			/* a reply for each row */
-#define RESULTS	(FACTS + 2)			/* plus the row: a reply for each slot */
+/* Session with one record of request ids for each row. */
+#define IDS	(FACTS + 1)
+/* Session RESULTS + row has one result for each slot of that row. */
+#define RESULTS	(FACTS + 2)
 
 _Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "the ids must fit into one session");
 _Static_assert(2 * PBFT_BATCH_MAX <= PBFT_OPEN_KEPT, "a batch must not use a slot twice");
@@ -26,7 +30,7 @@ union facts {
 
 _Static_assert(sizeof(union facts) == 10 * sizeof(u64), "this layout is part of the stored state");
 
-/* Stored likewise, but without trailing zeros. */
+/* Stored in this layout, little endian, but without trailing zeros. */
 union relay_quotas {
 	struct pbft_open_relay_quotas are;
 	u64 number[PBFT_STATE_NUMBERS_MAX];

@@ -12,9 +12,9 @@ struct pbft_store_open_table {
 	u64 seq, time;		/* of the last batch with an operation of a relay */
 	u64 before;		/* table.is.next before that batch */
 	struct pbft_store *st;
-	const u8 *ids;		/* of @row; NULL: none was read */
+	const u8 *ids;		/* the request ids in row @row; NULL: no row was read yet */
 	u32 row;
-	int err;		/* of table.id_at() */
+	int err;		/* the error of table.id_at(), if any */
 };
 
 int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b);

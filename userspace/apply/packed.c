@@ -7,8 +7,8 @@
 #include "waiters.h"
 
 /*
- * Once the operations of a READ have looked at so many records, the remaining ones are left out, so
- * that batches do not wait for them.
+ * Once the operations of a packed READ have examined this many records, the remaining ones are left
+ * out, so that the READ does not delay batches.
  */
 #define READ_RECORDS_MAX	4096
 
@@ -36,7 +36,10 @@ int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
 	return PBFT_HANDLER_SERVICE;
 }
 
-/* Replicas have promised room to later appends, on the premise that a batch needs only so much. */
+/*
+ * Limit how much packed operations can grow the state. Replicas may have answered LOGGED for later
+ * batches, assuming that no batch grows it by more than unpacked requests can.
+ */
 static int execute_within_room(struct pbft_execution *x, const struct pbft_planned *p,
 			       struct pbft_op *op, u8 *out)
 {
@@ -110,7 +113,10 @@ int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
 		records += op.records;
 		full = full || records > READ_RECORDS_MAX;
 	}
-	/* The other operations must not wait with one that has found nothing. */
+	/*
+	 * A packed READ never waits, so that one operation without a result does not delay the
+	 * others.
+	 */
 	if (st->waiters)
 		st->waiters->wanted.kind = PBFT_WAIT_NONE;
 	whole->status = PBFT_ST_OK;

@@ -14,7 +14,7 @@ struct pbft_packed_plan {
 	struct pbft_planned *op;
 	u32 count;
 	u32 first;		/* as in struct pbft_packed */
-	u32 done;		/* so many have been executed */
+	u32 done;		/* number of operations executed so far */
 };
 
 /*

@@ -5,7 +5,8 @@
 
 #include "service.h"
 
-#define PBFT_RECENT_ANY	32767	/* the slot that changes with every key; keys have those below */
+/* The slot that every write changes; keys hash to the slots below it. */
+#define PBFT_RECENT_ANY	32767
 
 /* Entries for the module's cache. */
 struct pbft_offers {
@@ -19,16 +20,16 @@ struct pbft_recent {
 	struct pbft_topics looked_at;	/* tags that the last read depends on */
 	u16 looked[PBFT_TOPICS_MAX];
 
-	/* Since pbft_recent_changes(). */
+	/* The tags that were written since the last pbft_recent_changes(). */
 	bool all_changed;
 	u32 writes;
 	u16 written[PBFT_CHANGED_MAX];
 	DECLARE_BITMAP(listed, PBFT_RECENT_ANY + 1);	/* the tags in @written */
 	struct pbft_topics changes;
 
-	bool offering;		/* the backend takes entries */
+	bool offering;		/* the backend accepts cache entries */
 	bool offers_void;	/* the members have changed since pbft_offered_writes() */
-	u16 last_topic;		/* of the key that was written last */
+	u16 last_topic;		/* the tag of the key that was written last */
 	/* For each tag: 1 + the offset of its valid entry in @of_writes, or 0. */
 	u16 offer_of[PBFT_RECENT_ANY];
 	struct pbft_offers of_writes, of_read;
@@ -42,8 +43,9 @@ int pbft_recent_start(struct pbft_store *st);
 /* Collect entries from now on, or stop. Call it between batches. Return 0 or -ENOMEM. */
 int pbft_offers_enable(struct pbft_store *st, bool enable);
 /*
- * @op has just written a key. If this returns true, the service writes a read of that key alone to
- * @w, and then the result that the read would get now. It must depend on nothing but that key.
+ * Call when @op has just written a key, to offer a cache entry for it. If this returns true, the
+ * service encodes in @w a read operation for that key, followed by the result that the read would
+ * get now. The result must depend only on that key.
  */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w);
 /* Offer the read in the first @op_len bytes of @w. */

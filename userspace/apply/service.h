@@ -29,8 +29,9 @@ struct pbft_op {
 	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */
 	struct pbft_kv_writer result;	/* holds PBFT_OP_MAX bytes */
 	u64 since;		/* for a read: the last batch that changed what it accessed */
-	u32 records;		/* that it has looked at */
-	u64 written;		/* bytes, including the replaced ones */
+	u32 records;		/* number of records that it has examined */
+	/* Bytes that it has written, including the entries that it replaced. */
+	u64 written;
 	u64 sum;		/* checksum of its writes (op_digest.c) */
 };
 
@@ -73,7 +74,10 @@ int pbft_op_get(struct pbft_op *op, const void *key, u32 klen, MDB_val *value);
  * written more than PBFT_OP_WRITES_MAX; the operation must then be refused.
  */
 int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value, u32 vlen);
-/* Return 1 if the key was deleted, 0 as above, -ENOENT if it does not exist, or an error. */
+/*
+ * Return 1 if the key was deleted, 0 if the operation has written too much and must be refused,
+ * -ENOENT if the key does not exist, or an error.
+ */
 int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen);
 
 /* Iterates over the keys with @prefix that come after @from. Nothing may be written meanwhile. */

@@ -63,7 +63,7 @@ int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
 		return err;
 	if (st->head.seq >= seq)
 		pbft_log(LOG_WARNING,
-			 "batch %llu has been executed here: if that included its operation %u, the other replicas must not skip it",
+			 "batch %llu has been executed here already: if its operation %u was not skipped then, skipping it on the other replicas makes the states diverge",
 			 (unsigned long long)seq, number);
 	if (st->n_skipped == MOST)	/* drop the oldest */
 		memmove(st->skipped, st->skipped + 1, --st->n_skipped * sizeof(*st->skipped));

@@ -6,7 +6,7 @@
 #include "store/state_record.h"
 #include "version.h"
 
-#define RECORD	1	/* of PBFT_SESSION_SERVICE; record 0 is the name */
+#define RECORD	1	/* index in PBFT_SESSION_SERVICE; record 0 is the name */
 
 union record {
 	struct pbft_version is;

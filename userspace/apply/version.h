@@ -2,7 +2,8 @@
 /*
  * The version of an external service as a part of the replicated state. A daemon may have two
  * programs, and executes each batch with the one whose version the state names. Voters offer their
- * second version in the log, and the offers decide after which batch the state names that one.
+ * second version in the log, and the offers decide after which batch the state switches to that
+ * version.
  */
 #ifndef PBFT_APPLY_VERSION_H
 #define PBFT_APPLY_VERSION_H
@@ -13,7 +14,8 @@
 
 /* An offer is 0 for none, or the version with these flags. */
 #define PBFT_OFFER		BIT_ULL(32)
-#define PBFT_OFFER_QUORUM	BIT_ULL(33)	/* the voters that have not offered it are down */
+/* The sender considers all voters without this offer down. */
+#define PBFT_OFFER_QUORUM	BIT_ULL(33)
 
 /* The operation by which a voter makes or withdraws an offer. */
 struct pbft_version_offer {
@@ -21,7 +23,7 @@ struct pbft_version_offer {
 	__le64 offer;
 } __packed;
 
-/* Stored in this order, little endian. All zero: the service states no version. */
+/* Stored in this order, little endian. All zero: the service declares no version. */
 struct pbft_version {
 	u64 active;
 	u64 since;		/* the batch after which it became active; 0: at the start */
@@ -34,7 +36,10 @@ struct pbft_version {
 int pbft_store_version(struct pbft_store *st, struct pbft_version *v);
 /* Set st->service for the next batch. -EINVAL: this daemon does not have that version. */
 int pbft_store_version_select(struct pbft_store *st);
-/* The same before the batch is executed. The first batch of a log records the version. */
+/*
+ * Like pbft_store_version_select(), just before a batch is executed. The first batch of a log
+ * records the version in the state.
+ */
 int pbft_store_version_batch(struct pbft_store *st);
 /* Execute the offer of @voter, which is one of @voters in @epoch. */
 int pbft_store_version_offer(struct pbft_op *op, const struct pbft_voters *voters, u32 epoch,

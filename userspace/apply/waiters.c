@@ -6,7 +6,7 @@
 #include "service.h"
 #include "waiters.h"
 
-/* Further reads are answered at once, which bounds the memory and the cost of a write. */
+/* Reads beyond this number are answered at once, which bounds memory and the cost of a write. */
 #define WAITERS_MAX	4096
 /* Beyond this many comparisons in one batch, it is cheaper to execute all reads again. */
 #define COMPARISONS_MAX	(1u << 20)

@@ -34,8 +34,8 @@ struct pbft_waiters {
 	u32 count;
 	u64 seq;		/* the last batch when @batch was examined */
 	u64 compared, compared_in;	/* comparisons of keys with waiters, and in which batch */
-	DECLARE_BITMAP(first_bytes, 256);	/* of the keys that may concern a waiter */
-	struct pbft_wait_range wanted;	/* by the read that is being executed */
+	DECLARE_BITMAP(first_bytes, 256);	/* first bytes of the keys in any waiter's range */
+	struct pbft_wait_range wanted;	/* what the read that is being executed wants to wait for */
 };
 
 /* @st may be NULL, and must otherwise outlive @ws. */
