@@ -6,7 +6,8 @@
  *
  * The list is local knowledge, so it must not affect the state. The query is therefore executed as
  * an unknown membership operation, and its refusal is stored, exactly as by older releases. A
- * daemon that knows the id only sends the client another result than the stored one.
+ * daemon that knows the id replaces the result only in its reply to the client, and not in the
+ * state.
  */
 #ifndef PBFT_SNAPSHOT_ATTEST_H
 #define PBFT_SNAPSHOT_ATTEST_H
@@ -15,7 +16,7 @@
 
 #define PBFT_MEMBERS_ATTEST	0x80
 
-/* The attestation is the same bytes. */
+/* The query. A replica attests the snapshot by returning the same bytes. */
 struct pbft_attest_op {
 	char magic[8];		/* PBFT_MEMBERS_MAGIC */
 	u8 code;		/* PBFT_MEMBERS_ATTEST */
@@ -28,7 +29,7 @@ struct pbft_digest pbft_state_id(u64 cluster, const struct pbft_log_head *head,
 				 const struct pbft_digest *root);
 struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id);
 
-/* Remember the checkpoint at @head. If that fails, the replica just cannot attest it. */
+/* Record the id of the checkpoint at @head. On failure, this replica cannot attest it. */
 void pbft_attest_remember(const struct pbft_store *st, const struct pbft_log_head *head,
 			  const struct pbft_digest *root);
 /* The last @count results in @res are those of @reqs. Replace each that we can attest. */

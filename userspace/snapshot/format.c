@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Computes the state digest from the records of a snapshot file. */
-#define OPENSSL_SUPPRESS_DEPRECATED	/* no EVP object, no allocation for each page */
+/* The low-level SHA256 API avoids allocating an EVP object for each page. */
+#define OPENSSL_SUPPRESS_DEPRECATED
 #include <errno.h>
 #include <openssl/sha.h>
 

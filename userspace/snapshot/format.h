@@ -45,11 +45,11 @@ struct pbft_snap_trailer {
 	u8 checksum[PBFT_DIGEST_LEN];
 } __packed;
 
-/* A record with its place in the Merkle tree. */
+/* A record with its position in the Merkle tree. */
 struct pbft_snap_entry {
 	enum pbft_snap_type type;
 	struct pbft_page_entry e;
-	u32 page;			/* pbft_snap_sum_add() sets this and the next */
+	u32 page;			/* pbft_snap_sum_add() sets @page and @vhash */
 	struct pbft_digest vhash;
 };
 

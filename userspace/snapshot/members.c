@@ -48,7 +48,10 @@ static void warn(const struct pbft_restore_opts *o, const char *what, u32 id, co
 		o->warn(text);
 }
 
-/* A client that the file itself marks as revoked is dropped too: that batch number is void. */
+/*
+ * Also drop clients that the file marks as revoked, because the batch number of the revocation
+ * refers to the old log.
+ */
 static int drop_clients(struct pbft_cluster *c, const struct pbft_cluster *old,
 			const struct pbft_restore_opts *o, char *err)
 {

@@ -96,12 +96,15 @@ static int open_dir(struct restore *r)
 	rc = check_empty(r);
 	if (rc)
 		return rc;
-	remove_work(r);		/* of a restore that was interrupted */
+	remove_work(r);		/* left behind by an interrupted restore */
 	r->made_work = true;
 	return 0;
 }
 
-/* The daemon may run as the directory's owner, while root restores. */
+/*
+ * Move the database into place. If root restores, give the file to the directory's owner, because
+ * the daemon may run as that user.
+ */
 static int publish(struct restore *r)
 {
 	const int fd = openat(r->dirfd, WORK_DIR "/data.mdb", O_RDWR | O_NOFOLLOW | O_CLOEXEC);
@@ -130,7 +133,10 @@ static int sync_names(struct restore *r)
 
 /* ---- the contents ---------------------------------------------------------------------- */
 
-/* In the same cluster and epoch, old messages and old replicas would be taken for new ones. */
+/*
+ * Require another cluster id or a later epoch, because otherwise the old cluster's messages and
+ * replicas would be accepted by the new one.
+ */
 static int check_cluster(struct restore *r, const struct pbft_snap_info *info)
 {
 	const struct pbft_config *cfg = &r->o->cluster->cfg;
@@ -242,8 +248,8 @@ static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 }
 
 /*
- * Record 1 of the service's session begins with the active version (apply/version.h). The rest is
- * about the old log and the old voters' offers.
+ * Keep only the active version, which is the first number of record 1 of the service's session
+ * (apply/version.h). The rest refers to the old log and the old voters' offers.
  */
 static int drop_offers(struct pbft_store *st)
 {

@@ -9,7 +9,7 @@
 #include "store/origin.h"
 #include "store/service_ops.h"
 
-/* It is read or written once, in order, so it may be a pipe. */
+/* A snapshot file is read or written once, sequentially, so it may be a pipe. */
 struct pbft_snap_file {
 	int fd;
 	const char *name;		/* for messages */
@@ -22,7 +22,8 @@ struct pbft_snap_info {
 	struct pbft_log_head head;
 	u64 saved;			/* ns since 1970, by the clock of the machine that saved it */
 	char service[PBFT_SERVICE_NAME_MAX + 1];
-	u64 pairs, bytes;		/* of the service's keys and values, as the limit counts */
+	/* Number and accounted size of the service's keys and values. */
+	u64 pairs, bytes;
 	bool summed;			/* the digest is that of state format 2 */
 	struct pbft_digest root;	/* the state digest */
 	struct pbft_digest id;		/* see pbft_state_id() */
