@@ -17,7 +17,10 @@ struct pbft_command {
 bool pbft_is_command(const char *service);
 /* Return the name of such a service for messages. */
 const char *pbft_command_name(const char *service);
-/* For the error of a failed exec: the missing program, or "" if @service itself names it. */
+/*
+ * Return a suffix for the error of a failed exec that names the missing program, or "" if @service
+ * itself names that program.
+ */
 const char *pbft_command_lacks(const char *service);
 /*
  * Resolve @name in our PATH, or return @name. The service gets another PATH, in which an

@@ -76,7 +76,7 @@ static int malformed(struct exec *x, const struct pbft_op *op, char kind)
 
 static const char long_key[] = "a key has 1 to 256 bytes";
 
-/* The first reason counts. */
+/* Refuse the current operation. Only the first reason is kept. */
 static void refuse(struct exec *x, const char *why)
 {
 	if (!x->refused)
@@ -389,7 +389,10 @@ static int again(const struct pbft_service_ops *ops)
 	return pbft_run_start(&x->run, x->run.opts) ?: hello(x);
 }
 
-/* Running out of memory looks like any other exit, so under a low limit no exit is a crash. */
+/*
+ * Running out of memory looks like any other exit, so with a memory limit below the default no exit
+ * counts as a crash.
+ */
 static bool crashed(const struct pbft_service_ops *ops)
 {
 	const struct pbft_run *r = &to_exec(ops)->run;

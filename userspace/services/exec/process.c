@@ -24,7 +24,8 @@
 #include "sandbox.h"
 #include "perturb_env.h"
 
-#define NO_FRAME	(256u << 20)	/* four bytes of text read as a larger length */
+/* A length this large is stray text on stdout, not a frame. */
+#define NO_FRAME	(256u << 20)
 #define EXIT_POLLS	100		/* times 10 ms, to wait for an exiting process */
 
 static int failed(struct pbft_run *r, int err, const char *what)
@@ -86,7 +87,8 @@ static void become(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2]
 	if (python)
 		env = with_python_path(env, python);
 	pbft_sandbox(argv, o->readable, python);
-	dup2(fds[ERRORS][1], STDERR_FILENO);	/* only now: the sandbox logs as pbftd */
+	/* After pbft_sandbox(), which logs to pbftd's stderr. */
+	dup2(fds[ERRORS][1], STDERR_FILENO);
 	limit(RLIMIT_DATA, o->memory);	/* last, because we may be using more than that */
 	execvpe(argv[0], argv, env);
 }
@@ -201,7 +203,10 @@ void pbft_run_stop(struct pbft_run *r)
 		stop(r);
 }
 
-/* A service inherits this restriction, and a runtime with a JIT compiler cannot start under it. */
+/*
+ * Log if writable executable memory is denied, because a service inherits that restriction and a
+ * runtime with a JIT compiler cannot start under it.
+ */
 static void log_if_jit_denied(void)
 {
 	void *page = mmap(NULL, 1, PROT_WRITE | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);

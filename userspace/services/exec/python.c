@@ -34,7 +34,10 @@ static const char *find_package(void)
 	if (!realpath("/proc/self/exe", self))
 		return NULL;
 	*strrchr(self, '/') = 0;
-	/* Python searches this prefix itself, and its other packages must not hide a venv's. */
+	/*
+	 * Python already searches the packages under /usr. In PYTHONPATH they would shadow those of
+	 * a virtual environment.
+	 */
 	if (!strcmp(self, "/usr/bin"))
 		return NULL;
 	for (size_t i = 0; i < ARRAY_SIZE(candidates); i++) {

@@ -4,8 +4,8 @@
 #define PBFT_SERVICES_EXEC_PYTHON_H
 
 /*
- * The directory for PYTHONPATH if a script in @argv imports the package, and the copy that was
- * built or installed with this program is where Python does not look. Otherwise NULL.
+ * Return the directory for PYTHONPATH if a script in @argv imports the package, and Python would
+ * not find the copy that was built or installed with this program. Otherwise return NULL.
  */
 const char *pbft_python_path(char *const *argv);
 

@@ -96,9 +96,9 @@ static void add(struct pbft_recording *r, const void *frame, size_t len)
 		return;
 	}
 	pbft_log(LOG_WARNING, "%s: recording has stopped: %s", r->path,
-		 n < 0 ? strerror(errno) : "there is no room");
+		 n < 0 ? strerror(errno) : "short write; is the disk full?");
 	if (ftruncate(r->fd, r->len))
-		pbft_log(LOG_WARNING, "%s: its last frame is cut short", r->path);
+		pbft_log(LOG_WARNING, "%s: cannot remove the incomplete last frame", r->path);
 	close(r->fd);
 	r->fd = -1;
 }

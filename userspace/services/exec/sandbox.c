@@ -45,7 +45,8 @@ static void set_caps(void)
 
 /*
  * A program run by root gets the capabilities of the bounding and inheritable sets. If those cannot
- * be cleared, drop our own, because it gets no more than this process has.
+ * be cleared, drop our own capabilities, because under no_new_privs the program gets no more than
+ * this process has.
  */
 static void drop_privileges(void)
 {

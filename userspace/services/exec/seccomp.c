@@ -103,10 +103,13 @@ static const char *const signal_calls[] = {
 
 struct filter {
 	scmp_filter_ctx ctx;
-	int err;		/* the first one */
+	int err;		/* the first error */
 };
 
-/* Any program on x86-64 can make the 32-bit calls. Those of every other ABI fail. */
+/*
+ * Any program on x86-64 can also make i386 system calls, so the filter covers those. Calls of any
+ * other ABI fail.
+ */
 static bool has_i386(void)
 {
 	return seccomp_arch_native() == SCMP_ARCH_X86_64;

@@ -16,7 +16,7 @@
 #include "lib/log/log.h"
 #include "stderr_log.h"
 
-#define PARTIAL_LINE_MS	500	/* then a line without its newline is logged */
+#define PARTIAL_LINE_MS	500	/* delay after which a line without a newline is logged */
 
 static void flush_line(struct pbft_service_log *log)
 {
@@ -61,7 +61,7 @@ static void *copy_until_stopped(void *arg)
 		else if (p[0].revents && !copy(log))
 			break;
 	}
-	/* Only what is there now: a child of the service may go on writing. */
+	/* Read only what is in the pipe now, because a child of the service may keep writing. */
 	ioctl(log->pipe, FIONREAD, &left);
 	while (left > 0 && (n = copy(log)) > 0)
 		left -= n;

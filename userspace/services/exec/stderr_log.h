@@ -15,7 +15,7 @@ struct pbft_service_log {
 	size_t len;
 };
 
-/* Takes over @pipe, also if it fails. Return 0 or -errno. */
+/* Take ownership of @pipe, even on failure. Return 0 or -errno. */
 int pbft_service_log_start(struct pbft_service_log *log, int pipe);
 /* Log what is left in the pipe, and close it. */
 void pbft_service_log_stop(struct pbft_service_log *log);

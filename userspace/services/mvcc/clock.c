@@ -8,7 +8,7 @@
 #include "core/base/quorum.h"
 #include "mvcc.h"
 
-#define PURGE_EVENTS	512	/* in one tick */
+#define PURGE_EVENTS	512	/* most events to purge in one tick */
 
 struct ticks {
 	u64 epoch;
@@ -29,8 +29,9 @@ static int advance(struct mvcc *m, const struct pbft_tick *tick)
 	if (t.epoch != tick->epoch)
 		t = (struct ticks){ .epoch = tick->epoch };
 	/*
-	 * No correct voter is further ahead. Without the cap, the estimates of voters that were
-	 * Byzantine at different times could add up to more than f.
+	 * Cap the estimate, because no correct voter leads the clock by more than PBFT_TICK_LEAD.
+	 * Without the cap, far-future estimates from voters that were Byzantine at different times
+	 * could accumulate until more than f of them advance the clock.
 	 */
 	time = min(tick->time, m->meta.clock + PBFT_TICK_LEAD);
 	t.time[tick->voter] = max(t.time[tick->voter], time);
@@ -48,7 +49,10 @@ int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
 	if (err)
 		return err;
 	mvcc_put(m.out, m.meta.clock, 8);
-	/* One tick does its work even in a full batch, so that heavy requests cannot starve expiry. */
+	/*
+	 * The first tick of a batch does its work even if the batch has used up its work budget, so
+	 * that heavy requests cannot starve expiry.
+	 */
 	if (!op->st->batch_ticked || !mvcc_batch_is_full(&m)) {
 		op->st->batch_ticked = true;
 		mvcc_release(&m);

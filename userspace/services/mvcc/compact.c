@@ -8,7 +8,7 @@
 
 #define RELEASE_DELAY	10000		/* ms of the lease clock */
 #define PURGE_EVERY	16		/* revisions */
-#define PURGE_BYTES	(4u << 20)	/* of values, at a time */
+#define PURGE_BYTES	(4u << 20)	/* most bytes of values to purge at a time */
 
 void mvcc_release(struct mvcc *m)
 {
@@ -62,7 +62,10 @@ static int erase_event(struct mvcc *m, struct mvcc_pos pos, u64 *bytes)
 	return err ?: mvcc_erase(m, mvcc_key_pos(&k, MVCC_EVENT, pos));
 }
 
-/* No reader needs the version that @e has replaced. Nor does one need a deletion. */
+/*
+ * Erase the version that @e has replaced, and @e itself if it is a deletion, because no reader
+ * needs them any more.
+ */
 static int purge_event(struct mvcc *m, const struct mvcc_event *e, u64 *bytes)
 {
 	struct mvcc_version head;
@@ -79,7 +82,10 @@ static int purge_event(struct mvcc *m, const struct mvcc_event *e, u64 *bytes)
 	return err ?: e->v.version == 1 ? 0 : erase_event(m, e->prev, bytes);
 }
 
-/* Events at the released revision stay with the versions they replaced, so it can be watched. */
+/*
+ * Events at the released revision are kept, along with the versions that they replaced, so that a
+ * watch can start at that revision.
+ */
 int mvcc_purge(struct mvcc *m, u32 events)
 {
 	struct mvcc_meta *meta = &m->meta;

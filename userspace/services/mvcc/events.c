@@ -11,9 +11,14 @@
  */
 #include "mvcc.h"
 
-/* With fewer revisions to examine, it is not worth looking at the keys of the range first. */
+/*
+ * Fewest revisions to scan for which it pays to check first whether the range has changed at all.
+ */
 #define SHORTCUT_MIN	64
-/* The client holds all values of a page, so a page ends when it refers to so many bytes. */
+/*
+ * A page ends when its omitted values total this many bytes, because the client holds all values of
+ * a page in memory.
+ */
 #define OMITTED_MAX	(16 * 1024 * 1024)
 
 struct poll {
@@ -25,7 +30,8 @@ struct poll {
 	struct mvcc_pos end;	/* of the page */
 	bool found;		/* the page has events */
 	size_t omitted;		/* bytes of values that the client has to fetch */
-	bool more;		/* it was cut short, so the client should go on at once */
+	/* The page was cut short, so the client should poll again at once. */
+	bool more;
 };
 
 static bool is_due(const struct poll *p, const struct mvcc_event *e)
@@ -164,13 +170,16 @@ static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)
 	pbft_op_wait(m->op, low.b, low.len, high.b, high.len);
 }
 
-/* Check that the history from p->from on is there. *@resume is where it begins otherwise. */
+/* Check that the history from p->from on is available. If not, *@resume is where it resumes. */
 static int check_start(struct mvcc *m, const struct poll *p, u64 *resume)
 {
 	*resume = m->meta.compacted;
 	if (p->from.rev < m->meta.released)
 		return PBFT_MVCC_COMPACTED;
-	/* A client polls only after revisions that it has seen, so these are of another history. */
+	/*
+	 * A client polls only from revisions that it has seen, so a position beyond ours is from
+	 * the history before a restore.
+	 */
 	*resume = m->revision;
 	if (mvcc_before((struct mvcc_pos){ m->revision + 1, 0 }, p->from))
 		return PBFT_MVCC_COMPACTED;
@@ -217,7 +226,10 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 	return ret;
 }
 
-/* With the revision at which a watch is to start, the result also tells whether it can. */
+/*
+ * If the request names a watch's start revision, the result also shows whether the watch can start
+ * there.
+ */
 int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
 {
 	const u64 start = mvcc_get(r, 8);

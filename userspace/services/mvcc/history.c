@@ -87,7 +87,10 @@ int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 	       mvcc_decode_event(m, &key, &value, e);
 }
 
-/* Links to purged events are never followed, except to a deletion, which equals no version. */
+/*
+ * A link leads to a purged event only if that event was a deletion, so a missing event means that
+ * the key did not exist.
+ */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at)
 {
 	struct mvcc_pos pos = v->pos;
@@ -175,7 +178,7 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
 
 /* ---- new events ---------------------------------------------------------------------- */
 
-/* Find the jump link of the event that follows @old. It is none if its target has been purged. */
+/* Find the jump link for the event that follows @old. It is zero if its target was purged. */
 static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc_pos *jump)
 {
 	const u64 target = (old->depth + 1) & old->depth;
@@ -265,7 +268,10 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
 	err = mvcc_event_from(m, (struct mvcc_pos){ revision, 0 }, &e);
 	if (err)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
-	/* A watch that starts at the first revision after the gap has seen the one before. */
+	/*
+	 * A watch that starts at the first revision after the gap passes the revision just before
+	 * it, so that one is accepted.
+	 */
 	*resume = e.v.pos.rev;
 	return e.v.pos.rev > revision + 1 ? PBFT_MVCC_COMPACTED : 0;
 }

@@ -2,7 +2,7 @@
 /*
  * The operations of the plain key-value store on the keys of the service mvcc. A write takes a
  * revision, can be watched, and detaches the key from its lease. A read that meets a key or value
- * beyond the plain store's limits is refused, so that it omits nothing in silence.
+ * beyond the plain store's limits is refused, so that no data is silently omitted.
  */
 #include "mvcc.h"
 
@@ -115,21 +115,25 @@ int mvcc_kv_execute(struct pbft_op *op)
 	u64 before;
 	int err;
 
-	/* The plain store answers what does not touch the state. */
+	/* The plain key-value store handles the operations that do not touch the state. */
 	if (pbft_kv_parse(&p, op->data, op->len) || p.op == PBFT_KV_ECHO ||
 	    (op->read && p.op != PBFT_KV_GET && p.op != PBFT_KV_LIST))
 		return pbft_service_kv.execute(&pbft_service_kv, op);
 	if (p.op == PBFT_KV_LIST)
 		return list(&m, &p);
 	key = (struct pbft_slice){ p.key, p.klen };
-	/* A GET depends on the records of its key alone, so the module can cache it under writes. */
+	/*
+	 * A GET reads only the records of its key, so its cached result survives writes to other
+	 * keys.
+	 */
 	if (p.op == PBFT_KV_GET)
 		return mvcc_head(&m, key, &v) ?: get(&m, &v);
 	err = mvcc_begin(&m, op) ?: mvcc_head(&m, key, &v);
 	if (err)
 		return err;
 	before = m.revision;
-	m.work_max = U32_MAX;	/* its size bounds its work, and old clients cannot try again */
+	/* No work limit: the operation's size bounds its work, and old clients cannot retry. */
+	m.work_max = U32_MAX;
 	err = p.op == PBFT_KV_PUT ? put(&m, key, &v, &p) :
 	      p.op == PBFT_KV_CAS ? cas(&m, key, &v, &p) : delete(&m, key, &v);
 	mvcc_commit(&m);

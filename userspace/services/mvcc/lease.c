@@ -5,7 +5,8 @@
  */
 #include "mvcc.h"
 
-#define EXPIRE_KEYS	1024	/* a tick stops after the lease that brings it to so many keys */
+/* A tick expires whole leases until it has deleted this many keys. */
+#define EXPIRE_KEYS	1024
 
 struct lease {
 	u64 ttl;		/* seconds */
@@ -82,7 +83,10 @@ static void write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl)
 	mvcc_put(m->out, ttl, 8);
 }
 
-/* Correct voters may already be PBFT_TICK_LEAD ahead of the clock, so that time does not count. */
+/*
+ * Add PBFT_TICK_LEAD to the deadline, because correct voters may already be that far ahead of the
+ * clock, and the lease must not expire early.
+ */
 static int start_ttl(struct mvcc *m, u64 id, struct lease *l)
 {
 	struct mvcc_key k;
@@ -198,7 +202,10 @@ int mvcc_expire_leases(struct mvcc *m)
 
 /* ---- listing ------------------------------------------------------------------------------- */
 
-/* Append whether more follow, and what comes after @prefix bytes in each key from @from on. */
+/*
+ * Append a flag for whether more keys follow, and then the record keys from @from on, without their
+ * first @prefix bytes.
+ */
 static int write_keys(struct mvcc *m, const struct mvcc_key *from, u32 prefix)
 {
 	const size_t start = m->out->len;

@@ -4,7 +4,7 @@
 
 static const struct {
 	mvcc_handler *run;
-	bool reads;		/* it may be answered without being ordered */
+	bool reads;		/* the operation may be answered without being ordered */
 } operations[] = {
 	[PBFT_MVCC_COMPACT] = { mvcc_op_compact, false },
 	[PBFT_MVCC_GRANT] = { mvcc_op_grant, false },

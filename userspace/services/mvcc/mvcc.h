@@ -15,7 +15,7 @@
 
 extern const struct pbft_service_ops pbft_service_mvcc;
 
-#define MVCC_ORDER	66	/* a read cannot be answered from this state; never sent */
+#define MVCC_ORDER	66	/* internal: the read must be ordered; never sent to a client */
 
 /* The first byte of a record's key. The numbers in keys are big endian. */
 enum mvcc_record {
@@ -34,12 +34,13 @@ enum mvcc_record {
 /* Stored in this order, little endian. Times are of the lease clock, in ms. */
 struct mvcc_meta {
 	u64 compacted;		/* new reads and watches below this revision are refused */
-	u64 released;		/* ... and so are those in progress below this one */
+	/* Reads and watches in progress below this revision are refused too. */
+	u64 released;
 	u64 releasing, release_at;	/* the next value of @released, and when; 0: none */
 	u64 purged_rev, purged_index;	/* the position of the next event to purge */
 	u64 clock;
 	u64 last_lease;		/* the last id that the service has chosen */
-	u64 restored;		/* how often the state had been restored, at the last event */
+	u64 restored;		/* the restore count (struct pbft_origin) at the last event */
 };
 
 /* One operation that is being executed. */
@@ -49,18 +50,19 @@ struct mvcc {
 	struct mvcc_meta meta;
 	bool meta_changed;
 	u64 restored;		/* how often the state has been restored from a snapshot */
-	u64 revision;		/* the last one that is complete */
-	struct mvcc_pos next;	/* of the next event */
-	u32 work, work_max;	/* of the current request: see mvcc_spend() */
-	u32 looks;		/* that the pages of this operation may still take */
-	u32 deleted;		/* keys, by the current request */
+	u64 revision;		/* the last complete revision */
+	struct mvcc_pos next;	/* position of the next event */
+	/* Work done by the current request, and its limit: see mvcc_spend(). */
+	u32 work, work_max;
+	u32 looks;		/* remaining work budget for the pages of this operation */
+	u32 deleted;		/* keys deleted by the current request */
 };
 
 /* Units of work, of about 50 ns each. */
 #define MVCC_LOOK	1	/* step to the next record */
 #define MVCC_SEEK	8	/* look up a record */
 #define MVCC_WRITE	32	/* write an event */
-#define MVCC_PAGE_WORK	16384	/* what the pages of one operation may take */
+#define MVCC_PAGE_WORK	16384	/* work budget for the pages of one operation */
 
 /* ---- records (record.c) ------------------------------------------------------------ */
 
@@ -117,7 +119,7 @@ struct mvcc_event {
 	struct mvcc_version v;
 	u64 batch;
 	struct mvcc_pos prev, jump;	/* earlier events of the key; revision 0: none */
-	struct pbft_slice key, piece;	/* @piece is the first of the value */
+	struct pbft_slice key, piece;	/* @piece is the first piece of the value */
 };
 
 int mvcc_decode_head(struct mvcc *m, const MDB_val *value, struct mvcc_version *v);
@@ -167,7 +169,7 @@ int mvcc_walk_next(struct mvcc *m, struct mvcc_walk *w, struct pbft_slice *key,
 		   struct mvcc_version *v);
 void mvcc_walk_end(struct mvcc_walk *w);
 
-#define MVCC_VERSION_SIZE	48	/* of an encoded version, without its key and value */
+#define MVCC_VERSION_SIZE	48	/* bytes of an encoded version, without its key and value */
 
 /* Append a version to the result. The client fetches a value that is left out. */
 int mvcc_write_version(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *v,

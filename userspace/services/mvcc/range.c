@@ -5,7 +5,8 @@
  */
 #include "mvcc.h"
 
-#define PAGE_HEAD	9			/* how it ends, and two counts */
+/* How the page ends (MVCC_PAGE_*), and two counts. */
+#define PAGE_HEAD	9
 #define PAGE_TAIL	(4 + PBFT_MVCC_KEY_MAX)	/* the next key */
 /* A larger value that does not fit is left for the client to fetch, and does not end the page. */
 #define SMALL_VALUE	(16 * 1024)
@@ -68,7 +69,7 @@ struct page {
 	struct mvcc_walk walk;
 };
 
-/* Return 1 if @key is done with, 0 if it belongs to the next page, or -errno. */
+/* Return 1 if @key has been handled, 0 if it belongs to the next page, or -errno. */
 static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
 {
 	const size_t size = MVCC_VERSION_SIZE + key.len, room = p->end - m->out->len;

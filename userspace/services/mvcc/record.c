@@ -120,8 +120,8 @@ int mvcc_first(struct mvcc *m, const struct mvcc_key *k, u32 prefix, MDB_val *ke
 }
 
 /*
- * The revision is that of the last event, which is never purged. A put therefore writes two
- * records, and no counter.
+ * The current revision is that of the last event, which is never purged. A put therefore writes
+ * only its event and head records, and no revision counter.
  */
 int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 {
@@ -144,7 +144,8 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 	m->restored = origin.restores;
 	/*
 	 * After a restore, skip all revisions that the old cluster can have reached. The time in
-	 * microseconds also exceeds those of an earlier cluster restored from the same snapshot.
+	 * microseconds also exceeds the revisions of an earlier cluster restored from the same
+	 * snapshot.
 	 */
 	if (m->restored != m->meta.restored)
 		m->next.rev = max(m->revision + (1ull << 32), op->time / 1000);

@@ -267,7 +267,10 @@ int redis_cmd_lrange(struct redis *r)
 	return ret;
 }
 
-/* If fewer elements stay than go, copy them to a new id, so that any number can be removed. */
+/*
+ * Keep only the elements in [@from, @to) by copying them to a new list id. The old elements are
+ * removed in the background, so that LTRIM can drop any number of them.
+ */
 static int keep(struct redis *r, struct redis_key *k, u64 from, u64 to)
 {
 	struct redis_key old = *k;

@@ -39,9 +39,9 @@ struct redis_str {
 
 struct redis {
 	struct pbft_op *op;
-	u64 now;		/* ms since 1970; not for reads */
+	u64 now;		/* ms since 1970; not valid for reads */
 	bool resp3;
-	u64 looks;		/* remaining budget */
+	u64 looks;		/* what remains of REDIS_LOOKS_MAX */
 	enum redis_why why;
 	char error[160];
 	const char *name;	/* of the command */
@@ -151,11 +151,11 @@ enum redis_type {
 	REDIS_LIST,
 };
 
-/* Of a record name, which may be a byte longer than its key. */
+/* The longest record name, which may be one byte longer than its key. */
 #define REDIS_NAME_MAX	PBFT_KV_KEY_MAX
 
 struct redis_key {
-	u8 name[REDIS_NAME_MAX];	/* of its record */
+	u8 name[REDIS_NAME_MAX];	/* name of the key's main record */
 	u32 len;
 	bool exists;
 	bool stale;		/* it has expired, but its records still exist */
@@ -163,7 +163,7 @@ struct redis_key {
 	enum redis_type type;
 	u64 expire;		/* ms since 1970; 0: never */
 	u64 id, changes;	/* of a hash or list */
-	u64 first, size;	/* position of its first element, and their number */
+	u64 first, size;	/* position of a list's first element, and the number of elements */
 	MDB_val value;		/* of a string, valid until the next write */
 };
 

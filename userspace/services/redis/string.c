@@ -132,7 +132,7 @@ int redis_cmd_set(struct redis *r)
 	if (ret)
 		return ret;
 	set = k.exists ? !o.nx : !o.xx;
-	if (o.get)	/* before it is replaced */
+	if (o.get)	/* reply with the old value before it is replaced */
 		ret = reply_value(r, &k);
 	else
 		ret = set ? redis_reply_ok(r) : redis_reply_nil(r);
