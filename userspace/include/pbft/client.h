@@ -238,13 +238,14 @@ int pbft_client_call_read(struct pbft_client *client, const void *op, uint32_t l
 int pbft_client_call_append(struct pbft_client *client, const void *op, uint32_t len,
 			    uint64_t timeout, uint8_t *status, void **result, uint32_t *result_len);
 
-/* ---- figures ------------------------------------------------------------- */
+/* ---- statistics ---------------------------------------------------------- */
 
 struct pbft_client_stats {
 	uint64_t submitted, completed, retransmits, stale, out_of_order;
 	uint64_t reads;			/* completed without being ordered */
-	uint64_t replies, replies_bad;	/* bad: MAC, format, or contradicting f + 1 */
-	uint64_t view;			/* reported by f + 1 replicas */
+	/* Bad: invalid MAC or format, or contradicts the accepted result. */
+	uint64_t replies, replies_bad;
+	uint64_t view;			/* the view that f + 1 replicas report having reached */
 	uint64_t rtt;			/* smoothed, ns; 0: not measured yet */
 };
 

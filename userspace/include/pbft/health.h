@@ -11,7 +11,7 @@ extern "C" {
 
 enum pbft_member_state {
 	PBFT_MEMBER_VOTING,	/* it takes part in agreement */
-	PBFT_MEMBER_HEARD,	/* it does not answer us, but its peers reach it */
+	PBFT_MEMBER_HEARD,	/* its peers reach it, but it does not answer this client */
 	PBFT_MEMBER_SILENT,
 	PBFT_MEMBER_STOPPED,	/* it has stopped itself */
 	PBFT_MEMBER_CUT_OFF,	/* it reaches no other replica */
@@ -28,7 +28,7 @@ struct pbft_member {
 	char address[80];
 	uint32_t state;		/* enum pbft_member_state */
 	uint32_t answered;	/* if 0, the fields after @heard are 0 */
-	uint64_t heard;		/* since any node heard it; UINT64_MAX: unknown */
+	uint64_t heard;		/* since any node received a message from it; UINT64_MAX: unknown */
 	uint64_t delay;		/* round-trip time */
 	uint64_t since;		/* how long it has been voting, or not voting */
 	uint64_t view, committed, executed;
@@ -42,9 +42,12 @@ struct pbft_member {
 struct pbft_health {
 	uint32_t replicas, quorum;	/* quorum: size of the smallest quorum */
 	uint32_t taking_part;	/* replicas that are VOTING or HEARD */
-	uint32_t works;		/* a quorum takes part, and batches are committed */
+	uint32_t works;		/* nonzero if a quorum takes part and batches are committed */
 	uint32_t spare;		/* number of further failures that are tolerated */
-	/* The first three fields by Weight. Quorums are determined by weight. */
+	/*
+	 * Like the first three fields, but summing each replica's Weight. Quorums are determined by
+	 * weight.
+	 */
 	uint32_t weight_total, weight_quorum, weight_taking_part;
 	uint32_t reserved[4];
 	struct pbft_member member[64];	/* by id */

@@ -76,9 +76,10 @@ int pbft_kv_list(void *out, size_t cap, const void *prefix, uint32_t plen,
 int pbft_kv_echo(void *out, size_t cap, uint32_t payload_len, uint32_t reply_len);
 
 /*
- * Encode the operation that follows a service of one's own, for pbft_client_long_poll(). Its result is
- * that of a LIST of the entries that the service publishes, whose names come after @from. It waits
- * while there are none. A service that publishes nothing gets the operation like any other.
+ * Encode an operation, for pbft_client_long_poll(), that follows the entries that a custom service
+ * publishes. Its result has the format of a LIST result, and holds the entries whose names sort
+ * after @from. The operation waits while there are none. A service that publishes nothing receives
+ * it as an ordinary operation.
  */
 int pbft_kv_follow(void *out, size_t cap, const void *from, uint32_t flen);
 
@@ -96,7 +97,7 @@ static inline void pbft_kv_read_init(struct pbft_kv_reader *r, const void *data,
 	r->end = len ? r->p + len : r->p;	/* avoid arithmetic on NULL */
 }
 
-/* 0 or -EBADMSG when the result ends before the field does */
+/* Return 0, or -EBADMSG if the result ends before the field does. */
 int pbft_kv_read_u8(struct pbft_kv_reader *r, uint8_t *v);
 int pbft_kv_read_u32(struct pbft_kv_reader *r, uint32_t *v);
 int pbft_kv_read_string(struct pbft_kv_reader *r, const uint8_t **s, uint32_t *len);

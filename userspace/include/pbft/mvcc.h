@@ -30,7 +30,8 @@ extern "C" {
 #define PBFT_MVCC_LIST_MAX	128	/* comparisons, or requests in one branch */
 #define PBFT_MVCC_ENTRIES_MAX	1024	/* comparisons and requests in a whole transaction */
 #define PBFT_MVCC_DEPTH_MAX	32	/* of nested transactions */
-#define PBFT_MVCC_KEYS_MAX	16384	/* that one request deletes, or that one lease has */
+/* Keys that one request may delete, or one lease may have. */
+#define PBFT_MVCC_KEYS_MAX	16384
 #define PBFT_MVCC_TTL_MIN	2	/* seconds; a shorter TTL is raised to this */
 #define PBFT_MVCC_TTL_MAX	9000000000ll
 
@@ -42,7 +43,8 @@ enum pbft_mvcc_error {
 	PBFT_MVCC_TOO_LARGE,		/* PBFT_MVCC_VALUE_MAX or PBFT_MVCC_REQUEST_MAX */
 	PBFT_MVCC_TOO_MANY_OPS,		/* the limits on lists, entries and depth */
 	PBFT_MVCC_TOO_MANY_KEYS,	/* PBFT_MVCC_KEYS_MAX, or a million keys to examine */
-	PBFT_MVCC_DUPLICATE_KEY,	/* one path of a transaction puts a key that it also changes */
+	/* One path through a transaction changes a key that it puts. */
+	PBFT_MVCC_DUPLICATE_KEY,
 	PBFT_MVCC_KEY_NOT_FOUND,	/* PBFT_MVCC_IGNORE_* needs an existing key */
 	PBFT_MVCC_COMPACTED,
 	PBFT_MVCC_FUTURE_REVISION,
@@ -84,7 +86,7 @@ struct pbft_mvcc_kv {
 	int64_t create_revision, mod_revision;
 	int64_t version;	/* 1 at creation; 0: the key is deleted, or there is no version */
 	int64_t lease;		/* 0: none */
-	uint64_t index;		/* of this change among those of its revision */
+	uint64_t index;		/* position of this change within its revision */
 };
 
 /* ---- requests ------------------------------------------------------------------- */
@@ -144,7 +146,7 @@ struct pbft_mvcc_request {
 	uint32_t type, flags;
 	struct pbft_slice key, end, value;
 	int64_t revision;	/* RANGE: read at this revision; 0: the current one */
-	int64_t limit;		/* RANGE: return at most so many keys; 0: all */
+	int64_t limit;		/* RANGE: the maximum number of keys to return; 0: all */
 	int64_t lease, ttl;
 	uint32_t sort;		/* enum pbft_mvcc_field */
 	/* RANGE: omit keys whose revisions are outside these bounds; 0: no bound. */
@@ -167,7 +169,8 @@ struct pbft_mvcc_response {
 	struct pbft_mvcc_response *responses;	/* TXN: of the branch that ran */
 	size_t n_responses;
 	int64_t lease;		/* GRANT, RENEW, LEASE */
-	int64_t ttl;		/* ... seconds that remain; -1 if the lease does not exist */
+	/* GRANT, RENEW, LEASE: seconds that remain; -1 if the lease does not exist. */
+	int64_t ttl;
 	int64_t granted_ttl;
 	int64_t *leases;	/* LEASES */
 	size_t n_leases;
@@ -193,12 +196,15 @@ int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client);
  */
 void pbft_mvcc_close(struct pbft_mvcc *mvcc);
 /*
- * A response that needs more than @bytes of memory fails with -EFBIG, and so does a watch at a
- * revision whose events do. The default is SIZE_MAX.
+ * Limit the memory of one response to @bytes. A larger response fails with -EFBIG, and so does a
+ * watch that reaches a revision whose events exceed the limit. The default is SIZE_MAX.
  */
 void pbft_mvcc_set_memory_limit(struct pbft_mvcc *mvcc, size_t bytes);
 
-/* These replace pbft_client_deadline() and pbft_client_poll(). The descriptor is the client's. */
+/*
+ * Call these instead of pbft_client_deadline() and pbft_client_poll(). The descriptor to poll is
+ * still pbft_client_fd().
+ */
 uint64_t pbft_mvcc_deadline(const struct pbft_mvcc *mvcc);
 int pbft_mvcc_poll(struct pbft_mvcc *mvcc, uint64_t wait);
 
@@ -225,10 +231,13 @@ struct pbft_mvcc_event {
 	struct pbft_mvcc_kv prev;	/* with PBFT_MVCC_PREV_KV; version 0: there was none */
 };
 
-/* Valid during the callback. */
+/* What a watch's callback receives. It is valid only during the callback. */
 struct pbft_mvcc_update {
 	bool created;		/* the first update, which has no events */
-	/* If @created, the store's revision. Otherwise all events up to it have been delivered. */
+	/*
+	 * If @created is set, the store's current revision. Otherwise the revision up to which all
+	 * events have been delivered.
+	 */
 	int64_t revision;
 	int64_t compacted;	/* with PBFT_MVCC_COMPACTED: the oldest revision that can be watched */
 	const struct pbft_mvcc_event *events;	/* in order; a revision is never split */
@@ -258,8 +267,9 @@ void pbft_mvcc_watch_pause(struct pbft_mvcc_watch *watch, bool paused);
  */
 int64_t pbft_mvcc_watch_revision(const struct pbft_mvcc_watch *watch);
 /*
- * Ask for an update, if need be without events, as soon as the watch has reached @revision, which
- * a response must have reported. There is none if pbft_mvcc_watch_revision() is there already.
+ * Request an update, even one without events, as soon as the watch has reached @revision, which an
+ * earlier response must have reported. No update is delivered if pbft_mvcc_watch_revision() has
+ * already reached @revision.
  */
 void pbft_mvcc_watch_sync(struct pbft_mvcc_watch *watch, int64_t revision);
 

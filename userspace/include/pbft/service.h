@@ -54,7 +54,10 @@ __attribute__((visibility("default")))
 #endif
 extern const struct pbft_service pbft_service;
 
-/* If your program defines this, all clients may follow the records whose keys begin with it. */
+/*
+ * An optional key prefix. If your program defines it, all clients may follow the records whose keys
+ * begin with this prefix, with pbft_kv_follow().
+ */
 #ifdef __GNUC__
 __attribute__((visibility("default")))
 #endif
@@ -141,7 +144,7 @@ static inline uint32_t pbft_client(struct pbft_op *op)
 static inline int pbft_open_key(struct pbft_op *op, struct pbft_bytes *key)
 {
 	*key = pbft_text("");
-	/* A host that lacks open_key() never passes client 0. */
+	/* An older host lacks open_key(), but such a host never passes client 0. */
 	return pbft_client(op) ? 0 : op->calls->open_key(op, key);
 }
 
